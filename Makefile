@@ -84,7 +84,6 @@ manifests:
 	cd deploy/kubernetes && $(CURDIR)/bin/chart -plain sluice >mesh.yaml
 	cd deploy/kubernetes && $(CURDIR)/bin/chart -plain sluice secure.values.yaml >secure.yaml
 
-# clean removes what the other targets have built and installed.
+# clean removes build output and downloaded tools. It stays inside the checkout.
 clean:
-	rm -rf bin dist
-	tests/interop/install --remove
+	rm -rf bin dist .tools tests/interop/rhea/node_modules tests/brokers/azure/node_modules

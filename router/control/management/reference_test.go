@@ -18,8 +18,8 @@ func reference(d *Desk) string {
 	var b strings.Builder
 	b.WriteString(`# Management reference
 
-These are the entities that [management](management.md) knows, and what you can do with them. Every entity can be queried and read.
-The [configuration reference](configuration-reference.md) explains the attributes that a configuration file can have, too.
+Every [management](management.md) entity has an identity and supports query and read. This page lists run-time attributes; see the
+[configuration reference](configuration-reference.md) for settings.
 
 | type | other operations |
 | --- | --- |
@@ -41,12 +41,12 @@ The [configuration reference](configuration-reference.md) explains the attribute
 		}
 		fmt.Fprintf(&b, "| `%s` | %s |\n", k.name(), strings.Join(can, ", "))
 	}
-	b.WriteString("\nAn attribute has no value if the router does not measure it.\n")
+	b.WriteString("\nAttributes that sluice does not measure are null or absent.\n")
 	for _, k := range kinds {
 		var rows strings.Builder
 		var others []string
 		for _, name := range k.columns {
-			if a := k.schema.Attribute(name); a == nil || a.Settable() {
+			if a := k.schema.Attribute(name); a == nil || a.Settable() || name == "identity" {
 				continue
 			} else if a.Doc == "" {
 				others = append(others, "`"+name+"`")

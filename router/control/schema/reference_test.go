@@ -17,16 +17,16 @@ func reference() string {
 	var b strings.Builder
 	b.WriteString(`# Configuration reference
 
-These are all sections of a configuration file, and their settings. [Configuration](configuration.md) says how to write the file.
+Every section and setting of a [configuration file](configuration.md).
 
-- Settings have the names of Qpid Dispatch 1.19. Those marked **own** exist only in sluice.
-- A dash under "default" means that there is no default.
-- Numbers of bytes can have a suffix: k, M, G, T (powers of 1000) or Ki, Mi, Gi, Ti (powers of 1024).
+- Names follow Qpid Dispatch 1.19; † marks settings that only sluice has.
+- Every section takes a unique name, by which others can refer to it.
+- Settings of type bytes take a suffix: k, M, G, T (powers of 1000) or Ki, Mi, Gi, Ti (powers of 1024).
 `)
 	for _, e := range Entities() {
 		name := e.FileName()
 		if e.Name == "vhostUserGroupSettings" {
-			name = "Each group of a vhost"
+			name = "Vhost groups"
 		} else if e.Kind != File {
 			continue
 		}
@@ -34,13 +34,26 @@ These are all sections of a configuration file, and their settings. [Configurati
 			continue
 		}
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n| setting | type | default | meaning |\n| --- | --- | --- | --- |\n", name, e.Doc)
+		var shared []string
 		for _, a := range e.Attributes {
-			if a.Settable() && a.Doc != "" {
-				fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", a.Name, typeCell(a), defaultCell(a), strings.ReplaceAll(docCell(a), "|", `\|`))
+			if !a.Settable() || a.Doc == "" || a.Name == "name" && !a.Required {
+				continue
 			}
+			if l := ByName("listener").Attribute(a.Name); e.Name == "connector" && l != nil && settingRow(l) == settingRow(a) {
+				shared = append(shared, "`"+a.Name+"`")
+			} else {
+				b.WriteString(settingRow(a))
+			}
+		}
+		if len(shared) > 0 {
+			fmt.Fprintf(&b, "\nAs for a [listener](#listener): %s.\n", strings.Join(shared, ", "))
 		}
 	}
 	return b.String()
+}
+
+func settingRow(a *Attribute) string {
+	return fmt.Sprintf("| `%s` | %s | %s | %s |\n", a.Name, typeCell(a), defaultCell(a), strings.ReplaceAll(docCell(a), "|", `\|`))
 }
 
 func defaultCell(a *Attribute) string {
@@ -64,16 +77,16 @@ func docCell(a *Attribute) string {
 	doc := a.Doc
 	switch a.Support {
 	case Own:
-		doc = "**own** " + doc
+		doc = "† " + doc
 	case Later:
 		doc = "*Not supported yet.* " + doc
 	case Never:
 		doc = "*No effect:* " + doc + "."
 	case Mesh:
-		doc += " Only in networks of routers."
+		doc += " Mesh only."
 	}
 	if len(a.OldNames) > 0 {
-		doc += " Older spelling: " + strings.Join(a.OldNames, ", ") + "."
+		doc += " Alias: " + strings.Join(a.OldNames, ", ") + "."
 	}
 	return doc
 }

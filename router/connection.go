@@ -149,7 +149,7 @@ func (r *Router) serveDialled(ctx context.Context, cn *connector, at listen.Plac
 		Allowed:  cc.SASLMechanisms,
 	})
 	c := &connection{via: cc.Name, cost: cc.Cost, extra: cc.OpenProperties, policyVhost: cc.PolicyVhost}
-	c.Profile, _ = r.profile(cc.SSLProfile)
+	c.Profile = cn.profile
 	c.Host, c.Connector, c.Role = at.Address, &cn.Connector, cc.Role
 	if cn.ownID.Load() {
 		cfg.ContainerID += "/" + cn.Name

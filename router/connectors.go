@@ -11,14 +11,16 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
 	"sluice/router/control/management"
+	"sluice/router/control/tlsprofile"
 	"sluice/router/listen"
 )
 
 // A connector is a listen.Connector with its configuration, and what ends it.
 type connector struct {
 	listen.Connector
-	cfg  config.Connector
-	stop func() // once it runs
+	cfg     config.Connector
+	profile *tlsprofile.Profile // nil without TLS
+	stop    func()              // once it runs
 	// ownID says that the peer takes a container-id once, and that another connection has
 	// that of the router.
 	ownID atomic.Bool
@@ -79,7 +81,10 @@ func (c *connector) view() management.Connector {
 // CreateConnector begins to connect while the router runs.
 func (r *Router) CreateConnector(cfg config.Connector) error {
 	accepting, _ := r.running.contexts()
-	c := r.addConnector(cfg)
+	c, err := r.addConnector(cfg)
+	if err != nil {
+		return err
+	}
 	return r.begin(accepting, c.Run, &c.stop)
 }
 
@@ -109,9 +114,12 @@ func (r *Router) DeleteConnector(cfg config.Connector) error {
 	return nil
 }
 
-func (r *Router) addConnector(cfg config.Connector) *connector {
-	p, _ := r.profile(cfg.SSLProfile) // the configuration has been checked
-	c := &connector{cfg: cfg}
+func (r *Router) addConnector(cfg config.Connector) (*connector, error) {
+	p, err := r.profile(cfg.SSLProfile)
+	if err != nil {
+		return nil, err
+	}
+	c := &connector{cfg: cfg, profile: p}
 	c.Name, c.Sockets, c.Network, c.Log = cfg.Name, r.sockets, cfg.Network(), r.logs.Logger(logging.ConnMgr)
 	c.Listeners = r.Addrs
 	c.Place = listen.Place{Scheme: "amqp", Host: cfg.Host, Address: cfg.Address()}
@@ -127,5 +135,5 @@ func (r *Router) addConnector(cfg config.Connector) *connector {
 	r.mu.Lock()
 	r.connectors = append(r.connectors, c)
 	r.mu.Unlock()
-	return c
+	return c, nil
 }

@@ -99,8 +99,19 @@ func (h *httpListener) run(ctx context.Context) {
 	}
 	h.sockets.Go(func() { h.Run(ctx) })
 	log := h.log.Sample(h.router.logs.Throttle(logging.HTTP, "HTTP connection failed"))
-	web.Serve(ctx, h.queue, web.Handler(o), log)
+	web.Serve(ctx, h.queue, h.dropOutdated(web.Handler(o)), log)
 	h.sockets.Wait()
+}
+
+// dropOutdated applies closeOutdated to HTTP keep-alive connections, whose client certificate may have
+// been revoked. HTTP clients repeat the request on a new connection.
+func (h *httpListener) dropOutdated(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.TLS != nil && h.profile != nil && h.profile.Outdated(web.HandshakeStart(r)) {
+			panic(http.ErrAbortHandler)
+		}
+		next.ServeHTTP(w, r)
+	})
 }
 
 // auth says who may ask for the resources.
@@ -183,7 +194,7 @@ func (h *httpListener) webSocket(ctx context.Context, w http.ResponseWriter, r *
 	h.sockets.Add(1)
 	defer h.sockets.Done()
 	defer c.Finish()
-	h.router.serveAccepted(ctx, &h.listener, h.profile, listen.Peer{Conn: c, TLS: r.TLS})
+	h.router.serveAccepted(ctx, &h.listener, h.profile, listen.Peer{Conn: c, TLS: r.TLS, Began: web.HandshakeStart(r)})
 }
 
 func (h *httpListener) close() { h.Close() }

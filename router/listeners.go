@@ -62,6 +62,9 @@ func (r *Router) ListenerWhere(match func(*config.Listener) bool) (config.Listen
 // CreateListener begins to listen while the router runs.
 func (r *Router) CreateListener(cfg config.Listener) error {
 	cfg.Pos = config.Position{}
+	if name := cfg.OAuthProvider; name != "" && r.OAuthProvider(name) == nil {
+		return fmt.Errorf("there is no oauthProvider named %q; add it to the configuration and reload", name)
+	}
 	if err := r.loadUsers(&cfg); err != nil {
 		return plainly(err)
 	}

@@ -77,7 +77,7 @@ func (r *Router) profile(name string) (*tlsprofile.Profile, error) {
 	defer r.mu.Unlock()
 	p := r.profiles[name]
 	if p == nil {
-		return nil, fmt.Errorf("there is no sslProfile named %q", name)
+		return nil, fmt.Errorf("there is no sslProfile named %q; create it with \"sluice manage create\", or restart the router if its configuration defines it", name)
 	}
 	return p.Profile, nil
 }

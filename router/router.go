@@ -3,6 +3,7 @@ package router
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net"
 	"slices"
 	"sync"
@@ -170,7 +171,9 @@ func (r *Router) prepare() error {
 		}
 	}
 	for _, s := range r.cfg.AuthServices {
-		r.CreateAuthService(s)
+		if err := r.CreateAuthService(s); err != nil {
+			return err
+		}
 	}
 	for i := range r.cfg.Providers {
 		if _, err := r.addProvider(r.cfg.Providers[i]); err != nil {
@@ -196,7 +199,9 @@ func (r *Router) prepare() error {
 		r.CreateLinkRoute(r.cfg.LinkRoutes[i])
 	}
 	for i := range r.cfg.Connectors {
-		r.addConnector(r.cfg.Connectors[i])
+		if _, err := r.addConnector(r.cfg.Connectors[i]); err != nil {
+			return fmt.Errorf("%v: %w", r.cfg.Connectors[i].Pos, err)
+		}
 	}
 	return nil
 }

@@ -196,7 +196,7 @@ func (l *Listener) negotiate(ctx context.Context, c net.Conn) (Peer, error) {
 		return Peer{Conn: c, First: first}, nil
 	}
 	began := time.Now()
-	t := tls.Server(&prefixed{Conn: c, first: first}, l.TLS())
+	t := tls.Server(&prefixed{Conn: c, first: first, began: began}, l.TLS())
 	hctx, cancel := context.WithTimeout(ctx, l.Handshake)
 	defer cancel()
 	if err := t.HandshakeContext(hctx); err != nil {
@@ -224,7 +224,11 @@ func (l *Listener) handshakeFailed(c net.Conn, err error) {
 type prefixed struct {
 	net.Conn
 	first []byte
+	began time.Time
 }
+
+// HandshakeStart returns when the TLS handshake on this socket began.
+func (p *prefixed) HandshakeStart() time.Time { return p.began }
 
 // NetConn returns the socket.
 func (p *prefixed) NetConn() net.Conn { return p.Conn }

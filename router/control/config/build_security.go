@@ -184,14 +184,22 @@ func (b *builder) checkProfiles() {
 			if ref.server && p.CertFile == "" {
 				b.mistake(pos, "sslProfile %s has no certificate, but a listener needs one; set certFile and privateKeyFile in the sslProfile", quoted(name))
 			}
-			if ref.server && strings.Contains(strings.ToUpper(ref.entity.text("saslMechanisms")), "EXTERNAL") && p.CACertFile == "" {
-				b.warn(pos, "sslProfile %s has no caCertFile, so clients can log in with a certificate of any public authority; set caCertFile in the sslProfile", quoted(name))
+			if ref.server && p.CACertFile == "" && b.expectsClientCerts(ref.entity) {
+				b.warn(pos, "sslProfile %s has no caCertFile, so no client can log in with a certificate; set caCertFile in the sslProfile", quoted(name))
 			}
 		}
 		if !found {
 			b.checkReference(ref.entity, "sslProfile", "sslProfile", names)
 		}
 	}
+}
+
+// expectsClientCerts reports whether a listener offers EXTERNAL or requires client certificates.
+func (b *builder) expectsClientCerts(e *entity) bool {
+	return strings.Contains(strings.ToUpper(e.text("saslMechanisms")), "EXTERNAL") ||
+		slices.ContainsFunc(b.config.Listeners, func(l Listener) bool {
+			return l.Pos == e.pos && l.ClientAuth() == tls.RequireAndVerifyClientCert
+		})
 }
 
 func (b *builder) checkUsersFile(e *entity, l *Listener) {

@@ -16,7 +16,7 @@ import (
 // material is what the files of a profile say at one moment. It does not
 // change: a reload makes another.
 type material struct {
-	roots       *x509.CertPool    // nil: the system's
+	roots       *x509.CertPool    // nil: the system's for servers, none for clients
 	certificate []tls.Certificate // own: one, or none
 	minVersion  uint16
 	maxVersion  uint16
@@ -196,6 +196,13 @@ func (m *material) server(auth tls.ClientAuthType) *tls.Config {
 	c := m.base()
 	c.ClientAuth = auth
 	c.ClientCAs = m.roots
+	if m.roots == nil {
+		// Only caCertFile authenticates clients; a nil pool would trust every public CA.
+		c.ClientCAs = x509.NewCertPool()
+		if auth == tls.VerifyClientCertIfGiven {
+			c.ClientAuth = tls.NoClientCert // a client that owns a certificate can still use its password
+		}
+	}
 	c.VerifyConnection = func(state tls.ConnectionState) error { return m.revoked(state.VerifiedChains) }
 	return c
 }

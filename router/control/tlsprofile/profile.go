@@ -96,7 +96,7 @@ func (p *Profile) NotAfter() (time.Time, bool) {
 // Server returns the configuration for a listener. A client certificate that is
 // given is verified against the profile's CAs, unless auth is tls.NoClientCert;
 // tls.RequireAndVerifyClientCert demands one, tls.VerifyClientCertIfGiven asks
-// for one.
+// for one. Without caCertFile, no client certificate is accepted.
 func (p *Profile) Server(auth tls.ClientAuthType) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12,

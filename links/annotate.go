@@ -1,8 +1,6 @@
 package links
 
 import (
-	"slices"
-
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 )
@@ -25,8 +23,7 @@ func (d *Delivery) annotate(out, b []byte, p *Peer, prefix, address string) (_ [
 		user = n.mixed
 	}
 	if d.trail != nil {
-		user, items = withoutParent(user, items)
-		user, items = d.trail.appendParent(slices.Clip(user)), items+2
+		user, items = d.trail.replaceParent(user, items, p)
 	}
 	if !first {
 		out = append(out, user...)

@@ -21,6 +21,8 @@ type Peer struct {
 	Sluice bool
 	// Sure says that the peer knows messages whose outcome does not matter (presettledBefore).
 	Sure bool
+	// Broker says that the peer is a route container, which may refuse reserved annotation keys.
+	Broker bool
 	// Dispatch says what is special about a router of Qpid Dispatch; nil for all others.
 	Dispatch *Dispatch
 

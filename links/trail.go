@@ -54,6 +54,10 @@ const (
 	traceparentSize = 55
 )
 
+// traceAnnotation is the key that the router writes. A receiver must detach if it does not know an
+// annotation whose key lacks the prefix x-opt- (AMQP 1.0, section 3.2.10).
+const traceAnnotation = "x-opt-" + traceparentKey
+
 // traceparent returns the value in the message-annotations or else the application-properties of a message; nil if there is none.
 func traceparent(b []byte) []byte {
 	for at := 0; ; {
@@ -74,15 +78,23 @@ func traceparent(b []byte) []byte {
 	}
 }
 
-// parentIn returns the value of the key traceparent in a map. Others may have that in their names and values.
+// parentIn returns the trace context in a map. The plain key wins, because older routers update only that one.
 func parentIn(entry []byte) []byte {
+	if v := parentUnder(traceparentKey, entry); v != nil {
+		return v
+	}
+	return parentUnder(traceAnnotation, entry)
+}
+
+// parentUnder returns the value of the named key in a map. Others may have that in their names and values.
+func parentUnder(name string, entry []byte) []byte {
 	for len(entry) > traceparentSize {
-		i := bytes.Index(entry, []byte(traceparentKey))
+		i := bytes.Index(entry, []byte(name))
 		if i < 0 {
 			return nil
 		}
-		key := i > 0 && entry[i-1] == byte(len(traceparentKey))
-		if entry = entry[i+len(traceparentKey):]; !key || len(entry) == 0 {
+		key := i > 0 && entry[i-1] == byte(len(name))
+		if entry = entry[i+len(name):]; !key || len(entry) == 0 {
 			continue
 		}
 		size := 0
@@ -179,9 +191,9 @@ func (d *Delivery) endTrail() {
 }
 
 // appendParent appends the annotation by which routers and receivers go on with the trace.
-func (t *Trail) appendParent(out []byte) []byte {
-	out = append(out, 0xa3, byte(len(traceparentKey)))
-	out = append(out, traceparentKey...)
+func (t *Trail) appendParent(out []byte, key string) []byte {
+	out = append(out, 0xa3, byte(len(key)))
+	out = append(out, key...)
 	out = append(out, 0xa1, traceparentSize)
 	out = append(out, "00-"...)
 	out = hex.AppendEncode(out, t.Trace[:])
@@ -190,18 +202,38 @@ func (t *Trail) appendParent(out []byte) []byte {
 	return append(out, "-01"...)
 }
 
-// withoutParent returns annotations without the trace that the message came with, and how many keys and values are left.
-func withoutParent(user []byte, items int) ([]byte, int) {
-	for at := 0; at < len(user); {
-		value := after(user, at, len(user))
+// replaceParent returns a copy of annotations in which this router's span is the parent, and the number of keys and values.
+// The router never introduces the reserved key. If a message came with it, it is updated for receivers that
+// rely on it, and removed for brokers.
+func (t *Trail) replaceParent(user []byte, items int, p *Peer) ([]byte, int) {
+	var out []byte
+	reserved := false
+	for len(user) > 0 {
+		value := after(user, 0, len(user))
 		next := after(user, value, len(user))
 		if next < 0 {
 			break
 		}
-		if key := user[at:value]; len(key) == 2+len(traceparentKey) && string(key[2:]) == traceparentKey {
-			return append(append([]byte{}, user[:at]...), user[next:]...), items - 2
+		key := user[:value]
+		switch key[0] {
+		case 0xa1, 0xa3: // string and symbol
+			key = key[2:]
+		case 0xb1, 0xb3:
+			key = key[5:]
 		}
-		at = next
+		switch string(key) {
+		case traceparentKey:
+			items, reserved = items-2, true
+		case traceAnnotation:
+			items -= 2
+		default:
+			out = append(out, user[:next]...)
+		}
+		user = user[next:]
 	}
-	return user, items
+	out = append(out, user...)
+	if reserved && !p.Broker {
+		out, items = t.appendParent(out, traceparentKey), items+2
+	}
+	return t.appendParent(out, traceAnnotation), items + 2
 }

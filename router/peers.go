@@ -24,7 +24,7 @@ var peers = map[config.Role]func(*Router, *connection, *transport.Config, *confi
 }
 
 // client is a peer that sends to addresses and receives from them.
-func (r *Router) client(_ *connection, _ *transport.Config, l *config.Limits) admission.Peer {
+func (r *Router) client(c *connection, _ *transport.Config, l *config.Limits) admission.Peer {
 	believe, annotate := links.BelieveTo, links.AnnotateAll
 	if l.StripAnnotations.In() {
 		believe = links.BelieveNone
@@ -32,7 +32,9 @@ func (r *Router) client(_ *connection, _ *transport.Config, l *config.Limits) ad
 	if l.StripAnnotations.Out() {
 		annotate = links.AnnotateNone
 	}
-	return admission.NewClient(r.shared, r.budgets(l), links.ClientPeer(r.cfg.Router.ID, believe, annotate), links.Endpoint)
+	peer := links.ClientPeer(r.cfg.Router.ID, believe, annotate)
+	peer.Broker = c.Role == config.RoleRouteContainer
+	return admission.NewClient(r.shared, r.budgets(l), peer, links.Endpoint)
 }
 
 // trunk is another interior router.

@@ -100,7 +100,7 @@ func receive(t *testing.T, in *amqp.Receiver) (id, span string) {
 	m, err := in.Receive(ctx, nil)
 	must(t, err)
 	must(t, in.AcceptMessage(ctx, m))
-	value, _ := m.Annotations["traceparent"].(string)
+	value, _ := m.Annotations["x-opt-traceparent"].(string)
 	if value == "" {
 		return "", ""
 	}
@@ -182,7 +182,7 @@ func TestTracedMessageAmongOthers(t *testing.T) {
 func TestTracesThatRoutersBegin(t *testing.T) {
 	url, spans := collector(t)
 	out, in := mesh(t, url, 1)
-	send(t, out, &amqp.Message{Annotations: amqp.Annotations{"traceparent": "00-" + trace + "-" + parent + "-00"}, Data: [][]byte{nil}})
+	send(t, out, &amqp.Message{Annotations: amqp.Annotations{"x-opt-traceparent": "00-" + trace + "-" + parent + "-00"}, Data: [][]byte{nil}})
 	if id, after := receive(t, in); id != trace || after != parent {
 		t.Errorf("the trace that the receiver sees is %q", id)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"net/url"
@@ -51,12 +50,24 @@ func readContexts() (*contexts, error) {
 		return s, nil
 	}
 	if err == nil {
-		err = yaml.UnmarshalWithOptions(data, s, yaml.DisallowUnknownField())
+		err = s.decode(string(data))
 	}
-	if err != nil && !errors.Is(err, io.EOF) {
+	if err != nil {
 		return nil, usagef("the file %s is not valid YAML. Correct it, or delete the file and add the contexts again: %w", path, err)
 	}
 	return s, nil
+}
+
+// decode reads the one YAML document of a contexts file.
+func (s *contexts) decode(text string) error {
+	docs, err := files.YAMLDocuments(text)
+	switch {
+	case err != nil || len(docs) == 0:
+		return err
+	case len(docs) > 1:
+		return fmt.Errorf("line %d begins a second document; merge it into the first", docs[1].GetToken().Position.Line)
+	}
+	return yaml.NodeToValue(docs[0], s, yaml.DisallowUnknownField())
 }
 
 // contextNames are the names of the contexts, as far as they can be read.

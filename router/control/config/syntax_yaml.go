@@ -8,6 +8,8 @@ import (
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
+
+	"sluice/router/control/files"
 )
 
 // parseYAML parses the .yaml syntax: a map from section names to attributes or
@@ -21,7 +23,7 @@ func parseYAML(src *source, r *reporter) (sections []section) {
 			r.mistake(Position{File: src.file}, "sluice failed to read this file, and cannot say at which line; it probably has a mistake, so check it with another YAML program")
 		}
 	}()
-	file, err := parser.ParseBytes([]byte(src.text), 0, parser.AllowDuplicateMapKey())
+	docs, err := files.YAMLDocuments(src.text, parser.AllowDuplicateMapKey())
 	if err != nil {
 		pos, text := Position{File: src.file}, err.Error()
 		var syntax yaml.Error
@@ -34,9 +36,9 @@ func parseYAML(src *source, r *reporter) (sections []section) {
 		r.mistake(pos, "%s", yamlMistake(text))
 		return nil
 	}
-	for _, doc := range file.Docs {
+	for _, doc := range docs {
 		y := yamlReader{src: src, report: r, anchors: map[string]ast.Node{}}
-		if v, ok := y.value(doc.Body, 0); ok {
+		if v, ok := y.value(doc, 0); ok {
 			sections = append(sections, sectionsOf(v, r)...)
 		}
 	}

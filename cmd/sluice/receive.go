@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os/signal"
 	"sync/atomic"
@@ -79,7 +80,7 @@ func receive(c *cli.Context) error {
 	}
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	opts.Meter = &r.meter
+	opts.Meter, opts.Inbox = &r.meter, &r.inbox
 	conn, err := client.Dial(ctx, opts)
 	if err != nil {
 		return err
@@ -103,6 +104,7 @@ type receiving struct {
 	print    bool
 	reporter *reporter
 
+	inbox  client.Inbox
 	meter  client.Meter
 	latest atomic.Uint64 // bytes read when the latest message was complete
 
@@ -140,12 +142,14 @@ func (r *receiving) run(ctx context.Context, conn *goamqp.Conn, address string) 
 	err = r.receiveAll(ctx, receiver)
 	stopProgress()
 	s := r.reporter.summary(&r.latency)
-	if err == nil || ctx.Err() != nil {
+	if err == nil || ctx.Err() != nil || errors.Is(err, errOutput) {
 		detach(conn, receiver) // what it has not settled goes back
 	}
 	s.Outcomes = map[string]uint64{r.outcome: uint64(r.taken)}
 	r.reporter.finish(s)
 	switch {
+	case errors.Is(err, errOutput):
+		return err
 	case context.Cause(ctx) == errTimeout && r.taken < r.count:
 		return messagesf("received only %d of %s: nothing arrived for %v", r.taken, plural(r.count, "message"), r.timeout)
 	case ctx.Err() != nil:
@@ -227,7 +231,7 @@ func (r *receiving) receiveAll(ctx context.Context, receiver *goamqp.Receiver) e
 		if err := r.topUp(receiver); err != nil {
 			return err
 		}
-		m, err := receiver.Receive(ctx, nil)
+		m, err := r.inbox.Receive(ctx, receiver)
 		if err != nil {
 			return err
 		}
@@ -279,22 +283,20 @@ func roundTrip(ctx context.Context, conn *goamqp.Conn) error {
 
 // take prints and settles a message.
 func (r *receiving) take(ctx context.Context, receiver *goamqp.Receiver, m *goamqp.Message) error {
-	r.taken++
-	if r.outcome != outcomeHeld { // or else its credit is used up for good
-		r.issued--
-	}
 	r.latest.Store(r.meter.In.Load())
-	r.reporter.count(1, bodySize(m))
 	if m.Properties != nil && m.Properties.CreationTime != nil {
 		r.latency.add(time.Since(*m.Properties.CreationTime))
 	}
 	if r.print {
-		if r.reporter.objects() {
-			r.reporter.object(toJSON(m))
-		} else {
-			fmt.Fprintln(r.reporter.stdout, bodyText(m))
+		if err := r.reporter.printOrRelease(ctx, receiver, m); err != nil {
+			return err
 		}
 	}
+	r.taken++
+	if r.outcome != outcomeHeld { // or else its credit is used up for good
+		r.issued--
+	}
+	r.reporter.count(1, bodySize(m))
 	switch r.outcome {
 	case outcomeHeld:
 		return nil

@@ -63,7 +63,7 @@ func reply(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	r.address = address
+	r.address, opts.Inbox = address, &r.inbox
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	if r.conn, err = client.Dial(ctx, opts); err != nil {
@@ -82,6 +82,7 @@ type replying struct {
 	timeout  time.Duration // 0: none
 	reporter *reporter
 
+	inbox     client.Inbox
 	conn      *goamqp.Conn
 	anonymous *goamqp.Sender // nil if the peer takes no link without an address
 }
@@ -131,17 +132,15 @@ func (r *replying) next(ctx context.Context, receiver *goamqp.Receiver) (*goamqp
 		ctx, cancel = context.WithTimeout(ctx, r.timeout)
 		defer cancel()
 	}
-	return receiver.Receive(ctx, nil)
+	return r.inbox.Receive(ctx, receiver)
 }
 
 // handle answers a request and settles it.
 func (r *replying) handle(ctx context.Context, receiver *goamqp.Receiver, request *goamqp.Message) error {
-	switch {
-	case r.reporter.quiet:
-	case r.reporter.objects():
-		r.reporter.object(toJSON(request))
-	default:
-		fmt.Fprintln(r.reporter.stdout, bodyText(request))
+	if !r.reporter.quiet {
+		if err := r.reporter.printOrRelease(ctx, receiver, request); err != nil {
+			return err
+		}
 	}
 	if request.Properties == nil || request.Properties.ReplyTo == nil {
 		r.note("a request gets no reply, because it has no reply-to address")

@@ -73,7 +73,7 @@ func (r *reporter) count(messages, bytes int) {
 }
 
 // object prints a line of JSON, or a document of YAML.
-func (r *reporter) object(v any) {
+func (r *reporter) object(v any) error {
 	var text []byte
 	var err error
 	if r.format == "yaml" {
@@ -84,9 +84,10 @@ func (r *reporter) object(v any) {
 		text = append(text, '\n')
 	}
 	if err != nil {
-		panic("BUG: a report that is not JSON: " + err.Error())
+		return err
 	}
-	r.stdout.Write(text)
+	_, err = r.stdout.Write(text)
+	return err
 }
 
 // After stallTime without any progress, progress says what may be the matter,

@@ -59,7 +59,7 @@ func request(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	r.address = address
+	r.address, opts.Inbox = address, &r.inbox
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	conn, err := client.Dial(ctx, opts)
@@ -70,6 +70,7 @@ func request(c *cli.Context) error {
 	if err := r.attach(ctx, conn); err != nil {
 		return err
 	}
+	defer detach(conn, r.receiver) // flushes the outcome of the last reply
 	for n := 0; n != t.count(); n++ {
 		m, _, err := t.message(ctx, conn, n)
 		switch {
@@ -94,6 +95,7 @@ type requesting struct {
 	timeout  time.Duration
 	reporter *reporter
 
+	inbox    client.Inbox
 	sender   *goamqp.Sender
 	receiver *goamqp.Receiver
 }
@@ -156,7 +158,7 @@ func (r *requesting) ask(ctx context.Context, m *goamqp.Message) error {
 		}
 	}()
 	for n := 0; n < r.replies; {
-		reply, err := r.receiver.Receive(receiving, nil)
+		reply, err := r.inbox.Receive(receiving, r.receiver)
 		if err != nil {
 			stop()
 			<-settled
@@ -173,15 +175,13 @@ func (r *requesting) ask(ctx context.Context, m *goamqp.Message) error {
 			}
 			continue
 		}
+		if err := r.reporter.printOrRelease(ctx, r.receiver, reply); err != nil {
+			return err
+		}
 		if err := r.receiver.AcceptMessage(ctx, reply); err != nil {
 			return failed(client.Explain(err, r.replyTo))
 		}
 		n++
-		if r.reporter.objects() {
-			r.reporter.object(toJSON(reply))
-		} else {
-			fmt.Fprintln(r.reporter.stdout, bodyText(reply))
-		}
 	}
 	return nil
 }

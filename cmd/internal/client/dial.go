@@ -33,7 +33,7 @@ func Dial(ctx context.Context, o Options) (*goamqp.Conn, error) {
 	// go-amqp heeds deadlines at once, but not each cancellation.
 	dialled := make(chan result, 1)
 	go func() {
-		conn, err := t.open(dialCtx, o.Meter, opts)
+		conn, err := t.open(dialCtx, o.Meter, o.Inbox, opts)
 		if ctx.Err() != nil && err == nil {
 			conn.Close()
 		}
@@ -54,7 +54,7 @@ func Dial(ctx context.Context, o Options) (*goamqp.Conn, error) {
 }
 
 // open makes the connection and everything on it.
-func (t *target) open(ctx context.Context, meter *Meter, opts *goamqp.ConnOptions) (*goamqp.Conn, error) {
+func (t *target) open(ctx context.Context, meter *Meter, inbox *Inbox, opts *goamqp.ConnOptions) (*goamqp.Conn, error) {
 	socket, err := t.socket(ctx)
 	if err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ func (t *target) open(ctx context.Context, meter *Meter, opts *goamqp.ConnOption
 		err = t.login(ctx, m)
 	}
 	if err == nil {
-		conn, err = goamqp.NewConn(ctx, m, opts)
+		conn, err = goamqp.NewConn(ctx, inbox.intercept(m), opts)
 	}
 	if err != nil {
 		socket.Close()

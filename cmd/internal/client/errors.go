@@ -228,6 +228,8 @@ func explain(err error, link, refused string) *Failure {
 		return &Failure{Other, "the router ended the session: " + Describe(se.RemoteErr)}
 	case errors.As(err, &le) && le.RemoteErr != nil:
 		return &Failure{Refused, "the router closed " + link + ": " + Describe(le.RemoteErr)}
+	case errors.As(err, &le) && le.Error() != new(goamqp.LinkError).Error(): // go-amqp exposes a local cause only as text
+		return &Failure{Other, "this command closed " + link + ": " + oneLine(le)}
 	case errors.As(err, &le):
 		return &Failure{Other, "the router closed " + link + ", and gave no reason; its log may say why"}
 	case errors.As(err, &amqp):

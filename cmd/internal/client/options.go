@@ -41,6 +41,7 @@ type Options struct {
 	FrameSize   uint32        // max-frame-size; 0: go-amqp's 64 KiB
 	ContainerID string        // "": random
 	Meter       *Meter        // counts the bytes of connections; nil: none does
+	Inbox       *Inbox        // decodes the messages of the only receiver; nil: go-amqp does
 }
 
 // DefaultTimeout is how long connecting may take.

@@ -1,0 +1,117 @@
+package client
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+
+	goamqp "github.com/Azure/go-amqp"
+
+	"sluice/amqp/encoding"
+	"sluice/amqp/frames"
+)
+
+// An Inbox decodes the messages of a connection that has exactly one receiver.
+//
+// go-amqp closes the link on valid messages that it cannot decode, such as those with a char or a decimal.
+// The Inbox therefore takes the payload out of each transfer, and leaves only credit and settlement to go-amqp.
+type Inbox struct {
+	mu       sync.Mutex
+	payloads [][]byte // complete messages in order of arrival; bounded by the receiver's credit
+}
+
+// Receive replaces receiver.Receive. Values that go-amqp cannot represent arrive as text.
+func (in *Inbox) Receive(ctx context.Context, receiver *goamqp.Receiver) (*goamqp.Message, error) {
+	m, err := receiver.Receive(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	in.mu.Lock()
+	payload := in.payloads[0]
+	in.payloads[0], in.payloads = nil, in.payloads[1:]
+	in.mu.Unlock()
+	if err := decodeMessage(m, payload); err != nil {
+		return nil, fmt.Errorf("a message cannot be decoded, so it was not accepted: %w; check its sender", err)
+	}
+	return m, nil
+}
+
+// intercept wraps a connection whose next input is the AMQP protocol header. A nil Inbox returns c.
+func (in *Inbox) intercept(c net.Conn) net.Conn {
+	if in == nil {
+		return c
+	}
+	return &inboxConn{Conn: c, inbox: in, source: bufio.NewReaderSize(c, 64<<10)}
+}
+
+// inboxConn passes every frame on, transfers without their payload.
+type inboxConn struct {
+	net.Conn
+	inbox   *Inbox
+	source  *bufio.Reader
+	started bool         // the protocol header has been read
+	frame   bytes.Buffer // the rest of the current frame
+	partial []byte       // the message that is arriving
+}
+
+func (c *inboxConn) Read(p []byte) (int, error) {
+	if c.frame.Len() == 0 {
+		if err := c.readFrame(); err != nil {
+			c.frame.Reset()
+			return 0, err
+		}
+	}
+	return c.frame.Read(p)
+}
+
+func (c *inboxConn) readFrame() error {
+	if !c.started {
+		c.started = true
+		_, err := io.CopyN(&c.frame, c.source, frames.ProtocolHeaderSize)
+		return err
+	}
+	b, err := c.source.Peek(frames.HeaderSize)
+	if err != nil {
+		return err
+	}
+	header, err := frames.ParseHeader(b)
+	if err != nil {
+		return err
+	}
+	if _, err := io.CopyN(&c.frame, c.source, int64(header.Size)); err != nil {
+		return err
+	}
+	body := c.frame.Bytes()[header.BodyOffset():]
+	if len(body) == 0 { // heartbeat
+		return nil
+	}
+	if code, _, err := frames.PeekPerformative(body); err != nil || code != encoding.DescTransfer {
+		return err
+	}
+	var transfer frames.Transfer
+	payload, err := transfer.Decode(body)
+	if err != nil {
+		return err
+	}
+	c.collect(&transfer, payload)
+	c.frame.Truncate(c.frame.Len() - len(payload))
+	binary.BigEndian.PutUint32(c.frame.Bytes(), uint32(c.frame.Len()))
+	return nil
+}
+
+func (c *inboxConn) collect(t *frames.Transfer, payload []byte) {
+	c.partial = append(c.partial, payload...)
+	switch {
+	case t.Aborted:
+		c.partial = nil
+	case !t.More:
+		c.inbox.mu.Lock()
+		defer c.inbox.mu.Unlock()
+		c.inbox.payloads, c.partial = append(c.inbox.payloads, c.partial), nil
+	}
+}

@@ -154,7 +154,7 @@ func TestLegend(t *testing.T) {
 
 // Qpid Dispatch has no list of problems. Other routers are shown.
 func TestProblemsOfDispatch(t *testing.T) {
-	const want = "this router is Qpid Dispatch, which has no list of problems"
+	const want = "this router has no list of problems"
 	if got := shownBy(t, Options{View: Problems}, dispatch()); !strings.HasPrefix(got, "error: "+want) {
 		t.Errorf("%s", got)
 	}

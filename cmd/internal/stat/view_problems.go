@@ -19,7 +19,7 @@ var Problems = &View{
 		of(text, "command", "command"),
 	},
 	sentence: sentence,
-	unknown:  "this router is Qpid Dispatch, which has no list of problems; use \"sluice stat links --stuck\" and \"sluice stat connectors\"",
+	unknown:  "this router has no list of problems; use \"sluice stat links --stuck\" and \"sluice stat connectors\"",
 	once: func(r *Record) string {
 		if r.text("kind") == string(measure.LostRouter) { // all others miss it
 			return r.text("subject")

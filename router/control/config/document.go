@@ -124,6 +124,11 @@ func (r *reporter) unknown(pos Position, expected, suggestion, format string, ar
 	r.add(Problem{Pos: pos, Text: fmt.Sprintf(format, args...), Expected: expected, Suggestion: suggestion})
 }
 
+// invalid is like unknown, but shows what is valid only in JSON.
+func (r *reporter) invalid(pos Position, valid, suggestion, format string, args ...any) {
+	r.add(Problem{Pos: pos, Text: fmt.Sprintf(format, args...), valid: valid, Suggestion: suggestion})
+}
+
 func (r *reporter) warn(pos Position, format string, args ...any) {
 	r.add(Problem{Pos: pos, Warning: true, Text: fmt.Sprintf(format, args...)})
 }

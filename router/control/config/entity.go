@@ -185,7 +185,7 @@ func (g *given) parseEnum(r *reporter) bool {
 	if near == "" {
 		all = choices(g.attr)
 	}
-	r.unknown(v.pos, "", near, "there is no %s %s%s", g.attr.Name, quoted(v.text), all)
+	r.invalid(v.pos, "one of "+strings.Join(g.attr.Enum, ", "), near, "there is no %s %s%s", g.attr.Name, quoted(v.text), all)
 	return false
 }
 
@@ -217,7 +217,7 @@ func (g *given) wrong(near string, r *reporter) bool {
 	if g.value.text != "" || g.value.kind == textValue {
 		is = quoted(g.value.text) + notReplaced(g.value.text)
 	}
-	r.unknown(g.value.pos, "", near, "%s must be %s, but is %s", g.attr.Name, typeWords(g.attr), is)
+	r.invalid(g.value.pos, typeWords(g.attr), near, "%s must be %s, but is %s", g.attr.Name, typeWords(g.attr), is)
 	return false
 }
 

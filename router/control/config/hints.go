@@ -54,7 +54,7 @@ func unknownSection(s section, r *reporter) *schema.Entity {
 	if near == "" {
 		all = "; \"sluice explain\" lists all sections"
 	}
-	r.unknown(s.pos, "", near, "there is no section %s%s", quoted(s.name), all)
+	r.invalid(s.pos, "one of "+strings.Join(known, ", "), near, "there is no section %s%s", quoted(s.name), all)
 	if near != "" && schema.Distance(s.name, near) <= 2 {
 		return schema.ByFileName(near)
 	}
@@ -68,10 +68,10 @@ func unknownAttribute(a attr, e *schema.Entity, r *reporter) {
 	if former := formerAttributes[e.FileName()+"."+schema.CamelCase(a.name)]; former != "" {
 		near = former
 	} else if owners := ownersOf(a.name); owners != nil && (near == "" || schema.Distance(a.name, near) > 1) {
-		r.mistake(a.pos, "%s is an attribute of %s, not of %s", a.name, either(owners), e.FileName())
+		r.invalid(a.pos, "it in "+either(owners), "", "%s is an attribute of %s, not of %s", a.name, either(owners), e.FileName())
 		return
 	}
-	p := Problem{Pos: a.pos, Suggestion: near, Text: fmt.Sprintf("%s has no attribute %s", e.FileName(), quoted(a.name))}
+	p := Problem{Pos: a.pos, valid: "one of " + strings.Join(known, ", "), Suggestion: near, Text: fmt.Sprintf("%s has no attribute %s", e.FileName(), quoted(a.name))}
 	if near == "" {
 		p.Text += fmt.Sprintf("; \"sluice explain %s\" lists all attributes", e.FileName())
 	}

@@ -1,6 +1,8 @@
 package config
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"strings"
 )
@@ -14,6 +16,15 @@ type Problem struct {
 	Suggestion string   `json:"suggestion,omitempty"` // the nearest valid name
 	Differs    bool     `json:"differs,omitempty"`    // with Qpid Dispatch, the clients had what they do not have now
 	Repair     *Repair  `json:"-"`                    // or nil
+
+	valid string // stands in for Expected in JSON, where the text already has it or it is too long for people
+}
+
+// MarshalJSON includes the valid names or values as "expected" even where the text form omits them.
+func (p Problem) MarshalJSON() ([]byte, error) {
+	type fields Problem
+	p.Expected = cmp.Or(p.Expected, p.valid)
+	return json.Marshal(fields(p))
 }
 
 // A Repair is a change of the file that ends a problem.

@@ -1,0 +1,25 @@
+# Image of sluice: one static binary on nothing.
+#
+#   docker build -f deploy/Dockerfile -t sluice .
+#   docker run -p 5672:5672 sluice
+#   docker run -v $PWD/sluice.conf:/etc/sluice/sluice.conf sluice run -c /etc/sluice/sluice.conf
+#
+# The memory limit of the container is respected without further settings.
+
+FROM golang:1.26 AS build
+WORKDIR /src
+COPY go.mod go.sum ./
+RUN go mod download
+COPY . .
+ARG VERSION=devel
+RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /sluice ./cmd/sluice
+
+FROM scratch
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+COPY --from=build /sluice /sluice
+USER 65532:65532
+EXPOSE 5672 8672
+ENTRYPOINT ["/sluice"]
+# The default configuration listens on loopback, which nobody reaches in a
+# container: listen everywhere, and say so.
+CMD ["run", "--listen", "0.0.0.0:5672", "--http", "0.0.0.0:8672"]

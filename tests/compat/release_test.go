@@ -1,0 +1,150 @@
+package compat
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"sluice/tests/harness"
+)
+
+// release is the commit that the working tree must stay compatible with.
+const release = "85a47b2be783e2f5378b55560995fe685d279a1c"
+
+var scratch string
+
+func TestMain(m *testing.M) {
+	var err error
+	if scratch, err = os.MkdirTemp("", "sluice-compat-"); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	m.Run()
+	harness.Cleanup()
+	if err := os.RemoveAll(scratch); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// output returns what a command prints on stdout. An error includes its stderr.
+func output(cmd *exec.Cmd) (string, error) {
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		err = fmt.Errorf("%v: %w\n%s", cmd, err, &stderr)
+	}
+	return string(out), err
+}
+
+// tool runs a build tool with the settings of "make build", so that both share the build cache.
+func tool(dir, name string, args ...string) (string, error) {
+	cmd := exec.Command(name, args...)
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0", "GOWORK=off", "GOFLAGS="+os.Getenv("GOFLAGS")+" -trimpath -buildvcs=false")
+	return output(cmd)
+}
+
+// A version is one build of sluice, with a copy of its source that lacks tests/.
+type version struct{ name, source, binary string }
+
+var buildRelease = sync.OnceValues(func() (version, error) {
+	v := version{"release", filepath.Join(scratch, "release"), filepath.Join(scratch, "sluice")}
+	if _, err := tool(".", "git", "cat-file", "-e", release); err != nil {
+		return v, fmt.Errorf(`the git history lacks release %.7s; use a full clone, or run "git fetch --unshallow": %w`, release, err)
+	}
+	for _, step := range [][]string{
+		{"git", "-C", "../..", "archive", "--prefix=release/", "-o", v.source + ".tar", release, ":!tests"},
+		{"tar", "-xf", v.source + ".tar", "-C", scratch},
+		{"cp", "testdata/flags.go.txt", filepath.Join(v.source, "cmd/sluice/list_flags.go")},
+		{"go", "build", "-C", v.source, "-ldflags=-s -w", "-o", v.binary, "./cmd/sluice"},
+	} {
+		if _, err := tool(".", step[0], step[1:]...); err != nil {
+			return v, err
+		}
+	}
+	return v, nil
+})
+
+var copyWorkingTree = sync.OnceValues(func() (string, error) {
+	dir := filepath.Join(scratch, "current")
+	names, err := tool("../..", "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", ":!tests")
+	if err != nil {
+		return "", err
+	}
+	for name := range strings.SplitSeq(strings.TrimSuffix(names, "\x00"), "\x00") {
+		from, to := filepath.Join("../..", name), filepath.Join(dir, name)
+		if info, err := os.Stat(from); errors.Is(err, fs.ErrNotExist) || err == nil && info.IsDir() {
+			continue
+		}
+		data, err := os.ReadFile(from)
+		if err := errors.Join(err, os.MkdirAll(filepath.Dir(to), 0o700), os.WriteFile(to, data, 0o600)); err != nil {
+			return "", err
+		}
+	}
+	return dir, nil
+})
+
+// versions makes the test parallel and returns the two builds.
+func versions(t *testing.T) (old, current version) {
+	t.Helper()
+	t.Parallel()
+	old, err := buildRelease()
+	must(t, err)
+	source, err := copyWorkingTree()
+	must(t, err)
+	return old, version{"current", source, harness.Path(t)}
+}
+
+// try runs a command line in home, isolated from the user's environment and contexts.
+func (v version) try(t *testing.T, home, line string) (string, error) {
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, v.binary, strings.Fields(line)...)
+	cmd.Dir, cmd.Env = home, []string{"HOME=" + home}
+	return output(cmd)
+}
+
+func (v version) run(t *testing.T, home, line string) string {
+	t.Helper()
+	out, err := v.try(t, home, line)
+	must(t, err)
+	return out
+}
+
+// features is a set of things that users can rely on.
+type features map[string]bool
+
+// compare fails for each feature that only the release has. Minimum guards against a probe that finds nothing.
+func compare(t *testing.T, minimum int, probe func(version, features)) {
+	t.Helper()
+	old, current := versions(t)
+	want, got := features{}, features{}
+	probe(old, want)
+	probe(current, got)
+	t.Logf("the release has %d features", len(want))
+	if len(want) < minimum {
+		t.Errorf("expected at least %d", minimum)
+	}
+	for _, feature := range slices.Sorted(maps.Keys(want)) {
+		if !got[feature] {
+			t.Errorf("gone since %.7s: %s", release, feature)
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package compat
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestGoAPI(t *testing.T) {
+	old, current := versions(t)
+	apidiff := filepath.Join(t.TempDir(), "apidiff")
+	_, err := tool("apidiff", "go", "build", "-o", apidiff, "golang.org/x/exp/cmd/apidiff")
+	must(t, err)
+	for _, v := range []version{old, current} {
+		_, err := tool(v.source, apidiff, "-m", "-w", v.source+".api", "sluice")
+		must(t, err)
+	}
+	breaks, err := tool(".", apidiff, "-m", "-incompatible", old.source+".api", current.source+".api")
+	must(t, err)
+	if breaks != "" {
+		t.Errorf("incompatible changes since %.7s; keep the old declarations in deprecated.go:\n%s", release, breaks)
+	}
+}
+
+// Some JSON keys appear only in rare situations, so the declared ones are compared as well as the observed ones.
+func TestDeclaredJSONKeys(t *testing.T) {
+	tag := regexp.MustCompile(`json:"\w+`)
+	compare(t, 40, func(v version, f features) {
+		must(t, filepath.WalkDir(filepath.Join(v.source, "cmd"), func(path string, _ fs.DirEntry, err error) error {
+			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+				return err
+			}
+			data, err := os.ReadFile(path)
+			for _, key := range tag.FindAllString(string(data), -1) {
+				f[key+`"`] = true
+			}
+			return err
+		}))
+	})
+}
+
+// The metrics reference is generated from the code, and includes those that a healthy router does not export.
+func TestDeclaredMetrics(t *testing.T) {
+	row := regexp.MustCompile("(?m)^\\| `(\\w+)` \\|([^|]*)\\|")
+	compare(t, 50, func(v version, f features) {
+		data, err := os.ReadFile(filepath.Join(v.source, "deploy/guide/metrics.md"))
+		must(t, err)
+		for _, m := range row.FindAllStringSubmatch(string(data), -1) {
+			f["metric "+m[1]] = true
+			for _, label := range strings.Fields(m[2]) {
+				f["metric "+m[1]+" label "+strings.Trim(label, "`,")] = true
+			}
+		}
+	})
+}

@@ -17,6 +17,10 @@ func versionText() string {
 		return version
 	}
 	if info, ok := debug.ReadBuildInfo(); ok {
+		// The go command derives this from git: a tag, or a pseudo-version.
+		if v := info.Main.Version; v != "" && v != "(devel)" {
+			return v
+		}
 		for _, s := range info.Settings {
 			if s.Key == "vcs.revision" && len(s.Value) >= 12 {
 				return "devel-" + s.Value[:12]

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/goccy/go-yaml"
+
+	"sluice/tests/harness"
 )
 
 // An alarm is a story about an alert: metrics, a value a minute, and the minutes at which the alert is on. No other alert
@@ -73,21 +75,9 @@ var alarms = []alarm{
 	{"SluiceScrapesSlow", map[string]string{`sluice_measurement_seconds{instance="a"}`: "3x15 0x5"}, []int{10, 15}, []int{9, 16}},
 }
 
-// Promtool returns the program that tests rules. It is part of Debian's package prometheus.
-func promtool(t *testing.T) string {
-	path, err := exec.LookPath("promtool")
-	if err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal("there is no promtool; tests/interop/install installs it")
-		}
-		t.Skip("there is no promtool; tests/interop/install installs it")
-	}
-	return path
-}
-
 // Every alert comes with its cause, and ends with it.
 func TestAlertsTellTheirStories(t *testing.T) {
-	tool := promtool(t)
+	tool := harness.Tool(t, "promtool")
 	rules, err := filepath.Abs("alerts.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -126,7 +116,7 @@ func TestAlertsTellTheirStories(t *testing.T) {
 
 // An alert says in words what is wrong, and leads to a page of a router that runs.
 func TestAlertLeadsToItsPage(t *testing.T) {
-	tool := promtool(t)
+	tool := harness.Tool(t, "promtool")
 	rules, err := filepath.Abs("alerts.yaml")
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -24,8 +25,8 @@ type file struct {
 	imports []string
 }
 
-func load(t *testing.T) []file {
-	t.Helper()
+// parseTree parses the module once for all tests.
+var parseTree = sync.OnceValues(func() ([]file, error) {
 	root := filepath.Join("..", "..")
 	var files []file
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
@@ -50,6 +51,12 @@ func load(t *testing.T) []file {
 		files = append(files, f)
 		return nil
 	})
+	return files, err
+})
+
+func load(t *testing.T) []file {
+	t.Helper()
+	files, err := parseTree()
 	if err != nil {
 		t.Fatal(err)
 	}

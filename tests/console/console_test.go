@@ -148,7 +148,7 @@ func TestNamesAreText(t *testing.T) {
 	const name = `<img src=x onerror="document.body.id='run'"><script>document.body.id='run'</script>`
 	r := harness.Start(t, strings.Replace(harness.Loopback, "id: test", "id: test\n stuckDeliverySeconds: 1", 1))
 	c := rig.Dial(t, r.Addr(), raw.Options{Container: name})
-	rig.Receiver(t, c.MustSession(), name, raw.ReceiverOptions{Name: name, Credit: 1, Manual: true})
+	rig.Receiver(t, c.MustSession(), name, raw.ReceiverOptions{Name: name, Manual: true}).AddCredit(1) // no more: the second message is for the page
 	out := rig.Sender(t, c.MustSession(), name, raw.SenderOptions{Name: name + "2"})
 	rig.Must(t, out.Send(raw.Numbered(nil, 100, 0), false))
 	b := browser.Open(t, page(r))

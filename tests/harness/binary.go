@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -137,10 +136,19 @@ func once(name string, command func(path string) *exec.Cmd) (path string, err er
 }
 
 // Root is the folder of the module.
-func Root() string {
-	_, file, _, _ := runtime.Caller(0)
-	return filepath.Dir(filepath.Dir(filepath.Dir(file)))
-}
+func Root() string { return root }
+
+// root is found from the initial working directory, because a build with
+// -trimpath does not know where its source is.
+var root = func() string {
+	dir, _ := os.Getwd()
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "tests", "harness")); err == nil {
+			return dir
+		}
+	}
+	return "."
+}()
 
 // Start runs the binary with a configuration in the syntax of .conf files and
 // returns when it is ready. When the test ends it is stopped, which must

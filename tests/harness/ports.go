@@ -1,10 +1,10 @@
 package harness
 
 import (
-	"fmt"
 	"net"
 	"os"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -18,10 +18,13 @@ const (
 var ports struct {
 	mu   sync.Mutex
 	next int
+	// reserved are UDP sockets on the ports handed out. They act as locks between
+	// test processes, also while a router is down.
+	reserved []net.PacketConn
 }
 
-// FreePort returns a port of the loopback that nobody listens on and that this
-// process gives to nobody else.
+// FreePort returns a port of the loopback that nobody listens on and that no
+// test process gives to anybody else.
 func FreePort(t testing.TB) int {
 	t.Helper()
 	ports.mu.Lock()
@@ -35,11 +38,28 @@ func FreePort(t testing.TB) int {
 		if ports.next++; ports.next == lastPort {
 			ports.next = firstPort
 		}
-		if l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
-			l.Close()
+		lock, err := net.ListenPacket("udp", loopback(port))
+		if err != nil {
+			continue
+		}
+		ports.reserved = append(ports.reserved, lock)
+		if canBind(port) {
 			return port
 		}
 	}
 	t.Fatal("no port is free")
 	return 0
+}
+
+// canBind probes a TCP port without listening on it: a child that another test
+// forks at this moment would inherit the listener and keep the port busy.
+func canBind(port int) bool {
+	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		return false
+	}
+	defer syscall.Close(fd)
+	syscall.CloseOnExec(fd)
+	return syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1) == nil &&
+		syscall.Bind(fd, &syscall.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}}) == nil
 }

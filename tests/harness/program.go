@@ -10,14 +10,15 @@ import (
 // Missing ends a test that needs something that is not installed. It is skipped, but where CI wants all that is a failure.
 func Missing(t testing.TB, what string) {
 	t.Helper()
+	Summarize(t, "missing: "+what)
 	if os.Getenv("CI") != "" {
-		t.Fatalf("%s is missing; tests/interop/install gets it", what)
+		t.Fatalf("%s is missing; see make test-deps", what)
 	}
-	t.Skipf("%s is missing; tests/interop/install gets it", what)
+	t.Skipf("%s is missing; see make test-deps", what)
 }
 
 // Program returns the program of a Go module of its own, which is in a folder below Root. It is built once for a test process. Its
-// libraries are not fetched here: tests/interop/install does that.
+// libraries are not fetched here: "make test-deps" does that.
 func Program(t testing.TB, module string) string {
 	t.Helper()
 	path, err := once(module, func(path string) *exec.Cmd {

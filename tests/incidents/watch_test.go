@@ -45,10 +45,7 @@ var waits = regexp.MustCompile(`(?m)^(\s+for: )\d+[ms]$`)
 // newWatch starts Prometheus with the rules of deploy/alerts.yaml. Alerts wait for a second instead of minutes.
 func newWatch(t *testing.T, m *harness.Mesh) *watch {
 	t.Helper()
-	program, err := exec.LookPath("prometheus")
-	if err != nil {
-		harness.Missing(t, "prometheus")
-	}
+	program := harness.Tool(t, "prometheus")
 	rules, err := os.ReadFile(filepath.Join(harness.Root(), "deploy", "alerts.yaml"))
 	must(t, err)
 	dir := t.TempDir()

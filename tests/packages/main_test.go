@@ -72,15 +72,6 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// absent skips a test, except where it must run.
-func absent(t testing.TB, why string) {
-	t.Helper()
-	if os.Getenv("CI") != "" {
-		t.Fatal(why)
-	}
-	t.Skip(why)
-}
-
 // scratch is where packages are. It is removed in the end.
 var scratch string
 
@@ -150,7 +141,7 @@ const programs = "PATH=/usr/sbin:/usr/bin:/sbin:/bin"
 func bare(t testing.TB) *machine {
 	t.Helper()
 	if os.Getenv(inside) == "" {
-		absent(t, "only root of a Linux machine may make another root directory")
+		harness.Missing(t, "root access (for chroot)")
 	}
 	must(t, loopback())
 	m := &machine{t, t.TempDir()}
@@ -168,7 +159,7 @@ func debian(t testing.TB) *machine {
 	t.Helper()
 	m := bare(t)
 	if _, err := exec.LookPath("dpkg"); err != nil {
-		absent(t, "this machine has no dpkg")
+		harness.Missing(t, "dpkg")
 	}
 	// Everything that is written goes to memory. Nothing of the real machine can be reached but for reading.
 	memory, err := os.MkdirTemp(scratch, "machine-")

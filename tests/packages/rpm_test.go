@@ -15,7 +15,7 @@ import (
 // so the installation does not start it.
 func TestRPM(t *testing.T) {
 	if _, err := exec.LookPath("rpm"); err != nil {
-		absent(t, "rpm is missing; tests/interop/install gets it")
+		harness.Missing(t, "rpm")
 	}
 	old := one(t, released(t), "*.rpm")
 	next := one(t, packages(t, harness.Root(), "1.1.0", "rpm"), "*.rpm")

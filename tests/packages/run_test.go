@@ -142,7 +142,7 @@ func TestImage(t *testing.T) {
 // Two builds of one commit are equal, byte for byte, wherever the source is.
 func TestBuildsAreEqual(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
-		absent(t, "git is missing, which lists the files of the source")
+		harness.Missing(t, "git")
 	}
 	first := released(t)
 	elsewhere := t.TempDir()

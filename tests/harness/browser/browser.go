@@ -5,12 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/runtime"
@@ -20,7 +18,7 @@ import (
 )
 
 // Patience is how long the page may take to show something.
-const Patience = 20 * time.Second
+const Patience = harness.Patience
 
 // A Page is what a headless Chromium shows.
 type Page struct {
@@ -34,12 +32,9 @@ type Page struct {
 // Open starts a browser that shows a page. Where there is none the test is skipped, unless CI wants all.
 func Open(t testing.TB, url string) *Page {
 	t.Helper()
-	path, err := exec.LookPath("chromium")
-	if err != nil {
-		harness.Missing(t, "chromium")
-	}
+	path := harness.Tool(t, "chromium")
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.WindowSize(1280, 800),
-		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true))
+		chromedp.WSURLReadTimeout(harness.Patience), chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true))
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // Chromium does not start as root otherwise
 	}
@@ -132,10 +127,9 @@ func (b *Page) WaitGone(text string) {
 func (b *Page) Click(text string) {
 	b.t.Helper()
 	find := fmt.Sprintf("[...(document.querySelector('dialog[open]') ?? document).querySelectorAll('a, button')].find((e) => e.offsetParent && e.innerText.trim().startsWith(%s))", quote(text))
-	if !harness.Eventually(Patience, func() bool { return Evaluate[bool](b, "Boolean("+find+")") }) {
+	if !harness.Eventually(Patience, func() bool { return Evaluate[bool](b, "((e) => (e?.click(), Boolean(e)))("+find+")") }) {
 		b.t.Fatalf("there is nothing to click on that says %q:\n%s", text, b.Text())
 	}
-	b.Do(chromedp.Evaluate[chromedp.Void](find + ".click()"))
 }
 
 func quote(s string) string {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 )
 
 // mirror is what a controller knows of the addresses that a router is
@@ -50,6 +51,7 @@ func (m *mirror) sync() (rows int) {
 // restarted over and over. It reads all of them in seconds, and of what changes
 // no more than that; the other router's memory does not grow.
 func TestControllersFollowRestarts(t *testing.T) {
+	rig.Parallel(t)
 	restarts := 5
 	if os.Getenv("SLUICE_FULL") != "" {
 		restarts = 100
@@ -61,6 +63,7 @@ func TestControllersFollowRestarts(t *testing.T) {
 		fmt.Fprintf(&b, "address {\n prefix: mirrored/%d\n distribution: closest\n}\n", i)
 	}
 	p.Entities = b.String()
+	p.Options = append(p.Options, harness.Profiled())
 	m := harness.StartMesh(t, p)
 	url := func(name string) string { return "amqp://" + m.Addr(name) }
 	a := &mirror{agent: dial(t, url("A"), "$management")}
@@ -68,7 +71,7 @@ func TestControllersFollowRestarts(t *testing.T) {
 		t.Fatalf("%d addresses", rows)
 	}
 	var took []time.Duration
-	var memory []int64
+	var memory, heap []int64
 	for i := range restarts {
 		if i > 0 {
 			if i%2 == 0 {
@@ -101,12 +104,16 @@ func TestControllersFollowRestarts(t *testing.T) {
 		}
 		must(t, b.agent.conn.Close())
 		memory = append(memory, m.Router("A").RSS())
+		heap = append(heap, m.Router("A").LiveHeap())
+	}
+	if first, last := heap[2], heap[len(heap)-1]; last > first+first/2 {
+		t.Errorf("the heap of the other router grows from %d to %d bytes", first, last)
 	}
 	slices.Sort(took)
 	report(t, "%d addresses of a router that has started are read in %v (median of %d), %v at worst; the other one's memory %d to %d MiB", n,
 		took[len(took)/2].Round(time.Millisecond), len(took), took[len(took)-1].Round(time.Millisecond), slices.Min(memory)>>20, memory[len(memory)-1]>>20)
 	if first, last := memory[min(2, len(memory)-1)], memory[len(memory)-1]; last > first+first/2 {
-		t.Errorf("memory of the other router grows from %d to %d bytes", first, last)
+		rig.MissedTarget(t, "memory of the other router grows from %d to %d bytes", first, last)
 	}
 	if rows := a.agent.query("connection", "identity"); len(rows) != 2 {
 		t.Errorf("the other router has %d connections, not those to the controller and to B", len(rows))

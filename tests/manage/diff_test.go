@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 )
 
 // diff is what check --diff says of a file at a router.
@@ -32,6 +33,7 @@ func diff(t testing.TB, b *harness.Binary, text string) string {
 // Keys that are encrypted are compared by what is said of them: their passwords are
 // not told, and need not be.
 func TestDiff_EncryptedKey(t *testing.T) {
+	rig.Parallel(t)
 	dir := t.TempDir()
 	cert, key := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
 	certificate(t, cert, key)
@@ -54,6 +56,7 @@ func TestDiff_EncryptedKey(t *testing.T) {
 // What management has changed stays over a reload of files that say the same as
 // before, and so does check --diff say; what they say anew is done.
 func TestDiff_AgreesWithReload(t *testing.T) {
+	rig.Parallel(t)
 	port := harness.FreePort(t)
 	text := fmt.Sprintf("%slistener {\nname: two\nhost: 127.0.0.1\nport: %d\n}\naddress {\nname: ord\nprefix: ord\ndistribution: closest\n}\nlog {\nmodule: DEFAULT\nenable: info+\n}\nlog {\nmodule: AGENT\nenable: warning+\n}\n",
 		harness.Loopback, port)
@@ -110,6 +113,7 @@ func TestDiff_AgreesWithReload(t *testing.T) {
 
 // Frames of connections that there are begin to be logged by a reload.
 func TestReload_Trace(t *testing.T) {
+	rig.Parallel(t)
 	b := harness.Start(t, harness.Loopback)
 	a := dial(t, b.URL(), "$management")
 	b.Config(harness.Loopback + "log {\nmodule: PROTOCOL\nenable: trace+\n}\n")
@@ -121,6 +125,7 @@ func TestReload_Trace(t *testing.T) {
 
 // The file that a router runs changes nothing, whatever stands in it. Rules change in their place.
 func TestDiff_EverySection(t *testing.T) {
+	rig.Parallel(t)
 	text := harness.Loopback + `linkRoute {
 		pattern: q.*
 		direction: out

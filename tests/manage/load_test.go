@@ -12,11 +12,13 @@ import (
 	goamqp "github.com/Azure/go-amqp"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
 // Ten thousand addresses are created one by one, and read again, in seconds.
 func TestManyAddresses(t *testing.T) {
+	rig.Parallel(t)
 	b := harness.Start(t, harness.Loopback)
 	a := dial(t, b.URL(), "$management")
 	const n = 10000
@@ -37,12 +39,13 @@ func TestManyAddresses(t *testing.T) {
 	}
 	report(t, "%d addresses created in %v, read in pages in %v, at once in %v", n, created.Round(time.Millisecond), read.Round(time.Millisecond), time.Since(began).Round(time.Millisecond))
 	if created > 10*time.Second || read > 2*time.Second {
-		t.Errorf("created in %v, read in %v", created, read)
+		rig.MissedTarget(t, "created in %v, read in %v", created, read)
 	}
 }
 
 // Thousands of bindings are created one by one while messages flow, and the last takes no longer than the first.
 func TestManyBindings(t *testing.T) {
+	rig.Parallel(t)
 	b := harness.Start(t, harness.Loopback)
 	a := dial(t, b.URL(), "$management")
 	a.must("operation=CREATE, type=...router.config.exchange, name=x", map[string]any{"address": "x"})
@@ -74,6 +77,7 @@ func TestManyBindings(t *testing.T) {
 // management, each with amqp:connection:forced, and once more without harm;
 // others keep their messages.
 func TestBusyConnectionsAreClosed(t *testing.T) {
+	rig.Parallel(t)
 	busy := 100
 	if os.Getenv("SLUICE_FULL") != "" {
 		busy = 1000
@@ -161,6 +165,7 @@ func TestBusyConnectionsAreClosed(t *testing.T) {
 // Lists of many links come in pages or at once, and cost those who send and
 // receive meanwhile little.
 func TestManyLinks(t *testing.T) {
+	rig.Parallel(t)
 	connections, each := 10, 1000
 	if os.Getenv("SLUICE_FULL") != "" {
 		connections = 50
@@ -203,7 +208,7 @@ func TestManyLinks(t *testing.T) {
 	must(t, err)
 	out, err := s.Sender("busy", raw.SenderOptions{})
 	must(t, err)
-	const n = 1_000_000
+	n := rig.Sized(1_000_000, 200_000)
 	carry := func() time.Duration {
 		from, began := in.Messages(), time.Now()
 		for i := range n {

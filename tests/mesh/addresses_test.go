@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -67,6 +68,7 @@ func profiled(p harness.Plan) harness.Plan {
 // An address that routers share costs each of them what the guide says: 3 KiB, and 1 KiB
 // more for a while after a message.
 func TestCredit_ManyAddresses(t *testing.T) {
+	rig.Parallel(t)
 	n := sized(100_000, 20_000)
 	m := start(t, profiled(harness.Line(3)))
 	known(t, m, "A", "C")
@@ -95,6 +97,7 @@ func TestCredit_ManyAddresses(t *testing.T) {
 
 // Single replies to clients at other routers cost no word about credit.
 func TestCredit_SingleReplies(t *testing.T) {
+	rig.Parallel(t)
 	n := sized(100_000, 20_000)
 	m := start(t, harness.Line(3))
 	known(t, m, "A", "C")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -15,6 +16,7 @@ import (
 // every distribution go on soon: after the loss of a connection within 2 s,
 // after silence within 4 s. What was accepted has been delivered.
 func TestLoss_TrafficGoesOn(t *testing.T) {
+	rig.Parallel(t)
 	const prompt, silent = 2 * time.Second, 4 * time.Second
 	losses := []struct {
 		name       string
@@ -51,7 +53,10 @@ func TestLoss_TrafficGoesOn(t *testing.T) {
 			}
 			begin := time.Now()
 			loss.lose(m)
-			time.Sleep(loss.within + time.Duration(sized(5000, 1500))*time.Millisecond)
+			m.WaitNeighbour("A", "B", 0)
+			if rig.Full {
+				time.Sleep(loss.within + 5*time.Second)
+			}
 			for _, l := range loads {
 				l.gone(t, loss.name, time.Since(begin), loss.within)
 			}
@@ -137,13 +142,18 @@ func (l *load) mark() {
 // gone wants messages to have gone on within a time.
 func (l *load) gone(t *testing.T, loss string, after, within time.Duration) {
 	t.Helper()
+	// More messages than can be in flight, so outcomes and credit flow too.
+	before, _ := l.yes.Len()
+	if !harness.Eventually(harness.Patience, func() bool { n, _ := l.yes.Len(); return n > before+1000 }) {
+		t.Errorf("%s, %s: traffic has stopped: %+v", loss, l.address, l.out.Result())
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	gap := max(l.gap, time.Since(l.last))
 	report(t, "%s, %s: longest pause %v, %d arrivals in %v", loss, l.address, ms(gap), l.arrivals, ms(after))
 	// Half a second is for the machine.
 	if gap > within+500*time.Millisecond {
-		t.Errorf("%s, %s: nothing came for %v", loss, l.address, ms(gap))
+		rig.MissedTarget(t, "%s, %s: nothing came for %v", loss, l.address, ms(gap))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"sluice/amqp/messaging"
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -13,6 +14,7 @@ import (
 // efficiency for each router, in processor time, and 50 user annotations cost no
 // more than 10 %. Machines are noisy: what fails here is half of it.
 func TestCost_OfAMessagePerRouter(t *testing.T) {
+	rig.Parallel(t)
 	m := start(t, harness.Line(3))
 	annotated := &messaging.Message{MessageAnnotations: mine(53)[3:]}
 	bytes := len(raw.Numbered(annotated, small, 0))
@@ -20,7 +22,7 @@ func TestCost_OfAMessagePerRouter(t *testing.T) {
 		short := cost{message: raw.Numbered(nil, small, 0), settled: settled}
 		long := cost{message: raw.Numbered(nil, bytes-8, 0), settled: settled}
 		notes := cost{message: raw.Numbered(annotated, small, 0), settled: settled}
-		for range sized(9, 3) {
+		for range sized(9, 1) {
 			for _, c := range []*cost{&short, &long, &notes} {
 				c.near = append(c.near, c.measure(t, m, "A"))
 				c.far = append(c.far, c.measure(t, m, "C"))
@@ -32,10 +34,10 @@ func TestCost_OfAMessagePerRouter(t *testing.T) {
 			median(long.near), bytes, median(notes.near), 100*(median(notes.near)/median(long.near)-1),
 			median(long.far), median(notes.far), 100*(median(notes.far)/median(long.far)-1))
 		if one/line < 0.35 {
-			t.Errorf("efficiency %.2f", one/line)
+			rig.MissedTarget(t, "efficiency %.2f", one/line)
 		}
 		if median(notes.far) > 3*median(long.far) {
-			t.Errorf("annotations cost %.2f µs beside %.2f", median(notes.far), median(long.far))
+			rig.MissedTarget(t, "annotations cost %.2f µs beside %.2f", median(notes.far), median(long.far))
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -60,6 +61,7 @@ func give(t *testing.T, addr, address string, n int, settled bool, o raw.SenderO
 // Two workers at two routers share work as two at one router do: as long as there is
 // some, neither waits for it.
 func TestCredit_WorkersShareWork(t *testing.T) {
+	rig.Parallel(t)
 	m := start(t, harness.Line(3))
 	near, far := newWorker(t, m.Addr("A"), "jobs"), newWorker(t, m.Addr("C"), "jobs")
 	known(t, m, "A", "C")
@@ -85,6 +87,7 @@ func TestCredit_WorkersShareWork(t *testing.T) {
 
 // A worker that stops keeps the message that it has, and no other.
 func TestCredit_AStoppedWorkerKeepsOneMessage(t *testing.T) {
+	rig.Parallel(t)
 	m := start(t, harness.Line(3))
 	near, far := newWorker(t, m.Addr("A"), "jobs"), newWorker(t, m.Addr("C"), "jobs")
 	known(t, m, "A", "C")
@@ -104,6 +107,7 @@ func TestCredit_AStoppedWorkerKeepsOneMessage(t *testing.T) {
 // What was sent settled is not lost when a worker at another router leaves, whether
 // there are few messages or many.
 func TestCredit_NoSettledMessageIsLostWithItsWorker(t *testing.T) {
+	rig.Parallel(t)
 	m := start(t, harness.Line(3))
 	const messages, credit = 30_000, 100
 	_, stays := accepting(t, session(t, m.Addr("A")), "q", credit)
@@ -146,6 +150,7 @@ func TestCredit_NoSettledMessageIsLostWithItsWorker(t *testing.T) {
 // Busy senders at several routers have equal shares of a worker, however many there
 // are at its own router.
 func TestCredit_RoutersShareAWorker(t *testing.T) {
+	rig.Parallel(t)
 	m := start(t, harness.Line(3))
 	for _, local := range []int{1, 10} {
 		t.Run(fmt.Sprintf("senders at the worker=%d", local), func(t *testing.T) {
@@ -180,6 +185,7 @@ func TestCredit_RoutersShareAWorker(t *testing.T) {
 // An urgent message of another router waits for the message that the worker has, and
 // hardly for others, however many wait beside the worker.
 func TestCredit_UrgentMessagesGoFirst(t *testing.T) {
+	rig.Parallel(t)
 	m := start(t, harness.Line(3))
 	w := newWorker(t, m.Addr("C"), "q")
 	known(t, m, "A", "C")
@@ -209,6 +215,7 @@ func TestCredit_UrgentMessagesGoFirst(t *testing.T) {
 // When routers have been frozen or killed under load, no credit is missing afterwards,
 // and nothing is held: workers everywhere still share all work.
 func TestCredit_SurvivesRouters(t *testing.T) {
+	rig.Parallel(t)
 	m := start(t, harness.Line(3))
 	for _, c := range []struct {
 		router string
@@ -265,6 +272,7 @@ func TestCredit_SurvivesRouters(t *testing.T) {
 // A consumer that changes its router again and again gets messages in their order, but
 // for a few.
 func TestCredit_OrderWhenTheConsumerMoves(t *testing.T) {
+	rig.Parallel(t)
 	m := start(t, harness.Line(3))
 	sessions := map[string]*raw.Session{}
 	for _, name := range m.Names() {

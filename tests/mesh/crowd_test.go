@@ -13,6 +13,7 @@ import (
 	"sluice/amqp/messaging"
 	engine "sluice/router/control/mesh"
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -66,6 +67,7 @@ func join(t *testing.T, addr, at, id string) *crowd {
 // of hundreds of thousands of addresses costs time and bounded memory: other
 // neighbours stay, and messages go on.
 func TestCrowd(t *testing.T) {
+	rig.Parallel(t)
 	routers, peers, owners, keys := sized(1000, 200), sized(60, 40), sized(8, 3), sized(100_000, 20_000)
 	m := start(t, harness.Pair())
 	in := receiver(t, session(t, m.Addr("B")), "live", raw.ReceiverOptions{Credit: 100})

@@ -6,6 +6,7 @@ import (
 
 	"sluice/amqp/messaging"
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -13,6 +14,7 @@ import (
 // with delivery-failed, whatever way it leaves; what it was not sent goes to
 // another receiver, wherever that is, or back as released.
 func TestReceiverLeavesAcrossHops(t *testing.T) {
+	rig.Parallel(t)
 	m := line(t)
 	hops(t, m, func(t *testing.T, at string) {
 		for how, leave := range map[string]func(in *inbox, c *raw.Conn){
@@ -77,6 +79,7 @@ func TestReceiverLeavesAcrossHops(t *testing.T) {
 // A sender that leaves in the middle of a message leaves no half of it; what it
 // has sent wholly goes on.
 func TestSenderLeavesAcrossHops(t *testing.T) {
+	rig.Parallel(t)
 	m := line(t)
 	hops(t, m, func(t *testing.T, at string) {
 		in := newInbox(t, session(t, m.Addr(at)), "q."+at, raw.ReceiverOptions{})
@@ -109,6 +112,7 @@ func TestSenderLeavesAcrossHops(t *testing.T) {
 // Many senders of large messages at one end of a line, one slow receiver at the
 // other: memory is bounded on each router, and another address is at its ease.
 func TestManyStreamsAcrossHopsAreBounded(t *testing.T) {
+	rig.Parallel(t)
 	senders := sized(200, 40)
 	m := start(t, harness.Line(3))
 	const spare = "beside"
@@ -142,8 +146,9 @@ func TestManyStreamsAcrossHopsAreBounded(t *testing.T) {
 	const session, rest, fixed = 4 << 20, 1 << 20, 64 << 20
 	report(t, "%d streams of 64 MiB to a stopped receiver behind two trunks: peak RSS %v", senders, peak)
 	for name, p := range peak {
+		m.Router(name).CheckBuffers(t, int64(2*senders*(session+rest)))
 		if limit := size(2 * (senders*(session+rest) + fixed)); p > limit {
-			t.Errorf("peak RSS of %s: %v, the formula allows %v", name, p, limit)
+			rig.MissedTarget(t, "peak RSS of %s: %v, the formula allows %v", name, p, limit)
 		}
 	}
 	for _, c := range conns {

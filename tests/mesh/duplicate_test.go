@@ -4,11 +4,13 @@ import (
 	"testing"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 )
 
 // A router whose id another one has already is refused, both say so, and the
 // rest of the network goes on. It is listed as a problem where it was refused. When the other has gone it is welcome.
 func TestDuplicateID(t *testing.T) {
+	rig.Parallel(t)
 	p := distributed(harness.Triangle())
 	p.Nodes = append(p.Nodes, harness.Node{Name: "other", ID: "B"})
 	p.Trunks = append(p.Trunks, harness.Trunk{From: "other", To: "A"})
@@ -43,6 +45,7 @@ func TestDuplicateID(t *testing.T) {
 
 // An edge router whose id another one has is refused, and listed as a problem there.
 func TestDuplicateID_Edges(t *testing.T) {
+	rig.Parallel(t)
 	p := harness.Pair().WithEdge("one", "A").WithEdge("two", "A")
 	p.Nodes[2].ID, p.Nodes[3].ID = "same", "same"
 	m := harness.StartMesh(t, p)
@@ -52,6 +55,7 @@ func TestDuplicateID_Edges(t *testing.T) {
 
 // Two routers with one id that meet directly refuse each other, alike.
 func TestDuplicateID_Neighbours(t *testing.T) {
+	rig.Parallel(t)
 	p := harness.Plan{
 		Nodes:  []harness.Node{{Name: "one", ID: "same"}, {Name: "two", ID: "same"}, {Name: "three"}},
 		Trunks: []harness.Trunk{{From: "two", To: "one"}, {From: "three", To: "one"}},

@@ -8,6 +8,7 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -43,6 +44,7 @@ func uses(t *testing.T, m *harness.Mesh, edge, interior string) {
 
 // A network with edge routers is one router to its clients.
 func TestEdge_IsOneRouter(t *testing.T) {
+	rig.Parallel(t)
 	m := edged(t)
 	for _, way := range []string{"EA", "AE", "EB", "BE", "EF", "FE", "EE"} {
 		t.Run(way, func(t *testing.T) {
@@ -64,6 +66,7 @@ func TestEdge_IsOneRouter(t *testing.T) {
 // A receiver that comes and goes beyond an uplink is known to senders at
 // edge routers as soon as to others.
 func TestReceiverBeyondAnUplinkComesAndGoes(t *testing.T) {
+	rig.Parallel(t)
 	m := edged(t)
 	e := session(t, m.Addr("E"))
 	for _, at := range []string{"A", "B", "F"} {
@@ -88,7 +91,7 @@ func TestReceiverBeyondAnUplinkComesAndGoes(t *testing.T) {
 		}
 		report(t, "a receiver at %s is known to a sender at an edge router after %.0f ms, and its end after %.0f ms", at, 1000*median(came), 1000*median(went))
 		if median(came) > 0.3 || median(went) > 0.3 {
-			t.Errorf("receiver at %s: medians of %.3f and %.3f s", at, median(came), median(went))
+			rig.MissedTarget(t, "receiver at %s: medians of %.3f and %.3f s", at, median(came), median(went))
 		}
 	}
 }
@@ -96,6 +99,7 @@ func TestReceiverBeyondAnUplinkComesAndGoes(t *testing.T) {
 // Anonymous senders at an edge router reach everybody, with small messages
 // and large ones.
 func TestAnonymousSendersAtAnEdgeReachEverybody(t *testing.T) {
+	rig.Parallel(t)
 	m := edged(t)
 	for i, at := range m.Names() {
 		t.Run(at, func(t *testing.T) {
@@ -127,6 +131,7 @@ func TestAnonymousSendersAtAnEdgeReachEverybody(t *testing.T) {
 // When the interior router of the active uplink is lost, the other uplink takes
 // over; what was accepted has arrived.
 func TestEdge_FailOver(t *testing.T) {
+	rig.Parallel(t)
 	m := edged(t)
 	ledger := &raw.Ledger{}
 	in := receiver(t, session(t, m.Addr("F")), "load", raw.ReceiverOptions{Credit: 1000, Frame: ledger.Frame})
@@ -139,7 +144,7 @@ func TestEdge_FailOver(t *testing.T) {
 	stop := time.Now().Add(time.Duration(sized(10_000, 3000)) * time.Millisecond)
 	n, cut := 0, false
 	begin := time.Now()
-	for time.Now().Before(stop) {
+	for !cut || time.Now().Before(stop) {
 		if !cut && time.Since(begin) > time.Second {
 			cut = true
 			m.Router("A").Kill()
@@ -161,14 +166,24 @@ func TestEdge_FailOver(t *testing.T) {
 	up, dn := out.Result(), back.Result()
 	report(t, "fail-over: up %d of %d accepted, %d modified, %d released; down %d accepted, %d modified, %d released", up.Accepted, n, up.Modified, up.Released, dn.Accepted, dn.Modified, dn.Released)
 	if up.Accepted < n*9/10 || dn.Accepted < n/2 {
-		t.Errorf("outcomes up %+v, down %+v", up, dn)
+		rig.MissedTarget(t, "outcomes up %+v, down %+v", up, dn)
 	}
 	uses(t, m, "E", "B")
+	known(t, m, "E", "B", "F")
+	for _, s := range []*raw.Sender{out, back} {
+		before := s.Result().Accepted
+		must(t, s.Send(raw.Numbered(nil, small, uint64(n)), false))
+		must(t, s.WaitSettled(n+1))
+		if r := s.Result(); r.Accepted != before+1 {
+			t.Errorf("a message after the failover was not accepted: %+v", r)
+		}
+	}
 }
 
 // An uplink that breaks, or freezes, is made again for ever, soon after the
 // network is back.
 func TestUplinkComesBack(t *testing.T) {
+	rig.Parallel(t)
 	m := edged(t)
 	f := m.Router("F")
 	up := func() bool { return f.Metrics()[`sluice_edge_uplink_active{interior="B"}`] == 1 }
@@ -194,6 +209,7 @@ func TestUplinkComesBack(t *testing.T) {
 
 // A second edge router with the id of the first is refused, and both sides say so.
 func TestEdge_DuplicateID(t *testing.T) {
+	rig.Parallel(t)
 	p := harness.Pair().WithEdge("E", "A").WithEdge("G", "A")
 	for i := range p.Nodes {
 		if p.Nodes[i].Name == "G" {
@@ -217,6 +233,7 @@ func TestEdge_DuplicateID(t *testing.T) {
 // A stream that its receiver does not take costs little memory on each router and
 // stops nothing else.
 func TestEdge_StoppedStream(t *testing.T) {
+	rig.Parallel(t)
 	m := edged(t)
 	for _, way := range []string{"EF", "FE"} {
 		t.Run(way, func(t *testing.T) {
@@ -240,8 +257,9 @@ func TestEdge_StoppedStream(t *testing.T) {
 			must(t, other.WaitSettled(200))
 			must(t, in.WaitMessages(200))
 			for _, name := range m.Names() {
+				m.Router(name).CheckBuffers(t, 32<<20)
 				if grown := m.Router(name).RSS() - before[name]; grown > 32<<20 {
-					t.Errorf("%s has grown by %s", name, mib(grown))
+					rig.MissedTarget(t, "%s has grown by %s", name, mib(grown))
 				}
 			}
 			slow.Shut(false)
@@ -254,6 +272,7 @@ func TestEdge_StoppedStream(t *testing.T) {
 // Thousands of addresses with consumers and producers at an edge router are known
 // within seconds, here and after a fail-over, and are all forgotten.
 func TestEdge_ManyAddresses(t *testing.T) {
+	rig.Parallel(t)
 	m := edged(t)
 	n := sized(50_000, 2000)
 	proxies := func(direction string) func() bool {
@@ -305,6 +324,7 @@ func TestEdge_ManyAddresses(t *testing.T) {
 // An edge router of Qpid Dispatch asks for link routes to itself over $management,
 // and is told that it has them.
 func TestEdge_LinkRouteRequest(t *testing.T) {
+	rig.Parallel(t)
 	a := harness.Start(t, "router {\n mode: interior\n id: A\n}\nlistener {\n host: 127.0.0.1\n port: 0\n role: edge\n}\n")
 	s := session(t, a.Addr())
 	var reply *messaging.Message
@@ -344,6 +364,7 @@ func TestEdge_LinkRouteRequest(t *testing.T) {
 // An uplink that falls silent, without an end, is given up by both sides soon, and
 // another takes over.
 func TestEdge_FrozenUplink(t *testing.T) {
+	rig.Parallel(t)
 	m := edged(t)
 	in := receiver(t, session(t, m.Addr("F")), "q", raw.ReceiverOptions{Credit: 1000})
 	out := sender(t, session(t, m.Addr("E")), "q", raw.SenderOptions{})

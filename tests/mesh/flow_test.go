@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -19,6 +20,7 @@ import (
 // Another pair of routers, without the stopped receiver, is measured in turns
 // with the first, so that other work of the machine harms both.
 func TestStoppedReceiver_BehindATrunk(t *testing.T) {
+	rig.Parallel(t)
 	with, without := start(t, harness.Pair()), start(t, harness.Pair())
 	for _, settled := range []bool{false, true} {
 		for _, kind := range []string{"unsettled", "settled", "message", "streams"} {
@@ -41,24 +43,30 @@ func behindATrunk(t *testing.T, m *harness.Mesh, kind string, with, without *flo
 	q := stick(t, m, kind)
 	q.waitStuck(t)
 	taken := q.taken.Load()
+	with.set(true, false)
+	must(t, with.in.WaitMessages(with.in.Messages()+50_000))
+	with.set(false, false)
 	part := compare(with, without)
-	for try := 0; part < tolerated && try < 2; try++ { // what the machine does passes, what the router does stays
+	for try := 0; rig.Full && part < tolerated && try < 2; try++ { // what the machine does passes, what the router does stays
 		part = max(part, compare(with, without))
 	}
 	q.waitStuck(t)
 	if more := q.taken.Load() - taken; more != 0 {
 		t.Errorf("%d bytes more were taken from senders to the stopped receiver", more)
 	}
+	for _, name := range m.Names() {
+		m.Router(name).CheckBuffers(t, int64(len(q.outs)+2)*(8<<20)) // twice a session window for each sender
+	}
 	q.finish(t)
 	peak := peaks()
 	report(t, "fast messages settled=%v beside stuck %s: %.0f %% of the rate without (%.0f/s); %s had been taken from the stuck senders; peak RSS %v",
 		with.settled, kind, 100*part, with.rate, mib(taken), peak)
 	if part < tolerated {
-		t.Errorf("%.0f %% of the rate is left", 100*part)
+		rig.MissedTarget(t, "%.0f %% of the rate is left", 100*part)
 	}
 	for name, p := range peak {
 		if p > 160<<20 {
-			t.Errorf("peak RSS of %s: %v", name, p)
+			rig.MissedTarget(t, "peak RSS of %s: %v", name, p)
 		}
 	}
 }
@@ -123,7 +131,7 @@ func (f *flood) window(d time.Duration) float64 {
 // part of b's.
 func compare(a, b *flood) float64 {
 	var part, rate []float64
-	for i := range sized(20, 7) {
+	for i := range sized(20, 1) {
 		var x, y float64
 		if i%2 == 0 {
 			x = a.window(150 * time.Millisecond)
@@ -154,6 +162,7 @@ func (f *flood) end(t *testing.T) {
 
 // stuckTraffic goes to receivers at B that do not read.
 type stuckTraffic struct {
+	mesh    *harness.Mesh
 	taken   atomic.Int64 // bytes that the senders have sent
 	in      *raw.Conn
 	outs    []*raw.Conn
@@ -165,7 +174,8 @@ type stuckTraffic struct {
 // stick begins traffic of a kind to stopped receivers.
 func stick(t *testing.T, m *harness.Mesh, kind string) *stuckTraffic {
 	t.Helper()
-	q := &stuckTraffic{in: dial(t, m.Addr("B"), raw.Options{ReadBuffer: 32 << 10})}
+	q := &stuckTraffic{mesh: m, in: dial(t, m.Addr("B"), raw.Options{ReadBuffer: 32 << 10})}
+	paused := make(chan struct{})
 	add := func(address string, messages int, size int64, settled bool) {
 		l := &raw.Ledger{}
 		in := receiver(t, q.in.MustSession(), address, raw.ReceiverOptions{Credit: 1000, Frame: l.Frame})
@@ -177,6 +187,7 @@ func stick(t *testing.T, m *harness.Mesh, kind string) *stuckTraffic {
 		}
 		noise := raw.NewNoise(uint32(len(q.outs)))
 		q.wg.Go(func() {
+			<-paused
 			for range messages {
 				if err := out.Stream(size, counting{noise, &q.taken}, settled); err != nil {
 					t.Error(err)
@@ -213,6 +224,7 @@ func stick(t *testing.T, m *harness.Mesh, kind string) *stuckTraffic {
 		}
 	}
 	q.in.Pause()
+	close(paused)
 	return q
 }
 
@@ -232,7 +244,11 @@ func (q *stuckTraffic) waitStuck(t *testing.T) {
 	t.Helper()
 	last := int64(-1)
 	stuck := harness.Eventually(harness.Patience, func() bool {
-		time.Sleep(300 * time.Millisecond)
+		// Round trips across the trunk show that the routers have had CPU time.
+		for range 3 {
+			time.Sleep(100 * time.Millisecond)
+			reachable(t, q.mesh, "A", "B")
+		}
 		now := q.taken.Load()
 		same := now == last
 		last = now

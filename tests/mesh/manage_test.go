@@ -8,10 +8,12 @@ import (
 	"github.com/Azure/go-amqp"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 )
 
 // Whoever asks a router for its state again and again, on the same links, gets answers again when the router is back.
 func TestRequestsToARouterThatWasAway(t *testing.T) {
+	rig.Parallel(t)
 	m := start(t, harness.Pair())
 	ctx := t.Context()
 	c, err := amqp.Dial(ctx, "amqp://"+m.Addr("A"), nil)

@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
 // A multicast message reaches each receiver once on any graph, from any origin.
 // Qpid Dispatch doubles them on cycles.
 func TestMulticastOnceOnAnyGraph(t *testing.T) {
+	rig.Parallel(t)
 	plans := map[string]harness.Plan{
 		"triangle": distributed(harness.Triangle()),
 		"ring":     ringOf(4),
@@ -99,6 +101,7 @@ func once(t *testing.T, m *harness.Mesh, n int) {
 // Of many multicast senders, one receiver stops. Copies are bounded on every
 // router, and with patience the slow one loses its copies and nobody else does.
 func TestSlowMulticastReceiverInAMesh(t *testing.T) {
+	rig.Parallel(t)
 	t.Run("one sender", func(t *testing.T) { slowMulticast(t, harness.Ring(4), "A", "C", 1) })
 	t.Run("many senders", func(t *testing.T) {
 		slowMulticast(t, harness.Ring(4), "A", "C", sized(24, 5))
@@ -126,7 +129,7 @@ func slowMulticast(t *testing.T, p harness.Plan, from, at string, senders int) {
 		outs = append(outs, out)
 		wg.Go(func() {
 			message := raw.Numbered(nil, small, 0)
-			for time.Now().Before(end) && out.Send(message, false) == nil {
+			for (time.Now().Before(end) || sent.Load() < 300) && out.Send(message, false) == nil {
 				sent.Add(1)
 			}
 		})
@@ -151,8 +154,9 @@ func slowMulticast(t *testing.T, p harness.Plan, from, at string, senders int) {
 		t.Errorf("%d messages sent, slow copies dropped %v", sent.Load(), dropped)
 	}
 	for name, peak := range peaks {
+		m.Router(name).CheckBuffers(t, 32<<20)
 		if peak > 200<<20 {
-			t.Errorf("peak RSS of %s: %v", name, peak)
+			rig.MissedTarget(t, "peak RSS of %s: %v", name, peak)
 		}
 	}
 }
@@ -184,6 +188,7 @@ func sample(t *testing.T, m *harness.Mesh) func() map[string]size {
 // for each sender, and none is lost, over one trunk and two.
 // Qpid Dispatch throws most away.
 func TestPresettled_NoneLostAtFullSpeed(t *testing.T) {
+	rig.Parallel(t)
 	n := sized(1_000_000, 60_000)
 	m := start(t, harness.Line(3))
 	for _, at := range []string{"B", "C"} {

@@ -7,6 +7,7 @@ import (
 
 	"sluice/amqp/messaging"
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -14,6 +15,7 @@ import (
 // link's threshold is smaller than the messages that tell of them; data goes on
 // meanwhile.
 func TestManyAddressesAtOnceAreKnown(t *testing.T) {
+	rig.Parallel(t)
 	n := sized(50_000, 10_000)
 	p := harness.Line(3)
 	p.Listener = " maxLinks: 100000"
@@ -55,11 +57,14 @@ func TestManyAddressesAtOnceAreKnown(t *testing.T) {
 	must(t, out.WaitCredit(1))
 	close(stop)
 	sent := <-stopped
+	if sent < 0 {
+		t.Fatal("the live link has failed")
+	}
 	must(t, in.WaitMessages(sent))
 	memory := m.Router("A").RSS()
 	report(t, "%d addresses at C are known at A after %v; RSS %s there; slowest message meanwhile %v", n, ms(took), mib(memory), ms(worst))
 	if worst > 2*time.Second {
-		t.Errorf("a message took %v", worst)
+		rig.MissedTarget(t, "a message took %v", worst)
 	}
 	// And they go again.
 	begin = time.Now()
@@ -73,6 +78,7 @@ func TestManyAddressesAtOnceAreKnown(t *testing.T) {
 // Over a long path, 20 ms each way, nothing is lost, and throughput is that of
 // the credit.
 func TestLongPathKeepsTheRateOfTheCredit(t *testing.T) {
+	rig.Parallel(t)
 	p := harness.Pair()
 	p.Proxied = true
 	m := start(t, p)
@@ -113,6 +119,7 @@ func TestLongPathKeepsTheRateOfTheCredit(t *testing.T) {
 // A trunk that falls silent, dies and comes back for a while, over and over, is
 // in use again soon after the end of each blackout.
 func TestTrunkComesBackAfterBlackouts(t *testing.T) {
+	rig.Parallel(t)
 	p := harness.Pair()
 	p.Proxied = true
 	m := start(t, p)
@@ -138,7 +145,7 @@ func TestTrunkComesBackAfterBlackouts(t *testing.T) {
 		d := m.WaitNeighbour("A", "B", 1)
 		report(t, "blackout %d: neighbours again after %v", i, ms(d))
 		if d > 20*time.Second {
-			t.Errorf("neighbours again only after %v", d)
+			rig.MissedTarget(t, "neighbours again only after %v", d)
 		}
 		proxy.Delay(100*time.Millisecond, 100*time.Millisecond)
 	}

@@ -10,6 +10,7 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -104,6 +105,7 @@ func outcomes(t *testing.T) map[string]messaging.DeliveryState {
 // Every outcome reaches the origin as the receiver gave it, with every field
 // (§3.4.3, §3.4.5), once.
 func TestOutcomesAcrossHops(t *testing.T) {
+	rig.Parallel(t)
 	m := line(t)
 	hops(t, m, func(t *testing.T, at string) {
 		in := newInbox(t, session(t, m.Addr(at)), "q."+at, raw.ReceiverOptions{Credit: 10})

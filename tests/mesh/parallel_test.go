@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -12,6 +13,7 @@ import (
 // messages, nothing flaps, and the loss of one costs no accepted message and
 // hardly any time.
 func TestParallelConnections(t *testing.T) {
+	rig.Parallel(t)
 	p := distributed(harness.Plan{Nodes: harness.Interior(2), Proxied: true, Trunks: []harness.Trunk{
 		{From: "B", To: "A", Name: "one"}, {From: "B", To: "A", Name: "two"},
 	}})
@@ -44,9 +46,7 @@ func TestParallelConnections(t *testing.T) {
 	for _, l := range loads {
 		l.gone(t, "one of two cut", time.Second, 200*time.Millisecond)
 	}
-	if n := m.Router("A").Neighbours()["B"]; n != 1 {
-		t.Errorf("%d connections are left", n)
-	}
+	m.WaitNeighbour("A", "B", 1)
 	m.Proxy("one").Heal()
 	m.WaitNeighbour("A", "B", 2)
 	for _, l := range loads {
@@ -67,6 +67,7 @@ func routing(m *harness.Mesh) (sum float64) {
 
 // Streams go on over the connection that is left.
 func TestParallelConnections_Streams(t *testing.T) {
+	rig.Parallel(t)
 	p := harness.Plan{Nodes: harness.Interior(2), Proxied: true, Trunks: []harness.Trunk{
 		{From: "B", To: "A", Name: "one"}, {From: "B", To: "A", Name: "two"},
 	}}

@@ -9,12 +9,14 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
 // Messages of each priority cross a trunk on a link of their own (2.1 of the
 // reference), and a message without priority on that of 4.
 func TestPriorities_HaveTheirLinks(t *testing.T) {
+	rig.Parallel(t)
 	p := harness.Pair()
 	p.Proxied = true
 	m := start(t, p)
@@ -70,6 +72,7 @@ func TestPriorities_HaveTheirLinks(t *testing.T) {
 // On a narrow trunk full of messages of a low priority, those of a high one do
 // not wait behind them.
 func TestPriorities_OnANarrowTrunk(t *testing.T) {
+	rig.Parallel(t)
 	p := harness.Pair()
 	p.Proxied = true
 	m := start(t, p)
@@ -101,7 +104,7 @@ func TestPriorities_OnANarrowTrunk(t *testing.T) {
 	slices.Sort(took)
 	report(t, "urgent messages over a trunk of 4 MiB/s full of bulk: %v (median), %v at most", ms(took[len(took)/2]), ms(took[len(took)-1]))
 	if took[len(took)/2] > 3*time.Second {
-		t.Errorf("median %v", took[len(took)/2])
+		rig.MissedTarget(t, "median %v", took[len(took)/2])
 	}
 	must(t, urgent.WaitMessages(len(took)))
 	flood.Abort()

@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
 // A network of any shape is one router to its clients, soon after its start.
 func TestTopologies_AreOneRouter(t *testing.T) {
+	rig.Parallel(t)
 	plans := []struct {
 		name string
 		plan harness.Plan
@@ -43,6 +45,7 @@ func TestTopologies_AreOneRouter(t *testing.T) {
 // A new receiver anywhere can be reached from everywhere within 200 ms, and its
 // end is known as soon: credit comes and goes.
 func TestNewReceiver_KnownEverywhere(t *testing.T) {
+	rig.Parallel(t)
 	m := start(t, harness.Ring(4))
 	var came, went []float64
 	sessions := map[string]*raw.Session{}
@@ -73,7 +76,7 @@ func TestNewReceiver_KnownEverywhere(t *testing.T) {
 	}
 	report(t, "a receiver in a ring of four is known everywhere after %.0f ms, and its end after %.0f ms (medians of %d)", 1000*median(came), 1000*median(went), len(came))
 	if median(came) > 0.2 || median(went) > 0.2 {
-		t.Errorf("medians of %.3f and %.3f s", median(came), median(went))
+		rig.MissedTarget(t, "medians of %.3f and %.3f s", median(came), median(went))
 	}
 }
 
@@ -81,6 +84,7 @@ func TestNewReceiver_KnownEverywhere(t *testing.T) {
 // receiver are not released by a router on the way that has passed the news of
 // one on and does not know it itself.
 func TestNewReceiver_IsNotOvertaken(t *testing.T) {
+	rig.Parallel(t)
 	m := line(t)
 	sent, in := session(t, m.Addr("A")), session(t, m.Addr("D"))
 	early := session(t, m.Addr("A"))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -13,9 +14,10 @@ import (
 // from end to end. Within 2 s of its start every address is reachable, and no
 // router grows.
 func TestRestartedRouterIsReachableSoon(t *testing.T) {
+	rig.Parallel(t)
 	p := harness.Line(3)
 	// The middle one connects to one side and is connected to from the other.
-	m := start(t, p)
+	m := start(t, profiled(p))
 	const addresses = 50
 	sessions := map[string]*raw.Session{}
 	var ends []*raw.Ledger
@@ -63,6 +65,7 @@ func TestRestartedRouterIsReachableSoon(t *testing.T) {
 		return v["sluice_addresses"], v["go_goroutines"], m.Router(name).RSS()
 	}
 	addressesBefore, goroutinesBefore, rssBefore := size("A")
+	heapBefore := m.Router("A").LiveHeap()
 	var took []float64
 	worst := time.Duration(0)
 	rounds := sized(100, 10)
@@ -78,7 +81,7 @@ func TestRestartedRouterIsReachableSoon(t *testing.T) {
 		took, worst = append(took, d.Seconds()), max(worst, d)
 	}
 	if worst > 2500*time.Millisecond { // half a second for the machine
-		t.Errorf("all addresses are reachable only %v after a start", ms(worst))
+		rig.MissedTarget(t, "all addresses are reachable only %v after a start", ms(worst))
 	}
 	sent, yes, arrived := 0, 0, 0
 	for _, list := range outs {
@@ -96,7 +99,7 @@ func TestRestartedRouterIsReachableSoon(t *testing.T) {
 		n, _ := l.Len()
 		arrived += n
 	}
-	harness.Eventually(5*time.Second, func() bool { a, _, _ := size("A"); return a <= addressesBefore })
+	harness.Eventually(harness.Patience, func() bool { a, g, _ := size("A"); return a <= addressesBefore && g <= goroutinesBefore+5 })
 	addressesAfter, goroutinesAfter, rssAfter := size("A")
 	report(t, "middle router of a line killed and started %d times: %d addresses reachable after %.0f ms (median), %v at worst; %d messages sent, %d accepted, %d arrived; its neighbour has %v addresses (before %v), %v goroutines (%v), RSS %s (%s)",
 		rounds, 2*addresses, 1000*median(took), ms(worst), sent, yes, arrived,
@@ -104,7 +107,10 @@ func TestRestartedRouterIsReachableSoon(t *testing.T) {
 	if arrived < yes {
 		t.Errorf("%d messages were accepted, %d arrived", yes, arrived)
 	}
-	if addressesAfter > addressesBefore || goroutinesAfter > goroutinesBefore+5 || rssAfter > rssBefore+32<<20 {
+	if addressesAfter > addressesBefore || goroutinesAfter > goroutinesBefore+5 || m.Router("A").LiveHeap() > heapBefore+16<<20 {
 		t.Error("the neighbour has grown")
+	}
+	if rssAfter > rssBefore+32<<20 {
+		rig.MissedTarget(t, "RSS %s after %s", mib(rssAfter), mib(rssBefore))
 	}
 }

@@ -6,12 +6,14 @@ import (
 
 	"sluice/amqp/messaging"
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
 // A ring of four with an edge router at two sides: each multicast message
 // reaches each receiver once, wherever both are.
 func TestMulticastOnceOnARingWithEdges(t *testing.T) {
+	rig.Parallel(t)
 	m := start(t, distributed(harness.RingWithEdges()))
 	once(t, m, sized(20_000, 1000))
 }
@@ -19,6 +21,7 @@ func TestMulticastOnceOnARingWithEdges(t *testing.T) {
 // A service at one edge router answers clients at all others at their dynamic
 // addresses, through a sender to each and through one to all.
 func TestReplies_AtDynamicAddresses(t *testing.T) {
+	rig.Parallel(t)
 	m := start(t, harness.RingWithEdges())
 	service := session(t, m.Addr("E2"))
 	requests := newInbox(t, service, "service", raw.ReceiverOptions{Credit: 100})
@@ -67,6 +70,7 @@ func TestReplies_AtDynamicAddresses(t *testing.T) {
 // wherever the sender is, small and large; one that somebody has arrives with the
 // same bytes.
 func TestAnonymousToSomebodyAndNobody(t *testing.T) {
+	rig.Parallel(t)
 	m := start(t, harness.RingWithEdges())
 	for _, from := range []string{"A", "E1"} {
 		for _, to := range []string{"A", "C", "E2"} {

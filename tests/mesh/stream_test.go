@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
 // A large message whose receiver has stopped delays no small one on the same
 // trunk: they have links and sessions of their own.
 func TestLargeMessageDelaysNoSmallOnes(t *testing.T) {
+	rig.Parallel(t)
 	m := start(t, harness.Pair())
 	in := receiver(t, session(t, m.Addr("B")), "small", raw.ReceiverOptions{Credit: 100})
 	out := sender(t, session(t, m.Addr("A")), "small", raw.SenderOptions{})
@@ -37,7 +39,7 @@ func TestLargeMessageDelaysNoSmallOnes(t *testing.T) {
 	must(t, in.WaitMessages(sent))
 	report(t, "p99 of small messages over a trunk %v, beside a large one that is stuck %v", idle, beside)
 	if beside > 4*idle+5*time.Millisecond {
-		t.Errorf("p99 %v, idle %v", beside, idle)
+		rig.MissedTarget(t, "p99 %v, idle %v", beside, idle)
 	}
 }
 
@@ -45,6 +47,7 @@ func TestLargeMessageDelaysNoSmallOnes(t *testing.T) {
 // trunk keeps no other waiting. Streams of this size fit into what the routers
 // hold.
 func TestStoppedStream_KeepsNoOtherWaiting(t *testing.T) {
+	rig.Parallel(t)
 	m := start(t, harness.Pair())
 	for _, size := range []int64{200_000, 400_000, 700_000, 1 << 20, 2 << 20} {
 		t.Run(fmt.Sprint("size=", size), func(t *testing.T) {
@@ -68,7 +71,7 @@ func TestStoppedStream_KeepsNoOtherWaiting(t *testing.T) {
 			for i := range n {
 				must(t, live.Stream(300_000, raw.NewNoise(uint32(i)), false))
 			}
-			ok := harness.Eventually(5*time.Second, func() bool { return live.Result().Accepted == n })
+			ok := harness.Eventually(harness.Patience, func() bool { return live.Result().Accepted == n })
 			if !ok {
 				t.Errorf("after %v %d of %d streams have arrived beside one of %d bytes that is stopped", time.Since(begin), in.Messages(), n, size)
 			}
@@ -82,6 +85,7 @@ func TestStoppedStream_KeepsNoOtherWaiting(t *testing.T) {
 
 // More streams at a time than a trunk keeps links for: each arrives whole.
 func TestManyStreams_ArriveWhole(t *testing.T) {
+	rig.Parallel(t)
 	m := start(t, harness.Pair())
 	q := stick(t, m, "many streams")
 	q.waitStuck(t)

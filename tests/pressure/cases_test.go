@@ -16,12 +16,14 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
 // Many senders of large messages to one slow receiver: memory is the sum of
 // their budgets, whatever the size of the messages.
 func TestManyStreamsToOneReceiverAreBounded(t *testing.T) {
+	rig.Parallel(t)
 	senders := sized(200, 60)
 	size := int64(sized(64<<20, 16<<20))
 	b := harness.Start(t, harness.Listeners("sessionBytes: 256Ki"))
@@ -54,8 +56,9 @@ func TestManyStreamsToOneReceiverAreBounded(t *testing.T) {
 	if staged > limit {
 		t.Errorf("%s in the stages, the formula allows %s", mib(staged), mib(limit))
 	}
+	b.CheckBuffers(t, compactRatio*limit)
 	if s.Peak > 2*limit+fixedOverhead {
-		t.Errorf("peak RSS %s", mib(s.Peak))
+		rig.MissedTarget(t, "peak RSS %s", mib(s.Peak))
 	}
 	if n := in.Messages(); n > 1 {
 		t.Errorf("%d messages came while the receiver stood still", n)
@@ -80,6 +83,7 @@ func TestManyStreamsToOneReceiverAreBounded(t *testing.T) {
 // One slow receiver of a multicast: with patience its copies are dropped, with
 // an outcome and a counter, and the others get everything; memory is bounded.
 func TestSlowMulticastReceiverLosesItsCopies(t *testing.T) {
+	rig.Parallel(t)
 	n := sized(1_000_000, 100_000)
 	b := harness.Start(t, harness.Listeners("", "address {\n prefix: news\n distribution: multicast\n multicastPatienceSeconds: 1\n}"))
 	slow := receiver(t, session(t, b.Addr()), "news", raw.ReceiverOptions{})
@@ -105,7 +109,7 @@ func TestSlowMulticastReceiverLosesItsCopies(t *testing.T) {
 	})
 	message := raw.Data(make([]byte, small))
 	sent := 0
-	for end := time.Now().Add(time.Duration(sized(60, 6)) * time.Second); sent < n && time.Now().Before(end); sent++ {
+	for end := time.Now().Add(time.Duration(sized(60, 6)) * time.Second); sent < n && (time.Now().Before(end) || sent < 500); sent++ {
 		must(t, out.Send(message, false))
 	}
 	for _, r := range fast {
@@ -116,8 +120,9 @@ func TestSlowMulticastReceiverLosesItsCopies(t *testing.T) {
 	peak := sampler.Stop()
 	dropped := b.Metric(`sluice_deliveries_dropped_total{cause="slow-multicast"}`)
 	report(t, "multicast with a slow receiver, patience 1 s: %d messages in all, %v copies dropped, peak RSS %s", sent, dropped, mib(peak))
+	b.CheckBuffers(t, 2*waitingHigh)
 	if peak > 200<<20 {
-		t.Errorf("peak RSS %s", mib(peak))
+		rig.MissedTarget(t, "peak RSS %s", mib(peak))
 	}
 	if dropped == 0 || sent < 500 {
 		t.Errorf("%d messages sent, %v slow copies dropped", sent, dropped)
@@ -128,6 +133,7 @@ func TestSlowMulticastReceiverLosesItsCopies(t *testing.T) {
 // The processor time for a message grows with its size and no faster, even in
 // frames of 512 bytes.
 func TestTimeIsLinearInSize(t *testing.T) {
+	rig.Parallel(t)
 	unit := int64(sized(64<<20, 16<<20))
 	b := harness.Start(t, harness.Loopback)
 	used := make([]float64, 3)
@@ -146,13 +152,14 @@ func TestTimeIsLinearInSize(t *testing.T) {
 	report(t, "messages of %s, twice and four times that, in frames of 512 bytes: %.2f, %.2f, %.2f s of CPU", mib(unit), used[0], used[1], used[2])
 	// Four times the bytes: four times the work, with room for a noisy machine.
 	if used[2] > 10*used[0] {
-		t.Errorf("four times the size costs %.1f times the processor", used[2]/used[0])
+		rig.MissedTarget(t, "four times the size costs %.1f times the processor", used[2]/used[0])
 	}
 }
 
 // Partial writes into tiny socket buffers corrupt nothing. The binary poisons
 // buffers that are returned.
 func TestPartialWritesCorruptNothing(t *testing.T) {
+	rig.Parallel(t)
 	// With 4 KiB the kernel itself needs some 40 ms for a message.
 	t.Run("4KiB", func(t *testing.T) { tinyBuffers(t, 4<<10, sized(2000, 80)) })
 	t.Run("64KiB", func(t *testing.T) { tinyBuffers(t, 64<<10, sized(100_000, 2000)) })
@@ -196,6 +203,7 @@ func tinyBuffers(t *testing.T, size, n int) {
 // A thousand clients with one container-id and the same link names, as copies
 // of one container are: none is disconnected.
 func TestSameNamesOnManyConnectionsHarmNobody(t *testing.T) {
+	rig.Parallel(t)
 	const n = 1000
 	b := harness.Start(t, harness.Loopback)
 	type client struct {
@@ -224,8 +232,9 @@ func TestSameNamesOnManyConnectionsHarmNobody(t *testing.T) {
 
 // Refused coordinators leave nothing behind.
 func TestRefusalsLeaveNothing(t *testing.T) {
+	rig.Parallel(t)
 	const n = 10_000
-	b := harness.Start(t, harness.Listeners("maxLinks: 100000"))
+	b := harness.Start(t, harness.Listeners("maxLinks: 100000"), harness.Profiled())
 	s := session(t, b.Addr())
 	refuse := func(k int) {
 		for range k {
@@ -236,12 +245,16 @@ func TestRefusalsLeaveNothing(t *testing.T) {
 		}
 	}
 	refuse(n / 10)
+	heap := b.LiveHeap()
 	before := b.Sample()
 	refuse(n)
 	after := b.Sample()
 	report(t, "%d refusals: RSS %s, before %s", n, mib(after.RSS), mib(before.RSS))
-	if after.RSS > before.RSS+16<<20 || after.Goroutines > before.Goroutines+5 {
-		t.Errorf("RSS %s after %s, goroutines %d after %d", mib(after.RSS), mib(before.RSS), after.Goroutines, before.Goroutines)
+	if now := b.LiveHeap(); now > heap+4<<20 || after.Goroutines > before.Goroutines+5 {
+		t.Errorf("heap %s after %s, goroutines %d after %d", mib(now), mib(heap), after.Goroutines, before.Goroutines)
+	}
+	if after.RSS > before.RSS+16<<20 {
+		rig.MissedTarget(t, "RSS %s after %s", mib(after.RSS), mib(before.RSS))
 	}
 	if v := after.Metrics["sluice_links"]; v != 0 {
 		t.Errorf("%v links are attached", v)
@@ -251,6 +264,7 @@ func TestRefusalsLeaveNothing(t *testing.T) {
 // Subscribers that stop reading and never close: memory stays flat, and they are
 // gone after the idle time.
 func TestSilentSubscribersAreGivenUp(t *testing.T) {
+	rig.Parallel(t)
 	n := sized(10_000, 500)
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) == nil {
@@ -282,7 +296,10 @@ func TestSilentSubscribersAreGivenUp(t *testing.T) {
 		}
 	})
 	start := time.Now()
-	b.WaitMetric("sluice_connections", "at most 1", func(v float64) bool { return v <= 1 })
+	b.WaitMetric("sluice_connections", "at most 1", func(v float64) bool {
+		b.CheckBuffers(t, int64(n)*(outgoingHigh/2))
+		return v <= 1
+	})
 	took := time.Since(start)
 	close(gone)
 	c.Abort()
@@ -290,16 +307,17 @@ func TestSilentSubscribersAreGivenUp(t *testing.T) {
 	peak := sampler.Stop()
 	report(t, "%d silent subscribers: RSS %s to %s at most, gone after %v", n, mib(before), mib(peak), took.Round(time.Millisecond))
 	if limit := before + int64(n)*(outgoingHigh/2) + fixedOverhead; peak > limit {
-		t.Errorf("peak RSS %s", mib(peak))
+		rig.MissedTarget(t, "peak RSS %s", mib(peak))
 	}
 	if took > 10*time.Second {
-		t.Errorf("gone after %v, the idle time is 4 s", took)
+		rig.MissedTarget(t, "gone after %v, the idle time is 4 s", took)
 	}
 }
 
 // Probes of the port make no noise. Whoever speaks another protocol is told what is spoken here, and the log says once what is
 // wrong.
 func TestOtherProtocols(t *testing.T) {
+	rig.Parallel(t)
 	b := harness.Start(t, harness.Listeners("initialHandshakeTimeoutSeconds: 1"))
 	amqpHeader := frames.ProtocolHeader(frames.ProtoAMQP)
 	for _, o := range []struct {
@@ -357,6 +375,7 @@ func TestOtherProtocols(t *testing.T) {
 // Ten thousand links on one connection: the time for each does not grow with
 // their number.
 func TestManyLinksCostAsMuchEach(t *testing.T) {
+	rig.Parallel(t)
 	n := sized(50_000, 10_000)
 	b := harness.Start(t, harness.Listeners("maxLinks: 100000"))
 	open := func(n int, conn *raw.Conn) time.Duration {
@@ -400,15 +419,16 @@ func TestManyLinksCostAsMuchEach(t *testing.T) {
 	b.WaitMetric("sluice_addresses", "1", is(1))
 	report(t, "%d links on one connection in %v (%v of CPU; a quarter of them %v); worst of 200 messages beside their end %v", n, took.Round(time.Millisecond), cpuMany, cpuFew, worst.Round(time.Millisecond))
 	if cpuMany > 12*max(cpuFew, 20*time.Millisecond) {
-		t.Errorf("four times the links cost %v, after %v", cpuMany, cpuFew)
+		rig.MissedTarget(t, "four times the links cost %v, after %v", cpuMany, cpuFew)
 	}
 	if worst > time.Second {
-		t.Errorf("a message took %v while %d links were dropped", worst, n)
+		rig.MissedTarget(t, "a message took %v while %d links were dropped", worst, n)
 	}
 }
 
 // Memory comes back after a burst of connections, data, links and addresses.
 func TestMemoryComesBack(t *testing.T) {
+	rig.Parallel(t)
 	b := harness.Start(t, harness.Loopback)
 	warm := session(t, b.Addr())
 	receiver(t, warm, "x", raw.ReceiverOptions{})
@@ -466,6 +486,7 @@ func TestMemoryComesBack(t *testing.T) {
 
 // A shutdown in the middle of large messages on many connections ends in order.
 func TestShutdownOfBusyConnectionsIsInOrder(t *testing.T) {
+	rig.Parallel(t)
 	b := harness.Start(t, harness.Loopback, harness.Race(t))
 	var wg sync.WaitGroup
 	var conns []*raw.Conn

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 )
 
 func connectorTo(host string, port any) string {
@@ -17,10 +18,8 @@ func connectorTo(host string, port any) string {
 // a name that does not resolve, a port that nobody listens on, a peer that
 // says nothing sensible.
 func TestConnectorTriesForEver(t *testing.T) {
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	_, port, _ := net.SplitHostPort(closed.Addr().String())
-	closed.Close()
+	rig.Parallel(t)
+	port := harness.FreePort(t)
 	rude, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	defer rude.Close()
@@ -57,8 +56,10 @@ func TestConnectorTriesForEver(t *testing.T) {
 // A connector comes back whenever its peer does: after an orderly end and after
 // a crash.
 func TestConnectorReconnects(t *testing.T) {
-	first := harness.Start(t, harness.Loopback)
-	_, port, _ := net.SplitHostPort(first.Addr())
+	rig.Parallel(t)
+	port := harness.FreePort(t)
+	config := strings.Replace(harness.Loopback, "port: 0", fmt.Sprint("port: ", port), 1)
+	first := harness.Start(t, config)
 	b := harness.Start(t, connectorTo("127.0.0.1", port))
 	b.WaitLog("Connection Opened", 1)
 	peer := first
@@ -69,7 +70,7 @@ func TestConnectorReconnects(t *testing.T) {
 			peer.Stop()
 		}
 		b.WaitLog("connection failed", round+1)
-		peer = harness.Start(t, strings.Replace(harness.Loopback, "port: 0", "port: "+port, 1))
+		peer = harness.Start(t, config)
 		b.WaitLog("Connection Opened", round+2)
 	}
 }

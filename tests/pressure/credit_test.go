@@ -9,6 +9,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -17,6 +18,7 @@ func is(want float64) func(float64) bool { return func(v float64) bool { return 
 // Senders hear of a full address by credit alone: it stops at the high mark and
 // comes back at the low mark, and metrics show both.
 func TestWatermarks_StopAndReturnCredit(t *testing.T) {
+	rig.Parallel(t)
 	b := harness.Start(t, harness.Listeners("", "address {\n prefix: q\n waitingHighCount: 400\n waitingLowCount: 100\n}"))
 	in := receiver(t, session(t, b.Addr()), "q", raw.ReceiverOptions{})
 	conn := dial(t, b.Addr(), raw.Options{})
@@ -80,6 +82,7 @@ func TestWatermarks_StopAndReturnCredit(t *testing.T) {
 // The number of messages under way on a link is bounded although its receiver
 // gives much credit and settles slowly.
 func TestInFlightIsBoundedByCapacity(t *testing.T) {
+	rig.Parallel(t)
 	b := harness.Start(t, harness.Listeners("linkCapacity: 100"))
 	ids := make(chan amqp.DeliveryNumber, 100_000)
 	in := receiver(t, session(t, b.Addr()), "q", raw.ReceiverOptions{Credit: 50_000, Manual: true, Frame: func(f *raw.Frame) { ids <- f.ID }})
@@ -111,6 +114,7 @@ func TestInFlightIsBoundedByCapacity(t *testing.T) {
 // A consumer that takes and never settles uses up the sender's credit. Settling
 // by the sender gives it back; so does unsettledTimeoutSeconds.
 func TestUnsettledDeliveriesGiveTheirPlaceBack(t *testing.T) {
+	rig.Parallel(t)
 	start := func(t *testing.T, more string) (*harness.Binary, *raw.Sender) {
 		b := harness.Start(t, harness.Listeners("", "address {\n prefix: q\n"+more+"}"))
 		receiver(t, session(t, b.Addr()), "q", raw.ReceiverOptions{Credit: 5000, Manual: true})
@@ -141,6 +145,7 @@ func TestUnsettledDeliveriesGiveTheirPlaceBack(t *testing.T) {
 
 // An outcome costs the same wherever its message stands among many that have none.
 func TestOutcomesInRandomOrder(t *testing.T) {
+	rig.Parallel(t)
 	n := sized(100_000, 20_000)
 	b := harness.Start(t, harness.Listeners(fmt.Sprintf("linkCapacity: %d\nlinkBytes: 1000000000", n)))
 	ids := make([]amqp.DeliveryNumber, 0, n)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -14,6 +15,7 @@ import (
 // until the sender hears of less. A sender that does not listen can use it up
 // with messages that need no receiver to arrive; their bytes are counted.
 func TestGrowth_CreditEarnedWithSmallMessages(t *testing.T) {
+	rig.Parallel(t)
 	for _, greedy := range []bool{false, true} {
 		t.Run(fmt.Sprintf("greedy=%v", greedy), func(t *testing.T) { growth(t, greedy) })
 	}

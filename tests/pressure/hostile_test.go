@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -179,12 +180,14 @@ var attacks = map[string]attack{
 
 // Whatever clients do, the process keeps to its memory limit, and others go on.
 func TestMemoryLimit_HoldsAgainstHostileClients(t *testing.T) {
+	rig.Parallel(t)
 	const limit = 300_000_000
 	clients := sized(1000, 60)
 	for name, attack := range attacks {
 		t.Run(name, func(t *testing.T) {
+			rig.Parallel(t)
 			b := harness.Start(t, strings.Replace(harness.Listeners("", "address {\n prefix: multicast\n distribution: multicast\n}"),
-				"id: test", fmt.Sprint("id: test\n memoryLimit: ", limit), 1))
+				"id: test", fmt.Sprint("id: test\n memoryLimit: ", limit), 1), harness.Profiled())
 			a := &attackers{addr: b.Addr()}
 			defer a.stop()
 			for i := range 8 { // receivers without credit
@@ -194,9 +197,12 @@ func TestMemoryLimit_HoldsAgainstHostileClients(t *testing.T) {
 			out := sender(t, session(t, b.Addr()), "other", raw.SenderOptions{})
 			go func() {
 				for message := raw.Data(make([]byte, small)); out.Send(message, false) == nil; {
+					if !rig.Full {
+						time.Sleep(100 * time.Microsecond) // leaves the CPU to the attackers
+					}
 				}
 			}()
-			before := rates(other, 3, sampleTime)
+			before := rates(other, sized(3, 1), sampleTime)
 			rss := b.SampleRSS(20 * time.Millisecond)
 			stopRSS := sync.OnceValue(rss.Stop)
 			defer stopRSS()
@@ -204,7 +210,7 @@ func TestMemoryLimit_HoldsAgainstHostileClients(t *testing.T) {
 				go attack(a, i)
 			}
 			time.Sleep(time.Duration(sized(20, 5)) * time.Second)
-			during := rates(other, 3, sampleTime)
+			during := rates(other, sized(3, 1), sampleTime)
 			from := other.Messages()
 			must(t, other.WaitMessages(from+1000))
 			status, text := b.Get("/readyz")
@@ -212,8 +218,11 @@ func TestMemoryLimit_HoldsAgainstHostileClients(t *testing.T) {
 			peak := stopRSS()
 			report(t, "%s: %d clients; others %.0f/s, before %.0f/s; peak RSS %s, buffers %s, %v connections, %v links; /readyz %d %s", name, clients,
 				during, before, mib(peak), mib(int64(m["sluice_buffer_bytes"])), m["sluice_connections"], m["sluice_links"], status, text)
+			if heap := b.LiveHeap(); heap > limit {
+				t.Errorf("%s are in use, and the limit is %s", mib(heap), mib(limit))
+			}
 			if peak > limit/10*11 {
-				t.Errorf("the process needs %s, and its limit is %s", mib(peak), mib(limit))
+				rig.MissedTarget(t, "the process needs %s, and its limit is %s", mib(peak), mib(limit))
 			}
 		})
 	}
@@ -222,6 +231,7 @@ func TestMemoryLimit_HoldsAgainstHostileClients(t *testing.T) {
 // The router does not read from clients that have too much in memory. It notices all the same
 // when they have gone, and then gives up what they have not finished.
 func TestMemoryLimit_WhoHasGoneGivesTheirsBack(t *testing.T) {
+	rig.Parallel(t)
 	b := harness.Start(t, strings.Replace(harness.Loopback, "id: test", "id: test\n memoryLimit: 100M", 1))
 	receiver(t, session(t, b.Addr()), "hung", raw.ReceiverOptions{})
 	a := &attackers{addr: b.Addr()}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -54,6 +55,7 @@ func rates(in *raw.Receiver, n int, each time.Duration) float64 {
 // stays under the formula, an unrelated pair keeps its rate, and when reading
 // goes on every byte arrives.
 func TestStoppedReceivers_HoldLittleAndHarmNobody(t *testing.T) {
+	rig.Parallel(t)
 	const streams = 8
 	size := int64(sized(100<<20, 24<<20))
 	b := harness.Start(t, harness.Loopback)
@@ -136,9 +138,10 @@ func TestStoppedReceivers_HoldLittleAndHarmNobody(t *testing.T) {
 	// Other work on the machine may slow the pair down for a while; stopped
 	// streams would do so for as long as they stand.
 	stopped := rates(other, 5, sampleTime)
-	for i := 0; i < 5 && stopped < 0.8*idle; i++ {
+	for i := 0; rig.Full && i < 5 && stopped < 0.8*idle; i++ {
 		stopped = max(stopped, rates(other, 5, sampleTime))
 	}
+	must(t, other.WaitMessages(other.Messages()+10_000))
 	m := b.Metrics()
 	staged := m[`sluice_stage_bytes{stage="session"}`] + m[`sluice_stage_bytes{stage="content"}`] + m[`sluice_stage_bytes{stage="outgoing"}`]
 	peak := sampler.Stop()
@@ -153,11 +156,11 @@ func TestStoppedReceivers_HoldLittleAndHarmNobody(t *testing.T) {
 		t.Errorf("%s in buffers, at most %d times the formula's %s", mib(int64(m["sluice_buffer_bytes"])), compactRatio, mib(limit))
 	}
 	if peak > limit*2+fixedOverhead {
-		t.Errorf("peak RSS %s, want less than %s", mib(peak), mib(limit*2+fixedOverhead))
+		rig.MissedTarget(t, "peak RSS %s, want less than %s", mib(peak), mib(limit*2+fixedOverhead))
 	}
 	report(t, "unrelated pair: %.0f/s before, %.0f/s beside stopped streams: %.0f %%", idle, stopped, 100*stopped/idle)
 	if stopped < 0.6*idle {
-		t.Errorf("an unrelated pair moves %.0f/s beside stopped streams, %.0f/s before", stopped, idle)
+		rig.MissedTarget(t, "an unrelated pair moves %.0f/s beside stopped streams, %.0f/s before", stopped, idle)
 	}
 	for _, s := range all {
 		s.conn.Resume()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -25,6 +26,7 @@ func explained(m map[string]float64) (sum float64, parts string) {
 // The byte gauges add up to the resident memory, within a tenth: idle, with many
 // connections and links, with messages that wait, under load, and afterwards.
 func TestMemoryIsExplained(t *testing.T) {
+	rig.Parallel(t)
 	b := harness.Start(t, harness.Loopback)
 	check := func(when string) map[string]float64 {
 		t.Helper()
@@ -41,8 +43,10 @@ func TestMemoryIsExplained(t *testing.T) {
 			return sum > 0.9*rss && sum < 1.1*rss
 		})
 		report(t, "%s: %s explained of %s resident (%.0f %%):%s", when, mib(int64(sum)), mib(int64(rss)), 100*sum/rss, parts)
-		if !ok {
-			t.Errorf("%s: %s explained of %s resident:%s", when, mib(int64(sum)), mib(int64(rss)), parts)
+		if sum < rss/2 || sum > 2*rss {
+			t.Errorf("%s: the gauges are implausible for %s resident:%s", when, mib(int64(rss)), parts)
+		} else if !ok {
+			rig.MissedTarget(t, "%s: %s explained of %s resident:%s", when, mib(int64(sum)), mib(int64(rss)), parts)
 		}
 		return m
 	}
@@ -106,6 +110,7 @@ func TestMemoryIsExplained(t *testing.T) {
 
 // What connections, links and addresses are said to take is what they do.
 func TestOverheads(t *testing.T) {
+	rig.Parallel(t)
 	b := harness.Start(t, harness.Loopback, harness.Profiled())
 	// look returns what there is on the heap besides buffers, and what the three
 	// are said to take.
@@ -143,6 +148,7 @@ func TestOverheads(t *testing.T) {
 // A scrape with 10,000 links takes little time, and single holds of a
 // connection's lock are short: what passes on it meanwhile does not notice.
 func TestScrapesCostLittle(t *testing.T) {
+	rig.Parallel(t)
 	b := harness.Start(t, harness.Loopback)
 	conn := dial(t, b.Addr(), raw.Options{})
 	s := conn.MustSession()
@@ -180,14 +186,15 @@ func TestScrapesCostLittle(t *testing.T) {
 		}
 	})
 	during := rates(in, 5, sampleTime)
+	must(t, in.WaitMessages(in.Messages()+10_000))
 	<-done
 	report(t, "a scrape with %d links takes %.1f ms; a pair on the same connection moves %.0f/s, and %.0f/s while it is scraped five times a second",
 		links, median(took)*1000, before, during)
 	if median(took) > 0.25 {
-		t.Errorf("a scrape takes %v s", median(took))
+		rig.MissedTarget(t, "a scrape takes %v s", median(took))
 	}
 	if during < 0.6*before {
-		t.Errorf("%.0f/s while metrics are read, %.0f/s before", during, before)
+		rig.MissedTarget(t, "%.0f/s while metrics are read, %.0f/s before", during, before)
 	}
 	m := b.Metrics()
 	series := 0

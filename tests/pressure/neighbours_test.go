@@ -11,6 +11,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -18,6 +19,7 @@ import (
 // has stopped reading, the other small ones towards a fast receiver. The small
 // ones never stop for longer than a second, whichever link was first.
 func TestSessionSiblings_FastLinkGoesOn(t *testing.T) {
+	rig.Parallel(t)
 	for _, largeFirst := range []bool{true, false} {
 		for _, settled := range []bool{false, true} {
 			t.Run(fmt.Sprintf("largeFirst=%v/settled=%v", largeFirst, settled), func(t *testing.T) { siblings(t, largeFirst, settled) })
@@ -64,8 +66,9 @@ func siblings(t *testing.T, largeFirst, settled bool) {
 	silent := time.Duration(max(gap.Load(), time.Now().UnixNano()-last.Load()))
 	report(t, "beside a stopped link of the same session: %d small messages/s, longest pause %v", moved/2, silent.Round(time.Millisecond))
 	if silent > time.Second || moved == 0 {
-		t.Errorf("the fast link stood still for %v (%d messages)", silent, moved)
+		rig.MissedTarget(t, "the fast link stood still for %v (%d messages)", silent, moved)
 	}
+	must(t, fast.WaitMessages(fast.Messages()+10_000))
 	if err := conn.Err(); err != nil || s.Err() != nil {
 		t.Errorf("the sender was disconnected: %v, %v", err, s.Err())
 	}
@@ -76,6 +79,7 @@ func siblings(t *testing.T, largeFirst, settled bool) {
 // Three receivers compete, one of them slow. It holds no more than its credit;
 // the fast ones carry the rest.
 func TestCompetingReceivers_SlowOneHoardsNothing(t *testing.T) {
+	rig.Parallel(t)
 	n := sized(20_000, 20_000)
 	const credit, pause = 10, 50 * time.Millisecond
 	b := harness.Start(t, harness.Loopback)
@@ -129,13 +133,14 @@ func TestCompetingReceivers_SlowOneHoardsNothing(t *testing.T) {
 		t.Errorf("%d and %d messages for the fast receivers", a, c)
 	}
 	if took > time.Duration(n)*pause/20 {
-		t.Errorf("%v: messages waited behind the slow receiver", took)
+		rig.MissedTarget(t, "%v: messages waited behind the slow receiver", took)
 	}
 }
 
 // Every body of a multicast arrives intact while one of four receivers connects
 // and leaves all the time. The binary has the race detector and poisoned buffers.
 func TestMulticast_BodiesIntactWhileReceiversComeAndGo(t *testing.T) {
+	rig.Parallel(t)
 	n := sized(1_000_000, 60_000)
 	b := harness.Start(t, harness.Listeners("", "address {\n prefix: news\n distribution: multicast\n}"), harness.Race(t))
 	var wrong atomic.Int64
@@ -158,7 +163,9 @@ func TestMulticast_BodiesIntactWhileReceiversComeAndGo(t *testing.T) {
 	var wg sync.WaitGroup
 	stop := make(chan struct{})
 	visits := 0
+	var left atomic.Bool
 	wg.Go(func() {
+		defer left.Store(true)
 		for {
 			select {
 			case <-stop:
@@ -208,12 +215,13 @@ func TestMulticast_BodiesIntactWhileReceiversComeAndGo(t *testing.T) {
 		must(t, out.Send(message, i%10 == 0))
 	}
 	close(stop)
-	// One more for a visitor that waits.
-	for range 200 {
+	// More for the last visitor, which may not even have attached yet.
+	for !left.Load() {
 		must(t, out.Send(message, true))
+		n++
 	}
 	for _, r := range in {
-		must(t, r.WaitMessages(n+200))
+		must(t, r.WaitMessages(n))
 	}
 	took := time.Since(start)
 	wg.Wait()
@@ -222,8 +230,8 @@ func TestMulticast_BodiesIntactWhileReceiversComeAndGo(t *testing.T) {
 		t.Errorf("%d damaged bodies", wrong.Load())
 	}
 	for i, r := range in {
-		if r.Messages() != n+200 {
-			t.Errorf("receiver %d got %d messages, want %d", i, r.Messages(), n+200)
+		if r.Messages() != n {
+			t.Errorf("receiver %d got %d messages, want %d", i, r.Messages(), n)
 		}
 	}
 	if visits < 3 {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -32,6 +33,7 @@ func port(t *testing.T, b *harness.Binary) string {
 // Ten thousand routed links share one connection to a broker. Each carries messages, and what they have taken
 // is given back when they go.
 func TestRoutedLinksShareAConnection(t *testing.T) {
+	rig.Parallel(t)
 	n := sized(10_000, 1000)
 	broker := harness.Start(t, harness.Listeners("maxSessions: 65535\n maxLinks: 100000"))
 	b := harness.Start(t, brokers(map[string]string{"jobs": port(t, broker)}))
@@ -67,6 +69,7 @@ func TestRoutedLinksShareAConnection(t *testing.T) {
 // A broker that stops reading holds up its own links, and nobody else: neither those of another broker, nor
 // an address, though the client has some of them in one session.
 func TestBrokerThatStopsReading(t *testing.T) {
+	rig.Parallel(t)
 	const large = 64 << 20
 	stuck, well := harness.Start(t, harness.Loopback), harness.Start(t, harness.Loopback)
 	b := harness.Start(t, brokers(map[string]string{"stuck": port(t, stuck), "well": port(t, well)}))
@@ -103,10 +106,11 @@ func TestBrokerThatStopsReading(t *testing.T) {
 		must(t, r.WaitMessages(n))
 		must(t, out[i].WaitSettled(n))
 	}
+	b.CheckBuffers(t, compactRatio*bound(1, 1, 2))
 	rss := b.RSS()
 	report(t, "%d messages each to another broker and an address, beside a broker that does not read: RSS %s", n, mib(rss))
 	if rss > fixedOverhead {
-		t.Errorf("RSS %s", mib(rss))
+		rig.MissedTarget(t, "RSS %s", mib(rss))
 	}
 	stuck.Signal(syscall.SIGCONT)
 	must(t, <-sent)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -41,11 +42,17 @@ func numbered(size int) ([]byte, func(uint64)) {
 }
 
 // A million small unsettled messages are all accepted, exactly once each.
-func TestUnsettled_AllAccepted(t *testing.T) { throughput(t, false) }
+func TestUnsettled_AllAccepted(t *testing.T) {
+	rig.Parallel(t)
+	throughput(t, false)
+}
 
 // A million small presettled messages at full speed arrive, in order, and none
 // is dropped.
-func TestPresettled_NoneDropped(t *testing.T) { throughput(t, true) }
+func TestPresettled_NoneDropped(t *testing.T) {
+	rig.Parallel(t)
+	throughput(t, true)
+}
 
 func throughput(t *testing.T, settled bool) {
 	n := sized(1_000_000, 300_000)

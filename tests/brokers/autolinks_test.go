@@ -26,7 +26,7 @@ func through(address, queue string) string {
 // Messages pass through a queue on their way. Senders and receivers use one address, and need not be there at the same time.
 // A queue that is not there harms no other.
 func TestAutoLinks(t *testing.T) {
-	r := startRabbit(t, "kept")
+	r := sharedRabbit(t)
 	for i, p := range places() {
 		t.Run(p.name, func(t *testing.T) {
 			queue := fmt.Sprint("auto", i)
@@ -72,9 +72,9 @@ func b2i(b bool) int {
 
 // Messages wait in the queue while the broker is away, and go on when it is back.
 func TestAutoLinks_BrokerRestarts(t *testing.T) {
-	r := startRabbit(t, "kept")
+	r := sharedRabbit(t)
 	p := places()[1]
-	m := p.start(t, r.connector("guest")+waypoints+through("w.kept", "/amq/queue/kept"), waypoints)
+	m := p.start(t, r.connector("guest")+waypoints+through("w.kept", "/queues/kept-auto"), waypoints)
 	c := dial(t, m.Addr(p.client))
 	s := c.sender("w.kept")
 	const n = 500

@@ -11,8 +11,9 @@ import (
 
 // The commands work with RabbitMQ, and end when their work is done: it does not answer a closing
 // detach, ends the session at a drain, and has no addresses for replies of its own.
-func TestCommandsWithRabbit(t *testing.T) {
-	r := startRabbit(t)
+func TestCommandsWithRabbit(t *testing.T) { commands(t, sharedRabbit(t), "/queues/answers") }
+
+func commands(t *testing.T, r *rabbit, replyTo string) {
 	binary := harness.Path(t)
 	run := func(want string, args ...string) {
 		t.Helper()
@@ -37,9 +38,9 @@ func TestCommandsWithRabbit(t *testing.T) {
 
 	service := exec.CommandContext(ctx(t), binary, "reply", "upper", "--exec", "tr a-z A-Z", "--count", "1", "--url", "amqp://"+r.addr())
 	must(t, service.Start())
-	run("HELLO\n", "request", "upper", "hello", "--reply-to", "answers", "--timeout", harness.Patience.Round(time.Second).String())
+	run("HELLO\n", "request", "upper", "hello", "--reply-to", replyTo, "--timeout", harness.Patience.Round(time.Second).String())
 	must(t, service.Wait())
 	run("with --reply-to ADDRESS, the replies can come from a queue instead", "request", "upper", "hello")
-	run("NOT_FOUND - no queue 'none'", "receive", "/amq/queue/none")
+	run("no queue 'none'", "receive", "/amq/queue/none")
 	run("is RabbitMQ, but this command works only with sluice and Qpid Dispatch", "stat", "links")
 }

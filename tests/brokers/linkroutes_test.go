@@ -36,13 +36,13 @@ var (
 
 // Clients reach the queues of a broker as if they were connected to it.
 func TestLinkRoutes(t *testing.T) {
-	r := startRabbit(t, "kept")
+	r := sharedRabbit(t)
 	for i, p := range places() {
 		t.Run(p.name, func(t *testing.T) {
 			m := p.start(t, r.connector("guest")+toRabbit, elsewhere)
 			name := func(what string) string { return fmt.Sprintf("q.%s.%d", what, i) }
 			t.Run("outcomes", func(t *testing.T) { outcomes(t, m.Addr(p.client), name("outcomes")) })
-			t.Run("large", func(t *testing.T) { large(t, m.Addr(p.client), name("large")) })
+			t.Run("large", func(t *testing.T) { large(t, m.Addr(p.client), name("large"), 16_000_000) }) // the default limit is 16 MiB
 			t.Run("refused", func(t *testing.T) { refused(t, m.Addr(p.client)) })
 			t.Run("deleted", func(t *testing.T) { deleted(t, r, m.Addr(p.client), name("deleted")) })
 		})
@@ -98,9 +98,9 @@ func outcomes(t *testing.T, addr, queue string) {
 	}
 }
 
-// large sends 50 MB and compares what comes back.
-func large(t *testing.T, addr, queue string) {
-	body := make([]byte, 50_000_000)
+// large sends one message and compares what comes back.
+func large(t *testing.T, addr, queue string, size int) {
+	body := make([]byte, size)
 	rand.NewChaCha8([32]byte{1}).Read(body)
 	c := dial(t, addr)
 	must(t, c.sender(queue).Send(ctx(t), goamqp.NewMessage(body), nil))
@@ -147,7 +147,7 @@ func deleted(t *testing.T, r *rabbit, addr, queue string) {
 // A broker is restarted under load, twice. Whatever was accepted is there afterwards. What comes twice was on its way to the
 // broker when that stopped, and the sender has sent it again.
 func TestLinkRoutes_BrokerRestarts(t *testing.T) {
-	r := startRabbit(t, "kept")
+	r := sharedRabbit(t)
 	p := places()[1]
 	m := p.start(t, r.connector("guest")+toRabbit, elsewhere)
 	const queue = "/amq/queue/kept"
@@ -206,9 +206,10 @@ func TestLinkRoutes_BrokerRestarts(t *testing.T) {
 
 // Clients may drain a queue as often as they like. Each drain ends and brings what was there, none disturbs other clients, and
 // each message arrives once. RabbitMQ 3.10.8 itself ends the connection of whoever drains a classic queue.
-func TestLinkRoutes_Drains(t *testing.T) {
+func TestLinkRoutes_Drains(t *testing.T) { drains(t, sharedRabbit(t)) }
+
+func drains(t *testing.T, r *rabbit) {
 	const drainers, others, messages = 20, 5, 20_000
-	r := startRabbit(t)
 	m := places()[0].start(t, r.connector("guest")+toRabbit, elsewhere)
 	dial(t, m.Addr("A")).sender("q.drained") // when the route is there
 	connect := func() *raw.Session {
@@ -274,7 +275,7 @@ func (l *ledger) note(f *raw.Frame) {
 
 // A wrong password is told in the log, with what would work, and harms nobody.
 func TestConnector_WrongPassword(t *testing.T) {
-	r := startRabbit(t)
+	r := sharedRabbit(t)
 	m := places()[0].start(t, r.connector("wrong")+toRabbit, elsewhere)
 	m.Router("A").WaitLog("PLAIN", 1)
 	if _, err := dial(t, m.Addr("A")).session.NewSender(ctx(t), "q.x", nil); err == nil {

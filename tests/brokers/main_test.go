@@ -12,6 +12,9 @@ import (
 
 func TestMain(m *testing.M) {
 	code := m.Run()
+	if shared != nil {
+		shared.close()
+	}
 	harness.Cleanup()
 	os.Exit(code)
 }

@@ -21,20 +21,50 @@ import (
 type rabbit struct {
 	t    testing.TB
 	dir  string
-	port int // for AMQP 1.0 and 0.9.1; the next two are for itself
+	sbin string // its scripts
+	bin  string // where conda-forge's build has its Erlang
 	cmd  *exec.Cmd
+
+	port, distPort, epmdPort int
 }
 
-const rabbitBin = "/usr/lib/rabbitmq/bin/"
+// shared is the RabbitMQ 4.2 that tests use in turn, each with its own queues. TestMain closes it.
+var shared *rabbit
 
-// startRabbit starts a broker with some quorum queues, which outlive it.
-func startRabbit(t testing.TB, queues ...string) *rabbit {
+// sharedRabbit returns the shared broker, which has default settings.
+func sharedRabbit(t testing.TB) *rabbit {
 	t.Helper()
-	if _, err := os.Stat(rabbitBin + "rabbitmq-server"); err != nil {
-		harness.Missing(t, "rabbitmq-server")
+	if shared == nil {
+		shared = newRabbit(t, "4.2", "", "kept", "kept-auto", "answers")
 	}
-	r := &rabbit{t: t, dir: t.TempDir(), port: threePorts(t)}
-	r.write("enabled_plugins", "[rabbitmq_amqp1_0].\n")
+	shared.use(t)
+	return shared
+}
+
+// findRabbit locates an installation by its plugin directory. That also rules out the wrapper of a system package, which would
+// switch to the system's user and data.
+func findRabbit(t testing.TB, version string) (sbin, bin string) {
+	t.Helper()
+	for _, path := range harness.ToolPaths("rabbitmq-server") {
+		script, err := filepath.EvalSymlinks(path)
+		must(t, err)
+		if found, _ := filepath.Glob(filepath.Join(script, "../../plugins/rabbit-"+version+".*")); found != nil {
+			return filepath.Dir(script), filepath.Dir(path)
+		}
+	}
+	harness.Missing(t, "rabbitmq-server "+version)
+	return "", ""
+}
+
+// newRabbit configures a broker with some quorum queues, which survive its restarts.
+func newRabbit(t testing.TB, version, plugins string, queues ...string) *rabbit {
+	t.Helper()
+	r := &rabbit{t: t, port: harness.FreePort(t), distPort: harness.FreePort(t), epmdPort: harness.FreePort(t)}
+	r.sbin, r.bin = findRabbit(t, version)
+	var err error
+	r.dir, err = os.MkdirTemp("", "sluice-rabbit-")
+	must(t, err)
+	r.write("enabled_plugins", "["+plugins+"].\n")
 	r.write("rabbitmq.conf", fmt.Sprintf("listeners.tcp.1 = 127.0.0.1:%d\nload_definitions = %s\nlog.console = true\nlog.console.level = warning\nlog.file = false\n",
 		r.port, r.path("definitions.json")))
 	type object = map[string]any
@@ -50,39 +80,31 @@ func startRabbit(t testing.TB, queues ...string) *rabbit {
 	})
 	must(t, err)
 	r.write("definitions.json", string(definitions))
-	r.start()
+	return r
+}
+
+// use hands the broker to a test, and starts it unless it is running.
+func (r *rabbit) use(t testing.TB) {
+	t.Helper()
+	r.t = t
+	if r.cmd == nil {
+		r.start()
+	}
 	t.Cleanup(func() {
-		r.stop()
-		epmd := exec.Command("epmd", "-kill")
-		epmd.Env = r.env()
-		epmd.Run()
 		if t.Failed() {
 			log, _ := os.ReadFile(r.path("log"))
 			t.Logf("log of RabbitMQ:\n%s", log[max(0, len(log)-4096):])
 		}
 	})
-	return r
 }
 
-// threePorts finds three free ports in a row.
-func threePorts(t testing.TB) int {
-	for range 100 {
-		port := harness.FreePort(t)
-		free := true
-		for i := 1; i <= 2; i++ {
-			l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port+i))
-			if err != nil {
-				free = false
-				break
-			}
-			l.Close()
-		}
-		if free {
-			return port
-		}
-	}
-	t.Fatal("there are no three free ports in a row")
-	return 0
+// close stops the broker and its port mapper, and deletes its data.
+func (r *rabbit) close() {
+	r.stop()
+	epmd := exec.Command("env", "epmd", "-kill") // env searches the broker's PATH
+	epmd.Env = r.env()
+	epmd.Run()
+	os.RemoveAll(r.dir)
 }
 
 func (r *rabbit) path(name string) string { return filepath.Join(r.dir, name) }
@@ -91,10 +113,11 @@ func (r *rabbit) write(name, text string) { must(r.t, os.WriteFile(r.path(name),
 
 func (r *rabbit) env() []string {
 	return append(os.Environ(),
+		"PATH="+r.bin+":"+os.Getenv("PATH"), "ERL_CRASH_DUMP_SECONDS=0",
 		"HOME="+r.dir, "RABBITMQ_CONF_ENV_FILE=/dev/null", fmt.Sprintf("RABBITMQ_NODENAME=sluice%d@localhost", r.port),
 		"RABBITMQ_CONFIG_FILE="+r.path("rabbitmq"), "RABBITMQ_ENABLED_PLUGINS_FILE="+r.path("enabled_plugins"),
 		"RABBITMQ_MNESIA_BASE="+r.path("db"), "RABBITMQ_LOG_BASE="+r.dir,
-		"RABBITMQ_DIST_PORT="+strconv.Itoa(r.port+1), "ERL_EPMD_PORT="+strconv.Itoa(r.port+2), "ERL_EPMD_ADDRESS=127.0.0.1",
+		"RABBITMQ_DIST_PORT="+strconv.Itoa(r.distPort), "ERL_EPMD_PORT="+strconv.Itoa(r.epmdPort), "ERL_EPMD_ADDRESS=127.0.0.1",
 		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {127,0,0,1}")
 }
 
@@ -104,7 +127,7 @@ func (r *rabbit) start() {
 	log, err := os.OpenFile(r.path("log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	must(r.t, err)
 	defer log.Close()
-	r.cmd = exec.Command(rabbitBin + "rabbitmq-server")
+	r.cmd = exec.Command(filepath.Join(r.sbin, "rabbitmq-server"))
 	r.cmd.Env, r.cmd.Stdout, r.cmd.Stderr = r.env(), log, log
 	r.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	must(r.t, r.cmd.Start())
@@ -140,7 +163,7 @@ func (r *rabbit) stop() {
 // control runs rabbitmqctl.
 func (r *rabbit) control(args ...string) string {
 	r.t.Helper()
-	cmd := exec.Command(rabbitBin+"rabbitmqctl", append([]string{"-q"}, args...)...)
+	cmd := exec.Command(filepath.Join(r.sbin, "rabbitmqctl"), append([]string{"-q"}, args...)...)
 	cmd.Env = r.env()
 	out, err := cmd.Output()
 	var exit *exec.ExitError

@@ -1,4 +1,50 @@
 ---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: sluice
+  labels:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/managed-by: kubectl
+    helm.sh/chart: sluice-0.1.0
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: sluice
+      app.kubernetes.io/instance: sluice
+      app.kubernetes.io/component: router
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - port: amqp
+        - port: http
+    - ports:
+        - port: routers
+        - port: edge-routers
+      from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: sluice
+              app.kubernetes.io/instance: sluice
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: sluice
+  labels:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/managed-by: kubectl
+    helm.sh/chart: sluice-0.1.0
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: sluice
+      app.kubernetes.io/instance: sluice
+      app.kubernetes.io/component: router
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -509,6 +555,48 @@ data:
         port: 55672
     }
 ---
+# The names by which routers find each other, also while they start and stop.
+apiVersion: v1
+kind: Service
+metadata:
+  name: sluice-routers
+  labels:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/managed-by: kubectl
+    helm.sh/chart: sluice-0.1.0
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/component: router
+  ports:
+    - name: routers
+      port: 55672
+      targetPort: routers
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: sluice
+  labels:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/managed-by: kubectl
+    helm.sh/chart: sluice-0.1.0
+spec:
+  type: ClusterIP
+  selector:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/component: router
+  ports:
+    - name: amqp
+      port: 5672
+      targetPort: amqp
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -624,91 +712,3 @@ spec:
         - name: config
           configMap:
             name: sluice-router
----
-# The names by which routers find each other, also while they start and stop.
-apiVersion: v1
-kind: Service
-metadata:
-  name: sluice-routers
-  labels:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/component: router
-  ports:
-    - name: routers
-      port: 55672
-      targetPort: routers
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: sluice
-  labels:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
-spec:
-  type: ClusterIP
-  selector:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/component: router
-  ports:
-    - name: amqp
-      port: 5672
-      targetPort: amqp
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: sluice
-  labels:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: sluice
-      app.kubernetes.io/instance: sluice
-      app.kubernetes.io/component: router
----
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: sluice
-  labels:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
-spec:
-  podSelector:
-    matchLabels:
-      app.kubernetes.io/name: sluice
-      app.kubernetes.io/instance: sluice
-      app.kubernetes.io/component: router
-  policyTypes: [Ingress]
-  ingress:
-    - ports:
-        - port: amqp
-        - port: http
-    - ports:
-        - port: routers
-        - port: edge-routers
-      from:
-        - podSelector:
-            matchLabels:
-              app.kubernetes.io/name: sluice
-              app.kubernetes.io/instance: sluice

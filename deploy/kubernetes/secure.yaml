@@ -1,102 +1,66 @@
 ---
-apiVersion: cert-manager.io/v1
-kind: Certificate
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
 metadata:
-  name: sluice-tls
+  name: sluice
   labels:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
     helm.sh/chart: sluice-0.1.0
 spec:
-  secretName: sluice-tls
-  issuerRef:
-    name: sluice
-    kind: Issuer
-  privateKey:
-    algorithm: ECDSA
-    rotationPolicy: Always
-  usages: [digital signature, server auth]
-  dnsNames:
-    - sluice
-    - sluice.default
-    - sluice.default.svc
-    - sluice.default.svc.cluster.local
-    - sluice-edge
-    - sluice-edge.default
-    - sluice-edge.default.svc
-    - sluice-edge.default.svc.cluster.local
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: sluice
+      app.kubernetes.io/instance: sluice
+      app.kubernetes.io/component: router
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - port: amqps
+        - port: http
+    - ports:
+        - port: routers
+        - port: edge-routers
+      from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: sluice
+              app.kubernetes.io/instance: sluice
 ---
-# An authority for the routers of this release alone: whoever has a certificate of it is believed as a router.
-apiVersion: cert-manager.io/v1
-kind: Issuer
+apiVersion: policy/v1
+kind: PodDisruptionBudget
 metadata:
-  name: sluice-mesh-root
+  name: sluice-edge
   labels:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
     helm.sh/chart: sluice-0.1.0
 spec:
-  selfSigned: {}
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: sluice
+      app.kubernetes.io/instance: sluice
+      app.kubernetes.io/component: edge
 ---
-apiVersion: cert-manager.io/v1
-kind: Certificate
+apiVersion: policy/v1
+kind: PodDisruptionBudget
 metadata:
-  name: sluice-mesh-authority
+  name: sluice
   labels:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
     helm.sh/chart: sluice-0.1.0
 spec:
-  secretName: sluice-mesh-authority
-  commonName: sluice-mesh-authority
-  isCA: true
-  duration: 87600h
-  # With its old key, a renewed authority still vouches for the certificates that it has signed.
-  privateKey:
-    algorithm: ECDSA
-    rotationPolicy: Never
-  issuerRef:
-    name: sluice-mesh-root
-    kind: Issuer
----
-apiVersion: cert-manager.io/v1
-kind: Issuer
-metadata:
-  name: sluice-mesh
-  labels:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
-spec:
-  ca:
-    secretName: sluice-mesh-authority
----
-apiVersion: cert-manager.io/v1
-kind: Certificate
-metadata:
-  name: sluice-mesh
-  labels:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
-spec:
-  secretName: sluice-mesh
-  commonName: sluice-mesh
-  issuerRef:
-    name: sluice-mesh
-    kind: Issuer
-  privateKey:
-    algorithm: ECDSA
-    rotationPolicy: Always
-  usages: [digital signature, server auth, client auth]
-  dnsNames:
-    - "*.sluice-routers"
-    - sluice-uplink
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: sluice
+      app.kubernetes.io/instance: sluice
+      app.kubernetes.io/component: router
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -181,467 +145,6 @@ data:
         sslProfile: mesh
         saslMechanisms: EXTERNAL
     }
----
-apiVersion: apps/v1
-kind: Deployment
-metadata:
-  name: sluice-edge
-  labels:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
-    app.kubernetes.io/component: edge
-spec:
-  replicas: 2
-  strategy:
-    rollingUpdate:
-      maxUnavailable: 0
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: sluice
-      app.kubernetes.io/instance: sluice
-      app.kubernetes.io/component: edge
-  template:
-    metadata:
-      labels:
-        app.kubernetes.io/name: sluice
-        app.kubernetes.io/instance: sluice
-        app.kubernetes.io/component: edge
-      annotations:
-        checksum/config: 89f3f71ac92a06040a9c6b5faaacd1a65442ff8c5d30db1236b7777720ae26d5
-    spec:
-      # The router has shutdown.delaySeconds and shutdown.timeoutSeconds, and a little more.
-      terminationGracePeriodSeconds: 40
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile:
-          type: RuntimeDefault
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels:
-                    app.kubernetes.io/name: sluice
-                    app.kubernetes.io/instance: sluice
-                    app.kubernetes.io/component: edge
-            - weight: 50
-              podAffinityTerm:
-                topologyKey: topology.kubernetes.io/zone
-                labelSelector:
-                  matchLabels:
-                    app.kubernetes.io/name: sluice
-                    app.kubernetes.io/instance: sluice
-                    app.kubernetes.io/component: edge
-      containers:
-        - name: sluice
-          image: "sluice:latest"
-          imagePullPolicy: IfNotPresent
-          args:
-            - run
-            - -c=/etc/sluice/config/router.conf
-            - -c=/etc/sluice/config/uplink.conf
-          env:
-            - name: POD_NAME
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.name
-            # For commands such as "kubectl exec sluice-0 -- sluice stat problems".
-            - name: SLUICE_URL
-              value: amqp://127.0.0.1:5670
-          ports:
-            - name: amqps
-              containerPort: 5671
-            - name: http
-              containerPort: 8672
-          readinessProbe:
-            httpGet:
-              path: /readyz
-              port: http
-            periodSeconds: 2
-            timeoutSeconds: 5
-          livenessProbe:
-            httpGet:
-              path: /healthz
-              port: http
-            periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
-          resources:
-            limits:
-              memory: 256Mi
-            requests:
-              cpu: 100m
-              memory: 64Mi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
-          volumeMounts:
-            - name: config
-              mountPath: /etc/sluice/config
-            - name: users
-              mountPath: /etc/sluice/users
-            - name: tls
-              mountPath: /etc/sluice/tls
-            - name: mesh
-              mountPath: /etc/sluice/mesh
-      volumes:
-        - name: config
-          configMap:
-            name: sluice-edge
-        - name: users
-          secret:
-            secretName: sluice-users
-        - name: tls
-          secret:
-            secretName: sluice-tls
-        - name: mesh
-          secret:
-            secretName: sluice-mesh
----
-# Where edge routers connect to the mesh.
-apiVersion: v1
-kind: Service
-metadata:
-  name: sluice-uplink
-  labels:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
-spec:
-  selector:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/component: router
-  ports:
-    - name: edge-routers
-      port: 45672
-      targetPort: edge-routers
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: sluice-edge
-  labels:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
-spec:
-  type: ClusterIP
-  selector:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/component: edge
-  ports:
-    - name: amqps
-      port: 5671
-      targetPort: amqps
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: sluice-edge
-  labels:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: sluice
-      app.kubernetes.io/instance: sluice
-      app.kubernetes.io/component: edge
----
-apiVersion: monitoring.coreos.com/v1
-kind: PodMonitor
-metadata:
-  name: sluice
-  labels:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
-spec:
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: sluice
-      app.kubernetes.io/instance: sluice
-  podMetricsEndpoints:
-    - port: http
-      path: /metrics
-      relabelings:
-        # The alerts find the routers by this name.
-        - targetLabel: job
-          replacement: sluice
----
-apiVersion: monitoring.coreos.com/v1
-kind: PrometheusRule
-metadata:
-  name: sluice
-  labels:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
-spec:
-  # Alert rules for Prometheus: what somebody should look at. Load the file with rule_files.
-  #
-  # Critical: messages do not get through, or soon will not. Warning: something is wrong and the router copes.
-  #
-  # The name of the scrape job must contain "sluice": SluiceRouterDown finds the routers by it. The link of each alert (runbook_url)
-  # leads to a page that says what to do. Any router that runs serves it; deploy/guide/monitoring.md has all of them.
-  
-  groups:
-    - name: sluice routers
-      rules:
-        - alert: SluiceRouterDown
-          expr: up{job=~".*sluice.*"} == 0
-          for: 1m
-          labels:
-            severity: critical
-          annotations:
-            summary: "router {{ $labels.instance }} does not answer"
-            description: >-
-              Prometheus cannot read its metrics. The process has ended, hangs, or cannot be reached.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceRouterDown'
-  
-        - alert: SluiceRouterLost
-          expr: max by (name) (sluice_problem{kind="lost-router"}) > 0
-          for: 30s
-          labels:
-            severity: critical
-          annotations:
-            summary: "router {{ $labels.name }} is lost"
-            description: >-
-              It was part of the mesh, was not stopped in order, and cannot be reached. The alert ends when the router is
-              back, or when somebody takes it off the list with sluice manage forget.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceRouterLost'
-  
-        - alert: SluiceMeshNotJoined
-          expr: sluice_mesh_joined == 0 and on (instance, job) sluice_mesh_neighbor_up
-          for: 2m
-          labels:
-            severity: critical
-          annotations:
-            summary: "{{ $labels.instance }} does not become part of the mesh"
-            description: >-
-              It is connected to other routers, but does not learn their addresses.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMeshNotJoined'
-  
-        - alert: SluiceNeighborSilent
-          expr: sluice_mesh_neighbor_hello_age_seconds > 10
-          for: 30s
-          labels:
-            severity: warning
-          annotations:
-            summary: "{{ $labels.instance }} has not heard from router {{ $labels.router }} for {{ $value | humanizeDuration }}"
-            description: >-
-              The connection is there, and the router at its other end says nothing.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceNeighborSilent'
-  
-        - alert: SluiceRoutingMessagesLost
-          expr: increase(sluice_mesh_neighbor_routing_messages_lost_total[10m]) > 0
-          labels:
-            severity: warning
-          annotations:
-            summary: "{{ $labels.instance }} could not send routing messages to router {{ $labels.router }}"
-            description: >-
-              The connection is overloaded or about to break. What was lost is repeated.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceRoutingMessagesLost'
-  
-        - alert: SluiceNoUplink
-          expr: sluice_edge_uplink_active == 0
-          for: 1m
-          labels:
-            severity: critical
-          annotations:
-            summary: "edge router {{ $labels.instance }} has no uplink"
-            description: >-
-              It reaches only its own clients.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceNoUplink'
-  
-        - alert: SluiceConnectorFailing
-          expr: sluice_problem{kind="failing-connector"} > 0
-          for: 2m
-          labels:
-            severity: warning
-          annotations:
-            summary: 'connector "{{ $labels.name }}" of {{ $labels.instance }} cannot connect'
-            description: >-
-              The router tries again and again. sluice stat problems says why it fails.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceConnectorFailing'
-  
-        - alert: SluiceAutoLinkDown
-          expr: sluice_auto_links{status!="active"} > 0
-          for: 5m
-          labels:
-            severity: critical
-          annotations:
-            summary: "{{ $value }} auto-links of {{ $labels.instance }} are {{ $labels.status }}"
-            description: >-
-              Messages for the queues of a broker wait, or do not come from there.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceAutoLinkDown'
-  
-    - name: sluice messages
-      rules:
-        - alert: SluiceReceiverStuck
-          expr: sluice_problem{kind="stuck-receiver"} > 0
-          for: 1m
-          labels:
-            severity: warning
-          annotations:
-            summary: '{{ $labels.peer }} has stopped settling its messages from "{{ $labels.name }}"'
-            description: >-
-              It has had messages for longer than stuckDeliverySeconds and has not settled them, or does not take those
-              that wait for it.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceReceiverStuck'
-  
-        - alert: SluiceMessageNeverSettled
-          expr: sluice_oldest_unsettled_seconds > 300
-          for: 1m
-          labels:
-            severity: critical
-          annotations:
-            summary: "a receiver at {{ $labels.instance }} has not settled a message for {{ $value | humanizeDuration }}"
-            description: >-
-              The sender of the message does not know what has become of it.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMessageNeverSettled'
-  
-        - alert: SluiceMessagesLost
-          expr: increase(sluice_deliveries_dropped_total{cause!="astray"}[10m]) > 0
-          labels:
-            severity: warning
-          annotations:
-            summary: "{{ $labels.instance }} has lost messages ({{ $labels.cause }})"
-            description: >-
-              Their senders do not know: they have sent them settled, or a slow receiver has missed its copy. Messages that
-              went back to their senders do not count.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMessagesLost'
-  
-        - alert: SluiceAddressFull
-          expr: sluice_problem{kind="full-address"} > 0
-          for: 1m
-          labels:
-            severity: warning
-          annotations:
-            summary: 'address "{{ $labels.name }}" at {{ $labels.instance }} is full'
-            description: >-
-              As many messages wait there as may, so that senders get no credit. Its receivers are stuck, too slow, or too
-              few.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceAddressFull'
-  
-        - alert: SluiceNoReceiver
-          expr: sluice_problem{kind="no-receivers"} > 0
-          for: 5m
-          labels:
-            severity: warning
-          annotations:
-            summary: 'nobody receives from "{{ $labels.name }}", and its senders at {{ $labels.instance }} wait'
-            description: >-
-              They go on as soon as there is a receiver.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceNoReceiver'
-  
-    - name: sluice resources
-      rules:
-        - alert: SluiceMemoryNearLimit
-          expr: sum without (part) (sluice_memory_bytes) > 0.9 * (sluice_memory_limit_bytes > 0)
-          for: 5m
-          labels:
-            severity: warning
-          annotations:
-            summary: "{{ $labels.instance }} uses {{ $value | humanize1024 }}B of memory, near its limit"
-            description: >-
-              sluice stat memory says what for.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMemoryNearLimit'
-  
-        - alert: SluiceMemoryShort
-          expr: sluice_connections_short_of_memory > 0
-          for: 2m
-          labels:
-            severity: warning
-          annotations:
-            summary: "{{ $labels.instance }} is short of memory, so {{ $value }} connections cannot send for now"
-            description: >-
-              What these clients have sent is still in memory, mostly because a receiver takes nothing. All other clients
-              can send.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMemoryShort'
-  
-        - alert: SluiceCertificateEndsSoon
-          expr: 0 < sluice_certificate_end_seconds - time() < 30 * 86400
-          labels:
-            severity: warning
-          annotations:
-            summary: 'the certificate of sslProfile "{{ $labels.profile }}" of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}'
-            description: >-
-              Put a new one in its place. The router reads it by itself.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceCertificateEndsSoon'
-  
-        - alert: SluiceCertificateEnded
-          expr: sluice_certificate_end_seconds - time() <= 0
-          labels:
-            severity: critical
-          annotations:
-            summary: 'the certificate of sslProfile "{{ $labels.profile }}" of {{ $labels.instance }} has ended'
-            description: >-
-              Clients and other routers refuse to connect. Put a new one in its place. The router reads it by itself.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceCertificateEnded'
-  
-        - alert: SluiceLoginsRefused
-          expr: sluice_problem{kind="refused-login"} > 0
-          for: 15m
-          labels:
-            severity: warning
-          annotations:
-            summary: "{{ $labels.instance }} refuses logins from {{ $labels.peer }} again and again"
-            description: >-
-              A client has a wrong password, or somebody tries passwords.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceLoginsRefused'
-  
-        - alert: SluiceLinksRefused
-          expr: rate(sluice_attaches_refused_total[5m]) > 1
-          for: 10m
-          labels:
-            severity: warning
-          annotations:
-            summary: "{{ $labels.instance }} refuses {{ $value | humanize }} links a second"
-            description: >-
-              Some client tries again and again. The log says which, and why it is refused.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceLinksRefused'
-  
-        - alert: SluiceLogLinesLost
-          expr: increase(sluice_log_lines_dropped_total[10m]) > 0
-          labels:
-            severity: warning
-          annotations:
-            summary: "{{ $labels.instance }} has lost {{ $value | humanize }} log lines"
-            description: >-
-              Whoever reads stderr or the log file takes them too slowly, or the disk is full.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceLogLinesLost'
-  
-        - alert: SluiceScrapesSlow
-          expr: sluice_measurement_seconds > 1
-          for: 10m
-          labels:
-            severity: warning
-          annotations:
-            summary: "{{ $labels.instance }} needs {{ $value | humanizeDuration }} to collect its metrics"
-            description: >-
-              There are very many connections, links or addresses, or too little processor time.
-            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceScrapesSlow'
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -1319,6 +822,215 @@ data:
         saslMechanisms: EXTERNAL
     }
 ---
+# Where edge routers connect to the mesh.
+apiVersion: v1
+kind: Service
+metadata:
+  name: sluice-uplink
+  labels:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/managed-by: kubectl
+    helm.sh/chart: sluice-0.1.0
+spec:
+  selector:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/component: router
+  ports:
+    - name: edge-routers
+      port: 45672
+      targetPort: edge-routers
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: sluice-edge
+  labels:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/managed-by: kubectl
+    helm.sh/chart: sluice-0.1.0
+spec:
+  type: ClusterIP
+  selector:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/component: edge
+  ports:
+    - name: amqps
+      port: 5671
+      targetPort: amqps
+---
+# The names by which routers find each other, also while they start and stop.
+apiVersion: v1
+kind: Service
+metadata:
+  name: sluice-routers
+  labels:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/managed-by: kubectl
+    helm.sh/chart: sluice-0.1.0
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/component: router
+  ports:
+    - name: routers
+      port: 55672
+      targetPort: routers
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: sluice
+  labels:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/managed-by: kubectl
+    helm.sh/chart: sluice-0.1.0
+spec:
+  type: ClusterIP
+  selector:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/component: router
+  ports:
+    - name: amqps
+      port: 5671
+      targetPort: amqps
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: sluice-edge
+  labels:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/managed-by: kubectl
+    helm.sh/chart: sluice-0.1.0
+    app.kubernetes.io/component: edge
+spec:
+  replicas: 2
+  strategy:
+    rollingUpdate:
+      maxUnavailable: 0
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: sluice
+      app.kubernetes.io/instance: sluice
+      app.kubernetes.io/component: edge
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: sluice
+        app.kubernetes.io/instance: sluice
+        app.kubernetes.io/component: edge
+      annotations:
+        checksum/config: 89f3f71ac92a06040a9c6b5faaacd1a65442ff8c5d30db1236b7777720ae26d5
+    spec:
+      # The router has shutdown.delaySeconds and shutdown.timeoutSeconds, and a little more.
+      terminationGracePeriodSeconds: 40
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: sluice
+                    app.kubernetes.io/instance: sluice
+                    app.kubernetes.io/component: edge
+            - weight: 50
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/name: sluice
+                    app.kubernetes.io/instance: sluice
+                    app.kubernetes.io/component: edge
+      containers:
+        - name: sluice
+          image: "sluice:latest"
+          imagePullPolicy: IfNotPresent
+          args:
+            - run
+            - -c=/etc/sluice/config/router.conf
+            - -c=/etc/sluice/config/uplink.conf
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            # For commands such as "kubectl exec sluice-0 -- sluice stat problems".
+            - name: SLUICE_URL
+              value: amqp://127.0.0.1:5670
+          ports:
+            - name: amqps
+              containerPort: 5671
+            - name: http
+              containerPort: 8672
+          readinessProbe:
+            httpGet:
+              path: /readyz
+              port: http
+            periodSeconds: 2
+            timeoutSeconds: 5
+          livenessProbe:
+            httpGet:
+              path: /healthz
+              port: http
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          resources:
+            limits:
+              memory: 256Mi
+            requests:
+              cpu: 100m
+              memory: 64Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: config
+              mountPath: /etc/sluice/config
+            - name: users
+              mountPath: /etc/sluice/users
+            - name: tls
+              mountPath: /etc/sluice/tls
+            - name: mesh
+              mountPath: /etc/sluice/mesh
+      volumes:
+        - name: config
+          configMap:
+            name: sluice-edge
+        - name: users
+          secret:
+            secretName: sluice-users
+        - name: tls
+          secret:
+            secretName: sluice-tls
+        - name: mesh
+          secret:
+            secretName: sluice-mesh
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -1450,30 +1162,107 @@ spec:
           secret:
             secretName: sluice-mesh
 ---
-# The names by which routers find each other, also while they start and stop.
-apiVersion: v1
-kind: Service
+apiVersion: cert-manager.io/v1
+kind: Certificate
 metadata:
-  name: sluice-routers
+  name: sluice-tls
   labels:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
     helm.sh/chart: sluice-0.1.0
 spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector:
+  secretName: sluice-tls
+  issuerRef:
+    name: sluice
+    kind: Issuer
+  privateKey:
+    algorithm: ECDSA
+    rotationPolicy: Always
+  usages: [digital signature, server auth]
+  dnsNames:
+    - sluice
+    - sluice.default
+    - sluice.default.svc
+    - sluice.default.svc.cluster.local
+    - sluice-edge
+    - sluice-edge.default
+    - sluice-edge.default.svc
+    - sluice-edge.default.svc.cluster.local
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: sluice-mesh-authority
+  labels:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
-    app.kubernetes.io/component: router
-  ports:
-    - name: routers
-      port: 55672
-      targetPort: routers
+    app.kubernetes.io/managed-by: kubectl
+    helm.sh/chart: sluice-0.1.0
+spec:
+  secretName: sluice-mesh-authority
+  commonName: sluice-mesh-authority
+  isCA: true
+  duration: 87600h
+  # With its old key, a renewed authority still vouches for the certificates that it has signed.
+  privateKey:
+    algorithm: ECDSA
+    rotationPolicy: Never
+  issuerRef:
+    name: sluice-mesh-root
+    kind: Issuer
 ---
-apiVersion: v1
-kind: Service
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: sluice-mesh
+  labels:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/managed-by: kubectl
+    helm.sh/chart: sluice-0.1.0
+spec:
+  secretName: sluice-mesh
+  commonName: sluice-mesh
+  issuerRef:
+    name: sluice-mesh
+    kind: Issuer
+  privateKey:
+    algorithm: ECDSA
+    rotationPolicy: Always
+  usages: [digital signature, server auth, client auth]
+  dnsNames:
+    - "*.sluice-routers"
+    - sluice-uplink
+---
+# An authority for the routers of this release alone: whoever has a certificate of it is believed as a router.
+apiVersion: cert-manager.io/v1
+kind: Issuer
+metadata:
+  name: sluice-mesh-root
+  labels:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/managed-by: kubectl
+    helm.sh/chart: sluice-0.1.0
+spec:
+  selfSigned: {}
+---
+apiVersion: cert-manager.io/v1
+kind: Issuer
+metadata:
+  name: sluice-mesh
+  labels:
+    app.kubernetes.io/name: sluice
+    app.kubernetes.io/instance: sluice
+    app.kubernetes.io/managed-by: kubectl
+    helm.sh/chart: sluice-0.1.0
+spec:
+  ca:
+    secretName: sluice-mesh-authority
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
 metadata:
   name: sluice
   labels:
@@ -1482,35 +1271,20 @@ metadata:
     app.kubernetes.io/managed-by: kubectl
     helm.sh/chart: sluice-0.1.0
 spec:
-  type: ClusterIP
-  selector:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/component: router
-  ports:
-    - name: amqps
-      port: 5671
-      targetPort: amqps
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: sluice
-  labels:
-    app.kubernetes.io/name: sluice
-    app.kubernetes.io/instance: sluice
-    app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
-spec:
-  maxUnavailable: 1
   selector:
     matchLabels:
       app.kubernetes.io/name: sluice
       app.kubernetes.io/instance: sluice
-      app.kubernetes.io/component: router
+  podMetricsEndpoints:
+    - port: http
+      path: /metrics
+      relabelings:
+        # The alerts find the routers by this name.
+        - targetLabel: job
+          replacement: sluice
 ---
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
 metadata:
   name: sluice
   labels:
@@ -1519,21 +1293,247 @@ metadata:
     app.kubernetes.io/managed-by: kubectl
     helm.sh/chart: sluice-0.1.0
 spec:
-  podSelector:
-    matchLabels:
-      app.kubernetes.io/name: sluice
-      app.kubernetes.io/instance: sluice
-      app.kubernetes.io/component: router
-  policyTypes: [Ingress]
-  ingress:
-    - ports:
-        - port: amqps
-        - port: http
-    - ports:
-        - port: routers
-        - port: edge-routers
-      from:
-        - podSelector:
-            matchLabels:
-              app.kubernetes.io/name: sluice
-              app.kubernetes.io/instance: sluice
+  # Alert rules for Prometheus: what somebody should look at. Load the file with rule_files.
+  #
+  # Critical: messages do not get through, or soon will not. Warning: something is wrong and the router copes.
+  #
+  # The name of the scrape job must contain "sluice": SluiceRouterDown finds the routers by it. The link of each alert (runbook_url)
+  # leads to a page that says what to do. Any router that runs serves it; deploy/guide/monitoring.md has all of them.
+  
+  groups:
+    - name: sluice routers
+      rules:
+        - alert: SluiceRouterDown
+          expr: up{job=~".*sluice.*"} == 0
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: "router {{ $labels.instance }} does not answer"
+            description: >-
+              Prometheus cannot read its metrics. The process has ended, hangs, or cannot be reached.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceRouterDown'
+  
+        - alert: SluiceRouterLost
+          expr: max by (name) (sluice_problem{kind="lost-router"}) > 0
+          for: 30s
+          labels:
+            severity: critical
+          annotations:
+            summary: "router {{ $labels.name }} is lost"
+            description: >-
+              It was part of the mesh, was not stopped in order, and cannot be reached. The alert ends when the router is
+              back, or when somebody takes it off the list with sluice manage forget.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceRouterLost'
+  
+        - alert: SluiceMeshNotJoined
+          expr: sluice_mesh_joined == 0 and on (instance, job) sluice_mesh_neighbor_up
+          for: 2m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ $labels.instance }} does not become part of the mesh"
+            description: >-
+              It is connected to other routers, but does not learn their addresses.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMeshNotJoined'
+  
+        - alert: SluiceNeighborSilent
+          expr: sluice_mesh_neighbor_hello_age_seconds > 10
+          for: 30s
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.instance }} has not heard from router {{ $labels.router }} for {{ $value | humanizeDuration }}"
+            description: >-
+              The connection is there, and the router at its other end says nothing.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceNeighborSilent'
+  
+        - alert: SluiceRoutingMessagesLost
+          expr: increase(sluice_mesh_neighbor_routing_messages_lost_total[10m]) > 0
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.instance }} could not send routing messages to router {{ $labels.router }}"
+            description: >-
+              The connection is overloaded or about to break. What was lost is repeated.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceRoutingMessagesLost'
+  
+        - alert: SluiceNoUplink
+          expr: sluice_edge_uplink_active == 0
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: "edge router {{ $labels.instance }} has no uplink"
+            description: >-
+              It reaches only its own clients.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceNoUplink'
+  
+        - alert: SluiceConnectorFailing
+          expr: sluice_problem{kind="failing-connector"} > 0
+          for: 2m
+          labels:
+            severity: warning
+          annotations:
+            summary: 'connector "{{ $labels.name }}" of {{ $labels.instance }} cannot connect'
+            description: >-
+              The router tries again and again. sluice stat problems says why it fails.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceConnectorFailing'
+  
+        - alert: SluiceAutoLinkDown
+          expr: sluice_auto_links{status!="active"} > 0
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ $value }} auto-links of {{ $labels.instance }} are {{ $labels.status }}"
+            description: >-
+              Messages for the queues of a broker wait, or do not come from there.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceAutoLinkDown'
+  
+    - name: sluice messages
+      rules:
+        - alert: SluiceReceiverStuck
+          expr: sluice_problem{kind="stuck-receiver"} > 0
+          for: 1m
+          labels:
+            severity: warning
+          annotations:
+            summary: '{{ $labels.peer }} has stopped settling its messages from "{{ $labels.name }}"'
+            description: >-
+              It has had messages for longer than stuckDeliverySeconds and has not settled them, or does not take those
+              that wait for it.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceReceiverStuck'
+  
+        - alert: SluiceMessageNeverSettled
+          expr: sluice_oldest_unsettled_seconds > 300
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: "a receiver at {{ $labels.instance }} has not settled a message for {{ $value | humanizeDuration }}"
+            description: >-
+              The sender of the message does not know what has become of it.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMessageNeverSettled'
+  
+        - alert: SluiceMessagesLost
+          expr: increase(sluice_deliveries_dropped_total{cause!="astray"}[10m]) > 0
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.instance }} has lost messages ({{ $labels.cause }})"
+            description: >-
+              Their senders do not know: they have sent them settled, or a slow receiver has missed its copy. Messages that
+              went back to their senders do not count.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMessagesLost'
+  
+        - alert: SluiceAddressFull
+          expr: sluice_problem{kind="full-address"} > 0
+          for: 1m
+          labels:
+            severity: warning
+          annotations:
+            summary: 'address "{{ $labels.name }}" at {{ $labels.instance }} is full'
+            description: >-
+              As many messages wait there as may, so that senders get no credit. Its receivers are stuck, too slow, or too
+              few.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceAddressFull'
+  
+        - alert: SluiceNoReceiver
+          expr: sluice_problem{kind="no-receivers"} > 0
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: 'nobody receives from "{{ $labels.name }}", and its senders at {{ $labels.instance }} wait'
+            description: >-
+              They go on as soon as there is a receiver.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceNoReceiver'
+  
+    - name: sluice resources
+      rules:
+        - alert: SluiceMemoryNearLimit
+          expr: sum without (part) (sluice_memory_bytes) > 0.9 * (sluice_memory_limit_bytes > 0)
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.instance }} uses {{ $value | humanize1024 }}B of memory, near its limit"
+            description: >-
+              sluice stat memory says what for.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMemoryNearLimit'
+  
+        - alert: SluiceMemoryShort
+          expr: sluice_connections_short_of_memory > 0
+          for: 2m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.instance }} is short of memory, so {{ $value }} connections cannot send for now"
+            description: >-
+              What these clients have sent is still in memory, mostly because a receiver takes nothing. All other clients
+              can send.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMemoryShort'
+  
+        - alert: SluiceCertificateEndsSoon
+          expr: 0 < sluice_certificate_end_seconds - time() < 30 * 86400
+          labels:
+            severity: warning
+          annotations:
+            summary: 'the certificate of sslProfile "{{ $labels.profile }}" of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}'
+            description: >-
+              Put a new one in its place. The router reads it by itself.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceCertificateEndsSoon'
+  
+        - alert: SluiceCertificateEnded
+          expr: sluice_certificate_end_seconds - time() <= 0
+          labels:
+            severity: critical
+          annotations:
+            summary: 'the certificate of sslProfile "{{ $labels.profile }}" of {{ $labels.instance }} has ended'
+            description: >-
+              Clients and other routers refuse to connect. Put a new one in its place. The router reads it by itself.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceCertificateEnded'
+  
+        - alert: SluiceLoginsRefused
+          expr: sluice_problem{kind="refused-login"} > 0
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.instance }} refuses logins from {{ $labels.peer }} again and again"
+            description: >-
+              A client has a wrong password, or somebody tries passwords.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceLoginsRefused'
+  
+        - alert: SluiceLinksRefused
+          expr: rate(sluice_attaches_refused_total[5m]) > 1
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.instance }} refuses {{ $value | humanize }} links a second"
+            description: >-
+              Some client tries again and again. The log says which, and why it is refused.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceLinksRefused'
+  
+        - alert: SluiceLogLinesLost
+          expr: increase(sluice_log_lines_dropped_total[10m]) > 0
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.instance }} has lost {{ $value | humanize }} log lines"
+            description: >-
+              Whoever reads stderr or the log file takes them too slowly, or the disk is full.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceLogLinesLost'
+  
+        - alert: SluiceScrapesSlow
+          expr: sluice_measurement_seconds > 1
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.instance }} needs {{ $value | humanizeDuration }} to collect its metrics"
+            description: >-
+              There are very many connections, links or addresses, or too little processor time.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceScrapesSlow'

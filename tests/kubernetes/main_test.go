@@ -105,6 +105,7 @@ func render(t testing.TB, values string) objects {
 
 func run(t testing.TB, args ...string) (output string, err error) {
 	t.Helper()
+	args = append([]string{"-helm", harness.Tool(t, "helm")}, args...)
 	cmd := exec.Command(program(t), args...)
 	var errors strings.Builder
 	cmd.Stderr = &errors

@@ -1,23 +1,18 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"flag"
 	"fmt"
 	"io"
 	"log"
-	"maps"
 	"os"
-	"slices"
+	"os/exec"
+	"regexp"
 	"strings"
 
 	certmanager "github.com/cert-manager/cert-manager/pkg/apis/certmanager/v1"
 	monitoring "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1"
-	"helm.sh/helm/v4/pkg/chart/common"
-	"helm.sh/helm/v4/pkg/chart/common/util"
-	"helm.sh/helm/v4/pkg/chart/v2/loader"
-	"helm.sh/helm/v4/pkg/engine"
 	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
@@ -31,68 +26,67 @@ func main() {
 	plain := flag.Bool("plain", false, "write what kubectl needs: no tests")
 	release := flag.String("release", "sluice", "name of the release")
 	notes := flag.Bool("notes", false, "write the notes in place of the objects")
+	helm := flag.String("helm", "helm", "path of Helm 4")
 	flag.Parse()
 	if flag.NArg() < 1 || flag.NArg() > 2 {
 		log.Fatal("usage: chart [flags] CHART [VALUES]")
 	}
-	var values []byte
-	if flag.NArg() == 2 {
-		var err error
-		if values, err = os.ReadFile(flag.Arg(1)); err != nil {
-			log.Fatal(err)
-		}
-	}
-	files, err := render(flag.Arg(0), *release, values, *plain)
+	r, err := render(*helm, *release, flag.Arg(0), flag.Arg(1))
 	if err != nil {
 		log.Fatal(err)
 	}
 	if *notes {
-		fmt.Print(files["sluice/templates/NOTES.txt"])
+		fmt.Print(r.Info.Notes)
 		return
 	}
-	if err := write(os.Stdout, files, *plain); err != nil {
+	if err := write(os.Stdout, r, *plain); err != nil {
 		log.Fatal(err)
 	}
 }
 
-// render does what "helm template" does.
-func render(dir, release string, text []byte, plain bool) (map[string]string, error) {
-	chart, err := loader.LoadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	given, err := loader.LoadValues(bytes.NewReader(text))
-	if err != nil {
-		return nil, err
-	}
-	values, err := util.ToRenderValues(chart, given, common.ReleaseOptions{Name: release, Namespace: "default", Revision: 1, IsInstall: true}, nil)
-	if err != nil {
-		return nil, err
-	}
-	if plain {
-		values["Release"].(map[string]any)["Service"] = "kubectl"
-	}
-	return engine.Engine{Strict: true}.Render(chart, values)
+// A rendering is Helm's description of a release.
+type rendering struct {
+	Manifest string
+	Hooks    []struct{ Manifest string }
+	Info     struct{ Notes string }
 }
 
-// write writes the objects in the files, and fails if one is not what the API says.
-func write(w io.Writer, files map[string]string, plain bool) error {
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if !strings.HasSuffix(name, ".yaml") {
+// render runs a client-side dry run, which contacts no cluster and, unlike "helm template", includes the notes.
+func render(helm, release, chart, values string) (r rendering, err error) {
+	cmd := exec.Command(helm, "install", release, chart, "--dry-run=client", "--namespace=default", "--output=json", "--kubeconfig="+os.DevNull)
+	if values != "" {
+		cmd.Args = append(cmd.Args, "--values", values)
+	}
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return r, fmt.Errorf("%s: %w", cmd, err)
+	}
+	err = yaml.Unmarshal(out, &r)
+	return r, err
+}
+
+var sourceComment = regexp.MustCompile(`(?m)^# Source: .*\n`)
+
+// write writes the objects of a release, and fails if one is not what the API says.
+func write(w io.Writer, r rendering, plain bool) error {
+	manifest := sourceComment.ReplaceAllString(r.Manifest, "")
+	if plain {
+		manifest = strings.ReplaceAll(manifest, "app.kubernetes.io/managed-by: Helm", "app.kubernetes.io/managed-by: kubectl")
+	} else {
+		for _, hook := range r.Hooks {
+			manifest += "\n---\n" + hook.Manifest
+		}
+	}
+	for text := range strings.SplitSeq("\n"+manifest, "\n---\n") {
+		if text = strings.TrimSpace(text); text == "" {
 			continue
 		}
-		for _, text := range strings.Split("\n"+files[name], "\n---\n") {
-			text = strings.TrimSpace(text)
-			if text == "" {
-				continue
-			}
-			object, err := check([]byte(text))
-			if err != nil {
-				return fmt.Errorf("%s: %w in\n%s", name, err, text)
-			}
-			if _, hook := object.Metadata.Annotations["helm.sh/hook"]; !hook || !plain {
-				fmt.Fprintf(w, "---\n%s\n", text)
-			}
+		if err := check([]byte(text)); err != nil {
+			return fmt.Errorf("%w in\n%s", err, text)
+		}
+		if _, err := fmt.Fprintf(w, "---\n%s\n", text); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -117,26 +111,26 @@ type header struct {
 	APIVersion string `json:"apiVersion"`
 	Kind       string `json:"kind"`
 	Metadata   struct {
-		Name        string            `json:"name"`
-		Annotations map[string]string `json:"annotations"`
+		Name string `json:"name"`
 	} `json:"metadata"`
 }
 
 // check decodes an object into its own type. Fields that the type does not have, and fields that are there twice, are errors.
-func check(text []byte) (h header, err error) {
+func check(text []byte) error {
+	var h header
 	data, err := yaml.YAMLToJSONStrict(text)
 	if err != nil {
-		return h, err
+		return err
 	}
 	if err := json.UnmarshalCaseSensitivePreserveInts(data, &h); err != nil {
-		return h, err
+		return err
 	}
 	kind := types[h.APIVersion+" "+h.Kind]
 	if kind == nil || h.Metadata.Name == "" {
-		return h, fmt.Errorf("%q of kind %q and version %q is not expected", h.Metadata.Name, h.Kind, h.APIVersion)
+		return fmt.Errorf("%q of kind %q and version %q is not expected", h.Metadata.Name, h.Kind, h.APIVersion)
 	}
 	strict, err := json.UnmarshalStrict(data, kind())
-	return h, cmp.Or(err, first(strict))
+	return cmp.Or(err, first(strict))
 }
 
 func first(errs []error) error {

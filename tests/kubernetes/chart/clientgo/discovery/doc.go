@@ -1,2 +1,0 @@
-// Package discovery has what Helm's function lookup calls. Nothing calls lookup.
-package discovery

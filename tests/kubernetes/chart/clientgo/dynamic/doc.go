@@ -1,2 +1,0 @@
-// Package dynamic has what Helm's function lookup calls. Nothing calls lookup.
-package dynamic

@@ -1,2 +1,0 @@
-// Package kubernetes is imported by Helm for its version alone.
-package kubernetes

@@ -1,4 +1,0 @@
-package rest
-
-// Config is never used.
-type Config struct{}

@@ -1,20 +1,34 @@
-# What there is to do: build, run, check, test, race, fuzz, pressure,
-# bench, bench-compare, micro, guide, packages, manifests, clean.
+# Build:    build, run, install, packages, manifests, guide, clean
+# Test:     test, test-all, test-deps, check, lint, compat, race, fuzz
+# Measure:  pressure, bench, bench-compare, micro
 
 GO      ?= go
+PREFIX  ?= /usr/local
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 BINARY  := $(CURDIR)/bin/sluice
 RACE    := $(CURDIR)/bin/sluice-race
-# Packages whose tests load a router in a process of its own. Their own clients
-# run without the race detector, and one package after the other, so that they
-# measure the router and not each other.
-LOADED  := ./tests/interop ./tests/brokers ./tests/access ./tests/identity ./tests/pressure ./tests/mesh ./tests/manage ./tests/incidents ./tests/console ./tests/traces ./tests/packages ./tests/kubernetes
-BINS     = SLUICE_BIN=$(BINARY) SLUICE_RACE_BIN=$(RACE)
+SUMMARY := $(CURDIR)/bin/test-summary
+BINS     = SLUICE_BIN="$(BINARY)" SLUICE_RACE_BIN="$(RACE)"
 
-.PHONY: build run check clients binaries test race fuzz pressure bench bench-compare micro guide packages manifests clean
+# The binary, the tests and the linters use the same settings, so that each
+# package is compiled once. Only the race detector needs a C compiler.
+export CGO_ENABLED := 0
+export GOFLAGS     := $(shell $(GO) env GOFLAGS) -trimpath
+
+# The second tier: packages that run routers as processes, longest first. Their
+# clients run without the race detector.
+LOADED   := ./tests/mesh ./tests/pressure ./tests/manage
+EXTERNAL := ./tests/brokers ./tests/incidents ./tests/packages ./tests/kubernetes ./tests/interop ./tests/console ./tests/tooling ./tests/identity ./tests/traces ./tests/access
+# The first tier is every other package with tests; the end-to-end ones start first.
+TESTED    = $(patsubst sluice/%,./%,$(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./tests/... ./...))
+FAST      = $(filter-out ./tests/compat $(LOADED) $(EXTERNAL),$(TESTED))
+GOTEST    = $(GO) test -vet=off -shuffle=on -timeout 20m
+
+.PHONY: build run install check lint compat test test-deps clients binaries test-all test-race test-external test-load
+.PHONY: race fuzz pressure bench bench-compare micro guide packages manifests clean
 
 build:
-	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-s -w -X main.version=$(VERSION)" -o $(BINARY) ./cmd/sluice
+	$(GO) build -ldflags "-s -w -X main.version=$(VERSION)" -o "$(BINARY)" ./cmd/sluice
 
 run: build
 	@echo 'The first message, in two other terminals:'
@@ -22,25 +36,59 @@ run: build
 	@echo '    bin/sluice send greetings "hello, world"'
 	@$(BINARY) run
 
+install: build
+	mkdir -p "$(DESTDIR)$(PREFIX)/bin"
+	install -m 755 "$(BINARY)" "$(DESTDIR)$(PREFIX)/bin/sluice"
+
 check:
-	@files=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$files" || { echo "gofmt: $$files"; exit 1; }
+	@files=$$(gofmt -l */); test -z "$$files" || { echo "gofmt: $$files"; exit 1; }
 	$(GO) vet ./...
 	$(GO) vet -tags poison ./buffers ./links
-	@if ls tests/arch/*_test.go >/dev/null 2>&1; then $(GO) test ./tests/arch; fi
+	$(GO) test ./tests/arch
 
-# clients installs the foreign clients and the broker that tests/interop and tests/brokers talk to, and the browser of tests/console.
-clients:
-	tests/interop/install
+# lint downloads pinned linters into the checkout and runs them on new files.
+lint: check
+	.ci/deps lint
+	.ci/lint
+
+# compat compares this tree with the last release.
+compat: build
+	SLUICE_BIN="$(BINARY)" $(GO) test -count=1 ./tests/compat
+
+# test needs only Go, so a missing tool never fails it. test-race repeats these
+# packages and does require their tools.
+test: build
+	@CI= SLUICE_BIN="$(BINARY)" $(GOTEST) $(FAST)
+
+# test-deps lists and installs what test-all needs. clients is its former name.
+test-deps clients:
+	GO="$(GO)" .ci/deps test
 
 binaries: build
-	CGO_ENABLED=1 $(GO) build -race -tags poison -o $(RACE) ./cmd/sluice
+	CGO_ENABLED=1 $(GO) build -race -tags poison -o "$(RACE)" ./cmd/sluice
 
-test: check clients binaries
-	$(BINS) $(GO) test -race -shuffle=on -timeout 10m $$($(GO) list ./... | grep -v $(LOADED:./tests/%=-e /tests/%))
-	$(BINS) $(GO) test -shuffle=on -p 1 -timeout 20m $(LOADED)
+# test-all runs both tiers. Its summary names missing tools and known failures.
+test-all: test
+	@: >"$(SUMMARY)"
+	@SLUICE_SUMMARY="$(SUMMARY)" $(MAKE) --no-print-directory -k -j2 test-race test-external test-load && result=passed || result=FAILED; \
+		echo; echo "test-all $$result"; sort -u "$(SUMMARY)" | sed 's/^/  /'; test $$result = passed
+
+# With -short, randomized tests use fewer seeds; test and race use them all.
+# Two things take minutes under the race detector and are left to those targets:
+# the routing engine, which has no goroutines or buffers, and two of the three
+# topologies of the flood of unread replies.
+test-race: binaries
+	@$(BINS) CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -tags poison -short \
+		-skip '^Test(Edge_ServiceWithA)?ClientThatDoesNotReadReplies' $(filter-out ./router/control/mesh,$(FAST))
+
+test-external: binaries
+	$(BINS) $(GOTEST) -p 3 $(EXTERNAL)
+
+test-load: binaries
+	$(BINS) $(GOTEST) -p 1 -parallel 4 $(LOADED)
 
 race: binaries
-	$(BINS) $(GO) test -race -tags poison -shuffle=on -timeout 20m ./...
+	$(BINS) CGO_ENABLED=1 $(GOTEST) -race -tags poison ./...
 
 # fuzz gives every target a minute.
 fuzz:
@@ -51,9 +99,10 @@ fuzz:
 		done; \
 	done
 
-# pressure loads the three stages at full size.
+# pressure runs the load tests at full size, one at a time, and enforces their
+# targets for time, rate and resident memory. It needs a quiet machine.
 pressure: binaries
-	$(BINS) SLUICE_FULL=1 $(GO) test -v -count=1 -timeout 60m ./tests/pressure
+	$(BINS) SLUICE_FULL=1 $(GO) test -v -count=1 -p 1 -timeout 60m $(LOADED)
 
 # bench measures the router from outside and prints tables; BENCH holds flags
 # (BENCH=-help lists them). bench-compare measures another router beside it.
@@ -78,7 +127,9 @@ packages:
 	cd deploy/packages && $(GO) run .
 
 # manifests makes what deploy/kubernetes has from the chart and from the alerts.
+manifests: export PATH := $(CURDIR)/.tools/helm/bin:$(PATH)
 manifests:
+	.ci/deps helm
 	cp deploy/alerts.yaml deploy/kubernetes/sluice/files/alerts.yaml
 	cd tests/kubernetes/chart && $(GO) build -o $(CURDIR)/bin/chart .
 	cd deploy/kubernetes && $(CURDIR)/bin/chart -plain sluice >mesh.yaml
@@ -86,4 +137,4 @@ manifests:
 
 # clean removes build output and downloaded tools. It stays inside the checkout.
 clean:
-	rm -rf bin dist .tools tests/interop/rhea/node_modules tests/brokers/azure/node_modules
+	rm -rf bin dist .tools .ci/js/node_modules tests/interop/rhea/node_modules tests/brokers/azure/node_modules

@@ -3,6 +3,6 @@
 // scenarios; what concerns the wire alone is tested with go-amqp or a raw client, and
 // logins with SCRAM with the library of Cyrus SASL.
 //
-// The script "install" gets what is missing. Tests of a client that is not there
+// "make test-deps" gets what is missing. Tests of a client that is not there
 // are skipped, except that with CI set they fail.
 package interop

@@ -22,6 +22,7 @@ import (
 func TestReplaceQpidDispatch(t *testing.T) {
 	qdrouterd := os.Getenv("QDROUTERD")
 	if qdrouterd == "" {
+		harness.Summarize(t, "optional, not run: replacing Qpid Dispatch (set QDROUTERD)")
 		t.Skip("QDROUTERD does not name the router of Qpid Dispatch")
 	}
 	dir, sluice := t.TempDir(), harness.Path(t)

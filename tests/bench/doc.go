@@ -8,6 +8,10 @@
 // ratios to these hold from machine to machine where absolute figures do not.
 // With -other the rows are run against another router, too.
 //
+// The realistic workloads (workloads.go) run first. They send complete, varied
+// messages through clients that both send and receive, in AMQP or the NATS
+// protocol, to sluice and to each server named by a flag (servers.go).
+//
 // The load is made here, in few lines over the frames of amqp/frames; a small
 // message takes it about 0.6 µs. All processes that are started end with this
 // one.

@@ -29,6 +29,10 @@ type options struct {
 	prefix    string
 	timeout   time.Duration
 	divide    int
+
+	workloads                                      bool
+	round                                          time.Duration
+	baseline, qdrouterd, skrouterd, rabbitMQ, nats string // programs
 }
 
 func main() {
@@ -47,8 +51,15 @@ func main() {
 	flag.StringVar(&o.prefix, "prefix", "", "what its other addresses begin with; for RabbitMQ 3, /queue/")
 	flag.DurationVar(&o.timeout, "timeout", 30*time.Minute, "give up after this long")
 	flag.IntVar(&o.divide, "divide", 1, "make everything smaller by this factor")
+	flag.BoolVar(&o.workloads, "workloads", true, "measure the realistic workloads, too")
+	flag.DurationVar(&o.round, "round", 500*time.Millisecond, "duration of one repeat of a realistic workload")
+	flag.StringVar(&o.baseline, "baseline", "", "second sluice `binary` to compare with, in all rows except those of -scale")
+	flag.StringVar(&o.qdrouterd, "qdrouterd", "", "Qpid Dispatch `program` to start for the realistic workloads")
+	flag.StringVar(&o.skrouterd, "skrouterd", "", "skupper-router `program` to start for the realistic workloads")
+	flag.StringVar(&o.rabbitMQ, "rabbitmq", "", "rabbitmq-server `script` of RabbitMQ 4.2 to start for the realistic workloads;\nnot a wrapper that switches user")
+	flag.StringVar(&o.nats, "nats", "", "nats-server `program` to start for the realistic workloads")
 	flag.Parse()
-	if flag.NArg() > 0 || o.repeats < 1 || o.divide < 1 {
+	if flag.NArg() > 0 || o.repeats < 1 || o.divide < 1 || o.round <= 0 {
 		flag.Usage()
 		os.Exit(2)
 	}
@@ -62,6 +73,9 @@ func main() {
 
 // run measures and prints.
 func run(ctx context.Context, out, progress io.Writer, o options) error {
+	if o.baseline != "" && o.other != "" {
+		return errors.New("-baseline and -other are mutually exclusive")
+	}
 	only, err := regexp.Compile(o.only)
 	if err != nil {
 		return err
@@ -75,7 +89,7 @@ func run(ctx context.Context, out, progress io.Writer, o options) error {
 	defer os.RemoveAll(dir)
 	b := &bench{
 		binary: o.binary, args: strings.Fields(o.args), other: o.other, otherPID: o.otherPID, multicast: o.multicast, prefix: o.prefix,
-		dir: dir, divide: o.divide,
+		dir: dir, divide: o.divide, baseline: o.baseline,
 		say: func(format string, args ...any) { fmt.Fprintf(progress, format+"\n", args...) },
 	}
 	var chosen []Row
@@ -91,11 +105,16 @@ func run(ctx context.Context, out, progress io.Writer, o options) error {
 	first, _, _ := strings.Cut(string(version), "\n")
 	fmt.Fprintf(out, "%s; %s; %d × %s, load %s; medians of %d\n\n", first, time.Now().Format("2006-01-02 15:04"),
 		runtime.NumCPU(), processor(), loadAverage(), o.repeats)
+	if o.workloads {
+		if err := b.runWorkloads(ctx, out, o, only); err != nil {
+			return err
+		}
+	}
 	lines, err := b.measure(ctx, chosen, o.repeats)
 	if err != nil {
 		return err
 	}
-	if b.other != "" {
+	if b.other != "" || b.baseline != "" {
 		compareTable(lines).Print(out)
 		return nil
 	}

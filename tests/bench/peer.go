@@ -43,7 +43,7 @@ func dialSized(addr string, buffer int) (*peer, error) {
 		return nil, err
 	}
 	p := &peer{nc: nc, in: make([]byte, buffer)}
-	if err := p.start(); err != nil {
+	if err := p.start(greeting()); err != nil {
 		nc.Close()
 		return nil, err
 	}
@@ -61,9 +61,9 @@ func greeting() []byte {
 	})
 }
 
-func (p *peer) start() error {
+func (p *peer) start(hello []byte) error {
 	p.nc.SetDeadline(time.Now().Add(handshake))
-	if err := p.write(greeting()); err != nil {
+	if err := p.write(hello); err != nil {
 		return err
 	}
 	for p.to < frames.ProtocolHeaderSize {

@@ -58,6 +58,7 @@ type bench struct {
 	binary    string
 	args      []string // further ones of the router
 	other     string   // address of another router
+	baseline  string   // a second sluice binary, measured in place of another router
 	otherPID  int
 	multicast string // an address that is multicast there
 	prefix    string // of all other addresses there
@@ -92,6 +93,16 @@ func (b *bench) measureRow(ctx context.Context, l *Line) error {
 		b.say("  %s: %v", l.Name, o.Stalled)
 	}
 	l.Sluice = append(l.Sluice, o)
+	if b.baseline != "" {
+		baseline := *b
+		baseline.binary = b.baseline
+		o, err := baseline.drive(ctx, &l.Work)
+		if err != nil {
+			return fmt.Errorf("the baseline: %w", err)
+		}
+		l.Other = append(l.Other, o)
+		return nil
+	}
 	if b.other != "" {
 		address := b.prefix + strings.ReplaceAll(b.address(), "/", "-") // which RabbitMQ would take apart
 		if l.Work.Multicast {

@@ -27,6 +27,8 @@ type sender struct {
 	credit amqp.SequenceNo     // first delivery without
 	window amqp.TransferNumber // first transfer without
 	ended  bool
+	drain  bool // requested and not yet answered
+	done   bool // all messages are sent
 
 	// The rest is the sending goroutine's.
 	transfers amqp.TransferNumber
@@ -80,8 +82,26 @@ func (s *sender) flow(f *frames.Flow) {
 	}
 	if f.HasLinkCredit {
 		s.credit = f.DeliveryCount + amqp.SequenceNo(f.LinkCredit)
+		s.drain = f.Drain
+		s.answerDrainLocked()
 	}
 	s.cond.Signal()
+}
+
+// answerDrainLocked gives up unused credit once all messages are sent. Until
+// then, sending consumes it (§2.6.7).
+func (s *sender) answerDrainLocked() {
+	if !s.done || !s.drain || s.credit.Sub(amqp.SequenceNo(s.sent)) <= 0 {
+		return
+	}
+	s.drain = false
+	if err := s.p.send(&frames.Flow{
+		NextIncomingID: s.p.begin.NextOutgoingID, HasNextIncomingID: true, IncomingWindow: window,
+		NextOutgoingID: s.transfers, OutgoingWindow: 1 << 30,
+		HasHandle: true, DeliveryCount: s.credit, HasDeliveryCount: true, HasLinkCredit: true, Drain: true,
+	}); err != nil {
+		s.t.fail(err)
+	}
 }
 
 // read handles credit and outcomes.
@@ -157,6 +177,10 @@ func (s *sender) run() {
 			return
 		}
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.done = true
+	s.answerDrainLocked()
 }
 
 // wait waits until something may be sent. A window of zero is the end.

@@ -128,7 +128,7 @@ func latency(all []Outcome) string {
 	if p50 == 0 {
 		return unknown
 	}
-	return fmt.Sprintf("%.0f / %s", p50, thousands(int64(p99)))
+	return fmt.Sprintf("%s / %s", thousands(int64(p50)), thousands(int64(p99)))
 }
 
 // messageTable is the table of the rows, with ratios to floor and relay.

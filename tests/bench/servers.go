@@ -1,0 +1,265 @@
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// startTimeout allows for RabbitMQ on a busy machine.
+const startTimeout = time.Minute
+
+type serverKind int
+
+const (
+	sluiceServer   serverKind = iota
+	dispatchServer            // Qpid Dispatch and skupper-router
+	rabbitMQServer
+	natsServer
+	externalServer // any AMQP server that is already running
+)
+
+type topology int
+
+const (
+	single topology = iota
+	singleTLS
+	twoNodes // senders on one node, receivers on the other
+)
+
+// A server is a column of the report.
+type server struct {
+	name       string
+	kind       serverKind
+	program    string
+	args       []string
+	presettled bool
+
+	// For externalServer only.
+	addr, prefix, multicast string
+	pid                     int
+}
+
+// servers returns sluice and the servers named by flags.
+func (o *options) servers() ([]server, error) {
+	run := []string{"run"}
+	servers := slices.DeleteFunc([]server{
+		{name: "sluice", program: o.binary, args: slices.Concat(run, strings.Fields(o.args))},
+		{name: "baseline", program: o.baseline, args: run},
+		{name: "Qpid Dispatch", kind: dispatchServer, program: o.qdrouterd},
+		{name: "skupper-router", kind: dispatchServer, program: o.skrouterd},
+		{name: "RabbitMQ", kind: rabbitMQServer, program: o.rabbitMQ},
+	}, func(s server) bool { return s.program == "" })
+	if o.nats != "" {
+		servers = append(servers,
+			server{name: "sluice, pre-settled", program: o.binary, args: run, presettled: true},
+			server{name: "NATS", kind: natsServer, program: o.nats, presettled: true})
+	}
+	for i, s := range servers {
+		path, err := exec.LookPath(s.program)
+		if err != nil {
+			return nil, err
+		}
+		if servers[i].program, err = filepath.Abs(path); err != nil {
+			return nil, err
+		}
+	}
+	if o.other != "" {
+		servers = append(servers, server{
+			name: "other", kind: externalServer, addr: o.other, pid: o.otherPID, prefix: o.prefix, multicast: o.multicast,
+		})
+	}
+	return servers, nil
+}
+
+func (s *server) supports(w workload) bool {
+	// On a broker, every address would be a queue.
+	switch s.kind {
+	case rabbitMQServer:
+		return w.topology != twoNodes && w.addresses == 1
+	case externalServer:
+		return w.topology == single && w.addresses == 1
+	case sluiceServer:
+		return w.pattern != idle || !s.presettled
+	}
+	return true
+}
+
+// A deployment is a running server: one node or two, on loopback.
+type deployment struct {
+	server
+	dir             string
+	ingress, egress string // where senders and receivers connect
+	tls             *tls.Config
+	procs           []*proc
+	pids            []int // the processes that are measured
+}
+
+// address returns the names under which senders and receivers use address i.
+func (d *deployment) address(i int, multicast bool) (target, source string) {
+	name := fmt.Sprintf("bench%s.%d", filepath.Base(d.dir), i)
+	switch {
+	case d.kind == rabbitMQServer && multicast:
+		return "/exchanges/amq.topic/" + name, "/topic/" + name
+	case d.kind == rabbitMQServer:
+		return "/queues/" + name, "/queue/" + name // the v1 form declares the queue
+	case d.kind == externalServer && multicast:
+		return d.multicast, d.multicast
+	case multicast:
+		name = "multicast." + name
+	}
+	return d.prefix + name, d.prefix + name
+}
+
+// start returns when clients can connect. Call stop even if it fails.
+func (d *deployment) start(ctx context.Context, parent string, top topology) (err error) {
+	if d.dir, err = os.MkdirTemp(parent, ""); err != nil {
+		return err
+	}
+	if d.kind == externalServer {
+		d.ingress, d.egress = d.addr, d.addr
+		if d.pid != 0 {
+			forgetPeak(d.pid)
+			d.pids = []int{d.pid}
+		}
+		return nil
+	}
+	ports, err := freePorts(4)
+	if err != nil {
+		return err
+	}
+	n := node{topology: top, dir: d.dir, port: ports[0], meshPort: ports[1]}
+	if top == singleTLS {
+		if d.tls, err = writeCertificate(n.certFile(), n.keyFile()); err != nil {
+			return err
+		}
+	}
+	d.ingress, d.egress = n.addr(), n.addr()
+	if d.kind == rabbitMQServer {
+		return d.startRabbitMQ(ctx, n, ports[2])
+	}
+	if err := d.startNode(ctx, n, d.args); err != nil || top != twoNodes {
+		return err
+	}
+	n.port, n.meshPort, n.joinPort = ports[2], ports[3], n.meshPort
+	d.ingress = n.addr()
+	// Only the first node gets -args, which may name a port.
+	return d.startNode(ctx, n, d.args[:min(len(d.args), 1)])
+}
+
+func (d *deployment) startNode(ctx context.Context, n node, args []string) error {
+	config := n.routerConfig()
+	if d.kind == natsServer {
+		config = n.natsConfig()
+	}
+	file := filepath.Join(d.dir, fmt.Sprintf("%d.conf", n.port))
+	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
+		return err
+	}
+	cmd := exec.CommandContext(ctx, d.program, slices.Concat(args, []string{"-c", file})...)
+	if err := d.launch(cmd, accepting(n.addr())); err != nil {
+		return err
+	}
+	d.pids = append(d.pids, cmd.Process.Pid)
+	return nil
+}
+
+// startRabbitMQ starts a broker that shares nothing with an installed one.
+func (d *deployment) startRabbitMQ(ctx context.Context, n node, epmdPort int) error {
+	for name, text := range map[string]string{"rabbitmq.conf": n.rabbitMQConfig(), "plugins": "[].", "advanced.config": "[]."} {
+		if err := os.WriteFile(filepath.Join(d.dir, name), []byte(text+"\n"), 0o600); err != nil {
+			return err
+		}
+	}
+	bin := filepath.Dir(d.program)
+	env := append(os.Environ(),
+		"PATH="+bin+":"+os.Getenv("PATH"), "HOME="+d.dir, "ERL_CRASH_DUMP_SECONDS=0",
+		"ERL_EPMD_ADDRESS=127.0.0.1", fmt.Sprint("ERL_EPMD_PORT=", epmdPort), fmt.Sprint("RABBITMQ_DIST_PORT=", n.meshPort),
+		"RABBITMQ_NODENAME=bench@localhost", "RABBITMQ_CONF_ENV_FILE="+os.DevNull,
+		"RABBITMQ_CONFIG_FILE="+d.dir+"/rabbitmq.conf", "RABBITMQ_ADVANCED_CONFIG_FILE="+d.dir+"/advanced.config",
+		"RABBITMQ_ENABLED_PLUGINS_FILE="+d.dir+"/plugins", "RABBITMQ_MNESIA_BASE="+d.dir+"/db", "RABBITMQ_LOG_BASE="+d.dir,
+		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=-kernel inet_dist_use_interface {127,0,0,1}",
+		"RUNNING_UNDER_SYSTEMD=true") // makes the script exec the VM, which keeps the process ID
+	// Left to itself, Erlang would start epmd as a daemon that outlives the run.
+	epmd, broker := exec.CommandContext(ctx, "env", "epmd"), exec.CommandContext(ctx, d.program)
+	epmd.Env, broker.Env = env, env
+	if err := d.launch(epmd, accepting(loopback(epmdPort))); err != nil {
+		return err
+	}
+	listening := accepting(n.addr())
+	if err := d.launch(broker, func(p *proc) bool { return strings.Contains(p.tail(), "completed with") && listening(p) }); err != nil {
+		return err
+	}
+	d.pids = append(d.pids, broker.Process.Pid)
+	return nil
+}
+
+func (d *deployment) launch(cmd *exec.Cmd, ready func(*proc) bool) error {
+	p, _, err := launch(cmd)
+	if err != nil {
+		return err
+	}
+	d.procs = append(d.procs, p)
+	for timeout := time.After(startTimeout); !ready(p); {
+		select {
+		case <-p.done:
+			return fmt.Errorf("%s exited: %s", cmd, p.tail())
+		case <-timeout:
+			return fmt.Errorf("%s is not ready: %s", cmd, p.tail())
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
+	return nil
+}
+
+func accepting(addr string) func(*proc) bool {
+	return func(*proc) bool {
+		conn, err := net.DialTimeout("tcp", addr, time.Second)
+		return err == nil && conn.Close() == nil
+	}
+}
+
+// stop kills the processes; they hold no state worth a graceful shutdown.
+func (d *deployment) stop() {
+	for _, p := range slices.Backward(d.procs) {
+		_ = p.cmd.Process.Kill() // it may have exited already
+		<-p.done
+	}
+}
+
+// usage sums CPU time and peak RSS over all nodes. It reads the processes' CPU
+// clocks because the ticks of cpuOf are too coarse for short or idle rounds.
+func (d *deployment) usage() (cpu time.Duration, peakRSS int64) {
+	for _, pid := range d.pids {
+		var ts unix.Timespec
+		if unix.ClockGettime(int32(^pid<<3|2), &ts) == nil { // Linux's clock_getcpuclockid(3)
+			cpu += time.Duration(ts.Nano())
+		}
+		_, rss := memoryOf(pid)
+		peakRSS += rss
+	}
+	return cpu, peakRSS
+}
+
+func freePorts(n int) (ports []int, err error) {
+	for range n {
+		l, err := net.Listen("tcp", loopback(0))
+		if err != nil {
+			return nil, err
+		}
+		defer func() { _ = l.Close() }() // held until all are chosen, so that they differ
+		ports = append(ports, l.Addr().(*net.TCPAddr).Port)
+	}
+	return ports, nil
+}
+
+func loopback(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }

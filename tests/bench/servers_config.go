@@ -1,0 +1,102 @@
+package main
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"time"
+)
+
+// A node describes one server process. Whatever it omits keeps the server's default.
+type node struct {
+	topology topology
+	dir      string
+	port     int // for clients
+	meshPort int // for other nodes
+	joinPort int // the meshPort to connect to; 0 on the first node
+}
+
+func (n *node) addr() string     { return loopback(n.port) }
+func (n *node) certFile() string { return filepath.Join(n.dir, "cert.pem") }
+func (n *node) keyFile() string  { return filepath.Join(n.dir, "key.pem") }
+
+// routerConfig serves sluice, Qpid Dispatch and skupper-router alike.
+func (n *node) routerConfig() string {
+	entity := func(kind string, attributes ...string) string {
+		return kind + " {\n  " + strings.Join(attributes, "\n  ") + "\n}\n"
+	}
+	endpoint := func(kind string, port int, attributes ...string) string {
+		return entity(kind, append(attributes, "host: 127.0.0.1", fmt.Sprint("port: ", port), "saslMechanisms: ANONYMOUS")...)
+	}
+	mode, endpoints := "standalone", endpoint("listener", n.port)
+	switch {
+	case n.topology == singleTLS:
+		endpoints = entity("sslProfile", "name: bench", "certFile: "+n.certFile(), "privateKeyFile: "+n.keyFile(), "caCertFile: "+n.certFile()) +
+			endpoint("listener", n.port, "sslProfile: bench", "requireSsl: yes")
+	case n.joinPort != 0:
+		mode, endpoints = "interior", endpoint("connector", n.joinPort, "role: inter-router")+endpoints
+	case n.topology == twoNodes:
+		mode, endpoints = "interior", endpoint("listener", n.meshPort, "role: inter-router")+endpoints
+	}
+	return entity("router", fmt.Sprint("id: R", n.port), "mode: "+mode, fmt.Sprint("workerThreads: ", runtime.NumCPU())) +
+		entity("log", "module: DEFAULT", "enable: warning+") +
+		entity("address", "prefix: multicast", "distribution: multicast") + endpoints
+}
+
+func (n *node) natsConfig() string {
+	config := fmt.Sprintf("listen: %q\n", n.addr())
+	switch {
+	case n.topology == singleTLS:
+		config += fmt.Sprintf("tls {cert_file: %q, key_file: %q, timeout: 20}\n", n.certFile(), n.keyFile())
+	case n.joinPort != 0:
+		config += fmt.Sprintf("cluster {name: bench, listen: %q, routes: [%q]}\n", loopback(n.meshPort), "nats://"+loopback(n.joinPort))
+	case n.topology == twoNodes:
+		config += fmt.Sprintf("cluster {name: bench, listen: %q}\n", loopback(n.meshPort))
+	}
+	return config
+}
+
+func (n *node) rabbitMQConfig() string {
+	const common = "log.file.level = warning\n"
+	if n.topology == singleTLS {
+		return common + fmt.Sprintf("listeners.tcp = none\nlisteners.ssl.1 = %s\nssl_options.certfile = %s\nssl_options.keyfile = %s",
+			n.addr(), n.certFile(), n.keyFile())
+	}
+	return common + "listeners.tcp.1 = " + n.addr()
+}
+
+// writeCertificate creates a self-signed certificate and returns a client
+// configuration that trusts it.
+func writeCertificate(certFile, keyFile string) (*tls.Config, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: "bench"}, DNSNames: []string{"localhost"}, IsCA: true, BasicConstraintsValid: true,
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(1, 0, 0),
+	}
+	certDER, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		return nil, err
+	}
+	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		return nil, err
+	}
+	certPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certDER})
+	keyPEM := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})
+	config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost", CurvePreferences: []tls.CurveID{tls.X25519}}
+	config.RootCAs.AppendCertsFromPEM(certPEM)
+	return config, errors.Join(os.WriteFile(certFile, certPEM, 0o600), os.WriteFile(keyFile, keyPEM, 0o600))
+}

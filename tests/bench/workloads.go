@@ -1,0 +1,162 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"runtime"
+	"sync"
+	"time"
+)
+
+// idlePeriod covers sluice's slowest periodic scan of all links.
+const idlePeriod = 5 * time.Second
+
+type pattern int
+
+const (
+	oneWay       pattern = iota // each message goes to one receiver
+	fanOut                      // each message goes to every receiver
+	requestReply                // each sender has one request outstanding
+	idle                        // receivers only
+)
+
+// A workload imitates an application. Unlike a Work, it runs for a fixed time,
+// so that fast and slow servers can share a row.
+type workload struct {
+	name               string
+	pattern            pattern
+	topology           topology
+	senders, receivers int           // connections
+	addresses          int           // with more than one, senders use anonymous links
+	size               int           // body bytes; 0 for a mix of 64 to 1,024
+	batch              int           // messages per write
+	rate               float64       // messages per second in total; 0 for full speed
+	rtt                time.Duration // between senders and server
+}
+
+// workloads returns all workloads, with counts divided by a factor.
+func workloads(divide int) []workload {
+	all := []workload{
+		{name: "one sender"},
+		{name: "one sender, batched", batch: 64},
+		{name: "fan-in from 1,000", senders: 1000, receivers: 4, rate: 10_000},
+		{name: "fan-out to 200", pattern: fanOut, receivers: 200, rate: 100},
+		{name: "64 requesters", pattern: requestReply, senders: 64},
+		{name: "TLS, 4 KiB", topology: singleTLS, size: 4 << 10, batch: 64},
+		{name: "two routers", topology: twoNodes, addresses: 100, receivers: 4, batch: 64},
+		{name: "50 ms RTT, 15 kB", rtt: 50 * time.Millisecond, size: maxBodySize, batch: 64},
+		{name: "1,000 idle connections", pattern: idle, receivers: 1000},
+		{name: "20,000 idle addresses", pattern: idle, receivers: 100, addresses: 20_000},
+	}
+	// Several stay several, which preserves the shape of the workload.
+	shrink := func(n int) int { return max(n/divide, min(n, 2), 1) }
+	for i := range all {
+		w := &all[i]
+		w.receivers, w.addresses, w.batch = shrink(w.receivers), shrink(w.addresses), shrink(w.batch)
+		if w.pattern != idle {
+			w.senders = shrink(w.senders)
+		}
+	}
+	return all
+}
+
+// copies is the number of deliveries per message.
+func (w *workload) copies() int64 {
+	if w.pattern == fanOut {
+		return int64(w.receivers)
+	}
+	return 1
+}
+
+// measuresLatency is false at saturation, where latency reflects only buffer sizes.
+func (w *workload) measuresLatency() bool { return w.rate > 0 || w.pattern == requestReply }
+
+// A result holds the rounds of one workload on one server; none if the server
+// does not support the workload.
+type result struct {
+	rounds []Outcome
+	err    error
+}
+
+// runWorkloads measures the selected workloads and prints their tables. A
+// failure marks its cell; only a failure of sluice is also returned.
+func (b *bench) runWorkloads(ctx context.Context, out io.Writer, o options, only *regexp.Regexp) error {
+	servers, err := o.servers()
+	if err != nil {
+		return err
+	}
+	// traffic.pace occupies a processor while it sleeps in a system call.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1))
+	report := newReport(servers)
+	var failures []error
+	for _, w := range workloads(o.divide) {
+		if !only.MatchString(w.name) {
+			continue
+		}
+		b.say("%s", w.name)
+		results := b.measureWorkload(ctx, w, servers, o.repeats, o.round)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		for i, r := range results {
+			if r.err == nil {
+				continue
+			}
+			b.say("  %s: %v", servers[i].name, r.err)
+			if servers[i].kind == sluiceServer {
+				failures = append(failures, fmt.Errorf("%s: %s: %w", w.name, servers[i].name, r.err))
+			}
+		}
+		report.add(w, results)
+	}
+	return errors.Join(append(failures, report.print(out))...)
+}
+
+// measureWorkload starts every server afresh. The servers take turns, round by
+// round, so that a change in the machine's load affects them alike.
+func (b *bench) measureWorkload(ctx context.Context, w workload, servers []server, repeats int, length time.Duration) []result {
+	results, loads := make([]result, len(servers)), make([]*traffic, len(servers))
+	for i, s := range servers {
+		if !s.supports(w) {
+			continue
+		}
+		d := &deployment{server: s}
+		defer d.stop()
+		results[i].err = d.start(ctx, b.dir, w.topology)
+		loads[i] = newTraffic(ctx, w, d)
+		defer loads[i].cancel()
+	}
+	// step applies f to the servers that have not failed.
+	step := func(concurrently bool, f func(*traffic, *result) error) {
+		var wg sync.WaitGroup
+		for i, t := range loads {
+			if r := &results[i]; t != nil && r.err == nil {
+				wg.Go(func() { r.err = f(t, r) })
+			}
+			if !concurrently {
+				wg.Wait()
+			}
+		}
+		wg.Wait()
+	}
+	step(true, func(t *traffic, _ *result) error { return t.connect() })
+	if w.pattern == idle {
+		repeats, length = 1, idlePeriod
+	}
+	length /= time.Duration(b.divide)
+	step(w.pattern == idle, func(t *traffic, _ *result) error {
+		_, err := t.round(length / 4) // warm-up
+		return err
+	})
+	for range repeats {
+		step(w.pattern == idle, func(t *traffic, r *result) error {
+			o, err := t.round(length)
+			r.rounds = append(r.rounds, o)
+			return err
+		})
+	}
+	return results
+}

@@ -82,6 +82,21 @@ func TestLinks(t *testing.T) {
 	}
 }
 
+// Source paths that the guide names exist.
+func TestSourcePaths(t *testing.T) {
+	path := regexp.MustCompile("`((?:amqp|buffers|cmd|deploy|links|router|tests)/[\\w./*-]+)`")
+	for page, text := range pages(t) {
+		if page == "guide/upgrades.md" { // it names packages of earlier releases
+			continue
+		}
+		for _, m := range path.FindAllStringSubmatch(text, -1) {
+			if found, err := filepath.Glob("../" + m[1]); err != nil || len(found) == 0 {
+				t.Errorf("%s: %s does not exist", page, m[1])
+			}
+		}
+	}
+}
+
 // anchors are the names by which links reach the headings of a page.
 func anchors(text string) (names []string) {
 	for _, m := range regexp.MustCompile(`(?m)^#+ (.*)$`).FindAllStringSubmatch(fenced.ReplaceAllString(text, ""), -1) {

@@ -96,7 +96,7 @@ func TestGuide(t *testing.T) {
 	b.Click("Guide")
 	b.WaitFor("The sluice guide", "Concepts")
 	b.Click("Clients")
-	b.WaitFor("Every client for AMQP 1.0 can connect", "hello from C++")
+	b.WaitFor("Use a standard AMQP 1.0 library", "hello from C++")
 	b.Picture("guide")
 	b.Click("All chapters")
 	b.WaitFor("The sluice guide")

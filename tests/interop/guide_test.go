@@ -104,7 +104,7 @@ func TestGuidePrograms(t *testing.T) {
 				commands = append(commands, func(t *testing.T) *exec.Cmd { return run(t, here.Replace(e.text)) })
 			}
 		}
-		if len(commands) == 0 {
+		if len(commands) == 0 || len(p.find("text")) == 0 { // without output, it is a fragment for a fictitious host
 			continue
 		}
 		ran++
@@ -116,7 +116,7 @@ func TestGuidePrograms(t *testing.T) {
 			out.want(t, strings.Join(p.find("text"), ""))
 		})
 	}
-	if ran < 9 {
+	if ran < 7 {
 		t.Errorf("only %d parts with programs were found", ran)
 	}
 }
@@ -193,28 +193,32 @@ func (c *terminals) command(t *testing.T, line string) *exec.Cmd {
 
 // Whoever types the commands of the README and of the chapter on meshes sees the message arrive.
 func TestGuideCommandsInTerminals(t *testing.T) {
-	for page, want := range map[string]string{"README.md": "hello, world", "deploy/guide/meshes.md": "hello, B"} {
+	for page, wants := range map[string][]string{"README.md": {"hello, world", "hello, B"}, "deploy/guide/meshes.md": {"hello, B"}} {
 		t.Run(page, func(t *testing.T) {
 			c := &terminals{dir: t.TempDir(), ports: map[string]string{}}
 			all := parts(t, page)
 			id := regexp.MustCompile(`(?m)^    id: (\w+)$`)
 			files := map[string]string{}
 			for _, p := range all {
+				for _, text := range p.find("yaml") {
+					files[regexp.MustCompile(`id: (\w+)`).FindStringSubmatch(text)[1]+".yaml"] = text
+				}
 				for _, text := range p.find("conf") {
 					if m := id.FindStringSubmatch(text); m != nil {
-						files[m[1]] = text
+						files[m[1]+".conf"] = text
 					} else if strings.Contains(text, "role: edge") { // "Add this to A.conf"
-						files["A"] += text
+						files["A.conf"] += text
 					}
 				}
 			}
 			for name, text := range files {
-				must(t, os.WriteFile(filepath.Join(c.dir, name+".conf"), []byte(c.replace(t, text)), 0o600))
+				must(t, os.WriteFile(filepath.Join(c.dir, name), []byte(c.replace(t, text)), 0o600))
 			}
 			var received output
 			for _, p := range all {
 				for _, text := range p.find("console") {
 					for line := range strings.Lines(text) {
+						line = strings.Replace(line, "$ bin/", "$ ", 1)
 						cmd := c.command(t, line)
 						switch {
 						case strings.HasPrefix(line, "$ sluice run"):
@@ -238,8 +242,10 @@ func TestGuideCommandsInTerminals(t *testing.T) {
 					}
 				}
 			}
-			if !harness.Eventually(harness.Patience, func() bool { return strings.Contains(received.String(), want) }) {
-				t.Errorf("the receiver printed %q, want %q", &received, want)
+			for _, want := range wants {
+				if !harness.Eventually(harness.Patience, func() bool { return strings.Contains(received.String(), want) }) {
+					t.Errorf("the receiver printed %q, want %q", &received, want)
+				}
 			}
 		})
 	}

@@ -3,19 +3,19 @@ package web
 import "sluice/router/control/measure"
 
 var (
-	descUplink   = gauge("edge_uplink_active", "1 if this edge router is connected to an interior router.", "interior")
-	descUplinkAt = gauge("edge_uplink_seconds", "Seconds since this edge router began to use its connection to the interior router.")
-	descProxies  = gauge("edge_proxies", "Addresses whose messages come from the interior router to clients here (in), or go from clients here to the interior router (out).", "direction")
-	descTracked  = gauge("edge_proxies_tracked", "Addresses that have senders at this edge router and receivers at other routers.")
+	descUplink   = gauge("edge_uplink_active", "1 if this edge router has an uplink.", "interior")
+	descUplinkAt = gauge("edge_uplink_seconds", "Time since the uplink became active.")
+	descProxies  = gauge("edge_proxies", "Addresses proxied from (in) or to (out) the interior router.", "direction")
+	descTracked  = gauge("edge_proxies_tracked", "Addresses with local senders and remote receivers.")
 	descEdges    = gauge("edge_routers", "Edge routers that use this interior router.")
-	descIdle     = gauge("edge_idle_connections", "Connections between edge and interior routers that are open, but not in use.")
+	descIdle     = gauge("edge_idle_connections", "Standby edge connections.")
 )
 
-var descAutoLinks = gauge("auto_links", "Auto-links by status. active: it works. attaching: the broker has not answered yet. failed: the broker has refused or ended it. idle: the broker has accepted it, but has no queue for it. inactive: the broker is not connected.", "status")
+var descAutoLinks = gauge("auto_links", "Auto-links by status: active, attaching, failed (refused or detached), idle (attached without a queue) or inactive (no broker).", "status")
 
 var (
-	descCertificateEnd = gauge("certificate_end_seconds", "Time at which the certificate of an sslProfile expires, in seconds since 1970.", "profile")
-	descCertificateNo  = gauge("certificate_generation", "How many times the router has read the files of an sslProfile.", "profile")
+	descCertificateEnd = gauge("certificate_end_seconds", "Expiry of an sslProfile's certificate, as Unix time.", "profile")
+	descCertificateNo  = gauge("certificate_generation", "Times an sslProfile's files have been loaded.", "profile")
 )
 
 // autoLinks reports links that the router attaches to brokers.

@@ -4,7 +4,7 @@ import "sluice/router/control/measure"
 
 var (
 	descProblems = gauge("problems", "Current problems, by kind.", "kind")
-	descProblem  = gauge("problem", "1 for each problem. name says what is affected, and peer names the cause.", "kind", "name", "peer")
+	descProblem  = gauge("problem", "1 per current problem, with the affected entity (name) and the cause (peer).", "kind", "name", "peer")
 )
 
 // problems reports what is wrong: how much of each kind, and each one by itself.

@@ -19,30 +19,30 @@ const maxLabel = 128
 func label(name string) string { return measure.Cut(strings.ToValidUTF8(name, "\uFFFD"), maxLabel) }
 
 var (
-	descAddressDel     = gauge("address_deliveries_total", "Messages received for an address (in), and given to its receivers (out).", "address", "direction")
-	descAddressDrop    = gauge("address_dropped_total", "Messages to an address that were lost.", "address")
-	descAddressWaiting = gauge("address_waiting", "Messages that wait at an address until a receiver has credit.", "address")
-	descAddressBytes   = gauge("address_waiting_bytes", "Bytes of the messages that wait at an address.", "address")
-	descAddressGate    = gauge("address_gate", "Whether senders to an address get credit. 0: yes. 1: no, because too many messages wait. 2: no, because nobody receives.", "address")
-	descAddressIn      = gauge("address_consumers", "Receivers of an address at this router.", "address")
-	descAddressOut     = gauge("address_producers", "Senders to an address at this router.", "address")
-	descAddressHops    = gauge("address_next_hops", "Neighbours through which the router reaches more receivers of an address.", "address")
-	descAddressCredit  = gauge("address_credit", "Messages that the receivers of an address at this router are ready to take: their credit.", "address")
-	descAddressOpen    = gauge("address_outstanding", "Messages that receivers of an address have got, but not settled.", "address")
+	descAddressDel     = gauge("address_deliveries_total", "Messages received (in) and delivered (out).", "address", "direction")
+	descAddressDrop    = gauge("address_dropped_total", "Messages dropped.", "address")
+	descAddressWaiting = gauge("address_waiting", "Messages awaiting receiver credit.", "address")
+	descAddressBytes   = gauge("address_waiting_bytes", "Bytes awaiting receiver credit.", "address")
+	descAddressGate    = gauge("address_gate", "Sender credit state. 0: granted. 1: withheld by backpressure. 2: no receiver.", "address")
+	descAddressIn      = gauge("address_consumers", "Local receivers.", "address")
+	descAddressOut     = gauge("address_producers", "Local senders.", "address")
+	descAddressHops    = gauge("address_next_hops", "Neighbours that lead to remote receivers.", "address")
+	descAddressCredit  = gauge("address_credit", "Available credit of local receivers.", "address")
+	descAddressOpen    = gauge("address_outstanding", "Messages delivered but unsettled.", "address")
 
 	peerLabels      = []string{"container", "user", "role"}
-	descPeerOpen    = gauge("connection_open", "Connections of a client.", peerLabels...)
-	descPeerLinks   = gauge("connection_links", "Links of a client.", peerLabels...)
-	descPeerBlocked = gauge("connection_blocked", "Connections on which a client reads too slowly, so that the router cannot send more now.", peerLabels...)
-	descPeerOut     = gauge("connection_outgoing_bytes", "Bytes that wait to be sent to a client.", peerLabels...)
+	descPeerOpen    = gauge("connection_open", "Open connections per client.", peerLabels...)
+	descPeerLinks   = gauge("connection_links", "Attached links per client.", peerLabels...)
+	descPeerBlocked = gauge("connection_blocked", "Connections whose socket send buffer is full.", peerLabels...)
+	descPeerOut     = gauge("connection_outgoing_bytes", "Bytes queued for a client.", peerLabels...)
 	descPeerBytes   = gauge("connection_bytes_total", "Bytes received from a client (in), and sent to it (out).", append(peerLabels[:3:3], "direction")...)
 	descPeerDel     = gauge("connection_deliveries_total", "Messages received from a client (in), and sent to it (out).", append(peerLabels[:3:3], "direction")...)
 
-	descClassLinks = gauge("class_links", "Links by kind: of clients (endpoint), between routers (router-data), and of edge routers (edge).", "class", "direction")
-	descClassDel   = gauge("class_deliveries_total", "Messages received (in) and sent (out), by kind of link.", "class", "direction")
-	descClassBytes = gauge("class_bytes_total", "Bytes of messages received (in) and sent (out), by kind of link.", "class", "direction")
+	descClassLinks = gauge("class_links", "Links by class: endpoint (clients), router-data or edge.", "class", "direction")
+	descClassDel   = gauge("class_deliveries_total", "Messages received (in) and sent (out), by link class.", "class", "direction")
+	descClassBytes = gauge("class_bytes_total", "Message bytes received (in) and sent (out), by link class.", "class", "direction")
 
-	descFolded = gauge("series_folded", "Addresses or clients that the metrics do not show one by one, but together as \"other\".", "by")
+	descFolded = gauge("series_folded", "Addresses or clients aggregated as \"other\".", "by")
 )
 
 // addresses reports the busiest addresses.

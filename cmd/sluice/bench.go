@@ -24,12 +24,11 @@ const benchHeader = 16
 func benchCommand() *cli.Command {
 	return &cli.Command{
 		Name:         "bench",
-		Usage:        "measure how fast messages pass through a router, and check that all arrive in order",
+		Usage:        "measure throughput and latency, and check for loss and reordering",
 		OnUsageError: usageError,
-		Description: "Sends messages to a router and receives them again. Each pair of sender and receiver has its\n" +
-			"own connections and its own address. The latency of a message is the time from sending it to\n" +
-			"receiving it. Exit status 4 if a message was lost or not accepted, or arrived twice or out of\n" +
-			"order.\n\n" +
+		Description: "Runs sender/receiver pairs, each with its own connections and address, and reports\n" +
+			"throughput and send-to-receive latency. Exit status 4 if a message was lost, not accepted,\n" +
+			"duplicated or reordered.\n\n" +
 			"Examples:\n" +
 			"   sluice bench\n" +
 			"   sluice bench --pairs 10 --size 1Ki --count 100000 --presettled\n" +
@@ -39,15 +38,15 @@ func benchCommand() *cli.Command {
 		Flags: append(append([]cli.Flag{
 			&cli.IntFlag{Name: "pairs", Value: 1, Usage: "use `N` pairs of sender and receiver"},
 			&cli.StringFlag{Name: "size", Value: "100", Usage: "send messages with a body of `BYTES`, such as 64Ki"},
-			&cli.IntFlag{Name: "count", Aliases: []string{"n"}, Value: 100000, Usage: "each pair sends `N` messages"},
+			&cli.IntFlag{Name: "count", Aliases: []string{"n"}, Value: 100000, Usage: "send `N` messages per pair"},
 			&cli.DurationFlag{Name: "duration", Usage: "send for `TIME`, such as 30s, instead of --count messages"},
-			&cli.Float64Flag{Name: "rate", Usage: "all pairs together send `N` messages a second (default: as fast as possible)"},
-			&cli.BoolFlag{Name: "presettled", Usage: "send messages as settled: the router does not confirm them"},
-			&cli.IntFlag{Name: "credit", Value: 1000, Usage: "each receiver asks for up to `N` messages at a time"},
-			&cli.IntFlag{Name: "window", Value: 1000, Usage: "each sender has at most `N` unsettled messages at a time"},
+			&cli.Float64Flag{Name: "rate", Usage: "limit the total rate to `N` messages per second (default: unlimited)"},
+			&cli.BoolFlag{Name: "presettled", Usage: "send pre-settled (at most once, unacknowledged)"},
+			&cli.IntFlag{Name: "credit", Value: 1000, Usage: "grant `N` credits per receiver"},
+			&cli.IntFlag{Name: "window", Value: 1000, Usage: "allow `N` unsettled messages per sender"},
 			&cli.StringFlag{Name: "address", Value: "bench", Usage: "the pairs use the addresses `ADDRESS`.0, ADDRESS.1 and so on"},
 			&cli.StringFlag{Name: "receive-url", DefaultText: "the same as --url", Usage: "receivers connect to `URL`"},
-			&cli.DurationFlag{Name: "timeout", Value: 10 * time.Second, Usage: "end when no message has arrived for `TIME`; the missing ones count as lost"},
+			&cli.DurationFlag{Name: "timeout", Value: 10 * time.Second, Usage: "exit when no message has arrived for `TIME`; the missing ones count as lost"},
 		}, reportFlags()...), connectFlags()...),
 		Action: bench,
 	}

@@ -18,15 +18,14 @@ import (
 func checkCommand() *cli.Command {
 	return &cli.Command{
 		Name:         "check",
-		Usage:        "find the mistakes in a configuration, without starting a router",
+		Usage:        "validate a configuration without starting a router",
 		ArgsUsage:    "FILE...",
 		OnUsageError: usageError,
-		Description: "Reads the files as \"sluice run\" does, with the certificates and users that they name.\n" +
-			"Run it on the machine of the router: it also warns of hosts and addresses that this machine\n" +
-			"does not know. It does not look whether ports are free.\n\n" +
-			"Mistakes and warnings go to stderr, each with its file, line and column; the worst come\n" +
-			"first. A summary of the configuration goes to stdout. Exit status 1 if there is a mistake,\n" +
-			"and with --strict also if there is a warning.\n\n" +
+		Description: "Loads the files as \"sluice run\" would, including certificates and users files. Run it on the\n" +
+			"router's host, since it also warns about unknown host names and addresses. It does not check\n" +
+			"that ports are free.\n\n" +
+			"Errors and warnings go to stderr with file, line and column, most severe first. A summary\n" +
+			"goes to stdout. Exit status 1 on errors, and with --strict also on warnings.\n\n" +
 			"Examples:\n" +
 			"   sluice check /etc/qpid-dispatch/qdrouterd.conf\n" +
 			"   sluice check base.conf site.yaml        # like: sluice run -c base.conf -c site.yaml\n" +
@@ -36,8 +35,8 @@ func checkCommand() *cli.Command {
 		Flags: append([]cli.Flag{
 			outputFlag("text", "json", "yaml"),
 			&cli.BoolFlag{Name: "json", Usage: "the same as -o json"},
-			&cli.BoolFlag{Name: "strict", Usage: "exit with status 1 also if there are only warnings"},
-			&cli.StringFlag{Name: "diff", Usage: "show what a reload of the files would change in the running router at `URL`: + is new, - is removed, ~ changes, x names a file that cannot be read, ! needs a restart, = stays as it is because \"sluice manage\" has changed it"},
+			&cli.BoolFlag{Name: "strict", Usage: "treat warnings as errors"},
+			&cli.StringFlag{Name: "diff", Usage: "preview a reload of the router at `URL`: + added, - removed, ~ changed, x unreadable file, ! needs a restart, = kept as management changed it"},
 		}, append(accessFlags(), diffFlags()...)...),
 		Action: check,
 	}

@@ -17,12 +17,12 @@ import (
 
 func accessFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "explain-access", Usage: "show what `USER` may do, and by which rule; for clients without a login, USER is anonymous"},
+		&cli.StringFlag{Name: "explain-access", Usage: "show the permissions of `USER` and the rules that grant them; unauthenticated clients are anonymous"},
 		&cli.StringFlag{Name: "from", Usage: "with --explain-access: the user connects from this `IP` address", Value: "127.0.0.1"},
-		&cli.StringFlag{Name: "groups", Usage: "with --explain-access: the OAuth 2 token of the user has these `GROUPS`, separated by commas"},
+		&cli.StringFlag{Name: "groups", Usage: "with --explain-access: comma-separated `GROUPS` in the user's token"},
 		&cli.StringFlag{Name: "vhost", Usage: "with --explain-access or --diff: use the virtual host `HOST`"},
-		&cli.StringFlag{Name: "send", Usage: "with --explain-access: tell only whether the user may send to `ADDRESS`"},
-		&cli.StringFlag{Name: "receive", Usage: "with --explain-access: tell only whether the user may receive from `ADDRESS`"},
+		&cli.StringFlag{Name: "send", Usage: "with --explain-access: check only whether the user may send to `ADDRESS`"},
+		&cli.StringFlag{Name: "receive", Usage: "with --explain-access: check only whether the user may receive from `ADDRESS`"},
 	}
 }
 

@@ -61,7 +61,7 @@ complete -c sluice -f -a '(__sluice_complete)'
 func completionCommand() *cli.Command {
 	return &cli.Command{
 		Name:         "completion",
-		Usage:        "print a script for tab completion in your shell",
+		Usage:        "print a shell completion script",
 		ArgsUsage:    "bash | zsh | fish",
 		OnUsageError: usageError,
 		Description: "Packages install these scripts. If you have built sluice yourself, save the script where\n" +

@@ -19,8 +19,8 @@ func loadConfig(files []string, id string, o config.Overrides) (*config.Config, 
 // overrideFlags are the flags that change a configuration.
 func overrideFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringSliceFlag{Name: "listen", Usage: "accept AMQP on `HOST:PORT`, instead of the listeners in the configuration (repeatable)"},
-		&cli.StringFlag{Name: "http", Usage: "accept HTTP on `HOST:PORT`, instead of the listeners in the configuration; \"none\" turns HTTP off"},
+		&cli.StringSliceFlag{Name: "listen", Usage: "accept AMQP on `HOST:PORT` instead of the configured listeners (repeatable)"},
+		&cli.StringFlag{Name: "http", Usage: "accept HTTP on `HOST:PORT` instead of the configured listeners; \"none\" turns HTTP off"},
 		&cli.StringFlag{Name: "id", Usage: "use `ID` as the router id"},
 		&cli.StringFlag{Name: "log-level", Usage: "log only these `LEVELS`, such as info,error, or debug+ for debug and above"},
 	}

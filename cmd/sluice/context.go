@@ -166,13 +166,12 @@ func (s chosen) yes(name string) bool {
 func contextCommand() *cli.Command {
 	return &cli.Command{
 		Name:         "context",
-		Usage:        "save the URL, user and certificate for a server under a name",
+		Usage:        "manage named sets of connection options",
 		ArgsUsage:    "[list | add NAME | use NAME | show NAME | remove NAME]",
 		OnUsageError: usageError,
-		Description: "\"add\" saves the given options under NAME. \"use\" makes all commands connect with them,\n" +
-			"unless they have --url or --context, or SLUICE_URL is set. \"use none\" ends that. To use a\n" +
-			"context for one command only, add --context NAME to it. Give passwords as env:NAME or\n" +
-			"file:PATH, so that they are not saved.\n\n" +
+		Description: "\"add\" saves connection options under NAME. \"use\" makes them the default, which --url,\n" +
+			"--context and SLUICE_URL override; \"use none\" clears it. Give passwords as env:NAME or\n" +
+			"file:PATH to keep them out of the contexts file.\n\n" +
 			"Examples:\n" +
 			"   sluice context add prod --url amqps://router.example.com --user alice --password file:alice.txt\n" +
 			"   sluice context add lab --url amqp://10.0.0.7\n" +

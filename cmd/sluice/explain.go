@@ -19,8 +19,8 @@ func explainCommand() *cli.Command {
 		Usage:        "explain the sections and attributes of the configuration",
 		ArgsUsage:    "[SECTION[.ATTRIBUTE]]",
 		OnUsageError: usageError,
-		Description: "Without an argument, it lists all sections. If you give only an ATTRIBUTE, it explains that\n" +
-			"attribute in each section that has it.\n\n" +
+		Description: "Without an argument, lists all sections. A bare ATTRIBUTE is described for every section\n" +
+			"that has it.\n\n" +
 			"Examples:\n" +
 			"   sluice explain\n" +
 			"   sluice explain listener\n" +

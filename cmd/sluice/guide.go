@@ -25,8 +25,8 @@ func guideCommand() *cli.Command {
 		Usage:        "show the guide, or one chapter of it",
 		ArgsUsage:    "[CHAPTER]",
 		OnUsageError: usageError,
-		Description: "Without CHAPTER, it lists all chapters. The first letters of a name are enough.\n" +
-			"Into a file or a pipe, it writes Markdown.\n\n" +
+		Description: "Without CHAPTER, lists the chapters. A unique prefix of a name is enough. Output to a file\n" +
+			"or pipe is Markdown.\n\n" +
 			"Examples:\n   sluice guide\n   sluice guide clients\n   sluice guide trouble",
 		Action: func(c *cli.Context) error {
 			if c.NArg() > 1 {
@@ -51,6 +51,9 @@ func guideCommand() *cli.Command {
 // chapterNamed returns the chapter with a name, or the only one whose name begins so.
 func chapterNamed(name string) (*deploy.Chapter, error) {
 	name = strings.ToLower(strings.TrimSuffix(name, ".md"))
+	if name == "k" { // a released abbreviation, which known-faults would make ambiguous
+		name = "kubernetes"
+	}
 	var names []string
 	var found []deploy.Chapter
 	for _, c := range deploy.Chapters() {

@@ -15,7 +15,7 @@ const connecting = "connecting"
 func optionsCommand() *cli.Command {
 	return &cli.Command{
 		Name:         "options",
-		Usage:        "explain the options for connecting: server, login and TLS",
+		Usage:        "describe the connection, authentication and TLS options",
 		OnUsageError: usageError,
 		Description: "send, receive, request, reply, bench, stat, manage and context have these options.\n" +
 			"\"sluice context\" saves their values under a name.\n\n" +

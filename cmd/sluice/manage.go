@@ -20,7 +20,7 @@ import (
 func manageCommand() *cli.Command {
 	return &cli.Command{
 		Name:         "manage",
-		Usage:        "query and change a router while it runs",
+		Usage:        "query and change a running router",
 		ArgsUsage:    "OPERATION [NAME | NAME=VALUE]...",
 		OnUsageError: usageError,
 		Description: "Sends one operation to the router at --url, or through it to another router, and prints the\n" +
@@ -56,10 +56,10 @@ func manageCommand() *cli.Command {
 		Flags: append(append([]cli.Flag{
 			&cli.StringFlag{Name: "type", Usage: "the `TYPE` of the entity: listener, connector, address, link, connection, log and others"},
 			&cli.StringFlag{Name: "name", Usage: "the `NAME` of the entity"},
-			&cli.StringFlag{Name: "identity", Usage: "the `ID` of the entity, as its attribute identity shows it"},
+			&cli.StringFlag{Name: "identity", Usage: "select the entity with identity `ID`"},
 			&cli.BoolFlag{Name: "stdin", Usage: "read the attributes from stdin: a JSON object, or a list of them"},
-			&cli.StringFlag{Name: "body", Usage: "send `JSON` as the body of an operation that is not in the list above"},
-			&cli.StringFlag{Name: "properties", Usage: "add this `JSON` object to the properties of an operation that is not in the list above"},
+			&cli.StringFlag{Name: "body", Usage: "send `JSON` as the body of a custom operation"},
+			&cli.StringFlag{Name: "properties", Usage: "add this `JSON` object to the properties of a custom operation"},
 			&cli.IntFlag{Name: "limit", Usage: "print at most `N` entities or log lines"},
 			outputFlag("json", "yaml", "csv"),
 			&cli.IntFlag{Name: "indent", Value: 2, Usage: "indent JSON by `N` spaces; -1 prints it on one line"},

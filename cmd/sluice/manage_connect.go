@@ -19,9 +19,9 @@ import (
 // routerFlags are the flags of the commands that ask routers.
 func routerFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringSliceFlag{Name: "router", Aliases: []string{"r"}, Usage: "ask the router with this `ID`, anywhere in the mesh"},
-		&cli.StringSliceFlag{Name: "edge", Aliases: []string{"d"}, Usage: "ask the edge router with this `ID`"},
-		&cli.DurationFlag{Name: "timeout", Aliases: []string{"t"}, Value: management.DefaultTimeout, Usage: "wait at most `TIME` for each answer of a router"},
+		&cli.StringSliceFlag{Name: "router", Aliases: []string{"r"}, Usage: "target the router `ID`, anywhere in the mesh"},
+		&cli.StringSliceFlag{Name: "edge", Aliases: []string{"d"}, Usage: "target the edge router `ID`"},
+		&cli.DurationFlag{Name: "timeout", Aliases: []string{"t"}, Value: management.DefaultTimeout, Usage: "wait at most `TIME` for each response"},
 	}
 }
 

@@ -37,12 +37,12 @@ type template struct {
 func messageFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "file", Aliases: []string{"f"}, Usage: "send the content of `FILE`; - is standard input"},
-		&cli.BoolFlag{Name: "lines", Usage: "send each line of --file as one message, as soon as it is there"},
+		&cli.BoolFlag{Name: "lines", Usage: "send each line of --file as a separate message, as it arrives"},
 		&cli.StringFlag{Name: "size", Usage: "send messages with a body of `BYTES`, such as 64Ki"},
-		&cli.StringFlag{Name: "subject", Usage: "set the subject of the messages to `SUBJECT`"},
+		&cli.StringFlag{Name: "subject", Usage: "set the message subject to `SUBJECT`"},
 		&cli.StringSliceFlag{Name: "property", Usage: "add the application property `NAME=VALUE` to the messages (repeatable)"},
-		&cli.DurationFlag{Name: "ttl", Usage: "let the messages expire after `TIME`, such as 30s"},
-		&cli.IntFlag{Name: "priority", Value: -1, DefaultText: "none", Usage: "set the priority of the messages to `N`, from 0 to 255"},
+		&cli.DurationFlag{Name: "ttl", Usage: "set the time to live to `TIME`, such as 30s"},
+		&cli.IntFlag{Name: "priority", Value: -1, DefaultText: "none", Usage: "set the message priority to `N`, from 0 to 255"},
 		&cli.BoolFlag{Name: "durable", Usage: "mark the messages as durable"},
 	}
 }

@@ -13,14 +13,13 @@ import (
 func migrateCommand() *cli.Command {
 	return &cli.Command{
 		Name:         "migrate",
-		Usage:        "turn the configuration of a Qpid Dispatch router into one for sluice",
+		Usage:        "convert a Qpid Dispatch configuration",
 		ArgsUsage:    "FILE",
 		OnUsageError: usageError,
-		Description: "Reads the configuration of qdrouterd and prints one for sluice, with a comment at each\n" +
-			"change. Then it lists what works as before, what clients will notice, and what you must do\n" +
-			"first. With --to, it writes the configuration into a folder, with copies of the users and\n" +
-			"certificates. It overwrites no files, and needs no running router.\n" +
-			"Exit status 1 if there is a mistake that you must correct.\n\n" +
+		Description: "Prints a qdrouterd configuration converted for sluice, with each change commented, followed\n" +
+			"by a compatibility report. With --to, writes it to a directory along with users and\n" +
+			"certificates. Works offline and overwrites nothing. Exit status 1 if an error needs manual\n" +
+			"correction.\n\n" +
 			"Examples:\n" +
 			"   sluice migrate /etc/qpid-dispatch/qdrouterd.conf\n" +
 			"   sluice migrate /etc/qpid-dispatch/qdrouterd.conf --to /etc/sluice",

@@ -18,7 +18,7 @@ func TestCommandReference(t *testing.T) {
 
 func commandReference(app *cli.App) string {
 	var b strings.Builder
-	b.WriteString("# Command reference\n\nThese are all commands and their options. [Commands](commands.md) says how to use them.\n")
+	b.WriteString("# Command reference\n\nSee [Commands](commands.md) for examples.\n")
 	used := map[string]int{} // in how many commands an option is, by its row
 	var all []*cli.Command
 	var add func(prefix string, list []*cli.Command)
@@ -38,7 +38,7 @@ func commandReference(app *cli.App) string {
 	}
 	add("", app.Commands)
 	const common = 5 // an option of so many commands is listed once
-	b.WriteString("\n## Options of most commands\n\nThe help of a command says which of them it has.\n\n| option | meaning |\n| --- | --- |\n")
+	b.WriteString("\n## Common options\n\nEach command's help shows which of these it takes.\n\n| option | meaning |\n| --- | --- |\n")
 	listed := map[string]bool{}
 	for _, c := range all {
 		for _, row := range optionRows(c) {

@@ -34,8 +34,8 @@ func replyCommand() *cli.Command {
 			"   sluice reply upper --exec 'tr a-z A-Z' --count 1 --timeout 1m",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "exec", Usage: "reply with the output of the shell command `COMMAND`"},
-			&cli.IntFlag{Name: "count", Aliases: []string{"n"}, Usage: "end after `N` requests"},
-			&cli.DurationFlag{Name: "timeout", Usage: "end when no request has arrived for `TIME`"},
+			&cli.IntFlag{Name: "count", Aliases: []string{"n"}, Usage: "exit after `N` requests"},
+			&cli.DurationFlag{Name: "timeout", Usage: "exit when no request has arrived for `TIME`"},
 			&cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: "do not print the requests"},
 		}, objectFlags(), connectFlags()),
 		Action: reply,

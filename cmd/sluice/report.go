@@ -56,7 +56,7 @@ func newReporter(c *cli.Context, verb string) *reporter {
 func (r *reporter) objects() bool { return r.format == "json" || r.format == "yaml" }
 
 func reportFlags() []cli.Flag {
-	return append(objectFlags(), &cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: "show no progress, only the result"})
+	return append(objectFlags(), &cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: "suppress progress output"})
 }
 
 // objectFlags have a command print objects instead of text: in JSON one on each line, on stdout.

@@ -34,7 +34,7 @@ func requestCommand() *cli.Command {
 		Flags: slices.Concat([]cli.Flag{
 			&cli.IntFlag{Name: "replies", Value: 1, Usage: "wait for `N` replies to each request"},
 			&cli.DurationFlag{Name: "timeout", Value: 10 * time.Second, Usage: "wait at most `TIME` for the replies to a request"},
-			&cli.StringFlag{Name: "reply-to", Usage: "receive the replies from `ADDRESS` (default: a temporary address of the router)"},
+			&cli.StringFlag{Name: "reply-to", Usage: "receive the replies from `ADDRESS` (default: a dynamic address)"},
 		}, messageFlags(), objectFlags(), connectFlags()),
 		Action: request,
 	}

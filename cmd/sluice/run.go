@@ -25,13 +25,13 @@ func runCommand() *cli.Command {
 		Name:         "run",
 		Usage:        "run a router",
 		OnUsageError: usageError,
-		Description: "Without --config, only programs on this machine can connect: with AMQP to 127.0.0.1:5672,\n" +
-			"and with HTTP (health, metrics) to 127.0.0.1:8672.\n\n" +
-			"If the configuration has mistakes, the router prints all of them and does not start. When\n" +
-			"all listeners are open, it logs \"router ready\", and /readyz answers 200. With connectors to\n" +
-			"other routers, /readyz answers 503 until it has found them, but for ten seconds at most.\n\n" +
-			"SIGTERM and SIGINT shut the router down gracefully; a second signal ends it at once. SIGHUP\n" +
-			"reloads the configuration. The router notices changed certificates by itself.\n\n" +
+		Description: "Without --config, listens on loopback only: AMQP on 127.0.0.1:5672 and HTTP (health,\n" +
+			"metrics, console) on 127.0.0.1:8672.\n\n" +
+			"An invalid configuration prevents startup, and every error is reported. Once all listeners\n" +
+			"are open, the router logs \"router ready\" and /readyz returns 200. With connectors to other\n" +
+			"routers, /readyz first waits up to ten seconds for the mesh.\n\n" +
+			"SIGTERM and SIGINT shut down gracefully; a second signal exits immediately. SIGHUP reloads\n" +
+			"the configuration. Changed certificates are picked up automatically.\n\n" +
 			"Examples:\n" +
 			"   sluice run\n" +
 			"   sluice run --listen 0.0.0.0:5672 --id gateway\n" +

@@ -36,9 +36,9 @@ func sendCommand() *cli.Command {
 			"   sluice send amqps://broker.example.com/queue hi --user alice --password env:PW --cacert ca.pem",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.IntFlag{Name: "count", Aliases: []string{"n"}, Usage: "send `N` messages (default: each TEXT once)"},
-			&cli.Float64Flag{Name: "rate", Usage: "send at most `N` messages a second"},
-			&cli.BoolFlag{Name: "presettled", Usage: "send messages as settled: the router does not confirm them"},
-			&cli.IntFlag{Name: "window", Value: 1000, Usage: "have at most `N` unsettled messages at a time"},
+			&cli.Float64Flag{Name: "rate", Usage: "send at most `N` messages per second"},
+			&cli.BoolFlag{Name: "presettled", Usage: "send pre-settled (at most once, unacknowledged)"},
+			&cli.IntFlag{Name: "window", Value: 1000, Usage: "allow at most `N` unsettled messages"},
 			&cli.DurationFlag{Name: "timeout", Usage: "give up when no message was sent or settled for `TIME`"},
 			&cli.StringFlag{Name: "to", Usage: "send to `ADDRESS` over an anonymous link: the address is in each message, not in the link"},
 		}, messageFlags(), reportFlags(), connectFlags()),

@@ -25,7 +25,7 @@ func statCommand() *cli.Command {
 	}
 	return &cli.Command{
 		Name:         "stat",
-		Usage:        "show what a router has: connections, links, addresses, memory, log",
+		Usage:        "show router state: connections, links, addresses, memory, log",
 		ArgsUsage:    "[VIEW [PATTERN]]",
 		OnUsageError: usageError,
 		Description: "Prints a table about the router at --url, or about other routers of its mesh. -o wide shows\n" +
@@ -46,10 +46,10 @@ func statCommand() *cli.Command {
 			"   sluice stat connections -o csv > connections.csv\n" +
 			"   sluice stat links -o json | jq 'select(.deliveriesStuck > 0)'",
 		Flags: append(append([]cli.Flag{
-			&cli.BoolFlag{Name: "stuck", Usage: "with links: show only links whose messages wait, and what they wait for"},
+			&cli.BoolFlag{Name: "stuck", Usage: "with links: show only blocked links, with the cause"},
 			outputFlag("table", "wide", "json", "yaml", "csv"),
 			&cli.BoolFlag{Name: "legend", Usage: "print an explanation of the columns after the table"},
-			&cli.BoolFlag{Name: "wide", Aliases: []string{"w"}, Usage: "show all columns and rows, and shorten nothing (the same as -o wide)"},
+			&cli.BoolFlag{Name: "wide", Aliases: []string{"w"}, Usage: "show all columns and rows without truncation (the same as -o wide)"},
 			&cli.StringFlag{Name: "sort", Usage: "sort the rows by `COLUMN`; the largest numbers come first"},
 			&cli.BoolFlag{Name: "reverse", Usage: "reverse the order of the rows"},
 			&cli.StringFlag{Name: "filter", Usage: "show only rows whose name matches `PATTERN`"},
@@ -57,7 +57,7 @@ func statCommand() *cli.Command {
 			&cli.BoolFlag{Name: "json", Usage: "print a JSON object on each line, with all attributes (the same as -o json)"},
 			&cli.BoolFlag{Name: "csv", Hidden: true}, // of qdstat
 			&cli.GenericFlag{Name: "watch", Value: &interval{}, Usage: "update the table every 2 seconds, or every `SECONDS`"},
-			&cli.BoolFlag{Name: "all", Usage: "ask all routers of the mesh"},
+			&cli.BoolFlag{Name: "all", Usage: "query every router in the mesh"},
 		}, statAliases()...), append(routerFlags(), connectFlags()...)...),
 		Action: statAction,
 	}

@@ -20,20 +20,19 @@ import (
 func usersCommand() *cli.Command {
 	return &cli.Command{
 		Name:         "users",
-		Usage:        "manage the users who may log in, and their passwords",
+		Usage:        "manage users and passwords",
 		ArgsUsage:    "add FILE NAME | remove FILE NAME | list FILE | import SASLDB [--to FILE]",
 		OnUsageError: usageError,
-		Description: "\"add\" creates a user, or gives an existing user a new password. It asks for the password, or\n" +
-			"reads it from a pipe. The file gets only keys for SCRAM, not the password itself. \"import\"\n" +
-			"copies the users and passwords of a sasldb, the file of saslpasswd2. A running router reads\n" +
-			"the file again at its next reload (SIGHUP).\n\n" +
+		Description: "\"add\" creates a user or changes a password, which it prompts for or reads from a pipe. The\n" +
+			"file stores SCRAM verifiers, not passwords. \"import\" converts a Cyrus sasldb. Reload a\n" +
+			"running router (SIGHUP) to apply changes.\n\n" +
 			"Examples:\n" +
 			"   sluice users add /etc/sluice/users alice\n" +
 			"   sluice users add /etc/sluice/users alice --password file:alice.txt\n" +
 			"   pwgen 20 1 | tee secret | sluice users add /etc/sluice/users robot\n" +
 			"   sluice users import /var/lib/qdrouterd/qdrouterd.sasldb --to /etc/sluice/users",
 		Flags: append([]cli.Flag{
-			&cli.StringFlag{Name: "password", Usage: "with add: the password `TEXT`; env:NAME takes it from a variable, and file:PATH from a file"},
+			&cli.StringFlag{Name: "password", Usage: "with add: the password `TEXT`, env:NAME or file:PATH"},
 			&cli.StringFlag{Name: "to", Usage: "with import: add the users to `FILE` instead of printing them"},
 		}, objectFlags()...),
 		Action: users,

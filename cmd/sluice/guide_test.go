@@ -43,7 +43,7 @@ func TestGuideCommands(t *testing.T) {
 						t.Errorf("%s: %s: %v", page, line, err)
 					}
 				case "make":
-					if len(words) > 1 && !bytes.Contains(makefile, []byte("\n"+words[1]+":")) {
+					if len(words) > 1 && !regexp.MustCompile(`(?m)^([\w-]+ )*`+regexp.QuoteMeta(words[1])+`( [\w-]+)*:`).Match(makefile) {
 						t.Errorf("%s: %s: there is no such target", page, line)
 					}
 				}

@@ -21,9 +21,10 @@ func TestInstall(t *testing.T) {
 
 	w := newWorkspace(t)
 	w.run(git, "clone", "file://"+origin.dir, "src/clone")
-	w.run("env", "GOBIN="+w.path("untagged"), "go", "-C", "src/clone", "install", "./cmd/sluice")
+	// -buildvcs=auto is the default, but GOFLAGS may have turned it off.
+	w.run("env", "GOBIN="+w.path("untagged"), "go", "-C", "src/clone", "install", "-buildvcs=auto", "./cmd/sluice")
 	w.run(git, "-C", "src/clone", "update-ref", "refs/tags/v1.2.3", "HEAD")
-	w.run("env", "GOBIN="+w.path("tagged"), "go", "-C", "src/clone", "install", "./cmd/sluice")
+	w.run("env", "GOBIN="+w.path("tagged"), "go", "-C", "src/clone", "install", "-buildvcs=auto", "./cmd/sluice")
 	w.run("make", "-C", "src/clone", "install", "DESTDIR="+w.path("staged"), "PREFIX="+w.path("prefix"))
 
 	origin.run(git, "archive", "--prefix=src/export/", "--output="+w.path("source.tar"), "HEAD")

@@ -114,6 +114,8 @@ func (r *rabbit) write(name, text string) { must(r.t, os.WriteFile(r.path(name),
 func (r *rabbit) env() []string {
 	return append(os.Environ(),
 		"PATH="+r.bin+":"+os.Getenv("PATH"), "ERL_CRASH_DUMP_SECONDS=0",
+		// Erlang's schedulers spin while they wait for each other, which takes minutes on a busy machine.
+		"ERL_FLAGS=+S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none",
 		"HOME="+r.dir, "RABBITMQ_CONF_ENV_FILE=/dev/null", fmt.Sprintf("RABBITMQ_NODENAME=sluice%d@localhost", r.port),
 		"RABBITMQ_CONFIG_FILE="+r.path("rabbitmq"), "RABBITMQ_ENABLED_PLUGINS_FILE="+r.path("enabled_plugins"),
 		"RABBITMQ_MNESIA_BASE="+r.path("db"), "RABBITMQ_LOG_BASE="+r.dir,

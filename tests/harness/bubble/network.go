@@ -28,6 +28,7 @@ type network struct {
 	ports  map[string]*port
 	wires  []*wire
 	frozen map[string]bool // by id
+	rtt    atomic.Int64    // see SetRTT
 }
 
 // A wire is a connection that a router has made, and its socket.
@@ -56,8 +57,9 @@ func (h *host) Listen(_, address string) (net.Listener, error) {
 
 // Dial implements listen.Sockets.
 func (h *host) Dial(_ context.Context, _, address string) (net.Conn, error) {
-	here, there := amqptest.NewPipe(socketBytes)
+	here, there := delayedPipe(time.Duration(h.rtt.Load()))
 	if err := h.connect(address, there); err != nil {
+		_, _ = here.Close(), there.Close()
 		return nil, err
 	}
 	id, _, _ := net.SplitHostPort(address)

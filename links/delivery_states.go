@@ -20,8 +20,7 @@ const (
 	// deliveryTold: the sender has been told an outcome, and waits until that is
 	// settled.
 	deliveryTold
-	// deliveryDue: likewise; it is settled when all of the message has arrived
-	// (Dispatch).
+	// deliveryDue: the outcome is known, and is settled when all of the message has arrived.
 	deliveryDue
 	// deliverySettled: nobody waits for an outcome.
 	deliverySettled
@@ -156,10 +155,18 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 	if d.trail != nil {
 		d.trail.Outcome = p.State.Kind
 	}
-	if p.Settled && r.current.d == d && r.peer.Dispatch != nil {
+	// Azure/go-amqp misses a disposition that comes before it has sent the last transfer, and then
+	// waits for ever. Qpid Dispatch misses only the settlement.
+	if r.current.d == d && (!r.peer.Router || p.Settled && r.peer.Dispatch != nil) {
 		d.outcome = p.State.Clone()
-		d.step(outcomeEarly)
-		d.session.Dispose(amqp.RoleReceiver, d.id, 1, false, p.State)
+		if p.Settled {
+			d.step(outcomeEarly)
+		} else {
+			d.step(outcomeTold)
+		}
+		if r.peer.Router {
+			d.session.Dispose(amqp.RoleReceiver, d.id, 1, false, p.State)
+		}
 		return false
 	}
 	d.session.Dispose(amqp.RoleReceiver, p.ID, p.N, p.Settled, p.State)
@@ -171,11 +178,14 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 	return p.Settled
 }
 
-// arrived settles a delivery that has had its outcome before its last transfer.
+// arrived passes on an outcome that was there before the last transfer.
 func (d *Delivery) arrived() {
-	if deliveryState(d.state.Load()) == deliveryDue {
+	switch state := deliveryState(d.state.Load()); {
+	case state == deliveryDue:
 		d.session.Dispose(amqp.RoleReceiver, d.id, 1, true, d.outcome)
 		d.settleNow(allArrived)
+	case state == deliveryTold && !d.from.peer.Router:
+		d.session.Dispose(amqp.RoleReceiver, d.id, 1, false, d.outcome)
 	}
 }
 

@@ -1,11 +1,8 @@
 package links
 
 import (
-	"sync/atomic"
-
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
-	"sluice/buffers"
 )
 
 // A Dispatch is what is special about a router of Qpid Dispatch at the other end of a
@@ -20,59 +17,28 @@ import (
 //
 // And it sends all large messages in one session, in turns. Several of them may be for one
 // receiver, which gets one after the other (§2.6.14). While it gets the first, the others fill
-// the window of the session, and the rest of the first does not fit in. Therefore frames that
-// have to wait leave the window and wait aside, as far as there is room. When there is no
-// more, a message that waits is released (Receiver.makeWay).
+// the window of the session, and the rest of the first does not fit in. Therefore its connection
+// has a larger overflow. When that is full, a message that waits is released (Receiver.makeWay).
 type Dispatch struct {
-	room  int64 // bytes that may wait aside
-	aside int64 // bytes that do
+	room int64 // bytes of overflow
 }
 
-const (
-	// asideWindows is how many budgets of a session may wait aside on one connection.
-	asideWindows = 64
-	// asideShare is the part of the process-wide budget that may wait aside: a quarter.
-	asideShare = 4
-)
-
-// allAside is what waits aside on all connections, in bytes.
-var allAside atomic.Int64
+// dispatchWindows is the overflow of such a connection, in session budgets.
+const dispatchWindows = 64
 
 // NewDispatch returns what is special about a router of Qpid Dispatch whose sessions have a
 // budget of so many bytes.
 func NewDispatch(sessionBytes int) *Dispatch {
-	return &Dispatch{room: asideWindows * int64(sessionBytes)}
+	return &Dispatch{room: dispatchWindows * int64(sessionBytes)}
 }
 
-// setAside takes n bytes that have to wait, if there is room for them.
-func (d *Dispatch) setAside(n int64) bool {
-	if d == nil || d.aside+n > d.room {
-		return false
-	}
-	if all := buffers.Limit() / asideShare; all != 0 && allAside.Load()+n > all || buffers.Short() {
-		return false
-	}
-	d.aside += n
-	allAside.Add(n)
-	return true
-}
-
-// takeFromAside takes them back.
-func (d *Dispatch) takeFromAside(n int64) {
-	d.aside -= n
-	allAside.Add(-n)
-}
+// Overflow is the transport.Conn.MaxOverflow that the connection needs.
+func (d *Dispatch) Overflow() int64 { return d.room }
 
 // makeWay sees to it that the session is not full while one of its messages cannot go on
-// without the rest. When half of the window is taken, frames that wait go aside: in a small
-// rest each flow would bring few frames. If there is no room, the message is released that
-// waits for its receiver with the most bytes.
+// without the rest. It releases the message that waits for its receiver with the most bytes.
 func (r *Receiver) makeWay() {
-	s := r.Session()
-	if r.peer.Dispatch == nil || 2*s.Waiting() < s.Window() {
-		return
-	}
-	if r.moveAside(); !s.Full() {
+	if r.peer.Dispatch == nil || !r.Session().Full() {
 		return
 	}
 	var stopped bool
@@ -88,27 +54,7 @@ func (r *Receiver) makeWay() {
 	})
 	if stopped && most != nil {
 		most.refuse()
-		r.moveAside()
 	}
-}
-
-// moveAside takes the frames of the session that wait out of its window, as far as there is
-// room aside.
-func (r *Receiver) moveAside() {
-	s := r.Session()
-	r.siblings(func(o *Receiver) {
-		for i := range o.backlog {
-			f := &o.backlog[i]
-			if f.aside {
-				continue
-			}
-			if !r.peer.Dispatch.setAside(int64(f.payload.Len())) {
-				return
-			}
-			f.aside = true
-			s.Pulled(1)
-		}
-	})
 }
 
 // siblings calls f for each link of the session on which the peer sends.

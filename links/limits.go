@@ -11,6 +11,8 @@ type Budgets struct {
 	Capacity uint32
 	// MostCapacity is what Capacity may grow to while receivers keep up; 0 for no growth.
 	MostCapacity uint32
+	// InitialCredit limits a link's credit until the size of its messages is known; 0 for Capacity.
+	InitialCredit uint32
 	// LinkBytes is the byte budget of one incoming link: credit is granted
 	// only as far as messages of the recent size fit into it.
 	LinkBytes int64

@@ -60,12 +60,12 @@ type Receiver struct {
 	chosen   bool        // the next one does
 
 	// Credit (receiver_credit.go).
-	credit    transport.IncomingCredit
-	stop      stopState
-	most      int64 // the link's capacity now
-	stretched int64 // how many deliveries were done with when it was adapted last
-	size      int64 // recent message size in bytes
-	sized     bool  // a message has been seen
+	credit   transport.IncomingCredit
+	stop     stopState
+	most     int64 // the link's capacity now
+	cycle    cycle // of adapting it (capacity.go)
+	size     SizeEstimate
+	draining bool // the peer has been asked to give its credit up
 	// What has arrived and is under way. Other connections count it down.
 	open    atomic.Int64 // deliveries undelivered or unsettled
 	bytes   atomic.Int64 // of deliveries that have not left
@@ -90,7 +90,7 @@ func NewReceiver(a *frames.Attach, b Budgets, p *Peer, f Forwarder, info Info) *
 		mode:      a.ReceiverSettleMode,
 		info:      info,
 		most:      int64(b.Capacity),
-		size:      b.LinkBytes,
+		size:      SizeEstimate{Eager: p.Router || b.InitialCredit != 0},
 	}
 	r.credit.Begin(a)
 	return r

@@ -15,7 +15,7 @@ const (
 	GateOpen Gate = iota
 	// GateFull grants nothing new; what has been granted stands.
 	GateFull
-	// GateClosed means that there is no destination: credit is taken back.
+	// GateClosed means that there is no destination: credit is reclaimed.
 	GateClosed
 )
 
@@ -24,10 +24,13 @@ const (
 // link's byte budget if its messages are as large as recent ones; and a link
 // that is held gets none. It is topped up when half of it has been used.
 //
-// A link starts with a credit of one, since nothing is known about the size of
-// its messages: the session window is shared with the link's siblings, and 250
-// messages of a megabyte each to a stopped receiver would fill it. The first
-// message teaches the size.
+// The first flow grants a client the whole capacity, since many look at their credit only once.
+// Stages one and three bound the bytes. A client's limit is never lowered: the lower limit would
+// cross transfers in flight, and common libraries mishandle the negative credit that results.
+
+// routerInitialCredit is the first credit of a router's link for one address. Such links share a
+// session, which this many messages do not fill: larger ones have links of their own.
+const routerInitialCredit = 16
 
 // A stopState says whether the peer may still send something.
 type stopState uint8
@@ -38,10 +41,7 @@ const (
 	hasStopped           // it knows
 )
 
-// Stop takes the credit back for good, and asks the peer to say that it knows. Everything
-// that it sends has arrived then. Stop is called again and again: if more has come meanwhile,
-// the peer is told that, too. Proton would remember that it owes credit, and send nothing
-// after it has connected again.
+// Stop reclaims the credit for good. It is called repeatedly, until Stopped or a timeout.
 func (r *Receiver) Stop() {
 	if r.gone || r.ep == nil || r.stop != mayGoOn && r.credit.Left() == 0 {
 		return
@@ -49,11 +49,32 @@ func (r *Receiver) Stop() {
 	if r.stop == mayGoOn {
 		r.stop = toldToStop
 	}
-	r.reduce(0)
+	r.reclaim()
 }
 
-// Stopped tells whether the peer has said that it knows.
-func (r *Receiver) Stopped() bool { return r.stop == hasStopped }
+// revocable reports whether the peer's limit may be lowered: that of a router or a broker.
+func (r *Receiver) revocable() bool { return r.peer.Router || r.overdraws }
+
+// reclaim takes all credit back, or asks a client to drain it.
+func (r *Receiver) reclaim() {
+	if r.revocable() {
+		r.reduce(0)
+	} else if r.credit.Left() > 0 {
+		r.setDraining(true)
+	}
+}
+
+func (r *Receiver) setDraining(on bool) {
+	if r.draining != on {
+		r.draining = on
+		r.ep.WantFlow()
+	}
+}
+
+// Stopped tells whether the peer can begin no more messages.
+func (r *Receiver) Stopped() bool {
+	return r.stop == hasStopped || r.stop == toldToStop && !r.revocable() && r.credit.Left() == 0
+}
 
 // refill grants credit if that is worth a flow.
 func (r *Receiver) refill() {
@@ -64,31 +85,13 @@ func (r *Receiver) refill() {
 	target := r.target()
 	outstanding := r.credit.Left()
 	if 2*outstanding > target {
-		if outstanding > 2*target+1 {
+		if outstanding > 2*target+1 && r.peer.Router {
 			r.reduce(target)
 		}
 		return
 	}
-	r.stretch()
+	r.adaptCapacity()
 	r.grant()
-}
-
-// stretch adapts the capacity. What a peer sends mostly leaves at once. Then more credit means larger
-// batches, which cost less for each message. It grows while the peer uses it up. When messages begin to
-// wait here, more credit would only make them wait for longer, and it falls back. That is looked at when as
-// many messages are done with as the capacity is: receivers that settle nothing get no more.
-func (r *Receiver) stretch() {
-	most, done := int64(r.budgets.MostCapacity), int64(r.Counters.Deliveries)-r.open.Load()
-	if most == 0 || r.anonymous || done-r.stretched < r.most {
-		return
-	}
-	r.stretched = done
-	switch all, waiting := r.most*r.size, r.bytes.Load(); {
-	case 4*waiting >= 3*all:
-		r.most = int64(r.budgets.Capacity)
-	case 2*waiting <= all:
-		r.most = min(2*r.most, most)
-	}
 }
 
 // target is the credit that the link should have as far as sizes go. Small messages take more memory
@@ -97,7 +100,21 @@ func (r *Receiver) target() int64 {
 	if r.transit {
 		return int64(r.budgets.Capacity)
 	}
-	return max(1, min(r.most, r.budgets.LinkBytes/max(r.size, 1), r.Conn().LinkRoom()/(r.size+deliveryBytes)))
+	return r.fit(r.most)
+}
+
+// fit is how many of n messages fit into the link's byte budget; at least one.
+func (r *Receiver) fit(n int64) int64 {
+	size := r.size.bytes
+	switch {
+	case size > 0:
+		n = min(n, r.budgets.LinkBytes/size)
+	case r.budgets.InitialCredit != 0:
+		n = min(n, int64(r.budgets.InitialCredit))
+	case r.peer.Router:
+		n = min(n, routerInitialCredit)
+	}
+	return max(1, min(n, r.Conn().LinkRoom()/(size+deliveryBytes)))
 }
 
 // linkBytes is how many bytes of the link may be under way: what is configured, or less when
@@ -113,10 +130,11 @@ func (r *Receiver) grant() {
 	outstanding := r.credit.Left()
 	if gate == GateClosed && r.peer.Dispatch == nil {
 		if outstanding > 0 {
-			r.reduce(0)
+			r.reclaim()
 		}
 		return
 	}
+	r.setDraining(false)
 	// Memory is never tight for a router. It has credit for what it sends: if two of them
 	// were full of messages for each other, and neither took any, both would wait for ever.
 	if gate == GateFull || r.Held() || r.waiting > 0 || r.holder().Wait() {
@@ -135,7 +153,7 @@ func (r *Receiver) grant() {
 	room := min(target, r.most-r.open.Load()) - outstanding
 	if most := r.linkBytes(); r.bytes.Load() > most/2 {
 		free := most - r.bytes.Load()
-		room = min(room, free/max(r.size, 1)-outstanding)
+		room = min(room, free/max(r.size.bytes, 1)-outstanding)
 	}
 	if r.peer.ByNeed {
 		// As much as the receivers ask for, however little: wants stays set, and
@@ -171,22 +189,12 @@ func (r *Receiver) Relieve() {
 	}
 }
 
-// measure learns the size of a message: growth counts at once, so that the
-// budget holds, and shrinking slowly.
-func (r *Receiver) measure(n int64) {
-	if !r.sized || n > r.size {
-		r.size, r.sized = n, true
-		return
-	}
-	r.size -= (r.size - n + 7) / 8
-}
-
 // makes counts the n copies of a message for many receivers, which may need more memory than
 // the message itself. The link gets credit for fewer messages if each makes many.
 func (r *Receiver) makes(d *Delivery, n int) {
 	d.made = int64(n) * copyBytes
 	r.holder().Charge(d.made)
-	r.size = max(r.size, d.Content.Size()+d.made)
+	r.size.bytes = max(r.size.bytes, min(r.size.bytes, d.Content.Size())+d.made)
 }
 
 // weigh has the deliveries that are under way count as memory that the peer has caused. Those
@@ -268,7 +276,8 @@ func (r *Receiver) Flow(f *frames.Flow) error {
 // FlowState implements transport.Link.
 func (r *Receiver) FlowState(f *frames.Flow) {
 	r.credit.FlowState(f)
-	f.Echo = r.stop == toldToStop
+	f.Drain = r.draining
+	f.Echo = r.stop == toldToStop && r.revocable()
 }
 
 // Credit is what the peer may send now.

@@ -32,7 +32,7 @@ const (
 
 // pull takes a frame out of stage one and into its message.
 func (r *Receiver) pull(f *waitingFrame) error {
-	r.leavesStage(f)
+	r.Session().Pulled(1)
 	if r.joins(f) {
 		return nil
 	}
@@ -79,7 +79,7 @@ func (r *Receiver) pull(f *waitingFrame) error {
 		m.d = nil
 		r.newBytes += n
 		d.Content.SetWhole(f.payload)
-		r.measure(n)
+		r.size.Add(n)
 		r.submit(d, false)
 		return nil
 	}
@@ -220,7 +220,7 @@ func (r *Receiver) submit(d *Delivery, more bool) {
 // endCurrent ends the current message, which has arrived.
 func (r *Receiver) endCurrent() {
 	d, branches := r.current.d, r.current.branches
-	r.measure(r.current.size)
+	r.size.Add(r.current.size)
 	r.current = current{}
 	d.arrived()
 	d.Release()
@@ -321,6 +321,7 @@ func (r *Receiver) EndBatch() {
 	r.run = nil
 	if len(r.batch) > 0 {
 		batch := r.batch
+		r.cycle.arrived(r.Conn().Now)
 		for _, d := range batch {
 			if d.n > 1 {
 				d.counted.Store(d.Content.Size())

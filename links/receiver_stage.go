@@ -20,7 +20,6 @@ type waitingFrame struct {
 	more    bool
 	aborted bool
 	first   bool // of its delivery
-	aside   bool // out of the session's window already (Dispatch)
 	payload buffers.Slice
 }
 
@@ -68,6 +67,7 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 			r.ep.SetBacklog(true)
 		}
 		r.backlog = append(r.backlog, f)
+		r.Session().Backlog(1, int64(f.payload.Len()))
 		r.makeWay()
 		return nil
 	}
@@ -89,9 +89,8 @@ func (r *Receiver) Held() bool {
 }
 
 // awaitBytes tells whether the next message has to wait because too many bytes of the link
-// are under way. If so, the link is told when there are fewer. That is rare, since credit
-// is granted for messages of the recent size: the messages must have grown since. Frames of
-// a message that has begun never wait for this.
+// are under way. If so, the link is told when there are fewer. Frames of a message
+// that has begun never wait for this.
 func (r *Receiver) awaitBytes() bool {
 	if r.transit || r.bytes.Load()+r.newBytes < r.budgets.LinkBytes {
 		return false
@@ -109,10 +108,7 @@ func (r *Receiver) resume() {
 		if r.backlog[0].first && r.awaitBytes() {
 			break
 		}
-		f := r.backlog[0]
-		r.backlog[0] = waitingFrame{}
-		r.backlog = r.backlog[1:]
-		r.waiting -= int64(f.payload.Len())
+		f := r.nextWaiting()
 		if err := r.pull(&f); err != nil {
 			r.dropWaiting() // §2.6.5: what comes after a detach is discarded
 			r.ep.Contain(err)
@@ -136,8 +132,7 @@ func (r *Receiver) takeWaiting() {
 		n--
 	}
 	for ; n > 0; n-- {
-		f := r.backlog[0]
-		r.backlog = r.backlog[1:]
+		f := r.nextWaiting()
 		if r.pull(&f) != nil {
 			break // the link would have ended here
 		}
@@ -145,21 +140,22 @@ func (r *Receiver) takeWaiting() {
 	r.dropWaiting()
 }
 
-// leavesStage gives back the place that a frame had in stage one.
-func (r *Receiver) leavesStage(f *waitingFrame) {
-	if f.aside {
-		r.peer.Dispatch.takeFromAside(int64(f.payload.Len()))
-	} else {
-		r.Session().Pulled(1)
-	}
+// nextWaiting takes the first frame out of the backlog.
+func (r *Receiver) nextWaiting() waitingFrame {
+	f := r.backlog[0]
+	r.backlog[0] = waitingFrame{}
+	r.backlog = r.backlog[1:]
+	r.waiting -= int64(f.payload.Len())
+	r.Session().Backlog(-1, -int64(f.payload.Len()))
+	return f
 }
 
 // dropWaiting gives up the frames in stage one.
 func (r *Receiver) dropWaiting() {
-	for i := range r.backlog {
-		r.leavesStage(&r.backlog[i])
-		r.backlog[i].payload.Release()
+	for len(r.backlog) > 0 {
+		r.nextWaiting().payload.Release()
+		r.Session().Pulled(1)
 	}
-	r.backlog, r.waiting = nil, 0
+	r.backlog = nil
 	r.ep.SetBacklog(false)
 }

@@ -106,7 +106,7 @@ func (r *Receiver) join(id amqp.DeliveryNumber, settled bool, payload buffers.Sl
 	r.newBytes += int64(len(b))
 	r.Counters.Deliveries++
 	r.Counters.Bytes += uint64(len(b))
-	r.measure(int64(len(b)))
+	r.size.Add(int64(len(b)))
 	return true
 }
 

@@ -176,6 +176,7 @@ func (s *Sender) writeWhole(o *transport.Output, c *Copy) (written int) {
 	s.settlement(t, c)
 	most := max(mostInTurn/max(largest, 1), 1)
 	messages := d.Content.Messages(int(c.at), min(int(c.n), int(s.credit.Left()), most))
+	settled := s.honourMode(t)
 	n, id := s.Session().SendWhole(o, t, s.tags.last+1, prefix, skip, messages)
 	s.tags.last += uint64(n)
 	if n < int(c.n) {
@@ -187,7 +188,7 @@ func (s *Sender) writeWhole(o *transport.Output, c *Copy) (written int) {
 		c = c.split(int32(n))
 	}
 	size := int(c.charged)
-	if s.begin(c, id, t.Settled); !t.Settled {
+	if s.begin(c, id, settled); !settled {
 		s.Session().Sent(id, n, c)
 	}
 	s.Counters.Bytes += uint64(size)
@@ -213,6 +214,14 @@ func (s *Sender) settlement(t *frames.Transfer, c *Copy) {
 	if d.presettled != 0 && s.peer.Sure {
 		t.State = messaging.Accepted
 	}
+}
+
+// honourMode clears the settled flag where snd-settle-mode unsettled forbids it (§2.7.5), and returns
+// what it was. A disposition after the last transfer settles such a delivery.
+func (s *Sender) honourMode(t *frames.Transfer) (settled bool) {
+	settled = t.Settled
+	t.Settled = settled && !s.unsettledOnly
+	return settled
 }
 
 // write writes one frame or more of c. It returns done = false when the message
@@ -273,6 +282,7 @@ func (s *Sender) write(o *transport.Output, c *Copy) (n int, done bool) {
 		c.state = c.state.after(senderSettled)
 		s.Session().Settled(c.id)
 	}
+	s.honourMode(t)
 	s.Session().Send(o, s.ep, t, prefix, part)
 	s.advance(o, c, length)
 	if !more {
@@ -292,6 +302,9 @@ func (s *Sender) complete(c *Copy) {
 			kind = messaging.StateNone
 		}
 		s.count(c, kind)
+		if s.unsettledOnly {
+			s.Session().Dispose(amqp.RoleSender, c.id, int(c.n), true, messaging.DeliveryState{})
+		}
 	}
 	c.end(s.Conn(), wroteLast, &messaging.Accepted)
 }

@@ -12,18 +12,20 @@ import (
 
 // terms are what the receiver of a link has said of its deliveries in its attach.
 type terms struct {
-	settles amqp.SenderSettleMode // how they are sent
-	second  bool                  // it settles when the sender has (§2.8.3)
-	most    int64                 // its max-message-size in bytes; 0 for any
+	settles       amqp.SenderSettleMode // how they are sent
+	unsettledOnly bool                  // no transfer may be settled
+	second        bool                  // it settles when the sender has (§2.8.3)
+	most          int64                 // its max-message-size in bytes; 0 for any
 	// defaultOutcome is used when it settles without an outcome (§3.5.3).
 	defaultOutcome messaging.DeliveryState
 }
 
 func termsOf(a *frames.Attach) terms {
 	t := terms{
-		settles: a.SenderSettleMode,
-		second:  a.ReceiverSettleMode == amqp.ReceiverSettleSecond,
-		most:    int64(min(a.MaxMessageSize, 1<<62)),
+		settles:       a.SenderSettleMode,
+		unsettledOnly: a.SenderSettleMode == amqp.SenderSettleUnsettled,
+		second:        a.ReceiverSettleMode == amqp.ReceiverSettleSecond,
+		most:          int64(min(a.MaxMessageSize, 1<<62)),
 	}
 	if a.Source != nil && a.Source.DefaultOutcome != nil {
 		d := encoding.NewDecoder(a.Source.DefaultOutcome)

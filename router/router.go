@@ -216,6 +216,7 @@ func (r *Router) budgets(l *config.Limits) links.Budgets {
 		Trace:          r.tracer,
 		Capacity:       uint32(l.LinkCapacity),
 		MostCapacity:   most,
+		InitialCredit:  uint32(l.InitialCredit),
 		LinkBytes:      l.LinkBytes,
 		UnboundBytes:   l.UnboundBytes,
 		OutgoingHigh:   l.OutgoingHigh,

@@ -17,7 +17,7 @@ import (
 //
 //	announce            /readyz says 503, and nothing else changes for shutdownDelaySeconds
 //	accept nobody       listeners are closed
-//	take nothing new    senders lose their credit; other routers hear that nobody receives here
+//	take nothing new    senders are asked to drain; other routers hear that nobody receives here
 //	finish              what is under way gets its outcome; each client is let go when it has
 //	                    nothing under way
 //	leave the mesh      other routers hear that nothing lies behind this one
@@ -182,7 +182,7 @@ func (s *shutdown) look(c *live.Connection) *underWay {
 			ss.Links(func(l transport.Link) {
 				switch l := l.(type) {
 				case *links.Receiver:
-					if v.sent += l.Unsettled(); c.Role != config.RoleInterRouter {
+					if v.sent += l.Unsettled() + min(l.Waiting(), 1); c.Role != config.RoleInterRouter {
 						l.Stop()
 						v.quiet = v.quiet && (l.Stopped() || silent >= patience(l))
 					}

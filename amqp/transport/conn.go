@@ -132,6 +132,10 @@ type Conn struct {
 	CreditStands bool
 	// BreaksOnDrain says that a link on which the peer sends must not be asked to drain.
 	BreaksOnDrain bool
+	// MaxOverflow is how many bytes of paused links may wait outside the windows of their sessions;
+	// 0 for the default (overflow.go).
+	MaxOverflow int64
+	overflow    int64 // bytes that do
 
 	turns
 

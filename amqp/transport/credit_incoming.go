@@ -14,9 +14,8 @@ type IncomingCredit struct {
 	lenience      int             // deliveries beyond that which are taken all the same
 }
 
-// mostLenience is how many deliveries more are taken after credit was taken back. Azure/go-amqp
-// takes a credit below zero for a very large one. Each such delivery is answered with a flow, from
-// which it learns better, unless it sends without waiting for outcomes.
+// mostLenience is how many deliveries more are taken after credit was taken back from a broker
+// or a router, which may mistake a credit below zero for a very large one.
 const mostLenience = 10_000
 
 // Begin takes the initial-delivery-count of the sender.

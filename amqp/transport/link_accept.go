@@ -96,7 +96,7 @@ func (e *Endpoint) Accept(l Link, reply *frames.Attach) {
 	early := e.request.flow
 	c.answer(e)
 	e.state, e.link = attached, l
-	c.links++
+	e.countLink(1)
 	c.handler.Attached(l)
 	if early != nil && e.state == attached {
 		e.Contain(e.handleFlow(early))

@@ -52,7 +52,7 @@ func (s *Session) Attach(l Link, a *frames.Attach) (*Endpoint, error) {
 	}
 	e := &Endpoint{session: s, link: l, name: a.Name, role: a.Role, localHandle: h}
 	s.byHandle[h] = e
-	s.conn.links++
+	e.countLink(1)
 	s.conn.names[k] = e
 	s.await(e, k)
 	l.Bind(e)

@@ -66,7 +66,7 @@ func (e *Endpoint) Detach(closed bool, err *amqp.Error) {
 func (s *Session) unlink(e *Endpoint, closed bool) {
 	link, used := e.link, e.state == attached
 	e.link, e.state = nil, detachSent
-	s.conn.links--
+	e.countLink(-1)
 	s.forget(e)
 	link.Gone(closed)
 	if closed || !used {
@@ -91,7 +91,7 @@ func (e *Endpoint) drop(why CloseCause) {
 		e.tell(why)
 		if link := e.link; link != nil {
 			e.link = nil
-			e.session.conn.links--
+			e.countLink(-1)
 			e.session.forget(e)
 			link.Gone(true)
 		}

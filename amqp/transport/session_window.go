@@ -35,6 +35,9 @@ type incoming struct {
 	nextIncomingID amqp.TransferNumber // of the next transfer
 	limit          amqp.TransferNumber // first transfer-id that has not been granted
 	waiting        uint32              // frames received and not pulled
+	backlog        int64               // bytes of those that links keep
+	overflow       int64               // of backlog, the bytes that do not count against the window
+	incomingLinks  int                 // links on which the peer sends
 	nextDeliveryID amqp.DeliveryNumber
 	anyDelivery    bool  // nextDeliveryID is known
 	received       Table // incoming deliveries that are not settled
@@ -86,7 +89,7 @@ func (in *incoming) begin(f *frames.Begin) {
 func (s *Session) Waiting() uint32 { return s.waiting }
 
 // Full tells whether the peer can send nothing until a frame is pulled.
-func (s *Session) Full() bool { return s.waiting >= s.incoming.window }
+func (s *Session) Full() bool { return s.occupied() >= int64(s.incoming.window) }
 
 // Window is the incoming-window in frames when nothing waits.
 func (s *Session) Window() uint32 { return s.incoming.window }
@@ -101,7 +104,7 @@ func (s *Session) Pulled(n uint32) {
 // the peer need not stop, late enough that one flow serves many frames. What held links have
 // not pulled leaves less room for the others, and does not stop them.
 func (s *Session) reopen() {
-	room, left := int64(s.incoming.window)-int64(s.waiting), int64(s.limit.Sub(s.nextIncomingID))
+	room, left := int64(s.incoming.window)-s.occupied(), int64(s.limit.Sub(s.nextIncomingID))
 	if room > 0 && room >= left+(room+1)/2 && !s.conn.cfg.Holder.Wait() {
 		s.wantFlow()
 	}

@@ -40,6 +40,9 @@ type Treatment struct {
 	// Patience is how long a multicast copy may wait for a slow receiver, in
 	// nanoseconds; 0 for ever.
 	Patience int64
+	// StallTimeout is how long a half-sent message may block others without progress, in
+	// nanoseconds; 0 for ever.
+	StallTimeout int64
 }
 
 // Hooks are what an address tells. Each may be nil.

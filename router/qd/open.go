@@ -18,8 +18,9 @@ func Dispatch(c *transport.Conn, peer *frames.Open) *links.Dispatch {
 	if !isDispatch(peer) {
 		return nil
 	}
-	c.CreditStands = true
-	return links.NewDispatch(c.Config().SessionBytes)
+	d := links.NewDispatch(c.Config().SessionBytes)
+	c.CreditStands, c.MaxOverflow = true, d.Overflow()
+	return d
 }
 
 func isDispatch(peer *frames.Open) bool {

@@ -4,6 +4,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
+	"sluice/links"
 )
 
 // The credit of the receiver goes to the sender. Both sides count their deliveries for
@@ -37,22 +38,17 @@ type incoming struct {
 	gaveUp   bool   // and has given some up since: it has no more messages
 	emptying        // drain.go: of a sender that cannot be asked
 
-	size    int64 // recent message size in bytes; 0 before the first
+	size    links.SizeEstimate
 	partial int64 // bytes of the message that is arriving
 }
 
 // begin takes the initial-delivery-count of the sender.
 func (i *incoming) begin(a *frames.Attach) { i.credit.Begin(a) }
 
-// measure learns the size of messages: growth counts at once, and shrinking slowly.
+// measure counts the n bytes of a frame.
 func (i *incoming) measure(n int64, last bool) {
-	i.partial += n
-	if i.partial > i.size {
-		i.size = i.partial
-	} else if last {
-		i.size -= (i.size - i.partial + 7) / 8
-	}
-	if last {
+	if i.partial += n; last {
+		i.size.Add(i.partial)
 		i.partial = 0
 	}
 }
@@ -91,10 +87,6 @@ func (r *Receiver) refill() {
 		return
 	}
 	target := min(wanted, r.room())
-	if left > 2*target+1 { // messages have become larger
-		r.takeBack(target)
-		return
-	}
 	// More than ever before is granted at once, and otherwise when half has been used.
 	// A sender that is to use its credit up is left alone until it has.
 	if target <= max(left, 0) || 2*left > target && target <= r.window || r.draining && left > 0 || len(r.backlog) > 0 || r.Conn().Holder().Wait() {
@@ -105,9 +97,10 @@ func (r *Receiver) refill() {
 	r.askFlow()
 }
 
-// takeBack leaves the sender credit for n messages, unless it has to keep what it has.
+// takeBack leaves the sender credit for n messages, unless it has to keep what it has, as
+// clients do. What they send then waits in the queue.
 func (r *Receiver) takeBack(n int64) {
-	if !r.conn.CreditStands {
+	if !r.conn.CreditStands && (r.Far() || r.relay.request.FromRouter) {
 		r.credit.Reduce(n)
 		r.askFlow()
 	}
@@ -116,10 +109,11 @@ func (r *Receiver) takeBack(n int64) {
 // room is how many messages the sender may have credit for, as far as their number and their
 // sizes go. One always fits, however large it is.
 func (r *Receiver) room() int64 {
-	size := r.size
-	if size == 0 {
-		size = guessedBytes
+	size := r.size.Bytes()
+	if initial := r.relay.request.Budgets.InitialCredit; size == 0 && initial != 0 && !r.Far() {
+		return int64(initial)
 	}
+	size = max(size, guessedBytes)
 	n := min(mostGranted, r.relay.request.Budgets.LinkBytes/size, r.Conn().LinkRoom()/(size+frameBytes+deliveryBytes))
 	return min(max(n, 1), max(mostUnsettled-r.unsettled, 0))
 }

@@ -95,6 +95,7 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 		}
 		r.backlog = append(r.backlog, f)
 		r.waiting += int64(f.payload.Len())
+		r.Session().Backlog(1, int64(f.payload.Len()))
 		return nil
 	}
 	r.pull(f)
@@ -142,6 +143,7 @@ func (r *Receiver) pullFirst() {
 	r.backlog[0] = frame{}
 	r.backlog = r.backlog[1:]
 	r.waiting -= int64(f.payload.Len())
+	r.Session().Backlog(-1, -int64(f.payload.Len()))
 	r.pull(f)
 }
 
@@ -153,6 +155,7 @@ func (r *Receiver) dropWaiting() {
 	for i := range r.backlog {
 		r.backlog[i].payload.Release()
 	}
+	r.Session().Backlog(-len(r.backlog), -r.waiting)
 	r.Session().Pulled(uint32(len(r.backlog)))
 	r.backlog, r.waiting = nil, 0
 	r.ep.SetBacklog(false)

@@ -19,6 +19,8 @@ const CondLost amqp.Condition = "qd:routed-link-lost"
 type Request struct {
 	Endpoint *transport.Endpoint
 	Attach   *frames.Attach // that of the peer
+	// FromRouter says that the peer is a router, which attaches the link for a client.
+	FromRouter bool
 	// Answer answers the peer: with a link and a reply, or with an error.
 	Answer func(transport.Link, *frames.Attach, *amqp.Error)
 	// To is the connection on which the link goes on, and Forward what is attached there.
@@ -77,6 +79,7 @@ func Begin(q Request) *Relay {
 	r.near.conn, r.near.ep, r.far.conn = q.Endpoint.Conn(), q.Endpoint, q.To
 	if r.near == &r.in.end {
 		r.in.begin(q.Attach)
+		r.in.size.Eager = q.Budgets.InitialCredit != 0
 		r.out.credit.Begin(q.Attach.InitialDeliveryCount)
 	}
 	q.Endpoint.Withdrawn(func(why transport.CloseCause) {
@@ -85,6 +88,14 @@ func Begin(q Request) *Relay {
 	})
 	r.near.tell(postAttach)
 	return r
+}
+
+// settleMode is the snd-settle-mode of the link, as its sender has stated it.
+func (r *Relay) settleMode() amqp.SenderSettleMode {
+	if r.out.Far() {
+		return r.request.Forward.SenderSettleMode
+	}
+	return r.reply.SenderSettleMode
 }
 
 // outlives tells whether the terminus at the next hop is there for longer than the connection

@@ -168,6 +168,12 @@ func (s *Sender) write(o *transport.Output, f *frame) int {
 	n := min(f.payload.Len()-s.at, size)
 	rest := f.payload.Len() - s.at - n
 	t.More = t.More || rest > 0
+	settled := t.Settled
+	if !f.Settled && settled && !f.Aborted && s.relay.settleMode() == amqp.SenderSettleUnsettled { // §2.7.5
+		if t.Settled = false; !t.More {
+			s.Session().Dispose(amqp.RoleSender, s.id, 1, true, t.State.Clone())
+		}
+	}
 	s.Session().Send(o, s.ep, t, nil, f.payload.Part(s.at, s.at+n))
 	s.Counters.Bytes += uint64(n)
 	if rest > 0 {
@@ -176,7 +182,7 @@ func (s *Sender) write(o *transport.Output, f *frame) int {
 		return n + frameBytes
 	}
 	o.Charge(s, int64(n)+frameBytes)
-	if f.d != nil && (t.Settled || f.Aborted) {
+	if f.d != nil && (settled || f.Aborted) {
 		s.Session().Settled(s.id)
 		s.settled(f.d)
 	}

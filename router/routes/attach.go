@@ -63,7 +63,7 @@ func (t *Table) Attach(c *Client, a Attach) bool {
 	d := direction(a.Attach)
 	text := addressOf(a.Attach, d)
 	name := address.Parse(text, t.Self)
-	if text == "" || name.Class != address.Mobile {
+	if text == "" || name.Class != address.Mobile || c.Router && (name.Text == qd.Lookup || name.Text == address.Management && a.Attach.Source == nil) {
 		return false
 	}
 	to, conn, pattern, found := t.choose(c, a, d, name.Text)
@@ -110,7 +110,7 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 	}
 	q := relay.Request{
 		Endpoint: a.Endpoint, Attach: a.Attach, Answer: a.Answer, To: conn, Forward: *a.Attach, Budgets: a.Budgets,
-		Shared: c.sharedFor(a, to), Info: relay.Info{Address: text, Route: pattern.String()}, Past: t.Past,
+		Shared: c.sharedFor(a, to), Info: relay.Info{Address: text, Route: pattern.String()}, Past: t.Past, FromRouter: c.Router,
 	}
 	q.Forward.Name = c.linkName(a.Attach, d, to)
 	q.Alias = q.Forward.Name + "~" + strconv.FormatUint(t.aliases.Add(1), 10)

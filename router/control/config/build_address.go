@@ -27,6 +27,7 @@ func (b *builder) addAddress(e *entity) {
 	a.UnsettledTimeout = seconds(e, "unsettledTimeoutSeconds")
 	a.Redeliver = e.yes("redeliver")
 	a.MulticastPatience = seconds(e, "multicastPatienceSeconds")
+	a.StallTimeout = seconds(e, "stallTimeoutSeconds")
 	if a.Fallback && (a.Waypoint || a.IngressPhase != 0 || a.EgressPhase != 0) {
 		b.mistake(e.posOf("enableFallback"), "enableFallback cannot be used together with waypoint, ingressPhase or egressPhase")
 	}

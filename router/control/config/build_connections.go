@@ -120,6 +120,7 @@ func (b *builder) addListener(e *entity) {
 		WebSockets:        e.yes("websockets"),
 		WebSocketOrigins:  words(e.text("websocketOrigins")),
 	}
+	l.InitialCredit = int(e.num("initialCredit", 0))
 	if l.SASLUsersFile == "" && l.SASLPlugin == "" && (b.cyrusMeant || l.AuthenticatePeer) {
 		l.Cyrus = b.cyrus
 	}

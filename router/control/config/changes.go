@@ -183,6 +183,7 @@ var attributeNames = map[string]string{
 	"connector.LogMessages":     "messageLoggingComponents",
 	"address.Fallback":          "enableFallback",
 	"address.MulticastPatience": "multicastPatienceSeconds",
+	"address.StallTimeout":      "stallTimeoutSeconds",
 	"autoLink.In":               "direction",
 	"exchange.Alternate":        "alternateAddress",
 	"binding.Exchange":          "exchangeName",

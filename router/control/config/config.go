@@ -135,6 +135,7 @@ type Limits struct {
 	MaxSessionFrames uint32 // upper limit of incoming-window, in frames; 0: none
 	MaxLinks         uint32 // per session: handle-max + 1; at least 1
 	LinkCapacity     int    // deliveries of credit per link; at least 1
+	InitialCredit    int    // credit before the first message; 0: LinkCapacity. Listeners only.
 	SessionBytes     int64  // budget of a session's incoming-window
 	LinkBytes        int64  // budget of one incoming link: credit × recent size
 	OutgoingHigh     int64  // an outgoing link holds off its feeders at this many bytes …
@@ -315,6 +316,7 @@ type Address struct {
 	UnsettledTimeout  time.Duration // an unsettled delivery becomes modified; 0: never
 	Redeliver         bool          // requeue what a lost receiver had not settled
 	MulticastPatience time.Duration // a slow copy is dropped after; 0: never
+	StallTimeout      time.Duration // a half-sent message that blocks others is aborted after; 0: never
 }
 
 // DefaultAddress returns the treatment of addresses that match no entity.
@@ -323,6 +325,7 @@ func DefaultAddress() Address {
 		Distribution: Balanced, Priority: -1,
 		WaitingHighBytes: 16 << 20, WaitingLowBytes: 8 << 20,
 		WaitingHighCount: 10000, WaitingLowCount: 5000,
+		StallTimeout: 20 * time.Second,
 	}
 }
 

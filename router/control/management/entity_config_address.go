@@ -51,6 +51,7 @@ func configAddressValues(id uint64, a *config.Address) map[string]any {
 		"waitingHighCount": small(int64(a.WaitingHighCount)), "waitingLowCount": small(int64(a.WaitingLowCount)),
 		"unsettledTimeoutSeconds": wholeSeconds(a.UnsettledTimeout), "redeliver": a.Redeliver,
 		"multicastPatienceSeconds": wholeSeconds(a.MulticastPatience),
+		"stallTimeoutSeconds":      wholeSeconds(a.StallTimeout),
 	}
 	if a.Name == "" {
 		v["name"] = "address/" + strconv.FormatUint(id-1, 10) // they are counted from 0 by name, from 1 by identity

@@ -233,6 +233,7 @@ func listenerValues(l *config.Listener, identity string) map[string]any {
 		"requireEncryption": l.RequireEncrypted, "requireSsl": l.RequireSSL,
 		"policyVhost": orNil(l.PolicyVhost), "multiTenant": l.MultiTenant, "proxyProtocolFrom": orNil(strings.Join(l.ProxyProtocolFrom, ", ")),
 		"initialHandshakeTimeoutSeconds": wholeSeconds(l.HandshakeTimeout),
+		"initialCredit":                  small(int64(l.InitialCredit)),
 		"failoverUrls":                   orNil(strings.Join(l.FailoverURLs, ", ")), "healthz": l.Healthz, "metrics": l.Metrics, "websockets": l.WebSockets,
 		"http": l.HTTP, "httpRootDir": orNil(l.HTTPRootDir), "websocketOrigins": orNil(strings.Join(l.WebSocketOrigins, " ")), "openProperties": propertyMap(l.OpenProperties),
 		"allowInsecure": l.AllowInsecure, "saslUsersFile": orNil(l.SASLUsersFile), "saslPlugin": orNil(l.SASLPlugin), "oauthProvider": orNil(l.OAuthProvider),

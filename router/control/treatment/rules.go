@@ -10,6 +10,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/management"
 	"sluice/router/forward"
+	"sluice/router/qd"
 )
 
 // Rules say how addresses are treated. They come from files, and from management
@@ -103,6 +104,7 @@ func (r *Rules) Explicit(a address.Address) (forward.Treatment, bool) {
 	switch {
 	case a.Text == address.Management: // whatever the configuration says
 		own.Distribution = forward.Closest
+	case a.Text == qd.Lookup, a.Text == qd.Tracking, a.Text == qd.Heartbeat: // services for edge routers
 	case a.Class == address.Mobile:
 		found, ok := r.tree.Match(a.Text)
 		if !ok {
@@ -215,5 +217,6 @@ func treatment(a *config.Address) forward.Treatment {
 		Redeliver:        a.Redeliver,
 		UnsettledTimeout: int64(a.UnsettledTimeout),
 		Patience:         int64(a.MulticastPatience),
+		StallTimeout:     int64(a.StallTimeout),
 	}
 }

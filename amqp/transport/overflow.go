@@ -1,0 +1,82 @@
+package transport
+
+import (
+	"cmp"
+	"sync/atomic"
+
+	"sluice/amqp"
+	"sluice/buffers"
+)
+
+// The links of a session share its incoming-window, so the frames of one paused link could stop
+// all the others. Where the peer sends on more than one link, waiting frames therefore move out of
+// the window and count against the connection's overflow instead, until that is full too.
+
+const (
+	// defaultOverflow is the overflow of a connection in bytes: the first credit of two links with
+	// messages of 64 KiB.
+	defaultOverflow = 32 << 20
+	// overflowShare divides the memory limit to give the overflow of all connections together.
+	overflowShare = 4
+	// waitingFrameCost is about how many bytes a waiting frame takes besides its payload.
+	waitingFrameCost = 256
+)
+
+// totalOverflow is the overflow in use on all connections, in bytes.
+var totalOverflow atomic.Int64
+
+// Backlog counts frames and their payload bytes that a link keeps in stage one. Negative
+// numbers take them off again, before the link calls Pulled.
+func (s *Session) Backlog(frames int, bytes int64) {
+	s.backlog += bytes + int64(frames)*waitingFrameCost
+	if s.overflow > s.backlog {
+		s.growOverflow(s.backlog - s.overflow)
+	}
+	if frames > 0 {
+		s.spill()
+	}
+}
+
+// occupied is the number of waiting frames that count against the window.
+func (s *Session) occupied() int64 {
+	n := int64(s.waiting)
+	if s.overflow > 0 {
+		n -= n * s.overflow / s.backlog
+	}
+	return n
+}
+
+// spill moves waiting frames to the overflow once they take half of the window.
+func (s *Session) spill() {
+	if s.incomingLinks < 2 || 2*s.occupied() < int64(s.window) || buffers.Short() {
+		return
+	}
+	c := s.conn
+	n := min(s.backlog-s.overflow, cmp.Or(c.MaxOverflow, defaultOverflow)-c.overflow)
+	if limit := buffers.Limit(); limit != 0 {
+		// A connection with more than half of its share gets no window at all.
+		n = min(n, limit/overflowShare-totalOverflow.Load(), s.holder.Room()/2-s.holder.Held())
+	}
+	if n > 0 {
+		s.growOverflow(n)
+		s.reopen()
+	}
+}
+
+func (s *Session) growOverflow(n int64) {
+	s.overflow += n
+	s.conn.overflow += n
+	totalOverflow.Add(n)
+}
+
+// countLink counts a link that is attached (n = 1) or gone (n = -1).
+func (e *Endpoint) countLink(n int) {
+	s := e.session
+	s.conn.links += n
+	if e.role != amqp.RoleReceiver {
+		return
+	}
+	if s.incomingLinks += n; n > 0 {
+		s.spill()
+	}
+}

@@ -11,7 +11,7 @@ import (
 // Qpid Dispatch wants the entries of routers last, and walks through all others to find
 // them. Sluice puts them first, where they are found at once. Then the entries of
 // others stay where they are, if they are in one piece at the end of the section.
-func (d *Delivery) annotate(out, b []byte, p *Peer, prefix, address string) (_ []byte, next int) {
+func (d *Delivery) annotate(out, b []byte, p *Peer, c *Copy) (_ []byte, next int) {
 	n := &d.notes
 	out = encoding.AppendDescriptor(out, uint64(messaging.SectionMessageAnnotations))
 	start := len(out)
@@ -29,7 +29,7 @@ func (d *Delivery) annotate(out, b []byte, p *Peer, prefix, address string) (_ [
 		out = append(out, user...)
 	}
 	var added int
-	out, added = d.appendEntries(out, b, p, prefix, address)
+	out, added = d.appendEntries(out, b, p, c)
 	if items += added; items == 0 {
 		return out[:start-3], n.section.to
 	}
@@ -45,7 +45,7 @@ func (d *Delivery) annotate(out, b []byte, p *Peer, prefix, address string) (_ [
 
 // appendEntries appends the entries of routers, and returns how many keys and values
 // they have.
-func (d *Delivery) appendEntries(out, b []byte, p *Peer, prefix, address string) (_ []byte, items int) {
+func (d *Delivery) appendEntries(out, b []byte, p *Peer, c *Copy) (_ []byte, items int) {
 	n := &d.notes
 	if p.Annotate == AnnotateNone {
 		return out, 0
@@ -60,6 +60,11 @@ func (d *Delivery) appendEntries(out, b []byte, p *Peer, prefix, address string)
 	}
 	if n.stream {
 		out = append(append(out, keyStream...), 0x54, 1)
+		items += 2
+	}
+	prefix, address := c.prefix, c.address
+	if c.to != nil && c.saysKept() {
+		out = append(append(out, keyKept...), 0x54, 1)
 		items += 2
 	}
 	switch {

@@ -23,6 +23,9 @@ const (
 	keyTrace   = "\xa3\x0ex-opt-qd.trace"   // list of strings: the routers that it passed
 )
 
+// keyKept marks a stream that a router keeps (returns.go). It goes only to peers with MeshCredit.
+const keyKept = "\xa3\x0dx-opt-qd.kept"
+
 // maxPhase is the highest phase, that of fallback destinations.
 const maxPhase = 'F' - '0'
 
@@ -61,6 +64,7 @@ type notes struct {
 	hops    int  // their number
 	phase   byte // of the overriding address, as in its key; 0 for the default
 	stream  bool // to be forwarded while it arrives
+	kept    bool // see keyKept
 
 	// front is where what decides about all this ends: with the first key of an
 	// entry of others, or with the section.
@@ -233,6 +237,8 @@ func (n *notes) take(d *Delivery, b []byte, key, value span, p *Peer) error {
 		n.phase = phase
 	case k == keyStream:
 		n.stream = true
+	case k == keyKept:
+		n.kept = p.MeshCredit
 	case k == keyIngress:
 		if p.Believe != BelieveAll {
 			return nil

@@ -15,8 +15,11 @@ type item struct {
 }
 
 // Apart tells whether the copy goes over another link than that to its receiver,
-// whose credit it does not take.
-func (c *Copy) Apart() bool { return c.outlet.link != nil && c.to != c.outlet.link }
+// and does not take the credit of that.
+func (c *Copy) Apart() bool {
+	l := c.outlet.link
+	return l != nil && c.to != l && (c.multi || !l.reports)
+}
 
 // Keep says what the bytes of a message are kept for after they have been written.
 type Keep uint8
@@ -132,6 +135,9 @@ func (o *Outlet) Bind(d *Delivery, by *transport.Conn, keep Keep) *Copy {
 	if s == nil {
 		return nil
 	}
+	if keep == KeepForReturn && !d.Complete() && (!s.stream || !s.peer.MeshCredit) {
+		keep = KeepNot // nobody would say when the bytes can go
+	}
 	c := &d.one
 	if c.state != copyNever {
 		c = new(Copy) // news for the earlier copy may still be under way
@@ -140,6 +146,9 @@ func (o *Outlet) Bind(d *Delivery, by *transport.Conn, keep Keep) *Copy {
 	c.n = 1
 	if stream {
 		o.flowing.Add(1)
+		if c.attaching = s.fresh; c.attaching {
+			o.attaching.Add(1)
+		}
 	}
 	d.bind(c, by)
 	o.Add(c)
@@ -229,9 +238,23 @@ func (o *Outlet) awaitStream() bool {
 		h = o.streamHop
 	}
 	most := h.mostStreams(o.nth)
-	if o.flowing.Load() < most {
+	// On an idle link, a stream would overtake those that wait for a new one.
+	waits := func() bool { return o.flowing.Load() >= most || o.Attaching() && h.hasIdleStream() }
+	if !waits() {
 		return false
 	}
 	o.starved.Store(true)
-	return o.flowing.Load() >= most
+	return waits()
+}
+
+// Attaching tells whether a stream has been bound whose link is not attached yet.
+func (o *Outlet) Attaching() bool { return o.attaching.Load() > 0 }
+
+// attached notes that the copy waits for its link no longer.
+func (c *Copy) attached(by *transport.Conn) {
+	if c.attaching {
+		c.attaching = false
+		c.outlet.attaching.Add(-1)
+		c.outlet.tellRoom(by)
+	}
 }

@@ -34,7 +34,7 @@ func (d *Delivery) Branch(to string, phase byte) *Delivery {
 	text := append(b.to[:0], to...)
 	b.envelope = d.envelope
 	b.to = text
-	b.notes.hasTo, b.notes.phase = true, phase
+	b.notes.hasTo, b.notes.phase, b.notes.kept = true, phase, false
 	b.notes.hasFrom, b.notes.passed, b.notes.hops = false, span{}, 0
 	d.Content.Share(&b.Content)
 	size := b.Content.Size()

@@ -18,11 +18,12 @@ type Copy struct {
 	outlet  *Outlet  // that it was bound to
 	account *account // where its bytes count: at the outlet, or at the stream's link
 
-	state  copyState
-	told   messaging.StateKind // an outcome that the sender has been told and the receiver has not settled
-	multi  bool                // one of several copies
-	keep   Keep                // what the bytes are kept for after they have been written
-	stream bool                // one of the streams that the outlet counts
+	state     copyState
+	told      messaging.StateKind // an outcome that the sender has been told and the receiver has not settled
+	multi     bool                // one of several copies
+	keep      Keep                // what the bytes are kept for after they have been written
+	stream    bool                // one of the streams that the outlet counts
+	attaching bool                // likewise, among those that wait for a new link
 
 	n        int32               // messages that it stands for
 	packed   int32               // how many there were when the bytes that are kept got memory of their own; 0 if they have none
@@ -36,6 +37,7 @@ type Copy struct {
 	onCredit bool   // it has taken credit of that router
 	rest     []byte // of what replaces the beginning of the message, not yet sent
 	encoded  int64  // bytes that have gone into an output; written under d.mu if the message grows
+	kept     int64  // bytes of a single message that its address counts as kept
 
 	// Guarded by d.mu if the message grows.
 	charged int64 // bytes in account
@@ -106,6 +108,8 @@ func (c *Copy) end(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryS
 		c.leaveOutlet(by, e, was)
 		if outcome != nil && !c.d.Settled() {
 			c.resolve(by, outcome)
+		} else if outcome != nil && outcome.Kind != messaging.StateAccepted && c.d.presettled == presettledHere && !c.d.own {
+			c.countLoss(e, outcome)
 		}
 	}
 	if c.state == copyOver {
@@ -191,6 +195,7 @@ func (c *Copy) leaveOutlet(by *transport.Conn, e copyEvent, was copyState) {
 	}
 	if c.stream {
 		o.flowing.Add(-1)
+		c.attached(by)
 		o.tellRoom(by)
 	}
 	switch {
@@ -211,7 +216,7 @@ func (c *Copy) leaveOutlet(by *transport.Conn, e copyEvent, was copyState) {
 // resolve reports that the copy is settled with an outcome; if the sender has
 // been told one, with that.
 func (c *Copy) resolve(by *transport.Conn, outcome *messaging.DeliveryState) {
-	state := *outcome
+	state := c.crossing(*outcome)
 	switch {
 	case c.multi:
 		c.d.resolveOne(by, true, c.told != 0, state)
@@ -220,9 +225,6 @@ func (c *Copy) resolve(by *transport.Conn, outcome *messaging.DeliveryState) {
 		c.d.mu.Lock()
 		state = c.d.tally.state
 		c.d.mu.Unlock()
-	}
-	if c.d.Here || c.prefix != "" {
-		state = c.crossing(state)
 	}
 	c.d.resolve(by, c.at, c.n, true, state.Clone())
 }
@@ -247,7 +249,7 @@ func (c *Copy) finish(by *transport.Conn, e copyEvent) {
 		}
 	default:
 		d.Content.Detach(new(buffers.Cursor), back)
-		d.address.Kept(-d.Size())
+		d.address.Kept(-c.kept)
 	}
 	if back && d.n == 1 {
 		d.unbind()

@@ -21,21 +21,14 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 		return false
 	}
 	if c.keep != KeepNot && c.comesBack(state) {
-		c.part(p.ID, p.N, func(c *Copy) {
-			by, hop := c.to.Conn(), c.prefix == ""
-			for _, d := range c.retry(by) { // after which c may be another copy
-				d.returned = true
-				if state.Kind == messaging.StateModified {
-					d.failures++
-				}
-				d.HopReturned = d.HopReturned || hop
-				d.address.TakeBack(d, by)
-			}
-		})
+		c.part(p.ID, p.N, func(c *Copy) { c.comeBack(state.Kind == messaging.StateModified) })
 		return true
 	}
 	if !p.Settled {
 		if !state.IsTerminal() {
+			if state.Kind == messaging.StateReceived && !c.d.whole && c.saysKept() {
+				c.started()
+			}
 			return false
 		}
 		if c.defers() {
@@ -101,7 +94,7 @@ func (c *Copy) defers() bool {
 func (c *Copy) tell(state messaging.DeliveryState) {
 	d, by := c.d, c.to.Conn()
 	if c.multi {
-		d.resolveOne(by, false, false, state)
+		d.resolveOne(by, false, false, c.crossing(state))
 		return
 	}
 	d.mu.Lock()
@@ -127,6 +120,9 @@ func (c *Copy) HandlePost(p *transport.Post) {
 // settleForSender ends the waiting for outcomes that nobody wants any more: those of the messages
 // that have ids from first to last at their sender.
 func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
+	if c.keptForPeer() && c.told == 0 {
+		return // the message may wait at the other router, and come back
+	}
 	s := c.to.Session()
 	switch c.state {
 	case copyBegun:
@@ -134,7 +130,7 @@ func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 		s.Settled(c.id)
 	case copySent:
 		if c.keep != KeepNot && c.outlet.hop != nil && c.told == 0 {
-			return // the message may wait at the other router, and come back
+			return // likewise
 		}
 		there := c.d.id + amqp.DeliveryNumber(c.at) // of c.id
 		s.SentIn(c.id+first-there, c.id+last-there, func(id amqp.DeliveryNumber, n int, u transport.Unsettled) bool {
@@ -158,6 +154,11 @@ func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 // attempt.
 func (c *Copy) Lost(id amqp.DeliveryNumber, n int) {
 	by, d := c.to.Conn(), c.d
+	// An edge router detaches a link only when it has settled all that it took from it.
+	if s := c.to; s.retired && s.reports && s.ep.Asked() && c.keptForPeer() && c.told == 0 {
+		c.part(id, n, func(c *Copy) { c.comeBack(false) })
+		return
+	}
 	if c.keep != KeepForLoss || c.told != 0 || d.Settled() {
 		failed := messaging.Modified(true, false, nil)
 		c.part(id, n, func(c *Copy) {

@@ -69,6 +69,7 @@ var copyStates = [copyStateCount][copyEventCount]copyState{
 		senderSettled:   copyBegunSettled, // §2.7.5: any transfer may say so
 		senderAborted:   copyOver,         // §2.7.5: which settles it
 		linkGone:        copySent,         // §2.6.4: the receiver may still settle
+		retried:         copyOver,         // the next router has returned it
 	},
 	copyBegunSettled: {
 		wroteLast:       copyOver, // §2.6.12: that is as good as an outcome

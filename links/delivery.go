@@ -26,8 +26,8 @@ type Delivery struct {
 	whole      bool // arrived in one frame
 	// presettled says whether the sender has sent the message settled.
 	presettled presettled
-	onCredit   bool // this router has given credit for it
-	refused    bool // this router has aborted it; set before Content.Abort
+	onCredit   bool                     // this router has given credit for it
+	refusal    *messaging.DeliveryState // the outcome, if this router has aborted it; set before Content.Abort
 
 	reached map[string]struct{} // see Reach; in common with branches
 	trail   *Trail              // of a message whose way is recorded; nil for nearly all
@@ -75,6 +75,8 @@ type Provenance struct {
 	// HopReturned says that the message has come back from a next hop. It goes to none
 	// again: those behind it may not know yet that their receivers have gone.
 	HopReturned bool
+	// Metered says that the message has come on the credit of a link with a Meter.
+	Metered bool
 }
 
 // presettled says where a message was sent settled, if anywhere.
@@ -137,7 +139,7 @@ func (d *Delivery) reset() {
 	d.Arrived, d.before = 0, 0
 	d.envelope = envelope{to: d.to[:0]}
 	d.Provenance = Provenance{}
-	d.whole, d.presettled, d.onCredit, d.refused, d.returned = false, 0, false, false, false
+	d.whole, d.presettled, d.onCredit, d.refusal, d.returned = false, 0, false, nil, false
 	d.failures, d.moves, d.reached = 0, 0, nil
 	d.stay = stay{}
 	if d.offLink.Load() {
@@ -236,7 +238,7 @@ func (d *Delivery) Undelivered() messaging.DeliveryState {
 	switch {
 	case d.failures == 0:
 		return messaging.Released
-	case d.Here:
+	case d.returns():
 		return returnedAfterLoss
 	}
 	return messaging.Modified(true, false, nil)

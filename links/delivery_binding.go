@@ -8,14 +8,15 @@ import (
 
 // A binding says to which links a Delivery goes.
 type binding struct {
-	bound   bool // destinations are known
-	copies  []*Copy
-	tally   tally
-	away    bool         // one of several copies streams to another router (Copy.streamsAway)
-	made    int64        // bytes of the copies, which count at the sender's connection
-	spread  int64        // bytes that the address counts (Address.Spread); -1 when it does so no more
-	unsent  atomic.Int32 // copies that have not been written completely
-	spreads atomic.Int32 // copies for which the address counts the message
+	bound    bool // destinations are known
+	copies   []*Copy
+	tally    tally
+	away     bool         // one of several copies streams to another router (Copy.streamsAway)
+	made     int64        // bytes of the copies, which count at the sender's connection
+	spread   int64        // bytes that the address counts (Address.Spread); -1 when it does so no more
+	unsent   atomic.Int32 // copies that have not been written completely
+	spreads  atomic.Int32 // copies for which the address counts the message
+	audience atomic.Int32 // copies whose receivers have not left (loss.go)
 }
 
 // bind binds c, the only copy.
@@ -24,7 +25,8 @@ func (d *Delivery) bind(c *Copy, by *transport.Conn) {
 	case c.keep != KeepNot:
 		d.Compact()
 		d.Content.Attach(2)
-		d.address.Kept(d.Content.Size())
+		c.kept = d.Content.Size()
+		d.address.Kept(c.kept)
 	case c.reader():
 		d.Content.Attach(1)
 	}
@@ -46,6 +48,7 @@ func (d *Delivery) BindAll(copies []*Copy, n int, by *transport.Conn) {
 	d.retain(int32(n) - 1)
 	d.unsent.Store(int32(n))
 	d.spreads.Store(int32(n))
+	d.audience.Store(int32(n))
 	d.spread = d.Content.Size()
 	d.from.makes(d, n)
 	d.Content.Attach(int32(n))

@@ -148,8 +148,12 @@ func (d *Delivery) Disposed(p *transport.Disposition) (settled bool) {
 // Resolved implements transport.Unsettled: an outcome of the receivers, which is
 // passed on to the sender.
 func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
+	if p.State.Kind == messaging.StateReceived && !p.Settled { // from tellStarted
+		d.session.Dispose(amqp.RoleReceiver, p.ID, p.N, false, p.State)
+		return false
+	}
 	r := d.from
-	if deliveryState(d.state.Load()) == deliveryUnsettled && !d.own {
+	if deliveryState(d.state.Load()) == deliveryUnsettled && !d.own && d.presettled == 0 {
 		r.Counters.Outcome(p.N, p.State.Kind)
 	}
 	if d.trail != nil {

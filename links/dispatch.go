@@ -53,7 +53,7 @@ func (r *Receiver) makeWay() {
 		}
 	})
 	if stopped && most != nil {
-		most.refuse()
+		most.refuse(messaging.Released)
 	}
 }
 
@@ -66,15 +66,6 @@ func (r *Receiver) siblings(f func(*Receiver)) {
 	})
 }
 
-// refuse releases the current message before its end. The rest of it is thrown away.
-func (r *Receiver) refuse() {
-	d := r.current.d
-	d.refused = true
-	r.current.state = messageDiscarded
-	r.giveUp(d)
-	r.resume()
-}
-
 // begun tells whether a receiver has got a part of the message.
 func (d *Delivery) begun() bool {
 	d.mu.Lock()
@@ -85,12 +76,4 @@ func (d *Delivery) begun() bool {
 		}
 	}
 	return false
-}
-
-// GivenUp is the outcome of a message that has been aborted: none, if the sender has done so.
-func (d *Delivery) GivenUp() messaging.DeliveryState {
-	if d.refused {
-		return messaging.Released
-	}
-	return messaging.DeliveryState{}
 }

@@ -199,7 +199,7 @@ func (d *Delivery) compose(s *Sender, c *Copy, now int64) (prefix []byte, skip i
 			b = d.beginning(section.to)
 		}
 		out = append(out, b[at:section.from]...)
-		out, at = d.annotate(out, b, s.peer, c.prefix, c.address)
+		out, at = d.annotate(out, b, s.peer, c)
 	}
 	if s.prefix = out; cap(out) > maxEnvelope/8 {
 		s.prefix = nil

@@ -72,6 +72,11 @@ func (h *Hop) Ready() bool {
 	return false
 }
 
+// MeshCredit tells whether the next router is a Peer with MeshCredit.
+func (h *Hop) MeshCredit() bool {
+	return slices.ContainsFunc(h.Ways(), func(w *Way) bool { return w.peer.MeshCredit })
+}
+
 // await has the address of o told at the next change. Whoever calls it looks again
 // afterwards, since the last change may have just been.
 func (h *Hop) await(o *Outlet) {
@@ -139,6 +144,13 @@ func (h *Hop) mostStreams(nth uint32) int32 {
 	w := ways[int(nth)%len(ways)]
 	all, idle := w.StreamLinks()
 	return int32(max(min((w.most-all+idle)/wayShare, hopStreams), 1))
+}
+
+func (h *Hop) hasIdleStream() bool {
+	return slices.ContainsFunc(h.Ways(), func(w *Way) bool {
+		_, idle := w.StreamLinks()
+		return idle > 0
+	})
 }
 
 // routeShared returns a link that others share, whatever the message.

@@ -1,9 +1,6 @@
 package links
 
 import (
-	"bytes"
-
-	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/buffers"
@@ -12,10 +9,7 @@ import (
 // Messages to a router. A message whose receivers are at another sluice router is
 // sent to that router by name: its address goes out behind a prefix that leads
 // there. The router takes the prefix off, and gives the message to receivers of its
-// own or returns it.
-//
-// "Released" between the two says that no receiver has had the message, so that it
-// can be sent elsewhere. If a receiver has released it, that is said in another way.
+// own or returns it (returns.go).
 
 // SendTo has the message sent to a router by name: to address, behind prefix. With credit, it
 // takes credit of the router. What the sender has written may not stand there: behind something
@@ -63,55 +57,6 @@ func (d *Delivery) Body() []byte {
 	return b[env.Rest:]
 }
 
-// keyReleased is the message-annotation by which a modified outcome says that a
-// receiver has released the message.
-const keyReleased = "x-opt-sluice.released"
-
-var releasedByReceiver = modified(false, keyReleased)
-
-// keyReturned is the message-annotation by which a modified outcome says that a receiver
-// was lost which had the message, and no other one there takes it.
-const keyReturned = "x-opt-sluice.returned"
-
-var returnedAfterLoss = modified(true, keyReturned)
-
-func modified(failed bool, key string) messaging.DeliveryState {
-	b, mark := encoding.BeginMap(nil)
-	b = encoding.AppendSymbol(b, key)
-	b = encoding.AppendBool(b, true)
-	return messaging.Modified(failed, false, encoding.EndMap(b, mark, 2))
-}
-
-// says tells whether an outcome is the one with this key.
-func says(outcome *messaging.DeliveryState, key string) bool {
-	return outcome.Kind == messaging.StateModified && bytes.Contains(outcome.Raw, []byte(key))
-}
-
-// comesBack tells whether the address sends the message elsewhere after this outcome. The
-// bytes of the message have been kept for that. A partner says whether a receiver has had
-// the message. A next hop does not, so its outcomes are for the sender. Only if the sender
-// has settled, the message comes back from there, too: it would be lost otherwise.
-func (c *Copy) comesBack(outcome messaging.DeliveryState) bool {
-	if c.state != copySent || c.prefix == "" && (c.outlet.hop == nil || !c.d.Settled()) {
-		return false
-	}
-	return outcome.Kind == messaging.StateReleased || c.keep == KeepForLoss && says(&outcome, keyReturned)
-}
-
-// crossing translates the outcome of a receiver on its way between the receiver's
-// router and the one that has sent the message there.
-func (c *Copy) crossing(state messaging.DeliveryState) messaging.DeliveryState {
-	switch {
-	case c.d.Here && state.Kind == messaging.StateReleased:
-		return releasedByReceiver
-	case c.prefix != "" && says(&state, keyReleased):
-		return messaging.Released
-	case c.prefix != "" && says(&state, keyReturned):
-		return messaging.Modified(true, false, nil)
-	}
-	return state
-}
-
 // Messages of a router. A router tells others something in messages of its own.
 // They are settled, few, and may get lost.
 
@@ -122,7 +67,7 @@ func (d *Delivery) Own() {
 	c := &d.from.Counters
 	c.Deliveries--
 	c.Bytes -= uint64(d.Size())
-	if d.presettled == presettledHere {
+	if d.presettled != 0 {
 		c.Presettled--
 	}
 }
@@ -185,6 +130,6 @@ func (s *Sender) writeOwn(o *transport.Output) {
 func (p *Peer) AppendOwn(b []byte, to string) []byte {
 	b = (&messaging.Header{HasPriority: true, Priority: 9}).Append(b)
 	d := Delivery{envelope: envelope{to: []byte(to), notes: notes{hasTo: true}}}
-	b, _ = d.annotate(b, nil, p, "", "")
+	b, _ = d.annotate(b, nil, p, &d.one)
 	return b
 }

@@ -55,15 +55,16 @@ type Outlet struct {
 	batched int32  // messages in it
 	given   uint32 // deliveries bound so far
 
-	done     atomic.Uint32 // how many of given have an outcome, or have come back
-	pending  atomic.Int32  // messages that count towards window
-	window   atomic.Int32
-	adaptive *adaptiveWindow // nil if the window stays as it is
-	flowing  atomic.Int32    // streams to the hop without an outcome
-	partial  atomic.Int32    // messages bound to the link that have not arrived completely
-	starved  atomic.Bool     // the address waits for room
-	watched  atomic.Bool     // the address wants to know when the load falls
-	account  account
+	done      atomic.Uint32 // how many of given have an outcome, or have come back
+	pending   atomic.Int32  // messages that count towards window
+	window    atomic.Int32
+	adaptive  *adaptiveWindow // nil if the window stays as it is
+	flowing   atomic.Int32    // streams to the hop without an outcome
+	attaching atomic.Int32    // of them, those that wait for a new link
+	partial   atomic.Int32    // messages bound to the link that have not arrived completely
+	starved   atomic.Bool     // the address waits for room
+	watched   atomic.Bool     // the address wants to know when the load falls
+	account   account
 }
 
 // hopWindow is the most messages of one address that may be under way to one

@@ -32,9 +32,12 @@ type Peer struct {
 	// StreamHop leads to the peer, too. It takes the streams, so that they keep nothing
 	// else waiting; nil where they go over the same links as all others.
 	StreamHop *Hop
-	// ByNeed grants a link for one address no more than the receivers of that
-	// address ask for (Forwarder.Need): what they do not take stays where it is.
+	// ByNeed has the links of the peer always metered (Meter): what the receivers of an
+	// address do not ask for stays at the peer.
 	ByNeed bool
+	// MeshCredit says that the peer is a router which reports its backlog on the links of an edge
+	// connection (report.go), and keeps messages until a receiver has them (returns.go).
+	MeshCredit bool
 	// Private keeps links from being told to other routers.
 	Private bool
 	// Cost is that of the way to receivers at the peer.

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"sluice/amqp"
+	"sluice/amqp/clock"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 )
@@ -25,6 +26,8 @@ type Forwarder interface {
 	Gathers() bool
 	// Need is how many messages more the receivers of the address ask for than
 	// there are for them here, apart from those on the side of the link.
+	//
+	// Deprecated: links ask their Meter.
 	Need(*Receiver) int64
 }
 
@@ -41,7 +44,8 @@ type Receiver struct {
 	mode      amqp.ReceiverSettleMode
 	info      Info
 	watch     *Watch
-	overdraws bool // the peer may send more than it has credit for
+	overdraws bool  // the peer may send more than it has credit for
+	boundAt   int64 // clock.Now
 	gone      bool
 
 	// Stage one (receiver_stage.go).
@@ -65,7 +69,8 @@ type Receiver struct {
 	most     int64 // the link's capacity now
 	cycle    cycle // of adapting it (capacity.go)
 	size     SizeEstimate
-	draining bool // the peer has been asked to give its credit up
+	draining bool     // the peer has been asked to give its credit up
+	metered  *metered // nil unless the address decides the credit (meter.go)
 	// What has arrived and is under way. Other connections count it down.
 	open    atomic.Int64 // deliveries undelivered or unsettled
 	bytes   atomic.Int64 // of deliveries that have not left
@@ -97,7 +102,7 @@ func NewReceiver(a *frames.Attach, b Budgets, p *Peer, f Forwarder, info Info) *
 }
 
 // Bind implements transport.Link.
-func (r *Receiver) Bind(e *transport.Endpoint) { r.ep = e }
+func (r *Receiver) Bind(e *transport.Endpoint) { r.ep, r.boundAt = e, clock.Now() }
 
 // Begin is called when the attach has been answered.
 func (r *Receiver) Begin() {
@@ -132,9 +137,11 @@ func (r *Receiver) HandlePost(p *transport.Post) {
 		if r.holds > 0 {
 			r.holds--
 		}
+		r.current.progressed(clock.Now())
 		r.resume()
 	case postBound:
 		r.unbound = false
+		r.current.progressed(clock.Now())
 		r.resume()
 	case postCredit, postGate:
 		if len(r.backlog) > 0 {

@@ -1,6 +1,8 @@
 package links
 
 import (
+	"math"
+
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
@@ -52,8 +54,9 @@ func (r *Receiver) Stop() {
 	r.reclaim()
 }
 
-// revocable reports whether the peer's limit may be lowered: that of a router or a broker.
-func (r *Receiver) revocable() bool { return r.peer.Router || r.overdraws }
+// revocable reports whether the peer's limit may be lowered: that of a router, or of a broker
+// that cannot drain.
+func (r *Receiver) revocable() bool { return r.peer.Router || r.Conn().BreaksOnDrain }
 
 // reclaim takes all credit back, or asks a client to drain it.
 func (r *Receiver) reclaim() {
@@ -78,20 +81,34 @@ func (r *Receiver) Stopped() bool {
 
 // refill grants credit if that is worth a flow.
 func (r *Receiver) refill() {
-	r.weigh()
-	if r.gone || r.ep == nil || r.stop != mayGoOn {
-		return
+	if r.weigh(); !r.gone && r.ep != nil && (r.metered != nil || r.stop == mayGoOn && r.topUpDue()) {
+		r.grant()
 	}
-	target := r.target()
-	outstanding := r.credit.Left()
+}
+
+// topUpDue reports whether half of the credit has been used. It lowers that of a router whose
+// messages have grown.
+func (r *Receiver) topUpDue() bool {
+	target, outstanding := r.target(), r.credit.Left()
+	if outstanding > 2*target+1 && r.peer.Router {
+		r.reduce(target)
+	}
 	if 2*outstanding > target {
-		if outstanding > 2*target+1 && r.peer.Router {
-			r.reduce(target)
-		}
-		return
+		return false
 	}
 	r.adaptCapacity()
-	r.grant()
+	return true
+}
+
+// paused reports whether the link takes no frames now, and so grants nothing.
+func (r *Receiver) paused() bool { return r.Held() || r.waiting > 0 || r.holder().Wait() }
+
+// byteRoom is how many messages of the typical size fit beside those that have not left.
+func (r *Receiver) byteRoom() int64 {
+	if budget, used := r.linkBytes(), r.bytes.Load(); used > budget/2 {
+		return (budget - used) / max(r.size.bytes, 1)
+	}
+	return math.MaxInt32
 }
 
 // target is the credit that the link should have as far as sizes go. Small messages take more memory
@@ -123,9 +140,15 @@ func (r *Receiver) linkBytes() int64 { return min(r.budgets.LinkBytes, r.holder(
 
 // grant gives as much credit as the bounds allow.
 func (r *Receiver) grant() {
-	if r.weigh(); r.stop != mayGoOn {
-		return
+	if r.weigh(); r.metered != nil {
+		r.grantMetered()
+	} else if r.stop == mayGoOn {
+		r.grantCapacity()
 	}
+}
+
+// grantCapacity tops the credit up to the link's capacity.
+func (r *Receiver) grantCapacity() {
 	gate := r.forward.GateFor(r)
 	outstanding := r.credit.Left()
 	if gate == GateClosed && r.peer.Dispatch == nil {
@@ -137,7 +160,7 @@ func (r *Receiver) grant() {
 	r.setDraining(false)
 	// Memory is never tight for a router. It has credit for what it sends: if two of them
 	// were full of messages for each other, and neither took any, both would wait for ever.
-	if gate == GateFull || r.Held() || r.waiting > 0 || r.holder().Wait() {
+	if gate == GateFull || r.paused() {
 		return
 	}
 	if r.transit {
@@ -150,19 +173,7 @@ func (r *Receiver) grant() {
 	// sees it and posts.
 	r.wants.Store(true)
 	target := r.target()
-	room := min(target, r.most-r.open.Load()) - outstanding
-	if most := r.linkBytes(); r.bytes.Load() > most/2 {
-		free := most - r.bytes.Load()
-		room = min(room, free/max(r.size.bytes, 1)-outstanding)
-	}
-	if r.peer.ByNeed {
-		// As much as the receivers ask for, however little: wants stays set, and
-		// has the link told when they ask for more.
-		if room = min(room, r.forward.Need(r)-outstanding); room > 0 {
-			r.raise(room)
-		}
-		return
-	}
+	room := min(target, r.most-r.open.Load(), r.byteRoom()) - outstanding
 	if room <= 0 || 2*room < target-outstanding && room < target/4 {
 		return
 	}
@@ -267,7 +278,11 @@ func (r *Receiver) Flow(f *frames.Flow) error {
 	if r.stop == toldToStop && f.HasLinkCredit && f.LinkCredit == 0 && f.DeliveryCount == r.credit.DeliveryCount {
 		r.stop = hasStopped
 	}
-	if r.credit.Flow(f) {
+	givenUp := r.credit.Flow(f)
+	if r.metered != nil && r.peer.MeshCredit {
+		r.metered.received(f)
+		r.deferBatch() // which refills
+	} else if givenUp {
 		r.refill()
 	}
 	return nil
@@ -278,6 +293,9 @@ func (r *Receiver) FlowState(f *frames.Flow) {
 	r.credit.FlowState(f)
 	f.Drain = r.draining
 	f.Echo = r.stop == toldToStop && r.revocable()
+	if r.metered != nil && r.peer.MeshCredit {
+		r.metered.sending(f)
+	}
 }
 
 // Credit is what the peer may send now.

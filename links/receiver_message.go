@@ -13,12 +13,13 @@ import (
 
 // current is the message that is arriving, between its first and its last frame.
 type current struct {
-	d        *Delivery // nil between two messages
-	state    messageState
-	size     int64 // bytes so far
-	nextLook int64 // the size from which on its envelope is looked at again
-	branches []*Delivery
-	order    *messaging.Order // not nil if the rest must not name another user than the beginning (Delivery.UserID)
+	d                        *Delivery // nil between two messages
+	state                    messageState
+	size                     int64 // bytes so far
+	nextLook                 int64 // the size from which on its envelope is looked at again
+	progressAt, progressSize int64 // when it has made progress last, and its size then (stall.go)
+	branches                 []*Delivery
+	order                    *messaging.Order // not nil if the rest must not name another user than the beginning (Delivery.UserID)
 }
 
 // A messageState says what becomes of the current message.
@@ -83,6 +84,9 @@ func (r *Receiver) pull(f *waitingFrame) error {
 		r.submit(d, false)
 		return nil
 	}
+	if f.first || m.size-m.progressSize >= minProgress {
+		m.progressed(r.Conn().Now)
+	}
 	if n := len(m.branches); n > 0 {
 		f.payload.Retain(int32(n))
 	}
@@ -121,8 +125,10 @@ func (r *Receiver) begin(f *waitingFrame) error {
 	r.newOpen++
 	r.Counters.Deliveries++
 	d.presettled = r.presettled(f)
-	if f.settled {
+	if d.presettled != 0 {
 		r.Counters.Presettled++
+	}
+	if f.settled {
 		return nil
 	}
 	r.Session().Received(f.id, d)
@@ -204,6 +210,7 @@ func (r *Receiver) submit(d *Delivery, more bool) {
 		r.Drop(d, messaging.Rejected(refusal))
 		return
 	}
+	d.Metered = r.metered != nil || d.notes.kept && d.Side != nil
 	m.state = messageForwarded
 	r.follow(d)
 	r.batch = append(r.batch, d)

@@ -99,7 +99,8 @@ func (r *Receiver) join(id amqp.DeliveryNumber, settled bool, payload buffers.Sl
 	if !settled {
 		d.owed++
 		r.Session().Received(id, d)
-	} else {
+	}
+	if d.presettled != 0 {
 		r.Counters.Presettled++
 	}
 	r.newOpen++
@@ -347,6 +348,7 @@ func (c *Copy) alone(id amqp.DeliveryNumber) *Copy {
 	if c.keep != KeepNot {
 		d.Compact()
 		d.Content.Attach(1)
+		p.kept = d.Size()
 	}
 	d.mu.Lock() // the sender's connection may have heard of it
 	d.copies = append(d.copies, p)

@@ -1,6 +1,7 @@
 package links
 
 import (
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -42,15 +43,22 @@ type Sender struct {
 	outlet  *Outlet
 	account *account // that of outlet, or the link's own for the bytes of a stream
 	begun   int32    // messages of outlet begun and not counted down yet
+	reports bool     // see Reports
+	retired bool     // the peer has detached the link without an error
+	aborts  bool     // a delivery that has been begun must be aborted before the next one
 
 	// Of links to other routers.
-	way      *Way // nil for others
-	stream   bool // carries one message at a time
-	busy     bool // carries one now; guarded by way.mu
-	priority int  // of the messages, unless it is for streams
+	way      *Way            // nil for others
+	stream   bool            // carries one message at a time
+	busy     bool            // carries one now; guarded by way.mu
+	fresh    bool            // was made for that one; belongs to whoever has taken the link
+	priority int             // of the messages, unless it is for streams
+	hop      *Hop            // of a link that has an outlet and is shared too (Share); nil for others
+	carried  amqp.SequenceNo // deliveries of other outlets on such a link
 
 	mu     sync.Mutex // guards the fields below
 	queue  []item     // bound and not yet taken
+	report Report
 	closed bool
 	own    [][]byte    // messages of this router
 	owns   atomic.Bool // there are some
@@ -63,6 +71,7 @@ type Sender struct {
 func NewSender(a *frames.Attach, b Budgets, p *Peer, to Destination, info Info) *Sender {
 	s := &Sender{budgets: b, peer: p, info: info, terms: termsOf(a)}
 	s.outlet = newOutlet(s, to)
+	s.reports = p.MeshCredit && p.Side != nil && strings.HasPrefix(info.Key, "M")
 	s.account = &s.outlet.account
 	return s
 }
@@ -91,6 +100,9 @@ func (s *Sender) Info() Info { return s.info }
 // destination of its address from then on.
 func (s *Sender) Begin() {
 	s.measureFrames()
+	if s.hop != nil {
+		s.way.shared[0].Store(s)
+	}
 	if s.outlet != nil {
 		s.outlet.to.Join(s.Conn())
 	}
@@ -166,7 +178,9 @@ func (s *Sender) Capacity() uint32 { return s.budgets.Capacity }
 
 // Priority is the priority of the messages that the link carries to another
 // router; false if it carries those of any.
-func (s *Sender) Priority() (int, bool) { return s.priority, s.way != nil && !s.stream }
+func (s *Sender) Priority() (int, bool) {
+	return s.priority, s.way != nil && !s.stream && s.outlet == nil
+}
 
 // Load is the number of deliveries bound to the link and without an outcome. It is called under
 // the lock of its address.
@@ -187,7 +201,7 @@ func (s *Sender) Written(n int64) { s.account.uncharge(n, s.conn) }
 // enqueue takes what has been bound to the link, unless it has gone.
 func (s *Sender) enqueue(items []item, by *transport.Conn) bool {
 	s.mu.Lock()
-	if s.closed && s.outlet == nil {
+	if s.closed && (s.outlet == nil || len(items) > 0 && items[0].c.outlet != s.outlet) {
 		s.mu.Unlock()
 		return false
 	}
@@ -217,6 +231,7 @@ const (
 	postActive uint8 = iota // something is in the queue, or a message has grown
 	postAttach              // a link for streams is wanted
 	postEnd                 // and is not wanted any more
+	postReport              // there is a new Report
 )
 
 // HandlePost implements transport.PostHandler.
@@ -233,7 +248,12 @@ func (s *Sender) HandlePost(p *transport.Post) {
 	case s.ep == nil:
 	case p.Kind == postEnd:
 		s.Session().End(nil)
+	case p.Kind == postReport:
+		s.ep.WantFlow()
 	default:
+		if s.outlet != nil && s.Session().RemoteWindow() == 0 {
+			s.tryDrain()
+		}
 		s.Session().Ready(s.ep)
 	}
 }
@@ -244,7 +264,7 @@ func (s *Sender) Flow(f *frames.Flow) error {
 		return nil
 	}
 	if s.outlet != nil {
-		s.outlet.to.Grant(s.Conn(), s.credit.Limit)
+		s.outlet.to.Grant(s.Conn(), s.credit.Limit-s.carried)
 	}
 	s.giveBackExcess()
 	if s.next == len(s.taken) {
@@ -315,7 +335,14 @@ func (s *Sender) take() {
 }
 
 // FlowState implements transport.Link.
-func (s *Sender) FlowState(f *frames.Flow) { s.credit.FlowState(f, messages(s.taken[s.next:])) }
+func (s *Sender) FlowState(f *frames.Flow) {
+	s.credit.FlowState(f, messages(s.taken[s.next:]))
+	if s.reports {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.report.encode(f)
+	}
+}
 
 // Credit is what the receiver will take now.
 func (s *Sender) Credit() uint32 { return uint32(s.credit.Left()) }
@@ -327,7 +354,7 @@ func (s *Sender) Granted() amqp.SequenceNo { return s.credit.Limit }
 // tryDrain completes a drain if nothing is left to send: the credit is used up
 // without deliveries (§2.6.7).
 func (s *Sender) tryDrain() {
-	if !s.credit.DrainDue || s.current != nil || s.outlet != nil && !s.outlet.to.Drain(s.credit.DeliveryCount) {
+	if !s.credit.DrainDue || s.current != nil || s.outlet != nil && !s.outlet.to.Drain(s.credit.DeliveryCount-s.carried) {
 		return
 	}
 	s.credit.Exhaust()
@@ -344,7 +371,9 @@ func (s *Sender) count(c *Copy, kind messaging.StateKind) {
 		kind = c.told
 	}
 	s.Counters.Settled(int(c.n), c.d.Arrived, s.Conn().Now)
-	s.Counters.Outcome(int(c.n), kind)
+	if c.d.presettled == 0 || kind != messaging.StateAccepted {
+		s.Counters.Outcome(int(c.n), kind)
+	}
 }
 
 // Gone implements transport.Link.

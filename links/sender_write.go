@@ -17,6 +17,10 @@ func (s *Sender) WriteTransfers(o *transport.Output, room int) (again bool) {
 	for room > 0 && !o.Full() && s.Session().RemoteWindow() > 0 {
 		c := s.current
 		if c == nil {
+			if s.aborts {
+				s.writeAbort(o)
+				continue
+			}
 			if s.owns.Load() {
 				s.writeOwn(o)
 			}
@@ -206,7 +210,7 @@ func (s *Sender) writeWhole(o *transport.Output, c *Copy) (written int) {
 func (s *Sender) settlement(t *frames.Transfer, c *Copy) {
 	d := c.d
 	t.HasSettled = true
-	if s.way == nil {
+	if s.outlet != nil && !c.keptForPeer() && (s.way == nil || !s.peer.Sure) {
 		t.Settled = d.presettled != 0 || s.settles == amqp.SenderSettleSettled || d.Settled()
 		return
 	}
@@ -321,15 +325,24 @@ func (s *Sender) begin(c *Copy, id amqp.DeliveryNumber, settled bool) {
 	if c.d.trail != nil {
 		c.d.trail.sent(s, c.sentAt)
 	}
-	if c.outlet == s.outlet {
+	switch l := c.outlet.link; {
+	case c.outlet == s.outlet:
 		s.begun += c.n
+	case s.outlet != nil:
+		s.carried += amqp.SequenceNo(c.n)
+	case l != nil && !c.Apart() && l.conn == s.conn:
+		l.chargeStream()
 	}
-	if !settled {
+	c.attached(s.conn)
+	if c.d.notes.kept && !c.keptForPeer() && !c.saysKept() {
+		c.d.tellStarted(s.conn)
+	}
+	if settled {
+		c.state = c.state.after(wroteFirstSettled)
+	} else {
 		c.state = c.state.after(wroteFirst)
-		return
 	}
-	c.state = c.state.after(wroteFirstSettled)
-	if c.d.presettled == presettledHere && !c.d.own {
+	if c.d.presettled != 0 && !c.d.own {
 		s.Counters.Presettled += uint64(c.n)
 	}
 }
@@ -362,6 +375,7 @@ func (s *Sender) advance(o *transport.Output, c *Copy, n int) {
 		d.mu.Lock()
 		c.encoded += int64(n)
 		d.mu.Unlock()
+		c.keepWritten()
 	}
 	if !c.multi && !d.whole {
 		s.collectDeparted(d.from, 0, int64(n))
@@ -379,16 +393,20 @@ func (s *Sender) abort(o *transport.Output, c *Copy) int {
 	if c.state == copyBegun {
 		s.Session().Settled(c.id) // §2.7.5: an aborted delivery is settled
 	}
-	t := &s.transfer
-	t.Aborted = true
-	t.Settled, t.HasSettled = true, true
-	s.Session().Send(o, s.ep, t, nil)
+	s.writeAbort(o)
 	var outcome *messaging.DeliveryState
-	if c.d.refused {
-		outcome = &messaging.Released
+	if c.d.Aborted() {
+		outcome = c.d.refusal
 	}
 	c.end(s.Conn(), senderAborted, outcome)
 	return 64
+}
+
+// writeAbort aborts the delivery that has been begun last.
+func (s *Sender) writeAbort(o *transport.Output) {
+	s.aborts = false
+	s.transfer = frames.Transfer{Handle: uint32(s.ep.Handle()), Aborted: true, Settled: true, HasSettled: true}
+	s.Session().Send(o, s.ep, &s.transfer, nil)
 }
 
 // collectDeparted collects what has left for each incoming link: news for runs of messages

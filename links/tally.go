@@ -80,6 +80,9 @@ func (d *Delivery) resolveOne(by *transport.Conn, settled, told bool, state mess
 	settled = t.open == 0
 	d.mu.Unlock()
 	if all && news {
+		if final.Kind == messaging.StateReleased {
+			final = d.Declined()
+		}
 		d.Resolve(by, settled, final)
 	}
 }

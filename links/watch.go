@@ -65,4 +65,7 @@ func (r *Receiver) Detached(why transport.CloseCause) { r.watch.because(why) }
 func (s *Sender) Watch(w *Watch) { s.watch = w }
 
 // Detached implements transport.Detached.
-func (s *Sender) Detached(why transport.CloseCause) { s.watch.because(why) }
+func (s *Sender) Detached(why transport.CloseCause) {
+	s.retired = why.Remote && why.Err == nil && !s.Session().Ended()
+	s.watch.because(why)
+}

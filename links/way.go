@@ -73,6 +73,16 @@ func (w *Way) NewWhole(priority int) *Sender {
 	return s
 }
 
+// Share makes s, the link of one address, the shared link of the way as well. Other addresses
+// reach it through the Hop of s, with the marks of b. It is called before s is attached.
+func (w *Way) Share(s *Sender, b Budgets) {
+	s.way, s.hop = w, NewHop(s.info.Address, b, w.peer.Side)
+	s.hop.SetWays([]*Way{w})
+}
+
+// Hop leads over a link that is shared (Way.Share); nil for others.
+func (s *Sender) Hop() *Hop { return s.hop }
+
 // newRouterSender returns a link to another router, not attached yet.
 func newRouterSender(w *Way, stream bool) *Sender {
 	s := &Sender{budgets: w.budgets, peer: w.peer, conn: w.Conn, way: w, stream: stream, info: Info{Class: RouterData, Past: &w.Past}}
@@ -111,14 +121,14 @@ func (w *Way) takeStream(by *transport.Conn) *Sender {
 	if n := len(w.idle); n > 0 {
 		s := w.idle[n-1]
 		w.idle = w.idle[:n-1]
-		s.busy = true
+		s.busy, s.fresh = true, false
 		return s
 	}
 	if len(w.streamLinks) >= w.most {
 		return nil
 	}
 	s := newRouterSender(w, true)
-	s.busy = true
+	s.busy, s.fresh = true, true
 	w.streamLinks[s] = struct{}{}
 	s.post(by, postAttach)
 	return s

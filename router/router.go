@@ -255,6 +255,8 @@ func (r *Router) Run(ctx context.Context) error {
 	wg.Go(func() { r.sweep(serving) })
 	if r.network != nil {
 		wg.Go(func() { r.network.Run(serving) })
+	}
+	if r.exchange != nil {
 		wg.Go(func() { r.exchange.Run(serving) })
 	}
 	if r.agent != nil {

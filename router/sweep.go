@@ -51,13 +51,17 @@ func (r *Router) sweep(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
+			r.shared.Table.All(func(a *forward.Address) { r.shared.Reroute(a, true) })
 			return
 		case <-memory.C:
 			r.memory.watch()
 			memory.Reset(r.memory.pause())
 		case now := <-t.C:
 			r.relieve(now)
-			r.shared.Table.All(func(a *forward.Address) { a.Sweep(clock.At(now), r.warnStuck) })
+			r.shared.Table.All(func(a *forward.Address) {
+				r.shared.Reroute(a, false)
+				a.Sweep(clock.At(now), r.warnStuck)
+			})
 			r.state.Watch(now)
 			if r.uplinks != nil {
 				r.uplinks.Expire(now)

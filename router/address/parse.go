@@ -114,9 +114,12 @@ func IsReply(text string) bool {
 	return strings.HasPrefix(text, "_") && strings.Contains(text, "/"+Replies)
 }
 
-// Single returns the name of a single address inside an interior router, if text leads to one.
+// Single returns the name of a single address inside another router, if text leads to one.
 // Parse knows of that router only, and on an edge router not even that.
 func Single(text string) (name Address, ok bool) {
+	if inside, ok := strings.CutPrefix(Trim(text), "_edge/"); ok {
+		return Address{Class: Edge, Text: inside}, true
+	}
 	inside, ok := strings.CutPrefix(Trim(text), "_topo/"+area+"/")
 	return Address{Class: Router, Text: inside}, ok
 }

@@ -140,6 +140,9 @@ func (rt *Router) inside(text string) *forward.Address {
 		return nil
 	}
 	name := address.Parse(text, rt.Identity)
+	if name.Class == address.Edge {
+		return rt.edgeClient(text)
+	}
 	if name.Class != address.Router {
 		return nil
 	}

@@ -20,6 +20,7 @@ const (
 	heartbeatCredit  = 2
 	heartbeatMessage = 4 << 10  // bytes
 	trackingQueue    = 64 << 10 // bytes; what changes while the edge router does not read is kept as a set
+	replyBytes       = 16 << 20 // of replies to one client that may be without an outcome
 )
 
 // An Edge is the connection of an edge router. It implements admission.Peer. The
@@ -43,6 +44,7 @@ type Edge struct {
 	hop       *links.Hop
 	way       *links.Way     // nil before the connection has opened
 	past      admission.Past // but for what clients knows
+	anonymous int            // links so far on which messages name their addresses
 	closed    bool
 }
 
@@ -61,6 +63,7 @@ func (e *Edge) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	side := &links.Side{Reach: e.tracking.reach}
 	e.hop = links.NewHop(peer.ContainerID, e.Budgets, side)
 	e.peer = links.EdgePeer(e.Edges.Identity.ID, slices.Contains(peer.OfferedCapabilities, qd.CapSure), side, e.hop, qd.Dispatch(c, peer))
+	e.peer.MeshCredit = slices.Contains(peer.OfferedCapabilities, qd.CapCredit)
 	e.clients = admission.NewClient(e.Edges.Router, e.Budgets, e.peer, links.EdgeUplink)
 	e.clients.ForRouter()
 	e.way = links.NewStreams(c, e.Budgets, e.peer, func(s *links.Sender) error { return qd.Stream(c, s) })
@@ -98,7 +101,10 @@ func (e *Edge) own(r *admission.Request) (transport.Link, *amqp.Error) {
 	if t := a.Target.Target; a.Role == amqp.RoleSender && t != nil && !t.Dynamic {
 		switch t.Address {
 		case "":
-			return qd.NewMixed(a, e.Budgets, e.peer, e.Edges.Anonymous(), r.Guard, links.Info{Class: links.EdgeUplink, Past: &e.past.In}, true), nil
+			// The first is for whole messages. A stream that has taken credit must reach its address at once.
+			e.anonymous++
+			whole := e.anonymous == 1 || !e.peer.MeshCredit
+			return qd.NewMixed(a, e.Budgets, e.peer, e.Edges.Anonymous(), r.Guard, links.Info{Class: links.EdgeUplink, Past: &e.past.In}, whole), nil
 		case qd.Heartbeat:
 			return e.heartbeat(a), nil
 		}
@@ -152,7 +158,9 @@ func (e *Edge) downlink(a *frames.Attach) (transport.Link, *amqp.Error) {
 	}
 	e.claimed.Store(true)
 	at := e.Edges.Table.Acquire(address.Address{Class: address.Edge, Text: id})
-	return at.NewSender(a, e.Budgets, e.peer, links.Info{Address: id, Key: at.Key, Class: links.EdgeUplink, Past: &e.past.Out}), nil
+	s := at.NewSender(a, e.Budgets, e.peer, links.Info{Address: id, Key: at.Key, Class: links.EdgeUplink, Past: &e.past.Out})
+	e.way.Share(s, links.Budgets{OutgoingHigh: replyBytes, OutgoingLow: replyBytes / 2})
+	return s, nil
 }
 
 // heartbeat answers the attach of the link for signs of life.

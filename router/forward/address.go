@@ -44,6 +44,7 @@ type Address struct {
 	multicast *multicast // messages for all destinations
 	replies   *replies   // of services, to a client
 	share     *sharing   // credit between sluice routers
+	metering  *metering  // credit over edge connections
 	twin      twin       // the fallback, or the address that this one is for
 	spread    spread     // bindings to other addresses
 }
@@ -98,10 +99,16 @@ func (a *Address) forwardAll(batch []*links.Delivery, by *transport.Conn) {
 		return
 	}
 	a.dests.run = run{rest: links.Messages(batch)}
+	freed := false // reserved credit, which others take if the message does not
 	for _, d := range batch {
+		if d.Metered && a.metering != nil {
+			if from := a.laneOf(d).source; from != nil && from.arrived(d.Len(), by) {
+				freed = true
+			}
+		}
 		a.forward(d, by)
 	}
-	if !a.flush(by) {
+	if !a.flush(by) || freed {
 		a.match(by)
 	}
 	a.unlock(by)
@@ -188,14 +195,14 @@ func (a *Address) bind(l *lane, d *links.Delivery, s *Destination, by *transport
 		d.Compact()
 	}
 	if s.partner != nil {
-		return a.sendTo(s, d, by)
+		return a.sendTo(s, l, d, by)
 	}
 	c := s.Bind(d, by, a.keep(s, d))
 	if c == nil {
 		return false
 	}
 	a.bound(s, 1, c.Apart(), by)
-	a.share.took(s, l, 1, by)
+	a.took(s, l, 1, by)
 	return true
 }
 
@@ -217,9 +224,15 @@ func (a *Address) bindRun(l *lane, d *links.Delivery, s *Destination, by *transp
 		a.address(s, c, s.ledger.Use(n), by)
 	}
 	a.bound(s, n, c.Apart(), by)
-	a.share.took(s, l, n, by)
+	a.took(s, l, n, by)
 	return c
 }
+
+// Bounds of what an address keeps for edge connections whose outcomes do not come.
+const (
+	maxKeptBytes    = 64 << 20
+	maxKeptMessages = 1 << 15 // for each connection
+)
 
 // keep tells for which case d is kept once it has been sent to s. There is a bound to what
 // is kept for the loss of a receiver. Messages beyond it are sent all the same, and are lost
@@ -228,7 +241,9 @@ func (a *Address) keep(s *Destination, d *links.Delivery) links.Keep {
 	switch {
 	case a.Redeliver && !d.Settled() && d.Complete() && a.retained.Load()+d.Size() <= a.HighBytes:
 		return links.KeepForLoss
-	case (s.partner != nil || s.far() && d.Settled()) && d.Complete():
+	case s.partner != nil, s.far() && d.Settled() && d.Complete():
+		return links.KeepForReturn
+	case s.side != nil && !s.far() && s.Link().Reports() && a.retained.Load() < maxKeptBytes && s.Load() < maxKeptMessages:
 		return links.KeepForReturn
 	}
 	return links.KeepNot
@@ -310,6 +325,10 @@ func (a *Address) step(l *lane, by *transport.Conn) bool {
 	if s == nil {
 		return false
 	}
+	if l.isRequest() {
+		l.source.reserve(s, by)
+		return true
+	}
 	if a.takesRun(s, d) && !d.Expires(now(by)) {
 		c := a.bindRun(l, d, s, by)
 		if c == nil {
@@ -353,6 +372,7 @@ func (a *Address) unlock(by *transport.Conn) {
 	if astray != nil {
 		a.twin.astray = nil
 	}
+	a.metering.update(by)
 	speaks := a.share.speaks(by)
 	a.mu.Unlock()
 	for _, d := range astray {

@@ -34,6 +34,7 @@ type Destination struct {
 	bound       amqp.SequenceNo // delivery-count when all that is bound has been sent
 	backlog     []*links.Copy   // multicast copies that wait for credit
 	drains      bool            // the link waits to hear that nothing is left for it
+	drainAt     int64           // since when
 
 	where *Far // of receivers at other routers; nil for others
 
@@ -44,7 +45,7 @@ type Destination struct {
 	fell   atomic.Bool  // the load has fallen, and the address has not heard it yet
 	fallen *Destination // the next one of those
 
-	pace credit.Pace // of a receiver here, while other routers ask for its credit
+	pace credit.Pace // while other routers ask for its credit
 }
 
 // NewSender returns the link to a receiver of the address's messages, which is one
@@ -105,6 +106,13 @@ func (s *Destination) uses(n int) { s.setCredit(s.limit, s.bound+amqp.SequenceNo
 // takeCredit has n messages take credit of a receiver, for which other routers may ask, too.
 func (s *Destination) takeCredit(n int, by *transport.Conn) {
 	if s.far() {
+		if s.partner != nil && len(s.address.metering.sources()) > 0 {
+			// A partner grants only while it is asked: at other times its pace says nothing.
+			if backlog, _, _ := s.address.travelling(); backlog > n {
+				s.pace.Sent(now(by), s.bound)
+			}
+			s.bound += amqp.SequenceNo(n)
+		}
 		return
 	}
 	if s.address.share.supplies() {
@@ -168,9 +176,6 @@ func (s *Destination) Grant(by *transport.Conn, limit amqp.SequenceNo) {
 	s.drains = false
 	a.share.credited(s, n, by)
 	a.fill(s, by)
-	for r := range a.sides.byNeed {
-		r.Needed(by)
-	}
 	a.unlock(by)
 }
 
@@ -182,33 +187,6 @@ func (s *Destination) Room(by *transport.Conn) {
 	a.fill(s, by)
 	s.askAgain(by)
 	a.unlock(by)
-}
-
-// Drain implements links.Destination. The receiver gets what waits, also what would leave
-// its credit to other routers.
-func (s *Destination) Drain(deliveryCount amqp.SequenceNo) (done bool) {
-	a, by := s.address, s.Link().Conn()
-	a.mu.Lock()
-	s.drains = true
-	if s.bound == deliveryCount && a.dests.has(s) {
-		a.fill(s, by)
-	}
-	// What is bound will be sent, and what has no room will have some: the link asks
-	// again then.
-	waits := a.waits.count > 0 || len(s.backlog) > 0
-	if done = s.bound == deliveryCount && !(waits && s.credit() > 0 && s.AwaitRoom()); done {
-		s.drains = false
-		s.setCredit(s.limit, s.limit)
-	}
-	a.unlock(by)
-	return done
-}
-
-// askAgain has the link ask again whether it is drained, if it waits for that.
-func (s *Destination) askAgain(by *transport.Conn) {
-	if s.drains {
-		s.Link().Wake(by)
-	}
 }
 
 // Return implements links.Destination: what was not sent goes back to the front.

@@ -172,6 +172,7 @@ func (a *Address) add(s *Destination, by *transport.Conn) {
 	had := a.dests.public > 0
 	a.dests.add(s)
 	a.sides.count(s, 1)
+	a.addProxy(s)
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
 	if len(a.dests.list) == 1 {
 		a.senders.set(links.GateOpen, by)
@@ -186,6 +187,7 @@ func (a *Address) remove(s *Destination) {
 	had := a.dests.public > 0
 	a.dests.remove(s)
 	a.sides.count(s, -1)
+	a.metering.removeProxy(s)
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
 }
 

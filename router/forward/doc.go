@@ -23,6 +23,7 @@
 //	multicast.go    copies for all destinations
 //	sharing.go      credit that other sluice routers have here, and this one has there
 //	side.go         receivers and senders at either end of an edge connection
+//	metering.go     credit over edge connections; source.go is one incoming link of those
 //	fallback.go     the twin whose receivers get what nobody else takes
 //	spread.go       bindings, by which other addresses get copies
 //	replies.go      replies of services, so that no client holds up the others
@@ -34,6 +35,9 @@
 //	partner.go      another sluice router, and messages that are sent to it by name
 //	exchange.go     what the address hears from partners of credit, and tells them
 //	sweep.go        what is done once a second
+//	drain.go        when a drain ends
+//	discovery.go    multicast senders at an edge router wait until it knows of receivers elsewhere
+//	stall.go        half-sent messages that block others
 //	measure.go, stats.go
 //	                what management and metrics show
 //	anonymous.go    messages that name their addresses themselves

@@ -1,6 +1,9 @@
 package forward
 
 import (
+	"slices"
+
+	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/credit"
@@ -34,6 +37,11 @@ func (a *Address) HearGrant(r *credit.Router, g credit.Grant, by *transport.Conn
 		switch {
 		case g.Ledger != 0:
 			x.demand.Grant(now(by), r, g)
+			for _, s := range a.dests.routers {
+				if s.partner != nil && &s.partner.Router == r && s.credit() > 0 {
+					s.pace.Credited(now(by), s.bound+amqp.SequenceNo(s.credit()), s.credit())
+				}
+			}
 		case a.visited.Load() != 0 && x.demand.Refused(r, g.Serial):
 			for l := range a.waits.lanes {
 				lost = a.waits.empty(l, x, lost)
@@ -77,6 +85,9 @@ func (a *Address) Tick() {
 	}
 	x.wake = 0
 	var back []*links.Delivery
+	for _, s := range slices.Clone(a.metering.sources()) {
+		back = s.tick(at, back)
+	}
 	if x.demand != nil {
 		x.demand.Tick(at)
 	}
@@ -87,7 +98,10 @@ func (a *Address) Tick() {
 				continue
 			}
 			if patience := credit.Patience(l.router); at-x.supply.Taken() >= patience {
-				back = append(back, a.waits.takeOut(l, x, func(d *links.Delivery) bool { return d.Arrived <= at-patience && d.Complete() })...)
+				back = append(back, a.waits.takeOut(l, x, func(d *links.Delivery) bool {
+					// A stream that waits only for room would be asked for again at once.
+					return d.Arrived <= at-patience && d.Returnable() && (!d.Streamed() || a.dests.credit == 0)
+				})...)
 			}
 		}
 	}

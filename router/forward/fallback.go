@@ -77,10 +77,21 @@ func (a *Address) otherwise(d *links.Delivery) *Address {
 	} else if d.From().Info().Back {
 		return nil
 	}
-	if to == nil || to.Gate() == links.GateClosed || d.Here || d.Moves() >= mostMoves {
+	if to == nil || to.Gate() == links.GateClosed || d.Here || a.goesBack(d) || d.Moves() >= mostMoves {
 		return nil
 	}
 	return to
+}
+
+// goesBack tells whether a message returns over its edge connection rather than go to the twin: the
+// address may have receivers at the other end.
+func (a *Address) goesBack(d *links.Delivery) bool {
+	if !d.Returnable() {
+		return false
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return d.From().Peer().ByNeed || a.sides.on[d.Side] > 0
 }
 
 // move sends a message that has no destination here to the twin. It returns false if that is

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"hash/fnv"
+	"math"
 
 	"sluice/links"
 	"sluice/router/address"
@@ -96,6 +97,22 @@ func (s *Destination) leave() {
 	s.Close()
 	s.Return(nil, links.Unsent{})
 	s.Gone()
+}
+
+// NextHop leads to the nearest destination of an address that stands for a router; nil if there is none.
+func (a *Address) NextHop() (hop *links.Hop) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	cost := uint32(math.MaxUint32)
+	for _, s := range a.dests.list {
+		switch {
+		case !s.far():
+			return s.Link().Hop()
+		case s.where.takes(0) && s.cost < cost:
+			hop, cost = s.Hop(), s.cost
+		}
+	}
+	return hop
 }
 
 // wayOf chooses among several connections to a router: an address keeps to one.

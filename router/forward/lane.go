@@ -19,6 +19,7 @@ type lane struct {
 	queues           *queues        // nil while nothing waits
 	entry            *credit.Router // the sluice router at which they entered the network; nil for others
 	router           *credit.Router // the same, if it has sent them here by name
+	source           *source        // the metered link that they have come on; nil for others
 	count            int32          // messages
 	stuck            bool           // no destination takes the next one now
 }
@@ -84,6 +85,17 @@ func (l *lane) priority() uint8 {
 		q--
 	}
 	return uint8(q)
+}
+
+// isRequest tells whether the lane stands for messages that still wait at its source.
+func (l *lane) isRequest() bool { return l.source != nil && l == &l.source.request }
+
+// urgency is the priority with which the lane competes.
+func (l *lane) urgency() uint8 {
+	if l.isRequest() {
+		return l.source.Priority
+	}
+	return l.priority()
 }
 
 // head is the delivery that has waited longest at the highest priority; nil if none

@@ -38,7 +38,7 @@ func (a *Address) Measure() Measure {
 
 // Dropped is how many deliveries to the address have found no receiver.
 func (s *Stats) Dropped() uint64 {
-	return s.DroppedNoDestination.Load() + s.DroppedExpired.Load() + s.DroppedSlow.Load() + s.DroppedUnread.Load()
+	return s.DroppedNoDestination.Load() + s.DroppedExpired.Load() + s.DroppedSlow.Load() + s.DroppedUnread.Load() + s.DroppedFailed.Load()
 }
 
 // View is what management shows of an address.

@@ -10,10 +10,12 @@ import (
 
 // multicast is what an address has that gives its messages to all destinations.
 type multicast struct {
-	a       *Address
-	backlog int           // copies that wait for their destinations
-	cut     []*links.Copy // those whose link has gone, for unlock
-	beyond  *Destination  // to Hooks.Beyond, and not among the destinations
+	a         *Address
+	backlog   int           // copies that wait for their destinations
+	cut       []*links.Copy // those whose link has gone, for unlock
+	beyond    *Destination  // to Hooks.Beyond, and not among the destinations
+	discovery discovery
+	uploads   uploads // of clients
 
 	// Messages that count towards the marks (Spread).
 	messages, bytes atomic.Int64
@@ -68,6 +70,9 @@ func (m *multicast) forward(d *links.Delivery, by *transport.Conn) {
 	if n == 0 {
 		a.loseLater(d, by)
 		return
+	}
+	if a.StallTimeout > 0 && !d.Complete() && !d.From().Peer().Router {
+		track(&m.uploads, d.From(), d.Upload())
 	}
 	d.BindAll(m.made, n, by)
 	a.Stats.DroppedNoDestination.Add(uint64(len(targets) - n)) // there is no way to them now

@@ -85,7 +85,7 @@ func NewPartner(id string, number uint32, hop *links.Hop) *Partner {
 
 // sendTo gives d to a router, on credit if there is any. It returns false if there
 // is no way to it now.
-func (a *Address) sendTo(s *Destination, d *links.Delivery, by *transport.Conn) bool {
+func (a *Address) sendTo(s *Destination, l *lane, d *links.Delivery, by *transport.Conn) bool {
 	paid := s.ledger.Use(1)
 	c := s.Bind(d, by, a.keep(s, d))
 	if c == nil {
@@ -96,6 +96,7 @@ func (a *Address) sendTo(s *Destination, d *links.Delivery, by *transport.Conn) 
 	}
 	a.address(s, c, paid, by)
 	a.bound(s, 1, c.Apart(), by)
+	a.took(s, l, 1, by)
 	return true
 }
 

@@ -29,18 +29,20 @@ const (
 
 // replies is what an address for the replies of one client knows of them.
 type replies struct {
-	a      *Address
-	onLink atomic.Bool // some of a service with other clients count on its link
+	a            *Address
+	onLink       atomic.Bool  // some of a service with other clients count on its link
+	blockedUntil atomic.Int64 // see releaseBlocked
 
 	// Guarded by the lock of the address.
-	done  uint32 // deliveries that the client was done with at the last look
-	since int64  // since when it has been done with no others, by clock.Now
+	done    uint32  // deliveries that the client was done with at the last look
+	since   int64   // since when it has been done with no others, by clock.Now
+	uploads uploads // of services with other clients
 }
 
 // forReplies tells whether an address is one that a router has made for one client,
 // here or at another router.
 func forReplies(key string) bool {
-	return strings.HasPrefix(key, "Ltemp.") || strings.HasPrefix(key, "R") && strings.Contains(key, "/temp.")
+	return strings.HasPrefix(key, "Ltemp.") || (strings.HasPrefix(key, "R") || strings.HasPrefix(key, "H")) && strings.Contains(key, "/temp.")
 }
 
 // count decides where messages count that have come for the client. It returns
@@ -50,11 +52,18 @@ func (r *replies) count(batch []*links.Delivery, several bool, by *transport.Con
 	r.a.mu.Lock()
 	n, bytes := r.underWay()
 	unread := several && r.unread(n, now(by))
+	blocked := several && now(by) < r.blockedUntil.Load() && (r.a.dests.credit == 0 || n > 0)
+	if last := batch[len(batch)-1]; several && r.a.StallTimeout > 0 && !last.Complete() {
+		track(&r.uploads, last.From(), last.Upload())
+	}
 	r.a.mu.Unlock()
 	kept := batch[:0]
 	for _, d := range batch {
 		size := d.Size()
 		switch {
+		case !d.Complete() && blocked:
+			r.drop(d, by)
+			continue
 		case !d.Complete():
 		case n < maxReplies && bytes < maxReplyBytes:
 			d.TakeOffLink()
@@ -96,6 +105,7 @@ func (r *replies) drop(d *links.Delivery, by *transport.Conn) {
 // sweep frees the links of services from what a client does not read. What
 // waits there is released; what the client has, and does not settle, is left to it.
 func (r *replies) sweep(at int64) {
+	r.releaseBlocked(at)
 	if !r.onLink.Load() {
 		return
 	}

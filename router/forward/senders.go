@@ -84,6 +84,10 @@ func (a *Address) Join(r *links.Receiver) {
 	had := a.senders.public > 0
 	a.senders.join(r)
 	a.sides.join(r)
+	a.addSource(r)
+	if a.multicast != nil && !had && a.senders.public > 0 {
+		a.multicast.discover()
+	}
 	a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
 	a.mu.Unlock()
 	if f := a.fallsBack(r); f != nil {
@@ -97,9 +101,10 @@ func (a *Address) Leave(r *links.Receiver) {
 	had := a.senders.public > 0
 	if a.senders.leave(r) {
 		a.sides.leave(r)
+		a.metering.removeSource(r)
 		a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
 	}
-	a.mu.Unlock()
+	a.unlock(nil)
 	if f := a.fallsBack(r); f != nil {
 		f.abandon(r)
 	}

@@ -20,6 +20,7 @@ type sharing struct {
 	reserved int            // as much credit of the receivers here is left to other routers
 	wake     int64          // when Tick is called; 0 for never
 	listed   bool           // Exchange.Speaks has been called, and Tell not yet
+	draining []*Destination // whose drains wait for other routers
 }
 
 // supplies tells whether others ask for credit of the receivers here.
@@ -61,7 +62,7 @@ func (x *sharing) over(at int64) bool {
 		return true
 	}
 	a := x.a
-	if x.listed || a.waits.count > 0 {
+	if x.listed || a.waits.count > 0 || len(x.draining) > 0 {
 		return false
 	}
 	if x.demand != nil && x.demand.Idle(at) {
@@ -70,7 +71,7 @@ func (x *sharing) over(at int64) bool {
 			s.ledger = nil
 		}
 	}
-	if x.supply != nil && x.supply.Idle(at) {
+	if x.supply != nil && x.supply.Idle(at) && len(a.metering.sources()) == 0 {
 		x.supply = nil
 		a.waits.sweep(0)
 	}
@@ -121,7 +122,7 @@ func (x *sharing) awaitsReturn(l *lane, by *transport.Conn) bool {
 
 // trusts tells whether d may go to another router without credit.
 func (x *sharing) trusts(d *links.Delivery) bool {
-	return x != nil && x.demand != nil && d.Complete() && d.Largest() <= credit.MostTrusted && !d.Returned() && x.demand.Trusts()
+	return x != nil && x.demand != nil && d != nil && d.Complete() && d.Largest() <= credit.MostTrusted && !d.Returned() && x.demand.Trusts()
 }
 
 // free is how many of n messages of l may take the credit of s, a receiver here, of which some may be
@@ -186,7 +187,7 @@ func (x *sharing) grant(l *lane, by *transport.Conn) {
 	}
 	claim := credit.Claim{}
 	if l != nil && (l.router != nil && x.a.dests.credit > 0 || l.router == nil && x.a.dests.credit > s.Reserved(at, x.a.dests.credit)) {
-		claim = credit.Claim{Waits: true, Priority: l.priority(), Turn: s.Turn(l.router)}
+		claim = credit.Claim{Waits: true, Priority: l.urgency(), Turn: s.Turn(l.router)}
 	}
 	s.Grant(at, x.a.dests.credit, claim)
 }
@@ -203,11 +204,14 @@ func (x *sharing) speaks(by *transport.Conn) bool {
 	if x == nil {
 		return false
 	}
-	a, next, speaks := x.a, int64(0), false
+	a, next, speaks := x.a, x.endDrains(by), false
+	for _, s := range a.metering.sources() {
+		next = credit.Sooner(next, s.next(now(by)))
+	}
 	if d := x.demand; d != nil {
 		n, priority, reach := a.travelling()
 		d.Waits(now(by), n, priority, reach)
-		speaks, next = d.Speaks(), d.Next()
+		speaks, next = d.Speaks(), credit.Sooner(next, d.Next())
 	}
 	if s := x.supply; s != nil {
 		speaks = speaks || s.Speaks()
@@ -233,15 +237,21 @@ func (a *Address) travelling() (n int, priority uint8, reach uint32) {
 		// when messages wait.
 		reach = math.MaxUint32
 	}
-	for l := range a.waits.lanes {
-		if l.count == 0 || !l.travels() {
-			continue
+	add := func(l *lane, count int) {
+		if count == 0 || !l.travels() {
+			return
 		}
 		far := uint32(math.MaxUint32)
 		if a.Distribution == Closest {
 			far = a.dests.nearest(l)
 		}
-		n, priority, reach = n+int(l.count), max(priority, l.priority()), max(reach, far)
+		n, priority, reach = n+count, max(priority, l.urgency()), max(reach, far)
+	}
+	for l := range a.waits.lanes {
+		add(l, int(l.count))
+	}
+	for _, s := range a.metering.sources() {
+		add(&s.request, s.Available)
 	}
 	return n, priority, reach
 }

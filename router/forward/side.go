@@ -5,10 +5,9 @@ import "sluice/links"
 // sides is what an address knows of where its destinations are, for links of
 // edge connections. It is guarded by the lock of the address.
 type sides struct {
-	elsewhere int                          // destinations that are on no side
-	on        map[*links.Side]int          // destinations of each side that has any; nil before the first
-	tracked   map[*links.Receiver]bool     // incoming links that want to know, and what they have been told
-	byNeed    map[*links.Receiver]struct{} // those that grant credit as there is need for it
+	elsewhere int                      // destinations that are on no side
+	on        map[*links.Side]int      // destinations of each side that has any; nil before the first
+	tracked   map[*links.Receiver]bool // incoming links that want to know, and what they have been told
 }
 
 // reaches tells whether a message from side has a destination that is elsewhere.
@@ -62,9 +61,6 @@ func (s *sides) count(d *Destination, n int) {
 // join tells of a link that sends to the address.
 func (s *sides) join(r *links.Receiver) {
 	p := r.Peer()
-	if p.ByNeed {
-		track(&s.byNeed, r, struct{}{})
-	}
 	if p.Side != nil && p.Side.Reach != nil {
 		has := s.reaches(p.Side)
 		track(&s.tracked, r, has)
@@ -74,31 +70,19 @@ func (s *sides) join(r *links.Receiver) {
 
 // leave tells that it does not any more.
 func (s *sides) leave(r *links.Receiver) {
-	delete(s.byNeed, r)
 	delete(s.tracked, r)
 }
 
-// Need implements links.Forwarder: the credit of the destinations that are not
-// on side, without what waits for it already. A message for all does not use up
-// what the receivers ask for, but waits for the slowest. Edge routers ask this, and their own
-// receivers are on no side.
+// Need implements links.Forwarder: the window of a metered link, and no limit for others.
+//
+// Deprecated: links ask their links.Meter.
 func (a *Address) Need(r *links.Receiver) int64 {
-	if a.Distribution == Multicast || a.spread.by.Load() != nil {
-		return 1 << 31
-	}
-	side := r.Peer().Side
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	n := int64(a.dests.credit - a.waits.count)
-	for _, s := range a.dests.routers {
-		switch {
-		case s.far() && s.side != side:
-			n += int64(max(s.credit(), 0))
-		case !s.far() && s.side == side:
-			n -= int64(s.left())
-		}
+	if p := a.metering.peer(r.Peer().Side); p != nil && p.source != nil && p.source.exact {
+		return int64(p.source.window(now(nil)))
 	}
-	return n
+	return 1 << 31
 }
 
 // GateFor implements links.Forwarder. A multicast address that is full still gives credit to
@@ -110,6 +94,8 @@ func (a *Address) GateFor(r *links.Receiver) links.Gate {
 	switch {
 	case g == links.GateFull && r.Peer().Side != nil && a.Distribution == Multicast:
 		return links.GateOpen
+	case g == links.GateOpen && a.multicast.discovering() && r.Peer().Side == nil:
+		return links.GateFull
 	case g == links.GateClosed:
 		if f := a.fallsBack(r); f != nil {
 			return f.GateFor(r)

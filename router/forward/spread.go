@@ -155,8 +155,9 @@ func (x *Spread) spread(a *Address, r *links.Receiver, batch []*links.Delivery) 
 			rest = append(rest, d)
 		case n > 0:
 			d.DropBy(by, messaging.Accepted)
-		default:
-			a.lose(d, by)
+		case !a.move(d, by):
+			a.Stats.undelivered(d, 1, &a.Stats.DroppedNoDestination)
+			d.DropBy(by, d.Declined())
 		}
 	}
 	for _, o := range out {

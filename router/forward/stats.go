@@ -21,6 +21,7 @@ type Stats struct {
 	SentBack                                          atomic.Uint64
 	DroppedAstray                                     atomic.Uint64 // see Verdict
 	DroppedUnread                                     atomic.Uint64 // see replies
+	DroppedFailed                                     atomic.Uint64 // refused, or cut off on their way
 	Redelivered                                       atomic.Uint64
 	// GivenBack counts messages that other routers have sent here and that no
 	// receiver here took, TakenBack those of this router that came back.
@@ -40,7 +41,7 @@ func (s *Stats) Add(o *Stats) {
 		{&s.Ingress, &o.Ingress}, {&s.Egress, &o.Egress}, {&s.ToRouters, &o.ToRouters}, {&s.FromRouters, &o.FromRouters},
 		{&s.SentBack, &o.SentBack}, {&s.DroppedNoDestination, &o.DroppedNoDestination}, {&s.DroppedExpired, &o.DroppedExpired},
 		{&s.DroppedSlow, &o.DroppedSlow}, {&s.DroppedAstray, &o.DroppedAstray}, {&s.DroppedUnread, &o.DroppedUnread}, {&s.Redelivered, &o.Redelivered},
-		{&s.GivenBack, &o.GivenBack}, {&s.TakenBack, &o.TakenBack}, {&s.GateClosed, &o.GateClosed}, {&s.ToFallback, &o.ToFallback},
+		{&s.DroppedFailed, &o.DroppedFailed}, {&s.GivenBack, &o.GivenBack}, {&s.TakenBack, &o.TakenBack}, {&s.GateClosed, &o.GateClosed}, {&s.ToFallback, &o.ToFallback},
 		{&s.Accepted, &o.Accepted}, {&s.Rejected, &o.Rejected}, {&s.Released, &o.Released},
 		{&s.Modified, &o.Modified}, {&s.Presettled, &o.Presettled}, {&s.TimedOut, &o.TimedOut},
 		{&s.Delayed, &o.Delayed}, {&s.VeryDelayed, &o.VeryDelayed}, {&s.DroppedPresettled, &o.DroppedPresettled},
@@ -49,13 +50,27 @@ func (s *Stats) Add(o *Stats) {
 	}
 }
 
-// undelivered counts n messages of d that no receiver gets: as dropped for a cause, if they were sent settled, and as sent
-// back otherwise.
+// undelivered counts n messages of d that no receiver gets here: as dropped for a cause, if they were sent settled, and as sent
+// back otherwise. What goes back to another router is for that one to count.
 func (s *Stats) undelivered(d *links.Delivery, n int, cause *atomic.Uint64) {
-	if !d.Presettled() {
+	switch _, letter := Addressee(d.To()); {
+	case letter: // about credit, and repeated if it matters
+		return
+	case cause != &s.DroppedExpired && (d.SettledUpstream() || d.Returnable()):
+		cause = &s.GivenBack
+	case !d.Presettled():
 		cause = &s.SentBack
 	}
 	cause.Add(uint64(n))
+}
+
+// CountLost counts n pre-settled messages that were bound, and then failed or found no receiver.
+func (a *Address) CountLost(n int, failed bool) {
+	if failed {
+		a.Stats.DroppedFailed.Add(uint64(n))
+	} else {
+		a.Stats.DroppedNoDestination.Add(uint64(n))
+	}
 }
 
 // bound counts n deliveries that are bound to d.

@@ -1,6 +1,8 @@
 package forward
 
 import (
+	"slices"
+
 	"sluice/amqp/transport"
 	"sluice/links"
 )
@@ -11,6 +13,7 @@ import (
 //   - deliveries that a receiver does not settle; stuck is told how many it had
 //   - copies for slow receivers
 //   - the wait behind a message that arrives slowly, if there are other receivers
+//   - a half-sent message that blocks others
 //   - the address itself, if it is there only while it is used
 //
 // It is called under no lock, and calls stuck under the lock of the link's connection.
@@ -24,6 +27,10 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	if a.multicast == nil {
 		partial = a.dests.partial()
 	}
+	if m := a.multicast; m.discovering() && now >= m.discovery.deadline.Load() {
+		m.endDiscovery(nil)
+	}
+	uploading := a.multicast != nil && len(a.multicast.uploads) > 0 || slices.ContainsFunc(a.dests.list, (*Destination).Partial)
 	if a.share.over(now) {
 		a.share = nil
 	}
@@ -48,6 +55,9 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	for _, s := range partial {
 		locked(s, func(*transport.Conn) { s.GiveWay() })
 	}
+	if uploading && a.StallTimeout > 0 {
+		a.abortStalled(now)
+	}
 	if a.UnsettledTimeout == 0 && a.Patience == 0 {
 		return
 	}
@@ -71,7 +81,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 }
 
 // locked calls f under the lock of the link's connection.
-func locked(s *links.Sender, f func(*transport.Conn)) {
+func locked(s interface{ Conn() *transport.Conn }, f func(*transport.Conn)) {
 	if l, ok := s.Conn().Owner().(transport.Locker); ok {
 		l.Do(f)
 	}

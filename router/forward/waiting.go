@@ -16,6 +16,11 @@ type waiting struct {
 	count  int            // deliveries in all lanes
 	bytes  int64          // that they hold
 	pinned *buffers.Chunk // what deliveries that wait may be in without a copy
+
+	// Sources take turns with each other and with the senders of this router, which count as one.
+	requests []*lane // of sources
+	served   int64   // the turn of this router's senders
+	clock    int64   // the turn of who was served last
 }
 
 // fewLanes is how many lanes are kept for the next deliveries.
@@ -46,34 +51,76 @@ func (w *waiting) unstick() {
 	for _, l := range w.others {
 		l.stuck = false
 	}
+	for _, l := range w.requests {
+		l.stuck = false
+	}
 }
 
 // first returns the lane whose turn it is, of those that are not stuck: that with
 // the most urgent delivery, and among equals that of the router which has had least,
 // or else that with the oldest.
 func (w *waiting) first(x *sharing) (first *lane) {
-	if w.count == 0 {
+	if w.count == 0 && len(w.requests) == 0 {
 		return nil
 	}
 	if w.plain.count > 0 && !w.plain.stuck {
 		first = &w.plain
 	}
 	for _, l := range w.others {
-		if l.count > 0 && !l.stuck && (first == nil || before(l, first, x)) {
+		if l.count > 0 && !l.stuck && (first == nil || w.before(l, first, x)) {
+			first = l
+		}
+	}
+	for _, l := range w.requests {
+		if !l.stuck && (first == nil || w.before(l, first, x)) {
 			first = l
 		}
 	}
 	return first
 }
 
-func before(l, o *lane, x *sharing) bool {
-	if p, q := l.priority(), o.priority(); p != q {
+func (w *waiting) before(l, o *lane, x *sharing) bool {
+	if p, q := l.urgency(), o.urgency(); p != q {
 		return p > q
 	}
 	if x.supplies() && l.router != o.router {
 		return x.supply.Turn(l.router) < x.supply.Turn(o.router)
 	}
+	if l.source != o.source || l.isRequest() || o.isRequest() {
+		return *w.turn(l) < *w.turn(o)
+	}
 	return l.head().Before(o.head())
+}
+
+// turn counts the messages that whoever feeds l has had taken.
+func (w *waiting) turn(l *lane) *int64 {
+	if l.source != nil {
+		return &l.source.served
+	}
+	return &w.served
+}
+
+// resume has a lane that competes again, after a pause, begin level with the others.
+func (a *Address) resume(l *lane) {
+	turn := a.waits.turn(l)
+	*turn = max(*turn, a.waits.clock)
+	if a.share.supplies() {
+		a.share.supply.Resume()
+	}
+}
+
+// took notes that s takes n messages of l.
+func (a *Address) took(s *Destination, l *lane, n int, by *transport.Conn) {
+	a.share.took(s, l, n, by)
+	if a.metering == nil || l.router != nil {
+		return
+	}
+	turn := a.waits.turn(l)
+	a.waits.clock = max(a.waits.clock, *turn)
+	*turn += int64(n)
+	if l.source != nil {
+		l.source.took(n, by)
+	}
 }
 
 // all is how many messages wait, and copies of those in m, and how many bytes they hold.
@@ -108,6 +155,9 @@ func (w *waiting) park() {
 // counts counts n deliveries more, or fewer, that wait in l.
 func (w *waiting) counts(l *lane, n int, x *sharing) {
 	w.count += n
+	if l.source != nil {
+		l.source.waiting += n
+	}
 	if l.router != nil && x.supplies() {
 		x.supply.Waits(l.router, n)
 	}
@@ -195,7 +245,7 @@ func (w *waiting) expired(now int64, x *sharing) (out []*links.Delivery) {
 }
 
 // impatience is when the first message of another router has waited for too long, of which
-// receivers here have taken one last at taken; 0 for never. One that is not complete is
+// receivers here have taken one last at taken; 0 for never. One that cannot go back at any time is
 // looked at again later.
 func (w *waiting) impatience(taken, now int64) (at int64) {
 	for _, l := range w.others {
@@ -203,7 +253,7 @@ func (w *waiting) impatience(taken, now int64) (at int64) {
 			continue
 		}
 		since := max(l.head().Arrived, taken)
-		if !l.head().Complete() {
+		if d := l.head(); d.Streamed() || !d.Returnable() {
 			since = now
 		}
 		at = credit.Sooner(at, since+credit.Patience(l.router))
@@ -221,12 +271,16 @@ func (a *Address) laneOf(d *links.Delivery) *lane {
 	if x := a.hooks.Exchange; x != nil && d.Origin != 0 {
 		entry = x.Router(d.Origin)
 	}
+	var from *source
+	if p := a.metering.peer(d.Side); p != nil && d.Metered {
+		from = p.source
+	}
 	for _, l := range a.waits.others {
-		if l.Provenance == d.Provenance && l.entry == entry {
+		if l.Provenance == d.Provenance && l.entry == entry && l.source == from {
 			return l
 		}
 	}
-	l := &lane{Provenance: d.Provenance, entry: entry}
+	l := &lane{Provenance: d.Provenance, entry: entry, source: from}
 	if l.Here {
 		l.router = entry
 	}
@@ -237,8 +291,8 @@ func (a *Address) laneOf(d *links.Delivery) *lane {
 // wait puts d at the end of those of its priority.
 func (a *Address) wait(l *lane, d *links.Delivery) {
 	a.waits.pin(d)
-	if l.count == 0 && l.router == nil && a.share.supplies() {
-		a.share.supply.Resume()
+	if l.count == 0 && l.router == nil {
+		a.resume(l)
 	}
 	l.putLast(d)
 	a.waits.counts(l, d.Left(), a.share)
@@ -275,7 +329,7 @@ func (a *Address) requeue(back []*links.Delivery, by *transport.Conn) {
 func (a *Address) useless(d *links.Delivery, by *transport.Conn) bool {
 	switch {
 	case d.Aborted():
-		d.DropBy(by, d.GivenUp())
+		a.dropAborted(d, by)
 	case d.Expires(now(by)):
 		a.Expired(d, d.Left())
 		d.DropBy(by, d.Expired())
@@ -283,6 +337,15 @@ func (a *Address) useless(d *links.Delivery, by *transport.Conn) bool {
 		return false
 	}
 	return true
+}
+
+// dropAborted drops a delivery that was aborted, and counts it unless its sender has done that.
+func (a *Address) dropAborted(d *links.Delivery, by *transport.Conn) {
+	outcome := d.GivenUp()
+	if outcome.IsTerminal() {
+		a.Stats.undelivered(d, 1, &a.Stats.DroppedFailed)
+	}
+	d.DropBy(by, outcome)
 }
 
 // Grew implements links.Address: what waits counts as far as it has arrived.
@@ -322,7 +385,7 @@ func (a *Address) Withdraw(d *links.Delivery, by *transport.Conn) {
 	}
 	a.mu.Unlock()
 	if waited {
-		d.DropBy(by, d.GivenUp())
+		a.dropAborted(d, by)
 	}
 }
 

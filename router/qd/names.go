@@ -19,6 +19,8 @@ const (
 	// CapSure is of sluice: an unsettled transfer with the state accepted is a
 	// message whose sender wants no outcome.
 	CapSure amqp.Symbol = "sluice.sure"
+	// CapCredit is of sluice: see links.Peer.MeshCredit.
+	CapCredit amqp.Symbol = "sluice.mesh-credit"
 )
 
 // Capabilities of termini.

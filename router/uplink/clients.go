@@ -5,7 +5,7 @@ import (
 	"sluice/router/forward"
 )
 
-// Client returns the address of a client at an interior router, if to is for replies to one; nil
+// Client returns the address of a client at another router, if to is for replies to one; nil
 // otherwise. All else that this router cannot place goes to one address. But these clients have one
 // each, which counts what the client has not taken. So one that takes none keeps nobody waiting
 // (forward/replies.go). The address goes when it has not been used for a while.

@@ -57,6 +57,7 @@ func (u *Uplink) Add(id Proxy) error {
 			p.answered = true
 			if p.joined {
 				p.out.Join()
+				p.a.SetDiscovered(true, u.Conn)
 			}
 			u.Control.Answered(u, id)
 		},
@@ -64,6 +65,9 @@ func (u *Uplink) Add(id Proxy) error {
 		Ended: func(why transport.CloseCause) {
 			if u.proxies[id] == p {
 				delete(u.proxies, id)
+			}
+			if p.out != nil {
+				p.a.SetDiscovered(false, u.Conn)
 			}
 			if !p.dropped && !u.ending() {
 				u.Control.Lost(u, id, why)
@@ -137,6 +141,7 @@ func (u *Uplink) Join(key string) {
 	p.joined = true
 	if p.answered {
 		p.out.Join()
+		p.a.SetDiscovered(true, u.Conn)
 	}
 }
 
@@ -167,7 +172,7 @@ func (u *Uplink) Remove(id Proxy) bool {
 	}
 	if p.answered {
 		switch {
-		case p.in != nil && p.in.Unsettled() > 0:
+		case p.in != nil && (p.in.Unsettled() > 0 || p.in.Waiting() > 0):
 			return false
 		case p.out != nil && (p.a.Load(p.out) > 0 || p.joined && p.a.View().Waiting > 0):
 			return false

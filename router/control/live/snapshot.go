@@ -193,6 +193,7 @@ func (m *measuring) stats(st *forward.Stats) {
 	s.DroppedSlow += st.DroppedSlow.Load()
 	s.DroppedAstray += st.DroppedAstray.Load()
 	s.DroppedUnread += st.DroppedUnread.Load()
+	s.DroppedFailed += st.DroppedFailed.Load()
 	s.Redelivered += st.Redelivered.Load()
 	s.ToFallback += st.ToFallback.Load()
 	s.GivenBack += st.GivenBack.Load()

@@ -134,7 +134,7 @@ func (st *State) Address(key string) (v management.Address, ok bool) {
 		Subscribers: a.Receivers(), Remotes: len(far), Senders: state.Senders, RemoteRouters: []string{},
 		Ingress: a.Stats.Ingress.Load(), Egress: a.Stats.Egress.Load(),
 		Waiting: state.Waiting, WaitingBytes: state.WaitingBytes, RetainedBytes: state.Retained, Gate: gateNames[state.Gate],
-		DroppedNoDestination: a.Stats.DroppedNoDestination.Load(), DroppedExpired: a.Stats.DroppedExpired.Load(),
+		DroppedNoDestination: a.Stats.DroppedNoDestination.Load() + a.Stats.DroppedFailed.Load(), DroppedExpired: a.Stats.DroppedExpired.Load(),
 		DroppedSlow: a.Stats.DroppedSlow.Load() + a.Stats.DroppedUnread.Load(), Redelivered: a.Stats.Redelivered.Load(), FullTimes: a.Stats.GateClosed.Load(),
 		Granted: state.Granted, Guests: state.Guests, GivenBack: a.Stats.GivenBack.Load(), TakenBack: a.Stats.TakenBack.Load(), ToFallback: a.Stats.ToFallback.Load(),
 	}

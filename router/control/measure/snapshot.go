@@ -32,7 +32,7 @@ type Snapshot struct {
 	Outcomes
 	Ingress, Egress                               uint64
 	DroppedNoDestination, DroppedTTL, DroppedSlow uint64
-	DroppedAstray, DroppedUnread                  uint64
+	DroppedAstray, DroppedUnread, DroppedFailed   uint64
 	SentBack                                      uint64         // messages that no receiver took, and whose senders know
 	ToFallback                                    uint64         // messages that nobody else has taken
 	AutoLinks                                     map[string]int // by how they are doing

@@ -130,7 +130,7 @@ func (n *Network) wanted(r *reach) (far []forward.Far) {
 		switch p := n.partner(r, l); {
 		case p != nil:
 			to.Partner, to.Hop = p, p.Hop
-		case r.name.Class == address.Router:
+		case r.name.Class == address.Router, r.name.Class == address.Edge:
 			// What passes by waits for no outcome here: one receiver that takes its time
 			// would hold up all that others send to that router.
 			passing := to

@@ -156,7 +156,8 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 	dropped := c.count(descDropped, s.DroppedNoDestination, "no-destination") +
 		c.count(descDropped, s.DroppedTTL, "ttl") +
 		c.count(descDropped, s.DroppedSlow, "slow-multicast") +
-		c.count(descDropped, s.DroppedUnread, "unread-reply")
+		c.count(descDropped, s.DroppedUnread, "unread-reply") +
+		c.count(descDropped, s.DroppedFailed, "delivery-failed")
 	c.count(descDropped, s.DroppedAstray, "astray")
 	c.count(descSentBack, s.SentBack)
 	c.count(descRetried, s.Redelivered)

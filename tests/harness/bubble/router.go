@@ -239,7 +239,7 @@ func (r *Router) Sender(container, address string) *amqptest.Peer {
 	r.T.Helper()
 	p := r.Connect(container)
 	p.Attach(amqptest.Sending(container, 0, address))
-	p.Want("a destination is there: credit of one until a message shows its size", "flow handle=0 link-credit=1")
+	p.Want("a destination is there", "flow handle=0")
 	return p
 }
 

@@ -1,0 +1,114 @@
+package links
+
+import (
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/clock"
+	"sluice/amqp/frames"
+)
+
+// A Meter derives the credit of an incoming link from what the receivers of its address ask for.
+type Meter interface {
+	// Window returns the credit that the link should have. Unless exact, that is a minimum, and the
+	// link grants as it would to a client. It is called under the lock of the link's connection.
+	Window(Offer) (credit int, exact bool)
+}
+
+// An Offer is the state of a metered link.
+type Offer struct {
+	Credit    int   // granted, and not yet forwarded
+	Available int   // messages that wait at the peer; 0 while the link cannot grant
+	Priority  uint8 // the highest of those
+	Shared    bool  // the peer has other destinations, and takes messages back
+	RTT       int64 // nanoseconds; 0 if unknown
+}
+
+const (
+	// probeInterval is how often a metered link measures its round-trip time, by a flow with echo.
+	probeInterval = int64(250 * time.Millisecond)
+	// spareCredit is what a router may keep beyond twice its window before its limit is lowered.
+	spareCredit = 16
+)
+
+// metered is the part of a Receiver that has a Meter.
+type metered struct {
+	Meter
+	report Report // the peer's last
+	rtt    int64  // smoothed
+
+	granted  amqp.SequenceNo // the limit in the last flow
+	probe    amqp.SequenceNo // the limit in the flow that asked for an echo
+	probedAt int64
+	probing  bool
+}
+
+// SetMeter has m decide the link's credit. It is called from Forwarder.Join.
+func (r *Receiver) SetMeter(m Meter) {
+	r.metered = &metered{Meter: m, report: Report{Until: r.credit.Limit}, granted: r.credit.Limit}
+	if !r.ep.Asked() {
+		r.metered.rtt = clock.Now() - r.boundAt // of the attach
+	}
+}
+
+// sending has a flow that raises the limit ask for an echo from time to time.
+func (m *metered) sending(f *frames.Flow) {
+	limit, now := f.DeliveryCount+amqp.SequenceNo(f.LinkCredit), clock.Now()
+	if m.granted.Less(limit) && !m.probing && now-m.probedAt >= probeInterval {
+		m.probe, m.probedAt, m.probing = limit, now, true
+		f.Echo = true
+	}
+	m.probing = m.probing && !limit.Less(m.probe)
+	m.granted = limit
+}
+
+// received reads the peer's report. The first flow that knows the probe's limit is the echo.
+func (m *metered) received(f *frames.Flow) {
+	m.report = decodeReport(f)
+	if !m.probing || (f.DeliveryCount + amqp.SequenceNo(f.LinkCredit)).Less(m.probe) {
+		return
+	}
+	m.probing = false
+	if sample := clock.Now() - m.probedAt; m.rtt == 0 {
+		m.rtt = sample
+	} else {
+		m.rtt += (sample - m.rtt) / 4
+	}
+}
+
+// grantMetered brings the credit to what the Meter says, within the link's byte budget.
+func (r *Receiver) grantMetered() {
+	m := r.metered
+	r.wants.Store(true) // before the counters are read
+	paused := r.stop != mayGoOn || r.paused() || r.bytes.Load() >= r.linkBytes()
+	arriving := Messages(r.batch)
+	if r.current.d != nil && r.current.state == messageOpen {
+		arriving++
+	}
+	offer := Offer{Credit: int(r.Credit()) + arriving, Priority: m.report.Priority, Shared: m.report.Shared, RTT: m.rtt}
+	if !paused {
+		offer.Available = int(max(m.report.Until.Sub(r.credit.DeliveryCount), 0))
+	}
+	n, exact := m.Window(offer)
+	if r.stop != mayGoOn {
+		return
+	}
+	if !exact && r.topUpDue() {
+		r.grantCapacity()
+		r.wants.Store(true)
+	}
+	limit := int64(max(r.budgets.Capacity, r.budgets.MostCapacity))
+	window := min(int64(n-arriving), r.fit(limit), r.byteRoom())
+	if !r.peer.MeshCredit {
+		window = min(window, limit-r.open.Load())
+	}
+	switch left := r.credit.Left(); {
+	case window > left && 4*(window-left) >= left && !paused:
+		r.raise(window - left)
+	case !exact || r.peer.Dispatch != nil:
+	case left > 0 && r.forward.GateFor(r) == GateClosed:
+		r.reduce(0)
+	case left > 2*r.fit(limit)+1, offer.Shared && left > 2*int64(n)+spareCredit:
+		r.reduce(max(window, 0))
+	}
+}

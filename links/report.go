@@ -1,0 +1,79 @@
+package links
+
+import (
+	"sluice/amqp"
+	"sluice/amqp/encoding"
+	"sluice/amqp/frames"
+	"sluice/amqp/transport"
+)
+
+// A Report is what a router says of an address to the other end of an edge connection, in the flow
+// frames of the link for that address.
+type Report struct {
+	// Until is the delivery-count that the link would reach if it sent all that waits. It
+	// travels as the field available.
+	Until amqp.SequenceNo
+	// Priority is the highest among those messages.
+	Priority uint8
+	// Shared says that the address has other destinations, which could take them instead.
+	Shared bool
+}
+
+// Keys in the properties of a flow.
+const (
+	propPriority = "sluice.priority" // uint
+	propShared   = "sluice.shared"   // boolean
+)
+
+func (p *Report) encode(f *frames.Flow) {
+	f.HasAvailable, f.Available = true, uint32(max(p.Until.Sub(f.DeliveryCount), 0))
+	b, mark := encoding.BeginMap(make([]byte, 0, 48))
+	b = encoding.AppendUint(encoding.AppendSymbol(b, propPriority), uint32(p.Priority))
+	b = encoding.AppendBool(encoding.AppendSymbol(b, propShared), p.Shared)
+	f.Properties = encoding.EndMap(b, mark, 4)
+}
+
+// decodeReport reads a flow. It skips unknown properties, and stops at a malformed one.
+func decodeReport(f *frames.Flow) Report {
+	p := Report{Until: f.DeliveryCount + amqp.SequenceNo(min(f.Available, 1<<20))}
+	d := encoding.NewDecoder(f.Properties)
+	n, body, err := d.Map()
+	for ; err == nil && n >= 2; n -= 2 {
+		var key []byte
+		if key, err = body.Symbol(); err != nil {
+			break
+		}
+		switch string(key) {
+		case propPriority:
+			var v uint32
+			v, err = body.Uint()
+			p.Priority = uint8(min(v, 9))
+		case propShared:
+			p.Shared, err = body.Bool()
+		default:
+			err = body.Skip()
+		}
+	}
+	return p
+}
+
+// Reports tells whether the link carries one address over an edge connection with mesh credit.
+func (s *Sender) Reports() bool { return s.reports }
+
+// Report has p sent to the peer. It may be called under the lock of any address.
+func (s *Sender) Report(p Report, by *transport.Conn) {
+	s.mu.Lock()
+	s.report = p
+	s.mu.Unlock()
+	s.post(by, postReport)
+}
+
+// chargeStream takes the link's credit for a message that has begun on a stream link of the same
+// connection. The peer learns of it from the delivery-count.
+func (s *Sender) chargeStream() {
+	if !s.gone {
+		s.credit.DeliveryCount++
+		s.ep.WantFlow()
+		s.giveBackExcess()
+	}
+}

@@ -1,0 +1,80 @@
+package links
+
+import (
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/messaging"
+)
+
+// A link carries one message after the other (§2.6.14), so a sender that stops in the middle of one
+// blocks its receiver. The address has such a message aborted when others wait.
+
+// minProgress is how many more bytes of a message count as progress.
+const minProgress = 4 << 10
+
+// An Upload names a message that is still arriving.
+type Upload struct {
+	From *Receiver
+	id   amqp.DeliveryNumber
+}
+
+// Upload names the message.
+func (d *Delivery) Upload() Upload { return Upload{d.from, d.id} }
+
+// Awaited returns the message whose next bytes the link waits for.
+func (s *Sender) Awaited() (u Upload, ok bool) {
+	if c := s.current; c != nil && !c.d.Complete() && c.encoded == c.d.Size() {
+		return c.d.Upload(), true
+	}
+	return u, false
+}
+
+// Active tells whether the message is still arriving. Like AbortIfStalled, it is called under the
+// lock of From's connection.
+func (u Upload) Active() bool {
+	m := &u.From.current
+	return m.d != nil && m.d.id == u.id && m.state == messageForwarded
+}
+
+// AbortIfStalled rejects the message if its sender could have gone on for timeout, and has not.
+func (u Upload) AbortIfStalled(now, timeout int64) {
+	switch r := u.From; {
+	case !u.Active():
+	case r.paused() || r.Session().Full():
+		r.current.progressed(now)
+	case now-r.current.progressAt >= timeout:
+		r.refuse(messaging.Rejected(amqp.Errorf(amqp.CondResourceLimitExceeded,
+			"the message blocked its receivers and made no progress for %v; send it without pauses, or raise stallTimeoutSeconds of the address", time.Duration(timeout))))
+	}
+}
+
+// ReleaseIfBlocked releases the message if its receivers have kept it from going on for timeout.
+func (u Upload) ReleaseIfBlocked(now, timeout int64) bool {
+	blocked := u.Active() && u.From.Held() && now-u.From.current.progressAt >= timeout
+	if blocked {
+		u.From.refuse(messaging.Released)
+	}
+	return blocked
+}
+
+func (m *current) progressed(now int64) { m.progressAt, m.progressSize = now, m.size }
+
+// refuse ends the current message with an outcome. The rest of it is thrown away.
+func (r *Receiver) refuse(outcome messaging.DeliveryState) {
+	m := &r.current
+	m.d.refusal, m.state = &outcome, messageDiscarded
+	for _, b := range m.branches {
+		r.giveUp(b)
+	}
+	r.giveUp(m.d)
+	r.resume()
+}
+
+// GivenUp is the outcome of a message that has been aborted: none, if the sender has done so.
+func (d *Delivery) GivenUp() messaging.DeliveryState {
+	if d.refusal != nil {
+		return *d.refusal
+	}
+	return messaging.DeliveryState{}
+}

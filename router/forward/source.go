@@ -1,0 +1,298 @@
+package forward
+
+import (
+	"slices"
+	"time"
+
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/credit"
+)
+
+// A source is an incoming link whose credit follows that of the address's destinations. It implements
+// links.Meter.
+//
+// Its window is F + A - H, as between interior routers. That credit is not exclusive: the messages
+// take turns with all others when they arrive. So an idle link can keep it, and a burst needs no round
+// trip. Where others take all credit at once, a source with a backlog makes a request, which takes
+// turns like waiting messages and reserves credit.
+type source struct {
+	links.Offer
+	a    *Address
+	link *links.Receiver
+	peer *edgePeer
+
+	exact    bool // the window is a limit, and not just a minimum
+	active   bool // among metering.active
+	notified bool // the link is about to ask for its window
+	returned bool // nobody has taken the last message
+
+	requesting bool // request is among waiting.requests
+	request    lane // stands for the backlog, and holds nothing
+	reserved   []reservation
+	expiry     int64 // of the reservations
+	overdue    bool  // some have expired, and nothing has arrived since
+
+	waiting  int   // H: its messages that wait here
+	served   int64 // its turn (waiting.turn)
+	takenAt  int64 // when one of its messages was taken, or began to wait behind no other
+	checkAt  int64 // when to look for messages to return; 0 for never
+	prefetch credit.Prefetch
+}
+
+// A reservation is one credit of a destination, set aside for a message that is on its way.
+type reservation struct {
+	dest   *Destination
+	ledger *credit.LedgerThere // if dest is at a partner
+}
+
+func (r reservation) use(n int) {
+	if r.ledger != nil {
+		r.ledger.Unuse(-n)
+	} else if r.dest.takesCredit {
+		r.dest.uses(n)
+	}
+}
+
+const (
+	// minReturnDelay is the least time that a source's messages wait before any is returned.
+	minReturnDelay = int64(20 * time.Millisecond)
+	// After starvedDelays times that delay, they are returned even though the receivers are fast.
+	starvedDelays = 16
+	// spareMessages may wait beyond twice the window, as long as some are taken.
+	spareMessages = 32
+	// maxReserved bounds the reservations of a source.
+	maxReserved = 256
+)
+
+// addSource meters a link that has joined the address, if its peer is of that kind.
+func (a *Address) addSource(r *links.Receiver) {
+	p := r.Peer()
+	if p.Side == nil || !p.ByNeed && !p.MeshCredit || a.multicast != nil {
+		return
+	}
+	if peer := a.peerOf(p.Side); peer.source == nil {
+		s := &source{a: a, link: r, peer: peer}
+		s.request = lane{Provenance: links.Provenance{Side: p.Side}, source: s}
+		peer.source = s
+		r.SetMeter(s)
+	}
+}
+
+func (m *metering) removeSource(r *links.Receiver) {
+	p := m.peer(r.Peer().Side)
+	if p == nil || p.source == nil || p.source.link != r {
+		return
+	}
+	s := p.source
+	p.source, s.exact = nil, false
+	m.forget(r.Peer().Side)
+	s.release(len(s.reserved), nil)
+	s.setRequesting(false, nil)
+	if m.a.waits.count > 0 || m.a.share.supplies() {
+		m.a.match(nil)
+	}
+}
+
+// setRequesting makes or withdraws the request, and keeps the source among the active ones as long as
+// it needs attention. It reports whether the request is new.
+func (s *source) setRequesting(on bool, by *transport.Conn) (made bool) {
+	a := s.a
+	if active := s.exact || on || len(s.reserved) > 0; active != s.active {
+		if s.active = active; active {
+			a.metering.active = append(a.metering.active, s)
+			a.shares().lend(by) // which has the receivers' pace measured
+		} else {
+			a.metering.active = slices.DeleteFunc(a.metering.active, func(o *source) bool { return o == s })
+		}
+	}
+	if on == s.requesting {
+		return false
+	}
+	if s.requesting = on; on {
+		a.waits.requests = append(a.waits.requests, &s.request)
+		a.resume(&s.request)
+	} else {
+		a.waits.requests = slices.DeleteFunc(a.waits.requests, func(l *lane) bool { return l == &s.request })
+	}
+	return on
+}
+
+// reserve sets one credit of d aside, which counts as a turn. The request goes on only while others
+// compete: credit that nobody takes is in the window anyway.
+func (s *source) reserve(d *Destination, by *transport.Conn) {
+	a, r := s.a, reservation{d, d.ledger}
+	r.use(1)
+	s.reserved, s.expiry = append(s.reserved, r), now(by)+answerTimeout(s.RTT)
+	s.served++
+	a.share.took(d, &s.request, 1, by)
+	contested := a.waits.count > 0 || len(a.waits.requests) > 1 || a.share.supply.Wanted() > 0
+	s.setRequesting(contested && len(s.reserved) < min(s.Available, maxReserved), by)
+}
+
+// release undoes up to n reservations, and reports whether there were any.
+func (s *source) release(n int, by *transport.Conn) bool {
+	n = max(min(n, len(s.reserved)), 0)
+	for _, r := range s.reserved[:n] {
+		r.use(-1)
+		r.dest.askAgain(by)
+		if s.served--; !r.dest.far() {
+			s.a.share.untook(&s.request)
+		}
+	}
+	s.reserved = slices.Delete(s.reserved, 0, n)
+	return n > 0
+}
+
+// Window implements links.Meter.
+func (s *source) Window(o links.Offer) (int, bool) {
+	a, by := s.a, s.link.Conn()
+	a.mu.Lock()
+	defer a.unlock(by)
+	s.Offer, s.notified = o, false
+	// What an edge router cannot deliver itself may as well wait here, like a client's messages.
+	s.exact = (s.link.Peer().ByNeed || o.Shared || s.peer.dest != nil) && !a.Spreads()
+	freed := s.release(len(s.reserved)-o.Available, by)
+	// Urgent messages hold the receivers' credit even while they are on their way.
+	urgent := !s.overdue && a.waits.plain.count > 0 && o.Priority > a.waits.plain.priority()
+	starved := s.Available > len(s.reserved) && (urgent || o.Credit == 0 && s.window(now(by)) == 0) && !s.waitsWith(o.Priority)
+	if s.setRequesting(starved, by) || freed {
+		a.match(by)
+	}
+	n := s.window(now(by))
+	s.Credit = max(s.Credit, n)
+	return n, s.exact
+}
+
+// waitsWith tells whether a message of the source with at least this priority waits here.
+func (s *source) waitsWith(priority uint8) bool {
+	return s.waiting > 0 && slices.ContainsFunc(s.a.waits.others, func(l *lane) bool { return l.source == s && l.ahead(priority) })
+}
+
+// window is the credit that the link should have.
+func (s *source) window(now int64) (n int) {
+	if s.exact {
+		free, ahead := s.demand(now)
+		n = max(free+ahead-s.waiting, 0)
+	}
+	return n + len(s.reserved)
+}
+
+// demand is F and A: the free credit of the destinations that the source's messages may go to, and what
+// they will probably take while a message is on its way.
+func (s *source) demand(now int64) (free, ahead int) {
+	a, l := s.a, &s.request
+	free, rate := a.dests.credit, a.metering.capacity(now)
+	if own := s.peer.dest; own != nil {
+		free, rate = free-int(own.left()), rate-own.pace.Rate(now)
+	}
+	if a.share.supplies() {
+		free = max(free-a.share.supply.Reserved(now, a.dests.credit), 0)
+	}
+	partners := false
+	if a.Distribution != Closest || !a.dests.here(l) {
+		for _, d := range a.dests.routers {
+			if d.far() && l.may(d) {
+				free += int(max(d.credit(), 0))
+				partners = partners || d.partner != nil
+			}
+		}
+	}
+	if !s.link.Peer().MeshCredit {
+		return free, 0 // nothing can be returned
+	}
+	ahead = s.prefetch.Size(now, s.RTT, rate, free)
+	if partners && free+ahead == 0 && !s.returned && s.Available == 0 && s.waiting == 0 {
+		ahead = 1 // partners grant only when asked, so the first message goes unasked
+	}
+	return free, ahead
+}
+
+// notify has the link ask again if its window has grown enough for a flow.
+func (s *source) notify(by *transport.Conn) {
+	if s.notified {
+		return
+	}
+	if more := s.window(now(by)) - s.Credit; more > 0 && 4*more >= s.Credit {
+		s.wake(by)
+	}
+}
+
+func (s *source) wake(by *transport.Conn) {
+	if !s.notified {
+		s.notified = true
+		s.link.GateChanged(by)
+	}
+}
+
+// arrived counts n messages, which may take the reserved credit. It reports whether there was any.
+func (s *source) arrived(n int, by *transport.Conn) bool {
+	s.Credit, s.Available = max(s.Credit-n, 0), max(s.Available-n, 0)
+	if s.waiting == 0 {
+		s.takenAt = now(by)
+	}
+	s.overdue = false
+	freed := s.release(n, by)
+	s.setRequesting(false, by)
+	return freed
+}
+
+// took counts n messages that have found a destination.
+func (s *source) took(n int, by *transport.Conn) {
+	s.takenAt, s.returned = now(by), false
+	s.prefetch.Took(s.takenAt, s.RTT, n)
+	if s.Credit == 0 && s.Available > 0 && s.waiting <= n {
+		s.wake(by) // for the next request
+	}
+}
+
+func (s *source) returnDelay() int64 { return max(2*s.RTT, minReturnDelay) }
+
+// next is when tick has something to do; 0 for never.
+func (s *source) next(now int64) int64 {
+	if !s.Shared || s.waiting == 0 {
+		s.checkAt = 0
+	} else if s.checkAt == 0 {
+		s.checkAt = now + s.returnDelay()
+	}
+	if len(s.reserved) > 0 {
+		return credit.Sooner(s.checkAt, s.expiry)
+	}
+	return s.checkAt
+}
+
+// tick ends reservations that nobody has used. It appends to back the messages that go back to the
+// peer, because the receivers here will not take them soon.
+func (s *source) tick(now int64, back []*links.Delivery) []*links.Delivery {
+	if now >= s.expiry && s.release(len(s.reserved), nil) {
+		s.overdue = true
+		s.setRequesting(false, nil)
+	}
+	if s.checkAt == 0 || now < s.checkAt {
+		return back
+	}
+	s.checkAt = 0
+	keep, ahead := s.demand(now)
+	switch idle := now - s.takenAt; {
+	case idle < s.returnDelay():
+		keep = 2*(keep+ahead) + spareMessages
+	case idle < starvedDelays*s.returnDelay():
+		keep += ahead
+	}
+	a, excess := s.a, s.waiting-keep
+	for _, l := range a.waits.others {
+		if l.source != s || excess <= 0 {
+			continue
+		}
+		back = append(back, a.waits.takeOut(l, a.share, func(d *links.Delivery) bool {
+			if excess <= 0 || !d.Returnable() {
+				return false
+			}
+			excess -= d.Left()
+			s.returned = true
+			s.wake(nil)
+			return true
+		})...)
+	}
+	return back
+}

@@ -1,0 +1,81 @@
+package forward
+
+import (
+	"maps"
+	"slices"
+
+	"sluice/amqp/transport"
+	"sluice/links"
+)
+
+// abortStalled aborts half-sent messages that have made no progress for StallTimeout while others wait
+// for their receivers. It is called under no lock.
+func (a *Address) abortStalled(now int64) {
+	if a.multicast != nil {
+		a.multicast.abortStalled(now)
+		return
+	}
+	a.mu.Lock()
+	waiting := a.waits.count > 0 || len(a.waits.requests) > 0 || a.share.supplies() && a.share.supply.Wanted() > 0
+	var blocked []*links.Sender
+	for _, d := range a.dests.list {
+		if d.Partial() && (waiting || d.Pending() > 0) {
+			blocked = append(blocked, d.Link())
+		}
+	}
+	a.mu.Unlock()
+	for _, s := range blocked {
+		var u links.Upload
+		var awaited bool
+		locked(s, func(*transport.Conn) { u, awaited = s.Awaited() })
+		if awaited {
+			locked(u.From, func(*transport.Conn) { u.AbortIfStalled(now, a.StallTimeout) })
+		}
+	}
+}
+
+// abortStalled decides for multicast messages that have entered the network here. Other routers
+// cannot tell a stalled sender from one that waits for a slow receiver. This one cannot tell whether
+// messages wait at other routers, and assumes so.
+func (m *multicast) abortStalled(now int64) {
+	a := m.a
+	a.mu.Lock()
+	blocks := m.messages.Load() > 1 || a.dests.selective > 0
+	a.mu.Unlock()
+	a.eachUpload(&m.uploads, func(u links.Upload) {
+		if blocks {
+			u.AbortIfStalled(now, a.StallTimeout)
+		}
+	})
+}
+
+// releaseBlocked frees the links of services from large replies that the client does not take. Its
+// next ones are released at once for a while, or each would block the service as long.
+func (r *replies) releaseBlocked(now int64) {
+	r.a.eachUpload(&r.uploads, func(u links.Upload) {
+		was := r.blockedUntil.Swap(now + r.a.StallTimeout) // the link goes on inside the call
+		if !u.ReleaseIfBlocked(now, r.a.StallTimeout) {
+			r.blockedUntil.Store(was)
+		}
+	})
+}
+
+// uploads are messages that were incomplete when they came. They are guarded by the lock of the address.
+type uploads = map[*links.Receiver]links.Upload
+
+// eachUpload calls f under the lock of each one's connection, and forgets those that have ended.
+func (a *Address) eachUpload(all *uploads, f func(links.Upload)) {
+	a.mu.Lock()
+	list := slices.Collect(maps.Values(*all))
+	a.mu.Unlock()
+	for _, u := range list {
+		locked(u.From, func(*transport.Conn) {
+			f(u)
+			a.mu.Lock()
+			defer a.mu.Unlock()
+			if (*all)[u.From] == u && !u.Active() {
+				delete(*all, u.From)
+			}
+		})
+	}
+}

@@ -1,0 +1,81 @@
+package guarantees
+
+import (
+	"slices"
+	"time"
+
+	"sluice/amqp/messaging"
+	"sluice/router/control/config"
+)
+
+const (
+	brokerID     = "broker"
+	brokerCredit = 250
+	// requeueDelay keeps a cycle of deliveries and releases from stopping fake time.
+	requeueDelay = 5 * time.Millisecond
+)
+
+// A broker has one unbounded FIFO queue. It delivers in the cell's settlement mode and
+// requeues whatever is not accepted.
+type broker struct {
+	*conn
+	queue []*message
+}
+
+func (r *run) startBroker(at site) {
+	b := &broker{conn: r.dial(brokerID, at, config.RoleRouteContainer)}
+	b.accept = func(l *link) {
+		if l.sending {
+			b.addConsumer(l)
+		} else {
+			b.addProducer(l)
+		}
+	}
+}
+
+func (b *broker) addProducer(l *link) {
+	l.onDelivery = func(d delivery) {
+		d.stored = true
+		b.queue = append(b.queue, d.message)
+		b.wake.Signal()
+		l.accept(d)
+	}
+	l.onChange = func() {
+		if l.credit() <= brokerCredit/2 {
+			l.grant(brokerCredit, false)
+		}
+	}
+}
+
+func (b *broker) addConsumer(l *link) {
+	l.next = func() *message {
+		if len(b.queue) == 0 {
+			return nil
+		}
+		m := b.queue[0]
+		b.queue, m.stored = b.queue[1:], false
+		return m
+	}
+	l.onOutcome = func(m *message, outcome messaging.StateKind) {
+		if outcome == messaging.StateAccepted {
+			return
+		}
+		if outcome != messaging.StateReleased {
+			m.retries++
+		}
+		m.stored = true
+		b.run.after(requeueDelay, func() {
+			at, _ := slices.BinarySearchFunc(b.queue, m, func(x, y *message) int { return x.number - y.number })
+			b.queue = slices.Insert(b.queue, at, m)
+			b.wake.Signal()
+		})
+	}
+	l.onChange = func() {
+		if l.ended {
+			for _, m := range l.unsettled {
+				l.onOutcome(m, messaging.StateModified)
+			}
+			clear(l.unsettled)
+		}
+	}
+}

@@ -1,0 +1,276 @@
+package guarantees
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+
+	"sluice/amqp"
+	"sluice/amqp/amqptest"
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
+	"sluice/router/control/config"
+)
+
+const (
+	maxFrame      = 16 << 10
+	sessionWindow = 1 << 30 // frames; link credit is the only limit that the peers set
+)
+
+// A conn is the AMQP connection of a client or the broker. Unlike raw.Conn it never blocks
+// its caller, and it accepts sessions and links. The run's lock guards it.
+type conn struct {
+	run      *run
+	name     string
+	socket   net.Conn
+	wake     *sync.Cond // wakes the writer
+	out      []byte
+	frame    int                 // negotiated max-frame-size
+	sessions map[uint16]*session // by channel, which is the same in both directions
+	links    []*link
+	accept   func(*link) // sets up a link that the router attaches; nil for clients
+	closing  bool        // our close is sent
+}
+
+type session struct {
+	conn         *conn
+	channel      uint16
+	nextIncoming amqp.TransferNumber
+	nextOutgoing amqp.TransferNumber
+	windowEnd    amqp.TransferNumber
+	nextDelivery amqp.DeliveryNumber
+	links        map[uint32]*link // by handle, which is the same in both directions
+}
+
+// dial opens a connection. It does not wait for the router's answer.
+func (r *run) dial(name string, at site, role config.Role) *conn {
+	socket, err := at.router.DialConn(role, at.rtt)
+	if err != nil {
+		r.Fatalf("%s cannot connect: %v", name, err)
+	}
+	c := &conn{run: r, name: name, socket: socket, wake: sync.NewCond(&r.mu), sessions: map[uint16]*session{}}
+	c.out = amqptest.Header(frames.ProtoAMQP)
+	c.send(0, &frames.Open{ContainerID: name, MaxFrameSize: maxFrame, ChannelMax: frames.DefaultChannelMax})
+	r.conns = append(r.conns, c)
+	go c.read()
+	go c.write()
+	return c
+}
+
+// attach opens a client connection with a single link.
+func (r *run) attach(at site, a *frames.Attach) *link {
+	return r.dial(a.Name, at, config.RoleNormal).begin(0, false).attach(a)
+}
+
+func (c *conn) begin(channel uint16, answer bool) *session {
+	s := &session{conn: c, channel: channel, links: map[uint32]*link{}}
+	c.sessions[channel] = s
+	c.send(channel, &frames.Begin{
+		RemoteChannel: channel, HasRemoteChannel: answer,
+		IncomingWindow: sessionWindow, OutgoingWindow: sessionWindow, HandleMax: frames.DefaultHandleMax,
+	})
+	return s
+}
+
+func (c *conn) send(channel uint16, f interface{ Append([]byte) []byte }) {
+	if !c.closing {
+		c.out = frames.AppendFrame(c.out, frames.TypeAMQP, channel, f)
+		c.wake.Signal()
+	}
+}
+
+// close sends a close frame. The socket stays open until the router closes it.
+func (c *conn) close() {
+	c.send(0, &frames.Close{})
+	c.closing = true
+}
+
+// abort closes the socket.
+func (c *conn) abort() {
+	c.closing = true
+	c.wake.Signal()
+	_ = c.socket.Close()
+	for _, l := range c.links {
+		l.end(nil)
+	}
+}
+
+func (c *conn) write() {
+	c.run.mu.Lock()
+	defer c.run.mu.Unlock()
+	var batch []byte
+	for {
+		for _, l := range c.links {
+			l.transmit()
+		}
+		if len(c.out) == 0 {
+			if c.closing {
+				return
+			}
+			c.wake.Wait()
+			continue
+		}
+		batch, c.out = c.out, batch[:0]
+		c.run.unlocked(func() { _, _ = c.socket.Write(batch) }) // the reader notices a closed socket
+	}
+}
+
+func (c *conn) read() {
+	defer c.run.locked(c.abort)
+	in := bufio.NewReaderSize(c.socket, 2*maxFrame)
+	for size := frames.HeaderSize; ; { // the protocol header comes first
+		if _, err := in.Discard(size); err != nil {
+			return
+		}
+		b, err := in.Peek(frames.HeaderSize)
+		if err != nil {
+			return
+		}
+		h, err := frames.ParseHeader(b)
+		if err != nil || h.Size > maxFrame {
+			c.run.Errorf("%s: bad frame header %x: %v", c.name, b, err)
+			return
+		}
+		size = int(h.Size)
+		if b, err = in.Peek(size); err != nil {
+			return
+		}
+		if body := b[h.BodyOffset():]; len(body) > 0 {
+			c.run.locked(func() { err = c.handle(h.Channel, body) })
+		}
+		if err != nil {
+			if err != io.EOF {
+				c.run.Errorf("%s: %v", c.name, err)
+			}
+			return
+		}
+	}
+}
+
+// decoded decodes a performative and passes it on with its payload.
+func decoded[F any, P interface {
+	*F
+	Decode([]byte) ([]byte, error)
+}](body []byte, handle func(P, []byte)) error {
+	f := P(new(F))
+	payload, err := f.Decode(body)
+	if err == nil {
+		handle(f, payload)
+	}
+	return err
+}
+
+// handle processes one frame. It returns io.EOF after a close.
+func (c *conn) handle(channel uint16, body []byte) error {
+	code, _, err := frames.PeekPerformative(body)
+	if err != nil {
+		return err
+	}
+	s := c.sessions[channel]
+	switch code {
+	case frames.PerformativeOpen:
+		return decoded(body, func(f *frames.Open, _ []byte) { c.frame = int(min(f.MaxFrameSize, maxFrame)) })
+	case frames.PerformativeBegin:
+		return decoded(body, func(f *frames.Begin, _ []byte) {
+			if !f.HasRemoteChannel {
+				s = c.begin(channel, true)
+			}
+			s.nextIncoming, s.windowEnd = f.NextOutgoingID, amqp.TransferNumber(f.IncomingWindow)
+		})
+	case frames.PerformativeClose:
+		answered := c.closing
+		err := decoded(body, func(f *frames.Close, _ []byte) {
+			for _, l := range c.links {
+				l.end(f.Error)
+			}
+			c.close()
+		})
+		if err == nil && answered {
+			return io.EOF
+		}
+		return err
+	}
+	if s == nil {
+		return fmt.Errorf("%v on channel %d, which has no session", code, channel)
+	}
+	return s.handle(code, body)
+}
+
+func (s *session) handle(code frames.Performative, body []byte) error {
+	switch code {
+	case frames.PerformativeAttach:
+		return decoded(body, s.attached)
+	case frames.PerformativeFlow:
+		return decoded(body, func(f *frames.Flow, _ []byte) {
+			s.windowEnd = f.NextIncomingID + amqp.TransferNumber(f.IncomingWindow)
+			if l := s.links[f.Handle]; f.HasHandle && l != nil {
+				l.handleFlow(f)
+			}
+			s.conn.wake.Signal()
+		})
+	case frames.PerformativeTransfer:
+		return decoded(body, func(f *frames.Transfer, payload []byte) {
+			s.nextIncoming++
+			if l := s.links[f.Handle]; l != nil {
+				l.handleTransfer(f, payload)
+			}
+		})
+	case frames.PerformativeDisposition:
+		return decoded(body, func(f *frames.Disposition, _ []byte) {
+			for _, l := range s.links {
+				l.handleDisposition(f)
+			}
+		})
+	case frames.PerformativeDetach:
+		return decoded(body, func(f *frames.Detach, _ []byte) {
+			if l := s.links[f.Handle]; l != nil {
+				s.conn.send(s.channel, &frames.Detach{Handle: f.Handle, Closed: f.Closed})
+				delete(s.links, f.Handle)
+				l.end(f.Error)
+			}
+		})
+	case frames.PerformativeEnd:
+		return decoded(body, func(f *frames.End, _ []byte) {
+			s.conn.send(s.channel, &frames.End{})
+			for _, l := range s.links {
+				l.end(f.Error)
+			}
+		})
+	}
+	return fmt.Errorf("unexpected %v", code)
+}
+
+func (s *session) attach(a *frames.Attach) *link {
+	l := &link{
+		run: s.conn.run, conn: s.conn, session: s, handle: a.Handle,
+		sending: a.Role == amqp.RoleSender, unsettled: map[amqp.DeliveryNumber]*message{},
+	}
+	s.links[a.Handle] = l
+	s.conn.links = append(s.conn.links, l)
+	s.conn.send(s.channel, a)
+	return l
+}
+
+func (s *session) attached(f *frames.Attach, _ []byte) {
+	l := s.links[f.Handle]
+	if l == nil {
+		answer := amqptest.Sending(f.Name, f.Handle, "")
+		if f.Role == amqp.RoleSender {
+			answer = amqptest.Receiving(f.Name, f.Handle, "")
+		}
+		answer.Source, answer.Target = f.Source, f.Target
+		l = s.attach(answer)
+		s.conn.accept(l)
+	}
+	l.attached, l.source = true, f.Source
+	if !l.sending {
+		l.count, l.limit = f.InitialDeliveryCount, f.InitialDeliveryCount
+	}
+	l.changed()
+}
+
+func (s *session) accept(id amqp.DeliveryNumber) {
+	s.conn.send(s.channel, &frames.Disposition{Role: amqp.RoleReceiver, First: id, Last: id, Settled: true, State: messaging.Accepted})
+}

@@ -1,0 +1,36 @@
+package guarantees
+
+import (
+	"flag"
+	pathpkg "path"
+	"strings"
+	"testing"
+)
+
+var runKnown = flag.Bool("known", false, "also run the cells that are listed as known failures")
+
+// knownFailures lists cells that fail because of a fault in the router. A * in a name
+// stands for every value of that dimension. Remove an entry together with its fault.
+var knownFailures = []struct {
+	reason string
+	cells  []string
+}{
+	{"a graceful shutdown cuts routed links without waiting for their deliveries", []string{
+		"SenderRouterShutdown/link-route/*/unsettled/100ms",
+	}},
+}
+
+func skipKnownFailure(t *testing.T) {
+	_, name, _ := strings.Cut(t.Name(), "/")
+	for _, known := range knownFailures {
+		for _, pattern := range known.cells {
+			match, err := pathpkg.Match(pattern, name)
+			if err != nil {
+				t.Fatalf("known failure %q: %v", pattern, err)
+			}
+			if match && !*runKnown {
+				t.Skip("known failure:", known.reason)
+			}
+		}
+	}
+}

@@ -1,0 +1,203 @@
+package guarantees
+
+import (
+	"encoding/binary"
+
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
+)
+
+// A link is the protocol state of one link. Its callbacks run under the run's lock.
+type link struct {
+	run     *run
+	conn    *conn
+	session *session
+	handle  uint32
+	sending bool
+	source  *messaging.Source // from the router's attach
+
+	attached, ended bool
+	count, limit    amqp.SequenceNo // delivery-count, and the count at which credit runs out
+	drain           bool
+	offset          int    // bytes transferred of the current delivery
+	onChange        func() // optional: the link attached or ended, or its credit changed
+
+	// For sending.
+	next      func() *message // returns nil if there is nothing to send
+	onSent    func(*message)  // optional
+	onOutcome func(*message, messaging.StateKind)
+	current   *message
+	stallAt   int // if not 0, the offset at which transmission stops
+	unsettled map[amqp.DeliveryNumber]*message
+
+	// For receiving.
+	onDelivery func(delivery)
+	incoming   *delivery
+	tail       uint64 // the last eight bytes received
+}
+
+type delivery struct {
+	*message
+	id      amqp.DeliveryNumber
+	settled bool
+}
+
+func (l *link) credit() int { return max(0, int(l.limit.Sub(l.count))) }
+func (l *link) open() bool  { return l.attached && !l.ended && !l.conn.closing }
+
+func (l *link) changed() {
+	if l.onChange != nil {
+		l.onChange()
+	}
+}
+
+// close detaches a client's link and closes its connection.
+func (l *link) close() {
+	if !l.ended {
+		l.conn.send(l.session.channel, &frames.Detach{Handle: l.handle, Closed: true})
+	}
+	l.conn.close()
+}
+
+func (l *link) end(cause *amqp.Error) {
+	if l.ended {
+		return
+	}
+	l.ended = true
+	if !l.conn.closing && l.conn.accept == nil {
+		l.run.logf("the router ended the link of %s: %v", l.conn.name, cause)
+	}
+	l.changed()
+}
+
+// grant sets the credit of a receiving link.
+func (l *link) grant(credit int, drain bool) {
+	l.limit, l.drain = l.count+amqp.SequenceNo(credit), drain
+	l.sendFlow()
+}
+
+func (l *link) sendFlow() {
+	if !l.open() {
+		return
+	}
+	s := l.session
+	l.conn.send(s.channel, &frames.Flow{
+		NextIncomingID: s.nextIncoming, HasNextIncomingID: true, IncomingWindow: sessionWindow,
+		NextOutgoingID: s.nextOutgoing, OutgoingWindow: sessionWindow,
+		Handle: l.handle, HasHandle: true, DeliveryCount: l.count, HasDeliveryCount: true,
+		LinkCredit: uint32(l.credit()), HasLinkCredit: true, Drain: l.drain,
+	})
+}
+
+func (l *link) handleFlow(f *frames.Flow) {
+	if l.sending {
+		limit := f.DeliveryCount + amqp.SequenceNo(f.LinkCredit)
+		if limit.Less(l.limit) && l.open() {
+			l.run.violation("credit limit lowered", "%s, from %d to %d", l.conn.name, l.limit, limit)
+		}
+		l.limit, l.drain = limit, f.Drain
+	} else if f.HasDeliveryCount {
+		l.count = f.DeliveryCount
+	}
+	if f.Echo {
+		l.sendFlow()
+	}
+	l.changed()
+}
+
+// transmit encodes one batch of transfers, within credit and the session window.
+func (l *link) transmit() {
+	c, s := l.conn, l.session
+	for l.sending && l.open() && len(c.out) < 4*maxFrame && int32(s.windowEnd-s.nextOutgoing) > 0 {
+		t := frames.Transfer{Handle: l.handle}
+		if l.current == nil && !l.startDelivery(&t) || l.stallAt > 0 && l.offset >= l.stallAt {
+			return
+		}
+		m := l.current
+		t.More = true
+		n := min(m.length()-l.offset, c.frame-frames.TransferOverhead(&t))
+		t.More = l.offset+n < m.length()
+		c.out = m.appendRange(frames.AppendTransferFrame(c.out, s.channel, &t, n), l.offset, n)
+		s.nextOutgoing++
+		l.offset += n
+		if !t.More {
+			l.current, l.offset = nil, 0
+			if l.onSent != nil {
+				l.onSent(m)
+			}
+		}
+	}
+}
+
+// startDelivery fills in the first transfer of the next message. If there is none, it
+// answers a pending drain.
+func (l *link) startDelivery(t *frames.Transfer) bool {
+	if l.credit() == 0 {
+		return false
+	}
+	if l.current = l.next(); l.current == nil {
+		if l.drain {
+			l.count = l.limit
+			l.sendFlow()
+		}
+		return false
+	}
+	t.DeliveryID, t.HasDeliveryID = l.session.nextDelivery, true
+	t.DeliveryTag, t.HasDeliveryTag = binary.BigEndian.AppendUint32(nil, uint32(t.DeliveryID)), true
+	t.Settled, t.HasSettled, t.HasMessageFormat = l.run.presettled, true, true
+	if !t.Settled {
+		l.unsettled[t.DeliveryID] = l.current
+	}
+	l.session.nextDelivery++
+	l.count++
+	return true
+}
+
+func (l *link) handleDisposition(f *frames.Disposition) {
+	if f.Role != amqp.RoleReceiver || !f.Settled {
+		return
+	}
+	for id := f.First; id <= f.Last && id < l.session.nextDelivery; id++ {
+		if m := l.unsettled[id]; m != nil {
+			delete(l.unsettled, id)
+			l.onOutcome(m, f.State.Kind)
+		} else if l.conn.accept == nil && !l.run.presettled {
+			l.run.violation("settled twice", "delivery %d of %s", id, l.conn.name)
+		}
+	}
+}
+
+func (l *link) handleTransfer(t *frames.Transfer, payload []byte) {
+	if l.incoming == nil {
+		if l.credit() == 0 {
+			l.run.violation("transfer without credit", "to %s, limit %d", l.conn.name, l.limit)
+		}
+		l.count++
+		l.incoming, l.offset = &delivery{id: t.DeliveryID}, 0
+	}
+	d := l.incoming
+	d.settled = d.settled || t.Settled
+	l.offset += len(payload)
+	for _, b := range payload[max(0, len(payload)-8):] {
+		l.tail = l.tail<<8 | uint64(b)
+	}
+	if t.More && !t.Aborted {
+		return
+	}
+	l.incoming = nil
+	if !t.Aborted {
+		if d.message = l.run.lookup(l.tail); d.message == nil || l.offset < d.size {
+			l.run.violation("corrupt message", "%d bytes ending in %#x at %s", l.offset, l.tail, l.conn.name)
+		} else {
+			l.onDelivery(*d)
+		}
+	}
+	l.changed()
+}
+
+func (l *link) accept(d delivery) {
+	if !d.settled && l.open() {
+		l.session.accept(d.id)
+	}
+}

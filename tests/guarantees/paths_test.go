@@ -1,0 +1,102 @@
+package guarantees
+
+import (
+	"strings"
+	"time"
+
+	"sluice/router/control/config"
+	"sluice/tests/harness/bubble"
+)
+
+// The addresses of the scenarios.
+const (
+	jobs   = "jobs"   // balanced; passes through the broker on paths that have one
+	topic  = "topic"  // multicast
+	orders = "orders" // balanced, with fallback
+)
+
+// A path is a line of routers from the near end, where most senders are, to the far end.
+type path struct {
+	name    string
+	routers []string // IDs; those of edge routers start with E
+	// broker, if set, configures the routers for a broker, which connects to the second one.
+	broker func(*bubble.Options)
+}
+
+var paths = []path{
+	{name: "one-router", routers: []string{"A"}},
+	{name: "interiors", routers: []string{"A", "B", "C"}},
+	{name: "edge-up", routers: []string{"E", "A"}},
+	{name: "edge-down", routers: []string{"A", "E"}},
+	{name: "edge-to-edge", routers: []string{"E1", "A", "B", "E2"}},
+	{name: "auto-link", routers: []string{"A", "B", "C"}, broker: func(o *bubble.Options) {
+		o.Addresses[0].Waypoint, o.Addresses[0].EgressPhase = true, 1
+		o.AutoLinks = []config.AutoLink{
+			{Address: jobs, ContainerID: brokerID},
+			{Address: jobs, ContainerID: brokerID, In: true, Phase: 1},
+		}
+	}},
+	{name: "link-route", routers: []string{"A", "B", "C"}, broker: func(o *bubble.Options) {
+		o.Addresses = o.Addresses[1:]
+		o.LinkRoutes = []config.LinkRoute{
+			{Prefix: jobs, Direction: "in", ContainerID: brokerID},
+			{Prefix: jobs, Direction: "out", ContainerID: brokerID},
+		}
+	}},
+}
+
+// A site is where a client connects, and the round-trip time of a sender's connection.
+type site struct {
+	router *bubble.Router
+	rtt    time.Duration
+}
+
+var defaultLimits = config.Default("test").Listeners[0].Limits
+
+func (p path) options() bubble.Options {
+	balanced, multicast, fallback := config.DefaultAddress(), config.DefaultAddress(), config.DefaultAddress()
+	balanced.Prefix = jobs
+	multicast.Prefix, multicast.Distribution = topic, config.Multicast
+	fallback.Prefix, fallback.Fallback = orders, true
+	o := bubble.Options{Limits: defaultLimits, Addresses: []config.Address{balanced, multicast, fallback}}
+	o.Limits.IdleTimeout = 0 // the clients send no heartbeats
+	if p.broker != nil {
+		p.broker(&o)
+	}
+	return o
+}
+
+// startRouters builds the path. The cell's RTT is that from end to end, divided evenly
+// among the hops. With one router it applies to the senders at the near end.
+func (r *run) startRouters() {
+	ids, o := r.path.routers, r.path.options()
+	if len(ids) == 1 {
+		r.routers = append(r.routers, bubble.New(r.T, o))
+		r.near, r.far = site{r.routers[0], r.rtt}, site{router: r.routers[0]}
+		return
+	}
+	isEdge := func(i int) bool { return strings.HasPrefix(ids[i], "E") }
+	mesh := bubble.NewMesh(r.T, o)
+	mesh.SetRTT(r.rtt / time.Duration(len(ids)-1))
+	for i, id := range ids {
+		add := mesh.Add
+		if isEdge(i) {
+			add = mesh.AddEdge
+		}
+		r.routers = append(r.routers, add(o, id))
+		switch {
+		case i == 0:
+		case isEdge(i):
+			r.routers[i].Join(r.routers[i-1])
+		case isEdge(i - 1):
+			r.routers[i-1].Join(r.routers[i])
+		default:
+			mesh.Join(ids[i-1], id, 1)
+		}
+	}
+	r.near, r.far = site{router: r.routers[0]}, site{router: r.routers[len(ids)-1]}
+	if r.path.broker != nil {
+		r.locked(func() { r.startBroker(site{router: r.routers[1]}) })
+	}
+	mesh.Settle()
+}

@@ -238,6 +238,9 @@ func (o *Outlet) awaitStream() bool {
 		h = o.streamHop
 	}
 	most := h.mostStreams(o.nth)
+	if l := o.link; l != nil && l.hop != nil {
+		most = max(most, int32(l.way.most/2)) // for many clients, each bounded where its messages entered the network
+	}
 	// On an idle link, a stream would overtake those that wait for a new one.
 	waits := func() bool { return o.flowing.Load() >= most || o.Attaching() && h.hasIdleStream() }
 	if !waits() {

@@ -15,11 +15,12 @@ func replies(r *run) {
 	r.await(timeout, "dynamic addresses", func() bool { return idle.source != nil && active.source != nil })
 	r.sleep(propagation)
 	service := r.readySender(r.near, "")
+	service.sendWith(1, raw.To(active.source.Address)) // a service with only one client waits for it
 	for range rounds {
 		service.sendWith(bySize(r, 1000, 5), raw.To(idle.source.Address))
 		service.sendWith(1, raw.To(active.source.Address))
 	}
-	r.awaitReceived(timeout, rounds, active)
+	r.awaitReceived(timeout, 1+rounds, active)
 	r.checkOrder(active)
 }
 

@@ -10,9 +10,17 @@ import (
 
 // A Meter derives the credit of an incoming link from what the receivers of its address ask for.
 type Meter interface {
-	// Window returns the credit that the link should have. Unless exact, that is a minimum, and the
-	// link grants as it would to a client. It is called under the lock of the link's connection.
-	Window(Offer) (credit int, exact bool)
+	// Window is called under the lock of the link's connection.
+	Window(Offer) Window
+}
+
+// A Window is the credit that a metered link should have.
+type Window struct {
+	Credit int
+	// Exact makes Credit a limit. Otherwise it is a minimum, and the link grants as it would to a client.
+	Exact bool
+	// Reclaim has the link get back all credit first.
+	Reclaim bool
 }
 
 // An Offer is the state of a metered link.
@@ -21,6 +29,8 @@ type Offer struct {
 	Available int   // messages that wait at the peer; 0 while the link cannot grant
 	Priority  uint8 // the highest of those
 	Shared    bool  // the peer has other destinations, and takes messages back
+	Stored    bool  // see Report
+	Paused    bool  // the link cannot grant now
 	RTT       int64 // nanoseconds; 0 if unknown
 }
 
@@ -85,30 +95,37 @@ func (r *Receiver) grantMetered() {
 	if r.current.d != nil && r.current.state == messageOpen {
 		arriving++
 	}
-	offer := Offer{Credit: int(r.Credit()) + arriving, Priority: m.report.Priority, Shared: m.report.Shared, RTT: m.rtt}
+	offer := Offer{Credit: int(r.Credit()) + arriving, Priority: m.report.Priority, Shared: m.report.Shared, Stored: m.report.Stored, Paused: paused, RTT: m.rtt}
 	if !paused {
 		offer.Available = int(max(m.report.Until.Sub(r.credit.DeliveryCount), 0))
 	}
-	n, exact := m.Window(offer)
+	w := m.Window(offer)
 	if r.stop != mayGoOn {
 		return
 	}
-	if !exact && r.topUpDue() {
+	if !w.Exact && (r.topUpDue() || r.draining || r.forward.GateFor(r) == GateClosed) {
 		r.grantCapacity()
 		r.wants.Store(true)
 	}
 	limit := int64(max(r.budgets.Capacity, r.budgets.MostCapacity))
-	window := min(int64(n-arriving), r.fit(limit), r.byteRoom())
+	window := min(int64(w.Credit-arriving), r.fit(limit), r.byteRoom())
 	if !r.peer.MeshCredit {
 		window = min(window, limit-r.open.Load())
 	}
 	switch left := r.credit.Left(); {
+	case w.Reclaim && left > 0:
+		r.reclaim()
+		if r.revocable() {
+			r.post(r.Conn(), postCredit) // no answer will come, after which the link would grant
+		}
+	case r.draining && left > 0: // until the peer has answered
 	case window > left && 4*(window-left) >= left && !paused:
+		r.setDraining(false)
 		r.raise(window - left)
-	case !exact || r.peer.Dispatch != nil:
+	case !w.Exact || !r.peer.Router || r.peer.Dispatch != nil:
 	case left > 0 && r.forward.GateFor(r) == GateClosed:
 		r.reduce(0)
-	case left > 2*r.fit(limit)+1, offer.Shared && left > 2*int64(n)+spareCredit:
+	case left > 2*r.fit(limit)+1, offer.Shared && left > 2*int64(w.Credit)+spareCredit:
 		r.reduce(max(window, 0))
 	}
 }

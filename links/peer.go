@@ -49,6 +49,13 @@ func ClientPeer(id string, believe Believe, annotate Annotate) *Peer {
 	return &Peer{Self: routerName(id), Believe: believe, Annotate: annotate}
 }
 
+// Queue returns p, a broker, as the peer of one link from one of its queues. Such a link is metered.
+func (p *Peer) Queue() *Peer {
+	q := *p
+	q.Broker, q.Side = true, new(Side)
+	return &q
+}
+
 // ServicePeer is a service of this process, which other routers do not hear of.
 func ServicePeer(id string) *Peer {
 	return &Peer{Self: routerName(id), Private: true}

@@ -17,20 +17,24 @@ type Report struct {
 	Priority uint8
 	// Shared says that the address has other destinations, which could take them instead.
 	Shared bool
+	// Stored says that the messages are still at a broker, so that none should be asked for ahead.
+	Stored bool
 }
 
 // Keys in the properties of a flow.
 const (
 	propPriority = "sluice.priority" // uint
 	propShared   = "sluice.shared"   // boolean
+	propStored   = "sluice.stored"   // boolean
 )
 
 func (p *Report) encode(f *frames.Flow) {
 	f.HasAvailable, f.Available = true, uint32(max(p.Until.Sub(f.DeliveryCount), 0))
-	b, mark := encoding.BeginMap(make([]byte, 0, 48))
+	b, mark := encoding.BeginMap(make([]byte, 0, 64))
 	b = encoding.AppendUint(encoding.AppendSymbol(b, propPriority), uint32(p.Priority))
 	b = encoding.AppendBool(encoding.AppendSymbol(b, propShared), p.Shared)
-	f.Properties = encoding.EndMap(b, mark, 4)
+	b = encoding.AppendBool(encoding.AppendSymbol(b, propStored), p.Stored)
+	f.Properties = encoding.EndMap(b, mark, 6)
 }
 
 // decodeReport reads a flow. It skips unknown properties, and stops at a malformed one.
@@ -50,6 +54,8 @@ func decodeReport(f *frames.Flow) Report {
 			p.Priority = uint8(min(v, 9))
 		case propShared:
 			p.Shared, err = body.Bool()
+		case propStored:
+			p.Stored, err = body.Bool()
 		default:
 			err = body.Skip()
 		}

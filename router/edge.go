@@ -12,7 +12,6 @@ import (
 	"sluice/router/control/edge"
 	"sluice/router/control/logging"
 	"sluice/router/edges"
-	"sluice/router/exchange"
 	"sluice/router/uplink"
 )
 
@@ -22,8 +21,6 @@ func (r *Router) joinEdge() {
 	log := r.logs.Logger(logging.RouterCore)
 	switch r.cfg.Router.Mode {
 	case config.EdgeMode:
-		r.exchange = exchange.New(r.cfg.Router.ID, r.shared.Table) // for its timers
-		r.shared.Table.Exchange = r.exchange
 		r.uplinks = uplink.NewShared(r.shared)
 		r.shared.Client = r.uplinks.Client
 		r.shared.Routes.Beyond, r.shared.Routes.Announce = r.uplinks, r.uplinks.Route

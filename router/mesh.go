@@ -25,10 +25,11 @@ const (
 // joinMesh prepares an interior router for others.
 func (r *Router) joinMesh() error {
 	c := &r.cfg.Router
+	r.exchange = exchange.New(c.ID, r.shared.Table)
 	if c.Mode != config.Interior {
+		r.shared.Table.Exchange = r.exchange // for its timers
 		return nil
 	}
-	r.exchange = exchange.New(c.ID, r.shared.Table)
 	r.shared.Inside = r.exchange.Inside
 	n, err := network.New(network.Config{
 		Exchange: r.exchange,

@@ -256,9 +256,7 @@ func (r *Router) Run(ctx context.Context) error {
 	if r.network != nil {
 		wg.Go(func() { r.network.Run(serving) })
 	}
-	if r.exchange != nil {
-		wg.Go(func() { r.exchange.Run(serving) })
-	}
+	wg.Go(func() { r.exchange.Run(serving) })
 	if r.agent != nil {
 		wg.Go(func() { r.agent.Run(serving) })
 	}

@@ -8,6 +8,9 @@ import (
 // Demand asks other routers for credit for the messages of an address that wait
 // here. It is guarded by the lock of the address.
 type Demand struct {
+	// Stored is as in Need.
+	Stored bool
+
 	ledgers []*LedgerThere
 
 	waiting  int32  // messages that wait here and may go to other routers
@@ -162,7 +165,7 @@ func (d *Demand) look(now int64) {
 		if g.standing == away {
 			continue
 		}
-		if left := d.concerns(g, left); g.news == quiet && (left == 0 || g.told > 0) && g.isOutdated(left, d.waiting+d.expected, d.priority) {
+		if left := d.concerns(g, left); g.news == quiet && (left == 0 || g.told > 0) && g.isOutdated(left, d.waiting+d.expected, d.priority, d.Stored) {
 			d.note(g, outdated)
 		}
 		if g.told > 0 || g.news != quiet {
@@ -335,7 +338,7 @@ func (d *Demand) Tell(now int64, f func(*Router, Need)) {
 	all := d.left()
 	for _, g := range d.ledgers {
 		left := d.concerns(g, all)
-		if g.news == doubtful && !g.isOutdated(left, d.waiting+d.expected, d.priority) {
+		if g.news == doubtful && !g.isOutdated(left, d.waiting+d.expected, d.priority, d.Stored) {
 			d.note(g, sufficient)
 		}
 		if g.news == quiet {
@@ -347,13 +350,13 @@ func (d *Demand) Tell(now int64, f func(*Router, Need)) {
 		}
 		d.next = Sooner(d.next, g.repeat.at)
 		g.serial++
-		g.told, g.toldPriority, g.toldIdle = left, d.priority, 0
+		g.told, g.toldPriority, g.toldIdle, g.toldStored = left, d.priority, 0, d.Stored
 		if left == 0 {
 			g.toldIdle = g.Credit()
 		}
 		f(g.router, Need{
 			Ledger: g.number, Serial: g.serial, Granted: g.granted, Used: g.used, Returned: g.returned,
-			Waiting: uint32(left), Priority: d.priority,
+			Waiting: uint32(left), Priority: d.priority, Stored: d.Stored,
 		})
 		if g.standing == away {
 			g.repeat.end() // nobody there may know the address any more

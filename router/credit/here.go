@@ -15,6 +15,7 @@ type ledgerHere struct {
 	guests   int32  // messages that wait here
 	at       int32  // in the heap, -1 if it is not there
 	priority uint8
+	stored   bool // see Need
 
 	presence  presence
 	reply     reply

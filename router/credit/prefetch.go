@@ -1,5 +1,7 @@
 package credit
 
+import "slices"
+
 // A Prefetch is A of the package comment for one link of an edge connection, which carries its
 // credit in flow frames instead of records.
 type Prefetch struct{ speed speed }
@@ -22,4 +24,9 @@ func (s *Supply) Expected() (n int, priority uint8, rtt int64) {
 		}
 	}
 	return n, priority, rtt
+}
+
+// Stored tells whether other routers have messages for the receivers here only from brokers.
+func (s *Supply) Stored() bool {
+	return len(s.ledgers) > 0 && !slices.ContainsFunc(s.ledgers, func(a *ledgerHere) bool { return !a.stored })
 }

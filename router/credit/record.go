@@ -15,6 +15,8 @@ type Need struct {
 	Granted, Used, Returned uint32
 	Waiting                 uint32
 	Priority                uint8 // the highest of those that wait
+	// Stored says that the messages are still at a broker, so that none should be granted ahead.
+	Stored bool
 }
 
 // A Grant says how many messages a router may send.
@@ -58,8 +60,12 @@ func (l *Letter) Append(b []byte) []byte {
 		b, mark = encoding.BeginList(b)
 		b = encoding.AppendString(b, r.Key)
 		if n := r.Need; n != nil {
+			waiting := n.Waiting
+			if n.Stored && waiting > 0 {
+				waiting |= storedBit
+			}
 			b = encoding.AppendUlong(b, n.Ledger)
-			for _, v := range [...]uint32{n.Serial, n.Granted, n.Used, n.Returned, n.Waiting, uint32(n.Priority)} {
+			for _, v := range [...]uint32{n.Serial, n.Granted, n.Used, n.Returned, waiting, uint32(n.Priority)} {
 				b = encoding.AppendUint(b, v)
 			}
 			b = encoding.EndList(b, mark, needFields)
@@ -76,6 +82,10 @@ func (l *Letter) Append(b []byte) []byte {
 }
 
 const needFields, grantFields = 8, 5
+
+// storedBit carries Need.Stored in the number of waiting messages. A router that does not know it sees
+// an endless backlog, and grants as usual.
+const storedBit = 1 << 30
 
 // DecodeLetter reads a letter.
 func DecodeLetter(b []byte) (l Letter, err error) {
@@ -131,6 +141,9 @@ func decodeRecord(d *encoding.Decoder) (r Record, err error) {
 		var priority uint32
 		err = uints(&n.Serial, &n.Granted, &n.Used, &n.Returned, &n.Waiting, &priority)
 		n.Priority = uint8(min(priority, 9))
+		if n.Stored = n.Waiting&storedBit != 0 && n.Waiting != storedBit; n.Stored {
+			n.Waiting &^= storedBit
+		}
 		r.Need = n
 	case grantFields:
 		g := &Grant{Ledger: ledger}

@@ -119,6 +119,9 @@ func (s *Supply) Need(now int64, r *Router, n Need) {
 		}
 		a.recall.end()
 		a.serial, a.priority = n.Serial, n.Priority
+		if n.Waiting > 0 {
+			a.stored = n.Stored
+		}
 		// What it has not heard of yet serves the same messages.
 		a.want = uint32(max(int64(n.Waiting)-int64(int32(a.granted-n.Granted)), 0))
 		if a.idle = 0; n.Waiting == 0 {
@@ -271,11 +274,16 @@ func (s *Supply) Grant(now int64, free int, claim Claim) {
 	if s.heap.first() == nil && s.idle == 0 {
 		return
 	}
-	room := free + s.ahead(now, free) - s.out - s.guests
+	ahead := s.ahead(now, free)
+	room := free + ahead - s.out - s.guests
 	fits := max(mostBytes/max(int(s.size), 1), 1) - s.out
 	for a := s.heap.first(); a != nil && min(room, fits) > 0; a = s.heap.first() {
 		if claim.Waits && (claim.Priority > a.priority || claim.Priority == a.priority && claim.Turn < a.turn) {
 			break
+		}
+		if a.stored && ahead > 0 {
+			room, ahead = max(room-ahead, 0), 0
+			continue
 		}
 		n := 1
 		if len(s.heap) == 1 && !claim.Waits {

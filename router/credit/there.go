@@ -14,6 +14,7 @@ type LedgerThere struct {
 	told         int32 // how many messages the router believes to wait here
 	toldIdle     int32 // the idle credit that it knows of
 	toldPriority uint8
+	toldStored   bool
 
 	news     news
 	standing standing
@@ -47,11 +48,11 @@ func (g *LedgerThere) Unuse(n int) { g.used -= uint32(n) }
 
 // isOutdated tells whether what the router believes of the messages here is wrong by
 // so much that it had better know.
-func (g *LedgerThere) isOutdated(left, expected int32, priority uint8) bool {
+func (g *LedgerThere) isOutdated(left, expected int32, priority uint8, stored bool) bool {
 	if left == 0 {
 		return g.told > 0 && expected == 0 || g.Credit() > 2*expected && g.Credit()-expected > g.toldIdle
 	}
-	return g.told <= 0 || left > 2*g.told || priority != g.toldPriority
+	return g.told <= 0 || left > 2*g.told || priority != g.toldPriority || stored != g.toldStored
 }
 
 // busy tells whether the router has to hear something, or has been sent messages or given

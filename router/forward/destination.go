@@ -88,7 +88,7 @@ func (s *Destination) credit() int32 {
 func (s *Destination) spent(l *lane, d *links.Delivery) bool {
 	switch {
 	case s.partner != nil:
-		return s.ledger.Credit() <= 0 && !s.address.share.trusts(d)
+		return s.ledger.Credit() <= 0 && !s.address.share.trusts(l, d)
 	case !s.takesCredit:
 		return false
 	case s.limit.Sub(s.bound) <= 0:
@@ -172,6 +172,9 @@ func (s *Destination) Grant(by *transport.Conn, limit amqp.SequenceNo) {
 	a := s.address
 	a.mu.Lock()
 	n := limit.Sub(s.limit)
+	if n < 0 {
+		a.metering.creditFell()
+	}
 	s.setCredit(limit, s.bound)
 	s.drains = false
 	a.share.credited(s, n, by)

@@ -188,6 +188,7 @@ func (a *Address) remove(s *Destination) {
 	a.dests.remove(s)
 	a.sides.count(s, -1)
 	a.metering.removeProxy(s)
+	a.metering.creditFell()
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
 }
 

@@ -24,6 +24,7 @@
 //	sharing.go      credit that other sluice routers have here, and this one has there
 //	side.go         receivers and senders at either end of an edge connection
 //	metering.go     credit over edge connections; source.go is one incoming link of those
+//	queue.go        auto-links from brokers, which are metered likewise
 //	fallback.go     the twin whose receivers get what nobody else takes
 //	spread.go       bindings, by which other addresses get copies
 //	replies.go      replies of services, so that no client holds up the others

@@ -44,7 +44,9 @@ func (s *Destination) Drain(deliveryCount amqp.SequenceNo) (done bool) {
 		}
 		return false
 	}
-	s.drains = false
+	if s.drains = false; s.credit() > 0 {
+		a.metering.creditFell()
+	}
 	s.setCredit(s.limit, s.limit)
 	return true
 }
@@ -61,7 +63,7 @@ func (s *Destination) drainDeadline() (deadline int64) {
 	for _, from := range a.metering.sources() {
 		switch {
 		case !from.request.may(s):
-		case !from.link.Peer().MeshCredit:
+		case from.queue == nil && !from.link.Peer().MeshCredit:
 			deadline = max(deadline, s.drainAt+silentTimeout(from.RTT))
 		case from.Available > 0:
 			deadline = max(deadline, s.drainAt+answerTimeout(from.RTT))

@@ -151,7 +151,9 @@ func (m *metering) report(by *transport.Conn) {
 	for _, s := range m.active {
 		all.add(s.peer, s.Available, s.Priority)
 	}
+	stored := m.fromBrokers()
 	if a.share.supplies() {
+		stored = stored || a.share.supply.Stored()
 		n, priority, _ := a.share.supply.Expected()
 		all.add(nil, n, priority)
 	}
@@ -165,14 +167,14 @@ func (m *metering) report(by *transport.Conn) {
 		}
 		known, left, shared := int(p.reported.Until.Sub(s.bound)), int(s.left()), len(a.dests.list) > 1
 		switch {
-		case shared != p.reported.Shared:
+		case shared != p.reported.Shared, stored != p.reported.Stored && n > 0:
 		case n == 0 && known > 0 && left > 0:
 		case known < 0 && s.Attaching(): // a drain there has to wait for the stream
 		case n > left && (2*known < n || priority != p.reported.Priority):
 		default:
 			continue
 		}
-		p.reported = links.Report{Until: s.bound + amqp.SequenceNo(n), Priority: priority, Shared: shared}
+		p.reported = links.Report{Until: s.bound + amqp.SequenceNo(n), Priority: priority, Shared: shared, Stored: stored}
 		s.Link().Report(p.reported, by)
 	}
 }

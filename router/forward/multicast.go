@@ -176,7 +176,7 @@ func (a *Address) Spread(bytes int64, by *transport.Conn) {
 	}
 	a.mu.Lock()
 	a.watermark(by)
-	a.mu.Unlock()
+	a.unlock(by)
 }
 
 // withBeyond adds the rest of the network to those who get a message for all,

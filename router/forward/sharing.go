@@ -121,7 +121,10 @@ func (x *sharing) awaitsReturn(l *lane, by *transport.Conn) bool {
 }
 
 // trusts tells whether d may go to another router without credit.
-func (x *sharing) trusts(d *links.Delivery) bool {
+func (x *sharing) trusts(l *lane, d *links.Delivery) bool {
+	if s := l.source; s != nil && s.Stored && s.Credit == 0 {
+		return false // the credit that it should have taken would fetch another message
+	}
 	return x != nil && x.demand != nil && d != nil && d.Complete() && d.Largest() <= credit.MostTrusted && !d.Returned() && x.demand.Trusts()
 }
 
@@ -210,6 +213,7 @@ func (x *sharing) speaks(by *transport.Conn) bool {
 	}
 	if d := x.demand; d != nil {
 		n, priority, reach := a.travelling()
+		d.Stored = a.metering.fromBrokers()
 		d.Waits(now(by), n, priority, reach)
 		speaks, next = d.Speaks(), credit.Sooner(next, d.Next())
 	}

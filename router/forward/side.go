@@ -92,9 +92,9 @@ func (a *Address) Need(r *links.Receiver) int64 {
 func (a *Address) GateFor(r *links.Receiver) links.Gate {
 	g := a.Gate()
 	switch {
-	case g == links.GateFull && r.Peer().Side != nil && a.Distribution == Multicast:
+	case g == links.GateFull && r.Peer().Router && a.Distribution == Multicast:
 		return links.GateOpen
-	case g == links.GateOpen && a.multicast.discovering() && r.Peer().Side == nil:
+	case g == links.GateOpen && a.multicast.discovering() && !r.Peer().Router:
 		return links.GateFull
 	case g == links.GateClosed:
 		if f := a.fallsBack(r); f != nil {

@@ -18,9 +18,10 @@ import (
 // turns like waiting messages and reserves credit.
 type source struct {
 	links.Offer
-	a    *Address
-	link *links.Receiver
-	peer *edgePeer
+	a     *Address
+	link  *links.Receiver
+	peer  *edgePeer
+	queue *queue // nil for a router
 
 	exact    bool // the window is a limit, and not just a minimum
 	active   bool // among metering.active
@@ -68,12 +69,15 @@ const (
 // addSource meters a link that has joined the address, if its peer is of that kind.
 func (a *Address) addSource(r *links.Receiver) {
 	p := r.Peer()
-	if p.Side == nil || !p.ByNeed && !p.MeshCredit || a.multicast != nil {
+	if p.Side == nil || !p.Broker && (!p.ByNeed && !p.MeshCredit || a.multicast != nil) {
 		return
 	}
 	if peer := a.peerOf(p.Side); peer.source == nil {
 		s := &source{a: a, link: r, peer: peer}
 		s.request = lane{Provenance: links.Provenance{Side: p.Side}, source: s}
+		if p.Broker {
+			s.queue = new(queue)
+		}
 		peer.source = s
 		r.SetMeter(s)
 	}
@@ -145,23 +149,32 @@ func (s *source) release(n int, by *transport.Conn) bool {
 }
 
 // Window implements links.Meter.
-func (s *source) Window(o links.Offer) (int, bool) {
+func (s *source) Window(o links.Offer) links.Window {
 	a, by := s.a, s.link.Conn()
 	a.mu.Lock()
 	defer a.unlock(by)
+	if s.queue != nil {
+		s.queue.complete(&o, now(by))
+	}
 	s.Offer, s.notified = o, false
 	// What an edge router cannot deliver itself may as well wait here, like a client's messages.
-	s.exact = (s.link.Peer().ByNeed || o.Shared || s.peer.dest != nil) && !a.Spreads()
-	freed := s.release(len(s.reserved)-o.Available, by)
+	s.exact = (s.link.Peer().ByNeed || o.Shared || o.Stored || s.peer.dest != nil) && !a.Spreads()
+	if s.queue != nil && len(a.dests.list) == 0 {
+		s.exact, s.Available = false, 0 // the gate decides: there may be a fallback
+	}
+	freed := s.release(len(s.reserved)-s.Available, by)
 	// Urgent messages hold the receivers' credit even while they are on their way.
-	urgent := !s.overdue && a.waits.plain.count > 0 && o.Priority > a.waits.plain.priority()
+	urgent := !s.overdue && !o.Stored && a.waits.plain.count > 0 && o.Priority > a.waits.plain.priority()
 	starved := s.Available > len(s.reserved) && (urgent || o.Credit == 0 && s.window(now(by)) == 0) && !s.waitsWith(o.Priority)
-	if s.setRequesting(starved, by) || freed {
+	if s.setRequesting(starved && a.multicast == nil, by) || freed {
 		a.match(by)
 	}
-	n := s.window(now(by))
-	s.Credit = max(s.Credit, n)
-	return n, s.exact
+	w := links.Window{Credit: s.window(now(by)), Exact: s.exact}
+	if q := s.queue; q != nil {
+		w.Reclaim, q.surplus = q.surplus && s.exact && o.Credit > w.Credit, false
+	}
+	s.Credit = max(s.Credit, w.Credit)
+	return w
 }
 
 // waitsWith tells whether a message of the source with at least this priority waits here.
@@ -182,6 +195,9 @@ func (s *source) window(now int64) (n int) {
 // they will probably take while a message is on its way.
 func (s *source) demand(now int64) (free, ahead int) {
 	a, l := s.a, &s.request
+	if a.multicast != nil {
+		return a.multicast.demand(), 0
+	}
 	free, rate := a.dests.credit, a.metering.capacity(now)
 	if own := s.peer.dest; own != nil {
 		free, rate = free-int(own.left()), rate-own.pace.Rate(now)
@@ -198,8 +214,8 @@ func (s *source) demand(now int64) (free, ahead int) {
 			}
 		}
 	}
-	if !s.link.Peer().MeshCredit {
-		return free, 0 // nothing can be returned
+	if !s.link.Peer().MeshCredit || s.Stored {
+		return free, 0 // nothing can be returned for free
 	}
 	ahead = s.prefetch.Size(now, s.RTT, rate, free)
 	if partners && free+ahead == 0 && !s.returned && s.Available == 0 && s.waiting == 0 {
@@ -213,7 +229,7 @@ func (s *source) notify(by *transport.Conn) {
 	if s.notified {
 		return
 	}
-	if more := s.window(now(by)) - s.Credit; more > 0 && 4*more >= s.Credit {
+	if more := s.window(now(by)) - s.Credit; more > 0 && 4*more >= s.Credit || s.queue != nil && s.queue.surplus {
 		s.wake(by)
 	}
 }
@@ -231,6 +247,9 @@ func (s *source) arrived(n int, by *transport.Conn) bool {
 	if s.waiting == 0 {
 		s.takenAt = now(by)
 	}
+	if s.queue != nil {
+		s.queue.expect(now(by), s.RTT)
+	}
 	s.overdue = false
 	freed := s.release(n, by)
 	s.setRequesting(false, by)
@@ -246,7 +265,12 @@ func (s *source) took(n int, by *transport.Conn) {
 	}
 }
 
-func (s *source) returnDelay() int64 { return max(2*s.RTT, minReturnDelay) }
+func (s *source) returnDelay() int64 {
+	if s.queue != nil {
+		return queueReturnDelay
+	}
+	return max(2*s.RTT, minReturnDelay)
+}
 
 // next is when tick has something to do; 0 for never.
 func (s *source) next(now int64) int64 {
@@ -255,15 +279,19 @@ func (s *source) next(now int64) int64 {
 	} else if s.checkAt == 0 {
 		s.checkAt = now + s.returnDelay()
 	}
+	next := credit.Sooner(s.checkAt, s.idleAt())
 	if len(s.reserved) > 0 {
-		return credit.Sooner(s.checkAt, s.expiry)
+		return credit.Sooner(next, s.expiry)
 	}
-	return s.checkAt
+	return next
 }
 
 // tick ends reservations that nobody has used. It appends to back the messages that go back to the
 // peer, because the receivers here will not take them soon.
 func (s *source) tick(now int64, back []*links.Delivery) []*links.Delivery {
+	if at := s.idleAt(); at != 0 && now >= at {
+		s.Available, s.expiry = 0, now
+	}
 	if now >= s.expiry && s.release(len(s.reserved), nil) {
 		s.overdue = true
 		s.setRequesting(false, nil)
@@ -285,7 +313,7 @@ func (s *source) tick(now int64, back []*links.Delivery) []*links.Delivery {
 			continue
 		}
 		back = append(back, a.waits.takeOut(l, a.share, func(d *links.Delivery) bool {
-			if excess <= 0 || !d.Returnable() {
+			if excess <= 0 || !d.Returnable() && (s.queue == nil || d.Settled()) {
 				return false
 			}
 			excess -= d.Left()

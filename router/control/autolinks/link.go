@@ -61,7 +61,7 @@ func (a *Agent) attach(c *transport.Conn, at *containers.Container, p Pair, cfg 
 		attach = qd.Attach(amqp.RoleReceiver, cfg.At(), "")
 		attach.MaxMessageSize = at.Budgets.MaxMessageSize
 		info.Past = at.In
-		l.in = links.NewReceiver(attach, at.Budgets, at.Peer, to, info)
+		l.in = links.NewReceiver(attach, at.Budgets, at.Peer.Queue(), to, info)
 		l.in.Watch(watch)
 		l.in.Overdraw()
 		link = l.in

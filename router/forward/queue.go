@@ -1,0 +1,84 @@
+package forward
+
+import (
+	"time"
+
+	"sluice/links"
+)
+
+// A queue is the part of a source that is an auto-link from a broker. A released message has a cost
+// there: RabbitMQ drops it after 20 attempts. So a queue gets only the credit that receivers have
+// given, here or at other routers, and nothing ahead.
+//
+// A broker reports no backlog. It is taken to have one unless it has left credit unused for a while.
+// Such credit stays, so that an idle queue costs nothing, until a receiver leaves or drains.
+type queue struct {
+	busyUntil int64 // until when it counts as having a backlog although it has credit
+	surplus   bool  // receivers have given up credit since the link last asked
+}
+
+const (
+	// queueBacklog is what a queue that may have messages is taken to have.
+	queueBacklog = 2000
+	// queueDelay is how long a broker may take to use credit, besides the round trip.
+	queueDelay = int64(200 * time.Millisecond)
+	// queueReturnDelay is how long a message waits here, its receiver's credit having gone meanwhile,
+	// before it is released for the queue's other consumers.
+	queueReturnDelay = int64(2 * time.Second)
+	// queuePriority is that of a message without a header.
+	queuePriority = 4
+)
+
+// complete adds to an offer what a router would have reported.
+func (q *queue) complete(o *links.Offer, now int64) {
+	if o.Credit == 0 {
+		q.expect(now, o.RTT)
+	}
+	o.Shared, o.Stored, o.Priority = true, true, queuePriority
+	if !o.Paused && now < q.busyUntil {
+		o.Available = queueBacklog
+	}
+}
+
+func (q *queue) expect(now, rtt int64) { q.busyUntil = now + queueDelay + rtt }
+
+// idleAt is when the source will count as empty; 0 for never.
+func (s *source) idleAt() int64 {
+	if s.queue == nil || s.Available == 0 || s.Credit == 0 {
+		return 0
+	}
+	return s.queue.busyUntil
+}
+
+// creditFell tells the queues that a receiver has left, or has given up credit.
+func (m *metering) creditFell() {
+	for _, s := range m.sources() {
+		if s.queue != nil {
+			s.queue.surplus = true
+		}
+	}
+}
+
+// fromBrokers tells whether all that waits for the address's destinations, here and at its sources,
+// comes from brokers.
+func (m *metering) fromBrokers() bool {
+	stored, waiting := false, 0
+	for _, s := range m.sources() {
+		if s.Stored {
+			stored, waiting = true, waiting+s.waiting
+		} else if s.Available > 0 {
+			return false
+		}
+	}
+	return stored && waiting == m.a.waits.count
+}
+
+// demand is how many messages more the fastest destination takes.
+func (m *multicast) demand() (n int) {
+	if m.a.Gate() == links.GateOpen {
+		for _, s := range m.a.dests.list {
+			n = max(n, int(s.credit())-len(s.backlog))
+		}
+	}
+	return n
+}

@@ -31,9 +31,10 @@ func multicast(r *run) {
 	n := bySize(r, 300, 6)
 	fast, pausing := r.worker(r.near, topic, 100, 0), r.worker(r.far, topic, bySize(r, 20, 1), 0)
 	departing := r.worker(r.far, topic, 1, r.jobTime())
+	s := r.readySender(r.near, topic)
 	r.sleep(propagation)
 	pausing.become(stopped)
-	r.readySender(r.near, topic).send(n)
+	s.send(n)
 	r.sleep(2 * time.Second)
 	pausing.become(working)
 	departing.leave()
@@ -41,6 +42,15 @@ func multicast(r *run) {
 	for _, w := range r.workers {
 		r.checkOrder(w)
 	}
+}
+
+// Established subscribers get the very first messages of a new sender.
+func multicastNewSender(r *run) {
+	r.multicast = true
+	near, far := r.worker(r.near, topic, 10, 0), r.worker(r.far, topic, 10, 0)
+	r.sleep(propagation)
+	r.readySender(r.near, topic).send(2)
+	r.awaitReceived(timeout, 4, near, far)
 }
 
 // The fallback receiver gets messages only while there is no other receiver, including

@@ -70,6 +70,7 @@ var scenarios = []struct {
 	{"SendThenClose", sendThenClose, nil},
 	{"Replies", replies, withBroker("dynamic addresses do not pass through the broker")},
 	{"Multicast", multicast, withBroker("a queue delivers each message to one consumer")},
+	{"MulticastNewSender", multicastNewSender, withBroker("a queue delivers each message to one consumer")},
 	{"Fallback", fallback, withBroker("the broker is a receiver that never leaves")},
 	{"ReceiverRouterShutdown", receiverRouterShutdown, withOneRouter("identical to SenderRouterShutdown")},
 	{"SenderRouterShutdown", senderRouterShutdown, nil},

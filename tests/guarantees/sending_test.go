@@ -53,7 +53,7 @@ const stallTimeout = 20 * time.Second
 func halfSentMessage(r *run) {
 	w := r.worker(r.far, jobs, 10, 0)
 	stalled := r.readySender(r.near, jobs)
-	stalled.size, stalled.stallAt = 4*streamed.bytes, 2*streamed.bytes
+	stalled.size, stalled.stallAt = huge.bytes, bySize(r, 2<<20, 2*streamed.bytes) // beyond and within linkBytes
 	stalled.send(1)
 	r.sleep(time.Second)
 	n := bySize(r, 5, 2)

@@ -9,7 +9,7 @@ func (r *run) jobTime() time.Duration { return bySize(r, 20*time.Millisecond, 40
 // timeFor is how long a worker with credit 1 may take for n jobs, start-up included.
 func (r *run) timeFor(n int) time.Duration {
 	each := r.jobTime()
-	if r.path.name == "link-route" {
+	if r.path.broker != nil {
 		each += r.rtt / 2 // its credit travels to the broker
 	}
 	return time.Duration(n)*each*12/10 + 5*r.rtt + time.Second

@@ -80,3 +80,7 @@ func (e *Endpoint) countLink(n int) {
 		s.spill()
 	}
 }
+
+// Crowded tells whether paused links have filled both window and overflow, so that another link of
+// the session cannot send either.
+func (s *Session) Crowded() bool { return s.Full() && s.incomingLinks > len(s.backlogged) }

@@ -346,7 +346,9 @@ func (s *Supply) Taken() int64 { return s.took }
 // Wanted is how many messages wait at other routers for credit of the receivers here.
 func (s *Supply) Wanted() (n int) {
 	for _, a := range s.ledgers {
-		n += int(a.want)
+		if !a.stored { // whose number is not known
+			n += int(a.want)
+		}
 	}
 	return n
 }

@@ -67,5 +67,10 @@ func (a *Address) View() View {
 		v.Granted, v.Guests = a.share.supply.Granted()
 		v.Wanted = a.share.supply.Wanted()
 	}
+	for _, s := range a.metering.sources() {
+		if !s.Stored {
+			v.Wanted += s.Available
+		}
+	}
 	return v
 }

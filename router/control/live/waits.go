@@ -63,6 +63,10 @@ func (st *State) senderWaitsFor(k *knownLink, l *links.Receiver) string {
 		return forReceivers
 	case l.Info().Class == links.Endpoint && k.tally.Old > 0:
 		return st.pendingFor(k, a) // links between routers wait for what the next one waits for
+	case l.Waiting() == 0 && l.Session().Crowded():
+		return forWindow
+	case a != nil && !a.Takes():
+		return forReceiver // the credit that it may still have is of no use
 	case l.Credit() > 0 || a == nil || l.Info().Key == "":
 		return ""
 	case a.Gate() == links.GateClosed:

@@ -33,12 +33,13 @@ type Address struct {
 
 	mu sync.Mutex // guards the fields below, but for what is atomic
 
-	came    uint64         // messages so far
-	dests   destinations   // who is there, and whose turn it is
-	touched []*Destination // of them, those with bindings that are not in their queues yet
-	senders senders        // who sends to the address, and the gate that keeps them from it
-	waits   waiting        // what waits
-	sides   sides          // of edge connections
+	came      uint64         // messages so far
+	dests     destinations   // who is there, and whose turn it is
+	touched   []*Destination // of them, those with bindings that are not in their queues yet
+	senders   senders        // who sends to the address, and the gate that keeps them from it
+	waits     waiting        // what waits
+	sides     sides          // of edge connections
+	discovery discovery      // of receivers beyond the uplink
 
 	// Each is nil for an address that does without it.
 	multicast *multicast // messages for all destinations

@@ -5,11 +5,12 @@ import (
 	"time"
 
 	"sluice/amqp/transport"
+	"sluice/router/address"
 )
 
 // An edge router learns whether an address has receivers elsewhere a round trip after its first sender
-// has attached. The senders of a multicast address get no credit until then, or their first messages
-// would reach only the receivers of this router.
+// has attached. Senders get no credit until then. Their first messages would miss remote multicast
+// receivers, go to a fallback, or be dropped if the receivers of this router left.
 
 // discoveryTimeout ends that wait if the interior router does not answer.
 const discoveryTimeout = int64(2 * time.Second)
@@ -20,27 +21,25 @@ type discovery struct {
 }
 
 // discover begins the wait, for the first sender.
-func (m *multicast) discover() {
-	if beyond := m.a.hooks.Beyond; beyond != nil && beyond.MeshCredit() && !m.discovery.known {
-		m.discovery.deadline.Store(now(nil) + discoveryTimeout)
+func (a *Address) discover() {
+	if beyond := a.hooks.Beyond; beyond != nil && beyond.MeshCredit() && !a.discovery.known && a.known != address.Management {
+		a.discovery.deadline.Store(now(nil) + discoveryTimeout)
 	}
 }
 
-func (m *multicast) discovering() bool { return m != nil && m.discovery.deadline.Load() != 0 }
+func (a *Address) discovering() bool { return a.discovery.deadline.Load() != 0 }
 
-func (m *multicast) endDiscovery(by *transport.Conn) {
-	if m.discovery.deadline.Swap(0) != 0 {
-		m.a.senders.set(m.a.Gate(), by)
+func (a *Address) endDiscovery(by *transport.Conn) {
+	if a.discovery.deadline.Swap(0) != 0 {
+		a.senders.set(a.Gate(), by)
 	}
 }
 
 // SetDiscovered tells an edge router's address whether it knows of the receivers beyond its uplink.
 func (a *Address) SetDiscovered(known bool, by *transport.Conn) {
-	if m := a.multicast; m != nil {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		if m.discovery.known = known; known {
-			m.endDiscovery(by)
-		}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.discovery.known = known; known {
+		a.endDiscovery(by)
 	}
 }

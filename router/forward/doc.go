@@ -37,7 +37,7 @@
 //	exchange.go     what the address hears from partners of credit, and tells them
 //	sweep.go        what is done once a second
 //	drain.go        when a drain ends
-//	discovery.go    multicast senders at an edge router wait until it knows of receivers elsewhere
+//	discovery.go    senders at an edge router wait until it knows of receivers elsewhere
 //	stall.go        half-sent messages that block others
 //	measure.go, stats.go
 //	                what management and metrics show

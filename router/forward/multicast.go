@@ -10,12 +10,11 @@ import (
 
 // multicast is what an address has that gives its messages to all destinations.
 type multicast struct {
-	a         *Address
-	backlog   int           // copies that wait for their destinations
-	cut       []*links.Copy // those whose link has gone, for unlock
-	beyond    *Destination  // to Hooks.Beyond, and not among the destinations
-	discovery discovery
-	uploads   uploads // of clients
+	a       *Address
+	backlog int           // copies that wait for their destinations
+	cut     []*links.Copy // those whose link has gone, for unlock
+	beyond  *Destination  // to Hooks.Beyond, and not among the destinations
+	uploads uploads       // of clients
 
 	// Messages that count towards the marks (Spread).
 	messages, bytes atomic.Int64

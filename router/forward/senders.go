@@ -85,8 +85,8 @@ func (a *Address) Join(r *links.Receiver) {
 	a.senders.join(r)
 	a.sides.join(r)
 	a.addSource(r)
-	if a.multicast != nil && !had && a.senders.public > 0 {
-		a.multicast.discover()
+	if !had && a.senders.public > 0 {
+		a.discover()
 	}
 	a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
 	a.mu.Unlock()

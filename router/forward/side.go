@@ -94,7 +94,7 @@ func (a *Address) GateFor(r *links.Receiver) links.Gate {
 	switch {
 	case g == links.GateFull && r.Peer().Router && a.Distribution == Multicast:
 		return links.GateOpen
-	case g == links.GateOpen && a.multicast.discovering() && !r.Peer().Router:
+	case a.discovering() && !r.Peer().Router:
 		return links.GateFull
 	case g == links.GateClosed:
 		if f := a.fallsBack(r); f != nil {

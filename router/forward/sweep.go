@@ -27,8 +27,8 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	if a.multicast == nil {
 		partial = a.dests.partial()
 	}
-	if m := a.multicast; m.discovering() && now >= m.discovery.deadline.Load() {
-		m.endDiscovery(nil)
+	if a.discovering() && now >= a.discovery.deadline.Load() {
+		a.endDiscovery(nil)
 	}
 	uploading := a.multicast != nil && len(a.multicast.uploads) > 0 || slices.ContainsFunc(a.dests.list, (*Destination).Partial)
 	if a.share.over(now) {

@@ -76,8 +76,14 @@ var copyCauses = map[copyEvent]func(x *crossing){
 	},
 	linkGone:     func(x *crossing) { x.to.write(peer.Detach(0, false)) },
 	receiverLost: func(x *crossing) { x.to.write(peer.Detach(0, true)) },
-	retried:      func(x *crossing) { x.to.write(peer.Detach(0, true)) },
-	returned:     func(x *crossing) { x.to.write(peer.Flow(0, 0, 0)) },
+	retried: func(x *crossing) {
+		if x.c.state == copyBegun { // the next router returns a stream
+			x.to.write(peer.Settle(0, messaging.Released))
+			return
+		}
+		x.to.write(peer.Detach(0, true))
+	},
+	returned: func(x *crossing) { x.to.write(peer.Flow(0, 0, 0)) },
 	dropped: func(x *crossing) {
 		x.from.write(peer.Abort(0))
 		x.window(1)
@@ -109,6 +115,7 @@ func TestCopyStates(t *testing.T) {
 						a.SenderSettleMode = amqp.SenderSettleSettled
 					}
 				})
+				x.out.reports = s == copyBegun && e == retried
 				copyWays[s](x)
 				c := x.c
 				if c.state != s {
@@ -182,14 +189,13 @@ func TestDeliveryStates(t *testing.T) {
 					return
 				}
 				x := cross(t, func(x *crossing, _ *frames.Attach) {
-					if s == deliveryDue || e == outcomeEarly {
-						x.sender.Dispatch = new(Dispatch)
-					}
+					// Only a sluice router is told an outcome before its last transfer.
+					x.sender.Router = s != deliveryDue && e == outcomeSettled
 				})
 				var d *Delivery
 				if e == scattered {
 					x.waits = true
-					x.from.write(peer.With(peer.Transfer(0, 0), text)) // after which there is credit for more
+					x.from.write(peer.With(peer.Transfer(0, 0), text))
 					x.back = append(x.back, x.run)
 					x.from.write(peer.With(peer.Transfer(0, 1), text), peer.With(peer.Transfer(0, 2), text))
 					d = x.run

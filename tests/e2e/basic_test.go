@@ -19,7 +19,6 @@ func TestMessageAndOutcomeCross(t *testing.T) {
 		if !bytes.Equal(f.Payload, Text("hello")) {
 			t.Errorf("payload % x", f.Payload)
 		}
-		out.Want("the first message has shown a size, so the credit is that of small ones", "flow link-credit=249")
 		out.WantIdle("no outcome before the receiver gives one")
 		in.Write(Accept(0))
 		out.Want("§2.6.12: the outcome settles the delivery", "disposition role=receiver first=0 settled state=accepted")

@@ -67,7 +67,7 @@ func TestMulticastOfManyPublishersIsBounded(t *testing.T) {
 				late.WantIdle("the low mark has not been reached")
 				in.Write(Flow(0, high-low-1, 1))
 				in.Want("", "transfer")
-				late.Want("the low mark", "flow handle=0 link-credit=1")
+				late.Want("the low mark", "flow handle=0 link-credit=250")
 				in.Write(Flow(0, high-low, 1000))
 				if n := len(in.All("transfer")); n != low {
 					t.Errorf("%d copies came", n)
@@ -92,7 +92,7 @@ func TestMulticastOfManyPublishersIsBounded(t *testing.T) {
 				if v := a.View(); v.WaitingBytes > low*size {
 					t.Errorf("open at %d bytes, the low mark is at %d", v.WaitingBytes, low*size)
 				}
-				late.Want("the low mark", "flow handle=0 link-credit=1")
+				late.Want("the low mark", "flow handle=0 link-credit=250")
 				late.Write(With(Settled(0, 0), big))
 				late.WantAnything()
 				total := 0
@@ -130,9 +130,7 @@ func TestGrowingMessagesWaitInStageOne(t *testing.T) {
 			id := uint32(len(all))
 			out.Write(With(Settled(0, id), message(size)))
 		}
-		send(4)
-		out.Want("", "flow delivery-count=1 link-credit=249")
-		for range 60 {
+		for range 61 {
 			send(4)
 		}
 		if c := r.Credit(0); c != 189 {
@@ -267,9 +265,8 @@ func TestOutcomeRepeated(t *testing.T) {
 		attach := Sending("out", 0, "q")
 		attach.ReceiverSettleMode = amqp.ReceiverSettleSecond
 		out.Attach(attach)
-		out.Want("", "flow handle=0 link-credit=1")
+		out.Want("", "flow handle=0 link-credit=250")
 		out.Write(With(Transfer(0, 0), Text("x")))
-		out.Want("", "flow handle=0 link-credit=249")
 		in.Want("", "transfer delivery-id=0 settled=false")
 		no := Disposition(amqp.RoleReceiver, 0, 0, false, messaging.Rejected(&amqp.Error{Condition: "no", Description: strings.Repeat("n", 1000)}))
 		for range 20 {

@@ -88,65 +88,55 @@ func TestSenderGivesUpCredit(t *testing.T) {
 		r := bubble.New(t, bubble.Options{})
 		in := r.Receiver("in", "q", 10)
 		out := r.Sender("out", "q")
-		out.Write(Flow(0, 1, 0))
-		out.Want("the receiver goes on from the sender's count", "flow delivery-count=1 link-credit=1")
+		out.Write(Flow(0, 250, 0))
+		out.Want("the receiver goes on from the sender's count", "flow delivery-count=250 link-credit=250")
 		out.Write(With(Settled(0, 0), Text("x")))
 		in.Want("", "transfer delivery-id=0")
 	})
 }
 
-// §2.6.7: credit that has been granted may be in use before the sender knows
-// that it was taken back. Some clients count wrongly then, and send more. They are told each
-// time, and have until 10,000 messages later to learn it.
-func TestTransfersOnTheirWayWhenCreditShrinks(t *testing.T) {
+// §2.6.7: a sender that is asked to drain may use all of its credit, and no more.
+func TestCreditStandsWithoutADestination(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{})
 		in := r.Receiver("in", "q", 10)
 		out := r.Sender("out", "q")
 		out.Write(With(Settled(0, 0), Text("x")))
-		out.Want("", "flow delivery-count=1 link-credit=249")
 		in.Drop()
-		out.Want("the last destination has gone: credit is taken back", "flow delivery-count=1 link-credit=0")
+		out.Want("the last destination has gone: a drain is requested", "flow delivery-count=1 link-credit=249 drain")
 		for i := uint32(1); i <= 249; i++ {
 			out.Write(With(Transfer(0, i), Text("x")))
 		}
 		if n := len(out.All("detach")); n != 0 {
 			t.Fatalf("the link was detached for using what it had been granted\n%s", out.Trace())
 		}
-		const lenience = 10_000
-		for i := range uint32(lenience) {
-			out.Write(With(Transfer(0, 250+i), Text("x")))
-			if i%100 == 0 && len(out.All("flow link-credit=0")) == 0 {
-				t.Fatal("the sender is not told that it has no credit")
-			}
-		}
-		if n := len(out.All("detach")); n != 0 {
-			t.Fatal("the link was detached")
-		}
-		out.Write(With(Transfer(0, 250+lenience), Text("x")))
+		out.Write(With(Transfer(0, 250), Text("x")))
 		out.Until("§2.8.18: and not one more", "detach closed ~condition=amqp:link:transfer-limit-exceeded")
 	})
 }
 
-// The same when messages grow, for which the link's byte budget is too small.
-func TestCreditShrinksWithGrowingMessages(t *testing.T) {
+// Credit also stands when messages outgrow the link's byte budget. Only top-ups get smaller, after
+// two large messages in a row.
+func TestTopUpsFollowMessageSize(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{Limits: config.Limits{LinkBytes: 100_000}})
 		in := r.Receiver("in", "q", 1000)
 		out := r.Sender("out", "q")
-		out.Write(With(Settled(0, 0), Text("x")))
-		out.Want("", "flow delivery-count=1 link-credit=249")
-		out.Write(With(Settled(0, 1), Message(make([]byte, 10_000))))
-		out.Until("10 of that size fit", "flow delivery-count=2 link-credit=9")
-		for i := uint32(2); i < 250; i++ {
-			out.Write(With(Settled(0, i), Text("x")))
+		id := uint32(0)
+		push := func(n, size int) {
+			for range n {
+				out.Write(With(Settled(0, id), Message(make([]byte, size))))
+				in.Want("", "transfer")
+				id++
+			}
 		}
-		out.All("")
-		out.Write(Echo(Flow(0, 0, 0)))
-		out.Want("all of the old credit was good", "flow delivery-count=250")
-		if n := len(in.All("transfer")); n != 250 {
-			t.Errorf("%d messages arrived", n)
-		}
+		push(124, 10)
+		push(1, 10_000)
+		out.Want("one large message changes nothing", "flow delivery-count=125 link-credit=249")
+		push(244, 10_000)
+		wantFrames(out, "flow handle=0", 0)
+		push(1, 10_000)
+		out.Until("nine of that size fit", "flow delivery-count=370 link-credit=9")
 		r.Idle()
 	})
 }
@@ -192,7 +182,7 @@ func TestCreditFollowsProgress(t *testing.T) {
 
 // A router has nowhere to send, so it asks for nothing; what it had asked for
 // comes back released, once.
-func TestCreditIsTakenBackWithTheLastDestination(t *testing.T) {
+func TestCreditIsDrainedWithTheLastDestination(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{})
 		out := r.Connect("out")
@@ -200,10 +190,9 @@ func TestCreditIsTakenBackWithTheLastDestination(t *testing.T) {
 		out.WantIdle("no credit without a destination")
 		in := r.Connect("in")
 		in.Attach(Receiving("in", 0, "q"))
-		out.Want("a destination", "flow handle=0 link-credit=1")
+		out.Want("a destination", "flow handle=0 link-credit=250")
 		in.Write(Flow(0, 0, 1))
 		out.Write(With(Transfer(0, 0), Text("x")))
-		out.Want("", "flow delivery-count=1 link-credit=249")
 		in.Want("", "transfer delivery-id=0")
 		in.Write(Accept(0))
 		out.Want("", "disposition first=0 settled state=accepted")
@@ -211,19 +200,16 @@ func TestCreditIsTakenBackWithTheLastDestination(t *testing.T) {
 		out.WantIdle("it waits for credit")
 		in.Write(Detach(0, true))
 		in.Want("", "detach handle=0 closed")
-		got := out.All("")
-		if len(got) != 2 {
-			t.Fatalf("credit and what waited come back, nothing else:\n%s", out.Trace())
-		}
+		out.Want("a drain is requested", "flow delivery-count=2 link-credit=248 drain")
+		out.Want("what waited comes back", "disposition first=1 settled state=released")
 		out.Write(With(Transfer(0, 2), Text("was on its way")))
-		out.Want("it owes nothing", "flow delivery-count=3 link-credit=0")
 		out.Want("what had been granted is answered", "disposition first=2 settled state=released")
 		out.WantIdle("and brings no new credit")
 		if v := r.Address("q").View(); v.Gate != links.GateClosed || v.Waiting != 0 {
 			t.Errorf("%+v", v)
 		}
 		in.Attach(Receiving("again", 0, "q"))
-		out.Want("a destination again", "flow delivery-count=3 ~link-credit=2")
+		out.Want("a destination again", "flow delivery-count=3 ~link-credit=2 !drain")
 		r.Idle()
 	})
 }

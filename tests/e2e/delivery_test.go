@@ -48,7 +48,7 @@ func TestAbortedDeliveryIsDiscarded(t *testing.T) {
 // Aborted before anybody could take it: nothing is sent, and nothing waits.
 func TestDeliveryAbortedWhileItWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := bubble.New(t, bubble.Options{})
+		r := bubble.New(t, bubble.Options{Limits: config.Limits{LinkCapacity: 1}})
 		in := r.Receiver("in", "q", 0)
 		out := r.Sender("out", "q")
 		out.Write(With(More(Transfer(0, 0)), Message(make([]byte, 1000))[:500]))
@@ -138,7 +138,7 @@ func TestMaxMessageSizeOfAListener(t *testing.T) {
 					if a := out.Attach(Sending("out", 0, "q")); a.MaxMessageSize != limit {
 						t.Errorf("announced %d", a.MaxMessageSize)
 					}
-					out.Want("", "flow link-credit=1")
+					out.Want("", "flow link-credit=250")
 					m := Message(make([]byte, size))[:size]
 					out.Stream(Transfer(0, 0), m, frame)
 					if size <= limit {
@@ -379,7 +379,7 @@ func TestReceiverSettlesEarly(t *testing.T) {
 		out.Write(With(More(Transfer(0, 0)), m[:400]))
 		in.Want("", "transfer more")
 		in.Write(Settle(0, messaging.Rejected(&amqp.Error{Condition: "enough"})))
-		out.Until("", "disposition first=0 settled ~enough")
+		out.WantIdle("the outcome waits for the last transfer")
 		in.Want("", "transfer aborted")
 		sent := 400
 		for sent < len(m) {
@@ -390,7 +390,7 @@ func TestReceiverSettlesEarly(t *testing.T) {
 			sent += n
 		}
 		in.WantIdle("it has seen enough")
-		out.WantAnything()
+		out.Until("", "disposition first=0 settled ~enough")
 		out.Write(With(Settled(0, 1), Text("next")))
 		in.Want("", "transfer delivery-id=1 !more")
 		r.Idle()
@@ -475,7 +475,7 @@ func TestSenderWithReceiverSettleModeSecond(t *testing.T) {
 				b := Sending("out", 0, "q")
 				b.ReceiverSettleMode = amqp.ReceiverSettleSecond
 				out.Attach(b)
-				out.Want("", "flow link-credit=1")
+				out.Want("", "flow link-credit=250")
 				out.Write(With(Transfer(0, 0), Text("x")))
 				in.Want("", "transfer delivery-id=0 settled=false")
 				if mode == amqp.ReceiverSettleFirst {

@@ -134,6 +134,7 @@ func TestEdge_CreditFollowsReceivers(t *testing.T) {
 			}
 			in.Write(Detach(0, true))
 			n.Soon()
+			giveUpCredit(out)
 		}
 		in.WantAnything()
 		out.WantAnything()
@@ -434,6 +435,7 @@ func TestEdge_Alone(t *testing.T) {
 		}
 		n.up.Cut()
 		n.Soon()
+		giveUpCredit(far)
 		if n.e.Credit(0) != 0 {
 			t.Error("credit for what cannot be reached")
 		}

@@ -184,7 +184,7 @@ func TestUplink_AsRecorded(t *testing.T) {
 		a := u.attach("a proxy for the consumer", 0)
 		like(t, "proxy for a consumer", a, capturedAt(t, "E-to-A", 1763))
 		h := u.answer(0, a, capturedAt(t, "A-to-E", 1894))
-		u.p.Want("a credit of one until a message shows its size", fmt.Sprintf("[0] flow handle=%d link-credit=1", h))
+		u.p.Want("the credit of the consumer", fmt.Sprintf("[0] flow handle=%d link-credit=10", h))
 		m := capturedAt(t, "A-to-E", 2077)
 		transfer := Transfer(h, 0)
 		u.p.Write(With(transfer, m.payload(t)))
@@ -208,7 +208,7 @@ func TestUplink_AsRecorded(t *testing.T) {
 		out.WantIdle("§11.4: nobody is known beyond")
 		tracked := Settled(0, 0)
 		u.p.Write(With(tracked, capturedAt(t, "A-to-E", 2786).payload(t)).On(1))
-		out.Want("there is somebody", "flow handle=0 link-credit=1")
+		out.Want("there is somebody", "flow handle=0 link-credit=250")
 		want := capturedAt(t, "E-to-A", 2926).payload(t)
 		out.Write(With(Transfer(0, 0), encoded(t, &messaging.Message{
 			Header:             &messaging.Header{},
@@ -224,8 +224,7 @@ func TestUplink_AsRecorded(t *testing.T) {
 
 		// The destination beyond is gone.
 		u.p.Write(With(Settled(0, 1), qd.AppendTracked(nil, "M0up.q", false)).On(1))
-		synctest.Wait()
-		out.WantAnything()
+		giveUpCredit(out)
 		if c := u.Credit(0); c != 0 {
 			t.Errorf("credit of %d with nobody there", c)
 		}
@@ -252,7 +251,7 @@ func (u *uplinked) producer() (out *Peer, h uint32) {
 	h = u.answer(0, a, capturedAt(u.T, "A-to-E", 2641))
 	u.p.Write(Flow(h, 0, 250))
 	u.p.Write(With(Settled(0, 0), qd.AppendTracked(nil, "M0q", true)).On(1))
-	out.Want("there is somebody", "flow handle=0 link-credit=1")
+	out.Want("there is somebody", "flow handle=0 link-credit=250")
 	return out, h
 }
 
@@ -381,7 +380,7 @@ func TestUplink_FallbackStays(t *testing.T) {
 		u := uplinkedWith(t, bubble.Options{Addresses: []config.Address{{Prefix: "ed", Fallback: true}}})
 		in := u.Receiver("in", "ed.q", 10)
 		answer(u.p)
-		f := u.p.Want("the receiver wants messages", "flow link-credit=1")
+		f := u.p.Want("the receiver wants messages", "flow link-credit=10")
 		var granted frames.Flow
 		f.Decode(&granted)
 		fallback(u.Router, "ed.q", 10)
@@ -612,6 +611,6 @@ func TestEdges_StrandedMessagesHoldNobody(t *testing.T) {
 		out.WantIdle("the address is full")
 		in.Write(Detach(0, true))
 		p.Until("nobody is left but receivers of the edge router", "disposition role=receiver first=0 last=3 settled state=released")
-		out.Want("there is room", "flow handle=0 link-credit=1")
+		out.Want("there is room", "flow handle=0 link-credit=250")
 	})
 }

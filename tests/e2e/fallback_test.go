@@ -71,11 +71,6 @@ func TestFallback(t *testing.T) {
 							f.WantIdle("it waits")
 							in.Write(Detach(0, true))
 							n.Soon()
-							if from == "E" && last == "E" && to != "E" {
-								// The message is beyond, and does not come back to this side.
-								out.Until("who was there has gone", fmt.Sprint("disposition first=", id, " settled state=released"))
-								return
-							}
 							f.Until("who was there has gone", "transfer delivery-id=1")
 							f.Write(Accept(1))
 							n.Soon()
@@ -135,13 +130,13 @@ func TestFallback_Queue(t *testing.T) {
 		p.Write(On(0, Accept(0)))
 		p.WantIdle("no credit: nobody is there")
 		in := r.Receiver("in", "q", 10)
-		p.Until("", "[1] flow handle=0 link-credit=1")
+		p.Until("", "[1] flow handle=0 link-credit=250")
 		p.Write(With(Transfer(0, 0), f.Payload).On(1))
 		in.Until("", "transfer delivery-id=0")
 		in.Write(Accept(0))
 		p.Until("", "[1] disposition first=0 settled state=accepted")
 		in.Write(Detach(0, true))
-		p.Until("nobody again", "[1] flow handle=0 link-credit=0")
+		p.Until("nobody again", "[1] flow handle=0 link-credit=249 drain")
 		p.Write(With(Transfer(0, 1), f.Payload).On(1)) // which was under way
 		p.Until("it stays in the queue", "[1] disposition first=1 settled state=released")
 		p.WantIdle("")

@@ -40,3 +40,19 @@ func wait(seconds int) {
 	time.Sleep(time.Duration(seconds) * time.Second)
 	synctest.Wait()
 }
+
+// wantFrames reads all frames and checks how many of them match.
+func wantFrames(p *Peer, pattern string, want int) {
+	p.T.Helper()
+	if got := len(p.All(pattern)); got != want {
+		p.T.Fatalf("%d frames match %q, want %d\n%s", got, pattern, want, p.Trace())
+	}
+}
+
+// giveUpCredit has a sender wait for a drain request on handle 0, and answer it.
+func giveUpCredit(p *Peer) {
+	p.T.Helper()
+	var f frames.Flow
+	p.Until("a drain is requested", "flow handle=0 drain").Decode(&f)
+	p.Write(Drain(Flow(0, uint32(f.DeliveryCount)+f.LinkCredit, 0)))
+}

@@ -56,7 +56,7 @@ func TestJMS_TemporaryQueueNeedsNoRuleOfItsOwn(t *testing.T) {
 		r := policed(t, func(g *config.Group) { g.AllowDynamicSource = true })
 		client := r.Connect("client")
 		address := temporaryQueue(client)
-		client.Want("the queue has a receiver", "flow handle=0 link-credit=1")
+		client.Want("the queue has a receiver", "flow handle=0 link-credit=250")
 		client.WantIdle("the client may receive there")
 		other := r.Connect("other")
 		other.Write(jmsConsumer(0, address, "temporary-queue"))

@@ -110,7 +110,6 @@ func TestLastBytesAreReadWhenNothingCanBeWritten(t *testing.T) {
 		in := r.Receiver("in", "q", 1000)
 		out := r.Sender("out", "q")
 		out.Write(With(Settled(0, 0), Text("x")))
-		out.Want("", "flow link-credit=499")
 		var burst []any
 		for i := range uint32(499) { // the router wants to open the window on the way
 			burst = append(burst, With(Settled(0, 1+i), Message(make([]byte, 16_000))))

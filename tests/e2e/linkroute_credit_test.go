@@ -19,12 +19,16 @@ func TestRouteBoundsCredit(t *testing.T) {
 		l := route(r, r.Broker("broker"), Sending("s", 0, "orders"))
 		l.says(Flow(0, 0, 65536))
 		l.client.Want("", "flow link-credit=4096")
-		for i := range uint32(8) {
-			l.client.Write(With(Settled(0, i), make([]byte, 16<<10-100)))
+		for i := range uint32(4096) {
+			l.client.Write(With(Settled(0, i), make([]byte, 1024)))
+			if i%32 == 0 {
+				l.broker.WantAnything()
+			}
 		}
-		l.client.Write(With(Settled(0, 8), nil))
-		if f := l.client.All("flow handle=0"); len(f) == 0 {
-			t.Error("messages have become large, and the credit stays")
+		var f frames.Flow
+		l.client.Until("a top-up for messages of that size", "flow handle=0").Decode(&f)
+		if f.LinkCredit != 1024 || f.DeliveryCount < 4096-1024 {
+			t.Errorf("credit %d after %d messages, want 1024 without a lower limit", f.LinkCredit, f.DeliveryCount)
 		}
 	})
 }

@@ -82,9 +82,10 @@ func TestStoppedReceiverCostsBoundedMemory(t *testing.T) {
 		r := bubble.New(t, bubble.Options{PipeBytes: 4096, Limits: config.Limits{SessionBytes: window}})
 		in := r.Receiver("in", "q", 10)
 		out := r.Sender("out", "q")
-		out.Attach(Sending("other", 1, "other"))
 		r.Receiver("free", "other", 1000)
-		out.Until("", "flow handle=1")
+		out.BeginSession(1, Begin()) // a second link in the same session would enable the overflow
+		out.Write(On(1, Sending("other", 0, "other")))
+		out.Until("", "[1] flow handle=0")
 		m := Message(make([]byte, 4<<20))
 		first := More(Transfer(0, 0))
 		sent := 0

@@ -35,7 +35,7 @@ func shortOfMemory(t *testing.T) (relieve func()) {
 	}
 }
 
-// When memory is short, a client that has much of it gets no credit until that is taken.
+// When memory is short, a client that has much of it is not read from, whatever its credit.
 // Others do not notice.
 func TestMemoryIsShort_WhoHasMuchWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -45,13 +45,17 @@ func TestMemoryIsShort_WhoHasMuchWaits(t *testing.T) {
 		in := r.Receiver("in", "fine", 1000)
 		other := r.Sender("other", "fine")
 		relieve := shortOfMemory(t)
-		sent := uint32(0)
-		for ; r.Credit(0) > 0; sent++ {
-			out.Write(With(Transfer(0, sent), Message(make([]byte, 100_000))))
-			synctest.Wait()
-		}
-		if sent < 2 || sent > 8 {
-			t.Errorf("the router took %d messages of 100 kB", sent)
+		const sent = uint32(20)
+		go func() {
+			for id := range sent {
+				if _, err := out.End.Write(Wire(With(Transfer(0, id), Message(make([]byte, 100_000))))); err != nil {
+					t.Error(err)
+				}
+			}
+		}()
+		took := r.Incoming(0).Unsettled()
+		if took < 2 || took > 8 {
+			t.Errorf("the router took %d messages of 100 kB", took)
 		}
 		for i := range uint32(100) {
 			other.Write(With(Settled(0, i), Text("x")))
@@ -60,7 +64,9 @@ func TestMemoryIsShort_WhoHasMuchWaits(t *testing.T) {
 		}
 		out.WantAnything()
 		relieve()
-		out.Want("there is memory again", "flow")
+		if r.Incoming(0).Unsettled() == took {
+			t.Error("the router takes no more although there is memory again")
+		}
 		hung.Write(Flow(0, 0, 100))
 		for range sent {
 			hung.Message("all that was sent arrives")
@@ -84,7 +90,7 @@ func TestMemoryIsShort_PromisesAreKept(t *testing.T) {
 		out := r.Connect("out")
 		for i := range uint32(links) {
 			out.Attach(Sending(fmt.Sprint(i), i, "q"))
-			out.Want("", "flow link-credit=1")
+			out.Want("", "flow link-credit=250")
 		}
 		relieve := shortOfMemory(t)
 		for i := range uint32(links) {
@@ -193,7 +199,7 @@ func TestMemoryIsShort_WhoWaitsCanFreeMemory(t *testing.T) {
 		p.Attach(Receiving("in", links, "q"))
 		for i := range uint32(links) {
 			p.Attach(Sending(fmt.Sprint(i), i, "q"))
-			p.Want("", "flow link-credit=1")
+			p.Want("", "flow link-credit=250")
 		}
 		shortOfMemory(t)
 		for i := range uint32(links) {

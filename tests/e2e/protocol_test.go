@@ -31,6 +31,10 @@ func TestWrongTransfersEndTheSmallestScope(t *testing.T) {
 		return f
 	}
 	text := Text("x")
+	var tooMany []any
+	for id := range uint32(251) {
+		tooMany = append(tooMany, With(Transfer(0, id), text))
+	}
 	part := Message(make([]byte, 1000))[:500]
 	for _, test := range []struct {
 		name  string
@@ -50,16 +54,16 @@ func TestWrongTransfersEndTheSmallestScope(t *testing.T) {
 		{"a handle without a link", []any{With(Transfer(7, 0), text)}, "end ~amqp:session:unattached-handle"},
 		{"a link on which the peer receives", []any{With(Transfer(2, 0), text)}, "end ~amqp:not-allowed"},
 		{"a channel without a session", []any{With(Transfer(0, 0), text).On(9)}, "close ~amqp:not-allowed"},
-		{"beyond the credit", []any{With(Transfer(0, 0), text), With(Transfer(0, 1), text)}, "detach handle=0 closed ~amqp:link:transfer-limit-exceeded"},
+		{"beyond the credit", tooMany, "detach handle=0 closed ~amqp:link:transfer-limit-exceeded"},
 		{"after detach", []any{Detach(0, true), With(Transfer(0, 0), text)}, "end ~amqp:session:unattached-handle"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := bubble.New(t, bubble.Options{})
-				in := r.Receiver("in", "q", 10)
+				in := r.Receiver("in", "q", 250)
 				out := r.Sender("out", "q")
 				out.Attach(Sending("other", 1, "q"))
-				out.Want("", "flow handle=1 link-credit=1")
+				out.Want("", "flow handle=1 link-credit=250")
 				out.Attach(Receiving("mine", 2, "elsewhere"))
 				out.Write(test.write...) // as one read: no credit and no flow is given in between
 				out.Until(test.name, test.want)
@@ -207,7 +211,6 @@ func TestSenderSettlesWhatWaitsInStageOne(t *testing.T) {
 		out := r.Sender("out", "q")
 		m := Message(make([]byte, 3000))
 		out.Write(With(Settled(0, 0), Text("small")))
-		out.Until("", "flow delivery-count=1 link-credit=249")
 		out.Write(With(More(Transfer(0, 1)), m[:2000]), With(Next(0), m[2000:]), With(Transfer(0, 2), Text("x")))
 		synctest.Wait()
 		if !r.Incoming(0).Held() || r.Incoming(0).Waiting() == 0 {
@@ -277,7 +280,7 @@ func TestDetachesMayCross(t *testing.T) {
 			out.Until("ours", "detach handle=0 closed ~error=")
 			out.WantIdle("theirs is the answer to it")
 			out.Attach(Sending("out", 0, "q"))
-			out.Want("", "flow handle=0 link-credit=1")
+			out.Want("", "flow handle=0 link-credit=250")
 		})
 	}
 }

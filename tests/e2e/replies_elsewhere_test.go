@@ -92,6 +92,7 @@ func TestMesh_SenderToAnAddressInsideARouterThatComesBack(t *testing.T) {
 		m.Soon()
 		cable.Cut()
 		wait(10)
+		giveUpCredit(service)
 		if c := a.Credit(0); c != 0 {
 			t.Errorf("a credit of %d without a way", c)
 		}
@@ -151,13 +152,14 @@ func TestUplink_SettledMessages(t *testing.T) {
 	}
 }
 
-// A service on an edge router answers several clients of another router. One of them takes no replies. The others have theirs.
+// A service answers several clients of another router, with an edge router at either end or both.
+// One of them takes no replies. The others have theirs.
 func TestEdge_ServiceWithAClientThatDoesNotReadReplies(t *testing.T) {
-	for _, at := range []string{"A", "B"} {
-		t.Run(at, func(t *testing.T) {
+	for _, way := range []string{"E-A", "E-B", "A-E", "B-E", "E-F"} {
+		t.Run(way, func(t *testing.T) {
 			elsewhere(t, func(t *testing.T) (from, to *bubble.Router) {
 				n := edgeNetwork(t, bubble.Options{})
-				return n.e, n.at(at)
+				return n.at(way[:1]), n.at(way[2:])
 			})
 		})
 	}

@@ -32,7 +32,7 @@ func TestMesh_OutcomeBeforeSettlement(t *testing.T) {
 					b := Sending("out", 0, "q")
 					b.ReceiverSettleMode = mode.out
 					out.Attach(b)
-					out.Until("", "flow link-credit=1")
+					out.Until("", "flow link-credit=250")
 					out.Write(With(Transfer(0, 0), Text("m")))
 					in.Until("", "transfer delivery-id=0 settled=false")
 					in.Write(Disposition(amqp.RoleReceiver, 0, 0, false, modified))

@@ -9,7 +9,7 @@ import (
 	"sluice/tests/harness/bubble"
 )
 
-// A shutdown waits for what is under way. Senders lose their credit, every message gets its
+// A shutdown waits for what is under way. Senders are asked to drain, every message gets its
 // outcome, and then the sockets are closed.
 func TestShutdown_FinishesWhatIsUnderWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -18,13 +18,12 @@ func TestShutdown_FinishesWhatIsUnderWay(t *testing.T) {
 		out := r.Sender("out", "q")
 		out.Write(With(Transfer(0, 0), Text("charge card 4711")))
 		in.Want("", "transfer delivery-id=0")
-		out.Want("", "flow link-credit=249")
 		r.Stop()
-		out.Want("no more may be sent", "flow delivery-count=1 link-credit=0 echo")
+		out.Want("the limit stands", "flow delivery-count=1 link-credit=249 drain")
 		out.Write(With(Transfer(0, 1), Text("sent before that was known")))
 		in.Want("it is delivered all the same", "transfer delivery-id=1")
 		time.Sleep(10 * time.Millisecond)
-		out.Want("the sender hears that it owes nothing", "flow delivery-count=2 link-credit=0")
+		out.WantIdle("no more credit is granted")
 		time.Sleep(5 * time.Second)
 		in.Write(Accept(0), Accept(1))
 		out.Until("the worker had its time", "disposition first=0 last=1 settled state=accepted")
@@ -51,7 +50,7 @@ func TestShutdown_CanBeAnnounced(t *testing.T) {
 		in.Write(Accept(0))
 		out.Until("", "disposition state=accepted")
 		time.Sleep(200 * time.Millisecond)
-		out.Until("now the shutdown begins", "flow link-credit=0 echo")
+		out.Until("now the shutdown begins", "flow link-credit=249 drain")
 		r.Ended()
 	})
 }
@@ -66,11 +65,11 @@ func TestShutdown_LetsIdleClientsGo(t *testing.T) {
 		out.Write(With(Transfer(0, 0), Text("x")))
 		in.Want("", "transfer")
 		r.Stop()
-		idle.Want("", "flow link-credit=0 echo")
-		answer := Flow(0, 0, 0)
+		idle.Want("", "flow link-credit=250 drain")
+		answer := Drain(Flow(0, 250, 0))
 		idle.Write(answer)
 		time.Sleep(100 * time.Millisecond)
-		idle.WantEnd("it has said that it knows")
+		idle.WantEnd("it has given its credit up")
 		idle.End.Close()
 		synctest.Wait()
 		if r.Connections() != 2 {

@@ -12,8 +12,8 @@ import (
 )
 
 // Totals count each message of a client once at each router of its way, and what the
-// routers tell each other about credit not at all. Between routers a message is unsettled
-// that was sent settled.
+// routers tell each other about credit not at all. A pre-settled message counts as such at every
+// router, although it crosses between them unsettled.
 func TestTotals(t *testing.T) {
 	for _, settled := range []bool{false, true} {
 		t.Run(fmt.Sprintf("settled=%v", settled), func(t *testing.T) {
@@ -23,9 +23,9 @@ func TestTotals(t *testing.T) {
 				in := m.Router("C").Receiver("in", "q", 1)
 				m.Soon()
 				out := m.Router("A").Sender("out", "q")
-				transfer, first := amqptest.Transfer, "accepted=300 presettled=0"
+				transfer, outcomes := amqptest.Transfer, "accepted=300 presettled=0"
 				if settled {
-					transfer, first = amqptest.Settled, "accepted=0 presettled=300"
+					transfer, outcomes = amqptest.Settled, "accepted=0 presettled=300"
 				}
 				for sent, got := uint32(0), uint32(0); got < n; {
 					for range min(m.Router("A").Credit(0), n-sent) {
@@ -45,9 +45,9 @@ func TestTotals(t *testing.T) {
 					t.Error("no router has told another of credit: nothing is shown")
 				}
 				for id, want := range map[string]string{
-					"A": "in=300 out=0 transit=300 received=300 passed=300 " + first,
-					"B": "in=0 out=0 transit=300 received=300 passed=300 accepted=300 presettled=0",
-					"C": "in=0 out=300 transit=0 received=300 passed=300 accepted=300 presettled=0",
+					"A": "in=300 out=0 transit=300 received=300 passed=300 " + outcomes,
+					"B": "in=0 out=0 transit=300 received=300 passed=300 " + outcomes,
+					"C": "in=0 out=300 transit=0 received=300 passed=300 " + outcomes,
 				} {
 					s := m.Router(id).Inside().Overview()
 					got := fmt.Sprintf("in=%d out=%d transit=%d received=%d passed=%d accepted=%d presettled=%d",

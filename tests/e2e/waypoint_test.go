@@ -52,7 +52,7 @@ func TestWaypoint(t *testing.T) {
 						answer(p)
 						p.Write(On(0, Flow(0, 0, 100)))
 						n.Soon()
-						out.Until("", "flow handle=0 link-credit=1")
+						out.Until("", "flow handle=0 link-credit=250")
 						out.Write(With(Transfer(0, 0), Text("m")))
 						n.Soon()
 						out.WantAnything()

@@ -156,7 +156,7 @@ func TestCountersWrap(t *testing.T) {
 		attach := Sending("out", 0, "q")
 		attach.InitialDeliveryCount = 0xFFFFFFF0
 		out.Attach(attach)
-		out.Want("credit is counted from the sender's delivery-count", "flow next-incoming-id=4294967280 delivery-count=4294967280 link-credit=1")
+		out.Want("credit is counted from the sender's delivery-count", "flow next-incoming-id=4294967280 delivery-count=4294967280 link-credit=250")
 		for i := range uint32(64) {
 			out.Write(With(Transfer(0, 0xFFFFFFF0+i), Text("x")))
 			in.Want("each arrives", fmt.Sprintf("transfer delivery-id=%d", i))
@@ -271,7 +271,7 @@ func TestEcho(t *testing.T) {
 		in.Want("the link's state", "flow handle=0 delivery-count=0 link-credit=9")
 		out := r.Sender("out", "q")
 		out.Write(Echo(Flow(0, 0, 0)))
-		out.Want("the link's state", "flow handle=0 delivery-count=0 link-credit=1")
+		out.Want("the link's state", "flow handle=0 delivery-count=0 link-credit=250")
 		out.WantIdle("one answer for one question")
 	})
 }

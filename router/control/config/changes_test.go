@@ -40,6 +40,7 @@ func TestEveryFieldIsAnAttribute(t *testing.T) {
 			for i := range s.NumField() {
 				switch f := s.Field(i); {
 				case f.Name == "Pos" || f.Name == "Match" || f.Name == "Cyrus":
+				case section == "connector" && f.Name == "InitialCredit": // always zero: only listeners have it
 				case f.Anonymous:
 					all(f.Type)
 				default:

@@ -102,3 +102,9 @@ func TestScrapesAtTheSameTime(t *testing.T) {
 		ask("connections 3")
 	})
 }
+
+func TestDroppedForFailedDelivery(t *testing.T) {
+	m := NewMetrics(2, func() measure.Snapshot { return measure.Snapshot{DroppedNoDestination: 2, DroppedFailed: 3} })
+	const series = `deliveries_dropped_total{cause="delivery-failed"}`
+	want(t, scrape(t, m, series), series+" 3")
+}

@@ -1,0 +1,105 @@
+package e2e
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+
+	peer "sluice/amqp/amqptest"
+	"sluice/amqp/frames"
+	"sluice/router/control/config"
+	"sluice/tests/harness/bubble"
+)
+
+const (
+	overflowBytes  = 32 << 20
+	overflowWindow = 1 << 20
+)
+
+// fillWindow sends an endless message on handle 0 until the session window stays closed.
+// It checks that the router took the window and the given overflow, give or take a window.
+func fillWindow(p *peer.Peer, channel uint16, first *frames.Transfer, overflow int) {
+	p.T.Helper()
+	part := make([]byte, 16_000)
+	copy(part, []byte{0, 0x53, 0x75, 0xb0, 0x10, 0, 0, 0}) // a data section of 256 MiB
+	sent := 0
+	for sent < 2*overflowBytes && p.Window(channel) > 0 {
+		for range p.Window(channel) {
+			p.Write(peer.With(peer.More(first), part).On(channel))
+			first, sent = peer.Next(0), sent+len(part)
+		}
+	}
+	if sent < overflow-overflowWindow || sent > overflow+2*overflowWindow {
+		p.T.Fatalf("the router took %d bytes, want a window of %d and an overflow of %d", sent, overflowWindow, overflow)
+	}
+	p.WantAnything()
+}
+
+// overflowRouter has a receiver without credit on "stopped", and one with credit on "free".
+func overflowRouter(t *testing.T) (r *bubble.Router, stopped, free *peer.Peer) {
+	r = bubble.New(t, bubble.Options{Limits: config.Limits{SessionBytes: overflowWindow}, LinkRoutes: orders})
+	return r, r.Receiver("stopped", "stopped", 0), r.Receiver("free", "free", 10)
+}
+
+// attachSiblings begins a session with a link to "stopped" on handle 0 and one to "free" on handle 1.
+func attachSiblings(p *peer.Peer, channel uint16) {
+	p.Write(peer.On(channel, peer.Begin()),
+		peer.On(channel, peer.Sending(fmt.Sprint("stopped", channel), 0, "stopped")),
+		peer.On(channel, peer.Sending(fmt.Sprint("free", channel), 1, "free")))
+	p.WantAnything()
+}
+
+func TestOverflow_NeedsASecondIncomingLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, _, free := overflowRouter(t)
+		out := r.Sender("out", "stopped")
+		out.Write(peer.Receiving("outgoing", 2, "other"), peer.Sending("gone", 3, "free"), peer.Detach(3, true))
+		fillWindow(out, 0, peer.Transfer(0, 0), 0)
+		out.Write(peer.Sending("sibling", 1, "free"))
+		out.Stream(peer.Settled(1, 1), peer.Text("x"), 100)
+		free.Want("the new link is not blocked", "transfer")
+	})
+}
+
+func TestOverflow_IsSharedBySessions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, _, _ := overflowRouter(t)
+		out := r.Connect("out")
+		attachSiblings(out, 1)
+		attachSiblings(out, 2)
+		fillWindow(out, 1, peer.Transfer(0, 0), overflowBytes)
+		fillWindow(out, 2, peer.Transfer(0, 0), 0)
+	})
+}
+
+// However the waiting frames go, the whole overflow is available again.
+func TestOverflow_IsGivenBack(t *testing.T) {
+	for _, how := range []string{"delivered", "detached", "ended"} {
+		for _, address := range []string{"stopped", "orders"} {
+			t.Run(how+"/"+address, bubbles(func(t *testing.T) {
+				r, in, _ := overflowRouter(t)
+				var out *peer.Peer
+				if address == "orders" {
+					l := route(r, r.Broker("broker"), peer.Sending("out", 0, address))
+					l.says(peer.Flow(0, 0, 1))
+					out, in = l.client, l.broker // which reads nothing
+				} else {
+					out = r.Sender("out", address)
+				}
+				out.Write(peer.Sending("sibling", 1, "free"))
+				fillWindow(out, 0, peer.Transfer(0, 0), overflowBytes)
+				switch how {
+				case "delivered":
+					in.Write(peer.Flow(0, 0, 1))
+				case "detached":
+					out.Write(peer.Detach(0, true))
+				case "ended":
+					out.Write(&frames.End{})
+				}
+				in.All("detach")
+				attachSiblings(out, 1)
+				fillWindow(out, 1, peer.Transfer(0, 0), overflowBytes)
+			}))
+		}
+	}
+}

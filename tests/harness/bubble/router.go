@@ -49,6 +49,8 @@ type Options struct {
 	ShutdownDelay time.Duration
 	// PipeBytes is the size of the buffers of connections with peers.
 	PipeBytes int
+	// Configure, if set, makes final changes to the configuration.
+	Configure func(*config.Config)
 }
 
 // Limits are those of tests: small enough that marks are reached soon.
@@ -140,6 +142,9 @@ func (m *Mesh) add(o Options, id string, mode config.Mode) *Router {
 	}
 	for _, l := range o.LinkRoutes {
 		c.LinkRoutes = append(c.LinkRoutes, Route(m.T, l))
+	}
+	if o.Configure != nil {
+		o.Configure(c)
 	}
 	made, err := router.New(router.Options{Config: c, Logs: logging.Discard(), Sockets: &host{m.network, id}})
 	if err != nil {

@@ -18,9 +18,9 @@ func TestDecodeReport(t *testing.T) {
 	}{
 		{"null", nil, Report{Until: 2}},
 		{"not a map", "text", Report{Until: 2}},
-		{"both", encoding.Map{{Key: priority, Value: uint32(7)}, shared}, Report{2, 7, true}},
-		{"priority too high", encoding.Map{{Key: priority, Value: uint32(256)}}, Report{2, 9, false}},
-		{"unknown key", encoding.Map{{Key: amqp.Symbol("x"), Value: []any{"y"}}, shared}, Report{2, 0, true}},
+		{"both", encoding.Map{{Key: priority, Value: uint32(7)}, shared}, Report{Until: 2, Priority: 7, Shared: true}},
+		{"priority too high", encoding.Map{{Key: priority, Value: uint32(256)}}, Report{Until: 2, Priority: 9}},
+		{"unknown key", encoding.Map{{Key: amqp.Symbol("x"), Value: []any{"y"}}, shared}, Report{Until: 2, Shared: true}},
 		{"wrong type", encoding.Map{{Key: priority, Value: "high"}, shared}, Report{Until: 2}},
 	} {
 		b, err := encoding.AppendAny(nil, c.properties)
@@ -44,7 +44,7 @@ func TestReport_OvertakenByDeliveries(t *testing.T) {
 // Any flow decodes to a report that is within range and survives a round trip.
 func FuzzDecodeReport(f *testing.F) {
 	var seed frames.Flow
-	(&Report{Priority: 9, Shared: true}).encode(&seed)
+	(&Report{Priority: 9, Shared: true, Stored: true}).encode(&seed)
 	for n := range len(seed.Properties) + 1 {
 		f.Add(uint32(n), uint32(math.MaxUint32)>>n, seed.Properties[:n])
 	}

@@ -97,7 +97,7 @@ func TestAutoLink_UnavailableToClients(t *testing.T) {
 		answer(to)
 		to.Write(Flow(0, 0, 10))
 		m.Soon()
-		from.Until("", "flow handle=0 link-credit=250")
+		from.Until("", "flow handle=0 link-credit=10")
 		from.Write(With(Transfer(0, 0), Message([]byte("m"))))
 		to.Until("from one queue to the other", "transfer")
 		client := m.Router("A").Connect("client")
@@ -129,7 +129,7 @@ func TestAutoLink_Messages(t *testing.T) {
 		out.Until("", "disposition first=0 settled ~state=rejected")
 
 		in := r.Receiver("in", "from", 10)
-		p.Until("", "[1] flow handle=0 link-credit=250")
+		p.Until("", "[1] flow handle=0 link-credit=10")
 		p.Write(With(Transfer(0, 0), Text("n")).On(1))
 		in.Until("", "transfer delivery-id=0")
 		in.Write(Accept(0))
@@ -217,8 +217,8 @@ func TestAutoLink_Removed(t *testing.T) {
 			}
 		}
 		synctest.Wait()
-		p.Until("the queue is asked to drain", "[1] flow handle=0 link-credit=249 drain")
-		stopped := Drain(Flow(0, 250, 0))
+		p.Until("the queue is asked to drain", "[1] flow handle=0 link-credit=9 drain")
+		stopped := Drain(Flow(0, 10, 0))
 		p.Write(On(1, stopped))
 		p.WantIdle("the messages have no outcome yet")
 		in.Write(Accept(0))
@@ -284,7 +284,7 @@ func TestExample_Queue(t *testing.T) {
 		p.Write(On(0, Accept(0)))
 		out.Until("", "disposition first=0 settled state=accepted")
 		in := r.Receiver("in", "orders", 10)
-		p.Until("", "[1] flow handle=0 link-credit=250")
+		p.Until("", "[1] flow handle=0 link-credit=10")
 		p.Write(With(Transfer(0, 0), f.Payload).On(1))
 		in.Until("", "transfer delivery-id=0")
 		in.Write(Accept(0))

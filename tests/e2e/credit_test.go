@@ -102,6 +102,7 @@ func TestCreditStandsWithoutADestination(t *testing.T) {
 		in := r.Receiver("in", "q", 10)
 		out := r.Sender("out", "q")
 		out.Write(With(Settled(0, 0), Text("x")))
+		in.Want("", "transfer")
 		in.Drop()
 		out.Want("the last destination has gone: a drain is requested", "flow delivery-count=1 link-credit=249 drain")
 		for i := uint32(1); i <= 249; i++ {

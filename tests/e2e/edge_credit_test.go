@@ -9,6 +9,7 @@ import (
 
 	"sluice/amqp"
 	peer "sluice/amqp/amqptest"
+	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
@@ -46,7 +47,10 @@ func withScriptedEdge(t *testing.T, test func(r *bubble.Router, edge, out *peer.
 // backlogReport is the flow of a router that has messages waiting and other destinations for them.
 func backlogReport(count, credit, available uint32) *frames.Flow {
 	f := peer.Flow(0, count, credit)
-	f.HasAvailable, f.Available, f.Properties = true, available, encodedMap("sluice.shared", true)
+	b, mark := encoding.BeginMap(nil)
+	b = encoding.AppendUint(encoding.AppendSymbol(b, "sluice.priority"), 4) // the default
+	b = encoding.AppendBool(encoding.AppendSymbol(b, "sluice.shared"), true)
+	f.HasAvailable, f.Available, f.Properties = true, available, encoding.EndMap(b, mark, 4)
 	return f
 }
 
@@ -60,8 +64,8 @@ func TestEdgeCredit_ReportsTheBacklog(t *testing.T) {
 			}
 			var f frames.Flow
 			edge.Want("a report", "flow handle=0 delivery-count=0 available=1").Decode(&f)
-			if want := "\xa3\x0fsluice.priority\x52\x07\xa3\x0dsluice.shared" + shared; !bytes.HasSuffix(f.Properties, []byte(want)) {
-				r.T.Errorf("the properties are %q, want a map of %q", f.Properties, want)
+			if want := "\xa3\x0fsluice.priority\x52\x07\xa3\x0dsluice.shared" + shared; !bytes.Contains(f.Properties, []byte(want)) {
+				r.T.Errorf("the properties are %q, want a map with %q", f.Properties, want)
 			}
 		}
 		out.Write(peer.With(peer.Transfer(0, 0), encoded(t, &messaging.Message{Header: &messaging.Header{HasPriority: true, Priority: 7}, Body: "x"})))

@@ -211,6 +211,7 @@ func TestSenderSettlesWhatWaitsInStageOne(t *testing.T) {
 		out := r.Sender("out", "q")
 		m := Message(make([]byte, 3000))
 		out.Write(With(Settled(0, 0), Text("small")))
+		synctest.Wait()
 		out.Write(With(More(Transfer(0, 1)), m[:2000]), With(Next(0), m[2000:]), With(Transfer(0, 2), Text("x")))
 		synctest.Wait()
 		if !r.Incoming(0).Held() || r.Incoming(0).Waiting() == 0 {

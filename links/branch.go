@@ -25,6 +25,7 @@ func (d *Delivery) Reached() bool { return d.reached != nil }
 // forwarded.
 func (d *Delivery) Branch(to string, phase byte) *Delivery {
 	r, refs := d.from, int32(1)
+	d.branched = true
 	grows := !d.whole && !d.Complete()
 	if grows {
 		refs++ // for r.current

@@ -29,8 +29,9 @@ type Delivery struct {
 	onCredit   bool                     // this router has given credit for it
 	refusal    *messaging.DeliveryState // the outcome, if this router has aborted it; set before Content.Abort
 
-	reached map[string]struct{} // see Reach; in common with branches
-	trail   *Trail              // of a message whose way is recorded; nil for nearly all
+	reached  map[string]struct{} // see Reach; in common with branches
+	branched bool                // other addresses have got it, so that it must not come again
+	trail    *Trail              // of a message whose way is recorded; nil for nearly all
 
 	// returned tells that a router could not deliver the message. It belongs to whoever
 	// alone has the delivery then.
@@ -140,7 +141,7 @@ func (d *Delivery) reset() {
 	d.envelope = envelope{to: d.to[:0]}
 	d.Provenance = Provenance{}
 	d.whole, d.presettled, d.onCredit, d.refusal, d.returned = false, 0, false, nil, false
-	d.failures, d.moves, d.reached = 0, 0, nil
+	d.failures, d.moves, d.reached, d.branched = 0, 0, nil, false
 	d.stay = stay{}
 	if d.offLink.Load() {
 		d.offLink.Store(false)
@@ -236,6 +237,8 @@ func (d *Delivery) DropBy(by *transport.Conn, state messaging.DeliveryState) {
 // receiver was lost that had been sent it.
 func (d *Delivery) Undelivered() messaging.DeliveryState {
 	switch {
+	case d.failures == 0 && d.branched:
+		return d.Declined()
 	case d.failures == 0:
 		return messaging.Released
 	case d.returns():

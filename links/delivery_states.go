@@ -148,6 +148,9 @@ func (d *Delivery) Disposed(p *transport.Disposition) (settled bool) {
 // Resolved implements transport.Unsettled: an outcome of the receivers, which is
 // passed on to the sender.
 func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
+	if deliveryState(d.state.Load()) == deliveryDue {
+		return false // overtaken by the settlement, which came by another connection
+	}
 	if p.State.Kind == messaging.StateReceived && !p.Settled { // from tellStarted
 		d.session.Dispose(amqp.RoleReceiver, p.ID, p.N, false, p.State)
 		return false

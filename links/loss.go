@@ -15,8 +15,11 @@ type lossCounter interface {
 	CountLost(n int, failed bool)
 }
 
-// SettledUpstream tells whether the message was sent settled to another router, which waits for its outcome.
-func (d *Delivery) SettledUpstream() bool { return d.presettled == presettledBefore }
+// SettledUpstream tells whether the message was sent settled to another router, which counts its
+// loss. Routers without MeshCredit do not count that of a stream.
+func (d *Delivery) SettledUpstream() bool {
+	return d.presettled == presettledBefore && (d.from.peer.MeshCredit || !d.Streamed())
+}
 
 // countLoss counts a copy of a message that was sent settled to this router, if it ends undelivered.
 func (c *Copy) countLoss(e copyEvent, outcome *messaging.DeliveryState) {

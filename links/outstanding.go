@@ -98,7 +98,7 @@ func OldestSent(s *transport.Session) int64 {
 func (s *Sender) TimeOut(limit int64) (n int) {
 	s.Session().SentOn(s, func(id amqp.DeliveryNumber, k int, u transport.Unsettled) bool {
 		c := u.(*Copy)
-		if c.state != copySent || c.sentAt > limit {
+		if c.state != copySent || c.sentAt > limit || c.d.Presettled() {
 			return false
 		}
 		state := messaging.Modified(true, false, nil)

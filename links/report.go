@@ -1,6 +1,8 @@
 package links
 
 import (
+	"strings"
+
 	"sluice/amqp"
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
@@ -61,6 +63,10 @@ func decodeReport(f *frames.Flow) Report {
 		}
 	}
 	return p
+}
+
+func (p *Peer) reportsOn(link *Info) bool {
+	return p.MeshCredit && p.Side != nil && strings.HasPrefix(link.Key, "M")
 }
 
 // Reports tells whether the link carries one address over an edge connection with mesh credit.

@@ -51,7 +51,7 @@ func (d *Delivery) returns() bool { return d.Here || d.Metered && d.from.peer.Me
 // Returnable tells whether the previous router still has the message, so that it can be given back
 // without loss.
 func (d *Delivery) Returnable() bool {
-	return d.returns() && !d.Settled() && (d.notes.kept || !d.needsOwnLink())
+	return d.returns() && !d.branched && !d.Settled() && (d.notes.kept || !d.needsOwnLink())
 }
 
 // Streamed tells whether the message is incomplete, or so large that it crosses to other routers on a
@@ -60,7 +60,7 @@ func (d *Delivery) Streamed() bool { return d.needsOwnLink() }
 
 // Declined is the outcome of a message that is released for good: no router tries it again.
 func (d *Delivery) Declined() messaging.DeliveryState {
-	if d.returns() {
+	if d.returns() || d.from.peer.reportsOn(&d.from.info) { // metered or not: the two ends may be configured differently
 		return releasedByReceiver
 	}
 	return messaging.Released

@@ -1,7 +1,6 @@
 package links
 
 import (
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -71,7 +70,7 @@ type Sender struct {
 func NewSender(a *frames.Attach, b Budgets, p *Peer, to Destination, info Info) *Sender {
 	s := &Sender{budgets: b, peer: p, info: info, terms: termsOf(a)}
 	s.outlet = newOutlet(s, to)
-	s.reports = p.MeshCredit && p.Side != nil && strings.HasPrefix(info.Key, "M")
+	s.reports = p.reportsOn(&info)
 	s.account = &s.outlet.account
 	return s
 }

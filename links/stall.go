@@ -49,14 +49,13 @@ func (u Upload) AbortIfStalled(now, timeout int64) {
 	}
 }
 
-// ReleaseIfBlocked releases the message if its receivers have kept it from going on for timeout.
-func (u Upload) ReleaseIfBlocked(now, timeout int64) bool {
-	blocked := u.Active() && u.From.Held() && now-u.From.current.progressAt >= timeout
-	if blocked {
-		u.From.refuse(messaging.Released)
-	}
-	return blocked
+// Blocked tells whether the receivers have kept the message from going on for timeout.
+func (u Upload) Blocked(now, timeout int64) bool {
+	return u.Active() && u.From.Held() && now-u.From.current.progressAt >= timeout
 }
+
+// Release releases the message, which is Active.
+func (u Upload) Release() { u.From.refuse(messaging.Released) }
 
 func (m *current) progressed(now int64) { m.progressAt, m.progressSize = now, m.size }
 

@@ -136,6 +136,7 @@ type Conn struct {
 	// 0 for the default (overflow.go).
 	MaxOverflow int64
 	overflow    int64 // bytes that do
+	spillDue    bool  // more would have
 
 	turns
 

@@ -182,6 +182,7 @@ func (l *linger) expire() { l.session.lose(l.link) }
 // Tick ends what has lasted too long. The driver calls it about once a second.
 func (c *Conn) Tick(now time.Time) {
 	c.expireRequests(now)
+	c.spillAgain()
 	kept := c.lingers[:0]
 	for _, l := range c.lingers {
 		switch {
@@ -199,4 +200,4 @@ func (c *Conn) Tick(now time.Time) {
 }
 
 // Idle tells whether Tick has nothing to wait for.
-func (c *Conn) Idle() bool { return len(c.lingers) == 0 && len(c.requests) == 0 }
+func (c *Conn) Idle() bool { return len(c.lingers) == 0 && len(c.requests) == 0 && !c.spillDue }

@@ -48,7 +48,7 @@ func (s *Session) occupied() int64 {
 
 // spill moves waiting frames to the overflow once they take half of the window.
 func (s *Session) spill() {
-	if s.incomingLinks < 2 || 2*s.occupied() < int64(s.window) || buffers.Short() {
+	if s.incomingLinks < 2 || 2*s.occupied() < int64(s.window) {
 		return
 	}
 	c := s.conn
@@ -57,9 +57,18 @@ func (s *Session) spill() {
 		// A connection with more than half of its share gets no window at all.
 		n = min(n, limit/overflowShare-totalOverflow.Load(), s.holder.Room()/2-s.holder.Held())
 	}
-	if n > 0 {
+	if n > 0 && !buffers.Short() {
 		s.growOverflow(n)
 		s.reopen()
+	}
+	c.spillDue = c.spillDue || s.overflow < s.backlog
+}
+
+// spillAgain tries the sessions that found no room. No frame may come that would do so.
+func (c *Conn) spillAgain() {
+	if c.spillDue {
+		c.spillDue = false
+		c.Sessions((*Session).spill)
 	}
 }
 

@@ -153,8 +153,11 @@ func (m *metering) report(by *transport.Conn) {
 	}
 	stored := m.fromBrokers()
 	if a.share.supplies() {
-		stored = stored || a.share.supply.Stored()
 		n, priority, _ := a.share.supply.Expected()
+		if remote := a.share.supply.Stored(); n > 0 || remote {
+			_, guests := a.share.supply.Granted()
+			stored = remote && (stored || all.n == guests)
+		}
 		all.add(nil, n, priority)
 	}
 	for _, p := range m.proxies {

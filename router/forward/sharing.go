@@ -26,6 +26,15 @@ type sharing struct {
 // supplies tells whether others ask for credit of the receivers here.
 func (x *sharing) supplies() bool { return x != nil && x.supply != nil }
 
+// expects tells whether other interior routers have messages for the receivers here.
+func (x *sharing) expects() bool {
+	if !x.supplies() {
+		return false
+	}
+	n, _, _ := x.supply.Expected()
+	return n > 0
+}
+
 // shares returns the sharing of the address, which begins with the first call.
 func (a *Address) shares() *sharing {
 	if a.share == nil {

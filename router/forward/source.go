@@ -64,6 +64,8 @@ const (
 	spareMessages = 32
 	// maxReserved bounds the reservations of a source.
 	maxReserved = 256
+	// maxRTT bounds the round-trip time, and so how long a peer that pauses makes others wait.
+	maxRTT = int64(time.Second)
 )
 
 // addSource meters a link that has joined the address, if its peer is of that kind.
@@ -130,7 +132,7 @@ func (s *source) reserve(d *Destination, by *transport.Conn) {
 	s.reserved, s.expiry = append(s.reserved, r), now(by)+answerTimeout(s.RTT)
 	s.served++
 	a.share.took(d, &s.request, 1, by)
-	contested := a.waits.count > 0 || len(a.waits.requests) > 1 || a.share.supply.Wanted() > 0
+	contested := a.waits.count > 0 || len(a.waits.requests) > 1 || a.share.expects()
 	s.setRequesting(contested && len(s.reserved) < min(s.Available, maxReserved), by)
 }
 
@@ -157,16 +159,15 @@ func (s *source) Window(o links.Offer) links.Window {
 		s.queue.complete(&o, now(by))
 	}
 	s.Offer, s.notified = o, false
+	s.RTT = min(s.RTT, maxRTT)
 	// What an edge router cannot deliver itself may as well wait here, like a client's messages.
 	s.exact = (s.link.Peer().ByNeed || o.Shared || o.Stored || s.peer.dest != nil) && !a.Spreads()
 	if s.queue != nil && len(a.dests.list) == 0 {
-		s.exact, s.Available = false, 0 // the gate decides: there may be a fallback
+		f := a.fallsBack(s.link)
+		s.exact, s.Available = s.exact && (f == nil || f.Gate() == links.GateClosed), 0
 	}
 	freed := s.release(len(s.reserved)-s.Available, by)
-	// Urgent messages hold the receivers' credit even while they are on their way.
-	urgent := !s.overdue && !o.Stored && a.waits.plain.count > 0 && o.Priority > a.waits.plain.priority()
-	starved := s.Available > len(s.reserved) && (urgent || o.Credit == 0 && s.window(now(by)) == 0) && !s.waitsWith(o.Priority)
-	if s.setRequesting(starved && a.multicast == nil, by) || freed {
+	if s.setRequesting(s.starved(now(by)), by) || freed {
 		a.match(by)
 	}
 	w := links.Window{Credit: s.window(now(by)), Exact: s.exact}
@@ -175,6 +176,31 @@ func (s *source) Window(o links.Offer) links.Window {
 	}
 	s.Credit = max(s.Credit, w.Credit)
 	return w
+}
+
+// starved tells whether the source needs a request to get its turn.
+func (s *source) starved(now int64) bool {
+	a := s.a
+	if s.Available <= len(s.reserved) || a.multicast != nil || s.waitsWith(s.Priority) || s.fetching() > 0 {
+		return false
+	}
+	// Urgent messages hold the receivers' credit even while they are on their way.
+	urgent := !s.overdue && !s.Stored && a.waits.plain.count > 0 && s.Priority > a.waits.plain.priority()
+	return urgent || s.Credit == 0 && s.window(now) == 0
+}
+
+// fetching is how much free credit other brokers are about to use, if the source stands for a broker
+// too. They do not get the same credit, or one of the messages would have to be released.
+func (s *source) fetching() (n int) {
+	if !s.Stored {
+		return 0
+	}
+	for _, o := range s.a.metering.active {
+		if o != s && o.Stored && o.Available > 0 {
+			n += max(o.Credit-len(o.reserved), 0)
+		}
+	}
+	return n
 }
 
 // waitsWith tells whether a message of the source with at least this priority waits here.
@@ -208,14 +234,14 @@ func (s *source) demand(now int64) (free, ahead int) {
 	partners := false
 	if a.Distribution != Closest || !a.dests.here(l) {
 		for _, d := range a.dests.routers {
-			if d.far() && l.may(d) {
+			if d.far() && l.may(d) && d.Hop().Ready() {
 				free += int(max(d.credit(), 0))
 				partners = partners || d.partner != nil
 			}
 		}
 	}
 	if !s.link.Peer().MeshCredit || s.Stored {
-		return free, 0 // nothing can be returned for free
+		return max(free-s.fetching(), 0), 0 // nothing can be returned for free
 	}
 	ahead = s.prefetch.Size(now, s.RTT, rate, free)
 	if partners && free+ahead == 0 && !s.returned && s.Available == 0 && s.waiting == 0 {
@@ -229,7 +255,8 @@ func (s *source) notify(by *transport.Conn) {
 	if s.notified {
 		return
 	}
-	if more := s.window(now(by)) - s.Credit; more > 0 && 4*more >= s.Credit || s.queue != nil && s.queue.surplus {
+	if more := s.window(now(by)) - s.Credit; more > 0 && 4*more >= s.Credit || s.queue != nil && s.queue.surplus ||
+		s.Stored && !s.requesting && s.starved(now(by)) {
 		s.wake(by)
 	}
 }

@@ -121,7 +121,7 @@ type outgoing struct {
 func (x *Spread) spread(a *Address, r *links.Receiver, batch []*links.Delivery) (rest []*links.Delivery) {
 	by, batch := r.Conn(), links.Singly(batch)
 	a.mu.Lock()
-	own := len(a.dests.list) > 0
+	own := !a.dests.nowhere(&lane{Provenance: links.Provenance{Side: r.Peer().Side}})
 	a.mu.Unlock()
 	x.Received.Add(uint64(len(batch)))
 	var out []outgoing

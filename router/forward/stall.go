@@ -16,7 +16,7 @@ func (a *Address) abortStalled(now int64) {
 		return
 	}
 	a.mu.Lock()
-	waiting := a.waits.count > 0 || len(a.waits.requests) > 0 || a.share.supplies() && a.share.supply.Wanted() > 0
+	waiting := a.waits.count > 0 || len(a.waits.requests) > 0 || a.share.expects()
 	var blocked []*links.Sender
 	for _, d := range a.dests.list {
 		if d.Partial() && (waiting || d.Pending() > 0) {
@@ -53,9 +53,9 @@ func (m *multicast) abortStalled(now int64) {
 // next ones are released at once for a while, or each would block the service as long.
 func (r *replies) releaseBlocked(now int64) {
 	r.a.eachUpload(&r.uploads, func(u links.Upload) {
-		was := r.blockedUntil.Swap(now + r.a.StallTimeout) // the link goes on inside the call
-		if !u.ReleaseIfBlocked(now, r.a.StallTimeout) {
-			r.blockedUntil.Store(was)
+		if u.Blocked(now, r.a.StallTimeout) {
+			r.blockedUntil.Store(now + r.a.StallTimeout)
+			u.Release()
 		}
 	})
 }

@@ -77,7 +77,16 @@ func (s *Sender) Report(p Report, by *transport.Conn) {
 	s.mu.Lock()
 	s.report = p
 	s.mu.Unlock()
-	s.post(by, postReport)
+	if s.conn != nil { // else it goes out when the link is attached
+		s.post(by, postReport)
+	}
+}
+
+// Reported is the last Report.
+func (s *Sender) Reported() Report {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.report
 }
 
 // chargeStream takes the link's credit for a message that has begun on a stream link of the same

@@ -262,6 +262,9 @@ func (s *Sender) Answered(a *frames.Attach) {
 		s.way.shared[s.priority].Store(s)
 		s.way.changed(s.conn)
 	}
+	if s.Reported().Stored {
+		s.ep.WantFlow()
+	}
 	s.Session().Ready(s.ep)
 	s.watch.answered()
 }

@@ -54,6 +54,11 @@ func (a *Address) NewSender(attach *frames.Attach, b links.Budgets, p *links.Pee
 	s := &Destination{address: a, side: p.Side, private: p.Private, cost: p.Cost, takesCredit: true}
 	l := links.NewSender(attach, b, p, s, info)
 	s.Outlet = l.Outlet()
+	if l.Reports() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		l.Report(links.Report{Stored: a.metering.fromBrokers()}, nil)
+	}
 	return l
 }
 

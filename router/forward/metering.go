@@ -71,7 +71,8 @@ func (a *Address) addProxy(s *Destination) {
 		return
 	}
 	if p := a.peerOf(s.side); p.dest == nil {
-		p.dest, p.reported = s, links.Report{Until: s.bound}
+		p.dest, p.reported = s, s.Link().Reported()
+		p.reported.Until = s.bound
 		if s.Link().Reports() {
 			a.metering.proxies = append(a.metering.proxies, p)
 		}
@@ -85,7 +86,7 @@ func (m *metering) removeProxy(s *Destination) {
 	}
 	if s.Link().Reports() {
 		m.proxies = slices.DeleteFunc(m.proxies, func(o *edgePeer) bool { return o == p })
-		s.Link().Report(links.Report{Until: s.bound - amqp.SequenceNo(s.Load())}, nil)
+		s.Link().Report(links.Report{Until: s.bound - amqp.SequenceNo(s.Load()), Stored: m.fromBrokers()}, nil)
 	}
 	p.dest = nil
 	m.forget(s.side)

@@ -14,7 +14,6 @@ import (
 // Such credit stays, so that an idle queue costs nothing, until a receiver leaves or drains.
 type queue struct {
 	busyUntil int64 // until when it counts as having a backlog although it has credit
-	surplus   bool  // receivers have given up credit since the link last asked
 }
 
 const (
@@ -50,12 +49,10 @@ func (s *source) idleAt() int64 {
 	return s.queue.busyUntil
 }
 
-// creditFell tells the queues that a receiver has left, or has given up credit.
+// creditFell tells the sources that stand for brokers that a receiver has left, or has given up credit.
 func (m *metering) creditFell() {
 	for _, s := range m.sources() {
-		if s.queue != nil {
-			s.queue.surplus = true
-		}
+		s.surplus = s.Stored
 	}
 }
 

@@ -27,6 +27,7 @@ type source struct {
 	active   bool // among metering.active
 	notified bool // the link is about to ask for its window
 	returned bool // nobody has taken the last message
+	surplus  bool // it stands for a broker, and may have credit that no receiver has given
 
 	requesting bool // request is among waiting.requests
 	request    lane // stands for the backlog, and holds nothing
@@ -158,6 +159,7 @@ func (s *source) Window(o links.Offer) links.Window {
 	if s.queue != nil {
 		s.queue.complete(&o, now(by))
 	}
+	s.surplus = s.surplus || o.Stored && !s.exact
 	s.Offer, s.notified = o, false
 	s.RTT = min(s.RTT, maxRTT)
 	// What an edge router cannot deliver itself may as well wait here, like a client's messages.
@@ -171,9 +173,7 @@ func (s *source) Window(o links.Offer) links.Window {
 		a.match(by)
 	}
 	w := links.Window{Credit: s.window(now(by)), Exact: s.exact}
-	if q := s.queue; q != nil {
-		w.Reclaim, q.surplus = q.surplus && s.exact && o.Credit > w.Credit, false
-	}
+	w.Reclaim, s.surplus = s.surplus && s.exact && o.Credit > w.Credit, false
 	s.Credit = max(s.Credit, w.Credit)
 	return w
 }
@@ -255,7 +255,7 @@ func (s *source) notify(by *transport.Conn) {
 	if s.notified {
 		return
 	}
-	if more := s.window(now(by)) - s.Credit; more > 0 && 4*more >= s.Credit || s.queue != nil && s.queue.surplus ||
+	if more := s.window(now(by)) - s.Credit; more > 0 && 4*more >= s.Credit || s.surplus ||
 		s.Stored && !s.requesting && s.starved(now(by)) {
 		s.wake(by)
 	}

@@ -60,6 +60,7 @@ func (b *broker) addConsumer(l *link) {
 		if outcome == messaging.StateAccepted {
 			return
 		}
+		b.run.requeued++
 		if outcome != messaging.StateReleased {
 			m.retries++
 		}

@@ -62,6 +62,7 @@ var scenarios = []struct {
 	{"StoppedWorker", stoppedWorker, nil},
 	{"DepartingWorkers", departingWorkers, nil},
 	{"LastWorkerLeaves", lastWorkerLeaves, nil},
+	{"LocalWorkerLeavesAtOnce", localWorkerLeavesAtOnce, withBroker("the broker is a receiver that never leaves")},
 	{"Poll", poll, nil},
 	{"FairSendersFastWorker", fairSendersFastWorker, withBroker("the broker's queue absorbs both senders")},
 	{"FairSendersSlowWorker", fairSendersSlowWorker, withBroker("the broker's queue absorbs both senders")},

@@ -147,3 +147,15 @@ func handover(r *run) {
 	near.grant(1, false)
 	r.awaitReceived(timeout, 2, near, far)
 }
+
+// A sender's first messages survive the departure of the worker at its own router.
+func localWorkerLeavesAtOnce(r *run) {
+	local, remote := r.worker(r.near, jobs, 0, 0), r.worker(r.far, jobs, 10, 0)
+	r.sleep(propagation)
+	s := r.readySender(r.near, jobs)
+	s.autoClose = true
+	s.send(3)
+	r.sleep(time.Millisecond)
+	local.leave()
+	r.awaitReceived(timeout, 3, remote)
+}

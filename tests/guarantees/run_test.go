@@ -34,6 +34,7 @@ type run struct {
 	messages   []*message
 	violations map[string]*violation
 	multicast  bool // each worker may receive each message
+	requeued   int  // deliveries that the broker has got back
 	lossy      bool // messages may go undelivered, provided that they are accounted for
 }
 

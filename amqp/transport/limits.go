@@ -25,6 +25,9 @@ const (
 	// for the credit of several links.
 	elasticWindow = 2048
 
+	// pausedWindow is the least that the window of a paused link is cut to, in bytes.
+	pausedWindow = 2 << 20
+
 	// frameOverhead is about what a transfer frame has besides its payload, in
 	// bytes.
 	frameOverhead = 64

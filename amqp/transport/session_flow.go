@@ -96,7 +96,7 @@ func (s *Session) sendFlows() {
 
 func (s *Session) flowFrame() frames.Flow {
 	s.adapt()
-	if w := int64(s.incoming.window) - s.occupied(); w > int64(s.limit.Sub(s.nextIncomingID)) {
+	if w := s.room(); w > int64(s.limit.Sub(s.nextIncomingID)) {
 		s.limit = s.nextIncomingID + amqp.TransferNumber(w)
 	} // what has been granted stands
 	return frames.Flow{

@@ -100,11 +100,21 @@ func (s *Session) Pulled(n uint32) {
 	s.reopen()
 }
 
+// room is how many frames the peer may have a window for. While the only link is paused, a large
+// budget is reopened only by half: more frames would just wait too.
+func (s *Session) room() int64 {
+	room := int64(s.incoming.window) - s.occupied()
+	if s.incomingLinks == 1 && s.backlog > 0 && s.budget > pausedWindow {
+		room = min(room, (int64(max(s.budget/2, pausedWindow))-s.backlog)/int64(s.frame))
+	}
+	return room
+}
+
 // reopen opens the window again when half of the room in it has been used: early enough that
 // the peer need not stop, late enough that one flow serves many frames. What held links have
 // not pulled leaves less room for the others, and does not stop them.
 func (s *Session) reopen() {
-	room, left := int64(s.incoming.window)-s.occupied(), int64(s.limit.Sub(s.nextIncomingID))
+	room, left := s.room(), int64(s.limit.Sub(s.nextIncomingID))
 	if room > 0 && room >= left+(room+1)/2 && !s.conn.cfg.Holder.Wait() {
 		s.wantFlow()
 	}

@@ -58,8 +58,10 @@ func (r *Router) shutdown(stopAccepting func()) {
 	}
 	r.mu.Unlock()
 	r.shared.Table.All((*forward.Address).Hide)
-	s.until(finished, s.clients)
-	if r.network != nil {
+	if r.network == nil {
+		s.until(finished, s.clients)
+	} else {
+		s.until(finished.Add(-min(parting, r.cfg.Router.ShutdownTimeout/4)), s.clients) // the rest is for messages in transit
 		r.network.Withdraw()
 		s.since = time.Now()
 		s.until(finished, s.routers)

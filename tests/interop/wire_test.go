@@ -154,8 +154,8 @@ func TestMessagesArriveByteForByte(t *testing.T) {
 	}
 }
 
-// A sender starts with one credit, since the size of its messages is not known,
-// and has linkCapacity of them when that is small.
+// A sender starts with linkCapacity and keeps what it was given. Top-ups follow
+// the size of its messages.
 func TestCredit_FollowsCapacityAndSize(t *testing.T) {
 	b := harness.Start(t, harness.Listeners("linkCapacity: 50\nlinkBytes: 100000"))
 	s := dialRaw(t, b.Addr(), raw.Options{}).MustSession()
@@ -167,7 +167,7 @@ func TestCredit_FollowsCapacityAndSize(t *testing.T) {
 	in, err := s.Receiver("q", raw.ReceiverOptions{Credit: 1000})
 	must(t, err)
 	must(t, out.WaitCredit(1))
-	if n := out.Credit(); n != 1 {
+	if n := out.Credit(); n != 50 {
 		t.Errorf("credit %d before the first message", n)
 	}
 	must(t, out.Send(raw.Data(make([]byte, 100)), false))
@@ -175,15 +175,23 @@ func TestCredit_FollowsCapacityAndSize(t *testing.T) {
 	if n := out.Credit(); n > 50 {
 		t.Errorf("credit %d, linkCapacity is 50", n)
 	}
-	// 100,000 bytes hold ten messages of 10,000.
 	for range 30 {
 		must(t, out.Send(raw.Data(make([]byte, 10000)), false))
 	}
 	must(t, out.WaitSettled(31))
-	if !harness.Eventually(5*time.Second, func() bool { return out.Credit() <= 10 }) {
+	if n := out.Credit(); n != 19 {
+		t.Errorf("credit %d after 31 messages of the first 50", n)
+	}
+	// 100,000 bytes hold ten messages of 10,000.
+	for range 30 {
+		must(t, out.Send(raw.Data(make([]byte, 10000)), false))
+	}
+	must(t, out.WaitSettled(61))
+	must(t, out.WaitCredit(1))
+	if out.Credit() > 10 {
 		t.Errorf("credit %d for messages of 10,000 bytes, linkBytes is 100,000", out.Credit())
 	}
-	// Without a destination credit is taken back.
+	// Without a destination the sender is asked to drain.
 	must(t, in.Detach())
 	if !harness.Eventually(harness.Patience, func() bool { return out.Credit() == 0 }) {
 		t.Errorf("credit %d after the last destination has gone", out.Credit())

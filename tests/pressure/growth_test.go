@@ -1,7 +1,6 @@
 package pressure
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -11,23 +10,17 @@ import (
 )
 
 // A sender earns credit with small messages and then sends large ones to an
-// address whose receiver takes nothing. The credit stands, since it was granted,
-// until the sender hears of less. A sender that does not listen can use it up
-// with messages that need no receiver to arrive; their bytes are counted.
+// address whose receiver takes nothing. The credit stands, so the session window
+// and the link's byte budget are what bounds the memory.
 func TestGrowth_CreditEarnedWithSmallMessages(t *testing.T) {
 	rig.Parallel(t)
-	for _, greedy := range []bool{false, true} {
-		t.Run(fmt.Sprintf("greedy=%v", greedy), func(t *testing.T) { growth(t, greedy) })
-	}
-}
-
-func growth(t *testing.T, greedy bool) {
-	const capacity, large = 250, 100_000 // messages; bytes, less than unboundBytes
+	const large = 100_000      // bytes, less than unboundBytes
+	const elasticWindow = 2048 // frames
 	b := harness.Start(t, harness.Loopback)
 	in := receiver(t, session(t, b.Addr()), "q", raw.ReceiverOptions{})
 	in.AddCredit(1000)
 	conn := dial(t, b.Addr(), raw.Options{})
-	out := sender(t, conn.MustSession(), "q", raw.SenderOptions{Greedy: greedy})
+	out := sender(t, conn.MustSession(), "q", raw.SenderOptions{})
 	for range 1000 {
 		must(t, out.Send(raw.Data(make([]byte, small)), false))
 	}
@@ -50,15 +43,13 @@ func growth(t *testing.T, greedy bool) {
 	})
 	session, content := int64(m[`sluice_stage_bytes{stage="session"}`]), int64(m[`sluice_stage_bytes{stage="content"}`])
 	buffers := int64(m["sluice_buffer_bytes"])
-	report(t, "greedy=%v: messages grow from %d to %d bytes: session %s, content %s, buffers %s", greedy, small, large, mib(session), mib(content), mib(buffers))
-	// Small frames had made the window wider than large ones leave it: what was on
-	// its way when the sender heard of less is taken once.
-	limit := int64(2*sessionBytes + linkBytes + unboundBytes)
-	if greedy {
-		limit = sessionBytes + capacity*(unboundBytes+maxFrameSize)
+	report(t, "messages grow from %d to %d bytes: session %s, content %s, buffers %s", small, large, mib(session), mib(content), mib(buffers))
+	// Small frames have widened the window, and large ones may fill it once.
+	if limit := int64(elasticWindow * maxFrameSize); session > limit {
+		t.Errorf("%s in the session, the formula allows %s", mib(session), mib(limit))
 	}
-	if session+content > limit {
-		t.Errorf("%s held, the formula allows %s", mib(session+content), mib(limit))
+	if limit := int64(linkBytes + unboundBytes); content > limit {
+		t.Errorf("%s of content, the formula allows %s", mib(content), mib(limit))
 	}
 	// What is held is counted, or else the high mark would mean little.
 	if waiting := m["sluice_deliveries_waiting"]; float64(content) < waiting*large {

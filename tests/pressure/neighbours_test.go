@@ -17,18 +17,21 @@ import (
 
 // Two links of one session: one sends large messages towards a receiver that
 // has stopped reading, the other small ones towards a fast receiver. The small
-// ones never stop for longer than a second, whichever link was first.
+// ones never stop for longer than a second, whichever link was first. The defaults
+// guarantee that for messages up to 64 KiB; larger ones need initialCredit.
 func TestSessionSiblings_FastLinkGoesOn(t *testing.T) {
 	rig.Parallel(t)
 	for _, largeFirst := range []bool{true, false} {
 		for _, settled := range []bool{false, true} {
-			t.Run(fmt.Sprintf("largeFirst=%v/settled=%v", largeFirst, settled), func(t *testing.T) { siblings(t, largeFirst, settled) })
+			name := fmt.Sprintf("largeFirst=%v/settled=%v", largeFirst, settled)
+			t.Run("initialCredit=1/"+name, func(t *testing.T) { siblings(t, "initialCredit: 1", 1<<20, largeFirst, settled) })
+			t.Run("defaults/"+name, func(t *testing.T) { siblings(t, "", 64<<10, largeFirst, settled) })
 		}
 	}
 }
 
-func siblings(t *testing.T, largeFirst, settled bool) {
-	b := harness.Start(t, harness.Loopback)
+func siblings(t *testing.T, listener string, large int, largeFirst, settled bool) {
+	b := harness.Start(t, harness.Listeners(listener))
 	slow := dial(t, b.Addr(), raw.Options{ReadBuffer: 16 << 10})
 	receiver(t, slow.MustSession(), "slow", raw.ReceiverOptions{Credit: 1000})
 	slow.Pause()
@@ -51,20 +54,21 @@ func siblings(t *testing.T, largeFirst, settled bool) {
 		})
 	}
 	if largeFirst {
-		start("slow", 1<<20)
+		start("slow", large)
 		b.WaitMetric(`sluice_stage_bytes{stage="outgoing"}`, "a full link", func(v float64) bool { return v >= 512<<10 })
 		start("fast", small)
 	} else {
 		start("fast", small)
 		must(t, fast.WaitMessages(1000))
-		start("slow", 1<<20)
+		start("slow", large)
 	}
 	must(t, fast.WaitMessages(1000))
 	before := fast.Messages()
-	time.Sleep(2 * time.Second)
+	seconds := sized(2, 1)
+	time.Sleep(time.Duration(seconds) * time.Second)
 	moved := fast.Messages() - before
 	silent := time.Duration(max(gap.Load(), time.Now().UnixNano()-last.Load()))
-	report(t, "beside a stopped link of the same session: %d small messages/s, longest pause %v", moved/2, silent.Round(time.Millisecond))
+	report(t, "beside a stopped link of the same session: %d small messages/s, longest pause %v", moved/seconds, silent.Round(time.Millisecond))
 	if silent > time.Second || moved == 0 {
 		rig.MissedTarget(t, "the fast link stood still for %v (%d messages)", silent, moved)
 	}

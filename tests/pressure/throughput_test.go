@@ -81,7 +81,7 @@ func throughput(t *testing.T, settled bool) {
 		t.Errorf("%+v, want %d accepted", r, n)
 	}
 	m := b.Metrics()
-	for _, cause := range []string{"no-destination", "ttl", "slow-multicast"} {
+	for _, cause := range []string{"no-destination", "ttl", "slow-multicast", "delivery-failed"} {
 		if v := m[`sluice_deliveries_dropped_total{cause="`+cause+`"}`]; v != 0 {
 			t.Errorf("%v messages dropped: %s", v, cause)
 		}

@@ -30,7 +30,6 @@ type Sender struct {
 	states   []messaging.DeliveryState
 	keep     bool
 	told     func(n int, s messaging.DeliveryState)
-	greedy   bool
 	frame    uint32 // largest frame to send; 0: what the peer takes
 }
 
@@ -43,7 +42,6 @@ type SenderOptions struct {
 	// Outcome is called for each outcome, under the lock of the Conn, with the
 	// number of the delivery: 0 is the first of its session after the attach.
 	Outcome func(n int, s messaging.DeliveryState)
-	Greedy  bool // credit that is taken back is used all the same
 	Async   bool // do not wait for the answer; Await does
 	Attach  func(*frames.Attach)
 }
@@ -55,7 +53,7 @@ func (s *Session) Sender(address string, o SenderOptions) (*Sender, error) {
 	if o.Name == "" {
 		o.Name = fmt.Sprintf("%s-%d", address, len(s.links))
 	}
-	out := &Sender{s: s, name: o.Name, outcomes: map[messaging.StateKind]int{}, base: s.nextDelivery, keep: o.KeepStates, told: o.Outcome, greedy: o.Greedy}
+	out := &Sender{s: s, name: o.Name, outcomes: map[messaging.StateKind]int{}, base: s.nextDelivery, keep: o.KeepStates, told: o.Outcome}
 	out.l = &link{sender: out}
 	a := &frames.Attach{
 		Name: o.Name, Role: amqp.RoleSender, SenderSettleMode: amqp.SenderSettleMixed, HasInitialDeliveryCount: true,
@@ -101,9 +99,7 @@ func (x *Sender) flow(f *frames.Flow) {
 	if f.HasDeliveryCount {
 		from = f.DeliveryCount
 	}
-	if credit := from + amqp.SequenceNo(f.LinkCredit); !x.greedy || x.credit.Less(credit) {
-		x.credit = credit
-	}
+	x.credit = from + amqp.SequenceNo(f.LinkCredit)
 	if f.Drain {
 		x.deliveryCount = x.credit
 		x.sendFlow()

@@ -1,0 +1,65 @@
+package pressure
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
+	"sluice/tests/raw"
+)
+
+// Eight streams of 100 MB to receivers that do not read cost a session window and
+// an outgoing threshold each. A session with one sending link gets no overflow.
+func TestStalledStreamsStayWithinTheirWindows(t *testing.T) {
+	rig.Parallel(t)
+	const streams, size, targetRSS = 8, 100_000_000, 64 << 20
+	const inSessions = `sluice_stage_bytes{stage="session"}`
+	b := harness.Start(t, harness.Loopback)
+	var wg sync.WaitGroup
+	t.Cleanup(wg.Wait)
+	var conns []*raw.Conn
+	for i := range streams {
+		address := fmt.Sprint("stalled.", i)
+		in := dial(t, b.Addr(), raw.Options{ReadBuffer: 64 << 10})
+		receiver(t, in.MustSession(), address, raw.ReceiverOptions{Credit: 10})
+		in.Pause()
+		c := dial(t, b.Addr(), raw.Options{})
+		out := sender(t, c.MustSession(), address, raw.SenderOptions{})
+		conns = append(conns, c, in)
+		wg.Go(func() {
+			if out.Stream(size, raw.NewNoise(uint32(i)), false) == nil {
+				t.Errorf("stream %d was taken in full", i)
+			}
+		})
+	}
+	b.WaitMetric("sluice_links_held", "8", is(streams))
+	last := -1.0
+	b.WaitMetric(inSessions, "a steady value", func(v float64) bool {
+		time.Sleep(200 * time.Millisecond)
+		steady := v > 0 && v == last
+		last = v
+		return steady
+	})
+	s := b.Sample()
+	windows := int64(s.Metrics[inSessions])
+	staged := windows + int64(s.Metrics[`sluice_stage_bytes{stage="content"}`]+s.Metrics[`sluice_stage_bytes{stage="outgoing"}`])
+	limit := bound(streams, streams, 2*streams)
+	report(t, "%d stalled streams of 100 MB: stages %s, buffers %s, peak RSS %s; formula %s",
+		streams, mib(staged), mib(int64(s.Metrics["sluice_buffer_bytes"])), mib(s.Peak), mib(limit))
+	if windows > streams*sessionBytes || staged > limit {
+		t.Errorf("%s in sessions and %s in all stages, want at most %s and %s", mib(windows), mib(staged), mib(streams*sessionBytes), mib(limit))
+	}
+	b.CheckBuffers(t, targetRSS)
+	if s.Peak >= targetRSS {
+		rig.MissedTarget(t, "peak RSS %s, want less than %s", mib(s.Peak), mib(targetRSS))
+	}
+	for _, c := range conns {
+		c.Abort()
+	}
+	b.WaitMetric(inSessions, "0", is(0))
+	b.WaitMetric(`sluice_stage_bytes{stage="outgoing"}`, "0", is(0))
+	b.WaitMetric("sluice_buffer_bytes", "nearly nothing", func(v float64) bool { return v < 2<<20 })
+}

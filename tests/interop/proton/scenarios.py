@@ -129,16 +129,17 @@ class Drain(Scenario):
     def on_link_opened(self, event):
         if event.link.is_receiver:
             self.sender = event.container.create_sender(self.conn, "proton.drain")
+        elif event.link.name == "barrier":
+            self.draining = True
+            self.receiver.drain(10)
 
     def on_sendable(self, event):
-        # More credit shows that the message has arrived. Without waiting for it
+        # The answer to another attach shows that the message has left. Without it
         # Proton would write the flow first.
         if not self.sent:
             self.sent = True
             self.sender.send(Message(body="waiting"))
-        elif self.sender.credit > 1 and not self.draining:
-            self.draining = True
-            self.receiver.drain(10)
+            event.container.create_sender(self.conn, "proton.drain", name="barrier")
 
     def on_message(self, event):
         self.received += 1
@@ -420,6 +421,102 @@ def steady(url, options):
     run(handler)
     check("accepted, but not received", handler.accepted - handler.got, set())
     print("%d sent, %d accepted, longest silence %.2f s" % (handler.sent, len(handler.accepted), handler.silence))
+
+
+BATCH = 20
+DRAIN_DEADLINE = 0.5  # seconds for which a drain waits for other routers
+
+
+def send_and_close(url, options):
+    conn = BlockingConnection(url, timeout=TIMEOUT)
+    sender = conn.create_sender("q", options=AtMostOnce())
+    conn.wait(lambda: sender.link.credit > 0)
+    for i in range(BATCH):
+        sender.link.send(Message(body=i))
+    conn.close()
+
+
+def burst_after_large(url, options):
+    conn = BlockingConnection(url, timeout=TIMEOUT)
+    sender = conn.create_sender("q")
+    sender.send(Message(body=bytes(1_000_000)))
+    check("credit for the burst", min(sender.link.credit, BATCH), BATCH)
+    burst = [sender.link.send(Message(body=i)) for i in range(BATCH)]
+    conn.wait(lambda: all(d.remote_state == Delivery.ACCEPTED for d in burst))
+    conn.close()
+
+
+def steady_presettled(url, options):
+    conn = BlockingConnection(url, timeout=TIMEOUT)
+    sender = conn.create_sender("q", options=AtMostOnce())
+    for i in range(int(options["count"])):
+        conn.wait(lambda: sender.link.credit != 0)
+        check("negative credit", sender.link.credit < 0, False)
+        sender.link.send(Message(body=i))
+        conn.wait(lambda: sender.link.queued == 0 and conn.conn.transport.pending() == 0)
+        time.sleep(0.002)
+    conn.close()
+
+
+class Poll(Scenario):
+    """Polls with a credit of 1 and drain.
+
+    The first message shows that the edge router knows of the backlog. After that,
+    a poll may come back empty only at the deadline, as on an overloaded machine.
+    """
+
+    def begin(self, container):
+        self.got = 0
+        self.receiver = container.create_receiver(self.conn, "q")
+        self.poll()
+
+    def poll(self):
+        self.began = time.monotonic()
+        self.receiver.drain(1)
+
+    def on_link_flow(self, event):
+        if self.receiver.credit == 0 and not self.finished:
+            early = time.monotonic() - self.began < DRAIN_DEADLINE
+            check("poll %d is empty" % self.got, self.got > 0 and early, False)
+            self.poll()
+
+    def on_message(self, event):
+        self.got += 1
+        if self.got > BATCH:
+            self.done()
+        else:
+            self.poll()
+
+
+def poll(url, options):
+    run(Poll(url, options, prefetch=0))
+
+
+def early_rejection(url, options):
+    conn = BlockingConnection(url, timeout=TIMEOUT)
+    sender = conn.create_sender("q")
+    large = sender.link.send(Message(body=bytes(8 << 20)))
+    conn.wait(lambda: large.settled)
+    check("outcome", large.remote_state, Delivery.REJECTED)
+    check("condition", large.remote.condition.name, "amqp:link:message-size-exceeded")
+    check("next outcome", sender.send(Message(body="small")).remote_state, Delivery.ACCEPTED)
+    conn.close()
+
+
+class ReceiveUnsettled(Scenario):
+    def begin(self, container):
+        self.got = 0
+        container.create_receiver(self.conn, "q", options=AtLeastOnce())
+
+    def on_message(self, event):
+        check("snd-settle-mode", event.link.remote_snd_settle_mode, event.link.SND_UNSETTLED)
+        self.got += 1
+        if self.got == BATCH:
+            self.done()
+
+
+def receive_unsettled(url, options):
+    run(ReceiveUnsettled(url, options))
 
 
 def run(handler):

@@ -51,6 +51,9 @@ function connect(more) {
     return connection;
 }
 
+const batch = 20;
+const drainDeadline = 500; // milliseconds for which a drain waits for other routers
+
 const scenarios = {
     send_receive() {
         const connection = connect();
@@ -128,7 +131,7 @@ const scenarios = {
 
     drain() {
         const connection = connect();
-        let received = 0, sent = false;
+        let received = 0;
         const receiver = connection.open_receiver({ source: 'rhea.drain', credit_window: 0 });
         receiver.on('message', () => received++);
         receiver.on('receiver_drained', () => {
@@ -138,20 +141,14 @@ const scenarios = {
         });
         receiver.on('receiver_open', () => {
             const sender = connection.open_sender('rhea.drain');
-            let asked = false;
-            const look = () => {
-                if (!sent) {
-                    sent = true;
-                    sender.send({ body: 'waiting' });
-                } else if (sender.credit > 1 && !asked) {
-                    // More credit shows that the message has arrived.
-                    asked = true;
+            sender.once('sendable', () => {
+                sender.send({ body: 'waiting' });
+                // The answer to a later attach shows that the message has arrived.
+                setImmediate(() => connection.open_sender('rhea.drain').once('sender_open', () => {
                     receiver.drain = true;
                     receiver.add_credit(10);
-                }
-            };
-            sender.on('sendable', look);
-            sender.on('sender_flow', look);
+                }));
+            });
         });
     },
 
@@ -302,6 +299,84 @@ const scenarios = {
             console.log('ok');
             process.exit(0);
         }
+    },
+
+    send_and_close() {
+        const connection = connect();
+        const sender = connection.open_sender({ target: 'q', snd_settle_mode: 1 });
+        sender.once('sendable', () => {
+            for (let i = 0; i < batch; i++) sender.send({ body: i });
+            done(connection);
+        });
+    },
+
+    burst_after_large() {
+        const connection = connect();
+        const sender = connection.open_sender('q');
+        let accepted = 0;
+        sender.once('sendable', () => sender.send({ body: Buffer.alloc(1000000) }));
+        sender.once('accepted', () => {
+            assert.ok(sender.credit >= batch, 'credit ' + sender.credit);
+            for (let i = 0; i < batch; i++) sender.send({ body: i });
+        });
+        sender.on('accepted', () => { if (++accepted > batch) done(connection); });
+    },
+
+    steady_presettled() {
+        const connection = connect();
+        const sender = connection.open_sender({ target: 'q', snd_settle_mode: 1 });
+        let sent = 0;
+        sender.on('sender_close', () => fail(new Error('the link was detached')));
+        const ticker = setInterval(() => {
+            assert.ok(sender.credit >= 0, 'credit ' + sender.credit);
+            if (sender.sendable()) sender.send({ body: sent++ });
+            if (sent === Number(options.count)) {
+                clearInterval(ticker);
+                done(connection);
+            }
+        }, 2);
+    },
+
+    // The first message shows that the edge router knows of the backlog. After that,
+    // a poll may come back empty only at the deadline, as on an overloaded machine.
+    poll() {
+        const connection = connect();
+        const receiver = connection.open_receiver({ source: 'q', credit_window: 0 });
+        let received = 0, before, began;
+        const poll = () => {
+            [before, began] = [received, performance.now()];
+            receiver.drain = true;
+            receiver.add_credit(1);
+        };
+        receiver.on('receiver_open', poll);
+        receiver.on('message', () => received++);
+        receiver.on('receiver_drained', () => {
+            const late = performance.now() - began >= drainDeadline;
+            assert.ok(received > before || received === 0 || late, `poll ${received} is empty`);
+            if (received > batch) done(connection);
+            else poll();
+        });
+    },
+
+    early_rejection() {
+        const connection = connect();
+        const sender = connection.open_sender('q');
+        sender.once('sendable', () => sender.send({ body: Buffer.alloc(8 << 20) }));
+        sender.once('rejected', (c) => {
+            assert.strictEqual(c.delivery.remote_state.error.condition, 'amqp:link:message-size-exceeded');
+            sender.send({ body: 'small' });
+            sender.once('accepted', () => done(connection));
+        });
+    },
+
+    receive_unsettled() {
+        const connection = connect();
+        const receiver = connection.open_receiver({ source: 'q', snd_settle_mode: 0 });
+        let received = 0;
+        receiver.on('message', () => {
+            assert.strictEqual(receiver.snd_settle_mode, 0);
+            if (++received === batch) done(connection);
+        });
     },
 };
 

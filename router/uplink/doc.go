@@ -17,12 +17,12 @@
 // take over. Package control/edge decides which, and which proxies there should
 // be; this package does it, under the lock of the connection.
 //
-// To the addresses here a proxy is an ordinary link. A proxy receiver grants what
-// the consumers here ask for. A proxy sender is a destination while somebody is
+// To the addresses here a proxy is an ordinary link. A proxy receiver is metered by the
+// credit of the consumers here (forward/metering.go). A proxy sender is a destination while somebody is
 // there beyond, at a cost of 1, so that consumers here are closer. Neither is
 // told to the network, and what came down does not go up again.
 //
-// Replies to clients at interior routers go up over the anonymous link, but from an address for each
+// Replies to clients at other routers go up over the anonymous link, but from an address for each
 // client (clients.go).
 //
 // A client that attaches a link waits until the interior router has said whether its address

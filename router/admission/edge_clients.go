@@ -61,6 +61,9 @@ func (rt *Router) follow(name address.Address, hop *links.Hop) (led *forward.Add
 // Reroute has a follow a change of path, if it is the address of a client at an edge router. It is
 // called once a second, and with stopped when the router has ended.
 func (rt *Router) Reroute(a *forward.Address, stopped bool) {
+	if !a.Visited() {
+		return
+	}
 	switch name, _ := address.ParseKey(a.Key); {
 	case rt.Identity.Edge || !isEdgeClient(name):
 	case stopped:

@@ -8,13 +8,11 @@ import (
 // Demand asks other routers for credit for the messages of an address that wait
 // here. It is guarded by the lock of the address.
 type Demand struct {
-	// Stored is as in Need.
-	Stored bool
-
 	ledgers []*LedgerThere
 
 	waiting  int32  // messages that wait here and may go to other routers
 	priority uint8  // the highest of those
+	Stored   bool   // as in Need
 	reach    uint32 // the cost of the farthest routers that they may go to
 	expected int32  // messages that will probably come within a trip
 	speed    speed  // of messages to other routers

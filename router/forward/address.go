@@ -33,13 +33,16 @@ type Address struct {
 
 	mu sync.Mutex // guards the fields below, but for what is atomic
 
-	came      uint64         // messages so far
-	dests     destinations   // who is there, and whose turn it is
-	touched   []*Destination // of them, those with bindings that are not in their queues yet
-	senders   senders        // who sends to the address, and the gate that keeps them from it
-	waits     waiting        // what waits
-	sides     sides          // of edge connections
-	discovery discovery      // of receivers beyond the uplink
+	came    uint64         // messages so far
+	dests   destinations   // who is there, and whose turn it is
+	touched []*Destination // of them, those with bindings that are not in their queues yet
+	senders senders        // who sends to the address, and the gate that keeps them from it
+	waits   waiting        // what waits
+	sides   sides          // of edge connections
+
+	discoverBy atomic.Int64 // until when senders wait to hear of receivers beyond the uplink; 0 if they do not
+	discovered bool         // the interior router has told of them, for the present link
+	streamed   bool         // an incomplete message has come since the address was last idle
 
 	// Each is nil for an address that does without it.
 	multicast *multicast // messages for all destinations
@@ -120,6 +123,7 @@ func (a *Address) forwardAll(batch []*links.Delivery, by *transport.Conn) {
 func (a *Address) forward(d *links.Delivery, by *transport.Conn) {
 	d.AssignTo(a, a.came, a.Priority)
 	a.came += uint64(d.Len())
+	a.streamed = a.streamed || !d.Complete()
 	if a.multicast != nil {
 		a.multicast.forward(d, by)
 		return
@@ -302,9 +306,9 @@ func (a *Address) takeBack(s *Destination, unsent links.Unsent, by *transport.Co
 func (a *Address) match(by *transport.Conn) {
 	for {
 		a.dests.run = run{rest: a.waits.count}
-		a.waits.unstick()
+		a.waits.unstick(a.metering)
 		for {
-			l := a.waits.first(a.share)
+			l := a.waits.first(a.share, a.metering)
 			a.share.grant(l, by)
 			if l == nil {
 				break

@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"sync/atomic"
 	"time"
 
 	"sluice/amqp/transport"
@@ -15,22 +14,17 @@ import (
 // discoveryTimeout ends that wait if the interior router does not answer.
 const discoveryTimeout = int64(2 * time.Second)
 
-type discovery struct {
-	known    bool         // the interior router has answered for the present link
-	deadline atomic.Int64 // of the wait; 0 while senders do not wait
-}
-
 // discover begins the wait, for the first sender.
 func (a *Address) discover() {
-	if beyond := a.hooks.Beyond; beyond != nil && beyond.MeshCredit() && !a.discovery.known && a.known != address.Management {
-		a.discovery.deadline.Store(now(nil) + discoveryTimeout)
+	if beyond := a.hooks.Beyond; beyond != nil && beyond.MeshCredit() && !a.discovered && a.known != address.Management {
+		a.discoverBy.Store(now(nil) + discoveryTimeout)
 	}
 }
 
-func (a *Address) discovering() bool { return a.discovery.deadline.Load() != 0 }
+func (a *Address) discovering() bool { return a.discoverBy.Load() != 0 }
 
 func (a *Address) endDiscovery(by *transport.Conn) {
-	if a.discovery.deadline.Swap(0) != 0 {
+	if a.discoverBy.Swap(0) != 0 {
 		a.senders.set(a.Gate(), by)
 	}
 }
@@ -39,7 +33,7 @@ func (a *Address) endDiscovery(by *transport.Conn) {
 func (a *Address) SetDiscovered(known bool, by *transport.Conn) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.discovery.known = known; known {
+	if a.discovered = known; known {
 		a.endDiscovery(by)
 	}
 }

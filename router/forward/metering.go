@@ -27,6 +27,11 @@ type metering struct {
 	active  []*source   // those that are metered exactly, or have a request or a reservation
 	proxies []*edgePeer // those with a destination that reports
 
+	// Sources take turns with each other and with the senders of this router, which count as one.
+	requests []*lane // of sources
+	served   int64   // the turn of this router's senders
+	clock    int64   // the turn of who was served last
+
 	rate    float64 // messages per nanosecond that all destinations could take
 	ratedAt int64
 }
@@ -98,6 +103,14 @@ func (m *metering) sources() []*source {
 		return nil
 	}
 	return m.active
+}
+
+// pending are the requests that wait for their turn.
+func (m *metering) pending() []*lane {
+	if m == nil {
+		return nil
+	}
+	return m.requests
 }
 
 // update tells the links what has changed under this hold of the address's lock.

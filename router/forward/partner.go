@@ -123,6 +123,9 @@ const stays = int64(time.Second)
 // another router, and ends that some time after the last Visit.
 func (a *Address) Visit() { a.visited.Store(clock.Now()) }
 
+// Visited tells whether Visit has ever been called.
+func (a *Address) Visited() bool { return a.visited.Load() != 0 }
+
 // abandoned is the destination of an address that nobody has used for a while; nil
 // if there is none, or it is needed.
 func (a *Address) abandoned(now int64) *Destination {

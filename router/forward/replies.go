@@ -105,7 +105,6 @@ func (r *replies) drop(d *links.Delivery, by *transport.Conn) {
 // sweep frees the links of services from what a client does not read. What
 // waits there is released; what the client has, and does not settle, is left to it.
 func (r *replies) sweep(at int64) {
-	r.releaseBlocked(at)
 	if !r.onLink.Load() {
 		return
 	}

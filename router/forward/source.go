@@ -29,14 +29,14 @@ type source struct {
 	returned bool // nobody has taken the last message
 	surplus  bool // it stands for a broker, and may have credit that no receiver has given
 
-	requesting bool // request is among waiting.requests
+	requesting bool // request is among metering.requests
 	request    lane // stands for the backlog, and holds nothing
 	reserved   []reservation
 	expiry     int64 // of the reservations
 	overdue    bool  // some have expired, and nothing has arrived since
 
 	waiting  int   // H: its messages that wait here
-	served   int64 // its turn (waiting.turn)
+	served   int64 // its turn (metering.turn)
 	takenAt  int64 // when one of its messages was taken, or began to wait behind no other
 	checkAt  int64 // when to look for messages to return; 0 for never
 	prefetch credit.Prefetch
@@ -117,10 +117,10 @@ func (s *source) setRequesting(on bool, by *transport.Conn) (made bool) {
 		return false
 	}
 	if s.requesting = on; on {
-		a.waits.requests = append(a.waits.requests, &s.request)
+		a.metering.requests = append(a.metering.requests, &s.request)
 		a.resume(&s.request)
 	} else {
-		a.waits.requests = slices.DeleteFunc(a.waits.requests, func(l *lane) bool { return l == &s.request })
+		a.metering.requests = slices.DeleteFunc(a.metering.requests, func(l *lane) bool { return l == &s.request })
 	}
 	return on
 }
@@ -133,7 +133,7 @@ func (s *source) reserve(d *Destination, by *transport.Conn) {
 	s.reserved, s.expiry = append(s.reserved, r), now(by)+answerTimeout(s.RTT)
 	s.served++
 	a.share.took(d, &s.request, 1, by)
-	contested := a.waits.count > 0 || len(a.waits.requests) > 1 || a.share.expects()
+	contested := a.waits.count > 0 || len(a.metering.requests) > 1 || a.share.expects()
 	s.setRequesting(contested && len(s.reserved) < min(s.Available, maxReserved), by)
 }
 

@@ -8,6 +8,16 @@ import (
 	"sluice/links"
 )
 
+// uploading tells whether abortStalled has anything to look at. The destinations of an idle address
+// are not touched.
+func (a *Address) uploading() bool {
+	if a.streamed {
+		a.streamed = a.waits.count > 0 || a.multicast != nil && len(a.multicast.uploads) > 0 ||
+			a.replies != nil && len(a.replies.uploads) > 0 || slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return d.Load() > 0 })
+	}
+	return a.streamed
+}
+
 // abortStalled aborts half-sent messages that have made no progress for StallTimeout while others wait
 // for their receivers. It is called under no lock.
 func (a *Address) abortStalled(now int64) {
@@ -15,8 +25,11 @@ func (a *Address) abortStalled(now int64) {
 		a.multicast.abortStalled(now)
 		return
 	}
+	if a.replies != nil {
+		a.replies.releaseBlocked(now)
+	}
 	a.mu.Lock()
-	waiting := a.waits.count > 0 || len(a.waits.requests) > 0 || a.share.expects()
+	waiting := a.waits.count > 0 || len(a.metering.pending()) > 0 || a.share.expects()
 	var blocked []*links.Sender
 	for _, d := range a.dests.list {
 		if d.Partial() && (waiting || d.Pending() > 0) {

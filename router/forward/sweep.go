@@ -1,8 +1,6 @@
 package forward
 
 import (
-	"slices"
-
 	"sluice/amqp/transport"
 	"sluice/links"
 )
@@ -27,10 +25,10 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	if a.multicast == nil {
 		partial = a.dests.partial()
 	}
-	if a.discovering() && now >= a.discovery.deadline.Load() {
+	if a.discovering() && now >= a.discoverBy.Load() {
 		a.endDiscovery(nil)
 	}
-	uploading := a.multicast != nil && len(a.multicast.uploads) > 0 || slices.ContainsFunc(a.dests.list, (*Destination).Partial)
+	uploading := a.uploading()
 	if a.share.over(now) {
 		a.share = nil
 	}

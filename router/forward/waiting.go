@@ -16,11 +16,6 @@ type waiting struct {
 	count  int            // deliveries in all lanes
 	bytes  int64          // that they hold
 	pinned *buffers.Chunk // what deliveries that wait may be in without a copy
-
-	// Sources take turns with each other and with the senders of this router, which count as one.
-	requests []*lane // of sources
-	served   int64   // the turn of this router's senders
-	clock    int64   // the turn of who was served last
 }
 
 // fewLanes is how many lanes are kept for the next deliveries.
@@ -46,12 +41,12 @@ func (w *waiting) sweep(few int) {
 }
 
 // unstick has each lane tried again.
-func (w *waiting) unstick() {
+func (w *waiting) unstick(m *metering) {
 	w.plain.stuck = false
 	for _, l := range w.others {
 		l.stuck = false
 	}
-	for _, l := range w.requests {
+	for _, l := range m.pending() {
 		l.stuck = false
 	}
 }
@@ -59,27 +54,27 @@ func (w *waiting) unstick() {
 // first returns the lane whose turn it is, of those that are not stuck: that with
 // the most urgent delivery, and among equals that of the router which has had least,
 // or else that with the oldest.
-func (w *waiting) first(x *sharing) (first *lane) {
-	if w.count == 0 && len(w.requests) == 0 {
+func (w *waiting) first(x *sharing, m *metering) (first *lane) {
+	if w.count == 0 && len(m.pending()) == 0 {
 		return nil
 	}
 	if w.plain.count > 0 && !w.plain.stuck {
 		first = &w.plain
 	}
 	for _, l := range w.others {
-		if l.count > 0 && !l.stuck && (first == nil || w.before(l, first, x)) {
+		if l.count > 0 && !l.stuck && (first == nil || before(l, first, x, m)) {
 			first = l
 		}
 	}
-	for _, l := range w.requests {
-		if !l.stuck && (first == nil || w.before(l, first, x)) {
+	for _, l := range m.pending() {
+		if !l.stuck && (first == nil || before(l, first, x, m)) {
 			first = l
 		}
 	}
 	return first
 }
 
-func (w *waiting) before(l, o *lane, x *sharing) bool {
+func before(l, o *lane, x *sharing, m *metering) bool {
 	if p, q := l.urgency(), o.urgency(); p != q {
 		return p > q
 	}
@@ -87,23 +82,25 @@ func (w *waiting) before(l, o *lane, x *sharing) bool {
 		return x.supply.Turn(l.router) < x.supply.Turn(o.router)
 	}
 	if l.source != o.source || l.isRequest() || o.isRequest() {
-		return *w.turn(l) < *w.turn(o)
+		return *m.turn(l) < *m.turn(o)
 	}
 	return l.head().Before(o.head())
 }
 
 // turn counts the messages that whoever feeds l has had taken.
-func (w *waiting) turn(l *lane) *int64 {
+func (m *metering) turn(l *lane) *int64 {
 	if l.source != nil {
 		return &l.source.served
 	}
-	return &w.served
+	return &m.served
 }
 
 // resume has a lane that competes again, after a pause, begin level with the others.
 func (a *Address) resume(l *lane) {
-	turn := a.waits.turn(l)
-	*turn = max(*turn, a.waits.clock)
+	if m := a.metering; m != nil {
+		turn := m.turn(l)
+		*turn = max(*turn, m.clock)
+	}
 	if a.share.supplies() {
 		a.share.supply.Resume()
 	}
@@ -115,8 +112,8 @@ func (a *Address) took(s *Destination, l *lane, n int, by *transport.Conn) {
 	if a.metering == nil || l.router != nil {
 		return
 	}
-	turn := a.waits.turn(l)
-	a.waits.clock = max(a.waits.clock, *turn)
+	turn := a.metering.turn(l)
+	a.metering.clock = max(a.metering.clock, *turn)
 	*turn += int64(n)
 	if l.source != nil {
 		l.source.took(n, by)
@@ -306,6 +303,7 @@ func (a *Address) wait(l *lane, d *links.Delivery) {
 func (a *Address) requeue(back []*links.Delivery, by *transport.Conn) {
 	back = slices.DeleteFunc(back, func(d *links.Delivery) bool { return a.useless(d, by) })
 	for _, d := range back {
+		a.streamed = a.streamed || !d.Complete()
 		d.AssignTo(a, a.came, a.Priority)
 		d.Compact()
 		a.waits.bytes += d.Wait()

@@ -142,7 +142,7 @@ func (r *receiving) run(ctx context.Context, conn *goamqp.Conn, address string) 
 	err = r.receiveAll(ctx, receiver)
 	stopProgress()
 	s := r.reporter.summary(&r.latency)
-	if err == nil || ctx.Err() != nil || errors.Is(err, errOutput) {
+	if err == nil || ctx.Err() != nil || errors.Is(err, errOutput) || errors.Is(err, client.ErrUndecodable) {
 		detach(conn, receiver) // what it has not settled goes back
 	}
 	s.Outcomes = map[string]uint64{r.outcome: uint64(r.taken)}

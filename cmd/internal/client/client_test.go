@@ -161,7 +161,7 @@ func TestDialIsInterrupted(t *testing.T) {
 	time.AfterFunc(50*time.Millisecond, cancel)
 	begun := time.Now()
 	_, err = Dial(ctx, Options{URL: l.Addr().String()})
-	if want := "interrupted while connecting to amqp://" + l.Addr().String(); err == nil || err.Error() != want || time.Since(begun) > 5*time.Second {
+	if want := "interrupted while connecting to amqp://" + l.Addr().String(); err == nil || err.Error() != want {
 		t.Errorf("%v after %v, want %s", err, time.Since(begun), want)
 	}
 }

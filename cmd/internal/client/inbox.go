@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -36,10 +37,13 @@ func (in *Inbox) Receive(ctx context.Context, receiver *goamqp.Receiver) (*goamq
 	in.payloads[0], in.payloads = nil, in.payloads[1:]
 	in.mu.Unlock()
 	if err := decodeMessage(m, payload); err != nil {
-		return nil, fmt.Errorf("a message cannot be decoded, so it was not accepted: %w; check its sender", err)
+		return nil, fmt.Errorf("%w, so it was not accepted: %w; check its sender", ErrUndecodable, err)
 	}
 	return m, nil
 }
+
+// ErrUndecodable is an error of Receive that leaves the link attached.
+var ErrUndecodable = errors.New("a message cannot be decoded")
 
 // intercept wraps a connection whose next input is the AMQP protocol header. A nil Inbox returns c.
 func (in *Inbox) intercept(c net.Conn) net.Conn {

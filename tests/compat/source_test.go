@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -26,25 +27,30 @@ func TestGoAPI(t *testing.T) {
 }
 
 // Some JSON keys appear only in rare situations, so the declared ones are compared as well as the observed ones.
+// Occurrences are numbered, since several types may declare the same key.
 func TestDeclaredJSONKeys(t *testing.T) {
-	tag := regexp.MustCompile(`json:"\w+`)
+	tag := regexp.MustCompile(`json:"(\w+)`)
 	compare(t, 40, func(v version, f features) {
-		must(t, filepath.WalkDir(filepath.Join(v.source, "cmd"), func(path string, _ fs.DirEntry, err error) error {
-			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+		for _, dir := range []string{"cmd", "router/control/config"} {
+			seen := map[string]int{}
+			must(t, filepath.WalkDir(filepath.Join(v.source, dir), func(path string, _ fs.DirEntry, err error) error {
+				if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+					return err
+				}
+				data, err := os.ReadFile(path)
+				for _, m := range tag.FindAllStringSubmatch(string(data), -1) {
+					seen[m[1]]++
+					f[fmt.Sprintf("JSON key %q in %s, occurrence %d", m[1], dir, seen[m[1]])] = true
+				}
 				return err
-			}
-			data, err := os.ReadFile(path)
-			for _, key := range tag.FindAllString(string(data), -1) {
-				f[key+`"`] = true
-			}
-			return err
-		}))
+			}))
+		}
 	})
 }
 
 // The metrics reference is generated from the code, and includes those that a healthy router does not export.
 func TestDeclaredMetrics(t *testing.T) {
-	row := regexp.MustCompile("(?m)^\\| `(\\w+)` \\|([^|]*)\\|")
+	row := regexp.MustCompile("(?m)^\\| `(\\w+_\\w+)` \\|([^|]*)\\|")
 	compare(t, 50, func(v version, f features) {
 		data, err := os.ReadFile(filepath.Join(v.source, "deploy/guide/metrics.md"))
 		must(t, err)

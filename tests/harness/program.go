@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -27,6 +28,9 @@ func Program(t testing.TB, module string) string {
 		return cmd
 	})
 	if err != nil {
+		if !strings.Contains(err.Error(), "GOPROXY=off") {
+			t.Fatal(err)
+		}
 		t.Log(err)
 		Missing(t, "a library of "+module)
 	}

@@ -76,7 +76,7 @@ func TestPriorities_OnANarrowTrunk(t *testing.T) {
 	p := harness.Pair()
 	p.Proxied = true
 	m := start(t, p)
-	receiver(t, session(t, m.Addr("B")), "bulk", raw.ReceiverOptions{Credit: 500})
+	bulk := receiver(t, session(t, m.Addr("B")), "bulk", raw.ReceiverOptions{Credit: 500})
 	urgent := receiver(t, session(t, m.Addr("B")), "urgent", raw.ReceiverOptions{Credit: 500})
 	flood := dial(t, m.Addr("A"), raw.Options{})
 	var wg sync.WaitGroup
@@ -94,11 +94,15 @@ func TestPriorities_OnANarrowTrunk(t *testing.T) {
 	high := raw.Numbered(&messaging.Message{Header: &messaging.Header{Priority: 9, HasPriority: true}}, small, 1)
 	var took []time.Duration
 	time.Sleep(500 * time.Millisecond)
+	before := bulk.Messages()
 	for i := range sized(50, 10) {
 		begin := time.Now()
 		must(t, out.Send(high, false))
 		must(t, out.WaitSettled(i+1))
 		took = append(took, time.Since(begin))
+	}
+	if ahead := (bulk.Messages() - before) / len(took); ahead > 1250 { // three seconds of the trunk
+		t.Errorf("%d bulk messages arrived for each urgent one", ahead)
 	}
 	m.Proxy("B-A").Heal()
 	slices.Sort(took)

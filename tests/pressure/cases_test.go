@@ -152,7 +152,7 @@ func TestTimeIsLinearInSize(t *testing.T) {
 	report(t, "messages of %s, twice and four times that, in frames of 512 bytes: %.2f, %.2f, %.2f s of CPU", mib(unit), used[0], used[1], used[2])
 	// Four times the bytes: four times the work, with room for a noisy machine.
 	if used[2] > 10*used[0] {
-		rig.MissedTarget(t, "four times the size costs %.1f times the processor", used[2]/used[0])
+		t.Errorf("four times the size costs %.1f times the processor", used[2]/used[0])
 	}
 }
 

@@ -221,6 +221,9 @@ func TestMemoryLimit_HoldsAgainstHostileClients(t *testing.T) {
 			if heap := b.LiveHeap(); heap > limit {
 				t.Errorf("%s are in use, and the limit is %s", mib(heap), mib(limit))
 			}
+			if peak > 2*limit {
+				t.Errorf("the process needs %s, more than twice its limit of %s", mib(peak), mib(limit))
+			}
 			if peak > limit/10*11 {
 				rig.MissedTarget(t, "the process needs %s, and its limit is %s", mib(peak), mib(limit))
 			}

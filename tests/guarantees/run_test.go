@@ -2,6 +2,7 @@ package guarantees
 
 import (
 	"fmt"
+	"hash/crc32"
 	"strings"
 	"sync"
 	"testing"
@@ -40,6 +41,9 @@ type run struct {
 
 // execute runs a scenario in a bubble of its own and checks the ledger.
 func execute(t *testing.T, c cell, scenario func(*run)) {
+	if testing.Short() && crc32.ChecksumIEEE([]byte(t.Name()))%5 != 0 {
+		t.Skip("-short runs a fifth of the cells")
+	}
 	skipKnownFailure(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := &run{T: t, cell: c, violations: map[string]*violation{}}

@@ -56,9 +56,18 @@ func OutstandingOf(s *transport.Session, old, stuck int64) map[transport.Link]Ou
 			add(n, u.to, u.sentAt, u.d.At(), atPeer)
 		case *Delivery:
 			add(n, u.from, u.Arrived, u.At(), u.whereabouts())
+		case routedDelivery:
+			add(n, u.Link(), u.Since(), nil, atPeer)
 		}
 	})
 	return all
+}
+
+// A routedDelivery is an unsettled delivery of a routed link.
+type routedDelivery interface {
+	transport.Unsettled
+	// Since is when it arrived or was sent, by clock.Now.
+	Since() int64
 }
 
 // whereabouts say where a message is that is not settled.
@@ -85,8 +94,11 @@ func (d *Delivery) whereabouts() whereabouts {
 // OldestSent returns when the delivery was sent that the receivers of a session
 // have left unsettled for longest, by clock.Now; 0 if there is none.
 func OldestSent(s *transport.Session) int64 {
-	if c, ok := s.OldestSent().(*Copy); ok {
-		return c.sentAt
+	switch u := s.OldestSent().(type) {
+	case *Copy:
+		return u.sentAt
+	case routedDelivery:
+		return u.Since()
 	}
 	return 0
 }

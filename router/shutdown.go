@@ -45,7 +45,7 @@ func (r *Router) announce() {
 
 // shutdown ends the router in good order.
 func (r *Router) shutdown(stopAccepting func()) {
-	s := &shutdown{r: r, since: time.Now(), parted: make(map[uint64]bool)}
+	s := &shutdown{r: r, began: time.Now(), since: time.Now(), parted: make(map[uint64]bool)}
 	deadline := s.since.Add(r.cfg.Router.ShutdownTimeout)
 	finished := deadline.Add(-min(parting, r.cfg.Router.ShutdownTimeout/4))
 	r.running.end() // nothing is made any more
@@ -79,6 +79,7 @@ func (r *Router) shutdown(stopAccepting func()) {
 // A shutdown is one in progress.
 type shutdown struct {
 	r      *Router
+	began  time.Time
 	since  time.Time       // of the present step
 	parted map[uint64]bool // connections that have been ended, by their numbers
 }
@@ -100,15 +101,25 @@ func (s *shutdown) until(end time.Time, step func() bool) {
 func (s *shutdown) clients() (done bool) {
 	var all []*underWay
 	sending := false // some client still sends, or waits for outcomes
+	routing := false // some client still has routed links
 	for _, c := range s.r.state.All() {
-		if c.Role != config.RoleInterRouter && !s.parted[c.ID] {
-			v := s.look(c)
+		if s.parted[c.ID] {
+			continue
+		}
+		v := s.look(c)
+		sending = sending || v.sending
+		routing = routing || c.Role == config.RoleNormal && v.routed && !v.onward
+		if c.Role != config.RoleInterRouter {
 			all = append(all, v)
-			sending = sending || v.sent > 0 || !v.quiet
 		}
 	}
+	// Clients go before the brokers of their routed links: libraries recover from a lost
+	// connection, but not from a detached link.
+	finished := func(c *underWay) bool {
+		return c.idle() && (!c.onward || !routing) && (!c.receives || !sending && time.Since(s.since) >= settling)
+	}
 	for _, c := range all {
-		if c.sent == 0 && c.got == 0 && c.quiet && (!c.receives || !sending && time.Since(s.since) >= settling) {
+		if finished(c) {
 			s.part(c.Connection)
 		}
 	}
@@ -121,7 +132,7 @@ func (s *shutdown) routers() (done bool) {
 		return len(s.r.state.All()) == 0
 	}
 	for _, c := range s.r.state.All() {
-		if v := s.look(c); v.sent != 0 || v.got != 0 {
+		if !s.look(c).idle() {
 			return false
 		}
 	}
@@ -161,39 +172,53 @@ type underWay struct {
 	sent     int64 // messages of the peer that have no outcome, or that have not left
 	got      int64 // messages that the peer has not settled, or that have not left for it
 	receives bool
-	quiet    bool // the peer sends nothing more
+	sending  bool // the peer may send more, or waits for outcomes, on a link that was told to stop
+	routed   bool // it has routed links
+	onward   bool // it is the next hop of some of them
 }
 
+func (v *underWay) idle() bool { return v.sent == 0 && v.got == 0 && !v.sending }
+
 // patience is for how long the peer of l must send nothing until it is believed to have stopped.
-func patience(l *links.Receiver) time.Duration {
+func patience(l *links.Status) time.Duration {
 	if l.Counters.Presettled > 0 {
 		return settlingSettled
 	}
 	return settling
 }
 
-// look looks at a connection, and tells the links of clients to stop.
+// look looks at a connection, and tells its links to stop. Between interior routers only routed
+// links are told: other messages find another path.
 func (s *shutdown) look(c *live.Connection) *underWay {
-	v := &underWay{Connection: c, quiet: true}
+	v := &underWay{Connection: c}
 	c.Driver.Do(func(tc *transport.Conn) {
-		silent := min(time.Since(s.since), time.Since(clock.Time(tc.LastDelivery)))
 		tc.Sessions(func(ss *transport.Session) {
 			if links.OldestSent(ss) != 0 {
 				v.got++
 			}
 			ss.Links(func(l transport.Link) {
-				switch l := l.(type) {
-				case *links.Receiver:
-					if v.sent += l.Unsettled() + min(l.Waiting(), 1); c.Role != config.RoleInterRouter {
-						l.Stop()
-						v.quiet = v.quiet && (l.Stopped() || silent >= patience(l))
-					}
-				case *links.Sender:
-					v.receives = true
-					v.got += int64(l.Pending()) + l.Outgoing()
+				if l, ok := l.(links.Link); ok {
+					s.lookAtLink(v, l)
 				}
 			})
 		})
 	})
 	return v
+}
+
+func (s *shutdown) lookAtLink(v *underWay, link links.Link) {
+	l := link.Status()
+	v.routed, v.onward = v.routed || l.Routed(), v.onward || l.Onward
+	if !l.In {
+		v.receives = true
+		v.got += l.Unsent + l.OutgoingBytes
+		return
+	}
+	sent := l.Unsettled + min(l.SessionBytes, 1)
+	v.sent += sent
+	if v.Role != config.RoleInterRouter || l.Routed() {
+		link.Stop()
+		silent := min(time.Since(s.began), time.Since(clock.Time(l.LastDelivery)))
+		v.sending = v.sending || sent > 0 || !link.Status().Stopped && silent < patience(&l)
+	}
 }

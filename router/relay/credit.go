@@ -36,6 +36,7 @@ type incoming struct {
 	window   int64  // the most that it has had credit for, as of the last time it got some
 	draining bool   // the sender has been asked to use its credit up
 	gaveUp   bool   // and has given some up since: it has no more messages
+	stopping bool   // the router shuts down, and grants no more
 	emptying        // drain.go: of a sender that cannot be asked
 
 	size    links.SizeEstimate
@@ -75,6 +76,12 @@ func (r *Receiver) wanted(p *transport.Post) {
 func (r *Receiver) refill() {
 	r.weigh()
 	if r.state != joined || r.drained() {
+		return
+	}
+	if r.stopping {
+		if r.draining && r.credit.Left() <= 0 {
+			r.endDrain()
+		}
 		return
 	}
 	if r.draining && r.conn.BreaksOnDrain {
@@ -169,7 +176,7 @@ func (r *Receiver) endDrain() {
 // FlowState implements transport.Link.
 func (r *Receiver) FlowState(f *frames.Flow) {
 	r.credit.FlowState(f)
-	f.Drain = r.draining && !r.conn.BreaksOnDrain
+	f.Drain = (r.draining || r.stopping) && !r.conn.BreaksOnDrain
 	r.asked(f)
 }
 

@@ -16,10 +16,11 @@ type delivery struct {
 	done    bool // settled there
 
 	// Guarded by the lock of the Sender's connection.
-	out   amqp.DeliveryNumber // its id where it goes
-	begun bool                // it has one
-	early *transport.Post     // what its sender has said before it had one; nil for nothing
-	over  bool                // settled there
+	sentAt int64
+	out    amqp.DeliveryNumber // its id where it goes
+	begun  bool                // it has one
+	early  *transport.Post     // what its sender has said before it had one; nil for nothing
+	over   bool                // settled there
 }
 
 // settledEarly tells whether the sender has settled the delivery before it went on.

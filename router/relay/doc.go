@@ -18,6 +18,7 @@
 //	credit.go    credit, which goes the other way, and drains
 //	drain.go     drains that a broker must not be asked for
 //	delivery.go  outcomes, which go both ways
+//	status.go    what management and shutdown see of a link
 //
 // Nothing is added to messages, and nobody looks into them. All fields of attach,
 // transfer, disposition and detach pass, apart from what belongs to one connection: names,

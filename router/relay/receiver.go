@@ -23,9 +23,10 @@ type Receiver struct {
 	refusing bool      // what comes belongs to a delivery that cannot go on
 	length   int64     // bytes of the delivery that have come
 
-	unsettled int64 // deliveries
-	weighed   int64 // of them, those that count as memory of the connection
-	Counters  links.Counters
+	lastTransfer int64 // by clock.Now
+	unsettled    int64 // deliveries
+	weighed      int64 // of them, those that count as memory of the connection
+	Counters     links.Counters
 }
 
 // Begin has the link grant what the receiver wants. It is called when both ends are attached.
@@ -56,6 +57,7 @@ func (r *Receiver) HandlePost(p *transport.Post) {
 // Transfer implements transport.Receiving. The frame goes into the queue, unless that is full.
 func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 	f := frame{Transfer: *t, first: r.ep.FirstTransfer(), payload: payload}
+	r.lastTransfer = r.conn.Now
 	if f.first && !r.credit.Arrive() {
 		if !r.Far() {
 			payload.Release()

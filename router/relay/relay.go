@@ -9,6 +9,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/buffers"
 	"sluice/links"
+	"sluice/router/address"
 	"sluice/router/forward"
 )
 
@@ -47,6 +48,7 @@ type Info struct {
 // A Relay is a link of a peer that goes on at another connection.
 type Relay struct {
 	request   Request
+	key       string // of the address, for management
 	in        Receiver
 	out       Sender
 	near, far *end
@@ -68,6 +70,7 @@ type Relay struct {
 // connection, and answers the peer later.
 func Begin(q Request) *Relay {
 	r := &Relay{request: q}
+	r.key = address.Address{Class: address.Mobile, Phase: address.PhaseDefault, Text: address.Trim(q.Info.Address)}.Key()
 	r.bytes.High, r.bytes.Low = q.Budgets.OutgoingHigh, q.Budgets.OutgoingLow
 	r.in.end = end{relay: r, link: &r.in, post: &r.in}
 	r.out.end = end{relay: r, link: &r.out, post: &r.out}

@@ -214,7 +214,7 @@ func (s *Sender) begin(f *frame) {
 	}
 	s.id = s.Session().NextDelivery((*sent)(f.d))
 	s.unsettled++
-	f.d.out, f.d.begun = s.id, true
+	f.d.out, f.d.begun, f.d.sentAt = s.id, true, s.conn.Now
 }
 
 // Written implements transport.Sending.

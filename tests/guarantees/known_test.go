@@ -14,11 +14,7 @@ var runKnown = flag.Bool("known", false, "also run the cells that are listed as 
 var knownFailures = []struct {
 	reason string
 	cells  []string
-}{
-	{"a graceful shutdown cuts routed links without waiting for their deliveries", []string{
-		"SenderRouterShutdown/link-route/*/unsettled/100ms",
-	}},
-}
+}{}
 
 func skipKnownFailure(t *testing.T) {
 	_, name, _ := strings.Cut(t.Name(), "/")

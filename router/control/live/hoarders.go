@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/amqp/transport"
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/control/config"
@@ -78,12 +79,15 @@ func (st *State) fullest(c *Connection) *knownLink {
 	defer st.looking.Unlock()
 	var found *knownLink
 	most := int64(0)
-	for _, k := range st.seen.links {
-		if l, in := k.link.(*links.Receiver); in && k.conn == c && l.Undelivered() > most {
-			copied := *k
-			found, most = &copied, l.Undelivered()
+	c.look(nil, func(*transport.Conn) {}, func(link transport.Link) {
+		l, ok := link.(links.Link)
+		if k := st.seen.links[link]; ok && k != nil {
+			if n := l.Status().MessageBytes; n > most {
+				copied := *k
+				found, most = &copied, n
+			}
 		}
-	}
+	})
 	return found
 }
 

@@ -9,7 +9,6 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/control/management"
-	"sluice/router/relay"
 )
 
 // Link looks at a link.
@@ -30,8 +29,8 @@ func (st *State) Link(id uint64) (v management.Link, ok bool) {
 		v.Oldest = clock.Time(k.tally.Oldest)
 	}
 	k.conn.Driver.Do(func(*transport.Conn) { ok = st.view(&v, &k) })
-	if r, is := k.link.(interface{ Other() transport.Link }); is {
-		if other := st.known(r.Other()); other != nil {
+	if k.other != nil {
+		if other := st.known(k.other); other != nil {
 			v.Peer = other.id
 		}
 	}
@@ -45,52 +44,33 @@ func (st *State) Link(id uint64) (v management.Link, ok bool) {
 // view fills in what the link itself says, under the lock of its connection. It
 // returns false if the link has gone.
 func (st *State) view(v *management.Link, k *knownLink) bool {
-	var ep *transport.Endpoint
-	switch l := k.link.(type) {
-	case *links.Receiver:
-		ep = l.Endpoint()
-		v.In, v.Key, v.Type = true, l.Info().Key, st.linkType(l.Info().Class, l.Info().Key)
-		v.Capacity, v.Credit, v.Window = l.Capacity(), l.Credit(), l.Session().Window()
-		v.Counted, v.Deliveries, v.TransferredBytes, v.Unsettled = true, l.Counters.Deliveries, l.Counters.Bytes, l.Unsettled()
-		v.AddReceiver(l)
-		v.IncomingBytes, v.MessageBytes = l.Waiting(), l.Undelivered()
-	case *links.Sender:
-		ep = l.Endpoint()
-		v.Key, v.Type = l.Info().Key, st.linkType(l.Info().Class, l.Info().Key)
-		v.Capacity, v.Credit, v.Window = l.Capacity(), l.Credit(), l.Session().RemoteWindow()
-		v.Counted, v.Deliveries, v.TransferredBytes = true, l.Counters.Deliveries, l.Counters.Bytes
-		v.AddSender(l)
-		v.Undelivered, v.Unsettled, v.OutgoingBytes = int64(l.Pending()), int64(k.tally.Deliveries), l.Outgoing()
-		if p, ok := l.Priority(); ok {
-			v.Priority = p
-		}
-	case *relay.Receiver:
-		ep = l.Endpoint()
-		v.In, v.Key = true, routedKey(l.Info())
-		v.Type = st.linkType(k.conn.Peer().Class(), v.Key)
-		v.Credit, v.Window, v.Counted, v.Deliveries, v.TransferredBytes = l.Credit(), l.Session().Window(), true, l.Counters.Deliveries, l.Counters.Bytes
-		v.Unsettled, v.IncomingBytes = l.Unsettled(), l.Waiting()
-		v.Add(&l.Counters)
-	case *relay.Sender:
-		ep = l.Endpoint()
-		v.Key = routedKey(l.Info())
-		v.Type = st.linkType(k.conn.Peer().Class(), v.Key)
-		v.Credit, v.Window, v.Counted, v.Deliveries, v.TransferredBytes = l.Credit(), l.Session().RemoteWindow(), true, l.Counters.Deliveries, l.Counters.Bytes
-		v.Undelivered, v.Unsettled, v.OutgoingBytes = l.Undelivered(), l.Unsettled(), l.Outgoing()
-		v.Add(&l.Counters)
-	case interface{ Endpoint() *transport.Endpoint }: // of the control plane, which counts nothing
-		ep = l.Endpoint()
-		v.In, v.Type = ep.Role() == amqp.RoleReceiver, "router-control"
-	default:
+	bound, ok := k.link.(interface{ Endpoint() *transport.Endpoint })
+	if !ok {
 		return false
 	}
-	v.Name = ep.Name()
+	ep := bound.Endpoint()
+	v.Name, v.In, v.Type = ep.Name(), ep.Role() == amqp.RoleReceiver, "router-control"
+	if link, ok := k.link.(links.Link); ok { // links of the control plane count nothing
+		l := link.Status()
+		v.Key, v.Type, v.Priority = l.Key, st.linkType(classOf(&l, k.conn.Peer().Class()), l.Key), l.Priority
+		v.Capacity, v.Credit, v.Window = l.Capacity, l.Credit, l.Window
+		v.Counted, v.Deliveries, v.TransferredBytes = true, l.Counters.Deliveries, l.Counters.Bytes
+		v.Add(&l.Counters)
+		v.DroppedPresettled, v.Undelivered, v.Unsettled = l.Dropped, l.Unsent, l.Unsettled
+		v.IncomingBytes, v.MessageBytes, v.OutgoingBytes = l.SessionBytes, l.MessageBytes, l.OutgoingBytes
+		if !l.In {
+			v.Unsettled = int64(k.tally.Deliveries)
+		}
+	}
 	return ep.Attached()
 }
 
-// routedKey is what management shows as the address of a routed link.
-func routedKey(i relay.Info) string {
-	return address.Address{Class: address.Mobile, Phase: address.PhaseDefault, Text: address.Trim(i.Address)}.Key()
+// classOf is the class of a link on a connection of the given class.
+func classOf(l *links.Status, conn links.Class) links.Class {
+	if l.Routed() {
+		return conn
+	}
+	return l.Class
 }
 
 // linkType is the kind of a link, by its class and the key of its address. An edge router has one

@@ -10,7 +10,6 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/relay"
 	"sluice/router/shrink"
 )
 
@@ -29,6 +28,12 @@ type knownLink struct {
 	conn *Connection
 	link transport.Link
 	seen time.Time // last
+
+	// From its links.Status; zero for a link of the control plane.
+	in      bool
+	address string // key
+	other   transport.Link
+	unsent  int64
 
 	tally    links.Outstanding
 	next     time.Time // since when the oldest message of tally is the next one to be answered
@@ -120,20 +125,14 @@ func (st *State) look(now time.Time) {
 // update brings what is known of a link up to date, under the lock of its
 // connection.
 func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstanding, now time.Time) {
-	credit, granted, settled, moved := uint32(1), k.granted, uint64(0), k.moved
-	last := k.tally
-	switch l := k.link.(type) {
-	case *links.Receiver:
-		k.tally = tallies[l]
-		credit, granted, settled = l.Credit(), l.Granted(), concluded(&l.Counters)
-	case *links.Sender:
-		k.tally = tallies[l]
-		credit, granted, settled = l.Credit(), l.Granted(), concluded(&l.Counters)
-		moved = settled + l.Counters.Deliveries + l.Counters.Bytes
-	case *relay.Receiver:
-		credit, granted, settled = l.Credit(), l.Granted(), concluded(&l.Counters)
-	case *relay.Sender:
-		credit, granted, settled = l.Credit(), l.Granted(), concluded(&l.Counters)
+	link, ok := k.link.(links.Link)
+	if !ok {
+		return
+	}
+	l, last := link.Status(), k.tally
+	k.in, k.address, k.other, k.unsent, k.tally = l.In, l.Key, l.Other, l.Unsent, tallies[k.link]
+	credit, granted, settled, moved := l.Credit, l.Granted, concluded(&l.Counters), k.moved
+	if !l.In {
 		moved = settled + l.Counters.Deliveries + l.Counters.Bytes
 	}
 	switch t := &k.tally; {
@@ -157,14 +156,14 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 		k.noCredit = now
 	}
 	// Who is slow, and goes on, does not wait for anything since long ago.
-	if w := st.waitsFor(k); w != k.waits || moves || given && w == forCredit || reads && w == forSocket {
+	if w := st.waitsFor(k, &l); w != k.waits || moves || given && w == forCredit || reads && w == forSocket {
 		k.waits, k.since = w, now
 	}
-	switch _, in := k.link.(*links.Receiver); {
-	case in && k.tally.Waits != 0 && (k.waits == forCredit || k.waits == forReceivers):
+	switch {
+	case k.in && k.tally.Waits != 0 && (k.waits == forCredit || k.waits == forReceivers):
 		k.since = clock.Time(k.tally.Waits)
 	case k.tally.Oldest == 0 || k.waits != forOutcome && k.waits != forRouter:
-	case in:
+	case k.in:
 		k.since = clock.Time(k.tally.Oldest)
 	default:
 		k.since = k.next
@@ -190,17 +189,10 @@ func (st *State) addressOf(key string) *forward.Address {
 // key returns the key of the address of a link, or of what it holds: a link between
 // routers has no address of its own.
 func (k *knownLink) key() string {
-	var info links.Info
-	switch l := k.link.(type) {
-	case *links.Receiver:
-		info = l.Info()
-	case *links.Sender:
-		info = l.Info()
-	}
-	if a, is := k.tally.Of.(*forward.Address); is && info.Key == "" {
+	if a, is := k.tally.Of.(*forward.Address); is && k.address == "" {
 		return a.Key
 	}
-	return info.Key
+	return k.address
 }
 
 // Links are the numbers of the links of connections with peers.

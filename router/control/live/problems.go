@@ -15,7 +15,6 @@ import (
 	"sluice/router/control/management"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
-	"sluice/router/relay"
 )
 
 const (
@@ -248,7 +247,7 @@ type receiver struct {
 	key       string // of the address that has waited for longest
 	links     int
 	unsettled int
-	unsent    int32
+	routed    bool // the link that has waited for longest
 	answers   bool // some of its messages
 }
 
@@ -258,8 +257,8 @@ func (f *finding) links() {
 	stuck := make(map[uint64]*receiver)
 	for _, k := range f.seen.byNumber {
 		// What a router waits for is told by the router that has the receiver.
-		l, waits, since := k.stuck(age, f.now)
-		if l == nil || k.conn.Peer().Class() != links.Endpoint {
+		is, waits, since := k.stuck(age, f.now)
+		if !is || k.conn.Peer().Class() != links.Endpoint {
 			continue
 		}
 		r := stuck[k.conn.ID]
@@ -269,10 +268,9 @@ func (f *finding) links() {
 		}
 		r.links++
 		r.unsettled += k.tally.Deliveries
-		r.unsent += l.Pending()
 		r.answers = r.answers || f.now.Sub(k.answered) < age
 		if since.Before(r.since) {
-			r.since, r.waits, r.key = since, waits, k.key()
+			r.since, r.waits, r.key, r.routed = since, waits, k.key(), k.other != nil
 		}
 	}
 	all := make([]*receiver, 0, len(stuck))
@@ -319,6 +317,9 @@ func (f *finding) receiver(r *receiver) {
 	if r.conn.Role == config.RoleRouteContainer { // it would be connected again, and its queue as full
 		p.Type, p.Entity = "router.address", r.key
 		p.Advice, p.Command = "Check whether its queue at this broker is full. See the links to it", "sluice stat auto-links"
+		if r.routed {
+			p.Command = "sluice stat links --stuck"
+		}
 	}
 	f.add(p)
 }
@@ -399,15 +400,8 @@ func (f *finding) addresses() {
 	f.others(measure.NoReceivers, count[measure.NoReceivers]-mostProblems, rest[measure.NoReceivers], "other addresses have no receiver, and their senders wait at router "+f.Router.ID, "sluice stat addresses")
 	f.others(measure.FullAddress, count[measure.FullAddress]-mostProblems, rest[measure.FullAddress], "other addresses are full at router "+f.Router.ID, "sluice stat addresses")
 	for _, k := range f.seen.byNumber {
-		key := ""
-		switch l := k.link.(type) {
-		case *links.Receiver:
-			key = l.Info().Key
-		case *relay.Receiver:
-			key = routedKey(l.Info())
-		}
-		p := wanted[key]
-		if p == nil || len(p.Peers) >= maxPeers {
+		p := wanted[k.address]
+		if !k.in || p == nil || len(p.Peers) >= maxPeers {
 			continue
 		}
 		if name := k.conn.name(); !slices.Contains(p.Peers, name) {
@@ -424,17 +418,16 @@ func (f *finding) addresses() {
 func (f *finding) routed() (all []idle) {
 	age, at := max(time.Duration(f.stuck.age.Load()), stuckAfter), make(map[string]int)
 	for _, k := range f.seen.byNumber {
-		l, sends := k.link.(*relay.Receiver)
-		if !sends || k.waits != forCredit || f.now.Sub(k.since) < age || k.conn.Peer().Class() != links.Endpoint {
+		if !k.in || k.other == nil || k.waits != forCredit || f.now.Sub(k.since) < age || k.conn.Peer().Class() != links.Endpoint {
 			continue
 		}
-		key := routedKey(l.Info())
+		key := k.address
 		i, known := at[key]
 		if !known {
 			i = len(all)
 			at[key] = i
 			all = append(all, idle{kind: measure.FullAddress, key: key, name: addressText(key), since: k.since, broker: "the broker"})
-			if other := f.seen.links[l.Other()]; other != nil {
+			if other := f.seen.links[k.other]; other != nil {
 				if all[i].broker = other.conn.name(); other.conn.Role == config.RoleRouteContainer {
 					all[i].broker = "broker " + all[i].broker
 				}
@@ -456,12 +449,11 @@ func (f *finding) ours(all []idle) []idle {
 	}
 	others := make(map[string]int)
 	for _, k := range f.seen.byNumber {
-		l, sends := k.link.(*links.Receiver)
-		if !sends {
+		if !k.in || k.other != nil {
 			continue
 		}
 		if e, is := k.conn.Peer().(interface{ Tells() bool }); k.conn.Role == config.RoleRouteContainer || k.conn.Role == config.RoleEdge && is && e.Tells() {
-			others[l.Info().Key]++
+			others[k.address]++
 		}
 	}
 	for i := range all {

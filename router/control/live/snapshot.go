@@ -12,7 +12,6 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
-	"sluice/router/relay"
 )
 
 // Snapshot measures the router, with each address, peer and class of links. Links
@@ -284,56 +283,39 @@ func (m *measuring) connection(c *Connection) {
 	p.Add(&one)
 }
 
-// carried adds what a routed link has carried.
-func (m *measuring) carried(sum *admission.Carried, t admission.Carried) {
-	sum.Add(t)
-	m.classes[m.class].Add(t)
-}
-
-func (m *measuring) link(l transport.Link, one *measure.Peer, sum *admission.Carried) {
+func (m *measuring) link(of transport.Link, one *measure.Peer, sum *admission.Carried) {
 	s := &m.s
 	s.Links++
-	switch l := l.(type) {
-	case *links.Receiver:
-		k := &m.classes[l.Info().Class]
-		k.LinksIn++
-		t := admission.Carried{In: admission.Volume{Deliveries: l.Counters.Deliveries, Bytes: l.Counters.Bytes}}
-		sum.Add(t)
-		k.Add(t)
-		s.SessionBytes += l.Waiting()
-		if l.Held() {
+	link, ok := of.(links.Link)
+	if !ok {
+		return
+	}
+	l := link.Status()
+	class := &m.classes[classOf(&l, m.class)]
+	var t admission.Carried
+	if volume := (admission.Volume{Deliveries: l.Counters.Deliveries, Bytes: l.Counters.Bytes}); l.In {
+		t.In = volume
+		class.LinksIn++
+		s.SessionBytes += l.SessionBytes
+		if l.Paused {
 			s.LinksHeld++
 		}
-		if l.Credit() == 0 {
-			s.LinksNoCredit++
-		}
-		s.AddReceiver(l)
-	case *relay.Receiver:
-		m.classes[m.class].LinksIn++
-		m.carried(sum, admission.Carried{In: admission.Volume{Deliveries: l.Counters.Deliveries, Bytes: l.Counters.Bytes}})
-		s.Ingress += l.Counters.Deliveries
-		s.SessionBytes += l.Waiting()
-		if l.Held() {
-			s.LinksHeld++
-		}
-		if l.Credit() == 0 {
+		if l.Credit == 0 {
 			s.LinksNoCredit++
 		}
 		s.Add(&l.Counters)
-	case *relay.Sender:
-		m.classes[m.class].LinksOut++
-		m.carried(sum, admission.Carried{Out: admission.Volume{Deliveries: l.Counters.Deliveries, Bytes: l.Counters.Bytes}})
-		s.Egress += l.Counters.Deliveries
-		s.OutgoingBytes += l.Outgoing()
-		one.OutgoingBytes += l.Outgoing()
-	case *links.Sender:
-		k := &m.classes[l.Info().Class]
-		k.LinksOut++
-		t := admission.Carried{Out: admission.Volume{Deliveries: l.Counters.Deliveries, Bytes: l.Counters.Bytes}}
-		sum.Add(t)
-		k.Add(t)
-		s.OutgoingBytes += l.Outgoing()
-		one.OutgoingBytes += l.Outgoing()
+		s.DroppedPresettled += l.Dropped
+	} else {
+		t.Out = volume
+		class.LinksOut++
+		s.OutgoingBytes += l.OutgoingBytes
+		one.OutgoingBytes += l.OutgoingBytes
 		s.TimedOut += l.Counters.TimedOut
+	}
+	sum.Add(t)
+	class.Add(t)
+	if l.Routed() { // no address counts these
+		s.Ingress += t.In.Deliveries
+		s.Egress += t.Out.Deliveries
 	}
 }

@@ -37,21 +37,19 @@ var reasons = map[string]string{
 	forCredit:  "the receiver gives no credit",
 }
 
-// stuck returns the link if a receiver has kept messages waiting on it for age or longer, what for, and since when; nil
-// otherwise.
-func (k *knownLink) stuck(age time.Duration, now time.Time) (l *links.Sender, waits string, since time.Time) {
-	l, out := k.link.(*links.Sender)
-	if !out || age == 0 {
-		return nil, "", since
+// stuck tells whether a receiver has kept messages waiting on the link for age or longer, what for, and since when.
+func (k *knownLink) stuck(age time.Duration, now time.Time) (is bool, waits string, since time.Time) {
+	if k.in || age == 0 {
+		return false, "", since
 	}
 	waits, since = k.waits, k.since
 	if k.tally.Oldest != 0 && now.Sub(k.next) >= age {
 		waits, since = k.unsettledFor(), k.next
 	}
 	if reasons[waits] == "" || now.Sub(since) < age {
-		return nil, "", since
+		return false, "", since
 	}
-	return l, waits, since
+	return true, waits, since
 }
 
 // warnOfStuck warns of deliveries that nobody settled, and of those that could not
@@ -65,11 +63,11 @@ func (st *State) warnOfStuck() {
 	var stuckLinks, deliveries int64
 	warned := make(map[uint64]time.Time)
 	for id, k := range st.seen.byNumber {
-		l, waits, since := k.stuck(age, now)
-		if _, out := k.link.(*links.Sender); out && k.conn.Peer().Class() == links.Endpoint && age > 0 { // else the next router counts them
+		is, waits, since := k.stuck(age, now)
+		if !k.in && k.conn.Peer().Class() == links.Endpoint && age > 0 { // else the next router counts them
 			deliveries += int64(k.tally.Stuck)
 		}
-		if l == nil {
+		if !is {
 			continue
 		}
 		stuckLinks++
@@ -78,7 +76,7 @@ func (st *State) warnOfStuck() {
 			continue
 		}
 		warned[id] = now
-		st.warn(k, l, waits, now.Sub(since))
+		st.warn(k, waits, now.Sub(since))
 	}
 	s.warned = warned
 	s.links.Store(stuckLinks)
@@ -86,11 +84,11 @@ func (st *State) warnOfStuck() {
 }
 
 // warn names a link, whom it leads to, and what it waits for.
-func (st *State) warn(k *knownLink, l *links.Sender, waits string, age time.Duration) {
+func (st *State) warn(k *knownLink, waits string, age time.Duration) {
 	log := k.conn.Log.Sample(st.Logs.Throttle(logging.Server, "deliveries stuck"))
 	log.Warn().Str("container", k.conn.Handler.Container).Str("user", k.conn.Handler.User).
-		Str("link", l.Endpoint().Name()).Str("address", addressText(k.key())).
-		Str("age", age.Round(time.Second).String()).Int("unsettled", k.tally.Deliveries).Int32("unsent", l.Pending()).
+		Str("link", k.link.(links.Link).Endpoint().Name()).Str("address", addressText(k.key())).
+		Str("age", age.Round(time.Second).String()).Int("unsettled", k.tally.Deliveries).Int64("unsent", k.unsent).
 		Msg("a message is stuck: " + reasons[waits])
 }
 

@@ -10,7 +10,6 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/policy"
 	"sluice/router/forward"
-	"sluice/router/relay"
 )
 
 // What a link waits for, as management says it.
@@ -28,54 +27,44 @@ const (
 
 // waitsFor says what keeps a link from going on, under the lock of its
 // connection; nothing if it could, or has nothing to do.
-func (st *State) waitsFor(k *knownLink) string {
-	switch l := k.link.(type) {
-	case *links.Receiver:
-		return st.senderWaitsFor(k, l)
-	case *links.Sender:
+func (st *State) waitsFor(k *knownLink, l *links.Status) string {
+	switch {
+	case !l.In:
 		return st.receiverWaitsFor(k, l)
-	case *relay.Receiver:
-		switch {
-		case l.Held():
-			return forReceivers
-		case l.Credit() == 0 && (!l.Far() || l.Available() > 0):
-			return forCredit
-		}
-	case *relay.Sender:
-		switch {
-		case l.Undelivered() == 0:
-		case l.Conn().Blocked.Load():
-			return forSocket
-		case l.Credit() == 0:
-			return forCredit
-		case l.Session().RemoteWindow() == 0:
-			return forWindow
-		}
+	case l.Paused:
+		return forReceivers
+	case !l.Routed():
+		return st.senderWaitsFor(k, l)
+	case l.Crowded:
+		return forWindow
+	case l.Credit == 0 && (!l.Onward || l.Available > 0):
+		return forCredit
+	}
+	if other := st.seen.links[l.Other]; other != nil && k.tally.Old > 0 {
+		return other.unsettledFor()
 	}
 	return ""
 }
 
 // senderWaitsFor is waitsFor for a link on which a peer sends.
-func (st *State) senderWaitsFor(k *knownLink, l *links.Receiver) string {
+func (st *State) senderWaitsFor(k *knownLink, l *links.Status) string {
 	a := st.addressOf(k.key())
 	switch {
-	case l.Held():
-		return forReceivers
-	case l.Info().Class == links.Endpoint && k.tally.Old > 0:
+	case k.conn.Peer().Class() == links.Endpoint && k.tally.Old > 0:
 		return st.pendingFor(k, a) // links between routers wait for what the next one waits for
-	case l.Waiting() == 0 && l.Session().Crowded():
+	case l.Crowded:
 		return forWindow
 	case a != nil && !a.Takes():
 		return forReceiver // the credit that it may still have is of no use
-	case l.Credit() > 0 || a == nil || l.Info().Key == "":
+	case l.Credit > 0 || a == nil || l.Key == "":
 		return ""
 	case a.Gate() == links.GateClosed:
 		return forReceiver
 	case a.Gate() == links.GateFull:
 		return forAddress
-	case l.Unsettled() > 0:
+	case l.Unsettled > 0:
 		return st.pendingFor(k, a)
-	case l.Conn().Holder().Waits():
+	case k.conn.Driver.Conn().Holder().Waits():
 		return forMemory
 	}
 	return ""
@@ -101,22 +90,22 @@ func (st *State) pendingFor(k *knownLink, a *forward.Address) string {
 }
 
 // receiverWaitsFor is waitsFor for a link on which a peer receives.
-func (st *State) receiverWaitsFor(k *knownLink, l *links.Sender) string {
+func (st *State) receiverWaitsFor(k *knownLink, l *links.Status) string {
 	if k.conn.Driver.Paused() {
 		return forMemory // it may have given credit that has not been read
 	}
-	has := l.Pending() > 0
-	if a := st.addressOf(l.Info().Key); a != nil && !has && l.Credit() == 0 {
+	has := l.Unsent > 0
+	if a := st.addressOf(l.Key); a != nil && !l.Routed() && !has && l.Credit == 0 {
 		v := a.View()
 		has = v.Waiting > 0 || v.Wanted > 0
 	}
 	late := k.tally.Oldest != 0 && st.seen.looked.Sub(k.next) >= stuckAfter
 	switch {
-	case l.Conn().Blocked.Load() && l.Outgoing() > 0:
+	case k.conn.Driver.Conn().Blocked.Load() && l.OutgoingBytes > 0:
 		return forSocket
-	case has && l.Credit() == 0 && !late:
+	case has && l.Credit == 0 && !late:
 		return forCredit
-	case has && l.Session().RemoteWindow() == 0:
+	case has && l.Window == 0:
 		return forWindow
 	case late:
 		return k.unsettledFor()
@@ -138,11 +127,11 @@ const maxPeers = 3
 
 // whom names those that a link waits for, as far as they are known.
 func (st *State) whom(k *knownLink, key string) []string {
-	switch l := k.link.(type) {
-	case *links.Sender, *relay.Sender:
+	switch {
+	case !k.in:
 		return []string{k.conn.name()}
-	case *relay.Receiver:
-		if other := st.known(l.Other()); other != nil {
+	case k.other != nil:
+		if other := st.known(k.other); other != nil {
 			return []string{other.conn.name()}
 		}
 		return nil

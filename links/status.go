@@ -1,0 +1,78 @@
+package links
+
+import (
+	"sluice/amqp"
+	"sluice/amqp/transport"
+)
+
+// A Link is a link that carries messages, by address or by link route, as the control plane
+// sees it. Its methods are called under the lock of its connection.
+type Link interface {
+	Endpoint() *transport.Endpoint
+	Status() Status
+	// Stop asks the peer to send no more. It does nothing on a link on which the peer receives.
+	Stop()
+}
+
+// Status is a snapshot of a Link.
+type Status struct {
+	In    bool   // the peer sends
+	Key   string // of the address; empty for an anonymous link
+	Class Class  // not set for a routed link, which has that of its connection
+	// Other is the other half of a routed link, which belongs to another connection; nil if the
+	// link is not routed.
+	Other transport.Link
+	// Onward marks the half of a routed link that this router attached, toward the broker.
+	Onward bool
+
+	Counters Counters
+	Capacity uint32
+	Credit   uint32
+	Granted  amqp.SequenceNo // the delivery-count up to which credit was given
+	Window   uint32          // of the session, in the direction of the link
+	Priority int             // of a link between routers that carries only one; otherwise -1
+
+	// Incoming links only.
+	Unsettled    int64  // deliveries
+	Dropped      uint64 // pre-settled deliveries
+	Available    uint32 // messages that the peer of a routed link says it has
+	SessionBytes int64  // in stage one
+	MessageBytes int64  // in stage two
+	Paused       bool   // by backpressure
+	Crowded      bool   // paused links have filled the window of its session
+	Stopped      bool   // the peer has complied with Stop
+	LastDelivery int64  // no delivery has begun after this time, by clock.Now
+
+	// Outgoing links only.
+	Unsent        int64 // messages; frames on a routed link
+	OutgoingBytes int64 // in stage three
+}
+
+// Routed reports whether the link belongs to a link route.
+func (s *Status) Routed() bool { return s.Other != nil }
+
+// Status implements Link.
+func (r *Receiver) Status() Status {
+	return Status{
+		In: true, Key: r.Info().Key, Class: r.Info().Class, Counters: r.Counters, Priority: -1,
+		Capacity: r.Capacity(), Credit: r.Credit(), Granted: r.Granted(), Window: r.Session().Window(),
+		Unsettled: r.Unsettled(), Dropped: r.Dropped(), SessionBytes: r.Waiting(), MessageBytes: r.Undelivered(),
+		Paused: r.Held(), Crowded: r.Waiting() == 0 && r.Session().Crowded(), Stopped: r.Stopped(), LastDelivery: r.Conn().LastDelivery,
+	}
+}
+
+// Status implements Link.
+func (s *Sender) Status() Status {
+	priority, ok := s.Priority()
+	if !ok {
+		priority = -1
+	}
+	return Status{
+		Key: s.Info().Key, Class: s.Info().Class, Counters: s.Counters, Priority: priority,
+		Capacity: s.Capacity(), Credit: s.Credit(), Granted: s.Granted(), Window: s.Session().RemoteWindow(),
+		Unsent: int64(s.Pending()), OutgoingBytes: s.Outgoing(),
+	}
+}
+
+// Stop implements Link.
+func (s *Sender) Stop() {}

@@ -1,0 +1,48 @@
+package relay
+
+import "sluice/links"
+
+// Status implements links.Link.
+func (r *Receiver) Status() links.Status {
+	return links.Status{
+		In: true, Key: r.relay.key, Other: r.Other(), Onward: r.Far(), Counters: r.Counters, Priority: -1,
+		Credit: r.Credit(), Granted: r.Granted(), Window: r.Session().Window(),
+		Unsettled: r.unsettled, Available: r.Available(), SessionBytes: r.waiting, Paused: r.Held(), Crowded: !r.Held() && r.Session().Crowded(),
+		Stopped: r.stopping && r.Credit() == 0 && !r.inside && !r.conn.BreaksOnDrain, LastDelivery: r.lastTransfer,
+	}
+}
+
+// Stop implements links.Link. The sender gets no more credit and is asked to drain what it has;
+// a router passes that request on. Links to a coordinator stay usable, so that open transactions
+// can commit.
+func (r *Receiver) Stop() {
+	if r.stopping || r.Wanted().Target.Coordinator != nil {
+		return
+	}
+	r.stopping = true
+	if r.state != joined || r.credit.Left() <= 0 {
+		return
+	}
+	if r.conn.BreaksOnDrain {
+		r.credit.Reduce(0)
+	}
+	r.askFlow()
+}
+
+// Status implements links.Link.
+func (s *Sender) Status() links.Status {
+	return links.Status{
+		Key: s.relay.key, Other: s.Other(), Onward: s.Far(), Counters: s.Counters, Priority: -1,
+		Credit: s.Credit(), Granted: s.Granted(), Window: s.Session().RemoteWindow(),
+		Unsent: s.Undelivered(), OutgoingBytes: s.Outgoing(),
+	}
+}
+
+// Stop implements links.Link.
+func (s *Sender) Stop() {}
+
+// Since is when the delivery arrived. See links.OutstandingOf.
+func (d *received) Since() int64 { return d.arrived }
+
+// Since is when the delivery was sent.
+func (d *sent) Since() int64 { return d.sentAt }

@@ -39,6 +39,8 @@ type incoming struct {
 	stopping bool   // the router shuts down, and grants no more
 	emptying        // drain.go: of a sender that cannot be asked
 
+	propertiesDue bool // the sender has not seen the latest flow properties
+
 	size    links.SizeEstimate
 	partial int64 // bytes of the message that is arriving
 }
@@ -59,6 +61,10 @@ func (r *Receiver) wanted(p *transport.Post) {
 	r.allowed = uint32(p.First)
 	if r.state != joined {
 		return
+	}
+	if r.propertiesDue {
+		r.propertiesDue = false
+		r.askFlow()
 	}
 	if p.Settled != r.draining {
 		r.draining, r.gaveUp = p.Settled, false
@@ -145,6 +151,9 @@ func (r *Receiver) Flow(f *frames.Flow) error {
 	if f.HasAvailable {
 		r.relay.available.Store(f.Available)
 	}
+	if f.Properties != nil {
+		r.passProperties(f.Properties)
+	}
 	r.answered(f)
 	if r.credit.Flow(f) {
 		r.gaveUp = true
@@ -177,6 +186,7 @@ func (r *Receiver) endDrain() {
 func (r *Receiver) FlowState(f *frames.Flow) {
 	r.credit.FlowState(f)
 	f.Drain = (r.draining || r.stopping) && !r.conn.BreaksOnDrain
+	f.Properties = r.properties
 	r.asked(f)
 }
 
@@ -197,6 +207,8 @@ type outgoing struct {
 	window int64  // the credit of the receiver when that was
 	passed uint32 // deliveries that the other end has been told that the receiver wants in all
 
+	hadProperties bool // in the receiver's last flow
+
 	passDrain bool // the receiver's last flow has asked for a drain
 	drained   bool // the sender has no more, behind delivery number drainedAt
 	drainedAt uint32
@@ -204,12 +216,17 @@ type outgoing struct {
 
 // Flow implements transport.Link: the receiver's credit.
 func (s *Sender) Flow(f *frames.Flow) error {
-	if !s.credit.Flow(f) || s.state == ended {
+	if !s.credit.Flow(f) && f.Properties == nil || s.state == ended {
 		return nil
 	}
 	s.drained = false
-	if f.Drain || s.passDrain {
-		s.passDrain = f.Drain
+	properties := f.Properties != nil || s.hadProperties
+	if s.hadProperties = f.Properties != nil; properties {
+		s.passProperties(f.Properties)
+	}
+	s.sendProperties()
+	if s.credit.Drain || s.passDrain || properties {
+		s.passDrain = s.credit.Drain
 		s.passCredit()
 	} else {
 		s.offerCredit()
@@ -248,6 +265,7 @@ func (s *Sender) tryDrain() {
 // FlowState implements transport.Link.
 func (s *Sender) FlowState(f *frames.Flow) {
 	s.credit.FlowState(f, int(s.relay.available.Load()))
+	f.Properties, s.properties = s.properties, nil
 }
 
 // Credit is what the receiver takes now.

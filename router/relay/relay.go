@@ -126,6 +126,8 @@ type end struct {
 	state state
 	cause transport.CloseCause // why the link ends, if the peer or the connection has ended it
 
+	properties []byte // for flows to the peer; see properties.go
+
 	// closed and err are what the other end hears when this one has ended. They are written
 	// before that, and not later.
 	closed bool

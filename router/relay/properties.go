@@ -1,0 +1,54 @@
+package relay
+
+import (
+	"bytes"
+
+	"sluice/amqp"
+	"sluice/amqp/transport"
+)
+
+// The relay sends flows on its own schedule, so it cannot copy their properties one to one.
+// Those of the receiver qualify its credit, as txn-id does (§4.4.3): every flow to the sender
+// repeats them until the receiver's next flow replaces them. Those of the sender are
+// notifications, such as rabbitmq:active, and are sent once; a later one replaces an unsent one.
+
+// flowOverhead is the largest size of a flow frame without properties, in bytes.
+const flowOverhead = 64
+
+// flowProperties are on their way to the other end of a relay.
+type flowProperties struct {
+	to      *end
+	encoded []byte
+}
+
+// passProperties posts a copy of the properties of a flow.
+func (e *end) passProperties(encoded []byte) {
+	e.conn.Tell(e.other.conn, transport.Post{To: &flowProperties{e.other, bytes.Clone(encoded)}})
+}
+
+// HandlePost implements transport.PostHandler.
+func (p *flowProperties) HandlePost(*transport.Post) {
+	e := p.to
+	if e.state != joined {
+		return
+	}
+	if limit := e.conn.Remote().MaxFrameSize; uint32(len(p.encoded)+flowOverhead) > limit {
+		e.cause.Err = amqp.Errorf(amqp.CondFrameSizeTooSmall, "the properties of a flow do not fit into the max-frame-size of %d bytes", limit)
+		e.ep.Detach(true, e.cause.Err)
+		return
+	}
+	e.properties = p.encoded
+	if r := e.relay; e == &r.in.end {
+		r.in.propertiesDue = true // with the credit, which is posted next
+	} else {
+		r.out.sendProperties()
+	}
+}
+
+// sendProperties sends pending properties. During a drain they wait for its answer, because
+// some clients take any flow for that.
+func (s *Sender) sendProperties() {
+	if s.properties != nil && !s.credit.DrainDue {
+		s.ep.WantFlow()
+	}
+}

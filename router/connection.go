@@ -144,7 +144,7 @@ func (r *Router) serveDialled(ctx context.Context, cn *connector, at listen.Plac
 		User:     cc.SASLUsername,
 		Password: cc.SASLPassword.Reveal(),
 		Token:    token.Reveal(),
-		External: peer.TLS != nil && cc.SSLProfile != "",
+		External: peer.TLS != nil && len(cn.TLS(at).Certificates) > 0,
 		TLS:      peer.TLS != nil,
 		Allowed:  cc.SASLMechanisms,
 	})

@@ -105,6 +105,9 @@
 //	      │     ├─ network.Network.mu
 //	      │     └─ uplink.asking.mu
 //	      │        └─ links.ControlSender.mu
+//	      ├─ pool.Set.mu
+//	      │  └─ pool.Pool.mu
+//	      │     └─ transport.Conn.inboxMu, router.running.mu
 //	      ├─ relay.Relay.mu
 //	      │  └─ autolinks.Agent.inboxMu
 //	      ├─ credit.Router.mu, edges.Edges.mu, live.State.mu, forward.Spread.mu, policy.Keeper.mu

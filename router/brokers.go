@@ -15,6 +15,7 @@ import (
 func (r *Router) joinBrokers() {
 	r.autoLinks = autolinks.NewAgent(r.shared.Identity, r.shared.Table, r.shared.Treatment, r.logs.Logger(logging.RouterCore))
 	r.autoLinks.Ending = func() bool { return !r.Ready() }
+	r.autoLinks.Pools = r.shared.Routes.Pools
 	r.autoLinks.Load(r.cfg.AutoLinks)
 	r.containers.Follow(r.autoLinks)
 	r.topics = topics.New(r.shared.Identity, r.shared.Table, r.shared.Place)

@@ -31,6 +31,7 @@ import (
 	"sluice/router/control/measure"
 	"sluice/router/control/policy"
 	"sluice/router/control/tlsprofile"
+	"sluice/router/internal/pool"
 	"sluice/router/listen"
 	"sluice/router/listen/websocket"
 	"sluice/router/qd"
@@ -51,6 +52,9 @@ type connection struct {
 	visit      *auth.Visit    // at the service that decides about the login, or nil
 	tried      *string        // user whose login has failed; nil for a connector
 	token      *tokenLogin    // nil where clients have none
+
+	onContainer func(*containers.Container) // called at the open of a route container
+	pooled      bool                        // an additional connection of a connector
 
 	policyVhost string     // of the listener or connector
 	from        netip.Addr // of the peer; not valid for a connector
@@ -108,6 +112,7 @@ func (r *Router) serveAccepted(ctx context.Context, l *listener, p *tlsprofile.P
 	c.Host, c.In, c.Role, c.policyVhost = peer.Conn.RemoteAddr().String(), true, l.cfg.Role, l.cfg.PolicyVhost
 	c.tenants = l.cfg.MultiTenant
 	c.Profile = p
+	c.onContainer = func(b *containers.Container) { r.brokerUp(new(pool.Pool), b, nil) }
 	c.whereabouts(peer.Conn)
 	if c.Role == config.RoleNormal && buffers.Full() {
 		defer r.late.Add(-1)
@@ -130,16 +135,30 @@ func (r *Router) serveAccepted(ctx context.Context, l *listener, p *tlsprofile.P
 
 // serveDialled runs a connection that a connector has made.
 func (r *Router) serveDialled(ctx context.Context, cn *connector, at listen.Place, peer listen.Peer) (bool, error) {
+	id := r.cfg.Router.ID
+	if cn.ownID.Load() {
+		id += "/" + cn.Name
+	}
+	c := &connection{onContainer: func(b *containers.Container) { r.brokerUp(&cn.pool, b, r.dialPooled(ctx, cn, at, id)) }}
+	err := r.serveOutgoing(ctx, cn, c, id, at, peer, func() { cn.Opened(c.Driver.Conn().Remote().Properties) })
+	if cn.cfg.Role == config.RoleRouteContainer && idTaken(err) {
+		cn.ownID.Store(!cn.ownID.Load())
+	}
+	return c.Opened, err
+}
+
+// serveOutgoing runs c with the settings of a connector, and with id as its container-id.
+func (r *Router) serveOutgoing(ctx context.Context, cn *connector, c *connection, id string, at listen.Place, peer listen.Peer, onOpen func()) error {
 	cc := &cn.cfg
 	token, err := auth.Secret(""), error(nil)
 	if cc.SASLTokenFile != "" {
 		if token, err = auth.ReadToken(cc.SASLTokenFile); err != nil {
 			peer.Conn.Close()
-			return false, fmt.Errorf("saslTokenFile cannot be read: %w", err)
+			return fmt.Errorf("saslTokenFile cannot be read: %w", err)
 		}
 	}
 	cfg := r.transportConfig(&cc.Limits)
-	cfg.Client, cfg.Hostname = true, at.Host
+	cfg.Client, cfg.Hostname, cfg.ContainerID = true, at.Host, id
 	cfg.SASLClient = sasl.NewClient(sasl.Credentials{
 		User:     cc.SASLUsername,
 		Password: cc.SASLPassword.Reveal(),
@@ -148,17 +167,10 @@ func (r *Router) serveDialled(ctx context.Context, cn *connector, at listen.Plac
 		TLS:      peer.TLS != nil,
 		Allowed:  cc.SASLMechanisms,
 	})
-	c := &connection{via: cc.Name, cost: cc.Cost, extra: cc.OpenProperties, policyVhost: cc.PolicyVhost}
+	c.via, c.cost, c.extra, c.policyVhost = cc.Name, cc.Cost, cc.OpenProperties, cc.PolicyVhost
 	c.Profile = cn.profile
 	c.Host, c.Connector, c.Role = at.Address, &cn.Connector, cc.Role
-	if cn.ownID.Load() {
-		cfg.ContainerID += "/" + cn.Name
-	}
-	err = r.serve(ctx, c, &cc.Limits, cfg, peer, driver.Options{}, func() { cn.Opened(c.Driver.Conn().Remote().Properties) })
-	if cc.Role == config.RoleRouteContainer && idTaken(err) {
-		cn.ownID.Store(!cn.ownID.Load())
-	}
-	return c.Opened, explain(c, err)
+	return explain(c, r.serve(ctx, c, &cc.Limits, cfg, peer, driver.Options{}, onOpen))
 }
 
 // idTaken tells whether a peer has closed a connection because it knows another one with the
@@ -352,7 +364,7 @@ func (r *Router) serve(ctx context.Context, c *connection, limits *config.Limits
 		}
 		if p, is := to.(*admission.Client); is && c.Role == config.RoleRouteContainer {
 			relay.Meet(conn, open)
-			r.containers.Up(&containers.Container{Connection: c.ID, ID: h.Container, Name: c.via, Conn: c.Driver.Conn(), Do: c.Driver.Do, Terms: p.Terms()})
+			c.onContainer(&containers.Container{Connection: c.ID, ID: h.Container, Name: c.via, Conn: c.Driver.Conn(), Do: c.Driver.Do, Terms: p.Terms()})
 		}
 		if onOpen != nil {
 			onOpen()
@@ -362,12 +374,17 @@ func (r *Router) serve(ctx context.Context, c *connection, limits *config.Limits
 	}, func(cc *transport.CloseCause) {
 		cause = cc
 		r.containers.Down(c.ID)
+		r.shared.Routes.Pools.Down(c.Driver.Conn())
 		r.leave(c, cc)
 	})
 	c.Handler.Node = r.tokenNode(c)
 	c.Driver = driver.New(peer.Conn, peer.First, o, cfg, c.Handler)
 	r.state.Begin(&c.Connection)
 	stop := context.AfterFunc(ctx, func() {
+		if c.pooled { // no longer needed, which is not an error
+			c.Driver.Close(nil)
+			return
+		}
 		c.Driver.Close(amqp.Errorf(amqp.CondConnectionForced, "the router is shutting down"))
 	})
 	err := c.Driver.Run()
@@ -432,7 +449,7 @@ func (r *Router) logEnd(c *connection, cause *transport.CloseCause, err error) e
 			r.state.Refused("router "+c.Handler.Container, c.Host, cause.Err.Description)
 		}
 		log := c.Log
-		if c.Connector == nil { // which have pauses, and times when they are quiet
+		if c.Connector == nil || c.pooled { // which have pauses, and times when they are quiet
 			log = c.Log.Sample(r.logs.Throttle(logging.Server, kind))
 		}
 		switch {
@@ -492,7 +509,7 @@ func closedFor(cause *transport.CloseCause) bool {
 // provoke many of them; routers, and those that this router has connected to, are
 // few, and each of their lines matters.
 func (c *connection) lines(r *Router, kind string) zerolog.Logger {
-	if !c.In || c.Role.BetweenRouters() {
+	if !c.In && !c.pooled || c.Role.BetweenRouters() {
 		return c.Log
 	}
 	return c.Log.Sample(r.logs.Throttle(logging.Server, kind))

@@ -12,6 +12,7 @@ import (
 	"sluice/router/control/logging"
 	"sluice/router/control/management"
 	"sluice/router/control/tlsprofile"
+	"sluice/router/internal/pool"
 	"sluice/router/listen"
 )
 
@@ -24,6 +25,9 @@ type connector struct {
 	// ownID says that the peer takes a container-id once, and that another connection has
 	// that of the router.
 	ownID atomic.Bool
+	// uniqueIDs says the same for the overflow connections of the pool.
+	uniqueIDs atomic.Bool
+	pool      pool.Pool
 }
 
 // Connectors are those that there are.
@@ -121,6 +125,7 @@ func (r *Router) addConnector(cfg config.Connector) (*connector, error) {
 	}
 	c := &connector{cfg: cfg, profile: p}
 	c.Name, c.Sockets, c.Network, c.Log = cfg.Name, r.sockets, cfg.Network(), r.logs.Logger(logging.ConnMgr)
+	c.pool.PerClient, c.pool.Start = cfg.ConnectionPerClient, r.startPooled
 	c.Listeners = r.Addrs
 	c.Place = listen.Place{Scheme: "amqp", Host: cfg.Host, Address: cfg.Address()}
 	if c.Name == "" {

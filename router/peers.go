@@ -9,6 +9,7 @@ import (
 	"sluice/router/admission"
 	"sluice/router/control/config"
 	"sluice/router/edges"
+	"sluice/router/internal/tether"
 	"sluice/router/qd"
 	"sluice/router/trunk"
 	"sluice/router/uplink"
@@ -39,7 +40,7 @@ func (r *Router) client(c *connection, _ *transport.Config, l *config.Limits) ad
 
 // trunk is another interior router.
 func (r *Router) trunk(c *connection, cfg *transport.Config, l *config.Limits) admission.Peer {
-	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit)
+	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit, tether.Capability)
 	c.say(qd.PropAnnotations, int32(1))
 	return &trunk.Trunk{
 		Router: r.shared, ID: c.ID, Cost: c.cost, Network: r.network, Picture: r.network.Picture(), Exchange: r.exchange,
@@ -49,7 +50,7 @@ func (r *Router) trunk(c *connection, cfg *transport.Config, l *config.Limits) a
 
 // edge is an interior router for an edge router, and the other way round.
 func (r *Router) edge(c *connection, cfg *transport.Config, l *config.Limits) admission.Peer {
-	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit)
+	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit, tether.Capability)
 	c.say(qd.PropAnnotations, int32(1))
 	if r.uplinks != nil {
 		c.say(qd.PropInstance, uint64(clock.At(r.started)))

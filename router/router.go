@@ -32,6 +32,7 @@ import (
 	"sluice/router/control/web"
 	"sluice/router/edges"
 	"sluice/router/exchange"
+	"sluice/router/internal/pool"
 	"sluice/router/listen"
 	"sluice/router/routes"
 	"sluice/router/table"
@@ -143,7 +144,7 @@ func New(o Options) (*Router, error) {
 		Treatment: r.rules.Of,
 		Request:   management.Effect,
 	}
-	r.shared.Routes = &routes.Table{Self: r.shared.Identity, Log: o.Logs.Logger(logging.RouterCore), Resumable: o.Config.Router.AllowResumableLinkRoute}
+	r.shared.Routes = &routes.Table{Pools: new(pool.Set), Self: r.shared.Identity, Log: o.Logs.Logger(logging.RouterCore), Resumable: o.Config.Router.AllowResumableLinkRoute}
 	r.containers.Follow(r.shared.Routes)
 	r.shared.RefusalLines = r.logs.Throttle(logging.Server, "attach refused")
 	r.shared.ForbiddenLines = r.logs.Throttle(logging.Server, "message refused")

@@ -10,6 +10,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/live"
 	"sluice/router/forward"
+	"sluice/router/listen"
 )
 
 // A shutdown that nobody feels has these steps. After the first, all of them together take no longer
@@ -118,8 +119,14 @@ func (s *shutdown) clients() (done bool) {
 	finished := func(c *underWay) bool {
 		return c.idle() && (!c.onward || !routing) && (!c.receives || !sending && time.Since(s.since) >= settling)
 	}
+	busy := make(map[*listen.Connector]bool) // the connections of a pool end together
 	for _, c := range all {
-		if finished(c) {
+		if c.Connector != nil && !finished(c) {
+			busy[c.Connector] = true
+		}
+	}
+	for _, c := range all {
+		if finished(c) && !busy[c.Connector] {
 			s.part(c.Connection)
 		}
 	}

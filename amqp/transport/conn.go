@@ -144,8 +144,9 @@ type Conn struct {
 	byLocal  []*Session // nil where a channel is free
 	names    map[linkName]*Endpoint
 	links    int
-	ending   int // sessions that this end has ended, and the peer has not
-	refused  int // links that this end has refused, and the peer has not detached
+	channels atomic.Int32 // in use
+	ending   int          // sessions that this end has ended, and the peer has not
+	refused  int          // links that this end has refused, and the peer has not detached
 
 	control   []byte     // control frames in the order in which they were made
 	flows     []*Session // sessions or their links have a flow to send

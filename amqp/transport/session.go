@@ -90,6 +90,7 @@ func (c *Conn) newSession(bytes int) *Session {
 	}
 	s.disposeThese, s.resolveThese = s.disposedBy, s.resolvedBy
 	s.incoming.init(c, bytes)
+	c.channels.Add(1)
 	if ch == len(c.byLocal) {
 		c.byLocal = append(c.byLocal, s)
 	} else {
@@ -169,6 +170,7 @@ func (s *Session) handleEnd(f *frames.End) {
 	}
 	s.conn.byRemote.remove(uint32(s.remoteChannel))
 	s.conn.byLocal[s.localChannel] = nil
+	s.conn.channels.Add(-1)
 	s.drop(CloseCause{Err: f.Error, Remote: true})
 }
 

@@ -20,6 +20,10 @@ func (c *Conn) peerSession() int {
 	return c.PeerSession(c.peerBegun)
 }
 
+// Channels is the number of channels in use, including those of sessions whose end the peer has
+// not answered. It may be called from any goroutine.
+func (c *Conn) Channels() int { return int(c.channels.Load()) }
+
 // Begin starts a session from this end. Links may be attached to it at once
 // (Session.Attach), before the peer has answered.
 //

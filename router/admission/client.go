@@ -54,7 +54,7 @@ func (c *Client) Opened(_ *transport.Conn, open *frames.Open) *amqp.Error {
 func (c *Client) ForRouter() { c.routed.Router = true }
 
 // Closed implements Peer.
-func (c *Client) Closed() {}
+func (c *Client) Closed() { c.routed.Closed() }
 
 // Class implements Peer.
 func (c *Client) Class() links.Class { return c.class }

@@ -8,6 +8,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/access"
+	"sluice/router/internal/tether"
 	"sluice/router/qd"
 	"sluice/router/relay"
 )
@@ -80,6 +81,9 @@ func (c *Connection) Opened(conn *transport.Conn, open *frames.Open) *amqp.Error
 // Attach implements transport.Handler.
 func (c *Connection) Attach(e *transport.Endpoint, a *frames.Attach) {
 	c.router.Attaches.Add(1)
+	if tether.Accept(e, a) {
+		return
+	}
 	c.peer.Attach(&Request{Attach: a, Endpoint: e, conn: c, rights: c.Rights})
 }
 

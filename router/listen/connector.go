@@ -271,27 +271,40 @@ func (c *Connector) attempt(ctx context.Context, at Place) (opened bool, err err
 			c.holds = nil
 		}
 	}()
-	c.waitsFor("the peer has not accepted the connection yet")
-	conn, err := c.Sockets.Dial(ctx, c.Network, at.Address)
+	p, err := c.dial(ctx, at, c.waitsFor)
 	if err != nil {
 		return false, err
+	}
+	// RabbitMQ 3 refuses a wrong password after three seconds.
+	c.waitsFor("the peer has not accepted the login yet")
+	return c.Serve(ctx, at, p)
+}
+
+// Dial makes an additional connection, which does not affect the connector's status.
+func (c *Connector) Dial(ctx context.Context, at Place) (Peer, error) {
+	return c.dial(ctx, at, func(string) {})
+}
+
+func (c *Connector) dial(ctx context.Context, at Place, waitsFor func(string)) (Peer, error) {
+	waitsFor("the peer has not accepted the connection yet")
+	conn, err := c.Sockets.Dial(ctx, c.Network, at.Address)
+	if err != nil {
+		return Peer{}, err
 	}
 	c.own.Store(c.Listeners != nil && endsAt(conn, c.Listeners()))
 	p := Peer{Conn: conn, Began: time.Now()}
 	if c.TLS != nil {
-		c.waitsFor("the peer has not answered the TLS handshake yet")
+		waitsFor("the peer has not answered the TLS handshake yet")
 		t := tls.Client(conn, c.TLS(at))
 		hctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		err := t.HandshakeContext(hctx)
 		cancel()
 		if err != nil {
 			conn.Close()
-			return false, ExplainTLS(err)
+			return Peer{}, ExplainTLS(err)
 		}
 		state := t.ConnectionState()
 		p.Conn, p.TLS = t, &state
 	}
-	// RabbitMQ 3 refuses a wrong password after three seconds.
-	c.waitsFor("the peer has not accepted the login yet")
-	return c.Serve(ctx, at, p)
+	return p, nil
 }

@@ -11,6 +11,7 @@
 // the other is posted, except for frames, which are in a queue between them.
 //
 //	relay.go     how the links are attached, and how they end
+//	placement.go which connection to a broker the far end uses
 //	session.go   sessions at the next hop that several links share
 //	states.go    what can happen to an end
 //	receiver.go  frames come in, wait if they have to, and are queued
@@ -36,4 +37,5 @@
 // The far end of each relay has a session of its own, with a window of its own: none waits
 // behind another, and a broker that refuses a link by ending the session ends no others.
 // A transaction needs all its links in one session, and so does a pair of links (Shared).
+// When a broker runs out of sessions, package pool provides another connection.
 package relay

@@ -11,6 +11,8 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
+	"sluice/router/internal/pool"
+	"sluice/router/internal/tether"
 )
 
 // CondLost says that the connection to the other end of a routed link was lost.
@@ -27,6 +29,10 @@ type Request struct {
 	// To is the connection on which the link goes on, and Forward what is attached there.
 	To      *transport.Conn
 	Forward frames.Attach
+	// Pool, if not nil, may choose another connection to the same broker instead of To.
+	Pool *pool.Pool
+	// Client is where the link comes from.
+	Client *tether.Client
 	// Alias is the name of the link there if that in Forward is taken.
 	Alias string
 	// Shared is the session there that the link is attached to; nil for one of its own.
@@ -55,7 +61,9 @@ type Relay struct {
 
 	// reply is the answer of the far end's peer. It is written before the near end hears
 	// of it, and not later.
-	reply *frames.Attach
+	reply     *frames.Attach
+	dedicated bool        // the client has its own connection to the broker; written like reply
+	lease     *pool.Lease // nil without a pool
 
 	bytes     buffers.Budget // queued and not written
 	held      atomic.Bool    // the receiver waits for the low mark
@@ -79,7 +87,7 @@ func Begin(q Request) *Relay {
 		r.near, r.far = r.far, r.near
 	}
 	r.in.other, r.out.other = &r.out.end, &r.in.end
-	r.near.conn, r.near.ep, r.far.conn = q.Endpoint.Conn(), q.Endpoint, q.To
+	r.near.conn, r.near.ep = q.Endpoint.Conn(), q.Endpoint
 	if r.near == &r.in.end {
 		r.in.begin(q.Attach)
 		r.in.size.Eager = q.Budgets.InitialCredit != 0
@@ -89,7 +97,7 @@ func Begin(q Request) *Relay {
 		r.near.cause = why
 		r.near.leave(!r.near.outlives())
 	})
-	r.near.tell(postAttach)
+	r.place()
 	return r
 }
 
@@ -137,6 +145,7 @@ type end struct {
 // News for an end from the other one.
 const (
 	postAttach   uint8 = iota // to the far end: attach the link
+	postPlaced                // to the near end, from the pool: the lease has its result
 	postAnswered              // to the near end: the far one has been attached
 	postEnded                 // the other end has ended
 	postFrames                // to the Sender: there is something in the queue
@@ -155,6 +164,8 @@ func (e *end) heard(kind uint8) {
 	switch kind {
 	case postAttach:
 		e.conn.InTurn(e.other.conn, e.attach)
+	case postPlaced:
+		e.relay.placed()
 	case postAnswered:
 		if e.state == waiting {
 			reply := *e.relay.reply // of which some fields are of this connection
@@ -162,6 +173,7 @@ func (e *end) heard(kind uint8) {
 			if most := e.relay.request.Budgets.MaxMessageSize; most != 0 && e.relay.out.Far() && (reply.MaxMessageSize == 0 || most < reply.MaxMessageSize) {
 				reply.MaxMessageSize = most
 			}
+			tether.MarkAnswer(e.conn, &reply, e.relay.dedicated)
 			e.relay.request.Answer(e.link, &reply, nil)
 		}
 	}
@@ -174,6 +186,7 @@ func (e *end) attach() {
 	}
 	q := &e.relay.request
 	q.Forward.Name = e.freeName()
+	tether.MarkRequest(e.conn, &q.Forward, q.Client)
 	s, err := q.Shared.begin(e)
 	if err == nil {
 		_, err = s.Attach(e.link, &q.Forward)
@@ -182,7 +195,7 @@ func (e *end) attach() {
 		}
 	}
 	if err != nil {
-		if e.cause.Err = errorOf(err); !e.conn.Opened() {
+		if e.cause.Err = e.relay.lease.Explain(errorOf(err)); !e.conn.Opened() {
 			e.cause.Err = errLost()
 		}
 		e.leave(true)
@@ -201,7 +214,7 @@ func (e *end) freeName() string {
 		old.giveWay()
 		return name
 	}
-	if taken != nil || q.Shared != nil && e.conn.Named(name, !role) != nil {
+	if taken != nil || q.Shared != nil && e.conn.Named(name, !role) != nil || !e.outlives() && e.relay.lease.NameTaken() {
 		return q.Alias
 	}
 	return name
@@ -254,11 +267,17 @@ func (e *end) joins(a *frames.Attach) {
 		reverse(a)
 	}
 	e.relay.reply = a
+	e.relay.dedicated = e.relay.dedicated || tether.Dedicated(e.conn, a)
 	e.tell(postAnswered)
 }
 
 // Refused implements transport.Initiated. Gone follows.
-func (e *end) Refused(why transport.CloseCause) { e.cause = why }
+func (e *end) Refused(why transport.CloseCause) {
+	e.cause = why
+	if explained := e.relay.lease.Explain(why.Err); !why.Remote { // the broker's own errors pass unchanged
+		e.cause.Err = explained
+	}
+}
 
 // Detached implements transport.Detached. Gone follows.
 func (e *end) Detached(why transport.CloseCause) { e.cause = why }
@@ -297,20 +316,28 @@ func (e *end) leave(closed bool) {
 	if e.err != nil && e.err.Condition == CondLost && !e.Far() { // another router has said so
 		e.err = nil
 	}
+	if e.other.conn == nil { // the far end has not been placed
+		e.relay.lease.Release()
+		return
+	}
 	e.freeSession()
 	e.tell(postEnded)
 }
 
 // freeSession ends the session at the next hop, unless others share it.
 func (e *end) freeSession() {
-	if e.Far() && e.ep != nil {
+	if !e.Far() {
+		return
+	}
+	if e.ep != nil {
 		e.relay.request.Shared.leave(e, e.ep.Session())
 	}
+	e.relay.lease.Release()
 }
 
 // follow ends this end because the other one has ended.
 func (e *end) follow() {
-	if e.state == ended {
+	if e.state == ended || e.disconnects() {
 		return
 	}
 	was := e.state

@@ -37,7 +37,7 @@ func (s *Shared) other(e *end) *end {
 // begin returns the session for another relay.
 func (s *Shared) begin(e *end) (*transport.Session, error) {
 	if s == nil || s.session == nil || s.session.Ended() {
-		made, err := e.conn.BeginWith(transport.SessionOptions{Bytes: sessionBytes})
+		made, err := e.relay.lease.Begin(e.conn, transport.SessionOptions{Bytes: sessionBytes})
 		if s == nil || err != nil {
 			return made, err
 		}
@@ -59,7 +59,11 @@ func (s *Shared) leave(e *end, session *transport.Session) {
 		}
 		s.session = nil
 	}
-	session.End(nil)
+	used := false // see pool.Lease.Begin
+	session.Links(func(l transport.Link) { used = used || l != e.link })
+	if !used {
+		session.End(nil)
+	}
 }
 
 // sessionBytes is the budget of stage one of a session at the next hop, in bytes.

@@ -12,6 +12,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/internal/tether"
 	"sluice/router/qd"
 	"sluice/router/relay"
 )
@@ -32,6 +33,30 @@ type Client struct {
 
 	last   map[string]destination // where the latest link of each client went
 	shared []sharing
+	local  *tether.Client // from the first routed link on, unless the peer is a router
+}
+
+// Closed ends the client's dedicated broker connections. It is called when its own has ended.
+func (c *Client) Closed() { c.local.Close() }
+
+// origin returns the client connection that a link comes from.
+func (c *Client) origin(a Attach) *tether.Client {
+	if c.Router {
+		return tether.Remote(a.Endpoint.Conn(), a.Attach, c.client(a.Name))
+	}
+	if c.local == nil {
+		c.local = tether.Local(a.Endpoint.Conn(), c.name())
+	}
+	return c.local
+}
+
+// name identifies a client of this router by container-id and user.
+func (c *Client) name() string {
+	name := noSeparators.Replace(c.Container)
+	if c.User != "" {
+		name += "%" + url.QueryEscape(c.User)
+	}
+	return name
 }
 
 // mostKept is for how many clients behind another router is kept where their links go.
@@ -104,6 +129,9 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 		a.Answer(nil, nil, qd.NoRoute("the link route to %q leads in a circle", text))
 		return
 	}
+	if !a.Endpoint.Conn().Opened() { // the client left while an edge router looked up the route
+		return
+	}
 	if !t.Resumable && outlives(a.Attach, d) {
 		a.Answer(nil, nil, amqp.Errorf(CondExpiration, "Requested link expiration not allowed: the link has a timeout or the expiry-policy \"never\", and would outlive its connection; to allow that, set allowResumableLinkRoute: yes in the router section"))
 		return
@@ -111,6 +139,7 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 	q := relay.Request{
 		Endpoint: a.Endpoint, Attach: a.Attach, Answer: a.Answer, To: conn, Forward: *a.Attach, Budgets: a.Budgets,
 		Shared: c.sharedFor(a, to), Info: relay.Info{Address: text, Route: pattern.String()}, Past: t.Past, FromRouter: c.Router,
+		Client: c.origin(a), Pool: t.Pools.Of(conn),
 	}
 	q.Forward.Name = c.linkName(a.Attach, d, to)
 	q.Alias = q.Forward.Name + "~" + strconv.FormatUint(t.aliases.Add(1), 10)
@@ -219,10 +248,7 @@ func (c *Client) linkName(a *frames.Attach, d Direction, to destination) string 
 			own = whole[:at]
 		}
 	} else {
-		whole += "@" + noSeparators.Replace(c.Container)
-		if c.User != "" {
-			whole += "%" + url.QueryEscape(c.User)
-		}
+		whole += "@" + c.name()
 	}
 	if to.far() || outlives(a, d) {
 		return whole

@@ -11,6 +11,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/containers"
 	"sluice/router/forward"
+	"sluice/router/internal/pool"
 )
 
 // A Direction says who sends on the links of a route.
@@ -79,6 +80,9 @@ type Table struct {
 	// Announce tells other routers of a route that has become active, or is no more; nil if
 	// there are none. It is called under the table's lock.
 	Announce func(key string, active bool)
+
+	// Pools are the connections to brokers; nil to use only those of the containers.
+	Pools *pool.Set
 
 	Log zerolog.Logger
 	// Beyond is the network of an edge router, where there may be more routes; nil for others.

@@ -16,6 +16,7 @@ import (
 	"sluice/router/control/entities"
 	"sluice/router/control/logging"
 	"sluice/router/forward"
+	"sluice/router/internal/pool"
 	"sluice/router/table"
 )
 
@@ -29,6 +30,10 @@ type Agent struct {
 	// Ending tells whether this router is shutting down, so that no link is attached; nil for
 	// never.
 	Ending func() bool
+	// Pools are the connections to brokers; nil to use only those of the containers.
+	Pools *pool.Set
+
+	unplaced []job // owned by Run; see place
 
 	wake chan struct{} // one slot
 
@@ -120,6 +125,7 @@ func (a *Agent) round(now time.Time) bool {
 	jobs := a.jobs(a.engine.Ready(now))
 	a.mu.Unlock()
 	n := len(jobs)
+	jobs = a.place(jobs)
 	for len(jobs) > 0 { // those on one connection together
 		i := 1
 		for i < len(jobs) && jobs[i].at == jobs[0].at {
@@ -192,9 +198,10 @@ func (a *Agent) line(p Pair, e *zerolog.Event) *zerolog.Event {
 // A job is an Action, with what it needs.
 type job struct {
 	Action
-	at   *containers.Container
-	cfg  config.AutoLink
-	link *carrier // to be ended
+	at    *containers.Container
+	cfg   config.AutoLink
+	link  *carrier // to be ended
+	lease *pool.Lease
 }
 
 // jobs looks up what actions need. It is called with mu held.
@@ -203,7 +210,7 @@ func (a *Agent) jobs(actions []Action) []job {
 	for _, o := range actions {
 		p := o.pair()
 		cfg, _ := a.entities.Get(p.AutoLink)
-		list = append(list, job{o, a.containers[p.Connection], cfg, a.links[p]})
+		list = append(list, job{o, a.containers[p.Connection], cfg, a.links[p], nil})
 	}
 	return list
 }
@@ -215,8 +222,9 @@ func (a *Agent) do(jobs []job) {
 		for _, j := range jobs {
 			switch o := j.Action.(type) {
 			case Attach:
-				l, err := a.attach(c, j.at, o.Pair, &j.cfg)
+				l, err := a.attach(c, j.at, j.lease, o.Pair, &j.cfg)
 				if err != nil {
+					j.lease.Release()
 					a.tell(Ended{o.Pair, err.Error()})
 					continue
 				}

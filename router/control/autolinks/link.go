@@ -11,12 +11,14 @@ import (
 	"sluice/router/containers"
 	"sluice/router/control/config"
 	"sluice/router/forward"
+	"sluice/router/internal/pool"
 	"sluice/router/qd"
 )
 
 // A carrier is the link of a Pair. It is guarded by the lock of its connection.
 type carrier struct {
 	pair     Pair
+	at       *containers.Container
 	to       *forward.Address
 	session  *transport.Session
 	ep       *transport.Endpoint
@@ -28,13 +30,13 @@ type carrier struct {
 }
 
 // attach attaches the link of an auto-link to a container.
-func (a *Agent) attach(c *transport.Conn, at *containers.Container, p Pair, cfg *config.AutoLink) (*carrier, error) {
-	s, err := c.Begin()
+func (a *Agent) attach(c *transport.Conn, at *containers.Container, lease *pool.Lease, p Pair, cfg *config.AutoLink) (*carrier, error) {
+	s, err := lease.Begin(c, transport.SessionOptions{})
 	if err != nil {
 		return nil, err
 	}
 	to := a.table.AcquireAs(cfg.Serves(a.identity), a.treatment)
-	l := &carrier{pair: p, to: to, session: s}
+	l := &carrier{pair: p, at: at, to: to, session: s}
 	info := links.Info{Address: cfg.Address, Key: to.Key, Class: links.Endpoint, Past: at.Out, Back: cfg.In && cfg.Fallback}
 	watch := &links.Watch{
 		Unused: func(answer *frames.Attach) bool {
@@ -50,7 +52,8 @@ func (a *Agent) attach(c *transport.Conn, at *containers.Container, p Pair, cfg 
 		},
 		Ended: func(why transport.CloseCause) {
 			s.End(nil)
-			if !c.Ended() && !c.Closing() { // else the end of the connection is the news
+			lease.Release()
+			if c.Opened() || at.Connection != p.Connection { // else the end of the primary connection is the news
 				a.tell(Ended{p, reason(why)})
 			}
 		},

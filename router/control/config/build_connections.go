@@ -169,6 +169,9 @@ func (b *builder) addConnector(e *entity) {
 	b.checkPort(e)
 	b.checkProfile(e)
 	b.checkConnectorSecurity(e, &c)
+	if c.ConnectionPerClient = e.yes("connectionPerClient"); c.ConnectionPerClient && c.Role != RoleRouteContainer {
+		b.mistake(e.posOf("connectionPerClient"), "connectionPerClient needs role: route-container, but the connector has role: %s", c.Role)
+	}
 	if c.SASLUsername != "" && c.SSLProfile == "" && !c.AllowInsecure && !loopback(c.Host) && (c.SASLMechanisms == nil || slices.Contains(c.SASLMechanisms, "PLAIN")) {
 		b.warn(e.posOf("saslUsername"), "the password and all messages go to %s without encryption; set sslProfile in the connector, or allowInsecure: yes if this is intended", c.Address())
 	}

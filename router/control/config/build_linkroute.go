@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"sluice/router/address"
@@ -64,6 +65,24 @@ func (b *builder) addLinkRoute(e *entity) {
 		return
 	}
 	b.config.LinkRoutes = append(b.config.LinkRoutes, l)
+}
+
+// checkSharedTokens warns of routes that put the tokens of several clients on one connection.
+func (b *builder) checkSharedTokens() {
+	for i := range b.config.LinkRoutes {
+		l := &b.config.LinkRoutes[i]
+		if l.Direction != "in" || l.Connection+l.ContainerID == "" || !strings.Contains(l.Text(), address.CBS) {
+			continue
+		}
+		// A container-id can turn up on any connection.
+		leadsTo := func(name string, role Role) bool {
+			return role == RoleRouteContainer && (l.Connection == "" || l.Connection == name)
+		}
+		if slices.ContainsFunc(b.config.Connectors, func(c Connector) bool { return leadsTo(c.Name, c.Role) && !c.ConnectionPerClient }) ||
+			slices.ContainsFunc(b.config.Listeners, func(c Listener) bool { return leadsTo(c.Name, c.Role) }) {
+			b.warn(l.Pos, "all clients share the rights of every token sent to $cbs, because they share a connection to the broker; use a connector with connectionPerClient: yes")
+		}
+	}
 }
 
 // matchOf returns the pattern that an entity gives with its prefix or its pattern.

@@ -21,6 +21,7 @@ func (b *builder) checkTogether() {
 	b.checkOwnDoors()
 	b.checkGeneratedID()
 	b.checkRoutes()
+	b.checkSharedTokens()
 	b.checkPhases()
 	b.checkBindings()
 	if len(b.config.Listeners) == 0 && len(b.config.Connectors) == 0 && len(b.mistakes) == 0 {

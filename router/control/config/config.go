@@ -265,6 +265,8 @@ type Connector struct {
 	OpenProperties map[string]any
 	PolicyVhost    string // whose group $connector says what the other end may do; empty: it may do all
 	AllowInsecure  bool
+	// ConnectionPerClient gives each client of a link route its own connection to the broker.
+	ConnectionPerClient bool
 }
 
 // Address returns host:port for net.Dial.

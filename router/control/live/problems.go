@@ -71,6 +71,7 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	f.forgetEnded()
 	st.looking.Unlock()
 	f.logins()
+	f.brokerLimits()
 	slices.SortStableFunc(f.found, func(a, b measure.Problem) int {
 		return cmp.Or(cmp.Compare(slices.Index(measure.ProblemKinds, a.Kind), slices.Index(measure.ProblemKinds, b.Kind)), a.Since.Compare(b.Since), cmp.Compare(a.Key, b.Key))
 	})
@@ -460,6 +461,17 @@ func (f *finding) ours(all []idle) []idle {
 		all[i].senders -= others[all[i].key]
 	}
 	return slices.DeleteFunc(all, func(a idle) bool { return a.kind == measure.NoReceivers && a.senders <= 0 })
+}
+
+func (f *finding) brokerLimits() {
+	for _, r := range f.Shared.Routes.Pools.Refusals() {
+		id := fmt.Sprint(r.Broker.Connection)
+		f.add(measure.Problem{
+			Kind: measure.BrokerLimit, Type: "connection", Entity: id, Name: told(r.Broker.ID), Key: "C" + id, Peers: []string{r.Broker.ID}, Since: r.First,
+			Text:   fmt.Sprintf("router %s could not attach %s to %s", f.Router.ID, number(r.Links, "link"), r.Reason),
+			Advice: "Raise the limit. See the connections to the broker", Command: "sluice stat connections",
+		})
+	}
 }
 
 func (f *finding) logins() {

@@ -72,7 +72,7 @@ func connectorValues(c *Connector, identity string) map[string]any {
 		// The password is nobody's business who can ask for it.
 		"saslPassword": nil, "saslTokenFile": orNil(c.SASLTokenFile),
 		"failoverUrls": orNil(strings.Join(c.FailoverURLs, ", ")), "connectionStatus": orNil(c.Status), "connectionMsg": orNil(c.Message),
-		"openProperties": propertyMap(c.OpenProperties), "allowInsecure": c.AllowInsecure,
+		"openProperties": propertyMap(c.OpenProperties), "allowInsecure": c.AllowInsecure, "connectionPerClient": c.ConnectionPerClient,
 	} {
 		v[name] = x
 	}

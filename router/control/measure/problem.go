@@ -18,6 +18,7 @@ const (
 	CertificateEnds  ProblemKind = "certificate"
 	FailingConnector ProblemKind = "failing-connector"
 	FailingAutoLink  ProblemKind = "failing-auto-link"
+	BrokerLimit      ProblemKind = "broker-limit"
 	StuckReceiver    ProblemKind = "stuck-receiver"
 	NoReceivers      ProblemKind = "no-receivers"
 	FullAddress      ProblemKind = "full-address"
@@ -26,7 +27,7 @@ const (
 
 // ProblemKinds are all kinds, in the order in which problems are listed.
 var ProblemKinds = []ProblemKind{
-	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, StuckReceiver, NoReceivers, FullAddress, CertificateEnds, RefusedLogin,
+	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, BrokerLimit, StuckReceiver, NoReceivers, FullAddress, CertificateEnds, RefusedLogin,
 }
 
 // A Problem is something that is wrong now and that somebody has to look at.

@@ -27,6 +27,7 @@ const sections = {
   "certificate": "sluicecertificateendssoon",
   "failing-connector": "sluiceconnectorfailing",
   "failing-auto-link": "sluiceautolinkdown",
+  "broker-limit": "sluiceconnectorfailing",
   "stuck-receiver": "sluicereceiverstuck",
   "no-receivers": "sluicenoreceiver",
   "full-address": "sluiceaddressfull",

@@ -1,0 +1,23 @@
+package pool
+
+import "time"
+
+const (
+	// maxConnections bounds the connections that one pool dials. Further links are refused.
+	maxConnections = 10_000
+	// One in headroomShare sessions is kept for clients that already use the connection, because
+	// temporary queues and tokens belong to it.
+	headroomShare = 4
+	// redialDelay is how long a pool does not dial after a failure. A connection that ends sooner
+	// than this after its open has failed too: that is how AMQP refuses one (§2.4.1).
+	redialDelay = time.Second
+	// failureMemory is how long a refusal is reported, and how long after a failed dial the
+	// headroom is used first.
+	failureMemory = 5 * time.Minute
+	// idleTimeout is the interval at which unused connections are closed.
+	idleTimeout = 30 * time.Second
+	// drainTimeout is how long the links of a departed client may take to deliver what it sent.
+	// They are checked every drainPoll.
+	drainTimeout = 30 * time.Second
+	drainPoll    = 10 * time.Millisecond
+)

@@ -1,0 +1,163 @@
+package pool
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"sluice/amqp"
+	"sluice/router/containers"
+)
+
+// A state is how far a connection of a pool has come.
+//
+//	                           dialing   open      tied
+//	the broker's open          open      –         –
+//	its client's first link    –         tied      tied
+//	no links at idleTimeout    retired   retired   tied
+//	its client has gone        –         –         retired
+//	primary lost (overflow)    retired   retired   –
+//	the connection has ended   retired   retired   retired, and the client is disconnected
+//
+// Leases wait only in the state dialing, and are placed again when it ends.
+type state uint8
+
+const (
+	dialing state = iota
+	open
+	tied    // lives as long as its client
+	retired // takes no more links
+)
+
+// A member is a connection of a pool. It is guarded by the pool's lock.
+type member struct {
+	state     state
+	owner     string // client ID of a dedicated connection
+	container *containers.Container
+	openedAt  time.Time
+	limit     int    // of sessions; that of the primary while dialing
+	limitName string // the setting that determines it
+	reserved  int    // sessions that leases have yet to begin
+	leases    int
+	holds     map[any]int // leases by clientName, linkName and group
+	waiting   []*Lease
+
+	life context.Context // done when the connection is lost or no longer wanted
+	end  context.CancelFunc
+}
+
+type (
+	clientName string
+	linkName   string
+)
+
+func newMember() *member {
+	m := &member{holds: make(map[any]int)}
+	m.life, m.end = context.WithCancel(context.Background())
+	return m
+}
+
+// open is called under the lock of c.
+func (m *member) open(c *containers.Container) {
+	m.state, m.container, m.openedAt = open, c, time.Now()
+	local, remote := c.Conn.Config().ChannelMax, c.Conn.Remote().ChannelMax
+	m.limit, m.limitName = int(min(local, remote))+1, "the broker's channel-max"
+	if local < remote {
+		m.limitName = "the router's maxSessions"
+	}
+}
+
+// free is the number of sessions that are neither used nor reserved.
+func (m *member) free() int {
+	if m.container == nil {
+		return m.limit - m.reserved
+	}
+	return m.limit - m.reserved - m.container.Conn.Channels()
+}
+
+func (p *Pool) dialLocked(owner, name string) (*member, *amqp.Error) {
+	m, dial := newMember(), p.dial
+	m.owner, m.limit = owner, p.primary.limit
+	if !p.Start(func(ctx context.Context) { p.run(ctx, m, dial, name) }) {
+		return nil, amqp.Errorf(amqp.CondDetachForced, "the router is shutting down")
+	}
+	p.dialed++
+	return m, nil
+}
+
+// run serves a connection and closes it when it is no longer needed.
+func (p *Pool) run(ctx context.Context, m *member, dial Dial, name string) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	p.Start(func(context.Context) {
+		p.awaitUnused(ctx, m)
+		cancel()
+	})
+	err := dial(ctx, name, func(c *containers.Container) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if m.state == dialing {
+			m.open(c)
+			p.placeWaitingLocked(m)
+		}
+	})
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.dialed--
+	// A client can make the broker close its dedicated connection, which must not affect others.
+	if m.state == dialing || m.state == open && m.owner == "" && time.Since(m.openedAt) < redialDelay {
+		p.dialErr, p.failedAt = cmp.Or(err, errors.New("the broker closed it")), time.Now()
+	}
+	p.retireLocked(m)
+}
+
+// awaitUnused returns when a connection can be closed.
+func (p *Pool) awaitUnused(ctx context.Context, m *member) {
+	for done := false; !done; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-m.life.Done():
+		case <-time.After(idleTimeout):
+		}
+		p.mu.Lock()
+		if done = m.life.Err() != nil || m.state != tied && m.leases == 0; done {
+			p.retireLocked(m)
+		}
+		p.mu.Unlock()
+	}
+	if m.owner == "" || m.container == nil {
+		return
+	}
+	for start := time.Now(); ctx.Err() == nil && m.container.Conn.Channels() > 0 && time.Since(start) < drainTimeout; {
+		time.Sleep(drainPoll)
+	}
+}
+
+func (p *Pool) retireLocked(m *member) {
+	if m.state == retired {
+		return
+	}
+	m.state = retired
+	m.end()
+	delete(p.dedicated, m.owner)
+	p.shared = slices.DeleteFunc(p.shared, func(o *member) bool { return o == m })
+	p.placeWaitingLocked(m)
+}
+
+// placeWaitingLocked places again the leases that have waited for m: it may have failed, or have
+// a lower limit than assumed.
+func (p *Pool) placeWaitingLocked(m *member) {
+	waiting := m.waiting
+	m.waiting = nil
+	for _, l := range waiting {
+		l.leaveLocked()
+	}
+	for _, l := range waiting {
+		if l.placeLocked() {
+			l.request.Notify()
+		}
+	}
+}

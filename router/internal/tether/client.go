@@ -1,0 +1,62 @@
+package tether
+
+import (
+	"context"
+	"crypto/rand"
+
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/transport"
+)
+
+// A Client is the client connection that a routed link comes from. It is immutable.
+type Client struct {
+	ID   string // empty if a router on the path does not pass it on
+	Name string // container-id and user, which need not be unique
+
+	conn *transport.Conn // to the client, or to the previous router
+	life context.Context // of a local client; nil otherwise
+	end  context.CancelFunc
+}
+
+// Local returns the client of a connection to this router. Call Close when that has ended.
+func Local(conn *transport.Conn, name string) *Client {
+	c := &Client{ID: rand.Text(), Name: name, conn: conn}
+	c.life, c.end = context.WithCancel(context.Background())
+	context.AfterFunc(c.life, func() {
+		open := false
+		conn.Owner().(transport.Locker).Do(func(conn *transport.Conn) { open = conn.Opened() })
+		if open { // libraries reconnect soonest if there is no close frame
+			conn.Owner().(interface{ HangUp(*amqp.Error) }).HangUp(
+				amqp.Errorf(amqp.CondConnectionForced, "the client's connection to the broker was lost"))
+		}
+	})
+	return c
+}
+
+// Remote returns the client of a link that another router attaches.
+func Remote(conn *transport.Conn, a *frames.Attach, name string) *Client {
+	id, _ := get(conn, a.DesiredCapabilities, capClient)
+	return &Client{ID: id, Name: name, conn: conn}
+}
+
+// Close disconnects a local client and ends all that is tied to it, without blocking. It returns
+// false for a remote client and for nil.
+func (c *Client) Close() bool {
+	if c == nil || c.life == nil {
+		return false
+	}
+	c.end()
+	return true
+}
+
+// Tie calls end, which cancels life, when the client has gone, and disconnects the client when
+// life is done. It is called under the lock of the connection that the client's link came from.
+func (c *Client) Tie(life context.Context, end context.CancelFunc) {
+	if c.life == nil {
+		c.attach(&link{life, end})
+		return
+	}
+	context.AfterFunc(c.life, end)
+	context.AfterFunc(life, c.end)
+}

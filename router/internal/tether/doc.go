@@ -1,0 +1,15 @@
+// Package tether ties a client's connection to its dedicated broker connection, so that either
+// ends with the other, across any number of routers.
+//
+// Routers that offer Capability in their open add this to link routing:
+//
+//  1. The attach of a routed link has the desired capability "sluice.client:ID". The ID is random
+//     and stands for the client's connection.
+//  2. A router that opens a dedicated connection attaches a tether toward the client: a link
+//     without messages, with the desired capability "sluice.tether:ID". Each router on the path
+//     attaches the next one. When a tether ends for any reason, so do those on both sides of it.
+//  3. The answer to a link on a dedicated connection offers "sluice.dedicated". If such a link is
+//     lost, the client is disconnected instead of seeing a detach first.
+//
+// These capabilities are never sent to other peers, and never believed from them.
+package tether

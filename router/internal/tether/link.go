@@ -1,0 +1,88 @@
+package tether
+
+import (
+	"context"
+
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/transport"
+	"sluice/buffers"
+	"sluice/router/qd"
+)
+
+// A link is either end of a tether. It lasts as long as its context.
+type link struct {
+	life context.Context
+	end  context.CancelFunc
+}
+
+// attach attaches a tether to the previous router, in a session of its own.
+func (c *Client) attach(l *link) {
+	s, err := c.conn.Begin()
+	if err != nil {
+		l.end()
+		return
+	}
+	a := qd.Attach(amqp.RoleSender, "", "")
+	a.DesiredCapabilities = []amqp.Symbol{amqp.Symbol(capTether + c.ID)}
+	if _, err := s.Attach(l, a); err != nil {
+		s.End(nil)
+		l.end()
+	}
+}
+
+// Accept answers an attach if it is that of a tether, and reports whether it was. A router can
+// tether only clients that have a link routed to it.
+func Accept(e *transport.Endpoint, a *frames.Attach) bool {
+	id, ok := get(e.Conn(), a.DesiredCapabilities, capTether)
+	if !ok {
+		return false
+	}
+	c := find(e.Conn(), id)
+	if c == nil || id == "" || a.Role != amqp.RoleSender {
+		e.Refuse(amqp.Errorf(amqp.CondNotFound, "the client has no routed link on this connection"))
+		return true
+	}
+	l := new(link)
+	l.life, l.end = context.WithCancel(context.Background())
+	e.Accept(l, qd.Reply(a))
+	e.Conn().Tell(c.conn, transport.Post{To: &extension{c, l}})
+	return true
+}
+
+func find(conn *transport.Conn, id string) (found *Client) {
+	conn.Sessions(func(s *transport.Session) {
+		s.Links(func(l transport.Link) {
+			if routed, ok := l.(interface{ OnBehalfOf() *Client }); ok {
+				if c := routed.OnBehalfOf(); c != nil && c.ID == id {
+					found = c
+				}
+			}
+		})
+	})
+	return found
+}
+
+// An extension continues a tether on the next connection toward the client.
+type extension struct {
+	client *Client
+	from   *link
+}
+
+func (x *extension) HandlePost(*transport.Post) { x.client.Tie(x.from.life, x.from.end) }
+
+func (l *link) Bind(e *transport.Endpoint) {
+	s := e.Session()
+	context.AfterFunc(l.life, func() {
+		s.Conn().Owner().(transport.Locker).Do(func(*transport.Conn) { s.End(nil) })
+	})
+}
+
+func (l *link) Gone(bool)               { l.end() }
+func (l *link) Flow(*frames.Flow) error { return nil }
+func (l *link) FlowState(*frames.Flow)  {}
+
+func (l *link) Transfer(_ *frames.Transfer, payload buffers.Slice) error {
+	payload.Release()
+	return transport.LinkErrorf(amqp.CondTransferLimitExceeded, "a tether carries no messages")
+}

@@ -1,0 +1,57 @@
+package router
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+
+	"sluice/router/containers"
+	"sluice/router/internal/pool"
+	"sluice/router/listen"
+)
+
+// maxClientName is the length in bytes above which a client's name is hashed for the
+// container-id of its dedicated connection: an open may be limited to 512 bytes (§2.4.1).
+const maxClientName = 100
+
+// brokerUp activates the link routes and auto-links of a broker whose primary connection is open.
+func (r *Router) brokerUp(p *pool.Pool, c *containers.Container, dial pool.Dial) {
+	r.shared.Routes.Pools.Up(p, c, dial)
+	r.containers.Up(c)
+}
+
+// startPooled runs a goroutine of a pool.
+func (r *Router) startPooled(f func(context.Context)) bool {
+	accepting, _ := r.running.contexts()
+	_, ok := r.running.start(accepting, f)
+	return ok
+}
+
+// dialPooled returns what makes additional connections to the address of the primary connection,
+// whose container-id is primaryID. They end with the connector's context, life.
+func (r *Router) dialPooled(life context.Context, cn *connector, at listen.Place, primaryID string) pool.Dial {
+	return func(ctx context.Context, client string, opened func(*containers.Container)) error {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(life, cancel)()
+		id := primaryID // durable subscriptions depend on it
+		switch {
+		case len(client) > maxClientName:
+			id = fmt.Sprintf("%s/%x", r.cfg.Router.ID, sha256.Sum256([]byte(client)))
+		case client != "":
+			id = r.cfg.Router.ID + "/" + client
+		case cn.uniqueIDs.Load():
+			id += "/" + rand.Text()
+		}
+		peer, err := cn.Dial(ctx, at)
+		if err != nil {
+			return err
+		}
+		err = r.serveOutgoing(ctx, cn, &connection{pooled: true, onContainer: opened}, id, at, peer, nil)
+		if client == "" && idTaken(err) {
+			cn.uniqueIDs.Store(true)
+		}
+		return err
+	}
+}

@@ -1,0 +1,60 @@
+package relay
+
+import (
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/internal/pool"
+	"sluice/router/internal/tether"
+)
+
+// place finds the connection for the far end, which may have to be dialed first. Like placed, it
+// runs under the lock of the near end.
+func (r *Relay) place() {
+	q, near := &r.request, r.near
+	if q.Pool == nil {
+		r.far.conn = q.To
+		near.tell(postAttach)
+		return
+	}
+	want := pool.Request{Client: q.Client, Name: q.Forward.Name, Notify: func() {
+		near.conn.Post(transport.Post{To: near.post, Kind: postPlaced})
+		links.Kick(near.conn)
+	}}
+	if q.Shared != nil {
+		want.Group = q.Shared
+	}
+	var ready bool
+	if r.lease, ready = q.Pool.Acquire(want); ready {
+		r.placed()
+	}
+}
+
+func (r *Relay) placed() {
+	if r.near.state == ended {
+		return
+	}
+	at, err := r.lease.Result()
+	if err != nil {
+		r.near.state = ended
+		r.request.Answer(nil, nil, err)
+		return
+	}
+	r.far.conn, r.dedicated = at.Conn, r.lease.Tie()
+	r.near.tell(postAttach)
+}
+
+// OnBehalfOf returns the client for which this router attached the link; nil at the near end.
+func (e *end) OnBehalfOf() *tether.Client {
+	if !e.Far() {
+		return nil
+	}
+	return e.relay.request.Client
+}
+
+// disconnects reports whether the other end was lost with a dedicated connection, and if so
+// disconnects the client. The link then ends with the connection: after a detach, the client's
+// library would not restore it when it reconnects.
+func (e *end) disconnects() bool {
+	err := e.other.err
+	return !e.Far() && e.relay.dedicated && err != nil && err.Condition == CondLost && e.relay.request.Client.Close()
+}

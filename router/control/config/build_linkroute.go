@@ -69,9 +69,17 @@ func (b *builder) addLinkRoute(e *entity) {
 
 // checkSharedTokens warns of routes that put the tokens of several clients on one connection.
 func (b *builder) checkSharedTokens() {
+	var routes address.Tree[string]
+	for i := range b.config.LinkRoutes {
+		if l := &b.config.LinkRoutes[i]; l.Direction == "in" {
+			routes.Insert(l.Match, l.Match.String())
+		}
+	}
+	best, _ := routes.Match(address.CBS)
 	for i := range b.config.LinkRoutes {
 		l := &b.config.LinkRoutes[i]
-		if l.Direction != "in" || l.Connection+l.ContainerID == "" || !strings.Contains(l.Text(), address.CBS) {
+		tokens := strings.Contains(l.Text(), address.CBS) || l.Match.String() == best && l.AddExternalPrefix == ""
+		if l.Direction != "in" || l.Connection+l.ContainerID == "" || !tokens {
 			continue
 		}
 		// A container-id can turn up on any connection.

@@ -19,3 +19,26 @@ func TestConnectionPerClient(t *testing.T) {
 		t.Errorf("with role normal: %q", got)
 	}
 }
+
+func TestSharedTokens_Patterns(t *testing.T) {
+	const connectors = "connector {\nname: shared\nport: 1\nrole: route-container\n}\n" +
+		"connector {\nname: own\nport: 2\nrole: route-container\nconnectionPerClient: yes\n}\n"
+	route := func(to, attributes string) string {
+		return "linkRoute {\ndirection: in\nconnection: " + to + "\n" + attributes + "\n}\n"
+	}
+	for _, c := range []struct {
+		routes string
+		warned bool
+	}{
+		{route("shared", "pattern: #"), true},
+		{route("shared", "pattern: *"), true},
+		{route("shared", "pattern: orders.#"), false},
+		{route("shared", "pattern: #\naddExternalPrefix: /queues/"), false},
+		{route("shared", "pattern: #") + route("own", "pattern: $cbs"), false},
+		{route("own", "pattern: #"), false},
+	} {
+		if got := warningsOf("x.conf", connectors+c.routes); strings.Contains(got, "all clients share the rights") != c.warned {
+			t.Errorf("%s: %q", c.routes, got)
+		}
+	}
+}

@@ -21,7 +21,8 @@ import (
 //	primary lost (overflow)    retired   retired   –
 //	the connection has ended   retired   retired   retired, and the client is disconnected
 //
-// Leases wait only in the state dialing, and are placed again when it ends.
+// Leases wait only in the state dialing, and are placed again when it ends. A dedicated
+// connection that no lease waits for is retired at its open.
 type state uint8
 
 const (
@@ -101,6 +102,9 @@ func (p *Pool) run(ctx context.Context, m *member, dial Dial, name string) {
 		if m.state == dialing {
 			m.open(c)
 			p.placeWaitingLocked(m)
+			if m.owner != "" && m.leases == 0 { // no link is left to tie it to its client
+				p.retireLocked(m)
+			}
 		}
 	})
 	p.mu.Lock()

@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -107,7 +108,7 @@ func (p *Pool) dedicatedLocked(q *Request) (*member, *amqp.Error) {
 	if obstacle := p.obstacleLocked(); obstacle != "" {
 		return nil, p.refuseLocked("each client needs its own connection, and %s", obstacle)
 	}
-	m, err := p.dialLocked(id, q.Client.Name)
+	m, err := p.dialLocked(id, cmp.Or(q.Client.Name, "_")) // no name would mean an overflow connection
 	if err == nil {
 		p.dedicated[id] = m
 	}

@@ -3,6 +3,8 @@ package tether
 import (
 	"context"
 	"crypto/rand"
+	"strconv"
+	"strings"
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
@@ -21,7 +23,7 @@ type Client struct {
 
 // Local returns the client of a connection to this router. Call Close when that has ended.
 func Local(conn *transport.Conn, name string) *Client {
-	c := &Client{ID: rand.Text(), Name: name, conn: conn}
+	c := &Client{ID: rand.Text() + ":" + strconv.Itoa(len(name)), Name: name, conn: conn}
 	c.life, c.end = context.WithCancel(context.Background())
 	context.AfterFunc(c.life, func() {
 		open := false
@@ -37,6 +39,10 @@ func Local(conn *transport.Conn, name string) *Client {
 // Remote returns the client of a link that another router attaches.
 func Remote(conn *transport.Conn, a *frames.Attach, name string) *Client {
 	id, _ := get(conn, a.DesiredCapabilities, capClient)
+	_, length, _ := strings.Cut(id, ":")
+	if n, err := strconv.Atoi(length); err == nil && n >= 0 && n < len(name) {
+		name = name[:n]
+	}
 	return &Client{ID: id, Name: name, conn: conn}
 }
 

@@ -174,7 +174,10 @@ func (r *Receiver) grantCapacity() {
 	r.wants.Store(true)
 	target := r.target()
 	room := min(target, r.most-r.open.Load(), r.byteRoom()) - outstanding
-	if room <= 0 || 2*room < target-outstanding && room < target/4 {
+	// A small top-up waits for more room, unless the sender has run dry: a stopped receiver may hold
+	// the rest for ever.
+	dry := outstanding == 0 && r.bytes.Load() == 0
+	if room <= 0 || !dry && 2*room < target-outstanding && room < target/4 {
 		return
 	}
 	r.wants.Store(false)

@@ -38,7 +38,7 @@ func (u Upload) Active() bool {
 }
 
 // AbortIfStalled rejects the message if its sender could have gone on for timeout, and has not.
-func (u Upload) AbortIfStalled(now, timeout int64) {
+func (u Upload) AbortIfStalled(now, timeout int64) (aborted bool) {
 	switch r := u.From; {
 	case !u.Active():
 	case r.paused() || r.Session().Full():
@@ -46,7 +46,9 @@ func (u Upload) AbortIfStalled(now, timeout int64) {
 	case now-r.current.progressAt >= timeout:
 		r.refuse(messaging.Rejected(amqp.Errorf(amqp.CondResourceLimitExceeded,
 			"the message blocked its receivers and made no progress for %v; send it without pauses, or raise stallTimeoutSeconds of the address", time.Duration(timeout))))
+		return true
 	}
+	return false
 }
 
 // Blocked tells whether the receivers have kept the message from going on for timeout.

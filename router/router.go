@@ -150,6 +150,7 @@ func New(o Options) (*Router, error) {
 	r.shared.ForbiddenLines = r.logs.Throttle(logging.Server, "message refused")
 	r.shared.Table = table.New(r.shared.Treatment)
 	r.shared.Routes.Past = &r.shared.Table.Past
+	r.shared.Table.Stalled = r.warnStalled
 	if err := r.joinMesh(); err != nil {
 		return nil, err
 	}

@@ -90,3 +90,11 @@ func (r *Router) warnStuck(s *links.Sender, n int) {
 		Str("address", s.Info().Address).Int("deliveries", n).
 		Msg("the receiver did not settle messages in time, so the router told their senders that the delivery failed")
 }
+
+// warnStalled names a sender whose half-sent message was aborted.
+func (r *Router) warnStalled(from *links.Receiver, address string) {
+	if c := r.state.Of(from.Conn()); c != nil {
+		c.Log.Warn().Str("container", from.Conn().Remote().ContainerID).Str("address", address).
+			Msg("the router aborted a half-sent message that blocked others; if its sender needs longer pauses, raise stallTimeoutSeconds of the address")
+	}
+}

@@ -41,8 +41,6 @@ type Address struct {
 	sides   sides          // of edge connections
 
 	discoverBy atomic.Int64 // until when senders wait to hear of receivers beyond the uplink; 0 if they do not
-	discovered bool         // the interior router has told of them, for the present link
-	streamed   bool         // an incomplete message has come since the address was last idle
 
 	// Each is nil for an address that does without it.
 	multicast *multicast // messages for all destinations
@@ -123,7 +121,7 @@ func (a *Address) forwardAll(batch []*links.Delivery, by *transport.Conn) {
 func (a *Address) forward(d *links.Delivery, by *transport.Conn) {
 	d.AssignTo(a, a.came, a.Priority)
 	a.came += uint64(d.Len())
-	a.streamed = a.streamed || !d.Complete()
+	a.senders.streamed = a.senders.streamed || !d.Complete()
 	if a.multicast != nil {
 		a.multicast.forward(d, by)
 		return

@@ -16,7 +16,7 @@ const discoveryTimeout = int64(2 * time.Second)
 
 // discover begins the wait, for the first sender.
 func (a *Address) discover() {
-	if beyond := a.hooks.Beyond; beyond != nil && beyond.MeshCredit() && !a.discovered && a.known != address.Management {
+	if beyond := a.hooks.Beyond; beyond != nil && beyond.MeshCredit() && !a.senders.discovered && a.known != address.Management {
 		a.discoverBy.Store(now(nil) + discoveryTimeout)
 	}
 }
@@ -33,7 +33,7 @@ func (a *Address) endDiscovery(by *transport.Conn) {
 func (a *Address) SetDiscovered(known bool, by *transport.Conn) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.discovered = known; known {
+	if a.senders.discovered = known; known {
 		a.endDiscovery(by)
 	}
 }

@@ -15,6 +15,9 @@ type senders struct {
 	all    map[*links.Receiver]struct{} // nil before the first
 	public int                          // of them, those that are not private
 	gate   atomic.Uint32                // a links.Gate; changed under the lock of the address
+
+	discovered bool // the interior router has told of receivers beyond the uplink, for the present link
+	streamed   bool // an incomplete message has come since the address was last idle
 }
 
 // set moves the gate, and tells those who may send again, or need not wait any more.

@@ -11,11 +11,11 @@ import (
 // uploading tells whether abortStalled has anything to look at. The destinations of an idle address
 // are not touched.
 func (a *Address) uploading() bool {
-	if a.streamed {
-		a.streamed = a.waits.count > 0 || a.multicast != nil && len(a.multicast.uploads) > 0 ||
+	if a.senders.streamed {
+		a.senders.streamed = a.waits.count > 0 || a.multicast != nil && len(a.multicast.uploads) > 0 ||
 			a.replies != nil && len(a.replies.uploads) > 0 || slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return d.Load() > 0 })
 	}
-	return a.streamed
+	return a.senders.streamed
 }
 
 // abortStalled aborts half-sent messages that have made no progress for StallTimeout while others wait
@@ -42,8 +42,14 @@ func (a *Address) abortStalled(now int64) {
 		var awaited bool
 		locked(s, func(*transport.Conn) { u, awaited = s.Awaited() })
 		if awaited {
-			locked(u.From, func(*transport.Conn) { u.AbortIfStalled(now, a.StallTimeout) })
+			locked(u.From, func(*transport.Conn) { a.abortIfStalled(u, now) })
 		}
+	}
+}
+
+func (a *Address) abortIfStalled(u links.Upload, now int64) {
+	if u.AbortIfStalled(now, a.StallTimeout) && a.hooks.Stalled != nil {
+		a.hooks.Stalled(u.From, a.known)
 	}
 }
 
@@ -57,7 +63,7 @@ func (m *multicast) abortStalled(now int64) {
 	a.mu.Unlock()
 	a.eachUpload(&m.uploads, func(u links.Upload) {
 		if blocks {
-			u.AbortIfStalled(now, a.StallTimeout)
+			a.abortIfStalled(u, now)
 		}
 	})
 }

@@ -56,6 +56,8 @@ type Hooks struct {
 	Receivers func(a *Address, has bool)
 	// Senders tells the same of those who send to the address.
 	Senders func(a *Address, has bool)
+	// Stalled tells of a half-sent message that was aborted, under the lock of its connection.
+	Stalled func(from *links.Receiver, address string)
 	// Exchange leads to other sluice routers; nil if there can be none.
 	Exchange Exchange
 	// Beyond, if not nil, leads to the rest of the network, of which an edge

@@ -303,7 +303,7 @@ func (a *Address) wait(l *lane, d *links.Delivery) {
 func (a *Address) requeue(back []*links.Delivery, by *transport.Conn) {
 	back = slices.DeleteFunc(back, func(d *links.Delivery) bool { return a.useless(d, by) })
 	for _, d := range back {
-		a.streamed = a.streamed || !d.Complete()
+		a.senders.streamed = a.senders.streamed || !d.Complete()
 		d.AssignTo(a, a.came, a.Priority)
 		d.Compact()
 		a.waits.bytes += d.Wait()
@@ -393,9 +393,23 @@ func (a *Address) Retry(d *links.Delivery, by *transport.Conn) {
 	a.again(d, by)
 }
 
-// TakeBack implements links.Address.
+// TakeBack implements links.Address. A message goes further back if the router that it came from has
+// other receivers: from here it might circle to a stopped one.
 func (a *Address) TakeBack(d *links.Delivery, by *transport.Conn) {
 	a.Stats.TakenBack.Add(1)
+	if d.Returnable() && !d.Aborted() {
+		a.mu.Lock()
+		from := a.laneOf(d).source
+		further := d.Here && a.dests.elsewhereToo() || from != nil && from.Shared
+		if further && from != nil {
+			from.returned = true
+		}
+		a.mu.Unlock()
+		if further {
+			a.giveBack([]*links.Delivery{d}, by)
+			return
+		}
+	}
 	a.again(d, by)
 }
 

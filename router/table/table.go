@@ -24,6 +24,8 @@ type Table struct {
 	// forward.Hooks.
 	Senders func(a *forward.Address, has bool)
 	Beyond  *links.Hop
+	// Stalled is as in forward.Hooks.
+	Stalled func(from *links.Receiver, address string)
 	// Exchange is as in forward.Hooks.
 	Exchange forward.Exchange
 	shards   [shards]shard
@@ -92,6 +94,7 @@ func (t *Table) AcquireAs(name address.Address, treatment func(address.Address) 
 func (t *Table) make(s *shard, name address.Address, treatment forward.Treatment) *entry {
 	e := &entry{a: forward.NewAddress(name.Key(), treatment, forward.Hooks{
 		Left: func(*forward.Address) { t.release(name) }, Receivers: t.Receivers, Senders: t.Senders, Beyond: t.beyond(name), Exchange: t.Exchange,
+		Stalled: t.Stalled,
 	})}
 	s.entries[name] = e
 	return e

@@ -60,6 +60,12 @@ var scenarios = []struct {
 	{"Order", order, nil},
 	{"CompetingWorkers", competingWorkers, nil},
 	{"StoppedWorker", stoppedWorker, nil},
+	{"WorkerHoldsMost", workerHoldsMost, func(c cell) string {
+		if c.size != small || c.path.broker != nil {
+			return "about a sender's count of unsettled messages"
+		}
+		return ""
+	}},
 	{"DepartingWorkers", departingWorkers, nil},
 	{"LastWorkerLeaves", lastWorkerLeaves, nil},
 	{"LocalWorkerLeavesAtOnce", localWorkerLeavesAtOnce, withBroker("the broker is a receiver that never leaves")},

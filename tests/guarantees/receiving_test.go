@@ -159,3 +159,15 @@ func localWorkerLeavesAtOnce(r *run) {
 	local.leave()
 	r.awaitReceived(timeout, 3, remote)
 }
+
+// A worker that holds most of a sender's capacity unsettled leaves it the rest.
+func workerHoldsMost(r *run) {
+	holder := r.worker(r.far, jobs, 230, 0)
+	s := r.readySender(r.near, jobs)
+	holder.become(stopped)
+	s.send(230)
+	r.awaitReceived(timeout, 230, holder)
+	w := r.worker(r.near, jobs, 10, 0)
+	s.send(100)
+	r.awaitReceived(timeout, 100, w)
+}

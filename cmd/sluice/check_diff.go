@@ -107,7 +107,7 @@ func settings(e *schema.Entity, names []string, row []any) map[string]any {
 		v := management.Plain(row[i])
 		text := fmt.Sprint(v)
 		generated := name == "name" && strings.HasPrefix(text, strings.TrimPrefix(e.FileName(), "router.config.")+"/")
-		empty := text == "" || !at.HasDefault && (text == "0" || text == "-1" || text == "false")
+		empty := text == "" || !at.HasDefault && (text == "0" && name != "phase" || text == "-1" || text == "false")
 		if generated || empty || at.HasDefault && text == at.Default {
 			continue
 		}

@@ -19,6 +19,11 @@ type AutoLink struct {
 	Connection      string // name of a listener or connector
 	ExternalAddress string // at the container; empty if it is the same
 	Fallback        bool
+
+	// Of the source or target at the container.
+	Capabilities string // separated by commas
+	Durability   string // configuration or unsettled-state; empty for none
+	Filters      string // a JSON object; empty for none
 }
 
 // Key identifies an auto-link in changes: its name, or else what it does.
@@ -66,6 +71,7 @@ func (b *builder) addAutoLink(e *entity) {
 		b.unphased = append(b.unphased, len(b.config.AutoLinks))
 	}
 	b.checkMobile(e, "address")
+	b.terminus(e, &a)
 	switch {
 	case a.ContainerID != "" && a.Connection != "":
 		b.mistake(e.posOf("connection"), "both containerId and connection are given; use one of them")

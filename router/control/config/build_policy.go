@@ -278,7 +278,7 @@ func takesList(a *schema.Attribute) bool {
 			return true
 		}
 	}
-	return a.Type == schema.List
+	return a.Type == schema.List || a.Name == "capabilities"
 }
 
 // checkPolicy reports vhosts that are named and not there, and warns of rules that do not hold.

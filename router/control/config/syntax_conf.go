@@ -19,7 +19,7 @@ import (
 //	}
 //
 // A value may not hold "#" unless it is quoted or its name is pattern,
-// bindingKey or hostname. The maps groups and openProperties may be JSON. After
+// bindingKey or hostname. The maps groups, openProperties and filters may be JSON. After
 // a mistake parsing goes on with the next line.
 func parseConf(src *source, r *reporter) []section {
 	p, before := &confParser{src: src, report: r}, len(r.mistakes)
@@ -128,13 +128,13 @@ func (p *confParser) named(name string, pos Position, start, end int) (after int
 		p.report.mistake(pos, "%s has no value; write one after the colon, or use \"\" for an empty one", name)
 		return 0
 	case text == "{":
-		if name == "groups" || name == "openProperties" {
+		if name == "groups" || name == "openProperties" || name == "filters" {
 			return p.jsonMap(name, pos, start)
 		}
 		p.openMap(name, pos, start)
 		return 0
 	case strings.HasPrefix(text, "{"):
-		if name == "groups" || name == "openProperties" {
+		if name == "groups" || name == "openProperties" || name == "filters" {
 			return p.jsonMap(name, pos, start)
 		}
 		p.report.mistake(p.src.at(start), "%s%s", sameLine, notReplaced(text))

@@ -1,6 +1,7 @@
 package management
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
@@ -49,6 +50,7 @@ func autoLinkValues(l *AutoLink) map[string]any {
 		"address": l.Address, "addr": l.Address, "direction": l.Direction(), "dir": l.Direction(), "phase": int32(l.Phase),
 		"containerId": orNil(l.ContainerID), "connection": orNil(l.Connection),
 		"externalAddress": orNil(l.ExternalAddress), "externalAddr": orNil(l.ExternalAddress), "fallback": l.Fallback,
+		"capabilities": orNil(l.Capabilities), "durability": cmp.Or(l.Durability, "none"), "filters": propertyMap(l.FilterMap()),
 		"linkRef": nil, "operStatus": l.Oper, "lastError": orNil(l.LastError), "failureCount": uint32(l.Failures),
 	}
 	if l.Link != 0 {

@@ -238,7 +238,7 @@ func (s *ControlSender) write(o *transport.Output, c *controlCopy) int {
 	t := &s.transfer
 	*t = frames.Transfer{Handle: uint32(s.ep.Handle())}
 	if c.state == copyCut { // the receiver has settled and wants no more of it
-		t.Aborted, t.Settled, t.HasSettled = true, true, true
+		t.Aborted = true
 		s.ep.Session().Send(o, s.ep, t, nil)
 		s.current = nil
 		c.end(senderAborted, messaging.DeliveryState{})

@@ -105,6 +105,9 @@ func (c *Copy) end(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryS
 		c.stopReading(by, e)
 	}
 	if was.counts() && !c.state.counts() {
+		if j := c.to.journal; j != nil && was != copyBound {
+			j.forget(c)
+		}
 		c.leaveOutlet(by, e, was)
 		if outcome != nil && !c.d.Settled() {
 			c.resolve(by, outcome)

@@ -16,6 +16,9 @@ func (c *Copy) Link() transport.Link { return c.to }
 // Disposed implements transport.Unsettled: a disposition of the receiver.
 func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 	state := p.State
+	if j := c.to.journal; j != nil {
+		j.disposed(c, p)
+	}
 	if c.d.n > 1 && !p.Settled && state.IsTerminal() && c.defers() {
 		c.disposedAlone(p)
 		return false
@@ -122,6 +125,9 @@ func (c *Copy) HandlePost(p *transport.Post) {
 func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 	if c.keptForPeer() && c.told == 0 {
 		return // the message may wait at the other router, and come back
+	}
+	if j := c.to.journal; j != nil && (j.records[c] != nil || c.state == copyBegun) {
+		return // the journal needs the outcome
 	}
 	s := c.to.Session()
 	switch c.state {

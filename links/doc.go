@@ -38,6 +38,8 @@
 // way back: Copy.Disposed, Copy.end, Delivery.Resolved. What can happen to a Copy and to
 // a Delivery is in two tables, copy_states.go and delivery_states.go.
 //
+// The Sender of an auto-link has a journal (journal.go), with which it survives the end of its link.
+//
 // # Three stages
 //
 // Frames of a held link wait in stage one, within the session's incoming-window. Stage

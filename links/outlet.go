@@ -109,9 +109,10 @@ func (o *Outlet) Hop() *Hop { return o.hop }
 // of their own.
 func (o *Outlet) leadsToRouter() bool { return o.hop != nil || o.streamHop != nil }
 
-// Slow tells whether a message that is bound now will probably wait.
+// Slow tells whether a message that is bound now will probably wait. A link with a journal may at
+// any time, and its session changes.
 func (o *Outlet) Slow() bool {
-	return o.account.budget.Used() >= slowAbove || o.link != nil && (o.link.Session().Shut() || o.link.Conn().Blocked.Load())
+	return o.account.budget.Used() >= slowAbove || o.link != nil && (o.link.journal != nil || o.link.Session().Shut() || o.link.Conn().Blocked.Load())
 }
 
 // Outgoing is the number of bytes in stage three.

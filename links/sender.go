@@ -18,6 +18,7 @@ type Sender struct {
 	ep      *transport.Endpoint
 	info    Info
 	watch   *Watch
+	journal *journal // nil unless the Sender persists
 	terms
 
 	// Guarded by the connection's lock.
@@ -53,7 +54,7 @@ type Sender struct {
 	fresh    bool            // was made for that one; belongs to whoever has taken the link
 	priority int             // of the messages, unless it is for streams
 	hop      *Hop            // of a link that has an outlet and is shared too (Share); nil for others
-	carried  amqp.SequenceNo // deliveries of other outlets on such a link
+	carried  amqp.SequenceNo // deliveries of other outlets on such a link; with a journal, resent ones less those of earlier links
 
 	mu     sync.Mutex // guards the fields below
 	queue  []item     // bound and not yet taken
@@ -132,6 +133,7 @@ func (s *Sender) Leave() {
 		return
 	}
 	s.outlet.to.Leave(s.Conn())
+	s.journal.requeue()
 	s.take()
 	unsent := append([]item(nil), s.taken[s.next:]...)
 	clear(s.taken)
@@ -237,6 +239,7 @@ const (
 func (s *Sender) HandlePost(p *transport.Post) {
 	if p.Kind == postActive {
 		s.posted.Store(false)
+		s.journal.expire()
 	}
 	switch {
 	case s.gone:
@@ -263,13 +266,13 @@ func (s *Sender) Flow(f *frames.Flow) error {
 		return nil
 	}
 	if s.outlet != nil {
-		s.outlet.to.Grant(s.Conn(), s.credit.Limit-s.carried)
+		s.grant()
 	}
 	s.giveBackExcess()
 	if s.next == len(s.taken) {
 		s.tryDrain() // for which no window is needed
 	}
-	if s.credit.Drain || s.current != nil || s.next < len(s.taken) {
+	if s.credit.Drain || s.current != nil || s.next < len(s.taken) || s.journal.backlog() > 0 {
 		s.Session().Ready(s.ep)
 	}
 	return nil
@@ -353,7 +356,7 @@ func (s *Sender) Granted() amqp.SequenceNo { return s.credit.Limit }
 // tryDrain completes a drain if nothing is left to send: the credit is used up
 // without deliveries (§2.6.7).
 func (s *Sender) tryDrain() {
-	if !s.credit.DrainDue || s.current != nil || s.outlet != nil && !s.outlet.to.Drain(s.credit.DeliveryCount-s.carried) {
+	if !s.credit.DrainDue || s.current != nil || s.journal.backlog() > 0 || s.outlet != nil && !s.outlet.to.Drain(s.credit.DeliveryCount-s.carried) {
 		return
 	}
 	s.credit.Exhaust()
@@ -377,7 +380,7 @@ func (s *Sender) count(c *Copy, kind messaging.StateKind) {
 
 // Gone implements transport.Link.
 func (s *Sender) Gone(closed bool) {
-	if s.gone {
+	if s.gone || s.journal != nil && s.journal.survives() {
 		return
 	}
 	s.gone = true

@@ -15,21 +15,36 @@ func (s *Sender) WriteTransfers(o *transport.Output, room int) (again bool) {
 		return false
 	}
 	for room > 0 && !o.Full() && s.Session().RemoteWindow() > 0 {
-		c := s.current
-		if c == nil {
-			if s.aborts {
-				s.writeAbort(o)
+		if s.journal != nil {
+			n, wait := s.journal.catchUp(o)
+			if wait {
+				s.flushDeparted()
+				return false
+			}
+			if room -= n; n > 0 {
 				continue
 			}
+		}
+		if s.aborts {
+			s.writeAbort(o)
+			continue
+		}
+		c := s.current
+		if c == nil {
 			if s.owns.Load() {
 				s.writeOwn(o)
 			}
-			if c = s.pop(); c == nil {
+			if s.journal != nil {
+				c = s.journal.pop()
+			} else {
+				c = s.pop()
+			}
+			if c == nil {
 				s.flushDeparted()
 				s.tryDrain()
 				return false
 			}
-			if s.current = c; c.d.whole && c.d.Largest() <= int64(s.fits) {
+			if s.current = c; c.d.whole && c.d.Largest() <= int64(s.fits) && s.journal == nil {
 				room -= s.writeWhole(o, c)
 				continue
 			}
@@ -210,6 +225,9 @@ func (s *Sender) writeWhole(o *transport.Output, c *Copy) (written int) {
 func (s *Sender) settlement(t *frames.Transfer, c *Copy) {
 	d := c.d
 	t.HasSettled = true
+	if j := s.journal; j != nil && (c.state != copyBound || !j.full()) {
+		return // the journal needs the outcome
+	}
 	if s.outlet != nil && !c.keptForPeer() && (s.way == nil || !s.peer.Sure) {
 		t.Settled = d.presettled != 0 || s.settles == amqp.SenderSettleSettled || d.Settled()
 		return
@@ -287,6 +305,9 @@ func (s *Sender) write(o *transport.Output, c *Copy) (n int, done bool) {
 		s.Session().Settled(c.id)
 	}
 	s.honourMode(t)
+	if s.journal != nil {
+		s.journal.record(c, t, prefix, part.Bytes())
+	}
 	s.Session().Send(o, s.ep, t, prefix, part)
 	s.advance(o, c, length)
 	if !more {
@@ -402,11 +423,16 @@ func (s *Sender) abort(o *transport.Output, c *Copy) int {
 	return 64
 }
 
-// writeAbort aborts the delivery that has been begun last.
+// writeAbort aborts the delivery that has been begun last. That settles it (§2.7.5), and some
+// brokers end the link if the settled flag differs from that of the first transfer.
 func (s *Sender) writeAbort(o *transport.Output) {
 	s.aborts = false
-	s.transfer = frames.Transfer{Handle: uint32(s.ep.Handle()), Aborted: true, Settled: true, HasSettled: true}
+	s.transfer = frames.Transfer{Handle: uint32(s.ep.Handle()), Aborted: true}
 	s.Session().Send(o, s.ep, &s.transfer, nil)
+	if s.journal != nil && s.conn.IgnoresAbort {
+		s.journal.step(journalAborted)
+		s.Wake(s.conn)
+	}
 }
 
 // collectDeparted collects what has left for each incoming link: news for runs of messages

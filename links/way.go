@@ -255,6 +255,9 @@ func (w *Way) forget(s *Sender) {
 func (s *Sender) Answered(a *frames.Attach) {
 	if a != nil {
 		s.most = termsOf(a).most
+	}
+	again := s.journal.answered()
+	if a != nil && !again {
 		s.watch.unused(a) // whoever watches makes it a destination, or does not
 	}
 	s.measureFrames()
@@ -266,7 +269,9 @@ func (s *Sender) Answered(a *frames.Attach) {
 		s.ep.WantFlow()
 	}
 	s.Session().Ready(s.ep)
-	s.watch.answered()
+	if !again {
+		s.watch.answered()
+	}
 }
 
 // Refused tells that the peer does not take the link. Gone follows. A router that

@@ -132,6 +132,10 @@ type Conn struct {
 	CreditStands bool
 	// BreaksOnDrain says that a link on which the peer sends must not be asked to drain.
 	BreaksOnDrain bool
+	// IgnoresAbort says that the peer would take an abort for the last transfer, and store the truncated
+	// message. Aborts then say that more follows, so that the message is discarded with the link, which
+	// is of no further use.
+	IgnoresAbort bool
 	// MaxOverflow is how many bytes of paused links may wait outside the windows of their sessions;
 	// 0 for the default (overflow.go).
 	MaxOverflow int64

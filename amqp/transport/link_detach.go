@@ -177,7 +177,14 @@ type linger struct {
 	until   time.Time
 }
 
-func (l *linger) expire() { l.session.lose(l.link) }
+// expire gives the deliveries up, unless the link has been attached to the session again.
+func (l *linger) expire() {
+	again := false
+	l.session.Links(func(o Link) { again = again || o == l.link })
+	if !again {
+		l.session.lose(l.link)
+	}
+}
 
 // Tick ends what has lasted too long. The driver calls it about once a second.
 func (c *Conn) Tick(now time.Time) {

@@ -59,6 +59,9 @@ func (s *Session) Room(t *frames.Transfer) int {
 // Send writes one transfer frame; the caller has seen to it that the window is
 // open and that the frame is not larger than Room allows.
 func (s *Session) Send(o *Output, e *Endpoint, t *frames.Transfer, prefix []byte, parts ...buffers.Slice) {
+	if t.Aborted && s.conn.IgnoresAbort {
+		t.More = true // §2.7.5: aborted takes precedence
+	}
 	s.nextOutgoingID++
 	s.remoteIncomingWindow--
 	s.conn.FramesOut++

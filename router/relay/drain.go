@@ -30,6 +30,7 @@ func Meet(c *transport.Conn, broker *frames.Open) {
 	product, _ := about.Get("product")
 	version, _ := about.Get("version")
 	text, _ := version.(string)
+	c.IgnoresAbort = product == "RabbitMQ"
 	c.BreaksOnDrain = product == "RabbitMQ" && slices.Contains(breaksOnDrain, text)
 }
 

@@ -158,6 +158,9 @@ func (s *Sender) write(o *transport.Output, f *frame) int {
 	if f.d.settledEarly() {
 		t.Settled, t.HasSettled = true, true
 	}
+	if f.Aborted { // which settles it (§2.7.5); some brokers refuse a settled flag that changes
+		t.Settled, t.HasSettled = false, false
+	}
 	t.Handle = uint32(s.ep.Handle())
 	size := s.Session().Room(t)
 	if size <= 0 {

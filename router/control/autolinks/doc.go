@@ -4,6 +4,7 @@
 //	engine.go  when each link is attached, again and again if it must be
 //	agent.go   does what the engine wants, and hears of containers
 //	link.go    a link, in a session of its own
+//	terminus.go  what it asks of the source or target
 //	status.go  what management shows
 //
 // There is a link for each pair of an auto-link and a connection to a container that it

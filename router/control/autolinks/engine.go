@@ -27,7 +27,7 @@ const (
 )
 
 const (
-	// A link that was refused or lost is attached again after firstPause, then after
+	// A link that was refused, or lost repeatedly, is attached again after firstPause, then after
 	// twice that, and so on. Each pause is shortened by a random part.
 	firstPause = time.Second
 	lastPause  = 30 * time.Second
@@ -160,7 +160,9 @@ func (e *Engine) ended(now time.Time, ev Ended) {
 		e.forget(ev.Pair)
 		return
 	}
-	e.failed(now, l)
+	if e.failed(now, l); l.state == attached && l.failures == 1 {
+		l.at = now // it was working
+	}
 	l.enter(now, waiting)
 	e.due[ev.Pair] = struct{}{}
 }

@@ -2,8 +2,8 @@ package autolinks
 
 import (
 	"cmp"
+	"math/bits"
 
-	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 	"sluice/links"
@@ -12,7 +12,6 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/forward"
 	"sluice/router/internal/pool"
-	"sluice/router/qd"
 )
 
 // A carrier is the link of a Pair. It is guarded by the lock of its connection.
@@ -27,10 +26,15 @@ type carrier struct {
 	answered bool
 	unused   bool // the container has made no node for it
 	leaving  bool
+	replaced uint // how often the link has been reattached
 }
 
 // attach attaches the link of an auto-link to a container.
 func (a *Agent) attach(c *transport.Conn, at *containers.Container, lease *pool.Lease, p Pair, cfg *config.AutoLink) (*carrier, error) {
+	attach, err := attachFrame(cfg, a.identity.ID)
+	if err != nil {
+		return nil, err
+	}
 	s, err := lease.Begin(c, transport.SessionOptions{})
 	if err != nil {
 		return nil, err
@@ -51,7 +55,7 @@ func (a *Agent) attach(c *transport.Conn, at *containers.Container, lease *pool.
 			a.tell(Answered{p, l.unused})
 		},
 		Ended: func(why transport.CloseCause) {
-			s.End(nil)
+			l.session.End(nil)
 			lease.Release()
 			if c.Opened() || at.Connection != p.Connection { // else the end of the primary connection is the news
 				a.tell(Ended{p, reason(why)})
@@ -59,9 +63,7 @@ func (a *Agent) attach(c *transport.Conn, at *containers.Container, lease *pool.
 		},
 	}
 	var link transport.Link
-	attach := qd.Attach(amqp.RoleSender, "", cfg.At())
 	if cfg.In {
-		attach = qd.Attach(amqp.RoleReceiver, cfg.At(), "")
 		attach.MaxMessageSize = at.Budgets.MaxMessageSize
 		info.Past = at.In
 		l.in = links.NewReceiver(attach, at.Budgets, at.Peer.Queue(), to, info)
@@ -71,6 +73,7 @@ func (a *Agent) attach(c *transport.Conn, at *containers.Container, lease *pool.
 	} else {
 		l.out = to.NewSender(attach, at.Budgets, at.Peer, info)
 		l.out.Watch(watch)
+		l.out.Persist(func(why transport.CloseCause) bool { return a.reattach(c, l, attach, why) })
 		link = l.out
 	}
 	if l.ep, err = s.Attach(link, attach); err != nil {
@@ -79,6 +82,30 @@ func (a *Agent) attach(c *transport.Conn, at *containers.Container, lease *pool.
 		return nil, err
 	}
 	return l, nil
+}
+
+// reattach replaces an outgoing link that the container has ended. The engine does not hear of that.
+// The session is replaced too: RabbitMQ ends it at the next transfer that was under way.
+func (a *Agent) reattach(c *transport.Conn, l *carrier, attach *frames.Attach, why transport.CloseCause) bool {
+	if l.unused {
+		return false
+	}
+	l.session.End(nil)
+	s, err := c.Begin()
+	if err != nil {
+		return false
+	}
+	l.session = s
+	ep, err := s.Attach(l.out, attach)
+	if err != nil {
+		return false
+	}
+	l.ep = ep
+	if l.replaced++; bits.OnesCount(l.replaced) == 1 {
+		a.log.Warn().Str("address", l.out.Info().Address).Str("error", reason(why)).Uint("times", l.replaced).
+			Msg("an auto-link has ended and is reattached at once")
+	}
+	return true
 }
 
 // names tells whether a container has said which node a link leads to. Programs that attach

@@ -1,0 +1,38 @@
+package autolinks
+
+import (
+	"strings"
+
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/transport"
+	"sluice/router/control/config"
+	"sluice/router/qd"
+)
+
+// durabilities are the values of terminus-durability (§3.5.5).
+var durabilities = map[string]uint32{"configuration": 1, "unsettled-state": 2}
+
+// attachFrame returns the attach of an auto-link, with the terminus that it asks of the container.
+func attachFrame(cfg *config.AutoLink, router string) (attach *frames.Attach, err error) {
+	var capabilities []amqp.Symbol
+	for c := range strings.FieldsFuncSeq(cfg.Capabilities, func(r rune) bool { return r == ',' }) {
+		capabilities = append(capabilities, amqp.Symbol(c))
+	}
+	attach = qd.Attach(amqp.RoleSender, "", "")
+	durable, expiry := durabilities[cfg.Durability], transport.Expiry
+	if durable != 0 {
+		// The container finds the terminus again by the name of the link (§2.6.1).
+		attach.Name, expiry = router+"/"+cfg.Key(), "never"
+	}
+	if !cfg.In {
+		t := attach.Target.Target
+		t.Address, t.Capabilities, t.Durable, t.ExpiryPolicy = cfg.At(), capabilities, durable, expiry
+		return attach, nil
+	}
+	attach.Role = amqp.RoleReceiver
+	s := attach.Source
+	s.Address, s.Capabilities, s.Durable, s.ExpiryPolicy = cfg.At(), capabilities, durable, expiry
+	s.Filter, err = cfg.FilterSet()
+	return attach, err
+}

@@ -75,7 +75,7 @@ type client struct {
 
 func dial(t testing.TB, addr string) *client {
 	t.Helper()
-	conn, err := goamqp.Dial(ctx(t), "amqp://"+addr, nil)
+	conn, err := goamqp.Dial(ctx(t), "amqp://"+addr, &goamqp.ConnOptions{SASLType: goamqp.SASLTypeAnonymous()})
 	must(t, err)
 	t.Cleanup(func() { conn.Close() })
 	s, err := conn.NewSession(ctx(t), nil)

@@ -17,6 +17,13 @@ const clients = 3
 func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
+	if len(os.Args) > 2 {
+		if err := scenario(ctx, "amqp://"+os.Args[1], os.Args[2]); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
 	ended := make(chan error)
 	for i := range clients {
 		go func() { ended <- work(ctx, "amqp://"+os.Args[1], fmt.Sprintf("orders/%d, new", i)) }()

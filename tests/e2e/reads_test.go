@@ -56,7 +56,6 @@ func TestReads_OneOrMany(t *testing.T) {
 					from.Write(With(Transfer(0, first-2), Text("shows its size")), With(Transfer(1, first-1), Text("likewise")))
 					to.Want("the first", "transfer")
 					to.Want("the second", "transfer")
-					to.Write(Accept(0), Accept(1))
 					from.WantAnything()
 					if i == 0 {
 						from.Write(list...)
@@ -69,7 +68,7 @@ func TestReads_OneOrMany(t *testing.T) {
 					for _, f := range to.All("transfer") {
 						seen[i] = append(seen[i], string(f.Payload))
 					}
-					to.Write(Disposition(amqp.RoleReceiver, 2, 1000, true, messaging.Accepted))
+					to.Write(Disposition(amqp.RoleReceiver, 0, 1000, true, messaging.Accepted))
 					for _, kind := range []string{"detach", "end", "close"} {
 						for _, f := range from.All(kind) {
 							seen[i] = append(seen[i], f.Text)

@@ -38,6 +38,7 @@ type journal struct {
 	next       traits    // of the message that was admitted last
 	nextSolo   bool      // that message goes alone
 	rejected   *traits   // of the message with the last outcome, if the broker did not take it
+	rejectedAt int64     // when that was
 	progressAt int64     // the last outcome, or the first transfer after there was none to wait for
 	blocked    bool      // an outcome has to wake the link
 
@@ -216,6 +217,7 @@ func (j *journal) resendFrame(o *transport.Output, r *record) int {
 	if r.resent += n; n == len(rest) {
 		j.resend[0] = nil
 		j.resend = j.resend[1:]
+		s.grant() // a flow between its frames has counted it twice
 	}
 	return n + 1
 }
@@ -256,7 +258,7 @@ func (j *journal) disposed(c *Copy, p *transport.Disposition) {
 	j.failures, j.rejected, j.progressAt = 0, nil, clock.Now()
 	j.forget(c)
 	if p.State.Kind == messaging.StateRejected || p.State.Kind == messaging.StateReleased {
-		j.rejected = &r.traits
+		j.rejected, j.rejectedAt = &r.traits, j.progressAt
 	} else {
 		j.acquit(r.traits)
 	}

@@ -111,7 +111,7 @@ func (j *journal) survives() bool {
 	case !reachable || !refuses(why.Err):
 		j.failAll() // whether the broker has them is unknown, so their senders decide
 	case retired:
-	case j.rejected != nil:
+	case j.rejected != nil && now-j.rejectedAt < outcomeTimeout:
 		j.convict(*j.rejected, why.Err)
 	case solo != nil:
 		j.convict(solo.traits, why.Err)

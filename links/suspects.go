@@ -51,7 +51,8 @@ const (
 	// After a failed trial others have the link trialPause times as long, but maxTrialPause at most.
 	trialPause    = 9
 	maxTrialPause = int64(time.Second)
-	// After maxRefusals in a row, suspects that find no room to wait get the last error without a trial.
+	// After maxRefusals of a shape in a row, messages of that shape that find no room to wait get the
+	// last error without a trial. Sharing a sender is not enough for that.
 	maxRefusals = 3
 	// shapeBytes is how much of a message in several frames is searched for its body.
 	shapeBytes = 4 << 10
@@ -163,9 +164,10 @@ func (j *journal) crowded() bool {
 
 // postpone sets a suspect aside.
 func (j *journal) postpone(c *Copy, t traits, by *suspicion) {
-	if j.crowded() && by.deferred > 0 && by.refusals >= maxRefusals {
+	like := j.refused[traits{shape: t.shape}]
+	if j.crowded() && by.deferred > 0 && like != nil && like.refusals >= maxRefusals {
 		j.s.count(c, messaging.StateRejected)
-		j.s.drop(c, messaging.Rejected(by.err))
+		j.s.drop(c, messaging.Rejected(like.err))
 		return
 	}
 	if j.crowded() || j.deferredBytes+c.d.Size() >= j.s.budgets.OutgoingLow {

@@ -306,3 +306,73 @@ func TestAutoLink_NoOutcomes(t *testing.T) {
 		}
 	})
 }
+
+// A sender's refused messages are no reason to drop its good ones, however many wait.
+func TestAutoLink_BurstAfterRefusals(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRefusalRig(t, "router", true)
+		want := [][]byte{amqptest.Text("keeps the link in use")}
+		sendNow(r.good, amqptest.Settled(0, 0), want[0])
+		r.serve(10 * time.Millisecond)
+		for i := range uint32(3) {
+			sendNow(r.bad, amqptest.Transfer(0, i), forgedMessage())
+		}
+		for i := 0; i < 200 && r.attaches < 4; i++ {
+			r.serve(5 * time.Millisecond)
+		}
+		for i := range uint32(100) {
+			want = append(want, amqptest.Message(make([]byte, 4000)))
+			r.bad.Stream(amqptest.Settled(0, 3+i), want[1+i], 8000)
+		}
+		if r.serve(2 * time.Second); len(r.stored) != len(want) {
+			t.Errorf("the broker has %d of %d messages", len(r.stored), len(want))
+		}
+	})
+}
+
+// A message that was released long ago does not explain the end of the link.
+func TestAutoLink_RefusalAfterRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRefusalRig(t, "router", true)
+		sendNow(r.good, amqptest.Transfer(0, 0), amqptest.Text("unroutable"))
+		r.count += uint32(len(r.All("transfer")))
+		release := amqptest.Accept(0)
+		release.State = messaging.DeliveryState{Kind: messaging.StateReleased}
+		r.Write(release)
+		time.Sleep(3 * time.Second)
+		other, before := r.far.Sender("other", "q"), amqptest.Text("before")
+		sendNow(other, amqptest.Transfer(0, 0), before)
+		sendNow(r.bad, amqptest.Transfer(0, 0), amqptest.Text("REFUSE"))
+		r.serve(200 * time.Millisecond)
+		r.bad.Until("", "disposition first=0 settled ~rejected")
+		r.want(before, before)
+	})
+}
+
+// A flow that arrives between the frames of a resent message costs no credit.
+func TestAutoLink_FlowDuringResend(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRefusalRig(t, "router", true)
+		sendNow(r.good, amqptest.Transfer(0, 0), amqptest.Message(make([]byte, 50<<10)))
+		r.end(errRefused)
+		for range 3 {
+			synctest.Wait()
+			for _, f := range r.All("") {
+				r.handle(f)
+			}
+		}
+		oneFrame := amqptest.Flow(0, 0, 1)
+		oneFrame.IncomingWindow = 1
+		r.Write(amqptest.On(r.channel, oneFrame))
+		synctest.Wait()
+		r.Write(amqptest.On(r.channel, amqptest.Flow(0, 1, 1)))
+		synctest.Wait()
+		r.All("")
+		r.Write(amqptest.On(r.channel, amqptest.Accept(0)))
+		r.good.Until("", "disposition first=0 settled state=accepted")
+		sendNow(r.good, amqptest.Transfer(0, 1), amqptest.Text("next"))
+		if n := len(r.All("transfer")); n != 1 {
+			t.Errorf("%d transfers, want 1", n)
+		}
+	})
+}

@@ -40,6 +40,9 @@ func (a *Address) HearGrant(r *credit.Router, g credit.Grant, by *transport.Conn
 			for _, s := range a.dests.routers {
 				if s.partner != nil && &s.partner.Router == r && s.credit() > 0 {
 					s.pace.Credited(now(by), s.bound+amqp.SequenceNo(s.credit()), s.credit())
+					for _, from := range a.metering.sources() {
+						from.returned = false
+					}
 				}
 			}
 		case a.visited.Load() != 0 && x.demand.Refused(r, g.Serial):

@@ -26,7 +26,7 @@ type source struct {
 	exact    bool // the window is a limit, and not just a minimum
 	active   bool // among metering.active
 	notified bool // the link is about to ask for its window
-	returned bool // nobody has taken the last message
+	returned bool // a message has gone back, and no partner has given credit since
 	surplus  bool // it stands for a broker, and may have credit that no receiver has given
 
 	requesting bool // request is among metering.requests
@@ -285,7 +285,7 @@ func (s *source) arrived(n int, by *transport.Conn) bool {
 
 // took counts n messages that have found a destination.
 func (s *source) took(n int, by *transport.Conn) {
-	s.takenAt, s.returned = now(by), false
+	s.takenAt = now(by)
 	s.prefetch.Took(s.takenAt, s.RTT, n)
 	if s.Credit == 0 && s.Available > 0 && s.waiting <= n {
 		s.wake(by) // for the next request

@@ -27,6 +27,7 @@ type carrier struct {
 	unused   bool // the container has made no node for it
 	leaving  bool
 	replaced uint // how often the link has been reattached
+	durable  bool // closing the link would delete its subscription at the broker
 }
 
 // attach attaches the link of an auto-link to a container.
@@ -40,7 +41,7 @@ func (a *Agent) attach(c *transport.Conn, at *containers.Container, lease *pool.
 		return nil, err
 	}
 	to := a.table.AcquireAs(cfg.Serves(a.identity), a.treatment)
-	l := &carrier{pair: p, at: at, to: to, session: s}
+	l := &carrier{durable: durabilities[cfg.Durability] != 0, pair: p, at: at, to: to, session: s}
 	info := links.Info{Address: cfg.Address, Key: to.Key, Class: links.Endpoint, Past: at.Out, Back: cfg.In && cfg.Fallback}
 	watch := &links.Watch{
 		Unused: func(answer *frames.Attach) bool {
@@ -154,6 +155,6 @@ func (l *carrier) leave(atOnce bool) bool {
 			}
 		}
 	}
-	l.ep.Detach(true, nil) // its session follows
+	l.ep.Detach(!l.durable, nil) // its session follows
 	return true
 }

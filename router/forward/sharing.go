@@ -134,6 +134,9 @@ func (x *sharing) trusts(l *lane, d *links.Delivery) bool {
 	if s := l.source; s != nil && s.Stored && s.Credit == 0 {
 		return false // the credit that it should have taken would fetch another message
 	}
+	if l.source != nil && l.source.returned {
+		return false // this may be the same message again
+	}
 	return x != nil && x.demand != nil && d != nil && d.Complete() && d.Largest() <= credit.MostTrusted && !d.Returned() && x.demand.Trusts()
 }
 

@@ -188,6 +188,11 @@ func (a *Address) remove(s *Destination) {
 	a.dests.remove(s)
 	a.sides.count(s, -1)
 	a.metering.removeProxy(s)
+	for _, from := range a.metering.sources() {
+		if slices.ContainsFunc(from.reserved, func(r reservation) bool { return r.dest == s }) {
+			from.release(len(from.reserved), nil)
+		}
+	}
 	a.metering.creditFell()
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
 }

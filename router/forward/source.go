@@ -224,6 +224,9 @@ func (s *source) demand(now int64) (free, ahead int) {
 	if a.multicast != nil {
 		return a.multicast.demand(), 0
 	}
+	if a.dests.nowhere(l) {
+		return 0, 0 // whatever came would go back at once
+	}
 	free, rate := a.dests.credit, a.metering.capacity(now)
 	if own := s.peer.dest; own != nil {
 		free, rate = free-int(own.left()), rate-own.pace.Rate(now)

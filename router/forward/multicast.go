@@ -2,6 +2,7 @@ package forward
 
 import (
 	"sync/atomic"
+	"time"
 
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
@@ -151,6 +152,11 @@ func (m *multicast) move(s *Destination, by *transport.Conn) {
 // the address has patience. It is called under the lock of s's connection.
 func (m *multicast) impatient(s *Destination, by *transport.Conn) {
 	a, limit := m.a, now(by)-m.a.Patience
+	if s.side != nil {
+		// The router there drops copies for its own slow receivers, up to a second late, and goes first:
+		// a copy dropped here is lost to its other receivers too.
+		limit -= a.Patience + int64(2*time.Second)
+	}
 	a.mu.Lock()
 	n := 0
 	for n < len(s.backlog) && s.backlog[n].Delivery().Arrived < limit {

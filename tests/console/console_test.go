@@ -62,7 +62,7 @@ func TestStuckReceiver(t *testing.T) {
 	}
 	b.Click("Problems")
 	b.Click("What to do") // the section of the guide about such problems
-	b.WaitFor("SluiceReceiverStuck", "A client has got messages and does not settle them")
+	b.WaitFor("SluiceReceiverStuck", "A client has not settled or read its messages")
 	if at := browser.Evaluate[float64](b, "document.getElementById('sluicereceiverstuck').getBoundingClientRect().top"); at < -10 || at > 600 {
 		t.Errorf("the section is %v pixels below the top of the window", at)
 	}

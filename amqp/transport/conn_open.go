@@ -73,6 +73,9 @@ func (c *Conn) sendClose(err *amqp.Error) {
 		return
 	}
 	c.ensureOpen() // §2.4.1: a close is preceded by an open
+	for _, s := range c.settles {
+		s.flushSettled() // or the peer takes those deliveries for lost
+	}
 	c.send(0, &frames.Close{Error: err})
 }
 

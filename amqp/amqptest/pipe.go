@@ -39,6 +39,7 @@ type half struct {
 	mute   bool // what is written is lost
 	read   deadline
 	write  deadline
+	done   chan struct{} // closed when ended is set
 }
 
 type deadline struct {
@@ -47,7 +48,7 @@ type deadline struct {
 }
 
 func newHalf(limit int) *half {
-	h := &half{limit: limit}
+	h := &half{limit: limit, done: make(chan struct{})}
 	h.cond.L = &h.mu
 	return h
 }
@@ -171,11 +172,17 @@ func (e *End) Unread() int {
 func (e *End) CloseWrite() error {
 	h := e.out
 	h.mu.Lock()
+	if !h.ended {
+		close(h.done)
+	}
 	h.ended = true
 	h.cond.Broadcast()
 	h.mu.Unlock()
 	return nil
 }
+
+// AwaitCloseWrite blocks until this end has been closed for writing.
+func (e *End) AwaitCloseWrite() { <-e.out.done }
 
 // CloseRead gives up what is there, and has the other end fail to write more.
 func (e *End) CloseRead() {

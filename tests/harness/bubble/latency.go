@@ -10,13 +10,35 @@ import (
 	"sluice/router/control/config"
 )
 
-// SetRTT sets the round-trip time of the connections that routers make from now on.
-func (m *Mesh) SetRTT(rtt time.Duration) { m.rtt.Store(int64(rtt)) }
+// A Link describes a simulated network path. Each connection over it has the full
+// bandwidth in each direction. The zero Link is a direct pipe, which cannot stall.
+type Link struct {
+	RTT time.Duration
+	// Bandwidth is in bits per second; 0 means unlimited.
+	Bandwidth int64
 
-// DialConn connects to the router's listener for a role, with a round-trip time. The
-// caller must close the connection before the test ends.
+	stalledUntil atomic.Int64 // Unix nanoseconds
+}
+
+// Stall holds up all connections over the link for d, without losing bytes. It returns
+// immediately.
+func (l *Link) Stall(d time.Duration) { l.stalledUntil.Store(time.Now().Add(d).UnixNano()) }
+
+// SetLink sets the link for the connections that routers make from now on.
+func (m *Mesh) SetLink(l *Link) { m.link.Store(l) }
+
+// SetRTT is SetLink with unlimited bandwidth.
+func (m *Mesh) SetRTT(rtt time.Duration) { m.SetLink(&Link{RTT: rtt}) }
+
+// DialConn is DialLink with unlimited bandwidth.
 func (r *Router) DialConn(role config.Role, rtt time.Duration) (net.Conn, error) {
-	here, there := delayedPipe(rtt)
+	return r.DialLink(role, &Link{RTT: rtt})
+}
+
+// DialLink connects to the router's listener for a role. The caller must close the
+// connection before the test ends.
+func (r *Router) DialLink(role config.Role, l *Link) (net.Conn, error) {
+	here, there := l.Pipe()
 	if err := r.mesh.connect(r.ID+":"+string(role), there); err != nil {
 		_, _ = here.Close(), there.Close()
 		return nil, err
@@ -24,9 +46,13 @@ func (r *Router) DialConn(role config.Role, rtt time.Duration) (net.Conn, error)
 	return here, nil
 }
 
-// maxSegments bounds what is in flight in one direction. It is well above the router's
-// windows, so a delayed connection adds latency without limiting bandwidth.
-const maxSegments = 1024
+const (
+	// maxSegments bounds what is in flight in one direction: 32 MiB, which covers the
+	// bandwidth-delay product of 1 Gbit/s at an RTT of 500 ms.
+	maxSegments = 1024
+	// packetBytes is the smallest unit in which a saturated link delivers.
+	packetBytes = 1448
+)
 
 // A segment is the result of one read, in flight.
 type segment struct {
@@ -39,50 +65,71 @@ var segments = sync.Pool{New: func() any { return new(segment) }}
 
 // A delayLine relays between two pipes until both outer ends are closed.
 type delayLine struct {
-	delay  time.Duration
-	ended  atomic.Int32  // directions that have reached the end of their stream
-	closed chan struct{} // closed when both have, so that no goroutine outlives the test
+	*Link
+	closed chan struct{} // closed when both outer ends are, so that no goroutine outlives the test
 }
 
-// delayedPipe returns a connection on which bytes take half of rtt in each direction.
-func delayedPipe(rtt time.Duration) (a, b *amqptest.End) {
-	if rtt == 0 {
+// Pipe returns a connection over the link. The caller must close both ends.
+func (l *Link) Pipe() (a, b *amqptest.End) {
+	if l == nil || l.RTT == 0 && l.Bandwidth == 0 {
 		return amqptest.NewPipe(socketBytes)
 	}
 	a, innerA := amqptest.NewPipe(socketBytes)
 	b, innerB := amqptest.NewPipe(socketBytes)
-	l := &delayLine{delay: rtt / 2, closed: make(chan struct{})}
+	line := &delayLine{Link: l, closed: make(chan struct{})}
 	for _, ends := range [][2]*amqptest.End{{innerA, innerB}, {innerB, innerA}} {
 		inFlight := make(chan *segment, maxSegments)
-		go l.read(ends[0], inFlight)
-		go l.write(ends[1], inFlight)
+		go line.read(ends[0], inFlight)
+		go line.write(ends[1], inFlight)
 	}
+	go func() {
+		a.AwaitCloseWrite()
+		b.AwaitCloseWrite()
+		close(line.closed)
+	}()
 	return a, b
 }
 
 func (l *delayLine) read(from *amqptest.End, inFlight chan<- *segment) {
 	for err := error(nil); err == nil; {
 		s := segments.Get().(*segment)
-		s.size, err = from.Read(s.data[:])
-		s.due = time.Now().Add(l.delay)
+		size := int64(len(s.data))
+		if l.Bandwidth > 0 {
+			size = min(size, max(packetBytes, l.Bandwidth/8/500)) // 2 ms
+		}
+		s.size, err = from.Read(s.data[:size])
+		l.awaitStall()
+		var transmit time.Duration
+		if l.Bandwidth > 0 {
+			// The lower bound keeps small writes from using up the segments.
+			transmit = max(time.Duration(int64(s.size)*8e9/l.Bandwidth), l.RTT/2/maxSegments)
+		}
+		s.due = time.Now().Add(transmit + l.RTT/2)
 		inFlight <- s
+		l.sleep(transmit)
 	}
 	close(inFlight)
-	if l.ended.Add(1) == 2 {
-		close(l.closed)
-	}
 }
 
 func (l *delayLine) write(to *amqptest.End, inFlight <-chan *segment) {
 	for s := range inFlight {
-		if wait := time.Until(s.due); wait > 0 {
-			select {
-			case <-time.After(wait):
-			case <-l.closed:
-			}
-		}
+		l.sleep(time.Until(s.due))
+		l.awaitStall()
 		_, _ = to.Write(s.data[:s.size]) // bytes for a closed end are discarded
 		segments.Put(s)
 	}
 	_ = to.CloseWrite()
+}
+
+func (l *delayLine) awaitStall() {
+	l.sleep(time.Until(time.Unix(0, l.stalledUntil.Load())))
+}
+
+func (l *delayLine) sleep(d time.Duration) {
+	if d > 0 {
+		select {
+		case <-time.After(d):
+		case <-l.closed:
+		}
+	}
 }

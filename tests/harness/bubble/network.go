@@ -27,8 +27,8 @@ type network struct {
 	mu     sync.Mutex
 	ports  map[string]*port
 	wires  []*wire
-	frozen map[string]bool // by id
-	rtt    atomic.Int64    // see SetRTT
+	frozen map[string]bool      // by id
+	link   atomic.Pointer[Link] // see SetLink
 }
 
 // A wire is a connection that a router has made, and its socket.
@@ -57,7 +57,7 @@ func (h *host) Listen(_, address string) (net.Listener, error) {
 
 // Dial implements listen.Sockets.
 func (h *host) Dial(_ context.Context, _, address string) (net.Conn, error) {
-	here, there := delayedPipe(time.Duration(h.rtt.Load()))
+	here, there := h.link.Load().Pipe()
 	if err := h.connect(address, there); err != nil {
 		_, _ = here.Close(), there.Close()
 		return nil, err

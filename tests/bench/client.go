@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bytes"
 	"crypto/tls"
-	"io"
 	"net"
 	"sync"
 	"time"
@@ -88,51 +86,4 @@ func (c *clientConn) awaitLocked(done func() bool) {
 		}
 		c.changed.Wait()
 	}
-}
-
-// A delayedConn simulates a round-trip time for protocol-level flow control by
-// delaying its input. TCP's own windows are unaffected.
-type delayedConn struct {
-	net.Conn
-	input *io.PipeReader
-}
-
-func delayInput(conn net.Conn, delay time.Duration) net.Conn {
-	type packet struct {
-		data []byte
-		err  error
-		due  time.Time
-	}
-	inFlight := make(chan packet, 4096)
-	r, w := io.Pipe()
-	go func() {
-		defer close(inFlight)
-		b := make([]byte, smallRead)
-		for {
-			n, err := conn.Read(b)
-			inFlight <- packet{bytes.Clone(b[:n]), err, time.Now().Add(delay)}
-			if err != nil {
-				return
-			}
-		}
-	}()
-	go func() {
-		for p := range inFlight {
-			time.Sleep(time.Until(p.due))
-			if len(p.data) > 0 {
-				_, _ = w.Write(p.data) // fails only after Close
-			}
-			if p.err != nil {
-				w.CloseWithError(p.err)
-			}
-		}
-	}()
-	return &delayedConn{conn, r}
-}
-
-func (c *delayedConn) Read(b []byte) (int, error) { return c.input.Read(b) }
-
-func (c *delayedConn) Close() error {
-	_ = c.input.Close()
-	return c.Conn.Close()
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"sluice/tests/harness"
 )
 
 // startTimeout allows for RabbitMQ on a busy machine.
@@ -34,7 +37,10 @@ const (
 	single topology = iota
 	singleTLS
 	twoNodes // senders on one node, receivers on the other
+	edgeNode // senders on an edge router, receivers on its interior router
 )
+
+func (t topology) hasTwoNodes() bool { return t == twoNodes || t == edgeNode }
 
 // A server is a column of the report.
 type server struct {
@@ -85,7 +91,10 @@ func (s *server) supports(w workload) bool {
 	// On a broker, every address would be a queue.
 	switch s.kind {
 	case rabbitMQServer:
-		return w.topology != twoNodes && w.addresses == 1
+		return !w.topology.hasTwoNodes() && w.addresses == 1
+	case natsServer:
+		// Its nodes would learn each other's addresses and bypass the simulated link.
+		return !w.topology.hasTwoNodes() || w.rtt == 0
 	case externalServer:
 		return w.topology == single && w.addresses == 1
 	case sluiceServer:
@@ -101,7 +110,8 @@ type deployment struct {
 	ingress, egress string // where senders and receivers connect
 	tls             *tls.Config
 	procs           []*proc
-	pids            []int // the processes that are measured
+	proxy           *harness.Proxy // simulates the wide-area link, if any
+	pids            []int          // the processes that are measured
 }
 
 // address returns the names under which senders and receivers use address i.
@@ -121,7 +131,15 @@ func (d *deployment) address(i int, multicast bool) (target, source string) {
 }
 
 // start returns when clients can connect. Call stop even if it fails.
-func (d *deployment) start(ctx context.Context, parent string, top topology) (err error) {
+func (d *deployment) start(ctx context.Context, parent string, top topology, link wan) (err error) {
+	if err := d.startNodes(ctx, parent, top, link); err != nil || top.hasTwoNodes() {
+		return err
+	}
+	d.ingress, err = d.across(link, d.ingress)
+	return err
+}
+
+func (d *deployment) startNodes(ctx context.Context, parent string, top topology, link wan) (err error) {
 	if d.dir, err = os.MkdirTemp(parent, ""); err != nil {
 		return err
 	}
@@ -147,10 +165,14 @@ func (d *deployment) start(ctx context.Context, parent string, top topology) (er
 	if d.kind == rabbitMQServer {
 		return d.startRabbitMQ(ctx, n, ports[2])
 	}
-	if err := d.startNode(ctx, n, d.args); err != nil || top != twoNodes {
+	if err := d.startNode(ctx, n, d.args); err != nil || !top.hasTwoNodes() {
 		return err
 	}
-	n.port, n.meshPort, n.joinPort = ports[2], ports[3], n.meshPort
+	join, err := d.across(link, loopback(n.meshPort))
+	if err != nil {
+		return err
+	}
+	n.port, n.meshPort, n.joinPort = ports[2], ports[3], int(netip.MustParseAddrPort(join).Port())
 	d.ingress = n.addr()
 	// Only the first node gets -args, which may name a port.
 	return d.startNode(ctx, n, d.args[:min(len(d.args), 1)])
@@ -230,6 +252,9 @@ func accepting(addr string) func(*proc) bool {
 
 // stop kills the processes; they hold no state worth a graceful shutdown.
 func (d *deployment) stop() {
+	if d.proxy != nil {
+		d.proxy.Close()
+	}
 	for _, p := range slices.Backward(d.procs) {
 		_ = p.cmd.Process.Kill() // it may have exited already
 		<-p.done

@@ -43,6 +43,10 @@ func (n *node) routerConfig() string {
 	case n.topology == singleTLS:
 		endpoints = entity("sslProfile", "name: bench", "certFile: "+n.certFile(), "privateKeyFile: "+n.keyFile(), "caCertFile: "+n.certFile()) +
 			endpoint("listener", n.port, "sslProfile: bench", "requireSsl: yes")
+	case n.topology == edgeNode && n.joinPort != 0:
+		mode, endpoints = "edge", endpoint("connector", n.joinPort, "role: edge")+endpoints
+	case n.topology == edgeNode:
+		mode, endpoints = "interior", endpoint("listener", n.meshPort, "role: edge")+endpoints
 	case n.joinPort != 0:
 		mode, endpoints = "interior", endpoint("connector", n.joinPort, "role: inter-router")+endpoints
 	case n.topology == twoNodes:

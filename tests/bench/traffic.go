@@ -89,16 +89,13 @@ func (t *traffic) connect() error {
 	return t.err()
 }
 
-func (t *traffic) dial(addr string, delay time.Duration, o clientOptions) (client, error) {
+func (t *traffic) dial(addr string, o clientOptions) (client, error) {
 	dialer := net.Dialer{KeepAlive: -1}
 	conn, err := dialer.DialContext(t.ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
 	_ = conn.(*net.TCPConn).SetLinger(0) // best effort: leave no ports in TIME_WAIT
-	if delay > 0 {
-		conn = delayInput(conn, delay)
-	}
 	context.AfterFunc(t.ctx, func() { _ = conn.Close() })
 	d := t.deployment
 	o.tally, o.tls, o.presettled, o.rabbitMQ = &t.tally, d.tls, d.presettled, d.kind == rabbitMQServer
@@ -109,7 +106,7 @@ func (t *traffic) dial(addr string, delay time.Duration, o clientOptions) (clien
 }
 
 func (t *traffic) connectReceiver(i int, sources []string) error {
-	c, err := t.dial(t.deployment.egress, 0, clientOptions{
+	c, err := t.dial(t.deployment.egress, clientOptions{
 		readBuffer: min(max(4*readSize/t.receivers, smallRead), readSize),
 		competing:  t.pattern != fanOut && t.receivers > t.addresses,
 		responder:  t.pattern == requestReply,
@@ -135,7 +132,7 @@ func (t *traffic) connectReceiver(i int, sources []string) error {
 func (t *traffic) connectSender(i int) (err error) {
 	p := &producer{}
 	t.producers[i] = p
-	p.client, err = t.dial(t.deployment.ingress, t.rtt, clientOptions{
+	p.client, err = t.dial(t.deployment.ingress, clientOptions{
 		readBuffer: smallRead,
 		onMessage: func(_ client, payload []byte, _ string) {
 			// The next request is counted first, or the round would look complete.

@@ -29,12 +29,12 @@ type workload struct {
 	name               string
 	pattern            pattern
 	topology           topology
-	senders, receivers int           // connections
-	addresses          int           // with more than one, senders use anonymous links
-	size               int           // body bytes; 0 for a mix of 64 to 1,024
-	batch              int           // messages per write
-	rate               float64       // messages per second in total; 0 for full speed
-	rtt                time.Duration // between senders and server
+	senders, receivers int     // connections
+	addresses          int     // with more than one, senders use anonymous links
+	size               int     // body bytes; 0 for a mix of 64 to 1,024
+	batch              int     // messages per write
+	rate               float64 // messages per second in total; 0 for full speed
+	wan                        // between the nodes, or else between senders and server
 }
 
 // workloads returns all workloads, with counts divided by a factor.
@@ -47,7 +47,10 @@ func workloads(divide int) []workload {
 		{name: "64 requesters", pattern: requestReply, senders: 64},
 		{name: "TLS, 4 KiB", topology: singleTLS, size: 4 << 10, batch: 64},
 		{name: "two routers", topology: twoNodes, addresses: 100, receivers: 4, batch: 64},
-		{name: "50 ms RTT, 15 kB", rtt: 50 * time.Millisecond, size: maxBodySize, batch: 64},
+		{name: "50 ms RTT, 15 kB", wan: wan{rtt: 50 * time.Millisecond}, size: maxBodySize, batch: 64},
+		{name: "WAN, sender", wan: longLink, size: 10 << 10, batch: 64},
+		{name: "WAN, two routers", wan: longLink, topology: twoNodes, size: 10 << 10, batch: 64},
+		{name: "WAN, edge uplink", wan: longLink, topology: edgeNode, size: 10 << 10, batch: 64},
 		{name: "1,000 idle connections", pattern: idle, receivers: 1000},
 		{name: "20,000 idle addresses", pattern: idle, receivers: 100, addresses: 20_000},
 	}
@@ -56,6 +59,7 @@ func workloads(divide int) []workload {
 	for i := range all {
 		w := &all[i]
 		w.receivers, w.addresses, w.batch = shrink(w.receivers), shrink(w.addresses), shrink(w.batch)
+		w.rtt /= time.Duration(divide)
 		if w.pattern != idle {
 			w.senders = shrink(w.senders)
 		}
@@ -125,7 +129,7 @@ func (b *bench) measureWorkload(ctx context.Context, w workload, servers []serve
 		}
 		d := &deployment{server: s}
 		defer d.stop()
-		results[i].err = d.start(ctx, b.dir, w.topology)
+		results[i].err = d.start(ctx, b.dir, w.topology, w.wan)
 		loads[i] = newTraffic(ctx, w, d)
 		defer loads[i].cancel()
 	}
@@ -146,13 +150,14 @@ func (b *bench) measureWorkload(ctx context.Context, w workload, servers []serve
 	if w.pattern == idle {
 		repeats, length = 1, idlePeriod
 	}
-	length /= time.Duration(b.divide)
-	step(w.pattern == idle, func(t *traffic, _ *result) error {
+	length = max(length/time.Duration(b.divide), minRoundTrips*w.rtt)
+	concurrently := w.pattern == idle || w.bandwidth > 0 // CPU is not the limit
+	step(concurrently, func(t *traffic, _ *result) error {
 		_, err := t.round(length / 4) // warm-up
 		return err
 	})
 	for range repeats {
-		step(w.pattern == idle, func(t *traffic, r *result) error {
+		step(concurrently, func(t *traffic, r *result) error {
 			o, err := t.round(length)
 			r.rounds = append(r.rounds, o)
 			return err

@@ -2,6 +2,7 @@ package harness
 
 import (
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -9,6 +10,9 @@ import (
 // inFlight is how many bytes may be under way in one direction of a proxied
 // connection: much more than a long and wide path holds, and bounded.
 const inFlight = 8 << 20
+
+// maxCatchUp bounds the burst of a rate-limited connection after a pause.
+const maxCatchUp = 20 * time.Millisecond
 
 // A proxied connection has two sockets and, for each direction, a queue of
 // chunks with the time at which they arrive.
@@ -157,7 +161,7 @@ func (c *proxied) write(direction int, to net.Conn) {
 			}
 			return
 		}
-		data := q.chunks[0].data
+		data, due := q.chunks[0].data, q.chunks[0].due
 		q.chunks[0] = chunk{}
 		q.chunks = q.chunks[1:]
 		rate, tap := p.rate, p.tap
@@ -166,7 +170,9 @@ func (c *proxied) write(direction int, to net.Conn) {
 			tap(c.number, direction, data)
 		}
 		if rate > 0 {
-			free = time.Now().Add(time.Duration(len(data)) * time.Second / time.Duration(rate))
+			// Continue from the schedule, so that late timers cost no bandwidth.
+			start := slices.MaxFunc([]time.Time{free, due, time.Now().Add(-maxCatchUp)}, time.Time.Compare)
+			free = start.Add(time.Duration(len(data)) * time.Second / time.Duration(rate))
 		}
 		_, err := to.Write(data)
 		p.mu.Lock()

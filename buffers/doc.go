@@ -23,4 +23,7 @@
 //
 // InUse is the number of bytes of all Chunks that somebody holds. It is the
 // figure that the process-wide byte budget looks at.
+//
+// A Window sizes flow control to the bandwidth-delay product, and one pool pays for the
+// growth of all of them.
 package buffers

@@ -131,7 +131,7 @@
 // Any of them may be held when a line is logged, which takes logging.Throttle.mu,
 // logging.recent.mu and logging.sink.mu one after the other. Nothing else is locked
 // under or above websocket.Conn.mu. Any of them may also be held when memory is counted, which
-// may take buffers.waiters.mu, and when a trace ends, which takes tracing.Exporter.mu.
+// may take buffers.waiters.mu or buffers.windowPool.mu, and when a trace ends, which takes tracing.Exporter.mu.
 //
 // What has to happen on another connection is posted to its inbox, or is atomic.
 package links

@@ -31,6 +31,8 @@ type Config struct {
 	// incoming-window; MaxSessionFrames, if not zero, limits that further.
 	SessionBytes     int
 	MaxSessionFrames uint32
+	// TuneWindows lets the budget of a session grow with the bandwidth-delay product.
+	TuneWindows bool
 
 	// Holder counts the memory that the peer causes; nil for nobody.
 	Holder *buffers.Holder
@@ -143,6 +145,7 @@ type Conn struct {
 	spillDue    bool  // more would have
 
 	turns
+	rtt rttEstimate
 
 	byRemote dense[Session]
 	byLocal  []*Session // nil where a channel is free

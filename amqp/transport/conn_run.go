@@ -55,6 +55,7 @@ func (c *Conn) join(e *Endpoint, head uint32, chunk *buffers.Chunk, from, to int
 		c.FramesIn += uint64(n)
 		s.nextIncomingID += amqp.TransferNumber(n)
 		e.deliveryID = s.nextDeliveryID - 1
+		s.probe.reach(c, uint32(s.nextIncomingID))
 		s.reopen()
 	}
 	return from

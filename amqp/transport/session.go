@@ -117,6 +117,7 @@ func (c *Conn) handleBegin(channel uint16, f *frames.Begin) error {
 		}
 		s = c.byLocal[f.RemoteChannel]
 		c.beginning--
+		c.SampleRTT(c.Now - s.probe.sent)
 		defer c.takeTurns()
 	} else if s = c.newSession(c.peerSession()); s == nil {
 		return connErrorf(amqp.CondResourceLimitExceeded, "the connection has reached its limit of sessions")

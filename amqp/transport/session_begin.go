@@ -43,6 +43,7 @@ func (c *Conn) BeginWith(o SessionOptions) (*Session, error) {
 			"the connection has reached its limit of sessions, which is %d", int(min(c.cfg.ChannelMax, c.remote.ChannelMax))+1)
 	}
 	s.sendBegin(false)
+	s.probe.sent = c.Now
 	c.beginning++
 	return s, nil
 }

@@ -99,6 +99,7 @@ func (s *Session) flowFrame() frames.Flow {
 	if w := s.room(); w > int64(s.limit.Sub(s.nextIncomingID)) {
 		s.limit = s.nextIncomingID + amqp.TransferNumber(w)
 	} // what has been granted stands
+	s.probe.announce(s.conn, uint32(s.limit))
 	return frames.Flow{
 		NextIncomingID:    s.nextIncomingID,
 		HasNextIncomingID: true,

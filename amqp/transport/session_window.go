@@ -41,6 +41,9 @@ type incoming struct {
 	nextDeliveryID amqp.DeliveryNumber
 	anyDelivery    bool  // nextDeliveryID is known
 	received       Table // incoming deliveries that are not settled
+
+	tuned buffers.Window // what the budget has grown to
+	probe grantProbe
 }
 
 func (in *incoming) init(c *Conn, bytes int) {
@@ -83,6 +86,7 @@ func (in *incoming) adapt() {
 func (in *incoming) begin(f *frames.Begin) {
 	in.nextIncomingID = f.NextOutgoingID
 	in.limit = in.nextIncomingID + amqp.TransferNumber(in.window)
+	in.probe = grantProbe{limit: uint32(in.limit)}
 }
 
 // Waiting is the number of frames in stage one.
@@ -143,6 +147,8 @@ func (s *Session) handleTransfer(t *frames.Transfer, chunk *buffers.Chunk, from,
 		return sessionErrorf(amqp.CondWindowViolation, "the router received more transfers than its incoming-window allows")
 	}
 	s.nextIncomingID++
+	s.conn.rtt.arrived(s.conn.Now)
+	s.probe.reach(s.conn, uint32(s.nextIncomingID))
 	s.waiting++
 	s.largest = max(s.largest, to-from+frameOverhead)
 	e := s.byRemote.get(t.Handle)

@@ -1,0 +1,94 @@
+package transport
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// AMQP has no ping that every peer answers, and the kernel knows only the distance to the nearest
+// proxy. But a peer cannot answer a begin, or use new credit or window, before it has heard of them.
+// Each such delay is an upper bound of the round-trip time, and is exact when the peer was waiting,
+// which is when windows have to grow. The estimate is their minimum. Nothing extra is sent.
+
+const (
+	// maxRTT is the longest sample that counts. A longer one is taken for a peer with nothing to send.
+	maxRTT = int64(3 * time.Second)
+	// slowSamples is how many samples in a row must show a longer path before the estimate rises.
+	slowSamples = 4
+)
+
+// rttEstimate is the minimum round-trip time of a connection, in nanoseconds.
+type rttEstimate struct {
+	minimum atomic.Int64
+	arrival int64 // of the latest batch of transfers
+	silence int64 // before that batch
+	slow    int   // samples in a row that show a longer path
+	slowMin int64 // the least of them
+}
+
+func (e *rttEstimate) arrived(now int64) {
+	if now != e.arrival {
+		e.silence, e.arrival = now-e.arrival, now
+	}
+}
+
+// add takes a sample. Queueing must not raise the estimate, so only those can that the peer has
+// spent waiting.
+func (e *rttEstimate) add(sample int64, waited bool) {
+	switch old := e.minimum.Load(); {
+	case sample > maxRTT:
+	case old == 0 || sample <= old:
+		e.minimum.Store(max(sample, 1))
+		e.slow = 0
+	case 2*sample < 3*old:
+		e.slow = 0
+	case waited:
+		if e.slow++; e.slow == 1 || sample < e.slowMin {
+			e.slowMin = sample
+		}
+		if e.slow == slowSamples {
+			e.minimum.Store(e.slowMin)
+			e.slow = 0
+		}
+	case e.slow > 0:
+		e.slowMin = min(e.slowMin, sample)
+	}
+}
+
+// RTT is the minimum round-trip time to the peer in nanoseconds; 0 while it is unknown. It may be
+// called from any goroutine.
+func (c *Conn) RTT() int64 { return c.rtt.minimum.Load() }
+
+// SampleRTT reports how many nanoseconds the peer took to answer something.
+func (c *Conn) SampleRTT(sample int64) { c.rtt.add(sample, false) }
+
+// A grantProbe times one grant of credit or window, until the first transfer that needed it.
+type grantProbe struct {
+	sent  int64  // 0 while no grant is timed
+	mark  uint32 // the limit before that grant
+	limit uint32 // the highest that the peer has been sent
+}
+
+// announce notes that a flow with this limit is being sent.
+func (p *grantProbe) announce(c *Conn, limit uint32) {
+	if int32(limit-p.limit) <= 0 {
+		return
+	}
+	if p.sent == 0 {
+		p.sent, p.mark = c.Now, p.limit
+	}
+	p.limit = limit
+}
+
+// reach notes that all transfers or deliveries before next have arrived.
+func (p *grantProbe) reach(c *Conn, next uint32) {
+	if p.sent != 0 && int32(next-p.mark) > 0 {
+		p.finish(c)
+	}
+}
+
+func (p *grantProbe) finish(c *Conn) {
+	sample := c.Now - p.sent
+	p.sent = 0
+	c.rtt.add(sample, 2*c.rtt.silence >= sample)
+}

@@ -1,0 +1,53 @@
+package transport
+
+import "time"
+
+// A Bottleneck is the limit that holds the transfers of a connection back.
+type Bottleneck uint8
+
+// The bottlenecks. If several apply, the last one counts.
+const (
+	BottleneckNone          Bottleneck = iota
+	BottleneckLinkCredit               // messages wait for the peer's credit
+	BottleneckSessionWindow            // frames wait for the peer's incoming-window
+	BottleneckNetwork                  // the socket takes no more
+	BottleneckMemoryPool               // a window of this end cannot grow
+)
+
+func (b Bottleneck) String() string {
+	return [...]string{"none", "link-credit", "session-window", "network", "memory-pool"}[b]
+}
+
+// Limited is a Link that knows what holds it back.
+type Limited interface{ Bottleneck(now int64) Bottleneck }
+
+// A FlowStatus is a snapshot of a connection's flow control.
+type FlowStatus struct {
+	RTT           time.Duration // the minimum; 0 if unknown
+	ReceiveWindow int64         // bytes; the largest of the sessions
+	Bottleneck    Bottleneck
+}
+
+// FlowStatus visits every session and link. Now is the time by clock.Now.
+func (c *Conn) FlowStatus(now int64) FlowStatus {
+	st := FlowStatus{RTT: time.Duration(c.RTT())}
+	found := func(b Bottleneck) { st.Bottleneck = max(st.Bottleneck, b) }
+	if c.Blocked.Load() {
+		found(BottleneckNetwork)
+	}
+	c.Sessions(func(s *Session) {
+		st.ReceiveWindow = max(st.ReceiveWindow, s.tuned.Size(now, int64(s.budget)))
+		if s.tuned.Starved(now) {
+			found(BottleneckMemoryPool)
+		}
+		if s.Shut() && !s.Ended() {
+			found(BottleneckSessionWindow)
+		}
+		s.Links(func(l Link) {
+			if l, ok := l.(Limited); ok {
+				found(l.Bottleneck(now))
+			}
+		})
+	})
+	return st
+}

@@ -1,0 +1,117 @@
+package buffers
+
+import "time"
+
+// A Window is a flow-control window that follows the bandwidth-delay product: it is 2.5 times
+// the bytes that its owner has passed on within one round trip. It grows as they pass, like TCP in
+// slow start, and shrinks by an eighth per round trip. Bytes that only arrive earn nothing, so a
+// slow receiver keeps the window at its minimum. The window pool pays for growth.
+//
+// The zero value is a window at its minimum. It is guarded by its owner. Times are in nanoseconds.
+type Window struct {
+	size    int64 // 0 at the minimum
+	since   int64 // when the current round trip began
+	passed  int64 // bytes since then
+	expires int64 // when the window counts as idle
+	loan    *loan // nil until the pool has paid for something
+}
+
+// WindowBounds are the limits of a Window in bytes. The owner keeps them, since most are constants.
+type WindowBounds struct {
+	// Min is the initial size, which costs nothing.
+	Min int64
+	// Max is the largest size; 0 leaves it to the pool. A window with Max = Min is fixed.
+	Max int64
+	// Prepaid is the size up to which the pool is not charged, because another window bounds the
+	// same bytes and has paid for them.
+	Prepaid int64
+}
+
+const (
+	// LocalRTT is the round-trip time below which windows do not grow.
+	LocalRTT = int64(time.Millisecond)
+	// A window is idle when nothing has passed for idleTime plus idleTrips round trips.
+	idleTime  = int64(2 * time.Second)
+	idleTrips = 4
+)
+
+// Size is the window in bytes, and at least minimum.
+func (w *Window) Size(now, minimum int64) int64 {
+	if now >= w.expires {
+		return minimum
+	}
+	return max(w.size, minimum)
+}
+
+// Pass counts n bytes that have been passed on. Rtt is the minimum time in which a grant can be
+// used and renewed, or 0 if that is unknown. An average would include the queue that the window
+// itself causes.
+func (w *Window) Pass(now, rtt, n int64, b WindowBounds) {
+	if n > 0 && (rtt >= LocalRTT || w.size != 0) {
+		w.pass(now, rtt, n, b)
+	}
+}
+
+func (w *Window) pass(now, rtt, n int64, b WindowBounds) {
+	if rtt < LocalRTT {
+		w.resize(now, 0, b)
+		return
+	}
+	size, renew := w.Size(now, 0), now-w.since >= rtt || now >= w.expires
+	if renew {
+		trips := (now - w.since) / rtt
+		if trips == 1 {
+			size = max(size-size/8, min(size, earned(w.passed)))
+		}
+		for i := int64(1); i < trips && size > max(b.Min, 8); i++ {
+			size -= size / 8
+		}
+		w.since, w.passed, w.expires = now, 0, now+idleTime+idleTrips*rtt
+	}
+	// Growth comes in steps, so that the pool's lock is rarely taken.
+	step, before := max(size, b.Min)/32+1, w.passed
+	w.passed += n
+	want := max(size, earned(w.passed))
+	if b.Max != 0 {
+		want = min(want, b.Max)
+	}
+	if renew || want > max(size, b.Min) && before/step != w.passed/step {
+		w.resize(now, want, b)
+	}
+}
+
+// earned is the window for so many bytes per round trip. A window that is reopened when a quarter
+// is used carries at least three quarters of its size, and so about doubles while it is the limit.
+func earned(passed int64) int64 { return passed * 5 / 2 }
+
+func (w *Window) resize(now, size int64, b WindowBounds) {
+	free := max(b.Min, b.Prepaid)
+	if size > free && w.loan == nil {
+		w.loan = new(loan)
+	}
+	if w.loan != nil && (size > free || w.size != 0) {
+		size = min(size, free+growth.lend(w.loan, max(size-free, 0), now, w.expires))
+	}
+	if w.size = size; size <= b.Min {
+		w.size = 0
+	}
+}
+
+// Hold says how many bytes wait in memory only because the window has grown. The pool stays
+// charged for them, even if the window shrinks or nothing passes any more.
+func (w *Window) Hold(n int64) {
+	if w.loan != nil {
+		growth.hold(w.loan, n)
+	}
+}
+
+// Starved tells whether the window would be larger if the pool had more.
+func (w *Window) Starved(now int64) bool { return w.loan != nil && w.loan.refused && now < w.expires }
+
+// Close returns everything to the pool and resets the window.
+func (w *Window) Close() {
+	if w.loan != nil {
+		growth.repay(w.loan)
+	}
+	*w = Window{}
+}

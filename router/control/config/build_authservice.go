@@ -7,19 +7,8 @@ import (
 )
 
 func (b *builder) addAuthService(e *entity) {
-	s := AuthService{
-		Pos:            e.pos,
-		Name:           e.text("name"),
-		Host:           strings.Trim(e.text("host"), "[]"),
-		Port:           e.text("port"),
-		Realm:          e.text("realm"),
-		SSLProfile:     e.text("sslProfile"),
-		VerifyHostname: e.yes("verifyHostname"),
-		UseGroups:      e.yes("useGroups"),
-	}
-	if s.Name == "" && e.given["name"] == nil {
-		b.mistake(e.pos, "authServicePlugin needs the attribute name")
-	}
+	s := decode(e, AuthService{Pos: e.pos})
+	s.Host = strings.Trim(s.Host, "[]")
 	old := e.text("authService")
 	switch {
 	case s.Host != "" && old != "":
@@ -41,7 +30,6 @@ func (b *builder) addAuthService(e *entity) {
 		b.checkHost(e)
 		b.checkPort(e)
 	}
-	b.checkProfile(e)
 	if s.SSLProfile == "" && s.Host != "" && !loopback(s.Host) {
 		b.warn(e.pos, "the passwords of users go to %s without encryption; set sslProfile in the authServicePlugin", s.Address())
 	}
@@ -53,22 +41,10 @@ func (b *builder) checkPlugin(e *entity) {
 	if e.text("saslPlugin") == "" {
 		return
 	}
-	b.plugins = append(b.plugins, e)
 	if e.text("saslUsersFile") != "" {
 		b.mistake(e.posOf("saslUsersFile"), "both saslPlugin and saslUsersFile are given; use one of them")
 	}
 	if !e.yes("authenticatePeer") && !e.yes("allowInsecure") && loopback(e.text("host")) {
 		b.warn(e.posOf("saslPlugin"), "clients can skip the login that saslPlugin checks; set authenticatePeer: yes in the listener")
-	}
-}
-
-// checkPlugins reports listeners whose saslPlugin is not there.
-func (b *builder) checkPlugins() {
-	var names []string
-	for _, s := range b.config.AuthServices {
-		names = append(names, s.Name)
-	}
-	for _, e := range b.plugins {
-		b.checkReference(e, "saslPlugin", "authServicePlugin", names)
 	}
 }

@@ -2,7 +2,6 @@ package config
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"sluice/router/address"
@@ -13,7 +12,7 @@ type AutoLink struct {
 	Pos             Position
 	Name            string // as given; empty if not
 	Address         string // in this network
-	In              bool   // the container sends
+	In              bool   `attr:"direction"` // the container sends
 	Phase           int
 	ContainerID     string // one of both says which containers are meant
 	Connection      string // name of a listener or connector
@@ -52,22 +51,12 @@ func (a *AutoLink) Serves(self address.Identity) address.Address {
 }
 
 func (b *builder) addAutoLink(e *entity) {
-	a := AutoLink{
-		Pos:             e.pos,
-		Name:            e.text("name"),
-		Address:         e.text("address"),
-		In:              e.text("direction") == "in",
-		ContainerID:     e.text("containerId"),
-		Connection:      e.text("connection"),
-		ExternalAddress: e.text("externalAddress"),
-		Fallback:        e.yes("fallback"),
-	}
-	phase := int64(0)
-	if a.In && !a.Fallback {
-		phase = 1
-	}
-	a.Phase = int(e.num("phase", phase))
+	a := decode(e, AutoLink{Pos: e.pos})
+	a.In = e.text("direction") == "in"
 	if e.get("phase") == nil && !a.Fallback {
+		if a.In {
+			a.Phase = 1
+		}
 		b.unphased = append(b.unphased, len(b.config.AutoLinks))
 	}
 	b.checkMobile(e, "address")
@@ -103,6 +92,15 @@ func (b *builder) checkPhases() {
 	for i := range b.config.Addresses {
 		tree.Insert(b.config.Addresses[i].Match, &b.config.Addresses[i])
 	}
+	type flow struct {
+		address string
+		in      bool
+		phase   int
+	}
+	flows := make(map[flow]bool, len(b.config.AutoLinks))
+	for _, l := range b.config.AutoLinks {
+		flows[flow{l.Address, l.In, l.Phase}] = true
+	}
 	for _, i := range b.unphased {
 		l := &b.config.AutoLinks[i]
 		clients := 0 // the phase in which they are
@@ -111,9 +109,7 @@ func (b *builder) checkPhases() {
 				clients = a.EgressPhase
 			}
 		}
-		if clients == l.Phase || slices.ContainsFunc(b.config.AutoLinks, func(o AutoLink) bool {
-			return o.Address == l.Address && o.In != l.In && o.Phase == l.Phase
-		}) {
+		if clients == l.Phase || flows[flow{l.Address, !l.In, l.Phase}] {
 			continue
 		}
 		if l.In {

@@ -25,31 +25,24 @@ const (
 	MostLinkCapacity    = 2000
 )
 
-// limits reads what listeners and connectors have in common.
-func (b *builder) limits(e *entity) Limits {
-	l := Limits{
-		MaxFrameSize:     uint32(max(e.num("maxFrameSize", 0), minFrameSize)),
-		MaxSessions:      int(e.num("maxSessions", 0)),
-		MaxSessionFrames: uint32(e.num("maxSessionFrames", 0)),
-		MaxLinks:         uint32(e.num("maxLinks", 0)),
-		LinkCapacity:     int(e.num("linkCapacity", 0)),
-		SessionBytes:     e.num("sessionBytes", 0),
-		LinkBytes:        e.num("linkBytes", 0),
-		OutgoingHigh:     e.num("outgoingHighBytes", 0),
-		OutgoingLow:      e.num("outgoingLowBytes", 0),
-		UnboundBytes:     e.num("unboundBytes", 0),
-		MaxMessageSize:   uint64(e.num("maxMessageSize", 0)),
-		IdleTimeout:      seconds(e, "idleTimeoutSeconds"),
-		StripAnnotations: oneOf[Strip](e, "stripAnnotations"),
-		Trace:            e.yes("trace"),
+// checkEndpoint checks and completes what listeners and connectors have in common.
+func (b *builder) checkEndpoint(e *entity, l *Limits, role Role) {
+	if role.BetweenRouters() {
+		b.joins = append(b.joins, join{e.posOf("role"), role, e.schema.Name})
+		// Between routers the properties are part of their protocol.
+		if g := e.get("openProperties"); g != nil {
+			b.mistake(g.value.pos, "openProperties are not allowed with role: %s", role)
+		}
 	}
+	b.checkPort(e)
+	l.MaxFrameSize = max(l.MaxFrameSize, minFrameSize)
 	var unknown []string
 	if l.LogMessages, unknown = parseComponents(e.text("messageLoggingComponents")); unknown != nil {
 		b.unknown(e.posOf("messageLoggingComponents"), "none, all, or some of "+strings.Join(ComponentNames, ", "),
 			schema.Nearest(unknown[0], ComponentNames), "messageLoggingComponents cannot have %s", quoted(unknown[0]))
 	}
 	// Routers need a link for each address, and each link of a link route has a session.
-	if role := Role(e.text("role")); role.BetweenRouters() || role == RoleRouteContainer {
+	if role.BetweenRouters() || role == RoleRouteContainer {
 		if e.get("maxSessions") == nil {
 			l.MaxSessions = maxSessions
 		}
@@ -72,12 +65,11 @@ func (b *builder) limits(e *entity) Limits {
 		b.warn(g.value.pos, "maxFrameSize %d is too low, so the router uses %d, the minimum of AMQP", g.num, minFrameSize)
 	}
 	b.checkMarks(e, "outgoingLowBytes", "outgoingHighBytes")
-	return l
 }
 
 // checkMarks reports a low mark that is not below its high mark.
 func (b *builder) checkMarks(e *entity, low, high string) {
-	if e.num(low, 0) < e.num(high, 0) {
+	if e.num(low) < e.num(high) {
 		return
 	}
 	// Blame the one that was given.
@@ -85,42 +77,15 @@ func (b *builder) checkMarks(e *entity, low, high string) {
 	if e.given[low] == nil {
 		name = high
 	}
-	b.mistake(e.posOf(name), "%s (%s) must be less than %s (%s)", low, schema.FormatBytes(e.num(low, 0)), high, schema.FormatBytes(e.num(high, 0)))
+	b.mistake(e.posOf(name), "%s (%s) must be less than %s (%s)", low, schema.FormatBytes(e.num(low)), high, schema.FormatBytes(e.num(high)))
 }
 
 func (b *builder) addListener(e *entity) {
-	l := Listener{
-		Limits:            b.limits(e),
-		Pos:               e.pos,
-		Name:              e.text("name"),
-		Host:              strings.Trim(e.text("host"), "[]"),
-		Port:              e.text("port"),
-		Family:            e.text("socketAddressFamily"),
-		Role:              b.role(e),
-		Cost:              int(e.num("cost", 1)),
-		SSLProfile:        e.text("sslProfile"),
-		SASLMechanisms:    b.mechanisms(e),
-		SASLUsersFile:     e.text("saslUsersFile"),
-		SASLPlugin:        e.text("saslPlugin"),
-		OAuthProvider:     e.text("oauthProvider"),
-		AuthenticatePeer:  e.yes("authenticatePeer"),
-		RequireEncrypted:  e.yes("requireEncryption"),
-		RequireSSL:        e.yes("requireSsl"),
-		HandshakeTimeout:  seconds(e, "initialHandshakeTimeoutSeconds"),
-		FailoverURLs:      b.failoverURLs(e),
-		OpenProperties:    b.properties(e),
-		PolicyVhost:       e.text("policyVhost"),
-		MultiTenant:       e.yes("multiTenant"),
-		ProxyProtocolFrom: splitList(e.text("proxyProtocolFrom")),
-		AllowInsecure:     e.yes("allowInsecure"),
-		HTTP:              e.yes("http") || e.text("httpRootDir") != "",
-		HTTPRootDir:       e.text("httpRootDir"),
-		Healthz:           e.yes("healthz"),
-		Metrics:           e.yes("metrics"),
-		WebSockets:        e.yes("websockets"),
-		WebSocketOrigins:  words(e.text("websocketOrigins")),
-	}
-	l.InitialCredit = int(e.num("initialCredit", 0))
+	l := decode(e, Listener{Pos: e.pos})
+	b.checkEndpoint(e, &l.Limits, l.Role)
+	l.Host, l.SASLMechanisms = strings.Trim(l.Host, "[]"), b.mechanisms(e)
+	l.HTTP = l.HTTP || l.HTTPRootDir != ""
+	b.checkFailoverURLs(l.FailoverURLs, e.posOf("failoverUrls"))
 	if l.SASLUsersFile == "" && l.SASLPlugin == "" && (b.cyrusMeant || l.AuthenticatePeer) {
 		l.Cyrus = b.cyrus
 	}
@@ -128,8 +93,6 @@ func (b *builder) addListener(e *entity) {
 	if family := otherFamily(l.Host, l.Family); family != "" {
 		b.mistake(e.posOf("socketAddressFamily"), "socketAddressFamily is %s, but host is an %s address; remove socketAddressFamily", l.Family, family)
 	}
-	b.checkPort(e)
-	b.checkProfile(e)
 	b.checkPlugin(e)
 	b.checkUsersFile(e, &l)
 	b.checkProvider(e, &l)
@@ -143,33 +106,16 @@ func (b *builder) addListener(e *entity) {
 }
 
 func (b *builder) addConnector(e *entity) {
-	c := Connector{
-		Limits:         b.limits(e),
-		Pos:            e.pos,
-		Name:           e.text("name"),
-		Host:           strings.Trim(e.text("host"), "[]"),
-		Port:           e.text("port"),
-		Family:         e.text("protocolFamily"),
-		Role:           b.role(e),
-		Cost:           int(e.num("cost", 1)),
-		SSLProfile:     e.text("sslProfile"),
-		VerifyHostname: e.yes("verifyHostname"),
-		SASLMechanisms: b.mechanisms(e),
-		SASLUsername:   e.text("saslUsername"),
-		SASLPassword:   b.password(e, "saslPassword", auth.PasswordForms{}),
-		SASLTokenFile:  e.text("saslTokenFile"),
-		OpenProperties: b.properties(e),
-		PolicyVhost:    e.text("policyVhost"),
-		AllowInsecure:  e.yes("allowInsecure"),
-	}
+	c := decode(e, Connector{Pos: e.pos})
+	b.checkEndpoint(e, &c.Limits, c.Role)
+	c.Host, c.SASLMechanisms = strings.Trim(c.Host, "[]"), b.mechanisms(e)
+	c.SASLPassword = b.password(e, "saslPassword", auth.PasswordForms{})
 	b.checkHost(e)
 	if family := otherFamily(c.Host, c.Family); family != "" {
 		b.warn(e.posOf("protocolFamily"), "the connector cannot connect, because protocolFamily is %s, but host is an %s address; remove protocolFamily", c.Family, family)
 	}
-	b.checkPort(e)
-	b.checkProfile(e)
 	b.checkConnectorSecurity(e, &c)
-	if c.ConnectionPerClient = e.yes("connectionPerClient"); c.ConnectionPerClient && c.Role != RoleRouteContainer {
+	if c.ConnectionPerClient && c.Role != RoleRouteContainer {
 		b.mistake(e.posOf("connectionPerClient"), "connectionPerClient needs role: route-container, but the connector has role: %s", c.Role)
 	}
 	if c.SASLUsername != "" && c.SSLProfile == "" && !c.AllowInsecure && !loopback(c.Host) && (c.SASLMechanisms == nil || slices.Contains(c.SASLMechanisms, "PLAIN")) {
@@ -179,15 +125,6 @@ func (b *builder) addConnector(e *entity) {
 		b.warn(e.posOf("saslTokenFile"), "the token and all messages go to %s without encryption; set sslProfile in the connector, or allowInsecure: yes if this is intended", c.Address())
 	}
 	b.config.Connectors = append(b.config.Connectors, c)
-}
-
-// role reads a role; checkRoles compares it with the mode.
-func (b *builder) role(e *entity) Role {
-	role := oneOf[Role](e, "role")
-	if role.BetweenRouters() {
-		b.joins = append(b.joins, join{e.posOf("role"), role, e.schema.Name})
-	}
-	return role
 }
 
 // A join is a role that joins routers, of a listener or connector.
@@ -258,32 +195,9 @@ func (b *builder) checkIdle() {
 	}
 }
 
-// properties reads openProperties; nil if there are none, which is not the same
-// as empty ones to those who read them back.
-func (b *builder) properties(e *entity) map[string]any {
-	g := e.get("openProperties")
-	if g == nil || g.value.kind != mapValue {
-		return nil
-	}
-	// Between routers the properties are part of their protocol.
-	if role := Role(e.text("role")); role.BetweenRouters() {
-		b.mistake(g.value.pos, "openProperties are not allowed with role: %s", role)
-	}
-	return g.value.plain().(map[string]any)
-}
-
-// failoverURLs reads a comma list of [scheme://]host[:port].
-func (b *builder) failoverURLs(e *entity) []string {
-	g := e.get("failoverUrls")
-	if g == nil {
-		return nil
-	}
-	var urls []string
-	for _, item := range strings.Split(g.text, ",") {
-		item = strings.TrimSpace(item)
-		if item == "" {
-			continue
-		}
+// checkFailoverURLs reports items that are not [scheme://]host[:port].
+func (b *builder) checkFailoverURLs(urls []string, pos Position) {
+	for _, item := range urls {
 		host := item
 		if _, rest, ok := strings.Cut(item, "://"); ok {
 			host = rest
@@ -291,17 +205,14 @@ func (b *builder) failoverURLs(e *entity) []string {
 		if h, port, err := net.SplitHostPort(host); err == nil {
 			host = h
 			if !validPort(port) {
-				b.mistake(g.value.pos, "the port in %s of failoverUrls must be a number from 1 to 65535 or a name such as amqp", quoted(item))
+				b.mistake(pos, "the port in %s of failoverUrls must be a number from 1 to 65535 or a name such as amqp", quoted(item))
 				continue
 			}
 		}
 		if host == "" || badIP(host) {
-			b.mistake(g.value.pos, "the host in %s of failoverUrls must be a host name or IP address", quoted(item))
-			continue
+			b.mistake(pos, "the host in %s of failoverUrls must be a host name or IP address", quoted(item))
 		}
-		urls = append(urls, item)
 	}
-	return urls
 }
 
 // checkHost reports what can be no host name or IP address, and whether it is one.

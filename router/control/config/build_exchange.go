@@ -12,7 +12,7 @@ type Exchange struct {
 	Name           string // never empty
 	Address        string
 	Phase          int
-	Alternate      string // gets what no binding takes; empty for nobody
+	Alternate      string `attr:"alternateAddress"` // gets what no binding takes; empty for nobody
 	AlternatePhase int
 	MatchMethod    string // amqp or mqtt
 }
@@ -29,9 +29,9 @@ func (x *Exchange) Method() topic.Method {
 type Binding struct {
 	Pos          Position
 	Name         string // as given; empty if not
-	Exchange     string
-	Key          string
-	NextHop      string
+	Exchange     string `attr:"exchangeName"`
+	Key          string `attr:"bindingKey"`
+	NextHop      string `attr:"nextHopAddress"`
 	NextHopPhase int
 }
 
@@ -41,40 +41,20 @@ func (b *Binding) ident() string {
 }
 
 func (b *builder) addExchange(e *entity) {
-	x := Exchange{
-		Pos:            e.pos,
-		Name:           e.text("name"),
-		Address:        e.text("address"),
-		Phase:          int(e.num("phase", 0)),
-		Alternate:      e.text("alternateAddress"),
-		AlternatePhase: int(e.num("alternatePhase", 0)),
-		MatchMethod:    e.text("matchMethod"),
-	}
+	x := decode(e, Exchange{Pos: e.pos})
 	b.checkMobile(e, "address")
 	b.checkMobile(e, "alternateAddress")
 	if x.Name == "" {
 		b.mistake(e.pos, "exchange needs the attribute name")
 	}
-	for _, other := range b.config.Exchanges {
-		if other.Address == x.Address {
-			b.mistake(e.posOf("address"), "the exchange %s already has the address %s; use another address", refer(e.pos, other.Pos), quoted(x.Address))
-		}
+	if first, twice := b.claim("exchange.address", x.Address, e.pos); twice {
+		b.mistake(e.posOf("address"), "the exchange %s already has the address %s; use another address", refer(e.pos, first), quoted(x.Address))
 	}
 	b.config.Exchanges = append(b.config.Exchanges, x)
 }
 
 func (b *builder) addBinding(e *entity) {
-	n := Binding{
-		Pos:          e.pos,
-		Name:         e.text("name"),
-		Exchange:     e.text("exchangeName"),
-		Key:          "#", // all messages
-		NextHop:      e.text("nextHopAddress"),
-		NextHopPhase: int(e.num("nextHopPhase", 0)),
-	}
-	if g := e.get("bindingKey"); g != nil {
-		n.Key = g.text
-	}
+	n := decode(e, Binding{Pos: e.pos, Key: "#"}) // all messages
 	b.checkMobile(e, "nextHopAddress")
 	b.config.Bindings = append(b.config.Bindings, n)
 	b.boundAt = append(b.boundAt, e)
@@ -83,19 +63,14 @@ func (b *builder) addBinding(e *entity) {
 // checkBindings checks bindings against their exchanges, which may stand behind them.
 func (b *builder) checkBindings() {
 	exchanges := make(map[string]*Exchange)
-	var names []string
 	for i := range b.config.Exchanges {
 		exchanges[b.config.Exchanges[i].Name] = &b.config.Exchanges[i]
-		names = append(names, b.config.Exchanges[i].Name)
 	}
 	same := make(map[Binding]Position)
 	for i, e := range b.boundAt {
 		n := &b.config.Bindings[i]
 		x := exchanges[n.Exchange]
 		if x == nil {
-			if n.Exchange != "" {
-				b.checkReference(e, "exchangeName", "exchange", names)
-			}
 			continue
 		}
 		if err := x.Method().Check(n.Key); err != nil {

@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"sluice/router/address"
@@ -11,12 +10,12 @@ import (
 // LinkRoute is a linkRoute entity.
 type LinkRoute struct {
 	Pos               Position
-	Name              string // as given; empty if not
-	Prefix, Pattern   string // one of them is empty
-	Match             address.Pattern
-	Direction         string // in or out
-	ContainerID       string // of the containers that it leads to; may be empty
-	Connection        string // name of the listener or connector that they are connected by; may be empty
+	Name              string          // as given; empty if not
+	Prefix, Pattern   string          // one of them is empty
+	Match             address.Pattern `attr:"-"`
+	Direction         string          // in or out
+	ContainerID       string          // of the containers that it leads to; may be empty
+	Connection        string          // name of the listener or connector that they are connected by; may be empty
 	AddExternalPrefix string
 	DelExternalPrefix string
 }
@@ -27,14 +26,6 @@ func (l *LinkRoute) Text() string {
 		return l.Pattern
 	}
 	return strings.TrimRight(l.Prefix, "./") + "/" + address.AnyTokens
-}
-
-// spelling returns what the file says a link route matches.
-func (l *LinkRoute) spelling() string {
-	if l.Pattern != "" {
-		return "pattern " + quoted(l.Pattern)
-	}
-	return "prefix " + quoted(l.Prefix)
 }
 
 // Key identifies a link route in changes: its name, or else what it says.
@@ -50,11 +41,7 @@ func (l *LinkRoute) Key() string {
 }
 
 func (b *builder) addLinkRoute(e *entity) {
-	l := LinkRoute{
-		Pos: e.pos, Name: e.text("name"), Prefix: e.text("prefix"), Pattern: e.text("pattern"), Direction: e.text("direction"),
-		ContainerID: e.text("containerId"), Connection: e.text("connection"),
-		AddExternalPrefix: e.text("addExternalPrefix"), DelExternalPrefix: e.text("delExternalPrefix"),
-	}
+	l := decode(e, LinkRoute{Pos: e.pos})
 	match, ok := b.matchOf(e, "linkRoute")
 	if !ok {
 		return
@@ -68,26 +55,17 @@ func (b *builder) addLinkRoute(e *entity) {
 }
 
 // checkSharedTokens warns of routes that put the tokens of several clients on one connection.
-func (b *builder) checkSharedTokens() {
-	var routes address.Tree[string]
-	for i := range b.config.LinkRoutes {
-		if l := &b.config.LinkRoutes[i]; l.Direction == "in" {
-			routes.Insert(l.Match, l.Match.String())
-		}
-	}
+// Routes are those with direction in; shared names the endpoints whose connections clients share.
+func (b *builder) checkSharedTokens(routes *address.Tree[*LinkRoute], shared map[string]bool) {
 	best, _ := routes.Match(address.CBS)
 	for i := range b.config.LinkRoutes {
 		l := &b.config.LinkRoutes[i]
-		tokens := strings.Contains(l.Text(), address.CBS) || l.Match.String() == best && l.AddExternalPrefix == ""
+		tokens := strings.Contains(l.Text(), address.CBS) || best != nil && l.Match == best.Match && l.AddExternalPrefix == ""
 		if l.Direction != "in" || l.Connection+l.ContainerID == "" || !tokens {
 			continue
 		}
 		// A container-id can turn up on any connection.
-		leadsTo := func(name string, role Role) bool {
-			return role == RoleRouteContainer && (l.Connection == "" || l.Connection == name)
-		}
-		if slices.ContainsFunc(b.config.Connectors, func(c Connector) bool { return leadsTo(c.Name, c.Role) && !c.ConnectionPerClient }) ||
-			slices.ContainsFunc(b.config.Listeners, func(c Listener) bool { return leadsTo(c.Name, c.Role) }) {
+		if shared[l.Connection] || l.Connection == "" && len(shared) > 0 {
 			b.warn(l.Pos, "all clients share the rights of every token sent to $cbs, because they share a connection to the broker; use a connector with connectionPerClient: yes")
 		}
 	}

@@ -13,16 +13,10 @@ import (
 )
 
 func (b *builder) addLog(e *entity) {
-	l := Log{Pos: e.pos}
+	l := decode(e, Log{Pos: e.pos})
 	if g := e.get("enable"); g != nil {
 		l.Enable = b.levels(g.text, g.value.pos)
 	}
-	for name, to := range map[string]**bool{"includeTimestamp": &l.Timestamp, "includeSource": &l.Source} {
-		if g := e.get(name); g != nil {
-			*to = &g.yes
-		}
-	}
-	l.Output = e.text("outputFile")
 	switch l.Output {
 	case "", "stderr", "stdout":
 	case logging.Syslog:
@@ -55,11 +49,9 @@ func (b *builder) addLog(e *entity) {
 	if l.Module, ok = logging.ModuleNamed(g.text); !ok {
 		panic("BUG: the schema has a module that logging lacks: " + g.text)
 	}
-	for _, other := range b.config.Logs {
-		if other.Module == l.Module {
-			b.mistake(g.value.pos, "there is already a log section for module %s %s; use only one", g.text, refer(e.pos, other.Pos))
-			return
-		}
+	if first, twice := b.claim("log.module", g.text, e.pos); twice {
+		b.mistake(g.value.pos, "there is already a log section for module %s %s; use only one", g.text, refer(e.pos, first))
+		return
 	}
 	b.config.Logs = append(b.config.Logs, l)
 }

@@ -16,20 +16,8 @@ type OAuthProvider struct {
 }
 
 func (b *builder) addProvider(e *entity) {
-	p := OAuthProvider{
-		Pos: e.pos,
-		Spec: oauth.Spec{
-			Name:        e.text("name"),
-			Issuer:      e.text("issuer"),
-			Audiences:   splitList(e.text("audiences")),
-			JWKSURL:     e.text("jwksUrl"),
-			UserClaim:   e.text("userClaim"),
-			GroupsClaim: e.text("groupsClaim"),
-			ClockSkew:   seconds(e, "clockSkewSeconds"),
-			Algorithms:  b.algorithms(e),
-			SSLProfile:  e.text("sslProfile"),
-		},
-	}
+	p := decode(e, OAuthProvider{Pos: e.pos})
+	p.Algorithms = b.algorithms(e)
 	if e.get("audiences") != nil && p.Audiences == nil {
 		b.mistake(e.posOf("audiences"), "audiences is empty; set it to the value that the claim \"aud\" has in tokens for this router")
 	}
@@ -43,7 +31,6 @@ func (b *builder) addProvider(e *entity) {
 	if e.get("sslProfile") != nil && !https && !b.flawed(e) {
 		b.warn(e.posOf("sslProfile"), "sslProfile has no effect, because the URL of the provider's keys does not begin with https:")
 	}
-	b.checkProfile(e)
 	b.config.Providers = append(b.config.Providers, p)
 }
 
@@ -88,7 +75,6 @@ func (b *builder) checkProvider(e *entity, l *Listener) {
 	if l.OAuthProvider == "" {
 		return
 	}
-	b.tokens = append(b.tokens, e)
 	pos := e.posOf("oauthProvider")
 	switch {
 	case l.SASLPlugin != "":
@@ -99,19 +85,5 @@ func (b *builder) checkProvider(e *entity, l *Listener) {
 		b.warn(pos, "oauthProvider has no effect, because this HTTP listener does not accept AMQP clients; set websockets: yes, or remove oauthProvider")
 	case !slices.ContainsFunc(saslSupported, l.AllowsTokens):
 		b.warn(pos, "oauthProvider has no effect, because saslMechanisms has none of OAUTHBEARER, XOAUTH2 and PLAIN")
-	}
-}
-
-// checkProviders reports references to providers that are not there.
-func (b *builder) checkProviders() {
-	if b.part {
-		return
-	}
-	var names []string
-	for _, p := range b.config.Providers {
-		names = append(names, p.Name)
-	}
-	for _, e := range b.tokens {
-		b.checkReference(e, "oauthProvider", "oauthProvider", names)
 	}
 }

@@ -16,9 +16,9 @@ import (
 // Policy is the policy entity. There is one, whether files have it or not.
 type Policy struct {
 	Pos            Position
-	Enabled        bool // enableVhostPolicy: vhosts say who may do what
-	HostPatterns   bool // enableVhostNamePatterns: hostnames of vhosts are patterns
-	Dir            string
+	Enabled        bool   `attr:"enableVhostPolicy"`       // vhosts say who may do what
+	HostPatterns   bool   `attr:"enableVhostNamePatterns"` // hostnames of vhosts are patterns
+	Dir            string `attr:"policyDir"`
 	DefaultVhost   string // holds where no other vhost does; empty for none
 	MaxConnections int    // of all peers
 	MaxMessageSize uint64 // 0: none
@@ -34,20 +34,22 @@ type Vhost struct {
 	Hostname         string
 	Aliases          []string
 	MaxConnections   int
-	PerUser, PerHost int    // connections
-	MaxMessageSize   uint64 // 0: that of the policy
-	AllowUnknownUser bool   // group $default is for users that no group names
-	Groups           []Group
-	Written          map[string]any // groups, as they are written
+	PerUser          int            `attr:"maxConnectionsPerUser"`
+	PerHost          int            `attr:"maxConnectionsPerHost"`
+	MaxMessageSize   uint64         `attr:",omitzero"` // 0: that of the policy
+	AllowUnknownUser bool           // group $default is for users that no group names
+	Groups           []Group        `attr:"-"`
+	Written          map[string]any `attr:"groups"` // groups, as they are written
 }
 
 // Group is a group of users of a vhost.
 type Group struct {
-	Pos              Position
-	Name             string
-	Users            []string // * is everybody
-	RemoteHosts      []string // addresses, names, ranges low-high, and * for all
-	PerUser, PerHost int      // connections; -1: those of the vhost
+	Pos         Position
+	Name        string   `attr:"-"`
+	Users       []string // * is everybody
+	RemoteHosts []string // addresses, names, ranges low-high, and * for all
+	PerUser     int      `attr:"maxConnectionsPerUser"` // -1: those of the vhost
+	PerHost     int      `attr:"maxConnectionsPerHost"` // -1: those of the vhost
 
 	MaxFrameSize     uint32 // these three are those of the listener where they are 0
 	MaxSessionWindow int64  // bytes
@@ -79,15 +81,7 @@ const (
 
 func (b *builder) addPolicy(e *entity) {
 	b.policy = e
-	b.config.Policy = Policy{
-		Pos:            e.pos,
-		Enabled:        e.yes("enableVhostPolicy"),
-		HostPatterns:   e.yes("enableVhostNamePatterns"),
-		Dir:            e.text("policyDir"),
-		DefaultVhost:   e.text("defaultVhost"),
-		MaxConnections: int(e.num("maxConnections", 0)),
-		MaxMessageSize: uint64(e.num("maxMessageSize", 0)),
-	}
+	b.config.Policy = decode(e, Policy{Pos: e.pos})
 }
 
 // readPolicyDir adds the vhosts of policyDir.
@@ -122,29 +116,18 @@ func (b *builder) readPolicyDir() {
 }
 
 func (b *builder) addVhost(e *entity) {
-	v := Vhost{
-		Pos:              e.pos,
-		Name:             e.text("name"),
-		Hostname:         e.text("hostname"),
-		Aliases:          splitList(e.text("aliases")),
-		MaxConnections:   int(e.num("maxConnections", 0)),
-		PerUser:          int(e.num("maxConnectionsPerUser", 0)),
-		PerHost:          int(e.num("maxConnectionsPerHost", 0)),
-		MaxMessageSize:   uint64(e.num("maxMessageSize", 0)),
-		AllowUnknownUser: e.yes("allowUnknownUser"),
-	}
+	v := decode(e, Vhost{Pos: e.pos})
 	if g := e.get("groups"); g != nil {
 		v.Groups = b.groups(g)
-		v.Written, _ = g.value.plain().(map[string]any)
 	}
-	for i := range b.config.Vhosts {
-		other := &b.config.Vhosts[i]
-		for _, name := range v.names() {
-			if slices.Contains(other.names(), name) {
-				b.mistake(e.posOf("hostname"), "the vhost %s already has the name %s; use another name", refer(e.pos, other.Pos), quoted(name))
-				return
-			}
+	for _, name := range v.names() {
+		if i, taken := b.vhostAt[name]; taken {
+			b.mistake(e.posOf("hostname"), "the vhost %s already has the name %s; use another name", refer(e.pos, b.config.Vhosts[i].Pos), quoted(name))
+			return
 		}
+	}
+	for _, name := range v.names() {
+		b.vhostAt[name] = len(b.config.Vhosts)
 	}
 	b.config.Vhosts = append(b.config.Vhosts, v)
 	b.vhosts = append(b.vhosts, e)
@@ -184,38 +167,13 @@ func (b *builder) groups(all *given) (list []Group) {
 
 func (b *builder) group(a attr) Group {
 	e := &entity{schema: schema.ByName("vhostUserGroupSettings"), pos: a.pos, given: map[string]*given{}}
-	checkAttributes(e, groupSettings(), b.ownAttributes(a), b.reporter)
+	checkAttributes(e, e.schema, b.ownAttributes(a), b.reporter)
 	b.groupsOf = append(b.groupsOf, e)
-	sources, bySourcePattern := b.namesOf(e, "sources", "sourcePattern")
-	targets, byTargetPattern := b.namesOf(e, "targets", "targetPattern")
-	g := Group{
-		Pos:         a.pos,
-		Name:        a.name,
-		Users:       e.list("users"),
-		RemoteHosts: e.list("remoteHosts"),
-		PerUser:     int(e.num("maxConnectionsPerUser", -1)),
-		PerHost:     int(e.num("maxConnectionsPerHost", -1)),
-
-		MaxFrameSize:     uint32(e.num("maxFrameSize", 0)),
-		MaxSessionWindow: e.num("maxSessionWindow", 0),
-		MaxSessions:      int(e.num("maxSessions", 0)),
-		MaxMessageSize:   uint64(e.num("maxMessageSize", 0)),
-		MaxSenders:       int(e.num("maxSenders", 0)),
-		MaxReceivers:     int(e.num("maxReceivers", 0)),
-
-		AllowDynamicSource:     e.yes("allowDynamicSource"),
-		AllowAnonymousSender:   e.yes("allowAnonymousSender"),
-		AllowUserIDProxy:       e.yes("allowUserIdProxy"),
-		AllowWaypointLinks:     e.yes("allowWaypointLinks"),
-		AllowFallbackLinks:     e.yes("allowFallbackLinks"),
-		AllowDynamicLinkRoutes: e.yes("allowDynamicLinkRoutes"),
-		AllowAdminStatusUpdate: e.yes("allowAdminStatusUpdate"),
-		ReadOnlyManagement:     !e.yes("allowManagementChanges"),
-		ManagementForAll:       e.get("allowManagementChanges") != nil && e.yes("allowManagementChanges"),
-
-		Sources: sources, SourcePatterns: bySourcePattern,
-		Targets: targets, TargetPatterns: byTargetPattern,
-	}
+	g := decode(e, Group{Pos: a.pos, Name: a.name, PerUser: -1, PerHost: -1})
+	g.Sources, g.SourcePatterns = b.namesOf(e, "sources", "sourcePattern")
+	g.Targets, g.TargetPatterns = b.namesOf(e, "targets", "targetPattern")
+	g.ReadOnlyManagement = !e.yes("allowManagementChanges")
+	g.ManagementForAll = e.get("allowManagementChanges") != nil && !g.ReadOnlyManagement
 	for _, user := range g.Users {
 		if user != AnyUser && strings.Contains(user, "*") {
 			b.warn(e.posOf("users"), "%s is the name of one user, not a pattern; use * alone for all users", quoted(user))
@@ -256,20 +214,6 @@ func (b *builder) ownAttributes(group attr) []attr {
 	})
 }
 
-// groupSettings is the schema of a group. Users is required by that of Qpid Dispatch, but in
-// fact not of the group that holds for everybody else. A group may leave out remoteHosts,
-// which then matches nobody.
-func groupSettings() *schema.Entity {
-	relaxed := *schema.ByName("vhostUserGroupSettings")
-	relaxed.Attributes = slices.Clone(relaxed.Attributes)
-	for i, a := range relaxed.Attributes {
-		optional := *a
-		optional.Required = false
-		relaxed.Attributes[i] = &optional
-	}
-	return &relaxed
-}
-
 // takesList tells whether the value of an attribute may be a list.
 func takesList(a *schema.Attribute) bool {
 	if a.Entity == "vhostUserGroupSettings" {
@@ -293,9 +237,6 @@ func (b *builder) checkPolicy() {
 	if !p.Enabled {
 		return
 	}
-	known := func(name string) bool {
-		return slices.ContainsFunc(b.config.Vhosts, func(v Vhost) bool { return slices.Contains(v.names(), Hostname(name)) })
-	}
 	b.checkRules()
 	b.checkMembers()
 	if len(b.config.Vhosts) == 0 {
@@ -303,17 +244,11 @@ func (b *builder) checkPolicy() {
 	}
 	for i := range b.config.Connectors {
 		c := &b.config.Connectors[i]
-		if c.PolicyVhost != "" && !known(c.PolicyVhost) {
+		if _, known := b.vhostAt[Hostname(c.PolicyVhost)]; c.PolicyVhost != "" && !known {
 			b.warn(c.Pos, "there is no vhost %s, so this connector carries no messages; correct the attribute policyVhost", quoted(c.PolicyVhost))
 		}
 	}
-	for i := range b.config.Listeners {
-		for j := range b.config.Listeners {
-			if l, other := &b.config.Listeners[i], &b.config.Listeners[j]; i != j && b.checkWayRound(l, other) {
-				break
-			}
-		}
-	}
+	b.checkWayRound()
 }
 
 // checkRules reports what a rule cannot be made of. Without enableVhostPolicy nobody needs the rules.
@@ -367,22 +302,30 @@ func (b *builder) checkHosts(e *entity, attribute string) {
 	}
 }
 
-// checkWayRound warns if those whom vhosts restrict at another listener get more rights with the help of l.
-func (b *builder) checkWayRound(l, other *Listener) (warned bool) {
-	if other.Role == RoleInterRouter {
-		return false
+// checkWayRound warns if clients that vhosts restrict at one listener get more rights with the help of another.
+func (b *builder) checkWayRound() {
+	// The first listener for clients with each users file, and the first that lets them choose a vhost.
+	byUsers, anyVhost := map[string]*Listener{}, (*Listener)(nil)
+	for i := range slices.Backward(b.config.Listeners) {
+		if l := &b.config.Listeners[i]; l.Role != RoleInterRouter {
+			if byUsers[l.UsersFile()] = l; l.PolicyVhost == "" {
+				anyVhost = l
+			}
+		}
 	}
-	if l.Role == RoleInterRouter && (l.UsersFile() != "" && l.UsersFile() == other.UsersFile() || l.OAuthProvider != "" && l.OAuthProvider == other.OAuthProvider) {
-		b.warn(l.Pos, "this listener is for routers, but clients of the listener %s can also log in to it, because both have the same users; set another saslUsersFile in this listener", refer(l.Pos, other.Pos))
-		return true
+	for _, l := range b.config.Listeners {
+		if other := byUsers[l.UsersFile()]; l.Role == RoleInterRouter && l.UsersFile() != "" && other != nil {
+			b.warn(l.Pos, "this listener is for routers, but clients of the listener %s can also log in to it, because both have the same users; set another saslUsersFile in this listener", refer(l.Pos, other.Pos))
+		}
+		i, known := b.vhostAt[Hostname(l.PolicyVhost)]
+		if !known || l.PolicyVhost == "" || anyVhost == nil {
+			continue
+		}
+		if v := &b.config.Vhosts[i]; v.Hostname != b.config.Policy.DefaultVhost && v.forAnybody() {
+			b.warn(v.Pos, "any client of the listener %s can get the rights of this vhost: it only has to send the hostname %s when it connects; set policyVhost in that listener, or list the allowed users in this vhost",
+				refer(v.Pos, anyVhost.Pos), quoted(v.Hostname))
+		}
 	}
-	i := slices.IndexFunc(b.config.Vhosts, func(v Vhost) bool { return l.PolicyVhost != "" && slices.Contains(v.names(), Hostname(l.PolicyVhost)) })
-	if i < 0 || other.PolicyVhost != "" || b.config.Vhosts[i].Hostname == b.config.Policy.DefaultVhost || !b.config.Vhosts[i].forAnybody() {
-		return false
-	}
-	b.warn(b.config.Vhosts[i].Pos, "any client of the listener %s can get the rights of this vhost: it only has to send the hostname %s when it connects; set policyVhost in that listener, or list the allowed users in this vhost",
-		refer(b.config.Vhosts[i].Pos, other.Pos), quoted(b.config.Vhosts[i].Hostname))
-	return true
 }
 
 // forAnybody tells whether the vhost lets users in whom it does not name.
@@ -447,11 +390,8 @@ func userToken(pattern string) bool {
 // list returns the items of a list, which may be written as one text with commas.
 func (e *entity) list(name string) (items []string) {
 	g := e.get(name)
-	if g == nil {
-		return nil
-	}
-	if g.value.kind != listValue {
-		return splitList(g.text)
+	if g == nil || g.value.kind != listValue {
+		return splitList(e.text(name))
 	}
 	for _, v := range g.value.items {
 		items = append(items, splitList(v.text)...)

@@ -14,33 +14,7 @@ const maxIDLength = 127
 
 func (b *builder) addRouter(e *entity) {
 	b.router = e
-	r := Router{
-		Pos:                     e.pos,
-		ID:                      e.text("id"),
-		Mode:                    oneOf[Mode](e, "mode"),
-		Metadata:                e.text("metadata"),
-		HelloInterval:           seconds(e, "helloIntervalSeconds"),
-		HelloMaxAge:             seconds(e, "helloMaxAgeSeconds"),
-		RAInterval:              seconds(e, "raIntervalSeconds"),
-		RAIntervalFlux:          seconds(e, "raIntervalFluxSeconds"),
-		RemoteLSMaxAge:          seconds(e, "remoteLsMaxAgeSeconds"),
-		WorkerThreads:           int(e.num("workerThreads", 0)),
-		AllowUnsettledMulticast: e.yes("allowUnsettledMulticast"),
-		AllowResumableLinkRoute: e.yes("allowResumableLinkRoute"),
-		DefaultDistribution:     oneOf[Distribution](e, "defaultDistribution"),
-		TimestampsInUTC:         e.yes("timestampsInUTC"),
-		TimestampFormat:         e.text("timestampFormat"),
-		SASLConfigDir:           e.text("saslConfigDir"),
-		SASLConfigName:          e.text("saslConfigName"),
-		MemoryLimit:             e.num("memoryLimit", 0),
-		ShutdownTimeout:         seconds(e, "shutdownTimeoutSeconds"),
-		ShutdownDelay:           seconds(e, "shutdownDelaySeconds"),
-		MetricsSeries:           int(e.num("metricsSeries", 0)),
-		StuckDelivery:           seconds(e, "stuckDeliverySeconds"),
-		Transient:               e.yes("transient"),
-		TraceCollector:          e.text("traceCollector"),
-		TraceOneIn:              uint32(e.num("traceOneIn", 0)),
-	}
+	r := decode(e, Router{Pos: e.pos})
 	if u, err := url.Parse(r.TraceCollector); r.TraceCollector != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
 		b.mistake(e.posOf("traceCollector"), "traceCollector must be a URL such as http://127.0.0.1:4318, but is %s", quoted(r.TraceCollector))
 	}

@@ -51,7 +51,7 @@ func (b *builder) mechanisms(e *entity) []string {
 			names = append(names, name)
 		}
 	}
-	for _, word := range strings.FieldsFunc(g.text, func(c rune) bool { return c == ' ' || c == '\t' || c == ',' }) {
+	for _, word := range words(g.text) {
 		name := strings.ToUpper(word)
 		advice, known := saslKnown[name]
 		switch {
@@ -106,27 +106,9 @@ func (b *builder) password(e *entity, name string, forms auth.PasswordForms) aut
 }
 
 func (b *builder) addSSLProfile(e *entity) {
-	p := SSLProfile{
-		Pos: e.pos,
-		Spec: tlsprofile.Spec{
-			Name:               e.text("name"),
-			CACertFile:         e.text("caCertFile"),
-			CertFile:           e.text("certFile"),
-			PrivateKeyFile:     e.text("privateKeyFile"),
-			Password:           e.text("password"),
-			Protocols:          e.text("protocols"),
-			Ciphers:            e.text("ciphers"),
-			UIDFormat:          e.text("uidFormat"),
-			UIDNameMappingFile: e.text("uidNameMappingFile"),
-			CRLFile:            e.text("crlFile"),
-			CloseOutdated:      e.yes("closeOutdated"),
-		},
-	}
+	p := decode(e, SSLProfile{Pos: e.pos})
 	if p.Password == "" && e.text("passwordFile") != "" {
 		p.Password = "file:" + e.text("passwordFile")
-	}
-	if p.Name == "" && e.given["name"] == nil {
-		b.mistake(e.pos, "sslProfile needs the attribute name")
 	}
 	if b.elsewhere {
 		b.config.SSLProfiles = append(b.config.SSLProfiles, p)
@@ -151,55 +133,28 @@ func (b *builder) addSSLProfile(e *entity) {
 	b.config.SSLProfiles = append(b.config.SSLProfiles, p)
 }
 
-// reference is a use of an sslProfile, checked when all are known.
-type reference struct {
-	entity *entity
-	server bool
+// A tlsServer is a listener's use of an sslProfile, checked when all profiles are known.
+type tlsServer struct {
+	pos         Position
+	profile     string
+	clientCerts bool // it offers EXTERNAL or requires client certificates
 }
 
-func (b *builder) checkProfile(e *entity) {
-	if e.get("sslProfile") != nil {
-		b.profiles = append(b.profiles, reference{e, e.schema.Name == "listener"})
-	}
-}
-
-// checkProfiles reports references to profiles that are not there, and
-// listeners whose profile has no certificate.
+// checkProfiles reports listeners whose profile lacks a certificate that they need.
 func (b *builder) checkProfiles() {
-	var names []string
-	for _, p := range b.config.SSLProfiles {
-		if !slices.Contains(names, p.Name) {
-			names = append(names, p.Name)
+	profiles := make(map[string]*SSLProfile, len(b.config.SSLProfiles))
+	for i, p := range slices.Backward(b.config.SSLProfiles) {
+		profiles[p.Name] = &b.config.SSLProfiles[i]
+	}
+	for _, s := range b.servers {
+		p := profiles[s.profile]
+		if p != nil && p.CertFile == "" {
+			b.mistake(s.pos, "sslProfile %s has no certificate, but a listener needs one; set certFile and privateKeyFile in the sslProfile", quoted(p.Name))
+		}
+		if p != nil && p.CACertFile == "" && s.clientCerts {
+			b.warn(s.pos, "sslProfile %s has no caCertFile, so no client can log in with a certificate; set caCertFile in the sslProfile", quoted(p.Name))
 		}
 	}
-	for _, ref := range b.profiles {
-		name, pos := ref.entity.text("sslProfile"), ref.entity.posOf("sslProfile")
-		found := false
-		for i := range b.config.SSLProfiles {
-			p := &b.config.SSLProfiles[i]
-			if p.Name != name || found {
-				continue
-			}
-			found = true
-			if ref.server && p.CertFile == "" {
-				b.mistake(pos, "sslProfile %s has no certificate, but a listener needs one; set certFile and privateKeyFile in the sslProfile", quoted(name))
-			}
-			if ref.server && p.CACertFile == "" && b.expectsClientCerts(ref.entity) {
-				b.warn(pos, "sslProfile %s has no caCertFile, so no client can log in with a certificate; set caCertFile in the sslProfile", quoted(name))
-			}
-		}
-		if !found {
-			b.checkReference(ref.entity, "sslProfile", "sslProfile", names)
-		}
-	}
-}
-
-// expectsClientCerts reports whether a listener offers EXTERNAL or requires client certificates.
-func (b *builder) expectsClientCerts(e *entity) bool {
-	return strings.Contains(strings.ToUpper(e.text("saslMechanisms")), "EXTERNAL") ||
-		slices.ContainsFunc(b.config.Listeners, func(l Listener) bool {
-			return l.Pos == e.pos && l.ClientAuth() == tls.RequireAndVerifyClientCert
-		})
 }
 
 func (b *builder) checkUsersFile(e *entity, l *Listener) {
@@ -253,6 +208,9 @@ func (b *builder) checkListenerSecurity(e *entity, l *Listener, isHost bool) {
 		b.mistake(e.posOf("requireEncryption"), "requireEncryption needs an sslProfile; set sslProfile in the listener")
 	}
 	external, password := slices.Contains(l.SASLMechanisms, "EXTERNAL"), slices.ContainsFunc(l.SASLMechanisms, withPassword)
+	if !noTLS {
+		b.servers = append(b.servers, tlsServer{e.posOf("sslProfile"), l.SSLProfile, external || l.ClientAuth() == tls.RequireAndVerifyClientCert})
+	}
 	if external && noTLS && len(l.SASLMechanisms) == 1 && l.takesAMQP() {
 		b.mistake(e.posOf("saslMechanisms"), "EXTERNAL needs an sslProfile; set sslProfile in the listener, or use another mechanism")
 	} else if external && noTLS {

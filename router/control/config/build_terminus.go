@@ -17,8 +17,8 @@ func (b *builder) terminus(e *entity, a *AutoLink) {
 	if a.Capabilities != "" && !isSymbol(a.Capabilities) {
 		b.mistake(e.posOf("capabilities"), "capabilities must be ASCII names, such as queue or topic")
 	}
-	if d := e.text("durability"); d != "none" {
-		a.Durability = d
+	if a.Durability == "none" {
+		a.Durability = ""
 	}
 	g := e.get("filters")
 	if g == nil || len(g.value.attrs) == 0 {

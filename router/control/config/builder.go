@@ -3,8 +3,9 @@ package config
 import (
 	"crypto/rand"
 	"slices"
-	"time"
+	"strings"
 
+	"sluice/router/address"
 	"sluice/router/control/auth"
 	"sluice/router/control/schema"
 )
@@ -14,10 +15,9 @@ type builder struct {
 	*reporter
 	config *Config
 	files  []string            // in the order of the command line
-	names  map[string]Position // "entity name" of every name seen
+	names  map[string]Position // see claim
 	router *entity             // the router entity, once seen
 	policy *entity             // likewise
-	once   map[string]Position // singletons seen
 
 	defaultID string // see Options.ID
 	elsewhere bool   // see Options.Elsewhere
@@ -31,67 +31,69 @@ type builder struct {
 	cyrus      *auth.Cyrus // where users are without a saslUsersFile; or nil
 	cyrusMeant bool        // the configuration names it, rather than the system having it
 
-	profiles []reference // uses of sslProfiles
-	plugins  []*entity   // listeners with a saslPlugin
-	tokens   []*entity   // listeners with an oauthProvider
-	joins    []join      // roles that join routers
-	boundAt  []*entity   // of config.Bindings
-	unphased []int       // autoLinks whose phase is the default
-	vhosts   []*entity   // of config.Vhosts
-	groupsOf []*entity   // groups of vhosts
+	referrers []*given    // attributes that name other entities
+	servers   []tlsServer // listeners with an sslProfile
+	joins     []join      // roles that join routers
+	boundAt   []*entity   // of config.Bindings
+	unphased  []int       // autoLinks whose phase is the default
+	vhosts    []*entity   // of config.Vhosts
+	groupsOf  []*entity   // groups of vhosts
+
+	addressAt map[address.Pattern]int // index in config.Addresses
+	vhostAt   map[string]int          // index in config.Vhosts, by hostname and alias
 
 	noNames bool // names of hosts cannot be looked up, which has been reported
 }
 
 // add adds an entity to the Config.
 func (b *builder) add(e *entity) {
+	if b.addressAt == nil {
+		b.addressAt, b.vhostAt = map[address.Pattern]int{}, map[string]int{}
+	}
+	section := e.schema.FileName()
 	if e.schema.Singleton {
-		if first, twice := b.once[e.schema.Name]; twice {
-			b.mistake(e.pos, "there is already a section %s %s; use only one", e.schema.FileName(), refer(e.pos, first))
+		if first, twice := b.claim("section", section, e.pos); twice {
+			b.mistake(e.pos, "there is already a section %s %s; use only one", section, refer(e.pos, first))
 			return
 		}
-		if b.once == nil {
-			b.once = map[string]Position{}
-		}
-		b.once[e.schema.Name] = e.pos
 	}
-	b.checkName(e)
-	switch e.schema.Name {
-	case "router":
-		b.addRouter(e)
-	case "listener":
-		b.addListener(e)
-	case "connector":
-		b.addConnector(e)
-	case "sslProfile":
-		b.addSSLProfile(e)
-	case "authServicePlugin":
-		b.addAuthService(e)
-	case "oauthProvider":
-		b.addProvider(e)
-	case "router.config.address":
-		b.addAddress(e)
-	case "router.config.linkRoute":
-		b.addLinkRoute(e)
-	case "router.config.autoLink":
-		b.addAutoLink(e)
-	case "router.config.exchange":
-		b.addExchange(e)
-	case "router.config.binding":
-		b.addBinding(e)
-	case "log":
-		b.addLog(e)
-	case "policy":
-		b.addPolicy(e)
-	case "vhost":
-		b.addVhost(e)
+	if name, pos := e.text("name"), e.posOf("name"); name != "" {
+		if first, twice := b.claim(section, name, pos); twice {
+			b.mistake(pos, "%s %s is already defined %s; use another name", section, quoted(name), refer(pos, first))
+		}
+	} else if e.schema.Referential && e.given["name"] == nil && !e.attr("name").Required {
+		b.mistake(e.pos, "%s needs the attribute name", section)
+	}
+	for attribute := range references {
+		if g := e.given[attribute]; g != nil && !g.bad && (g.text != "" || attribute == "sslProfile") {
+			b.referrers = append(b.referrers, g)
+		}
+	}
+	for _, t := range entityTypes {
+		if t.section == section {
+			t.add(b, e)
+		}
 	}
 }
+
+// claim records where a name that must be unique in its scope is first used. The scope of entity
+// names is their section.
+func (b *builder) claim(scope, name string, pos Position) (first Position, taken bool) {
+	key := scope + " " + name
+	if first, taken = b.names[key]; !taken {
+		b.names[key] = pos
+	}
+	return first, taken
+}
+
+// maxAdvised is the number of mistakes after which advice that needs a search is left out, so that
+// a file full of mistakes also takes linear time.
+const maxAdvised = 100
 
 // flawed tells whether there is a mistake in the section that is being added: what it
 // does not say may be what was meant.
 func (b *builder) flawed(e *entity) bool {
-	return slices.ContainsFunc(b.mistakes, func(p Problem) bool {
+	return len(b.mistakes) > maxAdvised || slices.ContainsFunc(b.mistakes, func(p Problem) bool {
 		return p.Pos.File == e.pos.File && !before(p.Pos, e.pos) && (b.next.Line == 0 || before(p.Pos, b.next))
 	})
 }
@@ -109,44 +111,32 @@ func (b *builder) finish() {
 	b.readPolicyDir()
 }
 
-// checkName reports a name that an entity of the same type has already.
-func (b *builder) checkName(e *entity) {
-	name := e.text("name")
-	if name == "" {
-		return
-	}
-	key := e.schema.Name + " " + name
-	if first, twice := b.names[key]; twice {
-		pos := e.posOf("name")
-		b.mistake(pos, "%s %s is already defined %s; use another name", e.schema.FileName(), quoted(name), refer(pos, first))
-		return
-	}
-	b.names[key] = e.posOf("name")
-}
-
-// checkReference reports an attribute that names a section which there is not. Names are those that there are.
-func (b *builder) checkReference(e *entity, attribute, section string, names []string) {
-	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "" })
-	switch name, pos := e.text(attribute), e.posOf(attribute); {
-	case slices.Contains(names, name):
-	case len(names) == 0:
-		b.mistake(pos, "there is no %s %s; add a section %s with name: %s", section, quoted(name), section, name)
-	default:
-		list := make([]string, len(names))
-		for i, n := range names {
-			list[i] = quoted(n)
+// checkReferences reports attributes that name an entity which does not exist.
+func (b *builder) checkReferences() {
+	for _, g := range b.referrers {
+		section := references[g.attr.Name]
+		if _, ok := b.names[section+" "+g.text]; ok || b.part && section == "oauthProvider" {
+			continue
 		}
-		b.unknown(pos, either(list), schema.Nearest(name, names), "there is no %s %s", section, quoted(name))
+		var names, list []string
+		if len(b.mistakes) <= maxAdvised {
+			for key := range b.names {
+				if name, ok := strings.CutPrefix(key, section+" "); ok {
+					names = append(names, name)
+				}
+			}
+		}
+		if len(names) == 0 {
+			b.mistake(g.value.pos, "there is no %s %s; add a section %[1]s with name: %[3]s", section, quoted(g.text), g.text)
+			continue
+		}
+		slices.Sort(names)
+		for _, name := range names {
+			list = append(list, quoted(name))
+		}
+		b.unknown(g.value.pos, either(list), schema.Nearest(g.text, names), "there is no %s %s", section, quoted(g.text))
 	}
 }
-
-// seconds returns an attribute that is a number of seconds.
-func seconds(e *entity, name string) time.Duration {
-	return time.Duration(e.num(name, 0)) * time.Second
-}
-
-// oneOf returns the value of an enum attribute, as T.
-func oneOf[T ~string](e *entity, name string) T { return T(e.text(name)) }
 
 // randomSuffix returns what makes a generated id unlikely to be taken.
 func randomSuffix() string { return rand.Text()[:15] }

@@ -1,10 +1,12 @@
 package config
 
 import (
-	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
+
+	"sluice/router/control/schema"
 )
 
 func TestChanges(t *testing.T) {
@@ -31,30 +33,32 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-// Every field of an entity is some attribute.
+// A field that is bound to no attribute would be missed by decoding, management and diff.
 func TestEveryFieldIsAnAttribute(t *testing.T) {
-	for section, v := range map[string]any{"router": Router{}, "listener": Listener{}, "connector": Connector{}, "sslProfile": SSLProfile{}, "address": Address{}, "log": Log{}, "autoLink": AutoLink{}, "exchange": Exchange{}, "binding": Binding{}} {
-		seen := map[string]bool{}
-		var all func(reflect.Type)
-		all = func(s reflect.Type) {
-			for i := range s.NumField() {
-				switch f := s.Field(i); {
-				case f.Name == "Pos" || f.Name == "Match" || f.Name == "Cyrus":
-				case section == "connector" && f.Name == "InitialCredit": // always zero: only listeners have it
-				case f.Anonymous:
-					all(f.Type)
-				default:
-					name := attributeOf(section, f.Name) // panics
-					if seen[name] {
-						t.Errorf("%s of %s twice", name, section)
-					}
-					seen[name] = true
-				}
-			}
+	structs := map[string]any{
+		"router": Router{}, "listener": Listener{}, "connector": Connector{}, "sslProfile": SSLProfile{}, "address": Address{}, "log": Log{},
+		"autoLink": AutoLink{}, "exchange": Exchange{}, "binding": Binding{}, "authServicePlugin": AuthService{}, "oauthProvider": OAuthProvider{},
+		"linkRoute": LinkRoute{}, "policy": Policy{}, "vhost": Vhost{},
+	}
+	for _, section := range schema.FileNames() {
+		if structs[section] == nil || !slices.ContainsFunc(entityTypes, func(e entityType) bool { return e.section == section }) {
+			t.Fatalf("%s is missing from this test or from entityTypes", section)
 		}
-		all(reflect.TypeOf(v))
-		if len(seen) == 0 {
-			t.Error(fmt.Sprint("no attributes of ", section))
+		typ, bound, seen := reflect.TypeOf(structs[section]), map[string]int{}, map[string]bool{}
+		for _, f := range fieldsOf(schema.ByFileName(section), typ) {
+			bound[typ.FieldByIndex(f.index).Name]++
+			if seen[f.attr.Name] {
+				t.Errorf("%s of %s twice", f.attr.Name, section)
+			}
+			seen[f.attr.Name] = true
+		}
+		for _, f := range reflect.VisibleFields(typ) {
+			switch {
+			case f.Anonymous || f.Name == "Pos" || f.Tag.Get("attr") == "-":
+			case section == "connector" && f.Name == "InitialCredit": // always zero: only listeners have it
+			case bound[f.Name] != 1:
+				t.Errorf("%s.%s is bound to %d attributes", typ.Name(), f.Name, bound[f.Name])
+			}
 		}
 	}
 }

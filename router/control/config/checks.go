@@ -3,6 +3,7 @@ package config
 import (
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"sluice/router/address"
@@ -12,16 +13,13 @@ import (
 func (b *builder) checkTogether() {
 	b.checkPolicy()
 	b.checkProfiles()
-	b.checkPlugins()
-	b.checkProviders()
+	b.checkReferences()
 	b.checkRoles()
 	b.checkIdle()
-	b.checkListenAddresses()
 	b.checkConnectAddresses()
-	b.checkOwnDoors()
+	b.checkOwnDoors(b.checkListenAddresses())
 	b.checkGeneratedID()
 	b.checkRoutes()
-	b.checkSharedTokens()
 	b.checkPhases()
 	b.checkBindings()
 	if len(b.config.Listeners) == 0 && len(b.config.Connectors) == 0 && len(b.mistakes) == 0 {
@@ -29,44 +27,48 @@ func (b *builder) checkTogether() {
 	}
 }
 
-// checkListenAddresses reports listeners that cannot both bind.
-func (b *builder) checkListenAddresses() {
-	var seen []binding
+// checkListenAddresses reports listeners that cannot both bind, and returns the bindings of the others.
+func (b *builder) checkListenAddresses() map[hostPort][]binding {
+	byHost, byPort := map[hostPort][]binding{}, map[int][]binding{}
 	for i := range b.config.Listeners {
-		l := &b.config.Listeners[i]
-		own := bindingOf(l)
-		if own.port == 0 {
-			continue
+		own := bindingOf(&b.config.Listeners[i])
+		rivals := byPort[own.port]
+		if !own.all {
+			rivals = own.candidates(byHost)
 		}
-		for _, first := range seen {
-			same := own.port == first.port && strings.EqualFold(own.host, first.host) && own.families == first.families
-			if same || own.takes(first) || first.takes(own) {
-				b.mistake(l.Pos, "listener %s conflicts with listener %s %s; use another port", l.Address(), first.address, refer(l.Pos, first.pos))
-				break
-			}
+		if j := slices.IndexFunc(rivals, own.conflicts); j >= 0 {
+			b.mistake(own.pos, "listener %s conflicts with listener %s %s; use another port", own.address, rivals[j].address, refer(own.pos, rivals[j].pos))
+		} else if own.port != 0 {
+			byHost[own.hostPort], byPort[own.port] = append(byHost[own.hostPort], own), append(byPort[own.port], own)
 		}
-		seen = append(seen, own)
 	}
+	return byHost
+}
+
+type hostPort struct {
+	host string // in lower case; empty for all addresses
+	port int    // 0: any that is free, or not known
 }
 
 // A binding is what a listener takes of the host's ports.
 type binding struct {
+	hostPort
 	pos      Position
 	address  string
-	host     string
 	all      bool    // all addresses of the families
 	families [2]bool // IPv4, IPv6
-	port     int     // 0: any that is free, or not known
 }
 
 func bindingOf(l *Listener) binding {
-	own := binding{pos: l.Pos, address: l.Address(), host: l.Host}
+	own := binding{pos: l.Pos, address: l.Address(), hostPort: hostPort{host: strings.ToLower(l.Host)}}
 	own.port, _ = net.LookupPort("tcp", dialPort(l.Port))
 	if l.Host == "localhost" && l.Family != "IPv6" {
 		own.host = "127.0.0.1" // which net.Listen prefers
 	}
 	ip, err := netip.ParseAddr(own.host)
-	own.all = own.host == "" || err == nil && ip.IsUnspecified()
+	if own.all = own.host == "" || err == nil && ip.IsUnspecified(); own.all {
+		own.host = ""
+	}
 	switch {
 	case err == nil:
 		own.families = [2]bool{ip.Is4(), ip.Is6()}
@@ -76,6 +78,15 @@ func bindingOf(l *Listener) binding {
 		own.families = [2]bool{true, true}
 	}
 	return own
+}
+
+// candidates returns the bindings on the port of b that are for its host or for all.
+func (b binding) candidates(byHost map[hostPort][]binding) []binding {
+	return slices.Concat(byHost[b.hostPort], byHost[hostPort{port: b.port}])
+}
+
+func (b binding) conflicts(c binding) bool {
+	return b.hostPort == c.hostPort && b.families == c.families || b.takes(c) || c.takes(b)
 }
 
 // takes reports whether b, which is for all addresses, takes that of c.
@@ -95,37 +106,32 @@ func (b binding) takes(c binding) bool {
 // checkConnectAddresses reports connectors that cannot be told apart. Several
 // connections to one place are fine if the connectors have names.
 func (b *builder) checkConnectAddresses() {
-	seen := map[string]Position{}
 	for _, c := range b.config.Connectors {
 		if c.Name != "" {
 			continue
 		}
 		key := strings.ToLower(net.JoinHostPort(c.Host, dialPort(c.Port)))
-		if first, twice := seen[key]; twice {
+		if first, twice := b.claim("connector.address", key, c.Pos); twice {
 			b.mistake(c.Pos, "this connector and the one %[2]s both go to %[1]s; set a name in each of them to tell them apart", c.Address(), refer(c.Pos, first))
-			continue
 		}
-		seen[key] = c.Pos
 	}
 }
 
 // checkOwnDoors warns of connectors that lead to a listener of the same router:
 // routers are in files of their own.
-func (b *builder) checkOwnDoors() {
+func (b *builder) checkOwnDoors(listeners map[hostPort][]binding) {
 	for i := range b.config.Connectors {
 		c := &b.config.Connectors[i]
 		if !loopback(c.Host) {
 			continue
 		}
 		to := bindingOf(&Listener{Host: c.Host, Port: c.Port, Family: c.Family})
-		for j := range b.config.Listeners {
-			l := &b.config.Listeners[j]
-			own := bindingOf(l)
-			if own.port != to.port || own.port == 0 || !strings.EqualFold(own.host, to.host) && !own.takes(to) {
+		for _, own := range to.candidates(listeners) {
+			if own.host != to.host && !own.takes(to) {
 				continue
 			}
 			b.warn(c.Pos, "the router would connect to itself: %s is its own listener %s; correct host or port. If you mean two routers, write a file for each",
-				c.Address(), refer(c.Pos, l.Pos))
+				c.Address(), refer(c.Pos, own.pos))
 			break
 		}
 	}
@@ -145,14 +151,18 @@ func (b *builder) checkRoutes() {
 		return
 	}
 	roles := make(map[string]Role) // by name
-	any := false
-	for i := range b.config.Listeners {
-		l := &b.config.Listeners[i]
-		roles[l.Name], any = l.Role, any || l.Role == RoleRouteContainer
+	shared, any := make(map[string]bool), false
+	endpoint := func(name string, role Role, perClient bool) {
+		roles[name], any = role, any || role == RoleRouteContainer
+		if role == RoleRouteContainer && !perClient {
+			shared[name] = true
+		}
 	}
-	for i := range b.config.Connectors {
-		c := &b.config.Connectors[i]
-		roles[c.Name], any = c.Role, any || c.Role == RoleRouteContainer
+	for _, l := range b.config.Listeners {
+		endpoint(l.Name, l.Role, false)
+	}
+	for _, c := range b.config.Connectors {
+		endpoint(c.Name, c.Role, c.ConnectionPerClient)
 	}
 	check := func(pos Position, what, connection, containerID string) {
 		role, known := roles[connection]
@@ -175,6 +185,7 @@ func (b *builder) checkRoutes() {
 			receive.Insert(l.Match, l)
 		}
 	}
+	b.checkSharedTokens(&send, shared)
 	for i := range b.config.AutoLinks {
 		l := &b.config.AutoLinks[i]
 		check(l.Pos, "autoLink", l.Connection, l.ContainerID)
@@ -183,7 +194,7 @@ func (b *builder) checkRoutes() {
 			routes, use = &receive, "receive from"
 		}
 		if r, ok := routes.Match(address.Parse(l.Address, address.Identity{}).Text); ok {
-			b.warn(l.Pos, "clients that %s %s do not use this autoLink, because the %s of the linkRoute %s also matches; change the address here, or the linkRoute", use, quoted(l.Address), r.spelling(), refer(l.Pos, r.Pos))
+			b.warn(l.Pos, "clients that %s %s do not use this autoLink, because the %s of the linkRoute %s also matches; change the address here, or the linkRoute", use, quoted(l.Address), spelling(r.Prefix, r.Pattern), refer(l.Pos, r.Pos))
 		}
 	}
 }

@@ -13,27 +13,6 @@ import (
 	"sluice/router/control/tlsprofile"
 )
 
-// Config is a whole configuration with every default applied. Entities are in
-// the order of the files.
-type Config struct {
-	Router       Router
-	Listeners    []Listener // of AMQP and HTTP; see Listener.HTTP
-	Connectors   []Connector
-	SSLProfiles  []SSLProfile
-	AuthServices []AuthService
-	Providers    []OAuthProvider
-	Addresses    []Address
-	LinkRoutes   []LinkRoute
-	AutoLinks    []AutoLink
-	Exchanges    []Exchange
-	Bindings     []Binding
-	Policy       Policy
-	Vhosts       []Vhost
-	Logs         []Log
-	LogLevels    *logging.Mask // for all modules, whatever Logs says; nil: not overridden
-	Warnings     Problems      // what does not keep the router from running
-}
-
 // Position is a place in a file. Line and Column count from 1; Column counts
 // bytes. They are 0 for what stands in no file.
 type Position struct {
@@ -132,7 +111,7 @@ type Router struct {
 type Limits struct {
 	MaxFrameSize     uint32 // at least 512
 	MaxSessions      int    // channel-max + 1; 1 to 32768
-	MaxSessionFrames uint32 // upper limit of incoming-window, in frames; 0: none
+	MaxSessionFrames uint32 `attr:",omitzero"` // upper limit of incoming-window, in frames; 0: none
 	MaxLinks         uint32 // per session: handle-max + 1; at least 1
 	LinkCapacity     int    // deliveries of credit per link; at least 1
 	InitialCredit    int    // credit before the first message; 0: LinkCapacity. Listeners only.
@@ -144,8 +123,8 @@ type Limits struct {
 	MaxMessageSize   uint64 // 0: none
 	IdleTimeout      time.Duration
 	StripAnnotations Strip
-	Trace            bool // log every frame
-	LogMessages      Components
+	Trace            bool       // log every frame
+	LogMessages      Components `attr:"messageLoggingComponents"`
 }
 
 // Listener is a listener entity.
@@ -155,19 +134,19 @@ type Listener struct {
 	Name              string // as given; empty if not
 	Host              string // empty: all addresses
 	Port              string // number or service name; "0": any free port
-	Family            string // "", "IPv4" or "IPv6"
+	Family            string `attr:"socketAddressFamily"` // "", "IPv4" or "IPv6"
 	Role              Role
 	Cost              int
 	SSLProfile        string      // name of an SSLProfile, or empty
-	SASLMechanisms    []string    // upper case; empty: all that can be offered
+	SASLMechanisms    []string    `attr:",words"` // upper case; empty: all that can be offered
 	SASLUsersFile     string      // users with passwords, or empty
 	SASLPlugin        string      // name of the AuthService that decides about logins, or empty
 	OAuthProvider     string      // name of one whose tokens clients log in with, or empty
-	Cyrus             *auth.Cyrus // where they are, and which mechanisms they may use, without a SASLUsersFile; or nil
+	Cyrus             *auth.Cyrus `attr:"-"` // where they are, and which mechanisms they may use, without a SASLUsersFile; or nil
 	AuthenticatePeer  bool
-	RequireEncrypted  bool // requireEncryption
+	RequireEncrypted  bool `attr:"requireEncryption"`
 	RequireSSL        bool
-	HandshakeTimeout  time.Duration // 0: the router's own deadline
+	HandshakeTimeout  time.Duration `attr:"initialHandshakeTimeoutSeconds"` // 0: the router's own deadline
 	FailoverURLs      []string      // sent to peers
 	OpenProperties    map[string]any
 	PolicyVhost       string   // decides in place of the host that peers name in open; empty: that one does
@@ -176,10 +155,10 @@ type Listener struct {
 	AllowInsecure     bool     // no warning for an open door
 	HTTP              bool     // speaks HTTP, not AMQP
 	HTTPRootDir       string
-	Healthz           bool // with HTTP
-	Metrics           bool // with HTTP
-	WebSockets        bool // with HTTP
-	WebSocketOrigins  []string
+	Healthz           bool     // with HTTP
+	Metrics           bool     // with HTTP
+	WebSockets        bool     // with HTTP
+	WebSocketOrigins  []string `attr:",words"`
 }
 
 // Address returns host:port for net.Listen.
@@ -253,12 +232,12 @@ type Connector struct {
 	Name           string // as given; empty if not
 	Host           string
 	Port           string
-	Family         string
+	Family         string `attr:"protocolFamily"`
 	Role           Role
 	Cost           int
 	SSLProfile     string
 	VerifyHostname bool
-	SASLMechanisms []string
+	SASLMechanisms []string `attr:",words"`
 	SASLUsername   string
 	SASLPassword   auth.Secret // resolved
 	SASLTokenFile  string      // or empty
@@ -300,15 +279,15 @@ func (s *AuthService) Address() string { return net.JoinHostPort(s.Host, dialPor
 type Address struct {
 	Pos          Position
 	Name         string
-	Prefix       string // as given; one of Prefix and Pattern is set
-	Pattern      string // as given
-	Match        address.Pattern
+	Prefix       string          // as given; one of Prefix and Pattern is set
+	Pattern      string          // as given
+	Match        address.Pattern `attr:"-"`
 	Distribution Distribution
 	Waypoint     bool
-	IngressPhase int // in which clients send
-	EgressPhase  int // in which they receive
-	Priority     int // -1: not given
-	Fallback     bool
+	IngressPhase int  // in which clients send
+	EgressPhase  int  // in which they receive
+	Priority     int  // -1: not given
+	Fallback     bool `attr:"enableFallback"`
 
 	// Own attributes.
 	WaitingHighBytes  int64         // no new credit from here …

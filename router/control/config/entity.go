@@ -102,8 +102,9 @@ func checkAttributes(ent *entity, e *schema.Entity, attrs []attr, r *reporter) {
 		}
 	}
 	for _, a := range e.Attributes {
-		// The type is required of every entity, but it is the section's name.
-		if a.Required && a.Name != "type" && ent.given[a.Name] == nil {
+		// The type is required of every entity, but it is the section's name. Groups may leave out users
+		// and remoteHosts, although the schema of Qpid Dispatch requires them.
+		if a.Required && a.Name != "type" && e.Kind != schema.Nested && ent.given[a.Name] == nil {
 			r.mistake(ent.pos, "%s needs the attribute %s%s", e.FileName(), a.Name, choices(a))
 		}
 	}
@@ -350,18 +351,11 @@ func (e *entity) yes(name string) bool {
 	return yes
 }
 
-// num returns an integer or a number of bytes; otherwise is the value if the
-// attribute has no default.
-func (e *entity) num(name string, otherwise int64) int64 {
+// num returns an integer or a number of bytes; 0 if there is neither a value nor a default.
+func (e *entity) num(name string) int64 {
 	if g := e.get(name); g != nil {
 		return g.num
 	}
-	if a := e.attr(name); a.HasDefault {
-		n, err := schema.ParseBytes(a.Default)
-		if err != nil {
-			panic("BUG: the schema's default of " + name + ": " + err.Error())
-		}
-		return n
-	}
-	return otherwise
+	n, _ := schema.ParseBytes(e.attr(name).Default)
+	return n
 }

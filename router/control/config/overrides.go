@@ -61,13 +61,6 @@ func (b *builder) listenOverride(text string, pos Position, http bool) {
 		b.mistake(pos, "the address must be HOST:PORT, :PORT or PORT, but is %s", quoted(text))
 		return
 	}
-	attrs := []attr{
-		{name: "host", value: value{kind: textValue, text: host}},
-		{name: "port", value: value{kind: textValue, text: port}},
-		{name: "maxFrameSize", value: value{kind: textValue, text: overrideFrameSize}},
-	}
-	if http {
-		attrs = append(attrs, attr{name: "http", value: value{kind: textValue, text: "yes"}})
-	}
+	attrs := valueOf(map[string]any{"host": host, "port": port, "maxFrameSize": overrideFrameSize, "http": http}, Position{}).attrs
 	b.addListener(checkSection(section{name: "listener", pos: pos, attrs: attrs}, b.reporter))
 }

@@ -107,21 +107,21 @@ func (p Position) String() string {
 
 // String returns the problem in one line.
 func (p Problem) String() string {
-	var b strings.Builder
-	b.WriteString(p.Pos.String())
 	if p.Warning {
-		b.WriteString(": warning: ")
-	} else {
-		b.WriteString(": error: ")
+		return p.Pos.String() + ": warning: " + p.Message()
 	}
-	b.WriteString(p.Text)
+	return p.Pos.String() + ": error: " + p.Message()
+}
+
+// Message returns the problem and its remedy, without position and severity.
+func (p Problem) Message() string {
 	switch {
 	case p.Suggestion != "": // which says more than a list of all
-		b.WriteString("; did you mean " + p.Suggestion + "?")
+		return p.Text + "; did you mean " + p.Suggestion + "?"
 	case p.Expected != "":
-		b.WriteString("; use " + p.Expected)
+		return p.Text + "; use " + p.Expected
 	}
-	return b.String()
+	return p.Text
 }
 
 // Error returns all problems, one a line.

@@ -45,9 +45,9 @@ const Syslog = "syslog"
 type Setting struct {
 	Module    Module
 	Enable    *Mask
-	Timestamp *bool
-	Source    *bool
-	Output    string // "stderr", "stdout", [Syslog] or the name of a file, which is appended to
+	Timestamp *bool  `attr:"includeTimestamp"`
+	Source    *bool  `attr:"includeSource"`
+	Output    string `attr:"outputFile"` // "stderr", "stdout", [Syslog] or the name of a file, which is appended to
 }
 
 // Logs is the set of module loggers of a process. It is safe for concurrent

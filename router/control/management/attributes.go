@@ -1,9 +1,10 @@
 package management
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
+	"math"
+	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -115,11 +116,7 @@ func coerce(a *schema.Attribute, v any) (any, error) {
 		}
 		return nil, badRequest("Invalid value for enum%s: '%s'. The attribute '%s' must have one of the values in brackets", quotedList(a.Enum), brief(fmt.Sprint(v)), a.Name)
 	case schema.Map, schema.Properties, schema.List:
-		v, err := plain(v)
-		if err != nil {
-			return nil, badRequest(err.Error(), a.Name)
-		}
-		return v, nil
+		return plain(a.Name, v)
 	}
 	switch {
 	case isText:
@@ -132,24 +129,22 @@ func coerce(a *schema.Attribute, v any) (any, error) {
 	return nil, badRequest("'%s' must be a string", a.Name)
 }
 
-// What is wrong with a value that JSON does not have. The name of its attribute belongs into the text.
-var (
-	errKey   = errors.New("Property keys must be ASCII encoded: a key in the attribute '%s' is not a string")
-	errValue = errors.New("The attribute '%s' has a value of a type that JSON does not have; use strings, numbers, Booleans, lists and maps")
-)
-
-// plain turns a value into one that JSON has.
-func plain(v any) (any, error) {
+// plain turns the value of an attribute into one that JSON has.
+func plain(name string, v any) (any, error) {
 	switch v := v.(type) {
-	case nil, bool, string, float64, float32:
+	case nil, bool, string:
 		return v, nil
+	case float32, float64:
+		if f := reflect.ValueOf(v).Float(); !math.IsNaN(f) && !math.IsInf(f, 0) {
+			return v, nil
+		}
 	case amqp.Symbol:
 		return string(v), nil
 	case []any:
 		list := make([]any, len(v))
 		for i, e := range v {
 			var err error
-			if list[i], err = plain(e); err != nil {
+			if list[i], err = plain(name, e); err != nil {
 				return nil, err
 			}
 		}
@@ -159,9 +154,9 @@ func plain(v any) (any, error) {
 		for _, e := range v {
 			key, ok := text(e.Key)
 			if !ok {
-				return nil, errKey
+				return nil, badRequest("Property keys must be ASCII encoded: a key in the attribute '%s' is not a string", name)
 			}
-			p, err := plain(e.Value)
+			p, err := plain(name, e.Value)
 			if err != nil {
 				return nil, err
 			}
@@ -172,7 +167,7 @@ func plain(v any) (any, error) {
 	if n, ok := encoding.Integer(v); ok {
 		return n, nil
 	}
-	return nil, errValue
+	return nil, badRequest("The attribute '%s' has a value of a type that JSON does not have; use strings, numbers, Booleans, lists and maps", name)
 }
 
 // creatable refuses what may not be given when an entity is made, and takes name
@@ -213,55 +208,62 @@ func creatable(e *schema.Entity, a attributes, name string) (string, error) {
 	return name, nil
 }
 
-// A section is an entity as configuration files have it.
-type section struct {
-	name       string
-	attributes attributes
-}
-
-// load has package config check sections, and returns what they mean. The
-// router section is that of this router. Warnings about the last section, which
-// is what is to be made, are logged and kept for the reply.
-func (d *Desk) load(sections ...section) (*config.Config, error) {
+// dependencies returns the sections that an entity is checked against: the router, and what it refers to.
+func (d *Desk) dependencies(a attributes) (sections []config.Section, err error) {
+	add := func(name string, values map[string]any) {
+		sections = append(sections, config.Section{Name: name, Values: values})
+	}
 	self := d.router.Self()
 	router := map[string]any{"id": self.ID, "mode": self.Mode}
 	if self.SASLConfigDir != "" { // which listeners find their users by
 		router["saslConfigDir"], router["saslConfigName"] = self.SASLConfigDir, self.SASLConfigName
 	}
-	doc := [][2]any{{"router", router}}
-	for _, s := range sections {
-		doc = append(doc, [2]any{s.name, s.attributes})
+	add("router", router)
+	if name, _ := a["sslProfile"].(string); name != "" {
+		p, ok := d.router.SSLProfile(name)
+		if !ok {
+			return nil, badRequest("there is no sslProfile named '%s'", brief(name))
+		}
+		add("sslProfile", config.Values("sslProfile", &p))
 	}
-	b, err := json.Marshal(doc)
-	if err != nil {
-		return nil, badRequest("%v", err)
+	if name, _ := a["saslPlugin"].(string); name != "" {
+		s, ok := d.router.AuthService(name)
+		if !ok {
+			return nil, badRequest("there is no authServicePlugin named '%s'", brief(name))
+		}
+		s.SSLProfile = "" // which has been checked
+		add("authServicePlugin", config.Values("authServicePlugin", &s))
 	}
-	c, problems := config.LoadText("request.json", string(b), config.Options{Part: true})
-	for _, p := range problems {
-		if !p.Warning {
-			return nil, badRequest("%s", problem(p))
+	if name, _ := a["exchangeName"].(string); name != "" {
+		all := d.router.Exchanges()
+		if i := slices.IndexFunc(all, func(x Exchange) bool { return x.Name == name }); i >= 0 {
+			add("exchange", config.Values("exchange", &all[i].Exchange))
 		}
 	}
-	last, err := json.Marshal(doc[len(doc)-1])
+	return sections, nil
+}
+
+// load has package config build and check an entity. Warnings about it are logged and kept for the reply.
+func (d *Desk) load(section string, a attributes) (*config.Config, error) {
+	sections, err := d.dependencies(a)
 	if err != nil {
-		return nil, badRequest("%v", err)
+		return nil, err
+	}
+	sections = append(sections, config.Section{Name: section, Values: a})
+	c, problems := config.LoadValues(sections, config.Options{Part: true})
+	for _, p := range problems {
+		if !p.Warning {
+			return nil, badRequest("%s", p.Message())
+		}
 	}
 	log := d.router.Logs().Logger(logging.Agent)
 	for _, p := range c.Warnings {
-		if p.Pos.Column <= len(b)-len(last)-1 { // of another section
-			continue
+		if p.Pos.Line == len(sections) {
+			d.remarks = append(d.remarks, p.Message())
+			log.Warn().Str("entity", section).Msg("CREATE: " + p.Message())
 		}
-		text := problem(p)
-		d.remarks = append(d.remarks, text)
-		log.Warn().Str("entity", sections[len(sections)-1].name).Msg("CREATE: " + text)
 	}
 	return c, nil
-}
-
-// problem says what is wrong without the place, which is in no file.
-func problem(p config.Problem) string {
-	p.Pos = config.Position{}
-	return strings.TrimPrefix(strings.TrimPrefix(p.String(), "configuration: "), map[bool]string{false: "error: ", true: "warning: "}[p.Warning])
 }
 
 func quotedList(list []string) string { return "['" + strings.Join(list, "', '") + "']" }

@@ -64,7 +64,7 @@ func (d *Desk) getJSONSchema(q *request) (*reply, error) {
 	if q.err != nil {
 		return nil, q.err
 	}
-	v, _ := plain(wholeSchema())
+	v, _ := plain("schema", wholeSchema())
 	b, err := json.Marshal(v)
 	if indent > 0 {
 		b, err = json.MarshalIndent(v, "", strings.Repeat(" ", min(indent, 8)))

@@ -42,7 +42,7 @@ func NewDesk(r Router) *Desk {
 		}
 		k := made[e.Name]
 		if k == nil {
-			k = none(e)
+			k = newKind(e.Name)
 		}
 		d.kinds = append(d.kinds, k)
 		d.byName[e.Name] = k

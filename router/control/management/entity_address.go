@@ -5,16 +5,9 @@ import (
 )
 
 func (d *Desk) addressKind() *kind {
-	k := &kind{schema: schema.ByName("router.address"), numbered: true}
-	k.columns = order(k.schema, served)
+	k := newKind("router.address")
 	k.list = d.router.Addresses
-	k.row = func(key string, to []any) ([]any, bool) {
-		a, ok := d.router.Address(key)
-		if !ok {
-			return nil, false
-		}
-		return fill(k, to, addressValues(&a)), true
-	}
+	lookUp(k, d.router.Address, addressValues)
 	k.named = func(name string) (string, bool) { return name, true }
 	return k
 }

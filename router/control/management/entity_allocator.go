@@ -3,35 +3,14 @@ package management
 import (
 	"strconv"
 	"strings"
-
-	"sluice/router/control/schema"
 )
 
 // poolKind is the pools of buffers. What the schema says of the lists that threads
 // have there is null: here all use the same pools.
 func (d *Desk) poolKind() *kind {
-	k := &kind{schema: schema.ByName("allocator")}
-	k.columns = order(k.schema, served)
-	k.list = func() (list []string) {
-		for _, p := range d.router.Pools() {
-			list = append(list, "allocator/"+poolName(p.Size))
-		}
-		return list
-	}
-	k.row = func(identity string, to []any) ([]any, bool) {
-		name, _ := strings.CutPrefix(identity, "allocator/")
-		for _, p := range d.router.Pools() {
-			if poolName(p.Size) != name {
-				continue
-			}
-			return fill(k, to, map[string]any{
-				"name": identity, "identity": identity, "type": k.full(), "typeName": name, "typeSize": small(int64(p.Size)),
-				"totalAllocFromHeap": small(p.Made), "heldByThreads": small(p.InUse),
-			}), true
-		}
-		return nil, false
-	}
-	return k
+	return listedKind("allocator", d.router.Pools, func(p *Pool) string { return "allocator/" + poolName(p.Size) }, func(p *Pool) map[string]any {
+		return map[string]any{"typeName": poolName(p.Size), "typeSize": small(int64(p.Size)), "totalAllocFromHeap": small(p.Made), "heldByThreads": small(p.InUse)}
+	})
 }
 
 // poolName names a pool by the size of its buffers, so that names sort by size.

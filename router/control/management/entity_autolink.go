@@ -1,12 +1,10 @@
 package management
 
 import (
-	"cmp"
-	"strconv"
+	"slices"
 	"time"
 
 	"sluice/router/control/config"
-	"sluice/router/control/schema"
 )
 
 // An AutoLink is an autoLink entity and how it is doing.
@@ -21,40 +19,31 @@ type AutoLink struct {
 }
 
 func (d *Desk) autoLinkKind() *kind {
-	k := listedByNumber("router.config.autoLink", func() []AutoLink { return d.router.AutoLinks() }, func(l *AutoLink) uint64 { return l.ID }, autoLinkValues)
+	k := listedKind("router.config.autoLink", d.router.AutoLinks, func(l *AutoLink) string { return identityOf(l.ID) }, autoLinkValues)
 	k.create = func(name string, a attributes) (string, error) {
-		if name != "" {
-			if _, _, taken := k.find(name, "", true); taken {
-				return "", badRequest("Name conflicts with an existing entity")
-			}
+		if name != "" && slices.ContainsFunc(d.router.AutoLinks(), func(l AutoLink) bool { return nameOr(l.Name, "autoLink", l.ID) == name }) {
+			return "", badRequest("Name conflicts with an existing entity")
 		}
 		if a["connection"] != nil && a["containerId"] != nil {
 			return "", badRequest(bothGiven)
 		}
-		c, err := d.load(section{"autoLink", a})
+		c, err := d.load("autoLink", a)
 		if err != nil {
 			return "", err
 		}
-		return strconv.FormatUint(d.router.CreateAutoLink(c.AutoLinks[0]), 10), nil
+		return identityOf(d.router.CreateAutoLink(c.AutoLinks[0])), nil
 	}
-	k.remove = func(identity string) error {
-		id, _ := strconv.ParseUint(identity, 10, 64)
-		return d.router.DeleteAutoLink(id)
-	}
+	k.remove = func(identity string) error { return d.router.DeleteAutoLink(numberOf(identity)) }
 	return k
 }
 
 func autoLinkValues(l *AutoLink) map[string]any {
-	v := map[string]any{
-		"name": nameOr(l.Name, "autoLink", l.ID), "identity": strconv.FormatUint(l.ID, 10), "type": schema.Prefix + "router.config.autoLink",
-		"address": l.Address, "addr": l.Address, "direction": l.Direction(), "dir": l.Direction(), "phase": int32(l.Phase),
-		"containerId": orNil(l.ContainerID), "connection": orNil(l.Connection),
-		"externalAddress": orNil(l.ExternalAddress), "externalAddr": orNil(l.ExternalAddress), "fallback": l.Fallback,
-		"capabilities": orNil(l.Capabilities), "durability": cmp.Or(l.Durability, "none"), "filters": propertyMap(l.FilterMap()),
-		"linkRef": nil, "operStatus": l.Oper, "lastError": orNil(l.LastError), "failureCount": uint32(l.Failures),
-	}
+	v := configured("autoLink", &l.AutoLink, map[string]any{
+		"name": nameOr(l.Name, "autoLink", l.ID), "addr": l.Address, "dir": l.Direction(), "externalAddr": orNil(l.ExternalAddress),
+		"operStatus": l.Oper, "lastError": orNil(l.LastError), "failureCount": uint32(l.Failures),
+	})
 	if l.Link != 0 {
-		v["linkRef"] = strconv.FormatUint(l.Link, 10)
+		v["linkRef"] = identityOf(l.Link)
 	}
 	if l.Retry > 0 {
 		v["retrySeconds"] = uint32((l.Retry + time.Second - 1) / time.Second)
@@ -68,5 +57,5 @@ func nameOr(name, section string, id uint64) string {
 	if name != "" {
 		return name
 	}
-	return section + "/" + strconv.FormatUint(id-1, 10)
+	return section + "/" + identityOf(id-1)
 }

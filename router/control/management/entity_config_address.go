@@ -5,24 +5,16 @@ import (
 	"strings"
 
 	"sluice/router/control/config"
-	"sluice/router/control/schema"
 )
 
 func (d *Desk) configAddressKind() *kind {
-	k := &kind{schema: schema.ByName("router.config.address"), numbered: true}
-	k.columns = order(k.schema, served)
-	k.list = func() []string { return numbers(d.router.ConfigAddresses()) }
-	k.row = func(identity string, to []any) ([]any, bool) {
-		id, err := strconv.ParseUint(identity, 10, 64)
-		if err != nil {
-			return nil, false
-		}
+	k := indexedKind("router.config.address", d.router.ConfigAddresses, func(id uint64) (config.Address, bool) {
 		a, ok := d.router.ConfigAddress(id)
-		if !ok {
-			return nil, false
-		}
-		return fill(k, to, configAddressValues(id, &a)), true
-	}
+		a.Name, a.Prefix, a.Pattern = nameOr(a.Name, "address", id), strings.Trim(a.Prefix, "./"), strings.Trim(a.Pattern, "./")
+		return a, ok
+	}, func(a *config.Address) map[string]any {
+		return configured("address", a, map[string]any{"fallback": a.Fallback})
+	})
 	k.named = func(name string) (string, bool) {
 		id, ok := d.router.ConfigAddressNamed(name)
 		if number, unnamed := strings.CutPrefix(name, "address/"); !ok && unnamed {
@@ -30,33 +22,11 @@ func (d *Desk) configAddressKind() *kind {
 			a, known := d.router.ConfigAddress(n + 1)
 			id, ok = n+1, err == nil && known && a.Name == ""
 		}
-		return strconv.FormatUint(id, 10), ok
+		return identityOf(id), ok
 	}
 	k.create = d.createAddress
-	k.remove = func(identity string) error {
-		id, _ := strconv.ParseUint(identity, 10, 64)
-		return d.router.DeleteAddress(id)
-	}
+	k.remove = func(identity string) error { return d.router.DeleteAddress(numberOf(identity)) }
 	return k
-}
-
-func configAddressValues(id uint64, a *config.Address) map[string]any {
-	identity := strconv.FormatUint(id, 10)
-	v := map[string]any{
-		"name": a.Name, "identity": identity, "type": schema.Prefix + "router.config.address",
-		"prefix": orNil(strings.Trim(a.Prefix, "./")), "pattern": orNil(strings.Trim(a.Pattern, "./")), "distribution": string(a.Distribution),
-		"waypoint": a.Waypoint, "ingressPhase": int32(a.IngressPhase), "egressPhase": int32(a.EgressPhase),
-		"priority": int32(a.Priority), "fallback": a.Fallback, "enableFallback": a.Fallback,
-		"waitingHighBytes": small(a.WaitingHighBytes), "waitingLowBytes": small(a.WaitingLowBytes),
-		"waitingHighCount": small(int64(a.WaitingHighCount)), "waitingLowCount": small(int64(a.WaitingLowCount)),
-		"unsettledTimeoutSeconds": wholeSeconds(a.UnsettledTimeout), "redeliver": a.Redeliver,
-		"multicastPatienceSeconds": wholeSeconds(a.MulticastPatience),
-		"stallTimeoutSeconds":      wholeSeconds(a.StallTimeout),
-	}
-	if a.Name == "" {
-		v["name"] = "address/" + strconv.FormatUint(id-1, 10) // they are counted from 0 by name, from 1 by identity
-	}
-	return v
 }
 
 // createAddress makes an address entity. What one agent of Qpid Dispatch
@@ -99,10 +69,10 @@ func (d *Desk) createAddress(name string, a attributes) (string, error) {
 			return "", badRequest("Name conflicts with an existing entity")
 		}
 	}
-	c, err := d.load(section{"address", a})
+	c, err := d.load("address", a)
 	if err != nil {
 		return "", err
 	}
 	id, err := d.router.CreateAddress(c.Addresses[0])
-	return strconv.FormatUint(id, 10), err
+	return identityOf(id), err
 }

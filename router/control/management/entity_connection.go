@@ -9,20 +9,7 @@ import (
 )
 
 func (d *Desk) connectionKind() *kind {
-	k := &kind{schema: schema.ByName("connection"), numbered: true}
-	k.columns = order(k.schema, served)
-	k.list = func() []string { return numbers(d.router.Connections()) }
-	k.row = func(identity string, to []any) ([]any, bool) {
-		id, err := strconv.ParseUint(identity, 10, 64)
-		if err != nil {
-			return nil, false
-		}
-		c, ok := d.router.Connection(id)
-		if !ok {
-			return nil, false
-		}
-		return fill(k, to, connectionValues(&c)), true
-	}
+	k := indexedKind("connection", d.router.Connections, d.router.Connection, connectionValues)
 	k.update = func(identity string, a attributes) error { return d.updateConnection(identity, a) }
 	return k
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-
-	"sluice/router/control/schema"
 )
 
 // maxDummies is how many entities there may be that are good for nothing.
@@ -14,8 +12,7 @@ const maxDummies = 1000
 // dummyKind are the entities with which tools of management are tested: they can
 // be created, changed and deleted, and mean nothing.
 func (d *Desk) dummyKind() *kind {
-	k := &kind{schema: schema.ByName("dummy")}
-	k.columns = order(k.schema, served)
+	k := newKind("dummy")
 	made := map[string]map[string]any{} // by identity
 	var ids []string                    // in the order in which they were made
 	next := 0
@@ -29,11 +26,7 @@ func (d *Desk) dummyKind() *kind {
 	}
 	k.list = func() []string { return ids }
 	k.row = func(identity string, to []any) ([]any, bool) {
-		v, ok := made[identity]
-		if !ok {
-			return nil, false
-		}
-		return fill(k, to, v), true
+		return k.fill(to, identity, made[identity]), made[identity] != nil
 	}
 	k.create = func(name string, a attributes) (string, error) {
 		if len(ids) >= maxDummies {

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"sluice/router/control/config"
-	"sluice/router/control/schema"
 )
 
 // An Exchange is an exchange entity and what it has done.
@@ -24,19 +23,16 @@ type Binding struct {
 }
 
 func (d *Desk) exchangeKind() *kind {
-	k := listedByNumber("router.config.exchange", func() []Exchange { return d.router.Exchanges() }, func(x *Exchange) uint64 { return x.ID }, func(x *Exchange) map[string]any {
-		return map[string]any{
-			"name": x.Name, "identity": strconv.FormatUint(x.ID, 10), "type": schema.Prefix + "router.config.exchange",
-			"address": x.Address, "phase": int32(x.Phase), "alternateAddress": orNil(x.Alternate), "alternatePhase": int32(x.AlternatePhase),
-			"matchMethod": x.MatchMethod, "bindingCount": uint32(x.Bindings),
-			"receivedCount": x.Received, "droppedCount": x.Dropped, "forwardedCount": x.Forwarded, "divertedCount": x.Diverted,
-		}
+	k := listedKind("router.config.exchange", d.router.Exchanges, func(x *Exchange) string { return identityOf(x.ID) }, func(x *Exchange) map[string]any {
+		return configured("exchange", &x.Exchange, map[string]any{
+			"bindingCount": uint32(x.Bindings), "receivedCount": x.Received, "droppedCount": x.Dropped, "forwardedCount": x.Forwarded, "divertedCount": x.Diverted,
+		})
 	})
 	k.create = func(name string, a attributes) (string, error) {
 		if name == "" {
 			return "", badRequest("exchange requires a unique name: the request has no name")
 		}
-		c, err := d.load(section{"exchange", a})
+		c, err := d.load("exchange", a)
 		if err != nil {
 			return "", err
 		}
@@ -49,32 +45,19 @@ func (d *Desk) exchangeKind() *kind {
 				return "", badRequest("duplicate exchange address: the exchange '%s' already has it", brief(o.Name))
 			}
 		}
-		return strconv.FormatUint(d.router.CreateExchange(x), 10), nil
+		return identityOf(d.router.CreateExchange(x)), nil
 	}
-	k.remove = func(identity string) error {
-		id, _ := strconv.ParseUint(identity, 10, 64)
-		return d.router.DeleteExchange(id)
-	}
+	k.remove = func(identity string) error { return d.router.DeleteExchange(numberOf(identity)) }
 	return k
 }
 
 func (d *Desk) bindingKind() *kind {
 	values := func(b *Binding) map[string]any {
-		return map[string]any{
-			"name": nameOr(b.Name, "binding", b.ID), "identity": strconv.FormatUint(b.ID, 10), "type": schema.Prefix + "router.config.binding",
-			"exchangeName": b.Exchange, "bindingKey": b.Key, "nextHopAddress": b.NextHop, "nextHopPhase": int32(b.NextHopPhase), "matchedCount": b.Matched,
-		}
+		return configured("binding", &b.Binding, map[string]any{"name": nameOr(b.Name, "binding", b.ID), "bindingKey": b.Key, "matchedCount": b.Matched})
 	}
-	k := listedByNumber("router.config.binding", func() []Binding { return d.router.Bindings() }, func(b *Binding) uint64 { return b.ID }, values)
+	k := listedKind("router.config.binding", d.router.Bindings, func(b *Binding) string { return identityOf(b.ID) }, values)
 	// There may be thousands, and programs ask for them one after the other.
-	k.row = func(identity string, to []any) ([]any, bool) {
-		id, _ := strconv.ParseUint(identity, 10, 64)
-		b, ok := d.router.Binding(id)
-		if !ok {
-			return nil, false
-		}
-		return fill(k, to, values(&b)), true
-	}
+	lookUp(k, func(identity string) (Binding, bool) { return d.router.Binding(numberOf(identity)) }, values)
 	k.named = func(name string) (string, bool) {
 		id, ok := d.router.BindingNamed(name)
 		if number, is := strings.CutPrefix(name, "binding/"); !ok && is {
@@ -82,19 +65,13 @@ func (d *Desk) bindingKind() *kind {
 			b, there := d.router.Binding(n + 1)
 			id, ok = n+1, err == nil && there && b.Name == ""
 		}
-		return strconv.FormatUint(id, 10), ok
+		return identityOf(id), ok
 	}
 	k.create = func(name string, a attributes) (string, error) {
 		if _, taken := k.named(name); taken {
 			return "", badRequest("Name conflicts with an existing entity")
 		}
-		var sections []section
-		for _, x := range d.router.Exchanges() { // against which the binding is checked
-			if x.Name == a["exchangeName"] {
-				sections = append(sections, section{"exchange", attributes{"name": x.Name, "address": x.Address, "matchMethod": x.MatchMethod}})
-			}
-		}
-		c, err := d.load(append(sections, section{"binding", a})...)
+		c, err := d.load("binding", a)
 		if err != nil {
 			return "", err
 		}
@@ -102,41 +79,8 @@ func (d *Desk) bindingKind() *kind {
 		if d.router.Bound(b) {
 			return "", badRequest("exchange '%s' already has a binding with the same bindingKey and nextHopAddress", b.Exchange)
 		}
-		return strconv.FormatUint(d.router.CreateBinding(b), 10), nil
+		return identityOf(d.router.CreateBinding(b)), nil
 	}
-	k.remove = func(identity string) error {
-		id, _ := strconv.ParseUint(identity, 10, 64)
-		return d.router.DeleteBinding(id)
-	}
-	return k
-}
-
-// listedByNumber is a kind with a list of entities that have numbers.
-func listedByNumber[T any](name string, all func() []T, number func(*T) uint64, values func(*T) map[string]any) *kind {
-	k := &kind{schema: schema.ByName(name), numbered: true}
-	k.columns = order(k.schema, served)
-	k.rows = func() ([]string, func(string, []any) ([]any, bool)) {
-		list := all()
-		ids, at := make([]string, len(list)), make(map[string]*T, len(list))
-		for i := range list {
-			ids[i] = strconv.FormatUint(number(&list[i]), 10)
-			at[ids[i]] = &list[i]
-		}
-		return ids, func(identity string, to []any) ([]any, bool) {
-			e := at[identity]
-			if e == nil {
-				return nil, false
-			}
-			return fill(k, to, values(e)), true
-		}
-	}
-	k.list = func() []string {
-		ids, _ := k.rows()
-		return ids
-	}
-	k.row = func(identity string, to []any) ([]any, bool) {
-		_, row := k.rows()
-		return row(identity, to)
-	}
+	k.remove = func(identity string) error { return d.router.DeleteBinding(numberOf(identity)) }
 	return k
 }

@@ -10,20 +10,7 @@ import (
 )
 
 func (d *Desk) linkKind() *kind {
-	k := &kind{schema: schema.ByName("router.link"), numbered: true}
-	k.columns = order(k.schema, served)
-	k.list = func() []string { return numbers(d.router.Links()) }
-	k.row = func(identity string, to []any) ([]any, bool) {
-		id, err := strconv.ParseUint(identity, 10, 64)
-		if err != nil {
-			return nil, false
-		}
-		l, ok := d.router.Link(id)
-		if !ok {
-			return nil, false
-		}
-		return fill(k, to, linkValues(&l)), true
-	}
+	k := indexedKind("router.link", d.router.Links, d.router.Link, linkValues)
 	k.update = func(identity string, a attributes) error {
 		id, _ := strconv.ParseUint(identity, 10, 64)
 		switch a["adminStatus"] {

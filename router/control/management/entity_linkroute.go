@@ -3,10 +3,7 @@ package management
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
-
-	"sluice/router/control/schema"
 )
 
 func (d *Desk) linkRouteKind() *kind {
@@ -27,39 +24,17 @@ func (d *Desk) connectionRouteKind() *kind {
 const nobody = ^uint64(0)
 
 func (d *Desk) routesKind(name string, create func(string, attributes) (string, error), values func(*LinkRoute) map[string]any, client func() uint64) *kind {
-	k := &kind{schema: schema.ByName(name), numbered: true}
-	k.columns = order(k.schema, func(*schema.Attribute) bool { return true })
-	k.rows = func() ([]string, func(string, []any) ([]any, bool)) {
+	k := listedKind(name, func() []LinkRoute {
 		whose := client()
-		list := slices.DeleteFunc(d.router.LinkRoutes(), func(l LinkRoute) bool { return l.Client != whose })
-		ids := make([]string, len(list))
-		for i := range list {
-			ids[i] = strconv.FormatUint(list[i].ID, 10)
-		}
-		return ids, func(identity string, to []any) ([]any, bool) {
-			i := slices.Index(ids, identity)
-			if i < 0 {
-				return nil, false
-			}
-			return fill(k, to, values(&list[i])), true
-		}
-	}
-	rows := k.rows
-	k.list = func() []string { ids, _ := rows(); return ids }
-	k.row = func(identity string, to []any) ([]any, bool) { _, row := rows(); return row(identity, to) }
+		return slices.DeleteFunc(d.router.LinkRoutes(), func(l LinkRoute) bool { return l.Client != whose })
+	}, func(l *LinkRoute) string { return identityOf(l.ID) }, values)
 	k.create = create
-	k.remove = func(identity string) error {
-		id, _ := strconv.ParseUint(identity, 10, 64)
-		return d.router.DeleteLinkRoute(id)
-	}
+	k.remove = func(identity string) error { return d.router.DeleteLinkRoute(numberOf(identity)) }
 	return k
 }
 
 func connectionRouteValues(l *LinkRoute) map[string]any {
-	return map[string]any{
-		"name": orNil(l.Name), "identity": strconv.FormatUint(l.ID, 10), "type": schema.Prefix + "router.connection.linkRoute",
-		"pattern": l.Pattern, "direction": l.Direction, "containerId": l.Container,
-	}
+	return configured("linkRoute", &l.LinkRoute, map[string]any{"name": orNil(l.Name), "containerId": l.Container})
 }
 
 // createConnectionRoute makes a route to whoever has sent the request.
@@ -68,12 +43,12 @@ func (d *Desk) createConnectionRoute(name string, a attributes) (string, error) 
 	if _, has := a["direction"]; !has || strings.Trim(pattern, "./") == "" {
 		return "", badRequest("'pattern' and 'direction' are required")
 	}
-	c, err := d.load(section{"linkRoute", a})
+	c, err := d.load("linkRoute", a)
 	if err != nil {
 		return "", err
 	}
 	id, err := d.router.CreateClientRoute(d.asker, c.LinkRoutes[0])
-	return strconv.FormatUint(id, 10), err
+	return identityOf(id), err
 }
 
 func linkRouteValues(l *LinkRoute) map[string]any {
@@ -81,12 +56,10 @@ func linkRouteValues(l *LinkRoute) map[string]any {
 	if l.Active {
 		status = "active"
 	}
-	return map[string]any{
-		"name": nameOr(l.Name, "linkRoute", l.ID), "identity": strconv.FormatUint(l.ID, 10), "type": schema.Prefix + "router.config.linkRoute",
-		"prefix": orNil(strings.Trim(l.Prefix, "./")), "pattern": orNil(strings.Trim(l.Pattern, "./")), "distribution": "linkBalanced",
-		"connection": orNil(l.Connection), "containerId": orNil(l.ContainerID), "direction": l.Direction, "dir": l.Direction,
-		"operStatus": status, "addExternalPrefix": orNil(l.AddExternalPrefix), "delExternalPrefix": orNil(l.DelExternalPrefix),
-	}
+	return configured("linkRoute", &l.LinkRoute, map[string]any{
+		"name": nameOr(l.Name, "linkRoute", l.ID), "dir": l.Direction, "operStatus": status,
+		"prefix": orNil(strings.Trim(l.Prefix, "./")), "pattern": orNil(strings.Trim(l.Pattern, "./")),
+	})
 }
 
 // createLinkRoute makes a linkRoute entity. What the agent of Qpid Dispatch checks comes
@@ -116,10 +89,10 @@ func (d *Desk) createLinkRoute(name string, a attributes) (string, error) {
 	case !hasDirection:
 		return "", badRequest("Missing value for 'direction'")
 	}
-	c, err := d.load(section{"linkRoute", a})
+	c, err := d.load("linkRoute", a)
 	if err != nil {
 		return "", err
 	}
 	id, err := d.router.CreateLinkRoute(c.LinkRoutes[0])
-	return strconv.FormatUint(id, 10), err
+	return identityOf(id), err
 }

@@ -3,82 +3,136 @@ package management
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
-	"sluice/amqp/encoding"
 	"sluice/router/control/config"
-	"sluice/router/control/schema"
 )
 
 func (d *Desk) listenerKind() *kind {
-	k := &kind{schema: schema.ByName("listener")}
-	k.columns = order(k.schema, served)
-	all := func() (list []config.Listener, ids []string) {
-		names := identities{}
-		list = d.router.Listeners()
-		for _, l := range list {
-			ids = append(ids, names.of("listener", l.Host, l.Port, l.Name))
-		}
-		return list, ids
+	return endpoints[config.Listener, config.Listener]{
+		section: "listener", all: d.router.Listeners, where: d.router.ListenerWhere, create: d.router.CreateListener, remove: d.router.DeleteListener,
+		loaded: func(c *config.Config) config.Listener { return c.Listeners[0] },
+		key:    func(l *config.Listener) (host, port, name string) { return l.Host, l.Port, l.Name },
+		config: func(l *config.Listener) *config.Listener { return l },
+		status: func(*config.Listener) map[string]any { return nil },
+	}.kind(d)
+}
+
+func (d *Desk) connectorKind() *kind {
+	return endpoints[config.Connector, Connector]{
+		section: "connector", all: d.router.Connectors, where: d.router.ConnectorWhere, create: d.router.CreateConnector, remove: d.router.DeleteConnector,
+		loaded: func(c *config.Config) config.Connector { return c.Connectors[0] },
+		key:    func(c *config.Connector) (host, port, name string) { return c.Host, c.Port, c.Name },
+		config: func(c *Connector) *config.Connector { return &c.Connector },
+		status: func(c *Connector) map[string]any {
+			return map[string]any{"failoverUrls": orNil(strings.Join(c.FailoverURLs, ", ")), "connectionStatus": orNil(c.Status), "connectionMsg": orNil(c.Message)}
+		},
+	}.kind(d)
+}
+
+// endpoints are the listeners or the connectors. C is the configuration of one, and T adds its status.
+type endpoints[C, T any] struct {
+	section        string
+	all            func() []T
+	where          func(match func(*C) bool) (T, bool)
+	create, remove func(C) error
+	loaded         func(*config.Config) C
+	key            func(*C) (host, port, name string)
+	config         func(*T) *C
+	status         func(*T) map[string]any
+}
+
+// An endpoint is a listener or connector with its identity.
+type endpoint[T any] struct {
+	identity string
+	entity   *T
+}
+
+func (s endpoints[C, T]) identity(c *C) string {
+	host, port, name := s.key(c)
+	return endpointIdentity(s.section, host, port, name)
+}
+
+func endpointIdentity(kind, host, port, name string) string {
+	if name == "" {
+		return config.Unnamed(kind, host, port)
 	}
-	find := listed(k, all, func(identity string) (config.Listener, bool) {
-		return d.router.ListenerWhere(func(l *config.Listener) bool { return identified("listener", l.Host, l.Port, l.Name, identity) })
-	}, listenerValues)
+	return config.Unnamed(kind, host, port) + ":" + name
+}
+
+// list returns all endpoints. An identity that occurs again gets a number.
+func (s endpoints[C, T]) list() (list []endpoint[T]) {
+	seen := map[string]int{}
+	for _, e := range s.all() {
+		id := s.identity(s.config(&e))
+		if seen[id]++; seen[id] > 1 {
+			id = fmt.Sprintf("%s:%d", id, seen[id])
+		}
+		list = append(list, endpoint[T]{id, &e})
+	}
+	return list
+}
+
+// first returns the first endpoint that matches, whose identity therefore has no number.
+func (s endpoints[C, T]) first(match func(host, port, name string) bool) (endpoint[T], bool) {
+	e, ok := s.where(func(c *C) bool { return match(s.key(c)) })
+	return endpoint[T]{s.identity(s.config(&e)), &e}, ok
+}
+
+func (s endpoints[C, T]) find(id string) (endpoint[T], bool) {
+	if e, ok := s.first(func(host, port, name string) bool { return identified(s.section, host, port, name, id) }); ok {
+		return e, true
+	}
+	for _, e := range s.list() {
+		if e.identity == id {
+			return e, true
+		}
+	}
+	return endpoint[T]{}, false
+}
+
+func (s endpoints[C, T]) values(e *endpoint[T]) map[string]any {
+	v := configured(s.section, s.config(e.entity), s.status(e.entity))
+	if v["name"] == nil {
+		v["name"] = s.identity(s.config(e.entity))
+	}
+	return v
+}
+
+func (s endpoints[C, T]) kind(d *Desk) *kind {
+	k := listedKind(s.section, s.list, func(e *endpoint[T]) string { return e.identity }, s.values)
+	lookUp(k, s.find, s.values)
 	k.named = func(name string) (string, bool) {
-		// The first with a name is the first with its identity, which has no number.
-		l, ok := d.router.ListenerWhere(func(l *config.Listener) bool {
-			return l.Name == name && name != "" || l.Name == "" && identified("listener", l.Host, l.Port, "", name)
+		e, ok := s.first(func(host, port, n string) bool {
+			return n == name && n != "" || n == "" && identified(s.section, host, port, "", name)
 		})
-		return identities{}.of("listener", l.Host, l.Port, l.Name), ok
+		return e.identity, ok
 	}
 	k.create = func(name string, a attributes) (string, error) {
-		l, err := d.newListener(a)
+		if err := roleAllowed(d.router.Self(), s.section, a); err != nil {
+			return "", err
+		}
+		loaded, err := d.load(s.section, a)
 		if err != nil {
 			return "", err
 		}
-		id := identities{}.of("listener", l.Host, l.Port, l.Name)
-		other, taken := d.router.ListenerWhere(func(o *config.Listener) bool {
-			return identified("listener", o.Host, o.Port, o.Name, id) || name != "" && o.Name == name
-		})
-		if taken {
-			return "", duplicate("listener", cmp.Or(name, id), identities{}.of("listener", other.Host, other.Port, other.Name))
+		c := s.loaded(loaded)
+		id := s.identity(&c)
+		if other, taken := s.first(func(host, port, n string) bool {
+			return n == name && n != "" || identified(s.section, host, port, n, id)
+		}); taken {
+			return "", duplicate(s.section, cmp.Or(name, id), other.identity)
 		}
-		return id, d.router.CreateListener(l)
+		return id, s.create(c)
 	}
 	k.remove = func(identity string) error {
-		l, ok := find(identity)
+		e, ok := s.find(identity)
 		if !ok {
 			return ErrNotFound
 		}
-		return d.router.DeleteListener(l)
+		return s.remove(*s.config(e.entity))
 	}
 	return k
-}
-
-// newListener checks what is to become a listener.
-func (d *Desk) newListener(a attributes) (config.Listener, error) {
-	self := d.router.Self()
-	if err := roleAllowed(self, "listener", a); err != nil {
-		return config.Listener{}, err
-	}
-	sections, err := d.withProfile(a)
-	if err != nil {
-		return config.Listener{}, err
-	}
-	if name, _ := a["saslPlugin"].(string); name != "" {
-		s, ok := d.router.AuthService(name)
-		if !ok {
-			return config.Listener{}, badRequest("there is no authServicePlugin named '%s'", brief(name))
-		}
-		s.SSLProfile = "" // which has been checked
-		sections = append(sections, section{"authServicePlugin", serviceSettings(&s)})
-	}
-	c, err := d.load(append(sections, section{"listener", a})...)
-	if err != nil {
-		return config.Listener{}, err
-	}
-	return c.Listeners[0], nil
 }
 
 // roleAllowed checks the role of a listener or connector against the mode of the
@@ -95,42 +149,6 @@ func roleAllowed(self config.Router, entity string, a attributes) error {
 		return badRequest("role='edge' only allowed with router mode='interior'")
 	}
 	return nil
-}
-
-// withProfile returns the section of the sslProfile that attributes refer to, so
-// that both are checked together.
-func (d *Desk) withProfile(a attributes) ([]section, error) {
-	name, _ := a["sslProfile"].(string)
-	if name == "" {
-		return nil, nil
-	}
-	p, ok := d.router.SSLProfile(name)
-	if !ok {
-		return nil, badRequest("there is no sslProfile named '%s'", brief(name))
-	}
-	s := attributes{}
-	for key, v := range profileSettings(&p) {
-		if v != "" {
-			s[key] = v
-		}
-	}
-	return []section{{"sslProfile", s}}, nil
-}
-
-// identities makes the identities of listeners and connectors, those that would
-// be the same with a number.
-type identities map[string]int
-
-func (n identities) of(kind, host, port, name string) string {
-	id := config.Unnamed(kind, host, port)
-	if name != "" {
-		id += ":" + name
-	}
-	n[id]++
-	if n[id] > 1 {
-		id = fmt.Sprintf("%s:%d", id, n[id])
-	}
-	return id
 }
 
 // identified tells, without making it, whether an identity is that of the first
@@ -151,106 +169,4 @@ func identified(kind, host, port, name, identity string) bool {
 		identity = rest
 	}
 	return identity == ""
-}
-
-// listed has k list entities that have no numbers of their own: all returns them
-// with their identities, where one that comes twice has a number added, and where
-// looks for one whose identity has none. It returns what finds one by its identity.
-func listed[T any](k *kind, all func() ([]T, []string), where func(identity string) (T, bool), values func(*T, string) map[string]any) (find func(identity string) (T, bool)) {
-	find = func(identity string) (T, bool) {
-		if e, ok := where(identity); ok {
-			return e, true
-		}
-		list, ids := all()
-		if i := slices.Index(ids, identity); i >= 0 {
-			return list[i], true
-		}
-		var none T
-		return none, false
-	}
-	k.list = func() []string { _, ids := all(); return ids }
-	k.row = func(identity string, to []any) ([]any, bool) {
-		e, ok := find(identity)
-		if !ok {
-			return nil, false
-		}
-		return fill(k, to, values(&e, identity)), true
-	}
-	k.rows = func() ([]string, func(string, []any) ([]any, bool)) {
-		list, ids := all()
-		at := places(ids)
-		return ids, func(identity string, to []any) ([]any, bool) {
-			i, ok := at[identity]
-			if !ok {
-				return nil, false
-			}
-			return fill(k, to, values(&list[i], identity)), true
-		}
-	}
-	return find
-}
-
-// places are where identities are in a list.
-func places(ids []string) map[string]int {
-	at := make(map[string]int, len(ids))
-	for i, id := range ids {
-		if _, taken := at[id]; !taken {
-			at[id] = i
-		}
-	}
-	return at
-}
-
-func duplicate(kind, name, existing string) *Status {
-	return badRequest("adding %s '%s' duplicates unique attribute 'name' from existing '%s': use another name", kind, brief(name), existing)
-}
-
-// limitValues are what listeners and connectors have in common.
-func limitValues(l *config.Limits) map[string]any {
-	return map[string]any{
-		"maxFrameSize": small(int64(l.MaxFrameSize)), "maxSessions": small(int64(l.MaxSessions)), "maxSessionFrames": orZeroNil(int64(l.MaxSessionFrames)),
-		"idleTimeoutSeconds": wholeSeconds(l.IdleTimeout), "stripAnnotations": string(l.StripAnnotations), "linkCapacity": small(int64(l.LinkCapacity)),
-		"messageLoggingComponents": l.LogMessages.String(),
-		"sessionBytes":             small(l.SessionBytes), "linkBytes": small(l.LinkBytes), "outgoingHighBytes": small(l.OutgoingHigh),
-		"outgoingLowBytes": small(l.OutgoingLow), "unboundBytes": small(l.UnboundBytes), "maxMessageSize": small(int64(l.MaxMessageSize)),
-		"maxLinks": small(int64(l.MaxLinks)), "trace": l.Trace,
-	}
-}
-
-func orZeroNil(n int64) any {
-	if n == 0 {
-		return nil
-	}
-	return small(n)
-}
-
-func listenerValues(l *config.Listener, identity string) map[string]any {
-	v := limitValues(&l.Limits)
-	for name, x := range map[string]any{
-		"name": cmp.Or(l.Name, config.Unnamed("listener", l.Host, l.Port)), "identity": identity, "type": schema.Prefix + "listener",
-		"host": l.Host, "port": l.Port, "socketAddressFamily": orNil(l.Family), "role": string(l.Role), "cost": small(int64(l.Cost)),
-		"sslProfile": orNil(l.SSLProfile), "saslMechanisms": orNil(strings.Join(l.SASLMechanisms, " ")), "authenticatePeer": l.AuthenticatePeer,
-		"requireEncryption": l.RequireEncrypted, "requireSsl": l.RequireSSL,
-		"policyVhost": orNil(l.PolicyVhost), "multiTenant": l.MultiTenant, "proxyProtocolFrom": orNil(strings.Join(l.ProxyProtocolFrom, ", ")),
-		"initialHandshakeTimeoutSeconds": wholeSeconds(l.HandshakeTimeout),
-		"initialCredit":                  small(int64(l.InitialCredit)),
-		"failoverUrls":                   orNil(strings.Join(l.FailoverURLs, ", ")), "healthz": l.Healthz, "metrics": l.Metrics, "websockets": l.WebSockets,
-		"http": l.HTTP, "httpRootDir": orNil(l.HTTPRootDir), "websocketOrigins": orNil(strings.Join(l.WebSocketOrigins, " ")), "openProperties": propertyMap(l.OpenProperties),
-		"allowInsecure": l.AllowInsecure, "saslUsersFile": orNil(l.SASLUsersFile), "saslPlugin": orNil(l.SASLPlugin), "oauthProvider": orNil(l.OAuthProvider),
-	} {
-		v[name] = x
-	}
-	return v
-}
-
-// propertyMap returns openProperties as they are sent; null if none were given.
-func propertyMap(m map[string]any) any {
-	if m == nil {
-		return nil
-	}
-	v := config.AMQPValue(m)
-	if _, err := encoding.AppendAny(nil, v); err != nil {
-		return nil
-	}
-	return v
 }

@@ -8,54 +8,33 @@ import (
 	"strings"
 
 	"sluice/router/control/logging"
-	"sluice/router/control/schema"
 )
 
 func (d *Desk) logKind() *kind {
-	k := &kind{schema: schema.ByName("log")}
-	k.columns = order(k.schema, served)
-	k.list = func() (list []string) {
-		for _, m := range logging.ModuleNames() {
-			list = append(list, "log/"+m)
-		}
-		return list
-	}
-	k.row = func(identity string, to []any) ([]any, bool) {
-		m, ok := logModule("log/", identity)
-		if !ok {
-			return nil, false
-		}
+	k := moduleKind("log", func(m logging.Module) map[string]any {
 		s := d.router.Logs().Setting(m)
-		v := map[string]any{"name": identity, "identity": identity, "type": k.full(), "module": m.String(), "outputFile": orNil(s.Output)}
-		if m == logging.Default { // what holds where nothing is said
-			v["enable"], v["includeTimestamp"], v["includeSource"] = logging.AtLeast(logging.Info).String(), true, false
-			v["outputFile"] = cmp.Or(s.Output, "stderr")
+		if s.Module = m; m == logging.Default { // what holds where nothing is said
+			s.Enable, s.Output = cmp.Or(s.Enable, new(logging.AtLeast(logging.Info))), cmp.Or(s.Output, "stderr")
+			s.Timestamp, s.Source = cmp.Or(s.Timestamp, new(true)), cmp.Or(s.Source, new(false))
 		}
-		if s.Enable != nil {
-			v["enable"] = s.Enable.String()
-		}
-		if s.Timestamp != nil {
-			v["includeTimestamp"] = *s.Timestamp
-		}
-		if s.Source != nil {
-			v["includeSource"] = *s.Source
-		}
-		return fill(k, to, v), true
-	}
+		return configured("log", &s, nil)
+	})
 	k.update = d.updateLog
 	return k
 }
 
-func logModule(prefix, identity string) (logging.Module, bool) {
-	name, ok := strings.CutPrefix(identity, prefix)
-	m, known := logging.ModuleNamed(name)
-	return m, ok && known
+// moduleKind is a kind with an entity for each log module.
+func moduleKind(name string, values func(logging.Module) map[string]any) *kind {
+	return listedKind(name, logging.ModuleNames, func(module *string) string { return name + "/" + *module }, func(module *string) map[string]any {
+		m, _ := logging.ModuleNamed(*module)
+		return values(m)
+	})
 }
 
 // updateLog changes what a module logs, and where. Null gives a setting back to
 // DEFAULT.
 func (d *Desk) updateLog(identity string, a attributes) error {
-	m, _ := logModule("log/", identity)
+	m, _ := logging.ModuleNamed(strings.TrimPrefix(identity, "log/"))
 	s := d.router.Logs().Setting(m)
 	if v, has := a["enable"]; has {
 		if s.Enable = nil; v != nil {
@@ -99,26 +78,13 @@ func noLogFile(name string, err error) *Status {
 }
 
 func (d *Desk) logStatsKind() *kind {
-	k := &kind{schema: schema.ByName("logStats")}
-	k.columns = order(k.schema, served)
-	k.list = func() (list []string) {
-		for _, m := range logging.ModuleNames() {
-			list = append(list, "logStats/"+m)
-		}
-		return list
-	}
-	k.row = func(identity string, to []any) ([]any, bool) {
-		m, ok := logModule("logStats/", identity)
-		if !ok {
-			return nil, false
-		}
-		v := map[string]any{"name": m.String(), "identity": identity, "type": k.full()}
+	return moduleKind("logStats", func(m logging.Module) map[string]any {
+		v := map[string]any{"name": m.String()}
 		for l, n := range d.router.Logs().Counts(m) {
 			v[logging.Level(l).String()+"Count"] = small(int64(n))
 		}
-		return fill(k, to, v), true
-	}
-	return k
+		return v
+	})
 }
 
 // getLog answers with the latest lines of the log, oldest first.

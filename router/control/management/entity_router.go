@@ -9,7 +9,6 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
-	"sluice/router/control/schema"
 )
 
 // routerID is the identity of the router entity.
@@ -24,11 +23,8 @@ var notMeasured = map[string]bool{
 	"trackedDeliveries": true,
 }
 
-func served(a *schema.Attribute) bool { return !notMeasured[a.Name] }
-
 func (d *Desk) routerKind() *kind {
-	k := &kind{schema: schema.ByName("router"), numbered: true}
-	k.columns = order(k.schema, served)
+	k := newKind("router")
 	k.list = func() []string { return []string{routerID} }
 	k.row = func(id string, to []any) ([]any, bool) {
 		c := d.router.Self()
@@ -36,7 +32,7 @@ func (d *Desk) routerKind() *kind {
 			return nil, false
 		}
 		o := d.router.Overview()
-		return fill(k, to, routerValues(&c, &o, d.router.Changes())), true
+		return k.fill(to, routerID, routerValues(&c, &o, d.router.Changes())), true
 	}
 	k.named = func(name string) (string, bool) {
 		id := d.router.Self().ID
@@ -47,9 +43,8 @@ func (d *Desk) routerKind() *kind {
 
 func routerValues(c *config.Router, s *measure.Snapshot, changes []string) map[string]any {
 	t := s.Totals
-	v := map[string]any{
-		"name": c.ID, "identity": routerID, "id": c.ID, "type": schema.Prefix + "router", "mode": string(c.Mode), "area": "0",
-		"version": s.Version, "metadata": orNil(c.Metadata), "hostName": nil,
+	v := configured("router", c, map[string]any{
+		"name": c.ID, "area": "0", "version": s.Version,
 		"addrCount": uint64(t.Addresses), "linkCount": uint64(t.Links), "nodeCount": uint64(t.Routers),
 		"linkRouteCount": uint64(t.LinkRoutes), "autoLinkCount": uint64(t.AutoLinks), "connectionCount": uint64(t.Connections),
 		"presettledDeliveries": t.Presettled, "droppedPresettledDeliveries": t.DroppedPresettled,
@@ -58,18 +53,10 @@ func routerValues(c *config.Router, s *measure.Snapshot, changes []string) map[s
 		"deliveriesIngress": t.Ingress, "deliveriesEgress": t.Egress, "deliveriesTransit": t.Transit,
 		"deliveriesRedirectedToFallback": t.ToFallback, "deliveriesIngressRouteContainer": t.ContainerIn, "deliveriesEgressRouteContainer": t.ContainerOut,
 		"linksBlocked": uint32(t.Blocked), "uptimeSeconds": uint32(seconds(s.Started)), "memoryUsage": nil,
-		"workerThreads":        int32(c.WorkerThreads),
-		"helloIntervalSeconds": wholeSeconds(c.HelloInterval), "helloMaxAgeSeconds": wholeSeconds(c.HelloMaxAge),
-		"raIntervalSeconds": wholeSeconds(c.RAInterval), "raIntervalFluxSeconds": wholeSeconds(c.RAIntervalFlux),
-		"remoteLsMaxAgeSeconds": wholeSeconds(c.RemoteLSMaxAge), "defaultDistribution": string(c.DefaultDistribution),
-		"allowResumableLinkRoute": c.AllowResumableLinkRoute, "allowUnsettledMulticast": c.AllowUnsettledMulticast,
-		"timestampsInUTC": c.TimestampsInUTC, "timestampFormat": orNil(c.TimestampFormat), "saslConfigDir": orNil(c.SASLConfigDir), "saslConfigName": c.SASLConfigName,
-		"memoryLimit": small(c.MemoryLimit), "shutdownTimeoutSeconds": wholeSeconds(c.ShutdownTimeout), "shutdownDelaySeconds": wholeSeconds(c.ShutdownDelay),
-		"metricsSeries": int64(c.MetricsSeries), "stuckDeliverySeconds": wholeSeconds(c.StuckDelivery),
-		"transient": c.Transient, "traceCollector": orNil(c.TraceCollector), "traceOneIn": int64(c.TraceOneIn),
+		"metricsSeries": int64(c.MetricsSeries), "traceOneIn": int64(c.TraceOneIn), // long, however small
 		"incomingBytes": s.SessionBytes, "messageBytes": s.ContentBytes, "outgoingBytes": s.OutgoingBytes, "bufferBytes": s.ChunkBytes, "memoryShortage": orNil(s.Shortage),
 		"managed": texts(changes),
-	}
+	})
 	if host, err := os.Hostname(); err == nil {
 		v["hostName"] = host
 	}
@@ -88,16 +75,5 @@ func routerValues(c *config.Router, s *measure.Snapshot, changes []string) map[s
 	return v
 }
 
-// fill makes a row of values by name.
-func fill(k *kind, to []any, values map[string]any) []any {
-	to = to[:0]
-	for _, name := range k.columns {
-		to = append(to, values[name])
-	}
-	return to
-}
-
 // seconds is how long ago something was, in whole seconds.
 func seconds(t time.Time) int64 { return int64(max(time.Since(t), 0) / time.Second) }
-
-func wholeSeconds(d time.Duration) any { return small(int64(d / time.Second)) }

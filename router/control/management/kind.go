@@ -88,11 +88,10 @@ func (k *kind) can(operation string) bool {
 	return true
 }
 
-// none is a kind without entities: the schema knows the type, and this router
-// has none.
-func none(e *schema.Entity) *kind {
-	k := &kind{schema: e, numbered: numbered(e)}
-	k.columns = order(e, func(*schema.Attribute) bool { return true })
+// newKind returns a kind without entities or operations.
+func newKind(name string) *kind {
+	e := schema.ByName(name)
+	k := &kind{schema: e, columns: order(e), numbered: numbered(e)}
 	k.list = func() []string { return nil }
 	k.row = func(string, []any) ([]any, bool) { return nil, false }
 	return k
@@ -100,12 +99,12 @@ func none(e *schema.Entity) *kind {
 
 // order returns the names of the attributes of e that are served: as the agents
 // of Qpid Dispatch have them, and then sluice's own.
-func order(e *schema.Entity, served func(*schema.Attribute) bool) []string {
+func order(e *schema.Entity) []string {
 	var list, own []string
 	core := make([]string, len(e.Attributes))
 	for _, a := range e.Attributes {
 		switch {
-		case !served(a):
+		case notMeasured[a.Name]:
 		case a.Own():
 			own = append(own, a.Name)
 		case a.CoreColumn >= 0:

@@ -69,7 +69,7 @@ func TestIdentified(t *testing.T) {
 	for _, e := range []struct{ host, port, name string }{
 		{"a", "1", ""}, {"a", "1", "n"}, {"a", "1", "n:2"}, {"::1", "amqp", ""}, {"::1", "amqp", "[x]"}, {"", "1", ""}, {"", "", ""}, {":", ":", ":"}, {"a", "12", ""}, {"/", "1", "/"},
 	} {
-		id := identities{}.of("listener", e.host, e.port, e.name)
+		id := endpointIdentity("listener", e.host, e.port, e.name)
 		if !identified("listener", e.host, e.port, e.name, id) {
 			t.Errorf("%+v is not %s", e, id)
 		}

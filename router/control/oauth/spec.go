@@ -11,7 +11,7 @@ type Spec struct {
 	UserClaim   string   // paths, with dots
 	GroupsClaim string   // empty: tokens say nothing of groups
 	ClockSkew   time.Duration
-	Algorithms  []string // that tokens may be signed with; nil: all of Algorithms
+	Algorithms  []string `attr:",words"` // that tokens may be signed with; nil: all of Algorithms
 	SSLProfile  string   // for https; empty: the authorities of the system
 }
 

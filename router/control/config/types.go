@@ -1,0 +1,60 @@
+package config
+
+import (
+	"sluice/router/control/logging"
+)
+
+// Config is a whole configuration with every default applied. Entities are in
+// the order of the files.
+type Config struct {
+	Router       Router
+	Listeners    []Listener // of AMQP and HTTP; see Listener.HTTP
+	Connectors   []Connector
+	SSLProfiles  []SSLProfile
+	AuthServices []AuthService
+	Providers    []OAuthProvider
+	Addresses    []Address
+	LinkRoutes   []LinkRoute
+	AutoLinks    []AutoLink
+	Exchanges    []Exchange
+	Bindings     []Binding
+	Policy       Policy
+	Vhosts       []Vhost
+	Logs         []Log
+	LogLevels    *logging.Mask // for all modules, whatever Logs says; nil: not overridden
+	Warnings     Problems      // what does not keep the router from running
+}
+
+// entityTypes are the sections of a configuration, each after those that it can refer to.
+var entityTypes = []entityType{
+	typeOf("router", (*builder).addRouter, func(c *Config) []Router { return []Router{c.Router} }, func(*Router) string { return "" }),
+	typeOf("sslProfile", (*builder).addSSLProfile, func(c *Config) []SSLProfile { return c.SSLProfiles }, func(p *SSLProfile) string { return p.Name }),
+	typeOf("authServicePlugin", (*builder).addAuthService, func(c *Config) []AuthService { return c.AuthServices }, func(s *AuthService) string { return s.Name }),
+	typeOf("oauthProvider", (*builder).addProvider, func(c *Config) []OAuthProvider { return c.Providers }, func(p *OAuthProvider) string { return p.Name }),
+	typeOf("listener", (*builder).addListener, func(c *Config) []Listener { return c.Listeners }, (*Listener).Key),
+	typeOf("connector", (*builder).addConnector, func(c *Config) []Connector { return c.Connectors }, (*Connector).Key),
+	typeOf("address", (*builder).addAddress, func(c *Config) []Address { return c.Addresses }, func(a *Address) string { return a.Match.String() }),
+	typeOf("linkRoute", (*builder).addLinkRoute, func(c *Config) []LinkRoute { return c.LinkRoutes }, (*LinkRoute).Key),
+	typeOf("autoLink", (*builder).addAutoLink, func(c *Config) []AutoLink { return c.AutoLinks }, (*AutoLink).Key),
+	typeOf("exchange", (*builder).addExchange, func(c *Config) []Exchange { return c.Exchanges }, func(x *Exchange) string { return x.Name }),
+	typeOf("binding", (*builder).addBinding, func(c *Config) []Binding { return c.Bindings }, (*Binding).ident),
+	typeOf("policy", (*builder).addPolicy, func(c *Config) []Policy { return []Policy{c.Policy} }, func(*Policy) string { return "" }),
+	typeOf("vhost", (*builder).addVhost, func(c *Config) []Vhost { return c.Vhosts }, func(v *Vhost) string { return v.Hostname }),
+	typeOf("log", (*builder).addLog, func(c *Config) []Log { return meant(c.Logs) }, func(l *Log) string { return l.Module.String() }),
+}
+
+// references maps each attribute that names another entity to that entity's section.
+var references = map[string]string{
+	"sslProfile": "sslProfile", "saslPlugin": "authServicePlugin", "oauthProvider": "oauthProvider", "exchangeName": "exchange",
+}
+
+type entityType struct {
+	section string
+	add     func(*builder, *entity) // decodes and checks an entity, and adds it to the Config
+	diff    func(old, now *Config) []Change
+}
+
+// typeOf describes a type whose entities are identified by key from one configuration to the next.
+func typeOf[T any](section string, add func(*builder, *entity), list func(*Config) []T, key func(*T) string) entityType {
+	return entityType{section, add, func(old, now *Config) []Change { return compare(section, list(old), list(now), key) }}
+}

@@ -1,0 +1,108 @@
+package management
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"sluice/router/control/config"
+	"sluice/router/control/schema"
+)
+
+// fill makes a row of values by name. The name of an entity defaults to its identity.
+func (k *kind) fill(to []any, identity string, values map[string]any) []any {
+	to = to[:0]
+	for _, name := range k.columns {
+		v, ok := values[name]
+		switch {
+		case ok:
+		case name == "identity", name == "name":
+			v = identity
+		case name == "type":
+			v = k.full()
+		}
+		to = append(to, v)
+	}
+	return to
+}
+
+// configured returns the attributes of a configuration entity as AMQP values, without passwords.
+// Extra adds what the configuration does not hold, such as counters, and takes precedence.
+func configured[T any](section string, entity *T, extra map[string]any) map[string]any {
+	values := config.Values(section, entity)
+	for _, a := range schema.ByFileName(section).Attributes {
+		switch v, set := values[a.Name]; {
+		case a.Hidden:
+			delete(values, a.Name)
+		case set:
+			values[a.Name] = config.AMQPValue(v)
+		case a.HasDefault && a.Settable(): // it has no effect, and so no field
+			values[a.Name] = defaultValue(a)
+		}
+	}
+	maps.Copy(values, extra)
+	return values
+}
+
+// lookUp has k make the row of one entity with get.
+func lookUp[T any](k *kind, get func(identity string) (T, bool), values func(*T) map[string]any) {
+	k.row = func(identity string, to []any) ([]any, bool) {
+		e, ok := get(identity)
+		if !ok {
+			return nil, false
+		}
+		return k.fill(to, identity, values(&e)), true
+	}
+}
+
+// indexedKind is a kind whose entities the router looks up by number.
+func indexedKind[T any](name string, all func() []uint64, get func(uint64) (T, bool), values func(*T) map[string]any) *kind {
+	k := newKind(name)
+	k.list = func() []string { return numbers(all()) }
+	lookUp(k, func(identity string) (T, bool) { return get(numberOf(identity)) }, values)
+	return k
+}
+
+// listedKind is a kind whose entities the router returns as one list.
+func listedKind[T any](name string, all func() []T, identity func(*T) string, values func(*T) map[string]any) *kind {
+	k := newKind(name)
+	k.rows = func() (ids []string, row func(string, []any) ([]any, bool)) {
+		list := all()
+		at := make(map[string]*T, len(list))
+		for i := range list {
+			id := identity(&list[i])
+			if at[id] == nil {
+				ids = append(ids, id)
+			}
+			at[id] = &list[i]
+		}
+		return ids, func(id string, to []any) ([]any, bool) {
+			if at[id] == nil {
+				return nil, false
+			}
+			return k.fill(to, id, values(at[id])), true
+		}
+	}
+	k.list = func() []string { ids, _ := k.rows(); return ids }
+	k.row = func(id string, to []any) ([]any, bool) {
+		list := all()
+		for i := range slices.Backward(list) { // CREATE asks for the newest
+			if identity(&list[i]) == id {
+				return k.fill(to, id, values(&list[i])), true
+			}
+		}
+		return nil, false
+	}
+	return k
+}
+
+func identityOf(id uint64) string { return strconv.FormatUint(id, 10) }
+
+// numberOf is the inverse of identityOf. Other text gives a number that no entity has.
+func numberOf(identity string) uint64 {
+	id, err := strconv.ParseUint(identity, 10, 64)
+	if err != nil {
+		return nobody
+	}
+	return id
+}

@@ -11,7 +11,8 @@ import (
 // An item is what is in the queue of a link.
 type item struct {
 	c       *Copy
-	compact bool // pins no memory that it was read into
+	compact bool  // pins no memory that it was read into
+	start   int64 // virtual time (sender_fair.go); 0 until the queue is sorted
 }
 
 // Apart tells whether the copy goes over another link than that to its receiver,

@@ -23,11 +23,12 @@ type Sender struct {
 
 	// Guarded by the connection's lock.
 	credit   transport.OutgoingCredit
-	frame    int    // the most bytes of payload in the only frame of a message; constant once messages are bound to the link
-	fits     int    // bytes of the largest message that has one, unless much stands in front of it; likewise
-	taken    []item // from the queue, in order
-	next     int    // index into taken
-	current  *Copy  // being written
+	frame    int        // the most bytes of payload in the only frame of a message; constant once messages are bound to the link
+	fits     int        // bytes of the largest message that has one, unless much stands in front of it; likewise
+	taken    []item     // from the queue, in order
+	next     int        // index into taken
+	current  *Copy      // being written
+	fair     *fairQueue // nil until taken has been sorted
 	tags     tags
 	transfer frames.Transfer
 	gone     bool
@@ -302,6 +303,7 @@ func (s *Sender) giveBackExcess() {
 // giveBack returns messages that were not begun to their addresses. The link's own
 // address is told in any case.
 func (s *Sender) giveBack(items []item) {
+	s.fair = nil // its times include these messages
 	told := false
 	for len(items) > 0 {
 		o, n := items[0].c.outlet, 1

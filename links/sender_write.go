@@ -75,12 +75,16 @@ func (s *Sender) compact() {
 		if it.compact || it.c.multi {
 			return
 		}
-		it.compact = true
-		if c := it.c; c.d.n > 1 {
-			c.d.Content.CompactRun(int(c.at), int(c.n))
-		} else {
-			c.d.Content.Compact()
-		}
+		it.compactContent()
+	}
+}
+
+func (it *item) compactContent() {
+	it.compact = true
+	if c := it.c; c.d.n > 1 {
+		c.d.Content.CompactRun(int(c.at), int(c.n))
+	} else {
+		c.d.Content.Compact()
 	}
 }
 
@@ -111,6 +115,9 @@ func (s *Sender) pop() *Copy {
 		}
 		if s.credit.Left() == 0 {
 			return nil
+		}
+		if s.fair != nil {
+			s.fair.advance(&s.taken[s.next])
 		}
 		c := s.taken[s.next].c
 		s.taken[s.next].c = nil
@@ -176,7 +183,7 @@ func (s *Sender) writeWhole(o *transport.Output, c *Copy) (written int) {
 		prefix, skip = d.compose(s, c, s.Conn().Now)
 	}
 	largest := int(d.Largest())
-	if len(prefix)-skip+largest > s.frame {
+	if len(prefix)-skip+largest > s.frame || d.n == 1 && largest > s.conn.PayloadLimit() {
 		if d.n > 1 {
 			s.current = nil
 			s.take()
@@ -200,7 +207,7 @@ func (s *Sender) writeWhole(o *transport.Output, c *Copy) (written int) {
 	s.tags.last += uint64(n)
 	if n < int(c.n) {
 		s.next--
-		s.taken[s.next] = item{c: c}
+		s.taken[s.next] = item{c: c, start: s.taken[s.next].start}
 		if n == 0 {
 			return 0
 		}
@@ -277,6 +284,9 @@ func (s *Sender) write(o *transport.Output, c *Copy) (n int, done bool) {
 	}
 	// The overhead depends on which fields are there, not on their values.
 	size := s.Session().Room(t)
+	if !d.own { // credit messages are read from one frame
+		size = min(size, s.conn.PayloadLimit())
+	}
 	if len(prefix) > 0 {
 		n = min(len(prefix), size)
 		prefix, c.rest = prefix[:n], prefix[n:]

@@ -40,6 +40,9 @@ type half struct {
 	read   deadline
 	write  deadline
 	done   chan struct{} // closed when ended is set
+
+	sendQueue bool // see SimulateSendQueue
+	lowWater  int
 }
 
 type deadline struct {

@@ -11,6 +11,8 @@
 //	                       ▼ touched connections                       ▼
 //	               kick each: TryLock ─► inbox ─► Encode ─► writev   writer
 //
+// Writes are sized to the rate of the link, so that little waits in the socket (pacer.go).
+//
 // A step of SASL that takes long is found out by the reader without the lock; another
 // goroutine reads the socket meanwhile (ahead.go).
 //

@@ -82,6 +82,7 @@ func New(c net.Conn, first []byte, opts Options, cfg transport.Config, h transpo
 		d.in.fresh = true
 	}
 	d.conn = transport.NewConn(cfg, h, d)
+	d.conn.Pace(d.wire.limits())
 	return d
 }
 
@@ -318,7 +319,7 @@ func (d *Driver) pump(w *worklist) [][]byte {
 		d.mu.Unlock()
 		rest, err := d.wire.tryWrite(vec)
 		d.mu.Lock()
-		if err == nil && len(rest) > 0 {
+		if err == nil && rest != nil {
 			d.conn.Blocked.Store(true)
 			return rest
 		}
@@ -338,6 +339,7 @@ func (d *Driver) endWrite(n int, err error) {
 		d.wire.setReadDeadline(time.Now().Add(CloseTimeout))
 		return
 	}
+	d.conn.Pace(d.wire.limits())
 	d.lastWrite = time.Now()
 	d.BytesOut.Add(uint64(n))
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"sluice/amqp"
+	"sluice/amqp/clock"
 )
 
 // tick is the connection's clock: heartbeats, the idle time-out, the handshake
@@ -93,9 +94,10 @@ func (d *Driver) arm(now time.Time) {
 			sooner(idle - now.Sub(d.readAt()))
 		}
 		if every := c.RemoteIdle() / 2; every > 0 {
-			sooner(every - now.Sub(d.lastWrite))
 			if d.writing {
 				sooner(every)
+			} else {
+				sooner(every - now.Sub(d.lastWrite))
 			}
 		}
 		if !c.Idle() {
@@ -114,5 +116,11 @@ func (d *Driver) readAt() time.Time {
 	if d.pause.on {
 		return d.pause.turn
 	}
-	return d.started.Add(time.Duration(d.lastRead.Load()))
+	return d.LastRead()
+}
+
+// LastRead is when the last byte arrived, even part of a frame or of a TLS record. It may be called
+// from any goroutine once the connection is open.
+func (d *Driver) LastRead() time.Time {
+	return d.started.Add(time.Duration(max(d.lastRead.Load(), d.wire.lastRead()-clock.At(d.started))))
 }

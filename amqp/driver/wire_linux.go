@@ -26,18 +26,20 @@ type rawWire struct {
 	wait     bool // whether writeFn may wait for the socket
 	iov      []syscall.Iovec
 	writeErr error
+	written  int // bytes that the pacer has not counted
+	pacer    pacer
 }
 
 func newWire(c net.Conn) wire {
 	sc, ok := c.(syscall.Conn)
 	if !ok {
-		return streamWire{c}
+		return newStreamWire(c)
 	}
 	raw, err := sc.SyscallConn()
 	if err != nil {
-		return streamWire{c}
+		return newStreamWire(c)
 	}
-	w := &rawWire{conn: c, raw: raw}
+	w := &rawWire{conn: c, raw: raw, pacer: newPacer(kernelQueue(c))}
 	w.readFn, w.writeFn = w.tryRead, w.tryWritev
 	return w
 }
@@ -82,16 +84,33 @@ func (w *rawWire) tryWrite(vec [][]byte) ([][]byte, error) {
 	}
 	rest := w.vec
 	w.vec = nil
+	if err == nil && len(rest) == 0 && w.pace(0) {
+		return nil, nil
+	}
 	return rest, err
 }
 
+// pace counts a finished write, and reports whether the next one may follow at once.
+func (w *rawWire) pace(blocked time.Duration) bool {
+	n := w.written
+	w.written = 0
+	return w.pacer.wrote(n, blocked)
+}
+
+func (w *rawWire) limits() (int, bool) { return w.pacer.burst, w.pacer.throttled }
+func (w *rawWire) lastRead() int64     { return 0 }
+
 func (w *rawWire) write(vec [][]byte) error {
 	w.vec, w.wait, w.writeErr = vec, true, nil
+	start := time.Now()
 	err := w.raw.Write(w.writeFn)
 	if err == nil {
 		err = w.writeErr
 	}
 	w.vec = nil
+	if err == nil && !w.pace(time.Since(start)) {
+		w.pacer.await()
+	}
 	return err
 }
 
@@ -118,6 +137,7 @@ func (w *rawWire) tryWritev(fd uintptr) bool {
 		switch errno {
 		case 0:
 			w.vec = advance(w.vec, n)
+			w.written += n
 		case syscall.EINTR:
 		case syscall.EAGAIN:
 			return !w.wait
@@ -151,23 +171,16 @@ func (w *rawWire) hungUp() bool { return hungUp(w.conn) }
 
 // hungUp asks the system about the socket below c.
 func hungUp(c net.Conn) (gone bool) {
-	for {
-		if sc, ok := c.(syscall.Conn); ok {
-			if raw, err := sc.SyscallConn(); err == nil {
-				raw.Control(func(fd uintptr) {
-					p := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
-					n, _ := unix.Poll(p, 0)
-					gone = n > 0
-				})
-			}
-			return gone
+	if sc, ok := layer[syscall.Conn](c); ok {
+		if raw, err := sc.SyscallConn(); err == nil {
+			_ = raw.Control(func(fd uintptr) {
+				p := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
+				n, _ := unix.Poll(p, 0)
+				gone = n > 0
+			})
 		}
-		below, ok := c.(interface{ NetConn() net.Conn }) // TLS, WebSocket
-		if !ok {
-			return false
-		}
-		c = below.NetConn()
 	}
+	return gone
 }
 
 func (w *rawWire) setReadDeadline(t time.Time) { w.conn.SetReadDeadline(t) }

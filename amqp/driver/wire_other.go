@@ -4,7 +4,10 @@ package driver
 
 import "net"
 
-func newWire(c net.Conn) wire { return streamWire{c} }
+func newWire(c net.Conn) wire { return newStreamWire(c) }
+
+// kernelQueue is not implemented here, so writes are not paced.
+func kernelQueue(net.Conn) sendQueue { return nil }
 
 // hungUp is not known here. A peer from which little is read is believed to be there.
 func hungUp(net.Conn) bool { return false }

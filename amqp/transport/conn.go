@@ -145,6 +145,7 @@ type Conn struct {
 	spillDue    bool  // more would have
 
 	turns
+	scheduler
 	rtt rttEstimate
 
 	byRemote dense[Session]
@@ -201,6 +202,15 @@ type Conn struct {
 	inboxMu sync.Mutex // guards inbox
 	inbox   []Post
 	spare   []Post
+}
+
+// LastRead is when the last byte arrived, or zero if the owner does not tell. It may be called from
+// any goroutine once the connection is open.
+func (c *Conn) LastRead() time.Time {
+	if o, ok := c.owner.(interface{ LastRead() time.Time }); ok {
+		return o.LastRead()
+	}
+	return time.Time{}
 }
 
 // Traffic is an amount of messages.

@@ -105,6 +105,7 @@ type Endpoint struct {
 	format      uint32 // likewise
 	flowDue     bool
 	listedReady bool
+	ticket      uint64 // its place among the ready links of the connection; 0 after its last turn
 }
 
 // Session is the session that the link is attached to.

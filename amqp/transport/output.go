@@ -13,13 +13,14 @@ type Output struct {
 	// Holder counts what is copied; nil for nobody.
 	Holder *buffers.Holder
 
-	vec   [][]byte       // finished entries
-	cur   *buffers.Chunk // the small frames of the last entry
-	start int            // of the unfinished entry in cur
-	used  int            // bytes of cur taken
-	held  []buffers.Slice
-	old   []*buffers.Chunk
-	size  int
+	vec    [][]byte       // finished entries
+	cur    *buffers.Chunk // the small frames of the last entry
+	start  int            // of the unfinished entry in cur
+	used   int            // bytes of cur taken
+	held   []buffers.Slice
+	old    []*buffers.Chunk
+	size   int
+	unused int // of outputTarget, on a slow link
 
 	receipts []receipt
 }
@@ -34,7 +35,7 @@ type receipt struct {
 func (o *Output) Len() int { return o.size }
 
 // Full tells whether another frame should wait for the next write.
-func (o *Output) Full() bool { return o.size >= outputTarget || len(o.vec) >= maxVector }
+func (o *Output) Full() bool { return o.size+o.unused >= outputTarget || len(o.vec) >= maxVector }
 
 // small returns the output buffer with room for n more bytes; the caller
 // appends to it and hands the result to commit.

@@ -126,7 +126,13 @@ func (o *Output) Charge(to Sending, bytes int64) { o.charge(to, bytes) }
 // Ready notes that a link has something to send. It means nothing while the link
 // is not attached at both ends.
 func (s *Session) Ready(e *Endpoint) {
-	if e.listedReady || e.state != attached || s.state != sessionMapped {
+	if e.state != attached || s.state != sessionMapped {
+		return
+	}
+	if !e.listedReady || e.ticket == 0 {
+		e.takeTicket()
+	}
+	if e.listedReady {
 		return
 	}
 	e.listedReady = true
@@ -145,6 +151,12 @@ func (s *Session) listReady() {
 // dispositions, transfers. What does not fit waits for the next call.
 func (c *Conn) Encode(o *Output) {
 	c.encodeControl(o)
+	if o.unused = 0; c.burst > 0 {
+		o.unused = max(outputTarget-o.size-c.burst, 0)
+	}
+	if c.throttled && len(c.ready) > 0 {
+		c.encodeByPriority(o)
+	}
 	for len(c.ready) > 0 && !o.Full() {
 		s := c.ready[0]
 		copy(c.ready, c.ready[1:])

@@ -16,6 +16,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"sluice/amqp"
+	"sluice/amqp/driver"
 )
 
 // Back-off of connectors: the first attempts follow quickly, so that a restart
@@ -295,7 +296,7 @@ func (c *Connector) dial(ctx context.Context, at Place, waitsFor func(string)) (
 	p := Peer{Conn: conn, Began: time.Now()}
 	if c.TLS != nil {
 		waitsFor("the peer has not answered the TLS handshake yet")
-		t := tls.Client(conn, c.TLS(at))
+		t := tls.Client(driver.WrapSocket(conn), c.TLS(at))
 		hctx, cancel := context.WithTimeout(ctx, dialTimeout)
 		err := t.HandshakeContext(hctx)
 		cancel()

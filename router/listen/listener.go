@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"sluice/amqp/driver"
 )
 
 // A Peer is an established socket and what is known of the other side.
@@ -196,7 +198,7 @@ func (l *Listener) negotiate(ctx context.Context, c net.Conn) (Peer, error) {
 		return Peer{Conn: c, First: first}, nil
 	}
 	began := time.Now()
-	t := tls.Server(&prefixed{Conn: c, first: first, began: began}, l.TLS())
+	t := tls.Server(&prefixed{Conn: driver.WrapSocket(c), first: first, began: began}, l.TLS())
 	hctx, cancel := context.WithTimeout(ctx, l.Handshake)
 	defer cancel()
 	if err := t.HandshakeContext(hctx); err != nil {

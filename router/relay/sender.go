@@ -168,7 +168,7 @@ func (s *Sender) write(o *transport.Output, f *frame) int {
 		s.ep.Detach(true, s.cause.Err)
 		return -1
 	}
-	n := min(f.payload.Len()-s.at, size)
+	n := min(f.payload.Len()-s.at, size, s.conn.PayloadLimit())
 	rest := f.payload.Len() - s.at - n
 	t.More = t.More || rest > 0
 	settled := t.Settled

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"io"
 	"net"
+
+	"sluice/amqp/driver"
 )
 
 // NoAMQP returns a connection without TLS that answers at once whoever begins with a
 // protocol header of AMQP (part 2, section 2.2), and ends. HTTP would wait for the
 // rest of the line, which does not come.
-func NoAMQP(c net.Conn) net.Conn { return &notAMQP{Conn: c} }
+func NoAMQP(c net.Conn) net.Conn { return &notAMQP{Conn: driver.WrapSocket(c)} }
 
 // notAMQP looks at the first bytes that are read.
 type notAMQP struct {

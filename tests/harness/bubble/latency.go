@@ -76,6 +76,10 @@ func (l *Link) Pipe() (a, b *amqptest.End) {
 	}
 	a, innerA := amqptest.NewPipe(socketBytes)
 	b, innerB := amqptest.NewPipe(socketBytes)
+	if l.Bandwidth > 0 {
+		a.SimulateSendQueue()
+		b.SimulateSendQueue()
+	}
 	line := &delayLine{Link: l, closed: make(chan struct{})}
 	for _, ends := range [][2]*amqptest.End{{innerA, innerB}, {innerB, innerA}} {
 		inFlight := make(chan *segment, maxSegments)

@@ -1,0 +1,138 @@
+package transport
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// While the network is the bottleneck, the order of transfers decides who waits. Links are then
+// served by priority across all sessions, and round-robin within a priority.
+
+const (
+	// ControlPriority ranks above all messages, whose priorities are 0 to 9.
+	ControlPriority = 10
+	defaultPriority = 4
+
+	// Every agingInterval-th write ignores priorities, so that no link starves.
+	agingInterval = 16
+)
+
+// Prioritized is a Sending link that knows how urgent its next transfer is.
+type Prioritized interface {
+	// NextPriority is called before each write of a throttled connection. Links with the same
+	// group share one turn, unless it is nil.
+	NextPriority() (priority int, group any)
+}
+
+type scheduler struct {
+	burst      int
+	throttled  bool
+	tickets    uint64 // issued to links as they become ready
+	writes     uint
+	candidates []candidate // reused
+}
+
+type candidate struct {
+	*Endpoint
+	priority int
+	group    any
+}
+
+// Pace limits each Encode to about burst bytes, 0 for the default. Throttled means that the
+// network is the bottleneck.
+func (c *Conn) Pace(burst int, throttled bool) { c.burst, c.throttled = burst, throttled && burst > 0 }
+
+// PayloadLimit is the largest payload of a transfer frame that does not hold up other links.
+func (c *Conn) PayloadLimit() int {
+	if c.throttled {
+		return c.burst
+	}
+	return math.MaxInt
+}
+
+// takeTicket puts the link behind all that are ready now.
+func (e *Endpoint) takeTicket() {
+	c := e.session.conn
+	c.tickets++
+	e.ticket = c.tickets
+}
+
+// encodeByPriority serves the ready links until o is full, or they have nothing more to send.
+func (c *Conn) encodeByPriority(o *Output) {
+	all := c.rank()
+	for rest := all; len(rest) > 0 && !o.Full(); {
+		n := 1
+		for n < len(rest) && rest[n].priority == rest[0].priority {
+			n++
+		}
+		for serveRound(o, rest[:n]) {
+		}
+		rest = rest[n:]
+	}
+	clear(all)
+	c.candidates = all[:0]
+	c.ready = slices.DeleteFunc(c.ready, func(s *Session) bool {
+		s.readyLinks = slices.DeleteFunc(s.readyLinks, func(e *Endpoint) bool {
+			e.listedReady = e.ticket != 0
+			return !e.listedReady
+		})
+		s.windowMoved()
+		s.listedReady = len(s.readyLinks) > 0 && s.remoteIncomingWindow > 0
+		return !s.listedReady
+	})
+}
+
+// rank returns the links that can send, in the order of service.
+func (c *Conn) rank() []candidate {
+	all := c.candidates
+	c.writes++
+	for _, s := range c.ready {
+		for _, e := range s.readyLinks {
+			if e.link == nil {
+				e.ticket = 0
+			}
+			if !e.canSend() {
+				continue
+			}
+			next := candidate{Endpoint: e, priority: defaultPriority}
+			if l, ok := e.link.(Prioritized); ok {
+				next.priority, next.group = l.NextPriority()
+			}
+			if c.writes%agingInterval == 0 && next.priority < ControlPriority {
+				next.priority = defaultPriority
+			}
+			all = append(all, next)
+		}
+	}
+	slices.SortFunc(all, func(a, b candidate) int { return cmp.Or(b.priority-a.priority, cmp.Compare(a.ticket, b.ticket)) })
+	return all
+}
+
+func (e *Endpoint) canSend() bool {
+	return e.ticket != 0 && e.link != nil && e.session.remoteIncomingWindow > 0
+}
+
+// serveRound gives each link a turn, and reports whether another round is due.
+func serveRound(o *Output, links []candidate) (again bool) {
+	for i, l := range links {
+		if o.Full() {
+			return false
+		}
+		if !l.canSend() {
+			continue
+		}
+		if l.group != nil {
+			for _, other := range links[i+1:] {
+				if other.group == l.group && other.ticket != 0 {
+					other.takeTicket()
+				}
+			}
+		}
+		if l.ticket = 0; l.link.(Sending).WriteTransfers(o, quantum) {
+			l.takeTicket()
+			again = true
+		}
+	}
+	return again
+}

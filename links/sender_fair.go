@@ -1,0 +1,116 @@
+package links
+
+import (
+	"bytes"
+	"hash/maphash"
+	"sort"
+
+	"sluice/amqp/transport"
+)
+
+// A link to another router may carry many addresses and priorities. While its connection is
+// throttled, the queue is ordered by priority and then by start-time fair queueing, so that
+// addresses get equal shares of bytes. Messages of one address and priority keep their order.
+
+// A flowKey identifies the messages that must stay in order.
+type flowKey struct {
+	address  Address
+	to       uint64 // hash of the final address, where address only leads to another router
+	priority uint8
+}
+
+// A fairQueue holds virtual times, which count bytes.
+type fairQueue struct {
+	now    [10]int64 // by priority: the start time of the last message taken
+	finish map[flowKey]int64
+}
+
+// spareFlows is how many idle flows a fairQueue may remember.
+const spareFlows = 256
+
+var flowSeed = maphash.MakeSeed()
+
+// creditPrefix ends the prefix of SendTo, but for a marker that varies from message to message.
+var creditPrefix = []byte("/$sluice.1/")
+
+func (c *Copy) flow() flowKey {
+	d := c.d
+	key := flowKey{address: d.address, priority: d.Priority}
+	if c.prefix == "" && d.from.anonymous && (c.outlet.hop != nil || c.to.hop != nil) {
+		to := d.to
+		if _, rest, _ := bytes.Cut(to, creditPrefix); len(rest) > 0 {
+			to = rest[1:]
+		}
+		key.to = maphash.Bytes(flowSeed, to)
+	}
+	return key
+}
+
+// NextPriority implements transport.Prioritized. A message that has begun inherits the priority of
+// the next one, which it blocks. The streams of an address share one turn.
+func (s *Sender) NextPriority() (priority int, group any) {
+	if s.gone || s.journal != nil {
+		return defaultPriority, nil
+	}
+	if s.next > len(s.taken)/2 { // a queue that never runs empty would grow forever
+		n := copy(s.taken, s.taken[s.next:])
+		clear(s.taken[n:])
+		s.taken, s.next = s.taken[:n], 0
+	}
+	s.take()
+	if s.peer.Router {
+		s.sortQueue()
+	}
+	c := s.current
+	if s.next < len(s.taken) && (c == nil || s.taken[s.next].c.d.Priority > c.d.Priority) {
+		c = s.taken[s.next].c
+	}
+	switch {
+	case c == nil, c.d.own, s.owns.Load(): // at most a drain or an abort is due, or credit messages
+		return transport.ControlPriority, nil
+	case s.stream:
+		group = c.outlet
+	}
+	return int(c.d.Priority), group
+}
+
+// sortQueue gives new messages their start times, and moves them to their places.
+func (s *Sender) sortQueue() {
+	queue := s.taken[s.next:]
+	if len(queue) < 2 {
+		return
+	}
+	sorted := len(queue)
+	if s.fair == nil || len(s.fair.finish) > 2*len(queue)+spareFlows {
+		s.fair, sorted = &fairQueue{finish: make(map[flowKey]int64)}, 0
+	}
+	for sorted > 0 && queue[sorted-1].start == 0 {
+		sorted--
+	}
+	for i := sorted; i < len(queue); i++ {
+		it := queue[i]
+		key := it.c.flow()
+		it.start = max(s.fair.now[key.priority], s.fair.finish[key], 1)
+		s.fair.finish[key] = it.start + int64(it.c.n)*it.c.d.Largest()
+		at := sort.Search(i, func(j int) bool {
+			p := queue[j].c.d.Priority
+			return p < key.priority || p == key.priority && queue[j].start > it.start
+		})
+		if at < i && !it.compact && !it.c.multi {
+			it.compactContent() // Sender.compact only looks at the end of the queue
+		}
+		copy(queue[at+1:i+1], queue[at:i])
+		queue[at] = it
+	}
+}
+
+// advance notes that a message leaves the queue.
+func (q *fairQueue) advance(it *item) {
+	now := &q.now[it.c.d.Priority]
+	*now = max(*now, it.start)
+}
+
+// NextPriority implements transport.Prioritized.
+func (s *ControlSender) NextPriority() (priority int, group any) {
+	return transport.ControlPriority, nil
+}

@@ -1,54 +1,150 @@
 package links
 
-import "time"
+import (
+	"time"
+
+	"sluice/amqp/transport"
+	"sluice/buffers"
+)
+
+// Two windows size a sender's credit. One counts bytes until they have left the router, and starts
+// at LinkBytes. The other counts deliveries until their outcome, and starts at Capacity. A client's
+// credit is never taken back, so a sender that does not need more gets none.
 
 const (
-	// A sender that uses up its capacity within fastCycle gains from larger batches. One that takes
-	// longer than slowCycle is not limited by its credit.
-	fastCycle = int64(50 * time.Millisecond)
-	slowCycle = int64(2 * time.Second)
-	// pauseShare divides a cycle to give the pause that shows a sender waiting for credit.
+	// batchTime is the least round trip that capacity is sized for: even a local sender gains from
+	// larger batches, up to MostCapacity.
+	batchTime = int64(40 * time.Millisecond)
+	// Capacity passes MostCapacity only if credit takes at least longPath to come back.
+	longPath = int64(10 * time.Millisecond)
+	// maxCapacity is its limit then.
+	maxCapacity = 1 << 15
+	// After quietTime without an outcome, a link's measurements start again.
+	quietTime = int64(2 * time.Second)
+	// pauseShare divides the delay of an outcome to give the pause before it that shows an empty path.
 	pauseShare = 8
 )
 
-// A cycle lasts until as many deliveries are done with as the link's capacity is.
-type cycle struct {
-	done    int64 // deliveries that were done with when it began
-	began   int64 // clock.Now
-	arrival int64 // when messages arrived last
-	pause   int64 // the longest time between two arrivals
+// tuning is the state of both windows. A link has none until a message arrives.
+type tuning struct {
+	bytes  buffers.Window
+	taken  int64 // deliveries that bytes has seen
+	weight int64 // their estimated bytes, less what has been reported as passed on
+	fanOut bool  // the size estimate includes multicast copies
+
+	deliveries buffers.Window // each counts as deliveryBytes
+	done       int64          // deliveries that it has seen
+	doneAt     int64          // when the last of them was
+	streak     int64          // how many since the link was quiet
+
+	// The time from arrival to outcome.
+	minDelay int64
+	// pausedDelay is that of the latest outcome after a pause. Unlike minDelay, it shows distant
+	// receivers on a link that has near ones too. It counts until pausedUntil.
+	pausedDelay, pausedUntil int64
 }
 
-func (c *cycle) arrived(now int64) {
-	if c.arrival == 0 {
-		c.began, c.arrival = now, now
+func (r *Receiver) tuningState() *tuning {
+	if r.tuning == nil {
+		r.tuning = new(tuning)
 	}
-	c.pause, c.arrival = max(c.pause, now-c.arrival), now
+	return r.tuning
 }
 
-// creditLimited reports whether more credit would have helped: the sender is fast, or it sends in
-// bursts, as a distant one does that waits for each flow.
-func (c *cycle) creditLimited(now int64) bool {
-	took := now - c.began
-	return took <= fastCycle || took <= slowCycle && c.pause*pauseShare >= took
+// timeOutcome measures the outcome of a delivery that arrived at that time.
+func (r *Receiver) timeOutcome(arrived int64) {
+	t, now := r.tuningState(), r.Conn().Now
+	delay, pause := min(max(now-arrived, 1), quietTime), now-t.doneAt
+	if t.minDelay == 0 || delay < t.minDelay || pause >= quietTime {
+		t.minDelay = delay
+	}
+	if pause*pauseShare >= delay && (delay > t.pausedDelay || now >= t.pausedUntil) {
+		t.pausedDelay, t.pausedUntil = delay, now+quietTime
+	}
 }
 
-// adaptCapacity doubles the capacity while the sender needs it and the receivers keep up. Credit is
-// never taken back, so a sender that does not need more gets none: that bounds what it can
-// send after the last receiver has left.
-func (r *Receiver) adaptCapacity() {
-	limit, done := int64(r.budgets.MostCapacity), int64(r.Counters.Deliveries)-r.open.Load()
-	if limit == 0 || r.anonymous || done-r.cycle.done < r.most {
+// tune tells the windows what has been passed on since the last call.
+func (r *Receiver) tune() {
+	if r.Counters.Deliveries == 0 || r.gone {
 		return
 	}
-	now, base := r.Conn().Now, int64(r.budgets.Capacity)
-	switch all, waiting := r.most*r.size.bytes, r.bytes.Load(); {
-	case 4*waiting >= 3*all:
-		r.most = base
-	case !r.peer.Router && !r.cycle.creditLimited(now):
-		r.most = max(r.most-r.most/4, base)
-	case 2*waiting <= all:
-		r.most = min(2*r.most, limit)
+	t, c := r.tuningState(), r.Conn()
+	if r.budgets.MostCapacity != 0 {
+		r.tuneCapacity(t, c)
 	}
-	r.cycle = cycle{done: done, began: now, arrival: r.cycle.arrival}
+	if r.budgets.TuneBytes && !r.transit && (r.growth > 0 || c.Distant()) {
+		r.tuneBytes(t, c)
+	} else {
+		t.taken = int64(r.Counters.Deliveries)
+	}
+}
+
+func (r *Receiver) tuneCapacity(t *tuning, c *transport.Conn) {
+	base, prepaid := int64(r.budgets.Capacity), int64(max(r.budgets.Capacity, r.budgets.MostCapacity))
+	open := r.open.Load() + r.newOpen
+	if r.transit { // its credit returns on arrival, and each address has a window of its own
+		open, prepaid = 0, maxCapacity
+	}
+	if t.deliveries.Hold(r.pooled(open)); open > prepaid {
+		r.wants.Store(true) // to hear when they leave
+	}
+	if n := int64(r.Counters.Deliveries) - open - t.done; n > 0 {
+		if c.Now-t.doneAt >= quietTime {
+			t.streak = 0
+		}
+		t.done, t.doneAt, t.streak = t.done+n, c.Now, t.streak+n
+		rtt, limit := c.RTT(), int64(maxCapacity)
+		if !r.transit {
+			rtt, limit = t.cycle(c, base, prepaid)
+		}
+		if r.transit || 4*r.bytes.Load() < 3*r.most*r.size.bytes { // the receivers keep up
+			t.deliveries.Pass(c.Now, rtt, n*deliveryBytes,
+				buffers.WindowBounds{Min: base * deliveryBytes, Max: limit * deliveryBytes, Prepaid: prepaid * deliveryBytes})
+		}
+	}
+	r.most = t.deliveries.Size(c.Now, base*deliveryBytes) / deliveryBytes
+}
+
+// cycle returns how long a credit takes to come back, and how far the capacity may grow for that.
+func (t *tuning) cycle(c *transport.Conn, base, local int64) (rtt, limit int64) {
+	rtt = c.RTT() + t.minDelay
+	switch {
+	case rtt < longPath && t.streak < base:
+		return 0, base
+	case rtt >= longPath && t.deliveries.Size(c.Now, 0) >= local*deliveryBytes:
+		return max(rtt, batchTime), maxCapacity
+	case c.Now < t.pausedUntil:
+		rtt = c.RTT() + t.pausedDelay
+	}
+	return max(rtt, batchTime), local
+}
+
+func (r *Receiver) tuneBytes(t *tuning, c *transport.Conn) {
+	taken, waiting, bounds := int64(r.Counters.Deliveries), r.bytes.Load()+r.newBytes, r.Session().LinkBounds(r.budgets.LinkBytes)
+	if t.fanOut { // copies last until the outcome, and no session window bounds them
+		taken, waiting, bounds = taken-r.open.Load()-r.newOpen, 0, buffers.WindowBounds{Min: bounds.Min}
+	}
+	t.weight += (taken - t.taken) * r.size.bytes
+	t.taken = taken
+	if t.weight > waiting {
+		t.bytes.Pass(c.Now, c.RTT(), t.weight-waiting, bounds)
+		t.weight = waiting
+	}
+	r.growth = t.bytes.Size(c.Now, bounds.Min) - bounds.Min
+}
+
+// endTuning returns the link's growth to the pool.
+func (r *Receiver) endTuning() {
+	if t := r.tuning; t != nil {
+		t.bytes.Close()
+		t.deliveries.Close()
+	}
+}
+
+// Bottleneck implements transport.Limited.
+func (r *Receiver) Bottleneck(now int64) transport.Bottleneck {
+	if t := r.tuning; t != nil && (t.bytes.Starved(now) || t.deliveries.Starved(now)) {
+		return transport.BottleneckMemoryPool
+	}
+	return transport.BottleneckNone
 }

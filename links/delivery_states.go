@@ -118,6 +118,7 @@ func (d *Delivery) settle(e deliveryEvent, id amqp.DeliveryNumber, n int) {
 	}
 	if e <= settledBySender && !d.own {
 		r.Counters.Settled(n, d.Arrived, r.Conn().Now)
+		r.timeOutcome(d.Arrived)
 	}
 	if !d.offLink.Load() {
 		r.countDone(int64(n))

@@ -9,13 +9,16 @@ type Budgets struct {
 	// Capacity is the most deliveries of one incoming link that may be granted,
 	// undelivered or unsettled at a time.
 	Capacity uint32
-	// MostCapacity is what Capacity may grow to while receivers keep up; 0 for no growth.
+	// MostCapacity is what Capacity may grow to while receivers keep up; 0 for no growth. On long
+	// paths the window pool pays for more.
 	MostCapacity uint32
 	// InitialCredit limits a link's credit until the size of its messages is known; 0 for Capacity.
 	InitialCredit uint32
 	// LinkBytes is the byte budget of one incoming link: credit is granted
 	// only as far as messages of the recent size fit into it.
 	LinkBytes int64
+	// TuneBytes lets credit grow beyond LinkBytes with the bandwidth-delay product.
+	TuneBytes bool
 	// UnboundBytes is what a delivery without a destination may hold, and how much of
 	// a message is there before it is forwarded.
 	UnboundBytes int64

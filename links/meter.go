@@ -95,6 +95,9 @@ func (r *Receiver) grantMetered() {
 	if r.current.d != nil && r.current.state == messageOpen {
 		arriving++
 	}
+	if !paused {
+		arriving += int(r.queued)
+	}
 	offer := Offer{Credit: int(r.Credit()) + arriving, Priority: m.report.Priority, Shared: m.report.Shared, Stored: m.report.Stored, Paused: paused, RTT: m.rtt}
 	if !paused {
 		offer.Available = int(max(m.report.Until.Sub(r.credit.DeliveryCount), 0))
@@ -107,7 +110,7 @@ func (r *Receiver) grantMetered() {
 		r.grantCapacity()
 		r.wants.Store(true)
 	}
-	limit := int64(max(r.budgets.Capacity, r.budgets.MostCapacity))
+	limit := max(r.most, int64(r.budgets.MostCapacity))
 	window := min(int64(w.Credit-arriving), r.fit(limit), r.byteRoom())
 	if !r.peer.MeshCredit {
 		window = min(window, limit-r.open.Load())

@@ -53,6 +53,7 @@ type Receiver struct {
 	unbound bool           // the current message has no destination, and may not grow until it has one
 	backlog []waitingFrame // what has not been pulled
 	waiting int64          // bytes in backlog
+	queued  int64          // messages that begin in backlog
 
 	// Messages (receiver_message.go).
 	current  current
@@ -66,8 +67,9 @@ type Receiver struct {
 	// Credit (receiver_credit.go).
 	credit   transport.IncomingCredit
 	stop     stopState
-	most     int64 // the link's capacity now
-	cycle    cycle // of adapting it (capacity.go)
+	most     int64   // the link's capacity now
+	growth   int64   // bytes by which its window exceeds LinkBytes now
+	tuning   *tuning // of both (capacity.go)
 	size     SizeEstimate
 	draining bool     // the peer has been asked to give its credit up
 	metered  *metered // nil unless the address decides the credit (meter.go)
@@ -147,9 +149,7 @@ func (r *Receiver) HandlePost(p *transport.Post) {
 		if len(r.backlog) > 0 {
 			r.resume()
 		}
-		if !r.gone {
-			r.grant()
-		}
+		r.Relieve()
 	}
 }
 
@@ -186,6 +186,7 @@ func (r *Receiver) Gone(closed bool) {
 		r.abort()
 	}
 	r.weigh()
+	r.endTuning()
 	r.forward.Leave(r)
 	r.info.Past.add(&r.Counters)
 }

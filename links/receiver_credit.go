@@ -24,7 +24,7 @@ const (
 // Credit for a sender is bounded three times: no more than the link's capacity
 // may be granted, undelivered or unsettled; what is granted must fit into the
 // link's byte budget if its messages are as large as recent ones; and a link
-// that is held gets none. It is topped up when half of it has been used.
+// that is held gets none. Capacity and budget grow on long paths (capacity.go).
 //
 // The first flow grants a client the whole capacity, since many look at their credit only once.
 // Stages one and three bound the bytes. A client's limit is never lowered: the lower limit would
@@ -81,31 +81,31 @@ func (r *Receiver) Stopped() bool {
 
 // refill grants credit if that is worth a flow.
 func (r *Receiver) refill() {
+	r.tune()
 	if r.weigh(); !r.gone && r.ep != nil && (r.metered != nil || r.stop == mayGoOn && r.topUpDue()) {
 		r.grant()
 	}
 }
 
-// topUpDue reports whether half of the credit has been used. It lowers that of a router whose
+// topUpDue reports whether enough credit has been used for a flow. It lowers that of a router whose
 // messages have grown.
 func (r *Receiver) topUpDue() bool {
 	target, outstanding := r.target(), r.credit.Left()
 	if outstanding > 2*target+1 && r.peer.Router {
 		r.reduce(target)
 	}
-	if 2*outstanding > target {
-		return false
-	}
-	r.adaptCapacity()
-	return true
+	return r.Conn().TopUpDue(outstanding, target)
 }
 
-// paused reports whether the link takes no frames now, and so grants nothing.
-func (r *Receiver) paused() bool { return r.Held() || r.waiting > 0 || r.holder().Wait() }
+// paused reports whether the link takes no frames now, and so grants nothing. A window that has grown
+// is renewed while frames wait, or the path would run empty after each short pause.
+func (r *Receiver) paused() bool {
+	return r.Held() && r.growth == 0 || r.waiting > r.growth || r.holder().Wait()
+}
 
 // byteRoom is how many messages of the typical size fit beside those that have not left.
 func (r *Receiver) byteRoom() int64 {
-	if budget, used := r.linkBytes(), r.bytes.Load(); used > budget/2 {
+	if budget, used := r.linkBytes(), r.bytes.Load()+r.waiting; used > budget/2 || r.waiting > 0 {
 		return (budget - used) / max(r.size.bytes, 1)
 	}
 	return math.MaxInt32
@@ -115,7 +115,7 @@ func (r *Receiver) byteRoom() int64 {
 // than their bytes.
 func (r *Receiver) target() int64 {
 	if r.transit {
-		return int64(r.budgets.Capacity)
+		return r.most
 	}
 	return r.fit(r.most)
 }
@@ -125,18 +125,23 @@ func (r *Receiver) fit(n int64) int64 {
 	size := r.size.bytes
 	switch {
 	case size > 0:
-		n = min(n, r.budgets.LinkBytes/size)
+		n = min(n, (r.budgets.LinkBytes+r.growth)/size)
 	case r.budgets.InitialCredit != 0:
 		n = min(n, int64(r.budgets.InitialCredit))
 	case r.peer.Router:
 		n = min(n, routerInitialCredit)
 	}
-	return max(1, min(n, r.Conn().LinkRoom()/(size+deliveryBytes)))
+	return max(1, min(n, r.Conn().GrownLinkRoom(r.growth+r.pooled(r.most))/(size+deliveryBytes)))
 }
 
-// linkBytes is how many bytes of the link may be under way: what is configured, or less when
+// pooled is how many bytes the window pool pays for n deliveries of the link.
+func (r *Receiver) pooled(n int64) int64 {
+	return max(n-int64(max(r.budgets.Capacity, r.budgets.MostCapacity)), 0) * deliveryBytes
+}
+
+// linkBytes is how many bytes of the link may be under way: its window, or less when
 // memory is short.
-func (r *Receiver) linkBytes() int64 { return min(r.budgets.LinkBytes, r.holder().Room()/2) }
+func (r *Receiver) linkBytes() int64 { return min(r.budgets.LinkBytes+r.growth, r.holder().Room()/2) }
 
 // grant gives as much credit as the bounds allow.
 func (r *Receiver) grant() {
@@ -164,8 +169,8 @@ func (r *Receiver) grantCapacity() {
 		return
 	}
 	if r.transit {
-		if room := int64(r.budgets.Capacity) - outstanding; 2*room >= int64(r.budgets.Capacity) {
-			r.raise(room)
+		if r.Conn().TopUpDue(outstanding, r.most) {
+			r.raise(r.most - outstanding)
 		}
 		return
 	}
@@ -173,14 +178,14 @@ func (r *Receiver) grantCapacity() {
 	// sees it and posts.
 	r.wants.Store(true)
 	target := r.target()
-	room := min(target, r.most-r.open.Load(), r.byteRoom()) - outstanding
+	room := min(target, r.most-r.open.Load()-r.queued, r.byteRoom()) - outstanding
 	// A small top-up waits for more room, unless the sender has run dry: a stopped receiver may hold
 	// the rest for ever.
 	dry := outstanding == 0 && r.bytes.Load() == 0
 	if room <= 0 || !dry && 2*room < target-outstanding && room < target/4 {
 		return
 	}
-	r.wants.Store(false)
+	r.wants.Store(r.pooled(r.open.Load()) > 0) // the pool has to hear when they leave
 	r.raise(room)
 }
 
@@ -199,6 +204,7 @@ func (r *Receiver) reduce(n int64) {
 // Relieve implements transport.Relieved.
 func (r *Receiver) Relieve() {
 	if !r.gone {
+		r.tune()
 		r.grant()
 	}
 }
@@ -208,6 +214,7 @@ func (r *Receiver) Relieve() {
 func (r *Receiver) makes(d *Delivery, n int) {
 	d.made = int64(n) * copyBytes
 	r.holder().Charge(d.made)
+	r.tuningState().fanOut = d.made > d.Content.Size()
 	r.size.bytes = max(r.size.bytes, min(r.size.bytes, d.Content.Size())+d.made)
 }
 
@@ -294,6 +301,7 @@ func (r *Receiver) Flow(f *frames.Flow) error {
 // FlowState implements transport.Link.
 func (r *Receiver) FlowState(f *frames.Flow) {
 	r.credit.FlowState(f)
+	r.credit.TimeGrant(r.Conn())
 	f.Drain = r.draining
 	f.Echo = r.stop == toldToStop && r.revocable()
 	if r.metered != nil && r.peer.MeshCredit {

@@ -328,7 +328,7 @@ func (r *Receiver) EndBatch() {
 	r.run = nil
 	if len(r.batch) > 0 {
 		batch := r.batch
-		r.cycle.arrived(r.Conn().Now)
+		r.credit.TimeArrival(r.Conn())
 		for _, d := range batch {
 			if d.n > 1 {
 				d.counted.Store(d.Content.Size())

@@ -46,6 +46,7 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 			r.Session().Pulled(1)
 			return &transport.LinkError{Wire: err}
 		}
+		r.credit.TimeArrival(r.Conn())
 		if r.credit.Left() < 0 {
 			r.reduce(0) // so that the peer hears that it owes nothing, and has nothing
 		}
@@ -67,6 +68,9 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 			r.ep.SetBacklog(true)
 		}
 		r.backlog = append(r.backlog, f)
+		if first {
+			r.queued++
+		}
 		r.Session().Backlog(1, int64(f.payload.Len()))
 		r.makeWay()
 		return nil
@@ -145,6 +149,9 @@ func (r *Receiver) nextWaiting() waitingFrame {
 	f := r.backlog[0]
 	r.backlog[0] = waitingFrame{}
 	r.backlog = r.backlog[1:]
+	if f.first {
+		r.queued--
+	}
 	r.waiting -= int64(f.payload.Len())
 	r.Session().Backlog(-1, -int64(f.payload.Len()))
 	return f

@@ -76,3 +76,12 @@ func (s *Sender) Status() Status {
 
 // Stop implements Link.
 func (s *Sender) Stop() {}
+
+// Bottleneck implements transport.Limited. Messages without credit mostly wait at their address,
+// where the link cannot see them, so a link that has used up its credit counts as limited.
+func (s *Sender) Bottleneck(int64) transport.Bottleneck {
+	if s.credit.Left() > 0 || s.Counters.Deliveries == 0 || s.credit.Drain || s.reports && !s.credit.DeliveryCount.Less(s.Reported().Until) {
+		return transport.BottleneckNone
+	}
+	return transport.BottleneckLinkCredit
+}

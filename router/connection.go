@@ -200,6 +200,7 @@ func (r *Router) transportConfig(l *config.Limits) transport.Config {
 		OfferedCapabilities: []amqp.Symbol{qd.CapRelay},
 		SessionBytes:        int(l.SessionBytes),
 		MaxSessionFrames:    l.MaxSessionFrames,
+		TuneWindows:         !l.FixedWindows().SessionBytes,
 	}
 }
 

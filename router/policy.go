@@ -75,7 +75,7 @@ func restrict(cfg *transport.Config, to admission.Peer, l policy.Limits) {
 		cfg.ChannelMax = uint16(min(l.MaxSessions, 1<<15) - 1)
 	}
 	if l.SessionBytes > 0 {
-		cfg.SessionBytes = int(l.SessionBytes)
+		cfg.SessionBytes, cfg.TuneWindows = int(l.SessionBytes), false
 	}
 	if p, is := to.(limited); is && l.MaxMessageSize > 0 {
 		p.LimitMessages(l.MaxMessageSize)

@@ -211,7 +211,7 @@ func (r *Router) prepare() error {
 // budgets are the budgets of links, from the limits of a listener or connector.
 func (r *Router) budgets(l *config.Limits) links.Budgets {
 	most := uint32(0)
-	if l.LinkCapacity == config.DefaultLinkCapacity {
+	if !l.FixedWindows().LinkCapacity {
 		most = config.MostLinkCapacity
 	}
 	return links.Budgets{
@@ -220,6 +220,7 @@ func (r *Router) budgets(l *config.Limits) links.Budgets {
 		MostCapacity:   most,
 		InitialCredit:  uint32(l.InitialCredit),
 		LinkBytes:      l.LinkBytes,
+		TuneBytes:      !l.FixedWindows().LinkBytes,
 		UnboundBytes:   l.UnboundBytes,
 		OutgoingHigh:   l.OutgoingHigh,
 		OutgoingLow:    l.OutgoingLow,

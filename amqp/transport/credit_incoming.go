@@ -12,6 +12,7 @@ type IncomingCredit struct {
 	Limit         amqp.SequenceNo // the first delivery that has not been granted
 	highest       amqp.SequenceNo // the farthest that limit has ever been
 	lenience      int             // deliveries beyond that which are taken all the same
+	probe         grantProbe
 }
 
 // mostLenience is how many deliveries more are taken after credit was taken back from a broker
@@ -21,7 +22,7 @@ const mostLenience = 10_000
 // Begin takes the initial-delivery-count of the sender.
 func (c *IncomingCredit) Begin(a *frames.Attach) {
 	n := a.InitialDeliveryCount
-	*c = IncomingCredit{DeliveryCount: n, Limit: n, highest: n}
+	*c = IncomingCredit{DeliveryCount: n, Limit: n, highest: n, probe: grantProbe{limit: uint32(n)}}
 }
 
 // Arrive counts a delivery that begins to arrive. It returns false if the sender
@@ -71,12 +72,18 @@ func (c *IncomingCredit) Flow(f *frames.Flow) (givenUp bool) {
 	if !f.HasDeliveryCount || !c.DeliveryCount.Less(f.DeliveryCount) || c.highest.Less(f.DeliveryCount) {
 		return false
 	}
-	c.DeliveryCount = f.DeliveryCount
+	c.DeliveryCount, c.probe.sent = f.DeliveryCount, 0
 	if c.Limit.Less(c.DeliveryCount) {
 		c.Limit = c.DeliveryCount
 	}
 	return true
 }
+
+// TimeGrant starts a round-trip measurement, if the flow that is being sent raises the limit.
+func (c *IncomingCredit) TimeGrant(conn *Conn) { c.probe.announce(conn, uint32(c.Limit)) }
+
+// TimeArrival completes it, if a delivery has arrived that needed the new limit.
+func (c *IncomingCredit) TimeArrival(conn *Conn) { c.probe.reach(conn, uint32(c.DeliveryCount)) }
 
 // FlowState says this end's view.
 func (c *IncomingCredit) FlowState(f *frames.Flow) {

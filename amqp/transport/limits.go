@@ -20,10 +20,11 @@ const (
 	// frames a budget would otherwise ask for more than anybody can use.
 	maxWindow = 1 << 16
 
-	// elasticWindow is the largest incoming-window, in frames, that small frames
-	// may lead to beyond what the byte budget holds of the largest. It is enough
-	// for the credit of several links.
-	elasticWindow = 2048
+	// budgetFrames is the most small frames that the byte budget of a session is divided into,
+	// and grownFrames the same for one that has grown. They bound what a peer can bring that
+	// switches to large frames.
+	budgetFrames = 2048
+	grownFrames  = 8192
 
 	// pausedWindow is the least that the window of a paused link is cut to, in bytes.
 	pausedWindow = 2 << 20

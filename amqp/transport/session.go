@@ -201,6 +201,7 @@ func (s *Session) End(err *amqp.Error) {
 // and why.
 func (s *Session) drop(why CloseCause) {
 	s.charge(-s.objects)
+	s.tuned.Close()
 	if s.Ended() {
 		s.state = sessionUnmapped
 		return

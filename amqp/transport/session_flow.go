@@ -95,7 +95,7 @@ func (s *Session) sendFlows() {
 }
 
 func (s *Session) flowFrame() frames.Flow {
-	s.adapt()
+	s.adapt(s.conn.Now)
 	if w := s.room(); w > int64(s.limit.Sub(s.nextIncomingID)) {
 		s.limit = s.nextIncomingID + amqp.TransferNumber(w)
 	} // what has been granted stands

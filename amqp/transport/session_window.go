@@ -17,10 +17,10 @@ import (
 //
 // The window is the byte budget of the session divided by max-frame-size. While
 // the peer's frames are smaller than that, more of them fit into the budget, and
-// the window grows up to elasticWindow; when they become larger it shrinks as
-// fast as the frames that were granted arrive. So stage one holds at most the
-// budget, and for once elasticWindow × max-frame-size bytes of a peer that
-// sends small frames for long and then the largest possible.
+// the window grows; when they become larger it shrinks as fast as the frames that
+// were granted arrive. So stage one holds at most the budget, and for once a full
+// window of the largest frames from a peer that has sent small ones for long.
+// The budget itself grows with the bandwidth-delay product (session_tune.go).
 //
 // If the process has a memory limit, windows are smaller where there are many connections, and
 // none is larger than half of what the peer may still have in memory (buffers.Holder).
@@ -42,8 +42,10 @@ type incoming struct {
 	anyDelivery    bool  // nextDeliveryID is known
 	received       Table // incoming deliveries that are not settled
 
-	tuned buffers.Window // what the budget has grown to
-	probe grantProbe
+	tuned  buffers.Window      // what the budget has grown to
+	growth int64               // by how many bytes, as of the last flow
+	pulled amqp.TransferNumber // frames before this one have been reported to tuned
+	probe  grantProbe
 }
 
 func (in *incoming) init(c *Conn, bytes int) {
@@ -67,24 +69,24 @@ func (in *incoming) least(bytes int64) uint32 {
 
 // adapt sets the window to what the budget holds of frames like the recent ones.
 // Growth of the frames counts at once, shrinking by halves.
-func (in *incoming) adapt() {
-	if in.largest == 0 {
+func (in *incoming) adapt(now int64) {
+	if in.largest != 0 {
+		in.frame = max(in.largest, (in.frame+in.largest)/2)
+		in.largest = 0
+	} else if in.growth == 0 {
 		return
 	}
-	in.frame = max(in.largest, (in.frame+in.largest)/2)
-	in.largest = 0
-	room := min(in.holder.Promise(), max(in.holder.Room()/2, 0))
+	base := in.base()
+	in.growth = in.tuned.Size(now, base) - base
+	room := min(base+in.growth, max(in.holder.Room()/2, 0))
 	in.window = in.least(room)
-	if w := uint32(min(min(int64(in.budget), room)/int64(in.frame), elasticWindow)); w >= 2*in.window {
-		if in.most != 0 {
-			w = min(w, in.most)
-		}
-		in.window = w
+	if w := room / in.frameCost(in.frame); w >= 2*int64(in.window) || in.growth > 0 {
+		in.window = max(in.window, uint32(min(w, int64(in.mostFrames()))))
 	}
 }
 
 func (in *incoming) begin(f *frames.Begin) {
-	in.nextIncomingID = f.NextOutgoingID
+	in.nextIncomingID, in.pulled = f.NextOutgoingID, f.NextOutgoingID
 	in.limit = in.nextIncomingID + amqp.TransferNumber(in.window)
 	in.probe = grantProbe{limit: uint32(in.limit)}
 }
@@ -109,17 +111,18 @@ func (s *Session) Pulled(n uint32) {
 func (s *Session) room() int64 {
 	room := int64(s.incoming.window) - s.occupied()
 	if s.incomingLinks == 1 && s.backlog > 0 && s.budget > pausedWindow {
-		room = min(room, (int64(max(s.budget/2, pausedWindow))-s.backlog)/int64(s.frame))
+		room = min(room, (int64(max(s.budget/2, pausedWindow))+s.growth-s.backlog)/int64(s.frame))
 	}
 	return room
 }
 
-// reopen opens the window again when half of the room in it has been used: early enough that
+// reopen opens the window again when enough of the room in it has been used: early enough that
 // the peer need not stop, late enough that one flow serves many frames. What held links have
 // not pulled leaves less room for the others, and does not stop them.
 func (s *Session) reopen() {
+	s.tune()
 	room, left := s.room(), int64(s.limit.Sub(s.nextIncomingID))
-	if room > 0 && room >= left+(room+1)/2 && !s.conn.cfg.Holder.Wait() {
+	if room > 0 && s.conn.TopUpDue(left, room) && !s.conn.cfg.Holder.Wait() {
 		s.wantFlow()
 	}
 }

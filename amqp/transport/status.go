@@ -36,7 +36,7 @@ func (c *Conn) FlowStatus(now int64) FlowStatus {
 		found(BottleneckNetwork)
 	}
 	c.Sessions(func(s *Session) {
-		st.ReceiveWindow = max(st.ReceiveWindow, s.tuned.Size(now, int64(s.budget)))
+		st.ReceiveWindow = max(st.ReceiveWindow, s.tuned.Size(now, s.base()))
 		if s.tuned.Starved(now) {
 			found(BottleneckMemoryPool)
 		}

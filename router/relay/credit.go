@@ -4,6 +4,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
+	"sluice/buffers"
 	"sluice/links"
 )
 
@@ -13,7 +14,7 @@ import (
 
 const (
 	// mostGranted is the most messages that a sender has credit for at a time, however
-	// many the receiver wants.
+	// many the receiver wants, until its window grows.
 	mostGranted = 4096
 
 	// mostUnsettled is the most deliveries of a relay that may be unsettled when another
@@ -43,6 +44,10 @@ type incoming struct {
 
 	size    links.SizeEstimate
 	partial int64 // bytes of the message that is arriving
+
+	tuned  buffers.Window // of bytes
+	growth int64          // by how much that exceeds the link's budget
+	taken  uint32         // deliveries that it has been told of
 }
 
 // begin takes the initial-delivery-count of the sender.
@@ -78,7 +83,6 @@ func (r *Receiver) wanted(p *transport.Post) {
 }
 
 // refill brings the sender's credit up to what the receiver wants, as far as there is room.
-// It is topped up when half of it has been used.
 func (r *Receiver) refill() {
 	r.weigh()
 	if r.state != joined || r.drained() {
@@ -99,15 +103,28 @@ func (r *Receiver) refill() {
 		r.takeBack(wanted)
 		return
 	}
+	r.tune()
 	target := min(wanted, r.room())
-	// More than ever before is granted at once, and otherwise when half has been used.
+	// More than ever before is granted at once, and otherwise when enough has been used.
 	// A sender that is to use its credit up is left alone until it has.
-	if target <= max(left, 0) || 2*left > target && target <= r.window || r.draining && left > 0 || len(r.backlog) > 0 || r.Conn().Holder().Wait() {
+	if target <= max(left, 0) || !r.conn.TopUpDue(left, target) && target <= r.window || r.draining && left > 0 ||
+		len(r.backlog) > 0 && r.waiting >= r.growth || r.Conn().Holder().Wait() {
 		return
 	}
 	r.window = target
 	r.credit.Raise(target - left)
 	r.askFlow()
+}
+
+// tune tells the link's window of the deliveries that have left stage one.
+func (r *Receiver) tune() {
+	c, budgets, n := r.conn, &r.relay.request.Budgets, uint32(r.Counters.Deliveries)-r.taken
+	r.taken += n
+	if budgets.TuneBytes && (r.growth > 0 || c.Distant()) {
+		bounds := r.Session().LinkBounds(budgets.LinkBytes) // prepaid, so there is nothing to close
+		r.tuned.Pass(c.Now, c.RTT(), int64(n)*max(r.size.Bytes(), guessedBytes), bounds)
+		r.growth = r.tuned.Size(c.Now, bounds.Min) - bounds.Min
+	}
 }
 
 // takeBack leaves the sender credit for n messages, unless it has to keep what it has, as
@@ -127,7 +144,8 @@ func (r *Receiver) room() int64 {
 		return int64(initial)
 	}
 	size = max(size, guessedBytes)
-	n := min(mostGranted, r.relay.request.Budgets.LinkBytes/size, r.Conn().LinkRoom()/(size+frameBytes+deliveryBytes))
+	growth := max(r.growth-r.waiting, 0)
+	n := min(mostGranted+growth/size, (r.relay.request.Budgets.LinkBytes+growth)/size, r.conn.GrownLinkRoom(growth)/(size+frameBytes+deliveryBytes))
 	return min(max(n, 1), max(mostUnsettled-r.unsettled, 0))
 }
 
@@ -185,6 +203,7 @@ func (r *Receiver) endDrain() {
 // FlowState implements transport.Link.
 func (r *Receiver) FlowState(f *frames.Flow) {
 	r.credit.FlowState(f)
+	r.credit.TimeGrant(r.conn)
 	f.Drain = (r.draining || r.stopping) && !r.conn.BreaksOnDrain
 	f.Properties = r.properties
 	r.asked(f)
@@ -236,11 +255,11 @@ func (s *Sender) Flow(f *frames.Flow) error {
 	return nil
 }
 
-// offerCredit passes credit on when the sender has used half of what it knows of, when the receiver
+// offerCredit passes credit on when the sender has used enough of what it knows of, when the receiver
 // wants more at a time than before, or when it has taken some back.
 func (s *Sender) offerCredit() {
 	wanted, known := int64(s.credit.Left()), int64(int32(s.passed-s.begun))
-	if wanted < known || wanted > known && (2*known <= wanted || wanted > s.window) {
+	if wanted < known || wanted > known && (s.other.conn.TopUpDue(known, wanted) || s.conn.TopUpDue(known, wanted) || wanted > s.window) {
 		s.passCredit()
 	}
 }

@@ -70,6 +70,7 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 		r.credit.Overdraw()
 	}
 	if f.first {
+		r.credit.TimeArrival(r.conn)
 		r.refusing = t.CutDeliveryTag
 	}
 	if r.refusing {

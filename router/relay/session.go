@@ -66,5 +66,5 @@ func (s *Shared) leave(e *end, session *transport.Session) {
 	}
 }
 
-// sessionBytes is the budget of stage one of a session at the next hop, in bytes.
+// sessionBytes is the initial budget of stage one of a session at the next hop, in bytes.
 const sessionBytes = 1 << 20

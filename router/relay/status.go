@@ -1,6 +1,9 @@
 package relay
 
-import "sluice/links"
+import (
+	"sluice/amqp/transport"
+	"sluice/links"
+)
 
 // Status implements links.Link.
 func (r *Receiver) Status() links.Status {
@@ -46,3 +49,11 @@ func (d *received) Since() int64 { return d.arrived }
 
 // Since is when the delivery was sent.
 func (d *sent) Since() int64 { return d.sentAt }
+
+// Bottleneck implements transport.Limited.
+func (s *Sender) Bottleneck(int64) transport.Bottleneck {
+	if s.credit.Left() <= 0 && (s.Undelivered() > 0 || s.relay.available.Load() > 0) {
+		return transport.BottleneckLinkCredit
+	}
+	return transport.BottleneckNone
+}

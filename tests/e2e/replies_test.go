@@ -65,7 +65,8 @@ func TestClientThatDoesNotReadRepliesHarmsNobodyElse(t *testing.T) {
 		for _, settled := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%s/settled=%t", how, settled), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					r := bubble.New(t, bubble.Options{})
+					// With a capacity that grows, the unread replies would not use the credit up.
+					r := bubble.New(t, bubble.Options{Limits: config.Limits{Fixed: config.FixedLimits{LinkCapacity: true}}})
 					var in [clients]*Peer
 					var at [clients]string
 					in[0], at[0] = requester(r, "bad", bad.credit, bad.window)

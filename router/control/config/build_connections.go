@@ -19,8 +19,8 @@ const (
 )
 
 const (
-	// DefaultLinkCapacity is what "0" and no value mean. Only this one grows while receivers keep up, to
-	// MostLinkCapacity.
+	// DefaultLinkCapacity is what "0" and no value mean. It then grows while receivers keep up, to
+	// MostLinkCapacity on local paths.
 	DefaultLinkCapacity = 250
 	MostLinkCapacity    = 2000
 )
@@ -57,6 +57,11 @@ func (b *builder) checkEndpoint(e *entity, l *Limits, role Role) {
 	// were content.
 	if g := e.get("maxSessions"); g != nil && g.num > maxSessions {
 		b.warn(g.value.pos, "maxSessions %d is too high, so the router uses %d", g.num, maxSessions)
+	}
+	l.Fixed = FixedLimits{
+		SessionBytes: e.get("sessionBytes") != nil && l.SessionBytes == defaultSessionBytes,
+		LinkBytes:    e.get("linkBytes") != nil && l.LinkBytes == defaultLinkBytes,
+		LinkCapacity: l.LinkCapacity == DefaultLinkCapacity,
 	}
 	if l.LinkCapacity == 0 {
 		l.LinkCapacity = DefaultLinkCapacity

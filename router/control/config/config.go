@@ -123,8 +123,9 @@ type Limits struct {
 	MaxMessageSize   uint64 // 0: none
 	IdleTimeout      time.Duration
 	StripAnnotations Strip
-	Trace            bool       // log every frame
-	LogMessages      Components `attr:"messageLoggingComponents"`
+	Trace            bool        // log every frame
+	LogMessages      Components  `attr:"messageLoggingComponents"`
+	Fixed            FixedLimits `attr:"-"` // set to exactly their defaults; see FixedWindows
 }
 
 // Listener is a listener entity.

@@ -117,7 +117,8 @@ func differences[T any](e *schema.Entity, old, now *T) (names []string) {
 	a, b := reflect.ValueOf(old).Elem(), reflect.ValueOf(now).Elem()
 	for _, f := range fieldsOf(e, a.Type()) {
 		x, y := a.FieldByIndex(f.index), b.FieldByIndex(f.index)
-		if equal := x.Type().Comparable() && x.Equal(y) || reflect.DeepEqual(x.Interface(), y.Interface()); !equal {
+		if equal := x.Type().Comparable() && x.Equal(y) || reflect.DeepEqual(x.Interface(), y.Interface()); !equal ||
+			isFixed(old, f.attr.Name) != isFixed(now, f.attr.Name) {
 			names = append(names, f.attr.Name)
 		}
 	}

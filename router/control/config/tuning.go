@@ -1,0 +1,29 @@
+package config
+
+// The defaults of the byte limits that grow with the bandwidth-delay product.
+const (
+	defaultSessionBytes = 4 << 20
+	defaultLinkBytes    = 1 << 20
+)
+
+// FixedLimits says which of the self-tuning limits keep their value.
+type FixedLimits struct{ SessionBytes, LinkBytes, LinkCapacity bool }
+
+// FixedWindows returns the limits that must not grow: those that were set, or differ from their defaults.
+func (l *Limits) FixedWindows() FixedLimits {
+	return FixedLimits{
+		SessionBytes: l.Fixed.SessionBytes || l.SessionBytes != defaultSessionBytes,
+		LinkBytes:    l.Fixed.LinkBytes || l.LinkBytes != defaultLinkBytes,
+		LinkCapacity: l.Fixed.LinkCapacity || l.LinkCapacity != DefaultLinkCapacity,
+	}
+}
+
+// isFixed tells whether an entity has a self-tuning limit of this name that must not grow.
+func isFixed(entity any, attribute string) bool {
+	l, ok := entity.(interface{ FixedWindows() FixedLimits })
+	if !ok {
+		return false
+	}
+	f := l.FixedWindows()
+	return attribute == "sessionBytes" && f.SessionBytes || attribute == "linkBytes" && f.LinkBytes || attribute == "linkCapacity" && f.LinkCapacity
+}

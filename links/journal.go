@@ -9,6 +9,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
+	"sluice/buffers"
 )
 
 // A journal lets a Sender that many clients share outlive its link to a broker. RabbitMQ refuses a
@@ -42,6 +43,9 @@ type journal struct {
 	progressAt int64     // the last outcome, or the first transfer after there was none to wait for
 	blocked    bool      // an outcome has to wake the link
 
+	window buffers.Window // of recorded bytes
+	growth int64          // by how much it exceeds maxJournalBytes
+
 	suspects
 	timer *time.Timer
 }
@@ -51,6 +55,8 @@ type record struct {
 	traits
 	c         *Copy
 	serial    uint64
+	begunAt   int64
+	size      int64  // bytes written, recorded or not
 	bytes     []byte // as written so far
 	resent    int    // how many of them this link has had
 	truncated bool   // it is too large to record, and cannot be resent
@@ -58,15 +64,18 @@ type record struct {
 
 const (
 	// At maxJournalBytes, which one frame may exceed, or at maxRecords, the link waits for outcomes.
+	// Both grow for a distant broker.
 	maxJournalBytes = 1 << 20
 	maxRecords      = 4096
+	// A message that takes longTrips round trips earns no growth: waiting one more costs it little.
+	longTrips = 8
 	// outcomeTimeout ends every wait for outcomes: a container that is no broker may settle late.
 	// Messages that find the journal full after that are not recorded.
 	outcomeTimeout = int64(2 * time.Second)
 )
 
 func (j *journal) full() bool {
-	return j.bytes >= maxJournalBytes || len(j.records) >= maxRecords ||
+	return j.bytes >= maxJournalBytes+int(j.growth) || len(j.records) >= maxRecords+int(j.growth/deliveryBytes) ||
 		j.bytes >= maxJournalBytes/16 && j.s.conn.Config().Holder.Tight()
 }
 
@@ -115,6 +124,7 @@ func (j *journal) admit(t traits, solo bool) bool {
 // pop is Sender.pop, for the messages that may begin now.
 func (j *journal) pop() *Copy {
 	s := j.s
+	j.growth = j.window.Size(s.conn.Now, maxJournalBytes) - maxJournalBytes
 	for s.credit.Left() > 0 && (!j.full() || !j.awaitOutcomes(0)) {
 		if j.trialDue() {
 			if !j.admit(j.deferred[0].traits, true) {
@@ -227,7 +237,7 @@ func (j *journal) record(c *Copy, t *frames.Transfer, prefix, payload []byte) {
 	r := j.records[c]
 	if t.HasDeliveryID && !t.Settled && !j.full() {
 		j.serial++
-		r = &record{traits: j.next, c: c, serial: j.serial}
+		r = &record{traits: j.next, c: c, serial: j.serial, begunAt: j.s.conn.Now}
 		if j.records[c] = r; j.nextSolo {
 			j.solo = r
 		}
@@ -238,7 +248,8 @@ func (j *journal) record(c *Copy, t *frames.Transfer, prefix, payload []byte) {
 	if r == j.solo {
 		j.progressAt = clock.Now()
 	}
-	if n := len(prefix) + len(payload); !r.truncated {
+	n := len(prefix) + len(payload)
+	if r.size += int64(n); !r.truncated {
 		r.bytes = append(append(slices.Grow(r.bytes, n), prefix...), payload...)
 		j.charge(n)
 	}
@@ -246,6 +257,7 @@ func (j *journal) record(c *Copy, t *frames.Transfer, prefix, payload []byte) {
 
 func (j *journal) charge(n int) {
 	j.bytes += n
+	j.window.Hold(int64(j.bytes - maxJournalBytes))
 	j.s.conn.Config().Holder.Charge(int64(n))
 }
 
@@ -261,6 +273,15 @@ func (j *journal) disposed(c *Copy, p *transport.Disposition) {
 		j.rejected, j.rejectedAt = &r.traits, j.progressAt
 	} else {
 		j.acquit(r.traits)
+		j.tune(r)
+	}
+}
+
+// tune counts a message that the broker has taken.
+func (j *journal) tune(r *record) {
+	if c := j.s.conn; j.s.budgets.TuneBytes && c.Now-r.begunAt < longTrips*c.RTT() {
+		j.window.Pass(c.Now, c.RTT(), max(r.size, deliveryBytes), buffers.WindowBounds{Min: maxJournalBytes})
+		j.growth = j.window.Size(c.Now, maxJournalBytes) - maxJournalBytes
 	}
 }
 

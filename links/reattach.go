@@ -197,6 +197,7 @@ func (j *journal) failAll() {
 func (j *journal) close() {
 	j.state = journalOff
 	j.failAll()
+	j.window.Close()
 	j.requeue()
 	if j.timer != nil {
 		j.timer.Stop()

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"sluice/cmd/internal/management"
+	"sluice/cmd/internal/render"
 	"sluice/router/control/auth"
 	"sluice/router/control/config"
 	"sluice/router/control/schema"
@@ -216,7 +217,7 @@ func printPlan(w io.Writer, lines []planLine) {
 		if l.Text != "" {
 			text += ": " + l.Text
 		}
-		fmt.Fprintln(w, l.Sign, text)
+		fmt.Fprintln(w, l.Sign, render.Line(text))
 	}
 }
 

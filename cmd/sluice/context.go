@@ -13,10 +13,10 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/goccy/go-yaml"
 	"github.com/urfave/cli/v2"
 
 	"sluice/cmd/internal/client"
+	"sluice/cmd/internal/render"
 	"sluice/router/control/files"
 )
 
@@ -28,8 +28,10 @@ const noContext = "none"
 
 // contexts are what the file of contexts has. A context is a set of options by their names.
 type contexts struct {
-	Current  string                       `yaml:"current,omitempty"`
-	Contexts map[string]map[string]string `yaml:"contexts"`
+	Current  string                       `json:"current,omitempty"`
+	Contexts map[string]map[string]string `json:"contexts"`
+
+	unusable map[string]error // contexts with a wrong option, which can still be shown, replaced and removed
 }
 
 // contextsFile is where the contexts of the user are.
@@ -45,29 +47,17 @@ func readContexts() (*contexts, error) {
 	if err != nil { // a service without a home has no contexts
 		return s, nil
 	}
-	data, err := files.Read(path, maxContexts)
+	text, err := files.ReadText(path, maxContexts)
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, nil
 	}
-	if err == nil {
-		err = s.decode(string(data))
-	}
 	if err != nil {
+		return nil, usagef("the contexts cannot be used: %w", err)
+	}
+	if err := s.decode(text); err != nil {
 		return nil, usagef("the file %s is not valid YAML. Correct it, or delete the file and add the contexts again: %w", path, err)
 	}
 	return s, nil
-}
-
-// decode reads the one YAML document of a contexts file.
-func (s *contexts) decode(text string) error {
-	docs, err := files.YAMLDocuments(text)
-	switch {
-	case err != nil || len(docs) == 0:
-		return err
-	case len(docs) > 1:
-		return fmt.Errorf("line %d begins a second document; merge it into the first", docs[1].GetToken().Position.Line)
-	}
-	return yaml.NodeToValue(docs[0], s, yaml.DisallowUnknownField())
 }
 
 // contextNames are the names of the contexts, as far as they can be read.
@@ -100,7 +90,7 @@ func editContexts(change func(*contexts) error) error {
 	if err := change(s); err != nil {
 		return err
 	}
-	data, err := yaml.Marshal(s)
+	data, err := yamlOf(s)
 	if err != nil {
 		return err
 	}
@@ -141,6 +131,10 @@ func newChosen(c *cli.Context, elsewhere bool) (chosen, error) {
 		return s, err
 	}
 	if name = cmp.Or(name, all.Current); name != "" {
+		if err := all.unusable[name]; err != nil {
+			path, _ := contextsFile()
+			return s, usagef("context %q cannot be used: %s, %w", name, path, err)
+		}
 		s.stored, err = all.find(name)
 	}
 	return s, err
@@ -313,8 +307,11 @@ func lasting(option, path string) (string, error) {
 func concealed(option, value string) string {
 	switch {
 	case option == "url":
-		if u, err := url.Parse(value); err == nil {
+		if u, err := url.Parse(value); err == nil && u.User != nil {
 			return u.Redacted()
+		}
+		if at := strings.LastIndexByte(value, '@'); at >= 0 { // a password may be what makes the URL invalid
+			return "xxxxx" + value[at:]
 		}
 	case strings.HasSuffix(option, "password") && !strings.HasPrefix(value, "env:") && !strings.HasPrefix(value, "file:"):
 		return "xxxxx"
@@ -332,7 +329,7 @@ func showContext(c *cli.Context, options map[string]string) error {
 	}
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
 	for _, option := range slices.Sorted(maps.Keys(shown)) {
-		fmt.Fprintf(w, "%s\t%s\n", option, shown[option])
+		fmt.Fprintf(w, "%s\t%s\n", render.Line(option), render.Line(shown[option]))
 	}
 	return w.Flush()
 }
@@ -362,7 +359,7 @@ func listContexts(c *cli.Context, s *contexts) error {
 		if e.Current {
 			mark = "in use"
 		}
-		fmt.Fprintln(w, strings.TrimRight(strings.Join([]string{e.Name, e.URL, e.User, mark}, "\t"), "\t"))
+		fmt.Fprintln(w, strings.TrimRight(strings.Join([]string{render.Line(e.Name), render.Line(e.URL), render.Line(e.User), mark}, "\t"), "\t"))
 	}
 	return w.Flush()
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"sluice/cmd/internal/render"
 	"sluice/cmd/internal/stat"
 	"sluice/router/control/schema"
 )
@@ -28,7 +29,7 @@ func sluice(args []string, stdout, stderr io.Writer) int {
 		return exitOK
 	}
 	if text := err.Error(); text != "" {
-		fmt.Fprintf(stderr, "sluice: %s\n", text)
+		fmt.Fprintf(stderr, "sluice: %s\n", render.Text(text))
 	}
 	return statusOf(err)
 }

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-
 	"sluice/cmd/internal/management"
+	"sluice/cmd/internal/render"
+	"sluice/router/control/logging"
 )
 
 // jsonOutput prints JSON, and what JSON can say in YAML or CSV.
@@ -36,7 +36,7 @@ func (o *jsonOutput) encode(v any, prefix string) ([]byte, error) {
 	if err := e.Encode(v); err != nil {
 		return nil, err
 	}
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
+	return bytes.TrimSuffix(logging.EscapeJSON(b.Bytes()), []byte("\n")), nil
 }
 
 // space is one step of indentation.
@@ -46,7 +46,7 @@ func (o *jsonOutput) space() string { return strings.Repeat(" ", min(max(o.inden
 func (o *jsonOutput) value(v any) error {
 	b, err := o.encode(v, "")
 	if err == nil && o.format == "yaml" {
-		b, err = yaml.JSONToYAML(b)
+		b, err = render.YAML(b)
 		b = bytes.TrimSuffix(b, []byte("\n"))
 	}
 	if err == nil {
@@ -62,7 +62,7 @@ func (o *jsonOutput) result(v any) error {
 	case nil:
 		return nil
 	case string:
-		_, err := io.WriteString(o.w, v+"\n")
+		_, err := io.WriteString(o.w, render.Text(v)+"\n")
 		return err
 	case map[any]any:
 		if len(v) == 0 {
@@ -89,13 +89,13 @@ func (l *listOutput) row(o management.Object) ([]string, error) {
 		switch v := management.Plain(values[name]).(type) {
 		case nil:
 		case string:
-			cells[i] = v
+			cells[i] = render.Cell(v)
 		default:
-			b, err := json.Marshal(v)
+			b, err := render.JSON(v)
 			if err != nil {
 				return nil, err
 			}
-			cells[i] = string(b)
+			cells[i] = strings.ReplaceAll(string(b), ";", `\u003b`) // a spreadsheet may begin a cell there
 		}
 	}
 	return cells, nil
@@ -106,7 +106,7 @@ func (l *listOutput) add(v any) error {
 	case "yaml":
 		b, err := l.encode(v, "")
 		if err == nil {
-			b, err = yaml.JSONToYAML(slices.Concat([]byte("["), b, []byte("]")))
+			b, err = render.YAML(slices.Concat([]byte("["), b, []byte("]")))
 		}
 		if err == nil {
 			_, err = l.w.Write(b)
@@ -116,7 +116,11 @@ func (l *listOutput) add(v any) error {
 	case "csv":
 		w := csv.NewWriter(l.w)
 		if l.n == 0 {
-			w.Write(l.columns)
+			titles := make([]string, len(l.columns))
+			for i, name := range l.columns {
+				titles[i] = render.Cell(name)
+			}
+			_ = w.Write(titles) // w.Error reports it
 		}
 		o, _ := v.(management.Object)
 		cells, err := l.row(o)

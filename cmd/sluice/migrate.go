@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"sluice/cmd/internal/migrate"
+	"sluice/cmd/internal/render"
 )
 
 func migrateCommand() *cli.Command {
@@ -87,6 +88,6 @@ func items(w io.Writer, heading string, list []string) {
 	}
 	fmt.Fprintf(w, "\n%s:\n", heading)
 	for _, item := range list {
-		fmt.Fprintf(w, "  - %s\n", item)
+		fmt.Fprintf(w, "  - %s\n", render.Text(item))
 	}
 }

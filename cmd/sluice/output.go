@@ -5,8 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-yaml"
 	"github.com/urfave/cli/v2"
+
+	"sluice/cmd/internal/render"
 )
 
 // outputFlag is the option -o, with the formats that a command has; the first is the usual one.
@@ -64,7 +65,11 @@ func structured(c *cli.Context) bool { return output(c) == "json" || output(c) =
 func writeValue(c *cli.Context, v any) (done bool, err error) {
 	switch output(c) {
 	case "json":
-		return true, json.NewEncoder(c.App.Writer).Encode(v)
+		data, err := render.JSON(v)
+		if err == nil {
+			_, err = c.App.Writer.Write(append(data, '\n'))
+		}
+		return true, err
 	case "yaml":
 		data, err := yamlOf(v)
 		if err == nil {
@@ -81,5 +86,5 @@ func yamlOf(v any) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return yaml.JSONToYAML(data)
+	return render.YAML(data)
 }

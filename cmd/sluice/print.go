@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	goamqp "github.com/Azure/go-amqp"
+
+	"sluice/cmd/internal/render"
 )
 
 var errOutput = errors.New("cannot write to standard output")
@@ -16,6 +18,8 @@ func (r *reporter) printOrRelease(ctx context.Context, receiver *goamqp.Receiver
 	var err error
 	if r.objects() {
 		err = r.object(toJSON(m))
+	} else if r.escape {
+		_, err = fmt.Fprintln(r.stdout, render.Text(bodyText(m)))
 	} else {
 		_, err = fmt.Fprintln(r.stdout, bodyText(m))
 	}

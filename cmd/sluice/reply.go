@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"sluice/cmd/internal/client"
+	"sluice/cmd/internal/render"
 )
 
 func replyCommand() *cli.Command {
@@ -161,7 +162,7 @@ func (r *replying) handle(ctx context.Context, receiver *goamqp.Receiver, reques
 }
 
 func (r *replying) note(format string, args ...any) {
-	fmt.Fprintf(r.reporter.stderr, "sluice: "+format+"\n", args...)
+	fmt.Fprintf(r.reporter.stderr, "sluice: %s\n", render.Line(fmt.Sprintf(format, args...)))
 }
 
 // answer makes the reply to a request.

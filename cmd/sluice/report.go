@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"sluice/cmd/internal/render"
 	"sluice/cmd/internal/table"
 )
 
@@ -23,6 +23,7 @@ type reporter struct {
 	format string // json or yaml; otherwise text
 	quiet  bool
 	person bool   // stderr is a terminal
+	escape bool   // stdout is a terminal, which message bodies must not control
 	total  uint64 // messages that are to come; 0: unknown
 	stdout *lineWriter
 	stderr io.Writer
@@ -48,6 +49,7 @@ func newReporter(c *cli.Context, verb string) *reporter {
 	return &reporter{
 		verb: verb, format: output(c), quiet: c.Bool("quiet"),
 		stdout: &lineWriter{w: c.App.Writer}, stderr: c.App.ErrWriter, start: time.Now(),
+		escape: onTerminal(c.App.Writer),
 		person: onTerminal(c.App.ErrWriter) && os.Getenv("TERM") != "dumb",
 	}
 }
@@ -80,7 +82,7 @@ func (r *reporter) object(v any) error {
 		text, err = yamlOf(v)
 		text = append([]byte("---\n"), text...)
 	} else {
-		text, err = json.Marshal(v)
+		text, err = render.JSON(v)
 		text = append(text, '\n')
 	}
 	if err != nil {
@@ -147,7 +149,7 @@ func (r *reporter) progress(ctx context.Context, stall func() string) {
 					why = fmt.Sprintf("%s %s; %s", r.verb, plural(n, "message"), why)
 				}
 				if why != "" {
-					fmt.Fprintln(r.stderr, why)
+					fmt.Fprintln(r.stderr, render.Text(why))
 				}
 			}
 			if r.person && r.total != 1 {

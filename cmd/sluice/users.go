@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +14,9 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
+	"sluice/cmd/internal/render"
 	"sluice/router/control/auth"
+	"sluice/router/control/files"
 	"sluice/router/control/schema"
 )
 
@@ -103,11 +106,7 @@ func newPassword(c *cli.Context, name string) (string, error) {
 		return secret.Reveal(), nil
 	}
 	if !term.IsTerminal(int(os.Stdin.Fd())) {
-		line, err := bufio.NewReader(io.LimitReader(os.Stdin, 64<<10)).ReadString('\n')
-		if err != nil && !(errors.Is(err, io.EOF) && line != "") {
-			return "", errors.New("there is no password on standard input")
-		}
-		return strings.TrimRight(line, "\r\n"), nil
+		return firstLine(os.Stdin)
 	}
 	first, err := prompt(c, "Password of "+name+": ")
 	if err != nil {
@@ -118,6 +117,21 @@ func newPassword(c *cli.Context, name string) (string, error) {
 		err = errors.New("the passwords differ; nothing has changed")
 	}
 	return first, err
+}
+
+// firstLine returns a piped password without waiting for the pipe to close.
+func firstLine(in io.Reader) (string, error) {
+	r := bufio.NewReader(io.LimitReader(in, files.MaxPassword))
+	data, err := r.ReadBytes('\n')
+	if bytes.IndexByte(data, 0) >= 0 || bytes.HasPrefix(data, []byte("\xff\xfe")) { // in UTF-16, that byte ends no line
+		data, err = io.ReadAll(io.MultiReader(bytes.NewReader(data), r))
+	}
+	if len(data) == 0 || err != nil && !errors.Is(err, io.EOF) {
+		return "", errors.New("there is no password on standard input")
+	}
+	text, err := files.Decode("standard input", data)
+	line, _, _ := strings.Cut(text, "\n")
+	return line, err
 }
 
 // prompt asks a person for a password, which is not shown.
@@ -165,7 +179,7 @@ func listUsers(c *cli.Context, path string) error {
 	}
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
 	for _, u := range list {
-		fmt.Fprintf(w, "%s\t%s\n", u.Name, strings.Join(u.Mechanisms, " "))
+		fmt.Fprintf(w, "%s\t%s\n", render.Line(u.Name), strings.Join(u.Mechanisms, " "))
 	}
 	return w.Flush()
 }

@@ -17,6 +17,7 @@ import (
 
 	"sluice/amqp/frames"
 	"sluice/amqp/sasl"
+	"sluice/cmd/internal/render"
 )
 
 // Error is a failure to connect. Its text is one line.
@@ -149,9 +150,9 @@ func Describe(e *goamqp.Error) string {
 		return "no reason given"
 	}
 	if e.Description == "" {
-		return string(e.Condition)
+		return render.Line(string(e.Condition))
 	}
-	return fmt.Sprintf("%s (%s)", strings.TrimSuffix(oneLine(errors.New(e.Description)), "."), e.Condition)
+	return fmt.Sprintf("%s (%s)", strings.TrimSuffix(oneLine(errors.New(e.Description)), "."), render.Line(string(e.Condition)))
 }
 
 // A Failure is the end of something on an open connection. Its text is one line.
@@ -263,7 +264,7 @@ func hint(e *goamqp.Error) string {
 	return ""
 }
 
-// oneLine joins the lines of an error.
+// oneLine joins the lines of an error, and escapes what a peer may have put into it.
 func oneLine(err error) string {
-	return strings.Join(strings.FieldsFunc(err.Error(), func(c rune) bool { return c == '\n' || c == '\r' }), "; ")
+	return render.Line(strings.Join(strings.FieldsFunc(err.Error(), func(c rune) bool { return c == '\n' || c == '\r' }), "; "))
 }

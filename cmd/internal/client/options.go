@@ -114,6 +114,12 @@ func parseURL(text string) (*url.URL, error) {
 		text = "amqp://" + text
 	}
 	u, err := url.Parse(text)
+	if start, at := strings.Index(text, "://")+len("://"), strings.LastIndexByte(text, '@'); at > start && strings.Contains(text[start:at], ":") {
+		text = text[:start] + "xxxxx" + text[at:] // errors must not show the password
+		if err != nil || strings.HasPrefix(u.Scheme, "amqp") && strings.Contains(u.Path, "@") {
+			err = errors.New("check the host and port, and percent-encode punctuation in the password")
+		}
+	}
 	if err != nil {
 		var bad *url.Error
 		if errors.As(err, &bad) {

@@ -76,12 +76,9 @@ const maxJSON = 64 << 20
 
 // JSON reads a value of JSON that can be sent: integers are integers.
 func JSON(r io.Reader) (any, error) {
-	b, err := io.ReadAll(io.LimitReader(r, maxJSON+1))
+	b, err := readJSON(r)
 	if err != nil {
 		return nil, err
-	}
-	if len(b) > maxJSON {
-		return nil, fmt.Errorf("the JSON is longer than %d MiB", maxJSON>>20)
 	}
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.UseNumber()

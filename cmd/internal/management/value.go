@@ -4,12 +4,11 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
-	"strconv"
-	"strings"
 	"time"
-	"unicode"
 
 	goamqp "github.com/Azure/go-amqp"
+
+	"sluice/cmd/internal/render"
 )
 
 // Plain turns a decoded value into one that encoding/json can write: maps get
@@ -57,21 +56,4 @@ func Plain(v any) any {
 
 // Printable returns text on one line without what a terminal would act on. Names
 // are what peers make them.
-func Printable(s string) string {
-	s = strings.ToValidUTF8(s, "\uFFFD")
-	if strings.IndexFunc(s, hidden) < 0 {
-		return s
-	}
-	var b strings.Builder
-	for _, c := range s {
-		if hidden(c) {
-			q := strconv.QuoteRuneToASCII(c)
-			b.WriteString(q[1 : len(q)-1])
-		} else {
-			b.WriteRune(c)
-		}
-	}
-	return b.String()
-}
-
-func hidden(c rune) bool { return !unicode.IsPrint(c) }
+func Printable(s string) string { return render.Line(s) }

@@ -183,7 +183,7 @@ func usersOf(l *config.Listener, section *config.Written, to string) []edit {
 		}
 	}
 	comment := "users are now in " + to
-	file, mechanisms := "saslUsersFile: "+to, strings.Join(allowed, " ")
+	file, mechanisms := "saslUsersFile: "+confValue(to), strings.Join(allowed, " ")
 	set := section.Get("saslMechanisms")
 	switch {
 	case l.Cyrus.Mechanisms == nil || mechanisms == "":

@@ -18,6 +18,9 @@ const ConfigName = "sluice.conf"
 // maxFile is the longest file that is taken over, in bytes.
 const maxFile = 64 << 20
 
+// maxConfig is the longest configuration that the router reads.
+const maxConfig = 4 << 20
+
 // A Plan is what would be done with a configuration, and what people have to know.
 type Plan struct {
 	Text   string         // the new configuration
@@ -50,11 +53,11 @@ func New(file, dir string) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := files.Read(file, maxFile)
+	source, err := files.ReadText(file, maxConfig)
 	if err != nil {
 		return nil, err
 	}
-	if strings.TrimSpace(string(data)) == "" {
+	if strings.TrimSpace(source) == "" {
 		return nil, fmt.Errorf("%s is empty", file)
 	}
 	if dir != "" {
@@ -63,7 +66,7 @@ func New(file, dir string) (*Plan, error) {
 		}
 	}
 	p := &Plan{file: file, dir: dir, Read: []string{file}}
-	if !p.read(strings.TrimPrefix(string(data), "\ufeff")) {
+	if !p.read(source) {
 		return p, nil
 	}
 	p.repair()

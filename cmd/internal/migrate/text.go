@@ -1,11 +1,13 @@
 package migrate
 
 import (
+	"encoding/json"
 	"regexp"
 	"slices"
 	"strings"
 
 	"sluice/router/control/config"
+	"sluice/router/control/files"
 )
 
 // mark begins each comment that is added to a file.
@@ -69,7 +71,7 @@ func (t text) apply(edits []edit) text {
 	return t
 }
 
-func indent(s string) string { return s[:len(s)-len(strings.TrimLeft(s, " \t"))] }
+func indent(s string) string { return s[:len(s)-len(strings.TrimLeftFunc(s, files.IsSpace))] }
 
 // leaveOut makes a comment of an attribute or a section.
 func leaveOut(t text, at int) (int, []line) {
@@ -113,9 +115,12 @@ func alone(s string, column int) bool {
 	return len(indent(s)) == column-1 && (attribute.MatchString(s) || header.MatchString(s))
 }
 
-var header = regexp.MustCompile(`^\s*[\w-]+\s*\{\s*(#.*)?$`)
+// space matches what files.IsSpace accepts.
+const space = `[\s\v\x{85}\p{Z}\x{200b}\x{2060}\x{feff}]*`
 
-var attribute = regexp.MustCompile(`^(\s*)([\w-]+)(\s*:\s*)(.*)$`)
+var header = regexp.MustCompile(`^` + space + `[\w-]+` + space + `\{` + space + `(#.*)?$`)
+
+var attribute = regexp.MustCompile(`^(` + space + `)([\w-]+)(` + space + `:` + space + `)(.*)$`)
 
 // rename gives an attribute another name.
 func rename(name string) func(text, int) (int, []line) {
@@ -130,8 +135,17 @@ func revalue(old, value string) func(text, int) (int, []line) {
 		m := attribute.FindStringSubmatch(t[at].text)
 		_, rest, _ := strings.Cut(m[4], old)
 		rest = strings.TrimPrefix(rest, `"`)
-		return at + 1, []line{{m[1] + m[2] + m[3] + value + rest, t[at].from}}
+		return at + 1, []line{{m[1] + m[2] + m[3] + confValue(value) + rest, t[at].from}}
 	}
+}
+
+// confValue quotes a value that would otherwise be read differently.
+func confValue(value string) string {
+	if !strings.ContainsAny(value, "#\\\n") {
+		return value
+	}
+	quoted, _ := json.Marshal(value) // a string cannot fail
+	return string(quoted)
 }
 
 // add puts attributes at the beginning of a section, indented as the next line is.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/cmd/internal/management"
+	"sluice/cmd/internal/render"
 	"sluice/cmd/internal/table"
 )
 
@@ -144,9 +145,9 @@ func (c *Column) plain(v any) string {
 		}
 		return strconv.FormatFloat(v, 'f', -1, 64)
 	case string:
-		return management.Printable(v)
+		return render.Cell(v)
 	}
-	return fmt.Sprint(v)
+	return render.Cell(fmt.Sprint(v))
 }
 
 // nothing stands for a value that is not there.

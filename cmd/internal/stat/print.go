@@ -2,15 +2,13 @@ package stat
 
 import (
 	"encoding/csv"
-	"encoding/json"
 	"io"
 	"slices"
 	"strconv"
 
-	"github.com/goccy/go-yaml"
-
 	"sluice/amqp/encoding"
 	"sluice/cmd/internal/management"
+	"sluice/cmd/internal/render"
 	"sluice/cmd/internal/table"
 )
 
@@ -98,7 +96,7 @@ func (p jsonPrinter) flush() ([]string, error) { return nil, nil }
 type yamlPrinter struct{ w io.Writer }
 
 func (p yamlPrinter) row(i *item) error {
-	text, err := yaml.JSONToYAML(slices.Concat([]byte("["), i.line, []byte("]")))
+	text, err := render.YAML(slices.Concat([]byte("["), i.line, []byte("]")))
 	if err == nil {
 		_, err = p.w.Write(text)
 	}
@@ -176,9 +174,9 @@ func member(b []byte, name string, v any) []byte {
 }
 
 func encoded(v any) []byte {
-	b, err := json.Marshal(v)
+	b, err := render.JSON(v)
 	if err != nil {
-		b, _ = json.Marshal(err.Error())
+		b, _ = render.JSON(err.Error())
 	}
 	return b
 }

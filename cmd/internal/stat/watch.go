@@ -123,7 +123,7 @@ func (w *Watch) tell(notes []string) {
 func (w *Watch) title(at time.Time, routers []Router) string {
 	var ids []string
 	for _, r := range routers {
-		ids = append(ids, r.ID)
+		ids = append(ids, management.Printable(r.ID))
 	}
 	who := "router " + strings.Join(ids, ", ")
 	switch {

@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"sort"
+	"strings"
 )
 
 // section is one entity as written, before the schema is consulted.
@@ -55,12 +56,12 @@ func (v value) plain() any {
 			return n
 		}
 		var f float64
-		if _, err := fmt.Sscan(v.text, &f); err == nil {
+		if _, err := fmt.Sscan(v.text, &f); err == nil && strings.ContainsAny(v.text, ".eE") { // a long integer would lose digits
 			return f
 		}
 		return v.text
 	case booleanValue:
-		return v.text == "true"
+		return strings.EqualFold(v.text, "true")
 	case listValue:
 		list := make([]any, len(v.items))
 		for i := range v.items {
@@ -106,7 +107,18 @@ type reporter struct {
 	warnings Problems
 }
 
+// maxMistakes bounds the time and memory spent on a file that is no configuration at all.
+const maxMistakes = 1000
+
+func (r *reporter) full() bool { return len(r.mistakes) > maxMistakes }
+
 func (r *reporter) add(p Problem) {
+	if r.full() {
+		return
+	}
+	if !p.Warning && len(r.mistakes) == maxMistakes {
+		p = Problem{Pos: p.Pos, Text: "there are too many mistakes; the rest are not shown"}
+	}
 	if p.Warning {
 		r.warnings = append(r.warnings, p)
 	} else {
@@ -148,7 +160,7 @@ const quoteLimit = 60
 
 // quoted returns text for a message.
 func quoted(text string) string {
-	if len(text) > quoteLimit {
+	if text = redact(text[:min(len(text), 16*quoteLimit)]); len(text) > quoteLimit {
 		cut := quoteLimit
 		for cut > 0 && text[cut]&0xc0 == 0x80 { // not inside a character
 			cut--

@@ -166,7 +166,7 @@ func (g *given) parse(r *reporter) bool {
 func (g *given) parseEnum(r *reporter) bool {
 	v := g.value
 	// YAML and JSON tools write the tag "no" as false.
-	if v.kind == booleanValue && v.text == "false" {
+	if v.kind == booleanValue && strings.EqualFold(v.text, "false") {
 		g.text = "no"
 	}
 	for _, tag := range g.attr.Enum {

@@ -36,7 +36,7 @@ func fuzz(f *testing.F, ext string) {
 				t.Fatal("no id")
 			}
 		}
-		lines := strings.Count(text, "\n") + 1
+		lines := strings.Count(unicodeLineEnds.Replace(text), "\n") + strings.Count(text, "\r") + 1
 		for _, p := range problems {
 			if p.Text == "" || p.Pos.Line < 0 || p.Pos.Column < 0 || ext != ".yaml" && p.Pos.Line > lines {
 				t.Fatalf("problem %+v of %d lines", p, lines)

@@ -149,29 +149,6 @@ func syntaxOf(src *source, named syntax, r *reporter) syntax {
 	return is
 }
 
-// yamlMistakes are what messages of the YAML parser mean.
-var yamlMistakes = []struct{ part, means string }{
-	{"'\t'", "a line must begin with spaces, not with a tab"},
-	{"mapping value is not allowed", `a second ":" follows this value. If it belongs to the value, put quotes around the value. If it is on the next line, correct the indentation there`},
-	{"value is not allowed in this context", "a value is not allowed here; check the indentation and the quotes"},
-	{"non-map value", "this line must have the form NAME: VALUE"},
-	{"unexpected key name", "this line must have the form NAME: VALUE"},
-	{"could not find end character", "the text must have a closing quote"},
-	{"undefined alias", "a value that begins with * must be in quotes"},
-	{"sequence end token", "[ has no closing ]"},
-	{"mapping end token", "{ has no closing }"},
-}
-
-// yamlMistake says what is wrong if the YAML parser has this message.
-func yamlMistake(message string) string {
-	for _, m := range yamlMistakes {
-		if strings.Contains(message, m.part) {
-			return m.means
-		}
-	}
-	return "the YAML has a mistake: " + message
-}
-
 // otherComment is what comments begin with in other syntaxes.
 var otherComment = regexp.MustCompile(`^(//|;|/\*|\*/|\*|--|%|')`)
 

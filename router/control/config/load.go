@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/router/control/files"
 	"sluice/router/control/schema"
 )
 
@@ -125,7 +126,14 @@ func reason(err error) string {
 }
 
 func parseText(file, text string, r *reporter) []section {
-	text = strings.TrimPrefix(text, "\ufeff") // byte order mark of some editors
+	text, err := files.Decode(file, []byte(text))
+	if err != nil {
+		r.mistake(Position{File: file}, "configuration file could not be read: %s", reason(err))
+		return nil
+	}
+	if syntax, _ := looks(text); syntax != jsonSyntax && !strings.Contains(text, "\n") {
+		text = unicodeLineEnds.Replace(text)
+	}
 	src := newSource(file, text)
 	named := confSyntax
 	switch ext := strings.ToLower(filepath.Ext(file)); ext {
@@ -138,11 +146,11 @@ func parseText(file, text string, r *reporter) []section {
 	}
 	switch syntaxOf(src, named, r) {
 	case jsonSyntax:
-		return parseJSON(src, r)
+		return checkText(parseJSON(src, r), r)
 	case yamlSyntax:
-		return parseYAML(src, r)
+		return checkText(parseYAML(src, r), r)
 	}
-	return parseConf(src, r)
+	return checkText(parseConf(src, r), r)
 }
 
 // assemble checks the sections one by one and together.
@@ -182,8 +190,10 @@ func isRouter(s section) bool { return strings.EqualFold(s.name, "router") }
 
 func fileOrder(sections []section) []string {
 	var files []string
+	seen := map[string]bool{}
 	for _, s := range sections {
-		if !slices.Contains(files, s.pos.File) {
+		if !seen[s.pos.File] {
+			seen[s.pos.File] = true
 			files = append(files, s.pos.File)
 		}
 	}
@@ -192,9 +202,13 @@ func fileOrder(sections []section) []string {
 
 // sort puts problems in the order of the files.
 func (b *builder) sort(ps Problems) {
+	rank := map[string]int{}
+	for i, file := range slices.Backward(b.files) {
+		rank[file] = i + 1
+	}
 	slices.SortStableFunc(ps, func(x, y Problem) int {
 		if x.Pos.File != y.Pos.File {
-			return slices.Index(b.files, x.Pos.File) - slices.Index(b.files, y.Pos.File)
+			return rank[x.Pos.File] - rank[y.Pos.File]
 		}
 		if x.Pos.Line != y.Pos.Line {
 			return x.Pos.Line - y.Pos.Line

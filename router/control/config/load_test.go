@@ -277,7 +277,7 @@ func TestYAMLForms(t *testing.T) {
 	for text, want := range map[string]string{
 		"router: [":              "x.yaml:1:",
 		"router:\n\tid: R":       "x.yaml:",
-		"router: *nothing":       "refers to an anchor &nothing, which is not there",
+		"router: *nothing":       "refers to an anchor that is not there",
 		"17":                     "a configuration must be",
 		"router: {id: R, id: [}": "x.yaml:1:",
 		"listener: {? [a]: b}":   "invalid key",

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"sluice/router/control/files"
 )
 
 // parseConf parses the .conf syntax of Qpid Dispatch, which is a grammar of
@@ -40,6 +42,8 @@ type confParser struct {
 	maps []openMap // the nested maps open in it, outermost first
 	skip bool      // the section has no usable header: its lines are only parsed
 
+	afterSecret bool // the latest attribute is a password
+
 	crowded Problems // sections that have attributes behind their {
 }
 
@@ -50,7 +54,7 @@ type openMap struct {
 }
 
 func (p *confParser) parse() {
-	for next := 0; next < len(p.src.text); {
+	for next := 0; next < len(p.src.text) && !p.report.full(); {
 		start := next
 		end := strings.IndexByte(p.src.text[start:], '\n')
 		if end < 0 {
@@ -59,10 +63,7 @@ func (p *confParser) parse() {
 			end += start
 			next = end + 1
 		}
-		// Blanks around a line do not count, a carriage return included.
-		for start < end && isBlank(p.src.text[start]) {
-			start++
-		}
+		start = end - len(trimLeft(p.src.text[start:end]))
 		for end > start && isBlank(p.src.text[end-1]) {
 			end--
 		}
@@ -71,6 +72,10 @@ func (p *confParser) parse() {
 		}
 		if after := p.line(start, end); after > next {
 			next = after
+		}
+		if len(p.maps) > maxDepth {
+			p.report.mistake(p.src.at(start), tooDeep, maxDepth)
+			return
 		}
 	}
 	p.finish()
@@ -83,8 +88,11 @@ func isBlank(b byte) bool { return b == ' ' || b == '\t' || b == '\r' || b == '\
 func (p *confParser) line(start, end int) (after int) {
 	text := p.src.text[start:end]
 	name, rest := cutWord(text)
-	if colon := strings.TrimLeft(rest, " \t"); strings.HasPrefix(colon, ":") && name != "" {
-		valueText := strings.TrimLeft(colon[1:], " \t")
+	if colon := trimLeft(rest); strings.HasPrefix(colon, ":") && name != "" {
+		valueText := trimLeft(colon[1:])
+		if spaced := strings.TrimLeft(colon[1:], asciiSpace); files.IsSecret(name) && spaced != colon[1:] && !strings.HasPrefix(valueText, `"`) {
+			valueText = spaced // a no-break space after the separator belongs to the password
+		}
 		return p.named(name, p.src.at(start), end-len(valueText), end)
 	}
 	text = cutComment(text)
@@ -92,15 +100,15 @@ func (p *confParser) line(start, end int) (after int) {
 	case text == "":
 	case text == "}" || text == "},":
 		p.close(start)
-	case name != "" && strings.TrimSpace(rest) == "{":
+	case name != "" && trimLeft(rest) == "{":
 		p.section(name, p.src.at(start))
 	case text[0] == '}': // and more behind it
 		p.report.mistake(p.src.at(start), "} must be on a line of its own")
 		p.close(start)
-		for start++; start < end && isBlank(p.src.text[start]); {
-			start++
+		if p.report.full() {
+			return 0
 		}
-		return p.line(start, end)
+		return p.line(end-len(trimLeft(p.src.text[start+1:end])), end)
 	default:
 		p.badLine(start, name, rest)
 	}
@@ -110,18 +118,21 @@ func (p *confParser) line(start, end int) (after int) {
 // named parses "name: value", whose value begins at offset start.
 func (p *confParser) named(name string, pos Position, start, end int) (after int) {
 	text := p.src.text[start:end]
+	p.afterSecret = files.IsSecret(name)
 	switch {
 	case strings.HasPrefix(text, `"`):
 		return p.quotedValue(name, pos, start, end)
 	case name == "pattern" || name == "bindingKey" || name == "hostname":
 		// "#" is an ordinary character here; a value ends at a blank.
+		text = cutCommentOfPatterns(text)
 		if i := strings.IndexAny(text, " \t"); i >= 0 {
+			p.report.warn(p.src.at(start+i), "the value of %s ends at this space, and the rest is ignored; remove the rest, or put double quotes around the value", name)
 			text = text[:i]
 		}
 	case name == "sourcePattern" || name == "targetPattern":
 		text = cutCommentOfPatterns(text)
 	default:
-		text = cutComment(text)
+		text = p.unquotedValue(name, text, start)
 	}
 	switch {
 	case text == "":
@@ -137,6 +148,10 @@ func (p *confParser) named(name string, pos Position, start, end int) (after int
 		if name == "groups" || name == "openProperties" || name == "filters" {
 			return p.jsonMap(name, pos, start)
 		}
+		if files.IsSecret(name) {
+			p.report.mistake(p.src.at(start), "a password that begins with { must be in double quotes")
+			return 0
+		}
 		p.report.mistake(p.src.at(start), "%s%s", sameLine, notReplaced(text))
 		if !strings.HasSuffix(text, "}") {
 			p.openMap(name, pos, start)
@@ -150,6 +165,21 @@ func (p *confParser) named(name string, pos Position, start, end int) (after int
 	}
 	p.attribute(attr{name: name, pos: pos, value: value{kind: textValue, pos: p.src.at(start), text: plain}})
 	return 0
+}
+
+// unquotedValue returns a value without its comment. It warns where the author may have meant another value.
+func (p *confParser) unquotedValue(name, text string, start int) string {
+	before, comment, commented := strings.Cut(text, "#")
+	text = trimRight(before)
+	secret := files.IsSecret(name)
+	if commented && text == before && text != "" && !strings.HasPrefix(text, "{") && (secret || trimLeft(comment) == comment) {
+		p.report.warn(p.src.at(start+len(text)), "this # begins a comment and ends the value of %s; put double quotes around the value, or a space before the comment", name)
+	}
+	if whole := strings.TrimRight(before, asciiSpace); secret && whole != trimLeft(text) {
+		p.report.warn(p.src.at(start), "the value of %s begins or ends with a no-break or invisible space; remove it, or put double quotes around the value", name)
+		return whole
+	}
+	return text
 }
 
 // quotedValue parses a value in double quotes, which end on the same line.
@@ -193,6 +223,7 @@ func (p *confParser) openMap(name string, pos Position, start int) {
 
 // close handles a line that is a closing brace.
 func (p *confParser) close(start int) {
+	p.afterSecret = false
 	switch {
 	case len(p.maps) > 0:
 		m := p.maps[len(p.maps)-1]
@@ -243,7 +274,11 @@ const sameLine = "an attribute must not be on the same line as { or }"
 func (p *confParser) badLine(start int, name, rest string) {
 	pos := p.src.at(start)
 	rest = strings.TrimSpace(rest)
-	switch {
+	switch err := files.CheckUTF8(cutComment(p.lineText(start))); {
+	case err != nil:
+		p.report.mistake(pos, "%v", err)
+	case p.afterSecret && ownersOf(name) == nil && !strings.HasPrefix(rest, "{"): // perhaps the rest of the password
+		p.report.mistake(pos, "this line must have the form NAME: VALUE; a password must be on one line with its name")
 	case name == "" && strings.HasPrefix(p.src.text[start:], "{"):
 		p.report.mistake(pos, "{ must be on the same line as the name of the section")
 		p.reopen()
@@ -265,7 +300,11 @@ func (p *confParser) badLine(start int, name, rest string) {
 			p.skip = true // a "{" may follow
 		}
 	default:
-		p.report.mistake(pos, "there is no colon after %s; use %s: %s", quoted(name), name, strings.TrimLeft(rest, "= "))
+		example := "VALUE" // an unknown name may be a misspelled password attribute
+		if !files.IsSecret(name) && len(rest) <= quoteLimit && ownersOf(name) != nil {
+			example = redact(strings.TrimLeft(rest, "= "))
+		}
+		p.report.mistake(pos, "there is no colon after %s; use %s: %s", quoted(name), name, example)
 	}
 }
 
@@ -291,7 +330,7 @@ func (p *confParser) lineText(start int) string {
 func (p *confParser) jsonMap(name string, pos Position, start int) (after int) {
 	inside := p.src.text[start+1:]
 	for {
-		inside = strings.TrimLeft(inside, " \t\r\n\f\v")
+		inside = trimLeft(inside)
 		if !strings.HasPrefix(inside, "#") {
 			break
 		}
@@ -302,6 +341,12 @@ func (p *confParser) jsonMap(name string, pos Position, start int) (after int) {
 		}
 	}
 	if inside != "" && inside[0] != '"' && inside[0] != '}' {
+		if rest := cutComment(p.lineText(start + 1)); rest != "" {
+			p.report.mistake(p.src.at(start), sameLine)
+			if strings.HasSuffix(rest, "}") {
+				return 0
+			}
+		}
 		p.openMap(name, pos, start)
 		return 0
 	}
@@ -365,19 +410,22 @@ func cutComment(text string) string {
 	if i := strings.IndexByte(text, '#'); i >= 0 {
 		text = text[:i]
 	}
-	return strings.TrimRight(text, " \t\r")
+	return trimRight(text)
 }
 
 // cutCommentOfPatterns is cutComment for a list of patterns: a "#" where one may begin, or inside of one, is a
 // part of it.
 func cutCommentOfPatterns(text string) string {
 	for i := 1; i < len(text); i++ {
-		if text[i] == '#' && isBlank(text[i-1]) && !strings.HasSuffix(strings.TrimRight(text[:i], " \t"), ",") {
+		if text[i] != '#' {
+			continue
+		}
+		if before := trimRight(text[:i]); len(before) < i && !strings.HasSuffix(before, ",") {
 			text = text[:i]
 			break
 		}
 	}
-	return strings.TrimRight(text, " \t\r")
+	return trimRight(text)
 }
 
 // unescape interprets a value as Qpid Dispatch does, which places it inside of

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"sluice/router/control/files"
 )
 
 // parseJSON parses the .json syntax: a list of [section, {attributes}]. Besides
@@ -83,7 +85,7 @@ func namedSections(to []section, name string, pos Position, v value, r *reporter
 
 // maxDepth is how deep values may be nested. The deepest valid one has four
 // levels; the rest keeps a hostile file from exhausting the stack.
-const maxDepth = 64
+const maxDepth = files.MaxDepth
 
 const tooDeep = "lists and maps cannot be nested more than %d levels deep"
 
@@ -95,6 +97,7 @@ type jsonParser struct {
 	report *reporter
 	next   int
 	end    int
+	secret bool // the latest name is that of a password, so errors must not quote what follows
 }
 
 // fail reports a syntax error at the next byte.
@@ -102,6 +105,9 @@ func (j *jsonParser) fail(expected string) bool {
 	rest, pos := j.src.text[j.next:j.end], j.src.at(j.next)
 	found, advice := "the end of the file", ""
 	switch word, _ := cutWord(rest); {
+	case j.secret && rest != "":
+		j.report.mistake(pos, "there must be %s here; put a password in double quotes, and write a quote in it as \\\"", expected)
+		return false
 	case word != "" && expected == aName:
 		j.report.mistake(pos, "names must be in double quotes; use %s", quoted(word))
 		return false
@@ -138,10 +144,10 @@ var punctuation = map[rune]string{
 // space skips blanks and comments.
 func (j *jsonParser) space() {
 	for j.next < j.end {
-		switch b := j.src.text[j.next]; {
-		case b == '\n' || isBlank(b):
-			j.next++
-		case b == '#':
+		switch c, size := utf8.DecodeRuneInString(j.src.text[j.next:j.end]); {
+		case files.IsSpace(c):
+			j.next += size
+		case c == '#':
 			for j.next < j.end && j.src.text[j.next] != '\n' {
 				j.next++
 			}
@@ -187,8 +193,14 @@ func (j *jsonParser) value(depth int) (value, bool) {
 		}
 		v.kind, v.text = numberValue, rest[:n]
 		if _, err := strconv.ParseFloat(v.text, 64); err != nil && !isRange(err) {
+			if j.secret {
+				return v, j.fail(aValue)
+			}
 			j.report.mistake(v.pos, "%s is not a number", v.text)
 			return v, false
+		}
+		if digits := strings.TrimPrefix(v.text, "-"); len(digits) > 1 && digits[0] == '0' && digits[1] >= '0' && digits[1] <= '9' {
+			v.kind = textValue // 0123 keeps its zero
 		}
 		j.next += n
 		return v, true
@@ -229,6 +241,7 @@ func (j *jsonParser) mapValue(v value, depth int) (value, bool) {
 		if a.name, ok = j.str(); !ok {
 			return v, false
 		}
+		j.secret = files.IsSecret(a.name)
 		if !j.take(':') {
 			return v, j.fail("a colon")
 		}

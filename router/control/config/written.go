@@ -62,14 +62,19 @@ func ConfText(file, text string) (string, Problems) {
 		return "", r.mistakes
 	}
 	var b strings.Builder
-	for i, s := range sections {
-		if i > 0 {
+	for _, s := range sections {
+		if s.none {
+			continue
+		}
+		if b.Len() > 0 {
 			b.WriteByte('\n')
 		}
 		b.WriteString(s.name + " {\n")
 		for _, a := range s.attrs {
 			if a.value.kind != nullValue {
 				b.WriteString("    " + a.name + ": " + confValue(a.value) + "\n")
+			} else if a.value.text == "" { // a forgotten value stays a mistake
+				b.WriteString("    " + a.name + ":\n")
 			}
 		}
 		b.WriteString("}\n")
@@ -81,7 +86,7 @@ func ConfText(file, text string) (string, Problems) {
 func confValue(v value) string {
 	switch v.kind {
 	case mapValue:
-		text, err := json.MarshalIndent(v.plain(), "    ", "    ")
+		text, err := json.MarshalIndent(v.asWritten(), "    ", "    ")
 		if err != nil {
 			panic("BUG: a value cannot be written: " + err.Error())
 		}
@@ -93,10 +98,31 @@ func confValue(v value) string {
 		}
 		return confValue(value{kind: textValue, text: strings.Join(items, ", ")})
 	}
-	if v.text == "" || strings.TrimSpace(v.text) != v.text || strings.ContainsAny(v.text, "#\"\\{}\r\n\t;'") {
+	if v.text == "" || trimLeft(trimRight(v.text)) != v.text || strings.ContainsAny(v.text, "#\"\\{}\r\n\t;'") {
 		return jsonText(v.text)
 	}
 	return v.text
+}
+
+// asWritten is like plain, but numbers keep their spelling: a user named 1.10 must not become 1.1.
+func (v value) asWritten() any {
+	switch {
+	case v.kind == numberValue && json.Valid([]byte(v.text)):
+		return json.Number(v.text)
+	case v.kind == listValue:
+		list := make([]any, len(v.items))
+		for i, item := range v.items {
+			list[i] = item.asWritten()
+		}
+		return list
+	case v.kind == mapValue:
+		m := make(map[string]any, len(v.attrs))
+		for _, a := range v.attrs {
+			m[a.name] = a.value.asWritten()
+		}
+		return m
+	}
+	return v.plain()
 }
 
 func jsonText(text string) string {

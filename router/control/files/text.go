@@ -136,3 +136,14 @@ func CheckUTF8(value string) error {
 }
 
 var errNotUTF8 = errors.New("the text is not UTF-8 (probably Latin-1 or Windows-1252); save the file as UTF-8")
+
+// IsSecret reports whether a setting with this name holds a password. Its value keeps every character, and errors
+// must not quote it.
+func IsSecret(name string) bool {
+	for _, suffix := range []string{"password", "secret"} {
+		if len(name) >= len(suffix) && strings.EqualFold(name[len(name)-len(suffix):], suffix) {
+			return true
+		}
+	}
+	return false
+}

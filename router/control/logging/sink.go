@@ -258,7 +258,7 @@ func wholeLines(lines []byte) int {
 
 func (s *sink) format(lines []byte) []byte {
 	if s.console == nil {
-		return lines
+		return EscapeJSON(lines)
 	}
 	s.text.Reset()
 	for line := range bytes.Lines(lines) {
@@ -266,7 +266,7 @@ func (s *sink) format(lines []byte) []byte {
 			s.text.Write(line)
 		}
 	}
-	return s.text.Bytes()
+	return EscapeJSON(s.text.Bytes()) // lists and maps are JSON here too
 }
 
 // line returns a line about the log itself.

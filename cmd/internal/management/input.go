@@ -1,0 +1,82 @@
+package management
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"sluice/router/control/files"
+)
+
+// readJSON returns the text of a JSON document, however it was saved, if it is within the limits.
+func readJSON(r io.Reader) ([]byte, error) {
+	var chunks [][]byte // unlike a growing buffer, they need no more memory than the limit
+	for size, more := 0, true; more; {
+		chunk := make([]byte, 64<<10)
+		n, err := io.ReadFull(r, chunk)
+		if err != nil && err != io.EOF && err != io.ErrUnexpectedEOF {
+			return nil, err
+		}
+		if size += n; size > maxJSON {
+			return nil, fmt.Errorf("the JSON is longer than %d MiB", maxJSON>>20)
+		}
+		chunks, more = append(chunks, chunk[:n]), err == nil
+	}
+	text, err := files.Decode("", bytes.Join(chunks, nil))
+	if err != nil {
+		return nil, errors.Unwrap(err) // there is no path
+	}
+	if err := files.CheckUTF8(text); err != nil {
+		return nil, err
+	}
+	data := []byte(plainSpaces(text))
+	return data, checkStructure(data)
+}
+
+// plainSpaces replaces no-break spaces outside strings.
+func plainSpaces(text string) string {
+	quoted, escaped := false, false
+	return strings.Map(func(c rune) rune {
+		switch {
+		case escaped:
+			escaped = false
+		case c == '"':
+			quoted = !quoted
+		case quoted:
+			escaped = c == '\\'
+		case c > '~' && files.IsSpace(c):
+			return ' '
+		}
+		return c
+	}, text)
+}
+
+// checkStructure refuses deep nesting, and duplicate names, of which encoding/json keeps only the last. It leaves
+// syntax errors to the decoder.
+func checkStructure(data []byte) error {
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.UseNumber()
+	var open []map[string]bool // the names in each open collection
+	for {
+		t, err := d.Token()
+		if err != nil {
+			return nil
+		}
+		switch name, isText := t.(string); {
+		case t == json.Delim('{') || t == json.Delim('['):
+			if open = append(open, map[string]bool{}); len(open) > files.MaxDepth {
+				return fmt.Errorf("lists and maps cannot be nested more than %d levels deep", files.MaxDepth)
+			}
+		case t == json.Delim('}') || t == json.Delim(']'):
+			open = open[:len(open)-1]
+		case isText && len(open) > 0 && bytes.HasPrefix(bytes.TrimLeft(data[d.InputOffset():], " \t\n"), []byte(":")):
+			if open[len(open)-1][name] {
+				return fmt.Errorf("the name %.40q is given twice, again at byte %d", name, d.InputOffset())
+			}
+			open[len(open)-1][name] = true
+		}
+	}
+}

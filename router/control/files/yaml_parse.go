@@ -1,0 +1,207 @@
+package files
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/goccy/go-yaml"
+	"github.com/goccy/go-yaml/ast"
+	"github.com/goccy/go-yaml/lexer"
+	"github.com/goccy/go-yaml/parser"
+	"github.com/goccy/go-yaml/token"
+)
+
+// parseDocuments returns the syntax tree of every document in a stream.
+//
+// It parses each document separately, because goccy/go-yaml 1.19 silently discards everything after an empty one.
+func parseDocuments(text string) (bodies []ast.Node, err error) {
+	defer func() {
+		if recover() != nil { // the library panics on some malformed input
+			bodies, err = nil, &YAMLError{Reason: "the YAML has a mistake at an unknown line; check it with another YAML program"}
+		}
+	}()
+	for _, tokens := range splitDocuments(lexer.Tokenize(text)) {
+		if err := checkTokens(tokens); err != nil {
+			return nil, err
+		}
+		if len(tokens) > batchTokens && tokens[0].Type == token.DocumentHeaderType {
+			tokens = tokens[1:]
+		}
+		body, err := parseInBatches(tokens, batchTokens)
+		if err != nil {
+			return nil, err
+		}
+		bodies = append(bodies, body)
+	}
+	return bodies, nil
+}
+
+// splitDocuments cuts a stream at its document markers. Directives stay with the "---" that follows them.
+func splitDocuments(stream token.Tokens) (docs []token.Tokens) {
+	var doc token.Tokens
+	inDirectives := false
+	for _, t := range stream {
+		switch t.Type {
+		case token.CommentType:
+			continue
+		case token.DocumentEndType:
+			docs, doc, inDirectives = append(docs, doc), nil, false
+			continue
+		case token.DirectiveType, token.DocumentHeaderType:
+			if !inDirectives {
+				docs, doc = append(docs, doc), nil
+			}
+			inDirectives = t.Type == token.DirectiveType
+		}
+		doc = append(doc, t)
+	}
+	return append(docs, doc)
+}
+
+// parseTokens parses one value. It returns nil if there is none.
+func parseTokens(tokens token.Tokens) (body ast.Node, err error) {
+	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
+	if syntax, ok := errors.AsType[yaml.Error](err); ok {
+		return nil, errorAt(syntax.GetToken(), yamlMistake(syntax.GetMessage()))
+	} else if err != nil {
+		return nil, errorAt(nil, misplacedValue)
+	}
+	for _, doc := range file.Docs {
+		if doc.Body == nil || doc.Body.Type() == ast.DirectiveType {
+			continue
+		}
+		if body != nil {
+			return nil, errorAt(doc.Body.GetToken(), misplacedValue)
+		}
+		body = doc.Body
+	}
+	return body, nil
+}
+
+const batchTokens = 4096
+
+// parseInBatches parses a long block map or list a few entries at a time, because the library takes quadratic time
+// in the number of keys and of empty values.
+func parseInBatches(tokens token.Tokens, size int) (ast.Node, error) {
+	if len(tokens) <= size || entryHead(tokens) == 0 {
+		return parseTokens(tokens)
+	}
+	batches := splitEntries(tokens, size)
+	if len(batches) == 1 {
+		return parseLongEntry(tokens, size)
+	}
+	var whole ast.Node
+	for _, batch := range batches {
+		part, err := parseInBatches(batch, size)
+		switch {
+		case err != nil:
+			return nil, err
+		case whole == nil:
+			whole = part
+			continue
+		case part.Type() != whole.Type():
+			return nil, errorAt(batch[0], misplacedValue)
+		}
+		switch w := whole.(type) {
+		case *ast.MappingNode:
+			w.Values = append(w.Values, part.(*ast.MappingNode).Values...)
+		case *ast.SequenceNode:
+			w.Values = append(w.Values, part.(*ast.SequenceNode).Values...)
+		default:
+			return nil, errorAt(batch[0], misplacedValue)
+		}
+	}
+	return whole, nil
+}
+
+// entryHead returns the length of the "-" or "key:" that the tokens begin with, or 0.
+func entryHead(tokens token.Tokens) int {
+	switch {
+	case len(tokens) > 0 && tokens[0].Type == token.SequenceEntryType:
+		return 1
+	case len(tokens) > 1 && tokens[1].Type == token.MappingValueType && tokens[0].Position.Line == tokens[1].Position.Line:
+		return 2
+	}
+	return 0
+}
+
+// splitEntries cuts a block map or list into batches of whole entries. A batch over size has only one.
+func splitEntries(tokens token.Tokens, size int) (batches []token.Tokens) {
+	head, column := entryHead(tokens), tokens[0].Position.Column
+	start, entry, flow := 0, 0, 0
+	for i := 1; i <= len(tokens); i++ {
+		flow += flowStep(tokens[i-1])
+		if i < len(tokens) && (flow != 0 || tokens[i].Position.Column != column || entryHead(tokens[i:]) != head) {
+			continue
+		}
+		if i-start > size && entry > start {
+			batches, start = append(batches, tokens[start:entry]), entry
+		}
+		entry = i
+	}
+	return append(batches, tokens[start:])
+}
+
+// parseLongEntry parses a single entry, and its value in batches if that is a block map or list.
+func parseLongEntry(tokens token.Tokens, size int) (ast.Node, error) {
+	head := entryHead(tokens)
+	rest := tokens[head:]
+	if entryHead(rest) == 0 {
+		return parseTokens(tokens)
+	}
+	outer, inner := tokens[0].Position, rest[0].Position
+	if inner.Column < outer.Column || head == 1 && inner.Column == outer.Column || head == 2 && inner.Line == outer.Line {
+		return parseTokens(tokens)
+	}
+	if slices.ContainsFunc(rest, func(t *token.Token) bool { // a sibling key with an anchor, a tag or "?"
+		return t.Position.Column == outer.Column && (t.Indicator == token.NodePropertyIndicator || t.Type == token.MappingKeyType)
+	}) {
+		return parseTokens(tokens)
+	}
+	value, err := parseInBatches(rest, size)
+	if err != nil {
+		return nil, err
+	}
+	entry, err := parseTokens(tokens[:head])
+	switch e := entry.(type) {
+	case *ast.MappingNode:
+		e.Values[0].Value = value
+	case *ast.SequenceNode:
+		e.Values[0] = value
+	default:
+		return parseTokens(tokens)
+	}
+	return entry, err
+}
+
+const misplacedValue = "a value is not allowed here; check the indentation and the quotes"
+
+// yamlMistakes translates the library's messages, some of which quote the file.
+var yamlMistakes = []struct{ part, means string }{
+	{"'\t'", "a line must begin with spaces, not with a tab"},
+	{"tab character", "a line must begin with spaces, not with a tab"},
+	{"mapping value is not allowed", `a second ":" follows this value. If it belongs to the value, put quotes around the value. If it is on the next line, correct the indentation there`},
+	{"value is not allowed in this context", misplacedValue},
+	{"non-map value", "this line must have the form NAME: VALUE"},
+	{"unexpected key name", "this line must have the form NAME: VALUE"},
+	{"could not find end character", "the text must have a closing quote"},
+	{"undefined alias", "a value that begins with * must be in quotes"},
+	{"sequence end token", "[ has no closing ]"},
+	{"mapping end token", "{ has no closing }"},
+	{"must be specified", "a comma or a closing bracket is missing here"},
+	{"invalid key", "invalid key: a name must be text"},
+	{"escape", `a backslash in double quotes must be written as \\`},
+	{"header option", "a value that begins with | or > must be in quotes"},
+	{"reserved character", "a value that begins with @ or ` must be in quotes"},
+	{"directive", "a line that begins with % must be a directive, followed by ---"},
+}
+
+func yamlMistake(message string) string {
+	for _, m := range yamlMistakes {
+		if strings.Contains(message, m.part) {
+			return m.means
+		}
+	}
+	return "the YAML has a mistake here; check the indentation, and put quotes around values that begin with punctuation"
+}

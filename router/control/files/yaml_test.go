@@ -1,0 +1,137 @@
+package files
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/goccy/go-yaml/lexer"
+)
+
+// flat shows a value on one line, with text in angle brackets.
+func flat(v *YAMLValue) string {
+	var parts []string
+	for i, child := range v.Values {
+		parts = append(parts, flat(child))
+		if v.Kind == YAMLMap {
+			parts[i] = v.Keys[i].Text + "=" + parts[i]
+		}
+	}
+	switch v.Kind {
+	case YAMLList, YAMLMap:
+		return fmt.Sprint(parts)
+	case YAMLText, YAMLBlockText:
+		return "<" + v.Text + ">"
+	}
+	return v.Text
+}
+
+// nbsp lets tests show a no-break space as a middle dot.
+func nbsp(s string) string { return strings.ReplaceAll(s, "·", "\u00a0") }
+
+var brackets = strings.Repeat("[", 100)
+
+var yamlCases = map[string]string{
+	"[0123, 1e3, no, 0x1F, +49, 1_0, .inf, !!str 5, 5, 1.10, True]": "[<0123> <1e3> <no> <0x1F> <+49> <1_0> <.inf> <5> 5 1.10 True]",
+
+	"null: a\n007: b\tc # gr\xf6\xdfe\n":                                        "[null=<a> 007=<b\tc>]",
+	"a:·\n··-·b:·c·#·d\n· · e: ·[f,·'g']·\n":                                    "[a=[[b=<c> e=[<f> <g>]]]]",
+	"a: b·c:·d\ne: '·f·'\n":                                                     "[a=<b·c:·d> e=<·f·>]",
+	"password: ·a·#b·\nkey-password:·c\n":                                       "[password=<·a·#b·> key-password=<c>]",
+	"a: | # c\n  ·b # d·\n\n  '\ne:·|\n··f\n":                                   "[a=<·b # d·\n\n'\n> e=<f\n>]",
+	"a: it's\n  \"so\nb:·'it''s # c'\n":                                         "[a=<it's \"so> b=<it's # c>]",
+	"- &a {x: 1, y: 1}\n- <<: *a\n  x: 2\n":                                     "[[x=1 y=1] [y=1 x=2]]",
+	"- &a {x: 1}\n- &b {x: 2, y: 2, z: 2}\n- z: 3\n  <<: [*a, *b]\n":            "[[x=1] [x=2 y=2 z=2] [x=1 y=2 z=3]]",
+	"- &a 1\n- &b [*a]\n- &a 2\n- *b\n":                                         "[1 [1] 2 [1]]",
+	"a:\n- b:\n  c:\n    - - 1\n      - 2\n- d\n&k e: 1\nf:\ng: {\n  h: 1\n}\n": "[a=[[b= c=[[1 2]]] <d>] e=1 f= g=[h=1]]",
+
+	"a: '" + brackets + "' #" + brackets + "\nb: >-\n  " + brackets: "[a=<" + brackets + "> b=<" + brackets + ">]",
+}
+
+func TestYAMLValues(t *testing.T) {
+	for text, want := range yamlCases {
+		docs, err := ParseYAML(nbsp(text))
+		if err != nil {
+			t.Errorf("%q: %v", text, err)
+		} else if got := flat(docs[0]); got != nbsp(want) {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestYAMLBatchesGiveTheSameValues(t *testing.T) {
+	for text := range yamlCases {
+		want, _ := ParseYAML(nbsp(text))
+		clean, _ := prescanYAML(nbsp(text))
+		for size := range 12 {
+			body, err := parseInBatches(splitDocuments(lexer.Tokenize(clean))[0], size)
+			if err != nil {
+				t.Fatalf("%q in batches of %d: %v", text, size, err)
+			}
+			r := resolver{anchors: map[string]*YAMLValue{}}
+			if got, err := r.resolve(body); err != nil || flat(got) != flat(want[0]) {
+				t.Errorf("%q in batches of %d: %v, %v", text, size, got, err)
+			}
+		}
+	}
+}
+
+func TestYAMLLimitsComeBeforeTheLexer(t *testing.T) {
+	for _, level := range []string{"[", "{a: ", "- ", "? ", "a: ", "[\n", "[']', ", "[ #]\n", "&a ", "!!seq "} {
+		if _, err := prescanYAML(strings.Repeat(level, 100)); err == nil || !strings.Contains(err.Error(), tooDeep) {
+			t.Errorf("%q: %v", level, err)
+		}
+	}
+	if _, err := prescanYAML("[" + strings.Repeat("a,", maxYAMLTokens)); err == nil {
+		t.Error("too many tokens were accepted")
+	}
+}
+
+func TestYAMLMistakes(t *testing.T) {
+	aliases := func(n int) string { return "- [" + strings.Repeat("*a, ", n) + "]\n" }
+	for text, want := range map[string]string{
+		"a: gr\xf6\xdfe":                  "line 1, column 4: the text is not UTF-8",
+		"a: !vault b":                     "tag is not supported",
+		"a: !!binary Yg==":                "tag is not supported",
+		"a: &a [*a]":                      "anchor",
+		"<<: [1]":                         "<< must have a map",
+		strings.Repeat("k", 2000) + ": 1": "name cannot be longer",
+		"- &a x\n" + strings.Repeat("- &a [*a]\n", 70):                                 tooDeep,
+		"- &a " + strings.Repeat("x", 100_000) + "\n" + aliases(500):                   "aliases repeat",
+		strings.Repeat("---\n- &a ["+strings.Repeat("1, ", 300)+"]\n"+aliases(300), 2): "aliases repeat",
+	} {
+		if _, err := ParseYAML(text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%.40q: %v, want %q", text, err, want)
+		}
+	}
+}
+
+func FuzzParseYAML(f *testing.F) {
+	for text := range yamlCases {
+		f.Add(nbsp(text))
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		docs, err := ParseYAML(text)
+		if err != nil && (docs != nil || strings.Contains(err.Error(), "\n")) {
+			t.Fatalf("%d documents with %q", len(docs), err)
+		}
+		// The prescan may change spaces only.
+		clean, err := prescanYAML(text)
+		if err == nil && !strings.ContainsFunc(text, func(c rune) bool { return c > '~' }) && clean != text {
+			t.Fatalf("ASCII text became %q", clean)
+		}
+	})
+}
+
+func BenchmarkParseYAML(b *testing.B) {
+	for _, n := range []int{1000, 10_000, 100_000} {
+		text := strings.Repeat("address:\n  prefix: a\n", n)
+		b.Run(fmt.Sprint(n), func(b *testing.B) {
+			for b.Loop() {
+				if _, err := ParseYAML(text); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}

@@ -110,21 +110,19 @@
 //	      │        └─ links.ControlSender.mu
 //	      ├─ pool.Set.mu
 //	      │  └─ pool.Pool.mu
-//	      │     └─ transport.Conn.inboxMu, router.running.mu
+//	      │     └─ transport.Conn.inboxMu, server.Tasks.mu
 //	      ├─ relay.Relay.mu
 //	      │  └─ autolinks.Agent.inboxMu
 //	      ├─ credit.Router.mu, edges.Edges.mu, live.State.mu, forward.Spread.mu, policy.Keeper.mu
-//	      └─ listen.Connector.mu, auth.Users.mu, router.running.mu
-//	router.Router.mu
-//	├─ router.running.mu
-//	├─ oauth.Provider.mu
-//	└─ listen.Connector.mu
-//	policy.Book.changing
-//	├─ policy.Book.mu
+//	      └─ listen.Connector.mu, auth.Users.mu, server.Tasks.mu
+//	store.Store.changing                   a change of the configuration
+//	├─ store.Store.mu, router.budget.mu, oauth.Provider.mu, and all of the above but web.Metrics.mu
 //	└─ policy.Keeper.loading
-//	   └─ driver.Driver.mu, as above
-//	topics.Topics.mu
-//	└─ table.shard.mu, forward.Address.mu, forward.Spread.mu
+//	   ├─ driver.Driver.mu, as above
+//	   └─ policy.Keeper.mu
+//	      └─ policy.Rules.mu
+//	server.Server.mu
+//	└─ live.State.mu, routes.Table.mu
 //	auth.Queue.mu, auth.Service.mu, web.turns.mu
 //	logging.Logs.mu
 //	└─ logging.sink.mu

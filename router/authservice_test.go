@@ -14,6 +14,7 @@ import (
 
 	"sluice/amqp/amqptest"
 	"sluice/amqp/frames"
+	"sluice/router/internal/login"
 )
 
 // secretService starts a router that decides about logins, and that one reaches over TLS alone. It has the user alice
@@ -92,10 +93,7 @@ func TestAuthServiceOverTLS(t *testing.T) {
 				}
 				return
 			}
-			s, err := r.authService("s")
-			if err != nil {
-				t.Fatal(err)
-			}
+			s := r.store.AuthServices.Find("name", "s").Live.(login.Service)
 			if conn, err := s.Dial(t.Context()); err == nil || !strings.Contains(err.Error(), c.fails) {
 				t.Errorf("got %v, %v", conn, err)
 			}

@@ -68,7 +68,7 @@ func TestRoutersStartWithWhatIsChecked(t *testing.T) {
 					t.Errorf("%s with %s: %v", kind, line, err)
 					continue
 				}
-				r.closeListeners()
+				_ = r.Close()
 			}
 		}
 		if started == 0 {

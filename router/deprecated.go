@@ -10,23 +10,23 @@ import (
 //
 // Deprecated: Query the management agent.
 func (r *Router) Edge() *edge.Status {
-	if r.agent == nil {
+	if r.state.Agent == nil {
 		return nil
 	}
-	return r.agent.Status()
+	return r.state.Agent.Status()
 }
 
 // Edges returns the edge routers of an interior router, or nil in other modes.
 //
 // Deprecated: Query the management agent.
-func (r *Router) Edges() *edges.Edges { return r.edges }
+func (r *Router) Edges() *edges.Edges { return r.state.Edges }
 
 // Network returns the mesh status of an interior router, or nil in other modes.
 //
 // Deprecated: Query the management agent.
 func (r *Router) Network() *network.Status {
-	if r.network == nil {
+	if r.state.Network == nil {
 		return nil
 	}
-	return r.network.Status()
+	return r.state.Network.Status()
 }

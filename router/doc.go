@@ -1,26 +1,8 @@
-// Package router assembles a router from its parts; it holds no logic of the
-// message path.
+// Package router assembles an AMQP 1.0 router from its parts. [Start] runs one inside a Go
+// program or test; [New] and [Router.Run] are for a process that is nothing but a router.
 //
-//	listen ─► admission ─► links ─► forward ─► links
-//	  │           │                    ▲
-//	driver    table ───────────────────┘
-//
-// A link that a link route leads to a broker goes by routes and relay instead of an address.
-//
-//	router.go      New, Run, and the shutdown
-//	connection.go  a connection from its login to the line in the log at its end
-//	strangers.go   what is said of those who speak another protocol
-//	peers.go       what a connection leads to, by its role
-//	listeners.go, connectors.go, profiles.go, http.go
-//	               what there is of the configuration, and what management and
-//	               reload make and end while the router runs
-//	oauth.go       logins with tokens, and when they end
-//	linkroutes.go  link routes of the configuration, and those that clients ask for
-//	reload.go      a new configuration
-//	mesh.go, edge.go, manage.go
-//	               how other routers and management are connected
-//	brokers.go     links that the router attaches to brokers by itself
-//	sweep.go       what is done once a second
+//	New, Reload, management ─► store ─► server, login, rules
+//	server ─► admission ─► links ─► forward ─► links
 //
 // # Goroutines
 //

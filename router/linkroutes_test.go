@@ -45,7 +45,7 @@ func TestReloadOfLinkRoutes(t *testing.T) {
 func TestRouteToAClientThatHasGone(t *testing.T) {
 	r := start(t, "listener {\nhost: 127.0.0.1\nport: 0\n}\n")
 	route := load(t, "linkRoute {\nprefix: mine\ndirection: in\n}\n").LinkRoutes[0]
-	if _, err := r.addLinkRoute(route, &live.Connection{Driver: new(driver.Driver)}); err == nil {
+	if _, err := r.server.AddClientRoute(route, &live.Connection{Driver: new(driver.Driver)}); err == nil {
 		t.Error("the route is there")
 	}
 	if l := r.LinkRoutes(); len(l) != 0 {

@@ -4,6 +4,7 @@ import (
 	"math"
 	"os"
 	"runtime/debug"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,7 +17,8 @@ import (
 // A memory keeps the process within its memory limit. What peers cause is counted in package
 // buffers; what else the process needs is measured here, whenever memory has been collected.
 type memory struct {
-	limit atomic.Int64 // bytes that the process may use; 0 if not known
+	limit    atomic.Int64 // bytes that the process may use; 0 if not known
+	embedded bool         // see Options.Embedded
 
 	// These belong to sweep.
 	percent   int       // for debug.SetGCPercent; 0 before the first look
@@ -53,18 +55,33 @@ func inUse(limit int64) int64 { return limit / 8 * 5 }
 // (GOMEMLIMIT, the container).
 func (m *memory) setLimit(configured int64) {
 	limit := configured
-	if limit == 0 {
+	if limit == 0 && !m.embedded {
 		if limit = debug.SetMemoryLimit(-1); limit == math.MaxInt64 {
 			limit = 0
 		}
 	}
-	m.limit.Store(limit)
-	buffers.SetLimit(inUse(limit))
+	m.reserve(limit)
+}
+
+// A budget is the sum of the limits of a process's routers, which share its buffers.
+type budget struct {
+	mu    sync.Mutex
+	bytes int64
+}
+
+var processBudget budget
+
+// reserve sets this router's part of the budget.
+func (m *memory) reserve(limit int64) {
+	processBudget.mu.Lock()
+	defer processBudget.mu.Unlock()
+	processBudget.bytes += limit - m.limit.Swap(limit)
+	buffers.SetLimit(inUse(processBudget.bytes))
 }
 
 // watch measures what is in use, and wakes those for whom there is memory again.
 func (m *memory) watch() {
-	if live, collected := measure.Live(); collected != m.collected {
+	if live, collected := measure.Live(); collected != m.collected && !m.embedded {
 		m.collected = collected
 		messages := buffers.InUse() + buffers.Pooled()
 		m.collect(heapPercent(live, messages))
@@ -120,7 +137,7 @@ func (r *Router) relieve(now time.Time) {
 	if exhausted && r.memory.exhausted {
 		connections := len(r.state.All())
 		for _, c := range r.state.Surplus() {
-			log := c.Log.Sample(r.logs.Throttle(logging.Server, "connection closed: memory"))
+			log := c.Log.Sample(r.state.Logs.Throttle(logging.Server, "connection closed: memory"))
 			log.Warn().Int64("heldBytes", c.Driver.Conn().Holder().Held()).Int("connections", connections).
 				Msg(closedForMemory)
 			c.Driver.Close(amqp.Errorf(amqp.CondResourceLimitExceeded, closedForMemory))

@@ -8,10 +8,10 @@ import (
 	"sluice/amqp"
 	"sluice/links"
 	"sluice/router/control/config"
+	"sluice/router/control/live"
 	"sluice/router/control/logging"
 	"sluice/router/control/mesh"
 	"sluice/router/control/network"
-	"sluice/router/exchange"
 	"sluice/router/trunk"
 )
 
@@ -23,38 +23,38 @@ const (
 )
 
 // joinMesh prepares an interior router for others.
-func (r *Router) joinMesh() error {
-	c := &r.cfg.Router
-	r.exchange = exchange.New(c.ID, r.shared.Table)
+func (r *Router) joinMesh(p *live.Options) error {
+	c := &p.Router
 	if c.Mode != config.Interior {
-		r.shared.Table.Exchange = r.exchange // for its timers
+		p.Shared.Table.Exchange = p.Exchange // for its timers
 		return nil
 	}
-	r.shared.Inside = r.exchange.Inside
+	p.Shared.Inside = p.Exchange.Inside
 	n, err := network.New(network.Config{
-		Exchange: r.exchange,
-		Routes:   r.shared.Routes,
+		Exchange: p.Exchange,
+		Routes:   p.Shared.Routes,
 		Engine: mesh.Config{
 			ID: c.ID,
 			// In milliseconds: two lives within a second differ.
-			Instance:       r.started.UnixMilli(),
+			Instance:       p.Started.UnixMilli(),
 			HelloInterval:  c.HelloInterval,
 			HelloMaxAge:    c.HelloMaxAge,
 			RAInterval:     c.RAInterval,
 			RAIntervalFlux: c.RAIntervalFlux,
 			RemoteLSMaxAge: c.RemoteLSMaxAge,
 		},
-		Table:     r.shared.Table,
+		Table:     p.Shared.Table,
 		Treatment: r.rules.Explicit,
 		Marks:     links.Budgets{OutgoingHigh: farHigh, OutgoingLow: farLow},
 		Close:     r.refuseNeighbour,
 		Itself:    r.refuseItself,
-		Log:       r.logs.Logger(logging.RouterHello),
+		Log:       p.Logs.Logger(logging.RouterHello),
 		Ending:    func() bool { return !r.Ready() },
-		Throttle:  func(kind string) zerolog.Sampler { return r.logs.Throttle(logging.RouterHello, kind) },
+		Throttle:  func(kind string) zerolog.Sampler { return p.Logs.Throttle(logging.RouterHello, kind) },
 	})
-	r.network = n
-	r.shared.Meshed = true
+	p.Network = n
+	p.Shared.Meshed = true
+	r.tasks.Go(n.Run)
 	return err
 }
 
@@ -77,22 +77,19 @@ func (r *Router) refuseItself(t *trunk.Trunk) {
 // because nobody has answered. The first router of a mesh finds nobody.
 const joinPatience = 10 * time.Second
 
-// joining says what the router waits for before it is part of the mesh.
-func (r *Router) joining() string {
-	if r.network == nil || time.Since(r.started) > joinPatience {
-		return ""
-	}
-	n := r.network.Status()
-	if n.Joined {
-		return ""
-	}
-	for i := range r.cfg.Connectors {
-		if r.cfg.Connectors[i].Role == config.RoleInterRouter {
-			if len(n.Neighbors) > 0 {
-				return "the router has not joined the mesh: it does not know the addresses at other routers yet"
-			}
-			return "the router has not joined the mesh: no other router has answered"
-		}
+// Readiness says what the router waits for before it serves, and nothing when it does.
+func (r *Router) Readiness() string {
+	switch st := r.state; {
+	case r.phase.Load() != serving:
+		return "the router is starting or shutting down"
+	case time.Since(st.Started) > joinPatience:
+	case st.Agent != nil && !st.Agent.Status().Usable && r.joins:
+		return "the edge router has no connection to an interior router"
+	case st.Network == nil || st.Network.Status().Joined || !r.joins:
+	case len(st.Network.Status().Neighbors) > 0:
+		return "the router has not joined the mesh: it does not know the addresses at other routers yet"
+	default:
+		return "the router has not joined the mesh: no other router has answered"
 	}
 	return ""
 }

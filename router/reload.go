@@ -2,12 +2,12 @@ package router
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
-	"sluice/router/control/auth"
 	"sluice/router/control/config"
+	"sluice/router/control/logging"
+	"sluice/router/internal/store"
 )
 
 // Reloaded is what a reload has come to.
@@ -18,47 +18,17 @@ type Reloaded struct {
 	Differs []string // after a reload that has failed: what could not be made as it was, and why
 }
 
-func (o *Reloaded) apply(what string) { o.Applied = append(o.Applied, what) }
-
-// Reload puts a new configuration into force, as far as that can be done while
-// the router runs: sslProfiles, listeners and connectors that have come, gone or
-// changed, how addresses that come into use later are treated, the memory limit,
-// and the content of certificates and users files. If a step fails, those before it
-// are undone, and with an error nothing has changed but what Differs names. What management has made or
-// removed meanwhile is left as it is, unless the files now say the same or something
-// else of it. The log settings are not the business of Reload.
+// Reload applies a new configuration completely or, with an error, not at all. What management has
+// changed stays, unless its section differs from the last load. Log files are reopened, and
+// certificates and users files read again.
 func (r *Router) Reload(c *config.Config) (o Reloaded, err error) {
-	old := r.adopt(r.reloaded, c)
-	changes := config.Changes(old, c)
-	if o.Applied, o.Differs, err = r.apply(r.plan(old, c, changes)); err != nil {
-		return Reloaded{Differs: o.Differs}, err
+	tx, err := r.store.Load(c)
+	if err != nil {
+		return Reloaded{Differs: tx.NotUndone}, err
 	}
-	for _, of := range counted {
-		if s := of.count(changes); s != "" {
-			o.apply(s)
-		}
-	}
-	if was, is := r.reloaded.Router.DefaultDistribution, c.Router.DefaultDistribution; was != is {
-		o.apply(fmt.Sprintf("defaultDistribution is %s", is))
-	}
-	if was, is := r.reloaded.Router.MemoryLimit, c.Router.MemoryLimit; was != is {
-		o.apply("memoryLimit changed")
-	}
-	if r.state.StuckAfter(c.Router.StuckDelivery) {
-		o.apply("stuckDeliverySeconds changed")
-	}
-	if err := r.vhosts.Load(c); err != nil {
-		o.Failed = append(o.Failed, fmt.Sprintf("the old policy stays in use, because %v", err))
-	}
-	r.rules.Load(c)
-	r.autoLinks.Load(c.AutoLinks)
-	r.topics.Load(c)
-	r.memory.setLimit(c.Router.MemoryLimit)
-	r.mu.Lock()
-	r.reloaded = c
-	r.mu.Unlock()
-	r.readAgain(&o)
-	for _, change := range config.Changes(r.cfg, c) {
+	reread, failed := r.server.RereadFiles()
+	o.Applied, o.Failed = slices.Concat(summarize(tx.Changes), tx.Notes, reread), failed
+	for _, change := range config.Changes(&config.Config{Router: r.state.Router}, &config.Config{Router: c.Router}) {
 		if rest, any := change.Restart(); any {
 			o.Restart = append(o.Restart, strings.Join(rest.Attributes, ", ")+" of the section "+rest.Section)
 		}
@@ -66,66 +36,74 @@ func (r *Router) Reload(c *config.Config) (o Reloaded, err error) {
 	return o, nil
 }
 
-// readAgain reads certificates and users files again.
-func (r *Router) readAgain(o *Reloaded) {
-	r.mu.Lock()
-	profiles, users := maps.Clone(r.profiles), make(map[string]*auth.Users)
-	for _, l := range r.listeners {
-		users[l.cfg.UsersFile()] = r.users[l.cfg.UsersFile()]
-	}
-	for _, h := range r.http {
-		users[h.cfg.UsersFile()] = r.users[h.cfg.UsersFile()]
-	}
-	r.mu.Unlock()
-	delete(users, "")
-	for _, name := range slices.Sorted(maps.Keys(profiles)) {
-		switch changed, err := profiles[name].Reload(); {
-		case err != nil:
-			o.Failed = append(o.Failed, fmt.Sprintf("the old certificates stay in use, because %v", err))
-		case changed:
-			o.apply(fmt.Sprintf("certificates of sslProfile %q reloaded", name))
+// handleSettings has the router and log sections take part in loads.
+func (r *Router) handleSettings(onMemoryLimit func(int64)) {
+	r.store.Router.Handle(store.Handler[config.Router]{Batch: func(tx *store.Tx, _ []store.Step[config.Router]) error {
+		was, _ := r.store.Router.Find("key", "").Config()
+		tx.OnCommit(func() {
+			c := &tx.File.Router
+			if c.DefaultDistribution != was.DefaultDistribution {
+				tx.Notes = append(tx.Notes, "defaultDistribution is "+string(c.DefaultDistribution))
+			}
+			if c.MemoryLimit != was.MemoryLimit {
+				tx.Notes = append(tx.Notes, "memoryLimit changed")
+			}
+			if r.state.StuckAfter(c.StuckDelivery) {
+				tx.Notes = append(tx.Notes, "stuckDeliverySeconds changed")
+			}
+			if onMemoryLimit != nil {
+				onMemoryLimit(c.MemoryLimit)
+			}
+			r.memory.setLimit(c.MemoryLimit)
+		})
+		return nil
+	}})
+	r.store.Logs.Handle(store.Handler[config.Log]{Batch: func(tx *store.Tx, steps []store.Step[config.Log]) error {
+		if tx.Startup && !r.ownLogs {
+			return nil // their owner has set them up
 		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(users)) {
-		switch changed, err := users[name].Reload(); {
-		case err != nil:
-			o.Failed = append(o.Failed, fmt.Sprintf("the old users stay in use, because %v", err))
-		case changed:
-			o.apply("users of " + name)
+		var changed []logging.Setting
+		for _, s := range steps {
+			changed = append(changed, s.New.Value.Setting)
 		}
-	}
+		for _, c := range config.Changes(&config.Config{Logs: r.store.Logs.Values()}, &config.Config{Logs: tx.File.Logs}) {
+			tx.Notes = append(tx.Notes, c.String())
+		}
+		tx.OnCommit(r.LogsChanged)
+		return r.state.Logs.Reload(changed)
+	}})
 }
 
-// counted are types that can have many entities. The log only counts their changes.
-var counted = []section{{"address", "addresses"}, {"autoLink", "autoLinks"}, {"exchange", "exchanges"}, {"binding", "bindings"}, {"vhost", "vhosts"}}
+// counted are the plurals of types that can have many entities. The log only counts their changes.
+var counted = map[string]string{"address": "addresses", "autoLink": "autoLinks", "exchange": "exchanges", "binding": "bindings", "vhost": "vhosts"}
 
-type section struct{ name, plural string }
-
-// count sums up the changes of a section. It returns an empty text without changes.
-func (s section) count(changes []config.Change) string {
-	var added, changed, removed int
-	for _, c := range changes {
-		switch {
-		case c.Section != s.name:
-		case c.Added:
-			added++
-		case c.Attributes != nil:
-			changed++
-		default:
-			removed++
+// summarize describes changes for the log: what has stopped, dependents first, then what is new.
+func summarize(changes []store.Change) []string {
+	var stopped, added, totals []string
+	for len(changes) > 0 {
+		section, count, lines := changes[0].Kind, map[store.Op]int{}, []string(nil)
+		for ; len(changes) > 0 && changes[0].Kind == section; changes = changes[1:] {
+			switch c := changes[0]; {
+			case section == "router", section == "log": // in the transaction's notes
+			case section == "policy":
+				totals = append(totals, "policy changed")
+			case counted[section] != "":
+				count[c.Op]++
+			case c.Op == store.Added:
+				added = append(added, fmt.Sprintf("%s %q added", section, c.Key))
+			default:
+				lines = append(lines, fmt.Sprintf("%s %q %s", section, c.Key, c.Op))
+			}
+		}
+		stopped, lines = append(lines, stopped...), nil
+		for i, op := range []store.Op{store.Added, store.Replaced, store.Removed} {
+			if count[op] > 0 {
+				lines = append(lines, fmt.Sprint(count[op], []string{" added", " changed", " removed"}[i]))
+			}
+		}
+		if lines != nil {
+			totals = append(totals, counted[section]+": "+strings.Join(lines, ", "))
 		}
 	}
-	var counts []string
-	for _, n := range []struct {
-		n    int
-		what string
-	}{{added, "added"}, {changed, "changed"}, {removed, "removed"}} {
-		if n.n > 0 {
-			counts = append(counts, fmt.Sprintf("%d %s", n.n, n.what))
-		}
-	}
-	if counts == nil {
-		return ""
-	}
-	return s.plural + ": " + strings.Join(counts, ", ")
+	return slices.Concat(stopped, added, totals)
 }

@@ -3,10 +3,13 @@ package router
 import (
 	"bytes"
 	"context"
+	"errors"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -176,37 +179,23 @@ func (f *full) Listen(network, address string) (net.Listener, error) {
 	return f.System.Listen(network, address)
 }
 
-// If what a reload has ended cannot be made again, the old configuration is not in force as a whole, and that is said.
+// A listener that moves to an overlapping address gives its port up first. If it cannot get that
+// back, the reload says so, and the next one repairs it.
 func TestReloadThatCannotBeUndone(t *testing.T) {
 	ports := new(full)
-	r, _ := startFor(t, Options{Config: load(t, "listener {\nname: l\nhost: 127.0.0.1\nport: 0\n}\n"), Logs: logging.Discard(), Sockets: ports})
+	old := load(t, "listener {\nname: l\nhost: 127.0.0.1\nport: 0\n}\n")
+	r, _ := startFor(t, Options{Config: old, Logs: logging.Discard(), Sockets: ports})
 	ports.now.Store(true)
-	o, err := r.Reload(load(t, "listener {\nname: m\nhost: 127.0.0.1\nport: 0\n}\n"))
-	if err == nil || !strings.HasPrefix(err.Error(), `listener "m" cannot be added: `) {
+	o, err := r.Reload(load(t, fmt.Sprintf("listener {\nname: m\nhost: localhost\nport: %d\n}\n", r.Addrs()[0].(*net.TCPAddr).Port)))
+	if !errors.Is(err, syscall.EADDRINUSE) || !strings.HasPrefix(err.Error(), `listener "m" cannot be added: `) {
 		t.Errorf("%v", err)
 	}
-	if want := `the failed reload has removed the listener "l", which cannot be added again: cannot listen on 127.0.0.1:0: address already in use`; len(o.Differs) != 1 || !strings.HasPrefix(o.Differs[0], want) {
+	if want := `the failed reload has closed the listener "l", which cannot be opened again: cannot listen on 127.0.0.1:0: address already in use`; len(o.Differs) != 1 || !strings.HasPrefix(o.Differs[0], want) {
 		t.Errorf("%q, want %s", o.Differs, want)
 	}
-}
-
-// A port that cannot be had is told with what helps.
-func TestListenErrors(t *testing.T) {
-	byDefault := config.Default("h").Listeners
-	file := load(t, "listener {\nhost: 127.0.0.1\n}\n").Listeners[0]
-	for _, test := range []struct {
-		l    config.Listener
-		err  error
-		want string
-	}{
-		{byDefault[0], syscall.EADDRINUSE, "the default configuration: cannot listen on 127.0.0.1:5672: address already in use; stop the process that uses the port, or use --listen HOST:PORT"},
-		{byDefault[1], syscall.EADDRINUSE, "the default configuration: cannot listen on 127.0.0.1:8672: address already in use; stop the process that uses the port, or use --http HOST:PORT, or --http none"},
-		{file, syscall.EADDRINUSE, "x.conf:1:1: cannot listen on 127.0.0.1:5672: address already in use; stop the process that uses the port"},
-		{file, syscall.EADDRNOTAVAIL, "x.conf:1:1: cannot listen on 127.0.0.1:5672: this host does not have that address"},
-		{file, syscall.EACCES, "x.conf:1:1: cannot listen on 127.0.0.1:5672: permission denied; give the process CAP_NET_BIND_SERVICE, or use port 1024 or a higher one"},
-	} {
-		if got := listenError(test.l, "", test.err).Error(); got != test.want {
-			t.Errorf("%s\nwant %s", got, test.want)
-		}
+	ports.now.Store(false)
+	if o, err = r.Reload(old); err != nil || !slices.Equal(o.Applied, []string{`listener "l" added`}) {
+		t.Errorf("%q, %v", o, err)
 	}
+	greet(t, r)
 }

@@ -23,18 +23,18 @@ const (
 
 // trimStreams detaches idle stream links.
 func (r *Router) trimStreams() {
-	if r.network != nil {
-		for _, nb := range r.network.Status().Neighbors {
+	if r.state.Network != nil {
+		for _, nb := range r.state.Network.Status().Neighbors {
 			for _, t := range nb.Trunks {
 				t.Way().Trim(idleStreams)
 			}
 		}
 	}
-	if r.edges != nil {
-		r.edges.Trim(idleStreams)
+	if r.state.Edges != nil {
+		r.state.Edges.Trim(idleStreams)
 	}
-	if r.uplinks != nil {
-		for _, w := range r.uplinks.Hop.Ways() {
+	if r.server.Uplinks != nil {
+		for _, w := range r.server.Uplinks.Hop.Ways() {
 			w.Trim(idleStreams)
 		}
 	}
@@ -51,29 +51,29 @@ func (r *Router) sweep(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
-			r.shared.Table.All(func(a *forward.Address) { r.shared.Reroute(a, true) })
+			r.state.Shared.Table.All(func(a *forward.Address) { r.state.Shared.Reroute(a, true) })
 			return
 		case <-memory.C:
 			r.memory.watch()
 			memory.Reset(r.memory.pause())
 		case now := <-t.C:
 			r.relieve(now)
-			r.shared.Table.All(func(a *forward.Address) {
-				r.shared.Reroute(a, false)
+			r.state.Shared.Table.All(func(a *forward.Address) {
+				r.state.Shared.Reroute(a, false)
 				a.Sweep(clock.At(now), r.warnStuck)
 			})
 			r.state.Watch(now)
-			if r.uplinks != nil {
-				r.uplinks.Expire(now)
+			if r.server.Uplinks != nil {
+				r.server.Uplinks.Expire(now)
 			}
-			if r.edges != nil {
-				r.edges.Check(now)
+			if r.state.Edges != nil {
+				r.state.Edges.Check(now)
 			}
 			if now.Sub(trimmed) >= trimInterval {
 				trimmed = now
 				r.trimStreams()
 			}
-			if n := r.state.Occupied(); after.due(n, n+buffers.Pooled()) {
+			if n := r.state.Occupied(); !r.memory.embedded && after.due(n, n+buffers.Pooled()) {
 				trim()
 			}
 		}

@@ -17,11 +17,12 @@ type process interface {
 	Reload(*config.Config) (router.Reloaded, error)
 	// Readiness says what it waits for before it serves, and nothing when it does.
 	Readiness() string
-	// LogsChanged is told when levels of logs have changed.
-	LogsChanged()
 }
 
 // assemble makes a router. Tests of signals replace it.
 var assemble = func(cfg *config.Config, logs *logging.Logs) (process, error) {
-	return router.New(router.Options{Config: cfg, Logs: logs, Version: versionText(), Alerts: deploy.Alert, Guide: deploy.Guide})
+	return router.New(router.Options{
+		Config: cfg, Logs: logs, Version: versionText(), Alerts: deploy.Alert, Guide: deploy.Guide,
+		OnMemoryLimit: func(bytes int64) { limitMemory(logs.Logger(logging.Router), bytes) },
+	})
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/rs/zerolog"
 
-	"sluice/router/control/config"
 	"sluice/router/control/schema"
 )
 
@@ -18,8 +17,8 @@ const goShare = 0.9
 // limitMemory tells the Go runtime how much memory there is: router.memoryLimit, or else
 // GOMEMLIMIT, the limit of the container, or three quarters of what the machine has. A router
 // without a configured limit asks the runtime.
-func limitMemory(log *zerolog.Logger, cfg *config.Config) {
-	limit, level := cfg.Router.MemoryLimit, zerolog.InfoLevel
+func limitMemory(log zerolog.Logger, limit int64) {
+	level := zerolog.InfoLevel
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}

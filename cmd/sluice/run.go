@@ -75,7 +75,6 @@ func run(c *cli.Context) error {
 	}
 	log := logs.Logger(logging.Router)
 	warnAbout(&log, cfg)
-	limitMemory(&log, cfg)
 
 	ctx, stop := context.WithCancel(c.Context)
 	defer stop()
@@ -149,7 +148,6 @@ func reload(names []string, old *config.Config, overrides config.Overrides, rout
 		return old
 	}
 	warnAbout(&log, cfg)
-	limitMemory(&log, cfg)
 	done, err := router.Reload(cfg)
 	if len(done.Differs) > 0 {
 		log.Error().Err(err).Msg("configuration not reloaded: the old one is in use again, except for what the next lines name. Correct the cause, and reload again")
@@ -161,13 +159,6 @@ func reload(names []string, old *config.Config, overrides config.Overrides, rout
 	if err != nil {
 		log.Error().Err(err).Msg("configuration not reloaded: the old one stays in use")
 		return old
-	}
-	settings, said := logChanges(old, cfg)
-	if err := logs.Reload(settings); err != nil {
-		log.Error().Err(err).Msg("log settings not reloaded: the old ones stay in use")
-	} else {
-		done.Applied = append(done.Applied, said...)
-		router.LogsChanged()
 	}
 	for _, what := range done.Failed {
 		log.Error().Msg("not reloaded: " + what)
@@ -184,25 +175,6 @@ func reload(names []string, old *config.Config, overrides config.Overrides, rout
 	}
 	logging.Notice(&log).Msg("configuration reloaded: " + strings.Join(done.Applied, "; "))
 	return cfg
-}
-
-// logChanges are the settings that a configuration gives to modules of which another
-// has said something else, and what to say of that.
-func logChanges(old, now *config.Config) (settings []logging.Setting, said []string) {
-	for _, c := range config.Changes(old, now) {
-		if c.Section != "log" {
-			continue
-		}
-		s := logging.Setting{}
-		s.Module, _ = logging.ModuleNamed(c.Name)
-		for _, given := range now.LogSettings() {
-			if given.Module == s.Module {
-				s = given
-			}
-		}
-		settings, said = append(settings, s), append(said, c.String())
-	}
-	return settings, said
 }
 
 func warnAbout(log *zerolog.Logger, cfg *config.Config) {

@@ -52,6 +52,8 @@ type Listener struct {
 	// Throttle bounds the log lines of one kind that clients can provoke; nil for no
 	// bound.
 	Throttle func(kind string) zerolog.Sampler
+	// Delegate, if not nil, returns the Listener whose settings apply to the next connection.
+	Delegate func() *Listener
 
 	l  net.Listener
 	wg sync.WaitGroup
@@ -121,6 +123,9 @@ func remedy(err error) string {
 }
 
 func (l *Listener) serve(ctx context.Context, c net.Conn) {
+	if l.Delegate != nil {
+		l = l.Delegate()
+	}
 	c, err := l.client(ctx, c)
 	var p Peer
 	if err == nil {

@@ -103,11 +103,13 @@ func TestImportDirection(t *testing.T) {
 	}
 }
 
-// The data plane never imports the control plane. The package router assembles
-// both and is neither.
+// assembly are the packages that put the data plane and the control plane together.
+var assembly = []string{"router", "router/internal/server", "router/internal/login", "router/internal/store"}
+
+// The data plane never imports the control plane.
 func TestDataPlaneDoesNotImportControl(t *testing.T) {
 	for _, f := range load(t) {
-		data := under(f.dir, "router") && f.dir != "router" && !under(f.dir, "router/control") || layer(f.dir) >= 0 && layer(f.dir) < layer("router")
+		data := under(f.dir, "router") && !slices.Contains(assembly, f.dir) && !under(f.dir, "router/control") || layer(f.dir) >= 0 && layer(f.dir) < layer("router")
 		for _, i := range f.imports {
 			if data && under(strings.TrimPrefix(i, module), "router/control") {
 				t.Errorf("%s imports %s", f.path, i)
@@ -247,35 +249,40 @@ func TestPackageComments(t *testing.T) {
 // goroutines lists where goroutines and timers are started, and why, outside of
 // cmd and tests. Whoever starts one waits for it.
 var goroutines = map[string]string{
-	"amqp/driver/ahead.go find go":                        "reads the socket of a connection while its reader finds out a step of SASL; waited for by Run",
-	"amqp/driver/driver.go Run AfterFunc":                 "the timer of a connection: heartbeats, time-outs, deadlines; stopped by Run",
-	"links/journal.go wakeAt AfterFunc":                   "stopped when the Sender is gone; it only wakes the link",
-	"amqp/driver/driver.go drain go":                      "serves connections in the place of a reader that has done enough of that; ends when nothing is left to be done",
-	"amqp/driver/driver.go unlock go":                     "the writer of a connection, while its socket does not take what is to be written; waited for by Run",
-	"buffers/holder.go add go":                            "has a connection go on that has waited for memory; ends at once",
-	"links/kick.go kick go":                               "news for a connection from a place that may not take its lock; ends at once",
-	"router/connection.go serve AfterFunc":                "closes a connection when the router shuts down",
-	"router/control/auth/edit.go Import Go":               "makes keys of passwords for a users file; waited for by Import",
-	"router/control/auth/queue.go enter go":               "compares passwords, or talks to an authentication service, while logins wait for that; ends after one login when nobody waits any more",
-	"router/control/auth/talk.go connect AfterFunc":       "closes a connection to an authentication service when the client has gone, or its time is over; stopped when the login ends",
-	"router/control/logging/sink.go startLocked go":       "the writer of a log output, while it has lines to write; waited for by Logs.Close, for a second at most",
-	"router/control/logging/throttle.go Sample AfterFunc": "says after a second how many lines were not logged; stopped by Logs.Close",
-	"router/control/service/client.go Dial Go":            "the two ends of a connection within the process; waited for by Close",
-	"router/control/web/server.go Serve AfterFunc":        "closes the HTTP server when the router shuts down",
-	"router/edges/edge.go end go":                         "closes a connection from a place that may not take its lock; ends at once",
-	"router/http.go run Go":                               "takes connections for the HTTP server; waited for by run",
-	"router/internal/tether/client.go Local AfterFunc":    "disconnects a client whose dedicated broker connection is lost; ends at once",
-	"router/internal/tether/client.go Tie AfterFunc":      "cancels one context with another; ends at once",
-	"router/internal/tether/link.go Bind AfterFunc":       "ends the session of a tether; ends at once",
-	"router/pools.go dialPooled AfterFunc":                "closes a pooled connection when its connector stops; stopped when it ends before",
-	"router/listen/connector.go Opened AfterFunc":         "says that a connection holds, after many that have not; stopped when it ends",
-	"router/listen/listener.go Run AfterFunc":             "closes the socket when the listener stops",
-	"router/listen/listener.go Run Go":                    "one for each accepted connection: the reader of its driver",
-	"router/listen/listener.go client AfterFunc":          "closes a connection whose load balancer says nothing when the listener stops",
-	"router/listen/listener.go negotiate AfterFunc":       "closes a connection that has not opened when the listener stops",
-	"router/running.go start Go":                          "listeners, connectors, TLS profiles and identity providers, also those that management makes; waited for by Router.Run",
-	"router/oauth.go watchToken AfterFunc":                "ends a connection when its token expires; stopped when it ends before",
-	"router/router.go Run Go":                             "listeners, connectors, HTTP, certificates and the sweep: the control goroutines",
+	"amqp/driver/ahead.go find go":                         "reads the socket of a connection while its reader finds out a step of SASL; waited for by Run",
+	"amqp/driver/driver.go Run AfterFunc":                  "the timer of a connection: heartbeats, time-outs, deadlines; stopped by Run",
+	"links/journal.go wakeAt AfterFunc":                    "stopped when the Sender is gone; it only wakes the link",
+	"amqp/driver/driver.go drain go":                       "serves connections in the place of a reader that has done enough of that; ends when nothing is left to be done",
+	"amqp/driver/driver.go unlock go":                      "the writer of a connection, while its socket does not take what is to be written; waited for by Run",
+	"buffers/holder.go add go":                             "has a connection go on that has waited for memory; ends at once",
+	"links/kick.go kick go":                                "news for a connection from a place that may not take its lock; ends at once",
+	"router/internal/server/connection.go serve AfterFunc": "closes a connection when the router shuts down",
+	"router/control/auth/edit.go Import Go":                "makes keys of passwords for a users file; waited for by Import",
+	"router/control/auth/queue.go enter go":                "compares passwords, or talks to an authentication service, while logins wait for that; ends after one login when nobody waits any more",
+	"router/control/auth/talk.go connect AfterFunc":        "closes a connection to an authentication service when the client has gone, or its time is over; stopped when the login ends",
+	"router/control/logging/sink.go startLocked go":        "the writer of a log output, while it has lines to write; waited for by Logs.Close, for a second at most",
+	"router/control/logging/throttle.go Sample AfterFunc":  "says after a second how many lines were not logged; stopped by Logs.Close",
+	"router/control/service/client.go Dial Go":             "the two ends of a connection within the process; waited for by Close",
+	"router/control/web/server.go Serve AfterFunc":         "closes the HTTP server when the router shuts down",
+	"router/edges/edge.go end go":                          "closes a connection from a place that may not take its lock; ends at once",
+	"router/internal/tether/client.go Local AfterFunc":     "disconnects a client whose dedicated broker connection is lost; ends at once",
+	"router/internal/tether/client.go Tie AfterFunc":       "cancels one context with another; ends at once",
+	"router/internal/tether/link.go Bind AfterFunc":        "ends the session of a tether; ends at once",
+	"router/internal/server/pools.go dialPooled AfterFunc": "closes a pooled connection when its connector stops; stopped when it ends before",
+	"router/listen/connector.go Opened AfterFunc":          "says that a connection holds, after many that have not; stopped when it ends",
+	"router/listen/listener.go Run AfterFunc":              "closes the socket when the listener stops",
+	"router/listen/listener.go Run Go":                     "one for each accepted connection: the reader of its driver",
+	"router/listen/listener.go client AfterFunc":           "closes a connection whose load balancer says nothing when the listener stops",
+	"router/listen/listener.go negotiate AfterFunc":        "closes a connection that has not opened when the listener stops",
+	"router/router.go Start go":                            "an embedded router; waited for by Close",
+	"router/internal/server/tasks.go launch Go":            "the control goroutines, listeners, connectors, TLS profiles and identity providers, also those that management makes; waited for by Router.Run",
+	"router/internal/login/tokens.go OnExpiry AfterFunc":   "ends a connection when its token expires; stopped when it ends before",
+}
+
+// isTasks recognizes the router's server.Tasks, which it waits for.
+func isTasks(e ast.Expr) bool {
+	s, ok := e.(*ast.SelectorExpr)
+	return ok && strings.EqualFold(s.Sel.Name, "tasks")
 }
 
 func TestGoroutines(t *testing.T) {
@@ -295,7 +302,7 @@ func TestGoroutines(t *testing.T) {
 				case *ast.GoStmt:
 					how = "go"
 				case *ast.CallExpr:
-					if s, ok := n.Fun.(*ast.SelectorExpr); ok && (s.Sel.Name == "AfterFunc" || s.Sel.Name == "Go") {
+					if s, ok := n.Fun.(*ast.SelectorExpr); ok && (s.Sel.Name == "AfterFunc" || s.Sel.Name == "Go" && !isTasks(s.X)) {
 						how = s.Sel.Name
 					}
 				}

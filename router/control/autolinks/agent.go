@@ -13,16 +13,17 @@ import (
 	"sluice/router/address"
 	"sluice/router/containers"
 	"sluice/router/control/config"
-	"sluice/router/control/entities"
 	"sluice/router/control/logging"
 	"sluice/router/forward"
 	"sluice/router/internal/pool"
+	"sluice/router/internal/store"
 	"sluice/router/table"
 )
 
 // An Agent has the auto-links of a router, and runs the Engine. It is a containers.Follower.
 // It is safe for concurrent use.
 type Agent struct {
+	store    *store.Store
 	identity address.Identity
 	table    *table.Table
 	treat    func(address.Address) forward.Treatment
@@ -40,8 +41,8 @@ type Agent struct {
 	inboxMu sync.Mutex // guards the field below
 	inbox   []Event
 
-	mu         sync.Mutex // guards the fields below
-	entities   *entities.Set[config.AutoLink]
+	mu         sync.Mutex                 // guards the fields below
+	entities   map[uint64]config.AutoLink // those that the engine knows
 	engine     *Engine
 	containers map[uint64]*containers.Container // by connection
 	links      map[Pair]*carrier
@@ -50,16 +51,21 @@ type Agent struct {
 
 // NewAgent returns an agent without auto-links.
 func NewAgent(id address.Identity, t *table.Table, treatment func(address.Address) forward.Treatment, log zerolog.Logger) *Agent {
-	return &Agent{
-		identity: id, table: t, treat: treatment, log: log, wake: make(chan struct{}, 1),
-		entities: entities.NewSet(
-			func(l *config.AutoLink) *config.Position { return &l.Pos },
-			func(l *config.AutoLink) string { return l.Name }),
+	return NewAgentIn(store.New(), id, t, treatment, log)
+}
+
+// NewAgentIn is NewAgent for the auto-links of a router's store.
+func NewAgentIn(s *store.Store, id address.Identity, t *table.Table, treatment func(address.Address) forward.Treatment, log zerolog.Logger) *Agent {
+	a := &Agent{
+		store: s, identity: id, table: t, treat: treatment, log: log, wake: make(chan struct{}, 1),
+		entities:   make(map[uint64]config.AutoLink),
 		engine:     NewEngine(func(most time.Duration) time.Duration { return rand.N(most) }),
 		containers: make(map[uint64]*containers.Container),
 		links:      make(map[Pair]*carrier),
 		lastErrors: make(map[uint64]string),
 	}
+	s.AutoLinks.Handle(store.Handler[config.AutoLink]{Start: a.added, Stop: a.removed, View: a.status})
+	return a
 }
 
 // ContainerUp implements containers.Follower.
@@ -185,7 +191,7 @@ const unused = "the other side has accepted the link, but has no queue for it"
 // line adds to a line of the log which link is meant; nil if that is not known any more.
 func (a *Agent) line(p Pair, e *zerolog.Event) *zerolog.Event {
 	c, known := a.containers[p.Connection]
-	cfg, there := a.entities.Get(p.AutoLink)
+	cfg, there := a.entities[p.AutoLink]
 	if !known || !there {
 		return nil
 	}
@@ -209,7 +215,7 @@ func (a *Agent) jobs(actions []Action) []job {
 	list := make([]job, 0, len(actions))
 	for _, o := range actions {
 		p := o.pair()
-		cfg, _ := a.entities.Get(p.AutoLink)
+		cfg := a.entities[p.AutoLink]
 		list = append(list, job{o, a.containers[p.Connection], cfg, a.links[p], nil})
 	}
 	return list

@@ -7,6 +7,7 @@ import (
 	"sluice/router/containers"
 	"sluice/router/control/config"
 	"sluice/router/control/management"
+	"sluice/router/internal/store"
 )
 
 // A Status is an auto-link and how it is doing.
@@ -22,57 +23,39 @@ type Status struct {
 
 // Load puts the auto-links of files into force.
 func (a *Agent) Load(files []config.AutoLink) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	gone, come := a.entities.Load(files)
-	for _, e := range gone {
-		a.removed(e.ID)
-	}
-	for _, e := range come {
-		a.added(e.ID, &e.Value)
-	}
+	_, _ = a.store.Load(&config.Config{AutoLinks: files}, a.store.AutoLinks)
 }
 
-func (a *Agent) added(id uint64, l *config.AutoLink) {
-	a.engine.Step(time.Now(), Added{id, containers.Selector{ID: l.ContainerID, Name: l.Connection}})
+func (a *Agent) added(e *store.Entity[config.AutoLink]) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.entities[e.ID] = e.Value
+	a.engine.Step(time.Now(), Added{e.ID, containers.Selector{ID: e.Value.ContainerID, Name: e.Value.Connection}})
 	a.poke()
 }
 
-func (a *Agent) removed(id uint64) {
-	a.engine.Step(time.Now(), Removed{id})
-	delete(a.lastErrors, id)
+func (a *Agent) removed(e *store.Entity[config.AutoLink]) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.entities, e.ID)
+	a.engine.Step(time.Now(), Removed{e.ID})
+	delete(a.lastErrors, e.ID)
 	a.poke()
 }
 
 // CreateAutoLink makes an auto-link for management.
 func (a *Agent) CreateAutoLink(l config.AutoLink) uint64 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	e := a.entities.Make(l)
-	a.added(e.ID, &l)
-	return e.ID
+	id, _ := a.store.AutoLinks.Create(l)
+	return id
 }
 
 // DeleteAutoLink removes one for management.
 func (a *Agent) DeleteAutoLink(id uint64) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if _, ok := a.entities.Remove(id); !ok {
-		return management.ErrNotFound
-	}
-	a.removed(id)
-	return nil
+	return a.store.AutoLinks.Delete(id, management.ErrNotFound)
 }
 
 // Configured are the entities, by number.
-func (a *Agent) Configured() (list []config.AutoLink) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, e := range a.entities.All() {
-		list = append(list, e.Value)
-	}
-	return list
-}
+func (a *Agent) Configured() (list []config.AutoLink) { return a.store.AutoLinks.Values() }
 
 // Counts are the numbers of auto-links, by how they are doing.
 func (a *Agent) Counts() map[string]int {
@@ -84,22 +67,18 @@ func (a *Agent) Counts() map[string]int {
 }
 
 // AutoLinks are all, by number, as they are now.
-func (a *Agent) AutoLinks() []Status {
+func (a *Agent) AutoLinks() []Status { return store.Views[Status](a.store.AutoLinks) }
+
+func (a *Agent) status(e *store.Entity[config.AutoLink]) any {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	now := time.Now()
-	all := a.entities.All()
-	list, at := make([]Status, len(all)), make(map[uint64]*Status, len(all))
-	for i, e := range all {
-		list[i] = Status{AutoLink: e.Value, ID: e.ID, Oper: "inactive", LastError: a.lastErrors[e.ID]}
-		at[e.ID] = &list[i]
-	}
-	for p, l := range a.engine.links {
-		if s := at[p.AutoLink]; s != nil {
-			s.add(l, a.links[p], p, now)
+	s := Status{AutoLink: e.Value, ID: e.ID, Oper: "inactive", LastError: a.lastErrors[e.ID]}
+	for connection := range a.containers {
+		if p := (Pair{e.ID, connection}); a.engine.links[p] != nil {
+			s.add(a.engine.links[p], a.links[p], p, time.Now())
 		}
 	}
-	return list
+	return s
 }
 
 // ranks of what a link says of its auto-link: the best one counts.

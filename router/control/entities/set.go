@@ -1,153 +1,87 @@
 package entities
 
 import (
-	"slices"
+	"cmp"
+	"fmt"
 
 	"sluice/router/control/config"
+	"sluice/router/internal/store"
 )
 
 // An Entity is one of a Set. Its number does not change.
 type Entity[T any] struct {
 	ID    uint64
 	Value T
-	made  bool // by management
 }
 
 // A Set holds the entities of one kind. It is not safe for concurrent use.
+//
+// Deprecated: A router keeps its entities itself. Use its methods, or management.
 type Set[T comparable] struct {
-	// Place returns where in a file an entity stands, which is no part of what it says.
-	place func(*T) *config.Position
-	name  func(*T) string
-
-	list    []Entity[T]         // by number, ascending
-	named   map[string][]uint64 // their numbers, ascending
-	removed []T                 // by management, of those in files
-	last    uint64
+	store             store.Store
+	table             *store.Table[Entity[T]]
+	files, gone, come []Entity[T]
 }
 
 // NewSet returns an empty set.
 func NewSet[T comparable](place func(*T) *config.Position, name func(*T) string) *Set[T] {
-	return &Set[T]{place: place, name: name, named: make(map[string][]uint64)}
+	s := new(Set[T])
+	s.table = store.Add(&s.store, store.Type[Entity[T]]{
+		Renumber: true,
+		From:     func(*config.Config) []Entity[T] { return s.files },
+		Key:      func(e *Entity[T]) string { return cmp.Or(name(&e.Value), fmt.Sprintf("\x00%v", e.Value)) },
+	})
+	s.table.Handle(store.Handler[Entity[T]]{
+		Stop:  func(e *store.Entity[Entity[T]]) { s.gone = append(s.gone, numbered(e)) },
+		Start: func(e *store.Entity[Entity[T]]) { s.come = append(s.come, numbered(e)) },
+	})
+	return s
 }
 
-// said is what an entity says.
-func (s *Set[T]) said(v T) T {
-	*s.place(&v) = config.Position{}
-	return v
-}
+func numbered[T any](e *store.Entity[Entity[T]]) Entity[T] { return Entity[T]{e.ID, e.Value.Value} }
 
 // Load takes what files say now. Entities that stay the same are left alone. What management
 // has made stays, unless the files have one with the same name now, and what it has removed
 // stays removed, while the files say the same of it. Load returns what has gone and what has
 // come.
 func (s *Set[T]) Load(files []T) (gone, come []Entity[T]) {
-	wanted := make(map[T]int, len(files)) // how often
-	names := make(map[string]bool)
+	s.files, s.gone, s.come = nil, nil, nil
 	for _, v := range files {
-		wanted[s.said(v)]++
-		names[s.name(&v)] = true
+		s.files = append(s.files, Entity[T]{Value: v})
 	}
-	s.removed = slices.DeleteFunc(s.removed, func(v T) bool {
-		if wanted[v] == 0 {
-			return true // the next one that says so is new
-		}
-		wanted[v]--
-		return false
-	})
-	kept := s.list[:0]
-	for _, e := range s.list {
-		v, name := s.said(e.Value), s.name(&e.Value)
-		switch {
-		case wanted[v] > 0:
-			wanted[v]--
-			e.made = false
-		case !e.made || name != "" && names[name]:
-			gone = append(gone, e)
-			s.forget(&e)
-			continue
-		}
-		kept = append(kept, e)
-	}
-	clear(s.list[len(kept):])
-	s.list = kept
-	for _, v := range files {
-		if said := s.said(v); wanted[said] > 0 {
-			wanted[said]--
-			come = append(come, s.add(v, false))
-		}
-	}
-	return gone, come
-}
-
-func (s *Set[T]) add(v T, made bool) Entity[T] {
-	s.last++
-	e := Entity[T]{s.last, v, made}
-	s.list = append(s.list, e)
-	if name := s.name(&v); name != "" {
-		s.named[name] = append(s.named[name], e.ID)
-	}
-	return e
-}
-
-// forget takes an entity out of those with names.
-func (s *Set[T]) forget(e *Entity[T]) {
-	name := s.name(&e.Value)
-	if rest := slices.DeleteFunc(s.named[name], func(id uint64) bool { return id == e.ID }); len(rest) > 0 {
-		s.named[name] = rest
-	} else {
-		delete(s.named, name)
-	}
+	_, _ = s.store.Load(new(config.Config))
+	return s.gone, s.come
 }
 
 // Make adds an entity for management.
-func (s *Set[T]) Make(v T) Entity[T] { return s.add(v, true) }
+func (s *Set[T]) Make(v T) Entity[T] {
+	s.gone, s.come = nil, nil
+	id, _ := s.table.Create(Entity[T]{Value: v})
+	return Entity[T]{id, v}
+}
 
 // Remove takes an entity out for management. It returns false if there is none.
 func (s *Set[T]) Remove(id uint64) (e Entity[T], ok bool) {
-	i, ok := s.at(id)
-	if !ok {
-		return e, false
+	if e.Value, ok = s.Get(id); ok {
+		e.ID, _ = id, s.table.Delete(id, nil)
 	}
-	e = s.list[i]
-	s.list = slices.Delete(s.list, i, i+1)
-	s.forget(&e)
-	if !e.made {
-		s.removed = append(s.removed, s.said(e.Value))
-	}
-	return e, true
+	return e, ok
 }
 
 // Get returns the entity with this number.
 func (s *Set[T]) Get(id uint64) (v T, ok bool) {
-	i, ok := s.at(id)
-	if !ok {
-		return v, false
-	}
-	return s.list[i].Value, true
-}
-
-func (s *Set[T]) at(id uint64) (int, bool) {
-	return slices.BinarySearchFunc(s.list, id, func(e Entity[T], id uint64) int {
-		switch {
-		case e.ID < id:
-			return -1
-		case e.ID > id:
-			return 1
-		}
-		return 0
-	})
+	e, ok := s.table.Get(id).Config()
+	return e.Value, ok
 }
 
 // Named returns the number of the entity with this name.
 func (s *Set[T]) Named(name string) (id uint64, ok bool) {
-	if ids := s.named[name]; len(ids) > 0 {
-		return ids[0], true
-	}
-	return 0, false
+	id = s.table.ID("key", name)
+	return id, id != 0
 }
 
 // Len is the number of entities.
-func (s *Set[T]) Len() int { return len(s.list) }
+func (s *Set[T]) Len() int { return len(s.table.All()) }
 
 // All returns the entities, by number.
-func (s *Set[T]) All() []Entity[T] { return slices.Clone(s.list) }
+func (s *Set[T]) All() []Entity[T] { return store.Map(s.table, numbered[T]) }

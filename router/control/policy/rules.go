@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 
 	"sluice/router/access"
 	"sluice/router/address"
@@ -13,17 +14,21 @@ import (
 	"sluice/router/control/hosts"
 )
 
-// Rules are the policy and vhost entities, made ready for decisions. They do not change.
+// Rules are the policy and vhost entities, made ready for decisions. They are safe for concurrent use.
 type Rules struct {
-	policy   config.Policy
+	policy config.Policy
+
+	mu       sync.RWMutex      // management changes single vhosts in place
 	vhosts   map[string]*vhost // by hostname and alias
 	patterns *address.Tree[*vhost]
 }
 
 type vhost struct {
 	config.Vhost
-	groups map[string]*group // by name
-	users  map[string]*group // whose members they are
+	names    []string          // hostname and aliases, normalized
+	patterns []address.Pattern // the same, with enableVhostNamePatterns
+	groups   map[string]*group // by name
+	users    map[string]*group // whose members they are
 }
 
 type group struct {
@@ -55,36 +60,65 @@ func NewRules(p config.Policy, list []config.Vhost) (*Rules, error) {
 		r.patterns = new(address.Tree[*vhost])
 	}
 	for i := range list {
-		v := &vhost{Vhost: list[i], groups: make(map[string]*group), users: make(map[string]*group)}
-		for k := range v.Groups {
-			g, err := newGroup(&v.Groups[k], v.Hostname)
-			if err != nil {
-				return nil, mistake(g.Pos, "%w", err)
-			}
-			v.groups[g.Name] = g
-			for _, user := range g.Users {
-				v.users[user] = g
-			}
+		v, err := r.compile(&list[i], nil)
+		if err != nil {
+			return nil, err
 		}
-		for _, name := range append([]string{v.Hostname}, v.Aliases...) {
-			name = config.Hostname(name)
-			if other := r.vhosts[name]; other != nil && other != v {
-				return nil, mistake(v.Pos, "another vhost already has the name or alias %q", name)
-			}
-			r.vhosts[name] = v
-			if r.patterns != nil && name != "" {
-				pattern, err := address.ParsePattern(name)
-				if err != nil {
-					return nil, mistake(v.Pos, "hostname %q is not a valid pattern: %w", name, err)
-				}
-				if other, taken := r.patterns.Get(pattern); taken && other != v {
-					return nil, mistake(v.Pos, "the hostname pattern conflicts with vhost %q: %q matches the same hosts", other.Hostname, name)
-				}
-				r.patterns.Insert(pattern, v)
-			}
-		}
+		r.replace(nil, v)
 	}
 	return r, nil
+}
+
+// compile prepares a vhost that replaces old, which may be nil.
+func (r *Rules) compile(cfg *config.Vhost, old *vhost) (*vhost, error) {
+	v := &vhost{Vhost: *cfg, groups: make(map[string]*group), users: make(map[string]*group)}
+	for k := range v.Groups {
+		g, err := newGroup(&v.Groups[k], v.Hostname)
+		if err != nil {
+			return nil, mistake(g.Pos, "%w", err)
+		}
+		v.groups[g.Name] = g
+		for _, user := range g.Users {
+			v.users[user] = g
+		}
+	}
+	for _, name := range append([]string{v.Hostname}, v.Aliases...) {
+		name = config.Hostname(name)
+		if other := r.vhosts[name]; other != nil && other != old {
+			return nil, mistake(v.Pos, "another vhost already has the name or alias %q", name)
+		}
+		v.names = append(v.names, name)
+		if r.patterns != nil && name != "" {
+			pattern, err := address.ParsePattern(name)
+			if err != nil {
+				return nil, mistake(v.Pos, "hostname %q is not a valid pattern: %w", name, err)
+			}
+			if other, taken := r.patterns.Get(pattern); taken && other != old {
+				return nil, mistake(v.Pos, "the hostname pattern conflicts with vhost %q: %q matches the same hosts", other.Hostname, name)
+			}
+			v.patterns = append(v.patterns, pattern)
+		}
+	}
+	return v, nil
+}
+
+// replace swaps one vhost for another. Either may be nil.
+func (r *Rules) replace(old, v *vhost) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	old, v = cmp.Or(old, new(vhost)), cmp.Or(v, new(vhost))
+	for _, name := range old.names {
+		delete(r.vhosts, name)
+	}
+	for _, p := range old.patterns {
+		r.patterns.Remove(p)
+	}
+	for _, name := range v.names {
+		r.vhosts[name] = v
+	}
+	for _, p := range v.patterns {
+		r.patterns.Insert(p, v)
+	}
 }
 
 func newGroup(cfg *config.Group, vhost string) (g *group, err error) {
@@ -136,6 +170,8 @@ type Decision struct {
 
 // Decide finds the vhost and the group of a caller. It does not count connections.
 func (r *Rules) Decide(c Caller) (d Decision) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
 	v := r.vhost(config.Hostname(c.Vhost))
 	if c.Connector {
 		v = r.vhosts[config.Hostname(c.Vhost)]

@@ -2,14 +2,13 @@ package treatment
 
 import (
 	"fmt"
-	"reflect"
-	"slices"
 	"sync"
 
 	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/router/control/management"
 	"sluice/router/forward"
+	"sluice/router/internal/store"
 	"sluice/router/qd"
 )
 
@@ -17,76 +16,52 @@ import (
 // while the router runs. They are asked when an address comes into being, not for
 // every message.
 type Rules struct {
-	mu       sync.RWMutex // guards the fields below
-	tree     *address.Tree[forward.Treatment]
-	fallback forward.Treatment
-	entities map[uint64]*addressEntity
-	byName   map[string]uint64
-	byMatch  map[address.Pattern]uint64
-	next     uint64
-	removed  map[address.Pattern]config.Address // by management, of those in files
-}
+	store *store.Store
 
-// addressEntity is an address entity.
-type addressEntity struct {
-	config.Address
-	managed bool // made by management
+	mu       sync.RWMutex // guards the fields below
+	tree     address.Tree[forward.Treatment]
+	fallback forward.Treatment
 }
 
 // New returns the rules of a configuration.
 func New(c *config.Config) *Rules {
-	r := &Rules{removed: make(map[address.Pattern]config.Address)}
+	r := NewIn(store.New())
 	r.Load(c)
 	return r
+}
+
+// NewIn returns rules that follow the addresses of a router's store.
+func NewIn(s *store.Store) *Rules {
+	r := &Rules{store: s}
+	s.Addresses.Handle(store.Handler[config.Address]{Batch: func(tx *store.Tx, steps []store.Step[config.Address]) error {
+		tx.OnCommit(func() { r.commit(tx.File, steps) })
+		return nil
+	}})
+	return r
+}
+
+func (r *Rules) commit(file *config.Config, steps []store.Step[config.Address]) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if file != nil {
+		fallback := config.DefaultAddress()
+		fallback.Distribution = file.Router.DefaultDistribution
+		r.fallback = treatment(&fallback)
+	}
+	for _, s := range steps {
+		if s.Old != nil {
+			r.tree.Remove(s.Old.Value.Match)
+		}
+		if s.New != nil {
+			r.tree.Insert(s.New.Value.Match, treatment(&s.New.Value))
+		}
+	}
 }
 
 // Load puts the address entities of files into force. An entity that management has made
 // stays, unless the files have one with the same pattern now. One that management has
 // removed stays removed, unless the files have changed it. Entities keep their numbers.
-func (r *Rules) Load(c *config.Config) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	old, numbers := r.entities, r.byMatch
-	r.tree = new(address.Tree[forward.Treatment])
-	r.entities, r.byName, r.byMatch = make(map[uint64]*addressEntity), make(map[string]uint64), make(map[address.Pattern]uint64)
-	fallback := config.DefaultAddress()
-	fallback.Distribution = c.Router.DefaultDistribution
-	r.fallback = treatment(&fallback)
-	add := func(e *addressEntity) {
-		id, known := numbers[e.Match]
-		if !known {
-			r.next++
-			id = r.next
-		}
-		r.insert(id, e)
-	}
-	for i := range c.Addresses {
-		a := c.Addresses[i]
-		if was, gone := r.removed[a.Match]; gone {
-			if a.Pos = was.Pos; reflect.DeepEqual(a, was) {
-				continue
-			}
-			delete(r.removed, a.Match)
-		}
-		add(&addressEntity{Address: c.Addresses[i]})
-	}
-	for _, e := range old {
-		if _, taken := r.byMatch[e.Match]; e.managed && !taken {
-			if _, taken := r.byName[e.Name]; taken {
-				e.Name = ""
-			}
-			add(e)
-		}
-	}
-}
-
-func (r *Rules) insert(id uint64, e *addressEntity) {
-	r.tree.Insert(e.Match, treatment(&e.Address))
-	r.entities[id], r.byMatch[e.Match] = e, id
-	if e.Name != "" {
-		r.byName[e.Name] = id
-	}
-}
+func (r *Rules) Load(c *config.Config) { _, _ = r.store.Load(c, r.store.Addresses) }
 
 // Of returns how an address is treated. Names that only this router has, such
 // as those of dynamic sources, are always balanced.
@@ -123,45 +98,26 @@ func (r *Rules) Explicit(a address.Address) (forward.Treatment, bool) {
 
 // ConfigAddresses are the numbers of the entities, ascending.
 func (r *Rules) ConfigAddresses() []uint64 {
-	r.mu.RLock()
-	defer r.mu.RUnlock()
-	list := make([]uint64, 0, len(r.entities))
-	for id := range r.entities {
-		list = append(list, id)
-	}
-	slices.Sort(list)
-	return list
+	return store.Map(r.store.Addresses, func(e *store.Entity[config.Address]) uint64 { return e.ID })
 }
 
 // ConfigAddress returns the entity with this number.
 func (r *Rules) ConfigAddress(id uint64) (config.Address, bool) {
-	r.mu.RLock()
-	defer r.mu.RUnlock()
-	e := r.entities[id]
-	if e == nil {
-		return config.Address{}, false
-	}
-	return e.Address, true
+	return r.store.Addresses.Get(id).Config()
 }
 
 // ConfigAddressNamed returns the number of the entity with this name.
 func (r *Rules) ConfigAddressNamed(name string) (uint64, bool) {
-	r.mu.RLock()
-	defer r.mu.RUnlock()
-	id, ok := r.byName[name]
-	return id, ok
+	id := r.store.Addresses.ID("name", name)
+	return id, id != 0
 }
 
 // CreateAddress makes an entity. It holds for addresses that come into use afterwards.
 func (r *Rules) CreateAddress(a config.Address) (uint64, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if id, taken := r.byMatch[a.Match]; taken {
-		return 0, &management.Status{Code: 400, Text: "Already exists: " + described(id, &r.entities[id].Address)}
+	if e := r.store.Addresses.Find("key", a.Match.String()); e != nil {
+		return 0, &management.Status{Code: 400, Text: "Already exists: " + described(e.ID, &e.Value)}
 	}
-	r.next++
-	r.insert(r.next, &addressEntity{Address: a, managed: true})
-	return r.next, nil
+	return r.store.Addresses.Create(a)
 }
 
 // described names an address entity.
@@ -178,22 +134,7 @@ func described(id uint64, a *config.Address) string {
 
 // DeleteAddress removes an entity.
 func (r *Rules) DeleteAddress(id uint64) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	e := r.entities[id]
-	if e == nil {
-		return management.ErrNotFound
-	}
-	if !e.managed {
-		r.removed[e.Match] = e.Address
-	}
-	r.tree.Remove(e.Match)
-	delete(r.entities, id)
-	delete(r.byMatch, e.Match)
-	if r.byName[e.Name] == id {
-		delete(r.byName, e.Name)
-	}
-	return nil
+	return r.store.Addresses.Delete(id, management.ErrNotFound)
 }
 
 // treatment is what an address entity says.

@@ -1,4 +1,4 @@
-package router
+package server
 
 import (
 	"time"
@@ -38,48 +38,45 @@ const (
 	looking = 5 * time.Millisecond
 )
 
-// announce tells load balancers that the router will go, and gives them time to send new clients elsewhere.
-func (r *Router) announce() {
-	r.leaving.Store(true)
-	time.Sleep(r.cfg.Router.ShutdownDelay)
-}
-
-// shutdown ends the router in good order.
-func (r *Router) shutdown(stopAccepting func()) {
-	s := &shutdown{r: r, began: time.Now(), since: time.Now(), parted: make(map[uint64]bool)}
-	deadline := s.since.Add(r.cfg.Router.ShutdownTimeout)
-	finished := deadline.Add(-min(parting, r.cfg.Router.ShutdownTimeout/4))
-	r.running.end() // nothing is made any more
-	for _, l := range r.listening() {
-		l.Close()
+// Shutdown ends all connections gracefully, and then all tasks.
+func (s *Server) Shutdown() {
+	d := &shutdown{state: s.state, began: time.Now(), since: time.Now(), parted: make(map[uint64]bool)}
+	deadline := d.since.Add(s.cfg.ShutdownTimeout)
+	finished := deadline.Add(-min(parting, s.cfg.ShutdownTimeout/4))
+	s.Store.Close()
+	s.Tasks.close()
+	for _, e := range s.Store.Listeners.All() {
+		if l := e.Live.(*listener); l.cfg.HTTP {
+			defer l.close() // it answers probes to the end
+		} else {
+			l.close()
+		}
 	}
-	r.mu.Lock()
-	for _, c := range r.connectors {
-		c.End()
+	for _, e := range s.Store.Connectors.All() {
+		e.Live.(*connector).End()
 	}
-	r.mu.Unlock()
-	r.shared.Table.All((*forward.Address).Hide)
-	if r.network == nil {
-		s.until(finished, s.clients)
+	s.shared.Table.All((*forward.Address).Hide)
+	if s.state.Network == nil {
+		d.until(finished, d.clients)
 	} else {
-		s.until(finished.Add(-min(parting, r.cfg.Router.ShutdownTimeout/4)), s.clients) // the rest is for messages in transit
-		r.network.Withdraw()
-		s.since = time.Now()
-		s.until(finished, s.routers)
+		d.until(finished.Add(-min(parting, s.cfg.ShutdownTimeout/4)), d.clients) // the rest is for messages in transit
+		s.state.Network.Withdraw()
+		d.since = time.Now()
+		d.until(finished, d.routers)
 	}
-	s.rest()
-	for time.Now().Before(deadline) && len(r.state.All()) > 0 {
+	d.rest()
+	for time.Now().Before(deadline) && len(s.state.All()) > 0 {
 		time.Sleep(looking)
 	}
-	for _, c := range r.state.All() {
+	for _, c := range s.state.All() {
 		c.Driver.Abort()
 	}
-	stopAccepting()
+	s.Tasks.end()
 }
 
 // A shutdown is one in progress.
 type shutdown struct {
-	r      *Router
+	state  *live.State
 	began  time.Time
 	since  time.Time       // of the present step
 	parted map[uint64]bool // connections that have been ended, by their numbers
@@ -103,7 +100,7 @@ func (s *shutdown) clients() (done bool) {
 	var all []*underWay
 	sending := false // some client still sends, or waits for outcomes
 	routing := false // some client still has routed links
-	for _, c := range s.r.state.All() {
+	for _, c := range s.state.All() {
 		if s.parted[c.ID] {
 			continue
 		}
@@ -136,9 +133,9 @@ func (s *shutdown) clients() (done bool) {
 // routers tells whether nothing is under way between routers any more.
 func (s *shutdown) routers() (done bool) {
 	if time.Since(s.since) < settling {
-		return len(s.r.state.All()) == 0
+		return len(s.state.All()) == 0
 	}
-	for _, c := range s.r.state.All() {
+	for _, c := range s.state.All() {
 		if !s.look(c).idle() {
 			return false
 		}
@@ -150,7 +147,7 @@ func (s *shutdown) routers() (done bool) {
 // outcome, and the others hear it.
 func (s *shutdown) rest() {
 	for _, receiving := range []bool{true, false} {
-		for _, c := range s.r.state.All() {
+		for _, c := range s.state.All() {
 			if !receiving || c.Role != config.RoleInterRouter && s.look(c).receives {
 				s.part(c)
 			}

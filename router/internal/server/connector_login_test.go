@@ -1,4 +1,4 @@
-package router
+package server
 
 import (
 	"crypto/tls"
@@ -8,19 +8,27 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
 	"sluice/amqp/frames"
+	"sluice/router/admission"
+	"sluice/router/containers"
+	"sluice/router/control/live"
 	"sluice/router/control/logging"
+	"sluice/router/internal/pool"
+	"sluice/router/internal/store"
 	"sluice/router/listen"
+	"sluice/router/routes"
 )
 
 func TestConnectorUsesExternalOnlyWithCertificate(t *testing.T) {
 	for certificates, want := range []string{"ANONYMOUS", "EXTERNAL"} {
 		cfg := load(t, "connector {\nhost: 127.0.0.1\nport: 1\n}\n")
 		synctest.Test(t, func(t *testing.T) {
-			r, err := New(Options{Config: cfg, Logs: logging.Discard()})
-			if err != nil {
+			shared := &admission.Router{Routes: &routes.Table{Pools: new(pool.Set)}}
+			s := New(live.New(live.Options{Router: cfg.Router, Shared: shared, Logs: logging.Discard()}),
+				Options{Store: store.New(), Tasks: new(Tasks), Containers: new(containers.Containers), Ready: func() bool { return false }})
+			if _, err := s.Store.Load(cfg); err != nil {
 				t.Fatal(err)
 			}
-			c := r.connectors[0]
+			c := s.Store.Connectors.All()[0].Live.(*connector)
 			c.cfg.SSLProfile = "tls"
 			c.TLS = func(listen.Place) *tls.Config {
 				return &tls.Config{Certificates: make([]tls.Certificate, certificates)}

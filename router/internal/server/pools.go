@@ -1,4 +1,4 @@
-package router
+package server
 
 import (
 	"context"
@@ -16,21 +16,14 @@ import (
 const maxClientName = 100
 
 // brokerUp activates the link routes and auto-links of a broker whose primary connection is open.
-func (r *Router) brokerUp(p *pool.Pool, c *containers.Container, dial pool.Dial) {
-	r.shared.Routes.Pools.Up(p, c, dial)
-	r.containers.Up(c)
-}
-
-// startPooled runs a goroutine of a pool.
-func (r *Router) startPooled(f func(context.Context)) bool {
-	accepting, _ := r.running.contexts()
-	_, ok := r.running.start(accepting, f)
-	return ok
+func (s *Server) brokerUp(p *pool.Pool, c *containers.Container, dial pool.Dial) {
+	s.shared.Routes.Pools.Up(p, c, dial)
+	s.Containers.Up(c)
 }
 
 // dialPooled returns what makes additional connections to the address of the primary connection,
 // whose container-id is primaryID. They end with the connector's context, life.
-func (r *Router) dialPooled(life context.Context, cn *connector, at listen.Place, primaryID string) pool.Dial {
+func (s *Server) dialPooled(life context.Context, cn *connector, at listen.Place, primaryID string) pool.Dial {
 	return func(ctx context.Context, client string, opened func(*containers.Container)) error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
@@ -38,9 +31,9 @@ func (r *Router) dialPooled(life context.Context, cn *connector, at listen.Place
 		id := primaryID // durable subscriptions depend on it
 		switch {
 		case len(client) > maxClientName:
-			id = fmt.Sprintf("%s/%x", r.cfg.Router.ID, sha256.Sum256([]byte(client)))
+			id = fmt.Sprintf("%s/%x", s.cfg.ID, sha256.Sum256([]byte(client)))
 		case client != "":
-			id = r.cfg.Router.ID + "/" + client
+			id = s.cfg.ID + "/" + client
 		case cn.uniqueIDs.Load():
 			id += "/" + rand.Text()
 		}
@@ -48,7 +41,7 @@ func (r *Router) dialPooled(life context.Context, cn *connector, at listen.Place
 		if err != nil {
 			return err
 		}
-		err = r.serveOutgoing(ctx, cn, &connection{pooled: true, onContainer: opened}, id, at, peer, nil)
+		err = s.serveOutgoing(ctx, cn, &connection{pooled: true, onContainer: opened}, id, at, peer, nil)
 		if client == "" && idTaken(err) {
 			cn.uniqueIDs.Store(true)
 		}

@@ -1,4 +1,4 @@
-package router
+package server
 
 import (
 	"cmp"
@@ -22,23 +22,23 @@ import (
 type limited interface{ LimitMessages(most uint64) }
 
 // ask has policy decide about the open of a peer: whether it may connect, and what it may do.
-func (r *Router) ask(c *connection, to admission.Peer, h *admission.Connection, conn *transport.Conn, open *frames.Open) *amqp.Error {
+func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, conn *transport.Conn, open *frames.Open) *amqp.Error {
 	if !c.subject() {
 		return nil
 	}
 	caller := c.caller(h.User, open)
-	guest, refusal, reason := r.policy.Open(caller, c.Host, func(rights *access.Rights, err *amqp.Error) {
+	guest, refusal, reason := s.Policy.Open(caller, c.Host, func(rights *access.Rights, err *amqp.Error) {
 		if err != nil {
-			r.state.Expel(&c.Connection, err)
+			s.state.Expel(&c.Connection, err)
 			return
 		}
 		c.Driver.Do(func(conn *transport.Conn) { h.Review(conn, rights) })
 	})
 	if refusal != nil {
-		log := r.logs.Logger(logging.Policy).Sample(r.logs.Throttle(logging.Policy, "DENY AMQP Open"))
+		log := s.logs.Logger(logging.Policy).Sample(s.logs.Throttle(logging.Policy, "DENY AMQP Open"))
 		log.Info().Str("conn", c.name()).Str("peer", c.Host).Str("user", h.User).Msgf("DENY AMQP Open for user '%s', rhost '%s', vhost '%s': %s", h.User, c.from, caller.Vhost, reason)
 		if refusal.Condition != amqp.CondUnauthorizedAccess { // those are counted with the logins, at the end of the connection
-			r.state.Refused(h.User, c.Host, reason)
+			s.state.Refused(h.User, c.Host, reason)
 		}
 		return refusal
 	}
@@ -57,12 +57,7 @@ func (r *Router) ask(c *connection, to admission.Peer, h *admission.Connection, 
 // caller is what policy knows of the peer when its open has come.
 func (c *connection) caller(user string, open *frames.Open) policy.Caller {
 	caller := policy.Caller{Vhost: cmp.Or(c.policyVhost, open.Hostname), User: user, Host: c.from, Local: c.nearby, Connector: !c.In}
-	switch {
-	case c.visit != nil:
-		caller.Groups, caller.Grant = c.visit.Granted.Groups, c.visit.Granted.Addresses
-	case c.token != nil:
-		caller.Groups = c.token.Groups
-	}
+	caller.Groups, caller.Grant = c.login.Granted()
 	return caller
 }
 
@@ -83,7 +78,7 @@ func restrict(cfg *transport.Config, to admission.Peer, l policy.Limits) {
 }
 
 // leave has policy forget a connection that has ended.
-func (r *Router) leave(c *connection, cause *transport.CloseCause) {
+func (s *Server) leave(c *connection, cause *transport.CloseCause) {
 	g := c.guest
 	if g == nil {
 		return
@@ -98,7 +93,7 @@ func (r *Router) leave(c *connection, cause *transport.CloseCause) {
 	}
 	g.Close()
 	if senders, receivers, any := g.Denied(); any { // a line that tools of Qpid Dispatch look for
-		log := r.logs.Logger(logging.Policy)
+		log := s.logs.Logger(logging.Policy)
 		log.Debug().Str("conn", c.name()).Msgf("Connection '%s' closed with resources senders_denied=%d, receivers_denied=%d: the policy has refused these links", c.Host, senders, receivers)
 	}
 }
@@ -121,6 +116,3 @@ func (c *connection) whereabouts(socket net.Conn) {
 	own := !c.from.IsValid() || c.from.IsLoopback() || c.from == at.Addr().Unmap() // a pipe has no address
 	c.nearby = own && !listen.Forwarded(socket)
 }
-
-// Policies are the vhosts of the router. They are for tests.
-func (r *Router) Policies() *policy.Book { return r.vhosts }

@@ -1,0 +1,90 @@
+package router
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/admission"
+	"sluice/router/containers"
+	"sluice/router/control/autolinks"
+	"sluice/router/control/config"
+	"sluice/router/control/live"
+	"sluice/router/control/logging"
+	"sluice/router/control/management"
+	"sluice/router/control/measure"
+	"sluice/router/control/policy"
+	"sluice/router/control/topics"
+	"sluice/router/control/tracing"
+	"sluice/router/control/treatment"
+	"sluice/router/control/web"
+	"sluice/router/exchange"
+	"sluice/router/internal/pool"
+	"sluice/router/internal/server"
+	"sluice/router/listen"
+	"sluice/router/routes"
+	"sluice/router/table"
+)
+
+// assemble makes the router's parts, which register with the store, and queues their goroutines.
+func (r *Router) assemble(o Options) error {
+	c, core := &o.Config.Router, o.Logs.Logger(logging.RouterCore)
+	r.rules, r.vhosts = treatment.NewIn(r.store), policy.NewIn(r.store)
+	shared := &admission.Router{
+		Identity:       address.Identity{ID: c.ID, Edge: c.Mode == config.EdgeMode},
+		Treatment:      r.rules.Of,
+		Request:        management.Effect,
+		Table:          table.New(r.rules.Of),
+		RefusalLines:   o.Logs.Throttle(logging.Server, "attach refused"),
+		ForbiddenLines: o.Logs.Throttle(logging.Server, "message refused"),
+	}
+	shared.Routes = &routes.Table{Pools: new(pool.Set), Self: shared.Identity, Past: &shared.Table.Past, Log: core, Resumable: c.AllowResumableLinkRoute}
+	shared.Table.Stalled = r.warnStalled
+	r.topics = topics.NewIn(r.store, shared.Identity, shared.Table, shared.Place)
+	r.autoLinks = autolinks.NewAgentIn(r.store, shared.Identity, shared.Table, shared.Treatment, core)
+	r.autoLinks.Ending, r.autoLinks.Pools = func() bool { return !r.Ready() }, shared.Routes.Pools
+
+	deps := server.Options{
+		Store: r.store, Tasks: &r.tasks, Sockets: cmp.Or[listen.Sockets](o.Sockets, listen.System{}),
+		Policy: r.vhosts.PolicyKeeper(), Containers: new(containers.Containers), Ready: r.Ready,
+	}
+	deps.Containers.Follow(shared.Routes)
+	deps.Containers.Follow(r.autoLinks)
+	var traces *tracing.Exporter
+	if c.TraceCollector != "" {
+		traces = tracing.New(c.TraceCollector, c.ID, r.log)
+		deps.Tracer = &links.Tracer{Every: c.TraceOneIn, Record: traces.Record}
+		r.tasks.Go(traces.Run)
+	}
+	parts := live.Options{
+		Router: *c, Version: o.Version, Started: time.Now(), Shared: shared, Logs: o.Logs,
+		Exchange:     exchange.New(c.ID, shared.Table),
+		Start:        func(f func(context.Context)) { r.tasks.Go(f) },
+		AutoLinks:    r.autoLinks.Counts,
+		Connectors:   r.Connectors,
+		Spans:        traces.Counts,
+		AutoLinkList: r.AutoLinks,
+		Certificates: func() []measure.Certificate { return r.server.Certificates() },
+		MemoryLimit:  r.memory.limit.Load,
+		Requests:     func() (received, sent uint64) { return r.management.Counts() },
+	}
+	if err := r.joinMesh(&parts); err != nil {
+		return err
+	}
+	deps.Uplinks = r.joinEdge(&parts)
+	r.state = live.New(parts)
+	deps.Web = web.Options{
+		Name: c.ID, Ready: r.Readiness, Shortage: r.state.Shortage, Alerts: o.Alerts, Guide: o.Guide,
+		Metrics: web.NewMetrics(c.MetricsSeries, r.state.Snapshot),
+	}
+	r.server = server.New(r.state, deps)
+	r.management = management.NewAgent(managed{r.state, r, r.rules, r.topics, r.vhosts}, r.server.ServeManagement, o.Logs.Logger(logging.Agent))
+	r.management.Throttle = o.Logs.Throttle(logging.Agent, "management requests dropped")
+	r.handleSettings(o.OnMemoryLimit)
+	for _, run := range []func(context.Context){r.sweep, parts.Exchange.Run, r.autoLinks.Run, r.management.Run} {
+		r.tasks.Go(run)
+	}
+	return nil
+}

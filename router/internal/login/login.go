@@ -1,0 +1,84 @@
+package login
+
+import (
+	"crypto/tls"
+	"net/netip"
+	"strings"
+	"time"
+
+	"sluice/amqp/sasl"
+	"sluice/router/access"
+	"sluice/router/control/auth"
+	"sluice/router/control/config"
+	"sluice/router/control/oauth"
+)
+
+// A Method is one way to authenticate.
+type Method interface {
+	// offer extends the SASL mechanisms of the methods before it.
+	offer(l *Login, mechs []sasl.ServerMechanism) []sasl.ServerMechanism
+}
+
+// A Login is the authentication of one client. The zero Login is that of a connector, which
+// authenticates nobody.
+type Login struct {
+	Listener *config.Listener
+	Methods  []Method
+	From     netip.Addr
+	TLS      *tls.ConnectionState // nil for none
+	Began    time.Time
+
+	// Reason says why a token was refused.
+	Reason string
+
+	tried  string         // the user of a failed attempt
+	needs  string         // what the client lacks for a configured mechanism
+	visit  *auth.Visit    // nil unless a service decides
+	token  oauth.Identity // zero unless the client logged in with one
+	expiry *time.Timer    // guarded by the connection's lock
+}
+
+// SASL returns the server for the client's SASL exchange. It is called under the connection's lock.
+func (l *Login) SASL() *sasl.Server {
+	var mechs []sasl.ServerMechanism
+	for _, m := range l.Methods {
+		mechs = m.offer(l, mechs)
+	}
+	if l.visit != nil {
+		return l.visit.Server()
+	}
+	s := sasl.NewServer(mechs...)
+	s.Needs = l.needs
+	return s
+}
+
+// Granted returns what an identity provider or service has said about the user.
+func (l *Login) Granted() (groups []string, addresses *access.Grant) {
+	if l.visit != nil {
+		return l.visit.Granted.Groups, l.visit.Granted.Addresses
+	}
+	return l.token.Groups, nil
+}
+
+// Tried returns the user of a failed login, if known.
+func (l *Login) Tried() string {
+	if l.visit != nil {
+		return ForLog(l.visit.Tried)
+	}
+	return ForLog(l.tried)
+}
+
+// ForLog shortens a user name that an unauthenticated client has chosen.
+func ForLog(user string) string {
+	return strings.Clone(strings.ToValidUTF8(user[:min(len(user), 64)], "\uFFFD"))
+}
+
+// End is called when the connection has ended.
+func (l *Login) End() {
+	if l.visit != nil {
+		l.visit.End()
+	}
+	if l.expiry != nil {
+		l.expiry.Stop()
+	}
+}

@@ -1,0 +1,133 @@
+package server
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"sluice/amqp"
+	"sluice/amqp/transport"
+	"sluice/router/control/logging"
+)
+
+// logEnd writes the one line that says what a connection did and why it ended. A
+// peer that never sent a frame is a probe or a port scan, and not worth a line.
+func (s *Server) logEnd(c *connection, cause *transport.CloseCause, err error) error {
+	event := func() *zerolog.Event { // only one that is used counts
+		switch {
+		case !c.Opened || c.looks:
+			return c.Log.Debug()
+		case c.Role.BetweenRouters() && s.Ready(): // another router is missed
+			return c.Log.Warn()
+		}
+		log := c.lines(s, "Connection Closed")
+		return log.Info()
+	}
+	switch {
+	case errors.Is(err, io.EOF) && !c.Opened && c.login.Reason != "": // the client knows already
+		log := c.Log.Sample(s.logs.Throttle(logging.Server, "authentication failed"))
+		c.account(log.Warn()).Str("tried", c.login.Tried()).Str("because", c.login.Reason).Msg("Connection Closed: authentication failed")
+		s.state.Refused(c.login.Tried(), c.Host, c.login.Reason)
+		return err
+	case errors.Is(err, io.EOF) && c.WebSocket && c.Driver.Conn().Unanswered() != "":
+		c.account(c.Log.Debug()).Msg("Connection Closed: a web page asked for the login mechanisms, and did not log in")
+		return err
+	case errors.Is(err, io.EOF) && c.In && c.Driver.Conn().Unanswered() != "":
+		log := c.Log.Sample(s.logs.Throttle(logging.Server, "authentication failed"))
+		c.account(log.Warn()).Msg("Connection Closed: " + c.Driver.Conn().Unanswered())
+		s.state.Refused("", c.Host, c.Driver.Conn().Unanswered())
+		return err
+	case c.In && stranger(c.Driver.Conn(), cause) != "":
+		log := c.Log.Sample(s.logs.Throttle(logging.Server, "Connection Closed (not AMQP 1.0)"))
+		log.Warn().Str("listener", c.listener).Msg("Connection Closed: " + stranger(c.Driver.Conn(), cause))
+		return err
+	case errors.Is(err, io.EOF) && !closedFor(cause):
+		c.account(event()).Msg("Connection Closed: " + amqp.SocketClosed)
+		return err
+	case cause != nil && cause.Err != nil:
+		kind := "Connection Closed with an error"
+		switch {
+		case cause.Err.Condition == amqp.CondUnauthorizedAccess:
+			kind = "authentication failed"
+			if c.In && !c.Opened && !cause.Remote {
+				s.state.Refused(cmp.Or(c.login.Tried(), c.Handler.User), c.Host, cmp.Or(c.login.Reason, cause.Err.Description))
+			}
+		case cause.Err.Condition == amqp.CondInternalError && !c.Opened: // as transport ends a login that could not be checked
+			kind = loginPutOff
+		case cause.Err.Condition == amqp.CondNotAllowed && c.In && c.Role.BetweenRouters() && !cause.Remote: // its id is taken
+			s.state.Refused("router "+c.Handler.Container, c.Host, cause.Err.Description)
+		}
+		log := c.Log
+		if c.Connector == nil || c.pooled { // which have pauses, and times when they are quiet
+			log = c.Log.Sample(s.logs.Throttle(logging.Server, kind))
+		}
+		switch {
+		case cause.Err == errTokenExpired: // as the client has known it would
+		case cause.Err.Condition == amqp.CondConnectionForced && !cause.Remote && err == nil:
+			// On our own account: a shutdown.
+			log = c.lines(s, "Connection Closed")
+			event = func() *zerolog.Event { return log.Info() }
+		case c.Driver.Conn().FramesIn > 0 || cause.Err.Condition == amqp.CondUnauthorizedAccess:
+			event = func() *zerolog.Event { return log.Warn() }
+		}
+		e := c.account(event())
+		if tried := c.login.Tried(); tried != "" && !c.Opened {
+			e.Str("tried", tried)
+		}
+		if why := c.login.Reason; why != "" && !c.Opened {
+			e.Str("because", why)
+		}
+		switch {
+		case cause.Lost: // nobody has closed it
+		case cause.Remote:
+			e.Str("condition", string(cause.Err.Condition)).Str("by", "peer")
+		default:
+			e.Str("condition", string(cause.Err.Condition)).Str("by", "router")
+		}
+		e.Msg("Connection Closed: " + cause.Err.Description)
+		if cause.Remote && c.Opened {
+			return cause.Err
+		}
+		return failure{cause.Err}
+	case err != nil:
+		c.account(event()).Err(err).Msg("Connection Closed")
+		return err
+	}
+	c.account(event()).Msg("Connection Closed")
+	return nil
+}
+
+// closedFor tells whether this end has closed the connection because of something that the peer has done. Many clients just
+// close their socket then.
+func closedFor(cause *transport.CloseCause) bool {
+	return cause != nil && !cause.Remote && cause.Err != nil && cause.Err.Condition != amqp.CondConnectionForced
+}
+
+// lines is the log for lines of one kind that each connection has. Clients can
+// provoke many of them; routers, and those that this router has connected to, are
+// few, and each of their lines matters.
+func (c *connection) lines(s *Server, kind string) zerolog.Logger {
+	if !c.In && !c.pooled || c.Role.BetweenRouters() {
+		return c.Log
+	}
+	return c.Log.Sample(s.logs.Throttle(logging.Server, kind))
+}
+
+// account adds what a connection that has ended has done: whose it was, for how
+// long, and the bytes of its socket and the messages that it has carried.
+func (c *connection) account(e *zerolog.Event) *zerolog.Event {
+	e.Str("for", time.Since(c.Started).Round(time.Millisecond).String())
+	if !c.Opened {
+		if c.Handler.User != "" { // who has logged in, and was refused then
+			e.Str("user", c.Handler.User)
+		}
+		return e
+	}
+	t := c.Carried()
+	return e.Str("container", c.Handler.Container).Str("user", c.Handler.User).
+		Uint64("bytesIn", c.Driver.BytesIn.Load()).Uint64("bytesOut", c.Driver.BytesOut.Load()).
+		Uint64("messagesIn", t.In.Deliveries).Uint64("messagesOut", t.Out.Deliveries)
+}

@@ -1,0 +1,88 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"sync/atomic"
+
+	"sluice/router/control/config"
+	"sluice/router/control/logging"
+	"sluice/router/control/management"
+	"sluice/router/control/tlsprofile"
+	"sluice/router/internal/pool"
+	"sluice/router/internal/store"
+	"sluice/router/listen"
+)
+
+// A connector is a listen.Connector with its configuration.
+type connector struct {
+	listen.Connector
+	cfg     *config.Connector
+	profile *tlsprofile.Profile // nil without TLS
+	// ownID says that the peer takes a container-id once, and that another connection has
+	// that of the router.
+	ownID atomic.Bool
+	// uniqueIDs says the same for the overflow connections of the pool.
+	uniqueIDs atomic.Bool
+	pool      pool.Pool
+}
+
+// connectorView is the connector as management shows it.
+func connectorView(e *store.Entity[config.Connector]) any {
+	c := e.Live.(*connector)
+	s := c.Status()
+	v := management.Connector{Connector: e.Value, Status: s.State}
+	if s.State != "SUCCESS" {
+		v.Failure = s.Text
+	}
+	for _, p := range s.Places {
+		v.FailoverURLs = append(v.FailoverURLs, p.String())
+	}
+	at := s.Places[0].Address
+	switch {
+	case s.State == "UNNEEDED":
+		v.Message = "The router does not use this connector: " + s.Doing
+	case s.Text != "":
+		v.Message = fmt.Sprintf("Connection to %s failed: %s", at, s.Text)
+	case s.Doing != "":
+		v.Message = fmt.Sprintf("Connecting to %s: %s", at, s.Doing)
+	}
+	switch s.State {
+	case "":
+		v.Status = "INITIALIZING"
+	case "SUCCESS":
+		v.Message = "Connection Opened: dir=out host=" + at
+	case "FAILED": // and tried again
+		v.Status = "CONNECTING"
+	}
+	return v
+}
+
+// stopConnector ends a connector and its connections.
+func (s *Server) stopConnector(e *store.Entity[config.Connector]) {
+	e.Live.(*connector).End()
+	s.Tasks.cancel(e)
+}
+
+func (s *Server) newConnector(tx *store.Tx, step store.Step[config.Connector]) (any, error) {
+	cfg := &step.New.Value
+	p := profile(tx, cfg.SSLProfile)
+	c := &connector{cfg: cfg, profile: p}
+	c.Name, c.Sockets, c.Network, c.Log = cfg.Name, s.Sockets, cfg.Network(), s.logs.Logger(logging.ConnMgr)
+	c.pool.PerClient, c.pool.Start = cfg.ConnectionPerClient, s.Tasks.Go
+	c.Listeners = func() []net.Addr { return s.Addrs(false) }
+	c.Place = listen.Place{Scheme: "amqp", Host: cfg.Host, Address: cfg.Address()}
+	if c.Name == "" {
+		c.Name = config.Unnamed("connector", cfg.Host, cfg.Port)
+	}
+	if p != nil {
+		c.TLS = func(at listen.Place) *tls.Config { return p.Client(at.Host, cfg.VerifyHostname) }
+	}
+	c.Serve = func(ctx context.Context, at listen.Place, peer listen.Peer) (bool, error) {
+		return s.serveDialled(ctx, c, at, peer)
+	}
+	tx.AfterCommit(func() { s.Tasks.start(step.New, c.Run) })
+	return c, nil
+}

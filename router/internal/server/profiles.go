@@ -1,0 +1,110 @@
+package server
+
+import (
+	"fmt"
+
+	"sluice/amqp"
+	"sluice/router/control/auth"
+	"sluice/router/control/config"
+	"sluice/router/control/logging"
+	"sluice/router/control/measure"
+	"sluice/router/control/tlsprofile"
+	"sluice/router/internal/login"
+	"sluice/router/internal/store"
+)
+
+func (s *Server) newProfile(tx *store.Tx, step store.Step[config.SSLProfile]) (any, error) {
+	p, err := tlsprofile.New(step.New.Value.Spec, s.logs.Logger(logging.Server))
+	if err != nil {
+		return nil, fmt.Errorf("sslProfile %q: %w", step.New.Key, err)
+	}
+	p.Renewed = func() { s.closeOutdated(p) }
+	tx.OnCommit(func() { s.Tasks.start(step.New, p.Watch) })
+	return p, nil
+}
+
+// profile resolves the name of an sslProfile; nil if it is empty.
+func profile(tx *store.Tx, name string) *tlsprofile.Profile {
+	return store.Resolve[*tlsprofile.Profile](tx, "sslProfile", name)
+}
+
+func (s *Server) newAuthService(tx *store.Tx, step store.Step[config.AuthService]) (any, error) {
+	return login.NewService(step.New.Value, profile(tx, step.New.Value.SSLProfile), s.Sockets, s.cfg.ID, s.state.Version), nil
+}
+
+var errOutdated = amqp.Errorf(amqp.CondConnectionForced, "the router has new certificates or revocation lists, so clients must connect again")
+
+// outdated tells whether the files of a profile that wants this have changed since TLS began.
+func (c *connection) outdated() bool {
+	return c.Profile != nil && c.TLS != nil && c.Profile.Outdated(c.Greeted)
+}
+
+// closeOutdated ends the connections that were made before the files of a profile changed. Those that have not opened yet
+// hear it then.
+func (s *Server) closeOutdated(p *tlsprofile.Profile) {
+	for _, c := range s.state.All() {
+		if c.Profile != nil && c.Profile.Name() == p.Name() && c.TLS != nil && p.Outdated(c.Greeted) {
+			s.state.Expel(c, errOutdated)
+		}
+	}
+}
+
+// Certificates returns those of the profiles, for metrics.
+func (s *Server) Certificates() (list []measure.Certificate) {
+	for _, e := range s.Store.SSLProfiles.All() {
+		p := e.Live.(*tlsprofile.Profile)
+		if end, has := p.NotAfter(); has {
+			list = append(list, measure.Certificate{Profile: e.Key, File: e.Value.CertFile, NotAfter: end, Generation: p.Generation()})
+		}
+	}
+	return list
+}
+
+// A usersFile is a users file or sasldb, which listeners share.
+type usersFile struct {
+	*auth.Users
+	checked bool // in the current transaction
+}
+
+// loadUsers makes sure that a file is readable. Listeners that use it already see its new content only after the commit.
+func (s *Server) loadUsers(tx *store.Tx, path string) (*auth.Users, error) {
+	f := s.users[path]
+	if f != nil && f.checked {
+		return f.Users, nil
+	}
+	users, err := auth.LoadUsers(path)
+	if err != nil {
+		return nil, err
+	}
+	if f == nil {
+		f = &usersFile{Users: users}
+	} else {
+		tx.OnCommit(func() { _, _ = f.Reload() })
+	}
+	s.users[path], f.checked = f, true
+	tx.OnCommit(func() { f.checked = false })
+	tx.OnAbort(func() { f.checked = false })
+	return f.Users, nil
+}
+
+// RereadFiles reads the certificates and users files in use again, and reports the results.
+func (s *Server) RereadFiles() (applied, failed []string) {
+	reread := func(reload func() (bool, error), content, success string) {
+		if changed, err := reload(); err != nil {
+			failed = append(failed, fmt.Sprintf("the old %s stay in use, because %v", content, err))
+		} else if changed {
+			applied = append(applied, success)
+		}
+	}
+	for _, e := range s.Store.SSLProfiles.All() {
+		reread(e.Live.(*tlsprofile.Profile).Reload, "certificates", fmt.Sprintf("certificates of sslProfile %q reloaded", e.Key))
+	}
+	seen := map[*auth.Users]bool{nil: true}
+	for _, e := range s.Store.Listeners.All() {
+		if u := e.Live.(*listener).users; !seen[u] {
+			seen[u] = true
+			reread(u.Reload, "users", "users of "+e.Value.UsersFile())
+		}
+	}
+	return applied, failed
+}

@@ -1,0 +1,72 @@
+package server
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/rs/zerolog"
+
+	"sluice/links"
+	"sluice/router/admission"
+	"sluice/router/containers"
+	"sluice/router/control/auth"
+	"sluice/router/control/config"
+	"sluice/router/control/live"
+	"sluice/router/control/logging"
+	"sluice/router/control/policy"
+	"sluice/router/control/web"
+	"sluice/router/internal/store"
+	"sluice/router/listen"
+	"sluice/router/uplink"
+)
+
+// Options are the parts of a router that a Server depends on.
+type Options struct {
+	Store      *store.Store
+	Tasks      *Tasks
+	Sockets    listen.Sockets
+	Policy     *policy.Keeper
+	Containers *containers.Containers
+	Uplinks    *uplink.Shared // nil unless this is an edge router
+	Tracer     *links.Tracer  // nil without a collector
+	Web        web.Options    // what all HTTP listeners have in common
+	Ready      func() bool    // false during start-up and shutdown
+}
+
+// A Server accepts and makes connections.
+type Server struct {
+	Options
+	state  *live.State
+	cfg    *config.Router
+	shared *admission.Router
+	logs   *logging.Logs
+	log    zerolog.Logger
+	logins *auth.Queue  // for passwords
+	tokens *auth.Queue  // for signatures, which take a hundredth of the time
+	late   atomic.Int32 // clients that have connected while there was no memory
+
+	users map[string]*usersFile // by path; used only in the store's transactions
+
+	mu           sync.Mutex // guards clientRoutes
+	clientRoutes map[uint64]clientRoute
+}
+
+// New returns a Server that follows o.Store, which must not be loaded yet.
+func New(state *live.State, o Options) *Server {
+	s := &Server{
+		Options: o, state: state, cfg: &state.Router, shared: state.Shared, logs: state.Logs, log: state.Logs.Logger(logging.Router),
+		logins: auth.NewQueue(), tokens: auth.NewQueue(), users: map[string]*usersFile{}, clientRoutes: map[uint64]clientRoute{},
+	}
+	o.Store.SSLProfiles.Handle(store.Handler[config.SSLProfile]{Prepare: s.newProfile, Stop: stopTask[config.SSLProfile](s)})
+	o.Store.AuthServices.Handle(store.Handler[config.AuthService]{Prepare: s.newAuthService})
+	o.Store.Providers.Handle(store.Handler[config.OAuthProvider]{Prepare: s.newProvider, Stop: s.stopProvider})
+	o.Store.LinkRoutes.Handle(store.Handler[config.LinkRoute]{Batch: s.prepareRoutes, View: s.routeView})
+	o.Store.Listeners.Handle(store.Handler[config.Listener]{Prepare: s.newListener, Batch: s.openPorts, Start: s.startListener, Stop: stopTask[config.Listener](s)})
+	o.Store.Connectors.Handle(store.Handler[config.Connector]{Prepare: s.newConnector, Stop: s.stopConnector, View: connectorView})
+	return s
+}
+
+// stopTask returns a handler's Stop for entities that own a task.
+func stopTask[T any](s *Server) func(*store.Entity[T]) {
+	return func(e *store.Entity[T]) { s.Tasks.cancel(e) }
+}

@@ -1,0 +1,60 @@
+package store
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"reflect"
+	"strconv"
+	"strings"
+
+	"sluice/router/control/auth"
+	"sluice/router/control/config"
+)
+
+// A digest identifies what a section says, wherever it stands. Management may see the hash, so a
+// password is not part of it.
+type digest struct {
+	hash   [16]byte
+	secret string
+}
+
+func (d digest) valid() bool { return d != digest{} }
+
+func digestOf(section any) (d digest) {
+	sum := sha256.Sum256(d.encode(make([]byte, 0, 512), reflect.ValueOf(section)))
+	copy(d.hash[:], sum[:])
+	return d
+}
+
+func (d *digest) encode(b []byte, v reflect.Value) []byte {
+	switch v.Kind() {
+	case reflect.Pointer, reflect.Interface:
+		return d.encode(b, v.Elem())
+	case reflect.String:
+		return strconv.AppendQuote(b, v.String())
+	case reflect.Slice:
+		for i := range v.Len() {
+			b = d.encode(append(b, ','), v.Index(i))
+		}
+	case reflect.Struct:
+		for i := range v.NumField() {
+			f := v.Field(i)
+			if f.IsZero() || f.Kind() == reflect.Slice && f.Len() == 0 || f.Type() == reflect.TypeFor[config.Position]() {
+				continue
+			}
+			switch name := v.Type().Field(i).Name; {
+			case name == "Cyrus": // derived from attributes that need a restart
+			case f.Type() == reflect.TypeFor[auth.Secret](), name == "Password":
+				d.secret, b = d.secret+f.String()+"\x00", append(b, name...)
+				if name == "Password" && (strings.HasPrefix(f.String(), "file:") || strings.HasPrefix(f.String(), "env:")) {
+					b = d.encode(b, f)
+				}
+			default:
+				b = d.encode(append(b, name...), f)
+			}
+		}
+	default:
+		b = fmt.Appendf(b, "=%#v", v) // which sorts maps
+	}
+	return append(b, ';')
+}

@@ -1,0 +1,182 @@
+package store
+
+import (
+	"errors"
+	"slices"
+	"sync"
+
+	"sluice/router/control/config"
+)
+
+// ErrClosed is the result of a load or a creation after Close.
+var ErrClosed = errors.New("the router is shutting down")
+
+// A Store is the running configuration. It is safe for concurrent use.
+type Store struct {
+	Tables
+	all []AnyTable
+
+	changing sync.Mutex // held for a whole transaction
+	closed   bool
+
+	mu   sync.RWMutex   // file and the tables' entities change under both locks, so readers never wait for a prepare
+	file *config.Config // last loaded
+}
+
+// AnyTable is a Table of any type.
+type AnyTable interface {
+	Name() string
+	View(by, value string) (any, bool)
+	Views() []any
+	CreateAny(any) (uint64, error)
+	Delete(id uint64, notFound error) error
+
+	mergeFile(*Tx)
+	validate(*Tx) error
+	prepare(*Tx) error
+	export(*config.Config)
+	live(key string) (any, bool)
+}
+
+// Table returns the table of a section type, which must exist.
+func (s *Store) Table(section string) AnyTable {
+	return s.all[slices.IndexFunc(s.all, func(t AnyTable) bool { return t.Name() == section })]
+}
+
+// Sections returns the names of all types.
+func (s *Store) Sections() (names []string) {
+	for _, t := range s.all {
+		names = append(names, t.Name())
+	}
+	return names
+}
+
+// A Tx is one change to the store.
+type Tx struct {
+	File    *config.Config // nil for a change by management
+	Startup bool
+	Changes []Change // in commit order
+	Notes   []string // what handlers have to add to them
+	// NotUndone is what a failed transaction could not restore.
+	NotUndone []string
+
+	store         *Store
+	plans         map[string]any // *plan[T] by section
+	outcomes      map[Ref]outcome
+	commit, abort []func()
+	finish        []func()
+}
+
+// An outcome is what a transaction does to an entity that others may refer to.
+type outcome struct {
+	live    *any // of the new entity; nil if it is removed
+	restart bool // its dependents must be prepared again
+}
+
+// A Change describes a step.
+type Change struct {
+	Ref
+	Op      Op
+	InPlace bool
+	Cause   Ref // the dependency that forces the step, if any
+}
+
+// Op is what a step does.
+type Op string
+
+const (
+	Added    Op = "added"
+	Replaced Op = "replaced"
+	Removed  Op = "removed"
+)
+
+// OnCommit runs f once everything is prepared.
+func (tx *Tx) OnCommit(f func()) { tx.commit = append(tx.commit, f) }
+
+// AfterCommit runs f once all tables have committed.
+func (tx *Tx) AfterCommit(f func()) { tx.finish = append(tx.finish, f) }
+
+// OnAbort runs f if the transaction fails, in reverse order of registration.
+func (tx *Tx) OnAbort(f func()) { tx.abort = append(tx.abort, f) }
+
+// Lookup returns what will run for r after tx.
+func (tx *Tx) Lookup(r Ref) (live any, ok bool) {
+	o, changed := tx.outcomes[r]
+	if !changed {
+		return tx.store.Table(r.Kind).live(r.Key)
+	}
+	if o.live == nil {
+		return nil, false
+	}
+	return *o.live, true
+}
+
+// Resolve returns what will run for a validated reference, or the zero L if name is empty.
+func Resolve[L any](tx *Tx, section, name string) (live L) {
+	if name == "" {
+		return live
+	}
+	v, _ := tx.Lookup(Ref{section, name})
+	return v.(L)
+}
+
+// change runs a transaction, whose first phase is merge.
+func (s *Store) change(file *config.Config, merge func(*Tx) error) (*Tx, error) {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	tx := &Tx{File: file, Startup: file != nil && s.file == nil, store: s, plans: map[string]any{}, outcomes: map[Ref]outcome{}}
+	err := merge(tx)
+	for _, phase := range []func(AnyTable, *Tx) error{AnyTable.validate, AnyTable.prepare} {
+		for i := 0; i < len(s.all) && err == nil; i++ {
+			err = phase(s.all[i], tx)
+		}
+	}
+	end := append(tx.commit, tx.finish...)
+	if err != nil {
+		end = tx.abort
+		slices.Reverse(end)
+	}
+	for _, f := range end {
+		f()
+	}
+	return tx, err
+}
+
+// Load applies the configuration files to the given tables, or to all if none is given.
+func (s *Store) Load(c *config.Config, tables ...AnyTable) (*Tx, error) {
+	return s.change(c, func(tx *Tx) error {
+		if s.closed {
+			return ErrClosed
+		}
+		if tables == nil {
+			tables = s.all
+			tx.AfterCommit(func() {
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				s.file = c
+			})
+		}
+		for _, t := range tables {
+			t.mergeFile(tx)
+		}
+		return nil
+	})
+}
+
+// Configs returns the configuration that was last loaded, and the one that runs.
+func (s *Store) Configs() (file, running *config.Config) {
+	s.mu.RLock()
+	file, now := s.file, *s.file
+	s.mu.RUnlock()
+	for _, t := range s.all {
+		t.export(&now)
+	}
+	return file, &now
+}
+
+// Close waits for the current transaction and then permits only deletions.
+func (s *Store) Close() {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	s.closed = true
+}

@@ -81,7 +81,8 @@ func dispatch() *agenttest.Agent {
 func sluice() *agenttest.Agent {
 	a := dispatch()
 	a.NamesUnknown = false
-	a.Tables["connection"] = rows(own(client12, 2, 5<<20), own(client7, 1, 700), own(edge3, 20, 1<<30))
+	a.Tables["connection"] = rows(own(client12, 2, 5<<20), own(client7, 1, 700), like(own(edge3, 20, 1<<30),
+		"rttMicroseconds", int64(84_300), "bytesInPerSecond", int64(2048), "bytesOutPerSecond", int64(11<<20), "receiveWindowBytes", int64(4<<20), "bottleneck", "network"))
 	a.Tables["router.link"] = rows(
 		stages(link21, 61, 4<<20, 1<<20, 0, "receiver", "orders-consumer", uint32(95)),
 		stages(link9, 2048, 0, 2<<20, 600<<10, "socket", "orders-consumer", uint32(130)),

@@ -38,6 +38,7 @@ var meanings = map[string]string{
 	"rebal-out":      "Batches that threads have given back to the pool.",
 	"receives-from":  "Addresses that the group may receive from.",
 	"router":         "Router that the row comes from.",
+	"rtt-ms":         "Round-trip time in milliseconds, without queueing.",
 	"security":       "Version and cipher suite of TLS.",
 	"sends-to":       "Addresses that the group may send to.",
 	"source":         "File and line in the source code.",

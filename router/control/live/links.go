@@ -71,6 +71,7 @@ func newSeen() seen {
 // Watch looks at the links every few seconds, so that management can say for how
 // long they have been as they are. It is called about once a second.
 func (st *State) Watch(now time.Time) {
+	st.sampleThroughput(now)
 	if st.watch(now) {
 		st.problems(2 * watchInterval) // which notes when each has begun, whether somebody asks or not
 	}

@@ -25,6 +25,8 @@ func (st *State) Snapshot() measure.Snapshot {
 		s.ByPeer = append(s.ByPeer, *p)
 	}
 	s.PeersAll = m.all
+	s.Flows = st.neighborFlows()
+	s.WindowPoolUsed, s.WindowPoolSize = buffers.WindowPool(clock.Now())
 	s.Stuck, s.LinksStuck = int(st.stuck.deliveries.Load()), int(st.stuck.links.Load())
 	st.looking.Lock()
 	defer st.looking.Unlock()

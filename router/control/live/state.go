@@ -140,12 +140,13 @@ type Options struct {
 type State struct {
 	Options
 
-	mu      sync.Mutex // guards the fields below
-	conns   map[uint64]*Connection
-	past    past
-	lastID  uint64      // the number of connections that there have ever been
-	edges   []mesh.Lost // edge routers that have vanished, as far as is known
-	refused []refusal   // logins, the latest last
+	mu         sync.Mutex // guards the fields below
+	conns      map[uint64]*Connection
+	throughput map[*Connection]*byteHistory
+	past       past
+	lastID     uint64      // the number of connections that there have ever been
+	edges      []mesh.Lost // edge routers that have vanished, as far as is known
+	refused    []refusal   // logins, the latest last
 
 	shortage atomic.Pointer[string] // see Shortage
 
@@ -157,7 +158,7 @@ type State struct {
 
 // New returns the state of a router without connections.
 func New(o Options) *State {
-	return &State{Options: o, conns: make(map[uint64]*Connection), seen: newSeen(), begun: make(map[problemID]beginning)}
+	return &State{Options: o, conns: make(map[uint64]*Connection), throughput: make(map[*Connection]*byteHistory), seen: newSeen(), begun: make(map[problemID]beginning)}
 }
 
 // NextID returns the number of another connection.
@@ -173,6 +174,9 @@ func (st *State) Begin(c *Connection) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.conns[c.ID] = c
+	if c.toNeighbor() {
+		st.throughput[c] = newByteHistory(time.Now())
+	}
 }
 
 // End takes a connection out that has ended, and keeps what it has carried.
@@ -180,6 +184,7 @@ func (st *State) End(c *Connection) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	delete(st.conns, c.ID)
+	delete(st.throughput, c)
 	st.past.end(c, time.Now())
 }
 

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"sluice/amqp/encoding"
+	"sluice/router/control/config"
 	"sluice/router/control/schema"
 )
 
@@ -43,6 +44,13 @@ func connectionValues(c *Connection) map[string]any {
 		"linkCount":     uint32(c.Links), "framesIn": c.FramesIn, "framesOut": c.FramesOut, "bytesIn": c.BytesIn, "bytesOut": c.BytesOut, "blocked": c.Blocked,
 	}
 	v["properties"] = shown(c.Properties)
+	v["receiveWindowBytes"], v["bottleneck"] = c.Flow.ReceiveWindow, c.Flow.Bottleneck
+	if c.Flow.RTT > 0 {
+		v["rttMicroseconds"] = c.Flow.RTT.Microseconds()
+	}
+	if c.Role != config.RoleNormal {
+		v["bytesInPerSecond"], v["bytesOutPerSecond"] = int64(c.Flow.RateIn), int64(c.Flow.RateOut)
+	}
 	if c.Closing {
 		v["adminStatus"], v["operStatus"] = "deleted", "closing"
 	}

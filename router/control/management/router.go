@@ -178,6 +178,7 @@ type Connection struct {
 	FramesIn, FramesOut uint64
 	BytesIn, BytesOut   uint64
 	Blocked             bool // the socket does not take what is to be written
+	Flow                measure.Flow
 }
 
 // A Link is one with a peer.

@@ -58,6 +58,10 @@ type Snapshot struct {
 	ByPeer      []Peer
 	PeersAll    Peer // of all peers that there have ever been
 
+	Flows []Flow // of connections to routers and brokers, oldest first
+
+	WindowPoolUsed, WindowPoolSize int64
+
 	Totals *Totals // nil if they are not known
 
 	Mesh *Mesh // nil for a router that is alone

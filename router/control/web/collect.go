@@ -178,6 +178,7 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 	if s.Totals != nil {
 		c.totals(s.Totals)
 	}
+	c.flows(&s)
 	if s.Mesh != nil {
 		c.mesh(s.Mesh)
 	}

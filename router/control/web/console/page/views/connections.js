@@ -3,7 +3,7 @@ import { Table } from "../table.js";
 import { Rates, bytes, duration } from "../words.js";
 
 const ROLES = { normal: "client", "inter-router": "router", edge: "edge router", "route-container": "broker" };
-const NAMES = ["identity", "container", "host", "user", "role", "dir", "isEncrypted", "uptimeSeconds", "linkCount", "bytesIn", "bytesOut", "blocked"];
+const NAMES = []; // all attributes: an older router would refuse the names that it does not know
 
 const rates = new Rates();
 const speed = (n) => (n == null ? "–" : `${bytes(n)}/s`);
@@ -15,7 +15,9 @@ const table = new Table([
   { title: "TLS", value: (c) => (c.isEncrypted ? "yes" : "no") },
   { title: "Links", value: (c) => c.linkCount, numeric: true },
   { title: "From client", value: (c) => c.in, show: (c) => speed(c.in), numeric: true },
-  { title: "To client", value: (c) => c.out, show: (c) => [speed(c.out), c.blocked && " (reads too slowly)"], numeric: true },
+  { title: "To client", value: (c) => c.out, show: (c) => [speed(c.out), c.blocked && c.role === "normal" && " (reads too slowly)"], numeric: true },
+  { title: "RTT", value: (c) => c.rttMicroseconds, show: (c) => (c.rttMicroseconds == null ? "–" : `${(c.rttMicroseconds / 1000).toFixed(1)} ms`), numeric: true },
+  { title: "Bottleneck", value: (c) => c.bottleneck },
   { title: "Connected for", value: (c) => c.uptimeSeconds, show: (c) => duration(c.uptimeSeconds), numeric: true },
   { title: "Router", value: (c) => c.router.id },
   { title: "", value: () => null, show: (c) => c.role === "normal" && h("button", { class: "small", onclick: c.close }, "Close") },

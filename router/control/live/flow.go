@@ -1,0 +1,76 @@
+package live
+
+import (
+	"time"
+
+	"sluice/amqp/clock"
+	"sluice/amqp/transport"
+	"sluice/router/control/config"
+	"sluice/router/control/measure"
+)
+
+// throughputSamples is the number of calls of Watch that a throughput covers.
+const throughputSamples = 4
+
+type byteCount struct {
+	at      time.Time
+	in, out uint64
+}
+
+// A byteHistory holds a connection's latest byte counts, oldest first.
+type byteHistory [throughputSamples]byteCount
+
+func (c *Connection) byteCount(now time.Time) byteCount {
+	return byteCount{now, c.Driver.BytesIn.Load(), c.Driver.BytesOut.Load()}
+}
+
+// toNeighbor tells whether the peer is a router or a broker. Clients are too many to sample.
+func (c *Connection) toNeighbor() bool { return c.Role != config.RoleNormal }
+
+func newByteHistory(start time.Time) *byteHistory {
+	var h byteHistory
+	for i := range h {
+		h[i].at = start
+	}
+	return &h
+}
+
+func (st *State) sampleThroughput(now time.Time) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	for c, h := range st.throughput {
+		copy(h[:], h[1:])
+		h[len(h)-1] = c.byteCount(now)
+	}
+}
+
+// flow measures the flow control of a connection.
+func (st *State) flow(c *Connection) (f measure.Flow) {
+	f.ID, f.Role = c.ID, string(c.Role)
+	c.Driver.Do(func(tc *transport.Conn) {
+		status := tc.FlowStatus(clock.Now())
+		f.Peer, f.RTT = tc.Remote().ContainerID, status.RTT
+		f.ReceiveWindow, f.Bottleneck = status.ReceiveWindow, status.Bottleneck.String()
+	})
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	if h := st.throughput[c]; h != nil {
+		first, last := h[0], c.byteCount(time.Now())
+		seconds := max(last.at.Sub(first.at), time.Second).Seconds()
+		f.RateIn, f.RateOut = float64(last.in-first.in)/seconds, float64(last.out-first.out)/seconds
+	}
+	return f
+}
+
+// neighborFlows measures the open connections to routers and brokers.
+func (st *State) neighborFlows() (flows []measure.Flow) {
+	for _, c := range st.All() {
+		if !c.toNeighbor() {
+			continue
+		}
+		if f := st.flow(c); f.Peer != "" {
+			flows = append(flows, f)
+		}
+	}
+	return flows
+}

@@ -36,7 +36,7 @@ func checkCommand() *cli.Command {
 			outputFlag("text", "json", "yaml"),
 			&cli.BoolFlag{Name: "json", Usage: "the same as -o json"},
 			&cli.BoolFlag{Name: "strict", Usage: "treat warnings as errors"},
-			&cli.StringFlag{Name: "diff", Usage: "preview a reload of the router at `URL`: + added, - removed, ~ changed, x unreadable file, ! needs a restart, = kept as management changed it"},
+			&cli.StringFlag{Name: "diff", Usage: "preview a reload of the router at `URL`: + added, - removed, ~ changed, x unreadable file, ! needs a restart, = kept as management changed it, ? cannot be compared"},
 		}, append(accessFlags(), diffFlags()...)...),
 		Action: check,
 	}

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -14,18 +12,8 @@ import (
 	"sluice/cmd/internal/render"
 	"sluice/router/control/auth"
 	"sluice/router/control/config"
-	"sluice/router/control/schema"
 	"sluice/router/control/tlsprofile"
 )
-
-// diffSections are what a running router tells of its configuration, by the
-// names in files.
-var diffSections = []string{"router", "sslProfile", "authServicePlugin", "oauthProvider", "listener", "connector", "address",
-	"linkRoute", "autoLink", "exchange", "binding", "policy", "vhost", "log"}
-
-// undiffed are attributes that a router does not tell, or tells only in other words
-// than a file: a difference in them says nothing.
-var undiffed = []string{"saslPassword", "password", "passwordFile", "ingressPhase", "egressPhase", "workerThreads", "openProperties"}
 
 // checkDiff prints what a reload of the files would do to the router at url.
 func checkDiff(c *cli.Context, cfg *config.Config) error {
@@ -36,15 +24,12 @@ func checkDiff(c *cli.Context, cfg *config.Config) error {
 	options.URL = c.String("diff")
 	a := &agents{options: options, timeout: management.DefaultTimeout}
 	defer a.close()
-	text, managed, err := runningConfig(c.Context, a)
+	running, managed, err := runningConfig(c.Context, a, cfg)
 	if err != nil {
-		return notAnswered(c.Context, err)
+		return err
 	}
-	running, problems := config.LoadText("running.json", text, config.Options{ID: cfg.Router.ID, Elsewhere: true})
-	if running == nil {
-		return fmt.Errorf("the running router has a configuration that this version of sluice cannot read: %v", problems)
-	}
-	lines := append(planned(running, cfg, managed), unreadable(running, managed)...)
+	unknown := uncompared(running, cfg, c.App.ErrWriter)
+	lines := slices.Concat(planned(running, cfg, managed), unreadable(running, managed), unknown)
 	if lines == nil {
 		lines = []planLine{}
 	}
@@ -61,68 +46,9 @@ type diffReport struct {
 	Changes  []planLine      `json:"changes"`
 }
 
-// runningConfig writes the configuration of the router down as a file in JSON, and
-// returns what management has made (+), changed (~) and removed (-) of it.
-func runningConfig(ctx context.Context, a *agents) (text string, managed []string, err error) {
-	client, err := a.connect(ctx)
-	if err != nil {
-		return "", nil, err
-	}
-	var doc []any
-	for _, section := range diffSections {
-		entity := schema.ByFileName(section)
-		q := management.Query{Type: entity.FullName()}
-		for page, err := range q.Run(ctx, a.here(client)) {
-			if err != nil && entity.Support == schema.Own && ctx.Err() == nil {
-				break // an older router does not know the type
-			}
-			if err != nil {
-				return "", nil, err
-			}
-			for _, row := range page.Rows {
-				if at := page.Column("managed"); section == "router" && at >= 0 {
-					list, _ := row[at].([]any)
-					for _, e := range list {
-						managed = append(managed, fmt.Sprint(e))
-					}
-				}
-				if given := settings(entity, page.Attributes, row); given != nil {
-					doc = append(doc, []any{section, given})
-				}
-			}
-		}
-	}
-	b, err := json.Marshal(doc)
-	return string(b), managed, err
-}
-
-// settings are the attributes of an entity that a file would give; nil if it says
-// nothing.
-func settings(e *schema.Entity, names []string, row []any) map[string]any {
-	given := map[string]any{}
-	for i, name := range names {
-		at := e.Attribute(name)
-		if at == nil || at.Name != name || !at.Settable() || at.Hidden || at.Deprecated || i >= len(row) || row[i] == nil || slices.Contains(undiffed, name) {
-			continue
-		}
-		v := management.Plain(row[i])
-		text := fmt.Sprint(v)
-		generated := name == "name" && strings.HasPrefix(text, strings.TrimPrefix(e.FileName(), "router.config.")+"/")
-		empty := text == "" || !at.HasDefault && (text == "0" && name != "phase" || text == "-1" || text == "false")
-		if generated || empty || at.HasDefault && text == at.Default {
-			continue
-		}
-		given[name] = v
-	}
-	if e.Name == "log" && len(given) <= 1 {
-		return nil // a module about which nothing was said
-	}
-	return given
-}
-
 // A planLine is one thing that a reload would do.
 type planLine struct {
-	Sign string `json:"sign"` // + comes, - goes, ~ changes, x fails, ! needs a restart, = stays as management has it
+	Sign string `json:"sign"` // + comes, - goes, ~ changes, x fails, ! needs a restart, = stays as management has it, ? not compared
 	What string `json:"what"` // such as listener extra
 	Text string `json:"text,omitempty"`
 }
@@ -132,7 +58,6 @@ type planLine struct {
 func planned(running, cfg *config.Config, managed []string) (lines []planLine) {
 	add := func(sign, what, text string) { lines = append(lines, planLine{sign, what, text}) }
 	for _, change := range config.Changes(running, cfg) {
-		change.Attributes = slices.DeleteFunc(change.Attributes, func(name string) bool { return slices.Contains(undiffed, name) })
 		what := strings.TrimSpace(change.Section + " " + change.Name)
 		switch rest, needsRestart := change.Restart(); {
 		case change.Added && slices.Contains(managed, "- "+what):
@@ -145,7 +70,6 @@ func planned(running, cfg *config.Config, managed []string) (lines []planLine) {
 			add("=", what, "replaced by a management command; a reload keeps the replacement, a restart goes back to the file")
 		case change.Attributes == nil:
 			add("-", what, "")
-		case len(change.Attributes) == 0:
 		case within(change.Attributes, drift(managed, what)):
 			add("=", what, "a management command has changed "+strings.Join(change.Attributes, ", ")+"; a reload changes this back only if the section in the file has changed since the last reload")
 		case change.Section == "router":

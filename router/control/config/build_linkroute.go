@@ -11,7 +11,7 @@ import (
 type LinkRoute struct {
 	Pos               Position
 	Name              string          // as given; empty if not
-	Prefix, Pattern   string          // one of them is empty
+	Prefix, Pattern   string          `attr:",address"` // one of them is empty
 	Match             address.Pattern `attr:"-"`
 	Direction         string          // in or out
 	ContainerID       string          // of the containers that it leads to; may be empty

@@ -117,8 +117,10 @@ func (b *builder) readPolicyDir() {
 
 func (b *builder) addVhost(e *entity) {
 	v := decode(e, Vhost{Pos: e.pos})
-	if g := e.get("groups"); g != nil {
+	if g := e.get("groups"); len(v.Written) > 0 {
 		v.Groups = b.groups(g)
+	} else {
+		v.Written = nil // no groups, however that is written
 	}
 	for _, name := range v.names() {
 		if i, taken := b.vhostAt[name]; taken {

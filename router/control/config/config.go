@@ -280,8 +280,8 @@ func (s *AuthService) Address() string { return net.JoinHostPort(s.Host, dialPor
 type Address struct {
 	Pos          Position
 	Name         string
-	Prefix       string          // as given; one of Prefix and Pattern is set
-	Pattern      string          // as given
+	Prefix       string          `attr:",address"` // as given; one of Prefix and Pattern is set
+	Pattern      string          `attr:",address"` // as given
 	Match        address.Pattern `attr:"-"`
 	Distribution Distribution
 	Waypoint     bool

@@ -16,7 +16,8 @@ import (
 //
 // A field holds the attribute of the same name, ignoring case and the suffixes Seconds and Bytes.
 // The tag `attr:"NAME"` names another attribute, and `attr:"-"` marks a derived field. An option
-// may follow a comma: "words" for a list separated by spaces, "omitzero" if 0 means not set.
+// may follow a comma: "words" for a list separated by spaces, "omitzero" if 0 means not set,
+// "address" if separators at the ends mean nothing.
 type field struct {
 	attr   *schema.Attribute
 	index  []int
@@ -117,6 +118,9 @@ func differences[T any](e *schema.Entity, old, now *T) (names []string) {
 	a, b := reflect.ValueOf(old).Elem(), reflect.ValueOf(now).Elem()
 	for _, f := range fieldsOf(e, a.Type()) {
 		x, y := a.FieldByIndex(f.index), b.FieldByIndex(f.index)
+		if f.option == "address" && strings.Trim(x.String(), "./") == strings.Trim(y.String(), "./") {
+			continue
+		}
 		if equal := x.Type().Comparable() && x.Equal(y) || reflect.DeepEqual(x.Interface(), y.Interface()); !equal ||
 			isFixed(old, f.attr.Name) != isFixed(now, f.attr.Name) {
 			names = append(names, f.attr.Name)

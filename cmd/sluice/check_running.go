@@ -1,0 +1,90 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"sluice/cmd/internal/management"
+	"sluice/router/control/config"
+	"sluice/router/control/schema"
+)
+
+// runningConfig returns the configuration of the router, to compare with cfg, and
+// what management has made (+), changed (~) and removed (-) of it.
+func runningConfig(ctx context.Context, a *agents, cfg *config.Config) (running *config.Config, managed []string, err error) {
+	client, err := a.connect(ctx)
+	if err != nil {
+		return nil, nil, notAnswered(ctx, err)
+	}
+	var sections []config.Section
+	for _, section := range schema.FileNames() {
+		entity := schema.ByFileName(section)
+		q := management.Query{Type: entity.FullName()}
+		for page, err := range q.Run(ctx, a.here(client)) {
+			if err != nil && entity.Support == schema.Own && ctx.Err() == nil {
+				break // an older router does not know the type
+			}
+			if err != nil {
+				return nil, nil, notAnswered(ctx, err)
+			}
+			for _, row := range page.Rows {
+				if at := page.Column("managed"); section == "router" && at >= 0 {
+					list, _ := row[at].([]any)
+					for _, e := range list {
+						managed = append(managed, fmt.Sprint(e))
+					}
+				}
+				sections = append(sections, config.Section{Name: section, Values: settings(entity, page.Attributes, row)})
+			}
+		}
+	}
+	running, problems := config.LoadValues(sections, config.Options{ID: cfg.Router.ID, Elsewhere: true})
+	if running == nil {
+		return nil, nil, fmt.Errorf("the running router has a configuration that this version of sluice cannot read: %w", problems)
+	}
+	return running, managed, nil
+}
+
+// settings returns the attributes in a row that a file would give.
+func settings(e *schema.Entity, names []string, row []any) map[string]any {
+	given := map[string]any{}
+	for i, name := range names[:min(len(names), len(row))] {
+		v := management.Plain(row[i])
+		generated := name == "name" && strings.HasPrefix(fmt.Sprint(v), e.FileName()+"/") || name == "priority" && v == int32(-1)
+		if a := e.Attribute(name); a != nil && a.Name == name && a.Settable() && !generated {
+			given[name] = v
+		}
+	}
+	return given
+}
+
+// uncompared names the passwords, which a router does not disclose, and copies them from cfg to running
+// so that they do not count as changes. That of a key gets only a note, since it is known to decrypt the key.
+func uncompared(running, cfg *config.Config, notes io.Writer) (lines []planLine) {
+	inCommon(running.Connectors, cfg.Connectors, (*config.Connector).Key, func(old, now *config.Connector) {
+		if old.SASLPassword = now.SASLPassword; now.SASLPassword != "" || old.SASLUsername != "" {
+			lines = append(lines, planLine{"?", "connector " + now.Key(), "saslPassword cannot be compared; if it has changed, the router reconnects"})
+		}
+	})
+	inCommon(running.SSLProfiles, cfg.SSLProfiles, func(p *config.SSLProfile) string { return p.Name }, func(old, now *config.SSLProfile) {
+		if old.Password = now.Password; now.Password != "" {
+			_, _ = fmt.Fprintf(notes, "note: the password of sslProfile %q cannot be compared; if it has changed, the router replaces the profile\n", now.Name)
+		}
+	})
+	return lines
+}
+
+// inCommon calls f for each entity that is in both lists.
+func inCommon[T any](old, now []T, key func(*T) string, f func(old, now *T)) {
+	byKey := make(map[string]*T, len(old))
+	for i := range old {
+		byKey[key(&old[i])] = &old[i]
+	}
+	for i := range now {
+		if o := byKey[key(&now[i])]; o != nil {
+			f(o, &now[i])
+		}
+	}
+}

@@ -170,3 +170,21 @@ func TestDiff_EverySection(t *testing.T) {
 		t.Errorf("diff says\n%s", got)
 	}
 }
+
+// Zeros, explicit defaults and maps are compared like other values; a password is named as not compared.
+func TestDiff_SeesEveryChange(t *testing.T) {
+	rig.Parallel(t)
+	text := harness.Listeners("name: l\nopenProperties: {\"k\": 1}\nlinkCapacity: 250",
+		"address {\nprefix: a/\nwaypoint: yes\negressPhase: 0\npriority: 0\n}\nvhost {\nhostname: v\n}\npolicy {\ndefaultVhost: \"\"\n}",
+		fmt.Sprintf("connector {\nname: c\nport: %d\npolicyVhost: v\nsaslUsername: u\nsaslPassword: pass:hunter2\n}\n", harness.FreePort(t)))
+	b := harness.Start(t, text)
+	if got := diff(t, b, text); got != "? connector c: saslPassword cannot be compared; if it has changed, the router reconnects" {
+		t.Errorf("the same file: %s", got)
+	}
+	got := diff(t, b, strings.NewReplacer(`"k": 1`, `"k": 2`, "egressPhase: 0\npriority: 0", "", "policyVhost: v", "", `defaultVhost: ""`, "").Replace(text))
+	for _, want := range []string{"openProperties", "egressPhase, priority", "policyVhost", "defaultVhost"} {
+		if !strings.Contains(got, "changes "+want) || strings.Contains(got, "hunter2") {
+			t.Errorf("want a change of %s and no password, got\n%s", want, got)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"sluice/cmd/internal/management"
@@ -47,13 +48,20 @@ func runningConfig(ctx context.Context, a *agents, cfg *config.Config) (running 
 	return running, managed, nil
 }
 
+// implicit are the values that management shows for unset attributes, where setting them would mean something else.
+var implicit = map[string]any{"priority": int32(-1), "linkCapacity": int32(config.DefaultLinkCapacity), "sessionBytes": int32(4 << 20), "linkBytes": int32(1 << 20)}
+
 // settings returns the attributes in a row that a file would give.
 func settings(e *schema.Entity, names []string, row []any) map[string]any {
-	given := map[string]any{}
+	given, fixed := map[string]any{}, ""
+	if i := slices.Index(names, "fixedLimits"); i >= 0 && i < len(row) {
+		fixed, _ = row[i].(string)
+	}
 	for i, name := range names[:min(len(names), len(row))] {
 		v := management.Plain(row[i])
-		generated := name == "name" && strings.HasPrefix(fmt.Sprint(v), e.FileName()+"/") || name == "priority" && v == int32(-1)
-		if a := e.Attribute(name); a != nil && a.Name == name && a.Settable() && !generated {
+		generated := name == "name" && strings.HasPrefix(fmt.Sprint(v), e.FileName()+"/")
+		unset := implicit[name] != nil && v == implicit[name] && !strings.Contains(fixed, name)
+		if a := e.Attribute(name); a != nil && a.Name == name && a.Settable() && !generated && !unset {
 			given[name] = v
 		}
 	}

@@ -181,8 +181,8 @@ func TestDiff_SeesEveryChange(t *testing.T) {
 	if got := diff(t, b, text); got != "? connector c: saslPassword cannot be compared; if it has changed, the router reconnects" {
 		t.Errorf("the same file: %s", got)
 	}
-	got := diff(t, b, strings.NewReplacer(`"k": 1`, `"k": 2`, "egressPhase: 0\npriority: 0", "", "policyVhost: v", "", `defaultVhost: ""`, "").Replace(text))
-	for _, want := range []string{"openProperties", "egressPhase, priority", "policyVhost", "defaultVhost"} {
+	got := diff(t, b, strings.NewReplacer(`"k": 1`, `"k": 2`, "linkCapacity: 250", "", "egressPhase: 0\npriority: 0", "", "policyVhost: v", "", `defaultVhost: ""`, "").Replace(text))
+	for _, want := range []string{"linkCapacity, openProperties", "egressPhase, priority", "policyVhost", "defaultVhost"} {
 		if !strings.Contains(got, "changes "+want) || strings.Contains(got, "hunter2") {
 			t.Errorf("want a change of %s and no password, got\n%s", want, got)
 		}

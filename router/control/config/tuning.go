@@ -1,5 +1,10 @@
 package config
 
+import (
+	"slices"
+	"strings"
+)
+
 // The defaults of the byte limits that grow with the bandwidth-delay product.
 const (
 	defaultSessionBytes = 4 << 20
@@ -8,6 +13,11 @@ const (
 
 // FixedLimits says which of the self-tuning limits keep their value.
 type FixedLimits struct{ SessionBytes, LinkBytes, LinkCapacity bool }
+
+// String returns the names of their attributes, separated by spaces.
+func (f FixedLimits) String() string {
+	return strings.Join(slices.DeleteFunc([]string{"sessionBytes", "linkBytes", "linkCapacity"}, func(name string) bool { return !f.has(name) }), " ")
+}
 
 // FixedWindows returns the limits that must not grow: those that were set, or differ from their defaults.
 func (l *Limits) FixedWindows() FixedLimits {
@@ -21,9 +31,9 @@ func (l *Limits) FixedWindows() FixedLimits {
 // isFixed tells whether an entity has a self-tuning limit of this name that must not grow.
 func isFixed(entity any, attribute string) bool {
 	l, ok := entity.(interface{ FixedWindows() FixedLimits })
-	if !ok {
-		return false
-	}
-	f := l.FixedWindows()
+	return ok && l.FixedWindows().has(attribute)
+}
+
+func (f FixedLimits) has(attribute string) bool {
 	return attribute == "sessionBytes" && f.SessionBytes || attribute == "linkBytes" && f.LinkBytes || attribute == "linkCapacity" && f.LinkCapacity
 }

@@ -14,7 +14,7 @@ func (d *Desk) listenerKind() *kind {
 		loaded: func(c *config.Config) config.Listener { return c.Listeners[0] },
 		key:    func(l *config.Listener) (host, port, name string) { return l.Host, l.Port, l.Name },
 		config: func(l *config.Listener) *config.Listener { return l },
-		status: func(*config.Listener) map[string]any { return nil },
+		status: func(l *config.Listener) map[string]any { return map[string]any{"fixedLimits": orNil(l.Fixed.String())} },
 	}.kind(d)
 }
 
@@ -25,7 +25,10 @@ func (d *Desk) connectorKind() *kind {
 		key:    func(c *config.Connector) (host, port, name string) { return c.Host, c.Port, c.Name },
 		config: func(c *Connector) *config.Connector { return &c.Connector },
 		status: func(c *Connector) map[string]any {
-			return map[string]any{"failoverUrls": orNil(strings.Join(c.FailoverURLs, ", ")), "connectionStatus": orNil(c.Status), "connectionMsg": orNil(c.Message)}
+			return map[string]any{
+				"fixedLimits": orNil(c.Fixed.String()), "failoverUrls": orNil(strings.Join(c.FailoverURLs, ", ")),
+				"connectionStatus": orNil(c.Status), "connectionMsg": orNil(c.Message),
+			}
 		},
 	}.kind(d)
 }

@@ -52,6 +52,12 @@ func Attribute(typ, argument string) (name string, value any, err error) {
 			return "", nil, fmt.Errorf("%s must be an integer, but is %q", name, s)
 		}
 		return name, number(n), nil
+	case schema.Bytes: // as a number, since Qpid Dispatch knows no suffixes
+		n, err := schema.ParseBytes(s)
+		if err != nil {
+			return "", nil, fmt.Errorf("%s must be an integer or a size such as 64Ki, but is %q", name, s)
+		}
+		return name, number(n), nil
 	case schema.Map, schema.Properties, schema.List:
 		v, err := JSON(strings.NewReader(s))
 		if err != nil {

@@ -228,7 +228,7 @@ func typeWords(a *schema.Attribute) string {
 	case schema.Integer:
 		return "an integer" + rangeWords(a, func(n int64) string { return fmt.Sprint(n) })
 	case schema.Bytes:
-		if a.Min == 0 {
+		if a.Min == 0 && a.Max >= 1<<40 {
 			return "a size such as 65536, 64Ki or 1Gi"
 		}
 		return "a size" + rangeWords(a, schema.FormatBytes)

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -67,6 +68,8 @@ func (f field) set(v reflect.Value, e *entity) {
 		*to = e.yes(name)
 	case **bool:
 		*to = new(e.yes(name))
+	case *uint32:
+		*to = uint32(min(e.num(name), math.MaxUint32))
 	case *time.Duration:
 		*to = time.Duration(e.num(name)) * time.Second
 	case *map[string]any:

@@ -95,7 +95,12 @@ func coerce(a *schema.Attribute, v any) (any, error) {
 		case isNumber:
 			return n, nil
 		case isText && a.Type == schema.Bytes:
-			return s, nil // config knows suffixes
+			if n, err := schema.ParseBytes(s); err == nil {
+				return n, nil
+			}
+			if a.Own() {
+				return s, nil // config explains the suffixes
+			}
 		case isText:
 			if n, err := strconv.ParseInt(strings.TrimSpace(s), 10, 64); err == nil {
 				return n, nil

@@ -126,8 +126,7 @@ func (a *Attribute) Settable() bool {
 	}
 	// log.module may be neither created nor updated, but must be given;
 	// nested and deprecated types have only such attributes.
-	return a.Create || a.Update || a.Required || a.Entity == "console" || a.Entity == "vhostUserGroupSettings" ||
-		a.Entity == "vhost" && a.Name == "maxMessageSize"
+	return a.Create || a.Update || a.Required || a.Entity == "console" || a.Entity == "vhostUserGroupSettings"
 }
 
 // fileNames are the names of entity types in files that differ from their own.

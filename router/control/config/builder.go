@@ -65,7 +65,7 @@ func (b *builder) add(e *entity) {
 		b.mistake(e.pos, "%s needs the attribute name", section)
 	}
 	for attribute := range references {
-		if g := e.given[attribute]; g != nil && !g.bad && (g.text != "" || attribute == "sslProfile") {
+		if g := e.given[attribute]; g != nil && !g.bad {
 			b.referrers = append(b.referrers, g)
 		}
 	}

@@ -44,6 +44,8 @@ type value struct {
 	text  string  // of text, numbers and booleans
 	items []value // of lists
 	attrs []attr  // of maps, in order
+
+	unresolved bool // it names an unset environment variable, which has been reported
 }
 
 // plain returns v as Go values without positions.

@@ -91,10 +91,6 @@ func checkAttributes(ent *entity, e *schema.Entity, attrs []attr, r *reporter) {
 				Text: fmt.Sprintf("attribute %s of %s is deprecated; use %s instead", a.name, e.FileName(), sa.Name)})
 		}
 		g := &given{attr: sa, pos: a.pos, value: a.value}
-		if a.value.kind == nullValue { // the same as not given
-			delete(ent.given, sa.Name)
-			continue
-		}
 		g.bad = !g.parse(r)
 		ent.given[sa.Name] = g
 		if !g.bad {
@@ -120,10 +116,27 @@ func isOldName(a *schema.Attribute, name string) bool {
 	return false
 }
 
+// needsText are the attributes where "", as an unset template variable leaves it, would lift a
+// restriction or name nothing. Other text attributes take it to mean none.
+var needsText = map[string]bool{
+	"sslProfile": true, "saslPlugin": true, "oauthProvider": true, "exchangeName": true, "policyVhost": true, "saslUsersFile": true,
+	"saslMechanisms": true, "algorithms": true, "caCertFile": true, "crlFile": true, "ciphers": true, "protocols": true,
+}
+
 // parse turns the value into what the attribute's type demands. It reports a
 // mistake and false if that cannot be done.
 func (g *given) parse(r *reporter) bool {
 	a, v := g.attr, g.value
+	switch {
+	case v.unresolved:
+		return false
+	case v.kind == nullValue:
+		r.mistake(g.pos, "%s has no value; give it one, or remove it to use the default", a.Name)
+		return false
+	case v.kind == textValue && needsText[a.Name] && strings.Trim(v.text, " \t,") == "":
+		r.mistake(v.pos, "%s must not be empty; give it a value, or remove it", a.Name)
+		return false
+	}
 	if a.Type == schema.Map || a.Type == schema.Properties {
 		if v.kind != mapValue {
 			return g.wrong("", r)

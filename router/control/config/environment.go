@@ -33,7 +33,6 @@ func expandValue(v *value, r *reporter) {
 	if v.kind != textValue || !strings.Contains(v.text, "${") {
 		return
 	}
-	missing := false
 	v.text = environmentVariable.ReplaceAllStringFunc(v.text, func(found string) string {
 		if strings.HasPrefix(found, "$$") {
 			return found[1:]
@@ -41,12 +40,9 @@ func expandValue(v *value, r *reporter) {
 		name := found[2 : len(found)-1]
 		text, ok := os.LookupEnv(name)
 		if !ok {
-			missing = true
+			v.unresolved = true
 			r.mistake(v.pos, "the environment variable %[1]s is not set; use $${%[1]s} if you mean the text ${%[1]s}", name)
 		}
 		return text
 	})
-	if missing {
-		v.kind = nullValue // nothing more is to be said of it
-	}
 }

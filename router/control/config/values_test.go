@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 
 	"sluice/router/control/schema"
@@ -24,6 +25,44 @@ vhost: {hostname: v, maxMessageSize: 2M, groups: {g: {maxMessageSize: 1k, maxFra
 			if a.Settable() && size.MatchString(a.Name) && a.Type != schema.Bytes {
 				t.Errorf("%s.%s takes no suffix", e.Name, a.Name)
 			}
+		}
+	}
+}
+
+func TestMissingValueIsAnError(t *testing.T) {
+	for _, section := range schema.FileNames() {
+		for _, name := range schema.ByFileName(section).Settable() {
+			for file, format := range map[string]string{"a.conf": "%s {\n%s:\n}\n", "a.yaml": "%s:\n  %s:\n", "b.yaml": "%s: {%s: ~}", "a.json": `[["%s", {"%s": null}]]`} {
+				if c, problems := LoadText(file, fmt.Sprintf(format, section, name), Options{}); c != nil || !strings.Contains(problems.Error(), name) {
+					t.Errorf("%s.%s in %s: %v", section, name, file, problems)
+				}
+			}
+		}
+	}
+}
+
+func TestEmptyText(t *testing.T) {
+	for text, valid := range map[string]bool{
+		`listener: {authenticatePeer: ""}`: false, `listener: {saslMechanisms: " "}`: false, `listener: {policyVhost: ""}`: false,
+		`sslProfile: {name: p, crlFile: ""}`: false, `binding: {exchangeName: "", nextHopAddress: a}`: false,
+		`vhost: {hostname: v, groups: {g: {maxSenders: ~}}}`: false,
+		`listener: {host: ""}`:                               true, `policy: {defaultVhost: ""}`: true, `vhost: {hostname: v, groups: {g: {sources: ""}}}`: true,
+	} {
+		if c, problems := LoadText("a.yaml", text+"\nrouter:\n  id: r\n", Options{}); (c != nil) != valid {
+			t.Errorf("%s: %v", text, problems)
+		}
+	}
+}
+
+func TestProblemsHideSecrets(t *testing.T) {
+	for _, text := range []string{
+		`connector: {saslPassword: [hunter2]}`, `connector: {saslPasword: hunter2}`, `sslProfile: {name: p, password: {a: hunter2}}`,
+		`connector: {host: "amqp://u:hunter2@h:1"}`, `connector: {host: "u:hunter2@h"}`, `listener: {failoverUrls: "amqp://u:hunter2@h"}`,
+		`router: {traceCollector: "ftp://u:hunter2@h"}`, `oauthProvider: {name: o, audiences: a, issuer: "https://u:hunter2@h"}`,
+		`connector: {host: "amqp://u:hunter2@h", saslUsername: u}`, `authServicePlugin: {name: s, authService: "amqp://u:hunter2@h:1"}`,
+	} {
+		if c, problems := LoadText("a.yaml", text+"\npolicy:\n  maxConnections: 1\n", Options{}); c != nil || strings.Contains(problems.Error(), "hunter2") {
+			t.Errorf("%s: %v", text, problems)
 		}
 	}
 }

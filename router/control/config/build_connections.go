@@ -120,6 +120,9 @@ func (b *builder) addConnector(e *entity) {
 		b.warn(e.posOf("protocolFamily"), "the connector cannot connect, because protocolFamily is %s, but host is an %s address; remove protocolFamily", c.Family, family)
 	}
 	b.checkConnectorSecurity(e, &c)
+	if b.config.Router.Mode == Interior && e.given["role"] == nil {
+		b.warn(c.Pos, "the connector to %s has no role, so its peer is treated as a client; set role: inter-router for a router, route-container for a broker, or normal for a client", c.Address())
+	}
 	if c.ConnectionPerClient && c.Role != RoleRouteContainer {
 		b.mistake(e.posOf("connectionPerClient"), "connectionPerClient needs role: route-container, but the connector has role: %s", c.Role)
 	}
@@ -185,18 +188,6 @@ func (b *builder) checkRoles() {
 	}
 	if mode == EdgeMode && uplinks == 0 {
 		b.warn(b.config.Router.Pos, "the edge router cannot reach other routers; add a connector with role: edge")
-	}
-}
-
-// checkIdle warns of an interior router's connectors for clients: nothing goes over them.
-func (b *builder) checkIdle() {
-	if b.config.Router.Mode != Interior {
-		return
-	}
-	for i := range b.config.Connectors {
-		if c := &b.config.Connectors[i]; c.Role == RoleNormal {
-			b.warn(c.Pos, "the connector to %s has no effect with role: normal; set role: inter-router for a router, or role: route-container for a broker", c.Address())
-		}
 	}
 }
 

@@ -98,9 +98,22 @@ func (b *builder) readPolicyDir() {
 		b.mistake(pos, "policyDir: %s is not a directory", files.Whole(dir))
 		return
 	}
-	files, _ := filepath.Glob(filepath.Join(strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(dir), "*.json"))
-	slices.Sort(files)
-	for _, file := range files {
+	loaded := map[string]bool{} // the configuration itself may be there
+	for _, file := range b.files {
+		loaded[files.Whole(file)] = true
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		b.mistake(pos, "policyDir: %s", files.Reason(err))
+	}
+	for _, entry := range entries {
+		file := filepath.Join(dir, entry.Name())
+		if ext := filepath.Ext(file); ext != ".json" {
+			if slices.Contains([]string{".json", ".yaml", ".yml", ".conf"}, strings.ToLower(ext)) && !loaded[files.Whole(file)] {
+				b.warn(pos, "policyDir: %s is ignored, because its name does not end in .json", quoted(entry.Name()))
+			}
+			continue
+		}
 		b.files = append(b.files, file)
 		for _, s := range readFile(file, b.reporter) {
 			if e := schema.ByFileName(s.name); e == nil || e.Name != "vhost" {

@@ -15,7 +15,6 @@ func (b *builder) checkTogether() {
 	b.checkProfiles()
 	b.checkReferences()
 	b.checkRoles()
-	b.checkIdle()
 	b.checkConnectAddresses()
 	b.checkOwnDoors(b.checkListenAddresses())
 	b.checkGeneratedID()

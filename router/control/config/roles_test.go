@@ -81,9 +81,9 @@ func TestConnectorsToTheSameRouter(t *testing.T) {
 	}
 }
 
-// Nothing goes over an interior router's connector for clients.
+// An interior router's connector may have role normal, but a missing role is probably an oversight.
 func TestConnectorOfRoleNormal(t *testing.T) {
-	for role, warned := range map[string]bool{"": true, "role: normal": true, "role: route-container": false, "role: inter-router": false} {
+	for role, warned := range map[string]bool{"": true, "role: normal": false, "role: route-container": false, "role: inter-router": false} {
 		got := warningsOf("x.conf", "router {\nid: R\nmode: interior\n}\nconnector {\nhost: r.example\nport: 5672\n"+role+"\n}\n")
 		if strings.Contains(got, "set role: inter-router for a router") != warned {
 			t.Errorf("%q: %q", role, got)

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -64,5 +65,18 @@ func TestProblemsHideSecrets(t *testing.T) {
 		if c, problems := LoadText("a.yaml", text+"\npolicy:\n  maxConnections: 1\n", Options{}); c != nil || strings.Contains(problems.Error(), "hunter2") {
 			t.Errorf("%s: %v", text, problems)
 		}
+	}
+}
+
+func TestPolicyDirNamesIgnoredFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, name := range []string{"a.conf", "vhosts.yaml", "README"} {
+		if err := os.WriteFile(name, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := load(t, "a.conf", "policy {\npolicyDir: .\n}\nlistener {\nhost: ::1\n}\n")
+	if len(c.Warnings) != 1 || !strings.Contains(c.Warnings.Error(), `"vhosts.yaml" is ignored`) {
+		t.Error(c.Warnings)
 	}
 }

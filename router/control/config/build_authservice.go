@@ -30,7 +30,7 @@ func (b *builder) addAuthService(e *entity) {
 		b.checkHost(e)
 		b.checkPort(e)
 	}
-	if s.SSLProfile == "" && s.Host != "" && !loopback(s.Host) {
+	if s.SSLProfile == "" && s.Host != "" && !loopback(s.Host) && !b.flawed(e) {
 		b.warn(e.pos, "the passwords of users go to %s without encryption; set sslProfile in the authServicePlugin", s.Address())
 	}
 	b.config.AuthServices = append(b.config.AuthServices, s)

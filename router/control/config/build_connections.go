@@ -88,7 +88,7 @@ func (b *builder) checkMarks(e *entity, low, high string) {
 func (b *builder) addListener(e *entity) {
 	l := decode(e, Listener{Pos: e.pos})
 	b.checkEndpoint(e, &l.Limits, l.Role)
-	l.Host, l.SASLMechanisms = strings.Trim(l.Host, "[]"), b.mechanisms(e)
+	l.Host, l.SASLMechanisms = hostOf(l.Host), b.mechanisms(e)
 	l.HTTP = l.HTTP || l.HTTPRootDir != ""
 	b.checkFailoverURLs(l.FailoverURLs, e.posOf("failoverUrls"))
 	if l.SASLUsersFile == "" && l.SASLPlugin == "" && (b.cyrusMeant || l.AuthenticatePeer) {
@@ -113,7 +113,7 @@ func (b *builder) addListener(e *entity) {
 func (b *builder) addConnector(e *entity) {
 	c := decode(e, Connector{Pos: e.pos})
 	b.checkEndpoint(e, &c.Limits, c.Role)
-	c.Host, c.SASLMechanisms = strings.Trim(c.Host, "[]"), b.mechanisms(e)
+	c.Host, c.SASLMechanisms = hostOf(c.Host), b.mechanisms(e)
 	c.SASLPassword = b.password(e, "saslPassword", auth.PasswordForms{})
 	b.checkHost(e)
 	if family := otherFamily(c.Host, c.Family); family != "" {
@@ -209,6 +209,14 @@ func (b *builder) checkFailoverURLs(urls []string, pos Position) {
 			b.mistake(pos, "the host in %s of failoverUrls must be a host name or IP address", quoted(item))
 		}
 	}
+}
+
+// hostOf returns a host without brackets. If it is a URL by mistake, later messages must not show its password.
+func hostOf(text string) string {
+	if strings.Contains(text, "@") {
+		return redact(text)
+	}
+	return strings.Trim(text, "[]")
 }
 
 // checkHost reports what can be no host name or IP address, and whether it is one.

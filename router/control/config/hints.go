@@ -191,7 +191,7 @@ func apart(text string) string {
 	if text == "*" {
 		return "; use 0.0.0.0 for all IPv4 addresses, or :: for all IPv6 addresses"
 	}
-	rest := text
+	rest := text[strings.LastIndexByte(text, '@')+1:] // without credentials
 	if u, err := url.Parse(text); err == nil && u.Host != "" {
 		rest = u.Host
 	}

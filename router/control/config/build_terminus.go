@@ -66,30 +66,11 @@ func splitFilter(name string, v any) (descriptor, value any) {
 
 // FilterMap returns the filters as they were written; nil if there are none.
 func (a *AutoLink) FilterMap() (filters map[string]any) {
-	d := json.NewDecoder(strings.NewReader(a.Filters))
-	d.UseNumber()
-	if d.Decode(&filters) != nil {
-		return nil
+	j := jsonParser{src: newSource("", a.Filters), report: new(reporter), end: len(a.Filters)}
+	if v, ok := j.value(0); ok {
+		filters, _ = v.plain().(map[string]any)
 	}
-	parseNumbers(filters)
 	return filters
-}
-
-// parseNumbers replaces each json.Number in v, so that integers stay exact.
-func parseNumbers(v any) any {
-	switch v := v.(type) {
-	case json.Number:
-		return value{kind: numberValue, text: v.String()}.plain()
-	case []any:
-		for i := range v {
-			v[i] = parseNumbers(v[i])
-		}
-	case map[string]any:
-		for k := range v {
-			v[k] = parseNumbers(v[k])
-		}
-	}
-	return v
 }
 
 // FilterSet returns the filters as an encoded filter-set (§3.5.8); nil if there are none.

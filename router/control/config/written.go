@@ -73,7 +73,7 @@ func ConfText(file, text string) (string, Problems) {
 		for _, a := range s.attrs {
 			if a.value.kind != nullValue {
 				b.WriteString("    " + a.name + ": " + confValue(a.value) + "\n")
-			} else if a.value.text == "" { // a forgotten value stays a mistake
+			} else { // a forgotten value stays a mistake
 				b.WriteString("    " + a.name + ":\n")
 			}
 		}

@@ -1,14 +1,9 @@
 package tracing
 
 import (
-	"bytes"
 	"context"
-	"fmt"
-	"io"
 	"net/http"
 	"net/url"
-	"os"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,10 +22,12 @@ const (
 
 // An Exporter sends spans to a collector.
 type Exporter struct {
-	url     string
-	headers http.Header
-	router  string // its id
-	log     zerolog.Logger
+	url      *url.URL
+	headers  http.Header
+	resource map[string]string // attributes of this router
+	timeout  time.Duration     // of one request
+	failing  bool              // the last request failed; belongs to Run
+	log      zerolog.Logger
 
 	mu     sync.Mutex
 	trails []*links.Trail // that wait to be sent
@@ -39,18 +36,11 @@ type Exporter struct {
 	sent, lost atomic.Uint64
 }
 
-// New returns an Exporter for the collector at an URL such as http://127.0.0.1:4318. Headers for it, such as a token, are in the
-// environment variable OTEL_EXPORTER_OTLP_HEADERS, as with other programs.
+// New returns an Exporter for the collector at an URL such as http://127.0.0.1:4318. The OTEL_* environment variables
+// supply headers and resource attributes.
 func New(collector, router string, log zerolog.Logger) *Exporter {
-	e := &Exporter{url: strings.TrimSuffix(collector, "/") + "/v1/traces", headers: make(http.Header), router: router, log: log, many: make(chan struct{}, 1)}
-	for entry := range strings.SplitSeq(os.Getenv("OTEL_EXPORTER_OTLP_HEADERS"), ",") {
-		if name, value, ok := strings.Cut(entry, "="); ok {
-			if plain, err := url.PathUnescape(strings.TrimSpace(value)); err == nil {
-				e.headers.Set(strings.TrimSpace(name), plain)
-			}
-		}
-	}
-	e.headers.Set("Content-Type", "application/x-protobuf")
+	e := &Exporter{url: tracesURL(collector), log: log, many: make(chan struct{}, 1)}
+	e.readEnvironment(router)
 	return e
 }
 
@@ -80,30 +70,19 @@ func (e *Exporter) Counts() (sent, lost uint64) {
 
 // Run sends spans until ctx is done, and then what is left.
 func (e *Exporter) Run(ctx context.Context) {
-	client := &http.Client{Timeout: patience, CheckRedirect: func(*http.Request, []*http.Request) error {
+	client := &http.Client{Timeout: e.timeout, CheckRedirect: func(*http.Request, []*http.Request) error {
 		return http.ErrUseLastResponse // a POST would become a GET, and whoever answers that gets no spans
 	}}
 	defer client.CloseIdleConnections()
-	failing := false
 	for more := true; more; {
 		var batch []*links.Trail
 		batch, more = e.next(ctx)
 		if len(batch) == 0 {
 			continue
 		}
-		err := e.send(ctx, client, batch)
-		if err == nil {
-			e.sent.Add(uint64(len(batch)))
-		} else {
-			e.lost.Add(uint64(len(batch)))
-		}
-		if (err != nil) != failing {
-			if failing = err != nil; failing {
-				e.log.Warn().Err(err).Str("collector", e.url).Msg("traces are lost: the collector does not accept them")
-			} else {
-				e.log.Info().Str("collector", e.url).Msg("the collector accepts traces again")
-			}
-		}
+		accepted := e.export(ctx, client, batch)
+		e.sent.Add(accepted)
+		e.lost.Add(uint64(len(batch)) - accepted)
 	}
 }
 
@@ -118,27 +97,4 @@ func (e *Exporter) next(ctx context.Context) (batch []*links.Trail, more bool) {
 	defer e.mu.Unlock()
 	batch, e.trails = e.trails, nil
 	return batch, ctx.Err() == nil
-}
-
-func (e *Exporter) send(ctx context.Context, client *http.Client, batch []*links.Trail) error {
-	if ctx.Err() != nil { // the last ones, on the way out
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-		defer cancel()
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, e.url, bytes.NewReader(e.encode(batch)))
-	if err != nil {
-		return err
-	}
-	req.Header = e.headers
-	res, err := client.Do(req)
-	if err != nil {
-		return err
-	}
-	defer res.Body.Close()
-	text, _ := io.ReadAll(io.LimitReader(res.Body, 500))
-	if res.StatusCode/100 != 2 {
-		return fmt.Errorf("%s: %s", res.Status, bytes.TrimSpace(text))
-	}
-	return nil
 }

@@ -50,7 +50,7 @@ func TestCollectorsThatFail(t *testing.T) {
 			done := make(chan struct{})
 			go func() { e.Run(ctx); close(done) }()
 			<-asked
-			if name != "no answer" {
+			if name != "no answer" && name != "it hangs up" { // those are retried until the router stops
 				for sent, lost := e.Counts(); sent+lost == 0; sent, lost = e.Counts() {
 					time.Sleep(time.Millisecond)
 				}

@@ -1,6 +1,7 @@
 package tracing
 
 import (
+	"maps"
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -99,8 +100,9 @@ func (e *Exporter) encode(batch []*links.Trail) []byte {
 	m := make(message, 0, 512*len(batch))
 	m.message(requestResourceSpans, func() {
 		m.message(resourceSpansResource, func() {
-			m.attribute(resourceAttributes, "service.name", "sluice")
-			m.attribute(resourceAttributes, "service.instance.id", e.router)
+			for _, key := range slices.Sorted(maps.Keys(e.resource)) {
+				m.attribute(resourceAttributes, key, e.resource[key])
+			}
 		})
 		m.message(resourceSpansScopeSpans, func() {
 			m.message(scopeSpansScope, func() { m.text(scopeName, "sluice") })

@@ -89,6 +89,9 @@ func TestUnit(t *testing.T) {
 			t.Errorf("the unit lacks %s", line)
 		}
 	}
+	if strings.Contains(string(data), "\nProcSubset=pid") {
+		t.Error("ProcSubset=pid hides somaxconn, so Go listens with a backlog of 128")
+	}
 	if d := config.Default("h").Router.ShutdownTimeout; d >= 20*time.Second {
 		t.Errorf("shutdownTimeoutSeconds is %v", d)
 	}

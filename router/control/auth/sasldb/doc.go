@@ -1,5 +1,5 @@
 // Package sasldb reads the databases of users that saslpasswd2 makes for Cyrus SASL: hash
-// files of Berkeley DB, or on newer systems, such as Fedora and RHEL 9, files of GDBM. It
+// files of Berkeley DB, or on newer systems, such as Fedora and RHEL 9, files of GDBM or LMDB. It
 // walks through them by itself, and holds no lock: read again if saslpasswd2 is at work
 // meanwhile.
 //

@@ -40,7 +40,7 @@ func order(data []byte) (binary.ByteOrder, uint32) {
 // Is tells whether data are a database.
 func Is(data []byte) bool {
 	_, magic := order(data)
-	return magic != 0 || gdbmOrder(data) != nil
+	return magic != 0 || gdbmOrder(data) != nil || lmdbOrder(data) != nil
 }
 
 // A file is a database whose pages are looked at.
@@ -60,6 +60,9 @@ var (
 func walk(data []byte, f func(key, value []byte)) error {
 	if o := gdbmOrder(data); o != nil {
 		return walkGDBM(o, data, f)
+	}
+	if o := lmdbOrder(data); o != nil {
+		return walkLMDB(o, data, f)
 	}
 	o, magic := order(data)
 	if magic != magicHash {

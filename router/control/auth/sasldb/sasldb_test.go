@@ -18,7 +18,7 @@ func stored(t testing.TB, name string) []byte {
 	return data
 }
 
-// The files of Berkeley DB are made with saslpasswd2 of Debian 12, those of GDBM with its library
+// The files of Berkeley DB are made with saslpasswd2 of Debian 12, those of GDBM and LMDB with their libraries
 // in the way of saslpasswd2. For the larger ones it has added user1 to
 // user400 and one with a password of 2,048 bytes, the longest there is, and has deleted each third.
 func TestRead(t *testing.T) {
@@ -34,6 +34,8 @@ func TestRead(t *testing.T) {
 		"many.sasldb":  many,
 		"small.gdbm":   {{"alice", "example.org", "geh eim"}, {"test", "domain.com", "secret"}},
 		"many.gdbm":    many,
+		"small.lmdb":   {{"alice", "example.org", "geh eim"}, {"test", "domain.com", "secret"}},
+		"many.lmdb":    many,
 	} {
 		got, err := Read(stored(t, name))
 		if err != nil || !slices.Equal(got, want) {
@@ -84,10 +86,22 @@ func TestDamagedGDBM(t *testing.T) {
 	}
 }
 
+func TestDamagedLMDB(t *testing.T) {
+	whole := stored(t, "small.lmdb")
+	for _, at := range []int{lmdbVersion, lmdbPageSize + 2, lmdbEntries, lmdbRoot + 1, 4096 + lmdbPageHeader} {
+		data := bytes.Clone(whole)
+		data[at]++
+		if list, err := Read(data); err == nil || !Is(data) {
+			t.Errorf("byte %d: read %d users", at, len(list))
+		}
+	}
+}
+
 // Whatever a file holds, reading ends, and costs no more than the file is long.
 func FuzzRead(f *testing.F) {
 	f.Add(stored(f, "small.sasldb"))
 	f.Add(stored(f, "small.gdbm"))
+	f.Add(stored(f, "small.lmdb"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		size := 0
 		list, err := Read(data)

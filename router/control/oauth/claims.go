@@ -23,7 +23,7 @@ func (r *Refusal) Error() string { return r.Why }
 
 func refuse(format string, args ...any) *Refusal { return &Refusal{fmt.Sprintf(format, args...)} }
 
-// maxToken is the longest token, in bytes. One in a login is shorter, because frames are then.
+// maxToken is the longest token, in bytes.
 const maxToken = 32 << 10
 
 // maxUser is the longest name of a user, in bytes.
@@ -102,6 +102,9 @@ func (v *verdict) at(now time.Time) (Identity, error) {
 // judge reads the claims of a token that the provider has signed.
 func (s *Spec) judge(c jwt.MapClaims) (v verdict) {
 	audiences, _ := c.GetAudience()
+	if client, ok := c["client_id"].(string); ok && c["aud"] == nil && c["token_use"] == "access" {
+		audiences = []string{client} // Amazon Cognito
+	}
 	ends, err := c.GetExpirationTime()
 	begins, err2 := c.GetNotBefore()
 	switch {
@@ -125,7 +128,7 @@ func (s *Spec) judge(c jwt.MapClaims) (v verdict) {
 		return v
 	}
 	if s.GroupsClaim != "" {
-		v.Groups = names(claim(c, s.GroupsClaim))
+		v.Groups = names(claim(c, s.GroupsClaim), s.SplitGroups || s.GroupsClaim == "scope" || s.GroupsClaim == "scp")
 	}
 	return v
 }
@@ -149,11 +152,14 @@ func claim(in map[string]any, path string) any {
 	return nil
 }
 
-// names reads a list of texts, or one text with blanks between them, as that of scope.
-func names(v any) (list []string) {
+// names reads a list of strings, or one string. ADFS writes a single group that way, spaces included.
+func names(v any, split bool) (list []string) {
 	switch v := v.(type) {
 	case string:
-		return strings.Fields(v)
+		if split {
+			return strings.Fields(v)
+		}
+		return []string{v}
 	case []any:
 		for _, item := range v {
 			if name, is := item.(string); is {

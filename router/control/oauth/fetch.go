@@ -12,6 +12,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"sluice/router/control/auth"
 )
 
 const (
@@ -62,6 +64,9 @@ func (p *Provider) fetch(ctx context.Context) ([]key, error) {
 		if at = says.Keys; at == "" {
 			return nil, fmt.Errorf("%s does not say where the keys are (jwks_uri); set jwksUrl in the section oauthProvider", document)
 		}
+		if securityOf(at) < securityOf(document) {
+			return nil, fmt.Errorf("%s names keys at %.256q, where they could be replaced in transit; set jwksUrl in the section oauthProvider, preferably to an https URL", document, at)
+		}
 	}
 	data, err := p.get(ctx, at)
 	if err != nil {
@@ -84,9 +89,19 @@ func (p *Provider) get(ctx context.Context, at string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.Header.Set("Accept", "application/json")
+	r.Header.Set("Accept", "application/json, application/jwk-set+json")
+	if p.spec.TokenFile != "" {
+		if securityOf(at) == exposed {
+			return nil, fmt.Errorf("tokenFile is not sent to %s without encryption; use https", at)
+		}
+		token, err := auth.ReadToken(p.spec.TokenFile)
+		if err != nil {
+			return nil, fmt.Errorf("tokenFile: %w", err)
+		}
+		r.Header.Set("Authorization", "Bearer "+token.Reveal())
+	}
 	client := http.Client{Transport: &p.network, CheckRedirect: func(to *http.Request, via []*http.Request) error {
-		if len(via) > maxRedirects || via[0].URL.Scheme == "https" && to.URL.Scheme != "https" {
+		if len(via) > maxRedirects || securityOf(to.URL.String()) < securityOf(via[len(via)-1].URL.String()) {
 			return fmt.Errorf("the server redirects to %s, but the router follows only a few redirects, and only to https", to.URL)
 		}
 		return nil
@@ -100,6 +115,9 @@ func (p *Provider) get(ctx context.Context, at string) ([]byte, error) {
 		return nil, fmt.Errorf("%s: %w", at, err)
 	}
 	defer answer.Body.Close()
+	if answer.StatusCode == http.StatusUnauthorized || answer.StatusCode == http.StatusForbidden {
+		return nil, fmt.Errorf("%s answers %s; if it needs a bearer token, set tokenFile in the section oauthProvider", at, answer.Status)
+	}
 	if answer.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("%s answers %s", at, answer.Status)
 	}

@@ -23,13 +23,16 @@ type key struct {
 // maxKeys is how many keys of a provider count. They have two or three.
 const maxKeys = 100
 
+// errNoKeys is a valid key set without signing keys: the provider has withdrawn them all.
+var errNoKeys = errors.New("has no key that can sign tokens")
+
 // parseKeys reads a JWK set (RFC 7517 §5). Keys of kinds that are not known are left out, as the
 // RFC says, and so are those that do not sign. The text of an error goes on after the address of the set.
 func parseKeys(data []byte) (keys []key, err error) {
 	var set struct {
 		Keys []json.RawMessage `json:"keys"`
 	}
-	if err := json.Unmarshal(data, &set); err != nil {
+	if err := json.Unmarshal(data, &set); err != nil || set.Keys == nil && !hasNullKeys(data) {
 		return nil, fmt.Errorf("must be a set of keys (JWK set), but begins with %.40q", data)
 	}
 	for _, raw := range set.Keys {
@@ -61,9 +64,15 @@ func parseKeys(data []byte) (keys []key, err error) {
 		}
 	}
 	if keys == nil {
-		return nil, errors.New("has no key that can sign tokens")
+		return nil, errNoKeys
 	}
 	return keys, nil
+}
+
+// hasNullKeys recognizes {"keys": null}, which is how providers written in Go publish an empty set.
+func hasNullKeys(data []byte) bool {
+	var members map[string]json.RawMessage
+	return json.Unmarshal(data, &members) == nil && string(members["keys"]) == "null"
 }
 
 // suits tells whether a token may be signed with the key.

@@ -132,20 +132,26 @@ func (p *Provider) end() {
 
 var errEnded = errors.New("its oauthProvider was removed, or the router is shutting down")
 
-// take takes what a fetch has come to. Without new keys the old ones go on.
+// take takes what a fetch has come to. If the provider cannot be asked, the old keys last until MaxKeyAge.
 func (p *Provider) take(keys []key, err error) {
 	p.mu.Lock()
 	failed, had := p.failure, len(p.keys)
-	if p.failure = err; err == nil {
-		if !reflect.DeepEqual(keys, p.keys) {
-			p.keys, p.seen = keys, auth.NewMemory[[sha256.Size]byte, verdict](maxRemembered)
-		}
+	if p.failure = err; err == nil || errors.Is(err, errNoKeys) {
 		p.fetched = time.Now()
+	} else if p.spec.MaxKeyAge == 0 || time.Since(p.fetched) < p.spec.MaxKeyAge {
+		keys = p.keys
+	}
+	if !reflect.DeepEqual(keys, p.keys) {
+		p.keys, p.seen = keys, auth.NewMemory[[sha256.Size]byte, verdict](maxRemembered)
 	}
 	close(p.now)
 	p.now = nil
 	p.mu.Unlock()
 	switch {
+	case had > 0 && errors.Is(err, errNoKeys):
+		p.log.Error().Err(err).Msg("the identity provider has withdrawn all its keys: nobody can log in with its tokens now")
+	case had > 0 && keys == nil:
+		p.log.Error().Err(err).Msg("the cached keys of the identity provider have expired: restore access to it, or raise maxKeyAgeSeconds")
 	case err != nil && failed == nil && had == 0:
 		p.log.Error().Err(err).Msg("cannot fetch the keys of the identity provider: nobody can log in with its tokens now")
 	case err != nil && failed == nil:
@@ -169,53 +175,79 @@ func (p *Provider) Verify(ctx context.Context, from netip.Addr, token string) (I
 		if _, err := v.at(time.Now()); err != nil { // with any signature
 			return Identity{}, err
 		}
-		keys, err := p.keysFor(ctx, t)
+		keys, valid, err := p.checkSignature(ctx, from, t, nil)
+		if err == nil && !valid && t.kid == "" { // only a fetch can tell a new key from a forgery
+			keys, valid, err = p.checkSignature(ctx, from, t, keys)
+		}
 		if err != nil {
 			return Identity{}, err
 		}
-		err = p.queue.Check(ctx, from, func() (right, checked bool) {
-			if !t.signedBy(keys) {
-				v = verdict{refused: refuse("the signature of the token is wrong")}
-			}
-			p.remember(sum, v, keys)
-			return v.refused == nil, true
-		})
-		if err != nil {
-			return Identity{}, err
+		if !valid {
+			p.requestFetch() // the provider may have reused the kid for a new key
+			v = verdict{refused: errSignature}
 		}
+		p.remember(sum, v, keys)
 	}
 	return v.at(time.Now())
 }
 
+var errSignature = refuse("the signature of the token is wrong")
+
+// checkSignature verifies a token with a key set other than tried, and returns that set.
+func (p *Provider) checkSignature(ctx context.Context, from netip.Addr, t *claimed, tried []key) ([]key, bool, error) {
+	keys, err := p.keysFor(ctx, t, tried)
+	if err != nil {
+		return nil, false, err
+	}
+	valid := false
+	err = p.queue.Check(ctx, from, func() (right, checked bool) {
+		valid = t.signedBy(keys)
+		return valid, true
+	})
+	if err != nil { // the check may still be running
+		return nil, false, err
+	}
+	return keys, valid, nil
+}
+
+func (p *Provider) requestFetch() {
+	select {
+	case p.wanted <- struct{}{}:
+	default:
+	}
+}
+
+// sameSet reports whether two non-empty key sets come from the same fetch.
+func sameSet(a, b []key) bool { return len(a) > 0 && len(b) > 0 && &a[0] == &b[0] }
+
 // keysFor returns all keys when there is one that a token may be signed with. If there is none it
 // waits for the fetch that is under way, and for the next one, since the provider may have a new key.
-func (p *Provider) keysFor(ctx context.Context, t *claimed) ([]key, error) {
-	keys, now, next, failure := p.find(t)
+func (p *Provider) keysFor(ctx context.Context, t *claimed, tried []key) ([]key, error) {
+	keys, now, next, failure := p.find(t, tried)
 	if keys == nil && now != nil {
 		if err := await(ctx, now); err != nil {
 			return nil, err
 		}
-		keys, _, _, failure = p.find(t)
+		keys, _, _, failure = p.find(t, tried)
 	} else {
 		failure = nil // which is old
 	}
 	if keys == nil && failure == nil {
-		select {
-		case p.wanted <- struct{}{}:
-		default:
-		}
+		p.requestFetch()
 		if err := await(ctx, next); err != nil {
 			return nil, err
 		}
-		keys, _, _, failure = p.find(t)
+		keys, _, _, failure = p.find(t, tried)
 	}
 	switch {
 	case keys != nil:
 		return keys, nil
 	case failure == errEnded:
 		return nil, fmt.Errorf("the token cannot be checked, because %w; %w", errEnded, sasl.ErrBusy)
-	case failure != nil:
+	case failure != nil && !errors.Is(failure, errNoKeys):
 		return nil, fmt.Errorf("the token cannot be checked, because the router cannot fetch the keys of the identity provider: %w; %w", failure, sasl.ErrBusy)
+	case tried != nil:
+		return nil, errSignature
 	}
 	return nil, refuse("the token is signed with the key %.64q, which the identity provider does not have", t.kid)
 }
@@ -230,10 +262,10 @@ func await(ctx context.Context, fetch chan struct{}) error {
 }
 
 // find is keysFor without waiting. It returns the fetches that there are, and why the last one failed.
-func (p *Provider) find(t *claimed) (keys []key, now, next chan struct{}, failure error) {
+func (p *Provider) find(t *claimed, tried []key) (keys []key, now, next chan struct{}, failure error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if slices.ContainsFunc(p.keys, func(k key) bool { return k.suits(t.kid, t.Method.Alg()) }) {
+	if !sameSet(p.keys, tried) && slices.ContainsFunc(p.keys, func(k key) bool { return k.suits(t.kid, t.Method.Alg()) }) {
 		keys = p.keys
 	}
 	return keys, p.now, p.next, p.failure
@@ -249,7 +281,7 @@ func (p *Provider) recall(sum [sha256.Size]byte) (verdict, bool) {
 func (p *Provider) remember(sum [sha256.Size]byte, v verdict, by []key) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.keys) == len(by) && &p.keys[0] == &by[0] {
+	if sameSet(p.keys, by) {
 		p.seen.Put(sum, v)
 	}
 }

@@ -179,7 +179,7 @@ func TestClaims(t *testing.T) {
 		{"email", "groups", map[string]any{"email": "ada@x", "groups": []string{"a", "b"}}, []string{"ada@x", "a", "b"}},
 		{"sub", "realm_access.roles", map[string]any{"realm_access": map[string]any{"roles": []any{"a", 7, "b"}}}, []string{"sub", "a", "b"}},
 		{"sub", "https://x.com/groups", map[string]any{"https://x.com/groups": []string{"a"}}, []string{"sub", "a"}},
-		{"sub", "resource.my.app.roles", map[string]any{"resource": map[string]any{"my.app": map[string]any{"roles": "a b"}}}, []string{"sub", "a", "b"}},
+		{"sub", "resource.my.app.roles", map[string]any{"resource": map[string]any{"my.app": map[string]any{"roles": "a b"}}}, []string{"sub", "a b"}},
 		{"sub", "groups.x", map[string]any{"groups": []string{"a"}}, []string{"sub"}},
 		{"sub", "", map[string]any{"": []string{"a"}, "groups": []string{"a"}}, []string{"sub"}},
 	} {

@@ -13,6 +13,10 @@ type Spec struct {
 	ClockSkew   time.Duration
 	Algorithms  []string `attr:",words"` // that tokens may be signed with; nil: all of Algorithms
 	SSLProfile  string   // for https; empty: the authorities of the system
+
+	TokenFile   string        // bearer token for requests to the provider; read for each one
+	SplitGroups bool          // a string in GroupsClaim is a space-separated list
+	MaxKeyAge   time.Duration // how long keys stay valid while fetches fail; 0: no limit
 }
 
 // Algorithms are those that there are. With each of them only the provider can sign: a secret that

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 )
@@ -14,6 +15,7 @@ import (
 type Hosts struct {
 	all    bool
 	ranges []addressRange
+	names  []*hostName
 }
 
 // An addressRange is from one address to another, both included.
@@ -36,9 +38,9 @@ func Parse(items []string) (h Hosts, err error) {
 			if err != nil {
 				return h, err
 			}
-			for _, a := range found {
-				h.ranges = append(h.ranges, addressRange{a, a})
-			}
+			n := &hostName{name: item}
+			n.answer.Store(&answer{found, time.Now()})
+			h.names = append(h.names, n)
 		default:
 			h.ranges = append(h.ranges, r)
 		}
@@ -85,10 +87,12 @@ func parse(item string) (r addressRange, isName bool, err error) {
 }
 
 // Lookup returns the addresses of a host. The error is a [net.DNSError] if nobody could say whether there is such a host.
-func Lookup(name string) ([]netip.Addr, error) {
-	ctx, stop := context.WithTimeout(context.Background(), resolveTimeout)
+func Lookup(name string) ([]netip.Addr, error) { return lookup(context.Background(), name) }
+
+func lookup(ctx context.Context, name string) ([]netip.Addr, error) {
+	ctx, stop := context.WithTimeout(ctx, resolveTimeout)
 	defer stop()
-	list, err := net.DefaultResolver.LookupNetIP(ctx, "ip", name)
+	list, err := lookupIP(ctx, name)
 	if unknown := (*net.DNSError)(nil); errors.As(err, &unknown) && unknown.IsNotFound {
 		return nil, fmt.Errorf("no host has the name %q", name)
 	}
@@ -122,5 +126,5 @@ func (h *Hosts) Has(a netip.Addr) bool {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(h.names, func(n *hostName) bool { return n.has(a) })
 }

@@ -1,6 +1,9 @@
 package auth
 
 import (
+	"fmt"
+	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +17,7 @@ type Cyrus struct {
 	Database   string   // the sasldb; empty if passwords are elsewhere
 	Elsewhere  string   // what decides on them then: saslauthd, sql, …
 	Mechanisms []string // in upper case; nil: all
+	Warnings   []string // about lines that have no effect
 }
 
 // What applies where a file or its configuration says nothing.
@@ -24,21 +28,51 @@ const (
 
 // LoadCyrus reads a file of lines of the form name: value.
 func LoadCyrus(path string) (*Cyrus, error) {
-	data, err := files.Read(path, files.MaxPassword)
+	text, err := files.ReadText(path, files.MaxPassword)
 	if err != nil {
 		return nil, err
 	}
-	settings := map[string]string{"pwcheck_method": "auxprop", "auxprop_plugin": "sasldb", "sasldb_path": defaultDatabase}
-	for _, line := range strings.Split(string(data), "\n") {
-		line = strings.TrimSpace(line)
-		if name, value, ok := strings.Cut(line, ":"); ok && !strings.HasPrefix(line, "#") {
-			settings[strings.ToLower(strings.TrimSpace(name))] = strings.TrimSpace(value)
+	return parseCyrus(path, text), nil
+}
+
+// cyrusOption matches the options of Cyrus SASL and its plugins.
+var cyrusOption = regexp.MustCompile(`^(pwcheck_method|auxprop_plugin|mech_list|sasldb_(path|mapsize|maxreaders)|` +
+	`(saslauthd|authdaemond)_path|log_level|keytab|auto_transition|canon_user_plugin|plugin_list|reauth_timeout|opiekeys|` +
+	`(sql|ldapdb|ntlm|otp|srp|scram)_\w+)$`)
+
+// options returns the options in text. As in Cyrus SASL, the first of two values counts.
+func (c *Cyrus) options(text string) map[string]string {
+	options := make(map[string]string)
+	for i, line := range strings.Split(text, "\n") {
+		if line = strings.TrimFunc(line, files.IsSpace); line == "" || line[0] == '#' {
+			continue
 		}
+		name, value, _ := strings.Cut(line, ":")
+		name, value = strings.ToLower(strings.TrimFunc(name, files.IsSpace)), strings.TrimFunc(value, files.IsSpace)
+		var problem string
+		switch {
+		case value == "":
+			problem = "it must have the form name: value"
+		case !cyrusOption.MatchString(name):
+			problem = "the option is unknown"
+		case options[name] != "":
+			problem = "an earlier line sets " + name
+		default:
+			options[name] = value
+			continue
+		}
+		c.Warnings = append(c.Warnings, fmt.Sprintf("line %d of %s is ignored, because %s", i+1, c.Path, problem))
 	}
-	words := func(name string) []string {
-		return strings.FieldsFunc(settings[name], func(c rune) bool { return c == ' ' || c == '\t' || c == ',' })
-	}
+	return options
+}
+
+func parseCyrus(path, text string) *Cyrus {
 	c := &Cyrus{Path: path}
+	settings := map[string]string{"pwcheck_method": "auxprop", "auxprop_plugin": "sasldb", "sasldb_path": defaultDatabase}
+	maps.Copy(settings, c.options(text))
+	words := func(name string) []string {
+		return strings.FieldsFunc(settings[name], func(c rune) bool { return files.IsSpace(c) || c == ',' })
+	}
 	for _, name := range words("mech_list") {
 		c.Mechanisms = append(c.Mechanisms, strings.ToUpper(name))
 	}
@@ -50,7 +84,7 @@ func LoadCyrus(path string) (*Cyrus, error) {
 	default:
 		c.Database = settings["sasldb_path"]
 	}
-	return c, nil
+	return c
 }
 
 // Allows tells whether clients may log in with a mechanism. SCRAM takes the place of the

@@ -48,10 +48,17 @@ func EditUsers(path string, create bool, change func(*UsersFile) error) error {
 	if sasldb.Is(data) {
 		return fmt.Errorf("%s is a sasldb, not a users file; change it with saslpasswd2, or convert it with \"sluice users import\"", path)
 	}
-	if _, err := parseUsers(path, string(data)); err != nil {
+	text, err := files.Decode(path, data)
+	if err != nil {
 		return err
 	}
-	f := newUsersFile(string(data))
+	if _, err := parseUsers(path, text); err != nil {
+		return err
+	}
+	f := newUsersFile(text)
+	if bytes.Contains(data, []byte("\r\n")) {
+		f.eol = "\r\n"
+	}
 	if err := change(f); err != nil {
 		return err
 	}
@@ -67,11 +74,7 @@ func newUsersFile(text string) *UsersFile {
 		return f
 	}
 	f.lines = strings.Split(strings.TrimSuffix(text, "\n"), "\n")
-	if strings.HasSuffix(f.lines[0], "\r") {
-		f.eol = "\r\n"
-	}
 	for i, line := range f.lines {
-		f.lines[i] = strings.TrimSuffix(line, "\r")
 		if name, _, is := splitLine(line); is {
 			f.at[name] = i
 		}
@@ -191,6 +194,10 @@ func checkName(name string) error {
 		return errors.New("the user name is empty")
 	case strings.Contains(name, ":"), strings.HasPrefix(name, "#"), !utf8.ValidString(name), strings.ContainsFunc(name, unicode.IsControl):
 		return fmt.Errorf("user name %q must not begin with #, and must not contain colons or control characters", name)
+	case name != strings.TrimFunc(name, files.IsSpace):
+		return fmt.Errorf("user name %q must not begin or end with a space", name)
+	case hasProof(name):
+		return errors.New("a user name must not contain a password or SCRAM key")
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"unicode"
 
 	"sluice/router/control/files"
 )
@@ -71,12 +72,11 @@ func ResolvePassword(text string, forms PasswordForms) (secret Secret, plain boo
 }
 
 func passwordFile(path string) (Secret, error) {
-	data, err := files.Read(path, files.MaxPassword)
+	text, err := files.ReadText(path, files.MaxPassword)
 	if err != nil {
 		return "", err
 	}
-	line, _, _ := strings.Cut(string(data), "\n")
-	line = strings.TrimSuffix(line, "\r")
+	line, _, _ := strings.Cut(text, "\n")
 	if line == "" {
 		return "", fmt.Errorf("the first line of %s must be the password, but is empty", path)
 	}
@@ -86,13 +86,48 @@ func passwordFile(path string) (Secret, error) {
 	return Secret(line), nil
 }
 
+// PasswordFileWarning describes what a "file:" password ignores in its file, or probably includes by
+// mistake. It is empty for other forms, and if ResolvePassword fails.
+func PasswordFileWarning(attribute string) string {
+	path, ok := strings.CutPrefix(attribute, "file:")
+	if !ok {
+		return ""
+	}
+	path = files.Whole(strings.TrimSpace(path))
+	text, err := files.ReadText(path, files.MaxPassword)
+	line, rest, _ := strings.Cut(text, "\n")
+	switch doubt := passwordDoubt(line); {
+	case err != nil || line == "":
+	case strings.TrimFunc(rest, files.IsSpace) != "":
+		return fmt.Sprintf("only the first line of %s is used; remove the others", path)
+	case len(line) > maxPasswordLine:
+		return fmt.Sprintf("only the first %d bytes of %s are used; pass a longer password as env:NAME", maxPasswordLine, path)
+	case doubt != "":
+		return fmt.Sprintf("in %s, %s", path, doubt)
+	}
+	return ""
+}
+
+// passwordDoubt names what an editor may have done to a password. Passwords are used byte for byte.
+func passwordDoubt(password string) string {
+	switch {
+	case files.CheckUTF8(password) != nil:
+		return "the password is not UTF-8 (probably Latin-1); save the file as UTF-8 unless that is intended"
+	case password != strings.TrimFunc(password, files.IsSpace):
+		return "the password begins or ends with white space, which is part of it; remove that unless it is intended"
+	case strings.ContainsFunc(password, func(c rune) bool { return c > unicode.MaxASCII && files.IsSpace(c) }):
+		return "the password contains a no-break or other special space; replace that unless it is intended"
+	}
+	return ""
+}
+
 // ReadToken returns the token that a file has, and nothing else.
 func ReadToken(path string) (Secret, error) {
-	data, err := files.Read(path, files.MaxPassword)
+	text, err := files.ReadText(path, files.MaxPassword)
 	if err != nil {
 		return "", err
 	}
-	words := strings.Fields(string(data))
+	words := strings.FieldsFunc(text, files.IsSpace)
 	if len(words) != 1 {
 		return "", fmt.Errorf("%s must contain one word, the token, but contains %d words", path, len(words))
 	}

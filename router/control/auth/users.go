@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
@@ -12,11 +13,13 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/rs/zerolog"
 	"golang.org/x/crypto/bcrypt"
 
 	"sluice/amqp/sasl"
 	"sluice/router/control/auth/sasldb"
 	"sluice/router/control/files"
+	"sluice/router/control/internal/filewatch"
 )
 
 // Users is the content of a users file: who may log in with a password. It is safe
@@ -41,6 +44,8 @@ type Users struct {
 	path string
 	key  [32]byte // of the remembered passwords; not stored anywhere
 
+	reloading sync.Mutex // keeps an older read from replacing a newer one
+
 	mu sync.Mutex // guards the fields below, and those of each user
 	content
 	derived Memory[[32]byte, sasl.ScramKeys] // of passwords, by mechanism and name, also of names that nobody has
@@ -57,6 +62,8 @@ type content struct {
 	count  map[string]int // of users that can use a SCRAM mechanism
 	common map[string]int // iterations that most users have with a mechanism
 	effort                // of a wrong password
+
+	warnings []string
 }
 
 // effort is what it takes to compare a password with any user's.
@@ -112,6 +119,8 @@ func LoadUsers(path string) (*Users, error) {
 // Reload reads the file again, and reports whether users have changed. If it
 // cannot be used they stay as they are.
 func (u *Users) Reload() (changed bool, err error) {
+	u.reloading.Lock()
+	defer u.reloading.Unlock()
 	data, err := files.Read(u.path, maxUsersFile)
 	if err != nil {
 		return false, err
@@ -140,9 +149,31 @@ func (u *Users) Reload() (changed bool, err error) {
 	return changed, nil
 }
 
+// Watch reloads the users when their file changes, until ctx is done.
+func (u *Users) Watch(ctx context.Context, log zerolog.Logger) {
+	filewatch.Run(ctx, []string{u.path}, u.Reload, func(err error) {
+		if err != nil {
+			log.Error().Str("file", u.path).Err(err).Msg("the changed users file cannot be used, so the router goes on with the old users")
+			return
+		}
+		log.Info().Str("file", u.path).Int("users", u.Len()).Msg("the router has reloaded a changed users file")
+	})
+}
+
+// Warnings lists lines that are valid, but probably not what was meant.
+func (u *Users) Warnings() []string {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.warnings
+}
+
 func parseFile(path string, data []byte) (content, error) {
 	if !sasldb.Is(data) {
-		return parseUsers(path, string(data))
+		text, err := files.Decode(path, data)
+		if err != nil {
+			return content{}, err
+		}
+		return parseUsers(path, text)
 	}
 	entries, err := sasldb.Read(data)
 	if err != nil {
@@ -162,7 +193,10 @@ func parseUsers(path, text string) (content, error) {
 	users := map[string]*user{}
 	var salts []byte
 	var wrong []error
-	for i, line := range strings.Split(text, "\n") {
+	var warnings []string
+	number := 0
+	for line := range strings.SplitSeq(text, "\n") {
+		number++
 		if len(wrong) == maxWrongUsers {
 			break
 		}
@@ -171,7 +205,7 @@ func parseUsers(path, text string) (content, error) {
 			continue
 		}
 		bad := func(format string, args ...any) {
-			wrong = append(wrong, fmt.Errorf("in line %d of %s, %s", i+1, files.Whole(path), fmt.Sprintf(format, args...)))
+			wrong = append(wrong, fmt.Errorf("in line %d of %s, %s", number, files.Whole(path), fmt.Sprintf(format, args...)))
 		}
 		if secret, is := strings.CutPrefix(proof, saltsPrefix); name == "" && is {
 			salts = []byte(secret)
@@ -179,6 +213,14 @@ func parseUsers(path, text string) (content, error) {
 		}
 		if name == "" {
 			bad("there must be a user name, a colon and a password")
+			continue
+		}
+		if err := files.CheckUTF8(name); err != nil {
+			bad("%v", err)
+			continue
+		}
+		if hasProof(name) {
+			bad("the colon after the user name is missing")
 			continue
 		}
 		if users[name] != nil {
@@ -190,13 +232,16 @@ func parseUsers(path, text string) (content, error) {
 			bad("user %q %v", name, err)
 			continue
 		}
+		if doubt := passwordDoubt(u.secret); doubt != "" && len(warnings) < maxWrongUsers {
+			warnings = append(warnings, fmt.Sprintf("in line %d of %s, %s", number, files.Whole(path), doubt))
+		}
 		users[name] = u
 	}
 	if wrong != nil {
 		return content{}, &UsersError{wrong}
 	}
 	c := summed(users)
-	c.salts = salts
+	c.salts, c.warnings = salts, warnings
 	return c, nil
 }
 
@@ -207,15 +252,20 @@ const (
 
 // splitLine returns what a line says; is is false if it says nothing.
 func splitLine(line string) (name, proof string, is bool) {
-	line = strings.TrimSuffix(line, "\r")
-	if strings.TrimSpace(line) == "" || strings.HasPrefix(line, "#") {
+	line = strings.TrimLeftFunc(strings.TrimSuffix(line, "\r"), files.IsSpace)
+	if line == "" || strings.HasPrefix(line, "#") {
 		return "", "", false
 	}
 	name, proof, ok := strings.Cut(line, ":")
 	if !ok {
 		return "", "", true
 	}
-	return name, proof, true
+	return strings.TrimRightFunc(name, files.IsSpace), strings.TrimLeftFunc(proof, files.IsSpace), true
+}
+
+// hasProof reports whether a name has run into its password or key. Errors must not quote such a name.
+func hasProof(name string) bool {
+	return strings.Contains(name, plainPrefix) || strings.Contains(name, "SCRAM-SHA-") && strings.Contains(name, "$")
 }
 
 // parseUser reads what stands behind the name. The text of an error goes on after that.
@@ -224,7 +274,7 @@ func parseUser(proof string) (*user, error) {
 	if u.secret, u.plain = strings.CutPrefix(proof, plainPrefix); u.plain {
 		return u, nil
 	}
-	words := strings.Fields(proof)
+	words := strings.FieldsFunc(proof, files.IsSpace)
 	for _, word := range words {
 		if strings.HasPrefix(word, "SCRAM-") {
 			mechanism, keys, err := parseKeys(word)
@@ -233,6 +283,9 @@ func parseUser(proof string) (*user, error) {
 			}
 			if u.keys == nil {
 				u.keys = make(map[string]sasl.ScramKeys, 2)
+			}
+			if _, twice := u.keys[mechanism]; twice {
+				return nil, fmt.Errorf("has two keys for %s; remove the older one", mechanism)
 			}
 			u.keys[mechanism] = keys
 			continue

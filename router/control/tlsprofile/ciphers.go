@@ -40,12 +40,12 @@ var openSSLNames = []struct {
 // foreignParts are parts of names that OpenSSL knows and Go does not implement.
 // Such suites are passed over as long as another remains.
 var foreignParts = []string{"DHE-RSA-", "DHE-DSS-", "DHE-PSK-", "ADH-", "AECDH-", "ECDH-", "DH-", "PSK-", "SRP-", "CAMELLIA", "ARIA",
-	"CCM", "SEED-", "IDEA-", "NULL-", "EXP-", "EDH-", "ECDHE-RSA-AES256-SHA384", "ECDHE-ECDSA-AES256-SHA384", "AES256-SHA256"}
+	"CCM", "GOST", "KRB5-", "-MD5", "DES-CBC-", "SEED-", "IDEA-", "NULL-", "EXP-", "EDH-", "ECDHE-RSA-AES256-SHA384", "ECDHE-ECDSA-AES256-SHA384", "AES256-SHA256"}
 
 // groups are words of cipher strings that stand for many suites, and how to
 // tell whether a suite, by its OpenSSL name, is among them.
 var groups = map[string]func(name string) bool{
-	"ALL":     func(string) bool { return true },
+	"ALL":     func(name string) bool { return !has("DES")(name) && !has("RC4")(name) }, // OpenSSL is built without those
 	"DEFAULT": strong,
 	"HIGH":    strong,
 	"SECURE":  strong,
@@ -58,38 +58,48 @@ var groups = map[string]func(name string) bool{
 	"ECDSA": has("ECDSA"), "aECDSA": has("ECDSA"),
 	"RSA": rsaKeys, "kRSA": rsaKeys,
 	"aRSA":   func(name string) bool { return !strings.Contains(name, "ECDSA") },
-	"SHA256": has("SHA256"), "SHA384": has("SHA384"),
+	"SHA256": has("SHA256"), "SHA384": has("SHA384"), // but see withoutAEAD
 	"SHA": sha1Suite, "SHA1": sha1Suite,
+	// The protocol version that introduced a suite.
+	"SSLv3": func(name string) bool { return sha1Suite(name) && rsaKeys(name) },
+	"TLSv1": tls10Suite, "TLSv1.0": tls10Suite,
+	"TLSv1.2": func(name string) bool { return !sha1Suite(name) },
+	"FIPS":    has("AES"), "CBC": func(name string) bool { return has("AES")(name) && !has("GCM")(name) },
+	"SUITEB128": suiteB("GCM"), "SUITEB128ONLY": suiteB("128-GCM"), "SUITEB192": suiteB("256-GCM"),
+	"PROFILE=SYSTEM": strong, // Red Hat's crypto policy
 	// What Go implements none of; existing strings exclude them.
 	"LOW": none, "EXP": none, "EXPORT": none, "EXPORT40": none, "EXPORT56": none, "NULL": none, "eNULL": none, "aNULL": none,
 	"MD5": none, "PSK": none, "SRP": none, "DSS": none, "aDSS": none, "ADH": none, "AECDH": none, "CAMELLIA": none, "SEED": none,
 	"IDEA": none, "DH": none, "DHE": none, "EDH": none, "kEDH": none, "kDHE": none, "ECDH": has("ECDHE"), "RC2": none, "ARIA": none, "SSLv2": none,
+	"COMPLEMENTOFALL": none, "COMPLEMENTOFDEFAULT": none, "TLSv1.1": none, "TLSv1.3": none, "KRB5": none, "kSRP": none, "aSRP": none,
+	"kPSK": none, "aPSK": none, "kRSAPSK": none, "kDHEPSK": none, "kECDHEPSK": none, "kDH": none, "aDH": none, "kDHr": none, "kDHd": none,
+	"kECDH": none, "aECDH": none, "kECDHr": none, "kECDHe": none,
 }
 
 func has(part string) func(string) bool {
 	return func(name string) bool { return strings.Contains(name, part) }
 }
-func none(string) bool           { return false }
-func rsaKeys(name string) bool   { return !strings.HasPrefix(name, "ECDHE") }
-func sha1Suite(name string) bool { return strings.HasSuffix(name, "-SHA") }
+func none(string) bool            { return false }
+func rsaKeys(name string) bool    { return !strings.HasPrefix(name, "ECDHE") }
+func sha1Suite(name string) bool  { return strings.HasSuffix(name, "-SHA") }
+func tls10Suite(name string) bool { return sha1Suite(name) && !rsaKeys(name) }
+func suiteB(part string) func(string) bool {
+	return func(name string) bool { return has("ECDSA")(name) && has(part)(name) }
+}
 func strong(name string) bool {
 	return strings.HasPrefix(name, "ECDHE") && !has("DES")(name) && !has("RC4")(name)
 }
 
 // parseCiphers parses an OpenSSL cipher string as far as Go can follow it: names
-// of suites, groups of them joined by "+", and exclusions with "!" or "-".
+// of suites, groups of them joined by "+", and exclusions with "!" or "-". Like OpenSSL, it skips unknown words.
 func parseCiphers(text string) ([]uint16, error) {
 	var chosen []uint16
-	var unknown []string
 	excluded := map[uint16]bool{}
-	for _, word := range strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(":, \t;", c) }) {
-		if strings.HasPrefix(word, "@") || strings.HasPrefix(word, "+") { // only about the order, which is Go's
-			continue
-		}
+	for _, word := range cipherWords(text) {
 		name := strings.TrimLeft(word, "!-")
-		suites, known := suitesOf(name)
-		if !known {
-			unknown = append(unknown, name)
+		suites, _ := suitesOf(name)
+		if parts := strings.Split(name, "+"); name != word && (slices.Contains(parts, "SHA256") || slices.Contains(parts, "SHA384")) {
+			suites = withoutAEAD(suites)
 		}
 		for _, s := range suites {
 			switch word[0] {
@@ -105,13 +115,42 @@ func parseCiphers(text string) ([]uint16, error) {
 			}
 		}
 	}
-	if unknown != nil {
+	if unknown := unknownCiphers(text); len(chosen) == 0 && unknown != nil {
 		return nil, fmt.Errorf("there is no cipher suite or group %s", quoted(unknown))
 	}
 	if len(chosen) == 0 {
 		return nil, fmt.Errorf("%q allows no cipher suite that the router supports", text)
 	}
 	return chosen, nil
+}
+
+// withoutAEAD is for exclusions. To OpenSSL, SHA256 and SHA384 name a MAC, which AEAD suites lack:
+// "!SHA1:!SHA256:!SHA384" is the usual way to keep only those.
+func withoutAEAD(suites []uint16) []uint16 {
+	return slices.DeleteFunc(suites, func(s uint16) bool { return strings.Contains(tls.CipherSuiteName(s), "GCM") })
+}
+
+// cipherWords splits a cipher string. It leaves out what only concerns the order, which is Go's, and @ commands.
+func cipherWords(text string) (words []string) {
+	for _, word := range strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(":, \t;", c) }) {
+		word, _, _ = strings.Cut(word, "@")
+		for _, word := range strings.Fields(strings.ReplaceAll(word, "!", " !")) { // which needs no separator
+			if word[0] != '+' {
+				words = append(words, word)
+			}
+		}
+	}
+	return words
+}
+
+func unknownCiphers(text string) (unknown []string) {
+	for _, word := range cipherWords(text) {
+		name := strings.TrimLeft(word, "!-")
+		if _, known := suitesOf(name); !known {
+			unknown = append(unknown, name)
+		}
+	}
+	return unknown
 }
 
 // suitesOf returns the suites that one word of a cipher string names; false if it

@@ -8,8 +8,6 @@ import (
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"encoding/hex"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 )
@@ -45,22 +43,18 @@ func parseUIDFormat(text string) (uidFormat, error) {
 	return uidFormat{fields: text}, nil
 }
 
-// parseNames parses a file of display names.
-func parseNames(data []byte) (map[string]string, error) {
-	var names map[string]string
-	if err := json.Unmarshal(data, &names); err != nil {
-		return nil, errors.New("must be a JSON object in which each value is a name, such as {\"CN=a\": \"alice\"}")
+// identity returns the user identity of the holder of cert, in the current and the legacy spelling.
+func (m *material) identity(cert *x509.Certificate) (id, legacy string) {
+	legacy = m.uid.of(cert)
+	if id = legacy; m.uid.fields == "" {
+		id = openSSLSubject(cert.RawSubject)
 	}
-	return names, nil
-}
-
-// identity returns the user identity of the holder of cert.
-func (m *material) identity(cert *x509.Certificate) string {
-	id := m.uid.of(cert)
-	if name, ok := m.uid.names[id]; ok {
-		return name
+	for _, key := range []string{legacy, id} {
+		if name, ok := m.uid.names[key]; ok {
+			return name, name
+		}
 	}
-	return id
+	return id, legacy
 }
 
 func (f uidFormat) of(cert *x509.Certificate) string {

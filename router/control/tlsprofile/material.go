@@ -6,6 +6,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,13 +18,12 @@ import (
 // material is what the files of a profile say at one moment. It does not
 // change: a reload makes another.
 type material struct {
-	roots       *x509.CertPool    // nil: the system's for servers, none for clients
+	trust       trust
 	certificate []tls.Certificate // own: one, or none
 	minVersion  uint16
 	maxVersion  uint16
 	ciphers     []uint16 // nil: Go's choice
 	uid         uidFormat
-	revocations []*x509.RevocationList
 	digest      [sha256.Size]byte // of all the files
 
 	// Server configurations are shared by all handshakes.
@@ -39,12 +40,10 @@ func load(spec Spec) (*material, []*SpecError) {
 	}
 	l := loader{}
 	m := &material{minVersion: tls.VersionTLS12, maxVersion: tls.VersionTLS13}
+	var authorities []*x509.Certificate
 	if spec.CACertFile != "" {
-		pem := l.read("caCertFile", spec.CACertFile)
-		m.roots = x509.NewCertPool()
-		if pem != nil && !m.roots.AppendCertsFromPEM(pem) {
-			l.fail("caCertFile", fmt.Errorf(noCertificate, spec.CACertFile))
-		}
+		authorities = l.authorities(spec)
+		m.trust = newTrust(authorities)
 	}
 	m.certificate = l.certificate(spec)
 	if spec.Protocols != "" {
@@ -60,6 +59,8 @@ func load(spec Spec) (*material, []*SpecError) {
 		var err error
 		if m.ciphers, err = parseCiphers(spec.Ciphers); err != nil {
 			l.fail("ciphers", err)
+		} else if unknown := unknownCiphers(spec.Ciphers); unknown != nil {
+			l.warn("ciphers", fmt.Errorf("ignoring the unknown cipher suite or group %s, as OpenSSL does; check the spelling", quoted(unknown)))
 		}
 	}
 	var err error
@@ -68,19 +69,16 @@ func load(spec Spec) (*material, []*SpecError) {
 	}
 	if spec.UIDNameMappingFile != "" {
 		if data := l.read("uidNameMappingFile", spec.UIDNameMappingFile); data != nil {
-			if m.uid.names, err = parseNames(data); err != nil {
-				l.fail("uidNameMappingFile", fmt.Errorf("%s %w", spec.UIDNameMappingFile, err))
+			var conflicts []string
+			if m.uid.names, conflicts, err = parseNames(spec.UIDNameMappingFile, data); err != nil {
+				l.fail("uidNameMappingFile", err)
+			} else if conflicts != nil {
+				l.warn("uidNameMappingFile", fmt.Errorf("%s has several names for %.500s, and the last one counts; remove the others", spec.UIDNameMappingFile, quoted(conflicts)))
 			}
 		}
 	}
 	if spec.CRLFile != "" {
-		if data := l.read("crlFile", spec.CRLFile); data != nil {
-			if m.revocations, err = parseCRLs(data); err != nil {
-				l.fail("crlFile", fmt.Errorf("%s %w", spec.CRLFile, err))
-			} else if err := outdated(m.revocations, time.Now()); err != nil {
-				l.warn("crlFile", err)
-			}
-		}
+		m.trust.revocation = l.revocation(spec, authorities)
 	}
 	if l.failed {
 		return nil, l.problems
@@ -130,10 +128,10 @@ func (l *loader) certificate(spec Spec) []tls.Certificate {
 		l.fail("privateKeyFile", errors.New("a private key needs a certificate; set certFile, too"))
 		return nil
 	}
-	certPEM := l.read("certFile", spec.CertFile)
+	certPEM := l.readPEM("certFile", spec.CertFile)
 	keyPEM := certPEM
 	if spec.PrivateKeyFile != spec.CertFile {
-		keyPEM = l.read("privateKeyFile", spec.PrivateKeyFile)
+		keyPEM = l.readPEM("privateKeyFile", spec.PrivateKeyFile)
 	}
 	var password auth.Secret
 	if spec.Password != "" {
@@ -141,6 +139,9 @@ func (l *loader) certificate(spec Spec) []tls.Certificate {
 		if password, _, err = auth.ResolvePassword(spec.Password, auth.PasswordForms{Literal: true}); err != nil {
 			l.fail("password", err)
 			return nil
+		}
+		if warning := auth.PasswordFileWarning(spec.Password); warning != "" {
+			l.warn("password", errors.New(warning))
 		}
 	}
 	if certPEM == nil || keyPEM == nil {
@@ -195,15 +196,22 @@ func (m *material) base() *tls.Config {
 func (m *material) server(auth tls.ClientAuthType) *tls.Config {
 	c := m.base()
 	c.ClientAuth = auth
-	c.ClientCAs = m.roots
-	if m.roots == nil {
+	c.ClientCAs = m.trust.all
+	if c.ClientCAs == nil {
 		// Only caCertFile authenticates clients; a nil pool would trust every public CA.
 		c.ClientCAs = x509.NewCertPool()
 		if auth == tls.VerifyClientCertIfGiven {
 			c.ClientAuth = tls.NoClientCert // a client that owns a certificate can still use its password
 		}
 	}
-	c.VerifyConnection = func(state tls.ConnectionState) error { return m.revoked(state.VerifiedChains) }
+	c.VerifyConnection = func(state tls.ConnectionState) error {
+		if len(state.PeerCertificates) == 0 {
+			return nil // crypto/tls has enforced ClientAuth
+		}
+		return m.trust.verify(state, x509.ExtKeyUsageClientAuth)
+	}
+	// Session tickets use the keys of this configuration, so a change of any file voids them.
+	c.WrapSession, c.UnwrapSession = c.EncryptTicket, c.DecryptTicket
 	return c
 }
 
@@ -211,12 +219,12 @@ func (m *material) server(auth tls.ClientAuthType) *tls.Config {
 func (m *material) client(serverName string, verifyHostname bool) *tls.Config {
 	c := m.base()
 	c.ServerName = serverName
-	c.RootCAs = m.roots
+	c.RootCAs = m.trust.all
 	// crypto/tls can only skip all of the verification, or refuse certificates that have the
 	// name of the host where Qpid Dispatch finds it, too. So all is verified here.
 	c.InsecureSkipVerify = true
 	c.VerifyConnection = func(state tls.ConnectionState) error {
-		err := m.verifyChain(state)
+		err := m.trust.verify(state, x509.ExtKeyUsageServerAuth)
 		if err == nil && verifyHostname {
 			err = verifyName(state.PeerCertificates[0], serverName)
 		}
@@ -228,26 +236,13 @@ func (m *material) client(serverName string, verifyHostname bool) *tls.Config {
 	return c
 }
 
-var errNoCertificate = errors.New("the server sent no certificate")
-
-func (m *material) verifyChain(state tls.ConnectionState) error {
-	if len(state.PeerCertificates) == 0 {
-		return errNoCertificate
-	}
-	opts := x509.VerifyOptions{Roots: m.roots, Intermediates: x509.NewCertPool()}
-	for _, c := range state.PeerCertificates[1:] {
-		opts.Intermediates.AddCert(c)
-	}
-	chains, err := state.PeerCertificates[0].Verify(opts)
-	if err != nil {
-		return err
-	}
-	return m.revoked(chains)
-}
-
 // verifyName verifies that a certificate is for a host. One without alternative names may have
 // it as the common name (RFC 6125 §6.4.4), which is what old instructions lead to.
 func verifyName(c *x509.Certificate, host string) error {
+	// Proton matches IP addresses against DNS names, so certificates made for it have them there.
+	if ip := net.ParseIP(host); ip != nil && slices.ContainsFunc(c.DNSNames, func(name string) bool { return ip.Equal(net.ParseIP(name)) }) {
+		return nil
+	}
 	err := c.VerifyHostname(host)
 	if err == nil || len(c.DNSNames)+len(c.IPAddresses)+len(c.EmailAddresses)+len(c.URIs) > 0 {
 		return err

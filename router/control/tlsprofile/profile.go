@@ -1,10 +1,10 @@
 package tlsprofile
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,7 +22,7 @@ type Profile struct {
 	// Renewed, if not nil, is called when connections have become Outdated.
 	Renewed func()
 
-	lastError string // that Watch logged; belongs to it
+	reloading sync.Mutex // keeps an older read from replacing a newer one
 }
 
 // New reads the files of spec. The error joins one *SpecError for each
@@ -50,12 +50,17 @@ func (p *Profile) Name() string { return p.spec.Name }
 // Reload reads the files again, and reports whether they have changed. If any
 // cannot be used the profile keeps what it has.
 func (p *Profile) Reload() (changed bool, err error) {
+	p.reloading.Lock()
+	defer p.reloading.Unlock()
 	m, problems := load(p.spec)
 	if m == nil {
 		return false, joined(problems, fmt.Sprintf(" of sslProfile %q", p.spec.Name))
 	}
 	if m.digest == p.current.Load().digest {
 		return false, nil
+	}
+	for _, warning := range problems {
+		p.log.Warn().Msg(warning.Error())
 	}
 	p.use(m)
 	return true, nil
@@ -122,21 +127,24 @@ func (p *Profile) Client(serverName string, verifyHostname bool) *tls.Config {
 	return p.current.Load().client(serverName, verifyHostname)
 }
 
-// Watch reloads the profile after its files change, until ctx is done or that is
-// not possible any more. It logs what it does.
-func (p *Profile) Watch(ctx context.Context) {
-	if err := watch(ctx, p); ctx.Err() == nil {
-		p.log.Warn().Err(err).Msg(unwatched)
-	}
-}
-
 // Identity returns the user identity of a peer from its verified certificate,
 // or "" if it has none.
 func (p *Profile) Identity(state tls.ConnectionState) string {
 	if len(state.PeerCertificates) == 0 {
 		return ""
 	}
-	return p.current.Load().identity(state.PeerCertificates[0])
+	id, _ := p.current.Load().identity(state.PeerCertificates[0])
+	return id
+}
+
+// LegacyIdentity is Identity as earlier releases spelled it, with unescaped UTF-8 and fewer
+// attribute names. Access rules match either spelling.
+func (p *Profile) LegacyIdentity(state tls.ConnectionState) string {
+	if len(state.PeerCertificates) == 0 {
+		return ""
+	}
+	_, legacy := p.current.Load().identity(state.PeerCertificates[0])
+	return legacy
 }
 
 // joined returns what is more than a warning. The name of each attribute goes on with owner.

@@ -1,84 +1,135 @@
 package tlsprofile
 
 import (
-	"bytes"
+	"cmp"
 	"crypto/x509"
-	"encoding/pem"
-	"errors"
+	"crypto/x509/pkix"
 	"fmt"
-	"math/big"
+	"slices"
 	"time"
 )
 
-// parseCRLs reads revocation lists: in PEM form, or one in DER form.
-func parseCRLs(data []byte) (lists []*x509.RevocationList, err error) {
-	for rest := data; ; {
-		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
-			break
-		}
-		if block.Type != "X509 CRL" {
-			continue
-		}
-		l, err := x509.ParseRevocationList(block.Bytes)
-		if err != nil {
-			return nil, fmt.Errorf("has a damaged revocation list: %w", err)
-		}
-		lists = append(lists, l)
-	}
-	if lists == nil {
-		l, err := x509.ParseRevocationList(data)
-		if err != nil {
-			return nil, errors.New("has no revocation list in PEM or DER form")
-		}
-		lists = append(lists, l)
-	}
-	return lists, nil
+// revocation checks chains as "openssl verify -crl_check_all" does: each certificate below the
+// trust anchor needs a current CRL from its issuer that does not list it.
+type revocation struct {
+	lists                      []*crl
+	allowMissing, allowExpired bool
 }
 
-// outdated returns a warning about lists that their authority should have replaced.
-func outdated(lists []*x509.RevocationList, now time.Time) error {
-	for _, l := range lists {
-		if !l.NextUpdate.IsZero() && l.NextUpdate.Before(now) {
-			return fmt.Errorf("the revocation list of %s has been out of date since %s, but the router still uses it; use a newer list", l.Issuer, l.NextUpdate.Format(time.DateOnly))
+// check returns why a verified chain is not acceptable. A nil revocation accepts all.
+func (r *revocation) check(chain []*x509.Certificate, now time.Time) error {
+	if r == nil {
+		return nil
+	}
+	// The anchor's issuer may be unknown, so a CRL that lists the anchor is believed unverified.
+	anchor := chain[len(chain)-1]
+	named := r.namedFor(anchor.Issuer)
+	named = slices.DeleteFunc(named, func(l *crl) bool {
+		return l.otherKey(anchor.AuthorityKeyId) || selfIssued(anchor) && !l.signedBy(anchor)
+	})
+	if err := checkListed(latest(named, now), anchor); err != nil {
+		return err
+	}
+	var unknown error // revocation anywhere in the chain is the better explanation
+	for i, c := range chain[:len(chain)-1] {
+		lists, err := r.issuedBy(chain[i+1], now)
+		if err := checkListed(lists, c); err != nil {
+			return err
 		}
+		if err == nil {
+			err = r.checkUsable(slices.DeleteFunc(lists, func(l *crl) bool { return !l.covers(c) }), chain[i+1], now)
+		}
+		if err != nil && unknown == nil {
+			unknown = fmt.Errorf("the revocation status of %s is unknown: %w", c.Subject, err)
+		}
+	}
+	return unknown
+}
+
+func checkListed(lists []*crl, c *x509.Certificate) error {
+	if slices.ContainsFunc(lists, func(l *crl) bool { return l.lists(c) }) {
+		return fmt.Errorf("the certificate of %s has been revoked", c.Subject)
 	}
 	return nil
 }
 
-// revoked tells of a peer whether its certificate, or one of an authority on the way, has been
-// revoked on each way to a root.
-func (m *material) revoked(chains [][]*x509.Certificate) (err error) {
-	if len(m.revocations) == 0 {
-		return nil
+func (r *revocation) namedFor(issuer pkix.Name) []*crl {
+	name := canonicalName(issuer)
+	return slices.DeleteFunc(slices.Clone(r.lists), func(l *crl) bool { return l.issuer != name })
+}
+
+// latest leaves out superseded lists.
+func latest(lists []*crl, now time.Time) []*crl {
+	return slices.DeleteFunc(slices.Clone(lists), func(old *crl) bool {
+		return slices.ContainsFunc(lists, func(l *crl) bool { return l.supersedes(old, now) })
+	})
+}
+
+// issuedBy returns the latest lists that ca has signed. It fails if a list claims to be from ca,
+// cannot be verified, and has no valid list of the same age or newer beside it.
+func (r *revocation) issuedBy(ca *x509.Certificate, now time.Time) ([]*crl, error) {
+	var signed, forged []*crl
+	for _, l := range r.namedFor(ca.Subject) {
+		if l.signedBy(ca) {
+			signed = append(signed, l)
+		} else if !l.otherKey(ca.SubjectKeyId) {
+			forged = append(forged, l)
+		}
 	}
-	for _, chain := range chains {
-		if err = m.revokedIn(chain); err == nil {
+	for _, f := range forged {
+		if !slices.ContainsFunc(signed, func(l *crl) bool { return !l.ThisUpdate.Before(f.ThisUpdate) }) {
+			return nil, fmt.Errorf("the signature on the CRL of %s cannot be verified; replace it with one that this CA has signed", ca.Subject)
+		}
+	}
+	if signed != nil && ca.KeyUsage != 0 && ca.KeyUsage&x509.KeyUsageCRLSign == 0 {
+		return nil, fmt.Errorf("%s may not sign CRLs; reissue its certificate with the key usage cRLSign", ca.Subject)
+	}
+	return latest(signed, now), nil
+}
+
+// checkUsable returns nil if one of the lists of ca is complete and current.
+func (r *revocation) checkUsable(lists []*crl, ca *x509.Certificate, now time.Time) (problem error) {
+	for _, l := range lists {
+		switch err := l.checkTime(now); {
+		case l.delta:
+		case l.unsupported != nil:
+			problem = fmt.Errorf("the CRL of %s cannot be used, because %w; use a complete CRL", ca.Subject, l.unsupported)
+		case err != nil && !r.allowExpired:
+			problem = fmt.Errorf("%w; "+renewCRL, err)
+		default:
 			return nil
 		}
 	}
-	return err
+	if problem == nil && !r.allowMissing {
+		return fmt.Errorf("no CRL of %s applies; add it to crlFile, or set allowMissingCrl: yes in the sslProfile", ca.Subject)
+	}
+	return problem
 }
 
-func (m *material) revokedIn(chain []*x509.Certificate) error {
-	for i, c := range chain[:max(len(chain)-1, 0)] {
-		for _, l := range m.revocations {
-			if !bytes.Equal(l.RawIssuer, c.RawIssuer) || !lists(l, c.SerialNumber) {
-				continue
-			}
-			if l.CheckSignatureFrom(chain[i+1]) == nil {
-				return fmt.Errorf("the certificate of %s has been revoked", c.Subject)
-			}
-		}
-	}
-	return nil
-}
+const renewCRL = "install a current one, or set allowExpiredCrl: yes in the sslProfile"
 
-func lists(l *x509.RevocationList, serial *big.Int) bool {
-	for i := range l.RevokedCertificateEntries {
-		if l.RevokedCertificateEntries[i].SerialNumber.Cmp(serial) == 0 {
-			return true
+// audit finds in advance what would make check fail for certificates that are not revoked.
+func (r *revocation) audit(authorities []*x509.Certificate, now time.Time) (problems []error) {
+	const maxProblems = 5 // a bundle of public CAs would yield hundreds
+	reported := make(map[string]bool)
+	for _, ca := range authorities {
+		lists, err := r.issuedBy(ca, now)
+		if err = cmp.Or(err, r.checkUsable(lists, ca, now)); err != nil && (ca.IsCA || ca.Version < 3) {
+			problems = append(problems, fmt.Errorf("certificates will be refused: %w", err))
+			reported[canonicalName(ca.Subject)] = true
 		}
 	}
-	return false
+	for _, l := range latest(r.lists, now) {
+		switch err := l.checkTime(now); {
+		case err == nil || reported[l.issuer]:
+		case r.allowExpired || l.delta:
+			problems = append(problems, fmt.Errorf("%w, but the router still uses it; install a current one", err))
+		default:
+			problems = append(problems, fmt.Errorf("certificates will be refused: %w; "+renewCRL, err))
+		}
+	}
+	if n := len(problems) - maxProblems; n > 0 {
+		problems = append(problems[:maxProblems], fmt.Errorf("%d more CAs have no usable CRL", n))
+	}
+	return problems
 }

@@ -27,7 +27,7 @@ func (a *authority) revoke(t *testing.T, name string, certs ...*x509.Certificate
 }
 
 // Peers whose certificate has been revoked are refused, on both sides, as soon as the list says so.
-// The list of another authority says nothing.
+// The list of another authority leaves the status unknown.
 func TestRevocation(t *testing.T) {
 	a, stranger := newAuthority(t, "ca"), newAuthority(t, "ca")
 	server, client := a.issue(t, "server", pkix.Name{CommonName: "server"}), a.issue(t, "client", pkix.Name{CommonName: "client"})
@@ -65,7 +65,7 @@ func TestRevocation(t *testing.T) {
 	want("the server is", "CN=server has been revoked")
 	stranger.dir = a.dir
 	stranger.revoke(t, "client.crl", server)
-	want("somebody else says so", "")
+	want("somebody else says so", "allowMissingCrl")
 	if renewed != 4 || profiles["server"].Generation() != 3 {
 		t.Errorf("renewed %d times, generation %d", renewed, profiles["server"].Generation())
 	}

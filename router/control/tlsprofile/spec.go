@@ -5,7 +5,7 @@ import "sluice/router/control/files"
 // Spec holds the attributes of an sslProfile entity, as configured.
 type Spec struct {
 	Name               string
-	CACertFile         string // PEM: whom to trust. Empty: the roots of the system
+	CACertFile         string // PEM file or hashed directory: whom to trust. Empty: the roots of the system
 	CertFile           string // PEM: own certificate, with its chain
 	PrivateKeyFile     string // PEM: key of CertFile
 	Password           string // of the key; env:, file:, pass: and literal: forms
@@ -15,6 +15,8 @@ type Spec struct {
 	UIDNameMappingFile string // JSON map from identity to display name
 	CRLFile            string // PEM or DER: revocation lists
 	CloseOutdated      bool   // connections end when certificates or revocation lists change
+	AllowMissingCRL    bool   // accept certificates whose issuer has no list in CRLFile
+	AllowExpiredCRL    bool   // use lists outside their validity period
 }
 
 // SpecError is something wrong with one attribute of a Spec.

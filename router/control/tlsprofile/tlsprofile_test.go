@@ -20,6 +20,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -571,7 +572,9 @@ func (l lines) wait(t *testing.T, part string) {
 	}
 }
 
-func TestWatch(t *testing.T) {
+func TestWatch(t *testing.T) { synctest.Test(t, testWatch) }
+
+func testWatch(t *testing.T) {
 	a := newAuthority(t, "CA")
 	a.issue(t, "server", pkix.Name{})
 	log := make(lines, 100)
@@ -614,8 +617,10 @@ func TestWatch(t *testing.T) {
 	<-done
 }
 
-// The log says so if changes would go unnoticed.
-func TestWatch_Impossible(t *testing.T) {
+// The log says so if the files disappear.
+func TestWatch_FilesRemoved(t *testing.T) { synctest.Test(t, testFilesRemoved) }
+
+func testFilesRemoved(t *testing.T) {
 	a := newAuthority(t, "CA")
 	a.issue(t, "server", pkix.Name{})
 	log := make(lines, 100)
@@ -626,8 +631,8 @@ func TestWatch_Impossible(t *testing.T) {
 	if err := os.RemoveAll(a.dir); err != nil {
 		t.Fatal(err)
 	}
-	p.Watch(t.Context())
-	log.wait(t, "the router may not notice changed files")
+	go p.Watch(t.Context())
+	log.wait(t, "does not exist")
 }
 
 func TestCertificatesThatEndSoonAreNamed(t *testing.T) {

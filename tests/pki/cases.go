@@ -67,7 +67,7 @@ var Cases = []Case{
 	{"intermediate revoked", revoked, func(c *chain) { c.rootCRL.revoke(c.mid) }},
 	{"upper intermediate revoked", revoked, func(c *chain) { c.deepen(); c.rootCRL.revoke(c.mid) }},
 	{"lower intermediate revoked", revoked, func(c *chain) { c.midCRL.revoke(c.deepen()) }},
-	{"root revoked", revoked, func(c *chain) { c.rootCRL.revoke(c.root) }},
+	{"root lists its own serial", "", func(c *chain) { c.rootCRL.revoke(c.root) }},
 	{"sibling revoked", "", func(c *chain) { c.midCRL.revoke(newCert("sibling", c.mid, false)) }},
 	{"same serial at another CA", "", func(c *chain) { c.rootCRL.revoke(c.leaf) }},
 	{"on hold", revoked, func(c *chain) { c.midCRL.revoke(c.leaf, onHold) }},

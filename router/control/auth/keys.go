@@ -53,7 +53,10 @@ var scramSizes = map[string]int{"SCRAM-SHA-1": 20, "SCRAM-SHA-256": 32, "SCRAM-S
 func parseKeys(word string) (mechanism string, k sasl.ScramKeys, err error) {
 	parts := strings.FieldsFunc(word, func(c rune) bool { return c == '$' || c == ':' })
 	size := scramSizes[parts[0]]
-	if size == 0 {
+	if size == 0 && strings.HasPrefix(word, parts[0]+"$") {
+		return "", k, fmt.Errorf("must have a key for SCRAM-SHA-1, SCRAM-SHA-256 or SCRAM-SHA-512, but has one for %.32q", parts[0])
+	}
+	if size == 0 { // it may be a password
 		return "", k, errors.New("must have a key for SCRAM-SHA-1, SCRAM-SHA-256 or SCRAM-SHA-512")
 	}
 	wrong := fmt.Errorf("has a key for %s that is damaged, or does not have the form of RFC 5803", parts[0])

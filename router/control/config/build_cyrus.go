@@ -40,6 +40,9 @@ func (b *builder) readCyrus(e *entity) {
 		warn("the users of Cyrus SASL cannot log in, because %s", files.Reason(err))
 		return
 	}
+	for _, warning := range c.Warnings {
+		warn("%s", warning)
+	}
 	if c.Elsewhere != "" {
 		warn("%s in %s is not supported, so its users cannot log in; create them with \"sluice users add\" and set saslUsersFile in the listener, or use client certificates",
 			c.Elsewhere, c.Path)

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/router/control/auth"
+	"sluice/router/control/files"
 	"sluice/router/control/oauth"
 	"sluice/router/control/schema"
 )
@@ -23,6 +25,11 @@ func (b *builder) addProvider(e *entity) {
 	}
 	if e.get("userClaim") != nil && p.UserClaim == "" {
 		b.mistake(e.posOf("userClaim"), "userClaim must be the name of a claim such as sub or email, but is empty")
+	}
+	if p.TokenFile != "" && !b.elsewhere {
+		if _, err := auth.ReadToken(p.TokenFile); err != nil {
+			b.warn(e.posOf("tokenFile"), "tokenFile: %s, so the router cannot fetch the provider's keys yet", files.Reason(err))
+		}
 	}
 	https := b.checkURL(e, "issuer")
 	if e.get("jwksUrl") != nil {

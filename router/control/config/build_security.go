@@ -99,6 +99,9 @@ func (b *builder) password(e *entity, name string, forms auth.PasswordForms) aut
 	if err != nil {
 		b.mistake(g.value.pos, "%s: %s", name, files.Reason(err))
 	}
+	if warning := auth.PasswordFileWarning(g.text); warning != "" && e.schema.Name != "sslProfile" { // tlsprofile.Check reports its own
+		b.warn(g.value.pos, "%s: %s", name, warning)
+	}
 	if plain {
 		b.warn(g.value.pos, "it is unsafe to provide plain text passwords in the configuration; use env:NAME or file:PATH")
 	}
@@ -165,6 +168,9 @@ func (b *builder) checkUsersFile(e *entity, l *Listener) {
 	users, err := auth.LoadUsers(g.text)
 	if err == nil {
 		b.checkUsersCan(e, l, users)
+		for _, warning := range users.Warnings() {
+			b.warn(g.value.pos, "%s", warning)
+		}
 	}
 	if lines := new(auth.UsersError); errors.As(err, &lines) {
 		for _, err := range lines.Lines {

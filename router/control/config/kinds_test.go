@@ -162,7 +162,7 @@ func TestKindsOfMistakes(t *testing.T) {
 			`6:1: log needs the attribute module; "sluice explain log.module" lists its values`,
 			`7:9: "debgu" is not a log level; did you mean debug?`,
 		}},
-		{"several words of a list", "x.conf", "sslProfile {\nname: s\nprotocols: TLSv8 TLSv9\nciphers: NOSUCH1:AES128-SHA:NOSUCH2\n}\n", []string{
+		{"several words of a list", "x.conf", "sslProfile {\nname: s\nprotocols: TLSv8 TLSv9\nciphers: NOSUCH1:NOSUCH2\n}\n", []string{
 			`3:12: protocols: the router does not support "TLSv8", "TLSv9"; use TLSv1.2, TLSv1.3 or both`,
 			`4:10: ciphers: there is no cipher suite or group "NOSUCH1", "NOSUCH2"; use names of OpenSSL such as ECDHE-RSA-AES256-GCM-SHA384`,
 		}},

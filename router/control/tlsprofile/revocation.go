@@ -21,14 +21,12 @@ func (r *revocation) check(chain []*x509.Certificate, now time.Time) error {
 	if r == nil {
 		return nil
 	}
-	// The anchor's issuer may be unknown, so a CRL that lists the anchor is believed unverified.
-	anchor := chain[len(chain)-1]
-	named := r.namedFor(anchor.Issuer)
-	named = slices.DeleteFunc(named, func(l *crl) bool {
-		return l.otherKey(anchor.AuthorityKeyId) || selfIssued(anchor) && !l.signedBy(anchor)
-	})
-	if err := checkListed(latest(named, now), anchor); err != nil {
-		return err
+	// If an intermediate is the anchor, its issuer's key is unknown: a CRL that lists it is believed unverified.
+	if anchor := chain[len(chain)-1]; !selfIssued(anchor) {
+		named := slices.DeleteFunc(r.namedFor(anchor.Issuer), func(l *crl) bool { return l.otherKey(anchor.AuthorityKeyId) })
+		if err := checkListed(named, anchor); err != nil {
+			return err
+		}
 	}
 	var unknown error // revocation anywhere in the chain is the better explanation
 	for i, c := range chain[:len(chain)-1] {

@@ -214,8 +214,11 @@ func (c *Client) unkept(s *messaging.Source) *amqp.Error {
 	filters, _ := v.(encoding.Map)
 	for _, f := range filters {
 		if f, is := f.Value.(encoding.Described); is && (f.Descriptor == selectorFilter || f.Descriptor == selectorFilterCode) {
-			selector, _ := f.Value.(string)
-			return amqp.Errorf(amqp.CondNotImplemented, "the router does not support the selector %q; use an address for each kind of message, or a linkRoute to a broker", selector)
+			selector, isText := f.Value.(string)
+			if c.router.IgnoreSelectors || f.Value == nil || isText && strings.TrimSpace(selector) == "" {
+				continue // an empty selector matches every message
+			}
+			return amqp.Errorf(amqp.CondNotImplemented, "the router does not support the selector %q; use an address for each kind of message, or a linkRoute to a broker, or set ignoreSelectors: yes in the router section to receive every message", selector)
 		}
 	}
 	return nil

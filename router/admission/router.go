@@ -24,6 +24,8 @@ type Router struct {
 	Treatment func(address.Address) forward.Treatment
 	// Meshed says that there may be other routers.
 	Meshed bool
+	// IgnoreSelectors accepts receivers whose selector the router cannot apply.
+	IgnoreSelectors bool
 	// Inside finds the address of something inside another sluice router (see
 	// exchange.Exchange); nil where there can be none.
 	Inside func(router, to string) *forward.Address

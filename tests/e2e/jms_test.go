@@ -131,3 +131,26 @@ func TestJMS_WhatTheRouterCannotDoIsRefused(t *testing.T) {
 		})
 	}
 }
+
+func TestJMS_EmptyAndIgnoredSelectorsAreAccepted(t *testing.T) {
+	for selector, ignore := range map[any]bool{"": false, " \t": false, nil: false, "colour = 'red'": true} {
+		filter, err := encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("jms-selector"), Value: encoding.Described{Descriptor: uint64(0x468C00000004), Value: selector}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, source := range []messaging.Source{{Address: "one"}, {Address: "all"}, {Dynamic: true}} {
+			synctest.Test(t, func(t *testing.T) {
+				r := bubble.New(t, bubble.Options{
+					Addresses: []config.Address{{Prefix: "all", Distribution: config.Multicast}},
+					Configure: func(c *config.Config) { c.Router.IgnoreSelectors = ignore },
+				})
+				p := r.Connect("client")
+				a := Receiving("receiver", 0, "")
+				source.Filter, a.Source = filter, &source
+				p.Write(a)
+				p.Want("", "attach")
+				p.WantIdle("the link stays attached")
+			})
+		}
+	}
+}

@@ -100,6 +100,7 @@ type Router struct {
 	MetricsSeries   int           // addresses, and peers, that are measured one by one
 	StuckDelivery   time.Duration // age from which a delivery is warned of; 0: never
 	Transient       bool          // an edge router that another one replaces, under another name
+	IgnoreSelectors bool          // accept selectors that cannot be applied
 	TraceCollector  string        // URL; empty: no traces
 	TraceOneIn      uint32        // messages for one that begins a trace; 0: none does
 }

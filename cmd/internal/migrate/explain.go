@@ -10,7 +10,6 @@ import (
 // explain says what people have to know: what is so for every router, and what this configuration adds.
 func (p *Plan) explain() {
 	c := p.Config
-	p.Notice = append([]string{"If a receiver is slow, senders of settled messages wait for it. Qpid Dispatch dropped such messages."}, p.Notice...)
 	for _, w := range c.Warnings {
 		switch w.Class() {
 		case config.Different:
@@ -24,6 +23,7 @@ func (p *Plan) explain() {
 			p.Notice = append(p.Notice, fmt.Sprintf("Port %s serves sluice's own web console, at /console/.", l.Port))
 		}
 	}
+	p.Notice = append(p.Notice, p.differences()...)
 	for i := range c.AuthServices {
 		if s := &c.AuthServices[i]; s.SSLProfile != "" && s.VerifyHostname {
 			p.First = append(p.First, fmt.Sprintf("Check that the certificate of the authentication service %q is for the host %s. "+

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,7 +22,7 @@ var visible = []string{"/etc/ssl/certs", "/etc/pki/tls/certs", "/etc/pki/ca-trus
 
 // fileAttributes name files, by section.
 var fileAttributes = map[string][]string{
-	"sslProfile": {"caCertFile", "certFile", "privateKeyFile", "passwordFile", "password", "uidNameMappingFile"},
+	"sslProfile": {"caCertFile", "crlFile", "certFile", "privateKeyFile", "passwordFile", "password", "uidNameMappingFile"},
 	"listener":   {"saslUsersFile"},
 	"connector":  {"saslPassword", "saslTokenFile"},
 }
@@ -91,7 +92,11 @@ func (p *Plan) copied(path string, copies map[string]string) (string, error) {
 	if to := copies[from]; to != "" {
 		return to, nil
 	}
-	to, err := p.copy(from, filepath.Base(from), "copied from "+path)
+	plan := p.copy
+	if info, err := os.Stat(from); err == nil && info.IsDir() {
+		plan = p.copyHashed
+	}
+	to, err := plan(from, filepath.Base(from), "copied from "+path)
 	if err == nil {
 		copies[from] = to
 	}
@@ -119,6 +124,29 @@ func (p *Plan) copy(from, name, what string) (string, error) {
 	p.Read = append(p.Read, from)
 	p.Files = append(p.Files, File{to, what, data, info.Mode().Perm()})
 	return to, nil
+}
+
+// hashedName matches the names that "openssl rehash" gives to certificates and CRLs.
+var hashedName = regexp.MustCompile(`^[[:xdigit:]]{8}\.r?\d+$`)
+
+// copyHashed plans a copy of a CA directory, with files in place of its links.
+func (p *Plan) copyHashed(from, name, what string) (string, error) {
+	entries, err := os.ReadDir(from)
+	if err != nil {
+		return "", err
+	}
+	taken := func(f File) bool { return strings.HasPrefix(f.Path+"/", filepath.Join(p.dir, name)+"/") }
+	for base, n := name, 2; slices.ContainsFunc(p.Files, taken); n++ {
+		name = fmt.Sprintf("%s-%d", base, n)
+	}
+	for _, e := range entries {
+		if hashedName.MatchString(e.Name()) {
+			if _, err := p.copy(filepath.Join(from, e.Name()), filepath.Join(name, e.Name()), what); err != nil {
+				return "", err
+			}
+		}
+	}
+	return filepath.Join(p.dir, name), nil
 }
 
 // copyFolder plans copies of the files of vhosts.
@@ -155,6 +183,8 @@ func (p *Plan) takeUsers() (edits []edit, err error) {
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", l.Cyrus.Database, err)
 			}
+			p.Notice = append(p.Notice, "saslpasswd2 no longer changes the router's users.\n    "+
+				`Use "sluice users" on `+to+", or set saslUsersFile: "+l.Cyrus.Database+" in the listeners.")
 			p.Read = append(p.Read, l.Cyrus.Path, l.Cyrus.Database)
 			p.Files = append(p.Files, File{to, "users and passwords from " + l.Cyrus.Database, data, 0o600})
 		}

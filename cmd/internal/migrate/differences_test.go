@@ -1,0 +1,91 @@
+package migrate
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func planOf(t *testing.T, name, text string) *Plan {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), name)
+	write(t, file, text)
+	p, err := New(file, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// A difference is reported for a configuration that meets it, and not once the remedy is applied.
+func TestDifferences(t *testing.T) {
+	const (
+		policy = "policy: {enableVhostPolicy: true}\n"
+		group  = policy + "vhost: {hostname: h, groups: {g: {users: u, remoteHosts: '*', %}}}\n"
+		route  = "linkRoute: {prefix: $coordinator, containerId: b, direction: in}\n"
+	)
+	for _, c := range []struct{ want, text, meets, avoids string }{
+		{"multicastPatienceSeconds", "address: {prefix: a, distribution: multicast, %}", "", "multicastPatienceSeconds: 1"},
+		{"multicastPatienceSeconds", "router: {%}", "defaultDistribution: multicast", ""},
+		{"multicastPatienceSeconds", "%", "exchange: {name: e, address: e}", "router: {}"},
+		{"ignoreSelectors: yes", "router: {%}", "", "ignoreSelectors: yes"},
+		{"Transactions", "%", "router: {}", route},
+		{"maxSessions: 32768", "listener: {%}", "", "maxSessions: 32768"},
+		{"maxLinks", "listener: {%}", "", "maxLinks: 100000"},
+		{"initialHandshakeTimeoutSeconds", "listener: {%}", "", "initialHandshakeTimeoutSeconds: 60"},
+		{"x-opt-qd.trace", "listener: {%}", "stripAnnotations: no", ""},
+		{"websocketOrigins", "listener: {http: yes, %}", "", "websocketOrigins: '*'"},
+		{"qdr_allocator", "listener: {%}", "http: yes", ""},
+		{"auto-links", "%", "autoLink: {address: a, containerId: b, direction: in}", route},
+		{"several connections", "%", route, "router: {}"},
+		{"mixed meshes", "router: {id: A, %}", "mode: interior", ""},
+		{"ciphers: ALL", "%", "sslProfile: {name: s}", "router: {}"},
+		{"verifyHostname: no", "sslProfile: {name: s}\nconnector: {sslProfile: s, %}", "", "verifyHostname: no"},
+		{"allowManagementChanges", "listener: {%}", "host: 0.0.0.0", "host: 127.0.0.1"},
+		{"allowManagementChanges", group + "listener: {host: 0.0.0.0}", "", "allowManagementChanges: yes"},
+		{"allowDynamicSource: yes", group, "allowAnonymousSender: yes", "allowAnonymousSender: yes, allowDynamicSource: yes"},
+		{"maxSenders: 0", group, "maxReceivers: 0", ""},
+		{"created a dynamic address", group, "allowDynamicSource: yes", ""},
+		{"connecting edge routers", "router: {id: A, mode: interior}\nlistener: {role: edge}\n%", policy, ""},
+		{"user-id", route + "%", policy, ""},
+		{"oversized", group + "router: {id: A, mode: interior}", "maxMessageSize: 1000", ""},
+		{"shutdownTimeoutSeconds: 0", "router: {%}", "", "shutdownTimeoutSeconds: 0"},
+	} {
+		for setting, want := range map[string]bool{c.meets: true, c.avoids: false} {
+			text := strings.Replace(c.text, "%", setting, 1)
+			p := planOf(t, "old.yaml", text)
+			if got := strings.Contains(strings.Join(p.Notice, "\n"), c.want); got != want || p.Config == nil {
+				t.Errorf("%s\nreports %q: %v, want %v; %v", text, c.want, got, want, p.Mistakes)
+			}
+		}
+	}
+}
+
+func TestRepairsFilesAsSaved(t *testing.T) {
+	p := planOf(t, "old.conf", "\ufefflistener\u00a0{\r\u00a0addr:\u00a0127.0.0.1\r}\r")
+	if p.Config == nil || p.Config.Listeners[0].Host != "127.0.0.1" {
+		t.Errorf("%v\n%s", p.Mistakes, p.Text)
+	}
+	if p := planOf(t, "old.yaml", "listener:\n  authenticatePeer:\n"); p.Config != nil {
+		t.Errorf("an empty value was dropped:\n%s", p.Text)
+	}
+}
+
+func TestCopiesCADirectory(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "ca")
+	write(t, filepath.Join(dir, "root.pem"), "root")
+	if err := os.Symlink("root.pem", filepath.Join(dir, "0a1b2c3d.0")); err != nil {
+		t.Fatal(err)
+	}
+	p := &Plan{dir: "/new"}
+	for _, want := range []string{"/new/ca", "/new/ca-2"} {
+		to, err := p.copied(dir, map[string]string{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if last := p.Files[len(p.Files)-1]; to != want || last.Path != want+"/0a1b2c3d.0" || string(last.data) != "root" {
+			t.Errorf("%s: %+v", to, p.Files)
+		}
+	}
+}

@@ -36,11 +36,11 @@ func (r *Router) assemble(o Options) error {
 		Identity:       address.Identity{ID: c.ID, Edge: c.Mode == config.EdgeMode},
 		Treatment:      r.rules.Of,
 		Request:        management.Effect,
-
-		IgnoreSelectors: c.IgnoreSelectors,
 		Table:          table.New(r.rules.Of),
 		RefusalLines:   o.Logs.Throttle(logging.Server, "attach refused"),
 		ForbiddenLines: o.Logs.Throttle(logging.Server, "message refused"),
+
+		IgnoreSelectors: c.IgnoreSelectors,
 	}
 	shared.Routes = &routes.Table{Pools: new(pool.Set), Self: shared.Identity, Past: &shared.Table.Past, Log: core, Resumable: c.AllowResumableLinkRoute}
 	shared.Table.Stalled = r.warnStalled

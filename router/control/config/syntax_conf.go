@@ -351,7 +351,7 @@ func (p *confParser) jsonMap(name string, pos Position, start int) (after int) {
 		return 0
 	}
 	j := jsonParser{src: p.src, report: p.report, next: start, end: len(p.src.text)}
-	v, ok := j.value(0)
+	v, ok := j.document()
 	if !ok {
 		return p.afterBadJSON(j.next)
 	}

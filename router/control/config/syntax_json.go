@@ -14,7 +14,7 @@ import (
 // commas before a closing bracket.
 func parseJSON(src *source, r *reporter) []section {
 	j := jsonParser{src: src, report: r, end: len(src.text)}
-	v, ok := j.value(0)
+	v, ok := j.document()
 	if !ok {
 		return nil
 	}
@@ -97,6 +97,8 @@ type jsonParser struct {
 	report *reporter
 	next   int
 	end    int
+	dryRun bool // check syntax and limits, but keep no values
+	values int
 	secret bool // the latest name is that of a password, so errors must not quote what follows
 }
 
@@ -167,11 +169,28 @@ func (j *jsonParser) take(b byte) bool {
 	return false
 }
 
+const maxJSONValues = 1_000_000
+
+// document parses a value of any size. A dry run comes first, so that a file over the limits costs no memory.
+func (j *jsonParser) document() (value, bool) {
+	dry := *j
+	dry.dryRun = true
+	if v, ok := dry.value(0); !ok {
+		j.next = dry.next
+		return v, false
+	}
+	return j.value(0)
+}
+
 func (j *jsonParser) value(depth int) (value, bool) {
 	j.space()
 	v := value{pos: j.src.at(j.next)}
 	if depth > maxDepth {
 		j.report.mistake(v.pos, tooDeep, maxDepth)
+		return v, false
+	}
+	if j.values++; j.values > maxJSONValues {
+		j.report.mistake(v.pos, "the file has more than %d values; split it", maxJSONValues)
 		return v, false
 	}
 	rest := j.src.text[j.next:j.end]
@@ -223,8 +242,8 @@ func isRange(err error) bool {
 func (j *jsonParser) mapValue(v value, depth int) (value, bool) {
 	v.kind = mapValue
 	j.next++ // {
-	for !j.take('}') {
-		if len(v.attrs) > 0 {
+	for first := true; !j.take('}'); first = false {
+		if !first {
 			if !j.take(',') {
 				return v, j.fail("a comma or }")
 			}
@@ -248,7 +267,9 @@ func (j *jsonParser) mapValue(v value, depth int) (value, bool) {
 		if a.value, ok = j.value(depth + 1); !ok {
 			return v, false
 		}
-		v.attrs = append(v.attrs, a)
+		if !j.dryRun {
+			v.attrs = append(v.attrs, a)
+		}
 	}
 	return v, true
 }
@@ -256,8 +277,8 @@ func (j *jsonParser) mapValue(v value, depth int) (value, bool) {
 func (j *jsonParser) listValue(v value, depth int) (value, bool) {
 	v.kind = listValue
 	j.next++ // [
-	for !j.take(']') {
-		if len(v.items) > 0 {
+	for first := true; !j.take(']'); first = false {
+		if !first {
 			if !j.take(',') {
 				return v, j.fail("a comma or ]")
 			}
@@ -269,7 +290,9 @@ func (j *jsonParser) listValue(v value, depth int) (value, bool) {
 		if !ok {
 			return v, false
 		}
-		v.items = append(v.items, item)
+		if !j.dryRun {
+			v.items = append(v.items, item)
+		}
 	}
 	return v, true
 }

@@ -66,7 +66,8 @@ func TestNoTextIsIgnoredSilently(t *testing.T) {
 		"openProperties: { a: b\n}":   sameLine,
 		`groups: {"a": {}, "a": {}}`:  "also on line 2",
 		strings.Repeat("a: {\n", 100): "nested more than 64",
-		strings.Repeat("}", 5000):     "too many mistakes",
+		`groups: {"a": [` + strings.Repeat("1,", maxJSONValues): "split it",
+		strings.Repeat("}", 5000):                               "too many mistakes",
 	} {
 		r := new(reporter)
 		parseText("x.conf", "s {\n"+line+"\n}\n", r)

@@ -7,8 +7,8 @@ import (
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/parser"
+	"github.com/goccy/go-yaml/scanner"
 	"github.com/goccy/go-yaml/token"
 )
 
@@ -21,7 +21,7 @@ func parseDocuments(text string) (bodies []ast.Node, err error) {
 			bodies, err = nil, &YAMLError{Reason: "the YAML has a mistake at an unknown line; check it with another YAML program"}
 		}
 	}()
-	for _, tokens := range splitDocuments(lexer.Tokenize(text)) {
+	for _, tokens := range splitDocuments(tokenize(text)) {
 		if err := checkTokens(tokens); err != nil {
 			return nil, err
 		}
@@ -35,6 +35,19 @@ func parseDocuments(text string) (bodies []ast.Node, err error) {
 		bodies = append(bodies, body)
 	}
 	return bodies, nil
+}
+
+// tokenize stops at the first invalid token, which the parser then reports. The library's lexer would go on, and
+// could make a token of every remaining byte.
+func tokenize(text string) (tokens token.Tokens) {
+	var s scanner.Scanner
+	s.Init(text)
+	for {
+		more, err := s.Scan()
+		if tokens.Add(more...); err != nil {
+			return tokens
+		}
+	}
 }
 
 // splitDocuments cuts a stream at its document markers. Directives stay with the "---" that follows them.

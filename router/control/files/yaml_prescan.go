@@ -136,7 +136,7 @@ func (s *prescanner) token() {
 	case c == '&' || c == '!' || c == '*':
 		s.properties = properties + 1
 		n := 1
-		for !s.spaceAt(n) && !s.flowMarkAt(n) {
+		for !s.spaceAt(n) && !s.flowMarkAt(n) && strings.IndexByte("[]{}&*", s.rest[n]) < 0 {
 			n++
 		}
 		s.keep(n)

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/goccy/go-yaml/lexer"
 )
 
 // flat shows a value on one line, with text in angle brackets.
@@ -64,7 +62,7 @@ func TestYAMLBatchesGiveTheSameValues(t *testing.T) {
 		want, _ := ParseYAML(nbsp(text))
 		clean, _ := prescanYAML(nbsp(text))
 		for size := range 12 {
-			body, err := parseInBatches(splitDocuments(lexer.Tokenize(clean))[0], size)
+			body, err := parseInBatches(splitDocuments(tokenize(clean))[0], size)
 			if err != nil {
 				t.Fatalf("%q in batches of %d: %v", text, size, err)
 			}
@@ -77,13 +75,19 @@ func TestYAMLBatchesGiveTheSameValues(t *testing.T) {
 }
 
 func TestYAMLLimitsComeBeforeTheLexer(t *testing.T) {
-	for _, level := range []string{"[", "{a: ", "- ", "? ", "a: ", "[\n", "[']', ", "[ #]\n", "&a ", "!!seq "} {
+	for _, level := range []string{"[", "{a: ", "- ", "? ", "a: ", "[\n", "[']', ", "[ #]\n", "&a ", "&[", "!!seq "} {
 		if _, err := prescanYAML(strings.Repeat(level, 100)); err == nil || !strings.Contains(err.Error(), tooDeep) {
 			t.Errorf("%q: %v", level, err)
 		}
 	}
 	if _, err := prescanYAML("[" + strings.Repeat("a,", maxYAMLTokens)); err == nil {
 		t.Error("too many tokens were accepted")
+	}
+}
+
+func TestTokenizeStopsAtTheFirstMistake(t *testing.T) {
+	if n := len(tokenize(strings.Repeat("@", 100))); n != 1 {
+		t.Errorf("got %d tokens", n)
 	}
 }
 

@@ -56,10 +56,10 @@ type record struct {
 	c         *Copy
 	serial    uint64
 	begunAt   int64
-	size      int64  // bytes written, recorded or not
-	bytes     []byte // as written so far
-	resent    int    // how many of them this link has had
-	truncated bool   // it is too large to record, and cannot be resent
+	size      int      // bytes written so far
+	blocks    [][]byte // those bytes; all but the last have recordBlock of them
+	resent    int      // how many of them this link has had
+	truncated bool     // it is too large to record, and cannot be resent
 }
 
 const (
@@ -69,6 +69,8 @@ const (
 	maxRecords      = 4096
 	// A message that takes longTrips round trips earns no growth: waiting one more costs it little.
 	longTrips = 8
+	// recordBlock keeps a large record from being copied as it grows.
+	recordBlock = 64 << 10
 	// outcomeTimeout ends every wait for outcomes: a container that is no broker may settle late.
 	// Messages that find the journal full after that are not recorded.
 	outcomeTimeout = int64(2 * time.Second)
@@ -190,8 +192,7 @@ func (j *journal) catchUp(o *transport.Output) (n int, wait bool) {
 		if j.awaitOutcomes(1) {
 			return 0, true
 		}
-		j.charge(-len(r.bytes))
-		r.bytes, r.truncated = nil, true
+		j.truncate(r)
 		if j.inFlight() == 1 {
 			j.solo = r
 		}
@@ -220,11 +221,14 @@ func (j *journal) resendFrame(o *transport.Output, r *record) int {
 		t.HasDeliveryTag, t.DeliveryTag = true, s.tags.next(1)
 		t.HasMessageFormat, t.MessageFormat = true, c.d.format
 	}
-	rest := r.bytes[r.resent:]
+	var rest []byte
+	if r.resent < r.size {
+		rest = r.blocks[r.resent/recordBlock][r.resent%recordBlock:]
+	}
 	n := min(len(rest), s.Session().Room(t), mostInTurn)
-	t.More = n < len(rest) || c == s.current
+	t.More = r.resent+n < r.size || c == s.current
 	s.Session().Send(o, s.ep, t, rest[:n])
-	if r.resent += n; n == len(rest) {
+	if r.resent += n; r.resent == r.size {
 		j.resend[0] = nil
 		j.resend = j.resend[1:]
 		s.grant() // a flow between its frames has counted it twice
@@ -249,9 +253,31 @@ func (j *journal) record(c *Copy, t *frames.Transfer, prefix, payload []byte) {
 		j.progressAt = clock.Now()
 	}
 	n := len(prefix) + len(payload)
-	if r.size += int64(n); !r.truncated {
-		r.bytes = append(append(slices.Grow(r.bytes, n), prefix...), payload...)
+	if r.size += n; !r.truncated {
+		r.append(prefix)
+		r.append(payload)
 		j.charge(n)
+	}
+}
+
+func (r *record) append(b []byte) {
+	for len(b) > 0 {
+		if n := len(r.blocks); n == 0 {
+			r.blocks = append(r.blocks, nil)
+		} else if len(r.blocks[n-1]) == recordBlock {
+			r.blocks = append(r.blocks, make([]byte, 0, recordBlock))
+		}
+		last := &r.blocks[len(r.blocks)-1]
+		n := min(len(b), recordBlock-len(*last))
+		*last, b = append(*last, b[:n]...), b[n:]
+	}
+}
+
+// truncate frees the bytes of r.
+func (j *journal) truncate(r *record) {
+	if !r.truncated {
+		j.charge(-r.size)
+		r.blocks, r.truncated = nil, true
 	}
 }
 
@@ -279,8 +305,10 @@ func (j *journal) disposed(c *Copy, p *transport.Disposition) {
 
 // tune counts a message that the broker has taken.
 func (j *journal) tune(r *record) {
-	if c := j.s.conn; j.s.budgets.TuneBytes && c.Now-r.begunAt < longTrips*c.RTT() {
-		j.window.Pass(c.Now, c.RTT(), max(r.size, deliveryBytes), buffers.WindowBounds{Min: maxJournalBytes})
+	c := j.s.conn
+	c.SampleRTT(c.Now - r.begunAt)
+	if j.s.budgets.TuneBytes && c.Now-r.begunAt < longTrips*c.RTT() {
+		j.window.Pass(c.Now, c.RTT(), int64(max(r.size, deliveryBytes)), buffers.WindowBounds{Min: maxJournalBytes})
 		j.growth = j.window.Size(c.Now, maxJournalBytes) - maxJournalBytes
 	}
 }
@@ -292,8 +320,7 @@ func (j *journal) forget(c *Copy) {
 		return
 	}
 	delete(j.records, c)
-	j.charge(-len(r.bytes))
-	r.bytes = nil
+	j.truncate(r)
 	if j.resending(r) {
 		j.resend = j.resend[1:]
 		s.aborts, j.blocked = c != s.current, true

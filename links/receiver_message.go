@@ -325,10 +325,12 @@ func (r *Receiver) EndBatch() {
 		m.d.Content.CompactLast() // the rest may take its time
 	}
 	r.countNew()
+	if r.run != nil && r.run.n > 1 {
+		r.credit.TimeArrival(r.Conn()) // of messages that have joined without a call of Transfer
+	}
 	r.run = nil
 	if len(r.batch) > 0 {
 		batch := r.batch
-		r.credit.TimeArrival(r.Conn())
 		for _, d := range batch {
 			if d.n > 1 {
 				d.counted.Store(d.Content.Size())

@@ -46,11 +46,11 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 			r.Session().Pulled(1)
 			return &transport.LinkError{Wire: err}
 		}
-		r.credit.TimeArrival(r.Conn())
 		if r.credit.Left() < 0 {
 			r.reduce(0) // so that the peer hears that it owes nothing, and has nothing
 		}
 	}
+	r.credit.TimeArrival(r.Conn())
 	f := waitingFrame{
 		id:      t.DeliveryID,
 		format:  t.MessageFormat,

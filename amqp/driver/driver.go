@@ -244,6 +244,7 @@ func (d *Driver) lose(err error) {
 // Do runs f under the connection's lock and then does what it has caused.
 func (d *Driver) Do(f func(c *transport.Conn)) {
 	d.mu.Lock()
+	d.conn.Now = clock.Now()
 	f(d.conn)
 	d.leave()
 }

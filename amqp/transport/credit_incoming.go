@@ -82,7 +82,8 @@ func (c *IncomingCredit) Flow(f *frames.Flow) (givenUp bool) {
 // TimeGrant starts a round-trip measurement, if the flow that is being sent raises the limit.
 func (c *IncomingCredit) TimeGrant(conn *Conn) { c.probe.announce(conn, uint32(c.Limit)) }
 
-// TimeArrival completes it, if a delivery has arrived that needed the new limit.
+// TimeArrival completes it, if a delivery has arrived that needed the new limit. It is called
+// for each transfer.
 func (c *IncomingCredit) TimeArrival(conn *Conn) { c.probe.reach(conn, uint32(c.DeliveryCount)) }
 
 // FlowState says this end's view.

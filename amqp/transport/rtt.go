@@ -8,22 +8,26 @@ import (
 // AMQP has no ping that every peer answers, and the kernel knows only the distance to the nearest
 // proxy. But a peer cannot answer a begin, or use new credit or window, before it has heard of them.
 // Each such delay is an upper bound of the round-trip time, and is exact when the peer was waiting,
-// which is when windows have to grow. The estimate is their minimum. Nothing extra is sent.
+// which is when windows have to grow. The estimate is their minimum, and counts once such a sample has
+// confirmed it: a local peer that takes its time must not pass for a distant one. Nothing extra is sent.
 
 const (
 	// maxRTT is the longest sample that counts. A longer one is taken for a peer with nothing to send.
 	maxRTT = int64(3 * time.Second)
 	// slowSamples is how many samples in a row must show a longer path before the estimate rises.
 	slowSamples = 4
+	// blockedShare divides a sample to give the pause at the old limit that shows a waiting peer.
+	blockedShare = 10
 )
 
 // rttEstimate is the minimum round-trip time of a connection, in nanoseconds.
 type rttEstimate struct {
-	minimum atomic.Int64
-	arrival int64 // of the latest batch of transfers
-	silence int64 // before that batch
-	slow    int   // samples in a row that show a longer path
-	slowMin int64 // the least of them
+	minimum   int64
+	confirmed atomic.Int64 // the same; 0 until an exact sample has come close to it
+	arrival   int64        // of the latest batch of transfers
+	silence   int64        // before that batch
+	slow      int          // samples in a row that show a longer path
+	slowMin   int64        // the least of them
 }
 
 func (e *rttEstimate) arrived(now int64) {
@@ -32,39 +36,43 @@ func (e *rttEstimate) arrived(now int64) {
 	}
 }
 
-// add takes a sample. Queueing must not raise the estimate, so only those can that the peer has
-// spent waiting.
-func (e *rttEstimate) add(sample int64, waited bool) {
-	switch old := e.minimum.Load(); {
+// add takes a sample. Queueing must not raise the estimate, so only those can during which the
+// connection was mostly silent.
+func (e *rttEstimate) add(sample int64, exact, silent bool) {
+	switch old := e.minimum; {
 	case sample > maxRTT:
 	case old == 0 || sample <= old:
-		e.minimum.Store(max(sample, 1))
+		e.minimum = max(sample, 1)
 		e.slow = 0
 	case 2*sample < 3*old:
 		e.slow = 0
-	case waited:
+	case silent:
 		if e.slow++; e.slow == 1 || sample < e.slowMin {
 			e.slowMin = sample
 		}
 		if e.slow == slowSamples {
-			e.minimum.Store(e.slowMin)
+			e.minimum = e.slowMin
 			e.slow = 0
 		}
 	case e.slow > 0:
 		e.slowMin = min(e.slowMin, sample)
 	}
+	if exact && 2*sample < 3*e.minimum || e.confirmed.Load() != 0 {
+		e.confirmed.Store(e.minimum)
+	}
 }
 
 // RTT is the minimum round-trip time to the peer in nanoseconds; 0 while it is unknown. It may be
 // called from any goroutine.
-func (c *Conn) RTT() int64 { return c.rtt.minimum.Load() }
+func (c *Conn) RTT() int64 { return c.rtt.confirmed.Load() }
 
 // SampleRTT reports how many nanoseconds the peer took to answer something.
-func (c *Conn) SampleRTT(sample int64) { c.rtt.add(sample, false) }
+func (c *Conn) SampleRTT(sample int64) { c.rtt.add(sample, true, false) }
 
 // A grantProbe times one grant of credit or window, until the first transfer that needed it.
 type grantProbe struct {
 	sent  int64  // 0 while no grant is timed
+	last  int64  // when the latest transfer arrived
 	mark  uint32 // the limit before that grant
 	limit uint32 // the highest that the peer has been sent
 }
@@ -85,10 +93,11 @@ func (p *grantProbe) reach(c *Conn, next uint32) {
 	if p.sent != 0 && int32(next-p.mark) > 0 {
 		p.finish(c)
 	}
+	p.last = c.Now
 }
 
 func (p *grantProbe) finish(c *Conn) {
 	sample := c.Now - p.sent
 	p.sent = 0
-	c.rtt.add(sample, 2*c.rtt.silence >= sample)
+	c.rtt.add(sample, p.last != 0 && (c.Now-p.last)*blockedShare >= sample, 2*c.rtt.silence >= sample)
 }

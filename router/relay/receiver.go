@@ -69,8 +69,8 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 		// too early waits here for the credit of the receiver.
 		r.credit.Overdraw()
 	}
+	r.credit.TimeArrival(r.conn)
 	if f.first {
-		r.credit.TimeArrival(r.conn)
 		r.refusing = t.CutDeliveryTag
 	}
 	if r.refusing {

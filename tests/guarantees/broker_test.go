@@ -19,11 +19,12 @@ const (
 // requeues whatever is not accepted.
 type broker struct {
 	*conn
-	queue []*message
+	queue  []*message
+	credit int // for each producer
 }
 
-func (r *run) startBroker(at site) {
-	b := &broker{conn: r.dial(brokerID, at, config.RoleRouteContainer)}
+func (r *run) startBroker(at site) *broker {
+	b := &broker{conn: r.dial(brokerID, at, config.RoleRouteContainer), credit: brokerCredit}
 	b.accept = func(l *link) {
 		if l.sending {
 			b.addConsumer(l)
@@ -31,6 +32,7 @@ func (r *run) startBroker(at site) {
 			b.addProducer(l)
 		}
 	}
+	return b
 }
 
 func (b *broker) addProducer(l *link) {
@@ -41,8 +43,8 @@ func (b *broker) addProducer(l *link) {
 		l.accept(d)
 	}
 	l.onChange = func() {
-		if l.credit() <= brokerCredit/2 {
-			l.grant(brokerCredit, false)
+		if l.credit() <= b.credit/2 {
+			l.grant(b.credit, false)
 		}
 	}
 }

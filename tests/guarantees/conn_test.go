@@ -12,6 +12,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
+	"sluice/tests/harness/bubble"
 )
 
 const (
@@ -46,7 +47,7 @@ type session struct {
 
 // dial opens a connection. It does not wait for the router's answer.
 func (r *run) dial(name string, at site, role config.Role) *conn {
-	socket, err := at.router.DialConn(role, at.rtt)
+	socket, err := at.router.DialLink(role, &bubble.Link{RTT: at.rtt, Bandwidth: at.bandwidth})
 	if err != nil {
 		r.Fatalf("%s cannot connect: %v", name, err)
 	}

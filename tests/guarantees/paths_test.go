@@ -47,8 +47,9 @@ var paths = []path{
 
 // A site is where a client connects, and the round-trip time of a sender's connection.
 type site struct {
-	router *bubble.Router
-	rtt    time.Duration
+	router    *bubble.Router
+	rtt       time.Duration
+	bandwidth int64 // bits per second; 0 for unlimited
 }
 
 var defaultLimits = config.Default("test").Listeners[0].Limits
@@ -72,7 +73,7 @@ func (r *run) startRouters() {
 	ids, o := r.path.routers, r.path.options()
 	if len(ids) == 1 {
 		r.routers = append(r.routers, bubble.New(r.T, o))
-		r.near, r.far = site{r.routers[0], r.rtt}, site{router: r.routers[0]}
+		r.near, r.far = site{router: r.routers[0], rtt: r.rtt}, site{router: r.routers[0]}
 		return
 	}
 	isEdge := func(i int) bool { return strings.HasPrefix(ids[i], "E") }

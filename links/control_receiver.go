@@ -25,6 +25,8 @@ type ControlReceiverOptions struct {
 	// Deliver takes each message that is complete, under the lock of the
 	// connection. It must not block.
 	Deliver func(ControlMessage)
+	// Ping has the connection measure its RTT on this link. The peer must be a sluice router.
+	Ping bool
 
 	ControlEvents
 }
@@ -94,13 +96,18 @@ func (r *ControlReceiver) accept(a *frames.Attach) {
 func (r *ControlReceiver) Bind(e *transport.Endpoint) { r.ep = e }
 
 // Begin is called when the peer's attach has been answered: it grants credit.
-func (r *ControlReceiver) Begin() { r.grant() }
+func (r *ControlReceiver) Begin() {
+	if r.o.Ping {
+		r.ep.Ping()
+	}
+	r.grant()
+}
 
 // Answered implements transport.Initiated.
 func (r *ControlReceiver) Answered(a *frames.Attach) {
 	r.accept(a)
 	r.answered(a)
-	r.grant()
+	r.Begin()
 }
 
 // grant tops the credit up when half of it has come back, or the peer has none.

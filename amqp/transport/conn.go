@@ -146,7 +146,8 @@ type Conn struct {
 
 	turns
 	scheduler
-	rtt rttEstimate
+	rtt  rttEstimate
+	ping pinger
 
 	byRemote dense[Session]
 	byLocal  []*Session // nil where a channel is free

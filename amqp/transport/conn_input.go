@@ -19,6 +19,7 @@ import (
 // ends the connection, Closing or Ended is true.
 func (c *Conn) Consume(chunk *buffers.Chunk, from, to int) int {
 	defer c.endConsume(chunk)
+	c.ping.read(c.Now, to-from)
 	b := chunk.Bytes()
 	for from < to && c.state != stateEnd && c.state != statePending {
 		if c.state == stateHeader {

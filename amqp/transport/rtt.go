@@ -9,7 +9,7 @@ import (
 // proxy. But a peer cannot answer a begin, or use new credit or window, before it has heard of them.
 // Each such delay is an upper bound of the round-trip time, and is exact when the peer was waiting,
 // which is when windows have to grow. The estimate is their minimum, and counts once such a sample has
-// confirmed it: a local peer that takes its time must not pass for a distant one. Nothing extra is sent.
+// confirmed it: a local peer that takes its time must not pass for a distant one.
 
 const (
 	// maxRTT is the longest sample that counts. A longer one is taken for a peer with nothing to send.

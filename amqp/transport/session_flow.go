@@ -55,6 +55,7 @@ func (e *Endpoint) handleFlow(f *frames.Flow) error {
 	if f.Echo {
 		e.WantFlow()
 	}
+	e.Conn().ping.finish(e)
 	return e.link.Flow(f)
 }
 
@@ -83,6 +84,7 @@ func (s *Session) sendFlows() {
 		*f = s.flowFrame()
 		f.HasHandle, f.Handle = true, uint32(e.localHandle)
 		e.link.FlowState(f)
+		f.Echo = s.conn.ping.start(e, s.conn.Now) || f.Echo
 		s.conn.send(s.localChannel, f)
 	}
 	if s.flowDue && len(s.linkFlows) == 0 {

@@ -167,6 +167,7 @@ func (c *Conn) Encode(o *Output) {
 	}
 	// A link that has found nothing to send may have answered a drain.
 	c.encodeControl(o)
+	c.ping.bytes += int64(o.Len())
 }
 
 // encodeControl collects everything but transfers.

@@ -168,7 +168,7 @@ func (e *Edge) heartbeat(a *frames.Attach) transport.Link {
 	e.beating.Store(true)
 	e.hear()
 	return links.NewControlReceiver(a, links.ControlReceiverOptions{
-		Credit: heartbeatCredit, MaxMessageSize: heartbeatMessage,
+		Credit: heartbeatCredit, MaxMessageSize: heartbeatMessage, Ping: e.peer.Sure,
 		Deliver: func(m links.ControlMessage) {
 			e.hear()
 			m.Done(messaging.Accepted)

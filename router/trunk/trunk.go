@@ -180,6 +180,7 @@ func (t *Trunk) controlIn(a *frames.Attach) *links.ControlReceiver {
 	return links.NewControlReceiver(a, links.ControlReceiverOptions{
 		MaxMessageSize: controlMessage,
 		Credit:         controlCredit,
+		Ping:           t.peer.Sure,
 		Deliver: func(m links.ControlMessage) {
 			if !t.up {
 				m.Done(messaging.Accepted)

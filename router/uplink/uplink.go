@@ -140,7 +140,7 @@ func (u *Uplink) Activate() error {
 		return err
 	}
 	tracking := links.NewControlReceiver(nil, links.ControlReceiverOptions{
-		Credit: trackingCredit, MaxMessageSize: trackingMessage, Deliver: u.track,
+		Credit: trackingCredit, MaxMessageSize: trackingMessage, Deliver: u.track, Ping: u.peer.Sure,
 		ControlEvents: links.ControlEvents{
 			Answered: func(*frames.Attach) { u.has() },
 			Ended: func(why transport.CloseCause) {

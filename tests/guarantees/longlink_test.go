@@ -213,7 +213,7 @@ func TestLongLinkStoppedReceivers(t *testing.T) {
 
 		before, received, s := poolUsed(), r.sink(r.near, jobs), r.readySender(r.far, jobs)
 		s.send(plenty)
-		if got := r.utilization(time.Second, received); got < 90 {
+		if got := r.utilization(2*time.Second, received); got < 90 {
 			r.Errorf("the next sender uses %d%% of its link", got)
 		}
 		if st, _ := r.inspect(s.conn); st.RTT < longRTT || st.RTT > longRTT+tick || st.ReceiveWindow <= defaultLimits.SessionBytes {

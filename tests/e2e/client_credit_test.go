@@ -70,7 +70,7 @@ func TestCapacityGrowth(t *testing.T) {
 		grows bool
 	}{
 		{"fast", 10, 100 * time.Microsecond, true},
-		{"bursty", 120, 100 * time.Millisecond, true},
+		{"bursty", 250, 100 * time.Millisecond, true},
 		{"steady", 5, 5 * time.Millisecond, false},
 		{"rare bursts", 120, 5 * time.Second, false},
 	} {

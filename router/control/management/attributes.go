@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -240,9 +239,8 @@ func (d *Desk) dependencies(a attributes) (sections []config.Section, err error)
 		add("authServicePlugin", config.Values("authServicePlugin", &s))
 	}
 	if name, _ := a["exchangeName"].(string); name != "" {
-		all := d.router.Exchanges()
-		if i := slices.IndexFunc(all, func(x Exchange) bool { return x.Name == name }); i >= 0 {
-			add("exchange", config.Values("exchange", &all[i].Exchange))
+		if x, ok := finder(d, "exchange", "name", d.router.Exchanges, func(x *Exchange) string { return x.Name })(name); ok {
+			add("exchange", config.Values("exchange", &x.Exchange))
 		}
 	}
 	return sections, nil

@@ -1,7 +1,6 @@
 package management
 
 import (
-	"slices"
 	"time"
 
 	"sluice/router/control/config"
@@ -19,9 +18,9 @@ type AutoLink struct {
 }
 
 func (d *Desk) autoLinkKind() *kind {
-	k := listedKind("router.config.autoLink", d.router.AutoLinks, func(l *AutoLink) string { return identityOf(l.ID) }, autoLinkValues)
+	k := storedKind(d, "autoLink", d.router.AutoLinks, func(l *AutoLink) (uint64, string) { return l.ID, l.Name }, autoLinkValues)
 	k.create = func(name string, a attributes) (string, error) {
-		if name != "" && slices.ContainsFunc(d.router.AutoLinks(), func(l AutoLink) bool { return nameOr(l.Name, "autoLink", l.ID) == name }) {
+		if _, taken := k.named(name); taken {
 			return "", badRequest("Name conflicts with an existing entity")
 		}
 		if a["connection"] != nil && a["containerId"] != nil {
@@ -31,7 +30,7 @@ func (d *Desk) autoLinkKind() *kind {
 		if err != nil {
 			return "", err
 		}
-		return identityOf(d.router.CreateAutoLink(c.AutoLinks[0])), nil
+		return createIn(d, "autoLink", c.AutoLinks[0], d.router.CreateAutoLink)
 	}
 	k.remove = func(identity string) error { return d.router.DeleteAutoLink(numberOf(identity)) }
 	return k

@@ -23,11 +23,12 @@ type Binding struct {
 }
 
 func (d *Desk) exchangeKind() *kind {
-	k := listedKind("router.config.exchange", d.router.Exchanges, func(x *Exchange) string { return identityOf(x.ID) }, func(x *Exchange) map[string]any {
+	k := storedKind(d, "exchange", d.router.Exchanges, func(x *Exchange) (uint64, string) { return x.ID, x.Name }, func(x *Exchange) map[string]any {
 		return configured("exchange", &x.Exchange, map[string]any{
 			"bindingCount": uint32(x.Bindings), "receivedCount": x.Received, "droppedCount": x.Dropped, "forwardedCount": x.Forwarded, "divertedCount": x.Diverted,
 		})
 	})
+	byAddress := finder(d, "exchange", "address", d.router.Exchanges, func(x *Exchange) string { return x.Address })
 	k.create = func(name string, a attributes) (string, error) {
 		if name == "" {
 			return "", badRequest("exchange requires a unique name: the request has no name")
@@ -37,15 +38,13 @@ func (d *Desk) exchangeKind() *kind {
 			return "", err
 		}
 		x := c.Exchanges[0]
-		for _, o := range d.router.Exchanges() {
-			switch {
-			case o.Name == name:
-				return "", badRequest("duplicate exchange name: there is already an exchange named '%s'", brief(name))
-			case o.Address == x.Address:
-				return "", badRequest("duplicate exchange address: the exchange '%s' already has it", brief(o.Name))
-			}
+		if _, taken := k.named(name); taken {
+			return "", badRequest("duplicate exchange name: there is already an exchange named '%s'", brief(name))
 		}
-		return identityOf(d.router.CreateExchange(x)), nil
+		if other, taken := byAddress(x.Address); taken {
+			return "", badRequest("duplicate exchange address: the exchange '%s' already has it", brief(other.Name))
+		}
+		return createIn(d, "exchange", x, d.router.CreateExchange)
 	}
 	k.remove = func(identity string) error { return d.router.DeleteExchange(numberOf(identity)) }
 	return k
@@ -79,7 +78,7 @@ func (d *Desk) bindingKind() *kind {
 		if d.router.Bound(b) {
 			return "", badRequest("exchange '%s' already has a binding with the same bindingKey and nextHopAddress", b.Exchange)
 		}
-		return identityOf(d.router.CreateBinding(b)), nil
+		return createIn(d, "binding", b, d.router.CreateBinding)
 	}
 	k.remove = func(identity string) error { return d.router.DeleteBinding(numberOf(identity)) }
 	return k

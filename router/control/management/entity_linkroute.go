@@ -7,7 +7,10 @@ import (
 )
 
 func (d *Desk) linkRouteKind() *kind {
-	return d.routesKind("router.config.linkRoute", d.createLinkRoute, linkRouteValues, func() uint64 { return 0 })
+	all := func() []LinkRoute { return d.routesOf(0) }
+	k := storedKind(d, "linkRoute", all, func(l *LinkRoute) (uint64, string) { return l.ID, l.Name }, linkRouteValues)
+	k.create, k.remove = d.createLinkRoute, d.deleteLinkRoute
+	return k
 }
 
 // bothGiven refuses a linkRoute or an autoLink that names its containers in two ways.
@@ -16,21 +19,21 @@ const bothGiven = "Both connection and containerId cannot be specified. Specify 
 // connectionRouteKind is that of routes which clients and edge routers have asked for. Each sees
 // its own. Others see where they lead in the address table.
 func (d *Desk) connectionRouteKind() *kind {
-	return d.routesKind("router.connection.linkRoute", d.createConnectionRoute, connectionRouteValues,
-		func() uint64 { return cmp.Or(d.router.ClientOf(d.asker), nobody) })
+	all := func() []LinkRoute { return d.routesOf(cmp.Or(d.router.ClientOf(d.asker), nobody)) }
+	k := listedKind("router.connection.linkRoute", all, func(l *LinkRoute) string { return identityOf(l.ID) }, connectionRouteValues)
+	k.create, k.remove = d.createConnectionRoute, d.deleteLinkRoute
+	return k
 }
 
 // nobody is the number of no connection.
 const nobody = ^uint64(0)
 
-func (d *Desk) routesKind(name string, create func(string, attributes) (string, error), values func(*LinkRoute) map[string]any, client func() uint64) *kind {
-	k := listedKind(name, func() []LinkRoute {
-		whose := client()
-		return slices.DeleteFunc(d.router.LinkRoutes(), func(l LinkRoute) bool { return l.Client != whose })
-	}, func(l *LinkRoute) string { return identityOf(l.ID) }, values)
-	k.create = create
-	k.remove = func(identity string) error { return d.router.DeleteLinkRoute(numberOf(identity)) }
-	return k
+func (d *Desk) routesOf(client uint64) []LinkRoute {
+	return slices.DeleteFunc(d.router.LinkRoutes(), func(l LinkRoute) bool { return l.Client != client })
+}
+
+func (d *Desk) deleteLinkRoute(identity string) error {
+	return d.router.DeleteLinkRoute(numberOf(identity))
 }
 
 func connectionRouteValues(l *LinkRoute) map[string]any {
@@ -65,7 +68,7 @@ func linkRouteValues(l *LinkRoute) map[string]any {
 // createLinkRoute makes a linkRoute entity. What the agent of Qpid Dispatch checks comes
 // first, in its words.
 func (d *Desk) createLinkRoute(name string, a attributes) (string, error) {
-	if name != "" && slices.ContainsFunc(d.router.LinkRoutes(), func(l LinkRoute) bool { return l.Name == name }) {
+	if _, taken := d.byName["router.config.linkRoute"].named(name); taken {
 		return "", badRequest("Name conflicts with an existing entity")
 	}
 	for _, m := range d.body {

@@ -22,10 +22,7 @@ func namedKind[T any](d *Desk, section string, all func() []T, get func(name str
 	prefix := section + "/"
 	values := func(e *T) map[string]any { return configured(section, e, nil) }
 	k := listedKind(section, all, func(e *T) string { return prefix + nameOf(e) }, values)
-	lookUp(k, func(identity string) (T, bool) {
-		e, ok := get(strings.TrimPrefix(identity, prefix))
-		return e, ok && strings.HasPrefix(identity, prefix)
-	}, values)
+	lookUp(k, prefixed(prefix, get), values)
 	k.named = func(name string) (string, bool) { return prefix + name, true }
 	k.create = func(name string, a attributes) (string, error) {
 		if name == "" {

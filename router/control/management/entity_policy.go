@@ -33,17 +33,12 @@ func (d *Desk) policyKind() *kind {
 
 func (d *Desk) vhostKind() *kind {
 	const prefix = "vhost/"
-	k := listedKind("vhost", d.router.Vhosts, func(v *config.Vhost) string { return prefix + v.Hostname }, func(v *config.Vhost) map[string]any {
+	values := func(v *config.Vhost) map[string]any {
 		return configured("vhost", v, map[string]any{"groups": config.AMQPValue(v.Written)}) // a map even if there are none
-	})
-	find := func(identity string) (v config.Vhost, ok bool) {
-		for _, v := range d.router.Vhosts() {
-			if prefix+v.Hostname == identity {
-				return v, true
-			}
-		}
-		return v, false
 	}
+	k := listedKind("vhost", d.router.Vhosts, func(v *config.Vhost) string { return prefix + v.Hostname }, values)
+	find := prefixed(prefix, finder(d, "vhost", "key", d.router.Vhosts, func(v *config.Vhost) string { return v.Hostname }))
+	lookUp(k, find, values)
 	set := func(a attributes) (string, error) {
 		c, err := d.load("vhost", a)
 		if err == nil {

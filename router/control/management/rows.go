@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"sluice/router/control/config"
 	"sluice/router/control/schema"
@@ -52,6 +53,14 @@ func lookUp[T any](k *kind, get func(identity string) (T, bool), values func(*T)
 			return nil, false
 		}
 		return k.fill(to, identity, values(&e)), true
+	}
+}
+
+// prefixed turns a lookup by name into one by an identity that is the name with a prefix.
+func prefixed[T any](prefix string, get func(name string) (T, bool)) func(identity string) (T, bool) {
+	return func(identity string) (T, bool) {
+		e, ok := get(strings.TrimPrefix(identity, prefix))
+		return e, ok && strings.HasPrefix(identity, prefix)
 	}
 }
 

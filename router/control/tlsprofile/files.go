@@ -166,6 +166,8 @@ func (l *loader) authorities(spec Spec) (certs []*x509.Certificate) {
 	return certs
 }
 
+const maxCRLs = 4096
+
 // revocation reads crlFile, and warns about CAs whose certificates will be refused.
 func (l *loader) revocation(spec Spec, authorities []*x509.Certificate) *revocation {
 	const attribute = "crlFile"
@@ -178,6 +180,9 @@ func (l *loader) revocation(spec Spec, authorities []*x509.Certificate) *revocat
 			}
 			r.lists = append(r.lists, lists...)
 		}
+	}
+	if len(r.lists) > maxCRLs {
+		l.fail(attribute, fmt.Errorf("%s has more than %d CRLs; keep only the latest of each CA", spec.CRLFile, maxCRLs))
 	}
 	if !l.failed {
 		for _, err := range r.audit(authorities, time.Now()) {

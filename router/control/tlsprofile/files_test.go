@@ -100,6 +100,7 @@ func TestNothingIsSkippedSilently(t *testing.T) {
 		{cas, "\xfe\xed\xfe\xed\x00", "keytool"},
 		{crls, list + list[:100], "incomplete"},
 		{crls, der + der[:50], "at byte"},
+		{crls, strings.Repeat(der, maxCRLs+1), "more than"},
 		{crls, list + der, path},
 		{names, `{"a": "b", "a": "c"}`, "several names"},
 		{names, `{"a": "b"} {"c": "d"}`, "JSON object"},

@@ -45,6 +45,8 @@ type Config struct {
 	SASLClient *sasl.Client
 	// RequireSASL refuses peers that start without SASL.
 	RequireSASL bool
+	// MaxSASLFrame raises the limit on SASL frames, in bytes, where peers send large tokens.
+	MaxSASLFrame uint32
 
 	// Trace, if not nil, is called with every frame body in both directions.
 	Trace func(out bool, channel uint16, body []byte)

@@ -38,6 +38,11 @@ func (c *Conn) Consume(chunk *buffers.Chunk, from, to int) int {
 		}
 		size := binary.BigEndian.Uint32(b[from:])
 		if size > c.frameLimit() {
+			if c.state == stateSASL && b[from+5] == byte(frames.TypeSASL) {
+				c.FramesIn++ // a real client, whose failure is worth logging
+				c.fail(connErrorf(amqp.CondFramingError, "the router received a SASL frame of %d bytes, but accepts at most %d; use a shorter token or password", size, c.frameLimit()))
+				return to
+			}
 			c.fail(connErrorf(amqp.CondFramingError, "the router received a frame of %d bytes, but its max-frame-size is %d", size, c.frameLimit()))
 			return to
 		}
@@ -103,7 +108,7 @@ func (c *Conn) Need(b []byte) int {
 
 func (c *Conn) frameLimit() uint32 {
 	if c.state == stateSASL {
-		return maxEarlyFrame
+		return max(maxEarlyFrame, c.cfg.MaxSASLFrame)
 	}
 	return c.cfg.MaxFrameSize
 }

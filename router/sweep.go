@@ -84,7 +84,7 @@ func (r *Router) sweep(ctx context.Context) {
 func (r *Router) warnStuck(s *links.Sender, n int) {
 	e := r.log.Warn()
 	if c := r.state.Of(s.Conn()); c != nil {
-		e = c.Log.Warn().Str("user", c.Handler.User)
+		e = c.Log.Warn().Str("user", c.Handler.UserName())
 	}
 	e.Str("container", s.Conn().Remote().ContainerID).Str("link", s.Endpoint().Name()).
 		Str("address", s.Info().Address).Int("deliveries", n).

@@ -69,11 +69,13 @@ func openSession(t *testing.T, o client.Options) (*goamqp.Conn, *goamqp.Session,
 }
 
 // writeSelfSigned replaces a file in dir with a new key and certificate, and returns its path.
-func writeSelfSigned(t *testing.T, dir string) string {
+func writeSelfSigned(t *testing.T, dir string) string { return writeSelfSignedAs(t, dir, "peer") }
+
+func writeSelfSignedAs(t *testing.T, dir, name string) string {
 	t.Helper()
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	noError(t, err)
-	c := &x509.Certificate{Subject: pkix.Name{CommonName: "peer"}, NotAfter: time.Now().AddDate(1, 0, 0), IPAddresses: []net.IP{{127, 0, 0, 1}}}
+	c := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().AddDate(1, 0, 0), IPAddresses: []net.IP{{127, 0, 0, 1}}}
 	cert, err := x509.CreateCertificate(rand.Reader, c, c, public, private)
 	noError(t, err)
 	key, err := x509.MarshalPKCS8PrivateKey(private)

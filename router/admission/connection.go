@@ -1,6 +1,8 @@
 package admission
 
 import (
+	"sync/atomic"
+
 	"github.com/rs/zerolog"
 
 	"sluice/amqp"
@@ -25,6 +27,7 @@ type Connection struct {
 	// if neither is known.
 	User      string
 	Mechanism string
+	userName  atomic.Pointer[string]
 	// Container is the peer's container-id.
 	Container string
 	// Rights are what the peer may do. They are guarded by the lock of the connection.
@@ -63,8 +66,17 @@ func (c *Connection) Peer() Peer { return c.peer }
 func (c *Connection) Authenticated(_ *transport.Conn, user, mechanism string) {
 	if user != "" {
 		c.User = user
+		c.userName.Store(&user)
 	}
 	c.Mechanism = mechanism
+}
+
+// UserName returns User without the connection's lock. A token at $cbs can change it after the open.
+func (c *Connection) UserName() string {
+	if name := c.userName.Load(); name != nil {
+		return *name
+	}
+	return access.Anonymous
 }
 
 // Opened implements transport.Handler.

@@ -90,7 +90,7 @@ func (b *builder) checkProvider(e *entity, l *Listener) {
 		b.mistake(pos, "oauthProvider is not allowed with role: %s; set saslUsersFile, or sslProfile and saslMechanisms: EXTERNAL", l.Role)
 	case !l.takesAMQP():
 		b.warn(pos, "oauthProvider has no effect, because this HTTP listener does not accept AMQP clients; set websockets: yes, or remove oauthProvider")
-	case !slices.ContainsFunc(saslSupported, l.AllowsTokens):
+	case !slices.ContainsFunc(saslSupported, l.AllowsTokens) && (l.Role != RoleNormal || !l.Allows("ANONYMOUS")):
 		b.warn(pos, "oauthProvider has no effect, because saslMechanisms has none of OAUTHBEARER, XOAUTH2 and PLAIN")
 	}
 }

@@ -178,7 +178,7 @@ func (l *Listener) ClientAuth() tls.ClientAuthType {
 	external := slices.Contains(l.SASLMechanisms, "EXTERNAL")
 	password := slices.ContainsFunc(l.SASLMechanisms, withPassword) && l.UsersFile() != ""
 	anonymous := slices.Contains(l.SASLMechanisms, "ANONYMOUS") && !l.AuthenticatePeer
-	token := slices.ContainsFunc(l.SASLMechanisms, withToken) && l.OAuthProvider != ""
+	token := slices.ContainsFunc(l.SASLMechanisms, l.AllowsTokens)
 	switch {
 	case l.HTTP && l.AuthenticatePeer:
 		if l.TakesPasswords() || l.SASLPlugin != "" || l.WebSockets && l.OAuthProvider != "" {
@@ -214,6 +214,9 @@ func (l *Listener) Allows(mechanism string) bool {
 
 // AllowsTokens tells whether clients may log in with a mechanism and a token. Cyrus SASL has no say in that.
 func (l *Listener) AllowsTokens(mechanism string) bool {
+	if mechanism == sasl.MechanismAnonymous { // the token must follow at $cbs
+		return l.OAuthProvider != "" && l.AuthenticatePeer && l.Role == RoleNormal && slices.Contains(l.SASLMechanisms, mechanism)
+	}
 	return l.OAuthProvider != "" && withToken(mechanism) && (len(l.SASLMechanisms) == 0 || slices.Contains(l.SASLMechanisms, mechanism))
 }
 

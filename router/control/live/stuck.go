@@ -86,7 +86,7 @@ func (st *State) warnOfStuck() {
 // warn names a link, whom it leads to, and what it waits for.
 func (st *State) warn(k *knownLink, waits string, age time.Duration) {
 	log := k.conn.Log.Sample(st.Logs.Throttle(logging.Server, "deliveries stuck"))
-	log.Warn().Str("container", k.conn.Handler.Container).Str("user", k.conn.Handler.User).
+	log.Warn().Str("container", k.conn.Handler.Container).Str("user", k.conn.Handler.UserName()).
 		Str("link", k.link.(links.Link).Endpoint().Name()).Str("address", addressText(k.key())).
 		Str("age", age.Round(time.Second).String()).Int("unsettled", k.tally.Deliveries).Int64("unsent", k.unsent).
 		Msg("a message is stuck: " + reasons[waits])

@@ -2,6 +2,8 @@ package policy
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -138,6 +140,19 @@ func newGroup(cfg *config.Group, vhost string) (g *group, err error) {
 	return g, nil
 }
 
+// RefreshHosts resolves the names in remoteHosts again. See [hosts.Hosts.Refresh].
+func (r *Rules) RefreshHosts(ctx context.Context) error {
+	var errs []error
+	for _, v := range r.vhosts {
+		for _, g := range v.groups {
+			if err := g.hosts.Refresh(ctx); err != nil {
+				errs = append(errs, err)
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
 // Enabled tells whether vhosts decide about anything.
 func (r *Rules) Enabled() bool { return r.policy.Enabled }
 
@@ -145,6 +160,7 @@ func (r *Rules) Enabled() bool { return r.policy.Enabled }
 type Caller struct {
 	Vhost string // the host that he names, or that of his listener
 	User  string
+	Alias string // another spelling of User that a group may list; may be empty
 	Host  netip.Addr
 	Local bool // he is on this machine
 
@@ -188,7 +204,7 @@ func (r *Rules) Decide(c Caller) (d Decision) {
 		d.Group = config.ConnectorGroup
 		return d
 	}
-	g := v.users[c.User]
+	g := v.users[v.spelling(&c)]
 	if g == nil {
 		g = v.claimed(c.Groups)
 	}
@@ -207,6 +223,14 @@ func (r *Rules) Decide(c Caller) (d Decision) {
 		d.Refused = fmt.Sprintf("users in group %q of vhost %q may not connect from %v", g.Name, v.Hostname, c.Host)
 	}
 	return d
+}
+
+// spelling returns the user's name as the vhost lists it.
+func (v *vhost) spelling(c *Caller) string {
+	if c.Alias != "" && v.users[c.Alias] != nil {
+		return c.Alias
+	}
+	return c.User
 }
 
 // claimed returns the first group of the vhost that has one of these names. Groups whose names have
@@ -266,7 +290,7 @@ func (r *Rules) limits(d *Decision) Limits {
 func (d *Decision) Rights(c *Caller) *access.Rights {
 	g := d.group
 	r := &access.Rights{
-		User: c.User, By: fmt.Sprintf("vhost %q, group %q", d.Vhost, d.Group),
+		User: d.vhost.spelling(c), By: fmt.Sprintf("vhost %q, group %q", d.Vhost, d.Group),
 		Senders: g.MaxSenders, Receivers: g.MaxReceivers, Sources: g.sources, Targets: g.targets,
 		DynamicSource: g.AllowDynamicSource, Anonymous: g.AllowAnonymousSender, Proxy: g.AllowUserIDProxy,
 		Waypoint: g.AllowWaypointLinks, Fallback: g.AllowFallbackLinks, LinkRoutes: g.AllowDynamicLinkRoutes, Close: g.AllowAdminStatusUpdate,

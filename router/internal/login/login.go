@@ -31,11 +31,16 @@ type Login struct {
 	// Reason says why a token was refused.
 	Reason string
 
-	tried  string         // the user of a failed attempt
-	needs  string         // what the client lacks for a configured mechanism
-	visit  *auth.Visit    // nil unless a service decides
-	token  oauth.Identity // zero unless the client logged in with one
-	expiry *time.Timer    // guarded by the connection's lock
+	tried string      // the user of a failed attempt
+	needs string      // what the client lacks for a configured mechanism
+	visit *auth.Visit // nil unless a service decides
+
+	// Guarded by the connection's lock.
+	state      tokenState
+	token      oauth.Identity // the newest; zero unless the client logged in with one
+	longest    oauth.Identity // the one that expires last
+	expiry     *time.Timer
+	onDeadline func()
 }
 
 // SASL returns the server for the client's SASL exchange. It is called under the connection's lock.
@@ -77,8 +82,5 @@ func ForLog(user string) string {
 func (l *Login) End() {
 	if l.visit != nil {
 		l.visit.End()
-	}
-	if l.expiry != nil {
-		l.expiry.Stop()
 	}
 }

@@ -3,10 +3,8 @@ package login
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"sluice/amqp/sasl"
 	"sluice/router/control/oauth"
@@ -54,36 +52,17 @@ func (t *Tokens) offer(l *Login, others []sasl.ServerMechanism) (mechs []sasl.Se
 			return verify(ctx, password)
 		}})
 	}
+	if l.Listener.AllowsTokens(sasl.MechanismAnonymous) {
+		others = append(others, &sasl.Anonymous{})
+	}
 	return append(mechs, others...)
 }
 
-// Renew verifies a new token for the user of l. The error is an *oauth.Refusal if the token is at fault.
-func (t *Tokens) Renew(ctx context.Context, l *Login, token string) (id oauth.Identity, err error) {
+// Verify checks a token from $cbs. The error is an *oauth.Refusal if the token is at fault.
+func (t *Tokens) Verify(ctx context.Context, l *Login, token string) (oauth.Identity, error) {
 	p := t.Load()
 	if p == nil {
-		return id, errors.New("the oauthProvider was removed from the configuration")
+		return oauth.Identity{}, errors.New("the oauthProvider was removed from the configuration")
 	}
-	switch id, err = p.Verify(ctx, l.From, token); {
-	case err != nil:
-	case l.token.User == "":
-		err = &oauth.Refusal{Why: "the connection has not logged in with a token"}
-	case id.User != l.token.User:
-		err = &oauth.Refusal{Why: fmt.Sprintf("the token is for another user: %.128q", id.User)}
-	}
-	return id, err
-}
-
-// OnExpiry calls f when the client's token expires, if it has one. It is called under the connection's lock.
-func (l *Login) OnExpiry(f func()) {
-	if l.token.User != "" {
-		l.expiry = time.AfterFunc(time.Until(l.token.Expires), f)
-	}
-}
-
-// Extend postpones the expiry after Renew. It is called under the connection's lock.
-func (l *Login) Extend(until time.Time) {
-	if until.After(l.token.Expires) && l.expiry.Stop() {
-		l.token.Expires = until
-		l.expiry.Reset(time.Until(until))
-	}
+	return p.Verify(ctx, l.From, token)
 }

@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -50,6 +51,7 @@ type connection struct {
 	others     []string       // failoverUrls of the listener
 	login      login.Login
 	tokens     *login.Tokens // nil where clients have none
+	regrouping sync.Mutex    // orders changes of token; taken before the locks of policy and connection
 
 	onContainer func(*containers.Container) // called at the open of a route container
 	pooled      bool                        // an additional connection of a connector
@@ -85,6 +87,9 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 	c := &connection{via: l.cfg.Name, listener: l.Name, cost: l.cfg.Cost, extra: l.cfg.OpenProperties, others: l.cfg.FailoverURLs, tokens: l.tokens}
 	c.login = login.Login{Listener: l.cfg, Methods: l.methods, From: auth.Source(peer.Conn.RemoteAddr().String()), TLS: peer.TLS, Began: time.Now()}
 	cfg.SASLServer, cfg.RequireSASL = c.login.SASL, l.cfg.AuthenticatePeer
+	if l.tokens != nil {
+		cfg.MaxSASLFrame = maxTokenFrame
+	}
 	c.Host, c.In, c.Role, c.policyVhost = peer.Conn.RemoteAddr().String(), true, l.cfg.Role, l.cfg.PolicyVhost
 	c.tenants = l.cfg.MultiTenant
 	c.Profile = l.profile
@@ -257,6 +262,7 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 		if c.outdated() {
 			return errOutdated
 		}
+		c.login.Opened(h.Mechanism, func() { s.tokenDeadline(c) })
 		if refusal := s.ask(c, to, h, conn, open); refusal != nil {
 			return refusal
 		}
@@ -265,7 +271,7 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 			c.say("authenticated-identity", encoding.Map{{Key: "sub", Value: h.User}})
 			conn.Config().Properties = s.openProperties(c)
 		}
-		if c.Opened = true; c.In {
+		if c.Opened = true; c.In && !c.login.NeedsToken() {
 			s.state.Taken(h.User, c.Host)
 		}
 		opened := func(e *zerolog.Event) {
@@ -297,10 +303,10 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 		if onOpen != nil {
 			onOpen()
 		}
-		c.login.OnExpiry(func() { s.state.Expel(&c.Connection, errTokenExpired) })
 		return nil
 	}, func(cc *transport.CloseCause) {
 		cause = cc
+		c.login.Closed()
 		s.Containers.Down(c.ID)
 		s.shared.Routes.Pools.Down(c.Driver.Conn())
 		s.leave(c, cc)

@@ -81,15 +81,16 @@ func (l *listener) mayMeasure(r *http.Request) error {
 		return nil
 	}
 	user, _, _ := r.BasicAuth()
+	alias := ""
 	if l.profile != nil && r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
-		user = l.profile.Identity(*r.TLS)
+		user, alias = l.profile.Identity(*r.TLS), l.profile.LegacyIdentity(*r.TLS)
 	}
 	host := r.Host
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	caller := policy.Caller{Vhost: cmp.Or(l.cfg.PolicyVhost, host), User: user, Host: from.Addr().Unmap()}
+	caller := policy.Caller{Vhost: cmp.Or(l.cfg.PolicyVhost, host), User: user, Alias: alias, Host: from.Addr().Unmap()}
 	d := rules.Decide(caller)
 	if d.Refused != "" {
 		return errors.New(d.Refused)

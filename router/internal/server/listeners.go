@@ -35,6 +35,8 @@ type listener struct {
 	tokens  *login.Tokens
 	methods []login.Method
 
+	balancers hosts.Hosts
+
 	queue      *web.Queue // to the HTTP server, if there is one
 	webSockets sync.WaitGroup
 }
@@ -56,11 +58,10 @@ func (s *Server) newListener(tx *store.Tx, step store.Step[config.Listener]) (_ 
 		l.methods = []login.Method{store.Resolve[login.Service](tx, "authServicePlugin", cfg.SASLPlugin)}
 	}
 	if len(cfg.ProxyProtocolFrom) > 0 {
-		balancers, err := hosts.Parse(cfg.ProxyProtocolFrom)
-		if err != nil {
+		if l.balancers, err = hosts.Parse(cfg.ProxyProtocolFrom); err != nil {
 			return nil, placed(tx, cfg, fmt.Errorf("proxyProtocolFrom: %w", err))
 		}
-		l.Balancer = balancers.Has
+		l.Balancer = l.balancers.Has
 	}
 	if l.profile != nil {
 		l.TLS = func() *tls.Config { return l.profile.Server(cfg.ClientAuth()) }
@@ -107,7 +108,13 @@ func (s *Server) startListener(e *store.Entity[config.Listener]) {
 	} else {
 		logging.Notice(&l.Log).Str("role", string(l.cfg.Role)).Bool("tls", l.profile != nil).Msgf("Listening on %s", l.Addr())
 	}
+	s.watchUsers(l, 1)
 	l.accept()
+}
+
+func (s *Server) stopListener(e *store.Entity[config.Listener]) {
+	s.Tasks.cancel(e)
+	s.watchUsers(e.Live.(*listener), -1)
 }
 
 // Addrs returns the addresses of the HTTP listeners, or those of the others.

@@ -3,15 +3,10 @@ package server
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 
-	"sluice/amqp"
 	"sluice/amqp/driver"
 	"sluice/amqp/messaging"
-	"sluice/amqp/transport"
 	"sluice/router/address"
-	"sluice/router/admission"
-	"sluice/router/control/cbs"
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
 	"sluice/router/control/oauth"
@@ -41,45 +36,6 @@ func (s *Server) stopProvider(e *store.Entity[config.OAuthProvider]) {
 	if s.Tasks.cancel(e); s.Store.Providers.Get(e.ID) == nil {
 		e.Live.(*login.Tokens).Store(nil)
 	}
-}
-
-var errTokenExpired = amqp.Errorf(amqp.CondUnauthorizedAccess, "the token of this login has expired; log in again with a new one")
-
-// tokenNode is where the client of a connection renews its token; nil if it has none.
-func (s *Server) tokenNode(c *connection) admission.Node {
-	if c.tokens == nil {
-		return nil
-	}
-	return &cbs.Node{
-		Put:       func(ctx context.Context, token string) cbs.Status { return s.renewToken(ctx, c, token) },
-		Elsewhere: s.tell,
-		Start:     s.Tasks.Go,
-		Do:        func(f func(*transport.Conn)) { c.Driver.Do(f) },
-	}
-}
-
-// renewToken lets a connection go on until a new token expires, if that is for the same user.
-func (s *Server) renewToken(ctx context.Context, c *connection, token string) cbs.Status {
-	ctx, cancel := context.WithTimeout(ctx, driver.DefaultHandshakeTimeout)
-	defer cancel()
-	refuse := func(code int32, why string) cbs.Status {
-		log := c.Log.Sample(s.logs.Throttle(logging.Server, "authentication failed"))
-		log.Warn().Str("user", c.Handler.User).Str("because", why).Msg("a new token for the connection was refused")
-		return cbs.Status{Code: code, Text: why}
-	}
-	id, err := c.tokens.Renew(ctx, &c.login, token)
-	if refusal, is := errors.AsType[*oauth.Refusal](err); is {
-		return refuse(cbs.Unauthorized, refusal.Why)
-	} else if err != nil {
-		return refuse(cbs.Unavailable, err.Error())
-	}
-	c.Driver.Do(func(*transport.Conn) { c.login.Extend(id.Expires) })
-	if c.guest != nil {
-		c.guest.Regroup(id.Groups)
-	}
-	log := c.lines(s, "token renewed")
-	log.Info().Str("user", id.User).Time("expires", id.Expires).Msg("the token of the connection was renewed")
-	return cbs.Status{Code: cbs.Accepted, Text: "Accepted"}
 }
 
 // tell sends a message to an address that a client receives from, as an ordinary client would.

@@ -8,6 +8,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
+	"sluice/amqp/sasl"
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/access"
@@ -23,6 +24,10 @@ type limited interface{ LimitMessages(most uint64) }
 
 // ask has policy decide about the open of a peer: whether it may connect, and what it may do.
 func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, conn *transport.Conn, open *frames.Open) *amqp.Error {
+	if c.login.NeedsToken() { // the policy decides when the token has come
+		h.Rights = noRights
+		return nil
+	}
 	if !c.subject() {
 		return nil
 	}
@@ -32,7 +37,11 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 			s.state.Expel(&c.Connection, err)
 			return
 		}
-		c.Driver.Do(func(conn *transport.Conn) { h.Review(conn, rights) })
+		c.Driver.Do(func(conn *transport.Conn) {
+			if h.User == caller.User { // else put-token has replaced this guest
+				h.Review(conn, rights)
+			}
+		})
 	})
 	if refusal != nil {
 		log := s.logs.Logger(logging.Policy).Sample(s.logs.Throttle(logging.Policy, "DENY AMQP Open"))
@@ -50,6 +59,9 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 		}
 	}
 	c.guest, h.Rights, h.OnDenied = guest, terms.Rights, guest.Refused
+	if c.Opened { // the other limits were announced in the open
+		terms.Limits = policy.Limits{MaxMessageSize: terms.Limits.MaxMessageSize}
+	}
 	restrict(conn.Config(), to, terms.Limits)
 	return nil
 }
@@ -58,6 +70,9 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 func (c *connection) caller(user string, open *frames.Open) policy.Caller {
 	caller := policy.Caller{Vhost: cmp.Or(c.policyVhost, open.Hostname), User: user, Host: c.from, Local: c.nearby, Connector: !c.In}
 	caller.Groups, caller.Grant = c.login.Granted()
+	if c.In && c.TLS != nil && c.Profile != nil && c.Handler.Mechanism == sasl.MechanismExternal {
+		caller.Alias = c.Profile.LegacyIdentity(*c.TLS)
+	}
 	return caller
 }
 

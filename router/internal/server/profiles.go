@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"fmt"
 
 	"sluice/amqp"
@@ -63,7 +64,24 @@ func (s *Server) Certificates() (list []measure.Certificate) {
 // A usersFile is a users file or sasldb, which listeners share.
 type usersFile struct {
 	*auth.Users
-	checked bool // in the current transaction
+	checked   bool // in the current transaction
+	listeners int
+	watch     *int // owner of the task; a new one each time, as the last may still be ending
+}
+
+// watchUsers counts a listener that starts or stops. A file is watched while any listener uses it.
+func (s *Server) watchUsers(l *listener, delta int) {
+	f := s.users[l.cfg.UsersFile()]
+	if f == nil {
+		return
+	}
+	if f.listeners += delta; f.listeners == 0 {
+		s.Tasks.cancel(f.watch)
+		f.watch = nil
+	} else if f.watch == nil {
+		f.watch = new(int)
+		s.Tasks.start(f.watch, func(ctx context.Context) { f.Watch(ctx, s.logs.Logger(logging.Server)) })
+	}
 }
 
 // loadUsers makes sure that a file is readable. Listeners that use it already see its new content only after the commit.

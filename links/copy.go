@@ -109,6 +109,9 @@ func (c *Copy) end(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryS
 			j.forget(c)
 		}
 		c.leaveOutlet(by, e, was)
+		if e == receiverLost {
+			c.countBranchLoss()
+		}
 		if outcome != nil && !c.d.Settled() {
 			c.resolve(by, outcome)
 		} else if outcome != nil && outcome.Kind != messaging.StateAccepted && c.d.presettled == presettledHere && !c.d.own {

@@ -8,7 +8,8 @@ import (
 
 // A pre-settled message crosses between sluice routers unsettled. The router that received it
 // settled hears its outcome, and is the only one that counts it as lost. The exceptions are an
-// expired message and the copy for a slow multicast receiver, which count where they are dropped.
+// expired message and a multicast copy for a slow receiver or a lost router, which count where they
+// are dropped.
 
 // A lossCounter is an Address that counts pre-settled messages which were bound and did not arrive.
 type lossCounter interface {
@@ -37,5 +38,22 @@ func (c *Copy) countLoss(e copyEvent, outcome *messaging.DeliveryState) {
 	}
 	if a, ok := c.d.address.(lossCounter); ok {
 		a.CountLost(int(c.n), !released)
+	}
+}
+
+// countBranchLoss counts a multicast copy in transit whose link to the next router has ended. The
+// ingress router cannot tell that from the combined outcome.
+func (c *Copy) countBranchLoss() {
+	if a, ok := c.d.address.(lossCounter); ok && c.multi && c.to.peer.Router && c.d.presettled == presettledBefore {
+		a.CountLost(int(c.n), true)
+	}
+}
+
+// countUnconfirmed counts what a broken connection may have taken of the messages that cross settled:
+// multicast on edge connections, and those for Qpid Dispatch. On a link that addresses share, all
+// count at the last one.
+func (s *Sender) countUnconfirmed() {
+	if a, ok := s.settledFor.(lossCounter); ok {
+		a.CountLost(s.credit.LostWith(s.conn), true)
 	}
 }

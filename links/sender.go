@@ -48,6 +48,8 @@ type Sender struct {
 	retired bool     // the peer has detached the link without an error
 	aborts  bool     // a delivery that has been begun must be aborted before the next one
 
+	settledFor Address // of the last message that went to another router settled
+
 	// Of links to other routers.
 	way      *Way            // nil for others
 	stream   bool            // carries one message at a time
@@ -389,6 +391,7 @@ func (s *Sender) Gone(closed bool) {
 	if s.conn == nil {
 		return
 	}
+	s.countUnconfirmed()
 	s.watch.leaving()
 	defer s.watch.ended()
 	if s.way != nil {

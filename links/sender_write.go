@@ -370,6 +370,10 @@ func (s *Sender) begin(c *Copy, id amqp.DeliveryNumber, settled bool) {
 	}
 	if settled {
 		c.state = c.state.after(wroteFirstSettled)
+		if s.peer.Router && !c.d.own && !c.d.from.peer.Private {
+			s.credit.SentSettled(c.n, c.sentAt)
+			s.settledFor = c.d.address
+		}
 	} else {
 		c.state = c.state.after(wroteFirst)
 	}

@@ -23,6 +23,7 @@ func (r *Router) joinEdge(p *live.Options) (uplinks *uplink.Shared) {
 		p.Shared.Client = uplinks.Client
 		p.Shared.Routes.Beyond, p.Shared.Routes.Announce = uplinks, uplinks.Route
 		p.Agent = edge.NewAgent(uplinks, log)
+		p.Agent.SetFailover(p.Router.HelloInterval, p.Router.HelloMaxAge)
 		p.Agent.Ending = func() bool { return !r.Ready() }
 		p.Agent.Throttle = p.Logs.Throttle(logging.RouterCore, "proxy refused")
 		r.tasks.Go(p.Agent.Run)

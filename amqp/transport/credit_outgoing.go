@@ -13,6 +13,7 @@ type OutgoingCredit struct {
 	Drain         bool            // as the receiver's last flow says
 	DrainDue      bool            // and it has not been answered
 	initial       amqp.SequenceNo
+	unconfirmed   unconfirmed
 }
 
 // Begin takes the initial-delivery-count that the receiver has been told; the zero value has 0.
@@ -30,6 +31,7 @@ func (c *OutgoingCredit) Flow(f *frames.Flow) bool {
 	if f.HasDeliveryCount {
 		from = f.DeliveryCount
 	}
+	c.confirm(from)
 	// Serial numbers reach half way round (RFC 1982); more credit than that
 	// is as good as that much.
 	c.Limit = from + amqp.SequenceNo(min(f.LinkCredit, 1<<31-1))

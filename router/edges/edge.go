@@ -1,7 +1,6 @@
 package edges
 
 import (
-	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -37,8 +36,7 @@ type Edge struct {
 	claimed   atomic.Bool // there was one
 	transient bool        // it is not missed when it vanishes
 	tracking  *tracking
-	beating   atomic.Bool               // there is a link for heartbeats
-	heard     atomic.Pointer[time.Time] // when the last heartbeat or attach of the downlink came; nil for never
+	beating   atomic.Bool // there is a link for heartbeats
 	peer      *links.Peer
 	clients   *admission.Client // for the links that are like those of clients
 	hop       *links.Hop
@@ -151,7 +149,6 @@ func (e *Edge) downlink(a *frames.Attach) (transport.Link, *amqp.Error) {
 	if id == "" {
 		return nil, amqp.Errorf(amqp.CondInvalidField, "the edge router attached a link with a wrong source address; the address must be the id of the edge router")
 	}
-	e.hear()
 	if refusal := e.Edges.claim(e, id); refusal != nil {
 		e.end(refusal) // when this has been answered
 		return nil, refusal
@@ -166,29 +163,17 @@ func (e *Edge) downlink(a *frames.Attach) (transport.Link, *amqp.Error) {
 // heartbeat answers the attach of the link for signs of life.
 func (e *Edge) heartbeat(a *frames.Attach) transport.Link {
 	e.beating.Store(true)
-	e.hear()
 	return links.NewControlReceiver(a, links.ControlReceiverOptions{
 		Credit: heartbeatCredit, MaxMessageSize: heartbeatMessage, Ping: e.peer.Sure,
 		Deliver: func(m links.ControlMessage) {
-			e.hear()
 			m.Done(messaging.Accepted)
 		},
 		ControlEvents: links.ControlEvents{Ended: func(transport.CloseCause) { e.beating.Store(false) }},
 	})
 }
 
-func (e *Edge) hear() {
-	now := time.Now()
-	e.heard.Store(&now)
-}
-
-// silent is for how long nothing has been heard.
-func (e *Edge) silent(now time.Time) time.Duration {
-	if at := e.heard.Load(); at != nil {
-		return now.Sub(*at)
-	}
-	return math.MaxInt64
-}
+// silent is for how long no byte has arrived.
+func (e *Edge) silent(now time.Time) time.Duration { return now.Sub(e.conn.LastRead()) }
 
 // A closer is the driver of a connection.
 type closer interface{ Close(*amqp.Error) }

@@ -6,13 +6,15 @@ import (
 
 	"sluice/amqp"
 	"sluice/links"
+	"sluice/router/address"
 	"sluice/router/admission"
+	"sluice/router/qd"
 )
 
 const (
-	// silence is how long an edge router that sends heartbeats may send none: four
-	// times their interval.
-	silence = 8 * time.Second
+	// silence is how long an edge router may be silent before this router checks whether it has
+	// failed over. It sends a heartbeat every 2 s.
+	silence = 2500 * time.Millisecond
 	// doubt is how long one may be silent before another connection with its id is
 	// taken for its next: twice the interval.
 	doubt = 4 * time.Second
@@ -65,8 +67,8 @@ func (es *Edges) claim(e *Edge, id string) *amqp.Error {
 	return nil
 }
 
-// Check gives up edge routers that have been silent for too long. It is called
-// about once a second.
+// Check gives up silent edge routers that have failed over. Others are left to the idle timeout,
+// so that their messages outlast a stall. It is called about once a second.
 func (es *Edges) Check(now time.Time) {
 	es.mu.Lock()
 	var silent []*Edge
@@ -77,8 +79,19 @@ func (es *Edges) Check(now time.Time) {
 	}
 	es.mu.Unlock()
 	for _, e := range silent {
-		e.end(amqp.Errorf(amqp.CondConnectionForced, "the edge router %q has sent no heartbeat for more than %v", e.router, silence))
+		switch {
+		case es.elsewhere(e.router):
+			e.end(amqp.Errorf(amqp.CondConnectionForced, "the edge router %q is silent, and now uses another interior router", e.router))
+		case e.conn.Config().IdleTimeout == 0 && e.silent(now) >= qd.MaxStall:
+			e.end(amqp.Errorf(amqp.CondConnectionForced, "the edge router %q has been silent for %v", e.router, qd.MaxStall))
+		}
 	}
+}
+
+// elsewhere reports whether another interior router announces the edge router.
+func (es *Edges) elsewhere(id string) bool {
+	a := es.Table.Find(address.Address{Class: address.Edge, Text: id})
+	return a != nil && len(a.Far()) > 0
 }
 
 // active tells whether the edge router uses this connection.

@@ -35,6 +35,7 @@ type Exchange struct {
 	received atomic.Uint64 // likewise
 	passed   atomic.Uint64 // likewise, from one router to another
 	wake     chan struct{} // one slot
+	rerouted atomic.Bool
 
 	mu       sync.Mutex // guards the fields below
 	speaking []*forward.Address
@@ -302,6 +303,9 @@ func (x *Exchange) Run(ctx context.Context) {
 			return
 		case <-x.wake:
 		case <-timer.C:
+		}
+		if x.rerouted.Swap(false) {
+			x.repeatUnanswered()
 		}
 		for {
 			x.mu.Lock()

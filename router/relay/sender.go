@@ -212,6 +212,7 @@ func (s *Sender) begin(f *frame) {
 	s.conn.LastDelivery = s.conn.Now
 	if f.d == nil || f.d.settledEarly() {
 		s.Counters.Presettled++
+		s.credit.SentSettled(1, s.conn.Now)
 		s.id = s.Session().NextDelivery(nil)
 		return
 	}
@@ -235,6 +236,9 @@ func (s *Sender) departed(n int64) {
 func (s *Sender) drop() {
 	n := int64(0)
 	for f := s.peek(); f != nil; f = s.peek() {
+		if f.first && !s.cut && (f.d == nil || f.d.settledEarly()) {
+			s.relay.request.Past.DroppedFailed.Add(1)
+		}
 		n += f.size() - int64(s.at)
 		s.at, s.cut = 0, false
 		f.payload.Release()
@@ -250,6 +254,9 @@ func (s *Sender) drop() {
 func (s *Sender) Gone(closed bool) {
 	if s.ep == nil {
 		return
+	}
+	if s.Far() || s.relay.request.FromRouter { // clients often leave without a close
+		s.relay.request.Past.DroppedFailed.Add(uint64(s.credit.LostWith(s.conn)))
 	}
 	s.end.gone(closed)
 	s.drop()

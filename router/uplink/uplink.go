@@ -2,8 +2,11 @@ package uplink
 
 import (
 	"slices"
+	"sync/atomic"
+	"time"
 
 	"sluice/amqp"
+	"sluice/amqp/clock"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
@@ -19,11 +22,6 @@ const (
 	trackingCredit  = 1000
 	trackingMessage = 64 << 10 // bytes; a key is as long as an address may be
 	heartbeatQueue  = 4 << 10  // bytes; more than a few that wait are of no use
-
-	// heartbeatWaiting is what two heartbeats that wait take of the queue, at
-	// least. With a credit of 2 and one every 2 s that is so after 8 s of silence,
-	// which is also when an interior router gives up a silent edge router.
-	heartbeatWaiting = 2 * 64
 
 	// Marks of what may be under way up the anonymous link without an outcome, in
 	// messages and bytes. The senders' credit bounds it; this only keeps one with
@@ -88,6 +86,7 @@ type Uplink struct {
 	way       *links.Way
 	endpoint  *transport.Session // where proxies are attached
 	heartbeat *links.ControlSender
+	beatAt    atomic.Int64  // when the last heartbeat was queued, by clock.Now
 	routed    routes.Client // for links that come down to containers here
 	asking    int           // of the links for questions, those that are there
 	replyTo   string        // where they are answered
@@ -201,18 +200,26 @@ func (u *Uplink) track(m links.ControlMessage) {
 	u.Control.Tracked(u, key, has)
 }
 
-// Heartbeat sends the n-th sign of life. Interior routers give the credit for it
-// back at once; one that lets several wait is gone, or the way there is, and the
-// connection ends so that another uplink takes over.
+// Heartbeat sends the n-th sign of life, unless the last one still waits. It closes a connection
+// without an idle timeout that has been silent for too long.
 func (u *Uplink) Heartbeat(n uint32) {
-	if u.ending() {
-		return
+	switch {
+	case u.ending():
+	case u.heartbeat.Queued() == 0:
+		u.beatAt.Store(clock.Now())
+		_ = u.heartbeat.Send(qd.AppendHeartbeat(nil, n), true, nil) // the link is optional
+	case u.Conn.Config().IdleTimeout == 0 && time.Since(u.Conn.LastRead()) >= qd.MaxStall:
+		u.Conn.Close(amqp.Errorf(amqp.CondConnectionForced, "the interior router has been silent for %v", qd.MaxStall))
 	}
-	if u.heartbeat.Queued() >= heartbeatWaiting {
-		u.Conn.Close(amqp.Errorf(amqp.CondConnectionForced, "the interior router no longer reads the heartbeats of this edge router"))
-		return
+}
+
+// LastHeartbeat is when the last heartbeat was queued, or zero. It stops advancing when the interior
+// router no longer gives credit for them. It may be called from any goroutine.
+func (u *Uplink) LastHeartbeat() time.Time {
+	if at := u.beatAt.Load(); at != 0 {
+		return clock.Time(at)
 	}
-	u.heartbeat.Send(qd.AppendHeartbeat(nil, n), true, nil)
+	return time.Time{}
 }
 
 // Attach implements admission.Peer. An interior router attaches links for messages

@@ -337,7 +337,7 @@ func TestUplink_RefusedLink(t *testing.T) {
 	})
 }
 
-// An interior router that lets heartbeats wait is gone.
+// A silent interior router is given up eventually, even without an idle timeout.
 func TestUplink_SilentInterior(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u := newUplinked(t)
@@ -349,9 +349,10 @@ func TestUplink_SilentInterior(t *testing.T) {
 		time.Sleep(8 * time.Second)
 		u.p.Until("the last that there is credit for", "[1] transfer handle=1")
 		u.p.Want("", "[1] transfer handle=1")
-		u.p.WantIdle("two more wait")
-		time.Sleep(2 * time.Second)
-		u.p.Until("10 s after the last credit", "close ~amqp:connection:forced")
+		time.Sleep(qd.MaxStall - 10*time.Second)
+		u.p.WantIdle("there is no other uplink")
+		time.Sleep(4 * time.Second)
+		u.p.Until("a minute after the last credit", "close ~amqp:connection:forced")
 	})
 }
 
@@ -540,7 +541,7 @@ func TestEdges_Tracking(t *testing.T) {
 	})
 }
 
-// An edge router that stops its heartbeats is given up after 8 s.
+// An edge router that stops its heartbeats is given up eventually, even without an idle timeout.
 func TestEdges_SilentEdge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := interior(t, bubble.Options{})
@@ -558,9 +559,10 @@ func TestEdges_SilentEdge(t *testing.T) {
 		}
 		p.All("flow")
 		p.WantIdle("it beats")
-		time.Sleep(7 * time.Second)
-		synctest.Wait()
-		p.Until("it has been silent for 9 s", "close ~amqp:connection:forced")
+		time.Sleep(qd.MaxStall - 3*time.Second)
+		p.WantIdle("it has no other uplink")
+		time.Sleep(2 * time.Second)
+		p.Until("it has been silent for a minute", "close ~amqp:connection:forced")
 	})
 }
 

@@ -38,6 +38,10 @@ type Agent struct {
 	engine  *Engine
 	uplinks map[uint64]*uplink.Uplink
 	beyond  *forward.Address // what leads to the network, while there is one
+
+	maxSilence time.Duration // see SetFailover
+	probed     time.Time     // when the uplinks were last probed
+	failoverAt time.Time     // when the probe is evaluated; zero while no standby answers
 }
 
 // near is what Local tells of.
@@ -63,6 +67,7 @@ func NewAgent(shared *uplink.Shared, log zerolog.Logger) *Agent {
 		engine:  NewEngine(time.Now()),
 		uplinks: make(map[uint64]*uplink.Uplink),
 	}
+	a.SetFailover(0, 0)
 	a.status.Store(new(Status))
 	shared.Control = a
 	shared.Table.Receivers = func(at *forward.Address, has bool) { a.used(at, uplink.In, has) }
@@ -172,7 +177,11 @@ func (a *Agent) Run(ctx context.Context) {
 			a.take(now)
 		}
 		a.report()
-		if next := a.engine.Next(); !next.IsZero() {
+		next := a.engine.Next()
+		if at := a.watchUplink(time.Now()); next.IsZero() || !at.IsZero() && at.Before(next) {
+			next = at
+		}
+		if !next.IsZero() {
 			timer.Reset(max(time.Until(next), time.Millisecond))
 		}
 	}
@@ -213,7 +222,7 @@ func (a *Agent) act(now time.Time, actions []Action) {
 			n++
 		}
 		if u := a.uplinks[id]; u != nil {
-			u.Conn.Owner().(transport.Locker).Do(func(*transport.Conn) {
+			locked(u, func(*transport.Conn) {
 				for _, o := range actions[:n] {
 					a.actOn(now, u, o)
 				}

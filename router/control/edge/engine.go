@@ -25,6 +25,8 @@ type Engine struct {
 	proxies   [2]int              // that the active uplink has, by direction
 	joined    int                 // of the senders, destinations
 
+	standbyInterval time.Duration // between heartbeats while there is a standby; 0 for the usual
+
 	beats uint32
 	beat  time.Time // when the next is due
 	now   time.Time
@@ -266,6 +268,9 @@ func (e *Engine) Tick(now time.Time) {
 		e.do(Beat{e.active, e.beats})
 		e.beats++
 		e.beat = now.Add(heartbeatInterval)
+		if e.Idle() > 0 && e.standbyInterval > 0 {
+			e.beat = now.Add(e.standbyInterval)
+		}
 	}
 	if len(e.bridged) > 0 && !now.Before(e.bridgeEnd) {
 		e.releaseAll()

@@ -3,8 +3,8 @@ package edge
 import "time"
 
 const (
-	// heartbeatInterval is how often an edge router says that it is there; an
-	// interior router waits for four times that.
+	// heartbeatInterval is how often an edge router says that it is there; Qpid
+	// Dispatch waits for four times that.
 	heartbeatInterval = 2 * time.Second
 
 	// bridgeTime is how long messages wait for a new uplink to tell about their

@@ -89,11 +89,11 @@ func (e *Engine) Take(now time.Time, ev Event) {
 	case LinkDown:
 		e.linkDown(ev.Link)
 	case Alive:
-		e.busy(ev.Link)
+		e.busy(ev.Link, now.Add(-ev.Ago))
 	case Received:
 		if l := e.links[ev.Link]; l != nil && !l.refused {
 			if _, hello := ev.Message.Body.(*Hello); !hello && e.now.Sub(l.confirmed) > e.cfg.HelloInterval {
-				e.busy(ev.Link)
+				e.busy(ev.Link, now)
 			}
 			e.received(l, ev.Message)
 		}

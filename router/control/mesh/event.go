@@ -1,6 +1,10 @@
 package mesh
 
-import "sluice/amqp"
+import (
+	"time"
+
+	"sluice/amqp"
+)
 
 // Event is what happens to an Engine: LinkUp, LinkDown, Received, Alive, LocalAdd, LocalRemove, Leave or
 // Forget.
@@ -24,7 +28,10 @@ type Received struct {
 
 // Alive says that something has come in on the connection of a link, whatever it was. A neighbour that is busy may be late
 // with its HELLO.
-type Alive struct{ Link uint64 }
+type Alive struct {
+	Link uint64
+	Ago  time.Duration // since it came
+}
 
 // LocalAdd says that a mobile address has a first local consumer. The same key again is no news.
 type LocalAdd struct {

@@ -27,6 +27,7 @@ type link struct {
 	// confirmed is when the peer last said that it hears this router, or zero when that is too long ago. Both ends can use
 	// the link then.
 	confirmed time.Time
+	recheck   time.Time // when a stalled link is examined again (stall.go); zero for others
 }
 
 // grace is how long the neighbour may be silent. One that has been slow of late, because it has more to do than time,
@@ -80,9 +81,11 @@ func (e *Engine) linkDown(id uint64) {
 const busyFactor = 4
 
 // busy keeps a neighbour whose connection is not silent.
-func (e *Engine) busy(id uint64) {
-	if l := e.links[id]; l != nil && !l.confirmed.IsZero() && e.now.Before(l.heard.Add(busyFactor*e.cfg.HelloMaxAge)) {
-		l.confirmed = e.now
+func (e *Engine) busy(id uint64, at time.Time) {
+	l := e.links[id]
+	if l != nil && !l.confirmed.IsZero() && at.After(l.confirmed) && e.now.Sub(l.heard) < max(busyFactor*e.cfg.HelloMaxAge, e.cfg.StallTimeout) {
+		e.seen[l.peer] = e.now.Add(e.grace(l))
+		e.confirm(l, at)
 	}
 }
 
@@ -156,7 +159,7 @@ func (e *Engine) accept(l *link) {
 		e.admit(r, l.instance, true)
 		e.heard(r)
 		if l.sees {
-			l.confirmed = l.heard
+			e.confirm(l, l.heard)
 		}
 	}
 	e.linksChanged()
@@ -185,9 +188,8 @@ func (e *Engine) expireLinks() {
 		if l.waiting && e.rival(l) == nil {
 			e.accept(l)
 		}
-		if !l.confirmed.IsZero() && due(l.confirmed.Add(e.grace(l)), e.now) {
-			l.confirmed = time.Time{}
-			e.linksChanged()
+		if !l.confirmed.IsZero() && due(e.expiry(l), e.now) {
+			e.expire(l)
 		}
 	}
 }
@@ -198,7 +200,7 @@ func (e *Engine) linkDeadline(l *link) (t time.Time) {
 	}
 	t = l.helloDue
 	if !l.confirmed.IsZero() {
-		earliest(&t, l.confirmed.Add(e.grace(l)))
+		earliest(&t, e.expiry(l))
 	}
 	if l.waiting {
 		if o := e.rival(l); o != nil {

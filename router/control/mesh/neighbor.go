@@ -25,9 +25,9 @@ func (e *Engine) linksChanged() {
 		}
 		i, found := slices.BinarySearchFunc(list, l.peer, func(n neighbor, id string) int { return compareIDs(n.id, id) })
 		if !found {
-			list = slices.Insert(list, i, neighbor{id: l.peer, cost: l.cost})
+			list = slices.Insert(list, i, neighbor{id: l.peer, cost: l.effectiveCost()})
 		}
-		list[i].cost = min(list[i].cost, l.cost)
+		list[i].cost = min(list[i].cost, l.effectiveCost())
 		list[i].links = append(list[i].links, l)
 	}
 	old := e.self.neighbors

@@ -16,6 +16,8 @@ type NoticeKind string
 const (
 	NoticeNeighborUp   NoticeKind = "neighbor-up"   // a first link to a neighbour works
 	NoticeNeighborDown NoticeKind = "neighbor-down" // the last one does not any more
+	NoticeStalled      NoticeKind = "stalled"       // the only path to a neighbour is silent, and is kept
+	NoticeResumed      NoticeKind = "resumed"       // it works again
 	NoticeRestart      NoticeKind = "restart"       // a router has begun another life, or lost its memory
 	NoticeDuplicate    NoticeKind = "duplicate-id"  // two routers somewhere have the same id
 	NoticeMalformed    NoticeKind = "malformed"     // a message was dropped because of its content

@@ -66,6 +66,7 @@ func (n *Network) follow(r *mesh.Routes) {
 			n.retire(id)
 		}
 	}
+	n.cfg.Exchange.Rerouted()
 	// Every router is an address, for messages to what is inside it.
 	for i := range r.Routers {
 		n.router(r.Routers[i].ID, true)

@@ -1,6 +1,7 @@
 package network
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -11,13 +12,13 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/messaging"
-	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/control/logging"
 	"sluice/router/control/mesh"
 	"sluice/router/exchange"
 	"sluice/router/forward"
+	"sluice/router/qd"
 	"sluice/router/routes"
 	"sluice/router/table"
 	"sluice/router/trunk"
@@ -92,7 +93,7 @@ type peer struct {
 	trunk    *trunk.Trunk
 	since    time.Time
 	heard    time.Time // the last HELLO
-	frames   uint64    // that have come in
+	lastRead time.Time // as told to the engine
 	sent     uint64
 	received uint64
 	lost     uint64
@@ -128,6 +129,7 @@ type nearness struct {
 // New returns a Network that does not run yet. It hears of the addresses of the
 // table from now on, which must have none.
 func New(c Config) (*Network, error) {
+	c.Engine.StallTimeout = cmp.Or(c.Engine.StallTimeout, c.Engine.RemoteLSMaxAge, qd.MaxStall)
 	e, err := mesh.New(c.Engine, time.Now())
 	if err != nil {
 		return nil, err
@@ -268,22 +270,19 @@ func (n *Network) discard() {
 	}
 }
 
-// listen tells the engine, once a second, which connections are not silent.
+// listenInterval is the least time between two looks at all connections.
+const listenInterval = 100 * time.Millisecond
+
+// listen tells the engine when bytes last arrived on each connection.
 func (n *Network) listen(now time.Time) {
-	if now.Sub(n.listened) < time.Second {
+	if now.Sub(n.listened) < listenInterval {
 		return
 	}
 	n.listened = now
 	for id, p := range n.trunks {
-		d, ok := p.trunk.Conn.Owner().(transport.Locker)
-		if !ok {
-			continue
-		}
-		var frames uint64
-		d.Do(func(c *transport.Conn) { frames = c.FramesIn })
-		if frames != p.frames {
-			p.frames = frames
-			n.engine.Take(now, mesh.Alive{Link: id})
+		if at := p.trunk.Conn.LastRead(); at.After(p.lastRead) {
+			p.lastRead = at
+			n.engine.Take(now, mesh.Alive{Link: id, Ago: max(now.Sub(at), 0)})
 		}
 	}
 }

@@ -1,0 +1,86 @@
+package edge
+
+import (
+	"cmp"
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/transport"
+	"sluice/router/uplink"
+)
+
+// A silent uplink is given up only for a standby that is known to work. Otherwise it stays until
+// its idle timeout, and messages wait.
+
+const defaultMaxSilence = 3 * time.Second
+
+// SetFailover sets how often the active uplink is tested while there is a standby, and after how
+// much silence the standby takes over. Zero means the default. It must be called before Run.
+func (a *Agent) SetFailover(interval, maxSilence time.Duration) {
+	a.maxSilence = cmp.Or(maxSilence, defaultMaxSilence)
+	a.engine.standbyInterval = min(cmp.Or(interval, heartbeatInterval), heartbeatInterval, a.maxSilence/3)
+}
+
+// watchUplink probes all uplinks after half of maxSilence, and closes the active one if only a
+// standby answers. It returns when it wants to be called again, or zero.
+func (a *Agent) watchUplink(now time.Time) time.Time {
+	id, heard, _ := a.engine.Active()
+	active := a.uplinks[id]
+	if active == nil || len(a.uplinks) < 2 {
+		return time.Time{}
+	}
+	if at := active.Conn.LastRead(); at.After(heard) {
+		heard = at
+	}
+	// Arriving bytes say nothing about the other direction.
+	if at := active.LastHeartbeat(); !at.IsZero() && heard.Sub(at) > max(a.maxSilence, heartbeatInterval) {
+		heard = at
+	}
+	half := a.maxSilence / 2
+	if due := heard.Add(half); now.Before(due) {
+		return due
+	}
+	if !a.probed.After(heard) {
+		a.probed, a.failoverAt = now, now.Add(half)
+		for _, u := range a.uplinks {
+			locked(u, probe)
+		}
+	}
+	if a.failoverAt.IsZero() {
+		// All were silent. If they recover together, the active one may be a little later.
+		if a.standbyAnswered(active) {
+			a.failoverAt = now.Add(half)
+		}
+		return now.Add(half)
+	}
+	if now.Before(a.failoverAt) {
+		return a.failoverAt
+	}
+	if a.failoverAt = (time.Time{}); a.standbyAnswered(active) {
+		err := amqp.Errorf(amqp.CondConnectionForced, "the interior router has not responded for %v, so this edge router uses another uplink", a.maxSilence)
+		locked(active, func(c *transport.Conn) { c.Close(err) })
+	}
+	return now.Add(half)
+}
+
+// standbyAnswered reports whether a standby was heard since the probe, and makes it next in line.
+func (a *Agent) standbyAnswered(active *uplink.Uplink) bool {
+	order := a.engine.uplinks
+	for i, id := range order {
+		if u := a.uplinks[id]; u != active && !u.Conn.LastRead().Before(a.probed) {
+			copy(order[1:i+1], order[:i])
+			order[0] = id
+			return true
+		}
+	}
+	return false
+}
+
+// probe makes the peer send something. AMQP has no ping, but every peer answers a begin.
+func probe(c *transport.Conn) {
+	if s, err := c.Begin(); err == nil {
+		s.End(nil)
+	}
+}
+
+func locked(u *uplink.Uplink, f func(*transport.Conn)) { u.Conn.Owner().(transport.Locker).Do(f) }

@@ -1,0 +1,24 @@
+package credit
+
+// restart makes a running repeat due now, and resets its backoff.
+func (r *repeat) restart(now int64, to *Router) {
+	if r.runs() {
+		r.at, r.wait = now, to.patience()/4
+	}
+}
+
+// Rerouted has the next Tick repeat unanswered NEEDs, which may be lost with an old path.
+func (d *Demand) Rerouted(now int64) {
+	for _, g := range d.ledgers {
+		g.repeat.restart(now, g.router)
+		d.next = Sooner(d.next, g.repeat.at)
+	}
+}
+
+// Rerouted has the next Tick repeat unanswered recalls.
+func (s *Supply) Rerouted(now int64) {
+	for _, a := range s.ledgers {
+		a.recall.restart(now, a.router)
+		s.next = Sooner(s.next, a.recall.at)
+	}
+}

@@ -1,0 +1,25 @@
+package exchange
+
+import "sluice/router/forward"
+
+// Rerouted tells that paths have changed. Run then repeats what is unanswered, without backoff.
+func (x *Exchange) Rerouted() {
+	x.rerouted.Store(true)
+	select {
+	case x.wake <- struct{}{}:
+	default:
+	}
+}
+
+// repeatUnanswered visits the addresses with an alarm. The others expect no answer.
+func (x *Exchange) repeatUnanswered() {
+	waiting := map[*forward.Address]struct{}{}
+	x.mu.Lock()
+	for _, alarm := range x.alarms {
+		waiting[alarm.a] = struct{}{}
+	}
+	x.mu.Unlock()
+	for a := range waiting {
+		a.Rerouted()
+	}
+}

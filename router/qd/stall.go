@@ -1,0 +1,6 @@
+package qd
+
+import "time"
+
+// MaxStall is how long a silent connection between routers is kept if it has no idle timeout.
+const MaxStall = time.Minute

@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"cmp"
 	"sync/atomic"
 
 	"sluice/links"
@@ -32,6 +33,15 @@ type Stats struct {
 	// Of links that have left; those that are attached count themselves.
 	Accepted, Rejected, Released, Modified, Presettled, TimedOut, Delayed, VeryDelayed atomic.Uint64
 	DroppedPresettled                                                                  atomic.Uint64
+
+	totals atomic.Pointer[Stats] // see Retire
+}
+
+// Retire adds the counts of an address that is removed to totals. Its messages may still be in
+// flight, so later losses count there too.
+func (s *Stats) Retire(totals *Stats) {
+	s.totals.Store(totals)
+	totals.Add(s)
 }
 
 // Add adds what an address has counted that is no more, so that totals never
@@ -66,10 +76,11 @@ func (s *Stats) undelivered(d *links.Delivery, n int, cause *atomic.Uint64) {
 
 // CountLost counts n pre-settled messages that were bound, and then failed or found no receiver.
 func (a *Address) CountLost(n int, failed bool) {
+	s := cmp.Or(a.Stats.totals.Load(), &a.Stats)
 	if failed {
-		a.Stats.DroppedFailed.Add(uint64(n))
+		s.DroppedFailed.Add(uint64(n))
 	} else {
-		a.Stats.DroppedNoDestination.Add(uint64(n))
+		s.DroppedNoDestination.Add(uint64(n))
 	}
 }
 

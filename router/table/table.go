@@ -133,7 +133,7 @@ func (t *Table) release(name address.Address) {
 		}
 		delete(s.entries, name)
 		s.entries = shrink.Map(s.entries, &s.most)
-		t.Past.Add(&e.a.Stats)
+		e.a.Stats.Retire(&t.Past)
 		if !e.a.HasFallback() {
 			return
 		}

@@ -169,9 +169,9 @@ func (d *Driver) readLoop() {
 		d.lastRead.Store(int64(now.Sub(d.started)))
 		d.mu.Lock()
 		d.conn.Now = clock.At(now)
-		n := d.in.end - d.in.start
-		d.BytesIn.Add(uint64(n))
+		from := d.in.start
 		d.in.start = d.conn.Consume(d.in.chunk, d.in.start, d.in.end)
+		d.BytesIn.Add(uint64(d.in.start - from))
 		d.in.need = d.conn.Need(d.in.chunk.Bytes()[d.in.start:d.in.end])
 		if p := d.currentPhase(); p != d.phase {
 			d.phase = p
@@ -351,9 +351,10 @@ func (d *Driver) writer(rest [][]byte) {
 	var w worklist
 	for rest != nil {
 		w.rounds = 0
+		since := clock.Now()
 		err := d.wire.write(rest)
 		d.mu.Lock()
-		d.conn.Blocked.Store(false)
+		d.conn.Unblock(since, clock.Now())
 		d.endWrite(d.out.Len(), err)
 		rest = d.pump(&w)
 		w.owners = d.conn.Touched(w.owners)

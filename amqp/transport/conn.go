@@ -172,6 +172,7 @@ type Conn struct {
 	// Blocked tells whether the socket does not take what is to be written. It
 	// may be read from anywhere, as a hint.
 	Blocked atomic.Bool
+	blocked blockedTime
 
 	// Strange are the first bytes of a peer that does not speak what is spoken here; nil for
 	// others. It may be read when the connection has ended.

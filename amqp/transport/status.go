@@ -1,6 +1,9 @@
 package transport
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // A Bottleneck is the limit that holds the transfers of a connection back.
 type Bottleneck uint8
@@ -28,11 +31,27 @@ type FlowStatus struct {
 	Bottleneck    Bottleneck
 }
 
+// blockedTime is a moving average, over about a second, of the share of time in which writes blocked.
+type blockedTime struct {
+	average float64
+	at      int64
+}
+
+func decay(nanoseconds int64) float64 { return math.Exp(-time.Duration(nanoseconds).Seconds()) }
+
+func (b *blockedTime) share(now int64) float64 { return b.average * decay(max(now-b.at, 0)) }
+
+// Unblock clears Blocked after a write that has lasted from since until now.
+func (c *Conn) Unblock(since, now int64) {
+	c.Blocked.Store(false)
+	c.blocked = blockedTime{c.blocked.share(now) + 1 - decay(now-since), now}
+}
+
 // FlowStatus visits every session and link. Now is the time by clock.Now.
 func (c *Conn) FlowStatus(now int64) FlowStatus {
 	st := FlowStatus{RTT: time.Duration(c.RTT())}
 	found := func(b Bottleneck) { st.Bottleneck = max(st.Bottleneck, b) }
-	if c.Blocked.Load() {
+	if c.Blocked.Load() || c.blocked.share(now) > 0.5 {
 		found(BottleneckNetwork)
 	}
 	c.Sessions(func(s *Session) {

@@ -117,10 +117,14 @@
 //	      └─ listen.Connector.mu, auth.Users.mu, server.Tasks.mu
 //	store.Store.changing                   a change of the configuration
 //	├─ store.Store.mu, router.budget.mu, oauth.Provider.mu, and all of the above but web.Metrics.mu
+//	├─ auth.Users.reloading, tlsprofile.Profile.reloading
+//	│  └─ auth.Users.mu, live.State.mu, driver.Driver.mu
 //	└─ policy.Keeper.loading
 //	   ├─ driver.Driver.mu, as above
 //	   └─ policy.Keeper.mu
 //	      └─ policy.Rules.mu
+//	server.connection.regrouping           a change of token
+//	└─ policy.Keeper.loading, as above
 //	server.Server.mu
 //	└─ live.State.mu, routes.Table.mu
 //	auth.Queue.mu, auth.Service.mu, web.turns.mu

@@ -17,7 +17,7 @@ type Cyrus struct {
 	Database   string   // the sasldb; empty if passwords are elsewhere
 	Elsewhere  string   // what decides on them then: saslauthd, sql, …
 	Mechanisms []string // in upper case; nil: all
-	Warnings   []string // about lines that have no effect
+	Warnings   []string // about lines that do not have the intended effect
 }
 
 // What applies where a file or its configuration says nothing.
@@ -59,6 +59,9 @@ func (c *Cyrus) options(text string) map[string]string {
 			problem = "an earlier line sets " + name
 		default:
 			options[name] = value
+			if strings.ContainsAny(value, `#"'`) && slices.Contains([]string{"mech_list", "sasldb_path", "pwcheck_method", "auxprop_plugin"}, name) {
+				c.Warnings = append(c.Warnings, fmt.Sprintf("in line %d of %s, quotes and comments are part of the value, as in Cyrus SASL; remove them", i+1, c.Path))
+			}
 			continue
 		}
 		c.Warnings = append(c.Warnings, fmt.Sprintf("line %d of %s is ignored, because %s", i+1, c.Path, problem))

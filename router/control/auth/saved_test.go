@@ -77,6 +77,7 @@ func TestDoubtsAreReportedWithoutSecrets(t *testing.T) {
 		{password("hunter2\u00a0x"), "no-break"},
 		{password("hunter2\xfc"), "Latin-1"},
 		{cyrus("sql_passwd hunter2"), "name: value"},
+		{cyrus("mech_list: PLAIN # not ANONYMOUS"), "comments"},
 		{cyrus("mechlist: PLAIN"), "unknown"},
 		{cyrus("mech_list: PLAIN\nmech_list: ANONYMOUS"), "line 2"},
 	} {

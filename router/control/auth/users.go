@@ -156,6 +156,9 @@ func (u *Users) Watch(ctx context.Context, log zerolog.Logger) {
 			log.Error().Str("file", u.path).Err(err).Msg("the changed users file cannot be used, so the router goes on with the old users")
 			return
 		}
+		for _, warning := range u.Warnings() {
+			log.Warn().Msg(warning)
+		}
 		log.Info().Str("file", u.path).Int("users", u.Len()).Msg("the router has reloaded a changed users file")
 	})
 }

@@ -35,7 +35,7 @@ func parseNames(path string, data []byte) (names map[string]string, conflicts []
 		names[key], ok = name, isKey && isName
 	}
 	if !ok || next() != json.Delim('}') || strings.TrimSpace(text[d.InputOffset():]) != "" {
-		return nil, nil, fmt.Errorf(`%s must be a JSON object in which each value is a name, such as {"CN=a": "alice"}; see line %d`,
+		return nil, nil, fmt.Errorf(`%s must be a JSON object in which each value is a name, such as {"CN=a": "alice"}, without comments or trailing commas; see line %d`,
 			path, 1+strings.Count(text[:d.InputOffset()], "\n"))
 	}
 	return names, conflicts, nil

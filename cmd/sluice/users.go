@@ -27,8 +27,8 @@ func usersCommand() *cli.Command {
 		ArgsUsage:    "add FILE NAME | remove FILE NAME | list FILE | import SASLDB [--to FILE]",
 		OnUsageError: usageError,
 		Description: "\"add\" creates a user or changes a password, which it prompts for or reads from a pipe. The\n" +
-			"file stores SCRAM verifiers, not passwords. \"import\" converts a Cyrus sasldb. Reload a\n" +
-			"running router (SIGHUP) to apply changes.\n\n" +
+			"file stores SCRAM verifiers, not passwords. \"import\" converts a Cyrus sasldb. A\n" +
+			"running router applies changes within seconds.\n\n" +
 			"Examples:\n" +
 			"   sluice users add /etc/sluice/users alice\n" +
 			"   sluice users add /etc/sluice/users alice --password file:alice.txt\n" +

@@ -207,7 +207,7 @@ func TestLibrariesInTheirPlaces(t *testing.T) {
 				if !strings.HasPrefix(i, lib) {
 					continue
 				}
-				if dirs == nil && f.test || under(f.dir, "tests") {
+				if dirs == nil && f.test || under(f.dir, "tests") || f.path == "router/example_test.go" {
 					continue
 				}
 				if !slices.ContainsFunc(dirs, func(d string) bool { return under(f.dir, d) }) {

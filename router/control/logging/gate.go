@@ -48,16 +48,18 @@ func (g *gate) Write(line []byte) (int, error) {
 // WriteLevel implements zerolog.LevelWriter. After a critical line the process
 // is about to end, so that it waits until the line is written.
 func (g *gate) WriteLevel(level zerolog.Level, line []byte) (int, error) {
+	n, line := len(line), relabel(line, levelOf(level))
 	g.logs.recent.add(g.module, levelOf(level), g.logs.opts.Now(), line)
 	if levelOf(level) != CriticalLevel {
-		return g.Write(line)
+		g.sink.Load().add(line, false)
+		return n, nil
 	}
 	s := g.sink.Load()
 	s.add(line, true)
 	ctx, cancel := context.WithTimeout(context.Background(), flushTime)
 	defer cancel()
 	s.flush(ctx)
-	return len(line), nil
+	return n, nil
 }
 
 // logger returns a logger of the module.

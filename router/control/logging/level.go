@@ -1,7 +1,9 @@
 package logging
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/rs/zerolog"
@@ -61,10 +63,15 @@ func levelOf(l zerolog.Level) Level {
 	return CriticalLevel
 }
 
-func init() {
-	// The names on the wire of every zerolog logger in this process: there is
-	// one log vocabulary, and it is that of the enable attribute.
-	zerolog.LevelFieldMarshalFunc = func(l zerolog.Level) string { return levelOf(l).String() }
+// relabel gives a line the level name of the enable attribute. zerolog's own names are global, and
+// belong to the host program.
+func relabel(line []byte, level Level) []byte {
+	rest, found := bytes.CutPrefix(line, []byte(`{"`+zerolog.LevelFieldName+`":"`))
+	end := bytes.IndexByte(rest, '"')
+	if !found || end < 0 || string(rest[:end]) == level.String() {
+		return line
+	}
+	return slices.Concat(line[:len(line)-len(rest)], []byte(level.String()), rest[end:])
 }
 
 // Notice begins a message of level notice: rare and worth reading, though

@@ -274,7 +274,7 @@ func (l *Logs) line(format string, args ...any) []byte {
 	var b bytes.Buffer
 	log := zerolog.New(&b).Hook(&l.gates[Router])
 	log.Warn().Msgf(format, args...)
-	return b.Bytes()
+	return relabel(b.Bytes(), Warning)
 }
 
 // were returns the beginning of a sentence about n things.

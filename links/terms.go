@@ -76,6 +76,9 @@ func errTransactional() *amqp.Error {
 // TooLarge is what a peer hears whose connection ends because of a message beyond the limit of a policy.
 const TooLarge = "Message size exceeded"
 
+// ErrOversize is the error with that text.
+var ErrOversize = amqp.Errorf(amqp.CondConnectionForced, "%s", TooLarge)
+
 // Oversize returns the error that ends the link, or the connection, of a client whose message has this size; nil if
 // it may have.
 func (b *Budgets) Oversize(size int64) error {
@@ -83,7 +86,7 @@ func (b *Budgets) Oversize(size int64) error {
 	case b.MaxMessageSize == 0 || uint64(size) <= b.MaxMessageSize:
 		return nil
 	case b.Strict:
-		return &transport.ConnError{Wire: amqp.Errorf(amqp.CondConnectionForced, "%s", TooLarge)}
+		return &transport.ConnError{Wire: ErrOversize}
 	}
 	return &transport.LinkError{Wire: errTooLarge(int64(b.MaxMessageSize))}
 }

@@ -177,6 +177,8 @@ type Conn struct {
 	// Strange are the first bytes of a peer that does not speak what is spoken here; nil for
 	// others. It may be read when the connection has ended.
 	Strange []byte
+	// ChannelMaxExceeded says that the connection has ended because the peer began too many sessions.
+	ChannelMaxExceeded bool
 
 	// Now is the time of the batch that is being handled, by clock.Now.
 	Now     int64

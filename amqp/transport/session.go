@@ -105,6 +105,7 @@ const TooManySessions = "too many sessions"
 // handleBegin answers a begin of the peer, or completes one of ours (§2.5.1).
 func (c *Conn) handleBegin(channel uint16, f *frames.Begin) error {
 	if channel > c.cfg.ChannelMax {
+		c.ChannelMaxExceeded = true
 		return connErrorf(amqp.CondFramingError, "%s: channel %d is above the channel-max of %d", TooManySessions, channel, c.cfg.ChannelMax)
 	}
 	if c.byRemote.get(uint32(channel)) != nil {

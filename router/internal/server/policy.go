@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net"
 	"net/netip"
-	"strings"
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
@@ -98,13 +97,11 @@ func (s *Server) leave(c *connection, cause *transport.CloseCause) {
 	if g == nil {
 		return
 	}
-	if cause != nil && !cause.Remote && cause.Err != nil {
-		switch text := cause.Err.Description; {
-		case text == links.TooLarge:
-			g.TooLarge()
-		case strings.HasPrefix(text, transport.TooManySessions):
-			g.TooManySessions()
-		}
+	switch {
+	case cause != nil && cause.Err == links.ErrOversize:
+		g.TooLarge()
+	case c.Driver.Conn().ChannelMaxExceeded:
+		g.TooManySessions()
 	}
 	g.Close()
 	if senders, receivers, any := g.Denied(); any { // a line that tools of Qpid Dispatch look for

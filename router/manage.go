@@ -11,6 +11,7 @@ import (
 	"sluice/router/control/policy"
 	"sluice/router/control/topics"
 	"sluice/router/control/treatment"
+	"sluice/router/internal/store"
 )
 
 // managed is the router as management sees it: it implements management.Router.
@@ -46,12 +47,8 @@ func (m managed) Delete(section string, id uint64) error {
 // since files were last read, such as "+ listener extra", "~ log SERVER: enable"
 // and "- address a/#".
 func (r *Router) Changes() (list []string) {
-	of, now := r.store.Configs()
-	now.Logs = nil
-	for module := range logging.ModuleNames() {
-		now.Logs = append(now.Logs, config.Log{Setting: r.state.Logs.Setting(logging.Module(module))})
-	}
-	for _, c := range config.Changes(of, now) {
+	_, changes := r.overrides()
+	for _, c := range changes {
 		what := c.Section + " " + c.Name
 		switch {
 		case c.Added:
@@ -63,4 +60,31 @@ func (r *Router) Changes() (list []string) {
 		}
 	}
 	return list
+}
+
+// overrides returns the configuration that was last loaded, and management's changes to it.
+func (r *Router) overrides() (*config.Config, []config.Change) {
+	of, now := r.store.Configs()
+	now.Logs = nil
+	for module := range logging.ModuleNames() {
+		now.Logs = append(now.Logs, config.Log{Setting: r.state.Logs.Setting(logging.Module(module))})
+	}
+	return of, config.Changes(of, now)
+}
+
+// SectionDigests identifies the sections that management has overridden, for "check --diff".
+func (m managed) SectionDigests() map[string]string {
+	file, changes := m.overrides()
+	keys := map[store.Ref]bool{}
+	for _, c := range changes {
+		keys[store.Ref{Kind: c.Section, Key: c.Name}] = true
+	}
+	return m.store.Digests(file, keys)
+}
+
+// Self is the router entity as it was at start-up, but for the attributes that a reload applies.
+func (m managed) Self() config.Router {
+	c, now := m.State.Self(), m.store.Router.Find("key", "").Value
+	c.DefaultDistribution, c.MemoryLimit, c.StuckDelivery = now.DefaultDistribution, now.MemoryLimit, now.StuckDelivery
+	return c
 }

@@ -1,10 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -12,6 +12,7 @@ import (
 	"sluice/cmd/internal/render"
 	"sluice/router/control/auth"
 	"sluice/router/control/config"
+	"sluice/router/control/entities"
 	"sluice/router/control/tlsprofile"
 )
 
@@ -24,20 +25,24 @@ func checkDiff(c *cli.Context, cfg *config.Config) error {
 	options.URL = c.String("diff")
 	a := &agents{options: options, timeout: management.DefaultTimeout}
 	defer a.close()
-	running, managed, err := runningConfig(c.Context, a, cfg)
+	running, managed, digests, err := runningConfig(c.Context, a, cfg)
 	if err != nil {
 		return err
 	}
 	unknown := uncompared(running, cfg, c.App.ErrWriter)
-	lines := slices.Concat(planned(running, cfg, managed), unreadable(running, managed), unknown)
-	if lines == nil {
-		lines = []planLine{}
+	effects, failure := entities.Preview(running, cfg, managed, digests)
+	lines := []planLine{}
+	for _, e := range effects {
+		lines = append(lines, planLine(e))
+	}
+	if lines = append(append(lines, unreadable(running, managed)...), unknown...); failure != nil {
+		lines, failure = []planLine{{"x", "reload", "it would fail, and change nothing: " + failure.Error()}}, quietly(exitFailed)
 	}
 	if done, err := writeValue(c, diffReport{Problems: orNone(cfg.Warnings), Changes: lines}); done || err != nil {
-		return err
+		return cmp.Or(err, failure)
 	}
 	printPlan(c.App.Writer, lines)
-	return nil
+	return failure
 }
 
 // diffReport is what check --diff prints as an object.
@@ -51,42 +56,6 @@ type planLine struct {
 	Sign string `json:"sign"` // + comes, - goes, ~ changes, x fails, ! needs a restart, = stays as management has it, ? not compared
 	What string `json:"what"` // such as listener extra
 	Text string `json:"text,omitempty"`
-}
-
-// planned says what leads from one configuration to another. What management has
-// made or removed stays so.
-func planned(running, cfg *config.Config, managed []string) (lines []planLine) {
-	add := func(sign, what, text string) { lines = append(lines, planLine{sign, what, text}) }
-	for _, change := range config.Changes(running, cfg) {
-		what := strings.TrimSpace(change.Section + " " + change.Name)
-		switch rest, needsRestart := change.Restart(); {
-		case change.Added && slices.Contains(managed, "- "+what):
-			add("=", what, "removed by a management command; a reload creates it again only if its section in the file has changed since the last reload")
-		case change.Added:
-			add("+", what, "")
-		case change.Attributes == nil && slices.Contains(managed, "+ "+what):
-			add("=", what, "created by a management command; a reload keeps it, but a restart removes it")
-		case change.Attributes == nil && change.Section == "address" && drift(managed, what) != nil:
-			add("=", what, "replaced by a management command; a reload keeps the replacement, a restart goes back to the file")
-		case change.Attributes == nil:
-			add("-", what, "")
-		case within(change.Attributes, drift(managed, what)):
-			add("=", what, "a management command has changed "+strings.Join(change.Attributes, ", ")+"; a reload changes this back only if the section in the file has changed since the last reload")
-		case change.Section == "router":
-			live := slices.DeleteFunc(slices.Clone(change.Attributes), func(name string) bool { return slices.Contains(rest.Attributes, name) })
-			if len(live) > 0 {
-				add("~", what, "changes "+strings.Join(live, ", "))
-			}
-			if needsRestart {
-				add("!", what, strings.Join(rest.Attributes, ", ")+" will change only after a restart")
-			}
-		case slices.Contains([]string{"address", "log", "policy", "vhost"}, change.Section):
-			add("~", what, "changes "+strings.Join(change.Attributes, ", "))
-		default:
-			add("~", what, "changes "+strings.Join(change.Attributes, ", ")+"; the router stops the "+change.Section+" and starts it again")
-		}
-	}
-	return lines
 }
 
 // unreadable returns what a reload would fail to read of that which management has
@@ -114,21 +83,6 @@ func unreadable(running *config.Config, managed []string) (lines []planLine) {
 		}
 	}
 	return lines
-}
-
-// drift returns the attributes of an entity of files that management has changed.
-func drift(managed []string, what string) []string {
-	for _, line := range managed {
-		if attributes, is := strings.CutPrefix(line, "~ "+what+": "); is {
-			return strings.Split(attributes, ", ")
-		}
-	}
-	return nil
-}
-
-// within tells whether all of a list are in another.
-func within(list, of []string) bool {
-	return !slices.ContainsFunc(list, func(s string) bool { return !slices.Contains(of, s) })
 }
 
 // printPlan prints it.

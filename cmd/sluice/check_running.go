@@ -13,11 +13,11 @@ import (
 )
 
 // runningConfig returns the configuration of the router, to compare with cfg, and
-// what management has made (+), changed (~) and removed (-) of it.
-func runningConfig(ctx context.Context, a *agents, cfg *config.Config) (running *config.Config, managed []string, err error) {
+// what management has made (+), changed (~) and removed (-) of it, with the digests of those sections.
+func runningConfig(ctx context.Context, a *agents, cfg *config.Config) (running *config.Config, managed []string, digests map[string]string, err error) {
 	client, err := a.connect(ctx)
 	if err != nil {
-		return nil, nil, notAnswered(ctx, err)
+		return nil, nil, nil, notAnswered(ctx, err)
 	}
 	var sections []config.Section
 	for _, section := range schema.FileNames() {
@@ -28,7 +28,7 @@ func runningConfig(ctx context.Context, a *agents, cfg *config.Config) (running 
 				break // an older router does not know the type
 			}
 			if err != nil {
-				return nil, nil, notAnswered(ctx, err)
+				return nil, nil, nil, notAnswered(ctx, err)
 			}
 			for _, row := range page.Rows {
 				if at := page.Column("managed"); section == "router" && at >= 0 {
@@ -37,15 +37,22 @@ func runningConfig(ctx context.Context, a *agents, cfg *config.Config) (running 
 						managed = append(managed, fmt.Sprint(e))
 					}
 				}
+				if at := page.Column("sectionDigests"); at >= 0 {
+					all, _ := management.Plain(row[at]).(map[string]any)
+					digests = map[string]string{}
+					for what, digest := range all {
+						digests[what] = fmt.Sprint(digest)
+					}
+				}
 				sections = append(sections, config.Section{Name: section, Values: settings(entity, page.Attributes, row)})
 			}
 		}
 	}
 	running, problems := config.LoadValues(sections, config.Options{ID: cfg.Router.ID, Elsewhere: true})
 	if running == nil {
-		return nil, nil, fmt.Errorf("the running router has a configuration that this version of sluice cannot read: %w", problems)
+		return nil, nil, nil, fmt.Errorf("the running router has a configuration that this version of sluice cannot read: %w", problems)
 	}
-	return running, managed, nil
+	return running, managed, digests, nil
 }
 
 // implicit are the values that management shows for unset attributes, where setting them would mean something else.

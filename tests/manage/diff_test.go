@@ -188,3 +188,25 @@ func TestDiff_SeesEveryChange(t *testing.T) {
 		}
 	}
 }
+
+// check --diff knows whether a section that management has overridden differs from the last load.
+func TestDiff_OverriddenSectionsAndDependents(t *testing.T) {
+	rig.Parallel(t)
+	text := func(version int) string {
+		return harness.Loopback + fmt.Sprintf("sslProfile {\nname: p\nprotocols: TLSv1.%d\n}\naddress {\nname: a\nprefix: a\npriority: %[1]d\n}\n", version)
+	}
+	b := harness.Start(t, text(2))
+	a := dial(t, b.URL(), "$management")
+	a.must("operation=DELETE, type=...router.config.address, name=a", nil)
+	a.must("operation=CREATE, type=...connector, name=c", map[string]any{"host": "127.0.0.1", "port": fmt.Sprint(harness.FreePort(t)), "sslProfile": "p"})
+	for version, want := range map[int][]string{2: {"= address a/#", "= connector c"}, 3: {"+ address a/#", "~ connector c: depends on sslProfile p"}} {
+		if got := diff(t, b, text(version)); !strings.Contains(got, want[0]) || !strings.Contains(got, want[1]) {
+			t.Errorf("diff says\n%s\nwant %q", got, want)
+		}
+	}
+	file := filepath.Join(t.TempDir(), "router.conf")
+	must(t, os.WriteFile(file, []byte(harness.Loopback), 0o600))
+	if out, err := exec.Command(harness.Path(t), "check", "--diff", b.URL(), file).Output(); err == nil || !strings.Contains(string(out), `the connector "c" uses it`) {
+		t.Errorf("without the profile: %s, %v", out, err)
+	}
+}

@@ -1,3 +1,2 @@
-// Package entities keeps entities of one kind that come from files, and from management
-// while the router runs.
+// Package entities predicts what a reload does to the entities of a running router.
 package entities

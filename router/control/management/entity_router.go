@@ -32,7 +32,16 @@ func (d *Desk) routerKind() *kind {
 			return nil, false
 		}
 		o := d.router.Overview()
-		return k.fill(to, routerID, routerValues(&c, &o, d.router.Changes())), true
+		changes := d.router.Changes()
+		v := routerValues(&c, &o, changes)
+		if r, ok := d.router.(interface{ SectionDigests() map[string]string }); ok && len(changes) > 0 {
+			digests := encoding.Map{}
+			for what, digest := range r.SectionDigests() {
+				digests = append(digests, encoding.MapEntry{Key: what, Value: digest})
+			}
+			v["sectionDigests"] = digests
+		}
+		return k.fill(to, routerID, v), true
 	}
 	k.named = func(name string) (string, bool) {
 		id := d.router.Self().ID

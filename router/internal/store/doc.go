@@ -7,5 +7,5 @@
 //	commit    switch over, which cannot fail
 //
 // One merge rule holds for all types: a reload acts only on sections that differ from the last
-// load, and those override management. [Preview] runs the first two phases for "check --diff".
+// load, and those override management. "check --diff" loads into a copy; see [Store.Restore].
 package store

@@ -84,7 +84,9 @@ func (t *Table[T]) mergeFile(tx *Tx) {
 	byKey := map[string][]*Entity[T]{}
 	for _, e := range rest {
 		if p.origins[e] = e.sum; !claim(e.sum) {
-			p.origins[e], byKey[e.Key] = digest{}, append(byKey[e.Key], e)
+			if p.origins[e] = (digest{}); e.origin.valid() || !t.SharedKeys || t.nameOf(&e.Value) != "" {
+				byKey[e.Key] = append(byKey[e.Key], e)
+			}
 		}
 	}
 	for i, d := range sums {

@@ -35,6 +35,8 @@ type AnyTable interface {
 	validate(*Tx) error
 	prepare(*Tx) error
 	export(*config.Config)
+	eachSection(*config.Config, func(Ref, any))
+	restore(running, next *config.Config, differs map[Ref]bool, overridden func(Ref) (string, bool))
 	live(key string) (any, bool)
 }
 

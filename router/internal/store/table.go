@@ -26,10 +26,11 @@ type Type[T any] struct {
 	Unique  func(*T) Ref             // what else no two entities may share
 	Refs    func(*T) []Ref           // those with an empty key are ignored
 
-	InPlace  bool // a change restarts neither the entity nor its dependents
-	Cascade  bool // entities are removed with what they refer to, instead of preventing that
-	Lenient  bool // references may dangle; never set in a router
-	Renumber bool // a replacement gets a new ID
+	InPlace    bool // a change restarts neither the entity nor its dependents
+	Cascade    bool // entities are removed with what they refer to, instead of preventing that
+	Lenient    bool // references may dangle; never set in a router
+	SharedKeys bool // unrelated entities without a name may have the same key
+	Renumber   bool // a replacement gets a new ID
 }
 
 // A Handler puts the entities of a table into force. Any function may be nil.

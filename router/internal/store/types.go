@@ -29,7 +29,7 @@ type Tables struct {
 // and rules are in force before a new listener accepts.
 func New() *Store {
 	s := new(Store)
-	s.Router = Add(s, Type[config.Router]{Section: "router"})
+	s.Router = Add(s, Type[config.Router]{Section: "router", InPlace: true})
 	s.SSLProfiles = Add(s, Type[config.SSLProfile]{Section: "sslProfile"})
 	s.AuthServices = Add(s, Type[config.AuthService]{
 		Section: "authServicePlugin",
@@ -44,13 +44,13 @@ func New() *Store {
 		Key:    func(a *config.Address) string { return a.Match.String() },
 		Unique: func(a *config.Address) Ref { return Ref{"pattern", a.Match.String()} },
 	})
-	s.AutoLinks = Add(s, Type[config.AutoLink]{Section: "autoLink", Key: (*config.AutoLink).Key, Renumber: true})
+	s.AutoLinks = Add(s, Type[config.AutoLink]{Section: "autoLink", Key: (*config.AutoLink).Key, SharedKeys: true, Renumber: true})
 	s.Exchanges = Add(s, Type[config.Exchange]{
 		Section: "exchange",
 		Unique:  func(x *config.Exchange) Ref { return Ref{"address", x.Address} },
 	})
 	s.Bindings = Add(s, Type[config.Binding]{
-		Section: "binding", Cascade: true,
+		Section: "binding", Cascade: true, SharedKeys: true,
 		Key:  func(b *config.Binding) string { return cmp.Or(b.Name, b.Exchange+" "+b.Key+" "+b.NextHop) },
 		Refs: func(b *config.Binding) []Ref { return []Ref{{"exchange", b.Exchange}} },
 		Unique: func(b *config.Binding) Ref {

@@ -1,0 +1,99 @@
+package entities
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"sluice/router/control/config"
+	"sluice/router/control/policy"
+	"sluice/router/internal/store"
+)
+
+// An Effect is what a reload would do to one entity.
+type Effect struct {
+	Sign string // + added, - removed, ~ changed, ! needs a restart, = kept as management has it
+	What string // such as "listener extra"
+	Text string
+}
+
+// Preview returns the effects of reloading next, or the error that the reload would fail with. It
+// does not try files and ports. managed and digests are the router entity's attributes managed and
+// sectionDigests; if an older router has no digests, overridden sections count as unchanged.
+func Preview(running, next *config.Config, managed []string, digests map[string]string) (effects []Effect, err error) {
+	s, diff := store.New(), config.Changes(running, next)
+	differs, attributes, listed := map[store.Ref]bool{}, map[store.Ref][]string{}, map[string]bool{}
+	for _, c := range diff {
+		r := store.Ref{Kind: c.Section, Key: c.Name}
+		differs[r], attributes[r] = true, append(attributes[r], c.Attributes...)
+	}
+	for _, line := range managed {
+		if i := strings.LastIndex(line, ": "); i >= 0 && line[0] == '~' {
+			line = line[:i]
+		}
+		listed[line] = true
+	}
+	if digests == nil {
+		digests = s.Digests(next, differs)
+		maps.DeleteFunc(digests, func(what, _ string) bool { return !listed["- "+what] && !listed["~ "+what] })
+	}
+	s.Restore(running, next, differs, func(r store.Ref) (string, bool) {
+		return digests[r.String()], digests[r.String()] != "" || listed["+ "+r.String()]
+	})
+	// The file is consistent in itself, but may conflict with what management has created.
+	policy.NewIn(s)
+	s.Listeners.Handle(store.Handler[config.Listener]{Batch: func(tx *store.Tx, _ []store.Step[config.Listener]) error {
+		holders := map[string]string{}
+		for _, e := range s.Listeners.Result(tx) {
+			socket := e.Value.Network() + e.Value.Address()
+			if other, taken := holders[socket]; taken && e.Value.Port != "0" {
+				return fmt.Errorf("the listeners %q and %q both need %s", other, e.Key, e.Value.Address())
+			}
+			holders[socket] = e.Key
+		}
+		return nil
+	}})
+	tx, err := s.Load(next)
+	if err != nil {
+		return nil, err
+	}
+	add := func(sign string, r store.Ref, text string) { effects = append(effects, Effect{sign, r.String(), text}) }
+	for _, c := range tx.Changes {
+		delete(differs, c.Ref)
+		rest, restart := config.Change{Section: c.Kind, Attributes: attributes[c.Ref]}.Restart()
+		live := slices.DeleteFunc(attributes[c.Ref], func(a string) bool { return slices.Contains(rest.Attributes, a) })
+		text := ""
+		if c.Cause.Kind != "" {
+			text = "depends on " + c.Cause.String()
+		} else if c.Op == store.Replaced && len(live) > 0 {
+			text = "changes " + strings.Join(live, ", ")
+		}
+		switch {
+		case c.Op == store.Added:
+			add("+", c.Ref, "")
+		case c.Op == store.Removed:
+			add("-", c.Ref, text)
+		case text == "":
+		case c.InPlace:
+			add("~", c.Ref, text)
+		default:
+			add("~", c.Ref, text+"; the router stops the "+c.Kind+" and starts it again")
+		}
+		if restart {
+			add("!", c.Ref, strings.Join(rest.Attributes, ", ")+" will change only after a restart")
+		}
+	}
+	for _, c := range diff {
+		switch r := (store.Ref{Kind: c.Section, Key: c.Name}); {
+		case !differs[r], digests[r.String()] == "" && !listed["+ "+r.String()]:
+		case c.Added:
+			add("=", r, "removed by a management command; a reload creates it again only if its section in the file has changed since the last reload")
+		case c.Attributes == nil:
+			add("=", r, "created by a management command; a reload keeps it, but a restart removes it")
+		default:
+			add("=", r, "a management command has changed "+strings.Join(c.Attributes, ", ")+"; a reload changes this back only if the section in the file has changed since the last reload")
+		}
+	}
+	return effects, nil
+}

@@ -1,0 +1,77 @@
+package store
+
+import (
+	"cmp"
+	"encoding/hex"
+	"slices"
+	"strings"
+
+	"sluice/router/control/config"
+)
+
+func (d digest) String() string { return hex.EncodeToString(d.hash[:]) }
+
+// Digests returns the hashes of the file's sections with the given keys, separated by spaces.
+func (s *Store) Digests(file *config.Config, keys map[Ref]bool) map[string]string {
+	all := map[string]string{}
+	for _, t := range s.all {
+		t.eachSection(file, func(r Ref, section any) {
+			if keys[r] {
+				all[r.String()] = strings.TrimSpace(all[r.String()] + " " + digestOf(section).String())
+			}
+		})
+	}
+	return all
+}
+
+func (t *Table[T]) eachSection(c *config.Config, f func(Ref, any)) {
+	for _, v := range t.From(c) {
+		f(Ref{t.Section, t.Key(&v)}, &v)
+	}
+}
+
+// Restore fills an empty store with the state of a router in another process, so that a Load of
+// next plans what that router would. differs has the keys for which next differs from running.
+// overridden returns the Digests of a key if management has changed it.
+func (s *Store) Restore(running, next *config.Config, differs map[Ref]bool, overridden func(Ref) (string, bool)) {
+	s.file = running
+	for _, t := range s.all {
+		t.restore(running, next, differs, overridden)
+	}
+}
+
+func (t *Table[T]) restore(running, next *config.Config, differs map[Ref]bool, overridden func(Ref) (string, bool)) {
+	groups, known := map[Ref][]*Entity[T]{}, map[string]digest{}
+	p := &plan[T]{deleted: t.deleted}
+	for _, c := range []*config.Config{running, next} {
+		t.eachSection(c, func(r Ref, v any) {
+			d, group := digestOf(v), groups[r]
+			if differs[r] == (c == running) { // equal attributes may be spelled differently, so prefer the file's
+				e := &Entity[T]{Key: r.Key, Value: *v.(*T), sum: d, origin: d}
+				group, p.steps = append(group, e), append(p.steps, Step[T]{New: e})
+			}
+			groups[r], known[d.String()] = group, d
+		})
+	}
+	t.publish(p)
+	for r, group := range groups {
+		hashes, is := overridden(r)
+		if !is {
+			continue
+		}
+		var replaced []digest
+		for _, h := range strings.Fields(hashes) {
+			if i := slices.IndexFunc(group, func(e *Entity[T]) bool { return e.sum == known[h] }); i >= 0 {
+				group = slices.Delete(group, i, i+1)
+			} else {
+				replaced = append(replaced, cmp.Or(known[h], digest{secret: h}))
+			}
+		}
+		for _, e := range group {
+			if e.origin = (digest{}); len(replaced) > 0 {
+				e.origin, replaced = replaced[0], replaced[1:]
+			}
+		}
+		t.deleted[r.Key] = replaced
+	}
+}

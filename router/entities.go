@@ -19,8 +19,16 @@ func create[T any](t *store.Table[T], v T) error {
 	return err
 }
 
-func remove[T any](t *store.Table[T], key string) error {
-	return t.Delete(t.ID("key", key), management.ErrNotFound)
+// remove deletes the entity with a key. Where unnamed ones can share that, same tells them apart.
+func remove[T any](t *store.Table[T], key string, same func(*T) bool) error {
+	e := t.Find("key", key)
+	if e != nil && same != nil && !same(&e.Value) {
+		e = t.Where(same)
+	}
+	if e == nil {
+		return management.ErrNotFound
+	}
+	return t.Delete(e.ID, management.ErrNotFound)
 }
 
 // Listeners are those for AMQP and then those for HTTP.
@@ -47,14 +55,9 @@ func (r *Router) CreateListener(cfg config.Listener) error { return create(r.sto
 // DeleteListener stops listening. AMQP connections that were accepted stay; those
 // over WebSockets end with their listener.
 func (r *Router) DeleteListener(cfg config.Listener) error {
-	t := r.store.Listeners
-	if e := t.Find("key", cfg.Key()); e != nil && e.Value.HTTP != cfg.HTTP { // unnamed ones on port 0 share a key
-		if e = t.Where(func(l *config.Listener) bool { return l.HTTP == cfg.HTTP && l.Key() == cfg.Key() }); e == nil {
-			return management.ErrNotFound
-		}
-		return t.Delete(e.ID, management.ErrNotFound)
-	}
-	return remove(t, cfg.Key())
+	return remove(r.store.Listeners, cfg.Key(), func(l *config.Listener) bool {
+		return l.HTTP == cfg.HTTP && l.Name == cfg.Name && l.Host == cfg.Host && l.Port == cfg.Port
+	})
 }
 
 // Connectors are those that there are.
@@ -75,7 +78,7 @@ func (r *Router) CreateConnector(cfg config.Connector) error { return create(r.s
 
 // DeleteConnector ends the connector and its connection.
 func (r *Router) DeleteConnector(cfg config.Connector) error {
-	return remove(r.store.Connectors, cfg.Key())
+	return remove(r.store.Connectors, cfg.Key(), func(c *config.Connector) bool { return c.Name == cfg.Name && c.Host == cfg.Host && c.Port == cfg.Port })
 }
 
 // SSLProfiles are those that there are, in the order in which they were made.
@@ -92,7 +95,7 @@ func (r *Router) CreateSSLProfile(cfg config.SSLProfile) error {
 }
 
 // DeleteSSLProfile refuses as long as somebody refers to the profile.
-func (r *Router) DeleteSSLProfile(name string) error { return remove(r.store.SSLProfiles, name) }
+func (r *Router) DeleteSSLProfile(name string) error { return remove(r.store.SSLProfiles, name, nil) }
 
 // AuthServices are those that there are, in the order in which they were made.
 func (r *Router) AuthServices() (list []config.AuthService) { return r.store.AuthServices.Values() }
@@ -108,7 +111,7 @@ func (r *Router) CreateAuthService(cfg config.AuthService) error {
 }
 
 // DeleteAuthService refuses as long as a listener refers to the service.
-func (r *Router) DeleteAuthService(name string) error { return remove(r.store.AuthServices, name) }
+func (r *Router) DeleteAuthService(name string) error { return remove(r.store.AuthServices, name, nil) }
 
 // Providers are all providers, by name.
 func (r *Router) Providers() (list []management.Provider) {

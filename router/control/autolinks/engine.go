@@ -55,6 +55,7 @@ type Engine struct {
 	links      map[Pair]*link
 	suspects   map[suspect]*link // of connections that have ended
 	due        map[Pair]struct{} // those whose time counts
+	sorted     []Pair            // left over for the next batches
 }
 
 // link is what is known of a link.
@@ -207,18 +208,18 @@ func (e *Engine) Ready(now time.Time) []Action {
 			delete(e.suspects, s)
 		}
 	}
-	var due []Pair
-	for p := range e.due {
-		if !now.Before(e.links[p].at) {
-			due = append(due, p)
-		}
-	}
-	// So that the same news has the same effect, and connections come one after the other.
-	slices.SortFunc(due, func(a, b Pair) int {
-		return cmp.Or(cmp.Compare(a.Connection, b.Connection), cmp.Compare(a.AutoLink, b.AutoLink))
-	})
 	var out []Action
-	for _, p := range due[:min(len(due), batch)] {
+	for len(out) < batch {
+		if len(e.sorted) == 0 {
+			if e.sorted = e.dueAt(now); len(e.sorted) == 0 {
+				break
+			}
+		}
+		p := e.sorted[0]
+		e.sorted = e.sorted[1:]
+		if _, due := e.due[p]; !due || now.Before(e.links[p].at) {
+			continue
+		}
 		delete(e.due, p)
 		if l := e.links[p]; l.state == leaving {
 			out = append(out, Leave{p, now.Sub(l.since) >= leaveMost})
@@ -238,4 +239,19 @@ func (e *Engine) Next() (next time.Time) {
 		}
 	}
 	return next
+}
+
+// dueAt returns the links whose time has come.
+func (e *Engine) dueAt(now time.Time) []Pair {
+	var due []Pair
+	for p := range e.due {
+		if !now.Before(e.links[p].at) {
+			due = append(due, p)
+		}
+	}
+	// So that the same news has the same effect, and connections come one after the other.
+	slices.SortFunc(due, func(a, b Pair) int {
+		return cmp.Or(cmp.Compare(a.Connection, b.Connection), cmp.Compare(a.AutoLink, b.AutoLink))
+	})
+	return due
 }

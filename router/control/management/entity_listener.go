@@ -36,6 +36,7 @@ func (d *Desk) connectorKind() *kind {
 // endpoints are the listeners or the connectors. C is the configuration of one, and T adds its status.
 type endpoints[C, T any] struct {
 	section        string
+	store          entityStore // nil if the router has none
 	all            func() []T
 	where          func(match func(*C) bool) (T, bool)
 	create, remove func(C) error
@@ -63,6 +64,22 @@ func endpointIdentity(kind, host, port, name string) string {
 	return config.Unnamed(kind, host, port) + ":" + name
 }
 
+// endpointKey returns the store's key for a name or an identity: the name, or else the address.
+func endpointKey(kind, text string) string {
+	rest, isIdentity := strings.CutPrefix(text, kind+"/")
+	if !isIdentity {
+		return text
+	}
+	separator := ":"
+	if strings.HasPrefix(rest, "[") {
+		rest, separator = rest[1:], "]:"
+	}
+	var l config.Listener
+	l.Host, rest, _ = strings.Cut(rest, separator)
+	l.Port, l.Name, _ = strings.Cut(rest, ":")
+	return l.Key()
+}
+
 // list returns all endpoints. An identity that occurs again gets a number.
 func (s endpoints[C, T]) list() (list []endpoint[T]) {
 	seen := map[string]int{}
@@ -77,13 +94,24 @@ func (s endpoints[C, T]) list() (list []endpoint[T]) {
 }
 
 // first returns the first endpoint that matches, whose identity therefore has no number.
-func (s endpoints[C, T]) first(match func(host, port, name string) bool) (endpoint[T], bool) {
+func (s endpoints[C, T]) first(nameOrIdentity string, match func(host, port, name string) bool) (endpoint[T], bool) {
+	if s.store != nil {
+		key := endpointKey(s.section, nameOrIdentity)
+		v, found := s.store.Find(s.section, "key", key)
+		e, _ := v.(T)
+		if !found {
+			_, found = s.store.Find(s.section, "name", nameOrIdentity)
+		}
+		if c := s.config(&e); !found || v != nil && match(s.key(c)) {
+			return endpoint[T]{s.identity(c), &e}, found
+		}
+	}
 	e, ok := s.where(func(c *C) bool { return match(s.key(c)) })
 	return endpoint[T]{s.identity(s.config(&e)), &e}, ok
 }
 
 func (s endpoints[C, T]) find(id string) (endpoint[T], bool) {
-	if e, ok := s.first(func(host, port, name string) bool { return identified(s.section, host, port, name, id) }); ok {
+	if e, ok := s.first(id, func(host, port, name string) bool { return identified(s.section, host, port, name, id) }); ok {
 		return e, true
 	}
 	for _, e := range s.list() {
@@ -103,10 +131,11 @@ func (s endpoints[C, T]) values(e *endpoint[T]) map[string]any {
 }
 
 func (s endpoints[C, T]) kind(d *Desk) *kind {
+	s.store, _ = d.router.(entityStore)
 	k := listedKind(s.section, s.list, func(e *endpoint[T]) string { return e.identity }, s.values)
 	lookUp(k, s.find, s.values)
 	k.named = func(name string) (string, bool) {
-		e, ok := s.first(func(host, port, n string) bool {
+		e, ok := s.first(name, func(host, port, n string) bool {
 			return n == name && n != "" || n == "" && identified(s.section, host, port, "", name)
 		})
 		return e.identity, ok
@@ -121,7 +150,7 @@ func (s endpoints[C, T]) kind(d *Desk) *kind {
 		}
 		c := s.loaded(loaded)
 		id := s.identity(&c)
-		if other, taken := s.first(func(host, port, n string) bool {
+		if other, taken := s.first(cmp.Or(name, id), func(host, port, n string) bool {
 			return n == name && n != "" || identified(s.section, host, port, n, id)
 		}); taken {
 			return "", duplicate(s.section, cmp.Or(name, id), other.identity)

@@ -129,7 +129,7 @@ func (o *Outlet) countUp(s *Sender, n int32) {
 // be one.
 func (o *Outlet) Bind(d *Delivery, by *transport.Conn, keep Keep) *Copy {
 	stream := o.leadsToRouter() && d.needsOwnLink()
-	if stream && o.awaitStream() {
+	if stream && o.awaitStream(d) {
 		return nil
 	}
 	s := o.route(d, by)
@@ -165,6 +165,9 @@ func (o *Outlet) Copy(d *Delivery, by *transport.Conn) *Copy {
 	}
 	if s == nil {
 		return nil
+	}
+	if o.tuned() && !s.stream {
+		o.sizeCopy(d)
 	}
 	c := copyPool.Get().(*Copy)
 	c.d, c.to, c.outlet, c.account, c.state, c.multi = d, s, o, o.accountOf(d, s), copyBound, true
@@ -220,10 +223,10 @@ func (o *Outlet) routeToRouter(d *Delivery, by *transport.Conn) *Sender {
 			return o.link
 		}
 	}
-	s := h.route(d, o.nth, by)
+	s := h.route(d, o, by)
 	if s == nil {
 		h.await(o)
-		s = h.route(d, o.nth, by)
+		s = h.route(d, o, by)
 	}
 	if s == nil && !h.takesStreams() {
 		return o.link
@@ -233,23 +236,29 @@ func (o *Outlet) routeToRouter(d *Delivery, by *transport.Conn) *Sender {
 
 // awaitStream has the address told when there are fewer streams, unless there may
 // be another one now.
-func (o *Outlet) awaitStream() bool {
+func (o *Outlet) awaitStream(d *Delivery) bool {
 	h := o.hop
 	if h == nil {
 		h = o.streamHop
+	}
+	if h.carries(o.pipelineOf(d)) {
+		return false
 	}
 	most := h.mostStreams(o.nth)
 	if l := o.link; l != nil && l.hop != nil {
 		most = max(most, int32(l.way.most/2)) // for many clients, each bounded where its messages entered the network
 	}
 	// On an idle link, a stream would overtake those that wait for a new one.
-	waits := func() bool { return o.flowing.Load() >= most || o.Attaching() && h.hasIdleStream() }
+	waits := func() bool { return o.flowing.Load()-o.queued.Load() >= most || o.Attaching() && h.hasIdleStream() }
 	if !waits() {
 		return false
 	}
 	o.starved.Store(true)
 	return waits()
 }
+
+// Streams is the number of streams without an outcome.
+func (o *Outlet) Streams() int32 { return o.flowing.Load() }
 
 // Attaching tells whether a stream has been bound whose link is not attached yet.
 func (o *Outlet) Attaching() bool { return o.attaching.Load() > 0 }

@@ -37,6 +37,8 @@ type tuning struct {
 	doneAt     int64          // when the last of them was
 	streak     int64          // how many since the link was quiet
 
+	starvedUntil int64 // see NoteStarved
+
 	// The time from arrival to outcome.
 	minDelay int64
 	// pausedDelay is that of the latest outcome after a pause. Unlike minDelay, it shows distant
@@ -143,7 +145,7 @@ func (r *Receiver) endTuning() {
 
 // Bottleneck implements transport.Limited.
 func (r *Receiver) Bottleneck(now int64) transport.Bottleneck {
-	if t := r.tuning; t != nil && (t.bytes.Starved(now) || t.deliveries.Starved(now)) {
+	if t := r.tuning; t != nil && (now < t.starvedUntil || t.bytes.Starved(now) || t.deliveries.Starved(now)) {
 		return transport.BottleneckMemoryPool
 	}
 	return transport.BottleneckNone

@@ -211,6 +211,9 @@ func (c *Copy) leaveOutlet(by *transport.Conn, e copyEvent, was copyState) {
 	default:
 		o.countDone(c.n)
 		if o.hop != nil {
+			if e == receiverSettled && o.tuned() && !c.to.stream {
+				o.grow(c, by)
+			}
 			if o.adaptive != nil && e == receiverSettled {
 				o.adapt(c.sentAt, by.Now, c.n)
 			}
@@ -239,11 +242,7 @@ func (c *Copy) resolve(by *transport.Conn, outcome *messaging.DeliveryState) {
 func (c *Copy) finish(by *transport.Conn, e copyEvent) {
 	d := c.d
 	if c.to.stream {
-		if e == senderAborted {
-			c.to.way.endStream(c.to, by) // what was sent of the message may stay unread for long
-		} else {
-			c.to.way.giveBackStream(c.to, by)
-		}
+		c.to.way.releaseStream(c.to, e == senderAborted, by)
 	}
 	back := e >= returned
 	switch {

@@ -60,7 +60,7 @@
 //	lane     messages that wait and may go to the same destinations
 //	whole    arrived in one frame
 //	stream   a message that is forwarded before it is complete, or that is so large that
-//	         it would keep others waiting; routers have links for one stream each
+//	         it would keep others waiting; routers have separate links for them
 //	apart    over such a link, and not over that to the receiver
 //	gate     whether an address wants messages of its senders: open, full or closed
 //	place    one of the linkCapacity messages that a sender may have here without an outcome
@@ -100,7 +100,7 @@
 //	      │  │  └─ transport.Conn.inboxMu
 //	      │  ├─ links.Way.mu
 //	      │  │  └─ transport.Conn.inboxMu
-//	      │  ├─ links.Sender.mu, links.Hop.mu, links.adaptiveWindow.mu, links.Trail.mu
+//	      │  ├─ links.Sender.mu, links.Hop.mu, links.adaptiveWindow.mu, links.hopGrowth.mu, links.Trail.mu
 //	      │  └─ exchange.Exchange.mu, network.Network.mu, edge.Agent.mu, edges.tracking.mu
 //	      ├─ links.ControlSender.mu, links.ControlReceiver.mu
 //	      ├─ containers.Containers.mu

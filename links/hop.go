@@ -104,11 +104,11 @@ func (h *Hop) changed(by *transport.Conn) {
 }
 
 // route returns the link for a message: complete ones of moderate size share the link
-// of their priority, others get one to themselves. The search begins with the nth way.
-func (h *Hop) route(d *Delivery, nth uint32, by *transport.Conn) *Sender {
+// of their priority, others get one to themselves. The search begins with the way of o.
+func (h *Hop) route(d *Delivery, o *Outlet, by *transport.Conn) *Sender {
 	ways := h.Ways()
 	for i := range ways {
-		w := ways[(int(nth)+i)%len(ways)]
+		w := ways[(int(o.nth)+i)%len(ways)]
 		if !w.ready() && !w.streamsOnly {
 			continue
 		}
@@ -118,7 +118,7 @@ func (h *Hop) route(d *Delivery, nth uint32, by *transport.Conn) *Sender {
 			}
 			continue
 		}
-		if s := w.takeStream(by); s != nil {
+		if s := w.takeStream(o.pipelineOf(d), by); s != nil {
 			return s
 		}
 	}
@@ -126,8 +126,8 @@ func (h *Hop) route(d *Delivery, nth uint32, by *transport.Conn) *Sender {
 }
 
 const (
-	// hopStreams is the most streams of one address that may be under way to one next
-	// hop without an outcome: each may fill the window of a session there.
+	// hopStreams is the most stream links that one address may use to one next
+	// hop: each may fill the window of a session there.
 	hopStreams = 16
 	// wayShare is the part of the free links of a way that one address may have: a
 	// quarter. So there is one for the next address, however many receivers take nothing.

@@ -340,7 +340,7 @@ func (j *journal) forget(c *Copy) {
 // grant tells the address how far the receiver's credit reaches. Messages to be resent need some of
 // it, and deferred ones leave theirs to others.
 func (s *Sender) grant() {
-	limit := s.credit.Limit - s.carried
+	limit := s.credit.Limit - s.carried - amqp.SequenceNo(s.BurstCredit())
 	if j := s.journal; j != nil {
 		limit += amqp.SequenceNo(len(j.deferred) - len(j.resend))
 	}

@@ -39,6 +39,8 @@ const (
 	probeInterval = int64(250 * time.Millisecond)
 	// spareCredit is what a router may keep beyond twice its window before its limit is lowered.
 	spareCredit = 16
+	// burstCredit is what a distant router without other destinations gets beyond its window.
+	burstCredit = 256
 )
 
 // metered is the part of a Receiver that has a Meter.
@@ -51,6 +53,7 @@ type metered struct {
 	probe    amqp.SequenceNo // the limit in the flow that asked for an echo
 	probedAt int64
 	probing  bool
+	bursts   bool // flows include burstCredit
 }
 
 // SetMeter has m decide the link's credit. It is called from Forwarder.Join.
@@ -59,6 +62,15 @@ func (r *Receiver) SetMeter(m Meter) {
 	if !r.ep.Asked() {
 		r.metered.rtt = clock.Now() - r.boundAt // of the attach
 	}
+}
+
+// burstCredit is what a flow grants beyond the receivers' credit. The peer does not pass it on to
+// other routers or to brokers.
+func (r *Receiver) burstCredit() int64 {
+	if r.metered != nil && r.metered.bursts && r.stop == mayGoOn && r.credit.Left() > 0 {
+		return burstCredit
+	}
+	return 0
 }
 
 // sending has a flow that raises the limit ask for an echo from time to time.
@@ -103,6 +115,7 @@ func (r *Receiver) grantMetered() {
 		offer.Available = int(max(m.report.Until.Sub(r.credit.DeliveryCount), 0))
 	}
 	w := m.Window(offer)
+	m.bursts = r.peer.MeshCredit && w.Exact && !offer.Shared && !offer.Stored && r.Conn().RTT() >= LongRTT
 	if r.stop != mayGoOn {
 		return
 	}

@@ -51,9 +51,10 @@ type Outlet struct {
 	streamHop *Hop    // takes the streams for a link; nil if the link itself does
 
 	// Guarded by the lock of the address.
-	batch   []item // bound, and not in a queue yet
-	batched int32  // messages in it
-	given   uint32 // deliveries bound so far
+	batch       []item // bound, and not in a queue yet
+	batched     int32  // messages in it
+	given       uint32 // deliveries bound so far
+	unpipelined bool   // see SetPipelining
 
 	done      atomic.Uint32 // how many of given have an outcome, or have come back
 	pending   atomic.Int32  // messages that count towards window
@@ -61,14 +62,20 @@ type Outlet struct {
 	adaptive  *adaptiveWindow // nil if the window stays as it is
 	flowing   atomic.Int32    // streams to the hop without an outcome
 	attaching atomic.Int32    // of them, those that wait for a new link
+	queued    atomic.Int32    // of them, those that share the link of an earlier one
 	partial   atomic.Int32    // messages bound to the link that have not arrived completely
 	starved   atomic.Bool     // the address waits for room
 	watched   atomic.Bool     // the address wants to know when the load falls
 	account   account
+
+	// Of a hop without a fixed window (hop_growth.go).
+	growth   atomic.Pointer[hopGrowth] // nil until the path proves long
+	minRTT   atomic.Int64
+	copySize atomic.Int32 // average bytes of multicast copies
 }
 
 // hopWindow is the most messages of one address that may be under way to one
-// next hop without an outcome.
+// next hop without an outcome, before growth.
 const hopWindow = 1000
 
 // newOutlet returns the way to a receiver, over s.
@@ -97,6 +104,7 @@ func NewHopOutlet(to Destination, hop *Hop, nth uint32) *Outlet {
 func (o *Outlet) Close() {
 	o.account.close(nil)
 	o.hop.forget(o)
+	o.closeGrowth()
 }
 
 // Link is the link to the receiver; nil where a hop leads to the receivers.
@@ -112,11 +120,11 @@ func (o *Outlet) leadsToRouter() bool { return o.hop != nil || o.streamHop != ni
 // Slow tells whether a message that is bound now will probably wait. A link with a journal may at
 // any time, and its session changes.
 func (o *Outlet) Slow() bool {
-	return o.account.budget.Used() >= slowAbove || o.link != nil && (o.link.journal != nil || o.link.Session().Shut() || o.link.Conn().Blocked.Load())
+	return o.Outgoing() >= slowAbove || o.link != nil && (o.link.journal != nil || o.link.Session().Shut() || o.link.Conn().Blocked.Load())
 }
 
 // Outgoing is the number of bytes in stage three.
-func (o *Outlet) Outgoing() int64 { return o.account.budget.Used() }
+func (o *Outlet) Outgoing() int64 { return o.account.budget.Used() + o.extra() }
 
 // Pending is the number of messages that are bound and not begun, or at a hop
 // those without an outcome.
@@ -193,11 +201,15 @@ func (o *Outlet) countDown(n int32, by *transport.Conn) {
 	if n == 0 {
 		return
 	}
-	half := o.window.Load() / 2
-	if after := o.pending.Add(-n); after >= half || after+n < half && o.adaptive == nil {
+	mark := o.window.Load() / 2
+	if o.growth.Load() != nil {
+		mark += mark / 2 // a long path would run dry
+	}
+	if after := o.pending.Add(-n); after >= mark || after+n < mark && !o.tuned() {
 		return
 	}
-	if !o.account.budget.Over() {
+	// Multicast copies count in the account while they wait for this window.
+	if !o.account.budget.Over() || o.copySize.Load() > 0 {
 		o.tellRoom(by)
 	}
 }

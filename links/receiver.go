@@ -108,6 +108,9 @@ func (r *Receiver) Bind(e *transport.Endpoint) { r.ep, r.boundAt = e, clock.Now(
 
 // Begin is called when the attach has been answered.
 func (r *Receiver) Begin() {
+	if r.pipelined() && r.Conn().RTT() >= LongRTT {
+		r.Session().AllowBurst(streamBurstFrames)
+	}
 	r.forward.Join(r)
 	r.grant()
 }

@@ -31,7 +31,8 @@ const (
 // cross transfers in flight, and common libraries mishandle the negative credit that results.
 
 // routerInitialCredit is the first credit of a router's link for one address. Such links share a
-// session, which this many messages do not fill: larger ones have links of their own.
+// session, which this many messages do not fill: larger ones have links of their own. Over a long
+// link it would cost a round trip, so there the session's overflow takes the excess instead.
 const routerInitialCredit = 16
 
 // A stopState says whether the peer may still send something.
@@ -128,7 +129,7 @@ func (r *Receiver) fit(n int64) int64 {
 		n = min(n, (r.budgets.LinkBytes+r.growth)/size)
 	case r.budgets.InitialCredit != 0:
 		n = min(n, int64(r.budgets.InitialCredit))
-	case r.peer.Router:
+	case r.peer.Router && (!r.peer.MeshCredit || r.Conn().RTT() < LongRTT):
 		n = min(n, routerInitialCredit)
 	}
 	return max(1, min(n, r.Conn().GrownLinkRoom(r.growth+r.pooled(r.most))/(size+deliveryBytes)))
@@ -185,7 +186,10 @@ func (r *Receiver) grantCapacity() {
 	if room <= 0 || !dry && 2*room < target-outstanding && room < target/4 {
 		return
 	}
-	r.wants.Store(r.pooled(r.open.Load()) > 0) // the pool has to hear when they leave
+	// Waiting frames and the pool still have to hear when messages leave.
+	if len(r.backlog) == 0 && r.pooled(r.open.Load()) == 0 {
+		r.wants.Store(false)
+	}
 	r.raise(room)
 }
 
@@ -300,8 +304,14 @@ func (r *Receiver) Flow(f *frames.Flow) error {
 
 // FlowState implements transport.Link.
 func (r *Receiver) FlowState(f *frames.Flow) {
+	burst := r.burstCredit()
+	r.credit.Raise(burst) // announced and honoured, but not part of the window
 	r.credit.FlowState(f)
 	r.credit.TimeGrant(r.Conn())
+	if burst > 0 {
+		r.credit.Raise(-burst)
+		encodeBurst(f, uint32(burst))
+	}
 	f.Drain = r.draining
 	f.Echo = r.stop == toldToStop && r.revocable()
 	if r.metered != nil && r.peer.MeshCredit {

@@ -96,7 +96,7 @@ func (r *Receiver) Held() bool {
 // are under way. If so, the link is told when there are fewer. Frames of a message
 // that has begun never wait for this.
 func (r *Receiver) awaitBytes() bool {
-	if r.transit || r.bytes.Load()+r.newBytes < r.budgets.LinkBytes {
+	if r.transit && !r.pipelined() || r.bytes.Load()+r.newBytes < r.budgets.LinkBytes {
 		return false
 	}
 	r.wants.Store(true) // whoever counts bytes down after this tells the link

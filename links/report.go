@@ -28,6 +28,7 @@ const (
 	propPriority = "sluice.priority" // uint
 	propShared   = "sluice.shared"   // boolean
 	propStored   = "sluice.stored"   // boolean
+	propBurst    = "sluice.burst"    // uint, from the receiving end
 )
 
 func (p *Report) encode(f *frames.Flow) {
@@ -39,9 +40,31 @@ func (p *Report) encode(f *frames.Flow) {
 	f.Properties = encoding.EndMap(b, mark, 6)
 }
 
-// decodeReport reads a flow. It skips unknown properties, and stops at a malformed one.
+func encodeBurst(f *frames.Flow, n uint32) {
+	b, mark := encoding.BeginMap(make([]byte, 0, 32))
+	b = encoding.AppendUint(encoding.AppendSymbol(b, propBurst), n)
+	f.Properties = encoding.EndMap(b, mark, 2)
+}
+
+func decodeBurst(f *frames.Flow) int32 {
+	if len(f.Properties) == 0 {
+		return 0
+	}
+	_, burst := decodeProperties(f)
+	return int32(min(burst, f.LinkCredit, 1<<20))
+}
+
+// BurstCredit is the part of the link's credit that no receiver has given. Destination.Grant leaves it out.
+func (s *Sender) BurstCredit() int32 { return s.burst.Load() }
+
 func decodeReport(f *frames.Flow) Report {
-	p := Report{Until: f.DeliveryCount + amqp.SequenceNo(min(f.Available, 1<<20))}
+	p, _ := decodeProperties(f)
+	return p
+}
+
+// decodeProperties reads a flow. It skips unknown properties, and stops at a malformed one.
+func decodeProperties(f *frames.Flow) (p Report, burst uint32) {
+	p = Report{Until: f.DeliveryCount + amqp.SequenceNo(min(f.Available, 1<<20))}
 	d := encoding.NewDecoder(f.Properties)
 	n, body, err := d.Map()
 	for ; err == nil && n >= 2; n -= 2 {
@@ -58,11 +81,13 @@ func decodeReport(f *frames.Flow) Report {
 			p.Shared, err = body.Bool()
 		case propStored:
 			p.Stored, err = body.Bool()
+		case propBurst:
+			burst, err = body.Uint()
 		default:
 			err = body.Skip()
 		}
 	}
-	return p
+	return p, burst
 }
 
 func (p *Peer) reportsOn(link *Info) bool {

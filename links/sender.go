@@ -52,9 +52,10 @@ type Sender struct {
 
 	// Of links to other routers.
 	way      *Way            // nil for others
-	stream   bool            // carries one message at a time
-	busy     bool            // carries one now; guarded by way.mu
-	fresh    bool            // was made for that one; belongs to whoever has taken the link
+	stream   bool            // carries streams (streams.go)
+	credited bool            // a flow has come
+	fresh    bool            // was made for the latest stream; belongs to whoever has taken the link
+	use      *streamUse      // of a link for streams
 	priority int             // of the messages, unless it is for streams
 	hop      *Hop            // of a link that has an outlet and is shared too (Share); nil for others
 	carried  amqp.SequenceNo // deliveries of other outlets on such a link; with a journal, resent ones less those of earlier links
@@ -63,9 +64,10 @@ type Sender struct {
 	queue  []item     // bound and not yet taken
 	report Report
 	closed bool
-	own    [][]byte    // messages of this router
-	owns   atomic.Bool // there are some
-	posted atomic.Bool // a post about new work is under way
+	own    [][]byte     // messages of this router
+	owns   atomic.Bool  // there are some
+	burst  atomic.Int32 // see BurstCredit
+	posted atomic.Bool  // a post about new work is under way
 
 	Counters Counters
 }
@@ -265,8 +267,15 @@ func (s *Sender) HandlePost(p *transport.Post) {
 
 // Flow implements transport.Link: the receiver's credit (§2.6.7).
 func (s *Sender) Flow(f *frames.Flow) error {
+	if s.way != nil && !s.credited {
+		s.credited = true
+		s.way.credited(s)
+	}
 	if !s.credit.Flow(f) {
 		return nil
+	}
+	if s.reports {
+		s.burst.Store(decodeBurst(f))
 	}
 	if s.outlet != nil {
 		s.grant()

@@ -79,7 +79,10 @@ func (s *Sender) Stop() {}
 
 // Bottleneck implements transport.Limited. Messages without credit mostly wait at their address,
 // where the link cannot see them, so a link that has used up its credit counts as limited.
-func (s *Sender) Bottleneck(int64) transport.Bottleneck {
+func (s *Sender) Bottleneck(now int64) transport.Bottleneck {
+	if w := s.way; w != nil && now < w.limitedUntil.Load() {
+		return transport.Bottleneck(w.limit.Load())
+	}
 	if s.credit.Left() > 0 || s.Counters.Deliveries == 0 || s.credit.Drain || s.reports && !s.credit.DeliveryCount.Less(s.Reported().Until) {
 		return transport.BottleneckNone
 	}

@@ -27,11 +27,18 @@ type Way struct {
 	most        int                        // streams at a time
 	// attach attaches a link for streams, in a session of its own. It is called under
 	// the connection's lock.
-	attach func(*Sender) error
+	attach   func(*Sender) error
+	sharedAt int64 // when the first shared link was made; guarded by the connection's lock
 
-	mu          sync.Mutex // guards the fields below, and Sender.busy
+	// What has held an address back lately (bottleneck.go).
+	limit        atomic.Uint32
+	limitedUntil atomic.Int64
+
+	mu          sync.Mutex // guards the fields below, and Sender.use
 	streamLinks map[*Sender]struct{}
 	idle        []*Sender // those of streams that carry none
+	spare       *Sender   // being attached, and not taken yet
+	pipelines   map[pipeline]*Sender
 	closed      bool
 }
 
@@ -70,6 +77,9 @@ func (w *Way) NoStreams() { w.noStreams.Store(true) }
 func (w *Way) NewWhole(priority int) *Sender {
 	s := newRouterSender(w, false)
 	s.priority = priority
+	if priority == 0 {
+		w.sharedAt = w.Conn.Now
+	}
 	return s
 }
 
@@ -78,6 +88,7 @@ func (w *Way) NewWhole(priority int) *Sender {
 func (w *Way) Share(s *Sender, b Budgets) {
 	s.way, s.hop = w, NewHop(s.info.Address, b, w.peer.Side)
 	s.hop.SetWays([]*Way{w})
+	w.sharedAt = w.Conn.Now
 }
 
 // Hop leads over a link that is shared (Way.Share); nil for others.
@@ -108,68 +119,6 @@ func (w *Way) sharedLink(p uint8) *Sender {
 		}
 	}
 	return nil
-}
-
-// takeStream returns a link for one stream, until endStream or giveBackStream. It
-// returns nil if there are as many as may be.
-func (w *Way) takeStream(by *transport.Conn) *Sender {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.closed {
-		return nil
-	}
-	if n := len(w.idle); n > 0 {
-		s := w.idle[n-1]
-		w.idle = w.idle[:n-1]
-		s.busy, s.fresh = true, false
-		return s
-	}
-	if len(w.streamLinks) >= w.most {
-		return nil
-	}
-	s := newRouterSender(w, true)
-	s.busy, s.fresh = true, true
-	w.streamLinks[s] = struct{}{}
-	s.post(by, postAttach)
-	return s
-}
-
-// giveBackStream takes a link back when its message has an outcome, or was not begun. In
-// either case the other router has nothing left to read on it. So the next message does not
-// wait there, and the link can end without loss.
-func (w *Way) giveBackStream(s *Sender, by *transport.Conn) {
-	w.mu.Lock()
-	_, known := w.streamLinks[s]
-	was := s.busy && known
-	s.busy = false
-	keep := was && len(w.idle) < maxIdleStreams
-	if keep {
-		w.idle = append(w.idle, s)
-	}
-	full := len(w.streamLinks) >= w.most
-	w.mu.Unlock()
-	switch {
-	case was && !keep:
-		w.endStream(s, by)
-	case keep && full:
-		w.changed(by)
-	}
-}
-
-// endStream ends a link with its session.
-func (w *Way) endStream(s *Sender, by *transport.Conn) {
-	w.mu.Lock()
-	_, known := w.streamLinks[s]
-	full := len(w.streamLinks) >= w.most
-	delete(w.streamLinks, s)
-	s.busy = false
-	w.mu.Unlock()
-	if known {
-		s.post(by, postEnd)
-	}
-	if full {
-		w.changed(by)
-	}
 }
 
 // changed tells those who wait for a link to the router.
@@ -227,7 +176,7 @@ func (w *Way) Close() {
 		left = append(left, s)
 	}
 	clear(w.streamLinks)
-	w.idle = nil
+	w.idle, w.spare, w.pipelines = nil, nil, nil
 	w.mu.Unlock()
 	for i := range w.shared {
 		w.shared[i].Store(nil)
@@ -244,6 +193,10 @@ func (w *Way) forget(s *Sender) {
 	}
 	w.mu.Lock()
 	delete(w.streamLinks, s)
+	w.closePipeline(s)
+	if s == w.spare {
+		w.spare = nil
+	}
 	if i := slices.Index(w.idle, s); i >= 0 {
 		w.idle = slices.Delete(w.idle, i, i+1)
 	}

@@ -49,7 +49,7 @@ func (o *Outlet) adapt(sent, now int64, n int32) {
 		window -= window / 8
 	}
 	p.count += n
-	o.window.Store(min(max(window, 2*p.count, leastWindow), hopWindow))
+	o.window.Store(min(max(window, 2*p.count, leastWindow), o.maxWindow()))
 	if o.pending.Load() <= 1 {
 		p.shortest = 0 // the next message finds nothing before it, and perhaps another way
 	}
@@ -70,7 +70,7 @@ func (o *Outlet) Widen() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	window := o.window.Load()
-	if came || window == hopWindow || o.Window() > 0 {
+	if came || window >= hopWindow || o.Window() > 0 {
 		return false
 	}
 	o.window.Store(min(window+leastWindow, hopWindow))

@@ -16,7 +16,7 @@ import (
 )
 
 // Marks of what an address may have under way to another router, in bytes
-// without an outcome.
+// without an outcome. They rise on long paths.
 const (
 	farHigh = 1 << 20
 	farLow  = farHigh / 2

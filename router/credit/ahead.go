@@ -9,8 +9,9 @@ import (
 
 // Bounds of what is granted beyond the free credit of the receivers.
 const (
-	mostAhead  = 1000
-	firstAhead = 32 // so many more than before may follow within a trip
+	mostAhead  = 1000    // on a short path
+	maxAhead   = 1 << 16 // on a long one, where a window in bytes binds first
+	firstAhead = 32      // so many more than before may follow within a trip
 )
 
 // shortestTrip is what a trip counts as where the speed of receivers is measured:
@@ -88,8 +89,8 @@ func (s *speed) per(now, trip int64) float64 {
 // ahead is how many messages more than free, what the receivers ask for now, may be
 // on their way or wait here: what they take in a trip and a half, if they go on as
 // lately, and with free not much more than they have really taken.
-func ahead(trip int64, could, speed float64, free int) int {
+func ahead(trip int64, could, speed float64, free, limit int) int {
 	t := float64(trip)
-	n := min(1.5*t*could, 3*t*speed+firstAhead-float64(free), mostAhead)
+	n := min(1.5*t*could, 3*t*speed+firstAhead-float64(free), float64(limit))
 	return int(math.Ceil(max(n-0.1, 0)))
 }

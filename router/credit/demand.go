@@ -13,6 +13,7 @@ type Demand struct {
 	waiting  int32  // messages that wait here and may go to other routers
 	priority uint8  // the highest of those
 	Stored   bool   // as in Need
+	distant  bool   // a router that grants credit is far away
 	reach    uint32 // the cost of the farthest routers that they may go to
 	expected int32  // messages that will probably come within a trip
 	speed    speed  // of messages to other routers
@@ -62,6 +63,7 @@ func (d *Demand) Remove(now int64, g *LedgerThere, reachable bool) {
 		d.next = Sooner(d.next, d.returnBy)
 	}
 	g.told = 0
+	g.ChargeBurst(0, 0)
 	g.repeat.end()
 	d.sweep()
 }
@@ -115,6 +117,10 @@ func (d *Demand) Trusts() bool {
 // Waits tells how many messages wait here that may go to other routers, the highest
 // of their priorities, and the cost of the farthest routers that they may go to.
 func (d *Demand) Waits(now int64, n int, priority uint8, reach uint32) {
+	if n == 0 && d.distant && !d.Stored {
+		// Go on asking for what is expected: it would wait a round trip otherwise.
+		priority, reach = d.priority, max(reach, d.reach)
+	}
 	d.waiting, d.priority, d.reach = int32(n), priority, reach
 	if n > 0 {
 		d.last = now
@@ -126,13 +132,18 @@ func (d *Demand) Waits(now int64, n int, priority uint8, reach uint32) {
 // expect estimates how many messages will need credit before it comes, if they go on
 // as lately.
 func (d *Demand) expect(now int64) {
-	trip := int64(0)
+	trip, trips, limit := int64(0), int64(2), float64(mostAhead)
+	d.distant = false
 	for _, g := range d.ledgers {
 		if g.number != 0 && g.standing != away {
 			trip = max(trip, g.router.Trip())
+			d.distant = d.distant || g.router.MinRTT() >= longRTT
 		}
 	}
-	d.expected = int32(min(float64(max(2*trip, enough))*d.speed.per(now, max(trip, shortestTrip)), mostAhead))
+	if d.distant {
+		trips, limit = 3, maxAhead // half of it must outlast the next request
+	}
+	d.expected = int32(min(float64(max(trips*trip, enough))*d.speed.per(now, max(trip, shortestTrip)), limit))
 }
 
 // Sends tells that n messages go to another router.

@@ -45,6 +45,8 @@
 // where A is what the receivers will probably take while a message is on its way
 // (ahead.go). A worker that needs 10 s for a message gets nothing ahead, a fast one
 // what it takes in a trip and a half, and one that has stopped soon nothing.
+// A buffers.Window bounds G in bytes. A burst (burst.go) counts in H only against
+// the router that has sent it.
 //
 // # Whose turn it is
 //

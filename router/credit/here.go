@@ -16,6 +16,7 @@ type ledgerHere struct {
 	at       int32  // in the heap, -1 if it is not there
 	priority uint8
 	stored   bool // see Need
+	burst    bool // several of its messages have come without credit since none waited
 
 	presence  presence
 	reply     reply
@@ -30,6 +31,14 @@ type ledgerHere struct {
 
 // out is the credit that the router may still use.
 func (a *ledgerHere) out() int { return max(int(int32(a.granted-a.arrived-a.returned)), 0) }
+
+// bursting is how many of the router's messages wait here as part of a burst, or behind one.
+func (a *ledgerHere) bursting() int {
+	if !a.burst {
+		return 0
+	}
+	return int(a.guests)
+}
 
 // served is the turn of the router's messages that wait here.
 func (a *ledgerHere) served() int64 { return a.turn - int64(a.out()) - int64(a.guests) }

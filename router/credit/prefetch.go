@@ -12,7 +12,11 @@ func (p *Prefetch) Took(now, rtt int64, n int) { p.speed.add(now, int32(n), max(
 // Size is how many messages beyond free, the free credit of the destinations, the link may bring.
 // Rate is the sum of their Pace.Rate.
 func (p *Prefetch) Size(now, rtt int64, rate float64, free int) int {
-	return ahead(rtt, rate, p.speed.per(now, max(rtt, shortestTrip)), free)
+	limit := mostAhead
+	if rtt >= longRTT {
+		limit = maxAhead
+	}
+	return ahead(rtt, rate, p.speed.per(now, max(rtt, shortestTrip)), free, limit)
 }
 
 // Expected is how many messages other routers have for the receivers here, waiting or on their way,

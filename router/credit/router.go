@@ -13,11 +13,14 @@ type Router struct {
 	// Number is what the data plane knows it by.
 	Number uint32
 
-	trip atomic.Int64 // nanoseconds, smoothed; 0 while it is not known
+	trip   atomic.Int64 // nanoseconds, smoothed; 0 while it is not known
+	minRTT atomic.Int64 // the least of the recent samples
+	burst  atomic.Int64 // bytes sent without credit (burst.go)
 
-	mu   sync.Mutex // guards the fields below, which are about the last letter of the router
-	sent uint64     // by the clock there
-	came uint64     // by the clock here
+	mu    sync.Mutex // guards the fields below, which are about the last letter of the router
+	sent  uint64     // by the clock there
+	came  uint64     // by the clock here
+	minAt uint64     // when minRTT was last reset, likewise
 }
 
 // Stamp puts the times into a letter to the router that leaves now, in microseconds.
@@ -33,14 +36,22 @@ func (r *Router) Stamp(l *Letter, now uint64) {
 // Heard learns from the times of a letter of the router that has come now.
 func (r *Router) Heard(l *Letter, now uint64) {
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	r.sent, r.came = l.Sent, now
-	r.mu.Unlock()
 	if l.Echo != 0 && l.Echo+l.Held < now {
+		if now-r.minAt >= minRTTLife {
+			r.minAt = now
+			r.minRTT.Store(r.trip.Load())
+		}
 		r.Measured(int64(now-l.Echo-l.Held) * int64(time.Microsecond))
 	}
 }
 
 const (
+	// minRTTLife is for how many microseconds the minimum holds, since the path may become longer.
+	minRTTLife = uint64(10 * time.Second / time.Microsecond)
+	// longRTT is the round-trip time from which credit is asked for and announced early.
+	longRTT = int64(5 * time.Millisecond)
 	// firstTrip is what a trip counts as until one has been measured.
 	firstTrip = int64(2 * time.Millisecond)
 	// leastPatience is the shortest time after which silence means something: a
@@ -56,10 +67,17 @@ func (r *Router) Trip() int64 {
 	return firstTrip
 }
 
+// MinRTT is the round-trip time without queueing, in nanoseconds; 0 while it is unknown.
+func (r *Router) MinRTT() int64 { return r.minRTT.Load() }
+
 // Measured adds a round trip that has been measured.
 func (r *Router) Measured(trip int64) {
+	if least := r.MinRTT(); least == 0 || trip < least {
+		r.minRTT.Store(trip)
+	}
 	old := r.trip.Load()
 	if old != 0 {
+		trip = min(trip, 4*max(old, leastPatience)) // a stall says nothing about the path
 		trip = old + (trip-old)/8
 	}
 	r.trip.Store(max(trip, 1))

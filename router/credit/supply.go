@@ -3,6 +3,8 @@ package credit
 import (
 	"math"
 	"time"
+
+	"sluice/buffers"
 )
 
 // Supply shares the credit that the receivers of an address give at this router
@@ -22,27 +24,46 @@ type Supply struct {
 	out    int // granted to routers that are not silent, and neither used nor returned
 	idle   int // of that, what they do not need
 	guests int // messages of others that wait here
+	burst  int // of those, the ones in bursts, which count only against their own router
 
 	turn  int64 // messages of this router that receivers here have taken
 	clock int64 // the turn of who was served last
 	took  int64 // when a receiver here has taken a message of another router last
 
-	speed speed
-	trip  int64   // the longest to a router that is served
-	could float64 // messages that the receivers could take in a nanosecond
-	fresh int64   // when trip and could were looked at
-	next  int64   // when Tick has something to do; 0 for never
-	size  int32   // bytes of a recent message
-	said  bool    // somebody has to be told something
+	window buffers.Window // bounds what is granted, in bytes of recent messages
+
+	speed  speed
+	trip   int64   // the longest to a router that is served
+	minRTT int64   // likewise, without queueing
+	could  float64 // messages that the receivers could take in a nanosecond
+	fresh  int64   // when trip and could were looked at
+	next   int64   // when Tick has something to do; 0 for never
+	size   int32   // bytes of a recent message
+	said   bool    // somebody has to be told something
 }
 
-// mostBytes is how much an address grants at a time, in bytes of recent messages.
-const mostBytes = 1 << 20
+const (
+	// minWindow is the window of an address before it grows.
+	minWindow = 1 << 20
+	// minCost is the least that a message counts as when the window grows.
+	minCost = minWindow / mostAhead
+)
+
+func (s *Supply) cost(n int) int64 { return int64(n) * max(int64(s.size), minCost) }
+
+// fits is how many more messages the window has room for. Those that wait here count too, beyond
+// minWindow: a receiver may have credit left and not read.
+func (s *Supply) fits(now int64, waiting int) int {
+	size := max(int64(s.size), 1)
+	excess := max(waiting-int(max(minWindow/size, 1)), 0)
+	return int(max(s.window.Size(now, minWindow)/size, 1)) - s.out - excess
+}
 
 // counts adds what the router has to the sums, or with n = -1 takes it off. It
 // stands before and after each change.
 func (s *Supply) counts(a *ledgerHere, n int) {
 	s.guests += n * int(a.guests)
+	s.burst += n * a.bursting()
 	if a.presence != silent {
 		out := a.out()
 		s.out += n * out
@@ -150,6 +171,7 @@ func (s *Supply) Arrived(now int64, r *Router, n int, credit bool, size int64) {
 	a := s.hear(now, r, arrived)
 	s.size = int32(min(max(size, int64(s.size)-int64(s.size)/8), math.MaxInt32))
 	s.counts(a, -1)
+	a.burst = a.burst && a.guests > 0 || !credit && int(a.guests)+n > 1
 	for range n {
 		switch pause := a.out() == 0 && a.want == 0 && a.guests == 0; {
 		case credit && a.out() > 0:
@@ -177,6 +199,10 @@ func (s *Supply) Waits(r *Router, n int) {
 	n = max(n, -int(a.guests))
 	a.guests += int32(n)
 	s.guests += n
+	if a.burst {
+		s.burst += n
+	}
+	s.window.Hold(s.cost(s.guests) - 2*minWindow)
 	if a.presence == gone && a.guests == 0 {
 		s.forget(a)
 	}
@@ -191,6 +217,7 @@ func (s *Supply) Took(now int64, r *Router, n int) {
 		return
 	}
 	s.took = now
+	s.window.Pass(now, max(s.minRTT, r.MinRTT()), s.cost(n), buffers.WindowBounds{Min: minWindow})
 	if a := s.find(r); a != nil {
 		s.clock = max(s.clock, a.served()-1)
 	}
@@ -238,17 +265,17 @@ func (s *Supply) Stale(now int64, n int) bool {
 // Refresh tells how many messages in a nanosecond the receivers here could take:
 // the sum of their Rates.
 func (s *Supply) Refresh(now int64, could float64) {
-	s.could, s.fresh, s.trip = could, now, 0
+	s.could, s.fresh, s.trip, s.minRTT = could, now, 0, 0
 	for _, a := range s.ledgers {
 		if a.want > 0 || a.guests > 0 || a.out() > 0 {
-			s.trip = max(s.trip, a.router.Trip())
+			s.trip, s.minRTT = max(s.trip, a.router.Trip()), max(s.minRTT, a.router.MinRTT())
 		}
 	}
 }
 
 // ahead is A of the package comment.
 func (s *Supply) ahead(now int64, free int) int {
-	return ahead(s.trip, s.could, s.speed.per(now, max(s.trip, shortestTrip)), free)
+	return ahead(s.trip, s.could, s.speed.per(now, max(s.trip, shortestTrip)), free, int(s.window.Size(now, minWindow)/minCost))
 }
 
 // Reserved is how much of the receivers' free credit messages of this router
@@ -257,7 +284,7 @@ func (s *Supply) Reserved(now int64, free int) int {
 	if s.out == 0 && s.guests == 0 {
 		return 0
 	}
-	return max(s.out-s.idle+s.guests-s.ahead(now, free), 0)
+	return max(s.out-s.idle+s.guests-s.burst-s.ahead(now, free), 0)
 }
 
 // A Claim is what goes first of the messages that wait here and that a receiver
@@ -275,8 +302,8 @@ func (s *Supply) Grant(now int64, free int, claim Claim) {
 		return
 	}
 	ahead := s.ahead(now, free)
-	room := free + ahead - s.out - s.guests
-	fits := max(mostBytes/max(int(s.size), 1), 1) - s.out
+	room := free + ahead - s.out - s.guests + s.burst
+	fits := s.fits(now, s.guests-s.burst)
 	for a := s.heap.first(); a != nil && min(room, fits) > 0; a = s.heap.first() {
 		if claim.Waits && (claim.Priority > a.priority || claim.Priority == a.priority && claim.Turn < a.turn) {
 			break
@@ -285,9 +312,15 @@ func (s *Supply) Grant(now int64, free int, claim Claim) {
 			room, ahead = max(room-ahead, 0), 0
 			continue
 		}
-		n := 1
-		if len(s.heap) == 1 && !claim.Waits {
-			n = min(room, fits, int(a.want))
+		n := min(room, fits, int(a.want))
+		// A router's burst goes before its further messages, unless those are more urgent.
+		if own := a.bursting(); own > 0 && (!claim.Waits || a.priority <= claim.Priority) {
+			if n = min(n, room-own, s.fits(now, s.guests-s.burst+own)); n <= 0 {
+				break
+			}
+		}
+		if len(s.heap) > 1 || claim.Waits {
+			n = 1
 		}
 		room, fits = room-n, fits-n
 		s.grant(now, a, n)
@@ -312,9 +345,14 @@ func (s *Supply) grant(now int64, a *ledgerHere, n int) {
 }
 
 // tellLow has a router told of new credit when that is as much as what it still has:
-// not each time, and before it has none.
+// not each time, and before it has none. On a long path most of what it seems to have is already used,
+// so it is told sooner.
 func (s *Supply) tellLow(a *ledgerHere) {
-	if news := int(int32(a.granted - a.told)); news > 0 && 2*news >= a.out() {
+	part := 2
+	if a.router.MinRTT() >= longRTT {
+		part = 16
+	}
+	if news := int(int32(a.granted - a.told)); news > 0 && part*news >= a.out() {
 		s.note(a, answerable)
 	}
 }
@@ -338,7 +376,13 @@ func (s *Supply) Tell(f func(*Router, Grant)) {
 }
 
 // Full tells whether as many messages wait here as the receivers will soon take.
-func (s *Supply) Full(now int64, free int) bool { return s.guests >= free+s.ahead(now, free) }
+func (s *Supply) Full(now int64, free int) bool { return s.Excess(now, free) >= 0 }
+
+// Excess is how many more messages than that wait here.
+func (s *Supply) Excess(now int64, free int) int { return s.guests - free - s.ahead(now, free) }
+
+// Starved tells whether the window would be larger if the window pool had more.
+func (s *Supply) Starved(now int64) bool { return s.window.Starved(now) }
 
 // Taken is when a receiver here has taken a message of another router last.
 func (s *Supply) Taken() int64 { return s.took }

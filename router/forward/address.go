@@ -128,7 +128,10 @@ func (a *Address) forward(d *links.Delivery, by *transport.Conn) {
 	}
 	l := a.laneOf(d)
 	if l.router != nil {
-		a.shares().lend(by).Arrived(now(by), l.router, d.Len(), d.OnCredit(), d.Largest())
+		a.shares().lend(by).Arrived(now(by), l.router, d.Len(), d.OnCredit(), creditSize(d))
+		if a.share.supply.Starved(now(by)) {
+			d.From().NoteStarved(by)
+		}
 	}
 	if l.ahead(d.Priority) {
 		a.wait(l, d)
@@ -168,7 +171,7 @@ func (a *Address) stay(l *lane, d *links.Delivery, by *transport.Conn) {
 	switch {
 	case a.dests.nowhere(l):
 		a.loseLater(d, by)
-	case a.share.misplaced(l, d, by):
+	case a.share.misplaced(l, d, by), a.share.followsReturn(l, d, by):
 		a.share.gaveBack(l, d.Left())
 		a.giveBack([]*links.Delivery{d}, by)
 	default:
@@ -185,7 +188,7 @@ func (a *Address) choose(l *lane, d *links.Delivery, by *transport.Conn) *Destin
 		return nil
 	}
 	a.share.reserve(l, by)
-	if a.Distribution == Closest {
+	if a.Distribution == Closest && (len(a.dests.list) != 1 || a.metering == nil) { // a sole edge router takes bursts
 		return a.dests.closest(l, d, a.share)
 	}
 	return a.dests.balanced(l, d, a.share)
@@ -199,6 +202,9 @@ func (a *Address) bind(l *lane, d *links.Delivery, s *Destination, by *transport
 	}
 	if s.partner != nil {
 		return a.sendTo(s, l, d, by)
+	}
+	if s.side != nil {
+		s.SetPipelining(a.pipelines(s))
 	}
 	c := s.Bind(d, by, a.keep(s, d))
 	if c == nil {

@@ -93,11 +93,11 @@ func (s *Destination) credit() int32 {
 func (s *Destination) spent(l *lane, d *links.Delivery) bool {
 	switch {
 	case s.partner != nil:
-		return s.ledger.Credit() <= 0 && !s.address.share.trusts(l, d)
+		return s.ledger.Credit() <= 0 && !s.address.share.trusts(l, d) && !s.bursts(l, d)
 	case !s.takesCredit:
 		return false
 	case s.limit.Sub(s.bound) <= 0:
-		return true
+		return s.side == nil || !s.bursts(l, d)
 	}
 	return s.address.share.withholds(l) && !s.drains
 }

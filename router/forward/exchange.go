@@ -105,8 +105,20 @@ func (a *Address) Tick() {
 					// A stream that waits only for room would be asked for again at once.
 					return d.Arrived <= at-patience && d.Returnable() && (!d.Streamed() || a.dests.credit == 0)
 				})...)
+			} else if excess := x.supply.Excess(at, a.dests.credit); excess > 0 {
+				// The rest of a burst, from when no other router had receivers.
+				back = append(back, a.waits.takeOut(l, x, func(d *links.Delivery) bool {
+					if excess <= 0 || d.OnCredit() || !d.Returnable() || d.Arrived > at-patience {
+						return false
+					}
+					excess -= d.Left()
+					return true
+				})...)
 			}
 		}
+	}
+	if slices.ContainsFunc(back, (*links.Delivery).Streamed) {
+		x.returnUntil = at + maxRTT
 	}
 	a.match(nil)
 	a.unlock(nil)

@@ -94,6 +94,9 @@ func (a *Address) sendTo(s *Destination, l *lane, d *links.Delivery, by *transpo
 		}
 		return false
 	}
+	if !paid {
+		s.ledger.ChargeBurst(burstSize(d), s.underWay())
+	}
 	a.address(s, c, paid, by)
 	a.bound(s, 1, c.Apart(), by)
 	a.took(s, l, 1, by)

@@ -14,13 +14,14 @@ import (
 // forgotten some time after the last (over). Most addresses have none. Its methods may
 // be called for nil, but for ask and lend, which begin one of its halves.
 type sharing struct {
-	a        *Address
-	demand   *credit.Demand // nil unless messages here may go to receivers there
-	supply   *credit.Supply // nil unless messages there may go to receivers here
-	reserved int            // as much credit of the receivers here is left to other routers
-	wake     int64          // when Tick is called; 0 for never
-	listed   bool           // Exchange.Speaks has been called, and Tell not yet
-	draining []*Destination // whose drains wait for other routers
+	a           *Address
+	demand      *credit.Demand // nil unless messages here may go to receivers there
+	supply      *credit.Supply // nil unless messages there may go to receivers here
+	reserved    int            // as much credit of the receivers here is left to other routers
+	wake        int64          // when Tick is called; 0 for never
+	returnUntil int64          // see followsReturn
+	listed      bool           // Exchange.Speaks has been called, and Tell not yet
+	draining    []*Destination // whose drains wait for other routers
 }
 
 // supplies tells whether others ask for credit of the receivers here.
@@ -77,6 +78,9 @@ func (x *sharing) over(at int64) bool {
 	if x.demand != nil && x.demand.Idle(at) {
 		x.demand = nil
 		for _, s := range a.dests.routers {
+			if s.ledger != nil {
+				s.ledger.ChargeBurst(0, 0)
+			}
 			s.ledger = nil
 		}
 	}
@@ -152,6 +156,7 @@ func (x *sharing) free(s *Destination, l *lane, n int) int {
 // took notes that s takes n messages of l.
 func (x *sharing) took(s *Destination, l *lane, n int, by *transport.Conn) {
 	if x.supplies() && !s.far() {
+		x.returnUntil = 0
 		x.supply.Took(now(by), l.router, n)
 	}
 }

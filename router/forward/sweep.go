@@ -28,6 +28,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	if a.discovering() && now >= a.discoverBy.Load() {
 		a.endDiscovery(nil)
 	}
+	a.sweepRouters(now)
 	uploading := a.uploading()
 	if a.share.over(now) {
 		a.share = nil
@@ -75,6 +76,21 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 				a.multicast.impatient(d, c)
 			}
 		})
+	}
+}
+
+// sweepRouters releases what the destinations at other routers no longer use, and notes those that
+// hold messages back.
+func (a *Address) sweepRouters(now int64) {
+	waiting, _ := a.waits.all(a.multicast)
+	for _, s := range a.dests.routers {
+		if s.far() && waiting > 0 && s.credit() <= 0 {
+			s.NoteBottleneck(now, transport.BottleneckLinkCredit)
+		}
+		s.ExpireGrowth(now)
+		if s.ledger != nil {
+			s.ledger.ChargeBurst(0, s.underWay())
+		}
 	}
 }
 

@@ -21,6 +21,8 @@ type path struct {
 	routers []string // IDs; those of edge routers start with E
 	// broker, if set, configures the routers for a broker, which connects to the second one.
 	broker func(*bubble.Options)
+	// bandwidth is that between routers in bits per second; 0 for no limit.
+	bandwidth int64
 }
 
 var paths = []path{
@@ -78,7 +80,7 @@ func (r *run) startRouters() {
 	}
 	isEdge := func(i int) bool { return strings.HasPrefix(ids[i], "E") }
 	mesh := bubble.NewMesh(r.T, o)
-	mesh.SetRTT(r.rtt / time.Duration(len(ids)-1))
+	mesh.SetLink(&bubble.Link{RTT: r.rtt / time.Duration(len(ids)-1), Bandwidth: r.path.bandwidth})
 	for i, id := range ids {
 		add := mesh.Add
 		if isEdge(i) {

@@ -1,0 +1,134 @@
+package links
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sluice/amqp/transport"
+	"sluice/buffers"
+)
+
+// LongRTT is the round-trip time in nanoseconds from which routers spend memory to save round trips.
+const LongRTT = int64(5 * time.Millisecond)
+
+// multicastBytes is what a multicast address may have without an outcome at a next hop, before growth.
+// It leaves room for receivers that settle in batches.
+const multicastBytes = 8 << 20
+
+// hopGrowth widens the limits of an outlet whose next hop grants no credit per address: multicast, and
+// receivers at Qpid Dispatch. It follows the bytes that get an outcome per round trip.
+type hopGrowth struct {
+	// extra is the growth in bytes. It is credited to the outlet's account, which raises both marks.
+	extra atomic.Int64
+
+	mu     sync.Mutex // guards window, and changes of extra
+	window buffers.Window
+}
+
+// RTT is the minimum round-trip time to the next router in nanoseconds; 0 if it is unknown.
+func (h *Hop) RTT() (rtt int64) {
+	for _, w := range h.Ways() {
+		rtt = max(rtt, w.Conn.RTT())
+	}
+	return rtt
+}
+
+// tuned tells whether the outlet leads to a hop without a fixed window.
+func (o *Outlet) tuned() bool { return o.hop != nil && o.hop.budgets.Capacity == 0 }
+
+func (o *Outlet) extra() int64 {
+	if g := o.growth.Load(); g != nil {
+		return g.extra.Load()
+	}
+	return 0
+}
+
+// maxWindow is the most messages that may be without an outcome.
+func (o *Outlet) maxWindow() int32 { return hopWindow + int32(o.extra()/deliveryBytes) }
+
+// grow counts a copy that the receiver has settled. The round trip is the shortest time to an outcome
+// since the outlet was last empty, so a queue at a slow receiver does not lengthen it.
+func (o *Outlet) grow(c *Copy, by *transport.Conn) {
+	rtt := o.minRTT.Load()
+	if took := max(by.Now-c.sentAt, 1); rtt == 0 || took < rtt {
+		rtt = took
+		o.minRTT.Store(rtt)
+	}
+	if o.pending.Load() <= c.n {
+		o.minRTT.Store(0)
+	}
+	if rtt < LongRTT {
+		return
+	}
+	if o.growth.Load() == nil {
+		o.growth.CompareAndSwap(nil, new(hopGrowth))
+	}
+	g, base := o.growth.Load(), o.account.budget.High
+	n := int64(c.n) * deliveryBytes
+	g.mu.Lock()
+	// A message counts as at least its share of the initial window, so the count grows too.
+	g.window.Pass(by.Now, rtt, max(c.encoded+n, int64(c.n)*base/hopWindow), buffers.WindowBounds{Min: base})
+	more := g.update(o, by.Now)
+	g.mu.Unlock()
+	o.account.uncharge(more, by)
+}
+
+// update follows the window, and returns by how much it has grown. It is called under g.mu.
+func (g *hopGrowth) update(o *Outlet, now int64) (more int64) {
+	base := o.account.budget.High
+	extra := g.window.Size(now, base) - base
+	if more = extra - g.extra.Swap(extra); more < 0 {
+		o.account.budget.Charge(-more)
+	}
+	if o.adaptive == nil {
+		o.fitWindow()
+	}
+	return max(more, 0)
+}
+
+// fitWindow sets the window in messages. It bounds the bytes of multicast copies too, which ignore the
+// marks of the account.
+func (o *Outlet) fitWindow() {
+	fit := (multicastBytes + o.extra()) / int64(max(o.copySize.Load(), 1))
+	o.window.Store(int32(min(int64(o.maxWindow()), fit)))
+}
+
+// sizeCopy adds a multicast copy on a shared link to their average size.
+func (o *Outlet) sizeCopy(d *Delivery) {
+	old := o.copySize.Load()
+	if step := (int32(min(d.Size(), streamAbove)) - old) / 16; step != 0 {
+		o.copySize.Store(old + step)
+		o.fitWindow()
+	}
+}
+
+// ExpireGrowth shrinks an idle window, and keeps the pool charged for a stalled one. It is called every
+// second, under the lock of the address.
+func (o *Outlet) ExpireGrowth(now int64) {
+	g := o.growth.Load()
+	if g == nil {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.window.Size(now, 0) == 0 {
+		g.update(o, now)
+	}
+	if g.window.Starved(now) {
+		o.NoteBottleneck(now, transport.BottleneckMemoryPool)
+	}
+	free := o.account.budget.High
+	if o.copySize.Load() > 0 {
+		free = multicastBytes
+	}
+	g.window.Hold(o.Outgoing() - free)
+}
+
+func (o *Outlet) closeGrowth() {
+	if g := o.growth.Load(); g != nil {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.window.Close()
+	}
+}

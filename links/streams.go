@@ -1,0 +1,168 @@
+package links
+
+import (
+	"slices"
+
+	"sluice/amqp/transport"
+)
+
+// The stream links of a Way.
+//
+// Consecutive streams of one sender to one address share a link, without waiting for each other's
+// outcomes. They keep their order, need no attach, and one session window covers the path whatever
+// their size. A stalled one blocks only what it would block on the sender's own link.
+
+// streamBurstFrames is the initial session window of a stream link on a long path.
+const streamBurstFrames = 32
+
+// A pipeline identifies the streams that may share a link. The zero value shares with none.
+type pipeline struct {
+	from     *Receiver
+	outlet   *Outlet
+	to       string
+	priority uint8
+}
+
+// streamUse is the state of a stream link. It is guarded by Way.mu.
+type streamUse struct {
+	pipeline pipeline
+	messages int  // bound, and without an outcome
+	aborted  bool // one of them was, so the link ends with the last
+}
+
+// SetPipelining says whether the next streams may queue behind earlier ones, where the next router does
+// not see them. That is the default. It is called under the lock of the address.
+func (o *Outlet) SetPipelining(on bool) { o.unpipelined = !on }
+
+func (o *Outlet) pipelineOf(d *Delivery) pipeline {
+	// Branches grow side by side, and a returned message is older than those on the link.
+	if o.unpipelined || d.Reached() || d.returned {
+		return pipeline{}
+	}
+	p := pipeline{from: d.from, outlet: o, priority: d.Priority}
+	if d.from.anonymous && !d.from.pipelined() {
+		p.to = string(d.To())
+	}
+	return p
+}
+
+// pipelined tells whether the link is a stream link that may carry a pipeline.
+func (r *Receiver) pipelined() bool { return r.transit && r.peer.MeshCredit && !r.forward.Gathers() }
+
+// carries tells whether the next stream of p needs no further link.
+func (h *Hop) carries(p pipeline) bool {
+	return slices.ContainsFunc(h.Ways(), func(w *Way) bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return w.pipelines[p] != nil
+	})
+}
+
+// takeStream returns a link for one stream, until releaseStream; nil if there are as many as may be.
+func (w *Way) takeStream(p pipeline, by *transport.Conn) *Sender {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s := w.pipelines[p]
+	switch n := len(w.idle); {
+	case w.closed:
+		return nil
+	case s != nil:
+		s.use.messages++
+		s.fresh = false
+		p.outlet.queued.Add(1)
+		return s
+	case n > 0:
+		s, w.idle = w.idle[n-1], w.idle[:n-1]
+		s.fresh = false
+	case w.spare != nil:
+		s, w.spare = w.spare, nil
+	case len(w.streamLinks) >= w.most:
+		return nil
+	default:
+		s = w.newStream(by)
+	}
+	*s.use = streamUse{pipeline: p, messages: 1}
+	if p.from != nil && w.peer.MeshCredit {
+		if w.pipelines == nil {
+			w.pipelines = make(map[pipeline]*Sender)
+		}
+		w.pipelines[p] = s
+	}
+	w.keepSpare(by)
+	return s
+}
+
+// newStream has a stream link attached. It is called under w.mu.
+func (w *Way) newStream(by *transport.Conn) *Sender {
+	s := newRouterSender(w, true)
+	s.use, s.fresh = new(streamUse), true
+	w.streamLinks[s] = struct{}{}
+	s.post(by, postAttach)
+	return s
+}
+
+// keepSpare attaches a link ahead of need where that takes long. It is called under w.mu.
+func (w *Way) keepSpare(by *transport.Conn) {
+	if len(w.idle) == 0 && w.spare == nil && len(w.streamLinks) < w.most/2 &&
+		w.peer.Sure && !w.closed && !w.noStreams.Load() && w.Conn.RTT() >= LongRTT {
+		w.spare = w.newStream(by)
+	}
+}
+
+// credited is called for the first flow on a link of the way. A sluice router sends it as soon as its
+// attach is answered, which tells the listening end the round-trip time.
+func (w *Way) credited(s *Sender) {
+	if s.ep.Asked() && w.peer.Sure {
+		w.Conn.SampleRTT(w.Conn.Now - w.sharedAt)
+	}
+	if !s.stream && w.Conn.RTT() >= LongRTT {
+		s.Session().AllowBurst(burstCredit)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if s == w.spare {
+		// The links that have been used go first, since their windows have grown.
+		w.idle, w.spare = slices.Insert(w.idle, 0, s), nil
+	}
+	w.keepSpare(w.Conn)
+}
+
+// releaseStream is called when a message of the link has an outcome, or was not begun. After the last
+// one the other router has nothing left to read, so the link can be reused or ended without loss. An
+// aborted message may stay unread for long, and so rules out reuse.
+func (w *Way) releaseStream(s *Sender, aborted bool, by *transport.Conn) {
+	w.mu.Lock()
+	u := s.use
+	u.messages--
+	if u.aborted = u.aborted || aborted; u.aborted || u.messages == 0 {
+		w.closePipeline(s)
+	}
+	if u.messages > 0 {
+		u.pipeline.outlet.queued.Add(-1)
+		w.mu.Unlock()
+		return
+	}
+	u.pipeline = pipeline{}
+	_, known := w.streamLinks[s]
+	full := len(w.streamLinks) >= w.most
+	keep := known && !u.aborted && len(w.idle) < maxIdleStreams
+	if keep {
+		w.idle = append(w.idle, s)
+	} else {
+		delete(w.streamLinks, s)
+	}
+	w.mu.Unlock()
+	if known && !keep {
+		s.post(by, postEnd)
+	}
+	if known && full {
+		w.changed(by)
+	}
+}
+
+// closePipeline has no further stream queue on s. It is called under w.mu.
+func (w *Way) closePipeline(s *Sender) {
+	if s.stream && w.pipelines[s.use.pipeline] == s {
+		delete(w.pipelines, s.use.pipeline)
+	}
+}

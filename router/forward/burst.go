@@ -1,0 +1,79 @@
+package forward
+
+import (
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/credit"
+)
+
+// Bursts over long links (credit/burst.go), and streams that queue behind each other on one link.
+
+const (
+	// burstStreamBytes is what a stream counts as in a burst, since its size is unknown.
+	burstStreamBytes = 256 << 10
+	// creditStreamBytes is the least that a stream counts as in the window of its address. The window
+	// of its session bounds the rest.
+	creditStreamBytes = 64 << 10
+	// pipelineCredit is the credit from which the receivers behind an edge connection count as fast.
+	pipelineCredit = 16
+)
+
+func burstSize(d *links.Delivery) int64 {
+	if d.Streamed() {
+		return burstStreamBytes
+	}
+	return d.Largest()
+}
+
+func creditSize(d *links.Delivery) int64 {
+	if !d.Complete() {
+		return max(d.Largest(), creditStreamBytes)
+	}
+	return d.Largest()
+}
+
+// underWay is the bytes without an outcome at a partner.
+func (s *Destination) underWay() int64 { return s.Outgoing() + int64(s.Streams())*burstStreamBytes }
+
+// bursts tells whether d, which is in l, may go to s as part of a burst, beyond the receivers' credit.
+func (s *Destination) bursts(l *lane, d *links.Delivery) bool {
+	a := s.address
+	if d == nil || len(a.dests.list) != 1 || a.waits.count > 0 || d.Returned() || len(a.metering.pending()) > 0 ||
+		l.source != nil && (l.source.Stored || l.source.returned) {
+		return false
+	}
+	if s.partner != nil {
+		rtt := max(s.partner.MinRTT(), s.Hop().RTT())
+		if rtt < links.LongRTT || !s.ledger.AllowsBurst(s.underWay()+burstSize(d)) {
+			return false
+		}
+		if d.Streamed() { // the outcome of the one before may take any time
+			return s.Hop().MeshCredit()
+		}
+		return s.ledger.Responsive(d.Arrived, rtt, s.Done())
+	}
+	// Over an edge connection the receivers' credit is known, so a burst has to begin on it.
+	if s.credit()+s.Link().BurstCredit() <= 0 || s.Load() == 0 ||
+		a.share.supplies() && (a.share.supply.Contested(l.router) || a.share.supply.Stored()) {
+		return false
+	}
+	return credit.FitsBurst(s.Load()+1, max(a.retained.Load(), s.underWay())+burstSize(d))
+}
+
+// pipelines tells whether streams to s may queue on one link. An edge connection renews credit for
+// streams that it does not see yet, which would let a slow receiver hoard them.
+func (a *Address) pipelines(s *Destination) bool {
+	return s.far() || len(a.dests.list) == 1 || s.credit() >= pipelineCredit
+}
+
+// followsReturn tells whether d is a stream that has waited behind one which has just gone back.
+func (x *sharing) followsReturn(l *lane, d *links.Delivery, by *transport.Conn) bool {
+	if x == nil || now(by) >= x.returnUntil || !d.Streamed() || !d.Returnable() {
+		return false
+	}
+	if s := l.source; s != nil {
+		free, _ := s.demand(now(by))
+		return free == 0 && s.Shared && s.returned
+	}
+	return l.router != nil && x.a.dests.credit == 0 && x.a.dests.elsewhereToo()
+}

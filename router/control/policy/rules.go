@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -142,8 +143,11 @@ func newGroup(cfg *config.Group, vhost string) (g *group, err error) {
 
 // RefreshHosts resolves the names in remoteHosts again. See [hosts.Hosts.Refresh].
 func (r *Rules) RefreshHosts(ctx context.Context) error {
+	r.mu.RLock()
+	vhosts := slices.Collect(maps.Values(r.vhosts))
+	r.mu.RUnlock()
 	var errs []error
-	for _, v := range r.vhosts {
+	for _, v := range vhosts {
 		for _, g := range v.groups {
 			if err := g.hosts.Refresh(ctx); err != nil {
 				errs = append(errs, err)

@@ -141,7 +141,7 @@ func (d *Demand) expect(now int64) {
 		}
 	}
 	if d.distant {
-		trips, limit = 3, maxAhead // half of it must outlast the next request
+		trips, limit = 3, maxAhead // the reserve must outlast the next request
 	}
 	d.expected = int32(min(float64(max(trips*trip, enough))*d.speed.per(now, max(trip, shortestTrip)), limit))
 }
@@ -154,13 +154,17 @@ func (d *Demand) Sends(now int64, n int) {
 
 // left is for how many messages credit is missing. Those that wait need some at
 // once. Those that are expected within a trip had better find some, and are asked
-// for when half of them would not.
+// for when half of them would not, or a quarter on a long path.
 func (d *Demand) left() int32 {
 	credit := int32(0)
 	for _, g := range d.ledgers {
 		credit += g.Credit()
 	}
-	if credit >= d.waiting+d.expected/2 {
+	reserve := d.expected / 2
+	if d.distant {
+		reserve += reserve / 2
+	}
+	if credit >= d.waiting+reserve {
 		return 0
 	}
 	return d.waiting + d.expected - credit

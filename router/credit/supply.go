@@ -384,6 +384,13 @@ func (s *Supply) Excess(now int64, free int) int { return s.guests - free - s.ah
 // Starved tells whether the window would be larger if the window pool had more.
 func (s *Supply) Starved(now int64) bool { return s.window.Starved(now) }
 
+// Renews tells whether Grant should follow arrivals, which make room in the window. A distant router
+// cannot wait for the receivers' next flow.
+func (s *Supply) Renews() bool { return s.minRTT >= buffers.LocalRTT && len(s.heap) > 0 }
+
+// ResetWindow returns the window's growth to the pool.
+func (s *Supply) ResetWindow() { s.window.Close() }
+
 // Taken is when a receiver here has taken a message of another router last.
 func (s *Supply) Taken() int64 { return s.took }
 

@@ -110,7 +110,7 @@ func (a *Address) forwardAll(batch []*links.Delivery, by *transport.Conn) {
 		}
 		a.forward(d, by)
 	}
-	if !a.flush(by) || freed {
+	if !a.flush(by) || freed || a.share.supplies() && a.share.supply.Renews() {
 		a.match(by)
 	}
 	a.unlock(by)

@@ -193,6 +193,9 @@ func (a *Address) remove(s *Destination) {
 			from.release(len(from.reserved), nil)
 		}
 	}
+	if a.dests.local == 0 && a.share.supplies() {
+		a.share.supply.ResetWindow()
+	}
 	a.metering.creditFell()
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
 }

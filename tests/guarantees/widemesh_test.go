@@ -103,7 +103,7 @@ func TestWideMesh_LateWorker(t *testing.T) {
 func TestWideMesh_Throughput(t *testing.T) {
 	const bandwidth, warmUp, measured = 100e6, 5 * time.Second, 2 * time.Second
 	quick := []string{
-		"anycast/A-B/10240/unsettled/300ms", "anycast/A-B/1048576/presettled/300ms", "multicast/A-B/2048/presettled/300ms",
+		"replies/A-B/102400/unsettled/300ms", "anycast/A-B/1048576/presettled/300ms", "multicast/A-B/2048/presettled/300ms",
 		"anycast/E-A/163840/unsettled/300ms", "anycast/A-E/102400/presettled/300ms", "shared/A-B-C/4194304/unsettled/600ms",
 	}
 	for _, pattern := range []string{"anycast", "shared", "multicast", "anonymous", "replies"} {

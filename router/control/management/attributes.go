@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -253,7 +254,9 @@ func (d *Desk) load(section string, a attributes) (*config.Config, error) {
 		return nil, err
 	}
 	sections = append(sections, config.Section{Name: section, Values: a})
-	c, problems := config.LoadValues(sections, config.Options{Part: true})
+	// These types name no files, so the router's Cyrus SASL files need not be read for them.
+	noFiles := slices.Contains([]string{"address", "linkRoute", "autoLink", "exchange", "binding"}, section)
+	c, problems := config.LoadValues(sections, config.Options{Part: true, Elsewhere: noFiles})
 	for _, p := range problems {
 		if !p.Warning {
 			return nil, badRequest("%s", p.Message())

@@ -32,6 +32,8 @@ func (d *digest) encode(b []byte, v reflect.Value) []byte {
 		return d.encode(b, v.Elem())
 	case reflect.String:
 		return strconv.AppendQuote(b, v.String())
+	case reflect.Int, reflect.Int64:
+		b = strconv.AppendInt(append(b, '='), v.Int(), 10)
 	case reflect.Slice:
 		for i := range v.Len() {
 			b = d.encode(append(b, ','), v.Index(i))

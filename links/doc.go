@@ -90,7 +90,7 @@
 //	├─ autolinks.Agent.mu
 //	└─ live.State.looking
 //	   └─ driver.Driver.mu                 a connection, with its sessions, links and copies
-//	      ├─ driver.socket.mu              only tried; its holder may be blocked in a write
+//	      ├─ driver.socket.mu              the queue of TLS or WebSocket records
 //	      ├─ table.shard.mu
 //	      │  └─ treatment.Rules.mu
 //	      ├─ forward.Address.mu

@@ -55,6 +55,7 @@ type Driver struct {
 	lastWrite time.Time
 	closeBy   time.Time // when a peer that was sent close must have answered
 	timer     *time.Timer
+	lingering bool // the reader is in lingeringClose
 	done      bool
 	ahead     ahead
 	pause     pause
@@ -72,10 +73,15 @@ func New(c net.Conn, first []byte, opts Options, cfg transport.Config, h transpo
 	if opts.HandshakeTimeout == 0 {
 		opts.HandshakeTimeout = DefaultHandshakeTimeout
 	}
-	d := &Driver{opts: opts, wire: newWire(c)}
+	d := &Driver{opts: opts}
 	d.written.L = &d.mu
 	d.holder = buffers.NewHolder(opts.Trusted, d.relieve)
 	d.in.holder, d.out.Holder, cfg.Holder = d.holder, d.holder, d.holder
+	if s, layered := layer[*socket](c); layered {
+		d.wire = newLayeredWire(c, s, d.holder, d.Kick)
+	} else {
+		d.wire = newWire(c)
+	}
 	if len(first) > 0 {
 		d.in.chunk = buffers.GetChunk(d.holder, max(len(first), minRead))
 		d.in.end = copy(d.in.chunk.Bytes(), first)
@@ -110,8 +116,10 @@ func (d *Driver) Run() error {
 	}
 	d.failed = true
 	d.leave()
-	d.wire.close()
 	d.mu.Lock()
+	if d.writing || d.ahead.reading {
+		d.wire.abort()
+	}
 	for d.writing || d.ahead.reading {
 		d.written.Wait()
 	}
@@ -120,6 +128,7 @@ func (d *Driver) Run() error {
 	d.in.drop()
 	err := d.cause
 	d.leave()
+	d.wire.close()
 	d.holder.Close()
 	if err == errEnded {
 		return nil
@@ -218,14 +227,27 @@ func (d *Driver) currentPhase() phase {
 // lingeringClose lets the peer read what it was sent: closing a socket with
 // unread bytes would reset the connection and discard our last words.
 func (d *Driver) lingeringClose() {
+	d.finishWrites()
 	d.wire.closeWrite()
 	d.wire.setReadDeadline(time.Now().Add(time.Second))
 	for range 64 {
 		d.in.start = d.in.end
 		if d.read() != nil {
-			return
+			break
 		}
 	}
+	d.finishWrites() // the closing record of TLS or WebSocket
+}
+
+// finishWrites waits for the last writes of a connection that has ended, until the close timeout.
+func (d *Driver) finishWrites() {
+	d.mu.Lock()
+	d.lingering = true
+	d.arm(time.Now())
+	for d.writing && !d.overdue(time.Now()) {
+		d.written.Wait()
+	}
+	d.leave()
 }
 
 // lose records that the socket is of no use. It is called with mu held.
@@ -312,7 +334,7 @@ func (d *Driver) pump(w *worklist) [][]byte {
 		w.rounds++
 		d.conn.Encode(&d.out)
 		n := d.out.Len()
-		if n == 0 {
+		if n == 0 && !d.wire.buffered() {
 			return nil
 		}
 		d.writing = true
@@ -341,8 +363,10 @@ func (d *Driver) endWrite(n int, err error) {
 		return
 	}
 	d.conn.Pace(d.wire.limits())
-	d.lastWrite = time.Now()
-	d.BytesOut.Add(uint64(n))
+	if n > 0 { // a pong is no heartbeat
+		d.lastWrite = time.Now()
+		d.BytesOut.Add(uint64(n))
+	}
 }
 
 // writer waits for the socket where nobody else may: it lives until all that
@@ -358,13 +382,12 @@ func (d *Driver) writer(rest [][]byte) {
 		d.endWrite(d.out.Len(), err)
 		rest = d.pump(&w)
 		w.owners = d.conn.Touched(w.owners)
-		ended := d.conn.Ended() && rest == nil
+		if d.conn.Ended() && rest == nil && !d.lingering {
+			d.wire.setReadDeadline(time.Now()) // wake the reader, which closes
+		}
 		d.mu.Unlock()
 		d.run(&w)
 		w.drain()
-		if ended {
-			d.wire.setReadDeadline(time.Now()) // wake the reader, which closes
-		}
 	}
 }
 
@@ -439,5 +462,5 @@ func (d *Driver) Abort() {
 	d.lose(errEnded)
 	d.written.Broadcast()
 	d.leave()
-	d.wire.close()
+	d.wire.abort()
 }

@@ -103,12 +103,20 @@ func TestPartialFrameIsActivity(t *testing.T) {
 	})
 }
 
+func writeBurst(w wire) error {
+	rest, err := w.tryWrite([][]byte{make([]byte, minBurst)})
+	if err != nil || rest == nil {
+		return err
+	}
+	return w.write(rest)
+}
+
 func TestSendQueueStaysShort(t *testing.T) {
 	overSlowLink(t, 3*time.Millisecond, func(t *testing.T, local, remote net.Conn, queue *amqptest.End) {
 		go func() { _, _ = io.Copy(io.Discard, remote) }()
-		w := newWire(local)
+		w := New(local, nil, Options{}, transport.Config{}, nil).wire
 		for range 20 {
-			err := w.write([][]byte{make([]byte, minBurst)})
+			err := writeBurst(w)
 			if burst, throttled := w.limits(); err != nil || burst != minBurst || !throttled || queue.Unread() > minBurst {
 				t.Errorf("burst %d, throttled %v, %d bytes unsent, error %v", burst, throttled, queue.Unread(), err)
 			}
@@ -118,10 +126,10 @@ func TestSendQueueStaysShort(t *testing.T) {
 
 func TestCloseInterruptsPacedWrite(t *testing.T) {
 	overSlowLink(t, 0, func(t *testing.T, local, _ net.Conn, _ *amqptest.End) {
-		w, done, start := newWire(local), make(chan error), time.Now()
-		go func() { done <- w.write([][]byte{make([]byte, minBurst)}) }()
+		w, done, start := New(local, nil, Options{}, transport.Config{}, nil).wire, make(chan error), time.Now()
+		go func() { done <- writeBurst(w) }()
 		synctest.Wait()
-		_ = w.close()
+		w.abort()
 		if <-done; time.Since(start) > 0 {
 			t.Errorf("the write ended after %v", time.Since(start))
 		}

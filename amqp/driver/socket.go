@@ -1,21 +1,25 @@
 package driver
 
 import (
+	"bytes"
+	"errors"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"sluice/amqp/clock"
+	"sluice/buffers"
 )
 
 // WrapSocket prepares a socket for TLS or WebSocket to be layered on it. A Driver that finds it
-// through the layers' NetConn methods paces its writes, and counts part of a record as activity.
+// through the layers' NetConn methods does the I/O itself, in batches. The layers must be able to
+// resume a read that has returned os.ErrDeadlineExceeded.
 func WrapSocket(c net.Conn) net.Conn {
 	if _, wrapped := layer[*socket](c); wrapped {
 		return c
 	}
-	return &socket{Conn: c, pacer: newPacer(sendQueueOf(c))}
+	return &socket{Conn: c}
 }
 
 // layer returns the topmost layer of c that is a T.
@@ -43,63 +47,128 @@ func sendQueueOf(c net.Conn) sendQueue {
 	return kernelQueue(c)
 }
 
-// A socket is the bottom layer of a streamWire. It waits for the send queue inside Write, so the
-// layers above see a blocked write, which they know how to interrupt.
+// A socket is the bottom layer of TLS or WebSocket. During their handshakes it passes calls on.
+// While a layeredWire is attached, the layers read from memory and write to memory instead, and
+// never block. What they write on their own (key updates, alerts, pongs) joins the same queue as
+// the data, so records leave in the order in which they were encrypted.
 type socket struct {
 	net.Conn
-	lastRead atomic.Int64 // by clock.Now
-	paced    atomic.Bool  // the Driver is writing; handshakes, alerts and pongs do not wait
+	attached atomic.Bool
+	unread   []byte // received, and not yet read by the layers; the reader's
 
-	mu    sync.Mutex // held during a paced write
-	pacer pacer
+	mu      sync.Mutex // guards the fields below
+	holder  *buffers.Holder
+	queue   records
+	batch   int // size of the batch that is being encoded, or 0
+	control int // bytes of queue that were written outside a batch
 }
+
+// errWouldBlock is what the layers read when they have had all that was received.
+var errWouldBlock = os.ErrDeadlineExceeded
+
+// maxControl bounds the bytes of replies that a peer can cause without reading them.
+const maxControl = 64 << 10
+
+var errControlFlood = errors.New("the peer keeps requesting TLS key updates without reading the replies")
 
 // NetConn returns the underlying connection.
 func (s *socket) NetConn() net.Conn { return s.Conn }
 
 func (s *socket) Read(b []byte) (int, error) {
-	n, err := s.Conn.Read(b)
-	if n > 0 {
-		s.lastRead.Store(clock.Now())
+	switch {
+	case len(s.unread) > 0:
+		n := copy(b, s.unread)
+		s.unread = s.unread[n:]
+		return n, nil
+	case s.attached.Load():
+		return 0, errWouldBlock
 	}
-	return n, err
+	return s.Conn.Read(b)
 }
 
 func (s *socket) Write(b []byte) (int, error) {
-	if !s.paced.Load() {
+	s.mu.Lock()
+	if !s.attached.Load() {
+		s.mu.Unlock()
 		return s.Conn.Write(b)
 	}
+	defer s.mu.Unlock()
+	if s.batch == 0 {
+		if s.control += len(b); s.control > maxControl {
+			return 0, errControlFlood
+		}
+	}
+	s.queue.add(s.holder, b, s.batch)
+	return len(b), nil
+}
+
+// ControlBacklog returns how many bytes of the layers' own wait to be sent, and whether writes are
+// queued at all. Package websocket uses it to decide whether to answer a ping.
+func (s *socket) ControlBacklog() (n int, queued bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	start := time.Now()
-	n, err := s.Conn.Write(b)
-	if err == nil && !s.pacer.wrote(n, time.Since(start)) {
-		s.pacer.await()
+	return s.control, s.attached.Load()
+}
+
+// SetWriteDeadline does not apply to queued writes. crypto/tls sets a deadline in the past as soon
+// as it has written close_notify.
+func (s *socket) SetWriteDeadline(t time.Time) error {
+	if s.attached.Load() {
+		return nil
 	}
-	return n, err
+	return s.Conn.SetWriteDeadline(t)
 }
 
 // CloseWrite half-closes the underlying connection, if that is possible.
-func (s *socket) CloseWrite() error {
-	if c, ok := s.Conn.(interface{ CloseWrite() error }); ok {
-		return c.CloseWrite()
-	}
-	return nil
+func (s *socket) CloseWrite() error { return closeWrite(s.Conn) }
+
+// beginBatch announces n bytes of data.
+func (s *socket) beginBatch(n int) {
+	s.mu.Lock()
+	s.batch = n
+	s.mu.Unlock()
 }
 
-// limits returns the pacer's state, unless a layer above is writing.
-func (s *socket) limits() (burst int, throttled bool) {
-	if !s.mu.TryLock() {
-		return minBurst, true
-	}
-	defer s.mu.Unlock()
-	return s.pacer.burst, s.pacer.throttled
+// endBatch exchanges the queue for r, which is empty.
+func (s *socket) endBatch(r *records) {
+	s.mu.Lock()
+	s.queue, *r = *r, s.queue
+	s.batch, s.control = 0, 0
+	s.mu.Unlock()
 }
 
-// unpace makes room for the closing records of the layers above.
-func (s *socket) unpace() {
-	s.paced.Store(false)
-	if q := s.pacer.queue; q != nil {
-		q.SetLowWater(0)
+// detach makes the socket pass calls on again, and moves the queue to r.
+func (s *socket) detach(r *records) {
+	s.unread = bytes.Clone(s.unread)
+	s.attached.Store(false)
+	s.endBatch(r)
+}
+
+// records are encoded bytes in pooled memory.
+type records struct {
+	vec    [][]byte // the used part of each chunk
+	chunks []*buffers.Chunk
+}
+
+// add appends a copy of b, which is part of about total bytes.
+func (r *records) add(h *buffers.Holder, b []byte, total int) {
+	for len(b) > 0 {
+		last := len(r.vec) - 1
+		if last < 0 || len(r.vec[last]) == cap(r.vec[last]) {
+			c := buffers.GetChunk(h, min(max(len(b), total), stageSize))
+			r.vec, r.chunks = append(r.vec, c.Bytes()[:0]), append(r.chunks, c)
+			last++
+		}
+		n := min(len(b), cap(r.vec[last])-len(r.vec[last]))
+		r.vec[last], b = append(r.vec[last], b[:n]...), b[n:]
 	}
+}
+
+func (r *records) release() {
+	for _, c := range r.chunks {
+		c.Release(1)
+	}
+	clear(r.vec)
+	clear(r.chunks)
+	r.vec, r.chunks = r.vec[:0], r.chunks[:0]
 }

@@ -31,7 +31,7 @@ func (d *Driver) check(now time.Time) {
 		if d.writing && d.overdue(now) {
 			// The peer does not read our last words.
 			d.failed = true
-			d.wire.close()
+			d.wire.abort()
 		}
 		return
 	case c.Closing():
@@ -39,7 +39,7 @@ func (d *Driver) check(now time.Time) {
 			c.Abandon(nil) // all have heard of the close
 			d.lose(errEnded)
 			d.failed = true
-			d.wire.close()
+			d.wire.abort()
 		}
 		return
 	case !c.Opened():

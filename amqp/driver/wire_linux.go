@@ -99,6 +99,7 @@ func (w *rawWire) pace(blocked time.Duration) bool {
 
 func (w *rawWire) limits() (int, bool) { return w.pacer.burst, w.pacer.throttled }
 func (w *rawWire) lastRead() int64     { return 0 }
+func (w *rawWire) buffered() bool      { return false }
 
 func (w *rawWire) write(vec [][]byte) error {
 	w.vec, w.wait, w.writeErr = vec, true, nil
@@ -161,11 +162,7 @@ func advance(vec [][]byte, n int) [][]byte {
 	return vec
 }
 
-func (w *rawWire) closeWrite() {
-	if c, ok := w.conn.(interface{ CloseWrite() error }); ok {
-		c.CloseWrite()
-	}
-}
+func (w *rawWire) closeWrite() { _ = closeWrite(w.conn) }
 
 func (w *rawWire) hungUp() bool { return hungUp(w.conn) }
 
@@ -185,4 +182,5 @@ func hungUp(c net.Conn) (gone bool) {
 
 func (w *rawWire) setReadDeadline(t time.Time) { w.conn.SetReadDeadline(t) }
 
-func (w *rawWire) close() error { return w.conn.Close() }
+func (w *rawWire) abort() { _ = w.conn.Close() }
+func (w *rawWire) close() { w.abort() }

@@ -30,7 +30,7 @@ func (p *Peer) Socket() net.Conn {
 	if len(p.First) == 0 {
 		return p.Conn
 	}
-	return &prefixed{Conn: p.Conn, first: p.First}
+	return &prefixed{Conn: driver.WrapSocket(p.Conn), first: p.First}
 }
 
 // A Listener accepts connections.

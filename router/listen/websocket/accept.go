@@ -2,7 +2,6 @@ package websocket
 
 import (
 	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -79,19 +78,16 @@ func Accept(w http.ResponseWriter, r *http.Request, o Options) (*Conn, error) {
 		return nil, err
 	}
 	h := &hijack{ResponseWriter: w}
-	c := new(Conn)
 	ws, err := websocket.Accept(h, r, &websocket.AcceptOptions{
 		Subprotocols:       chosen,
 		InsecureSkipVerify: true, // of the origin, which is welcome
 		CompressionMode:    websocket.CompressionDisabled,
-		OnPingReceived:     c.ping,
 	})
 	if err != nil {
 		return nil, err // it has answered
 	}
-	ws.SetReadLimit(-1)
-	c.Conn, c.in, c.ws = h.conn, h.in, ws
-	return c, nil
+	_ = ws.CloseNow() // the library has done its part, and does not have the socket
+	return newConn(h.conn, h.early), nil
 }
 
 // welcome tells whether a request may come from its origin; one without an origin
@@ -172,12 +168,11 @@ func tokens(h http.Header, name string) (list []string) {
 	return list
 }
 
-// A hijack takes the socket from the HTTP server, and keeps hold of it and of
-// the buffer that it is read through.
+// A hijack takes the socket from the HTTP server, and keeps it from the library.
 type hijack struct {
 	http.ResponseWriter
-	conn net.Conn
-	in   *bufio.Reader
+	conn  net.Conn
+	early []byte
 }
 
 // Hijack implements http.Hijacker.
@@ -188,8 +183,9 @@ func (h *hijack) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	}
 	// What the client has sent behind its request stays in front.
 	early, _ := rw.Reader.Peek(rw.Reader.Buffered())
-	h.conn = conn
-	h.in = bufio.NewReaderSize(io.MultiReader(bytes.NewReader(bytes.Clone(early)), conn), readBuffer)
-	h.in.Peek(len(early))
-	return conn, bufio.NewReadWriter(h.in, rw.Writer), nil
+	h.conn, h.early = conn, append([]byte(nil), early...)
+	// The server refers to its buffers for as long as the handler runs.
+	*rw.Reader, *rw.Writer = *bufio.NewReaderSize(nil, 1), *bufio.NewWriterSize(io.Discard, 1)
+	unused, _ := net.Pipe()
+	return unused, rw, nil
 }

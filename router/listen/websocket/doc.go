@@ -8,5 +8,6 @@
 // out in binary messages. Compression is off: it would hold memory for each
 // connection, and payloads that are worth it are compressed already.
 //
-// Its memory is two buffers for each connection, of readBuffer and 4 KiB.
+// A library does the opening handshake. Framing is done here (frame.go), because the driver needs
+// reads that can stop and resume at any byte, and a Conn that holds no buffer.
 package websocket

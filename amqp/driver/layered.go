@@ -1,0 +1,160 @@
+package driver
+
+import (
+	"net"
+	"sync/atomic"
+	"time"
+
+	"sluice/amqp/clock"
+	"sluice/buffers"
+)
+
+// A layeredWire is TLS, WebSocket or both on another wire. The layers only transform bytes in
+// memory (see socket), so a batch takes one system call, and waiting and pacing work as they do
+// without layers.
+type layeredWire struct {
+	wire   // below the layers
+	top    net.Conn
+	socket *socket
+	flush  func() // has the Driver write what is buffered
+
+	// The reader's.
+	received input // the memory of socket.unread
+	starved  bool  // the layers need more bytes
+	readErr  error // of the layers; final
+
+	readAt  atomic.Int64 // by clock.Now
+	sending records      // the writer's
+}
+
+// stageSize is how many bytes are handed to the layers at a time: four full TLS records.
+const stageSize = 64 << 10
+
+func newLayeredWire(top net.Conn, s *socket, h *buffers.Holder, flush func()) *layeredWire {
+	s.holder = h
+	s.attached.Store(true)
+	return &layeredWire{wire: newWire(s.Conn), top: top, socket: s, flush: flush, received: input{holder: h}}
+}
+
+func (w *layeredWire) read(in *input) error {
+	for w.readErr == nil {
+		if w.starved {
+			if err := w.receive(in); err != nil {
+				return err
+			}
+		}
+		n := w.decode(in)
+		if backlog, _ := w.socket.ControlBacklog(); backlog > maxControl {
+			w.readErr = errControlFlood
+		} else if backlog > 0 && w.readErr == nil { // close sends a fatal alert
+			w.flush()
+		}
+		if n > 0 {
+			return nil
+		}
+	}
+	return w.readErr
+}
+
+// receive waits for bytes from the socket, and reads as many as a plain read into in would.
+func (w *layeredWire) receive(in *input) error {
+	in.rest(in.need)
+	r := &w.received
+	r.size = in.size
+	if err := w.wire.read(r); err != nil {
+		return err
+	}
+	in.size = r.size
+	w.socket.unread, w.starved = r.chunk.Bytes()[r.start:r.end], false
+	w.readAt.Store(clock.Now())
+	return nil
+}
+
+// decode reads from the layers until they have nothing left or in is full.
+func (w *layeredWire) decode(in *input) (total int) {
+	in.room(max(in.need, min(in.end-in.start+len(w.socket.unread), maxRead)))
+	for len(in.free()) > 0 && w.readErr == nil {
+		n, err := w.top.Read(in.free())
+		in.end += n
+		total += n
+		if err == errWouldBlock {
+			w.socket.unread, w.starved = nil, true
+			w.received.drop()
+			break
+		}
+		w.readErr = err
+	}
+	return total
+}
+
+func (w *layeredWire) lastRead() int64 { return w.readAt.Load() }
+
+func (w *layeredWire) buffered() bool {
+	n, _ := w.socket.ControlBacklog()
+	return n > 0
+}
+
+func (w *layeredWire) tryWrite(vec [][]byte) (rest [][]byte, err error) {
+	size := 0
+	for _, b := range vec {
+		size += len(b)
+	}
+	w.socket.beginBatch(size)
+	if err := w.encode(vec, size); err != nil {
+		w.socket.beginBatch(0)
+		return nil, err // the queue may end in an alert, which close sends
+	}
+	w.socket.endBatch(&w.sending)
+	if rest, err = w.wire.tryWrite(w.sending.vec); rest == nil || err != nil {
+		w.sending.release()
+	}
+	return rest, err
+}
+
+// encode writes size bytes to the layers. Each write ends a record, so entries are joined first.
+func (w *layeredWire) encode(vec [][]byte, size int) (err error) {
+	if len(vec) == 1 {
+		_, err = w.top.Write(vec[0])
+		return err
+	}
+	chunk := buffers.GetChunk(nil, min(size, stageSize))
+	defer chunk.Release(1)
+	stage, used := chunk.Bytes(), 0
+	for _, b := range vec {
+		for len(b) > 0 && err == nil {
+			n := copy(stage[used:], b)
+			b, used, size = b[n:], used+n, size-n
+			if used == len(stage) || size == 0 {
+				_, err = w.top.Write(stage[:used])
+				used = 0
+			}
+		}
+	}
+	return err
+}
+
+func (w *layeredWire) write(rest [][]byte) error {
+	defer w.sending.release()
+	return w.wire.write(rest)
+}
+
+func (w *layeredWire) closeWrite() {
+	_ = closeWrite(w.top)
+	w.flush()
+}
+
+func (w *layeredWire) close() {
+	w.socket.detach(&w.sending)
+	w.received.drop()
+	if q := sendQueueOf(w.socket.Conn); q != nil {
+		q.SetLowWater(0) // make room for the closing records
+	}
+	if last := net.Buffers(w.sending.vec); len(last) > 0 {
+		_ = w.socket.SetWriteDeadline(time.Now().Add(CloseTimeout))
+		if _, err := last.WriteTo(w.socket.Conn); err != nil {
+			w.abort()
+		}
+	}
+	w.sending.release()
+	_ = w.top.Close()
+}

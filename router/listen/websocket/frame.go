@@ -1,0 +1,214 @@
+package websocket
+
+import (
+	endian "encoding/binary"
+	"io"
+	"math/bits"
+	"unicode/utf8"
+
+	"github.com/coder/websocket"
+
+	"sluice/amqp"
+)
+
+// The frame format of RFC 6455 §5.2.
+const (
+	opContinuation = 0x0
+	opText         = 0x1
+	opBinary       = 0x2
+	opClose        = 0x8
+	opPing         = 0x9
+	opPong         = 0xa
+
+	finBit       = 0x80
+	reservedBits = 0x70
+	opcodeBits   = 0x0f
+	maskBit      = 0x80
+
+	length16 = 126
+	length64 = 127
+
+	maxHeader         = 14
+	maxControlPayload = 125
+)
+
+// appendFrame appends a server's frame.
+func appendFrame(b []byte, opcode byte, payload []byte) []byte {
+	b = append(b, finBit|opcode)
+	switch n := len(payload); {
+	case n < length16:
+		b = append(b, byte(n))
+	case n <= 0xffff:
+		b = endian.BigEndian.AppendUint16(append(b, length16), uint16(n))
+	default:
+		b = endian.BigEndian.AppendUint64(append(b, length64), uint64(n))
+	}
+	return append(b, payload...)
+}
+
+// An ending is why a client's stream has ended, and what to answer.
+type ending struct {
+	err    error
+	code   websocket.StatusCode
+	reason string
+}
+
+// payload returns that of the close frame.
+func (e *ending) payload() []byte {
+	if e.code == websocket.StatusNoStatusRcvd {
+		return nil
+	}
+	return append(endian.BigEndian.AppendUint16(nil, uint16(e.code)), e.reason...)
+}
+
+// errText ends a connection that sends text (§5.6).
+var errText = amqp.Errorf(amqp.CondConnectionForced, "the client sent a WebSocket text message, but AMQP needs binary messages")
+
+// A decoder turns a client's frames into a byte stream. Its input may be split anywhere.
+type decoder struct {
+	onPing func(payload []byte)
+
+	header     [maxHeader]byte
+	headerLen  int    // bytes received of the next header
+	remaining  uint64 // payload bytes of the current frame
+	key        uint32 // masking key, rotated to the next byte
+	control    []byte // payload of the current control frame
+	fragmented bool   // a continuation frame is due
+
+	end  *ending // once set, data is discarded
+	done bool    // no frame can follow
+}
+
+// decode replaces the start of b with the data in b, and returns its length.
+func (d *decoder) decode(b []byte) (n int) {
+	for rest := b; len(rest) > 0 && !d.done; {
+		if d.remaining == 0 {
+			k := copy(d.header[d.headerLen:d.headerSize()], rest)
+			rest = rest[k:]
+			if d.headerLen += k; d.headerLen == 2 {
+				d.checkHeader()
+			}
+			if d.headerLen < d.headerSize() || !d.beginPayload() {
+				continue
+			}
+		}
+		k := int(min(d.remaining, uint64(len(rest))))
+		d.key = unmask(b[n:n+k], rest[:k], d.key)
+		rest, d.remaining = rest[k:], d.remaining-uint64(k)
+		if opcode := d.header[0] & opcodeBits; opcode >= opClose {
+			if d.control = append(d.control, b[n:n+k]...); d.remaining == 0 {
+				d.handleControl(opcode, d.control)
+				d.control = nil
+			}
+		} else if d.end == nil {
+			n += k
+		}
+	}
+	return n
+}
+
+// headerSize returns the size of the next header, as far as it is known.
+func (d *decoder) headerSize() int {
+	switch length := d.header[1] &^ maskBit; {
+	case d.headerLen < 2:
+		return 2
+	case length == length16:
+		return 8
+	case length == length64:
+		return maxHeader
+	}
+	return 6
+}
+
+// checkHeader validates the first two bytes of a frame.
+func (d *decoder) checkHeader() {
+	switch opcode, fin := d.header[0]&opcodeBits, d.header[0]&finBit != 0; {
+	case d.header[0]&reservedBits != 0:
+		d.fail("reserved bits are set, but no extension was negotiated")
+	case d.header[1]&maskBit == 0:
+		d.fail("it is not masked")
+	case opcode > opPong, opcode > opBinary && opcode < opClose:
+		d.fail("its opcode is unknown")
+	case opcode >= opClose:
+		if !fin || d.header[1]&^maskBit > maxControlPayload {
+			d.fail("a control frame is fragmented or longer than 125 bytes")
+		}
+	case d.fragmented && opcode != opContinuation:
+		d.fail("the previous message is not finished")
+	case !d.fragmented && opcode == opContinuation:
+		d.fail("there is no message to continue")
+	default:
+		if d.fragmented = !fin; opcode == opText {
+			d.endStream(errText, websocket.StatusUnsupportedData, errText.Description)
+		}
+	}
+}
+
+// beginPayload reads the length and masking key of a complete header.
+func (d *decoder) beginPayload() (ok bool) {
+	switch d.remaining = uint64(d.header[1] &^ maskBit); d.remaining {
+	case length16:
+		d.remaining = uint64(endian.BigEndian.Uint16(d.header[2:]))
+	case length64:
+		if d.remaining = endian.BigEndian.Uint64(d.header[2:]); int64(d.remaining) < 0 {
+			d.fail("its length is out of range")
+		}
+	}
+	d.key, d.headerLen = endian.LittleEndian.Uint32(d.header[d.headerLen-4:]), 0
+	return !d.done
+}
+
+func (d *decoder) handleControl(opcode byte, payload []byte) {
+	switch opcode {
+	case opPing:
+		d.onPing(payload)
+	case opClose:
+		d.handleClose(payload)
+	}
+}
+
+func (d *decoder) handleClose(payload []byte) {
+	d.done = true
+	if len(payload) == 0 {
+		d.endStream(io.EOF, websocket.StatusNoStatusRcvd, "")
+		return
+	}
+	if len(payload) == 1 || !utf8.Valid(payload[2:]) {
+		d.fail("the payload of a close frame is malformed")
+		return
+	}
+	switch code, reason := websocket.StatusCode(endian.BigEndian.Uint16(payload)), string(payload[2:]); {
+	case code == websocket.StatusNormalClosure, code == websocket.StatusGoingAway:
+		d.endStream(io.EOF, code, reason)
+	case code == 1002, code == 1003, code >= 1007 && code <= 1014, code >= 3000 && code <= 4999: // §7.4
+		d.endStream(amqp.Errorf(amqp.CondConnectionForced, "the client closed the WebSocket with code %d and reason %q", code, reason), code, reason)
+	default:
+		d.fail("its close code is reserved")
+	}
+}
+
+func (d *decoder) fail(why string) {
+	err := amqp.Errorf(amqp.CondConnectionForced, "the client sent an invalid WebSocket frame: %s", why)
+	d.endStream(err, websocket.StatusProtocolError, err.Description)
+	d.done = true
+}
+
+func (d *decoder) endStream(err error, code websocket.StatusCode, reason string) {
+	if d.end == nil {
+		d.end = &ending{err, code, reason}
+	}
+}
+
+// unmask writes src XOR key to dst, which may overlap src from below, and returns the key for the
+// bytes that follow.
+func unmask(dst, src []byte, key uint32) uint32 {
+	wide := uint64(key)<<32 | uint64(key)
+	for ; len(src) >= 16 && len(dst) >= 16; dst, src = dst[16:], src[16:] {
+		endian.LittleEndian.PutUint64(dst, endian.LittleEndian.Uint64(src)^wide)
+		endian.LittleEndian.PutUint64(dst[8:], endian.LittleEndian.Uint64(src[8:])^wide)
+	}
+	for i, c := range src {
+		dst[i], key = c^byte(key), bits.RotateLeft32(key, -8)
+	}
+	return key
+}

@@ -62,7 +62,7 @@ func (d *Driver) check(now time.Time) {
 		c.Close(amqp.Errorf(amqp.CondResourceLimitExceeded, "the router received nothing for %v, which is the idle time-out", idle))
 		return
 	}
-	if every := c.RemoteIdle() / 2; every > 0 && now.Sub(d.lastWrite) >= every && !d.writing {
+	if every := c.RemoteIdle() / 2; every > 0 && !now.Before(d.heartbeatAt(every)) && !d.writing {
 		c.Heartbeat()
 	}
 }
@@ -91,13 +91,13 @@ func (d *Driver) arm(now time.Time) {
 			sooner(d.pause.turn.Sub(now))
 		}
 		if idle := c.Config().IdleTimeout; idle > 0 {
-			sooner(idle - now.Sub(d.readAt()))
+			sooner(aligned(now, idle-now.Sub(d.readAt())).Sub(now))
 		}
 		if every := c.RemoteIdle() / 2; every > 0 {
 			if d.writing {
 				sooner(every)
 			} else {
-				sooner(every - now.Sub(d.lastWrite))
+				sooner(d.heartbeatAt(every).Sub(now))
 			}
 		}
 		if !c.Idle() {
@@ -106,6 +106,22 @@ func (d *Driver) arm(now time.Time) {
 	}
 	d.timer.Reset(next)
 }
+
+// timerGrid is the spacing of the instants at which long timers fire, so that idle connections
+// share their wake-ups.
+const timerGrid = 100 * time.Millisecond
+
+// aligned returns from + wait, moved back to the grid if that shortens the wait by a tenth at most.
+func aligned(from time.Time, wait time.Duration) time.Time {
+	t := from.Add(wait)
+	if wait < 10*timerGrid {
+		return t
+	}
+	return t.Add(-time.Duration(t.Nanosecond()) % timerGrid)
+}
+
+// heartbeatAt is when the next heartbeat is due.
+func (d *Driver) heartbeatAt(every time.Duration) time.Time { return aligned(d.lastWrite, every) }
 
 // overdue tells whether a peer has had its time to answer a close, or to read
 // ours.

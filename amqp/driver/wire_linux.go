@@ -20,6 +20,7 @@ type rawWire struct {
 	readFn  func(fd uintptr) bool
 	in      *input
 	readErr error
+	streak  int // reads since the socket was last empty; a large one counts as several
 
 	writeFn  func(fd uintptr) bool
 	vec      [][]byte
@@ -57,17 +58,19 @@ func (w *rawWire) tryRead(fd uintptr) bool {
 	in := w.in
 	in.room(in.need)
 	for {
-		n, err := syscall.Read(int(fd), in.free())
+		n, err := transfer(syscall.SYS_READ, fd, in.free(), w.streak < maxQuickReads)
 		switch {
 		case n > 0:
 			in.filled(n)
+			w.streak += 1 + n/smallBatch
 			return true
 		case err == syscall.EINTR:
 			continue
 		case err == syscall.EAGAIN:
 			in.rest(in.need)
+			w.streak = 0
 			return false
-		case err != nil:
+		case err != 0:
 			w.readErr = err
 		default:
 			w.readErr = io.EOF
@@ -122,9 +125,7 @@ func (w *rawWire) tryWritev(fd uintptr) bool {
 		var n int
 		var errno syscall.Errno
 		if len(w.vec) == 1 {
-			b := w.vec[0]
-			r, _, e := syscall.Syscall(syscall.SYS_WRITE, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)))
-			n, errno = int(r), e
+			n, errno = transfer(syscall.SYS_WRITE, fd, w.vec[0], len(w.vec[0]) <= smallBatch)
 		} else {
 			iov := w.iov[:0]
 			for _, b := range w.vec {

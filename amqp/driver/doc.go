@@ -13,6 +13,9 @@
 //
 // Writes are sized to the rate of the link, so that little waits in the socket (pacer.go).
 //
+// TLS and WebSocket transform bytes in memory, on top of the same reads and writes (layered.go).
+// Under load, the readers of several connections share a write to one peer (coalesce.go).
+//
 // A step of SASL that takes long is found out by the reader without the lock; another
 // goroutine reads the socket meanwhile (ahead.go).
 //

@@ -35,12 +35,14 @@ const CloseTimeout = 2 * time.Second
 
 // A Driver runs one connection.
 type Driver struct {
+	id     uint32 // tells sources apart for a coalescer
 	opts   Options
 	wire   wire
 	conn   *transport.Conn
 	holder *buffers.Holder // counts the memory that the peer causes
 
-	again atomic.Bool // work may be there that nobody has looked at
+	again     atomic.Bool // work may be there that nobody has looked at
+	coalescer coalescer
 
 	mu      sync.Mutex // guards conn and all below it, and these fields
 	out     transport.Output
@@ -67,13 +69,15 @@ type Driver struct {
 	BytesIn, BytesOut atomic.Uint64
 }
 
+var lastID atomic.Uint32
+
 // New makes a Driver for an established socket. first, if not nil, are bytes
 // that have been read from it already.
 func New(c net.Conn, first []byte, opts Options, cfg transport.Config, h transport.Handler) *Driver {
 	if opts.HandshakeTimeout == 0 {
 		opts.HandshakeTimeout = DefaultHandshakeTimeout
 	}
-	d := &Driver{opts: opts}
+	d := &Driver{id: lastID.Add(1), opts: opts}
 	d.written.L = &d.mu
 	d.holder = buffers.NewHolder(opts.Trusted, d.relieve)
 	d.in.holder, d.out.Holder, cfg.Holder = d.holder, d.holder, d.holder
@@ -160,6 +164,7 @@ func lost(cause error) *amqp.Error {
 
 // readLoop reads and handles until nothing more will come.
 func (d *Driver) readLoop() {
+	var w worklist
 	for {
 		if d.in.start == d.in.end || !d.in.fresh {
 			if err := d.read(); err != nil {
@@ -187,7 +192,13 @@ func (d *Driver) readLoop() {
 			d.arm(time.Now())
 		}
 		pending := d.conn.Pending()
-		d.leave()
+		w.rounds = 0
+		d.unlock(&w)
+		d.run(&w)
+		if d.in.start-from <= smallBatch {
+			w.drainShared(d.id, clock.At(now))
+		}
+		w.drain()
 		if pending != nil {
 			d.find(pending)
 			d.in.fresh = true
@@ -204,7 +215,7 @@ func (d *Driver) readLoop() {
 		}
 		d.mu.Unlock()
 		// Whoever had news meanwhile did not get the lock, and waits for nobody.
-		var w worklist
+		w.rounds = 0
 		d.run(&w)
 		w.drain()
 		if ended {

@@ -35,7 +35,8 @@ import (
 type site struct {
 	t    *testing.T
 	http []string // addresses
-	stop func()   // and wait
+	amqp []net.Addr
+	stop func() // and wait
 
 	mu  sync.Mutex // guards the log
 	log strings.Builder
@@ -70,6 +71,7 @@ func newSite(t *testing.T, text string) *site {
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- r.Run(ctx) }()
+	s.amqp = r.Addrs()
 	for _, a := range r.HTTPAddrs() {
 		s.http = append(s.http, a.String())
 	}

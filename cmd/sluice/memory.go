@@ -14,12 +14,16 @@ import (
 // for what the runtime does not count: kernel buffers, the binary, fragments.
 const goShare = 0.9
 
+// initialMemoryLimit is GOMEMLIMIT as the runtime has parsed it.
+var initialMemoryLimit = debug.SetMemoryLimit(-1)
+
 // limitMemory tells the Go runtime how much memory there is: router.memoryLimit, or else
 // GOMEMLIMIT, the limit of the container, or three quarters of what the machine has. A router
 // without a configured limit asks the runtime.
 func limitMemory(log zerolog.Logger, limit int64) {
 	level := zerolog.InfoLevel
-	if os.Getenv("GOMEMLIMIT") != "" {
+	if limit == 0 && os.Getenv("GOMEMLIMIT") != "" {
+		debug.SetMemoryLimit(initialMemoryLimit) // a reload may have removed memoryLimit
 		return
 	}
 	if limit == 0 {

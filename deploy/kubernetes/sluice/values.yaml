@@ -48,6 +48,7 @@ service:
 # Edge routers: their clients reach the whole mesh, and their number can change quickly.
 edge:
   replicas: 0
+  # They share the policy, vhost and address sections of config. A policy or address section here replaces those.
   config: ""
   service:
     type: ClusterIP

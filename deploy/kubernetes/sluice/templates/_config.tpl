@@ -163,3 +163,36 @@ connector {
     {{- include "sluice.trust" .root }}
 }
 {{- end }}
+
+{{/*
+The sections of a .conf text whose type matches a regular expression, without comment lines. It takes text and types.
+Only a section's first line has a word and a brace with no colon between them.
+*/}}
+{{- define "sluice.sections" -}}
+{{- $keep := false -}}
+{{- range regexSplit `\r\n?|\n` .text -1 -}}
+{{- $line := regexReplaceAll `[\s\p{Z}\p{Cf}]` . "" -}}
+{{- if regexMatch `^[\w.-]+\{` $line }}{{ $keep = regexMatch (printf `^([\w.]+\.)?(%s)\{` $.types) $line }}{{ end -}}
+{{- if and $keep $line (not (hasPrefix "#" $line)) }}{{ println . }}{{ end -}}
+{{- end -}}
+{{- end }}
+
+{{/* Not empty if a .conf text may enable the vhost policy. */}}
+{{- define "sluice.enforces" -}}
+{{- $policy := include "sluice.sections" (dict "text" . "types" "policy") -}}
+{{- if and (contains "enableVhostPolicy" $policy) (not (regexMatch `(?i)enableVhostPolicy[\s\p{Z}:"]+(no|false|off)\b` $policy)) }}yes{{ end -}}
+{{- end }}
+
+{{/* edge.config, after the sections of config that must agree on all routers, unless it has its own. */}}
+{{- define "sluice.edgeConfig" -}}
+{{- $v := .Values -}}
+{{- if not (include "sluice.sections" (dict "text" $v.edge.config "types" "policy")) -}}
+{{- include "sluice.sections" (dict "text" $v.config "types" "policy|vhost") -}}
+{{- else if and (include "sluice.enforces" $v.config) (not (include "sluice.enforces" $v.edge.config)) -}}
+{{- fail "clients of edge routers would bypass the access rules in config: remove the policy section from edge.config to share those rules, or give it enableVhostPolicy: yes and vhosts of its own" -}}
+{{- end -}}
+{{- if not (include "sluice.sections" (dict "text" $v.edge.config "types" "address")) -}}
+{{- include "sluice.sections" (dict "text" $v.config "types" "address") -}}
+{{- end -}}
+{{- $v.edge.config -}}
+{{- end }}

@@ -1,8 +1,9 @@
 {{- if .Values.edge.replicas }}
 {{- $name := include "sluice.name" . -}}
-{{- $config := printf "%s\n" (include "sluice.config" (dict "root" . "mode" "edge" "more" .Values.edge.config)) -}}
+{{- $more := include "sluice.edgeConfig" . -}}
+{{- $config := printf "%s\n" (include "sluice.config" (dict "root" . "mode" "edge" "more" $more)) -}}
 {{- $files := list "router.conf" "uplink.conf" -}}
-{{- if .Values.edge.config }}{{ $files = append $files "more.conf" }}{{ end -}}
+{{- if $more }}{{ $files = append $files "more.conf" }}{{ end -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -12,9 +13,9 @@ metadata:
 data:
   router.conf: |
     {{- $config | nindent 4 }}
-  {{- if .Values.edge.config }}
+  {{- if $more }}
   more.conf: |
-    {{- .Values.edge.config | nindent 4 }}
+    {{- $more | nindent 4 }}
   {{- end }}
   uplink.conf: |
     # The second connection takes over when the first one is lost.
@@ -39,7 +40,7 @@ spec:
       {{- include "sluice.selector" . | nindent 6 }}
       app.kubernetes.io/component: edge
   template:
-    {{- include "sluice.pod" (dict "root" . "kind" "edge" "files" $files "config" (print $config .Values.edge.config) "resources" .Values.edge.resources) | nindent 4 }}
+    {{- include "sluice.pod" (dict "root" . "kind" "edge" "files" $files "config" (print $config $more) "resources" .Values.edge.resources) | nindent 4 }}
 ---
 # Where edge routers connect to the mesh.
 apiVersion: v1

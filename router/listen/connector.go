@@ -69,6 +69,7 @@ type Connector struct {
 	// Listeners are the addresses on which the router itself listens.
 	Listeners func() []net.Addr
 
+	addrs  rotation
 	ended  atomic.Bool
 	itself atomic.Bool // the connection leads to this router itself
 	own    atomic.Bool // it has gone to a listener of this router
@@ -204,6 +205,7 @@ func (c *Connector) Run(ctx context.Context) {
 		held := opened && time.Since(began) >= steady
 		if held {
 			pause, failures = firstPause, 0
+			c.addrs.reset(at.Address)
 		}
 		failures++
 		if c.itself.Swap(false) {
@@ -272,7 +274,7 @@ func (c *Connector) attempt(ctx context.Context, at Place) (opened bool, err err
 			c.holds = nil
 		}
 	}()
-	p, err := c.dial(ctx, at, c.waitsFor)
+	p, err := c.dial(ctx, at, c.addrs.dialNext, c.waitsFor)
 	if err != nil {
 		return false, err
 	}
@@ -281,14 +283,17 @@ func (c *Connector) attempt(ctx context.Context, at Place) (opened bool, err err
 	return c.Serve(ctx, at, p)
 }
 
-// Dial makes an additional connection, which does not affect the connector's status.
+// Dial makes an additional connection to the same server, which does not affect the connector's status.
 func (c *Connector) Dial(ctx context.Context, at Place) (Peer, error) {
-	return c.dial(ctx, at, func(string) {})
+	return c.dial(ctx, at, c.addrs.dialSame, func(string) {})
 }
 
-func (c *Connector) dial(ctx context.Context, at Place, waitsFor func(string)) (Peer, error) {
+func (c *Connector) dial(ctx context.Context, at Place, connect func(context.Context, Sockets, string, string) (net.Conn, error), waitsFor func(string)) (Peer, error) {
+	if at.Scheme == "amqps" && c.TLS == nil {
+		return Peer{}, errors.New("the failover address requires TLS; set sslProfile in the connector")
+	}
 	waitsFor("the peer has not accepted the connection yet")
-	conn, err := c.Sockets.Dial(ctx, c.Network, at.Address)
+	conn, err := connect(ctx, c.Sockets, c.Network, at.Address)
 	if err != nil {
 		return Peer{}, err
 	}

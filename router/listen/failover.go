@@ -13,8 +13,8 @@ import (
 
 // A Place is where a connector may connect to.
 type Place struct {
-	Scheme  string // as the peer says it; TLS is what the connector is configured for
-	Host    string
+	Scheme  string // amqps requires TLS; a connector with TLS always uses it
+	Host    string // for TLS, SASL and open
 	Address string // host:port
 }
 
@@ -72,7 +72,7 @@ func (p *places) order() []Place {
 }
 
 // Failover reads the failover-server-list of the properties of open: a list of
-// maps with network-host, port and scheme. It returns false if there is none.
+// maps with network-host, port, scheme and hostname. It returns false if there is none.
 // Entries without a usable host are left out.
 func Failover(properties []byte) (named []Place, ok bool) {
 	if properties == nil {
@@ -120,9 +120,13 @@ func placeOf(m encoding.Map) (p Place, ok bool) {
 	if host == "" || len(host) > maxHost || strings.ContainsFunc(host, unfit) || !fits(port) {
 		return Place{}, false
 	}
-	p = Place{Scheme: text("scheme", "amqp"), Host: host, Address: net.JoinHostPort(host, port)}
-	if p.Scheme != "amqps" {
-		p.Scheme = "amqp"
+	p = Place{Scheme: "amqp", Host: host, Address: net.JoinHostPort(host, port)}
+	switch strings.ToLower(text("scheme", "")) {
+	case "amqps", "amqp+ssl", "amqpwss", "wss":
+		p.Scheme = "amqps"
+	}
+	if name := text("hostname", ""); name != "" && len(name) <= maxHost && !strings.ContainsFunc(name, unfit) {
+		p.Host = name // as in a redirect (§2.8.16)
 	}
 	return p, true
 }

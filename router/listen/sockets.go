@@ -3,6 +3,7 @@ package listen
 import (
 	"context"
 	"net"
+	"net/netip"
 )
 
 // Sockets are the network as listeners and connectors see it. That of a test may be
@@ -23,4 +24,9 @@ func (System) Listen(network, address string) (net.Listener, error) {
 // Dial implements Sockets.
 func (System) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	return (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, address)
+}
+
+// LookupNetIP lets connectors try each address of a name.
+func (System) LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error) {
+	return net.DefaultResolver.LookupNetIP(ctx, network, host)
 }

@@ -30,8 +30,13 @@ type Connection struct {
 	userName  atomic.Pointer[string]
 	// Container is the peer's container-id.
 	Container string
+	// VerifiedID says that Container has been checked against peerIds.
+	VerifiedID bool
+	// Local says that the peer's management requests originate on this machine.
+	Local bool
 	// Rights are what the peer may do. They are guarded by the lock of the connection.
 	Rights *access.Rights
+	scope  atomic.Pointer[scope]
 	// Tenant is whose addresses the peer means; empty for those that everybody has.
 	Tenant Tenant
 	// Node is what the connection has for its peer alone; nil for nothing.

@@ -48,6 +48,10 @@ func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
 	if (g.manages || named) && (rights != nil || g.of.Tenant != "") && slices.ContainsFunc(batch, g.requests) {
 		batch = slices.DeleteFunc(links.Singly(batch), func(d *links.Delivery) bool { return g.requests(d) && (g.diverts(r, d) || g.denies(r, d)) })
 	}
+	if (g.manages || named) && g.of.Local && slices.ContainsFunc(batch, g.requests) {
+		batch = links.Singly(batch)
+		g.reportLocal(r, batch)
+	}
 	if len(batch) > 0 {
 		g.Forwarder.Forward(r, batch)
 	}
@@ -171,7 +175,7 @@ func (c *Connection) denied(peer amqp.Role) {
 // Review applies new rights to the links that there are: those end that the peer could not attach any
 // more. It is called under the lock of the connection.
 func (c *Connection) Review(conn *transport.Conn, r *access.Rights) {
-	c.Rights = r
+	c.SetRights(r)
 	if r == nil {
 		return
 	}
@@ -180,7 +184,20 @@ func (c *Connection) Review(conn *transport.Conn, r *access.Rights) {
 	conn.Sessions(func(s *transport.Session) {
 		s.Links(func(l transport.Link) {
 			e, a := c.asked(l)
-			if a == nil || !e.Asked() || c.essential(l) {
+			switch {
+			case a == nil:
+				return
+			case !e.Asked():
+				if refusal := c.reauthorize(l); refusal != nil {
+					end = append(end, func() { e.Detach(false, refusal) }) // closing would delete a durable subscription
+				}
+				return
+			case c.essential(l):
+				if a.Role == amqp.RoleReceiver {
+					if refusal := r.Downlink(a.Source.Address); refusal != nil {
+						end = append(end, func() { conn.Close(refusal) })
+					}
+				}
 				return
 			}
 			if refusal := r.Attach(a, func() int { return kept[a.Role] }); refusal != nil {

@@ -39,6 +39,8 @@ type Router struct {
 	// Request tells of a request to management whether it may change something, whether it may close a
 	// connection, and whether it is about a link route to whoever asks.
 	Request func(message []byte) (changes, closes, routes bool)
+	// LocalRequest is called before a management request of a Local connection is forwarded.
+	LocalRequest func(message []byte)
 
 	// RefusalLines and ForbiddenLines bound the log lines of refused links and messages, which
 	// cost a peer nothing; nil for no bound.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/links"
 )
@@ -17,6 +18,22 @@ type Container struct {
 	// Do calls f under the lock of the connection. Nobody who has another lock may call it.
 	Do func(f func(*transport.Conn))
 	Terms
+	// Access limits the addresses that the container serves; nil for no limit.
+	Access Authorizer
+}
+
+// An Authorizer decides about links that the router opens to a peer. It is safe for concurrent use.
+type Authorizer interface {
+	// Authorize returns an error unless the peer may send to, or else receive from, an address of the router.
+	Authorize(peerSends bool, address string) *amqp.Error
+}
+
+// Authorize implements Authorizer.
+func (c *Container) Authorize(peerSends bool, address string) *amqp.Error {
+	if c.Access == nil {
+		return nil
+	}
+	return c.Access.Authorize(peerSends, address)
 }
 
 // Terms are what links of a connection have in common.

@@ -91,7 +91,7 @@ func (e *Edge) own(r *admission.Request) (transport.Link, *amqp.Error) {
 	if s := a.Source; a.Role == amqp.RoleReceiver && s != nil {
 		switch {
 		case slices.Contains(s.Capabilities, qd.CapDownlink):
-			return e.downlink(a)
+			return e.downlink(r)
 		case s.Address == qd.Tracking:
 			return e.tracking.attach(a), nil
 		}
@@ -144,12 +144,16 @@ func (e *Edge) Carried() admission.Carried {
 }
 
 // downlink answers the attach of the link for everything inside the edge router.
-func (e *Edge) downlink(a *frames.Attach) (transport.Link, *amqp.Error) {
-	id := a.Source.Address
+func (e *Edge) downlink(r *admission.Request) (transport.Link, *amqp.Error) {
+	a, id := r.Attach, r.Source.Address
 	if id == "" {
 		return nil, amqp.Errorf(amqp.CondInvalidField, "the edge router attached a link with a wrong source address; the address must be the id of the edge router")
 	}
-	if refusal := e.Edges.claim(e, id); refusal != nil {
+	refusal := r.Downlink(id)
+	if refusal == nil {
+		refusal = e.Edges.claim(e, id)
+	}
+	if refusal != nil {
 		e.end(refusal) // when this has been answered
 		return nil, refusal
 	}

@@ -23,6 +23,8 @@ type Peer struct {
 	First []byte               // bytes read while telling TLS from plain
 	TLS   *tls.ConnectionState // nil when not encrypted
 	Began time.Time            // the TLS handshake
+
+	Proxied bool // an HTTP proxy has forwarded the connection
 }
 
 // Socket is the connection, with the bytes that have been read in front of the others.
@@ -169,8 +171,11 @@ func (l *Listener) client(ctx context.Context, c net.Conn) (net.Conn, error) {
 	c.SetReadDeadline(time.Now().Add(l.Handshake))
 	from, err := readProxy(c)
 	c.SetReadDeadline(time.Time{})
-	if err != nil || from == nil {
+	if err != nil {
 		return c, err
+	}
+	if from == nil { // UNKNOWN or LOCAL, which may still carry a remote client
+		from = c.RemoteAddr()
 	}
 	return &forwarded{c, from}, nil
 }

@@ -91,7 +91,7 @@ func (t *Table) Attach(c *Client, a Attach) bool {
 	if text == "" || name.Class != address.Mobile || c.Router && (name.Text == qd.Lookup || name.Text == address.Management && a.Attach.Source == nil) {
 		return false
 	}
-	to, conn, pattern, found := t.choose(c, a, d, name.Text)
+	to, conn, pattern, found, denied := t.choose(c, a, d, name.Text)
 	switch {
 	case conn != nil:
 		t.begin(c, a, d, to, conn, text, pattern)
@@ -99,12 +99,16 @@ func (t *Table) Attach(c *Client, a Attach) bool {
 		switch {
 		case up != nil && routed:
 			t.begin(c, a, d, destination{conn: up, router: "uplink"}, up, text, pattern)
+		case denied != nil:
+			a.Answer(nil, nil, denied)
 		case routed || found:
 			a.Answer(nil, nil, NoRoute(a.Attach))
 		default:
 			a.Otherwise()
 		}
 	}):
+	case denied != nil:
+		a.Answer(nil, nil, denied)
 	case found:
 		a.Answer(nil, nil, NoRoute(a.Attach))
 	default:
@@ -176,15 +180,15 @@ func (t *Table) Lookup(text string, sends bool) (found, leads bool) {
 }
 
 // choose returns where a link goes: the destination, and the connection to it, which is nil if
-// there is none. Found is false if no route matches.
-func (t *Table) choose(c *Client, a Attach, d Direction, text string) (to destination, conn *transport.Conn, pattern address.Pattern, found bool) {
+// there is none. Found is false if no route matches. Denied is set if the policy has ruled out a destination.
+func (t *Table) choose(c *Client, a Attach, d Direction, text string) (to destination, conn *transport.Conn, pattern address.Pattern, found bool, denied *amqp.Error) {
 	from := a.Endpoint.Conn()
 	client := c.client(a.Name)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p, ok := t.trees[d].Match(text)
 	if !ok {
-		return to, nil, pattern, false
+		return to, nil, pattern, false, nil
 	}
 	last, known := c.last[client]
 	if s := c.session(a.Endpoint.Session()); s != nil {
@@ -194,6 +198,12 @@ func (t *Table) choose(c *Client, a Attach, d Direction, text string) (to destin
 		best, chosen := destination{}, false
 		for i := range list {
 			o := list[(p.turn+i)%len(list)]
+			if o.access != nil {
+				if refusal := o.access.Authorize(d == Out, addressOf(a.Attach, d)); refusal != nil {
+					denied = refusal
+					continue
+				}
+			}
 			if t.way(o, from) != nil && (!chosen || known && o.same(last)) {
 				best, chosen = o, true
 			}
@@ -208,9 +218,9 @@ func (t *Table) choose(c *Client, a Attach, d Direction, text string) (to destin
 			}
 			c.last[client] = best
 		}
-		return best, t.way(best, from), pattern, true
+		return best, t.way(best, from), pattern, true, nil
 	}
-	return to, nil, pattern, true
+	return to, nil, pattern, true, denied
 }
 
 // way returns the connection to a destination; nil if there is none but that from which the

@@ -33,6 +33,8 @@ type Route struct {
 	To containers.Selector
 	// Client is the connection that the route leads to instead, if that has asked for it.
 	Client *transport.Conn
+	// Access limits the addresses that Client serves; nil for no limit.
+	Access containers.Authorizer
 	// Edge says that this is an edge router, behind which the container is.
 	Edge bool
 	// Delete is taken off the front of the address that the container gets, and Add is put there.
@@ -51,7 +53,8 @@ type Beyond interface {
 type destination struct {
 	conn   *transport.Conn
 	router string
-	route  *Route // of this router
+	route  *Route                // of this router
+	access containers.Authorizer // may be nil
 }
 
 // far tells whether the container is behind another router.
@@ -190,11 +193,11 @@ func (t *Table) settle(d Direction, pattern address.Pattern, p *place) (changed 
 	p.here = nil
 	for _, r := range p.routes {
 		if r.Client != nil {
-			p.here = append(p.here, destination{conn: r.Client, route: r})
+			p.here = append(p.here, destination{conn: r.Client, route: r, access: r.Access})
 		}
 		for _, c := range t.containers {
 			if r.To.Selects(c) {
-				p.here = append(p.here, destination{conn: c.Conn, route: r})
+				p.here = append(p.here, destination{conn: c.Conn, route: r, access: c.Access})
 			}
 		}
 	}

@@ -68,6 +68,8 @@ type Trunk struct {
 	Budgets  links.Budgets
 	// Connects tells that this end has made the connection, and makes the links.
 	Connects bool
+	// VerifiedID says that the peer's container-id is checked against peerIds.
+	VerifiedID bool
 
 	past       admission.Past
 	routed     routes.Client
@@ -136,6 +138,26 @@ func (t *Trunk) attachAll() error {
 	t.outs = dataLinks
 	return nil
 }
+
+// AcceptID checks the router ID in a HELLO, and closes the connection if the peer may not claim it.
+// It is called without the connection's lock, once the trunk is up.
+func (t *Trunk) AcceptID(id string) bool {
+	if !t.VerifiedID || id == t.routed.Container {
+		return true
+	}
+	err := amqp.Errorf(amqp.CondUnauthorizedAccess, "with peerIds, the router's ID %.128q must be its container-id %.128q", id, t.routed.Container)
+	t.Conn.Post(transport.Post{To: &closeRequest{t.Conn, err}})
+	links.Kick(t.Conn)
+	return false
+}
+
+// A closeRequest closes a connection under its own lock.
+type closeRequest struct {
+	conn *transport.Conn
+	err  *amqp.Error
+}
+
+func (r *closeRequest) HandlePost(*transport.Post) { r.conn.Close(r.err) }
 
 // Foreign tells that the other router is one of another kind, once the trunk has
 // started.

@@ -135,6 +135,28 @@ var differences = []difference{
 	{both(when(limitsMessages), meshed),
 		"An oversized message from an edge router is rejected; Qpid Dispatch closed the edge connection.",
 		noSetting + "."},
+	{when(func(c *config.Config) bool {
+		return hasPolicy(c) && (listeners(func(l *config.Listener) bool { return l.Role == config.RoleRouteContainer || l.Role == config.RoleEdge })(c) != nil ||
+			slices.ContainsFunc(c.Connectors, func(c config.Connector) bool { return c.PolicyVhost != "" }))
+	}),
+		"The policy also covers links that the router opens to a broker or edge router.",
+		"Add the addresses that it receives to its group's sources, and those that it sends to targets."},
+	{both(when(hasPolicy), listeners(func(l *config.Listener) bool { return l.Role == config.RoleEdge })),
+		"An edge router needs the right to receive its clients' replies.",
+		"Add _edge/ID to its group's sources, or allow dynamic sources."},
+	{router(func(r *config.Router) bool { return r.ManagementFileAccess != "any" }),
+		"Remote management clients cannot set attributes that name files, directories or environment variables.",
+		"To let them, set managementFileAccess: any in the router section."},
+	{listeners(func(l *config.Listener) bool {
+		return l.HTTPRootDir != "" && !l.AuthenticatePeer && len(l.WebSocketOrigins) == 0
+	}),
+		"Over loopback, as behind a local proxy, httpRootDir is not served for unknown host names.",
+		"List the public name in websocketOrigins in the listener."},
+	{when(func(c *config.Config) bool {
+		return slices.ContainsFunc(c.Connectors, func(c config.Connector) bool { return c.SSLProfile == "" })
+	}),
+		"A connector without TLS skips the amqps failover addresses that its peer announces.",
+		"To use them, set sslProfile in the connector."},
 
 	// Operations
 	{always,

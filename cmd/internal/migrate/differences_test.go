@@ -50,6 +50,11 @@ func TestDifferences(t *testing.T) {
 		{"connecting edge routers", "router: {id: A, mode: interior}\nlistener: {role: edge}\n%", policy, ""},
 		{"user-id", route + "%", policy, ""},
 		{"oversized", group + "router: {id: A, mode: interior}", "maxMessageSize: 1000", ""},
+		{"links that the router opens", "listener: {role: route-container}\n%", policy, ""},
+		{"_edge/ID", "router: {id: A, mode: interior}\nlistener: {role: edge}\n%", policy, ""},
+		{"managementFileAccess: any", "router: {%}", "", "managementFileAccess: any"},
+		{"unknown host names", "listener: {httpRootDir: ., %}", "", "websocketOrigins: mq.example.com"},
+		{"amqps failover", "sslProfile: {name: s}\nconnector: {%}", "", "sslProfile: s"},
 		{"shutdownTimeoutSeconds: 0", "router: {%}", "", "shutdownTimeoutSeconds: 0"},
 	} {
 		for setting, want := range map[string]bool{c.meets: true, c.avoids: false} {

@@ -32,6 +32,9 @@ type carrier struct {
 
 // attach attaches the link of an auto-link to a container.
 func (a *Agent) attach(c *transport.Conn, at *containers.Container, lease *pool.Lease, p Pair, cfg *config.AutoLink) (*carrier, error) {
+	if refusal := at.Authorize(cfg.In, cfg.Address); refusal != nil {
+		return nil, refusal
+	}
 	attach, err := attachFrame(cfg, a.identity.ID)
 	if err != nil {
 		return nil, err
@@ -88,7 +91,7 @@ func (a *Agent) attach(c *transport.Conn, at *containers.Container, lease *pool.
 // reattach replaces an outgoing link that the container has ended. The engine does not hear of that.
 // The session is replaced too: RabbitMQ ends it at the next transfer that was under way.
 func (a *Agent) reattach(c *transport.Conn, l *carrier, attach *frames.Attach, why transport.CloseCause) bool {
-	if l.unused {
+	if l.unused || l.at.Authorize(false, l.out.Info().Address) != nil {
 		return false
 	}
 	l.session.End(nil)

@@ -104,6 +104,7 @@ func (b *builder) addListener(e *entity) {
 	b.checkListenerSecurity(e, &l, isHost)
 	b.checkHTTP(e, &l)
 	b.checkHosts(e, "proxyProtocolFrom")
+	b.checkPeerIDs(e, l.PeerIDs, true)
 	if isHost {
 		b.probeListener(e, &l)
 	}
@@ -120,6 +121,7 @@ func (b *builder) addConnector(e *entity) {
 		b.warn(e.posOf("protocolFamily"), "the connector cannot connect, because protocolFamily is %s, but host is an %s address; remove protocolFamily", c.Family, family)
 	}
 	b.checkConnectorSecurity(e, &c)
+	b.checkPeerIDs(e, c.PeerIDs, false)
 	if b.config.Router.Mode == Interior && e.given["role"] == nil {
 		b.warn(c.Pos, "the connector to %s has no role, so its peer is treated as a client; set role: inter-router for a router, route-container for a broker, or normal for a client", c.Address())
 	}

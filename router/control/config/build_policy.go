@@ -422,3 +422,25 @@ func splitList(text string) (items []string) {
 	}
 	return items
 }
+
+// checkPeerIDs reports entries of peerIds that cannot mean what they say. Only a listener's peers have users.
+func (b *builder) checkPeerIDs(e *entity, ids []string, hasUsers bool) {
+	if e.get("peerIds") == nil {
+		return
+	}
+	pos := e.posOf("peerIds")
+	if len(ids) == 0 {
+		b.mistake(pos, "peerIds is empty; remove it to allow any ID")
+	}
+	for _, entry := range ids {
+		id, user, tied := strings.Cut(entry, "=")
+		switch {
+		case id == "" || tied && user == "":
+			b.mistake(pos, "peerIds: %s must be ID or ID=USER", quoted(entry))
+		case strings.Contains(strings.TrimSuffix(strings.TrimSpace(id), "*")+user, "*"):
+			b.mistake(pos, "peerIds: %s may have a * only at the end of the ID", quoted(entry))
+		case !hasUsers && (tied || strings.Contains(id, "${user}")):
+			b.mistake(pos, "peerIds: %s names a user, but the peer of a connector has none; give only the ID", quoted(entry))
+		}
+	}
+}

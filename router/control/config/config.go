@@ -103,6 +103,8 @@ type Router struct {
 	IgnoreSelectors bool          // accept selectors that cannot be applied
 	TraceCollector  string        // URL; empty: no traces
 	TraceOneIn      uint32        // messages for one that begins a trace; 0: none does
+
+	ManagementFileAccess string // none, local or any; empty: local
 }
 
 // Limits are what listeners and connectors have in common: how a connection
@@ -153,6 +155,8 @@ type Listener struct {
 	OpenProperties    map[string]any
 	PolicyVhost       string   // decides in place of the host that peers name in open; empty: that one does
 	ProxyProtocolFrom []string // load balancers, which say who has connected to them
+	BehindProxy       bool     // no client is local
+	PeerIDs           []string // see access.PeerIDs
 	MultiTenant       bool     // each vhost has addresses of its own
 	AllowInsecure     bool     // no warning for an open door
 	HTTP              bool     // speaks HTTP, not AMQP
@@ -246,6 +250,7 @@ type Connector struct {
 	SASLUsername   string
 	SASLPassword   auth.Secret // resolved
 	SASLTokenFile  string      // or empty
+	PeerIDs        []string    // see access.PeerIDs
 	OpenProperties map[string]any
 	PolicyVhost    string // whose group $connector says what the other end may do; empty: it may do all
 	AllowInsecure  bool

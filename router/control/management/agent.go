@@ -22,6 +22,7 @@ type Agent struct {
 	desk  *Desk
 	serve func(net.Conn)
 	log   zerolog.Logger
+	local *localRequests // see TrackLocal
 
 	failed   time.Time // when the failures were begun to be counted
 	failures int
@@ -132,6 +133,7 @@ func (a *Agent) receive(o *replyLinks, m service.Message, denied bool) {
 		m.Done(messaging.Rejected(amqp.Errorf(amqp.CondInvalidField, "%v", err)))
 		return
 	}
+	q.remote = a.local != nil && !a.local.take(m.Bytes)
 	if denied {
 		q.err = &Status{statusForbidden, statusWords[statusForbidden] + ": the client has no right to make this change; the router's log names the rule"}
 	}

@@ -38,6 +38,9 @@ func (d *Desk) create(q *request) (*reply, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := d.checkFileAccess(q, k, a, nil); err != nil {
+		return nil, err
+	}
 	if err := d.roomFor(k); err != nil {
 		return nil, err
 	}
@@ -100,6 +103,9 @@ func (d *Desk) update(q *request, k *kind, identity string, row []any) (*reply, 
 			return nil, badRequest("Cannot update attribute '%s' in UPDATE", name)
 		}
 		delete(a, name)
+	}
+	if err := d.checkFileAccess(q, k, a, row); err != nil {
+		return nil, err
 	}
 	if err := k.update(identity, a); err != nil {
 		return nil, err

@@ -15,7 +15,8 @@ import (
 // A request is one that can be answered: it says where to.
 type request struct {
 	replyTo     string
-	correlation any // as in messaging.Properties
+	correlation any  // as in messaging.Properties
+	remote      bool // not known to come from this machine
 
 	asked                string // the operation, as the request has it
 	operation            string // in upper case; empty if there is none

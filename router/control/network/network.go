@@ -385,7 +385,10 @@ func (n *Network) read(now time.Time, p *peer, b []byte) {
 		log.Warn().Str("conn", logging.Conn(p.trunk.ID)).Msg("a routing message was ignored: " + err.Error())
 		return
 	}
-	if _, ok := m.Body.(*mesh.Hello); ok {
+	if hello, ok := m.Body.(*mesh.Hello); ok {
+		if !p.trunk.AcceptID(hello.ID) {
+			return
+		}
 		p.heard = now
 	}
 	n.engine.Take(now, mesh.Received{Link: p.trunk.ID, Message: m})

@@ -36,6 +36,8 @@ type Options struct {
 	Auth *Auth
 	// MayMeasure returns why somebody whom Auth has let through may not see the metrics. It may be nil, for no reason.
 	MayMeasure func(*http.Request) error
+	// MayReadFiles is the same for the files in Root.
+	MayReadFiles func(*http.Request) error
 }
 
 // consolePath is where the web console is.
@@ -62,16 +64,7 @@ func Handler(o Options) http.Handler {
 		})
 	}
 	if o.Metrics != nil {
-		handler := o.Metrics.handler()
-		metrics := guard(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if o.MayMeasure != nil {
-				if err := o.MayMeasure(r); err != nil {
-					plain(w, http.StatusForbidden, err.Error())
-					return
-				}
-			}
-			handler.ServeHTTP(w, r)
-		}))
+		metrics := guard(authorized(o.MayMeasure, o.Metrics.handler()))
 		mux.Handle("/metrics", metrics)
 		mux.Handle("/metrics/", metrics)
 	}
@@ -87,7 +80,7 @@ func Handler(o Options) http.Handler {
 		mux.HandleFunc("GET /alerts/{name}", alerts)
 	}
 	if o.Root != "" {
-		mux.Handle("/", guard(files(o.Root)))
+		mux.Handle("/", guard(authorized(o.MayReadFiles, files(o.Root))))
 	} else {
 		index := guard(http.HandlerFunc(o.index))
 		mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
@@ -126,6 +119,20 @@ func Handler(o Options) http.Handler {
 		default:
 			o.AMQP(w, r)
 		}
+	})
+}
+
+// authorized answers 403 if check, which may be nil, returns an error.
+func authorized(check func(*http.Request) error, next http.Handler) http.Handler {
+	if check == nil {
+		return next
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := check(r); err != nil {
+			plain(w, http.StatusForbidden, err.Error())
+			return
+		}
+		next.ServeHTTP(w, r)
 	})
 }
 

@@ -22,6 +22,7 @@ import (
 	"sluice/amqp/sasl"
 	"sluice/amqp/transport"
 	"sluice/buffers"
+	"sluice/router/access"
 	"sluice/router/admission"
 	"sluice/router/containers"
 	"sluice/router/control/auth"
@@ -60,6 +61,7 @@ type connection struct {
 	from        netip.Addr // of the peer; not valid for a connector
 	nearby      bool       // the peer is on this machine
 	tenants     bool       // each vhost has addresses of its own
+	peerIDs     access.PeerIDs
 	guest       *policy.Guest
 	looks       bool // it only asks management; guarded by the connection's lock
 }
@@ -91,10 +93,10 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 		cfg.MaxSASLFrame = maxTokenFrame
 	}
 	c.Host, c.In, c.Role, c.policyVhost = peer.Conn.RemoteAddr().String(), true, l.cfg.Role, l.cfg.PolicyVhost
-	c.tenants = l.cfg.MultiTenant
+	c.tenants, c.peerIDs = l.cfg.MultiTenant, l.cfg.PeerIDs
 	c.Profile = l.profile
 	c.onContainer = func(b *containers.Container) { s.brokerUp(new(pool.Pool), b, nil) }
-	c.whereabouts(peer.Conn)
+	c.whereabouts(peer.Conn, peer.Proxied || l.cfg.BehindProxy)
 	if c.Role == config.RoleNormal && buffers.Full() {
 		defer s.late.Add(-1)
 		if s.late.Add(1) > maxLate {
@@ -149,7 +151,7 @@ func (s *Server) serveOutgoing(ctx context.Context, cn *connector, c *connection
 		Allowed:  cc.SASLMechanisms,
 	})
 	c.via, c.cost, c.extra, c.policyVhost = cc.Name, cc.Cost, cc.OpenProperties, cc.PolicyVhost
-	c.Profile = cn.profile
+	c.Profile, c.peerIDs = cn.profile, cc.PeerIDs
 	c.Host, c.Connector, c.Role = at.Address, &cn.Connector, cc.Role
 	return explain(c, s.serve(ctx, c, &cc.Limits, cfg, peer, driver.Options{}, onOpen))
 }
@@ -298,7 +300,7 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 		}
 		if p, is := to.(*admission.Client); is && c.Role == config.RoleRouteContainer {
 			relay.Meet(conn, open)
-			c.onContainer(&containers.Container{Connection: c.ID, ID: h.Container, Name: c.via, Conn: c.Driver.Conn(), Do: c.Driver.Do, Terms: p.Terms()})
+			c.onContainer(&containers.Container{Connection: c.ID, ID: h.Container, Name: c.via, Conn: c.Driver.Conn(), Do: c.Driver.Do, Terms: p.Terms(), Access: h})
 		}
 		if onOpen != nil {
 			onOpen()

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"strings"
 
 	"sluice/router/address"
 	"sluice/router/control/auth"
@@ -23,6 +24,9 @@ func (l *listener) serveHTTP(ctx context.Context) {
 	o := l.server.Web
 	o.Healthz, o.Root, o.RequireTLS = l.cfg.Healthz, l.cfg.HTTPRootDir, l.cfg.RequireSSL || l.cfg.RequireEncrypted
 	o.Auth, o.MayMeasure = l.auth(), l.mayMeasure
+	if !l.cfg.AuthenticatePeer {
+		o.MayReadFiles = func(r *http.Request) error { return websocket.CheckHost(r, l.cfg.WebSocketOrigins) }
+	}
 	if !l.cfg.Metrics || l.cfg.MultiTenant { // they name the addresses of all tenants
 		o.Metrics = nil
 	}
@@ -122,5 +126,15 @@ func (l *listener) webSocket(ctx context.Context, w http.ResponseWriter, r *http
 	l.webSockets.Add(1)
 	defer l.webSockets.Done()
 	defer c.Finish()
-	l.server.serveAccepted(ctx, l, listen.Peer{Conn: c, TLS: r.TLS, Began: web.HandshakeStart(r)})
+	l.server.serveAccepted(ctx, l, listen.Peer{Conn: c, TLS: r.TLS, Began: web.HandshakeStart(r), Proxied: proxied(r)})
+}
+
+// proxied reports whether a request has the headers of a reverse proxy.
+func proxied(r *http.Request) bool {
+	for name := range r.Header {
+		if name == "Forwarded" || name == "Via" || name == "X-Real-Ip" || strings.HasPrefix(name, "X-Forwarded-") {
+			return true
+		}
+	}
+	return false
 }

@@ -68,7 +68,7 @@ func (s *Server) AddClientRoute(cfg config.LinkRoute, c *live.Connection) (uint6
 		return 0, errors.New("the client that asked for the link route has disconnected")
 	}
 	id, route := s.Store.LinkRoutes.NextID(), newRoute(&cfg)
-	route.Client, route.Edge = c.Driver.Conn(), c.Role == config.RoleEdge
+	route.Client, route.Access, route.Edge = c.Driver.Conn(), c.Handler, c.Role == config.RoleEdge
 	s.clientRoutes[id] = clientRoute{management.LinkRoute{ID: id, LinkRoute: cfg, Active: true, Client: c.ID, Container: c.Handler.Container}, route}
 	s.shared.Routes.Add(route)
 	return id, nil

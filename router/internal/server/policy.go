@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"cmp"
 	"net"
 	"net/netip"
@@ -16,6 +17,7 @@ import (
 	"sluice/router/control/logging"
 	"sluice/router/control/policy"
 	"sluice/router/listen"
+	"sluice/router/qd"
 )
 
 // limited is a peer whose messages have a limit of size that is known when its open has come.
@@ -24,9 +26,15 @@ type limited interface{ LimitMessages(most uint64) }
 // ask has policy decide about the open of a peer: whether it may connect, and what it may do.
 func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, conn *transport.Conn, open *frames.Open) *amqp.Error {
 	if c.login.NeedsToken() { // the policy decides when the token has come
-		h.Rights = noRights
+		h.SetRights(noRights)
 		return nil
 	}
+	if refusal := c.peerIDs.Check(open.ContainerID, h.User); refusal != nil {
+		return refusal
+	}
+	h.VerifiedID = len(c.peerIDs) > 0
+	// A router relays the requests of others, even at a client listener: a remote manager could point a connector there.
+	h.Local = c.nearby && !c.Role.BetweenRouters() && !bytes.Contains(open.Properties, []byte(qd.PropConnection))
 	if !c.subject() {
 		return nil
 	}
@@ -57,7 +65,8 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 			return refusal
 		}
 	}
-	c.guest, h.Rights, h.OnDenied = guest, terms.Rights, guest.Refused
+	c.guest, h.OnDenied = guest, guest.Refused
+	h.SetRights(terms.Rights)
 	if c.Opened { // the other limits were announced in the open
 		terms.Limits = policy.Limits{MaxMessageSize: terms.Limits.MaxMessageSize}
 	}
@@ -120,11 +129,12 @@ func (c *connection) subject() bool {
 }
 
 // whereabouts notes where the peer of an accepted connection is. A client behind a load balancer is never
-// nearby, whatever that says.
-func (c *connection) whereabouts(socket net.Conn) {
+// nearby, whatever that says. Nor is one from an unusual loopback address: Istio's sidecar connects from 127.0.0.6.
+func (c *connection) whereabouts(socket net.Conn, proxied bool) {
 	at, _ := netip.ParseAddrPort(socket.LocalAddr().String())
 	from, _ := netip.ParseAddrPort(socket.RemoteAddr().String())
 	c.from = from.Addr().Unmap()
-	own := !c.from.IsValid() || c.from.IsLoopback() || c.from == at.Addr().Unmap() // a pipe has no address
-	c.nearby = own && !listen.Forwarded(socket)
+	own := !c.from.IsValid() || c.from == netip.AddrFrom4([4]byte{127, 0, 0, 1}) || c.from == netip.IPv6Loopback() ||
+		c.from == at.Addr().Unmap() // a pipe has no address
+	c.nearby = own && !proxied && !listen.Forwarded(socket)
 }

@@ -109,7 +109,8 @@ func (s *Server) changeUser(c *connection, conn *transport.Conn, user string) *a
 		c.guest.Close()
 	}
 	h := c.Handler
-	c.guest, h.Rights = nil, noRights
+	c.guest = nil
+	h.SetRights(noRights)
 	h.Authenticated(conn, user, h.Mechanism)
 	refusal := s.ask(c, h.Peer(), h, conn, conn.Remote())
 	h.Review(conn, h.Rights)

@@ -97,24 +97,10 @@ func welcome(r *http.Request, origin string, patterns []string) bool {
 		return true
 	}
 	u, err := url.Parse(origin)
-	switch {
-	case err != nil || u.Host == "":
+	if err != nil || u.Host == "" {
 		return false
-	case allowed(origin, patterns):
-		return true
-	case rebound(r):
-		return false
-	case strings.EqualFold(u.Host, r.Host):
-		return true
 	}
-	return slices.ContainsFunc(patterns, func(p string) bool {
-		target := u.Host
-		if strings.Contains(p, "://") {
-			target = u.Scheme + "://" + u.Host
-		}
-		matched, err := path.Match(strings.ToLower(p), strings.ToLower(target))
-		return matched && err == nil // patterns have been checked
-	})
+	return allowed(origin, patterns) || !rebound(r) && strings.EqualFold(u.Host, r.Host)
 }
 
 // CheckHost returns an error if a request that came to a loopback address was for a host name that anybody may have registered, and
@@ -148,11 +134,16 @@ func rebound(r *http.Request) bool {
 	return !strings.EqualFold(host, "localhost") && (err != nil || !ip.IsLoopback())
 }
 
-// allowed tells whether the configuration names an origin outright.
+// allowed tells whether an origin matches one of the patterns.
 func allowed(origin string, patterns []string) bool {
 	u, err := url.Parse(origin)
 	return err == nil && slices.ContainsFunc(patterns, func(p string) bool {
-		return strings.EqualFold(p, u.Host) || strings.EqualFold(p, origin)
+		target := u.Host
+		if strings.Contains(p, "://") {
+			target = u.Scheme + "://" + u.Host
+		}
+		matched, _ := path.Match(strings.ToLower(p), strings.ToLower(target)) // patterns have been checked
+		return matched || strings.EqualFold(p, u.Host) || strings.EqualFold(p, origin)
 	})
 }
 

@@ -92,7 +92,8 @@ func TestOrigins(t *testing.T) {
 		{"https://app.example", "127.0.0.1", "https://app.example", 101},
 		{"other.example", "127.0.0.1", "https://app.example", 403},
 		{"*.example", "127.0.0.1", "https://APP.Example", 101},
-		{"*.example", "evil.example", "https://evil.example", 403}, // by a pattern only
+		{"*.example", "mq.example", "https://app.example", 101}, // behind a local proxy
+		{"*.example", "evil.test", "https://evil.test", 403},
 		{"https://*.example:8443", "127.0.0.1", "https://app.example:8443", 101},
 		{"https://*.example:8443", "127.0.0.1", "https://app.example", 403},
 		{"", "127.0.0.1", "app.example", 403}, // no URL

@@ -1,0 +1,38 @@
+package access
+
+import (
+	"strings"
+
+	"sluice/amqp"
+)
+
+// PeerIDs ties container-ids to users. An entry is ID or ID=USER, where ID may contain ${user} and
+// end in *. An empty list allows every ID.
+type PeerIDs []string
+
+// Check returns an error unless user may claim id.
+func (p PeerIDs) Check(id, user string) *amqp.Error {
+	if len(p) == 0 {
+		return nil
+	}
+	for _, entry := range p {
+		want, owner, tied := strings.Cut(entry, "=")
+		want, isPrefix := strings.CutSuffix(strings.TrimSpace(want), "*")
+		if tied && strings.TrimSpace(owner) != user || strings.Contains(want, userName) && user == Anonymous {
+			continue
+		}
+		if want = strings.ReplaceAll(want, userName, user); id == want || isPrefix && strings.HasPrefix(id, want) {
+			return nil
+		}
+	}
+	return amqp.Errorf(amqp.CondUnauthorizedAccess, "the ID %.128q is not allowed for user %.128q; use another ID, or add it to peerIds in the router's configuration", id, user)
+}
+
+// Downlink decides whether the peer may receive what is addressed to the edge router id, which
+// includes the replies to all its clients.
+func (r *Rights) Downlink(id string) *amqp.Error {
+	if r == nil || r.DynamicSource || r.Sources.MayReceive("_edge/"+id, r.User) {
+		return nil
+	}
+	return amqp.Errorf(amqp.CondUnauthorizedAccess, "user %.128q may not receive the messages of edge router %.128q; add _edge/%.128[2]s to the sources of its group, or set allowDynamicSource: yes", r.User, id)
+}

@@ -1,0 +1,101 @@
+package management
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strings"
+	"sync"
+	"unicode"
+
+	"sluice/amqp/messaging"
+	"sluice/router/control/schema"
+)
+
+// checkFileAccess enforces managementFileAccess, before anything is opened. An UPDATE may repeat
+// the values in its entity's row, which is nil for CREATE.
+func (d *Desk) checkFileAccess(q *request, k *kind, a attributes, row []any) error {
+	who, remedy := "a remote client", "connect from the router's own machine, or set managementFileAccess: any"
+	switch setting := d.router.Self().ManagementFileAccess; {
+	case setting == "none":
+		who, remedy = "management", "or change managementFileAccess"
+	case setting == "any" || !q.remote:
+		return nil
+	}
+	for name, v := range a {
+		value, _ := v.(string)
+		if !namesFile(k.schema.Attribute(name), value) {
+			continue
+		}
+		if i := k.column(name); row == nil || i < 0 || row[i] != value {
+			return &Status{statusForbidden, fmt.Sprintf("%s: %s may not name a file, directory or environment variable in '%s'; use the configuration file, %s in the router section",
+				statusWords[statusForbidden], who, name, remedy)}
+		}
+	}
+	return nil
+}
+
+// namesFile reports whether a value makes the router use its file system or environment.
+func namesFile(a *schema.Attribute, value string) bool {
+	switch {
+	case value == "":
+		return false
+	case a.Hidden:
+		value = strings.TrimLeftFunc(value, func(r rune) bool { return !unicode.IsLetter(r) })
+		return strings.HasPrefix(value, "file:") || strings.HasPrefix(value, "env:")
+	case a.Name == "outputFile":
+		return value != "stderr" && value != "stdout" && value != "syslog"
+	}
+	return a.Type == schema.Path || strings.HasSuffix(a.Name, "File") || strings.HasSuffix(a.Name, "Dir")
+}
+
+// maxLocalRequests bounds the records of requests that never reached the agent.
+const maxLocalRequests = 1 << 14
+
+// localRequests are the pending changes from local clients, counted by digest. Nothing in a message
+// proves its origin, not even reply-to, and messages reach the agent by many paths. So a request is
+// remote unless the connection that received it has recorded it here.
+type localRequests struct {
+	mu      sync.Mutex
+	pending map[[sha256.Size]byte]int
+}
+
+// TrackLocal makes the agent treat a request as remote unless it was first passed to the returned
+// function, which is safe for concurrent use. It is called before Run.
+func (a *Agent) TrackLocal() func(message []byte) {
+	a.local = &localRequests{pending: make(map[[sha256.Size]byte]int)}
+	return a.local.add
+}
+
+func (l *localRequests) add(message []byte) {
+	if len(message) > maxRequest {
+		return
+	}
+	if q, err := decode(message); err != nil || !changes(q.operation) {
+		return
+	}
+	key := bareDigest(message)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.pending) >= maxLocalRequests {
+		clear(l.pending)
+	}
+	l.pending[key]++
+}
+
+// take removes a request, and reports whether it was there.
+func (l *localRequests) take(message []byte) bool {
+	key := bareDigest(message)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	n := l.pending[key]
+	if l.pending[key] = n - 1; n <= 1 {
+		delete(l.pending, key)
+	}
+	return n > 0
+}
+
+// bareDigest hashes the part of a request that forwarding leaves unchanged.
+func bareDigest(message []byte) [sha256.Size]byte {
+	envelope, _ := messaging.Scan(message, messaging.SectionProperties)
+	return sha256.Sum256(message[envelope.Properties.Start:])
+}

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"sluice/amqp"
+	"sluice/router/qd"
 )
 
 // PeerIDs ties container-ids to users. An entry is ID or ID=USER, where ID may contain ${user} and
@@ -31,8 +32,16 @@ func (p PeerIDs) Check(id, user string) *amqp.Error {
 // Downlink decides whether the peer may receive what is addressed to the edge router id, which
 // includes the replies to all its clients.
 func (r *Rights) Downlink(id string) *amqp.Error {
-	if r == nil || r.DynamicSource || r.Sources.MayReceive("_edge/"+id, r.User) {
+	if r == nil || r.DynamicSource || r.forEdgeRouters() || r.Sources.MayReceive("_edge/"+id, r.User) {
 		return nil
 	}
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, "user %.128q may not receive the messages of edge router %.128q; add _edge/%.128[2]s to the sources of its group, or set allowDynamicSource: yes", r.User, id)
+}
+
+// forEdgeRouters reports whether the targets name the lookup address, which only edge routers may use.
+func (r *Rights) forEdgeRouters() (named bool) {
+	if r.Targets != nil {
+		_, named = r.Targets.exact[qd.Lookup]
+	}
+	return named
 }

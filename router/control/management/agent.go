@@ -77,15 +77,16 @@ func (a *Agent) attend(ctx context.Context) error {
 	denied := make(chan service.Message, requestCredit)
 	attached, cancel := context.WithTimeout(ctx, answerPatience)
 	defer cancel()
+	// First, so that it is there once clients get credit.
+	refused, err := c.Receive(attached, "_local/"+address.ManagementDenied, requestCredit, maxRequest, func(m service.Message) { denied <- m })
+	if err != nil {
+		return err
+	}
 	clients, err := c.Receive(attached, address.Management, requestCredit, maxRequest, take)
 	if err != nil {
 		return err
 	}
 	routers, err := c.Receive(attached, "_local/$management", requestCredit, maxRequest, take)
-	if err != nil {
-		return err
-	}
-	refused, err := c.Receive(attached, "_local/"+address.ManagementDenied, requestCredit, maxRequest, func(m service.Message) { denied <- m })
 	if err != nil {
 		return err
 	}

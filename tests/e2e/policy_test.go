@@ -280,7 +280,7 @@ func TestPolicy_ChangeOfNumber(t *testing.T) {
 	})
 }
 
-// Other rules for brokers leave the links that the router has attached to them. The configuration wants those.
+// Other rules for brokers leave the links that the router has attached to them, as far as they still allow the address.
 func TestPolicy_ChangeLeavesAutoLinks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := func(g *config.Group) { g.Sources, g.Targets = []string{"*"}, []string{"*"} }
@@ -290,10 +290,12 @@ func TestPolicy_ChangeLeavesAutoLinks(t *testing.T) {
 			t.Fatalf("%d auto-links", n)
 		}
 		p.WantAnything()
-		if err := r.Policies().SetVhost(everybody(func(*config.Group) {})[0]); err != nil {
+		if err := r.Policies().SetVhost(everybody(func(g *config.Group) { g.Sources, g.MaxReceivers = []string{"q"}, 0 })[0]); err != nil {
 			t.Fatal(err)
 		}
-		p.WantIdle("they are not the broker's")
+		p.Want("the broker may no longer send", "detach ~targets")
+		p.Want("its session follows", "end")
+		p.WantIdle("it may still receive, and auto-links do not count as its own")
 	})
 }
 
@@ -301,13 +303,13 @@ func TestPolicy_ChangeLeavesAutoLinks(t *testing.T) {
 func TestPolicy_ChangeWhileTheBrokerThinks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{
-			Vhosts:     everybody(func(g *config.Group) { g.Targets = []string{"queues.a", "queues.b"} }),
+			Vhosts:     everybody(func(g *config.Group) { g.Sources, g.Targets = []string{"queues.*"}, []string{"queues.a", "queues.b"} }),
 			LinkRoutes: []config.LinkRoute{{Prefix: "queues", Direction: "in", ContainerID: "broker"}},
 		})
 		broker, p := r.Broker("broker"), r.Connect("client")
 		p.Write(Sending("a", 0, "queues.a"), Sending("b", 1, "queues.b"))
 		p.WantIdle("the broker has not answered")
-		if err := r.Policies().SetVhost(everybody(func(g *config.Group) { g.Targets = []string{"queues.b"} })[0]); err != nil {
+		if err := r.Policies().SetVhost(everybody(func(g *config.Group) { g.Sources, g.Targets = []string{"queues.*"}, []string{"queues.b"} })[0]); err != nil {
 			t.Fatal(err)
 		}
 		answer(broker)

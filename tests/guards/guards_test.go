@@ -167,8 +167,6 @@ var guards = []struct {
 		request, err := createRequest(local.replyTo(), "sslProfile", "caCertFile", r.dir+"/ca").Append(nil)
 		must(r.T, err)
 		a := amqptest.Sending("out", 1, "_topo/0/R/$management")
-		local.send(a)
-		local.want(flow) // management has started
 		if r.role == "inter-router" && !r.legit {
 			a = withCapability(amqptest.Sending("out", 1, ""), qd.CapData)
 		}

@@ -227,7 +227,13 @@ func pairs(list ...string) (m encoding.Map) {
 
 var replyAddress = regexp.MustCompile(`amqp:/_topo/0/R/[^.]+\.\w{15}`)
 
-func (p *peer) replyTo() string { return string(replyAddress.Find(p.receive(dynamic()))) }
+// replyTo attaches a link for replies, once management has started.
+func (p *peer) replyTo() string {
+	probe := p.connect(login{plain: true})
+	probe.send(amqptest.Sending("probe", 0, "_local/$management"))
+	probe.want(flow)
+	return string(replyAddress.Find(p.receive(dynamic())))
+}
 
 func createRequest(replyTo, entity string, attributes ...string) *messaging.Message {
 	return &messaging.Message{

@@ -90,6 +90,13 @@ func checkAttributes(ent *entity, e *schema.Entity, attrs []attr, r *reporter) {
 			r.add(Problem{Pos: a.pos, Warning: true, Repair: &Repair{Pos: a.pos, Rename: sa.Name},
 				Text: fmt.Sprintf("attribute %s of %s is deprecated; use %s instead", a.name, e.FileName(), sa.Name)})
 		}
+		if a.value.kind == nullValue && !needsValue(e, sa) {
+			if a.value.text == "" { // unlike a written null, it may have been forgotten
+				r.warn(a.pos, "%s has no value, so the router uses the default; give it one, or remove it", sa.Name)
+			}
+			delete(ent.given, sa.Name)
+			continue
+		}
 		g := &given{attr: sa, pos: a.pos, value: a.value}
 		g.bad = !g.parse(r)
 		ent.given[sa.Name] = g
@@ -121,6 +128,19 @@ func isOldName(a *schema.Attribute, name string) bool {
 var needsText = map[string]bool{
 	"sslProfile": true, "saslPlugin": true, "oauthProvider": true, "exchangeName": true, "policyVhost": true, "saslUsersFile": true,
 	"saslMechanisms": true, "algorithms": true, "caCertFile": true, "crlFile": true, "ciphers": true, "protocols": true,
+}
+
+// needsValue reports whether null is an error, because the default may lift a restriction.
+func needsValue(e *schema.Entity, a *schema.Attribute) bool {
+	switch a.Name {
+	case "authenticatePeer", "requireEncryption", "requireSsl", "multiTenant", "peerIds", "behindProxy", "proxyProtocolFrom",
+		"managementFileAccess", "saslConfigDir", "saslConfigName", "uidFormat", "closeOutdated", "userClaim", "policyDir", "defaultVhost":
+		return true
+	case "host":
+		return e.Name == "listener"
+	}
+	inPolicy := e.Name == "policy" || e.Name == "vhost" || e.Name == "vhostUserGroupSettings"
+	return needsText[a.Name] || inPolicy && (a.Type == schema.Boolean || a.Type == schema.Integer || a.Type == schema.Bytes)
 }
 
 // parse turns the value into what the attribute's type demands. It reports a

@@ -34,11 +34,35 @@ func TestMissingValueIsAnError(t *testing.T) {
 	for _, section := range schema.FileNames() {
 		for _, name := range schema.ByFileName(section).Settable() {
 			for file, format := range map[string]string{"a.conf": "%s {\n%s:\n}\n", "a.yaml": "%s:\n  %s:\n", "b.yaml": "%s: {%s: ~}", "a.json": `[["%s", {"%s": null}]]`} {
+				if file != "a.conf" && nullable(section, name) {
+					continue
+				}
 				if c, problems := LoadText(file, fmt.Sprintf(format, section, name), Options{}); c != nil || !strings.Contains(problems.Error(), name) {
 					t.Errorf("%s.%s in %s: %v", section, name, file, problems)
 				}
 			}
 		}
+	}
+}
+
+func TestNullIsTheDefaultUnlessThatLiftsARestriction(t *testing.T) {
+	const text = "listener:\n  host: localhost\n  cost: NULL\n  openProperties: NULL\n"
+	for null, warnings := range map[string]int{"null": 0, "~": 0, "": 2} {
+		c := load(t, "a.yaml", strings.ReplaceAll(text, "NULL", null))
+		if c.Listeners[0].Cost != 1 || strings.Count(c.Warnings.Error(), "has no value") != warnings {
+			t.Errorf("%q: cost %d, %v", null, c.Listeners[0].Cost, c.Warnings)
+		}
+		for _, guard := range []string{
+			"listener:\n  authenticatePeer: ", "listener:\n  requireSsl: ", "listener:\n  host: ", "listener:\n  peerIds: ",
+			"connector:\n  sslProfile: ", "policy:\n  enableVhostPolicy: ", "policy:\n  maxConnections: ",
+		} {
+			if c, problems := LoadText("a.yaml", guard+null+"\n", Options{}); c != nil || !strings.Contains(problems.Error(), "has no value") {
+				t.Errorf("%q: %v", guard+null, problems)
+			}
+		}
+	}
+	if got, _ := ConfText("a.json", `[["listener", {"cost": null, "requireSsl": null}]]`); got != "listener {\n    requireSsl:\n}\n" {
+		t.Errorf("converted to %q", got)
 	}
 }
 

@@ -73,13 +73,23 @@ func ConfText(file, text string) (string, Problems) {
 		for _, a := range s.attrs {
 			if a.value.kind != nullValue {
 				b.WriteString("    " + a.name + ": " + confValue(a.value) + "\n")
-			} else { // a forgotten value stays a mistake
+			} else if a.value.text == "" || !nullable(s.name, a.name) { // a forgotten value stays a mistake
 				b.WriteString("    " + a.name + ":\n")
 			}
 		}
 		b.WriteString("}\n")
 	}
 	return b.String(), nil
+}
+
+// nullable reports whether null selects an attribute's default.
+func nullable(section, name string) bool {
+	e := schema.ByFileName(schema.CamelCase(section))
+	if e == nil {
+		return false
+	}
+	a := e.Attribute(schema.CamelCase(name))
+	return a != nil && !needsValue(e, a)
 }
 
 // confValue writes a value for a line of the .conf syntax.

@@ -72,7 +72,12 @@ func (b *builder) checkURL(e *entity, name string) (https bool) {
 		return false
 	}
 	if fetched := name == "jwksUrl" || e.get("jwksUrl") == nil; fetched && u.Scheme == "http" && !loopback(u.Hostname()) {
-		b.warn(g.value.pos, "the router fetches the provider's keys without encryption, so an attacker can replace them and log in as any user; use https in %s", name)
+		const risk = "the provider's keys without encryption, so an attacker can replace them and log in as any user"
+		if allow := e.get("allowHttp"); allow != nil && allow.yes {
+			b.warn(g.value.pos, "the router fetches "+risk+"; use https in %s", name)
+		} else {
+			b.mistake(g.value.pos, "the router would fetch "+risk+"; use https in %s, or set allowHttp: yes if the network is trusted", name)
+		}
 	}
 	return u.Scheme == "https"
 }

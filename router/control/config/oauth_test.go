@@ -24,7 +24,7 @@ func TestOAuthMistakes(t *testing.T) {
 		{"algorithms: RS256 HS256\n", "", `algorithm "HS256" is not allowed, because everybody who can check its tokens can also make them`},
 		{"algorithms: RS265\n", "", `there is no algorithm "RS265"; did you mean RS256?`},
 		{"jwksUrl: idp/keys\n", "", `jwksUrl must be a URL such as https://login.example.com, but is "idp/keys"`},
-		{"jwksUrl: http://idp.example.com/keys\n", "", "warning: the router fetches the provider's keys without encryption"},
+		{"jwksUrl: http://idp.example.com/keys\nallowHttp: yes\n", "", "warning: the router fetches the provider's keys without encryption"},
 		{"sslProfile: ca\n", "", `there is no sslProfile "ca"`},
 		{"clockSkewSeconds: 3600\n", "", "clockSkewSeconds must be an integer from 0 to 600"},
 		{"userClaim: \"\"\n", "", "userClaim must be the name of a claim"},
@@ -43,6 +43,22 @@ func TestOAuthMistakes(t *testing.T) {
 		}
 		if !strings.Contains(got, test.want) {
 			t.Errorf("%s%s: got %s\nwant %s", test.provider, test.listener, got, test.want)
+		}
+	}
+}
+
+func TestKeysOverPlainHTTP(t *testing.T) {
+	for attributes, valid := range map[string]bool{
+		"issuer: http://idp":                         false,
+		"issuer: HTTP://idp\nallowHttp: no":          false,
+		"issuer: https://idp\njwksUrl: http://idp/k": false,
+		"issuer: http://idp\njwksUrl: https://idp/k": true,
+		"issuer: http://idp\nallowHttp: yes":         true,
+		"issuer: http://127.0.0.1:8080":              true,
+	} {
+		c, problems := LoadText("x.conf", "oauthProvider {\nname: p\naudiences: a\n"+attributes+"\n}\n", Options{})
+		if (c != nil) != valid || !valid && !strings.Contains(problems.Error(), "allowHttp: yes") {
+			t.Errorf("%q: %v", attributes, problems)
 		}
 	}
 }

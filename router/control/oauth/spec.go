@@ -17,6 +17,7 @@ type Spec struct {
 	TokenFile   string        // bearer token for requests to the provider; read for each one
 	SplitGroups bool          // a string in GroupsClaim is a space-separated list
 	MaxKeyAge   time.Duration // how long keys stay valid while fetches fail; 0: no limit
+	AllowHTTP   bool          // a configuration file may name an http URL that is not on loopback
 }
 
 // Algorithms are those that there are. With each of them only the provider can sign: a secret that

@@ -55,6 +55,9 @@ func (c *Conn) handleOpen(b []byte) error {
 	c.maxFrameSize = int(min(c.remote.MaxFrameSize, max(c.cfg.MaxFrameSize, 64<<10)))
 	c.state = stateOpened
 	refusal := c.handler.Opened(c, &c.remote)
+	if c.state == stateEnd { // the handler has abandoned the connection
+		return nil
+	}
 	c.ensureOpen()
 	if refusal != nil {
 		return &ConnError{refusal}

@@ -125,3 +125,15 @@ func TestOAuth_LargeToken(t *testing.T) {
 		})
 	}
 }
+
+func TestOAuth_NoDelegatedLoginWithoutAToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, _ := issued(t, bubble.Options{Listener: config.Listener{SASLMechanisms: []string{"ANONYMOUS"}}})
+		p, open := dialAnonymous(r), amqptest.Open("asking-router")
+		open.DesiredCapabilities = append(open.DesiredCapabilities, "ADDRESS-AUTHZ")
+		p.Write(amqptest.Header(frames.ProtoAMQP))
+		p.WantHeader("", frames.ProtoAMQP)
+		p.Write(open)
+		p.WantEnd("an open would approve the login")
+	})
+}

@@ -265,6 +265,10 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 			return errOutdated
 		}
 		c.login.Opened(h.Mechanism, func() { s.tokenDeadline(c) })
+		if c.login.NeedsToken() && slices.Contains(open.DesiredCapabilities, qd.CapAuthz) {
+			conn.Abandon(errDelegatedAnonymous) // the asking router would take any open for approval, even before a close
+			return errDelegatedAnonymous
+		}
 		if refusal := s.ask(c, to, h, conn, open); refusal != nil {
 			return refusal
 		}

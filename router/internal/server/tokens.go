@@ -22,6 +22,8 @@ var (
 	errTokenExpired  = amqp.Errorf(amqp.CondUnauthorizedAccess, "the token of this login has expired; log in again with a new one")
 	errTokenRequired = amqp.Errorf(amqp.CondUnauthorizedAccess, "anonymous clients must first send a token to $cbs; do that, or use another SASL mechanism")
 
+	errDelegatedAnonymous = amqp.Errorf(amqp.CondUnauthorizedAccess, "put-token does not work through an authServicePlugin; have the client use another SASL mechanism than ANONYMOUS")
+
 	noRights = &access.Rights{By: "no token yet", Sources: new(access.Names), Targets: new(access.Names), ReadOnly: true}
 )
 

@@ -14,6 +14,7 @@ import (
 // readJSON returns the text of a JSON document, however it was saved, if it is within the limits.
 func readJSON(r io.Reader) ([]byte, error) {
 	var chunks [][]byte // unlike a growing buffer, they need no more memory than the limit
+	var depth files.JSONDepth
 	for size, more := 0, true; more; {
 		chunk := make([]byte, 64<<10)
 		n, err := io.ReadFull(r, chunk)
@@ -22,6 +23,9 @@ func readJSON(r io.Reader) ([]byte, error) {
 		}
 		if size += n; size > maxJSON {
 			return nil, fmt.Errorf("the JSON is longer than %d MiB", maxJSON>>20)
+		}
+		if err := depth.Check(chunk[:n]); err != nil {
+			return nil, err
 		}
 		chunks, more = append(chunks, chunk[:n]), err == nil
 	}
@@ -54,7 +58,7 @@ func plainSpaces(text string) string {
 	}, text)
 }
 
-// checkStructure refuses deep nesting, and duplicate names, of which encoding/json keeps only the last. It leaves
+// checkStructure refuses duplicate names, of which encoding/json keeps only the last. It leaves
 // syntax errors to the decoder.
 func checkStructure(data []byte) error {
 	d := json.NewDecoder(bytes.NewReader(data))
@@ -67,9 +71,7 @@ func checkStructure(data []byte) error {
 		}
 		switch name, isText := t.(string); {
 		case t == json.Delim('{') || t == json.Delim('['):
-			if open = append(open, map[string]bool{}); len(open) > files.MaxDepth {
-				return fmt.Errorf("lists and maps cannot be nested more than %d levels deep", files.MaxDepth)
-			}
+			open = append(open, map[string]bool{})
 		case t == json.Delim('}') || t == json.Delim(']'):
 			open = open[:len(open)-1]
 		case isText && len(open) > 0 && bytes.HasPrefix(bytes.TrimLeft(data[d.InputOffset():], " \t\n"), []byte(":")):

@@ -74,7 +74,7 @@ func splitDocuments(stream token.Tokens) (docs []token.Tokens) {
 
 // parseTokens parses one value. It returns nil if there is none.
 func parseTokens(tokens token.Tokens) (body ast.Node, err error) {
-	file, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
+	file, err := parser.Parse(fillFlowValues(tokens), 0, parser.AllowDuplicateMapKey())
 	if syntax, ok := errors.AsType[yaml.Error](err); ok {
 		return nil, errorAt(syntax.GetToken(), yamlMistake(syntax.GetMessage()))
 	} else if err != nil {
@@ -92,11 +92,65 @@ func parseTokens(tokens token.Tokens) (body ast.Node, err error) {
 	return body, nil
 }
 
+// fillFlowValues supplies the nulls in {a, b: }. The library would move all later tokens to insert each one.
+func fillFlowValues(tokens token.Tokens) token.Tokens {
+	filled := make(token.Tokens, 0, len(tokens))
+	var open []token.Type
+	for i, t := range tokens {
+		if len(open) > 0 && open[len(open)-1] == token.MappingStartType && (t.Type == token.CollectEntryType || t.Type == token.MappingEndType) {
+			last := tokens[i-1]
+			bareKey := (last.Indicator == token.NotIndicator || last.Indicator == token.QuotedScalarIndicator) &&
+				(tokens[i-2].Type == token.CollectEntryType || tokens[i-2].Type == token.MappingStartType)
+			if bareKey || last.Type == token.MappingValueType {
+				pos := *last.Position
+				pos.Column++
+				if bareKey {
+					filled = append(filled, token.MappingValue(&pos))
+				}
+				filled = append(filled, &token.Token{Type: token.ImplicitNullType, Value: "null", Position: &pos})
+			}
+		}
+		if step := flowStep(t); step > 0 {
+			open = append(open, t.Type)
+		} else if step < 0 && len(open) > 0 {
+			open = open[:len(open)-1]
+		}
+		filled = append(filled, t)
+	}
+	return filled
+}
+
+// blockProperties returns how many tokens the anchor and tag of a block map or list take.
+func blockProperties(tokens token.Tokens) (n int) {
+	for range 2 {
+		if n < len(tokens) && tokens[n].Type == token.AnchorType {
+			n += 2
+		} else if n < len(tokens) && (tokens[n].Value == "!!map" || tokens[n].Value == "!!seq") && tokens[n].Type == token.TagType {
+			n++
+		}
+	}
+	if n == 0 || n >= len(tokens) || entryHead(tokens[n:]) == 0 || tokens[n].Position.Line == tokens[n-1].Position.Line {
+		return 0 // on the line of a key, they belong to that key
+	}
+	return n
+}
+
 const batchTokens = 4096
 
 // parseInBatches parses a long block map or list a few entries at a time, because the library takes quadratic time
 // in the number of keys and of empty values.
 func parseInBatches(tokens token.Tokens, size int) (ast.Node, error) {
+	if n := blockProperties(tokens); n > 0 && len(tokens) > size {
+		value, err := parseInBatches(tokens[n:], size)
+		for i, t := range tokens[:n-1] {
+			if t.Type == token.AnchorType {
+				anchor := ast.Anchor(t)
+				anchor.Name, anchor.Value = ast.String(tokens[i+1]), value
+				value = anchor
+			}
+		}
+		return value, err
+	}
 	if len(tokens) <= size || entryHead(tokens) == 0 {
 		return parseTokens(tokens)
 	}
@@ -159,7 +213,7 @@ func splitEntries(tokens token.Tokens, size int) (batches []token.Tokens) {
 // parseLongEntry parses a single entry, and its value in batches if that is a block map or list.
 func parseLongEntry(tokens token.Tokens, size int) (ast.Node, error) {
 	head := entryHead(tokens)
-	rest := tokens[head:]
+	rest := tokens[head+blockProperties(tokens[head:]):]
 	if entryHead(rest) == 0 {
 		return parseTokens(tokens)
 	}
@@ -172,7 +226,7 @@ func parseLongEntry(tokens token.Tokens, size int) (ast.Node, error) {
 	}) {
 		return parseTokens(tokens)
 	}
-	value, err := parseInBatches(rest, size)
+	value, err := parseInBatches(tokens[head:], size)
 	if err != nil {
 		return nil, err
 	}

@@ -43,6 +43,11 @@ var yamlCases = map[string]string{
 	"- &a 1\n- &b [*a]\n- &a 2\n- *b\n":                                         "[1 [1] 2 [1]]",
 	"a:\n- b:\n  c:\n    - - 1\n      - 2\n- d\n&k e: 1\nf:\ng: {\n  h: 1\n}\n": "[a=[[b= c=[[1 2]]] <d>] e=1 f= g=[h=1]]",
 
+	"a: &m\n  x: 1\n  y:\nb: *m\n":                   "[a=[x=1 y=] b=[x=1 y=]]",
+	"a: &m !!map\n  x: 1\nb: &s\n- 1\n- 2\nc: *s\n":  "[a=[x=1] b=[1 2] c=[1 2]]",
+	"- &k x: 1\n  y: *k\n":                           "[[x=1 y=<x>]]",
+	"{a, 'b', c: , d: [1, 2], e: {}, f: {g},\n h\n}": "[a= b= c= d=[1 2] e=[] f=[g=] h=]",
+
 	"a: '" + brackets + "' #" + brackets + "\nb: >-\n  " + brackets: "[a=<" + brackets + "> b=<" + brackets + ">]",
 }
 
@@ -137,5 +142,23 @@ func BenchmarkParseYAML(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+func BenchmarkYAMLLargeMap(b *testing.B) {
+	for name, parts := range map[string][3]string{"anchored": {"a: &a\n", "  k%d: 1\n", ""}, "flow": {"{", "k%d, e%[1]d: ,\n", "}"}} {
+		for _, n := range []int{10_000, 100_000} {
+			text := []byte(parts[0])
+			for i := range n {
+				text = fmt.Appendf(text, parts[1], i)
+			}
+			b.Run(fmt.Sprint(name, n), func(b *testing.B) {
+				for b.Loop() {
+					if _, err := ParseYAML(string(text) + parts[2]); err != nil {
+						b.Fatal(err)
+					}
+				}
+			})
+		}
 	}
 }

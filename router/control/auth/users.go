@@ -222,7 +222,8 @@ func parseUsers(path, text string) (content, error) {
 			bad("%v", err)
 			continue
 		}
-		if hasProof(name) {
+		u, err := parseUser(proof)
+		if hasProof(name) && (err != nil || users[name] != nil) {
 			bad("the colon after the user name is missing")
 			continue
 		}
@@ -230,7 +231,6 @@ func parseUsers(path, text string) (content, error) {
 			bad("user %q is in the file twice", name)
 			continue
 		}
-		u, err := parseUser(proof)
 		if err != nil {
 			bad("user %q %v", name, err)
 			continue

@@ -25,3 +25,9 @@ func TestBadUsersFiles_AllLines(t *testing.T) {
 		}
 	}
 }
+
+func TestNameThatResemblesAProof(t *testing.T) {
+	if _, err := parseUsers("users", "x{plain}:{plain}secret\nSCRAM-SHA-test$:{plain}secret\n"); err != nil {
+		t.Error(err)
+	}
+}

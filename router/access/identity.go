@@ -32,7 +32,7 @@ func (p PeerIDs) Check(id, user string) *amqp.Error {
 // Downlink decides whether the peer may receive what is addressed to the edge router id, which
 // includes the replies to all its clients.
 func (r *Rights) Downlink(id string) *amqp.Error {
-	if r == nil || r.DynamicSource || r.forEdgeRouters() || r.Sources.MayReceive("_edge/"+id, r.User) {
+	if r == nil || r.DynamicSource || r.forEdgeRouters() || r.asUser(r.Sources.MayReceive, "_edge/"+id) {
 		return nil
 	}
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, "user %.128q may not receive the messages of edge router %.128q; add _edge/%.128[2]s to the sources of its group, or set allowDynamicSource: yes", r.User, id)

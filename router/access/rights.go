@@ -20,6 +20,8 @@ type Rights struct {
 	User string // who the peer is
 	By   string // the rule that says so, for logs: "vhost V, group G"
 
+	Alias string // another spelling of User; may be empty
+
 	Senders, Receivers int // most links on which the peer may send and receive
 	Sources, Targets   *Names
 
@@ -74,11 +76,16 @@ func (r *Rights) Attach(a *frames.Attach, links func() int) *amqp.Error {
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, "link disallowed by local policy")
 }
 
+// asUser applies a rule with each spelling of the user's name.
+func (r *Rights) asUser(may func(text, user string) bool, text string) bool {
+	return may(text, r.User) || r.Alias != "" && may(text, r.Alias)
+}
+
 func (r *Rights) mayTarget(f *messaging.TargetField) bool {
 	t := f.Target
 	switch {
 	case f.Coordinator != nil:
-		return r.Targets.MaySend(coordinator, r.User)
+		return r.asUser(r.Targets.MaySend, coordinator)
 	case t == nil || !r.mayBe(t.Capabilities):
 		return false
 	case t.Dynamic:
@@ -86,7 +93,7 @@ func (r *Rights) mayTarget(f *messaging.TargetField) bool {
 	case t.Address == "":
 		return r.Anonymous
 	}
-	return r.Targets.MaySend(t.Address, r.User)
+	return r.asUser(r.Targets.MaySend, t.Address)
 }
 
 func (r *Rights) maySource(s *messaging.Source) bool {
@@ -96,14 +103,14 @@ func (r *Rights) maySource(s *messaging.Source) bool {
 	case s.Dynamic:
 		return r.DynamicSource && r.mayMake(s.DynamicNodeProperties, s.Address, r.Sources.MayReceive)
 	}
-	return s.Address != "" && r.Sources.MayReceive(s.Address, r.User)
+	return s.Address != "" && r.asUser(r.Sources.MayReceive, s.Address)
 }
 
 // mayMake tells whether the peer may ask for a node with these properties. If they have an address, a link route may
 // lead to a broker, which makes the node and hears the address of the terminus, too.
 func (r *Rights) mayMake(properties []byte, text string, may func(text, user string) bool) bool {
 	route := qd.NodeAddress(properties)
-	return route == "" || may(route, r.User) && (text == "" || may(text, r.User))
+	return route == "" || r.asUser(may, route) && (text == "" || r.asUser(may, text))
 }
 
 // mayBe tells whether a terminus may have capabilities.
@@ -115,7 +122,7 @@ func (r *Rights) mayBe(capabilities []amqp.Symbol) bool {
 
 // Send decides about the target of a message on an anonymous link.
 func (r *Rights) Send(to []byte) *amqp.Error {
-	if r == nil || r.Targets.All() || r.Targets.MaySend(string(to), r.User) {
+	if r == nil || r.Targets.All() || r.Targets.MaySend(string(to), r.User) || r.Alias != "" && r.Targets.MaySend(string(to), r.Alias) {
 		return nil
 	}
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, "policy violation on target: the user may not send to %.256q", to)

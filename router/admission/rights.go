@@ -78,7 +78,10 @@ func (g *guard) astray(r *links.Receiver, d *links.Delivery) bool {
 }
 
 // impersonates tells whether a message names another user.
-func (g *guard) impersonates(d *links.Delivery) bool { return !d.InNameOf(g.of.User) }
+func (g *guard) impersonates(d *links.Delivery) bool {
+	r := g.of.Rights
+	return !d.InNameOf(g.of.User) && (r.Alias == "" || !d.InNameOf(r.Alias))
+}
 
 // unmasks refuses a message that does.
 func (g *guard) unmasks(r *links.Receiver, d *links.Delivery) bool {
@@ -110,7 +113,7 @@ func (g *guard) diverts(r *links.Receiver, d *links.Delivery) bool {
 
 // answerable tells whether management may answer the peer at an address.
 func (c *Connection) answerable(conn *transport.Conn, to string) (may bool) {
-	if c.Tenant == "" && (c.Rights == nil || c.Rights.Targets.MaySend(to, c.Rights.User)) ||
+	if c.Tenant == "" && (c.Rights == nil || c.Rights.May(true, to)) ||
 		c.peer.Class() == links.EdgeUplink && address.IsReply(to) { // of a client of the edge router, which has looked
 		return true
 	}

@@ -294,11 +294,14 @@ func (r *Rules) limits(d *Decision) Limits {
 func (d *Decision) Rights(c *Caller) *access.Rights {
 	g := d.group
 	r := &access.Rights{
-		User: d.vhost.spelling(c), By: fmt.Sprintf("vhost %q, group %q", d.Vhost, d.Group),
+		User: c.User, By: fmt.Sprintf("vhost %q, group %q", d.Vhost, d.Group),
 		Senders: g.MaxSenders, Receivers: g.MaxReceivers, Sources: g.sources, Targets: g.targets,
 		DynamicSource: g.AllowDynamicSource, Anonymous: g.AllowAnonymousSender, Proxy: g.AllowUserIDProxy,
 		Waypoint: g.AllowWaypointLinks, Fallback: g.AllowFallbackLinks, LinkRoutes: g.AllowDynamicLinkRoutes, Close: g.AllowAdminStatusUpdate,
 		ReadOnly: g.ReadOnlyManagement || c.User == Anonymous && !c.Local && !c.Connector && !g.ManagementForAll,
+	}
+	if c.Alias != c.User {
+		r.Alias = c.Alias
 	}
 	if c.Grant != nil {
 		r.DynamicSource, r.Anonymous = true, true

@@ -1,0 +1,24 @@
+package policy
+
+import (
+	"testing"
+
+	"sluice/router/access"
+	"sluice/router/control/config"
+)
+
+func TestRights_BothSpellingsOfTheUser(t *testing.T) {
+	names, err := access.NewNames([]string{"inbox.${user}"}, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := Decision{group: &group{Group: new(config.Group), sources: names, targets: names}}
+	for _, alias := range []string{"old", ""} {
+		r := d.Rights(&Caller{User: "new", Alias: alias})
+		for to, want := range map[string]bool{"inbox.new": true, "inbox.old": alias != "", "inbox.": false, "inbox.other": false} {
+			if r.May(true, to) != want || r.May(false, to) != want || (r.Send([]byte(to)) == nil) != want {
+				t.Errorf("alias %q, address %s: want %v", alias, to, want)
+			}
+		}
+	}
+}

@@ -13,6 +13,11 @@ import (
 // others stay where they are, if they are in one piece at the end of the section.
 func (d *Delivery) annotate(out, b []byte, p *Peer, c *Copy) (_ []byte, next int) {
 	n := &d.notes
+	if d.varies {
+		own := *n
+		own.relocate(b)
+		n = &own
+	}
 	out = encoding.AppendDescriptor(out, uint64(messaging.SectionMessageAnnotations))
 	start := len(out)
 	out, mark := encoding.BeginMap(out)
@@ -29,7 +34,7 @@ func (d *Delivery) annotate(out, b []byte, p *Peer, c *Copy) (_ []byte, next int
 		out = append(out, user...)
 	}
 	var added int
-	out, added = d.appendEntries(out, b, p, c)
+	out, added = d.appendEntries(out, b, n, p, c)
 	if items += added; items == 0 {
 		return out[:start-3], n.section.to
 	}
@@ -45,8 +50,7 @@ func (d *Delivery) annotate(out, b []byte, p *Peer, c *Copy) (_ []byte, next int
 
 // appendEntries appends the entries of routers, and returns how many keys and values
 // they have.
-func (d *Delivery) appendEntries(out, b []byte, p *Peer, c *Copy) (_ []byte, items int) {
-	n := &d.notes
+func (d *Delivery) appendEntries(out, b []byte, n *notes, p *Peer, c *Copy) (_ []byte, items int) {
 	if p.Annotate == AnnotateNone {
 		return out, 0
 	}

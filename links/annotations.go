@@ -54,6 +54,7 @@ type notes struct {
 	user    span // the entries of others
 	items   int  // keys and values in user, or in mixed
 	mixed   []byte
+	all     annotationMap // the entries of both
 
 	routers bool // there are entries of routers
 	hasTo   bool // Delivery.to is theirs
@@ -86,6 +87,7 @@ func (n *notes) read(d *Delivery, b []byte, p *Peer) error {
 		return err
 	}
 	n.user, n.items = span{n.section.to - body.Len(), n.section.to}, items
+	n.all = annotationMap{n.user, items}
 	if p.Sluice {
 		return n.readFront(d, b, p)
 	}

@@ -160,13 +160,18 @@ func asError(err error) *amqp.Error {
 
 // changes tells whether the message may begin differently going out on s.
 func (d *Delivery) changes(s *Sender) bool {
-	return d.headLen > 0 || d.notes.routers || s.peer.Annotate != AnnotateNone || d.failures > 0 || d.trail != nil
+	return d.headLen > 0 || d.failures > 0 || d.annotates(s)
 }
 
-// compose returns what replaces the first skip bytes of the message on its way
+// annotates reports whether the message-annotations are rewritten going out on s.
+func (d *Delivery) annotates(s *Sender) bool {
+	return d.notes.routers || s.peer.Annotate != AnnotateNone || d.trail != nil
+}
+
+// compose returns what replaces the first skip bytes of the nth message of c on its way
 // out on s: nothing for most messages. The prefix is valid until the next
 // message of the link.
-func (d *Delivery) compose(s *Sender, c *Copy, now int64) (prefix []byte, skip int) {
+func (d *Delivery) compose(s *Sender, c *Copy, nth int, now int64) (prefix []byte, skip int) {
 	if d.format != 0 && !s.peer.Sluice {
 		return nil, d.notes.section.to // only sluice routers know that this is no part of the message
 	}
@@ -175,7 +180,7 @@ func (d *Delivery) compose(s *Sender, c *Copy, now int64) (prefix []byte, skip i
 		waited = (now - d.Arrived) / 1e6
 	}
 	again := d.format == 0 && (waited > 0 || d.failures > 0)
-	annotate := d.notes.routers || s.peer.Annotate != AnnotateNone || d.trail != nil
+	annotate := d.annotates(s)
 	if !again && !annotate {
 		return nil, 0
 	}
@@ -194,7 +199,7 @@ func (d *Delivery) compose(s *Sender, c *Copy, now int64) (prefix []byte, skip i
 		section := d.notes.section
 		var b []byte
 		if d.n > 1 {
-			b = d.Content.Messages(int(c.at), 1)[0].Bytes() // all begin alike
+			b = d.Content.Messages(int(c.at)+nth, 1)[0].Bytes()
 		} else {
 			b = d.beginning(section.to)
 		}

@@ -325,7 +325,7 @@ func (r *Receiver) EndBatch() {
 		m.d.Content.CompactLast() // the rest may take its time
 	}
 	r.countNew()
-	if r.run != nil && r.run.n > 1 {
+	if r.run != nil && (r.run.n > 1 || len(r.batch) > 1) {
 		r.credit.TimeArrival(r.Conn()) // of messages that have joined without a call of Transfer
 	}
 	r.run = nil

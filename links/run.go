@@ -10,7 +10,7 @@ import (
 )
 
 // A run is several messages in one Delivery: small ones that have come one after the other on
-// one link, each in one frame, and that begin alike as far as routers care. They are bound,
+// one link, each in one frame, and that share an envelope (run_envelope.go). They are bound,
 // written and settled together, so that the price of a message is little more than that of
 // its frames.
 //
@@ -29,6 +29,7 @@ type run struct {
 	taken   int32 // of them, those that have been bound or cut out; guarded by the lock of the address
 	owed    int32 // of them, those in the table of the sender's session; guarded by the lock of its connection
 	largest int   // bytes of the largest one, if they are whole
+	varies  bool  // their annotations differ (run_envelope.go)
 }
 
 // runBelow is the size in bytes below which messages are in runs. Larger ones cost so much
@@ -51,14 +52,16 @@ func sectionOf(b []byte) messaging.Section {
 // ownPriority is that of the messages of routers themselves, each of which is read by itself.
 const ownPriority = 9
 
-// begins has whole messages join d, the last one of the batch, if they are like it. Where each message
-// says where it goes, that has to stand in front of the properties, which differ.
+// begins has whole messages join d, the last one of the batch, if they are like it.
 func (r *Receiver) begins(d *Delivery) {
 	r.run = nil
-	if d.whole && d.trail == nil && d.Size() < runBelow && (!r.anonymous || r.transit && d.notes.hasTo && d.Priority < ownPriority) {
+	if d.batchable() && (!r.transit || d.Priority < ownPriority) {
 		r.run, d.largest = d, int(d.Size())
 	}
 }
+
+// batchable reports whether the messages of d may be in a run.
+func (d *Delivery) batchable() bool { return d.whole && d.trail == nil && d.Largest() < runBelow }
 
 // joins adds the message of one frame to the run that is arriving. It returns false if there is
 // none, or if the message is not like the others.
@@ -90,14 +93,34 @@ func (r *Receiver) join(id amqp.DeliveryNumber, settled bool, payload buffers.Sl
 	if len(b) >= runBelow || !settled && (id != d.id+amqp.DeliveryNumber(d.n) || d.owed != d.n) {
 		return false
 	}
-	if m := r.budgets.MaxMessageSize; m != 0 && uint64(len(b)) > m || !d.alike(b) || r.traced(b[d.notes.section.to:]) {
+	if m := r.budgets.MaxMessageSize; m != 0 && uint64(len(b)) > m {
 		return false
 	}
-	d.Content.Add(payload)
-	d.largest = max(d.largest, len(b))
-	d.n++
+	bare, varies, ok := d.alike(b)
+	if !ok {
+		return false
+	}
+	to, unique := d.to, b[bare:]
+	if r.anonymous && !d.notes.hasTo {
+		if to = addressIn(unique); len(to) == 0 {
+			return false
+		}
+	}
+	if varies {
+		unique = b
+	}
+	if r.traced(unique) {
+		return false
+	}
+	if bytes.Equal(to, d.to) {
+		d.add(payload, varies)
+		if !settled {
+			d.owed++
+		}
+	} else {
+		d = r.nextRun(id, settled, payload, to, varies)
+	}
 	if !settled {
-		d.owed++
 		r.Session().Received(id, d)
 	}
 	if d.presettled != 0 {
@@ -122,17 +145,55 @@ func (r *Receiver) presettled(f *waitingFrame) presettled {
 	return 0
 }
 
-// alike tells whether a message begins like the first one of d, up to its properties or body.
-func (d *Delivery) alike(b []byte) bool {
-	if front := d.notes.section.to; front > 0 {
-		first, _ := d.Content.Whole()
-		if len(b) < front || !bytes.Equal(b[:front], first.Bytes()[:front]) {
-			return false
-		}
-		b = b[front:]
+// add appends a message to the run.
+func (d *Delivery) add(message buffers.Slice, varies bool) {
+	d.Content.Add(message)
+	d.largest, d.varies = max(d.largest, message.Len()), d.varies || varies
+	d.n++
+}
+
+// nextRun begins a run with a message that is like those before, but goes to another address.
+func (r *Receiver) nextRun(id amqp.DeliveryNumber, settled bool, message buffers.Slice, to []byte, varies bool) *Delivery {
+	d, e := r.run, newDelivery(r, id, settled, 1)
+	if !settled {
+		e.retain(1) // for the session's table
 	}
-	s := sectionOf(b)
-	return d.format != 0 || s > messaging.SectionMessageAnnotations && s <= messaging.SectionFooter
+	e.inherit(d, message, to, varies)
+	r.run, r.batch = e, append(r.batch, e)
+	return e
+}
+
+// inherit gives the new delivery d one message, which shares the envelope of from.
+func (d *Delivery) inherit(from *Delivery, message buffers.Slice, to []byte, varies bool) {
+	to = append(d.to[:0], to...)
+	d.envelope = from.envelope
+	if d.to = to; varies && message.Len() > 0 { // the bytes of one that has been sent may be gone
+		d.notes.relocate(message.Bytes())
+	}
+	d.presettled, d.Arrived, d.Provenance = from.presettled, from.Arrived, from.Provenance
+	d.whole, d.largest = true, message.Len()
+	d.Content.SetWhole(message)
+}
+
+// Merge appends the pre-settled message e to the run d, although others have arrived between them,
+// and takes the caller's reference to e. It returns false, and does neither, if they are not alike.
+// Both are from one batch, and have not been forwarded.
+func (d *Delivery) Merge(e *Delivery) bool {
+	if d.presettled != presettledHere || e.presettled != presettledHere || e.n > 1 || d.n == longestRun ||
+		!d.batchable() || !e.batchable() || d.format != e.format || d.Arrived != e.Arrived || !bytes.Equal(d.to, e.to) {
+		return false
+	}
+	message, _ := e.Content.Whole()
+	_, varies, ok := d.alike(message.Bytes())
+	if !ok {
+		return false
+	}
+	message.Retain(1)
+	d.add(message, varies)
+	d.counted.Store(d.Content.Size())
+	e.uncounted = true
+	e.Release()
+	return true
 }
 
 // Next takes the next message out of a run, if it is one; else it returns d. It is called under the lock
@@ -148,6 +209,9 @@ func (d *Delivery) Next(by *transport.Conn) *Delivery {
 
 // Singly returns the messages of a batch one by one. It is called before they are forwarded.
 func Singly(batch []*Delivery) []*Delivery {
+	if Messages(batch) == len(batch) {
+		return batch
+	}
 	var all []*Delivery
 	for _, d := range batch {
 		if d.n == 1 {
@@ -182,12 +246,8 @@ func (d *Delivery) rest() []buffers.Slice { return d.Content.Messages(int(d.take
 func (d *Delivery) cutOut(at int32, left bool, by *transport.Conn) *Delivery {
 	settled := d.Settled()
 	e := newDelivery(d.from, d.id+amqp.DeliveryNumber(at), settled, 1)
-	e.session, e.presettled, e.Arrived, e.whole = d.session, d.presettled, d.Arrived, true
-	to := append(e.to[:0], d.to...)
-	e.envelope = d.envelope
-	e.to = to
-	e.Provenance, e.onCredit, e.address, e.before, e.moves = d.Provenance, d.onCredit, d.address, d.before+uint64(at), d.moves
-	e.Content.SetWhole(d.Content.Take(int(at)))
+	e.session, e.onCredit, e.address, e.before, e.moves = d.session, d.onCredit, d.address, d.before+uint64(at), d.moves
+	e.inherit(d, d.Content.Take(int(at)), d.to, d.varies)
 	if e.uncounted = left; !left {
 		d.counted.Add(-e.Size())
 	}

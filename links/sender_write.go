@@ -180,7 +180,7 @@ func (s *Sender) writeWhole(o *transport.Output, c *Copy) (written int) {
 	var prefix []byte
 	skip := 0
 	if d.changes(s) {
-		prefix, skip = d.compose(s, c, s.Conn().Now)
+		prefix, skip = d.compose(s, c, 0, s.Conn().Now)
 	}
 	largest := int(d.Largest())
 	if len(prefix)-skip+largest > s.frame || d.n == 1 && largest > s.conn.PayloadLimit() {
@@ -203,8 +203,19 @@ func (s *Sender) writeWhole(o *transport.Output, c *Copy) (written int) {
 	most := max(mostInTurn/max(largest, 1), 1)
 	messages := d.Content.Messages(int(c.at), min(int(c.n), int(s.credit.Left()), most))
 	settled := s.honourMode(t)
-	n, id := s.Session().SendWhole(o, t, s.tags.last+1, prefix, skip, messages)
-	s.tags.last += uint64(n)
+	var id amqp.DeliveryNumber
+	n := 0
+	for len(prefix)-skip+largest <= s.frame {
+		same := d.samePrefix(s, int(c.at)+n, len(messages)-n, skip)
+		sent, first := s.Session().SendWhole(o, t, s.tags.last+1, prefix, skip, messages[n:n+same])
+		id = first - amqp.DeliveryNumber(n)
+		s.tags.last += uint64(sent)
+		written += sent * (len(prefix) + 1)
+		if n += sent; sent < same || n == len(messages) {
+			break
+		}
+		prefix, skip = d.compose(s, c, n, s.Conn().Now)
+	}
 	if n < int(c.n) {
 		s.next--
 		s.taken[s.next] = item{c: c, start: s.taken[s.next].start}
@@ -223,7 +234,7 @@ func (s *Sender) writeWhole(o *transport.Output, c *Copy) (written int) {
 		o.Charge(s, c.charged)
 	}
 	s.complete(c)
-	return size + n*(len(prefix)+1)
+	return size + written
 }
 
 // settlement says whether the first transfer of c is settled. Between routers settled messages
@@ -266,7 +277,7 @@ func (s *Sender) write(o *transport.Output, c *Copy) (n int, done bool) {
 	if first {
 		var skip int
 		if d.changes(s) {
-			prefix, skip = d.compose(s, c, s.Conn().Now)
+			prefix, skip = d.compose(s, c, 0, s.Conn().Now)
 		}
 		if skip > 0 && len(prefix) == 0 && d.Size() <= int64(skip) && !d.Complete() {
 			c.account.letGo(d.from, s.Conn())

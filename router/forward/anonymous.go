@@ -53,43 +53,76 @@ func (n *Anonymous) Forward(r *links.Receiver, batch []*links.Delivery) {
 			}
 		}
 	}
+	var groups *grouping // routers send their messages grouped already
+	if len(batch) >= minGrouped && !r.Peer().Router {
+		groups = groupingPool.Get().(*grouping)
+	}
 	for len(batch) > 0 {
 		first := batch[0]
-		a, refusal := n.Lookup(first.To(), first.Phase())
 		k := 1
-		for k < len(batch) && string(batch[k].To()) == string(first.To()) && batch[k].Phase() == first.Phase() {
+		for k < len(batch) && sameTarget(batch[k], first) {
 			k++
 		}
 		same := batch[:k]
 		batch = batch[k:]
-		if n.Again != nil && a != nil && a.Distribution == Multicast {
-			same = slices.DeleteFunc(same, func(d *links.Delivery) bool { return n.Again(d) && !n.carryOut(Astray, r, d) })
-		}
-		if a != nil {
-			// What passes by on its way to another router keeps its phase for that.
-			if p := a.phase(); p != first.Phase() && a.Key[0] == byte(address.Mobile) {
-				for _, d := range same {
-					d.Readdress(p)
-				}
-			}
-			if !r.Peer().Router {
-				n.several = n.several || n.last != nil && n.last != a
-				n.last = a
-				if a.replies != nil {
-					same = a.replies.count(same, n.several, r.Conn())
-				}
-			}
-			a.Forward(r, same)
+		if g := groups.find(first); g != nil {
+			g.add(same)
 			continue
 		}
-		state := messaging.Released
-		if refusal != nil {
-			state = messaging.Rejected(refusal)
+		a, refusal := n.Lookup(first.To(), first.Phase())
+		switch {
+		case a == nil:
+			n.refuse(r, same, refusal)
+		case groups == nil || a.spread.by.Load() != nil: // bindings may lead to any of the other addresses
+			groups.flush(n, r)
+			n.forwardTo(a, r, same)
+		default:
+			groups.begin(a, first).add(same)
 		}
-		for _, d := range same {
-			n.Stats.undelivered(d, d.Len(), &n.Stats.DroppedNoDestination)
-			r.Drop(d, state)
+	}
+	if groups != nil {
+		groups.flush(n, r)
+		groupingPool.Put(groups)
+	}
+}
+
+// sameTarget reports whether two messages name their address in the same way.
+func sameTarget(d, e *links.Delivery) bool {
+	return string(d.To()) == string(e.To()) && d.Phase() == e.Phase()
+}
+
+// forwardTo gives messages to their address.
+func (n *Anonymous) forwardTo(a *Address, r *links.Receiver, batch []*links.Delivery) {
+	if n.Again != nil && a.Distribution == Multicast {
+		batch = slices.DeleteFunc(batch, func(d *links.Delivery) bool { return n.Again(d) && !n.carryOut(Astray, r, d) })
+	}
+	// What passes by on its way to another router keeps its phase for that.
+	if a.Key[0] == byte(address.Mobile) {
+		for _, d := range batch {
+			if p := a.phase(); p != d.Phase() {
+				d.Readdress(p)
+			}
 		}
+	}
+	if !r.Peer().Router {
+		n.several = n.several || n.last != nil && n.last != a
+		n.last = a
+		if a.replies != nil {
+			batch = a.replies.count(links.Singly(batch), n.several, r.Conn())
+		}
+	}
+	a.Forward(r, batch)
+}
+
+// refuse ends messages for which there is no address.
+func (n *Anonymous) refuse(r *links.Receiver, batch []*links.Delivery, refusal *amqp.Error) {
+	state := messaging.Released
+	if refusal != nil {
+		state = messaging.Rejected(refusal)
+	}
+	for _, d := range batch {
+		n.Stats.undelivered(d, d.Len(), &n.Stats.DroppedNoDestination)
+		r.Drop(d, state)
 	}
 }
 

@@ -304,7 +304,7 @@ func (c *controlCopy) Disposed(p *transport.Disposition) bool {
 		c.s.ep.Session().Dispose(amqp.RoleSender, c.id, 1, true, messaging.DeliveryState{})
 	}
 	if !state.IsTerminal() {
-		state = c.s.defaultOutcome
+		state = c.s.outcome()
 	}
 	c.end(receiverSettled, state.Clone())
 	if c.state == copyCut {

@@ -50,7 +50,7 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 	}
 	// What the standard does not define may be an outcome all the same (§3.4).
 	if !state.IsTerminal() && state.Kind != messaging.StateOther {
-		state = c.to.defaultOutcome
+		state = c.to.outcome()
 	}
 	c.part(p.ID, p.N, func(c *Copy) { c.settle(&state) })
 	return true

@@ -98,6 +98,7 @@
 //	      │  │  ├─ links.account.mu
 //	      │  │  ├─ buffers.Content.mu
 //	      │  │  └─ transport.Conn.inboxMu
+//	      │  ├─ forward.ActiveSet.mu
 //	      │  ├─ links.Way.mu
 //	      │  │  └─ transport.Conn.inboxMu
 //	      │  ├─ links.Sender.mu, links.Hop.mu, links.adaptiveWindow.mu, links.hopGrowth.mu, links.Trail.mu

@@ -205,7 +205,7 @@ func (j *journal) resending(r *record) bool { return len(j.resend) > 0 && j.rese
 // resendFrame writes the next frame of r. It returns 0 if that has to wait.
 func (j *journal) resendFrame(o *transport.Output, r *record) int {
 	s, c := j.s, r.c
-	t := &s.transfer
+	t := &o.Scratch
 	*t = frames.Transfer{Handle: uint32(s.ep.Handle()), HasSettled: true, More: true}
 	if r.resent == 0 {
 		if s.credit.Left() == 0 || !j.admit(r.traits, j.state == journalIsolating || j.suspect(r.traits) != nil) {
@@ -307,7 +307,7 @@ func (j *journal) disposed(c *Copy, p *transport.Disposition) {
 func (j *journal) tune(r *record) {
 	c := j.s.conn
 	c.SampleRTT(c.Now - r.begunAt)
-	if j.s.budgets.TuneBytes && c.Now-r.begunAt < longTrips*c.RTT() {
+	if j.s.tuneBytes && c.Now-r.begunAt < longTrips*c.RTT() {
 		j.window.Pass(c.Now, c.RTT(), int64(max(r.size, deliveryBytes)), buffers.WindowBounds{Min: maxJournalBytes})
 		j.growth = j.window.Size(c.Now, maxJournalBytes) - maxJournalBytes
 	}

@@ -79,10 +79,10 @@ type Outlet struct {
 const hopWindow = 1000
 
 // newOutlet returns the way to a receiver, over s.
-func newOutlet(s *Sender, to Destination) *Outlet {
+func newOutlet(s *Sender, b *Budgets, to Destination) *Outlet {
 	o := &Outlet{to: to, link: s, streamHop: s.peer.StreamHop}
 	o.window.Store(maxUnsent)
-	o.account.open(&s.budgets, o)
+	o.account.open(b, o)
 	return o
 }
 

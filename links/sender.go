@@ -12,7 +12,6 @@ import (
 
 // A Sender is a link on which the router sends: stage three.
 type Sender struct {
-	budgets Budgets
 	peer    *Peer
 	conn    *transport.Conn
 	ep      *transport.Endpoint
@@ -20,19 +19,19 @@ type Sender struct {
 	watch   *Watch
 	journal *journal // nil unless the Sender persists
 	terms
+	capacity  uint32 // see Budgets
+	tuneBytes bool
 
 	// Guarded by the connection's lock.
-	credit   transport.OutgoingCredit
-	frame    int        // the most bytes of payload in the only frame of a message; constant once messages are bound to the link
-	fits     int        // bytes of the largest message that has one, unless much stands in front of it; likewise
-	taken    []item     // from the queue, in order
-	next     int        // index into taken
-	current  *Copy      // being written
-	fair     *fairQueue // nil until taken has been sorted
-	tags     tags
-	transfer frames.Transfer
-	gone     bool
-	prefix   []byte // reused by compose
+	credit  transport.OutgoingCredit
+	frame   int        // the most bytes of payload in the only frame of a message; constant once messages are bound to the link
+	fits    int        // bytes of the largest message that has one, unless much stands in front of it; likewise
+	taken   []item     // from the queue, in order
+	next    int        // index into taken
+	current *Copy      // being written
+	fair    *fairQueue // nil until taken has been sorted
+	tags    tags
+	prefix  []byte // reused by compose
 
 	departed struct { // what has left, and its incoming link does not know yet
 		from     *Receiver
@@ -44,9 +43,10 @@ type Sender struct {
 	outlet  *Outlet
 	account *account // that of outlet, or the link's own for the bytes of a stream
 	begun   int32    // messages of outlet begun and not counted down yet
-	reports bool     // see Reports
-	retired bool     // the peer has detached the link without an error
-	aborts  bool     // a delivery that has been begun must be aborted before the next one
+	gone    bool
+	reports bool // see Reports
+	retired bool // the peer has detached the link without an error
+	aborts  bool // a delivery that has been begun must be aborted before the next one
 
 	settledFor Address // of the last message that went to another router settled
 
@@ -61,9 +61,9 @@ type Sender struct {
 	carried  amqp.SequenceNo // deliveries of other outlets on such a link; with a journal, resent ones less those of earlier links
 
 	mu     sync.Mutex // guards the fields below
-	queue  []item     // bound and not yet taken
-	report Report
 	closed bool
+	queue  []item // bound and not yet taken
+	report Report
 	own    [][]byte     // messages of this router
 	owns   atomic.Bool  // there are some
 	burst  atomic.Int32 // see BurstCredit
@@ -74,8 +74,8 @@ type Sender struct {
 
 // NewSender returns the link to a receiver, which is the destination to.
 func NewSender(a *frames.Attach, b Budgets, p *Peer, to Destination, info Info) *Sender {
-	s := &Sender{budgets: b, peer: p, info: info, terms: termsOf(a)}
-	s.outlet = newOutlet(s, to)
+	s := &Sender{capacity: b.Capacity, tuneBytes: b.TuneBytes, peer: p, info: info, terms: termsOf(a)}
+	s.outlet = newOutlet(s, &b, to)
 	s.reports = p.reportsOn(&info)
 	s.account = &s.outlet.account
 	return s
@@ -180,7 +180,7 @@ func (s *Sender) Pending() int32 {
 }
 
 // Capacity is that of links into the router on the same connection.
-func (s *Sender) Capacity() uint32 { return s.budgets.Capacity }
+func (s *Sender) Capacity() uint32 { return s.capacity }
 
 // Priority is the priority of the messages that the link carries to another
 // router; false if it carries those of any.

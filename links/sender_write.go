@@ -197,7 +197,7 @@ func (s *Sender) writeWhole(o *transport.Output, c *Copy) (written int) {
 		return n
 	}
 	s.current = nil
-	t := &s.transfer
+	t := &o.Scratch
 	*t = frames.Transfer{Handle: uint32(s.ep.Handle()), HasMessageFormat: true, MessageFormat: d.format}
 	s.settlement(t, c)
 	most := max(mostInTurn/max(largest, 1), 1)
@@ -268,7 +268,7 @@ func (s *Sender) honourMode(t *frames.Transfer) (settled bool) {
 // has no more bytes yet.
 func (s *Sender) write(o *transport.Output, c *Copy) (n int, done bool) {
 	d := c.d
-	t := &s.transfer
+	t := &o.Scratch
 	*t = frames.Transfer{Handle: uint32(s.ep.Handle())}
 	if c.state == copyCut || !d.whole && d.Content.Aborted() {
 		return s.abort(o, c), true
@@ -452,8 +452,8 @@ func (s *Sender) abort(o *transport.Output, c *Copy) int {
 // brokers end the link if the settled flag differs from that of the first transfer.
 func (s *Sender) writeAbort(o *transport.Output) {
 	s.aborts = false
-	s.transfer = frames.Transfer{Handle: uint32(s.ep.Handle()), Aborted: true}
-	s.Session().Send(o, s.ep, &s.transfer, nil)
+	o.Scratch = frames.Transfer{Handle: uint32(s.ep.Handle()), Aborted: true}
+	s.Session().Send(o, s.ep, &o.Scratch, nil)
 	if s.journal != nil && s.conn.IgnoresAbort {
 		s.journal.step(journalAborted)
 		s.Wake(s.conn)

@@ -159,7 +159,7 @@ func (j *journal) acquit(t traits) {
 // crowded reports whether the deferred messages approach the low marks of the outlet, where they still
 // count. Beyond those they would keep others from it.
 func (j *journal) crowded() bool {
-	return len(j.deferred) >= maxUnsent/4 || j.deferredBytes > j.s.budgets.OutgoingLow/2
+	return len(j.deferred) >= maxUnsent/4 || j.deferredBytes > j.s.account.budget.Low/2
 }
 
 // postpone sets a suspect aside.
@@ -170,7 +170,7 @@ func (j *journal) postpone(c *Copy, t traits, by *suspicion) {
 		j.s.drop(c, messaging.Rejected(like.err))
 		return
 	}
-	if j.crowded() || j.deferredBytes+c.d.Size() >= j.s.budgets.OutgoingLow {
+	if j.crowded() || j.deferredBytes+c.d.Size() >= j.s.account.budget.Low {
 		j.trialAt = 0
 	}
 	if !c.multi {

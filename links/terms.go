@@ -17,7 +17,7 @@ type terms struct {
 	second        bool                  // it settles when the sender has (§2.8.3)
 	most          int64                 // its max-message-size in bytes; 0 for any
 	// defaultOutcome is used when it settles without an outcome (§3.5.3).
-	defaultOutcome messaging.DeliveryState
+	defaultOutcome *messaging.DeliveryState
 }
 
 func termsOf(a *frames.Attach) terms {
@@ -30,10 +30,18 @@ func termsOf(a *frames.Attach) terms {
 	if a.Source != nil && a.Source.DefaultOutcome != nil {
 		d := encoding.NewDecoder(a.Source.DefaultOutcome)
 		if state, err := messaging.DecodeDeliveryState(&d); err == nil { // else it has none
-			t.defaultOutcome = state.Clone()
+			t.defaultOutcome = new(state.Clone())
 		}
 	}
 	return t
+}
+
+// outcome is the default outcome, if there is one.
+func (t *terms) outcome() messaging.DeliveryState {
+	if t.defaultOutcome == nil {
+		return messaging.DeliveryState{}
+	}
+	return *t.defaultOutcome
 }
 
 // refusal is the outcome of a message that is larger than the receiver takes.

@@ -96,9 +96,9 @@ func (s *Sender) Hop() *Hop { return s.hop }
 
 // newRouterSender returns a link to another router, not attached yet.
 func newRouterSender(w *Way, stream bool) *Sender {
-	s := &Sender{budgets: w.budgets, peer: w.peer, conn: w.Conn, way: w, stream: stream, info: Info{Class: RouterData, Past: &w.Past}}
+	s := &Sender{capacity: w.budgets.Capacity, peer: w.peer, conn: w.Conn, way: w, stream: stream, info: Info{Class: RouterData, Past: &w.Past}}
 	s.account = new(account)
-	s.account.open(&s.budgets, nil)
+	s.account.open(&w.budgets, nil)
 	return s
 }
 

@@ -58,7 +58,7 @@ func (r *Router) sweep(ctx context.Context) {
 			memory.Reset(r.memory.pause())
 		case now := <-t.C:
 			r.relieve(now)
-			r.state.Shared.Table.All(func(a *forward.Address) {
+			r.state.Shared.Table.Active(func(a *forward.Address) {
 				r.state.Shared.Reroute(a, false)
 				a.Sweep(clock.At(now), r.warnStuck)
 			})

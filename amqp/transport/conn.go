@@ -196,6 +196,8 @@ type Conn struct {
 	stamp    frames.Stamp
 	stamped  stamped // what it writes
 
+	changes changes
+
 	// Counters for management; guarded like everything else.
 	FramesIn, FramesOut uint64
 	// LastDelivery is when the latest delivery began to arrive or to leave, by clock.Now;

@@ -87,7 +87,8 @@ const (
 type Endpoint struct {
 	session     *Session
 	state       endpointState
-	link        Link // nil in the states attachReceived, detachSent and endpointGone
+	touched     int32 // its position in changes.used, from 1 on; 0 if it is not there
+	link        Link  // nil in the states attachReceived, detachSent and endpointGone
 	name        string
 	role        amqp.Role // ours
 	localHandle amqp.LocalHandle

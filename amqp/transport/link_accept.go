@@ -96,6 +96,7 @@ func (e *Endpoint) Accept(l Link, reply *frames.Attach) {
 	early := e.request.flow
 	c.answer(e)
 	e.state, e.link = attached, l
+	e.Touch()
 	e.countLink(1)
 	c.handler.Attached(l)
 	if early != nil && e.state == attached {

@@ -113,6 +113,7 @@ func (s *Session) handleAnswer(e *Endpoint, f *frames.Attach, malformed error) {
 		return
 	}
 	e.state = attached
+	e.Touch()
 	if l, ok := e.link.(Initiated); ok {
 		l.Answered(f)
 	}

@@ -66,6 +66,7 @@ func (e *Endpoint) Detach(closed bool, err *amqp.Error) {
 func (s *Session) unlink(e *Endpoint, closed bool) {
 	link, used := e.link, e.state == attached
 	e.link, e.state = nil, detachSent
+	s.conn.changes.remove(e)
 	e.countLink(-1)
 	s.forget(e)
 	link.Gone(closed)
@@ -91,6 +92,7 @@ func (e *Endpoint) drop(why CloseCause) {
 		e.tell(why)
 		if link := e.link; link != nil {
 			e.link = nil
+			e.session.conn.changes.remove(e)
 			e.countLink(-1)
 			e.session.forget(e)
 			link.Gone(true)

@@ -12,6 +12,8 @@ import (
 type Output struct {
 	// Holder counts what is copied; nil for nobody.
 	Holder *buffers.Holder
+	// Scratch belongs to the link that is writing.
+	Scratch frames.Transfer
 
 	vec    [][]byte       // finished entries
 	cur    *buffers.Chunk // the small frames of the last entry

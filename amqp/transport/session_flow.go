@@ -56,6 +56,7 @@ func (e *Endpoint) handleFlow(f *frames.Flow) error {
 		e.WantFlow()
 	}
 	e.Conn().ping.finish(e)
+	e.Touch()
 	return e.link.Flow(f)
 }
 
@@ -66,6 +67,7 @@ func (e *Endpoint) WantFlow() {
 		return
 	}
 	e.flowDue = true
+	e.Touch()
 	e.session.linkFlows = append(e.session.linkFlows, e)
 	e.session.listFlow()
 }

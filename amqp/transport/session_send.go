@@ -62,6 +62,7 @@ func (s *Session) Send(o *Output, e *Endpoint, t *frames.Transfer, prefix []byte
 	if t.Aborted && s.conn.IgnoresAbort {
 		t.More = true // §2.7.5: aborted takes precedence
 	}
+	e.Touch()
 	s.nextOutgoingID++
 	s.remoteIncomingWindow--
 	s.conn.FramesOut++
@@ -129,6 +130,7 @@ func (s *Session) Ready(e *Endpoint) {
 	if e.state != attached || s.state != sessionMapped {
 		return
 	}
+	e.Touch()
 	if !e.listedReady || e.ticket == 0 {
 		e.takeTicket()
 	}

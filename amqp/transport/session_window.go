@@ -186,6 +186,7 @@ func (s *Session) handleTransfer(t *frames.Transfer, chunk *buffers.Chunk, from,
 // one another across the links of a session, and are optional on continuations.
 func (s *Session) number(e *Endpoint, t *frames.Transfer) error {
 	e.first = !e.inDelivery
+	e.Touch()
 	if e.inDelivery {
 		if t.HasDeliveryID && t.DeliveryID != e.deliveryID {
 			return sessionErrorf(amqp.CondInvalidField, "the delivery-id changed from %d to %d before the delivery was complete", e.deliveryID, t.DeliveryID)

@@ -33,6 +33,9 @@ type Address struct {
 
 	mu sync.Mutex // guards the fields below, but for what is atomic
 
+	active      bool  // it is in hooks.Active
+	activeIndex int32 // there; guarded by the lock of the set
+
 	came    uint64         // messages so far
 	dests   destinations   // who is there, and whose turn it is
 	touched []*Destination // of them, those with bindings that are not in their queues yet
@@ -100,6 +103,7 @@ func (a *Address) forwardAll(batch []*links.Delivery, by *transport.Conn) {
 		}
 		return
 	}
+	a.activate()
 	a.dests.run = run{rest: links.Messages(batch)}
 	freed := false // reserved credit, which others take if the message does not
 	for _, d := range batch {
@@ -383,6 +387,7 @@ func (a *Address) unlock(by *transport.Conn) {
 	}
 	a.metering.update(by)
 	speaks := a.share.speaks(by)
+	a.activateIfWaiting()
 	a.mu.Unlock()
 	for _, d := range astray {
 		a.lose(d, by)

@@ -13,10 +13,10 @@ type destinations struct {
 	list      []*Destination
 	ready     ready          // receivers here that can take a message
 	routers   []*Destination // the way to receivers elsewhere: few, which are looked at one by one
-	local     int            // of them, links of this router
-	selective int            // of them, those that do not take messages from everywhere
-	partners  int            // of them, receivers at partners
-	public    int            // receivers here that other routers may send to
+	local     int32          // of them, links of this router
+	selective int32          // of them, those that do not take messages from everywhere
+	partners  int32          // of them, receivers at partners
+	public    int32          // receivers here that other routers may send to
 	credit    int            // that receivers here have left
 
 	turn   uint64 // of the last one that was chosen
@@ -62,17 +62,17 @@ func (p *destinations) offer(s *Destination) {
 
 func (p *destinations) count(s *Destination, n int) {
 	if !s.far() {
-		p.local += n
+		p.local += int32(n)
 		p.credit += n * int(s.left())
 	}
 	if s.far() || s.side != nil {
-		p.selective += n
+		p.selective += int32(n)
 	}
 	if s.partner != nil {
-		p.partners += n
+		p.partners += int32(n)
 	}
 	if !s.far() && !s.private {
-		p.public += n
+		p.public += int32(n)
 	}
 }
 
@@ -88,7 +88,7 @@ func (p *destinations) behind(hop *links.Hop) *Destination {
 
 // elsewhereToo tells whether other routers have receivers, too. If none has, what
 // waits here stays, in its order.
-func (p *destinations) elsewhereToo() bool { return len(p.list) > p.local }
+func (p *destinations) elsewhereToo() bool { return len(p.list) > int(p.local) }
 
 // may tells whether what is in l may go to s.
 func (p *destinations) may(l *lane, s *Destination) bool { return p.selective == 0 || l.may(s) }
@@ -197,6 +197,7 @@ func (a *Address) remove(s *Destination) {
 		a.share.supply.ResetWindow()
 	}
 	a.metering.creditFell()
+	a.activate() // senders may have lost their last receiver
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
 }
 
@@ -214,9 +215,9 @@ func (a *Address) Receivers() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.spread.by.Load() != nil {
-		return a.dests.public - 1
+		return int(a.dests.public) - 1
 	}
-	return a.dests.public
+	return int(a.dests.public)
 }
 
 // Load is the number of deliveries that are bound to s, one of the address's destinations, and

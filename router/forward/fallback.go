@@ -149,6 +149,7 @@ func (a *Address) adopt(r *links.Receiver) {
 	had := a.senders.public > 0
 	a.senders.join(r)
 	a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
+	a.activateIfWaiting()
 	a.mu.Unlock()
 }
 

@@ -65,12 +65,7 @@ func (a *Address) View() View {
 	}
 	if a.share.supplies() {
 		v.Granted, v.Guests = a.share.supply.Granted()
-		v.Wanted = a.share.supply.Wanted()
 	}
-	for _, s := range a.metering.sources() {
-		if !s.Stored {
-			v.Wanted += s.Available
-		}
-	}
+	v.Wanted = a.wanted()
 	return v
 }

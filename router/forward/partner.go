@@ -124,7 +124,13 @@ const stays = int64(time.Second)
 
 // Visit tells that the address is about to be used. It has one destination, at
 // another router, and ends that some time after the last Visit.
-func (a *Address) Visit() { a.visited.Store(clock.Now()) }
+func (a *Address) Visit() {
+	if a.visited.Swap(clock.Now()) == 0 {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.activate()
+	}
+}
 
 // Visited tells whether Visit has ever been called.
 func (a *Address) Visited() bool { return a.visited.Load() != 0 }

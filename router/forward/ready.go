@@ -15,7 +15,6 @@ import (
 // first again. A load falls at any time, on any connection: hear puts that right.
 type ready struct {
 	heap   []rated
-	passed []*Destination              // scratch of first
 	steps  int                         // receivers looked at or moved: what it all costs
 	fallen atomic.Pointer[Destination] // those whose load has fallen since hear was called last
 }
@@ -150,20 +149,19 @@ func (h *ready) settle(i int) *rated {
 // first returns the receiver whose turn it is of those that may take what is in l.
 func (h *ready) first(l *lane) (s *Destination) {
 	h.hear()
+	var passed []*Destination
 	e := h.settle(0)
 	for e != nil && !l.may(e.Destination) { // they are on the side where the message has come from
-		h.passed = append(h.passed, e.Destination)
+		passed = append(passed, e.Destination)
 		h.drop(e.Destination)
 		e = h.settle(0)
 	}
 	if e != nil {
 		s = e.Destination
 	}
-	for i, s := range h.passed {
+	for _, s := range passed {
 		h.put(s)
-		h.passed[i] = nil
 	}
-	h.passed = h.passed[:0]
 	return s
 }
 

@@ -92,6 +92,7 @@ func (a *Address) Join(r *links.Receiver) {
 		a.discover()
 	}
 	a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
+	a.activateIfWaiting()
 	a.mu.Unlock()
 	if f := a.fallsBack(r); f != nil {
 		f.adopt(r)

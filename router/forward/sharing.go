@@ -41,6 +41,7 @@ func (a *Address) shares() *sharing {
 	if a.share == nil {
 		a.share = &sharing{a: a}
 	}
+	a.activate()
 	return a.share
 }
 

@@ -88,7 +88,7 @@ func (a *Address) SetSpread(x *Spread) {
 		n = -1
 	}
 	a.spread.by.Store(x)
-	a.dests.public += n
+	a.dests.public += int32(n)
 	a.sides.count(&Destination{address: a}, n)
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
 	if len(a.dests.list) == 0 {

@@ -37,6 +37,9 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	if alone != nil {
 		alone.dismiss(false)
 	}
+	if a.idle(now) {
+		a.deactivate()
+	}
 	if a.waits.count > 0 && a.dests.widen() {
 		a.match(nil)
 		a.unlock(nil)

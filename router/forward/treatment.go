@@ -58,6 +58,8 @@ type Hooks struct {
 	Senders func(a *Address, has bool)
 	// Stalled tells of a half-sent message that was aborted, under the lock of its connection.
 	Stalled func(from *links.Receiver, address string)
+	// Active, if not nil, lists the address while it needs sweeps.
+	Active *ActiveSet
 	// Exchange leads to other sluice routers; nil if there can be none.
 	Exchange Exchange
 	// Beyond, if not nil, leads to the rest of the network, of which an edge

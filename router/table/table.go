@@ -38,7 +38,8 @@ type Table struct {
 type shard struct {
 	mu      sync.Mutex // guards the fields below
 	entries map[address.Address]*entry
-	most    int      // see shrink.Map
+	most    int // see shrink.Map
+	active  forward.ActiveSet
 	_       [32]byte // shards do not share cache lines
 }
 
@@ -94,7 +95,7 @@ func (t *Table) AcquireAs(name address.Address, treatment func(address.Address) 
 func (t *Table) make(s *shard, name address.Address, treatment forward.Treatment) *entry {
 	e := &entry{a: forward.NewAddress(name.Key(), treatment, forward.Hooks{
 		Left: func(*forward.Address) { t.release(name) }, Receivers: t.Receivers, Senders: t.Senders, Beyond: t.beyond(name), Exchange: t.Exchange,
-		Stalled: t.Stalled,
+		Stalled: t.Stalled, Active: &s.active,
 	})}
 	s.entries[name] = e
 	return e
@@ -120,22 +121,30 @@ func (t *Table) Lead(name address.Address, to forward.Far) *forward.Address {
 }
 
 func (t *Table) release(name address.Address) {
+	for _, a := range t.remove(name) {
+		a.Retire()
+	}
+}
+
+// remove counts a user less, and returns the addresses that have gone with it.
+func (t *Table) remove(name address.Address) (gone []*forward.Address) {
 	s := t.shard(name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for {
 		e := s.entries[name]
 		if e == nil {
-			return
+			return gone
 		}
 		if e.users--; e.users > 0 {
-			return
+			return gone
 		}
 		delete(s.entries, name)
 		s.entries = shrink.Map(s.entries, &s.most)
 		e.a.Stats.Retire(&t.Past)
+		gone = append(gone, e.a)
 		if !e.a.HasFallback() {
-			return
+			return gone
 		}
 		e.a.Detach()
 		name = name.WithPhase(address.PhaseFallback)
@@ -166,6 +175,13 @@ func (t *Table) All(f func(*forward.Address)) {
 		for _, a := range list {
 			f(a)
 		}
+	}
+}
+
+// Active calls f for every address that is not idle.
+func (t *Table) Active(f func(*forward.Address)) {
+	for i := range t.shards {
+		t.shards[i].active.All(f)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/shrink"
 )
 
 const (
@@ -24,10 +23,11 @@ const (
 // knownLink is a link that management has seen. Links have no numbers of their
 // own, because nobody but management needs any.
 type knownLink struct {
-	id   uint64
-	conn *Connection
-	link transport.Link
-	seen time.Time // last
+	id       uint64
+	conn     *Connection
+	link     transport.Link
+	endpoint *transport.Endpoint
+	seen     time.Time // last
 
 	// From its links.Status; zero for a link of the control plane.
 	in      bool
@@ -60,6 +60,11 @@ type seen struct {
 	lastID                  uint64 // of a link
 	looked                  time.Time
 
+	scans       uint64
+	connections []*Connection
+	count       int          // of all links, also those without a record
+	active      []*knownLink // that it has updated; the others are idle
+
 	topology string // of the mesh, as of changed
 	changed  time.Time
 }
@@ -89,46 +94,12 @@ func (st *State) watch(now time.Time) (looked bool) {
 	return looked
 }
 
-// look looks at the links of all connections, one connection at a time. It is
-// called with looking held.
-func (st *State) look(now time.Time) {
-	seen := &st.seen
-	seen.looked = now
-	old := clock.At(now.Add(-stuckAfter))
-	stuck := clock.At(now.Add(-time.Duration(st.stuck.age.Load())))
-	for _, c := range st.All() {
-		c.Driver.Do(func(tc *transport.Conn) {
-			tc.Sessions(func(s *transport.Session) {
-				tallies := links.OutstandingOf(s, old, stuck)
-				s.Links(func(l transport.Link) {
-					k := seen.links[l]
-					if k == nil {
-						seen.lastID++
-						k = &knownLink{id: seen.lastID, conn: c, link: l, rated: now}
-						seen.links[l], seen.byNumber[k.id] = k, k
-					}
-					k.seen = now
-					st.update(k, tallies, now)
-				})
-			})
-		})
-	}
-	for l, k := range seen.links {
-		if k.seen != now {
-			delete(seen.links, l)
-			delete(seen.byNumber, k.id)
-		}
-	}
-	seen.links = shrink.Map(seen.links, &seen.mostLinks)
-	seen.byNumber = shrink.Map(seen.byNumber, &seen.mostNumbered)
-}
-
 // update brings what is known of a link up to date, under the lock of its
-// connection.
-func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstanding, now time.Time) {
+// connection. It tells whether that will stay true until the link is used again.
+func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstanding, now time.Time) (idle bool) {
 	link, ok := k.link.(links.Link)
 	if !ok {
-		return
+		return true
 	}
 	l, last := link.Status(), k.tally
 	k.in, k.address, k.other, k.unsent, k.tally = l.In, l.Key, l.Other, l.Unsent, tallies[k.link]
@@ -173,6 +144,8 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 		k.rate = uint32(float64(settled-k.settled)/d.Seconds() + 0.5)
 		k.settled, k.rated = settled, now
 	}
+	return k.waits == "" && k.tally.Deliveries == 0 && k.rate == 0 && k.settled == settled &&
+		l.Unsent == 0 && l.OutgoingBytes == 0 && l.MessageBytes == 0 && l.SessionBytes == 0
 }
 
 func concluded(c *links.Counters) uint64 {
@@ -200,7 +173,7 @@ func (k *knownLink) key() string {
 func (st *State) Links() []uint64 {
 	st.looking.Lock()
 	defer st.looking.Unlock()
-	st.look(time.Now())
+	st.lookAtAll(time.Now())
 	list := make([]uint64, 0, len(st.seen.byNumber))
 	for id := range st.seen.byNumber {
 		list = append(list, id)
@@ -221,7 +194,7 @@ func (st *State) Numbers(list []transport.Link) []uint64 {
 	st.looking.Lock()
 	defer st.looking.Unlock()
 	if slices.ContainsFunc(list, func(l transport.Link) bool { return l != nil && st.seen.links[l] == nil }) {
-		st.look(time.Now())
+		st.lookAtAll(time.Now())
 	}
 	numbers := make([]uint64, len(list))
 	for i, l := range list {

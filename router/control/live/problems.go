@@ -256,7 +256,7 @@ type receiver struct {
 func (f *finding) links() {
 	age := time.Duration(f.stuck.age.Load())
 	stuck := make(map[uint64]*receiver)
-	for _, k := range f.seen.byNumber {
+	for _, k := range f.seen.active {
 		// What a router waits for is told by the router that has the receiver.
 		is, waits, since := k.stuck(age, f.now)
 		if !is || k.conn.Peer().Class() != links.Endpoint {
@@ -365,7 +365,7 @@ func (f *finding) idle(a *idle) *measure.Problem {
 // addresses finds those whose senders wait: for anybody who receives, or for receivers that do not keep up.
 func (f *finding) addresses() {
 	var all []idle
-	f.Shared.Table.All(func(a *forward.Address) {
+	f.Shared.Table.Active(func(a *forward.Address) {
 		gate := a.Gate()
 		if gate == links.GateOpen {
 			return
@@ -400,7 +400,7 @@ func (f *finding) addresses() {
 	}
 	f.others(measure.NoReceivers, count[measure.NoReceivers]-mostProblems, rest[measure.NoReceivers], "other addresses have no receiver, and their senders wait at router "+f.Router.ID, "sluice stat addresses")
 	f.others(measure.FullAddress, count[measure.FullAddress]-mostProblems, rest[measure.FullAddress], "other addresses are full at router "+f.Router.ID, "sluice stat addresses")
-	for _, k := range f.seen.byNumber {
+	for _, k := range f.seen.active {
 		p := wanted[k.address]
 		if !k.in || p == nil || len(p.Peers) >= maxPeers {
 			continue
@@ -418,7 +418,7 @@ func (f *finding) addresses() {
 // routed finds the addresses of brokers whose senders have got no credit for long.
 func (f *finding) routed() (all []idle) {
 	age, at := max(time.Duration(f.stuck.age.Load()), stuckAfter), make(map[string]int)
-	for _, k := range f.seen.byNumber {
+	for _, k := range f.seen.active {
 		if !k.in || k.other == nil || k.waits != forCredit || f.now.Sub(k.since) < age || k.conn.Peer().Class() != links.Endpoint {
 			continue
 		}
@@ -449,7 +449,7 @@ func (f *finding) ours(all []idle) []idle {
 		return nil
 	}
 	others := make(map[string]int)
-	for _, k := range f.seen.byNumber {
+	for _, k := range f.seen.active {
 		if !k.in || k.other != nil {
 			continue
 		}

@@ -12,7 +12,7 @@ import (
 func (f *finding) sessions() {
 	age := max(time.Duration(f.stuck.age.Load()), stuckAfter)
 	first := make(map[*Connection]*knownLink)
-	for _, k := range f.seen.byNumber {
+	for _, k := range f.seen.active {
 		if _, sends := k.link.(transport.Receiving); !sends || k.waits != forWindow || f.now.Sub(k.since) < age {
 			continue
 		}

@@ -50,6 +50,10 @@ type Connection struct {
 	// Guarded by the connection's lock.
 	Opened bool
 	Traced bool // every frame is logged, whatever the levels
+
+	// Guarded by State.looking.
+	records []*knownLink
+	scanned uint64 // the last scan that has seen it
 }
 
 // Dir is the direction in which the connection was made: in or out.
@@ -240,7 +244,7 @@ func (st *State) Receiving(from string) (c *Connection) {
 // and connections, links and addresses.
 func (st *State) Occupied() int64 {
 	st.looking.Lock()
-	links := len(st.seen.links)
+	links := st.seen.count
 	st.looking.Unlock()
 	st.mu.Lock()
 	connections := len(st.conns)

@@ -62,7 +62,8 @@ func (st *State) warnOfStuck() {
 	s.looked = now
 	var stuckLinks, deliveries int64
 	warned := make(map[uint64]time.Time)
-	for id, k := range st.seen.byNumber {
+	for _, k := range st.seen.active {
+		id := k.id
 		is, waits, since := k.stuck(age, now)
 		if !k.in && k.conn.Peer().Class() == links.Endpoint && age > 0 { // else the next router counts them
 			deliveries += int64(k.tally.Stuck)

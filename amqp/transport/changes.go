@@ -1,0 +1,52 @@
+package transport
+
+// changes lists the links of a connection that have been used, so that monitoring can skip the
+// idle ones.
+type changes struct {
+	used     []*Endpoint
+	detached bool
+}
+
+// Touch has the link reported by the next TakeChanges. Attaches, flows and transfers do so too.
+func (e *Endpoint) Touch() {
+	if e.touched == 0 && e.link != nil {
+		c := &e.session.conn.changes
+		c.used = append(c.used, e)
+		e.touched = int32(len(c.used))
+	}
+}
+
+// remove notes that an endpoint has lost its link.
+func (c *changes) remove(e *Endpoint) {
+	c.detached = true
+	if e.touched == 0 {
+		return
+	}
+	n := len(c.used) - 1
+	last := c.used[n]
+	c.used[e.touched-1], last.touched = last, e.touched
+	c.used[n], c.used, e.touched = nil, c.used[:n], 0
+}
+
+// TakeChanges returns the endpoints that have been touched since the last call, and tells whether
+// any link has gone.
+func (c *Conn) TakeChanges() (used []*Endpoint, detached bool) {
+	used, detached = c.changes.used, c.changes.detached
+	c.changes = changes{}
+	for _, e := range used {
+		e.touched = 0
+	}
+	return used, detached
+}
+
+// TouchAll touches every link of the session.
+func (s *Session) TouchAll() {
+	for _, e := range s.byHandle {
+		if e != nil {
+			e.Touch()
+		}
+	}
+}
+
+// Link is the link of the endpoint; nil before it is accepted, and when it has gone.
+func (e *Endpoint) Link() Link { return e.link }

@@ -1,0 +1,119 @@
+package forward
+
+import (
+	"slices"
+	"sync"
+
+	"sluice/links"
+)
+
+// An ActiveSet lists the addresses that have a deadline, or senders that wait. Periodic work visits
+// only these, so an idle address costs no CPU. An address enters when something happens to it, and
+// leaves when a sweep finds it idle.
+type ActiveSet struct {
+	mu   sync.Mutex
+	list []*Address
+}
+
+// All calls f for each address, under no lock.
+func (s *ActiveSet) All(f func(*Address)) {
+	s.mu.Lock()
+	list := slices.Clone(s.list)
+	s.mu.Unlock()
+	for _, a := range list {
+		f(a)
+	}
+}
+
+func (s *ActiveSet) add(a *Address) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a.activeIndex = int32(len(s.list))
+	s.list = append(s.list, a)
+}
+
+func (s *ActiveSet) remove(a *Address) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n := len(s.list) - 1
+	last := s.list[n]
+	s.list[a.activeIndex], last.activeIndex = last, a.activeIndex
+	s.list[n], s.list = nil, s.list[:n]
+}
+
+// activate is called under the lock of the address, like the functions below.
+func (a *Address) activate() {
+	if !a.active && a.hooks.Active != nil {
+		a.active = true
+		a.hooks.Active.add(a)
+	}
+}
+
+func (a *Address) deactivate() {
+	if a.active {
+		a.active = false
+		a.hooks.Active.remove(a)
+	}
+}
+
+// activateIfWaiting is for changes other than the arrival of a message.
+func (a *Address) activateIfWaiting() {
+	if !a.active && (a.share != nil || a.discovering() || a.holdsBack()) {
+		a.activate()
+	}
+}
+
+// holdsBack tells whether messages or senders wait for the address, here or elsewhere.
+func (a *Address) holdsBack() bool {
+	waiting, _ := a.waits.all(a.multicast)
+	gate := a.Gate()
+	return waiting > 0 || gate == links.GateFull || gate == links.GateClosed && len(a.senders.all) > 0 || a.wanted() > 0
+}
+
+// wanted is the number of messages that wait at other routers for the receivers here.
+func (a *Address) wanted() (n int) {
+	if a.share.supplies() {
+		n = a.share.supply.Wanted()
+	}
+	for _, s := range a.metering.sources() {
+		if !s.Stored {
+			n += s.Available
+		}
+	}
+	return n
+}
+
+// idle tells whether Sweep will find nothing to do until something else happens.
+func (a *Address) idle(now int64) bool {
+	if x := a.share; x != nil && (x.demand != nil || x.supply == nil || !x.supply.Idle(now) || x.listed || len(x.draining) > 0) {
+		return false
+	}
+	return !a.holdsBack() && !a.discovering() && !a.Visited() && !a.senders.streamed &&
+		!slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return !d.Idle() })
+}
+
+// Retire ends the sweeps of an address that has left its table.
+func (a *Address) Retire() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.deactivate()
+	a.hooks.Active = nil
+}
+
+// WaitingLinks returns the links of an address that holds messages or senders back, and otherwise none.
+func (a *Address) WaitingLinks() (in []*links.Receiver, out []*links.Sender) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.holdsBack() {
+		return nil, nil
+	}
+	for r := range a.senders.all {
+		in = append(in, r)
+	}
+	for _, d := range a.dests.list {
+		if s := d.Link(); s != nil {
+			out = append(out, s)
+		}
+	}
+	return in, out
+}

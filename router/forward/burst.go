@@ -66,9 +66,13 @@ func (a *Address) pipelines(s *Destination) bool {
 	return s.far() || len(a.dests.list) == 1 || s.credit() >= pipelineCredit
 }
 
+// returnsStreams tells whether streams that find no credit go back at once. Nothing may be granted
+// ahead of the receivers' credit meanwhile, or they would travel to and fro.
+func (x *sharing) returnsStreams(now int64) bool { return x != nil && now < x.returnUntil }
+
 // followsReturn tells whether d is a stream that has waited behind one which has just gone back.
 func (x *sharing) followsReturn(l *lane, d *links.Delivery, by *transport.Conn) bool {
-	if x == nil || now(by) >= x.returnUntil || !d.Streamed() || !d.Returnable() {
+	if !x.returnsStreams(now(by)) || !d.Streamed() || !d.Returnable() {
 		return false
 	}
 	if s := l.source; s != nil {

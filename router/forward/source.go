@@ -246,6 +246,9 @@ func (s *source) demand(now int64) (free, ahead int) {
 	if !s.link.Peer().MeshCredit || s.Stored {
 		return max(free-s.fetching(), 0), 0 // nothing can be returned for free
 	}
+	if free == 0 && s.returned && a.share.returnsStreams(now) {
+		return 0, 0
+	}
 	ahead = s.prefetch.Size(now, s.RTT, rate, free)
 	if partners && free+ahead == 0 && !s.returned && s.Available == 0 && s.waiting == 0 {
 		ahead = 1 // partners grant only when asked, so the first message goes unasked

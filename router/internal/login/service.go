@@ -39,7 +39,7 @@ func NewService(cfg config.AuthService, p *tlsprofile.Profile, sockets listen.So
 		}
 		t := tls.Client(conn, p.Client(cfg.Host, cfg.VerifyHostname))
 		if err := t.HandshakeContext(ctx); err != nil {
-			conn.Close()
+			_ = conn.Close()
 			return nil, listen.ExplainTLS(err)
 		}
 		return t, nil

@@ -79,7 +79,7 @@ const maxLate = 32
 // serveAccepted runs a connection that a listener has accepted.
 func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Peer) {
 	if !s.Policy.Accept() {
-		peer.Conn.Close()
+		_ = peer.Conn.Close()
 		log := s.log.Sample(s.logs.Throttle(logging.Router, "the router refused a connection (policy)"))
 		log.Warn().Str("peer", peer.Conn.RemoteAddr().String()).Msg("the router refused a connection: maxConnections of the policy is reached")
 		return
@@ -100,7 +100,7 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 	if c.Role == config.RoleNormal && buffers.Full() {
 		defer s.late.Add(-1)
 		if s.late.Add(1) > maxLate {
-			peer.Conn.Close()
+			_ = peer.Conn.Close()
 			log := s.log.Sample(s.logs.Throttle(logging.Router, "the router refused a connection: the memory limit is reached"))
 			log.Warn().Str("peer", c.Host).Int("connections", len(s.state.All())).
 				Msg("the router refused a connection: the memory limit is reached")
@@ -108,12 +108,12 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 		}
 	}
 	if l.cfg.RequireEncrypted && peer.TLS == nil {
-		peer.Conn.Close()
+		_ = peer.Conn.Close()
 		log := s.log.Sample(s.logs.Throttle(logging.Router, "Client connection unencrypted"))
 		log.Warn().Str("peer", c.Host).Str("listener", l.cfg.Address()).Msg("Client connection unencrypted - forbidden")
 		return
 	}
-	s.serve(ctx, c, &l.cfg.Limits, cfg, peer, driver.Options{HandshakeTimeout: l.cfg.HandshakeTimeout}, nil)
+	_ = s.serve(ctx, c, &l.cfg.Limits, cfg, peer, driver.Options{HandshakeTimeout: l.cfg.HandshakeTimeout}, nil)
 }
 
 // serveDialled runs a connection that a connector has made.
@@ -136,7 +136,7 @@ func (s *Server) serveOutgoing(ctx context.Context, cn *connector, c *connection
 	token, err := auth.Secret(""), error(nil)
 	if cc.SASLTokenFile != "" {
 		if token, err = auth.ReadToken(cc.SASLTokenFile); err != nil {
-			peer.Conn.Close()
+			_ = peer.Conn.Close()
 			return fmt.Errorf("saslTokenFile cannot be read: %w", err)
 		}
 	}
@@ -246,7 +246,7 @@ func failoverList(urls []string) []any {
 // serve runs a connection until it has ended.
 func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits, cfg transport.Config, peer listen.Peer, o driver.Options, onOpen func()) error {
 	if t, ok := peer.Conn.(*net.TCPConn); ok {
-		t.SetNoDelay(true)
+		_ = t.SetNoDelay(true)
 	}
 	_, c.WebSocket = peer.Conn.(*websocket.Conn)
 	c.ID, c.TLS, c.Greeted, c.Started = s.state.NextID(), peer.TLS, peer.Began, time.Now()

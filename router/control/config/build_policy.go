@@ -432,9 +432,11 @@ func (b *builder) checkPeerIDs(e *entity, ids []string, hasUsers bool) {
 	if len(ids) == 0 {
 		b.mistake(pos, "peerIds is empty; remove it to allow any ID")
 	}
-	for _, entry := range ids {
+	for i, entry := range ids {
 		id, user, tied := strings.Cut(entry, "=")
 		switch {
+		case i > 0 && strings.Count(ids[i-1], "=") > 1 && strings.Count(entry, "=") == 1:
+			b.mistake(pos, "peerIds: %s looks like the rest of a certificate subject, but commas separate entries; shorten user names with uidFormat, or put this entry first", quoted(entry))
 		case id == "" || tied && user == "":
 			b.mistake(pos, "peerIds: %s must be ID or ID=USER", quoted(entry))
 		case strings.Contains(strings.TrimSuffix(strings.TrimSpace(id), "*")+user, "*"):

@@ -130,9 +130,14 @@ config: |
 	if !harness.Eventually(harness.Patience, func() bool { return edge.Metrics()[`sluice_edge_uplink_active{interior="sluice-0"}`] == 1 }) {
 		t.Error("the edge router has no uplink")
 	}
-	across := exec.Command(harness.Path(t), "bench", "--count", "10", "--timeout", "10s", "--url", edge.URL(), "--receive-url", "amqp://"+c.address("1")+":5670")
-	if out, err := across.CombinedOutput(); err != nil {
-		t.Errorf("a client of the edge router does not reach the mesh, although rules are for clients of the others: %v\n%s", err, out)
+	across := func(url string) ([]byte, error) {
+		return exec.Command(harness.Path(t), "bench", "--count", "10", "--timeout", "10s", "--url", url, "--receive-url", "amqp://"+c.address("1")+":5670").CombinedOutput()
+	}
+	if out, err := across(edge.URL()); err == nil || !strings.Contains(string(out), "disallowed by local policy") {
+		t.Errorf("the edge router does not apply the rules: %v\n%s", err, out)
+	}
+	if out, err := across("amqp://" + c.network + "99:5670"); err != nil {
+		t.Errorf("an operator at the edge router does not reach the mesh: %v\n%s", err, out)
 	}
 
 	seen := func(a *authority) bool {

@@ -47,10 +47,17 @@ func (s *Session) occupied() int64 {
 	return n
 }
 
-// spill moves waiting frames to the overflow once they take half of the window.
+// spill reopens the window as far as the overflow makes room in it.
 func (s *Session) spill() {
+	if s.moveToOverflow() {
+		s.reopen()
+	}
+}
+
+// moveToOverflow moves waiting frames there once they take half of the window.
+func (s *Session) moveToOverflow() (moved bool) {
 	if s.incomingLinks < 2 || 2*s.occupied() < int64(s.window) {
-		return
+		return false
 	}
 	c := s.conn
 	n := min(s.backlog-s.overflow, cmp.Or(c.MaxOverflow, defaultOverflow)-c.overflow)
@@ -58,11 +65,11 @@ func (s *Session) spill() {
 		// A connection with more than half of its share gets no window at all.
 		n = min(n, limit/overflowShare-totalOverflow.Load(), s.holder.Room()/2-s.holder.Held())
 	}
-	if n > 0 && !buffers.Short() {
+	if moved = n > 0 && !buffers.Short(); moved {
 		s.growOverflow(n)
-		s.reopen()
 	}
 	c.spillDue = c.spillDue || s.overflow < s.backlog
+	return moved
 }
 
 // spillAgain tries the sessions that found no room. No frame may come that would do so.

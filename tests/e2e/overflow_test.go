@@ -103,3 +103,33 @@ func TestOverflow_IsGivenBack(t *testing.T) {
 		}
 	}
 }
+
+// A window that small frames have widened shrinks with large ones, maybe below what already waits.
+func TestOverflowFollowsAShrinkingWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{PipeBytes: 4096, Limits: config.Limits{SessionBytes: 16 * (16 << 10)}})
+		r.Receiver("in", "held", 10)
+		in := r.Receiver("fast", "fast", 100_000)
+		out := r.Sender("out", "held")
+		out.Attach(peer.Sending("out2", 1, "fast"))
+		out.Until("", "flow handle=1")
+		var id uint32
+		sendSmall := func(n int) {
+			for range n {
+				if out.WantAnything(); out.Window(0) <= 0 {
+					t.Fatalf("the window is closed after %d messages", id)
+				}
+				out.Write(peer.With(peer.Settled(1, id), peer.Text("fast")))
+				in.Want("the other link goes on", "transfer")
+				id++
+			}
+		}
+		sendSmall(1000)
+		for part := peer.More(peer.Transfer(0, id)); r.Incoming(0).Session().Waiting() < 40; part = peer.More(peer.Next(0)) {
+			out.Write(peer.With(part, peer.Message(make([]byte, 16000))))
+			synctest.Wait()
+		}
+		id++
+		sendSmall(3000)
+	})
+}

@@ -271,6 +271,7 @@ func (s *Sender) Flow(f *frames.Flow) error {
 		s.credited = true
 		s.way.credited(s)
 	}
+	limit := s.credit.Limit
 	if !s.credit.Flow(f) {
 		return nil
 	}
@@ -280,7 +281,12 @@ func (s *Sender) Flow(f *frames.Flow) error {
 	if s.outlet != nil {
 		s.grant()
 	}
-	s.giveBackExcess()
+	// A shared link queues beyond its credit. Newer messages could overtake what it gives back.
+	if s.way != nil && !s.stream && !s.credit.Limit.Less(limit) {
+		s.take()
+	} else {
+		s.giveBackExcess()
+	}
 	if s.next == len(s.taken) {
 		s.tryDrain() // for which no window is needed
 	}

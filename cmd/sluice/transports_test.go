@@ -67,7 +67,9 @@ autoLink: {address: autoLink, direction: out, connection: broker}
 	message, err := receiver.Receive(t.Context(), nil)
 	noError(t, err)
 	m.conn, m.accept = conn, func() {
-		noError(t, receiver.AcceptMessage(t.Context(), message))
+		// Wait comes first: once the router has closed too, it reports either the outcome or the close.
+		accept := time.AfterFunc(100*time.Millisecond, func() { _ = receiver.AcceptMessage(t.Context(), message) })
+		defer accept.Stop()
 		state, err := receipt.Wait(t.Context())
 		if _, ok := state.(*goamqp.StateAccepted); !ok {
 			t.Errorf("the outcome is %T, %v", state, err)

@@ -73,7 +73,7 @@ func (c *Copy) disposedAlone(p *transport.Disposition) {
 // the session's table.
 func (c *Copy) settle(outcome *messaging.DeliveryState) {
 	s, early := c.to, c.state == copyBegun
-	s.count(c, outcome.Kind)
+	s.count(c, countedAs(outcome))
 	c.end(s.Conn(), receiverSettled, outcome)
 	if early {
 		s.Session().Ready(s.ep) // to abort it

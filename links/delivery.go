@@ -67,6 +67,8 @@ type Delivery struct {
 type Provenance struct {
 	// Side is the one that the message comes from, if it must not go back there.
 	Side *Side
+	// Audience are the receivers with filters that may take it; nil for none.
+	Audience *Audience
 	// Origin is the number of the router where the message entered the network;
 	// 0 if that is this one.
 	Origin uint32
@@ -212,7 +214,7 @@ func (d *Delivery) places(n int32) int64 {
 // by, and takes a reference.
 func (d *Delivery) DropBy(by *transport.Conn, state messaging.DeliveryState) {
 	n := d.n - d.taken
-	if d.presettled == presettledHere && state.Kind != messaging.StateAccepted {
+	if d.presettled == presettledHere && countedAs(&state) != messaging.StateAccepted {
 		d.from.dropped.Add(uint64(n))
 	}
 	var size int64

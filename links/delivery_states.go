@@ -157,11 +157,14 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 		return false
 	}
 	r := d.from
+	if isUnmatched(&p.State) && !r.peer.Filters {
+		p.State = messaging.Accepted // for the rest of the range too, which has the same peer
+	}
 	if deliveryState(d.state.Load()) == deliveryUnsettled && !d.own && d.presettled == 0 {
-		r.Counters.Outcome(p.N, p.State.Kind)
+		r.Counters.Outcome(p.N, countedAs(&p.State))
 	}
 	if d.trail != nil {
-		d.trail.Outcome = p.State.Kind
+		d.trail.Outcome = countedAs(&p.State)
 	}
 	// Azure/go-amqp misses a disposition that comes before it has sent the last transfer, and then
 	// waits for ever. Qpid Dispatch misses only the settlement.

@@ -38,6 +38,8 @@ type Peer struct {
 	// MeshCredit says that the peer is a router which reports its backlog on the links of an edge
 	// connection (report.go), and keeps messages until a receiver has them (returns.go).
 	MeshCredit bool
+	// Filters says that the peer is a router which knows the outcome unmatched and filter summaries.
+	Filters bool
 	// Private keeps links from being told to other routers.
 	Private bool
 	// Cost is that of the way to receivers at the peer.

@@ -39,6 +39,9 @@ type Receiver struct {
 	anonymous bool // its messages say where they go
 	transit   bool // and come from a router (Peer.Router)
 	phase     byte // of the link's address, as in its key; '0' if it has none
+
+	summaryDue atomic.Bool // the next flow carries a summary (filters.go)
+
 	forward   Forwarder
 	ep        *transport.Endpoint
 	mode      amqp.ReceiverSettleMode
@@ -133,6 +136,7 @@ const (
 	postBound                // its current message has a destination
 	postCredit               // less of it is under way
 	postGate                 // the gate of its address has changed
+	postSummary              // so have the filters of its receivers
 )
 
 // HandlePost implements transport.PostHandler.
@@ -148,6 +152,10 @@ func (r *Receiver) HandlePost(p *transport.Post) {
 		r.unbound = false
 		r.current.progressed(clock.Now())
 		r.resume()
+	case postSummary:
+		if !r.gone && r.summaryDue.Load() {
+			r.ep.WantFlow()
+		}
 	case postCredit, postGate:
 		if len(r.backlog) > 0 {
 			r.resume()

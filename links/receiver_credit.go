@@ -312,6 +312,9 @@ func (r *Receiver) FlowState(f *frames.Flow) {
 		r.credit.Raise(-burst)
 		encodeBurst(f, uint32(burst))
 	}
+	if r.summaryDue.Load() {
+		r.encodeSummary(f)
+	}
 	f.Drain = r.draining
 	f.Echo = r.stop == toldToStop && r.revocable()
 	if r.metered != nil && r.peer.MeshCredit {

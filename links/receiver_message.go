@@ -198,6 +198,10 @@ func (r *Receiver) submit(d *Delivery, more bool) {
 		r.deferBatch() // which sees to the memory
 		return
 	}
+	if more && d.awaitsProperties() {
+		m.nextLook = min(m.size+m.size/8, maxEnvelope)
+		return
+	}
 	ready, refusal := d.open(r.peer, r.anonymous, more)
 	if !ready {
 		// Looking again at twice the size keeps the cost linear, in however

@@ -271,6 +271,9 @@ func (s *Sender) Flow(f *frames.Flow) error {
 		s.credited = true
 		s.way.credited(s)
 	}
+	if s.reports && s.peer.Filters && len(f.Properties) > 0 {
+		s.decodeSummary(f)
+	}
 	limit := s.credit.Limit
 	if !s.credit.Flow(f) {
 		return nil

@@ -9,7 +9,7 @@ import (
 // tally combines the outcomes of the copies of one delivery into the outcome
 // that its sender sees, when all copies have one. The strongest decides:
 // rejected, then accepted, modified, released, then what the standard does not
-// define. The error of the first rejection and the fields of the first
+// define, then unmatched. The error of the first rejection and the fields of the first
 // modification are passed on. The outcome of a single copy is here while it is
 // told and not settled.
 type tally struct {
@@ -39,18 +39,21 @@ func (t *tally) forget() {
 	*t = tally{left: t.left, open: t.open}
 }
 
-func strength(k messaging.StateKind) int {
-	switch k {
-	case messaging.StateRejected:
-		return 5
-	case messaging.StateAccepted:
-		return 4
-	case messaging.StateModified:
-		return 3
-	case messaging.StateReleased:
-		return 2
-	case messaging.StateOther:
+func strength(state *messaging.DeliveryState) int {
+	if isUnmatched(state) {
 		return 1
+	}
+	switch state.Kind {
+	case messaging.StateRejected:
+		return 6
+	case messaging.StateAccepted:
+		return 5
+	case messaging.StateModified:
+		return 4
+	case messaging.StateReleased:
+		return 3
+	case messaging.StateOther:
+		return 2
 	}
 	return 0
 }
@@ -69,7 +72,7 @@ func (d *Delivery) resolveOne(by *transport.Conn, settled, told bool, state mess
 	d.mu.Lock()
 	t := &d.tally
 	if !told {
-		if t.left--; strength(state.Kind) > strength(t.state.Kind) {
+		if t.left--; strength(&state) > strength(&t.state) {
 			t.keep(state, by)
 		}
 	}

@@ -96,6 +96,20 @@ func Scan(b []byte, through Section) (Envelope, error) {
 	}
 }
 
+// PropertiesPending reports whether b, the beginning of a message, is well-formed and ends before its
+// properties and application-properties are known.
+func PropertiesPending(b []byte) bool {
+	e, err := Scan(b, SectionProperties)
+	if err != nil {
+		return errors.Is(err, ErrIncomplete)
+	}
+	s, value, err := sectionAt(b, e.Rest)
+	if err == nil && s == SectionApplicationProperties {
+		_, err = sectionEnd(b, s, value)
+	}
+	return errors.Is(err, ErrIncomplete)
+}
+
 // maxDescriptor is the longest descriptor of a section: the symbol "amqp:application-properties:map" with its header.
 // A prefix that is longer and still holds no descriptor never will.
 const maxDescriptor = 3 + len("amqp:application-properties:map")

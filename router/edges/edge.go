@@ -62,6 +62,7 @@ func (e *Edge) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	e.hop = links.NewHop(peer.ContainerID, e.Budgets, side)
 	e.peer = links.EdgePeer(e.Edges.Identity.ID, slices.Contains(peer.OfferedCapabilities, qd.CapSure), side, e.hop, qd.Dispatch(c, peer))
 	e.peer.MeshCredit = slices.Contains(peer.OfferedCapabilities, qd.CapCredit)
+	e.peer.Filters = slices.Contains(peer.OfferedCapabilities, qd.CapFilters)
 	e.clients = admission.NewClient(e.Edges.Router, e.Budgets, e.peer, links.EdgeUplink)
 	e.clients.ForRouter()
 	e.way = links.NewStreams(c, e.Budgets, e.peer, func(s *links.Sender) error { return qd.Stream(c, s) })

@@ -21,6 +21,8 @@ const (
 	CapSure amqp.Symbol = "sluice.sure"
 	// CapCredit is of sluice: see links.Peer.MeshCredit.
 	CapCredit amqp.Symbol = "sluice.mesh-credit"
+	// CapFilters is of sluice: see links.Peer.Filters.
+	CapFilters amqp.Symbol = "sluice.subscriptions"
 )
 
 // Capabilities of termini.

@@ -1,0 +1,39 @@
+package links
+
+import (
+	"bytes"
+
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/buffers"
+)
+
+// unmatched is the outcome of a message that no receiver's filter has selected. It is the weakest in
+// a tally, so that it hides no outcome of a real receiver. Only routers with Peer.Filters see it:
+// Delivery.Resolved tells everyone else accepted.
+var unmatched = modified(false, "x-opt-sluice.unmatched")
+
+func isUnmatched(state *messaging.DeliveryState) bool {
+	return state.Kind == messaging.StateModified && bytes.Equal(state.Raw, unmatched.Raw)
+}
+
+// countedAs is the kind of an outcome in the counters of a link.
+func countedAs(state *messaging.DeliveryState) messaging.StateKind {
+	if isUnmatched(state) {
+		return messaging.StateAccepted
+	}
+	return state.Kind
+}
+
+// DropUnmatched is DropBy for a delivery that nobody wants, which is not a loss.
+func (d *Delivery) DropUnmatched(by *transport.Conn) { d.DropBy(by, unmatched) }
+
+// SkipUnmatched drops the next n messages of a run likewise. The caller keeps its reference.
+func (d *Delivery) SkipUnmatched(n int, by *transport.Conn) {
+	size := buffers.Bytes(d.rest()[:n])
+	d.counted.Add(-size)
+	d.Content.Drop(int(d.taken), n)
+	d.from.countDeparted(by, d.places(int32(n)), size)
+	d.resolve(by, d.taken, int32(n), true, unmatched)
+	d.taken += int32(n)
+}

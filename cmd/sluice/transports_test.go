@@ -58,18 +58,22 @@ autoLink: {address: autoLink, direction: out, connection: broker}
 	case "routedOut":
 		from = far
 	}
-	receiver, err := to.NewReceiver(t.Context(), kind, nil)
+	receiver, err := to.NewReceiver(t.Context(), kind, &goamqp.ReceiverOptions{Credit: 2})
 	noError(t, err)
 	sender, err := from.NewSender(t.Context(), target, nil)
 	noError(t, err)
-	receipt, err := sender.SendWithReceipt(t.Context(), &goamqp.Message{Value: "m", Properties: &goamqp.MessageProperties{To: &kind}}, nil)
-	noError(t, err)
-	message, err := receiver.Receive(t.Context(), nil)
-	noError(t, err)
+	send := func() (goamqp.SendReceipt, *goamqp.Message) {
+		receipt, err := sender.SendWithReceipt(t.Context(), &goamqp.Message{Value: "m", Properties: &goamqp.MessageProperties{To: &kind}}, nil)
+		noError(t, err)
+		message, err := receiver.Receive(t.Context(), nil)
+		noError(t, err)
+		return receipt, message
+	}
+	receipt, message := send()
+	_, second := send() // keeps a shutdown from racing with the first one's outcome
 	m.conn, m.accept = conn, func() {
-		// Wait comes first: once the router has closed too, it reports either the outcome or the close.
-		accept := time.AfterFunc(100*time.Millisecond, func() { _ = receiver.AcceptMessage(t.Context(), message) })
-		defer accept.Stop()
+		defer func() { _ = receiver.AcceptMessage(t.Context(), second) }()
+		noError(t, receiver.AcceptMessage(t.Context(), message))
 		state, err := receipt.Wait(t.Context())
 		if _, ok := state.(*goamqp.StateAccepted); !ok {
 			t.Errorf("the outcome is %T, %v", state, err)

@@ -27,6 +27,10 @@ func TestShutdown_FinishesWhatIsUnderWay(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		in.Write(Accept(0), Accept(1))
 		out.Until("the worker had its time", "disposition first=0 last=1 settled state=accepted")
+		time.Sleep(150 * time.Millisecond)
+		if r.Connections() != 2 {
+			t.Error("the clients had no time to process the last outcome")
+		}
 		r.Ended()
 		in.WantEnd("nothing is under way any more")
 		out.WantEnd("nothing is under way any more")

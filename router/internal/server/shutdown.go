@@ -40,7 +40,7 @@ const (
 
 // Shutdown ends all connections gracefully, and then all tasks.
 func (s *Server) Shutdown() {
-	d := &shutdown{state: s.state, began: time.Now(), since: time.Now(), parted: make(map[uint64]bool)}
+	d := &shutdown{state: s.state, began: time.Now(), since: time.Now(), parted: make(map[uint64]bool), busyAt: make(map[uint64]time.Time)}
 	deadline := d.since.Add(s.cfg.ShutdownTimeout)
 	finished := deadline.Add(-min(parting, s.cfg.ShutdownTimeout/4))
 	s.Store.Close()
@@ -78,8 +78,9 @@ func (s *Server) Shutdown() {
 type shutdown struct {
 	state  *live.State
 	began  time.Time
-	since  time.Time       // of the present step
-	parted map[uint64]bool // connections that have been ended, by their numbers
+	since  time.Time            // of the present step
+	parted map[uint64]bool      // connections that have been ended, by their numbers
+	busyAt map[uint64]time.Time // when each last waited for an outcome or a message
 }
 
 // until calls step until it returns true, or the time has come. Half of the time is left to what
@@ -105,6 +106,9 @@ func (s *shutdown) clients() (done bool) {
 			continue
 		}
 		v := s.look(c)
+		if v.sent > 0 || v.got > 0 {
+			s.busyAt[c.ID] = time.Now()
+		}
 		sending = sending || v.sending
 		routing = routing || c.Role == config.RoleNormal && v.routed && !v.onward
 		if c.Role != config.RoleInterRouter {
@@ -114,6 +118,10 @@ func (s *shutdown) clients() (done bool) {
 	// Clients go before the brokers of their routed links: libraries recover from a lost
 	// connection, but not from a detached link.
 	finished := func(c *underWay) bool {
+		// Some libraries discard an outcome that arrives together with the end of the connection.
+		if c.Role == config.RoleNormal && time.Since(s.busyAt[c.ID]) < settling {
+			return false
+		}
 		return c.idle() && (!c.onward || !routing) && (!c.receives || !sending && time.Since(s.since) >= settling)
 	}
 	busy := make(map[*listen.Connector]bool) // the connections of a pool end together

@@ -417,24 +417,28 @@ const maxRounds = 64
 
 func (w *worklist) spent() bool { return w.rounds >= maxRounds }
 
+// drain serves the connections in the order in which they were added, so that the outcomes and
+// credit that several of them cause for one source share a write.
 func (w *worklist) drain() {
-	for len(w.owners) > 0 {
+	for i := 0; i < len(w.owners); i++ {
 		if w.spent() {
-			rest := worklist{owners: w.owners}
+			rest := worklist{owners: w.owners[i:]}
 			w.owners = nil
 			go rest.drain()
 			return
 		}
-		n := len(w.owners) - 1
-		o := w.owners[n]
-		w.owners[n] = nil
-		w.owners = w.owners[:n]
+		o := w.owners[i]
+		w.owners[i] = nil
+		if i+1 < len(w.owners) && w.owners[i+1] == o {
+			continue
+		}
 		if d, ok := o.(*Driver); ok {
 			d.kick(w)
 		} else {
 			o.Kick()
 		}
 	}
+	w.owners = w.owners[:0]
 }
 
 // Close begins an orderly end.

@@ -13,12 +13,14 @@ import (
 // that come meanwhile leave their work to it. No timer is involved, so nothing waits while a CPU
 // has nothing to do.
 //
-// The runtime does not tell whether others are runnable, and a yield is not free. After one that
-// did not pay, the coalescer backs off exponentially.
+// The runtime does not tell whether others are runnable, and a yield is not free. But it is much
+// cheaper than a write, so each saved write pays for several. When those are used up, or a yield
+// was slow, the coalescer backs off exponentially.
 type coalescer struct {
 	members atomic.Int32  // readers that share the next write; 0 if nobody leads
 	source  atomic.Uint32 // Driver.id of the last reader
 	at      atomic.Int64  // when that had read, by clock.Now
+	balance atomic.Int32  // yields that saved writes have paid for
 	skip    atomic.Int32  // chances to lead that are to be passed up
 	backoff atomic.Int32  // what skip was last set to
 }
@@ -39,9 +41,15 @@ const (
 	busyGap = 100 * time.Microsecond
 	// idleGap takes its place for as long as yields pay.
 	idleGap = 2 * time.Millisecond
-	// maxDelay is how long a yield may take for each write that it saves.
-	maxDelay   = 500 * time.Microsecond
-	maxBackoff = 63
+	// A yield may take slowYield, plus maxDelay for each write that it saves.
+	slowYield = 2 * time.Millisecond
+	maxDelay  = 500 * time.Microsecond
+	// maxBackoff applies after slow yields, shortBackoff after quick ones that saved nothing.
+	maxBackoff   = 63
+	shortBackoff = 7
+	// yieldsPerWrite is how many yields cost as much as one write.
+	yieldsPerWrite = 8
+	maxBalance     = 64
 )
 
 // join is called by a reader after it has queued work for the peer.
@@ -65,9 +73,15 @@ func (c *coalescer) join(source uint32, now int64) role {
 // finish ends a lead whose yield took delay. The leader's write then covers all followers.
 func (c *coalescer) finish(delay time.Duration) {
 	var backoff int32
-	if saved := c.members.Swap(0) - 1; delay >= time.Duration(saved)*maxDelay {
-		backoff = min(2*c.backoff.Load()+1, maxBackoff)
+	saved := c.members.Swap(0) - 1
+	balance := c.balance.Load() + yieldsPerWrite*saved - 1
+	switch {
+	case delay > slowYield+time.Duration(saved)*maxDelay:
+		backoff, balance = min(2*c.backoff.Load()+1, maxBackoff), 0
+	case balance < 0:
+		backoff = min(2*c.backoff.Load()+1, shortBackoff)
 	}
+	c.balance.Store(min(max(balance, 0), maxBalance))
 	c.backoff.Store(backoff)
 	c.skip.Store(backoff / 2)
 }

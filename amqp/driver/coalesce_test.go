@@ -27,20 +27,49 @@ func TestCoalescerRoles(t *testing.T) {
 }
 
 func TestCoalescerBacksOff(t *testing.T) {
-	for name, yield := range map[string]func(*coalescer){
-		"nobody follows": func(c *coalescer) { c.finish(0) },
-		"slow yield":     func(c *coalescer) { c.join(0, 0); c.finish(10 * time.Millisecond) },
+	for _, tc := range []struct {
+		name        string
+		shared      int // every so many yields save a write
+		delay       time.Duration
+		least, most int
+	}{
+		{"nobody follows", 1000, 0, 200, 300},
+		{"slow yield", 1, 10 * time.Millisecond, 10, 50},
+		{"some yields pay for the rest", yieldsPerWrite, 0, 990, 1000},
 	} {
 		var c coalescer
 		leads := 0
 		for source := range uint32(1000) {
-			if c.join(source, 0) == leader {
-				leads++
-				yield(&c)
+			if c.join(source, 0) != leader {
+				continue
 			}
+			if leads%tc.shared == 0 {
+				c.join(0, 0)
+			}
+			leads++
+			c.finish(tc.delay)
 		}
-		if leads < 10 || leads > 50 {
-			t.Errorf("%s: %d yields in 1000 writes", name, leads)
+		if leads < tc.least || leads > tc.most {
+			t.Errorf("%s: %d yields in 1000 writes", tc.name, leads)
 		}
+	}
+}
+
+type kickFunc struct{ f func() }
+
+func (k *kickFunc) Kick() { k.f() }
+
+func TestWorklistServesACommonSourceOnce(t *testing.T) {
+	var w worklist
+	served := ""
+	source := &kickFunc{func() { served += "S" }}
+	for _, name := range []string{"a", "b", "c"} {
+		w.owners = append(w.owners, &kickFunc{func() {
+			served += name
+			w.owners = append(w.owners, source)
+		}})
+	}
+	if w.drain(); served != "abcS" || len(w.owners) > 0 {
+		t.Errorf("served %q, with %d left", served, len(w.owners))
 	}
 }

@@ -64,6 +64,7 @@ func install(t *testing.T, etc string) {
 		"tls/server.key":  pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}),
 		"users":           []byte("alice:{plain}secret\n"),
 		"broker.password": []byte("secret\n"),
+		"proxy.password":  []byte("secret\n"),
 	} {
 		path := filepath.Join(etc, name)
 		os.MkdirAll(filepath.Dir(path), 0o700)

@@ -43,6 +43,10 @@ func (m managed) Delete(section string, id uint64) error {
 	return m.store.Table(section).Delete(id, management.ErrNotFound)
 }
 
+func (m managed) ProxyProfiles() []config.ProxyProfile           { return m.store.Proxies.Values() }
+func (m managed) CreateProxyProfile(p config.ProxyProfile) error { return create(m.store.Proxies, p) }
+func (m managed) DeleteProxyProfile(name string) error           { return remove(m.store.Proxies, name, nil) }
+
 // Changes are what management has made, changed and removed of the configuration
 // since files were last read, such as "+ listener extra", "~ log SERVER: enable"
 // and "- address a/#".

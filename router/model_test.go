@@ -58,6 +58,7 @@ var samples = map[string]struct{ text, key, refs string }{
 	"log":               {"module: AGENT,enable: <level>", "AGENT", ""},
 	"sslProfile":        {"name: e<n>,protocols: TLSv1.<v>", "e<n>", ""},
 	"authServicePlugin": {"name: e<n>,host: localhost,port: <v>,sslProfile: e<n>", "e<n>", "sslProfile"},
+	"proxyProfile":      {"name: e<n>,host: localhost,port: <v>", "e<n>", ""},
 	"oauthProvider":     {"name: e<n>,issuer: https://localhost,audiences: a<v>,sslProfile: e<n>", "e<n>", "sslProfile"},
 	"listener":          {"name: e<n>,host: localhost,port: 1<n><v>,saslPlugin: e<n>", "e<n>", "authServicePlugin"},
 	"connector":         {"name: e<n>,port: <v>,sslProfile: e<n>", "e<n>", "sslProfile"},

@@ -191,6 +191,9 @@ func listenerLine(l *config.Listener) string {
 	case l.SSLProfile != "":
 		what = append(what, fmt.Sprintf("with or without TLS (sslProfile %q)", l.SSLProfile))
 	}
+	if l.WebSocketTunnel {
+		what = append(what, "WebSocket tunnels")
+	}
 	if l.AuthenticatePeer {
 		what = append(what, "login required")
 	}
@@ -213,6 +216,15 @@ func connectorLine(c *config.Connector) string {
 	what := []string{"AMQP"}
 	if c.SSLProfile != "" {
 		what = append(what, fmt.Sprintf("TLS (sslProfile %q)", c.SSLProfile))
+	}
+	if c.WebSocket {
+		what = append(what, strings.TrimSpace("WebSocket "+c.WebSocketPath))
+	}
+	if c.TunnelSSLProfile != "" {
+		what = append(what, fmt.Sprintf("TLS inside it (sslProfile %q)", c.TunnelSSLProfile))
+	}
+	if c.ProxyProfile != "" {
+		what = append(what, fmt.Sprintf("through proxyProfile %q", c.ProxyProfile))
 	}
 	if c.SASLUsername != "" {
 		what = append(what, fmt.Sprintf("user %q", c.SASLUsername))

@@ -83,6 +83,11 @@ func uncompared(running, cfg *config.Config, notes io.Writer) (lines []planLine)
 			lines = append(lines, planLine{"?", "connector " + now.Key(), "saslPassword cannot be compared; if it has changed, the router reconnects"})
 		}
 	})
+	inCommon(running.ProxyProfiles, cfg.ProxyProfiles, func(p *config.ProxyProfile) string { return p.Name }, func(old, now *config.ProxyProfile) {
+		if old.Password = now.Password; now.Password != "" || old.Username != "" {
+			lines = append(lines, planLine{"?", "proxyProfile " + now.Name, "password cannot be compared; if it has changed, its connectors reconnect"})
+		}
+	})
 	inCommon(running.SSLProfiles, cfg.SSLProfiles, func(p *config.SSLProfile) string { return p.Name }, func(old, now *config.SSLProfile) {
 		if old.Password = now.Password; now.Password != "" {
 			_, _ = fmt.Fprintf(notes, "note: the password of sslProfile %q cannot be compared; if it has changed, the router replaces the profile\n", now.Name)

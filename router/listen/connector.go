@@ -16,7 +16,6 @@ import (
 	"github.com/rs/zerolog"
 
 	"sluice/amqp"
-	"sluice/amqp/driver"
 )
 
 // Back-off of connectors: the first attempts follow quickly, so that a restart
@@ -62,6 +61,10 @@ type Connector struct {
 	Place   Place // as configured
 	// TLS returns the configuration for the next attempt; nil for none.
 	TLS func(Place) *tls.Config
+	// Proxy, WebSocket and TunnelTLS are the other layers of a Dialer.
+	Proxy     *HTTPProxy
+	WebSocket string
+	TunnelTLS func(Place) *tls.Config
 	// Serve runs a connection until it has ended or ctx is done. It returns
 	// whether the peer's open had been received, and why the connection ended.
 	Serve func(ctx context.Context, at Place, p Peer) (opened bool, err error)
@@ -205,7 +208,7 @@ func (c *Connector) Run(ctx context.Context) {
 		held := opened && time.Since(began) >= steady
 		if held {
 			pause, failures = firstPause, 0
-			c.addrs.reset(at.Address)
+			c.addrs.reset(c.Dialer(at).firstHop(at.Address))
 		}
 		failures++
 		if c.itself.Swap(false) {
@@ -288,29 +291,25 @@ func (c *Connector) Dial(ctx context.Context, at Place) (Peer, error) {
 	return c.dial(ctx, at, c.addrs.dialSame, func(string) {})
 }
 
-func (c *Connector) dial(ctx context.Context, at Place, connect func(context.Context, Sockets, string, string) (net.Conn, error), waitsFor func(string)) (Peer, error) {
-	if at.Scheme == "amqps" && c.TLS == nil {
+// Dialer returns the layers of the next connection to a place.
+func (c *Connector) Dialer(at Place) Dialer {
+	d := Dialer{Sockets: c.Sockets, Network: c.Network, Proxy: c.Proxy, WebSocket: c.WebSocket}
+	if c.TLS != nil {
+		d.TLS = c.TLS(at)
+	}
+	if c.TunnelTLS != nil {
+		d.TunnelTLS = c.TunnelTLS(at)
+	}
+	return d
+}
+
+func (c *Connector) dial(ctx context.Context, at Place, connect connectFunc, waitsFor func(string)) (Peer, error) {
+	if at.Scheme == "amqps" && c.TLS == nil && c.TunnelTLS == nil {
 		return Peer{}, errors.New("the failover address requires TLS; set sslProfile in the connector")
 	}
-	waitsFor("the peer has not accepted the connection yet")
-	conn, err := connect(ctx, c.Sockets, c.Network, at.Address)
-	if err != nil {
-		return Peer{}, err
+	p, err := c.Dialer(at).dial(ctx, at.Address, connect, waitsFor)
+	if err == nil {
+		c.own.Store(c.Listeners != nil && endsAt(p.Conn, c.Listeners()))
 	}
-	c.own.Store(c.Listeners != nil && endsAt(conn, c.Listeners()))
-	p := Peer{Conn: conn, Began: time.Now()}
-	if c.TLS != nil {
-		waitsFor("the peer has not answered the TLS handshake yet")
-		t := tls.Client(driver.WrapSocket(conn), c.TLS(at))
-		hctx, cancel := context.WithTimeout(ctx, dialTimeout)
-		err := t.HandshakeContext(hctx)
-		cancel()
-		if err != nil {
-			conn.Close()
-			return Peer{}, ExplainTLS(err)
-		}
-		state := t.ConnectionState()
-		p.Conn, p.TLS = t, &state
-	}
-	return p, nil
+	return p, err
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/http"
 	"net/netip"
 	"strings"
 	"sync"
@@ -15,6 +16,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"sluice/amqp/driver"
+	"sluice/router/listen/websocket"
 )
 
 // A Peer is an established socket and what is known of the other side.
@@ -43,6 +45,8 @@ type Listener struct {
 	// RequireTLS refuses peers that do not start with TLS.
 	RequireTLS bool
 	ClientCert string // for logs: what TLS asks of clients
+	// Tunnel also accepts TLS inside a WebSocket.
+	Tunnel bool
 	// Handshake is how long a peer may take for TLS.
 	Handshake time.Duration
 	// Balancer tells whether a host is a load balancer, which begins each connection with the PROXY
@@ -199,7 +203,15 @@ func (l *Listener) negotiate(ctx context.Context, c net.Conn) (Peer, error) {
 		return Peer{}, err
 	}
 	first = first[:n]
-	if first[0] != tlsRecordHandshake {
+	inner, tunneled := driver.WrapSocket(c), l.Tunnel && first[0] == http.MethodGet[0]
+	if tunneled {
+		if inner, err = websocket.AcceptTunnel(&prefixed{Conn: inner, first: first}); err != nil {
+			log := l.throttled("WebSocket refused")
+			log.Warn().Str("listener", l.Name).Str("peer", c.RemoteAddr().String()).Msg("WebSocket refused: " + err.Error())
+			return Peer{}, err
+		}
+		first = nil
+	} else if first[0] != tlsRecordHandshake {
 		if l.RequireTLS {
 			l.handshakeFailed(c, errPlain)
 			return Peer{}, errPlain
@@ -208,7 +220,7 @@ func (l *Listener) negotiate(ctx context.Context, c net.Conn) (Peer, error) {
 		return Peer{Conn: c, First: first}, nil
 	}
 	began := time.Now()
-	t := tls.Server(&prefixed{Conn: driver.WrapSocket(c), first: first, began: began}, l.TLS())
+	t := tls.Server(&prefixed{Conn: inner, first: first, began: began}, l.TLS())
 	hctx, cancel := context.WithTimeout(ctx, l.Handshake)
 	defer cancel()
 	if err := t.HandshakeContext(hctx); err != nil {
@@ -217,7 +229,7 @@ func (l *Listener) negotiate(ctx context.Context, c net.Conn) (Peer, error) {
 	}
 	c.SetReadDeadline(time.Time{})
 	state := t.ConnectionState()
-	return Peer{Conn: t, TLS: &state, Began: began}, nil
+	return Peer{Conn: t, TLS: &state, Began: began, Proxied: tunneled}, nil
 }
 
 func (l *Listener) handshakeFailed(c net.Conn, err error) {

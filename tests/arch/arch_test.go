@@ -270,6 +270,7 @@ var goroutines = map[string]string{
 	"router/internal/tether/link.go Bind AfterFunc":          "ends the session of a tether; ends at once",
 	"router/internal/server/pools.go dialPooled AfterFunc":   "closes a pooled connection when its connector stops; stopped when it ends before",
 	"router/listen/connector.go Opened AfterFunc":            "says that a connection holds, after many that have not; stopped when it ends",
+	"router/listen/dialer.go runWithTimeout AfterFunc":       "closes a socket whose handshake times out; stopped when that ends",
 	"router/listen/listener.go Run AfterFunc":                "closes the socket when the listener stops",
 	"router/listen/listener.go Run Go":                       "one for each accepted connection: the reader of its driver",
 	"router/listen/listener.go client AfterFunc":             "closes a connection whose load balancer says nothing when the listener stops",

@@ -22,9 +22,10 @@ var visible = []string{"/etc/ssl/certs", "/etc/pki/tls/certs", "/etc/pki/ca-trus
 
 // fileAttributes name files, by section.
 var fileAttributes = map[string][]string{
-	"sslProfile": {"caCertFile", "crlFile", "certFile", "privateKeyFile", "passwordFile", "password", "uidNameMappingFile"},
-	"listener":   {"saslUsersFile"},
-	"connector":  {"saslPassword", "saslTokenFile"},
+	"sslProfile":   {"caCertFile", "crlFile", "certFile", "privateKeyFile", "passwordFile", "password", "uidNameMappingFile"},
+	"listener":     {"saslUsersFile"},
+	"connector":    {"saslPassword", "saslTokenFile"},
+	"proxyProfile": {"password"},
 }
 
 // takeOver plans copies of what the configuration needs, and has it name them.

@@ -103,6 +103,7 @@ func (b *builder) addListener(e *entity) {
 	b.checkProvider(e, &l)
 	b.checkListenerSecurity(e, &l, isHost)
 	b.checkHTTP(e, &l)
+	b.checkTunnel(e, &l)
 	b.checkHosts(e, "proxyProtocolFrom")
 	b.checkPeerIDs(e, l.PeerIDs, true)
 	if isHost {
@@ -117,9 +118,10 @@ func (b *builder) addConnector(e *entity) {
 	c.Host, c.SASLMechanisms = hostOf(c.Host), b.mechanisms(e)
 	c.SASLPassword = b.password(e, "saslPassword", auth.PasswordForms{})
 	b.checkHost(e)
-	if family := otherFamily(c.Host, c.Family); family != "" {
+	if family := otherFamily(c.Host, c.Family); family != "" && c.ProxyProfile == "" {
 		b.warn(e.posOf("protocolFamily"), "the connector cannot connect, because protocolFamily is %s, but host is an %s address; remove protocolFamily", c.Family, family)
 	}
+	b.checkWebSocket(e, &c)
 	b.checkConnectorSecurity(e, &c)
 	b.checkPeerIDs(e, c.PeerIDs, false)
 	if b.config.Router.Mode == Interior && e.given["role"] == nil {
@@ -128,10 +130,10 @@ func (b *builder) addConnector(e *entity) {
 	if c.ConnectionPerClient && c.Role != RoleRouteContainer {
 		b.mistake(e.posOf("connectionPerClient"), "connectionPerClient needs role: route-container, but the connector has role: %s", c.Role)
 	}
-	if c.SASLUsername != "" && c.SSLProfile == "" && !c.AllowInsecure && !loopback(c.Host) && (c.SASLMechanisms == nil || slices.Contains(c.SASLMechanisms, "PLAIN")) {
+	if c.SASLUsername != "" && c.exposed() && !c.AllowInsecure && (c.SASLMechanisms == nil || slices.Contains(c.SASLMechanisms, "PLAIN")) {
 		b.warn(e.posOf("saslUsername"), "the password and all messages go to %s without encryption; set sslProfile in the connector, or allowInsecure: yes if this is intended", c.Address())
 	}
-	if c.SASLTokenFile != "" && c.SSLProfile == "" && !c.AllowInsecure && !loopback(c.Host) {
+	if c.SASLTokenFile != "" && c.exposed() && !c.AllowInsecure {
 		b.warn(e.posOf("saslTokenFile"), "the token and all messages go to %s without encryption; set sslProfile in the connector, or allowInsecure: yes if this is intended", c.Address())
 	}
 	b.config.Connectors = append(b.config.Connectors, c)
@@ -227,7 +229,7 @@ func (b *builder) checkHost(e *entity) (is bool) {
 	if _, err := netip.ParseAddr(host); err == nil {
 		return true
 	}
-	if host == "" && e.schema.Name == "connector" || badIP(host) || strings.ContainsAny(host, ": \t/,;'\"*") {
+	if host == "" && e.schema.Name != "listener" || badIP(host) || strings.ContainsAny(host, ": \t/,;'\"*") {
 		b.mistake(e.posOf("host"), "host must be a host name or IP address, but is %s%s", quoted(host), apart(host))
 		return false
 	}

@@ -261,9 +261,9 @@ func (b *builder) checkConnectorSecurity(e *entity, c *Connector) {
 	}
 	only := func(mechanism string) bool { return len(c.SASLMechanisms) == 1 && c.SASLMechanisms[0] == mechanism }
 	switch {
-	case only("EXTERNAL") && c.SSLProfile == "":
+	case only("EXTERNAL") && !c.usesTLS():
 		b.mistake(e.posOf("saslMechanisms"), "EXTERNAL needs an sslProfile; set sslProfile in the connector, or use another mechanism")
-	case slices.Contains(c.SASLMechanisms, "EXTERNAL") && c.SSLProfile == "":
+	case slices.Contains(c.SASLMechanisms, "EXTERNAL") && !c.usesTLS():
 		b.warn(e.posOf("saslMechanisms"), "the connector has no sslProfile, so the router does not use EXTERNAL")
 	}
 	if i := slices.IndexFunc(c.SASLMechanisms, func(name string) bool { return slices.Contains(sasl.BearerMechanisms, name) }); i >= 0 && c.SASLTokenFile == "" {

@@ -38,7 +38,7 @@ func TestEveryFieldIsAnAttribute(t *testing.T) {
 	structs := map[string]any{
 		"router": Router{}, "listener": Listener{}, "connector": Connector{}, "sslProfile": SSLProfile{}, "address": Address{}, "log": Log{},
 		"autoLink": AutoLink{}, "exchange": Exchange{}, "binding": Binding{}, "authServicePlugin": AuthService{}, "oauthProvider": OAuthProvider{},
-		"linkRoute": LinkRoute{}, "policy": Policy{}, "vhost": Vhost{},
+		"linkRoute": LinkRoute{}, "policy": Policy{}, "vhost": Vhost{}, "proxyProfile": ProxyProfile{},
 	}
 	for _, section := range schema.FileNames() {
 		if structs[section] == nil || !slices.ContainsFunc(entityTypes, func(e entityType) bool { return e.section == section }) {

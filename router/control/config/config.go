@@ -165,6 +165,7 @@ type Listener struct {
 	Metrics           bool     // with HTTP
 	WebSockets        bool     // with HTTP
 	WebSocketOrigins  []string `attr:",words"`
+	WebSocketTunnel   bool     // without HTTP: TLS may arrive inside a WebSocket
 }
 
 // Address returns host:port for net.Listen.
@@ -256,6 +257,12 @@ type Connector struct {
 	AllowInsecure  bool
 	// ConnectionPerClient gives each client of a link route its own connection to the broker.
 	ConnectionPerClient bool
+
+	ProxyProfile     string // name of a ProxyProfile, or empty
+	WebSocket        bool
+	WebSocketPath    string // empty: /
+	TunnelSSLProfile string // for TLS inside the WebSocket, or empty
+	TunnelHostname   string // empty: Host
 }
 
 // Address returns host:port for net.Dial.

@@ -128,6 +128,7 @@ func isOldName(a *schema.Attribute, name string) bool {
 var needsText = map[string]bool{
 	"sslProfile": true, "saslPlugin": true, "oauthProvider": true, "exchangeName": true, "policyVhost": true, "saslUsersFile": true,
 	"saslMechanisms": true, "algorithms": true, "caCertFile": true, "crlFile": true, "ciphers": true, "protocols": true,
+	"proxyProfile": true, "tunnelSslProfile": true,
 }
 
 // needsValue reports whether null is an error, because the default may lift a restriction.

@@ -92,7 +92,7 @@ func TestKindsOfMistakes(t *testing.T) {
 		{"attributes of other sections", "x.conf", "listener {\nhost: ::1\nverifyHostname: no\nhelloMaxAgeSeconds: 3\n}\naddress {\nprefix: a\nport: 1\n}\n", []string{
 			`3:1: verifyHostname is an attribute of authServicePlugin or connector, not of listener`,
 			`4:1: helloMaxAgeSeconds is an attribute of router, not of listener`,
-			`8:1: port is an attribute of authServicePlugin, listener or connector, not of address`,
+			`8:1: port is an attribute of authServicePlugin, listener, connector or proxyProfile, not of address`,
 		}},
 		{"a host with its port", "x.conf", "listener {\nhost: 127.0.0.1:5672\n}\nconnector {\nhost: amqps://h.example:5671/x\nport: 5671\n}\nconnector {\nhost: amqp://h.example\nport: 1\n}\n", []string{
 			`2:7: host must be a host name or IP address, but is "127.0.0.1:5672"; use host: 127.0.0.1 and port: 5672`,

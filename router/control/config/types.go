@@ -23,6 +23,8 @@ type Config struct {
 	Logs         []Log
 	LogLevels    *logging.Mask // for all modules, whatever Logs says; nil: not overridden
 	Warnings     Problems      // what does not keep the router from running
+
+	ProxyProfiles []ProxyProfile
 }
 
 // entityTypes are the sections of a configuration, each after those that it can refer to.
@@ -31,6 +33,7 @@ var entityTypes = []entityType{
 	typeOf("sslProfile", (*builder).addSSLProfile, func(c *Config) []SSLProfile { return c.SSLProfiles }, func(p *SSLProfile) string { return p.Name }),
 	typeOf("authServicePlugin", (*builder).addAuthService, func(c *Config) []AuthService { return c.AuthServices }, func(s *AuthService) string { return s.Name }),
 	typeOf("oauthProvider", (*builder).addProvider, func(c *Config) []OAuthProvider { return c.Providers }, func(p *OAuthProvider) string { return p.Name }),
+	typeOf("proxyProfile", (*builder).addProxyProfile, func(c *Config) []ProxyProfile { return c.ProxyProfiles }, func(p *ProxyProfile) string { return p.Name }),
 	typeOf("listener", (*builder).addListener, func(c *Config) []Listener { return c.Listeners }, (*Listener).Key),
 	typeOf("connector", (*builder).addConnector, func(c *Config) []Connector { return c.Connectors }, (*Connector).Key),
 	typeOf("address", (*builder).addAddress, func(c *Config) []Address { return c.Addresses }, func(a *Address) string { return a.Match.String() }),
@@ -46,6 +49,7 @@ var entityTypes = []entityType{
 // references maps each attribute that names another entity to that entity's section.
 var references = map[string]string{
 	"sslProfile": "sslProfile", "saslPlugin": "authServicePlugin", "oauthProvider": "oauthProvider", "exchangeName": "exchange",
+	"proxyProfile": "proxyProfile", "tunnelSslProfile": "sslProfile",
 }
 
 type entityType struct {

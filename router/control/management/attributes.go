@@ -224,7 +224,19 @@ func (d *Desk) dependencies(a attributes) (sections []config.Section, err error)
 		router["saslConfigDir"], router["saslConfigName"] = self.SASLConfigDir, self.SASLConfigName
 	}
 	add("router", router)
-	if name, _ := a["sslProfile"].(string); name != "" {
+	if name, _ := a["proxyProfile"].(string); name != "" {
+		p, ok := d.proxyProfile(name)
+		if !ok {
+			return nil, badRequest("there is no proxyProfile named '%s'", brief(name))
+		}
+		p.Password = "" // already resolved
+		add("proxyProfile", config.Values("proxyProfile", &p))
+	}
+	for _, ref := range slices.Compact([]any{a["sslProfile"], a["tunnelSslProfile"]}) {
+		name, _ := ref.(string)
+		if name == "" {
+			continue
+		}
 		p, ok := d.router.SSLProfile(name)
 		if !ok {
 			return nil, badRequest("there is no sslProfile named '%s'", brief(name))

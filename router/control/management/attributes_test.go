@@ -29,7 +29,8 @@ var minimalEntities = map[string]attributes{
 	"authServicePlugin": {"name": "e", "host": "localhost"},
 	"oauthProvider":     {"name": "e", "issuer": "https://idp.invalid", "audiences": "a"},
 	"listener":          {"name": "e", "sslProfile": "other", "saslMechanisms": "EXTERNAL", "role": "route-container"},
-	"connector":         {"name": "e", "role": "route-container"},
+	"connector":         {"name": "e", "role": "route-container", "websocket": true, "tunnelSslProfile": "other"},
+	"proxyProfile":      {"name": "e", "host": "localhost", "port": "3128", "username": "u"},
 	"address":           {"name": "e", "prefix": "a"},
 	"linkRoute":         {"name": "e", "prefix": "a", "direction": "in"},
 	"autoLink":          {"name": "e", "address": "a", "direction": "in"},
@@ -46,7 +47,7 @@ var samples = attributes{
 	"ciphers": "ECDHE-RSA-AES256-GCM-SHA384", "protocols": "TLSv1.3", "uidFormat": "n", "passwordFile": "mapping", "saslUsersFile": "users",
 	"saslMechanisms": "EXTERNAL PLAIN", "messageLoggingComponents": "to,subject", "proxyProtocolFrom": "127.0.0.1, ::1",
 	"issuer": "https://x.invalid", "jwksUrl": "https://x.invalid", "traceCollector": "https://x.invalid", "algorithms": "RS256 ES256",
-	"maxSessions": int64(7), "groups": map[string]any{"g": map[string]any{"users": "u"}},
+	"websocket": false, "websocketPath": "/a", "maxSessions": int64(7), "groups": map[string]any{"g": map[string]any{"users": "u"}},
 }
 
 func sampleOf(a *schema.Attribute, current any) any {
@@ -89,7 +90,7 @@ func testAttribute(t *testing.T, section string, a *schema.Attribute) {
 	given := attributes{}
 	maps.Copy(given, base)
 	given[a.Name] = sampleOf(a, base[a.Name])
-	delete(given, map[string]string{"pattern": "prefix", "authService": "host"}[a.Name]) // mutually exclusive
+	delete(given, map[string]string{"pattern": "prefix", "authService": "host", "websocket": "tunnelSslProfile"}[a.Name]) // mutually exclusive
 	name := cmp.Or(map[string]string{"passwordFile": "password", "authService": "host"}[a.Name], a.Name)
 	want := config.AMQPValue(given[a.Name])
 	if schema.ByFileName(section).Attribute(name).Hidden {
@@ -143,7 +144,7 @@ func testAttribute(t *testing.T, section string, a *schema.Attribute) {
 // loadFile loads an entity, after others named "sample" and "other" for it to refer to.
 func loadFile(t *testing.T, section string, a attributes) *config.Config {
 	var doc [][2]any
-	for _, target := range []string{"sslProfile", "authServicePlugin", "oauthProvider", "exchange"} {
+	for _, target := range []string{"sslProfile", "proxyProfile", "authServicePlugin", "oauthProvider", "exchange"} {
 		for _, name := range []string{"sample", "other"} {
 			e := maps.Clone(minimalEntities[target])
 			if e["name"] = name; target == "exchange" {
@@ -169,6 +170,7 @@ func loadFile(t *testing.T, section string, a attributes) *config.Config {
 func deskFor(t *testing.T, c *config.Config) *Desk {
 	f := newFake(t)
 	f.self, f.listeners, f.connectors, f.profiles, f.services = c.Router, c.Listeners, c.Connectors, c.SSLProfiles, c.AuthServices
+	f.proxies = c.ProxyProfiles
 	f.Book, _, _ = policy.Begin(c)
 	for _, p := range c.Providers {
 		f.providers = append(f.providers, Provider{Spec: p.Spec})

@@ -29,6 +29,7 @@ type fake struct {
 	listeners   []config.Listener
 	connectors  []config.Connector
 	profiles    []config.SSLProfile
+	proxies     []config.ProxyProfile
 	services    []config.AuthService
 	providers   []Provider
 	configured  map[uint64]config.Address
@@ -235,6 +236,16 @@ func (f *fake) DeleteConnector(c config.Connector) error {
 	f.connectors = slices.DeleteFunc(f.connectors, func(o config.Connector) bool { return o.Name == c.Name })
 	return nil
 }
+func (f *fake) ProxyProfiles() []config.ProxyProfile { return f.proxies }
+func (f *fake) CreateProxyProfile(p config.ProxyProfile) error {
+	f.proxies = append(f.proxies, p)
+	return nil
+}
+func (f *fake) DeleteProxyProfile(name string) error {
+	f.proxies = slices.DeleteFunc(f.proxies, func(p config.ProxyProfile) bool { return p.Name == name })
+	return nil
+}
+
 func (f *fake) AuthServices() []config.AuthService { return f.services }
 func (f *fake) AuthService(name string) (config.AuthService, bool) {
 	i := slices.IndexFunc(f.services, func(s config.AuthService) bool { return s.Name == name })

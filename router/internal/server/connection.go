@@ -146,7 +146,7 @@ func (s *Server) serveOutgoing(ctx context.Context, cn *connector, c *connection
 		User:     cc.SASLUsername,
 		Password: cc.SASLPassword.Reveal(),
 		Token:    token.Reveal(),
-		External: peer.TLS != nil && len(cn.TLS(at).Certificates) > 0,
+		External: peer.TLS != nil && len(cn.profile.Client(at.Host, false).Certificates) > 0,
 		TLS:      peer.TLS != nil,
 		Allowed:  cc.SASLMechanisms,
 	})
@@ -248,7 +248,7 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 	if t, ok := peer.Conn.(*net.TCPConn); ok {
 		_ = t.SetNoDelay(true)
 	}
-	_, c.WebSocket = peer.Conn.(*websocket.Conn)
+	c.WebSocket = websocket.Carries(peer.Conn)
 	c.ID, c.TLS, c.Greeted, c.Started = s.state.NextID(), peer.TLS, peer.Began, time.Now()
 	c.Log = s.logs.Logger(logging.Server).With().Str("conn", c.name()).Str("peer", c.Host).Logger()
 	if c.Connector != nil {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -20,7 +21,7 @@ import (
 type connector struct {
 	listen.Connector
 	cfg     *config.Connector
-	profile *tlsprofile.Profile // nil without TLS
+	profile *tlsprofile.Profile // of the innermost TLS layer; nil without TLS
 	// ownID says that the peer takes a container-id once, and that another connection has
 	// that of the router.
 	ownID atomic.Bool
@@ -80,9 +81,24 @@ func (s *Server) newConnector(tx *store.Tx, step store.Step[config.Connector]) (
 	if p != nil {
 		c.TLS = func(at listen.Place) *tls.Config { return p.Client(at.Host, cfg.VerifyHostname) }
 	}
+	c.Proxy = store.Resolve[*listen.HTTPProxy](tx, "proxyProfile", cfg.ProxyProfile)
+	if cfg.WebSocket {
+		c.WebSocket = cmp.Or(cfg.WebSocketPath, "/")
+	}
+	if inner := profile(tx, cfg.TunnelSSLProfile); inner != nil {
+		c.profile = inner
+		c.TunnelTLS = func(at listen.Place) *tls.Config {
+			return inner.Client(cmp.Or(cfg.TunnelHostname, at.Host), cfg.VerifyHostname || cfg.TunnelHostname != "")
+		}
+	}
 	c.Serve = func(ctx context.Context, at listen.Place, peer listen.Peer) (bool, error) {
 		return s.serveDialled(ctx, c, at, peer)
 	}
 	tx.AfterCommit(func() { s.Tasks.start(step.New, c.Run) })
 	return c, nil
+}
+
+func newProxy(_ *store.Tx, step store.Step[config.ProxyProfile]) (any, error) {
+	p := &step.New.Value
+	return &listen.HTTPProxy{Address: p.Address(), Username: p.Username, Password: p.Password.Reveal()}, nil
 }

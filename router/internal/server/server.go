@@ -60,6 +60,7 @@ func New(state *live.State, o Options) *Server {
 	o.Store.SSLProfiles.Handle(store.Handler[config.SSLProfile]{Prepare: s.newProfile, Stop: stopTask[config.SSLProfile](s)})
 	o.Store.AuthServices.Handle(store.Handler[config.AuthService]{Prepare: s.newAuthService})
 	o.Store.Providers.Handle(store.Handler[config.OAuthProvider]{Prepare: s.newProvider, Stop: s.stopProvider})
+	o.Store.Proxies.Handle(store.Handler[config.ProxyProfile]{Prepare: newProxy})
 	o.Store.LinkRoutes.Handle(store.Handler[config.LinkRoute]{Batch: s.prepareRoutes, View: s.routeView})
 	o.Store.Listeners.Handle(store.Handler[config.Listener]{Prepare: s.newListener, Batch: s.openPorts, Start: s.startListener, Stop: s.stopListener})
 	o.Store.Connectors.Handle(store.Handler[config.Connector]{Prepare: s.newConnector, Stop: s.stopConnector, View: connectorView})

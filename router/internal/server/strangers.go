@@ -36,6 +36,7 @@ var elsewhere = map[frames.OtherProtocol]string{
 	frames.AMQP091: "enable AMQP 1.0 there",
 	frames.OldAMQP: "enable AMQP 1.0 there",
 	frames.TLS:     "set sslProfile",
+	frames.HTTP:    "set port to the AMQP port of the peer, or websocket: yes",
 }
 
 // A failure is why a connection of a connector has ended. It leaves out the condition of an error that the peer has not sent.

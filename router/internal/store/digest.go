@@ -48,7 +48,7 @@ func (d *digest) encode(b []byte, v reflect.Value) []byte {
 			case name == "Cyrus": // derived from attributes that need a restart
 			case f.Type() == reflect.TypeFor[auth.Secret](), name == "Password":
 				d.secret, b = d.secret+f.String()+"\x00", append(b, name...)
-				if name == "Password" && (strings.HasPrefix(f.String(), "file:") || strings.HasPrefix(f.String(), "env:")) {
+				if f.Type() != reflect.TypeFor[auth.Secret]() && (strings.HasPrefix(f.String(), "file:") || strings.HasPrefix(f.String(), "env:")) {
 					b = d.encode(b, f)
 				}
 			default:

@@ -13,6 +13,7 @@ type Tables struct {
 	SSLProfiles  *Table[config.SSLProfile]
 	AuthServices *Table[config.AuthService]
 	Providers    *Table[config.OAuthProvider]
+	Proxies      *Table[config.ProxyProfile]
 	Addresses    *Table[config.Address]
 	AutoLinks    *Table[config.AutoLink]
 	Exchanges    *Table[config.Exchange]
@@ -39,6 +40,7 @@ func New() *Store {
 		Section: "oauthProvider", InPlace: true,
 		Refs: func(p *config.OAuthProvider) []Ref { return []Ref{{"sslProfile", p.SSLProfile}} },
 	})
+	s.Proxies = Add(s, Type[config.ProxyProfile]{Section: "proxyProfile"})
 	s.Addresses = Add(s, Type[config.Address]{
 		Section: "address", InPlace: true,
 		Key:    func(a *config.Address) string { return a.Match.String() },
@@ -68,7 +70,9 @@ func New() *Store {
 	})
 	s.Connectors = Add(s, Type[config.Connector]{
 		Section: "connector", Key: (*config.Connector).Key,
-		Refs: func(c *config.Connector) []Ref { return []Ref{{"sslProfile", c.SSLProfile}} },
+		Refs: func(c *config.Connector) []Ref {
+			return []Ref{{"sslProfile", c.SSLProfile}, {"sslProfile", c.TunnelSSLProfile}, {"proxyProfile", c.ProxyProfile}}
+		},
 	})
 	// Logs come last: opening their files and switching to them is one step, which nothing may fail after.
 	s.Logs = Add(s, Type[config.Log]{

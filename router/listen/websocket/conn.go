@@ -128,7 +128,11 @@ func (c *Conn) Write(p []byte) (int, error) {
 func (c *Conn) writeFrame(opcode byte, payload []byte) error {
 	chunk := buffers.GetChunk(nil, maxHeader+len(payload))
 	defer chunk.Release(1)
-	_, err := c.Conn.Write(appendFrame(chunk.Bytes()[:0], opcode, payload))
+	encode := appendFrame
+	if c.in.client {
+		encode = appendMaskedFrame
+	}
+	_, err := c.Conn.Write(encode(chunk.Bytes()[:0], opcode, payload))
 	return err
 }
 

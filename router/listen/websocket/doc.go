@@ -8,6 +8,8 @@
 // out in binary messages. Compression is off: it would hold memory for each
 // connection, and payloads that are worth it are compressed already.
 //
-// A library does the opening handshake. Framing is done here (frame.go), because the driver needs
+// Client and AcceptTunnel do the opening handshake on a bare socket (upgrade.go).
+//
+// A library does that of Accept. Framing is done here (frame.go), because the driver needs
 // reads that can stop and resume at any byte, and a Conn that holds no buffer.
 package websocket

@@ -1,9 +1,11 @@
 package websocket
 
 import (
+	"crypto/rand"
 	endian "encoding/binary"
 	"io"
 	"math/bits"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/coder/websocket"
@@ -34,19 +36,33 @@ const (
 
 // appendFrame appends a server's frame.
 func appendFrame(b []byte, opcode byte, payload []byte) []byte {
-	b = append(b, finBit|opcode)
-	switch n := len(payload); {
-	case n < length16:
-		b = append(b, byte(n))
-	case n <= 0xffff:
-		b = endian.BigEndian.AppendUint16(append(b, length16), uint16(n))
-	default:
-		b = endian.BigEndian.AppendUint64(append(b, length64), uint64(n))
-	}
-	return append(b, payload...)
+	return append(appendHeader(b, opcode, 0, len(payload)), payload...)
 }
 
-// An ending is why a client's stream has ended, and what to answer.
+func appendHeader(b []byte, opcode, mask byte, n int) []byte {
+	b = append(b, finBit|opcode)
+	switch {
+	case n < length16:
+		b = append(b, mask|byte(n))
+	case n <= 0xffff:
+		b = endian.BigEndian.AppendUint16(append(b, mask|length16), uint16(n))
+	default:
+		b = endian.BigEndian.AppendUint64(append(b, mask|length64), uint64(n))
+	}
+	return b
+}
+
+// appendMaskedFrame appends a client's frame.
+func appendMaskedFrame(b []byte, opcode byte, payload []byte) []byte {
+	b = append(appendHeader(b, opcode, maskBit, len(payload)), 0, 0, 0, 0)
+	n := len(b)
+	_, _ = rand.Read(b[n-4:]) // it never fails
+	b = slices.Grow(b, len(payload))[:n+len(payload)]
+	unmask(b[n:], payload, endian.LittleEndian.Uint32(b[n-4:]))
+	return b
+}
+
+// An ending is why a peer's stream has ended, and what to answer.
 type ending struct {
 	err    error
 	code   websocket.StatusCode
@@ -61,12 +77,10 @@ func (e *ending) payload() []byte {
 	return append(endian.BigEndian.AppendUint16(nil, uint16(e.code)), e.reason...)
 }
 
-// errText ends a connection that sends text (§5.6).
-var errText = amqp.Errorf(amqp.CondConnectionForced, "the client sent a WebSocket text message, but AMQP needs binary messages")
-
-// A decoder turns a client's frames into a byte stream. Its input may be split anywhere.
+// A decoder turns a peer's frames into a byte stream. Its input may be split anywhere.
 type decoder struct {
 	onPing func(payload []byte)
+	client bool // this end is the client, so it receives unmasked frames
 
 	header     [maxHeader]byte
 	headerLen  int    // bytes received of the next header
@@ -109,15 +123,19 @@ func (d *decoder) decode(b []byte) (n int) {
 
 // headerSize returns the size of the next header, as far as it is known.
 func (d *decoder) headerSize() int {
+	key := 4
+	if d.client {
+		key = 0
+	}
 	switch length := d.header[1] &^ maskBit; {
 	case d.headerLen < 2:
 		return 2
 	case length == length16:
-		return 8
+		return 4 + key
 	case length == length64:
-		return maxHeader
+		return 10 + key
 	}
-	return 6
+	return 2 + key
 }
 
 // checkHeader validates the first two bytes of a frame.
@@ -125,7 +143,9 @@ func (d *decoder) checkHeader() {
 	switch opcode, fin := d.header[0]&opcodeBits, d.header[0]&finBit != 0; {
 	case d.header[0]&reservedBits != 0:
 		d.fail("reserved bits are set, but no extension was negotiated")
-	case d.header[1]&maskBit == 0:
+	case d.client && d.header[1]&maskBit != 0:
+		d.fail("it is masked")
+	case !d.client && d.header[1]&maskBit == 0:
 		d.fail("it is not masked")
 	case opcode > opPong, opcode > opBinary && opcode < opClose:
 		d.fail("its opcode is unknown")
@@ -139,7 +159,8 @@ func (d *decoder) checkHeader() {
 		d.fail("there is no message to continue")
 	default:
 		if d.fragmented = !fin; opcode == opText {
-			d.endStream(errText, websocket.StatusUnsupportedData, errText.Description)
+			err := d.peerError("sent a WebSocket text message, but AMQP needs binary messages")
+			d.endStream(err, websocket.StatusUnsupportedData, err.Description)
 		}
 	}
 }
@@ -154,7 +175,10 @@ func (d *decoder) beginPayload() (ok bool) {
 			d.fail("its length is out of range")
 		}
 	}
-	d.key, d.headerLen = endian.LittleEndian.Uint32(d.header[d.headerLen-4:]), 0
+	if !d.client {
+		d.key = endian.LittleEndian.Uint32(d.header[d.headerLen-4:])
+	}
+	d.headerLen = 0
 	return !d.done
 }
 
@@ -181,14 +205,22 @@ func (d *decoder) handleClose(payload []byte) {
 	case code == websocket.StatusNormalClosure, code == websocket.StatusGoingAway:
 		d.endStream(io.EOF, code, reason)
 	case code == 1002, code == 1003, code >= 1007 && code <= 1014, code >= 3000 && code <= 4999: // §7.4
-		d.endStream(amqp.Errorf(amqp.CondConnectionForced, "the client closed the WebSocket with code %d and reason %q", code, reason), code, reason)
+		d.endStream(d.peerError("closed the WebSocket with code %d and reason %q", code, reason), code, reason)
 	default:
 		d.fail("its close code is reserved")
 	}
 }
 
+func (d *decoder) peerError(format string, args ...any) *amqp.Error {
+	peer := "the client "
+	if d.client {
+		peer = "the server "
+	}
+	return amqp.Errorf(amqp.CondConnectionForced, peer+format, args...)
+}
+
 func (d *decoder) fail(why string) {
-	err := amqp.Errorf(amqp.CondConnectionForced, "the client sent an invalid WebSocket frame: %s", why)
+	err := d.peerError("sent an invalid WebSocket frame: %s", why)
 	d.endStream(err, websocket.StatusProtocolError, err.Description)
 	d.done = true
 }

@@ -80,6 +80,30 @@ func TestDecoder(t *testing.T) {
 }
 
 // How the input is split makes no difference.
+// What one end sends, only the other end accepts.
+func FuzzFrameDirections(f *testing.F) {
+	for _, n := range []int{0, 1, 125, 126, 0xffff, 0x10000} {
+		f.Add([]byte(long[:n]), byte(n))
+	}
+	f.Fuzz(func(t *testing.T, payload []byte, size byte) {
+		for toClient, encode := range map[bool]func([]byte, byte, []byte) []byte{true: appendFrame, false: appendMaskedFrame} {
+			frames := encode(encode(nil, opBinary, payload), opBinary, []byte("end"))
+			right, wrong := decoder{client: toClient, onPing: func([]byte) {}}, decoder{client: !toClient}
+			if wrong.decode(bytes.Clone(frames)) > 0 || wrong.end == nil {
+				t.Error("the wrong end accepted a frame")
+			}
+			var got []byte
+			for b := range slices.Chunk(frames, int(size)+1) {
+				got = append(got, b[:right.decode(b)]...)
+			}
+			if string(got) != string(payload)+"end" {
+				t.Errorf("to the client %v: got %.40q", toClient, got)
+			}
+			right.decode(bytes.Clone(payload)) // must not panic
+		}
+	})
+}
+
 func FuzzDecoder(f *testing.F) {
 	for _, test := range frameCases {
 		f.Add([]byte(test.input[:min(len(test.input), 300)]), byte(0))

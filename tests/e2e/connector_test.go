@@ -196,7 +196,7 @@ func TestServerRefuses(t *testing.T) {
 			"the peer refused the login with ANONYMOUS: authentication failed"},
 		{"another header", []any{Header(frames.ProtoAMQP)}, "the peer does not support SASL, which the router needs to log in; enable SASL there"},
 		{"0-9-1", []any{[]byte("AMQP\x00\x00\x09\x01")}, "the peer speaks AMQP 0-9-1, and not AMQP 1.0; enable AMQP 1.0 there"},
-		{"HTTP", []any{[]byte("HTTP/1.1 400 Bad Request\r\n\r\n")}, "the peer speaks HTTP, and not AMQP 1.0; set port to the AMQP port of the peer"},
+		{"HTTP", []any{[]byte("HTTP/1.1 400 Bad Request\r\n\r\n")}, "the peer speaks HTTP, and not AMQP 1.0; set port to the AMQP port of the peer, or websocket: yes"},
 		{"TLS", []any{[]byte("\x15\x03\x01\x00\x02\x02\x46\x00")}, "the peer speaks TLS, and not AMQP 1.0; set sslProfile"},
 		{"SSH", []any{[]byte("SSH-2.0-OpenSSH\r\n")}, `the peer does not speak AMQP 1.0: its first bytes are "SSH-2.0-"; set port to the AMQP port of the peer`},
 		{"a frame of clients", []any{Header(frames.ProtoSASL), SASL(&frames.SASLInit{Mechanism: "PLAIN"})},

@@ -1,0 +1,106 @@
+package filter
+
+import (
+	"unsafe"
+
+	"sluice/amqp/encoding"
+)
+
+// A Filter is a compiled condition. It is immutable. The nil Filter matches
+// every message, even an unreadable one.
+type Filter struct {
+	root     *node
+	reads    sections
+	usesTime bool
+	size     int
+	key      string
+	text     string
+}
+
+// Result is the result of evaluating a Filter.
+type Result uint8
+
+const (
+	NoMatch Result = iota
+	Matched
+	TooCostly // abandoned after MaxSteps
+)
+
+// Upper estimates of what a filter, and each of its constants, take in a Set.
+const (
+	setOverhead   = 512
+	indexOverhead = 160
+)
+
+func newFilter(clauses []clause) *Filter {
+	if len(clauses) == 0 {
+		return nil
+	}
+	key, mark := encoding.BeginList(nil)
+	c, n := conjunction(key, clauses)
+	f := &Filter{root: c.root, text: c.text, key: string(encoding.EndList(c.key, mark, 2*n))}
+	f.size = setOverhead + len(f.key) + 2*len(f.text)
+	f.survey(f.root)
+	return f
+}
+
+// survey records what n reads and how much memory it takes.
+func (f *Filter) survey(n *node) {
+	f.size += int(unsafe.Sizeof(*n)) + cap(n.value.bytes) + cap(n.args)*int(unsafe.Sizeof(n)) + cap(n.pattern)*int(unsafe.Sizeof(segment{}))
+	for _, s := range n.pattern {
+		f.size += cap(s) * int(unsafe.Sizeof(piece{}))
+		for _, p := range s {
+			f.size += cap(p.literal)
+		}
+	}
+	switch n.op {
+	case opField:
+		f.reads |= n.field.section()
+		f.usesTime = f.usesTime || n.field == fieldTTL || n.field&^asJMS == fieldDeliveryCount
+	case opNow:
+		f.usesTime = true
+	case opEqual, opIn:
+		f.size += (len(n.args) - 1) * indexOverhead
+	}
+	for _, arg := range n.args {
+		f.survey(arg)
+	}
+}
+
+// Match evaluates f. A filter that reads a malformed section does not match.
+func (f *Filter) Match(m *Message) Result {
+	if f == nil {
+		return Matched
+	}
+	if !m.load(f.reads) {
+		return NoMatch
+	}
+	m.steps = 0
+	switch t := m.test(f.root); {
+	case m.steps > MaxSteps:
+		return TooCostly
+	case t == isTrue:
+		return Matched
+	}
+	return NoMatch
+}
+
+// String describes f for people; nil is empty.
+func (f *Filter) String() string {
+	if f == nil {
+		return ""
+	}
+	return f.text
+}
+
+// Size estimates the bytes of memory that f takes, its place in a Set included.
+func (f *Filter) Size() int {
+	if f == nil {
+		return 0
+	}
+	return f.size
+}
+
+// UsesTime reports whether f reads the clock or a field that changes in transit,
+// so that another router could get a different result for the same message.
+func (f *Filter) UsesTime() bool { return f != nil && f.usesTime }

@@ -1,0 +1,137 @@
+package filter
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+type tokenKind uint8
+
+const (
+	tokenEnd tokenKind = iota
+	tokenSymbol
+	tokenString
+	tokenKeyword
+	tokenName
+	tokenNumber
+)
+
+type token struct {
+	kind   tokenKind
+	text   string // as written; keywords in upper case
+	offset int
+	sign   bool // the parser found it to be a unary operator
+}
+
+const whiteSpace = " \t\f\r\n"
+
+var keywords = []string{"NULL", "TRUE", "FALSE", "NOT", "AND", "OR", "BETWEEN", "LIKE", "IN", "IS", "ESCAPE"}
+
+// isNameStart and isNamePart follow Java's identifiers.
+func isNameStart(r rune) bool { return unicode.In(r, unicode.L, unicode.Nl, unicode.Sc, unicode.Pc) }
+
+func isNamePart(r rune) bool {
+	return isNameStart(r) || unicode.In(r, unicode.Nd, unicode.Mc, unicode.Mn, unicode.Cf)
+}
+
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }
+
+// lex reads the token that follows offset.
+func (p *parser) lex(offset int) token {
+	s := strings.TrimLeft(p.text[offset:], whiteSpace)
+	t := token{offset: len(p.text) - len(s)}
+	switch r, _ := utf8.DecodeRuneInString(s); {
+	case s == "":
+	case r == '\'' || p.sql && r == '"':
+		t.kind, t.text = tokenString, s[:p.quotedLen(t, s, s[0])]
+	case isDigit(s[0]) || r == '.' && len(s) > 1 && isDigit(s[1]):
+		t.kind, t.text = tokenNumber, s[:numberLen(s)]
+	case isNameStart(r) || p.sql && r == '[':
+		n := len(s) - len(strings.TrimLeftFunc(s, func(r rune) bool { return isNamePart(r) || p.sql && r == '.' }))
+		if strings.HasPrefix(s[n:], "[") && (n == 0 || s[n-1] == '.') {
+			n += p.quotedLen(t, s[n:], ']')
+		}
+		t.kind, t.text = tokenName, s[:n]
+		// The lengths differ for letters such as ı, whose upper case is ASCII.
+		if upper := strings.ToUpper(t.text); len(upper) == n && slices.Contains(keywords, upper) {
+			t.kind, t.text = tokenKeyword, upper
+		}
+	case strings.HasPrefix(s, "!=") && !p.sql:
+		p.fail(t, "write <> for !=")
+	case strings.HasPrefix(s, "=="):
+		p.fail(t, "write = for ==")
+	case len(s) > 1 && comparisons[s[:2]] != 0:
+		t.kind, t.text = tokenSymbol, s[:2]
+	case strings.ContainsRune("=<>+-*/(),", r) || p.sql && r == '%':
+		t.kind, t.text = tokenSymbol, s[:1]
+	case r == '"':
+		p.fail(t, "put strings in single quotes")
+	default:
+		p.fail(t, "unexpected character %q", r)
+	}
+	return t
+}
+
+// quotedLen returns the length of the quoted text that s begins with. Within it,
+// the closing character is doubled.
+func (p *parser) quotedLen(t token, s string, closing byte) int {
+	for i := 1; i < len(s); i++ {
+		if s[i] == closing {
+			if i++; i == len(s) || s[i] != closing {
+				return i
+			}
+		}
+	}
+	p.fail(t, "the closing %c is missing", closing)
+	return 0
+}
+
+func unquote(s string) string {
+	closing := s[len(s)-1:]
+	return strings.ReplaceAll(s[1:len(s)-1], closing+closing, closing)
+}
+
+// numberLen takes all that could belong to a number; parseNumber checks it.
+func numberLen(s string) int {
+	exponent := byte('e')
+	if len(s) > 1 && s[1]|0x20 == 'x' {
+		exponent = 'p'
+	}
+	for i, r := range s {
+		exponentSign := (r == '+' || r == '-') && s[i-1]|0x20 == exponent
+		if !isNamePart(r) && r != '.' && !exponentSign {
+			return i
+		}
+	}
+	return len(s)
+}
+
+// compact joins tokens with only the spaces that are needed, so the result is
+// never longer than the original.
+func compact(tokens []token) string {
+	return join(tokens, func(a, b token) bool {
+		return a.kind >= tokenKeyword && b.kind >= tokenKeyword && !strings.HasSuffix(a.text, "]") && b.text[0] != '[' &&
+			b.offset > a.offset+len(a.text)
+	})
+}
+
+// pretty joins tokens for people.
+func pretty(tokens []token) string {
+	return join(tokens, func(a, b token) bool {
+		call := a.kind == tokenName && b.text == "("
+		return !call && !a.sign && a.text != "(" && b.text != ")" && b.text != ","
+	})
+}
+
+func join(tokens []token, space func(a, b token) bool) string {
+	var s strings.Builder
+	for i, t := range tokens {
+		if i > 0 && space(tokens[i-1], t) {
+			s.WriteByte(' ')
+		}
+		s.WriteString(t.text)
+	}
+	return s.String()
+}

@@ -113,7 +113,7 @@ func (b *builder) addSSLProfile(e *entity) {
 	if p.Password == "" && e.text("passwordFile") != "" {
 		p.Password = "file:" + e.text("passwordFile")
 	}
-	if b.elsewhere {
+	if !b.applyMeshDir(e, &p) || b.elsewhere {
 		b.config.SSLProfiles = append(b.config.SSLProfiles, p)
 		return
 	}

@@ -165,6 +165,7 @@ type Listener struct {
 	Metrics           bool     // with HTTP
 	WebSockets        bool     // with HTTP
 	WebSocketOrigins  []string `attr:",words"`
+	AcceptEdges       bool     // a mesh certificate for an edge router overrides Role
 	WebSocketTunnel   bool     // without HTTP: TLS may arrive inside a WebSocket
 }
 
@@ -257,6 +258,8 @@ type Connector struct {
 	AllowInsecure  bool
 	// ConnectionPerClient gives each client of a link route its own connection to the broker.
 	ConnectionPerClient bool
+	// DiscoverSites makes it the template of connectors to the mesh's other sites.
+	DiscoverSites bool
 
 	ProxyProfile     string // name of a ProxyProfile, or empty
 	WebSocket        bool

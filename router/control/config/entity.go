@@ -127,7 +127,7 @@ func isOldName(a *schema.Attribute, name string) bool {
 // restriction or name nothing. Other text attributes take it to mean none.
 var needsText = map[string]bool{
 	"sslProfile": true, "saslPlugin": true, "oauthProvider": true, "exchangeName": true, "policyVhost": true, "saslUsersFile": true,
-	"saslMechanisms": true, "algorithms": true, "caCertFile": true, "crlFile": true, "ciphers": true, "protocols": true,
+	"saslMechanisms": true, "algorithms": true, "caCertFile": true, "crlFile": true, "meshDir": true, "ciphers": true, "protocols": true,
 	"proxyProfile": true, "tunnelSslProfile": true,
 }
 

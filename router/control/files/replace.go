@@ -17,6 +17,29 @@ func Replace(path string, data []byte, mode fs.FileMode) (err error) {
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
+	return install(path, data, mode, was, os.Rename)
+}
+
+// Create makes a file atomically, and fails if it exists. When root creates it, it belongs to the
+// directory's owner, such as a service's user.
+func Create(path string, data []byte, mode fs.FileMode) error {
+	var owner fs.FileInfo
+	if os.Geteuid() == 0 {
+		owner, _ = os.Stat(filepath.Dir(path)) // install reports a missing directory
+	}
+	return install(path, data, mode, owner, func(temp, path string) error {
+		if err := os.Link(temp, path); err != nil {
+			if _, missing := os.Lstat(path); errors.Is(missing, fs.ErrNotExist) { // a file system without hard links
+				return os.Rename(temp, path)
+			}
+			return err
+		}
+		return os.Remove(temp)
+	})
+}
+
+// install writes a temporary file with the owner of was, if not nil, and moves it to path.
+func install(path string, data []byte, mode fs.FileMode, was fs.FileInfo, move func(temp, path string) error) (err error) {
 	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
 	if err != nil {
 		return err
@@ -44,5 +67,11 @@ func Replace(path string, data []byte, mode fs.FileMode) (err error) {
 	if err := f.Close(); err != nil {
 		return err
 	}
-	return os.Rename(f.Name(), path)
+	if err := move(f.Name(), path); err != nil {
+		return err
+	}
+	if dir, err := os.Open(filepath.Dir(path)); err == nil {
+		_, _ = dir.Sync(), dir.Close() // not every system can sync a directory
+	}
+	return nil
 }

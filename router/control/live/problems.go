@@ -197,8 +197,12 @@ func (f *finding) memory(waiting int, most []Hoarder) {
 func (f *finding) certificates() {
 	for _, c := range f.Certificates() {
 		left := c.NotAfter.Sub(f.now)
-		if left >= certificateSoon {
+		if !c.Overdue && (c.Automatic || left >= certificateSoon) {
 			continue
+		}
+		since, advice := c.NotAfter.Add(-certificateSoon), "Replace the file "+c.File+", and check that the router uses the new one"
+		if c.Overdue {
+			since, advice = f.began(measure.CertificateEnds, c.Profile, 0), "Renewal is failing. Start the router that holds the mesh's CA, or see this router's log"
 		}
 		text := "ends in " + number(int(left/(24*time.Hour)), "day")
 		switch {
@@ -208,9 +212,9 @@ func (f *finding) certificates() {
 			text = "ends in " + number(int(left/time.Hour), "hour")
 		}
 		f.add(measure.Problem{
-			Kind: measure.CertificateEnds, Critical: left <= 0, Type: "sslProfile", Entity: c.Profile, Name: c.Profile, Since: c.NotAfter.Add(-certificateSoon),
+			Kind: measure.CertificateEnds, Critical: left <= 0, Type: "sslProfile", Entity: c.Profile, Name: c.Profile, Since: since,
 			Text:   fmt.Sprintf("the certificate of sslProfile %q at router %s %s, on %s", c.Profile, f.Router.ID, text, c.NotAfter.UTC().Format("2 January 2006 15:04 UTC")),
-			Advice: "Replace the file " + c.File + ", and check that the router uses the new one", Command: "sluice stat ssl-profiles" + named(c.Profile),
+			Advice: advice, Command: "sluice stat ssl-profiles" + named(c.Profile),
 		})
 	}
 }

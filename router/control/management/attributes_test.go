@@ -12,12 +12,15 @@ import (
 	"maps"
 	"math/big"
 	"os"
+	"path"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"sluice/amqp/encoding"
 	"sluice/router/control/config"
+	"sluice/router/control/enroll"
 	"sluice/router/control/policy"
 	"sluice/router/control/schema"
 )
@@ -40,9 +43,16 @@ var minimalEntities = map[string]attributes{
 	"log":               {"module": "HTTP", "enable": "error+"},
 }
 
+// meshEntities replace minimalEntities for the attributes that need a meshDir.
+var meshEntities = map[string]attributes{
+	"meshDir":       {"name": "e"},
+	"acceptEdges":   {"name": "e", "role": "inter-router", "sslProfile": "mesh", "saslMechanisms": "EXTERNAL"},
+	"discoverSites": {"name": "e", "role": "inter-router", "sslProfile": "mesh"},
+}
+
 // samples are values for the attributes that do not accept just any of their type.
 var samples = attributes{
-	"name": "renamed", "port": "7", "role": "normal", "module": "SERVER", "enable": "debug+", "outputFile": "stdout", "policyDir": ".",
+	"meshDir": "mesh", "name": "renamed", "port": "7", "role": "normal", "module": "SERVER", "enable": "debug+", "outputFile": "stdout", "policyDir": ".",
 	"certFile": "b.pem", "privateKeyFile": "b.pem", "caCertFile": "b.pem", "crlFile": "b.pem", "uidNameMappingFile": "mapping",
 	"ciphers": "ECDHE-RSA-AES256-GCM-SHA384", "protocols": "TLSv1.3", "uidFormat": "n", "passwordFile": "mapping", "saslUsersFile": "users",
 	"saslMechanisms": "EXTERNAL PLAIN", "messageLoggingComponents": "to,subject", "proxyProtocolFrom": "127.0.0.1, ::1",
@@ -75,6 +85,9 @@ func sampleOf(a *schema.Attribute, current any) any {
 func TestEveryAttribute(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeCredentials(t)
+	if err := enroll.Dir("mesh").Init("A", enroll.Address{Host: "a", Port: "1"}, time.Hour, nil); err != nil {
+		t.Fatal(err)
+	}
 	for _, section := range schema.FileNames() {
 		for _, a := range schema.ByFileName(section).Attributes {
 			fixed := len(a.Enum) == 1 || a.Name == "name" && slices.Contains([]string{"router", "policy", "log"}, section)
@@ -87,6 +100,9 @@ func TestEveryAttribute(t *testing.T) {
 
 func testAttribute(t *testing.T, section string, a *schema.Attribute) {
 	base := minimalEntities[section]
+	if special, ok := meshEntities[a.Name]; ok {
+		base = special
+	}
 	given := attributes{}
 	maps.Copy(given, base)
 	given[a.Name] = sampleOf(a, base[a.Name])
@@ -144,6 +160,9 @@ func testAttribute(t *testing.T, section string, a *schema.Attribute) {
 // loadFile loads an entity, after others named "sample" and "other" for it to refer to.
 func loadFile(t *testing.T, section string, a attributes) *config.Config {
 	var doc [][2]any
+	if meshEntities[strings.TrimPrefix(path.Ext(t.Name()), ".")] != nil {
+		doc = [][2]any{{"router", attributes{"mode": "interior"}}, {"sslProfile", attributes{"name": "mesh", "meshDir": "mesh"}}}
+	}
 	for _, target := range []string{"sslProfile", "proxyProfile", "authServicePlugin", "oauthProvider", "exchange"} {
 		for _, name := range []string{"sample", "other"} {
 			e := maps.Clone(minimalEntities[target])

@@ -70,7 +70,7 @@ func TestAnswers(t *testing.T) {
 		{"operation=READ, name=log/DEFAULT", nil, 200, `{module:"DEFAULT",enable:"info+",includeTimestamp:true,includeSource:false,outputFile:"stderr",…`},
 		{"operation=GET-OPERATIONS, entityType=vhost", nil, 200, `{...vhost:["CREATE","UPDATE","DELETE","READ"]}`},
 		{"operation=GET-ATTRIBUTES, entityType=sslProfile", nil, 200,
-			`{...sslProfile:["ciphers","protocols","caCertFile","certFile","privateKeyFile","passwordFile","password","uidFormat","uidNameMappingFile","crlFile","closeOutdated","allowMissingCrl","allowExpiredCrl","name","identity","type"]}`},
+			`{...sslProfile:["ciphers","protocols","caCertFile","certFile","privateKeyFile","passwordFile","password","uidFormat","uidNameMappingFile","crlFile","closeOutdated","allowMissingCrl","allowExpiredCrl","meshDir","name","identity","type"]}`},
 		{"operation=GET-ANNOTATIONS", nil, 200, `{}`},
 		{"operation=GET-MGMT-NODES", nil, 200, `["amqp:/_topo/0/A/$management","amqp:/_topo/0/B/$management"]`},
 		{"operation=GET-LOG, limit=1", nil, 200, `[["AGENT","info","something n=1",null,null,int(…`},

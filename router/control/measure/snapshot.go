@@ -74,4 +74,7 @@ type Certificate struct {
 	File       string // in which it is
 	NotAfter   time.Time
 	Generation uint64 // how often the files of the profile have been read anew
+
+	Automatic bool // the router renews it
+	Overdue   bool // and that has been failing
 }

@@ -118,7 +118,7 @@ func (k *Keeper) enter(g *Guest) (reason string, crowded bool) {
 		switch {
 		case g.Grant != nil:
 			g.terms.Rights = g.Grant.Rights(g.User)
-		case g.User == Anonymous && !g.Local:
+		case g.User == Anonymous && !g.Local, g.Enrolled:
 			g.terms.Rights = access.Looking()
 		}
 		return "", false

@@ -174,6 +174,8 @@ type Caller struct {
 
 	// Connector says that this router has connected to him. Group $connector holds for him.
 	Connector bool
+	// Enrolled marks an edge router with a mesh certificate. Changes by management would let it escape its role.
+	Enrolled bool
 }
 
 // Anonymous is the user who has not logged in.

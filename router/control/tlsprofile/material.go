@@ -78,6 +78,7 @@ func load(spec Spec) (*material, []*SpecError) {
 		}
 	}
 	if spec.CRLFile != "" {
+		spec.AllowExpiredCRL = spec.AllowExpiredCRL || spec.MeshDir != "" // a wrong clock at the CA must not stop traffic
 		m.trust.revocation = l.revocation(spec, authorities)
 	}
 	if l.failed {

@@ -52,6 +52,21 @@ func parsePEM(path string, data []byte) ([]pemBlock, error) {
 	return s.blocks, nil
 }
 
+// ReadBlock returns the content of a PEM file's first block of a type.
+func ReadBlock(path, blockType string) ([]byte, error) {
+	data, err := files.Read(path, files.MaxPEM)
+	if err != nil {
+		return nil, err
+	}
+	blocks, err := parsePEM(path, data)
+	for _, b := range blocks {
+		if b.Type == blockType {
+			return b.Bytes, nil
+		}
+	}
+	return nil, cmp.Or(err, fmt.Errorf("%s has no PEM block %q; restore it", path, blockType))
+}
+
 type pemScanner struct {
 	blocks []pemBlock
 	line   int

@@ -47,6 +47,9 @@ func Check(spec Spec) []*SpecError {
 // Name returns the name of the profile.
 func (p *Profile) Name() string { return p.spec.Name }
 
+// Enrolled reports whether the profile has a meshDir. Its certificates then name routers, not hosts. p may be nil.
+func (p *Profile) Enrolled() bool { return p != nil && p.spec.MeshDir != "" }
+
 // Reload reads the files again, and reports whether they have changed. If any
 // cannot be used the profile keeps what it has.
 func (p *Profile) Reload() (changed bool, err error) {
@@ -75,7 +78,7 @@ func (p *Profile) use(m *material) {
 			p.Renewed()
 		}
 	}
-	if end, soon := m.ends(time.Now()); soon {
+	if end, soon := m.ends(time.Now()); soon && !p.Enrolled() { // whose renewal warns if it fails
 		p.log.Warn().Time("notAfter", end).Msg("the certificate of an sslProfile expires soon, or has expired")
 	}
 }
@@ -124,7 +127,7 @@ func (p *Profile) Server(auth tls.ClientAuthType) *tls.Config {
 // verifyHostname is true. Ask again for each connection: that is what makes a
 // reload take effect.
 func (p *Profile) Client(serverName string, verifyHostname bool) *tls.Config {
-	return p.current.Load().client(serverName, verifyHostname)
+	return p.current.Load().client(serverName, verifyHostname && !p.Enrolled())
 }
 
 // Identity returns the user identity of a peer from its verified certificate,

@@ -17,6 +17,7 @@ type Spec struct {
 	CloseOutdated      bool   // connections end when certificates or revocation lists change
 	AllowMissingCRL    bool   // accept certificates whose issuer has no list in CRLFile
 	AllowExpiredCRL    bool   // use lists outside their validity period
+	MeshDir            string // where the files are, if "sluice mesh" manages them
 }
 
 // SpecError is something wrong with one attribute of a Spec.

@@ -92,7 +92,7 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 	if l.tokens != nil {
 		cfg.MaxSASLFrame = maxTokenFrame
 	}
-	c.Host, c.In, c.Role, c.policyVhost = peer.Conn.RemoteAddr().String(), true, l.cfg.Role, l.cfg.PolicyVhost
+	c.Host, c.In, c.Role, c.policyVhost = peer.Conn.RemoteAddr().String(), true, l.roleFor(peer.TLS), l.cfg.PolicyVhost
 	c.tenants, c.peerIDs = l.cfg.MultiTenant, l.cfg.PeerIDs
 	c.Profile = l.profile
 	c.onContainer = func(b *containers.Container) { s.brokerUp(new(pool.Pool), b, nil) }

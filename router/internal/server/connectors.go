@@ -94,7 +94,12 @@ func (s *Server) newConnector(tx *store.Tx, step store.Step[config.Connector]) (
 	c.Serve = func(ctx context.Context, at listen.Place, peer listen.Peer) (bool, error) {
 		return s.serveDialled(ctx, c, at, peer)
 	}
-	tx.AfterCommit(func() { s.Tasks.start(step.New, c.Run) })
+	tx.AfterCommit(func() {
+		s.Tasks.start(step.New, func(ctx context.Context) {
+			s.followSite(ctx, c)
+			c.Run(ctx)
+		})
+	})
 	return c, nil
 }
 

@@ -75,6 +75,7 @@ func (s *Server) newListener(tx *store.Tx, step store.Step[config.Listener]) (_ 
 	l.Tunnel = cfg.WebSocketTunnel
 	l.RequireTLS = cfg.RequireSSL && !cfg.HTTP // HTTP refuses with an explanation
 	l.ClientCert, l.Handshake = asksFor(cfg.ClientAuth()), cmp.Or(cfg.HandshakeTimeout, driver.DefaultHandshakeTimeout)
+	s.serveSites(l)
 	return l, nil
 }
 

@@ -44,7 +44,7 @@ func (s *Server) trunk(c *connection, cfg *transport.Config, l *config.Limits) a
 	c.say(qd.PropAnnotations, int32(1))
 	return &trunk.Trunk{
 		Router: s.shared, ID: c.ID, Cost: c.cost, Network: s.state.Network, Picture: s.state.Network.Picture(), Exchange: s.state.Exchange,
-		Budgets: s.budgets(l), Connects: cfg.Client, VerifiedID: len(c.peerIDs) > 0,
+		Budgets: s.budgets(l), Connects: cfg.Client, VerifiedID: c.verifiesID(),
 	}
 }
 

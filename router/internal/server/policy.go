@@ -25,6 +25,9 @@ type limited interface{ LimitMessages(most uint64) }
 
 // ask has policy decide about the open of a peer: whether it may connect, and what it may do.
 func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, conn *transport.Conn, open *frames.Open) *amqp.Error {
+	if refusal := s.checkSite(c, open); refusal != nil {
+		return refusal
+	}
 	if c.login.NeedsToken() { // the policy decides when the token has come
 		h.SetRights(noRights)
 		return nil
@@ -32,7 +35,7 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 	if refusal := c.peerIDs.Check(open.ContainerID, h.User); refusal != nil {
 		return refusal
 	}
-	h.VerifiedID = len(c.peerIDs) > 0
+	h.VerifiedID = c.verifiesID()
 	// A router relays the requests of others, even at a client listener: a remote manager could point a connector there.
 	h.Local = c.nearby && !c.Role.BetweenRouters() && !bytes.Contains(open.Properties, []byte(qd.PropConnection))
 	if !c.subject() {
@@ -76,7 +79,7 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 
 // caller is what policy knows of the peer when its open has come.
 func (c *connection) caller(user string, open *frames.Open) policy.Caller {
-	caller := policy.Caller{Vhost: cmp.Or(c.policyVhost, open.Hostname), User: user, Host: c.from, Local: c.nearby, Connector: !c.In}
+	caller := policy.Caller{Vhost: cmp.Or(c.policyVhost, open.Hostname), User: user, Host: c.from, Local: c.nearby, Connector: !c.In, Enrolled: c.isSite()}
 	caller.Groups, caller.Grant = c.login.Granted()
 	if c.In && c.TLS != nil && c.Profile != nil && c.Handler.Mechanism == sasl.MechanismExternal {
 		caller.Alias = c.Profile.LegacyIdentity(*c.TLS)

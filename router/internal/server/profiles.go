@@ -20,7 +20,13 @@ func (s *Server) newProfile(tx *store.Tx, step store.Step[config.SSLProfile]) (a
 		return nil, fmt.Errorf("sslProfile %q: %w", step.New.Key, err)
 	}
 	p.Renewed = func() { s.closeOutdated(p) }
-	tx.OnCommit(func() { s.Tasks.start(step.New, p.Watch) })
+	run := p.Watch
+	if p.Enrolled() {
+		if run, err = s.prepareMember(tx, step.New, p); err != nil {
+			return nil, fmt.Errorf("sslProfile %q: %w", step.New.Key, err)
+		}
+	}
+	tx.OnCommit(func() { s.Tasks.start(step.New, run) })
 	return p, nil
 }
 
@@ -55,7 +61,10 @@ func (s *Server) Certificates() (list []measure.Certificate) {
 	for _, e := range s.Store.SSLProfiles.All() {
 		p := e.Live.(*tlsprofile.Profile)
 		if end, has := p.NotAfter(); has {
-			list = append(list, measure.Certificate{Profile: e.Key, File: e.Value.CertFile, NotAfter: end, Generation: p.Generation()})
+			m := s.member(p)
+			list = append(list, measure.Certificate{
+				Profile: e.Key, File: e.Value.CertFile, NotAfter: end, Generation: p.Generation(), Automatic: m != nil, Overdue: m != nil && m.Overdue(),
+			})
 		}
 	}
 	return list

@@ -45,6 +45,8 @@ type Server struct {
 	tokens *auth.Queue  // for signatures, which take a hundredth of the time
 	late   atomic.Int32 // clients that have connected while there was no memory
 
+	members sync.Map // *tlsprofile.Profile → *enroll.Member
+
 	users map[string]*usersFile // by path; used only in the store's transactions
 
 	mu           sync.Mutex // guards clientRoutes

@@ -1,0 +1,184 @@
+package enroll
+
+import (
+	"cmp"
+	"crypto"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"time"
+)
+
+const (
+	maxSites   = 4096
+	maxSerials = 5 // the first, and more than can be valid at once
+)
+
+// Init creates a CA and the first site, whose configuration is conf. It resumes an interrupted Init.
+func (d Dir) Init(name string, at Address, lifetime time.Duration, conf []byte) error {
+	seconds := int64(lifetime.Seconds())
+	if err := cmp.Or(checkName(name), checkLifetime(seconds)); err != nil {
+		return err
+	}
+	unlock, err := d.claim()
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	switch {
+	case d.Has(ConfigFile):
+		return d.occupied(ConfigFile)
+	case d.Has(KeyFile) && !d.Has(caKeyFile): // of a join
+		return d.occupied(KeyFile)
+	}
+	if err := d.ensureCA(name); err != nil {
+		return err
+	}
+	key, err := d.ensureKey(KeyFile)
+	if err != nil {
+		return err
+	}
+	a, err := d.loadAuthority()
+	switch {
+	case err != nil:
+	case a.Sites == nil:
+		a.registry = registry{versioned{formatVersion}, seconds, []*record{{Site: Site{Name: name, Role: Interior, Address: at}}}}
+		err = a.issue(a.Sites[0], key.Public(), nil)
+	case a.Sites[0].Name != name || a.Sites[0].Address != at || a.LifetimeSeconds != seconds:
+		err = d.occupied(registryFile)
+	default:
+		err = a.publish()
+	}
+	if err != nil {
+		return err
+	}
+	if err := d.create(CertFile, encodePEM(pemCert, a.Sites[0].Certificate)); err != nil {
+		return err
+	}
+	return d.create(ConfigFile, conf)
+}
+
+func (d Dir) ensureCA(name string) error {
+	if d.Has(CAFile) {
+		return nil
+	}
+	key, err := d.ensureKey(caKeyFile)
+	if err != nil {
+		return err
+	}
+	der, err := newCA(name, key)
+	if err != nil {
+		return err
+	}
+	return d.create(CAFile, encodePEM(pemCert, der))
+}
+
+// Invite returns a token for a new site, and voids an earlier one for that name. A zero via is the first site's address.
+func (d Dir) Invite(name, role string, via Address, expires time.Time) (t Token, err error) {
+	if err := checkName(name); err != nil {
+		return t, err
+	}
+	err = d.withAuthority(func(a *authority) error {
+		if r := a.find(name); r != nil && r.State == joined {
+			return fmt.Errorf("site %q has joined already; choose another name, or revoke that site first", name)
+		}
+		t = Token{Name: name, Role: role, Via: cmp.Or(via, a.Sites[0].Address), pin: sha256.Sum256(a.ca.Raw)}
+		_, _ = rand.Read(t.secret[:])
+		a.put(&record{Site: Site{Name: name, Role: role, State: invited, Expires: expires.UTC().Truncate(time.Millisecond)}, TokenKey: t.key()})
+		if len(a.Sites) > maxSites {
+			i := slices.IndexFunc(a.Sites, func(r *record) bool { return r.State == revoked })
+			if i < 0 {
+				return fmt.Errorf("a mesh has at most %d sites and invitations; revoke one", maxSites)
+			}
+			a.Sites = slices.Delete(a.Sites, i, i+1) // the CRL remembers it
+		}
+		return a.save()
+	})
+	return t, err
+}
+
+// Revoke excludes a site, or cancels its invitation.
+func (d Dir) Revoke(name string) error {
+	return d.withAuthority(func(a *authority) error {
+		r := a.find(name)
+		switch r {
+		case nil:
+			return fmt.Errorf("there is no site %q; see \"sluice mesh list\"", name)
+		case a.Sites[0]:
+			return fmt.Errorf("site %q holds the CA and cannot be revoked; to replace the CA, create a new mesh", name)
+		}
+		r.State, r.Expires = revoked, time.Time{}
+		return a.save()
+	})
+}
+
+// A refusal is an error that the requester may see.
+type refusal string
+
+func (r refusal) Error() string { return string(r) }
+
+const (
+	inviteAgain = `; create a new token with "sluice mesh invite"`
+
+	errMalformed    refusal = "the certificate request is malformed"
+	errUnknownToken refusal = "the token is not valid: it has been altered, or replaced by a newer one" + inviteAgain
+	errUsedToken    refusal = "the token has been used already; if not by you, revoke the site" + inviteAgain
+	errExpiredToken refusal = "the token has expired" + inviteAgain
+	errRevoked      refusal = "the site has been revoked" + inviteAgain + ", and join in an empty directory"
+	errUnknownSite  refusal = "the CA does not know this site's key" + inviteAgain + ", and join in an empty directory"
+)
+
+// enroll returns the site's certificate, and whether it is new. It tells strangers nothing about which names exist.
+func (a *authority) enroll(q *request) (der []byte, issued bool, err error) {
+	r, joining := a.find(q.csr.Subject.CommonName), q.Proof != nil
+	var current *x509.Certificate
+	if r != nil && r.Certificate != nil {
+		if current, err = x509.ParseCertificate(r.Certificate); err != nil {
+			return nil, false, a.dir.damaged(registryFile, err)
+		}
+	}
+	sameKey := current != nil && certifies(current, q.csr.PublicKey)
+	switch {
+	case joining && (r == nil || len(r.TokenKey) != sha256.Size || !hmac.Equal(q.Proof, proof(r.TokenKey, q.CSR))):
+		return nil, false, errUnknownToken
+	case !joining && !sameKey:
+		return nil, false, errUnknownSite
+	case r.State == revoked:
+		return nil, false, errRevoked
+	case sameKey && time.Now().Before(renewalTime(current)) && time.Now().After(current.NotBefore): // the response was lost
+		return r.Certificate, false, nil
+	case sameKey:
+	case r.State == joined:
+		return nil, false, errUsedToken
+	case time.Now().After(r.Expires):
+		return nil, false, errExpiredToken
+	default:
+		if r.Role == Interior && !q.Unreachable {
+			r.Address = q.address
+		}
+		for _, other := range a.Sites {
+			if other.State == joined && r.Address.Host != "" && other.Address == r.Address {
+				return nil, false, refusal(fmt.Sprintf("site %q has the address %s already; use --address with another port, or --address none", other.Name, r.Address))
+			}
+		}
+		a.put(r)
+	}
+	err = a.issue(r, q.csr.PublicKey, current)
+	return r.Certificate, true, err
+}
+
+// issue signs and records a certificate.
+func (a *authority) issue(r *record, key crypto.PublicKey, previous *x509.Certificate) (err error) {
+	c := siteTemplate(r.Site, nextSerial(previous), time.Duration(a.LifetimeSeconds)*time.Second)
+	if r.Certificate, err = x509.CreateCertificate(rand.Reader, c, a.ca, key, a.key); err != nil {
+		return err
+	}
+	r.State, r.Expires = joined, c.NotAfter.UTC().Truncate(time.Second)
+	if r.Serials = append(r.Serials, c.SerialNumber.Text(16)); len(r.Serials) > maxSerials {
+		r.Serials = slices.Delete(r.Serials, 1, 2)
+	}
+	return a.save()
+}

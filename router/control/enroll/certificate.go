@@ -1,0 +1,134 @@
+package enroll
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"errors"
+	"fmt"
+	"math/big"
+	"net/url"
+	"strings"
+	"time"
+)
+
+// The roles of sites are the modes of their routers.
+const (
+	Interior = "interior"
+	Edge     = "edge"
+)
+
+func validRole(role string) bool { return role == Interior || role == Edge }
+
+const (
+	year        = 365 * 24 * time.Hour
+	caLifetime  = 30 * year
+	minLifetime = 10 * time.Second
+	maxLifetime = 10 * year
+	clockSkew   = time.Hour // by which certificates are backdated
+)
+
+// Identity returns the router ID and role that a certificate fixes: its CN and OU.
+func Identity(c *x509.Certificate) (name, role string) {
+	return c.Subject.CommonName, strings.Join(c.Subject.OrganizationalUnit, ",")
+}
+
+// renewalTime is early in a certificate's life, to leave most of it for an outage of the CA.
+func renewalTime(c *x509.Certificate) time.Time {
+	issued := c.NotBefore.Add(clockSkew)
+	return issued.Add(c.NotAfter.Sub(issued) / 3)
+}
+
+// A serial number is random in its upper part, which stays the same for a site. The lower part is zero in the first
+// certificate and then the time of renewal. Connections outlive their certificates, and this way one CRL entry
+// identifies all that a site has ever had.
+const renewalBits = 40
+
+func firstSerial(serial *big.Int) *big.Int {
+	n := new(big.Int).Rsh(serial, renewalBits)
+	return n.Lsh(n, renewalBits)
+}
+
+func nextSerial(previous *x509.Certificate) *big.Int {
+	if previous != nil {
+		return new(big.Int).Add(firstSerial(previous.SerialNumber), big.NewInt(time.Now().Unix()))
+	}
+	var b [19]byte
+	_, _ = rand.Read(b[:])
+	return firstSerial(new(big.Int).SetBytes(b[:]))
+}
+
+func newCA(name string, key crypto.Signer) ([]byte, error) {
+	c := &x509.Certificate{
+		Subject:   pkix.Name{CommonName: "sluice mesh CA " + rand.Text()[:8], Organization: []string{name}},
+		NotBefore: time.Now().Add(-clockSkew), NotAfter: time.Now().Add(caLifetime),
+		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+	}
+	return x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
+}
+
+func siteTemplate(s Site, serial *big.Int, lifetime time.Duration) *x509.Certificate {
+	c := &x509.Certificate{
+		SerialNumber: serial, Subject: pkix.Name{CommonName: s.Name, OrganizationalUnit: []string{s.Role}},
+		NotBefore: time.Now().Add(-clockSkew), NotAfter: time.Now().Add(lifetime),
+		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}
+	if s.Role == Interior {
+		c.ExtKeyUsage = append(c.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
+	}
+	return c
+}
+
+func verify(c, ca *x509.Certificate, usage x509.ExtKeyUsage) error {
+	roots := x509.NewCertPool()
+	roots.AddCert(ca)
+	_, err := c.Verify(x509.VerifyOptions{Roots: roots, KeyUsages: []x509.ExtKeyUsage{usage}})
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
+		return fmt.Errorf("the certificate of %q is not valid now (%s); check the clocks, and that the router with the CA runs", invalid.Cert.Subject.CommonName, invalid.Detail)
+	}
+	return err
+}
+
+func certifies(c *x509.Certificate, key crypto.PublicKey) bool {
+	own, ok := c.PublicKey.(*ecdsa.PublicKey)
+	return ok && own.Equal(key)
+}
+
+// parseIssued checks that a certificate is the one that was requested.
+func parseIssued(der []byte, ca *x509.Certificate, key crypto.Signer, name, role string) (*x509.Certificate, error) {
+	c, err := x509.ParseCertificate(der)
+	if err != nil {
+		return nil, err
+	}
+	if n, r := Identity(c); n != name || r != role || !certifies(c, key.Public()) {
+		return nil, errors.New("the server sent a certificate for another site")
+	}
+	return c, verify(c, ca, x509.ExtKeyUsageClientAuth)
+}
+
+// newCSR includes the site's address as a URI, so that a relay cannot change it.
+func newCSR(key crypto.Signer, name string, at Address) ([]byte, error) {
+	csr := &x509.CertificateRequest{Subject: pkix.Name{CommonName: name}}
+	if at.Host != "" {
+		csr.URIs = []*url.URL{{Scheme: "sluice", Opaque: at.String()}}
+	}
+	return x509.CreateCertificateRequest(rand.Reader, csr, key)
+}
+
+func parseCSR(der []byte) (csr *x509.CertificateRequest, at Address, err error) {
+	if csr, err = x509.ParseCertificateRequest(der); err != nil {
+		return nil, at, errMalformed
+	}
+	if key, ok := csr.PublicKey.(*ecdsa.PublicKey); !ok || key.Curve != elliptic.P256() || checkName(csr.Subject.CommonName) != nil || csr.CheckSignature() != nil {
+		return nil, at, errMalformed
+	}
+	if len(csr.URIs) > 0 {
+		if at, err = ParseAddress(csr.URIs[0].Opaque); err != nil {
+			return nil, at, errMalformed
+		}
+	}
+	return csr, at, nil
+}

@@ -1,0 +1,207 @@
+package enroll
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"sluice/router/control/files"
+	"sluice/router/control/tlsprofile"
+)
+
+// A Dir is the directory that holds a site's files. Writers lock it.
+type Dir string
+
+// The files of a Dir.
+const (
+	CAFile       = "ca.pem"
+	CertFile     = "site.pem"
+	KeyFile      = "site.key"
+	CRLFile      = "crl.pem"
+	ConfigFile   = "sluice.conf"    // written last by init and join
+	PasswordFile = "proxy-password" // only with a proxy that needs one
+
+	versionFile  = "mesh.json"  // written first
+	caKeyFile    = "ca.key"     // only at the first site
+	registryFile = "sites.json" // the same
+)
+
+const (
+	formatVersion = 1
+	fileMode      = 0o600
+
+	pemCert = "CERTIFICATE"
+	pemKey  = "PRIVATE KEY"
+	pemCRL  = "X509 CRL"
+)
+
+type versioned struct {
+	Version int `json:"version"`
+}
+
+// marker is the content of versionFile.
+type marker struct {
+	versioned
+	TokenDigest string `json:"tokenDigest,omitempty"`
+}
+
+// Path returns the path of a file in d.
+func (d Dir) Path(name string) string { return filepath.Join(string(d), name) }
+
+// Has reports whether a file may exist.
+func (d Dir) Has(name string) bool {
+	_, err := os.Lstat(d.Path(name))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// Certificate returns the site's certificate.
+func (d Dir) Certificate() (*x509.Certificate, error) {
+	if err := d.checkVersion(); err != nil {
+		return nil, err
+	}
+	return d.readCert(CertFile)
+}
+
+func (d Dir) checkVersion() error {
+	if !d.Has(versionFile) {
+		return fmt.Errorf("%s has no %s; use the directory that \"sluice mesh init\" or \"sluice mesh join\" created", files.Whole(string(d)), versionFile)
+	}
+	return d.readJSON(versionFile, new(marker))
+}
+
+// claim creates and locks d. Files in it must be from an earlier init or join, which is then resumed.
+func (d Dir) claim() (unlock func(), err error) {
+	if err := os.MkdirAll(string(d), 0o700); err != nil {
+		return nil, err
+	}
+	if unlock, err = files.Lock(string(d)); err != nil {
+		return nil, err
+	}
+	if err := d.mark(); err != nil {
+		unlock()
+		return nil, err
+	}
+	return unlock, nil
+}
+
+func (d Dir) mark() error {
+	if d.Has(versionFile) {
+		return d.checkVersion()
+	}
+	for _, name := range []string{ConfigFile, CAFile, CertFile, KeyFile, CRLFile, PasswordFile, caKeyFile, registryFile} {
+		if d.Has(name) {
+			return d.occupied(name)
+		}
+	}
+	return d.create(versionFile, encodeJSON(versioned{formatVersion}))
+}
+
+func (d Dir) occupied(name string) error {
+	return fmt.Errorf("%s exists already and will not be overwritten; use --dir with another directory", d.Path(name))
+}
+
+// create keeps a file that exists.
+func (d Dir) create(name string, data []byte) error {
+	if d.Has(name) {
+		return nil
+	}
+	return files.Create(d.Path(name), data, fileMode)
+}
+
+func (d Dir) replace(name string, data []byte) error {
+	if !d.Has(name) {
+		return d.create(name, data)
+	}
+	return files.Replace(d.Path(name), data, fileMode)
+}
+
+func encodeJSON(v any) []byte {
+	data, _ := json.MarshalIndent(v, "", "  ") // cannot fail for this package's types
+	return append(data, '\n')
+}
+
+func encodePEM(kind string, der []byte) []byte {
+	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
+}
+
+func (d Dir) damaged(name string, err error) error {
+	return fmt.Errorf("%s is damaged (%w); correct it, or restore it from a backup", d.Path(name), err)
+}
+
+func (d Dir) readJSON(name string, v any) error {
+	text, err := files.ReadText(d.Path(name), files.MaxPEM)
+	if err != nil {
+		return err
+	}
+	var head versioned
+	if err := json.Unmarshal([]byte(text), &head); err != nil {
+		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+			err = fmt.Errorf("line %d: %w", 1+strings.Count(text[:syntax.Offset], "\n"), err)
+		}
+		return d.damaged(name, err)
+	}
+	if head.Version != formatVersion {
+		return fmt.Errorf("%s has format version %d, but this sluice reads version %d; use the sluice that wrote it", d.Path(name), head.Version, formatVersion)
+	}
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.DisallowUnknownFields() // the next write would drop them
+	if err := decoder.Decode(v); err != nil {
+		return d.damaged(name, err)
+	}
+	return nil
+}
+
+func readPEM[T any](d Dir, name, kind string, parse func([]byte) (T, error)) (v T, err error) {
+	der, err := tlsprofile.ReadBlock(d.Path(name), kind)
+	if err != nil {
+		return v, err
+	}
+	if v, err = parse(der); err != nil {
+		err = d.damaged(name, err)
+	}
+	return v, err
+}
+
+func (d Dir) readCert(name string) (*x509.Certificate, error) {
+	return readPEM(d, name, pemCert, x509.ParseCertificate)
+}
+
+func (d Dir) readCRL(ca *x509.Certificate) (*crl, error) {
+	return readPEM(d, CRLFile, pemCRL, func(der []byte) (*crl, error) { return parseCRL(der, ca) })
+}
+
+func (d Dir) readKey(name string) (crypto.Signer, error) {
+	return readPEM(d, name, pemKey, func(der []byte) (crypto.Signer, error) {
+		key, _ := x509.ParsePKCS8PrivateKey(der)
+		if key, ok := key.(*ecdsa.PrivateKey); ok {
+			return key, nil
+		}
+		return nil, errors.New("not an ECDSA key")
+	})
+}
+
+// ensureKey returns the key in a file, which it creates if necessary.
+func (d Dir) ensureKey(name string) (crypto.Signer, error) {
+	if d.Has(name) {
+		return d.readKey(name)
+	}
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		return nil, err
+	}
+	return key, d.create(name, encodePEM(pemKey, der))
+}

@@ -1,0 +1,16 @@
+// Package enroll is the PKI behind "sluice mesh": a CA, invitations, renewal and revocation. It is
+// exported for the sluice command only, and is not a stable API.
+//
+// Each site keeps its state in a [Dir]. The commands work on those files, and the router's [Member]
+// watches them. Two protocols share the routers' TLS port, selected by ALPN. Both send JSON messages
+// with a four-byte length prefix.
+//
+// sluice-enroll/1 is one request and one response, without a client certificate. The request is a CSR.
+// The CA signs it if the key is that of a site (renewal), or if it comes with an HMAC keyed by an
+// invitation (joining). Other sites relay it to an older site, and so to the CA. A request holds no
+// secret and is idempotent: relaying or replaying it gains nothing.
+//
+// sluice-crl/1 is a mutual TLS connection beside each connector's. Both ends send their CRL whenever
+// it changes, and keep the one with the highest number. An extension of the CRL lists the sites.
+// Being outside AMQP, this is unaffected by policy, address settings and backpressure.
+package enroll

@@ -1,0 +1,155 @@
+package enroll
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+
+	"sluice/router/listen"
+)
+
+// JoinOptions say how a new site reaches the mesh, and how it is reached.
+type JoinOptions struct {
+	Via        Address // overrides the token's
+	Sockets    listen.Sockets
+	Proxy      *listen.HTTPProxy
+	HTTPSRoots *x509.CertPool // for wss; nil for the system's
+
+	// Address is announced to the other sites. With only a port, the host is the local end of the
+	// connection to the mesh, unless that passes NAT or a proxy.
+	Address Address
+	// Config returns the configuration for a site that connects to the site named peer.
+	Config func(self Site, peer string) []byte
+}
+
+// ErrConnect marks a failure to reach the mesh.
+var ErrConnect = errors.New("cannot connect")
+
+var errOtherCA = errors.New("the server's certificate is not from the CA that the token pins, so nothing was sent; check the address, and that no proxy terminates TLS")
+
+// Join redeems a token. The key is stored first, and the CA answers the same key again, so Join can be repeated
+// after an interruption at any point.
+func (d Dir) Join(ctx context.Context, t Token, o JoinOptions) (Site, error) {
+	unlock, err := d.claim()
+	if err != nil {
+		return Site{}, err
+	}
+	defer unlock()
+	if err := d.checkResumable(t); err != nil {
+		return Site{}, err
+	}
+	key, err := d.ensureKey(KeyFile)
+	if err != nil {
+		return Site{}, err
+	}
+	o.Via = cmp.Or(o.Via, t.Via)
+	p, err := o.connect(ctx, t)
+	if err != nil {
+		return Site{}, err
+	}
+	defer closeWith(ctx, p.Conn)()
+	server, ca := p.TLS.PeerCertificates[0], p.TLS.PeerCertificates[1]
+	q := &request{Guessed: o.Address.Host == "" && o.Address.Port != "" && o.Proxy == nil && o.Via.Scheme == ""}
+	if q.Guessed {
+		o.Address, _ = ParseAddress(net.JoinHostPort(hostOf(p.Conn.LocalAddr()), o.Address.Port)) // else there is none
+	}
+	if q.CSR, err = newCSR(key, t.Name, o.Address); err != nil {
+		return Site{}, err
+	}
+	q.Proof = proof(t.key(), q.CSR)
+	m, err := roundTrip(ctx, p.Conn, q)
+	if err != nil {
+		return Site{}, err
+	}
+	if _, err := parseIssued(m.Certificate, ca, key, t.Name, t.Role); err != nil {
+		return Site{}, err
+	}
+	l, err := parseCRL(m.CRL, ca)
+	if err != nil {
+		return Site{}, err
+	}
+	peer, _ := Identity(server)
+	if l.revokes(server) || l.index(peer) < 0 || l.index(t.Name) < 0 {
+		return Site{}, fmt.Errorf("site %q no longer belongs to the mesh; use --via with the address of another site", peer)
+	}
+	self := l.sites[l.index(t.Name)]
+	var password []byte
+	if o.Proxy != nil && o.Proxy.Password != "" {
+		password = []byte(o.Proxy.Password + "\n")
+	}
+	for _, f := range []struct {
+		name string
+		data []byte
+	}{
+		{CAFile, encodePEM(pemCert, ca.Raw)}, {CRLFile, encodePEM(pemCRL, m.CRL)}, {CertFile, encodePEM(pemCert, m.Certificate)},
+		{PasswordFile, password}, {ConfigFile, o.Config(self, peer)},
+	} {
+		if f.data != nil && err == nil {
+			err = d.create(f.name, f.data)
+		}
+	}
+	return self, err
+}
+
+// checkResumable ties d to one token before that is spent. Another token may take over only while no certificate has arrived.
+func (d Dir) checkResumable(t Token) error {
+	var m marker
+	if err := d.readJSON(versionFile, &m); err != nil {
+		return err
+	}
+	digest := fmt.Sprintf("%x", sha256.Sum256(t.key()))
+	if m.TokenDigest == digest {
+		return nil
+	}
+	for _, name := range []string{ConfigFile, CertFile, CAFile, CRLFile, caKeyFile} {
+		if d.Has(name) {
+			return d.occupied(name)
+		}
+	}
+	m.TokenDigest = digest
+	return d.replace(versionFile, encodeJSON(m))
+}
+
+// connect returns a connection to an interior site, whose chain is its certificate and the pinned CA.
+func (o *JoinOptions) connect(ctx context.Context, t Token) (listen.Peer, error) {
+	var untrusted error
+	pinned := &tls.Config{
+		MinVersion: tls.VersionTLS12, ServerName: o.Via.Host,
+		InsecureSkipVerify: true, // the CA is known only by its hash
+		VerifyConnection: func(s tls.ConnectionState) error {
+			if chain := s.PeerCertificates; len(chain) != 2 || sha256.Sum256(chain[1].Raw) != t.pin || chain[0].CheckSignatureFrom(chain[1]) != nil {
+				untrusted = errOtherCA
+			} else {
+				untrusted = verify(chain[0], chain[1], x509.ExtKeyUsageServerAuth)
+			}
+			return untrusted
+		},
+	}
+	d := listen.Dialer{Sockets: o.Sockets, Proxy: o.Proxy, WebSocket: o.Via.Path}
+	switch o.Via.Scheme {
+	case "":
+		d.TLS = pinned
+	case "ws":
+		d.TunnelTLS = pinned
+	case "wss":
+		d.TLS, d.TunnelTLS = &tls.Config{MinVersion: tls.VersionTLS12, ServerName: o.Via.Host, RootCAs: o.HTTPSRoots}, pinned
+	}
+	p, err := dial(ctx, d, o.Via.hostPort(), protoEnroll)
+	switch {
+	case untrusted != nil:
+		return p, fmt.Errorf("%s: %w", o.Via, untrusted)
+	case err != nil:
+		return p, fmt.Errorf("%w to %s: %w", ErrConnect, o.Via, err)
+	}
+	return p, nil
+}
+
+func hostOf(a net.Addr) string {
+	host, _, _ := net.SplitHostPort(a.String())
+	return host
+}

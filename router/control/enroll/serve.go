@@ -1,0 +1,135 @@
+package enroll
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"sluice/router/listen"
+)
+
+const (
+	maxConcurrent = 8 // certificate requests that are processed or relayed at once
+	maxHops       = 16
+
+	errBusy   refusal = "the router is busy with other certificate requests; try again"
+	errNoCA   refusal = "the router that holds the mesh's CA cannot be reached; try again when it runs"
+	errBroken refusal = "the certificate request failed within the mesh; see the routers' logs, and try again"
+)
+
+// ServerTLS is the profile's configuration for a listener, extended by this package's protocols.
+// Every connection that it accepts must be offered to Serve.
+func (m *Member) ServerTLS(auth tls.ClientAuthType) *tls.Config {
+	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		protocol, auth := "", auth
+		if slices.Contains(hello.SupportedProtos, protoCRL) {
+			protocol, auth = protoCRL, tls.RequireAndVerifyClientCert
+		} else if slices.Contains(hello.SupportedProtos, protoEnroll) {
+			protocol, auth = protoEnroll, tls.NoClientCert
+		}
+		c, err := m.opts.Profile.Server(auth).GetConfigForClient(hello)
+		if err != nil || protocol == "" {
+			return c, err
+		}
+		own := c.Certificates[0]
+		own.Certificate = [][]byte{own.Certificate[0], m.ca.Raw} // a joining site has only the CA's hash
+		c = c.Clone()
+		c.Certificates, c.NextProtos, c.SessionTicketsDisabled = []tls.Certificate{own}, []string{protocol}, true
+		return c, nil
+	}}
+}
+
+// Serve runs an accepted connection to its end, or returns false if it is for AMQP.
+func (m *Member) Serve(ctx context.Context, p listen.Peer) bool {
+	switch {
+	case p.TLS == nil || p.TLS.NegotiatedProtocol == "":
+		return false
+	case p.TLS.NegotiatedProtocol == protoCRL:
+		_ = m.exchangeCRLs(ctx, p) // the other end reconnects, and reports
+		return true
+	}
+	defer closeWith(ctx, p.Conn)()
+	response, err := m.serveRequest(ctx, p)
+	if err != nil {
+		log := m.opts.Log.Sample(m.opts.Throttle)
+		log.Warn().Stringer("peer", p.Conn.RemoteAddr()).Err(err).Msg("certificate request refused")
+		response = message{Refusal: errBroken}
+		errors.As(err, &response.Refusal)
+	}
+	_ = write(p.Conn, response)
+	return true
+}
+
+func (m *Member) serveRequest(ctx context.Context, p listen.Peer) (_ message, err error) {
+	q := new(request)
+	if err := read(p.Conn, q, maxRequest, requestTimeout); err != nil { // without a slot, which a silent client could hold
+		return message{}, fmt.Errorf("%w: %w", errMalformed, err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout-requestTimeout)
+	defer cancel()
+	select {
+	case m.slots <- struct{}{}:
+		defer func() { <-m.slots }()
+	case <-time.After(requestTimeout):
+		return message{}, errBusy
+	}
+	if q.csr, q.address, err = parseCSR(q.CSR); err != nil {
+		return message{}, err
+	}
+	if q.Guessed {
+		q.Guessed, q.Unreachable = false, q.address.Host != hostOf(p.Conn.RemoteAddr())
+	}
+	if m.holdsCA {
+		return m.sign(q, p.Conn.RemoteAddr().String())
+	}
+	r := m.towardsCA()
+	if r == nil || q.Hops < 0 || q.Hops >= maxHops {
+		return message{}, errNoCA
+	}
+	q.Hops++
+	return r.request(ctx, q)
+}
+
+func (m *Member) sign(q *request, from string) (response message, err error) {
+	err = m.dir.withAuthority(func(a *authority) error {
+		der, issued, err := a.enroll(q)
+		if err != nil {
+			return fmt.Errorf("site %q: %w", q.csr.Subject.CommonName, err)
+		}
+		m.adopt(a.crl)
+		if response.Certificate = der; q.Proof != nil {
+			response.CRL = a.crl.Raw
+		}
+		if issued {
+			m.opts.Log.Info().Str("site", q.csr.Subject.CommonName).Str("peer", from).Bool("renewal", q.Proof == nil).Msg("certificate issued")
+		}
+		return nil
+	})
+	return response, err
+}
+
+// towardsCA returns the route to the oldest connected site that is older than this one, or nil.
+func (m *Member) towardsCA() (best *Route) {
+	name, _ := Identity(m.cert.Load())
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	oldest := m.crl.index(name)
+	for r, site := range m.routes {
+		if i := m.crl.index(site); i >= 0 && i < oldest {
+			best, oldest = r, i
+		}
+	}
+	return best
+}
+
+func (r *Route) request(ctx context.Context, q *request) (message, error) {
+	d, address := r.Dialer()
+	p, err := dial(ctx, d, address, protoEnroll)
+	if err != nil {
+		return message{}, fmt.Errorf("%s: %w", address, err)
+	}
+	return roundTrip(ctx, p.Conn, q)
+}

@@ -1,0 +1,110 @@
+package enroll
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"sluice/router/listen"
+)
+
+const (
+	heartbeat   = 10 * time.Second // well within the idle timeouts of proxies
+	idleTimeout = 3 * heartbeat
+	minPause    = 250 * time.Millisecond
+	maxPause    = 5 * time.Second
+)
+
+// Follow exchanges CRLs over a connector's route, and uses it for certificate requests, until ctx is done.
+func (m *Member) Follow(ctx context.Context, r *Route) {
+	m.setRoute(r, "")
+	defer func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		delete(m.routes, r)
+	}()
+	for pause := minPause; sleep(ctx, pause); {
+		if !r.Connected() { // the connector reports why, and backs off
+			pause = minPause
+			continue
+		}
+		began := time.Now()
+		d, address := r.Dialer()
+		p, err := dial(ctx, d, address, protoCRL)
+		if err == nil {
+			name, _, _ := m.Peer(p.TLS)
+			m.setRoute(r, name)
+			err = m.exchangeCRLs(ctx, p)
+			m.setRoute(r, "")
+		}
+		if time.Since(began) > idleTimeout {
+			pause = minPause
+		} else if pause < maxPause {
+			if pause = min(2*pause, maxPause); pause == maxPause {
+				m.opts.Log.Warn().Str("address", address).Err(err).Msg("cannot exchange the mesh's CRL with this peer; retrying")
+			}
+		}
+	}
+}
+
+func (m *Member) setRoute(r *Route, site string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.routes[r] = site
+}
+
+// exchangeCRLs runs either end of protoCRL.
+func (m *Member) exchangeCRLs(ctx context.Context, p listen.Peer) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer closeWith(ctx, p.Conn)()
+	if _, _, err := m.Peer(p.TLS); err != nil {
+		return err
+	}
+	failed := make(chan error, 1)
+	wg.Go(func() { failed <- m.receiveCRLs(p) })
+	for sent := (*crl)(nil); ; {
+		var update message
+		l, changed := m.current()
+		if l != sent {
+			sent, update.CRL = l, l.Raw
+		}
+		// A revoked peer still gets the CRL that says so, for its log and for the sites behind it.
+		if err := write(p.Conn, update); err != nil || l.revokes(p.TLS.PeerCertificates[0]) {
+			return err
+		}
+		select {
+		case err := <-failed:
+			return err
+		case <-m.stopped:
+			return nil
+		case <-changed:
+		case <-time.After(heartbeat):
+		}
+	}
+}
+
+func (m *Member) receiveCRLs(p listen.Peer) error {
+	for unsaved := false; ; {
+		var update message
+		if err := read(p.Conn, &update, maxMessage, idleTimeout); err != nil {
+			return err
+		}
+		if update.CRL != nil {
+			l, err := parseCRL(update.CRL, m.ca)
+			if err != nil {
+				return err
+			}
+			if known, _ := m.current(); l.newerThan(known) {
+				m.adopt(l)
+				unsaved = true
+			}
+		}
+		if unsaved { // retried at each heartbeat
+			err := m.store()
+			if unsaved = err != nil; unsaved {
+				m.opts.Log.Error().Err(err).Msg("the mesh's new CRL is in force, but cannot be stored; meshDir must be writable")
+			}
+		}
+	}
+}

@@ -1,0 +1,107 @@
+package enroll
+
+import (
+	"context"
+	"crypto/x509"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"sluice/router/listen"
+)
+
+// ALPN protocol names.
+const (
+	protoEnroll = "sluice-enroll/1"
+	protoCRL    = "sluice-crl/1"
+)
+
+const (
+	maxRequest      = 2 << 10 // from anybody
+	maxMessage      = 8 << 20 // from an authenticated site
+	requestTimeout  = 5 * time.Second
+	responseTimeout = 30 * time.Second
+)
+
+type request struct {
+	CSR   []byte `json:"csr"`
+	Proof []byte `json:"proof,omitempty"` // absent in a renewal
+	Hops  int    `json:"hops,omitempty"`
+	// Guessed says that the CSR's address is just the local end of this connection. The first server
+	// sets Unreachable if it sees another one, as behind NAT.
+	Guessed     bool `json:"guessed,omitempty"`
+	Unreachable bool `json:"unreachable,omitempty"`
+
+	csr     *x509.CertificateRequest
+	address Address
+}
+
+// A message is a response, or an update of the CRL. An empty one is a heartbeat.
+type message struct {
+	Refusal     refusal `json:"refusal,omitempty"`
+	Certificate []byte  `json:"certificate,omitempty"`
+	CRL         []byte  `json:"crl,omitempty"`
+}
+
+func write(c net.Conn, v any) error {
+	data, err := json.Marshal(v)
+	if err == nil {
+		_ = c.SetWriteDeadline(time.Now().Add(responseTimeout))
+		_, err = c.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(data))), data...))
+	}
+	return err
+}
+
+func read(c net.Conn, v any, limit uint32, timeout time.Duration) error {
+	_ = c.SetReadDeadline(time.Now().Add(timeout))
+	var size uint32
+	if err := binary.Read(c, binary.BigEndian, &size); err != nil {
+		return err
+	}
+	if size > limit {
+		return fmt.Errorf("a message of %d bytes exceeds the limit of %d", size, limit)
+	}
+	data, err := io.ReadAll(io.LimitReader(c, int64(size)))
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(data, v)
+}
+
+// closeWith closes c when ctx is done or the returned function is called.
+func closeWith(ctx context.Context, c net.Conn) func() {
+	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
+	return func() {
+		stop()
+		_ = c.Close()
+	}
+}
+
+// dial connects for one of the protocols. It changes d's TLS configuration.
+func dial(ctx context.Context, d listen.Dialer, address, protocol string) (listen.Peer, error) {
+	endToEnd(d).NextProtos = []string{protocol}
+	p, err := d.Dial(ctx, address)
+	if err == nil && p.TLS.NegotiatedProtocol != protocol {
+		_ = p.Conn.Close()
+		err = fmt.Errorf("%s is not a mesh listener; it needs role: inter-router or edge, and an sslProfile with meshDir", address)
+	}
+	return p, err
+}
+
+// roundTrip sends a request and closes c.
+func roundTrip(ctx context.Context, c net.Conn, q *request) (m message, err error) {
+	defer closeWith(ctx, c)()
+	if err = write(c, q); err == nil {
+		err = read(c, &m, maxMessage, responseTimeout)
+	}
+	switch {
+	case err != nil:
+		return m, fmt.Errorf("no response to the certificate request: %w", err)
+	case m.Refusal != "":
+		return m, m.Refusal[:min(len(m.Refusal), maxRequest)]
+	}
+	return m, nil
+}

@@ -170,6 +170,10 @@ func complete(app *cli.App, words []string) (found []word) {
 		for _, verb := range contextVerbs {
 			offer(verb, "")
 		}
+	case "mesh":
+		for _, verb := range slices.Sorted(maps.Keys(meshVerbs)) {
+			offer(verb, "")
+		}
 	case "users":
 		for _, verb := range slices.Sorted(maps.Keys(usersVerbs)) {
 			offer(verb, "")

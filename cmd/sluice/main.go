@@ -55,7 +55,7 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 		OnUsageError:    usageError,
 		Commands: []*cli.Command{
 			runCommand(), checkCommand(), migrateCommand(), sendCommand(), receiveCommand(), requestCommand(), replyCommand(), benchCommand(),
-			statCommand(), manageCommand(), usersCommand(), explainCommand(), contextCommand(), optionsCommand(), guideCommand(), versionCommand(),
+			statCommand(), manageCommand(), meshCommand(), usersCommand(), explainCommand(), contextCommand(), optionsCommand(), guideCommand(), versionCommand(),
 			completionCommand(), completeCommand(), manualCommand(),
 		},
 		Action: func(c *cli.Context) error {

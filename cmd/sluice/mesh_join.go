@@ -1,0 +1,122 @@
+package main
+
+import (
+	"cmp"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/url"
+	"os"
+	"strings"
+
+	"github.com/rs/zerolog"
+	"github.com/urfave/cli/v2"
+	"golang.org/x/term"
+
+	"sluice/router/control/auth"
+	"sluice/router/control/enroll"
+	"sluice/router/control/files"
+	"sluice/router/control/tlsprofile"
+	"sluice/router/listen"
+)
+
+func meshJoin(c *cli.Context, dir enroll.Dir, arg string) error {
+	text, err := tokenText(c, arg)
+	if err != nil {
+		return fmt.Errorf("cannot read the token: %s", files.Reason(err))
+	}
+	token, err := enroll.ParseToken(text)
+	if err != nil {
+		return err
+	}
+	conf, err := newSiteConfig(c, dir)
+	if err != nil {
+		return err
+	}
+	if token.Role == enroll.Edge && (conf.Address.Host != "" || c.IsSet("mesh-listen")) {
+		return usagef("the token is for an edge router, which accepts no other sites; remove --address and --mesh-listen")
+	}
+	conf.Via = cmp.Or(conf.Via, token.Via)
+	o := enroll.JoinOptions{Via: conf.Via, Proxy: conf.Proxy, Address: conf.Address, Config: func(self enroll.Site, peer string) []byte {
+		conf.Site, conf.Peer = self, peer
+		return conf.text()
+	}}
+	if conf.HTTPSCA != "" {
+		p, err := tlsprofile.New(tlsprofile.Spec{CACertFile: conf.HTTPSCA}, zerolog.Nop())
+		if err != nil {
+			return usagef("--https-ca: %s", strings.TrimPrefix(err.Error(), "caCertFile: "))
+		}
+		o.HTTPSRoots = p.Client("", true).RootCAs
+	}
+	complete := dir.Has(enroll.ConfigFile)
+	switch site, err := dir.Join(c.Context, token, o); {
+	case err != nil:
+		return explainJoin(err, o)
+	case complete:
+		notef(c, "Site %s has joined with this token already. Its files are unchanged.", site.Name)
+	case site.Address.Host != "":
+		notef(c, "Joined as the %s router %s, which accepts other sites at %s.", site.Role, site.Name, site.Address)
+	default:
+		notef(c, "Joined as the %s router %s, which makes only outgoing connections.", site.Role, site.Name)
+	}
+	noteStart(c, dir)
+	return nil
+}
+
+// explainJoin gives remedies as options, where a connector's errors name attributes.
+func explainJoin(err error, o enroll.JoinOptions) error {
+	if !errors.Is(err, enroll.ErrConnect) {
+		return err
+	}
+	cause, _, _ := strings.Cut(err.Error(), "; ")
+	remedy := "check that the router there runs, or use --via or --proxy"
+	switch {
+	case errors.As(err, new(x509.UnknownAuthorityError)):
+		remedy = "use --https-ca with the CA of the HTTPS server"
+	case o.Proxy != nil:
+		remedy = "check --proxy and its credentials, that it allows CONNECT to port " + o.Via.Port + ", and that the router there runs"
+	case o.Via.Scheme != "":
+		remedy = "check the URL, and that the reverse proxy passes WebSocket upgrades to a running router"
+	}
+	return &statusError{exitConnection, fmt.Errorf("%s; %s", cause, remedy)}
+}
+
+func tokenText(c *cli.Context, arg string) (string, error) {
+	path, isFile := strings.CutPrefix(arg, "file:")
+	switch {
+	case isFile: // all of it, as mail may have wrapped the line
+		return files.ReadText(path, files.MaxPassword)
+	case arg != "-":
+		secret, _, err := auth.ResolvePassword(arg, auth.PasswordForms{})
+		return secret.Reveal(), err
+	case term.IsTerminal(int(os.Stdin.Fd())):
+		return prompt(c, "Token: ")
+	}
+	data, err := io.ReadAll(io.LimitReader(os.Stdin, files.MaxPassword))
+	if err != nil {
+		return "", err
+	}
+	return files.Decode("standard input", data)
+}
+
+func proxyFlag(c *cli.Context) (*listen.HTTPProxy, error) {
+	if c.String("proxy") == "" {
+		return nil, nil
+	}
+	secret, _, err := auth.ResolvePassword(c.String("proxy"), auth.PasswordForms{})
+	if err != nil {
+		return nil, usagef("--proxy: %s", files.Reason(err))
+	}
+	text := strings.TrimSpace(secret.Reveal())
+	if !strings.Contains(text, "://") {
+		text = "http://" + text
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "http" || u.Hostname() == "" || len(u.Path) > 1 || u.Fragment != "" || u.RawQuery != "" {
+		return nil, usagef("--proxy must be http://[USER:PASSWORD@]HOST:PORT, with special characters percent-encoded")
+	}
+	password, _ := u.User.Password()
+	return &listen.HTTPProxy{Address: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80")), Username: u.User.Username(), Password: password}, nil
+}

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"sluice/router"
+	"sluice/router/control/config"
+)
+
+func TestMeshCommands(t *testing.T) {
+	root := filepath.Join(t.TempDir(), `a #"b" ${C}`)
+	mesh := func(site, args string, status int, want string) string {
+		t.Helper()
+		var stdout, stderr strings.Builder
+		got := sluice(append([]string{"sluice", "mesh", "--dir", filepath.Join(root, site)}, strings.Fields(args)...), &stdout, &stderr)
+		if all := stdout.String() + stderr.String(); got != status || !strings.Contains(all, want) {
+			t.Fatalf("mesh %s: status %d, %q; want %d, %q", args, got, all, status, want)
+		}
+		return stdout.String()
+	}
+	load := func(site string) *config.Config {
+		t.Helper()
+		c, problems := config.Load([]string{filepath.Join(root, site, "sluice.conf")}, config.Options{})
+		if c == nil || len(c.Warnings) > 0 {
+			t.Fatal(problems, c)
+		}
+		return c
+	}
+	mesh("paris", "init paris --listen :99999", exitUsage, "port must be")
+	mesh("paris", "init paris --edge", exitUsage, "does not apply")
+	mesh("paris", "init paris --address 127.0.0.1:1 --mesh-listen 127.0.0.1:0 --listen none --http none", exitOK, "Created a mesh")
+	r, err := router.Start(router.Options{Config: load("paris")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = r.Close() }()
+	address := r.Addrs()[0].String()
+
+	token := mesh("paris", "invite rome --via "+address, exitOK, "interior router rome")
+	mesh("rome", "join --address 127.0.0.1:1 "+token, exitFailed, `"paris" has the address`)
+	mesh("rome", "join "+token, exitOK, "accepts other sites at 127.0.0.1:55671")
+	mesh("rome", "join "+token, exitOK, "unchanged")
+	mesh("thief", "join "+token, exitFailed, "used already")
+	if c := load("rome"); len(c.Listeners) != 3 || !c.Connectors[0].DiscoverSites {
+		t.Errorf("rome: %+v", c)
+	}
+	mesh("shop", "join --via ws://"+address+"/mesh "+mesh("paris", "invite shop --edge", exitOK, ""), exitOK, "only outgoing")
+	if c := load("shop"); c.Router.Mode != config.EdgeMode || len(c.Listeners) != 2 || c.Connectors[0].TunnelSSLProfile != "mesh" {
+		t.Errorf("shop: %+v", c)
+	}
+	mesh("shop", "list", exitOK, "rome   interior  joined  127.0.0.1:55671")
+	mesh("shop", "invite x", exitFailed, `at site "paris"`)
+	mesh("paris", "invite rome", exitFailed, "joined already")
+	mesh("paris", "invite a/b", exitFailed, "cannot be the name")
+	mesh("paris", "revoke paris", exitFailed, "holds the CA")
+	mesh("paris", "revoke rome", exitOK, "Revoked")
+	mesh("paris", "list --json", exitOK, `"revoked"`)
+}

@@ -17,6 +17,7 @@ import (
 // there are. Whole examples are complete, too; what stands in a sentence need not be.
 func TestGuideCommands(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir()) // some change contexts
+	t.Setenv("SLUICE_MESH_DIR", t.TempDir())
 	pages, err := filepath.Glob("../../deploy/guide/*.md")
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("%d chapters, %v", len(pages), err)

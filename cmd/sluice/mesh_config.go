@@ -74,7 +74,7 @@ func listenAddress(a enroll.Address) string {
 // check loads a draft, to find mistakes before a token is spent.
 func (s siteConfig) check(c *cli.Context) error {
 	s.Name, s.Role, s.Address.Host, s.Peer, s.Via = "site", enroll.Interior, "site", "peer", enroll.Address{Host: "peer", Port: enroll.DefaultPort}
-	draft, problems := config.LoadText(enroll.ConfigFile, string(s.text()), config.Options{Elsewhere: true})
+	draft, problems := config.LoadAs(enroll.ConfigFile, string(s.text()), config.Options{Elsewhere: true})
 	for _, p := range problems {
 		if !p.Warning {
 			return usagef("these options give an invalid configuration: %s", p.Text)

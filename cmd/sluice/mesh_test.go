@@ -50,6 +50,7 @@ func TestMeshCommands(t *testing.T) {
 	if c := load("shop"); c.Router.Mode != config.EdgeMode || len(c.Listeners) != 2 || c.Connectors[0].TunnelSSLProfile != "mesh" {
 		t.Errorf("shop: %+v", c)
 	}
+	mesh("twin", "join --mesh-listen "+address+" "+mesh("paris", "invite twin --via "+address, exitOK, ""), exitOK, "only outgoing")
 	mesh("shop", "list", exitOK, "rome   interior  joined  127.0.0.1:55671")
 	mesh("shop", "invite x", exitFailed, `at site "paris"`)
 	mesh("paris", "invite rome", exitFailed, "joined already")

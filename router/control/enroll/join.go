@@ -56,7 +56,7 @@ func (d Dir) Join(ctx context.Context, t Token, o JoinOptions) (Site, error) {
 	server, ca := p.TLS.PeerCertificates[0], p.TLS.PeerCertificates[1]
 	q := &request{Guessed: o.Address.Host == "" && o.Address.Port != "" && o.Proxy == nil && o.Via.Scheme == ""}
 	if q.Guessed {
-		o.Address, _ = ParseAddress(net.JoinHostPort(hostOf(p.Conn.LocalAddr()), o.Address.Port)) // else there is none
+		o.Address = guessAddress(p.Conn, o.Address.Port)
 	}
 	if q.CSR, err = newCSR(key, t.Name, o.Address); err != nil {
 		return Site{}, err
@@ -147,6 +147,17 @@ func (o *JoinOptions) connect(ctx context.Context, t Token) (listen.Peer, error)
 		return p, fmt.Errorf("%w to %s: %w", ErrConnect, o.Via, err)
 	}
 	return p, nil
+}
+
+// guessAddress returns the local end of c with another port. It returns zero if the peer is on this machine and has that port.
+func guessAddress(c net.Conn, port string) Address {
+	local := hostOf(c.LocalAddr())
+	peer, peerPort, _ := net.SplitHostPort(c.RemoteAddr().String())
+	if port == peerPort && (local == peer || net.ParseIP(peer).IsLoopback()) {
+		return Address{}
+	}
+	a, _ := ParseAddress(net.JoinHostPort(local, port)) // zero for a link-local address
+	return a
 }
 
 func hostOf(a net.Addr) string {

@@ -111,6 +111,12 @@ func (k *Keeper) Open(c Caller, peer string, change func(*access.Rights, *amqp.E
 	return g, nil, ""
 }
 
+var enrolledRights = func() *access.Rights {
+	r := *access.Looking()
+	r.By = "management is read-only for edge sites without a policy"
+	return &r
+}()
+
 // enter decides about a guest, and counts it. It returns why it cannot come in, and whether that is a limit.
 func (k *Keeper) enter(g *Guest) (reason string, crowded bool) {
 	if !k.rules.Enabled() {
@@ -118,7 +124,9 @@ func (k *Keeper) enter(g *Guest) (reason string, crowded bool) {
 		switch {
 		case g.Grant != nil:
 			g.terms.Rights = g.Grant.Rights(g.User)
-		case g.User == Anonymous && !g.Local, g.Enrolled:
+		case g.Enrolled:
+			g.terms.Rights = enrolledRights
+		case g.User == Anonymous && !g.Local:
 			g.terms.Rights = access.Looking()
 		}
 		return "", false

@@ -6,7 +6,7 @@ package buffers
 const Poisoned = true
 
 func poison(b []byte) {
-	for i := range b {
-		b[i] = 0xdb
+	for n := copy(b, "\xdb"); n < len(b); n *= 2 { // the race detector checks a copy as one range
+		copy(b[n:], b[:n])
 	}
 }

@@ -111,6 +111,7 @@ func TestLongLinkIsFilled(t *testing.T) {
 		{path: "auto-link", far: "broker", bytes: 1 << 20},
 	} {
 		t.Run(fmt.Sprintf("%s/%s/%d", c.path, c.far, c.bytes), func(t *testing.T) {
+			sampleIfShort(t)
 			o := optionsOf(c.path)
 			o.MemoryLimit = c.memoryLimit
 			onLongLink(t, o, c.bytes, func(r *run) {

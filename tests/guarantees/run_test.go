@@ -39,11 +39,15 @@ type run struct {
 	lossy      bool // messages may go undelivered, provided that they are accounted for
 }
 
-// execute runs a scenario in a bubble of its own and checks the ledger.
-func execute(t *testing.T, c cell, scenario func(*run)) {
+func sampleIfShort(t *testing.T) {
 	if testing.Short() && crc32.ChecksumIEEE([]byte(t.Name()))%5 != 0 {
 		t.Skip("-short runs a fifth of the cells")
 	}
+}
+
+// execute runs a scenario in a bubble of its own and checks the ledger.
+func execute(t *testing.T, c cell, scenario func(*run)) {
+	sampleIfShort(t)
 	skipKnownFailure(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := &run{T: t, cell: c, violations: map[string]*violation{}}

@@ -29,7 +29,9 @@ func (a *attackers) dial(o raw.Options) *raw.Conn {
 	c, err := raw.Dial(a.addr, o)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if err == nil {
+	if err == nil && a.over {
+		c.Abort()
+	} else if err == nil {
 		a.conns = append(a.conns, c)
 	}
 	if err != nil || a.over {

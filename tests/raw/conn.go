@@ -187,6 +187,9 @@ func (c *Conn) Abort() {
 	c.fail(net.ErrClosed)
 	c.nc.Close()
 	c.wg.Wait()
+	c.mu.Lock()
+	c.out, c.spare = nil, nil // megabytes, and a test may keep thousands of ended connections
+	c.mu.Unlock()
 }
 
 func (c *Conn) fail(err error) {

@@ -16,6 +16,11 @@ func (c *Copy) Link() transport.Link { return c.to }
 // Disposed implements transport.Unsettled: a disposition of the receiver.
 func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 	state := p.State
+	if says(&state, keyEdgeOnly) {
+		if state = messaging.Released; c.multi {
+			state = unmatched
+		}
+	}
 	if j := c.to.journal; j != nil {
 		j.disposed(c, p)
 	}

@@ -17,10 +17,29 @@ func isUnmatched(state *messaging.DeliveryState) bool {
 	return state.Kind == messaging.StateModified && bytes.Equal(state.Raw, unmatched.Raw)
 }
 
+// edgeOnly answers a multicast message from an edge router that has the only receivers itself. If it
+// still has them, their outcomes and filters decide; otherwise this means released.
+var edgeOnly = modified(false, keyEdgeOnly)
+
+const keyEdgeOnly = "x-opt-sluice.edge-only"
+
+// DropEdgeOnly is DropBy with that outcome. The peer must have Filters.
+func (d *Delivery) DropEdgeOnly(by *transport.Conn) { d.DropBy(by, edgeOnly) }
+
 // countedAs is the kind of an outcome in the counters of a link.
 func countedAs(state *messaging.DeliveryState) messaging.StateKind {
-	if isUnmatched(state) {
+	if state.Kind != messaging.StateModified {
+		return state.Kind
+	}
+	return modifiedCountedAs(state)
+}
+
+func modifiedCountedAs(state *messaging.DeliveryState) messaging.StateKind {
+	switch {
+	case isUnmatched(state):
 		return messaging.StateAccepted
+	case says(state, keyEdgeOnly):
+		return messaging.StateReleased
 	}
 	return state.Kind
 }

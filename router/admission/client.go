@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"sluice/amqp"
-	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
@@ -113,7 +112,7 @@ func (c *Client) attach(r *Request) {
 			r.conn.who(r.conn.log.Info()).Str("address", wanted(r.Attach)).Str("link", r.Name).
 				Msg("the router keeps no messages for this durable subscription while its client is disconnected; to keep them, use a linkRoute to a broker")
 		}
-		r.Answer(c.attachReceiver(r.Attach, r.own))
+		r.Answer(c.attachReceiver(r))
 	}
 }
 
@@ -164,9 +163,9 @@ func (c *Client) attachSender(a *frames.Attach, of *Connection) (transport.Link,
 	}), reply, nil
 }
 
-// attachReceiver answers a peer that wants to receive. Own says that the address is a temporary destination that the
-// peer has made itself.
-func (c *Client) attachReceiver(a *frames.Attach, own bool) (transport.Link, *frames.Attach, *amqp.Error) {
+// attachReceiver answers a peer that wants to receive.
+func (c *Client) attachReceiver(r *Request) (transport.Link, *frames.Attach, *amqp.Error) {
+	a, own := r.Attach, r.own
 	if a.Source == nil { // a JMS client ends a durable subscription so
 		return nil, nil, amqp.Errorf(amqp.CondNotFound, "the router has no durable subscription %q to resume; for a new one, set the address in the source of the link", a.Name)
 	}
@@ -177,8 +176,7 @@ func (c *Client) attachReceiver(a *frames.Attach, own bool) (transport.Link, *fr
 		return nil, nil, amqp.Errorf(qd.CondForbidden, "Connectivity to the node is forbidden: an edge router must connect to a listener with role: edge")
 	}
 	source := *a.Source
-	// What is not honoured is not claimed: the router keeps no termini, and
-	// does not look into messages.
+	// What is not honoured is not claimed: the router keeps no termini.
 	source.Durable, source.Timeout, source.ExpiryPolicy = 0, 0, transport.Expiry
 	source.Filter, source.DistributionMode, source.Capabilities = nil, "", nil
 	reply := &frames.Attach{
@@ -198,9 +196,15 @@ func (c *Client) attachReceiver(a *frames.Attach, own bool) (transport.Link, *fr
 	if refusal != nil {
 		return nil, nil, refusal
 	}
-	return addr.NewSender(a, c.budgets, c.peer, links.Info{
+	want, refusal := c.filters(r, addr)
+	if refusal != nil {
+		addr.Forsake()
+		return nil, nil, refusal
+	}
+	source.Filter = want.Echo
+	return addr.NewFilteredSender(a, c.budgets, c.peer, links.Info{
 		Address: source.Address, Key: key, Dynamic: source.Dynamic || own, Capabilities: a.Source.Capabilities, Class: c.class, Past: &c.past.Out,
-	}), reply, nil
+	}, want), reply, nil
 }
 
 // unkept refuses a source that asks for what the router cannot do, if messages would be lost. The answer to the attach
@@ -209,29 +213,11 @@ func (c *Client) unkept(s *messaging.Source) *amqp.Error {
 	if s.DistributionMode == "copy" && !subscribes(s) && c.router.Treatment(address.Parse(s.Address, c.router.Identity)).Distribution != forward.Multicast {
 		return amqp.Errorf(amqp.CondNotImplemented, "the router does not support queue browsers: a browser would take the messages of %q from their receivers", s.Address)
 	}
-	d := encoding.NewDecoder(s.Filter)
-	v, _ := d.Any()
-	filters, _ := v.(encoding.Map)
-	for _, f := range filters {
-		if f, is := f.Value.(encoding.Described); is && (f.Descriptor == selectorFilter || f.Descriptor == selectorFilterCode) {
-			selector, isText := f.Value.(string)
-			if c.router.IgnoreSelectors || f.Value == nil || isText && strings.TrimSpace(selector) == "" {
-				continue // an empty selector matches every message
-			}
-			return amqp.Errorf(amqp.CondNotImplemented, "the router does not support the selector %q; use an address for each kind of message, or a linkRoute to a broker, or set ignoreSelectors: yes in the router section to receive every message", selector)
-		}
-	}
 	return nil
 }
 
 // subscribes tells whether a source is a durable subscription. The router accepts it, since it is of use while the client is there.
 func subscribes(s *messaging.Source) bool { return s.Durable != 0 && s.ExpiryPolicy == "never" }
-
-// The descriptors of a filter with a JMS selector.
-const (
-	selectorFilter     = amqp.Symbol("apache.org:selector-filter:string")
-	selectorFilterCode = uint64(0x0000468C_00000004)
-)
 
 // phase is that of the address that a terminus means. Clients have those that are configured.
 // A waypoint says by a capability which one it takes from, or gives to: with N behind it, it

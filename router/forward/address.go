@@ -47,6 +47,7 @@ type Address struct {
 
 	// Each is nil for an address that does without it.
 	multicast *multicast // messages for all destinations
+	selection *selection // filters of the destinations
 	replies   *replies   // of services, to a client
 	share     *sharing   // credit between sluice routers
 	metering  *metering  // credit over edge connections
@@ -92,6 +93,11 @@ func (a *Address) Forward(r *links.Receiver, batch []*links.Delivery) {
 
 func (a *Address) forwardAll(batch []*links.Delivery, by *transport.Conn) {
 	a.mu.Lock()
+	var filters *evaluation
+	if a.selection != nil {
+		filters = a.evaluate(batch, by)
+		defer filters.release()
+	}
 	if len(a.dests.list) == 0 {
 		a.mu.Unlock()
 		if a.twin.fallback != nil {
@@ -112,7 +118,11 @@ func (a *Address) forwardAll(batch []*links.Delivery, by *transport.Conn) {
 				freed = true
 			}
 		}
-		a.forward(d, by)
+		if filters != nil {
+			a.forwardFiltered(d, filters, by)
+		} else {
+			a.forward(d, by)
+		}
 	}
 	if !a.flush(by) || freed || a.share.supplies() && a.share.supply.Renews() {
 		a.match(by)
@@ -123,9 +133,7 @@ func (a *Address) forwardAll(batch []*links.Delivery, by *transport.Conn) {
 // forward brings a message to its destinations, or lets it wait. Messages that have come together
 // are shared out.
 func (a *Address) forward(d *links.Delivery, by *transport.Conn) {
-	d.AssignTo(a, a.came, a.Priority)
-	a.came += uint64(d.Len())
-	a.senders.streamed = a.senders.streamed || !d.Complete()
+	a.enter(d)
 	if a.multicast != nil {
 		a.multicast.forward(d, by)
 		return
@@ -168,6 +176,13 @@ func (a *Address) forward(d *links.Delivery, by *transport.Conn) {
 			return
 		}
 	}
+}
+
+// enter makes d a delivery of the address.
+func (a *Address) enter(d *links.Delivery) {
+	d.AssignTo(a, a.came, a.Priority)
+	a.came += uint64(d.Len())
+	a.senders.streamed = a.senders.streamed || !d.Complete()
 }
 
 // stay is for a message that nobody can take now.
@@ -402,6 +417,10 @@ func (a *Address) unlock(by *transport.Conn) {
 
 // lose drops a delivery for which there is no destination, unless there is one at the twin.
 func (a *Address) lose(d *links.Delivery, by *transport.Conn) {
+	if d.Audience == nobody {
+		a.dropUnmatched(d, by)
+		return
+	}
 	if a.move(d, by) {
 		return
 	}

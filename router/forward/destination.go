@@ -30,11 +30,12 @@ type Destination struct {
 	turn        uint64          // when it was chosen last
 	cost        uint32          // of the way there
 	takesCredit bool            // messages take credit
+	drains      bool            // the link waits to hear that nothing is left for it
 	limit       amqp.SequenceNo // where the credit ends, as of the last flow
 	bound       amqp.SequenceNo // delivery-count when all that is bound has been sent
 	backlog     []*links.Copy   // multicast copies that wait for credit
-	drains      bool            // the link waits to hear that nothing is left for it
-	drainAt     int64           // since when
+	wants       *condition      // nil for every message
+	drainAt     int64           // since when it drains
 
 	where *Far // of receivers at other routers; nil for others
 
@@ -51,6 +52,10 @@ type Destination struct {
 // NewSender returns the link to a receiver of the address's messages, which is one
 // of its destinations from its beginning to its end.
 func (a *Address) NewSender(attach *frames.Attach, b links.Budgets, p *links.Peer, info links.Info) *links.Sender {
+	return a.newLink(attach, b, p, info).Link()
+}
+
+func (a *Address) newLink(attach *frames.Attach, b links.Budgets, p *links.Peer, info links.Info) *Destination {
 	s := &Destination{address: a, side: p.Side, private: p.Private, cost: p.Cost, takesCredit: true}
 	l := links.NewSender(attach, b, p, s, info)
 	s.Outlet = l.Outlet()
@@ -59,7 +64,7 @@ func (a *Address) NewSender(attach *frames.Attach, b links.Budgets, p *links.Pee
 		defer a.mu.Unlock()
 		l.Report(links.Report{Stored: a.metering.fromBrokers()}, nil)
 	}
-	return l
+	return s
 }
 
 // newFar returns the destination of the address that is reached through hop.

@@ -65,7 +65,7 @@ func (p *destinations) count(s *Destination, n int) {
 		p.local += int32(n)
 		p.credit += n * int(s.left())
 	}
-	if s.far() || s.side != nil {
+	if s.far() || s.side != nil || s.wants != nil && s.address.multicast == nil {
 		p.selective += int32(n)
 	}
 	if s.partner != nil {
@@ -102,7 +102,7 @@ func (p *destinations) nowhere(l *lane) bool {
 // here tells whether what is in l may go to a receiver of this router. It passes over those
 // on the side where the messages have come from.
 func (p *destinations) here(l *lane) bool {
-	if l.Side == nil {
+	if l.Side == nil && (len(p.list) == 0 || p.list[0].address.selection == nil) {
 		return len(p.list) > len(p.routers)
 	}
 	return slices.ContainsFunc(p.list, func(s *Destination) bool { return !s.elsewhere() && l.may(s) })
@@ -171,6 +171,7 @@ func (p *destinations) widen() (wider bool) {
 func (a *Address) add(s *Destination, by *transport.Conn) {
 	had := a.dests.public > 0
 	a.dests.add(s)
+	a.filtersChanged(a.indexFilters(s), by)
 	a.sides.count(s, 1)
 	a.addProxy(s)
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
@@ -186,6 +187,7 @@ func (a *Address) remove(s *Destination) {
 	}
 	had := a.dests.public > 0
 	a.dests.remove(s)
+	a.filtersChanged(a.unindexFilters(s), nil)
 	a.sides.count(s, -1)
 	a.metering.removeProxy(s)
 	for _, from := range a.metering.sources() {

@@ -21,6 +21,7 @@
 //	senders.go      who sends, and the gate that keeps them from a full address
 //	waiting.go      what waits, in lanes (lane.go): by where it has come from
 //	multicast.go    copies for all destinations
+//	selection.go    their filters; evaluation.go applies them, and summary.go tells other routers
 //	sharing.go      credit that other sluice routers have here, and this one has there
 //	side.go         receivers and senders at either end of an edge connection
 //	metering.go     credit over edge connections; source.go is one incoming link of those

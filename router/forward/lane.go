@@ -41,7 +41,10 @@ func (l *lane) relayed() bool { return l.entry != nil && !l.Here }
 func (l *lane) travels() bool { return !l.Here && !l.relayed() }
 
 // may tells whether what is in the lane may go to s.
-func (l *lane) may(s *Destination) bool {
+func (l *lane) may(s *Destination) bool { return l.reaches(s) && l.selected(s) }
+
+// reaches is may without regard to filters.
+func (l *lane) reaches(s *Destination) bool {
 	switch {
 	case !s.far():
 	case l.Here, s.partner != nil && l.relayed(), s.partner == nil && l.HopReturned, !s.where.takes(l.Origin):

@@ -43,14 +43,36 @@ func (m *multicast) forward(d *links.Delivery, by *transport.Conn) {
 		l := lane{Provenance: d.Provenance}
 		targets = m.targets[:0]
 		for _, s := range a.dests.list {
-			if l.may(s) {
+			if l.reaches(s) {
 				targets = append(targets, s)
 			}
 		}
 		m.targets = targets
 	}
-	if a.hooks.Beyond != nil && d.From().Anonymous() && d.Side == nil {
+	if m.goesBeyond(d) {
 		targets = m.withBeyond(targets)
+	}
+	m.copyTo(targets, d, by)
+}
+
+// goesBeyond reports whether an edge router sends d up without knowing of receivers there.
+func (m *multicast) goesBeyond(d *links.Delivery) bool {
+	return m.a.hooks.Beyond != nil && d.From().Anonymous() && d.Side == nil
+}
+
+// edgeOnly reports whether d, which has no destination here, has come up like that from an edge router
+// with receivers.
+func (m *multicast) edgeOnly(d *links.Delivery) bool {
+	a, from := m.a, d.From()
+	return a.hooks.Beyond == nil && from.Anonymous() && from.Peer().Filters && a.sides.on[d.Side] > 0 && !a.HasFallback()
+}
+
+// copyTo gives a copy of the single message d to each target.
+func (m *multicast) copyTo(targets []*Destination, d *links.Delivery, by *transport.Conn) {
+	a := m.a
+	if len(targets) == 0 && m.edgeOnly(d) {
+		d.DropEdgeOnly(by)
+		return
 	}
 	for _, s := range targets {
 		if s.credit() <= 0 || s.Slow() {

@@ -88,6 +88,7 @@ func (a *Address) Join(r *links.Receiver) {
 	a.senders.join(r)
 	a.sides.join(r)
 	a.addSource(r)
+	a.sendSummary(r, nil)
 	if !had && a.senders.public > 0 {
 		a.discover()
 	}

@@ -89,6 +89,7 @@ func (a *Address) SetSpread(x *Spread) {
 	}
 	a.spread.by.Store(x)
 	a.dests.public += int32(n)
+	a.summaryChanged(nil)
 	a.sides.count(&Destination{address: a}, n)
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
 	if len(a.dests.list) == 0 {

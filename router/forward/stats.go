@@ -29,6 +29,7 @@ type Stats struct {
 	GivenBack, TakenBack atomic.Uint64
 	GateClosed           atomic.Uint64 // times that the high mark was reached
 	ToFallback           atomic.Uint64 // messages that have gone to the fallback
+	Unmatched            atomic.Uint64 // messages that no receiver wanted; they are not lost
 
 	// Of links that have left; those that are attached count themselves.
 	Accepted, Rejected, Released, Modified, Presettled, TimedOut, Delayed, VeryDelayed atomic.Uint64
@@ -52,7 +53,7 @@ func (s *Stats) Add(o *Stats) {
 		{&s.SentBack, &o.SentBack}, {&s.DroppedNoDestination, &o.DroppedNoDestination}, {&s.DroppedExpired, &o.DroppedExpired},
 		{&s.DroppedSlow, &o.DroppedSlow}, {&s.DroppedAstray, &o.DroppedAstray}, {&s.DroppedUnread, &o.DroppedUnread}, {&s.Redelivered, &o.Redelivered},
 		{&s.DroppedFailed, &o.DroppedFailed}, {&s.GivenBack, &o.GivenBack}, {&s.TakenBack, &o.TakenBack}, {&s.GateClosed, &o.GateClosed}, {&s.ToFallback, &o.ToFallback},
-		{&s.Accepted, &o.Accepted}, {&s.Rejected, &o.Rejected}, {&s.Released, &o.Released},
+		{&s.Accepted, &o.Accepted}, {&s.Rejected, &o.Rejected}, {&s.Released, &o.Released}, {&s.Unmatched, &o.Unmatched},
 		{&s.Modified, &o.Modified}, {&s.Presettled, &o.Presettled}, {&s.TimedOut, &o.TimedOut},
 		{&s.Delayed, &o.Delayed}, {&s.VeryDelayed, &o.VeryDelayed}, {&s.DroppedPresettled, &o.DroppedPresettled},
 	} {

@@ -19,21 +19,22 @@ func (d Distribution) String() string {
 // Treatment is how an address is configured.
 type Treatment struct {
 	Distribution Distribution
-	Priority     int // overrides that of messages; -1 for none
 	// Ingress and Egress are the phases in which clients send and receive. They differ if
 	// messages pass through a broker on their way (address.Address.Phase).
 	Ingress, Egress uint8
 	// Fallback gives the address a twin for what nobody else takes.
 	Fallback bool
+	// Redeliver keeps messages until they are settled and sends them again when
+	// the receiver that had them is lost.
+	Redeliver bool
+
+	Priority int // overrides that of messages; -1 for none
 
 	// Over HighBytes or HighCount waiting, senders get no new credit until
 	// both are at or below LowBytes and LowCount.
 	HighBytes, LowBytes int64
 	HighCount, LowCount int
 
-	// Redeliver keeps messages until they are settled and sends them again when
-	// the receiver that had them is lost.
-	Redeliver bool
 	// UnsettledTimeout resolves deliveries that a receiver has not settled for
 	// that long, in nanoseconds; 0 for never.
 	UnsettledTimeout int64
@@ -52,7 +53,7 @@ type Hooks struct {
 	Left func(*Address)
 	// Receivers tells when the address gets its first destination among the links of
 	// this router, and when it has lost the last. It is called under the lock of
-	// the address.
+	// the address, and again when the Summary may have changed.
 	Receivers func(a *Address, has bool)
 	// Senders tells the same of those who send to the address.
 	Senders func(a *Address, has bool)

@@ -34,6 +34,7 @@ func (n *Network) act(now time.Time) {
 		case mesh.RemoteAdd:
 			switch {
 			case n.cfg.Routes.Learn(o.Key, o.Router, true):
+			case n.addSummary(o):
 			case announces(o):
 				n.speaks(o.Router, true)
 			default:
@@ -41,6 +42,7 @@ func (n *Network) act(now time.Time) {
 			}
 		case mesh.RemoteRemove:
 			n.cfg.Routes.Learn(o.Key, o.Router, false)
+			n.removeSummary(o)
 			if o.Key == announcement+o.Router {
 				n.speaks(o.Router, false)
 			}

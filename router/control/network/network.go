@@ -58,6 +58,8 @@ type Network struct {
 	status  atomic.Pointer[Status]
 	wake    chan struct{} // one slot
 
+	unsummarized sync.Map // address keys; see Unsummarized
+
 	mu    sync.Mutex // guards the fields below
 	first []news     // that wait for nothing else: trunks that are up, and HELLOs
 	inbox []news
@@ -86,6 +88,7 @@ type Network struct {
 		routes *mesh.Routes
 		at     time.Time
 	}
+	summaries summaries
 }
 
 // peer is what Run knows of a trunk.
@@ -124,6 +127,7 @@ type backlog struct {
 type nearness struct {
 	has       bool
 	treatment int
+	multicast *forward.Address // whose receivers may have filters; nil for others
 }
 
 // New returns a Network that does not run yet. It hears of the addresses of the
@@ -148,6 +152,8 @@ func New(c Config) (*Network, error) {
 		fresh:    make(map[string]struct{}),
 		dirty:    make(map[string]struct{}),
 		warned:   make(map[string]struct{}),
+
+		summaries: summaries{announced: map[string]string{}, remote: map[summaryOwner][]remoteSummary{}},
 	}
 	n.picture.Store(&trunk.Picture{Numbers: map[string]uint32{mesh.NodeView(c.Engine.ID): mesh.SelfNumber}})
 	n.status.Store(&Status{Self: c.Engine.ID})
@@ -207,7 +213,11 @@ func (n *Network) nearer(a *forward.Address, has bool) {
 	if a.Spreads() { // all messages may come, and nobody here gives credit for them
 		treatment = mesh.TreatmentMulticast
 	}
-	n.near[a.Key] = nearness{has, treatment}
+	near := nearness{has: has, treatment: treatment}
+	if has && a.Distribution == forward.Multicast {
+		near.multicast = a
+	}
+	n.near[a.Key] = near
 	n.mu.Unlock()
 	n.poke()
 }
@@ -216,7 +226,7 @@ func (n *Network) nearer(a *forward.Address, has bool) {
 // told of it as of an address.
 func (n *Network) routed(key string, active bool) {
 	n.mu.Lock()
-	n.near[key] = nearness{active, mesh.TreatmentLinkBalanced}
+	n.near[key] = nearness{has: active, treatment: mesh.TreatmentLinkBalanced}
 	n.mu.Unlock()
 	n.poke()
 }
@@ -321,6 +331,7 @@ func (n *Network) take(now time.Time) {
 			break
 		}
 		delete(b.near, key)
+		n.announceSummary(now, key, x.multicast)
 		if x.has {
 			n.engine.Take(now, mesh.LocalAdd{Key: key, Treatment: x.treatment})
 		} else {

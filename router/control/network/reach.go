@@ -97,6 +97,11 @@ func (n *Network) apply(key string) {
 		}
 		r.address.SetFar(w)
 	}
+	for _, w := range wanted {
+		if r.address.Distribution == forward.Multicast {
+			r.address.SetFarFilters(w.Hop, n.summaries.of(key, w.Routers))
+		}
+	}
 	r.far = wanted
 	if len(r.routers) == 0 {
 		delete(n.reach, key)

@@ -1,0 +1,46 @@
+package admission
+
+import (
+	"sluice/amqp"
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/forward"
+	"sluice/router/internal/filter"
+)
+
+// filters returns what is applied of a receiver's filters, and echoed. The address decides, not the
+// configuration: it keeps its distribution over a reload for as long as it is in use.
+func (c *Client) filters(r *Request, a *forward.Address) (filter.Request, *amqp.Error) {
+	if len(r.Source.Filter) == 0 {
+		return filter.Request{}, nil
+	}
+	want, err := filter.Compile(r.Source.Filter)
+	switch {
+	case !a.AppliesFilters():
+		if want.Selector != "" && !c.router.IgnoreSelectors {
+			return filter.Request{}, c.selectorRefusal(want.Selector, a)
+		}
+		return filter.Request{Echo: want.EchoBlank}, nil
+	case err != nil:
+		return filter.Request{}, err.AMQP()
+	case want.Filter != nil && int64(want.Filter.Size()) > r.Endpoint.Conn().Holder().Room():
+		return filter.Request{}, amqp.Errorf(amqp.CondResourceLimitExceeded, "the connection has too little memory left for this filter; close some of its links, or raise the router's memoryLimit")
+	}
+	return want, nil
+}
+
+func (c *Client) selectorRefusal(selector string, a *forward.Address) *amqp.Error {
+	remedy := "give the address distribution: multicast or topic, use a linkRoute to a broker, or set ignoreSelectors: yes in the router section to receive every message"
+	if name, _ := address.ParseKey(a.Key); c.router.Treatment(name).Distribution == forward.Multicast {
+		remedy = "the configured distribution takes effect once all links of the address have closed"
+	}
+	return amqp.Errorf(amqp.CondNotImplemented, "the router does not support the selector %.200q on a %s address; %s", selector, a.Distribution, remedy)
+}
+
+// SummaryFor implements links.Summarizer.
+func (g *guard) SummaryFor(r *links.Receiver, maxBytes int) []byte {
+	if s, ok := g.Forwarder.(links.Summarizer); ok {
+		return s.SummaryFor(r, maxBytes)
+	}
+	return nil
+}

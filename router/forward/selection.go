@@ -1,0 +1,145 @@
+package forward
+
+import (
+	"slices"
+
+	"sluice/amqp/frames"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/internal/filter"
+)
+
+// A selection indexes the destinations of an address by their filters. It exists while one of them
+// has a filter, and is guarded by the lock of the address.
+type selection struct {
+	filterIndex
+	demand    filterDemand
+	evaluated uint64 // messages
+}
+
+// A filterIndex has each destination in one of its parts. A copy is a snapshot.
+type filterIndex struct {
+	filtered *filter.Set[*Destination]
+	plain    []*Destination // only appended to, or replaced
+}
+
+// A condition says which messages a destination wants.
+type condition struct {
+	// filters are alternatives: the filter of a receiver, which is nil with no-local alone, or the
+	// summary of other routers.
+	filters []*filter.Filter
+	summary bool
+	noLocal bool
+	failed  bool // the filter was too costly, and the link is closing
+
+	matched uint64
+	since   uint64 // selection.evaluated when the destination joined
+}
+
+// indexBytes is about what a filter needs in a selection, besides its own size.
+const indexBytes = 512
+
+func (c *condition) size() (bytes int64) {
+	for _, f := range c.filters {
+		bytes += int64(f.Size()) + indexBytes
+	}
+	return bytes
+}
+
+// AppliesFilters reports whether receivers of the address may have filters.
+func (a *Address) AppliesFilters() bool { return a.multicast != nil || a.replies != nil }
+
+// NewFilteredSender is NewSender for a receiver that wants only some messages.
+func (a *Address) NewFilteredSender(attach *frames.Attach, b links.Budgets, p *links.Peer, info links.Info, want filter.Request) *links.Sender {
+	s := a.newLink(attach, b, p, info)
+	if want.Filter != nil || want.NoLocal {
+		s.wants = &condition{filters: []*filter.Filter{want.Filter}, noLocal: want.NoLocal}
+	}
+	return s.Link()
+}
+
+// indexFilters enters s, which is among the destinations. Like unindexFilters, it reports whether a
+// summary may have changed, and is followed by filtersChanged.
+func (a *Address) indexFilters(s *Destination) (changed bool) {
+	switch {
+	case a.selection != nil:
+		return a.selection.add(s)
+	case s.wants == nil:
+		return false
+	}
+	a.selection = new(selection)
+	for _, each := range a.dests.list {
+		a.selection.add(each)
+	}
+	return true
+}
+
+func (a *Address) unindexFilters(s *Destination) (changed bool) {
+	return a.selection != nil && a.selection.remove(s)
+}
+
+func (a *Address) filtersChanged(summary bool, by *transport.Conn) {
+	if summary {
+		a.summaryChanged(by)
+	}
+	if a.selection != nil && a.selection.filtered.Len() == 0 {
+		a.selection = nil
+	}
+}
+
+func (x *selection) add(s *Destination) (changed bool) {
+	if c := s.wants; c == nil {
+		x.plain = append(x.plain, s)
+	} else {
+		c.since, c.matched = x.evaluated, 0
+		for _, f := range c.filters {
+			x.filtered = x.filtered.With(f, s)
+		}
+		s.chargeFilters(c.size())
+	}
+	return x.demand.count(s, 1)
+}
+
+func (x *selection) remove(s *Destination) (changed bool) {
+	if c := s.wants; c == nil {
+		i := slices.Index(x.plain, s)
+		x.plain = slices.Concat(x.plain[:i], x.plain[i+1:])
+	} else {
+		for _, f := range c.filters {
+			x.filtered = x.filtered.Without(f, s)
+		}
+		s.chargeFilters(-c.size())
+	}
+	return x.demand.count(s, -1)
+}
+
+// chargeFilters counts the filters of a link as memory of its connection.
+func (s *Destination) chargeFilters(bytes int64) {
+	if l := s.Link(); l != nil {
+		l.Conn().Holder().Charge(bytes)
+	}
+}
+
+// A FilteredReceiver is what management shows of a receiver with a filter or no-local.
+type FilteredReceiver struct {
+	Link    *links.Sender
+	Filter  *filter.Filter
+	NoLocal bool
+	// Matched and Unmatched count the messages that have reached this router since the link attached.
+	Matched, Unmatched uint64
+}
+
+// FilteredReceivers lists those that are attached to this router.
+func (a *Address) FilteredReceivers() (list []FilteredReceiver) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.selection == nil {
+		return nil
+	}
+	for _, s := range a.dests.list {
+		if c := s.wants; c != nil && !c.summary {
+			list = append(list, FilteredReceiver{s.Link(), c.filters[0], c.noLocal, c.matched, a.selection.evaluated - c.since - c.matched})
+		}
+	}
+	return list
+}

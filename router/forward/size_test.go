@@ -1,0 +1,27 @@
+package forward
+
+import (
+	"testing"
+	"unsafe"
+
+	"sluice/links"
+)
+
+// A router may have a million of each. The limits are allocation size classes, less the 8-byte header
+// of objects over 512 bytes.
+func TestSizeClasses(t *testing.T) {
+	for name, c := range map[string]struct{ size, limit uintptr }{
+		"Address":        {unsafe.Sizeof(Address{}), 896 - 8},
+		"Destination":    {unsafe.Sizeof(Destination{}), 176},
+		"multicast":      {unsafe.Sizeof(multicast{}), 128},
+		"Far":            {unsafe.Sizeof(Far{}), 80},
+		"lane":           {unsafe.Sizeof(lane{}), 64},
+		"links.Receiver": {unsafe.Sizeof(links.Receiver{}), 704 - 8},
+		"links.Sender":   {unsafe.Sizeof(links.Sender{}), 576 - 8},
+		"links.Delivery": {unsafe.Sizeof(links.Delivery{}), 1024 - 8},
+	} {
+		if c.size > c.limit {
+			t.Errorf("%s has %d bytes, want at most %d", name, c.size, c.limit)
+		}
+	}
+}

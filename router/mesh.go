@@ -82,14 +82,8 @@ func (r *Router) Readiness() string {
 	switch st := r.state; {
 	case r.phase.Load() != serving:
 		return "the router is starting or shutting down"
-	case time.Since(st.Started) > joinPatience:
-	case st.Agent != nil && !st.Agent.Status().Usable && r.joins:
-		return "the edge router has no connection to an interior router"
-	case st.Network == nil || st.Network.Status().Joined || !r.joins:
-	case len(st.Network.Status().Neighbors) > 0:
-		return "the router has not joined the mesh: it does not know the addresses at other routers yet"
-	default:
-		return "the router has not joined the mesh: no other router has answered"
+	case r.joins && time.Since(st.Started) <= joinPatience:
+		return st.Joining()
 	}
 	return ""
 }

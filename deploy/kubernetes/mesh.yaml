@@ -7,7 +7,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
 spec:
   podSelector:
     matchLabels:
@@ -36,7 +36,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
 spec:
   maxUnavailable: 1
   selector:
@@ -53,37 +53,36 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
 data:
   router.conf: |
     router {
+        id: "${POD_NAME}"
         mode: interior
-        id: ${POD_NAME}
         shutdownDelaySeconds: 5
         shutdownTimeoutSeconds: 30
     }
     
     listener {
         name: clients
-        host: 0.0.0.0
+        host: ""
         port: 5672
     }
     
-    # Probes and Prometheus. It takes no messages.
     listener {
         name: health
-        host: 0.0.0.0
+        host: ""
         port: 8672
         http: yes
         websockets: no
     }
     
-    # Only reached from inside of the pod: by "kubectl exec" and "kubectl port-forward".
     listener {
         name: operators
         host: 127.0.0.1
         port: 5670
     }
+    
     listener {
         name: console
         host: 127.0.0.1
@@ -92,17 +91,18 @@ data:
     }
     
     listener {
-        name: routers
-        role: inter-router
-        host: 0.0.0.0
-        port: 55672
-        allowInsecure: yes
-    }
-    listener {
         name: edge-routers
         role: edge
-        host: 0.0.0.0
+        host: ""
         port: 45672
+        allowInsecure: yes
+    }
+    
+    listener {
+        name: routers
+        role: inter-router
+        host: ""
+        port: 55672
         allowInsecure: yes
     }
     
@@ -561,12 +561,12 @@ kind: Service
 metadata:
   name: sluice-routers
   labels:
-    app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    app.kubernetes.io/name: sluice
+    helm.sh/chart: sluice-0.2.0
 spec:
-  clusterIP: None
+  clusterIP: "None"
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: sluice
@@ -582,12 +582,12 @@ kind: Service
 metadata:
   name: sluice
   labels:
-    app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    app.kubernetes.io/name: sluice
+    helm.sh/chart: sluice-0.2.0
 spec:
-  type: ClusterIP
+  type: "ClusterIP"
   selector:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
@@ -605,7 +605,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
     app.kubernetes.io/component: router
 spec:
   replicas: 3
@@ -624,7 +624,7 @@ spec:
         app.kubernetes.io/instance: sluice
         app.kubernetes.io/component: router
       annotations:
-        checksum/config: eccc494000af82816f34fe457585948fae0d8e1fa6ac73e2c49fda245b7afc50
+        checksum/config: 277140a8e28f8e6724090d8a0c5908f0eef3b991325c8a752c5aa024f4c80a7d
     spec:
       # The router has shutdown.delaySeconds and shutdown.timeoutSeconds, and a little more.
       terminationGracePeriodSeconds: 40
@@ -632,9 +632,6 @@ spec:
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
       affinity:
@@ -683,17 +680,17 @@ spec:
               containerPort: 45672
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: /readyz?seed=sluice-0
               port: http
             periodSeconds: 2
             timeoutSeconds: 5
           livenessProbe:
+            failureThreshold: 6
             httpGet:
               path: /healthz
               port: http
             periodSeconds: 10
             timeoutSeconds: 5
-            failureThreshold: 6
           resources:
             limits:
               memory: 512Mi
@@ -702,9 +699,10 @@ spec:
               memory: 128Mi
           securityContext:
             allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
             capabilities:
-              drop: [ALL]
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
           volumeMounts:
             - name: config
               mountPath: /etc/sluice/config

@@ -7,7 +7,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
 spec:
   podSelector:
     matchLabels:
@@ -36,7 +36,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
 spec:
   maxUnavailable: 1
   selector:
@@ -53,7 +53,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
 spec:
   maxUnavailable: 1
   selector:
@@ -70,15 +70,15 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
 data:
   router.conf: |
     router {
+        id: "${POD_NAME}"
         mode: edge
-        id: ${POD_NAME}
-        transient: yes
         shutdownDelaySeconds: 5
         shutdownTimeoutSeconds: 30
+        transient: yes
     }
     
     sslProfile {
@@ -97,29 +97,28 @@ data:
     
     listener {
         name: clients
-        host: 0.0.0.0
+        host: ""
         port: 5671
-        sslProfile: clients
-        requireSsl: yes
         authenticatePeer: yes
+        requireSsl: yes
         saslUsersFile: /etc/sluice/users/users
+        sslProfile: clients
     }
     
-    # Probes and Prometheus. It takes no messages.
     listener {
         name: health
-        host: 0.0.0.0
+        host: ""
         port: 8672
         http: yes
         websockets: no
     }
     
-    # Only reached from inside of the pod: by "kubectl exec" and "kubectl port-forward".
     listener {
         name: operators
         host: 127.0.0.1
         port: 5670
     }
+    
     listener {
         name: console
         host: 127.0.0.1
@@ -134,16 +133,16 @@ data:
         role: edge
         host: sluice-uplink
         port: 45672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: second
         role: edge
         host: sluice-uplink
         port: 45672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
 ---
 apiVersion: v1
@@ -154,12 +153,12 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
 data:
   router.conf: |
     router {
+        id: "${POD_NAME}"
         mode: interior
-        id: ${POD_NAME}
         shutdownDelaySeconds: 5
         shutdownTimeoutSeconds: 30
     }
@@ -180,29 +179,28 @@ data:
     
     listener {
         name: clients
-        host: 0.0.0.0
+        host: ""
         port: 5671
-        sslProfile: clients
-        requireSsl: yes
         authenticatePeer: yes
+        requireSsl: yes
         saslUsersFile: /etc/sluice/users/users
+        sslProfile: clients
     }
     
-    # Probes and Prometheus. It takes no messages.
     listener {
         name: health
-        host: 0.0.0.0
+        host: ""
         port: 8672
         http: yes
         websockets: no
     }
     
-    # Only reached from inside of the pod: by "kubectl exec" and "kubectl port-forward".
     listener {
         name: operators
         host: 127.0.0.1
         port: 5670
     }
+    
     listener {
         name: console
         host: 127.0.0.1
@@ -211,24 +209,25 @@ data:
     }
     
     listener {
-        name: routers
-        role: inter-router
-        host: 0.0.0.0
-        port: 55672
-        sslProfile: mesh
-        saslMechanisms: EXTERNAL
-        requireSsl: yes
-        authenticatePeer: yes
-    }
-    listener {
         name: edge-routers
         role: edge
-        host: 0.0.0.0
+        host: ""
         port: 45672
-        sslProfile: mesh
-        saslMechanisms: EXTERNAL
-        requireSsl: yes
         authenticatePeer: yes
+        requireSsl: yes
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
+    
+    listener {
+        name: routers
+        role: inter-router
+        host: ""
+        port: 55672
+        authenticatePeer: yes
+        requireSsl: yes
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     
   sluice-0.conf: |
@@ -239,8 +238,8 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-1.conf: |
     connector {
@@ -248,8 +247,8 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-2.conf: |
     connector {
@@ -257,16 +256,16 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-3.conf: |
     connector {
@@ -274,24 +273,24 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-4.conf: |
     connector {
@@ -299,32 +298,32 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-3
         role: inter-router
         host: sluice-3.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-5.conf: |
     connector {
@@ -332,32 +331,32 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-4
         role: inter-router
         host: sluice-4.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-6.conf: |
     connector {
@@ -365,32 +364,32 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-5
         role: inter-router
         host: sluice-5.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-7.conf: |
     connector {
@@ -398,32 +397,32 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-6
         role: inter-router
         host: sluice-6.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-8.conf: |
     connector {
@@ -431,32 +430,32 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-7
         role: inter-router
         host: sluice-7.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-9.conf: |
     connector {
@@ -464,32 +463,32 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-8
         role: inter-router
         host: sluice-8.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-10.conf: |
     connector {
@@ -497,32 +496,32 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-9
         role: inter-router
         host: sluice-9.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-11.conf: |
     connector {
@@ -530,32 +529,32 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-10
         role: inter-router
         host: sluice-10.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-12.conf: |
     connector {
@@ -563,32 +562,32 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-11
         role: inter-router
         host: sluice-11.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-13.conf: |
     connector {
@@ -596,32 +595,32 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-12
         role: inter-router
         host: sluice-12.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-14.conf: |
     connector {
@@ -629,32 +628,32 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-13
         role: inter-router
         host: sluice-13.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-15.conf: |
     connector {
@@ -662,32 +661,32 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-14
         role: inter-router
         host: sluice-14.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-16.conf: |
     connector {
@@ -695,32 +694,32 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-15
         role: inter-router
         host: sluice-15.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-17.conf: |
     connector {
@@ -728,32 +727,32 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-16
         role: inter-router
         host: sluice-16.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-18.conf: |
     connector {
@@ -761,32 +760,32 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-17
         role: inter-router
         host: sluice-17.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
   sluice-19.conf: |
     connector {
@@ -794,32 +793,32 @@ data:
         role: inter-router
         host: sluice-0.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-1
         role: inter-router
         host: sluice-1.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-2
         role: inter-router
         host: sluice-2.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
     connector {
         name: sluice-18
         role: inter-router
         host: sluice-18.sluice-routers
         port: 55672
-        sslProfile: mesh
         saslMechanisms: EXTERNAL
+        sslProfile: mesh
     }
 ---
 # Where edge routers connect to the mesh.
@@ -828,10 +827,10 @@ kind: Service
 metadata:
   name: sluice-uplink
   labels:
-    app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    app.kubernetes.io/name: sluice
+    helm.sh/chart: sluice-0.2.0
 spec:
   selector:
     app.kubernetes.io/name: sluice
@@ -847,12 +846,12 @@ kind: Service
 metadata:
   name: sluice-edge
   labels:
-    app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    app.kubernetes.io/name: sluice
+    helm.sh/chart: sluice-0.2.0
 spec:
-  type: ClusterIP
+  type: "ClusterIP"
   selector:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
@@ -868,12 +867,12 @@ kind: Service
 metadata:
   name: sluice-routers
   labels:
-    app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    app.kubernetes.io/name: sluice
+    helm.sh/chart: sluice-0.2.0
 spec:
-  clusterIP: None
+  clusterIP: "None"
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: sluice
@@ -889,12 +888,12 @@ kind: Service
 metadata:
   name: sluice
   labels:
-    app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    app.kubernetes.io/name: sluice
+    helm.sh/chart: sluice-0.2.0
 spec:
-  type: ClusterIP
+  type: "ClusterIP"
   selector:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
@@ -912,7 +911,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
     app.kubernetes.io/component: edge
 spec:
   replicas: 2
@@ -931,7 +930,7 @@ spec:
         app.kubernetes.io/instance: sluice
         app.kubernetes.io/component: edge
       annotations:
-        checksum/config: 89f3f71ac92a06040a9c6b5faaacd1a65442ff8c5d30db1236b7777720ae26d5
+        checksum/config: e813fde7dffba8aee53c81a871623b039cc81a75e4694a986862a0c6293ef212
     spec:
       # The router has shutdown.delaySeconds and shutdown.timeoutSeconds, and a little more.
       terminationGracePeriodSeconds: 40
@@ -939,9 +938,6 @@ spec:
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
       affinity:
@@ -986,17 +982,17 @@ spec:
               containerPort: 8672
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: /readyz?seed=sluice-0
               port: http
             periodSeconds: 2
             timeoutSeconds: 5
           livenessProbe:
+            failureThreshold: 6
             httpGet:
               path: /healthz
               port: http
             periodSeconds: 10
             timeoutSeconds: 5
-            failureThreshold: 6
           resources:
             limits:
               memory: 256Mi
@@ -1005,9 +1001,10 @@ spec:
               memory: 64Mi
           securityContext:
             allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
             capabilities:
-              drop: [ALL]
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
           volumeMounts:
             - name: config
               mountPath: /etc/sluice/config
@@ -1039,7 +1036,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
     app.kubernetes.io/component: router
 spec:
   replicas: 3
@@ -1058,7 +1055,7 @@ spec:
         app.kubernetes.io/instance: sluice
         app.kubernetes.io/component: router
       annotations:
-        checksum/config: fffa937f79417d90c457352e41100f635d7d9ac7f027fe343921e523b4a67b62
+        checksum/config: 5b8d2dc722889f0b4d2210510b39db6ae90422f3a27066188a895d3533f030ee
     spec:
       # The router has shutdown.delaySeconds and shutdown.timeoutSeconds, and a little more.
       terminationGracePeriodSeconds: 40
@@ -1066,9 +1063,6 @@ spec:
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
       affinity:
@@ -1117,17 +1111,17 @@ spec:
               containerPort: 45672
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: /readyz?seed=sluice-0
               port: http
             periodSeconds: 2
             timeoutSeconds: 5
           livenessProbe:
+            failureThreshold: 6
             httpGet:
               path: /healthz
               port: http
             periodSeconds: 10
             timeoutSeconds: 5
-            failureThreshold: 6
           resources:
             limits:
               memory: 512Mi
@@ -1136,9 +1130,10 @@ spec:
               memory: 128Mi
           securityContext:
             allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
             capabilities:
-              drop: [ALL]
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
           volumeMounts:
             - name: config
               mountPath: /etc/sluice/config
@@ -1170,7 +1165,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
 spec:
   secretName: sluice-tls
   issuerRef:
@@ -1198,7 +1193,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
 spec:
   secretName: sluice-mesh-authority
   commonName: sluice-mesh-authority
@@ -1220,7 +1215,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
 spec:
   secretName: sluice-mesh
   commonName: sluice-mesh
@@ -1244,7 +1239,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
 spec:
   selfSigned: {}
 ---
@@ -1256,7 +1251,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
 spec:
   ca:
     secretName: sluice-mesh-authority
@@ -1269,7 +1264,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
 spec:
   selector:
     matchLabels:
@@ -1291,7 +1286,7 @@ metadata:
     app.kubernetes.io/name: sluice
     app.kubernetes.io/instance: sluice
     app.kubernetes.io/managed-by: kubectl
-    helm.sh/chart: sluice-0.1.0
+    helm.sh/chart: sluice-0.2.0
 spec:
   # Alert rules for Prometheus: what somebody should look at. Load the file with rule_files.
   #

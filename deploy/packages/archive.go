@@ -16,6 +16,7 @@ import (
 // They keep these paths, so that the links between them work.
 var documents = []string{
 	"README.md", "LICENSE", "deploy/guide", "deploy/examples", "deploy/alerts.yaml", "deploy/grafana.json", "deploy/sluice.service",
+	"deploy/kubernetes/mesh.yaml", "deploy/kubernetes/secure.yaml", "deploy/kubernetes/secure.values.yaml",
 }
 
 // An entry is a file of a package.
@@ -38,6 +39,9 @@ func below(from, to string) (list []entry, err error) {
 }
 
 func (r *release) documents(to string) (list []entry, err error) {
+	if list, err = r.chartFiles(path.Join(to, chartDir)); err != nil {
+		return nil, err
+	}
 	for _, name := range documents {
 		found, err := below(filepath.Join(r.root, name), path.Join(to, name))
 		if err != nil {
@@ -63,7 +67,11 @@ func (r *release) archive(p *program) error {
 		list = append(list, found...)
 	}
 	list = append(list, entry{p.path, name + "/sluice", 0o755})
-	f, err := r.create(name + ".tar.gz")
+	return r.tarball(name+".tar.gz", list)
+}
+
+func (r *release) tarball(name string, list []entry) error {
+	f, err := r.create(name)
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"io"
 	"os"
-	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
@@ -103,8 +102,7 @@ func (r *release) layout(w io.Writer, img v1.Image) error {
 	blob := func(h v1.Hash) string { return "blobs/" + h.Algorithm + "/" + h.Hex }
 	manifest, config := must(img.Manifest()), must(img.RawConfigFile())
 	raw, digest := must(img.RawManifest()), must(img.Digest())
-	// A tag may not have a plus.
-	tag := strings.ReplaceAll(r.version, "+", "-")
+	tag := r.imageTag()
 	index := v1.IndexManifest{SchemaVersion: 2, MediaType: types.OCIImageIndex, Manifests: []v1.Descriptor{{
 		MediaType: manifest.MediaType, Size: int64(len(raw)), Digest: digest,
 		Platform:    &v1.Platform{OS: "linux", Architecture: must(img.ConfigFile()).Architecture},

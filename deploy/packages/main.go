@@ -16,7 +16,7 @@ func main() {
 	flag.StringVar(&r.out, "out", "../../dist", "`folder` for the packages; its old files are deleted")
 	flag.StringVar(&r.version, "version", "", "`version` of the packages (default: from the tags of git)")
 	targets := flag.String("targets", "linux/amd64,linux/arm64,darwin/amd64,darwin/arm64", "systems and processors")
-	only := flag.String("only", "archive,deb,rpm,image,sbom", "what to make")
+	only := flag.String("only", "archive,deb,rpm,image,chart,sbom", "what to make")
 	flag.Parse()
 	if err := r.make(strings.Split(*targets, ","), strings.Split(*only, ",")); err != nil {
 		fmt.Fprintln(os.Stderr, "packages:", err)
@@ -73,6 +73,11 @@ func (r *release) make(targets, kinds []string) (err error) {
 					return fmt.Errorf("%s for %s/%s: %w", m.kind, p.system, p.processor, err)
 				}
 			}
+		}
+	}
+	if slices.Contains(kinds, "chart") {
+		if err := r.chart(); err != nil {
+			return err
 		}
 	}
 	if slices.Contains(kinds, "sbom") {

@@ -76,7 +76,7 @@ func (c *cluster) host(own, line string) string {
 	name := strings.TrimPrefix(line, "host: ")
 	pod, service, _ := strings.Cut(name, ".")
 	switch {
-	case name == "0.0.0.0" || name == "127.0.0.1":
+	case name == `""` || name == "127.0.0.1":
 		return "host: " + own
 	case c.objects["Service "+service] != nil:
 		return "host: " + c.address(pod[strings.LastIndex(pod, "-")+1:])

@@ -58,6 +58,9 @@ func checkPod(t *testing.T, all objects, o *object, login bool) {
 		t.Setenv("POD_NAME", name)
 		var files []string
 		for _, arg := range pod.Containers[0].Args[1:] {
+			if !strings.HasPrefix(arg, "-c=") {
+				continue
+			}
 			file := filepath.Base(strings.ReplaceAll(arg, "$(POD_NAME)", name))
 			text, there := all["ConfigMap "+pod.Volumes[0].ConfigMap.Name].Data[file]
 			if !there {
@@ -70,12 +73,12 @@ func checkPod(t *testing.T, all objects, o *object, login bool) {
 		if len(problems) > 0 {
 			t.Fatal(problems)
 		}
-		if c.Router.ID != name {
+		if strings.TrimPrefix(c.Router.ID, "west-") != name {
 			t.Errorf("router %s is called %s", name, c.Router.ID)
 		}
 		open := false
 		for _, w := range c.Warnings {
-			if open = strings.Contains(w.String(), "LISTENER 0.0.0.0:5672 IS OPEN TO EVERYONE"); !open {
+			if open = strings.Contains(w.String(), "LISTENER :5672 IS OPEN TO EVERYONE"); !open {
 				t.Error(w)
 			}
 		}
@@ -84,7 +87,7 @@ func checkPod(t *testing.T, all objects, o *object, login bool) {
 		}
 		ports = 0
 		for _, l := range c.Listeners {
-			if l.Host == "0.0.0.0" {
+			if l.Host == "" {
 				ports++
 			}
 			for _, p := range pod.Containers[0].Ports {

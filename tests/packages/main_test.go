@@ -90,7 +90,7 @@ func packages(t testing.TB, root, version, only string) string {
 }
 
 // everything are the kinds of packages that there are.
-const everything = "archive,deb,rpm,image,sbom"
+const everything = "archive,deb,rpm,image,chart,sbom"
 
 var made string
 

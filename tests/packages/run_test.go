@@ -167,10 +167,18 @@ func TestBuildsAreEqual(t *testing.T) {
 	must(t, err)
 	again, err := os.ReadFile(second + "/SHA256SUMS")
 	must(t, err)
-	if n := strings.Count(string(sums), "\n"); n != 5 {
+	if n := strings.Count(string(sums), "\n"); n != 6 {
 		t.Errorf("%d packages", n)
 	}
 	if !bytes.Equal(sums, again) {
 		t.Errorf("the builds differ:\n%s\n%s", sums, again)
+	}
+}
+
+// Helm accepts the packaged chart, which names the image of its release.
+func TestChart(t *testing.T) {
+	out, err := exec.Command(harness.Tool(t, "helm"), "template", released(t)+"/sluice-1.0.0.tgz").CombinedOutput()
+	if err != nil || !bytes.Contains(out, []byte(`image: "sluice:1.0.0"`)) {
+		t.Errorf("%v\n%.500s", err, out)
 	}
 }

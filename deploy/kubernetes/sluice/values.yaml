@@ -1,3 +1,11 @@
+# For the condition of a parent chart. This chart does not read it.
+enabled: true
+nameOverride: ""
+fullnameOverride: ""
+# Labels for all objects.
+commonLabels: {}
+clusterDomain: cluster.local
+
 # The routers of the mesh.
 replicas: 3
 # "kubectl scale" can ask for this many routers without an upgrade of the release.
@@ -8,13 +16,27 @@ image:
   repository: sluice
   # Empty: the appVersion of the chart.
   tag: ""
+  # sha256:..., which overrides the tag.
+  digest: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
+# Attributes of the router section, such as traceCollector.
+router: {}
+# Attributes by listener. The chart has clients, routers, edge-routers, health, operators and console. Any other name adds a
+# listener, which inherits nothing and gets a port in the Service and the NetworkPolicy.
+#   clients: {idleTimeoutSeconds: 60}
+#   web: {port: 8080, http: true, authenticatePeer: true, saslUsersFile: /etc/sluice/users/users}
+listeners: {}
 # More sections for the configuration of the routers, such as addresses, connectors to brokers, and rules.
 # They may name the variables of env, such as ${BROKER_PASSWORD}.
 config: ""
+# Refuse misspelt sections, attributes and enumeration values. Turn it off if the image is newer than the chart.
+checkConfig: true
+# More arguments of "sluice run", such as --log-format=json.
+extraArgs: []
 env: []
+envFrom: []
 # Names of Secrets. Their files are in /etc/sluice/secrets/NAME.
 secrets: []
 
@@ -39,8 +61,32 @@ tls:
 mesh:
   # Routers prove to each other who they are. cert-manager signs their certificates with an authority of their own.
   tls: false
+  # Mutual TLS with your own CA: an issuer of cert-manager, or a Secret with tls.crt, tls.key and ca.crt.
+  # Anyone with a certificate from this CA can join as a router.
+  issuer:
+    name: ""
+    kind: Issuer
+  secretName: ""
+  # More names or IP addresses for the certificate, such as that of mesh.service.
+  hosts: []
+  # With access rules: the common names of edge routers' certificates, besides the chart's own.
+  edgeUsers: []
+  # A prefix for router IDs, which must be unique across clusters.
+  site: ""
+  # Exposes the router ports. It takes the same settings as service, and needs mutual TLS.
+  service:
+    enabled: false
+    type: LoadBalancer
+  # Connectors to other clusters by name, with any connector attributes.
+  #   east: {host: mesh.east.example.com, cost: 10}
+  peers: {}
+  # Attributes for all connectors between routers.
+  connector: {}
+  # Pods stay unready until they have joined the mesh, which stops a rollout that breaks it.
+  waitForJoin: true
 
-# Where clients connect.
+# Where clients connect. Also: labels, port, nodePort, clusterIP, loadBalancerIP, loadBalancerClass, loadBalancerSourceRanges,
+# externalTrafficPolicy, internalTrafficPolicy and sessionAffinity; ipFamilies and ipFamilyPolicy apply to all Services.
 service:
   type: ClusterIP
   annotations: {}
@@ -50,6 +96,9 @@ edge:
   replicas: 0
   # They share the policy, vhost and address sections of config. A policy or address section here replaces those.
   config: ""
+  # These override router and listeners, attribute by attribute.
+  router: {}
+  listeners: {}
   service:
     type: ClusterIP
     annotations: {}
@@ -88,7 +137,24 @@ podLabels: {}
 nodeSelector: {}
 tolerations: []
 affinity: {}
+# Without a labelSelector, a constraint selects the pods of the same workload.
+topologySpreadConstraints: []
 priorityClassName: ""
+initContainers: []
+extraContainers: []
+extraVolumes: []
+extraVolumeMounts: []
+# These override single fields. The defaults meet the restricted Pod Security Standard, and fix no user or group ID.
+podSecurityContext: {}
+securityContext: {}
+readinessProbe: {}
+livenessProbe: {}
+
+serviceAccount:
+  create: false
+  name: ""
+  annotations: {}
+  automount: false
 
 # "helm test" sends messages through the mesh, to addresses that begin with the name of the release. If clients have to log
 # in, there is a test only with a Secret that has a username and a password.

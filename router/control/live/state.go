@@ -158,6 +158,8 @@ type State struct {
 	seen    seen
 	begun   map[problemID]beginning // of problems
 	stuck   stuck
+
+	joined atomic.Bool // see Joining
 }
 
 // New returns the state of a router without connections.

@@ -18,6 +18,9 @@ type Options struct {
 	Metrics *Metrics // nil to serve no metrics
 	// Ready returns "" when the router serves, or what it waits for.
 	Ready func() string
+	// Joining, if not nil, says why the router has not joined its mesh, or "". /readyz?seed=ID waits for
+	// that without a timeout, except at the router ID, which may start alone.
+	Joining func() string
 	// Shortage, if not nil, says what the router is short of although it serves; "" for nothing.
 	Shortage func() string
 	// Alerts returns what the guide says about an alert, or about all with an empty name. It returns "" if there is no such alert.
@@ -51,8 +54,12 @@ func Handler(o Options) http.Handler {
 		mux.HandleFunc("/healthz", func(w http.ResponseWriter, _ *http.Request) {
 			plain(w, http.StatusOK, "OK")
 		})
-		mux.HandleFunc("/readyz", func(w http.ResponseWriter, _ *http.Request) {
-			if why := o.Ready(); why != "" {
+		mux.HandleFunc("/readyz", func(w http.ResponseWriter, r *http.Request) {
+			why := o.Ready()
+			if q := r.URL.Query(); why == "" && o.Joining != nil && q.Has("seed") && q.Get("seed") != o.Name {
+				why = o.Joining()
+			}
+			if why != "" {
 				plain(w, http.StatusServiceUnavailable, why)
 				return
 			}

@@ -97,6 +97,7 @@ var types = map[string]func() any{
 	"v1 ConfigMap":                            func() any { return new(core.ConfigMap) },
 	"v1 Pod":                                  func() any { return new(core.Pod) },
 	"v1 Service":                              func() any { return new(core.Service) },
+	"v1 ServiceAccount":                       func() any { return new(core.ServiceAccount) },
 	"apps/v1 Deployment":                      func() any { return new(apps.Deployment) },
 	"apps/v1 StatefulSet":                     func() any { return new(apps.StatefulSet) },
 	"policy/v1 PodDisruptionBudget":           func() any { return new(policy.PodDisruptionBudget) },

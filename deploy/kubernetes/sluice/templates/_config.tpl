@@ -1,16 +1,39 @@
-{{/* What the configurations of all routers have. It takes root; mode, that of the router; and more, what the user adds. */}}
+{{/* A section. It takes root; type; layers, maps of attributes of which later ones override; and where, for errors. */}}
+{{- define "sluice.section" -}}
+{{- $attributes := include "sluice.override" .layers | fromYaml -}}
+{{- $text := print .type " {" -}}
+{{- range $key := concat (list "name" "role" "host" "port") (keys $attributes | sortAlpha) | uniq -}}
+  {{- if hasKey $attributes $key -}}
+    {{- $value := get $attributes $key -}}
+    {{- if kindIs "slice" $value }}{{ $value = join ", " $value }}{{ end -}}
+    {{- if kindIs "bool" $value }}{{ $value = ternary "yes" "no" $value }}{{ end -}}
+    {{- if not (and (kindIs "string" $value) (regexMatch `^[\w./-]+$` $value)) }}{{ $value = toRawJson $value }}{{ end -}}
+    {{- $text = printf "%s\n    %s: %s" $text $key $value -}}
+  {{- end -}}
+{{- end -}}
+{{- include "sluice.check" (dict "root" .root "text" $text "where" .where) -}}
+{{ $text }}
+}
+{{- end }}
+
+{{/* Not empty if a router may have access rules. It takes root and kind. */}}
+{{- define "sluice.hasRules" -}}
+{{- $text := .root.Values.config -}}
+{{- if eq .kind "edge" }}{{ $text = include "sluice.edgeConfig" .root }}{{ end -}}
+{{- if contains "enableVhostPolicy" $text }}yes{{ end -}}
+{{- end }}
+
+{{/* The chart's part of a configuration. It takes root and kind, which is router or edge. */}}
 {{- define "sluice.config" -}}
 {{- $v := .root.Values -}}
-{{- $rules := contains "enableVhostPolicy" .more -}}
-router {
-    mode: {{ .mode }}
-    id: ${POD_NAME}
-    {{- if eq .mode "edge" }}
-    transient: yes
-    {{- end }}
-    shutdownDelaySeconds: {{ $v.shutdown.delaySeconds }}
-    shutdownTimeoutSeconds: {{ $v.shutdown.timeoutSeconds }}
-}
+{{- $edge := eq .kind "edge" -}}
+{{- $fixed := dict "mode" (ternary "edge" "interior" $edge) "id" (print (include "sluice.idPrefix" .root) "${POD_NAME}")
+    "shutdownDelaySeconds" $v.shutdown.delaySeconds "shutdownTimeoutSeconds" $v.shutdown.timeoutSeconds -}}
+{{- $given := ternary (list (dict "transient" true) $v.router $v.edge.router) (list $v.router) $edge | include "sluice.override" | fromYaml -}}
+{{- range $key, $_ := $fixed -}}
+{{- if hasKey $given $key }}{{ fail (printf "router.%s is set by the chart: see the values mesh.site, edge and shutdown" $key) }}{{ end -}}
+{{- end -}}
+{{ include "sluice.section" (dict "root" .root "type" "router" "layers" (list $given $fixed) "where" "router") }}
 {{- if include "sluice.tls" .root }}
 
 sslProfile {
@@ -23,7 +46,7 @@ sslProfile {
     {{- end }}
 }
 {{- end }}
-{{- if $v.mesh.tls }}
+{{- if include "sluice.meshSecret" .root }}
 
 sslProfile {
     name: mesh
@@ -33,59 +56,27 @@ sslProfile {
     uidFormat: n
 }
 {{- end }}
+{{- $listeners := include "sluice.listeners" . | fromJson }}
+{{- range $name := concat (list "clients" "health" "operators" "console") (keys $listeners | sortAlpha) | uniq }}
 
-listener {
-    name: clients
-    host: 0.0.0.0
-    {{- if include "sluice.tls" .root }}
-    port: 5671
-    sslProfile: clients
-    requireSsl: yes
-    {{- else }}
-    port: 5672
-    {{- end }}
-    {{- if or $v.users.secretName $v.tls.clientCertificates }}
-    authenticatePeer: yes
-    {{- end }}
-    {{- if $v.users.secretName }}
-    saslUsersFile: /etc/sluice/users/users
-    {{- end }}
-    {{- if $v.tls.clientCertificates }}
-    saslMechanisms: EXTERNAL{{ if $v.users.secretName }} SCRAM-SHA-512 SCRAM-SHA-256 PLAIN{{ end }}
-    {{- end }}
-}
+{{ include "sluice.section" (dict "root" $.root "type" "listener" "layers" (list (get $listeners $name) (dict "name" $name)) "where" (print "listeners." $name)) }}
+{{- end }}
+{{- if not $edge }}
+{{- range $name, $peer := $v.mesh.peers }}
 
-# Probes and Prometheus. It takes no messages.
-listener {
-    name: health
-    host: 0.0.0.0
-    port: 8672
-    http: yes
-    websockets: no
-}
-
-# Only reached from inside of the pod: by "kubectl exec" and "kubectl port-forward".
-listener {
-    name: operators
-    host: 127.0.0.1
-    port: 5670
-    {{- if $rules }}
-    policyVhost: operators
-    {{- end }}
-}
-listener {
-    name: console
-    host: 127.0.0.1
-    port: 8673
-    http: yes
-    {{- if $rules }}
-    policyVhost: operators
-    {{- end }}
-}
-{{- if $rules }}
+{{ include "sluice.connector" (dict "root" $.root "name" $name "role" "inter-router" "port" 55672 "peer" $peer) }}
+{{- end }}
+{{- end }}
+{{- if include "sluice.hasRules" . }}
 
 # The rules are for clients. These let operators do everything from inside of the pod.
 {{- include "sluice.vhost" (dict "name" "operators" "user" "anonymous" "hosts" "127.0.0.1") }}
+{{- if and (not $edge) (include "sluice.meshSecret" .root) }}
+
+# Edge routers have rules for their own clients.
+{{- $users := append ($v.mesh.edgeUsers | default list) (print (include "sluice.name" .root) "-mesh") }}
+{{- include "sluice.vhost" (dict "name" "edge-routers" "user" (join ", " $users) "hosts" "*") }}
+{{- end }}
 {{- end }}
 {{- end }}
 
@@ -107,61 +98,11 @@ vhost {
 }
 {{- end }}
 
-{{/* How routers prove to each other who they are. */}}
-{{- define "sluice.trust" -}}
-{{- if .Values.mesh.tls }}
-    sslProfile: mesh
-    saslMechanisms: EXTERNAL
-{{- end }}
-{{- end }}
-
-{{- define "sluice.believe" -}}
-{{- if .Values.mesh.tls }}
-    requireSsl: yes
-    authenticatePeer: yes
-{{- else if .Values.networkPolicy }}
-    allowInsecure: yes
-{{- end }}
-{{- end }}
-
-{{/* The listeners for other routers. */}}
-{{- define "sluice.routers" -}}
-listener {
-    name: routers
-    role: inter-router
-    host: 0.0.0.0
-    port: 55672
-    {{- include "sluice.trust" . }}
-    {{- include "sluice.believe" . }}
-}
-listener {
-    name: edge-routers
-    role: edge
-    host: 0.0.0.0
-    port: 45672
-    {{- include "sluice.trust" . }}
-    {{- include "sluice.believe" . }}
-    {{- $rules := and .Values.mesh.tls (contains "enableVhostPolicy" .Values.config) }}
-    {{- if $rules }}
-    policyVhost: edge-routers
-    {{- end }}
-}
-{{- if $rules }}
-
-# Edge routers have rules for their own clients.
-{{- include "sluice.vhost" (dict "name" "edge-routers" "user" (print (include "sluice.name" .) "-mesh") "hosts" "*") }}
-{{- end }}
-{{- end }}
-
-{{/* A connector. It takes root, name, role, host and port. */}}
+{{/* A connector. It takes root, name, role, port, and either host or peer, an entry of mesh.peers. */}}
 {{- define "sluice.connector" -}}
-connector {
-    name: {{ .name }}
-    role: {{ .role }}
-    host: {{ .host }}
-    port: {{ .port }}
-    {{- include "sluice.trust" .root }}
-}
+{{- $tls := and (include "sluice.meshSecret" .root) (dict "sslProfile" "mesh" "saslMechanisms" "EXTERNAL") -}}
+{{- $layers := list $tls .root.Values.mesh.connector (pick . "name" "role" "host" "port") .peer -}}
+{{- include "sluice.section" (dict "root" .root "type" "connector" "layers" $layers "where" "mesh.connector or mesh.peers") -}}
 {{- end }}
 
 {{/*
@@ -191,8 +132,12 @@ Only a section's first line has a word and a brace with no colon between them.
 {{- else if and (include "sluice.enforces" $v.config) (not (include "sluice.enforces" $v.edge.config)) -}}
 {{- fail "clients of edge routers would bypass the access rules in config: remove the policy section from edge.config to share those rules, or give it enableVhostPolicy: yes and vhosts of its own" -}}
 {{- end -}}
-{{- if not (include "sluice.sections" (dict "text" $v.edge.config "types" "address")) -}}
-{{- include "sluice.sections" (dict "text" $v.config "types" "address") -}}
+{{- $shared := list "address" -}}
+{{- if $v.listeners }}{{ $shared = concat $shared (list "sslProfile" "oauthProvider" "authServicePlugin") }}{{ end -}}
+{{- range $shared -}}
+{{- if not (include "sluice.sections" (dict "text" $v.edge.config "types" .)) -}}
+{{- include "sluice.sections" (dict "text" $v.config "types" .) -}}
+{{- end -}}
 {{- end -}}
 {{- $v.edge.config -}}
 {{- end }}

@@ -1,17 +1,29 @@
+{{/*
+"helm upgrade --reuse-values" does not apply the defaults of a newer chart. So templates must treat a missing value like its default,
+as in (.Values.serviceAccount).create.
+*/}}
+
 {{/* The name of the release's objects: that of the release, with "sluice" in it. */}}
 {{- define "sluice.name" -}}
-{{- if contains "sluice" .Release.Name }}{{ .Release.Name | trunc 40 | trimSuffix "-" }}{{ else }}{{ .Release.Name | trunc 33 | trimSuffix "-" }}-sluice{{ end }}
+{{- $base := .Values.nameOverride | default "sluice" -}}
+{{- if .Values.fullnameOverride }}{{ .Values.fullnameOverride }}
+{{- else if contains $base .Release.Name }}{{ .Release.Name | trunc 40 | trimSuffix "-" }}
+{{- else }}{{ .Release.Name | trunc (sub 39 (len $base) | int) | trimSuffix "-" }}-{{ $base }}
+{{- end }}
 {{- end }}
 
 {{- define "sluice.selector" -}}
-app.kubernetes.io/name: sluice
+app.kubernetes.io/name: {{ .Values.nameOverride | default "sluice" }}
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
 {{- define "sluice.labels" -}}
 {{ include "sluice.selector" . }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+helm.sh/chart: {{ print .Chart.Name "-" .Chart.Version | replace "+" "_" | trunc 63 | trimAll "-_." }}
+{{- with .Values.commonLabels }}
+{{ toYaml . }}
+{{- end }}
 {{- end }}
 
 {{/* The Secret with the certificate for clients; empty without TLS. */}}
@@ -20,10 +32,62 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 
 {{- define "sluice.image" -}}
-{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{ .Values.image.repository }}{{ with .Values.image.digest }}@{{ . }}{{ else }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ end }}
 {{- end }}
 
 {{/* The name of the port for clients. */}}
 {{- define "sluice.port" -}}
 {{ if include "sluice.tls" . }}amqps{{ else }}amqp{{ end }}
+{{- end }}
+
+{{- define "sluice.portNumber" -}}
+{{ if include "sluice.tls" . }}5671{{ else }}5672{{ end }}
+{{- end }}
+
+{{/* The Secret with the certificate for other routers; empty without TLS. */}}
+{{- define "sluice.meshSecret" -}}
+{{- $mesh := .Values.mesh -}}
+{{- if $mesh.secretName }}{{ $mesh.secretName }}{{ else if or $mesh.tls ($mesh.issuer).name }}{{ include "sluice.name" . }}-mesh{{ end }}
+{{- end }}
+
+{{/* What precedes the name of its pod in a router's ID. */}}
+{{- define "sluice.idPrefix" -}}
+{{ with .Values.mesh.site }}{{ . }}-{{ end }}
+{{- end }}
+
+{{- define "sluice.serviceAccount" -}}
+{{ with .Values.serviceAccount }}{{ if .name }}{{ .name }}{{ else if .create }}{{ include "sluice.name" $ }}{{ end }}{{ end }}
+{{- end }}
+
+{{/* The volume for a Secret, whose own name may have dots and 253 characters. */}}
+{{- define "sluice.secretVolume" -}}
+secret-{{ if regexMatch `^[^.]{1,56}$` . }}{{ . }}{{ else }}{{ replace "." "-" . | trunc 47 }}-{{ sha256sum . | trunc 8 }}{{ end }}
+{{- end }}
+
+{{/* Not empty if clients must authenticate. */}}
+{{- define "sluice.login" -}}
+{{- $clients := (include "sluice.listeners" (dict "root" . "kind" "router") | fromJson).clients -}}
+{{- if regexMatch `(?i)^(true|yes|on|1)$` (toString $clients.authenticatePeer) }}yes{{ end -}}
+{{- end }}
+
+{{/* Merges a list of maps into YAML. Later keys override, also with false or 0, and null removes a key. */}}
+{{- define "sluice.override" -}}
+{{- $all := dict -}}
+{{- range compact . }}{{ range $key, $value := . -}}
+{{- if kindIs "invalid" $value }}{{ $_ := unset $all $key }}{{ else }}{{ $_ := set $all $key $value }}{{ end -}}
+{{- end }}{{ end -}}
+{{- toYaml $all -}}
+{{- end }}
+
+{{/* Continues the dnsNames of a Certificate with a list of names and IP addresses. */}}
+{{- define "sluice.hosts" }}
+  {{- $addresses := list }}
+  {{- range . }}
+    {{- if regexMatch `^[\d.]+$|:` . }}{{ $addresses = append $addresses . }}{{ else }}
+    - {{ quote . }}
+    {{- end }}
+  {{- end }}
+  {{- with $addresses }}
+  ipAddresses: {{ toJson . }}
+  {{- end }}
 {{- end }}

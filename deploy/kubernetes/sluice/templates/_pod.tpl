@@ -9,7 +9,7 @@ metadata:
   labels:
     {{- include "sluice.selector" .root | nindent 4 }}
     app.kubernetes.io/component: {{ .kind }}
-    {{- with $v.podLabels }}
+    {{- with include "sluice.override" (list $v.commonLabels $v.podLabels) | fromYaml }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
   annotations:
@@ -20,28 +20,16 @@ metadata:
 spec:
   # The router has shutdown.delaySeconds and shutdown.timeoutSeconds, and a little more.
   terminationGracePeriodSeconds: {{ add $v.shutdown.delaySeconds $v.shutdown.timeoutSeconds 5 }}
-  automountServiceAccountToken: false
-  enableServiceLinks: false
-  securityContext:
-    runAsNonRoot: true
-    runAsUser: 65532
-    runAsGroup: 65532
-    fsGroup: 65532
-    seccompProfile:
-      type: RuntimeDefault
-  {{- with $v.imagePullSecrets }}
-  imagePullSecrets:
-    {{- toYaml . | nindent 4 }}
+  {{- include "sluice.podSettings" .root | nindent 2 }}
+  {{- with $v.topologySpreadConstraints }}
+  {{- $labels := set (include "sluice.selector" $.root | fromYaml) "app.kubernetes.io/component" $.kind }}
+  topologySpreadConstraints:
+    {{- range . }}
+    - {{ include "sluice.override" (list (dict "labelSelector" (dict "matchLabels" $labels)) .) | indent 6 | trim }}
+    {{- end }}
   {{- end }}
-  {{- with $v.priorityClassName }}
-  priorityClassName: {{ . }}
-  {{- end }}
-  {{- with $v.nodeSelector }}
-  nodeSelector:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-  {{- with $v.tolerations }}
-  tolerations:
+  {{- with $v.initContainers }}
+  initContainers:
     {{- toYaml . | nindent 4 }}
   {{- end }}
   affinity:
@@ -69,6 +57,13 @@ spec:
         {{- range .files }}
         - -c=/etc/sluice/config/{{ . }}
         {{- end }}
+        {{- with $v.extraArgs }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- with $v.envFrom }}
+      envFrom:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       env:
         - name: POD_NAME
           valueFrom:
@@ -82,7 +77,7 @@ spec:
         {{- end }}
       ports:
         - name: {{ include "sluice.port" .root }}
-          containerPort: {{ if include "sluice.tls" .root }}5671{{ else }}5672{{ end }}
+          containerPort: {{ include "sluice.portNumber" .root }}
         - name: http
           containerPort: 8672
         {{- if eq .kind "router" }}
@@ -91,26 +86,23 @@ spec:
         - name: edge-routers
           containerPort: 45672
         {{- end }}
+        {{- range $name, $port := include "sluice.extraPorts" . | fromYaml }}
+        - name: {{ quote $name }}
+          containerPort: {{ $port }}
+        {{- end }}
+      {{- /* A rollout replaces pod 0 last, so it alone may be ready without the mesh. */}}
+      {{- $ready := printf "/readyz?seed=%s%s-0" (include "sluice.idPrefix" .root) $name }}
+      {{- if eq (toString $v.mesh.waitForJoin) "false" }}{{ $ready = "/readyz" }}{{ end }}
       readinessProbe:
-        httpGet:
-          path: /readyz
-          port: http
-        periodSeconds: 2
-        timeoutSeconds: 5
+        {{- $probe := dict "httpGet" (dict "path" $ready "port" "http") "periodSeconds" 2 "timeoutSeconds" 5 }}
+        {{- include "sluice.override" (list $probe $v.readinessProbe) | nindent 8 }}
       livenessProbe:
-        httpGet:
-          path: /healthz
-          port: http
-        periodSeconds: 10
-        timeoutSeconds: 5
-        failureThreshold: 6
+        {{- $probe = dict "httpGet" (dict "path" "/healthz" "port" "http") "periodSeconds" 10 "timeoutSeconds" 5 "failureThreshold" 6 }}
+        {{- include "sluice.override" (list $probe $v.livenessProbe) | nindent 8 }}
       resources:
         {{- toYaml .resources | nindent 8 }}
       securityContext:
-        allowPrivilegeEscalation: false
-        readOnlyRootFilesystem: true
-        capabilities:
-          drop: [ALL]
+        {{- include "sluice.securityContext" .root | nindent 8 }}
       volumeMounts:
         - name: config
           mountPath: /etc/sluice/config
@@ -122,14 +114,20 @@ spec:
         - name: tls
           mountPath: /etc/sluice/tls
         {{- end }}
-        {{- if $v.mesh.tls }}
+        {{- if include "sluice.meshSecret" .root }}
         - name: mesh
           mountPath: /etc/sluice/mesh
         {{- end }}
         {{- range $v.secrets }}
-        - name: secret-{{ . }}
+        - name: {{ include "sluice.secretVolume" . }}
           mountPath: /etc/sluice/secrets/{{ . }}
         {{- end }}
+        {{- with $v.extraVolumeMounts }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+    {{- with $v.extraContainers }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
   volumes:
     - name: config
       configMap:
@@ -144,14 +142,38 @@ spec:
       secret:
         secretName: {{ . }}
     {{- end }}
-    {{- if $v.mesh.tls }}
+    {{- with include "sluice.meshSecret" .root }}
     - name: mesh
-      secret:
-        secretName: {{ $name }}-mesh
-    {{- end }}
-    {{- range $v.secrets }}
-    - name: secret-{{ . }}
       secret:
         secretName: {{ . }}
     {{- end }}
+    {{- range $v.secrets }}
+    - name: {{ include "sluice.secretVolume" . }}
+      secret:
+        secretName: {{ . }}
+    {{- end }}
+    {{- with $v.extraVolumes }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+{{- end }}
+
+{{/* What the pods of routers and of the test have in common. The user ID is left to the image or the cluster. */}}
+{{- define "sluice.podSettings" -}}
+automountServiceAccountToken: {{ (.Values.serviceAccount).automount | default false }}
+{{- with include "sluice.serviceAccount" . }}
+serviceAccountName: {{ . }}
+{{- end }}
+enableServiceLinks: false
+securityContext:
+  {{- include "sluice.override" (list (dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault")) .Values.podSecurityContext) | nindent 2 }}
+{{- range $key := list "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" }}
+{{- with index $.Values $key }}
+{{ toYaml (dict $key .) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "sluice.securityContext" -}}
+{{- $restricted := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) -}}
+{{- include "sluice.override" (list $restricted .Values.securityContext) -}}
 {{- end }}

@@ -20,13 +20,13 @@ spec:
     - {{ $service }}
     - {{ $service }}.{{ $.Release.Namespace }}
     - {{ $service }}.{{ $.Release.Namespace }}.svc
-    - {{ $service }}.{{ $.Release.Namespace }}.svc.cluster.local
+    - {{ $service }}.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain | default "cluster.local" }}
     {{- end }}
-    {{- range .Values.tls.hosts }}
-    - {{ . | quote }}
-    {{- end }}
+    {{- include "sluice.hosts" .Values.tls.hosts }}
 {{- end }}
-{{- if .Values.mesh.tls }}
+{{- if and (include "sluice.meshSecret" .) (not .Values.mesh.secretName) }}
+{{- $issuer := (.Values.mesh.issuer).name }}
+{{- if not $issuer }}
 ---
 # An authority for the routers of this release alone: whoever has a certificate of it is believed as a router.
 apiVersion: cert-manager.io/v1
@@ -66,6 +66,7 @@ metadata:
 spec:
   ca:
     secretName: {{ $name }}-mesh-authority
+{{- end }}
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
@@ -77,8 +78,8 @@ spec:
   secretName: {{ $name }}-mesh
   commonName: {{ $name }}-mesh
   issuerRef:
-    name: {{ $name }}-mesh
-    kind: Issuer
+    name: {{ $issuer | default (print $name "-mesh") }}
+    kind: {{ and $issuer .Values.mesh.issuer.kind | default "Issuer" }}
   privateKey:
     algorithm: ECDSA
     rotationPolicy: Always
@@ -86,4 +87,5 @@ spec:
   dnsNames:
     - "*.{{ $name }}-routers"
     - {{ $name }}-uplink
+    {{- include "sluice.hosts" .Values.mesh.hosts }}
 {{- end }}

@@ -1,7 +1,7 @@
 {{- if .Values.edge.replicas }}
 {{- $name := include "sluice.name" . -}}
 {{- $more := include "sluice.edgeConfig" . -}}
-{{- $config := printf "%s\n" (include "sluice.config" (dict "root" . "mode" "edge" "more" $more)) -}}
+{{- $config := printf "%s\n" (include "sluice.config" (dict "root" . "kind" "edge")) -}}
 {{- $files := list "router.conf" "uplink.conf" -}}
 {{- if $more }}{{ $files = append $files "more.conf" }}{{ end -}}
 apiVersion: v1
@@ -43,41 +43,13 @@ spec:
     {{- include "sluice.pod" (dict "root" . "kind" "edge" "files" $files "config" (print $config $more) "resources" .Values.edge.resources) | nindent 4 }}
 ---
 # Where edge routers connect to the mesh.
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ $name }}-uplink
-  labels:
-    {{- include "sluice.labels" . | nindent 4 }}
-spec:
-  selector:
-    {{- include "sluice.selector" . | nindent 4 }}
-    app.kubernetes.io/component: router
+{{ include "sluice.service" (dict "root" . "name" (print $name "-uplink") "kind" "router" "service" dict) }}
   ports:
     - name: edge-routers
       port: 45672
       targetPort: edge-routers
 ---
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ $name }}-edge
-  labels:
-    {{- include "sluice.labels" . | nindent 4 }}
-  {{- with .Values.edge.service.annotations }}
-  annotations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-spec:
-  type: {{ .Values.edge.service.type }}
-  selector:
-    {{- include "sluice.selector" . | nindent 4 }}
-    app.kubernetes.io/component: edge
-  ports:
-    {{- $port := include "sluice.port" . }}
-    - name: {{ $port }}
-      port: {{ if eq $port "amqps" }}5671{{ else }}5672{{ end }}
-      targetPort: {{ $port }}
+{{ include "sluice.clientService" (dict "root" . "name" (print $name "-edge") "kind" "edge" "service" .Values.edge.service) }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,5 +1,6 @@
 {{- $name := include "sluice.name" . -}}
-{{- $config := printf "%s\n\n%s\n" (include "sluice.config" (dict "root" . "mode" "interior" "more" .Values.config)) (include "sluice.routers" .) -}}
+{{- include "sluice.validate" . -}}
+{{- $config := printf "%s\n" (include "sluice.config" (dict "root" . "kind" "router")) -}}
 {{- $files := list "router.conf" "$(POD_NAME).conf" -}}
 {{- if .Values.config }}{{ $files = append $files "more.conf" }}{{ end -}}
 apiVersion: v1
@@ -55,43 +56,28 @@ spec:
     {{- include "sluice.pod" (dict "root" . "kind" "router" "files" $files "config" (print $config .Values.config) "resources" .Values.resources) | nindent 4 }}
 ---
 # The names by which routers find each other, also while they start and stop.
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ $name }}-routers
-  labels:
-    {{- include "sluice.labels" . | nindent 4 }}
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector:
-    {{- include "sluice.selector" . | nindent 4 }}
-    app.kubernetes.io/component: router
+{{ include "sluice.service" (dict "root" . "name" (print $name "-routers") "kind" "router" "service" (dict "clusterIP" "None" "publishNotReadyAddresses" true)) }}
   ports:
     - name: routers
       port: 55672
       targetPort: routers
 ---
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ $name }}
-  labels:
-    {{- include "sluice.labels" . | nindent 4 }}
-  {{- with .Values.service.annotations }}
-  annotations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-spec:
-  type: {{ .Values.service.type }}
-  selector:
-    {{- include "sluice.selector" . | nindent 4 }}
-    app.kubernetes.io/component: router
+{{ include "sluice.clientService" (dict "root" . "name" $name "kind" "router" "service" .Values.service) }}
+{{- if (.Values.mesh.service).enabled }}
+---
+# Where routers outside of the cluster connect.
+{{ include "sluice.service" (dict "root" . "name" (print $name "-mesh") "kind" "router" "service" (merge dict .Values.mesh.service (dict "type" "LoadBalancer"))) }}
   ports:
-    {{- $port := include "sluice.port" . }}
-    - name: {{ $port }}
-      port: {{ if eq $port "amqps" }}5671{{ else }}5672{{ end }}
-      targetPort: {{ $port }}
+    - name: routers
+      port: {{ .Values.mesh.service.port | default 55672 }}
+      targetPort: routers
+      {{- with .Values.mesh.service.nodePort }}
+      nodePort: {{ . }}
+      {{- end }}
+    - name: edge-routers
+      port: 45672
+      targetPort: edge-routers
+{{- end }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -121,13 +107,18 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - ports:
-        - port: {{ $port }}
+        - port: {{ include "sluice.port" . }}
         - port: http
+        {{- range $name, $_ := include "sluice.extraPorts" (dict "root" . "kind" "router") | fromYaml }}
+        - port: {{ quote $name }}
+        {{- end }}
     - ports:
         - port: routers
         - port: edge-routers
+      {{- if not (.Values.mesh.service).enabled }}
       from:
         - podSelector:
             matchLabels:
               {{- include "sluice.selector" . | nindent 14 }}
+      {{- end }}
 {{- end }}

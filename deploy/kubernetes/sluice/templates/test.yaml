@@ -1,4 +1,4 @@
-{{- if or .Values.test.secretName (not (or .Values.users.secretName .Values.tls.clientCertificates)) }}
+{{- if or .Values.test.secretName (not (include "sluice.login" .)) }}
 {{- $name := include "sluice.name" . -}}
 {{- $url := printf "%s://%s" (include "sluice.port" .) $name -}}
 # "helm test" sends messages through the mesh: sender and receiver may be at different routers.
@@ -13,17 +13,7 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   restartPolicy: Never
-  automountServiceAccountToken: false
-  enableServiceLinks: false
-  securityContext:
-    runAsNonRoot: true
-    runAsUser: 65532
-    seccompProfile:
-      type: RuntimeDefault
-  {{- with .Values.imagePullSecrets }}
-  imagePullSecrets:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
+  {{- include "sluice.podSettings" . | nindent 2 }}
   containers:
     - name: bench
       image: {{ include "sluice.image" . | quote }}
@@ -33,7 +23,7 @@ spec:
         - --pairs=10
         - --count=100
         - --address={{ $name }}-test
-        - --url={{ $url }}
+        - --url={{ $url }}{{ with .Values.service.port }}:{{ . }}{{ end }}
         {{- if include "sluice.tls" . }}
         # This is a test of messages, not of who has signed the certificate.
         - --insecure
@@ -59,8 +49,5 @@ spec:
         limits:
           memory: 128Mi
       securityContext:
-        allowPrivilegeEscalation: false
-        readOnlyRootFilesystem: true
-        capabilities:
-          drop: [ALL]
+        {{- include "sluice.securityContext" . | nindent 8 }}
 {{- end }}

@@ -186,7 +186,7 @@ func TestProblemsHaveSections(t *testing.T) {
 	}
 	there := anchors(Guide("monitoring"))
 	for _, kind := range measure.ProblemKinds {
-		m := regexp.MustCompile(`"` + string(kind) + `": "(\w+)"`).FindSubmatch(script)
+		m := regexp.MustCompile(`"` + string(kind) + `": "([\w-]+)"`).FindSubmatch(script)
 		if m == nil || !slices.Contains(there, string(m[1])) {
 			t.Errorf("problems of kind %s lead to %q, which is no section of the guide", kind, m)
 		}

@@ -103,7 +103,7 @@
 //	      │  │  └─ transport.Conn.inboxMu
 //	      │  ├─ links.Sender.mu, links.Hop.mu, links.adaptiveWindow.mu, links.hopGrowth.mu, links.Trail.mu
 //	      │  └─ exchange.Exchange.mu, network.Network.mu, edge.Agent.mu, edges.tracking.mu
-//	      ├─ links.ControlSender.mu, links.ControlReceiver.mu
+//	      ├─ links.ControlSender.mu, links.ControlReceiver.mu, drift.Monitor.mu
 //	      ├─ containers.Containers.mu
 //	      │  └─ routes.Table.mu
 //	      │     ├─ network.Network.mu

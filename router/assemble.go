@@ -34,6 +34,7 @@ func (r *Router) assemble(o Options) error {
 	r.rules, r.vhosts = treatment.NewIn(r.store), policy.NewIn(r.store)
 	shared := &admission.Router{
 		Identity:       address.Identity{ID: c.ID, Edge: c.Mode == config.EdgeMode},
+		Drift:          r.rules.Drift,
 		Treatment:      r.rules.Of,
 		Request:        management.Effect,
 		Table:          table.New(r.rules.Of),
@@ -86,7 +87,7 @@ func (r *Router) assemble(o Options) error {
 	shared.LocalRequest = r.management.TrackLocal()
 	r.management.Throttle = o.Logs.Throttle(logging.Agent, "management requests dropped")
 	r.handleSettings(o.OnMemoryLimit)
-	for _, run := range []func(context.Context){r.sweep, parts.Exchange.Run, r.autoLinks.Run, r.management.Run} {
+	for _, run := range []func(context.Context){r.sweep, shared.Drift.Run, parts.Exchange.Run, r.autoLinks.Run, r.management.Run} {
 		r.tasks.Go(run)
 	}
 	return nil

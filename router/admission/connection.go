@@ -10,6 +10,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/access"
+	"sluice/router/internal/drift"
 	"sluice/router/internal/tether"
 	"sluice/router/qd"
 	"sluice/router/relay"
@@ -41,6 +42,8 @@ type Connection struct {
 	Tenant Tenant
 	// Node is what the connection has for its peer alone; nil for nothing.
 	Node Node
+	// Drift compares address rules with the peer; nil unless that is a router.
+	Drift *drift.Peer
 	// OnDenied, if not nil, hears of links that the rights do not allow, with the role of the peer.
 	OnDenied func(amqp.Role)
 	// OnUse, if not nil, hears of the first link that is for something else than questions to management.
@@ -92,13 +95,14 @@ func (c *Connection) Opened(conn *transport.Conn, open *frames.Open) *amqp.Error
 			return refusal
 		}
 	}
+	c.Drift.Opened(conn, open)
 	return c.peer.Opened(conn, open)
 }
 
 // Attach implements transport.Handler.
 func (c *Connection) Attach(e *transport.Endpoint, a *frames.Attach) {
 	c.router.Attaches.Add(1)
-	if tether.Accept(e, a) {
+	if tether.Accept(e, a) || c.Drift.Accept(e, a) {
 		return
 	}
 	c.peer.Attach(&Request{Attach: a, Endpoint: e, conn: c, rights: c.Rights})
@@ -106,6 +110,9 @@ func (c *Connection) Attach(e *transport.Endpoint, a *frames.Attach) {
 
 // Attached implements transport.Handler.
 func (c *Connection) Attached(l transport.Link) {
+	if c.Drift.Attached(l) {
+		return
+	}
 	c.peer.Attached(l)
 	if c.OnUse != nil && !asks(l) {
 		c.OnUse()
@@ -135,6 +142,7 @@ func asks(l transport.Link) bool {
 // Closed implements transport.Handler.
 func (c *Connection) Closed(_ *transport.Conn, cause *transport.CloseCause) {
 	c.peer.Closed()
+	c.Drift.Closed()
 	if c.onClosed != nil {
 		c.onClosed(cause)
 	}

@@ -13,6 +13,7 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/router/address"
 	"sluice/router/forward"
+	"sluice/router/internal/drift"
 	"sluice/router/routes"
 	"sluice/router/table"
 )
@@ -48,6 +49,9 @@ type Router struct {
 
 	// Counters over the router's life.
 	Attaches, Refusals atomic.Uint64
+
+	// Drift compares address rules with those of neighbours. It may be nil.
+	Drift *drift.Monitor
 }
 
 // notFound is the refusal of an address that is configured as unavailable.

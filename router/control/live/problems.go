@@ -68,6 +68,7 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	f.links()
 	f.addresses()
 	f.sessions()
+	f.drift()
 	f.forgetEnded()
 	st.looking.Unlock()
 	f.logins()

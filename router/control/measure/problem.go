@@ -22,12 +22,13 @@ const (
 	StuckReceiver    ProblemKind = "stuck-receiver"
 	NoReceivers      ProblemKind = "no-receivers"
 	FullAddress      ProblemKind = "full-address"
+	AddressDrift     ProblemKind = "address-drift"
 	RefusedLogin     ProblemKind = "refused-login"
 )
 
 // ProblemKinds are all kinds, in the order in which problems are listed.
 var ProblemKinds = []ProblemKind{
-	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, BrokerLimit, StuckReceiver, NoReceivers, FullAddress, CertificateEnds, RefusedLogin,
+	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, BrokerLimit, StuckReceiver, NoReceivers, FullAddress, AddressDrift, CertificateEnds, RefusedLogin,
 }
 
 // A Problem is something that is wrong now and that somebody has to look at.

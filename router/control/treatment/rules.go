@@ -8,6 +8,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/management"
 	"sluice/router/forward"
+	"sluice/router/internal/drift"
 	"sluice/router/internal/store"
 	"sluice/router/qd"
 )
@@ -16,6 +17,8 @@ import (
 // while the router runs. They are asked when an address comes into being, not for
 // every message.
 type Rules struct {
+	// Drift compares the rules with those of other routers.
+	Drift *drift.Monitor
 	store *store.Store
 
 	mu       sync.RWMutex // guards the fields below
@@ -32,9 +35,10 @@ func New(c *config.Config) *Rules {
 
 // NewIn returns rules that follow the addresses of a router's store.
 func NewIn(s *store.Store) *Rules {
-	r := &Rules{store: s}
+	r := &Rules{Drift: drift.New(), store: s}
 	s.Addresses.Handle(store.Handler[config.Address]{Batch: func(tx *store.Tx, steps []store.Step[config.Address]) error {
 		tx.OnCommit(func() { r.commit(tx.File, steps) })
+		tx.OnCommit(func() { r.publish(tx.File, steps) })
 		return nil
 	}})
 	return r

@@ -256,6 +256,7 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 	}
 	o.Trusted = c.Role.BetweenRouters()
 	to := peers[c.Role](s, c, &cfg, limits)
+	rules := s.offerRules(c)
 	cfg.Properties = s.openProperties(c)
 	c.Traced, c.LogMessages = limits.Trace, limits.LogMessages
 	cfg.Trace = s.state.Tracer(&c.Connection)
@@ -317,7 +318,7 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 		s.shared.Routes.Pools.Down(c.Driver.Conn())
 		s.leave(c, cc)
 	})
-	c.Handler.Node = s.tokenNode(c)
+	c.Handler.Node, c.Handler.Drift = s.tokenNode(c), rules
 	c.Driver = driver.New(peer.Conn, peer.First, o, cfg, c.Handler)
 	s.state.Begin(&c.Connection)
 	stop := context.AfterFunc(ctx, func() {

@@ -9,6 +9,7 @@ import (
 	"sluice/router/admission"
 	"sluice/router/control/config"
 	"sluice/router/edges"
+	"sluice/router/internal/drift"
 	"sluice/router/internal/tether"
 	"sluice/router/qd"
 	"sluice/router/trunk"
@@ -66,6 +67,16 @@ func (s *Server) edge(c *connection, cfg *transport.Config, l *config.Limits) ad
 // the other.
 func offer(cfg *transport.Config, capabilities ...amqp.Symbol) {
 	cfg.OfferedCapabilities, cfg.DesiredCapabilities = capabilities, capabilities
+}
+
+// offerRules lets another router compare its address rules with this one's. It returns nil for other peers.
+func (s *Server) offerRules(c *connection) *drift.Peer {
+	if !c.Role.BetweenRouters() {
+		return nil
+	}
+	p, digest := s.shared.Drift.NewPeer(func() bool { return c.Handler.Rights != nil })
+	c.say(drift.Property, digest)
+	return p
 }
 
 // say adds a property to this router's open.

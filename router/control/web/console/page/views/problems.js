@@ -31,6 +31,7 @@ const sections = {
   "stuck-receiver": "sluicereceiverstuck",
   "no-receivers": "sluicenoreceiver",
   "full-address": "sluiceaddressfull",
+  "address-drift": "configuration-drift",
   "refused-login": "sluiceloginsrefused",
 };
 

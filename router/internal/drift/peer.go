@@ -1,0 +1,134 @@
+package drift
+
+import (
+	"sluice/amqp"
+	"sluice/amqp/encoding"
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/qd"
+)
+
+const (
+	// Property is the open property with the digest of a router's rules.
+	Property   = "sluice.rules"
+	target     = "$sluice.rules"
+	maxMessage = maxRulesBytes + 1<<10
+)
+
+// A Peer is a connection to another router; nil stands for any other connection. Its methods are
+// called under the connection's lock.
+type Peer struct {
+	monitor    *Monitor
+	id         string
+	do         func(func(*transport.Conn))
+	restricted func() bool
+
+	// Guarded by the connection's lock. One transfer at a time in each direction keeps them in order.
+	in  *links.ControlReceiver
+	out *transport.Session
+
+	// Guarded by the Monitor's lock.
+	sent, remote snapshot
+	settled      bool // the transfer on out has an outcome
+	differences  []Difference
+
+	compared [2]uint64 // the local and remote digests of differences; Run's
+}
+
+// NewPeer returns a Peer and the value of Property for its connection. A restricted peer is not sent
+// the rules, which name addresses that it may not know of.
+func (m *Monitor) NewPeer(restricted func() bool) (*Peer, uint64) {
+	digest := m.local().digest
+	return &Peer{monitor: m, restricted: restricted, sent: snapshot{digest: digest}}, digest
+}
+
+// Opened starts comparing, if the other router supports that.
+func (p *Peer) Opened(c *transport.Conn, open *frames.Open) {
+	if p == nil {
+		return
+	}
+	d := encoding.NewDecoder(open.Properties)
+	v, _ := d.Any()
+	properties, _ := v.(encoding.Map)
+	v, _ = properties.Get(Property)
+	if digest, ok := v.(uint64); ok {
+		p.id, p.do = open.ContainerID, c.Owner().(transport.Locker).Do
+		p.monitor.change(func() { p.remote.digest, p.monitor.peers[p] = digest, true })
+	}
+}
+
+// Closed forgets the peer.
+func (p *Peer) Closed() {
+	if p != nil {
+		p.monitor.change(func() { delete(p.monitor.peers, p) })
+	}
+}
+
+// Accept answers an attach if it is for sending rules, and reports whether it was.
+func (p *Peer) Accept(e *transport.Endpoint, a *frames.Attach) bool {
+	if p == nil || a.Role != amqp.RoleSender || a.Target.Target == nil || a.Target.Target.Address != target {
+		return false
+	}
+	if p.in != nil {
+		e.Refuse(amqp.Errorf(amqp.CondResourceLimitExceeded, "the connection already has a link to %s", target))
+		return true
+	}
+	events := links.ControlEvents{Ended: func(transport.CloseCause) { p.in = nil }}
+	p.in = links.NewControlReceiver(a, links.ControlReceiverOptions{Credit: 1, MaxMessageSize: maxMessage, Deliver: p.receive, ControlEvents: events})
+	reply := qd.Reply(a)
+	reply.MaxMessageSize = maxMessage
+	e.Accept(p.in, reply)
+	return true
+}
+
+// Attached grants credit if Accept has made the link, and reports whether it has.
+func (p *Peer) Attached(l transport.Link) bool {
+	if p == nil || l != transport.Link(p.in) {
+		return false
+	}
+	p.in.Begin()
+	return true
+}
+
+func (p *Peer) receive(m links.ControlMessage) {
+	message, err := messaging.DecodeMessage(m.Bytes)
+	if err == nil {
+		if text, ok := message.Body.(string); ok {
+			remote := newSnapshot(text)
+			p.monitor.change(func() { p.remote = remote })
+			m.Done(messaging.Accepted)
+			return
+		}
+	}
+	m.Done(messaging.Rejected(amqp.Errorf(amqp.CondDecodeError, "the body must be a string")))
+}
+
+// send transfers rules in a session of its own, unless a transfer is in progress.
+func (p *Peer) send(c *transport.Conn, rules snapshot) {
+	if p.out != nil {
+		return
+	}
+	session, err := c.Begin()
+	if err != nil {
+		return // the next reconciliation tries again
+	}
+	p.out = session
+	text := rules.text
+	if p.restricted() {
+		text = withheld // which still makes the peer send its own
+	}
+	message, _ := (&messaging.Message{Body: text}).Append(nil) // a string can be encoded
+	done := func(messaging.DeliveryState) { p.monitor.change(func() { p.sent, p.settled = rules, true }) }
+	link := links.NewControlSender(nil, links.ControlSenderOptions{QueueBytes: maxMessage})
+	if _, err := session.Attach(link, qd.Attach(amqp.RoleSender, "", target)); err != nil || link.Send(message, false, done) != nil {
+		done(messaging.Released)
+	}
+}
+
+// endTransfer ends the session of send, which the callback for its outcome may not do.
+func (p *Peer) endTransfer(*transport.Conn) {
+	p.out.End(nil)
+	p.out = nil
+}

@@ -25,6 +25,8 @@ type WindowBounds struct {
 	// Prepaid is the size up to which the pool is not charged, because another window bounds the
 	// same bytes and has paid for them.
 	Prepaid int64
+	// Irrevocable says that the peer keeps what it is granted, however long it is idle.
+	Irrevocable bool
 }
 
 const (
@@ -87,7 +89,7 @@ func earned(passed int64) int64 { return passed * 5 / 2 }
 func (w *Window) resize(now, size int64, b WindowBounds) {
 	free := max(b.Min, b.Prepaid)
 	if size > free && w.loan == nil {
-		w.loan = new(loan)
+		w.loan = &loan{irrevocable: b.Irrevocable}
 	}
 	if w.loan != nil && (size > free || w.size != 0) {
 		size = min(size, free+growth.lend(w.loan, max(size-free, 0), now, w.expires))
@@ -97,8 +99,9 @@ func (w *Window) resize(now, size int64, b WindowBounds) {
 	}
 }
 
-// Hold says how many bytes wait in memory only because the window has grown. The pool stays
-// charged for them, even if the window shrinks or nothing passes any more.
+// Hold says how many bytes wait in memory, or may still arrive, only because the window has grown.
+// The pool stays charged for them, even if the window shrinks or nothing passes any more. It is never
+// overdrawn, so the owner has to hold a grant from the moment that it makes it.
 func (w *Window) Hold(n int64) {
 	if w.loan != nil {
 		growth.hold(w.loan, n)

@@ -19,11 +19,15 @@ const (
 // A windowPool pays for the growth of all Windows of the process. A window gets at most half of what
 // the others leave, so stalled windows never take everything and busy ones converge on equal shares.
 // Idle windows are found when somebody else asks: there is no timer.
+//
+// An irrevocable grant stays charged for as long as its peer is idle. Such windows are confined to two
+// thirds of the pool, so that they cannot starve the others.
 type windowPool struct {
-	mu       sync.Mutex // guards the fields below, and all changes of loans
-	used     int64
-	loans    map[*loan]struct{} // those that can expire
-	searched int64
+	mu          sync.Mutex // guards the fields below, and all changes of loans
+	used        int64
+	irrevocable int64              // the part of used that such windows have
+	loans       map[*loan]struct{} // those that can expire
+	searched    int64
 }
 
 var growth = windowPool{loans: make(map[*loan]struct{})}
@@ -31,8 +35,10 @@ var growth = windowPool{loans: make(map[*loan]struct{})}
 // A loan is what one Window has of the pool.
 type loan struct {
 	lent, expires int64
+	held          int64 // the part of claimed that is charged
+	irrevocable   bool
 	// Only the window's owner changes these, and so may read them without the lock.
-	held    int64
+	claimed int64 // see Window.Hold
 	refused bool
 }
 
@@ -53,40 +59,52 @@ func windowPoolSize() int64 {
 	return maxWindowPool
 }
 
+// share is the most that the pool can spare for l.
+func (p *windowPool) share(l *loan) int64 {
+	size := windowPoolSize()
+	n := (size - p.used + l.charge()) / 2
+	if l.irrevocable {
+		n = min(n, (size*2/3-p.irrevocable+l.charge())*3/4)
+	}
+	return max(n, 0)
+}
+
 // lend sets the loan to as much of want as the pool can spare, and returns that.
 func (p *windowPool) lend(l *loan, want, now, expires int64) int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.expire(now)
-	n := min(want, max(windowPoolSize()-p.used+l.charge(), 0)/2)
+	n := min(want, p.share(l))
 	if Short() {
 		n = 0
 	}
 	l.expires, l.refused = expires, n < want
-	p.set(l, n)
+	p.set(l, n, max(l.held, min(l.claimed, n)))
 	return n
 }
 
 func (p *windowPool) hold(l *loan, n int64) {
-	if n = max(n, 0) / holdStep * holdStep; n == l.held {
+	if n = (max(n, 0) + holdStep - 1) / holdStep * holdStep; n == l.claimed {
 		return
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.used += max(l.lent, n) - l.charge()
-	l.held = n
+	l.claimed = n
+	p.set(l, l.lent, min(n, max(l.charge(), p.share(l))))
 }
 
 func (p *windowPool) repay(l *loan) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.used -= l.charge()
-	delete(p.loans, l)
+	p.set(l, 0, 0)
 }
 
-func (p *windowPool) set(l *loan, lent int64) {
-	p.used += max(lent, l.held) - l.charge()
-	if l.lent = lent; lent > 0 {
+func (p *windowPool) set(l *loan, lent, held int64) {
+	more := max(lent, held) - l.charge()
+	if p.used += more; l.irrevocable {
+		p.irrevocable += more
+	}
+	if l.lent, l.held = lent, held; lent > 0 {
 		p.loans[l] = struct{}{}
 	} else {
 		delete(p.loans, l)
@@ -100,7 +118,7 @@ func (p *windowPool) expire(now int64) {
 	p.searched = now
 	for l := range p.loans {
 		if now >= l.expires {
-			p.set(l, 0)
+			p.set(l, 0, l.held)
 		}
 	}
 }

@@ -81,3 +81,34 @@ func TestBusyWindowsShareThePool(t *testing.T) {
 		t.Errorf("sizes %d and %d", x, y)
 	}
 }
+
+func TestLateHoldsDoNotOverdrawThePool(t *testing.T) {
+	var now int64
+	var windows [10]Window
+	for i := range windows {
+		defer windows[i].Close()
+		now = drive(now, testRTT, 4<<20, 10, WindowBounds{Min: testMin}, &windows[i]) + 2*idleTime
+	}
+	for i := range windows {
+		windows[i].Hold(9 << 20)
+	}
+	if used, size := WindowPool(now); used < size/2 || used >= size {
+		t.Errorf("%d of %d bytes are in use", used, size)
+	}
+}
+
+func TestIrrevocableWindowsLeaveAThirdOfThePool(t *testing.T) {
+	var now int64
+	for range 50 {
+		w := new(Window)
+		defer w.Close()
+		now = drive(now, testRTT, 1<<30, 10, WindowBounds{Min: testMin, Irrevocable: true}, w)
+		w.Hold(w.Size(now, testMin) - testMin)
+	}
+	var w Window
+	defer w.Close()
+	now = drive(now, testRTT, 1<<30, 10, WindowBounds{Min: testMin}, &w)
+	if grown := w.Size(now, testMin) - testMin; grown < maxWindowPool/6 {
+		t.Errorf("another window grows by only %d bytes", grown)
+	}
+}

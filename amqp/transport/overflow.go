@@ -35,7 +35,7 @@ func (s *Session) Backlog(frames int, bytes int64) {
 	if frames > 0 {
 		s.spill()
 	}
-	s.tuned.Hold(s.backlog - s.overflow - int64(s.budget))
+	s.holdGrowth()
 }
 
 // occupied is the number of waiting frames that count against the window.

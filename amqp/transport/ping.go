@@ -19,11 +19,14 @@ type pinger struct {
 }
 
 // Ping has the connection measure its RTT on this attached link. The peer must answer an echo at
-// once, and send no other flows on the link.
+// once, and send no other flows on the link. It must also accept a lower incoming-window, with which
+// idle sessions take back their growth.
 func (e *Endpoint) Ping() {
 	e.Conn().ping = pinger{link: e}
 	e.WantFlow()
 }
+
+func (p *pinger) active() bool { return p.link != nil }
 
 // read counts input, and starts a ping if one is due.
 func (p *pinger) read(now int64, bytes int) {
@@ -50,6 +53,7 @@ func (p *pinger) finish(e *Endpoint) {
 	if c := e.Conn(); e == p.link && p.sent != 0 {
 		c.rtt.add(c.Now-p.sent, true, p.bytes < quietBytes)
 		p.sent, p.bytes, p.answered = 0, 0, true
+		c.Sessions((*Session).reviewGrant)
 		p.read(c.Now, 0)
 	}
 }

@@ -101,9 +101,7 @@ func (s *Session) sendFlows() {
 func (s *Session) flowFrame() frames.Flow {
 	s.adapt(s.conn.Now)
 	s.moveToOverflow() // the window may have shrunk below what waits
-	if w := s.room(); w > int64(s.limit.Sub(s.nextIncomingID)) {
-		s.limit = s.nextIncomingID + amqp.TransferNumber(w)
-	} // what has been granted stands
+	s.updateLimit()
 	s.probe.announce(s.conn, uint32(s.limit))
 	return frames.Flow{
 		NextIncomingID:    s.nextIncomingID,

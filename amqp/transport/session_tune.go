@@ -18,6 +18,12 @@ func (c *Conn) TopUpDue(left, window int64) bool {
 	return 2*left <= window || 4*left <= 3*window && c.Distant()
 }
 
+// topUpDue is TopUpDue for the session window. One that the pool cannot pay more for is renewed in
+// small steps, so that nearly all of it is in flight.
+func (s *Session) topUpDue(left, room int64) bool {
+	return s.conn.TopUpDue(left, room) || s.tuned.Starved(s.conn.Now) && 16*left <= 15*room
+}
+
 // base is the budget without growth: less than configured where memory is short.
 func (in *incoming) base() int64 { return min(int64(in.budget), in.holder.Promise()) }
 
@@ -30,10 +36,11 @@ func (s *Session) tune() {
 	n := int64(pulled.Sub(s.pulled))
 	s.pulled = pulled
 	if (s.growth > 0 || c.Distant()) && c.cfg.TuneWindows && s.state == sessionMapped {
-		cost, bounds := s.frameCost(cmp.Or(s.largest, s.frame)), buffers.WindowBounds{Min: s.base()}
+		cost, bounds := s.frameCost(cmp.Or(s.largest, s.frame)), buffers.WindowBounds{Min: s.base(), Irrevocable: !c.ping.active()}
 		bounds.Max = max(bounds.Min, cost*int64(s.mostFrames()))
 		s.tuned.Pass(c.Now, c.RTT(), n*cost, bounds)
 	}
+	s.holdGrowth()
 }
 
 // mostFrames bounds the window that small frames and growth lead to.

@@ -46,6 +46,7 @@ type incoming struct {
 	growth int64               // by how many bytes, as of the last flow
 	pulled amqp.TransferNumber // frames before this one have been reported to tuned
 	probe  grantProbe
+	grant  grownGrant
 }
 
 func (in *incoming) init(c *Conn, bytes int) {
@@ -122,7 +123,7 @@ func (s *Session) room() int64 {
 func (s *Session) reopen() {
 	s.tune()
 	room, left := s.room(), int64(s.limit.Sub(s.nextIncomingID))
-	if room > 0 && s.conn.TopUpDue(left, room) && !s.conn.cfg.Holder.Wait() {
+	if room > 0 && s.topUpDue(left, room) && !s.conn.cfg.Holder.Wait() {
 		s.wantFlow()
 	}
 }
@@ -146,7 +147,7 @@ func (s *Session) handleTransfer(t *frames.Transfer, chunk *buffers.Chunk, from,
 	if s.state != sessionMapped {
 		return nil
 	}
-	if s.nextIncomingID == s.limit {
+	if s.nextIncomingID == s.limit && !s.useRevoked() {
 		return sessionErrorf(amqp.CondWindowViolation, "the router received more transfers than its incoming-window allows")
 	}
 	s.nextIncomingID++

@@ -2,6 +2,7 @@ package guarantees
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -224,8 +225,47 @@ func TestLongLinkStoppedReceivers(t *testing.T) {
 			r.Errorf("status of a stopped receiver: %+v", st)
 		}
 		s.backlog = nil
+		r.sleep(2 * time.Second)
+		s.close()
 		if r.sleep(10 * time.Second); poolUsed() != before {
-			r.Errorf("the idle sender keeps %d bytes of the pool", poolUsed()-before)
+			r.Errorf("the closed sender keeps %d bytes of the pool", poolUsed()-before)
+		}
+	})
+}
+
+// Senders fill the link in turn and go idle with grown windows. The formula holds when all resume
+// towards stopped receivers.
+func TestLongLinkIdleSenders(t *testing.T) {
+	if testing.Short() {
+		t.Skip("moves 40 MB per sender")
+	}
+	senders := int64(1)
+	if os.Getenv("SLUICE_FULL") != "" {
+		senders = 10 // more than the pool pays for
+	}
+	onLongLink(t, optionsOf("one-router"), 60<<10, func(r *run) {
+		for i := range senders {
+			address := fmt.Sprint("idles", i)
+			w, s := r.worker(r.near, address, 10, 0), r.readySender(r.far, address)
+			s.send(plenty)
+			if got := r.utilization(5*longRTT, w.bytesReceived); got < 90 {
+				r.Errorf("sender %d uses %d%% of its link", i, got)
+			}
+			s.backlog = nil
+			r.sleep(10 * time.Second)
+			w.become(stopped)
+		}
+		reserved, size := buffers.WindowPool(clock.Now())
+		var total int64
+		for _, s := range r.senders {
+			s.send(plenty)
+			r.sleep(10 * time.Second)
+			_, buffered := r.inspect(s.conn)
+			total += buffered
+		}
+		base := senders * (defaultLimits.SessionBytes + defaultLimits.LinkBytes + defaultLimits.UnboundBytes)
+		if total <= base || total > base+reserved || max(reserved, poolUsed()) > size*2/3 {
+			r.Errorf("%d bytes wait, %d without growth; the pool was charged %d of %d, now %d", total, base, reserved, size, poolUsed())
 		}
 	})
 }

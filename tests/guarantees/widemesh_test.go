@@ -155,6 +155,28 @@ func TestWideMesh_StoppedReceiver(t *testing.T) {
 	}
 }
 
+// Routers take back each other's grown windows after a pause, and grow them again.
+func TestWideMesh_IdleWindowsReturn(t *testing.T) {
+	for _, routers := range []string{"A-B", "E-A", "A-E"} {
+		t.Run(routers, func(t *testing.T) {
+			execute(t, wideCell(routers, 100e6, 1<<20, false), func(r *run) {
+				w, send := r.traffic("anycast", 1000)
+				for i := 1; i <= 2; i++ {
+					send(16)
+					r.awaitReceived(4*time.Second, 16*i, w)
+					if r.sleep(4 * time.Second); poolUsed() == 0 {
+						r.Errorf("the pool is not charged for a window that the peer still has")
+					}
+					if r.sleep(time.Minute); poolUsed() != 0 {
+						r.Errorf("idle routers keep %d bytes of the pool", poolUsed())
+					}
+				}
+				r.checkOrder(w)
+			})
+		})
+	}
+}
+
 func (w *worker) bytesReceived() int {
 	n := len(w.received) * w.run.size.bytes
 	if w.incoming != nil {

@@ -14,3 +14,7 @@ func (s *Session) AllowBurst(frames int) {
 		s.wantFlow()
 	}
 }
+
+// expectsBursts tells whether the peer is a distant sluice router. It streams in frames of half the
+// largest size, so a window sized for the largest would cost a burst a round trip.
+func (c *Conn) expectsBursts() bool { return c.ping.active() && c.cfg.TuneWindows && c.Distant() }

@@ -99,7 +99,7 @@ func (s *Session) sendFlows() {
 }
 
 func (s *Session) flowFrame() frames.Flow {
-	s.adapt(s.conn.Now)
+	s.adapt(s.conn.Now, s.conn.expectsBursts())
 	s.moveToOverflow() // the window may have shrunk below what waits
 	s.updateLimit()
 	s.probe.announce(s.conn, uint32(s.limit))

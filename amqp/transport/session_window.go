@@ -69,8 +69,9 @@ func (in *incoming) least(bytes int64) uint32 {
 }
 
 // adapt sets the window to what the budget holds of frames like the recent ones.
-// Growth of the frames counts at once, shrinking by halves.
-func (in *incoming) adapt(now int64) {
+// Growth of the frames counts at once, shrinking by halves. Unless exact is set, a window
+// that would not double stays sized for the largest frames.
+func (in *incoming) adapt(now int64, exact bool) {
 	if in.largest != 0 {
 		in.frame = max(in.largest, (in.frame+in.largest)/2)
 		in.largest = 0
@@ -81,7 +82,7 @@ func (in *incoming) adapt(now int64) {
 	in.growth = in.tuned.Size(now, base) - base
 	room := min(base+in.growth, max(in.holder.Room()/2, 0))
 	in.window = in.least(room)
-	if w := room / in.frameCost(in.frame); w >= 2*int64(in.window) || in.growth > 0 {
+	if w := room / in.frameCost(in.frame); w >= 2*int64(in.window) || in.growth > 0 || exact {
 		in.window = max(in.window, uint32(min(w, int64(in.mostFrames()))))
 	}
 }

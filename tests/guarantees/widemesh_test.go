@@ -55,7 +55,7 @@ func TestWideMesh_Burst(t *testing.T) {
 			pattern              string
 			count, bytes, credit int
 		}{
-			{"anycast", 100, 100, 1000}, {"anycast", 100, 100, 10}, {"anycast", 20, 20_000, 1000}, {"anycast", 1, 150_000, 1000},
+			{"anycast", 100, 100, 1000}, {"anycast", 100, 100, 10}, {"anycast", 20, 20_000, 1000}, {"anycast", 2, 200_000, 1000},
 			{"replies", 10, 20_000, 1000}, {"multicast", 100, 100, 1000},
 		} {
 			t.Run(fmt.Sprintf("%s/%s/%dx%d/credit%d", routers, b.pattern, b.count, b.bytes, b.credit), func(t *testing.T) {

@@ -2,7 +2,7 @@ package buffers
 
 import "time"
 
-// A Window is a flow-control window that follows the bandwidth-delay product: it is 2.5 times
+// A Window is a flow-control window that follows the bandwidth-delay product: it is a multiple of
 // the bytes that its owner has passed on within one round trip. It grows as they pass, like TCP in
 // slow start, and shrinks by an eighth per round trip. Bytes that only arrive earn nothing, so a
 // slow receiver keeps the window at its minimum. The window pool pays for growth.
@@ -63,7 +63,7 @@ func (w *Window) pass(now, rtt, n int64, b WindowBounds) {
 	if renew {
 		trips := (now - w.since) / rtt
 		if trips == 1 {
-			size = max(size-size/8, min(size, earned(w.passed)))
+			size = max(size-size/8, min(size, b.earned(w.passed)))
 		}
 		for i := int64(1); i < trips && size > max(b.Min, 8); i++ {
 			size -= size / 8
@@ -73,7 +73,7 @@ func (w *Window) pass(now, rtt, n int64, b WindowBounds) {
 	// Growth comes in steps, so that the pool's lock is rarely taken.
 	step, before := max(size, b.Min)/32+1, w.passed
 	w.passed += n
-	want := max(size, earned(w.passed))
+	want := max(size, b.earned(w.passed))
 	if b.Max != 0 {
 		want = min(want, b.Max)
 	}
@@ -82,9 +82,15 @@ func (w *Window) pass(now, rtt, n int64, b WindowBounds) {
 	}
 }
 
-// earned is the window for so many bytes per round trip. A window that is reopened when a quarter
-// is used carries at least three quarters of its size, and so about doubles while it is the limit.
-func earned(passed int64) int64 { return passed * 5 / 2 }
+// earned is the window for so many bytes per round trip. On a lossy path a grant takes up to four
+// minimum round trips to come back: TCP's queue adds one, and each retransmission another. Irrevocable
+// grants tie up the pool, so they get only enough to about double while the window is the limit.
+func (b WindowBounds) earned(passed int64) int64 {
+	if b.Irrevocable {
+		return passed * 5 / 2
+	}
+	return passed * 4
+}
 
 func (w *Window) resize(now, size int64, b WindowBounds) {
 	free := max(b.Min, b.Prepaid)

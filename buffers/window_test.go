@@ -26,11 +26,11 @@ func TestWindowSize(t *testing.T) {
 		rtt, bdp, max, prepaid, limit int64
 		size, charged                 int64
 	}{
-		"long path":     {rtt: testRTT, bdp: 4 << 20, size: 10 << 20, charged: 9 << 20},
+		"long path":     {rtt: testRTT, bdp: 4 << 20, size: 16 << 20, charged: 15 << 20},
 		"slow receiver": {rtt: testRTT, bdp: 100 << 10, size: testMin},
 		"loopback":      {rtt: LocalRTT / 2, bdp: 4 << 20, size: testMin},
 		"fixed":         {rtt: testRTT, bdp: 4 << 20, max: testMin, size: testMin},
-		"nested":        {rtt: testRTT, bdp: 4 << 20, prepaid: 8 << 20, size: 10 << 20, charged: 2 << 20},
+		"nested":        {rtt: testRTT, bdp: 4 << 20, prepaid: 8 << 20, size: 16 << 20, charged: 8 << 20},
 		"memory limit":  {rtt: testRTT, bdp: 4 << 20, limit: 40 << 20, size: 5 << 20, charged: 4 << 20},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -49,7 +49,7 @@ func TestWindowSize(t *testing.T) {
 			if w.Starved(now) != (c.limit != 0) {
 				t.Errorf("starved: %t", w.Starved(now))
 			}
-			now = drive(now, c.rtt, 1000, 20, b, &w)
+			now = drive(now, c.rtt, 1000, 24, b, &w)
 			check("at a trickle", now, testMin, 0)
 			check("idle", drive(now, c.rtt, c.bdp, 4, b, &w)+2*idleTime, testMin, 0)
 		})
@@ -110,5 +110,20 @@ func TestIrrevocableWindowsLeaveAThirdOfThePool(t *testing.T) {
 	now = drive(now, testRTT, 1<<30, 10, WindowBounds{Min: testMin}, &w)
 	if grown := w.Size(now, testMin) - testMin; grown < maxWindowPool/6 {
 		t.Errorf("another window grows by only %d bytes", grown)
+	}
+}
+
+func TestWindowFillsALossyPath(t *testing.T) {
+	const bdp = 2 << 20
+	var w Window
+	defer w.Close()
+	var passed int64
+	for trip := range int64(40) {
+		now := (trip + 1) * testRTT
+		passed = min(bdp, w.Size(now, testMin)/3) // a grant comes back after three minimum round trips
+		w.Pass(now, testRTT, passed, WindowBounds{Min: testMin})
+	}
+	if passed != bdp {
+		t.Errorf("%d bytes per round trip, want %d", passed, bdp)
 	}
 }

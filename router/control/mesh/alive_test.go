@@ -80,3 +80,30 @@ func TestSlowNeighbour(t *testing.T) {
 		}
 	}
 }
+
+// A link that carries bytes but no HELLO is kept until StallTimeout only if it is the only path.
+func TestBusyLinkWithAlternative(t *testing.T) {
+	for _, alternative := range []bool{false, true} {
+		now := time.Unix(1000, 0)
+		e, err := New(Config{ID: "A", Instance: 1, StallTimeout: time.Minute}, now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		hello := NewMessage("B", helloAddress, &Hello{ID: "B", Instance: 7, Seen: []string{"A"}})
+		e.Step(now, LinkUp{Link: 1, Cost: 1})
+		e.Step(now, LinkUp{Link: 2, Cost: 2})
+		e.Step(now, Received{Link: 1, Message: hello})
+		for range 20 {
+			now = now.Add(time.Second)
+			if alternative {
+				e.Step(now, Received{Link: 2, Message: hello})
+			}
+			e.Step(now, Alive{Link: 1})
+			e.Next()
+			e.Tick(now)
+		}
+		if l := e.links[1]; (l != nil && l.usable() && !l.stalled()) == alternative {
+			t.Errorf("alternative %t: after 20 s the link is %+v", alternative, l)
+		}
+	}
+}

@@ -77,13 +77,17 @@ func (e *Engine) linkDown(id uint64) {
 }
 
 // busyFactor is for how many times HelloMaxAge a neighbour without HELLO that sends other things is believed to be busy. It
-// is bounded because a router whose control plane has died is none, whatever else it does.
+// is bounded because a router whose control plane has died is none, whatever else it does. Without another path to it,
+// the bound is StallTimeout.
 const busyFactor = 4
 
 // busy keeps a neighbour whose connection is not silent.
 func (e *Engine) busy(id uint64, at time.Time) {
 	l := e.links[id]
-	if l != nil && !l.confirmed.IsZero() && at.After(l.confirmed) && e.now.Sub(l.heard) < max(busyFactor*e.cfg.HelloMaxAge, e.cfg.StallTimeout) {
+	if l == nil || l.confirmed.IsZero() || !at.After(l.confirmed) {
+		return
+	}
+	if age := e.now.Sub(l.heard); age < busyFactor*e.cfg.HelloMaxAge || age < e.cfg.StallTimeout && !e.hasAlternative(l) {
 		e.seen[l.peer] = e.now.Add(e.grace(l))
 		e.confirm(l, at)
 	}

@@ -32,6 +32,8 @@ type WindowBounds struct {
 const (
 	// LocalRTT is the round-trip time below which windows do not grow.
 	LocalRTT = int64(time.Millisecond)
+	// LongRTT is the round-trip time from which routers spend memory to save round trips.
+	LongRTT = int64(5 * time.Millisecond)
 	// A window is idle when nothing has passed for idleTime plus idleTrips round trips.
 	idleTime  = int64(2 * time.Second)
 	idleTrips = 4

@@ -3,14 +3,10 @@ package links
 import (
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"sluice/amqp/transport"
 	"sluice/buffers"
 )
-
-// LongRTT is the round-trip time in nanoseconds from which routers spend memory to save round trips.
-const LongRTT = int64(5 * time.Millisecond)
 
 // multicastBytes is what a multicast address may have without an outcome at a next hop, before growth.
 // It leaves room for receivers that settle in batches.
@@ -58,7 +54,7 @@ func (o *Outlet) grow(c *Copy, by *transport.Conn) {
 	if o.pending.Load() <= c.n {
 		o.minRTT.Store(0)
 	}
-	if rtt < LongRTT {
+	if rtt < buffers.LongRTT {
 		return
 	}
 	if o.growth.Load() == nil {

@@ -6,6 +6,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/clock"
 	"sluice/amqp/frames"
+	"sluice/buffers"
 )
 
 // A Meter derives the credit of an incoming link from what the receivers of its address ask for.
@@ -115,7 +116,7 @@ func (r *Receiver) grantMetered() {
 		offer.Available = int(max(m.report.Until.Sub(r.credit.DeliveryCount), 0))
 	}
 	w := m.Window(offer)
-	m.bursts = r.peer.MeshCredit && w.Exact && !offer.Shared && !offer.Stored && r.Conn().RTT() >= LongRTT
+	m.bursts = r.peer.MeshCredit && w.Exact && !offer.Shared && !offer.Stored && r.Conn().RTT() >= buffers.LongRTT
 	if r.stop != mayGoOn {
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"sluice/amqp/clock"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
+	"sluice/buffers"
 )
 
 // A Forwarder finds destinations for what a Receiver has received: an address,
@@ -111,7 +112,7 @@ func (r *Receiver) Bind(e *transport.Endpoint) { r.ep, r.boundAt = e, clock.Now(
 
 // Begin is called when the attach has been answered.
 func (r *Receiver) Begin() {
-	if r.pipelined() && r.Conn().RTT() >= LongRTT {
+	if r.pipelined() && r.Conn().RTT() >= buffers.LongRTT {
 		r.Session().AllowBurst(streamBurstFrames)
 	}
 	r.forward.Join(r)

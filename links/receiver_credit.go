@@ -129,7 +129,7 @@ func (r *Receiver) fit(n int64) int64 {
 		n = min(n, (r.budgets.LinkBytes+r.growth)/size)
 	case r.budgets.InitialCredit != 0:
 		n = min(n, int64(r.budgets.InitialCredit))
-	case r.peer.Router && (!r.peer.MeshCredit || r.Conn().RTT() < LongRTT):
+	case r.peer.Router && (!r.peer.MeshCredit || r.Conn().RTT() < buffers.LongRTT):
 		n = min(n, routerInitialCredit)
 	}
 	return max(1, min(n, r.Conn().GrownLinkRoom(r.growth+r.pooled(r.most))/(size+deliveryBytes)))

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sluice/amqp/transport"
+	"sluice/buffers"
 )
 
 // The stream links of a Way.
@@ -104,7 +105,7 @@ func (w *Way) newStream(by *transport.Conn) *Sender {
 // keepSpare attaches a link ahead of need where that takes long. It is called under w.mu.
 func (w *Way) keepSpare(by *transport.Conn) {
 	if len(w.idle) == 0 && w.spare == nil && len(w.streamLinks) < w.most/2 &&
-		w.peer.Sure && !w.closed && !w.noStreams.Load() && w.Conn.RTT() >= LongRTT {
+		w.peer.Sure && !w.closed && !w.noStreams.Load() && w.Conn.RTT() >= buffers.LongRTT {
 		w.spare = w.newStream(by)
 	}
 }
@@ -115,7 +116,7 @@ func (w *Way) credited(s *Sender) {
 	if s.ep.Asked() && w.peer.Sure {
 		w.Conn.SampleRTT(w.Conn.Now - w.sharedAt)
 	}
-	if !s.stream && w.Conn.RTT() >= LongRTT {
+	if !s.stream && w.Conn.RTT() >= buffers.LongRTT {
 		s.Session().AllowBurst(burstCredit)
 	}
 	w.mu.Lock()

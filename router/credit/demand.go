@@ -3,6 +3,8 @@ package credit
 import (
 	"slices"
 	"time"
+
+	"sluice/buffers"
 )
 
 // Demand asks other routers for credit for the messages of an address that wait
@@ -137,7 +139,7 @@ func (d *Demand) expect(now int64) {
 	for _, g := range d.ledgers {
 		if g.number != 0 && g.standing != away {
 			trip = max(trip, g.router.Trip())
-			d.distant = d.distant || g.router.MinRTT() >= longRTT
+			d.distant = d.distant || g.router.MinRTT() >= buffers.LongRTT
 		}
 	}
 	if d.distant {

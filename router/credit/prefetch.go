@@ -1,6 +1,10 @@
 package credit
 
-import "slices"
+import (
+	"slices"
+
+	"sluice/buffers"
+)
 
 // A Prefetch is A of the package comment for one link of an edge connection, which carries its
 // credit in flow frames instead of records.
@@ -13,7 +17,7 @@ func (p *Prefetch) Took(now, rtt int64, n int) { p.speed.add(now, int32(n), max(
 // Rate is the sum of their Pace.Rate.
 func (p *Prefetch) Size(now, rtt int64, rate float64, free int) int {
 	limit := mostAhead
-	if rtt >= longRTT {
+	if rtt >= buffers.LongRTT {
 		limit = maxAhead
 	}
 	return ahead(rtt, rate, p.speed.per(now, max(rtt, shortestTrip)), free, limit)

@@ -50,8 +50,6 @@ func (r *Router) Heard(l *Letter, now uint64) {
 const (
 	// minRTTLife is for how many microseconds the minimum holds, since the path may become longer.
 	minRTTLife = uint64(10 * time.Second / time.Microsecond)
-	// longRTT is the round-trip time from which credit is asked for and announced early.
-	longRTT = int64(5 * time.Millisecond)
 	// firstTrip is what a trip counts as until one has been measured.
 	firstTrip = int64(2 * time.Millisecond)
 	// leastPatience is the shortest time after which silence means something: a

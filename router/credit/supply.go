@@ -349,7 +349,7 @@ func (s *Supply) grant(now int64, a *ledgerHere, n int) {
 // so it is told sooner.
 func (s *Supply) tellLow(a *ledgerHere) {
 	part := 2
-	if a.router.MinRTT() >= longRTT {
+	if a.router.MinRTT() >= buffers.LongRTT {
 		part = 16
 	}
 	if news := int(int32(a.granted - a.told)); news > 0 && part*news >= a.out() {

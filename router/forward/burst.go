@@ -2,6 +2,7 @@ package forward
 
 import (
 	"sluice/amqp/transport"
+	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/credit"
 )
@@ -44,7 +45,7 @@ func (s *Destination) bursts(l *lane, d *links.Delivery) bool {
 	}
 	if s.partner != nil {
 		rtt := max(s.partner.MinRTT(), s.Hop().RTT())
-		if rtt < links.LongRTT || !s.ledger.AllowsBurst(s.underWay()+burstSize(d)) {
+		if rtt < buffers.LongRTT || !s.ledger.AllowsBurst(s.underWay()+burstSize(d)) {
 			return false
 		}
 		if d.Streamed() { // the outcome of the one before may take any time

@@ -49,6 +49,20 @@ func (c *Conn) Unblock(since, now int64) {
 
 // FlowStatus visits every session and link. Now is the time by clock.Now.
 func (c *Conn) FlowStatus(now int64) FlowStatus {
+	st := c.SessionFlowStatus(now)
+	c.Sessions(func(s *Session) { s.Links(func(l Link) { st.AddLink(l, now) }) })
+	return st
+}
+
+// AddLink adds what holds a link back.
+func (st *FlowStatus) AddLink(l Link, now int64) {
+	if l, ok := l.(Limited); ok {
+		st.Bottleneck = max(st.Bottleneck, l.Bottleneck(now))
+	}
+}
+
+// SessionFlowStatus is FlowStatus without the links, for a caller that visits them anyway.
+func (c *Conn) SessionFlowStatus(now int64) FlowStatus {
 	st := FlowStatus{RTT: time.Duration(c.RTT())}
 	found := func(b Bottleneck) { st.Bottleneck = max(st.Bottleneck, b) }
 	if c.Blocked.Load() || c.blocked.share(now) > 0.5 {
@@ -62,11 +76,6 @@ func (c *Conn) FlowStatus(now int64) FlowStatus {
 		if s.Shut() && !s.Ended() {
 			found(BottleneckSessionWindow)
 		}
-		s.Links(func(l Link) {
-			if l, ok := l.(Limited); ok {
-				found(l.Bottleneck(now))
-			}
-		})
 	})
 	return st
 }

@@ -45,13 +45,19 @@ func (st *State) sampleThroughput(now time.Time) {
 }
 
 // flow measures the flow control of a connection.
-func (st *State) flow(c *Connection) (f measure.Flow) {
-	f.ID, f.Role = c.ID, string(c.Role)
-	c.Driver.Do(func(tc *transport.Conn) {
-		status := tc.FlowStatus(clock.Now())
-		f.Peer, f.RTT = tc.Remote().ContainerID, status.RTT
-		f.ReceiveWindow, f.Bottleneck = status.ReceiveWindow, status.Bottleneck.String()
-	})
+func (st *State) flow(c *Connection) measure.Flow {
+	var peer string
+	var status transport.FlowStatus
+	c.Driver.Do(func(tc *transport.Conn) { peer, status = tc.Remote().ContainerID, tc.FlowStatus(clock.Now()) })
+	return st.flowOf(c, peer, status)
+}
+
+// flowOf adds the throughput of a connection to its status.
+func (st *State) flowOf(c *Connection, peer string, status transport.FlowStatus) measure.Flow {
+	f := measure.Flow{
+		ID: c.ID, Role: string(c.Role), Peer: peer,
+		RTT: status.RTT, ReceiveWindow: status.ReceiveWindow, Bottleneck: status.Bottleneck.String(),
+	}
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if h := st.throughput[c]; h != nil {
@@ -60,17 +66,4 @@ func (st *State) flow(c *Connection) (f measure.Flow) {
 		f.RateIn, f.RateOut = float64(last.in-first.in)/seconds, float64(last.out-first.out)/seconds
 	}
 	return f
-}
-
-// neighborFlows measures the open connections to routers and brokers.
-func (st *State) neighborFlows() (flows []measure.Flow) {
-	for _, c := range st.All() {
-		if !c.toNeighbor() {
-			continue
-		}
-		if f := st.flow(c); f.Peer != "" {
-			flows = append(flows, f)
-		}
-	}
-	return flows
 }

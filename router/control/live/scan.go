@@ -51,6 +51,8 @@ func (st *State) scan(now time.Time, all bool) {
 	seen.byNumber = shrink.Map(seen.byNumber, &seen.mostNumbered)
 }
 
+// waitingLinks needs no connection's lock: a link's connection is set before it joins an address, and
+// never changes.
 func (st *State) waitingLinks() map[*transport.Conn][]links.Link {
 	waiting := make(map[*transport.Conn][]links.Link)
 	st.Shared.Table.Active(func(a *forward.Address) {

@@ -1,6 +1,8 @@
 package live
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"sluice/amqp/clock"
@@ -25,7 +27,7 @@ func (st *State) Snapshot() measure.Snapshot {
 		s.ByPeer = append(s.ByPeer, *p)
 	}
 	s.PeersAll = m.all
-	s.Flows = st.neighborFlows()
+	slices.SortFunc(s.Flows, func(a, b measure.Flow) int { return cmp.Compare(a.ID, b.ID) })
 	s.WindowPoolUsed, s.WindowPoolSize = buffers.WindowPool(clock.Now())
 	s.Stuck, s.LinksStuck = int(st.stuck.deliveries.Load()), int(st.stuck.links.Load())
 	st.looking.Lock()
@@ -117,7 +119,7 @@ func (st *State) measure(details bool) *measuring {
 	m.stats(&st.Shared.Table.Past)
 	st.Shared.Table.All(m.address)
 	for _, c := range m.begin(st) {
-		m.connection(c)
+		m.connection(st, c)
 	}
 	if m.s.Mesh != nil { // what routers tell each other has gone through addresses, too
 		m.s.Ingress -= min(m.s.Mesh.CreditPassed, m.s.Ingress)
@@ -229,7 +231,7 @@ func (m *measuring) address(a *forward.Address) {
 	})
 }
 
-func (m *measuring) connection(c *Connection) {
+func (m *measuring) connection(st *State, c *Connection) {
 	s := &m.s
 	s.Connections++
 	if c.Driver.Conn().Holder().Waits() {
@@ -243,8 +245,14 @@ func (m *measuring) connection(c *Connection) {
 	var key peerKey
 	opened := false
 	var sum admission.Carried
+	var flow transport.FlowStatus
+	var flowPeer string // empty if the flow is not measured
+	now := clock.Now()
 	gone, list := c.look(m.links, func(tc *transport.Conn) {
 		key, opened = c.peerKey(), c.Opened
+		if m.details && c.toNeighbor() {
+			flowPeer, flow = tc.Remote().ContainerID, tc.SessionFlowStatus(now)
+		}
 		if tc.Blocked.Load() {
 			one.Blocked = 1
 		}
@@ -256,7 +264,13 @@ func (m *measuring) connection(c *Connection) {
 	}, func(l transport.Link) {
 		one.Links++
 		m.link(l, &one, &sum)
+		if flowPeer != "" {
+			flow.AddLink(l, now)
+		}
 	})
+	if flowPeer != "" {
+		s.Flows = append(s.Flows, st.flowOf(c, flowPeer, flow))
+	}
 	m.links = list
 	sum.Add(gone)
 	m.classes[c.Peer().Class()].Add(gone)

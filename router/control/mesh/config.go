@@ -21,8 +21,8 @@ type Config struct {
 	RAIntervalFlux time.Duration // between RAs for twice as long after a change of the topology; 4 s
 	RemoteLSMaxAge time.Duration // silence after which all that a router has told is forgotten; 60 s
 
-	// StallTimeout is how long after its last HELLO a neighbour is kept if there is no other path to it, or if other
-	// bytes arrive. Zero keeps no silent neighbour.
+	// StallTimeout is how long after its last HELLO a neighbour is kept if there is no other path to it.
+	// Zero keeps no silent neighbour.
 	StallTimeout time.Duration
 
 	LinkStateDelay time.Duration // from a change of the own link state to telling it; 5 ms

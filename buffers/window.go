@@ -65,7 +65,7 @@ func (w *Window) pass(now, rtt, n int64, b WindowBounds) {
 	if renew {
 		trips := (now - w.since) / rtt
 		if trips == 1 {
-			size = max(size-size/8, min(size, b.earned(w.passed)))
+			size = max(size-size/8, b.earned(w.passed)) // a starved window asks again
 		}
 		for i := int64(1); i < trips && size > max(b.Min, 8); i++ {
 			size -= size / 8

@@ -46,6 +46,7 @@ func TestWindowSize(t *testing.T) {
 			}
 			now := drive(0, c.rtt, c.bdp, 4, b, &w)
 			check("after four round trips", now, c.size, c.charged)
+			now = drive(now, c.rtt, 1000, 1, b, &w) // the first bytes of the next round trip
 			if w.Starved(now) != (c.limit != 0) {
 				t.Errorf("starved: %t", w.Starved(now))
 			}

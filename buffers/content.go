@@ -257,8 +257,13 @@ func (c *Content) Held() int64 {
 // before any reader has passed a piece. What is appended later is to be appended to both.
 func (c *Content) Share(to *Content) {
 	if c.isWhole {
-		c.whole[0].Retain(1)
-		to.SetWhole(c.whole[0])
+		for i, s := range c.Messages(0, max(len(c.run), 1)) {
+			if s.Retain(1); i == 0 {
+				to.SetWhole(s)
+			} else {
+				to.Add(s)
+			}
+		}
 		return
 	}
 	c.mu.Lock()

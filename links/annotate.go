@@ -31,10 +31,13 @@ func (d *Delivery) annotate(out, b []byte, p *Peer, c *Copy) (_ []byte, next int
 		user, items = d.trail.replaceParent(user, items, p)
 	}
 	if !first {
-		out = append(out, user...)
+		out, items = d.appendTopic(append(out, user...), items)
 	}
 	var added int
 	out, added = d.appendEntries(out, b, n, p, c)
+	if first {
+		out, items = d.appendTopic(out, items)
+	}
 	if items += added; items == 0 {
 		return out[:start-3], n.section.to
 	}

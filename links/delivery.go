@@ -45,6 +45,7 @@ type Delivery struct {
 	address Address
 	before  uint64 // how many messages had come to that before the first one here
 
+	fork
 	stay       // at the address
 	settlement // with the sender
 
@@ -131,6 +132,11 @@ func (d *Delivery) Release() {
 	d.Content.Discard()
 	if n := d.uncount(); n != 0 {
 		d.from.countDeparted(nil, 0, n)
+	}
+	if d.parent != nil {
+		d.leaveParent()
+	} else if d.forked {
+		d.endFork()
 	}
 	d.reset()
 	deliveryPool.Put(d)

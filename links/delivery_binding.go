@@ -50,7 +50,7 @@ func (d *Delivery) BindAll(copies []*Copy, n int, by *transport.Conn) {
 	d.spreads.Store(int32(n))
 	d.audience.Store(int32(n))
 	d.spread = d.Content.Size()
-	d.from.makes(d, n)
+	d.from.makes(d, n, by)
 	d.Content.Attach(int32(n))
 	d.mu.Lock()
 	d.tally.left, d.tally.open = n, n

@@ -113,6 +113,9 @@ func (d *Delivery) settle(e deliveryEvent, id amqp.DeliveryNumber, n int) {
 	if last {
 		d.step(e)
 	}
+	if d.forked {
+		d.settleBranches(e)
+	}
 	if e == settledBySender {
 		d.settleCopies(id, n)
 	}
@@ -239,6 +242,8 @@ func (d *Delivery) resolve(by *transport.Conn, at, n int32, settled bool, state 
 	first := d.id + amqp.DeliveryNumber(at)
 	switch {
 	case d.Settled():
+	case d.parent != nil:
+		d.parent.resolveOne(by, settled, d.tallied.Swap(true), state)
 	case by != nil:
 		by.Settle(d.session, first, int(n), settled, state)
 	default:

@@ -93,12 +93,14 @@
 //	      ├─ driver.socket.mu              the queue of TLS or WebSocket records
 //	      ├─ table.shard.mu
 //	      │  └─ treatment.Rules.mu
+//	      ├─ forward.Topics.streams, forward.deferred.resuming
+//	      │  └─ forward.Address.mu, as below
 //	      ├─ forward.Address.mu
 //	      │  ├─ links.Delivery.mu
 //	      │  │  ├─ links.account.mu
 //	      │  │  ├─ buffers.Content.mu
 //	      │  │  └─ transport.Conn.inboxMu
-//	      │  ├─ forward.ActiveSet.mu
+//	      │  ├─ forward.ActiveSet.mu, forward.Topics.mu
 //	      │  ├─ links.Way.mu
 //	      │  │  └─ transport.Conn.inboxMu
 //	      │  ├─ links.Sender.mu, links.Hop.mu, links.adaptiveWindow.mu, links.hopGrowth.mu, links.Trail.mu

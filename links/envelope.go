@@ -11,13 +11,15 @@ import (
 
 // envelope is what routers read of a message.
 type envelope struct {
-	format   uint32 // message-format
-	Priority uint8
-	Deadline int64            // clock.Now after which the message is of no use; 0 for never
-	to       []byte           // the address in its properties; with an anonymous terminus
-	notes    notes            // annotations
-	header   messaging.Header // as received; zero where there is none
-	headLen  int              // bytes of the header section in the content
+	format    uint32 // message-format
+	Priority  uint8
+	reentered bool             // this router has given it another address (branch.go)
+	topic     string           // for the topic annotation, if this router adds it
+	Deadline  int64            // clock.Now after which the message is of no use; 0 for never
+	to        []byte           // the address in its properties; with an anonymous terminus
+	notes     notes            // annotations
+	header    messaging.Header // as received; zero where there is none
+	headLen   int              // bytes of the header section in the content
 }
 
 // open looks at the sections in front of the body: the header's priority and
@@ -165,7 +167,7 @@ func (d *Delivery) changes(s *Sender) bool {
 
 // annotates reports whether the message-annotations are rewritten going out on s.
 func (d *Delivery) annotates(s *Sender) bool {
-	return d.notes.routers || s.peer.Annotate != AnnotateNone || d.trail != nil
+	return d.notes.routers || s.peer.Annotate != AnnotateNone || d.trail != nil || d.topic != ""
 }
 
 // compose returns what replaces the first skip bytes of the nth message of c on its way

@@ -215,9 +215,12 @@ func (r *Receiver) Relieve() {
 
 // makes counts the n copies of a message for many receivers, which may need more memory than
 // the message itself. The link gets credit for fewer messages if each makes many.
-func (r *Receiver) makes(d *Delivery, n int) {
+func (r *Receiver) makes(d *Delivery, n int, by *transport.Conn) {
 	d.made = int64(n) * copyBytes
 	r.holder().Charge(d.made)
+	if d.topic != "" && by != r.Conn() {
+		return // a branch that was made later (fork.go)
+	}
 	r.tuningState().fanOut = d.made > d.Content.Size()
 	r.size.bytes = max(r.size.bytes, min(r.size.bytes, d.Content.Size())+d.made)
 }

@@ -60,6 +60,9 @@ func (d *Delivery) Streamed() bool { return d.needsOwnLink() }
 
 // Declined is the outcome of a message that is released for good: no router tries it again.
 func (d *Delivery) Declined() messaging.DeliveryState {
+	if d.parent != nil {
+		return messaging.Released // the parent's tally translates the result
+	}
 	if d.returns() || d.from.peer.reportsOn(&d.from.info) { // metered or not: the two ends may be configured differently
 		return releasedByReceiver
 	}

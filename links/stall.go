@@ -66,6 +66,7 @@ func (r *Receiver) refuse(outcome messaging.DeliveryState) {
 	m := &r.current
 	m.d.refusal, m.state = &outcome, messageDiscarded
 	for _, b := range m.branches {
+		b.refusal = &outcome
 		r.giveUp(b)
 	}
 	r.giveUp(m.d)

@@ -1,0 +1,85 @@
+package links
+
+import (
+	"bytes"
+	"slices"
+
+	"sluice/buffers"
+)
+
+// topicAnnotation tells the receiver of a subscription where a message was sent. To routers on the way
+// it is one of the sender's own annotations.
+const (
+	topicAnnotation = "x-opt-sluice.address"
+	keyTopic        = "\xa3\x14" + topicAnnotation
+)
+
+// FromInterior reports whether an interior router has had the message at its present address.
+func (d *Delivery) FromInterior() bool {
+	p := d.from.peer
+	return p.Router && p.Believe == BelieveAll && !d.reentered
+}
+
+// Unmeter ends what ties the message to the credit of its address: it will not be returned. It is
+// called under the lock of the sender's connection, before the message is forwarded.
+func (d *Delivery) Unmeter() {
+	if d.notes.kept {
+		d.tellStarted(d.from.Conn())
+	}
+	d.Metered, d.notes.kept = false, false
+}
+
+// ClaimsTopic reports whether the sender may have set the topic annotation in one of the messages.
+func (d *Delivery) ClaimsTopic() bool {
+	n, key := &d.notes, []byte(topicAnnotation)
+	if !d.varies {
+		return n.items > 0 && bytes.Contains(n.section.of(d.beginning(n.section.to)), key)
+	}
+	return slices.ContainsFunc(d.rest(), func(s buffers.Slice) bool {
+		m, _ := annotationsAt(s.Bytes(), n.section.from)
+		return bytes.Contains(m.entries.of(s.Bytes()), key)
+	})
+}
+
+// DropTopicClaim removes that annotation from a single message.
+func (d *Delivery) DropTopicClaim() {
+	n := &d.notes
+	entries := n.mixed
+	if entries == nil {
+		entries = n.user.of(d.beginning(n.section.to))
+	}
+	n.mixed, n.items, n.routers = []byte{}, 0, true
+	for {
+		value := after(entries, 0, len(entries))
+		next := after(entries, value, len(entries))
+		if next < 0 {
+			return
+		}
+		// Only a constructor and a size stand in front of the name, whichever encoding it has.
+		head, is := bytes.CutSuffix(entries[:value], []byte(topicAnnotation))
+		if !is || len(head) == 0 || int(head[len(head)-1]) != len(topicAnnotation) {
+			n.mixed, n.items = append(n.mixed, entries[:next]...), n.items+2
+		}
+		entries = entries[next:]
+	}
+}
+
+// Redirect sends a message of a topic, or a branch of one, to the hidden address of a subscription.
+// It is called before the message is forwarded.
+func (d *Delivery) Redirect(to, topic string) {
+	d.reenter(to, '0')
+	d.topic, d.branched = topic, true
+}
+
+// appendTopic appends the topic annotation, if this router adds it, to a map with so many items.
+func (d *Delivery) appendTopic(out []byte, items int) ([]byte, int) {
+	if d.topic == "" {
+		return out, items
+	}
+	return appendText(append(out, keyTopic...), "", d.topic), items + 2
+}
+
+// Topics reports whether the next router serves subscriptions to topics.
+func (h *Hop) Topics() bool {
+	return slices.ContainsFunc(h.Ways(), func(w *Way) bool { return w.peer.Filters })
+}

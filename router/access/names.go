@@ -18,6 +18,7 @@ type Names struct {
 	begin    []string
 	patterns *address.Tree[struct{}]
 	own      []ownName
+	depth    int    // words in the longest item
 	reserved *Names // those items that name what others do not include; see has
 }
 
@@ -51,6 +52,7 @@ func NewNames(items []string, patterns bool) (*Names, error) {
 func newNames(items []string, patterns bool) (*Names, error) {
 	n := &Names{exact: make(map[string]struct{})}
 	for _, item := range items {
+		n.depth = max(n.depth, strings.Count(item, "/")+strings.Count(item, ".")+1)
 		before, after, own := strings.Cut(item, userName)
 		switch {
 		case patterns && own:

@@ -33,6 +33,8 @@ type Rights struct {
 	LinkRoutes    bool // the peer may make link routes to itself
 	Close         bool // the peer may close connections
 
+	NoSharedSubscriptions bool
+
 	// ReadOnly lets the peer look at what management shows, and change nothing.
 	ReadOnly bool
 }

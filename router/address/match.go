@@ -88,3 +88,28 @@ func (m *matcher[V]) matchHash(h *node[V], text string) *node[V] {
 	}
 	return nil
 }
+
+// MatchAll calls f once for every pattern that matches an address, of those with "#" at most at
+// their end.
+func (t *Tree[V]) MatchAll(text string, f func(V)) {
+	text = trimSeparators(text)
+	t.root.matchAll(text, text != "", f)
+}
+
+func (n *node[V]) matchAll(text string, more bool, f func(V)) {
+	for n != nil {
+		if n.hash != nil && n.hash.set {
+			f(n.hash.value)
+		}
+		if !more {
+			if n.set {
+				f(n.value)
+			}
+			return
+		}
+		var token string
+		token, text, more = cutToken(text)
+		n.star.matchAll(text, more, f)
+		n = n.literal[token]
+	}
+}

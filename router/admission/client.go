@@ -82,7 +82,7 @@ func (c *Client) Attach(r *Request) {
 		}
 		links = func() int { return r.Endpoint.Alike() - n.Links(r.Role) }
 	}
-	r.own = r.owns()
+	r.own, r.subscription = r.owns(), c.subscriptionIn(r)
 	if refusal := r.conn.Rights.Attach(r.asks(), links); refusal != nil {
 		r.conn.denied(r.Role)
 		r.Answer(nil, nil, refusal)
@@ -98,7 +98,7 @@ func (c *Client) Attach(r *Request) {
 		c.routed.User = ""
 	}
 	q := routes.Attach{Attach: r.Attach, Endpoint: r.Endpoint, Answer: r.Answer, Budgets: c.budgets, Otherwise: func() { c.attach(r) }}
-	if c.peer.Private || !c.router.Routes.Attach(&c.routed, q) {
+	if c.peer.Private || r.subscription != nil && !r.subscription.routable || !c.router.Routes.Attach(&c.routed, q) {
 		c.attach(r)
 	}
 }
@@ -158,6 +158,9 @@ func (c *Client) attachSender(a *frames.Attach, of *Connection) (transport.Link,
 	if refusal != nil {
 		return nil, nil, refusal
 	}
+	if addr.Topic {
+		target.Capabilities = common(t.Capabilities, capTopic)
+	}
 	return links.NewReceiver(a, c.budgets, c.peer, &guard{addr, of, managed(target.Address)}, links.Info{
 		Address: target.Address, Key: key, Dynamic: t.Dynamic, Capabilities: t.Capabilities, Class: c.class, Past: &c.past.In,
 	}), reply, nil
@@ -169,7 +172,7 @@ func (c *Client) attachReceiver(r *Request) (transport.Link, *frames.Attach, *am
 	if a.Source == nil { // a JMS client ends a durable subscription so
 		return nil, nil, amqp.Errorf(amqp.CondNotFound, "the router has no durable subscription %q to resume; for a new one, set the address in the source of the link", a.Name)
 	}
-	if refusal := c.unkept(a.Source); refusal != nil {
+	if refusal := c.unkept(a.Source); refusal != nil && r.subscription == nil {
 		return nil, nil, refusal
 	}
 	if slices.Contains(a.Source.Capabilities, qd.CapDownlink) {
@@ -192,7 +195,7 @@ func (c *Client) attachReceiver(r *Request) (transport.Link, *frames.Attach, *am
 	case source.Address == "":
 		return nil, nil, amqp.Errorf(amqp.CondInvalidField, "the source must have an address, or be dynamic")
 	}
-	addr, key, refusal := c.resolve(source.Address, false, a.Source.Capabilities...)
+	addr, key, refusal := c.resolveSource(r, reply)
 	if refusal != nil {
 		return nil, nil, refusal
 	}

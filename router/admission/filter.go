@@ -16,6 +16,8 @@ func (c *Client) filters(r *Request, a *forward.Address) (filter.Request, *amqp.
 	}
 	want, err := filter.Compile(r.Source.Filter)
 	switch {
+	case r.subscription != nil && r.subscription.shared:
+		return filter.Request{Echo: want.Echo}, nil // applied before a message gets to the address
 	case !a.AppliesFilters():
 		if want.Selector != "" && !c.router.IgnoreSelectors {
 			return filter.Request{}, c.selectorRefusal(want.Selector, a)

@@ -39,6 +39,8 @@ type Request struct {
 	conn     *Connection
 	rights   *access.Rights // of the peer when it has asked
 	own      bool           // the peer wants to receive from a temporary destination that it has made itself
+
+	subscription *subscriptionRequest // nil for other links
 }
 
 // Answer answers the request: with a link and the reply to send, or with an error,
@@ -76,11 +78,13 @@ func (r *Request) owns() (is bool) {
 // asks is the attach as rights see it. Whoever may have a dynamic source may also receive from his own temporary
 // destination.
 func (r *Request) asks() *frames.Attach {
-	if !r.own {
+	if !r.own && r.subscription == nil {
 		return r.Attach
 	}
 	a, source := *r.Attach, *r.Source
-	source.Dynamic = true
+	if source.Dynamic = r.own; r.subscription != nil {
+		source.Address = r.conn.Tenant.visible(&r.subscription.Spec)
+	}
 	a.Source = &source
 	return &a
 }

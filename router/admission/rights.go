@@ -203,7 +203,11 @@ func (c *Connection) Review(conn *transport.Conn, r *access.Rights) {
 				}
 				return
 			}
-			if refusal := r.Attach(a, func() int { return kept[a.Role] }); refusal != nil {
+			refusal := c.reviewSubscription(l, a)
+			if refusal == nil {
+				refusal = r.Attach(a, func() int { return kept[a.Role] })
+			}
+			if refusal != nil {
 				end = append(end, func() {
 					c.denied(a.Role)
 					e.Detach(true, refusal)

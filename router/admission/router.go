@@ -14,6 +14,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/internal/drift"
+	"sluice/router/internal/subscription"
 	"sluice/router/routes"
 	"sluice/router/table"
 )
@@ -112,6 +113,9 @@ func (rt *Router) open(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 // enter is open for messages that enter the network here: what is inside another sluice router has an
 // address of its own.
 func (rt *Router) enter(to []byte, phase byte) (*forward.Address, *amqp.Error) {
+	if rt.Identity.Edge && bytes.HasPrefix(to, []byte(subscription.Prefix)) { // a stream from the interior router
+		return rt.lookup(to, phase)
+	}
 	a, refusal := rt.open(to, phase)
 	if refusal == nil {
 		if in := rt.inside(string(to)); in != nil {
@@ -134,6 +138,9 @@ func (rt *Router) lookup(to []byte, phase byte) (*forward.Address, *amqp.Error) 
 	t := rt.Treatment(name)
 	if t.Distribution == forward.Unavailable {
 		return nil, unavailable(to)
+	}
+	if t.Topic {
+		return rt.Table.Topics.Unlinked(), nil
 	}
 	if t.Fallback && phase != address.PhaseFallback {
 		return rt.Table.Find(name.WithPhase(address.PhaseFallback)), nil
@@ -167,6 +174,9 @@ func (rt *Router) Place(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 // the rest of the network, where it may be known.
 func (rt *Router) place(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 	a, refusal := rt.open(to, phase)
+	if a != nil && a.Topic {
+		return a, nil
+	}
 	if phase == address.PhaseDefault && refusal == nil {
 		if n := rt.ingress(a, to); n > 0 {
 			a, refusal = rt.open(to, '0'+n)

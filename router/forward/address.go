@@ -46,13 +46,14 @@ type Address struct {
 	discoverBy atomic.Int64 // until when senders wait to hear of receivers beyond the uplink; 0 if they do not
 
 	// Each is nil for an address that does without it.
-	multicast *multicast // messages for all destinations
-	selection *selection // filters of the destinations
-	replies   *replies   // of services, to a client
-	share     *sharing   // credit between sluice routers
-	metering  *metering  // credit over edge connections
-	twin      twin       // the fallback, or the address that this one is for
-	spread    spread     // bindings to other addresses
+	multicast *multicast  // messages for all destinations
+	selection *selection  // filters of the destinations
+	replies   *replies    // of services, to a client
+	share     *sharing    // credit between sluice routers
+	metering  *metering   // credit over edge connections
+	topic     *topicState // of a topic, or of the hidden address of a subscription
+	twin      twin        // the fallback, or the address that this one is for
+	spread    spread      // bindings to other addresses
 }
 
 // NewAddress returns an address without links.
@@ -78,17 +79,27 @@ func (a *Address) Gathers() bool { return true }
 
 // Forward implements links.Forwarder.
 func (a *Address) Forward(r *links.Receiver, batch []*links.Delivery) {
-	n := uint64(links.Messages(batch))
-	a.Stats.Ingress.Add(n)
-	if r.Info().Class == links.RouterData {
-		a.Stats.FromRouters.Add(n)
-	}
+	a.countIngress(r, batch)
 	if x := a.spread.by.Load(); x != nil {
 		if batch = x.spread(a, r, batch); len(batch) == 0 {
 			return
 		}
 	}
+	if a.isTopic() {
+		p := newPublisher(r)
+		p.publish(a, batch)
+		p.close()
+		return
+	}
 	a.forwardAll(batch, r.Conn())
+}
+
+func (a *Address) countIngress(r *links.Receiver, batch []*links.Delivery) {
+	s, n := a.counters(), uint64(links.Messages(batch))
+	s.Ingress.Add(n)
+	if r.Info().Class == links.RouterData {
+		s.FromRouters.Add(n)
+	}
 }
 
 func (a *Address) forwardAll(batch []*links.Delivery, by *transport.Conn) {
@@ -404,6 +415,9 @@ func (a *Address) unlock(by *transport.Conn) {
 	speaks := a.share.speaks(by)
 	a.activateIfWaiting()
 	a.mu.Unlock()
+	if a.topic != nil {
+		a.topic.subscriber.resume()
+	}
 	for _, d := range astray {
 		a.lose(d, by)
 	}
@@ -422,6 +436,10 @@ func (a *Address) lose(d *links.Delivery, by *transport.Conn) {
 		return
 	}
 	if a.move(d, by) {
+		return
+	}
+	if a.isTopic() && a.strands(d) {
+		a.dropUnmatched(d, by)
 		return
 	}
 	a.Stats.undelivered(d, d.Left(), &a.Stats.DroppedNoDestination)

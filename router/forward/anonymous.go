@@ -57,6 +57,7 @@ func (n *Anonymous) Forward(r *links.Receiver, batch []*links.Delivery) {
 	if len(batch) >= minGrouped && !r.Peer().Router {
 		groups = groupingPool.Get().(*grouping)
 	}
+	var topics *publisher
 	for len(batch) > 0 {
 		first := batch[0]
 		k := 1
@@ -73,13 +74,22 @@ func (n *Anonymous) Forward(r *links.Receiver, batch []*links.Delivery) {
 		switch {
 		case a == nil:
 			n.refuse(r, same, refusal)
+		case a.isTopic() && !a.Spreads():
+			if topics == nil {
+				topics = newPublisher(r)
+			}
+			same = n.admit(a, r, same)
+			a.countIngress(r, same)
+			topics.publish(a, same)
 		case groups == nil || a.spread.by.Load() != nil: // bindings may lead to any of the other addresses
+			topics.flush()
 			groups.flush(n, r)
 			n.forwardTo(a, r, same)
 		default:
 			groups.begin(a, first).add(same)
 		}
 	}
+	topics.close()
 	if groups != nil {
 		groups.flush(n, r)
 		groupingPool.Put(groups)
@@ -93,6 +103,11 @@ func sameTarget(d, e *links.Delivery) bool {
 
 // forwardTo gives messages to their address.
 func (n *Anonymous) forwardTo(a *Address, r *links.Receiver, batch []*links.Delivery) {
+	a.Forward(r, n.admit(a, r, batch))
+}
+
+// admit prepares messages for their address, and returns those that go there.
+func (n *Anonymous) admit(a *Address, r *links.Receiver, batch []*links.Delivery) []*links.Delivery {
 	if n.Again != nil && a.Distribution == Multicast {
 		batch = slices.DeleteFunc(batch, func(d *links.Delivery) bool { return n.Again(d) && !n.carryOut(Astray, r, d) })
 	}
@@ -111,7 +126,7 @@ func (n *Anonymous) forwardTo(a *Address, r *links.Receiver, batch []*links.Deli
 			batch = a.replies.count(links.Singly(batch), n.several, r.Conn())
 		}
 	}
-	a.Forward(r, batch)
+	return batch
 }
 
 // refuse ends messages for which there is no address.

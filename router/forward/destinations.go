@@ -173,6 +173,7 @@ func (a *Address) add(s *Destination, by *transport.Conn) {
 	a.dests.add(s)
 	a.filtersChanged(a.indexFilters(s), by)
 	a.sides.count(s, 1)
+	a.subscriber().destinationsChanged()
 	a.addProxy(s)
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
 	if len(a.dests.list) == 1 {
@@ -189,6 +190,7 @@ func (a *Address) remove(s *Destination) {
 	a.dests.remove(s)
 	a.filtersChanged(a.unindexFilters(s), nil)
 	a.sides.count(s, -1)
+	a.subscriber().destinationsChanged()
 	a.metering.removeProxy(s)
 	for _, from := range a.metering.sources() {
 		if slices.ContainsFunc(from.reserved, func(r reservation) bool { return r.dest == s }) {

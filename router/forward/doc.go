@@ -28,6 +28,8 @@
 //	queue.go        auto-links from brokers, which are metered likewise
 //	fallback.go     the twin whose receivers get what nobody else takes
 //	spread.go       bindings, by which other addresses get copies
+//	topics.go       topics and their subscriptions (subscription.go); publish.go is the path
+//	                of their messages, and deferred.go bounds its memory
 //	replies.go      replies of services, so that no client holds up the others
 //
 // Around it:

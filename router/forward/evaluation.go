@@ -200,6 +200,6 @@ func (l *lane) selected(s *Destination) bool {
 
 // dropUnmatched ends a delivery that nobody wants. Its sender sees it accepted.
 func (a *Address) dropUnmatched(d *links.Delivery, by *transport.Conn) {
-	a.Stats.Unmatched.Add(uint64(d.Left()))
+	a.counters().Unmatched.Add(uint64(d.Left()))
 	d.DropUnmatched(by)
 }

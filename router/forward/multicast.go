@@ -198,6 +198,7 @@ func (m *multicast) impatient(s *Destination, by *transport.Conn) {
 // copies are done with.
 func (a *Address) Spread(bytes int64, by *transport.Conn) {
 	n, b := a.multicast.messages.Add(-1), a.multicast.bytes.Add(-bytes)
+	a.BranchEnded()
 	if a.Gate() != links.GateFull || b > a.LowBytes || n > int64(a.LowCount) {
 		return
 	}

@@ -55,11 +55,19 @@ func (a *Address) watermark(by *transport.Conn) {
 	if m := a.multicast; m != nil {
 		bytes, count = bytes+m.bytes.Load(), count+int(m.messages.Load())
 	}
+	if s := a.subscriber(); s != nil {
+		bytes, count = bytes+s.deferred.bytes.Load(), count+int(s.deferred.count.Load())
+	}
 	low, high := a.byteMarks(bytes)
 	switch full := a.Gate() == links.GateFull; {
 	case len(a.dests.list) == 0:
+	case a.congested(count):
+		if !full {
+			a.senders.set(links.GateFull, by)
+		}
 	case full && bytes <= low && count <= a.LowCount:
 		a.senders.set(links.GateOpen, by)
+		a.subscriber().gateOpened()
 	case !full && (bytes >= high || count >= a.HighCount):
 		a.Stats.GateClosed.Add(1)
 		a.senders.gate.Store(uint32(links.GateFull)) // they see it when they send
@@ -86,6 +94,7 @@ func (a *Address) Join(r *links.Receiver) {
 	a.mu.Lock()
 	had := a.senders.public > 0
 	a.senders.join(r)
+	a.follow(r, 1)
 	a.sides.join(r)
 	a.addSource(r)
 	a.sendSummary(r, nil)
@@ -106,6 +115,7 @@ func (a *Address) Leave(r *links.Receiver) {
 	had := a.senders.public > 0
 	if a.senders.leave(r) {
 		a.sides.leave(r)
+		a.follow(r, -1)
 		a.metering.removeSource(r)
 		a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
 	}

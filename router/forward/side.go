@@ -92,9 +92,13 @@ func (a *Address) Need(r *links.Receiver) int64 {
 func (a *Address) GateFor(r *links.Receiver) links.Gate {
 	g := a.Gate()
 	switch {
+	case g == links.GateFull && a.multicast != nil && a.subscriber() != nil:
+		return links.GateClosed // see congested; its messages only come down
 	case g == links.GateFull && r.Peer().Router && a.Distribution == Multicast:
 		return links.GateOpen
 	case a.discovering() && !r.Peer().Router:
+		return links.GateFull
+	case a.isTopic() && !r.Peer().Router && a.subscriptionFull():
 		return links.GateFull
 	case g == links.GateClosed:
 		if f := a.fallsBack(r); f != nil {

@@ -163,7 +163,7 @@ func (s *source) Window(o links.Offer) links.Window {
 	s.Offer, s.notified = o, false
 	s.RTT = min(s.RTT, maxRTT)
 	// What an edge router cannot deliver itself may as well wait here, like a client's messages.
-	s.exact = (s.link.Peer().ByNeed || o.Shared || o.Stored || s.peer.dest != nil) && !a.Spreads()
+	s.exact = (s.link.Peer().ByNeed || o.Shared || o.Stored || s.peer.dest != nil) && !a.Spreads() && !a.topic.subscribed(s.request.Side)
 	if s.queue != nil && len(a.dests.list) == 0 {
 		f := a.fallsBack(s.link)
 		s.exact, s.Available = s.exact && (f == nil || f.Gate() == links.GateClosed), 0

@@ -98,10 +98,10 @@ func (a *Address) SetSpread(x *Spread) {
 	a.mu.Unlock()
 }
 
-// deserted moves the gate of an address without destinations. Bindings still take what comes.
+// deserted moves the gate of an address without destinations. Bindings and topics still take what comes.
 func (a *Address) deserted(by *transport.Conn) {
 	gate := links.GateClosed
-	if a.spread.by.Load() != nil {
+	if a.spread.by.Load() != nil || a.isTopic() {
 		gate = links.GateOpen
 	}
 	a.senders.set(gate, by)
@@ -124,6 +124,7 @@ func (x *Spread) spread(a *Address, r *links.Receiver, batch []*links.Delivery) 
 	a.mu.Lock()
 	own := !a.dests.nowhere(&lane{Provenance: links.Provenance{Side: r.Peer().Side}})
 	a.mu.Unlock()
+	own = own || a.isTopic() && len(a.topic.match(nil, a.topic.name)) > 0
 	x.Received.Add(uint64(len(batch)))
 	var out []outgoing
 	var targets []*Target // of one message
@@ -186,7 +187,11 @@ func (x *Spread) branch(out *[]outgoing, d *links.Delivery, t *Target) int {
 	if o.to == nil || !o.to.Takes() {
 		return 0
 	}
-	if d.Reached() && !d.Reach(o.to.Key) {
+	key := o.to.Key
+	if o.to.unlinked() {
+		key += t.Text
+	}
+	if d.Reached() && !d.Reach(key) {
 		return 1
 	}
 	phase := t.Phase

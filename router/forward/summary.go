@@ -113,6 +113,9 @@ func (a *Address) Summary(maxBytes int) (summary []byte, filtered bool) {
 func (a *Address) SummaryFor(r *links.Receiver, maxBytes int) []byte {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if a.topic.subscribed(r.Peer().Side) {
+		return nil
+	}
 	summary, _ := a.summarize(min(maxBytes, maxEdgeSummary), func(u filterUse) bool {
 		own := a.selection.demand.bySide[r.Peer().Side]
 		if own == nil || u.all > 1 {

@@ -51,6 +51,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 		a.Expired(d, d.Left())
 		d.DropBy(nil, d.Expired())
 	}
+	a.subscriber().sweep(now)
 	if a.replies != nil {
 		a.replies.sweep(now)
 	}

@@ -24,6 +24,9 @@ type Treatment struct {
 	Ingress, Egress uint8
 	// Fallback gives the address a twin for what nobody else takes.
 	Fallback bool
+	// Topic makes a multicast address a topic: subscriptions get its messages too, and senders do not
+	// wait for receivers.
+	Topic bool
 	// Redeliver keeps messages until they are settled and sends them again when
 	// the receiver that had them is lost.
 	Redeliver bool
@@ -44,6 +47,14 @@ type Treatment struct {
 	// StallTimeout is how long a half-sent message may block others without progress, in
 	// nanoseconds; 0 for ever.
 	StallTimeout int64
+}
+
+// DistributionName is the distribution as it is configured.
+func (t *Treatment) DistributionName() string {
+	if t.Topic {
+		return "topic"
+	}
+	return t.Distribution.String()
 }
 
 // Hooks are what an address tells. Each may be nil.

@@ -28,7 +28,9 @@ type Table struct {
 	Stalled func(from *links.Receiver, address string)
 	// Exchange is as in forward.Hooks.
 	Exchange forward.Exchange
-	shards   [shards]shard
+	// Topics has the subscriptions among the addresses.
+	Topics *forward.Topics
+	shards [shards]shard
 
 	// Past is what addresses have counted that are no more, and terminuses
 	// without an address.
@@ -52,6 +54,7 @@ type entry struct {
 // is asked once, when the address comes into being.
 func New(treatment func(address.Address) forward.Treatment) *Table {
 	t := &Table{seed: maphash.MakeSeed(), treatment: treatment}
+	t.Topics = forward.NewTopics(&t.Past)
 	for i := range t.shards {
 		t.shards[i].entries = make(map[address.Address]*entry)
 	}
@@ -97,6 +100,7 @@ func (t *Table) make(s *shard, name address.Address, treatment forward.Treatment
 		Left: func(*forward.Address) { t.release(name) }, Receivers: t.Receivers, Senders: t.Senders, Beyond: t.beyond(name), Exchange: t.Exchange,
 		Stalled: t.Stalled, Active: &s.active,
 	})}
+	t.Topics.Adopt(e.a)
 	s.entries[name] = e
 	return e
 }

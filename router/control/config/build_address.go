@@ -12,6 +12,9 @@ func (b *builder) addAddress(e *entity) {
 	if a.Fallback && (a.Waypoint || a.IngressPhase != 0 || a.EgressPhase != 0) {
 		b.mistake(e.posOf("enableFallback"), "enableFallback cannot be used together with waypoint, ingressPhase or egressPhase")
 	}
+	if a.Distribution == Topic && (a.Fallback || a.Waypoint || a.IngressPhase != 0 || a.EgressPhase != 0) {
+		b.mistake(e.posOf("distribution"), "distribution: topic cannot be used together with enableFallback, waypoint, ingressPhase or egressPhase; use multicast instead")
+	}
 	b.checkMarks(e, "waitingLowBytes", "waitingHighBytes")
 	b.checkMarks(e, "waitingLowCount", "waitingHighCount")
 

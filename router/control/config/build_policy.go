@@ -58,15 +58,16 @@ type Group struct {
 	MaxSenders       int    // links
 	MaxReceivers     int
 
-	AllowDynamicSource     bool
-	AllowAnonymousSender   bool
-	AllowUserIDProxy       bool // its messages may name other users
-	AllowWaypointLinks     bool
-	AllowFallbackLinks     bool
-	AllowDynamicLinkRoutes bool
-	AllowAdminStatusUpdate bool
-	ReadOnlyManagement     bool // may look at what management shows, and change nothing
-	ManagementForAll       bool // those may change it, too, who have not logged in and come from elsewhere
+	AllowDynamicSource       bool
+	AllowAnonymousSender     bool
+	AllowUserIDProxy         bool // its messages may name other users
+	AllowWaypointLinks       bool
+	AllowFallbackLinks       bool
+	AllowSharedSubscriptions bool
+	AllowDynamicLinkRoutes   bool
+	AllowAdminStatusUpdate   bool
+	ReadOnlyManagement       bool // may look at what management shows, and change nothing
+	ManagementForAll         bool // those may change it, too, who have not logged in and come from elsewhere
 
 	Sources, Targets               []string
 	SourcePatterns, TargetPatterns bool // they are patterns, and not names

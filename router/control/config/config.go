@@ -52,6 +52,7 @@ type Distribution string
 
 const (
 	Multicast   Distribution = "multicast"
+	Topic       Distribution = "topic"
 	Closest     Distribution = "closest"
 	Balanced    Distribution = "balanced"
 	Unavailable Distribution = "unavailable"

@@ -6,6 +6,7 @@ func (b *builder) warnMeaningless(e *entity, d Distribution) {
 	for _, name := range map[Distribution][]string{
 		Unavailable: {"redeliver", "unsettledTimeoutSeconds", "multicastPatienceSeconds"},
 		Multicast:   {"redeliver"},
+		Topic:       {"redeliver"},
 		Balanced:    {"multicastPatienceSeconds"},
 		Closest:     {"multicastPatienceSeconds"},
 	}[d] {

@@ -36,7 +36,7 @@ func TestPolicy(t *testing.T) {
 		Hostname: "photos", Aliases: []string{"a", "b"}, MaxConnections: 50, PerUser: 5, PerHost: 65535, AllowUnknownUser: true,
 		Groups: []Group{{
 			Name: "users", Users: []string{"u1", "u2"}, RemoteHosts: []string{"10.0.0.0-10.0.0.255", "::1"}, PerUser: 7, PerHost: -1,
-			MaxReceivers: 2147483647, AllowDynamicSource: true, AllowFallbackLinks: true, AllowDynamicLinkRoutes: true, AllowAdminStatusUpdate: true,
+			MaxReceivers: 2147483647, AllowDynamicSource: true, AllowFallbackLinks: true, AllowSharedSubscriptions: true, AllowDynamicLinkRoutes: true, AllowAdminStatusUpdate: true,
 			Sources: []string{"public", "tmp-${user}"}, Targets: []string{"a.#"}, TargetPatterns: true,
 		}},
 	}

@@ -73,6 +73,7 @@ func NewAgent(shared *uplink.Shared, log zerolog.Logger) *Agent {
 	shared.Table.Receivers = func(at *forward.Address, has bool) { a.used(at, uplink.In, has) }
 	shared.Table.Senders = func(at *forward.Address, has bool) { a.used(at, uplink.Out, has) }
 	shared.Table.Beyond = shared.Hop
+	shared.Table.Topics.SetUplink(shared.Hop, func() *forward.Address { return shared.Table.Find(address.Uplink) })
 	return a
 }
 

@@ -85,7 +85,7 @@ func TestErrors(t *testing.T) {
 		{"operation=CREATE, type=...router.config.address", m("prefix", "z", "ingressPhase", int32(10)), 400, "Phase values must be between 0 and 9"},
 		{"operation=CREATE, type=...router.config.address", m("prefix", "z", "priority", int32(11)), 400, "Priority value, if present, must be between 0 and QDR_MAX_PRIORITY"},
 		{"operation=CREATE, type=...router.config.address", m("prefix", "z", "fallback", true, "waypoint", true), 400, "Fallback cannot be specified with waypoint or non-zero ingress and egress phases"},
-		{"operation=CREATE, type=...router.config.address", m("prefix", "z", "distribution", "best"), 400, "Invalid value for enum['multicast', 'closest', 'balanced', 'unavailable']: 'best'"},
+		{"operation=CREATE, type=...router.config.address", m("prefix", "z", "distribution", "best"), 400, "Invalid value for enum['multicast', 'closest', 'balanced', 'unavailable', 'topic']: 'best'"},
 		{"operation=UPDATE, type=...log, identity=log/HTTP", m("enable", "foo"), 500, "CError: Configuration: 'foo' is not a valid log level. Should be one of {none, trace, debug, info, notice, warning, error, critical}."},
 		{"operation=UPDATE, type=...log, identity=log/HTTP", m("outputFile", "/no/such/folder/x"), 500, "CError: Configuration: Failed to open log file '/no/such/folder/x': no such file or directory"},
 		{"operation=UPDATE, type=...log, identity=log/DEFAULT", m("outputFile", ""), 500, "CError: Configuration: Failed to open log file ''"},

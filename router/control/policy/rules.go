@@ -300,6 +300,8 @@ func (d *Decision) Rights(c *Caller) *access.Rights {
 		Senders: g.MaxSenders, Receivers: g.MaxReceivers, Sources: g.sources, Targets: g.targets,
 		DynamicSource: g.AllowDynamicSource, Anonymous: g.AllowAnonymousSender, Proxy: g.AllowUserIDProxy,
 		Waypoint: g.AllowWaypointLinks, Fallback: g.AllowFallbackLinks, LinkRoutes: g.AllowDynamicLinkRoutes, Close: g.AllowAdminStatusUpdate,
+		NoSharedSubscriptions: !g.AllowSharedSubscriptions,
+
 		ReadOnly: g.ReadOnlyManagement || c.User == Anonymous && !c.Local && !c.Connector && !g.ManagementForAll,
 	}
 	if c.Alias != c.User {

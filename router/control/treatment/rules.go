@@ -10,6 +10,7 @@ import (
 	"sluice/router/forward"
 	"sluice/router/internal/drift"
 	"sluice/router/internal/store"
+	"sluice/router/internal/subscription"
 	"sluice/router/qd"
 )
 
@@ -79,12 +80,15 @@ func (r *Rules) Explicit(a address.Address) (forward.Treatment, bool) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	own := r.fallback
-	own.Distribution = forward.Balanced
+	own.Distribution, own.Topic = forward.Balanced, false
 	switch {
 	case a.Text == address.Management: // whatever the configuration says
 		own.Distribution = forward.Closest
 	case a.Text == qd.Lookup, a.Text == qd.Tracking, a.Text == qd.Heartbeat: // services for edge routers
 	case a.Class == address.Mobile:
+		if s, ok := subscription.Parse(a.Text); ok {
+			return r.ofSubscription(&s), true
+		}
 		found, ok := r.tree.Match(a.Text)
 		if !ok {
 			found = r.fallback
@@ -95,9 +99,23 @@ func (r *Rules) Explicit(a address.Address) (forward.Treatment, bool) {
 				found.Distribution = forward.Balanced
 			}
 		}
-		return found, ok
+		found.Topic = found.Topic && a.Phase == address.PhaseDefault && !address.OfRouters(a.Text)
+		return found, ok || found.Topic
 	}
 	return own, false
+}
+
+// ofSubscription is the treatment of a hidden address. It has the limits of its topic or pattern.
+func (r *Rules) ofSubscription(s *subscription.Spec) forward.Treatment {
+	t, _ := r.tree.Match(s.Source())
+	if !t.Topic {
+		t = r.fallback
+	}
+	t.Distribution, t.Topic, t.Redeliver = forward.Multicast, false, s.Share != ""
+	if s.Share != "" {
+		t.Distribution = forward.Balanced
+	}
+	return t
 }
 
 // ConfigAddresses are the numbers of the entities, ascending.
@@ -147,10 +165,12 @@ func treatment(a *config.Address) forward.Treatment {
 		config.Balanced:    forward.Balanced,
 		config.Closest:     forward.Closest,
 		config.Multicast:   forward.Multicast,
+		config.Topic:       forward.Multicast,
 		config.Unavailable: forward.Unavailable,
 	}[a.Distribution]
 	return forward.Treatment{
 		Distribution:     d,
+		Topic:            a.Distribution == config.Topic,
 		Priority:         a.Priority,
 		Ingress:          uint8(a.IngressPhase),
 		Egress:           uint8(a.EgressPhase),

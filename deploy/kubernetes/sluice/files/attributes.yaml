@@ -29,7 +29,7 @@ router:
   timestampsInUTC: []
   timestampFormat: []
   allowUnsettledMulticast: []
-  defaultDistribution: ["multicast", "closest", "balanced", "unavailable"]
+  defaultDistribution: ["multicast", "closest", "balanced", "unavailable", "topic"]
   metadata: []
   addrCount: []
   linkCount: []
@@ -222,7 +222,7 @@ log:
 address:
   prefix: []
   pattern: []
-  distribution: ["multicast", "closest", "balanced", "unavailable"]
+  distribution: ["multicast", "closest", "balanced", "unavailable", "topic"]
   waypoint: []
   ingressPhase: []
   egressPhase: []

@@ -1,0 +1,154 @@
+package admission
+
+import (
+	"slices"
+	"strings"
+
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/forward"
+	"sluice/router/internal/filter"
+	"sluice/router/internal/subscription"
+)
+
+// Capabilities of the AMQP JMS mapping.
+const (
+	capTopic      = amqp.Symbol("topic")
+	capShared     = amqp.Symbol("shared")
+	capGlobal     = amqp.Symbol("global")
+	capSharedSubs = amqp.Symbol("SHARED-SUBS")
+)
+
+// maxSubscriptions bounds the hidden addresses that a router knows of.
+const maxSubscriptions = 100_000
+
+// A subscriptionRequest is a receiver's wish for a wildcard or shared subscription.
+type subscriptionRequest struct {
+	subscription.Spec
+	shared bool
+	// routable says that a link route may take the source as it is written.
+	routable bool
+}
+
+// subscriptionIn returns the subscription that an attach asks for; nil for all other links. An edge
+// router names the hidden address itself.
+func (c *Client) subscriptionIn(r *Request) *subscriptionRequest {
+	source, tenant := r.Source, r.conn.Tenant
+	if r.Role != amqp.RoleReceiver || source == nil || source.Dynamic || c.peer.Private {
+		return nil
+	}
+	if c.routed.Router {
+		spec, ok := subscription.Parse(source.Address)
+		if !ok {
+			return nil
+		}
+		spec.Tenant = string(tenant) + spec.Tenant
+		return &subscriptionRequest{Spec: spec, shared: spec.Share != ""}
+	}
+	s := subscriptionRequest{Spec: subscription.Spec{Tenant: string(tenant)}, routable: true}
+	text := source.Address
+	if name, rest, ok := subscription.CutShare(text); ok {
+		s.Share, s.shared, s.routable, text = name, true, r.conn.Rights == nil || r.conn.Rights.May(false, text), rest
+	} else if s.shared = slices.Contains(source.Capabilities, capShared); s.shared {
+		s.Share, _, _ = strings.Cut(r.Name, "|")
+		if !slices.Contains(source.Capabilities, capGlobal) {
+			s.Container = c.routed.Container
+		}
+	}
+	if s.Address = address.Trim(text); !s.shared && !subscription.IsPattern(s.Address) {
+		return nil
+	}
+	long, refusal := tenant.long(text)
+	if refusal != nil || text == "" || address.OfRouters(long) || !c.router.Treatment(address.Parse(long, c.router.Identity)).Topic {
+		return nil
+	}
+	return new(s)
+}
+
+// visible is the topic or pattern of a subscription as the rights of the tenant's peers see it.
+func (t Tenant) visible(s *subscription.Spec) string {
+	prefix := t.short(s.Tenant)
+	if prefix != "" && s.Address == address.AnyTokens {
+		return prefix + "*/#" // the name of the tenant itself is none of its addresses
+	}
+	return prefix + s.Address
+}
+
+// maySubscribe applies the rights to all that a subscription can match.
+func (c *Connection) maySubscribe(s *subscription.Spec) *amqp.Error {
+	return c.Rights.Subscribe(c.Tenant.visible(s), s.Share != "")
+}
+
+// reviewSubscription is maySubscribe for a link of any kind. It gives a the source that rights are about.
+func (c *Connection) reviewSubscription(l transport.Link, a *frames.Attach) *amqp.Error {
+	if out, ok := l.(*links.Sender); ok {
+		if s, ok := subscription.ParseKey(out.Info().Key); ok {
+			a.Source.Address = c.Tenant.visible(&s)
+			return c.maySubscribe(&s)
+		}
+	}
+	return nil
+}
+
+// resolveSource returns the address that a receiver joins, counted for a link.
+func (c *Client) resolveSource(r *Request, reply *frames.Attach) (a *forward.Address, key string, refusal *amqp.Error) {
+	if r.subscription != nil {
+		a, refusal = c.subscribe(r, reply)
+	} else {
+		a, _, refusal = c.resolve(reply.Source.Address, false, r.Source.Capabilities...)
+	}
+	if refusal != nil {
+		return nil, "", refusal
+	}
+	if a.Topic || r.subscription != nil {
+		reply.Source.Capabilities = append(reply.Source.Capabilities, common(r.Source.Capabilities, capTopic)...)
+	}
+	return a, a.Key, nil
+}
+
+// subscribe returns the hidden address for a request, counted for a link. It completes the reply for
+// a shared subscription, whose filter is part of its identity.
+func (c *Client) subscribe(r *Request, reply *frames.Attach) (*forward.Address, *amqp.Error) {
+	s := r.subscription
+	if s.shared && !c.routed.Router {
+		filters, err := filter.Compile(r.Source.Filter)
+		switch {
+		case err != nil:
+			return nil, err.AMQP()
+		case filters.NoLocal:
+			return nil, amqp.Errorf(amqp.CondInvalidField, "a shared subscription cannot have a no-local filter")
+		case s.Share == "":
+			return nil, amqp.Errorf(amqp.CondInvalidField, "the shared subscription has no name; use the source $share/NAME/ADDRESS, or the link name NAME|SUFFIX")
+		}
+		s.Filter = filters.Filter.Key()
+		reply.Source.Capabilities = common(r.Source.Capabilities, capShared, capGlobal)
+		reply.OfferedCapabilities = []amqp.Symbol{capSharedSubs}
+	} else if _, err := filter.Decode(s.Filter); err != nil {
+		return nil, err.AMQP()
+	}
+	if refusal := s.Validate(); refusal != nil {
+		return nil, refusal
+	}
+	if refusal := r.conn.maySubscribe(&s.Spec); refusal != nil {
+		r.conn.denied(r.Role)
+		return nil, refusal
+	}
+	table, name := c.router.Table, address.Parse(s.Name(), c.router.Identity)
+	if table.Topics.Subscriptions() >= maxSubscriptions && table.Find(name) == nil {
+		return nil, amqp.Errorf(amqp.CondResourceLimitExceeded, "the mesh has %d wildcard and shared subscriptions already; use fewer, broader patterns", maxSubscriptions)
+	}
+	return table.Acquire(name), nil
+}
+
+// common returns those of the supported capabilities that a peer has asked for.
+func common(asked []amqp.Symbol, supported ...amqp.Symbol) (both []amqp.Symbol) {
+	for _, c := range supported {
+		if slices.Contains(asked, c) {
+			both = append(both, c)
+		}
+	}
+	return both
+}

@@ -1,0 +1,130 @@
+package forward
+
+import (
+	"sync/atomic"
+
+	"sluice/amqp/messaging"
+	"sluice/links"
+	"sluice/router/internal/filter"
+	"sluice/router/internal/subscription"
+)
+
+// A subscriber is the hidden address of a subscription: multicast for a wildcard, balanced for a
+// shared one. It is in the index of Topics while it has a destination.
+type subscriber struct {
+	a      *Address
+	spec   subscription.Spec
+	filter *filter.Filter // of a shared subscription; the receivers of others have their own
+
+	audience extent // where its messages may come from; changed under both a.mu and Topics.mu
+
+	matched, unmatched atomic.Uint64
+	deferred           deferred
+}
+
+// newSubscriber returns nil unless a is a valid hidden address.
+func newSubscriber(a *Address) *subscriber {
+	spec, ok := subscription.ParseKey(a.Key)
+	if !ok {
+		return nil
+	}
+	f, err := filter.Decode(spec.Filter)
+	if err != nil {
+		return nil
+	}
+	return &subscriber{a: a, spec: spec, filter: f}
+}
+
+// subscriber is nil for all but hidden addresses.
+func (a *Address) subscriber() *subscriber {
+	if a.topic == nil {
+		return nil
+	}
+	return a.topic.subscriber
+}
+
+func (s *subscriber) shared() bool { return s.spec.Share != "" }
+
+func (s *subscriber) full() bool { return s.a.Gate() == links.GateFull }
+
+// Published counts the messages that this router has passed to a hidden address from its topics, and
+// those that the filter of a shared subscription has kept from it.
+func (a *Address) Published() (matched, unmatched uint64) {
+	if s := a.subscriber(); s != nil {
+		return s.matched.Load(), s.unmatched.Load()
+	}
+	return 0, 0
+}
+
+// destinationsChanged updates the index, under the lock of the address.
+func (s *subscriber) destinationsChanged() {
+	if s == nil {
+		return
+	}
+	audience := s.a.sides.extent()
+	if s.shared() && audience.sides > 0 {
+		audience = extent{sides: 2} // its messages may go back to their edge router
+	}
+	if audience == s.audience {
+		return
+	}
+	t := s.a.topic
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if s.audience.sides == 0 {
+		t.index.Add(&s.spec, s)
+	} else if audience.sides == 0 {
+		t.index.Remove(&s.spec)
+	}
+	s.audience = audience
+	t.schedule()
+}
+
+// gateOpened lets the senders of its topics go on.
+func (s *subscriber) gateOpened() {
+	if s != nil {
+		t := s.a.topic
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.schedule()
+	}
+}
+
+// redirect addresses a message of a topic, or a branch of it, to the subscription.
+func (s *subscriber) redirect(d *links.Delivery, topic string) *links.Delivery {
+	d.Redirect(s.a.known, topic[len(s.spec.Tenant):])
+	if d.Origin = 0; s.shared() {
+		d.Side = nil
+	}
+	return d
+}
+
+// overdue reports whether a message has waited for longer than the subscription has patience.
+func (s *subscriber) overdue(d *links.Delivery, now int64) bool {
+	return s.a.Patience > 0 && now-d.Arrived > s.a.Patience
+}
+
+// sweep drops what has waited too long for a shared subscription. It is called under no lock.
+func (s *subscriber) sweep(now int64) {
+	if s == nil {
+		return
+	}
+	s.resume()
+	if a := s.a; a.Patience > 0 {
+		var slow []*links.Delivery
+		a.mu.Lock()
+		for l := range a.waits.lanes {
+			slow = append(slow, a.waits.takeOut(l, a.share, func(d *links.Delivery) bool { return s.overdue(d, now) })...)
+		}
+		a.watermark(nil)
+		a.unlock(nil)
+		for _, d := range slow {
+			s.dropSlow(d)
+		}
+	}
+}
+
+func (s *subscriber) dropSlow(d *links.Delivery) {
+	s.a.Stats.DroppedSlow.Add(uint64(d.Left()))
+	d.DropBy(nil, messaging.Modified(true, false, nil))
+}

@@ -1,0 +1,219 @@
+package forward
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/internal/subscription"
+)
+
+// A topic is a multicast address whose messages also go to the subscriptions that match its name
+// (publish.go). Each subscription is a hidden address (subscription.go).
+
+// Topics connects the topics of a router with the subscriptions that it knows of.
+type Topics struct {
+	unlinked *Address
+	totals   *Stats
+	beyond   *links.Hop      // as in Hooks
+	uplink   func() *Address // where an edge router sends what it cannot place
+
+	// streams keeps incomplete messages in the same order at all subscriptions. Otherwise two of them
+	// could each wait for a receiver that has begun the other.
+	streams sync.Mutex
+
+	mu      sync.RWMutex // guards the fields below
+	index   subscription.Index[*subscriber]
+	watched map[*Address]struct{} // topics whose senders must hear when subscriptions change
+	pending bool                  // refresh will run
+}
+
+// topicState is what a topic or a hidden address has besides.
+type topicState struct {
+	*Topics
+	name       string      // of a topic
+	subscriber *subscriber // of a hidden address
+
+	blocked atomic.Bool // a sender waits for a subscription that is full
+
+	// Guarded by the lock of the address.
+	followers int    // links from edge routers and brokers, which send only what somebody wants
+	audience  extent // where its subscriptions have receivers, while there are followers
+}
+
+// refreshCost is the pause before a refresh, for each topic in it. It bounds the CPU share of churn.
+const refreshCost = 10 * time.Microsecond
+
+// NewTopics returns a router's Topics. Totals count the messages of topics without links.
+func NewTopics(totals *Stats) *Topics {
+	t := &Topics{totals: totals}
+	t.unlinked = NewAddress("M0", Treatment{Distribution: Multicast, Topic: true}, Hooks{})
+	t.Adopt(t.unlinked)
+	return t
+}
+
+// SetUplink is for an edge router, before its first link. Find returns address.Uplink, or nil.
+func (t *Topics) SetUplink(hop *links.Hop, find func() *Address) { t.beyond, t.uplink = hop, find }
+
+// Unlinked stands for all topics without links, so that anonymous senders leave no state.
+func (t *Topics) Unlinked() *Address { return t.unlinked }
+
+// Subscriptions is the number of subscriptions with receivers, here or elsewhere.
+func (t *Topics) Subscriptions() int {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return t.index.Len()
+}
+
+// Adopt completes a new address if it is a topic or a hidden address.
+func (t *Topics) Adopt(a *Address) {
+	if a.Key[0] != byte(address.Mobile) {
+		return
+	}
+	if a.Topic {
+		a.topic = &topicState{Topics: t, name: a.Key[2:]}
+		a.deserted(nil)
+	} else if s := newSubscriber(a); s != nil {
+		a.topic, a.hooks.Beyond = &topicState{Topics: t, subscriber: s}, nil
+	}
+}
+
+// isTopic reports whether messages are published at the address.
+func (a *Address) isTopic() bool { return a.topic != nil && a.Topic }
+
+func (a *Address) unlinked() bool { return a.topic != nil && a == a.topic.unlinked }
+
+// strands reports whether the address has no destination for d, rather than no way to one.
+func (a *Address) strands(d *links.Delivery) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.dests.nowhere(&lane{Provenance: d.Provenance})
+}
+
+// counters are where the messages of the address count.
+func (a *Address) counters() *Stats {
+	if a.unlinked() {
+		return a.topic.totals
+	}
+	return &a.Stats
+}
+
+func (t *Topics) match(found []*subscriber, name string) []*subscriber {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return t.index.Match(found, name)
+}
+
+// subscriptionFull reports whether the senders of a topic must wait for a subscription. Their credit
+// bounds each of them, but not what those that have gone have left behind.
+func (a *Address) subscriptionFull() bool {
+	t := a.topic
+	var room [8]*subscriber
+	if !slices.ContainsFunc(t.match(room[:0], t.name), (*subscriber).full) {
+		return false
+	}
+	if !t.blocked.Swap(true) {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.watch(a)
+		t.schedule() // the subscription may have room by now
+	}
+	return true
+}
+
+// follow counts a link that joins (n = 1) or leaves (-1) a topic, under the lock of the address.
+func (a *Address) follow(r *links.Receiver, n int) {
+	if !a.isTopic() {
+		return
+	}
+	if p := r.Peer(); p.Side != nil && !p.ByNeed {
+		a.topic.followers += n
+	} else if !a.topic.blocked.Load() {
+		return
+	}
+	a.refreshTopic()
+}
+
+// watch and schedule are called under t.mu.
+func (t *Topics) watch(a *Address) {
+	if t.watched == nil {
+		t.watched = make(map[*Address]struct{})
+	}
+	t.watched[a] = struct{}{}
+}
+
+func (t *Topics) schedule() {
+	if len(t.watched) > 0 && !t.pending {
+		t.pending = true
+		time.AfterFunc(time.Duration(len(t.watched)-1)*refreshCost, t.refresh)
+	}
+}
+
+// refresh tells the watched topics that subscriptions have changed.
+func (t *Topics) refresh() {
+	t.mu.Lock()
+	t.pending = false
+	watched := slices.Collect(maps.Keys(t.watched))
+	t.mu.Unlock()
+	for _, a := range watched {
+		a.mu.Lock()
+		a.refreshTopic()
+		a.unlock(nil)
+	}
+}
+
+// refreshTopic brings the gate and the audience up to date, under the lock of the address.
+func (a *Address) refreshTopic() {
+	t := a.topic
+	var audience extent
+	t.mu.Lock()
+	matched := t.index.Match(nil, t.name)
+	if t.followers > 0 {
+		for _, s := range matched {
+			audience = audience.union(s.audience)
+		}
+	}
+	unblock := (len(a.senders.all) == 0 || !slices.ContainsFunc(matched, (*subscriber).full)) && t.blocked.Swap(false)
+	if t.followers > 0 || t.blocked.Load() {
+		t.watch(a)
+	} else if delete(t.watched, a); len(t.watched) == 0 {
+		t.watched = nil
+	}
+	t.mu.Unlock()
+	if unblock {
+		a.senders.set(a.Gate(), nil)
+	}
+	if before := t.audience; audience != before {
+		t.audience = audience
+		a.summaryChanged(nil)
+		a.sides.countExtent(audience, 1)
+		a.sides.countExtent(before, -1)
+		a.senders.set(a.Gate(), nil) // auto-links ask for their windows again
+	}
+}
+
+// subscribed reports whether a subscription wants what a follower on side sends to a topic.
+func (t *topicState) subscribed(side *links.Side) bool {
+	return t != nil && t.audience.sides > 0 && t.audience != extent{1, side}
+}
+
+func (e extent) union(o extent) extent {
+	switch {
+	case e.sides == 0:
+		return o
+	case o.sides == 0 || e == o:
+		return e
+	}
+	return extent{sides: 2}
+}
+
+// countExtent is count for all destinations of other addresses.
+func (s *sides) countExtent(e extent, n int) {
+	if e.sides > 0 {
+		s.count(&Destination{side: e.only}, n)
+	}
+}

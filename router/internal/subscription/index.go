@@ -1,0 +1,74 @@
+package subscription
+
+import (
+	"slices"
+
+	"sluice/router/address"
+)
+
+// An Index finds the subscriptions of a topic, at a cost that does not depend on how many others
+// there are. The zero Index is empty. Only Match and Len may run concurrently.
+type Index[V any] struct {
+	exact    map[string][]entry[V]
+	patterns address.Tree[[]entry[V]]
+	size     int
+}
+
+type entry[V any] struct {
+	spec  *Spec
+	value V
+}
+
+// Len is the number of subscriptions.
+func (x *Index[V]) Len() int { return x.size }
+
+// Add adds a valid subscription.
+func (x *Index[V]) Add(s *Spec, value V) {
+	x.size++
+	x.update(s, func(list []entry[V]) []entry[V] { return append(list, entry[V]{s, value}) })
+}
+
+// Remove removes what was added with the same pointer.
+func (x *Index[V]) Remove(s *Spec) {
+	x.update(s, func(list []entry[V]) []entry[V] {
+		return slices.DeleteFunc(list, func(e entry[V]) bool { return e.spec == s })
+	})
+	if x.size--; x.size == 0 {
+		*x = Index[V]{} // maps do not shrink
+	}
+}
+
+func (x *Index[V]) update(s *Spec, change func([]entry[V]) []entry[V]) {
+	source := s.Source()
+	if !IsPattern(s.Address) {
+		if x.exact == nil {
+			x.exact = make(map[string][]entry[V])
+		}
+		if x.exact[source] = change(x.exact[source]); len(x.exact[source]) == 0 {
+			delete(x.exact, source)
+		}
+		return
+	}
+	p, _ := address.ParsePattern(source)
+	list, _ := x.patterns.Get(p)
+	if list = change(list); len(list) > 0 {
+		x.patterns.Insert(p, list)
+	} else {
+		x.patterns.Remove(p)
+	}
+}
+
+// Match appends the subscriptions of a topic to found.
+func (x *Index[V]) Match(found []V, topic string) []V {
+	for _, e := range x.exact[topic] {
+		found = append(found, e.value)
+	}
+	x.patterns.MatchAll(topic, func(list []entry[V]) {
+		for _, e := range list {
+			if e.spec.Matches(topic) {
+				found = append(found, e.value)
+			}
+		}
+	})
+	return found
+}

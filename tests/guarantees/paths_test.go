@@ -13,6 +13,7 @@ const (
 	jobs   = "jobs"   // balanced; passes through the broker on paths that have one
 	topic  = "topic"  // multicast
 	orders = "orders" // balanced, with fallback
+	events = "events" // the prefix of topics
 )
 
 // A path is a line of routers from the near end, where most senders are, to the far end.
@@ -23,6 +24,8 @@ type path struct {
 	broker func(*bubble.Options)
 	// bandwidth is that between routers in bits per second; 0 for no limit.
 	bandwidth int64
+	// ring also connects the two ends.
+	ring bool
 }
 
 var paths = []path{
@@ -61,7 +64,9 @@ func (p path) options() bubble.Options {
 	balanced.Prefix = jobs
 	multicast.Prefix, multicast.Distribution = topic, config.Multicast
 	fallback.Prefix, fallback.Fallback = orders, true
-	o := bubble.Options{Limits: defaultLimits, Addresses: []config.Address{balanced, multicast, fallback}}
+	topics := config.DefaultAddress()
+	topics.Prefix, topics.Distribution = events, config.Topic
+	o := bubble.Options{Limits: defaultLimits, Addresses: []config.Address{balanced, multicast, fallback, topics}}
 	o.Limits.IdleTimeout = 0 // the clients send no heartbeats
 	if p.broker != nil {
 		p.broker(&o)
@@ -96,6 +101,9 @@ func (r *run) startRouters() {
 		default:
 			mesh.Join(ids[i-1], id, 1)
 		}
+	}
+	if r.path.ring {
+		mesh.Join(ids[0], ids[len(ids)-1], 1)
 	}
 	r.near, r.far = site{router: r.routers[0]}, site{router: r.routers[len(ids)-1]}
 	if r.path.broker != nil {

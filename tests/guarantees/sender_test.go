@@ -20,7 +20,7 @@ type sender struct {
 
 // sender attaches a sender. With an empty address the link is anonymous.
 func (r *run) sender(at site, address string) *sender {
-	a := amqptest.Sending(fmt.Sprintf("sender%d@%s", len(r.senders), at.router.ID), 0, address)
+	a := amqptest.Sending(fmt.Sprintf("sender%d@%s", len(r.senders), at.router.ID), 0, r.target(address))
 	s := &sender{link: r.attach(at, a), size: r.size.bytes}
 	s.next = func() *message {
 		if len(s.backlog) == 0 {

@@ -1,6 +1,7 @@
 package guarantees
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -34,7 +35,7 @@ func asFallback(s *messaging.Source) { s.Capabilities = []amqp.Symbol{"qd.fallba
 // worker attaches a worker. Its own connection has no latency, so that its rate depends
 // only on the routers.
 func (r *run) worker(at site, address string, prefetch int, jobTime time.Duration, options ...func(*messaging.Source)) *worker {
-	a := amqptest.Receiving(fmt.Sprintf("worker%d@%s", len(r.workers), at.router.ID), 0, address)
+	a := amqptest.Receiving(fmt.Sprintf("worker%d@%s", len(r.workers), at.router.ID), 0, cmp.Or(r.sources[address], address))
 	for _, option := range options {
 		option(a.Source)
 	}

@@ -43,7 +43,7 @@ func (d *Delivery) bind(c *Copy, by *transport.Conn) {
 }
 
 // BindAll binds several copies: n, and any number of nil among them. It takes the caller's
-// reference. It is called under the lock of the sender's connection, where the copies count.
+// reference. The copies count at the sender's connection, whose lock is needed while the message grows.
 func (d *Delivery) BindAll(copies []*Copy, n int, by *transport.Conn) {
 	d.retain(int32(n) - 1)
 	d.unsent.Store(int32(n))

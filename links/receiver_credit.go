@@ -218,8 +218,8 @@ func (r *Receiver) Relieve() {
 func (r *Receiver) makes(d *Delivery, n int, by *transport.Conn) {
 	d.made = int64(n) * copyBytes
 	r.holder().Charge(d.made)
-	if d.topic != "" && by != r.Conn() {
-		return // a branch that was made later (fork.go)
+	if r.ep != nil && by != r.Conn() {
+		return // the copies are made later, without the lock of the link
 	}
 	r.tuningState().fanOut = d.made > d.Content.Size()
 	r.size.bytes = max(r.size.bytes, min(r.size.bytes, d.Content.Size())+d.made)

@@ -145,7 +145,7 @@ func (a *Address) forwardAll(batch []*links.Delivery, by *transport.Conn) {
 // are shared out.
 func (a *Address) forward(d *links.Delivery, by *transport.Conn) {
 	a.enter(d)
-	if a.multicast != nil {
+	if a.multicast != nil && !a.multicast.sole(d, by) {
 		a.multicast.forward(d, by)
 		return
 	}
@@ -330,6 +330,7 @@ func (a *Address) takeBack(s *Destination, unsent links.Unsent, by *transport.Co
 			a.share.untook(a.laneOf(d))
 		}
 	}
+	a.multicast.asCopies(s, &unsent, by)
 	a.requeue(unsent.Deliveries, by)
 	if len(unsent.Copies) > 0 {
 		a.multicast.takeBack(s, unsent.Copies, by)
@@ -386,7 +387,7 @@ func (a *Address) step(l *lane, by *transport.Conn) bool {
 
 // fill gives what waits to s, which can take more.
 func (a *Address) fill(s *Destination, by *transport.Conn) {
-	if a.multicast != nil {
+	if a.multicast != nil && (a.waits.count == 0 || a.topic == nil) {
 		a.multicast.fill(s, by)
 		return
 	}

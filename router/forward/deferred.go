@@ -144,7 +144,7 @@ func (s *subscriber) nextDeferred(urgent *links.Receiver) (_ *links.Receiver, _ 
 	a := s.a
 	waiting := a.waits.count
 	if a.multicast != nil {
-		waiting = int(a.multicast.messages.Load())
+		waiting += int(a.multicast.messages.Load())
 	}
 	unsettled, _ := a.dests.underWay()
 	for r, queue := range s.deferred.queues { // in random order, which is fair

@@ -170,6 +170,7 @@ func (p *destinations) widen() (wider bool) {
 // add makes s one of the address's destinations.
 func (a *Address) add(s *Destination, by *transport.Conn) {
 	had := a.dests.public > 0
+	a.multicast.endSole(by)
 	a.dests.add(s)
 	a.filtersChanged(a.indexFilters(s), by)
 	a.sides.count(s, 1)
@@ -187,6 +188,7 @@ func (a *Address) remove(s *Destination) {
 		return
 	}
 	had := a.dests.public > 0
+	a.multicast.endSole(nil)
 	a.dests.remove(s)
 	a.filtersChanged(a.unindexFilters(s), nil)
 	a.sides.count(s, -1)

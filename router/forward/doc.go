@@ -20,7 +20,7 @@
 //	ready.go        receivers here with credit and room: no others are looked at
 //	senders.go      who sends, and the gate that keeps them from a full address
 //	waiting.go      what waits, in lanes (lane.go): by where it has come from
-//	multicast.go    copies for all destinations
+//	multicast.go    copies for all destinations; sole.go does without them
 //	selection.go    their filters; evaluation.go applies them, and summary.go tells other routers
 //	sharing.go      credit that other sluice routers have here, and this one has there
 //	side.go         receivers and senders at either end of an edge connection

@@ -205,9 +205,12 @@ func (p *publisher) choose(d *links.Delivery) []*subscriber {
 	message := e.read(d, 0)
 	p.chosen = p.chosen[:0]
 	for _, s := range p.matched {
-		if s.filter.Match(message) == filter.Matched {
+		switch s.filter.Match(message) {
+		case filter.Matched:
 			p.chosen = append(p.chosen, s)
-		} else {
+		case filter.TooCostly:
+			s.tooCostly(p.r.Conn())
+		default:
 			s.unmatched.Add(1)
 		}
 	}

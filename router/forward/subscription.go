@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/internal/filter"
 	"sluice/router/internal/subscription"
@@ -99,12 +100,23 @@ func (s *subscriber) redirect(d *links.Delivery, topic string) *links.Delivery {
 	return d
 }
 
+// tooCostly counts a message that the filter could not decide as lost, and ends the links of the
+// receivers at this router.
+func (s *subscriber) tooCostly(by *transport.Conn) {
+	s.a.Stats.DroppedFailed.Add(1)
+	for _, d := range s.a.destinations() {
+		if !d.far() && d.side == nil {
+			d.Link().Fail(filter.ErrSteps, by)
+		}
+	}
+}
+
 // overdue reports whether a message has waited for longer than the subscription has patience.
 func (s *subscriber) overdue(d *links.Delivery, now int64) bool {
 	return s.a.Patience > 0 && now-d.Arrived > s.a.Patience
 }
 
-// sweep drops what has waited too long for a shared subscription. It is called under no lock.
+// sweep drops what has waited too long at the address. It is called under no lock.
 func (s *subscriber) sweep(now int64) {
 	if s == nil {
 		return

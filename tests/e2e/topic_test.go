@@ -566,3 +566,29 @@ func TestTopic_FromExchange(t *testing.T) {
 		r.Idle()
 	})
 }
+
+// What waits for the only receiver of a wildcard, or comes back from its link, stays its own and in
+// order when another receiver joins.
+func TestTopic_SecondReceiverJoins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, topicOptions)
+		first := r.Receiver("first", "t/*", 0)
+		out := publishOn(r.Connect("out"), "")
+		out.send(true, addressedTo("t/a", "t/a", "t/b", "t/c", "t/c")...)
+		first.Write(Flow(0, 0, 3), Flow(0, 0, 1))
+		wantTopics(first, "t/a")
+		first.Write(Flow(0, 1, 4))
+		wantTopics(first, "t/a", "t/b", "t/c", "t/c")
+		out.send(true, addressedTo("t/d", "t/d")...)
+		second := r.Receiver("second", "t/*", 1)
+		out.send(true, addressedTo("t/e")...)
+		first.Write(Flow(0, 5, 10))
+		wantTopics(first, "t/d", "t/d", "t/e")
+		wantTopics(second, "t/e")
+		first.Goodbye()
+		out.send(false, addressedTo("t/f", "t/f")...)
+		second.Goodbye()
+		out.Until("the receiver has left", "disposition settled state=released")
+		r.Idle()
+	})
+}

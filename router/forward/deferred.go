@@ -16,8 +16,9 @@ import (
 // subscription only queues a pointer to the message, and gets the branch when it has room.
 const (
 	branchBudget = 16 << 20
-	wideFanOut   = 8 // with fewer subscriptions, credit is bound enough
-	resumeBatch  = 8 // branches that a subscription gets at a time
+	wideFanOut   = 8  // with fewer subscriptions, credit is bound enough
+	entryBytes   = 16 // of an entry in a queue, with room to grow
+	resumeBatch  = 8  // branches that a subscription gets at a time
 )
 
 // deferred holds the branches that a subscription is owed.
@@ -27,19 +28,22 @@ type deferred struct {
 	scheduled atomic.Bool // resumeAll will run
 	resuming  sync.Mutex  // keeps the order between taking and forwarding
 
-	queues map[*links.Receiver][]publication // guarded by the lock of the address
+	queues map[*links.Receiver][]*publication // guarded by the lock of the address
 }
 
 // A publication is a forked message, and the name of its topic.
 type publication struct {
 	*links.Delivery
 	topic string
+	bytes int64 // of the message, and of its entries in all queues
 }
 
 // overBudget reports whether the sender of d should cause no more branches than receivers need.
 func overBudget(d *links.Delivery) bool { return d.Holder().Held() > branchBudget || outOfMemory(d) }
 
-func outOfMemory(d *links.Delivery) bool { return d.Holder().Held() > buffers.Share()/2 }
+func outOfMemory(d *links.Delivery) bool {
+	return d.Holder().Held() > buffers.Share()/2 || buffers.Short()
+}
 
 // congested reports whether a wildcard at an edge router, with so many messages waiting, must take
 // the credit of its link back. Each has such a link, and one sender may fill them all.
@@ -67,13 +71,14 @@ func (s *subscriber) owes(r *links.Receiver) bool {
 }
 
 // postpone queues messages of r.
-func (s *subscriber) postpone(r *links.Receiver, list []publication) {
+func (s *subscriber) postpone(r *links.Receiver, list []*publication) {
 	a, q := s.a, &s.deferred
 	a.mu.Lock()
 	for _, p := range list {
-		q.bytes.Add(p.Size())
+		q.bytes.Add(p.bytes)
 	}
 	q.count.Add(int64(len(list)))
+	list[0].Holder().Charge(int64(len(list)) * entryBytes)
 	track(&q.queues, r, append(q.queues[r], list...))
 	a.activate()
 	a.watermark(nil)
@@ -118,9 +123,10 @@ func (s *subscriber) resumeSome(urgent *links.Receiver, by *transport.Conn) bool
 	if r == nil {
 		return false
 	}
+	taken[0].Holder().Charge(-int64(len(taken)) * entryBytes)
 	batch := make([]*links.Delivery, len(taken))
 	for i, p := range taken {
-		q.bytes.Add(-p.Size())
+		q.bytes.Add(-p.bytes)
 		batch[i] = s.redirect(p.NextBranch(by), p.topic)
 	}
 	if slow {
@@ -140,7 +146,7 @@ func (s *subscriber) resumeSome(urgent *links.Receiver, by *transport.Conn) bool
 }
 
 // nextDeferred chooses what goes on now, or one message that is dropped because the receivers are slow.
-func (s *subscriber) nextDeferred(urgent *links.Receiver) (_ *links.Receiver, _ []publication, slow bool) {
+func (s *subscriber) nextDeferred(urgent *links.Receiver) (_ *links.Receiver, _ []*publication, slow bool) {
 	a := s.a
 	waiting := a.waits.count
 	if a.multicast != nil {

@@ -37,7 +37,7 @@ type outbox struct {
 	to       *Address
 	batch    []*links.Delivery
 	defers   bool // further messages go into deferred
-	deferred []publication
+	deferred []*publication
 }
 
 var publisherPool = sync.Pool{New: func() any { return &publisher{byAddress: map[*Address]int{}} }}
@@ -233,10 +233,14 @@ func (p *publisher) fork(d *links.Delivery, to []*subscriber) {
 		}
 		p.outbox(p.own).add(b)
 	}
+	var queued *publication
 	for _, s := range to {
 		o := p.outbox(s.a)
 		if o.defers = o.defers || defers; o.defers && complete {
-			o.deferred = append(o.deferred, publication{d, p.name})
+			if queued == nil {
+				queued = &publication{d, p.name, d.Size() + int64(len(to))*entryBytes}
+			}
+			o.deferred = append(o.deferred, queued)
 		} else {
 			o.add(s.redirect(d.NextBranch(by), p.name))
 		}

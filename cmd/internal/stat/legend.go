@@ -45,6 +45,7 @@ var meanings = map[string]string{
 	"text":           "Text of the line.",
 	"thread-max":     "Unused pieces of memory that a thread keeps at most.",
 	"time":           "Time at which the line was written.",
+	"tls":            "TLS profile; for a tunnel, the one inside the WebSocket.",
 	"users":          "Number of users that are connected.",
 	"vhost":          "Name of the vhost.",
 	"win":            "Number of frames that the session can still take. A dash means that there is no limit.",

@@ -1,5 +1,7 @@
 package stat
 
+import "cmp"
+
 var config = &View{
 	Name: "config", Also: []string{"configuration"}, About: "listeners, connectors, config-addresses, linkroutes, ssl-profiles and log-modules together",
 	parts: []*View{listeners, connectors, configAddresses, linkRoutes, sslProfiles, logModules},
@@ -43,15 +45,25 @@ var connectors = &View{
 		of(text, "role", "role"),
 		of(text, "status", "connectionStatus").marks(otherwise("SUCCESS")),
 		of(text, "message", "connectionMsg").cut(20).rank(1),
-		of(text, "tls", "sslProfile").cut(8).rank(2),
+		connectorTLS().cut(8).rank(2),
 		of(text, "user", "saslUsername").cut(8).rank(3),
 		of(count, "cost", "cost").rank(4),
 		of(count, "capacity", "linkCapacity").rank(5),
 		of(age, "idle", "idleTimeoutSeconds").unlessZero().rank(5),
+		of(text, "proxy", "proxyProfile").onlyWide(),
+		of(flagged, "websocket", "websocket").onlyWide(),
 		of(text, "failover", "failoverUrls").onlyWide(),
 		of(flagged, "verify-host", "verifyHostname").onlyWide(),
 		of(size, "frame", "maxFrameSize").onlyWide(),
 	},
+}
+
+// connectorTLS shows the profile of the innermost TLS layer.
+func connectorTLS() Column {
+	c := of(text, "tls", "sslProfile")
+	c.needs, c.any = append(c.needs, "tunnelSslProfile"), true
+	c.value = func(r *Record) any { return words(cmp.Or(r.get("tunnelSslProfile"), r.get("sslProfile"))) }
+	return c
 }
 
 var configAddresses = &View{

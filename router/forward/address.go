@@ -131,6 +131,7 @@ func (a *Address) forwardAll(batch []*links.Delivery, by *transport.Conn) {
 		}
 		if filters != nil {
 			a.forwardFiltered(d, filters, by)
+			freed = freed || a.multicast == nil // no flow of a receiver follows an unmatched reply
 		} else {
 			a.forward(d, by)
 		}

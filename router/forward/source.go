@@ -30,10 +30,10 @@ type source struct {
 	surplus  bool // it stands for a broker, and may have credit that no receiver has given
 
 	requesting bool // request is among metering.requests
+	overdue    bool // reservations have expired, and nothing has arrived since
 	request    lane // stands for the backlog, and holds nothing
 	reserved   []reservation
 	expiry     int64 // of the reservations
-	overdue    bool  // some have expired, and nothing has arrived since
 
 	waiting  int   // H: its messages that wait here
 	served   int64 // its turn (metering.turn)

@@ -18,6 +18,8 @@ type Info struct {
 	Class        Class
 	// Back says that the peer gives back what it got as a fallback destination.
 	Back bool
+	// Waypoint says that the peer has attached as a waypoint, by a capability.
+	Waypoint bool
 	// Past, if not nil, gets what the link has counted when it has gone.
 	Past *Totals
 }

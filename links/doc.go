@@ -116,7 +116,7 @@
 //	      │     └─ transport.Conn.inboxMu, server.Tasks.mu
 //	      ├─ relay.Relay.mu
 //	      │  └─ autolinks.Agent.inboxMu
-//	      ├─ credit.Router.mu, edges.Edges.mu, live.State.mu, forward.Spread.mu, policy.Keeper.mu
+//	      ├─ traffic.Closed.mu, credit.Router.mu, edges.Edges.mu, live.State.mu, forward.Spread.mu, policy.Keeper.mu
 //	      └─ listen.Connector.mu, listen.rotation.mu, enroll.Member.mu, auth.Users.mu, server.Tasks.mu, management.localRequests.mu
 //	store.Store.changing                   a change of the configuration
 //	├─ store.Store.mu, router.budget.mu, oauth.Provider.mu, and all of the above but web.Metrics.mu

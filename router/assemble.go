@@ -43,7 +43,7 @@ func (r *Router) assemble(o Options) error {
 
 		IgnoreSelectors: c.IgnoreSelectors,
 	}
-	shared.Routes = &routes.Table{Pools: new(pool.Set), Self: shared.Identity, Past: &shared.Table.Past, Log: core, Resumable: c.AllowResumableLinkRoute}
+	shared.Routes = &routes.Table{Pools: new(pool.Set), Self: shared.Identity, Past: &shared.Table.Past, Closed: &shared.Table.Closed, Log: core, Resumable: c.AllowResumableLinkRoute}
 	shared.Table.Stalled = r.warnStalled
 	r.topics = topics.NewIn(r.store, shared.Identity, shared.Table, shared.Place)
 	r.autoLinks = autolinks.NewAgentIn(r.store, shared.Identity, shared.Table, shared.Treatment, core)

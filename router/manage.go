@@ -9,6 +9,7 @@ import (
 	"sluice/router/control/logging"
 	"sluice/router/control/management"
 	"sluice/router/control/policy"
+	"sluice/router/control/tlsprofile"
 	"sluice/router/control/topics"
 	"sluice/router/control/treatment"
 	"sluice/router/internal/store"
@@ -46,6 +47,8 @@ func (m managed) Delete(section string, id uint64) error {
 func (m managed) ProxyProfiles() []config.ProxyProfile           { return m.store.Proxies.Values() }
 func (m managed) CreateProxyProfile(p config.ProxyProfile) error { return create(m.store.Proxies, p) }
 func (m managed) DeleteProxyProfile(name string) error           { return remove(m.store.Proxies, name, nil) }
+
+func (m managed) LoadedCertificates() []tlsprofile.Loaded { return m.server.LoadedCertificates() }
 
 // Changes are what management has made, changed and removed of the configuration
 // since files were last read, such as "+ listener extra", "~ log SERVER: enable"

@@ -163,6 +163,7 @@ func (c *Client) attachSender(a *frames.Attach, of *Connection) (transport.Link,
 	}
 	return links.NewReceiver(a, c.budgets, c.peer, &guard{addr, of, managed(target.Address)}, links.Info{
 		Address: target.Address, Key: key, Dynamic: t.Dynamic, Capabilities: t.Capabilities, Class: c.class, Past: &c.past.In,
+		Waypoint: slices.ContainsFunc(t.Capabilities, isWaypoint),
 	}), reply, nil
 }
 
@@ -207,6 +208,7 @@ func (c *Client) attachReceiver(r *Request) (transport.Link, *frames.Attach, *am
 	source.Filter = want.Echo
 	return addr.NewFilteredSender(a, c.budgets, c.peer, links.Info{
 		Address: source.Address, Key: key, Dynamic: source.Dynamic || own, Capabilities: a.Source.Capabilities, Class: c.class, Past: &c.past.Out,
+		Waypoint: slices.ContainsFunc(a.Source.Capabilities, isWaypoint),
 	}, want), reply, nil
 }
 
@@ -221,6 +223,8 @@ func (c *Client) unkept(s *messaging.Source) *amqp.Error {
 
 // subscribes tells whether a source is a durable subscription. The router accepts it, since it is of use while the client is there.
 func subscribes(s *messaging.Source) bool { return s.Durable != 0 && s.ExpiryPolicy == "never" }
+
+func isWaypoint(c amqp.Symbol) bool { return strings.HasPrefix(string(c), string(qd.CapWaypoint)) }
 
 // phase is that of the address that a terminus means. Clients have those that are configured.
 // A waypoint says by a capability which one it takes from, or gives to: with N behind it, it

@@ -79,7 +79,11 @@ func (a *Address) Gathers() bool { return true }
 
 // Forward implements links.Forwarder.
 func (a *Address) Forward(r *links.Receiver, batch []*links.Delivery) {
-	a.countIngress(r, batch)
+	a.countIngress(r, batch, false)
+	a.route(r, batch)
+}
+
+func (a *Address) route(r *links.Receiver, batch []*links.Delivery) {
 	if x := a.spread.by.Load(); x != nil {
 		if batch = x.spread(a, r, batch); len(batch) == 0 {
 			return
@@ -92,14 +96,6 @@ func (a *Address) Forward(r *links.Receiver, batch []*links.Delivery) {
 		return
 	}
 	a.forwardAll(batch, r.Conn())
-}
-
-func (a *Address) countIngress(r *links.Receiver, batch []*links.Delivery) {
-	s, n := a.counters(), uint64(links.Messages(batch))
-	s.Ingress.Add(n)
-	if r.Info().Class == links.RouterData {
-		s.FromRouters.Add(n)
-	}
 }
 
 func (a *Address) forwardAll(batch []*links.Delivery, by *transport.Conn) {

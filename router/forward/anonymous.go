@@ -79,7 +79,7 @@ func (n *Anonymous) Forward(r *links.Receiver, batch []*links.Delivery) {
 				topics = newPublisher(r)
 			}
 			same = n.admit(a, r, same)
-			a.countIngress(r, same)
+			a.countIngress(r, same, false)
 			topics.publish(a, same)
 		case groups == nil || a.spread.by.Load() != nil: // bindings may lead to any of the other addresses
 			topics.flush()
@@ -125,6 +125,9 @@ func (n *Anonymous) admit(a *Address, r *links.Receiver, batch []*links.Delivery
 		if a.replies != nil {
 			batch = a.replies.count(links.Singly(batch), n.several, r.Conn())
 		}
+	}
+	if p := r.Peer(); p.Side != nil && p.Router && !p.Private && !a.isTopic() { // edge routers count all topics themselves
+		a.countViaEdge(r, batch, n.Stream || !p.MeshCredit)
 	}
 	return batch
 }

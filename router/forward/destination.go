@@ -9,6 +9,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/credit"
+	"sluice/router/internal/traffic"
 )
 
 // A Destination is what an address knows of a place that its messages go to: a
@@ -23,6 +24,7 @@ type Destination struct {
 	address *Address
 	side    *links.Side // what lies behind; messages from there do not go back
 	private bool        // a service of this router, which others do not hear of
+	party   traffic.Party
 
 	// Guarded by the lock of the address.
 	index       int             // among the address's destinations
@@ -56,7 +58,7 @@ func (a *Address) NewSender(attach *frames.Attach, b links.Budgets, p *links.Pee
 }
 
 func (a *Address) newLink(attach *frames.Attach, b links.Budgets, p *links.Peer, info links.Info) *Destination {
-	s := &Destination{address: a, side: p.Side, private: p.Private, cost: p.Cost, takesCredit: true}
+	s := &Destination{address: a, side: p.Side, private: p.Private, party: partyOf(p, info.Waypoint), cost: p.Cost, takesCredit: true}
 	l := links.NewSender(attach, b, p, s, info)
 	s.Outlet = l.Outlet()
 	if l.Reports() {

@@ -164,7 +164,8 @@ func (x *Spread) spread(a *Address, r *links.Receiver, batch []*links.Delivery) 
 	}
 	for _, o := range out {
 		if len(o.batch) > 0 {
-			o.to.Forward(r, o.batch)
+			o.to.countIngress(r, o.batch, true)
+			o.to.route(r, o.batch)
 		}
 	}
 	return rest

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"sluice/links"
+	"sluice/router/internal/traffic"
 )
 
 // Stats count deliveries since the address came into being.
@@ -35,7 +36,8 @@ type Stats struct {
 	Accepted, Rejected, Released, Modified, Presettled, TimedOut, Delayed, VeryDelayed atomic.Uint64
 	DroppedPresettled                                                                  atomic.Uint64
 
-	totals atomic.Pointer[Stats] // see Retire
+	parties parties
+	totals  atomic.Pointer[Stats] // see Retire
 }
 
 // Retire adds the counts of an address that is removed to totals. Its messages may still be in
@@ -88,7 +90,12 @@ func (a *Address) CountLost(n int, failed bool) {
 // bound counts n deliveries that are bound to d.
 func (s *Stats) bound(d *Destination, n int) {
 	s.Egress.Add(uint64(n))
-	if d.far() {
+	switch {
+	case d.party == traffic.Client:
+		s.parties.toClients += uint64(n)
+	case d.party == traffic.Broker:
+		s.parties.toBrokers += uint64(n)
+	case d.far():
 		s.ToRouters.Add(uint64(n))
 	}
 }

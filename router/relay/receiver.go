@@ -268,6 +268,7 @@ func (r *Receiver) retire() {
 	c, past := &r.Counters, r.relay.request.Past
 	r.conn.RoutedIn.Deliveries += c.Deliveries
 	r.conn.RoutedIn.Bytes += c.Bytes
+	r.retain(c.Deliveries, 0)
 	past.Ingress.Add(c.Deliveries)
 	past.Presettled.Add(c.Presettled)
 	past.Accepted.Add(c.Accepted)

@@ -13,6 +13,7 @@ import (
 	"sluice/router/forward"
 	"sluice/router/internal/pool"
 	"sluice/router/internal/tether"
+	"sluice/router/internal/traffic"
 )
 
 // CondLost says that the connection to the other end of a routed link was lost.
@@ -43,6 +44,8 @@ type Request struct {
 	Info    Info
 	// Past gets what the links have counted when they have gone.
 	Past *forward.Stats
+	// Closed, if not nil, gets the same by address.
+	Closed *traffic.Closed
 }
 
 // Info is what management shows of both links of a relay.

@@ -262,6 +262,7 @@ func (s *Sender) Gone(closed bool) {
 	s.drop()
 	s.conn.RoutedOut.Deliveries += s.Counters.Deliveries
 	s.conn.RoutedOut.Bytes += s.Counters.Bytes
+	s.retain(0, s.Counters.Deliveries)
 	s.relay.request.Past.Egress.Add(s.Counters.Deliveries)
 	s.Counters = links.Counters{}
 }

@@ -1,8 +1,12 @@
 package relay
 
 import (
+	"slices"
+
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/internal/traffic"
+	"sluice/router/qd"
 )
 
 // Status implements links.Link.
@@ -56,4 +60,17 @@ func (s *Sender) Bottleneck(int64) transport.Bottleneck {
 		return transport.BottleneckLinkCredit
 	}
 	return transport.BottleneckNone
+}
+
+// retain keeps the message counts of a closed link to a client or a broker.
+func (e *end) retain(in, out uint64) {
+	closed := e.relay.request.Closed
+	if closed == nil || slices.Contains(e.conn.Config().OfferedCapabilities, qd.CapStreaming) { // offered only to routers
+		return
+	}
+	party := traffic.Client
+	if e.Far() {
+		party = traffic.Broker
+	}
+	closed.Add(e.relay.key, party.Counts(in, out))
 }

@@ -142,7 +142,7 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 	}
 	q := relay.Request{
 		Endpoint: a.Endpoint, Attach: a.Attach, Answer: a.Answer, To: conn, Forward: *a.Attach, Budgets: a.Budgets,
-		Shared: c.sharedFor(a, to), Info: relay.Info{Address: text, Route: pattern.String()}, Past: t.Past, FromRouter: c.Router,
+		Shared: c.sharedFor(a, to), Info: relay.Info{Address: text, Route: pattern.String()}, Past: t.Past, Closed: t.Closed, FromRouter: c.Router,
 		Client: c.origin(a), Pool: t.Pools.Of(conn),
 	}
 	q.Forward.Name = c.linkName(a.Attach, d, to)

@@ -12,6 +12,7 @@ import (
 	"sluice/router/containers"
 	"sluice/router/forward"
 	"sluice/router/internal/pool"
+	"sluice/router/internal/traffic"
 )
 
 // A Direction says who sends on the links of a route.
@@ -79,7 +80,8 @@ type Table struct {
 	// Resumable lets a terminus outlive the connection of its client.
 	Resumable bool
 	// Past gets what routed links have counted when they have gone.
-	Past *forward.Stats
+	Past   *forward.Stats
+	Closed *traffic.Closed
 	// Announce tells other routers of a route that has become active, or is no more; nil if
 	// there are none. It is called under the table's lock.
 	Announce func(key string, active bool)

@@ -7,6 +7,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
+	"sluice/router/internal/traffic"
 	"sluice/router/shrink"
 )
 
@@ -35,6 +36,8 @@ type Table struct {
 	// Past is what addresses have counted that are no more, and terminuses
 	// without an address.
 	Past forward.Stats
+	// Closed has the same by address, for a short time.
+	Closed traffic.Closed
 }
 
 type shard struct {
@@ -127,6 +130,9 @@ func (t *Table) Lead(name address.Address, to forward.Far) *forward.Address {
 func (t *Table) release(name address.Address) {
 	for _, a := range t.remove(name) {
 		a.Retire()
+		if name.Class == address.Mobile {
+			t.Closed.Add(a.Key, a.Traffic())
+		}
 	}
 }
 

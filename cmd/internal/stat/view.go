@@ -59,8 +59,8 @@ func saying(text string) func(context.Context, Router) string {
 
 // Views are all that can be looked at, in the order of the help.
 var Views = []*View{
-	general, Problems, connections, links, addresses, nodes, edges, network, memory, logLines,
-	config, listeners, connectors, configAddresses, linkRoutes, autoLinks, exchanges, bindings, sslProfiles, logModules,
+	general, Problems, connections, links, addresses, traffic, nodes, edges, network, memory, logLines,
+	config, listeners, connectors, configAddresses, linkRoutes, autoLinks, exchanges, bindings, sslProfiles, certificates, logModules,
 	policy, vhosts, vhostGroups, vhostStats,
 }
 

@@ -53,6 +53,10 @@ func (st *State) view(v *management.Link, k *knownLink) bool {
 	if link, ok := k.link.(links.Link); ok { // links of the control plane count nothing
 		l := link.Status()
 		v.Key, v.Type, v.Priority = l.Key, st.linkType(classOf(&l, k.conn.Peer().Class()), l.Key), l.Priority
+		v.TrafficAddress = publicName(l.Key)
+		if s, ok := link.(*links.Sender); ok && v.TrafficAddress == "" && s.Info().Dynamic {
+			v.TrafficAddress = s.Info().Address
+		}
 		v.Capacity, v.Credit, v.Window = l.Capacity, l.Credit, l.Window
 		v.Counted, v.Deliveries, v.TransferredBytes = true, l.Counters.Deliveries, l.Counters.Bytes
 		v.Add(&l.Counters)

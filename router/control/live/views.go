@@ -7,6 +7,7 @@ import (
 
 	"sluice/amqp/clock"
 	"sluice/amqp/encoding"
+	"sluice/amqp/sasl"
 	"sluice/amqp/transport"
 	"sluice/buffers"
 	"sluice/links"
@@ -52,6 +53,12 @@ func (st *State) Connection(id uint64) (v management.Connection, ok bool) {
 			v.LastDelivery = clock.Time(tc.LastDelivery)
 		}
 	})
+	if c.TLS != nil && len(c.TLS.PeerCertificates) > 0 {
+		v.PeerCertificate = c.TLS.PeerCertificates[0]
+		if !c.In && c.Profile != nil && v.SASL == sasl.MechanismExternal { // as on the accepting side, the user is the peer
+			v.User = c.Profile.Identity(*c.TLS)
+		}
+	}
 	v.Authenticated = v.SASL != "" // ANONYMOUS too, as the tools expect
 	return v, true
 }

@@ -51,6 +51,9 @@ func connectionValues(c *Connection) map[string]any {
 	if c.Role != config.RoleNormal {
 		v["bytesInPerSecond"], v["bytesOutPerSecond"] = int64(c.Flow.RateIn), int64(c.Flow.RateOut)
 	}
+	if cert := c.PeerCertificate; cert != nil {
+		v["peerSubject"], v["peerNotAfter"] = cert.Subject.String(), cert.NotAfter.Unix()
+	}
 	if c.Closing {
 		v["adminStatus"], v["operStatus"] = "deleted", "closing"
 	}

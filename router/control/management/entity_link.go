@@ -27,7 +27,7 @@ func (d *Desk) linkKind() *kind {
 func linkValues(l *Link) map[string]any {
 	v := map[string]any{
 		"name": l.Name, "identity": strconv.FormatUint(l.ID, 10), "type": schema.Prefix + "router.link",
-		"linkName": l.Name, "linkType": l.Type, "linkDir": direction(l.In), "owningAddr": orNil(l.Key),
+		"linkName": l.Name, "linkType": l.Type, "linkDir": direction(l.In), "owningAddr": orNil(l.Key), "trafficAddress": orNil(l.TrafficAddress),
 		"capacity": l.Capacity, "undeliveredCount": uint64(l.Undelivered), "unsettledCount": uint64(l.Unsettled), "deliveryCount": l.Deliveries,
 		"connectionId": strconv.FormatUint(l.Connection, 10), "adminStatus": "enabled", "operStatus": "up",
 		"presettledCount": l.Presettled, "droppedPresettledCount": l.DroppedPresettled, "acceptedCount": l.Accepted,

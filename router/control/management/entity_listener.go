@@ -27,7 +27,7 @@ func (d *Desk) connectorKind() *kind {
 		status: func(c *Connector) map[string]any {
 			return map[string]any{
 				"fixedLimits": orNil(c.Fixed.String()), "failoverUrls": orNil(strings.Join(c.FailoverURLs, ", ")),
-				"connectionStatus": orNil(c.Status), "connectionMsg": orNil(c.Message),
+				"connectionStatus": orNil(c.Status), "connectionMsg": orNil(c.Message), "remoteContainer": orNil(c.RemoteContainer),
 			}
 		},
 	}.kind(d)

@@ -1,6 +1,7 @@
 package management
 
 import (
+	"crypto/x509"
 	"time"
 
 	"sluice/amqp/encoding"
@@ -171,7 +172,8 @@ type Connection struct {
 	Tenant              string // with a slash at the end; empty for none
 	TLS                 bool
 	TLSProto, TLSCipher string
-	Properties          encoding.Map // of the peer's open
+	PeerCertificate     *x509.Certificate // nil for none
+	Properties          encoding.Map      // of the peer's open
 	Started             time.Time
 	LastDelivery        time.Time // zero if there was none
 	Links               int
@@ -188,6 +190,7 @@ type Link struct {
 	Type           string // endpoint, router-control, inter-router, edge-downlink
 	In             bool   // the peer sends
 	Key            string // of its address; empty if it has none of its own
+	TrafficAddress string // its address as clients know it
 	Peer           uint64 // number of the link to which a link route ties it; 0 for none
 	Priority       int    // of the messages it carries; -1 for any
 	Capacity       uint32
@@ -274,4 +277,5 @@ type Connector struct {
 	Status, Message string
 	Failure         string // why it is not connected; empty if it is, or has not failed yet
 	FailoverURLs    []string
+	RemoteContainer string // of its latest connection; empty before the first
 }

@@ -15,14 +15,15 @@ import (
 // A certificate whose issuer is also in caCertFile is an intermediate, not a trust anchor. Otherwise
 // a chain could end there, and escape its issuer's CRL, expiry and constraints.
 type trust struct {
-	all           *x509.CertPool // caCertFile
+	all           *x509.CertPool      // caCertFile
+	list          []*x509.Certificate // the same, in order
 	anchors       *x509.CertPool
 	intermediates []*x509.Certificate
 	revocation    *revocation // nil without crlFile
 }
 
 func newTrust(certs []*x509.Certificate) trust {
-	t := trust{all: x509.NewCertPool(), anchors: x509.NewCertPool()}
+	t := trust{list: certs, all: x509.NewCertPool(), anchors: x509.NewCertPool()}
 	bySubject := make(map[string][]*x509.Certificate)
 	for _, c := range certs {
 		bySubject[string(c.RawSubject)] = append(bySubject[string(c.RawSubject)], c)

@@ -123,7 +123,10 @@ func (s *Server) serveDialled(ctx context.Context, cn *connector, at listen.Plac
 		id += "/" + cn.Name
 	}
 	c := &connection{onContainer: func(b *containers.Container) { s.brokerUp(&cn.pool, b, s.dialPooled(ctx, cn, at, id)) }}
-	err := s.serveOutgoing(ctx, cn, c, id, at, peer, func() { cn.Opened(c.Driver.Conn().Remote().Properties) })
+	err := s.serveOutgoing(ctx, cn, c, id, at, peer, func() {
+		cn.remote.Store(c.Handler.Container)
+		cn.Opened(c.Driver.Conn().Remote().Properties)
+	})
 	if cn.cfg.Role == config.RoleRouteContainer && idTaken(err) {
 		cn.ownID.Store(!cn.ownID.Load())
 	}

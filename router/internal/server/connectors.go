@@ -28,6 +28,7 @@ type connector struct {
 	// uniqueIDs says the same for the overflow connections of the pool.
 	uniqueIDs atomic.Bool
 	pool      pool.Pool
+	remote    atomic.Value // string: the container-id of the latest peer
 }
 
 // connectorView is the connector as management shows it.
@@ -35,6 +36,7 @@ func connectorView(e *store.Entity[config.Connector]) any {
 	c := e.Live.(*connector)
 	s := c.Status()
 	v := management.Connector{Connector: e.Value, Status: s.State}
+	v.RemoteContainer, _ = c.remote.Load().(string)
 	if s.State != "SUCCESS" {
 		v.Failure = s.Text
 	}

@@ -70,6 +70,14 @@ func (s *Server) Certificates() (list []measure.Certificate) {
 	return list
 }
 
+// LoadedCertificates returns all certificates of all profiles.
+func (s *Server) LoadedCertificates() (list []tlsprofile.Loaded) {
+	for _, e := range s.Store.SSLProfiles.All() {
+		list = append(list, e.Live.(*tlsprofile.Profile).Inventory()...)
+	}
+	return list
+}
+
 // A usersFile is a users file or sasldb, which listeners share.
 type usersFile struct {
 	*auth.Users

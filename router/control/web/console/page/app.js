@@ -4,6 +4,7 @@ import { LoginNeeded } from "./amqp.js";
 import { breath, h, show } from "./dom.js";
 import { Management } from "./management.js";
 import { findProblems } from "./problems.js";
+import { Traffic } from "./traffic.js";
 import { many } from "./words.js";
 import problems from "./views/problems.js";
 import addresses from "./views/addresses.js";
@@ -12,8 +13,14 @@ import connections from "./views/connections.js";
 import links from "./views/links.js";
 import log from "./views/log.js";
 import guide from "./views/guide.js";
+import router from "./views/router.js";
+import connection from "./views/connection.js";
+import linkroutes from "./views/linkroutes.js";
+import autolinks from "./views/autolinks.js";
+import users from "./views/users.js";
+import certificates from "./views/certificates.js";
 
-const views = { problems, addresses, mesh, connections, links, log, guide };
+const views = { problems, addresses, mesh, router, connections, connection, links, linkroutes, autolinks, users, certificates, log, guide };
 const main = document.getElementById("main"), state = document.getElementById("state"), who = document.getElementById("who");
 const sleep = (seconds) => new Promise((resolve) => { setTimeout(resolve, 1000 * seconds); });
 
@@ -26,6 +33,7 @@ const page = {
   management: null,
   routers: [],
   problems: [],
+  traffic: new Traffic(),
   view: null,
   /** What stands behind the name of the view in the page's address: an address, or what is searched. */
   argument: "",
@@ -34,7 +42,7 @@ const page = {
     if (page.view?.data) show(main, page.view.render(page.view.data, page));
   },
   /** Loads the view again at once. */
-  refresh() { page.wake?.(); },
+  refresh() { page.stale = true; page.wake?.(); },
   /** Asks whether something is to be done, does it, and says how it went. */
   async act(question, button, work) {
     if (!await confirmed(question, button)) return;
@@ -82,10 +90,11 @@ function wanted() {
 function navigate() {
   const [view, argument] = wanted();
   if (view !== page.view || argument !== page.argument) page.view?.leave?.(page);
-  if (view !== page.view) {
+  if (view !== page.view || argument !== page.argument) {
+    scrollTo(0, 0);
     view.data = null;
     view.looks = 0;
-    show(main, h("p", { class: "quiet" }, "…"));
+    show(main, h("p", { class: "empty" }, "Loading…"));
   }
   page.view = view;
   page.argument = argument;
@@ -96,8 +105,8 @@ function navigate() {
 
 function menu() {
   const count = page.problems.length;
-  show(document.querySelector("nav"), Object.entries(views).map(([name, view]) =>
-    h("a", { href: `#/${name}`, "aria-current": view === page.view ? "page" : null }, view.title,
+  show(document.querySelector("nav"), Object.entries(views).map(([name, view]) => !view.parent &&
+    h("a", { href: `#/${name}`, "aria-current": view === page.view || name === page.view?.parent ? "page" : null }, view.title,
       view === problems && count > 0 && h("span", { class: "badge", "aria-label": many(count, "problem") }, `${count}`))));
   document.title = `${count ? `(${count}) ` : ""}${page.view?.title} – sluice ${page.management?.self ?? ""}`;
 }
@@ -108,6 +117,7 @@ async function run() {
   let known = -Infinity; // when the routers were asked for last
   for (;;) {
     if (m.connection.over) throw m.connection.over;
+    page.stale = false;
     if (document.hidden) {
       // Browsers let hidden pages do little, and the router would miss the heartbeats.
       await Promise.race([sleep(HIDDEN), shown()]);
@@ -123,7 +133,7 @@ async function run() {
         known = begun;
       }
       const { view } = page;
-      [page.problems] = await Promise.all([findProblems(page), load(view)]);
+      [page.problems] = await Promise.all([findProblems(page), page.traffic.poll(page), load(view)]);
       await breath();
       menu();
       if (view === page.view) page.draw();
@@ -131,16 +141,16 @@ async function run() {
       page.pause = Math.max(view.looks++ ? view.every ?? 2 : 1, Math.min((performance.now() - begun) / 200, 10));
       if (page.problems.some((p) => p.kind === "silent-router")) known = -Infinity; // is it still there?
     }
-    await Promise.race([sleep(page.pause ?? 2), new Promise((resolve) => { page.wake = resolve; })]);
+    if (!page.stale) await Promise.race([sleep(page.pause ?? 2), new Promise((resolve) => { page.wake = resolve; })]);
   }
 }
 
 async function load(view) {
   try {
-    view.data = await view.load(page);
+    const { argument } = page, data = await view.load(page);
+    if (argument === page.argument) view.data = data;
   } catch (err) {
     if (page.management.connection.over) throw err;
-    view.data ??= { failed: err };
     say(err.message, true);
   }
 }

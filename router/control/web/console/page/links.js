@@ -1,32 +1,41 @@
 // The links of clients at all routers, with who is behind them and how they are in words.
 
 import { breath } from "./dom.js";
+import { betweenRouters, peerKind } from "./peers.js";
 import { addressOf, duration, many } from "./words.js";
 
-const LINK = ["identity", "linkName", "linkType", "linkDir", "owningAddr", "connectionId", "deliveryCount", "creditAvailable", "capacity", "undeliveredCount", "unsettledCount",
+const LINK = ["identity", "linkName", "linkType", "linkDir", "owningAddr", "connectionId", "peer", "trafficAddress", "deliveryCount", "creditAvailable", "capacity", "undeliveredCount", "unsettledCount",
   "oldestUnsettledSeconds", "zeroCreditSeconds", "waitsFor", "waitsForPeer", "waitsSeconds"];
 const CONNECTION = ["identity", "container", "host", "user", "role"];
 
-/** Returns the links of clients. Wanted chooses them, by their address. */
-export async function loadLinks(page, rates, wanted = () => true) {
+/**
+ * Returns the links of clients and brokers, those of one address, or all links of one connection.
+ * @param {import("./types.js").Page} page
+ * @param {import("./words.js").Rates} rates
+ * @param {{routers?: import("./types.js").Router[], address?: string, connection?: string}} only
+ */
+export async function loadLinks(page, rates, only = {}) {
   const m = page.management;
-  const answers = await m.each(page.routers, async (router) => [
+  const answers = await m.each(only.routers ?? page.routers, async (router) => [
     await m.query(router, "connection", CONNECTION), await m.query(router, "router.link", LINK)]);
   rates.look();
   const all = [];
   for (const { router, result } of answers) {
     if (!result) continue;
     const [connections, links] = result;
-    const by = new Map(connections.map((c) => [c.identity, c]));
+    const by = new Map(connections.map((c) => [`${c.identity}`, c]));
     all.cut ||= links.cut;
     let n = 0;
     for (const l of links) {
       if (++n % 1000 === 0) await breath();
-      const c = by.get(l.connectionId), address = addressOf(l.owningAddr);
-      if (l.linkType !== "endpoint" || !c || c.role === "inter-router" || c.role === "edge" || address == null || !wanted(address)) continue;
+      const c = by.get(`${l.connectionId}`), connection = `${router.id}/${l.connectionId}`;
+      if (!c) continue;
+      const address = l.trafficAddress ?? addressOf(l.owningAddr) ?? (l.peer ? l.owningAddr : null);
+      if (only.connection ? only.connection !== connection : betweenRouters(c) || (address == null && l.owningAddr)) continue;
+      if (only.address ? only.address !== address : !only.connection && peerKind(c) === "monitor") continue;
       const key = `${router.id}/${l.identity}`;
       all.push({
-        ...l, key, router, address, client: c.container, host: c.host, user: c.user, sends: l.linkDir === "in",
+        ...l, key, router, address, connection, broker: c.role === "route-container", client: c.container, host: c.host, user: c.user, sends: l.linkDir === "in",
         rate: rates.of(key, l.deliveryCount), ...condition(l),
       });
     }
@@ -36,6 +45,7 @@ export async function loadLinks(page, rates, wanted = () => true) {
 
 /** Says in words how a link is. Bad is 2 if somebody has to look at it, 1 if it waits. */
 function condition(l) {
+  if (l.deliveryCount == null) return { bad: 0, words: "carries the routers' own messages" };
   const since = l.waitsSeconds ? ` for ${duration(l.waitsSeconds)}` : "";
   const waits = l.waitsSeconds ? `has waited ${duration(l.waitsSeconds)} for` : "waits for";
   if (l.linkDir === "in") {

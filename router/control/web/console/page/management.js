@@ -5,6 +5,7 @@ import { Connection, encodeMessage } from "./amqp.js";
 const TYPE = "org.apache.qpid.dispatch.";
 const TIMEOUT = 5000; // milliseconds
 const PAGE = 500; // rows of one answer: what is read at once keeps the page waiting
+const SCHEMA_TTL = 60_000; // a router may be upgraded while the page is open
 
 export class Management {
   /** Logs in. */
@@ -15,6 +16,7 @@ export class Management {
     m.connection = await Connection.open(url, { ...login, container: `sluice-console-${Math.random().toString(36).slice(2, 8)}` });
     m.waiting = new Map();
     m.senders = new Map();
+    m.schemas = new Map();
     m.next = 0;
     m.replies = await m.connection.receive(null, 100, (reply) => {
       const told = m.waiting.get(reply.properties.correlationId);
@@ -51,9 +53,42 @@ export class Management {
     return reply.body;
   }
 
-  /** Returns entities of a type, with the attributes that are named. No more than most are read. */
+  /**
+   * Returns the attributes that a router has for an entity type; undefined if it lacks the type.
+   * @param {import("./types.js").Router} router
+   * @param {string} type
+   * @returns {Promise<string[] | undefined>}
+   */
+  async supports(router, type) {
+    if (!(performance.now() < this.schemas.get(router.id)?.until)) {
+      const types = this.request(router, { operation: "GET-ATTRIBUTES", type: "org.amqp.management", name: "self" });
+      types.catch(() => this.schemas.delete(router.id));
+      this.schemas.set(router.id, { types, until: performance.now() + SCHEMA_TTL });
+    }
+    return (await this.schemas.get(router.id).types)[TYPE + type];
+  }
+
+  /**
+   * Returns the entities of several routers, each with its router and a unique key, and the ids of
+   * the routers whose entities are missing.
+   * @param {import("./types.js").Router[]} routers
+   * @param {string} type
+   * @param {string[]} names
+   * @returns {Promise<{entities: import("./types.js").Entity[], missing: string[]}>}
+   */
+  async everywhere(routers, type, names = []) {
+    const answers = await this.each(routers, async (r) => await this.supports(r, type) && this.query(r, type, names));
+    return {
+      entities: answers.flatMap(({ router, result }) => (result ?? []).map((e) => ({ ...e, router, key: `${router.id}/${e.identity}` }))),
+      missing: answers.filter(({ result }) => !result || result.cut).map(({ router }) => router.id),
+    };
+  }
+
+  /** Returns entities of a type, with those of the named attributes that the router has. No more than most are read. */
   async query(router, type, names, most = 20000) {
-    const rows = [];
+    const rows = [], known = await this.supports(router, type);
+    if (!known) return rows;
+    names = names.filter((name) => known.includes(name));
     while (rows.length < most) {
       const { attributeNames, results } = await this.request(router,
         { operation: "QUERY", type: "org.amqp.management", entityType: TYPE + type, offset: rows.length, count: PAGE }, { attributeNames: names });
@@ -81,14 +116,22 @@ export class Management {
     const here = { id: this.self };
     const [{ mode }] = await this.query(here, "router", ["mode"]);
     here.edge = mode === "edge";
-    const nodes = mode === "interior" ? await this.query(here, "router.node", ["id"]) : [];
-    const interior = [here, ...nodes.filter((n) => n.id !== here.id).map((n) => ({ id: n.id, edge: false }))];
+    const uplinks = here.edge ? await this.query(here, "connection", ["container", "role"]) : [];
+    const nearest = mode === "interior" ? [here] : uplinks.filter((c) => c.role === "edge" && c.container).map((c) => ({ id: c.container }));
+    const nodes = (await this.each(nearest, (r) => this.query(r, "router.node", ["id"]))).flatMap(({ result }) => result ?? []);
+    const interior = [here, ...[...new Set(nodes.map((n) => n.id))].filter((id) => id !== here.id).map((id) => ({ id, edge: false }))];
     const edges = await this.each(interior.filter((r) => !r.edge), (r) => this.query(r, "connection", ["container", "role"]));
-    const names = new Set(edges.flatMap(({ result }) => result ?? []).filter((c) => c.role === "edge").map((c) => c.container));
+    const names = new Set(edges.flatMap(({ result }) => result ?? []).filter((c) => c.role === "edge" && c.container && c.container !== here.id).map((c) => c.container));
     return [...interior, ...[...names].map((id) => ({ id, edge: true }))];
   }
 
-  /** Asks several routers at the same time. Those that fail have an error instead of a result. */
+  /**
+   * Asks several routers at the same time. Those that fail have an error instead of a result.
+   * @template T
+   * @param {import("./types.js").Router[]} routers
+   * @param {(router: import("./types.js").Router) => Promise<T>} ask
+   * @returns {Promise<{router: import("./types.js").Router, result?: T, error?: Error}[]>}
+   */
   each(routers, ask) {
     return Promise.all(routers.map(async (router) => {
       try {

@@ -31,10 +31,10 @@ export function clock(seconds) {
 
 /** The address that a key of the router's address table stands for; null if clients do not use it. */
 export function addressOf(key) {
-  return /^M[0-9]/.test(key ?? "") && !/^M0(\$management|_\$|_topo|_edge|\$qd)/.test(key) ? key.slice(2) : null;
+  return /^M[0-9F]/.test(key ?? "") && !/^M0(\$management|_\$|_topo|_edge|\$qd)/.test(key) ? key.slice(2) : null;
 }
 
-/** Turns counters into rates, from one look to the next. */
+/** Turns counters into rates, averaged over the last 15 seconds. */
 export class Rates {
   constructor() { this.last = new Map(); }
   /** Begins a new look. */
@@ -44,8 +44,8 @@ export class Rates {
     this.now = now;
   }
   of(key, count) {
-    this.last.set(key, { count, at: this.now });
-    const b = this.before.get(key);
-    return b && this.now > b.at && count >= b.count ? (1000 * (count - b.count)) / (this.now - b.at) : null;
+    const recent = (this.before.get(key) ?? []).filter((s) => this.now - s.at <= 15000 && s.count <= count), [b] = recent;
+    this.last.set(key, [...recent, { count, at: this.now }]);
+    return b && this.now > b.at ? (1000 * (count - b.count)) / (this.now - b.at) : null;
   }
 }

@@ -1,21 +1,26 @@
 import { encodeMessage } from "../amqp.js";
+import { trafficCharts } from "../chart.js";
 import { h } from "../dom.js";
 import { loadLinks } from "../links.js";
+import { linkTo, missingNote, pill, stateColumn, tiles, trafficFigures } from "../parts.js";
 import { Table } from "../table.js";
-import { Rates, addressOf, many, rate } from "../words.js";
+import { describeAddress, unusedAddress } from "../traffic.js";
+import { Rates, rate } from "../words.js";
 
-const NAMES = ["key", "distribution", "subscriberCount", "senderCount", "gate", "waitingCount", "deliveriesIngress", "containerCount"];
 const KEPT = 20; // messages that are shown
 
-const rates = new Rates(), linkRates = new Rates();
+const linkRates = new Rates();
 const table = new Table([
-  { title: "Address", value: (a) => a.name, show: (a) => h("a", { href: `#/addresses/${encodeURIComponent(a.name)}` }, a.name) },
-  { title: "State", value: (a) => a.words, show: (a) => h("span", { class: a.bad ? "mild" : null }, a.words) },
+  { title: "Address", value: (a) => a.name, show: (a) => linkTo("addresses", a.name) },
+  stateColumn,
+  { title: "Routing", value: routing },
   { title: "Senders", value: (a) => a.senders, numeric: true },
   { title: "Receivers", value: (a) => a.receivers, numeric: true },
+  { title: "Sent", value: (a) => a.sent, show: (a) => rate(a.sent), numeric: true },
+  { title: "Delivered", value: (a) => a.delivered, show: (a) => rate(a.delivered), numeric: true },
   { title: "Waiting", value: (a) => a.waiting, numeric: true },
-  { title: "Messages", value: (a) => a.rate, show: (a) => rate(a.rate), numeric: true },
-], "Address");
+  { title: "Unsettled", value: (a) => a.unsettled, numeric: true },
+], "State");
 
 /** The box for test messages, of the address that is shown. */
 let test = {};
@@ -24,49 +29,34 @@ export default {
   title: "Addresses",
 
   async load(page) {
-    const name = page.argument, m = page.management;
-    const answers = await m.each(page.routers, (r) => m.query(r, "router.address", NAMES));
-    rates.look();
-    const all = new Map();
-    for (const { router, result } of answers) {
-      for (const a of result ?? []) {
-        const address = addressOf(a.key);
-        if (address == null) continue;
-        const sum = all.get(address) ?? { key: address, name: address, distribution: a.distribution, senders: 0, receivers: 0, waiting: 0, rate: 0, full: false };
-        sum.senders += a.senderCount;
-        sum.receivers += a.subscriberCount + a.containerCount;
-        sum.waiting += a.waitingCount;
-        sum.rate += rates.of(`${router.id}/${a.key}`, a.deliveriesIngress) ?? 0;
-        sum.full ||= a.gate === "full";
-        all.set(address, sum);
-      }
-    }
-    for (const a of all.values()) Object.assign(a, condition(a));
-    const links = name ? await loadLinks(page, linkRates, (address) => address === name) : [];
-    return { name, list: [...all.values()], links };
+    const name = page.argument;
+    return { name, links: name ? await loadLinks(page, linkRates, { address: name }) : [] };
   },
 
-  render({ name, list, links }, page) {
-    if (!page.argument) {
-      return [h("h1", {}, "Addresses"), h("p", { class: "quiet" }, "Clients send messages to an address, and receive messages from it."), table.search(page, "Search addresses"), table.render(list, page)];
+  render({ name, links }, page) {
+    const { addresses, history, incomplete } = page.traffic;
+    if (!name) {
+      return [
+        h("h1", {}, "Addresses"), h("p", { class: "quiet" }, "Clients send messages to an address, and receive messages from it."), table.search(page, "Search addresses"),
+        table.render([...addresses.keys()].sort().map((key) => describeAddress(addresses.get(key), page)), page), missingNote(incomplete),
+      ];
     }
-    if (name !== page.argument) return h("p", { class: "quiet" }, "…");
     if (test.address !== name) {
       stop();
       test = { address: name, text: "hello", got: [] };
     }
-    const a = list.find((x) => x.name === name) ?? { ...condition({ senders: 0, receivers: 0 }), rate: 0, waiting: 0 };
-    const slow = links.filter((l) => !l.sends && l.bad === 2);
-    if (slow.length && !a.bad) Object.assign(a, { bad: true, words: slow.length === 1 ? `${slow[0].client} keeps messages waiting` : `${slow.length} receivers keep messages waiting` });
-    const side = (sends) => links.filter((l) => l.sends === sends).sort((x, y) => y.bad - x.bad || (y.rate ?? 0) - (x.rate ?? 0));
+    const a = describeAddress(addresses.get(name) ?? unusedAddress(name), page);
+    const side = (sends, broker = false) => links.filter((l) => l.sends === sends && l.broker === broker).sort((x, y) => y.bad - x.bad);
     return [
-      h("p", {}, h("a", { href: "#/addresses" }, "← All addresses")),
-      h("h1", {}, name),
-      h("div", { class: "flow" },
-        column("Senders", side(true), "Nobody sends to this address."),
-        h("section", { class: `middle ${a.bad ? "mild" : ""}` }, h("h2", {}, a.words),
-          h("p", {}, `Messages: ${rate(a.rate)}`), a.waiting > 0 && h("p", {}, `${many(a.waiting, "message")} wait`), a.distribution && h("p", { class: "quiet" }, explain[a.distribution])),
-        column("Receivers", side(false), "Nobody receives from this address.")),
+      h("p", { class: "back" }, h("a", { href: "#/addresses" }, "← All addresses")),
+      h("div", { class: "heading" }, h("h1", {}, name), pill(a)),
+      h("p", { class: "quiet" }, h("span", { class: a.level }, `${a.reason}. `), explain[routing(a)]),
+      tiles(trafficFigures(history, `address/${name}`)),
+      trafficCharts(history, `address/${name}`),
+      h("div", { class: "flow pair" },
+        column("Senders", side(true), a.sent ? "Messages come from anonymous or short-lived senders." : "Nobody sends to this address."),
+        column("Receivers", side(false), "Nobody receives from this address."),
+        links.some((l) => l.broker) && [column("To brokers", side(false, true), "No links."), column("From brokers", side(true, true), "No links.")]),
       testBox(page),
     ];
   },
@@ -78,19 +68,23 @@ const explain = {
   balanced: "Each message goes to one receiver: the least busy.",
   closest: "Each message goes to one receiver: the nearest.",
   multicast: "Each message goes to all receivers.",
+  topic: "Each message goes to all matching subscriptions.",
+  broker: "A broker is attached to this address.",
+  "link route": "Links are passed through to a broker.",
+  reply: "This dynamic address ends with its receiver.",
 };
 
-function condition(a) {
-  if (a.full) return { bad: true, words: "Too many messages wait: the receivers are too slow" };
-  if (a.senders > 0 && a.receivers === 0) return { bad: true, words: "Senders wait, because nobody receives" };
-  if (a.receivers === 0) return { bad: false, words: "Nobody sends or receives" };
-  return { bad: false, words: a.senders > 0 ? "There are senders and receivers" : "Receivers wait for messages" };
+/** @param {import("../types.js").Entity} a */
+function routing(a) {
+  if (a.linkRouted) return "link route";
+  if (a.brokerSenders || a.brokerReceivers) return "broker";
+  return a.dynamic ? "reply" : a.distribution;
 }
 
 function column(title, links, none) {
   return h("section", {}, h("h2", {}, `${title} (${links.length})`),
     links.length ? h("ul", {}, links.slice(0, 100).map((l) => h("li", { key: l.key, class: ["", "mild", "severe"][l.bad] },
-      h("strong", {}, l.client), ` ${l.words}`, h("span", { class: "quiet" }, ` · ${rate(l.rate)} · ${l.router.id}`)))) : h("p", { class: "quiet" }, none),
+      h("strong", {}, linkTo("connection", l.connection, l.client || l.host)), ` ${l.words}`, h("span", { class: "quiet" }, ` · ${rate(l.rate)} · ${l.router.id}`)))) : h("p", { class: "quiet" }, none),
     links.length > 100 && h("p", { class: "quiet" }, "Only the first 100 are shown."));
 }
 

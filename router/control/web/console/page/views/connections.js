@@ -1,46 +1,51 @@
 import { h } from "../dom.js";
+import { byteRate, linkTo, missingNote, routerColumn } from "../parts.js";
+import { peerKind, userOf } from "../peers.js";
 import { Table } from "../table.js";
-import { Rates, bytes, duration } from "../words.js";
+import { duration } from "../words.js";
 
-const ROLES = { normal: "client", "inter-router": "router", edge: "edge router", "route-container": "broker" };
-const NAMES = []; // all attributes: an older router would refuse the names that it does not know
+/** @param {import("../types.js").Entity} c */
+export const rtt = (c) => (c.rttMicroseconds == null ? "–" : `${(c.rttMicroseconds / 1000).toFixed(1)} ms`);
 
-const rates = new Rates();
-const speed = (n) => (n == null ? "–" : `${bytes(n)}/s`);
-const table = new Table([
-  { title: "Client", value: (c) => c.container },
-  { title: "Kind", value: (c) => ROLES[c.role] ?? c.role },
+/** @type {import("../types.js").Column[]} */
+export const connectionColumns = [
+  { title: "Peer", value: (c) => c.container, show: (c) => linkTo("connection", c.key, c.container || c.host) },
+  { title: "Kind", value: peerKind },
   { title: "Host", value: (c) => c.host },
-  { title: "User", value: (c) => c.user },
+  { title: "User", value: userOf },
   { title: "TLS", value: (c) => (c.isEncrypted ? "yes" : "no") },
   { title: "Links", value: (c) => c.linkCount, numeric: true },
-  { title: "From client", value: (c) => c.in, show: (c) => speed(c.in), numeric: true },
-  { title: "To client", value: (c) => c.out, show: (c) => [speed(c.out), c.blocked && c.role === "normal" && " (reads too slowly)"], numeric: true },
-  { title: "RTT", value: (c) => c.rttMicroseconds, show: (c) => (c.rttMicroseconds == null ? "–" : `${(c.rttMicroseconds / 1000).toFixed(1)} ms`), numeric: true },
-  { title: "Bottleneck", value: (c) => c.bottleneck },
-  { title: "Connected for", value: (c) => c.uptimeSeconds, show: (c) => duration(c.uptimeSeconds), numeric: true },
-  { title: "Router", value: (c) => c.router.id },
+  { title: "In", value: (c) => c.in, show: (c) => byteRate(c.in), numeric: true },
+  { title: "Out", value: (c) => c.out, show: (c) => [byteRate(c.out), c.blocked && c.role === "normal" && h("small", {}, "reads too slowly")], numeric: true },
+  { title: "RTT", value: (c) => c.rttMicroseconds, show: (c) => [rtt(c), (c.bottleneck ?? "none") !== "none" && h("small", { title: "Bottleneck" }, c.bottleneck)], numeric: true },
+  { title: "Age", value: (c) => c.uptimeSeconds, show: (c) => duration(c.uptimeSeconds), numeric: true },
+  routerColumn,
   { title: "", value: () => null, show: (c) => c.role === "normal" && h("button", { class: "small", onclick: c.close }, "Close") },
-], "Client");
+];
+const table = new Table(connectionColumns, "Peer");
+
+/**
+ * @param {import("../types.js").Entity[]} connections
+ * @param {import("../types.js").Page} page
+ * @returns {import("../types.js").Entity[]}
+ */
+export function connectionRows(connections, page) {
+  const speed = (c, name) => (c[name] == null ? null : page.traffic.history.rate(`connection/${c.key}`, name));
+  return connections.map((c) => ({
+    ...c, in: speed(c, "bytesIn"), out: speed(c, "bytesOut"), class: c.blocked ? "row-mild" : null,
+    close: () => page.close(c.router, c.identity, c.container, `The connection of ${c.container} is closed.`),
+  }));
+}
 
 export default {
   title: "Connections",
   every: 3,
-
-  async load(page) {
-    const m = page.management;
-    const answers = await m.each(page.routers, (r) => m.query(r, "connection", NAMES));
-    rates.look();
-    return answers.flatMap(({ router, result }) => (result ?? []).map((c) => {
-      const key = `${router.id}/${c.identity}`;
-      return {
-        ...c, key, router, in: rates.of(`${key} in`, c.bytesIn), out: rates.of(`${key} out`, c.bytesOut), class: c.blocked ? "mild" : null,
-        close: () => page.close(router, c.identity, c.container, `The connection of ${c.container} is closed.`),
-      };
-    }));
-  },
-
-  render: (connections, page) => [
-    h("h1", {}, "Connections"), table.search(page, "Search connections"), table.render(connections, page),
+  load: (page) => page.management.everywhere(page.routers, "connection"),
+  render: ({ entities, missing }, page) => [
+    h("h1", {}, page.argument ? `Connections of ${page.argument}` : "Connections"),
+    h("p", { class: "quiet" }, "Clients, brokers and routers. A connection between two routers is listed at both ends."),
+    table.search(page, "Search connections"),
+    table.render(connectionRows(entities.filter((c) => !page.argument || userOf(c) === page.argument), page), page),
+    missingNote(missing),
   ],
 };

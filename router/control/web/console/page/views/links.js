@@ -1,19 +1,22 @@
 import { h } from "../dom.js";
 import { loadLinks } from "../links.js";
+import { linkTo, routerColumn } from "../parts.js";
 import { Table } from "../table.js";
 import { Rates, rate } from "../words.js";
 
 const rates = new Rates();
-const table = new Table([
-  { title: "Client", value: (l) => l.client },
+/** @type {import("../types.js").Column[]} */
+export const linkColumns = [
+  { title: "Client", value: (l) => l.client, show: (l) => linkTo("connection", l.connection, l.client || l.host) },
   { title: "Direction", value: (l) => (l.sends ? "sends to" : "receives from") },
-  { title: "Address", value: (l) => l.address, show: (l) => h("a", { href: `#/addresses/${encodeURIComponent(l.address)}` }, l.address) },
+  { title: "Address", value: (l) => l.address, show: (l) => (l.address == null ? h("span", { class: "quiet" }, l.owningAddr ? "internal" : "any address") : linkTo("addresses", l.address)) },
   { title: "State", value: (l) => l.words, show: (l) => h("span", { class: ["", "mild", "severe"][l.bad] }, l.words) },
   { title: "Messages", value: (l) => l.rate, show: (l) => rate(l.rate), numeric: true },
   { title: "Unsettled", value: (l) => l.unsettledCount, numeric: true },
-  { title: "Router", value: (l) => l.router.id },
+  routerColumn,
   { title: "Seconds waiting", value: (l) => (l.bad ? Math.max(l.waitsSeconds ?? 0, l.oldestUnsettledSeconds ?? 0, 1) : null), numeric: true },
-], "-Seconds waiting");
+];
+const table = new Table(linkColumns, "-Seconds waiting");
 
 export default {
   title: "Links",

@@ -1,45 +1,30 @@
 import { h } from "../dom.js";
-import { Rates, bytes, clock, number } from "../words.js";
+import { linkTo, stateColumn } from "../parts.js";
+import { Table } from "../table.js";
+import { bytes, clock, number, rate } from "../words.js";
 
-const rates = new Rates();
-const WIDTH = 900, HEIGHT = 560, RIM = 70;
+const WIDTH = 1000, HEIGHT = 440, RIM = 70;
+
+const table = new Table([
+  { title: "Router or broker", value: (n) => n.id, show: (n) => (n.kind === "broker" ? n.id : linkTo("router", n.id)) },
+  { title: "Kind", value: (n) => kinds[n.kind] },
+  stateColumn,
+  { title: "Clients", value: (n) => n.clients, numeric: true },
+  { title: "Sent", value: (n) => n.sent, show: (n) => rate(n.sent), numeric: true },
+  { title: "Delivered", value: (n) => n.delivered, show: (n) => rate(n.delivered), numeric: true },
+  { title: "Connected to", value: (n) => n.neighbours || null },
+], "State");
 
 export default {
   title: "Mesh",
 
-  async load(page) {
-    const m = page.management;
-    const answers = await m.each(page.routers, async (r) => ({
-      connections: await m.query(r, "connection", ["identity", "container", "role", "dir", "host", "bytesIn", "bytesOut"]),
-      nodes: r.edge ? [] : await m.query(r, "router.node", ["id", "linkState", "cost", "nextHop"]),
-    }));
-    rates.look();
-    const graph = new Graph();
-    for (const { router, result } of answers) graph.node(router.id, router.edge ? "edge" : "interior", result ? "" : "does not answer");
-    for (const { router, result } of answers) {
-      for (const c of result?.connections ?? []) {
-        if (c.role === "normal") continue;
-        const speed = (rates.of(`${router.id}/${c.identity}/in`, c.bytesIn) ?? 0) + (rates.of(`${router.id}/${c.identity}/out`, c.bytesOut) ?? 0);
-        if (c.role === "route-container") graph.node(c.container, "broker");
-        if (!graph.nodes.has(c.container)) continue;
-        // Both ends of a connection between routers tell of it.
-        graph.edge(router.id, c.container).speed += c.role === "route-container" ? speed : speed / 2;
-      }
-      for (const n of result?.nodes ?? []) if (!n.nextHop && n.cost != null && graph.nodes.has(n.id)) graph.edge(router.id, n.id).cost = n.cost;
-    }
-    for (const p of page.problems) {
-      if (p.kind === "lost-router") graph.node(p.subject, "interior", `lost since ${clock(p.since)}`);
-      if (p.kind === "failing-connector") {
-        const at = p.peers?.[0] ?? p.subject;
-        graph.node(at, "broker", "cannot be reached");
-        graph.edge(p.router.id, at).failing = p.subject;
-      }
-    }
-    graph.place();
-    return graph;
-  },
+  load: (page) => page.management.each(page.routers, async (r) => ({
+    connectors: await page.management.query(r, "connector", ["name", "role", "remoteContainer"]),
+    nodes: r.edge ? [] : await page.management.query(r, "router.node", ["id", "cost", "nextHop"]),
+  })),
 
-  render(graph, page) {
+  render(answers, page) {
+    const graph = buildGraph(answers, page);
     const nodes = [...graph.nodes.values()], edges = [...graph.edges.values()];
     const most = Math.max(1, ...edges.map((e) => e.speed));
     return [
@@ -50,17 +35,64 @@ export default {
           h("line", { x1: e.a.x, y1: e.a.y, x2: e.b.x, y2: e.b.y, "stroke-width": 1.5 + 7 * Math.sqrt(e.speed / most) * (e.speed > 2000) }),
           e.cost > 0 && h("text", { x: (e.a.x + e.b.x) / 2, y: (e.a.y + e.b.y) / 2 - 5 }, number(e.cost)),
           h("title", {}, describe(e)))),
-        nodes.map((n) => h("g", { key: n.id, class: `node ${n.kind} ${n.wrong ? "failing" : ""}`, transform: `translate(${n.x} ${n.y})` },
+        nodes.map((n) => h("g", { key: n.id, class: `node ${n.kind} ${n.wrong ? "failing" : ""}`, transform: `translate(${n.x} ${n.y})`,
+          onclick: n.kind !== "broker" && (() => { location.hash = `#/router/${encodeURIComponent(n.id)}`; }) },
           n.kind === "broker" ? h("rect", { x: -11, y: -11, width: 22, height: 22, rx: 4 }) : h("circle", { r: n.kind === "edge" ? 9 : 16 }),
           h("text", { y: n.kind === "edge" ? 24 : 32 }, n.id, n.id === page.management.self && " (here)"),
-          n.wrong && h("text", { y: n.kind === "edge" ? 39 : 47, class: "why" }, n.wrong)))),
-      h("div", { class: "scroll" }, h("table", {}, h("thead", {}, h("tr", {}, ["Router or broker", "Kind", "State", "Connected to"].map((t) => h("th", { scope: "col" }, t)))),
-        h("tbody", {}, nodes.map((n) => h("tr", { key: n.id }, h("td", { "data-title": "Name" }, n.id), h("td", { "data-title": "Kind" }, kinds[n.kind]),
-          h("td", { "data-title": "State", class: n.wrong ? "severe" : null }, n.wrong || "connected"),
-          h("td", { "data-title": "Connected to" }, edges.filter((e) => e.a === n || e.b === n).map((e) => (e.a === n ? e.b : e.a).id + (e.cost ? ` (cost ${e.cost})` : "")).join(", ") || "–")))))),
+          (n.wrong || n.warning) && h("text", { y: n.kind === "edge" ? 39 : 47, class: "why" }, n.wrong || n.warning)))),
+      table.render(nodes.map((n) => nodeRow(n, edges, page.traffic)), page),
     ];
   },
 };
+
+/**
+ * @param {import("../types.js").Entity[]} answers
+ * @param {import("../types.js").Page} page
+ */
+function buildGraph(answers, { problems, traffic }) {
+  const graph = new Graph();
+  for (const p of problems) {
+    if (p.kind === "lost-router") graph.node(p.subject, p.text.startsWith("edge ") ? "edge" : "interior", `lost since ${clock(p.since)}`);
+  }
+  for (const { router, result } of answers) graph.node(router.id, router.edge ? "edge" : "interior", result ? "" : "does not answer");
+  for (const c of traffic.connections) {
+    if (c.role === "normal" || !c.container) continue;
+    const speed = traffic.history.rate(`connection/${c.key}`, "bytesIn") + traffic.history.rate(`connection/${c.key}`, "bytesOut");
+    if (c.role === "route-container") graph.node(c.container, "broker");
+    if (!graph.nodes.has(c.container) || !graph.nodes.has(c.router.id)) continue;
+    // Both ends of a connection between routers tell of it.
+    graph.edge(c.router.id, c.container).speed += c.role === "route-container" ? speed : speed / 2;
+  }
+  for (const { router, result } of answers) {
+    for (const n of result?.nodes ?? []) if (!n.nextHop && n.cost != null && graph.nodes.has(n.id)) graph.edge(router.id, n.id).cost = n.cost;
+    for (const p of problems) {
+      const connector = p.kind === "failing-connector" && p.router.id === router.id && result?.connectors.find((c) => c.name === p.affected);
+      if (!connector) continue;
+      const broker = connector.role !== "inter-router" && connector.role !== "edge", host = p.peers?.[0] ?? p.subject;
+      const peer = connector.remoteContainer ?? (broker ? host : null);
+      if (peer == null) { // the router behind it may be on the map already, by name
+        graph.nodes.get(router.id).warning = `cannot reach ${host}`;
+        continue;
+      }
+      if (!graph.nodes.has(peer)) graph.node(peer, broker ? "broker" : "interior", "cannot be reached");
+      graph.edge(router.id, peer).failing = p.subject;
+    }
+  }
+  graph.place();
+  return graph;
+}
+
+/**
+ * @param {import("../types.js").Entity} n
+ * @param {import("../types.js").Entity[]} edges
+ * @param {import("../traffic.js").Traffic} traffic
+ */
+function nodeRow(n, edges, traffic) {
+  const neighbours = edges.filter((e) => !e.failing && (e.a === n || e.b === n)).map((e) => (e.a === n ? e.b : e.a).id + (e.cost ? ` (cost ${e.cost})` : "")).join(", ");
+  const row = { ...n, key: n.id, neighbours, state: n.wrong || n.warning || "connected", level: n.wrong ? "severe" : n.warning ? "mild" : "good" };
+  if (n.wrong || n.kind === "broker") return row;
+  return { ...row, clients: traffic.clients(n.id), sent: traffic.history.rate(`router/${n.id}`, "fromClients"), delivered: traffic.history.rate(`router/${n.id}`, "toClients") };
+}
 
 const kinds = { interior: "router", edge: "edge router", broker: "broker" };
 

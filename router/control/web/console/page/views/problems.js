@@ -1,7 +1,8 @@
+import { trafficCharts } from "../chart.js";
 import { h } from "../dom.js";
-import { clock, duration, many, Rates } from "../words.js";
-
-const rates = new Rates();
+import { missingNote, tiles, trafficFigures } from "../parts.js";
+import { betweenRouters } from "../peers.js";
+import { clock, duration, many } from "../words.js";
 
 /** What can be done about a problem from here, by its kind. */
 const remedies = {
@@ -40,27 +41,26 @@ const hasAddress = ["stuck-receiver", "no-receivers", "full-address"];
 export default {
   title: "Problems",
 
-  async load(page) {
-    const m = page.management;
-    const answers = await m.each(page.routers, (r) => m.query(r, "router", ["id", "connectionCount", "deliveriesIngress", "deliveriesEgress", "deliveriesTransit"]));
-    rates.look();
-    let connections = 0, messages = 0;
-    for (const { router, result } of answers) {
-      if (!result) continue;
-      connections += result[0].connectionCount;
-      messages += rates.of(router.id, result[0].deliveriesIngress) ?? 0;
-    }
-    return { connections, messages };
-  },
+  load: async () => ({}), // problems and traffic are polled for every view
 
-  render({ connections = 0, messages = 0 }, page) {
+  render(_, page) {
+    const { traffic } = page, connections = traffic.connections.filter((c) => !betweenRouters(c) || c.dir === "out").length;
     return [
       h("h1", {}, page.problems.length ? "Problems now" : "Nothing is wrong"),
-      h("p", { class: "quiet" }, `${many(page.routers.length, "router")}, ${many(connections, "connection")}, ${many(Math.round(messages), "message")} per second`),
-      h("ul", { class: "problems" }, page.problems.map((p) => card(p, page))),
+      h("p", { class: "quiet" }, `${many(page.routers.length, "router")}, ${many(connections, "connection")}`),
+      tiles({ Clients: traffic.clients(), Addresses: traffic.addresses.size, ...trafficFigures(traffic.history, "mesh") }),
+      trafficCharts(traffic.history, "mesh"),
+      missingNote(traffic.incomplete),
+      problemList(page.problems, page),
     ];
   },
 };
+
+/**
+ * @param {import("../types.js").Entity[]} problems
+ * @param {import("../types.js").Page} page
+ */
+export const problemList = (problems, page) => h("ul", { class: "problems" }, problems.map((p) => card(p, page)));
 
 function card(p, page) {
   return h("li", { key: `${p.router.id}/${p.identity}`, class: p.critical ? "severe" : "mild" },

@@ -1,0 +1,36 @@
+// Types that the modules share. Browsers never load this file.
+
+/** @typedef {Record<string, any>} Entity The attributes of a management entity. */
+/** @typedef {{id: string, edge?: boolean}} Router */
+/** @typedef {"good" | "quiet" | "mild" | "severe"} Level */
+/** @typedef {Node | string | false | null | undefined | unknown[]} Content */
+
+/**
+ * @typedef {object} Page
+ * @property {import("./management.js").Management} management
+ * @property {import("./traffic.js").Traffic} traffic
+ * @property {Router[]} routers
+ * @property {Entity[]} problems
+ * @property {string} argument What follows the view's name in the URL.
+ * @property {(router: Router, identity: string, client: string, done: string) => Promise<void>} close
+ */
+
+/**
+ * @typedef {object} Column
+ * @property {string} title
+ * @property {(row: Entity) => unknown} value What rows are sorted and searched by.
+ * @property {(row: Entity) => Content} [show]
+ * @property {boolean} [numeric]
+ */
+
+/**
+ * @template T
+ * @typedef {object} View
+ * @property {string} title
+ * @property {string} [parent] The menu entry of a detail page.
+ * @property {number} [every] Seconds between loads.
+ * @property {(page: Page) => Promise<T>} load
+ * @property {(data: T, page: Page) => Content} render
+ */
+
+export {};

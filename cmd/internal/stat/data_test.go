@@ -121,6 +121,9 @@ func sluice() *agenttest.Agent {
 		"connectionsCurrent": uint64(2), "perUserState": map[string]any{"u1": []any{"::1:7", "::1:8"}}, "perHostState": map[string]any{"::1": []any{"::1:7", "::1:8"}},
 		"sessionDenied": uint64(0), "senderDenied": uint64(4), "receiverDenied": uint64(0), "maxMessageSizeDenied": uint64(0)})
 	a.Tables["sslProfile"] = &agenttest.Table{Attributes: []string{"name", "identity", "certFile"}}
+	a.Tables["traffic"] = rows(map[string]any{"address": "orders", "senders": uint32(1), "receivers": uint32(2), "fromClients": uint64(190), "toClients": uint64(40),
+		"fromBrokers": uint64(0), "toBrokers": uint64(0), "waiting": uint32(150), "unsettled": uint32(3), "stuckReceivers": uint32(1)})
+	a.Tables["certificate"] = rows(map[string]any{"sslProfile": "mesh", "usage": "own", "subject": "CN=A", "issuer": "CN=CA", "notAfter": int64(1_800_000_000), "hosts": []any{"a.example.com"}})
 	a.Tables["problem"] = rows(
 		map[string]any{"name": "lost-router/B", "kind": "lost-router", "subject": "B", "since": int64(1_700_000_000), "text": "router B is lost", "advice": "Take it off the list", "command": "sluice manage forget B"},
 		map[string]any{"name": "certificate/tls", "kind": "certificate", "subject": "tls", "since": int64(1_700_000_000), "text": "the certificate ends in 2 days", "advice": "Put a new one in its place", "command": "sluice stat ssl-profiles tls"},

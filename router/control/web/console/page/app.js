@@ -17,10 +17,11 @@ import router from "./views/router.js";
 import connection from "./views/connection.js";
 import linkroutes from "./views/linkroutes.js";
 import autolinks from "./views/autolinks.js";
+import subscriptions from "./views/subscriptions.js";
 import users from "./views/users.js";
 import certificates from "./views/certificates.js";
 
-const views = { problems, addresses, mesh, router, connections, connection, links, linkroutes, autolinks, users, certificates, log, guide };
+const views = { problems, addresses, subscriptions, mesh, router, connections, connection, links, linkroutes, autolinks, users, certificates, log, guide };
 const main = document.getElementById("main"), state = document.getElementById("state"), who = document.getElementById("who");
 const sleep = (seconds) => new Promise((resolve) => { setTimeout(resolve, 1000 * seconds); });
 

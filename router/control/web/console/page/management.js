@@ -69,8 +69,8 @@ export class Management {
   }
 
   /**
-   * Returns the entities of several routers, each with its router and a unique key, and the ids of
-   * the routers whose entities are missing.
+   * Returns the entities of several routers, each with its router and a unique key (the attribute
+   * "key" becomes addressKey), and the ids of the routers whose entities are missing.
    * @param {import("./types.js").Router[]} routers
    * @param {string} type
    * @param {string[]} names
@@ -79,7 +79,7 @@ export class Management {
   async everywhere(routers, type, names = []) {
     const answers = await this.each(routers, async (r) => await this.supports(r, type) && this.query(r, type, names));
     return {
-      entities: answers.flatMap(({ router, result }) => (result ?? []).map((e) => ({ ...e, router, key: `${router.id}/${e.identity}` }))),
+      entities: answers.flatMap(({ router, result }) => (result ?? []).map((e) => ({ ...e, router, addressKey: e.key, key: `${router.id}/${e.identity}` }))),
       missing: answers.filter(({ result }) => !result || result.cut).map(({ router }) => router.id),
     };
   }

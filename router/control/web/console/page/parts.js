@@ -29,7 +29,7 @@ export const date = (seconds) => new Date(1000 * seconds).toLocaleString("en-GB"
 export const routerColumn = { title: "Router", value: (r) => r.router.id, show: (r) => linkTo("router", r.router.id) };
 
 /** @type {Column} Sorts the worst first. */
-export const stateColumn = { title: "State", value: (r) => `${{ severe: 0, mild: 1 }[`${r.level}`] ?? 2} ${r.state}`, show: pill };
+export const stateColumn = { title: "State", value: (r) => `${1 - ["mild", "severe"].indexOf(r.level)} ${r.state}`, show: pill };
 
 /**
  * @param {string} className

@@ -1,0 +1,44 @@
+import { h } from "../dom.js";
+import { linkTo, listView } from "../parts.js";
+
+/** @typedef {import("../types.js").Entity} Entity */
+
+const COUNTS = ["receiverCount", "matchedCount", "unmatchedCount", "waitingCount"];
+
+/**
+ * A shared subscription has a row at every router that knows it, each with its part of the counts.
+ * @param {Entity[]} subscriptions
+ */
+function mergeShared(subscriptions) {
+  /** @type {Map<string, Entity>} */
+  const merged = new Map();
+  for (const s of subscriptions) {
+    const key = s.kind === "shared" ? s.addressKey : s.key, first = merged.get(key);
+    const row = first ?? { ...s, key, routers: [] };
+    if (first) for (const name of COUNTS) row[name] += s[name];
+    if (s.receiverCount) row.routers.push(s.router.id);
+    merged.set(key, row);
+  }
+  return [...merged.values()];
+}
+
+export default listView({
+  title: "Subscriptions",
+  about: "Receivers with a filter, a wildcard or a share. Messages that an earlier router filtered out are not in a receiver's unmatched count.",
+  type: "subscription",
+  empty: "There are no subscriptions.",
+  guide: "subscriptions",
+  sort: "Address",
+  columns: [
+    { title: "Address", value: (s) => s.address, show: (s) => linkTo("addresses", s.address) },
+    { title: "Kind", value: (s) => s.kind },
+    { title: "Subscriber", value: (s) => s.share ?? s.container, show: (s) => s.share ?? linkTo("connection", `${s.router.id}/${s.connectionId}`, s.container) },
+    { title: "Filter", value: (s) => s.filter, show: (s) => [s.filter && h("code", {}, s.filter), s.noLocal ? " no-local" : !s.filter && "–"] },
+    { title: "Receivers", value: (s) => s.receiverCount, numeric: true },
+    { title: "Matched", value: (s) => s.matchedCount, numeric: true },
+    { title: "Unmatched", value: (s) => s.unmatchedCount, numeric: true },
+    { title: "Waiting", value: (s) => s.waitingCount, numeric: true },
+    { title: "Routers", value: (s) => s.routers.join(", ") },
+  ],
+  rows: mergeShared,
+});

@@ -5,7 +5,7 @@ import { Connection, encodeMessage } from "./amqp.js";
 const TYPE = "org.apache.qpid.dispatch.";
 const TIMEOUT = 5000; // milliseconds
 const PAGE = 500; // rows of one answer: what is read at once keeps the page waiting
-const SCHEMA_TTL = 60_000; // a router may be upgraded while the page is open
+const SCHEMA_TTL = 300_000; // a router may be upgraded while the page is open
 
 export class Management {
   /** Logs in. */
@@ -59,13 +59,19 @@ export class Management {
    * @param {string} type
    * @returns {Promise<string[] | undefined>}
    */
-  async supports(router, type) {
-    if (!(performance.now() < this.schemas.get(router.id)?.until)) {
-      const types = this.request(router, { operation: "GET-ATTRIBUTES", type: "org.amqp.management", name: "self" });
-      types.catch(() => this.schemas.delete(router.id));
-      this.schemas.set(router.id, { types, until: performance.now() + SCHEMA_TTL });
+  supports(router, type) {
+    const key = `${type} ${router.id}`;
+    if (!(performance.now() < this.schemas.get(key)?.until)) {
+      // GET-ATTRIBUTES would not do: it omits some types and attributes that QUERY serves.
+      const names = this.request(router, { operation: "QUERY", type: "org.amqp.management", entityType: TYPE + type, offset: 0, count: 1 }, { attributeNames: [] })
+        .then((answer) => answer.attributeNames, (err) => {
+          if (err.status === 400 || err.status === 404) return undefined;
+          this.schemas.delete(key);
+          throw err;
+        });
+      this.schemas.set(key, { names, until: performance.now() + SCHEMA_TTL });
     }
-    return (await this.schemas.get(router.id).types)[TYPE + type];
+    return this.schemas.get(key).names;
   }
 
   /**

@@ -172,7 +172,7 @@ func statAction(c *cli.Context) error {
 	defer a.close()
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	s := &statRun{agents: a, routers: c.StringSlice("router"), edges: c.StringSlice("edge"), all: c.Bool("all"), everywhere: o.View == stat.Problems || o.View == stat.Stuck, stderr: c.App.ErrWriter}
+	s := &statRun{agents: a, routers: c.StringSlice("router"), edges: c.StringSlice("edge"), all: c.Bool("all"), everywhere: o.View.IncludesEdges(), stderr: c.App.ErrWriter}
 	width, _, terminal := screen(c.App.Writer)
 	if every := c.Generic("watch").(*interval).d; every > 0 {
 		w := &stat.Watch{Options: o, Interval: every, Out: c.App.Writer, Routers: s.find, Lost: s.lost, Note: s.note}

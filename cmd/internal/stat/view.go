@@ -130,3 +130,8 @@ func (v *View) ask(ctx context.Context, c management.Caller, limit, first int, a
 	}
 	return q.Run(ctx, c)
 }
+
+// IncludesEdges reports whether --all also queries edge routers for the view.
+func (v *View) IncludesEdges() bool {
+	return v == Problems || v == Stuck || v == traffic || v == certificates
+}

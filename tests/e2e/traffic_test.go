@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
@@ -81,6 +82,22 @@ func TestTraffic_CountsOnce(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestTraffic_FallbackIsNoProblem(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.NewMesh(t, bubble.Options{Addresses: []config.Address{{Prefix: "q", Fallback: true}}}, "A").Router("A")
+		fallback(r, "q.spare", 1)
+		r.Receiver("in", "q.primary", 1)
+		for _, address := range []string{"q.spare", "q.primary", "q.none"} {
+			r.Connect(address).Attach(amqptest.Sending("out", 0, address))
+		}
+		r.Inside().Problems()
+		time.Sleep(11 * time.Second)
+		if p := r.Inside().Problems(); len(p) != 1 || p[0].Name != "q.none" {
+			t.Errorf("want one problem, for q.none: %+v", p)
+		}
+	})(t)
 }
 
 func TestTraffic_Intermediaries(t *testing.T) {

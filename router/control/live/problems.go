@@ -380,6 +380,9 @@ func (f *finding) addresses() {
 		if !ok || name.Class != address.Mobile || v.Service || v.Producers == 0 {
 			return
 		}
+		if gate == links.GateClosed && (a.Takes() || name.Phase == address.PhaseFallback) {
+			return // senders wait only if neither an address nor its fallback has a receiver
+		}
 		kind, events, grace := measure.NoReceivers, uint64(0), stuckAfter
 		if gate == links.GateFull {
 			// It is full now and then wherever senders are faster than receivers.

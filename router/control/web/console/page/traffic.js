@@ -132,7 +132,7 @@ function addressState(a, flowing, problems) {
   if (stuck) return ["severe", "Stuck", `${many(stuck, "receiver is", "receivers are")} not taking or settling messages`];
   if (a.stalled) return ["severe", "Stuck", "Messages are waiting, and none is being delivered"];
   if (a.full || problems.includes("full-address")) return ["mild", "Full", "The receivers are too slow, so senders get no credit"];
-  if (problems.includes("no-receivers") || (a.senders && !a.receivers && !a.brokerReceivers && !flowing && a.distribution !== "topic")) {
+  if (!flowing && (problems.includes("no-receivers") || (a.senders && !a.receivers && !a.brokerReceivers && a.distribution !== "topic"))) {
     return ["mild", "No receiver", "Senders wait, because nobody receives"];
   }
   if (flowing) return ["good", "Flowing", "Messages are flowing"];

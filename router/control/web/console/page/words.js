@@ -46,6 +46,7 @@ export class Rates {
   of(key, count) {
     const recent = (this.before.get(key) ?? []).filter((s) => this.now - s.at <= 15000 && s.count <= count), [b] = recent;
     this.last.set(key, [...recent, { count, at: this.now }]);
-    return b && this.now > b.at ? (1000 * (count - b.count)) / (this.now - b.at) : null;
+    // A few messages in a short time would give a misleading figure.
+    return b && this.now - b.at >= (count - b.count < 50 ? 5000 : 1000) ? (1000 * (count - b.count)) / (this.now - b.at) : null;
   }
 }

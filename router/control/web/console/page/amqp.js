@@ -132,7 +132,8 @@ export class Reader {
   }
   map(count) {
     const map = Object.create(null);
-    for (; count > 0; count -= 2) { const key = this.any(); map[key] = this.any(); }
+    // Qpid Dispatch leaves out connection property values of types that it does not know, so count may be odd.
+    for (; count > 0; count -= 2) { const key = this.any(); map[key] = count > 1 ? this.any() : null; }
     return map;
   }
   array(count) {

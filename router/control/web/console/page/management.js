@@ -17,6 +17,7 @@ export class Management {
     m.waiting = new Map();
     m.senders = new Map();
     m.schemas = new Map();
+    m.silent = new Set(); // ids of routers whose last request timed out
     m.next = 0;
     m.replies = await m.connection.receive(null, 100, (reply) => {
       const told = m.waiting.get(reply.properties.correlationId);
@@ -39,7 +40,7 @@ export class Management {
     sender.onclose = () => this.senders.delete(address);
     const messageId = `${++this.next}`;
     const reply = await new Promise((resolve, reject) => {
-      const late = setTimeout(() => { this.waiting.delete(messageId); reject(new Error(`router ${router.id} does not answer`)); }, TIMEOUT);
+      const late = setTimeout(() => { this.waiting.delete(messageId); this.silent.add(router.id); reject(new Error(`router ${router.id} does not answer`)); }, TIMEOUT);
       const done = (settle) => (x) => { clearTimeout(late); settle(x); };
       this.waiting.set(messageId, done(resolve));
       sender.send(encodeMessage({
@@ -48,6 +49,7 @@ export class Management {
         if (outcome !== "accepted") done(reject)(new Error(reason || `router ${router.id} cannot be reached`));
       }, done(reject));
     });
+    this.silent.delete(router.id);
     const { statusCode, statusDescription } = reply.application;
     if (statusCode >= 300) throw Object.assign(new Error(statusDescription), { status: statusCode });
     return reply.body;
@@ -141,6 +143,10 @@ export class Management {
   each(routers, ask) {
     return Promise.all(routers.map(async (router) => {
       try {
+        if (this.silent.has(router.id)) { // it must not delay every view
+          router.probe ??= this.request(router, { operation: "GET-ANNOTATIONS", type: "org.amqp.management" }).catch(() => {}).then(() => { router.probe = null; });
+          throw new Error(`router ${router.id} does not answer`);
+        }
         return { router, result: await ask(router) };
       } catch (error) {
         if (this.connection.over) throw this.connection.over;

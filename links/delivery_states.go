@@ -171,14 +171,15 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 	}
 	// Azure/go-amqp misses a disposition that comes before it has sent the last transfer, and then
 	// waits for ever. Qpid Dispatch misses only the settlement.
-	if r.current.d == d && (!r.peer.Router || p.Settled && r.peer.Dispatch != nil) {
+	// A sluice router aborts a stream that has its outcome, but the branches of an exchange need the rest.
+	if r.current.d == d && (!r.peer.Router || p.Settled && (r.peer.Dispatch != nil || len(r.current.branches) > 0 && !d.forked)) {
 		d.outcome = p.State.Clone()
 		if p.Settled {
 			d.step(outcomeEarly)
 		} else {
 			d.step(outcomeTold)
 		}
-		if r.peer.Router {
+		if r.peer.Dispatch != nil {
 			d.session.Dispose(amqp.RoleReceiver, d.id, 1, false, p.State)
 		}
 		return false

@@ -54,7 +54,7 @@ func (st *State) view(v *management.Link, k *knownLink) bool {
 		l := link.Status()
 		v.Key, v.Type, v.Priority = l.Key, st.linkType(classOf(&l, k.conn.Peer().Class()), l.Key), l.Priority
 		v.TrafficAddress = publicName(l.Key)
-		if s, ok := link.(*links.Sender); ok && v.TrafficAddress == "" && s.Info().Dynamic {
+		if s, ok := link.(interface{ Info() links.Info }); ok && !l.In && v.TrafficAddress == "" && s.Info().Dynamic {
 			v.TrafficAddress = s.Info().Address
 		}
 		v.Capacity, v.Credit, v.Window = l.Capacity, l.Credit, l.Window

@@ -148,7 +148,7 @@ func (a *authority) enroll(q *request) (der []byte, issued bool, err error) {
 		return nil, false, errUnknownSite
 	case r.State == revoked:
 		return nil, false, errRevoked
-	case sameKey && time.Now().Before(renewalTime(current)) && time.Now().After(current.NotBefore): // the response was lost
+	case sameKey && time.Now().Before(renewalTime(current)) && !premature(current): // the response was lost
 		return r.Certificate, false, nil
 	case sameKey:
 	case r.State == joined:

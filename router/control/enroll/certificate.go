@@ -42,6 +42,9 @@ func renewalTime(c *x509.Certificate) time.Time {
 	return issued.Add(c.NotAfter.Sub(issued) / 3)
 }
 
+// premature reports whether c is not valid yet, as after a clock that was ahead has been corrected.
+func premature(c *x509.Certificate) bool { return time.Now().Before(c.NotBefore) }
+
 // A serial number is random in its upper part, which stays the same for a site. The lower part is zero in the first
 // certificate and then the time of renewal. Connections outlive their certificates, and this way one CRL entry
 // identifies all that a site has ever had.

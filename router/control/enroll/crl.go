@@ -82,15 +82,25 @@ func (l *crl) revokes(c *x509.Certificate) bool {
 
 func (l *crl) newerThan(other *crl) bool { return l.Number.Cmp(other.Number) > 0 }
 
+// missing returns the entries of other that l lacks.
+func (l *crl) missing(other *crl) (entries []x509.RevocationListEntry) {
+	for _, e := range other.RevokedCertificateEntries {
+		if !l.serials[e.SerialNumber.Text(16)] {
+			entries = append(entries, e)
+		}
+	}
+	return entries
+}
+
 // index returns a joined site's position, or -1.
 func (l *crl) index(name string) int {
 	return slices.IndexFunc(l.sites, func(s Site) bool { return s.Name == name && s.State == joined })
 }
 
-// publish writes a new CRL if the registry calls for one. Entries are never removed.
-func (a *authority) publish() error {
+// publish writes a new CRL if the registry or extra entries call for one. Entries are never removed.
+func (a *authority) publish(extra ...x509.RevocationListEntry) error {
 	now := time.Now()
-	entries := slices.Clone(a.crl.RevokedCertificateEntries)
+	entries := slices.Concat(a.crl.RevokedCertificateEntries, extra)
 	var sites []Site
 	for _, r := range a.Sites {
 		if r.Certificate == nil {

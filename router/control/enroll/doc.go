@@ -7,7 +7,7 @@
 //
 // sluice-enroll/1 is one request and one response, without a client certificate. The request is a CSR.
 // The CA signs it if the key is that of a site (renewal), or if it comes with an HMAC keyed by an
-// invitation (joining). Other sites relay it to an older site, and so to the CA. A request holds no
+// invitation (joining). Other sites relay it to their oldest peer, and so to the CA. A request holds no
 // secret and is idempotent: relaying or replaying it gains nothing.
 //
 // sluice-crl/1 is a mutual TLS connection beside each connector's. Both ends send their CRL whenever

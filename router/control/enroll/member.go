@@ -47,12 +47,13 @@ type Member struct {
 	crl     *crl
 	changed chan struct{}     // closed when crl is replaced
 	routes  map[*Route]string // to the name of the site, while it is connected
+	inbound map[string]int    // accepted CRL connections, by site
 }
 
 // NewMember reads a site's directory.
 func NewMember(d Dir, o MemberOptions) (m *Member, err error) {
 	m = &Member{
-		opts: o, dir: d, holdsCA: d.Has(registryFile), routes: map[*Route]string{},
+		opts: o, dir: d, holdsCA: d.Has(registryFile), routes: map[*Route]string{}, inbound: map[string]int{},
 		slots: make(chan struct{}, maxConcurrent), stopped: make(chan struct{}), changed: make(chan struct{}),
 	}
 	if m.ca, m.crl, err = d.readTrust(); err != nil {

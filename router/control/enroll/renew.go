@@ -24,7 +24,7 @@ func (m *Member) Overdue() bool {
 func (m *Member) keepRenewed(ctx context.Context) {
 	for pause, failures := time.Duration(0), 0; sleep(ctx, pause); {
 		c := m.cert.Load()
-		if wait := time.Until(renewalTime(c)); wait > 0 {
+		if wait := time.Until(renewalTime(c)); wait > 0 && !premature(c) {
 			pause = min(wait, clockCheck)
 			continue
 		}
@@ -63,7 +63,7 @@ func (m *Member) renew(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if !c.NotBefore.After(old.NotBefore) {
+		if !c.NotBefore.After(old.NotBefore) && !premature(old) {
 			return errors.New("the CA does not consider the certificate due yet; check the clocks")
 		}
 		if err := m.dir.replace(CertFile, encodePEM(pemCert, c.Raw)); err != nil {
@@ -84,7 +84,7 @@ func (m *Member) renew(ctx context.Context) error {
 	m.mu.Lock()
 	routes := slices.Collect(maps.Keys(m.routes))
 	m.mu.Unlock()
-	if i := slices.Index(routes, m.towardsCA()); i > 0 {
+	if i := slices.Index(routes, m.towardsCA(nil)); i > 0 {
 		routes[0], routes[i] = routes[i], routes[0]
 	}
 	if routes == nil {

@@ -48,7 +48,7 @@ func (m *Member) Serve(ctx context.Context, p listen.Peer) bool {
 	case p.TLS == nil || p.TLS.NegotiatedProtocol == "":
 		return false
 	case p.TLS.NegotiatedProtocol == protoCRL:
-		_ = m.exchangeCRLs(ctx, p) // the other end reconnects, and reports
+		m.serveCRLs(ctx, p)
 		return true
 	}
 	defer closeWith(ctx, p.Conn)()
@@ -64,6 +64,8 @@ func (m *Member) Serve(ctx context.Context, p listen.Peer) bool {
 }
 
 func (m *Member) serveRequest(ctx context.Context, p listen.Peer) (_ message, err error) {
+	// Reading a WebSocket answers pings, which blocks if the client does not read.
+	_ = p.Conn.SetWriteDeadline(time.Now().Add(requestTimeout))
 	q := new(request)
 	if err := read(p.Conn, q, maxRequest, requestTimeout); err != nil { // without a slot, which a silent client could hold
 		return message{}, fmt.Errorf("%w: %w", errMalformed, err)
@@ -85,11 +87,12 @@ func (m *Member) serveRequest(ctx context.Context, p listen.Peer) (_ message, er
 	if m.holdsCA {
 		return m.sign(q, p.Conn.RemoteAddr().String())
 	}
-	r := m.towardsCA()
-	if r == nil || q.Hops < 0 || q.Hops >= maxHops {
+	name, _ := Identity(m.cert.Load())
+	q.Relays = append(q.Relays, name)
+	r := m.towardsCA(append([]string{q.csr.Subject.CommonName}, q.Relays...))
+	if r == nil || len(q.Relays) > maxHops {
 		return message{}, errNoCA
 	}
-	q.Hops++
 	return r.request(ctx, q)
 }
 
@@ -111,14 +114,14 @@ func (m *Member) sign(q *request, from string) (response message, err error) {
 	return response, err
 }
 
-// towardsCA returns the route to the oldest connected site that is older than this one, or nil.
-func (m *Member) towardsCA() (best *Route) {
-	name, _ := Identity(m.cert.Load())
+// towardsCA returns the route to the oldest connected site that a request has not visited, or nil.
+// That site is newer than this one if it has joined again.
+func (m *Member) towardsCA(visited []string) (best *Route) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	oldest := m.crl.index(name)
+	oldest := len(m.crl.sites)
 	for r, site := range m.routes {
-		if i := m.crl.index(site); i >= 0 && i < oldest {
+		if i := m.crl.index(site); i >= 0 && i < oldest && !slices.Contains(visited, site) {
 			best, oldest = r, i
 		}
 	}

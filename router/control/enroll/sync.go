@@ -13,6 +13,7 @@ const (
 	idleTimeout = 3 * heartbeat
 	minPause    = 250 * time.Millisecond
 	maxPause    = 5 * time.Second
+	maxInbound  = 4 // CRL connections from one site, each of which can hold maxMessage
 )
 
 // Follow exchanges CRLs over a connector's route, and uses it for certificate requests, until ctx is done.
@@ -53,6 +54,26 @@ func (m *Member) setRoute(r *Route, site string) {
 	m.routes[r] = site
 }
 
+// serveCRLs runs an accepted connection. After a failure, the other end reports and reconnects.
+func (m *Member) serveCRLs(ctx context.Context, p listen.Peer) {
+	site, _, _ := m.Peer(p.TLS)
+	defer m.countInbound(site, -1)
+	if m.countInbound(site, 1) > maxInbound {
+		_ = p.Conn.Close()
+		return
+	}
+	_ = m.exchangeCRLs(ctx, p)
+}
+
+func (m *Member) countInbound(site string, delta int) int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.inbound[site] += delta; m.inbound[site] == 0 {
+		delete(m.inbound, site)
+	}
+	return m.inbound[site]
+}
+
 // exchangeCRLs runs either end of protoCRL.
 func (m *Member) exchangeCRLs(ctx context.Context, p listen.Peer) error {
 	var wg sync.WaitGroup
@@ -61,11 +82,11 @@ func (m *Member) exchangeCRLs(ctx context.Context, p listen.Peer) error {
 	if _, _, err := m.Peer(p.TLS); err != nil {
 		return err
 	}
+	l, changed := m.current() // before the peer's can replace it, for recoverRevocations
 	failed := make(chan error, 1)
 	wg.Go(func() { failed <- m.receiveCRLs(p) })
-	for sent := (*crl)(nil); ; {
+	for sent := (*crl)(nil); ; l, changed = m.current() {
 		var update message
-		l, changed := m.current()
 		if l != sent {
 			sent, update.CRL = l, l.Raw
 		}
@@ -84,6 +105,24 @@ func (m *Member) exchangeCRLs(ctx context.Context, p listen.Peer) error {
 	}
 }
 
+// recoverRevocations makes a CA that was restored from a backup sign the entries that it has lost.
+// Its next CRL would otherwise readmit those sites everywhere.
+func (m *Member) recoverRevocations(l *crl) {
+	if known, _ := m.current(); !m.holdsCA || known.missing(l) == nil {
+		return
+	}
+	err := m.dir.withAuthority(func(a *authority) error {
+		err := a.publish(a.crl.missing(l)...)
+		if err == nil {
+			m.adopt(a.crl)
+		}
+		return err
+	})
+	if err != nil {
+		m.opts.Log.Error().Err(err).Msg("another site knows of revocations that the CA has lost and cannot store; revoke those sites again")
+	}
+}
+
 func (m *Member) receiveCRLs(p listen.Peer) error {
 	for unsaved := false; ; {
 		var update message
@@ -95,6 +134,7 @@ func (m *Member) receiveCRLs(p listen.Peer) error {
 			if err != nil {
 				return err
 			}
+			m.recoverRevocations(l)
 			if known, _ := m.current(); l.newerThan(known) {
 				m.adopt(l)
 				unsaved = true

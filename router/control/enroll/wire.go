@@ -29,7 +29,8 @@ const (
 type request struct {
 	CSR   []byte `json:"csr"`
 	Proof []byte `json:"proof,omitempty"` // absent in a renewal
-	Hops  int    `json:"hops,omitempty"`
+	// Relays are the sites that have passed the request on.
+	Relays []string `json:"relays,omitempty"`
 	// Guessed says that the CSR's address is just the local end of this connection. The first server
 	// sets Unreachable if it sees another one, as behind NAT.
 	Guessed     bool `json:"guessed,omitempty"`

@@ -17,9 +17,8 @@ import (
 
 // prepareMember starts renewal, revocation and discovery for a profile with meshDir.
 func (s *Server) prepareMember(tx *store.Tx, e *store.Entity[config.SSLProfile], p *tlsprofile.Profile) (run func(context.Context), err error) {
-	var m *enroll.Member
-	m, err = enroll.NewMember(enroll.Dir(e.Value.MeshDir), enroll.MemberOptions{
-		Profile: p, OnCRL: func() { s.closeRevoked(m) },
+	m, err := enroll.NewMember(enroll.Dir(e.Value.MeshDir), enroll.MemberOptions{
+		Profile: p, OnCRL: s.closeRevoked,
 		Log: s.logs.Logger(logging.Server), Throttle: s.logs.Throttle(logging.Server, "certificate request refused"),
 	})
 	if err != nil {
@@ -88,10 +87,10 @@ func (c *connection) isSite() bool { return c.Profile.Enrolled() && c.Role.Betwe
 // verifiesID reports whether the peer cannot choose its container-id freely.
 func (c *connection) verifiesID() bool { return len(c.peerIDs) > 0 || c.isSite() }
 
-// checkSite compares a router's open with its certificate.
+// checkSite refuses revoked sites in any role, and compares a router's open with its certificate.
 func (s *Server) checkSite(c *connection, open *frames.Open) *amqp.Error {
-	if !c.isSite() {
-		return nil
+	if refusal := s.checkRevoked(c.TLS); refusal != nil || !c.isSite() {
+		return refusal
 	}
 	m := s.member(c.Profile)
 	if m == nil { // replaced during the handshake
@@ -118,13 +117,25 @@ func (s *Server) checkSite(c *connection, open *frames.Open) *amqp.Error {
 	return nil
 }
 
-// closeRevoked ends the connections of revoked sites, whichever profile they were made with.
-func (s *Server) closeRevoked(m *enroll.Member) {
+// checkRevoked applies the members' CRLs, whichever profile a connection was made with. They are in force
+// before the TLS handshake knows of them.
+func (s *Server) checkRevoked(state *tls.ConnectionState) *amqp.Error {
+	if state == nil || len(state.PeerCertificates) == 0 {
+		return nil
+	}
+	for _, m := range s.members.Range {
+		if _, _, err := m.(*enroll.Member).Peer(state); err != nil {
+			return amqp.Errorf(amqp.CondUnauthorizedAccess, "%v", err)
+		}
+	}
+	return nil
+}
+
+// closeRevoked ends the connections of revoked sites.
+func (s *Server) closeRevoked() {
 	for _, c := range s.state.All() {
-		if c.TLS != nil && len(c.TLS.PeerCertificates) > 0 {
-			if _, _, err := m.Peer(c.TLS); err != nil {
-				s.state.Expel(c, amqp.Errorf(amqp.CondUnauthorizedAccess, "%v", err))
-			}
+		if refusal := s.checkRevoked(c.TLS); refusal != nil {
+			s.state.Expel(c, refusal)
 		}
 	}
 }

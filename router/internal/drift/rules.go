@@ -16,6 +16,7 @@ import (
 const (
 	maxRulesBytes  = 2 << 20 // of encoded rules; larger sets are not compared
 	maxPattern     = 1 << 10 // bytes of a pattern that is compared
+	maxName        = 64      // bytes of a distribution, which every difference may repeat
 	maxDifferences = 100     // per neighbour
 )
 
@@ -74,7 +75,10 @@ func (s snapshot) decode() *ruleSet {
 		return nil
 	}
 	maps.DeleteFunc(set.rules, func(pattern string, _ Rule) bool { return len(pattern) > maxPattern })
-	for text := range set.rules {
+	for text, rule := range set.rules {
+		if len(rule.Distribution) > maxName {
+			return nil
+		}
 		if p, err := address.ParsePattern(text); err == nil {
 			set.tree.Insert(p, text)
 		}

@@ -2,6 +2,7 @@ package drift
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -20,6 +21,7 @@ func TestCompare(t *testing.T) {
 		{rules{Default: b, "a/#": m}, rules{Default: b, "a": m, "a/*": m}, "[{a/# multicast balanced}]"},
 		{rules{Default: b, "a/#": m}, rules{Default: b, "a/#": m, "a/*/c": {Distribution: "topic"}}, "[{a/*/c multicast topic}]"},
 		{rules{Default: b}, nil, "[]"},
+		{rules{Default: b}, rules{Default: {Distribution: strings.Repeat("x", maxName+1)}}, "[]"},
 	} {
 		if got := fmt.Sprint(compare(t.Context(), encode(c.local).decode(), encode(c.remote).decode())); got != c.want {
 			t.Errorf("%v and %v: got %s, want %s", c.local, c.remote, got, c.want)

@@ -142,7 +142,7 @@ func (a *Address) forwardAll(batch []*links.Delivery, by *transport.Conn) {
 // are shared out.
 func (a *Address) forward(d *links.Delivery, by *transport.Conn) {
 	a.enter(d)
-	if a.multicast != nil && !a.multicast.sole(d, by) {
+	if a.multicast != nil && !a.multicast.sole(d) {
 		a.multicast.forward(d, by)
 		return
 	}

@@ -70,6 +70,7 @@ func (m *multicast) edgeOnly(d *links.Delivery) bool {
 // copyTo gives a copy of the single message d to each target.
 func (m *multicast) copyTo(targets []*Destination, d *links.Delivery, by *transport.Conn) {
 	a := m.a
+	m.endSole(by)
 	if len(targets) == 0 && m.edgeOnly(d) {
 		d.DropEdgeOnly(by)
 		return

@@ -10,17 +10,13 @@ import (
 // Most wildcards have one receiver. Its messages need no copies, so they take the path of a balanced
 // address, in runs. What waits there becomes copies as soon as that no longer fits.
 
-// sole reports whether d takes that path.
-func (m *multicast) sole(d *links.Delivery, by *transport.Conn) bool {
+// sole reports whether d takes that path. Behind an incomplete message it does not, so that
+// abortStalled sees it wait.
+func (m *multicast) sole(d *links.Delivery) bool {
 	a := m.a
-	if a.subscriber() == nil {
-		return false
-	}
-	if _, whole := d.Content.Whole(); whole && len(a.dests.list) == 1 && a.dests.selective == 0 && a.selection == nil && m.backlog == 0 {
-		return true
-	}
-	m.endSole(by)
-	return false
+	_, whole := d.Content.Whole()
+	return a.subscriber() != nil && whole && len(a.dests.list) == 1 && a.dests.selective == 0 && a.selection == nil &&
+		m.backlog == 0 && len(m.uploads) == 0
 }
 
 // endSole moves what waits for the sole receiver to its backlog. M may be nil.

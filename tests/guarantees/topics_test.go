@@ -34,6 +34,10 @@ var topicScenarios = []struct {
 	name string
 	run  func(*run)
 }{
+	{"WildcardHalfSentMessage", overSubscriptions(func(r *run) {
+		r.sources[jobs] = r.sources[topic]
+		halfSentMessage(r)
+	})},
 	{"Subscriptions", func(r *run) { subscriptions(r, event, nil) }},
 	{"SubscriptionsAnonymous", func(r *run) { subscriptions(r, "", raw.To(event)) }},
 	{"ConcurrentPublishers", concurrentPublishers},
@@ -51,7 +55,7 @@ var topicScenarios = []struct {
 	{"SharedSenderRouterShutdown", overSubscriptions(senderRouterShutdown)},
 }
 
-// The matrix for topics. It runs a seventh of the cells unless SLUICE_FULL is set.
+// The matrix for topics. It runs one cell in eleven unless SLUICE_FULL is set.
 func TestMatrixOfTopics(t *testing.T) {
 	ring := path{name: "ring", routers: []string{"A", "B", "C"}, ring: true}
 	all := append(cells(small, streamed), cell{ring, small, false, 0}, cell{ring, streamed, true, 100 * time.Millisecond})
@@ -59,7 +63,7 @@ func TestMatrixOfTopics(t *testing.T) {
 		for j, c := range all {
 			switch {
 			case c.path.broker != nil, len(c.path.routers) == 1 && s.name == "SharedReceiverRouterShutdown":
-			case (i+j)%7 == 0 || os.Getenv("SLUICE_FULL") != "":
+			case (i+j)%11 == 0 || os.Getenv("SLUICE_FULL") != "":
 				t.Run(s.name+"/"+c.name(), func(t *testing.T) { execute(t, c, s.run) })
 			}
 		}

@@ -42,16 +42,16 @@ func (c *Client) subscriptionIn(r *Request) *subscriptionRequest {
 	}
 	if c.routed.Router {
 		spec, ok := subscription.Parse(source.Address)
-		if !ok {
+		if !ok || !c.peer.Filters { // Qpid Dispatch would pass on such a name for any client
 			return nil
 		}
 		spec.Tenant = string(tenant) + spec.Tenant
 		return &subscriptionRequest{Spec: spec, shared: spec.Share != ""}
 	}
-	s := subscriptionRequest{Spec: subscription.Spec{Tenant: string(tenant)}, routable: true}
+	s := subscriptionRequest{Spec: subscription.Spec{Tenant: string(tenant)}}
 	text := source.Address
 	if name, rest, ok := subscription.CutShare(text); ok {
-		s.Share, s.shared, s.routable, text = name, true, r.conn.Rights == nil || r.conn.Rights.May(false, text), rest
+		s.Share, s.shared, text = name, true, rest
 	} else if s.shared = slices.Contains(source.Capabilities, capShared); s.shared {
 		s.Share, _, _ = strings.Cut(r.Name, "|")
 		if !slices.Contains(source.Capabilities, capGlobal) {
@@ -65,6 +65,7 @@ func (c *Client) subscriptionIn(r *Request) *subscriptionRequest {
 	if refusal != nil || text == "" || address.OfRouters(long) || !c.router.Treatment(address.Parse(long, c.router.Identity)).Topic {
 		return nil
 	}
+	s.routable = r.conn.Rights == nil || r.conn.Rights.May(false, source.Address)
 	return new(s)
 }
 

@@ -102,7 +102,7 @@ func (p *publisher) publish(a *Address, batch []*links.Delivery) {
 	p.resolve(a, batch)
 	filtered := slices.ContainsFunc(p.matched, func(s *subscriber) bool { return s.filter != nil })
 	for _, d := range batch {
-		forged := len(p.matched) > 0 && d.ClaimsTopic()
+		forged := !d.FromInterior() && d.ClaimsTopic()
 		if d.Len() == 1 || !forged && !filtered && len(p.matched) < wideFanOut && (d.Forkable() || !p.forks(p.matched)) {
 			p.dispatch(a, d, forged, filtered)
 			continue

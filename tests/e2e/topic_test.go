@@ -183,6 +183,9 @@ func TestTopic_SenderCannotSetTheAnnotation(t *testing.T) {
 		if got := messagesAt(in)[0].MessageAnnotations; len(got) != 2 || !slices.Contains(got, own[0]) {
 			p.Errorf("the annotations are %v", got)
 		}
+		plain := p.far.Receiver("plain", "t/a/b", 10)
+		publishOn(p.near.Connect("other"), "t/a/b").send(true, &messaging.Message{MessageAnnotations: forged})
+		wantTopics(plain, "")
 	})
 }
 
@@ -297,6 +300,7 @@ func TestTopic_Refusals(t *testing.T) {
 			wantSourceRefused(p, source, amqp.CondInvalidField)
 		}
 		wantSourceRefused(p, "t/*/"+strings.Repeat("a", 2000), amqp.CondResourceLimitExceeded)
+		wantSourceRefused(p, "t"+strings.Repeat("/*", 32), amqp.CondResourceLimitExceeded)
 		wantSourceRefused(p, "_$sluice.1/s/oACgA3QvI6AAoACgAA", amqp.CondNotAllowed) // the hidden address of t/#
 	})
 }
@@ -590,5 +594,16 @@ func TestTopic_SecondReceiverJoins(t *testing.T) {
 		second.Goodbye()
 		out.Until("the receiver has left", "disposition settled state=released")
 		r.Idle()
+	})
+}
+
+// Tokens that a client sends to $cbs reach no subscription, even if every address is a topic.
+func TestTopic_TokensAreNotPublished(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{Addresses: []config.Address{{Distribution: config.Topic}}})
+		wildcard, shared := r.Receiver("wildcard", "$cbs/#", 10), r.Receiver("shared", "$share/s/$cbs", 10)
+		publishOn(r.Connect("out"), "").send(true, addressedTo("$cbs", "$cbs/other")...)
+		wantTopics(wildcard, "$cbs/other")
+		wantTopics(shared)
 	})
 }

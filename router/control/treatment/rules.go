@@ -99,7 +99,7 @@ func (r *Rules) Explicit(a address.Address) (forward.Treatment, bool) {
 				found.Distribution = forward.Balanced
 			}
 		}
-		found.Topic = found.Topic && a.Phase == address.PhaseDefault && !address.OfRouters(a.Text)
+		found.Topic = found.Topic && a.Phase == address.PhaseDefault && !address.OfRouters(a.Text) && a.Text != address.CBS
 		return found, ok || found.Topic
 	}
 	return own, false

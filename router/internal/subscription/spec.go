@@ -16,6 +16,9 @@ const Prefix = "_" + address.Protocol + "/s/"
 // MaxName bounds the name of a hidden address, which each message carries between routers.
 const MaxName = 2 << 10
 
+// maxWords bounds a pattern, each word of which is a node in the index of every router.
+const maxWords = 32
+
 // A Spec identifies a subscription. Receivers with equal specs have the same one.
 type Spec struct {
 	Tenant    string // literal text in front of Address, with its slash
@@ -77,6 +80,8 @@ func (s *Spec) Validate() *amqp.Error {
 		return amqp.Errorf(amqp.CondInvalidField, "%q is not a valid source for a subscription", s.Address)
 	case IsPattern(s.Tenant), wildcard && checkPattern(s.Tenant+address.AnyToken) != nil:
 		return amqp.Errorf(amqp.CondInvalidField, "the tenant %q cannot have subscriptions: its name has a wildcard or an empty word", s.Tenant)
+	case wildcard && strings.Count(source, "/")+strings.Count(source, ".") >= maxWords:
+		return amqp.Errorf(amqp.CondResourceLimitExceeded, "the pattern has more than %d words; end it earlier with #", maxWords)
 	case wildcard:
 		return checkPattern(s.Address)
 	}

@@ -41,6 +41,7 @@ func messageFlags() []cli.Flag {
 		&cli.StringFlag{Name: "size", Usage: "send messages with a body of `BYTES`, such as 64Ki"},
 		&cli.StringFlag{Name: "subject", Usage: "set the message subject to `SUBJECT`"},
 		&cli.StringSliceFlag{Name: "property", Usage: "add the application property `NAME=VALUE` to the messages (repeatable)"},
+		&cli.StringSliceFlag{Name: "typed-property", Usage: "add `NAME:TYPE=VALUE`, where TYPE is " + propertyTypes + " (repeatable)"},
 		&cli.DurationFlag{Name: "ttl", Usage: "set the time to live to `TIME`, such as 30s"},
 		&cli.IntFlag{Name: "priority", Value: -1, DefaultText: "none", Usage: "set the message priority to `N`, from 0 to 255"},
 		&cli.BoolFlag{Name: "durable", Usage: "mark the messages as durable"},
@@ -118,12 +119,23 @@ func (t *template) envelope(c *cli.Context) error {
 		if !ok || name == "" {
 			return usagef("--property %q is not valid; use NAME=VALUE", p)
 		}
-		if t.props == nil {
-			t.props = map[string]any{}
+		t.setProperty(name, value)
+	}
+	for _, p := range c.StringSlice("typed-property") {
+		name, value, err := typedProperty(p)
+		if err != nil {
+			return err
 		}
-		t.props[name] = value
+		t.setProperty(name, value)
 	}
 	return nil
+}
+
+func (t *template) setProperty(name string, value any) {
+	if t.props == nil {
+		t.props = map[string]any{}
+	}
+	t.props[name] = value
 }
 
 // unknown is a number of messages that shows only when the last one has been read.
@@ -291,6 +303,7 @@ type jsonMessage struct {
 	ID         string         `json:"message_id,omitempty"`
 	RequestID  string         `json:"correlation_id,omitempty"`
 	To         *string        `json:"to,omitempty"`
+	Topic      string         `json:"topic,omitempty"` // for wildcard and shared subscriptions
 	Subject    *string        `json:"subject,omitempty"`
 	ReplyTo    *string        `json:"reply_to,omitempty"`
 	Properties map[string]any `json:"properties,omitempty"`
@@ -301,6 +314,7 @@ func toJSON(m *goamqp.Message) jsonMessage {
 	if !utf8.ValidString(j.Body) {
 		j.Body, j.Encoding = base64.StdEncoding.EncodeToString([]byte(j.Body)), "base64"
 	}
+	j.Topic, _ = m.Annotations["x-opt-sluice.address"].(string)
 	if h := m.Header; h != nil {
 		j.Durable, j.Priority, j.TTL, j.Deliveries = h.Durable, &h.Priority, h.TTL.Seconds(), h.DeliveryCount
 	}

@@ -27,12 +27,15 @@ func receiveCommand() *cli.Command {
 			"   sluice receive queue\n" +
 			"   sluice receive queue --count 10 --timeout 5s\n" +
 			"   sluice receive queue --drain                   # only the messages that are there now\n" +
+			"   sluice receive 'sensors/#' --selector 'celsius > 30' --share alarms\n" +
 			"   sluice receive queue --reject --count 1\n" +
 			"   sluice receive queue --hold                    # behave like a stuck receiver\n" +
 			"   sluice receive queue --json | jq -r 'select(.type == \"message\").body'\n" +
 			"   sluice receive queue --count 100000 --credit 1000 --no-body",
 		Flags: append(append([]cli.Flag{
 			&cli.IntFlag{Name: "count", Aliases: []string{"n"}, Usage: "exit after `N` messages"},
+			&cli.StringFlag{Name: "selector", Usage: "receive only messages that match the JMS selector `CONDITION`"},
+			&cli.StringFlag{Name: "share", Usage: "join the shared subscription `NAME` of a topic"},
 			&cli.IntFlag{Name: "credit", Value: 100, Usage: "grant credit for `N` messages (prefetch)"},
 			&cli.DurationFlag{Name: "timeout", Usage: "exit when no message has arrived for `TIME`"},
 			&cli.BoolFlag{Name: "drain", Usage: "exit once idle (the same as --timeout 1s)"},
@@ -56,6 +59,9 @@ func receive(c *cli.Context) error {
 		print: !c.Bool("no-body"), reporter: newReporter(c, "received"), outcome: outcomeAccepted, here: c.Bool("undeliverable-here")}
 	opts, address, err := withAddress(c, c.Args().First())
 	if err != nil {
+		return err
+	}
+	if r.subscription, err = newSubscription(c); err != nil {
 		return err
 	}
 	if r.drain && r.timeout == 0 {
@@ -104,6 +110,8 @@ type receiving struct {
 	print    bool
 	reporter *reporter
 
+	subscription subscription
+
 	inbox  client.Inbox
 	meter  client.Meter
 	latest atomic.Uint64 // bytes read when the latest message was complete
@@ -119,9 +127,12 @@ func (r *receiving) run(ctx context.Context, conn *goamqp.Conn, address string) 
 		return notAttached(ctx, err, address)
 	}
 	// Credit is issued by hand, so that never more than --count are asked for.
-	receiver, err := session.NewReceiver(ctx, address, &goamqp.ReceiverOptions{Credit: -1})
+	receiver, err := session.NewReceiver(ctx, address, r.subscription.request(&goamqp.ReceiverOptions{Credit: -1}))
 	if err != nil {
 		return notAttached(ctx, err, address)
+	}
+	if err := r.subscription.confirm(r.inbox.Attach(), address); err != nil {
+		return err
 	}
 	r.latest.Store(r.meter.In.Load())
 	r.reporter.start, r.reporter.total = time.Now(), uint64(r.count)

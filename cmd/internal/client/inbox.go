@@ -24,6 +24,22 @@ import (
 type Inbox struct {
 	mu       sync.Mutex
 	payloads [][]byte // complete messages in order of arrival; bounded by the receiver's credit
+	attach   *frames.Attach
+}
+
+// Attach returns the peer's latest attach, whose capabilities go-amqp does not expose.
+func (in *Inbox) Attach() *frames.Attach {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.attach
+}
+
+func (in *Inbox) noteAttach(body []byte) {
+	attach := new(frames.Attach)
+	_, _ = attach.Decode(bytes.Clone(body)) // go-amqp decides whether it is acceptable
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.attach = attach
 }
 
 // Receive replaces receiver.Receive. Values that go-amqp cannot represent arrive as text.
@@ -94,7 +110,11 @@ func (c *inboxConn) readFrame() error {
 	if len(body) == 0 { // heartbeat
 		return nil
 	}
-	if code, _, err := frames.PeekPerformative(body); err != nil || code != encoding.DescTransfer {
+	code, _, err := frames.PeekPerformative(body)
+	if code == encoding.DescAttach {
+		c.inbox.noteAttach(body)
+	}
+	if err != nil || code != encoding.DescTransfer {
 		return err
 	}
 	var transfer frames.Transfer

@@ -1,0 +1,42 @@
+package main
+
+import (
+	"strconv"
+	"strings"
+)
+
+const propertyTypes = "boolean, int, long, float, double or string"
+
+// typedProperty parses NAME:TYPE=VALUE.
+func typedProperty(arg string) (name string, value any, err error) {
+	key, text, ok := strings.Cut(arg, "=")
+	colon := strings.LastIndexByte(key, ':')
+	if !ok || colon < 1 {
+		return "", nil, usagef("--typed-property %q is not valid; use NAME:TYPE=VALUE, such as weight:int=2500", arg)
+	}
+	name, typ := key[:colon], key[colon+1:]
+	switch typ {
+	case "boolean", "bool":
+		value, err = strconv.ParseBool(text)
+	case "int":
+		var n int64
+		n, err = strconv.ParseInt(text, 10, 32)
+		value = int32(n)
+	case "long":
+		value, err = strconv.ParseInt(text, 10, 64)
+	case "float":
+		var f float64
+		f, err = strconv.ParseFloat(text, 32)
+		value = float32(f)
+	case "double":
+		value, err = strconv.ParseFloat(text, 64)
+	case "string":
+		value = text
+	default:
+		return "", nil, usagef("--typed-property %q has an unknown type; use %s", arg, propertyTypes)
+	}
+	if err != nil {
+		return "", nil, usagef("--typed-property %q: the value is not a valid %s", arg, typ)
+	}
+	return name, value, nil
+}

@@ -43,7 +43,8 @@ func exposition(t *testing.T) string {
 	for _, s := range []measure.Snapshot{
 		{ // a router that is alone
 			ByClass: []measure.Class{{Name: "endpoint"}}, ByAddress: []measure.Address{{Name: "a"}}, ByPeer: []measure.Peer{{Container: "c", Role: "normal"}},
-			Certificates: []measure.Certificate{{Profile: "p"}}, Problems: problems, Flows: []measure.Flow{{RTT: 1}},
+			Subscriptions: []measure.Subscription{{Address: "a"}},
+			Certificates:  []measure.Certificate{{Profile: "p"}}, Problems: problems, Flows: []measure.Flow{{RTT: 1}},
 		},
 		{Mesh: &measure.Mesh{Routers: make([]measure.MeshRouter, 1), Neighbors: make([]measure.Neighbor, 1)}, Edge: &measure.Edge{}},
 		{Edge: &measure.Edge{Uplink: true}},

@@ -46,6 +46,7 @@ type Status struct {
 	// Outgoing links only.
 	Unsent        int64 // messages; frames on a routed link
 	OutgoingBytes int64 // in stage three
+	Info          *Info // what the peer attached to, read-only; nil on a routed link
 }
 
 // Routed reports whether the link belongs to a link route.
@@ -70,7 +71,7 @@ func (s *Sender) Status() Status {
 	return Status{
 		Key: s.Info().Key, Class: s.Info().Class, Counters: s.Counters, Priority: priority,
 		Capacity: s.Capacity(), Credit: s.Credit(), Granted: s.Granted(), Window: s.Session().RemoteWindow(),
-		Unsent: int64(s.Pending()), OutgoingBytes: s.Outgoing(),
+		Unsent: int64(s.Pending()), OutgoingBytes: s.Outgoing(), Info: &s.info,
 	}
 }
 

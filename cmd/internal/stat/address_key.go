@@ -1,6 +1,10 @@
 package stat
 
-import "strings"
+import (
+	"strings"
+
+	"sluice/router/control/measure"
+)
 
 // classes are the words for the letter that a key of the address table begins
 // with.
@@ -17,6 +21,9 @@ type key struct{ class, phase, address string }
 func split(s string) key {
 	if s == "" {
 		return key{}
+	}
+	if source, ok := measure.SubscriptionSource(s); ok {
+		return key{class: "sub", address: source}
 	}
 	class, ok := classes[s[0]]
 	switch {

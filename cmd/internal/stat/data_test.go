@@ -124,6 +124,8 @@ func sluice() *agenttest.Agent {
 	a.Tables["traffic"] = rows(map[string]any{"address": "orders", "senders": uint32(1), "receivers": uint32(2), "fromClients": uint64(190), "toClients": uint64(40),
 		"fromBrokers": uint64(0), "toBrokers": uint64(0), "waiting": uint32(150), "unsettled": uint32(3), "stuckReceivers": uint32(1)})
 	a.Tables["certificate"] = rows(map[string]any{"sslProfile": "mesh", "usage": "own", "subject": "CN=A", "issuer": "CN=CA", "notAfter": int64(1_800_000_000), "hosts": []any{"a.example.com"}})
+	a.Tables["subscription"] = rows(map[string]any{"name": "subscription/1", "address": "sensors/#", "share": "alarms", "filter": "celsius > 30", "noLocal": false,
+		"receiverCount": uint32(3), "matchedCount": uint64(12), "unmatchedCount": uint64(988), "waitingCount": uint32(2)})
 	a.Tables["problem"] = rows(
 		map[string]any{"name": "lost-router/B", "kind": "lost-router", "subject": "B", "since": int64(1_700_000_000), "text": "router B is lost", "advice": "Take it off the list", "command": "sluice manage forget B"},
 		map[string]any{"name": "certificate/tls", "kind": "certificate", "subject": "tls", "since": int64(1_700_000_000), "text": "the certificate ends in 2 days", "advice": "Put a new one in its place", "command": "sluice stat ssl-profiles tls"},

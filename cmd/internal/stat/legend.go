@@ -17,7 +17,7 @@ var meanings = map[string]string{
 	"batch":          "Pieces of memory that a thread takes from the pool, or gives back, at a time.",
 	"broker":         "Container id of the broker, or name of the connector or listener that connects it.",
 	"changed":        "Time since the router's connections to other routers last changed.",
-	"class":          "Who uses the address. mobile: clients. link-in, link-out: a link route. local, topo, router, area, edge: routers.",
+	"class":          "Who uses the address. mobile: clients. sub: a wildcard or shared subscription. link-in, link-out: a link route. local, topo, router, area, edge: routers.",
 	"delay":          "Messages that took a second or more to be settled.",
 	"dropped":        "Messages that had no receiver, that expired, or whose receiver was too slow.",
 	"group":          "Name of the group.",

@@ -21,6 +21,7 @@ var addresses = &View{
 		of(size, "held", "waitingBytes").rank(2),
 		of(text, "gate", "gate").rank(1).marks(oneOf("full")),
 		total(count, "dropped", "droppedNoDestination", "droppedExpired", "droppedSlow").rank(1).counting(),
+		of(count, "unmatched", "unmatchedCount").onlyWide().counting(),
 		of(count, "again", "redelivered").rank(4).counting(),
 		of(count, "full", "fullCount").rank(4),
 		of(count, "granted", "creditGranted").rank(4),

@@ -24,6 +24,9 @@ var Problems = &View{
 		if r.text("kind") == string(measure.LostRouter) { // all others miss it
 			return r.text("subject")
 		}
+		if r.text("kind") == string(measure.NoTopicSupport) { // all its neighbours say so
+			return r.text("text")
+		}
 		return ""
 	},
 }

@@ -69,6 +69,8 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	f.addresses()
 	f.sessions()
 	f.drift()
+	f.mismatches()
+	f.routersWithoutTopics()
 	f.forgetEnded()
 	st.looking.Unlock()
 	f.logins()
@@ -389,7 +391,7 @@ func (f *finding) addresses() {
 			kind, events, grace = measure.FullAddress, a.Stats.GateClosed.Load(), max(time.Duration(f.stuck.age.Load()), stuckAfter)
 		}
 		if since := f.began(kind, a.Key, events); f.now.Sub(since) >= grace {
-			all = append(all, idle{kind: kind, key: a.Key, name: name.Text, since: since, senders: v.Producers, waiting: v.Waiting})
+			all = append(all, idle{kind: kind, key: a.Key, name: addressText(a.Key), since: since, senders: v.Producers, waiting: v.Waiting})
 		}
 	})
 	if all = append(f.ours(all), f.routed()...); len(all) == 0 {

@@ -100,10 +100,13 @@ func (s *scan) link(c *Connection, e *transport.Endpoint, tally map[transport.Li
 	if k == nil {
 		fresh := knownLink{conn: c, link: e.Link(), rated: s.now}
 		idle = s.update(&fresh, tally, s.now)
-		if idle && !record && fresh.moved == 0 && fresh.answers == 0 && fresh.noCredit.IsZero() && fresh.other == nil {
+		m, mismatched := s.mismatchOf(fresh.link)
+		if idle && !record && !mismatched && fresh.moved == 0 && fresh.answers == 0 && fresh.noCredit.IsZero() && fresh.other == nil {
 			return
 		}
-		k = s.seen.add(fresh)
+		if k = s.seen.add(fresh); mismatched {
+			s.seen.mismatches[k] = m
+		}
 	} else {
 		if k.seen.Before(s.last) { // nothing was settled while it was skipped
 			k.rated = s.last
@@ -133,6 +136,7 @@ func (s *seen) forget(c *Connection, gone func(*knownLink) bool) {
 		}
 		delete(s.links, k.link)
 		delete(s.byNumber, k.id)
+		delete(s.mismatches, k)
 		return true
 	})
 }

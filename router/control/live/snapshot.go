@@ -28,6 +28,7 @@ func (st *State) Snapshot() measure.Snapshot {
 	}
 	s.PeersAll = m.all
 	slices.SortFunc(s.Flows, func(a, b measure.Flow) int { return cmp.Compare(a.ID, b.ID) })
+	s.Subscriptions = st.Subscriptions()
 	s.WindowPoolUsed, s.WindowPoolSize = buffers.WindowPool(clock.Now())
 	s.Stuck, s.LinksStuck = int(st.stuck.deliveries.Load()), int(st.stuck.links.Load())
 	st.looking.Lock()
@@ -190,6 +191,7 @@ func (m *measuring) stats(st *forward.Stats) {
 	s.GateClosedTotal += st.GateClosed.Load()
 	s.Ingress += st.Ingress.Load()
 	s.Egress += st.Egress.Load()
+	s.Unmatched += st.Unmatched.Load()
 	s.SentBack += st.SentBack.Load()
 	s.DroppedNoDestination += st.DroppedNoDestination.Load()
 	s.DroppedTTL += st.DroppedExpired.Load()
@@ -223,7 +225,7 @@ func (m *measuring) address(a *forward.Address) {
 	}
 	name, ok := address.ParseKey(a.Key)
 	s.ByAddress = append(s.ByAddress, measure.Address{
-		Name: name.Text, Temporary: !ok || name.Class != address.Mobile,
+		Name: addressText(a.Key), Temporary: !ok || name.Class != address.Mobile,
 		In: a.Stats.Ingress.Load(), Out: a.Stats.Shown(), Dropped: a.Stats.Dropped(),
 		Waiting: v.Waiting, WaitingBytes: v.WaitingBytes, Gate: int(v.Gate),
 		Consumers: v.Consumers, Producers: v.Producers, NextHops: v.NextHops,

@@ -7,6 +7,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/control/logging"
+	"sluice/router/control/measure"
 )
 
 // stuck is what has waited for too long, as of the last look at the links. What
@@ -95,6 +96,9 @@ func (st *State) warn(k *knownLink, waits string, age time.Duration) {
 
 // addressText is the address of which there is a key.
 func addressText(key string) string {
+	if source, ok := measure.SubscriptionSource(key); ok {
+		return source
+	}
 	if name, ok := address.ParseKey(key); ok {
 		return name.Text
 	}

@@ -23,7 +23,7 @@ func addressValues(a *Address) map[string]any {
 		"priority":    int32(a.Priority),
 		"senderCount": uint32(a.Senders), "gate": a.Gate, "waitingCount": uint32(a.Waiting), "waitingBytes": a.WaitingBytes,
 		"retainedBytes": a.RetainedBytes, "droppedNoDestination": a.DroppedNoDestination, "droppedExpired": a.DroppedExpired,
-		"droppedSlow": a.DroppedSlow, "redelivered": a.Redelivered, "fullCount": a.FullTimes,
+		"droppedSlow": a.DroppedSlow, "redelivered": a.Redelivered, "fullCount": a.FullTimes, "unmatchedCount": a.Unmatched,
 		"creditGranted": uint32(a.Granted), "waitingForOthers": uint32(a.Guests), "givenBack": a.GivenBack, "takenBack": a.TakenBack,
 	}
 }

@@ -236,6 +236,7 @@ type Address struct {
 	Gate                                 string // open, full, closed
 	DroppedNoDestination, DroppedExpired uint64
 	DroppedSlow, Redelivered, FullTimes  uint64
+	Unmatched                            uint64
 	Granted, Guests                      int // credit of other routers, and messages of theirs that wait
 	GivenBack, TakenBack, ToFallback     uint64
 }

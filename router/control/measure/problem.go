@@ -24,11 +24,15 @@ const (
 	FullAddress      ProblemKind = "full-address"
 	AddressDrift     ProblemKind = "address-drift"
 	RefusedLogin     ProblemKind = "refused-login"
+
+	WrongDistribution ProblemKind = "wrong-distribution"
+	NoTopicSupport    ProblemKind = "no-topic-support"
 )
 
 // ProblemKinds are all kinds, in the order in which problems are listed.
 var ProblemKinds = []ProblemKind{
 	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, BrokerLimit, StuckReceiver, NoReceivers, FullAddress, AddressDrift, CertificateEnds, RefusedLogin,
+	WrongDistribution, NoTopicSupport,
 }
 
 // A Problem is something that is wrong now and that somebody has to look at.

@@ -46,6 +46,9 @@ type Snapshot struct {
 
 	Problems []Problem
 
+	Subscriptions []Subscription
+	Unmatched     uint64 // messages that no subscription wanted
+
 	PooledBytes int64 // memory of buffers that nobody holds
 	BufferLimit int64 // of the memory in use; 0 for none
 	MemoryLimit int64 // of the process; 0 for none

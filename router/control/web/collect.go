@@ -23,6 +23,8 @@ type Metrics struct {
 	last      map[series]uint64
 	addresses *folder
 	peers     *folder
+
+	subscriptions subscriptionSeries
 }
 
 // A series is a counter with its labels.
@@ -81,7 +83,7 @@ func NewMetrics(most int, snapshot func() measure.Snapshot) *Metrics {
 	registry := prometheus.NewRegistry()
 	m := &Metrics{
 		turns: &turns{Gatherer: registry, measuring: make(chan struct{}, 1)}, snapshot: snapshot, last: make(map[series]uint64),
-		addresses: newFolder(most, 3), peers: newFolder(most, 4),
+		addresses: newFolder(most, 3), peers: newFolder(most, 4), subscriptions: subscriptionSeries{folder: newFolder(most, 2)},
 	}
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), m)
 	return m
@@ -179,6 +181,7 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 		c.totals(s.Totals)
 	}
 	c.flows(&s)
+	c.subscriptions(&s, &m.subscriptions, start)
 	if s.Mesh != nil {
 		c.mesh(s.Mesh)
 	}

@@ -42,7 +42,7 @@ var (
 	descClassDel   = gauge("class_deliveries_total", "Messages received (in) and sent (out), by link class.", "class", "direction")
 	descClassBytes = gauge("class_bytes_total", "Message bytes received (in) and sent (out), by link class.", "class", "direction")
 
-	descFolded = gauge("series_folded", "Addresses or clients aggregated as \"other\".", "by")
+	descFolded = gauge("series_folded", "Addresses, clients or subscriptions aggregated as \"other\".", "by")
 )
 
 // addresses reports the busiest addresses.

@@ -24,6 +24,8 @@ const sections = {
   "silent-router": "sluicerouterdown",
   "lost-router": "sluicerouterlost",
   "no-uplink": "sluicenouplink",
+  "wrong-distribution": "subscriptions",
+  "no-topic-support": "subscriptions",
   "short-memory": "sluicememoryshort",
   "certificate": "sluicecertificateendssoon",
   "failing-connector": "sluiceconnectorfailing",

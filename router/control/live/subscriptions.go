@@ -1,0 +1,113 @@
+package live
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/control/measure"
+	"sluice/router/forward"
+	"sluice/router/internal/filter"
+	"sluice/router/internal/subscription"
+)
+
+// Subscriptions lists the shared subscriptions that the router knows of, and the
+// other subscriptions of its own clients.
+func (st *State) Subscriptions() []measure.Subscription {
+	l := subscriptionList{State: st}
+	st.Shared.Table.All(l.address)
+	list := l.finish()
+	slices.SortFunc(list, func(a, b measure.Subscription) int { return cmp.Compare(a.ID, b.ID) })
+	return list
+}
+
+// A subscriptionList reads addresses first and then connections, each under its own lock.
+type subscriptionList struct {
+	*State
+	done    []measure.Subscription
+	pending map[*transport.Conn][]subscriber
+}
+
+type subscriber struct {
+	measure.Subscription
+	link *links.Sender
+}
+
+// digest shortens a name that a client chose.
+func digest(name string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(name))) }
+
+func (l *subscriptionList) address(a *forward.Address) {
+	spec, hidden := subscription.ParseKey(a.Key)
+	if !hidden && !a.AppliesFilters() {
+		return
+	}
+	row := measure.Subscription{Kind: "address", Key: a.Key, Receivers: 1}
+	if hidden {
+		row.Kind, row.Address = "wildcard", spec.Source()
+	} else {
+		row.Address, row.Temporary = addressText(a.Key), a.Key[0] != byte(address.Mobile)
+	}
+	if spec.Share != "" {
+		f, _ := filter.Decode(spec.Filter) // a subscription with an invalid one gets no messages
+		row.ID, row.Kind, row.Share, row.Container, row.Filter = "shared/"+digest(a.Key), "shared", spec.Share, spec.Container, f.String()
+		row.Receivers, row.Waiting = 0, a.Measure().Waiting
+		row.Matched, row.Unmatched = a.Published()
+		clientsOf(a, func(*links.Sender) { row.Receivers++ })
+		l.done = append(l.done, row)
+		return
+	}
+	filtered := make(map[*links.Sender]forward.FilteredReceiver)
+	for _, r := range a.FilteredReceivers() {
+		filtered[r.Link] = r
+	}
+	all := hidden || a.Topic
+	if !all && len(filtered) == 0 {
+		return
+	}
+	if l.pending == nil {
+		l.pending = make(map[*transport.Conn][]subscriber)
+	}
+	row.Waiting, row.SummaryWithheld = a.Measure().Waiting, l.Network != nil && l.Network.Unsummarized(a.Key)
+	clientsOf(a, func(link *links.Sender) {
+		if r, ok := filtered[link]; ok || all {
+			row.Filter, row.NoLocal, row.Matched, row.Unmatched = r.Filter.String(), r.NoLocal, r.Matched, r.Unmatched
+			l.pending[link.Conn()] = append(l.pending[link.Conn()], subscriber{row, link})
+		}
+	})
+}
+
+func clientsOf(a *forward.Address, f func(*links.Sender)) {
+	a.Destinations(func(link *links.Sender) {
+		if link.Info().Class == links.Endpoint {
+			f(link)
+		}
+	})
+}
+
+func (l *subscriptionList) finish() []measure.Subscription {
+	if len(l.pending) == 0 {
+		return l.done
+	}
+	for _, c := range l.All() {
+		for some := range slices.Chunk(l.pending[c.Driver.Conn()], linksAtOnce) {
+			c.Driver.Do(func(tc *transport.Conn) {
+				for _, s := range some {
+					if !s.link.Endpoint().Attached() {
+						continue
+					}
+					s.ID = fmt.Sprintf("C%d/%s", c.ID, digest(s.Key+"\x00"+s.link.Endpoint().Name()))
+					s.Connection, s.Container = c.ID, tc.Remote().ContainerID
+					if s.Filter == "" && !s.NoLocal {
+						s.Matched = s.link.Counters.Deliveries
+					}
+					l.done = append(l.done, s.Subscription)
+				}
+			})
+		}
+	}
+	return l.done
+}

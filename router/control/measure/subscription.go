@@ -1,0 +1,37 @@
+package measure
+
+import "sluice/router/internal/subscription"
+
+// A Subscription is a shared subscription, or one local receiver that has a
+// filter or receives from a topic or wildcard.
+type Subscription struct {
+	ID        string // the same for as long as it lasts
+	Kind      string // address, wildcard or shared
+	Key       string // of its address
+	Address   string // or pattern
+	Temporary bool   // the address is a reply address
+	Share     string
+
+	Filter          string
+	NoLocal         bool
+	SummaryWithheld bool
+
+	Container  string
+	Connection uint64 // 0 if it is shared
+
+	Receivers, Waiting int
+	Matched, Unmatched uint64
+}
+
+// SubscriptionSource returns the source that a client would write, if key is that
+// of the hidden address of a wildcard or shared subscription.
+func SubscriptionSource(key string) (source string, ok bool) {
+	spec, ok := subscription.ParseKey(key)
+	if !ok {
+		return "", false
+	}
+	if spec.Share != "" {
+		source = "$share/" + spec.Share + "/"
+	}
+	return source + spec.Source(), true
+}

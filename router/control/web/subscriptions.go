@@ -1,0 +1,72 @@
+package web
+
+import (
+	"time"
+
+	"sluice/router/control/measure"
+)
+
+var (
+	descUnmatched            = gauge("unmatched_total", "Messages accepted because no subscription wanted them.")
+	descSubscriptionMessages = gauge("subscription_messages_total", "Messages that subscriptions matched, or left unmatched. Sampled at each scrape.", "address", "share", "result")
+	descSubscriptionLinks    = gauge("subscription_receivers", "Local receivers of subscriptions.", "address", "share")
+)
+
+// matchCounts are matched and unmatched messages.
+type matchCounts [2]uint64
+
+// subscriptionSeries adds up subscriptions by address and share name; filters are
+// no labels. It accumulates increments, so a sum does not fall when a receiver leaves.
+type subscriptionSeries struct {
+	folder   *folder
+	byID     map[string]matchCounts // as of the last scrape
+	byLabels map[string]matchCounts
+	total    matchCounts
+}
+
+// rows returns one row for each set of labels.
+func (x *subscriptionSeries) rows(list []measure.Subscription) []Row {
+	rows, byID := make([]Row, len(list)), make(map[string]matchCounts, len(list))
+	for i, s := range list {
+		last := x.byID[s.ID]
+		if s.Matched < last[0] || s.Unmatched < last[1] { // it has ended and begun again
+			last = matchCounts{}
+		}
+		byID[s.ID] = matchCounts{s.Matched, s.Unmatched}
+		rows[i] = Row{
+			Labels: []string{label(s.Address), label(s.Share)}, Folded: s.Temporary || s.Address == other,
+			Counters: []uint64{s.Matched - last[0], s.Unmatched - last[1]}, Gauges: []float64{float64(s.Receivers)},
+		}
+	}
+	rows = merge(rows)
+	byLabels := make(map[string]matchCounts, len(rows))
+	for i := range rows {
+		r, key := &rows[i], keyOf(rows[i].Labels)
+		for j, before := range x.byLabels[key] {
+			x.total[j] += r.Counters[j]
+			r.Counters[j] += before
+		}
+		r.Activity, byLabels[key] = sum(r.Counters), matchCounts(r.Counters)
+	}
+	x.byID, x.byLabels = byID, byLabels
+	return rows
+}
+
+// subscriptions reports the busiest subscriptions.
+func (c *collection) subscriptions(s *measure.Snapshot, x *subscriptionSeries, now time.Time) {
+	c.count(descUnmatched, s.Unmatched)
+	rows := x.rows(s.Subscriptions)
+	shown, rest, folded := x.folder.fold(rows, x.total[:], now)
+	if folded > 0 || sum(rest.Counters) > 0 {
+		rest.Labels = []string{other, ""}
+		shown = append(shown, rest)
+		c.gauge(descFolded, float64(folded), "subscription")
+	}
+	for _, r := range shown {
+		c.count(descSubscriptionMessages, r.Counters[0], r.Labels[0], r.Labels[1], "matched")
+		c.count(descSubscriptionMessages, r.Counters[1], r.Labels[0], r.Labels[1], "unmatched")
+		if r.Gauges != nil {
+			c.gauge(descSubscriptionLinks, r.Gauges[0], r.Labels...)
+		}
+	}
+}

@@ -1,0 +1,90 @@
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"sluice/amqp"
+	. "sluice/amqp/amqptest"
+	"sluice/amqp/encoding"
+	"sluice/amqp/messaging"
+	"sluice/tests/harness/bubble"
+)
+
+func TestSubscriptions_Counts(t *testing.T) {
+	onTopicPaths(t, topicOptions, func(p topicPath) {
+		p.far.Receiver("plain", "t/a", 10)
+		p.far.Receiver("wildcard", "t/*", 10)
+		p.far.Receiver("unlisted", "all", 10)
+		selector := encoding.Described{Descriptor: amqp.Symbol("apache.org:selector-filter:string"), Value: "JMSType='x'"}
+		filters, _ := encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("s"), Value: selector}})
+		in := p.far.Connect("selective")
+		for i, source := range []string{"t/a", "$share/s/t/a", "$share/s/t/a"} {
+			a := Receiving(fmt.Sprint(i), uint32(i), source)
+			a.Source.Filter = filters
+			in.Attach(a)
+		}
+		publishOn(p.near.Connect("out"), "t/a").send(true, &messaging.Message{Properties: &messaging.Properties{Subject: "x"}}, &messaging.Message{}, &messaging.Message{})
+		publishOn(p.near.Connect("unwanted"), "t/b/c").send(true, &messaging.Message{})
+		wait(1)
+		sums, unmatched := map[string][3]uint64{}, uint64(0)
+		for _, r := range p.routers {
+			snapshot := r.Inside().Snapshot()
+			unmatched += snapshot.Unmatched
+			for _, s := range snapshot.Subscriptions {
+				name := fmt.Sprint(s.Kind, " ", s.Address, " ", s.Share, s.Container, " ", s.Filter)
+				sum := sums[name]
+				sums[name] = [3]uint64{sum[0] + uint64(s.Receivers), sum[1] + s.Matched, sum[2] + s.Unmatched}
+			}
+			wantProblems(p.T, "all routers support topics", r)
+		}
+		var got []string
+		for name, sum := range sums {
+			got = append(got, fmt.Sprint(name, sum))
+		}
+		want := []string{"address t/a plain [1 3 0]", "address t/a selective JMSType = 'x'[1 1 2]", "shared t/a s JMSType = 'x'[2 1 2]", "wildcard t/* wildcard [1 3 0]"}
+		if slices.Sort(got); !slices.Equal(got, want) || unmatched != 1 {
+			p.Errorf("%q, %d unmatched", got, unmatched)
+		}
+	})
+}
+
+func TestProblems_WrongDistribution(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, topicOptions)
+		for i, c := range []struct {
+			source     string
+			capability amqp.Symbol
+			subject    string
+		}{
+			{"q", "topic", "q"}, {"all", "shared", "all"}, {"$share/s/q", "other", "q"}, {"t/a", "queue", "t/a"},
+			{"q", "queue", ""}, {"all", "topic", ""}, {"t/#", "topic", ""}, {"t/a", "shared", ""},
+		} {
+			in, a := r.Connect(fmt.Sprint("in", i)), Receiving("in", 0, c.source)
+			a.Source.Capabilities = []amqp.Symbol{c.capability}
+			in.Attach(a)
+			var want []string
+			if c.subject != "" {
+				want = append(want, "wrong-distribution "+c.subject)
+			}
+			wait(12)
+			wantProblems(t, fmt.Sprint(c), r, want...)
+			in.Write(Detach(0, true))
+			wait(2)
+			wantProblems(t, "the receiver has gone", r)
+		}
+	})
+}
+
+func TestProblems_NoTopicSupport(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.NewMesh(t, topicOptions, "A").Router("A")
+		neighbor(t, r)
+		wantProblems(t, "there are no subscriptions", r)
+		r.Receiver("in", "t/#", 10)
+		wait(1)
+		wantProblems(t, "the neighbour is Qpid Dispatch", r, "no-topic-support QDR")
+	})
+}

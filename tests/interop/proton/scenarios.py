@@ -13,10 +13,10 @@ import sys
 import threading
 import time
 
-from proton import Condition, ConnectionException, Delivery, Handler, Message, SSLDomain, Terminus, symbol
+from proton import Condition, ConnectionException, Delivery, Described, Handler, Message, SSLDomain, Terminus, symbol
 from proton.handlers import IncomingMessageHandler, MessagingHandler
-from proton.reactor import AtLeastOnce, AtMostOnce, Container
-from proton.utils import BlockingConnection
+from proton.reactor import AtLeastOnce, AtMostOnce, Container, Filter, Selector
+from proton.utils import BlockingConnection, LinkDetached
 
 TIMEOUT = 30
 
@@ -517,6 +517,32 @@ class ReceiveUnsettled(Scenario):
 
 def receive_unsettled(url, options):
     run(ReceiveUnsettled(url, options))
+
+
+def subscriptions(url, options):
+    conn = BlockingConnection(url, timeout=TIMEOUT)
+    try:
+        conn.create_receiver("sensors/proton/a", name="malformed", options=Selector("celsius > > 1"))
+        raise AssertionError("a malformed selector was accepted")
+    except LinkDetached as e:
+        check("condition", e.condition, "amqp:invalid-field")
+    receivers = []
+    for source in "sensors/proton/a", "sensors/proton/*", "$share/s/sensors/proton/#":
+        for option in (
+            Selector("celsius > 30"),
+            Filter({symbol("f"): Described(symbol("amqp:sql-filter"), "p.subject != 'mild'")}),
+            Filter({symbol("f"): Described(symbol("amqp:properties-filter"), {symbol("subject"): "&s:ot"})}),
+        ):
+            receivers.append(conn.create_receiver(source, name=str(len(receivers)), credit=10, options=option))
+    sender = conn.create_sender("sensors/proton/a")
+    sender.send(Message(subject="mild", properties={"celsius": 21}))  # accepted, although nobody wants it
+    delivery = sender.link.send(Message(subject="hot", properties={"celsius": 34.5}))
+    for receiver in receivers:
+        check("subject", receiver.receive(timeout=TIMEOUT).subject, "hot")
+        receiver.accept()
+    conn.wait(lambda: delivery.settled, timeout=TIMEOUT)
+    check("outcome", delivery.remote_state, Delivery.ACCEPTED)
+    conn.close()
 
 
 def run(handler):

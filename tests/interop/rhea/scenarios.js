@@ -369,6 +369,26 @@ const scenarios = {
         });
     },
 
+    subscriptions() {
+        const connection = connect();
+        const filters = [
+            rhea.filter.selector('celsius > 30'),
+            { f: rhea.types.wrap_described('celsius != 21', 0x120) },
+            { f: rhea.types.wrap_described({ celsius: 34.5 }, 0x174) },
+        ];
+        const receivers = ['sensors/rhea/a', 'sensors/rhea/*', '$share/s/sensors/rhea/#']
+            .flatMap((address) => filters.map((filter) => connection.open_receiver({ source: { address, filter } })));
+        let received = 0, accepted = 0;
+        connection.on('message', (c) => {
+            assert.ok(c.receiver.source.filter, 'the filter is echoed');
+            assert.strictEqual(c.message.body, 34.5);
+            received++;
+        });
+        const sender = connection.open_sender('sensors/rhea/a');
+        sender.once('sendable', () => [21, 34.5].forEach((celsius) => sender.send({ application_properties: { celsius }, body: celsius })));
+        sender.on('accepted', () => { if (++accepted === 2) { assert.strictEqual(received, receivers.length); done(connection); } });
+    },
+
     receive_unsettled() {
         const connection = connect();
         const receiver = connection.open_receiver({ source: 'q', snd_settle_mode: 0 });

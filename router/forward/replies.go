@@ -116,7 +116,12 @@ func (r *replies) sweep(at int64) {
 		return
 	}
 	r.onLink.Store(false)
-	waiting := a.waits.takeOut(&a.waits.plain, a.share, func(d *links.Delivery) bool { return !d.OffLink() && d.Complete() })
+	var waiting []*links.Delivery
+	for l := range a.waits.lanes {
+		if l.Provenance == (links.Provenance{Audience: l.Audience}) { // from a service at this router
+			waiting = append(waiting, a.waits.takeOut(l, a.share, func(d *links.Delivery) bool { return !d.OffLink() && d.Complete() })...)
+		}
+	}
 	a.watermark(nil)
 	a.unlock(nil)
 	for _, d := range waiting {

@@ -303,6 +303,7 @@ func (a *Address) wait(l *lane, d *links.Delivery) {
 func (a *Address) requeue(back []*links.Delivery, by *transport.Conn) {
 	back = slices.DeleteFunc(back, func(d *links.Delivery) bool { return a.useless(d, by) })
 	for _, d := range back {
+		a.activate()
 		a.senders.streamed = a.senders.streamed || !d.Complete()
 		d.AssignTo(a, a.came, a.Priority)
 		d.Compact()

@@ -15,10 +15,8 @@ func (c *Client) filters(r *Request, a *forward.Address) (filter.Request, *amqp.
 		return filter.Request{}, nil
 	}
 	want, err := filter.Compile(r.Source.Filter)
-	switch {
-	case r.subscription != nil && r.subscription.shared:
-		return filter.Request{Echo: want.Echo}, nil // applied before a message gets to the address
-	case !a.AppliesFilters():
+	switch shared := r.subscription != nil && r.subscription.shared; {
+	case !shared && !a.AppliesFilters():
 		if want.Selector != "" && !c.router.IgnoreSelectors {
 			return filter.Request{}, c.selectorRefusal(want.Selector, a)
 		}
@@ -27,6 +25,8 @@ func (c *Client) filters(r *Request, a *forward.Address) (filter.Request, *amqp.
 		return filter.Request{}, err.AMQP()
 	case want.Filter != nil && int64(want.Filter.Size()) > r.Endpoint.Conn().Holder().Room():
 		return filter.Request{}, amqp.Errorf(amqp.CondResourceLimitExceeded, "the connection has too little memory left for this filter; close some of its links, or raise the router's memoryLimit")
+	case shared:
+		return filter.Request{Echo: want.Echo}, nil // applied before a message gets to the address
 	}
 	return want, nil
 }

@@ -174,6 +174,7 @@ func (a *Address) add(s *Destination, by *transport.Conn) {
 	a.dests.add(s)
 	a.filtersChanged(a.indexFilters(s), by)
 	a.sides.count(s, 1)
+	s.charge(a.subscriber().size())
 	a.subscriber().destinationsChanged()
 	a.addProxy(s)
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
@@ -192,6 +193,7 @@ func (a *Address) remove(s *Destination) {
 	a.dests.remove(s)
 	a.filtersChanged(a.unindexFilters(s), nil)
 	a.sides.count(s, -1)
+	s.charge(-a.subscriber().size())
 	a.subscriber().destinationsChanged()
 	a.metering.removeProxy(s)
 	for _, from := range a.metering.sources() {

@@ -95,7 +95,7 @@ func (x *selection) add(s *Destination) (changed bool) {
 		for _, f := range c.filters {
 			x.filtered = x.filtered.With(f, s)
 		}
-		s.chargeFilters(c.size())
+		s.charge(c.size())
 	}
 	return x.demand.count(s, 1)
 }
@@ -108,14 +108,14 @@ func (x *selection) remove(s *Destination) (changed bool) {
 		for _, f := range c.filters {
 			x.filtered = x.filtered.Without(f, s)
 		}
-		s.chargeFilters(-c.size())
+		s.charge(-c.size())
 	}
 	return x.demand.count(s, -1)
 }
 
-// chargeFilters counts the filters of a link as memory of its connection.
-func (s *Destination) chargeFilters(bytes int64) {
-	if l := s.Link(); l != nil {
+// charge counts the filters or the subscription of a link as memory of its connection.
+func (s *Destination) charge(bytes int64) {
+	if l := s.Link(); l != nil && bytes != 0 {
 		l.Conn().Holder().Charge(bytes)
 	}
 }

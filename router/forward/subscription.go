@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"strings"
 	"sync/atomic"
 
 	"sluice/amqp/messaging"
@@ -42,6 +43,21 @@ func (a *Address) subscriber() *subscriber {
 		return nil
 	}
 	return a.topic.subscriber
+}
+
+// wordBytes is about what one word of a pattern takes in the index.
+const wordBytes = 320
+
+// size estimates the memory of a subscription beyond that of an ordinary address. S may be nil.
+func (s *subscriber) size() int64 {
+	if s == nil {
+		return 0
+	}
+	bytes := 3*len(s.a.Key) + s.filter.Size() // the key, the name in the table, and the spec
+	if source := s.spec.Source(); subscription.IsPattern(source) {
+		bytes += (strings.Count(source, "/") + strings.Count(source, ".") + 1) * wordBytes
+	}
+	return int64(bytes)
 }
 
 func (s *subscriber) shared() bool { return s.spec.Share != "" }

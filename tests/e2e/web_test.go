@@ -358,20 +358,12 @@ func TestWebSocketStoppedReceiver(t *testing.T) {
 		return c
 	}
 	receiving := dial()
-	half := make(chan struct{})
 	const size = 64 << 20
-	var got int64
-	in := receiving.MustSession().MustReceiver("large", wire.ReceiverOptions{Credit: 1, Frame: func(f *wire.Frame) {
-		before := got
-		if got += int64(len(f.Payload)); before < size/2 && got >= size/2 {
-			close(half)
-		}
-	}})
+	in := receiving.MustSession().MustReceiver("large", wire.ReceiverOptions{Credit: 1})
+	receiving.Pause() // before the kernel has grown its receive buffer, which could then hold the rest
 	out := dial().MustSession().MustSender("large", wire.SenderOptions{})
 	sent := make(chan error, 1)
 	go func() { sent <- out.Stream(size, zeroes{}, false) }()
-	<-half
-	receiving.Pause()
 	var last int64
 	for same := 0; same < 5; time.Sleep(50 * time.Millisecond) {
 		_, text := s.get("http://" + s.http[0] + "/metrics")

@@ -67,7 +67,8 @@ func FuzzMessage(f *testing.F) {
 	filters, _ := s.Match(open(f, sample), nil, nil)
 	var m Message
 	f.Fuzz(func(t *testing.T, b []byte, whole bool) {
-		if status := m.Reset(b, whole); status == Incomplete && whole || status != Ready && s.Any(&m) {
+		status := m.Reset(b, whole)
+		if matched, costly := s.Match(&m, nil, nil); status == Incomplete && whole || status != Ready && len(matched)+len(costly) > 0 {
 			t.Fatalf("status %d", status)
 		}
 		checkSet(t, s, filters, &m)

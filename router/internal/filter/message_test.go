@@ -51,7 +51,7 @@ func TestStepLimit(t *testing.T) {
 			t.Errorf("%.20s: result %d after %d steps", pattern, got, m.steps)
 		}
 		s := (*Set[int])(nil).With(f, 1)
-		if _, costly := s.Match(m, nil, nil); (len(costly) == 1) != (want == TooCostly) || s.Any(m) != (want == TooCostly) {
+		if _, costly := s.Match(m, nil, nil); (len(costly) == 1) != (want == TooCostly) {
 			t.Errorf("%.20s: too costly in a set: %v", pattern, costly)
 		}
 	}

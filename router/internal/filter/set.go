@@ -4,7 +4,6 @@ import (
 	"hash/maphash"
 	"math"
 	"slices"
-	"strings"
 )
 
 // A Set finds the members whose filters match a message. Equal filters are
@@ -150,20 +149,6 @@ func (s *Set[T]) Unfiltered() int {
 	return len(s.unfiltered)
 }
 
-// Filters returns the distinct filters other than nil, sorted by Key.
-func (s *Set[T]) Filters() []*Filter {
-	if s == nil {
-		return nil
-	}
-	var filters []*Filter
-	s.byKey.each(func(g *group[T]) bool {
-		filters = append(filters, g.filter)
-		return true
-	})
-	slices.SortFunc(filters, func(a, b *Filter) int { return strings.Compare(a.key, b.key) })
-	return filters
-}
-
 // Match appends the members whose filters match m, and those whose filters were
 // TooCostly, in no particular order.
 func (s *Set[T]) Match(m *Message, matched, tooCostly []T) (_, _ []T) {
@@ -181,11 +166,6 @@ func (s *Set[T]) Match(m *Message, matched, tooCostly []T) (_, _ []T) {
 		return true
 	})
 	return matched, tooCostly
-}
-
-// Any reports whether some filter matches m or is TooCostly.
-func (s *Set[T]) Any(m *Message) bool {
-	return s != nil && (len(s.unfiltered) > 0 || !s.candidates(m, func(g *group[T]) bool { return g.filter.Match(m) == NoMatch }))
 }
 
 // candidates calls yield for each group that may match, until it returns false,

@@ -24,8 +24,8 @@ func checkSet(t *testing.T, s *Set[*Filter], filters []*Filter, m *Message) {
 			t.Fatalf("%v is returned %d times too often for %x", f, n, m.b)
 		}
 	}
-	if s.Len() != len(filters) || len(matched) > 0 && !s.Any(m) {
-		t.Fatalf("Len is %d of %d, Any is %v", s.Len(), len(filters), s.Any(m))
+	if s.Len() != len(filters) {
+		t.Fatalf("Len is %d of %d", s.Len(), len(filters))
 	}
 }
 
@@ -68,7 +68,7 @@ func TestSetEvaluatesFewFilters(t *testing.T) {
 		s := numberedSet(t, format, 100).With(mustParse(t, formSelector, fmt.Sprintf(format, 17)), -17)
 		evaluated := 0
 		s.candidates(m, func(*group[int]) bool { evaluated++; return true })
-		if got, _ := s.Match(m, nil, nil); !slices.Equal(got, []int{17, -17}) || evaluated > 2 || len(s.Filters()) != 100 {
+		if got, _ := s.Match(m, nil, nil); !slices.Equal(got, []int{17, -17}) || evaluated > 2 {
 			t.Errorf("%s: %v after evaluating %d filters", format, got, evaluated)
 		}
 	}

@@ -15,9 +15,9 @@ const partialLoad = 1 << 30
 type run struct {
 	to   *Destination
 	lane *lane
-	left int
 	rest int // messages to be given out in all
-	row  int // how many each gets in a row, where all get as many
+	left int32
+	row  int32 // how many each gets in a row, where all get as many
 }
 
 // balanced returns the destination with capacity that has the lowest load: deliveries
@@ -85,14 +85,14 @@ func (p *destinations) again(l *lane, d *links.Delivery) *Destination {
 // begin notes that s gets n messages in a row, of which this is the first.
 func (p *destinations) begin(l *lane, s *Destination, n int) {
 	r := &p.run
-	r.to, r.lane, r.left = s, l, min(n, maxRun)-1
+	r.to, r.lane, r.left = s, l, int32(min(n, maxRun)-1)
 	r.rest--
 }
 
 // inARow is how many of n messages, the first of which goes to s, go there in a row.
 func (p *destinations) inARow(s *Destination, n int) int {
 	if len(p.list) > 1 {
-		n = min(n, p.run.left+1)
+		n = min(n, int(p.run.left)+1)
 	}
 	return min(n, int(s.credit()))
 }
@@ -100,7 +100,7 @@ func (p *destinations) inARow(s *Destination, n int) int {
 // gave notes that n messages more have gone to the destination that was chosen last.
 func (p *destinations) gave(n int) {
 	if len(p.list) > 1 {
-		p.run.left -= n
+		p.run.left -= int32(n)
 		p.run.rest -= n
 	}
 }

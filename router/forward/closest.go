@@ -33,9 +33,9 @@ func (p *destinations) closest(l *lane, d *links.Delivery, x *sharing) (best *De
 	}
 	if r := &p.run; r.rest > 1 {
 		if r.row == 0 {
-			r.row = evenRow(r.rest, max(able, 1))
+			r.row = int32(evenRow(r.rest, max(able, 1)))
 		}
-		p.begin(l, best, r.row)
+		p.begin(l, best, int(r.row))
 	}
 	return p.chose(best)
 }

@@ -36,8 +36,8 @@ type Stats struct {
 	Accepted, Rejected, Released, Modified, Presettled, TimedOut, Delayed, VeryDelayed atomic.Uint64
 	DroppedPresettled                                                                  atomic.Uint64
 
-	parties parties
-	totals  atomic.Pointer[Stats] // see Retire
+	byParty atomic.Pointer[parties] // nil before the first message
+	totals  atomic.Pointer[Stats]   // see Retire
 }
 
 // Retire adds the counts of an address that is removed to totals. Its messages may still be in
@@ -92,9 +92,9 @@ func (s *Stats) bound(d *Destination, n int) {
 	s.Egress.Add(uint64(n))
 	switch {
 	case d.party == traffic.Client:
-		s.parties.toClients += uint64(n)
+		s.parties().toClients += uint64(n)
 	case d.party == traffic.Broker:
-		s.parties.toBrokers += uint64(n)
+		s.parties().toBrokers += uint64(n)
 	case d.far():
 		s.ToRouters.Add(uint64(n))
 	}

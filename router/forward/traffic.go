@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"cmp"
 	"sync/atomic"
 
 	"sluice/links"
@@ -15,6 +16,13 @@ type parties struct {
 	viaEdge     atomic.Uint64 // of relayed, those that the edge router had no address to count at
 
 	toClients, toBrokers uint64 // guarded by the lock of the address
+}
+
+func (s *Stats) parties() *parties {
+	if s.byParty.Load() == nil {
+		s.byParty.CompareAndSwap(nil, new(parties))
+	}
+	return s.byParty.Load()
 }
 
 func partyOf(p *links.Peer, waypoint bool) traffic.Party {
@@ -39,9 +47,9 @@ func (a *Address) countIngress(r *links.Receiver, batch []*links.Delivery, copie
 			a.Stats.Ingress.Add(n) // the totals have it too, but not apart
 		}
 	case copies || party == traffic.Internal:
-		a.Stats.parties.relayed.Add(n)
+		a.Stats.parties().relayed.Add(n)
 	case party == traffic.Broker:
-		a.Stats.parties.fromBrokers.Add(n)
+		a.Stats.parties().fromBrokers.Add(n)
 	}
 }
 
@@ -49,7 +57,7 @@ func (a *Address) countIngress(r *links.Receiver, batch []*links.Delivery, copie
 // streamed messages of addressed links, which the edge router has counted already.
 func (a *Address) countViaEdge(r *links.Receiver, batch []*links.Delivery, mayBeStream bool) {
 	if !mayBeStream || !a.hasLinkFrom(r.Peer().Side) {
-		a.Stats.parties.viaEdge.Add(uint64(links.Messages(batch)))
+		a.Stats.parties().viaEdge.Add(uint64(links.Messages(batch)))
 	}
 }
 
@@ -66,7 +74,7 @@ func (a *Address) hasLinkFrom(side *links.Side) bool {
 
 // Traffic counts the messages that have entered and left the mesh through the address.
 func (a *Address) Traffic() traffic.Counts {
-	s, p := &a.Stats, &a.Stats.parties
+	s, p := &a.Stats, cmp.Or(a.Stats.byParty.Load(), new(parties))
 	c := traffic.Counts{FromBrokers: p.fromBrokers.Load()}
 	others := c.FromBrokers + p.relayed.Load() + s.FromRouters.Load() // before Ingress, which is never behind
 	c.FromClients = s.Ingress.Load() - others + p.viaEdge.Load()

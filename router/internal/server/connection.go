@@ -149,7 +149,7 @@ func (s *Server) serveOutgoing(ctx context.Context, cn *connector, c *connection
 		User:     cc.SASLUsername,
 		Password: cc.SASLPassword.Reveal(),
 		Token:    token.Reveal(),
-		External: peer.TLS != nil && len(cn.profile.Client(at.Host, false).Certificates) > 0,
+		External: peer.TLS != nil && len(cn.innerTLS(at).Certificates) > 0,
 		TLS:      peer.TLS != nil,
 		Allowed:  cc.SASLMechanisms,
 	})

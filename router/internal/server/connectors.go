@@ -63,6 +63,14 @@ func connectorView(e *store.Entity[config.Connector]) any {
 	return v
 }
 
+// innerTLS is the configuration of the TLS layer that ends at the peer rather than at a proxy.
+func (c *connector) innerTLS(at listen.Place) *tls.Config {
+	if c.TunnelTLS != nil {
+		return c.TunnelTLS(at)
+	}
+	return c.TLS(at)
+}
+
 // stopConnector ends a connector and its connections.
 func (s *Server) stopConnector(e *store.Entity[config.Connector]) {
 	e.Live.(*connector).End()

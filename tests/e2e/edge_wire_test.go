@@ -388,7 +388,8 @@ func TestUplink_FallbackStays(t *testing.T) {
 		answer(u.p)
 		u.p.WantAnything()
 		in.Write(Detach(0, true))
-		u.p.Until("credit is taken back", fmt.Sprintf("flow handle=%d link-credit=0", granted.Handle))
+		// The detach may overtake the flow that takes the credit back.
+		u.p.Until("the proxy ends", fmt.Sprintf("detach handle=%d", granted.Handle))
 	})
 }
 

@@ -47,7 +47,7 @@ var fieldNames = [standardFields]string{
 }
 
 var jmsFields = map[string]field{
-	"JMSDeliveryMode":   asJMS | fieldDurable,
+	"JMSDeliveryMode":   asJMS | fieldDurable, //nolint:staticcheck // the first field is zero
 	"JMSPriority":       asJMS | fieldPriority,
 	"JMSMessageID":      asJMS | fieldMessageID,
 	"JMSCorrelationID":  asJMS | fieldCorrelationID,

@@ -406,3 +406,11 @@ func TestLog_ByTime(t *testing.T) {
 		t.Errorf("%v in\n%s", order, got)
 	}
 }
+
+func TestConnectors_TLSInsideWebSocket(t *testing.T) {
+	a := sluice()
+	a.Tables["connector"] = rows(map[string]any{"name": "hub", "identity": "1", "sslProfile": nil, "tunnelSslProfile": "inner"})
+	if got := shownBy(t, Options{View: connectors}, a); !strings.Contains(got, "inner") {
+		t.Errorf("no TLS profile in\n%s", got)
+	}
+}

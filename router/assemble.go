@@ -79,7 +79,7 @@ func (r *Router) assemble(o Options) error {
 	deps.Uplinks = r.joinEdge(&parts)
 	r.state = live.New(parts)
 	deps.Web = web.Options{
-		Name: c.ID, Ready: r.Readiness, Joining: r.state.Joining, Shortage: r.state.Shortage, Alerts: o.Alerts, Guide: o.Guide,
+		Name: c.ID, Ready: r.Readiness, Joining: r.state.CheckRollout, Shortage: r.state.Shortage, Alerts: o.Alerts, Guide: o.Guide,
 		Metrics: web.NewMetrics(c.MetricsSeries, r.state.Snapshot),
 	}
 	r.server = server.New(r.state, deps)

@@ -107,8 +107,7 @@ data:
     }
     
   sluice-0.conf: |
-    # The others connect to this router. Its connector leads to itself, and ends at once. It is here because a router with a
-    # connector is ready only when it has found others, or after ten seconds.
+    # The first connector tests this router's listener for the readiness probe, and then ends.
     connector {
         name: itself
         role: inter-router
@@ -116,6 +115,13 @@ data:
         port: 55672
     }
   sluice-1.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-1.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -123,6 +129,13 @@ data:
         port: 55672
     }
   sluice-2.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-2.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -136,6 +149,13 @@ data:
         port: 55672
     }
   sluice-3.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-3.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -155,6 +175,13 @@ data:
         port: 55672
     }
   sluice-4.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-4.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -180,6 +207,13 @@ data:
         port: 55672
     }
   sluice-5.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-5.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -205,6 +239,13 @@ data:
         port: 55672
     }
   sluice-6.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-6.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -230,6 +271,13 @@ data:
         port: 55672
     }
   sluice-7.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-7.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -255,6 +303,13 @@ data:
         port: 55672
     }
   sluice-8.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-8.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -280,6 +335,13 @@ data:
         port: 55672
     }
   sluice-9.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-9.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -305,6 +367,13 @@ data:
         port: 55672
     }
   sluice-10.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-10.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -330,6 +399,13 @@ data:
         port: 55672
     }
   sluice-11.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-11.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -355,6 +431,13 @@ data:
         port: 55672
     }
   sluice-12.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-12.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -380,6 +463,13 @@ data:
         port: 55672
     }
   sluice-13.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-13.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -405,6 +495,13 @@ data:
         port: 55672
     }
   sluice-14.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-14.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -430,6 +527,13 @@ data:
         port: 55672
     }
   sluice-15.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-15.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -455,6 +559,13 @@ data:
         port: 55672
     }
   sluice-16.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-16.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -480,6 +591,13 @@ data:
         port: 55672
     }
   sluice-17.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-17.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -505,6 +623,13 @@ data:
         port: 55672
     }
   sluice-18.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-18.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -530,6 +655,13 @@ data:
         port: 55672
     }
   sluice-19.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-19.sluice-routers
+        port: 55672
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -680,7 +812,7 @@ spec:
               containerPort: 45672
           readinessProbe:
             httpGet:
-              path: /readyz?seed=sluice-0
+              path: /readyz?seed=sluice-0&self=itself
               port: http
             periodSeconds: 2
             timeoutSeconds: 5

@@ -231,8 +231,7 @@ data:
     }
     
   sluice-0.conf: |
-    # The others connect to this router. Its connector leads to itself, and ends at once. It is here because a router with a
-    # connector is ready only when it has found others, or after ten seconds.
+    # The first connector tests this router's listener for the readiness probe, and then ends.
     connector {
         name: itself
         role: inter-router
@@ -242,6 +241,15 @@ data:
         sslProfile: mesh
     }
   sluice-1.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-1.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -251,6 +259,15 @@ data:
         sslProfile: mesh
     }
   sluice-2.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-2.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -268,6 +285,15 @@ data:
         sslProfile: mesh
     }
   sluice-3.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-3.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -293,6 +319,15 @@ data:
         sslProfile: mesh
     }
   sluice-4.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-4.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -326,6 +361,15 @@ data:
         sslProfile: mesh
     }
   sluice-5.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-5.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -359,6 +403,15 @@ data:
         sslProfile: mesh
     }
   sluice-6.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-6.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -392,6 +445,15 @@ data:
         sslProfile: mesh
     }
   sluice-7.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-7.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -425,6 +487,15 @@ data:
         sslProfile: mesh
     }
   sluice-8.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-8.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -458,6 +529,15 @@ data:
         sslProfile: mesh
     }
   sluice-9.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-9.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -491,6 +571,15 @@ data:
         sslProfile: mesh
     }
   sluice-10.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-10.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -524,6 +613,15 @@ data:
         sslProfile: mesh
     }
   sluice-11.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-11.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -557,6 +655,15 @@ data:
         sslProfile: mesh
     }
   sluice-12.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-12.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -590,6 +697,15 @@ data:
         sslProfile: mesh
     }
   sluice-13.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-13.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -623,6 +739,15 @@ data:
         sslProfile: mesh
     }
   sluice-14.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-14.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -656,6 +781,15 @@ data:
         sslProfile: mesh
     }
   sluice-15.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-15.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -689,6 +823,15 @@ data:
         sslProfile: mesh
     }
   sluice-16.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-16.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -722,6 +865,15 @@ data:
         sslProfile: mesh
     }
   sluice-17.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-17.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -755,6 +907,15 @@ data:
         sslProfile: mesh
     }
   sluice-18.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-18.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -788,6 +949,15 @@ data:
         sslProfile: mesh
     }
   sluice-19.conf: |
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    connector {
+        name: itself
+        role: inter-router
+        host: sluice-19.sluice-routers
+        port: 55672
+        saslMechanisms: EXTERNAL
+        sslProfile: mesh
+    }
     connector {
         name: sluice-0
         role: inter-router
@@ -1111,7 +1281,7 @@ spec:
               containerPort: 45672
           readinessProbe:
             httpGet:
-              path: /readyz?seed=sluice-0
+              path: /readyz?seed=sluice-0&self=itself
               port: http
             periodSeconds: 2
             timeoutSeconds: 5

@@ -50,6 +50,9 @@ type Status struct {
 	Since time.Time
 	// Places are where it connects to, in turn: the first is that of the state.
 	Places []Place
+
+	ReachedSelf bool // one of its connections has been accepted by this same router
+	NoSuchHost  bool // the last attempt failed because the host name does not exist
 }
 
 // A Connector keeps one connection to a peer, or when that is gone to one of the
@@ -71,6 +74,8 @@ type Connector struct {
 	Log   zerolog.Logger
 	// Listeners are the addresses on which the router itself listens.
 	Listeners func() []net.Addr
+
+	reachedSelf, noSuchHost atomic.Bool // see Status
 
 	addrs  rotation
 	ended  atomic.Bool
@@ -113,7 +118,19 @@ func (c *Connector) useless(ctx context.Context, at Place) bool {
 		return false
 	}
 	addresses, err := net.DefaultResolver.LookupHost(ctx, at.Host)
-	return err == nil && len(addresses) == 1
+	return err == nil && (len(addresses) == 1 || dualStack(addresses, net.InterfaceAddrs))
+}
+
+// dualStack reports whether the addresses are one IPv4 and one IPv6 address of this machine, as those of a pod are.
+func dualStack(addresses []string, interfaces func() ([]net.Addr, error)) bool {
+	local, _ := interfaces()
+	isIPv4 := map[bool]bool{}
+	for _, a := range local {
+		if n, ok := a.(*net.IPNet); ok && !n.IP.IsLoopback() && slices.Contains(addresses, n.IP.String()) {
+			isIPv4[n.IP.To4() != nil] = true
+		}
+	}
+	return len(addresses) == 2 && len(isIPv4) == 2
 }
 
 // endsAt tells whether a connection has gone to one of these listeners. They are on this machine.
@@ -131,6 +148,7 @@ func (c *Connector) Status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.status
+	s.ReachedSelf, s.NoSuchHost = c.reachedSelf.Load(), c.noSuchHost.Load()
 	s.Places = c.placesLocked().order()
 	return s
 }
@@ -212,6 +230,7 @@ func (c *Connector) Run(ctx context.Context) {
 		}
 		failures++
 		if c.itself.Swap(false) {
+			c.reachedSelf.Store(true)
 			if err = errItself; c.useless(ctx, at) {
 				c.mu.Lock()
 				c.status = Status{State: "UNNEEDED", Doing: err.Error(), Since: time.Now()}
@@ -278,6 +297,8 @@ func (c *Connector) attempt(ctx context.Context, at Place) (opened bool, err err
 		}
 	}()
 	p, err := c.dial(ctx, at, c.addrs.dialNext, c.waitsFor)
+	var dns *net.DNSError
+	c.noSuchHost.Store(errors.As(err, &dns) && dns.IsNotFound)
 	if err != nil {
 		return false, err
 	}

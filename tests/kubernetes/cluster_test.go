@@ -161,10 +161,15 @@ func (c *cluster) service() string {
 	return "amqp://" + c.address("0") + ":5672"
 }
 
+// probe runs the readiness probe of an interior router.
+func (c *cluster) probe(p *harness.Binary) (int, string) {
+	return p.Get(c.objects["StatefulSet sluice"].Spec.Template.Spec.Containers[0].Readiness.Get.Path)
+}
+
 // ready waits until a router is ready.
 func (c *cluster) ready(p *harness.Binary) {
 	c.t.Helper()
-	if !harness.Eventually(harness.Patience, func() bool { status, _ := p.Get("/readyz"); return status == 200 }) {
+	if !harness.Eventually(harness.Patience, func() bool { status, _ := c.probe(p); return status == 200 }) {
 		c.t.Fatalf("a router is not ready\n%s", p.Log())
 	}
 }

@@ -50,6 +50,9 @@ type spec struct {
 }
 
 type container struct {
+	Readiness struct {
+		Get struct{ Path string } `yaml:"httpGet"`
+	} `yaml:"readinessProbe"`
 	Args  []string
 	Env   []struct{ Name, Value string }
 	Ports []struct {

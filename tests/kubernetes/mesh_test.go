@@ -57,6 +57,21 @@ func TestUpgradeAndScale(t *testing.T) {
 	}
 }
 
+func TestListenerMistakeStopsTheRollout(t *testing.T) {
+	const values = "shutdown: {delaySeconds: 0}\n"
+	c := newCluster(t, values)
+	c.router(0)
+	c.objects = render(t, values+"listeners: {routers: {peerIds: other-*}}\n")
+	p := c.router(1)
+	p.WaitLog("connection failed", 1)
+	if !harness.Eventually(harness.Patience, func() bool {
+		status, why := c.probe(p)
+		return status == 503 && strings.Contains(why, "its own listener")
+	}) {
+		t.Error(c.probe(p))
+	}
+}
+
 // Commands inside of a pod reach its router, also if clients need a password and TLS, and have rules.
 func TestCommandsInsideOfAPod(t *testing.T) {
 	c := newCluster(t, "shutdown:\n  delaySeconds: 0\nreplicas: 1\nusers:\n  secretName: users\ntls:\n  secretName: tls\n"+`
@@ -124,7 +139,7 @@ config: |
 	if status, _ := first.Get("/readyz"); status != 503 && time.Since(start) < 9*time.Second {
 		t.Errorf("the first router is ready without the others: %d", status)
 	}
-	c.router(1)
+	c.ready(c.router(1))
 	c.well(2)
 	edge := c.start("Deployment sluice-edge", "sluice-edge-x", c.network+"99")
 	if !harness.Eventually(harness.Patience, func() bool { return edge.Metrics()[`sluice_edge_uplink_active{interior="sluice-0"}`] == 1 }) {

@@ -53,6 +53,9 @@ func (m *mesh) Dial(_ context.Context, _, address string) (net.Conn, error) {
 	if !ok {
 		return nil, syscall.ECONNREFUSED
 	}
+	if err, ok := q.(error); ok {
+		return nil, err
+	}
 	here, there := amqptest.NewPipe(1 << 20)
 	q.(*web.Queue).Put(there)
 	return here, nil

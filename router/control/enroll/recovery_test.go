@@ -144,3 +144,68 @@ func TestCRLConnectionsPerSiteAreBounded(t *testing.T) {
 		connect(true)
 	})
 }
+
+// alsoTo is an edit that adds a connector.
+func alsoTo(site string) []string {
+	return []string{"connector: [", "connector: [{name: " + site + ", host: " + site + ", port: 1, role: inter-router, sslProfile: m}, "}
+}
+
+func TestRelayBacktracks(t *testing.T) {
+	if testing.Short() {
+		t.Skip("many TLS handshakes")
+	}
+	withMesh(t, func(m *mesh) {
+		m.ok(m.join(m.invite("rome", enroll.Interior, "paris"), false))
+		m.start("rome", "host: paris", "host: nowhere")
+		m.add("oslo", enroll.Interior, "paris", false)
+		m.ok(m.join(m.invite("bern", enroll.Interior, "oslo"), false))
+		m.start("bern", alsoTo("rome")...) // older than oslo, and a dead end
+		m.connected("bern", "oslo", "rome")
+		replaced := m.invite("shop", enroll.Edge, "bern")
+		token := m.invite("shop", enroll.Edge, "bern")
+		m.says(m.join(replaced, false), "the token is not valid")
+		m.ok(m.join(token, false))
+		m.start("shop")
+		m.ports.Delete("rome:1") // still connected, but dials fail
+		time.Sleep(lifetime / 2)
+		if m.routers["shop"].Inside().Certificates()[0].Overdue {
+			m.Error("the renewal has not reached the CA")
+		}
+	})
+}
+
+func TestFailingCRLExchangeIsAProblem(t *testing.T) {
+	withMesh(t, func(m *mesh) {
+		m.ok(m.join(m.invite("rome", enroll.Interior, "paris"), false))
+		port, _ := m.ports.Load("paris:1")
+		time.AfterFunc(100*time.Millisecond, func() { m.ports.Delete("paris:1") }) // admits only the AMQP connection
+		m.start("rome")
+		time.Sleep(3 * time.Second)
+		m.connected("rome", "paris")
+		m.says(m.routers["rome"].Inside().Problems(), "cannot exchange the mesh's CRL with paris:1")
+		m.ports.Store("paris:1", port)
+		time.Sleep(5 * time.Second)
+		if problems := m.routers["rome"].Inside().Problems(); len(problems) > 0 {
+			m.Errorf("after recovery: %v", problems)
+		}
+	})
+}
+
+func TestReadyAloneOnlyIfNoPeerExists(t *testing.T) {
+	withMesh(t, func(m *mesh) {
+		m.ok(m.join(m.invite("rome", enroll.Interior, "paris"), false))
+		m.stop("paris")
+		m.ports.Store("paris:1", &net.DNSError{IsTimeout: true})
+		m.start("rome", alsoTo("rome")...)
+		check := m.routers["rome"].Inside().CheckRollout
+		m.says(check("rome"), "has not joined")
+		m.says(check("typo"), "names no connector")
+		for _, err := range []error{&net.DNSError{IsNotFound: true}, os.ErrDeadlineExceeded} { // and stays ready while the peer starts
+			m.ports.Store("paris:1", err)
+			time.Sleep(5 * time.Second)
+			if why := check("rome"); why != "" {
+				m.Errorf("%v: %s", err, why)
+			}
+		}
+	})
+}

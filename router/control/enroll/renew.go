@@ -3,7 +3,6 @@ package enroll
 import (
 	"context"
 	"errors"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -81,12 +80,14 @@ func (m *Member) renew(ctx context.Context) error {
 		}
 		return install(m.sign(q, "local"))
 	}
+	routes := m.towardsCA(nil)
 	m.mu.Lock()
-	routes := slices.Collect(maps.Keys(m.routes))
-	m.mu.Unlock()
-	if i := slices.Index(routes, m.towardsCA(nil)); i > 0 {
-		routes[0], routes[i] = routes[i], routes[0]
+	for r := range m.routes { // with an expired certificate, none is connected
+		if !slices.Contains(routes, r) {
+			routes = append(routes, r)
+		}
 	}
+	m.mu.Unlock()
 	if routes == nil {
 		return errors.New("no connector leads to another site")
 	}

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	maxConcurrent = 8 // certificate requests that are processed or relayed at once
-	maxHops       = 16
+	maxConcurrent = 8  // certificate requests that are processed or relayed at once
+	maxHops       = 16 // of one request, over all paths
 
 	errBusy   refusal = "the router is busy with other certificate requests; try again"
 	errNoCA   refusal = "the router that holds the mesh's CA cannot be reached; try again when it runs"
@@ -56,7 +56,7 @@ func (m *Member) Serve(ctx context.Context, p listen.Peer) bool {
 	if err != nil {
 		log := m.opts.Log.Sample(m.opts.Throttle)
 		log.Warn().Stringer("peer", p.Conn.RemoteAddr()).Err(err).Msg("certificate request refused")
-		response = message{Refusal: errBroken}
+		response = message{Refusal: errBroken, Hops: response.Hops}
 		errors.As(err, &response.Refusal)
 	}
 	_ = write(p.Conn, response)
@@ -87,13 +87,29 @@ func (m *Member) serveRequest(ctx context.Context, p listen.Peer) (_ message, er
 	if m.holdsCA {
 		return m.sign(q, p.Conn.RemoteAddr().String())
 	}
+	return m.relay(ctx, q)
+}
+
+// relay searches depth first for the CA, whose answer is final.
+func (m *Member) relay(ctx context.Context, q *request) (message, error) {
 	name, _ := Identity(m.cert.Load())
 	q.Relays = append(q.Relays, name)
-	r := m.towardsCA(append([]string{q.csr.Subject.CommonName}, q.Relays...))
-	if r == nil || len(q.Relays) > maxHops {
-		return message{}, errNoCA
+	var errs []error
+	for _, r := range m.towardsCA(append([]string{q.csr.Subject.CommonName}, q.Relays...)) {
+		if q.Hops >= maxHops || ctx.Err() != nil {
+			break
+		}
+		q.Hops++
+		response, err := r.request(ctx, q)
+		if err == nil || !slices.Contains([]refusal{"", errNoCA, errBusy, errBroken}, response.Refusal) {
+			return response, err
+		}
+		q.Hops = max(q.Hops, response.Hops)
+		if response.Refusal != errNoCA {
+			errs = append(errs, err)
+		}
 	}
-	return r.request(ctx, q)
+	return message{Hops: q.Hops}, errors.Join(append(errs, errNoCA)...)
 }
 
 func (m *Member) sign(q *request, from string) (response message, err error) {
@@ -114,18 +130,17 @@ func (m *Member) sign(q *request, from string) (response message, err error) {
 	return response, err
 }
 
-// towardsCA returns the route to the oldest connected site that a request has not visited, or nil.
-// That site is newer than this one if it has joined again.
-func (m *Member) towardsCA(visited []string) (best *Route) {
+// towardsCA returns the routes to the connected sites that a request has not visited, oldest site first.
+func (m *Member) towardsCA(visited []string) (routes []*Route) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	oldest := len(m.crl.sites)
 	for r, site := range m.routes {
-		if i := m.crl.index(site); i >= 0 && i < oldest && !slices.Contains(visited, site) {
-			best, oldest = r, i
+		if m.crl.index(site) >= 0 && !slices.Contains(visited, site) {
+			routes = append(routes, r)
 		}
 	}
-	return best
+	slices.SortFunc(routes, func(a, b *Route) int { return m.crl.index(m.routes[a]) - m.crl.index(m.routes[b]) })
+	return routes
 }
 
 func (r *Route) request(ctx context.Context, q *request) (message, error) {

@@ -13,6 +13,7 @@ const (
 	idleTimeout = 3 * heartbeat
 	minPause    = 250 * time.Millisecond
 	maxPause    = 5 * time.Second
+	maxFailures = 4 // in a row, at which an exchange is reported as failing
 	maxInbound  = 4 // CRL connections from one site, each of which can hold maxMessage
 )
 
@@ -24,9 +25,15 @@ func (m *Member) Follow(ctx context.Context, r *Route) {
 		defer m.mu.Unlock()
 		delete(m.routes, r)
 	}()
+	failures := 0
+	reset := func() {
+		failures = 0
+		r.Report("")
+	}
 	for pause := minPause; sleep(ctx, pause); {
 		if !r.Connected() { // the connector reports why, and backs off
 			pause = minPause
+			reset()
 			continue
 		}
 		began := time.Now()
@@ -35,15 +42,20 @@ func (m *Member) Follow(ctx context.Context, r *Route) {
 		if err == nil {
 			name, _, _ := m.Peer(p.TLS)
 			m.setRoute(r, name)
-			err = m.exchangeCRLs(ctx, p)
+			err = m.exchangeCRLs(ctx, p, reset)
 			m.setRoute(r, "")
 		}
-		if time.Since(began) > idleTimeout {
+		if pause = min(2*pause, maxPause); time.Since(began) > idleTimeout {
 			pause = minPause
-		} else if pause < maxPause {
-			if pause = min(2*pause, maxPause); pause == maxPause {
-				m.opts.Log.Warn().Str("address", address).Err(err).Msg("cannot exchange the mesh's CRL with this peer; retrying")
-			}
+		}
+		if err == nil {
+			continue
+		}
+		if failures++; failures >= maxFailures {
+			r.Report(err.Error())
+		}
+		if failures == maxFailures {
+			m.opts.Log.Warn().Str("address", address).Err(err).Msg("cannot exchange the mesh's CRL with this peer; retrying")
 		}
 	}
 }
@@ -62,7 +74,7 @@ func (m *Member) serveCRLs(ctx context.Context, p listen.Peer) {
 		_ = p.Conn.Close()
 		return
 	}
-	_ = m.exchangeCRLs(ctx, p)
+	_ = m.exchangeCRLs(ctx, p, func() {})
 }
 
 func (m *Member) countInbound(site string, delta int) int {
@@ -74,8 +86,8 @@ func (m *Member) countInbound(site string, delta int) int {
 	return m.inbound[site]
 }
 
-// exchangeCRLs runs either end of protoCRL.
-func (m *Member) exchangeCRLs(ctx context.Context, p listen.Peer) error {
+// exchangeCRLs runs either end of protoCRL. Until it returns, it calls received for each valid CRL.
+func (m *Member) exchangeCRLs(ctx context.Context, p listen.Peer, received func()) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer closeWith(ctx, p.Conn)()
@@ -84,7 +96,7 @@ func (m *Member) exchangeCRLs(ctx context.Context, p listen.Peer) error {
 	}
 	l, changed := m.current() // before the peer's can replace it, for recoverRevocations
 	failed := make(chan error, 1)
-	wg.Go(func() { failed <- m.receiveCRLs(p) })
+	wg.Go(func() { failed <- m.receiveCRLs(p, received) })
 	for sent := (*crl)(nil); ; l, changed = m.current() {
 		var update message
 		if l != sent {
@@ -123,7 +135,7 @@ func (m *Member) recoverRevocations(l *crl) {
 	}
 }
 
-func (m *Member) receiveCRLs(p listen.Peer) error {
+func (m *Member) receiveCRLs(p listen.Peer, received func()) error {
 	for unsaved := false; ; {
 		var update message
 		if err := read(p.Conn, &update, maxMessage, idleTimeout); err != nil {
@@ -134,6 +146,7 @@ func (m *Member) receiveCRLs(p listen.Peer) error {
 			if err != nil {
 				return err
 			}
+			received()
 			m.recoverRevocations(l)
 			if known, _ := m.current(); l.newerThan(known) {
 				m.adopt(l)

@@ -31,6 +31,8 @@ type request struct {
 	Proof []byte `json:"proof,omitempty"` // absent in a renewal
 	// Relays are the sites that have passed the request on.
 	Relays []string `json:"relays,omitempty"`
+	// Hops counts how often it has been passed on, including into dead ends.
+	Hops uint `json:"hops,omitempty"`
 	// Guessed says that the CSR's address is just the local end of this connection. The first server
 	// sets Unreachable if it sees another one, as behind NAT.
 	Guessed     bool `json:"guessed,omitempty"`
@@ -45,6 +47,7 @@ type message struct {
 	Refusal     refusal `json:"refusal,omitempty"`
 	Certificate []byte  `json:"certificate,omitempty"`
 	CRL         []byte  `json:"crl,omitempty"`
+	Hops        uint    `json:"hops,omitempty"` // of a refused request
 }
 
 func write(c net.Conn, v any) error {

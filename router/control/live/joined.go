@@ -1,5 +1,7 @@
 package live
 
+import "sluice/router/control/config"
+
 // Joining says why the router has not joined a mesh. Once it has returned "", it always does: a
 // router that loses its peers later still serves its own clients.
 func (st *State) Joining() string {
@@ -15,4 +17,32 @@ func (st *State) Joining() string {
 	}
 	st.joined.Store(true)
 	return ""
+}
+
+// CheckRollout says why a rollout must not proceed past this router. Besides joining, the router must have accepted
+// its own connector self, if that is not empty: nobody else may try its listener until the old routers are gone.
+//
+// That also shows that DNS works. So if no peer's name exists, there is no mesh to join, and the router starts one.
+func (st *State) CheckRollout(self string) string {
+	if self == "" {
+		return st.Joining()
+	}
+	found, alone := false, true
+	for _, c := range st.Connectors() {
+		switch {
+		case c.Name == self && !c.ReachedSelf:
+			return `the router has not reached its own listener; see "sluice stat connectors"`
+		case c.Name == self:
+			found = true
+		case c.Role == config.RoleInterRouter && !c.NoSuchHost:
+			alone = false
+		}
+	}
+	if !found {
+		return "the parameter self names no connector"
+	}
+	if alone {
+		st.joined.Store(true)
+	}
+	return st.Joining()
 }

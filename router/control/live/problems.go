@@ -58,7 +58,7 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	f.memory(waiting, most)
 	f.uplink()
 	for i := range connectors {
-		f.connector(connectors[i].Connector, connectors[i].Failure)
+		f.connector(&connectors[i])
 	}
 	for i := range f.autoLinks {
 		if l := &f.autoLinks[i]; l.Oper == "failed" {
@@ -222,7 +222,11 @@ func (f *finding) certificates() {
 	}
 }
 
-func (f *finding) connector(c config.Connector, failure string) {
+func (f *finding) connector(c *management.Connector) {
+	action, failure, module := "connect to", c.Failure, "CONN_MGR"
+	if failure == "" {
+		action, failure, module = "exchange the mesh's CRL with", c.CRLFailure, "SERVER"
+	}
 	if failure == "" {
 		return
 	}
@@ -234,8 +238,8 @@ func (f *finding) connector(c config.Connector, failure string) {
 	}
 	f.add(measure.Problem{
 		Kind: measure.FailingConnector, Type: "connector", Entity: name, Name: key, Peers: []string{c.Address()}, Since: f.began(measure.FailingConnector, key, 0),
-		Text:   fmt.Sprintf("router %s cannot connect to %s: %s", f.Router.ID, to, failure),
-		Advice: "See its attempts", Command: "sluice stat log CONN_MGR",
+		Text:   fmt.Sprintf("router %s cannot %s %s: %s", f.Router.ID, action, to, failure),
+		Advice: "See its attempts", Command: "sluice stat log " + module,
 	})
 }
 

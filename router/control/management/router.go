@@ -279,4 +279,7 @@ type Connector struct {
 	Failure         string // why it is not connected; empty if it is, or has not failed yet
 	FailoverURLs    []string
 	RemoteContainer string // of its latest connection; empty before the first
+	CRLFailure      string // why it cannot exchange the mesh's CRL although it is connected
+
+	ReachedSelf, NoSuchHost bool // see listen.Status
 }

@@ -19,8 +19,8 @@ type Options struct {
 	// Ready returns "" when the router serves, or what it waits for.
 	Ready func() string
 	// Joining, if not nil, says why the router has not joined its mesh, or "". /readyz?seed=ID waits for
-	// that without a timeout, except at the router ID, which may start alone.
-	Joining func() string
+	// that without a timeout, except at the router ID, which may start alone. It is given the parameter self.
+	Joining func(self string) string
 	// Shortage, if not nil, says what the router is short of although it serves; "" for nothing.
 	Shortage func() string
 	// Alerts returns what the guide says about an alert, or about all with an empty name. It returns "" if there is no such alert.
@@ -57,7 +57,7 @@ func Handler(o Options) http.Handler {
 		mux.HandleFunc("/readyz", func(w http.ResponseWriter, r *http.Request) {
 			why := o.Ready()
 			if q := r.URL.Query(); why == "" && o.Joining != nil && q.Has("seed") && q.Get("seed") != o.Name {
-				why = o.Joining()
+				why = o.Joining(q.Get("self"))
 			}
 			if why != "" {
 				plain(w, http.StatusServiceUnavailable, why)

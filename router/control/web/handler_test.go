@@ -147,7 +147,7 @@ func TestAuth(t *testing.T) {
 }
 
 func TestReadinessWithSeed(t *testing.T) {
-	h := Handler(Options{Name: "B", Healthz: true, Ready: func() string { return "" }, Joining: func() string { return "alone" }})
+	h := Handler(Options{Name: "B", Healthz: true, Ready: func() string { return "" }, Joining: func(string) string { return "alone" }})
 	for path, want := range map[string]int{"/readyz": 200, "/readyz?seed=B": 200, "/readyz?seed=A": 503, "/readyz?seed=": 503} {
 		w := httptest.NewRecorder()
 		if h.ServeHTTP(w, httptest.NewRequest("GET", path, nil)); w.Code != want {

@@ -26,16 +26,17 @@ type connector struct {
 	// that of the router.
 	ownID atomic.Bool
 	// uniqueIDs says the same for the overflow connections of the pool.
-	uniqueIDs atomic.Bool
-	pool      pool.Pool
-	remote    atomic.Value // string: the container-id of the latest peer
+	uniqueIDs  atomic.Bool
+	pool       pool.Pool
+	remote     atomic.Value // string: the container-id of the latest peer
+	crlFailure atomic.Value // string: see enroll.Route.Report
 }
 
 // connectorView is the connector as management shows it.
 func connectorView(e *store.Entity[config.Connector]) any {
 	c := e.Live.(*connector)
 	s := c.Status()
-	v := management.Connector{Connector: e.Value, Status: s.State}
+	v := management.Connector{Connector: e.Value, Status: s.State, ReachedSelf: s.ReachedSelf, NoSuchHost: s.NoSuchHost}
 	v.RemoteContainer, _ = c.remote.Load().(string)
 	if s.State != "SUCCESS" {
 		v.Failure = s.Text
@@ -57,6 +58,9 @@ func connectorView(e *store.Entity[config.Connector]) any {
 		v.Status = "INITIALIZING"
 	case "SUCCESS":
 		v.Message = "Connection Opened: dir=out host=" + at
+		if v.CRLFailure, _ = c.crlFailure.Load().(string); v.CRLFailure != "" {
+			v.Message += "; the CRL exchange fails: " + v.CRLFailure
+		}
 	case "FAILED": // and tried again
 		v.Status = "CONNECTING"
 	}

@@ -63,6 +63,7 @@ func (s *Server) followSite(ctx context.Context, c *connector) {
 	}
 	route := &enroll.Route{
 		Connected: func() bool { return c.Status().State == "SUCCESS" },
+		Report:    func(failure string) { c.crlFailure.Store(failure) },
 		Dialer: func() (listen.Dialer, string) {
 			at := c.Status().Places[0]
 			return c.Dialer(at), at.Address

@@ -92,6 +92,7 @@ spec:
         {{- end }}
       {{- /* A rollout replaces pod 0 last, so it alone may be ready without the mesh. */}}
       {{- $ready := printf "/readyz?seed=%s%s-0" (include "sluice.idPrefix" .root) $name }}
+      {{- if eq .kind "router" }}{{ $ready = print $ready "&self=itself" }}{{ end }}
       {{- if eq (toString $v.mesh.waitForJoin) "false" }}{{ $ready = "/readyz" }}{{ end }}
       readinessProbe:
         {{- $probe := dict "httpGet" (dict "path" $ready "port" "http") "periodSeconds" 2 "timeoutSeconds" 5 }}

@@ -22,11 +22,10 @@ data:
   */}}
   {{- range $i := until (max .Values.replicas .Values.maxReplicas | int) }}
   {{ $name }}-{{ $i }}.conf: |
-    {{- if and (eq $i 0) (gt (int $.Values.replicas) 1) }}
-    # The others connect to this router. Its connector leads to itself, and ends at once. It is here because a router with a
-    # connector is ready only when it has found others, or after ten seconds.
-    {{- include "sluice.connector" (dict "root" $ "name" "itself" "role" "inter-router" "host" (printf "%s-0.%s-routers" $name $name) "port" 55672) | nindent 4 }}
-    {{- else if eq $i 0 }}
+    {{- if or (gt $i 0) (gt (int $.Values.replicas) 1) }}
+    # The first connector tests this router's listener for the readiness probe, and then ends.
+    {{- include "sluice.connector" (dict "root" $ "name" "itself" "role" "inter-router" "host" (printf "%s-%d.%s-routers" $name $i $name) "port" 55672) | nindent 4 }}
+    {{- else }}
     # The others connect to this router.
     {{- end }}
     {{- range $to := until $i }}

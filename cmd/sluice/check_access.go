@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math"
@@ -11,8 +12,10 @@ import (
 
 	"sluice/router/access"
 	"sluice/router/address"
+	"sluice/router/admission"
 	"sluice/router/control/config"
 	"sluice/router/control/policy"
+	"sluice/router/control/treatment"
 )
 
 func accessFlags() []cli.Flag {
@@ -47,7 +50,7 @@ func explainAccess(c *cli.Context, cfg *config.Config, rules *policy.Rules) erro
 		return &statusError{exitMessages, fmt.Errorf("%s may not connect: %s", caller.User, d.Refused)}
 	}
 	rights := d.Rights(&caller)
-	if one, err := explainAddress(c, rights); one {
+	if one, err := explainAddress(c, cfg, tenantOf(cfg, cmp.Or(d.Vhost, caller.Vhost)), rights); one {
 		return err
 	}
 	for _, v := range cfg.Vhosts {
@@ -61,15 +64,36 @@ func explainAccess(c *cli.Context, cfg *config.Config, rules *policy.Rules) erro
 	return nil
 }
 
+// tenantOf returns the tenant of a vhost's clients, if all AMQP listeners for clients are multiTenant.
+func tenantOf(cfg *config.Config, vhost string) (tenant admission.Tenant) {
+	for _, l := range cfg.Listeners {
+		if l.MultiTenant {
+			tenant, _ = admission.NewTenant(vhost) // an invalid name is no tenant
+		} else if l.Role == config.RoleNormal && !l.HTTP {
+			return ""
+		}
+	}
+	return tenant
+}
+
 // explainAddress answers whether a user may use one address, if that is asked.
-func explainAddress(c *cli.Context, r *access.Rights) (asked bool, err error) {
+func explainAddress(c *cli.Context, cfg *config.Config, tenant admission.Tenant, r *access.Rights) (asked bool, err error) {
 	for _, flag := range []string{"send", "receive"} {
 		if !c.IsSet(flag) {
 			continue
 		}
 		asked = true
 		text, to := c.String(flag), map[string]string{"send": "send to", "receive": "receive from"}[flag]
-		if !r.May(flag == "send", text) {
+		allowed := r.May(flag == "send", text)
+		if flag == "receive" {
+			rt := admission.Router{Treatment: treatment.New(cfg).Of}
+			subscribes, refusal := rt.CheckSubscription(r, tenant, text)
+			if refusal != nil {
+				return true, &statusError{exitMessages, fmt.Errorf("%s may not %s %q in %s: %s", r.User, to, text, r.By, refusal.Description)}
+			}
+			allowed = allowed || subscribes
+		}
+		if !allowed {
 			return true, &statusError{exitMessages, fmt.Errorf("%s may not %s %q: %s does not allow it", r.User, to, text, r.By)}
 		}
 		fmt.Fprintf(c.App.Writer, "%s may %s %q: %s allows it\n", r.User, to, text, r.By)
@@ -117,6 +141,7 @@ func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Gr
 	}{
 		{g.AllowDynamicSource, "temporary addresses for replies"}, {g.AllowAnonymousSender, "senders without an address"}, {g.AllowUserIDProxy, "messages with the user-id of others"},
 		{g.AllowWaypointLinks, "waypoint links (they take messages from an address, and send them on)"}, {g.AllowFallbackLinks, "fallback links (they get messages that have no other receiver)"},
+		{g.AllowSharedSubscriptions, "shared subscriptions"},
 		{manages && g.AllowDynamicLinkRoutes, "link routes to this client"}, {manages && g.AllowAdminStatusUpdate, "closing the connections of others"},
 	} {
 		if p.may {

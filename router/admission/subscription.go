@@ -6,8 +6,10 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/access"
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/internal/filter"
@@ -24,6 +26,8 @@ const (
 
 // maxSubscriptions bounds the hidden addresses that a router knows of.
 const maxSubscriptions = 100_000
+
+var errUnnamedShare = amqp.Errorf(amqp.CondInvalidField, "the shared subscription has no name; use the source $share/NAME/ADDRESS, or the link name NAME|SUFFIX")
 
 // A subscriptionRequest is a receiver's wish for a wildcard or shared subscription.
 type subscriptionRequest struct {
@@ -48,25 +52,51 @@ func (c *Client) subscriptionIn(r *Request) *subscriptionRequest {
 		spec.Tenant = string(tenant) + spec.Tenant
 		return &subscriptionRequest{Spec: spec, shared: spec.Share != ""}
 	}
+	s := c.router.parseSubscription(source, tenant, r.Name, c.routed.Container)
+	if s != nil {
+		s.routable = r.conn.Rights == nil || r.conn.Rights.May(false, source.Address)
+	}
+	return s
+}
+
+// parseSubscription returns nil unless a client's source is a wildcard or shared subscription to topics.
+func (rt *Router) parseSubscription(source *messaging.Source, tenant Tenant, link, container string) *subscriptionRequest {
 	s := subscriptionRequest{Spec: subscription.Spec{Tenant: string(tenant)}}
 	text := source.Address
 	if name, rest, ok := subscription.CutShare(text); ok {
 		s.Share, s.shared, text = name, true, rest
 	} else if s.shared = slices.Contains(source.Capabilities, capShared); s.shared {
-		s.Share, _, _ = strings.Cut(r.Name, "|")
+		s.Share, _, _ = strings.Cut(link, "|")
 		if !slices.Contains(source.Capabilities, capGlobal) {
-			s.Container = c.routed.Container
+			s.Container = container
 		}
 	}
 	if s.Address = address.Trim(text); !s.shared && !subscription.IsPattern(s.Address) {
 		return nil
 	}
 	long, refusal := tenant.long(text)
-	if refusal != nil || text == "" || address.OfRouters(long) || !c.router.Treatment(address.Parse(long, c.router.Identity)).Topic {
+	if refusal != nil || text == "" || address.OfRouters(long) || !rt.Treatment(address.Parse(long, rt.Identity)).Topic {
 		return nil
 	}
-	s.routable = r.conn.Rights == nil || r.conn.Rights.May(false, source.Address)
 	return new(s)
+}
+
+// CheckSubscription reports whether source is a wildcard or shared subscription, and why a client with
+// these rights would be refused it. Of the router it needs only Treatment.
+func (rt *Router) CheckSubscription(rights *access.Rights, tenant Tenant, source string) (is bool, refusal *amqp.Error) {
+	s := rt.parseSubscription(&messaging.Source{Address: source}, tenant, "", "")
+	switch {
+	case s == nil:
+		return false, nil
+	case s.shared && s.Share == "":
+		return true, errUnnamedShare
+	case !rights.May(false, tenant.visible(&s.Spec)):
+		return true, amqp.Errorf(amqp.CondUnauthorizedAccess, "link disallowed by local policy")
+	}
+	if refusal := s.Validate(); refusal != nil {
+		return true, refusal
+	}
+	return true, rights.Subscribe(tenant.visible(&s.Spec), s.shared)
 }
 
 // visible is the topic or pattern of a subscription as the rights of the tenant's peers see it.
@@ -122,7 +152,7 @@ func (c *Client) subscribe(r *Request, reply *frames.Attach) (*forward.Address, 
 		case filters.NoLocal:
 			return nil, amqp.Errorf(amqp.CondInvalidField, "a shared subscription cannot have a no-local filter")
 		case s.Share == "":
-			return nil, amqp.Errorf(amqp.CondInvalidField, "the shared subscription has no name; use the source $share/NAME/ADDRESS, or the link name NAME|SUFFIX")
+			return nil, errUnnamedShare
 		}
 		s.Filter = filters.Filter.Key()
 		reply.Source.Capabilities = common(r.Source.Capabilities, capShared, capGlobal)

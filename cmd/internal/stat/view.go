@@ -133,5 +133,5 @@ func (v *View) ask(ctx context.Context, c management.Caller, limit, first int, a
 
 // IncludesEdges reports whether --all also queries edge routers for the view.
 func (v *View) IncludesEdges() bool {
-	return v == Problems || v == Stuck || v == traffic || v == certificates
+	return v == Problems || v == Stuck || v == traffic || v == certificates || v == subscriptions || v == network
 }

@@ -62,7 +62,7 @@ func (r *Router) assemble(o Options) error {
 		r.tasks.Go(traces.Run)
 	}
 	parts := live.Options{
-		Router: *c, Version: o.Version, Started: time.Now(), Shared: shared, Logs: o.Logs,
+		Router: *c, Version: o.Version, Started: time.Now(), Shared: shared, Logs: o.Logs, Rules: r.rules,
 		Exchange:     exchange.New(c.ID, shared.Table),
 		Start:        func(f func(context.Context)) { r.tasks.Go(f) },
 		AutoLinks:    r.autoLinks.Counts,

@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -10,6 +11,7 @@ import (
 	. "sluice/amqp/amqptest"
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
+	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 )
 
@@ -60,6 +62,7 @@ func TestProblems_WrongDistribution(t *testing.T) {
 			subject    string
 		}{
 			{"q", "topic", "q"}, {"all", "shared", "all"}, {"$share/s/q", "other", "q"}, {"t/a", "queue", "t/a"},
+			{"#", "other", "#"}, {"*/alarm", "other", "*/alarm"}, {"q/#", "other", ""}, {"t/queue/*", "other", ""},
 			{"q", "queue", ""}, {"all", "topic", ""}, {"t/#", "topic", ""}, {"t/a", "shared", ""},
 		} {
 			in, a := r.Connect(fmt.Sprint("in", i)), Receiving("in", 0, c.source)
@@ -86,5 +89,75 @@ func TestProblems_NoTopicSupport(t *testing.T) {
 		r.Receiver("in", "t/#", 10)
 		wait(1)
 		wantProblems(t, "the neighbour is Qpid Dispatch", r, "no-topic-support QDR")
+	})
+}
+
+func TestProblems_InUseBeforeTopicSection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var section config.Address
+		o := topicOptions
+		o.Configure = func(c *config.Config) {
+			section = c.Addresses[slices.IndexFunc(c.Addresses, func(a config.Address) bool { return a.Prefix == "t" })]
+			c.Addresses = nil
+		}
+		m := bubble.NewMesh(t, o, "A", "B").Line()
+		m.Settle()
+		a, b := m.Router("A"), m.Router("B")
+		plain, wildcard := b.Receiver("plain", "t/a", 10), b.Receiver("wildcard", "t/#", 10)
+		wait(12)
+		wantProblems(t, "without topics, # is plain text", b)
+		for _, r := range []*bubble.Router{a, b} {
+			if _, err := r.Inside().Rules.CreateAddress(section); err != nil {
+				t.Fatal(err)
+			}
+		}
+		b.Receiver("new", "t/b", 10)
+		wait(2)
+		for _, r := range []*bubble.Router{a, b} {
+			wantProblems(t, "the old receivers stay", r, "wrong-distribution t/#", "wrong-distribution t/a")
+		}
+		plain.Goodbye()
+		wildcard.Goodbye()
+		wait(2)
+		wantProblems(t, "they have gone", a)
+		wantProblems(t, "they have gone", b)
+	})
+}
+
+func TestProblems_WildcardWithoutTopics(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{})
+		r.Receiver("in", "t/#", 10)
+		r.Connect("out").Attach(Sending("out", 0, "t/a"))
+		wantProblems(t, "the sender has just attached", r)
+		wait(25)
+		if p := r.Inside().Problems(); len(p) != 1 || !strings.Contains(p[0].Advice, `"t/#" needs an address section`) {
+			t.Errorf("%+v", p)
+		}
+	})
+}
+
+func TestProblems_RefusedTopic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := topicOptions
+		o.Vhosts = topicRules(true, "t/*", "_$sluice.1/#", "_edge/E")
+		m := bubble.NewMesh(t, o, "A")
+		e := m.AddEdge(topicOptions, "E")
+		e.Join(m.Router("A"))
+		m.Settle()
+		for _, source := range []string{"t/*", "t/#", "q"} {
+			e.Receiver(source, source, 10)
+		}
+		plain := e.Receiver("plain", "t/a/b", 10)
+		wait(2)
+		wantProblems(t, "the rules are too narrow", e, "refused-topic t/#", "refused-topic t/a/b")
+		plain.Goodbye()
+		wait(2)
+		wantProblems(t, "one receiver has gone", e, "refused-topic t/#")
+		if err := m.Router("A").Policies().SetVhost(topicRules(true, "t/#", "_$sluice.1/#", "_edge/E")[0]); err != nil {
+			t.Fatal(err)
+		}
+		wait(20)
+		wantProblems(t, "the rules allow it", e)
 	})
 }

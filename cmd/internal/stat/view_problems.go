@@ -24,7 +24,7 @@ var Problems = &View{
 		if r.text("kind") == string(measure.LostRouter) { // all others miss it
 			return r.text("subject")
 		}
-		if r.text("kind") == string(measure.NoTopicSupport) { // all its neighbours say so
+		if kind := measure.ProblemKind(r.text("kind")); kind == measure.NoTopicSupport || kind == measure.WrongDistribution { // several routers may say the same
 			return r.text("text")
 		}
 		return ""

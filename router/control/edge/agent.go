@@ -13,6 +13,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/logging"
 	"sluice/router/forward"
+	"sluice/router/internal/subscription"
 	"sluice/router/uplink"
 )
 
@@ -34,6 +35,8 @@ type Agent struct {
 	inbox []news
 	local map[near]use // who is here, since it was last looked at
 
+	refusals map[uplink.Proxy]string // reasons, from the active uplink
+
 	// Owned by Run.
 	engine  *Engine
 	uplinks map[uint64]*uplink.Uplink
@@ -52,20 +55,22 @@ type near struct {
 
 // news is an event, and the uplink if it is new.
 type news struct {
-	event Event
-	up    *uplink.Uplink
+	event   Event
+	up      *uplink.Uplink
+	refusal *amqp.Error // with which the interior router has ended a Lost proxy
 }
 
 // NewAgent returns the agent of a router whose uplinks have shared in common. It
 // takes the hooks of the table, so that it must come before the first link.
 func NewAgent(shared *uplink.Shared, log zerolog.Logger) *Agent {
 	a := &Agent{
-		shared:  shared,
-		log:     log,
-		wake:    make(chan struct{}, 1),
-		local:   make(map[near]use),
-		engine:  NewEngine(time.Now()),
-		uplinks: make(map[uint64]*uplink.Uplink),
+		shared:   shared,
+		log:      log,
+		wake:     make(chan struct{}, 1),
+		local:    make(map[near]use),
+		refusals: make(map[uplink.Proxy]string),
+		engine:   NewEngine(time.Now()),
+		uplinks:  make(map[uint64]*uplink.Uplink),
 	}
 	a.SetFailover(0, 0)
 	a.status.Store(new(Status))
@@ -100,7 +105,7 @@ func (a *Agent) used(at *forward.Address, d uplink.Direction, has bool) {
 }
 
 // Up implements uplink.Control.
-func (a *Agent) Up(u *uplink.Uplink) { a.tell(news{Up{u.ID}, u}) }
+func (a *Agent) Up(u *uplink.Uplink) { a.tell(news{event: Up{u.ID}, up: u}) }
 
 // Down implements uplink.Control.
 func (a *Agent) Down(u *uplink.Uplink) { a.tell(news{event: Down{u.ID}}) }
@@ -122,7 +127,11 @@ func (a *Agent) Lost(u *uplink.Uplink, p uplink.Proxy, why transport.CloseCause)
 	if a.Throttle != nil {
 		log = log.Sample(a.Throttle)
 	}
-	e := log.Info()
+	level, name := zerolog.InfoLevel, p.Key[2:]
+	if s, ok := subscription.ParseKey(p.Key); ok {
+		level, name = zerolog.WarnLevel, s.Source()
+	}
+	e := log.WithLevel(level)
 	if err := why.Err; err != nil {
 		e = e.Str("condition", string(err.Condition)).Str("description", err.Description)
 	}
@@ -130,8 +139,12 @@ func (a *Agent) Lost(u *uplink.Uplink, p uplink.Proxy, why transport.CloseCause)
 	if why.Remote {
 		what = "edge: the interior router has closed a link, and this router will open it again"
 	}
-	e.Str("conn", logging.Conn(u.ID)).Str("address", p.Key[2:]).Stringer("dir", p.Direction).Msg(what)
-	a.tell(news{event: Lost{u.ID, p}})
+	e.Str("conn", logging.Conn(u.ID)).Str("address", name).Stringer("dir", p.Direction).Msg(what)
+	n := news{event: Lost{u.ID, p}}
+	if why.Remote {
+		n.refusal = why.Err
+	}
+	a.tell(n)
 }
 
 // Unrouted implements uplink.Control.
@@ -201,6 +214,9 @@ func (a *Agent) take(now time.Time) {
 	a.mu.Unlock()
 	for p, u := range local {
 		a.engine.Step(now, Local{p.Proxy, u.has, p.beside, u.all})
+		if !u.has && !p.beside {
+			a.forgetRefusal(p.Proxy)
+		}
 	}
 	for _, n := range inbox {
 		if n.up != nil {
@@ -209,6 +225,7 @@ func (a *Agent) take(now time.Time) {
 		if d, ok := n.event.(Down); ok {
 			delete(a.uplinks, d.Uplink)
 		}
+		a.trackRefusal(n)
 		a.engine.Step(now, n.event)
 	}
 }

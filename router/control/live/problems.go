@@ -71,6 +71,7 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	f.drift()
 	f.mismatches()
 	f.routersWithoutTopics()
+	f.refusedTopics()
 	f.forgetEnded()
 	st.looking.Unlock()
 	f.logins()
@@ -370,6 +371,9 @@ func (f *finding) idle(a *idle) *measure.Problem {
 	}
 	p.Text = fmt.Sprintf("nobody receives from %q, and %s at router %s", told(a.name), number(a.senders, "sender")+wait, f.Router.ID)
 	p.Advice, p.Command = "Start a receiver, or compare the spelling with other addresses", "sluice stat addresses"
+	if pattern := f.literalWildcard(a.name); pattern != "" {
+		p.Advice = fmt.Sprintf("Start a receiver. The one at %q needs an address section with distribution: topic for its wildcard. See the addresses", told(pattern))
+	}
 	return p
 }
 

@@ -9,11 +9,13 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
 	"sluice/router/internal/subscription"
 	"sluice/router/qd"
+	"sluice/router/uplink"
 )
 
 // A mismatch is a receiver's expectation that the distribution of its address does not meet.
@@ -21,6 +23,7 @@ type mismatch struct {
 	key, address string
 	expects      string
 	distribution config.Distribution // that would meet it
+	wildcard     bool                // only the name suggests it, and ordinary addresses may have such names
 }
 
 // mismatchOf is called under the lock of the link's connection.
@@ -30,7 +33,7 @@ func (st *State) mismatchOf(l transport.Link) (m mismatch, found bool) {
 		return m, false
 	}
 	info := link.Status().Info
-	if info == nil || len(info.Capabilities) == 0 && !strings.Contains(info.Key, "$share/") ||
+	if info == nil || len(info.Capabilities) == 0 && !strings.ContainsAny(info.Key, "$*#") ||
 		info.Class != links.Endpoint || info.Dynamic || !strings.HasPrefix(info.Key, "M0") {
 		return m, false
 	}
@@ -49,6 +52,8 @@ func (st *State) mismatchOf(l transport.Link) (m mismatch, found bool) {
 		m.expects = "a topic"
 	case slices.Contains(info.Capabilities, "queue") && a.Topic:
 		m.expects, m.distribution = "a queue", config.Balanced
+	case !a.Topic && subscription.IsPattern(m.address):
+		m.expects, m.wildcard = "a wildcard subscription", true
 	}
 	return m, m.expects != ""
 }
@@ -56,20 +61,28 @@ func (st *State) mismatchOf(l transport.Link) (m mismatch, found bool) {
 // mismatches reports one problem per address. It is called with looking held.
 func (f *finding) mismatches() {
 	reported := make(map[string]bool)
+	for _, name := range f.pendingTopics() {
+		if reported[name.Key()] = true; len(reported) <= mostProblems {
+			f.pendingTopic(name)
+		}
+	}
 	for _, k := range slices.SortedFunc(maps.Keys(f.seen.mismatches), func(a, b *knownLink) int { return cmp.Compare(a.id, b.id) }) {
 		m := f.seen.mismatches[k]
-		if reported[m.key] {
+		if reported[m.key] || m.wildcard && (f.Rules == nil || !f.Rules.MatchesTopic(m.address)) {
 			continue
 		}
 		if reported[m.key] = true; len(reported) > mostProblems {
 			continue
 		}
-		client := k.conn.name()
+		client, remedy := k.conn.name(), "Add"
+		if m.wildcard {
+			remedy = "Use a pattern within one topic section. Or add"
+		}
 		f.add(measure.Problem{
 			Kind: measure.WrongDistribution, Type: "router.address", Entity: m.key, Name: m.address, Key: m.key, Peers: []string{client},
 			Since:   f.began(measure.WrongDistribution, m.key, 0),
 			Text:    fmt.Sprintf("%s expects %s at %q, but the address has another distribution at router %s", told(client), m.expects, told(m.address), f.Router.ID),
-			Advice:  fmt.Sprintf("Add an address section with pattern: %q and distribution: %v to every router, and reconnect its clients. See the present sections", told(m.address), m.distribution),
+			Advice:  fmt.Sprintf("%s an address section with pattern: %q and distribution: %v to every router, and reconnect its clients. See the present sections", remedy, told(m.address), m.distribution),
 			Command: "sluice stat config-addresses",
 		})
 	}
@@ -101,5 +114,88 @@ func (f *finding) routersWithoutTopics() {
 			Text:   fmt.Sprintf("router %s does not support topics, so its senders reach no wildcard or shared subscription", told(id)),
 			Advice: "Upgrade it and any older routers behind it, or move their senders. See the subscriptions", Command: "sluice stat subscriptions",
 		})
+	}
+}
+
+// literalWildcard returns the source of a local receiver that would match name if both were topics.
+// It is called with looking held.
+func (f *finding) literalWildcard(name string) (pattern string) {
+	for _, m := range f.seen.mismatches {
+		if s := (subscription.Spec{Address: m.address}); m.wildcard && s.Matches(name) {
+			pattern = max(pattern, m.address)
+		}
+	}
+	return pattern
+}
+
+// pendingTopics are addresses that were in use before their topic section, and keep their old distribution.
+type pendingTopics struct {
+	version uint64 // of the rules
+	names   []address.Address
+}
+
+// pendingTopics reads the whole table only after the rules have changed. It is called with looking held.
+func (f *finding) pendingTopics() []address.Address {
+	p := &f.pending
+	if f.Rules != nil && f.Rules.Version() != p.version {
+		*p = pendingTopics{version: f.Rules.Version()}
+		f.Shared.Table.All(func(a *forward.Address) {
+			if name, ok := address.ParseKey(a.Key); ok && !a.Topic && f.Rules.Of(name).Topic {
+				p.names = append(p.names, name)
+			}
+		})
+	}
+	p.names = slices.DeleteFunc(p.names, func(name address.Address) bool {
+		a := f.Shared.Table.Find(name)
+		return a == nil || a.Topic
+	})
+	return p.names
+}
+
+// pendingTopic names no router: all that know the address report it, and its clients may be at any.
+func (f *finding) pendingTopic(name address.Address) {
+	key, effect, remedy := name.Key(), "subscriptions miss its messages", "Close all its senders and receivers, at all routers, before reconnecting any"
+	if subscription.IsPattern(name.Text) {
+		effect, remedy = "its wildcard matches nothing", "Reconnect its receivers"
+	}
+	f.add(measure.Problem{
+		Kind: measure.WrongDistribution, Type: "router.address", Entity: key, Name: name.Text, Key: key, Since: f.began(measure.WrongDistribution, key, 0),
+		Text:   fmt.Sprintf("address %q was in use before it was configured as a topic, so %s", told(name.Text), effect),
+		Advice: remedy + ". See where they are",
+	})
+	f.found[len(f.found)-1].Command = "sluice stat traffic" + named(name.Text) + " --all"
+}
+
+// refusedTopics reports the topics and subscriptions that an edge router cannot extend over its uplink.
+// Their clients notice nothing. It is called with looking held.
+func (f *finding) refusedTopics() {
+	if f.Agent == nil {
+		return
+	}
+	n := 0
+	for _, r := range f.Agent.Refusals() {
+		name := addressText(r.Key)
+		if spec, hidden := subscription.ParseKey(r.Key); hidden {
+			name = spec.Source()
+		} else if a := f.addressOf(r.Key); a == nil || !a.Topic {
+			continue
+		}
+		if n++; n > mostProblems {
+			continue
+		}
+		effect, attribute := "get no messages from", "sources"
+		if r.Direction == uplink.Out {
+			effect, attribute = "reach no receivers at", "targets"
+		}
+		key := attribute + "/" + r.Key
+		f.add(measure.Problem{
+			Kind: measure.RefusedTopic, Critical: true, Type: "router.address", Entity: r.Key, Name: name, Key: key, Since: f.began(measure.RefusedTopic, key, 0),
+			Text:    fmt.Sprintf("clients of %q at edge router %s %s other routers, because the interior router refuses the link: %s", told(name), f.Router.ID, effect, r.Reason),
+			Advice:  "Check the " + attribute + " and limits of the edge router's user group at the interior routers; the link is retried within a minute. See the attempts",
+			Command: "sluice stat log edge:",
+		})
+	}
+	if n > mostProblems {
+		f.others(measure.RefusedTopic, n-mostProblems, f.began(measure.RefusedTopic, "", 0), "other topic links of edge router "+f.Router.ID+" are refused", "sluice stat log edge:")
 	}
 }

@@ -24,6 +24,7 @@ import (
 	"sluice/router/control/mesh"
 	"sluice/router/control/network"
 	"sluice/router/control/tlsprofile"
+	"sluice/router/control/treatment"
 	"sluice/router/edges"
 	"sluice/router/exchange"
 	"sluice/router/listen"
@@ -118,6 +119,7 @@ type Options struct {
 	Shared  *admission.Router
 	Logs    *logging.Logs
 	// Each of these is nil where the router has none.
+	Rules    *treatment.Rules
 	Network  *network.Network
 	Exchange *exchange.Exchange
 	Agent    *edge.Agent
@@ -154,8 +156,9 @@ type State struct {
 
 	shortage atomic.Pointer[string] // see Shortage
 
-	looking sync.Mutex // guards seen and begun; connections' locks are taken under it
+	looking sync.Mutex // guards seen, pending and begun; connections' locks are taken under it
 	seen    seen
+	pending pendingTopics
 	begun   map[problemID]beginning // of problems
 	stuck   stuck
 

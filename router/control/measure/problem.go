@@ -27,12 +27,13 @@ const (
 
 	WrongDistribution ProblemKind = "wrong-distribution"
 	NoTopicSupport    ProblemKind = "no-topic-support"
+	RefusedTopic      ProblemKind = "refused-topic"
 )
 
 // ProblemKinds are all kinds, in the order in which problems are listed.
 var ProblemKinds = []ProblemKind{
 	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, BrokerLimit, StuckReceiver, NoReceivers, FullAddress, AddressDrift, CertificateEnds, RefusedLogin,
-	WrongDistribution, NoTopicSupport,
+	WrongDistribution, NoTopicSupport, RefusedTopic,
 }
 
 // A Problem is something that is wrong now and that somebody has to look at.

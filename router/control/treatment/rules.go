@@ -25,6 +25,8 @@ type Rules struct {
 	mu       sync.RWMutex // guards the fields below
 	tree     address.Tree[forward.Treatment]
 	fallback forward.Treatment
+	topics   map[string][]string // the words of each topic section, by its pattern
+	version  uint64
 }
 
 // New returns the rules of a configuration.
@@ -36,7 +38,7 @@ func New(c *config.Config) *Rules {
 
 // NewIn returns rules that follow the addresses of a router's store.
 func NewIn(s *store.Store) *Rules {
-	r := &Rules{Drift: drift.New(), store: s}
+	r := &Rules{Drift: drift.New(), store: s, topics: make(map[string][]string)}
 	s.Addresses.Handle(store.Handler[config.Address]{Batch: func(tx *store.Tx, steps []store.Step[config.Address]) error {
 		tx.OnCommit(func() { r.commit(tx.File, steps) })
 		tx.OnCommit(func() { r.publish(tx.File, steps) })
@@ -48,6 +50,7 @@ func NewIn(s *store.Store) *Rules {
 func (r *Rules) commit(file *config.Config, steps []store.Step[config.Address]) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.version++
 	if file != nil {
 		fallback := config.DefaultAddress()
 		fallback.Distribution = file.Router.DefaultDistribution
@@ -56,9 +59,13 @@ func (r *Rules) commit(file *config.Config, steps []store.Step[config.Address]) 
 	for _, s := range steps {
 		if s.Old != nil {
 			r.tree.Remove(s.Old.Value.Match)
+			delete(r.topics, s.Old.Value.Match.String())
 		}
 		if s.New != nil {
 			r.tree.Insert(s.New.Value.Match, treatment(&s.New.Value))
+			if a := &s.New.Value; a.Distribution == config.Topic {
+				r.topics[a.Match.String()] = words(a.Match.String())
+			}
 		}
 	}
 }

@@ -26,6 +26,7 @@ const sections = {
   "no-uplink": "sluicenouplink",
   "wrong-distribution": "subscriptions",
   "no-topic-support": "subscriptions",
+  "refused-topic": "subscriptions",
   "short-memory": "sluicememoryshort",
   "certificate": "sluicecertificateendssoon",
   "failing-connector": "sluiceconnectorfailing",

@@ -1,0 +1,50 @@
+package edge
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"sluice/router/uplink"
+)
+
+// A Refusal is a proxy that clients need and the interior router does not allow.
+type Refusal struct {
+	uplink.Proxy
+	Reason string
+}
+
+// Refusals returns those of the active uplink, sorted by address.
+func (a *Agent) Refusals() (list []Refusal) {
+	a.mu.Lock()
+	for p, reason := range a.refusals {
+		list = append(list, Refusal{p, reason})
+	}
+	a.mu.Unlock()
+	slices.SortFunc(list, func(a, b Refusal) int { return cmp.Compare(a.Key, b.Key) })
+	return list
+}
+
+// trackRefusal is called before the engine gets the news.
+func (a *Agent) trackRefusal(n news) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch ev := n.event.(type) {
+	case Lost:
+		if s := a.engine.proxy(ev.Uplink, ev.Proxy); s != nil && s.here[ev.Proxy.Direction] && n.refusal != nil {
+			a.refusals[ev.Proxy] = fmt.Sprintf("%.400s", cmp.Or(n.refusal.Description, string(n.refusal.Condition)))
+		}
+	case Answered:
+		delete(a.refusals, ev.Proxy)
+	case Down:
+		if ev.Uplink == a.engine.active {
+			clear(a.refusals)
+		}
+	}
+}
+
+func (a *Agent) forgetRefusal(p uplink.Proxy) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.refusals, p)
+}

@@ -368,3 +368,24 @@ func TestProblems_RefusedLogin(t *testing.T) {
 		wantProblems(t, "long after them", r)
 	})
 }
+
+// Retries against the policy are not guesses: one success clears any number of them.
+func TestProblems_DeniedThenAdmitted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{Vhosts: everybody(func(g *config.Group) { g.Users = []string{"other"} })})
+		for range 12 {
+			p := r.Dial()
+			p.Write(Header(frames.ProtoAMQP), Open("shop"))
+			p.WantHeader("", frames.ProtoAMQP)
+			p.Until("", "close ~condition=amqp:resource-limit-exceeded")
+			p.Drop()
+		}
+		wait(1)
+		wantProblems(t, "the user is in no group", r, "refused-login anonymous")
+		if err := r.Policies().SetVhost(everybody(func(*config.Group) {})[0]); err != nil {
+			t.Fatal(err)
+		}
+		r.Connect("shop")
+		wantProblems(t, "the user is admitted", r)
+	})
+}

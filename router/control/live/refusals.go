@@ -25,11 +25,17 @@ type refusal struct {
 	user, host  string
 	why         string // the last time
 	times       int
+	denied      int // of those, by the policy after authentication
 	first, last time.Time
 }
 
 // Refused notes that a login was refused. The user may not be known.
-func (st *State) Refused(user, host, why string) {
+func (st *State) Refused(user, host, why string) { st.refuse(user, host, why, false) }
+
+// Denied notes that the policy has refused an authenticated user, who was not guessing a password.
+func (st *State) Denied(user, host, why string) { st.refuse(user, host, why, true) }
+
+func (st *State) refuse(user, host, why string, denied bool) {
 	now := time.Now()
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
@@ -57,6 +63,9 @@ func (st *State) Refused(user, host, why string) {
 	}
 	r.why, r.last = why, now
 	r.times++
+	if denied {
+		r.denied++
+	}
 	st.refused = append(list, r) // the last is the latest
 }
 
@@ -68,7 +77,7 @@ func (st *State) Taken(user, host string) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if len(st.refused) > 0 {
-		st.refused = slices.DeleteFunc(st.refused, func(r refusal) bool { return r.user == user && r.host == host && r.times <= mistyped })
+		st.refused = slices.DeleteFunc(st.refused, func(r refusal) bool { return r.user == user && r.host == host && r.times-r.denied <= mistyped })
 	}
 }
 

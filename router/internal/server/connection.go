@@ -64,6 +64,8 @@ type connection struct {
 	peerIDs     access.PeerIDs
 	guest       *policy.Guest
 	looks       bool // it only asks management; guarded by the connection's lock
+
+	denied bool // refused after authentication, for its ID or role
 }
 
 // onlooker is the container of "sluice stat". While such a connection only asks management, it is not worth a line: whoever

@@ -52,7 +52,11 @@ func (s *Server) logEnd(c *connection, cause *transport.CloseCause, err error) e
 		switch {
 		case cause.Err.Condition == amqp.CondUnauthorizedAccess:
 			kind = "authentication failed"
-			if c.In && !c.Opened && !cause.Remote {
+			switch {
+			case !c.In || c.Opened || cause.Remote:
+			case c.denied:
+				s.state.Denied(c.Handler.User, c.Host, cause.Err.Description)
+			default:
 				s.state.Refused(cmp.Or(c.login.Tried(), c.Handler.User), c.Host, cmp.Or(c.login.Reason, cause.Err.Description))
 			}
 		case cause.Err.Condition == amqp.CondInternalError && !c.Opened: // as transport ends a login that could not be checked

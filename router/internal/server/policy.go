@@ -26,6 +26,7 @@ type limited interface{ LimitMessages(most uint64) }
 // ask has policy decide about the open of a peer: whether it may connect, and what it may do.
 func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, conn *transport.Conn, open *frames.Open) *amqp.Error {
 	if refusal := s.checkSite(c, open); refusal != nil {
+		c.denied = true
 		return refusal
 	}
 	if c.login.NeedsToken() { // the policy decides when the token has come
@@ -33,6 +34,7 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 		return nil
 	}
 	if refusal := c.peerIDs.Check(open.ContainerID, h.User); refusal != nil {
+		c.denied = true
 		return refusal
 	}
 	h.VerifiedID = c.verifiesID()
@@ -57,7 +59,7 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 		log := s.logs.Logger(logging.Policy).Sample(s.logs.Throttle(logging.Policy, "DENY AMQP Open"))
 		log.Info().Str("conn", c.name()).Str("peer", c.Host).Str("user", h.User).Msgf("DENY AMQP Open for user '%s', rhost '%s', vhost '%s': %s", h.User, c.from, caller.Vhost, reason)
 		if refusal.Condition != amqp.CondUnauthorizedAccess { // those are counted with the logins, at the end of the connection
-			s.state.Refused(h.User, c.Host, reason)
+			s.state.Denied(h.User, c.Host, reason)
 		}
 		return refusal
 	}

@@ -47,7 +47,7 @@ func (st *State) Problems() []measure.Problem { return st.problems(fresh) }
 func (st *State) problems(age time.Duration) []measure.Problem {
 	f := &finding{State: st, now: time.Now()}
 	f.lost()
-	f.certificates()
+	certificates := f.Certificates()
 	connectors := st.Connectors()
 	f.autoLinks = st.AutoLinkList()
 	waiting, most := st.Hoarders()
@@ -68,6 +68,7 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	f.links()
 	f.addresses()
 	f.sessions()
+	f.certificates(certificates)
 	f.drift()
 	f.mismatches()
 	f.routersWithoutTopics()
@@ -160,6 +161,9 @@ func (f *finding) lost() {
 }
 
 func (f *finding) lostRouter(id, what string, since time.Time) {
+	if f.revoked(id) || f.revoked(f.Router.ID) {
+		return // cut off on purpose
+	}
 	p := measure.Problem{
 		Kind: measure.LostRouter, Critical: true, Type: "router.node", Entity: "router.node/" + id, Name: id, Since: since,
 		Text:   what + " " + id + " is lost: it cannot be reached, and was not shut down properly",
@@ -198,8 +202,19 @@ func (f *finding) memory(waiting int, most []Hoarder) {
 	f.add(p)
 }
 
-func (f *finding) certificates() {
-	for _, c := range f.Certificates() {
+func (f *finding) revoked(site string) bool { return f.Revoked != nil && f.Revoked(site) }
+
+// certificates is called with looking held.
+func (f *finding) certificates(list []measure.Certificate) {
+	for _, c := range list {
+		if c.Automatic && f.revoked(f.Router.ID) {
+			f.add(measure.Problem{
+				Kind: measure.CertificateEnds, Critical: true, Type: "sslProfile", Entity: c.Profile, Name: c.Profile, Since: f.began(measure.CertificateEnds, c.Profile, 0),
+				Text:   "site " + f.Router.ID + " has been revoked, so the other routers refuse its certificate",
+				Advice: "Stop this router, or invite the site again and join in an empty directory. See the certificate", Command: "sluice stat certificates",
+			})
+			continue
+		}
 		left := c.NotAfter.Sub(f.now)
 		if !c.Overdue && (c.Automatic || left >= certificateSoon) {
 			continue

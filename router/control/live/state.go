@@ -131,6 +131,8 @@ type Options struct {
 	AutoLinkList func() []management.AutoLink
 	// Certificates are the router's own.
 	Certificates func() []measure.Certificate
+	// Revoked reports whether the mesh's CA has revoked a site. It may be nil.
+	Revoked func(site string) bool
 	// Spans are how many a collector of traces has got, and how many have not reached it.
 	Spans func() (sent, lost uint64)
 	// MemoryLimit is how much memory the process may use; 0 if there is no limit.

@@ -140,3 +140,13 @@ func (s *Server) closeRevoked() {
 		}
 	}
 }
+
+// revoked reports whether a mesh that this router belongs to has revoked a site.
+func (s *Server) revoked(site string) bool {
+	for _, m := range s.members.Range {
+		if m.(*enroll.Member).Revoked(site) {
+			return true
+		}
+	}
+	return false
+}

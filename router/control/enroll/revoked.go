@@ -1,0 +1,13 @@
+package enroll
+
+import "slices"
+
+// Revoked reports whether the CRL in force excludes a site, which may be the member's own.
+func (m *Member) Revoked(site string) bool {
+	l, _ := m.current()
+	cert := m.cert.Load()
+	if own, _ := Identity(cert); site == own {
+		return l.revokes(cert)
+	}
+	return slices.ContainsFunc(l.sites, func(s Site) bool { return s.Name == site && s.State == revoked })
+}

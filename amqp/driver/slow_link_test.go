@@ -61,6 +61,7 @@ func overSlowLink(t *testing.T, pause time.Duration, f func(t *testing.T, local,
 					if err := client.Handshake(); err != nil {
 						t.Fatal(err)
 					}
+					synctest.Wait() // for the server's side of the handshake
 					local, remote = server, client
 				}
 				slow.pause = pause

@@ -99,7 +99,7 @@ func (w *Window) resize(now, size int64, b WindowBounds) {
 	if size > free && w.loan == nil {
 		w.loan = &loan{irrevocable: b.Irrevocable}
 	}
-	if w.loan != nil && (size > free || w.size != 0) {
+	if w.loan != nil && (size > free || w.size != 0 || w.loan.refused) {
 		size = min(size, free+growth.lend(w.loan, max(size-free, 0), now, w.expires))
 	}
 	if w.size = size; size <= b.Min {

@@ -72,6 +72,21 @@ func TestStalledWindowsLeaveSomeOfThePool(t *testing.T) {
 	}
 }
 
+func TestStarvedEndsWithTheDemand(t *testing.T) {
+	SetLimit(windowPoolShare) // a pool of one byte, which lends nothing
+	defer SetLimit(0)
+	var w Window
+	defer w.Close()
+	b := WindowBounds{Min: testMin}
+	now := drive(0, testRTT, 4<<20, 4, b, &w)
+	if !w.Starved(now) {
+		t.Error("not starved under load")
+	}
+	if now = drive(now, testRTT, 1000, 3, b, &w); w.Starved(now) {
+		t.Error("starved at a trickle")
+	}
+}
+
 func TestBusyWindowsShareThePool(t *testing.T) {
 	var first, second Window
 	defer first.Close()

@@ -64,6 +64,7 @@ func (d *Driver) check(now time.Time) {
 	}
 	if every := c.RemoteIdle() / 2; every > 0 && !now.Before(d.heartbeatAt(every)) && !d.writing {
 		c.Heartbeat()
+		d.lastWrite = now // arm runs before the write, and would set the timer for this one again
 	}
 }
 

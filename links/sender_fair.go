@@ -3,14 +3,14 @@ package links
 import (
 	"bytes"
 	"hash/maphash"
-	"sort"
 
 	"sluice/amqp/transport"
 )
 
 // A link to another router may carry many addresses and priorities. While its connection is
 // throttled, the queue is ordered by priority and then by start-time fair queueing, so that
-// addresses get equal shares of bytes. Messages of one address and priority keep their order.
+// addresses get equal shares of bytes. Messages of one address and priority keep their order, and no
+// priority starves.
 
 // A flowKey identifies the messages that must stay in order.
 type flowKey struct {
@@ -23,10 +23,15 @@ type flowKey struct {
 type fairQueue struct {
 	now    [10]int64 // by priority: the start time of the last message taken
 	finish map[flowKey]int64
+	passed int // messages in a row that left while one of lower priority waited
 }
 
-// spareFlows is how many idle flows a fairQueue may remember.
-const spareFlows = 256
+const (
+	// spareFlows is how many idle flows a fairQueue may remember.
+	spareFlows = 256
+	// maxPassed is how many messages may pass those of lower priority before the oldest has a turn.
+	maxPassed = 15
+)
 
 var flowSeed = maphash.MakeSeed()
 
@@ -92,10 +97,10 @@ func (s *Sender) sortQueue() {
 		key := it.c.flow()
 		it.start = max(s.fair.now[key.priority], s.fair.finish[key], 1)
 		s.fair.finish[key] = it.start + int64(it.c.n)*it.c.d.Largest()
-		at := sort.Search(i, func(j int) bool {
-			p := queue[j].c.d.Priority
-			return p < key.priority || p == key.priority && queue[j].start > it.start
-		})
+		at := i // no binary search: the rest of a batch that had a turn by age may be at the front
+		for at > 0 && it.precedes(&queue[at-1]) {
+			at--
+		}
 		if at < i && !it.compact && !it.c.multi {
 			it.compactContent() // Sender.compact only looks at the end of the queue
 		}
@@ -104,10 +109,36 @@ func (s *Sender) sortQueue() {
 	}
 }
 
-// advance notes that a message leaves the queue.
-func (q *fairQueue) advance(it *item) {
-	now := &q.now[it.c.d.Priority]
-	*now = max(*now, it.start)
+func (it *item) precedes(other *item) bool {
+	p, q := it.c.d.Priority, other.c.d.Priority
+	return p > q || p == q && it.start < other.start
+}
+
+// advance has the message that leaves next at the front of the queue.
+func (q *fairQueue) advance(queue []item) {
+	if queue[0].c.d.Priority <= queue[len(queue)-1].c.d.Priority {
+		q.passed = 0
+	} else if q.passed++; q.passed > maxPassed {
+		q.passed = 0
+		promoteOldest(queue)
+	}
+	now := &q.now[queue[0].c.d.Priority]
+	*now = max(*now, queue[0].start)
+}
+
+// promoteOldest compares the first message of each priority, and moves the oldest to the front.
+func promoteOldest(queue []item) {
+	oldest, seen := 0, 0
+	for i := range queue {
+		d := queue[i].c.d
+		if seen&(1<<d.Priority) == 0 && d.Arrived < queue[oldest].c.d.Arrived {
+			oldest = i
+		}
+		seen |= 1 << d.Priority
+	}
+	it := queue[oldest]
+	copy(queue[1:], queue[:oldest])
+	queue[0] = it
 }
 
 // NextPriority implements transport.Prioritized.

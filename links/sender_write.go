@@ -117,7 +117,7 @@ func (s *Sender) pop() *Copy {
 			return nil
 		}
 		if s.fair != nil {
-			s.fair.advance(&s.taken[s.next])
+			s.fair.advance(s.taken[s.next:])
 		}
 		c := s.taken[s.next].c
 		s.taken[s.next].c = nil

@@ -15,7 +15,7 @@ type pinger struct {
 	due      int64 // when to send the next
 	sent     int64 // 0 while none is under way
 	bytes    int64 // read and written since the last answer
-	answered bool  // once
+	answered int64 // when the last one with an answer was sent; the peer has all that went before
 }
 
 // Ping has the connection measure its RTT on this attached link. The peer must answer an echo at
@@ -42,7 +42,7 @@ func (p *pinger) start(e *Endpoint, now int64) bool {
 		return false
 	}
 	// The first one may wait for a peer that is still setting up, so the second follows at once.
-	if p.sent = now; p.answered {
+	if p.sent = now; p.answered != 0 {
 		p.due = now + pingInterval
 	}
 	return true
@@ -52,7 +52,7 @@ func (p *pinger) start(e *Endpoint, now int64) bool {
 func (p *pinger) finish(e *Endpoint) {
 	if c := e.Conn(); e == p.link && p.sent != 0 {
 		c.rtt.add(c.Now-p.sent, true, p.bytes < quietBytes)
-		p.sent, p.bytes, p.answered = 0, 0, true
+		p.sent, p.bytes, p.answered = 0, 0, p.sent
 		c.Sessions((*Session).reviewGrant)
 		p.read(c.Now, 0)
 	}

@@ -11,7 +11,7 @@ import (
 const confirmAfter = 2 * time.Second
 
 // unconfirmed tracks deliveries that were sent settled. They get no outcome, so only the
-// delivery-count in the receiver's flows confirms them.
+// delivery-count in the receiver's flows, or the answer to a later ping, confirms them.
 type unconfirmed struct {
 	count    int32
 	lastSent int64 // by clock.Now
@@ -26,14 +26,17 @@ func (c *OutgoingCredit) confirm(received amqp.SequenceNo) {
 	c.unconfirmed.count = min(c.unconfirmed.count, max(c.DeliveryCount.Sub(received), 0))
 }
 
-// LostWith returns how many of those deliveries may have been lost with conn: none unless it has
-// broken, or was closed because of silence.
+// LostWith returns how many of those deliveries may have been lost with conn: none if it was closed
+// while it still worked.
 func (c *OutgoingCredit) LostWith(conn *Conn) int {
-	if conn.Opened() || conn.PeerClosed() {
+	heard, answered := conn.LastRead(), conn.ping.answered
+	switch {
+	case conn.Opened(), c.unconfirmed.lastSent < answered:
 		return 0
-	}
-	heard := conn.LastRead()
-	if conn.Closing() && time.Since(heard) < time.Second || clock.At(heard)-c.unconfirmed.lastSent > int64(confirmAfter) {
+	case answered != 0 && clock.Now()-answered > pingInterval+int64(confirmAfter):
+		// The path to the peer has failed, whatever still arrives from it.
+	case conn.PeerClosed(), conn.Closing() && time.Since(heard) < time.Second,
+		clock.At(heard)-c.unconfirmed.lastSent > int64(confirmAfter):
 		return 0
 	}
 	return int(c.unconfirmed.count)

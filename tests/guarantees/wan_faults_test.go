@@ -163,6 +163,32 @@ func TestSlowLink(t *testing.T) {
 	}
 }
 
+func TestSlowLinkServesLowPriorities(t *testing.T) {
+	for _, top := range singlePaths {
+		t.Run(top.name, func(t *testing.T) {
+			top.execute(t, cell{size: size{"2KiB", 2 << 10}}, 256_000, 0, func(r faultRun) {
+				w, other := r.worker(r.far, jobs, 1000, 0), r.worker(r.far, "other", 10, 0)
+				r.sleep(propagation)
+				high, low := r.readySender(r.near, ""), r.readySender(r.near, "")
+				send := func(s *sender, n int, priority uint8, to string) {
+					m := withPriority(priority)
+					m.Properties = &messaging.Properties{To: to}
+					s.sendWith(n, m)
+				}
+				send(high, 1000, 5, jobs) // a minute's worth
+				r.sleep(3 * time.Second)
+				send(low, 3, 4, "other")
+				r.awaitReceived(15*time.Second, 3, other)
+				r.awaitReceived(2*time.Minute, 1000, w)
+				r.checkOrder(w)
+				r.checkOrder(other)
+				r.windDown()
+				r.checkLedger()
+			})
+		})
+	}
+}
+
 // eachFlow runs a scenario on pre-settled traffic of each kind.
 func eachFlow(t *testing.T, tops []topology, scenario func(faultRun, *sender, *worker)) {
 	named := func(name string) path {
@@ -201,15 +227,23 @@ func TestStallLosesNothing(t *testing.T) {
 }
 
 func TestDeadConnectionCountsLosses(t *testing.T) {
-	eachFlow(t, singlePaths, func(r faultRun, s *sender, w *worker) {
-		r.link.Stall(time.Hour)
-		r.steady(s, w, 5*time.Second)
-		r.sleep(defaultLimits.IdleTimeout)
-		// A message whose outcome was lost counts too.
-		if n := r.tally(); n.lost == 0 || n.dropped < n.lost || n.dropped > len(r.messages) {
-			r.Errorf("%d lost, %d counted: %s", n.lost, n.dropped, r.status())
-		}
-	})
+	upstream := []topology{singlePaths[0], singlePaths[2], {"standby", "E", "B", "A-B E=A E-B"}}
+	for name, c := range map[string]struct {
+		tops  []topology
+		stall func(*bubble.Link, time.Duration)
+	}{"both directions": {singlePaths, (*bubble.Link).Stall}, "upstream": {upstream, (*bubble.Link).StallUpstream}} {
+		t.Run(name, func(t *testing.T) {
+			eachFlow(t, c.tops, func(r faultRun, s *sender, w *worker) {
+				c.stall(r.link, time.Hour)
+				r.steady(s, w, 5*time.Second)
+				r.sleep(defaultLimits.IdleTimeout)
+				// A message whose outcome was lost counts too.
+				if n := r.tally(); n.lost == 0 || n.dropped < n.lost || n.dropped > len(r.messages) {
+					r.Errorf("%d lost, %d counted: %s", n.lost, n.dropped, r.status())
+				}
+			})
+		})
+	}
 }
 
 func TestFailover(t *testing.T) {

@@ -17,12 +17,18 @@ type Link struct {
 	// Bandwidth is in bits per second; 0 means unlimited.
 	Bandwidth int64
 
-	stalledUntil atomic.Int64 // Unix nanoseconds
+	stalledUntil [2]atomic.Int64 // Unix nanoseconds, for bytes from the dialling end and to it
 }
 
 // Stall holds up all connections over the link for d, without losing bytes. It returns
 // immediately.
-func (l *Link) Stall(d time.Duration) { l.stalledUntil.Store(time.Now().Add(d).UnixNano()) }
+func (l *Link) Stall(d time.Duration) {
+	l.StallUpstream(d)
+	l.stalledUntil[1].Store(time.Now().Add(d).UnixNano())
+}
+
+// StallUpstream is Stall for the bytes that the dialling end sends.
+func (l *Link) StallUpstream(d time.Duration) { l.stalledUntil[0].Store(time.Now().Add(d).UnixNano()) }
 
 // SetLink sets the link for the connections that routers make from now on.
 func (m *Mesh) SetLink(l *Link) { m.link.Store(l) }
@@ -81,10 +87,10 @@ func (l *Link) Pipe() (a, b *amqptest.End) {
 		b.SimulateSendQueue()
 	}
 	line := &delayLine{Link: l, closed: make(chan struct{})}
-	for _, ends := range [][2]*amqptest.End{{innerA, innerB}, {innerB, innerA}} {
+	for i, ends := range [][2]*amqptest.End{{innerA, innerB}, {innerB, innerA}} {
 		inFlight := make(chan *segment, maxSegments)
-		go line.read(ends[0], inFlight)
-		go line.write(ends[1], inFlight)
+		go line.read(ends[0], inFlight, &l.stalledUntil[i])
+		go line.write(ends[1], inFlight, &l.stalledUntil[i])
 	}
 	go func() {
 		a.AwaitCloseWrite()
@@ -94,7 +100,7 @@ func (l *Link) Pipe() (a, b *amqptest.End) {
 	return a, b
 }
 
-func (l *delayLine) read(from *amqptest.End, inFlight chan<- *segment) {
+func (l *delayLine) read(from *amqptest.End, inFlight chan<- *segment, stalledUntil *atomic.Int64) {
 	for err := error(nil); err == nil; {
 		s := segments.Get().(*segment)
 		size := int64(len(s.data))
@@ -102,7 +108,7 @@ func (l *delayLine) read(from *amqptest.End, inFlight chan<- *segment) {
 			size = min(size, max(packetBytes, l.Bandwidth/8/500)) // 2 ms
 		}
 		s.size, err = from.Read(s.data[:size])
-		l.awaitStall()
+		l.awaitStall(stalledUntil)
 		var transmit time.Duration
 		if l.Bandwidth > 0 {
 			// The lower bound keeps small writes from using up the segments.
@@ -115,18 +121,18 @@ func (l *delayLine) read(from *amqptest.End, inFlight chan<- *segment) {
 	close(inFlight)
 }
 
-func (l *delayLine) write(to *amqptest.End, inFlight <-chan *segment) {
+func (l *delayLine) write(to *amqptest.End, inFlight <-chan *segment, stalledUntil *atomic.Int64) {
 	for s := range inFlight {
 		l.sleep(time.Until(s.due))
-		l.awaitStall()
+		l.awaitStall(stalledUntil)
 		_, _ = to.Write(s.data[:s.size]) // bytes for a closed end are discarded
 		segments.Put(s)
 	}
 	_ = to.CloseWrite()
 }
 
-func (l *delayLine) awaitStall() {
-	l.sleep(time.Until(time.Unix(0, l.stalledUntil.Load())))
+func (l *delayLine) awaitStall(until *atomic.Int64) {
+	l.sleep(time.Until(time.Unix(0, until.Load())))
 }
 
 func (l *delayLine) sleep(d time.Duration) {

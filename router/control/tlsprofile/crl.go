@@ -53,6 +53,8 @@ type pointName struct {
 	Relative asn1.RawValue   `asn1:"optional,tag:1"`
 }
 
+var errNoCRL = errors.New("has no revocation list in PEM or DER form")
+
 // parseCRLs reads any number of CRLs, all in PEM or all in DER.
 func parseCRLs(path string, data []byte) (lists []*crl, err error) {
 	if _, err := parseCRL(data); err == nil {
@@ -81,7 +83,7 @@ func parseCRLs(path string, data []byte) (lists []*crl, err error) {
 		}
 	}
 	if lists == nil {
-		return nil, fmt.Errorf("%s has no revocation list in PEM or DER form", path)
+		return nil, fmt.Errorf("%s %w", path, errNoCRL)
 	}
 	return lists, nil
 }

@@ -24,9 +24,9 @@ var (
 	hashedCRL  = regexp.MustCompile(`^[0-9a-f]{8}\.r\d+$`)
 )
 
-// expand returns path itself, or the hashed entries of the directory at path. It warns about files
-// whose PEM blocks of the given type have no hashed name.
-func (l *loader) expand(attribute, path string, hashed *regexp.Regexp, label string) (paths []string) {
+// expand returns path itself, or the hashed entries of the directory at path. It warns about other
+// files in which contents finds something that the hashed ones lack.
+func (l *loader) expand(attribute, path string, hashed *regexp.Regexp, contents derReader) (paths []string) {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return []string{path}
 	}
@@ -40,9 +40,10 @@ func (l *loader) expand(attribute, path string, hashed *regexp.Regexp, label str
 	for _, e := range entries {
 		name := filepath.Join(path, e.Name())
 		switch info, err := os.Stat(name); {
-		case slices.Contains([]string{".pem", ".crt", ".cer", ".crl"}, filepath.Ext(name)):
-			others = append(others, name)
 		case !hashed.MatchString(e.Name()):
+			if err == nil && info.Mode().IsRegular() {
+				others = append(others, name)
+			}
 		case errors.Is(err, fs.ErrNotExist): // a deleted CA must stop being trusted
 			l.warn(attribute, fmt.Errorf("%s is a dangling link; run \"openssl rehash\" on its directory", name))
 		case err != nil:
@@ -58,26 +59,70 @@ func (l *loader) expand(attribute, path string, hashed *regexp.Regexp, label str
 		l.fail(attribute, fmt.Errorf("the files in %s exceed %d bytes", path, files.MaxPEM))
 		return nil
 	default:
-		l.warnUnhashed(attribute, label, paths, others)
+		l.warnUnhashed(attribute, contents, paths, others)
 	}
 	return paths
 }
 
-func (l *loader) warnUnhashed(attribute, label string, hashed, others []string) {
-	blocks := func(path string) []pemBlock { // errors matter only for hashed files, and are reported when those load
-		data, _ := files.Read(path, files.MaxPEM)
-		list, _ := parsePEM(path, data)
-		return list
+// A derReader returns the certificates, or the CRLs, in the data of a PEM or DER file.
+type derReader func(path string, data []byte) ([][]byte, error)
+
+func certificatesIn(path string, data []byte) (list [][]byte, err error) {
+	if certs, err := x509.ParseCertificates(data); err == nil {
+		for _, c := range certs {
+			list = append(list, c.Raw)
+		}
+		return list, nil
+	}
+	if parses(parseCRL(data)) {
+		return nil, nil
+	}
+	blocks, err := parsePEM(path, data)
+	for _, b := range blocks {
+		if der, _ := certificateOf(b); der != nil {
+			list = append(list, der)
+		}
+	}
+	return list, err
+}
+
+func crlsIn(path string, data []byte) (list [][]byte, err error) {
+	lists, err := parseCRLs(path, data)
+	for _, l := range lists {
+		list = append(list, l.Raw)
+	}
+	if errors.Is(err, errNoCRL) || parses(x509.ParseCertificates(data)) {
+		return nil, nil
+	}
+	return list, err
+}
+
+// usualExtensions mark a file as meant to be used, even if it cannot be parsed.
+var usualExtensions = []string{".pem", ".crt", ".cer", ".crl", ".der", ".p7b", ".p7c"}
+
+func (l *loader) warnUnhashed(attribute string, contents derReader, hashed, others []string) {
+	if others == nil {
+		return
+	}
+	read := func(path string) ([][]byte, error) {
+		data, err := files.Read(path, files.MaxPEM)
+		if err != nil {
+			return nil, err
+		}
+		return contents(path, data)
 	}
 	used := make(map[[sha256.Size]byte]bool)
 	for _, path := range hashed {
-		for _, b := range blocks(path) {
-			used[sha256.Sum256(b.Bytes)] = true
+		list, _ := read(path) // an error is reported when the file loads
+		for _, der := range list {
+			used[sha256.Sum256(der)] = true
 		}
 	}
 	for _, path := range others {
-		if slices.ContainsFunc(blocks(path), func(b pemBlock) bool { return b.Type == label && !used[sha256.Sum256(b.Bytes)] }) {
-			l.warn(attribute, fmt.Errorf("%s has no hashed name and is not used; run \"openssl rehash\" on its directory", path))
+		list, err := read(path)
+		if err != nil && slices.Contains(usualExtensions, strings.ToLower(filepath.Ext(path))) ||
+			slices.ContainsFunc(list, func(der []byte) bool { return !used[sha256.Sum256(der)] }) {
+			l.warn(attribute, fmt.Errorf("%s has no hashed name and is not used; run \"openssl rehash\" on its directory, which needs each certificate or CRL as PEM in its own .pem file", path))
 		}
 	}
 }
@@ -136,7 +181,7 @@ func certificateOf(b pemBlock) (der []byte, restricted bool) {
 // authorities reads caCertFile.
 func (l *loader) authorities(spec Spec) (certs []*x509.Certificate) {
 	const attribute = "caCertFile"
-	for _, path := range l.expand(attribute, spec.CACertFile, hashedCert, "CERTIFICATE") {
+	for _, path := range l.expand(attribute, spec.CACertFile, hashedCert, certificatesIn) {
 		blocks, _ := l.blocks(attribute, path)
 		for _, b := range blocks {
 			der, restricted := certificateOf(b)
@@ -172,7 +217,7 @@ const maxCRLs = 4096
 func (l *loader) revocation(spec Spec, authorities []*x509.Certificate) *revocation {
 	const attribute = "crlFile"
 	r := &revocation{allowMissing: spec.AllowMissingCRL, allowExpired: spec.AllowExpiredCRL}
-	for _, path := range l.expand(attribute, spec.CRLFile, hashedCRL, "X509 CRL") {
+	for _, path := range l.expand(attribute, spec.CRLFile, hashedCRL, crlsIn) {
 		if data := l.read(attribute, path); data != nil {
 			lists, err := parseCRLs(path, data)
 			if err != nil {

@@ -22,7 +22,8 @@ type Profile struct {
 	// Renewed, if not nil, is called when connections have become Outdated.
 	Renewed func()
 
-	reloading sync.Mutex // keeps an older read from replacing a newer one
+	reloading sync.Mutex      // keeps an older read from replacing a newer one
+	warned    map[string]bool // the warnings of the last read; guarded by reloading
 }
 
 // New reads the files of spec. The error joins one *SpecError for each
@@ -32,7 +33,7 @@ func New(spec Spec, log zerolog.Logger) (*Profile, error) {
 	if m == nil {
 		return nil, joined(problems, "")
 	}
-	p := &Profile{spec: spec, log: log.With().Str("sslProfile", spec.Name).Logger()}
+	p := &Profile{spec: spec, log: log.With().Str("sslProfile", spec.Name).Logger(), warned: texts(problems)}
 	p.use(m)
 	return p, nil
 }
@@ -59,14 +60,24 @@ func (p *Profile) Reload() (changed bool, err error) {
 	if m == nil {
 		return false, joined(problems, fmt.Sprintf(" of sslProfile %q", p.spec.Name))
 	}
-	if m.digest == p.current.Load().digest {
-		return false, nil
-	}
+	changed = m.digest != p.current.Load().digest
 	for _, warning := range problems {
-		p.log.Warn().Msg(warning.Error())
+		if changed || !p.warned[warning.Error()] { // a file that is not used changes only the warnings
+			p.log.Warn().Msg(warning.Error())
+		}
 	}
-	p.use(m)
-	return true, nil
+	if p.warned = texts(problems); changed {
+		p.use(m)
+	}
+	return changed, nil
+}
+
+func texts(problems []*SpecError) map[string]bool {
+	set := make(map[string]bool, len(problems))
+	for _, p := range problems {
+		set[p.Error()] = true
+	}
+	return set
 }
 
 // use puts m in force.

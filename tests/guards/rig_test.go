@@ -61,15 +61,20 @@ func newCredentials(t *testing.T) *credentials {
 	c.roots.AddCert(ca.Leaf)
 	key, err := x509.MarshalPKCS8PrivateKey(c.good.PrivateKey)
 	must(t, err)
-	crl, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
-		Number: big.NewInt(1), ThisUpdate: from, NextUpdate: to,
-		RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: c.revoked.Leaf.SerialNumber, RevocationTime: from}},
-	}, ca.Leaf, ca.PrivateKey.(ed25519.PrivateKey))
-	must(t, err)
 	encode := func(kind string, der []byte) []byte { return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}) }
+	crl := func(revoked tls.Certificate) []byte {
+		der, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
+			Number: big.NewInt(1), ThisUpdate: from, NextUpdate: to,
+			RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: revoked.Leaf.SerialNumber, RevocationTime: from}},
+		}, ca.Leaf, ca.PrivateKey.(ed25519.PrivateKey))
+		must(t, err)
+		return encode("X509 CRL", der)
+	}
 	for name, data := range map[string][]byte{
 		"ca": encode("CERTIFICATE", ca.Leaf.Raw), "cert": encode("CERTIFICATE", c.good.Leaf.Raw), "key": encode("PRIVATE KEY", key),
-		"crl": encode("X509 CRL", crl), "users": []byte("alice:{plain}pw\nbob:{plain}pw\n"), "page": []byte("text"),
+		"crl": crl(c.revoked), "copy": crl(c.revoked), "newer": crl(c.good),
+		"more":  append(encode("CERTIFICATE", ca.Leaf.Raw), encode("CERTIFICATE", ca.Leaf.Raw)...),
+		"users": []byte("alice:{plain}pw\nbob:{plain}pw\n"), "page": []byte("text"),
 	} {
 		must(t, os.WriteFile(filepath.Join(c.dir, name), data, 0o600))
 	}
@@ -98,7 +103,8 @@ func pick[T any](r *rig, legit, other T) T {
 	return other
 }
 
-func (r *rig) config() *config.Config {
+// config returns the configuration, with replacements in its text.
+func (r *rig) config(oldnew ...string) *config.Config {
 	listener := fmt.Sprintf("host: 127.0.0.1, port: 0, role: %s, http: %v, sslProfile: tls, saslUsersFile: DIR/users, ", r.role, r.ws)
 	if r.proxy {
 		listener += "proxyProtocolFrom: 127.0.0.1, "
@@ -114,6 +120,7 @@ vhost:
     b: {users: bob, remoteHosts: 127.0.0.1, %s}
     c: {users: anonymous, remoteHosts: '*', sources: '*', targets: '*', allowDynamicSource: yes}
 %s`, r.router, listener+r.listener, r.alice+r.bob != "", r.policy, r.alice, r.bob, r.sections)
+	text = strings.NewReplacer(oldnew...).Replace(text)
 	c, problems := config.LoadText("router.yaml", strings.ReplaceAll(text, "DIR", r.dir), config.Options{})
 	if len(problems) > 0 {
 		r.Fatal(problems)
@@ -121,9 +128,9 @@ vhost:
 	return c
 }
 
-func (r *rig) start() {
+func (r *rig) start(oldnew ...string) {
 	var err error
-	r.running, err = router.Start(router.Options{Config: r.config()})
+	r.running, err = router.Start(router.Options{Config: r.config(oldnew...)})
 	must(r.T, err)
 	r.Cleanup(func() { must(r.T, r.running.Close()) })
 }
@@ -140,6 +147,10 @@ func (r *rig) addr(plain bool) net.Addr {
 // reloadAlice replaces the rules of alice's group.
 func (r *rig) reloadAlice(rules string) {
 	r.alice = rules
-	_, err := r.running.Reload(r.config())
+	r.reload()
+}
+
+func (r *rig) reload(oldnew ...string) {
+	_, err := r.running.Reload(r.config(oldnew...))
 	must(r.T, err)
 }

@@ -24,7 +24,7 @@ type material struct {
 	maxVersion  uint16
 	ciphers     []uint16 // nil: Go's choice
 	uid         uidFormat
-	digest      [sha256.Size]byte // of all the files
+	digest      [sha256.Size]byte // of all the files, and of how CRLs are applied
 
 	// Server configurations are shared by all handshakes.
 	open, asking, mutual *tls.Config
@@ -84,7 +84,7 @@ func load(spec Spec) (*material, []*SpecError) {
 	if l.failed {
 		return nil, l.problems
 	}
-	m.digest = sha256.Sum256(l.all)
+	m.digest = sha256.Sum256(fmt.Append(l.all, spec.AllowMissingCRL, spec.AllowExpiredCRL))
 	m.open = m.server(tls.NoClientCert)
 	m.asking = m.server(tls.VerifyClientCertIfGiven)
 	m.mutual = m.server(tls.RequireAndVerifyClientCert)

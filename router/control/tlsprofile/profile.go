@@ -95,9 +95,12 @@ func (p *Profile) use(m *material) {
 }
 
 // Outdated tells whether a connection whose handshake began at this time has to end, because the files have changed since.
-func (p *Profile) Outdated(began time.Time) bool {
-	changed := p.changed.Load()
-	return p.spec.CloseOutdated && changed != nil && !changed.Before(began)
+func (p *Profile) Outdated(began time.Time) bool { return p.Supersedes(p, began) }
+
+// Supersedes is Outdated for a connection that was made with old, whose place p has taken.
+func (p *Profile) Supersedes(old *Profile, began time.Time) bool {
+	changed := old.changed.Load()
+	return p.spec.CloseOutdated && (changed != nil && !changed.Before(began) || p != old && p.current.Load().digest != old.current.Load().digest)
 }
 
 // Generation counts how often the files have been read anew, from 1.

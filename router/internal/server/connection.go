@@ -57,11 +57,12 @@ type connection struct {
 	onContainer func(*containers.Container) // called at the open of a route container
 	pooled      bool                        // an additional connection of a connector
 
-	policyVhost string     // of the listener or connector
-	from        netip.Addr // of the peer; not valid for a connector
-	nearby      bool       // the peer is on this machine
-	tenants     bool       // each vhost has addresses of its own
-	peerIDs     access.PeerIDs
+	policyVhost string         // of the listener or connector
+	from        netip.Addr     // of the peer; not valid for a connector
+	nearby      bool           // the peer is on this machine
+	tenants     bool           // each vhost has addresses of its own
+	acceptedBy  *listener      // nil for a connector
+	peerIDs     access.PeerIDs // when it was made
 	guest       *policy.Guest
 	looks       bool // it only asks management; guarded by the connection's lock
 
@@ -96,7 +97,7 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 	}
 	c.Host, c.In, c.Role, c.policyVhost = peer.Conn.RemoteAddr().String(), true, l.roleFor(peer.TLS), l.cfg.PolicyVhost
 	c.tenants, c.peerIDs = l.cfg.MultiTenant, l.cfg.PeerIDs
-	c.Profile = l.profile
+	c.Profile, c.acceptedBy = l.profile, l
 	c.onContainer = func(b *containers.Container) { s.brokerUp(new(pool.Pool), b, nil) }
 	c.whereabouts(peer.Conn, peer.Proxied || l.cfg.BehindProxy)
 	if c.Role == config.RoleNormal && buffers.Full() {
@@ -267,7 +268,7 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 	cfg.Trace = s.state.Tracer(&c.Connection)
 	var cause *transport.CloseCause
 	c.Handler = admission.NewConnection(s.shared, to, c.Log, func(h *admission.Connection, conn *transport.Conn, open *frames.Open) *amqp.Error {
-		if c.outdated() {
+		if s.outdated(c) {
 			return errOutdated
 		}
 		c.login.Opened(h.Mechanism, func() { s.tokenDeadline(c) })
@@ -326,6 +327,7 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 	c.Handler.Node, c.Handler.Drift = s.tokenNode(c), rules
 	c.Driver = driver.New(peer.Conn, peer.First, o, cfg, c.Handler)
 	s.state.Begin(&c.Connection)
+	s.connections.Store(c, nil)
 	stop := context.AfterFunc(ctx, func() {
 		if c.pooled { // no longer needed, which is not an error
 			c.Driver.Close(nil)
@@ -340,6 +342,7 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 	err := c.Driver.Run()
 	stop()
 	c.login.End()
+	s.connections.Delete(c)
 	s.state.End(&c.Connection)
 	if s.Ready() && (cause == nil || !cause.Remote) {
 		s.state.Vanished(&c.Connection)

@@ -29,6 +29,7 @@ type listener struct {
 	server          *Server
 	cfg             *config.Listener
 	port            atomic.Pointer[port]
+	stopped         atomic.Bool
 
 	profile *tlsprofile.Profile // each of these may be nil
 	users   *auth.Users
@@ -115,8 +116,10 @@ func (s *Server) startListener(e *store.Entity[config.Listener]) {
 }
 
 func (s *Server) stopListener(e *store.Entity[config.Listener]) {
+	l := e.Live.(*listener)
+	l.stopped.Store(true)
 	s.Tasks.cancel(e)
-	s.watchUsers(e.Live.(*listener), -1)
+	s.watchUsers(l, -1)
 }
 
 // Addrs returns the addresses of the HTTP listeners, or those of the others.

@@ -33,7 +33,7 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 		h.SetRights(noRights)
 		return nil
 	}
-	if refusal := c.peerIDs.Check(open.ContainerID, h.User); refusal != nil {
+	if refusal := c.checkID(open.ContainerID, h.User); refusal != nil {
 		c.denied = true
 		return refusal
 	}

@@ -19,13 +19,13 @@ import (
 // so that a reload refuses no client.
 type port struct {
 	listen.Listener
-	owner atomic.Pointer[listen.Listener]
+	owner atomic.Pointer[listener]
 }
 
 // open gives l a new port.
 func (l *listener) open() error {
 	p := new(port)
-	p.Name, p.Log, p.Delegate = l.Name, l.Log, p.owner.Load
+	p.Name, p.Log, p.Delegate = l.Name, l.Log, func() *listen.Listener { return &p.owner.Load().Listener }
 	err := p.Listen(l.server.Sockets, l.cfg.Network(), l.cfg.Address())
 	if err == nil {
 		l.port.Store(p)
@@ -35,7 +35,7 @@ func (l *listener) open() error {
 
 // accept directs the port's new connections to l.
 func (l *listener) accept() {
-	if p := l.port.Load(); p.owner.Swap(&l.Listener) == nil {
+	if p := l.port.Load(); p.owner.Swap(l) == nil {
 		l.server.Tasks.Go(p.Run)
 	}
 }
@@ -95,6 +95,7 @@ func (s *Server) openPorts(tx *store.Tx, steps []store.Step[config.Listener]) er
 		for _, old := range unused {
 			if old.blocks(l) {
 				old.release(tx)
+				tx.AfterCommit(func() { old.port.Load().owner.Store(l) }) // for old's connections
 			}
 		}
 		if err := l.open(); err != nil {
@@ -108,6 +109,9 @@ func (s *Server) openPorts(tx *store.Tx, steps []store.Step[config.Listener]) er
 			logging.Notice(&l.Log).Msgf("Stopped listening %son %s: the listener was deleted", map[bool]string{true: "for HTTP "}[l.cfg.HTTP], l.Addr())
 		}
 	})
+	if len(steps) > 0 {
+		tx.AfterCommit(s.review)
+	}
 	return nil
 }
 

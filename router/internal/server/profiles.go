@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"sluice/amqp"
 	"sluice/router/control/auth"
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
@@ -19,7 +18,7 @@ func (s *Server) newProfile(tx *store.Tx, step store.Step[config.SSLProfile]) (a
 	if err != nil {
 		return nil, fmt.Errorf("sslProfile %q: %w", step.New.Key, err)
 	}
-	p.Renewed = func() { s.closeOutdated(p) }
+	p.Renewed = s.review
 	run := p.Watch
 	if p.Enrolled() {
 		if run, err = s.prepareMember(tx, step.New, p); err != nil {
@@ -37,23 +36,6 @@ func profile(tx *store.Tx, name string) *tlsprofile.Profile {
 
 func (s *Server) newAuthService(tx *store.Tx, step store.Step[config.AuthService]) (any, error) {
 	return login.NewService(step.New.Value, profile(tx, step.New.Value.SSLProfile), s.Sockets, s.cfg.ID, s.state.Version), nil
-}
-
-var errOutdated = amqp.Errorf(amqp.CondConnectionForced, "the router has new certificates or revocation lists, so clients must connect again")
-
-// outdated tells whether the files of a profile that wants this have changed since TLS began.
-func (c *connection) outdated() bool {
-	return c.Profile != nil && c.TLS != nil && c.Profile.Outdated(c.Greeted)
-}
-
-// closeOutdated ends the connections that were made before the files of a profile changed. Those that have not opened yet
-// hear it then.
-func (s *Server) closeOutdated(p *tlsprofile.Profile) {
-	for _, c := range s.state.All() {
-		if c.Profile != nil && c.Profile.Name() == p.Name() && c.TLS != nil && p.Outdated(c.Greeted) {
-			s.state.Expel(c, errOutdated)
-		}
-	}
 }
 
 // Certificates returns those of the profiles, for metrics.

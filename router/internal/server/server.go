@@ -45,7 +45,8 @@ type Server struct {
 	tokens *auth.Queue  // for signatures, which take a hundredth of the time
 	late   atomic.Int32 // clients that have connected while there was no memory
 
-	members sync.Map // *tlsprofile.Profile → *enroll.Member
+	members     sync.Map // *tlsprofile.Profile → *enroll.Member
+	connections sync.Map // a set of *connection
 
 	users map[string]*usersFile // by path; used only in the store's transactions
 
@@ -60,7 +61,7 @@ func New(state *live.State, o Options) *Server {
 		logins: auth.NewQueue(), tokens: auth.NewQueue(), users: map[string]*usersFile{}, clientRoutes: map[uint64]clientRoute{},
 	}
 	state.Revoked = s.revoked
-	o.Store.SSLProfiles.Handle(store.Handler[config.SSLProfile]{Prepare: s.newProfile, Stop: stopTask[config.SSLProfile](s)})
+	o.Store.SSLProfiles.Handle(store.Handler[config.SSLProfile]{Prepare: s.newProfile, Batch: s.reviewProfiles, Stop: stopTask[config.SSLProfile](s)})
 	o.Store.AuthServices.Handle(store.Handler[config.AuthService]{Prepare: s.newAuthService})
 	o.Store.Providers.Handle(store.Handler[config.OAuthProvider]{Prepare: s.newProvider, Stop: s.stopProvider})
 	o.Store.Proxies.Handle(store.Handler[config.ProxyProfile]{Prepare: newProxy})

@@ -167,6 +167,9 @@ func (g *given) parse(r *reporter) bool {
 	if v.kind == mapValue || v.kind == listValue && !takesList(a) {
 		return g.wrong("", r)
 	}
+	if v.kind == listValue {
+		return checkItems(a.Name, v, r)
+	}
 	g.text = v.text
 	switch a.Type {
 	case schema.Integer:
@@ -195,6 +198,24 @@ func (g *given) parse(r *reporter) bool {
 		return g.parseEnum(r)
 	}
 	return true
+}
+
+// itemRemedies are for the kinds of values that a list of names cannot hold.
+var itemRemedies = map[valueKind]string{
+	listValue: "write its items directly into the outer list",
+	mapValue:  "put it in quotes if it is a name with a colon or braces",
+	nullValue: "remove it, or put it in quotes if it is a name",
+}
+
+func checkItems(name string, list value, r *reporter) bool {
+	ok := true
+	for i, item := range list.items {
+		if remedy := itemRemedies[item.kind]; remedy != "" {
+			r.mistake(item.pos, "item %d of %s must be text, but is %s; %s", i+1, name, item.kind, remedy)
+			ok = false
+		}
+	}
+	return ok
 }
 
 func (g *given) parseEnum(r *reporter) bool {

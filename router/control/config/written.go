@@ -58,6 +58,11 @@ func Sections(file, text string) []Written {
 func ConfText(file, text string) (string, Problems) {
 	r := new(reporter)
 	sections := parseText(file, text, r)
+	for _, s := range sections {
+		for _, a := range s.attrs {
+			checkItems(a.name, a.value, r) // a list becomes one text
+		}
+	}
 	if len(r.mistakes) > 0 {
 		return "", r.mistakes
 	}

@@ -51,8 +51,11 @@ var differences = []difference{
 
 	// Links and connections
 	{router(func(r *config.Router) bool { return !r.IgnoreSelectors }),
-		"Receivers with a non-empty selector are refused, except on link routes. Qpid Dispatch ignored the selector.",
-		"To ignore it, set ignoreSelectors: yes in the router section."},
+		"On balanced and closest addresses, receivers with a non-empty selector are refused. Qpid Dispatch ignored the selector.",
+		"To ignore it there, set ignoreSelectors: yes in the router section."},
+	{always,
+		"On multicast and dynamic addresses, selectors and other filters are applied, and invalid ones are refused. Qpid Dispatch ignored them.",
+		noSetting + ", not even ignoreSelectors; remove a receiver's filter to get every message."},
 	{always,
 		"Queue browsers are refused, except on link routes. Qpid Dispatch let them consume messages.",
 		noSetting + "; use an ordinary receiver."},

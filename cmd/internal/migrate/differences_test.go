@@ -67,6 +67,13 @@ func TestDifferences(t *testing.T) {
 	}
 }
 
+func TestSelectorsApplyDespiteIgnoreSelectors(t *testing.T) {
+	notice := strings.Join(planOf(t, "old.yaml", "router: {ignoreSelectors: yes}").Notice, "\n")
+	if !strings.Contains(notice, "On multicast and dynamic addresses, selectors and other filters are applied") {
+		t.Error(notice)
+	}
+}
+
 func TestRepairsFilesAsSaved(t *testing.T) {
 	p := planOf(t, "old.conf", "\ufefflistener\u00a0{\r\u00a0addr:\u00a0127.0.0.1\r}\r")
 	if p.Config == nil || p.Config.Listeners[0].Host != "127.0.0.1" {

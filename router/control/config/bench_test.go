@@ -26,6 +26,7 @@ var scaled = []struct{ name, sections string }{
 	{"sslProfile", "sslProfile {;name: p@;};connector {;name: c@;sslProfile: p@;}"},
 	{"authServicePlugin", "authServicePlugin {;name: s@;host: IP;};listener {;host: IP;saslPlugin: s@;}"},
 	{"oauthProvider", "oauthProvider {;name: o@;issuer: https://IP;audiences: a;};listener {;host: IP;oauthProvider: o@;}"},
+	{"proxyProfile", "proxyProfile {;name: p@;host: IP;port: 3128;};connector {;name: c@;proxyProfile: p@;}"},
 	{"mistakes", "listener {;host: IP;saslPlugin: s;};log {;module: HTTP;};policy {;};router {;}"},
 }
 

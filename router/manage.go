@@ -93,5 +93,6 @@ func (m managed) SectionDigests() map[string]string {
 func (m managed) Self() config.Router {
 	c, now := m.State.Self(), m.store.Router.Find("key", "").Value
 	c.DefaultDistribution, c.MemoryLimit, c.StuckDelivery = now.DefaultDistribution, now.MemoryLimit, now.StuckDelivery
+	c.SASLConfigDir, c.SASLConfigName = now.SASLConfigDir, now.SASLConfigName
 	return c
 }

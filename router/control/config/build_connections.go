@@ -91,9 +91,7 @@ func (b *builder) addListener(e *entity) {
 	l.Host, l.SASLMechanisms = hostOf(l.Host), b.mechanisms(e)
 	l.HTTP = l.HTTP || l.HTTPRootDir != ""
 	b.checkFailoverURLs(l.FailoverURLs, e.posOf("failoverUrls"))
-	if l.SASLUsersFile == "" && l.SASLPlugin == "" && (b.cyrusMeant || l.AuthenticatePeer) {
-		l.Cyrus = b.cyrus
-	}
+	l.Cyrus = b.config.Cyrus.of(&l)
 	isHost := b.checkHost(e)
 	if family := otherFamily(l.Host, l.Family); family != "" {
 		b.mistake(e.posOf("socketAddressFamily"), "socketAddressFamily is %s, but host is an %s address; remove socketAddressFamily", l.Family, family)

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"path/filepath"
@@ -9,6 +10,37 @@ import (
 	"sluice/router/control/auth"
 	"sluice/router/control/files"
 )
+
+// CyrusFile is what a load has found of the configuration of Cyrus SASL.
+type CyrusFile struct {
+	Settings   *auth.Cyrus // nil without a readable file
+	Named      bool        // by the router section, rather than the system having it
+	Unreadable string      // the sasldb, which Settings then lacks
+}
+
+// of returns the settings that apply to a listener, or nil.
+func (f *CyrusFile) of(l *Listener) *auth.Cyrus {
+	if f != nil && l.SASLUsersFile == "" && l.SASLPlugin == "" && (f.Named || l.AuthenticatePeer) {
+		return f.Settings
+	}
+	return nil
+}
+
+// UpdateCyrus gives a listener that was made earlier the Cyrus SASL settings that were read with c,
+// and reports whether they differ. A sasldb that it uses stays in use even if it is unreadable now.
+func (c *Config) UpdateCyrus(l *Listener) (changed bool) {
+	if c.Cyrus == nil {
+		return false
+	}
+	old, now := cmp.Or(l.Cyrus, new(auth.Cyrus)), cmp.Or(c.Cyrus.of(l), new(auth.Cyrus))
+	if now.Path != "" && old.Database != "" && old.Database == c.Cyrus.Unreadable {
+		now = &auth.Cyrus{Path: now.Path, Database: old.Database, Mechanisms: now.Mechanisms}
+	}
+	if changed = old.Database != now.Database || !slices.Equal(old.Mechanisms, now.Mechanisms); changed {
+		l.Cyrus = now
+	}
+	return changed
+}
 
 // readCyrus reads the configuration of Cyrus SASL, which says where the users of listeners
 // without a saslUsersFile are. Without saslConfigDir and saslConfigName it is that of the
@@ -21,18 +53,19 @@ func (b *builder) readCyrus(e *entity) {
 	if e.given[attribute] == nil {
 		attribute = "saslConfigName"
 	}
-	b.cyrusMeant = e.given[attribute] != nil
+	f := &CyrusFile{Named: e.given[attribute] != nil}
+	b.config.Cyrus = f
 	r := &b.config.Router
 	dir := r.SASLConfigDir
 	if dir == "" {
 		dir = auth.CyrusDir
 	}
 	c, err := auth.LoadCyrus(filepath.Join(dir, r.SASLConfigName+".conf"))
-	if !b.cyrusMeant && errors.Is(err, fs.ErrNotExist) {
+	if !f.Named && errors.Is(err, fs.ErrNotExist) {
 		return
 	}
 	warn := func(format string, args ...any) {
-		if b.cyrusMeant {
+		if f.Named {
 			b.differs(e.posOf(attribute), attribute+": "+format, args...)
 		}
 	}
@@ -48,7 +81,7 @@ func (b *builder) readCyrus(e *entity) {
 			c.Elsewhere, c.Path)
 	} else if _, err := auth.LoadSASLDB(c.Database); err != nil {
 		warn("the users of Cyrus SASL cannot log in, because %s", files.Reason(err))
-		c.Database = ""
+		f.Unreadable, c.Database = c.Database, ""
 	}
 	if i := slices.IndexFunc(c.Mechanisms, auth.ReplacedByScram); i >= 0 {
 		warn("%s in %s is not supported; the router offers SCRAM instead, with the same passwords", c.Mechanisms[i], c.Path)
@@ -58,5 +91,5 @@ func (b *builder) readCyrus(e *entity) {
 			warn("%s in %s is not supported; %s", name, c.Path, advice)
 		}
 	}
-	b.cyrus = c
+	f.Settings = c
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"sluice/router/address"
-	"sluice/router/control/auth"
 	"sluice/router/control/schema"
 )
 
@@ -27,9 +26,6 @@ type builder struct {
 	next Position // where the section ends that is being added; zero if with the file
 
 	generated bool // the router's id was made up
-
-	cyrus      *auth.Cyrus // where users are without a saslUsersFile; or nil
-	cyrusMeant bool        // the configuration names it, rather than the system having it
 
 	referrers []*given    // attributes that name other entities
 	servers   []tlsServer // listeners with an sslProfile

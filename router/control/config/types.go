@@ -25,6 +25,7 @@ type Config struct {
 	Warnings     Problems      // what does not keep the router from running
 
 	ProxyProfiles []ProxyProfile
+	Cyrus         *CyrusFile // nil if the loader has not looked for it
 }
 
 // entityTypes are the sections of a configuration, each after those that it can refer to.

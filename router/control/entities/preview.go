@@ -41,6 +41,7 @@ func Preview(running, next *config.Config, managed []string, digests map[string]
 	s.Restore(running, next, differs, func(r store.Ref) (string, bool) {
 		return digests[r.String()], digests[r.String()] != "" || listed["+ "+r.String()]
 	})
+	s.Listeners.Refresh = nil // a router does not disclose its Cyrus SASL settings
 	// The file is consistent in itself, but may conflict with what management has created.
 	policy.NewIn(s)
 	s.Listeners.Handle(store.Handler[config.Listener]{Batch: func(tx *store.Tx, _ []store.Step[config.Listener]) error {

@@ -220,7 +220,7 @@ func (d *Desk) dependencies(a attributes) (sections []config.Section, err error)
 	}
 	self := d.router.Self()
 	router := map[string]any{"id": self.ID, "mode": self.Mode}
-	if self.SASLConfigDir != "" { // which listeners find their users by
+	if self.SASLConfigDir != "" || self.SASLConfigName != schema.ByName("router").Attribute("saslConfigName").Default { // which listeners find their users by
 		router["saslConfigDir"], router["saslConfigName"] = self.SASLConfigDir, self.SASLConfigName
 	}
 	add("router", router)

@@ -45,7 +45,7 @@ func (d *digest) encode(b []byte, v reflect.Value) []byte {
 				continue
 			}
 			switch name := v.Type().Field(i).Name; {
-			case name == "Cyrus": // derived from attributes that need a restart
+			case name == "Cyrus": // not part of the section; see Type.Refresh
 			case f.Type() == reflect.TypeFor[auth.Secret](), name == "Password":
 				d.secret, b = d.secret+f.String()+"\x00", append(b, name...)
 				if f.Type() != reflect.TypeFor[auth.Secret]() && (strings.HasPrefix(f.String(), "file:") || strings.HasPrefix(f.String(), "env:")) {

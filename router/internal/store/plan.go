@@ -111,6 +111,14 @@ func (t *Table[T]) mergeFile(tx *Tx) {
 			p.add(Step[T]{Old: e})
 		}
 	}
+	if t.Refresh == nil {
+		return
+	}
+	for _, e := range t.All() {
+		if v := e.Value; t.Refresh(tx.File, &v) {
+			p.add(Step[T]{Old: e, New: &Entity[T]{Key: e.Key, Value: v, sum: e.sum}})
+		}
+	}
 }
 
 // validate adds steps for the dependents of earlier tables' changes, and checks all new references.

@@ -25,6 +25,9 @@ type Type[T any] struct {
 	Key     func(*T) string          // identifies an entity across reloads; default: its name
 	Unique  func(*T) Ref             // what else no two entities may share
 	Refs    func(*T) []Ref           // those with an empty key are ignored
+	// Refresh updates what an entity takes from outside its section, and reports a change. A load
+	// calls it on a copy of each entity that stays, also of those that management has created.
+	Refresh func(*config.Config, *T) bool
 
 	InPlace    bool // a change restarts neither the entity nor its dependents
 	Cascade    bool // entities are removed with what they refer to, instead of preventing that

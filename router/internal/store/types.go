@@ -63,7 +63,7 @@ func New() *Store {
 	s.Vhosts = Add(s, Type[config.Vhost]{Section: "vhost", InPlace: true, Key: func(v *config.Vhost) string { return v.Hostname }})
 	s.LinkRoutes = Add(s, Type[config.LinkRoute]{Section: "linkRoute", Key: (*config.LinkRoute).Key})
 	s.Listeners = Add(s, Type[config.Listener]{
-		Section: "listener", Key: (*config.Listener).Key,
+		Section: "listener", Key: (*config.Listener).Key, Refresh: (*config.Config).UpdateCyrus,
 		Refs: func(l *config.Listener) []Ref {
 			return []Ref{{"sslProfile", l.SSLProfile}, {"authServicePlugin", l.SASLPlugin}, {"oauthProvider", l.OAuthProvider}}
 		},

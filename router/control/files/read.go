@@ -1,6 +1,7 @@
 package files
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -45,14 +46,14 @@ func Read(path string, limit int64) ([]byte, error) {
 		return nil, tooLong(path, limit)
 	}
 	f.SetReadDeadline(time.Now().Add(patience)) // of no effect where reads do not wait
-	data, err := io.ReadAll(io.LimitReader(f, limit+1))
-	if err != nil {
+	data := bytes.NewBuffer(make([]byte, 0, info.Size()+bytes.MinRead))
+	if _, err := data.ReadFrom(io.LimitReader(f, limit+1)); err != nil {
 		return nil, err
 	}
-	if int64(len(data)) > limit {
+	if int64(data.Len()) > limit {
 		return nil, tooLong(path, limit)
 	}
-	return data, nil
+	return data.Bytes(), nil
 }
 
 // Regular returns an error, an [os.PathError], if path does not lead to a regular

@@ -37,7 +37,9 @@ func Decode(path string, data []byte) (string, error) {
 			return refuse("not valid UTF-%d (truncated, or mixed with another encoding)", 8*width)
 		}
 	}
-	text = lineEndings.Replace(text)
+	if strings.Contains(text, "\r") { // Replace always copies
+		text = lineEndings.Replace(text)
+	}
 	if strings.Contains(text, bom) || strings.Contains(text, reencodedBOM) {
 		text = trimBOMs(text)
 	}

@@ -99,7 +99,7 @@ func (m *Monitor) reconcile(ctx context.Context) {
 		return
 	}
 	local := m.local()
-	decoded := sync.OnceValue(local.decode)
+	decoded := sync.OnceValue(func() *ruleSet { return local.decode(nil) })
 	results := map[snapshot][]Difference{local: nil} // many edge routers have the same rules
 	for _, p := range peers {
 		m.mu.Lock()
@@ -118,7 +118,7 @@ func (m *Monitor) reconcile(ctx context.Context) {
 		}
 		if _, known := results[remote]; !known {
 			ctx, cancel := context.WithTimeout(ctx, compareTimeout)
-			results[remote] = compare(ctx, decoded(), remote.decode())
+			results[remote] = compare(ctx, decoded(), remote)
 			cancel()
 		}
 		m.mu.Lock()

@@ -16,6 +16,7 @@ import (
 const (
 	maxRulesBytes  = 2 << 20 // of encoded rules; larger sets are not compared
 	maxPattern     = 1 << 10 // bytes of a pattern that is compared
+	maxNewTokens   = 1 << 15 // in a neighbour's patterns that this router lacks; each costs about 300 bytes
 	maxName        = 64      // bytes of a distribution, which every difference may repeat
 	maxDifferences = 100     // per neighbour
 )
@@ -64,24 +65,47 @@ func encode(rules map[string]Rule) snapshot {
 
 // A ruleSet is a decoded snapshot.
 type ruleSet struct {
-	rules map[string]Rule
-	tree  address.Tree[string] // the keys of rules
+	rules  map[string]Rule
+	tree   address.Tree[string] // the keys of rules
+	excess string               // the pattern that exceeded maxNewTokens, at which decoding stopped
 }
 
-// decode returns nil if there are no usable rules.
-func (s snapshot) decode() *ruleSet {
-	set := new(ruleSet)
-	if json.Unmarshal([]byte(s.text), &set.rules) != nil || set.rules == nil {
+// decode returns nil if there are no usable rules. For a neighbour's snapshot, local is this router's
+// rules: only the patterns that it lacks are limited, so that large sets compare as long as they are similar.
+func (s snapshot) decode(local *ruleSet) *ruleSet {
+	d := json.NewDecoder(strings.NewReader(s.text))
+	if open, _ := d.Token(); open != json.Delim('{') {
 		return nil
 	}
-	maps.DeleteFunc(set.rules, func(pattern string, _ Rule) bool { return len(pattern) > maxPattern })
-	for text, rule := range set.rules {
-		if len(rule.Distribution) > maxName {
+	set, newTokens := &ruleSet{rules: map[string]Rule{}}, 0
+	for d.More() {
+		key, err := d.Token()
+		var rule Rule
+		if err != nil || d.Decode(&rule) != nil || len(rule.Distribution) > maxName {
 			return nil
 		}
-		if p, err := address.ParsePattern(text); err == nil {
+		text, _ := key.(string)
+		if len(text) > maxPattern {
+			continue
+		}
+		p, err := address.ParsePattern(text)
+		if err != nil && text != Default {
+			continue
+		}
+		if local != nil && text != Default {
+			if _, shared := local.rules[text]; !shared {
+				newTokens += 1 + strings.Count(p.String(), "/")
+			}
+		}
+		if newTokens > maxNewTokens {
+			return &ruleSet{excess: text}
+		}
+		if set.rules[text] = rule; err == nil {
 			set.tree.Insert(p, text)
 		}
+	}
+	if _, err := d.Token(); err != nil {
+		return nil
 	}
 	return set
 }
@@ -92,11 +116,22 @@ type Difference struct {
 	Local, Remote Rule
 }
 
+// notCompared stands for the rule of a neighbour whose patterns exceed maxNewTokens.
+var notCompared = Rule{Distribution: "one of too many extra rules to compare"}
+
 // compare looks up examples of each pattern in both sets, so rules that are written differently but
 // have the same effect are equal. When ctx is done, it returns what it has found so far.
-func compare(ctx context.Context, local, remote *ruleSet) (list []Difference) {
-	if local == nil || remote == nil {
+func compare(ctx context.Context, local *ruleSet, neighbour snapshot) (list []Difference) {
+	if local == nil {
 		return nil
+	}
+	remote := neighbour.decode(local)
+	if remote == nil {
+		return nil
+	}
+	if remote.excess != "" {
+		here, _ := local.tree.Match(remote.excess)
+		return []Difference{{remote.excess, local.rules[here], notCompared}}
 	}
 	patterns := slices.AppendSeq(slices.Collect(maps.Keys(local.rules)), maps.Keys(remote.rules))
 	slices.Sort(patterns)

@@ -2,6 +2,7 @@ package drift
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -23,17 +24,63 @@ func TestCompare(t *testing.T) {
 		{rules{Default: b}, nil, "[]"},
 		{rules{Default: b}, rules{Default: {Distribution: strings.Repeat("x", maxName+1)}}, "[]"},
 	} {
-		if got := fmt.Sprint(compare(t.Context(), encode(c.local).decode(), encode(c.remote).decode())); got != c.want {
+		if got := fmt.Sprint(compare(t.Context(), encode(c.local).decode(nil), encode(c.remote))); got != c.want {
 			t.Errorf("%v and %v: got %s, want %s", c.local, c.remote, got, c.want)
 		}
+	}
+}
+
+// manyRules returns n patterns that share no token with each other.
+func manyRules(n int, suffix string) map[string]Rule {
+	rules := map[string]Rule{Default: {Distribution: "balanced"}}
+	for i := range n {
+		rules[fmt.Sprint(i, suffix)] = Rule{Distribution: "multicast"}
+	}
+	return rules
+}
+
+func TestCompare_BoundsNewTokens(t *testing.T) {
+	local := encode(manyRules(0, "")).decode(nil)
+	for name, remote := range map[string]snapshot{
+		"deep":   encode(manyRules(2000, strings.Repeat("/a", 500))),
+		"dotted": encode(manyRules(2000, strings.Repeat(".a", 500))),
+		"wide":   encode(manyRules(70_000, "")),
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		got := compare(t.Context(), local, remote)
+		runtime.ReadMemStats(&after)
+		if len(got) != 1 || got[0].Local.Distribution != "balanced" || got[0].Remote != notCompared {
+			t.Errorf("%s: got %.200v, want one rule that is not compared", name, got)
+		}
+		if n := after.TotalAlloc - before.TotalAlloc; n > 32<<20 {
+			t.Errorf("%s: allocated %d MiB", name, n>>20)
+		}
+		if got := compare(t.Context(), nil, remote); got != nil {
+			t.Errorf("%s: got %.200v without local rules", name, got)
+		}
+	}
+}
+
+func TestCompare_LargeSimilarSets(t *testing.T) {
+	rules := manyRules(maxNewTokens/2, "/orders/#")
+	local := encode(rules).decode(nil)
+	rules["7/orders/#"], rules["new"] = Rule{Distribution: "closest"}, Rule{Distribution: "topic"}
+	if got, want := fmt.Sprint(compare(t.Context(), local, encode(rules))), "[{7/orders/# multicast closest} {new balanced topic}]"; got != want {
+		t.Errorf("got %.200s, want %s", got, want)
 	}
 }
 
 func FuzzCompare(f *testing.F) {
 	f.Add(`{"":{"d":"a"},"#/x/*":{"e":1}}`, `{"//":{},"a.b":{"d":"b"}}`)
 	f.Fuzz(func(t *testing.T, x, y string) {
-		a, b := newSnapshot(x).decode(), newSnapshot(y).decode()
-		if compare(t.Context(), a, a) != nil || len(compare(t.Context(), a, b)) != len(compare(t.Context(), b, a)) {
+		if len(x)+len(y) > maxNewTokens {
+			t.Skip("the limit applies in one direction")
+		}
+		count := func(local, remote string) int {
+			return len(compare(t.Context(), newSnapshot(local).decode(nil), newSnapshot(remote)))
+		}
+		if count(x, x) != 0 || count(x, y) != count(y, x) {
 			t.Error("the comparison is not reflexive and symmetric")
 		}
 	})

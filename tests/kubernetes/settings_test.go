@@ -25,14 +25,16 @@ func TestCustomValuesTakeEffect(t *testing.T) {
 func TestRefusedValues(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "values.yaml")
 	for values, want := range map[string]string{
-		`config: "adress {\n}"`:                          `config, line 1: there is no section "adress"`,
-		`edge: {config: "address {\nprefx: a\n}"}`:       `edge.config, line 2: address has no attribute "prefx"`,
-		`config: "address {\ndistribution: multcast\n}"`: "must be one of",
-		`listeners: {clients: {idleTimeout: 1}}`:         "listeners.clients: listener has no attribute",
-		`listeners: {client: {trace: true}}`:             "needs a port",
-		`router: {id: a}`:                                "mesh.site",
-		`mesh: {service: {enabled: true}}`:               "would let anyone join",
-		`mesh: {peers: {east: {host: h}}}`:               "set mesh.site",
+		`config: "adress {\n}"`:                           `config, line 1: there is no section "adress"`,
+		`edge: {config: "address {\nprefx: a\n}"}`:        `edge.config, line 2: address has no attribute "prefx"`,
+		`config: "address {\ndistribution: multcast\n}"`:  "must be one of",
+		`listeners: {clients: {idleTimeout: 1}}`:          "listeners.clients: listener has no attribute",
+		`listeners: {client: {trace: true}}`:              "needs a port",
+		`router: {shutdown_delay_seconds: 1}`:             "set by the chart",
+		`config: "policy {\nenable.vhost.policy: yes\n}"`: "policy has no attribute",
+		`router: {id: a}`:                                 "mesh.site",
+		`mesh: {service: {enabled: true}}`:                "would let anyone join",
+		`mesh: {peers: {east: {host: h}}}`:                "set mesh.site",
 	} {
 		must(t, os.WriteFile(file, []byte(values), 0o600))
 		if out, err := run(t, chart, file); err == nil || !strings.Contains(out, want) {

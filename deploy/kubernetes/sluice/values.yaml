@@ -69,7 +69,7 @@ mesh:
   secretName: ""
   # More names or IP addresses for the certificate, such as that of mesh.service.
   hosts: []
-  # With access rules: the common names of edge routers' certificates, besides the chart's own.
+  # With access rules: the common names of edge routers' certificates, besides NAME-mesh. With secretName, list that certificate's.
   edgeUsers: []
   # A prefix for router IDs, which must be unique across clusters.
   site: ""

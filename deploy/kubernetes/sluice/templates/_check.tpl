@@ -1,3 +1,10 @@
+{{/* The name of a section or attribute as the router reads it: ssl-profile and ssl_profile are sslProfile. */}}
+{{- define "sluice.camelCase" -}}
+{{- range $i, $word := regexFindAll `[^-_]+` . -1 -}}
+{{- if $i }}{{ ternary (lower $word) $word (eq $word (upper $word)) | title }}{{ else }}{{ $word }}{{ end -}}
+{{- end -}}
+{{- end }}
+
 {{/*
 Fails on a misspelt section, attribute or enumeration value in a .conf text. It takes root, text and where, the name of the
 value. Whatever follows a nested map in its section is left to the router.
@@ -10,7 +17,7 @@ value. Whatever follows a nested map in its section is left to the router.
 {{- range $i, $raw := regexSplit `\r\n?|\n` .text -1 -}}
   {{- $line := regexReplaceAll `[\s\p{Z}\p{Cf}"]|#.*` $raw "" -}}
   {{- $word := regexFind `^[\w.-]+` $line -}}
-  {{- $name := $word | splitList "." | last | replace "-" " " | title | nospace | untitle -}}
+  {{- $name := include "sluice.camelCase" $word -}}
   {{- $rest := trimPrefix $word $line -}}
   {{- $at := ternary (printf "%s, line %d" $.where (add1 $i)) $.where (hasSuffix "config" $.where) -}}
   {{- if and $word (hasPrefix "{" $rest) -}}
@@ -43,6 +50,9 @@ value. Whatever follows a nested map in its section is left to the router.
 {{- end -}}
 {{- if and $v.mesh.peers (not $v.mesh.site) -}}
 {{- fail "mesh.peers needs router IDs that differ between clusters: set mesh.site to a name for this one" -}}
+{{- end -}}
+{{- if and $v.mesh.secretName $v.edge.replicas (not $v.mesh.edgeUsers) (not (has (include "sluice.vhostPolicy" $v.config) (list "" "no"))) -}}
+{{- fail "the access rules in config would lock out the edge routers: add the common name of the certificate in mesh.secretName to mesh.edgeUsers" -}}
 {{- end -}}
 {{- if and $v.mesh.secretName ($v.mesh.issuer).name -}}
 {{- fail "both mesh.secretName and mesh.issuer.name are set: use one of them" -}}

@@ -1,6 +1,13 @@
+{{/* sluice.override for maps of attributes, whose names may be spelt differently. */}}
+{{- define "sluice.attributes" -}}
+{{- $layers := list -}}
+{{- range compact . }}{{ range $key, $value := . }}{{ $layers = append $layers (dict (include "sluice.camelCase" $key) $value) }}{{ end }}{{ end -}}
+{{- include "sluice.override" $layers -}}
+{{- end }}
+
 {{/* A section. It takes root; type; layers, maps of attributes of which later ones override; and where, for errors. */}}
 {{- define "sluice.section" -}}
-{{- $attributes := include "sluice.override" .layers | fromYaml -}}
+{{- $attributes := include "sluice.attributes" .layers | fromYaml -}}
 {{- $text := print .type " {" -}}
 {{- range $key := concat (list "name" "role" "host" "port") (keys $attributes | sortAlpha) | uniq -}}
   {{- if hasKey $attributes $key -}}
@@ -20,7 +27,7 @@
 {{- define "sluice.hasRules" -}}
 {{- $text := .root.Values.config -}}
 {{- if eq .kind "edge" }}{{ $text = include "sluice.edgeConfig" .root }}{{ end -}}
-{{- if contains "enableVhostPolicy" $text }}yes{{ end -}}
+{{- if include "sluice.vhostPolicy" $text }}yes{{ end -}}
 {{- end }}
 
 {{/* The chart's part of a configuration. It takes root and kind, which is router or edge. */}}
@@ -29,7 +36,7 @@
 {{- $edge := eq .kind "edge" -}}
 {{- $fixed := dict "mode" (ternary "edge" "interior" $edge) "id" (print (include "sluice.idPrefix" .root) "${POD_NAME}")
     "shutdownDelaySeconds" $v.shutdown.delaySeconds "shutdownTimeoutSeconds" $v.shutdown.timeoutSeconds -}}
-{{- $given := ternary (list (dict "transient" true) $v.router $v.edge.router) (list $v.router) $edge | include "sluice.override" | fromYaml -}}
+{{- $given := ternary (list (dict "transient" true) $v.router $v.edge.router) (list $v.router) $edge | include "sluice.attributes" | fromYaml -}}
 {{- range $key, $_ := $fixed -}}
 {{- if hasKey $given $key }}{{ fail (printf "router.%s is set by the chart: see the values mesh.site, edge and shutdown" $key) }}{{ end -}}
 {{- end -}}
@@ -106,37 +113,47 @@ vhost {
 {{- end }}
 
 {{/*
-The sections of a .conf text whose type matches a regular expression, without comment lines. It takes text and types.
+The sections of a .conf text that have one of some types, without comment lines. It takes text and types, a list.
 Only a section's first line has a word and a brace with no colon between them.
 */}}
 {{- define "sluice.sections" -}}
 {{- $keep := false -}}
 {{- range regexSplit `\r\n?|\n` .text -1 -}}
 {{- $line := regexReplaceAll `[\s\p{Z}\p{Cf}]` . "" -}}
-{{- if regexMatch `^[\w.-]+\{` $line }}{{ $keep = regexMatch (printf `^([\w.]+\.)?(%s)\{` $.types) $line }}{{ end -}}
+{{- with regexFind `^[\w-]+\{` $line }}{{ $keep = has (include "sluice.camelCase" (trimSuffix "{" .)) $.types }}{{ end -}}
 {{- if and $keep $line (not (hasPrefix "#" $line)) }}{{ println . }}{{ end -}}
 {{- end -}}
 {{- end }}
 
-{{/* Not empty if a .conf text may enable the vhost policy. */}}
-{{- define "sluice.enforces" -}}
-{{- $policy := include "sluice.sections" (dict "text" . "types" "policy") -}}
-{{- if and (contains "enableVhostPolicy" $policy) (not (regexMatch `(?i)enableVhostPolicy[\s\p{Z}:"]+(no|false|off)\b` $policy)) }}yes{{ end -}}
+{{/* The last value of enableVhostPolicy in a .conf text: yes, no, or in quotes one that only the router can evaluate. Empty if there is none. */}}
+{{- define "sluice.vhostPolicy" -}}
+{{- $booleans := dict "yes" "yes" "true" "yes" "on" "yes" "no" "no" "false" "no" "off" "no" -}}
+{{- $found := "" -}}
+{{- range include "sluice.sections" (dict "text" . "types" (list "policy")) | splitList "\n" -}}
+  {{- $pair := regexReplaceAll `[\s\p{Z}\p{Cf}"]|#.*` . "" | splitn ":" 2 -}}
+  {{- if eq (include "sluice.camelCase" $pair._0) "enableVhostPolicy" -}}
+    {{- $value := toString $pair._1 -}}
+    {{- $found = get $booleans (lower $value) | default (quote $value) -}}
+  {{- end -}}
+{{- end -}}
+{{- $found -}}
 {{- end }}
 
 {{/* edge.config, after the sections of config that must agree on all routers, unless it has its own. */}}
 {{- define "sluice.edgeConfig" -}}
 {{- $v := .Values -}}
-{{- if not (include "sluice.sections" (dict "text" $v.edge.config "types" "policy")) -}}
-{{- include "sluice.sections" (dict "text" $v.config "types" "policy|vhost") -}}
-{{- else if and (include "sluice.enforces" $v.config) (not (include "sluice.enforces" $v.edge.config)) -}}
-{{- fail "clients of edge routers would bypass the access rules in config: remove the policy section from edge.config to share those rules, or give it enableVhostPolicy: yes and vhosts of its own" -}}
+{{- $interior := include "sluice.vhostPolicy" $v.config -}}
+{{- if not (include "sluice.sections" (dict "text" $v.edge.config "types" (list "policy"))) -}}
+{{- include "sluice.sections" (dict "text" $v.config "types" (list "policy" "vhost")) -}}
+{{- /* All routers have the same environment, so the same variable has the same value. */ -}}
+{{- else if not (or (has $interior (list "" "no")) (has (include "sluice.vhostPolicy" $v.edge.config) (list "yes" $interior))) -}}
+{{- fail "clients of edge routers would bypass the access rules in config: remove the policy section from edge.config to share those rules, or give it a literal enableVhostPolicy: yes and vhosts of its own" -}}
 {{- end -}}
 {{- $shared := list "address" -}}
 {{- if $v.listeners }}{{ $shared = concat $shared (list "sslProfile" "oauthProvider" "authServicePlugin") }}{{ end -}}
 {{- range $shared -}}
-{{- if not (include "sluice.sections" (dict "text" $v.edge.config "types" .)) -}}
-{{- include "sluice.sections" (dict "text" $v.config "types" .) -}}
+{{- if not (include "sluice.sections" (dict "text" $v.edge.config "types" (list .))) -}}
+{{- include "sluice.sections" (dict "text" $v.config "types" (list .)) -}}
 {{- end -}}
 {{- end -}}
 {{- $v.edge.config -}}

@@ -9,6 +9,7 @@
     {{- if has $name (list "http" (include "sluice.port" $.root)) }}{{ fail (printf "listeners.%s: the chart has a port of this name; use another one" $name) }}{{ end -}}
     {{- $listener := get $all $name | default (dict "host" "") -}}
     {{- range $key, $value := $attributes -}}
+      {{- $key = include "sluice.camelCase" $key -}}
       {{- if or (eq $key "name") (and (hasKey $builtIn $name) (has $key (list "port" "role"))) -}}
         {{- fail (printf "listeners.%s.%s is set by the chart: add another listener, or set service.port" $name $key) -}}
       {{- end -}}

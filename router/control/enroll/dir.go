@@ -13,6 +13,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 
 	"sluice/router/control/files"
@@ -43,6 +45,13 @@ const (
 	pemCert = "CERTIFICATE"
 	pemKey  = "PRIVATE KEY"
 	pemCRL  = "X509 CRL"
+)
+
+var (
+	// siteFiles are the files of a Dir besides versionFile.
+	siteFiles = []string{ConfigFile, CAFile, CertFile, KeyFile, CRLFile, PasswordFile, caKeyFile, registryFile}
+	// temporary matches the name that package files gives a file while writing it.
+	temporary = regexp.MustCompile(`^\.(.+)\.\d+$`)
 )
 
 type versioned struct {
@@ -91,14 +100,25 @@ func (d Dir) claim() (unlock func(), err error) {
 		unlock()
 		return nil, err
 	}
+	d.removeTemporaries()
 	return unlock, nil
+}
+
+// removeTemporaries deletes what a killed writer has left, which may be a copy of a key or password.
+func (d Dir) removeTemporaries() {
+	entries, _ := os.ReadDir(string(d))
+	for _, e := range entries {
+		if m := temporary.FindStringSubmatch(e.Name()); m != nil && (m[1] == versionFile || slices.Contains(siteFiles, m[1])) {
+			_ = os.Remove(d.Path(e.Name())) // it does not stand in the way
+		}
+	}
 }
 
 func (d Dir) mark() error {
 	if d.Has(versionFile) {
 		return d.checkVersion()
 	}
-	for _, name := range []string{ConfigFile, CAFile, CertFile, KeyFile, CRLFile, PasswordFile, caKeyFile, registryFile} {
+	for _, name := range siteFiles {
 		if d.Has(name) {
 			return d.occupied(name)
 		}

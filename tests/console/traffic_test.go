@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
@@ -9,6 +10,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	cdppage "github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
 
 	"sluice/tests/harness"
 	"sluice/tests/harness/browser"
@@ -57,6 +61,43 @@ func TestMeshFromAnEdge(t *testing.T) {
 			t.Errorf("\n got %s\nwant %s", got, want)
 		}
 	})
+}
+
+// A message that passes two edge routers and a waypoint counts once. The page's clock stands still until
+// all messages have arrived, so the rate does not depend on how long they took.
+func TestRateThroughAWaypoint(t *testing.T) {
+	_, port, _ := strings.Cut(harness.Start(t, harness.Listeners("authenticatePeer: no")).Addr(), ":") // stands in for the broker
+	plan := harness.Pair().WithEdge("E", "A").WithEdge("F", "B")
+	plan.Entities = "address {\n prefix: orders\n waypoint: yes\n}\n"
+	const autoLink = "autoLink {\n address: orders\n connection: broker\n direction: %s\n}\n"
+	plan.Nodes[1].Entities = fmt.Sprintf("connector {\n name: broker\n role: route-container\n host: 127.0.0.1\n port: %s\n}\n"+autoLink+autoLink, port, "in", "out")
+	m := harness.StartMesh(t, plan)
+	m.WaitTrunks()
+	in := rig.Receiver(t, rig.Session(t, m.Addr("F")), "orders", raw.ReceiverOptions{Credit: 100})
+	out := rig.Sender(t, rig.Session(t, m.Addr("E")), "orders", raw.SenderOptions{})
+	transfer := func(n int) {
+		total := in.Messages() + n
+		for range n {
+			rig.Must(t, out.Send(raw.Numbered(nil, 100, 0), false))
+		}
+		rig.Must(t, in.WaitMessages(total))
+	}
+	transfer(1) // from before the page was opened, so not part of the rate
+
+	b := browser.Open(t, "about:blank")
+	b.Do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		_, err := chromedp.Call(ctx, cdppage.AddScriptToEvaluateOnNewDocument, cdppage.AddScriptToEvaluateOnNewDocumentParams{
+			Source: "window.clock = 0; performance.now = () => window.clock;",
+		})
+		return err
+	}))
+	b.Visit(page(m.Router("A")))
+	b.WaitFor("4 routers", "Clients\n2\n")
+	transfer(400)
+	browser.Evaluate[float64](b, "window.clock += 10_000")
+	b.WaitFor("Sent\n40/s\nDelivered\n40/s\n")
+	b.Click("Addresses")
+	b.WaitFor("orders\tFlowing\tbroker\t1\t1\t40/s\t40/s\t")
 }
 
 func TestMutualTLS(t *testing.T) {

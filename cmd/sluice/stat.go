@@ -57,7 +57,7 @@ func statCommand() *cli.Command {
 			&cli.BoolFlag{Name: "json", Usage: "print a JSON object on each line, with all attributes (the same as -o json)"},
 			&cli.BoolFlag{Name: "csv", Hidden: true}, // of qdstat
 			&cli.GenericFlag{Name: "watch", Value: &interval{}, Usage: "update the table every 2 seconds, or every `SECONDS`"},
-			&cli.BoolFlag{Name: "all", Usage: "query every router in the mesh"},
+			&cli.BoolFlag{Name: "all", Usage: "query all interior routers, and in some views edge routers too"},
 		}, statAliases()...), append(routerFlags(), connectFlags()...)...),
 		Action: statAction,
 	}

@@ -117,11 +117,11 @@
 //	      ├─ relay.Relay.mu
 //	      │  └─ autolinks.Agent.inboxMu
 //	      ├─ traffic.Closed.mu, credit.Router.mu, edges.Edges.mu, live.State.mu, forward.Spread.mu, policy.Keeper.mu
-//	      └─ listen.Connector.mu, listen.rotation.mu, enroll.Member.mu, auth.Users.mu, server.Tasks.mu, management.localRequests.mu
+//	      └─ listen.Connector.mu, listen.rotation.mu, enroll.Member.mu, auth.Users.mu, server.Tasks.mu, management.localRequests.mu, store.Store.mu
 //	store.Store.changing                   a change of the configuration
 //	├─ store.Store.mu, router.budget.mu, oauth.Provider.mu, and all of the above but web.Metrics.mu
 //	├─ auth.Users.reloading, tlsprofile.Profile.reloading
-//	│  └─ auth.Users.mu, live.State.mu, driver.Driver.mu
+//	│  └─ auth.Users.mu, live.State.mu, driver.Driver.mu, store.Store.mu
 //	└─ policy.Keeper.loading
 //	   ├─ driver.Driver.mu, as above
 //	   └─ policy.Keeper.mu

@@ -55,6 +55,8 @@ func TestReloadOfCyrusSettings(t *testing.T) {
 	reload("a", true, first, false)
 	write("a.conf", "mech_list: PLAIN\nsasldb_path: "+second)
 	reload("a", true, second, false)
+	noError(t, os.Remove(filepath.Join(dir, "a.conf")))
+	reload("a", false, second, false) // losing mech_list would allow more
 	write("b.conf", "sasldb_path: "+first)
 	reload("b", true, first, true)
 	noError(t, os.Remove(first))
@@ -62,5 +64,6 @@ func TestReloadOfCyrusSettings(t *testing.T) {
 		t.Errorf("an unreadable sasldb: %+q", o)
 	}
 	reload("missing", true, "", true)
+	write("a.conf", "mech_list: PLAIN\nsasldb_path: "+second)
 	reload("a", true, second, false)
 }

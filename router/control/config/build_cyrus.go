@@ -16,6 +16,8 @@ type CyrusFile struct {
 	Settings   *auth.Cyrus // nil without a readable file
 	Named      bool        // by the router section, rather than the system having it
 	Unreadable string      // the sasldb, which Settings then lacks
+
+	path string
 }
 
 // of returns the settings that apply to a listener, or nil.
@@ -27,9 +29,9 @@ func (f *CyrusFile) of(l *Listener) *auth.Cyrus {
 }
 
 // UpdateCyrus gives a listener that was made earlier the Cyrus SASL settings that were read with c,
-// and reports whether they differ. A sasldb that it uses stays in use even if it is unreadable now.
+// and reports whether they differ. A file or sasldb that it uses stays in use even if it is unreadable now.
 func (c *Config) UpdateCyrus(l *Listener) (changed bool) {
-	if c.Cyrus == nil {
+	if c.Cyrus == nil || c.Cyrus.Settings == nil && l.Cyrus != nil && l.Cyrus.Path == c.Cyrus.path {
 		return false
 	}
 	old, now := cmp.Or(l.Cyrus, new(auth.Cyrus)), cmp.Or(c.Cyrus.of(l), new(auth.Cyrus))
@@ -60,7 +62,8 @@ func (b *builder) readCyrus(e *entity) {
 	if dir == "" {
 		dir = auth.CyrusDir
 	}
-	c, err := auth.LoadCyrus(filepath.Join(dir, r.SASLConfigName+".conf"))
+	f.path = filepath.Join(dir, r.SASLConfigName+".conf")
+	c, err := auth.LoadCyrus(f.path)
 	if !f.Named && errors.Is(err, fs.ErrNotExist) {
 		return
 	}

@@ -132,7 +132,8 @@ func (o *Outlet) Bind(d *Delivery, by *transport.Conn, keep Keep) *Copy {
 	if stream && o.awaitStream(d) {
 		return nil
 	}
-	s := o.route(d, by)
+	// A branch must not wait at its address while its siblings use up the stream links.
+	s := o.route(d, stream && !d.Complete() && (d.reentered || d.from.peer.Router), by)
 	if s == nil {
 		return nil
 	}
@@ -159,10 +160,7 @@ func (o *Outlet) Bind(d *Delivery, by *transport.Conn, keep Keep) *Copy {
 // Copy makes one of several copies of d, for BindAll. It returns nil if there is no
 // way now.
 func (o *Outlet) Copy(d *Delivery, by *transport.Conn) *Copy {
-	s := o.route(d, by)
-	if s == nil && o.hop != nil {
-		s = o.hop.routeShared(d, o.nth) // better in the way of others than nowhere
-	}
+	s := o.route(d, true, by)
 	if s == nil {
 		return nil
 	}
@@ -207,26 +205,29 @@ func (o *Outlet) accountOf(d *Delivery, s *Sender) *account {
 
 // route returns the link that takes d: the receiver's own, or one for messages of
 // this kind. If there is none now it returns nil, and the address is told when there
-// may be one.
-func (o *Outlet) route(d *Delivery, by *transport.Conn) *Sender {
+// may be one. With queue, a lack of stream links yields a pending one instead.
+func (o *Outlet) route(d *Delivery, queue bool, by *transport.Conn) *Sender {
 	if !o.leadsToRouter() {
 		return o.link
 	}
-	return o.routeToRouter(d, by)
+	return o.routeToRouter(d, queue, by)
 }
 
 // routeToRouter is route where the receiver is a router, or behind one.
-func (o *Outlet) routeToRouter(d *Delivery, by *transport.Conn) *Sender {
+func (o *Outlet) routeToRouter(d *Delivery, queue bool, by *transport.Conn) *Sender {
 	h := o.hop
 	if o.link != nil {
 		if h = o.streamHop; !d.needsOwnLink() || !h.takesStreams() {
 			return o.link
 		}
 	}
-	s := h.route(d, o, by)
+	s := h.route(d, o, false, by)
+	if s == nil && queue {
+		s = h.route(d, o, true, by)
+	}
 	if s == nil {
 		h.await(o)
-		s = h.route(d, o, by)
+		s = h.route(d, o, queue, by)
 	}
 	if s == nil && !h.takesStreams() {
 		return o.link

@@ -87,20 +87,26 @@ func (r *Receiver) encodeSummary(f *frames.Flow) {
 
 // decodeSummary passes on the summary in f, if there is one. A value of another type asks for all messages.
 func (s *Sender) decodeSummary(f *frames.Flow) {
+	value, found := flowProperty(f, propFilter)
+	if to, ok := s.outlet.to.(summarized); ok && found {
+		summary, _ := value.Binary()
+		to.SetSummary(summary, s.conn)
+	}
+}
+
+// flowProperty returns a decoder at the value of a property. It gives up at a malformed one.
+func flowProperty(f *frames.Flow, name string) (value encoding.Decoder, found bool) {
 	d := encoding.NewDecoder(f.Properties)
 	n, body, err := d.Map()
 	for ; err == nil && n >= 2; n -= 2 {
 		var key []byte
 		if key, err = body.Symbol(); err != nil {
-			return
+			break
 		}
-		if string(key) == propFilter {
-			if to, ok := s.outlet.to.(summarized); ok {
-				summary, _ := body.Binary()
-				to.SetSummary(summary, s.conn)
-			}
-			return
+		if string(key) == name {
+			return body, true
 		}
 		err = body.Skip()
 	}
+	return value, false
 }

@@ -105,7 +105,8 @@ func (h *Hop) changed(by *transport.Conn) {
 
 // route returns the link for a message: complete ones of moderate size share the link
 // of their priority, others get one to themselves. The search begins with the way of o.
-func (h *Hop) route(d *Delivery, o *Outlet, by *transport.Conn) *Sender {
+// With queue, the link may be a pending one.
+func (h *Hop) route(d *Delivery, o *Outlet, queue bool, by *transport.Conn) *Sender {
 	ways := h.Ways()
 	for i := range ways {
 		w := ways[(int(o.nth)+i)%len(ways)]
@@ -118,7 +119,7 @@ func (h *Hop) route(d *Delivery, o *Outlet, by *transport.Conn) *Sender {
 			}
 			continue
 		}
-		if s := w.takeStream(o.pipelineOf(d), by); s != nil {
+		if s := w.takeStream(o.pipelineOf(d), queue, by); s != nil {
 			return s
 		}
 	}

@@ -48,9 +48,9 @@ type Receiver struct {
 	mode      amqp.ReceiverSettleMode
 	info      Info
 	watch     *Watch
-	overdraws bool  // the peer may send more than it has credit for
-	boundAt   int64 // clock.Now
+	overdraws bool // the peer may send more than it has credit for
 	gone      bool
+	boundAt   int64 // clock.Now
 
 	// Stage one (receiver_stage.go).
 	holds   int            // accounts over their high mark that hold this link
@@ -64,9 +64,13 @@ type Receiver struct {
 	fronts   *fronts     // how whole messages from a sluice router have begun
 	batch    []*Delivery // what has arrived, and will be forwarded when the batch ends
 	run      *Delivery   // the last of them, if the next message may join it
-	deferred bool        // EndBatch will be called
 	untraced uint64      // messages until one begins a trace (trail.go); 0 if that is not known yet
 	chosen   bool        // the next one does
+	deferred bool        // EndBatch will be called
+
+	// Blocked streams (deadlock.go).
+	contention Contention   // what the next flow reports
+	grewAt     atomic.Int64 // when the current message last grew by minProgress
 
 	// Credit (receiver_credit.go).
 	credit   transport.IncomingCredit

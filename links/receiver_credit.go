@@ -318,6 +318,9 @@ func (r *Receiver) FlowState(f *frames.Flow) {
 	if r.summaryDue.Load() {
 		r.encodeSummary(f)
 	}
+	if r.contention != 0 {
+		r.encodeContention(f)
+	}
 	f.Drain = r.draining
 	f.Echo = r.stop == toldToStop && r.revocable()
 	if r.metered != nil && r.peer.MeshCredit {

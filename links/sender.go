@@ -274,6 +274,9 @@ func (s *Sender) Flow(f *frames.Flow) error {
 	if s.reports && s.peer.Filters && len(f.Properties) > 0 {
 		s.decodeSummary(f)
 	}
+	if s.stream && len(f.Properties) > 0 {
+		s.decodeContention(f)
+	}
 	limit := s.credit.Limit
 	if !s.credit.Flow(f) {
 		return nil

@@ -1,7 +1,9 @@
 package links
 
 import (
+	"maps"
 	"slices"
+	"time"
 
 	"sluice/amqp/transport"
 	"sluice/buffers"
@@ -59,8 +61,9 @@ func (h *Hop) carries(p pipeline) bool {
 	})
 }
 
-// takeStream returns a link for one stream, until releaseStream; nil if there are as many as may be.
-func (w *Way) takeStream(p pipeline, by *transport.Conn) *Sender {
+// takeStream returns a link for one stream, until releaseStream. If there are as many as may be, it
+// returns nil, or with queue a pending link.
+func (w *Way) takeStream(p pipeline, queue bool, by *transport.Conn) *Sender {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := w.pipelines[p]
@@ -77,10 +80,12 @@ func (w *Way) takeStream(p pipeline, by *transport.Conn) *Sender {
 		s.fresh = false
 	case w.spare != nil:
 		s, w.spare = w.spare, nil
-	case len(w.streamLinks) >= w.most:
-		return nil
-	default:
+	case len(w.streamLinks) < w.most:
 		s = w.newStream(by)
+	case queue:
+		s = w.newPending()
+	default:
+		return nil
 	}
 	*s.use = streamUse{pipeline: p, messages: 1}
 	if p.from != nil && w.peer.MeshCredit {
@@ -100,6 +105,42 @@ func (w *Way) newStream(by *transport.Conn) *Sender {
 	w.streamLinks[s] = struct{}{}
 	s.post(by, postAttach)
 	return s
+}
+
+// newPending returns a link that waits for its turn. It buffers more than others, so that a message of
+// moderate size completes, and frees the links of its other branches. It is called under w.mu.
+func (w *Way) newPending() *Sender {
+	s := newRouterSender(w, true)
+	s.use, s.fresh = new(streamUse), true
+	s.account.budget.High += w.budgets.LinkBytes
+	w.pending = append(w.pending, s)
+	if !w.reporting {
+		w.reporting = true
+		time.AfterFunc(time.Duration(reportInterval), w.reportPending)
+	}
+	return s
+}
+
+// attachPending gives free places to pending links, in order, so that the branches of one message get
+// theirs together. It is called under w.mu.
+func (w *Way) attachPending(by *transport.Conn) {
+	for len(w.pending) > 0 && len(w.streamLinks) < w.most {
+		s := w.pending[0]
+		w.pending[0], w.pending = nil, w.pending[1:]
+		if s.use.messages > 0 {
+			w.streamLinks[s] = struct{}{}
+			s.post(by, postAttach)
+		}
+	}
+}
+
+// pendingAndBusy returns the pending links that are still wanted, and the links that they wait for.
+func (w *Way) pendingAndBusy() (pending, busy []*Sender) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.pending = slices.DeleteFunc(w.pending, func(s *Sender) bool { return s.use.messages == 0 })
+	w.reporting = len(w.pending) > 0
+	return slices.Clone(w.pending), slices.Collect(maps.Keys(w.streamLinks))
 }
 
 // keepSpare attaches a link ahead of need where that takes long. It is called under w.mu.
@@ -146,16 +187,17 @@ func (w *Way) releaseStream(s *Sender, aborted bool, by *transport.Conn) {
 	u.pipeline = pipeline{}
 	_, known := w.streamLinks[s]
 	full := len(w.streamLinks) >= w.most
-	keep := known && !u.aborted && len(w.idle) < maxIdleStreams
+	keep := known && !u.aborted && len(w.idle) < maxIdleStreams && len(w.pending) == 0
 	if keep {
 		w.idle = append(w.idle, s)
 	} else {
 		delete(w.streamLinks, s)
 	}
-	w.mu.Unlock()
 	if known && !keep {
 		s.post(by, postEnd)
+		w.attachPending(by)
 	}
+	w.mu.Unlock()
 	if known && full {
 		w.changed(by)
 	}

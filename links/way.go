@@ -38,13 +38,15 @@ type Way struct {
 	streamLinks map[*Sender]struct{}
 	idle        []*Sender // those of streams that carry none
 	spare       *Sender   // being attached, and not taken yet
+	pending     []*Sender // taken, and to be attached when there are fewer than most; oldest first
+	reporting   bool      // reportPending will run
 	pipelines   map[pipeline]*Sender
 	closed      bool
 }
 
 const (
 	// maxStreams is the most streams on one connection at a time; more wait at
-	// their addresses.
+	// their addresses, or on pending links.
 	maxStreams = 2000
 	// otherSessions is how many sessions there are besides those of streams.
 	otherSessions = 12
@@ -171,12 +173,12 @@ func (w *Way) Trim(keep int) {
 func (w *Way) Close() {
 	w.mu.Lock()
 	w.closed = true
-	var left []*Sender
+	left := w.pending
 	for s := range w.streamLinks {
 		left = append(left, s)
 	}
 	clear(w.streamLinks)
-	w.idle, w.spare, w.pipelines = nil, nil, nil
+	w.idle, w.spare, w.pending, w.pipelines = nil, nil, nil, nil
 	w.mu.Unlock()
 	for i := range w.shared {
 		w.shared[i].Store(nil)
@@ -200,6 +202,7 @@ func (w *Way) forget(s *Sender) {
 	if i := slices.Index(w.idle, s); i >= 0 {
 		w.idle = slices.Delete(w.idle, i, i+1)
 	}
+	w.attachPending(w.Conn)
 	w.mu.Unlock()
 }
 

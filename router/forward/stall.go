@@ -12,7 +12,7 @@ import (
 // are not touched.
 func (a *Address) uploading() bool {
 	if a.senders.streamed {
-		a.senders.streamed = a.waits.count > 0 || a.multicast != nil && len(a.multicast.uploads) > 0 ||
+		a.senders.streamed = a.waits.count > 0 || a.multicast != nil && len(a.multicast.uploads)+a.multicast.backlog > 0 ||
 			a.replies != nil && len(a.replies.uploads) > 0 || slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return d.Load() > 0 })
 	}
 	return a.senders.streamed
@@ -21,6 +21,7 @@ func (a *Address) uploading() bool {
 // abortStalled aborts half-sent messages that have made no progress for StallTimeout while others wait
 // for their receivers. It is called under no lock.
 func (a *Address) abortStalled(now int64) {
+	a.reportContention(now)
 	if a.multicast != nil {
 		a.multicast.abortStalled(now)
 		return
@@ -29,7 +30,7 @@ func (a *Address) abortStalled(now int64) {
 		a.replies.releaseBlocked(now)
 	}
 	a.mu.Lock()
-	waiting := a.waits.count > 0 || len(a.metering.pending()) > 0 || a.share.expects()
+	waiting := a.awaited()
 	var blocked []*links.Sender
 	for _, d := range a.dests.list {
 		if d.Partial() && (waiting || d.Pending() > 0) {
@@ -41,14 +42,26 @@ func (a *Address) abortStalled(now int64) {
 		var u links.Upload
 		var awaited bool
 		locked(s, func(*transport.Conn) { u, awaited = s.Awaited() })
-		if awaited {
+		// A branch also stops for its siblings, which only the first router knows of.
+		if awaited && (a.subscriber() == nil || !u.From.ReportsUpstream()) {
 			locked(u.From, func(*transport.Conn) { a.abortIfStalled(u, now) })
 		}
 	}
 }
 
+// awaited tells whether messages wait for any of the destinations, here or at other routers.
+func (a *Address) awaited() bool {
+	return a.waits.count > 0 || len(a.metering.pending()) > 0 || a.share.expects()
+}
+
 func (a *Address) abortIfStalled(u links.Upload, now int64) {
-	if u.AbortIfStalled(now, a.StallTimeout) && a.hooks.Stalled != nil {
+	if u.AbortIfStalled(now, a.StallTimeout) {
+		a.reportAbort(u)
+	}
+}
+
+func (a *Address) reportAbort(u links.Upload) {
+	if a.hooks.Stalled != nil {
 		a.hooks.Stalled(u.From, a.known)
 	}
 }

@@ -251,6 +251,8 @@ func TestPackageComments(t *testing.T) {
 var goroutines = map[string]string{
 	"amqp/driver/ahead.go find go":                           "reads the socket of a connection while its reader finds out a step of SASL; waited for by Run",
 	"amqp/driver/driver.go Run AfterFunc":                    "the timer of a connection: heartbeats, time-outs, deadlines; stopped by Run",
+	"links/deadlock.go reportPending AfterFunc":              "repeats every second while streams wait for a link of the connection",
+	"links/streams.go newPending AfterFunc":                  "starts reportPending, unless that runs",
 	"links/journal.go wakeAt AfterFunc":                      "stopped when the Sender is gone; it only wakes the link",
 	"amqp/driver/driver.go drain go":                         "serves connections in the place of a reader that has done enough of that; ends when nothing is left to be done",
 	"amqp/driver/driver.go unlock go":                        "the writer of a connection, while its socket does not take what is to be written; waited for by Run",

@@ -1,0 +1,281 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	peer "sluice/amqp/amqptest"
+	"sluice/amqp/messaging"
+	"sluice/router/control/config"
+	"sluice/tests/harness/bubble"
+	rawclient "sluice/tests/raw"
+)
+
+// fanOutStallTimeout keeps the longest wait below the timeout of the raw client.
+const fanOutStallTimeout = 2 * time.Second
+
+// newFanOutNet returns two routers 20 ms apart, or edge routers of these. "t" is a topic and "all" multicast.
+func newFanOutNet(t *testing.T, shape string) *filterNet {
+	o := bubble.Options{Limits: config.Limits{SessionBytes: 256 << 10}, Addresses: []config.Address{
+		{Prefix: "t", Distribution: config.Topic, StallTimeout: fanOutStallTimeout},
+		{Prefix: "all", Distribution: config.Multicast, StallTimeout: fanOutStallTimeout},
+	}}
+	ids := []string{"A", "B"}
+	if shape == "three" {
+		ids = []string{"A", "M", "B"}
+	}
+	m := bubble.NewMesh(t, o, ids...)
+	m.SetRTT(20 * time.Millisecond)
+	m.Line()
+	n := &filterNet{m, t, m.Router("A"), m.Router("B")}
+	if shape == "edges" {
+		n.first, n.last = m.AddEdge(o, "E"), m.AddEdge(o, "F")
+		n.first.Join(m.Router("A"))
+		n.last.Join(m.Router("B"))
+		m.Settle()
+	}
+	return n
+}
+
+// A wholeCounter is a receiver that counts the messages which were not aborted.
+type wholeCounter struct {
+	*rawclient.Receiver
+	whole atomic.Int32
+}
+
+func countWhole(s *rawclient.Session, source string, credit uint32) *wholeCounter {
+	c := new(wholeCounter)
+	c.Receiver = s.MustReceiver(source, rawclient.ReceiverOptions{Frame: func(f *rawclient.Frame) {
+		if f.Last && !f.Aborted {
+			c.whole.Add(1)
+		}
+	}})
+	c.AddCredit(credit)
+	return c
+}
+
+func wantWhole(t *testing.T, want int, receivers ...*wholeCounter) {
+	t.Helper()
+	for _, in := range receivers {
+		if got := int(in.whole.Load()); got != want {
+			t.Fatalf("%s has %d messages, want %d", in.Address(), got, want)
+		}
+	}
+}
+
+// A streamSender sends one message in the background.
+type streamSender struct{ *rawclient.Sender }
+
+func (s *streamSender) Read(p []byte) (int, error) { return len(p), nil }
+
+func (s *streamSender) start(size int64) {
+	go func() { _ = s.Stream(size, s, false) }() // the outcome tells
+}
+
+// streamFrom has a sender at each router start a message at the same moment.
+func (n *filterNet) streamFrom(target string, size int64, routers ...*bubble.Router) (senders []*streamSender) {
+	for _, r := range routers {
+		senders = append(senders, &streamSender{Sender: n.session(r).MustSender(target, rawclient.SenderOptions{KeepStates: true})})
+	}
+	wait(1)
+	for _, s := range senders {
+		s.start(size)
+	}
+	return senders
+}
+
+func outcomesOf(senders []*streamSender) map[messaging.StateKind]int {
+	kinds := map[messaging.StateKind]int{}
+	for _, s := range senders {
+		for _, state := range s.Result().States {
+			kinds[state.Kind]++
+		}
+	}
+	return kinds
+}
+
+// Two streams that each begin at one receiver and wait for the other's do not wait for ever.
+func TestFanOut_CrossingStreams(t *testing.T) {
+	for _, c := range []struct {
+		name, target, near, far string
+		credit                  uint32
+	}{
+		{"multicast", "all", "all", "all", 10},
+		{"wildcards", "t/a", "t/*", "t/#", 10},
+		{"shared", "t/a", "$share/near/t/a", "$share/far/t/a", 10},
+		{"multicast without spare credit", "all", "all", "all", 1},
+		{"shared without spare credit", "t/a", "$share/near/t/a", "$share/far/t/a", 1},
+	} {
+		for _, shape := range []string{"two", "three", "edges"} {
+			t.Run(c.name+"/"+shape, bubbles(func(t *testing.T) {
+				n := newFanOutNet(t, shape)
+				near, far := countWhole(n.session(n.first), c.near, c.credit), countWhole(n.session(n.last), c.far, c.credit)
+				senders := n.streamFrom(c.target, 6<<20, n.first, n.last)
+				for range map[uint32]int{10: 10, 1: 50}[c.credit] {
+					wait(1)
+					for _, in := range []*wholeCounter{near, far} {
+						if in.Messages() > 0 {
+							in.SetCredit(1)
+						}
+					}
+				}
+				got := outcomesOf(senders)
+				aborted := messaging.StateReleased
+				if shape == "edges" && strings.HasPrefix(c.near, "$share") { // the interior router forks
+					got[aborted] += got[messaging.StateRejected]
+				}
+				if got[aborted] == 0 || got[aborted]+got[messaging.StateAccepted] != 2 {
+					t.Fatalf("the outcomes are %v, want two with an abort among them", got)
+				}
+				wantWhole(t, got[messaging.StateAccepted], near, far)
+				n.Idle()
+			}))
+		}
+	}
+}
+
+// A sender that pauses in a shared subscription's message is aborted once another message waits.
+func TestFanOut_StalledSender(t *testing.T) {
+	for _, shape := range []string{"two", "edges"} {
+		t.Run(shape, bubbles(func(t *testing.T) {
+			n := newFanOutNet(t, shape)
+			in := countWhole(n.session(n.last), "$share/s/t/a", 10)
+			stalled := n.first.Connect("stalled")
+			stalled.Write(peer.Sending("out", 0, "t/a"))
+			wait(1)
+			large(stalled)
+			wait(1)
+			n.streamFrom("t/a", 100, n.first)
+			wait(5)
+			wantWhole(t, 1, in)
+			finishLarge(stalled)
+			stalled.Until("", "disposition settled ~state=rejected")
+		}))
+	}
+}
+
+// Streams that block each other because a receiver has stopped are not deadlocked.
+func TestFanOut_SlowReceiverAbortsNothing(t *testing.T) {
+	for _, c := range []struct {
+		name, target, fast, slow string
+		seconds                  int
+	}{
+		{"multicast", "all", "all", "all", 50},
+		{"wildcards", "t/a", "t/*", "t/#", 50},
+		{"shared", "t/a", "$share/fast/t/a", "$share/slow/t/a", 25},
+	} {
+		for _, slowIsNear := range []bool{true, false} {
+			t.Run(fmt.Sprint(c.name, "/near=", slowIsNear), bubbles(func(t *testing.T) {
+				n := newFanOutNet(t, "two")
+				slowAt, fastAt := n.last, n.first
+				if slowIsNear {
+					slowAt, fastAt = fastAt, slowAt
+				}
+				fast, slow := countWhole(n.session(fastAt), c.fast, 10), countWhole(n.session(slowAt), c.slow, 0)
+				var senders []*streamSender
+				for range 3 {
+					senders = append(senders, n.streamFrom(c.target, 4<<20, n.first)...)
+				}
+				wait(c.seconds)
+				slow.AddCredit(10)
+				wait(5)
+				if got := outcomesOf(senders); got[messaging.StateAccepted] != 3 {
+					t.Fatalf("the outcomes are %v, want three accepted", got)
+				}
+				wantWhole(t, 3, fast, slow)
+				n.Idle()
+			}))
+		}
+	}
+}
+
+// subscribeMany attaches receivers of different subscriptions that match wideTopic.
+func (n *filterNet) subscribeMany(count int, shared bool) (receivers []*wholeCounter) {
+	s := n.session(n.last)
+	for i := range count {
+		source := "t" + strings.NewReplacer("0", "/a", "1", "/*").Replace(fmt.Sprintf("%05b", i+1))
+		if shared {
+			source = fmt.Sprintf("$share/s%d/%s", i, wideTopic)
+		}
+		receivers = append(receivers, countWhole(s, source, 100))
+	}
+	wait(1)
+	return receivers
+}
+
+const wideTopic = "t/a/a/a/a/a"
+
+// The connections of these routers have 26 stream links each.
+func TestFanOut_MoreBranchesThanStreamLinks(t *testing.T) {
+	for _, shared := range []bool{false, true} {
+		for _, shape := range []string{"two", "edges"} {
+			run := func(name string, test func(*testing.T, *filterNet)) {
+				t.Run(fmt.Sprint(name, "/", shape, "/shared=", shared), bubbles(func(t *testing.T) {
+					n := newFanOutNet(t, shape)
+					test(t, n)
+					n.Idle()
+				}))
+			}
+			run("moderate message", func(t *testing.T, n *filterNet) {
+				receivers := n.subscribeMany(30, shared)
+				senders := n.streamFrom(wideTopic, 300_000, n.first)
+				wait(3)
+				if got := outcomesOf(senders); got[messaging.StateAccepted] != 1 {
+					t.Fatalf("the outcomes are %v", got)
+				}
+				wantWhole(t, 1, receivers...)
+			})
+			run("huge message", func(t *testing.T, n *filterNet) {
+				receivers := n.subscribeMany(30, shared)
+				senders := n.streamFrom(wideTopic, 4<<20, n.first)
+				wait(12)
+				if got := outcomesOf(senders); got[messaging.StateRejected] != 1 {
+					t.Fatalf("the outcomes are %v", got)
+				}
+				wantWhole(t, 0, receivers...)
+			})
+			run("senders take turns", func(t *testing.T, n *filterNet) {
+				receivers := n.subscribeMany(10, shared)
+				var senders []*streamSender
+				for range 3 {
+					senders = append(senders, &streamSender{Sender: n.session(n.first).MustSender(wideTopic, rawclient.SenderOptions{KeepStates: true})})
+				}
+				wait(1)
+				for _, s := range senders {
+					s.start(1200 << 10)
+					time.Sleep(30 * time.Millisecond)
+				}
+				wait(12)
+				if got := outcomesOf(senders); got[messaging.StateAccepted] != 3 {
+					t.Fatalf("the outcomes are %v", got)
+				}
+				wantWhole(t, 3, receivers...)
+			})
+		}
+	}
+}
+
+// The same with the 2,000 stream links of the default limits.
+func TestFanOut_ThousandsOfBranches(t *testing.T) {
+	if os.Getenv("SLUICE_FULL") == "" {
+		t.Skip("needs SLUICE_FULL")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		o := topicOptions
+		o.Limits = config.Limits{MaxSessions: 1 << 15, MaxLinks: 4096}
+		m := bubble.NewMesh(t, o, "A", "B").Line()
+		n := &filterNet{m, t, m.Router("A"), m.Router("B")}
+		receivers := n.subscribeMany(2001, true)
+		senders := n.streamFrom(wideTopic, 1_000_000, n.first)
+		wait(5)
+		if got := outcomesOf(senders); got[messaging.StateAccepted] != 1 {
+			t.Fatalf("the outcomes are %v", got)
+		}
+		wantWhole(t, 1, receivers...)
+	})
+}

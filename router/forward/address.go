@@ -99,10 +99,16 @@ func (a *Address) route(r *links.Receiver, batch []*links.Delivery) {
 }
 
 func (a *Address) forwardAll(batch []*links.Delivery, by *transport.Conn) {
+	a.forwardEvaluated(batch, nil, by)
+}
+
+// forwardEvaluated takes the evaluation of the batch, or nil if there has been none.
+func (a *Address) forwardEvaluated(batch []*links.Delivery, filters *evaluation, by *transport.Conn) {
 	a.mu.Lock()
-	var filters *evaluation
-	if a.selection != nil {
+	if filters == nil && a.selection != nil {
 		filters = a.evaluate(batch, by)
+	}
+	if filters != nil {
 		defer filters.release()
 	}
 	if len(a.dests.list) == 0 {

@@ -36,7 +36,8 @@ type publisher struct {
 type outbox struct {
 	to       *Address
 	batch    []*links.Delivery
-	defers   bool // further messages go into deferred
+	filters  *evaluation // of batch, if it has been evaluated ahead
+	defers   bool        // further messages go into deferred
 	deferred []*publication
 }
 
@@ -65,7 +66,7 @@ func (p *publisher) flush() {
 	}
 	for i, o := range p.outboxes {
 		if len(o.batch) > 0 {
-			o.to.forwardAll(o.batch, p.r.Conn())
+			o.to.forwardEvaluated(o.batch, o.filters, p.r.Conn())
 		}
 		if len(o.deferred) > 0 {
 			o.to.subscriber().postpone(p.r, o.deferred)
@@ -253,8 +254,11 @@ func (p *publisher) forkStream(t *Topics, d *links.Delivery, to []*subscriber) {
 	for _, s := range to {
 		s.catchUp(p.r)
 	}
+	p.fork(d, to)
+	for i, o := range p.outboxes {
+		p.outboxes[i].filters = o.to.evaluateAhead(o.batch, p.r.Conn())
+	}
 	t.streams.Lock()
 	defer t.streams.Unlock()
-	p.fork(d, to)
 	p.flush()
 }

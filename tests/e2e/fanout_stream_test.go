@@ -279,3 +279,21 @@ func TestFanOut_ThousandsOfBranches(t *testing.T) {
 		wantWhole(t, 1, receivers...)
 	})
 }
+
+// The filters of a stream's subscriptions run before its branches are forwarded.
+func TestFanOut_StreamWithFilters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newFanOutNet(t, "two")
+		s := n.session(n.first)
+		even, odd := logNumbers(s, "t/*", withSelector("k = 0")), logNumbers(s, "t/#", withSelector("k = 1"))
+		remote := logNumbers(n.session(n.last), "t/a", withSelector("k < 2"))
+		out := n.sender("t/a")
+		n.publish(out, 3, 200_000, false)
+		wait(1)
+		n.wantOutcomes(out, 3, 0)
+		even.want(t, "t/*", 0)
+		odd.want(t, "t/#", 1)
+		remote.want(t, "t/a", 0, 1)
+		n.Idle()
+	})
+}

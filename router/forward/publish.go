@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/internal/filter"
@@ -147,12 +148,34 @@ func (p *publisher) resolve(a *Address, batch []*links.Delivery) {
 	if t.beyond != nil && !goesUp {
 		p.ownSide = t.beyond.Side()
 	}
-	sharedBeyond := goesUp && t.beyond.Topics()
+	sharedBeyond, delegated := goesUp && t.beyond.Topics(), false
 	t.mu.RLock()
 	p.matched = slices.DeleteFunc(t.index.Match(p.matched, p.name), func(s *subscriber) bool {
-		return sharedBeyond && s.shared() || s.audience == extent{1, first.Side}
+		if sharedBeyond && s.shared() {
+			delegated = true
+			return true
+		}
+		return s.audience == extent{1, first.Side}
 	})
 	t.mu.RUnlock()
+	if delegated {
+		a.unfilterUplink(p.r.Conn())
+	}
+}
+
+// unfilterUplink drops the interior router's summary for a topic with a shared subscription here. That
+// router withdraws it too, but a round trip after the subscription has begun.
+func (a *Address) unfilterUplink(by *transport.Conn) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.selection == nil {
+		return
+	}
+	for _, s := range a.dests.list {
+		if s.wants != nil && s.side == a.topic.beyond.Side() {
+			s.setAlternatives(nil, by)
+		}
+	}
 }
 
 // unmeter accounts for messages that have come on the credit of a, and unlocks it.

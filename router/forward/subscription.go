@@ -4,6 +4,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
@@ -120,9 +121,17 @@ func (s *subscriber) redirect(d *links.Delivery, topic string) *links.Delivery {
 // receivers at this router.
 func (s *subscriber) tooCostly(by *transport.Conn) {
 	s.a.Stats.DroppedFailed.Add(1)
-	for _, d := range s.a.destinations() {
+	s.a.EndSubscription(filter.ErrSteps, by)
+}
+
+// EndSubscription closes the links of this router's clients with an error, if the address is a hidden one.
+func (a *Address) EndSubscription(err *amqp.Error, by *transport.Conn) {
+	if a.subscriber() == nil {
+		return
+	}
+	for _, d := range a.destinations() {
 		if !d.far() && d.side == nil {
-			d.Link().Fail(filter.ErrSteps, by)
+			d.Link().Fail(err, by)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package uplink
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
@@ -71,6 +72,9 @@ func (u *Uplink) Add(id Proxy) error {
 			}
 			if !p.dropped && !u.ending() {
 				u.Control.Lost(u, id, why)
+				if u.peer.Filters && refuses(why) { // beside older routers, subscriptions work locally
+					p.a.EndSubscription(amqp.Errorf(why.Err.Condition, "the interior router refuses the subscription: %s", why.Err.Description), u.Conn)
+				}
 			}
 		},
 	}
@@ -98,6 +102,12 @@ func (u *Uplink) Add(id Proxy) error {
 	}
 	p.ep = ep
 	return nil
+}
+
+// refuses tells whether the interior router has ended a link because of its rules or limits.
+func refuses(why transport.CloseCause) bool {
+	return why.Remote && why.Err != nil &&
+		slices.Contains([]amqp.Condition{amqp.CondUnauthorizedAccess, amqp.CondInvalidField, amqp.CondResourceLimitExceeded}, why.Err.Condition)
 }
 
 // capabilities tell the interior router the phase of an address, unless it is the one that it

@@ -145,15 +145,15 @@ func TestProblems_RefusedTopic(t *testing.T) {
 		e := m.AddEdge(topicOptions, "E")
 		e.Join(m.Router("A"))
 		m.Settle()
-		for _, source := range []string{"t/*", "t/#", "q"} {
+		for _, source := range []string{"t/*", "t/c/d", "q"} {
 			e.Receiver(source, source, 10)
 		}
 		plain := e.Receiver("plain", "t/a/b", 10)
 		wait(2)
-		wantProblems(t, "the rules are too narrow", e, "refused-topic t/#", "refused-topic t/a/b")
+		wantProblems(t, "the rules are too narrow", e, "refused-topic t/a/b", "refused-topic t/c/d")
 		plain.Goodbye()
 		wait(2)
-		wantProblems(t, "one receiver has gone", e, "refused-topic t/#")
+		wantProblems(t, "one receiver has gone", e, "refused-topic t/c/d")
 		if err := m.Router("A").Policies().SetVhost(topicRules(true, "t/#", "_$sluice.1/#", "_edge/E")[0]); err != nil {
 			t.Fatal(err)
 		}

@@ -518,10 +518,14 @@ func TestTopic_PolicyForEdge(t *testing.T) {
 		e := m.AddEdge(topicOptions, "E")
 		e.Join(m.Router("A"))
 		m.Settle()
-		allowed, wide := e.Receiver("allowed", "t/*", 10), e.Receiver("wide", "t/#", 10)
+		allowed, wide := e.Receiver("allowed", "t/*", 10), e.Connect("wide")
+		wantSourceRefused(wide, "t/#", amqp.CondUnauthorizedAccess)
 		publishOn(m.Router("A").Connect("out"), "t/a").send(true, addressedTo("")...)
 		wantTopics(allowed, "t/a")
-		wantTopics(wide)
+		if err := m.Router("A").Policies().SetVhost(topicRules(true, "_$sluice.1/#", "_edge/E")[0]); err != nil {
+			t.Fatal(err)
+		}
+		allowed.Until("the rules have changed", "detach ~condition=amqp:unauthorized-access")
 	})
 }
 

@@ -24,8 +24,11 @@ const (
 	capSharedSubs = amqp.Symbol("SHARED-SUBS")
 )
 
-// maxSubscriptions bounds the hidden addresses that a router knows of.
-const maxSubscriptions = 100_000
+// These bound the hidden addresses that a router knows of. Every interior router holds all of them.
+const (
+	maxSubscriptions     = 100_000
+	maxSubscriptionBytes = 128 << 20
+)
 
 var errUnnamedShare = amqp.Errorf(amqp.CondInvalidField, "the shared subscription has no name; use the source $share/NAME/ADDRESS, or the link name NAME|SUFFIX")
 
@@ -170,6 +173,9 @@ func (c *Client) subscribe(r *Request, reply *frames.Attach) (*forward.Address, 
 	table, name := c.router.Table, address.Parse(s.Name(), c.router.Identity)
 	if table.Topics.Subscriptions() >= maxSubscriptions && table.Find(name) == nil {
 		return nil, amqp.Errorf(amqp.CondResourceLimitExceeded, "the mesh has %d wildcard and shared subscriptions already; use fewer, broader patterns", maxSubscriptions)
+	}
+	if table.Topics.SubscriptionBytes() >= maxSubscriptionBytes && table.Find(name) == nil {
+		return nil, amqp.Errorf(amqp.CondResourceLimitExceeded, "the wildcard and shared subscriptions of the mesh take %d MiB already; use fewer, or shorter patterns and filters", maxSubscriptionBytes>>20)
 	}
 	return table.Acquire(name), nil
 }

@@ -91,8 +91,10 @@ func (s *subscriber) destinationsChanged() {
 	defer t.mu.Unlock()
 	if s.audience.sides == 0 {
 		t.index.Add(&s.spec, s)
+		t.bytes += s.size()
 	} else if audience.sides == 0 {
 		t.index.Remove(&s.spec)
+		t.bytes -= s.size()
 	}
 	s.audience = audience
 	t.schedule()

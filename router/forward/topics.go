@@ -28,6 +28,7 @@ type Topics struct {
 
 	mu      sync.RWMutex // guards the fields below
 	index   subscription.Index[*subscriber]
+	bytes   int64                 // of the subscriptions in index
 	watched map[*Address]struct{} // topics whose senders must hear when subscriptions change
 	pending bool                  // refresh will run
 }
@@ -67,6 +68,13 @@ func (t *Topics) Subscriptions() int {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.index.Len()
+}
+
+// SubscriptionBytes estimates the memory of those subscriptions.
+func (t *Topics) SubscriptionBytes() int64 {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return t.bytes
 }
 
 // Adopt completes a new address if it is a topic or a hidden address.

@@ -1,12 +1,15 @@
 package e2e
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
 
+	"sluice/amqp"
 	peer "sluice/amqp/amqptest"
 	"sluice/tests/harness/bubble"
+	rawclient "sluice/tests/raw"
 )
 
 // The pattern and the filter of a subscription count as memory of each receiver's connection.
@@ -37,5 +40,34 @@ func TestTopic_SubscriptionsCountAsMemory(t *testing.T) {
 		if plain, shared := charge("t/a", selector), charge("$share/s/t/a", selector); shared < plain {
 			t.Errorf("a selector counts %d bytes on a shared subscription, and %d on a topic", shared, plain)
 		}
+	})
+}
+
+// Subscriptions at other routers count towards a budget, which joining an existing one does not need.
+func TestTopic_SubscriptionBytesAreLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := topicOptions
+		o.Limits.MaxLinks = 10_000
+		m := bubble.NewMesh(t, o, "A", "B").Line()
+		n := &filterNet{m, t, m.Router("A"), m.Router("B")}
+		costly := withSelector("0 = a" + strings.Repeat("+a", 300))
+		s := n.session(n.last)
+		var last *rawclient.Receiver
+		for i := 0; ; i++ {
+			in, err := s.Receiver(fmt.Sprintf("$share/s%d/t/a", i), costly)
+			if err != nil {
+				break
+			}
+			if last = in; i == 9000 {
+				t.Fatal("no subscription is refused")
+			}
+		}
+		wait(5)
+		p := n.first.Connect("client")
+		wantSourceRefused(p, "t/*", amqp.CondResourceLimitExceeded)
+		n.session(n.first).MustReceiver("$share/s0/t/a", costly)
+		n.check(last.Detach())
+		wait(5)
+		n.session(n.first).MustReceiver("t/*", rawclient.ReceiverOptions{})
 	})
 }

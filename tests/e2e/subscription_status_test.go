@@ -62,7 +62,7 @@ func TestProblems_WrongDistribution(t *testing.T) {
 			subject    string
 		}{
 			{"q", "topic", "q"}, {"all", "shared", "all"}, {"$share/s/q", "other", "q"}, {"t/a", "queue", "t/a"},
-			{"#", "other", "#"}, {"*/alarm", "other", "*/alarm"}, {"q/#", "other", ""}, {"t/queue/*", "other", ""},
+			{"#", "other", "#"}, {"*/alarm", "other", "*/alarm"}, {"q/#", "other", "q/#"}, {"t/queue/*", "other", "t/queue/*"},
 			{"q", "queue", ""}, {"all", "topic", ""}, {"t/#", "topic", ""}, {"t/a", "shared", ""},
 		} {
 			in, a := r.Connect(fmt.Sprint("in", i)), Receiving("in", 0, c.source)

@@ -68,7 +68,7 @@ func (f *finding) mismatches() {
 	}
 	for _, k := range slices.SortedFunc(maps.Keys(f.seen.mismatches), func(a, b *knownLink) int { return cmp.Compare(a.id, b.id) }) {
 		m := f.seen.mismatches[k]
-		if reported[m.key] || m.wildcard && (f.Rules == nil || !f.Rules.MatchesTopic(m.address)) {
+		if reported[m.key] || m.wildcard && (f.Rules == nil || !f.Rules.HasTopics()) {
 			continue
 		}
 		if reported[m.key] = true; len(reported) > mostProblems {

@@ -25,7 +25,7 @@ type Rules struct {
 	mu       sync.RWMutex // guards the fields below
 	tree     address.Tree[forward.Treatment]
 	fallback forward.Treatment
-	topics   map[string][]string // the words of each topic section, by its pattern
+	topics   map[string]struct{} // the patterns of topic sections
 	version  uint64
 }
 
@@ -38,7 +38,7 @@ func New(c *config.Config) *Rules {
 
 // NewIn returns rules that follow the addresses of a router's store.
 func NewIn(s *store.Store) *Rules {
-	r := &Rules{Drift: drift.New(), store: s, topics: make(map[string][]string)}
+	r := &Rules{Drift: drift.New(), store: s, topics: make(map[string]struct{})}
 	s.Addresses.Handle(store.Handler[config.Address]{Batch: func(tx *store.Tx, steps []store.Step[config.Address]) error {
 		tx.OnCommit(func() { r.commit(tx.File, steps) })
 		tx.OnCommit(func() { r.publish(tx.File, steps) })
@@ -64,7 +64,7 @@ func (r *Rules) commit(file *config.Config, steps []store.Step[config.Address]) 
 		if s.New != nil {
 			r.tree.Insert(s.New.Value.Match, treatment(&s.New.Value))
 			if a := &s.New.Value; a.Distribution == config.Topic {
-				r.topics[a.Match.String()] = words(a.Match.String())
+				r.topics[a.Match.String()] = struct{}{}
 			}
 		}
 	}

@@ -2,10 +2,12 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"math"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -50,7 +52,7 @@ func explainAccess(c *cli.Context, cfg *config.Config, rules *policy.Rules) erro
 		return &statusError{exitMessages, fmt.Errorf("%s may not connect: %s", caller.User, d.Refused)}
 	}
 	rights := d.Rights(&caller)
-	if one, err := explainAddress(c, cfg, tenantOf(cfg, cmp.Or(d.Vhost, caller.Vhost)), rights); one {
+	if one, err := explainAddress(c, cfg, tenantsOf(cfg, cmp.Or(d.Vhost, caller.Vhost)), rights); one {
 		return err
 	}
 	for _, v := range cfg.Vhosts {
@@ -64,41 +66,64 @@ func explainAccess(c *cli.Context, cfg *config.Config, rules *policy.Rules) erro
 	return nil
 }
 
-// tenantOf returns the tenant of a vhost's clients, if all AMQP listeners for clients are multiTenant.
-func tenantOf(cfg *config.Config, vhost string) (tenant admission.Tenant) {
-	for _, l := range cfg.Listeners {
-		if l.MultiTenant {
-			tenant, _ = admission.NewTenant(vhost) // an invalid name is no tenant
-		} else if l.Role == config.RoleNormal && !l.HTTP {
-			return ""
-		}
+// tenantsOf returns the tenants that a vhost's clients get at the AMQP listeners for clients; "" is none.
+func tenantsOf(cfg *config.Config, vhost string) []admission.Tenant {
+	tenant, _ := admission.NewTenant(vhost) // an invalid name is no tenant
+	switch {
+	case tenant == "" || !slices.ContainsFunc(cfg.Listeners, func(l config.Listener) bool { return l.MultiTenant }):
+		return []admission.Tenant{""}
+	case slices.ContainsFunc(cfg.Listeners, func(l config.Listener) bool { return !l.MultiTenant && l.Role == config.RoleNormal && !l.HTTP }):
+		return []admission.Tenant{tenant, ""}
 	}
-	return tenant
+	return []admission.Tenant{tenant}
 }
 
-// explainAddress answers whether a user may use one address, if that is asked.
-func explainAddress(c *cli.Context, cfg *config.Config, tenant admission.Tenant, r *access.Rights) (asked bool, err error) {
+// explainAddress answers whether a user may use one address, if that is asked. Where that depends on
+// the listener, it gives both answers and fails.
+func explainAddress(c *cli.Context, cfg *config.Config, tenants []admission.Tenant, r *access.Rights) (asked bool, err error) {
 	for _, flag := range []string{"send", "receive"} {
 		if !c.IsSet(flag) {
 			continue
 		}
 		asked = true
-		text, to := c.String(flag), map[string]string{"send": "send to", "receive": "receive from"}[flag]
-		allowed := r.May(flag == "send", text)
-		if flag == "receive" {
-			rt := admission.Router{Treatment: treatment.New(cfg).Of}
-			subscribes, refusal := rt.CheckSubscription(r, tenant, text)
-			if refusal != nil {
-				return true, &statusError{exitMessages, fmt.Errorf("%s may not %s %q in %s: %s", r.User, to, text, r.By, refusal.Description)}
+		var allowed, refused []string
+		for _, tenant := range tenants {
+			answer, ok := answerAccess(cfg, tenant, r, flag == "send", c.String(flag))
+			if ok {
+				allowed = append(allowed, answer)
+			} else {
+				refused = append(refused, answer)
 			}
-			allowed = allowed || subscribes
+			if len(allowed) > 0 && len(refused) > 0 {
+				where := map[bool]string{true: "on multiTenant listeners, ", false: "on other listeners, "}
+				allowed[0], refused[0] = where[!ok]+allowed[0], where[ok]+refused[0]
+			}
 		}
-		if !allowed {
-			return true, &statusError{exitMessages, fmt.Errorf("%s may not %s %q: %s does not allow it", r.User, to, text, r.By)}
+		if len(allowed) > 0 {
+			fmt.Fprintln(c.App.Writer, allowed[0])
 		}
-		fmt.Fprintf(c.App.Writer, "%s may %s %q: %s allows it\n", r.User, to, text, r.By)
+		if len(refused) > 0 {
+			return true, &statusError{exitMessages, errors.New(refused[0])}
+		}
 	}
 	return asked, nil
+}
+
+func answerAccess(cfg *config.Config, tenant admission.Tenant, r *access.Rights, send bool, text string) (answer string, allowed bool) {
+	to, allowed := "send to", r.May(send, text)
+	if !send {
+		to = "receive from"
+		rt := admission.Router{Treatment: treatment.New(cfg).Of}
+		subscribes, refusal := rt.CheckSubscription(r, tenant, text)
+		if refusal != nil {
+			return fmt.Sprintf("%s may not %s %q in %s: %s", r.User, to, text, r.By, refusal.Description), false
+		}
+		allowed = allowed || subscribes
+	}
+	if !allowed {
+		return fmt.Sprintf("%s may not %s %q: %s does not allow it", r.User, to, text, r.By), false
+	}
+	return fmt.Sprintf("%s may %s %q: %s allows it", r.User, to, text, r.By), true
 }
 
 func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Group, r *access.Rights) {

@@ -191,10 +191,14 @@ func naiveNumbers[T int32 | int64 | float32 | float64](x reflect.Value, operator
 
 func TestAgreesWithNaiveEvaluator(t *testing.T) {
 	g := newGenerator(1)
+	agreesWithNaive(t, g, formSelector, g.condition)
+}
+
+func agreesWithNaive(t *testing.T, g generator, in form, condition func(depth int) expression) {
 	seen := map[any]int{}
 	for range rounds(5000) {
-		e := g.condition(4)
-		f, not := mustParse(t, formSelector, e.text), mustParse(t, formSelector, negation(e).text)
+		e := condition(4)
+		f, not := mustParse(t, in, e.text), mustParse(t, in, negation(e).text)
 		for range 8 {
 			env, m := g.message(t)
 			want := e.eval(env)

@@ -138,7 +138,9 @@ func (c *amqpClient) attach(role amqp.Role, addresses ...string) (l *clientLink)
 		case role == amqp.RoleSender:
 			a.Target.Target.Address, c.sender = address, l
 		case address != "":
-			a.Source.Address = address
+			if a.Source.Address = address; c.tenant != nil {
+				a.Source.Filter = tenantFilter(c.tenant(l.handle))
+			}
 		default:
 			a.Source.Dynamic, a.Source.ExpiryPolicy = true, "link-detach"
 			if c.rabbitMQ {

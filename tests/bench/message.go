@@ -15,8 +15,9 @@ const (
 	stampSize = 24
 	// maxBodySize keeps a message within one frame of 16 KiB, the smallest
 	// default among the servers.
-	maxBodySize = 15_000
-	messageTTL  = 60_000 // milliseconds
+	maxBodySize   = 15_000
+	messageTTL    = 60_000 // milliseconds
+	messageTenant = "north"
 )
 
 // A message is what a workload sends, independent of the protocol.
@@ -91,7 +92,7 @@ func (m *message) appendAMQP(b []byte) []byte {
 	b = properties.Append(b)
 
 	b, mark = encoding.BeginMap(encoding.AppendDescriptor(b, encoding.DescApplicationProperties))
-	b = encoding.AppendString(encoding.AppendString(b, "tenant"), "north")
+	b = encoding.AppendString(encoding.AppendString(b, "tenant"), messageTenant)
 	b = encoding.AppendString(encoding.AppendString(b, "kind"), "reading")
 	b = encoding.AppendUint(encoding.AppendString(b, "sequence"), uint32(m.sequence))
 	b = encoding.EndMap(b, mark, 6)
@@ -107,6 +108,6 @@ func (m *message) appendNATSHeaders(b []byte) []byte {
 	b = append(append(b, "\r\nmsg-type:3\r\npartition-key:"...), m.partitionKey()...)
 	b = append(append(b, "\r\nmessage-id:"...), m.id()...)
 	b = strconv.AppendInt(append(b, "\r\ncontent-type:application/json\r\ncreated:"...), time.Now().UnixMilli(), 10)
-	b = strconv.AppendUint(append(b, "\r\ntenant:north\r\nkind:reading\r\nsequence:"...), m.sequence, 10)
+	b = strconv.AppendUint(append(b, "\r\ntenant:"+messageTenant+"\r\nkind:reading\r\nsequence:"...), m.sequence, 10)
 	return append(b, "\r\n\r\n"...)
 }

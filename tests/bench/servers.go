@@ -88,6 +88,9 @@ func (o *options) servers() ([]server, error) {
 }
 
 func (s *server) supports(w workload) bool {
+	if w.subscriptions != (subscriptions{}) && s.kind != sluiceServer {
+		return s.kind == natsServer && !w.selector
+	}
 	// On a broker, every address would be a queue.
 	switch s.kind {
 	case rabbitMQServer:
@@ -107,6 +110,7 @@ func (s *server) supports(w workload) bool {
 type deployment struct {
 	server
 	dir             string
+	topics          bool   // its configuration has a topic section, which only sluice knows
 	ingress, egress string // where senders and receivers connect
 	tls             *tls.Config
 	procs           []*proc
@@ -155,7 +159,7 @@ func (d *deployment) startNodes(ctx context.Context, parent string, top topology
 	if err != nil {
 		return err
 	}
-	n := node{topology: top, dir: d.dir, port: ports[0], meshPort: ports[1]}
+	n := node{topology: top, topics: d.topics, dir: d.dir, port: ports[0], meshPort: ports[1]}
 	if top == singleTLS {
 		if d.tls, err = writeCertificate(n.certFile(), n.keyFile()); err != nil {
 			return err

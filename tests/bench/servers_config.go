@@ -20,6 +20,7 @@ import (
 // A node describes one server process. Whatever it omits keeps the server's default.
 type node struct {
 	topology topology
+	topics   bool
 	dir      string
 	port     int // for clients
 	meshPort int // for other nodes
@@ -51,6 +52,9 @@ func (n *node) routerConfig() string {
 		mode, endpoints = "interior", endpoint("connector", n.joinPort, "role: inter-router")+endpoints
 	case n.topology == twoNodes:
 		mode, endpoints = "interior", endpoint("listener", n.meshPort, "role: inter-router")+endpoints
+	}
+	if n.topics {
+		endpoints += entity("address", "prefix: topic", "distribution: topic")
 	}
 	return entity("router", fmt.Sprint("id: R", n.port), "mode: "+mode, fmt.Sprint("workerThreads: ", runtime.NumCPU())) +
 		entity("log", "module: DEFAULT", "enable: warning+") +

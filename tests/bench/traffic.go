@@ -76,6 +76,12 @@ func (t *traffic) connect() error {
 		target, source := t.deployment.address(a, t.pattern == fanOut)
 		t.targets[a], sources[r] = target, append(sources[r], source)
 	}
+	if t.wildcard {
+		t.subscribeToTopics(sources)
+	}
+	if err := t.connectUnmatched(); err != nil {
+		return err
+	}
 	if err := each(t.receivers, func(i int) error { return t.connectReceiver(i, sources[i]) }); err != nil {
 		return err
 	}
@@ -106,9 +112,14 @@ func (t *traffic) dial(addr string, o clientOptions) (client, error) {
 }
 
 func (t *traffic) connectReceiver(i int, sources []string) error {
+	var tenant func(uint32) string
+	if t.selector {
+		tenant = func(uint32) string { return messageTenant }
+	}
 	c, err := t.dial(t.deployment.egress, clientOptions{
+		tenant:     tenant,
 		readBuffer: min(max(4*readSize/t.receivers, smallRead), readSize),
-		competing:  t.pattern != fanOut && t.receivers > t.addresses,
+		competing:  t.pattern != fanOut && !t.wildcard && t.receivers > t.addresses,
 		responder:  t.pattern == requestReply,
 		onMessage: func(c client, payload []byte, replyTo string) {
 			if t.pattern != requestReply {
@@ -188,7 +199,7 @@ func (t *traffic) record(connection int, s stamp) {
 	if s.sequence == 0 {
 		path := connection
 		if t.pattern == oneWay {
-			path = s.address
+			path = s.address + t.addresses*(connection%int(t.copies()))
 		}
 		if _, known := t.probed.LoadOrStore(path, true); !known {
 			t.unprobed.Add(-1)

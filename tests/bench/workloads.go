@@ -35,6 +35,7 @@ type workload struct {
 	batch              int     // messages per write
 	rate               float64 // messages per second in total; 0 for full speed
 	wan                        // between the nodes, or else between senders and server
+	subscriptions
 }
 
 // workloads returns all workloads, with counts divided by a factor.
@@ -47,6 +48,13 @@ func workloads(divide int) []workload {
 		{name: "64 requesters", pattern: requestReply, senders: 64},
 		{name: "TLS, 4 KiB", topology: singleTLS, size: 4 << 10, batch: 64},
 		{name: "two routers", topology: twoNodes, addresses: 100, receivers: 4, batch: 64},
+		{name: "wildcard, 1 of 10", addresses: 100, batch: 64, subscriptions: subscriptions{wildcard: true, unmatched: 9}},
+		{name: "wildcard, 1 of 10,000", addresses: 100, batch: 64, subscriptions: subscriptions{wildcard: true, unmatched: 9999}},
+		{name: "one shared subscription", addresses: 100, receivers: 3, batch: 64, subscriptions: subscriptions{wildcard: true, shares: 1}},
+		{name: "two shared subscriptions", addresses: 100, receivers: 6, batch: 64, subscriptions: subscriptions{wildcard: true, shares: 2}},
+		{name: "multicast, no selector", pattern: fanOut, batch: 64},
+		{name: "selector, 1 of 1", pattern: fanOut, batch: 64, subscriptions: subscriptions{selector: true}},
+		{name: "selector, 1 of 1,000", pattern: fanOut, batch: 64, subscriptions: subscriptions{selector: true, unmatched: 999}},
 		{name: "50 ms RTT, 15 kB", wan: wan{rtt: 50 * time.Millisecond}, size: maxBodySize, batch: 64},
 		{name: "WAN, sender", wan: longLink, size: 10 << 10, batch: 64},
 		{name: "WAN, two routers", wan: longLink, topology: twoNodes, size: 10 << 10, batch: 64},
@@ -59,6 +67,7 @@ func workloads(divide int) []workload {
 	for i := range all {
 		w := &all[i]
 		w.receivers, w.addresses, w.batch = shrink(w.receivers), shrink(w.addresses), shrink(w.batch)
+		w.unmatched /= divide
 		w.rtt /= time.Duration(divide)
 		if w.pattern != idle {
 			w.senders = shrink(w.senders)
@@ -72,7 +81,7 @@ func (w *workload) copies() int64 {
 	if w.pattern == fanOut {
 		return int64(w.receivers)
 	}
-	return 1
+	return int64(max(w.shares, 1))
 }
 
 // measuresLatency is false at saturation, where latency reflects only buffer sizes.
@@ -127,7 +136,7 @@ func (b *bench) measureWorkload(ctx context.Context, w workload, servers []serve
 		if !s.supports(w) {
 			continue
 		}
-		d := &deployment{server: s}
+		d := &deployment{server: s, topics: w.wildcard}
 		defer d.stop()
 		results[i].err = d.start(ctx, b.dir, w.topology, w.wan)
 		loads[i] = newTraffic(ctx, w, d)

@@ -1,0 +1,79 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"sluice/amqp"
+	"sluice/amqp/encoding"
+)
+
+// unmatchedPerConnection keeps the links of a connection below the servers' limits.
+const unmatchedPerConnection = 1000
+
+// A subscriptions value says how the receivers of a workload select their messages.
+type subscriptions struct {
+	wildcard  bool // the addresses are topics, and one pattern matches them all
+	shares    int  // shared subscriptions to that pattern, among which the receivers are divided
+	selector  bool // the receivers of a multicast address have an equality selector
+	unmatched int  // further patterns or selectors, which match nothing
+}
+
+// topic returns a topic name or a pattern. Words are separated as NATS needs it.
+func (d *deployment) topic(word any) string {
+	return fmt.Sprintf("topic.bench%s.%v", filepath.Base(d.dir), word)
+}
+
+// subscribeToTopics replaces the targets, and the sources of each receiver.
+func (t *traffic) subscribeToTopics(sources [][]string) {
+	d := t.deployment
+	for i := range t.targets {
+		t.targets[i] = d.topic(i)
+	}
+	for i := range sources {
+		switch pattern := d.topic("*"); {
+		case t.shares == 0:
+			sources[i] = []string{pattern}
+		case d.kind == natsServer:
+			sources[i] = []string{fmt.Sprintf("%s group%d", pattern, i%t.shares)}
+		default:
+			sources[i] = []string{fmt.Sprintf("$share/group%d/%s", i%t.shares, pattern)}
+		}
+	}
+}
+
+// connectUnmatched attaches the receivers that must get nothing. Their patterns share a prefix or a
+// wildcard with the topics, so that an index has to follow them.
+func (t *traffic) connectUnmatched() error {
+	for first := 0; first < t.unmatched; first += unmatchedPerConnection {
+		o := clientOptions{readBuffer: readSize, onMessage: func(client, []byte, string) { t.fail(errors.New("a message for a subscription that does not match")) }}
+		var sources []string
+		for i := first; i < min(first+unmatchedPerConnection, t.unmatched); i++ {
+			switch {
+			case t.selector:
+				sources = append(sources, t.targets[0])
+			case i%2 == 0:
+				sources = append(sources, t.deployment.topic(fmt.Sprint(i, ".*")))
+			default:
+				sources = append(sources, fmt.Sprint("topic.*.other", i))
+			}
+		}
+		if t.selector {
+			o.tenant = func(link uint32) string { return fmt.Sprint("other", first+int(link)) }
+		}
+		c, err := t.dial(t.deployment.egress, o)
+		if err != nil {
+			return err
+		}
+		c.subscribe(sources)
+	}
+	return t.err()
+}
+
+// tenantFilter encodes the filter set that selects the messages of a tenant.
+func tenantFilter(tenant string) []byte {
+	selector := encoding.Described{Descriptor: amqp.Symbol("apache.org:selector-filter:string"), Value: "tenant = '" + tenant + "'"}
+	b, _ := encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("selector"), Value: selector}}) // all these types can be encoded
+	return b
+}

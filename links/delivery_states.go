@@ -160,7 +160,8 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 		return false
 	}
 	r := d.from
-	if isUnmatched(&p.State) && !r.peer.Filters {
+	unwanted := isUnmatched(&p.State) && !r.peer.Filters
+	if unwanted {
 		p.State = messaging.Accepted // for the rest of the range too, which has the same peer
 	}
 	if deliveryState(d.state.Load()) == deliveryUnsettled && !d.own && d.presettled == 0 {
@@ -172,7 +173,8 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 	// Azure/go-amqp misses a disposition that comes before it has sent the last transfer, and then
 	// waits for ever. Qpid Dispatch misses only the settlement.
 	// A sluice router aborts a stream that has its outcome, but the branches of an exchange need the rest.
-	if r.current.d == d && (!r.peer.Router || p.Settled && (r.peer.Dispatch != nil || len(r.current.branches) > 0 && !d.forked)) {
+	// A router without filters would pass the early outcome of an unwanted stream on to its client.
+	if r.current.d == d && (!r.peer.Router || p.Settled && (r.peer.Dispatch != nil || unwanted || len(r.current.branches) > 0 && !d.forked)) {
 		d.outcome = p.State.Clone()
 		if p.Settled {
 			d.step(outcomeEarly)

@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 
@@ -31,6 +32,16 @@ func TestFilter_OlderEdgeRouter(t *testing.T) {
 			n.Soon()
 			edge.Until("", fmt.Sprintf("disposition first=%d settled state=accepted", i))
 		}
+		stream, transfer := keyed(2, 100_000), Transfer(0, 2)
+		for part := range slices.Chunk(stream[:90_000], 10_000) {
+			edge.Write(With(More(transfer), part))
+			transfer = Next(0)
+		}
+		n.Soon()
+		wantFrames(edge, "disposition", 0) // its client would get it before sending the last transfer
+		edge.Write(With(Next(0), stream[90_000:]))
+		n.Soon()
+		edge.Until("", "disposition first=2 settled state=accepted")
 		edge.Write(Receiving("down", 1, "news"), Flow(1, 0, 10))
 		n.publish(n.sender("news"), 3, 10, true)
 		wantFrames(edge, "transfer handle=1", 3)

@@ -45,6 +45,9 @@ func TestTopic_SubscriptionsCountAsMemory(t *testing.T) {
 
 // Subscriptions at other routers count towards a budget, which joining an existing one does not need.
 func TestTopic_SubscriptionBytesAreLimited(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles 128 MiB of filters")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		o := topicOptions
 		o.Limits.MaxLinks = 10_000

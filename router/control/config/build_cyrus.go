@@ -13,11 +13,10 @@ import (
 
 // CyrusFile is what a load has found of the configuration of Cyrus SASL.
 type CyrusFile struct {
+	Path       string
 	Settings   *auth.Cyrus // nil without a readable file
 	Named      bool        // by the router section, rather than the system having it
 	Unreadable string      // the sasldb, which Settings then lacks
-
-	path string
 }
 
 // of returns the settings that apply to a listener, or nil.
@@ -31,7 +30,7 @@ func (f *CyrusFile) of(l *Listener) *auth.Cyrus {
 // UpdateCyrus gives a listener that was made earlier the Cyrus SASL settings that were read with c,
 // and reports whether they differ. A file or sasldb that it uses stays in use even if it is unreadable now.
 func (c *Config) UpdateCyrus(l *Listener) (changed bool) {
-	if c.Cyrus == nil || c.Cyrus.Settings == nil && l.Cyrus != nil && l.Cyrus.Path == c.Cyrus.path {
+	if c.Cyrus == nil || c.Cyrus.Settings == nil && l.Cyrus != nil && l.Cyrus.Path == c.Cyrus.Path {
 		return false
 	}
 	old, now := cmp.Or(l.Cyrus, new(auth.Cyrus)), cmp.Or(c.Cyrus.of(l), new(auth.Cyrus))
@@ -62,8 +61,8 @@ func (b *builder) readCyrus(e *entity) {
 	if dir == "" {
 		dir = auth.CyrusDir
 	}
-	f.path = filepath.Join(dir, r.SASLConfigName+".conf")
-	c, err := auth.LoadCyrus(f.path)
+	f.Path = filepath.Join(dir, r.SASLConfigName+".conf")
+	c, err := auth.LoadCyrus(f.Path)
 	if !f.Named && errors.Is(err, fs.ErrNotExist) {
 		return
 	}

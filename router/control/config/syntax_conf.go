@@ -136,7 +136,7 @@ func (p *confParser) named(name string, pos Position, start, end int) (after int
 	}
 	switch {
 	case text == "":
-		p.report.mistake(pos, "%s has no value; write one after the colon, or use \"\" for an empty one", name)
+		p.report.mistake(pos, "%s has no value; write one after the colon, or remove the line", name)
 		return 0
 	case text == "{":
 		if name == "groups" || name == "openProperties" || name == "filters" {

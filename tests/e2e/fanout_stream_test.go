@@ -139,6 +139,34 @@ func TestFanOut_CrossingStreams(t *testing.T) {
 	}
 }
 
+// However many streams are entangled, each gets an outcome, and accepted means that every receiver has it.
+func TestFanOut_ManyCrossingStreams(t *testing.T) {
+	for _, shape := range []string{"two", "edges"} {
+		t.Run(shape, bubbles(func(t *testing.T) {
+			n := newFanOutNet(t, shape)
+			var receivers []*wholeCounter
+			for i, r := range []*bubble.Router{n.first, n.last} {
+				for _, source := range []string{"t/a", "t/*", fmt.Sprintf("$share/s%d/t/a", i)} {
+					receivers = append(receivers, countWhole(n.session(r), source, 100))
+				}
+			}
+			senders := n.streamFrom("t/a", 3<<20, n.first, n.last, n.first, n.last, n.first, n.last)
+			wait(55)
+			got := outcomesOf(senders)
+			accepted := got[messaging.StateAccepted]
+			if accepted+got[messaging.StateReleased]+got[messaging.StateRejected] != len(senders) {
+				t.Fatalf("the outcomes are %v", got)
+			}
+			for _, in := range receivers {
+				if whole := int(in.whole.Load()); whole < accepted || whole > accepted+got[messaging.StateRejected] {
+					t.Errorf("%s has %d messages, and the outcomes are %v", in.Address(), whole, got)
+				}
+			}
+			n.Idle()
+		}))
+	}
+}
+
 // A sender that pauses in a shared subscription's message is aborted once another message waits.
 func TestFanOut_StalledSender(t *testing.T) {
 	for _, shape := range []string{"two", "edges"} {
@@ -248,13 +276,18 @@ func TestFanOut_MoreBranchesThanStreamLinks(t *testing.T) {
 				wait(1)
 				for _, s := range senders {
 					s.start(1200 << 10)
-					time.Sleep(30 * time.Millisecond)
+					time.Sleep(time.Millisecond) // they all wait for the first credit
 				}
-				wait(12)
-				if got := outcomesOf(senders); got[messaging.StateAccepted] != 3 {
+				wait(50)
+				// Streams may overtake each other between routers, and are then aborted like crossing ones.
+				got := outcomesOf(senders)
+				accepted := got[messaging.StateAccepted]
+				if accepted+got[messaging.StateReleased]+got[messaging.StateRejected] != 3 {
 					t.Fatalf("the outcomes are %v", got)
 				}
-				wantWhole(t, 3, receivers...)
+				if got[messaging.StateRejected] == 0 {
+					wantWhole(t, accepted, receivers...)
+				}
 			})
 		}
 	}

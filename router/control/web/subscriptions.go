@@ -7,7 +7,7 @@ import (
 )
 
 var (
-	descUnmatched            = gauge("unmatched_total", "Messages accepted because no subscription wanted them.")
+	descUnmatched            = gauge("unmatched_total", "Messages that no receiver of an address or pattern wanted. One message counts for each, even if another took it.")
 	descSubscriptionMessages = gauge("subscription_messages_total", "Messages that subscriptions matched, or left unmatched. Sampled at each scrape.", "address", "share", "result")
 	descSubscriptionLinks    = gauge("subscription_receivers", "Local receivers of subscriptions.", "address", "share")
 )

@@ -79,7 +79,9 @@ func (a *Address) addSource(r *links.Receiver) {
 		s := &source{a: a, link: r, peer: peer}
 		s.request = lane{Provenance: links.Provenance{Side: p.Side}, source: s}
 		if p.Broker {
-			s.queue = new(queue)
+			// An uplink's proxy may be attached before the first Window, and has to report a broker.
+			s.queue, s.Stored, s.exact = new(queue), true, true
+			s.setRequesting(false, nil)
 		}
 		peer.source = s
 		r.SetMeter(s)

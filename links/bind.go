@@ -132,8 +132,9 @@ func (o *Outlet) Bind(d *Delivery, by *transport.Conn, keep Keep) *Copy {
 	if stream && o.awaitStream(d) {
 		return nil
 	}
-	// A branch must not wait at its address while its siblings use up the stream links.
-	s := o.route(d, stream && !d.Complete() && (d.reentered || d.from.peer.Router), by)
+	// Pending links get every place that comes free, so a stream would starve at its address.
+	// awaitStream bounds how many an address has.
+	s := o.route(d, stream, by)
 	if s == nil {
 		return nil
 	}

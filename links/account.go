@@ -34,6 +34,14 @@ func (a *account) hold(r *Receiver) bool {
 	return true
 }
 
+// holds tells whether the account holds r.
+func (a *account) holds(r *Receiver) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	_, is := a.held[r]
+	return is
+}
+
 // letGo lets r go before the low mark. That is for two cases. In one, nobody takes more of
 // the message that r brings. In the other, that message is being written, and r has its next
 // bytes. Then the account is full of messages behind it, which cannot be written before it

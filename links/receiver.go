@@ -45,15 +45,15 @@ type Receiver struct {
 
 	forward   Forwarder
 	ep        *transport.Endpoint
-	mode      amqp.ReceiverSettleMode
 	info      Info
 	watch     *Watch
+	mode      amqp.ReceiverSettleMode
 	overdraws bool // the peer may send more than it has credit for
 	gone      bool
 	boundAt   int64 // clock.Now
 
 	// Stage one (receiver_stage.go).
-	holds   int            // accounts over their high mark that hold this link
+	holds   int32          // accounts over their high mark that hold this link
 	unbound bool           // the current message has no destination, and may not grow until it has one
 	backlog []waitingFrame // what has not been pulled
 	waiting int64          // bytes in backlog
@@ -69,17 +69,18 @@ type Receiver struct {
 	deferred bool        // EndBatch will be called
 
 	// Blocked streams (deadlock.go).
-	contention Contention   // what the next flow reports
-	grewAt     atomic.Int64 // when the current message last grew by minProgress
+	probes probeQueue
+	probed probedForwarder
+	grewAt atomic.Int64 // when the current message last grew by minProgress
 
 	// Credit (receiver_credit.go).
 	credit   transport.IncomingCredit
 	stop     stopState
+	draining bool    // the peer has been asked to give its credit up
 	most     int64   // the link's capacity now
 	growth   int64   // bytes by which its window exceeds LinkBytes now
 	tuning   *tuning // of both (capacity.go)
 	size     SizeEstimate
-	draining bool     // the peer has been asked to give its credit up
 	metered  *metered // nil unless the address decides the credit (meter.go)
 	// What has arrived and is under way. Other connections count it down.
 	open    atomic.Int64 // deliveries undelivered or unsettled

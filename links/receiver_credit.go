@@ -295,6 +295,9 @@ func (r *Receiver) Flow(f *frames.Flow) error {
 	if r.stop == toldToStop && f.HasLinkCredit && f.LinkCredit == 0 && f.DeliveryCount == r.credit.DeliveryCount {
 		r.stop = hasStopped
 	}
+	if r.peer.Filters && len(f.Properties) > 0 {
+		decodeProbes(f, r.probedFromUpstream)
+	}
 	givenUp := r.credit.Flow(f)
 	if r.metered != nil && r.peer.MeshCredit {
 		r.metered.received(f)
@@ -318,8 +321,8 @@ func (r *Receiver) FlowState(f *frames.Flow) {
 	if r.summaryDue.Load() {
 		r.encodeSummary(f)
 	}
-	if r.contention != 0 {
-		r.encodeContention(f)
+	if r.probes.list != nil {
+		r.probes.encode(f, r.Conn())
 	}
 	f.Drain = r.draining
 	f.Echo = r.stop == toldToStop && r.revocable()

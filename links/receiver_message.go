@@ -19,7 +19,7 @@ type current struct {
 	nextLook                 int64 // the size from which on its envelope is looked at again
 	progressAt, progressSize int64 // when it has made progress last, and its size then (stall.go)
 	branches                 []*Delivery
-	reports                  *contentionLog   // nil unless it is blocked (deadlock.go)
+	stream                   *streamState     // nil until it is needed (stall.go)
 	order                    *messaging.Order // not nil if the rest must not name another user than the beginning (Delivery.UserID)
 }
 
@@ -87,7 +87,6 @@ func (r *Receiver) pull(f *waitingFrame) error {
 	}
 	if f.first || m.size-m.progressSize >= minProgress {
 		m.progressed(r.Conn().Now)
-		m.reports = nil
 		r.grewAt.Store(r.Conn().Now)
 	}
 	if n := len(m.branches); n > 0 {

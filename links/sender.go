@@ -32,6 +32,7 @@ type Sender struct {
 	fair    *fairQueue // nil until taken has been sorted
 	tags    tags
 	prefix  []byte // reused by compose
+	probes  probeQueue
 
 	departed struct { // what has left, and its incoming link does not know yet
 		from     *Receiver
@@ -275,7 +276,7 @@ func (s *Sender) Flow(f *frames.Flow) error {
 		s.decodeSummary(f)
 	}
 	if s.stream && len(f.Properties) > 0 {
-		s.decodeContention(f)
+		decodeProbes(f, s.probedFromDownstream)
 	}
 	limit := s.credit.Limit
 	if !s.credit.Flow(f) {
@@ -365,9 +366,11 @@ func (s *Sender) take() {
 func (s *Sender) FlowState(f *frames.Flow) {
 	s.credit.FlowState(f, messages(s.taken[s.next:]))
 	if s.reports {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.report.encode(f)
+		report := s.Reported()
+		report.encode(f)
+	}
+	if s.probes.list != nil {
+		s.probes.encode(f, s.conn)
 	}
 }
 

@@ -37,6 +37,35 @@ func (u Upload) Active() bool {
 	return m.d != nil && m.d.id == u.id && m.state == messageForwarded
 }
 
+// streamState is what only some incomplete messages need.
+type streamState struct {
+	timeout    int64
+	hasTimeout bool
+	lacksLinks bool // it is deadlocked for want of stream links
+	blockage   blockage
+}
+
+func (m *current) streamState() *streamState {
+	if m.stream == nil {
+		m.stream = new(streamState)
+	}
+	return m.stream
+}
+
+// SetStallTimeout gives the message, which is Active, a timeout that overrides those of its addresses.
+func (u Upload) SetStallTimeout(timeout int64) {
+	st := u.From.current.streamState()
+	st.timeout, st.hasTimeout = timeout, true
+}
+
+// StallTimeout is the timeout of the message at an address that has this one.
+func (u Upload) StallTimeout(ofAddress int64) int64 {
+	if st := u.From.current.stream; st != nil && st.hasTimeout {
+		return st.timeout
+	}
+	return ofAddress
+}
+
 // AbortIfStalled rejects the message if its sender could have gone on for timeout, and has not.
 func (u Upload) AbortIfStalled(now, timeout int64) (aborted bool) {
 	switch r := u.From; {

@@ -102,9 +102,14 @@ func (w *Way) takeStream(p pipeline, queue bool, by *transport.Conn) *Sender {
 func (w *Way) newStream(by *transport.Conn) *Sender {
 	s := newRouterSender(w, true)
 	s.use, s.fresh = new(streamUse), true
-	w.streamLinks[s] = struct{}{}
-	s.post(by, postAttach)
+	w.attachStream(s, by)
 	return s
+}
+
+func (w *Way) attachStream(s *Sender, by *transport.Conn) {
+	w.serial++
+	w.streamLinks[s] = w.serial
+	s.post(by, postAttach)
 }
 
 // newPending returns a link that waits for its turn. It buffers more than others, so that a message of
@@ -116,7 +121,7 @@ func (w *Way) newPending() *Sender {
 	w.pending = append(w.pending, s)
 	if !w.reporting {
 		w.reporting = true
-		time.AfterFunc(time.Duration(reportInterval), w.reportPending)
+		time.AfterFunc(time.Duration(probePeriod), w.reportPending)
 	}
 	return s
 }
@@ -128,19 +133,25 @@ func (w *Way) attachPending(by *transport.Conn) {
 		s := w.pending[0]
 		w.pending[0], w.pending = nil, w.pending[1:]
 		if s.use.messages > 0 {
-			w.streamLinks[s] = struct{}{}
-			s.post(by, postAttach)
+			w.attachStream(s, by)
 		}
 	}
 }
 
-// pendingAndBusy returns the pending links that are still wanted, and the links that they wait for.
-func (w *Way) pendingAndBusy() (pending, busy []*Sender) {
+// stillPending forgets the pending links that are no longer wanted, and tells whether any are left.
+func (w *Way) stillPending() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.pending = slices.DeleteFunc(w.pending, func(s *Sender) bool { return s.use.messages == 0 })
 	w.reporting = len(w.pending) > 0
-	return slices.Clone(w.pending), slices.Collect(maps.Keys(w.streamLinks))
+	return w.reporting
+}
+
+// busyLinks returns the links that the pending ones wait for, oldest first.
+func (w *Way) busyLinks() []*Sender {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.SortedFunc(maps.Keys(w.streamLinks), func(a, b *Sender) int { return w.streamLinks[a] - w.streamLinks[b] })
 }
 
 // keepSpare attaches a link ahead of need where that takes long. It is called under w.mu.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"sluice/amqp/encoding"
 	"sluice/buffers"
 )
 
@@ -41,7 +42,30 @@ func (d *Delivery) ClaimsTopic() bool {
 	})
 }
 
-// DropTopicClaim removes that annotation from a single message.
+// Topic returns the topic annotation of a single message that is about to be forwarded; "" if it has none.
+func (d *Delivery) Topic() string {
+	n := &d.notes
+	entries := n.mixed
+	if entries == nil && n.items > 0 {
+		entries = n.user.of(d.beginning(n.section.to))
+	}
+	for len(entries) > 0 {
+		value := after(entries, 0, len(entries))
+		next := after(entries, value, len(entries))
+		if next < 0 {
+			break
+		}
+		if string(entries[:value]) == keyTopic {
+			text := encoding.NewDecoder(entries[value:next])
+			topic, _ := text.String()
+			return string(topic)
+		}
+		entries = entries[next:]
+	}
+	return ""
+}
+
+// DropTopicClaim removes the topic annotation from a single message.
 func (d *Delivery) DropTopicClaim() {
 	n := &d.notes
 	entries := n.mixed

@@ -28,18 +28,20 @@ type Way struct {
 	// attach attaches a link for streams, in a session of its own. It is called under
 	// the connection's lock.
 	attach   func(*Sender) error
-	sharedAt int64 // when the first shared link was made; guarded by the connection's lock
+	sharedAt int64    // when the first shared link was made; guarded by the connection's lock
+	probed   probeKey // the last probe from a pending link; likewise
 
 	// What has held an address back lately (bottleneck.go).
 	limit        atomic.Uint32
 	limitedUntil atomic.Int64
 
-	mu          sync.Mutex // guards the fields below, and Sender.use
-	streamLinks map[*Sender]struct{}
-	idle        []*Sender // those of streams that carry none
-	spare       *Sender   // being attached, and not taken yet
-	pending     []*Sender // taken, and to be attached when there are fewer than most; oldest first
-	reporting   bool      // reportPending will run
+	mu          sync.Mutex      // guards the fields below, and Sender.use
+	streamLinks map[*Sender]int // with serial numbers
+	serial      int             // the last of these
+	idle        []*Sender       // those of streams that carry none
+	spare       *Sender         // being attached, and not taken yet
+	pending     []*Sender       // taken, and to be attached when there are fewer than most; oldest first
+	reporting   bool            // reportPending will run
 	pipelines   map[pipeline]*Sender
 	closed      bool
 }
@@ -60,7 +62,7 @@ func NewWay(c *transport.Conn, b Budgets, p *Peer, attach func(*Sender) error) *
 	// Both ends begin sessions, and each takes a channel of the other, too.
 	channels := int(min(c.Config().ChannelMax, c.Remote().ChannelMax)) + 1
 	most := min(maxStreams, max((channels-otherSessions)/2, 1))
-	return &Way{Conn: c, budgets: b, peer: p, most: most, attach: attach, streamLinks: make(map[*Sender]struct{})}
+	return &Way{Conn: c, budgets: b, peer: p, most: most, attach: attach, streamLinks: make(map[*Sender]int)}
 }
 
 // NewStreams returns the way over a connection for streams only (Peer.StreamHop).

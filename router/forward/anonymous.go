@@ -119,6 +119,11 @@ func (n *Anonymous) admit(a *Address, r *links.Receiver, batch []*links.Delivery
 			}
 		}
 	}
+	if s := a.subscriber(); n.Stream && s != nil && len(batch) > 0 {
+		if d := batch[len(batch)-1]; d.Upload().Active() && d.Topic() != "" {
+			a.topic.setStallTimeout(d.Upload(), s.spec.Tenant+d.Topic())
+		}
+	}
 	if !r.Peer().Router {
 		n.several = n.several || n.last != nil && n.last != a
 		n.last = a
@@ -157,7 +162,12 @@ func (n *Anonymous) carryOut(v Verdict, r *links.Receiver, d *links.Delivery) (g
 }
 
 // Join implements links.Forwarder.
-func (n *Anonymous) Join(*links.Receiver) {}
+func (n *Anonymous) Join(r *links.Receiver) {
+	// What an edge router names is subject to its policy and tenant, which probes know nothing of.
+	if p := r.Peer(); p.Believe == links.BelieveAll {
+		r.PassProbesTo(n)
+	}
+}
 
 // Leave implements links.Forwarder.
 func (n *Anonymous) Leave(r *links.Receiver) { n.Stats.inherit(r) }

@@ -145,9 +145,10 @@ func (p *destinations) underWay() (n int, bytes int64) {
 }
 
 // partial returns the links on which messages wait behind one that has not arrived
-// completely, if there are others.
+// completely, if another destination is free of those. A stream that is bound anew grows by a frame,
+// which would hide a deadlock.
 func (p *destinations) partial() (list []*links.Sender) {
-	if len(p.list) < 2 {
+	if !slices.ContainsFunc(p.list, func(d *Destination) bool { return !d.Partial() }) {
 		return nil
 	}
 	for _, d := range p.list {

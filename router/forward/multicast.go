@@ -94,7 +94,7 @@ func (m *multicast) copyTo(targets []*Destination, d *links.Delivery, by *transp
 		a.loseLater(d, by)
 		return
 	}
-	if a.StallTimeout > 0 && !d.Complete() && !d.From().Peer().Router {
+	if a.watchesStalls() && !d.Complete() && !d.From().Peer().Router {
 		track(&m.uploads, d.From(), d.Upload())
 	}
 	d.BindAll(m.made, n, by)

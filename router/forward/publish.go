@@ -102,6 +102,9 @@ func (p *publisher) publish(a *Address, batch []*links.Delivery) {
 		return
 	}
 	p.resolve(a, batch)
+	if u := batch[len(batch)-1].Upload(); u.Active() {
+		a.topic.setStallTimeout(u, p.name)
+	}
 	filtered := slices.ContainsFunc(p.matched, func(s *subscriber) bool { return s.filter != nil })
 	for _, d := range batch {
 		forged := !d.FromInterior() && d.ClaimsTopic()

@@ -91,6 +91,7 @@ func (a *Address) byteMarks(waiting int64) (low, high int64) {
 
 // Join implements links.Forwarder.
 func (a *Address) Join(r *links.Receiver) {
+	r.PassProbesTo(a)
 	a.mu.Lock()
 	had := a.senders.public > 0
 	a.senders.join(r)

@@ -6,6 +6,7 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/address"
 )
 
 // uploading tells whether abortStalled has anything to look at. The destinations of an idle address
@@ -18,10 +19,21 @@ func (a *Address) uploading() bool {
 	return a.senders.streamed
 }
 
+// watchesStalls tells whether messages of the address may have a stall timeout. At a subscription they
+// have that of their topic.
+func (a *Address) watchesStalls() bool { return a.StallTimeout > 0 || a.subscriber() != nil }
+
+// setStallTimeout gives a stream the timeout of its topic, whichever subscriptions it goes to.
+func (t *Topics) setStallTimeout(u links.Upload, topic string) {
+	if t.Treatment != nil {
+		u.SetStallTimeout(t.Treatment(address.Address{Class: address.Mobile, Phase: address.PhaseDefault, Text: topic}).StallTimeout)
+	}
+}
+
 // abortStalled aborts half-sent messages that have made no progress for StallTimeout while others wait
 // for their receivers. It is called under no lock.
 func (a *Address) abortStalled(now int64) {
-	a.reportContention(now)
+	a.reportOccupied(now)
 	if a.multicast != nil {
 		a.multicast.abortStalled(now)
 		return
@@ -55,7 +67,7 @@ func (a *Address) awaited() bool {
 }
 
 func (a *Address) abortIfStalled(u links.Upload, now int64) {
-	if u.AbortIfStalled(now, a.StallTimeout) {
+	if timeout := u.StallTimeout(a.StallTimeout); timeout > 0 && u.AbortIfStalled(now, timeout) {
 		a.reportAbort(u)
 	}
 }

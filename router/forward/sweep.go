@@ -58,7 +58,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	for _, s := range partial {
 		locked(s, func(*transport.Conn) { s.GiveWay() })
 	}
-	if uploading && a.StallTimeout > 0 {
+	if uploading && a.watchesStalls() {
 		a.abortStalled(now)
 	}
 	if a.UnsettledTimeout == 0 && a.Patience == 0 {

@@ -17,6 +17,9 @@ import (
 
 // Topics connects the topics of a router with the subscriptions that it knows of.
 type Topics struct {
+	// Treatment, if not nil, tells how a topic is configured. It is set before the first link.
+	Treatment func(address.Address) Treatment
+
 	unlinked *Address
 	totals   *Stats
 	beyond   *links.Hop      // as in Hooks

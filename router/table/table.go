@@ -58,6 +58,7 @@ type entry struct {
 func New(treatment func(address.Address) forward.Treatment) *Table {
 	t := &Table{seed: maphash.MakeSeed(), treatment: treatment}
 	t.Topics = forward.NewTopics(&t.Past)
+	t.Topics.Treatment = treatment
 	for i := range t.shards {
 		t.shards[i].entries = make(map[address.Address]*entry)
 	}

@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -20,9 +21,11 @@ import (
 const fanOutStallTimeout = 2 * time.Second
 
 // newFanOutNet returns two routers 20 ms apart, or edge routers of these. "t" is a topic and "all" multicast.
+// Nothing is aborted on "t/big".
 func newFanOutNet(t *testing.T, shape string) *filterNet {
 	o := bubble.Options{Limits: config.Limits{SessionBytes: 256 << 10}, Addresses: []config.Address{
 		{Prefix: "t", Distribution: config.Topic, StallTimeout: fanOutStallTimeout},
+		{Prefix: "t/big", Distribution: config.Topic, StallTimeout: -1}, // never; 0 would get the default
 		{Prefix: "all", Distribution: config.Multicast, StallTimeout: fanOutStallTimeout},
 	}}
 	ids := []string{"A", "B"}
@@ -191,11 +194,10 @@ func TestFanOut_StalledSender(t *testing.T) {
 func TestFanOut_SlowReceiverAbortsNothing(t *testing.T) {
 	for _, c := range []struct {
 		name, target, fast, slow string
-		seconds                  int
 	}{
-		{"multicast", "all", "all", "all", 50},
-		{"wildcards", "t/a", "t/*", "t/#", 50},
-		{"shared", "t/a", "$share/fast/t/a", "$share/slow/t/a", 25},
+		{"multicast", "all", "all", "all"},
+		{"wildcards", "t/a", "t/*", "t/#"},
+		{"shared", "t/a", "$share/fast/t/a", "$share/slow/t/a"},
 	} {
 		for _, slowIsNear := range []bool{true, false} {
 			t.Run(fmt.Sprint(c.name, "/near=", slowIsNear), bubbles(func(t *testing.T) {
@@ -209,7 +211,7 @@ func TestFanOut_SlowReceiverAbortsNothing(t *testing.T) {
 				for range 3 {
 					senders = append(senders, n.streamFrom(c.target, 4<<20, n.first)...)
 				}
-				wait(c.seconds)
+				wait(50)
 				slow.AddCredit(10)
 				wait(5)
 				if got := outcomesOf(senders); got[messaging.StateAccepted] != 3 {
@@ -220,6 +222,160 @@ func TestFanOut_SlowReceiverAbortsNothing(t *testing.T) {
 			}))
 		}
 	}
+}
+
+func wantAccepted(t *testing.T, senders []*streamSender) {
+	t.Helper()
+	if got := outcomesOf(senders); got[messaging.StateAccepted] != len(senders) {
+		t.Fatalf("the outcomes are %v, want %d accepted", got, len(senders))
+	}
+}
+
+// Each stream begins at one receiver and waits at another for the stream before it. The first waits
+// for a slow receiver.
+func TestFanOut_ChainBehindSlowReceiver(t *testing.T) {
+	for shape, placements := range map[string][]string{
+		"two":   {"0000", "1111", "1000", "0100", "0010", "0101", "1010"},
+		"edges": {"1000", "0101"},
+	} {
+		for _, placement := range placements {
+			t.Run(shape+"/"+placement, bubbles(func(t *testing.T) {
+				n := newFanOutNet(t, shape)
+				var in []*wholeCounter
+				for i, source := range []string{"t/a/1", "t/a/*", "t/*/2", "t/b/*"} {
+					at := []*bubble.Router{n.first, n.last}[placement[i]-'0']
+					in = append(in, countWhole(n.session(at), source, uint32(min(i, 1)*10)))
+				}
+				var senders []*streamSender
+				for _, topic := range []string{"t/a/1", "t/a/2", "t/b/2"} {
+					senders = append(senders, n.streamFrom(topic, 6<<20, n.first)...)
+				}
+				senders = append(senders, n.streamFrom("t/b/3", 100, n.first)...)
+				wait(40)
+				in[0].AddCredit(1)
+				wait(5)
+				wantAccepted(t, senders)
+				wantWhole(t, 2, in[1:]...)
+				n.Idle()
+			}))
+		}
+	}
+}
+
+// Small messages for a slow receiver fill the window to its router, so that a stream waits at the first one.
+func TestFanOut_SlowReceiverFillsWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newFanOutNet(t, "two")
+		fast, slow := countWhole(n.session(n.first), "t/*", 2000), countWhole(n.session(n.last), "t/#", 0)
+		for range 5 {
+			n.publish(n.sender("t/a"), 210, 10, false)
+		}
+		senders := slices.Concat(n.streamFrom("t/a", 4<<20, n.first), n.streamFrom("t/a", 100, n.first))
+		wait(50)
+		slow.AddCredit(2000)
+		wait(5)
+		wantAccepted(t, senders)
+		wantWhole(t, 1052, fast, slow)
+	})
+}
+
+// Streams that cross are not deadlocked while a busy worker can still take one of them.
+func TestFanOut_CrossingStreamsWithBusyWorker(t *testing.T) {
+	for _, at := range []string{"A", "M", "B"} {
+		t.Run(at, bubbles(func(t *testing.T) {
+			n := newFanOutNet(t, "three")
+			near, far := countWhole(n.session(n.first), "$share/near/t/a", 1), countWhole(n.session(n.last), "$share/far/t/a", 1)
+			busy := countWhole(n.session(n.Router(at)), "$share/far/t/a", 0)
+			senders := n.streamFrom("t/a", 6<<20, n.first, n.last)
+			wait(45)
+			busy.AddCredit(1)
+			wait(3)
+			near.AddCredit(1)
+			wait(3)
+			wantAccepted(t, senders)
+			wantWhole(t, 1, far, busy)
+		}))
+	}
+}
+
+// A deadlock ends although every stream in it has a choice of workers.
+func TestFanOut_CrossingStreamsWithSeveralWorkers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newFanOutNet(t, "two")
+		for range 2 {
+			countWhole(n.session(n.first), "$share/near/t/a", 10)
+			countWhole(n.session(n.last), "$share/far/t/a", 10)
+		}
+		senders := n.streamFrom("t/a", 6<<20, n.first, n.first, n.last, n.last)
+		wait(25)
+		if got := outcomesOf(senders); got[messaging.StateAccepted] == 0 || got[messaging.StateAccepted]+got[messaging.StateReleased] != 4 {
+			t.Fatalf("the outcomes are %v", got)
+		}
+	})
+}
+
+// The timeout is that of the topic, not that of the subscriptions.
+func TestFanOut_TimeoutOfTopic(t *testing.T) {
+	t.Run("crossing streams", bubbles(func(t *testing.T) {
+		n := newFanOutNet(t, "two")
+		countWhole(n.session(n.first), "t/*", 10)
+		countWhole(n.session(n.last), "t/#", 10)
+		senders := n.streamFrom("t/big", 6<<20, n.first, n.last)
+		wait(40)
+		if got := outcomesOf(senders); len(got) > 0 {
+			t.Fatalf("the outcomes are %v, want none", got)
+		}
+	}))
+	for _, source := range []string{"t/#", "$share/s/t/#"} {
+		t.Run("stalled sender/"+source, bubbles(func(t *testing.T) {
+			n := newFanOutNet(t, "two")
+			in := countWhole(n.session(n.last), source, 10)
+			stalled := n.first.Connect("stalled")
+			stalled.Write(peer.Sending("out", 0, "t/big"))
+			wait(1)
+			large(stalled)
+			n.streamFrom("t/big", 100, n.first)
+			wait(30)
+			wantWhole(t, 0, in)
+		}))
+	}
+}
+
+// An edge router that takes no probes leaves its stalled sender to the interior router.
+func TestFanOut_StalledSenderAtOlderEdge(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newFanOutNet(t, "two")
+		in := countWhole(n.session(n.last), "$share/s/t/a", 10)
+		edge := n.first.DialEdge().Connect("E")
+		edge.Write(peer.Sending("out", 0, "t/a"))
+		wait(1)
+		large(edge)
+		n.streamFrom("t/a", 100, n.first)
+		wait(6)
+		wantWhole(t, 1, in)
+	})
+}
+
+// A stream for one address keeps its turn for a stream link among those of a multicast.
+func TestFanOut_StreamLinksInTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newFanOutNet(t, "two")
+		slow, in := countWhole(n.session(n.last), "all", 0), countWhole(n.session(n.last), "q", 10)
+		countWhole(n.session(n.first), "all", 100)
+		var senders []*streamSender
+		for _, target := range slices.Concat(slices.Repeat([]string{"all"}, 26), []string{"q", "all", "all", "all"}) {
+			senders = append(senders, &streamSender{Sender: n.session(n.first).MustSender(target, rawclient.SenderOptions{})})
+		}
+		wait(1)
+		for _, s := range senders {
+			s.start(200_000)
+			time.Sleep(100 * time.Millisecond)
+		}
+		wantWhole(t, 0, in)
+		slow.AddCredit(1)
+		wait(1)
+		wantWhole(t, 1, in)
+	})
 }
 
 // subscribeMany attaches receivers of different subscriptions that match wideTopic.

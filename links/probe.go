@@ -64,12 +64,16 @@ func (q *probeQueue) encode(f *frames.Flow, c *transport.Conn) {
 	n, room := 0, int(min(c.Remote().MaxFrameSize, 1<<20))-flowOverhead
 	for _, p := range *q.list {
 		if len(b)+probeBytes+len(p.to) <= room {
-			b = encoding.AppendUint(encoding.AppendUint(encoding.AppendUlong(b, p.id), p.round), p.choices)
-			b = encoding.AppendString(encoding.AppendBool(b, p.lacksLinks), p.to)
+			b = p.append(b)
 			n += probeFields
 		}
 	}
 	f.Properties, q.list = encoding.EndMap(encoding.EndList(b, list, n), properties, items+2), nil
+}
+
+func (p *Probe) append(b []byte) []byte {
+	b = encoding.AppendUint(encoding.AppendUint(encoding.AppendUlong(b, p.id), p.round), p.choices)
+	return encoding.AppendString(encoding.AppendBool(b, p.lacksLinks), p.to)
 }
 
 // decodeProbes calls take for each probe in f. It gives up at a malformed one.

@@ -73,8 +73,12 @@ func (a *Address) abortIfStalled(u links.Upload, now int64) {
 }
 
 func (a *Address) reportAbort(u links.Upload) {
+	name := a.known
+	if s := a.subscriber(); s != nil {
+		name = s.spec.Source()
+	}
 	if a.hooks.Stalled != nil {
-		a.hooks.Stalled(u.From, a.known)
+		a.hooks.Stalled(u.From, name)
 	}
 }
 

@@ -96,8 +96,8 @@ func TestEdge_Presettled(t *testing.T) {
 		out := from.Sender("out", "q")
 		n.Soon()
 		sent := uint32(0)
-		for from.Credit(0) > 0 && sent < 2000 {
-			for range from.Credit(0) {
+		for from.Credit(0) > 0 && out.Window(0) > 0 && sent < 2000 {
+			for range min(int64(from.Credit(0)), out.Window(0)) {
 				out.Write(With(Settled(0, sent), Text(fmt.Sprint(sent))))
 				sent++
 			}

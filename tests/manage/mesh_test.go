@@ -91,13 +91,14 @@ func TestMesh(t *testing.T) {
 	})
 	// Neighbours are connected by links of their kinds, which are not for management
 	// to cut.
-	// A further control link exists briefly while they compare the changed addresses.
-	wait(t, "A has 2 control links and 20 data links", func() bool {
+	// A further control link exists briefly while they compare the changed addresses. On a busy
+	// machine the path looks long, and then each end attaches a spare stream link.
+	wait(t, "A has 2 control links and 20 data links, besides spare ones", func() bool {
 		types := map[any]int{}
 		for _, l := range a.query("router.link", "linkType") {
 			types[l["linkType"]]++
 		}
-		return types["router-control"] == 2 && types["inter-router"] == 20
+		return types["router-control"] == 2 && types["inter-router"] >= 20 && types["inter-router"] <= 22
 	})
 	trunk := a.find("connection", "role", "inter-router")
 	if len(trunk) != 1 || trunk[0]["container"] != "B" {

@@ -26,6 +26,9 @@ type Destination struct {
 	private bool        // a service of this router, which others do not hear of
 	party   traffic.Party
 
+	fell   atomic.Bool  // the load has fallen, and the address has not heard it yet
+	fallen *Destination // the next one of those
+
 	// Guarded by the lock of the address.
 	index       int             // among the address's destinations
 	place       int             // among those that are ready, from 1 on; 0 for others
@@ -36,6 +39,7 @@ type Destination struct {
 	limit       amqp.SequenceNo // where the credit ends, as of the last flow
 	bound       amqp.SequenceNo // delivery-count when all that is bound has been sent
 	backlog     []*links.Copy   // multicast copies that wait for credit
+	tookAt      int64           // when one last left the backlog
 	wants       *condition      // nil for every message
 	drainAt     int64           // since when it drains
 
@@ -44,9 +48,6 @@ type Destination struct {
 	// Of receivers at another sluice router, to which messages go by name.
 	partner *Partner
 	ledger  *credit.LedgerThere // nil while the address asks for no credit
-
-	fell   atomic.Bool  // the load has fallen, and the address has not heard it yet
-	fallen *Destination // the next one of those
 
 	pace credit.Pace // while other routers ask for its credit
 }

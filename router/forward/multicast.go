@@ -163,6 +163,7 @@ func (m *multicast) move(s *Destination, by *transport.Conn) {
 			s.Add(c)
 			m.a.bound(s, 1, c.Apart(), by)
 		}
+		s.tookAt = now(by)
 		clear(s.backlog[:n])
 		if s.backlog = s.backlog[n:]; len(s.backlog) == 0 {
 			s.backlog = nil
@@ -180,7 +181,14 @@ func (m *multicast) impatient(s *Destination, by *transport.Conn) {
 		// a copy dropped here is lost to its other receivers too.
 		limit -= a.Patience + int64(2*time.Second)
 	}
+	// While that router takes copies, they are old only because of the queue before them, unless the
+	// network is too slow.
+	relays := s.Link().Reports() && !by.Throttled()
 	a.mu.Lock()
+	if relays && s.tookAt >= limit {
+		a.mu.Unlock()
+		return
+	}
 	n := 0
 	for n < len(s.backlog) && s.backlog[n].Delivery().Arrived < limit {
 		n++

@@ -28,7 +28,7 @@ func Example() {
 
 	ctx := context.Background()
 	session := must(must(amqp.Dial(ctx, r.URL(), nil)).NewSession(ctx, nil))
-	receiver := must(session.NewReceiver(ctx, "greetings", nil))
+	receiver := must(session.NewReceiver(ctx, "greetings", &amqp.ReceiverOptions{Credit: 100}))
 	sender := must(session.NewSender(ctx, "greetings", nil))
 	if err := sender.Send(ctx, amqp.NewMessage([]byte("hello")), &amqp.SendOptions{Settled: true}); err != nil {
 		log.Fatal(err)

@@ -115,6 +115,7 @@ type pair struct {
 	address  string
 	sender   *goamqp.Sender
 	receiver *goamqp.Receiver
+	inbox    client.Inbox
 	conns    []*goamqp.Conn
 
 	sent     uint64        // valid once sentAll is closed
@@ -195,7 +196,9 @@ func (b *benching) conclude(interrupted context.Context, cause error, pairs []*p
 
 func (p *pair) connect(ctx context.Context, address string) error {
 	p.address = address
-	for _, opts := range []client.Options{p.benching.receive, p.opts} {
+	receive := p.benching.receive
+	receive.Inbox = &p.inbox
+	for _, opts := range []client.Options{receive, p.opts} {
 		conn, err := client.Dial(ctx, opts)
 		if err != nil {
 			return err
@@ -310,7 +313,7 @@ func (p *pair) receive(ctx context.Context) error {
 			}
 			issued = p.credit
 		}
-		m, err := p.receiver.Receive(sending, nil)
+		m, err := p.inbox.Receive(sending, p.receiver)
 		switch {
 		case err != nil && ctx.Err() == nil && expired.Err() != nil:
 			return nil // the rest is lost

@@ -60,7 +60,9 @@ func (a *agents) connect(ctx context.Context) (*management.Client, error) {
 	if a.client != nil {
 		return a.client, nil
 	}
-	conn, err := client.Dial(ctx, a.options)
+	options := a.options
+	options.Inbox = management.NewInbox()
+	conn, err := client.Dial(ctx, options)
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +70,7 @@ func (a *agents) connect(ctx context.Context) (*management.Client, error) {
 		conn.Close()
 		return nil, messagesf("the server at %s is %s, but this command works only with sluice and Qpid Dispatch", a.options.URL, broker)
 	}
-	c, err := management.New(ctx, conn, a.timeout)
+	c, err := management.New(ctx, conn, options.Inbox, a.timeout)
 	if err != nil {
 		conn.Close()
 		return nil, err

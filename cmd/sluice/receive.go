@@ -87,6 +87,7 @@ func receive(c *cli.Context) error {
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	opts.Meter, opts.Inbox = &r.meter, &r.inbox
+	r.inbox.OnAbort = r.deliveryEnded
 	conn, err := client.Dial(ctx, opts)
 	if err != nil {
 		return err
@@ -185,6 +186,9 @@ func (r *receiving) waiting() string {
 	}
 	return "waiting for messages"
 }
+
+// deliveryEnded notes that the bytes read so far belong to no arriving message.
+func (r *receiving) deliveryEnded() { r.latest.Store(r.meter.In.Load()) }
 
 // under returns how many bytes have come of a message that is not complete; 0 if
 // there is none.
@@ -294,7 +298,7 @@ func roundTrip(ctx context.Context, conn *goamqp.Conn) error {
 
 // take prints and settles a message.
 func (r *receiving) take(ctx context.Context, receiver *goamqp.Receiver, m *goamqp.Message) error {
-	r.latest.Store(r.meter.In.Load())
+	r.deliveryEnded()
 	if m.Properties != nil && m.Properties.CreationTime != nil {
 		r.latency.add(time.Since(*m.Properties.CreationTime))
 	}

@@ -21,10 +21,21 @@ import (
 //
 // go-amqp closes the link on valid messages that it cannot decode, such as those with a char or a decimal.
 // The Inbox therefore takes the payload out of each transfer, and leaves only credit and settlement to go-amqp.
+//
+// go-amqp also does not count an aborted delivery, and so loses one credit with each. The Inbox shows it an empty,
+// settled message instead, which Receive skips.
 type Inbox struct {
-	mu       sync.Mutex
-	payloads [][]byte // complete messages in order of arrival; bounded by the receiver's credit
-	attach   *frames.Attach
+	MaxMessageSize int    // a larger message ends the connection; 0: no limit
+	OnAbort        func() // called by Receive for each aborted delivery; may be nil
+
+	mu         sync.Mutex
+	deliveries []delivery // ended ones, in order of arrival; bounded by the receiver's credit
+	attach     *frames.Attach
+}
+
+type delivery struct {
+	payload []byte
+	aborted bool
 }
 
 // Attach returns the peer's latest attach, whose capabilities go-amqp does not expose.
@@ -43,15 +54,38 @@ func (in *Inbox) noteAttach(body []byte) {
 }
 
 // Receive replaces receiver.Receive. Values that go-amqp cannot represent arrive as text.
+// The credit that an aborted delivery has used is issued again.
 func (in *Inbox) Receive(ctx context.Context, receiver *goamqp.Receiver) (*goamqp.Message, error) {
-	m, err := receiver.Receive(ctx, nil)
-	if err != nil {
-		return nil, err
+	for {
+		m, err := receiver.Receive(ctx, nil)
+		if err != nil {
+			return nil, err
+		}
+		if d := in.pop(); !d.aborted {
+			return decoded(m, d.payload)
+		}
+		_ = receiver.IssueCredit(1) // fails if go-amqp manages the credit, and then it has renewed this one
+		if in.OnAbort != nil {
+			in.OnAbort()
+		}
 	}
+}
+
+func (in *Inbox) push(d delivery) {
 	in.mu.Lock()
-	payload := in.payloads[0]
-	in.payloads[0], in.payloads = nil, in.payloads[1:]
-	in.mu.Unlock()
+	defer in.mu.Unlock()
+	in.deliveries = append(in.deliveries, d)
+}
+
+func (in *Inbox) pop() delivery {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	d := in.deliveries[0]
+	in.deliveries[0], in.deliveries = delivery{}, in.deliveries[1:]
+	return d
+}
+
+func decoded(m *goamqp.Message, payload []byte) (*goamqp.Message, error) {
 	if err := decodeMessage(m, payload); err != nil {
 		return nil, fmt.Errorf("%w, so it was not accepted: %w; check its sender", ErrUndecodable, err)
 	}
@@ -122,20 +156,29 @@ func (c *inboxConn) readFrame() error {
 	if err != nil {
 		return err
 	}
-	c.collect(&transfer, payload)
+	if transfer.Aborted {
+		c.abort(header.Channel, transfer)
+		return nil
+	}
+	if limit := c.inbox.MaxMessageSize; limit > 0 && len(c.partial)+len(payload) > limit {
+		return fmt.Errorf("a message is larger than the limit of %d bytes", limit)
+	}
+	c.partial = append(c.partial, payload...)
+	if !transfer.More {
+		c.inbox.push(delivery{payload: c.partial})
+		c.partial = nil
+	}
 	c.frame.Truncate(c.frame.Len() - len(payload))
 	binary.BigEndian.PutUint32(c.frame.Bytes(), uint32(c.frame.Len()))
 	return nil
 }
 
-func (c *inboxConn) collect(t *frames.Transfer, payload []byte) {
-	c.partial = append(c.partial, payload...)
-	switch {
-	case t.Aborted:
-		c.partial = nil
-	case !t.More:
-		c.inbox.mu.Lock()
-		defer c.inbox.mu.Unlock()
-		c.inbox.payloads, c.partial = append(c.inbox.payloads, c.partial), nil
-	}
+// abort discards the arriving message, and replaces the current frame with one that completes and settles it.
+func (c *inboxConn) abort(channel uint16, t frames.Transfer) {
+	c.partial = nil
+	c.inbox.push(delivery{aborted: true})
+	t.Aborted, t.More, t.Settled = false, false, true
+	last := frames.AppendTransferFrame(nil, channel, &t, 0) // t borrows from the current frame
+	c.frame.Reset()
+	c.frame.Write(last)
 }

@@ -2,6 +2,8 @@ package client
 
 import (
 	"fmt"
+	"io"
+	"net"
 	"testing"
 	"testing/synctest"
 
@@ -78,4 +80,18 @@ func acceptOne(t *testing.T, socket *amqptest.End) (body any, err error) {
 		return nil, err
 	}
 	return m.Value, receiver.AcceptMessage(t.Context(), m)
+}
+
+func TestInboxLimitsMessageSize(t *testing.T) {
+	for size, tooLarge := range map[int]bool{5: false, 6: true} {
+		local, remote := net.Pipe()
+		go func() {
+			_, _ = remote.Write(amqptest.Wire(amqptest.Header(frames.ProtoAMQP),
+				amqptest.With(amqptest.More(amqptest.Transfer(0, 0)), make([]byte, 5)), amqptest.With(amqptest.Next(0), make([]byte, size))))
+			_ = remote.Close()
+		}()
+		if _, err := io.ReadAll((&Inbox{MaxMessageSize: 10}).intercept(local)); (err != nil) != tooLarge {
+			t.Errorf("%d bytes: %v", 5+size, err)
+		}
+	}
 }

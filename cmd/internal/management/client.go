@@ -18,6 +18,7 @@ import (
 type Client struct {
 	session *goamqp.Session
 	replies *goamqp.Receiver
+	inbox   *client.Inbox
 	timeout time.Duration // for each request
 
 	stop    context.CancelFunc
@@ -37,9 +38,12 @@ type sender struct {
 	err   error
 }
 
-// New returns a client on an open connection, which must be closed after it.
-// The time-out is for each request; 0 means DefaultTimeout.
-func New(ctx context.Context, conn *goamqp.Conn, timeout time.Duration) (*Client, error) {
+// NewInbox returns the Inbox with which to dial the connection of one Client.
+func NewInbox() *client.Inbox { return &client.Inbox{MaxMessageSize: maxReply} }
+
+// New returns a client on an open connection, which must be closed after it, and
+// was dialled with inbox. The time-out is for each request; 0 means DefaultTimeout.
+func New(ctx context.Context, conn *goamqp.Conn, inbox *client.Inbox, timeout time.Duration) (*Client, error) {
 	if timeout <= 0 {
 		timeout = DefaultTimeout
 	}
@@ -57,7 +61,7 @@ func New(ctx context.Context, conn *goamqp.Conn, timeout time.Duration) (*Client
 	}
 	reading, stop := context.WithCancel(context.Background())
 	c := &Client{
-		session: session, replies: replies, timeout: timeout, stop: stop, stopped: make(chan struct{}),
+		session: session, replies: replies, inbox: inbox, timeout: timeout, stop: stop, stopped: make(chan struct{}),
 		senders: make(map[string]*sender), waiting: make(map[string]chan *goamqp.Message),
 	}
 	go c.read(reading)
@@ -85,7 +89,7 @@ func (c *Client) Close() {
 func (c *Client) read(ctx context.Context) {
 	defer close(c.stopped)
 	for {
-		m, err := c.replies.Receive(ctx, nil)
+		m, err := c.inbox.Receive(ctx, c.replies)
 		if err == nil {
 			err = c.replies.AcceptMessage(ctx, m)
 		}

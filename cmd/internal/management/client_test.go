@@ -44,7 +44,12 @@ func routerAt(t *testing.T) string {
 
 func dial(t *testing.T, url string) *goamqp.Conn {
 	t.Helper()
-	conn, err := client.Dial(t.Context(), client.Options{URL: url})
+	return dialWith(t, url, nil)
+}
+
+func dialWith(t *testing.T, url string, inbox *client.Inbox) *goamqp.Conn {
+	t.Helper()
+	conn, err := client.Dial(t.Context(), client.Options{URL: url, Inbox: inbox})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +79,8 @@ func serve(t *testing.T, url string, a *agenttest.Agent, address string) {
 
 func connect(t *testing.T, url string, timeout time.Duration) *management.Client {
 	t.Helper()
-	c, err := management.New(t.Context(), dial(t, url), timeout)
+	inbox := management.NewInbox()
+	c, err := management.New(t.Context(), dialWith(t, url, inbox), inbox, timeout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -162,8 +168,9 @@ func TestALostConnection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn := dial(t, url)
-	c, err := management.New(t.Context(), conn, 20*time.Second)
+	inbox := management.NewInbox()
+	conn := dialWith(t, url, inbox)
+	c, err := management.New(t.Context(), conn, inbox, 20*time.Second)
 	if err != nil {
 		t.Fatal(err)
 	}

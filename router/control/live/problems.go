@@ -69,6 +69,7 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	f.addresses()
 	f.sessions()
 	f.certificates(certificates)
+	f.omitted()
 	f.drift()
 	f.mismatches()
 	f.routersWithoutTopics()

@@ -22,6 +22,7 @@ const (
 	StuckReceiver    ProblemKind = "stuck-receiver"
 	NoReceivers      ProblemKind = "no-receivers"
 	FullAddress      ProblemKind = "full-address"
+	AddressLimit     ProblemKind = "address-limit"
 	AddressDrift     ProblemKind = "address-drift"
 	RefusedLogin     ProblemKind = "refused-login"
 
@@ -32,7 +33,7 @@ const (
 
 // ProblemKinds are all kinds, in the order in which problems are listed.
 var ProblemKinds = []ProblemKind{
-	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, BrokerLimit, StuckReceiver, NoReceivers, FullAddress, AddressDrift, CertificateEnds, RefusedLogin,
+	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit, StuckReceiver, NoReceivers, FullAddress, AddressDrift, CertificateEnds, RefusedLogin,
 	WrongDistribution, NoTopicSupport, RefusedTopic,
 }
 

@@ -52,6 +52,8 @@ type Engine struct {
 	edges int // peers in the link states of all others
 	keys  int // mobile keys of all others
 
+	refetchAt time.Time // when the next router may be asked for keys that were left out
+
 	riders []rider
 	floods floodMemory // of messages that are not understood
 }
@@ -67,7 +69,7 @@ func New(c Config, now time.Time) (*Engine, error) {
 		links: map[uint64]*link{}, seen: map[string]time.Time{}, routers: map[string]*router{}, numbers: []bool{true},
 		// Not 0: a peer takes a link state only when its number is above the one it has, which is 0 when it has none.
 		self:       linkState{seq: 1},
-		pathsDirty: true, routesDirty: true, routesAt: now,
+		pathsDirty: true, routesDirty: true, routesAt: now, refetchAt: now,
 	}
 	e.mobile.init()
 	return e, nil
@@ -142,11 +144,13 @@ func (e *Engine) run() {
 	}
 	if due(e.mobile.due, e.now) {
 		e.tellMobile()
+		e.admitWaiting()
 	}
 	if due(e.raDue, e.now) {
 		e.advertise()
 	}
 	e.sendRequests()
+	e.refetchMissing()
 	// Whoever was found by a link state that was told just now.
 	e.calculateIfDue()
 }

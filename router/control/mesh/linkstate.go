@@ -86,7 +86,7 @@ func (e *Engine) lsuOf(r *router) *LSU {
 		return nil
 	}
 	m := &LSU{ID: r.id, Instance: r.instance, LSSeq: r.ls.seq, Peers: r.ls.peers}
-	if a := &r.mobile; len(a.keys) <= fewAddresses {
+	if a := &r.mobile; len(a.keys) <= fewAddresses && a.missing == 0 {
 		keys := sortedKeys(a.keys)
 		hints := make([]int, len(keys))
 		for i, key := range keys {

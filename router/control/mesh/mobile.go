@@ -15,6 +15,10 @@ type remoteAddresses struct {
 	seq  int64          // mobile_seq up to which keys is complete
 	told int64          // highest mobile_seq that it has mentioned
 
+	missing int     // keys up to seq that are not in keys for lack of room
+	limit   string  // that has kept one out last
+	refetch request // for them; its want is unused
+
 	confirmed  time.Time // when the router last said that seq is its last; zero: not since there was no path
 	exposed    bool
 	deltasFrom time.Time // until then only an absolute MAU is believed
@@ -67,6 +71,7 @@ func (e *Engine) replace(r *router, m *MAU, from uint64) {
 	for _, key := range gone {
 		e.removeKey(r, key)
 	}
+	r.mobile.missing, r.mobile.refetch.tries = 0, 0
 	e.addKeys(r, m.Exist, m, from)
 }
 
@@ -102,6 +107,9 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 			e.emit(RemoteAdd{Router: r.id, Key: key, Treatment: m.Hint(i)})
 		}
 	}
+	if n := beyond + beyondAll; n > 0 {
+		a.missing, a.limit = a.missing+n, e.remoteLimit(r)
+	}
 	leftOut := func(n int, why string, limit int) {
 		if n == 0 {
 			return
@@ -119,6 +127,9 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 
 func (e *Engine) removeKey(r *router, key string) {
 	if _, known := r.mobile.keys[key]; !known {
+		if wasLeftOut := key != "" && len(key) <= e.cfg.MaxKey; wasLeftOut {
+			r.mobile.missing = max(r.mobile.missing-1, 0)
+		}
 		return
 	}
 	delete(r.mobile.keys, key)

@@ -17,6 +17,8 @@ type localAddresses struct {
 	due  time.Time
 	hold time.Time // not before
 
+	waiting waitingKeys // beyond the limits; in neither add nor keys, unless also in del
+
 	// An absolute MAU of seq, when one was asked for.
 	exist []string
 	hints []int
@@ -37,15 +39,16 @@ func (e *Engine) localAdd(key string, treatment int) {
 	if treatment < TreatmentFlood || treatment > TreatmentUnavailable {
 		treatment = TreatmentBalanced // what addresses have that nobody has configured
 	}
-	if _, leaving := a.del[key]; leaving {
-		delete(a.del, key) // it has come back before anybody was told
-		a.keys[key], a.exist = treatment, nil
-		return
-	}
+	add := LocalAdd{Key: key, Treatment: treatment}
 	_, told := a.keys[key]
 	_, coming := a.add[key]
+	_, leaving := a.del[key]
 	switch {
+	case a.waiting.update(add):
+		return
+	case leaving && e.localFull(): // another key has taken its place
 	case told:
+		delete(a.del, key) // if it has come back before anybody was told
 		a.keys[key], a.exist = treatment, nil
 		return
 	case coming:
@@ -57,17 +60,29 @@ func (e *Engine) localAdd(key string, treatment int) {
 	case len(key) > e.cfg.MaxKey:
 		e.notice(NoticeLimit, e.cfg.ID, 0, "this router cannot announce address %q, so other routers cannot send to it: it is longer than %d bytes", clip(strings.TrimPrefix(key, "M0")), e.cfg.MaxKey)
 		return
-	case len(a.keys)+len(a.add)-len(a.del) >= e.cfg.MaxAddresses || a.bytes+encodedKey(key) > e.cfg.MaxMessage-envelopeSize:
-		e.notice(NoticeLimit, e.cfg.ID, 0, "this router cannot announce address %q, so other routers cannot send to it: the limit of %d addresses is reached", clip(strings.TrimPrefix(key, "M0")), len(a.keys)+len(a.add)-len(a.del))
-		return
 	}
-	a.add[key] = treatment
-	a.bytes += encodedKey(key)
+	switch {
+	case !e.localFits(key):
+		a.waiting.limit = e.localLimit()
+		e.notice(NoticeLimit, e.cfg.ID, 0, "this router cannot announce address %q, so other routers cannot send to it: the limit of %s is reached", clip(strings.TrimPrefix(key, "M0")), a.waiting.limit)
+		a.waiting.push(add)
+	case a.waiting.any(): // older keys come first
+		a.waiting.push(add)
+		e.scheduleMobile()
+	default:
+		e.scheduleAdd(add)
+	}
+}
+
+func (e *Engine) scheduleAdd(add LocalAdd) {
+	e.mobile.add[add.Key] = add.Treatment
+	e.mobile.bytes += encodedKey(add.Key)
 	e.scheduleMobile()
 }
 
 func (e *Engine) localRemove(key string) {
 	a := &e.mobile
+	a.waiting.remove(key)
 	if _, coming := a.add[key]; coming {
 		delete(a.add, key) // it has gone before anybody was told
 		a.bytes -= encodedKey(key)

@@ -256,6 +256,7 @@ func (e *Engine) routerDeadline(r *router) (t time.Time) {
 	}
 	if r.reachable {
 		earliest(&t, r.probeAt)
+		earliest(&t, e.refetchDue(r))
 		if r.lsr.want {
 			earliest(&t, r.lsr.due)
 		}

@@ -23,6 +23,8 @@ type sim struct {
 	edges []*simEdge
 	delay func() time.Duration
 
+	config Config // of the routers that are added, apart from id and instance
+
 	sent    map[Opcode]int // messages on all links, a message that is passed on counted each time
 	refused []string
 	notices map[NoticeKind]int
@@ -110,7 +112,9 @@ func (s *sim) add(id string) *simNode {
 }
 
 func (s *sim) addAs(name, id string, life int64) *simNode {
-	e, err := New(Config{ID: id, Instance: life}, s.now)
+	config := s.config
+	config.ID, config.Instance = id, life
+	e, err := New(config, s.now)
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -52,6 +52,7 @@ func (n *Network) act(now time.Time) {
 			}
 		}
 	}
+	n.compileWaitingSummaries()
 	for _, o := range told {
 		if isHello(o) {
 			n.send(o.(mesh.Send))

@@ -153,7 +153,7 @@ func New(c Config) (*Network, error) {
 		dirty:    make(map[string]struct{}),
 		warned:   make(map[string]struct{}),
 
-		summaries: summaries{announced: map[string]string{}, remote: map[summaryOwner][]remoteSummary{}},
+		summaries: newSummaries(),
 	}
 	n.picture.Store(&trunk.Picture{Numbers: map[string]uint32{mesh.NodeView(c.Engine.ID): mesh.SelfNumber}})
 	n.status.Store(&Status{Self: c.Engine.ID})
@@ -338,6 +338,7 @@ func (n *Network) take(now time.Time) {
 			n.engine.Take(now, mesh.LocalRemove{Key: key})
 		}
 	}
+	n.announceWaitingSummaries(now)
 	left = takeBytes
 	for range takeMessages {
 		if len(b.inbox) == 0 || left <= 0 {

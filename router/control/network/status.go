@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/router/control/internal/omitted"
 	"sluice/router/control/mesh"
 	"sluice/router/trunk"
 )
@@ -16,7 +17,8 @@ type Status struct {
 	Neighbors []NeighborStatus
 	Routers   []mesh.Route
 	Lost      []mesh.Lost
-	Addresses int // remote ones
+	Addresses int             // remote ones
+	Omitted   []omitted.Group // what waits for room
 }
 
 // NeighborStatus is the state of a neighbour router.
@@ -37,12 +39,13 @@ const reportInterval = 250 * time.Millisecond
 
 // report makes the status anew, if there is more to tell than some messages.
 func (n *Network) report(now time.Time) {
-	lost := n.engine.Lost()
-	if last := n.status.Load(); last.Joined && n.reported.routes == n.routes && slices.Equal(last.Lost, lost) && now.Sub(n.reported.at) < reportInterval {
+	last, lost, leftOut := n.status.Load(), n.engine.Lost(), append(n.engine.Omitted(), n.summaries.omitted()...)
+	unchanged := n.reported.routes == n.routes && slices.Equal(last.Lost, lost) && slices.Equal(last.Omitted, leftOut)
+	if last.Joined && unchanged && now.Sub(n.reported.at) < reportInterval {
 		return
 	}
 	n.reported.routes, n.reported.at = n.routes, now
-	s := &Status{Self: n.cfg.Engine.ID, Joined: n.status.Load().Joined, Addresses: len(n.reach), Lost: lost}
+	s := &Status{Self: n.cfg.Engine.ID, Joined: last.Joined, Addresses: len(n.reach), Lost: lost, Omitted: leftOut}
 	if r := n.routes; r != nil {
 		s.Radius, s.Routers = r.Radius, r.Routers
 		s.Addresses -= len(r.Routers)

@@ -3,10 +3,12 @@ package network
 import (
 	"cmp"
 	"encoding/base64"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"sluice/router/control/internal/omitted"
 	"sluice/router/control/mesh"
 	"sluice/router/forward"
 	"sluice/router/internal/filter"
@@ -31,6 +33,27 @@ type summaries struct {
 	announcedBytes int
 	remote         map[summaryOwner][]remoteSummary // one each, except during a change
 	compiledBytes  int
+
+	// Summaries over budget wait for room.
+	unannounced map[string]waitingSummary // by address key
+	uncompiled  map[summaryID]int         // bytes needed
+}
+
+func newSummaries() summaries {
+	return summaries{
+		announced: map[string]string{}, remote: map[summaryOwner][]remoteSummary{},
+		unannounced: map[string]waitingSummary{}, uncompiled: map[summaryID]int{},
+	}
+}
+
+type waitingSummary struct {
+	address *forward.Address
+	bytes   int
+}
+
+type summaryID struct {
+	summaryOwner
+	code string
 }
 
 type summaryOwner struct{ router, key string }
@@ -48,12 +71,17 @@ func (n *Network) announceSummary(now time.Time, key string, a *forward.Address)
 	old, next, withheld := s.announced[key], "", false
 	if a != nil {
 		prefix := summaryPrefix + n.cfg.Engine.ID + "/"
-		room := min(cmp.Or(n.cfg.Engine.MaxKey, maxSummaryKey), maxAnnouncedBytes-s.announcedBytes+len(old))
+		room := cmp.Or(n.cfg.Engine.MaxKey, maxSummaryKey)
 		summary, filtered := a.Summary(summaryEncoding.DecodedLen(max(room-len(prefix)-1-len(key), 0)))
 		if summary != nil {
 			next = prefix + summaryEncoding.EncodeToString(summary) + "/" + key
 		}
 		withheld = filtered && summary == nil
+	}
+	delete(s.unannounced, key)
+	if s.announcedBytes-len(old)+len(next) > maxAnnouncedBytes {
+		s.unannounced[key] = waitingSummary{a, len(next)}
+		next, withheld = "", true
 	}
 	if withheld {
 		n.unsummarized.Store(key, nil)
@@ -71,6 +99,18 @@ func (n *Network) announceSummary(now time.Time, key string, a *forward.Address)
 	if next != "" {
 		s.announced[key] = next
 		n.engine.Take(now, mesh.LocalAdd{Key: next, Treatment: mesh.TreatmentFlood})
+	}
+}
+
+// announceWaitingSummaries announces summaries that were over budget. It stops at the first that does not fit, so that
+// it costs nothing at the limit; the next round begins with another.
+func (n *Network) announceWaitingSummaries(now time.Time) {
+	s := &n.summaries
+	for key, w := range s.unannounced {
+		if s.announcedBytes+w.bytes > maxAnnouncedBytes {
+			return
+		}
+		n.announceSummary(now, key, w.address)
 	}
 }
 
@@ -98,19 +138,59 @@ func (n *Network) addSummary(o mesh.RemoteAdd) bool {
 	if !ok || o.Treatment != mesh.TreatmentFlood {
 		return false
 	}
-	s, added := &n.summaries, remoteSummary{code: code}
-	if b, err := summaryEncoding.DecodeString(code); err == nil {
-		if filters, err := filter.DecodeSummary(b, maxCompiledBytes-s.compiledBytes); err == nil {
-			added.filters = filters
-		}
-	}
-	for _, f := range added.filters {
-		added.bytes += f.Size()
-	}
-	s.compiledBytes += added.bytes
-	s.remote[owner] = append(s.remote[owner], added)
+	s := &n.summaries
+	s.remote[owner] = append(s.remote[owner], s.compile(summaryID{owner, code}))
 	n.fresh[owner.key] = struct{}{}
 	return true
+}
+
+// compile charges a summary to the budget, or notes that it waits for room.
+func (s *summaries) compile(id summaryID) remoteSummary {
+	compiled := remoteSummary{code: id.code}
+	if b, err := summaryEncoding.DecodeString(id.code); err == nil {
+		if filters, err := filter.DecodeSummary(b, maxCompiledBytes); err == nil {
+			compiled.filters = filters
+		}
+	}
+	for _, f := range compiled.filters {
+		compiled.bytes += f.Size()
+	}
+	if s.compiledBytes+compiled.bytes > maxCompiledBytes {
+		s.uncompiled[id] = compiled.bytes
+		return remoteSummary{code: id.code}
+	}
+	delete(s.uncompiled, id)
+	s.compiledBytes += compiled.bytes
+	return compiled
+}
+
+// compileWaitingSummaries is like announceWaitingSummaries, for those of other routers.
+func (n *Network) compileWaitingSummaries() {
+	s := &n.summaries
+	for id, bytes := range s.uncompiled {
+		if s.compiledBytes+bytes > maxCompiledBytes {
+			return
+		}
+		s.remote[id.summaryOwner][s.index(id)] = s.compile(id)
+		n.fresh[id.key] = struct{}{}
+	}
+}
+
+// index returns the place of a summary among those of its owner, or -1.
+func (s *summaries) index(id summaryID) int {
+	return slices.IndexFunc(s.remote[id.summaryOwner], func(r remoteSummary) bool { return r.code == id.code })
+}
+
+func (s *summaries) omitted() (groups []omitted.Group) {
+	if n := len(s.unannounced); n > 0 {
+		limit := fmt.Sprintf("%d MiB of announced filters", maxAnnouncedBytes>>20)
+		groups = append(groups, omitted.Group{Kind: omitted.LocalSummaries, Count: n, Limit: limit})
+	}
+	if n := len(s.uncompiled); n > 0 {
+		limit := fmt.Sprintf("%d MiB of other routers' filters", maxCompiledBytes>>20)
+		groups = append(groups, omitted.Group{Kind: omitted.RemoteSummaries, Count: n, Limit: limit})
+	}
+	return groups
 }
 
 func (n *Network) removeSummary(o mesh.RemoteRemove) {
@@ -118,12 +198,12 @@ func (n *Network) removeSummary(o mesh.RemoteRemove) {
 	if !ok {
 		return
 	}
-	s := &n.summaries
-	list := s.remote[owner]
-	i := slices.IndexFunc(list, func(r remoteSummary) bool { return r.code == code })
+	s, id := &n.summaries, summaryID{owner, code}
+	list, i := s.remote[owner], s.index(id)
 	if i < 0 {
 		return
 	}
+	delete(s.uncompiled, id)
 	s.compiledBytes -= list[i].bytes
 	if s.remote[owner] = slices.Delete(list, i, i+1); len(list) == 1 {
 		delete(s.remote, owner)

@@ -16,7 +16,7 @@ func summaryKeyOf(t testing.TB, selector string) string {
 }
 
 func summaryNetwork() *Network {
-	return &Network{fresh: map[string]struct{}{}, summaries: summaries{remote: map[summaryOwner][]remoteSummary{}}}
+	return &Network{fresh: map[string]struct{}{}, summaries: newSummaries()}
 }
 
 // In doubt, a router has no summary.
@@ -47,6 +47,30 @@ func TestRemoteSummaries(t *testing.T) {
 		if got := s.of("M0a/b", []string{"B", "C"}); got != nil {
 			t.Errorf("%s: filters %v, but C wants everything", name, got)
 		}
+	}
+}
+
+// A summary that was over budget takes effect when another goes, unless it has gone itself.
+func TestRemoteSummaryWaitsForRoom(t *testing.T) {
+	n := summaryNetwork()
+	s := &n.summaries
+	first, second, third := summaryKeyOf(t, "k = 1")+"1", summaryKeyOf(t, "k = 2")+"2", summaryKeyOf(t, "k = 3")+"3"
+	n.addSummary(mesh.RemoteAdd{Router: "B", Key: first, Treatment: mesh.TreatmentFlood})
+	s.compiledBytes = maxCompiledBytes
+	for _, key := range []string{second, third} {
+		n.addSummary(mesh.RemoteAdd{Router: "B", Key: key, Treatment: mesh.TreatmentFlood})
+	}
+	n.compileWaitingSummaries()
+	if got := s.omitted(); len(got) != 1 || got[0].Count != 2 || s.of("M0a/b2", []string{"B"}) != nil {
+		t.Fatalf("over budget: %+v", got)
+	}
+	for _, key := range []string{third, first} {
+		n.removeSummary(mesh.RemoteRemove{Router: "B", Key: key})
+	}
+	clear(n.fresh)
+	n.compileWaitingSummaries()
+	if _, applied := n.fresh["M0a/b2"]; !applied || s.omitted() != nil || len(s.of("M0a/b2", []string{"B"})) != 1 || s.compiledBytes != maxCompiledBytes {
+		t.Errorf("with room: %+v", s)
 	}
 }
 

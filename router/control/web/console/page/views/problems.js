@@ -35,6 +35,7 @@ const sections = {
   "stuck-receiver": "sluicereceiverstuck",
   "no-receivers": "sluicenoreceiver",
   "full-address": "sluiceaddressfull",
+  "address-limit": "address-limits",
   "address-drift": "configuration-drift",
   "refused-login": "sluiceloginsrefused",
 };

@@ -1,0 +1,20 @@
+package omitted
+
+// A Kind says what is left out.
+type Kind string
+
+const (
+	LocalAddresses  Kind = "local-addresses"  // are not announced, so other routers cannot send to them
+	RemoteAddresses Kind = "remote-addresses" // are not stored, so this router cannot send to them
+	LocalSummaries  Kind = "local-summaries"  // are not announced, so other routers send unwanted messages
+	RemoteSummaries Kind = "remote-summaries" // are not compiled, so this router sends unwanted messages
+)
+
+// A Group is the items of one kind that wait for room.
+type Group struct {
+	Kind   Kind
+	Count  int
+	Limit  string // the one that is reached, as a noun phrase such as "131072 addresses for each router"
+	Router string // whose RemoteAddresses they are
+	Oldest string // the key of the LocalAddresses that has waited longest
+}

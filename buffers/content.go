@@ -24,11 +24,11 @@ type Content struct {
 
 	readers atomic.Int32 // cursors that have not finished
 
-	mu      sync.Mutex // guards the fields below, once the Content is shared
-	pieces  []piece    // pieces[0] is the oldest that some reader has not passed
-	first   int        // index of pieces[0] among all pieces ever appended
-	size    int64      // bytes appended so far
-	bytes   int64      // bytes in pieces
+	mu      mutex[Content] // guards the fields below, once the Content is shared
+	pieces  []piece        // pieces[0] is the oldest that some reader has not passed
+	first   int            // index of pieces[0] among all pieces ever appended
+	size    int64          // bytes appended so far
+	bytes   int64          // bytes in pieces
 	ended   bool
 	aborted bool
 	discard bool // no reader is left and none will come

@@ -2,7 +2,6 @@ package buffers
 
 import (
 	"math"
-	"sync"
 	"sync/atomic"
 )
 
@@ -135,7 +134,7 @@ func (h *Holder) endWait() bool {
 
 // waiters are the holders that wait for room. Their marks change under the lock.
 type waiters struct {
-	mu  sync.Mutex // guards all
+	mu  mutex[waiters] // guards all
 	all map[*Holder]struct{}
 }
 

@@ -1,9 +1,6 @@
 package buffers
 
-import (
-	"sync"
-	"time"
-)
+import "time"
 
 const (
 	// maxWindowPool is the size of the window pool in bytes, unless the memory limit is low.
@@ -23,7 +20,7 @@ const (
 // An irrevocable grant stays charged for as long as its peer is idle. Such windows are confined to two
 // thirds of the pool, so that they cannot starve the others.
 type windowPool struct {
-	mu          sync.Mutex // guards the fields below, and all changes of loans
+	mu          mutex[windowPool] // guards the fields below, and all changes of loans
 	used        int64
 	irrevocable int64              // the part of used that such windows have
 	loans       map[*loan]struct{} // those that can expire

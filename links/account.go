@@ -1,8 +1,6 @@
 package links
 
 import (
-	"sync"
-
 	"sluice/amqp/transport"
 	"sluice/buffers"
 )
@@ -14,7 +12,7 @@ type account struct {
 	budget buffers.Budget
 	outlet *Outlet // to be told of the low mark; nil for the bytes of one stream
 
-	mu     sync.Mutex             // guards the fields below
+	mu     mutex[account]         // guards the fields below
 	held   map[*Receiver]struct{} // nil while there are none
 	closed bool
 }

@@ -1,7 +1,6 @@
 package links
 
 import (
-	"sync"
 	"sync/atomic"
 
 	"sluice/amqp"
@@ -44,9 +43,9 @@ type ControlReceiver struct {
 	current *controlDelivery // between its first and last frame
 	bytes   []byte           // of current
 
-	mu     sync.Mutex    // guards the fields below
-	done   []controlDone // what the control plane is done with
-	posted bool          // somebody will look at done
+	mu     mutex[ControlReceiver] // guards the fields below
+	done   []controlDone          // what the control plane is done with
+	posted bool                   // somebody will look at done
 }
 
 // A ControlMessage is a message for the control plane.

@@ -2,7 +2,6 @@ package links
 
 import (
 	"slices"
-	"sync"
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
@@ -36,8 +35,8 @@ type ControlSender struct {
 	tags     tags
 	transfer frames.Transfer
 
-	mu     sync.Mutex      // guards the fields below
-	conn   *transport.Conn // once the link is bound
+	mu     mutex[ControlSender] // guards the fields below
+	conn   *transport.Conn      // once the link is bound
 	queue  []*controlCopy
 	used   int64 // of QueueBytes
 	closed bool

@@ -58,7 +58,7 @@ type Delivery struct {
 
 	refs atomic.Int32 // see Release
 
-	mu sync.Mutex // guards the binding, but for what is atomic
+	mu mutex[Delivery] // guards the binding, but for what is atomic
 	binding
 	one Copy // the copy of a message that goes one way
 }

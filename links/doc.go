@@ -94,7 +94,8 @@
 //	      ├─ table.shard.mu
 //	      │  └─ treatment.Rules.mu
 //	      ├─ forward.Topics.streams, forward.deferred.resuming
-//	      │  └─ forward.Address.mu, as below
+//	      │  ├─ forward.Address.mu, as below
+//	      │  └─ credit.Router.mu
 //	      ├─ forward.Address.mu
 //	      │  ├─ links.Delivery.mu
 //	      │  │  ├─ links.account.mu
@@ -110,7 +111,7 @@
 //	      │  └─ routes.Table.mu
 //	      │     ├─ network.Network.mu
 //	      │     └─ uplink.asking.mu
-//	      │        └─ links.ControlSender.mu
+//	      │        └─ links.ControlSender.mu, transport.Conn.inboxMu
 //	      ├─ pool.Set.mu
 //	      │  └─ pool.Pool.mu
 //	      │     └─ transport.Conn.inboxMu, server.Tasks.mu
@@ -119,7 +120,8 @@
 //	      ├─ traffic.Closed.mu, credit.Router.mu, edges.Edges.mu, live.State.mu, forward.Spread.mu, policy.Keeper.mu
 //	      └─ listen.Connector.mu, listen.rotation.mu, enroll.Member.mu, auth.Users.mu, server.Tasks.mu, management.localRequests.mu, store.Store.mu
 //	store.Store.changing                   a change of the configuration
-//	├─ store.Store.mu, router.budget.mu, oauth.Provider.mu, and all of the above but web.Metrics.mu
+//	├─ store.Store.mu, router.budget.mu, oauth.Provider.mu
+//	├─ autolinks.Agent.mu, live.State.looking, as above
 //	├─ auth.Users.reloading, tlsprofile.Profile.reloading
 //	│  └─ auth.Users.mu, live.State.mu, driver.Driver.mu, store.Store.mu
 //	└─ policy.Keeper.loading
@@ -133,11 +135,17 @@
 //	auth.Queue.mu, auth.Service.mu, web.turns.mu
 //	logging.Logs.mu
 //	└─ logging.sink.mu
+//	websocket.Conn.mu
+//	any other lock
+//	├─ logging.Throttle.mu, logging.recent.mu, logging.sink.mu
+//	├─ buffers.waiters.mu, buffers.windowPool.mu
+//	└─ tracing.Exporter.mu
 //
-// Any of them may be held when a line is logged, which takes logging.Throttle.mu,
-// logging.recent.mu and logging.sink.mu one after the other. Nothing else is locked
-// under or above websocket.Conn.mu. Any of them may also be held when memory is counted, which
-// may take buffers.waiters.mu or buffers.windowPool.mu, and when a trace ends, which takes tracing.Exporter.mu.
+// The last three lines are for logging, counting memory and ending a trace. Nothing else is
+// locked under or above websocket.Conn.mu.
+//
+// Builds with the tag "poison" check the locks of the data plane against this tree as they are
+// taken (tests/lockorder). After changing it, run go test ./tests/arch -run Locks -update.
 //
 // What has to happen on another connection is posted to its inbox, or is atomic.
 package links

@@ -3,7 +3,6 @@ package links
 import (
 	"math"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"sluice/amqp/transport"
@@ -18,7 +17,7 @@ type Hop struct {
 	transit bool // for messages that pass by on their way to another router
 	ways    atomic.Pointer[[]*Way]
 
-	mu      sync.Mutex           // guards the field below
+	mu      mutex[Hop]           // guards the field below
 	waiting map[*Outlet]struct{} // whose addresses are told when the ways have changed
 }
 

@@ -1,7 +1,6 @@
 package links
 
 import (
-	"sync"
 	"sync/atomic"
 
 	"sluice/amqp/transport"
@@ -18,7 +17,7 @@ type hopGrowth struct {
 	// extra is the growth in bytes. It is credited to the outlet's account, which raises both marks.
 	extra atomic.Int64
 
-	mu     sync.Mutex // guards window, and changes of extra
+	mu     mutex[hopGrowth] // guards window, and changes of extra
 	window buffers.Window
 }
 

@@ -1,7 +1,6 @@
 package links
 
 import (
-	"sync"
 	"sync/atomic"
 
 	"sluice/amqp"
@@ -61,7 +60,7 @@ type Sender struct {
 	hop      *Hop            // of a link that has an outlet and is shared too (Share); nil for others
 	carried  amqp.SequenceNo // deliveries of other outlets on such a link; with a journal, resent ones less those of earlier links
 
-	mu     sync.Mutex // guards the fields below
+	mu     mutex[Sender] // guards the fields below
 	closed bool
 	queue  []item // bound and not yet taken
 	report Report

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"math/rand/v2"
-	"sync"
 
 	"sluice/amqp/clock"
 	"sluice/amqp/messaging"
@@ -33,9 +32,9 @@ type Trail struct {
 	// Outcome is what the sender was told; none if it has sent the message settled.
 	Outcome messaging.StateKind
 
-	mu     sync.Mutex // guards Legs, which receivers take at the same time
-	Legs   []Leg      // the first mostLegs
-	Copies int        // how many there are
+	mu     mutex[Trail] // guards Legs, which receivers take at the same time
+	Legs   []Leg        // the first mostLegs
+	Copies int          // how many there are
 }
 
 // mostLegs is how many receivers of a message are named.

@@ -2,7 +2,6 @@ package links
 
 import (
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"sluice/amqp/frames"
@@ -35,7 +34,7 @@ type Way struct {
 	limit        atomic.Uint32
 	limitedUntil atomic.Int64
 
-	mu          sync.Mutex      // guards the fields below, and Sender.use
+	mu          mutex[Way]      // guards the fields below, and Sender.use
 	streamLinks map[*Sender]int // with serial numbers
 	serial      int             // the last of these
 	idle        []*Sender       // those of streams that carry none

@@ -1,9 +1,6 @@
 package links
 
-import (
-	"sync"
-	"time"
-)
+import "time"
 
 // An adaptiveWindow is the window of a hop where this router does not know the credit of
 // the receivers. It follows the outcomes. The shortest time from a message to its outcome is
@@ -12,10 +9,10 @@ import (
 type adaptiveWindow struct {
 	seen uint32 // Outlet.done when Widen was called last; guarded by the lock of the address
 
-	mu       sync.Mutex // guards the fields below
-	shortest int64      // nanoseconds from the first transfer to the outcome; 0 if it is not known
-	since    int64      // when the counting began
-	count    int32      // outcomes since then
+	mu       mutex[adaptiveWindow] // guards the fields below
+	shortest int64                 // nanoseconds from the first transfer to the outcome; 0 if it is not known
+	since    int64                 // when the counting began
+	count    int32                 // outcomes since then
 }
 
 const (

@@ -12,6 +12,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/clock"
+	"sluice/amqp/internal/lock"
 	"sluice/amqp/transport"
 	"sluice/buffers"
 )
@@ -44,7 +45,7 @@ type Driver struct {
 	again     atomic.Bool // work may be there that nobody has looked at
 	coalescer coalescer
 
-	mu      sync.Mutex // guards conn and all below it, and these fields
+	mu      lock.Mutex[Driver] // guards conn and all below it, and these fields
 	out     transport.Output
 	writing bool      // out is being written; it may not be touched
 	written sync.Cond // told when something changes that the reader may wait for

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"net"
 	"os"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"sluice/amqp/internal/lock"
 	"sluice/buffers"
 )
 
@@ -56,7 +56,7 @@ type socket struct {
 	attached atomic.Bool
 	unread   []byte // received, and not yet read by the layers; the reader's
 
-	mu      sync.Mutex // guards the fields below
+	mu      lock.Mutex[socket] // guards the fields below
 	holder  *buffers.Holder
 	queue   records
 	batch   int // size of the batch that is being encoded, or 0

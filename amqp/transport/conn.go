@@ -2,12 +2,12 @@ package transport
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
+	"sluice/amqp/internal/lock"
 	"sluice/amqp/sasl"
 	"sluice/buffers"
 )
@@ -207,7 +207,7 @@ type Conn struct {
 	// RoutedIn and RoutedOut are what links of link routes have carried that have gone.
 	RoutedIn, RoutedOut Traffic
 
-	inboxMu sync.Mutex // guards inbox
+	inboxMu lock.Mutex[Conn] // guards inbox
 	inbox   []Post
 	spare   []Post
 }

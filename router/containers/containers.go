@@ -2,11 +2,11 @@ package containers
 
 import (
 	"slices"
-	"sync"
 
 	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/internal/lock"
 )
 
 // A Container is a peer that link routes and auto-links may lead to.
@@ -63,7 +63,7 @@ type Follower interface {
 
 // Containers are those that are connected. It is safe for concurrent use.
 type Containers struct {
-	mu        sync.Mutex // guards the fields below
+	mu        lock.Mutex[Containers] // guards the fields below
 	connected []*Container
 	followers []Follower
 }

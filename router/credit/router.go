@@ -1,9 +1,10 @@
 package credit
 
 import (
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"sluice/router/internal/lock"
 )
 
 // A Router is another router that speaks this protocol, as all addresses of this
@@ -17,10 +18,10 @@ type Router struct {
 	minRTT atomic.Int64 // the least of the recent samples
 	burst  atomic.Int64 // bytes sent without credit (burst.go)
 
-	mu    sync.Mutex // guards the fields below, which are about the last letter of the router
-	sent  uint64     // by the clock there
-	came  uint64     // by the clock here
-	minAt uint64     // when minRTT was last reset, likewise
+	mu    lock.Mutex[Router] // guards the fields below, which are about the last letter of the router
+	sent  uint64             // by the clock there
+	came  uint64             // by the clock here
+	minAt uint64             // when minRTT was last reset, likewise
 }
 
 // Stamp puts the times into a letter to the router that leaves now, in microseconds.

@@ -1,13 +1,13 @@
 package edges
 
 import (
-	"sync"
 	"time"
 
 	"sluice/amqp"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/admission"
+	"sluice/router/internal/lock"
 	"sluice/router/qd"
 )
 
@@ -24,7 +24,7 @@ const (
 type Edges struct {
 	*admission.Router
 
-	mu    sync.Mutex // guards the fields below
+	mu    lock.Mutex[Edges] // guards the fields below
 	conns map[*Edge]struct{}
 	byID  map[string]*Edge // those with a downlink
 }

@@ -2,12 +2,12 @@ package edges
 
 import (
 	"strings"
-	"sync"
 
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/internal/lock"
 	"sluice/router/qd"
 )
 
@@ -19,9 +19,9 @@ type tracking struct {
 	conn   *transport.Conn
 	sender *links.ControlSender // guarded by the connection's lock; nil before it is attached
 
-	mu     sync.Mutex      // guards the fields below
-	dirty  map[string]bool // by key
-	order  []string        // the keys of dirty, the oldest first
+	mu     lock.Mutex[tracking] // guards the fields below
+	dirty  map[string]bool      // by key
+	order  []string             // the keys of dirty, the oldest first
 	posted bool
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/credit"
 	"sluice/router/forward"
+	"sluice/router/internal/lock"
 	"sluice/router/table"
 )
 
@@ -37,7 +37,7 @@ type Exchange struct {
 	wake     chan struct{} // one slot
 	rerouted atomic.Bool
 
-	mu       sync.Mutex // guards the fields below
+	mu       lock.Mutex[Exchange] // guards the fields below
 	speaking []*forward.Address
 	alarms   alarms
 }

@@ -2,16 +2,16 @@ package forward
 
 import (
 	"slices"
-	"sync"
 
 	"sluice/links"
+	"sluice/router/internal/lock"
 )
 
 // An ActiveSet lists the addresses that have a deadline, or senders that wait. Periodic work visits
 // only these, so an idle address costs no CPU. An address enters when something happens to it, and
 // leaves when a sweep finds it idle.
 type ActiveSet struct {
-	mu   sync.Mutex
+	mu   lock.Mutex[ActiveSet]
 	list []*Address
 }
 

@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"sync"
 	"sync/atomic"
 
 	"sluice/amqp/clock"
@@ -9,6 +8,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/internal/lock"
 )
 
 // An Address matches deliveries with destinations. This file is the path of a message,
@@ -31,7 +31,7 @@ type Address struct {
 	visited  atomic.Int64 // when Visit was called last, by clock.Now; 0 for never
 	retained atomic.Int64 // bytes kept for another attempt
 
-	mu sync.Mutex // guards the fields below, but for what is atomic
+	mu lock.Mutex[Address] // guards the fields below, but for what is atomic
 
 	active      bool  // it is in hooks.Active
 	activeIndex int32 // there; guarded by the lock of the set

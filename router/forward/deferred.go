@@ -2,13 +2,13 @@ package forward
 
 import (
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"sluice/amqp/transport"
 	"sluice/buffers"
 	"sluice/links"
+	"sluice/router/internal/lock"
 )
 
 // A branch takes about 1 KiB, so one sender's credit times a thousand subscriptions would take
@@ -25,8 +25,8 @@ const (
 type deferred struct {
 	count     atomic.Int64 // falls only when they have been forwarded, so that none is overtaken
 	bytes     atomic.Int64
-	scheduled atomic.Bool // resumeAll will run
-	resuming  sync.Mutex  // keeps the order between taking and forwarding
+	scheduled atomic.Bool          // resumeAll will run
+	resuming  lock.Mutex[deferred] // keeps the order between taking and forwarding
 
 	queues map[*links.Receiver][]*publication // guarded by the lock of the address
 }

@@ -2,13 +2,13 @@ package forward
 
 import (
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/internal/lock"
 	"sluice/router/topic"
 )
 
@@ -32,7 +32,7 @@ type Spread struct {
 
 	Received, Forwarded, Diverted, Dropped atomic.Uint64
 
-	mu       sync.RWMutex // guards bindings
+	mu       lock.RWMutex[Spread] // guards bindings
 	bindings *topic.Tree[*Binding]
 }
 

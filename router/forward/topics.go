@@ -3,12 +3,12 @@ package forward
 import (
 	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/internal/lock"
 	"sluice/router/internal/subscription"
 )
 
@@ -27,9 +27,9 @@ type Topics struct {
 
 	// streams keeps incomplete messages in the same order at all subscriptions. Otherwise two of them
 	// could each wait for a receiver that has begun the other.
-	streams sync.Mutex
+	streams lock.Mutex[Topics]
 
-	mu      sync.RWMutex // guards the fields below
+	mu      lock.RWMutex[Topics] // guards the fields below
 	index   subscription.Index[*subscriber]
 	bytes   int64                 // of the subscriptions in index
 	watched map[*Address]struct{} // topics whose senders must hear when subscriptions change

@@ -9,13 +9,13 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"sluice/amqp"
+	"sluice/router/internal/lock"
 )
 
 // Back-off of connectors: the first attempts follow quickly, so that a restart
@@ -82,7 +82,7 @@ type Connector struct {
 	itself atomic.Bool // the connection leads to this router itself
 	own    atomic.Bool // it has gone to a listener of this router
 	quiet  atomic.Bool
-	mu     sync.Mutex // guards the fields below
+	mu     lock.Mutex[Connector] // guards the fields below
 	status Status
 	places places
 	holds  *time.Timer // ends quiet when the connection has been worth making

@@ -7,8 +7,9 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 	"time"
+
+	"sluice/router/internal/lock"
 )
 
 // minDialTimeout is the least share of dialTimeout that one of many addresses gets.
@@ -22,7 +23,7 @@ type resolver interface {
 // A rotation takes the addresses of a name in turn. net.Dialer skips only those that refuse TCP,
 // and would stay with one that fails during TLS, SASL or open.
 type rotation struct {
-	mu   sync.Mutex
+	mu   lock.Mutex[rotation]
 	last map[string]netip.AddrPort // where the latest connection went, by host:port
 }
 

@@ -1,7 +1,6 @@
 package relay
 
 import (
-	"sync"
 	"sync/atomic"
 
 	"sluice/amqp"
@@ -11,6 +10,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
+	"sluice/router/internal/lock"
 	"sluice/router/internal/pool"
 	"sluice/router/internal/tether"
 	"sluice/router/internal/traffic"
@@ -72,7 +72,7 @@ type Relay struct {
 	held      atomic.Bool    // the receiver waits for the low mark
 	available atomic.Uint32  // messages that the sender's peer has besides
 
-	mu    sync.Mutex
+	mu    lock.Mutex[Relay]
 	queue []frame // guarded by mu
 	stuck bool    // the queue cannot be written now, and is compact; guarded by mu, and written by the Sender
 }

@@ -2,7 +2,6 @@ package routes
 
 import (
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/rs/zerolog"
@@ -11,6 +10,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/containers"
 	"sluice/router/forward"
+	"sluice/router/internal/lock"
 	"sluice/router/internal/pool"
 	"sluice/router/internal/traffic"
 )
@@ -96,7 +96,7 @@ type Table struct {
 	any     atomic.Bool // there are routes
 	aliases atomic.Uint64
 
-	mu         sync.Mutex // guards the fields below
+	mu         lock.Mutex[Table] // guards the fields below
 	trees      [2]address.Tree[*place]
 	containers []*containers.Container
 	ways       map[string][]*transport.Conn // to other routers, by id

@@ -2,11 +2,11 @@ package table
 
 import (
 	"hash/maphash"
-	"sync"
 
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
+	"sluice/router/internal/lock"
 	"sluice/router/internal/traffic"
 	"sluice/router/shrink"
 )
@@ -41,7 +41,7 @@ type Table struct {
 }
 
 type shard struct {
-	mu      sync.Mutex // guards the fields below
+	mu      lock.Mutex[shard] // guards the fields below
 	entries map[address.Address]*entry
 	most    int // see shrink.Map
 	active  forward.ActiveSet

@@ -2,7 +2,6 @@ package uplink
 
 import (
 	"strconv"
-	"sync"
 	"time"
 
 	"sluice/amqp"
@@ -12,6 +11,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/internal/lock"
 	"sluice/router/qd"
 	"sluice/router/routes"
 )
@@ -32,8 +32,8 @@ const (
 // asking is what an edge router knows of link routes beyond, and what others know of its own.
 // It implements routes.Beyond.
 type asking struct {
-	mu     sync.Mutex // guards the fields below
-	up     *Uplink    // that can be asked; nil for none
+	mu     lock.Mutex[asking] // guards the fields below
+	up     *Uplink            // that can be asked; nil for none
 	open   map[string]*question
 	number uint64
 	own    map[string]route // routes that lead to somebody here, by name

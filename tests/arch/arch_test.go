@@ -76,7 +76,7 @@ func layer(dir string) int {
 }
 
 // Imports run one way through the top-level folders; tests may import anything,
-// and nothing imports tests.
+// and nothing imports tests, except that debug builds use the checked mutexes.
 func TestImportDirection(t *testing.T) {
 	for _, f := range load(t) {
 		if under(f.dir, "tests") || under(f.dir, "deploy") {
@@ -91,7 +91,7 @@ func TestImportDirection(t *testing.T) {
 			if !ours {
 				continue
 			}
-			if under(dir, "tests") {
+			if under(dir, "tests") && (dir != "tests/lockorder" || !f.poisonOnly()) {
 				t.Errorf("%s imports %s: nothing imports tests", f.path, i)
 			} else if layer(dir) > mine {
 				t.Errorf("%s imports %s: %s is above %s", f.path, i, layers[layer(dir)], layers[mine])
@@ -106,12 +106,18 @@ func TestImportDirection(t *testing.T) {
 // assembly are the packages that put the data plane and the control plane together.
 var assembly = []string{"router", "router/internal/server", "router/internal/login", "router/internal/store"}
 
+func dataPlane(dir string) bool {
+	if under(dir, "router") {
+		return !slices.Contains(assembly, dir) && !under(dir, "router/control")
+	}
+	return layer(dir) >= 0 && layer(dir) < layer("router")
+}
+
 // The data plane never imports the control plane.
 func TestDataPlaneDoesNotImportControl(t *testing.T) {
 	for _, f := range load(t) {
-		data := under(f.dir, "router") && !slices.Contains(assembly, f.dir) && !under(f.dir, "router/control") || layer(f.dir) >= 0 && layer(f.dir) < layer("router")
 		for _, i := range f.imports {
-			if data && under(strings.TrimPrefix(i, module), "router/control") {
+			if dataPlane(f.dir) && under(strings.TrimPrefix(i, module), "router/control") {
 				t.Errorf("%s imports %s", f.path, i)
 			}
 		}

@@ -2,7 +2,6 @@ package edge
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/logging"
 	"sluice/router/forward"
+	"sluice/router/internal/lock"
 	"sluice/router/internal/subscription"
 	"sluice/router/uplink"
 )
@@ -31,7 +31,7 @@ type Agent struct {
 	wake   chan struct{} // one slot
 	status atomic.Pointer[Status]
 
-	mu    sync.Mutex // guards the fields below
+	mu    lock.Mutex[Agent] // guards the fields below
 	inbox []news
 	local map[near]use // who is here, since it was last looked at
 

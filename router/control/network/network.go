@@ -18,6 +18,7 @@ import (
 	"sluice/router/control/mesh"
 	"sluice/router/exchange"
 	"sluice/router/forward"
+	"sluice/router/internal/lock"
 	"sluice/router/qd"
 	"sluice/router/routes"
 	"sluice/router/table"
@@ -60,8 +61,8 @@ type Network struct {
 
 	unsummarized sync.Map // address keys; see Unsummarized
 
-	mu    sync.Mutex // guards the fields below
-	first []news     // that wait for nothing else: trunks that are up, and HELLOs
+	mu    lock.Mutex[Network] // guards the fields below
+	first []news              // that wait for nothing else: trunks that are up, and HELLOs
 	inbox []news
 	near  map[string]nearness // of addresses by key
 

@@ -2,13 +2,13 @@ package treatment
 
 import (
 	"fmt"
-	"sync"
 
 	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/router/control/management"
 	"sluice/router/forward"
 	"sluice/router/internal/drift"
+	"sluice/router/internal/lock"
 	"sluice/router/internal/store"
 	"sluice/router/internal/subscription"
 	"sluice/router/qd"
@@ -22,7 +22,7 @@ type Rules struct {
 	Drift *drift.Monitor
 	store *store.Store
 
-	mu       sync.RWMutex // guards the fields below
+	mu       lock.RWMutex[Rules] // guards the fields below
 	tree     address.Tree[forward.Treatment]
 	fallback forward.Treatment
 	topics   map[string]struct{} // the patterns of topic sections

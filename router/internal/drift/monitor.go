@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/amqp/transport"
+	"sluice/router/internal/lock"
 )
 
 const (
@@ -19,7 +20,7 @@ const (
 type Monitor struct {
 	wake chan struct{}
 
-	mu      sync.Mutex // guards the fields below
+	mu      lock.Mutex[Monitor] // guards the fields below
 	rules   map[string]Rule
 	encoded snapshot // of rules; zero if outdated
 	peers   map[*Peer]bool

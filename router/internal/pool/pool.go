@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"sluice/amqp"
 	"sluice/router/containers"
+	"sluice/router/internal/lock"
 )
 
 // Dial connects to the broker and serves the connection until it ends or ctx is done. Client
@@ -23,7 +23,7 @@ type Pool struct {
 	// Start runs a goroutine, or returns false during a shutdown. It is needed for dialing.
 	Start func(func(context.Context)) bool
 
-	mu        sync.Mutex // guards the fields below, and all members and leases
+	mu        lock.Mutex[Pool] // guards the fields below, and all members and leases
 	primary   *member
 	dial      Dial
 	shared    []*member          // the primary and overflow connections

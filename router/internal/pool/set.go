@@ -1,16 +1,16 @@
 package pool
 
 import (
-	"sync"
 	"time"
 
 	"sluice/amqp/transport"
 	"sluice/router/containers"
+	"sluice/router/internal/lock"
 )
 
 // A Set holds the pools whose primary connection is open. The zero value is empty.
 type Set struct {
-	mu    sync.Mutex // guards pools
+	mu    lock.Mutex[Set] // guards pools
 	pools map[*transport.Conn]*Pool
 }
 

@@ -2,8 +2,9 @@ package traffic
 
 import (
 	"maps"
-	"sync"
 	"time"
+
+	"sluice/router/internal/lock"
 )
 
 // Counts are the messages of an address that one router has exchanged with clients and brokers.
@@ -56,7 +57,7 @@ const (
 // Closed retains the counts of removed addresses and closed routed links for a while, so that
 // a poller also sees clients that came and went between two polls. The zero value is ready.
 type Closed struct {
-	mu      sync.Mutex
+	mu      lock.Mutex[Closed]
 	entries map[string]*entry
 	bytes   int
 }

@@ -3,12 +3,12 @@ package websocket
 import (
 	"crypto/tls"
 	"net"
-	"sync"
 	"time"
 
 	"github.com/coder/websocket"
 
 	"sluice/buffers"
+	"sluice/router/internal/lock"
 )
 
 // A Conn is the byte stream of a WebSocket. Like those of any net.Conn, its
@@ -19,7 +19,7 @@ type Conn struct {
 	queue    writeQueue // nil if no layer below has one
 	in       *reader
 
-	mu      sync.Mutex // guards the fields below
+	mu      lock.Mutex[Conn] // guards the fields below
 	reading bool
 	writing int
 	end     *ending   // of the client's stream

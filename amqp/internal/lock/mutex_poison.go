@@ -1,0 +1,8 @@
+//go:build poison
+
+package lock
+
+import "sluice/tests/lockorder"
+
+// A Mutex is a field of Owner, and checks the lock order.
+type Mutex[Owner any] = lockorder.Mutex[Owner]

@@ -1,0 +1,8 @@
+//go:build poison
+
+package buffers
+
+import "sluice/tests/lockorder"
+
+// A mutex is a field of Owner, and checks the lock order.
+type mutex[Owner any] = lockorder.Mutex[Owner]

@@ -1,0 +1,8 @@
+//go:build !poison
+
+package links
+
+import "sync"
+
+// A mutex is a field of Owner. Under the build tag "poison" it checks the lock order.
+type mutex[Owner any] = sync.Mutex

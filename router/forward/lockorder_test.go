@@ -1,0 +1,30 @@
+//go:build poison
+
+package forward
+
+import (
+	"testing"
+
+	"sluice/buffers"
+)
+
+// The debug build checks the real locks, across packages.
+func TestLockOrderIsChecked(t *testing.T) {
+	var topics Topics
+	var a Address
+	topics.streams.Lock()
+	defer topics.streams.Unlock()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	topics.mu.RLock()
+	defer topics.mu.RUnlock()
+	defer func() {
+		const want = "BUG: forward.Address.mu is locked under forward.Topics.mu, against the order in links/doc.go"
+		if p := recover(); p != want {
+			t.Errorf("panic %q, want %q", p, want)
+		}
+	}()
+	buffers.Waiting() // any lock may be held
+	var other Address
+	other.mu.Lock()
+}

@@ -1,0 +1,67 @@
+package lockorder
+
+import (
+	"reflect"
+	"sync"
+)
+
+// A Mutex is a sync.Mutex that is a field of Owner. The type identifies its place in the order, so
+// it is no larger and needs no initialization.
+type Mutex[Owner any] struct{ mu sync.Mutex }
+
+func (m *Mutex[Owner]) class() *class {
+	return classOf(reflect.TypeFor[Owner](), reflect.TypeFor[Mutex[Owner]]())
+}
+
+// Lock checks the order and locks m.
+func (m *Mutex[Owner]) Lock() {
+	acquire(m.class())
+	m.mu.Lock()
+}
+
+// TryLock locks m if it is free, in any order.
+func (m *Mutex[Owner]) TryLock() bool {
+	if !m.mu.TryLock() {
+		return false
+	}
+	record(m.class())
+	return true
+}
+
+// Unlock unlocks m.
+func (m *Mutex[Owner]) Unlock() {
+	release(m.class())
+	m.mu.Unlock()
+}
+
+// An RWMutex is a sync.RWMutex that is a field of Owner. Readers follow the same order as writers,
+// because a waiting writer blocks them.
+type RWMutex[Owner any] struct{ mu sync.RWMutex }
+
+func (m *RWMutex[Owner]) class() *class {
+	return classOf(reflect.TypeFor[Owner](), reflect.TypeFor[RWMutex[Owner]]())
+}
+
+// Lock checks the order and locks m for writing.
+func (m *RWMutex[Owner]) Lock() {
+	acquire(m.class())
+	m.mu.Lock()
+}
+
+// Unlock undoes Lock.
+func (m *RWMutex[Owner]) Unlock() {
+	release(m.class())
+	m.mu.Unlock()
+}
+
+// RLock checks the order and locks m for reading.
+func (m *RWMutex[Owner]) RLock() {
+	acquire(m.class())
+	m.mu.RLock()
+}
+
+// RUnlock undoes RLock.
+func (m *RWMutex[Owner]) RUnlock() {
+	release(m.class())
+	m.mu.RUnlock()
+}

@@ -1,0 +1,7 @@
+//go:build !race
+
+package lockorder
+
+func hideSync() {}
+
+func showSync() {}

@@ -1,6 +1,6 @@
-// Package compat fails if the working tree breaks anything that the last release offered: Go API, command line,
+// Package compat fails if the working tree breaks anything that a release offered: Go API, command line,
 // attributes, JSON keys, metrics, HTTP routes, stored files or the protocol between routers.
 //
-// The tests build the release from git history and observe both versions in the same way, so there are no
+// The tests build each release from git history and observe both versions in the same way, so there are no
 // recorded expectations to update. Additions pass. SLUICE_BIN names the binary under test.
 package compat

@@ -12,20 +12,36 @@ import (
 	"sluice/tests/harness"
 )
 
-// startMesh starts a line of routers: edge, listening interior, connecting interior, edge.
-func startMesh(t *testing.T, line ...version) []*harness.Binary {
-	t.Helper()
-	names := []string{"EA", "A", "B", "EB"}
-	mesh := harness.Prepare(t, harness.Plan{
-		Nodes:    []harness.Node{{Name: "A", Entities: entities}, {Name: "B"}, {Name: "EA", Edge: true}, {Name: "EB", Edge: true}},
+var (
+	lineNames  = []string{"EA", "A", "B", "EB"}
+	startOrder = []int{1, 2, 0, 3} // each router after those that it connects to
+)
+
+// linePlan is a line of routers: edge, listening interior, connecting interior, edge.
+func linePlan() harness.Plan {
+	return harness.Plan{
+		Nodes:    []harness.Node{{Name: "A"}, {Name: "B"}, {Name: "EA", Edge: true}, {Name: "EB", Edge: true}},
 		Trunks:   []harness.Trunk{{From: "B", To: "A"}, {From: "EA", To: "A"}, {From: "EB", To: "B"}},
 		Entities: harness.Distribution("fanout", "multicast"),
-	})
-	routers := make([]*harness.Binary, len(names))
-	for _, i := range []int{1, 2, 0, 3} {
-		routers[i] = harness.Start(t, mesh.Config(names[i]), harness.Executable(line[i].binary))
+	}
+}
+
+// startLine starts the routers of a linePlan, in the order of lineNames.
+func startLine(t *testing.T, mesh *harness.Mesh, line ...version) []*harness.Binary {
+	t.Helper()
+	routers := make([]*harness.Binary, len(lineNames))
+	for _, i := range startOrder {
+		routers[i] = harness.Start(t, mesh.Config(lineNames[i]), harness.Executable(line[i].binary))
 	}
 	return routers
+}
+
+// startMesh starts a line whose listening interior router has every type of entity.
+func startMesh(t *testing.T, line ...version) []*harness.Binary {
+	t.Helper()
+	plan := linePlan()
+	plan.Nodes[0].Entities = entities
+	return startLine(t, harness.Prepare(t, plan), line...)
 }
 
 func session(ctx context.Context, t *testing.T, r *harness.Binary) *amqp.Session {
@@ -92,26 +108,27 @@ func carry(t *testing.T, address string, presettled bool, count int, from, to *h
 
 // Every connection joins two versions, and each version takes each role.
 func TestMixedMesh(t *testing.T) {
-	old, current := versions(t)
-	for _, line := range [][]version{{old, current, old, current}, {current, old, current, old}} {
-		t.Run(line[1].name+" listens", func(t *testing.T) {
-			t.Parallel()
-			routers := startMesh(t, line...)
-			for i, from := range routers {
-				for j, to := range routers {
-					if i == j {
-						continue
+	eachRelease(t, anyRelease, func(t *testing.T, old, current version) {
+		for _, line := range [][]version{{old, current, old, current}, {current, old, current, old}} {
+			t.Run(line[1].name+" listens", func(t *testing.T) {
+				t.Parallel()
+				routers := startMesh(t, line...)
+				for i, from := range routers {
+					for j, to := range routers {
+						if i == j {
+							continue
+						}
+						carry(t, fmt.Sprintf("large.%d.%d", i, j), false, 1, from, to)
+						const count = 600 // more than two credit windows
+						carry(t, fmt.Sprintf("unsettled.%d.%d", i, j), false, count, from, to)
+						carry(t, fmt.Sprintf("presettled.%d.%d", i, j), true, count, from, to)
+						carry(t, fmt.Sprintf("fanout.%d.%d", i, j), true, count, from, to)
 					}
-					carry(t, fmt.Sprintf("large.%d.%d", i, j), false, 1, from, to)
-					const count = 600 // more than two credit windows
-					carry(t, fmt.Sprintf("unsettled.%d.%d", i, j), false, count, from, to)
-					carry(t, fmt.Sprintf("presettled.%d.%d", i, j), true, count, from, to)
-					carry(t, fmt.Sprintf("fanout.%d.%d", i, j), true, count, from, to)
 				}
-			}
-			for _, v := range line[:2] {
-				v.run(t, scratch, "stat general --all --timeout 1m --url "+routers[1].URL())
-			}
-		})
-	}
+				for _, v := range line[:2] {
+					v.run(t, scratch, "stat general --all --timeout 1m --url "+routers[1].URL())
+				}
+			})
+		}
+	})
 }

@@ -17,8 +17,22 @@ import (
 	"sluice/tests/harness"
 )
 
-// release is the commit that the working tree must stay compatible with.
-const release = "85a47b2be783e2f5378b55560995fe685d279a1c"
+// releases are those that the working tree must stay compatible with, oldest first. After adding one, run
+// "go test ./tests/compat -run ReleasedNames -update" and remove the names from tests/api/additions.txt.
+var releases = []*release{
+	{commit: "85a47b2be783e2f5378b55560995fe685d279a1c"},
+	{commit: "c14badb8e58cd8070d09ad78280523575a4be2ef", topics: true, sites: true},
+}
+
+type release struct {
+	commit string
+	topics bool // has selectors, wildcards and shared subscriptions
+	sites  bool // has "sluice mesh"
+
+	once  sync.Once
+	built version
+	err   error
+}
 
 var scratch string
 
@@ -62,15 +76,29 @@ func tool(dir, name string, args ...string) (string, error) {
 }
 
 // A version is one build of sluice, with a copy of its source that lacks tests/.
-type version struct{ name, source, binary string }
+type version struct {
+	name, source, binary string
+	*release             // nil for the working tree
+}
 
-var buildRelease = sync.OnceValues(func() (version, error) {
-	v := version{"release", filepath.Join(scratch, "release"), filepath.Join(scratch, "sluice")}
-	if _, err := tool(".", "git", "cat-file", "-e", release); err != nil {
-		return v, fmt.Errorf(`the git history lacks release %.7s; use a full clone, or run "git fetch --unshallow": %w`, release, err)
+// version builds the release the first time.
+func (r *release) version(t *testing.T) version {
+	t.Helper()
+	r.once.Do(func() { r.built, r.err = r.build() })
+	must(t, r.err)
+	return r.built
+}
+
+func (r *release) name() string { return r.commit[:7] }
+
+func (r *release) build() (version, error) {
+	source := filepath.Join(scratch, r.name())
+	v := version{r.name(), source, source + ".bin", r}
+	if _, err := tool(".", "git", "cat-file", "-e", r.commit); err != nil {
+		return v, fmt.Errorf(`the git history lacks release %s; use a full clone, or run "git fetch --unshallow": %w`, v.name, err)
 	}
 	for _, step := range [][]string{
-		{"git", "-C", "../..", "archive", "--prefix=release/", "-o", v.source + ".tar", release, ":!tests"},
+		{"git", "-C", "../..", "archive", "--prefix=" + v.name + "/", "-o", v.source + ".tar", r.commit, ":!tests"},
 		{"tar", "-xf", v.source + ".tar", "-C", scratch},
 		{"cp", "testdata/flags.go.txt", filepath.Join(v.source, "cmd/sluice/list_flags.go")},
 		{"go", "build", "-C", v.source, "-ldflags=-s -w", "-o", v.binary, "./cmd/sluice"},
@@ -80,7 +108,7 @@ var buildRelease = sync.OnceValues(func() (version, error) {
 		}
 	}
 	return v, nil
-})
+}
 
 var copyWorkingTree = sync.OnceValues(func() (string, error) {
 	dir := filepath.Join(scratch, "current")
@@ -101,16 +129,25 @@ var copyWorkingTree = sync.OnceValues(func() (string, error) {
 	return dir, nil
 })
 
-// versions makes the test parallel and returns the two builds.
-func versions(t *testing.T) (old, current version) {
-	t.Helper()
+// eachRelease makes the test parallel, and runs a parallel subtest for each release that has what it needs.
+func eachRelease(t *testing.T, needs func(*release) bool, test func(t *testing.T, old, current version)) {
 	t.Parallel()
-	old, err := buildRelease()
-	must(t, err)
-	source, err := copyWorkingTree()
-	must(t, err)
-	return old, version{"current", source, harness.Path(t)}
+	for _, r := range releases {
+		if !needs(r) {
+			continue
+		}
+		t.Run(r.name(), func(t *testing.T) {
+			t.Parallel()
+			source, err := copyWorkingTree()
+			must(t, err)
+			test(t, r.version(t), version{"current", source, harness.Path(t), nil})
+		})
+	}
 }
+
+func anyRelease(*release) bool   { return true }
+func withTopics(r *release) bool { return r.topics }
+func withSites(r *release) bool  { return r.sites }
 
 // try runs a command line in home, isolated from the user's environment and contexts.
 func (v version) try(t *testing.T, home, line string) (string, error) {
@@ -132,9 +169,8 @@ func (v version) run(t *testing.T, home, line string) string {
 type features map[string]bool
 
 // compare fails for each feature that only the release has. Minimum guards against a probe that finds nothing.
-func compare(t *testing.T, minimum int, probe func(version, features)) {
+func compare(t *testing.T, old, current version, minimum int, probe func(version, features)) {
 	t.Helper()
-	old, current := versions(t)
 	want, got := features{}, features{}
 	probe(old, want)
 	probe(current, got)
@@ -144,7 +180,7 @@ func compare(t *testing.T, minimum int, probe func(version, features)) {
 	}
 	for _, feature := range slices.Sorted(maps.Keys(want)) {
 		if !got[feature] {
-			t.Errorf("gone since %.7s: %s", release, feature)
+			t.Errorf("gone since %s: %s", old.name, feature)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package compat
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"sync"
 	"testing"
@@ -11,7 +12,7 @@ import (
 	"sluice/tests/harness"
 )
 
-// An inbox counts the messages of a receiver by their property n. Probes have n = -1.
+// An inbox counts the messages of a receiver by their property n. Probes have n < 0.
 type inbox struct {
 	mu     sync.Mutex
 	counts map[int64]int
@@ -43,65 +44,146 @@ func (in *inbox) snapshot() map[int64]int {
 	return maps.Clone(in.counts)
 }
 
-// With the release anywhere in a line of three, each receiver gets exactly what it has asked for. The
+// With a release without topics anywhere in a line of three, each receiver gets exactly what it has asked for. The
 // exception is documented: senders at the release reach no wildcard or shared subscription.
-func TestSubscriptionsInMixedMesh(t *testing.T) {
-	old, current := versions(t)
-	for position, name := range []string{"at the sender", "in between", "with a plain receiver"} {
-		t.Run(name, func(t *testing.T) {
-			plan, routers := harness.Line(3), []*harness.Binary{}
-			for i := range plan.Nodes {
-				plan.Nodes[i].Entities = harness.Distribution("news", map[bool]string{true: "multicast", false: "topic"}[i == position])
-			}
-			mesh := harness.Prepare(t, plan)
-			for i, n := range plan.Nodes {
-				routers = append(routers, harness.Start(t, mesh.Config(n.Name), harness.Executable(map[bool]version{true: old, false: current}[i == position].binary)))
-			}
-			ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
-			defer cancel()
-			last := routers[2]
-			if position == 2 {
-				last = routers[1]
-			}
-			selector := amqp.NewSelectorFilter("n < 5")
-			wanted := map[*inbox]func(n int64) bool{}
-			all, few, none := func(int64) bool { return true }, func(n int64) bool { return n < 5 }, func(int64) bool { return false }
-			wanted[subscribe(ctx, t, last, "news/a", selector)] = few
-			if position == 2 {
-				wanted[subscribe(ctx, t, routers[2], "news/a")] = all
-			}
-			if position == 0 {
-				all, few = none, none
-			}
-			wanted[subscribe(ctx, t, last, "news/*")] = all
-			wanted[subscribe(ctx, t, last, "$share/s/news/#", selector)] = few
-
-			sender, err := session(ctx, t, routers[0]).NewSender(ctx, "news/a", nil)
-			must(t, err)
-			send := func(n int64, size int) error {
-				return sender.Send(ctx, &amqp.Message{ApplicationProperties: map[string]any{"n": n}, Data: [][]byte{make([]byte, size)}}, nil)
-			}
-			for in, wants := range wanted {
-				if wants(-1) && !harness.Eventually(harness.Patience, func() bool { return send(-1, 1) == nil && in.snapshot()[-1] > 0 }) {
-					t.Fatal("no probe arrives")
+func TestSubscriptionsThroughOlderRouters(t *testing.T) {
+	eachRelease(t, func(r *release) bool { return !r.topics }, func(t *testing.T, old, current version) {
+		for position, name := range []string{"at the sender", "in between", "with a plain receiver"} {
+			t.Run(name, func(t *testing.T) {
+				plan, routers := harness.Line(3), []*harness.Binary{}
+				for i := range plan.Nodes {
+					plan.Nodes[i].Entities = harness.Distribution("news", map[bool]string{true: "multicast", false: "topic"}[i == position])
 				}
-			}
-			const count = 20
-			for n := range int64(count) {
-				must(t, send(n, []int{100, 100, 100, 1 << 20}[n%4]))
-			}
-			for in, wants := range wanted {
-				want := map[int64]int{}
-				for n := range int64(count) {
-					if wants(n) {
-						want[n] = 1
+				mesh := harness.Prepare(t, plan)
+				for i, n := range plan.Nodes {
+					routers = append(routers, harness.Start(t, mesh.Config(n.Name), harness.Executable(map[bool]version{true: old, false: current}[i == position].binary)))
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
+				defer cancel()
+				last := routers[2]
+				if position == 2 {
+					last = routers[1]
+				}
+				selector := amqp.NewSelectorFilter("n < 5")
+				wanted := map[*inbox]func(n int64) bool{}
+				all, few, none := func(int64) bool { return true }, func(n int64) bool { return n < 5 }, func(int64) bool { return false }
+				wanted[subscribe(ctx, t, last, "news/a", selector)] = few
+				if position == 2 {
+					wanted[subscribe(ctx, t, routers[2], "news/a")] = all
+				}
+				if position == 0 {
+					all, few = none, none
+				}
+				wanted[subscribe(ctx, t, last, "news/*")] = all
+				wanted[subscribe(ctx, t, last, "$share/s/news/#", selector)] = few
+
+				sender, err := session(ctx, t, routers[0]).NewSender(ctx, "news/a", nil)
+				must(t, err)
+				send := func(n int64, size int) error {
+					return sender.Send(ctx, &amqp.Message{ApplicationProperties: map[string]any{"n": n}, Data: [][]byte{make([]byte, size)}}, nil)
+				}
+				for in, wants := range wanted {
+					if wants(-1) && !harness.Eventually(harness.Patience, func() bool { return send(-1, 1) == nil && in.snapshot()[-1] > 0 }) {
+						t.Fatal("no probe arrives")
 					}
 				}
-				got := in.snapshot() // each has counted before it accepted
-				if delete(got, -1); !maps.Equal(got, want) {
-					t.Errorf("a receiver got %v, want %v", got, want)
+				const count = 20
+				for n := range int64(count) {
+					must(t, send(n, []int{100, 100, 100, 1 << 20}[n%4]))
+				}
+				for in, wants := range wanted {
+					want := map[int64]int{}
+					for n := range int64(count) {
+						if wants(n) {
+							want[n] = 1
+						}
+					}
+					got := in.snapshot() // each has counted before it accepted
+					if delete(got, -1); !maps.Equal(got, want) {
+						t.Errorf("a receiver got %v, want %v", got, want)
+					}
+				}
+			})
+		}
+	})
+}
+
+// With the release in each position of a line, every kind of subscription at every router gets exactly what it has
+// asked for, from senders at every router.
+func TestSubscriptionsInMixedMesh(t *testing.T) {
+	eachRelease(t, withTopics, func(t *testing.T, old, current version) {
+		for position, name := range lineNames {
+			t.Run("at "+name, func(t *testing.T) {
+				line, plan := []version{current, current, current, current}, linePlan()
+				line[position], plan.Entities = old, harness.Distribution("news", "topic")
+				checkSubscriptions(t, startLine(t, harness.Prepare(t, plan), line...))
+			})
+		}
+	})
+}
+
+// A subscription is one receiver, or the members of a share.
+type subscription struct {
+	name     string
+	filtered bool // wants n < 5 only
+	members  []*inbox
+}
+
+func (s subscription) counts() map[int64]int {
+	sum := map[int64]int{}
+	for _, in := range s.members {
+		for n, count := range in.snapshot() {
+			sum[n] += count
+		}
+	}
+	return sum
+}
+
+func checkSubscriptions(t *testing.T, routers []*harness.Binary) {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*harness.Patience)
+	defer cancel()
+	selector := amqp.NewSelectorFilter("n < 5")
+	var all []subscription
+	spread := subscription{name: "a share with members everywhere"}
+	for i, r := range routers {
+		all = append(all,
+			subscription{"a selector at " + lineNames[i], true, []*inbox{subscribe(ctx, t, r, "news/a", selector)}},
+			subscription{"a wildcard at " + lineNames[i], false, []*inbox{subscribe(ctx, t, r, "news/*")}},
+			subscription{"a share at " + lineNames[i], true, []*inbox{subscribe(ctx, t, r, fmt.Sprintf("$share/s%d/news/#", i), selector)}})
+		spread.members = append(spread.members, subscribe(ctx, t, r, "$share/spread/news/a"))
+	}
+	all = append(all, spread)
+
+	const count = 8
+	for i, r := range routers {
+		sender, err := session(ctx, t, r).NewSender(ctx, "news/a", nil)
+		must(t, err)
+		send := func(n int64, size int) error {
+			return sender.Send(ctx, &amqp.Message{ApplicationProperties: map[string]any{"n": n}, Data: [][]byte{make([]byte, size)}}, nil)
+		}
+		probe := int64(-1 - i)
+		for _, s := range all {
+			if !harness.Eventually(harness.Patience, func() bool { return s.counts()[probe] > 0 || send(probe, 1) == nil && s.counts()[probe] > 0 }) {
+				t.Fatalf("no probe from %s reaches %s", lineNames[i], s.name)
+			}
+		}
+		for n := range int64(count) {
+			must(t, send(n, []int{100, 100, 100, 300 << 10}[n%4]))
+		}
+		for _, s := range all {
+			got, want := map[int64]int{}, map[int64]int{}
+			for n := range int64(count) {
+				if n < 5 || !s.filtered {
+					want[n] = i + 1 // one from each sender so far
 				}
 			}
-		})
+			if !harness.Eventually(harness.Patience, func() bool {
+				got = s.counts()
+				maps.DeleteFunc(got, func(n int64, _ int) bool { return n < 0 })
+				return maps.Equal(got, want)
+			}) {
+				t.Fatalf("after the sender at %s, %s has %v, want %v", lineNames[i], s.name, got, want)
+			}
+		}
 	}
 }

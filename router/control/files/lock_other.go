@@ -9,4 +9,4 @@ func Lock(string) (unlock func(), err error) { return func() {}, nil }
 
 func writable(string) error { return nil }
 
-func keepOwner(*os.File, os.FileInfo) error { return nil }
+func keepOwner(*os.File, os.FileInfo) (owner, group bool, err error) { return true, true, nil }

@@ -32,13 +32,20 @@ func writable(path string) error {
 	return syscall.Access(path, write)
 }
 
-// keepOwner gives a new file the owner of the one that it replaces.
-func keepOwner(f *os.File, was os.FileInfo) error {
-	s, is := was.Sys().(*syscall.Stat_t)
-	if info, err := f.Stat(); err != nil || !is {
-		return err
-	} else if now, is := info.Sys().(*syscall.Stat_t); is && now.Uid == s.Uid && now.Gid == s.Gid {
-		return nil
+// keepOwner gives a new file the owner and group of the one that it replaces, as far as this process
+// may, and reports which of them it has.
+func keepOwner(f *os.File, was os.FileInfo) (owner, group bool, err error) {
+	info, err := f.Stat()
+	if err != nil {
+		return false, false, err
 	}
-	return f.Chown(int(s.Uid), int(s.Gid))
+	old, now := was.Sys().(*syscall.Stat_t), info.Sys().(*syscall.Stat_t)
+	owner, group = now.Uid == old.Uid, now.Gid == old.Gid
+	if owner && group || !mayCallChown() {
+		return owner, group, nil
+	}
+	if f.Chown(int(old.Uid), int(old.Gid)) == nil {
+		return true, true, nil
+	}
+	return owner, group || f.Chown(-1, int(old.Gid)) == nil, nil
 }

@@ -8,7 +8,8 @@ import (
 )
 
 // Replace gives a file a new content, all at once: whoever reads it gets the old one or the
-// new one. Mode and owner stay; a file that was not there gets the mode.
+// new one. Mode and owner stay; a file that was not there gets the mode. A process that cannot keep
+// the owner replaces the file as itself.
 func Replace(path string, data []byte, mode fs.FileMode) (err error) {
 	was, err := os.Stat(path)
 	switch {
@@ -51,8 +52,15 @@ func install(path string, data []byte, mode fs.FileMode, was fs.FileInfo, move f
 		}
 	}()
 	if was != nil {
-		if err := keepOwner(f, was); err != nil {
+		owner, group, err := keepOwner(f, was)
+		if err != nil {
 			return err
+		}
+		if !owner {
+			mode |= 0o400 // this process may have read it as a member of the group
+		}
+		if !group {
+			mode &^= 0o070 &^ (mode << 3) // the new group gets no more than everybody
 		}
 	}
 	if err := f.Chmod(mode); err != nil {

@@ -91,7 +91,8 @@ func (s siteConfig) check(c *cli.Context) error {
 
 func (s siteConfig) text() []byte {
 	var w confWriter
-	w.section(`Created by "sluice mesh". It is yours to edit, but the certificate fixes mode and id.`, "router", "mode", s.Role, "id", s.Name)
+	w.section(`Created by "sluice mesh". It is yours to edit, but the certificate fixes mode and id.`, "router", "mode", s.Role, "id", s.Name,
+		"managementFileAccess", "none")
 	w.section("The router updates the certificate and CRL in meshDir, so it must be writable.",
 		"sslProfile", "name", "mesh", "meshDir", string(s.Dir), "protocols", "TLSv1.3", "uidFormat", "n")
 	w.listener("Clients, without authentication.", "amqp", s.Clients, "maxFrameSize", "65536")

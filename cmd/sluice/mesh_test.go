@@ -26,6 +26,9 @@ func TestMeshCommands(t *testing.T) {
 		if c == nil || len(c.Warnings) > 0 {
 			t.Fatal(problems, c)
 		}
+		if access := c.Router.ManagementFileAccess; access != "none" {
+			t.Errorf("%s has managementFileAccess: %s", site, access)
+		}
 		return c
 	}
 	mesh("paris", "init paris --listen :99999", exitUsage, "port must be")

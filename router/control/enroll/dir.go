@@ -18,6 +18,7 @@ import (
 	"strings"
 
 	"sluice/router/control/files"
+	"sluice/router/control/internal/meshdir"
 	"sluice/router/control/tlsprofile"
 )
 
@@ -28,14 +29,14 @@ type Dir string
 const (
 	CAFile       = "ca.pem"
 	CertFile     = "site.pem"
-	KeyFile      = "site.key"
+	KeyFile      = meshdir.KeyFile
 	CRLFile      = "crl.pem"
 	ConfigFile   = "sluice.conf"    // written last by init and join
 	PasswordFile = "proxy-password" // only with a proxy that needs one
 
-	versionFile  = "mesh.json"  // written first
-	caKeyFile    = "ca.key"     // only at the first site
-	registryFile = "sites.json" // the same
+	versionFile  = meshdir.VersionFile // written first
+	caKeyFile    = "ca.key"            // only at the first site
+	registryFile = "sites.json"        // the same
 )
 
 const (

@@ -14,6 +14,7 @@ import (
 
 	"sluice/router/control/files"
 	"sluice/router/control/internal/filewatch"
+	"sluice/router/control/internal/meshdir"
 	"sluice/router/control/tlsprofile"
 	"sluice/router/listen"
 )
@@ -52,7 +53,7 @@ type Member struct {
 	inbound map[string]int    // accepted CRL connections, by site
 }
 
-// NewMember reads a site's directory.
+// NewMember reads a site's directory, which management cannot use from then on.
 func NewMember(d Dir, o MemberOptions) (m *Member, err error) {
 	m = &Member{
 		opts: o, dir: d, holdsCA: d.Has(registryFile), routes: map[*Route]string{}, inbound: map[string]int{},
@@ -61,6 +62,7 @@ func NewMember(d Dir, o MemberOptions) (m *Member, err error) {
 	if m.ca, m.crl, err = d.readTrust(); err != nil {
 		return nil, err
 	}
+	meshdir.Protect(string(d))
 	cert, err := d.readCert(CertFile)
 	m.cert.Store(cert)
 	return m, err

@@ -1,11 +1,14 @@
 package files
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"sluice/router/control/internal/meshdir"
 )
 
 // Append opens a log file, which is made if it is not there. Opening does not wait,
@@ -14,6 +17,9 @@ import (
 // reads. The error is an [os.PathError].
 func Append(path string) (*os.File, error) {
 	if err := Appendable(path); err != nil {
+		return nil, err
+	}
+	if err := meshdir.Recheck(path, path, nil); err != nil { // before the file is created
 		return nil, err
 	}
 	// A terminal does not become that of the process.
@@ -26,7 +32,7 @@ func Append(path string) (*os.File, error) {
 	}
 	info, err := f.Stat()
 	if err == nil {
-		err = appendable(path, info)
+		err = cmp.Or(appendable(path, info), meshdir.Recheck(path, path, info))
 	}
 	if err != nil {
 		f.Close()

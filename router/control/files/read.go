@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"sluice/router/control/internal/meshdir"
 )
 
 // Sizes of the longest files that are read, in bytes.
@@ -40,6 +42,9 @@ func Read(path string, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	if err := regular(path, info); err != nil {
+		return nil, err
+	}
+	if err := meshdir.Recheck(filepath.Dir(path), path, info); err != nil {
 		return nil, err
 	}
 	if info.Size() > limit {

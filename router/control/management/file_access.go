@@ -3,17 +3,37 @@ package management
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"unicode"
 
 	"sluice/amqp/messaging"
+	"sluice/router/control/config"
+	"sluice/router/control/internal/meshdir"
 	"sluice/router/control/schema"
 )
 
-// checkFileAccess enforces managementFileAccess, before anything is opened. An UPDATE may repeat
-// the values in its entity's row, which is nil for CREATE.
+// checkFileAccess enforces managementFileAccess and protects mesh directories, before anything is
+// opened. An UPDATE may repeat the values in its entity's row, which is nil for CREATE.
 func (d *Desk) checkFileAccess(q *request, k *kind, a attributes, row []any) error {
+	for name, v := range a {
+		value, _ := v.(string)
+		attr := k.schema.Attribute(name)
+		if i := k.column(name); !namesFile(attr, value) || row != nil && i >= 0 && row[i] == value {
+			continue
+		}
+		if err := d.mayNameFiles(q, name); err != nil {
+			return err
+		}
+		if err := d.checkPath(attr, value); err != nil {
+			return &Status{statusForbidden, fmt.Sprintf("%s: '%s' cannot be '%s': %v; use another path, or the configuration file", statusWords[statusForbidden], name, brief(value), err)}
+		}
+	}
+	return nil
+}
+
+func (d *Desk) mayNameFiles(q *request, attribute string) error {
 	who, remedy := "a remote client", "connect from the router's own machine, or set managementFileAccess: any"
 	switch setting := d.router.Self().ManagementFileAccess; {
 	case setting == "none":
@@ -21,17 +41,31 @@ func (d *Desk) checkFileAccess(q *request, k *kind, a attributes, row []any) err
 	case setting == "any" || !q.remote:
 		return nil
 	}
-	for name, v := range a {
-		value, _ := v.(string)
-		if !namesFile(k.schema.Attribute(name), value) {
-			continue
+	return &Status{statusForbidden, fmt.Sprintf("%s: %s may not name a file, directory or environment variable in '%s'; use the configuration file, %s in the router section",
+		statusWords[statusForbidden], who, attribute, remedy)}
+}
+
+// checkPath keeps an attribute out of mesh directories, whatever managementFileAccess says. A router
+// that is not a site may become one.
+func (d *Desk) checkPath(a *schema.Attribute, value string) error {
+	switch {
+	case a.Hidden:
+		path, isFile := strings.CutPrefix(passwordForm(value), "file:")
+		if !isFile {
+			return nil
 		}
-		if i := k.column(name); row == nil || i < 0 || row[i] != value {
-			return &Status{statusForbidden, fmt.Sprintf("%s: %s may not name a file, directory or environment variable in '%s'; use the configuration file, %s in the router section",
-				statusWords[statusForbidden], who, name, remedy)}
-		}
+		value = path
+	case a.Name == "meshDir" && !meshdir.Protected(value) && !slices.ContainsFunc(d.router.SSLProfiles(), ofRunningSite):
+		return nil
 	}
-	return nil
+	return meshdir.Admit(value)
+}
+
+func ofRunningSite(p config.SSLProfile) bool { return p.MeshDir != "" && meshdir.Protected(p.MeshDir) }
+
+// passwordForm returns a password attribute from its prefix on.
+func passwordForm(value string) string {
+	return strings.TrimLeftFunc(value, func(r rune) bool { return !unicode.IsLetter(r) })
 }
 
 // namesFile reports whether a value makes the router use its file system or environment.
@@ -40,7 +74,7 @@ func namesFile(a *schema.Attribute, value string) bool {
 	case value == "":
 		return false
 	case a.Hidden:
-		value = strings.TrimLeftFunc(value, func(r rune) bool { return !unicode.IsLetter(r) })
+		value = passwordForm(value)
 		return strings.HasPrefix(value, "file:") || strings.HasPrefix(value, "env:")
 	case a.Name == "outputFile":
 		return value != "stderr" && value != "stdout" && value != "syslog"

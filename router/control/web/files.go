@@ -9,6 +9,8 @@ import (
 	"os"
 	"path"
 	"strings"
+
+	"sluice/router/control/internal/meshdir"
 )
 
 // types are what systems without a table of types do not know.
@@ -59,6 +61,10 @@ func files(dir string) http.Handler {
 			return
 		}
 		defer f.Close()
+		if info, err = f.Stat(); err != nil || meshdir.Recheck(dir, dir+"/"+name, info) != nil {
+			plain(w, http.StatusNotFound, "there is no such file")
+			return
+		}
 		w.Header().Set("Content-Type", typeOf(path.Ext(name)))
 		http.ServeContent(w, r, name, info.ModTime(), f)
 	})

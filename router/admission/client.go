@@ -152,7 +152,7 @@ func (c *Client) attachSender(a *frames.Attach, of *Connection) (transport.Link,
 		target.Address, target.HasAddress = c.router.dynamicTarget(t.Capabilities, of.Tenant), true
 	} else if t.Address == "" {
 		info := links.Info{Class: c.class, Past: &c.past.In}
-		return links.NewReceiver(a, c.budgets, c.peer, &guard{&forward.Anonymous{Lookup: c.router.place, Stats: &c.router.Table.Past}, of, false}, info), reply, nil
+		return links.NewReceiver(a, c.budgets, c.peer, &guard{&forward.Anonymous{Lookup: of.lookup(), Stats: &c.router.Table.Past}, of, false}, info), reply, nil
 	}
 	addr, key, refusal := c.resolve(target.Address, true, t.Capabilities...)
 	if refusal != nil {
@@ -195,6 +195,8 @@ func (c *Client) attachReceiver(r *Request) (transport.Link, *frames.Attach, *am
 		source.Address, source.HasAddress = c.router.dynamicSource(), true
 	case source.Address == "":
 		return nil, nil, amqp.Errorf(amqp.CondInvalidField, "the source must have an address, or be dynamic")
+	case !own && generated(address.Parse(source.Address, c.router.Identity)):
+		return nil, nil, notOwner(source.Address)
 	}
 	addr, key, refusal := c.resolveSource(r, reply)
 	if refusal != nil {
@@ -313,14 +315,8 @@ func (c *Client) resolve(text string, sends bool, capabilities ...amqp.Symbol) (
 	if name.Text == "" {
 		return nil, "", empty(text)
 	}
-	if (name.Text == address.Management || name.Text == address.ManagementDenied) && !sends && !c.peer.Private {
-		return nil, "", amqp.Errorf(amqp.CondNotAllowed, "clients cannot receive from %q, but only send requests to it; receive the replies from a dynamic source", text)
-	}
-	if name.Text == address.CBS && !c.peer.Private { // a client that receives there would get the tokens of others
-		return nil, "", amqp.Errorf(amqp.CondNotFound, "the router takes no tokens at %s, because the listener has no oauthProvider", text)
-	}
-	if name.Text == qd.Lookup && !c.peer.Private && !(sends && c.routed.Router) { // who got them could lead the clients of edge routers astray
-		return nil, "", amqp.Errorf(amqp.CondNotAllowed, "the address %q is reserved for edge routers", text)
+	if refusal := c.mayUse(name, text, sends); refusal != nil {
+		return nil, "", refusal
 	}
 	if name.Class == address.Mobile {
 		t := c.router.Treatment(name)

@@ -6,7 +6,6 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/access"
-	"sluice/router/address"
 )
 
 // A Peer answers for what is at the other end of a connection. There is one
@@ -38,7 +37,7 @@ type Request struct {
 	Endpoint *transport.Endpoint
 	conn     *Connection
 	rights   *access.Rights // of the peer when it has asked
-	own      bool           // the peer wants to receive from a temporary destination that it has made itself
+	own      bool           // the peer wants to receive from a reply address that it has made itself
 
 	subscription *subscriptionRequest // nil for other links
 }
@@ -57,22 +56,6 @@ func (r *Request) Answer(l transport.Link, reply *frames.Attach, refusal *amqp.E
 	if now := r.conn.Rights; now != r.rights {
 		r.conn.Review(r.Endpoint.Conn(), now)
 	}
-}
-
-// owns tells whether the peer asks to receive from a temporary destination that it has made itself, with a dynamic
-// target.
-func (r *Request) owns() (is bool) {
-	if r.Role != amqp.RoleReceiver || r.Source == nil || !address.IsReply(r.Source.Address) {
-		return false
-	}
-	r.Endpoint.Conn().Sessions(func(s *transport.Session) {
-		s.Links(func(l transport.Link) {
-			if in, receives := l.(*links.Receiver); receives && in.Info().Dynamic && in.Info().Address == r.Source.Address {
-				is = true
-			}
-		})
-	})
-	return is
 }
 
 // asks is the attach as rights see it. Whoever may have a dynamic source may also receive from his own temporary

@@ -14,6 +14,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/internal/drift"
+	"sluice/router/internal/reserved"
 	"sluice/router/internal/subscription"
 	"sluice/router/routes"
 	"sluice/router/table"
@@ -195,7 +196,7 @@ func (rt *Router) place(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 	if !rt.Identity.Edge || refusal != nil || a != nil && a.Takes() {
 		return a, refusal
 	}
-	if up := rt.Table.Find(address.Uplink); up != nil {
+	if up := rt.Table.Find(address.Uplink); up != nil && !reserved.Service(address.Trim(string(to))) {
 		return up, nil
 	}
 	return a, nil
@@ -210,9 +211,15 @@ func (rt *Router) ingress(a *forward.Address, to []byte) uint8 {
 	return rt.Treatment(address.Parse(string(to), rt.Identity)).Ingress
 }
 
+// The random part of a temporary name.
+const (
+	temporaryLength   = 15
+	temporaryAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567" // of base32.StdEncoding
+)
+
 // temporary returns a name that nobody else has.
 func temporary(prefix string) string {
 	var b [10]byte
 	rand.Read(b[:])
-	return prefix + base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(b[:])[:15]
+	return prefix + base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(b[:])[:temporaryLength]
 }

@@ -7,6 +7,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/router/address"
+	"sluice/router/internal/reserved"
 )
 
 // A Tenant is a vhost with addresses of its own: the queue q of vhost v is v/q for everybody else.
@@ -31,8 +32,11 @@ func (t Tenant) long(text string) (string, *amqp.Error) {
 	if t == "" || text == "" {
 		return text, nil
 	}
-	if address.Parse(text, address.Identity{}).Class != address.Mobile {
+	switch name := address.Parse(text, address.Identity{}); {
+	case name.Class != address.Mobile:
 		return text, nil
+	case !reserved.Routable(name): // under its long name, anybody could pose as the service
+		return "", amqp.Errorf(amqp.CondNotAllowed, "%q is not available at a multiTenant listener; connect to another listener", text)
 	}
 	short := address.Trim(text)
 	long := string(t) + short

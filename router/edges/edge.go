@@ -147,7 +147,7 @@ func (e *Edge) Carried() admission.Carried {
 // downlink answers the attach of the link for everything inside the edge router.
 func (e *Edge) downlink(r *admission.Request) (transport.Link, *amqp.Error) {
 	a, id := r.Attach, r.Source.Address
-	if id == "" {
+	if id == "" || address.IsReply("_edge/"+id) { // which would be the address of another edge router's client
 		return nil, amqp.Errorf(amqp.CondInvalidField, "the edge router attached a link with a wrong source address; the address must be the id of the edge router")
 	}
 	refusal := r.Downlink(id)

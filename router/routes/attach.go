@@ -12,6 +12,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/internal/reserved"
 	"sluice/router/internal/tether"
 	"sluice/router/qd"
 	"sluice/router/relay"
@@ -88,7 +89,7 @@ func (t *Table) Attach(c *Client, a Attach) bool {
 	d := direction(a.Attach)
 	text := addressOf(a.Attach, d)
 	name := address.Parse(text, t.Self)
-	if text == "" || name.Class != address.Mobile || c.Router && (name.Text == qd.Lookup || name.Text == address.Management && a.Attach.Source == nil) {
+	if text == "" || !reserved.Routable(name) {
 		return false
 	}
 	to, conn, pattern, found, denied := t.choose(c, a, d, name.Text)
@@ -173,7 +174,7 @@ func (t *Table) Lookup(text string, sends bool) (found, leads bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p, ok := t.trees[d].Match(name.Text)
-	if !ok || name.Class != address.Mobile {
+	if !ok || !reserved.Routable(name) {
 		return false, false
 	}
 	return true, len(p.here) > 0 || slices.ContainsFunc(p.there, func(o destination) bool { return t.way(o, nil) != nil })

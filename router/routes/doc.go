@@ -12,5 +12,5 @@
 //
 // Whoever is connected here goes first, then other routers. All links of a client lead to the
 // same container as long as that is there, since a transaction needs that. Different clients
-// take turns.
+// take turns. No route applies to the routers' own addresses (package reserved).
 package routes

@@ -2,6 +2,7 @@ package autolinks
 
 import (
 	"cmp"
+	"fmt"
 	"math/bits"
 
 	"sluice/amqp/frames"
@@ -12,6 +13,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/forward"
 	"sluice/router/internal/pool"
+	"sluice/router/internal/reserved"
 )
 
 // A carrier is the link of a Pair. It is guarded by the lock of its connection.
@@ -32,6 +34,9 @@ type carrier struct {
 
 // attach attaches the link of an auto-link to a container.
 func (a *Agent) attach(c *transport.Conn, at *containers.Container, lease *pool.Lease, p Pair, cfg *config.AutoLink) (*carrier, error) {
+	if reserved.Name(cfg.Serves(a.identity)) {
+		return nil, fmt.Errorf("the address %q is reserved for the router; use another one", cfg.Address)
+	}
 	if refusal := at.Authorize(cfg.In, cfg.Address); refusal != nil {
 		return nil, refusal
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"sluice/router/address"
+	"sluice/router/internal/reserved"
 )
 
 // AutoLink is an autoLink entity: a link that the router attaches to containers by itself.
@@ -79,6 +80,8 @@ func (b *builder) checkMobile(e *entity, name string) {
 	}
 	if a := address.Parse(g.text, address.Identity{}); a.Class != address.Mobile || a.Text == "" || strings.HasPrefix(a.Text, "$") {
 		b.mistake(g.value.pos, "%s must be a name that does not begin with _local/, _topo/, _edge/ or $, but is %s", name, quoted(g.text))
+	} else if reserved.Name(a) {
+		b.warn(g.value.pos, "%s has no effect, because %s is reserved for the router; use another address", name, quoted(g.text))
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"sluice/router/address"
+	"sluice/router/internal/reserved"
 )
 
 // LinkRoute is a linkRoute entity.
@@ -51,7 +52,19 @@ func (b *builder) addLinkRoute(e *entity) {
 		b.mistake(e.posOf("connection"), "both containerId and connection are given; use one of them")
 		return
 	}
+	b.warnReserved(&l)
 	b.config.LinkRoutes = append(b.config.LinkRoutes, l)
+}
+
+// warnReserved warns of a route that names one of the routers' own addresses.
+func (b *builder) warnReserved(l *LinkRoute) {
+	for _, text := range []string{l.Prefix + l.Pattern, l.Text(), strings.TrimSuffix(l.Pattern, address.AnyTokens)} {
+		if !reserved.Routable(address.Parse(text, address.Identity{})) {
+			b.warn(l.Pos, "link routes do not apply to %s, which is reserved for the router; to reach a broker's node of that name, route another prefix and set delExternalPrefix",
+				quoted(l.Prefix+l.Pattern))
+			return
+		}
+	}
 }
 
 // checkSharedTokens warns of routes that put the tokens of several clients on one connection.

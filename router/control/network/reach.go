@@ -8,6 +8,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/mesh"
 	"sluice/router/forward"
+	"sluice/router/internal/reserved"
 )
 
 // reach is a remote address: which routers have it, and what the address here has
@@ -52,13 +53,18 @@ func (n *Network) router(id string, there bool) {
 	n.dirty[key] = struct{}{}
 }
 
+// announceable reports whether another router may have an address: an ordinary one, or an edge router.
+func announceable(name address.Address) bool {
+	return !reserved.Name(name) || name.Class == address.Edge && !address.IsReply("_edge/"+name.Text)
+}
+
 // add notes that a router has an address.
 func (n *Network) add(o mesh.RemoteAdd) {
 	r := n.reach[o.Key]
 	if r == nil {
 		name, ok := address.ParseKey(o.Key)
-		if !ok || name.Class != address.Mobile && name.Class != address.Edge {
-			return // of a kind that is not routed here
+		if !ok || !announceable(name) {
+			return
 		}
 		r = &reach{name: name}
 		n.reach[o.Key] = r

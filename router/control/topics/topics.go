@@ -9,6 +9,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/management"
 	"sluice/router/forward"
+	"sluice/router/internal/reserved"
 	"sluice/router/internal/store"
 	"sluice/router/table"
 )
@@ -25,7 +26,7 @@ type Topics struct {
 // running is an exchange in force.
 type running struct {
 	cfg     *config.Exchange
-	address *forward.Address
+	address *forward.Address // nil if its name is reserved
 	*forward.Spread
 	targets  map[target]*shared
 	bindings atomic.Int64
@@ -85,16 +86,28 @@ func (t *Topics) prepareExchanges(tx *store.Tx, steps []store.Step[config.Exchan
 		}
 		cfg := &s.New.Value
 		r := newRunning(cfg)
-		s.New.Live, r.Find = r, t.find
+		s.New.Live, r.Find = r, t.findTarget
 		if cfg.Alternate != "" {
 			r.Alternate = &forward.Target{Text: cfg.Alternate, Phase: '0' + byte(cfg.AlternatePhase)}
 		}
+		name := address.Parse(cfg.Address, t.identity).WithPhase('0' + byte(cfg.Phase))
+		if reserved.Name(name) {
+			continue
+		}
 		tx.AfterCommit(func() {
-			r.address = t.table.Acquire(address.Parse(cfg.Address, t.identity).WithPhase('0' + byte(cfg.Phase)))
+			r.address = t.table.Acquire(name)
 			r.address.SetSpread(r.Spread)
 		})
 	}
 	return nil
+}
+
+// findTarget finds the address of a binding or an alternate. Nothing leads to a reserved one.
+func (t *Topics) findTarget(to []byte, phase byte) (*forward.Address, *amqp.Error) {
+	if reserved.Name(address.Parse(string(to), t.identity)) {
+		return nil, nil
+	}
+	return t.find(to, phase)
 }
 
 func newRunning(cfg *config.Exchange) *running {
@@ -103,8 +116,10 @@ func newRunning(cfg *config.Exchange) *running {
 
 func (r *running) end() {
 	r.ended.Do(func() {
-		r.address.SetSpread(nil)
-		r.address.Forsake()
+		if r.address != nil {
+			r.address.SetSpread(nil)
+			r.address.Forsake()
+		}
 	})
 }
 

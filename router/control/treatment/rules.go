@@ -9,9 +9,9 @@ import (
 	"sluice/router/forward"
 	"sluice/router/internal/drift"
 	"sluice/router/internal/lock"
+	"sluice/router/internal/reserved"
 	"sluice/router/internal/store"
 	"sluice/router/internal/subscription"
-	"sluice/router/qd"
 )
 
 // Rules say how addresses are treated. They come from files, and from management
@@ -91,8 +91,7 @@ func (r *Rules) Explicit(a address.Address) (forward.Treatment, bool) {
 	switch {
 	case a.Text == address.Management: // whatever the configuration says
 		own.Distribution = forward.Closest
-	case a.Text == qd.Lookup, a.Text == qd.Tracking, a.Text == qd.Heartbeat: // services for edge routers
-	case a.Class == address.Mobile:
+	case !reserved.Name(a):
 		if s, ok := subscription.Parse(a.Text); ok {
 			return r.ofSubscription(&s), true
 		}
@@ -106,7 +105,7 @@ func (r *Rules) Explicit(a address.Address) (forward.Treatment, bool) {
 				found.Distribution = forward.Balanced
 			}
 		}
-		found.Topic = found.Topic && a.Phase == address.PhaseDefault && !address.OfRouters(a.Text) && a.Text != address.CBS
+		found.Topic = found.Topic && a.Phase == address.PhaseDefault && !address.OfRouters(a.Text)
 		return found, ok || found.Topic
 	}
 	return own, false

@@ -2,6 +2,7 @@ package raw
 
 import (
 	"bufio"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -53,6 +54,11 @@ type Conn struct {
 
 // Dial connects and opens.
 func Dial(addr string, o Options) (*Conn, error) {
+	return DialContext(context.Background(), addr, o)
+}
+
+// DialContext is Dial, given up when ctx is done. An open connection outlives ctx.
+func DialContext(ctx context.Context, addr string, o Options) (*Conn, error) {
 	if o.MaxFrame == 0 {
 		o.MaxFrame = 16384
 	}
@@ -62,7 +68,7 @@ func Dial(addr string, o Options) (*Conn, error) {
 	if o.Container == "" {
 		o.Container = "raw"
 	}
-	nc, err := net.DialTimeout("tcp", addr, patience)
+	nc, err := (&net.Dialer{Timeout: patience}).DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
@@ -74,6 +80,8 @@ func Dial(addr string, o Options) (*Conn, error) {
 			t.SetWriteBuffer(o.SendBuffer)
 		}
 	}
+	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
+	defer stop()
 	return Client(nc, o)
 }
 
@@ -127,7 +135,7 @@ func (c *Conn) wait(ok func() bool) error {
 		if c.err != nil {
 			return c.err
 		}
-		if time.Now().After(end) {
+		if !time.Now().Before(end) {
 			return errors.New("raw: the peer does not answer")
 		}
 		c.cond.Wait()
@@ -202,8 +210,12 @@ func (c *Conn) fail(err error) {
 	c.mu.Unlock()
 }
 
-// append adds a frame to what is to be written; mu is held.
+// append adds a frame to what is to be written; mu is held. A connection that
+// has ended discards it, because nothing would ever empty the buffer.
 func (c *Conn) append(channel uint16, f interface{ Append([]byte) []byte }) {
+	if c.err != nil {
+		return
+	}
 	c.out = frames.AppendFrame(c.out, frames.TypeAMQP, channel, f)
 	c.flush()
 }
@@ -215,12 +227,14 @@ func (c *Conn) flush() {
 	}
 }
 
-// Write writes bytes as they are.
+// Write writes bytes as they are. A connection that has ended discards them.
 func (c *Conn) Write(b []byte) {
 	c.mu.Lock()
-	c.out = append(c.out, b...)
-	c.flush()
-	c.mu.Unlock()
+	defer c.mu.Unlock()
+	if c.err == nil {
+		c.out = append(c.out, b...)
+		c.flush()
+	}
 }
 
 func (c *Conn) write() {

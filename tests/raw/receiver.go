@@ -57,7 +57,7 @@ func (s *Session) Receiver(address string, o ReceiverOptions) (*Receiver, error)
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
 	if o.Name == "" {
-		o.Name = fmt.Sprintf("%s-%d", address, len(s.links))
+		o.Name = fmt.Sprintf("%s-%d", address, s.handles)
 	}
 	in := &Receiver{s: s, name: o.Name, o: o}
 	in.l = &link{receiver: in}

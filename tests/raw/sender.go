@@ -51,7 +51,7 @@ func (s *Session) Sender(address string, o SenderOptions) (*Sender, error) {
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
 	if o.Name == "" {
-		o.Name = fmt.Sprintf("%s-%d", address, len(s.links))
+		o.Name = fmt.Sprintf("%s-%d", address, s.handles)
 	}
 	out := &Sender{s: s, name: o.Name, outcomes: map[messaging.StateKind]int{}, base: s.nextDelivery, keep: o.KeepStates, told: o.Outcome}
 	out.l = &link{sender: out}

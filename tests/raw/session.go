@@ -24,9 +24,10 @@ type Session struct {
 	// Closed keeps the incoming-window shut: it is not reopened.
 	shut bool
 
-	links  []*link          // by our handle
-	byPeer map[uint32]*link // by the peer's
-	owners []owner          // senders of runs of deliveries
+	handles    uint32           // the next of ours
+	unanswered []*link          // attaches; answers mostly come for the first
+	byPeer     map[uint32]*link // by the peer's
+	owners     []owner          // senders of runs of deliveries
 
 	// Accepts that have not been sent.
 	first, last amqp.DeliveryNumber
@@ -187,8 +188,10 @@ func (s *Session) peerFlow(f *frames.Flow) {
 }
 
 func (s *Session) attached(f *frames.Attach) error {
-	for _, l := range s.links {
-		if l.attached == nil && l.is(f) {
+	for i, l := range s.unanswered {
+		if l.is(f) {
+			s.unanswered[i], s.unanswered[0] = s.unanswered[0], nil
+			s.unanswered = s.unanswered[1:]
 			l.attached = f
 			s.byPeer[f.Handle] = l
 			s.c.cond.Broadcast()
@@ -206,11 +209,17 @@ func (l *link) is(f *frames.Attach) bool {
 }
 
 // attach sends an attach and waits for the answer, and with it whether it was a
-// refusal: then a detach follows.
+// refusal: then a detach follows. Like a transfer, it waits for room in the output.
 func (s *Session) attach(l *link, a *frames.Attach, wait bool) error {
-	a.Handle = uint32(len(s.links))
-	l.handle = a.Handle
-	s.links = append(s.links, l)
+	a.Handle, l.handle = s.handles, s.handles
+	s.handles++
+	if err := s.c.wait(func() bool { return s.c.err == nil && len(s.c.out) < outLimit }); err != nil {
+		return err
+	}
+	if s.ended {
+		return fmt.Errorf("raw: the session has ended: %v", s.end)
+	}
+	s.unanswered = append(s.unanswered, l)
 	s.c.append(s.channel, a)
 	if !wait {
 		return nil

@@ -335,8 +335,8 @@ func TestWebSocketCloses(t *testing.T) {
 // A WebSocket that says nothing is closed like any other connection.
 func TestWebSocketHandshakeDeadline(t *testing.T) {
 	s := newSite(t, webListener+"initialHandshakeTimeoutSeconds: 1\n}\n")
+	start := time.Now() // before the router starts its timer
 	c := s.socket("ws://"+s.http[0], nil)
-	start := time.Now()
 	if n, err := c.Read(make([]byte, 100)); err == nil {
 		t.Errorf("%d bytes", n)
 	}

@@ -273,8 +273,8 @@ func TestShutdown_HangsUp(t *testing.T) {
 // An idle peer is closed with resource-limit-exceeded: §2.4.5.
 func TestIdlePeer_IsClosed(t *testing.T) {
 	b := harness.Start(t, harness.Listeners("idleTimeoutSeconds: 1"))
+	start := time.Now() // before the router starts its timer
 	c := dialRaw(t, b.Addr(), raw.Options{Silent: true})
-	start := time.Now()
 	if !harness.Eventually(harness.Patience, func() bool { return c.Err() != nil }) {
 		t.Fatal("the connection stays open")
 	}

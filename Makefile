@@ -1,6 +1,6 @@
 # Build:    build, run, install, packages, manifests, guide, clean
-# Test:     test, test-all, test-deps, check, lint, compat, race, fuzz
-# Measure:  pressure, bench, bench-compare, micro
+# Test:     test, test-all, test-deps, check, lint, compat, race, fuzz, soak
+# Measure:  pressure, pressure-baseline, bench, bench-compare, micro
 
 GO      ?= go
 PREFIX  ?= /usr/local
@@ -8,6 +8,7 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo deve
 BINARY  := $(CURDIR)/bin/sluice
 RACE    := $(CURDIR)/bin/sluice-race
 SUMMARY := $(CURDIR)/bin/test-summary
+FIGURES := $(CURDIR)/bin/figures.tsv
 BINS     = SLUICE_BIN="$(BINARY)" SLUICE_RACE_BIN="$(RACE)"
 
 # The binary, the tests and the linters use the same settings, so that each
@@ -25,7 +26,7 @@ FAST      = $(filter-out ./tests/compat $(LOADED) $(EXTERNAL),$(TESTED))
 GOTEST    = $(GO) test -vet=off -shuffle=on -timeout 20m
 
 .PHONY: build run install check lint compat test test-deps clients binaries test-all test-race test-external test-load
-.PHONY: race fuzz pressure bench bench-compare micro guide packages manifests clean
+.PHONY: race fuzz soak pressure pressure-baseline bench bench-compare micro guide packages manifests clean
 
 build:
 	$(GO) build -ldflags "-s -w -X main.version=$(VERSION)" -o "$(BINARY)" ./cmd/sluice
@@ -51,7 +52,7 @@ lint: check
 	.ci/deps lint
 	.ci/lint
 
-# compat compares this tree with the last release.
+# compat compares this tree with the releases.
 compat: build
 	SLUICE_BIN="$(BINARY)" $(GO) test -count=1 ./tests/compat
 
@@ -99,10 +100,23 @@ fuzz:
 		done; \
 	done
 
-# pressure runs the load tests at full size, one at a time, and enforces their
-# targets for time, rate and resident memory. It needs a quiet machine.
+# soak runs the mixed random test for SOAK_TIME and prints the seeds that fail. SOAK holds flags, such as -mixed.first=1.
+SOAK_TIME ?= 10m
+SOAK      ?=
+soak:
+	$(GO) test -count=1 -timeout 0 -tags poison -run '^TestMixed$$' ./tests/guarantees -v -mixed.time=$(SOAK_TIME) $(SOAK)
+
+# pressure runs the load tests at full size. Counters decide the result, as does RSS
+# against a memoryLimit. Times, rates and other RSS figures are listed beside the baseline.
+BASELINE := tests/pressure/baseline.tsv
 pressure: binaries
-	$(BINS) SLUICE_FULL=1 $(GO) test -v -count=1 -p 1 -timeout 60m $(LOADED)
+	@echo "# $(VERSION), $$($(GO) env GOVERSION), $$(getconf _NPROCESSORS_ONLN) cores, $$(uptime | sed 's/.*load/load/')" >"$(FIGURES)"
+	@$(BINS) SLUICE_FULL=1 SLUICE_FIGURES="$(FIGURES)" $(GO) test -vet=off -v -count=1 -p 1 -parallel 6 -timeout 30m $(LOADED) && result=passed || result=FAILED; \
+		$(GO) run ./tests/harness/internal/figures $(BASELINE) "$(FIGURES)"; echo "pressure $$result"; test $$result = passed
+
+# pressure-baseline makes the figures of a passing run the baseline. Use a quiet machine.
+pressure-baseline: pressure
+	LC_ALL=C sort "$(FIGURES)" >$(BASELINE)
 
 # bench measures the router from outside and prints tables; BENCH holds flags
 # (BENCH=-help lists them). bench-compare measures another router beside it.

@@ -17,3 +17,20 @@ func (b *Binary) LiveHeap() int64 {
 	b.Collect()
 	return int64(b.Metric("go_memstats_heap_alloc_bytes"))
 }
+
+// WaitHeap fails a test unless the live heap comes down to limit bytes. A single
+// sample would include whatever the router is working on at that moment.
+func (b *Binary) WaitHeap(t testing.TB, limit int64) {
+	t.Helper()
+	var heap int64
+	if !Eventually(Patience, func() bool { heap = b.LiveHeap(); return heap <= limit }) {
+		t.Errorf("the router at %s keeps %d bytes on its heap, want at most %d", b.Addr(), heap, limit)
+	}
+}
+
+// Allocated returns the bytes that the router has allocated so far, freed or not.
+// Unlike CPU time, this measure of work does not depend on the machine's load.
+func (b *Binary) Allocated() float64 {
+	b.t.Helper()
+	return b.Metric("go_memstats_alloc_bytes_total")
+}

@@ -13,7 +13,6 @@ import (
 	goamqp "github.com/Azure/go-amqp"
 
 	"sluice/tests/harness"
-	"sluice/tests/harness/rig"
 )
 
 // How many messages the run has of each kind.
@@ -163,7 +162,7 @@ func agree(t testing.TB, what string, row map[string]any, want map[string]int) {
 // After a run of known size over two routers and an edge router, what "sluice stat"
 // shows is what was sent: by link, by connection, by address, and in all.
 func TestStatAgrees(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	p := harness.Pair().WithEdge("E", "A")
 	p.Entities = harness.Distribution("news", "multicast")
 	m := harness.StartMesh(t, p)

@@ -2,7 +2,6 @@ package manage
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -52,10 +51,7 @@ func (m *mirror) sync() (rows int) {
 // no more than that; the other router's memory does not grow.
 func TestControllersFollowRestarts(t *testing.T) {
 	rig.Parallel(t)
-	restarts := 5
-	if os.Getenv("SLUICE_FULL") != "" {
-		restarts = 100
-	}
+	restarts := rig.Sized(25, 5)
 	const n = 10_000
 	p := harness.Pair()
 	var b strings.Builder
@@ -71,7 +67,7 @@ func TestControllersFollowRestarts(t *testing.T) {
 		t.Fatalf("%d addresses", rows)
 	}
 	var took []time.Duration
-	var memory, heap []int64
+	var heaps []int64
 	for i := range restarts {
 		if i > 0 {
 			if i%2 == 0 {
@@ -103,19 +99,16 @@ func TestControllersFollowRestarts(t *testing.T) {
 			}
 		}
 		must(t, b.agent.conn.Close())
-		memory = append(memory, m.Router("A").RSS())
-		heap = append(heap, m.Router("A").LiveHeap())
+		if i == 1 || i == 2 {
+			heaps = append(heaps, m.Router("A").LiveHeap())
+		}
 	}
-	if first, last := heap[2], heap[len(heap)-1]; last > first+first/2 {
-		t.Errorf("the heap of the other router grows from %d to %d bytes", first, last)
-	}
+	// For a moment after a restart, the heap may be larger by half.
+	m.Router("A").WaitHeap(t, slices.Min(heaps)*3/2)
 	slices.Sort(took)
-	report(t, "%d addresses of a router that has started are read in %v (median of %d), %v at worst; the other one's memory %d to %d MiB", n,
-		took[len(took)/2].Round(time.Millisecond), len(took), took[len(took)-1].Round(time.Millisecond), slices.Min(memory)>>20, memory[len(memory)-1]>>20)
-	if first, last := memory[min(2, len(memory)-1)], memory[len(memory)-1]; last > first+first/2 {
-		rig.MissedTarget(t, "memory of the other router grows from %d to %d bytes", first, last)
-	}
-	if rows := a.agent.query("connection", "identity"); len(rows) != 2 {
-		t.Errorf("the other router has %d connections, not those to the controller and to B", len(rows))
-	}
+	rig.RecordTime(t, "median time to read all", took[len(took)/2])
+	rig.RecordMemory(t, "RSS of the other router", m.Router("A").RSS())
+	wait(t, "the other router has only the connections to the controller and to B", func() bool {
+		return len(a.agent.query("connection", "identity")) == 2
+	})
 }

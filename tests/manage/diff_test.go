@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"sluice/tests/harness"
-	"sluice/tests/harness/rig"
 )
 
 // diff is what check --diff says of a file at a router.
@@ -33,7 +32,7 @@ func diff(t testing.TB, b *harness.Binary, text string) string {
 // Keys that are encrypted are compared by what is said of them: their passwords are
 // not told, and need not be.
 func TestDiff_EncryptedKey(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	dir := t.TempDir()
 	cert, key := filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
 	certificate(t, cert, key)
@@ -56,7 +55,7 @@ func TestDiff_EncryptedKey(t *testing.T) {
 // What management has changed stays over a reload of files that say the same as
 // before, and so does check --diff say; what they say anew is done.
 func TestDiff_AgreesWithReload(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	port := harness.FreePort(t)
 	text := fmt.Sprintf("%slistener {\nname: two\nhost: 127.0.0.1\nport: %d\n}\naddress {\nname: ord\nprefix: ord\ndistribution: closest\n}\nlog {\nmodule: DEFAULT\nenable: info+\n}\nlog {\nmodule: AGENT\nenable: warning+\n}\n",
 		harness.Loopback, port)
@@ -113,7 +112,7 @@ func TestDiff_AgreesWithReload(t *testing.T) {
 
 // Frames of connections that there are begin to be logged by a reload.
 func TestReload_Trace(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	b := harness.Start(t, harness.Loopback)
 	a := dial(t, b.URL(), "$management")
 	b.Config(harness.Loopback + "log {\nmodule: PROTOCOL\nenable: trace+\n}\n")
@@ -125,7 +124,7 @@ func TestReload_Trace(t *testing.T) {
 
 // The file that a router runs changes nothing, whatever stands in it. Rules change in their place.
 func TestDiff_EverySection(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	text := harness.Loopback + `linkRoute {
 		pattern: q.*
 		direction: out
@@ -173,7 +172,7 @@ func TestDiff_EverySection(t *testing.T) {
 
 // Zeros, explicit defaults and maps are compared like other values; a password is named as not compared.
 func TestDiff_SeesEveryChange(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	text := harness.Listeners("name: l\nopenProperties: {\"k\": 1}\nlinkCapacity: 250",
 		"address {\nprefix: a/\nwaypoint: yes\negressPhase: 0\npriority: 0\n}\nvhost {\nhostname: v\n}\npolicy {\ndefaultVhost: \"\"\n}",
 		fmt.Sprintf("connector {\nname: c\nport: %d\npolicyVhost: v\nsaslUsername: u\nsaslPassword: pass:hunter2\n}\n", harness.FreePort(t)))
@@ -191,7 +190,7 @@ func TestDiff_SeesEveryChange(t *testing.T) {
 
 // check --diff knows whether a section that management has overridden differs from the last load.
 func TestDiff_OverriddenSectionsAndDependents(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	text := func(version int) string {
 		return harness.Loopback + fmt.Sprintf("sslProfile {\nname: p\nprotocols: TLSv1.%d\n}\naddress {\nname: a\nprefix: a\npriority: %[1]d\n}\n", version)
 	}

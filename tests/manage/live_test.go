@@ -10,13 +10,12 @@ import (
 	goamqp "github.com/Azure/go-amqp"
 
 	"sluice/tests/harness"
-	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
 // After a run of known size, what is shown is what was done.
 func TestCountsAgree(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	b := harness.Start(t, harness.Loopback)
 	a := dial(t, b.URL(), "$management")
 	c, err := raw.Dial(b.Addr(), raw.Options{})
@@ -70,7 +69,7 @@ func TestCountsAgree(t *testing.T) {
 
 // A connection says when it last carried a message, in either direction.
 func TestLastDelivery(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	b := harness.Start(t, harness.Loopback)
 	a := dial(t, b.URL(), "$management")
 	end := func(container string) (*goamqp.Session, func() any) {
@@ -104,7 +103,7 @@ func TestLastDelivery(t *testing.T) {
 
 // A link that is stuck says what it waits for, for whom, and for how long.
 func TestStuck(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	b := harness.Start(t, harness.Loopback)
 	a := dial(t, b.URL(), "$management")
 	conn, err := goamqp.Dial(context.Background(), b.URL(), &goamqp.ConnOptions{ContainerID: "sleepy"})
@@ -163,15 +162,16 @@ func TestStuck(t *testing.T) {
 		t.Errorf("%v deliveries are stuck", v)
 	}
 	// Ten that are not settled, on both links, and five that wait for credit.
-	if r := a.query("router")[0]; r["deliveriesStuck"] != uint64(25) || r["linksBlocked"].(uint32) == 0 {
-		t.Errorf("got %v", r)
-	}
+	wait(t, "the router counts 25 stuck deliveries and a blocked link", func() bool {
+		r := a.query("router")[0]
+		return r["deliveriesStuck"] == uint64(25) && r["linksBlocked"].(uint32) > 0
+	})
 }
 
 // What counts as stuck in metrics is what is warned of, after the age that is
 // configured.
 func TestStuck_AfterConfiguredTime(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	b := harness.Start(t, "router {\nid: test\nstuckDeliverySeconds: 2\n}\nlistener {\nhost: 127.0.0.1\nport: 0\n}\nlistener {\nhost: 127.0.0.1\nport: 0\nhttp: yes\n}\n")
 	c, err := raw.Dial(b.Addr(), raw.Options{})
 	must(t, err)
@@ -188,7 +188,7 @@ func TestStuck_AfterConfiguredTime(t *testing.T) {
 
 // Nobody can be the agent of a router but itself.
 func TestManagementNode(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	b := harness.Start(t, harness.Loopback+"address {\nprefix: $management\ndistribution: multicast\n}\n")
 	conn, err := goamqp.Dial(context.Background(), b.URL(), nil)
 	must(t, err)
@@ -213,7 +213,7 @@ func TestManagementNode(t *testing.T) {
 // Messages on connections of role route-container are counted, also when the
 // connections have ended.
 func TestRouteContainerCounts(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	b := harness.Start(t, harness.Listeners("", "listener {", " host: 127.0.0.1", " port: 0", " role: route-container", "}"))
 	a := dial(t, b.URL(), "$management")
 	check := func(in, out uint64) {
@@ -251,7 +251,7 @@ func TestRouteContainerCounts(t *testing.T) {
 // Addresses of replies come and go, and stand behind all others, so that none of
 // these is missed between two pages.
 func TestAddressesInPages(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	b := harness.Start(t, harness.Loopback)
 	a := dial(t, b.URL(), "$management")
 	s, err := a.conn.NewSession(t.Context(), nil)
@@ -276,7 +276,7 @@ func TestAddressesInPages(t *testing.T) {
 // Messages that were sent settled and that nobody took stay counted when their
 // sender has gone.
 func TestDroppedPresettledIsKept(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	b := harness.Start(t, harness.Loopback)
 	a := dial(t, b.URL(), "$management")
 	c, err := raw.Dial(b.Addr(), raw.Options{})
@@ -298,7 +298,7 @@ func TestDroppedPresettledIsKept(t *testing.T) {
 
 // The metrics by their names of old are what the router entity says.
 func TestMetricsOfOld(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	b := harness.Start(t, harness.Loopback)
 	a := dial(t, b.URL(), "$management")
 	conn, err := goamqp.Dial(context.Background(), b.URL(), &goamqp.ConnOptions{ContainerID: "4f81d4fa-7dec-11d0-a765-00a0c91e6bf6"})

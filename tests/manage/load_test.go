@@ -3,7 +3,7 @@ package manage
 import (
 	"context"
 	"fmt"
-	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -38,9 +38,8 @@ func TestManyAddresses(t *testing.T) {
 		t.Errorf("%d addresses", len(rows))
 	}
 	report(t, "%d addresses created in %v, read in pages in %v, at once in %v", n, created.Round(time.Millisecond), read.Round(time.Millisecond), time.Since(began).Round(time.Millisecond))
-	if created > 10*time.Second || read > 2*time.Second {
-		rig.MissedTarget(t, "created in %v, read in %v", created, read)
-	}
+	rig.RecordTime(t, "create", created)
+	rig.RecordTime(t, "read in pages", read)
 }
 
 // Thousands of bindings are created one by one while messages flow, and the last takes no longer than the first.
@@ -78,14 +77,10 @@ func TestManyBindings(t *testing.T) {
 // others keep their messages.
 func TestBusyConnectionsAreClosed(t *testing.T) {
 	rig.Parallel(t)
-	busy := 100
-	if os.Getenv("SLUICE_FULL") != "" {
-		busy = 1000
-	}
+	busy := rig.Sized(1000, 100)
 	b := harness.Start(t, harness.Loopback)
 	a := dial(t, b.URL(), "$management")
-	ctx, cancel := context.WithTimeout(context.Background(), 5*harness.Patience)
-	defer cancel()
+	ctx := t.Context()
 	connect := func(container string) (*goamqp.Conn, *goamqp.Session) {
 		c, err := goamqp.Dial(ctx, b.URL(), &goamqp.ConnOptions{ContainerID: container, MaxFrameSize: 4096})
 		must(t, err)
@@ -132,17 +127,23 @@ func TestBusyConnectionsAreClosed(t *testing.T) {
 	rows := a.query("connection", "identity", "container")
 	close(start)
 	began := time.Now()
-	for _, c := range rows {
-		if !strings.HasPrefix(c["container"].(string), "busy-") {
-			continue
+	rows = slices.DeleteFunc(rows, func(c map[string]any) bool { return !strings.HasPrefix(c["container"].(string), "busy-") })
+	// A round trip waits behind all busy clients of this process, so requests go in batches.
+	for batch := range slices.Chunk(rows, busy/20) {
+		for _, c := range batch {
+			for range 2 {
+				a.post(map[string]any{"operation": "UPDATE", "type": prefix + "connection", "identity": c["identity"]}, map[string]any{"adminStatus": "deleted"})
+			}
 		}
-		update := "operation=UPDATE, type=...connection, identity=" + c["identity"].(string)
-		for range 2 {
-			r := a.must(update, map[string]any{"adminStatus": "deleted"}).(map[string]any)
-			if r["adminStatus"] != "deleted" || r["operStatus"] != "closing" {
+		for range 2 * len(batch) {
+			reply, err := a.receive()
+			must(t, err)
+			if r := reply.(map[string]any); r["adminStatus"] != "deleted" || r["operStatus"] != "closing" {
 				t.Fatalf("got %v", r)
 			}
 		}
+		ctx, cancel := context.WithTimeout(ctx, harness.Patience)
+		defer cancel()
 		receipt, err := out.SendWithReceipt(ctx, goamqp.NewMessage([]byte("still here")), nil)
 		must(t, err)
 		m, err := in.Receive(ctx, nil)
@@ -151,6 +152,7 @@ func TestBusyConnectionsAreClosed(t *testing.T) {
 		_, err = receipt.Wait(ctx)
 		must(t, err)
 	}
+	wait(t, "all senders have ended", func() bool { return len(ends) == busy })
 	running.Wait()
 	for range busy {
 		if err := <-ends; !strings.Contains(err.Error(), "amqp:connection:forced") {
@@ -158,7 +160,7 @@ func TestBusyConnectionsAreClosed(t *testing.T) {
 		}
 	}
 	wait(t, "only two are left", func() bool { return len(a.query("connection", "identity")) == 2 })
-	report(t, "%d busy connections are closed after %v", busy, time.Since(began).Round(time.Millisecond))
+	rig.RecordTime(t, "all closed", time.Since(began))
 	a.fails("operation=UPDATE, type=...connection, identity=99999", map[string]any{"adminStatus": "deleted"}, 400, "there is no connection 99999")
 }
 
@@ -166,10 +168,7 @@ func TestBusyConnectionsAreClosed(t *testing.T) {
 // receive meanwhile little.
 func TestManyLinks(t *testing.T) {
 	rig.Parallel(t)
-	connections, each := 10, 1000
-	if os.Getenv("SLUICE_FULL") != "" {
-		connections = 50
-	}
+	connections, each := rig.Sized(50, 10), 1000
 	b := harness.Start(t, harness.Loopback)
 	for i := range connections {
 		c, err := raw.Dial(b.Addr(), raw.Options{})

@@ -12,13 +12,10 @@ import (
 	goamqp "github.com/Azure/go-amqp"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 )
 
-func TestMain(m *testing.M) {
-	code := m.Run()
-	harness.Cleanup()
-	os.Exit(code)
-}
+func TestMain(m *testing.M) { os.Exit(rig.Run(m)) }
 
 const prefix = "org.apache.qpid.dispatch."
 
@@ -64,14 +61,29 @@ type status struct {
 
 func (s *status) Error() string { return fmt.Sprintf("%d %s", s.code, s.text) }
 
-func (a *agent) send(ap map[string]any, body any) {
+// post sends a request without waiting for its outcome.
+func (a *agent) post(ap map[string]any, body any) goamqp.SendReceipt {
 	a.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 	defer cancel()
 	a.next++
 	reply := a.from.Address()
 	m := &goamqp.Message{Properties: &goamqp.MessageProperties{ReplyTo: &reply, CorrelationID: a.next}, ApplicationProperties: ap, Value: body}
-	must(a.t, a.to.Send(ctx, m, nil))
+	receipt, err := a.to.SendWithReceipt(ctx, m, nil)
+	must(a.t, err)
+	return receipt
+}
+
+func (a *agent) send(ap map[string]any, body any) {
+	a.t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
+	defer cancel()
+	receipt := a.post(ap, body)
+	state, err := receipt.Wait(ctx)
+	must(a.t, err)
+	if rejected, ok := state.(*goamqp.StateRejected); ok {
+		a.t.Fatalf("the request was rejected: %v", rejected.Error)
+	}
 }
 
 func (a *agent) receive() (any, error) {

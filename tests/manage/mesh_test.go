@@ -15,7 +15,7 @@ import (
 
 // Each router of a network is managed from any other, and knows all of them.
 func TestMesh(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := harness.StartMesh(t, harness.Line(3))
 	names := m.Names()
 	wait(t, "they know each other", func() bool {
@@ -111,7 +111,7 @@ func TestMesh(t *testing.T) {
 // A connector to another router that is deleted takes the other out of the
 // network, and one that is created brings it back.
 func TestMesh_Connector(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := harness.StartMesh(t, harness.Pair())
 	names := m.Names()
 	for _, name := range names {
@@ -130,7 +130,7 @@ func TestMesh_Connector(t *testing.T) {
 
 // An edge router is managed from itself and from the interior.
 func TestMesh_Edge(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := harness.StartMesh(t, harness.Pair().WithEdge("E", "A"))
 	a := dial(t, "amqp://"+m.Addr("A"), "$management")
 	wait(t, "the edge router is there", func() bool { return len(a.find("connection", "role", "edge")) == 1 })
@@ -159,7 +159,7 @@ func TestMesh_Edge(t *testing.T) {
 // What waits because of somebody behind another router is a row with its address
 // and with whom it waits for, at each router, and in the log.
 func TestMesh_Stuck(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("a delivery is stuck after ten seconds")
 	}
@@ -206,7 +206,7 @@ func TestMesh_Stuck(t *testing.T) {
 
 // What is wrong at an edge router is listed wherever somebody asks for the problems of all routers, and its command works there.
 func TestProblemsOfAllRouters(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	p := harness.Pair().WithEdge("edge-1", "A")
 	p.Self = "stuckDeliverySeconds: 1"
 	m := harness.StartMesh(t, p)

@@ -7,12 +7,11 @@ import (
 	"testing"
 
 	"sluice/tests/harness"
-	"sluice/tests/harness/rig"
 )
 
 // The terminus of an auto-link is the same in files, management, check --diff and reloads.
 func TestAutoLinkTerminus(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	const filters = `{"offset": 9007199254740993, "s": {"descriptor": "x:s", "value": ["a", true, 1.5]}}`
 	text := harness.Loopback + "autoLink {\nname: a\naddress: q\ndirection: in\nphase: 0\ncontainerId: b\n" +
 		"capabilities: topic, shared\ndurability: configuration\nfilters: " + filters + "\n}\n"

@@ -10,7 +10,6 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/tests/harness"
-	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -30,7 +29,7 @@ func mine(n int) encoding.Map {
 // A user's annotations cross byte for byte, the last one too, and nothing of the
 // routers' reaches a client.
 func TestUserAnnotationsAcrossHops(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := line(t)
 	hops(t, m, func(t *testing.T, at string) {
 		in := newInbox(t, session(t, m.Addr(at)), "q."+at, raw.ReceiverOptions{Credit: 100})
@@ -61,7 +60,7 @@ func TestUserAnnotationsAcrossHops(t *testing.T) {
 // Clients cannot forge where a message has been or where it came from: it is not
 // taken for a loop, and reaches every receiver once.
 func TestForgedTraceAcrossHops(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	p := ringOf(4)
 	m := start(t, p)
 	var ins []*inbox
@@ -99,7 +98,7 @@ func TestForgedTraceAcrossHops(t *testing.T) {
 // Clients that are shown the entries of routers are shown them on settled and
 // unsettled messages alike, with and without entries of their own.
 func TestRouterAnnotationsAreShown(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	p := harness.Pair()
 	p.Listener = " stripAnnotations: no"
 	m := start(t, p)

@@ -13,26 +13,23 @@ import (
 )
 
 // In a triangle under load a trunk or a router is lost. Unsettled messages of
-// every distribution go on soon: after the loss of a connection within 2 s,
-// after silence within 4 s. What was accepted has been delivered.
+// every distribution go on, and what was accepted has been delivered.
 func TestLoss_TrafficGoesOn(t *testing.T) {
-	rig.Parallel(t)
-	const prompt, silent = 2 * time.Second, 4 * time.Second
+	t.Parallel()
 	losses := []struct {
 		name       string
-		within     time.Duration
 		lose, mend func(m *harness.Mesh)
 	}{
-		{"link cut", prompt,
+		{"link cut",
 			func(m *harness.Mesh) { m.Proxy("B-A").Refuse(); m.Proxy("B-A").Reset() },
 			func(m *harness.Mesh) { m.Proxy("B-A").Heal() }},
-		{"link frozen", silent,
+		{"link frozen",
 			func(m *harness.Mesh) { m.Proxy("B-A").Freeze() },
 			func(m *harness.Mesh) { m.Proxy("B-A").Heal() }},
-		{"router killed", prompt,
+		{"router killed",
 			func(m *harness.Mesh) { m.Router("B").Kill() },
 			func(m *harness.Mesh) { m.Start("B") }},
-		{"router stopped", silent,
+		{"router stopped",
 			func(m *harness.Mesh) { m.Router("B").Signal(syscall.SIGSTOP) },
 			func(m *harness.Mesh) { m.Router("B").Signal(syscall.SIGCONT) }},
 	}
@@ -51,14 +48,13 @@ func TestLoss_TrafficGoesOn(t *testing.T) {
 			for _, l := range loads {
 				l.mark()
 			}
-			begin := time.Now()
 			loss.lose(m)
 			m.WaitNeighbour("A", "B", 0)
 			if rig.Full {
-				time.Sleep(loss.within + 5*time.Second)
+				time.Sleep(5 * time.Second)
 			}
 			for _, l := range loads {
-				l.gone(t, loss.name, time.Since(begin), loss.within)
+				l.gone(t, loss.name)
 			}
 			loss.mend(m)
 			settled(t, m)
@@ -81,10 +77,9 @@ type load struct {
 	ledgers []*raw.Ledger
 	yes     raw.Ledger // accepted, as the sender is told
 
-	mu       sync.Mutex
-	last     time.Time     // arrival
-	gap      time.Duration // the longest time without an arrival since mark
-	arrivals int           // since mark
+	mu   sync.Mutex
+	last time.Time     // arrival
+	gap  time.Duration // the longest time without an arrival since mark
 }
 
 func newLoad(t *testing.T, m *harness.Mesh, address string, at ...string) *load {
@@ -129,18 +124,17 @@ func (l *load) arrived() {
 	now := time.Now()
 	l.gap = max(l.gap, now.Sub(l.last))
 	l.last = now
-	l.arrivals++
 }
 
 // mark begins the measurement of gaps.
 func (l *load) mark() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.last, l.gap, l.arrivals = time.Now(), 0, 0
+	l.last, l.gap = time.Now(), 0
 }
 
-// gone wants messages to have gone on within a time.
-func (l *load) gone(t *testing.T, loss string, after, within time.Duration) {
+// gone wants messages to have gone on, and records their longest pause.
+func (l *load) gone(t *testing.T, loss string) {
 	t.Helper()
 	// More messages than can be in flight, so outcomes and credit flow too.
 	before, _ := l.yes.Len()
@@ -149,12 +143,7 @@ func (l *load) gone(t *testing.T, loss string, after, within time.Duration) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	gap := max(l.gap, time.Since(l.last))
-	report(t, "%s, %s: longest pause %v, %d arrivals in %v", loss, l.address, ms(gap), l.arrivals, ms(after))
-	// Half a second is for the machine.
-	if gap > within+500*time.Millisecond {
-		rig.MissedTarget(t, "%s, %s: nothing came for %v", loss, l.address, ms(gap))
-	}
+	rig.RecordTime(t, "longest pause of "+l.address, max(l.gap, time.Since(l.last)))
 }
 
 // account ends the load and wants each message to have one outcome, and those

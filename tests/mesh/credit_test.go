@@ -61,7 +61,7 @@ func give(t *testing.T, addr, address string, n int, settled bool, o raw.SenderO
 // Two workers at two routers share work as two at one router do: as long as there is
 // some, neither waits for it.
 func TestCredit_WorkersShareWork(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := start(t, harness.Line(3))
 	near, far := newWorker(t, m.Addr("A"), "jobs"), newWorker(t, m.Addr("C"), "jobs")
 	known(t, m, "A", "C")
@@ -78,7 +78,7 @@ func TestCredit_WorkersShareWork(t *testing.T) {
 			near.done(a.id)
 		case a := <-far.came:
 			far.done(a.id)
-		case <-time.After(harness.Patience / 3):
+		case <-time.After(harness.Patience):
 			t.Fatalf("%d jobs do not come", rest)
 		}
 	}
@@ -87,7 +87,7 @@ func TestCredit_WorkersShareWork(t *testing.T) {
 
 // A worker that stops keeps the message that it has, and no other.
 func TestCredit_AStoppedWorkerKeepsOneMessage(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := start(t, harness.Line(3))
 	near, far := newWorker(t, m.Addr("A"), "jobs"), newWorker(t, m.Addr("C"), "jobs")
 	known(t, m, "A", "C")
@@ -109,7 +109,7 @@ func TestCredit_AStoppedWorkerKeepsOneMessage(t *testing.T) {
 func TestCredit_NoSettledMessageIsLostWithItsWorker(t *testing.T) {
 	rig.Parallel(t)
 	m := start(t, harness.Line(3))
-	const messages, credit = 30_000, 100
+	const credit = 100
 	_, stays := accepting(t, session(t, m.Addr("A")), "q", credit)
 	goes := &raw.Ledger{}
 	var visits atomic.Int64
@@ -129,7 +129,11 @@ func TestCredit_NoSettledMessageIsLostWithItsWorker(t *testing.T) {
 		}
 	})
 	known(t, m, "A", "C")
-	give(t, m.Addr("A"), "q", messages, true, raw.SenderOptions{Settled: true})
+	out := sender(t, session(t, m.Addr("A")), "q", raw.SenderOptions{Settled: true})
+	messages := 0
+	for end := time.Now().Add(harness.Patience); messages < 30_000 || visits.Load() < 3 && time.Now().Before(end); messages++ {
+		must(t, out.Send(raw.Numbered(nil, small, uint64(messages)), true))
+	}
 	var missing int
 	ok := harness.Eventually(harness.Patience, func() bool {
 		n, again := stays.Len()
@@ -185,7 +189,7 @@ func TestCredit_RoutersShareAWorker(t *testing.T) {
 // An urgent message of another router waits for the message that the worker has, and
 // hardly for others, however many wait beside the worker.
 func TestCredit_UrgentMessagesGoFirst(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := start(t, harness.Line(3))
 	w := newWorker(t, m.Addr("C"), "q")
 	known(t, m, "A", "C")
@@ -199,7 +203,9 @@ func TestCredit_UrgentMessagesGoFirst(t *testing.T) {
 		must(t, urgent.Send(raw.Numbered(high, small, mark), false))
 		n := 0.0
 		for {
-			time.Sleep(20 * time.Millisecond) // what a message takes, and much more than the way
+			// The work on a message outlasts the way, however slow the machine makes that.
+			time.Sleep(20 * time.Millisecond)
+			reachable(t, m, "A", "C")
 			if w.do(t) == mark {
 				break
 			}

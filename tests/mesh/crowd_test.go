@@ -135,7 +135,7 @@ func TestCrowd(t *testing.T) {
 	close(stop)
 	n := <-sent
 	must(t, in.WaitMessages(n))
-	report(t, "slowest of %d messages beside it: %v", n, ms(time.Duration(worst.Load())))
+	rig.RecordTime(t, "worst latency", time.Duration(worst.Load()))
 	for _, from := range []string{"A", "B"} {
 		if c := m.Router(from).Log(); strings.Contains(c, "is not a neighbour any more") {
 			t.Errorf("%s has lost a neighbour", from)

@@ -15,14 +15,13 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/tests/harness"
-	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
 // An aborted delivery never looks complete, and the next one on the link is whole
 // (§2.6.14). Large beginnings have been forwarded when the abort comes.
 func TestAbortsAcrossHops(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := line(t)
 	hops(t, m, func(t *testing.T, at string) {
 		in := newInbox(t, session(t, m.Addr(at)), "q."+at, raw.ReceiverOptions{Credit: 10})
@@ -48,7 +47,7 @@ func TestAbortsAcrossHops(t *testing.T) {
 
 // A drain is answered with what is there (§2.6.7), whatever the distance.
 func TestDrainAcrossHops(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := line(t)
 	hops(t, m, func(t *testing.T, at string) {
 		in := newInbox(t, session(t, m.Addr(at)), "q."+at, raw.ReceiverOptions{})
@@ -76,7 +75,7 @@ func TestDrainAcrossHops(t *testing.T) {
 // A message whose ttl runs out while it waits is reported to its sender and does
 // not arrive (§3.2.1); one that arrives says what is left.
 func TestTTLAcrossHops(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := line(t)
 	hops(t, m, func(t *testing.T, at string) {
 		in := newInbox(t, session(t, m.Addr(at)), "q."+at, raw.ReceiverOptions{})
@@ -89,8 +88,6 @@ func TestTTLAcrossHops(t *testing.T) {
 		must(t, out.WaitSettled(1))
 		if d := time.Since(begin); d < 50*time.Millisecond {
 			t.Errorf("given up after %v", d)
-		} else if d > 5*time.Second {
-			rig.MissedTarget(t, "given up after %v", d)
 		}
 		if s := out.Result().States; len(s) != 1 || s[0].Kind != messaging.StateModified {
 			t.Errorf("outcomes %v", s)
@@ -112,7 +109,7 @@ func TestTTLAcrossHops(t *testing.T) {
 // A sender that settles first (§2.7.6) has its credit back; the message arrives
 // all the same.
 func TestEarlySettlementAcrossHops(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := line(t)
 	hops(t, m, func(t *testing.T, at string) {
 		const n = 200
@@ -134,7 +131,7 @@ func TestEarlySettlementAcrossHops(t *testing.T) {
 
 // A receiver of rcv-settle-mode second settles when the sender has (§2.6.12).
 func TestSettleModeSecondAcrossHops(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := line(t)
 	hops(t, m, func(t *testing.T, at string) {
 		ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
@@ -166,7 +163,7 @@ func TestSettleModeSecondAcrossHops(t *testing.T) {
 // Where nothing can be added to it that tells the next router its address, its
 // sender is told so.
 func TestMessageFormatAcrossHops(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := line(t)
 	hops(t, m, func(t *testing.T, at string) {
 		in := newInbox(t, session(t, m.Addr(at)), "q."+at, raw.ReceiverOptions{Credit: 10})
@@ -193,7 +190,7 @@ func TestMessageFormatAcrossHops(t *testing.T) {
 // reason, when it does; the copies that have been begun are aborted. Whatever
 // else crosses the same trunk goes on (§2.7.3, §2.8.18).
 func TestMessageTooLargeForTheNextRouterIsRejected(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	const limit = 1 << 16 // below what crosses on a link of its own
 	p := distributed(harness.Line(3).WithEdge("E", "B"))
 	p.Between = fmt.Sprintf(" maxMessageSize: %d", limit)
@@ -265,7 +262,7 @@ func TestMessageTooLargeForTheNextRouterIsRejected(t *testing.T) {
 		}
 	}
 	for _, name := range m.Names() {
-		if !harness.Eventually(harness.Patience/3, func() bool {
+		if !harness.Eventually(harness.Patience, func() bool {
 			for _, stage := range []string{"session", "content", "outgoing"} {
 				if m.Router(name).Metrics()[`sluice_stage_bytes{stage="`+stage+`"}`] != 0 {
 					return false
@@ -281,7 +278,7 @@ func TestMessageTooLargeForTheNextRouterIsRejected(t *testing.T) {
 // What one router takes in front of a message's body passes all others, with
 // what they add to it.
 func TestLongSectionsAcrossHops(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := start(t, harness.Line(3).WithEdge("E", "C"))
 	for _, way := range []string{"A-A", "A-B", "A-C", "A-E", "E-A", "E-E"} {
 		from, at, _ := strings.Cut(way, "-")

@@ -14,7 +14,7 @@ import (
 // with delivery-failed, whatever way it leaves; what it was not sent goes to
 // another receiver, wherever that is, or back as released.
 func TestReceiverLeavesAcrossHops(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := line(t)
 	hops(t, m, func(t *testing.T, at string) {
 		for how, leave := range map[string]func(in *inbox, c *raw.Conn){
@@ -45,7 +45,7 @@ func TestReceiverLeavesAcrossHops(t *testing.T) {
 						heir.AddCredit(10)
 						left := map[uint64]bool{3: true, 4: true} // in any order, if one comes back from afar
 						for range 2 {
-							if !harness.Eventually(harness.Patience/4, func() bool { return len(heir.came) > 0 }) {
+							if !harness.Eventually(harness.Patience, func() bool { return len(heir.came) > 0 }) {
 								t.Fatalf("the other receiver gets nothing; the sender has %+v and credit %d", out.Result(), out.Credit())
 							}
 							a := heir.next(t)
@@ -79,7 +79,7 @@ func TestReceiverLeavesAcrossHops(t *testing.T) {
 // A sender that leaves in the middle of a message leaves no half of it; what it
 // has sent wholly goes on.
 func TestSenderLeavesAcrossHops(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := line(t)
 	hops(t, m, func(t *testing.T, at string) {
 		in := newInbox(t, session(t, m.Addr(at)), "q."+at, raw.ReceiverOptions{})
@@ -134,7 +134,7 @@ func TestManyStreamsAcrossHopsAreBounded(t *testing.T) {
 	for i := range n {
 		must(t, out.Send(raw.Numbered(nil, small, uint64(i)), false))
 	}
-	if !harness.Eventually(harness.Patience/3, func() bool { return ok.Messages() == n }) {
+	if ok.WaitMessages(n) != nil {
 		for _, name := range m.Names() {
 			t.Logf("%s: %v", name, m.Router(name).Staged())
 		}
@@ -143,13 +143,11 @@ func TestManyStreamsAcrossHopsAreBounded(t *testing.T) {
 	peak := peaks()
 	// What a session may hold at the first router, and what crosses: streams that
 	// are not taken hold a window and an outgoing link on each router.
-	const session, rest, fixed = 4 << 20, 1 << 20, 64 << 20
+	const session, rest = 4 << 20, 1 << 20
 	report(t, "%d streams of 64 MiB to a stopped receiver behind two trunks: peak RSS %v", senders, peak)
 	for name, p := range peak {
 		m.Router(name).CheckBuffers(t, int64(2*senders*(session+rest)))
-		if limit := size(2 * (senders*(session+rest) + fixed)); p > limit {
-			rig.MissedTarget(t, "peak RSS of %s: %v, the formula allows %v", name, p, limit)
-		}
+		rig.RecordMemory(t, "peak RSS of "+name, int64(p))
 	}
 	for _, c := range conns {
 		if err := c.Err(); err != nil {

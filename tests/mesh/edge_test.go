@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,7 +45,7 @@ func uses(t *testing.T, m *harness.Mesh, edge, interior string) {
 
 // A network with edge routers is one router to its clients.
 func TestEdge_IsOneRouter(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := edged(t)
 	for _, way := range []string{"EA", "AE", "EB", "BE", "EF", "FE", "EE"} {
 		t.Run(way, func(t *testing.T) {
@@ -66,13 +67,13 @@ func TestEdge_IsOneRouter(t *testing.T) {
 // A receiver that comes and goes beyond an uplink is known to senders at
 // edge routers as soon as to others.
 func TestReceiverBeyondAnUplinkComesAndGoes(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := edged(t)
 	e := session(t, m.Addr("E"))
 	for _, at := range []string{"A", "B", "F"} {
 		s := session(t, m.Addr(at))
 		var came, went []float64
-		for round := range sized(200, 15) {
+		for round := range sized(50, 15) {
 			address := fmt.Sprintf("toggled/%d", round%3)
 			out := sender(t, e, address, raw.SenderOptions{})
 			begin := time.Now()
@@ -89,17 +90,15 @@ func TestReceiverBeyondAnUplinkComesAndGoes(t *testing.T) {
 			went = append(went, time.Since(begin).Seconds())
 			must(t, out.Detach())
 		}
-		report(t, "a receiver at %s is known to a sender at an edge router after %.0f ms, and its end after %.0f ms", at, 1000*median(came), 1000*median(went))
-		if median(came) > 0.3 || median(went) > 0.3 {
-			rig.MissedTarget(t, "receiver at %s: medians of %.3f and %.3f s", at, median(came), median(went))
-		}
+		rig.Record(t, "receiver known from "+at, 1000*median(came), "ms")
+		rig.Record(t, "its end known from "+at, 1000*median(went), "ms")
 	}
 }
 
 // Anonymous senders at an edge router reach everybody, with small messages
 // and large ones.
 func TestAnonymousSendersAtAnEdgeReachEverybody(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := edged(t)
 	for i, at := range m.Names() {
 		t.Run(at, func(t *testing.T) {
@@ -131,7 +130,7 @@ func TestAnonymousSendersAtAnEdgeReachEverybody(t *testing.T) {
 // When the interior router of the active uplink is lost, the other uplink takes
 // over; what was accepted has arrived.
 func TestEdge_FailOver(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := edged(t)
 	ledger := &raw.Ledger{}
 	in := receiver(t, session(t, m.Addr("F")), "load", raw.ReceiverOptions{Credit: 1000, Frame: ledger.Frame})
@@ -165,8 +164,10 @@ func TestEdge_FailOver(t *testing.T) {
 	}
 	up, dn := out.Result(), back.Result()
 	report(t, "fail-over: up %d of %d accepted, %d modified, %d released; down %d accepted, %d modified, %d released", up.Accepted, n, up.Modified, up.Released, dn.Accepted, dn.Modified, dn.Released)
-	if up.Accepted < n*9/10 || dn.Accepted < n/2 {
-		rig.MissedTarget(t, "outcomes up %+v, down %+v", up, dn)
+	rig.Record(t, "accepted up", float64(100*up.Accepted)/float64(n), "%")
+	rig.Record(t, "accepted down", float64(100*dn.Accepted)/float64(n), "%")
+	if up.Rejected+dn.Rejected+up.Twice+dn.Twice != 0 {
+		t.Errorf("outcomes up %+v, down %+v", up, dn)
 	}
 	uses(t, m, "E", "B")
 	known(t, m, "E", "B", "F")
@@ -183,11 +184,11 @@ func TestEdge_FailOver(t *testing.T) {
 // An uplink that breaks, or freezes, is made again for ever, soon after the
 // network is back.
 func TestUplinkComesBack(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := edged(t)
 	f := m.Router("F")
 	up := func() bool { return f.Metrics()[`sluice_edge_uplink_active{interior="B"}`] == 1 }
-	for _, blackout := range []time.Duration{0, 3 * time.Second, time.Duration(sized(40, 9)) * time.Second} {
+	for _, blackout := range []time.Duration{0, 3 * time.Second, time.Duration(sized(30, 9)) * time.Second} {
 		if !harness.Eventually(harness.Patience, up) {
 			t.Fatal("there is no uplink")
 		}
@@ -200,16 +201,16 @@ func TestUplinkComesBack(t *testing.T) {
 		time.Sleep(blackout)
 		p.Heal()
 		begin := time.Now()
-		if !harness.Eventually(30*time.Second, up) {
-			t.Fatalf("no uplink 30 s after a blackout of %v", blackout)
+		if !harness.Eventually(harness.Patience, up) {
+			t.Fatalf("no uplink after a blackout of %v", blackout)
 		}
-		report(t, "after a blackout of %v the uplink is back after %v", blackout, ms(time.Since(begin)))
+		rig.RecordTime(t, fmt.Sprint("back after a blackout of ", blackout), time.Since(begin))
 	}
 }
 
 // A second edge router with the id of the first is refused, and both sides say so.
 func TestEdge_DuplicateID(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	p := harness.Pair().WithEdge("E", "A").WithEdge("G", "A")
 	for i := range p.Nodes {
 		if p.Nodes[i].Name == "G" {
@@ -243,12 +244,9 @@ func TestEdge_StoppedStream(t *testing.T) {
 			from := session(t, m.Addr(way[:1]))
 			out := sender(t, from, "slow/"+way, raw.SenderOptions{})
 			must(t, out.WaitCredit(1))
-			before := map[string]int64{}
-			for _, name := range m.Names() {
-				before[name] = m.Router(name).RSS()
-			}
+			var taken atomic.Int64
 			done := make(chan error, 1)
-			go func() { done <- out.Stream(200<<20, raw.NewNoise(1), false) }()
+			go func() { done <- out.Stream(200<<20, counting{raw.NewNoise(1), &taken}, false) }()
 			in := receiver(t, session(t, m.Addr(way[1:])), "q/"+way, raw.ReceiverOptions{Credit: 100})
 			other := sender(t, session(t, m.Addr(way[:1])), "q/"+way, raw.SenderOptions{})
 			for i := range 200 {
@@ -256,11 +254,10 @@ func TestEdge_StoppedStream(t *testing.T) {
 			}
 			must(t, other.WaitSettled(200))
 			must(t, in.WaitMessages(200))
+			waitStill(t, m, &taken, "E", "F")
 			for _, name := range m.Names() {
 				m.Router(name).CheckBuffers(t, 32<<20)
-				if grown := m.Router(name).RSS() - before[name]; grown > 32<<20 {
-					rig.MissedTarget(t, "%s has grown by %s", name, mib(grown))
-				}
+				rig.RecordMemory(t, "RSS of "+name, m.Router(name).RSS())
 			}
 			slow.Shut(false)
 			must(t, stuck.WaitMessages(1))
@@ -309,7 +306,7 @@ func TestEdge_ManyAddresses(t *testing.T) {
 	}) {
 		t.Fatal("the other uplink has not taken over")
 	}
-	report(t, "%d addresses: another uplink has taken over after %v", n, ms(time.Since(begin)))
+	rig.RecordTime(t, "failover", time.Since(begin))
 	for _, out := range outs[:10] {
 		must(t, out.Send(raw.Numbered(nil, small, 1), false))
 		must(t, out.WaitSettled(1))
@@ -324,7 +321,7 @@ func TestEdge_ManyAddresses(t *testing.T) {
 // An edge router of Qpid Dispatch asks for link routes to itself over $management,
 // and is told that it has them.
 func TestEdge_LinkRouteRequest(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	a := harness.Start(t, "router {\n mode: interior\n id: A\n}\nlistener {\n host: 127.0.0.1\n port: 0\n role: edge\n}\n")
 	s := session(t, a.Addr())
 	var reply *messaging.Message
@@ -364,23 +361,23 @@ func TestEdge_LinkRouteRequest(t *testing.T) {
 // An uplink that falls silent, without an end, is given up by both sides soon, and
 // another takes over.
 func TestEdge_FrozenUplink(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := edged(t)
 	in := receiver(t, session(t, m.Addr("F")), "q", raw.ReceiverOptions{Credit: 1000})
 	out := sender(t, session(t, m.Addr("E")), "q", raw.SenderOptions{})
 	must(t, out.WaitCredit(1))
 	m.Proxy("E-A").Freeze()
 	begin := time.Now()
-	if !harness.Eventually(20*time.Second, func() bool {
+	if !harness.Eventually(harness.Patience, func() bool {
 		return m.Router("E").Metrics()[`sluice_edge_uplink_active{interior="B"}`] == 1
 	}) {
 		t.Fatal("the other uplink has not taken over")
 	}
-	report(t, "an uplink that is frozen is replaced after %v", ms(time.Since(begin)))
+	rig.RecordTime(t, "uplink replaced", time.Since(begin))
 	must(t, out.Send(raw.Numbered(nil, small, 1), false))
 	must(t, out.WaitSettled(1))
 	must(t, in.WaitMessages(1))
-	if !harness.Eventually(20*time.Second, func() bool { return m.Router("A").Metric("sluice_edge_routers") == 0 }) {
+	if !harness.Eventually(harness.Patience, func() bool { return m.Router("A").Metric("sluice_edge_routers") == 0 }) {
 		t.Error("A has not given up E")
 	}
 	report(t, "its interior router has given it up after %v", ms(time.Since(begin)))

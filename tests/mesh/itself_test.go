@@ -9,12 +9,11 @@ import (
 	"testing"
 
 	"sluice/tests/harness"
-	"sluice/tests/harness/rig"
 )
 
 // Routers that share a configuration find a connector in it that leads to themselves. They say so once and try no more.
 func TestConnectorToTheRouterItself(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	port := harness.FreePort(t)
 	r := harness.Start(t, fmt.Sprintf("router {\n mode: interior\n id: A\n}\nlistener {\n host: 127.0.0.1\n port: 0\n}\n"+
 		"listener {\n role: inter-router\n host: 127.0.0.1\n port: %d\n}\nconnector {\n name: pod-0\n role: inter-router\n host: 127.0.0.1\n port: %d\n}\n", port, port))
@@ -31,7 +30,7 @@ func TestConnectorToTheRouterItself(t *testing.T) {
 
 // Behind a balancer the first connection may lead to the router itself, and the next one to another.
 func TestConnectorToABalancer(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	b := harness.Start(t, "router {\n mode: interior\n id: B\n}\nlistener {\n role: inter-router\n host: 127.0.0.1\n port: 0\n}\n")
 	own := harness.FreePort(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -5,12 +5,11 @@ import (
 	"testing"
 
 	"sluice/tests/harness"
-	"sluice/tests/harness/rig"
 )
 
 // A connection has the same name in all lines of a log, whichever part of the router writes them.
 func TestLog_Connections(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := harness.StartMesh(t, harness.Pair().WithEdge("edge", "A"))
 	m.Router("A").WaitLog("is a neighbour", 1)
 	m.Router("edge").WaitLog("is connected to an interior router", 1)

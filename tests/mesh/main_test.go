@@ -5,16 +5,11 @@ import (
 	"testing"
 	"time"
 
-	"sluice/tests/harness"
 	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
-func TestMain(m *testing.M) {
-	code := m.Run()
-	harness.Cleanup()
-	os.Exit(code)
-}
+func TestMain(m *testing.M) { os.Exit(rig.Run(m)) }
 
 // The clients and figures of tests under load.
 var (

@@ -8,12 +8,11 @@ import (
 	"github.com/Azure/go-amqp"
 
 	"sluice/tests/harness"
-	"sluice/tests/harness/rig"
 )
 
 // Whoever asks a router for its state again and again, on the same links, gets answers again when the router is back.
 func TestRequestsToARouterThatWasAway(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := start(t, harness.Pair())
 	ctx := t.Context()
 	c, err := amqp.Dial(ctx, "amqp://"+m.Addr("A"), nil)
@@ -41,14 +40,18 @@ func TestRequestsToARouterThatWasAway(t *testing.T) {
 		}
 		return err
 	}
-	must(t, ask())
+	answers := func() {
+		t.Helper()
+		if !harness.Eventually(harness.Patience, func() bool { return ask() == nil }) {
+			t.Fatal("there is no answer")
+		}
+	}
+	answers()
 	for _, end := range []func(){m.Router("B").Stop, func() { m.Router("B").Kill() }} {
 		end()
 		ask() // nobody answers
 		m.Start("B")
 		m.WaitTrunks()
-		if !harness.Eventually(20*time.Second, func() bool { return ask() == nil }) {
-			t.Fatal("there is no answer")
-		}
+		answers()
 	}
 }

@@ -2,7 +2,9 @@ package mesh
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -25,11 +27,13 @@ func TestMulticastOnceOnAnyGraph(t *testing.T) {
 	}
 	for name, p := range plans {
 		t.Run(name, func(t *testing.T) {
+			n := sized(20_000, 1000)
 			if name == "random" { // bodies and bounds are checked most strictly here
 				p.Options = append(p.Options, harness.Race(t))
+				n = sized(3000, 1000)
 			}
 			m := start(t, p)
-			once(t, m, sized(20_000, 1000))
+			once(t, m, n)
 		})
 	}
 }
@@ -120,7 +124,7 @@ func slowMulticast(t *testing.T, p harness.Plan, from, at string, senders int) {
 	}
 	everywhere(t, m, "news")
 	samplers := sample(t, m)
-	end := time.Now().Add(time.Duration(sized(60, 3)) * time.Second)
+	end := time.Now().Add(time.Duration(sized(10, 3)) * time.Second)
 	var outs []*raw.Sender
 	var sent atomic.Int64
 	var wg sync.WaitGroup
@@ -134,9 +138,20 @@ func slowMulticast(t *testing.T, p harness.Plan, from, at string, senders int) {
 			}
 		})
 	}
+	for ; time.Now().Before(end); time.Sleep(time.Second) {
+		for _, name := range m.Names() {
+			m.Router(name).CheckBuffers(t, 32<<20)
+		}
+	}
 	wg.Wait()
 	for _, out := range outs {
 		must(t, out.WaitSettled(out.Result().Sent))
+	}
+	for _, r := range fast {
+		if err := r.WaitMessages(int(sent.Load())); err != nil {
+			t.Error(err)
+			break
+		}
 	}
 	quiet(fast...)
 	for i, r := range fast {
@@ -153,12 +168,10 @@ func slowMulticast(t *testing.T, p harness.Plan, from, at string, senders int) {
 	if dropped[at] == 0 || sent.Load() < 300 {
 		t.Errorf("%d messages sent, slow copies dropped %v", sent.Load(), dropped)
 	}
-	for name, peak := range peaks {
+	for _, name := range m.Names() {
 		m.Router(name).CheckBuffers(t, 32<<20)
-		if peak > 200<<20 {
-			rig.MissedTarget(t, "peak RSS of %s: %v", name, peak)
-		}
 	}
+	rig.RecordMemory(t, "peak RSS", int64(slices.Max(slices.Collect(maps.Values(peaks)))))
 }
 
 // size is a number of bytes that prints itself.
@@ -219,7 +232,7 @@ func TestPresettled_NoneLostAtFullSpeed(t *testing.T) {
 				}()
 			}
 			must(t, in.WaitMessages(senders*n))
-			report(t, "settled messages from %d senders at A to %s: %d, %d/s", senders, at, senders*n, perSecond(senders*n, time.Since(begin)))
+			rig.Record(t, "rate", float64(perSecond(senders*n, time.Since(begin))), "msg/s")
 			if wrong != 0 {
 				t.Errorf("%d messages unsettled, lost, doubled or out of order: %v", wrong, fmt.Sprint(next))
 			}

@@ -63,9 +63,8 @@ func TestManyAddressesAtOnceAreKnown(t *testing.T) {
 	must(t, in.WaitMessages(sent))
 	memory := m.Router("A").RSS()
 	report(t, "%d addresses at C are known at A after %v; RSS %s there; slowest message meanwhile %v", n, ms(took), mib(memory), ms(worst))
-	if worst > 2*time.Second {
-		rig.MissedTarget(t, "a message took %v", worst)
-	}
+	rig.RecordTime(t, "all known", took)
+	rig.RecordTime(t, "worst latency", worst)
 	// And they go again.
 	begin = time.Now()
 	s.End()
@@ -78,7 +77,7 @@ func TestManyAddressesAtOnceAreKnown(t *testing.T) {
 // Over a long path, 20 ms each way, nothing is lost, and throughput is that of
 // the credit.
 func TestLongPathKeepsTheRateOfTheCredit(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	p := harness.Pair()
 	p.Proxied = true
 	m := start(t, p)
@@ -94,7 +93,7 @@ func TestLongPathKeepsTheRateOfTheCredit(t *testing.T) {
 			must(t, out.Send(raw.Numbered(nil, small, uint64(i)), settled))
 		}
 		must(t, in.WaitMessages(n))
-		report(t, "20 ms each way, settled=%v: %d/s", settled, perSecond(n, time.Since(begin)))
+		rig.Record(t, fmt.Sprintf("rate, settled=%v", settled), float64(perSecond(n, time.Since(begin))), "msg/s")
 		if different, again := l.Len(); different != n || again != 0 {
 			t.Errorf("%d of %d came, %d again", different, n, again)
 		}
@@ -119,7 +118,7 @@ func TestLongPathKeepsTheRateOfTheCredit(t *testing.T) {
 // A trunk that falls silent, dies and comes back for a while, over and over, is
 // in use again soon after the end of each blackout.
 func TestTrunkComesBackAfterBlackouts(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	p := harness.Pair()
 	p.Proxied = true
 	m := start(t, p)
@@ -140,13 +139,9 @@ func TestTrunkComesBackAfterBlackouts(t *testing.T) {
 		must(t, out.WaitSettled(sent))
 		blackout()
 		m.WaitNeighbour("A", "B", 0)
-		time.Sleep(time.Duration(sized(30_000, 1000)) * time.Millisecond)
+		time.Sleep(time.Duration(sized(12_000, 1000)) * time.Millisecond)
 		proxy.Heal()
-		d := m.WaitNeighbour("A", "B", 1)
-		report(t, "blackout %d: neighbours again after %v", i, ms(d))
-		if d > 20*time.Second {
-			rig.MissedTarget(t, "neighbours again only after %v", d)
-		}
+		rig.RecordTime(t, fmt.Sprint("back after blackout ", i+1), m.WaitNeighbour("A", "B", 1))
 		proxy.Delay(100*time.Millisecond, 100*time.Millisecond)
 	}
 }

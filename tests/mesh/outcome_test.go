@@ -10,7 +10,6 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/tests/harness"
-	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -63,7 +62,7 @@ func (in *inbox) next(t *testing.T) arrival {
 	select {
 	case a := <-in.came:
 		return a
-	case <-time.After(harness.Patience / 3):
+	case <-time.After(harness.Patience):
 		t.Fatal("nothing comes")
 		return arrival{}
 	}
@@ -105,7 +104,7 @@ func outcomes(t *testing.T) map[string]messaging.DeliveryState {
 // Every outcome reaches the origin as the receiver gave it, with every field
 // (§3.4.3, §3.4.5), once.
 func TestOutcomesAcrossHops(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := line(t)
 	hops(t, m, func(t *testing.T, at string) {
 		in := newInbox(t, session(t, m.Addr(at)), "q."+at, raw.ReceiverOptions{Credit: 10})

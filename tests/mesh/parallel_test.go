@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"sluice/tests/harness"
-	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -13,7 +12,7 @@ import (
 // messages, nothing flaps, and the loss of one costs no accepted message and
 // hardly any time.
 func TestParallelConnections(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	p := distributed(harness.Plan{Nodes: harness.Interior(2), Proxied: true, Trunks: []harness.Trunk{
 		{From: "B", To: "A", Name: "one"}, {From: "B", To: "A", Name: "two"},
 	}})
@@ -24,7 +23,7 @@ func TestParallelConnections(t *testing.T) {
 	}
 	_, one := m.Proxy("one").Bytes()
 	_, two := m.Proxy("two").Bytes()
-	messages := routing(m)
+	begin, messages := time.Now(), routing(m)
 	time.Sleep(2 * time.Second)
 	_, oneNow := m.Proxy("one").Bytes()
 	_, twoNow := m.Proxy("two").Bytes()
@@ -34,8 +33,8 @@ func TestParallelConnections(t *testing.T) {
 	if min(one, two) < max(one, two)/20 {
 		t.Errorf("%d and %d bytes", one, two)
 	}
-	if messages > 60 {
-		t.Errorf("%v routing messages in 2 s: it flaps", messages)
+	if d := time.Since(begin); messages > 30*d.Seconds() {
+		t.Errorf("%v routing messages in %v: it flaps", messages, ms(d))
 	}
 	for _, l := range loads {
 		l.mark()
@@ -44,7 +43,7 @@ func TestParallelConnections(t *testing.T) {
 	m.Proxy("one").Reset()
 	time.Sleep(time.Second)
 	for _, l := range loads {
-		l.gone(t, "one of two cut", time.Second, 200*time.Millisecond)
+		l.gone(t, "one of two cut")
 	}
 	m.WaitNeighbour("A", "B", 1)
 	m.Proxy("one").Heal()
@@ -67,7 +66,7 @@ func routing(m *harness.Mesh) (sum float64) {
 
 // Streams go on over the connection that is left.
 func TestParallelConnections_Streams(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	p := harness.Plan{Nodes: harness.Interior(2), Proxied: true, Trunks: []harness.Trunk{
 		{From: "B", To: "A", Name: "one"}, {From: "B", To: "A", Name: "two"},
 	}}

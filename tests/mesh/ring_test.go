@@ -21,7 +21,7 @@ func TestMulticastOnceOnARingWithEdges(t *testing.T) {
 // A service at one edge router answers clients at all others at their dynamic
 // addresses, through a sender to each and through one to all.
 func TestReplies_AtDynamicAddresses(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	m := start(t, harness.RingWithEdges())
 	service := session(t, m.Addr("E2"))
 	requests := newInbox(t, service, "service", raw.ReceiverOptions{Credit: 100})

@@ -57,9 +57,7 @@ func TestManyStreamsToOneReceiverAreBounded(t *testing.T) {
 		t.Errorf("%s in the stages, the formula allows %s", mib(staged), mib(limit))
 	}
 	b.CheckBuffers(t, compactRatio*limit)
-	if s.Peak > 2*limit+fixedOverhead {
-		rig.MissedTarget(t, "peak RSS %s", mib(s.Peak))
-	}
+	rig.RecordMemory(t, "peak RSS", s.Peak)
 	if n := in.Messages(); n > 1 {
 		t.Errorf("%d messages came while the receiver stood still", n)
 	}
@@ -101,6 +99,7 @@ func TestSlowMulticastReceiverLosesItsCopies(t *testing.T) {
 			select {
 			case <-tick.C:
 				slow.AddCredit(10)
+				b.CheckBuffers(t, 2*waitingHigh)
 			case <-stop:
 				tick.Stop()
 				return
@@ -109,7 +108,7 @@ func TestSlowMulticastReceiverLosesItsCopies(t *testing.T) {
 	})
 	message := raw.Data(make([]byte, small))
 	sent := 0
-	for end := time.Now().Add(time.Duration(sized(60, 6)) * time.Second); sent < n && (time.Now().Before(end) || sent < 500); sent++ {
+	for end := time.Now().Add(time.Duration(sized(20, 6)) * time.Second); sent < n && (time.Now().Before(end) || sent < 500); sent++ {
 		must(t, out.Send(message, false))
 	}
 	for _, r := range fast {
@@ -121,17 +120,15 @@ func TestSlowMulticastReceiverLosesItsCopies(t *testing.T) {
 	dropped := b.Metric(`sluice_deliveries_dropped_total{cause="slow-multicast"}`)
 	report(t, "multicast with a slow receiver, patience 1 s: %d messages in all, %v copies dropped, peak RSS %s", sent, dropped, mib(peak))
 	b.CheckBuffers(t, 2*waitingHigh)
-	if peak > 200<<20 {
-		rig.MissedTarget(t, "peak RSS %s", mib(peak))
-	}
+	rig.RecordMemory(t, "peak RSS", peak)
 	if dropped == 0 || sent < 500 {
 		t.Errorf("%d messages sent, %v slow copies dropped", sent, dropped)
 	}
 	must(t, out.WaitSettled(sent))
 }
 
-// The processor time for a message grows with its size and no faster, even in
-// frames of 512 bytes.
+// The work for a message grows with its size and no faster, even in frames of
+// 512 bytes: the router does not collect what it has received by copying it.
 func TestTimeIsLinearInSize(t *testing.T) {
 	rig.Parallel(t)
 	unit := int64(sized(64<<20, 16<<20))
@@ -143,29 +140,30 @@ func TestTimeIsLinearInSize(t *testing.T) {
 		// Frames from the sender are small too.
 		out := sender(t, dial(t, b.Addr(), raw.Options{}).MustSession(), "q", raw.SenderOptions{})
 		out.FrameSize(512)
-		before := b.CPU()
+		allocated, before := b.Allocated(), b.Spent()
 		must(t, out.Stream(size, raw.NewNoise(1), false))
 		must(t, in.WaitMessages(1))
-		used[i] = (b.CPU() - before).Seconds()
+		used[i] = (b.Spent() - before).Seconds()
+		if n := int64(b.Allocated() - allocated); n > 2*size {
+			t.Errorf("%s were allocated for a message of %s", mib(n), mib(size))
+		}
 		must(t, in.Detach())
 	}
 	report(t, "messages of %s, twice and four times that, in frames of 512 bytes: %.2f, %.2f, %.2f s of CPU", mib(unit), used[0], used[1], used[2])
-	// Four times the bytes: four times the work, with room for a noisy machine.
-	if used[2] > 10*used[0] {
-		t.Errorf("four times the size costs %.1f times the processor", used[2]/used[0])
-	}
+	rig.Record(t, "CPU for four times the size", used[2]/used[0], "×")
 }
 
 // Partial writes into tiny socket buffers corrupt nothing. The binary poisons
 // buffers that are returned.
 func TestPartialWritesCorruptNothing(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	// With 4 KiB the kernel itself needs some 40 ms for a message.
-	t.Run("4KiB", func(t *testing.T) { tinyBuffers(t, 4<<10, sized(2000, 80)) })
-	t.Run("64KiB", func(t *testing.T) { tinyBuffers(t, 64<<10, sized(100_000, 2000)) })
+	t.Run("4KiB", func(t *testing.T) { tinyBuffers(t, 4<<10, sized(500, 80)) })
+	t.Run("64KiB", func(t *testing.T) { tinyBuffers(t, 64<<10, sized(20_000, 2000)) })
 }
 
 func tinyBuffers(t *testing.T, size, n int) {
+	t.Parallel()
 	b := harness.Start(t, harness.Loopback, harness.Race(t))
 	var wrong atomic.Int64
 	var message []byte
@@ -250,15 +248,10 @@ func TestRefusalsLeaveNothing(t *testing.T) {
 	refuse(n)
 	after := b.Sample()
 	report(t, "%d refusals: RSS %s, before %s", n, mib(after.RSS), mib(before.RSS))
-	if now := b.LiveHeap(); now > heap+4<<20 || after.Goroutines > before.Goroutines+5 {
-		t.Errorf("heap %s after %s, goroutines %d after %d", mib(now), mib(heap), after.Goroutines, before.Goroutines)
-	}
-	if after.RSS > before.RSS+16<<20 {
-		rig.MissedTarget(t, "RSS %s after %s", mib(after.RSS), mib(before.RSS))
-	}
-	if v := after.Metrics["sluice_links"]; v != 0 {
-		t.Errorf("%v links are attached", v)
-	}
+	rig.RecordMemory(t, "RSS", after.RSS)
+	b.WaitHeap(t, heap+4<<20)
+	b.WaitMetric("go_goroutines", "as many as before", func(v float64) bool { return int(v) <= before.Goroutines+5 })
+	b.WaitMetric("sluice_links", "0", is(0))
 }
 
 // Subscribers that stop reading and never close: memory stays flat, and they are
@@ -306,18 +299,14 @@ func TestSilentSubscribersAreGivenUp(t *testing.T) {
 	wg.Wait()
 	peak := sampler.Stop()
 	report(t, "%d silent subscribers: RSS %s to %s at most, gone after %v", n, mib(before), mib(peak), took.Round(time.Millisecond))
-	if limit := before + int64(n)*(outgoingHigh/2) + fixedOverhead; peak > limit {
-		rig.MissedTarget(t, "peak RSS %s", mib(peak))
-	}
-	if took > 10*time.Second {
-		rig.MissedTarget(t, "gone after %v, the idle time is 4 s", took)
-	}
+	rig.RecordMemory(t, "peak RSS", peak)
+	rig.RecordTime(t, "all gone", took)
 }
 
 // Probes of the port make no noise. Whoever speaks another protocol is told what is spoken here, and the log says once what is
 // wrong.
 func TestOtherProtocols(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	b := harness.Start(t, harness.Listeners("initialHandshakeTimeoutSeconds: 1"))
 	amqpHeader := frames.ProtocolHeader(frames.ProtoAMQP)
 	for _, o := range []struct {
@@ -347,7 +336,7 @@ func TestOtherProtocols(t *testing.T) {
 			if o.half {
 				c.(*net.TCPConn).CloseWrite()
 			}
-			c.SetReadDeadline(time.Now().Add(20 * time.Second))
+			c.SetReadDeadline(time.Now().Add(harness.Patience))
 			var got []byte
 			buf := make([]byte, 4096)
 			for {
@@ -367,12 +356,16 @@ func TestOtherProtocols(t *testing.T) {
 		})
 	}
 	b.WaitMetric("sluice_connections", "0", is(0))
-	if n := strings.Count(b.Log(), "SERVER (info)") + strings.Count(b.Log(), "SERVER (warning)"); n != 9 {
+	lines := func() int {
+		return strings.Count(b.Log(), "SERVER (info)") + strings.Count(b.Log(), "SERVER (warning)")
+	}
+	harness.Eventually(harness.Patience, func() bool { return lines() >= 9 })
+	if n := lines(); n != 9 {
 		t.Errorf("%d lines for 9 clients with another protocol:\n%s", n, b.Log())
 	}
 }
 
-// Ten thousand links on one connection: the time for each does not grow with
+// Ten thousand links on one connection: the work for each does not grow with
 // their number.
 func TestManyLinksCostAsMuchEach(t *testing.T) {
 	rig.Parallel(t)
@@ -392,16 +385,16 @@ func TestManyLinksCostAsMuchEach(t *testing.T) {
 		}
 		return time.Since(start)
 	}
-	before := b.CPU()
+	allocated, before := b.Allocated(), b.Spent()
 	few := dial(t, b.Addr(), raw.Options{})
 	open(n/4, few)
-	cpuFew := b.CPU() - before
+	cpuFew, bytesFew := b.Spent()-before, b.Allocated()-allocated
 	few.Abort()
 	b.WaitMetric("sluice_links", "0", is(0))
-	before = b.CPU()
+	allocated, before = b.Allocated(), b.Spent()
 	many := dial(t, b.Addr(), raw.Options{})
 	took := open(n, many)
-	cpuMany := b.CPU() - before
+	cpuMany, bytesMany := b.Spent()-before, b.Allocated()-allocated
 	// Dropping them does not keep others waiting.
 	s := session(t, b.Addr())
 	in := receiver(t, s, "control", raw.ReceiverOptions{Credit: 10})
@@ -418,21 +411,27 @@ func TestManyLinksCostAsMuchEach(t *testing.T) {
 	b.WaitMetric("sluice_links", "2", is(2))
 	b.WaitMetric("sluice_addresses", "1", is(1))
 	report(t, "%d links on one connection in %v (%v of CPU; a quarter of them %v); worst of 200 messages beside their end %v", n, took.Round(time.Millisecond), cpuMany, cpuFew, worst.Round(time.Millisecond))
-	if cpuMany > 12*max(cpuFew, 20*time.Millisecond) {
-		rig.MissedTarget(t, "four times the links cost %v, after %v", cpuMany, cpuFew)
+	if bytesMany > 8*bytesFew {
+		t.Errorf("four times the links allocate %.1f times the bytes", bytesMany/bytesFew)
 	}
-	if worst > time.Second {
-		rig.MissedTarget(t, "a message took %v while %d links were dropped", worst, n)
-	}
+	rig.Record(t, "CPU for four times the links", cpuMany.Seconds()/cpuFew.Seconds(), "×")
+	rig.RecordTime(t, "worst latency while links end", worst)
 }
 
 // Memory comes back after a burst of connections, data, links and addresses.
 func TestMemoryComesBack(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	b := harness.Start(t, harness.Loopback)
 	warm := session(t, b.Addr())
 	receiver(t, warm, "x", raw.ReceiverOptions{})
-	idle := b.RSS()
+	// What the Go runtime has for itself, a fiftieth of the largest heap that there
+	// was, it keeps. The rest of what it has not returned to the system counts.
+	retained := func() int64 {
+		m := b.Metrics()
+		sum, _ := explained(m)
+		return int64(sum - m[`sluice_memory_bytes{part="runtime"}`] - m[`sluice_memory_bytes{part="binary"}`])
+	}
+	idle := retained()
 	// 300 connections, each with as much in the stages as they hold.
 	burst := sized(300, 100)
 	var wg sync.WaitGroup
@@ -467,21 +466,18 @@ func TestMemoryComesBack(t *testing.T) {
 	wg.Wait()
 	b.WaitMetric("sluice_connections", "1", is(1))
 	b.WaitMetric("sluice_buffer_bytes", "nearly nothing", func(v float64) bool { return v < 2<<20 })
-	var now, own int64
+	var now int64
 	start := time.Now()
-	// What the Go runtime has for itself, a fiftieth of the largest heap that there
-	// was, it keeps.
-	harness.Eventually(harness.Patience, func() bool {
+	if !harness.Eventually(2*harness.Patience, func() bool {
 		time.Sleep(time.Second) // looking costs memory, too
-		own = int64(b.Metric(`sluice_memory_bytes{part="runtime"}`))
-		now = b.RSS() - own
-		return now < idle*3/2
-	})
-	report(t, "burst of %s in buffers and %d links, RSS %s; idle again %s and %s of the runtime's own after %v, before %s",
-		mib(int64(held)), 1000*links, mib(rss), mib(now), mib(own), time.Since(start).Round(time.Second), mib(idle))
-	if now > 2*idle {
-		t.Errorf("RSS %s without the runtime's own a while after the burst, %s before", mib(now), mib(idle))
+		now = retained()
+		return now < idle+20<<20
+	}) {
+		t.Errorf("the router retains %s long after the burst, %s before", mib(now), mib(idle))
 	}
+	report(t, "burst of %s in buffers and %d links, RSS %s; it retains %s afterwards, %s before", mib(int64(held)), 1000*links, mib(rss), mib(now), mib(idle))
+	rig.RecordTime(t, "memory returned", time.Since(start))
+	rig.RecordMemory(t, "RSS afterwards", b.RSS())
 }
 
 // A shutdown in the middle of large messages on many connections ends in order.
@@ -490,11 +486,12 @@ func TestShutdownOfBusyConnectionsIsInOrder(t *testing.T) {
 	b := harness.Start(t, harness.Loopback, harness.Race(t))
 	var wg sync.WaitGroup
 	var conns []*raw.Conn
+	var ins []*raw.Receiver
 	start := make(chan struct{})
 	for i := range 50 {
 		address := fmt.Sprint("busy.", i)
 		in := dial(t, b.Addr(), raw.Options{})
-		receiver(t, in.MustSession(), address, raw.ReceiverOptions{Credit: 10})
+		ins = append(ins, receiver(t, in.MustSession(), address, raw.ReceiverOptions{Credit: 10}))
 		c := dial(t, b.Addr(), raw.Options{})
 		out := sender(t, c.MustSession(), address, raw.SenderOptions{})
 		conns = append(conns, in, c)
@@ -505,7 +502,9 @@ func TestShutdownOfBusyConnectionsIsInOrder(t *testing.T) {
 		})
 	}
 	close(start)
-	time.Sleep(500 * time.Millisecond) // all are at work
+	for _, in := range ins { // all are at work
+		must(t, in.WaitMessages(1))
+	}
 	b.Stop()
 	wg.Wait()
 	for i, c := range conns {

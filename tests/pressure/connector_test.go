@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"sluice/tests/harness"
-	"sluice/tests/harness/rig"
 )
 
 func connectorTo(host string, port any) string {
@@ -18,7 +17,7 @@ func connectorTo(host string, port any) string {
 // a name that does not resolve, a port that nobody listens on, a peer that
 // says nothing sensible.
 func TestConnectorTriesForEver(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	port := harness.FreePort(t)
 	rude, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
@@ -56,7 +55,7 @@ func TestConnectorTriesForEver(t *testing.T) {
 // A connector comes back whenever its peer does: after an orderly end and after
 // a crash.
 func TestConnectorReconnects(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	port := harness.FreePort(t)
 	config := strings.Replace(harness.Loopback, "port: 0", fmt.Sprint("port: ", port), 1)
 	first := harness.Start(t, config)

@@ -18,7 +18,7 @@ func is(want float64) func(float64) bool { return func(v float64) bool { return 
 // Senders hear of a full address by credit alone: it stops at the high mark and
 // comes back at the low mark, and metrics show both.
 func TestWatermarks_StopAndReturnCredit(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	b := harness.Start(t, harness.Listeners("", "address {\n prefix: q\n waitingHighCount: 400\n waitingLowCount: 100\n}"))
 	in := receiver(t, session(t, b.Addr()), "q", raw.ReceiverOptions{})
 	conn := dial(t, b.Addr(), raw.Options{})
@@ -32,14 +32,18 @@ func TestWatermarks_StopAndReturnCredit(t *testing.T) {
 	}
 	// Each link may have 250 under way; together they pass the high mark.
 	sent := 150
-	for _, out := range outs {
-		for out.Credit() > 0 {
-			must(t, out.Send(message, false))
-			sent++
+	if !harness.Eventually(harness.Patience, func() bool { // more credit may be on its way
+		for _, out := range outs {
+			for out.Credit() > 0 {
+				must(t, out.Send(message, false))
+				sent++
+			}
 		}
+		m := b.Metrics()
+		return m["sluice_addresses_full"] == 1 && m["sluice_links_without_credit"] == 3
+	}) {
+		t.Fatalf("the senders are not stopped after %d messages: %v", sent, b.Staged())
 	}
-	b.WaitMetric("sluice_addresses_full", "1", is(1))
-	b.WaitMetric("sluice_links_without_credit", "3", is(3))
 	if sent < 400 || sent > 3*250 {
 		t.Errorf("%d messages were sent before the address was full at 400", sent)
 	}
@@ -82,7 +86,7 @@ func TestWatermarks_StopAndReturnCredit(t *testing.T) {
 // The number of messages under way on a link is bounded although its receiver
 // gives much credit and settles slowly.
 func TestInFlightIsBoundedByCapacity(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	b := harness.Start(t, harness.Listeners("linkCapacity: 100"))
 	ids := make(chan amqp.DeliveryNumber, 100_000)
 	in := receiver(t, session(t, b.Addr()), "q", raw.ReceiverOptions{Credit: 50_000, Manual: true, Frame: func(f *raw.Frame) { ids <- f.ID }})
@@ -114,7 +118,7 @@ func TestInFlightIsBoundedByCapacity(t *testing.T) {
 // A consumer that takes and never settles uses up the sender's credit. Settling
 // by the sender gives it back; so does unsettledTimeoutSeconds.
 func TestUnsettledDeliveriesGiveTheirPlaceBack(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	start := func(t *testing.T, more string) (*harness.Binary, *raw.Sender) {
 		b := harness.Start(t, harness.Listeners("", "address {\n prefix: q\n"+more+"}"))
 		receiver(t, session(t, b.Addr()), "q", raw.ReceiverOptions{Credit: 5000, Manual: true})
@@ -161,7 +165,7 @@ func TestOutcomesInRandomOrder(t *testing.T) {
 		in.Settle(id, messaging.Accepted)
 	}
 	must(t, out.WaitSettled(n))
-	t.Logf("FIGURE an outcome among %d costs %.2f µs", n, float64((b.CPU()-cpu).Microseconds())/float64(n))
+	rig.Record(t, "CPU per outcome", float64((b.CPU()-cpu).Microseconds())/float64(n), "µs")
 	if r := out.Result(); r.Accepted != n {
 		t.Errorf("%+v", r)
 	}

@@ -1,6 +1,7 @@
 package pressure
 
 import (
+	"context"
 	"fmt"
 	"runtime"
 	"strings"
@@ -18,26 +19,47 @@ type attack func(a *attackers, n int)
 
 // attackers are clients that end when their connections are cut.
 type attackers struct {
-	addr string
+	sync.WaitGroup // all their goroutines
 
-	mu    sync.Mutex // guards the fields below
-	conns []*raw.Conn
-	over  bool
+	addr   string
+	ctx    context.Context
+	cancel context.CancelFunc
 }
 
+func newAttackers(t *testing.T, addr string) *attackers {
+	a := &attackers{addr: addr}
+	a.ctx, a.cancel = context.WithCancel(t.Context())
+	t.Cleanup(a.stop)
+	return a
+}
+
+// stop cuts all connections and waits until the attackers have ended.
+func (a *attackers) stop() {
+	a.cancel()
+	a.Wait()
+}
+
+// dial returns a connection that lasts until stop, or ends the goroutine.
 func (a *attackers) dial(o raw.Options) *raw.Conn {
-	c, err := raw.Dial(a.addr, o)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if err == nil && a.over {
-		c.Abort()
-	} else if err == nil {
-		a.conns = append(a.conns, c)
-	}
-	if err != nil || a.over {
+	c, err := raw.DialContext(a.ctx, a.addr, o)
+	if err != nil {
 		runtime.Goexit()
 	}
+	a.Add(1)
+	context.AfterFunc(a.ctx, func() {
+		defer a.Done()
+		c.Abort()
+	})
 	return c
+}
+
+// pause waits for d, or ends the goroutine at stop.
+func (a *attackers) pause(d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-a.ctx.Done():
+		runtime.Goexit()
+	}
 }
 
 // session is a session of a connection of its own.
@@ -51,25 +73,16 @@ func begin(c *raw.Conn) *raw.Session {
 	return s
 }
 
-func (a *attackers) stop() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.over = true
-	for _, c := range a.conns {
-		c.Abort()
-	}
-}
-
 // hung is an address whose receivers take nothing.
 func hung(n int) string { return fmt.Sprint("hung.", n%8) }
 
 // flood sends a message to an address again and again, over a link of its own.
-func flood(s *raw.Session, address string, message []byte, settled bool) {
+func (a *attackers) flood(s *raw.Session, address string, message []byte, settled bool) {
 	if out, err := s.Sender(address, raw.SenderOptions{}); err == nil {
-		go func() {
+		a.Go(func() {
 			for out.Send(message, settled) == nil {
 			}
-		}()
+		})
 	}
 }
 
@@ -77,19 +90,19 @@ var attacks = map[string]attack{
 	"unfinished messages in many sessions": func(a *attackers, n int) {
 		c := a.dial(raw.Options{})
 		for range 20 {
-			go func() {
+			a.Go(func() {
 				if s, err := c.Session(); err == nil {
 					if out, err := s.Sender(hung(n), raw.SenderOptions{}); err == nil {
 						out.Stream(100<<20, raw.NewNoise(1), false)
 					}
 				}
-			}()
+			})
 		}
 	},
 	"small messages that nobody takes": func(a *attackers, n int) {
 		s, message := a.session(), raw.Data(make([]byte, 100))
 		for i := range 20 {
-			flood(s, hung(n+i), message, n%2 == 0)
+			a.flood(s, hung(n+i), message, n%2 == 0)
 		}
 	},
 	"messages that are left behind": func(a *attackers, n int) {
@@ -104,10 +117,10 @@ var attacks = map[string]attack{
 			if err != nil {
 				return
 			}
-			go func() {
-				time.Sleep(100 * time.Millisecond)
+			a.Go(func() {
+				a.pause(100 * time.Millisecond)
 				c.Abort()
-			}()
+			})
 			for out.Send(message, true) == nil {
 			}
 		}
@@ -123,7 +136,7 @@ var attacks = map[string]attack{
 				if _, err := s.Receiver(fmt.Sprint("a", i, "/", n, pad), o); err != nil && o.Async {
 					return
 				} else if err != nil {
-					time.Sleep(5 * time.Second) // or most of the work is that of the attackers
+					a.pause(5 * time.Second) // or most of the work is that of the attackers
 				}
 			}
 		}
@@ -146,7 +159,7 @@ var attacks = map[string]attack{
 			return
 		}
 		for range 20 {
-			flood(s, address, raw.Data(nil), false)
+			a.flood(s, address, raw.Data(nil), false)
 		}
 	},
 	"copies for many receivers": func(a *attackers, n int) {
@@ -157,7 +170,7 @@ var attacks = map[string]attack{
 			}
 		}
 		for range 20 {
-			flood(s, address, raw.Data(nil), true)
+			a.flood(s, address, raw.Data(nil), true)
 		}
 	},
 	"connections that do nothing": func(a *attackers, _ int) {
@@ -173,7 +186,7 @@ var attacks = map[string]attack{
 			if _, err := s.Receiver("answers", raw.ReceiverOptions{Name: fmt.Sprint(i), Async: true}); err != nil {
 				return
 			}
-			if time.Sleep(time.Millisecond); i == 5000 {
+			if a.pause(time.Millisecond); i == 5000 {
 				return
 			}
 		}
@@ -190,8 +203,7 @@ func TestMemoryLimit_HoldsAgainstHostileClients(t *testing.T) {
 			rig.Parallel(t)
 			b := harness.Start(t, strings.Replace(harness.Listeners("", "address {\n prefix: multicast\n distribution: multicast\n}"),
 				"id: test", fmt.Sprint("id: test\n memoryLimit: ", limit), 1), harness.Profiled())
-			a := &attackers{addr: b.Addr()}
-			defer a.stop()
+			a := newAttackers(t, b.Addr())
 			for i := range 8 { // receivers without credit
 				receiver(t, session(t, b.Addr()), hung(i), raw.ReceiverOptions{})
 			}
@@ -204,14 +216,14 @@ func TestMemoryLimit_HoldsAgainstHostileClients(t *testing.T) {
 					}
 				}
 			}()
-			before := rates(other, sized(3, 1), sampleTime)
+			before := rate(other, sampleTime)
 			rss := b.SampleRSS(20 * time.Millisecond)
 			stopRSS := sync.OnceValue(rss.Stop)
 			defer stopRSS()
 			for i := range clients {
-				go attack(a, i)
+				a.Go(func() { attack(a, i) })
 			}
-			time.Sleep(time.Duration(sized(20, 5)) * time.Second)
+			time.Sleep(time.Duration(sized(10, 5)) * time.Second)
 			during := rates(other, sized(3, 1), sampleTime)
 			from := other.Messages()
 			must(t, other.WaitMessages(from+1000))
@@ -223,11 +235,11 @@ func TestMemoryLimit_HoldsAgainstHostileClients(t *testing.T) {
 			if heap := b.LiveHeap(); heap > limit {
 				t.Errorf("%s are in use, and the limit is %s", mib(heap), mib(limit))
 			}
-			if peak > 2*limit {
-				t.Errorf("the process needs %s, more than twice its limit of %s", mib(peak), mib(limit))
-			}
-			if peak > limit/10*11 {
-				rig.MissedTarget(t, "the process needs %s, and its limit is %s", mib(peak), mib(limit))
+			rig.RecordMemory(t, "peak RSS", peak)
+			rig.Record(t, "rate of others", during, "msg/s")
+			// The reduced run shares the CPU with other tests, so garbage collection may lag.
+			if allowed := int64(limit / 10 * sized(11, 20)); peak > allowed {
+				t.Errorf("peak RSS %s with a memoryLimit of %s, want at most %s", mib(peak), mib(limit), mib(allowed))
 			}
 		})
 	}
@@ -236,18 +248,17 @@ func TestMemoryLimit_HoldsAgainstHostileClients(t *testing.T) {
 // The router does not read from clients that have too much in memory. It notices all the same
 // when they have gone, and then gives up what they have not finished.
 func TestMemoryLimit_WhoHasGoneGivesTheirsBack(t *testing.T) {
-	rig.Parallel(t)
+	t.Parallel()
 	b := harness.Start(t, strings.Replace(harness.Loopback, "id: test", "id: test\n memoryLimit: 100M", 1))
 	receiver(t, session(t, b.Addr()), "hung", raw.ReceiverOptions{})
-	a := &attackers{addr: b.Addr()}
-	defer a.stop()
+	a := newAttackers(t, b.Addr())
 	for range 60 {
-		go func() {
+		a.Go(func() {
 			out, err := a.session().Sender("hung", raw.SenderOptions{})
 			if err == nil {
 				out.Stream(100<<20, raw.NewNoise(1), false)
 			}
-		}()
+		})
 	}
 	held := b.WaitMetric("sluice_buffer_bytes", "more than 20 MB", func(v float64) bool { return v > 20e6 })
 	time.Sleep(time.Second) // nobody can go on

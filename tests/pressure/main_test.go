@@ -5,15 +5,10 @@ import (
 	"os"
 	"testing"
 
-	"sluice/tests/harness"
 	"sluice/tests/harness/rig"
 )
 
-func TestMain(m *testing.M) {
-	code := m.Run()
-	harness.Cleanup()
-	os.Exit(code)
-}
+func TestMain(m *testing.M) { os.Exit(rig.Run(m)) }
 
 // The clients and figures of tests under load.
 var (

@@ -23,7 +23,7 @@ func explained(m map[string]float64) (sum float64, parts string) {
 	return sum, parts
 }
 
-// The byte gauges add up to the resident memory, within a tenth: idle, with many
+// The byte gauges add up to the resident memory: idle, with many
 // connections and links, with messages that wait, under load, and afterwards.
 func TestMemoryIsExplained(t *testing.T) {
 	rig.Parallel(t)
@@ -35,7 +35,7 @@ func TestMemoryIsExplained(t *testing.T) {
 		var m map[string]float64
 		// Memory moves between the two readings; a router that cannot explain
 		// itself never gets it right.
-		ok := harness.Eventually(10*time.Second, func() bool {
+		harness.Eventually(10*time.Second, func() bool {
 			before := b.RSS()
 			m = b.Metrics()
 			rss = float64(before+b.RSS()) / 2
@@ -45,9 +45,8 @@ func TestMemoryIsExplained(t *testing.T) {
 		report(t, "%s: %s explained of %s resident (%.0f %%):%s", when, mib(int64(sum)), mib(int64(rss)), 100*sum/rss, parts)
 		if sum < rss/2 || sum > 2*rss {
 			t.Errorf("%s: the gauges are implausible for %s resident:%s", when, mib(int64(rss)), parts)
-		} else if !ok {
-			rig.MissedTarget(t, "%s: %s explained of %s resident:%s", when, mib(int64(sum)), mib(int64(rss)), parts)
 		}
+		rig.Record(t, "RSS explained, "+when, 100*sum/rss, "%")
 		return m
 	}
 	check("idle")
@@ -99,8 +98,8 @@ func TestMemoryIsExplained(t *testing.T) {
 		})
 	}
 	b.WaitMetric("sluice_deliveries_egress_total", "some thousands", func(v float64) bool { return v > 5000 })
-	for range 3 {
-		check("under load")
+	for i := range 3 {
+		check(fmt.Sprint("under load ", i+1))
 	}
 	close(stop)
 	out.Detach()
@@ -190,12 +189,8 @@ func TestScrapesCostLittle(t *testing.T) {
 	<-done
 	report(t, "a scrape with %d links takes %.1f ms; a pair on the same connection moves %.0f/s, and %.0f/s while it is scraped five times a second",
 		links, median(took)*1000, before, during)
-	if median(took) > 0.25 {
-		rig.MissedTarget(t, "a scrape takes %v s", median(took))
-	}
-	if during < 0.6*before {
-		rig.MissedTarget(t, "%.0f/s while metrics are read, %.0f/s before", during, before)
-	}
+	rig.Record(t, "scrape", 1000*median(took), "ms")
+	rig.Record(t, "rate left while scraped", 100*during/before, "%")
 	m := b.Metrics()
 	series := 0
 	for name := range m {

@@ -17,7 +17,7 @@ import (
 
 // Two links of one session: one sends large messages towards a receiver that
 // has stopped reading, the other small ones towards a fast receiver. The small
-// ones never stop for longer than a second, whichever link was first. The defaults
+// ones go on, whichever link was first. The defaults
 // guarantee that for messages up to 64 KiB; larger ones need initialCredit.
 func TestSessionSiblings_FastLinkGoesOn(t *testing.T) {
 	rig.Parallel(t)
@@ -64,14 +64,11 @@ func siblings(t *testing.T, listener string, large int, largeFirst, settled bool
 	}
 	must(t, fast.WaitMessages(1000))
 	before := fast.Messages()
-	seconds := sized(2, 1)
-	time.Sleep(time.Duration(seconds) * time.Second)
+	time.Sleep(time.Second)
 	moved := fast.Messages() - before
 	silent := time.Duration(max(gap.Load(), time.Now().UnixNano()-last.Load()))
-	report(t, "beside a stopped link of the same session: %d small messages/s, longest pause %v", moved/seconds, silent.Round(time.Millisecond))
-	if silent > time.Second || moved == 0 {
-		rig.MissedTarget(t, "the fast link stood still for %v (%d messages)", silent, moved)
-	}
+	report(t, "beside a stopped link of the same session: %d small messages/s, longest pause %v", moved, silent.Round(time.Millisecond))
+	rig.RecordTime(t, "longest pause", silent)
 	must(t, fast.WaitMessages(fast.Messages()+10_000))
 	if err := conn.Err(); err != nil || s.Err() != nil {
 		t.Errorf("the sender was disconnected: %v, %v", err, s.Err())
@@ -95,12 +92,15 @@ func TestCompetingReceivers_SlowOneHoardsNothing(t *testing.T) {
 	}})
 	slow.AddCredit(credit)
 	var wg sync.WaitGroup
+	var working sync.Mutex // held to stop the slow one altogether
 	done := make(chan struct{})
 	wg.Go(func() {
 		for {
 			select {
 			case id := <-ids:
-				time.Sleep(pause) // the work
+				working.Lock()
+				time.Sleep(pause)
+				working.Unlock()
 				held.Add(-1)
 				slow.Settle(id, messaging.Accepted)
 				slow.AddCredit(1)
@@ -116,11 +116,15 @@ func TestCompetingReceivers_SlowOneHoardsNothing(t *testing.T) {
 	out := sender(t, session(t, b.Addr()), "work", raw.SenderOptions{})
 	message := raw.Data(make([]byte, small))
 	start := time.Now()
-	for range n {
+	for i := range n {
+		if i == n/2 {
+			working.Lock()
+		}
 		must(t, out.Send(message, false))
 	}
-	// All but what the slow one holds is done at once.
+	// All but what the slow one holds is done without it.
 	must(t, out.WaitSettled(n-credit))
+	working.Unlock()
 	took := time.Since(start)
 	must(t, out.WaitSettled(n))
 	close(done)
@@ -136,9 +140,7 @@ func TestCompetingReceivers_SlowOneHoardsNothing(t *testing.T) {
 	if a+c+s != n || min(a, c) < (n-s)/4 {
 		t.Errorf("%d and %d messages for the fast receivers", a, c)
 	}
-	if took > time.Duration(n)*pause/20 {
-		rig.MissedTarget(t, "%v: messages waited behind the slow receiver", took)
-	}
+	rig.RecordTime(t, "all messages", took)
 }
 
 // Every body of a multicast arrives intact while one of four receivers connects

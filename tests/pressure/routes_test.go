@@ -109,9 +109,7 @@ func TestBrokerThatStopsReading(t *testing.T) {
 	b.CheckBuffers(t, compactRatio*bound(1, 1, 2))
 	rss := b.RSS()
 	report(t, "%d messages each to another broker and an address, beside a broker that does not read: RSS %s", n, mib(rss))
-	if rss > fixedOverhead {
-		rig.MissedTarget(t, "RSS %s", mib(rss))
-	}
+	rig.RecordMemory(t, "RSS", rss)
 	stuck.Signal(syscall.SIGCONT)
 	must(t, <-sent)
 	must(t, lost.WaitMessages(1+given))

@@ -15,7 +15,7 @@ import (
 // an outgoing threshold each. A session with one sending link gets no overflow.
 func TestStalledStreamsStayWithinTheirWindows(t *testing.T) {
 	rig.Parallel(t)
-	const streams, size, targetRSS = 8, 100_000_000, 64 << 20
+	const streams, size, maxBuffers = 8, 100_000_000, 64 << 20
 	const inSessions = `sluice_stage_bytes{stage="session"}`
 	b := harness.Start(t, harness.Loopback)
 	var wg sync.WaitGroup
@@ -52,10 +52,8 @@ func TestStalledStreamsStayWithinTheirWindows(t *testing.T) {
 	if windows > streams*sessionBytes || staged > limit {
 		t.Errorf("%s in sessions and %s in all stages, want at most %s and %s", mib(windows), mib(staged), mib(streams*sessionBytes), mib(limit))
 	}
-	b.CheckBuffers(t, targetRSS)
-	if s.Peak >= targetRSS {
-		rig.MissedTarget(t, "peak RSS %s, want less than %s", mib(s.Peak), mib(targetRSS))
-	}
+	b.CheckBuffers(t, maxBuffers)
+	rig.RecordMemory(t, "peak RSS", s.Peak)
 	for _, c := range conns {
 		c.Abort()
 	}

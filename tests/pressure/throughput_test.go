@@ -72,8 +72,9 @@ func throughput(t *testing.T, settled bool) {
 		must(t, out.WaitSettled(n))
 	}
 	took, used, peak := time.Since(start), b.CPU()-cpu, sampler.Stop()
-	report(t, "settled=%v: %d messages, %d/s, %.2f µs of CPU each, peak RSS %s",
-		settled, n, perSecond(n, took), used.Seconds()*1e6/float64(n), mib(peak))
+	rig.Record(t, "rate", float64(perSecond(n, took)), "msg/s")
+	rig.Record(t, "CPU per message", used.Seconds()*1e6/float64(n), "µs")
+	rig.RecordMemory(t, "peak RSS", peak)
 	if order.wrong.Load() != 0 || order.received.Load() != uint64(n) {
 		t.Errorf("%d of %d messages came, %d out of order", order.received.Load(), n, order.wrong.Load())
 	}

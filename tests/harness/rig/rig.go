@@ -22,6 +22,15 @@ func Sized(all, reduced int) int {
 	return reduced
 }
 
+// Parallel runs a test in parallel with others, except at full size, where it
+// would take the CPU from them or they would disturb its figures. A test that is
+// light or mostly waits calls t.Parallel instead.
+func Parallel(t *testing.T) {
+	if !Full {
+		t.Parallel()
+	}
+}
+
 // Dial connects. The connection is aborted when the test ends.
 func Dial(t testing.TB, addr string, o raw.Options) *raw.Conn {
 	t.Helper()

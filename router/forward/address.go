@@ -335,7 +335,7 @@ func (a *Address) takeBack(s *Destination, unsent links.Unsent, by *transport.Co
 	}
 	a.multicast.asCopies(s, &unsent, by)
 	a.requeue(unsent.Deliveries, by)
-	if len(unsent.Copies) > 0 {
+	if len(unsent.Copies) > 0 || len(s.backlog) > 0 {
 		a.multicast.takeBack(s, unsent.Copies, by)
 	}
 }

@@ -190,7 +190,7 @@ func (a *Address) remove(s *Destination) {
 		return
 	}
 	had := a.dests.public > 0
-	a.multicast.endSole(nil)
+	a.multicast.parkSole(nil)
 	a.dests.remove(s)
 	a.filtersChanged(a.unindexFilters(s), nil)
 	a.sides.count(s, -1)

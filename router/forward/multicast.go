@@ -106,20 +106,25 @@ func (m *multicast) copyTo(targets []*Destination, d *links.Delivery, by *transp
 		if c == nil {
 			continue
 		}
-		s := targets[i]
-		if s.credit() > 0 && len(s.backlog) == 0 {
-			s.Add(c)
-			a.bound(s, 1, c.Apart(), by)
-		} else {
-			s.backlog = append(s.backlog, c)
-			m.backlog++
-			if s.far() {
-				s.AwaitRoom() // has the address told when it takes something
-			}
-		}
+		m.place(targets[i], c, by)
 		m.made[i] = nil
 	}
 	clear(m.targets)
+}
+
+// place gives a new copy to its destination, or puts it into the backlog. Only a lack of credit may
+// keep it there, because nothing but new credit is sure to move it on.
+func (m *multicast) place(s *Destination, c *links.Copy, by *transport.Conn) {
+	if s.credit() > 0 && len(s.backlog) == 0 {
+		s.Add(c)
+		m.a.bound(s, 1, c.Apart(), by)
+		return
+	}
+	s.backlog = append(s.backlog, c)
+	m.backlog++
+	if s.far() && !s.AwaitRoom() {
+		m.move(s, by) // there is room by now
+	}
 }
 
 // takeBack takes copies that have come back. If the receiver has taken its credit back, they

@@ -19,14 +19,33 @@ func (m *multicast) sole(d *links.Delivery) bool {
 		m.backlog == 0 && len(m.uploads) == 0
 }
 
-// endSole moves what waits for the sole receiver to its backlog. M may be nil.
-func (m *multicast) endSole(by *transport.Conn) {
+// takeSole turns what waits for the sole receiver into copies. M may be nil.
+func (m *multicast) takeSole(by *transport.Conn) (s *Destination, copies []*links.Copy) {
 	if m == nil || m.a.waits.count == 0 || m.a.subscriber() == nil {
-		return
+		return nil, nil
 	}
-	a, s := m.a, m.a.dests.list[0]
-	for a.waits.unstick(nil); a.waits.count > 0; m.backlog++ {
-		s.backlog = append(s.backlog, m.copyFor(s, a.waits.next(a.waits.first(nil, nil), by, nil), by))
+	a := m.a
+	s = a.dests.list[0]
+	for a.waits.unstick(nil); a.waits.count > 0; {
+		copies = m.appendCopy(copies, s, a.waits.next(a.waits.first(nil, nil), by, nil), by)
+	}
+	return s, copies
+}
+
+// endSole sends what waits for the sole receiver down the path of copies. The caller flushes.
+func (m *multicast) endSole(by *transport.Conn) {
+	s, copies := m.takeSole(by)
+	for _, c := range copies {
+		m.place(s, c, by)
+	}
+}
+
+// parkSole is endSole for a receiver that must get nothing now, because it leaves or older messages
+// come back. The caller empties or moves the backlog.
+func (m *multicast) parkSole(by *transport.Conn) {
+	if s, copies := m.takeSole(by); s != nil {
+		s.backlog = append(s.backlog, copies...)
+		m.backlog += len(copies)
 	}
 }
 
@@ -35,21 +54,26 @@ func (m *multicast) asCopies(s *Destination, unsent *links.Unsent, by *transport
 	if m == nil || unsent.Len() == 0 {
 		return
 	}
-	if m.endSole(by); len(unsent.Deliveries) == 0 || m.a.subscriber() == nil {
+	if m.parkSole(by); len(unsent.Deliveries) == 0 || m.a.subscriber() == nil {
 		return
 	}
 	for _, d := range unsent.Deliveries {
-		unsent.Copies = append(unsent.Copies, m.copyFor(s, d, by))
+		unsent.Copies = m.appendCopy(unsent.Copies, s, d, by)
 	}
 	unsent.Deliveries = nil
 	slices.SortStableFunc(unsent.Copies, func(c, o *links.Copy) int { return compareAge(c.Delivery(), o.Delivery()) })
 }
 
-func (m *multicast) copyFor(s *Destination, d *links.Delivery, by *transport.Conn) *links.Copy {
+// appendCopy appends the copy of d for s, or gives d up if there is no way to s.
+func (m *multicast) appendCopy(copies []*links.Copy, s *Destination, d *links.Delivery, by *transport.Conn) []*links.Copy {
 	d.Compact()
 	c := s.Copy(d, by)
+	if c == nil {
+		m.a.loseLater(d, by)
+		return copies
+	}
 	d.BindAll([]*links.Copy{c}, 1, by)
 	m.messages.Add(1)
 	m.bytes.Add(d.Size())
-	return c
+	return append(copies, c)
 }

@@ -108,6 +108,11 @@ func (a *Address) move(d *links.Delivery, by *transport.Conn) bool {
 		d.Release()
 		return true
 	}
+	if sender := d.From().Conn(); to.multicast != nil && !d.Complete() && by != sender {
+		sender.Post(transport.Post{To: &stray{a, d}})
+		links.Kick(sender)
+		return true
+	}
 	a.Stats.moved(to, d.Len())
 	d.Readdress(to.phase())
 	a.mu.Lock()
@@ -115,6 +120,20 @@ func (a *Address) move(d *links.Delivery, by *transport.Conn) bool {
 	a.mu.Unlock()
 	to.again(d, by)
 	return true
+}
+
+// A stray is a message without a destination that is still arriving. Copies of it can be made only
+// under the lock of its sender's connection, so it is moved from there.
+type stray struct {
+	at *Address
+	d  *links.Delivery
+}
+
+// HandlePost implements transport.PostHandler.
+func (s *stray) HandlePost(*transport.Post) {
+	if by := s.d.From().Conn(); !s.at.useless(s.d, by) {
+		s.at.lose(s.d, by)
+	}
 }
 
 // moveAll is move for a batch that has just come.

@@ -55,6 +55,14 @@ func (m *multicast) forward(d *links.Delivery, by *transport.Conn) {
 	m.copyTo(targets, d, by)
 }
 
+// again forwards a message that comes back, or comes from the fallback, like a new one. It is called under
+// no lock of an address, and under that of the sender's connection if d is still growing.
+func (m *multicast) again(d *links.Delivery, by *transport.Conn) {
+	if !m.a.useless(d, by) {
+		m.a.forwardAll([]*links.Delivery{d}, by)
+	}
+}
+
 // goesBeyond reports whether an edge router sends d up without knowing of receivers there.
 func (m *multicast) goesBeyond(d *links.Delivery) bool {
 	return m.a.hooks.Beyond != nil && d.From().Anonymous() && d.Side == nil

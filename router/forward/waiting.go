@@ -416,6 +416,10 @@ func (a *Address) TakeBack(d *links.Delivery, by *transport.Conn) {
 
 // again has d, which comes back, wait for another destination.
 func (a *Address) again(d *links.Delivery, by *transport.Conn) {
+	if a.multicast != nil {
+		a.multicast.again(d, by)
+		return
+	}
 	a.mu.Lock()
 	a.requeue([]*links.Delivery{d}, by)
 	a.rematchUnlock(by)

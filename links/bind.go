@@ -37,7 +37,16 @@ const (
 func (o *Outlet) Add(c *Copy) {
 	o.batch = append(o.batch, item{c: c})
 	o.batched += c.n
+	o.reserved += c.windowed()
 	o.given += uint32(c.n)
+}
+
+// windowed is how many places of the outlet's window the copy takes.
+func (c *Copy) windowed() int32 {
+	if c.transit {
+		return 0
+	}
+	return c.n
 }
 
 // Batched is the number of messages in the batch.
@@ -82,7 +91,7 @@ func (o *Outlet) takeBack(items []item, by *transport.Conn) (u Unsent) {
 // because its link has gone meanwhile.
 func (o *Outlet) Flush(by *transport.Conn) (lost Unsent) {
 	items, n := o.batch, o.batched
-	o.batched = 0
+	o.batched, o.reserved = 0, 0
 	if o.link != nil && o.streamHop == nil {
 		o.pending.Add(n)
 		o.link.enqueue(items, by)
@@ -98,11 +107,11 @@ func (o *Outlet) Flush(by *transport.Conn) (lost Unsent) {
 func (o *Outlet) flushByLink(items []item, by *transport.Conn) Unsent {
 	var lost []item
 	for len(items) > 0 {
-		s, n := items[0].c.to, 1
-		for n < len(items) && items[n].c.to == s {
-			n++
+		s, n, places := items[0].c.to, 0, int32(0)
+		for ; n < len(items) && items[n].c.to == s; n++ {
+			places += items[n].c.windowed()
 		}
-		o.countUp(s, int32(messages(items[:n])))
+		o.countUp(s, places)
 		if !s.enqueue(items[:n], by) {
 			lost = append(lost, items[:n]...)
 		}
@@ -165,10 +174,10 @@ func (o *Outlet) Copy(d *Delivery, by *transport.Conn) *Copy {
 	if s == nil {
 		return nil
 	}
-	if o.tuned() && !s.stream {
+	c := copyPool.Get().(*Copy)
+	if c.transit = o.InTransit(d); o.tuned() && !s.stream && !c.transit {
 		o.sizeCopy(d)
 	}
-	c := copyPool.Get().(*Copy)
 	c.d, c.to, c.outlet, c.account, c.state, c.multi = d, s, o, o.accountOf(d, s), copyBound, true
 	c.n = 1
 	return c

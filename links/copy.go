@@ -24,6 +24,7 @@ type Copy struct {
 	keep      Keep                // what the bytes are kept for after they have been written
 	stream    bool                // one of the streams that the outlet counts
 	attaching bool                // likewise, among those that wait for a new link
+	transit   bool                // exempt from the window of the outlet (Outlet.InTransit)
 
 	n        int32               // messages that it stands for
 	packed   int32               // how many there were when the bytes that are kept got memory of their own; 0 if they have none
@@ -210,7 +211,7 @@ func (c *Copy) leaveOutlet(by *transport.Conn, e copyEvent, was copyState) {
 		o.unqueue(c)
 	default:
 		o.countDone(c.n)
-		if o.hop != nil {
+		if o.hop != nil && !c.transit {
 			if e == receiverSettled && o.tuned() && !c.to.stream {
 				o.grow(c, by)
 			}

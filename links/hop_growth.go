@@ -32,6 +32,13 @@ func (h *Hop) RTT() (rtt int64) {
 // tuned tells whether the outlet leads to a hop without a fixed window.
 func (o *Outlet) tuned() bool { return o.hop != nil && o.hop.budgets.Capacity == 0 }
 
+// InTransit tells whether a multicast copy of d is exempt from the window: it neither waits for it nor
+// counts in it. The message counts in the window of the first sluice interior router until its outcome.
+// If it waited for a second one, the routers of a ring would fill their windows and wait for each other.
+func (o *Outlet) InTransit(d *Delivery) bool {
+	return o.tuned() && d.from.peer.Sluice && !d.reentered && d.Origin != 0
+}
+
 func (o *Outlet) extra() int64 {
 	if g := o.growth.Load(); g != nil {
 		return g.extra.Load()

@@ -53,6 +53,7 @@ type Outlet struct {
 	// Guarded by the lock of the address.
 	batch       []item // bound, and not in a queue yet
 	batched     int32  // messages in it
+	reserved    int32  // of those, the ones that will count towards window
 	given       uint32 // deliveries bound so far
 	unpipelined bool   // see SetPipelining
 
@@ -158,7 +159,7 @@ func (o *Outlet) loadFell() {
 func (o *Outlet) Done() uint32 { return o.done.Load() }
 
 // Window is how many messages more may be bound, whatever the credit.
-func (o *Outlet) Window() int32 { return o.window.Load() - o.pending.Load() - o.batched }
+func (o *Outlet) Window() int32 { return o.window.Load() - o.pending.Load() - o.reserved }
 
 // AwaitRoom tells whether the address has to wait for room. If it has, Destination.Room is
 // called when there is some. AwaitRoom is called under the lock of the address.
@@ -217,5 +218,5 @@ func (o *Outlet) countDown(n int32, by *transport.Conn) {
 // unqueue counts a copy that leaves the queue of its link unsent.
 func (o *Outlet) unqueue(c *Copy) {
 	o.countDone(c.n)
-	o.countUp(c.to, -c.n)
+	o.countUp(c.to, -c.windowed())
 }

@@ -123,7 +123,7 @@ func (m *multicast) copyTo(targets []*Destination, d *links.Delivery, by *transp
 // place gives a new copy to its destination, or puts it into the backlog. Only a lack of credit may
 // keep it there, because nothing but new credit is sure to move it on.
 func (m *multicast) place(s *Destination, c *links.Copy, by *transport.Conn) {
-	if s.credit() > 0 && len(s.backlog) == 0 {
+	if s.InTransit(c.Delivery()) || s.credit() > 0 && len(s.backlog) == 0 {
 		s.Add(c)
 		m.a.bound(s, 1, c.Apart(), by)
 		return

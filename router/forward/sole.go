@@ -19,6 +19,15 @@ func (m *multicast) sole(d *links.Delivery) bool {
 		m.backlog == 0 && len(m.uploads) == 0
 }
 
+// forwardSole takes a message for the sole receiver. One in transit goes on as a copy rather than wait.
+func (m *multicast) forwardSole(d *links.Delivery, by *transport.Conn) {
+	transit := m.a.dests.list[0].InTransit(d)
+	m.a.forwardToOne(d, by)
+	if transit {
+		m.endSole(by)
+	}
+}
+
 // takeSole turns what waits for the sole receiver into copies. M may be nil.
 func (m *multicast) takeSole(by *transport.Conn) (s *Destination, copies []*links.Copy) {
 	if m == nil || m.a.waits.count == 0 || m.a.subscriber() == nil {

@@ -66,15 +66,21 @@ func (u Upload) StallTimeout(ofAddress int64) int64 {
 	return ofAddress
 }
 
-// AbortIfStalled rejects the message if its sender could have gone on for timeout, and has not.
+// AbortIfStalled rejects the message if it has made no progress for timeout, although its receivers
+// would have taken more. That includes a message whose session is filled by other links: their frames
+// may be waiting for this very message to end.
 func (u Upload) AbortIfStalled(now, timeout int64) (aborted bool) {
 	switch r := u.From; {
 	case !u.Active():
-	case r.paused() || r.Session().Full():
+	case r.paused() || r.Held() && r.Session().Full():
 		r.current.progressed(now)
 	case now-r.current.progressAt >= timeout:
+		remedy := "send it without pauses, or raise stallTimeoutSeconds of the address"
+		if r.Session().Full() {
+			remedy = "other links have filled its session, so send large messages on separate sessions"
+		}
 		r.refuse(messaging.Rejected(amqp.Errorf(amqp.CondResourceLimitExceeded,
-			"the message blocked its receivers and made no progress for %v; send it without pauses, or raise stallTimeoutSeconds of the address", time.Duration(timeout))))
+			"the message blocked its receivers and made no progress for %v; %s", time.Duration(timeout), remedy)))
 		return true
 	}
 	return false

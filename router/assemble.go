@@ -85,6 +85,7 @@ func (r *Router) assemble(o Options) error {
 	r.server = server.New(r.state, deps)
 	r.management = management.NewAgent(managed{r.state, r, r.rules, r.topics, r.vhosts}, r.server.ServeManagement, o.Logs.Logger(logging.Agent))
 	shared.LocalRequest = r.management.TrackLocal()
+	r.server.ScreenRequest = r.management.ProtectSite(r.server)
 	r.management.Throttle = o.Logs.Throttle(logging.Agent, "management requests dropped")
 	r.handleSettings(o.OnMemoryLimit)
 	for _, run := range []func(context.Context){r.sweep, shared.Drift.Run, parts.Exchange.Run, r.autoLinks.Run, r.management.Run} {

@@ -82,17 +82,9 @@ func (r *Request) Downlink(id string) *amqp.Error {
 
 // reportLocal reports the requests in batch that are for this router's management.
 func (g *guard) reportLocal(r *links.Receiver, batch []*links.Delivery) {
-	rt := g.of.router
 	for _, d := range batch {
-		if !g.requests(d) || !d.Complete() {
-			continue
-		}
-		to := r.Info().Address
-		if !g.manages {
-			to = string(d.To())
-		}
-		if address.Parse(to, rt.Identity).Text == address.Management {
-			rt.LocalRequest(d.Content.Prefix(nil, int(d.Size())))
+		if g.requests(d) && d.Complete() && g.staysHere(r, d) {
+			g.of.router.LocalRequest(d.Content.Prefix(nil, int(d.Size())))
 		}
 	}
 }

@@ -46,6 +46,9 @@ type Connection struct {
 	Drift *drift.Peer
 	// OnDenied, if not nil, hears of links that the rights do not allow, with the role of the peer.
 	OnDenied func(amqp.Role)
+	// OnRequest, if not nil, sees each management request that the rights allow, as far as it has arrived,
+	// and returns the reason if it refuses it. own says that the request is for this router.
+	OnRequest func(message []byte, complete, own bool) (refusal string)
 	// OnUse, if not nil, hears of the first link that is for something else than questions to management.
 	OnUse  func()
 	misled bool // it has asked for links that its listener does not have

@@ -37,7 +37,8 @@ func (r *Request) Guard(f links.Forwarder) links.Forwarder { return &guard{f, r.
 // Forward implements links.Forwarder.
 func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
 	rights, named := g.of.Rights, g.NeedsTo()
-	if named && (rights != nil || g.of.Tenant != "") {
+	restricted := rights != nil || g.of.Tenant != ""
+	if named && restricted {
 		batch = slices.DeleteFunc(batch, func(d *links.Delivery) bool { return g.astray(r, d) })
 	}
 	if rights != nil && !rights.Proxy {
@@ -45,12 +46,14 @@ func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
 			batch = slices.DeleteFunc(links.Singly(batch), func(d *links.Delivery) bool { return g.impersonates(d) && g.unmasks(r, d) })
 		}
 	}
-	if (g.manages || named) && (rights != nil || g.of.Tenant != "") && slices.ContainsFunc(batch, g.requests) {
-		batch = slices.DeleteFunc(links.Singly(batch), func(d *links.Delivery) bool { return g.requests(d) && (g.diverts(r, d) || g.denies(r, d)) })
-	}
-	if (g.manages || named) && g.of.Local && slices.ContainsFunc(batch, g.requests) {
-		batch = links.Singly(batch)
-		g.reportLocal(r, batch)
+	watched := restricted || g.of.Local || g.of.OnRequest != nil
+	if (g.manages || named) && watched && slices.ContainsFunc(batch, g.requests) {
+		batch = slices.DeleteFunc(links.Singly(batch), func(d *links.Delivery) bool {
+			return g.requests(d) && (restricted && g.diverts(r, d) || g.denies(r, d))
+		})
+		if g.of.Local {
+			g.reportLocal(r, batch)
+		}
 	}
 	if len(batch) > 0 {
 		g.Forwarder.Forward(r, batch)
@@ -132,6 +135,9 @@ func (c *Connection) answerable(conn *transport.Conn, to string) (may bool) {
 // denies has management refuse a request that the peer may not make.
 func (g *guard) denies(r *links.Receiver, d *links.Delivery) bool {
 	why := g.forbids(d)
+	if why == "" && g.of.OnRequest != nil {
+		why = g.of.OnRequest(d.Content.Prefix(nil, int(d.Size())), d.Complete(), g.staysHere(r, d))
+	}
 	if why == "" {
 		return false
 	}
@@ -142,6 +148,15 @@ func (g *guard) denies(r *links.Receiver, d *links.Delivery) bool {
 		r.Drop(d, messaging.Released)
 	}
 	return true
+}
+
+// staysHere reports whether a request is for this router's management.
+func (g *guard) staysHere(r *links.Receiver, d *links.Delivery) bool {
+	to := r.Info().Address
+	if !g.manages {
+		to = string(d.To())
+	}
+	return address.Parse(to, g.of.router.Identity).Text == address.Management
 }
 
 // forbids tells why the peer may not make a request to management; nothing if it may.

@@ -110,11 +110,15 @@ func (f *UsersFile) Set(name, password string) error {
 	return err
 }
 
-func (f *UsersFile) set(name, proof string) {
+func (f *UsersFile) addSalts() {
 	if !f.salts {
 		f.lines = append(f.lines, ":"+saltsPrefix+rand.Text())
 		f.salts = true
 	}
+}
+
+func (f *UsersFile) set(name, proof string) {
+	f.addSalts()
 	line := name + ":" + proof
 	if i, has := f.at[name]; has {
 		f.lines[i] = line
@@ -132,6 +136,9 @@ func (f *UsersFile) Remove(name string) bool {
 	}
 	f.lines = slices.Delete(f.lines, i, i+1)
 	delete(f.at, name)
+	if len(f.lines) == 0 { // a router would take an empty file for a truncated one
+		f.addSalts()
+	}
 	for other, at := range f.at {
 		if at > i {
 			f.at[other] = at - 1

@@ -51,7 +51,8 @@ type Users struct {
 	derived Memory[[32]byte, sasl.ScramKeys] // of passwords, by mechanism and name, also of names that nobody has
 	wrong   Memory[[32]byte, struct{}]       // passwords, with the names that they were given for
 
-	version int // of users; counts their changes
+	version  int // of users; counts their changes
+	removals removals
 }
 
 // content is what a file says.
@@ -121,6 +122,7 @@ func LoadUsers(path string) (*Users, error) {
 func (u *Users) Reload() (changed bool, err error) {
 	u.reloading.Lock()
 	defer u.reloading.Unlock()
+	file, _ := os.Stat(u.path) // the read reports errors
 	data, err := files.Read(u.path, maxUsersFile)
 	if err != nil {
 		return false, err
@@ -145,6 +147,7 @@ func (u *Users) Reload() (changed bool, err error) {
 		u.wrong = NewMemory[[32]byte, struct{}](maxRemembered)
 		u.derived = NewMemory[[32]byte, sasl.ScramKeys](maxRemembered)
 	}
+	u.trackRemovals(&now, data, file)
 	u.content = now
 	return changed, nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,6 +24,7 @@ type Agent struct {
 	serve func(net.Conn)
 	log   zerolog.Logger
 	local *localRequests // see TrackLocal
+	site  *siteGuard     // see ProtectSite
 
 	failed   time.Time // when the failures were begun to be counted
 	failures int
@@ -90,6 +92,12 @@ func (a *Agent) attend(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	held, decided := make(chan heldRequest, cap(requests)), make(chan heldRequest, cap(requests))
+	verifying, stop := context.WithCancel(ctx)
+	var verifier sync.WaitGroup
+	verifier.Go(func() { a.site.verifyAll(verifying, held, decided) })
+	defer verifier.Wait()
+	defer stop()
 	o := newReplyLinks(ctx, c, a)
 	tidy := time.NewTicker(tidyInterval)
 	defer tidy.Stop()
@@ -106,9 +114,18 @@ func (a *Agent) attend(ctx context.Context) error {
 		case <-refused.Done():
 			return refused.Err()
 		case m := <-requests:
-			a.receive(o, m, false)
+			if q := a.receive(m); q != nil && a.site.needsAttestation(q, m.Bytes) {
+				held <- heldRequest{q, m}
+			} else if q != nil {
+				o.take(q, m)
+			}
+		case h := <-decided:
+			o.take(h.q, h.m)
 		case m := <-denied:
-			a.receive(o, m, true)
+			if q := a.receive(m); q != nil {
+				q.err = a.denial(q)
+				o.take(q, m)
+			}
 		case <-o.wake:
 			o.resume()
 		case now := <-tidy.C:
@@ -121,8 +138,8 @@ func (a *Agent) attend(ctx context.Context) error {
 // to it.
 func (a *Agent) Counts() (requests, replies uint64) { return a.requests.Load(), a.replies.Load() }
 
-// receive takes a request. Denied ones are only answered.
-func (a *Agent) receive(o *replyLinks, m service.Message, denied bool) {
+// receive decodes a request. It returns nil for one that cannot be answered.
+func (a *Agent) receive(m service.Message) *request {
 	a.requests.Add(1)
 	q, err := decode(m.Bytes)
 	if err != nil {
@@ -132,19 +149,28 @@ func (a *Agent) receive(o *replyLinks, m service.Message, denied bool) {
 		}
 		log.Warn().Err(err).Msg("a management request was dropped, because it cannot be answered")
 		m.Done(messaging.Rejected(amqp.Errorf(amqp.CondInvalidField, "%v", err)))
-		return
+		return nil
 	}
 	q.remote = a.local != nil && !a.local.take(m.Bytes)
-	if denied {
-		q.err = &Status{statusForbidden, statusWords[statusForbidden] + ": the client has no right to make this change; the router's log names the rule"}
+	return q
+}
+
+// denial is the answer to a request that the client's connection has refused.
+func (a *Agent) denial(q *request) *Status {
+	text := ": the client has no right to make this change; the router's log names the rule"
+	if a.site.active() && changesAccess(q) {
+		text += ". Note that " + accessRule
 	}
-	o.take(q, m)
+	return &Status{statusForbidden, statusWords[statusForbidden] + text}
 }
 
 // answer answers a request.
 func (a *Agent) answer(q *request) []byte {
 	a.log.Debug().Str("operation", brief(q.asked)).Str("type", q.typ).Str("entityType", q.entityType).
 		Str("name", q.name).Str("identity", q.identity).Str("replyTo", q.replyTo).Msg("Agent request")
+	if q.operation == attestOperation && q.err == nil && a.site.active() {
+		return a.site.attest(q).message(q)
+	}
 	r := a.desk.answer(q)
 	switch {
 	case r.status < statusBadRequest && changes(q.operation):

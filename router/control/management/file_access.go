@@ -8,7 +8,6 @@ import (
 	"sync"
 	"unicode"
 
-	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/router/control/internal/meshdir"
 	"sluice/router/control/schema"
@@ -130,6 +129,5 @@ func (l *localRequests) take(message []byte) bool {
 
 // bareDigest hashes the part of a request that forwarding leaves unchanged.
 func bareDigest(message []byte) [sha256.Size]byte {
-	envelope, _ := messaging.Scan(message, messaging.SectionProperties)
-	return sha256.Sum256(message[envelope.Properties.Start:])
+	return sha256.Sum256(bareMessage(message))
 }

@@ -124,6 +124,7 @@ func (k *Keeper) enter(g *Guest) (reason string, crowded bool) {
 		switch {
 		case g.Grant != nil:
 			g.terms.Rights = g.Grant.Rights(g.User)
+			g.terms.Rights.ReadOnly = g.Enrolled
 		case g.Enrolled:
 			g.terms.Rights = enrolledRights
 		case g.User == Anonymous && !g.Local:

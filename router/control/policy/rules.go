@@ -174,8 +174,13 @@ type Caller struct {
 
 	// Connector says that this router has connected to him. Group $connector holds for him.
 	Connector bool
-	// Enrolled marks an edge router with a mesh certificate. Changes by management would let it escape its role.
+	// Enrolled marks a peer with the certificate of an edge site. Changes by management would let it escape its role.
 	Enrolled bool
+}
+
+// readOnlyByDefault reports whether the caller may change nothing by management, unless a group says so explicitly.
+func (c *Caller) readOnlyByDefault() bool {
+	return c.Enrolled || c.User == Anonymous && !c.Local && !c.Connector
 }
 
 // Anonymous is the user who has not logged in.
@@ -302,7 +307,7 @@ func (d *Decision) Rights(c *Caller) *access.Rights {
 		Waypoint: g.AllowWaypointLinks, Fallback: g.AllowFallbackLinks, LinkRoutes: g.AllowDynamicLinkRoutes, Close: g.AllowAdminStatusUpdate,
 		NoSharedSubscriptions: !g.AllowSharedSubscriptions,
 
-		ReadOnly: g.ReadOnlyManagement || c.User == Anonymous && !c.Local && !c.Connector && !g.ManagementForAll,
+		ReadOnly: g.ReadOnlyManagement || c.readOnlyByDefault() && !g.ManagementForAll,
 	}
 	if c.Alias != c.User {
 		r.Alias = c.Alias

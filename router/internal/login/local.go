@@ -44,7 +44,9 @@ type Passwords struct {
 
 func (p Passwords) offer(l *Login, mechs []sasl.ServerMechanism) []sasl.ServerMechanism {
 	ended := func(user string, ok bool) {
-		if !ok {
+		if ok {
+			l.passwordUser.Store(&user)
+		} else {
 			l.tried = user
 		}
 	}

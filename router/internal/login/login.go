@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"sluice/amqp/sasl"
@@ -35,6 +36,8 @@ type Login struct {
 	needs string      // what the client lacks for a configured mechanism
 	visit *auth.Visit // nil unless a service decides
 
+	passwordUser atomic.Pointer[string]
+
 	// Guarded by the connection's lock.
 	state      tokenState
 	token      oauth.Identity // the newest; zero unless the client logged in with one
@@ -63,6 +66,14 @@ func (l *Login) Granted() (groups []string, addresses *access.Grant) {
 		return l.visit.Granted.Groups, l.visit.Granted.Addresses
 	}
 	return l.token.Groups, nil
+}
+
+// PasswordUser returns the user, if the users file has authenticated the client. It is safe for concurrent use.
+func (l *Login) PasswordUser() (name string, ok bool) {
+	if user := l.passwordUser.Load(); user != nil {
+		return *user, true
+	}
+	return "", false
 }
 
 // Tried returns the user of a failed login, if known.

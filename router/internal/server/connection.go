@@ -271,6 +271,9 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 		if s.outdated(c) {
 			return errOutdated
 		}
+		if c.userRemoved() {
+			return errUserRemoved
+		}
 		c.login.Opened(h.Mechanism, func() { s.tokenDeadline(c) })
 		if c.login.NeedsToken() && slices.Contains(open.DesiredCapabilities, qd.CapAuthz) {
 			conn.Abandon(errDelegatedAnonymous) // the asking router would take any open for approval, even before a close

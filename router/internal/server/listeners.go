@@ -30,6 +30,7 @@ type listener struct {
 	cfg             *config.Listener
 	port            atomic.Pointer[port]
 	stopped         atomic.Bool
+	fromFile        bool // not created by management
 
 	profile *tlsprofile.Profile // each of these may be nil
 	users   *auth.Users
@@ -45,6 +46,7 @@ type listener struct {
 func (s *Server) newListener(tx *store.Tx, step store.Step[config.Listener]) (_ any, err error) {
 	cfg := &step.New.Value
 	l := &listener{server: s, cfg: cfg, profile: profile(tx, cfg.SSLProfile), tokens: store.Resolve[*login.Tokens](tx, "oauthProvider", cfg.OAuthProvider)}
+	l.fromFile = inFiles(tx, cfg)
 	l.methods = []login.Method{login.Certificates{Profile: l.profile}}
 	if file := cfg.UsersFile(); file != "" {
 		if l.users, err = s.loadUsers(tx, file); err != nil {
@@ -111,7 +113,6 @@ func (s *Server) startListener(e *store.Entity[config.Listener]) {
 	} else {
 		logging.Notice(&l.Log).Str("role", string(l.cfg.Role)).Bool("tls", l.profile != nil).Msgf("Listening on %s", l.Addr())
 	}
-	s.watchUsers(l, 1)
 	l.accept()
 }
 
@@ -119,7 +120,6 @@ func (s *Server) stopListener(e *store.Entity[config.Listener]) {
 	l := e.Live.(*listener)
 	l.stopped.Store(true)
 	s.Tasks.cancel(e)
-	s.watchUsers(l, -1)
 }
 
 // Addrs returns the addresses of the HTTP listeners, or those of the others.

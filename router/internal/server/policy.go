@@ -23,6 +23,13 @@ import (
 // limited is a peer whose messages have a limit of size that is known when its open has come.
 type limited interface{ LimitMessages(most uint64) }
 
+// dialledEdgeSite are the rights of an edge site that a connector without a policyVhost leads to.
+var dialledEdgeSite = func() *access.Rights {
+	r := *access.Looking()
+	r.By = "management is read-only for edge sites"
+	return &r
+}()
+
 // ask has policy decide about the open of a peer: whether it may connect, and what it may do.
 func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, conn *transport.Conn, open *frames.Open) *amqp.Error {
 	if refusal := s.checkSite(c, open); refusal != nil {
@@ -39,11 +46,18 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 	}
 	h.VerifiedID = c.verifiesID()
 	// A router relays the requests of others, even at a client listener: a remote manager could point a connector there.
-	h.Local = c.nearby && !c.Role.BetweenRouters() && !bytes.Contains(open.Properties, []byte(qd.PropConnection))
-	if !c.subject() {
-		return nil
+	relays := c.Role.BetweenRouters() || bytes.Contains(open.Properties, []byte(qd.PropConnection))
+	if h.Local = c.nearby && !relays; !relays {
+		s.screenRequests(c)
 	}
 	caller := c.caller(h.User, open)
+	caller.Enrolled = s.isEdgeSite(c)
+	if !c.subject() {
+		if caller.Enrolled {
+			h.SetRights(dialledEdgeSite)
+		}
+		return nil
+	}
 	guest, refusal, reason := s.Policy.Open(caller, c.Host, func(rights *access.Rights, err *amqp.Error) {
 		if err != nil {
 			s.state.Expel(&c.Connection, err)
@@ -81,7 +95,7 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 
 // caller is what policy knows of the peer when its open has come.
 func (c *connection) caller(user string, open *frames.Open) policy.Caller {
-	caller := policy.Caller{Vhost: cmp.Or(c.policyVhost, open.Hostname), User: user, Host: c.from, Local: c.nearby, Connector: !c.In, Enrolled: c.isSite()}
+	caller := policy.Caller{Vhost: cmp.Or(c.policyVhost, open.Hostname), User: user, Host: c.from, Local: c.nearby, Connector: !c.In}
 	caller.Groups, caller.Grant = c.login.Granted()
 	if c.In && c.TLS != nil && c.Profile != nil && c.Handler.Mechanism == sasl.MechanismExternal {
 		caller.Alias = c.Profile.LegacyIdentity(*c.TLS)

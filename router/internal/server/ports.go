@@ -110,6 +110,7 @@ func (s *Server) openPorts(tx *store.Tx, steps []store.Step[config.Listener]) er
 		}
 	})
 	if len(steps) > 0 {
+		tx.AfterCommit(s.watchUsers)
 		tx.AfterCommit(s.review)
 	}
 	return nil

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"fmt"
 
 	"sluice/router/control/auth"
@@ -58,50 +57,6 @@ func (s *Server) LoadedCertificates() (list []tlsprofile.Loaded) {
 		list = append(list, e.Live.(*tlsprofile.Profile).Inventory()...)
 	}
 	return list
-}
-
-// A usersFile is a users file or sasldb, which listeners share.
-type usersFile struct {
-	*auth.Users
-	checked   bool // in the current transaction
-	listeners int
-	watch     *int // owner of the task; a new one each time, as the last may still be ending
-}
-
-// watchUsers counts a listener that starts or stops. A file is watched while any listener uses it.
-func (s *Server) watchUsers(l *listener, delta int) {
-	f := s.users[l.cfg.UsersFile()]
-	if f == nil {
-		return
-	}
-	if f.listeners += delta; f.listeners == 0 {
-		s.Tasks.cancel(f.watch)
-		f.watch = nil
-	} else if f.watch == nil {
-		f.watch = new(int)
-		s.Tasks.start(f.watch, func(ctx context.Context) { f.Watch(ctx, s.logs.Logger(logging.Server)) })
-	}
-}
-
-// loadUsers makes sure that a file is readable. Listeners that use it already see its new content only after the commit.
-func (s *Server) loadUsers(tx *store.Tx, path string) (*auth.Users, error) {
-	f := s.users[path]
-	if f != nil && f.checked {
-		return f.Users, nil
-	}
-	users, err := auth.LoadUsers(path)
-	if err != nil {
-		return nil, err
-	}
-	if f == nil {
-		f = &usersFile{Users: users}
-	} else {
-		tx.OnCommit(func() { _, _ = f.Reload() })
-	}
-	s.users[path], f.checked = f, true
-	tx.OnCommit(func() { f.checked = false })
-	tx.OnAbort(func() { f.checked = false })
-	return f.Users, nil
 }
 
 // RereadFiles reads the certificates and users files in use again, and reports the results.

@@ -15,7 +15,7 @@ var (
 	errUnverified = amqp.Errorf(amqp.CondConnectionForced, "the listener now has peerIds, so routers must connect again")
 )
 
-// review ends the connections that closeOutdated or peerIds no longer allow. Those that have yet to
+// review ends the connections that closeOutdated, the users file or peerIds no longer allow. Those that have yet to
 // open are checked then.
 func (s *Server) review() {
 	for key := range s.connections.Range {
@@ -23,6 +23,8 @@ func (s *Server) review() {
 		var refusal *amqp.Error
 		if s.outdated(c) {
 			refusal = errOutdated
+		} else if c.userRemoved() {
+			refusal = errUserRemoved
 		} else if c.acceptedBy != nil && c.acceptedBy.current() != c.acceptedBy {
 			c.Driver.Do(func(*transport.Conn) {
 				if c.Opened && !c.login.NeedsToken() {

@@ -36,6 +36,9 @@ type Options struct {
 // A Server accepts and makes connections.
 type Server struct {
 	Options
+	// ScreenRequest is what management.Agent.ProtectSite returns. It is set before the router runs.
+	ScreenRequest func(message []byte, complete, own, loggedIn bool) (refusal string)
+
 	state  *live.State
 	cfg    *config.Router
 	shared *admission.Router

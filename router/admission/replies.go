@@ -45,6 +45,13 @@ func (r *Request) owns() bool {
 	return r.Role == amqp.RoleReceiver && r.Source != nil && r.conn.ownsReplyAddress(r.Endpoint.Conn(), r.Source.Address)
 }
 
+// repliesToItself reports whether a request's reply-to is a reply address of the peer. Management
+// identifies the connection of a client's link route by it.
+func (c *Connection) repliesToItself(conn *transport.Conn, d *links.Delivery) bool {
+	to, err := d.ReplyTo()
+	return err == nil && c.ownsReplyAddress(conn, to)
+}
+
 func notOwner(text string) *amqp.Error {
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, "%q is a reply address, and only the connection that created it can receive from it; use a dynamic source to get a new one", text)
 }

@@ -134,7 +134,7 @@ func (c *Connection) answerable(conn *transport.Conn, to string) (may bool) {
 
 // denies has management refuse a request that the peer may not make.
 func (g *guard) denies(r *links.Receiver, d *links.Delivery) bool {
-	why := g.forbids(d)
+	why := g.forbids(r.Conn(), d)
 	if why == "" && g.of.OnRequest != nil {
 		why = g.of.OnRequest(d.Content.Prefix(nil, int(d.Size())), d.Complete(), g.staysHere(r, d))
 	}
@@ -160,7 +160,7 @@ func (g *guard) staysHere(r *links.Receiver, d *links.Delivery) bool {
 }
 
 // forbids tells why the peer may not make a request to management; nothing if it may.
-func (g *guard) forbids(d *links.Delivery) string {
+func (g *guard) forbids(conn *transport.Conn, d *links.Delivery) string {
 	r := g.of.Rights
 	if r == nil {
 		return ""
@@ -168,6 +168,9 @@ func (g *guard) forbids(d *links.Delivery) string {
 	changes, closes, routes := true, true, true // what has not arrived yet could be anything
 	if d.Complete() && g.of.router.Request != nil {
 		changes, closes, routes = g.of.router.Request(d.Content.Prefix(nil, int(d.Size())))
+		if routes && !g.of.repliesToItself(conn, d) {
+			return "the reply-to of a request for a link route must be a dynamic address of the same connection"
+		}
 		if routes && g.of.peer.Class() == links.EdgeUplink {
 			changes, closes = false, false // without its link routes, an edge router would not lead to its containers
 		}

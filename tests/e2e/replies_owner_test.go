@@ -7,6 +7,8 @@ import (
 
 	"sluice/amqp"
 	. "sluice/amqp/amqptest"
+	"sluice/amqp/encoding"
+	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/router/qd"
 	"sluice/tests/harness/bubble"
@@ -76,4 +78,28 @@ func TestReplyAddress_AtAnEdgeRouter(t *testing.T) {
 		m.Soon()
 		owner.Until("the reply after a failover", "transfer")
 	})
+}
+
+// Management identifies the connection of a client's link route by the request's reply-to.
+func TestReplyAddress_NoLinkRouteForAnotherConnection(t *testing.T) {
+	for _, target := range []string{"$management", ""} {
+		synctest.Test(t, func(t *testing.T) {
+			r := bubble.NewMesh(t, bubble.Options{}, "A").Router("A")
+			other, replyTo := requester(r, "other", 10, 100)
+			edge := playEdge(r, "E")
+			edge.Attach(Sending("requests", 0, target))
+			edge.Until("", "flow")
+			edge.Write(With(Settled(0, 0), encoded(t, &messaging.Message{
+				Properties: &messaging.Properties{To: "$management", ReplyTo: replyTo},
+				ApplicationProperties: encoding.Map{
+					{Key: "operation", Value: "CREATE"}, {Key: "type", Value: "org.apache.qpid.dispatch.router.connection.linkRoute"}, {Key: "name", Value: "x"},
+				},
+				Body: encoding.Map{{Key: "pattern", Value: "a.#"}, {Key: "direction", Value: "in"}},
+			})))
+			other.Until("the refusal", "transfer")
+			if routes := r.LinkRoutes(); len(routes) != 0 {
+				t.Errorf("target %q: routes %+v", target, routes)
+			}
+		})
+	}
 }

@@ -268,6 +268,8 @@ var goroutines = map[string]string{
 	"router/control/auth/edit.go Import Go":                  "makes keys of passwords for a users file; waited for by Import",
 	"router/control/auth/queue.go enter go":                  "compares passwords, or talks to an authentication service, while logins wait for that; ends after one login when nobody waits any more",
 	"router/control/auth/talk.go connect AfterFunc":          "closes a connection to an authentication service when the client has gone, or its time is over; stopped when the login ends",
+	"router/control/auth/removal.go trackRemovals AfterFunc": "confirms the removal of users after a delay; reads one file, and ends",
+	"router/control/management/agent.go attend Go":           "asks other sites for attestations; waited for by attend",
 	"router/control/enroll/member.go Run Go":                 "renews the mesh certificate; waited for by Run",
 	"router/control/enroll/sync.go exchangeCRLs Go":          "reads a peer's CRLs; waited for by exchangeCRLs",
 	"router/control/enroll/wire.go closeWith AfterFunc":      "closes a connection when its context is done; stopped when it ends before",

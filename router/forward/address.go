@@ -33,6 +33,8 @@ type Address struct {
 
 	mu lock.Mutex[Address] // guards the fields below, but for what is atomic
 
+	progress progressCheck
+
 	active      bool  // it is in hooks.Active
 	activeIndex int32 // there; guarded by the lock of the set
 

@@ -39,6 +39,7 @@
 //	partner.go      another sluice router, and messages that are sent to it by name
 //	exchange.go     what the address hears from partners of credit, and tells them
 //	sweep.go        what is done once a second
+//	progress_on.go  debug builds check there that nothing waits for a receiver that could take it
 //	drain.go        when a drain ends
 //	discovery.go    senders at an edge router wait until it knows of receivers elsewhere
 //	stall.go        half-sent messages that block others

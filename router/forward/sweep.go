@@ -29,6 +29,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 		a.endDiscovery(nil)
 	}
 	a.sweepRouters(now)
+	a.progress.sweep(a)
 	uploading := a.uploading()
 	if a.share.over(now) {
 		a.share = nil

@@ -104,7 +104,7 @@ fuzz:
 SOAK_TIME ?= 10m
 SOAK      ?=
 soak:
-	$(GO) test -count=1 -timeout 0 -tags poison -run '^TestMixed$$' ./tests/guarantees -v -mixed.time=$(SOAK_TIME) $(SOAK)
+	$(GO) -C tests/guarantees test -timeout 0 -tags poison -run '^TestMixed$$' -mixed.time=$(SOAK_TIME) $(SOAK)
 
 # pressure runs the load tests at full size. Counters decide the result, as does RSS
 # against a memoryLimit. Times, rates and other RSS figures are listed beside the baseline.

@@ -39,8 +39,8 @@ func (b *broker) addProducer(l *link) {
 	l.onDelivery = func(d delivery) {
 		d.stored = true
 		b.queue = append(b.queue, d.message)
-		b.wake.Signal()
-		l.accept(d)
+		b.wake.Broadcast()
+		l.settle(d, messaging.Accepted)
 	}
 	l.onChange = func() {
 		if l.credit() <= b.credit/2 {
@@ -58,25 +58,25 @@ func (b *broker) addConsumer(l *link) {
 		b.queue, m.stored = b.queue[1:], false
 		return m
 	}
-	l.onOutcome = func(m *message, outcome messaging.StateKind) {
-		if outcome == messaging.StateAccepted {
+	l.onOutcome = func(m *message, outcome messaging.DeliveryState) {
+		if outcome.Kind == messaging.StateAccepted {
 			return
 		}
 		b.run.requeued++
-		if outcome != messaging.StateReleased {
+		if outcome.Kind != messaging.StateReleased {
 			m.retries++
 		}
 		m.stored = true
 		b.run.after(requeueDelay, func() {
 			at, _ := slices.BinarySearchFunc(b.queue, m, func(x, y *message) int { return x.number - y.number })
 			b.queue = slices.Insert(b.queue, at, m)
-			b.wake.Signal()
+			b.wake.Broadcast()
 		})
 	}
 	l.onChange = func() {
 		if l.ended {
 			for _, m := range l.unsettled {
-				l.onOutcome(m, messaging.StateModified)
+				l.onOutcome(m, messaging.Modified(true, false, nil))
 			}
 			clear(l.unsettled)
 		}

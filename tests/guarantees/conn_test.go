@@ -2,6 +2,7 @@ package guarantees
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"net"
@@ -10,14 +11,13 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
 	"sluice/amqp/frames"
-	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 )
 
 const (
 	maxFrame      = 16 << 10
-	sessionWindow = 1 << 30 // frames; link credit is the only limit that the peers set
+	sessionWindow = 1 << 30 // frames; by default, link credit is the only limit that the peers set
 )
 
 // A conn is the AMQP connection of a client or the broker. Unlike raw.Conn it never blocks
@@ -25,14 +25,20 @@ const (
 type conn struct {
 	run      *run
 	name     string
+	router   *bubble.Router
 	socket   net.Conn
-	wake     *sync.Cond // wakes the writer
+	wake     *sync.Cond // wakes the writer and a throttled reader
 	out      []byte
 	frame    int                 // negotiated max-frame-size
 	sessions map[uint16]*session // by channel, which is the same in both directions
 	links    []*link
 	accept   func(*link) // sets up a link that the router attaches; nil for clients
 	closing  bool        // our close is sent
+
+	yieldsCredit bool // the router may lower its credit
+
+	throttled bool // the reader takes only as many frames from the socket as allowance says
+	allowance int
 }
 
 type session struct {
@@ -43,15 +49,19 @@ type session struct {
 	windowEnd    amqp.TransferNumber
 	nextDelivery amqp.DeliveryNumber
 	links        map[uint32]*link // by handle, which is the same in both directions
+
+	window      uint32              // the incoming-window that is kept open
+	incomingEnd amqp.TransferNumber // the first transfer that has not been granted
+	throttled   bool                // the window is reopened only by widen
 }
 
 // dial opens a connection. It does not wait for the router's answer.
 func (r *run) dial(name string, at site, role config.Role) *conn {
-	socket, err := at.router.DialLink(role, &bubble.Link{RTT: at.rtt, Bandwidth: at.bandwidth})
+	socket, err := at.router.DialLink(role, &bubble.Link{RTT: at.rtt, Bandwidth: at.bandwidth, SocketBytes: at.socketBytes})
 	if err != nil {
 		r.Fatalf("%s cannot connect: %v", name, err)
 	}
-	c := &conn{run: r, name: name, socket: socket, wake: sync.NewCond(&r.mu), sessions: map[uint16]*session{}}
+	c := &conn{run: r, name: name, router: at.router, socket: socket, wake: sync.NewCond(&r.mu), sessions: map[uint16]*session{}}
 	c.out = amqptest.Header(frames.ProtoAMQP)
 	c.send(0, &frames.Open{ContainerID: name, MaxFrameSize: maxFrame, ChannelMax: frames.DefaultChannelMax})
 	r.conns = append(r.conns, c)
@@ -62,15 +72,15 @@ func (r *run) dial(name string, at site, role config.Role) *conn {
 
 // attach opens a client connection with a single link.
 func (r *run) attach(at site, a *frames.Attach) *link {
-	return r.dial(a.Name, at, config.RoleNormal).begin(0, false).attach(a)
+	return r.dial(a.Name, at, config.RoleNormal).begin(0, false, cmp.Or(at.window, sessionWindow)).attach(a)
 }
 
-func (c *conn) begin(channel uint16, answer bool) *session {
-	s := &session{conn: c, channel: channel, links: map[uint32]*link{}}
+func (c *conn) begin(channel uint16, answer bool, window uint32) *session {
+	s := &session{conn: c, channel: channel, links: map[uint32]*link{}, window: window, incomingEnd: amqp.TransferNumber(window)}
 	c.sessions[channel] = s
 	c.send(channel, &frames.Begin{
 		RemoteChannel: channel, HasRemoteChannel: answer,
-		IncomingWindow: sessionWindow, OutgoingWindow: sessionWindow, HandleMax: frames.DefaultHandleMax,
+		IncomingWindow: window, OutgoingWindow: sessionWindow, HandleMax: frames.DefaultHandleMax,
 	})
 	return s
 }
@@ -78,7 +88,7 @@ func (c *conn) begin(channel uint16, answer bool) *session {
 func (c *conn) send(channel uint16, f interface{ Append([]byte) []byte }) {
 	if !c.closing {
 		c.out = frames.AppendFrame(c.out, frames.TypeAMQP, channel, f)
-		c.wake.Signal()
+		c.wake.Broadcast()
 	}
 }
 
@@ -91,7 +101,7 @@ func (c *conn) close() {
 // abort closes the socket.
 func (c *conn) abort() {
 	c.closing = true
-	c.wake.Signal()
+	c.wake.Broadcast()
 	_ = c.socket.Close()
 	for _, l := range c.links {
 		l.end(nil)
@@ -139,7 +149,10 @@ func (c *conn) read() {
 			return
 		}
 		if body := b[h.BodyOffset():]; len(body) > 0 {
-			c.run.locked(func() { err = c.handle(h.Channel, body) })
+			c.run.locked(func() {
+				c.awaitAllowance()
+				err = c.handle(h.Channel, body)
+			})
 		}
 		if err != nil {
 			if err != io.EOF {
@@ -148,6 +161,13 @@ func (c *conn) read() {
 			return
 		}
 	}
+}
+
+func (c *conn) awaitAllowance() {
+	for c.throttled && c.allowance == 0 && !c.closing {
+		c.wake.Wait()
+	}
+	c.allowance = max(c.allowance-1, 0)
 }
 
 // decoded decodes a performative and passes it on with its payload.
@@ -176,7 +196,7 @@ func (c *conn) handle(channel uint16, body []byte) error {
 	case frames.PerformativeBegin:
 		return decoded(body, func(f *frames.Begin, _ []byte) {
 			if !f.HasRemoteChannel {
-				s = c.begin(channel, true)
+				s = c.begin(channel, true, sessionWindow)
 			}
 			s.nextIncoming, s.windowEnd = f.NextOutgoingID, amqp.TransferNumber(f.IncomingWindow)
 		})
@@ -209,21 +229,20 @@ func (s *session) handle(code frames.Performative, body []byte) error {
 			if l := s.links[f.Handle]; f.HasHandle && l != nil {
 				l.handleFlow(f)
 			}
-			s.conn.wake.Signal()
+			s.conn.wake.Broadcast()
 		})
 	case frames.PerformativeTransfer:
 		return decoded(body, func(f *frames.Transfer, payload []byte) {
-			s.nextIncoming++
+			if s.nextIncoming++; s.incomingEnd.Sub(s.nextIncoming) < 0 {
+				s.conn.run.violation("transfer beyond the session window", "to %s", s.conn.name)
+			}
 			if l := s.links[f.Handle]; l != nil {
 				l.handleTransfer(f, payload)
 			}
+			s.reopen()
 		})
 	case frames.PerformativeDisposition:
-		return decoded(body, func(f *frames.Disposition, _ []byte) {
-			for _, l := range s.links {
-				l.handleDisposition(f)
-			}
-		})
+		return decoded(body, s.disposed)
 	case frames.PerformativeDetach:
 		return decoded(body, func(f *frames.Detach, _ []byte) {
 			if l := s.links[f.Handle]; l != nil {
@@ -245,7 +264,7 @@ func (s *session) handle(code frames.Performative, body []byte) error {
 
 func (s *session) attach(a *frames.Attach) *link {
 	l := &link{
-		run: s.conn.run, conn: s.conn, session: s, handle: a.Handle,
+		run: s.conn.run, conn: s.conn, session: s, name: a.Name, handle: a.Handle, presettled: s.conn.run.presettled,
 		sending: a.Role == amqp.RoleSender, unsettled: map[amqp.DeliveryNumber]*message{},
 	}
 	s.links[a.Handle] = l
@@ -272,6 +291,41 @@ func (s *session) attached(f *frames.Attach, _ []byte) {
 	l.changed()
 }
 
-func (s *session) accept(id amqp.DeliveryNumber) {
-	s.conn.send(s.channel, &frames.Disposition{Role: amqp.RoleReceiver, First: id, Last: id, Settled: true, State: messaging.Accepted})
+func (s *session) disposed(f *frames.Disposition, _ []byte) {
+	if f.Role != amqp.RoleReceiver || !f.Settled {
+		return
+	}
+	for id := f.First; id <= f.Last && id < s.nextDelivery; id++ {
+		known := false
+		for _, l := range s.conn.links {
+			if m := l.unsettled[id]; m != nil && l.session == s {
+				delete(l.unsettled, id)
+				l.onOutcome(m, f.State)
+				known = true
+			}
+			known = known || l.presettled
+		}
+		if !known && s.conn.accept == nil {
+			s.conn.run.violation("settled twice", "delivery %d of %s", id, s.conn.name)
+		}
+	}
+}
+
+// sendFlow adds the session's fields to a flow and sends it.
+func (s *session) sendFlow(f *frames.Flow) {
+	f.NextIncomingID, f.HasNextIncomingID, f.IncomingWindow = s.nextIncoming, true, uint32(s.incomingEnd.Sub(s.nextIncoming))
+	f.NextOutgoingID, f.OutgoingWindow = s.nextOutgoing, sessionWindow
+	s.conn.send(s.channel, f)
+}
+
+// reopen renews the incoming-window when half of it is used.
+func (s *session) reopen() {
+	if left := uint32(s.incomingEnd.Sub(s.nextIncoming)); !s.throttled && left <= s.window/2 {
+		s.widen(s.window - left)
+	}
+}
+
+func (s *session) widen(n uint32) {
+	s.incomingEnd += amqp.TransferNumber(n)
+	s.sendFlow(&frames.Flow{})
 }

@@ -12,5 +12,12 @@
 // TestRandom runs seeded sequences of the same events; -seeds sets how many. A seed fixes
 // the events, but not the scheduling of goroutines.
 //
-// Cells in knownFailures are skipped with their reason; -known runs them too.
+// TestMixed combines all features. Each seed draws a plan (mixed_plan_test.go): a topology,
+// kinds of addresses, messages, slow clients and faults. A phase without faults ends the run,
+// and every message is then checked (mixed_checks_test.go). To repeat a seed:
+//
+//	go test ./tests/guarantees -tags poison -run TestMixed -mixed.first=17 -mixed.seeds=1 -count=20
+//
+// Cells in knownFailures are skipped with their reason, and so are the checks in
+// deferredChecks; -known runs them too.
 package guarantees

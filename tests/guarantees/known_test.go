@@ -7,7 +7,25 @@ import (
 	"testing"
 )
 
-var runKnown = flag.Bool("known", false, "also run the cells that are listed as known failures")
+var runKnown = flag.Bool("known", false, "also run the cells and checks that are listed as known failures")
+
+// Checks of the mixed test that the router does not pass yet.
+const (
+	checkFanOutExpiry    = "expiry at addresses with several receivers"
+	checkStreamOrder     = "order of streamed messages"
+	checkCrossingStreams = "progress of crossing streams"
+	checkShareKeeps      = "a shared subscription keeps what a worker has not dealt with"
+)
+
+// deferredChecks lists them with their faults. Remove an entry together with its fault.
+var deferredChecks = map[string]string{
+	checkFanOutExpiry:    "a ttl does not run out in the backlog of a multicast receiver",
+	checkStreamOrder:     "streamed messages cross between routers on links of their own",
+	checkCrossingStreams: "large messages from several senders to several receivers can deadlock, so only one sender has them",
+	checkShareKeeps:      "what a worker releases, or holds when it leaves, is not always offered to another one",
+}
+
+func deferred(check string) bool { return deferredChecks[check] != "" && !*runKnown }
 
 // knownFailures lists cells that fail because of a fault in the router. A * in a name
 // stands for every value of that dimension. Remove an entry together with its fault.

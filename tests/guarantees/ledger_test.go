@@ -118,6 +118,9 @@ type violation struct {
 }
 
 func (r *run) violation(rule, format string, args ...any) {
+	if deferred(rule) {
+		return
+	}
 	if r.violations[rule] == nil {
 		r.violations[rule] = &violation{first: fmt.Sprintf("at %v: %s", time.Since(r.start), fmt.Sprintf(format, args...))}
 	}

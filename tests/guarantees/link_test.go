@@ -2,6 +2,8 @@ package guarantees
 
 import (
 	"encoding/binary"
+	"slices"
+	"time"
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
@@ -13,28 +15,32 @@ type link struct {
 	run     *run
 	conn    *conn
 	session *session
+	name    string
 	handle  uint32
 	sending bool
 	source  *messaging.Source // from the router's attach
 
 	attached, ended bool
+	endedAt         time.Time
+	expelled        bool            // the router ended it
 	count, limit    amqp.SequenceNo // delivery-count, and the count at which credit runs out
 	drain           bool
-	offset          int    // bytes transferred of the current delivery
 	onChange        func() // optional: the link attached or ended, or its credit changed
 
 	// For sending.
-	next      func() *message // returns nil if there is nothing to send
-	onSent    func(*message)  // optional
-	onOutcome func(*message, messaging.StateKind)
-	current   *message
-	stallAt   int // if not 0, the offset at which transmission stops
-	unsettled map[amqp.DeliveryNumber]*message
+	presettled bool
+	offset     int             // bytes sent of the current delivery
+	next       func() *message // returns nil if there is nothing to send
+	onSent     func(*message)  // optional
+	onOutcome  func(*message, messaging.DeliveryState)
+	current    *message
+	stallAt    int // if not 0, the offset at which transmission stops
+	unsettled  map[amqp.DeliveryNumber]*message
 
 	// For receiving.
 	onDelivery func(delivery)
 	incoming   *delivery
-	tail       uint64 // the last eight bytes received
+	payload    []byte // of the incoming delivery
 }
 
 type delivery struct {
@@ -64,9 +70,9 @@ func (l *link) end(cause *amqp.Error) {
 	if l.ended {
 		return
 	}
-	l.ended = true
-	if !l.conn.closing && l.conn.accept == nil {
-		l.run.logf("the router ended the link of %s: %v", l.conn.name, cause)
+	l.ended, l.endedAt, l.expelled = true, time.Now(), !l.conn.closing
+	if l.expelled && l.conn.accept == nil {
+		l.run.logf("the router ended the link of %s: %v", l.name, cause)
 	}
 	l.changed()
 }
@@ -81,10 +87,7 @@ func (l *link) sendFlow() {
 	if !l.open() {
 		return
 	}
-	s := l.session
-	l.conn.send(s.channel, &frames.Flow{
-		NextIncomingID: s.nextIncoming, HasNextIncomingID: true, IncomingWindow: sessionWindow,
-		NextOutgoingID: s.nextOutgoing, OutgoingWindow: sessionWindow,
+	l.session.sendFlow(&frames.Flow{
 		Handle: l.handle, HasHandle: true, DeliveryCount: l.count, HasDeliveryCount: true,
 		LinkCredit: uint32(l.credit()), HasLinkCredit: true, Drain: l.drain,
 	})
@@ -93,7 +96,7 @@ func (l *link) sendFlow() {
 func (l *link) handleFlow(f *frames.Flow) {
 	if l.sending {
 		limit := f.DeliveryCount + amqp.SequenceNo(f.LinkCredit)
-		if limit.Less(l.limit) && l.open() {
+		if limit.Less(l.limit) && l.open() && !l.conn.yieldsCredit {
 			l.run.violation("credit limit lowered", "%s, from %d to %d", l.conn.name, l.limit, limit)
 		}
 		l.limit, l.drain = limit, f.Drain
@@ -145,7 +148,7 @@ func (l *link) startDelivery(t *frames.Transfer) bool {
 	}
 	t.DeliveryID, t.HasDeliveryID = l.session.nextDelivery, true
 	t.DeliveryTag, t.HasDeliveryTag = binary.BigEndian.AppendUint32(nil, uint32(t.DeliveryID)), true
-	t.Settled, t.HasSettled, t.HasMessageFormat = l.run.presettled, true, true
+	t.Settled, t.HasSettled, t.HasMessageFormat = l.presettled, true, true
 	if !t.Settled {
 		l.unsettled[t.DeliveryID] = l.current
 	}
@@ -154,41 +157,27 @@ func (l *link) startDelivery(t *frames.Transfer) bool {
 	return true
 }
 
-func (l *link) handleDisposition(f *frames.Disposition) {
-	if f.Role != amqp.RoleReceiver || !f.Settled {
-		return
-	}
-	for id := f.First; id <= f.Last && id < l.session.nextDelivery; id++ {
-		if m := l.unsettled[id]; m != nil {
-			delete(l.unsettled, id)
-			l.onOutcome(m, f.State.Kind)
-		} else if l.conn.accept == nil && !l.run.presettled {
-			l.run.violation("settled twice", "delivery %d of %s", id, l.conn.name)
-		}
-	}
-}
-
 func (l *link) handleTransfer(t *frames.Transfer, payload []byte) {
 	if l.incoming == nil {
 		if l.credit() == 0 {
 			l.run.violation("transfer without credit", "to %s, limit %d", l.conn.name, l.limit)
 		}
 		l.count++
-		l.incoming, l.offset = &delivery{id: t.DeliveryID}, 0
+		l.incoming, l.payload = &delivery{id: t.DeliveryID}, l.payload[:0]
 	}
 	d := l.incoming
 	d.settled = d.settled || t.Settled
-	l.offset += len(payload)
-	for _, b := range payload[max(0, len(payload)-8):] {
-		l.tail = l.tail<<8 | uint64(b)
+	if len(l.payload)+len(payload) > cap(l.payload) {
+		l.payload = slices.Grow(l.payload, len(l.payload)+len(payload)) // append would copy more often
 	}
+	l.payload = append(l.payload, payload...)
 	if t.More && !t.Aborted {
 		return
 	}
 	l.incoming = nil
 	if !t.Aborted {
-		if d.message = l.run.lookup(l.tail); d.message == nil || l.offset < d.size {
-			l.run.violation("corrupt message", "%d bytes ending in %#x at %s", l.offset, l.tail, l.conn.name)
+		if d.message = l.run.identify(l.payload); d.message == nil {
+			l.run.violation("corrupt message", "%d bytes ending in %#x at %s", len(l.payload), l.payload[max(0, len(l.payload)-8):], l.name)
 		} else {
 			l.onDelivery(*d)
 		}
@@ -196,8 +185,11 @@ func (l *link) handleTransfer(t *frames.Transfer, payload []byte) {
 	l.changed()
 }
 
-func (l *link) accept(d delivery) {
-	if !d.settled && l.open() {
-		l.session.accept(d.id)
+// settle reports whether the router is sent the outcome.
+func (l *link) settle(d delivery, outcome messaging.DeliveryState) bool {
+	if d.settled || !l.open() {
+		return false
 	}
+	l.conn.send(l.session.channel, &frames.Disposition{Role: amqp.RoleReceiver, First: d.id, Last: d.id, Settled: true, State: outcome})
+	return true
 }

@@ -55,15 +55,15 @@ func poolUsed() int64 {
 func (r *run) sink(at site, address string) func() int {
 	l, bytes := r.attach(at, amqptest.Receiving(fmt.Sprint("sink", len(r.conns)), 0, address)), 0
 	l.onDelivery = func(d delivery) {
-		bytes, l.offset = bytes+l.offset, 0
-		l.accept(d)
+		bytes, l.payload = bytes+len(l.payload), l.payload[:0]
+		l.settle(d, messaging.Accepted)
 	}
 	l.onChange = func() {
 		if l.credit() < plenty/2 {
 			l.grant(plenty, false)
 		}
 	}
-	return func() int { return bytes + l.offset }
+	return func() int { return bytes + len(l.payload) }
 }
 
 // utilization is the percentage of the long link that a count of bytes shows after a warm-up.

@@ -22,6 +22,8 @@ type path struct {
 	routers []string // IDs; those of edge routers start with E
 	// broker, if set, configures the routers for a broker, which connects to the second one.
 	broker func(*bubble.Options)
+	// configure, if set, changes the options of all routers.
+	configure func(*bubble.Options)
 	// bandwidth is that between routers in bits per second; 0 for no limit.
 	bandwidth int64
 	// ring also connects the two ends.
@@ -55,6 +57,9 @@ type site struct {
 	router    *bubble.Router
 	rtt       time.Duration
 	bandwidth int64 // bits per second; 0 for unlimited
+
+	window      uint32 // the client's incoming-window in frames; 0 for unlimited
+	socketBytes int    // 0 for the default
 }
 
 var defaultLimits = config.Default("test").Listeners[0].Limits
@@ -68,6 +73,9 @@ func (p path) options() bubble.Options {
 	topics.Prefix, topics.Distribution = events, config.Topic
 	o := bubble.Options{Limits: defaultLimits, Addresses: []config.Address{balanced, multicast, fallback, topics}}
 	o.Limits.IdleTimeout = 0 // the clients send no heartbeats
+	if p.configure != nil {
+		p.configure(&o)
+	}
 	if p.broker != nil {
 		p.broker(&o)
 	}

@@ -16,10 +16,12 @@ func (r *run) timeFor(n int) time.Duration {
 }
 
 func (r *run) checkOrder(w *worker) {
-	for i := 1; i < len(w.received); i++ {
-		if before, m := w.received[i-1], w.received[i]; m.number < before.number {
-			r.violation("out of order", "%s received %v after message %d", w.conn.name, m, before.number)
+	last := map[*sender]int{}
+	for _, m := range w.received {
+		if m.number < last[m.sender] {
+			r.violation("out of order", "%s received %v after message %d", w.conn.name, m, last[m.sender])
 		}
+		last[m.sender] = m.number
 	}
 }
 

@@ -39,6 +39,8 @@ type run struct {
 	multicast  bool // each worker may receive each message
 	requeued   int  // deliveries that the broker has got back
 	lossy      bool // messages may go undelivered, provided that they are accounted for
+	quiet      bool // logf writes to history
+	history    []string
 }
 
 func sampleIfShort(t *testing.T) {
@@ -154,14 +156,19 @@ func (r *run) shutDown(at site) {
 
 func (r *run) logf(format string, args ...any) {
 	r.Helper()
-	r.Logf("[%v] %s", time.Since(r.start), fmt.Sprintf(format, args...))
+	line := fmt.Sprintf("[%v] %s", time.Since(r.start), fmt.Sprintf(format, args...))
+	if r.quiet {
+		r.history = append(r.history, line)
+	} else {
+		r.Log(line)
+	}
 }
 
 // status gives the figures of all clients for a failure message.
 func (r *run) status() string {
 	var b strings.Builder
 	for _, s := range r.senders {
-		fmt.Fprintf(&b, "%s sent %d (backlog %d, unsettled %d, credit %d); ", s.conn.name, s.sent, len(s.backlog), len(s.unsettled), s.credit())
+		fmt.Fprintf(&b, "%s sent %d (backlog %d, unsettled %d, credit %d); ", s.name, s.sent, len(s.backlog), len(s.unsettled), s.credit())
 	}
 	for _, w := range r.workers {
 		fmt.Fprintf(&b, "%s received %d (credit %d); ", w.conn.name, len(w.received), w.credit())

@@ -3,30 +3,34 @@ package guarantees
 import (
 	"bytes"
 	"fmt"
+	"time"
 
 	"sluice/amqp/amqptest"
 	"sluice/amqp/messaging"
-	"sluice/tests/raw"
 )
 
 // A sender is a client that sends its backlog as fast as credit allows. It never resends.
 type sender struct {
 	*link
-	size      int      // of message bodies
-	backlog   [][]byte // the prefix of each message still to be sent
-	sent      int      // complete messages
-	autoClose bool     // close right behind the last frame of the backlog
+	size      int         // of message bodies
+	backlog   []*template // of each message still to be sent
+	sent      int         // complete messages
+	autoClose bool        // close right behind the last frame of the backlog
 }
 
 // sender attaches a sender. With an empty address the link is anonymous.
 func (r *run) sender(at site, address string) *sender {
 	a := amqptest.Sending(fmt.Sprintf("sender%d@%s", len(r.senders), at.router.ID), 0, r.target(address))
-	s := &sender{link: r.attach(at, a), size: r.size.bytes}
+	return r.senderOn(r.attach(at, a))
+}
+
+func (r *run) senderOn(l *link) *sender {
+	s := &sender{link: l, size: r.size.bytes}
 	s.next = func() *message {
 		if len(s.backlog) == 0 {
 			return nil
 		}
-		m := &message{number: len(r.messages) + 1, prefix: s.backlog[0], size: s.size, sender: s}
+		m := &message{number: len(r.messages) + 1, template: s.backlog[0], sender: s, sentAt: time.Now()}
 		s.backlog = s.backlog[1:]
 		r.messages = append(r.messages, m)
 		return m
@@ -38,7 +42,9 @@ func (r *run) sender(at site, address string) *sender {
 			s.close()
 		}
 	}
-	s.onOutcome = func(m *message, outcome messaging.StateKind) { m.hasOutcome, m.outcome = true, outcome }
+	s.onOutcome = func(m *message, outcome messaging.DeliveryState) {
+		m.hasOutcome, m.outcome, m.outcomeRaw, m.outcomeAt = true, outcome.Kind, bytes.Clone(outcome.Raw), time.Now()
+	}
 	r.senders = append(r.senders, s)
 	return s
 }
@@ -56,12 +62,14 @@ func (s *sender) send(n int) { s.sendWith(n, nil) }
 
 // sendWith is send for messages with a header or properties.
 func (s *sender) sendWith(n int, sections *messaging.Message) {
-	prefix := bytes.TrimSuffix(raw.Numbered(sections, 8, 0), raw.Data(make([]byte, 8)))
-	prefix = append(prefix, raw.DataHeader(s.size)...)
+	s.enqueue(n, newTemplate(sections, s.size))
+}
+
+func (s *sender) enqueue(n int, t *template) {
 	for range n {
-		s.backlog = append(s.backlog, prefix)
+		s.backlog = append(s.backlog, t)
 	}
-	s.conn.wake.Signal()
+	s.conn.wake.Broadcast()
 }
 
 // waiting reports whether the sender is in mid-message or expects an outcome.

@@ -180,7 +180,7 @@ func TestWideMesh_IdleWindowsReturn(t *testing.T) {
 func (w *worker) bytesReceived() int {
 	n := len(w.received) * w.run.size.bytes
 	if w.incoming != nil {
-		n += w.offset
+		n += len(w.payload)
 	}
 	return n
 }

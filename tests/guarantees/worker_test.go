@@ -18,11 +18,12 @@ const (
 	leaving             // drains, finishes what it has received, then closes
 )
 
-// A worker is a client that processes one message at a time and accepts it.
+// A worker is a client that processes one message at a time and settles it.
 type worker struct {
 	*link
 	prefetch int // limit of credit plus unprocessed messages; 0 grants no credit
 	jobTime  time.Duration
+	decide   func() messaging.DeliveryState // optional; the default is to accept
 	state    workerState
 	busy     bool
 	pending  []delivery
@@ -39,7 +40,7 @@ func (r *run) worker(at site, address string, prefetch int, jobTime time.Duratio
 	for _, option := range options {
 		option(a.Source)
 	}
-	w := &worker{link: r.attach(site{router: at.router}, a), prefetch: prefetch, jobTime: jobTime}
+	w := &worker{link: r.attach(site{router: at.router, window: at.window, socketBytes: at.socketBytes}, a), prefetch: prefetch, jobTime: jobTime}
 	w.onChange = w.step
 	w.onDelivery = func(d delivery) {
 		d.receivers = append(d.receivers, w)
@@ -83,7 +84,13 @@ func (w *worker) step() {
 }
 
 func (w *worker) finishJob() {
-	w.accept(w.pending[0])
+	d, outcome := w.pending[0], messaging.Accepted
+	if w.decide != nil {
+		outcome = w.decide()
+	}
+	if w.settle(d, outcome) {
+		d.verdicts = append(d.verdicts, verdict{w, outcome.Kind})
+	}
 	w.pending = w.pending[1:]
 }
 

@@ -1,6 +1,7 @@
 package bubble
 
 import (
+	"cmp"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,8 @@ type Link struct {
 	RTT time.Duration
 	// Bandwidth is in bits per second; 0 means unlimited.
 	Bandwidth int64
+	// SocketBytes is the size of the socket buffers; 0 means 1 MiB.
+	SocketBytes int
 
 	stalledUntil [2]atomic.Int64 // Unix nanoseconds, for bytes from the dialling end and to it
 }
@@ -77,11 +80,15 @@ type delayLine struct {
 
 // Pipe returns a connection over the link. The caller must close both ends.
 func (l *Link) Pipe() (a, b *amqptest.End) {
-	if l == nil || l.RTT == 0 && l.Bandwidth == 0 {
-		return amqptest.NewPipe(socketBytes)
+	if l == nil {
+		l = new(Link)
 	}
-	a, innerA := amqptest.NewPipe(socketBytes)
-	b, innerB := amqptest.NewPipe(socketBytes)
+	size := cmp.Or(l.SocketBytes, socketBytes)
+	if l.RTT == 0 && l.Bandwidth == 0 {
+		return amqptest.NewPipe(size)
+	}
+	a, innerA := amqptest.NewPipe(size)
+	b, innerB := amqptest.NewPipe(size)
 	if l.Bandwidth > 0 {
 		a.SimulateSendQueue()
 		b.SimulateSendQueue()

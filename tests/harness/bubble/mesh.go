@@ -3,6 +3,7 @@ package bubble
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -139,9 +140,9 @@ func (m *Mesh) Freeze(id string) {
 	m.freeze(id)
 }
 
-// Router is the one with this id.
+// Router is the one with this id; after a restart, the new one.
 func (m *Mesh) Router(id string) *Router {
-	for _, r := range m.routers {
+	for _, r := range slices.Backward(m.routers) {
 		if r.ID == id {
 			return r
 		}

@@ -95,6 +95,7 @@ type Router struct {
 
 	mesh      *Mesh
 	o         Options
+	config    *config.Config
 	peers     []*amqptest.Peer
 	known     map[transport.Link]bool
 	receivers []*links.Receiver
@@ -128,17 +129,7 @@ func (m *Mesh) add(o Options, id string, mode config.Mode) *Router {
 		c.Listeners = append(c.Listeners, l)
 	}
 	for _, a := range o.Addresses {
-		if a = over(a, Address()); a.Prefix == "" && a.Pattern == "" {
-			a.Pattern = "#"
-		}
-		var err error
-		if a.Match, err = address.ParsePattern(a.Pattern); a.Prefix != "" {
-			a.Match, err = address.ParsePrefix(a.Prefix)
-		}
-		if err != nil {
-			m.T.Fatal(err)
-		}
-		c.Addresses = append(c.Addresses, a)
+		c.Addresses = append(c.Addresses, m.complete(a))
 	}
 	for _, l := range o.LinkRoutes {
 		c.LinkRoutes = append(c.LinkRoutes, Route(m.T, l))
@@ -152,13 +143,28 @@ func (m *Mesh) add(o Options, id string, mode config.Mode) *Router {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	r := &Router{
-		Router: made, T: m.T, ID: id, mesh: m, o: o,
+		Router: made, T: m.T, ID: id, mesh: m, o: o, config: c,
 		known: make(map[transport.Link]bool), stop: stop, done: make(chan error, 1),
 	}
 	go func() { r.done <- made.Run(ctx) }()
 	m.routers = append(m.routers, r)
 	synctest.Wait()
 	return r
+}
+
+// complete fills in an address entity.
+func (m *Mesh) complete(a config.Address) config.Address {
+	if a = over(a, Address()); a.Prefix == "" && a.Pattern == "" {
+		a.Pattern = "#"
+	}
+	var err error
+	if a.Match, err = address.ParsePattern(a.Pattern); a.Prefix != "" {
+		a.Match, err = address.ParsePrefix(a.Prefix)
+	}
+	if err != nil {
+		m.T.Fatal(err)
+	}
+	return a
 }
 
 // Route completes a linkRoute entity, as its prefix or pattern says.

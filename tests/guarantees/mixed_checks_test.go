@@ -1,0 +1,349 @@
+package guarantees
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sluice/amqp/messaging"
+	"sluice/router/forward"
+)
+
+func (m *mixed) describe(msg *message) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%v (%d bytes to %s at %v", msg, msg.size, msg.target, msg.sentAt.Sub(m.start))
+	if msg.hasOutcome {
+		fmt.Fprintf(&b, ", %v at %v", msg.outcome, msg.outcomeAt.Sub(m.start))
+	}
+	for _, w := range msg.receivers {
+		fmt.Fprintf(&b, ", to %s", w.name)
+	}
+	for _, v := range msg.verdicts {
+		fmt.Fprintf(&b, ", %v by %s", v.outcome, v.by.name)
+	}
+	return b.String() + ")"
+}
+
+// routerStatus lists the addresses at which something is under way.
+func (m *mixed) routerStatus() string {
+	var b strings.Builder
+	for _, r := range m.live {
+		r.Inside().Shared.Table.All(func(a *forward.Address) {
+			if v := a.Measure(); v.Waiting > 0 || v.Outstanding > 0 || a.View().Wanted > 0 {
+				fmt.Fprintf(&b, "%s %.40s: %+v %+v\n", r.ID, a.Key, v, a.Far())
+			}
+		})
+	}
+	return b.String()
+}
+
+// knownAt reports whether every router had heard of a consumer at a time.
+func (m *mixed) knownAt(c *consumer, at time.Time) bool {
+	known := c.attachedAt.Add(m.propagation())
+	for _, stall := range m.network.stalls {
+		if stall.overlaps(c.attachedAt, known) {
+			known = stall.end.Add(m.propagation())
+		}
+	}
+	return !at.Before(known)
+}
+
+// covers reports whether a subscription has a receiver for a message, from before it was sent until now.
+func (m *mixed) covers(s *subscription, t *template, sentAt time.Time) bool {
+	if !s.wants(t) {
+		return false
+	}
+	if s.kind == alarmKind && s.source.fallback && m.everHad(s.kind, func(c *consumer) bool { return !c.fallback }) {
+		return false
+	}
+	return slices.ContainsFunc(s.members, func(c *consumer) bool { return c.stays() && m.knownAt(c, sentAt) })
+}
+
+func (m *mixed) hasReceiver(t *template) bool {
+	return slices.ContainsFunc(m.subscriptions, func(s *subscription) bool { return m.covers(s, t, time.Now()) })
+}
+
+func (m *mixed) everHad(k *kind, is func(*consumer) bool) bool {
+	return slices.ContainsFunc(m.consumers, func(c *consumer) bool { return c.subscription.kind == k && is(c) })
+}
+
+// receipts are the members that got a message, in the order of its arrival.
+func (m *mixed) receipts(s *subscription, msg *message) (list []*consumer) {
+	for _, w := range msg.receivers {
+		if c := m.consumerOf[w]; c.subscription == s {
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
+// inOutage reports whether a message may have been between routers while their routes were broken.
+func (m *mixed) inOutage(msg *message) bool {
+	end := time.Now()
+	if settler := msg.kind.settler; msg.hasOutcome && settler != byRouter && settler != byBroker {
+		end = msg.outcomeAt
+	}
+	return m.disrupted(msg.sentAt, end)
+}
+
+func (m *mixed) mayHaveExpired(msg *message) bool {
+	if settler := msg.kind.settler; msg.hasOutcome && settler != byRouter && settler != byBroker {
+		return msg.ttl > 0 && msg.outcomeAt.Sub(msg.sentAt) >= msg.ttl
+	}
+	return msg.ttl > 0
+}
+
+// endangered reports whether something has happened that may cost a message, whoever its receivers are.
+func (m *mixed) endangered(msg *message) bool {
+	p := m.producerOf[msg.sender]
+	switch {
+	case !msg.complete, p.killed() && !msg.hasOutcome, m.inOutage(msg), m.mayHaveExpired(msg):
+		return true
+	case msg.kind == replyKind && p.to == nil:
+		return msg.replyTo.throttles > 0 // unread replies are released
+	}
+	return msg.streamed() && len(p.conn.links) > 1 // another link may have filled its session
+}
+
+func (s *subscription) lostMember(since time.Time) bool {
+	return slices.ContainsFunc(s.members, func(c *consumer) bool { return c.vanished(since) })
+}
+
+// owed reports whether a subscription must get a message.
+func (m *mixed) owed(s *subscription, msg *message) bool {
+	if !m.covers(s, msg.template, msg.sentAt) || m.endangered(msg) {
+		return false
+	}
+	return !s.lostMember(msg.sentAt) || s.redelivers(msg)
+}
+
+// redelivers reports whether a message survives the loss of its receiver.
+func (s *subscription) redelivers(msg *message) bool {
+	if s.kind.settler == byBroker {
+		return true
+	}
+	if s.source.shared() && deferred(checkShareKeeps) {
+		return false
+	}
+	return s.source.redelivers && !msg.sender.presettled && !msg.streamed() && msg.sender.open()
+}
+
+// lacks says what is still due to a message; nothing if it is done with.
+func (m *mixed) lacks(msg *message) string {
+	switch s := msg.sender; {
+	case s.open() && !msg.complete:
+		return "is half sent"
+	case s.open() && !s.presettled && !msg.hasOutcome:
+		return "has no outcome"
+	}
+	for _, s := range m.subscriptions {
+		if s.wants(msg.template) && len(m.receipts(s, msg)) == 0 && m.owed(s, msg) {
+			return fmt.Sprintf("has not reached %q of %s", s.source.address, s.members[0].name)
+		}
+	}
+	return ""
+}
+
+func (m *mixed) checkMessages() {
+	uncounted := 0
+	for _, msg := range m.messages {
+		if lack := m.lacks(msg); lack != "" {
+			m.violation("loss", "%s %s", m.describe(msg), lack)
+		}
+		for _, s := range m.subscriptions {
+			m.checkReceipts(s, msg)
+		}
+		if msg.hasOutcome {
+			m.checkOutcome(msg)
+		}
+		if m.dropped(msg) {
+			uncounted++
+		}
+	}
+	for _, n := range m.drops() {
+		uncounted -= n
+	}
+	if uncounted > 0 {
+		m.violation("uncounted drops", "%d pre-settled messages; counted: %v", uncounted, m.drops())
+	}
+}
+
+// dropped reports whether a router has dropped a pre-settled message, and so must have counted it.
+func (m *mixed) dropped(msg *message) bool {
+	p := m.producerOf[msg.sender]
+	switch {
+	case !p.presettled, !msg.complete, len(msg.receivers) > 0, msg.kind.settler != byReceivers:
+		return false
+	case p.killed(), m.inOutage(msg):
+		return false
+	}
+	return !m.everHad(msg.kind, func(c *consumer) bool { return c.vanished(msg.sentAt) })
+}
+
+func (m *mixed) checkReceipts(s *subscription, msg *message) {
+	receipts := m.receipts(s, msg)
+	if len(receipts) == 0 {
+		return
+	}
+	if !s.wants(msg.template) {
+		m.violation("misrouted", "%s", m.describe(msg))
+	}
+	allowed := 1
+	for _, c := range receipts {
+		if s.source.redelivers && c.vanished(msg.sentAt) {
+			allowed++
+		}
+	}
+	refused := 0
+	for _, v := range msg.verdicts {
+		if m.consumerOf[v.by].subscription == s && v.outcome != messaging.StateAccepted {
+			refused++
+		}
+	}
+	if s.source.shared() || s.kind.settler == byBroker {
+		allowed += refused
+	}
+	if len(receipts) > allowed && (!s.source.redelivers || !m.inOutage(msg)) {
+		m.violation("duplicate", "%s", m.describe(msg))
+	}
+	if s.source.shared() && len(receipts) == 1 && len(s.members) > 1 && m.owed(s, msg) && slices.Contains(msg.verdicts, verdict{receipts[0].worker, messaging.StateReleased}) {
+		m.violation(checkShareKeeps, "%s", m.describe(msg))
+	}
+}
+
+// precedence orders outcomes as a sender with several receivers sees them.
+var precedence = []messaging.StateKind{messaging.StateReleased, messaging.StateModified, messaging.StateAccepted, messaging.StateRejected}
+
+func (m *mixed) checkOutcome(msg *message) {
+	switch msg.kind.settler {
+	case byRouter:
+		return
+	case byBroker:
+		if msg.outcome == messaging.StateAccepted && len(msg.receivers) == 0 && !msg.stored && !m.inOutage(msg) {
+			m.violation("accepted but not stored", "%s", m.describe(msg))
+		}
+		return
+	}
+	last := map[*subscription]messaging.StateKind{}
+	for _, v := range msg.verdicts {
+		last[m.consumerOf[v.by].subscription] = v.outcome
+	}
+	want, accepted := messaging.StateNone, false
+	for _, outcome := range last {
+		if accepted = accepted || outcome == messaging.StateAccepted; slices.Index(precedence, outcome) > slices.Index(precedence, want) {
+			want = outcome
+		}
+	}
+	disturbed := m.endangered(msg) || m.everHad(msg.kind, func(c *consumer) bool { return c.vanished(msg.sentAt) })
+	unselected := msg.kind.settler == byMatching && len(msg.receivers) == 0
+	switch got := msg.outcome; {
+	case got == messaging.StateAccepted && !accepted && !unselected:
+		m.violation("accepted by no receiver", "%s", m.describe(msg))
+	case got == messaging.StateReleased && accepted:
+		m.violation("released although a receiver accepted it", "%s", m.describe(msg))
+	case disturbed, want == messaging.StateNone:
+	case got != want:
+		m.violation("wrong outcome", "%s", m.describe(msg))
+	case got != messaging.StateAccepted && got != messaging.StateReleased && !bytes.Contains(msg.outcomeRaw, []byte(refusalText)):
+		m.violation("outcome without its fields", "%s", m.describe(msg))
+	}
+}
+
+// handsOver reports whether a message of a subscription may have waited for another receiver first.
+func (m *mixed) handsOver(s *subscription) bool {
+	first := s.members[0]
+	switch {
+	case s.kind.settler == byBroker:
+		return m.requeued > 0 || len(s.members) > 1
+	case s.kind == alarmKind, s.kind == fallbackKind:
+		if m.everHad(s.kind, func(c *consumer) bool { return c.fallback != first.fallback }) {
+			return true
+		}
+	case s.source.shared() && m.refusals && !deferred(checkShareKeeps):
+		return true
+	}
+	return len(s.members) > 1 && slices.ContainsFunc(s.members, func(c *consumer) bool { return c.conn.router != first.conn.router || !c.stays() })
+}
+
+func (m *mixed) checkOrderAt(c *consumer) {
+	type flow struct {
+		sender   *sender
+		target   string
+		priority uint8
+	}
+	newest := map[flow]*message{}
+	for _, msg := range c.received {
+		f := flow{msg.sender, msg.target, msg.priority}
+		switch before := newest[f]; {
+		case before == nil || before.number <= msg.number:
+			newest[f] = msg
+		case m.inOutage(msg):
+		case msg.streamed() || before.streamed():
+			m.violation(checkStreamOrder, "%s after %s", m.describe(msg), m.describe(before))
+			if msg.streamed() != before.streamed() && before.streamed() {
+				newest[f] = msg
+			}
+		default:
+			m.violation("order", "%s after %s", m.describe(msg), m.describe(before))
+		}
+	}
+}
+
+func (m *mixed) checkClients() {
+	for _, c := range m.consumers {
+		if !m.handsOver(c.subscription) {
+			m.checkOrderAt(c)
+		}
+		if !c.leftAt.IsZero() && !c.ended {
+			m.violation("drain without end", "%s, credit %d", c.name, c.link.credit())
+		}
+	}
+	for _, p := range m.producers {
+		if p.open() && p.credit() == 0 && (p.to == nil || p.to.kind != replyKind || p.to.replyTo.stays()) {
+			m.violation("no credit", "%s", p.name)
+		}
+	}
+	for _, c := range m.conns {
+		for _, l := range c.links {
+			if l.expelled && c.accept == nil && !m.disrupted(l.endedAt, l.endedAt) && !m.orphaned(l) {
+				m.violation("link ended without a fault", "%s", l.name)
+			}
+		}
+	}
+}
+
+// orphaned reports whether a link sends to the dynamic address of a receiver that has left.
+func (m *mixed) orphaned(l *link) bool {
+	return slices.ContainsFunc(m.producers, func(p *producer) bool {
+		return p.link == l && p.to != nil && p.to.replyTo != nil && !p.to.replyTo.stays()
+	})
+}
+
+// checkExpiry finds messages that still wait for credit long after their ttl.
+func (m *mixed) checkExpiry() {
+	for _, msg := range m.messages {
+		p := m.producerOf[msg.sender]
+		switch {
+		case msg.ttl == 0, time.Since(msg.sentAt) < 3*time.Second, msg.hasOutcome, len(msg.receivers) > 0, p.presettled, !p.open():
+		case !p.isolated() || p.queued > 128<<10: // it may not have entered the router
+		case m.everHad(msg.kind, func(c *consumer) bool { return c.throttled && c.bottleneck != slowCredit }): // it may have left it
+		case msg.kind.settler == byBroker:
+		case msg.kind.fansOut():
+			m.violation(checkFanOutExpiry, "%s", m.describe(msg))
+		default:
+			m.violation("expiry", "%s", m.describe(msg))
+		}
+	}
+}
+
+// checkIdle checks the routers' counters while the clients are still attached. The harness
+// does so again when they have gone, and checks buffers and addresses too.
+func (m *mixed) checkIdle() {
+	m.unlocked(func() {
+		for _, r := range m.live {
+			r.Idle()
+		}
+	})
+}

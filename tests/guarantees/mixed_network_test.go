@@ -1,0 +1,199 @@
+package guarantees
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"sluice/router/control/config"
+	"sluice/tests/harness/bubble"
+)
+
+// A network is the routers of a mixed run, and what has happened to them.
+type network struct {
+	mesh   *bubble.Mesh // nil for a standalone router
+	link   *bubble.Link
+	live   []*bubble.Router // those that take clients
+	cables []*cable
+	repair func() // ends the present cut or outage; nil without one
+
+	outages []*period // in which a connection between routers was broken, until the routes had settled again
+	stalls  []*period
+}
+
+type cable struct {
+	*bubble.Cable
+	from, to string
+}
+
+// A period has a zero end while it lasts.
+type period struct{ begin, end time.Time }
+
+func (p *period) overlaps(begin, end time.Time) bool {
+	return !end.Before(p.begin) && (p.end.IsZero() || begin.Before(p.end))
+}
+
+const (
+	// convergence is how long routers may take to reconnect and to agree on routes.
+	convergence = 15 * time.Second
+	// maxHarmlessStall is shorter than the time after which routers avoid a silent neighbour.
+	maxHarmlessStall = 1200 * time.Millisecond
+)
+
+func isEdge(id string) bool { return id >= "U" }
+
+func (m *mixed) startNetwork() {
+	if m.topology == "A" {
+		m.routers = append(m.routers, bubble.New(m.T, m.options("A")))
+	} else {
+		m.mesh, m.link = bubble.NewMesh(m.T, bubble.Options{}), &bubble.Link{RTT: m.plan.rtt, Bandwidth: m.bandwidth}
+		m.mesh.SetLink(m.link)
+		ids := strings.FieldsFunc(m.topology, func(r rune) bool { return r == ' ' || r == '-' })
+		for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
+			add := m.mesh.Add
+			if isEdge(id) {
+				add = m.mesh.AddEdge
+			}
+			m.routers = append(m.routers, add(m.options(id), id))
+		}
+		for i := 0; i < len(ids); i += 2 {
+			m.cables = append(m.cables, &cable{from: ids[i], to: ids[i+1]})
+			m.join(m.cables[i/2])
+		}
+	}
+	m.live = slices.Clone(m.routers)
+}
+
+func (m *mixed) join(c *cable) {
+	if isEdge(c.from) {
+		c.Cable = m.mesh.Router(c.from).Join(m.mesh.Router(c.to))
+	} else {
+		c.Cable = m.mesh.Join(c.to, c.from, 1)
+	}
+}
+
+func (m *mixed) connectBroker(first *bubble.Router) {
+	if m.hasBroker() {
+		// A link route fits a broker's credit to the size of the messages.
+		m.startBroker(site{router: first}).yieldsCredit = slices.Contains(m.kinds, linkRouteKind)
+	}
+}
+
+// propagation is how long news of a receiver may take to reach every router.
+func (m *mixed) propagation() time.Duration {
+	return propagation + time.Duration(len(m.cables))*(2*m.plan.rtt+100*time.Millisecond)
+}
+
+// disrupted reports whether routes may have been broken or changing in a span of time.
+func (n *network) disrupted(begin, end time.Time) bool {
+	return slices.ContainsFunc(n.outages, func(p *period) bool { return p.overlaps(begin, end) })
+}
+
+// breakUntilRepaired begins an outage. There is one at a time.
+func (m *mixed) breakUntilRepaired(repair func()) {
+	outage := &period{begin: time.Now()}
+	m.outages = append(m.outages, outage)
+	m.repair = func() {
+		m.repair = nil
+		repair()
+		outage.end = time.Now().Add(convergence)
+	}
+}
+
+func (m *mixed) cut() {
+	if m.repair != nil || len(m.cables) == 0 {
+		return
+	}
+	c := pick(m.rng, m.cables)
+	m.logf("the connection %s-%s is cut", c.from, c.to)
+	m.breakUntilRepaired(func() {
+		m.logf("the connection %s-%s is restored", c.from, c.to)
+		m.unlocked(func() { m.join(c) })
+	})
+	m.unlocked(c.Cut)
+}
+
+func (m *mixed) stall() {
+	now := time.Now()
+	if m.link == nil || m.plan.rtt == 0 || len(m.network.stalls) > 0 && now.Sub(m.network.stalls[len(m.network.stalls)-1].end) < 3*time.Second {
+		return
+	}
+	d := m.upTo(maxHarmlessStall)
+	if m.rng.IntN(4) == 0 {
+		d *= 5
+	}
+	if d > maxHarmlessStall {
+		m.outages = append(m.outages, &period{now, now.Add(d + convergence)})
+	}
+	m.logf("the network stalls for %v", d)
+	m.network.stalls = append(m.network.stalls, &period{now, now.Add(d)})
+	m.link.Stall(d)
+}
+
+func (m *mixed) crash() {
+	m.stopRouter("crashes", func(r *bubble.Router) {
+		for _, c := range m.conns {
+			if c.router == r {
+				c.abort()
+			}
+		}
+		m.unlocked(r.Crash)
+	})
+}
+
+func (m *mixed) shutdown() { m.stopRouter("shuts down", func(r *bubble.Router) { m.unlocked(r.Stop) }) }
+
+func (m *mixed) stopRouter(how string, stop func(*bubble.Router)) {
+	if m.repair != nil {
+		return
+	}
+	i := m.rng.IntN(len(m.live))
+	old := m.live[i]
+	m.live = slices.Delete(m.live, i, i+1)
+	m.logf("router %s %s", old.ID, how)
+	m.breakUntilRepaired(func() {
+		var next *bubble.Router
+		m.unlocked(func() { next = old.Restart() })
+		m.logf("router %s starts again", old.ID)
+		for _, c := range m.conns {
+			if c.router == old {
+				c.abort() // a throttled client has not seen its end
+			}
+		}
+		m.routers, m.live = append(m.routers, next), slices.Insert(m.live, i, next)
+		if i == 0 {
+			m.connectBroker(next)
+		}
+	})
+	stop(old)
+}
+
+// dropUnrouted disconnects the clients that may have attached while their link route was unknown.
+// For them it is an ordinary address.
+func (m *mixed) dropUnrouted() {
+	unrouted := func(k *kind, attachedAt time.Time) bool {
+		return k == linkRouteKind && m.disrupted(attachedAt, attachedAt.Add(m.propagation()))
+	}
+	for _, c := range m.consumers {
+		if unrouted(c.subscription.kind, c.attachedAt) {
+			c.leftAt, c.abrupt = time.Now(), true
+			c.conn.abort()
+		}
+	}
+	for _, p := range m.producers {
+		if p.to != nil && unrouted(p.to.kind, p.attachedAt) {
+			p.autoClose = false
+			p.conn.abort()
+		}
+	}
+}
+
+// reload adds or removes a rule that concerns none of the addresses in use.
+func (m *mixed) reload() {
+	if len(m.live) == 0 {
+		return
+	}
+	r, rules := pick(m.rng, m.live), []config.Address{{Prefix: "spare", Distribution: config.Closest}}[:m.rng.IntN(2)]
+	m.logf("router %s reloads", r.ID)
+	m.unlocked(func() { r.ReloadWith(rules...) })
+}

@@ -1,0 +1,212 @@
+package guarantees
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"sluice/router/control/config"
+	"sluice/tests/harness/bubble"
+)
+
+// A kind is a kind of address: where senders send, and where receivers can get the messages.
+type kind struct {
+	name    string
+	targets []string
+	sources []source
+	settler settler
+
+	targetedOnly bool // anonymous senders cannot reach it
+}
+
+// A settler is who decides the outcome that a sender sees.
+type settler int
+
+const (
+	byReceivers settler = iota
+	byMatching          // the receivers, but a message that nobody selects is accepted
+	byRouter
+	byBroker
+)
+
+// A source is an address for receivers.
+type source struct {
+	address    string // empty for a dynamic one
+	only       string // if not empty, the one target whose messages it gets
+	competing  bool   // its receivers share the messages
+	redelivers bool   // what a lost receiver had not settled goes to another one
+	fallback   bool   // its receivers get what nobody else is there for
+	selectors  bool
+}
+
+func (s *source) shared() bool { return strings.HasPrefix(s.address, "$share/") }
+
+func (k *kind) fansOut() bool {
+	return slices.ContainsFunc(k.sources, func(s source) bool { return !s.competing && s.address != "" })
+}
+
+const (
+	doorOpen   = events + "/door/open"
+	doorClosed = events + "/door/closed"
+)
+
+var (
+	balancedKind  = &kind{name: "balanced", targets: []string{jobs}, sources: []source{{address: jobs, competing: true}}}
+	closestKind   = &kind{name: "closest", targets: []string{"near"}, sources: []source{{address: "near", competing: true}}}
+	redeliverKind = &kind{name: "redeliver", targets: []string{"again"}, sources: []source{{address: "again", competing: true, redelivers: true}}}
+	fallbackKind  = &kind{name: "fallback", targets: []string{orders}, sources: []source{
+		{address: orders, competing: true}, {address: orders, competing: true, fallback: true},
+	}}
+	multicastKind = &kind{name: "multicast", targets: []string{topic}, settler: byMatching, sources: []source{{address: topic, selectors: true}}}
+	alarmKind     = &kind{name: "multicast-fallback", targets: []string{"alarms"}, sources: []source{
+		{address: "alarms"}, {address: "alarms", competing: true, fallback: true},
+	}}
+	topicKind = &kind{name: "topic", targets: []string{doorOpen, doorClosed}, settler: byMatching, sources: []source{
+		{address: doorOpen, only: doorOpen, selectors: true},
+		{address: events + "/#", selectors: true},
+		{address: events + "/*/open", only: doorOpen, selectors: true},
+		{address: "$share/a/" + doorOpen, only: doorOpen, competing: true, redelivers: true, selectors: true},
+		{address: "$share/b/" + events + "/#", competing: true, redelivers: true},
+	}}
+	wildcardKind = &kind{name: "wildcard", targets: []string{"sensors/hall"}, settler: byMatching, sources: []source{{address: "sensors/#"}}}
+	exchangeKind = &kind{name: "exchange", targets: []string{"x"}, settler: byRouter, sources: []source{
+		{address: "bound", competing: true}, {address: topic + "/bound"},
+	}}
+	replyKind    = &kind{name: "reply", sources: []source{{}}}
+	waypointKind = &kind{name: "waypoint", targets: []string{"stored"}, settler: byBroker, sources: []source{
+		{address: "stored", competing: true, redelivers: true},
+	}}
+	linkRouteKind = &kind{name: "link-route", targets: []string{"routed"}, settler: byBroker, targetedOnly: true, sources: []source{
+		{address: "routed", competing: true, redelivers: true},
+	}}
+)
+
+// kinds has those twice that have most to go wrong.
+var kinds = []*kind{
+	balancedKind, closestKind, redeliverKind, fallbackKind, multicastKind, multicastKind, alarmKind, alarmKind,
+	topicKind, topicKind, wildcardKind, wildcardKind, exchangeKind, replyKind, waypointKind, linkRouteKind,
+}
+
+// topologies list connections, with the dialling router first. Routers from U on are edge routers.
+var topologies = []string{
+	"A", "A",
+	"B-A", "B-A C-B", "U-A", "U-A B-A V-B", "U-A V-A",
+	"B-A C-B C-A U-A U-C",
+	"B-A C-B D-C D-A",
+	"B-A C-B D-C E-D E-A",
+	"B-A C-B D-C E-D F-E F-A U-B",
+}
+
+// sizeMixes are the body sizes among which the messages of a run choose.
+var sizeMixes = [][]int{
+	{100},
+	{0, 1, 100, 3000},
+	{200, 15_000, 15_000, 15_000, 20_000, 40_000},
+	{200, 15_000, 40_000},
+	{0, 100, 15_000, 100_000, 160 << 10},
+	{100, 40_000, 300 << 10, 3 << 20},
+}
+
+// A plan is what a seed draws before the run. Each feature is left out of many plans, so that
+// it cannot hide the faults of the others.
+type plan struct {
+	topology  string
+	rtt       time.Duration // of each connection between routers
+	bandwidth int64
+	tight     bool // small buffers and marks
+	kinds     []*kind
+	sizes     []int
+	crowd     bool // every router has a receiver, and senders that begin at the same moment
+	flood     bool // before the end, one sender tries to fill the routers
+
+	presettled, anonymous, sharedSessions, priorities, ttl, selectors bool
+	slow, grantOnce, refusals, departures, kills                      bool
+	cuts, stalls, crashes, shutdowns, reloads                         bool
+}
+
+func drawPlan(rng *rand.Rand) (p plan) {
+	oneIn := func(n int) bool { return rng.IntN(n) == 0 }
+	p.topology, p.sizes = pick(rng, topologies), pick(rng, sizeMixes)
+	p.rtt = pick(rng, []time.Duration{0, 2, 20, 100, 300}) * time.Millisecond
+	if oneIn(8) {
+		p.bandwidth = 100e6
+	}
+	for range pick(rng, []int{1, 1, 2, 3, 8}) {
+		k := pick(rng, kinds)
+		if !slices.Contains(p.kinds, k) && (k.settler != byBroker || !p.hasBroker()) {
+			p.kinds = append(p.kinds, k)
+		}
+	}
+	p.tight, p.crowd, p.flood = oneIn(2), oneIn(8), oneIn(10)
+	p.presettled, p.anonymous, p.sharedSessions = oneIn(2), oneIn(3), oneIn(4)
+	p.priorities, p.ttl, p.selectors = oneIn(2), oneIn(3), oneIn(2)
+	p.slow, p.grantOnce, p.refusals, p.departures, p.kills = !oneIn(4), !oneIn(3), oneIn(3), !oneIn(3), oneIn(4)
+	if oneIn(2) {
+		p.cuts, p.stalls, p.crashes, p.shutdowns, p.reloads = oneIn(3), oneIn(3), oneIn(4), oneIn(3), oneIn(3)
+	}
+	return p
+}
+
+func (p *plan) hasBroker() bool {
+	return slices.ContainsFunc(p.kinds, func(k *kind) bool { return k.settler == byBroker })
+}
+
+func (p plan) String() string {
+	var words []string
+	for _, k := range p.kinds {
+		words = append(words, k.name)
+	}
+	words = append(words, fmt.Sprintf("on %q, rtt %v, sizes %v:", p.topology, p.rtt, p.sizes))
+	for _, feature := range []struct {
+		name string
+		on   bool
+	}{
+		{"thin", p.bandwidth > 0}, {"tight", p.tight}, {"crowd", p.crowd}, {"flood", p.flood},
+		{"presettled", p.presettled}, {"anonymous", p.anonymous}, {"shared-sessions", p.sharedSessions},
+		{"priorities", p.priorities}, {"ttl", p.ttl}, {"selectors", p.selectors},
+		{"slow", p.slow}, {"grant-once", p.grantOnce}, {"refusals", p.refusals}, {"departures", p.departures}, {"kills", p.kills},
+		{"cuts", p.cuts}, {"stalls", p.stalls}, {"crashes", p.crashes}, {"shutdowns", p.shutdowns}, {"reloads", p.reloads},
+	} {
+		if feature.on {
+			words = append(words, feature.name)
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// options configures a router. The exchange and the broker are at A.
+func (p *plan) options(id string) bubble.Options {
+	o := path{}.options()
+	rule := func(prefix string, set func(*config.Address)) {
+		a := config.DefaultAddress()
+		a.Prefix = prefix
+		set(&a)
+		o.Addresses = append(o.Addresses, a)
+	}
+	rule("near", func(a *config.Address) { a.Distribution = config.Closest })
+	rule("again", func(a *config.Address) { a.Redeliver = true })
+	rule("alarms", func(a *config.Address) { a.Distribution, a.Fallback = config.Multicast, true })
+	rule("sensors", func(a *config.Address) { a.Distribution = config.Topic })
+	rule("stored", func(a *config.Address) { a.Waypoint, a.EgressPhase = true, 1 })
+	if p.tight {
+		l := &o.Limits
+		l.SessionBytes, l.LinkBytes, l.OutgoingHigh, l.OutgoingLow = 512<<10, 256<<10, 64<<10, 32<<10
+		for i := range o.Addresses {
+			a := &o.Addresses[i]
+			a.WaitingHighBytes, a.WaitingLowBytes, a.WaitingHighCount, a.WaitingLowCount = 1<<20, 512<<10, 400, 200
+		}
+	}
+	if id == "A" {
+		o.Exchanges = []config.Exchange{{Name: "x", Address: "x"}}
+		o.Bindings = []config.Binding{{Exchange: "x", Key: "#", NextHop: "bound"}, {Exchange: "x", Key: "#", NextHop: topic + "/bound"}}
+	}
+	if id == "A" && slices.Contains(p.kinds, waypointKind) {
+		o.AutoLinks = []config.AutoLink{{Address: "stored", ContainerID: brokerID}, {Address: "stored", ContainerID: brokerID, In: true, Phase: 1}}
+	}
+	if id == "A" && slices.Contains(p.kinds, linkRouteKind) {
+		o.LinkRoutes = []config.LinkRoute{{Prefix: "routed", Direction: "in", ContainerID: brokerID}, {Prefix: "routed", Direction: "out", ContainerID: brokerID}}
+	}
+	return o
+}

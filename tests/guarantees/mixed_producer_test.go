@@ -1,0 +1,207 @@
+package guarantees
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"sluice/amqp/amqptest"
+	"sluice/amqp/encoding"
+	"sluice/amqp/messaging"
+	"sluice/tests/harness/bubble"
+)
+
+// traits are what decides where a message of the mixed test goes, and when.
+type traits struct {
+	kind     *kind
+	target   string
+	replyTo  *consumer // whose dynamic address the target is
+	colour   string    // an application property
+	priority uint8
+	ttl      time.Duration
+}
+
+// streamed reports whether routers may forward the message before it is complete.
+func (t *template) streamed() bool { return t.length() > int(defaultLimits.UnboundBytes)-1024 }
+
+// A producer is a sender with the habits that its seed has drawn.
+type producer struct {
+	*sender
+	to         *traits // nil for an anonymous sender
+	attachedAt time.Time
+	queued     int // bytes that it has been given to send
+}
+
+// isolated reports whether only the receivers of its own address can hold the producer back.
+func (p *producer) isolated() bool { return p.to != nil && len(p.conn.links) == 1 }
+
+// killed reports whether its connection broke, with whatever had not reached the router.
+func (p *producer) killed() bool { return p.ended && !p.autoClose }
+
+// drawTarget returns nil if the kind has no address now.
+func (m *mixed) drawTarget(k *kind) *traits {
+	if k != replyKind {
+		return &traits{kind: k, target: pick(m.rng, k.targets)}
+	}
+	c := m.anyConsumer(func(c *consumer) bool { return c.subscription.kind == k && c.source != nil })
+	if c == nil {
+		return nil
+	}
+	return &traits{kind: k, target: c.source.Address, replyTo: c}
+}
+
+// addProducer attaches a sender, on the session of another one unless that is nil.
+func (m *mixed) addProducer(router *bubble.Router, to *traits, beside *producer) *producer {
+	p, address := &producer{to: to, attachedAt: time.Now()}, ""
+	if to != nil {
+		address = to.target
+	}
+	if beside == nil {
+		p.sender = m.sender(site{router: router}, address)
+	} else {
+		name := fmt.Sprintf("sender%d@%s", len(m.senders), beside.name)
+		p.sender = m.senderOn(beside.session.attach(amqptest.Sending(name, uint32(len(beside.conn.links)), address)))
+	}
+	p.presettled = m.plan.presettled && m.rng.IntN(2) == 0
+	m.producers = append(m.producers, p)
+	m.producerOf[p.sender] = p
+	m.logf("%s sends to %q: pre-settled %v", p.name, address, p.presettled)
+	return p
+}
+
+func (m *mixed) anyProducer() *producer {
+	list := slices.DeleteFunc(slices.Clone(m.producers), func(p *producer) bool { return p.ended || p.autoClose || p.stallAt > 0 })
+	if len(list) == 0 {
+		return nil
+	}
+	return pick(m.rng, list)
+}
+
+// newProducer draws a producer. It returns nil if there can be none now.
+func (m *mixed) newProducer(beside *producer) *producer {
+	if len(m.live) == 0 {
+		return nil
+	}
+	k := pick(m.rng, m.kinds)
+	if m.anonymous && !k.targetedOnly && m.rng.IntN(2) == 0 {
+		return m.addProducer(pick(m.rng, m.live), nil, beside)
+	}
+	if to := m.drawTarget(k); to != nil {
+		return m.addProducer(pick(m.rng, m.live), to, beside)
+	}
+	return nil
+}
+
+func (m *mixed) producerJoins() {
+	var beside *producer
+	if m.sharedSessions && m.rng.IntN(2) == 0 {
+		beside = m.anyProducer()
+	}
+	m.newProducer(beside)
+}
+
+func (p *producer) send(n int, t traits, bodyBytes int) {
+	sections := &messaging.Message{
+		Properties:            &messaging.Properties{Subject: "subject", To: t.target, HasTo: p.to == nil},
+		ApplicationProperties: encoding.Map{{Key: "colour", Value: t.colour}},
+	}
+	if t.priority != 0 || t.ttl != 0 {
+		sections.Header = &messaging.Header{Priority: t.priority, HasPriority: t.priority != 0, TTL: uint32(t.ttl.Milliseconds()), HasTTL: t.ttl != 0}
+	}
+	template := newTemplate(sections, bodyBytes)
+	template.traits = t
+	p.queued += n * template.length()
+	p.enqueue(n, template)
+}
+
+// mayStream reports whether a producer may send large messages to a kind of address.
+func (m *mixed) mayStream(p *producer, k *kind) bool {
+	if !k.fansOut() || !deferred(checkCrossingStreams) {
+		return true
+	}
+	if m.streamer[k] == nil {
+		m.streamer[k] = p
+	}
+	return m.streamer[k] == p
+}
+
+// sendBatch gives a producer some series of like messages, as far as the run's budget goes.
+func (m *mixed) sendBatch(p *producer) {
+	for range 1 + m.rng.IntN(3) {
+		to := p.to
+		if k := pick(m.rng, m.kinds); to == nil && !k.targetedOnly {
+			to = m.drawTarget(k)
+		}
+		if to == nil {
+			continue
+		}
+		t, size := *to, pick(m.rng, m.sizes)
+		t.colour = pick(m.rng, []string{"red", "red", "blue"})
+		if m.priorities {
+			t.priority = pick(m.rng, []uint8{0, 0, 1, 9})
+		}
+		if m.ttl && m.rng.IntN(2) == 0 {
+			t.ttl = time.Millisecond + m.upTo(500*time.Millisecond)
+		}
+		if size > 120<<10 && !m.mayStream(p, t.kind) {
+			size = 100
+		}
+		cost := size + messageCost
+		n := min(pick(m.rng, []int{1, 3, 20, 80, 300}), max(batchBudget/cost, 1), m.budget/cost)
+		if n > 0 {
+			m.budget -= n * cost
+			m.logf("%s sends %d of %d bytes to %s: %s, priority %d, ttl %v", p.name, n, size, t.target, t.colour, t.priority, t.ttl)
+			p.send(n, t, size)
+		}
+	}
+}
+
+func (m *mixed) producerSends() {
+	p := m.anyProducer()
+	if p == nil {
+		p = m.newProducer(nil)
+	}
+	if p != nil {
+		m.sendBatch(p)
+	}
+}
+
+func (m *mixed) producerSendsAndCloses() {
+	if p := m.newProducer(nil); p != nil {
+		p.autoClose = true
+		m.sendBatch(p)
+	}
+}
+
+// producerDies kills one, often in the middle of a message.
+func (m *mixed) producerDies() {
+	if p := m.anyProducer(); p != nil {
+		p.stallAt = pick(m.rng, []int{1, 20_000, 140 << 10})
+		m.sendBatch(p)
+		d := m.upTo(time.Second)
+		m.logf("%s stops at byte %d of a message, and is killed in %v", p.name, p.stallAt, d)
+		m.after(d, p.conn.abort)
+	}
+}
+
+// startCrowd fills the windows between all routers at the same moment.
+func (m *mixed) startCrowd() {
+	k := m.kinds[0]
+	for _, router := range m.live {
+		m.addConsumer(router, k, &k.sources[0], true)
+	}
+	m.sleep(m.propagation())
+	var crowd []*producer
+	for _, router := range m.live {
+		for range 5 {
+			if to := m.drawTarget(k); to != nil {
+				crowd = append(crowd, m.addProducer(router, to, nil))
+			}
+		}
+	}
+	m.sleep(m.propagation())
+	for _, p := range crowd {
+		p.send(int(defaultLimits.LinkCapacity), *p.to, 10)
+	}
+	m.budget /= 4
+}

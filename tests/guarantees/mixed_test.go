@@ -1,0 +1,245 @@
+package guarantees
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sluice/buffers"
+)
+
+var (
+	mixedFirst = flag.Int("mixed.first", -1, "first seed of the mixed test; by default 0, or a random one with -mixed.time")
+	mixedSeeds = flag.Int("mixed.seeds", 0, "number of seeds; by default 40, or unlimited with -mixed.time")
+	mixedTime  = flag.Duration("mixed.time", 0, "how long to go on with further seeds")
+)
+
+// TestMixed runs everything at once: each seed draws a topology, kinds of addresses, messages and
+// clients, and faults. A seed fixes the events, but not the scheduling of goroutines.
+func TestMixed(t *testing.T) {
+	first, n, began := max(*mixedFirst, 0), *mixedSeeds, time.Now()
+	if *mixedFirst < 0 && *mixedTime > 0 {
+		first = rand.IntN(1e9)
+	}
+	if n == 0 && *mixedTime == 0 {
+		n = 40
+	}
+	var failed []int
+	seed := first
+	for ; (n == 0 || seed < first+n) && (*mixedTime == 0 || time.Since(began) < *mixedTime); seed++ {
+		passed := t.Run(fmt.Sprint("Seed", seed), func(t *testing.T) {
+			sampleIfShort(t)
+			rng := rand.New(rand.NewPCG(uint64(seed), 0))
+			p := drawPlan(rng)
+			if *mixedTime > 0 {
+				fmt.Printf("seed %d: %v\n", seed, p) // a panic in a router does not name the test
+			}
+			synctest.Test(t, func(t *testing.T) { runMixed(t, p, rng) })
+		})
+		if !passed {
+			failed = append(failed, seed)
+		}
+	}
+	if len(failed) > 0 {
+		t.Cleanup(func() {
+			t.Errorf("%d of the seeds %d to %d failed: %v; repeat one with -mixed.first=SEED -mixed.seeds=1", len(failed), first, seed-1, failed)
+		})
+	} else if *mixedTime > 0 {
+		fmt.Printf("the seeds %d to %d passed\n", first, seed-1)
+	}
+}
+
+// The budget keeps a run short. It counts body bytes, and messageCost for each message.
+const (
+	runBudget   = 10 << 20
+	batchBudget = 1 << 20
+	messageCost = 3 << 10
+)
+
+// A mixed is one run of the mixed test.
+type mixed struct {
+	*run
+	plan
+	network
+	rng    *rand.Rand
+	budget int
+
+	producers     []*producer
+	consumers     []*consumer
+	subscriptions []*subscription
+	producerOf    map[*sender]*producer
+	consumerOf    map[*worker]*consumer
+	streamer      map[*kind]*producer // see mayStream
+
+	baseMemory int64 // of buffers, before the routers started
+}
+
+func runMixed(t *testing.T, p plan, rng *rand.Rand) {
+	m := &mixed{
+		run:  &run{T: t, violations: map[string]*violation{}, quiet: true, start: time.Now()},
+		plan: p, rng: rng, budget: runBudget, baseMemory: buffers.InUse(),
+		producerOf: map[*sender]*producer{}, consumerOf: map[*worker]*consumer{}, streamer: map[*kind]*producer{},
+	}
+	t.Cleanup(func() { // runs after the routers' own checks
+		if t.Failed() {
+			t.Logf("%v\n%s", p, strings.Join(m.history, "\n"))
+		}
+	})
+	m.startNetwork()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	defer m.disconnect()
+	defer m.reportViolations()
+	m.connectBroker(m.live[0])
+	m.sleep(2*time.Second + 2*m.propagation())
+
+	m.stir()
+	m.heal()
+	m.finish()
+	m.checkMessages()
+	m.checkClients()
+	m.checkIdle()
+}
+
+func (m *mixed) upTo(d time.Duration) time.Duration {
+	return time.Duration(m.rng.Int64N(d.Milliseconds())) * time.Millisecond
+}
+
+// stir is the phase of random events.
+func (m *mixed) stir() {
+	var events []func()
+	add := func(on bool, weight int, event func()) {
+		if on {
+			events = append(events, slices.Repeat([]func(){event}, weight)...)
+		}
+	}
+	add(true, 10, m.producerSends)
+	add(true, 2, m.producerJoins)
+	add(true, 4, m.consumerJoins)
+	add(m.slow, 5, m.consumerSlowsDown)
+	add(m.departures, 3, m.consumerLeaves)
+	add(m.departures, 1, m.producerSendsAndCloses)
+	add(m.kills, 1, m.consumerDies)
+	add(m.kills, 1, m.producerDies)
+	add(m.cuts, 1, m.cut)
+	add(m.plan.stalls, 1, m.stall)
+	add(m.crashes, 1, m.crash)
+	add(m.shutdowns, 1, m.shutdown)
+	add(m.reloads, 1, m.reload)
+
+	for range m.rng.IntN(2 * len(m.kinds)) {
+		m.consumerJoins()
+	}
+	m.sleep(m.propagation())
+	if m.crowd {
+		m.startCrowd()
+	}
+	for range 50 {
+		pick(m.rng, events)()
+		m.sleep(pick(m.rng, []time.Duration{0, 0, 1, 30, 200, 600}) * time.Millisecond)
+		m.checkMemory()
+		if m.repair != nil && m.rng.IntN(4) == 0 {
+			m.repair()
+		}
+	}
+}
+
+// heal ends the faults, and then the slowness of one kind's receivers after another. No client joins
+// and none sends a flow that it does not need, because either would hide a lost wake-up.
+func (m *mixed) heal() {
+	if m.repair != nil {
+		m.repair()
+	}
+	m.sleep(3*time.Second + m.propagation())
+	for _, outage := range m.outages {
+		m.sleep(time.Until(outage.end))
+	}
+	m.dropUnrouted()
+	m.checkExpiry()
+	if m.flood {
+		m.floodRouters()
+	}
+	for _, k := range m.kinds {
+		m.logf("the receivers of %s keep up", k.name)
+		for _, c := range m.consumers {
+			if c.subscription.kind == k {
+				c.resume()
+			}
+		}
+		m.awaitProgress("progress beside slow receivers of other addresses", func(p *producer) bool { return p.isolated() && p.to.kind == k })
+	}
+	m.awaitProgress("progress", func(*producer) bool { return true })
+}
+
+// finish is the phase without faults, in which every address has a receiver and a new sender.
+func (m *mixed) finish() {
+	for _, k := range m.kinds {
+		for i := range k.sources {
+			m.addConsumer(pick(m.rng, m.live), k, &k.sources[i], true)
+		}
+	}
+	m.sleep(m.propagation() + tick)
+	for _, k := range m.kinds {
+		if to := m.drawTarget(k); to != nil {
+			m.addProducer(pick(m.rng, m.live), to, nil)
+		}
+	}
+	for _, p := range m.producers {
+		if !p.ended && !p.autoClose {
+			m.budget = 4 * messageCost
+			m.sendBatch(p)
+		}
+	}
+	m.awaitProgress("progress without faults", func(*producer) bool { return true })
+	for before := -1; before != m.progress(); m.sleep(2*time.Second + m.propagation()) { // for what nobody had to wait for
+		before = m.progress()
+	}
+}
+
+// progress grows with everything that a client sends or gets.
+func (m *mixed) progress() (n int) {
+	for _, c := range m.conns {
+		for _, s := range c.sessions {
+			n += int(s.nextIncoming) + int(s.nextOutgoing)
+		}
+	}
+	for _, p := range m.producers {
+		n += p.sent - len(p.unsettled)
+	}
+	return n
+}
+
+// awaitProgress waits until the chosen producers have sent everything that has a receiver, and
+// their messages have arrived. It ends the run if nothing moves for longer than any timeout.
+func (m *mixed) awaitProgress(rule string, chosen func(*producer) bool) {
+	m.Helper()
+	done := 0 // messages
+	obstacle := func() string {
+		for ; done < len(m.messages); done++ {
+			if msg := m.messages[done]; chosen(m.producerOf[msg.sender]) {
+				if lack := m.lacks(msg); lack != "" {
+					return fmt.Sprintf("%s %s", m.describe(msg), lack)
+				}
+			}
+		}
+		for _, p := range m.producers {
+			if chosen(p) && !p.ended && len(p.backlog) > 0 && m.hasReceiver(p.backlog[0]) {
+				return p.name + " cannot send"
+			}
+		}
+		return ""
+	}
+	for before, since := -1, time.Now(); obstacle() != ""; m.sleep(250 * time.Millisecond) {
+		m.checkMemory()
+		if now := m.progress(); now != before {
+			before, since = now, time.Now()
+		} else if time.Since(since) > 50*time.Second {
+			m.Fatalf("%s: %s\n%s\n%s", rule, obstacle(), m.status(), m.routerStatus())
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package bubble
+
+import (
+	"slices"
+
+	"sluice/router/control/config"
+)
+
+// Crash stops the router after breaking its connections with other routers, so that they get
+// no word from it. The caller breaks those of its clients.
+func (r *Router) Crash() {
+	n := r.mesh.network
+	n.mu.Lock()
+	for _, w := range n.wires {
+		if w.ends[r.ID] != nil {
+			w.cut()
+		}
+	}
+	n.mu.Unlock()
+	r.Stop()
+}
+
+// Restart waits until a stopped router has ended, and returns a new one with the same
+// configuration. It has the same connectors, and their Cables stay valid.
+func (r *Router) Restart() *Router {
+	r.T.Helper()
+	r.Ended()
+	next := r.mesh.add(r.o, r.ID, r.config.Router.Mode)
+	for _, c := range r.mesh.cables {
+		if c.from != r || c.removed {
+			continue
+		}
+		c.from = next
+		if err := next.CreateConnector(c.connector); err != nil {
+			r.T.Fatal(err)
+		}
+	}
+	return next
+}
+
+// ReloadWith reloads the router's first configuration with more address rules.
+func (r *Router) ReloadWith(rules ...config.Address) {
+	r.T.Helper()
+	c := *r.config
+	c.Addresses = slices.Clone(c.Addresses)
+	for _, a := range rules {
+		c.Addresses = append(c.Addresses, r.mesh.complete(a))
+	}
+	if _, err := r.Reload(&c); err != nil {
+		r.T.Fatal(err)
+	}
+}

@@ -44,6 +44,9 @@ func TestMixed(t *testing.T) {
 		if !passed {
 			failed = append(failed, seed)
 		}
+		if !passed && flag.Lookup("test.failfast").Value.String() == "true" {
+			n = seed - first + 1
+		}
 	}
 	if len(failed) > 0 {
 		t.Cleanup(func() {

@@ -123,7 +123,9 @@
 //	├─ store.Store.mu, router.budget.mu, oauth.Provider.mu
 //	├─ autolinks.Agent.mu, live.State.looking, as above
 //	├─ auth.Users.reloading, tlsprofile.Profile.reloading
-//	│  └─ auth.Users.mu, live.State.mu, driver.Driver.mu, store.Store.mu
+//	│  ├─ live.State.mu, driver.Driver.mu, store.Store.mu
+//	│  └─ auth.Users.mu
+//	│     └─ server.Tasks.mu
 //	└─ policy.Keeper.loading
 //	   ├─ driver.Driver.mu, as above
 //	   └─ policy.Keeper.mu

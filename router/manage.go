@@ -1,6 +1,7 @@
 package router
 
 import (
+	"encoding/json"
 	"strings"
 
 	"sluice/router/control/autolinks"
@@ -88,6 +89,9 @@ func (m managed) SectionDigests() map[string]string {
 	}
 	return m.store.Digests(file, keys)
 }
+
+// LoginsJSON describes the open connections, for "check --diff".
+func (m managed) LoginsJSON() ([]byte, error) { return json.Marshal(m.server.Logins()) }
 
 // Self is the router entity as it was at start-up, but for the attributes that a reload applies.
 func (m managed) Self() config.Router {

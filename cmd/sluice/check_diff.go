@@ -2,6 +2,8 @@ package main
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -31,6 +33,13 @@ func checkDiff(c *cli.Context, cfg *config.Config) error {
 	}
 	unknown := uncompared(running, cfg, c.App.ErrWriter)
 	effects, failure := entities.Preview(running, cfg, managed, digests)
+	if failure == nil {
+		closed, err := disconnects(c.Context, a, running, cfg, managed, digests)
+		if err != nil {
+			return err
+		}
+		effects = append(effects, closed...)
+	}
 	lines := []planLine{}
 	for _, e := range effects {
 		lines = append(lines, planLine(e))
@@ -43,6 +52,30 @@ func checkDiff(c *cli.Context, cfg *config.Config) error {
 	}
 	printPlan(c.App.Writer, lines)
 	return failure
+}
+
+// disconnects returns whom the reload would disconnect.
+func disconnects(ctx context.Context, a *agents, running, cfg *config.Config, managed []string, digests map[string]string) ([]entities.Effect, error) {
+	client, err := a.connect(ctx)
+	if err != nil {
+		return nil, notAnswered(ctx, err)
+	}
+	reply, err := a.here(client).Call(ctx, &management.Request{Operation: "GET-LOGINS"})
+	if _, refused := errors.AsType[*management.StatusError](err); refused {
+		if !slices.ContainsFunc(config.Changes(running, cfg), affectsLogins) {
+			return nil, nil
+		}
+		return []entities.Effect{{Sign: "?", What: "connections", Text: "the router does not report its logins, so disconnects cannot be predicted"}}, nil
+	}
+	if err != nil {
+		return nil, notAnswered(ctx, err)
+	}
+	logins, _ := reply.Body.(string)
+	return entities.PreviewDisconnects(running, cfg, managed, digests, []byte(logins))
+}
+
+func affectsLogins(c config.Change) bool {
+	return slices.Contains([]string{"policy", "vhost", "listener"}, c.Section)
 }
 
 // diffReport is what check --diff prints as an object.

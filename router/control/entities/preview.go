@@ -22,6 +22,18 @@ type Effect struct {
 // does not try files and ports. managed and digests are the router entity's attributes managed and
 // sectionDigests; if an older router has no digests, overridden sections count as unchanged.
 func Preview(running, next *config.Config, managed []string, digests map[string]string) (effects []Effect, err error) {
+	_, effects, err = simulate(running, next, managed, digests)
+	return effects, err
+}
+
+// reloaded is what decides about connections after a reload.
+type reloaded struct {
+	listeners []config.Listener
+	keeper    *policy.Keeper // without connections
+}
+
+// simulate reloads next into a copy of the running router's store.
+func simulate(running, next *config.Config, managed []string, digests map[string]string) (after reloaded, effects []Effect, err error) {
 	s, diff := store.New(), config.Changes(running, next)
 	differs, attributes, listed := map[store.Ref]bool{}, map[store.Ref][]string{}, map[string]bool{}
 	for _, c := range diff {
@@ -43,7 +55,7 @@ func Preview(running, next *config.Config, managed []string, digests map[string]
 	})
 	s.Listeners.Refresh = nil // a router does not disclose its Cyrus SASL settings
 	// The file is consistent in itself, but may conflict with what management has created.
-	policy.NewIn(s)
+	book := policy.NewIn(s)
 	s.Listeners.Handle(store.Handler[config.Listener]{Batch: func(tx *store.Tx, _ []store.Step[config.Listener]) error {
 		holders := map[string]string{}
 		for _, e := range s.Listeners.Result(tx) {
@@ -57,7 +69,7 @@ func Preview(running, next *config.Config, managed []string, digests map[string]
 	}})
 	tx, err := s.Load(next)
 	if err != nil {
-		return nil, err
+		return after, nil, err
 	}
 	add := func(sign string, r store.Ref, text string) { effects = append(effects, Effect{sign, r.String(), text}) }
 	for _, c := range tx.Changes {
@@ -96,5 +108,5 @@ func Preview(running, next *config.Config, managed []string, digests map[string]
 			add("=", r, "a management command has changed "+strings.Join(c.Attributes, ", ")+"; a reload changes this back only if the section in the file has changed since the last reload")
 		}
 	}
-	return effects, nil
+	return reloaded{s.Listeners.Values(), book.PolicyKeeper()}, effects, nil
 }

@@ -78,6 +78,7 @@ var nodeOperations = map[string]func(*Desk, *request) (*reply, error){
 	"GET-SCHEMA":      (*Desk).getSchema,
 	"GET-JSON-SCHEMA": (*Desk).getJSONSchema,
 	"GET-LOG":         (*Desk).getLog,
+	"GET-LOGINS":      (*Desk).getLogins,
 }
 
 // answer does what a request asks for.

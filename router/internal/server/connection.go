@@ -271,8 +271,8 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 		if s.outdated(c) {
 			return errOutdated
 		}
-		if c.userRemoved() {
-			return errUserRemoved
+		if refusal := c.checkUser(); refusal != nil {
+			return refusal
 		}
 		c.login.Opened(h.Mechanism, func() { s.tokenDeadline(c) })
 		if c.login.NeedsToken() && slices.Contains(open.DesiredCapabilities, qd.CapAuthz) {

@@ -7,25 +7,21 @@ import (
 	"sluice/amqp/transport"
 	"sluice/router/control/config"
 	"sluice/router/control/tlsprofile"
+	"sluice/router/internal/login"
 	"sluice/router/internal/store"
 )
 
-var (
-	errOutdated   = amqp.Errorf(amqp.CondConnectionForced, "the router has new certificates or revocation lists, so clients must connect again")
-	errUnverified = amqp.Errorf(amqp.CondConnectionForced, "the listener now has peerIds, so routers must connect again")
-)
+var errOutdated = amqp.Errorf(amqp.CondConnectionForced, "the router has new certificates or revocation lists, so clients must connect again")
 
 // review ends the connections that closeOutdated, the users file or peerIds no longer allow. Those that have yet to
 // open are checked then.
 func (s *Server) review() {
 	for key := range s.connections.Range {
 		c := key.(*connection)
-		var refusal *amqp.Error
+		refusal := c.checkUser()
 		if s.outdated(c) {
 			refusal = errOutdated
-		} else if c.userRemoved() {
-			refusal = errUserRemoved
-		} else if c.acceptedBy != nil && c.acceptedBy.current() != c.acceptedBy {
+		} else if refusal == nil && c.acceptedBy != nil && c.acceptedBy.current() != c.acceptedBy {
 			c.Driver.Do(func(*transport.Conn) {
 				if c.Opened && !c.login.NeedsToken() {
 					refusal = c.checkID(c.Handler.Container, c.Handler.User)
@@ -81,9 +77,5 @@ func (c *connection) checkID(id, user string) *amqp.Error {
 	if c.acceptedBy != nil {
 		ids = c.acceptedBy.current().cfg.PeerIDs
 	}
-	refusal := ids.Check(id, user)
-	if refusal == nil && len(ids) > 0 && c.Role.BetweenRouters() && !c.verifiesID() {
-		return errUnverified // its router ID was not compared with its container-id
-	}
-	return refusal
+	return login.CheckID(ids, id, user, c.Role, c.verifiesID())
 }

@@ -6,10 +6,9 @@ import (
 	"sluice/amqp"
 	"sluice/router/control/auth"
 	"sluice/router/control/logging"
+	"sluice/router/internal/login"
 	"sluice/router/internal/store"
 )
-
-var errUserRemoved = amqp.Errorf(amqp.CondUnauthorizedAccess, "the user is no longer in the listener's users file")
 
 // A usersFile is a users file or sasldb, which listeners share.
 type usersFile struct {
@@ -63,12 +62,11 @@ func (s *Server) watchUsers() {
 	}
 }
 
-// userRemoved reports whether c has logged in with a password, and the users file now in force lacks its user.
-func (c *connection) userRemoved() bool {
+// checkUser refuses c if it has logged in with a password, and the users file now in force lacks its user.
+func (c *connection) checkUser() *amqp.Error {
 	name, ok := c.login.PasswordUser()
 	if !ok {
-		return false
+		return nil
 	}
-	users := c.acceptedBy.current().users
-	return users == nil || users.Removed(name)
+	return login.CheckUser(c.acceptedBy.current().users, name)
 }

@@ -1,0 +1,164 @@
+package entities
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"sluice/router/address"
+	"sluice/router/control/auth"
+	"sluice/router/control/config"
+	"sluice/router/control/policy"
+	"sluice/router/internal/login"
+)
+
+// PreviewDisconnects returns whom a reload of next would disconnect or lock out, because of the policy,
+// a users file or peerIds. logins is the router's answer to GET-LOGINS. The other arguments are those of Preview.
+func PreviewDisconnects(running, next *config.Config, managed []string, digests map[string]string, logins []byte) ([]Effect, error) {
+	var records []login.Record
+	if err := json.Unmarshal(logins, &records); err != nil {
+		return nil, fmt.Errorf("the router's list of logins is invalid: %w", err)
+	}
+	after, _, err := simulate(running, next, managed, digests)
+	if err != nil {
+		return nil, err
+	}
+	p := prediction{next: next, listeners: after.listeners, keeper: after.keeper, users: map[string]*auth.Users{}}
+	type group struct{ who, why string }
+	var groups []group
+	counts := map[group]int{}
+	for i := range records {
+		if why := p.refusal(&records[i]); why != "" {
+			g := group{peerName(&records[i]), why}
+			if counts[g]++; counts[g] == 1 {
+				groups = append(groups, g)
+			}
+		}
+	}
+	var effects []Effect
+	for _, g := range groups {
+		closes := "the router closes its connection"
+		if counts[g] > 1 {
+			closes = fmt.Sprintf("the router closes %d of its connections", counts[g])
+		}
+		effects = append(effects, Effect{"-", g.who, closes + ": " + g.why})
+	}
+	if before, err := policy.NewRules(running.Policy, running.Vhosts); err == nil {
+		could, _ := toolsAccess(before, running.Listeners)
+		if can, why := toolsAccess(after.keeper.Rules(), after.listeners); could && !can {
+			effects = append(effects, Effect{"-", "local tools", "sluice stat and sluice manage no longer work without a login: " + why})
+		}
+	}
+	return append(effects, p.unknown...), nil
+}
+
+// A prediction decides about connections as the router would after the reload.
+type prediction struct {
+	next      *config.Config
+	listeners []config.Listener
+	keeper    *policy.Keeper
+	users     map[string]*auth.Users // by path; nil if unreadable
+	unknown   []Effect
+}
+
+// refusal returns why a connection would be closed, or "". The policy counts connections, so the oldest must come first.
+func (p *prediction) refusal(r *login.Record) string {
+	if r.Subject {
+		if _, refused, why := p.keeper.Open(r.Caller, "", nil); refused != nil {
+			return why
+		}
+	}
+	usersFile := r.UsersFile
+	if l := p.listener(r); l != nil {
+		if refused := login.CheckID(l.PeerIDs, r.Container, r.Caller.User, r.Role, r.VerifiedID); refused != nil {
+			return refused.Description
+		}
+		// A router does not disclose the Cyrus SASL settings of a listener that management has created.
+		if l.UsersFile() != "" || slices.ContainsFunc(p.next.Listeners, func(n config.Listener) bool { return n.Key() == l.Key() }) {
+			usersFile = l.UsersFile()
+		}
+	}
+	if r.PasswordUser == "" {
+		return ""
+	}
+	if users, known := p.loadUsers(usersFile); known {
+		if refused := login.CheckUser(users, r.PasswordUser); refused != nil {
+			return refused.Description
+		}
+	}
+	return ""
+}
+
+// listener returns the listener that inherits a connection: the one with its socket, or else its name. It may be nil.
+func (p *prediction) listener(r *login.Record) (heir *config.Listener) {
+	for i := range p.listeners {
+		l := &p.listeners[i]
+		if l.Port != "0" && l.Network()+l.Address() == r.Socket {
+			return l
+		}
+		if l.Key() == r.Listener {
+			heir = l
+		}
+	}
+	return heir
+}
+
+// loadUsers reads each file once. Without a path, there are no users.
+func (p *prediction) loadUsers(path string) (users *auth.Users, known bool) {
+	if path == "" {
+		return nil, true
+	}
+	users, tried := p.users[path]
+	if !tried {
+		var err error
+		if users, err = auth.LoadUsers(path); err != nil {
+			p.unknown = append(p.unknown, Effect{"?", "users file " + path, "removed users cannot be predicted: " + err.Error()})
+		}
+		p.users[path] = users
+	}
+	return users, users != nil
+}
+
+func peerName(r *login.Record) string {
+	switch {
+	case r.Role == config.RoleEdge:
+		return "edge router " + r.Container
+	case r.Role == config.RoleInterRouter:
+		return "router " + r.Container
+	case r.Role == config.RoleRouteContainer, r.Caller.Connector:
+		return "container " + r.Container
+	}
+	return "user " + r.Caller.User
+}
+
+// toolsAccess reports whether an anonymous client on the router's machine can use management at any
+// listener, and if not, why.
+func toolsAccess(rules *policy.Rules, listeners []config.Listener) (can bool, why string) {
+	why = "no listener accepts anonymous clients"
+	for i := range listeners {
+		l := &listeners[i]
+		if l.Role != config.RoleNormal || l.AuthenticatePeer || l.HTTP {
+			continue
+		}
+		if !rules.Enabled() {
+			return true, ""
+		}
+		from, err := netip.ParseAddr(l.Host)
+		if err != nil || from.IsUnspecified() {
+			from = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+		}
+		caller := policy.Caller{Vhost: cmp.Or(l.PolicyVhost, from.String()), User: policy.Anonymous, Host: from, Local: true}
+		d := rules.Decide(caller)
+		if why = d.Refused; why != "" {
+			continue
+		}
+		rights := d.Rights(&caller)
+		if rights.May(true, address.Management) && rights.DynamicSource {
+			return true, ""
+		}
+		why = rights.By + " needs " + address.Management + " in targets, and allowDynamicSource"
+	}
+	return false, why
+}

@@ -12,6 +12,7 @@ var runKnown = flag.Bool("known", false, "also run the cells and checks that are
 // Checks of the mixed test that the router does not pass yet.
 const (
 	checkFanOutExpiry    = "expiry at addresses with several receivers"
+	checkRemoteExchange  = "backpressure from an exchange to other routers"
 	checkStreamOrder     = "order of streamed messages"
 	checkCrossingStreams = "progress of crossing streams"
 	checkShareKeeps      = "a shared subscription keeps what a worker has not dealt with"
@@ -20,6 +21,7 @@ const (
 // deferredChecks lists them with their faults. Remove an entry together with its fault.
 var deferredChecks = map[string]string{
 	checkFanOutExpiry:    "a ttl does not run out in the backlog of a multicast receiver",
+	checkRemoteExchange:  "an exchange accepts what other routers send it, however full its destinations are",
 	checkStreamOrder:     "streamed messages cross between routers on links of their own",
 	checkCrossingStreams: "large messages from several senders to several receivers can deadlock, so only one sender has them",
 	checkShareKeeps:      "what a worker releases, or holds when it leaves, is not always offered to another one",

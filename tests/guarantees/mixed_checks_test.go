@@ -147,7 +147,7 @@ func (m *mixed) lacks(msg *message) string {
 }
 
 func (m *mixed) checkMessages() {
-	uncounted := 0
+	var dropped []*message
 	for _, msg := range m.messages {
 		if lack := m.lacks(msg); lack != "" {
 			m.violation("loss", "%s %s", m.describe(msg), lack)
@@ -159,14 +159,12 @@ func (m *mixed) checkMessages() {
 			m.checkOutcome(msg)
 		}
 		if m.dropped(msg) {
-			uncounted++
+			dropped = append(dropped, msg)
 		}
 	}
-	for _, n := range m.drops() {
-		uncounted -= n
-	}
-	if uncounted > 0 {
-		m.violation("uncounted drops", "%d pre-settled messages; counted: %v", uncounted, m.drops())
+	if len(dropped) > m.tally().dropped {
+		m.violation("uncounted drops", "%d pre-settled messages, from %s to %s; counted: %v",
+			len(dropped), m.describe(dropped[0]), m.describe(dropped[len(dropped)-1]), m.drops())
 	}
 }
 

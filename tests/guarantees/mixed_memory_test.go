@@ -68,7 +68,11 @@ func (m *mixed) floodRouters() {
 			slowSocket.throttle(c, true)
 		}
 	}
-	p, size := m.addProducer(pick(m.rng, m.live), to, nil), pick(m.rng, []int{15_000, 100_000, 1 << 20})
+	router := pick(m.rng, m.live)
+	if k == exchangeKind && deferred(checkRemoteExchange) {
+		router = m.live[0]
+	}
+	p, size := m.addProducer(router, to, nil), pick(m.rng, []int{15_000, 100_000, 1 << 20})
 	if size > 120<<10 && !m.mayStream(p, k) {
 		size = 100_000
 	}

@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"cmp"
 	"sync/atomic"
 
 	"sluice/links"
@@ -50,7 +49,29 @@ func (s *Stats) Retire(totals *Stats) {
 // Add adds what an address has counted that is no more, so that totals never
 // fall.
 func (s *Stats) Add(o *Stats) {
-	for _, c := range [...]struct{ to, from *atomic.Uint64 }{
+	for _, c := range s.beside(o) {
+		c.to.Add(c.from.Load())
+	}
+}
+
+// count adds n to one of the counters of s, or to its total once the address has been removed.
+func (s *Stats) count(counter *atomic.Uint64, n int) {
+	if totals := s.totals.Load(); totals != nil {
+		for _, c := range totals.beside(s) {
+			if c.from == counter {
+				c.to.Add(uint64(n))
+				return
+			}
+		}
+	}
+	counter.Add(uint64(n))
+}
+
+type counterPair struct{ to, from *atomic.Uint64 }
+
+// beside pairs each counter of s with that of o.
+func (s *Stats) beside(o *Stats) []counterPair {
+	return []counterPair{
 		{&s.Ingress, &o.Ingress}, {&s.Egress, &o.Egress}, {&s.ToRouters, &o.ToRouters}, {&s.FromRouters, &o.FromRouters},
 		{&s.SentBack, &o.SentBack}, {&s.DroppedNoDestination, &o.DroppedNoDestination}, {&s.DroppedExpired, &o.DroppedExpired},
 		{&s.DroppedSlow, &o.DroppedSlow}, {&s.DroppedAstray, &o.DroppedAstray}, {&s.DroppedUnread, &o.DroppedUnread}, {&s.Redelivered, &o.Redelivered},
@@ -58,8 +79,6 @@ func (s *Stats) Add(o *Stats) {
 		{&s.Accepted, &o.Accepted}, {&s.Rejected, &o.Rejected}, {&s.Released, &o.Released}, {&s.Unmatched, &o.Unmatched},
 		{&s.Modified, &o.Modified}, {&s.Presettled, &o.Presettled}, {&s.TimedOut, &o.TimedOut},
 		{&s.Delayed, &o.Delayed}, {&s.VeryDelayed, &o.VeryDelayed}, {&s.DroppedPresettled, &o.DroppedPresettled},
-	} {
-		c.to.Add(c.from.Load())
 	}
 }
 
@@ -74,16 +93,15 @@ func (s *Stats) undelivered(d *links.Delivery, n int, cause *atomic.Uint64) {
 	case !d.Presettled():
 		cause = &s.SentBack
 	}
-	cause.Add(uint64(n))
+	s.count(cause, n)
 }
 
 // CountLost counts n pre-settled messages that were bound, and then failed or found no receiver.
 func (a *Address) CountLost(n int, failed bool) {
-	s := cmp.Or(a.Stats.totals.Load(), &a.Stats)
-	if failed {
-		s.DroppedFailed.Add(uint64(n))
+	if s := &a.Stats; failed {
+		s.count(&s.DroppedFailed, n)
 	} else {
-		s.DroppedNoDestination.Add(uint64(n))
+		s.count(&s.DroppedNoDestination, n)
 	}
 }
 

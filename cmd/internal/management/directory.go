@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"sluice/router/address"
 	"sluice/router/control/schema"
 )
 
@@ -159,8 +160,9 @@ func edgesOf(ctx context.Context, c Caller) (ids []string, err error) {
 		var keys []string
 		for _, o := range page.Objects() {
 			key, _ := o.Map()["key"].(string)
-			if keys = append(keys, key); strings.HasPrefix(key, edgePrefix) {
-				ids = append(ids, key[len(edgePrefix):])
+			keys = append(keys, key)
+			if id, ok := edgeOf(key); ok {
+				ids = append(ids, id)
 			}
 		}
 		if slices.IsSorted(keys) && len(keys) > 0 && keys[len(keys)-1] >= afterEdges {
@@ -168,6 +170,13 @@ func edgesOf(ctx context.Context, c Caller) (ids []string, err error) {
 		}
 	}
 	return ids, nil
+}
+
+// edgeOf returns the edge router that an address stands for. The reply addresses of its clients
+// have the same class.
+func edgeOf(key string) (id string, ok bool) {
+	id, ok = strings.CutPrefix(key, edgePrefix)
+	return id, ok && !address.IsReply("_edge/"+id)
 }
 
 // hasEdge asks whether the network has an edge router with an id: each has an

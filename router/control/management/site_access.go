@@ -42,7 +42,7 @@ const (
 	maxRecords     = 4096
 	recordLifetime = time.Minute
 
-	accessRule = "listeners, connectors, their profiles and vhosts of a site can be changed only by its own clients, and by users who have logged in at another site"
+	accessRule = "listeners, connectors, their profiles and vhosts of a site can be changed only by its own clients, and by users who have logged in at another interior site"
 )
 
 // siteKeys are the credentials of a router that may be a site.

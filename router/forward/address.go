@@ -150,18 +150,10 @@ func (a *Address) forwardEvaluated(batch []*links.Delivery, filters *evaluation,
 // are shared out.
 func (a *Address) forward(d *links.Delivery, by *transport.Conn) {
 	a.enter(d)
-	switch m := a.multicast; {
-	case m == nil:
-		a.forwardToOne(d, by)
-	case m.sole(d):
-		m.forwardSole(d, by)
-	default:
-		m.forward(d, by)
+	if a.multicast != nil && !a.multicast.sole(d) {
+		a.multicast.forward(d, by)
+		return
 	}
-}
-
-// forwardToOne gives each message of d to one destination.
-func (a *Address) forwardToOne(d *links.Delivery, by *transport.Conn) {
 	l := a.laneOf(d)
 	if l.router != nil {
 		a.shares().lend(by).Arrived(now(by), l.router, d.Len(), d.OnCredit(), creditSize(d))

@@ -19,15 +19,6 @@ func (m *multicast) sole(d *links.Delivery) bool {
 		m.backlog == 0 && len(m.uploads) == 0
 }
 
-// forwardSole takes a message for the sole receiver. One in transit goes on as a copy rather than wait.
-func (m *multicast) forwardSole(d *links.Delivery, by *transport.Conn) {
-	transit := m.a.dests.list[0].InTransit(d)
-	m.a.forwardToOne(d, by)
-	if transit {
-		m.endSole(by)
-	}
-}
-
 // takeSole turns what waits for the sole receiver into copies. M may be nil.
 func (m *multicast) takeSole(by *transport.Conn) (s *Destination, copies []*links.Copy) {
 	if m == nil || m.a.waits.count == 0 || m.a.subscriber() == nil {
@@ -36,7 +27,7 @@ func (m *multicast) takeSole(by *transport.Conn) (s *Destination, copies []*link
 	a := m.a
 	s = a.dests.list[0]
 	for a.waits.unstick(nil); a.waits.count > 0; {
-		copies = m.appendCopy(copies, s, a.waits.next(a.waits.first(nil, nil), by, nil), by)
+		copies = append(copies, m.copyFor(s, a.waits.next(a.waits.first(nil, nil), by, nil), by))
 	}
 	return s, copies
 }
@@ -67,22 +58,17 @@ func (m *multicast) asCopies(s *Destination, unsent *links.Unsent, by *transport
 		return
 	}
 	for _, d := range unsent.Deliveries {
-		unsent.Copies = m.appendCopy(unsent.Copies, s, d, by)
+		unsent.Copies = append(unsent.Copies, m.copyFor(s, d, by))
 	}
 	unsent.Deliveries = nil
 	slices.SortStableFunc(unsent.Copies, func(c, o *links.Copy) int { return compareAge(c.Delivery(), o.Delivery()) })
 }
 
-// appendCopy appends the copy of d for s, or gives d up if there is no way to s.
-func (m *multicast) appendCopy(copies []*links.Copy, s *Destination, d *links.Delivery, by *transport.Conn) []*links.Copy {
+func (m *multicast) copyFor(s *Destination, d *links.Delivery, by *transport.Conn) *links.Copy {
 	d.Compact()
 	c := s.Copy(d, by)
-	if c == nil {
-		m.a.loseLater(d, by)
-		return copies
-	}
 	d.BindAll([]*links.Copy{c}, 1, by)
 	m.messages.Add(1)
 	m.bytes.Add(d.Size())
-	return append(copies, c)
+	return c
 }

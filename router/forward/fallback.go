@@ -108,9 +108,12 @@ func (a *Address) move(d *links.Delivery, by *transport.Conn) bool {
 		d.Release()
 		return true
 	}
-	if sender := d.From().Conn(); to.multicast != nil && !d.Complete() && by != sender {
-		sender.Post(transport.Post{To: &stray{a, d}})
-		links.Kick(sender)
+	if sender := d.From().Conn(); to.multicast != nil && by != sender {
+		if sender.Post(transport.Post{To: &stray{a, d}}); by != nil {
+			by.Touch(sender)
+		} else {
+			links.Kick(sender)
+		}
 		return true
 	}
 	a.Stats.moved(to, d.Len())
@@ -122,8 +125,8 @@ func (a *Address) move(d *links.Delivery, by *transport.Conn) bool {
 	return true
 }
 
-// A stray is a message without a destination that is still arriving. Copies of it can be made only
-// under the lock of its sender's connection, so it is moved from there.
+// A stray is a message on its way from a fallback to a multicast address. Copies of a growing message
+// can be made only under the lock of its sender's connection. The others go that way too, for their order.
 type stray struct {
 	at *Address
 	d  *links.Delivery
@@ -136,7 +139,7 @@ func (s *stray) HandlePost(*transport.Post) {
 	}
 }
 
-// moveAll is move for a batch that has just come.
+// moveAll is move for a batch that has not waited here.
 func (a *Address) moveAll(batch []*links.Delivery, by *transport.Conn) {
 	to := a.twin.fallback
 	moved := batch[:0]
@@ -148,6 +151,11 @@ func (a *Address) moveAll(batch []*links.Delivery, by *transport.Conn) {
 		d.Readdress(address.PhaseFallback)
 		moved = append(moved, d)
 	}
+	a.mu.Lock()
+	for _, d := range moved {
+		d.MoveTo(to) // it may have come back from there a moment ago
+	}
+	a.mu.Unlock()
 	if len(moved) > 0 {
 		a.Stats.moved(to, links.Messages(moved))
 		to.forwardAll(moved, by)

@@ -168,9 +168,6 @@ func (g *guard) forbids(conn *transport.Conn, d *links.Delivery) string {
 	changes, closes, routes := true, true, true // what has not arrived yet could be anything
 	if d.Complete() && g.of.router.Request != nil {
 		changes, closes, routes = g.of.router.Request(d.Content.Prefix(nil, int(d.Size())))
-		if routes && !g.of.repliesToItself(conn, d) {
-			return "the reply-to of a request for a link route must be a dynamic address of the same connection"
-		}
 		if routes && g.of.peer.Class() == links.EdgeUplink {
 			changes, closes = false, false // without its link routes, an edge router would not lead to its containers
 		}
@@ -182,6 +179,8 @@ func (g *guard) forbids(conn *transport.Conn, d *links.Delivery) string {
 		return "the user may not close connections"
 	case routes && !r.LinkRoutes:
 		return "the user may not make link routes"
+	case routes && !g.of.repliesToItself(conn, d):
+		return "the reply-to of a request for a link route must be a dynamic address of the same connection"
 	}
 	return ""
 }

@@ -103,7 +103,11 @@ func (u *Users) confirmRemovals() {
 	if r.timer == nil || time.Now().Before(r.due) { // a Reload has overtaken the timer
 		return
 	}
-	if r.timer = nil; err == nil && digest == r.digest {
+	if err != nil { // no Reload may follow, since the file has not changed
+		r.timer.Reset(removalDelay)
+		return
+	}
+	if r.timer = nil; digest == r.digest {
 		r.confirm()
 	}
 }

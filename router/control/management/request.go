@@ -86,7 +86,7 @@ func Effect(b []byte) (alters, closes, routes bool) {
 		return true, true, false
 	}
 	if !changes(q.operation) {
-		return false, false, false
+		return q.operation == "GET-LOGINS", false, false // users' groups are for administrators only
 	}
 	e := schema.ByName(q.typ)
 	return true, q.operation != "CREATE" && (e == nil || e.Name == "connection"), e != nil && e.Name == "router.connection.linkRoute"

@@ -461,13 +461,12 @@ func TestSmallValuesCostLittle(t *testing.T) {
 
 // Many small arrays of elements without content in one value cost what their bytes cost.
 func TestManySmallArraysCostLittle(t *testing.T) {
-	b, m := BeginList(nil)
-	const n = 1000
-	for range n {
-		b = append(b, hx("f0 00 00 00 05 00 01 00 00 40")...)
+	list := func(array string) []byte {
+		const n = 1000
+		b, m := BeginList(nil)
+		return EndList(append(b, bytes.Repeat(hx(array), n)...), m, n)
 	}
-	b = EndList(b, m, n)
-	start := time.Now()
+	b, control := list("f0 00 00 00 05 00 01 00 00 40"), list("f0 00 00 00 05 00 00 00 01 40")
 	for what, read := range readers {
 		if got := allocated(func() {
 			d := NewDecoder(b)
@@ -477,10 +476,22 @@ func TestManySmallArraysCostLittle(t *testing.T) {
 		}); got > 40*uint64(len(b)) {
 			t.Errorf("%s allocated %d bytes for %d", what, got, len(b))
 		}
-	}
-	// Far more than it takes, far less than 65,536,000 elements would.
-	if took := time.Since(start); took > time.Second {
-		t.Errorf("took %v", took)
+		// Visiting the elements allocates nothing, and takes thousands of times as long as the control,
+		// which has one element for each array. Load only ever adds to a sample.
+		fastest := func(b []byte) time.Duration {
+			least := time.Duration(math.MaxInt64)
+			for range 20 {
+				d, start := NewDecoder(b), time.Now()
+				if err := read(&d); err != nil {
+					t.Fatal(err)
+				}
+				least = min(least, time.Since(start))
+			}
+			return least
+		}
+		if got, base := fastest(b), fastest(control); base > 0 && got > 100*base {
+			t.Errorf("%s took %v, and %v with one element for each array", what, got, base)
+		}
 	}
 }
 

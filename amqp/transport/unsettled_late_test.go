@@ -2,7 +2,6 @@ package transport
 
 import (
 	"testing"
-	"time"
 
 	"sluice/amqp"
 )
@@ -23,11 +22,12 @@ func TestTable_TakesStragglers(t *testing.T) {
 						table.Remove(id)
 					}
 				}
-				began := time.Now()
+				base, end, ring, old := table.base, table.next, len(table.slots), len(table.old)
 				e := newEntry(late)
 				table.Put(late, e)
-				if d := time.Since(began); d > time.Second {
-					t.Fatalf("%d behind: Put took %v", passed, d)
+				if table.base != base || table.next != end || len(table.slots) != ring || len(table.old) > old+1 {
+					t.Fatalf("%d behind: Put moved the ring from [%d, %d) in %d slots to [%d, %d) in %d, and added %d map entries",
+						passed, base, end, ring, table.base, table.next, len(table.slots), len(table.old)-old)
 				}
 				if got := table.Get(late); got != Unsettled(e) {
 					t.Fatalf("%d behind, settled %v: got %v", passed, settled, got)

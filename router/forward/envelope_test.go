@@ -48,8 +48,9 @@ func TestEnvelopeInPiecesCostsLinearWork(t *testing.T) {
 		}
 		return after.TotalAlloc - before.TotalAlloc
 	}
-	cost(1 << 10) // fills pools
-	small, large := cost(16<<10), cost(32<<10)
+	// Empty pools and other goroutines only ever add to a sample.
+	least := func(n int) uint64 { return min(cost(n), cost(n), cost(n), cost(n), cost(n)) }
+	small, large := least(16<<10), least(32<<10)
 	if float64(large) > 3*float64(small) {
 		t.Errorf("%d bytes were allocated for an envelope of 16 KiB in pieces, %d for one of 32 KiB", small, large)
 	}

@@ -106,6 +106,7 @@ type Endpoint struct {
 	format      uint32 // likewise
 	flowDue     bool
 	listedReady bool
+	cutoff      cutoff
 	ticket      uint64 // its place among the ready links of the connection; 0 after its last turn
 }
 

@@ -32,8 +32,7 @@ func (s *Session) handleDetach(f *frames.Detach) error {
 	case attachReceived:
 		e.withdraw(&frames.Detach{Closed: f.Closed}, CloseCause{Err: f.Error, Remote: true})
 	case attached, attachRefused:
-		s.flushSettled()
-		s.conn.send(s.localChannel, &frames.Detach{Handle: uint32(e.localHandle), Closed: f.Closed})
+		e.sendDetach(f.Closed, nil)
 		e.tell(CloseCause{Err: f.Error, Remote: true})
 		if e.link != nil { // telling may have ended the session
 			s.unlink(e, f.Closed)
@@ -54,12 +53,17 @@ func (e *Endpoint) Detach(closed bool, err *amqp.Error) {
 	if e.link == nil {
 		return
 	}
-	s := e.session
-	if !s.Ended() {
+	e.sendDetach(closed, err)
+	e.session.unlink(e, closed)
+}
+
+// sendDetach sends the detach of this end, once.
+func (e *Endpoint) sendDetach(closed bool, err *amqp.Error) {
+	if s := e.session; !s.Ended() && !e.cutoff.detachSent {
+		e.cutoff.detachSent = true
 		s.flushSettled()
 		s.conn.send(s.localChannel, &frames.Detach{Handle: uint32(e.localHandle), Closed: closed, Error: err})
 	}
-	s.unlink(e, closed)
 }
 
 // unlink takes the link from its endpoint.

@@ -79,7 +79,7 @@ func (s *Session) sendFlows() {
 	for i, e := range s.linkFlows {
 		s.linkFlows[i] = nil
 		e.flowDue = false
-		if e.link == nil {
+		if e.link == nil || e.cutoff.detachSent {
 			continue
 		}
 		f := &s.conn.outFlow

@@ -166,7 +166,7 @@ func (s *Session) handleTransfer(t *frames.Transfer, chunk *buffers.Chunk, from,
 	if err := s.number(e, t); err != nil {
 		return err
 	}
-	if e.state != attached {
+	if e.state != attached || e.cutoff.discards(t, e.first) {
 		if e.state == attachReceived { // nobody has given the peer credit
 			e.revoke(amqp.Errorf(amqp.CondTransferLimitExceeded, "delivery %d was sent before the link was attached", t.DeliveryID))
 		}
@@ -175,7 +175,7 @@ func (s *Session) handleTransfer(t *frames.Transfer, chunk *buffers.Chunk, from,
 	}
 	s.conn.retain(chunk)
 	err := e.link.(Receiving).Transfer(t, chunk.Slice(from, to))
-	if e.first && !e.inDelivery && err == nil {
+	if e.first && !e.inDelivery && err == nil && !e.cutoff.unsettled {
 		s.conn.whole = e
 	}
 	if s.nextIncomingID == s.limit {

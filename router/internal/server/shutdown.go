@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"time"
 
 	"sluice/amqp"
@@ -11,6 +12,8 @@ import (
 	"sluice/router/control/live"
 	"sluice/router/forward"
 	"sluice/router/listen"
+	"sluice/router/relay"
+	"sluice/router/table"
 )
 
 // A shutdown that nobody feels has these steps. After the first, all of them together take no longer
@@ -20,7 +23,7 @@ import (
 //	accept nobody       listeners are closed
 //	take nothing new    senders are asked to drain; other routers hear that nobody receives here
 //	finish              what is under way gets its outcome; each client is let go when it has
-//	                    nothing under way
+//	                    nothing under way; senders that ignore the drain are cut off after a grace period
 //	leave the mesh      other routers hear that nothing lies behind this one
 //	part                connections to other routers are closed
 
@@ -32,6 +35,9 @@ const (
 	// settlingSettled is the same for a client that sends settled messages. It would not send
 	// again what comes too late.
 	settlingSettled = 600 * time.Millisecond
+	// grace, and graceRoundTrips on top, is how long a sender may ignore the drain.
+	grace           = time.Second
+	graceRoundTrips = 4
 	// parting is how much of the time is left for closing connections.
 	parting = time.Second
 	// looking is the least time between two looks at what is still under way.
@@ -40,7 +46,10 @@ const (
 
 // Shutdown ends all connections gracefully, and then all tasks.
 func (s *Server) Shutdown() {
-	d := &shutdown{state: s.state, began: time.Now(), since: time.Now(), parted: make(map[uint64]bool), busyAt: make(map[uint64]time.Time)}
+	d := &shutdown{
+		state: s.state, table: s.shared.Table, began: time.Now(), since: time.Now(),
+		parted: make(map[uint64]bool), busyAt: make(map[uint64]time.Time), fed: make(map[uint64]lastDelivery),
+	}
 	deadline := d.since.Add(s.cfg.ShutdownTimeout)
 	finished := deadline.Add(-min(parting, s.cfg.ShutdownTimeout/4))
 	s.Store.Close()
@@ -77,10 +86,34 @@ func (s *Server) Shutdown() {
 // A shutdown is one in progress.
 type shutdown struct {
 	state  *live.State
+	table  *table.Table
 	began  time.Time
 	since  time.Time            // of the present step
 	parted map[uint64]bool      // connections that have been ended, by their numbers
 	busyAt map[uint64]time.Time // when each last waited for an outcome or a message
+	fed    map[uint64]lastDelivery
+	// stalled says that a connection which is no longer served waits for the senders of others.
+	stalled bool
+}
+
+// lastDelivery is how many messages a connection has been sent, and when that last changed.
+type lastDelivery struct {
+	count uint64
+	at    time.Time
+}
+
+// expected says which receivers may still get messages from some senders.
+type expected struct {
+	anywhere bool // any receiver
+	onRoutes bool // those with routed links
+	queued   bool // those of addresses at which messages wait
+}
+
+// reaches reports whether messages that have no address yet may be for c.
+func (e *expected) reaches(c *underWay) bool { return e.anywhere || e.onRoutes && c.routed }
+
+func (e *expected) add(o expected) {
+	e.anywhere, e.onRoutes, e.queued = e.anywhere || o.anywhere, e.onRoutes || o.onRoutes, e.queued || o.queued
 }
 
 // until calls step until it returns true, or the time has come. Half of the time is left to what
@@ -99,7 +132,7 @@ func (s *shutdown) until(end time.Time, step func() bool) {
 // none left.
 func (s *shutdown) clients() (done bool) {
 	var all []*underWay
-	sending := false // some client still sends, or waits for outcomes
+	var pending expected
 	routing := false // some client still has routed links
 	for _, c := range s.state.All() {
 		if s.parted[c.ID] {
@@ -109,11 +142,30 @@ func (s *shutdown) clients() (done bool) {
 		if v.sent > 0 || v.got > 0 {
 			s.busyAt[c.ID] = time.Now()
 		}
-		sending = sending || v.sending
+		if v.delivered != s.fed[c.ID].count {
+			s.fed[c.ID] = lastDelivery{v.delivered, time.Now()}
+		}
+		pending.add(v.expected)
 		routing = routing || c.Role == config.RoleNormal && v.routed && !v.onward
 		if c.Role != config.RoleInterRouter {
 			all = append(all, v)
 		}
+	}
+	// A receiver that gets messages and sends none loses nothing by staying.
+	s.stalled = slices.ContainsFunc(all, func(c *underWay) bool {
+		return c.receives() && pending.reaches(c) && !c.sending && (c.sends || c.got == 0 && time.Since(s.fed[c.ID].at) >= settlingSettled)
+	})
+	backlog := make(map[string]bool) // addresses at which messages wait for credit
+	if pending.queued && !pending.anywhere {
+		s.table.All(func(a *forward.Address) {
+			if a.Measure().Waiting > 0 {
+				backlog[a.Key] = true
+			}
+		})
+	}
+	awaits := func(c *underWay) bool {
+		return time.Since(s.since) < settling || pending.reaches(c) ||
+			slices.ContainsFunc(c.sources, func(key string) bool { return backlog[key] })
 	}
 	// Clients go before the brokers of their routed links: libraries recover from a lost
 	// connection, but not from a detached link.
@@ -122,7 +174,7 @@ func (s *shutdown) clients() (done bool) {
 		if c.Role == config.RoleNormal && time.Since(s.busyAt[c.ID]) < settling {
 			return false
 		}
-		return c.idle() && (!c.onward || !routing) && (!c.receives || !sending && time.Since(s.since) >= settling)
+		return c.idle() && (!c.onward || !routing) && (!c.receives() || !awaits(c))
 	}
 	busy := make(map[*listen.Connector]bool) // the connections of a pool end together
 	for _, c := range all {
@@ -156,7 +208,7 @@ func (s *shutdown) routers() (done bool) {
 func (s *shutdown) rest() {
 	for _, receiving := range []bool{true, false} {
 		for _, c := range s.state.All() {
-			if !receiving || c.Role != config.RoleInterRouter && s.look(c).receives {
+			if !receiving || c.Role != config.RoleInterRouter && s.look(c).receives() {
 				s.part(c)
 			}
 		}
@@ -170,7 +222,7 @@ func (s *shutdown) part(c *live.Connection) {
 		return
 	}
 	s.parted[c.ID] = true
-	why := amqp.Errorf(amqp.CondConnectionForced, "the router is shutting down")
+	why := errShuttingDown(amqp.CondConnectionForced)
 	if c.In && c.Role == config.RoleNormal {
 		c.Driver.HangUp(why)
 	} else {
@@ -181,13 +233,18 @@ func (s *shutdown) part(c *live.Connection) {
 // underWay is what is under way on a connection.
 type underWay struct {
 	*live.Connection
-	sent     int64 // messages of the peer that have no outcome, or that have not left
-	got      int64 // messages that the peer has not settled, or that have not left for it
-	receives bool
-	sending  bool // the peer may send more, or waits for outcomes, on a link that was told to stop
-	routed   bool // it has routed links
-	onward   bool // it is the next hop of some of them
+	sent      int64    // messages of the peer that have no outcome, or that have not left
+	got       int64    // messages that the peer has not settled, or that have not left for it
+	delivered uint64   // messages that the peer has been sent
+	sources   []string // keys of the addresses that it receives from
+	expected  expected // from its senders
+	sends     bool     // it has a link that was told to stop
+	sending   bool     // the peer may send more, or waits for outcomes, on a link that was told to stop
+	routed    bool     // it has routed links
+	onward    bool     // it is the next hop of some of them
 }
+
+func (v *underWay) receives() bool { return len(v.sources) > 0 }
 
 func (v *underWay) idle() bool { return v.sent == 0 && v.got == 0 && !v.sending }
 
@@ -222,15 +279,54 @@ func (s *shutdown) lookAtLink(v *underWay, link links.Link) {
 	l := link.Status()
 	v.routed, v.onward = v.routed || l.Routed(), v.onward || l.Onward
 	if !l.In {
-		v.receives = true
+		v.sources = append(v.sources, l.Key)
 		v.got += l.Unsent + l.OutgoingBytes
+		v.delivered += l.Counters.Deliveries
 		return
 	}
 	sent := l.Unsettled + min(l.SessionBytes, 1)
 	v.sent += sent
-	if v.Role != config.RoleInterRouter || l.Routed() {
-		link.Stop()
-		silent := min(time.Since(s.began), time.Since(clock.Time(l.LastDelivery)))
-		v.sending = v.sending || sent > 0 || !link.Status().Stopped && silent < patience(&l)
+	v.expected.queued = v.expected.queued || l.MessageBytes > 0
+	if v.Role == config.RoleInterRouter && !l.Routed() {
+		return
 	}
+	link.Stop()
+	silent := min(time.Since(s.began), time.Since(clock.Time(l.LastDelivery)))
+	active := !link.Status().Stopped && silent < patience(&l)
+	v.sends = true
+	v.sending = v.sending || sent > 0 || active
+	overdue := time.Since(s.began) >= grace+graceRoundTrips*time.Duration(link.Endpoint().Conn().RTT())
+	if overdue && active {
+		s.cutOff(v, link, &l)
+	}
+	unforwarded := active || l.SessionBytes > 0 || link.Endpoint().Receiving()
+	switch {
+	case l.Routed():
+		v.expected.onRoutes = v.expected.onRoutes || unforwarded
+	case !overdue:
+		v.expected.anywhere = v.expected.anywhere || unforwarded || sent > 0
+	case l.Counters.Presettled > 0: // nobody would send these again
+		v.expected.anywhere = v.expected.anywhere || unforwarded
+	}
+}
+
+// cutOff stops a sender that has ignored the drain. Its earlier messages are still delivered and settled.
+func (s *shutdown) cutOff(v *underWay, link links.Link, l *links.Status) {
+	routed, _ := link.(*relay.Receiver)
+	switch {
+	case routed != nil && routed.Wanted().Target.Coordinator != nil: // open transactions may commit
+	case routed == nil && v.Role == config.RoleEdge: // a router's credit is revoked
+	case l.Paused || l.Crowded || l.SessionBytes > 0: // what arrives may have been sent before the drain
+	case l.Counters.Presettled == 0:
+		// Releasing them would be lossy: go-amqp reports a released message as sent.
+		link.Endpoint().IgnoreUnsettled()
+	case s.stalled && l.Unsettled == 0 && v.Role == config.RoleNormal:
+		// Only a detach stops pre-settled messages without loss. It is the last resort, since few
+		// libraries recover from it.
+		link.Endpoint().DetachGracefully(errShuttingDown(amqp.CondDetachForced))
+	}
+}
+
+func errShuttingDown(condition amqp.Condition) *amqp.Error {
+	return amqp.Errorf(condition, "the router is shutting down")
 }

@@ -41,6 +41,7 @@ type Status struct {
 	Paused       bool   // by backpressure
 	Crowded      bool   // paused links have filled the window of its session
 	Stopped      bool   // the peer has complied with Stop
+	Coordinator  bool   // a routed link that controls transactions; Stop leaves it usable
 	LastDelivery int64  // no delivery has begun after this time, by clock.Now
 
 	// Outgoing links only.

@@ -7,6 +7,7 @@ import (
 
 	"sluice/amqp/amqptest"
 	"sluice/amqp/messaging"
+	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 )
 
@@ -125,21 +126,39 @@ func TestShutdown_CutsOffRoutedSender(t *testing.T) {
 
 // A slow worker keeps its senders, and is kept by their messages. Other receivers do not wait for either.
 func TestShutdown_SlowWorkerKeepsNoOtherReceiver(t *testing.T) {
-	for _, settled := range []bool{false, true} {
-		t.Run(fmt.Sprint("settled=", settled), bubbles(func(t *testing.T) {
-			r := bubble.New(t, bubble.Options{})
-			worker, other := r.Receiver("worker", "q", 0), r.Receiver("other", "news", 10)
-			tr := amqptest.Transfer(0, 0)
-			tr.Settled, tr.HasSettled = settled, settled
-			r.Sender("out", "q").Write(amqptest.With(tr, amqptest.Text("x")))
-			r.Stop()
-			time.Sleep(releasedWithin)
-			other.WantEnd("nothing waits for it")
-			worker.Write(amqptest.Flow(0, 0, 1))
-			worker.Want("the message has waited", "transfer")
-			worker.Write(amqptest.Accept(0))
-			r.Ended()
-		}))
+	o := bubble.Options{
+		Addresses: []config.Address{
+			{Prefix: "all", Distribution: config.Multicast}, {Prefix: "events", Distribution: config.Topic}, {Prefix: "spare", Fallback: true},
+		},
+		Exchanges: []config.Exchange{{Name: "x", Address: "exchange"}},
+		Bindings:  []config.Binding{{Exchange: "x", Key: "#", NextHop: "q"}},
+	}
+	for _, c := range []struct{ target, source string }{
+		{"q", "q"}, {"", "q"}, {"all", "all"}, {"events/a", "events/*"}, {"events/a", "$share/g/events/a"}, {"exchange", "q"}, {"spare", "spare"},
+	} {
+		for _, settled := range []bool{false, true} {
+			t.Run(fmt.Sprint(c, settled), bubbles(func(t *testing.T) {
+				r := bubble.New(t, o)
+				other := r.Receiver("other", "news", 10)
+				var worker *amqptest.Peer
+				if c.source == "spare" {
+					worker = fallback(r, c.source, 0)
+				} else {
+					worker = r.Receiver("worker", c.source, 0)
+				}
+				tr := amqptest.Transfer(0, 0)
+				tr.Settled, tr.HasSettled = settled, settled
+				payload := encoded(t, &messaging.Message{Properties: &messaging.Properties{To: "q", Subject: "s"}, Body: "x"})
+				r.Sender("out", c.target).Write(amqptest.With(tr, payload))
+				r.Stop()
+				time.Sleep(releasedWithin)
+				other.WantEnd("nothing waits for it")
+				worker.Write(amqptest.Flow(0, 0, 1))
+				worker.Until("the message has waited", "transfer")
+				worker.Write(amqptest.Accept(0))
+				r.Ended()
+			}))
+		}
 	}
 }
 

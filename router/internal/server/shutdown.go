@@ -12,7 +12,6 @@ import (
 	"sluice/router/control/live"
 	"sluice/router/forward"
 	"sluice/router/listen"
-	"sluice/router/relay"
 	"sluice/router/table"
 )
 
@@ -312,10 +311,9 @@ func (s *shutdown) lookAtLink(v *underWay, link links.Link) {
 
 // cutOff stops a sender that has ignored the drain. Its earlier messages are still delivered and settled.
 func (s *shutdown) cutOff(v *underWay, link links.Link, l *links.Status) {
-	routed, _ := link.(*relay.Receiver)
 	switch {
-	case routed != nil && routed.Wanted().Target.Coordinator != nil: // open transactions may commit
-	case routed == nil && v.Role == config.RoleEdge: // a router's credit is revoked
+	case l.Coordinator: // open transactions may commit
+	case !l.Routed() && v.Role == config.RoleEdge: // a router's credit is revoked
 	case l.Paused || l.Crowded || l.SessionBytes > 0: // what arrives may have been sent before the drain
 	case l.Counters.Presettled == 0:
 		// Releasing them would be lossy: go-amqp reports a released message as sent.

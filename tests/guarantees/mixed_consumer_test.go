@@ -227,7 +227,14 @@ func (m *mixed) consumerJoins() {
 	if k == wildcardKind && m.anyConsumer(func(c *consumer) bool { return c.subscription.kind == k }) != nil && m.rng.IntN(4) > 0 {
 		return // a sole receiver has a path of its own
 	}
-	m.addConsumer(pick(m.rng, m.live), k, &k.sources[m.rng.IntN(len(k.sources))], false)
+	src := &k.sources[m.rng.IntN(len(k.sources))]
+	if last := &k.sources[len(k.sources)-1]; last.fallback && m.rng.IntN(4) > 0 {
+		if m.everHad(k, every) {
+			return // a fallback gets messages only while there is nobody else
+		}
+		src = last
+	}
+	m.addConsumer(pick(m.rng, m.live), k, src, false)
 }
 
 func (m *mixed) consumerSlowsDown() {
@@ -262,6 +269,27 @@ func (m *mixed) consumerLeaves() {
 		m.logf("%s drains and leaves", c.name)
 		c.become(leaving)
 	}
+	c.resume()
+}
+
+// consumerIsReplaced has one fall behind, and close when another has joined its router.
+func (m *mixed) consumerIsReplaced() {
+	c := m.anyConsumer(func(c *consumer) bool { return slices.Contains(m.live, c.conn.router) })
+	if c == nil {
+		return
+	}
+	k := c.subscription.kind
+	m.logf("%s stops in its %s", c.name, c.bottleneck.name)
+	c.throttle(0)
+	if to := m.drawTarget(k); to != nil {
+		m.sendBatch(m.addProducer(pick(m.rng, m.live), to, nil))
+	}
+	m.sleep(m.upTo(m.propagation()))
+	m.addConsumer(c.conn.router, k, &k.sources[m.rng.IntN(len(k.sources))], false)
+	m.sleep(m.upTo(m.propagation()))
+	m.logf("%s closes", c.name)
+	c.leftAt, c.abrupt = time.Now(), true
+	c.close()
 	c.resume()
 }
 

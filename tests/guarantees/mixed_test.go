@@ -126,6 +126,7 @@ func (m *mixed) stir() {
 	add(true, 4, m.consumerJoins)
 	add(m.slow, 5, m.consumerSlowsDown)
 	add(m.departures, 3, m.consumerLeaves)
+	add(m.departures, 1, m.consumerIsReplaced)
 	add(m.departures, 1, m.producerSendsAndCloses)
 	add(m.kills, 1, m.consumerDies)
 	add(m.kills, 1, m.producerDies)

@@ -2,6 +2,7 @@ package edges
 
 import (
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -147,7 +148,7 @@ func (e *Edge) Carried() admission.Carried {
 // downlink answers the attach of the link for everything inside the edge router.
 func (e *Edge) downlink(r *admission.Request) (transport.Link, *amqp.Error) {
 	a, id := r.Attach, r.Source.Address
-	if id == "" || address.IsReply("_edge/"+id) { // which would be the address of another edge router's client
+	if id == "" || strings.Contains(id, "/"+address.Replies) { // which would be the address of another edge router's client
 		return nil, amqp.Errorf(amqp.CondInvalidField, "the edge router attached a link with a wrong source address; the address must be the id of the edge router")
 	}
 	refusal := r.Downlink(id)

@@ -176,7 +176,7 @@ func edgesOf(ctx context.Context, c Caller) (ids []string, err error) {
 // have the same class.
 func edgeOf(key string) (id string, ok bool) {
 	id, ok = strings.CutPrefix(key, edgePrefix)
-	return id, ok && !address.IsReply("_edge/"+id)
+	return id, ok && !strings.Contains(id, "/"+address.Replies)
 }
 
 // hasEdge asks whether the network has an edge router with an id: each has an

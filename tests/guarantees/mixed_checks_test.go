@@ -339,9 +339,17 @@ func (m *mixed) checkExpiry() {
 // checkIdle checks the routers' counters while the clients are still attached. The harness
 // does so again when they have gone, and checks buffers and addresses too.
 func (m *mixed) checkIdle() {
-	m.unlocked(func() {
-		for _, r := range m.live {
-			r.Idle()
-		}
+	var busy []string
+	idle := m.eventually(timeout, func() bool { // the routers may still be telling each other about credit
+		busy = nil
+		m.unlocked(func() {
+			for _, r := range m.live {
+				busy = append(busy, r.UnderWay()...)
+			}
+		})
+		return len(busy) == 0
 	})
+	if !idle {
+		m.violation("counters", "%s", strings.Join(busy, "\n"))
+	}
 }

@@ -2,6 +2,7 @@ package bubble
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/netip"
 	"reflect"
@@ -354,39 +355,48 @@ func (r *Router) Connections() int {
 // Idle checks that no message is under way: every count is back at zero.
 func (r *Router) Idle() {
 	r.T.Helper()
+	for _, line := range r.UnderWay() {
+		r.T.Error(line)
+	}
+}
+
+// UnderWay describes each count that is not at zero.
+func (r *Router) UnderWay() (lines []string) {
+	report := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	r.look()
 	for l := range r.known {
 		switch l := l.(type) {
 		case *links.Receiver:
 			if l.Unsettled() != 0 || l.Undelivered() != 0 || l.Waiting() != 0 {
-				r.T.Errorf("router %s: incoming link %s is not idle: %d unsettled, %d bytes undelivered, %d bytes waiting in stage one",
+				report("router %s: incoming link %s is not idle: %d unsettled, %d bytes undelivered, %d bytes waiting in stage one",
 					r.ID, l.Endpoint().Name(), l.Unsettled(), l.Undelivered(), l.Waiting())
 			}
 		case *relay.Receiver:
 			if l.Unsettled() != 0 || l.Waiting() != 0 {
-				r.T.Errorf("router %s: routed link %s is not idle: %d unsettled, %d bytes waiting in stage one", r.ID, l.Endpoint().Name(), l.Unsettled(), l.Waiting())
+				report("router %s: routed link %s is not idle: %d unsettled, %d bytes waiting in stage one", r.ID, l.Endpoint().Name(), l.Unsettled(), l.Waiting())
 			}
 		case *relay.Sender:
 			if l.Outgoing() != 0 {
-				r.T.Errorf("router %s: routed link %s is not idle: %d bytes", r.ID, l.Endpoint().Name(), l.Outgoing())
+				report("router %s: routed link %s is not idle: %d bytes", r.ID, l.Endpoint().Name(), l.Outgoing())
 			}
 		case *links.Sender:
 			if l.Outgoing() != 0 {
-				r.T.Errorf("router %s: outgoing link %s is not idle: %d bytes", r.ID, l.Endpoint().Name(), l.Outgoing())
+				report("router %s: outgoing link %s is not idle: %d bytes", r.ID, l.Endpoint().Name(), l.Outgoing())
 			}
 			if l.Load() != 0 && l.Endpoint().Attached() {
-				r.T.Errorf("router %s: outgoing link %s is not idle: %d deliveries without an outcome", r.ID, l.Endpoint().Name(), int32(l.Load()))
+				report("router %s: outgoing link %s is not idle: %d deliveries without an outcome", r.ID, l.Endpoint().Name(), int32(l.Load()))
 			}
 		}
 	}
 	r.Inside().Shared.Table.All(func(a *forward.Address) {
 		if v := a.View(); v.Waiting != 0 || v.WaitingBytes != 0 || v.Retained != 0 {
-			r.T.Errorf("router %s: address %s is not idle: %+v", r.ID, v.Key, v)
+			report("router %s: address %s is not idle: %+v", r.ID, v.Key, v)
 		}
 		for _, v := range a.Far() {
 			if v.Pending != 0 || v.Outstanding != 0 {
-				r.T.Errorf("router %s, address %s, by %s: %d messages and %d bytes without an outcome", r.ID, a.Key, v.Hop, v.Pending, v.Outstanding)
+				report("router %s, address %s, by %s: %d messages and %d bytes without an outcome", r.ID, a.Key, v.Hop, v.Pending, v.Outstanding)
 			}
 		}
 	})
+	return lines
 }

@@ -272,7 +272,7 @@ func (m *mixed) consumerLeaves() {
 	c.resume()
 }
 
-// consumerIsReplaced has one fall behind, and close when another has joined its router.
+// consumerIsReplaced has one fall behind, and close when others have joined its router.
 func (m *mixed) consumerIsReplaced() {
 	c := m.anyConsumer(func(c *consumer) bool { return slices.Contains(m.live, c.conn.router) })
 	if c == nil {
@@ -285,7 +285,10 @@ func (m *mixed) consumerIsReplaced() {
 		m.sendBatch(m.addProducer(pick(m.rng, m.live), to, nil))
 	}
 	m.sleep(m.upTo(m.propagation()))
-	m.addConsumer(c.conn.router, k, &k.sources[m.rng.IntN(len(k.sources))], false)
+	src := &k.sources[m.rng.IntN(len(k.sources))]
+	for range 1 + m.rng.IntN(2) {
+		m.addConsumer(c.conn.router, k, src, false)
+	}
 	m.sleep(m.upTo(m.propagation()))
 	m.logf("%s closes", c.name)
 	c.leftAt, c.abrupt = time.Now(), true

@@ -46,7 +46,7 @@ func (m *mixed) startNetwork() {
 	if m.topology == "A" {
 		m.routers = append(m.routers, bubble.New(m.T, m.options("A")))
 	} else {
-		m.mesh, m.link = bubble.NewMesh(m.T, bubble.Options{}), &bubble.Link{RTT: m.plan.rtt, Bandwidth: m.bandwidth}
+		m.mesh, m.link = bubble.NewMesh(m.T, bubble.Options{}), &bubble.Link{RTT: m.rtt, Bandwidth: m.bandwidth}
 		m.mesh.SetLink(m.link)
 		ids := strings.FieldsFunc(m.topology, func(r rune) bool { return r == ' ' || r == '-' })
 		for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
@@ -81,7 +81,7 @@ func (m *mixed) connectBroker(first *bubble.Router) {
 
 // propagation is how long news of a receiver may take to reach every router.
 func (m *mixed) propagation() time.Duration {
-	return propagation + time.Duration(len(m.cables))*(2*m.plan.rtt+100*time.Millisecond)
+	return propagation + time.Duration(len(m.cables))*(2*m.rtt+100*time.Millisecond)
 }
 
 // disrupted reports whether routes may have been broken or changing in a span of time.
@@ -115,7 +115,7 @@ func (m *mixed) cut() {
 
 func (m *mixed) stall() {
 	now := time.Now()
-	if m.link == nil || m.plan.rtt == 0 || len(m.network.stalls) > 0 && now.Sub(m.network.stalls[len(m.network.stalls)-1].end) < 3*time.Second {
+	if m.link == nil || m.rtt == 0 || len(m.network.stalls) > 0 && now.Sub(m.network.stalls[len(m.network.stalls)-1].end) < 3*time.Second {
 		return
 	}
 	d := m.upTo(maxHarmlessStall)

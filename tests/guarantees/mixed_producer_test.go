@@ -62,7 +62,7 @@ func (m *mixed) addProducer(router *bubble.Router, to *traits, beside *producer)
 		name := fmt.Sprintf("sender%d@%s", len(m.senders), beside.name)
 		p.sender = m.senderOn(beside.session.attach(amqptest.Sending(name, uint32(len(beside.conn.links)), address)))
 	}
-	p.presettled = m.plan.presettled && m.rng.IntN(2) == 0
+	p.presettled = m.presettled && m.rng.IntN(2) == 0
 	m.producers = append(m.producers, p)
 	m.producerOf[p.sender] = p
 	m.logf("%s sends to %q: pre-settled %v", p.name, address, p.presettled)

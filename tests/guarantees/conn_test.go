@@ -48,7 +48,7 @@ type session struct {
 	nextOutgoing amqp.TransferNumber
 	windowEnd    amqp.TransferNumber
 	nextDelivery amqp.DeliveryNumber
-	links        map[uint32]*link // by handle, which is the same in both directions
+	links        map[uint32]*link // by the router's handle, once it has attached
 
 	window      uint32              // the incoming-window that is kept open
 	incomingEnd amqp.TransferNumber // the first transfer that has not been granted
@@ -246,7 +246,7 @@ func (s *session) handle(code frames.Performative, body []byte) error {
 	case frames.PerformativeDetach:
 		return decoded(body, func(f *frames.Detach, _ []byte) {
 			if l := s.links[f.Handle]; l != nil {
-				s.conn.send(s.channel, &frames.Detach{Handle: f.Handle, Closed: f.Closed})
+				s.conn.send(s.channel, &frames.Detach{Handle: l.handle, Closed: f.Closed})
 				delete(s.links, f.Handle)
 				l.end(f.Error)
 			}
@@ -267,14 +267,18 @@ func (s *session) attach(a *frames.Attach) *link {
 		run: s.conn.run, conn: s.conn, session: s, name: a.Name, handle: a.Handle, presettled: s.conn.run.presettled,
 		sending: a.Role == amqp.RoleSender, unsettled: map[amqp.DeliveryNumber]*message{},
 	}
-	s.links[a.Handle] = l
 	s.conn.links = append(s.conn.links, l)
 	s.conn.send(s.channel, a)
 	return l
 }
 
 func (s *session) attached(f *frames.Attach, _ []byte) {
-	l := s.links[f.Handle]
+	var l *link
+	for _, own := range s.conn.links {
+		if own.name == f.Name && own.session == s && !own.attached {
+			l = own
+		}
+	}
 	if l == nil {
 		answer := amqptest.Sending(f.Name, f.Handle, "")
 		if f.Role == amqp.RoleSender {
@@ -284,7 +288,7 @@ func (s *session) attached(f *frames.Attach, _ []byte) {
 		l = s.attach(answer)
 		s.conn.accept(l)
 	}
-	l.attached, l.source = true, f.Source
+	s.links[f.Handle], l.attached, l.source = l, true, f.Source
 	if !l.sending {
 		l.count, l.limit = f.InitialDeliveryCount, f.InitialDeliveryCount
 	}

@@ -203,7 +203,9 @@ func (m *mixed) checkReceipts(s *subscription, msg *message) {
 	if s.source.shared() || s.kind.settler == byBroker {
 		allowed += refused
 	}
-	if len(receipts) > allowed && (!s.source.redelivers || !m.inOutage(msg)) {
+	// While routers disagree on the routes, copies of a multicast can take two paths.
+	repeatsInOutage := s.source.redelivers || !s.source.competing && s.kind.fansOut()
+	if len(receipts) > allowed && (!repeatsInOutage || !m.inOutage(msg)) {
 		m.violation("duplicate", "%s", m.describe(msg))
 	}
 	if s.source.shared() && len(receipts) == 1 && len(s.members) > 1 && m.owed(s, msg) && slices.Contains(msg.verdicts, verdict{receipts[0].worker, messaging.StateReleased}) {

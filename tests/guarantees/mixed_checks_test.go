@@ -307,11 +307,21 @@ func (m *mixed) checkClients() {
 	}
 	for _, c := range m.conns {
 		for _, l := range c.links {
-			if l.expelled && c.accept == nil && !m.disrupted(l.endedAt, l.endedAt) && !m.orphaned(l) {
+			if l.expelled && c.accept == nil && !m.disrupted(m.lastRead(l), l.endedAt) && !m.orphaned(l) {
 				m.violation("link ended without a fault", "%s", l.name)
 			}
 		}
 	}
+}
+
+// lastRead is a time at which a link that has ended was certainly up to date with its socket.
+func (m *mixed) lastRead(l *link) time.Time {
+	for _, c := range m.consumers {
+		if c.link == l && c.bottleneck == slowSocket && c.throttles > 0 {
+			return c.attachedAt
+		}
+	}
+	return l.endedAt
 }
 
 // orphaned reports whether a link sends to the dynamic address of a receiver that has left.

@@ -1,6 +1,7 @@
 package guarantees
 
 import (
+	"slices"
 	"time"
 
 	"sluice/buffers"
@@ -43,12 +44,15 @@ func (m *mixed) memoryBound() (bytes int64) {
 		}
 		addresses[s.source] = true
 	}
+	if slices.Contains(m.kinds, replyKind) && slices.ContainsFunc(m.cables, func(c *cable) bool { return isEdge(c.from) }) {
+		bytes += 2 * 64 << 20 // replies that await an outcome, at both ends of an uplink
+	}
 	return bytes + pool
 }
 
 func (m *mixed) checkMemory() {
 	if used, bound := buffers.InUse()-m.baseMemory, m.memoryBound(); used > bound {
-		m.violation("memory", "%d KiB of buffers, bound %d KiB", used>>10, bound>>10)
+		m.violation("memory", "%d KiB of buffers, bound %d KiB\n%s", used>>10, bound>>10, m.routerStatus())
 	}
 }
 

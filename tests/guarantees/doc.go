@@ -9,6 +9,9 @@
 // told, or it is counted as dropped exactly once. The clients also fail a run in which a
 // router lowers their credit limit or exceeds the credit that they granted.
 //
+// TestRules checks each rule for waiting messages at every kind of address. Its cells are named
+// Rule/kind/sender/settlement/bottleneck.
+//
 // TestRandom runs seeded sequences of the same events; -seeds sets how many. A seed fixes
 // the events, but not the scheduling of goroutines.
 //

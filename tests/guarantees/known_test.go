@@ -34,7 +34,21 @@ func deferred(check string) bool { return deferredChecks[check] != "" && !*runKn
 var knownFailures = []struct {
 	reason string
 	cells  []string
-}{}
+}{
+	{"a ttl does not run out in an outgoing link, or in the backlog of a multicast receiver", []string{
+		"TTL/*/*/*/window", "TTL/*/*/*/socket", "TTL/multicast/*/*/credit", "TTL/topic/*/*/credit", "TTL/wildcard-2/*/*/credit", "TTL/exchange-multicast/*/*/credit",
+	}},
+	{"the backlog of a multicast receiver ignores priorities", []string{
+		"Priority/multicast/*/*/*", "Priority/topic/*/*/*", "Priority/wildcard-2/*/*/*", "Priority/exchange-multicast/*/*/*",
+	}},
+	{"aborted messages stay in the backlog of a multicast receiver", []string{
+		"Abort/multicast/*/*/*", "Abort/topic/*/*/*", "Abort/wildcard-?/*/*/*", "Abort/exchange-multicast/*/*/*",
+	}},
+	{"the patience applies to each message, and only while it waits for credit", []string{
+		"Patience/*/*/*/*", "PatienceStream/*/*/*/window", "PatienceStream/*/*/*/socket",
+	}},
+	{"anonymous senders and those behind an exchange pass the high mark", []string{"HighMark/*/anonymous/*/*", "HighMark/exchange*/*/*/*"}},
+}
 
 func skipKnownFailure(t *testing.T) {
 	_, name, _ := strings.Cut(t.Name(), "/")

@@ -2,6 +2,7 @@ package guarantees
 
 import (
 	"encoding/binary"
+	"maps"
 	"slices"
 	"time"
 
@@ -155,6 +156,14 @@ func (l *link) startDelivery(t *frames.Transfer) bool {
 	l.session.nextDelivery++
 	l.count++
 	return true
+}
+
+// abortDelivery aborts the message that is half sent.
+func (l *link) abortDelivery() {
+	l.conn.send(l.session.channel, &frames.Transfer{Handle: l.handle, Aborted: true})
+	l.session.nextOutgoing++
+	maps.DeleteFunc(l.unsettled, func(_ amqp.DeliveryNumber, m *message) bool { return m == l.current })
+	l.current, l.offset = nil, 0
 }
 
 func (l *link) handleTransfer(t *frames.Transfer, payload []byte) {

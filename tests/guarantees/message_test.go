@@ -20,7 +20,7 @@ type template struct {
 	bare   int // offset in prefix of the bare message, which routers must not change
 	size   int // of the noise and the number
 
-	traits // for the mixed test
+	traits
 }
 
 // newTemplate takes the sections in front of the body, which may be nil. A body that is too

@@ -11,7 +11,7 @@ import (
 	"sluice/tests/harness/bubble"
 )
 
-// traits are what decides where a message of the mixed test goes, and when.
+// traits are what decides where a message goes, and when.
 type traits struct {
 	kind     *kind
 	target   string
@@ -19,6 +19,20 @@ type traits struct {
 	colour   string    // an application property
 	priority uint8
 	ttl      time.Duration
+}
+
+// template encodes a message with these traits.
+func (t traits) template(bodyBytes int, anonymous bool) *template {
+	sections := &messaging.Message{
+		Properties:            &messaging.Properties{Subject: "subject", To: t.target, HasTo: anonymous},
+		ApplicationProperties: encoding.Map{{Key: "colour", Value: t.colour}},
+	}
+	if t.priority != 0 || t.ttl != 0 {
+		sections.Header = &messaging.Header{Priority: t.priority, HasPriority: t.priority != 0, TTL: uint32(t.ttl.Milliseconds()), HasTTL: t.ttl != 0}
+	}
+	template := newTemplate(sections, bodyBytes)
+	template.traits = t
+	return template
 }
 
 // streamed reports whether routers may forward the message before it is complete.
@@ -101,15 +115,7 @@ func (m *mixed) producerJoins() {
 }
 
 func (p *producer) send(n int, t traits, bodyBytes int) {
-	sections := &messaging.Message{
-		Properties:            &messaging.Properties{Subject: "subject", To: t.target, HasTo: p.to == nil},
-		ApplicationProperties: encoding.Map{{Key: "colour", Value: t.colour}},
-	}
-	if t.priority != 0 || t.ttl != 0 {
-		sections.Header = &messaging.Header{Priority: t.priority, HasPriority: t.priority != 0, TTL: uint32(t.ttl.Milliseconds()), HasTTL: t.ttl != 0}
-	}
-	template := newTemplate(sections, bodyBytes)
-	template.traits = t
+	template := t.template(bodyBytes, p.to == nil)
 	p.queued += n * template.length()
 	p.enqueue(n, template)
 }

@@ -51,6 +51,15 @@ func sampleIfShort(t *testing.T) {
 
 // execute runs a scenario in a bubble of its own and checks the ledger.
 func execute(t *testing.T, c cell, scenario func(*run)) {
+	executeWithoutLedger(t, c, func(r *run) {
+		scenario(r)
+		r.windDown()
+		r.checkLedger()
+	})
+}
+
+// executeWithoutLedger is for scenarios that account for each receiver's copies themselves.
+func executeWithoutLedger(t *testing.T, c cell, scenario func(*run)) {
 	sampleIfShort(t)
 	skipKnownFailure(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -62,8 +71,6 @@ func execute(t *testing.T, c cell, scenario func(*run)) {
 		defer r.reportViolations()
 		r.start = time.Now()
 		scenario(r)
-		r.windDown()
-		r.checkLedger()
 	})
 }
 

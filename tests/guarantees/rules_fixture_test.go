@@ -1,0 +1,244 @@
+package guarantees
+
+import (
+	"slices"
+	"time"
+
+	"sluice/amqp/messaging"
+	"sluice/buffers"
+	"sluice/router/control/config"
+	"sluice/router/forward"
+	"sluice/tests/harness/bubble"
+)
+
+// An addressKind is one way from a sender to a receiver.
+type addressKind struct {
+	name           string
+	target, source string
+	sibling        string // if not empty, the source of a second receiver that gets every message too
+
+	fansOut  bool // selectors and multicastPatienceSeconds apply
+	exchange bool // the router settles the messages, and forwards pre-settled copies
+	fallback bool // the receiver attaches as the fallback
+}
+
+var addressKinds = []addressKind{
+	{name: "balanced", target: jobs, source: jobs},
+	{name: "closest", target: "near", source: "near"},
+	{name: "multicast", target: topic, source: topic, sibling: topic, fansOut: true},
+	{name: "topic", target: event, source: event, sibling: event, fansOut: true},
+	{name: "wildcard-1", target: event, source: events + "/#", fansOut: true},
+	{name: "wildcard-2", target: event, source: events + "/#", sibling: events + "/#", fansOut: true},
+	{name: "shared", target: event, source: "$share/a/" + event, sibling: "$share/b/" + event, fansOut: true},
+	{name: "exchange", target: "to-jobs", source: jobs, exchange: true},
+	{name: "exchange-multicast", target: "to-topic", source: topic, sibling: topic, fansOut: true, exchange: true},
+	{name: "fallback", target: orders, source: orders, fallback: true},
+	{name: "multicast-fallback", target: "alarms", source: "alarms", fallback: true},
+}
+
+var bottlenecks = []*bottleneck{slowCredit, slowWindow, slowSocket, slowSettlement}
+
+const (
+	highMark = 256 << 10
+	// sweepInterval is how often a router looks for expired messages and slow receivers.
+	sweepInterval = time.Second
+)
+
+// withAddressKinds configures the addressKinds, with buffers that fill quickly.
+func withAddressKinds(patience time.Duration) func(*bubble.Options) {
+	return func(o *bubble.Options) {
+		closest, alarms := config.DefaultAddress(), config.DefaultAddress()
+		closest.Prefix, closest.Distribution = "near", config.Closest
+		alarms.Prefix, alarms.Distribution, alarms.Fallback = "alarms", config.Multicast, true
+		o.Addresses = append(o.Addresses, closest, alarms)
+		for i := range o.Addresses {
+			a := &o.Addresses[i]
+			a.WaitingHighBytes, a.WaitingLowBytes, a.MulticastPatience = highMark, highMark/2, patience
+			if a.Distribution == config.Balanced || a.Distribution == config.Closest {
+				a.MulticastPatience = time.Second // must have no effect
+			}
+		}
+		l := &o.Limits
+		l.SessionBytes, l.LinkBytes, l.OutgoingHigh, l.OutgoingLow = 512<<10, 256<<10, 32<<10, 16<<10
+		for _, to := range []string{jobs, topic} {
+			o.Exchanges = append(o.Exchanges, config.Exchange{Name: to, Address: "to-" + to})
+			o.Bindings = append(o.Bindings, config.Binding{Exchange: to, Key: "#", NextHop: to})
+		}
+	}
+}
+
+// A fixture is a run with one kind of address, one kind of sender and one way of being slow.
+type fixture struct {
+	*run
+	addressKind
+	anonymous  bool
+	bottleneck *bottleneck
+
+	slow       *consumer
+	healthy    *worker // nil if the kind has no sibling
+	baseMemory int64
+}
+
+// attachReceivers attaches the sibling, and the slow receiver, which hangs from the start.
+func (f *fixture) attachReceivers(options ...func(*messaging.Source)) {
+	if f.sibling != "" {
+		f.healthy = f.worker(f.far, f.sibling, 1000, 0)
+	}
+	if f.fallback {
+		options = append(options, asFallback)
+	}
+	f.slow = f.hungReceiver(f.far, f.source, f.bottleneck, options...)
+	f.baseMemory = buffers.InUse()
+}
+
+// hungReceiver attaches a receiver that takes as little as its bottleneck allows, until it resumes.
+func (r *run) hungReceiver(at site, source string, b *bottleneck, options ...func(*messaging.Source)) *consumer {
+	c := &consumer{bottleneck: b, credit: 300}
+	prefetch := c.credit
+	switch b {
+	case slowCredit:
+		prefetch = 0
+	case slowWindow:
+		at.window = 4
+	case slowSocket:
+		at.socketBytes = 8 << 10
+	}
+	c.worker = r.worker(at, source, prefetch, 0, options...)
+	r.sleep(propagation + r.rtt)
+	c.throttle(0)
+	return c
+}
+
+// senderTarget is the address of a sender's link.
+func (f *fixture) senderTarget() string {
+	if f.anonymous {
+		return ""
+	}
+	return f.addressKind.target
+}
+
+func (f *fixture) newSender() *sender { return f.readySender(f.near, f.senderTarget()) }
+
+// A batch is a number of messages that are alike.
+type batch struct {
+	*template
+	count int
+}
+
+// offer adds messages to a sender's backlog. They are red unless the traits say otherwise.
+func (f *fixture) offer(s *sender, n, bodyBytes int, t traits) batch {
+	if t.target == "" {
+		t.target = f.addressKind.target
+	}
+	if t.colour == "" {
+		t.colour = "red"
+	}
+	b := batch{t.template(bodyBytes, f.anonymous), n}
+	s.enqueue(n, b.template)
+	return b
+}
+
+// send is offer, and lets the messages get as far as they can.
+func (f *fixture) send(s *sender, n, bodyBytes int, t traits) batch {
+	b := f.offer(s, n, bodyBytes, t)
+	f.sleep(tick)
+	return b
+}
+
+// block fills the slow receiver's session window or socket, and leaves room in the router's outgoing link.
+func (f *fixture) block(s *sender) batch {
+	switch f.bottleneck {
+	case slowWindow:
+		return f.send(s, int(f.slow.session.window), 100, traits{})
+	case slowSocket:
+		return f.send(s, 3, 15_000, traits{})
+	}
+	return batch{}
+}
+
+// fill fills the outgoing link too, so that further messages wait at the address.
+func (f *fixture) fill(s *sender) batch { return f.send(s, 12, 15_000, traits{}) }
+
+// resume lets the slow receiver catch up.
+func (f *fixture) resume() {
+	f.slow.resume()
+	f.sleep(tick + 2*f.rtt)
+}
+
+// in returns the messages of the batch that are in a list.
+func (b batch) in(list []*message) []*message {
+	return slices.DeleteFunc(slices.Clone(list), func(m *message) bool { return m.template != b.template })
+}
+
+// wantReceived checks that a receiver has got these batches in this order, and nothing else.
+func (f *fixture) wantReceived(w *worker, batches ...batch) {
+	f.Helper()
+	if w == nil {
+		return
+	}
+	rest := w.received
+	for i, b := range batches {
+		got := rest[:min(b.count, len(rest))]
+		if n := len(b.in(got)); n != b.count {
+			f.Fatalf("%s has %d of the %d messages of batch %d in their place: %s", w.name, n, b.count, i, f.status())
+		}
+		if !slices.IsSortedFunc(got, func(a, b *message) int { return a.number - b.number }) {
+			f.Errorf("%s got batch %d out of order", w.name, i)
+		}
+		rest = rest[b.count:]
+	}
+	if len(rest) > 0 {
+		f.Errorf("%s got %d messages too many, from %v on", w.name, len(rest), rest[0])
+	}
+}
+
+// wantOutcomes checks that a batch is sent and has one of these outcomes, unless it is pre-settled
+// or a receiver has accepted it.
+func (f *fixture) wantOutcomes(b batch, outcomes ...messaging.StateKind) {
+	f.Helper()
+	sent := b.in(f.messages)
+	if len(sent) != b.count {
+		f.Fatalf("the sender got credit for %d of %d messages: %s", len(sent), b.count, f.status())
+	}
+	for _, m := range sent {
+		switch {
+		case !m.complete:
+			f.Fatalf("%v is half sent: %s", m, f.status())
+		case f.presettled:
+		case !m.hasOutcome:
+			f.Fatalf("%v has no outcome: %s", m, f.status())
+		case len(m.verdicts) > 0 && m.outcome == messaging.StateAccepted:
+		case !slices.Contains(outcomes, m.outcome):
+			f.Fatalf("%v is %v, want %v", m, m.outcome, outcomes)
+		}
+	}
+}
+
+// missedOutcome is the outcome of a message that expires or is skipped at the slow receiver.
+func (f *fixture) missedOutcome() messaging.StateKind {
+	if f.healthy != nil || f.exchange {
+		return messaging.StateAccepted
+	}
+	return messaging.StateModified
+}
+
+// total adds up a figure over all addresses of all routers.
+func (r *run) total(figure func(*forward.Address) int) (n int) {
+	for _, router := range r.routers {
+		router.Inside().Shared.Table.All(func(a *forward.Address) { n += figure(a) })
+	}
+	return n
+}
+
+func waitingCount(a *forward.Address) int   { return a.View().Waiting }
+func waitingBytes(a *forward.Address) int   { return int(a.View().WaitingBytes) }
+func droppedExpired(a *forward.Address) int { return int(a.Stats.DroppedExpired.Load()) }
+func droppedSlow(a *forward.Address) int    { return int(a.Stats.DroppedSlow.Load()) }
+
+// wantMemoryBelow checks the buffers that have been taken since the receivers attached.
+func (f *fixture) wantMemoryBelow(bound int64) {
+	f.Helper()
+	if used := buffers.InUse() - f.baseMemory; used > bound {
+		f.Errorf("the routers hold %d KiB of buffers, want at most %d KiB", used>>10, bound>>10)
+	}
+}

@@ -1,0 +1,307 @@
+package guarantees
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/amqp/messaging"
+)
+
+const patience = 2 * time.Second
+
+// beforeTransfer are the bottlenecks that keep a message in the router.
+var beforeTransfer = []*bottleneck{slowCredit, slowWindow, slowSocket}
+
+var rules = []struct {
+	name        string
+	run         func(*fixture)
+	bottlenecks []*bottleneck
+	patience    time.Duration // if not 0, the rule is only for kinds that fan out
+}{
+	{"TTL", ruleTTL, bottlenecks, 0},
+	{"Priority", rulePriority, beforeTransfer, 0},
+	{"Abort", ruleAbort, beforeTransfer, 0},
+	{"Selector", ruleSelector, bottlenecks, 0},
+	{"Wait", ruleWait, bottlenecks, 0},
+	{"Patience", rulePatience, bottlenecks, patience},
+	{"PatienceStream", rulePatienceStream, beforeTransfer, patience},
+	{"HighMark", ruleHighMark, bottlenecks, 0},
+	{"Outcome", ruleOutcome, bottlenecks, 0},
+	{"Successors", ruleSuccessors, []*bottleneck{slowCredit}, 0},
+}
+
+// TestRules checks that each rule for waiting messages holds at every kind of address, for every
+// kind of sender, however the receiver is slow.
+func TestRules(t *testing.T) {
+	for _, rule := range rules {
+		p := path{routers: []string{"A"}, configure: withAddressKinds(rule.patience)}
+		for _, f := range fixtures(addressKinds, rule.bottlenecks) {
+			if rule.patience > 0 && !f.fansOut {
+				continue
+			}
+			for _, presettled := range []bool{false, true} {
+				c := cell{path: p, size: small, presettled: presettled}
+				t.Run(rule.name+"/"+f.cellName(c), func(t *testing.T) { f.execute(t, c, rule.run) })
+			}
+		}
+	}
+}
+
+func fixtures(kinds []addressKind, bottlenecks []*bottleneck) (all []fixture) {
+	for _, k := range kinds {
+		for _, b := range bottlenecks {
+			all = append(all, fixture{addressKind: k, bottleneck: b}, fixture{addressKind: k, bottleneck: b, anonymous: true})
+		}
+	}
+	return all
+}
+
+func (f fixture) cellName(c cell) string {
+	sender, settlement := "direct", "unsettled"
+	if f.anonymous {
+		sender = "anonymous"
+	}
+	if c.presettled {
+		settlement = "presettled"
+	}
+	return fmt.Sprintf("%s/%s/%s/%s", f.name, sender, settlement, strings.TrimPrefix(f.bottleneck.name, "session "))
+}
+
+func (f fixture) execute(t *testing.T, c cell, rule func(*fixture)) {
+	executeWithoutLedger(t, c, func(r *run) {
+		f.run, r.near.socketBytes, r.far.socketBytes = r, 32<<10, 32<<10
+		rule(&f)
+	})
+}
+
+// A ttl runs out wherever the message waits, but not once it is transferred.
+func ruleTTL(f *fixture) {
+	const ttl = 300 * time.Millisecond
+	f.attachReceivers()
+	s := f.newSender()
+	first := f.block(s)
+	bound := f.send(s, 10, 100, traits{ttl: ttl})
+	filler := f.fill(s)
+	queued := f.send(s, 10, 100, traits{ttl: ttl})
+	f.sleep(ttl + sweepInterval)
+	f.wantReceived(f.healthy, first, bound, filler, queued)
+	if f.bottleneck == slowSettlement {
+		f.resume()
+		f.wantReceived(f.slow.worker, bound, filler, queued)
+		f.wantOutcomes(queued, messaging.StateAccepted)
+		return
+	}
+	f.wantOutcomes(bound, f.missedOutcome())
+	f.wantOutcomes(queued, f.missedOutcome())
+	if n := f.total(droppedExpired); n != 20 && (f.presettled || f.exchange) {
+		f.Errorf("%d messages are counted as expired, want 20", n)
+	}
+	f.resume()
+	f.wantReceived(f.slow.worker, first, filler)
+	f.wantOutcomes(filler, messaging.StateAccepted)
+}
+
+// Messages leave an address by priority, and then by age.
+func rulePriority(f *fixture) {
+	f.attachReceivers()
+	s := f.newSender()
+	filler := f.offer(s, 12, 15_000, traits{priority: 9})
+	low, high := f.send(s, 5, 100, traits{priority: 1}), f.send(s, 5, 100, traits{priority: 8})
+	normal, lowAgain := f.send(s, 5, 100, traits{}), f.send(s, 5, 100, traits{priority: 1})
+	f.resume()
+	f.wantReceived(f.slow.worker, filler, high, normal, low, lowAgain)
+}
+
+// An aborted message is withdrawn, and its memory is freed.
+func ruleAbort(f *fixture) {
+	f.attachReceivers()
+	s, others := f.newSender(), []*sender{f.newSender(), f.newSender(), f.newSender(), f.newSender()}
+	filler := f.fill(s)
+	waiting, bytes := f.total(waitingCount), f.total(waitingBytes)
+	halfSend := func(s *sender, bytes int) {
+		s.stallAt = bytes
+		f.send(s, 1, 1<<20, traits{})
+		if s.offset < bytes {
+			f.Fatalf("the sender is blocked at byte %d: %s", s.offset, f.status())
+		}
+	}
+	halfSend(s, 1)
+	s.abortDelivery()
+	for _, departing := range others { // an abort frame would wait behind the paused stream
+		halfSend(departing, 140<<10)
+		departing.close()
+		f.sleep(tick)
+	}
+	f.sleep(sweepInterval)
+	if n, b := f.total(waitingCount), f.total(waitingBytes); n != waiting || b != bytes {
+		f.Errorf("%d messages and %d bytes wait, want %d and %d as before the aborted ones", n, b, waiting, bytes)
+	}
+	f.wantMemoryBelow(2 * highMark)
+	halfSend(s, 140<<10)
+	s.abortDelivery()
+	s.stallAt = 0
+	last := f.send(s, 1, 100, traits{})
+	f.resume()
+	f.wantReceived(f.slow.worker, filler, last)
+	f.wantReceived(f.healthy, filler, last)
+	f.wantOutcomes(last, messaging.StateAccepted)
+}
+
+// A receiver gets, and holds back, only what it selects. An address that cannot apply a selector refuses it.
+func ruleSelector(f *fixture) {
+	f.attachReceivers(withSelector("colour = 'red'"))
+	if !f.fansOut {
+		if !f.slow.expelled {
+			f.Error("the selector is not refused")
+		}
+		return
+	}
+	s := f.newSender()
+	red := f.fill(s)
+	blue := f.send(s, 300, 100, traits{colour: "blue"})
+	f.wantOutcomes(blue, messaging.StateAccepted)
+	f.wantReceived(f.healthy, red, blue)
+	f.resume()
+	f.wantReceived(f.slow.worker, red)
+	f.wantOutcomes(red, messaging.StateAccepted)
+}
+
+// Without patience, and where receivers compete, a hung receiver stops its senders and misses nothing.
+func ruleWait(f *fixture) {
+	f.attachReceivers()
+	s := f.newSender()
+	all := f.send(s, 700, 1500, traits{})
+	f.sleep(3 * (patience + sweepInterval))
+	if len(s.backlog) == 0 {
+		f.Errorf("the sender is not held back: %s", f.status())
+	}
+	f.resume()
+	f.wantReceived(f.slow.worker, all)
+	f.wantReceived(f.healthy, all)
+	f.wantOutcomes(all, messaging.StateAccepted)
+}
+
+// A receiver that has exceeded the patience is skipped until it has caught up.
+func rulePatience(f *fixture) {
+	f.attachReceivers()
+	s := f.newSender()
+	early := f.send(s, 600, 300, traits{})
+	f.sleep(patience - 2*tick)
+	if n := f.total(droppedSlow); n > 0 {
+		f.Errorf("%d messages are dropped before the patience has run out", n)
+	}
+	f.sleep(2*sweepInterval + 2*tick)
+	f.wantOutcomes(early, f.missedOutcome())
+	skipped := f.send(s, 300, 100, traits{})
+	f.wantOutcomes(skipped, f.missedOutcome())
+	if n := f.total(waitingCount); n > 0 {
+		f.Errorf("%d messages wait for a receiver that is skipped", n)
+	}
+
+	f.resume()
+	taken := batch{early.template, len(f.slow.received)}
+	if n, want := f.total(droppedSlow), early.count+skipped.count-taken.count; n != want {
+		f.Errorf("%d messages are counted as dropped, want %d", n, want)
+	}
+	late := f.send(s, 400, 100, traits{})
+	f.wantOutcomes(late, messaging.StateAccepted)
+	f.wantReceived(f.slow.worker, taken, late)
+	f.wantReceived(f.healthy, early, skipped, late)
+}
+
+// A streamed message goes on without a receiver that has exceeded the patience.
+func rulePatienceStream(f *fixture) {
+	f.attachReceivers()
+	s := f.newSender()
+	stream := f.send(s, 1, 1<<20, traits{})
+	f.sleep(patience + 2*sweepInterval)
+	f.wantOutcomes(stream, f.missedOutcome())
+	f.wantReceived(f.healthy, stream)
+	f.resume()
+	late := f.send(s, 1, streamed.bytes, traits{})
+	f.wantReceived(f.slow.worker, late)
+	f.wantOutcomes(late, messaging.StateAccepted)
+}
+
+// What departed senders leave behind stays near the high mark, and no pre-settled message is dropped for that.
+func ruleHighMark(f *fixture) {
+	const senders, each, size = 20, 4, 15_000
+	f.attachReceivers()
+	other := f.worker(f.far, jobs+"/other", 1000, 0)
+	resident := f.readySender(f.near, "")
+	for range senders {
+		s := f.sender(f.near, f.senderTarget())
+		f.send(s, each, size, traits{})
+		s.close()
+		f.sleep(tick)
+	}
+	if n, bound := f.total(waitingBytes), highMark+2*each*size; n > bound {
+		f.Errorf("%d KiB wait, want at most %d KiB", n>>10, bound>>10)
+	}
+	f.wantMemoryBelow(4 * highMark)
+	sent := f.messages
+
+	// An anonymous link that was there before keeps serving other addresses.
+	elsewhere := batch{traits{target: other.source.Address}.template(100, true), 300}
+	resident.enqueue(elsewhere.count, elsewhere.template)
+	f.sleep(tick)
+	f.wantReceived(other, elsewhere)
+
+	f.resume()
+	for _, m := range sent {
+		if acknowledged := f.presettled || m.outcome == messaging.StateAccepted; acknowledged && !slices.Contains(m.receivers, f.slow.worker) {
+			f.Fatalf("%v is lost, and its sender cannot know: %s", m, f.status())
+		}
+	}
+	last := f.send(f.newSender(), 1, 100, traits{})
+	if len(last.in(f.slow.received)) != 1 {
+		f.Errorf("the message of a new sender has not arrived: %s", f.status())
+	}
+}
+
+// Every message has an outcome when its receiver is lost.
+func ruleOutcome(f *fixture) {
+	f.attachReceivers()
+	s := f.newSender()
+	all := f.send(s, 100, 2000, traits{})
+	f.slow.conn.abort()
+	f.sleep(tick)
+	switch {
+	case f.healthy != nil:
+		f.wantOutcomes(all, messaging.StateAccepted)
+	case f.exchange:
+		f.wantOutcomes(all, messaging.StateAccepted, messaging.StateReleased)
+	default:
+		f.wantOutcomes(all, messaging.StateReleased, messaging.StateModified)
+	}
+	f.wantReceived(f.healthy, all)
+	if n := f.total(waitingCount); n > 0 {
+		f.Errorf("%d messages still wait", n)
+	}
+}
+
+// The same holds when others have joined in the meantime. Where receivers compete, they take over.
+func ruleSuccessors(f *fixture) {
+	f.attachReceivers()
+	s := f.newSender()
+	all := f.send(s, 100, 100, traits{})
+	a, b := f.worker(f.far, f.source, 1000, 0), f.worker(f.far, f.source, 1000, 0)
+	f.sleep(tick)
+	f.slow.close()
+	f.sleep(tick)
+	if f.fansOut && !strings.HasPrefix(f.source, "$share/") {
+		f.wantOutcomes(all, messaging.StateAccepted, messaging.StateReleased)
+		return
+	}
+	f.wantOutcomes(all, messaging.StateAccepted)
+	taken := map[*message]bool{}
+	for _, m := range append(a.received, b.received...) {
+		taken[m] = true
+	}
+	if len(taken) != all.count {
+		f.Errorf("the successors got %d of %d messages: %s", len(taken), all.count, f.status())
+	}
+}

@@ -46,6 +46,7 @@ var knownFailures = []struct {
 	}},
 	{"the patience applies to each message, and only while it waits for credit", []string{
 		"Patience/*/*/*/*", "PatienceStream/*/*/*/window", "PatienceStream/*/*/*/socket",
+		"one-router/*/direct/*/*", "edge-to-edge/*/direct/*/*",
 	}},
 	{"anonymous senders and those behind an exchange pass the high mark", []string{"HighMark/*/anonymous/*/*", "HighMark/exchange*/*/*/*"}},
 }

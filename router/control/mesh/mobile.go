@@ -83,7 +83,7 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 	}
 	var long, beyond, beyondAll int // keys that are left out
 	for i, key := range keys {
-		_, known := a.keys[key]
+		hint, known := a.keys[key]
 		if !known {
 			switch {
 			case key == "":
@@ -103,7 +103,7 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 			e.keys++
 		}
 		a.keys[key] = m.Hint(i)
-		if !known && a.exposed {
+		if a.exposed && (!known || !m.Absolute && redistributed(hint, m.Hint(i))) {
 			e.emit(RemoteAdd{Router: r.id, Key: key, Treatment: m.Hint(i)})
 		}
 	}
@@ -123,6 +123,12 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 	leftOut(long, "an address must not have more than %d bytes", e.cfg.MaxKey)
 	leftOut(beyond, "a router must not have more than %d addresses", e.cfg.MaxAddresses)
 	leftOut(beyondAll, "all routers together must not have more than %d addresses", e.cfg.MaxKeys)
+}
+
+// redistributed reports whether the treatment of an address has changed from one distribution to another.
+func redistributed(from, to int) bool {
+	distributes := func(t int) bool { return t == TreatmentMulticast || t == TreatmentClosest || t == TreatmentBalanced }
+	return from != to && distributes(from) && distributes(to)
 }
 
 func (e *Engine) removeKey(r *router, key string) {

@@ -12,10 +12,11 @@ type localAddresses struct {
 	bytes int            // of what is and will be told, as in an absolute MAU
 
 	// What is to be told at due. No key is in both; an added one is not in keys, a removed one is.
-	add  map[string]int
-	del  map[string]int
-	due  time.Time
-	hold time.Time // not before
+	add     map[string]int
+	del     map[string]int
+	changed map[string]struct{} // those in keys whose treatment differs from what was told
+	due     time.Time
+	hold    time.Time // not before
 
 	waiting waitingKeys // beyond the limits; in neither add nor keys, unless also in del
 
@@ -26,6 +27,7 @@ type localAddresses struct {
 
 func (a *localAddresses) init() {
 	a.keys, a.add, a.del = map[string]int{}, map[string]int{}, map[string]int{}
+	a.changed = map[string]struct{}{}
 }
 
 // encodedKey is the size of a key and its hint in an absolute MAU.
@@ -49,6 +51,10 @@ func (e *Engine) localAdd(key string, treatment int) {
 	case leaving && e.localFull(): // another key has taken its place
 	case told:
 		delete(a.del, key) // if it has come back before anybody was told
+		if a.keys[key] != treatment {
+			a.changed[key] = struct{}{}
+			e.scheduleMobile()
+		}
 		a.keys[key], a.exist = treatment, nil
 		return
 	case coming:
@@ -121,6 +127,12 @@ func (e *Engine) holdMobile() {
 func (e *Engine) tellMobile() {
 	a := &e.mobile
 	a.due = time.Time{}
+	for key := range a.changed { // adding a key again changes only its treatment
+		if _, leaving := a.del[key]; !leaving {
+			a.add[key] = a.keys[key]
+		}
+	}
+	clear(a.changed)
 	if len(a.add) == 0 && len(a.del) == 0 {
 		return
 	}

@@ -22,6 +22,7 @@ import (
 	"sluice/router/control/web"
 	"sluice/router/exchange"
 	"sluice/router/internal/pool"
+	"sluice/router/internal/reattach"
 	"sluice/router/internal/server"
 	"sluice/router/listen"
 	"sluice/router/routes"
@@ -45,6 +46,7 @@ func (r *Router) assemble(o Options) error {
 	}
 	shared.Routes = &routes.Table{Pools: new(pool.Set), Self: shared.Identity, Past: &shared.Table.Past, Closed: &shared.Table.Closed, Log: core, Resumable: c.AllowResumableLinkRoute}
 	shared.Table.Stalled = r.warnStalled
+	r.reattach, r.store.Changed = reattach.New(shared.Table, r.rules, core), shared.Table.Changes().Notify
 	r.topics = topics.NewIn(r.store, shared.Identity, shared.Table, shared.Place)
 	r.autoLinks = autolinks.NewAgentIn(r.store, shared.Identity, shared.Table, shared.Treatment, core)
 	r.autoLinks.Ending, r.autoLinks.Pools = func() bool { return !r.Ready() }, shared.Routes.Pools
@@ -88,7 +90,7 @@ func (r *Router) assemble(o Options) error {
 	r.server.ScreenRequest = r.management.ProtectSite(r.server)
 	r.management.Throttle = o.Logs.Throttle(logging.Agent, "management requests dropped")
 	r.handleSettings(o.OnMemoryLimit)
-	for _, run := range []func(context.Context){r.sweep, shared.Drift.Run, parts.Exchange.Run, r.autoLinks.Run, r.management.Run} {
+	for _, run := range []func(context.Context){r.sweep, shared.Drift.Run, parts.Exchange.Run, r.autoLinks.Run, r.reattach.Run, r.management.Run} {
 		r.tasks.Go(run)
 	}
 	return nil

@@ -18,6 +18,7 @@ import (
 	"sluice/router/control/policy"
 	"sluice/router/control/topics"
 	"sluice/router/control/treatment"
+	"sluice/router/internal/reattach"
 	"sluice/router/internal/server"
 	"sluice/router/internal/store"
 	"sluice/router/listen"
@@ -56,6 +57,7 @@ type Router struct {
 	joins   bool // it started with connectors to other routers
 
 	rules      *treatment.Rules
+	reattach   *reattach.Manager
 	vhosts     *policy.Book
 	autoLinks  *autolinks.Agent
 	topics     *topics.Topics

@@ -106,7 +106,9 @@ func (c *Client) Attach(r *Request) {
 // attach attaches a link to an address.
 func (c *Client) attach(r *Request) {
 	if r.Role == amqp.RoleSender {
-		r.Answer(c.attachSender(r.Attach, r.conn))
+		if !c.awaitsResume(r) {
+			r.Answer(c.attachSender(r.Attach, r.conn))
+		}
 	} else {
 		if s := r.Source; s != nil && subscribes(s) {
 			r.conn.who(r.conn.log.Info()).Str("address", wanted(r.Attach)).Str("link", r.Name).

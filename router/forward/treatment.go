@@ -1,6 +1,11 @@
 package forward
 
-import "sluice/links"
+import (
+	"fmt"
+	"strings"
+
+	"sluice/links"
+)
 
 // Distribution says which destinations get a delivery.
 type Distribution uint8
@@ -16,7 +21,8 @@ func (d Distribution) String() string {
 	return [...]string{"balanced", "closest", "multicast", "unavailable"}[d]
 }
 
-// Treatment is how an address is configured.
+// Treatment is how an address is configured. The distribution, phases, Fallback and Topic are constant
+// for the life of an Address. The other fields may change, under its lock.
 type Treatment struct {
 	Distribution Distribution
 	// Ingress and Egress are the phases in which clients send and receive. They differ if
@@ -55,6 +61,25 @@ func (t *Treatment) DistributionName() string {
 		return "topic"
 	}
 	return t.Distribution.String()
+}
+
+// Differences describes the changes from t to next that an Address cannot make, such as "distribution
+// from balanced to topic". It is empty if there are none.
+func (t *Treatment) Differences(next *Treatment) string {
+	var list []string
+	if t.Distribution != next.Distribution || t.Topic != next.Topic {
+		list = append(list, "distribution from "+t.DistributionName()+" to "+next.DistributionName())
+	}
+	if t.Ingress != next.Ingress {
+		list = append(list, fmt.Sprintf("ingressPhase from %d to %d", t.Ingress, next.Ingress))
+	}
+	if t.Egress != next.Egress {
+		list = append(list, fmt.Sprintf("egressPhase from %d to %d", t.Egress, next.Egress))
+	}
+	if t.Fallback != next.Fallback {
+		list = append(list, fmt.Sprintf("enableFallback from %t to %t", t.Fallback, next.Fallback))
+	}
+	return strings.Join(list, ", ")
 }
 
 // Hooks are what an address tells. Each may be nil.

@@ -7,6 +7,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/internal/lock"
+	"sluice/router/internal/subscription"
 	"sluice/router/internal/traffic"
 	"sluice/router/shrink"
 )
@@ -30,8 +31,9 @@ type Table struct {
 	// Exchange is as in forward.Hooks.
 	Exchange forward.Exchange
 	// Topics has the subscriptions among the addresses.
-	Topics *forward.Topics
-	shards [shards]shard
+	Topics  *forward.Topics
+	shards  [shards]shard
+	changes changes
 
 	// Past is what addresses have counted that are no more, and terminuses
 	// without an address.
@@ -45,20 +47,34 @@ type shard struct {
 	entries map[address.Address]*entry
 	most    int // see shrink.Map
 	active  forward.ActiveSet
-	_       [32]byte // shards do not share cache lines
+
+	// See changes.go.
+	stale    map[*entry]mismatch
+	replaced map[*entry]struct{} // no longer among the entries
+	paused   map[string]waiters  // by the text of the address
+
+	_ [32]byte // shards do not share cache lines
 }
 
 type entry struct {
 	a     *forward.Address
+	name  address.Address
+	twin  *entry // its fallback, of which it is a user
 	users int
+
+	configured forward.Distribution // by its rule when it was made; AcquireAs may have chosen another
+	announced  uint8                // see SetAnnounced
+	ofTopic    bool                 // it is a subscription, and its source is or was a topic
+	replaced   bool                 // its traffic is in Closed already
 }
 
 // New returns an empty table. Treatment tells how an address is configured; it
-// is asked once, when the address comes into being.
+// is asked when the address comes into being. Changes applies later rules.
 func New(treatment func(address.Address) forward.Treatment) *Table {
 	t := &Table{seed: maphash.MakeSeed(), treatment: treatment}
 	t.Topics = forward.NewTopics(&t.Past)
 	t.Topics.Treatment = treatment
+	t.changes = changes{t: t, wake: make(chan struct{}, 1)}
 	for i := range t.shards {
 		t.shards[i].entries = make(map[address.Address]*entry)
 	}
@@ -83,14 +99,15 @@ func (t *Table) AcquireAs(name address.Address, treatment func(address.Address) 
 	defer s.mu.Unlock()
 	e := s.entries[name]
 	if e == nil {
-		e = t.make(s, name, treatment(name))
+		e = t.make(s, name, treatment)
 		if e.a.Fallback && name.Class == address.Mobile {
 			twin := name.WithPhase(address.PhaseFallback)
 			f := s.entries[twin] // which is in the same shard
 			if f == nil {
-				f = t.make(s, twin, t.treatment(twin))
+				f = t.make(s, twin, t.treatment)
 			}
 			f.users++
+			e.twin = f
 			e.a.SetFallback(f.a)
 		}
 	}
@@ -99,11 +116,15 @@ func (t *Table) AcquireAs(name address.Address, treatment func(address.Address) 
 }
 
 // make enters an address that nobody uses yet, with the shard locked.
-func (t *Table) make(s *shard, name address.Address, treatment forward.Treatment) *entry {
-	e := &entry{a: forward.NewAddress(name.Key(), treatment, forward.Hooks{
-		Left: func(*forward.Address) { t.release(name) }, Receivers: t.Receivers, Senders: t.Senders, Beyond: t.beyond(name), Exchange: t.Exchange,
+func (t *Table) make(s *shard, name address.Address, treatment func(address.Address) forward.Treatment) *entry {
+	e := &entry{name: name, configured: t.treatment(name).Distribution}
+	if spec, hidden := subscription.Parse(name.Text); hidden {
+		e.ofTopic = t.treatment(mobile(spec.Source())).Topic
+	}
+	e.a = forward.NewAddress(name.Key(), treatment(name), forward.Hooks{
+		Left: func(*forward.Address) { t.leave(e) }, Receivers: t.Receivers, Senders: t.Senders, Beyond: t.beyond(name), Exchange: t.Exchange,
 		Stalled: t.Stalled, Active: &s.active,
-	})}
+	})
 	t.Topics.Adopt(e.a)
 	s.entries[name] = e
 	return e
@@ -128,38 +149,35 @@ func (t *Table) Lead(name address.Address, to forward.Far) *forward.Address {
 	return a
 }
 
-func (t *Table) release(name address.Address) {
-	for _, a := range t.remove(name) {
-		a.Retire()
-		if name.Class == address.Mobile {
-			t.Closed.Add(a.Key, a.Traffic())
+func (t *Table) leave(e *entry) {
+	for _, gone := range t.remove(e) {
+		gone.a.Retire()
+		if gone.name.Class == address.Mobile && !gone.replaced {
+			t.Closed.Add(gone.a.Key, gone.a.Traffic())
 		}
 	}
 }
 
 // remove counts a user less, and returns the addresses that have gone with it.
-func (t *Table) remove(name address.Address) (gone []*forward.Address) {
-	s := t.shard(name)
+func (t *Table) remove(e *entry) (gone []*entry) {
+	s := t.shard(e.name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for {
-		e := s.entries[name]
-		if e == nil {
-			return gone
+	for ; e != nil; e = e.twin {
+		if e.users--; e.users != 0 {
+			break
 		}
-		if e.users--; e.users > 0 {
-			return gone
+		if s.entries[e.name] == e {
+			delete(s.entries, e.name)
+			s.entries = shrink.Map(s.entries, &s.most)
 		}
-		delete(s.entries, name)
-		s.entries = shrink.Map(s.entries, &s.most)
+		delete(s.stale, e)
+		delete(s.replaced, e)
 		e.a.Stats.Retire(&t.Past)
-		gone = append(gone, e.a)
-		if !e.a.HasFallback() {
-			return gone
-		}
 		e.a.Detach()
-		name = name.WithPhase(address.PhaseFallback)
+		gone = append(gone, e)
 	}
+	return gone
 }
 
 // Find returns the address with this name if a link uses it.
@@ -196,13 +214,13 @@ func (t *Table) Active(f func(*forward.Address)) {
 	}
 }
 
-// Len is the number of addresses.
+// Len is the number of addresses, including replaced ones that are still in use.
 func (t *Table) Len() int {
 	n := 0
 	for i := range t.shards {
 		s := &t.shards[i]
 		s.mu.Lock()
-		n += len(s.entries)
+		n += len(s.entries) + len(s.replaced)
 		s.mu.Unlock()
 	}
 	return n

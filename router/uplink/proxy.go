@@ -11,6 +11,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
+	"sluice/router/internal/reattach"
 	"sluice/router/qd"
 )
 
@@ -71,6 +72,9 @@ func (u *Uplink) Add(id Proxy) error {
 				p.a.SetDiscovered(false, u.Conn)
 			}
 			if !p.dropped && !u.ending() {
+				if !why.Remote && u.Table.Find(name) != p.a {
+					why.Err = reattach.Err
+				}
 				u.Control.Lost(u, id, why)
 				if u.peer.Filters && refuses(why) { // beside older routers, subscriptions work locally
 					p.a.EndSubscription(amqp.Errorf(why.Err.Condition, "the interior router refuses the subscription: %s", why.Err.Description), u.Conn)
@@ -200,8 +204,8 @@ func (u *Uplink) bridge(p *proxy, name address.Address) {
 	if p.out == nil || !p.joined || p.dropped || !u.ending() {
 		return
 	}
-	if u.Table.Acquire(name); !p.a.SetFar(forward.Far{Hop: u.Bridge, Cost: u.peer.Cost}) {
-		p.a.Forsake()
+	if a := u.Table.Acquire(name); a != p.a || !a.SetFar(forward.Far{Hop: u.Bridge, Cost: u.peer.Cost}) {
+		a.Forsake()
 	}
 }
 

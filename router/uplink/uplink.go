@@ -61,7 +61,8 @@ type Shared struct {
 	// between one uplink and the next.
 	Bridge *links.Hop
 
-	asking asking // routes.go
+	asking  asking                 // routes.go
+	current atomic.Pointer[Uplink] // the active one
 }
 
 // NewShared returns what the uplinks of a router have in common, without its
@@ -69,7 +70,9 @@ type Shared struct {
 func NewShared(rt *admission.Router) *Shared {
 	side := new(links.Side)
 	b := links.Budgets{Capacity: upWindow, OutgoingHigh: upHigh, OutgoingLow: upHigh / 2}
-	return &Shared{Router: rt, Side: side, Hop: links.NewHop("uplink", b, side), Bridge: links.NewHop("next uplink", b, side)}
+	s := &Shared{Router: rt, Side: side, Hop: links.NewHop("uplink", b, side), Bridge: links.NewHop("next uplink", b, side)}
+	rt.Table.Changes().OnReplace(s.replaced)
+	return s
 }
 
 // An Uplink is a connection to an interior router. It implements admission.Peer.
@@ -120,6 +123,7 @@ func (u *Uplink) Activate() error {
 		return nil
 	}
 	u.active = true
+	u.current.Store(u)
 	var err error
 	if u.endpoint, err = u.Conn.Begin(); err != nil {
 		return err
@@ -271,6 +275,7 @@ func (u *Uplink) Closed() {
 		return
 	}
 	u.closed = true
+	u.current.CompareAndSwap(u, nil)
 	if w := u.Hop.Ways(); len(w) > 0 && w[0] == u.way {
 		u.Hop.SetWays(nil)
 	}

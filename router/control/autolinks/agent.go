@@ -157,6 +157,8 @@ func (a *Agent) step(now time.Time, ev Event) {
 		}
 	case Ended:
 		delete(a.links, ev.Pair)
+	case detached:
+		delete(a.links, ev.pair)
 	}
 	a.engine.Step(now, ev)
 	switch ev := ev.(type) {

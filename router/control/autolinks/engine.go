@@ -14,6 +14,7 @@ import (
 //	its time has come  attaching  –          –         asked again
 //	answered           –          attached   –         ignored
 //	ended              –          waiting    waiting   gone
+//	detached           –          waiting    waiting   gone
 //	busy               –          –          –         waits
 //	removed            gone       leaving    leaving   –
 //	connection down    gone       gone       gone      gone
@@ -106,7 +107,9 @@ func (e *Engine) Step(now time.Time, ev Event) {
 			l.enter(now, attached)
 		}
 	case Ended:
-		e.ended(now, ev)
+		e.ended(now, ev.Pair, true)
+	case detached:
+		e.ended(now, ev.pair, false)
 	case Busy:
 		if l := e.links[ev.Pair]; l != nil && l.state == leaving {
 			l.at = now.Add(leavePause)
@@ -152,20 +155,22 @@ func (e *Engine) forget(p Pair) {
 }
 
 // ended notes that a link has ended.
-func (e *Engine) ended(now time.Time, ev Ended) {
-	l := e.links[ev.Pair]
+func (e *Engine) ended(now time.Time, p Pair, failure bool) {
+	l := e.links[p]
 	if l == nil {
 		return
 	}
 	if l.state == leaving {
-		e.forget(ev.Pair)
+		e.forget(p)
 		return
 	}
-	if e.failed(now, l); l.state == attached && l.failures == 1 {
+	if !failure {
+		l.at = now
+	} else if e.failed(now, l); l.state == attached && l.failures == 1 {
 		l.at = now // it was working
 	}
 	l.enter(now, waiting)
-	e.due[ev.Pair] = struct{}{}
+	e.due[p] = struct{}{}
 }
 
 // failed notes that a link was refused or lost, and when it is attached again.

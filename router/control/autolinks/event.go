@@ -32,6 +32,8 @@ type (
 	}
 	// Busy answers Leave: messages without an outcome need the link.
 	Busy struct{ Pair Pair }
+	// detached tells that the router has ended a link to change its address. That is no failure.
+	detached struct{ pair Pair }
 )
 
 func (Added) event()    {}
@@ -41,6 +43,7 @@ func (Down) event()     {}
 func (Answered) event() {}
 func (Ended) event()    {}
 func (Busy) event()     {}
+func (detached) event() {}
 
 // An Action is what an Engine wants done. Each is about one link.
 type Action interface{ pair() Pair }

@@ -28,6 +28,7 @@ type carrier struct {
 	answered bool
 	unused   bool // the container has made no node for it
 	leaving  bool
+	changing bool // it has ended during a change of its address
 	replaced uint // how often the link has been reattached
 	durable  bool // closing the link would delete its subscription at the broker
 }
@@ -63,10 +64,15 @@ func (a *Agent) attach(c *transport.Conn, at *containers.Container, lease *pool.
 			}
 			a.tell(Answered{p, l.unused})
 		},
+		Leaving: func() { l.changing = a.table.Changes().Changing(to) },
 		Ended: func(why transport.CloseCause) {
 			l.session.End(nil)
 			lease.Release()
-			if c.Opened() || at.Connection != p.Connection { // else the end of the primary connection is the news
+			switch {
+			case !c.Opened() && at.Connection == p.Connection: // the end of the primary connection is the news
+			case l.changing && !why.Remote:
+				a.tell(detached{p})
+			default:
 				a.tell(Ended{p, reason(why)})
 			}
 		},

@@ -13,6 +13,7 @@ import (
 	"sluice/router/control/logging"
 	"sluice/router/forward"
 	"sluice/router/internal/lock"
+	"sluice/router/internal/reattach"
 	"sluice/router/internal/subscription"
 	"sluice/router/uplink"
 )
@@ -123,6 +124,10 @@ func (a *Agent) Answered(u *uplink.Uplink, p uplink.Proxy) { a.tell(news{event: 
 
 // Lost implements uplink.Control.
 func (a *Agent) Lost(u *uplink.Uplink, p uplink.Proxy, why transport.CloseCause) {
+	if reattach.Requested(why.Err) { // no failure, so no backoff
+		a.tell(news{event: Removed{u.ID, p}})
+		return
+	}
 	log := a.log
 	if a.Throttle != nil {
 		log = log.Sample(a.Throttle)

@@ -96,6 +96,7 @@ func (e *Engine) Step(now time.Time, ev Event) {
 		}
 	case Removed:
 		if s := e.proxy(ev.Uplink, ev.Proxy); s != nil {
+			e.answered(s, ev.Proxy.Direction)
 			e.gone(s, ev.Proxy.Direction)
 			e.queue(ev.Proxy.Key, s)
 		}

@@ -9,7 +9,6 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
@@ -61,9 +60,9 @@ func (st *State) mismatchOf(l transport.Link) (m mismatch, found bool) {
 // mismatches reports one problem per address. It is called with looking held.
 func (f *finding) mismatches() {
 	reported := make(map[string]bool)
-	for _, name := range f.pendingTopics() {
-		if reported[name.Key()] = true; len(reported) <= mostProblems {
-			f.pendingTopic(name)
+	for _, c := range f.pendingChanges() {
+		if reported["M0"+c.name] = true; len(reported) <= mostProblems {
+			f.pendingChange(c)
 		}
 	}
 	for _, k := range slices.SortedFunc(maps.Keys(f.seen.mismatches), func(a, b *knownLink) int { return cmp.Compare(a.id, b.id) }) {
@@ -88,7 +87,7 @@ func (f *finding) mismatches() {
 	}
 	if n := len(reported) - mostProblems; n > 0 {
 		f.others(measure.WrongDistribution, n, f.began(measure.WrongDistribution, "", 0),
-			"other addresses at router "+f.Router.ID+" do not have the distribution that their receivers expect", "sluice stat addresses")
+			"other addresses at router "+f.Router.ID+" have a pending change, or not the distribution that their receivers expect", "sluice stat addresses")
 	}
 }
 
@@ -128,42 +127,27 @@ func (f *finding) literalWildcard(name string) (pattern string) {
 	return pattern
 }
 
-// pendingTopics are addresses that were in use before their topic section, and keep their old distribution.
-type pendingTopics struct {
-	version uint64 // of the rules
-	names   []address.Address
-}
+// A pendingChange is an address that was in use before its rule changed, and keeps settings of the old one.
+type pendingChange struct{ name, key, differences string }
 
-// pendingTopics reads the whole table only after the rules have changed. It is called with looking held.
-func (f *finding) pendingTopics() []address.Address {
-	p := &f.pending
-	if f.Rules != nil && f.Rules.Version() != p.version {
-		*p = pendingTopics{version: f.Rules.Version()}
-		f.Shared.Table.All(func(a *forward.Address) {
-			if name, ok := address.ParseKey(a.Key); ok && !a.Topic && f.Rules.Of(name).Topic {
-				p.names = append(p.names, name)
-			}
-		})
-	}
-	p.names = slices.DeleteFunc(p.names, func(name address.Address) bool {
-		a := f.Shared.Table.Find(name)
-		return a == nil || a.Topic
+// pendingChanges returns one for each name, sorted.
+func (f *finding) pendingChanges() (list []pendingChange) {
+	f.Shared.Table.Changes().Stale(func(a *forward.Address, name, differences string, _ bool) {
+		list = append(list, pendingChange{name, a.Key, differences})
 	})
-	return p.names
+	slices.SortFunc(list, func(a, b pendingChange) int { return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.key, b.key)) })
+	return slices.CompactFunc(list, func(a, b pendingChange) bool { return a.name == b.name })
 }
 
-// pendingTopic names no router: all that know the address report it, and its clients may be at any.
-func (f *finding) pendingTopic(name address.Address) {
-	key, effect, remedy := name.Key(), "subscriptions miss its messages", "Close all its senders and receivers, at all routers, before reconnecting any"
-	if subscription.IsPattern(name.Text) {
-		effect, remedy = "its wildcard matches nothing", "Reconnect its receivers"
-	}
+// pendingChange names no router: all that know the address report it, and one command completes it at all.
+func (f *finding) pendingChange(c pendingChange) {
+	key := "M0" + c.name
 	f.add(measure.Problem{
-		Kind: measure.WrongDistribution, Type: "router.address", Entity: key, Name: name.Text, Key: key, Since: f.began(measure.WrongDistribution, key, 0),
-		Text:   fmt.Sprintf("address %q was in use before it was configured as a topic, so %s", told(name.Text), effect),
-		Advice: remedy + ". See where they are",
+		Kind: measure.WrongDistribution, Type: "router.address", Entity: c.key, Name: c.name, Key: key, Since: f.began(measure.WrongDistribution, key, 0),
+		Text:   fmt.Sprintf("address %q is in use, so its change of %s is pending", told(c.name), c.differences),
+		Advice: "Its links must attach again. Once all routers have the new settings, complete all pending changes",
 	})
-	f.found[len(f.found)-1].Command = "sluice stat traffic" + named(name.Text) + " --all"
+	f.found[len(f.found)-1].Command = "sluice manage reattach"
 }
 
 // refusedTopics reports the topics and subscriptions that an edge router cannot extend over its uplink.

@@ -158,9 +158,8 @@ type State struct {
 
 	shortage atomic.Pointer[string] // see Shortage
 
-	looking sync.Mutex // guards seen, pending and begun; connections' locks are taken under it
+	looking sync.Mutex // guards seen and begun; connections' locks are taken under it
 	seen    seen
-	pending pendingTopics
 	begun   map[problemID]beginning // of problems
 	stuck   stuck
 

@@ -79,6 +79,7 @@ var nodeOperations = map[string]func(*Desk, *request) (*reply, error){
 	"GET-JSON-SCHEMA": (*Desk).getJSONSchema,
 	"GET-LOG":         (*Desk).getLog,
 	"GET-LOGINS":      (*Desk).getLogins,
+	"REATTACH":        (*Desk).reattach,
 }
 
 // answer does what a request asks for.

@@ -110,6 +110,7 @@ type news struct {
 	kind    uint8
 	message links.ControlMessage
 	router  string // that is to be forgotten
+	key     string // of an address that has been replaced
 }
 
 const (
@@ -118,6 +119,7 @@ const (
 	trunkMessage
 	withdrawn
 	forgotten
+	addressReplaced
 )
 
 type backlog struct {
@@ -159,6 +161,7 @@ func New(c Config) (*Network, error) {
 	n.picture.Store(&trunk.Picture{Numbers: map[string]uint32{mesh.NodeView(c.Engine.ID): mesh.SelfNumber}})
 	n.status.Store(&Status{Self: c.Engine.ID})
 	c.Table.Receivers, c.Table.Exchange = n.nearer, c.Exchange
+	c.Table.Changes().OnReplace(n.replaced)
 	c.Routes.Announce = n.routed
 	return n, nil
 }
@@ -373,6 +376,8 @@ func (n *Network) hear(now time.Time, w news) {
 		n.engine.Take(now, mesh.Leave{})
 	case forgotten:
 		n.engine.Take(now, mesh.Forget{Router: w.router})
+	case addressReplaced:
+		n.fresh[w.key] = struct{}{}
 	case trunkUp:
 		n.trunks[t.ID] = &peer{trunk: t, since: now}
 		n.engine.Take(now, mesh.LinkUp{Link: t.ID, Cost: t.Cost, Slow: t.Foreign()})

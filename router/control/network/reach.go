@@ -38,6 +38,28 @@ func (r *reach) unset(router string) {
 	r.routers = slices.DeleteFunc(r.routers, func(l location) bool { return l.router == router })
 }
 
+// hinted are the distributions that other routers can announce.
+var hinted = map[int]forward.Distribution{
+	mesh.TreatmentMulticast: forward.Multicast, mesh.TreatmentClosest: forward.Closest, mesh.TreatmentBalanced: forward.Balanced,
+}
+
+// distributions are those that the routers announce, as 1 << Distribution each.
+func (r *reach) distributions() (set uint8) {
+	for _, l := range r.routers {
+		if d, ok := hinted[l.treatment]; ok {
+			set |= 1 << d
+		}
+	}
+	return set
+}
+
+// replaced has the destinations of replaced addresses moved to the new ones.
+func (n *Network) replaced(old []*forward.Address) {
+	for _, a := range old {
+		n.tell(&n.inbox, news{kind: addressReplaced, key: a.Key})
+	}
+}
+
 // router notes that a router can be reached, or cannot any more.
 func (n *Network) router(id string, there bool) {
 	name := address.Address{Class: address.Router, Text: id}
@@ -83,10 +105,17 @@ func (n *Network) apply(key string) {
 	}
 	if len(r.routers) > 0 {
 		// Each destination counts as a link of the address, and so does this.
-		r.address = n.cfg.Table.AcquireAs(r.name, n.treatment(r))
-		defer r.address.Forsake()
+		a := n.cfg.Table.AcquireAs(r.name, n.treatment(r))
+		defer a.Forsake()
+		if a != r.address { // it is new, or has been replaced
+			for _, had := range r.far {
+				n.drop(r, had)
+			}
+			r.address, r.far = a, nil
+		}
 		r.anycast = r.name.Class == address.Mobile && r.address.Distribution != forward.Multicast
 	}
+	n.cfg.Table.Changes().SetAnnounced(r.name, r.distributions())
 	wanted := n.wanted(r)
 	for _, had := range r.far {
 		if farBehind(wanted, had.Hop) == nil {
@@ -99,7 +128,10 @@ func (n *Network) apply(key string) {
 			continue
 		}
 		if had == nil {
-			n.cfg.Table.Acquire(r.name)
+			if a := n.cfg.Table.Acquire(r.name); a != r.address { // replaced just now, so apply will be called again
+				a.Forsake()
+				continue
+			}
 		}
 		r.address.SetFar(w)
 	}
@@ -181,21 +213,16 @@ func union(a, b forward.Origins) forward.Origins {
 func (n *Network) treatment(r *reach) func(address.Address) forward.Treatment {
 	return func(name address.Address) forward.Treatment {
 		t, explicit := n.cfg.Treatment(name)
-		if explicit || name.Class != address.Mobile {
+		// After a replacement, the announcements may still follow a section that has been removed.
+		replaced := len(r.far) > 0 && t.Distribution != forward.Unavailable
+		if explicit || replaced || name.Class != address.Mobile {
 			return t
 		}
 		by := slices.SortedFunc(slices.Values(r.routers), func(a, b location) int { return strings.Compare(a.router, b.router) })
 		for _, l := range by {
-			switch l.treatment {
-			case mesh.TreatmentMulticast:
-				t.Distribution = forward.Multicast
-				return t
-			case mesh.TreatmentClosest:
-				t.Distribution = forward.Closest
-				return t
-			case mesh.TreatmentBalanced:
-				t.Distribution = forward.Balanced
-				return t
+			if d, ok := hinted[l.treatment]; ok {
+				t.Distribution = d
+				break
 			}
 		}
 		return t

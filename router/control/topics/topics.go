@@ -64,7 +64,25 @@ func NewIn(s *store.Store, id address.Identity, addresses *table.Table, find fun
 	t := &Topics{identity: id, table: addresses, find: find, store: s}
 	s.Exchanges.Handle(store.Handler[config.Exchange]{Batch: t.prepareExchanges, View: exchangeView})
 	s.Bindings.Handle(store.Handler[config.Binding]{Prepare: prepareBinding, Start: bind, Stop: unbind, View: bindingView})
+	addresses.Changes().OnReplace(func([]*forward.Address) { s.Exclusive(t.followAddresses) })
 	return t
+}
+
+// followAddresses moves exchanges from addresses that have been replaced to the new ones.
+func (t *Topics) followAddresses() {
+	for _, e := range t.store.Exchanges.All() {
+		r := e.Live.(*running)
+		old := r.address
+		if old == nil {
+			continue
+		}
+		name, _ := address.ParseKey(old.Key)
+		if r.address = t.table.Acquire(name); r.address != old {
+			r.address.SetSpread(r.Spread)
+			old.SetSpread(nil)
+		}
+		old.Forsake()
+	}
 }
 
 // Load puts the exchanges and bindings of files into force.

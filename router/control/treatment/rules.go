@@ -15,8 +15,8 @@ import (
 )
 
 // Rules say how addresses are treated. They come from files, and from management
-// while the router runs. They are asked when an address comes into being, not for
-// every message.
+// while the router runs. They are asked when an address comes into being and when they
+// have changed, not for every message.
 type Rules struct {
 	// Drift compares the rules with those of other routers.
 	Drift *drift.Monitor
@@ -140,7 +140,7 @@ func (r *Rules) ConfigAddressNamed(name string) (uint64, bool) {
 	return id, id != 0
 }
 
-// CreateAddress makes an entity. It holds for addresses that come into use afterwards.
+// CreateAddress makes an entity.
 func (r *Rules) CreateAddress(a config.Address) (uint64, error) {
 	if e := r.store.Addresses.Find("key", a.Match.String()); e != nil {
 		return 0, &management.Status{Code: 400, Text: "Already exists: " + described(e.ID, &e.Value)}

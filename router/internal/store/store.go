@@ -13,6 +13,9 @@ var ErrClosed = errors.New("the router is shutting down")
 
 // A Store is the running configuration. It is safe for concurrent use.
 type Store struct {
+	// Changed, if set before the first load, is called at the end of each successful transaction.
+	Changed func()
+
 	Tables
 	all []AnyTable
 
@@ -141,7 +144,17 @@ func (s *Store) change(file *config.Config, merge func(*Tx) error) (*Tx, error) 
 	for _, f := range end {
 		f()
 	}
+	if err == nil && s.Changed != nil {
+		s.Changed()
+	}
 	return tx, err
+}
+
+// Exclusive calls f between transactions.
+func (s *Store) Exclusive(f func()) {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	f()
 }
 
 // Load applies the configuration files to the given tables, or to all if none is given.

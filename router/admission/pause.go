@@ -1,0 +1,40 @@
+package admission
+
+import (
+	"sluice/amqp"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/address"
+)
+
+var errPaused = amqp.Errorf(amqp.CondDetachForced, "the settings of the address are being changed; attach the link again")
+
+// awaitsResume postpones the attach of a client's sender while its address is paused for a change of
+// its settings, and reports whether it has.
+func (c *Client) awaitsResume(r *Request) bool {
+	name := address.Parse(wanted(r.Attach), c.router.Identity)
+	conn, ok := r.Endpoint.Conn().Owner().(transport.Locker)
+	if !ok || c.class != links.Endpoint || name.Class != address.Mobile {
+		return false
+	}
+	withdrawn := false
+	cancel := c.router.Table.Changes().Await(name.Text, func(resumed bool) {
+		conn.Do(func(*transport.Conn) {
+			switch {
+			case withdrawn:
+			case resumed:
+				c.attach(r)
+			default:
+				r.Answer(nil, nil, errPaused)
+			}
+		})
+	})
+	if cancel == nil {
+		return false
+	}
+	r.Endpoint.Withdrawn(func(transport.CloseCause) {
+		withdrawn = true
+		cancel()
+	})
+	return true
+}

@@ -1,0 +1,70 @@
+package management
+
+import (
+	"slices"
+
+	"sluice/amqp/encoding"
+)
+
+// A reattacher completes changes of address settings; see package reattach.
+type reattacher interface {
+	// PendingAddresses returns those of the names, or all, that have a pending change, and the exchanges that feed them.
+	PendingAddresses(names []string) (pending, exchanges []string, err error)
+	StopAddresses(names []string) (left []int64, err error)
+	SwitchAddresses(names []string) error
+	ResumeAddresses(names []string) error
+}
+
+// reattach answers REATTACH, which is one step of "sluice manage reattach".
+func (d *Desk) reattach(q *request) (*reply, error) {
+	r, ok := d.router.(reattacher)
+	if !ok {
+		return nil, notImplemented("this router cannot reattach links")
+	}
+	names, err := addressList(q.body)
+	if err != nil {
+		return nil, err
+	}
+	result := encoding.Map{}
+	switch step, _ := text(q.property("step")); step {
+	case "list":
+		var pending, exchanges []string
+		pending, exchanges, err = r.PendingAddresses(names)
+		result = encoding.Map{{Key: "pending", Value: texts(pending)}, {Key: "exchanges", Value: texts(exchanges)}}
+	case "stop":
+		var left []int64
+		left, err = r.StopAddresses(names)
+		for i, n := range left {
+			if n > 0 {
+				result = append(result, encoding.MapEntry{Key: names[i], Value: n})
+			}
+		}
+	case "switch":
+		err = r.SwitchAddresses(names)
+	case "resume":
+		err = r.ResumeAddresses(names)
+	default:
+		return nil, badRequest("'step' must be list, stop, switch or resume; \"sluice manage reattach\" performs all of them")
+	}
+	if err != nil {
+		return nil, badRequest("%v", err)
+	}
+	return value(statusOK, result)
+}
+
+// addressList reads a body that is a list of addresses, and removes duplicates.
+func addressList(body any) (names []string, err error) {
+	list, ok := body.([]any)
+	if !ok {
+		return nil, badRequest("Body of request must be a list of addresses")
+	}
+	for _, v := range list {
+		name, _ := text(v)
+		if name == "" {
+			return nil, badRequest("Each address must be a string that is not empty")
+		}
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
+}

@@ -1,0 +1,69 @@
+package forward
+
+import "sluice/links"
+
+// A control is the side of an address that changes of the configuration use.
+type control struct{ a *Address }
+
+// Control returns the operations that a change of the configuration needs. They are called under no lock.
+func (a *Address) Control() control { return control{a} }
+
+// SetLimits adopts the limits, timeouts, priority and redelivery of t. Messages that have already
+// arrived keep their priority.
+func (c control) SetLimits(t Treatment) {
+	a := c.a
+	a.mu.Lock()
+	t.Distribution, t.Topic, t.Fallback, t.Ingress, t.Egress = a.Distribution, a.Topic, a.Fallback, a.Ingress, a.Egress
+	if t == a.Treatment {
+		a.mu.Unlock()
+		return
+	}
+	// Field by field, because the constant ones are read without the lock.
+	a.Priority, a.Redeliver = t.Priority, t.Redeliver
+	a.HighBytes, a.LowBytes, a.HighCount, a.LowCount = t.HighBytes, t.LowBytes, t.HighCount, t.LowCount
+	a.UnsettledTimeout, a.Patience, a.StallTimeout = t.UnsettledTimeout, t.Patience, t.StallTimeout
+	a.activate()
+	a.watermark(nil)
+	a.unlock(nil)
+}
+
+// Treatment returns the present settings.
+func (c control) Treatment() Treatment {
+	c.a.mu.Lock()
+	defer c.a.mu.Unlock()
+	return c.a.Treatment
+}
+
+// Links returns the links that send to the address, and those that it sends to.
+func (c control) Links() (in []*links.Receiver, out []*links.Sender) {
+	a := c.a
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for r := range a.senders.all {
+		in = append(in, r)
+	}
+	for _, d := range a.dests.list {
+		if s := d.Link(); s != nil {
+			out = append(out, s)
+		}
+	}
+	return in, out
+}
+
+// Withdraw reports for the last time that the address has neither receivers nor senders, so that
+// another Address can report under its key.
+func (c control) Withdraw() {
+	a := c.a
+	a.Hide()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.hooks.tell(a.hooks.Senders, a, a.senders.public > 0, false)
+	a.hooks.Senders = nil
+}
+
+// MoveStats adds the counters to totals, and resets them.
+func (c control) MoveStats(totals *Stats) {
+	for _, p := range totals.beside(&c.a.Stats) {
+		p.to.Add(p.from.Swap(0))
+	}
+}

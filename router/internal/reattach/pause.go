@@ -1,0 +1,148 @@
+package reattach
+
+import (
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/forward"
+)
+
+// Err is the error with which links are detached.
+var Err = amqp.Errorf(amqp.CondDetachForced, "the settings of the address have changed; attach the link again")
+
+// Requested reports whether a peer has detached a link with Err.
+func Requested(err *amqp.Error) bool {
+	return err != nil && err.Condition == Err.Condition && err.Description == Err.Description
+}
+
+// grace, and graceRoundTrips on top, is how long a sender may take to drain, and to answer a detach.
+const (
+	grace           = time.Second
+	graceRoundTrips = 4
+)
+
+// A senderState is how far a sender has come:
+//
+//	state      ends when                                    next
+//	draining   it has no credit left, or after the grace    settling
+//	settling   all its messages have an outcome             settled
+//	settled    at the next step; an auto-link stays here    detaching
+//	detaching  it answers, or after the grace               gone
+//
+// Unsettled messages that begin after draining are ignored, so their sender remains responsible for
+// them. The detach comes a step after the last outcome, because some libraries discard an outcome that
+// arrives together with it.
+type senderState uint8
+
+const (
+	draining senderState = iota
+	settling
+	settled
+	detaching
+)
+
+type sender struct {
+	state senderState
+	since time.Time
+}
+
+// A pause is the time during which an address takes no messages from its senders.
+type pause struct {
+	renewed       time.Time // by the command
+	attachesSince time.Time // no waiting attach is older
+	senders       map[*links.Receiver]*sender
+}
+
+// advance takes each sender a step further, and returns how many messages and senders have yet to finish.
+func (p *pause) advance(list []*forward.Address, now time.Time) (left int64) {
+	p.renewed = now
+	var busy int64
+	for _, a := range list {
+		in, _ := a.Control().Links()
+		for _, l := range in {
+			if l.Info().Key != a.Key { // a twin also lists the senders of its address
+				continue
+			}
+			locked(l, func() {
+				if !p.step(l, now) {
+					busy++
+				}
+			})
+		}
+		left += backlog(a)
+	}
+	return max(left, busy)
+}
+
+// step reports whether l has finished. It is called under the lock of the connection.
+func (p *pause) step(l *links.Receiver, now time.Time) (finished bool) {
+	e := l.Endpoint()
+	arriving := l.Waiting() > 0 || e.Receiving()
+	switch {
+	case !e.Attached():
+		return true
+	case l.Peer().Router: // it brings what the senders at another router have left
+		return !arriving
+	}
+	s := p.senders[l]
+	if s == nil {
+		s = &sender{draining, now}
+		p.senders[l] = s
+	}
+	overdue := now.Sub(s.since) >= grace+graceRoundTrips*time.Duration(e.Conn().RTT())
+	switch s.state {
+	case draining:
+		if l.Stop(); l.Stopped() || overdue {
+			e.IgnoreUnsettled()
+			*s = sender{settling, now}
+		}
+	case settling:
+		if l.Unsettled() == 0 && !arriving {
+			*s = sender{settled, now}
+		}
+	case settled:
+		if !e.Asked() {
+			return true
+		}
+		e.DetachGracefully(Err)
+		*s = sender{detaching, now}
+	case detaching:
+		if overdue && !arriving {
+			e.Detach(true, Err)
+		}
+	}
+	return false
+}
+
+// keeps reports whether l is an auto-link that has been stopped. Detached, it would return before the receivers.
+func (p *pause) keeps(l *links.Receiver) bool { return p.senders[l] != nil && !attachedByPeer(l) }
+
+type link interface {
+	Conn() *transport.Conn
+	Endpoint() *transport.Endpoint
+}
+
+// attachedByPeer distinguishes the links of clients and edge routers from auto-links and those of an uplink.
+func attachedByPeer[L link](l L) (asked bool) {
+	locked(l, func() { asked = l.Endpoint().Asked() })
+	return asked
+}
+
+// detach ends a link. Those that this router has attached are not closed, which would delete a durable subscription.
+func detach(l link) {
+	locked(l, func() {
+		if e := l.Endpoint(); e.Asked() {
+			e.Detach(true, Err)
+		} else {
+			e.Detach(false, nil)
+		}
+	})
+}
+
+func locked(l link, f func()) {
+	if c, ok := l.Conn().Owner().(transport.Locker); ok {
+		c.Do(func(*transport.Conn) { f() })
+	}
+}

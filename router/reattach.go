@@ -1,0 +1,47 @@
+package router
+
+import (
+	"maps"
+	"slices"
+
+	"sluice/router/address"
+)
+
+// The steps of the management operation REATTACH.
+
+func (m managed) PendingAddresses(names []string) (pending, exchanges []string, err error) {
+	pending, err = m.reattach.Pending()
+	if len(names) > 0 {
+		pending = slices.DeleteFunc(pending, func(name string) bool { return !slices.Contains(names, name) })
+	}
+	return pending, m.exchangesFeeding(pending), err
+}
+
+func (m managed) StopAddresses(names []string) ([]int64, error) { return m.reattach.Stop(names) }
+func (m managed) SwitchAddresses(names []string) error          { return m.reattach.Switch(names) }
+func (m managed) ResumeAddresses(names []string) error          { return m.reattach.Resume(names) }
+
+// exchangesFeeding returns the addresses of the exchanges whose messages can reach any of the names. An
+// exchange accepts a message before it is delivered, so its senders must stop too.
+func (m managed) exchangesFeeding(names []string) []string {
+	text := func(a string) string { return address.Parse(a, m.state.Shared.Identity).Text }
+	addressOf, feeders := map[string]string{}, map[string][]string{}
+	for _, x := range m.store.Exchanges.Values() {
+		addressOf[x.Name] = text(x.Address)
+		if x.Alternate != "" {
+			feeders[text(x.Alternate)] = append(feeders[text(x.Alternate)], text(x.Address))
+		}
+	}
+	for _, b := range m.store.Bindings.Values() {
+		feeders[text(b.NextHop)] = append(feeders[text(b.NextHop)], addressOf[b.Exchange])
+	}
+	found := map[string]bool{}
+	for queue := slices.Clone(names); len(queue) > 0; queue = queue[1:] {
+		for _, x := range feeders[queue[0]] {
+			if !found[x] {
+				found[x], queue = true, append(queue, x)
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(found))
+}

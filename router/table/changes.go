@@ -1,0 +1,269 @@
+package table
+
+import (
+	"sluice/router/address"
+	"sluice/router/forward"
+	"sluice/router/internal/subscription"
+)
+
+// changes applies new rules to the addresses in use.
+//
+// Limits change in place. The distribution, fallback and phases of an Address are constant, so one whose
+// rule differs in those is stale until it is replaced: it leaves the table, the next user makes a new one,
+// and the old one lives on until its users have left. Package reattach decides when.
+type changes struct {
+	t         *Table
+	wake      chan struct{} // one slot
+	followers []func(old []*forward.Address)
+}
+
+// Changes returns the operations with which new rules reach addresses in use.
+func (t *Table) Changes() *changes { return &t.changes }
+
+// A mismatch is how a stale address differs from its rule.
+type mismatch struct {
+	name         string // as clients know it
+	text         string
+	distribution forward.Distribution // of the rule
+}
+
+// phases are all that an address can have.
+const phases = "0123456789" + string(address.PhaseFallback)
+
+func mobile(text string) address.Address {
+	return address.Address{Class: address.Mobile, Phase: address.PhaseDefault, Text: text}
+}
+
+// Notify makes Notified ready.
+func (c *changes) Notify() {
+	select {
+	case c.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Notified is ready when the rules, or the announcements of a stale address, may have changed.
+func (c *changes) Notified() <-chan struct{} { return c.wake }
+
+// Apply gives every address the limits of its rule, and determines which are stale. Rule also reports
+// whether a section matches the address. Apply and Replace are called from one goroutine.
+func (c *changes) Apply(rule func(address.Address) (t forward.Treatment, explicit bool)) {
+	type update struct {
+		a *forward.Address
+		t forward.Treatment
+	}
+	var updates []update
+	for i := range c.t.shards {
+		s := &c.t.shards[i]
+		s.mu.Lock()
+		s.stale, updates = nil, updates[:0]
+		for name, e := range s.entries {
+			t, explicit := rule(name)
+			updates = append(updates, update{e.a, t})
+			if m := c.compare(e, t, explicit); m.text != "" {
+				if s.stale == nil {
+					s.stale = make(map[*entry]mismatch)
+				}
+				s.stale[e] = m
+			}
+		}
+		s.mu.Unlock()
+		for _, u := range updates {
+			u.a.Control().SetLimits(u.t)
+		}
+	}
+}
+
+// compare returns a mismatch without text if e agrees with its rule. The shard is locked.
+func (c *changes) compare(e *entry, rule forward.Treatment, explicit bool) mismatch {
+	if e.name.Class != address.Mobile {
+		return mismatch{}
+	}
+	if spec, hidden := subscription.Parse(e.name.Text); hidden {
+		source := c.t.treatment(mobile(spec.Source()))
+		if e.ofTopic = e.ofTopic || source.Topic; !e.ofTopic || source.Topic {
+			return mismatch{}
+		}
+		topic := forward.Treatment{Distribution: forward.Multicast, Topic: true}
+		return mismatch{spec.Source(), topic.Differences(&source), rule.Distribution}
+	}
+	// Other routers decide where no section does, and auto-links may use what is unavailable to clients.
+	if mayDiffer := !explicit || rule.Distribution == forward.Unavailable; mayDiffer && rule.Distribution == e.configured {
+		rule.Distribution = e.a.Distribution
+	}
+	return mismatch{e.name.Text, e.a.Differences(&rule), rule.Distribution}
+}
+
+// Stale calls f for each stale address, under no lock. Name is that of the address, or the source of
+// a subscription. Disputed says that another router announces a distribution other than the new one.
+func (c *changes) Stale(f func(a *forward.Address, name, differences string, disputed bool)) {
+	type item struct {
+		mismatch
+		a        *forward.Address
+		disputed bool
+	}
+	var list []item
+	for i := range c.t.shards {
+		s := &c.t.shards[i]
+		s.mu.Lock()
+		for e, m := range s.stale {
+			list = append(list, item{m, e.a, e.announced&^(1<<m.distribution) != 0})
+		}
+		s.mu.Unlock()
+	}
+	for _, i := range list {
+		f(i.a, i.name, i.text, i.disputed)
+	}
+}
+
+// SetAnnounced records the distributions with which other routers announce an address, as 1 << Distribution each.
+func (c *changes) SetAnnounced(name address.Address, distributions uint8) {
+	s := c.t.shard(name)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e := s.entries[name]; e != nil && e.announced != distributions {
+		e.announced = distributions
+		if _, stale := s.stale[e]; stale {
+			c.Notify()
+		}
+	}
+}
+
+// Phases returns the addresses with this name, in all phases.
+func (c *changes) Phases(text string) (list []*forward.Address) {
+	name := mobile(text)
+	s := c.t.shard(name)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, phase := range []byte(phases) {
+		if e := s.entries[name.WithPhase(phase)]; e != nil {
+			list = append(list, e.a)
+		}
+	}
+	return list
+}
+
+// OnReplace has f called, under no lock, with the addresses that Replace has taken out of the table.
+// It is for users that hold an address other than by a link. It is called before the first link.
+func (c *changes) OnReplace(f func(old []*forward.Address)) { c.followers = append(c.followers, f) }
+
+// Replace takes addresses out of the table. The list has all phases of each, so that none keeps an old twin.
+// The address of a subscription stays, because its treatment depends on its name alone.
+func (c *changes) Replace(list []*forward.Address) {
+	var old []*forward.Address
+	for _, a := range list {
+		name, _ := address.ParseKey(a.Key)
+		if _, hidden := subscription.Parse(name.Text); hidden {
+			c.update(name, a, func(_ *shard, e *entry) { e.ofTopic = false })
+			continue
+		}
+		a.Control().Withdraw()
+		traffic := a.Traffic()
+		evicted := c.update(name, a, func(s *shard, e *entry) {
+			delete(s.entries, name)
+			if s.replaced == nil {
+				s.replaced = make(map[*entry]struct{})
+			}
+			s.replaced[e], e.replaced = struct{}{}, true
+			a.Control().MoveStats(&c.t.Past)
+		})
+		if evicted {
+			c.t.Closed.Add(a.Key, traffic)
+			old = append(old, a)
+		}
+	}
+	if len(old) > 0 {
+		for _, f := range c.followers {
+			f(old)
+		}
+	}
+}
+
+// update ends the staleness of a, and calls f with its shard locked. It returns false if a has left the table.
+func (c *changes) update(name address.Address, a *forward.Address, f func(*shard, *entry)) bool {
+	s := c.t.shard(name)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := s.entries[name]
+	if e == nil || e.a != a {
+		return false
+	}
+	delete(s.stale, e)
+	f(s, e)
+	return true
+}
+
+// Replaced returns the addresses that have been replaced and still have users.
+func (c *changes) Replaced() (list []*forward.Address) {
+	for i := range c.t.shards {
+		s := &c.t.shards[i]
+		s.mu.Lock()
+		for e := range s.replaced {
+			list = append(list, e.a)
+		}
+		s.mu.Unlock()
+	}
+	return list
+}
+
+// Changing reports whether a, which the caller uses, has been replaced or is paused.
+func (c *changes) Changing(a *forward.Address) bool {
+	name, _ := address.ParseKey(a.Key)
+	s := c.t.shard(name)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := s.entries[name]
+	return e == nil || e.a != a || s.paused[name.Text] != nil
+}
+
+// waiters are the functions that wait for the end of a pause.
+type waiters map[*func(resumed bool)]struct{}
+
+// Pause makes new senders of an address wait, until Resume.
+func (c *changes) Pause(text string) {
+	s := c.t.shard(mobile(text))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.paused == nil {
+		s.paused = make(map[string]waiters)
+	}
+	if s.paused[text] == nil {
+		s.paused[text] = make(waiters)
+	}
+}
+
+// Await has done called once, under no lock, by Resume or TurnAway. It returns nil if the address is not paused.
+func (c *changes) Await(text string, done func(resumed bool)) (cancel func()) {
+	s := c.t.shard(mobile(text))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w := s.paused[text]
+	if w == nil {
+		return nil
+	}
+	w[&done] = struct{}{}
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.paused[text], &done)
+	}
+}
+
+// Resume ends a pause.
+func (c *changes) Resume(text string) { c.endWaits(text, true) }
+
+// TurnAway refuses the senders that wait for a paused address. The pause continues.
+func (c *changes) TurnAway(text string) { c.endWaits(text, false) }
+
+func (c *changes) endWaits(text string, resumed bool) {
+	s := c.t.shard(mobile(text))
+	s.mu.Lock()
+	w := s.paused[text]
+	if delete(s.paused, text); w != nil && !resumed {
+		s.paused[text] = make(waiters)
+	}
+	s.mu.Unlock()
+	for done := range w {
+		(*done)(resumed)
+	}
+}

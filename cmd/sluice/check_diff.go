@@ -38,7 +38,11 @@ func checkDiff(c *cli.Context, cfg *config.Config) error {
 		if err != nil {
 			return err
 		}
-		effects = append(effects, closed...)
+		pending, err := reattaches(c.Context, a, running, cfg, effects)
+		if err != nil {
+			return err
+		}
+		effects = slices.Concat(effects, pending, closed)
 	}
 	lines := []planLine{}
 	for _, e := range effects {
@@ -86,7 +90,7 @@ type diffReport struct {
 
 // A planLine is one thing that a reload would do.
 type planLine struct {
-	Sign string `json:"sign"` // + comes, - goes, ~ changes, x fails, ! needs a restart, = stays as management has it, ? not compared
+	Sign string `json:"sign"` // + comes, - goes, ~ changes, x fails, ! needs a restart or reattach, = stays as management has it, ? not compared
 	What string `json:"what"` // such as listener extra
 	Text string `json:"text,omitempty"`
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -35,6 +36,7 @@ func manageCommand() *cli.Command {
 			"   delete                   delete the entity with --name or --identity\n" +
 			"   close NUMBER             close the connection with this number\n" +
 			"   forget ROUTER            have all routers stop reporting that ROUTER is lost\n" +
+			"   reattach [ADDRESS...]    complete pending changes of address settings at all routers, by detaching the links\n" +
 			"   get-log [limit=N]        print the latest lines of the log\n" +
 			"   get-mgmt-nodes           print the management addresses of the routers of the mesh\n" +
 			"   get-types [TYPE]         print the types and their parents\n" +
@@ -61,6 +63,8 @@ func manageCommand() *cli.Command {
 			&cli.StringFlag{Name: "body", Usage: "send `JSON` as the body of a custom operation"},
 			&cli.StringFlag{Name: "properties", Usage: "add this `JSON` object to the properties of a custom operation"},
 			&cli.IntFlag{Name: "limit", Usage: "print at most `N` entities or log lines"},
+			&cli.DurationFlag{Name: "wait", Value: defaultDrainTime, Usage: "with reattach, wait at most `TIME` for messages to be delivered"},
+			&cli.BoolFlag{Name: "force", Usage: "with reattach, continue although messages are left or routers do not answer"},
 			outputFlag("json", "yaml", "csv"),
 			&cli.IntFlag{Name: "indent", Value: 2, Usage: "indent JSON by `N` spaces; -1 prints it on one line"},
 		}, routerFlags()...), connectFlags()...),
@@ -77,6 +81,8 @@ type managing struct {
 	stdin               bool
 	body, properties    string
 	limit               int
+	wait                time.Duration
+	force               bool
 	routers, edges      []string
 	in                  io.Reader
 	out                 *jsonOutput
@@ -87,7 +93,7 @@ type managing struct {
 // operations are those with a meaning of their own here, and those that only
 // have a name.
 var operations = []string{
-	"query", "read", "create", "update", "delete", "close", "forget", "get-types", "get-attributes", "get-operations", "get-annotations",
+	"query", "read", "create", "update", "delete", "close", "forget", "reattach", "get-types", "get-attributes", "get-operations", "get-annotations",
 	"get-mgmt-nodes", "get-schema", "get-json-schema", "get-log",
 }
 
@@ -106,6 +112,8 @@ func (m *managing) do(ctx context.Context) error {
 		return m.closeConnection(ctx)
 	case "forget":
 		return m.forgetRouter(ctx)
+	case "reattach":
+		return m.reattach(ctx)
 	case "get-types", "get-attributes", "get-operations", "get-annotations":
 		return m.ofType(ctx)
 	case "get-mgmt-nodes", "get-schema":
@@ -132,7 +140,7 @@ func manageAction(c *cli.Context) error {
 		agents: a, operation: strings.ToLower(c.Args().First()), arguments: c.Args().Tail(),
 		typ: management.FullType(c.String("type")), name: c.String("name"), identity: c.String("identity"),
 		stdin: c.Bool("stdin"), body: c.String("body"), properties: c.String("properties"), limit: c.Int("limit"),
-		routers: c.StringSlice("router"), edges: c.StringSlice("edge"),
+		routers: c.StringSlice("router"), edges: c.StringSlice("edge"), wait: c.Duration("wait"), force: c.Bool("force"),
 		in: os.Stdin, out: &jsonOutput{w: c.App.Writer, indent: c.Int("indent"), format: output(c)}, stderr: c.App.ErrWriter,
 	}
 	if err := m.typeFirst(); err != nil {
@@ -175,6 +183,12 @@ func (m *managing) check() error {
 		return usagef("manage can ask only one router, but %d are given", len(m.routers)+len(m.edges))
 	case m.out.format == "csv" && m.operation != "query":
 		return usagef("-o csv works only with query")
+	case m.wait <= 0:
+		return usagef("--wait must be positive, but is %v", m.wait)
+	case m.operation != "reattach" && (m.force || m.wait != defaultDrainTime):
+		return usagef("--wait and --force work only with reattach")
+	case m.operation == "reattach" && slices.Contains(m.arguments, ""):
+		return usagef("an address must not be empty")
 	case m.stdin && !takes:
 		return usagef("--stdin works only with create and update")
 	case m.stdin && len(m.arguments) > 0:

@@ -96,9 +96,9 @@ func (r *reattachment) list(ctx context.Context) (pending, exchanges []string, e
 	answers := r.step(ctx, "list", r.arguments)
 	answers = slices.DeleteFunc(answers, func(a answer) bool {
 		refused, ok := errors.AsType[*management.StatusError](a.err)
-		unsupported := ok && refused.Code != http.StatusForbidden
+		unsupported := ok && (refused.Code == http.StatusNotImplemented || refused.Code == http.StatusBadRequest)
 		if unsupported {
-			r.note("%s does not support reattach, so its links stay attached: %v", a.node.Name, a.err)
+			r.note("%s does not support reattach, so its links stay attached", a.node.Name)
 			r.drop(a.node)
 		}
 		return unsupported

@@ -477,3 +477,33 @@ func TestReconfigure_LongPauseRefusesRetryably(t *testing.T) {
 		out.Until("the pause lasts too long", detachedForChange)
 	})
 }
+
+// An interior router cannot see who is behind an edge link, so it waits for the command.
+func TestReconfigure_EdgeWithoutClients(t *testing.T) {
+	o := bubble.Options{AutoLinks: []config.AutoLink{{Address: "q", ContainerID: "broker"}, {Address: "r", ContainerID: "broker", In: true}}}
+	synctest.Test(t, func(t *testing.T) {
+		m := newChangingMesh(t, o)
+		queue := broker(m.at("F"))
+		answer(queue)
+		m.Soon()
+		rule := config.Address{Distribution: config.Closest}
+		m.at("F").ReloadWith(rule)
+		attaches := answer(queue)
+		if len(attaches) != 2 {
+			t.Fatalf("the broker got the attaches %v", attaches)
+		}
+		m.Soon()
+		m.reload(rule)
+		wantProblems(t, "only auto-links held the addresses", m.at("F"))
+		wantProblems(t, "edge links hold them", m.at("B"), "wrong-distribution q", "wrong-distribution r")
+		names := m.listed("pending")
+		m.drain(names)
+		m.step("switch", names...)
+		m.step("resume", names...)
+		answer(queue)
+		m.Soon()
+		m.wantRules()
+		m.wantNoProblems()
+		m.at("A").Sender("out", "q") // which gets credit only if the broker is reachable
+	})
+}

@@ -47,7 +47,7 @@ func (d *Desk) reattach(q *request) (*reply, error) {
 		return nil, badRequest("'step' must be list, stop, switch or resume; \"sluice manage reattach\" performs all of them")
 	}
 	if err != nil {
-		return nil, badRequest("%v", err)
+		return nil, &Status{statusInternalError, err.Error()}
 	}
 	return value(statusOK, result)
 }

@@ -1,0 +1,171 @@
+// Package queue is the queue in which messages wait at an address.
+package queue
+
+import (
+	"iter"
+	"math/bits"
+	"slices"
+	"sort"
+	"sync"
+)
+
+// Priorities is the number of priorities. The highest goes first.
+const Priorities = 10
+
+// A Queue holds entries by priority, and within a priority in order of arrival. It has no lock. The
+// zero value is empty, and an empty queue holds no memory.
+type Queue[T any] struct {
+	levels *levels[T] // nil while the queue is empty
+}
+
+type levels[T any] struct {
+	used uint16 // a bit for each priority that has entries
+	of   [Priorities]level[T]
+}
+
+// A level has the entries of one priority in items[head:].
+type level[T any] struct {
+	items []T
+	head  int
+}
+
+// maxPooled is the largest capacity of a level that is used again.
+const maxPooled = 64
+
+var levelsPool sync.Pool
+
+// Empty reports whether the queue has no entries.
+func (q *Queue[T]) Empty() bool { return q.levels == nil }
+
+// Priority is that of the first entry; 0 if there is none.
+func (q *Queue[T]) Priority() uint8 {
+	if q.Empty() {
+		return 0
+	}
+	return uint8(bits.Len16(q.levels.used) - 1)
+}
+
+// Push adds an entry behind the others of its priority.
+func (q *Queue[T]) Push(priority uint8, v T) {
+	l := q.level(priority)
+	if len(l.items) == cap(l.items) && l.head >= len(l.items)/2 {
+		l.slide()
+	}
+	l.items = append(l.items, v)
+}
+
+// PutBack returns entries of one priority that were taken out, and are in order. Each goes in front of
+// the first entry that it is older than.
+func (q *Queue[T]) PutBack(priority uint8, back []T, older func(a, b *T) bool) {
+	if len(back) == 0 {
+		return
+	}
+	l := q.level(priority)
+	for from := l.head; len(back) > 0; {
+		at := from + sort.Search(len(l.items)-from, func(i int) bool { return older(&back[0], &l.items[from+i]) })
+		n := 1
+		for n < len(back) && (at == len(l.items) || older(&back[n], &l.items[at])) {
+			n++
+		}
+		l.items = slices.Insert(l.items, at, back[:n]...)
+		from, back = at+n, back[n:]
+	}
+}
+
+// Peek returns the first entry, which is valid until the queue changes. The queue must not be empty.
+func (q *Queue[T]) Peek() *T {
+	l := &q.levels.of[q.Priority()]
+	return &l.items[l.head]
+}
+
+// Pop removes the first entry, and returns it. The queue must not be empty.
+func (q *Queue[T]) Pop() T {
+	priority := q.Priority()
+	l := &q.levels.of[priority]
+	var v T
+	v, l.items[l.head] = l.items[l.head], v
+	l.head++
+	q.tidy(priority)
+	return v
+}
+
+// Remove calls meant for each entry in order, and removes those for which it returns true. Meant must
+// not use the queue.
+func (q *Queue[T]) Remove(meant func(*T) bool) {
+	for p := int(q.Priority()); p >= 0 && !q.Empty(); p-- {
+		l := &q.levels.of[p]
+		kept := l.items[:l.head]
+		for i := l.head; i < len(l.items); i++ {
+			if !meant(&l.items[i]) {
+				kept = append(kept, l.items[i])
+			}
+		}
+		clear(l.items[len(kept):])
+		l.items = kept
+		q.tidy(uint8(p))
+	}
+}
+
+// Promote gives a priority to each lower entry that is meant, and to those that are in front of it
+// within its own priority. They go behind the entries that have it already, and keep their order.
+func (q *Queue[T]) Promote(priority uint8, meant func(*T) bool) {
+	for p := int(priority) - 1; p >= 0 && !q.Empty(); p-- {
+		l := &q.levels.of[p]
+		end := len(l.items)
+		for end > l.head && !meant(&l.items[end-1]) {
+			end--
+		}
+		if end > l.head {
+			to := q.level(priority)
+			to.items = append(to.items, l.items[l.head:end]...)
+			clear(l.items[l.head:end])
+			l.head = end
+			q.tidy(uint8(p))
+		}
+	}
+}
+
+// Levels yields the entries of each priority that has any, highest first. The caller may change entries,
+// but not the queue.
+func (q *Queue[T]) Levels() iter.Seq[[]T] {
+	return func(yield func([]T) bool) {
+		for p := int(q.Priority()); p >= 0 && !q.Empty(); p-- {
+			if l := &q.levels.of[p]; l.head < len(l.items) && !yield(l.items[l.head:]) {
+				return
+			}
+		}
+	}
+}
+
+// level returns the level to which the caller adds entries.
+func (q *Queue[T]) level(priority uint8) *level[T] {
+	if q.levels == nil {
+		if q.levels, _ = levelsPool.Get().(*levels[T]); q.levels == nil {
+			q.levels = new(levels[T])
+		}
+	}
+	q.levels.used |= 1 << priority
+	return &q.levels.of[priority]
+}
+
+// tidy frees what a level no longer needs after entries have been removed.
+func (q *Queue[T]) tidy(priority uint8) {
+	l := &q.levels.of[priority]
+	if l.head < len(l.items) {
+		return
+	}
+	if l.items, l.head = l.items[:0], 0; cap(l.items) > maxPooled {
+		l.items = nil
+	}
+	if q.levels.used &^= 1 << priority; q.levels.used == 0 {
+		levelsPool.Put(q.levels)
+		q.levels = nil
+	}
+}
+
+// slide moves the entries to the beginning of their memory.
+func (l *level[T]) slide() {
+	n := copy(l.items, l.items[l.head:])
+	clear(l.items[n:])
+	l.items, l.head = l.items[:n], 0
+}

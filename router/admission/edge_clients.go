@@ -18,11 +18,7 @@ func (rt *Router) edgeClient(text string) *forward.Address {
 	if !ok || !isEdgeClient(name) {
 		return nil
 	}
-	a := rt.follow(name, rt.edgeHop(name))
-	if a != nil {
-		a.Visit()
-	}
-	return a
+	return rt.follow(name, rt.edgeHop(name))
 }
 
 func isEdgeClient(name address.Address) bool {
@@ -43,6 +39,7 @@ func (rt *Router) follow(name address.Address, hop *links.Hop) (led *forward.Add
 	var old *links.Hop
 	a := rt.Table.Find(name)
 	if a != nil {
+		a.Visit() // first, so that it does not end between here and its use
 		old = a.NextHop()
 	}
 	if hop != nil {

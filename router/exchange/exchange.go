@@ -274,10 +274,12 @@ func (x *Exchange) Inside(router, to string) *forward.Address {
 		return nil
 	}
 	name := inside(router, text)
-	a := x.table.Find(name)
-	if a == nil {
-		a = x.lead(name, p)
+	if a := x.table.Find(name); a != nil {
+		if a.Visit(); a.NextHop() != nil { // else it has ended just before the visit
+			return a
+		}
 	}
+	a := x.lead(name, p)
 	a.Visit()
 	return a
 }

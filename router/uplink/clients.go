@@ -18,12 +18,14 @@ func (s *Shared) Client(to string) *forward.Address {
 	if up == nil || !up.Takes() {
 		return nil
 	}
-	a := s.Table.Find(name)
-	if a == nil {
-		a = s.Table.Lead(name, forward.Far{Hop: s.Hop, Cost: 1})
-		if !up.Takes() { // DropClients may have been called before
-			a.DropFar(s.Hop)
+	if a := s.Table.Find(name); a != nil {
+		if a.Visit(); a.NextHop() != nil { // else it has ended just before the visit
+			return a
 		}
+	}
+	a := s.Table.Lead(name, forward.Far{Hop: s.Hop, Cost: 1})
+	if !up.Takes() { // DropClients may have been called before
+		a.DropFar(s.Hop)
 	}
 	a.Visit()
 	return a

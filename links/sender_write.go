@@ -32,7 +32,9 @@ func (s *Sender) WriteTransfers(o *transport.Output, room int) (again bool) {
 		c := s.current
 		if c == nil {
 			if s.owns.Load() {
-				s.writeOwn(o)
+				if s.writeOwn(o); s.Session().RemoteWindow() == 0 {
+					break
+				}
 			}
 			if s.journal != nil {
 				c = s.journal.pop()

@@ -31,12 +31,12 @@ func (d *Delivery) annotate(out, b []byte, p *Peer, c *Copy) (_ []byte, next int
 		user, items = d.trail.replaceParent(user, items, p)
 	}
 	if !first {
-		out, items = d.appendTopic(append(out, user...), items)
+		out, items = d.appendTopic(append(out, user...), items, c)
 	}
 	var added int
 	out, added = d.appendEntries(out, b, n, p, c)
 	if first {
-		out, items = d.appendTopic(out, items)
+		out, items = d.appendTopic(out, items, c)
 	}
 	if items += added; items == 0 {
 		return out[:start-3], n.section.to
@@ -77,6 +77,9 @@ func (d *Delivery) appendEntries(out, b []byte, n *notes, p *Peer, c *Copy) (_ [
 	switch {
 	case prefix != "":
 		out = appendText(append(out, keyTo...), prefix, address)
+		items += 2
+	case c.subscription(d) != nil:
+		out = appendText(append(out, keyTo...), "", c.outlet.subscription.address)
 		items += 2
 	case n.hasTo:
 		out = appendText(append(out, keyTo...), "", d.to)

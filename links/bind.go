@@ -35,6 +35,7 @@ const (
 
 // Add puts a copy into the batch.
 func (o *Outlet) Add(c *Copy) {
+	c.unpark()
 	o.batch = append(o.batch, item{c: c})
 	o.batched += c.n
 	o.reserved += c.windowed()
@@ -54,9 +55,9 @@ func (o *Outlet) Batched() int { return int(o.batched) }
 
 // Unsent is what comes back from an Outlet, in the order in which it was bound.
 type Unsent struct {
-	// Deliveries went one way. The caller has their references again.
+	// Deliveries are unbound again. The caller has their references, or a share of those that are forked.
 	Deliveries []*Delivery
-	// Copies are some of several of their deliveries, and still bound.
+	// Copies are those of streams with several receivers, and still bound.
 	Copies []*Copy
 	// Credit is how much of it had taken credit.
 	Credit int
@@ -73,9 +74,12 @@ func (o *Outlet) takeBack(items []item, by *transport.Conn) (u Unsent) {
 			u.Credit += int(c.n)
 		}
 		switch {
-		case c.multi:
+		case c.d.stream.made:
 			o.unqueue(c)
+			c.park()
 			u.Copies = append(u.Copies, c)
+		case c.multi:
+			u.Deliveries = c.unbindShare(u.Deliveries, by)
 		case c.d.n > 1:
 			u.Deliveries = append(u.Deliveries, c.scatter(by, returned)...)
 		default:
@@ -138,7 +142,7 @@ func (o *Outlet) countUp(s *Sender, n int32) {
 // be one.
 func (o *Outlet) Bind(d *Delivery, by *transport.Conn, keep Keep) *Copy {
 	stream := o.leadsToRouter() && d.needsOwnLink()
-	if stream && o.awaitStream(d) {
+	if stream && o.awaitStream(d) || o.awaitMemory(d.parent) {
 		return nil
 	}
 	// Pending links get every place that comes free, so a stream would starve at its address.
@@ -165,42 +169,6 @@ func (o *Outlet) Bind(d *Delivery, by *transport.Conn, keep Keep) *Copy {
 	d.bind(c, by)
 	o.Add(c)
 	return c
-}
-
-// Copy makes one of several copies of d, for BindAll. It returns nil if there is no
-// way now.
-func (o *Outlet) Copy(d *Delivery, by *transport.Conn) *Copy {
-	s := o.route(d, true, by)
-	if s == nil {
-		return nil
-	}
-	c := copyPool.Get().(*Copy)
-	if c.transit = o.InTransit(d); o.tuned() && !s.stream && !c.transit {
-		o.sizeCopy(d)
-	}
-	c.d, c.to, c.outlet, c.account, c.state, c.multi = d, s, o, o.accountOf(d, s), copyBound, true
-	c.n = 1
-	return c
-}
-
-// Replace returns a copy that takes the place of c, which has come back because its
-// link has gone; nil if there is no way now.
-func (o *Outlet) Replace(c *Copy, by *transport.Conn) *Copy {
-	d := c.d
-	n := o.Copy(d, by)
-	if n == nil {
-		return nil
-	}
-	// The caller has the lock of the address, and looks for room by itself.
-	o.starved.Store(false)
-	// Its reader, its reference and its part in the outcome belong to the new one.
-	c.state = c.state.after(replaced)
-	c.uncharge(by)
-	d.mu.Lock()
-	n.charge(d.Content.Size())
-	d.copies = append(d.copies, n)
-	d.mu.Unlock()
-	return n
 }
 
 // accountOf is where the bytes of a copy count that goes over s. A complete message counts

@@ -1,9 +1,27 @@
 package links
 
-// A branch is a message that has come once and goes to another address, too. It is a Delivery
-// by itself, which shares the bytes of the first one, and grows with it. Nobody waits for its
-// outcome, unless the message forks (fork.go). But it counts at the sender's link until it has left,
-// so that what one of the addresses does not take costs the sender credit.
+import (
+	"slices"
+	"sync/atomic"
+
+	"sluice/amqp"
+	"sluice/amqp/transport"
+)
+
+// A branch is a Delivery that stands for a message at another address. It shares the bytes of the
+// original, and grows with it. It counts at the sender's link until it has left, so that what an
+// address does not take costs the sender credit.
+//
+// A family ties a branch that was made from a share to its parent, which stays in the table of the
+// sender's session and tallies the outcomes.
+type family struct {
+	parent  *Delivery   // of a branch, which holds a reference to it
+	slot    int32       // in parent.branches; guarded by parent.mu
+	tallied atomic.Bool // the parent has its outcome
+
+	isParent atomic.Bool
+	branches []*Delivery // those that exist, without references; guarded by mu
+}
 
 // Reach notes that the message gets to an address, itself or as a branch. It returns false if it
 // has been there. It is called under the lock of the sender's connection, and concerns the branches
@@ -20,13 +38,26 @@ func (d *Delivery) Reach(address string) bool {
 // Reached tells whether anybody has called Reach for the message or what it is a branch of.
 func (d *Delivery) Reached() bool { return d.reached != nil }
 
-// Branch returns the message for another address. For routers it enters the network here,
-// once more. It is called under the lock of the sender's connection, before the message is
-// forwarded.
+// NextBranch turns the caller's share into a branch, whose outcome is that of the share. While the
+// message grows, it is called under the lock of the sender's connection.
+func (d *Delivery) NextBranch(by *transport.Conn) *Delivery {
+	b := d.branch(d.presettled)
+	b.Provenance, b.branched, b.onCredit, b.moves = d.Provenance, d.branched, d.onCredit, d.moves
+	d.adopt(b, by)
+	return b
+}
+
+// Branch returns the message for another address, pre-settled. For routers it enters the network here,
+// once more. If the delivery has been forked, the branch takes a share, and the sender's outcome waits
+// until the branch has ended. It is called under the lock of the sender's connection, before the message
+// is forwarded.
 func (d *Delivery) Branch(to string, phase byte) *Delivery {
 	d.branched = true
 	b := d.branch(presettledHere)
 	b.reenter(to, phase)
+	if d.Shares() > 0 {
+		d.adopt(b, d.from.Conn())
+	}
 	return b
 }
 
@@ -52,9 +83,6 @@ func (d *Delivery) branch(p presettled) *Delivery {
 	b.to = to
 	d.Content.Share(&b.Content)
 	size := b.Content.Size()
-	if d.onePlace {
-		b.offLink.Store(true)
-	}
 	r.open.Add(b.places(b.n))
 	r.bytes.Add(size)
 	if !b.whole || b.n > 1 {
@@ -64,4 +92,88 @@ func (d *Delivery) branch(p presettled) *Delivery {
 		r.current.branches = append(r.current.branches, b)
 	}
 	return b
+}
+
+// branchAt is branch for one message of a pre-settled run.
+func (d *Delivery) branchAt(at int32) *Delivery {
+	r, message := d.from, d.Content.Messages(int(at), 1)[0]
+	message.Retain(1)
+	b := newDelivery(r, d.id+amqp.DeliveryNumber(at), true, 1)
+	b.inherit(d, message, d.to, d.varies)
+	b.branched = d.branched
+	r.open.Add(1)
+	r.bytes.Add(b.Size())
+	return b
+}
+
+// adopt gives the caller's share of d to its branch b.
+func (d *Delivery) adopt(b *Delivery, by *transport.Conn) {
+	b.parent = d
+	d.from.holder().Charge(deliveryBytes)
+	d.isParent.Store(true) // before the state is read: Delivery.settle does the reverse
+	d.mu.Lock()
+	b.slot, d.branches = int32(len(d.branches)), append(d.branches, b)
+	if b.presettled != presettledHere && !d.Settled() {
+		b.state.Store(uint32(deliveryUnsettled))
+	}
+	d.mu.Unlock()
+	d.endShare(d.n, by)
+}
+
+// leaveParent is for the last Release of a branch.
+func (d *Delivery) leaveParent() {
+	p := d.parent
+	p.mu.Lock()
+	n := len(p.branches) - 1
+	last := p.branches[n]
+	p.branches[d.slot], last.slot = last, d.slot
+	p.branches[n], p.branches = nil, p.branches[:n]
+	p.mu.Unlock()
+	if d.presettled == presettledHere && !p.Settled() {
+		p.resolveOne(nil, true, false, unmatched) // the weakest outcome, since the branch has none
+	}
+	d.parent = nil
+	d.tallied.Store(false)
+	d.from.holder().Charge(-deliveryBytes)
+	p.Release()
+}
+
+// outlastOutcome reports whether the message has branches that go on after the sender has its outcome.
+func (m *current) outlastOutcome() bool {
+	return slices.ContainsFunc(m.branches, func(b *Delivery) bool { return b.parent == nil })
+}
+
+// settleBranches tells the branches that nobody waits for their outcomes any more.
+func (d *Delivery) settleBranches(e deliveryEvent) {
+	var live []*Delivery
+	d.mu.Lock()
+	tell := e == settledBySender || e == senderGone && d.tally.open > 0
+	for _, b := range d.branches {
+		b.state.Store(uint32(deliverySettled))
+		if tell && b.tryRetain() {
+			live = append(live, b)
+		}
+	}
+	d.mu.Unlock()
+	for _, b := range live {
+		b.mu.Lock()
+		told := b.tally.told()
+		b.mu.Unlock()
+		if told || e == settledBySender {
+			b.settleCopies(b.id, 1)
+		}
+		if b.isParent.Load() {
+			b.settleBranches(e)
+		}
+		b.Release()
+	}
+}
+
+// tryRetain adds a reference, unless the last one has been released.
+func (d *Delivery) tryRetain() bool {
+	for {
+		if n := d.refs.Load(); n == 0 || d.refs.CompareAndSwap(n, n+1) {
+			return n > 0
+		}
+	}
 }

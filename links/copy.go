@@ -25,6 +25,7 @@ type Copy struct {
 	stream    bool                // one of the streams that the outlet counts
 	attaching bool                // likewise, among those that wait for a new link
 	transit   bool                // exempt from the window of the outlet (Outlet.InTransit)
+	abandoned bool                // the sender has been given an outcome in place of the receiver's (abandon.go)
 
 	n        int32               // messages that it stands for
 	packed   int32               // how many there were when the bytes that are kept got memory of their own; 0 if they have none
@@ -36,6 +37,10 @@ type Copy struct {
 	prefix   string // before the address, if the message goes to a router by name
 	address  string // in that case
 	onCredit bool   // it has taken credit of that router
+	loose    bool   // of a share, and not among d.copies
+	wide     bool   // of a share, and charged by itself (wideFanOut)
+	parked   bool   // of a stream, and waits at the address (Copy.park)
+	slot     int32  // of such a one in d.copies; guarded by d.mu
 	rest     []byte // of what replaces the beginning of the message, not yet sent
 	encoded  int64  // bytes that have gone into an output; written under d.mu if the message grows
 	kept     int64  // bytes of a single message that its address counts as kept
@@ -57,8 +62,16 @@ func (c *Copy) Size() int64 { return c.charged }
 // Delivery is what is copied.
 func (c *Copy) Delivery() *Delivery { return c.d }
 
+// home is the address that has bound the copy. The shares of one delivery may be at several.
+func (c *Copy) home() Address {
+	if c.multi && c.outlet.address != nil {
+		return c.outlet.address
+	}
+	return c.d.address
+}
+
 // charge takes the n bytes of the message that are there into the account. It is
-// called under d.mu.
+// called under d.mu if the message grows.
 func (c *Copy) charge(n int64) {
 	c.charged = n
 	c.account.budget.Charge(n)
@@ -113,7 +126,7 @@ func (c *Copy) end(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryS
 		if e == receiverLost {
 			c.countBranchLoss()
 		}
-		if outcome != nil && !c.d.Settled() {
+		if outcome != nil && c.awaitsOutcome() {
 			c.resolve(by, outcome)
 		} else if outcome != nil && outcome.Kind != messaging.StateAccepted && c.d.presettled == presettledHere && !c.d.own {
 			c.countLoss(e, outcome)
@@ -132,7 +145,7 @@ func (c *Copy) stopReading(by *transport.Conn, e copyEvent) {
 	switch {
 	case c.reader():
 		d.Content.Detach(&c.cursor, back)
-	case back, c.keep != KeepNot:
+	case back, c.multi, c.keep != KeepNot:
 	case d.n > 1:
 		d.Content.Drop(int(c.at), int(c.n))
 	default:
@@ -156,8 +169,8 @@ func (c *Copy) stopReading(by *transport.Conn, e copyEvent) {
 }
 
 // reader tells whether the content counts the copy among its readers. It need not
-// do so for the only reader of a message in one piece, and knows none of the messages of a run.
-func (c *Copy) reader() bool { return c.multi || c.d.n == 1 && (c.keep != KeepNot || !c.d.whole) }
+// do so for a message in one piece, unless that is kept, and knows none of the messages of a run.
+func (c *Copy) reader() bool { return !c.d.whole || c.d.n == 1 && c.keep != KeepNot }
 
 // depart counts the copy as one that is written no further. If it is the last one of its
 // message, depart returns what the incoming link gets back: n places, and bytes.
@@ -165,30 +178,15 @@ func (c *Copy) depart(by *transport.Conn) (n, bytes int64, last bool) {
 	d := c.d
 	if c.multi {
 		if !c.streamsAway() {
-			c.unspread(by)
+			c.uncountStream(by)
 		}
-		if d.unsent.Add(-1) != 0 {
-			return 0, 0, false
-		}
+		return d.sharesLeft(c.n)
 	}
 	if d.n > 1 {
 		d.counted.Add(-c.charged)
 		return d.places(c.n), c.charged, true
 	}
 	return d.places(1), d.uncount(), true
-}
-
-// streamsAway tells whether the next router may hold much of the message after it has
-// been written.
-func (c *Copy) streamsAway() bool { return c.outlet.hop != nil && c.to.stream }
-
-// unspread counts the copy as one that is done with. The last one of a message has the
-// address count it no more.
-func (c *Copy) unspread(by *transport.Conn) {
-	if c.d.spreads.Add(-1) == 0 {
-		c.d.from.holder().Charge(-c.d.made)
-		c.d.address.Spread(c.d.spreadOver(), by)
-	}
 }
 
 // leaveOutlet ends the counting at the outlet.
@@ -198,7 +196,7 @@ func (c *Copy) leaveOutlet(by *transport.Conn, e copyEvent, was copyState) {
 		c.uncharge(by)
 	}
 	if c.multi && c.streamsAway() {
-		c.unspread(by)
+		c.uncountStream(by)
 	}
 	if c.stream {
 		o.flowing.Add(-1)
@@ -219,6 +217,9 @@ func (c *Copy) leaveOutlet(by *transport.Conn, e copyEvent, was copyState) {
 				o.adapt(c.sentAt, by.Now, c.n)
 			}
 			o.countDown(c.n, by)
+		}
+		if o.rationed.Load() && o.rationed.Swap(false) {
+			o.tellRoom(by)
 		}
 	}
 }
@@ -257,14 +258,12 @@ func (c *Copy) finish(by *transport.Conn, e copyEvent) {
 		d.Content.Detach(new(buffers.Cursor), back)
 		d.address.Kept(-c.kept)
 	}
+	if c.multi {
+		d.free(c)
+	}
 	if back && d.n == 1 {
 		d.unbind()
 	} else {
 		d.Release()
 	}
-}
-
-// Forget drops a copy that is in no queue.
-func (c *Copy) Forget(by *transport.Conn, outcome messaging.DeliveryState) {
-	c.end(by, forgotten, &outcome)
 }

@@ -91,7 +91,7 @@ func (c *Copy) settle(outcome *messaging.DeliveryState) {
 // sender (rcv-settle-mode second) and the sender for the receiver (first), both
 // are told that it is settled (§2.8.3).
 func (c *Copy) defers() bool {
-	if c.d.Settled() {
+	if !c.awaitsOutcome() {
 		return false
 	}
 	from := c.d.from
@@ -164,13 +164,13 @@ func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 // What it was sent has failed, unless the address keeps the message for another
 // attempt.
 func (c *Copy) Lost(id amqp.DeliveryNumber, n int) {
-	by, d := c.to.Conn(), c.d
+	by := c.to.Conn()
 	// An edge router detaches a link only when it has settled all that it took from it.
 	if s := c.to; s.retired && s.reports && s.ep.Asked() && c.keptForPeer() && c.told == 0 {
 		c.part(id, n, func(c *Copy) { c.comeBack(false) })
 		return
 	}
-	if c.keep != KeepForLoss || c.told != 0 || d.Settled() {
+	if c.keep != KeepForLoss || c.told != 0 || !c.awaitsOutcome() {
 		failed := messaging.Modified(true, false, nil)
 		c.part(id, n, func(c *Copy) {
 			c.to.count(c, failed.Kind)

@@ -45,7 +45,8 @@ type Delivery struct {
 	address Address
 	before  uint64 // how many messages had come to that before the first one here
 
-	fork
+	fanout
+	family
 	stay       // at the address
 	settlement // with the sender
 
@@ -135,8 +136,6 @@ func (d *Delivery) Release() {
 	}
 	if d.parent != nil {
 		d.leaveParent()
-	} else if d.forked {
-		d.endFork()
 	}
 	d.reset()
 	deliveryPool.Put(d)
@@ -155,7 +154,11 @@ func (d *Delivery) reset() {
 		d.offLink.Store(false)
 	}
 	d.outcome = messaging.DeliveryState{}
-	d.uncounted, d.own, d.away = false, false, false
+	d.uncounted, d.own = false, false
+	d.fanout.reset()
+	if d.isParent.Load() {
+		d.isParent.Store(false)
+	}
 	d.run = run{}
 	for i, c := range d.copies {
 		if c != &d.one {
@@ -217,8 +220,12 @@ func (d *Delivery) places(n int32) int64 {
 }
 
 // DropBy resolves a delivery that has no destination, or what is left of a run, under the lock of
-// by, and takes a reference.
+// by, and takes a reference. Of a delivery that has been forked it drops the caller's share.
 func (d *Delivery) DropBy(by *transport.Conn, state messaging.DeliveryState) {
+	if d.Shares() > 0 {
+		d.DropShare(by, 0, state)
+		return
+	}
 	n := d.n - d.taken
 	if d.presettled == presettledHere && countedAs(&state) != messaging.StateAccepted {
 		d.from.dropped.Add(uint64(n))

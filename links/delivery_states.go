@@ -113,7 +113,7 @@ func (d *Delivery) settle(e deliveryEvent, id amqp.DeliveryNumber, n int) {
 	if last {
 		d.step(e)
 	}
-	if d.forked {
+	if d.isParent.Load() {
 		d.settleBranches(e)
 	}
 	if e == settledBySender {
@@ -174,7 +174,7 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 	// waits for ever. Qpid Dispatch misses only the settlement.
 	// A sluice router aborts a stream that has its outcome, but the branches of an exchange need the rest.
 	// A router without filters would pass the early outcome of an unwanted stream on to its client.
-	if r.current.d == d && (!r.peer.Router || p.Settled && (r.peer.Dispatch != nil || unwanted || len(r.current.branches) > 0 && !d.forked)) {
+	if r.current.d == d && (!r.peer.Router || p.Settled && (r.peer.Dispatch != nil || unwanted || r.current.outlastOutcome())) {
 		d.outcome = p.State.Clone()
 		if p.Settled {
 			d.step(outcomeEarly)
@@ -223,6 +223,7 @@ func (d *Delivery) Lost(id amqp.DeliveryNumber, n int) {
 func (d *Delivery) settleCopies(id amqp.DeliveryNumber, n int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.posted = true
 	first := int32(id.Sub(d.id))
 	for _, c := range d.copies {
 		if d.n > 1 && (c.made.to <= first || first+int32(n) <= c.made.from) {

@@ -19,7 +19,8 @@
 //	links/run.go                       joins          … or one more of a run, if it is like the last one
 //	amqp/transport/conn_run.go         join           the frames behind it that are like it, in one loop
 //	                                   EndBatch       … which is forwarded when the read has been handled
-//	router/forward/address.go          Forward        the destination, or a place among those that wait
+//	router/forward/dispatch.go         route          the addresses, unless the link's own is the only one
+//	router/forward/address.go          enqueue        the destination, or an entry in a queue
 //	links/bind.go                      Bind, Flush    the copy, which is bound to an outlet
 //	links/sender.go                    enqueue        … and in the queue of the receiver's link
 //	                                   HandlePost     whose connection is served, and looks there
@@ -27,6 +28,15 @@
 //	links/sender_write.go              WriteTransfers the copy is written: credit, delivery-ids
 //	amqp/transport/output.go           Whole          the frames, with the payloads as they were read
 //	amqp/driver/driver.go              pump           one write for all
+//
+// For several receivers, the delivery is split into shares between the dispatcher and the copy:
+//
+//	router/forward/publish.go          fork           a share for each subscription to a topic
+//	router/forward/multicast.go        fanOut         a share for each destination, which waits in its queue
+//	links/fanout.go                    BindShare      the copy of a share, when its destination takes it
+//	links/branch.go                    NextBranch     or a Delivery, for an address that chooses a receiver
+//	links/fanout_stream.go             BindAll        or, for a stream, all copies at once
+//	links/tally.go                     resolveOne     the outcomes of all shares become one
 //
 // Two steps are not calls. Receiver.deferBatch has EndBatch called at the end of the
 // read (transport.Conn.Defer). Sender.Wake has the receiver's connection look at the
@@ -57,15 +67,15 @@
 //	way      one connection to a hop
 //	far      behind another router
 //	side     what lies behind an edge connection: messages from there do not go back
-//	lane     messages that wait and may go to the same destinations
+//	lane     a queue of messages that may go to the same destinations
 //	whole    arrived in one frame
 //	stream   a message that is forwarded before it is complete, or that is so large that
 //	         it would keep others waiting; routers have separate links for them
 //	apart    over such a link, and not over that to the receiver
 //	gate     whether an address wants messages of its senders: open, full or closed
 //	place    one of the linkCapacity messages that a sender may have here without an outcome
-//	spread   the bytes of a multicast message that count at its address
-//	branch   a message that goes to another address, too
+//	share    one of the parts of a delivery that goes to several places
+//	branch   a Delivery that stands for a message at another address
 //	front    how messages of one sluice router begin; the next one is compared with it
 //	own      messages of this router itself, by which it tells others something
 //	run      small messages that have come one after the other and are treated alike: one
@@ -93,7 +103,7 @@
 //	      ├─ driver.socket.mu              the queue of TLS or WebSocket records
 //	      ├─ table.shard.mu
 //	      │  └─ treatment.Rules.mu
-//	      ├─ forward.Topics.streams, forward.deferred.resuming
+//	      ├─ forward.Topics.streams
 //	      │  ├─ forward.Address.mu, as below
 //	      │  └─ credit.Router.mu
 //	      ├─ forward.Address.mu
@@ -102,6 +112,8 @@
 //	      │  │  ├─ buffers.Content.mu
 //	      │  │  └─ transport.Conn.inboxMu
 //	      │  ├─ forward.ActiveSet.mu, forward.Topics.mu
+//	      │  ├─ leftover.Ledger.mu
+//	      │  │  └─ transport.Conn.inboxMu
 //	      │  ├─ links.Way.mu
 //	      │  │  └─ transport.Conn.inboxMu
 //	      │  ├─ links.Sender.mu, links.Hop.mu, links.adaptiveWindow.mu, links.hopGrowth.mu, links.Trail.mu

@@ -99,7 +99,7 @@ func (o *Outlet) fitWindow() {
 // sizeCopy adds a multicast copy on a shared link to their average size.
 func (o *Outlet) sizeCopy(d *Delivery) {
 	old := o.copySize.Load()
-	if step := (int32(min(d.Size(), streamAbove)) - old) / 16; step != 0 {
+	if step := (int32(min(d.Largest(), streamAbove)) - old) / 16; step != 0 {
 		o.copySize.Store(old + step)
 		o.fitWindow()
 	}

@@ -37,11 +37,12 @@ type Budgets struct {
 // half of it is the low mark.
 const maxUnsent = 4096
 
-// deliveryBytes and copyBytes are about what the router needs for a message besides its
-// bytes: until its outcome is known, and for each of several receivers until it has left.
+// About what the router needs for a message besides its bytes: until its outcome is known, for each of
+// several receivers until it has left, and for one of those while it waits at its address.
 const (
 	deliveryBytes = 1 << 10
 	copyBytes     = 192
+	shareBytes    = 32
 )
 
 // maxEnvelope is the most bytes of a message that are looked at for the

@@ -33,18 +33,35 @@ func (c *Copy) countLoss(e copyEvent, outcome *messaging.DeliveryState) {
 		return
 	}
 	// A multicast message owes nothing to a receiver that has left, unless that was the last one.
-	if left := released || e == receiverLost && !c.to.peer.Router; c.multi && left && c.d.audience.Add(-1) > 0 {
-		return
+	n := int(c.n)
+	if left := released || e == receiverLost && !c.to.peer.Router; c.multi && left {
+		n = c.d.miss(c.at, c.n)
 	}
-	if a, ok := c.d.address.(lossCounter); ok {
-		a.CountLost(int(c.n), !released)
+	if a, ok := c.home().(lossCounter); ok && n > 0 {
+		a.CountLost(n, !released)
 	}
+}
+
+// miss notes that n messages of a share, from the one at on, find no receiver. It returns how many of
+// them have found none by any share.
+func (d *Delivery) miss(at, n int32) (lost int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.missed == nil {
+		d.missed = new([longestRun]int32)
+	}
+	for i := at; i < at+n; i++ {
+		if d.missed[i]++; d.missed[i] == d.shares.Load() {
+			lost++
+		}
+	}
+	return lost
 }
 
 // countBranchLoss counts a multicast copy in transit whose link to the next router has ended. The
 // ingress router cannot tell that from the combined outcome.
 func (c *Copy) countBranchLoss() {
-	if a, ok := c.d.address.(lossCounter); ok && c.multi && c.to.peer.Router && c.d.presettled == presettledBefore {
+	if a, ok := c.home().(lossCounter); ok && c.multi && c.to.peer.Router && c.d.presettled == presettledBefore {
 		a.CountLost(int(c.n), true)
 	}
 }

@@ -1,6 +1,7 @@
 package links
 
 import (
+	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/buffers"
@@ -36,6 +37,9 @@ func (d *Delivery) OnCredit() bool { return d.onCredit }
 func (d *Delivery) Before(o *Delivery) bool {
 	if d.Arrived != o.Arrived {
 		return d.Arrived < o.Arrived
+	}
+	if d.from == o.from && d.id != o.id {
+		return (d.id + amqp.DeliveryNumber(d.taken)).Less(o.id + amqp.DeliveryNumber(o.taken))
 	}
 	return d.before+uint64(d.taken) < o.before+uint64(o.taken) // both have come with one read
 }

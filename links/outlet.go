@@ -50,6 +50,9 @@ type Outlet struct {
 	nth       uint32  // which of several connections to the hop is taken
 	streamHop *Hop    // takes the streams for a link; nil if the link itself does
 
+	address      Address       // see addressed
+	subscription *subscription // nil unless that is the hidden address of one
+
 	// Guarded by the lock of the address.
 	batch       []item // bound, and not in a queue yet
 	batched     int32  // messages in it
@@ -65,7 +68,9 @@ type Outlet struct {
 	attaching atomic.Int32    // of them, those that wait for a new link
 	queued    atomic.Int32    // of them, those that share the link of an earlier one
 	partial   atomic.Int32    // messages bound to the link that have not arrived completely
+	parked    atomic.Int32    // copies of streams that count in the account, and wait at the address
 	starved   atomic.Bool     // the address waits for room
+	rationed  atomic.Bool     // likewise, and any outcome makes room (awaitMemory)
 	watched   atomic.Bool     // the address wants to know when the load falls
 	account   account
 
@@ -82,6 +87,7 @@ const hopWindow = 1000
 // newOutlet returns the way to a receiver, over s.
 func newOutlet(s *Sender, b *Budgets, to Destination) *Outlet {
 	o := &Outlet{to: to, link: s, streamHop: s.peer.StreamHop}
+	o.learnAddress()
 	o.window.Store(maxUnsent)
 	o.account.open(b, o)
 	return o
@@ -92,12 +98,30 @@ func newOutlet(s *Sender, b *Budgets, to Destination) *Outlet {
 // messages.
 func NewHopOutlet(to Destination, hop *Hop, nth uint32) *Outlet {
 	o := &Outlet{to: to, hop: hop, nth: nth}
+	o.learnAddress()
 	o.window.Store(hopWindow)
 	if c := hop.budgets.Capacity; c != 0 {
 		o.window.Store(int32(min(c, 1<<30)))
 	}
 	o.account.open(&hop.budgets, o)
 	return o
+}
+
+// An addressed Destination knows which address it belongs to. For the hidden address of a subscription,
+// name is what other routers call that, and tenant the prefix of topics that its receivers do not see.
+type addressed interface {
+	Address() (a Address, name, tenant string)
+}
+
+func (o *Outlet) learnAddress() {
+	to, ok := o.to.(addressed)
+	if !ok {
+		return
+	}
+	a, name, tenant := to.Address()
+	if o.address = a; name != "" {
+		o.subscription = &subscription{name, len(tenant)}
+	}
 }
 
 // Close ends the way to a hop, when nothing is bound any more. What has been sent
@@ -174,7 +198,11 @@ func (o *Outlet) AwaitRoom() bool {
 	return o.full()
 }
 
-func (o *Outlet) full() bool { return o.account.budget.Over() || o.Window() <= 0 }
+func (o *Outlet) full() bool { return o.account.budget.Over() && !o.starving() || o.Window() <= 0 }
+
+// starving reports whether the link has nothing to send while streams wait at the address. Their bytes may
+// keep the account over its mark, so the link then takes one message at a time.
+func (o *Outlet) starving() bool { return o.parked.Load() > 0 && o.pending.Load()+o.reserved == 0 }
 
 // tellRoom tells the address that there is room, if it waits for that.
 func (o *Outlet) tellRoom(by *transport.Conn) {
@@ -206,10 +234,14 @@ func (o *Outlet) countDown(n int32, by *transport.Conn) {
 	if o.growth.Load() != nil {
 		mark += mark / 2 // a long path would run dry
 	}
-	if after := o.pending.Add(-n); after >= mark || after+n < mark && !o.tuned() {
+	after := o.pending.Add(-n)
+	if after == 0 && o.parked.Load() > 0 {
+		o.tellRoom(by)
+	}
+	if after >= mark || after+n < mark && !o.tuned() {
 		return
 	}
-	// Multicast copies count in the account while they wait for this window.
+	// The window alone bounds multicast copies to a hop.
 	if !o.account.budget.Over() || o.copySize.Load() > 0 {
 		o.tellRoom(by)
 	}

@@ -53,7 +53,7 @@ func OutstandingOf(s *transport.Session, old, stuck int64) map[transport.Link]Ou
 	s.Unsettled(func(n int, u transport.Unsettled) {
 		switch u := u.(type) {
 		case *Copy:
-			add(n, u.to, u.sentAt, u.d.At(), atPeer)
+			add(n, u.to, u.sentAt, u.home(), atPeer)
 		case *Delivery:
 			add(n, u.from, u.Arrived, u.At(), u.whereabouts())
 		case routedDelivery:
@@ -107,7 +107,12 @@ func OldestSent(s *transport.Session) int64 {
 // (by clock.Now) and not settled: their senders get modified with delivery-failed,
 // and their slots back. It returns how many there were. Where the receiver has
 // said an outcome, and neither end has settled, both are told that it is.
+//
+// It also drops the unsent messages that have expired or were aborted. With a limit of 0 it does only that.
 func (s *Sender) TimeOut(limit int64) (n int) {
+	if s.dropUseless(); limit == 0 {
+		return 0
+	}
 	s.Session().SentOn(s, func(id amqp.DeliveryNumber, k int, u transport.Unsettled) bool {
 		c := u.(*Copy)
 		if c.state != copySent || c.sentAt > limit || c.d.Presettled() {

@@ -213,16 +213,18 @@ func (r *Receiver) Relieve() {
 	}
 }
 
-// makes counts the n copies of a message for many receivers, which may need more memory than
-// the message itself. The link gets credit for fewer messages if each makes many.
-func (r *Receiver) makes(d *Delivery, n int, by *transport.Conn) {
-	d.made = int64(n) * copyBytes
-	r.holder().Charge(d.made)
+// countCopies gives the link credit for fewer messages if each has many copies, which may need more
+// memory than the message itself. It does nothing unless by is the link's connection.
+func (r *Receiver) countCopies(d *Delivery, by *transport.Conn) {
 	if r.ep != nil && by != r.Conn() {
-		return // the copies are made later, without the lock of the link
+		return
 	}
-	r.tuningState().fanOut = d.made > d.Content.Size()
-	r.size.bytes = max(r.size.bytes, min(r.size.bytes, d.Content.Size())+d.made)
+	copies, size := int64(d.Shares())*copyBytes, d.Largest()
+	if d.n > 1 {
+		copies /= int64(d.n)
+	}
+	r.tuningState().fanOut = copies > size
+	r.size.bytes = max(r.size.bytes, min(r.size.bytes, size)+copies)
 }
 
 // weigh has the deliveries that are under way count as memory that the peer has caused. Those

@@ -173,7 +173,7 @@ func (r *Receiver) append(d *Delivery, s buffers.Slice, end bool) {
 		r.unbound = true
 	}
 	bound, at := d.bound, d.address
-	late := (r.gone || d.away) && d.spreadMore(n)
+	late := (r.gone || d.stream.away) && d.stream.grow(n)
 	d.mu.Unlock()
 	if (!bound || late) && at != nil {
 		at.Grew(d, n, r.Conn())
@@ -280,7 +280,7 @@ func (r *Receiver) giveUp(d *Delivery) {
 		c.account.letGo(r, r.Conn())
 		c.to.Wake(r.Conn())
 	}
-	waits, at := !d.bound, d.address
+	waits, at := !d.bound || d.stream.made, d.address
 	d.mu.Unlock()
 	if waits {
 		at.Withdraw(d, r.Conn())

@@ -66,21 +66,9 @@ func (s *Sender) FreeLinks(o *Outlet) (released int) {
 	if o.link == nil {
 		return 0 // routers take what they are sent
 	}
-	s.take()
-	var unsent []*Copy
-	kept := s.taken[:s.next]
-	for _, it := range s.taken[s.next:] {
-		if c := it.c; !c.d.OffLink() && c.d.Complete() {
-			unsent = append(unsent, c)
-		} else {
-			kept = append(kept, it)
-		}
-	}
-	clear(s.taken[len(kept):])
-	s.taken = kept
-	for _, c := range unsent {
-		released += int(c.n)
-		s.drop(c, messaging.Released)
+	for _, it := range s.removeUnsent(func(c *Copy) bool { return !c.d.OffLink() && c.d.Complete() }) {
+		released += int(it.c.n)
+		s.drop(it.c, messaging.Released)
 	}
 	return released
 }

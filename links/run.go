@@ -2,6 +2,7 @@ package links
 
 import (
 	"bytes"
+	"math"
 
 	"sluice/amqp"
 	"sluice/amqp/messaging"
@@ -291,32 +292,23 @@ func (e *newcomer) HandlePost(*transport.Post) {
 // copy, or nil if there is no way now. It is called under the lock of the address.
 func (o *Outlet) BindSome(d *Delivery, most int, by *transport.Conn, keep Keep) *Copy {
 	s := o.route(d, false, by)
-	if s == nil {
+	if s == nil || o.awaitMemory(d.parent) {
 		return nil
 	}
-	size := int64(0)
-	n := max(min(most, d.Left(), int(o.Window())), 1) // the window may have shrunk just now
-	messages := d.Content.Messages(int(d.taken), n)
-	room := o.account.budget.High - o.account.budget.Used()
-	for i, m := range messages {
-		if size += int64(m.Len()); size >= room { // the mark may be passed by one message
-			n = i + 1
-			break
-		}
-	}
+	n, size := o.fit(d, d.taken, most, false)
 	if o.Slow() || keep != KeepNot {
-		d.Content.CompactRun(int(d.taken), n)
+		d.Content.CompactRun(int(d.taken), int(n))
 	}
 	packed := int32(0)
 	if keep != KeepNot {
-		packed = int32(n)
+		packed = n
 	}
 	c := &d.one
 	if d.taken > 0 { // an earlier one may have it
 		c = copyPool.Get().(*Copy)
 	}
 	c.d, c.to, c.outlet, c.account, c.state, c.keep = d, s, o, &o.account, copyBound, keep
-	c.at, c.n, c.packed = d.taken, int32(n), packed
+	c.at, c.n, c.packed = d.taken, n, packed
 	c.made = extent{c.at, c.at + c.n}
 	if keep != KeepNot {
 		d.address.Kept(size)
@@ -330,6 +322,29 @@ func (o *Outlet) BindSome(d *Delivery, most int, by *transport.Conn, keep Keep) 
 	d.mu.Unlock()
 	o.Add(c)
 	return c
+}
+
+// fit returns how many messages of a run the outlet has room for, from the one at on, and their size: at
+// least one, and most at most. Copies in transit need no room.
+func (o *Outlet) fit(d *Delivery, at int32, most int, transit bool) (n int32, size int64) {
+	n = min(int32(most), d.n-at)
+	room := int64(math.MaxInt64)
+	if !transit {
+		n = min(n, o.Window()) // which may have shrunk just now
+	}
+	if o.hop == nil || d.Shares() == 0 { // the window alone bounds multicast to a hop (fitWindow)
+		room = o.account.budget.High - o.account.budget.Used()
+	}
+	n = max(n, 1)
+	if n == d.n && d.Content.Size() < room {
+		return n, d.Content.Size()
+	}
+	for i, m := range d.Content.Messages(int(at), int(n)) {
+		if size += int64(m.Len()); size >= room { // the mark may be passed by one message
+			return int32(i) + 1, size
+		}
+	}
+	return n, size
 }
 
 // TakesRun tells whether the outlet can take d as it is. Where unsettled messages are sent settled, each
@@ -353,7 +368,9 @@ func (c *Copy) split(n int32) *Copy {
 	p.n, p.charged = n, size
 	c.at, c.n, c.charged = c.at+n, c.n-n, c.charged-size
 	p.made.to, c.made.from = c.at, c.at
-	d.copies = append(d.copies, p)
+	if !p.loose {
+		d.copies = append(d.copies, p)
+	}
 	d.mu.Unlock()
 	return p
 }
@@ -372,7 +389,7 @@ func (c *Copy) part(id amqp.DeliveryNumber, n int, f func(*Copy)) {
 	}
 	p := copyPool.Get().(*Copy)
 	*p = *c
-	p.id, p.at, p.n = id, at, int32(n)
+	p.id, p.at, p.n, p.loose = id, at, int32(n), false
 	p.charged, p.encoded = share(c.charged, c.n, n), share(c.encoded, c.n, n)
 	c.n, c.charged, c.encoded = c.n-p.n, c.charged-p.charged, c.encoded-p.encoded
 	c.d.retain(1)

@@ -40,7 +40,7 @@ var creditPrefix = []byte("/$sluice.1/")
 
 func (c *Copy) flow() flowKey {
 	d := c.d
-	key := flowKey{address: d.address, priority: d.Priority}
+	key := flowKey{address: c.home(), priority: d.Priority}
 	if c.prefix == "" && d.from.anonymous && (c.outlet.hop != nil || c.to.hop != nil) {
 		to := d.to
 		if _, rest, _ := bytes.Cut(to, creditPrefix); len(rest) > 0 {

@@ -152,7 +152,7 @@ func (s *Sender) usable(c *Copy) bool {
 	var state messaging.DeliveryState
 	switch {
 	case d.Expires(s.Conn().Now):
-		d.address.Expired(d, int(c.n))
+		c.home().Expired(d, int(c.n))
 		state = d.Expired()
 	case d.Content.Aborted():
 		state = d.GivenUp()
@@ -385,7 +385,7 @@ func (s *Sender) begin(c *Copy, id amqp.DeliveryNumber, settled bool) {
 		c.state = c.state.after(wroteFirstSettled)
 		if s.peer.Router && !c.d.own && !c.d.from.peer.Private {
 			s.credit.SentSettled(c.n, c.sentAt)
-			s.settledFor = c.d.address
+			s.settledFor = c.home()
 		}
 	} else {
 		c.state = c.state.after(wroteFirst)

@@ -88,19 +88,37 @@ func (d *Delivery) DropTopicClaim() {
 	}
 }
 
-// Redirect sends a message of a topic, or a branch of one, to the hidden address of a subscription.
-// It is called before the message is forwarded.
+// Redirect sends a message of a topic to the hidden address of a subscription. If it goes to several,
+// each outlet puts in its own. It is called before the message is forwarded.
 func (d *Delivery) Redirect(to, topic string) {
 	d.reenter(to, '0')
 	d.topic, d.branched = topic, true
 }
 
+// A subscription is what the copies of a published message differ in.
+type subscription struct {
+	address string
+	tenant  int // bytes of the topic that are left out
+}
+
+// subscription returns that of a copy of a message which this router has published; nil for others.
+func (c *Copy) subscription(d *Delivery) *subscription {
+	if d.topic == "" || c.outlet == nil {
+		return nil
+	}
+	return c.outlet.subscription
+}
+
 // appendTopic appends the topic annotation, if this router adds it, to a map with so many items.
-func (d *Delivery) appendTopic(out []byte, items int) ([]byte, int) {
-	if d.topic == "" {
+func (d *Delivery) appendTopic(out []byte, items int, c *Copy) ([]byte, int) {
+	topic := d.topic
+	if topic == "" {
 		return out, items
 	}
-	return appendText(append(out, keyTopic...), "", d.topic), items + 2
+	if s := c.subscription(d); s != nil {
+		topic = topic[s.tenant:]
+	}
+	return appendText(append(out, keyTopic...), "", topic), items + 2
 }
 
 // Topics reports whether the next router serves subscriptions to topics.

@@ -20,7 +20,7 @@ type Address interface {
 	// TakeBack takes a delivery that another router has returned, since no receiver
 	// there takes it.
 	TakeBack(d *Delivery, by *transport.Conn)
-	// Spread tells that all copies of a delivery have left; of those that stream to other
+	// Spread tells that all copies of a stream have left (Delivery.BindAll); of those to other
 	// routers, that they have their outcomes.
 	Spread(bytes int64, by *transport.Conn)
 	// Kept counts bytes that are kept for another attempt.

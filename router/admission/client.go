@@ -132,6 +132,15 @@ func (c *Client) Attached(l transport.Link) {
 	}
 }
 
+// anonymous returns the terminus for one link without a target.
+func (c *Client) anonymous(of *Connection) *forward.Anonymous {
+	n := &forward.Anonymous{Lookup: of.lookup(), Stats: &c.router.Table.Past}
+	if !c.peer.Private && !c.peer.Router {
+		n.User = c.router.leftovers.Account(of.User)
+	}
+	return n
+}
+
 // attachSender answers a peer that wants to send.
 func (c *Client) attachSender(a *frames.Attach, of *Connection) (transport.Link, *frames.Attach, *amqp.Error) {
 	t := a.Target.Target
@@ -154,7 +163,7 @@ func (c *Client) attachSender(a *frames.Attach, of *Connection) (transport.Link,
 		target.Address, target.HasAddress = c.router.dynamicTarget(t.Capabilities, of.Tenant), true
 	} else if t.Address == "" {
 		info := links.Info{Class: c.class, Past: &c.past.In}
-		return links.NewReceiver(a, c.budgets, c.peer, &guard{&forward.Anonymous{Lookup: of.lookup(), Stats: &c.router.Table.Past}, of, false}, info), reply, nil
+		return links.NewReceiver(a, c.budgets, c.peer, &guard{c.anonymous(of), of, false}, info), reply, nil
 	}
 	addr, key, refusal := c.resolve(target.Address, true, t.Capabilities...)
 	if refusal != nil {

@@ -14,6 +14,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/internal/drift"
+	"sluice/router/internal/leftover"
 	"sluice/router/internal/reserved"
 	"sluice/router/internal/subscription"
 	"sluice/router/routes"
@@ -54,6 +55,8 @@ type Router struct {
 
 	// Drift compares address rules with those of neighbours. It may be nil.
 	Drift *drift.Monitor
+
+	leftovers leftover.Ledger
 }
 
 // notFound is the refusal of an address that is configured as unavailable.

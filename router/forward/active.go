@@ -65,9 +65,11 @@ func (a *Address) activateIfWaiting() {
 
 // holdsBack tells whether messages or senders wait for the address, here or elsewhere.
 func (a *Address) holdsBack() bool {
-	waiting, _ := a.waits.all(a.multicast)
+	if a.waits.count > 0 || a.senders.suspended.Load() > 0 {
+		return true
+	}
 	gate := a.Gate()
-	return waiting > 0 || gate == links.GateFull || gate == links.GateClosed && len(a.senders.all) > 0 || a.wanted() > 0
+	return gate == links.GateFull || gate == links.GateClosed && len(a.senders.all) > 0 || a.wanted() > 0
 }
 
 // wanted is the number of messages that wait at other routers for the receivers here.
@@ -88,7 +90,7 @@ func (a *Address) idle(now int64) bool {
 	if x := a.share; x != nil && (x.demand != nil || x.supply == nil || !x.supply.Idle(now) || x.listed || len(x.draining) > 0) {
 		return false
 	}
-	return !a.holdsBack() && !a.discovering() && !a.Visited() && !a.senders.streamed &&
+	return !a.holdsBack() && !a.discovering() && !a.Visited() && !a.senders.streamed && !a.skipsAny() &&
 		!slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return !d.Idle() })
 }
 
@@ -100,11 +102,12 @@ func (a *Address) Retire() {
 	a.hooks.Active = nil
 }
 
-// WaitingLinks returns the links of an address that holds messages or senders back, and otherwise none.
+// WaitingLinks returns the links of an address that holds messages or senders back, or skips a receiver,
+// and otherwise none.
 func (a *Address) WaitingLinks() (in []*links.Receiver, out []*links.Sender) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !a.holdsBack() {
+	if !a.holdsBack() && !a.skipsAny() {
 		return nil, nil
 	}
 	for r := range a.senders.all {

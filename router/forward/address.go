@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 
 	"sluice/amqp/clock"
-	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
@@ -14,10 +13,10 @@ import (
 // An Address matches deliveries with destinations. This file is the path of a message,
 // from top to bottom:
 //
-//	Forward ─► forward ─► choose ─► bind ─► flush
-//	              │          ▲
-//	              ▼          │
-//	             wait ─► match, step
+//	Forward ─► resolvers ─► enqueue ─► forward ─► choose ─► bind ─► flush
+//	                                      │          ▲
+//	                                      ▼          │
+//	                                     wait ─► match, step
 //
 // What the path needs to know is in parts that look after themselves. The lock guards
 // them, too.
@@ -82,30 +81,18 @@ func (a *Address) Gathers() bool { return true }
 // Forward implements links.Forwarder.
 func (a *Address) Forward(r *links.Receiver, batch []*links.Delivery) {
 	a.countIngress(r, batch, false)
-	a.route(r, batch)
-}
-
-func (a *Address) route(r *links.Receiver, batch []*links.Delivery) {
-	if x := a.spread.by.Load(); x != nil {
-		if batch = x.spread(a, r, batch); len(batch) == 0 {
-			return
-		}
-	}
-	if a.isTopic() {
-		p := newPublisher(r)
-		p.publish(a, batch)
-		p.close()
+	if !a.resolves() {
+		a.enqueue(batch, nil, r.Conn())
 		return
 	}
-	a.forwardAll(batch, r.Conn())
+	p := newDispatcher(r, a)
+	p.route(a, batch)
+	p.close()
 }
 
-func (a *Address) forwardAll(batch []*links.Delivery, by *transport.Conn) {
-	a.forwardEvaluated(batch, nil, by)
-}
-
-// forwardEvaluated takes the evaluation of the batch, or nil if there has been none.
-func (a *Address) forwardEvaluated(batch []*links.Delivery, filters *evaluation, by *transport.Conn) {
+// enqueue is the only way into an address. It takes deliveries or shares, and their evaluation if there has
+// been one. It returns the address that has them if that is over its high mark: a, or its twin.
+func (a *Address) enqueue(batch []*links.Delivery, filters *evaluation, by *transport.Conn) (full *Address) {
 	a.mu.Lock()
 	if filters == nil && a.selection != nil {
 		filters = a.evaluate(batch, by)
@@ -115,14 +102,7 @@ func (a *Address) forwardEvaluated(batch []*links.Delivery, filters *evaluation,
 	}
 	if len(a.dests.list) == 0 {
 		a.mu.Unlock()
-		if a.twin.fallback != nil {
-			a.moveAll(batch, by)
-			return
-		}
-		for _, d := range batch {
-			a.lose(d, by)
-		}
-		return
+		return a.reroute(batch, by)
 	}
 	a.activate()
 	a.dests.run = run{rest: links.Messages(batch)}
@@ -143,14 +123,18 @@ func (a *Address) forwardEvaluated(batch []*links.Delivery, filters *evaluation,
 	if !a.flush(by) || freed || a.share.supplies() && a.share.supply.Renews() {
 		a.match(by)
 	}
+	if a.Gate() == links.GateFull {
+		full = a
+	}
 	a.unlock(by)
+	return full
 }
 
 // forward brings a message to its destinations, or lets it wait. Messages that have come together
 // are shared out.
 func (a *Address) forward(d *links.Delivery, by *transport.Conn) {
 	a.enter(d)
-	if a.multicast != nil && !a.multicast.sole(d) {
+	if a.multicast != nil {
 		a.multicast.forward(d, by)
 		return
 	}
@@ -161,8 +145,13 @@ func (a *Address) forward(d *links.Delivery, by *transport.Conn) {
 			d.From().NoteStarved(by)
 		}
 	}
-	if l.ahead(d.Priority) {
-		a.wait(l, d)
+	if a.subscriber().skips(d.Left()) {
+		a.share.gaveBack(l, d.Left())
+		a.drop(newEntry(d), causeSlow, by)
+		return
+	}
+	if l.ahead(a.priorityOf(d)) {
+		a.wait(l, newEntry(d), by)
 		return
 	}
 	for {
@@ -171,13 +160,16 @@ func (a *Address) forward(d *links.Delivery, by *transport.Conn) {
 			a.stay(l, d, by)
 			return
 		}
+		if d.Shares() > 0 {
+			d = a.branch(d, by)
+		}
 		goes := true
 		if a.takesRun(s, d) {
 			goes = a.bindRun(l, d, s, by) != nil
 		} else {
 			one := d.Next(by)
 			if goes = a.bind(l, one, s, by); !goes {
-				a.wait(l, one)
+				a.wait(l, newEntry(one), by)
 			}
 			if one == d {
 				return
@@ -188,29 +180,38 @@ func (a *Address) forward(d *links.Delivery, by *transport.Conn) {
 			d.Release()
 			return
 		case !goes:
-			a.wait(l, d)
+			a.wait(l, newEntry(d), by)
 			return
 		}
 	}
 }
 
-// enter makes d a delivery of the address.
+// enter makes d a delivery of the address, unless it is a share of one that others have too.
 func (a *Address) enter(d *links.Delivery) {
-	d.AssignTo(a, a.came, a.Priority)
+	if d.Shares() == 0 {
+		d.AssignTo(a, a.came, a.Priority)
+		a.senders.streamed = a.senders.streamed || !d.Complete()
+	}
 	a.came += uint64(d.Len())
-	a.senders.streamed = a.senders.streamed || !d.Complete()
+}
+
+// branch turns a share into a delivery of the address.
+func (a *Address) branch(share *links.Delivery, by *transport.Conn) *links.Delivery {
+	d := a.subscriber().own(share.NextBranch(by))
+	a.enter(d)
+	return d
 }
 
 // stay is for a message that nobody can take now.
 func (a *Address) stay(l *lane, d *links.Delivery, by *transport.Conn) {
-	switch {
+	switch e := newEntry(d); {
 	case a.dests.nowhere(l):
-		a.loseLater(d, by)
+		a.dropLater(e, causeNoReceiver)
 	case a.share.misplaced(l, d, by), a.share.followsReturn(l, d, by):
 		a.share.gaveBack(l, d.Left())
-		a.giveBack([]*links.Delivery{d}, by)
+		a.drop(e, causeReturned, by)
 	default:
-		a.wait(l, d)
+		a.wait(l, e, by)
 	}
 }
 
@@ -320,28 +321,6 @@ func (a *Address) flush(by *transport.Conn) (all bool) {
 	return all
 }
 
-// takeBack takes what was bound to s and not begun. It waits again.
-func (a *Address) takeBack(s *Destination, unsent links.Unsent, by *transport.Conn) {
-	switch {
-	case s.partner == nil:
-		s.uses(-unsent.Credit)
-	case s.ledger != nil: // else nothing was bound to s
-		s.ledger.Unuse(unsent.Credit)
-	}
-	a.dests.offer(s)
-	a.Stats.bound(s, -unsent.Len())
-	if a.share != nil && !s.far() {
-		for _, d := range unsent.Deliveries {
-			a.share.untook(a.laneOf(d))
-		}
-	}
-	a.multicast.asCopies(s, &unsent, by)
-	a.requeue(unsent.Deliveries, by)
-	if len(unsent.Copies) > 0 || len(s.backlog) > 0 {
-		a.multicast.takeBack(s, unsent.Copies, by)
-	}
-}
-
 // match gives what waits to destinations with capacity.
 func (a *Address) match(by *transport.Conn) {
 	for {
@@ -374,25 +353,34 @@ func (a *Address) step(l *lane, by *transport.Conn) bool {
 		l.source.reserve(s, by)
 		return true
 	}
-	if a.takesRun(s, d) && !d.Expires(now(by)) {
+	if why, is := useless(d, by); is {
+		e := a.pop(l)
+		a.share.gaveBack(l, int(e.left))
+		a.drop(e, why, by)
+		return true
+	}
+	if d.Shares() > 0 {
+		d = a.branch(d, by)
+		a.exchangeHead(l, d)
+	}
+	if a.takesRun(s, d) {
 		c := a.bindRun(l, d, s, by)
-		if c == nil {
-			return false
+		if c != nil {
+			a.gave(l, c.Len(), c.Size())
 		}
-		a.waits.gave(l, d, c.Len(), c.Size(), a.share)
+		return c != nil
+	}
+	d = a.popOne(l, by)
+	if a.bind(l, d, s, by) {
 		return true
 	}
-	d = a.waits.next(l, by, a.share)
-	if a.useless(d, by) || a.bind(l, d, s, by) {
-		return true
-	}
-	a.requeue([]*links.Delivery{d}, by)
+	a.putBack(l, []entry{newEntry(d)})
 	return false
 }
 
 // fill gives what waits to s, which can take more.
 func (a *Address) fill(s *Destination, by *transport.Conn) {
-	if a.multicast != nil && (a.waits.count == 0 || a.topic == nil) {
+	if a.multicast != nil {
 		a.multicast.fill(s, by)
 		return
 	}
@@ -409,59 +397,21 @@ func (a *Address) fill(s *Destination, by *transport.Conn) {
 // unlock unlocks the address, and then does what must not be done under its lock. Other
 // routers are told of credit at the end of the batch (Exchange.Speaks).
 func (a *Address) unlock(by *transport.Conn) {
-	var cut []*links.Copy
-	if a.multicast != nil {
-		cut, a.multicast.cut = a.multicast.cut, nil
-	}
-	astray := a.twin.astray
-	if astray != nil {
-		a.twin.astray = nil
+	dropping := a.waits.dropping
+	if dropping != nil {
+		a.waits.dropping = nil
 	}
 	a.metering.update(by)
 	speaks := a.share.speaks(by)
 	a.activateIfWaiting()
 	a.mu.Unlock()
-	if a.topic != nil {
-		a.topic.subscriber.resume()
-	}
-	for _, d := range astray {
-		a.lose(d, by)
+	if dropping != nil {
+		for _, each := range *dropping {
+			a.drop(each.entry, each.cause, by)
+		}
 	}
 	if speaks {
 		a.hooks.Exchange.Speaks(a, by)
-	}
-	for _, c := range cut {
-		c.Forget(by, messaging.Released)
-	}
-}
-
-// lose drops a delivery for which there is no destination, unless there is one at the twin.
-func (a *Address) lose(d *links.Delivery, by *transport.Conn) {
-	if d.Audience == nobody {
-		a.dropUnmatched(d, by)
-		return
-	}
-	if a.move(d, by) {
-		return
-	}
-	if a.isTopic() && a.strands(d) {
-		a.dropUnmatched(d, by)
-		return
-	}
-	a.Stats.undelivered(d, d.Left(), &a.Stats.DroppedNoDestination)
-	d.DropBy(by, d.Undelivered())
-}
-
-// loseLater is lose under the lock of the address.
-func (a *Address) loseLater(d *links.Delivery, by *transport.Conn) {
-	a.twin.astray = append(a.twin.astray, d)
-}
-
-// giveBack returns messages to the routers that have sent them here.
-func (a *Address) giveBack(back []*links.Delivery, by *transport.Conn) {
-	for _, d := range back {
-		a.Stats.GivenBack.Add(uint64(d.Left()))
-		d.DropBy(by, d.Undelivered())
 	}
 }
 

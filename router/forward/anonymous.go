@@ -1,12 +1,14 @@
 package forward
 
 import (
+	"maps"
 	"slices"
 
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/internal/leftover"
 )
 
 // Anonymous forwards the messages of an anonymous terminus, each to the address
@@ -25,6 +27,11 @@ type Anonymous struct {
 	Again func(d *links.Delivery) bool
 	// Stats counts what no address counts.
 	Stats *Stats
+	// User answers for what the link leaves behind. It is the zero value for other routers.
+	User leftover.Account
+
+	started bool                  // the link has had credit
+	full    map[*Address]struct{} // that it has fed while they were over their high mark
 
 	last    *Address // that a client's message went to
 	several bool     // they go to more than one
@@ -53,57 +60,69 @@ func (n *Anonymous) Forward(r *links.Receiver, batch []*links.Delivery) {
 			}
 		}
 	}
-	var groups *grouping // routers send their messages grouped already
-	if len(batch) >= minGrouped && !r.Peer().Router {
-		groups = groupingPool.Get().(*grouping)
-	}
-	var topics *publisher
+	p := newDispatcher(r, n)
+	sorts := len(batch) >= minSorted && !r.Peer().Router // routers send their messages sorted already
 	for len(batch) > 0 {
-		first := batch[0]
 		k := 1
-		for k < len(batch) && sameTarget(batch[k], first) {
+		for k < len(batch) && sameTarget(batch[k], batch[0]) {
 			k++
 		}
-		same := batch[:k]
+		n.resolve(p, batch[:k], sorts)
 		batch = batch[k:]
-		if g := groups.find(first); g != nil {
-			g.add(same)
-			continue
-		}
-		a, refusal := n.Lookup(first.To(), first.Phase())
-		switch {
-		case a == nil:
-			n.refuse(r, same, refusal)
-		case a.isTopic() && !a.Spreads():
-			if topics == nil {
-				topics = newPublisher(r)
-			}
-			same = n.admit(a, r, same)
-			a.countIngress(r, same, false)
-			topics.publish(a, same)
-		case groups == nil || a.spread.by.Load() != nil: // bindings may lead to any of the other addresses
-			topics.flush()
-			groups.flush(n, r)
-			n.forwardTo(a, r, same)
-		default:
-			groups.begin(a, first).add(same)
+	}
+	p.close()
+}
+
+// minSorted is the smallest batch that is worth sorting by address.
+const minSorted = 8
+
+// resolve finds the address of messages that name it in the same way.
+func (n *Anonymous) resolve(p *dispatcher, batch []*links.Delivery, sorts bool) {
+	name, phase := batch[0].To(), batch[0].Phase()
+	var a *Address
+	if sorts {
+		a = p.named(name, phase)
+	}
+	if a == nil {
+		var refusal *amqp.Error
+		if a, refusal = n.Lookup(name, phase); a == nil {
+			n.refuse(p.r, batch, refusal)
+			return
 		}
 	}
-	topics.close()
-	if groups != nil {
-		groups.flush(n, r)
-		groupingPool.Put(groups)
+	if batch = n.admit(a, p.r, batch); len(batch) == 0 {
+		return
 	}
+	a.countIngress(p.r, batch, false)
+	switch {
+	case a.resolves():
+		p.route(a, batch)
+	case a.replies != nil: // admit counts on what the address has, and no resolver leads there
+		p.note(a.enqueue(batch, nil, p.r.Conn()))
+	case sorts:
+		p.addNamed(a, name, phase, batch)
+	default:
+		p.deliver(a, batch)
+	}
+}
+
+// fed implements origin.
+func (n *Anonymous) fed(_ *links.Receiver, full *Address) {
+	if _, known := n.full[full]; known {
+		return
+	}
+	if n.full == nil {
+		n.full = make(map[*Address]struct{})
+	}
+	if size := len(n.full); size&(size-1) == 0 { // each time that it doubles
+		maps.DeleteFunc(n.full, func(a *Address, _ struct{}) bool { return a.Gate() != links.GateFull })
+	}
+	n.full[full] = struct{}{}
 }
 
 // sameTarget reports whether two messages name their address in the same way.
 func sameTarget(d, e *links.Delivery) bool {
 	return string(d.To()) == string(e.To()) && d.Phase() == e.Phase()
-}
-
-// forwardTo gives messages to their address.
-func (n *Anonymous) forwardTo(a *Address, r *links.Receiver, batch []*links.Delivery) {
-	a.Forward(r, n.admit(a, r, batch))
 }
 
 // admit prepares messages for their address, and returns those that go there.
@@ -170,11 +189,25 @@ func (n *Anonymous) Join(r *links.Receiver) {
 }
 
 // Leave implements links.Forwarder.
-func (n *Anonymous) Leave(r *links.Receiver) { n.Stats.inherit(r) }
+func (n *Anonymous) Leave(r *links.Receiver) {
+	n.User.Forget(r)
+	for a := range n.full {
+		if a.senderLeft(r) && r.Undelivered() > 0 {
+			a.charge(n.User)
+		}
+	}
+	n.full = nil
+	n.Stats.inherit(r)
+}
 
 // GateFor implements links.Forwarder: credit is granted whatever single addresses
 // can take; a message for one without a destination is released.
-func (n *Anonymous) GateFor(*links.Receiver) links.Gate { return links.GateOpen }
+func (n *Anonymous) GateFor(r *links.Receiver) links.Gate {
+	if n.started = n.started || !n.User.Wait(r); !n.started {
+		return links.GateFull
+	}
+	return links.GateOpen
+}
 
 // NeedsTo implements links.Forwarder.
 func (n *Anonymous) NeedsTo() bool { return true }

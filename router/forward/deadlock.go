@@ -16,11 +16,11 @@ import (
 func (a *Address) reportOccupied(now int64) {
 	var wanted []*links.Sender
 	a.mu.Lock()
-	awaited := a.awaited()
+	awaited := a.multicast == nil && a.awaited()
 	// Multicast sources do not report their backlogs.
 	metered := a.multicast != nil && len(a.metering.sources()) > 0
 	for _, s := range a.dests.list {
-		if !s.far() && (awaited || s.Pending() > 0 || len(s.backlog) > 0 || metered && s.credit() <= 0) {
+		if !s.far() && (awaited || s.Pending() > 0 || s.lane.len() > 0 || metered && s.credit() <= 0) {
 			wanted = append(wanted, s.Link())
 		}
 	}
@@ -45,7 +45,7 @@ func (a *Address) Contended(u links.Upload, now int64) {
 
 // Deadlocked hears for how long a stream has waited for itself.
 func (a *Address) Deadlocked(u links.Upload, lasted int64) {
-	if timeout := u.StallTimeout(a.StallTimeout); timeout > 0 && lasted >= timeout {
+	if timeout := u.StallTimeout(a.stallTimeout()); timeout > 0 && lasted >= timeout {
 		u.AbortDeadlocked()
 		a.reportAbort(u)
 	}

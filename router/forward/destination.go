@@ -5,7 +5,6 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
-	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/credit"
@@ -38,8 +37,8 @@ type Destination struct {
 	drains      bool            // the link waits to hear that nothing is left for it
 	limit       amqp.SequenceNo // where the credit ends, as of the last flow
 	bound       amqp.SequenceNo // delivery-count when all that is bound has been sent
-	backlog     []*links.Copy   // multicast copies that wait for credit
-	tookAt      int64           // when one last left the backlog
+	lane        *lane           // what waits for it at a multicast address; nil until something does
+	lag         *lag            // nil until the patience is applied
 	wants       *condition      // nil for every message
 	drainAt     int64           // since when it drains
 
@@ -60,7 +59,7 @@ func (a *Address) NewSender(attach *frames.Attach, b links.Budgets, p *links.Pee
 
 func (a *Address) newLink(attach *frames.Attach, b links.Budgets, p *links.Peer, info links.Info) *Destination {
 	s := &Destination{address: a, side: p.Side, private: p.Private, party: partyOf(p, info.Waypoint), cost: p.Cost, takesCredit: true}
-	l := links.NewSender(attach, b, p, s, info)
+	l := links.NewSender(attach, b, p, addressed{s}, info)
 	s.Outlet = l.Outlet()
 	if l.Reports() {
 		a.mu.Lock()
@@ -73,8 +72,20 @@ func (a *Address) newLink(attach *frames.Attach, b links.Budgets, p *links.Peer,
 // newFar returns the destination of the address that is reached through hop.
 func (a *Address) newFar(hop *links.Hop, nth uint32) *Destination {
 	s := &Destination{address: a, side: hop.Side()}
-	s.Outlet = links.NewHopOutlet(s, hop, nth)
+	s.Outlet = links.NewHopOutlet(addressed{s}, hop, nth)
 	return s
+}
+
+// addressed is a Destination as its outlet sees it. The copies of a published message take their address
+// from there.
+type addressed struct{ *Destination }
+
+// Address returns the address, and the name and tenant of its subscription if it has one.
+func (s addressed) Address() (a links.Address, name, tenant string) {
+	if sub := s.address.subscriber(); sub != nil {
+		name, tenant = s.address.known, sub.spec.Tenant
+	}
+	return s.address, name, tenant
 }
 
 // far tells whether the destination is behind another router.
@@ -100,6 +111,8 @@ func (s *Destination) credit() int32 {
 // messages take no credit it is never spent, and only AwaitRoom counts.
 func (s *Destination) spent(l *lane, d *links.Delivery) bool {
 	switch {
+	case s.lag.isSkipped() && s.behind():
+		return true
 	case s.partner != nil:
 		return s.ledger.Credit() <= 0 && !s.address.share.trusts(l, d) && !s.bursts(l, d)
 	case !s.takesCredit:
@@ -161,15 +174,7 @@ func (s *Destination) Leave(by *transport.Conn) {
 	a := s.address
 	a.mu.Lock()
 	a.remove(s)
-	late := s.backlog
-	if len(late) > 0 {
-		s.backlog = nil
-		a.multicast.backlog -= len(late)
-	}
-	a.mu.Unlock()
-	for _, c := range late {
-		c.Forget(by, messaging.Released)
-	}
+	a.unlock(by)
 }
 
 // Gone implements links.Destination.
@@ -190,6 +195,7 @@ func (s *Destination) Grant(by *transport.Conn, limit amqp.SequenceNo) {
 	}
 	s.setCredit(limit, s.bound)
 	s.drains = false
+	s.behind() // it may have caught up
 	a.share.credited(s, n, by)
 	a.fill(s, by)
 	a.unlock(by)

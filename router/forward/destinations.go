@@ -55,7 +55,8 @@ func (p *destinations) remove(s *Destination) {
 // offer has s considered for the next message. It is called whenever s may have got credit
 // or room.
 func (p *destinations) offer(s *Destination) {
-	if s.address.multicast == nil && !s.elsewhere() && p.has(s) && s.left() > 0 {
+	competes := s.address.multicast == nil && !s.elsewhere() && !s.lag.isSkipped()
+	if competes && p.has(s) && s.left() > 0 {
 		p.ready.put(s)
 	}
 }
@@ -171,7 +172,6 @@ func (p *destinations) widen() (wider bool) {
 // add makes s one of the address's destinations.
 func (a *Address) add(s *Destination, by *transport.Conn) {
 	had := a.dests.public > 0
-	a.multicast.endSole(by)
 	a.dests.add(s)
 	a.filtersChanged(a.indexFilters(s), by)
 	a.sides.count(s, 1)
@@ -190,8 +190,8 @@ func (a *Address) remove(s *Destination) {
 		return
 	}
 	had := a.dests.public > 0
-	a.multicast.parkSole(nil)
 	a.dests.remove(s)
+	a.multicast.dropLane(s, causeNoReceiver)
 	a.filtersChanged(a.unindexFilters(s), nil)
 	a.sides.count(s, -1)
 	s.charge(-a.subscriber().size())

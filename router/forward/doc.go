@@ -6,12 +6,19 @@
 // and outgoing bytes below the high mark, so nothing is bound to a receiver
 // that cannot take it, and a slow one holds no more than it asked for.
 //
-//	Receiver ─► Forward ─► destination with capacity? ─► its queue
-//	                │ none                  ▲
-//	                ▼                       │ Grant, Room, Join
-//	             waiting, by priority ──────┘
+//	Receiver ─► resolvers ─► enqueue ─► destination with capacity? ─► its link
+//	                            │ none                  ▲
+//	                            ▼                       │ Grant, Room, Join
+//	                         lanes, by priority ────────┘
 //
 //	address.go      the path of a message, from top to bottom
+//	dispatch.go     sorts a batch by address, with the resolvers in anonymous.go, spread.go
+//	                (exchanges), publish.go (topics) and fallback.go
+//	entry.go        what waits, and how it is dropped
+//	waiting.go      the lanes (lane.go) and their totals; turns.go chooses among them
+//	limits.go       the marks, and the senders that they stop
+//	patience.go     receivers that are skipped
+//	returns.go      what comes back after it was bound
 //	treatment.go    how an address is configured, and whom it tells what
 //
 // Parts of an address, each with fields of its own:
@@ -19,17 +26,13 @@
 //	destinations.go who is there, and whose turn it is; balanced.go and closest.go choose
 //	ready.go        receivers here with credit and room: no others are looked at
 //	senders.go      who sends, and the gate that keeps them from a full address
-//	waiting.go      what waits, in lanes (lane.go): by where it has come from
-//	multicast.go    copies for all destinations; sole.go does without them
+//	multicast.go    a share of each message for all destinations
 //	selection.go    their filters; evaluation.go applies them, and summary.go tells other routers
 //	sharing.go      credit that other sluice routers have here, and this one has there
 //	side.go         receivers and senders at either end of an edge connection
 //	metering.go     credit over edge connections; source.go is one incoming link of those
-//	queue.go        auto-links from brokers, which are metered likewise
-//	fallback.go     the twin whose receivers get what nobody else takes
-//	spread.go       bindings, by which other addresses get copies
-//	topics.go       topics and their subscriptions (subscription.go); publish.go is the path
-//	                of their messages, and deferred.go bounds its memory
+//	broker.go       auto-links from brokers, which are metered likewise
+//	topics.go       topics and their subscriptions (subscription.go)
 //	replies.go      replies of services, so that no client holds up the others
 //
 // Around it:
@@ -45,7 +48,6 @@
 //	stall.go        half-sent messages that block others
 //	measure.go, stats.go
 //	                what management and metrics show
-//	anonymous.go    messages that name their addresses themselves
 //
 // The most urgent delivery goes first, then that of the router which has had least, then
 // the oldest. An Address over its high mark closes its gate: senders get no new credit

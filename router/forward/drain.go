@@ -34,7 +34,7 @@ func (s *Destination) Drain(deliveryCount amqp.SequenceNo) (done bool) {
 	}
 	// What is bound will be sent, and what has no room will have some: the link asks
 	// again then.
-	waits := a.waits.count > 0 || len(s.backlog) > 0
+	waits := a.waitsFor(s)
 	if s.bound != deliveryCount || waits && s.credit() > 0 && s.AwaitRoom() {
 		return false
 	}

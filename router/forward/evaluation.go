@@ -151,6 +151,9 @@ func (a *Address) forwardFiltered(d *links.Delivery, e *evaluation, by *transpor
 		a.forwardOne(d, e, routable, by)
 		return
 	}
+	if d.Shares() > 0 { // a share cannot be taken apart
+		d = a.branch(d, by)
+	}
 	skips := routable && a.multicast != nil && !a.multicast.goesBeyond(d)
 	for d.Left() > 0 {
 		if skips {
@@ -183,7 +186,7 @@ func (a *Address) forwardOne(d *links.Delivery, e *evaluation, routable bool, by
 		a.dropUnmatched(d, by)
 	default:
 		a.enter(d)
-		m.copyTo(targets, d, by)
+		m.fanOut(targets, d, by)
 	}
 }
 
@@ -207,7 +210,7 @@ func (a *Address) audience(targets []*Destination) *links.Audience {
 }
 
 // selected reports whether the filter of s, if it has one, admits what is in the lane. Multicast
-// messages do not wait in lanes.
+// messages have been selected before they wait.
 func (l *lane) selected(s *Destination) bool {
 	return s.wants == nil || s.address.multicast != nil || l.Audience != nil && slices.Contains(l.Audience.Outlets, s.Outlet)
 }

@@ -32,7 +32,6 @@ func (a *Address) HearNeed(r *credit.Router, n credit.Need, by *transport.Conn) 
 // address there, and there is no other place for it, what waits is lost.
 func (a *Address) HearGrant(r *credit.Router, g credit.Grant, by *transport.Conn) {
 	a.mu.Lock()
-	var lost []*links.Delivery
 	if x := a.share; x != nil && x.demand != nil {
 		switch {
 		case g.Ledger != 0:
@@ -47,15 +46,12 @@ func (a *Address) HearGrant(r *credit.Router, g credit.Grant, by *transport.Conn
 			}
 		case a.visited.Load() != 0 && x.demand.Refused(r, g.Serial):
 			for l := range a.waits.lanes {
-				lost = a.waits.empty(l, x, lost)
+				a.dropIf(l, causeNoReceiver, everyDelivery)
 			}
 		}
 		a.match(by)
 	}
 	a.unlock(by)
-	for _, d := range lost {
-		a.lose(d, by)
-	}
 }
 
 // Tell hands over what other routers have to be told.
@@ -87,9 +83,8 @@ func (a *Address) Tick() {
 		return
 	}
 	x.wake = 0
-	var back []*links.Delivery
 	for _, s := range slices.Clone(a.metering.sources()) {
-		back = s.tick(at, back)
+		s.tick(at)
 	}
 	if x.demand != nil {
 		x.demand.Tick(at)
@@ -101,28 +96,27 @@ func (a *Address) Tick() {
 				continue
 			}
 			if patience := credit.Patience(l.router); at-x.supply.Taken() >= patience {
-				back = append(back, a.waits.takeOut(l, x, func(d *links.Delivery) bool {
+				a.dropIf(l, causeReturned, func(d *links.Delivery) bool {
 					// A stream that waits only for room would be asked for again at once.
 					return d.Arrived <= at-patience && d.Returnable() && (!d.Streamed() || a.dests.credit == 0)
-				})...)
+				})
 			} else if excess := x.supply.Excess(at, a.dests.credit); excess > 0 {
 				// The rest of a burst, from when no other router had receivers.
-				back = append(back, a.waits.takeOut(l, x, func(d *links.Delivery) bool {
+				a.dropIf(l, causeReturned, func(d *links.Delivery) bool {
 					if excess <= 0 || d.OnCredit() || !d.Returnable() || d.Arrived > at-patience {
 						return false
 					}
 					excess -= d.Left()
 					return true
-				})...)
+				})
 			}
 		}
 	}
-	if slices.ContainsFunc(back, (*links.Delivery).Streamed) {
+	if back := a.waits.dropping; back != nil && slices.ContainsFunc(*back, func(each dropping) bool { return each.d.Streamed() }) {
 		x.returnUntil = at + maxRTT
 	}
 	a.match(nil)
 	a.unlock(nil)
-	a.giveBack(back, nil)
 }
 
 // Forget takes back what a router was granted that cannot be reached any more.

@@ -23,7 +23,6 @@ const mostMoves = 4
 type twin struct {
 	fallback *Address                // of an address that has one; constant
 	primary  atomic.Pointer[Address] // of a fallback; nil while nobody uses that
-	astray   []*links.Delivery       // found no destination under the lock, and go to the other one after it
 }
 
 // SetFallback makes f the twin of a, which is not in use yet.
@@ -77,7 +76,10 @@ func (a *Address) otherwise(d *links.Delivery) *Address {
 	} else if d.From().Info().Back {
 		return nil
 	}
-	if to == nil || to.Gate() == links.GateClosed || d.Here || a.goesBack(d) || d.Moves() >= mostMoves {
+	if to == nil || to.Gate() == links.GateClosed {
+		return nil
+	}
+	if d.Here || a.goesBack(d) || d.Moves() >= mostMoves {
 		return nil
 	}
 	return to
@@ -94,39 +96,43 @@ func (a *Address) goesBack(d *links.Delivery) bool {
 	return d.From().Peer().ByNeed || a.sides.on[d.Side] > 0
 }
 
-// move sends a message that has no destination here to the twin. It returns false if that is
-// of no use.
-func (a *Address) move(d *links.Delivery, by *transport.Conn) bool {
-	to := a.otherwise(d)
-	if to == nil {
-		return false
-	}
-	if d.Left() < d.Len() { // the others of the run stay with those who have them
-		for d.Left() > 0 {
-			a.lose(d.Next(by), by)
-		}
-		d.Release()
-		return true
-	}
-	if sender := d.From().Conn(); to.multicast != nil && by != sender {
-		if sender.Post(transport.Post{To: &stray{a, d}}); by != nil {
-			by.Touch(sender)
-		} else {
+// reroute is the resolver for messages that have no destination at the address. It gives them to the twin,
+// or drops them, and returns what enqueue does. It is called under no lock of the address.
+func (a *Address) reroute(batch []*links.Delivery, by *transport.Conn) (full *Address) {
+	var twin *Address
+	moved := batch[:0]
+	for _, d := range batch {
+		switch to := a.otherwise(d); {
+		case to == nil:
+			a.lose(d, by)
+		case d.Left() < d.Len(): // the others of the run stay with those who have them
+			for d.Left() > 0 {
+				a.reroute([]*links.Delivery{d.Next(by)}, by)
+			}
+			d.Release()
+		case to.multicast != nil && by != d.From().Conn():
+			sender := d.From().Conn()
+			sender.Post(transport.Post{To: &stray{a, d}})
 			links.Kick(sender)
+		default:
+			twin, moved = to, append(moved, d)
+			d.Readdress(to.phase())
 		}
-		return true
 	}
-	a.Stats.moved(to, d.Len())
-	d.Readdress(to.phase())
+	if twin == nil {
+		return nil
+	}
+	a.Stats.moved(twin, links.Messages(moved))
 	a.mu.Lock()
-	d.MoveTo(to)
+	for _, d := range moved {
+		d.MoveTo(twin)
+	}
 	a.mu.Unlock()
-	to.again(d, by)
-	return true
+	return twin.enqueue(moved, nil, by)
 }
 
-// A stray is a message on its way from a fallback to a multicast address. Copies of a growing message
-// can be made only under the lock of its sender's connection. The others go that way too, for their order.
+// A stray is a message that is rerouted to a multicast address under the lock of its sender's connection,
+// which the copies of a stream need. The others go that way too, for their order.
 type stray struct {
 	at *Address
 	d  *links.Delivery
@@ -134,31 +140,23 @@ type stray struct {
 
 // HandlePost implements transport.PostHandler.
 func (s *stray) HandlePost(*transport.Post) {
-	if by := s.d.From().Conn(); !s.at.useless(s.d, by) {
-		s.at.lose(s.d, by)
+	why, is := useless(s.d, s.d.From().Conn())
+	if !is {
+		why = causeNoReceiver
 	}
+	s.at.drop(newEntry(s.d), why, s.d.From().Conn())
 }
 
-// moveAll is move for a batch that has not waited here.
-func (a *Address) moveAll(batch []*links.Delivery, by *transport.Conn) {
-	to := a.twin.fallback
-	moved := batch[:0]
-	for _, d := range batch {
-		if a.otherwise(d) != to {
-			a.lose(d, by)
-			continue
-		}
-		d.Readdress(address.PhaseFallback)
-		moved = append(moved, d)
-	}
-	a.mu.Lock()
-	for _, d := range moved {
-		d.MoveTo(to) // it may have come back from there a moment ago
-	}
-	a.mu.Unlock()
-	if len(moved) > 0 {
-		a.Stats.moved(to, links.Messages(moved))
-		to.forwardAll(moved, by)
+// lose drops a delivery, or a share, for which there is no destination anywhere.
+func (a *Address) lose(d *links.Delivery, by *transport.Conn) {
+	switch {
+	case d.Shares() > 0:
+		a.drop(newEntry(d), causeNoReceiver, by)
+	case d.Audience == nobody, a.isTopic() && a.strands(d):
+		a.dropUnmatched(d, by)
+	default:
+		a.Stats.undelivered(d, d.Left(), &a.Stats.DroppedNoDestination)
+		d.DropBy(by, d.Undelivered())
 	}
 }
 
@@ -174,13 +172,14 @@ func (s *Stats) moved(to *Address, n int) {
 func (a *Address) adopt(r *links.Receiver) {
 	a.mu.Lock()
 	had := a.senders.public > 0
-	a.senders.join(r)
+	a.senders.join(r, false)
 	a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
 	a.activateIfWaiting()
 	a.mu.Unlock()
 }
 
 func (a *Address) abandon(r *links.Receiver) {
+	a.senderLeft(r)
 	a.mu.Lock()
 	had := a.senders.public > 0
 	if a.senders.leave(r) {

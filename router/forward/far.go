@@ -63,23 +63,23 @@ func (a *Address) SetFar(f Far) (added bool) {
 
 // DropFar ends the destination behind a next hop, if there is one. What is under way to it
 // keeps its outcome.
-func (a *Address) DropFar(hop *links.Hop) { a.drop(hop, true) }
+func (a *Address) DropFar(hop *links.Hop) { a.dropFar(hop, true) }
 
 // DropPartner ends the destination at a partner. Reachable says that the router is
 // there, and has no receivers any more.
-func (a *Address) DropPartner(p *Partner, reachable bool) { a.drop(p.Hop, reachable) }
+func (a *Address) DropPartner(p *Partner, reachable bool) { a.dropFar(p.Hop, reachable) }
 
-func (a *Address) drop(hop *links.Hop, reachable bool) {
+func (a *Address) dropFar(hop *links.Hop, reachable bool) {
 	a.mu.Lock()
 	s := a.dests.behind(hop)
 	if s != nil {
 		s.dismiss(reachable)
 	}
-	a.mu.Unlock()
+	a.mu.Unlock() // leave drops what has waited for s
 	s.leave()
 }
 
-// dismiss is the part of drop under the lock. Whoever calls it calls leave
+// dismiss is the part of dropFar under the lock. Whoever calls it calls leave
 // afterwards.
 func (s *Destination) dismiss(reachable bool) {
 	if s.ledger != nil {

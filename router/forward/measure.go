@@ -18,9 +18,9 @@ type Measure struct {
 func (a *Address) Measure() Measure {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	waiting, bytes := a.waits.all(a.multicast)
+	_, bytes := a.load()
 	m := Measure{
-		Producers: len(a.senders.all), Waiting: waiting, WaitingBytes: bytes,
+		Producers: len(a.senders.all), Waiting: a.waits.count, WaitingBytes: bytes,
 		Retained: a.retained.Load(), Gate: a.Gate(),
 	}
 	for _, d := range a.dests.list {
@@ -58,10 +58,10 @@ type View struct {
 func (a *Address) View() View {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	waiting, bytes := a.waits.all(a.multicast)
+	_, bytes := a.load()
 	v := View{
 		Key: a.Key, Distribution: a.Distribution, Destinations: len(a.dests.list), Senders: len(a.senders.all),
-		Waiting: waiting, WaitingBytes: bytes, Retained: a.retained.Load(), Gate: a.Gate(),
+		Waiting: a.waits.count, WaitingBytes: bytes, Retained: a.retained.Load(), Gate: a.Gate(),
 	}
 	if a.share.supplies() {
 		v.Granted, v.Guests = a.share.supply.Granted()

@@ -1,43 +1,49 @@
 package forward
 
 import (
+	"slices"
 	"sync/atomic"
-	"time"
 
-	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
 )
 
-// multicast is what an address has that gives its messages to all destinations.
+// multicast is the part of an address that gives each message to all destinations.
+//
+// A message is forked into a share for each of them. A share is bound when its destination has credit
+// and room, and waits in that destination's lane until then. The others go ahead, until the sender has no
+// credit left: a message counts there until its last share has left.
 type multicast struct {
 	a       *Address
-	backlog int           // copies that wait for their destinations
-	cut     []*links.Copy // those whose link has gone, for unlock
-	beyond  *Destination  // to Hooks.Beyond, and not among the destinations
-	uploads uploads       // of clients
+	beyond  *Destination // to Hooks.Beyond, and not among the destinations
+	uploads uploads      // of clients
+	streams streamLoad
+	shared  map[*links.Delivery]sharedWeight
 
-	// Messages that count towards the marks (Spread).
-	messages, bytes atomic.Int64
-
-	// Scratch of forward.
-	made    []*links.Copy
-	targets []*Destination
+	gatesRouters bool           // an edge connection waits for a lane to empty (holdsUp)
+	targets      []*Destination // scratch
 }
 
-// forward makes a copy of d for every destination. If a destination has no credit, its copy
-// waits in its backlog, and the others go ahead. They do so until the sender has no credit
-// left: a message counts there until its last copy has left, so that in the end the sender
-// waits for the slowest receiver. The copies share their bytes. So a copy goes into its
-// queue beyond the high mark, too, which holds the sender instead.
-func (m *multicast) forward(d *links.Delivery, by *transport.Conn) {
-	if d.Len() > 1 {
-		for d.Left() > 0 {
-			m.forward(d.Next(by), by)
-		}
-		d.Release()
+// A streamLoad counts the streams of an address towards its marks, until their copies are done with.
+type streamLoad struct{ messages, bytes atomic.Int64 }
+
+// destinations goes through all that may have a lane. M may be nil.
+func (m *multicast) destinations(yield func(*Destination) bool) {
+	if m == nil {
 		return
 	}
+	for _, s := range m.a.dests.list {
+		if !yield(s) {
+			return
+		}
+	}
+	if m.beyond != nil {
+		yield(m.beyond)
+	}
+}
+
+// forward gives d to the destinations that it may reach.
+func (m *multicast) forward(d *links.Delivery, by *transport.Conn) {
 	a, targets := m.a, m.a.dests.list
 	if a.dests.selective > 0 {
 		l := lane{Provenance: d.Provenance}
@@ -52,14 +58,272 @@ func (m *multicast) forward(d *links.Delivery, by *transport.Conn) {
 	if m.goesBeyond(d) {
 		targets = m.withBeyond(targets)
 	}
-	m.copyTo(targets, d, by)
+	m.fanOut(targets, d, by)
+	clear(m.targets)
 }
 
-// again forwards a message that comes back, or comes from the fallback, like a new one. It is called under
-// no lock of an address, and under that of the sender's connection if d is still growing.
-func (m *multicast) again(d *links.Delivery, by *transport.Conn) {
-	if !m.a.useless(d, by) {
-		m.a.forwardAll([]*links.Delivery{d}, by)
+// fanOut gives d, which may be a share already, to each target.
+func (m *multicast) fanOut(targets []*Destination, d *links.Delivery, by *transport.Conn) {
+	switch {
+	case len(targets) == 0 && m.edgeOnly(d):
+		d.DropEdgeOnly(by)
+	case len(targets) == 0:
+		m.a.dropLater(newEntry(d), causeNoReceiver)
+	case d.Streamed():
+		m.fanOutStream(targets, d, by)
+	case len(targets) == 1 && targets[0].isClient():
+		m.place(targets[0], newEntry(d), by)
+	case d.Forkable():
+		m.fork(targets, d, by)
+	default:
+		for d.Left() > 0 {
+			m.fork(targets, d.Next(by), by)
+		}
+		d.Release()
+	}
+}
+
+func (m *multicast) fork(targets []*Destination, d *links.Delivery, by *transport.Conn) {
+	if n := int32(d.Len()); d.Shares() == 0 && slices.ContainsFunc(targets, func(s *Destination) bool { return s.delays(n) }) {
+		d.Compact() // which cannot be done once it is shared
+	}
+	d.Fork(len(targets), false)
+	e := newEntry(d)
+	e.siblings = len(targets) > 1
+	for _, s := range targets {
+		m.place(s, e, by)
+	}
+}
+
+// fanOutStream makes the copies of a stream. It is called under the lock of the sender's connection.
+func (m *multicast) fanOutStream(targets []*Destination, d *links.Delivery, by *transport.Conn) {
+	a := m.a
+	copies, made, skipped := make([]*links.Copy, len(targets)), 0, 0
+	for i, s := range targets {
+		if s.skips(1) {
+			skipped++
+		} else if copies[i] = s.Copy(d, by); copies[i] != nil {
+			made++
+		}
+	}
+	switch {
+	case made == 0 && skipped > 0:
+		a.Stats.DroppedSlow.Add(uint64(skipped - 1))
+		a.drop(newEntry(d), causeSlow, by)
+		return
+	case made == 0:
+		a.dropLater(newEntry(d), causeNoReceiver)
+		return
+	}
+	a.Stats.DroppedSlow.Add(uint64(skipped))
+	a.Stats.DroppedNoDestination.Add(uint64(len(targets) - made - skipped)) // there is no way to them now
+	if a.watchesStalls() && !d.Complete() && !d.From().Peer().Router {
+		track(&m.uploads, d.From(), d.Upload())
+	}
+	d.Compact()
+	d.BindAll(copies, made, by)
+	m.streams.messages.Add(1)
+	m.streams.bytes.Add(d.Size())
+	a.watermark(nil)
+	for i, c := range copies {
+		if c != nil {
+			m.place(targets[i], newStreamEntry(c), by)
+		}
+	}
+}
+
+// place binds as much of a new entry as s takes now. The rest waits.
+func (m *multicast) place(s *Destination, e entry, by *transport.Conn) {
+	a := m.a
+	if s.skips(int(e.left)) {
+		a.dropLocked(e, causeSlow, by)
+		return
+	}
+	if s.lane.len() == 0 || s.InTransit(e.d) || !s.lane.ahead(a.priorityOf(e.d)) && !e.isStream() {
+		if m.needsBranch(&e) && s.takes(&e) {
+			e = newEntry(m.branch(s, e.d, by))
+		}
+		for e.left > 0 && s.takes(&e) {
+			n, _ := m.bind(s, &e, by)
+			if n == 0 {
+				break
+			}
+			e.left -= uint8(n)
+		}
+	}
+	switch {
+	case e.left == 0:
+		e.finish()
+	case s.cutOff(&e):
+		a.dropLater(e, causeNoReceiver)
+	default:
+		a.wait(s.ownLane(), e, by)
+		if e.isStream() {
+			m.serve(s, by) // its bytes may keep the link from reaching its low mark
+		}
+	}
+}
+
+// fill gives s what waits for it.
+func (m *multicast) fill(s *Destination, by *transport.Conn) {
+	if s.lane.len() > 0 {
+		m.serve(s, by)
+		m.a.watermark(by)
+	}
+	m.a.flush(by)
+}
+
+// serve binds the entries of the lane of s, as far as it takes them.
+func (m *multicast) serve(s *Destination, by *transport.Conn) {
+	a, l := m.a, s.lane
+	for l.len() > 0 && s.takes(l.queue.Peek()) {
+		e := l.queue.Peek()
+		if why, is := useless(e.d, by); is {
+			a.dropLocked(a.pop(l), why, by)
+			continue
+		}
+		if m.needsBranch(e) {
+			a.exchangeHead(l, m.branch(s, e.d, by))
+		}
+		switch n, bytes := m.bind(s, e, by); {
+		case n > 0:
+			a.gave(l, n, bytes)
+		case s.cutOff(e):
+			a.dropLater(a.pop(l), causeNoReceiver)
+		default:
+			return
+		}
+	}
+}
+
+// bind binds the next messages of e to s, and returns their number. For an owned entry it also returns
+// their size.
+func (m *multicast) bind(s *Destination, e *entry, by *transport.Conn) (n int, bytes int64) {
+	c, d := e.copy, e.d
+	switch {
+	case e.isStream():
+		s.Add(c)
+	case e.kind == shareEntry && s.far() && s.InTransit(d):
+		c = s.BindShare(d, e.next(), int(e.left), by)
+	case e.kind == shareEntry:
+		c = s.BindShare(d, e.next(), int(s.credit()), by)
+	case d.Len() > 1 && s.TakesRun(d):
+		c = s.BindSome(d, int(s.credit()), by, links.KeepNot)
+	default:
+		if d = d.Next(by); s.Slow() {
+			d.Compact()
+		}
+		c = s.Bind(d, by, links.KeepNot) // which refuses no message of a run
+	}
+	if c == nil {
+		return 0, 0
+	}
+	m.a.bound(s, c.Len(), c.Apart(), by)
+	if e.kind == ownedEntry {
+		bytes = c.Size()
+	}
+	return c.Len(), bytes
+}
+
+// needsBranch reports whether a share cannot be sent as it is, because the address gives it another
+// priority.
+func (m *multicast) needsBranch(e *entry) bool {
+	return m.a.Priority >= 0 && e.kind == shareEntry && e.next() == 0 && m.a.priorityOf(e.d) != e.d.Priority
+}
+
+// branch turns a share into a delivery of the address, for s.
+func (m *multicast) branch(s *Destination, share *links.Delivery, by *transport.Conn) *links.Delivery {
+	return s.prepare(m.a.branch(share, by))
+}
+
+// takeBack takes what was bound to s and not begun. It waits in front of the rest, unless s has gone.
+func (m *multicast) takeBack(s *Destination, unsent links.Unsent, by *transport.Conn) {
+	a := m.a
+	back := make([]entry, 0, unsent.Len())
+	for _, d := range unsent.Deliveries {
+		d.AssignTo(a, a.came, a.Priority)
+		e := newEntry(s.prepare(d))
+		e.siblings = true
+		back = append(back, e)
+	}
+	for _, c := range unsent.Copies {
+		e := newStreamEntry(c)
+		if a.dests.has(s) && (s.far() || c.Apart()) { // its link has gone
+			if e.copy = s.Replace(c, by); e.copy == nil {
+				a.dropLater(newStreamEntry(c), causeNoReceiver)
+				continue
+			}
+		}
+		at := slices.IndexFunc(back, func(o entry) bool { return !o.isStream() && o.d.From() == e.d.From() && e.d.Before(o.d) })
+		if at < 0 {
+			at = len(back)
+		}
+		back = slices.Insert(back, at, e)
+	}
+	a.requeue(back, func(*links.Delivery) *lane { return s.ownLane() }, by)
+	switch {
+	case !a.dests.has(s):
+		m.dropLane(s, causeNoReceiver)
+	case s.skips(s.lane.len()):
+		m.dropLane(s, causeSlow)
+	default:
+		m.serve(s, by)
+	}
+}
+
+// dropLane drops all that waits for s. M may be nil.
+func (m *multicast) dropLane(s *Destination, why cause) {
+	if s.lane.len() > 0 {
+		m.a.dropIf(s.lane, why, everyDelivery)
+		m.a.watermark(nil)
+	}
+}
+
+// isClient reports whether s is a receiver at this router, rather than another router. It needs no
+// shares to get a message that nobody else gets.
+func (s *Destination) isClient() bool { return !s.far() && s.side == nil }
+
+// prepare returns d in the form in which it can be bound to s alone.
+func (s *Destination) prepare(d *links.Delivery) *links.Delivery {
+	if d.Shares() == 0 && !s.isClient() {
+		d.Compact()
+		d.Fork(1, false)
+	}
+	return d
+}
+
+func (s *Destination) ownLane() *lane {
+	if s.lane == nil {
+		s.lane = new(lane)
+	}
+	return s.lane
+}
+
+// delays reports whether n more messages for s will probably wait.
+func (s *Destination) delays(n int32) bool {
+	return (s.lane.len() > 0 || s.credit() < n || s.Slow()) && !s.lag.isSkipped()
+}
+
+// takes reports whether s has credit and room for the next message of e. If not, Grant or Room will be called.
+func (s *Destination) takes(e *entry) bool {
+	if s.far() { // only the window counts
+		return s.InTransit(e.d) || s.credit() > 0 || !s.AwaitRoom()
+	}
+	return s.credit() > 0 && !s.AwaitRoom()
+}
+
+// cutOff reports whether there is no way to s for e, which is then dropped: the other receivers do not
+// wait for a router that cannot be reached.
+func (s *Destination) cutOff(e *entry) bool { return s.far() && !e.isStream() && !s.Hop().Ready() }
+
+// Spread implements links.Address.
+func (a *Address) Spread(bytes int64, by *transport.Conn) {
+	a.multicast.streams.messages.Add(-1)
+	a.multicast.streams.bytes.Add(-bytes)
+	if a.Gate() == links.GateFull {
+		a.mu.Lock()
+		a.watermark(by)
+		a.unlock(by)
 	}
 }
 
@@ -72,161 +336,8 @@ func (m *multicast) goesBeyond(d *links.Delivery) bool {
 // with receivers.
 func (m *multicast) edgeOnly(d *links.Delivery) bool {
 	a, from := m.a, d.From()
-	return a.hooks.Beyond == nil && from.Anonymous() && from.Peer().Filters && a.sides.on[d.Side] > 0 && !a.HasFallback()
-}
-
-// copyTo gives a copy of the single message d to each target.
-func (m *multicast) copyTo(targets []*Destination, d *links.Delivery, by *transport.Conn) {
-	a := m.a
-	m.endSole(by)
-	if len(targets) == 0 && m.edgeOnly(d) {
-		d.DropEdgeOnly(by)
-		return
-	}
-	for _, s := range targets {
-		if s.credit() <= 0 || s.Slow() {
-			d.Compact()
-			break
-		}
-	}
-	m.made = m.made[:0]
-	n := 0
-	for _, s := range targets {
-		c := s.Copy(d, by)
-		if c != nil {
-			n++
-		}
-		m.made = append(m.made, c)
-	}
-	if n == 0 {
-		a.loseLater(d, by)
-		return
-	}
-	if a.watchesStalls() && !d.Complete() && !d.From().Peer().Router {
-		track(&m.uploads, d.From(), d.Upload())
-	}
-	d.BindAll(m.made, n, by)
-	a.Stats.DroppedNoDestination.Add(uint64(len(targets) - n)) // there is no way to them now
-	m.messages.Add(1)
-	m.bytes.Add(d.Size())
-	a.watermark(nil)
-	for i, c := range m.made {
-		if c == nil {
-			continue
-		}
-		m.place(targets[i], c, by)
-		m.made[i] = nil
-	}
-	clear(m.targets)
-}
-
-// place gives a new copy to its destination, or puts it into the backlog. Only a lack of credit may
-// keep it there, because nothing but new credit is sure to move it on.
-func (m *multicast) place(s *Destination, c *links.Copy, by *transport.Conn) {
-	if s.InTransit(c.Delivery()) || s.credit() > 0 && len(s.backlog) == 0 {
-		s.Add(c)
-		m.a.bound(s, 1, c.Apart(), by)
-		return
-	}
-	s.backlog = append(s.backlog, c)
-	m.backlog++
-	if s.far() && !s.AwaitRoom() {
-		m.move(s, by) // there is room by now
-	}
-}
-
-// takeBack takes copies that have come back. If the receiver has taken its credit back, they
-// wait in front of its backlog. If their link has gone, they go over another one, or nowhere.
-func (m *multicast) takeBack(s *Destination, copies []*links.Copy, by *transport.Conn) {
-	a := m.a
-	var kept []*links.Copy
-	for _, c := range copies {
-		if !a.dests.has(s) {
-			m.cut = append(m.cut, c)
-		} else if s.Link() != nil && !c.Apart() {
-			kept = append(kept, c)
-		} else if n := s.Replace(c, by); n != nil {
-			s.Add(n)
-			a.bound(s, 1, n.Apart(), by)
-		} else {
-			m.cut = append(m.cut, c)
-		}
-	}
-	s.backlog = append(kept, s.backlog...)
-	m.backlog += len(kept)
-	m.move(s, by)
-}
-
-// fill moves copies that s can take now from its backlog to its link.
-func (m *multicast) fill(s *Destination, by *transport.Conn) {
-	m.move(s, by)
-	m.a.flush(by)
-}
-
-func (m *multicast) move(s *Destination, by *transport.Conn) {
-	for len(s.backlog) > 0 {
-		n := min(len(s.backlog), int(max(s.credit(), 0)))
-		if n == 0 {
-			if s.far() && !s.AwaitRoom() {
-				continue // there is room by now
-			}
-			break
-		}
-		for _, c := range s.backlog[:n] {
-			s.Add(c)
-			m.a.bound(s, 1, c.Apart(), by)
-		}
-		s.tookAt = now(by)
-		clear(s.backlog[:n])
-		if s.backlog = s.backlog[n:]; len(s.backlog) == 0 {
-			s.backlog = nil
-		}
-		m.backlog -= n
-	}
-}
-
-// impatient takes from s the copies in its backlog that have waited longer than
-// the address has patience. It is called under the lock of s's connection.
-func (m *multicast) impatient(s *Destination, by *transport.Conn) {
-	a, limit := m.a, now(by)-m.a.Patience
-	if s.side != nil {
-		// The router there drops copies for its own slow receivers, up to a second late, and goes first:
-		// a copy dropped here is lost to its other receivers too.
-		limit -= a.Patience + int64(2*time.Second)
-	}
-	// While that router takes copies, they are old only because of the queue before them, unless the
-	// network is too slow.
-	relays := s.Link().Reports() && !by.Throttled()
-	a.mu.Lock()
-	if relays && s.tookAt >= limit {
-		a.mu.Unlock()
-		return
-	}
-	n := 0
-	for n < len(s.backlog) && s.backlog[n].Delivery().Arrived < limit {
-		n++
-	}
-	slow := append([]*links.Copy(nil), s.backlog[:n]...)
-	s.backlog = s.backlog[n:]
-	m.backlog -= n
-	a.mu.Unlock()
-	for _, c := range slow {
-		a.Stats.DroppedSlow.Add(1)
-		c.Forget(by, messaging.Modified(true, false, nil))
-	}
-}
-
-// Spread implements links.Address: a message counts towards the marks until all of its
-// copies are done with.
-func (a *Address) Spread(bytes int64, by *transport.Conn) {
-	n, b := a.multicast.messages.Add(-1), a.multicast.bytes.Add(-bytes)
-	a.BranchEnded()
-	if a.Gate() != links.GateFull || b > a.LowBytes || n > int64(a.LowCount) {
-		return
-	}
-	a.mu.Lock()
-	a.watermark(by)
-	a.unlock(by)
+	fromEdge := a.hooks.Beyond == nil && from.Anonymous() && from.Peer().Filters
+	return fromEdge && a.sides.on[d.Side] > 0 && !a.HasFallback()
 }
 
 // withBeyond adds the rest of the network to those who get a message for all,

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"sluice/amqp"
+	"sluice/buffers"
 )
 
 // A progressCheck finds lost wake-ups: no message may wait while its receiver has credit and room. A
@@ -29,21 +30,26 @@ func (p *progressCheck) sweep(a *Address) {
 	}
 	p.bound = s.bound
 	if p.sweeps++; p.sweeps >= maxIdleSweeps {
-		panic(fmt.Sprintf("BUG: %d messages and %d copies wait at %q, although a receiver has %d credit and room",
-			a.waits.count, len(s.backlog), a.Key, s.credit()))
+		panic(fmt.Sprintf("BUG: %d messages wait at %q, although a receiver has %d credit and room", a.waits.count, a.Key, s.credit()))
 	}
 }
 
 // overlooked returns a receiver of this router that could take a waiting message, or nil.
 func (a *Address) overlooked() *Destination {
 	for _, s := range a.dests.list {
-		if s.far() || s.credit() <= 0 {
+		if s.far() || s.credit() <= 0 || s.lag.isSkipped() {
 			continue
 		}
-		if len(s.backlog) > 0 { // copies need no room
+		if s.lane.len() > 0 && s.lane.streams > 0 && s.Pending() == 0 { // whatever their bytes
 			return s
 		}
-		if s.side != nil || s.Window() <= 0 || s.Outgoing() > 0 {
+		if s.Window() <= 0 || s.Outgoing() > 0 || s.Load() > 0 && buffers.Limit() > 0 { // see Outlet.BindShare
+			continue
+		}
+		if s.lane.len() > 0 {
+			return s
+		}
+		if s.side != nil {
 			continue
 		}
 		for l := range a.waits.lanes {

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
 )
@@ -98,8 +97,7 @@ func (r *replies) unread(n int, at int64) bool {
 }
 
 func (r *replies) drop(d *links.Delivery, by *transport.Conn) {
-	r.a.Stats.undelivered(d, d.Left(), &r.a.Stats.DroppedUnread)
-	d.DropBy(by, messaging.Released)
+	r.a.drop(newEntry(d), causeUnread, by)
 }
 
 // sweep frees the links of services from what a client does not read. What
@@ -116,17 +114,13 @@ func (r *replies) sweep(at int64) {
 		return
 	}
 	r.onLink.Store(false)
-	var waiting []*links.Delivery
 	for l := range a.waits.lanes {
 		if l.Provenance == (links.Provenance{Audience: l.Audience}) { // from a service at this router
-			waiting = append(waiting, a.waits.takeOut(l, a.share, func(d *links.Delivery) bool { return !d.OffLink() && d.Complete() })...)
+			a.dropIf(l, causeUnread, func(d *links.Delivery) bool { return !d.OffLink() && d.Complete() })
 		}
 	}
 	a.watermark(nil)
 	a.unlock(nil)
-	for _, d := range waiting {
-		r.drop(d, nil)
-	}
 	for _, s := range a.destinations() {
 		for _, l := range s.Carriers() {
 			locked(l, func(*transport.Conn) { a.Stats.DroppedUnread.Add(uint64(l.FreeLinks(s.Outlet))) })

@@ -85,6 +85,9 @@ func (a *Address) filtersChanged(summary bool, by *transport.Conn) {
 	if a.selection != nil && a.selection.filtered.Len() == 0 {
 		a.selection = nil
 	}
+	if s := a.subscriber(); s != nil {
+		s.selects.Store(a.selection != nil)
+	}
 }
 
 func (x *selection) add(s *Destination) (changed bool) {

@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 
 	"sluice/amqp/transport"
-	"sluice/buffers"
 	"sluice/links"
 )
 
@@ -12,9 +11,14 @@ import (
 // from it: while there are no destinations, and from the high mark of what waits to the
 // low mark.
 type senders struct {
-	all    map[*links.Receiver]struct{} // nil before the first
-	public int                          // of them, those that are not private
-	gate   atomic.Uint32                // a links.Gate; changed under the lock of the address
+	all    map[*links.Receiver]bool // true for those that are suspended; nil before the first
+	public int32                    // of them, those that are not private
+	gate   atomic.Uint32            // a links.Gate; changed under the lock of the address
+
+	waiters map[waiter]struct{} // feed this address through a resolver; nil unless it is full
+	// suspended counts the links that may feed another address which is full. They get credit only after
+	// a look at those addresses.
+	suspended atomic.Int32
 
 	discovered bool // the interior router has told of receivers beyond the uplink, for the present link
 	streamed   bool // an incomplete message has come since the address was last idle
@@ -26,10 +30,53 @@ func (s *senders) set(g links.Gate, by *transport.Conn) {
 	for r := range s.all {
 		r.GateChanged(by)
 	}
+	if g != links.GateFull {
+		for w := range s.waiters {
+			w.GateChanged(by)
+		}
+		s.waiters = nil
+	}
 }
 
-func (s *senders) join(r *links.Receiver) {
-	track(&s.all, r, struct{}{})
+// await adds a waiter if the address is full.
+func (s *senders) await(w waiter) (full, added bool) {
+	if links.Gate(s.gate.Load()) != links.GateFull {
+		return false, false
+	}
+	if s.waiters == nil {
+		s.waiters = make(map[waiter]struct{})
+	}
+	n := len(s.waiters)
+	s.waiters[w] = struct{}{}
+	return true, len(s.waiters) > n
+}
+
+func (s *senders) suspend(r *links.Receiver, on bool) {
+	if was, joined := s.all[r]; !joined || was == on {
+		return
+	}
+	if s.all[r] = on; on {
+		s.suspended.Add(1)
+	} else {
+		s.suspended.Add(-1)
+	}
+}
+
+// recheck has the suspended links ask again, since bindings may have changed.
+func (s *senders) recheck() {
+	if s.suspended.Load() == 0 {
+		return
+	}
+	for r, suspended := range s.all {
+		if suspended {
+			r.GateChanged(nil)
+		}
+	}
+}
+
+func (s *senders) join(r *links.Receiver, suspended bool) {
+	track(&s.all, r, false)
+	s.suspend(r, suspended)
 	if !r.Peer().Private {
 		s.public++
 	}
@@ -38,6 +85,7 @@ func (s *senders) join(r *links.Receiver) {
 // leave returns false for a link that was refused.
 func (s *senders) leave(r *links.Receiver) (was bool) {
 	if _, was = s.all[r]; was {
+		s.suspend(r, false)
 		delete(s.all, r)
 		if !r.Peer().Private {
 			s.public--
@@ -49,52 +97,12 @@ func (s *senders) leave(r *links.Receiver) (was bool) {
 // Gate is what the address wants of its senders.
 func (a *Address) Gate() links.Gate { return links.Gate(a.senders.gate.Load()) }
 
-// watermark opens and closes the gate with hysteresis.
-func (a *Address) watermark(by *transport.Conn) {
-	bytes, count := a.waits.bytes, a.waits.count
-	if m := a.multicast; m != nil {
-		bytes, count = bytes+m.bytes.Load(), count+int(m.messages.Load())
-	}
-	if s := a.subscriber(); s != nil {
-		bytes, count = bytes+s.deferred.bytes.Load(), count+int(s.deferred.count.Load())
-	}
-	low, high := a.byteMarks(bytes)
-	switch full := a.Gate() == links.GateFull; {
-	case len(a.dests.list) == 0:
-	case a.congested(count):
-		if !full {
-			a.senders.set(links.GateFull, by)
-		}
-	case full && bytes <= low && count <= a.LowCount:
-		a.senders.set(links.GateOpen, by)
-		a.subscriber().gateOpened()
-	case !full && (bytes >= high || count >= a.HighCount):
-		a.Stats.GateClosed.Add(1)
-		a.senders.gate.Store(uint32(links.GateFull)) // they see it when they send
-	}
-}
-
-// littleBytes may always wait at an address.
-const littleBytes = 1 << 20
-
-// byteMarks are the configured marks, or lower ones when memory is short. What senders have
-// left behind counts at no connection: without this, one that comes, sends and goes again and
-// again could fill the memory.
-func (a *Address) byteMarks(waiting int64) (low, high int64) {
-	low, high = a.LowBytes, a.HighBytes
-	if waiting > littleBytes {
-		high = min(high, max(buffers.Share(), littleBytes))
-		low = min(low, high/2)
-	}
-	return low, high
-}
-
 // Join implements links.Forwarder.
 func (a *Address) Join(r *links.Receiver) {
 	r.PassProbesTo(a)
 	a.mu.Lock()
 	had := a.senders.public > 0
-	a.senders.join(r)
+	a.senders.join(r, a.resolves())
 	a.follow(r, 1)
 	a.sides.join(r)
 	a.addSource(r)
@@ -112,6 +120,11 @@ func (a *Address) Join(r *links.Receiver) {
 
 // Leave implements links.Forwarder.
 func (a *Address) Leave(r *links.Receiver) {
+	if a.senderLeft(r); a.resolves() {
+		for _, to := range a.feeds("") {
+			to.senderLeft(r)
+		}
+	}
 	a.mu.Lock()
 	had := a.senders.public > 0
 	if a.senders.leave(r) {
@@ -132,7 +145,7 @@ func (a *Address) Leave(r *links.Receiver) {
 func (a *Address) Senders() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.senders.public
+	return int(a.senders.public)
 }
 
 // track puts r into a map that is made for the first.

@@ -190,10 +190,16 @@ func (x *sharing) credited(s *Destination, n int32, by *transport.Conn) {
 	s.pace.Credited(at, s.limit, s.left())
 }
 
+// prefetches reports whether other routers may get credit ahead of the receivers'. Those of a subscription
+// that is being skipped would take it for a sign that a worker has caught up.
+func (x *sharing) prefetches(now int64) bool {
+	return !x.returnsStreams(now) && !x.a.subscriber().isSkipped()
+}
+
 // grant gives credit to other routers until it is the turn of a message of l; l is nil
 // if nothing waits that a receiver here could take.
 func (x *sharing) grant(l *lane, by *transport.Conn) {
-	if !x.supplies() || x.a.dests.local == 0 || x.a.dests.credit == 0 && x.returnsStreams(now(by)) {
+	if !x.supplies() || x.a.dests.local == 0 || x.a.dests.credit == 0 && !x.prefetches(now(by)) {
 		return
 	}
 	s, p, at := x.supply, &x.a.dests, now(by)
@@ -274,6 +280,9 @@ func (a *Address) travelling() (n int, priority uint8, reach uint32) {
 	}
 	for _, s := range a.metering.sources() {
 		add(&s.request, s.Available)
+	}
+	if a.subscriber().skips(0) { // other routers grant credit only when asked, and credit ends the skipping
+		n, reach = n+1, math.MaxUint32
 	}
 	return n, priority, reach
 }

@@ -84,26 +84,3 @@ func (a *Address) Need(r *links.Receiver) int64 {
 	}
 	return 1 << 31
 }
-
-// GateFor implements links.Forwarder. A multicast address that is full still gives credit to
-// links of an edge connection, which are bounded by their own capacity and bytes. Otherwise
-// both ends might be full of messages for each other. Neither would grant credit, and both
-// would wait for ever.
-func (a *Address) GateFor(r *links.Receiver) links.Gate {
-	g := a.Gate()
-	switch {
-	case g == links.GateFull && a.multicast != nil && a.subscriber() != nil:
-		return links.GateClosed // see congested; its messages only come down
-	case g == links.GateFull && r.Peer().Router && a.Distribution == Multicast:
-		return links.GateOpen
-	case a.discovering() && !r.Peer().Router:
-		return links.GateFull
-	case a.isTopic() && !r.Peer().Router && a.subscriptionFull():
-		return links.GateFull
-	case g == links.GateClosed:
-		if f := a.fallsBack(r); f != nil {
-			return f.GateFor(r)
-		}
-	}
-	return g
-}

@@ -21,7 +21,7 @@ type source struct {
 	a     *Address
 	link  *links.Receiver
 	peer  *edgePeer
-	queue *queue // nil for a router
+	queue *broker // nil for a router
 
 	exact    bool // the window is a limit, and not just a minimum
 	active   bool // among metering.active
@@ -80,7 +80,7 @@ func (a *Address) addSource(r *links.Receiver) {
 		s.request = lane{Provenance: links.Provenance{Side: p.Side}, source: s}
 		if p.Broker {
 			// An uplink's proxy may be attached before the first Window, and has to report a broker.
-			s.queue, s.Stored, s.exact = new(queue), true, true
+			s.queue, s.Stored, s.exact = new(broker), true, true
 			s.setRequesting(false, nil)
 		}
 		peer.source = s
@@ -248,7 +248,7 @@ func (s *source) demand(now int64) (free, ahead int) {
 	if !s.link.Peer().MeshCredit || s.Stored {
 		return max(free-s.fetching(), 0), 0 // nothing can be returned for free
 	}
-	if free == 0 && s.returned && a.share.returnsStreams(now) {
+	if free == 0 && (s.returned && a.share.returnsStreams(now) || a.subscriber().isSkipped()) {
 		return 0, 0
 	}
 	ahead = s.prefetch.Size(now, s.RTT, rate, free)
@@ -321,9 +321,9 @@ func (s *source) next(now int64) int64 {
 	return next
 }
 
-// tick ends reservations that nobody has used. It appends to back the messages that go back to the
-// peer, because the receivers here will not take them soon.
-func (s *source) tick(now int64, back []*links.Delivery) []*links.Delivery {
+// tick ends reservations that nobody has used. It returns messages to the peer if the receivers here will
+// not take them soon.
+func (s *source) tick(now int64) {
 	if at := s.idleAt(); at != 0 && now >= at {
 		s.Available, s.expiry = 0, now
 	}
@@ -332,7 +332,7 @@ func (s *source) tick(now int64, back []*links.Delivery) []*links.Delivery {
 		s.setRequesting(false, nil)
 	}
 	if s.checkAt == 0 || now < s.checkAt {
-		return back
+		return
 	}
 	s.checkAt = 0
 	keep, ahead := s.demand(now)
@@ -347,7 +347,7 @@ func (s *source) tick(now int64, back []*links.Delivery) []*links.Delivery {
 		if l.source != s || excess <= 0 {
 			continue
 		}
-		back = append(back, a.waits.takeOut(l, a.share, func(d *links.Delivery) bool {
+		a.dropIf(l, causeReturned, func(d *links.Delivery) bool {
 			if excess <= 0 || !d.Returnable() && (s.queue == nil || d.Settled()) {
 				return false
 			}
@@ -355,7 +355,6 @@ func (s *source) tick(now int64, back []*links.Delivery) []*links.Delivery {
 			s.returned = true
 			s.wake(nil)
 			return true
-		})...)
+		})
 	}
-	return back
 }

@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -8,6 +9,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/address"
 	"sluice/router/internal/lock"
 	"sluice/router/topic"
 )
@@ -16,7 +18,9 @@ import (
 // get a branch of it (links.Delivery.Branch). A branch is sent settled, and takes a place of
 // the sender until it has left. So the slowest of the receivers sets the pace in the end, as
 // for messages that go to all. Receivers of the address itself get the message, too. If there
-// are none, its sender hears that it is accepted as soon as somebody gets a branch.
+// are none, its sender hears that it is accepted as soon as somebody gets a branch. Credit does
+// not slow down a router that passes messages on. So while a target is full, such a router gets no
+// outcome until the branches have left.
 
 // spread is what an address has of this.
 type spread struct {
@@ -32,12 +36,15 @@ type Spread struct {
 
 	Received, Forwarded, Diverted, Dropped atomic.Uint64
 
-	mu       lock.RWMutex[Spread] // guards bindings
+	mu       lock.RWMutex[Spread] // guards the fields below
 	bindings *topic.Tree[*Binding]
+	bound    map[*Target]int // how many bindings each has
 }
 
 // NewSpread returns a Spread without bindings, whose keys are written in this way.
-func NewSpread(m topic.Method) *Spread { return &Spread{bindings: topic.NewTree[*Binding](m)} }
+func NewSpread(m topic.Method) *Spread {
+	return &Spread{bindings: topic.NewTree[*Binding](m), bound: map[*Target]int{}}
+}
 
 // A Target is an address that gets branches. Bindings to the same one share it, so that it
 // gets each message once.
@@ -57,6 +64,7 @@ func (x *Spread) Bind(key string, b *Binding) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.bindings.Add(key, b)
+	x.bound[b.Target]++
 }
 
 // Unbind ends one that was bound with this key.
@@ -64,6 +72,20 @@ func (x *Spread) Unbind(key string, b *Binding) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.bindings.Remove(key, b)
+	if x.bound[b.Target]--; x.bound[b.Target] <= 0 {
+		delete(x.bound, b.Target)
+	}
+}
+
+// allTargets returns where any message may go.
+func (x *Spread) allTargets() []*Target {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	all := slices.Collect(maps.Keys(x.bound))
+	if x.Alternate != nil {
+		all = append(all, x.Alternate)
+	}
+	return all
 }
 
 // targets adds to list where a message with this subject goes, each target once.
@@ -110,95 +132,117 @@ func (a *Address) deserted(by *transport.Conn) {
 // Spreads tells whether bindings get the messages of the address.
 func (a *Address) Spreads() bool { return a.spread.by.Load() != nil }
 
-// outgoing are the branches of a batch for one target.
-type outgoing struct {
+// A nextHop is what a Target leads to during one batch.
+type nextHop struct {
 	*Target
-	to    *Address
-	batch []*links.Delivery
+	to       *Address // nil if nobody takes messages there
+	backedUp bool     // see Address.backedUp; known only for messages from routers
 }
 
-// spread makes the branches of a batch that has come to a, and returns what a has receivers
-// of its own for.
-func (x *Spread) spread(a *Address, r *links.Receiver, batch []*links.Delivery) (rest []*links.Delivery) {
-	by, batch := r.Conn(), links.Singly(batch)
+// A spreader applies the bindings of one address to one batch.
+type spreader struct {
+	*Spread
+	p       *dispatcher
+	a       *Address
+	own     bool // the address has receivers of its own
+	found   []nextHop
+	matched []*Target // scratch
+}
+
+// spread is the resolver of exchanges. It makes the branches of a batch that has come to a, and returns
+// what a has receivers of its own for.
+func (p *dispatcher) spread(a *Address, x *Spread, batch []*links.Delivery) (rest []*links.Delivery) {
 	a.mu.Lock()
-	own := !a.dests.nowhere(&lane{Provenance: links.Provenance{Side: r.Peer().Side}})
+	own := !a.dests.nowhere(&lane{Provenance: links.Provenance{Side: p.r.Peer().Side}})
 	a.mu.Unlock()
-	own = own || a.isTopic() && len(a.topic.match(nil, a.topic.name)) > 0
+	s := spreader{Spread: x, p: p, a: a, own: own || a.isTopic() && len(a.topic.match(nil, a.topic.name)) > 0}
+	batch = links.Singly(batch)
 	x.Received.Add(uint64(len(batch)))
-	var out []outgoing
-	var targets []*Target // of one message
 	rest = batch[:0]
-	// Bindings of a target may lead back here: then the message gets to each address once.
-	circles := func(t *Target) bool { to := x.out(&out, t).to; return to != nil && to.Spreads() }
 	for _, d := range batch {
-		targets = x.targets(targets[:0], string(d.Subject()))
-		if !d.Reached() && slices.ContainsFunc(targets, circles) {
-			d.Reach(a.Key)
-		}
-		n := 0
-		for _, t := range targets {
-			n += x.branch(&out, d, t)
-		}
-		if n == 0 && !own && x.Alternate != nil {
-			if !d.Reached() && circles(x.Alternate) {
-				d.Reach(a.Key)
-			}
-			n = x.branch(&out, d, x.Alternate)
-			x.Diverted.Add(uint64(n))
-		}
-		if n > 0 || own {
-			x.Forwarded.Add(1)
-		} else {
-			x.Dropped.Add(1)
-		}
-		switch {
-		case own:
+		if d = s.spread(d); d != nil {
 			rest = append(rest, d)
-		case n > 0:
-			d.DropBy(by, messaging.Accepted)
-		case !a.move(d, by):
-			a.Stats.undelivered(d, 1, &a.Stats.DroppedNoDestination)
-			d.DropBy(by, d.Declined())
-		}
-	}
-	for _, o := range out {
-		if len(o.batch) > 0 {
-			o.to.countIngress(r, o.batch, true)
-			o.to.route(r, o.batch)
 		}
 	}
 	return rest
 }
 
-// out returns what there is for a target, and makes room for it.
-func (x *Spread) out(all *[]outgoing, t *Target) *outgoing {
-	i := slices.IndexFunc(*all, func(o outgoing) bool { return o.Target == t })
-	if i < 0 {
-		to, _ := x.Find([]byte(t.Text), t.Phase)
-		i, *all = len(*all), append(*all, outgoing{Target: t, to: to})
+// spread returns the message for the receivers of the address itself; nil if there are none.
+func (s *spreader) spread(d *links.Delivery) *links.Delivery {
+	a, by := s.a, s.p.r.Conn()
+	s.matched = s.targets(s.matched[:0], string(d.Subject()))
+	nextHops, taken := s.nextHops(d, s.matched)
+	if !taken && !s.own && s.Alternate != nil {
+		if nextHops, taken = s.nextHops(d, []*Target{s.Alternate}); taken {
+			s.Diverted.Add(1)
+		}
 	}
-	return &(*all)[i]
+	if !taken && !s.own {
+		s.Dropped.Add(1)
+		if a.otherwise(d) != nil {
+			s.p.add(a, d) // and from there to the twin
+			return nil
+		}
+		a.Stats.undelivered(d, 1, &a.Stats.DroppedNoDestination)
+		d.DropBy(by, d.Declined())
+		return nil
+	}
+	s.Forwarded.Add(1)
+	if slices.ContainsFunc(nextHops, func(h nextHop) bool { return h.backedUp }) {
+		d.Compact()
+		d.Fork(len(nextHops)+1, false)
+	}
+	for _, h := range nextHops {
+		phase := h.Phase
+		if h.to.Key[0] == byte(address.Mobile) {
+			phase = h.to.phase()
+		}
+		branch := []*links.Delivery{d.Branch(h.Text, phase)}
+		h.to.countIngress(s.p.r, branch, true)
+		s.p.route(h.to, branch)
+	}
+	switch {
+	case !s.own:
+		d.DropBy(by, messaging.Accepted)
+		return nil
+	case d.Shares() > 0:
+		return d.NextBranch(by)
+	}
+	return d
 }
 
-// branch adds a branch of d for a target, unless it has been there. It returns 0 if nobody takes
-// it there.
-func (x *Spread) branch(out *[]outgoing, d *links.Delivery, t *Target) int {
-	o := x.out(out, t)
-	if o.to == nil || !o.to.Takes() {
-		return 0
+// nextHops returns the targets that get a branch of d. Taken says that one of them has receivers, though it
+// may have had the message already.
+func (s *spreader) nextHops(d *links.Delivery, targets []*Target) (nextHops []nextHop, taken bool) {
+	// Bindings of a target may lead back here: then the message gets to each address once.
+	circles := func(t *Target) bool { to := s.find(t).to; return to != nil && to.Spreads() }
+	if !d.Reached() && slices.ContainsFunc(targets, circles) {
+		d.Reach(s.a.Key)
 	}
-	key := o.to.Key
-	if o.to.unlinked() {
-		key += t.Text
+	for _, t := range targets {
+		h := s.find(t)
+		if h.to == nil || !h.to.Takes() {
+			continue
+		}
+		key := h.to.Key
+		if h.to.unlinked() {
+			key += t.Text
+		}
+		if taken = true; !d.Reached() || d.Reach(key) {
+			nextHops = append(nextHops, h)
+		}
 	}
-	if d.Reached() && !d.Reach(key) {
-		return 1
+	return nextHops, taken
+}
+
+func (s *spreader) find(t *Target) nextHop {
+	if i := slices.IndexFunc(s.found, func(h nextHop) bool { return h.Target == t }); i >= 0 {
+		return s.found[i]
 	}
-	phase := t.Phase
-	if p := o.to.phase(); o.to.Key[0] == 'M' {
-		phase = p
+	h := nextHop{Target: t}
+	if h.to, _ = s.Find([]byte(t.Text), t.Phase); h.to != nil && s.p.r.Anonymous() && s.p.r.Peer().Router {
+		h.backedUp = h.to.backedUp(t.Text)
 	}
-	o.batch = append(o.batch, d.Branch(t.Text, phase))
-	return 1
+	s.found = append(s.found, h)
+	return h
 }

@@ -13,7 +13,7 @@ import (
 // are not touched.
 func (a *Address) uploading() bool {
 	if a.senders.streamed {
-		a.senders.streamed = a.waits.count > 0 || a.multicast != nil && len(a.multicast.uploads)+a.multicast.backlog > 0 ||
+		a.senders.streamed = a.waits.count > 0 || a.multicast != nil && len(a.multicast.uploads) > 0 ||
 			a.replies != nil && len(a.replies.uploads) > 0 || slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return d.Load() > 0 })
 	}
 	return a.senders.streamed
@@ -66,8 +66,15 @@ func (a *Address) awaited() bool {
 	return a.waits.count > 0 || len(a.metering.pending()) > 0 || a.share.expects()
 }
 
+// stallTimeout is called under no lock of the address.
+func (a *Address) stallTimeout() int64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.StallTimeout
+}
+
 func (a *Address) abortIfStalled(u links.Upload, now int64) {
-	if timeout := u.StallTimeout(a.StallTimeout); timeout > 0 && u.AbortIfStalled(now, timeout) {
+	if timeout := u.StallTimeout(a.stallTimeout()); timeout > 0 && u.AbortIfStalled(now, timeout) {
 		a.reportAbort(u)
 	}
 }
@@ -88,7 +95,8 @@ func (a *Address) reportAbort(u links.Upload) {
 func (m *multicast) abortStalled(now int64) {
 	a := m.a
 	a.mu.Lock()
-	blocks := m.messages.Load() > 1 || a.dests.selective > 0
+	messages, _ := a.load()
+	blocks := messages > 1 || a.dests.selective > 0 || slices.ContainsFunc(a.dests.list, func(s *Destination) bool { return s.Pending() > 0 })
 	a.mu.Unlock()
 	a.eachUpload(&m.uploads, func(u links.Upload) {
 		if blocks {
@@ -100,9 +108,10 @@ func (m *multicast) abortStalled(now int64) {
 // releaseBlocked frees the links of services from large replies that the client does not take. Its
 // next ones are released at once for a while, or each would block the service as long.
 func (r *replies) releaseBlocked(now int64) {
+	timeout := r.a.stallTimeout()
 	r.a.eachUpload(&r.uploads, func(u links.Upload) {
-		if u.Blocked(now, r.a.StallTimeout) {
-			r.blockedUntil.Store(now + r.a.StallTimeout)
+		if u.Blocked(now, timeout) {
+			r.blockedUntil.Store(now + timeout)
 			u.Release()
 		}
 	})

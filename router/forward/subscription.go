@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 
 	"sluice/amqp"
-	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/internal/filter"
@@ -22,7 +21,8 @@ type subscriber struct {
 	audience extent // where its messages may come from; changed under both a.mu and Topics.mu
 
 	matched, unmatched atomic.Uint64
-	deferred           deferred
+	selects            atomic.Bool // its receivers have selectors
+	lag                lag         // of a shared subscription
 }
 
 // newSubscriber returns nil unless a is a valid hidden address.
@@ -63,7 +63,7 @@ func (s *subscriber) size() int64 {
 
 func (s *subscriber) shared() bool { return s.spec.Share != "" }
 
-func (s *subscriber) full() bool { return s.a.Gate() == links.GateFull }
+func (a *Address) isWildcard() bool { return a.subscriber() != nil && !a.subscriber().shared() }
 
 // Published counts the messages that this router has passed to a hidden address from its topics, and
 // those that the filter of a shared subscription has kept from it.
@@ -100,21 +100,16 @@ func (s *subscriber) destinationsChanged() {
 	t.schedule()
 }
 
-// gateOpened lets the senders of its topics go on.
-func (s *subscriber) gateOpened() {
-	if s != nil {
-		t := s.a.topic
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.schedule()
-	}
+// redirect addresses a message of a topic to subscriptions, of which s is one.
+func (s *subscriber) redirect(d *links.Delivery, topic string) {
+	d.Redirect(s.a.known, topic)
+	d.Origin = 0
 }
 
-// redirect addresses a message of a topic, or a branch of it, to the subscription.
-func (s *subscriber) redirect(d *links.Delivery, topic string) *links.Delivery {
-	d.Redirect(s.a.known, topic[len(s.spec.Tenant):])
-	if d.Origin = 0; s.shared() {
-		d.Side = nil
+// own returns a message that has been redirected, or a branch of it, as one of this subscription alone.
+func (s *subscriber) own(d *links.Delivery) *links.Delivery {
+	if s.shared() {
+		d.Side = nil // it may go back to its edge router
 	}
 	return d
 }
@@ -136,34 +131,4 @@ func (a *Address) EndSubscription(err *amqp.Error, by *transport.Conn) {
 			d.Link().Fail(err, by)
 		}
 	}
-}
-
-// overdue reports whether a message has waited for longer than the subscription has patience.
-func (s *subscriber) overdue(d *links.Delivery, now int64) bool {
-	return s.a.Patience > 0 && now-d.Arrived > s.a.Patience
-}
-
-// sweep drops what has waited too long at the address. It is called under no lock.
-func (s *subscriber) sweep(now int64) {
-	if s == nil {
-		return
-	}
-	s.resume()
-	if a := s.a; a.Patience > 0 {
-		var slow []*links.Delivery
-		a.mu.Lock()
-		for l := range a.waits.lanes {
-			slow = append(slow, a.waits.takeOut(l, a.share, func(d *links.Delivery) bool { return s.overdue(d, now) })...)
-		}
-		a.watermark(nil)
-		a.unlock(nil)
-		for _, d := range slow {
-			s.dropSlow(d)
-		}
-	}
-}
-
-func (s *subscriber) dropSlow(d *links.Delivery) {
-	s.a.Stats.DroppedSlow.Add(uint64(d.Left()))
-	d.DropBy(nil, messaging.Modified(true, false, nil))
 }

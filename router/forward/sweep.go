@@ -9,7 +9,7 @@ import (
 //
 //   - deliveries whose ttl has run out
 //   - deliveries that a receiver does not settle; stuck is told how many it had
-//   - copies for slow receivers
+//   - the wait for receivers that have exceeded the patience
 //   - the wait behind a message that arrives slowly, if there are other receivers
 //   - a half-sent message that blocks others
 //   - the address itself, if it is there only while it is used
@@ -17,10 +17,9 @@ import (
 // It is called under no lock, and calls stuck under the lock of the link's connection.
 func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	a.mu.Lock()
-	expired := a.waits.expired(now, a.share)
-	if len(expired) > 0 || a.Gate() == links.GateFull { // there may be more memory than before
-		a.watermark(nil)
-	}
+	a.expire(now)
+	a.watermark(nil) // the marks follow the free memory
+	a.senders.recheck()
 	var partial []*links.Sender
 	if a.multicast == nil {
 		partial = a.dests.partial()
@@ -30,7 +29,9 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	}
 	a.sweepRouters(now)
 	a.progress.sweep(a)
-	uploading := a.uploading()
+	uploading := a.uploading() && a.watchesStalls()
+	unsettledTimeout, timed := a.UnsettledTimeout, a.timedLinks()
+	patient := a.Patience > 0 || a.skipsAny()
 	if a.share.over(now) {
 		a.share = nil
 	}
@@ -41,55 +42,57 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	if a.idle(now) {
 		a.deactivate()
 	}
-	if a.waits.count > 0 && a.dests.widen() {
+	wider := a.waits.count > 0 && a.dests.widen()
+	if wider {
 		a.match(nil)
+	}
+	if wider || a.waits.dropping != nil {
 		a.unlock(nil)
 	} else {
-		a.mu.Unlock()
+		a.mu.Unlock() // which leaves an idle address out of the active set
 	}
 	alone.leave()
-	for _, d := range expired {
-		a.Expired(d, d.Left())
-		d.DropBy(nil, d.Expired())
-	}
-	a.subscriber().sweep(now)
 	if a.replies != nil {
 		a.replies.sweep(now)
 	}
 	for _, s := range partial {
 		locked(s, func(*transport.Conn) { s.GiveWay() })
 	}
-	if uploading && a.watchesStalls() {
+	if uploading {
 		a.abortStalled(now)
 	}
-	if a.UnsettledTimeout == 0 && a.Patience == 0 {
-		return
+	var limit int64
+	if unsettledTimeout > 0 {
+		limit = now - unsettledTimeout
 	}
-	for _, d := range a.destinations() {
-		s := d.Link()
-		if s == nil {
-			continue
-		}
+	for _, s := range timed {
 		locked(s, func(c *transport.Conn) {
 			c.Now = max(c.Now, now)
-			if a.UnsettledTimeout > 0 {
-				if n := s.TimeOut(now - a.UnsettledTimeout); n > 0 {
-					stuck(s, n)
-				}
-			}
-			if a.Patience > 0 && a.multicast != nil {
-				a.multicast.impatient(d, c)
+			if n := s.TimeOut(limit); n > 0 {
+				stuck(s, n)
 			}
 		})
 	}
+	if patient {
+		a.sweepPatience(now)
+	}
+}
+
+// timedLinks returns the links that have messages which may expire or time out.
+func (a *Address) timedLinks() (list []*links.Sender) {
+	for _, s := range a.dests.list {
+		if !s.far() && (s.Pending() > 0 || a.UnsettledTimeout > 0 && s.Load() > 0) {
+			list = append(list, s.Link())
+		}
+	}
+	return list
 }
 
 // sweepRouters releases what the destinations at other routers no longer use, and notes those that
 // hold messages back.
 func (a *Address) sweepRouters(now int64) {
-	waiting, _ := a.waits.all(a.multicast)
 	for _, s := range a.dests.routers {
-		if s.far() && waiting > 0 && s.credit() <= 0 {
+		if s.far() && a.waitsFor(s) && s.credit() <= 0 {
 			s.NoteBottleneck(now, transport.BottleneckLinkCredit)
 		}
 		s.ExpireGrowth(now)

@@ -3,7 +3,6 @@ package forward
 import (
 	"maps"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"sluice/links"
@@ -41,8 +40,6 @@ type topicState struct {
 	*Topics
 	name       string      // of a topic
 	subscriber *subscriber // of a hidden address
-
-	blocked atomic.Bool // a sender waits for a subscription that is full
 
 	// Guarded by the lock of the address.
 	followers int    // links from edge routers and brokers, which send only what somebody wants
@@ -119,34 +116,12 @@ func (t *Topics) match(found []*subscriber, name string) []*subscriber {
 	return t.index.Match(found, name)
 }
 
-// subscriptionFull reports whether the senders of a topic must wait for a subscription. Their credit
-// bounds each of them, but not what those that have gone have left behind.
-func (a *Address) subscriptionFull() bool {
-	t := a.topic
-	var room [8]*subscriber
-	if !slices.ContainsFunc(t.match(room[:0], t.name), (*subscriber).full) {
-		return false
-	}
-	if !t.blocked.Swap(true) {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.watch(a)
-		t.schedule() // the subscription may have room by now
-	}
-	return true
-}
-
 // follow counts a link that joins (n = 1) or leaves (-1) a topic, under the lock of the address.
 func (a *Address) follow(r *links.Receiver, n int) {
-	if !a.isTopic() {
-		return
-	}
-	if p := r.Peer(); p.Side != nil && !p.ByNeed {
+	if p := r.Peer(); a.isTopic() && p.Side != nil && !p.ByNeed {
 		a.topic.followers += n
-	} else if !a.topic.blocked.Load() {
-		return
+		a.refreshTopic()
 	}
-	a.refreshTopic()
 }
 
 // watch and schedule are called under t.mu.
@@ -177,27 +152,20 @@ func (t *Topics) refresh() {
 	}
 }
 
-// refreshTopic brings the gate and the audience up to date, under the lock of the address.
+// refreshTopic brings the audience up to date, under the lock of the address.
 func (a *Address) refreshTopic() {
 	t := a.topic
 	var audience extent
 	t.mu.Lock()
-	matched := t.index.Match(nil, t.name)
 	if t.followers > 0 {
-		for _, s := range matched {
+		for _, s := range t.index.Match(nil, t.name) {
 			audience = audience.union(s.audience)
 		}
-	}
-	unblock := (len(a.senders.all) == 0 || !slices.ContainsFunc(matched, (*subscriber).full)) && t.blocked.Swap(false)
-	if t.followers > 0 || t.blocked.Load() {
 		t.watch(a)
 	} else if delete(t.watched, a); len(t.watched) == 0 {
 		t.watched = nil
 	}
 	t.mu.Unlock()
-	if unblock {
-		a.senders.set(a.Gate(), nil)
-	}
 	if before := t.audience; audience != before {
 		t.audience = audience
 		a.summaryChanged(nil)

@@ -6,28 +6,56 @@ import (
 	"sluice/amqp/transport"
 	"sluice/buffers"
 	"sluice/links"
-	"sluice/router/credit"
 )
 
-// waiting is what waits at an address.
+// waiting is what waits at an address. Every change of a lane goes through this file, which keeps the
+// totals.
 type waiting struct {
-	plain  lane           // what entered the network here and may go to all destinations
-	others []*lane        // what else waits
-	count  int            // deliveries in all lanes
-	bytes  int64          // that they hold
-	pinned *buffers.Chunk // what deliveries that wait may be in without a copy
+	plain  lane    // what entered the network here and may go to all destinations
+	others []*lane // by provenance; those of a multicast address are at its destinations
+	count  int     // messages in all lanes
+
+	// What counts towards the marks. A delivery counts once, however many lanes have a share of it.
+	messages int
+	bytes    int64
+
+	pinned   *buffers.Chunk // what deliveries that wait may be in without a copy
+	dropping *[]dropping    // for unlock; nil if there are none
+}
+
+// A sharedWeight is what a delivery counts that has entries in several lanes.
+type sharedWeight struct {
+	entries int32
+	bytes   uint32
 }
 
 // fewLanes is how many lanes are kept for the next deliveries.
 const fewLanes = 2
 
-// lanes goes through all lanes.
+// lanes goes through the lanes by provenance.
 func (w *waiting) lanes(yield func(*lane) bool) {
 	if !yield(&w.plain) {
 		return
 	}
 	for _, l := range w.others {
 		if !yield(l) {
+			return
+		}
+	}
+}
+
+// lanes goes through the lanes in which something waits.
+func (a *Address) lanes(yield func(*lane) bool) {
+	if a.waits.count == 0 {
+		return
+	}
+	for l := range a.waits.lanes {
+		if l.count > 0 && !yield(l) {
+			return
+		}
+	}
+	for s := range a.multicast.destinations {
+		if s.lane.len() > 0 && !yield(s.lane) {
 			return
 		}
 	}
@@ -40,311 +68,258 @@ func (w *waiting) sweep(few int) {
 	}
 }
 
-// unstick has each lane tried again.
-func (w *waiting) unstick(m *metering) {
-	w.plain.stuck = false
-	for _, l := range w.others {
-		l.stuck = false
+// priorityOf is the priority with which d waits. A published message keeps its own, since its shares
+// may be at addresses with different rules.
+func (a *Address) priorityOf(d *links.Delivery) uint8 {
+	if a.Priority >= 0 && d.Shares() > 0 && a.subscriber() != nil {
+		return uint8(a.Priority)
 	}
-	for _, l := range m.pending() {
-		l.stuck = false
-	}
+	return d.Priority
 }
 
-// first returns the lane whose turn it is, of those that are not stuck: that with
-// the most urgent delivery, and among equals that of the router which has had least,
-// or else that with the oldest.
-func (w *waiting) first(x *sharing, m *metering) (first *lane) {
-	if w.count == 0 && len(m.pending()) == 0 {
-		return nil
-	}
-	if w.plain.count > 0 && !w.plain.stuck {
-		first = &w.plain
-	}
-	for _, l := range w.others {
-		if l.count > 0 && !l.stuck && (first == nil || before(l, first, x, m)) {
-			first = l
-		}
-	}
-	for _, l := range m.pending() {
-		if !l.stuck && (first == nil || before(l, first, x, m)) {
-			first = l
-		}
-	}
-	return first
-}
-
-func before(l, o *lane, x *sharing, m *metering) bool {
-	if p, q := l.urgency(), o.urgency(); p != q {
-		return p > q
-	}
-	if x.supplies() && l.router != o.router {
-		return x.supply.Turn(l.router) < x.supply.Turn(o.router)
-	}
-	if l.source != o.source || l.isRequest() || o.isRequest() {
-		return *m.turn(l) < *m.turn(o)
-	}
-	return l.head().Before(o.head())
-}
-
-// turn counts the messages that whoever feeds l has had taken.
-func (m *metering) turn(l *lane) *int64 {
-	if l.source != nil {
-		return &l.source.served
-	}
-	return &m.served
-}
-
-// resume has a lane that competes again, after a pause, begin level with the others.
-func (a *Address) resume(l *lane) {
-	if m := a.metering; m != nil {
-		turn := m.turn(l)
-		*turn = max(*turn, m.clock)
-	}
-	if a.share.supplies() {
-		a.share.supply.Resume()
-	}
-}
-
-// took notes that s takes n messages of l.
-func (a *Address) took(s *Destination, l *lane, n int, by *transport.Conn) {
-	a.share.took(s, l, n, by)
-	if a.metering == nil || l.router != nil {
+// wait puts an entry behind the others of its priority.
+func (a *Address) wait(l *lane, e entry, by *transport.Conn) {
+	if e.d.Aborted() { // on its way from the twin, where Withdraw did not find it
+		a.share.gaveBack(l, 1)
+		a.dropLocked(e, causeAborted, by)
 		return
 	}
-	turn := a.metering.turn(l)
-	a.metering.clock = max(a.metering.clock, *turn)
-	*turn += int64(n)
-	if l.source != nil {
-		l.source.took(n, by)
-	}
-}
-
-// all is how many messages wait, and copies of those in m, and how many bytes they hold.
-func (w *waiting) all(m *multicast) (n int, bytes int64) {
-	if m == nil {
-		return w.count, w.bytes
-	}
-	return w.count + m.backlog, w.bytes + m.bytes.Load()
-}
-
-// pin notes that d is about to wait. Most deliveries wait for a moment only. So they stay in
-// the memory that they were read into until one from another read waits, too.
-func (w *waiting) pin(d *links.Delivery) {
-	if pin := d.Content.Pin(); pin != w.pinned || buffers.Short() {
-		w.park()
-		w.pinned = pin
-	}
-}
-
-// park copies what waits out of the memory that it was read into. What has been
-// copied is at the front of each queue.
-func (w *waiting) park() {
-	w.pinned = nil
-	if w.count == 0 {
-		return
-	}
-	for l := range w.lanes {
-		l.park()
-	}
-}
-
-// counts counts n deliveries more, or fewer, that wait in l.
-func (w *waiting) counts(l *lane, n int, x *sharing) {
-	w.count += n
-	if l.source != nil {
-		l.source.waiting += n
-	}
-	if l.router != nil && x.supplies() {
-		x.supply.Waits(l.router, n)
-	}
-}
-
-// taken counts a delivery of l that waits no longer.
-func (w *waiting) taken(l *lane, d *links.Delivery, x *sharing) {
-	w.counts(l, -d.Left(), x)
-	w.bytes -= d.Resume()
-}
-
-// gave counts n messages with so many bytes that have been taken from d, the first in l.
-func (w *waiting) gave(l *lane, d *links.Delivery, n int, bytes int64, x *sharing) {
-	w.counts(l, -n, x)
-	w.bytes -= bytes
-	d.Shrink(bytes)
-	if d.Left() == 0 {
-		l.shift()
-		w.bytes -= d.Resume()
-		d.Release()
-	}
-	l.counts(-n)
-}
-
-// next takes the next message of l.
-func (w *waiting) next(l *lane, by *transport.Conn, x *sharing) *links.Delivery {
-	d := l.head()
-	if d.Len() == 1 {
-		d = l.next()
-		w.taken(l, d, x)
-		return d
-	}
-	one := d.Next(by)
-	w.gave(l, d, 1, one.Size(), x)
-	return one
-}
-
-// dropped counts a delivery of l that waits no longer, and that nobody gets.
-func (w *waiting) dropped(l *lane, d *links.Delivery, x *sharing) {
-	n := d.Left()
-	w.taken(l, d, x)
-	x.gaveBack(l, n)
-}
-
-// takeOut takes out what waits in l and is meant.
-func (w *waiting) takeOut(l *lane, x *sharing, meant func(*links.Delivery) bool) []*links.Delivery {
-	out := l.takeOut(meant)
-	for _, d := range out {
-		w.dropped(l, d, x)
-	}
-	return out
-}
-
-// stranded takes out what can go to none of the destinations any more.
-func (w *waiting) stranded(p *destinations, x *sharing) (lost []*links.Delivery) {
-	for l := range w.lanes {
-		if l.count > 0 && p.nowhere(l) {
-			lost = w.empty(l, x, lost)
+	priority := a.priorityOf(e.d)
+	switch {
+	case a.multicast == nil:
+		a.pin(e.d)
+		if l.count == 0 && l.router == nil {
+			a.resume(l)
 		}
+	case e.kind == ownedEntry:
+		e.d.Compact()
+	case e.isStream() && l.streams > 0:
+		// Two streams would wait for each other if two receivers began them in different orders.
+		l.queue.Promote(priority, (*entry).isStream)
 	}
-	w.sweep(fewLanes)
-	return lost
-}
-
-// empty appends all that waits in l to out, and takes it out.
-func (w *waiting) empty(l *lane, x *sharing, out []*links.Delivery) []*links.Delivery {
-	for l.count > 0 {
-		d := l.next()
-		w.dropped(l, d, x)
-		out = append(out, d)
-	}
-	return out
-}
-
-// expired takes out the deliveries whose time has run out.
-func (w *waiting) expired(now int64, x *sharing) (out []*links.Delivery) {
-	if w.count == 0 {
-		return nil
-	}
-	w.park()
-	for l := range w.lanes {
-		out = append(out, w.takeOut(l, x, func(d *links.Delivery) bool { return d.Expires(now) })...)
-	}
-	return out
-}
-
-// impatience is when the first message of another router has waited for too long, of which
-// receivers here have taken one last at taken; 0 for never. One that cannot go back at any time is
-// looked at again later.
-func (w *waiting) impatience(taken, now int64) (at int64) {
-	for _, l := range w.others {
-		if l.router == nil || l.count == 0 {
-			continue
-		}
-		since := max(l.head().Arrived, taken)
-		if d := l.head(); d.Streamed() || !d.Returnable() {
-			since = now
-		}
-		at = credit.Sooner(at, since+credit.Patience(l.router))
-	}
-	return at
-}
-
-// laneOf returns the lane of d, which is made for the first. A router that is back after it
-// was lost is another one, and its messages have another lane.
-func (a *Address) laneOf(d *links.Delivery) *lane {
-	if d.Provenance == (links.Provenance{}) {
-		return &a.waits.plain
-	}
-	var entry *credit.Router
-	if x := a.hooks.Exchange; x != nil && d.Origin != 0 {
-		entry = x.Router(d.Origin)
-	}
-	var from *source
-	if p := a.metering.peer(d.Side); p != nil && d.Metered {
-		from = p.source
-	}
-	for _, l := range a.waits.others {
-		if l.Provenance == d.Provenance && l.entry == entry && l.source == from {
-			return l
-		}
-	}
-	l := &lane{Provenance: d.Provenance, entry: entry, source: from}
-	if l.Here {
-		l.router = entry
-	}
-	a.waits.others = append(a.waits.others, l)
-	return l
-}
-
-// wait puts d at the end of those of its priority.
-func (a *Address) wait(l *lane, d *links.Delivery) {
-	a.waits.pin(d)
-	if l.count == 0 && l.router == nil {
-		a.resume(l)
-	}
-	l.putLast(d)
-	a.waits.counts(l, d.Left(), a.share)
-	a.waits.bytes += d.Wait()
+	l.queue.Push(priority, e)
+	a.entered(l, &e)
 	a.watermark(nil)
 }
 
-// requeue puts deliveries that were bound back among those that wait, by their priority and
-// age. One that has been aborted meanwhile is dropped: Withdraw was not called for it, since
-// it did not wait then.
-func (a *Address) requeue(back []*links.Delivery, by *transport.Conn) {
-	back = slices.DeleteFunc(back, func(d *links.Delivery) bool { return a.useless(d, by) })
-	for _, d := range back {
-		a.activate()
-		a.senders.streamed = a.senders.streamed || !d.Complete()
-		d.AssignTo(a, a.came, a.Priority)
-		d.Compact()
-		a.waits.bytes += d.Wait()
+// putBack returns entries of one priority that were bound and not sent, in their order.
+func (a *Address) putBack(l *lane, back []entry) {
+	for i := range back {
+		e := &back[i]
+		if e.kind == ownedEntry {
+			e.d.AssignTo(a, a.came, a.Priority)
+			e.d.Compact()
+		}
+		a.senders.streamed = a.senders.streamed || !e.d.Complete()
+		a.entered(l, e)
 	}
+	a.activate()
+	l.queue.PutBack(a.priorityOf(back[0].d), back, func(e, other *entry) bool {
+		return a.multicast != nil || other.kind == shareEntry || e.d.Before(other.d)
+	})
+}
+
+// requeue puts entries back into their lanes, unless they have become useless. Withdraw has not been called
+// for one that was aborted while it was bound.
+func (a *Address) requeue(back []entry, laneOf func(*links.Delivery) *lane, by *transport.Conn) {
+	back = slices.DeleteFunc(back, func(e entry) bool { return a.dropUseless(e, by) })
 	for len(back) > 0 { // from the end, in runs of one lane and priority
 		i := len(back) - 1
-		l, p := a.laneOf(back[i]), back[i].Priority
-		for i > 0 && back[i-1].Priority == p && a.laneOf(back[i-1]) == l {
+		l, p := laneOf(back[i].d), a.priorityOf(back[i].d)
+		for i > 0 && a.priorityOf(back[i-1].d) == p && laneOf(back[i-1].d) == l {
 			i--
 		}
 		if l.router != nil {
 			a.shares().lend(by) // it may have been forgotten meanwhile
 		}
-		l.putBack(p, back[i:])
-		a.waits.counts(l, links.Messages(back[i:]), a.share)
+		a.putBack(l, back[i:])
 		back = back[:i]
 	}
 }
 
-// useless drops a delivery that was aborted or whose time ran out.
-func (a *Address) useless(d *links.Delivery, by *transport.Conn) bool {
-	switch {
-	case d.Aborted():
-		a.dropAborted(d, by)
-	case d.Expires(now(by)):
-		a.Expired(d, d.Left())
-		d.DropBy(by, d.Expired())
-	default:
-		return false
+// dropUseless drops an entry that is in no queue if it was aborted, or if its time has run out.
+func (a *Address) dropUseless(e entry, by *transport.Conn) bool {
+	why, is := useless(e.d, by)
+	if is {
+		a.dropLocked(e, why, by)
 	}
-	return true
+	return is
 }
 
-// dropAborted drops a delivery that was aborted, and counts it unless its sender has done that.
-func (a *Address) dropAborted(d *links.Delivery, by *transport.Conn) {
-	outcome := d.GivenUp()
-	if outcome.IsTerminal() {
-		a.Stats.undelivered(d, 1, &a.Stats.DroppedFailed)
+// pop takes the first entry out of l.
+func (a *Address) pop(l *lane) entry {
+	e := l.queue.Pop()
+	a.left(l, &e)
+	return e
+}
+
+// popOne takes the first message out of l. Its entry is an owned one.
+func (a *Address) popOne(l *lane, by *transport.Conn) *links.Delivery {
+	d := l.head()
+	if d.Len() == 1 {
+		return a.pop(l).d
 	}
-	d.DropBy(by, outcome)
+	one := d.Next(by)
+	a.gave(l, 1, one.Size())
+	return one
+}
+
+// gave counts n messages with so many bytes that have been bound from the first entry of l.
+func (a *Address) gave(l *lane, n int, bytes int64) {
+	e := l.queue.Peek()
+	e.left -= uint8(n)
+	a.counts(l, -n)
+	if e.kind == ownedEntry {
+		a.waits.messages -= n
+		a.waits.bytes -= bytes
+		e.d.Shrink(bytes)
+	}
+	if e.left == 0 {
+		a.pop(l).finish()
+	}
+}
+
+// finish gives up the reference of an entry whose messages have all been bound. That of any other than an
+// owned run has gone to its last copy.
+func (e entry) finish() {
+	if e.kind == ownedEntry && e.d.Len() > 1 {
+		e.d.Release()
+	}
+}
+
+// exchangeHead replaces the share at the front of l by d, its branch.
+func (a *Address) exchangeHead(l *lane, d *links.Delivery) {
+	e := l.queue.Peek()
+	a.weigh(e, -1)
+	*e = newEntry(d)
+	a.weigh(e, 1)
+}
+
+// dropIf takes the entries out of l that are meant, and has them dropped when the address is unlocked. It
+// returns the number of their messages.
+func (a *Address) dropIf(l *lane, why cause, meant func(*links.Delivery) bool) (n int) {
+	l.queue.Remove(func(e *entry) bool {
+		if !meant(e.d) {
+			return false
+		}
+		a.left(l, e)
+		a.dropLater(*e, why)
+		n += int(e.left)
+		return true
+	})
+	a.share.gaveBack(l, n)
+	return n
+}
+
+func everyDelivery(*links.Delivery) bool { return true }
+
+// entered counts an entry that begins to wait in l, and left one that has waited there.
+func (a *Address) entered(l *lane, e *entry) {
+	if a.counts(l, int(e.left)); e.isStream() {
+		l.streams++
+	}
+	a.weigh(e, 1)
+}
+
+func (a *Address) left(l *lane, e *entry) {
+	if a.counts(l, -int(e.left)); e.isStream() {
+		l.streams--
+	}
+	a.weigh(e, -1)
+	if l.count == 0 {
+		a.multicast.laneEmptied()
+	}
+}
+
+// counts counts n messages more, or fewer, in l.
+func (a *Address) counts(l *lane, n int) {
+	l.count += int32(n)
+	a.waits.count += n
+	if l.source != nil {
+		l.source.waiting += n
+	}
+	if l.router != nil && a.share.supplies() && n != 0 {
+		a.share.supply.Waits(l.router, n)
+	}
+}
+
+// weigh adds an entry to what counts towards the marks (sign = 1), or takes it off (-1). Streams count
+// by themselves (streamLoad).
+func (a *Address) weigh(e *entry, sign int) {
+	switch w := &a.waits; {
+	case e.kind == ownedEntry && sign > 0:
+		w.messages, w.bytes = w.messages+int(e.left), w.bytes+e.d.Wait()
+	case e.kind == ownedEntry:
+		w.messages, w.bytes = w.messages-int(e.left), w.bytes-e.d.Resume()
+	case e.kind == shareEntry:
+		if bytes, counts := a.multicast.weighShare(e, sign); counts {
+			w.messages, w.bytes = w.messages+sign*int(e.total), w.bytes+int64(sign)*int64(bytes)
+		}
+	}
+}
+
+// weighShare reports whether e is the first share of its delivery to come, or the last to go. M is nil if
+// e can have no siblings.
+func (m *multicast) weighShare(e *entry, sign int) (bytes uint32, counts bool) {
+	if !e.siblings {
+		return e.bytes, true
+	}
+	if m.shared == nil {
+		m.shared = make(map[*links.Delivery]sharedWeight)
+	}
+	weight, known := m.shared[e.d]
+	if !known {
+		weight.bytes = e.bytes
+	}
+	if weight.entries += int32(sign); weight.entries == 0 {
+		delete(m.shared, e.d)
+	} else {
+		m.shared[e.d] = weight
+	}
+	return weight.bytes, !known || weight.entries == 0
+}
+
+// pin notes that d is about to wait. Most deliveries wait for a moment only. So they stay in
+// the memory that they were read into until one from another read waits, too.
+func (a *Address) pin(d *links.Delivery) {
+	var pin *buffers.Chunk
+	if d.Shares() == 0 { // else it is compact already
+		pin = d.Content.Pin()
+	}
+	if pin != a.waits.pinned || buffers.Short() {
+		a.waits.park()
+		a.waits.pinned = pin
+	}
+}
+
+// park copies what waits out of the memory that it was read into.
+func (w *waiting) park() {
+	w.pinned = nil
+	for l := range w.lanes {
+		l.park()
+	}
+}
+
+// expire drops what has run out of time.
+func (a *Address) expire(now int64) {
+	if a.waits.count == 0 {
+		if a.multicast != nil {
+			a.multicast.shared = nil // a map does not shrink
+		}
+		return
+	}
+	a.waits.park()
+	for l := range a.lanes {
+		a.dropIf(l, causeExpired, func(d *links.Delivery) bool { return d.Expires(now) })
+	}
+}
+
+// waitsFor reports whether messages wait here that s may get.
+func (a *Address) waitsFor(s *Destination) bool {
+	if a.multicast != nil {
+		return s.lane.len() > 0
+	}
+	return a.waits.count > 0
 }
 
 // Grew implements links.Address: what waits counts as far as it has arrived.
@@ -355,18 +330,16 @@ func (a *Address) Grew(d *links.Delivery, n int64, by *transport.Conn) {
 		to.Grew(d, n, by)
 		return
 	}
-	switch {
-	case a.multicast != nil:
-		a.multicast.bytes.Add(n)
-	case d.Grow(n):
+	if d.Grow(n) {
 		a.waits.bytes += n
+	} else if d.Shares() > 0 {
+		a.multicast.streams.bytes.Add(n)
 	}
 	a.watermark(by)
 	a.mu.Unlock()
 }
 
-// Withdraw implements links.Address: an aborted delivery does not wait. It is
-// among the last, since its sender had not finished it.
+// Withdraw implements links.Address: an aborted delivery does not wait.
 func (a *Address) Withdraw(d *links.Delivery, by *transport.Conn) {
 	a.mu.Lock()
 	if to := d.At(); to != links.Address(a) {
@@ -374,72 +347,11 @@ func (a *Address) Withdraw(d *links.Delivery, by *transport.Conn) {
 		to.Withdraw(d, by)
 		return
 	}
-	waited := false
-	for l := range a.waits.lanes {
-		if waited = d.Waits() && l.Origin == d.Origin && l.withdraw(d); waited {
-			a.waits.dropped(l, d, a.share)
-			a.watermark(by)
-			break
+	for l := range a.lanes {
+		if l.streams > 0 || d.Waits() && l.Origin == d.Origin {
+			a.dropIf(l, causeAborted, func(other *links.Delivery) bool { return other == d })
 		}
 	}
-	a.mu.Unlock()
-	if waited {
-		a.dropAborted(d, by)
-	}
-}
-
-// Retry implements links.Address.
-func (a *Address) Retry(d *links.Delivery, by *transport.Conn) {
-	a.Stats.Redelivered.Add(1)
-	a.again(d, by)
-}
-
-// TakeBack implements links.Address. A message goes further back if the router that it came from has
-// other receivers: from here it might circle to a stopped one.
-func (a *Address) TakeBack(d *links.Delivery, by *transport.Conn) {
-	a.Stats.TakenBack.Add(1)
-	if d.Returnable() && !d.Aborted() {
-		a.mu.Lock()
-		from := a.laneOf(d).source
-		further := d.Here && a.dests.elsewhereToo() || from != nil && from.Shared
-		if further && from != nil {
-			from.returned = true
-		}
-		a.mu.Unlock()
-		if further {
-			a.giveBack([]*links.Delivery{d}, by)
-			return
-		}
-	}
-	a.again(d, by)
-}
-
-// again has d, which comes back, wait for another destination.
-func (a *Address) again(d *links.Delivery, by *transport.Conn) {
-	if a.multicast != nil {
-		a.multicast.again(d, by)
-		return
-	}
-	a.mu.Lock()
-	a.requeue([]*links.Delivery{d}, by)
-	a.rematchUnlock(by)
-}
-
-// rematchUnlock gives what has come back to other destinations, or drops it if there are
-// none, and unlocks the address.
-func (a *Address) rematchUnlock(by *transport.Conn) {
-	if len(a.dests.list) > 0 {
-		a.match(by)
-	} else {
-		a.deserted(by)
-		a.share.deserted()
-	}
-	lost := a.waits.stranded(&a.dests, a.share)
-	if len(lost) > 0 {
-		a.watermark(by) // the others have room
-	}
+	a.watermark(by)
 	a.unlock(by)
-	for _, d := range lost {
-		a.lose(d, by)
-	}
 }

@@ -105,7 +105,7 @@ func TestMulticastWaitsForTheSlowest(t *testing.T) {
 	})
 }
 
-// With a bound for the wait, the copy of a slow receiver is dropped, counted,
+// With a bound for the wait, a slow receiver is skipped until it has caught up. What it misses is counted,
 // and its outcome is modified.
 func TestMulticastPatience(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -127,21 +127,27 @@ func TestMulticastPatience(t *testing.T) {
 		}
 		fast.Write(Settle(0, messaging.Released), Settle(1, messaging.Accepted))
 		out.WantIdle("the slow one has not decided")
-		wait(3)
+		wait(2)
+		out.WantIdle("10 seconds")
+		wait(1)
 		out.Until("11 seconds", "disposition first=0 settled state=modified[true]")
-		if n := r.Address("q").Stats.DroppedSlow.Load(); n != 1 {
+		out.Until("the strongest outcome", "disposition first=1 settled state=accepted")
+		out.Write(With(Transfer(0, 4), Text("x")))
+		fast.Want("the slow one is skipped at once", "transfer delivery-id=4")
+		fast.Write(Disposition(amqp.RoleReceiver, 2, 4, true, messaging.Accepted))
+		out.Until("", "disposition first=2 last=4 settled state=accepted")
+		if n := r.Address("q").Stats.DroppedSlow.Load(); n != 5 {
 			t.Errorf("%d dropped", n)
 		}
-		wait(2)
-		out.Until("the strongest outcome", "disposition first=1 settled state=accepted")
 		slow.Write(Flow(0, 0, 10))
-		slow.Want("the others are there", "transfer delivery-id=0")
-		slow.Want("the others are there", "transfer delivery-id=1")
-		slow.WantIdle("two are gone")
-		slow.Write(Disposition(amqp.RoleReceiver, 0, 1, true, messaging.Accepted))
-		out.WantIdle("now the fast one has not decided")
-		fast.Write(Disposition(amqp.RoleReceiver, 2, 3, true, messaging.Accepted))
-		out.Until("", "disposition first=2 last=3 settled state=accepted")
+		slow.WantIdle("all are gone")
+		out.Write(With(Transfer(0, 5), Text("x")))
+		slow.Want("it has caught up", "transfer delivery-id=0")
+		fast.Want("", "transfer delivery-id=5")
+		fast.Write(Settle(5, messaging.Accepted))
+		out.WantAnything()
+		slow.Write(Settle(0, messaging.Rejected(nil)))
+		out.Until("it is waited for again", "disposition first=5 settled state=rejected[]")
 		r.Idle()
 	})
 }

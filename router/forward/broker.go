@@ -6,13 +6,13 @@ import (
 	"sluice/links"
 )
 
-// A queue is the part of a source that is an auto-link from a broker. A released message has a cost
+// A broker is the part of a source that is an auto-link from a broker. A released message has a cost
 // there: RabbitMQ drops it after 20 attempts. So a queue gets only the credit that receivers have
 // given, here or at other routers, and nothing ahead.
 //
 // A broker reports no backlog. It is taken to have one unless it has left credit unused for a while.
 // Such credit stays, so that an idle queue costs nothing, until a receiver leaves or drains.
-type queue struct {
+type broker struct {
 	busyUntil int64 // until when it counts as having a backlog although it has credit
 }
 
@@ -29,7 +29,7 @@ const (
 )
 
 // complete adds to an offer what a router would have reported.
-func (q *queue) complete(o *links.Offer, now int64) {
+func (q *broker) complete(o *links.Offer, now int64) {
 	if o.Credit == 0 {
 		q.expect(now, o.RTT)
 	}
@@ -39,7 +39,7 @@ func (q *queue) complete(o *links.Offer, now int64) {
 	}
 }
 
-func (q *queue) expect(now, rtt int64) { q.busyUntil = now + queueDelay + rtt }
+func (q *broker) expect(now, rtt int64) { q.busyUntil = now + queueDelay + rtt }
 
 // idleAt is when the source will count as empty; 0 for never.
 func (s *source) idleAt() int64 {
@@ -74,7 +74,7 @@ func (m *metering) fromBrokers() bool {
 func (m *multicast) demand() (n int) {
 	if m.a.Gate() == links.GateOpen {
 		for _, s := range m.a.dests.list {
-			n = max(n, int(s.credit())-len(s.backlog))
+			n = max(n, int(s.credit())-s.lane.len())
 		}
 	}
 	return n

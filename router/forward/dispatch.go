@@ -1,0 +1,162 @@
+package forward
+
+import (
+	"bytes"
+	"hash/maphash"
+	"slices"
+	"sync"
+
+	"sluice/links"
+)
+
+// A dispatcher sorts one batch of a link by the addresses that its messages go to. Each address is then
+// locked once, and gets its messages in the order of their arrival. The resolvers say where they go:
+//
+//	anonymous.go  the address that a message names
+//	spread.go     the bindings of an exchange
+//	publish.go    the subscriptions to a topic
+//	fallback.go   the twin of an address without receivers
+type dispatcher struct {
+	r      *links.Receiver
+	origin origin
+
+	parcels   []parcel
+	byAddress map[*Address]int
+	// byName caches indexes of parcels by the hash of a name. Entries may be stale.
+	byName [2048]uint16
+
+	publication
+}
+
+// An origin is what a link sends to: an address, or the anonymous terminus.
+type origin interface {
+	// fed tells that messages of r have gone to an address that is over its high mark.
+	fed(r *links.Receiver, full *Address)
+}
+
+// A parcel holds the messages for one address.
+type parcel struct {
+	to      *Address
+	batch   []*links.Delivery
+	filters *evaluation // of batch, if it has been evaluated ahead
+
+	// The last messages have named the address like this, and more may join their run.
+	named bool
+	phase byte
+	name  []byte
+}
+
+var (
+	dispatcherPool = sync.Pool{New: func() any { return &dispatcher{byAddress: map[*Address]int{}} }}
+	dispatcherSeed = maphash.MakeSeed()
+)
+
+func newDispatcher(r *links.Receiver, from origin) *dispatcher {
+	p := dispatcherPool.Get().(*dispatcher)
+	p.r, p.origin = r, from
+	return p
+}
+
+// close delivers what is left.
+func (p *dispatcher) close() {
+	p.flush()
+	p.publication.reset()
+	p.r, p.origin = nil, nil
+	dispatcherPool.Put(p)
+}
+
+// resolves reports whether messages for the address may go to others.
+func (a *Address) resolves() bool { return a.isTopic() || a.Spreads() }
+
+// route passes messages for a to its resolvers, and sorts them in.
+func (p *dispatcher) route(a *Address, batch []*links.Delivery) {
+	if x := a.spread.by.Load(); x != nil {
+		batch = p.spread(a, x, batch)
+	}
+	if a.isTopic() {
+		p.publish(a, batch)
+		return
+	}
+	for _, d := range batch {
+		p.add(a, d)
+	}
+}
+
+// add sorts in a delivery, or a share of one, that needs no resolver any more.
+func (p *dispatcher) add(a *Address, d *links.Delivery) {
+	c := p.parcel(a)
+	c.batch, c.named = append(c.batch, d), false
+}
+
+// addNamed is add for messages that have named a. It merges pre-settled ones into runs.
+func (p *dispatcher) addNamed(a *Address, name []byte, phase byte, batch []*links.Delivery) {
+	c := p.parcel(a)
+	if !c.named || c.phase != phase || !bytes.Equal(c.name, name) {
+		c.name, c.phase = append(c.name[:0], name...), phase
+		*p.slot(name) = uint16(p.byAddress[a])
+	}
+	for _, d := range batch {
+		if !c.named || !c.batch[len(c.batch)-1].Merge(d) {
+			c.batch, c.named = append(c.batch, d), true
+		}
+	}
+}
+
+// named returns the address that earlier messages of the batch have found by this name; nil if it has to be
+// looked up.
+func (p *dispatcher) named(name []byte, phase byte) *Address {
+	if i := int(*p.slot(name)); i < len(p.parcels) {
+		if c := &p.parcels[i]; c.named && c.phase == phase && bytes.Equal(c.name, name) {
+			return c.to
+		}
+	}
+	return nil
+}
+
+func (p *dispatcher) slot(name []byte) *uint16 {
+	return &p.byName[maphash.Bytes(dispatcherSeed, name)%uint64(len(p.byName))]
+}
+
+// parcel is valid until the next call.
+func (p *dispatcher) parcel(a *Address) *parcel {
+	if n := len(p.parcels); n > 0 && p.parcels[n-1].to == a {
+		return &p.parcels[n-1]
+	}
+	i, ok := p.byAddress[a]
+	if !ok {
+		i = len(p.parcels)
+		p.parcels = slices.Grow(p.parcels, 1)[:i+1] // with the memory of an earlier batch
+		p.parcels[i].to, p.byAddress[a] = a, i
+	}
+	return &p.parcels[i]
+}
+
+// flush delivers all parcels.
+func (p *dispatcher) flush() {
+	if len(p.parcels) == 0 {
+		return
+	}
+	for i, c := range p.parcels {
+		if len(c.batch) > 0 {
+			p.note(c.to.enqueue(c.batch, c.filters, p.r.Conn()))
+		}
+		clear(c.batch)
+		p.parcels[i] = parcel{batch: c.batch[:0], name: c.name[:0]}
+	}
+	p.parcels = p.parcels[:0]
+	clear(p.byAddress)
+}
+
+// deliver gives messages to a at once, behind all that has been sorted in.
+func (p *dispatcher) deliver(a *Address, batch []*links.Delivery) {
+	if p.flush(); len(batch) > 0 {
+		p.note(a.enqueue(batch, nil, p.r.Conn()))
+	}
+}
+
+// note takes the result of enqueue.
+func (p *dispatcher) note(full *Address) {
+	if full != nil {
+		p.origin.fed(p.r, full)
+	}
+}

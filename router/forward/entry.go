@@ -1,0 +1,153 @@
+package forward
+
+import (
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/links"
+)
+
+// An entry is a message, or a run of them, in a queue. It leaves the queue by being bound to a
+// destination, or by drop.
+type entry struct {
+	d    *links.Delivery
+	copy *links.Copy // of a stream entry
+
+	// What a share counts towards the marks. All of the delivery stays in memory until the entry ends.
+	bytes uint32
+	total uint8
+
+	left     uint8 // messages that have not been bound
+	kind     entryKind
+	siblings bool // other queues of the address may have shares of the delivery too
+}
+
+// An entryKind says what an entry has of its delivery.
+type entryKind uint8
+
+const (
+	// ownedEntry has the delivery to itself, and is bound as it is.
+	ownedEntry entryKind = iota
+	// shareEntry has a share of a forked delivery. It becomes a copy or a branch when it is bound.
+	shareEntry
+	// streamEntry has a copy already, because the message is still arriving.
+	streamEntry
+)
+
+const (
+	// wideFanOut is the number of shares from which their entries count towards the marks, so that the
+	// marks of one subscription bound the queues of all.
+	wideFanOut = 8
+	entryBytes = 32 // with room for the queue to grow
+)
+
+// newEntry takes the caller's reference to d, or its share.
+func newEntry(d *links.Delivery) entry {
+	e := entry{d: d, left: uint8(d.Left())}
+	if shares := d.Shares(); shares > 0 {
+		e.kind, e.total, e.bytes = shareEntry, e.left, uint32(d.Size())
+		if shares >= wideFanOut {
+			e.bytes += uint32(shares) * entryBytes
+		}
+	}
+	return e
+}
+
+func newStreamEntry(c *links.Copy) entry {
+	return entry{d: c.Delivery(), copy: c, left: 1, kind: streamEntry}
+}
+
+// next is the index of the first message of a share that has not been bound.
+func (e *entry) next() int { return int(e.total - e.left) }
+
+func (e *entry) isStream() bool { return e.kind == streamEntry }
+
+// A cause says why an entry is dropped.
+type cause uint8
+
+const (
+	causeNoReceiver cause = iota // unless the twin has one
+	causeExpired
+	causeAborted
+	causeSlow       // its receiver has exceeded the patience
+	causeSenderLeft // and the address is over its high mark
+	causeUnread     // see replies
+	causeReturned   // to the router that has sent it here
+)
+
+// A dropping is an entry that has left its queue, and is dropped when the address is unlocked.
+type dropping struct {
+	entry
+	cause cause
+}
+
+// drop counts an entry that is in no queue, and gives it its outcome. It is called under no lock of the
+// address if the entry is a stream or the cause is causeNoReceiver.
+func (a *Address) drop(e entry, why cause, by *transport.Conn) {
+	if why == causeNoReceiver && e.kind == ownedEntry {
+		a.reroute([]*links.Delivery{e.d}, by)
+		return
+	}
+	outcome := a.countDrop(&e, why)
+	switch e.kind {
+	case ownedEntry:
+		e.d.DropBy(by, outcome)
+	case streamEntry:
+		e.copy.Forget(by, outcome)
+	case shareEntry:
+		if lost := e.d.DropShare(by, e.next(), outcome); lost > 0 && why == causeNoReceiver {
+			a.CountLost(lost, false)
+		}
+	}
+}
+
+// countDrop counts the messages of an entry by the cause, and returns their outcome.
+func (a *Address) countDrop(e *entry, why cause) messaging.DeliveryState {
+	d, n, s := e.d, int(e.left), &a.Stats
+	switch why {
+	case causeExpired:
+		a.Expired(d, n)
+		return d.Expired()
+	case causeAborted:
+		outcome := d.GivenUp()
+		if outcome.IsTerminal() && !e.isStream() { // else its sender has counted it, or its copy will
+			s.undelivered(d, n, &s.DroppedFailed)
+		}
+		return outcome
+	case causeSlow:
+		s.count(&s.DroppedSlow, n)
+		return messaging.Modified(true, false, nil)
+	case causeSenderLeft:
+		s.undelivered(d, n, &s.DroppedFailed)
+		return messaging.Modified(true, false, nil)
+	case causeUnread:
+		s.undelivered(d, n, &s.DroppedUnread)
+	case causeReturned:
+		s.GivenBack.Add(uint64(n))
+		return d.Undelivered()
+	}
+	return messaging.Released
+}
+
+// dropLocked is drop under the lock of the address.
+func (a *Address) dropLocked(e entry, why cause, by *transport.Conn) {
+	if e.isStream() || why == causeNoReceiver {
+		a.dropLater(e, why)
+	} else {
+		a.drop(e, why, by)
+	}
+}
+
+func (a *Address) dropLater(e entry, why cause) {
+	if a.waits.dropping == nil {
+		a.waits.dropping = new([]dropping)
+	}
+	*a.waits.dropping = append(*a.waits.dropping, dropping{e, why})
+}
+
+// useless returns why a delivery need not be sent any more, if that is so.
+func useless(d *links.Delivery, by *transport.Conn) (why cause, is bool) {
+	if d.Aborted() {
+		return causeAborted, true
+	}
+	return causeExpired, d.Deadline != 0 && d.Expires(now(by))
+}

@@ -1,0 +1,283 @@
+package forward
+
+import (
+	"cmp"
+	"slices"
+
+	"sluice/amqp/transport"
+	"sluice/buffers"
+	"sluice/links"
+	"sluice/router/internal/leftover"
+)
+
+// The marks of an address bound what waits there, by whichever way it comes.
+//
+//   - A link with a target gets no credit while an address that it feeds is full.
+//   - An anonymous link keeps its credit for other addresses. Its own budget bounds it.
+//   - A link that leaves is bounded no more, so what it leaves behind above the high mark is given up if it
+//     is unsettled. Otherwise the user's next anonymous links wait (package leftover).
+
+// A waiter hears once that a full address has room again, or no destination any more.
+type waiter interface{ GateChanged(by *transport.Conn) }
+
+// littleBytes may always wait at an address.
+const littleBytes = 1 << 20
+
+// load is what counts towards the marks.
+func (a *Address) load() (messages int, bytes int64) {
+	messages, bytes = a.waits.messages, a.waits.bytes
+	if m := a.multicast; m != nil {
+		messages, bytes = messages+int(m.streams.messages.Load()), bytes+m.streams.bytes.Load()
+	}
+	return messages, bytes
+}
+
+// byteMarks are the configured marks, or lower ones when memory is short. What senders have
+// left behind counts at no connection: without this, one that comes, sends and goes again and
+// again could fill the memory.
+func (a *Address) byteMarks(waiting int64) (low, high int64) {
+	low, high = a.LowBytes, a.HighBytes
+	if waiting > littleBytes {
+		high = min(high, max(buffers.Share(), littleBytes))
+		low = min(low, high/2)
+	}
+	return low, high
+}
+
+// watermark opens and closes the gate with hysteresis.
+func (a *Address) watermark(by *transport.Conn) {
+	count, bytes := a.load()
+	low, high := a.byteMarks(bytes)
+	switch full := a.Gate() == links.GateFull; {
+	case len(a.dests.list) == 0:
+	case a.congested(count):
+		if !full {
+			a.senders.set(links.GateFull, by)
+		}
+	case full && bytes <= low && count <= a.LowCount:
+		a.senders.set(links.GateOpen, by)
+	case !full && (bytes >= high || count >= a.HighCount):
+		a.Stats.GateClosed.Add(1)
+		a.senders.gate.Store(uint32(links.GateFull)) // they see it when they send
+	}
+}
+
+// congestedCount is how many messages may always wait at a wildcard.
+const congestedCount = 8
+
+// congested reports whether a wildcard at an edge router, with so many messages waiting, must take
+// the credit of its link back. Each has such a link, and one sender may fill them all.
+func (a *Address) congested(waiting int) bool {
+	if waiting < congestedCount || !a.isWildcard() || a.topic.beyond == nil {
+		return false
+	}
+	for r := range a.senders.all {
+		if r.Conn().Holder().Held() > buffers.Share()/2 {
+			return true
+		}
+	}
+	return false
+}
+
+// GateFor implements links.Forwarder.
+func (a *Address) GateFor(r *links.Receiver) links.Gate {
+	g := a.Gate()
+	switch {
+	case g == links.GateFull && a.isWildcard():
+		return links.GateClosed // see congested; its messages only come down
+	case g == links.GateFull && (!r.Peer().Router || a.multicast.holdsUp(r)):
+		return links.GateFull
+	case a.discovering() && !r.Peer().Router, a.feedsFull(r):
+		return links.GateFull
+	case g != links.GateClosed:
+		return links.GateOpen
+	}
+	if f := a.fallsBack(r); f != nil {
+		return f.GateFor(r)
+	}
+	return links.GateClosed
+}
+
+// holdsUp reports whether a full address refuses credit to the link of an edge connection. A multicast
+// address does so only while messages wait for destinations on other sides. Otherwise both ends might be full
+// of messages for each other, and wait for ever. M may be nil.
+func (m *multicast) holdsUp(r *links.Receiver) bool {
+	if m == nil {
+		return true
+	}
+	m.a.mu.Lock()
+	defer m.a.mu.Unlock()
+	for s := range m.destinations {
+		if s.lane.len() > 0 && s.side != r.Peer().Side {
+			m.gatesRouters = true
+			return true
+		}
+	}
+	return false
+}
+
+// laneEmptied has the links that holdsUp has refused ask again. M may be nil.
+func (m *multicast) laneEmptied() {
+	if m == nil || !m.gatesRouters {
+		return
+	}
+	m.gatesRouters = false
+	for r := range m.a.senders.all {
+		if r.Peer().Router {
+			r.GateChanged(nil)
+		}
+	}
+}
+
+// feeds returns the other addresses to which messages for a may go. Name is that of a topic without
+// links. It is called under no lock.
+func (a *Address) feeds(name string) (all []*Address) {
+	type node struct {
+		*Address
+		name string
+	}
+	seen := map[node]bool{{a, name}: true}
+	for todo := []node{{a, name}}; len(todo) > 0; todo = todo[1:] {
+		from := todo[0]
+		if x := from.spread.by.Load(); x != nil {
+			for _, t := range x.allTargets() {
+				to, _ := x.Find([]byte(t.Text), t.Phase)
+				if n := (node{to, t.Text}); to != nil && to != a && !seen[n] {
+					seen[n], todo, all = true, append(todo, n), append(all, to)
+				}
+			}
+		}
+		if from.isTopic() {
+			for _, s := range from.topic.match(nil, cmp.Or(from.topic.name, from.name)) {
+				all = append(all, s.a)
+			}
+		}
+		if from.twin.fallback != nil && from.Gate() == links.GateClosed {
+			all = append(all, from.twin.fallback)
+		}
+	}
+	return all
+}
+
+func (a *Address) full() bool { return a.Gate() == links.GateFull }
+
+// backedUp reports whether a, or an address that it feeds, is full.
+func (a *Address) backedUp(name string) bool {
+	return a.full() || (a.resolves() || a.HasFallback()) && slices.ContainsFunc(a.feeds(name), (*Address).full)
+}
+
+// fed implements origin.
+func (a *Address) fed(r *links.Receiver, full *Address) {
+	if full != a {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.senders.suspend(r, true)
+		a.activate()
+	}
+}
+
+// feedsFull reports whether r has to wait for another address. Only new links are looked at, and those that
+// have met a full one.
+func (a *Address) feedsFull(r *links.Receiver) bool {
+	if a.senders.suspended.Load() == 0 {
+		return false
+	}
+	a.mu.Lock()
+	suspended := a.senders.all[r]
+	a.mu.Unlock()
+	if !suspended {
+		return false
+	}
+	full := slices.ContainsFunc(a.feeds(""), func(to *Address) bool { return to.await(r) })
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.senders.suspend(r, full); full {
+		a.activate()
+	}
+	return full
+}
+
+// await reports whether the address is full, and then has w told when it is not any more.
+func (a *Address) await(w waiter) bool {
+	if !a.full() {
+		return false
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	full, _ := a.senders.await(w)
+	return full
+}
+
+// charge has the new anonymous links of a user wait while the address is full.
+func (a *Address) charge(user leftover.Account) {
+	if user == (leftover.Account{}) {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if _, added := a.senders.await(user); added {
+		user.Charge()
+	}
+}
+
+// senderLeft applies the high mark to what r has left behind. It reports whether the address is still
+// above the mark. It is called under the lock of r's connection.
+func (a *Address) senderLeft(r *links.Receiver) (over bool) {
+	if !a.full() {
+		return false
+	}
+	// Pre-settled messages cannot be sent again. Other links than anonymous ones meet the gate.
+	outOfMemory := r.Anonymous() && buffers.Limit() > 0 && buffers.Free() < 0
+	expendable := func(d *links.Delivery) bool {
+		return d.From() == r && (outOfMemory || !d.Presettled() && !d.Settled())
+	}
+	a.mu.Lock()
+	delete(a.senders.waiters, r)
+	if messages, bytes := a.excess(r); messages > 0 || bytes > 0 {
+		for l := range a.lanes {
+			a.dropNewest(l, messages, bytes, expendable)
+		}
+	}
+	a.unlock(r.Conn()) // which drops streams, and only then do they count no more
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	messages, bytes := a.excess(r)
+	return messages > 0 || bytes > 0
+}
+
+// deliveryBytes is about what a message takes besides its bytes.
+const deliveryBytes = 1 << 10
+
+// excess is how much of what r has left behind has to go for the address to be below its high mark. A link
+// with a target had its credit from the address, so its messages are given up only for their memory.
+func (a *Address) excess(r *links.Receiver) (messages int, bytes int64) {
+	messages, bytes = a.load()
+	_, high := a.byteMarks(bytes)
+	most := a.HighCount
+	if !r.Anonymous() {
+		most = max(most, int(high/deliveryBytes))
+	}
+	return messages - most + 1, bytes - high + 1
+}
+
+// dropNewest drops so many messages and bytes from the end of l, of those that are expendable.
+func (a *Address) dropNewest(l *lane, messages int, bytes int64, expendable func(*links.Delivery) bool) {
+	keepMessages, keepBytes := -messages, -bytes
+	for entries := range l.queue.Levels() {
+		for i := range entries {
+			if d := entries[i].d; expendable(d) {
+				keepMessages, keepBytes = keepMessages+d.Left(), keepBytes+restBytes(d)
+			}
+		}
+	}
+	a.dropIf(l, causeSenderLeft, func(d *links.Delivery) bool {
+		if !expendable(d) {
+			return false
+		}
+		keepMessages, keepBytes = keepMessages-d.Left(), keepBytes-restBytes(d)
+		return keepMessages < 0 || keepBytes < 0
+	})
+}
+
+// restBytes is about the size of the messages of d that have not been bound.
+func restBytes(d *links.Delivery) int64 { return d.Size() * int64(d.Left()) / int64(d.Len()) }

@@ -1,0 +1,300 @@
+package forward
+
+import (
+	"slices"
+	"time"
+
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/internal/traffic"
+)
+
+// Patience. A receiver can be slow in four ways: it grants no credit, its session window is shut, it does
+// not read its socket, or it does not settle. All have one effect: it does not get through its messages.
+// One that takes longer for them than the address has patience is skipped until it has caught up. What
+// waits for it is dropped, and no sender waits for its outcomes.
+//
+// A worker of a shared subscription that is skipped leaves its messages to the others. The subscription
+// itself is skipped when none of them gets on.
+
+// A pacing says whether senders wait for a receiver.
+//
+//	state    event                                           next state
+//	waited   it has exceeded the patience                    skipped
+//	skipped  it has caught up, or the patience is turned off waited
+type pacing uint8
+
+const (
+	waited pacing = iota
+	skipped
+)
+
+// A lag measures how long a receiver takes for its messages. It is guarded by the lock of the address.
+// Methods that only read may be called for nil.
+type lag struct {
+	state  pacing
+	target uint32 // the count of finished messages at which it has got through those that it had at since
+	since  int64  // 0 while it has none
+	bytes  uint64 // that its link had sent at the last sweep
+	missed uint64 // messages
+}
+
+func (g *lag) isSkipped() bool { return g != nil && g.state == skipped }
+
+// exceeds is called by each sweep. Done is a serial number that counts finished messages.
+func (g *lag) exceeds(limit, now int64, done uint32, outstanding int) bool {
+	all := done + uint32(outstanding)
+	switch {
+	case outstanding == 0:
+		g.since = 0
+	case g.since == 0 || int32(done-g.target) >= 0:
+		g.since, g.target = now, all
+	case now-g.since >= limit:
+		g.since = 0
+		return true
+	case int32(all-g.target) < 0: // some have expired
+		g.target = all
+	}
+	return false
+}
+
+// skips reports whether s is being skipped, and then counts n messages as missed.
+func (s *Destination) skips(n int) bool {
+	if !s.behind() {
+		return false
+	}
+	s.lag.missed += uint64(n)
+	return true
+}
+
+// behind reports whether s has exceeded the patience, and has not caught up since.
+func (s *Destination) behind() bool {
+	if s.lag.isSkipped() && (s.address.Patience == 0 || s.caughtUp()) {
+		s.lag.state, s.lag.since = waited, 0
+		s.address.dests.offer(s)
+	}
+	return s.lag.isSkipped()
+}
+
+// caughtUp reports whether s has finished all its messages, and can take another.
+func (s *Destination) caughtUp() bool {
+	// A link to a broker always counts as slow, but all its messages have outcomes.
+	return s.Load() == 0 && s.credit() > 0 && (s.party == traffic.Broker || !s.Slow())
+}
+
+// skips is the same for a shared subscription, which has caught up as soon as a worker takes a message.
+// S may be nil.
+func (s *subscriber) skips(n int) bool {
+	if !s.isSkipped() {
+		return false
+	}
+	if s.a.dests.partners > 0 {
+		s.a.shares().ask()
+	}
+	ready := func(w *Destination) bool { return !w.behind() && w.credit() > 0 && !w.AwaitRoom() }
+	if slices.ContainsFunc(s.a.dests.list, ready) || s.a.Patience == 0 {
+		s.lag.state, s.lag.since = waited, 0
+		return false
+	}
+	s.lag.missed += uint64(n)
+	return true
+}
+
+func (s *subscriber) isSkipped() bool { return s != nil && s.lag.isSkipped() }
+
+// skipsAny reports whether a receiver of the address is being skipped.
+func (a *Address) skipsAny() bool {
+	return a.subscriber().isSkipped() || slices.ContainsFunc(a.dests.list, func(s *Destination) bool { return s.lag.isSkipped() })
+}
+
+// patience is how long senders wait for s. The routers further on skip their own slow receivers, up to two
+// sweeps late, and go first: a message that is dropped here is lost to their other receivers too.
+func (s *Destination) patience() int64 {
+	var routers int64
+	switch {
+	case s.isClient():
+	case !s.elsewhere():
+		routers = 1 // an edge router
+	case s.side == nil:
+		routers = 2 // an interior router, and its edge routers
+	default:
+		routers = 3 // the whole network, seen from an edge router
+	}
+	return s.address.Patience + routers*(s.address.Patience+int64(2*time.Second))
+}
+
+// sweepPatience skips the receivers that have exceeded the patience. It is called under no lock.
+func (a *Address) sweepPatience(now int64) {
+	a.mu.Lock()
+	var busy []*Destination
+	for s := range a.receiversWithPatience {
+		if s.behind(); s.Load() > 0 || s.lane.len() > 0 {
+			busy = append(busy, s)
+		} else if s.lag != nil {
+			s.lag.since = 0
+		}
+	}
+	a.mu.Unlock()
+	streaming := false
+	overdue := slices.DeleteFunc(busy, func(s *Destination) bool {
+		link := s.observe()
+		streaming = streaming || link.streaming
+		return !s.overdue(link, now)
+	})
+	if s := a.subscriber(); s != nil && s.shared() {
+		s.sweepPatience(now, streaming)
+	}
+	for _, s := range overdue {
+		s.abandon()
+	}
+}
+
+// receiversWithPatience goes through the destinations whose lag is measured. Workers at other routers
+// are measured there.
+func (a *Address) receiversWithPatience(yield func(*Destination) bool) {
+	if a.multicast != nil {
+		a.multicast.destinations(yield)
+		return
+	}
+	for _, s := range a.dests.list {
+		if a.subscriber() != nil && s.isClient() && !yield(s) {
+			return
+		}
+	}
+}
+
+// A linkState is what a sweep reads under the lock of a receiver's connection.
+type linkState struct {
+	bytes     uint64 // sent
+	streaming bool   // the link has a stream that is still arriving
+	awaits    bool   // and has sent all that is there
+	relays    bool   // the peer is a router that skips slow receivers itself, and the network keeps up
+}
+
+func (s *Destination) observe() (st linkState) {
+	l := s.Link()
+	if l == nil {
+		return linkState{relays: true}
+	}
+	locked(l, func(c *transport.Conn) {
+		_, st.awaits = l.Awaited()
+		st.bytes, st.streaming, st.relays = l.Counters.Bytes, st.awaits || s.Partial(), l.Reports() && !c.Throttled()
+	})
+	return st
+}
+
+// overdue reports whether s has exceeded the patience just now.
+func (s *Destination) overdue(link linkState, now int64) bool {
+	a := s.address
+	a.mu.Lock()
+	defer a.unlock(nil)
+	if s.lag == nil {
+		s.lag = new(lag)
+	}
+	g, outstanding := s.lag, int(int32(s.Load()))+s.lane.len()
+	if link.relays { // its messages are old only because of those before them, while it finishes any
+		outstanding = min(outstanding, 1)
+	}
+	moved := link.bytes != g.bytes
+	if g.bytes = link.bytes; s.followsStream(link, moved) {
+		outstanding = 0
+	}
+	if a.Patience == 0 || !g.exceeds(s.patience(), now, s.Done(), outstanding) {
+		return false
+	}
+	g.state = skipped
+	g.missed += uint64(s.lane.len())
+	a.multicast.dropLane(s, causeSlow)
+	a.dests.ready.drop(s) // the other workers of a shared subscription get its part
+	return true
+}
+
+// followsStream reports whether s is kept busy by a stream, which may take any time.
+func (s *Destination) followsStream(link linkState, moved bool) bool {
+	m := s.address.multicast
+	switch {
+	case m == nil:
+		return link.awaits || link.streaming && moved
+	case m.streams.messages.Load() == 0:
+		return false
+	case s.isClient():
+		return link.awaits || moved
+	}
+	return s.lane.len() == 0 || s.lane.streams == 0 // it has the stream on another link
+}
+
+// abandon frees the senders from what is bound to s. It is called under no lock.
+func (s *Destination) abandon() {
+	aborted := 0
+	for _, l := range s.Carriers() {
+		locked(l, func(*transport.Conn) { aborted += l.Abandon(s.Outlet) })
+	}
+	a := s.address
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	s.lag.missed += uint64(aborted)
+	a.Stats.count(&a.Stats.DroppedSlow, aborted)
+}
+
+// sweepPatience skips a shared subscription whose messages wait too long for a worker, or whose workers
+// are all here and have all exceeded the patience.
+func (s *subscriber) sweepPatience(now int64, streaming bool) {
+	a := s.a
+	a.mu.Lock()
+	defer a.unlock(nil)
+	waiting := a.waits.count
+	if streaming || slices.ContainsFunc(a.dests.list, func(w *Destination) bool { return w.Streams() > 0 && a.senders.streamed }) {
+		waiting = 0
+	}
+	overdue := s.lag.exceeds(a.Patience, now, uint32(a.Stats.Egress.Load()), waiting)
+	if behind := s.workersBehind(); a.Patience == 0 || !overdue && !behind {
+		if a.waits.count > 0 {
+			a.match(nil) // a worker may have caught up by settling
+		}
+		return
+	}
+	s.lag.state = skipped
+	if s.dropIfSkipped(); a.waits.count > 0 {
+		a.match(nil)
+	}
+}
+
+// dropIfSkipped drops what waits at a shared subscription that is being skipped. S may be nil.
+func (s *subscriber) dropIfSkipped() {
+	if !s.skips(0) {
+		return
+	}
+	for l := range s.a.lanes {
+		s.lag.missed += uint64(s.a.dropIf(l, causeSlow, everyDelivery))
+	}
+	s.a.watermark(nil)
+}
+
+func (s *subscriber) workersBehind() bool {
+	behind := 0
+	for _, w := range s.a.dests.list {
+		if w.behind() {
+			behind++
+		}
+	}
+	return behind > 0 && behind == len(s.a.dests.list)
+}
+
+// Skipped returns how many messages the receiver on l has missed because it exceeded the patience of
+// the address, and whether it is being skipped now. For a worker, that is about its shared subscription.
+func (a *Address) Skipped(l *links.Sender) (missed uint64, now bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if s := a.subscriber(); s != nil && s.shared() {
+		return s.lag.missed, s.skips(0)
+	}
+	if a.Patience == 0 && a.Stats.DroppedSlow.Load() == 0 {
+		return 0, false
+	}
+	for _, s := range a.dests.list {
+		if s.lag != nil && s.Link() == l {
+			return s.lag.missed, s.behind()
+		}
+	}
+	return 0, false
+}

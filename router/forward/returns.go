@@ -1,0 +1,85 @@
+package forward
+
+import (
+	"sluice/amqp/transport"
+	"sluice/links"
+)
+
+// Messages that come back to their address after they were bound.
+
+// takeBack takes what was bound to s and not begun. It waits again.
+func (a *Address) takeBack(s *Destination, unsent links.Unsent, by *transport.Conn) {
+	switch {
+	case s.partner == nil:
+		s.uses(-unsent.Credit)
+	case s.ledger != nil: // else nothing was bound to s
+		s.ledger.Unuse(unsent.Credit)
+	}
+	a.dests.offer(s)
+	a.Stats.bound(s, -unsent.Len())
+	if a.multicast != nil {
+		a.multicast.takeBack(s, unsent, by)
+		return
+	}
+	back := make([]entry, len(unsent.Deliveries))
+	for i, d := range unsent.Deliveries {
+		if back[i] = newEntry(d); a.share != nil && !s.far() {
+			a.share.untook(a.laneOf(d))
+		}
+	}
+	if a.requeue(back, a.laneOf, by); len(back) > 0 {
+		a.subscriber().dropIfSkipped()
+	}
+}
+
+// Retry implements links.Address.
+func (a *Address) Retry(d *links.Delivery, by *transport.Conn) {
+	a.Stats.Redelivered.Add(1)
+	a.again(d, by)
+}
+
+// TakeBack implements links.Address. A message goes further back if the router that it came from has
+// other receivers: from here it might circle to a stopped one.
+func (a *Address) TakeBack(d *links.Delivery, by *transport.Conn) {
+	a.Stats.TakenBack.Add(1)
+	if d.Returnable() && !d.Aborted() {
+		a.mu.Lock()
+		from := a.laneOf(d).source
+		further := d.Here && a.dests.elsewhereToo() || from != nil && from.Shared
+		if further && from != nil {
+			from.returned = true
+		}
+		a.mu.Unlock()
+		if further {
+			a.drop(newEntry(d), causeReturned, by)
+			return
+		}
+	}
+	a.again(d, by)
+}
+
+// again has d, which comes back, wait for another destination.
+func (a *Address) again(d *links.Delivery, by *transport.Conn) {
+	a.mu.Lock()
+	a.requeue([]entry{newEntry(d)}, a.laneOf, by)
+	a.rematchUnlock(by)
+}
+
+// rematchUnlock gives what has come back to other destinations, drops what can go to none of them any
+// more, and unlocks the address.
+func (a *Address) rematchUnlock(by *transport.Conn) {
+	if len(a.dests.list) > 0 {
+		a.match(by)
+	} else {
+		a.deserted(by)
+		a.share.deserted()
+	}
+	for l := range a.waits.lanes {
+		if l.count > 0 && a.dests.nowhere(l) {
+			a.dropIf(l, causeNoReceiver, everyDelivery)
+			a.watermark(by) // the others have room
+		}
+	}
+	a.waits.sweep(fewLanes)
+	a.unlock(by)
+}

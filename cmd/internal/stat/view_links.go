@@ -37,6 +37,7 @@ var links = &View{
 		of(count, "mod", "modifiedCount").rank(6),
 		total(count, "delay", "deliveriesDelayed1Sec", "deliveriesDelayed10Sec").rank(10),
 		of(rate, "rate", "settleRate").rank(6),
+		of(count, "missed", "missedCount").unlessZero().rank(3).marks(some),
 		of(count, "stuck", "deliveriesStuck").rank(3).marks(some),
 		of(age, "blkd", "zeroCreditSeconds").unlessZero().rank(8).marks(some),
 		of(text, "waits-for", "waitsFor").rank(1).marks(some),

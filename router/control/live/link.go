@@ -34,11 +34,26 @@ func (st *State) Link(id uint64) (v management.Link, ok bool) {
 			v.Peer = other.id
 		}
 	}
+	v.Missed, _ = st.skipped(&k)
 	key := k.key()
 	if ok && k.waits != "" {
 		v.WaitsForAddress, v.WaitsForPeer = key, st.whom(&k, key)
 	}
 	return v, ok
+}
+
+// skipped returns how many messages the receiver on a link has missed because it was too slow, and whether
+// it is being skipped now.
+func (st *State) skipped(k *knownLink) (missed uint64, now bool) {
+	s, sends := k.link.(*links.Sender)
+	name, named := address.ParseKey(k.address)
+	if !sends || !named {
+		return 0, false
+	}
+	if a := st.Shared.Table.Find(name); a != nil {
+		return a.Skipped(s)
+	}
+	return 0, false
 }
 
 // view fills in what the link itself says, under the lock of its connection. It

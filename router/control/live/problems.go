@@ -270,6 +270,8 @@ func (f *finding) autoLink(l *config.AutoLink, id uint64, failure string) {
 
 // A receiver is what the links of one connection keep waiting.
 type receiver struct {
+	skipped   bool // it has exceeded the patience of an address
+	missed    uint64
 	conn      *Connection
 	since     time.Time
 	waits     string
@@ -287,6 +289,10 @@ func (f *finding) links() {
 	for _, k := range f.seen.active {
 		// What a router waits for is told by the router that has the receiver.
 		is, waits, since := k.stuck(age, f.now)
+		missed, skipped := f.skipped(k)
+		if skipped && !is {
+			is, since = true, f.began(measure.StuckReceiver, fmt.Sprint("skipped/", k.id), 0)
+		}
 		if !is || k.conn.Peer().Class() != links.Endpoint {
 			continue
 		}
@@ -296,9 +302,12 @@ func (f *finding) links() {
 			stuck[k.conn.ID] = r
 		}
 		r.links++
+		if skipped {
+			r.skipped, r.missed = true, r.missed+missed
+		}
 		r.unsettled += k.tally.Deliveries
 		r.answers = r.answers || f.now.Sub(k.answered) < age
-		if since.Before(r.since) {
+		if since.Before(r.since) || r.key == "" {
 			r.since, r.waits, r.key, r.routed = since, waits, k.key(), k.other != nil
 		}
 	}
@@ -328,6 +337,8 @@ func (f *finding) receiver(r *receiver) {
 	}
 	var text string
 	switch {
+	case r.skipped:
+		text = fmt.Sprintf("%s is too slow for %s, so it is skipped and has missed %s", who, at, number(int(r.missed), "message"))
 	case r.waits == forOutcome && r.answers:
 		text = fmt.Sprintf("%s has not settled a message from %s, although it settles others", who, at)
 	case r.waits == forOutcome:

@@ -35,7 +35,7 @@ func linkValues(l *Link) map[string]any {
 		"deliveriesStuck": uint64(l.Stuck), "deliveriesDelayed1Sec": l.Delayed, "deliveriesDelayed10Sec": l.VeryDelayed, "priority": linkPriority(l), "settleRate": l.Rate,
 		"creditAvailable": l.Credit, "zeroCreditSeconds": uint32(l.NoCredit / time.Second),
 		"sessionWindow": l.Window, "incomingBytes": l.IncomingBytes, "messageBytes": l.MessageBytes, "outgoingBytes": l.OutgoingBytes,
-		"transferredBytes": l.TransferredBytes, "waitsFor": orNil(l.WaitsFor), "waitsForAddress": orNil(l.WaitsForAddress), "waitsForPeer": orNil(strings.Join(l.WaitsForPeer, ", ")),
+		"missedCount": l.Missed, "transferredBytes": l.TransferredBytes, "waitsFor": orNil(l.WaitsFor), "waitsForAddress": orNil(l.WaitsForAddress), "waitsForPeer": orNil(strings.Join(l.WaitsForPeer, ", ")),
 	}
 	if l.Peer != 0 {
 		v["peer"] = strconv.FormatUint(l.Peer, 10)
@@ -59,7 +59,7 @@ func linkValues(l *Link) map[string]any {
 var counters = []string{
 	"capacity", "undeliveredCount", "unsettledCount", "deliveryCount", "presettledCount", "droppedPresettledCount", "acceptedCount", "rejectedCount",
 	"releasedCount", "modifiedCount", "deliveriesStuck", "settleRate", "creditAvailable", "sessionWindow", "incomingBytes", "messageBytes",
-	"outgoingBytes", "transferredBytes",
+	"outgoingBytes", "transferredBytes", "missedCount",
 }
 
 // linkPriority is the priority of what a link carries, the default where it

@@ -202,6 +202,7 @@ type Link struct {
 	Counted bool
 	measure.Outcomes
 	Deliveries, TransferredBytes uint64
+	Missed                       uint64 // messages that passed the receiver because it was too slow
 	Undelivered, Unsettled       int64  // deliveries
 	Stuck                        int    // unsettled for 10 s
 	Rate                         uint32 // settled per second, of late

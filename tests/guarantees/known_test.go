@@ -11,8 +11,6 @@ var runKnown = flag.Bool("known", false, "also run the cells and checks that are
 
 // Checks of the mixed test that the router does not pass yet.
 const (
-	checkFanOutExpiry    = "expiry at addresses with several receivers"
-	checkRemoteExchange  = "backpressure from an exchange to other routers"
 	checkStreamOrder     = "order of streamed messages"
 	checkCrossingStreams = "progress of crossing streams"
 	checkShareKeeps      = "a shared subscription keeps what a worker has not dealt with"
@@ -20,8 +18,6 @@ const (
 
 // deferredChecks lists them with their faults. Remove an entry together with its fault.
 var deferredChecks = map[string]string{
-	checkFanOutExpiry:    "a ttl does not run out in the backlog of a multicast receiver",
-	checkRemoteExchange:  "an exchange accepts what other routers send it, however full its destinations are",
 	checkStreamOrder:     "streamed messages cross between routers on links of their own",
 	checkCrossingStreams: "large messages from several senders to several receivers can deadlock, so only one sender has them",
 	checkShareKeeps:      "what a worker releases, or holds when it leaves, is not always offered to another one",
@@ -34,22 +30,7 @@ func deferred(check string) bool { return deferredChecks[check] != "" && !*runKn
 var knownFailures = []struct {
 	reason string
 	cells  []string
-}{
-	{"a ttl does not run out in an outgoing link, or in the backlog of a multicast receiver", []string{
-		"TTL/*/*/*/window", "TTL/*/*/*/socket", "TTL/multicast/*/*/credit", "TTL/topic/*/*/credit", "TTL/wildcard-2/*/*/credit", "TTL/exchange-multicast/*/*/credit",
-	}},
-	{"the backlog of a multicast receiver ignores priorities", []string{
-		"Priority/multicast/*/*/*", "Priority/topic/*/*/*", "Priority/wildcard-2/*/*/*", "Priority/exchange-multicast/*/*/*",
-	}},
-	{"aborted messages stay in the backlog of a multicast receiver", []string{
-		"Abort/multicast/*/*/*", "Abort/topic/*/*/*", "Abort/wildcard-?/*/*/*", "Abort/exchange-multicast/*/*/*",
-	}},
-	{"the patience applies to each message, and only while it waits for credit", []string{
-		"Patience/*/*/*/*", "PatienceStream/*/*/*/window", "PatienceStream/*/*/*/socket",
-		"one-router/*/direct/*/*", "edge-to-edge/*/direct/*/*",
-	}},
-	{"anonymous senders and those behind an exchange pass the high mark", []string{"HighMark/*/anonymous/*/*", "HighMark/exchange*/*/*/*"}},
-}
+}{}
 
 func skipKnownFailure(t *testing.T) {
 	_, name, _ := strings.Cut(t.Name(), "/")

@@ -42,13 +42,18 @@ func (r *run) tally() (t tally) {
 	return t
 }
 
-// drops returns the drop counters that are not zero, by router and address.
+// drops returns the drop counters that are not zero, by router, address and cause.
 func (r *run) drops() map[string]int {
 	drops := map[string]int{}
 	for _, router := range r.routers {
 		add := func(key string, s *forward.Stats) {
-			if n := s.Dropped() + s.DroppedAstray.Load(); n > 0 {
-				drops[router.ID+"/"+key] += int(n)
+			for cause, n := range map[string]uint64{
+				"no receiver": s.DroppedNoDestination.Load(), "expired": s.DroppedExpired.Load(), "slow": s.DroppedSlow.Load(), "astray": s.DroppedAstray.Load(),
+				"other": s.Dropped() - s.DroppedNoDestination.Load() - s.DroppedExpired.Load() - s.DroppedSlow.Load(),
+			} {
+				if n > 0 {
+					drops[router.ID+"/"+key+"/"+cause] += int(n)
+				}
 			}
 		}
 		table := router.Inside().Shared.Table

@@ -79,13 +79,45 @@ func (m *mixed) receipts(s *subscription, msg *message) (list []*consumer) {
 	return list
 }
 
-// inOutage reports whether a message may have been between routers while their routes were broken.
-func (m *mixed) inOutage(msg *message) bool {
-	end := time.Now()
+// underWayUntil is the last time at which a message may have been in a router.
+func (msg *message) underWayUntil() time.Time {
 	if settler := msg.kind.settler; msg.hasOutcome && settler != byRouter && settler != byBroker {
-		end = msg.outcomeAt
+		return msg.outcomeAt
 	}
-	return m.disrupted(msg.sentAt, end)
+	return time.Now()
+}
+
+// inOutage reports whether a message may have been between routers while their routes were broken.
+func (m *mixed) inOutage(msg *message) bool { return m.disrupted(msg.sentAt, msg.underWayUntil()) }
+
+// slowFor reports whether a receiver of the subscription was throttled while a message was under way,
+// or so shortly before that it may not have caught up.
+func (m *mixed) slowFor(s *subscription, msg *message) bool {
+	begin := msg.sentAt.Add(-m.propagation() - sweepInterval)
+	return slices.ContainsFunc(s.members, func(c *consumer) bool { return c.slowBetween(begin, msg.underWayUntil()) })
+}
+
+// maySkip reports whether the patience may have cost a subscription a message.
+func (m *mixed) maySkip(s *subscription, msg *message) bool {
+	if !m.patience || !s.source.skippable() || !s.wants(msg.template) {
+		return false
+	}
+	distantWorkers := s.source.shared() && m.mesh != nil && m.rtt > 2*time.Millisecond // their credit takes round trips
+	return distantWorkers || m.slowFor(s, msg)
+}
+
+// mayTimeOut reports whether a receiver may have kept a message for longer than the unsettled timeout.
+func (m *mixed) mayTimeOut(msg *message) bool {
+	return m.hadUnsettledTimeout && slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
+		return s.wants(msg.template) && m.slowFor(s, msg)
+	})
+}
+
+// mayBeGivenUp reports whether a message is unsettled, its sender has left, and its address may have been full.
+func (m *mixed) mayBeGivenUp(msg *message) bool {
+	s, offered := msg.sender, m.offered[msg.kind]
+	full := offered.count >= m.lowestMark.count || offered.bytes >= m.lowestMark.bytes
+	return full && !s.presettled && !msg.hasOutcome && !s.open()
 }
 
 func (m *mixed) mayHaveExpired(msg *message) bool {
@@ -101,6 +133,8 @@ func (m *mixed) endangered(msg *message) bool {
 	switch {
 	case !msg.complete, p.killed() && !msg.hasOutcome, m.inOutage(msg), m.mayHaveExpired(msg):
 		return true
+	case m.mayTimeOut(msg), m.mayBeGivenUp(msg):
+		return true
 	case msg.kind == replyKind && p.to == nil:
 		return msg.replyTo.throttles > 0 // unread replies are released
 	}
@@ -113,7 +147,7 @@ func (s *subscription) lostMember(since time.Time) bool {
 
 // owed reports whether a subscription must get a message.
 func (m *mixed) owed(s *subscription, msg *message) bool {
-	if !m.covers(s, msg.template, msg.sentAt) || m.endangered(msg) {
+	if !m.covers(s, msg.template, msg.sentAt) || m.endangered(msg) || m.maySkip(s, msg) {
 		return false
 	}
 	return !s.lostMember(msg.sentAt) || s.redelivers(msg)
@@ -237,13 +271,14 @@ func (m *mixed) checkOutcome(msg *message) {
 		}
 	}
 	disturbed := m.endangered(msg) || m.everHad(msg.kind, func(c *consumer) bool { return c.vanished(msg.sentAt) })
+	skipped := slices.ContainsFunc(m.subscriptions, func(s *subscription) bool { return m.maySkip(s, msg) })
 	unselected := msg.kind.settler == byMatching && len(msg.receivers) == 0
 	switch got := msg.outcome; {
 	case got == messaging.StateAccepted && !accepted && !unselected:
 		m.violation("accepted by no receiver", "%s", m.describe(msg))
 	case got == messaging.StateReleased && accepted:
 		m.violation("released although a receiver accepted it", "%s", m.describe(msg))
-	case disturbed, want == messaging.StateNone:
+	case disturbed, skipped, want == messaging.StateNone:
 	case got != want:
 		m.violation("wrong outcome", "%s", m.describe(msg))
 	case got != messaging.StateAccepted && got != messaging.StateReleased && !bytes.Contains(msg.outcomeRaw, []byte(refusalText)):
@@ -336,12 +371,10 @@ func (m *mixed) checkExpiry() {
 	for _, msg := range m.messages {
 		p := m.producerOf[msg.sender]
 		switch {
-		case msg.ttl == 0, time.Since(msg.sentAt) < 3*time.Second, msg.hasOutcome, len(msg.receivers) > 0, p.presettled, !p.open():
+		case msg.ttl == 0, time.Since(msg.sentAt) < 3*time.Second, msg.hasOutcome, p.presettled, !p.open():
 		case !p.isolated() || p.queued > 128<<10: // it may not have entered the router
 		case m.everHad(msg.kind, func(c *consumer) bool { return c.throttled && c.bottleneck != slowCredit }): // it may have left it
 		case msg.kind.settler == byBroker:
-		case msg.kind.fansOut():
-			m.violation(checkFanOutExpiry, "%s", m.describe(msg))
 		default:
 			m.violation("expiry", "%s", m.describe(msg))
 		}

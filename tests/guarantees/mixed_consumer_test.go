@@ -39,6 +39,7 @@ type consumer struct {
 	credit     int // the prefetch while it is not throttled; 0 if it has granted all its credit at once
 	throttles  int // counts the changes, so that a timer can tell that it is out of date
 	throttled  bool
+	slowed     []*period // in which it was throttled
 }
 
 // A bottleneck is one of the four ways of being slow.
@@ -181,9 +182,17 @@ func (c *consumer) vanished(since time.Time) bool {
 	return c.ended && (c.abrupt || c.expelled || c.leftAt.IsZero()) && !c.endedAt.Before(since.Add(-10*time.Second))
 }
 
+// slowBetween reports whether the consumer was throttled at some time of a span.
+func (c *consumer) slowBetween(begin, end time.Time) bool {
+	return slices.ContainsFunc(c.slowed, func(p *period) bool { return p.overlaps(begin, end) })
+}
+
 // throttle slows the consumer down until resume. With an interval of 0 it stops.
 func (c *consumer) throttle(interval time.Duration) {
 	c.throttles++
+	if !c.throttled {
+		c.slowed = append(c.slowed, &period{begin: time.Now()})
+	}
 	c.throttled = true
 	c.bottleneck.throttle(c, true)
 	var trickle func()
@@ -202,7 +211,7 @@ func (c *consumer) throttle(interval time.Duration) {
 func (c *consumer) resume() {
 	c.throttles++
 	if c.throttled {
-		c.throttled = false
+		c.throttled, c.slowed[len(c.slowed)-1].end = false, time.Now()
 		c.bottleneck.throttle(c, false)
 		c.step()
 	}

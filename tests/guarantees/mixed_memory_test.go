@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sluice/buffers"
+	"sluice/router/forward"
 )
 
 // memoryBound is the formula of deploy/guide/flow-control.md for all routers together. It leaves out
@@ -29,6 +30,9 @@ func (m *mixed) memoryBound() (bytes int64) {
 		if senders > 1 {
 			bytes += 32 << 20
 		}
+	}
+	for _, p := range m.producers {
+		bytes += int64(min(p.afterSmall, 2048*maxFrame)) // a session window that was sized for small frames
 	}
 	neighbours := int64(2 * len(m.cables))
 	bytes += (neighbours + int64(len(m.routers))) * connection // a router has one to its own services
@@ -56,41 +60,92 @@ func (m *mixed) checkMemory() {
 	}
 }
 
-// floodRouters offers more than the bound to receivers that do not read. The other traffic of a
-// run is too small to reach it.
-func (m *mixed) floodRouters() {
+// whileDeaf calls f with an address whose receivers have stopped reading their sockets.
+func (m *mixed) whileDeaf(f func(to *traits)) {
 	k := pick(m.rng, m.kinds)
 	to := m.drawTarget(k)
 	if to == nil || k.settler == byBroker || !m.hasReceiver(&template{traits: *to}) {
 		return
 	}
-	var deaf []*consumer
 	for _, c := range m.consumers {
 		if c.subscription.kind == k {
-			deaf = append(deaf, c)
 			c.resume()
-			slowSocket.throttle(c, true)
+			c.bottleneck = slowSocket
+			c.throttle(0)
+			defer c.resume()
 		}
 	}
-	router := pick(m.rng, m.live)
-	if k == exchangeKind && deferred(checkRemoteExchange) {
-		router = m.live[0]
+	m.logf("the receivers of %s stop reading", k.name)
+	f(to)
+}
+
+// floodRouters offers more than the bound to receivers that do not read. The other traffic of a
+// run is too small to reach it.
+func (m *mixed) floodRouters() {
+	m.whileDeaf(func(to *traits) {
+		p, size := m.addProducer(pick(m.rng, m.live), to, nil), pick(m.rng, []int{15_000, 100_000, 1 << 20})
+		if size > 120<<10 && !m.mayStream(p, to.kind) {
+			size = 100_000
+		}
+		m.logf("%s floods with messages of %d bytes", p.name, size)
+		m.send(p, int(m.memoryBound()+32<<20)/size, *to, size)
+		for before := -1; before != p.sent; m.checkMemory() {
+			before = p.sent
+			m.sleep(time.Second + m.propagation())
+		}
+		if skipped := m.settings.patience > 0 && to.kind.fansOut(); len(p.backlog) == 0 && !skipped {
+			m.violation("backpressure", "%s sent %d MiB to receivers that do not read", p.name, p.queued>>20)
+		}
+		p.backlog = nil
+	})
+}
+
+// floodWithVisitors has departing senders offer several times the high mark to receivers that do not read.
+func (m *mixed) floodWithVisitors() {
+	const n, size = 8, 15_000
+	high := m.settings.high.bytes
+	if high > tightMark.bytes {
+		return
 	}
-	p, size := m.addProducer(router, to, nil), pick(m.rng, []int{15_000, 100_000, 1 << 20})
-	if size > 120<<10 && !m.mayStream(p, k) {
-		size = 100_000
+	m.whileDeaf(func(to *traits) {
+		if to.kind == replyKind {
+			return // no rule sets the marks of a dynamic address
+		}
+		router := pick(m.rng, m.live)
+		if to.kind == exchangeKind {
+			router = m.live[0] // elsewhere, the exchange's copies would come back and count
+		}
+		var away int64 // the most that has been at other routers, and so may come back
+		longest := func() (bytes int64) {
+			router.Inside().Shared.Table.All(func(a *forward.Address) {
+				v := a.View()
+				bytes, away = max(bytes, v.WaitingBytes), max(away, v.Retained)
+			})
+			return bytes
+		}
+		m.sleep(time.Second + 2*m.propagation()) // for the other senders to fill what they can
+		bound, sentBefore := max(longest(), high)+3*n*size, m.sentBytes()
+		var visitors []*producer
+		for offered := int64(0); offered < 2*high+1<<20; offered += n * size {
+			p := m.addVisitor(router, to, n, size)
+			m.sleep(tick)
+			p.close()
+			longest()
+			visitors = append(visitors, p)
+		}
+		bound += away + m.sentBytes(visitors...) - sentBefore
+		if got := longest(); got > bound {
+			m.violation("high mark", "%d KiB wait at %s, bound %d KiB\n%s", got>>10, router.ID, bound>>10, m.routerStatus())
+		}
+	})
+}
+
+// sentBytes adds up the messages that producers have begun to send.
+func (m *mixed) sentBytes(except ...*producer) (bytes int64) {
+	for _, msg := range m.messages {
+		if !slices.Contains(except, m.producerOf[msg.sender]) {
+			bytes += int64(msg.length())
+		}
 	}
-	m.logf("%s floods with messages of %d bytes", p.name, size)
-	p.send(int(m.memoryBound()+32<<20)/size, *to, size)
-	for before := -1; before != p.sent; m.checkMemory() {
-		before = p.sent
-		m.sleep(time.Second + m.propagation())
-	}
-	if len(p.backlog) == 0 {
-		m.violation("backpressure", "%s sent %d MiB to receivers that do not read", p.name, p.queued>>20)
-	}
-	p.backlog = nil
-	for _, c := range deaf {
-		slowSocket.throttle(c, false)
-	}
+	return bytes
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 )
 
@@ -44,7 +43,7 @@ func isEdge(id string) bool { return id >= "U" }
 
 func (m *mixed) startNetwork() {
 	if m.topology == "A" {
-		m.routers = append(m.routers, bubble.New(m.T, m.options("A")))
+		m.routers = append(m.routers, bubble.New(m.T, m.tunedOptions("A")))
 	} else {
 		m.mesh, m.link = bubble.NewMesh(m.T, bubble.Options{}), &bubble.Link{RTT: m.rtt, Bandwidth: m.bandwidth}
 		m.mesh.SetLink(m.link)
@@ -54,7 +53,7 @@ func (m *mixed) startNetwork() {
 			if isEdge(id) {
 				add = m.mesh.AddEdge
 			}
-			m.routers = append(m.routers, add(m.options(id), id))
+			m.routers = append(m.routers, add(m.tunedOptions(id), id))
 		}
 		for i := 0; i < len(ids); i += 2 {
 			m.cables = append(m.cables, &cable{from: ids[i], to: ids[i+1]})
@@ -186,14 +185,4 @@ func (m *mixed) dropUnrouted() {
 			p.conn.abort()
 		}
 	}
-}
-
-// reload adds or removes a rule that concerns none of the addresses in use.
-func (m *mixed) reload() {
-	if len(m.live) == 0 {
-		return
-	}
-	r, rules := pick(m.rng, m.live), []config.Address{{Prefix: "spare", Distribution: config.Closest}}[:m.rng.IntN(2)]
-	m.logf("router %s reloads", r.ID)
-	m.unlocked(func() { r.ReloadWith(rules...) })
 }

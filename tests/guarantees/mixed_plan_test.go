@@ -43,6 +43,14 @@ type source struct {
 
 func (s *source) shared() bool { return strings.HasPrefix(s.address, "$share/") }
 
+// skippable reports whether the patience applies to its receivers.
+func (s *source) skippable() bool { return s.shared() || !s.competing && s.address != "" }
+
+// skipsAll reports whether the patience applies to all receivers of the kind.
+func (k *kind) skipsAll() bool {
+	return !slices.ContainsFunc(k.sources, func(s source) bool { return !s.skippable() })
+}
+
 func (k *kind) fansOut() bool {
 	return slices.ContainsFunc(k.sources, func(s source) bool { return !s.competing && s.address != "" })
 }
@@ -120,6 +128,9 @@ type plan struct {
 	sizes     []int
 	crowd     bool // every router has a receiver, and senders that begin at the same moment
 	flood     bool // before the end, one sender tries to fill the routers
+	visitors  bool // many senders come, send and go
+	patience  bool // slow subscribers are skipped, at least for part of the run
+	retunes   bool // reloads change the limits and timeouts of the addresses in use
 
 	presettled, anonymous, sharedSessions, priorities, ttl, selectors bool
 	slow, grantOnce, refusals, departures, kills                      bool
@@ -146,6 +157,7 @@ func drawPlan(rng *rand.Rand) (p plan) {
 	if oneIn(2) {
 		p.cuts, p.stalls, p.crashes, p.shutdowns, p.reloads = oneIn(3), oneIn(3), oneIn(4), oneIn(3), oneIn(3)
 	}
+	p.visitors, p.patience, p.retunes = oneIn(4), oneIn(3), oneIn(4)
 	return p
 }
 
@@ -168,6 +180,7 @@ func (p plan) String() string {
 		{"priorities", p.priorities}, {"ttl", p.ttl}, {"selectors", p.selectors},
 		{"slow", p.slow}, {"grant-once", p.grantOnce}, {"refusals", p.refusals}, {"departures", p.departures}, {"kills", p.kills},
 		{"cuts", p.cuts}, {"stalls", p.stalls}, {"crashes", p.crashes}, {"shutdowns", p.shutdowns}, {"reloads", p.reloads},
+		{"visitors", p.visitors}, {"patience", p.patience}, {"retunes", p.retunes},
 	} {
 		if feature.on {
 			words = append(words, feature.name)
@@ -189,14 +202,12 @@ func (p *plan) options(id string) bubble.Options {
 	rule("again", func(a *config.Address) { a.Redeliver = true })
 	rule("alarms", func(a *config.Address) { a.Distribution, a.Fallback = config.Multicast, true })
 	rule("sensors", func(a *config.Address) { a.Distribution = config.Topic })
+	rule("bound", func(*config.Address) {})
+	rule("x", func(*config.Address) {})
 	rule("stored", func(a *config.Address) { a.Waypoint, a.EgressPhase = true, 1 })
 	if p.tight {
 		l := &o.Limits
 		l.SessionBytes, l.LinkBytes, l.OutgoingHigh, l.OutgoingLow = 512<<10, 256<<10, 64<<10, 32<<10
-		for i := range o.Addresses {
-			a := &o.Addresses[i]
-			a.WaitingHighBytes, a.WaitingLowBytes, a.WaitingHighCount, a.WaitingLowCount = 1<<20, 512<<10, 400, 200
-		}
 	}
 	if id == "A" {
 		o.Exchanges = []config.Exchange{{Name: "x", Address: "x"}}

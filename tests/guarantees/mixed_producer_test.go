@@ -44,6 +44,8 @@ type producer struct {
 	to         *traits // nil for an anonymous sender
 	attachedAt time.Time
 	queued     int // bytes that it has been given to send
+	small      int // messages of those that fill little of a frame
+	afterSmall int // bytes of larger ones that follow many of them
 }
 
 // isolated reports whether only the receivers of its own address can hold the producer back.
@@ -114,9 +116,15 @@ func (m *mixed) producerJoins() {
 	m.newProducer(beside)
 }
 
-func (p *producer) send(n int, t traits, bodyBytes int) {
+func (m *mixed) send(p *producer, n int, t traits, bodyBytes int) {
 	template := t.template(bodyBytes, p.to == nil)
+	if bodyBytes < maxFrame/4 {
+		p.small += n
+	} else if p.small >= 20 {
+		p.afterSmall += n * template.length()
+	}
 	p.queued += n * template.length()
+	m.offered[t.kind] = load{m.offered[t.kind].count + n, m.offered[t.kind].bytes + int64(n*template.length())}
 	p.enqueue(n, template)
 }
 
@@ -157,7 +165,7 @@ func (m *mixed) sendBatch(p *producer) {
 		if n > 0 {
 			m.budget -= n * cost
 			m.logf("%s sends %d of %d bytes to %s: %s, priority %d, ttl %v", p.name, n, size, t.target, t.colour, t.priority, t.ttl)
-			p.send(n, t, size)
+			m.send(p, n, t, size)
 		}
 	}
 }
@@ -177,6 +185,32 @@ func (m *mixed) producerSendsAndCloses() {
 		p.autoClose = true
 		m.sendBatch(p)
 	}
+}
+
+// visitorsPass has many producers send to one address and close, one after the other.
+func (m *mixed) visitorsPass() {
+	to := m.drawTarget(pick(m.rng, m.kinds))
+	if m.visits++; m.visits > 2 || to == nil || len(m.live) == 0 {
+		return
+	}
+	router, series := pick(m.rng, m.live), pick(m.rng, []struct{ n, size int }{{40, 100}, {8, 15_000}})
+	for range 14 {
+		m.addVisitor(router, to, series.n, series.size)
+		m.sleep(pick(m.rng, []time.Duration{0, tick}))
+	}
+}
+
+// addVisitor attaches a producer, anonymous or not, that closes after its last message.
+func (m *mixed) addVisitor(router *bubble.Router, to *traits, n, size int) *producer {
+	target, t := to, *to
+	if !to.kind.targetedOnly && m.rng.IntN(2) == 0 {
+		target = nil
+	}
+	p := m.addProducer(router, target, nil)
+	p.autoClose, t.colour = true, "red"
+	m.logf("%s sends %d of %d bytes to %s, and closes", p.name, n, size, t.target)
+	m.send(p, n, t, size)
+	return p
 }
 
 // producerDies kills one, often in the middle of a message.
@@ -207,7 +241,7 @@ func (m *mixed) startCrowd() {
 	}
 	m.sleep(m.propagation())
 	for _, p := range crowd {
-		p.send(int(defaultLimits.LinkCapacity), *p.to, 10)
+		m.send(p, int(defaultLimits.LinkCapacity), *p.to, 10)
 	}
 	m.budget /= 4
 }

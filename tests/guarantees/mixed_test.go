@@ -69,6 +69,7 @@ type mixed struct {
 	*run
 	plan
 	network
+	tuning
 	rng    *rand.Rand
 	budget int
 
@@ -78,6 +79,8 @@ type mixed struct {
 	producerOf    map[*sender]*producer
 	consumerOf    map[*worker]*consumer
 	streamer      map[*kind]*producer // see mayStream
+	offered       map[*kind]load      // all that producers have been given to send
+	visits        int                 // calls of visitorsPass
 
 	baseMemory int64 // of buffers, before the routers started
 }
@@ -87,12 +90,14 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 		run:  &run{T: t, violations: map[string]*violation{}, quiet: true, start: time.Now()},
 		plan: p, rng: rng, budget: runBudget, baseMemory: buffers.InUse(),
 		producerOf: map[*sender]*producer{}, consumerOf: map[*worker]*consumer{}, streamer: map[*kind]*producer{},
+		offered: map[*kind]load{},
 	}
 	t.Cleanup(func() { // runs after the routers' own checks
 		if t.Failed() {
 			t.Logf("%v\n%s", p, strings.Join(m.history, "\n"))
 		}
 	})
+	m.startTuning()
 	m.startNetwork()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -134,7 +139,9 @@ func (m *mixed) stir() {
 	add(m.plan.stalls, 1, m.stall)
 	add(m.crashes, 1, m.crash)
 	add(m.shutdowns, 1, m.shutdown)
-	add(m.reloads, 1, m.reload)
+	add(m.reloads, 1, m.reloadUnrelated)
+	add(m.retunes, 2, m.retune)
+	add(m.visitors, 1, m.visitorsPass)
 
 	for range m.rng.IntN(2 * len(m.kinds)) {
 		m.consumerJoins()
@@ -168,14 +175,21 @@ func (m *mixed) heal() {
 	if m.flood {
 		m.floodRouters()
 	}
+	if m.visitors {
+		m.floodWithVisitors()
+	}
 	for _, k := range m.kinds {
+		ofKind := func(p *producer) bool { return p.isolated() && p.to.kind == k }
+		if m.settings.patience > 0 && k.skipsAll() {
+			m.awaitProgress("progress beside receivers that are skipped", ofKind)
+		}
 		m.logf("the receivers of %s keep up", k.name)
 		for _, c := range m.consumers {
 			if c.subscription.kind == k {
 				c.resume()
 			}
 		}
-		m.awaitProgress("progress beside slow receivers of other addresses", func(p *producer) bool { return p.isolated() && p.to.kind == k })
+		m.awaitProgress("progress beside slow receivers of other addresses", ofKind)
 	}
 	m.awaitProgress("progress", func(*producer) bool { return true })
 }

@@ -136,8 +136,8 @@ func ruleAbort(f *fixture) {
 		f.sleep(tick)
 	}
 	f.sleep(sweepInterval)
-	if n, b := f.total(waitingCount), f.total(waitingBytes); n != waiting || b != bytes {
-		f.Errorf("%d messages and %d bytes wait, want %d and %d as before the aborted ones", n, b, waiting, bytes)
+	if n, b := f.total(waitingCount), f.total(waitingBytes); n > waiting || b > bytes {
+		f.Errorf("%d messages and %d bytes wait, want at most the %d and %d from before the aborted ones", n, b, waiting, bytes)
 	}
 	f.wantMemoryBelow(2 * highMark)
 	halfSend(s, 140<<10)

@@ -143,9 +143,11 @@ func TestReplace_TellsNothing(t *testing.T) {
 	x.from.write(peer.With(peer.Transfer(0, 0), text))
 	o := x.out.outlet
 	o.account.budget.High, o.account.budget.Low = 100, 50
+	o.pending.Add(1) // a link with nothing to send has room for a copy that waits
 	if !o.AwaitRoom() {
 		t.Fatal("there is room above the high mark")
 	}
+	o.pending.Add(-1)
 	n := o.Replace(x.c, x.from.conn)
 	if x.rooms != 0 {
 		t.Error("the address was told of room")

@@ -36,3 +36,8 @@ func (a *Address) Near() int { return a.Receivers() }
 //
 // Deprecated: Use [Anonymous.GateFor].
 func (n *Anonymous) Gate() links.Gate { return links.GateOpen }
+
+// BranchEnded does nothing.
+//
+// Deprecated: Branches are made when a receiver has room, so an address need not hear of their end.
+func (a *Address) BranchEnded() {}

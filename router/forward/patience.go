@@ -282,7 +282,7 @@ func (s *subscriber) workersBehind() bool {
 
 // Skipped returns how many messages the receiver on l has missed because it exceeded the patience of
 // the address, and whether it is being skipped now. For a worker, that is about its shared subscription.
-func (a *Address) Skipped(l *links.Sender) (missed uint64, now bool) {
+func (a *Address) Skipped(l links.Link) (missed uint64, now bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if s := a.subscriber(); s != nil && s.shared() {
@@ -292,7 +292,7 @@ func (a *Address) Skipped(l *links.Sender) (missed uint64, now bool) {
 		return 0, false
 	}
 	for _, s := range a.dests.list {
-		if s.lag != nil && s.Link() == l {
+		if s.lag != nil && links.Link(s.Link()) == l {
 			return s.lag.missed, s.behind()
 		}
 	}

@@ -278,7 +278,6 @@ var goroutines = map[string]string{
 	"router/control/service/client.go Dial Go":               "the two ends of a connection within the process; waited for by Close",
 	"router/control/web/server.go Serve AfterFunc":           "closes the HTTP server when the router shuts down",
 	"router/edges/edge.go end go":                            "closes a connection from a place that may not take its lock; ends at once",
-	"router/forward/deferred.go resume AfterFunc":            "makes the deferred branches of one subscription; ends when it has no room",
 	"router/forward/topics.go schedule AfterFunc":            "tells topics that subscriptions have changed; one at a time, and ends after one pass",
 	"router/internal/tether/client.go Local AfterFunc":       "disconnects a client whose dedicated broker connection is lost; ends at once",
 	"router/internal/tether/client.go Tie AfterFunc":         "cancels one context with another; ends at once",

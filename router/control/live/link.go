@@ -45,9 +45,9 @@ func (st *State) Link(id uint64) (v management.Link, ok bool) {
 // skipped returns how many messages the receiver on a link has missed because it was too slow, and whether
 // it is being skipped now.
 func (st *State) skipped(k *knownLink) (missed uint64, now bool) {
-	s, sends := k.link.(*links.Sender)
+	s, counted := k.link.(links.Link)
 	name, named := address.ParseKey(k.address)
-	if !sends || !named {
+	if !counted || !named || k.in {
 		return 0, false
 	}
 	if a := st.Shared.Table.Find(name); a != nil {

@@ -1,9 +1,3 @@
-// Package leftover makes users answer for the pre-settled messages that their anonymous links have left
-// behind at a full address.
-//
-// An anonymous link has credit before its addresses are known, so no address can keep it out. A user who
-// attaches, sends and leaves again and again would fill the memory. Therefore the new anonymous links of
-// such a user get no credit until those addresses have room.
 package leftover
 
 import (

@@ -1,4 +1,3 @@
-// Package queue is the queue in which messages wait at an address.
 package queue
 
 import (

@@ -160,14 +160,7 @@ func (d *Delivery) reset() {
 		d.isParent.Store(false)
 	}
 	d.run = run{}
-	for i, c := range d.copies {
-		if c != &d.one {
-			*c = Copy{}
-			copyPool.Put(c)
-		}
-		d.copies[i] = nil
-	}
-	d.copies = d.copies[:0]
+	d.recycleCopies()
 	d.tally.forget()
 	d.bound, d.tally = false, tally{}
 	d.one = Copy{}

@@ -26,6 +26,7 @@ type fanout struct {
 	missed   *[longestRun]int32 // for each message, the shares whose receivers have left (loss.go)
 	posted   bool               // a post may refer to one of the copies, so they stay until the delivery ends
 
+	stock  *copyStock
 	stream streamCopies
 }
 
@@ -116,7 +117,7 @@ func (d *Delivery) DropShare(by *transport.Conn, at int, outcome messaging.Deliv
 // with its last message. If the outlet takes nothing now, BindShare returns nil, and the address is
 // told when it may. It is called under the lock of the address.
 func (o *Outlet) BindShare(d *Delivery, at, most int, by *transport.Conn) *Copy {
-	if o.awaitMemory(d) {
+	if d.wide() && o.awaitMemory(d) {
 		return nil
 	}
 	s := o.route(d, true, by)
@@ -132,7 +133,9 @@ func (o *Outlet) BindShare(d *Delivery, at, most int, by *transport.Conn) *Copy 
 		one.Fork(1, false)
 		d, at = one, 0
 	}
-	c, size := o.newCopy(d, s), d.Content.Size()
+	c, unlisted := d.shareCopy(by)
+	o.initCopy(c, d, s)
+	size := d.Content.Size()
 	if d.n > 1 {
 		c.n, size = o.fit(d, int32(at), most, c.transit)
 		if c.at = int32(at); c.at+c.n < d.n {
@@ -140,61 +143,20 @@ func (o *Outlet) BindShare(d *Delivery, at, most int, by *transport.Conn) *Copy 
 		}
 	}
 	c.charge(size)
-	d.list(c)
-	if d.address != nil {
-		d.from.countCopies(d, by)
+	if unlisted {
+		d.list(c)
 	}
 	o.Add(c)
 	return c
 }
 
-// newCopy returns a copy of a share, for the link s.
-func (o *Outlet) newCopy(d *Delivery, s *Sender) *Copy {
-	c := copyPool.Get().(*Copy)
+// initCopy makes c the copy of a share of d, for the link s.
+func (o *Outlet) initCopy(c *Copy, d *Delivery, s *Sender) {
 	if c.transit = o.InTransit(d); o.tuned() && !s.stream && !c.transit {
 		o.sizeCopy(d)
 	}
 	c.d, c.to, c.outlet, c.account, c.state, c.multi = d, s, o, o.accountOf(d, s), copyBound, true
 	c.n = 1
-	return c
-}
-
-// list enters the copy of a complete message among those that hear when the sender settles.
-func (d *Delivery) list(c *Copy) {
-	if c.wide = d.n == 1 && d.wide(); c.wide {
-		d.from.holder().Charge(copyBytes)
-	}
-	if c.loose = d.Settled(); c.loose {
-		return
-	}
-	d.mu.Lock()
-	c.slot, d.copies = int32(len(d.copies)), append(d.copies, c)
-	d.mu.Unlock()
-}
-
-// free recycles a copy of a share that is over. Those of a narrow fan-out that are listed stay until
-// the delivery ends, which saves a lock.
-func (d *Delivery) free(c *Copy) {
-	if c.wide {
-		d.from.holder().Charge(-copyBytes)
-	}
-	if c.loose || c.wide && d.unlist(c) {
-		*c = Copy{}
-		copyPool.Put(c)
-	}
-}
-
-func (d *Delivery) unlist(c *Copy) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.posted {
-		return false
-	}
-	n := len(d.copies) - 1
-	last := d.copies[n]
-	d.copies[c.slot], last.slot = last, c.slot
-	d.copies[n], d.copies = nil, d.copies[:n]
-	return true
 }
 
 // unbindShare appends to list what an unsent copy turns back into: its share, or single messages in

@@ -23,7 +23,8 @@ func (o *Outlet) Copy(d *Delivery, by *transport.Conn) *Copy {
 	if s == nil {
 		return nil
 	}
-	c := o.newCopy(d, s)
+	c := copyPool.Get().(*Copy)
+	o.initCopy(c, d, s)
 	c.park()
 	return c
 }

@@ -135,12 +135,12 @@ func (m *multicast) fanOutStream(targets []*Destination, d *links.Delivery, by *
 // place binds as much of a new entry as s takes now. The rest waits.
 func (m *multicast) place(s *Destination, e entry, by *transport.Conn) {
 	a := m.a
-	if s.skips(int(e.left)) {
+	if s.lag != nil && s.skips(int(e.left)) {
 		a.dropLocked(e, causeSlow, by)
 		return
 	}
 	if s.lane.len() == 0 || s.InTransit(e.d) || !s.lane.ahead(a.priorityOf(e.d)) && !e.isStream() {
-		if m.needsBranch(&e) && s.takes(&e) {
+		if a.Priority >= 0 && m.needsBranch(&e) && s.takes(&e) {
 			e = newEntry(m.branch(s, e.d, by))
 		}
 		for e.left > 0 && s.takes(&e) {
@@ -228,7 +228,7 @@ func (m *multicast) bind(s *Destination, e *entry, by *transport.Conn) (n int, b
 // needsBranch reports whether a share cannot be sent as it is, because the address gives it another
 // priority.
 func (m *multicast) needsBranch(e *entry) bool {
-	return m.a.Priority >= 0 && e.kind == shareEntry && e.next() == 0 && m.a.priorityOf(e.d) != e.d.Priority
+	return e.kind == shareEntry && e.next() == 0 && m.a.priorityOf(e.d) != e.d.Priority
 }
 
 // branch turns a share into a delivery of the address, for s.

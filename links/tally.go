@@ -39,6 +39,14 @@ func (t *tally) forget() {
 	*t = tally{left: t.left, open: t.open}
 }
 
+// yieldsTo reports whether an outcome is stronger than all so far.
+func (t *tally) yieldsTo(state *messaging.DeliveryState) bool {
+	if state.Kind == t.state.Kind && state.Kind != messaging.StateModified {
+		return false
+	}
+	return strength(state) > strength(&t.state)
+}
+
 func strength(state *messaging.DeliveryState) int {
 	if isUnmatched(state) {
 		return 1
@@ -72,20 +80,21 @@ func (d *Delivery) resolveOne(by *transport.Conn, settled, told bool, state mess
 	d.mu.Lock()
 	t := &d.tally
 	if !told {
-		if t.left--; strength(&state) > strength(&t.state) {
+		if t.left--; t.yieldsTo(&state) {
 			t.keep(state, by)
 		}
 	}
 	if settled {
 		t.open--
 	}
-	final, all, news := t.state, t.left == 0, !told || t.open == 0
-	settled = t.open == 0
-	d.mu.Unlock()
-	if all && news {
-		if final.Kind == messaging.StateReleased {
-			final = d.Declined()
-		}
-		d.Resolve(by, settled, final)
+	if news := !told || t.open == 0; t.left != 0 || !news {
+		d.mu.Unlock()
+		return
 	}
+	final, settled := t.state, t.open == 0
+	d.mu.Unlock()
+	if final.Kind == messaging.StateReleased {
+		final = d.Declined()
+	}
+	d.Resolve(by, settled, final)
 }

@@ -73,20 +73,28 @@ func (m *multicast) fanOut(targets []*Destination, d *links.Delivery, by *transp
 		m.fanOutStream(targets, d, by)
 	case len(targets) == 1 && targets[0].isClient():
 		m.place(targets[0], newEntry(d), by)
-	case d.Forkable():
-		m.fork(targets, d, by)
 	default:
-		for d.Left() > 0 {
-			m.fork(targets, d.Next(by), by)
-		}
-		d.Release()
+		m.share(targets, d, by)
 	}
 }
 
-func (m *multicast) fork(targets []*Destination, d *links.Delivery, by *transport.Conn) {
-	if n := int32(d.Len()); d.Shares() == 0 && slices.ContainsFunc(targets, func(s *Destination) bool { return s.delays(n) }) {
+// share gives each target a share of d. Outcomes are tallied for single messages, so only a pre-settled run
+// stays whole.
+func (m *multicast) share(targets []*Destination, d *links.Delivery, by *transport.Conn) {
+	if n := int32(d.Left()); d.Shares() == 0 && slices.ContainsFunc(targets, func(s *Destination) bool { return s.delays(n) }) {
 		d.Compact() // which cannot be done once it is shared
 	}
+	if d.Forkable() {
+		m.fork(targets, d, by)
+		return
+	}
+	for d.Left() > 0 {
+		m.fork(targets, d.Next(by), by)
+	}
+	d.Release()
+}
+
+func (m *multicast) fork(targets []*Destination, d *links.Delivery, by *transport.Conn) {
 	d.Fork(len(targets), false)
 	e := newEntry(d)
 	e.siblings = len(targets) > 1
@@ -203,10 +211,12 @@ func (m *multicast) bind(s *Destination, e *entry, by *transport.Conn) (n int, b
 	switch {
 	case e.isStream():
 		s.Add(c)
-	case e.kind == shareEntry && s.far() && s.InTransit(d):
-		c = s.BindShare(d, e.next(), int(e.left), by)
 	case e.kind == shareEntry:
-		c = s.BindShare(d, e.next(), int(s.credit()), by)
+		most := int(e.left)
+		if most > 1 && !s.InTransit(d) {
+			most = int(s.credit())
+		}
+		c = s.BindShare(d, e.next(), most, by)
 	case d.Len() > 1 && s.TakesRun(d):
 		c = s.BindSome(d, int(s.credit()), by, links.KeepNot)
 	default:

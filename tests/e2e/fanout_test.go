@@ -13,6 +13,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/buffers"
 	"sluice/router/control/config"
+	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
 )
 
@@ -173,4 +174,32 @@ func TestPatience_IsShown(t *testing.T) {
 			wantProblems(t, "it has caught up", r)
 		})
 	}
+}
+
+// Management shows why a new link to a topic, or an anonymous one, gets no credit.
+func TestFullAddress_WaitingLinksAreShown(t *testing.T) {
+	o := bubble.Options{Addresses: []config.Address{{Prefix: "t", Distribution: config.Topic, WaitingHighCount: 2, WaitingLowCount: 1}}}
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, o)
+		in, out := r.Receiver("in", "t/#", 0), publishOn(r.Connect("out"), "")
+		out.send(true, addressedTo("t/a", "t/a", "t/a")...)
+		out.Goodbye()
+		anonymous, named := r.Connect("anonymous"), r.Connect("named")
+		anonymous.Attach(Sending("out", 0, ""))
+		named.Attach(Sending("out", 0, "t/b"))
+		wait(60)
+		waiting := 0
+		for _, id := range r.Inside().Links() {
+			if l, ok := r.Inside().Link(id); ok && l.WaitsFor == "address" {
+				waiting++
+			}
+		}
+		full := slices.ContainsFunc(r.Inside().Problems(), func(p measure.Problem) bool { return p.Kind == measure.FullAddress })
+		if waiting != 2 || !full {
+			t.Errorf("%d of 2 links wait for an address, and the problems are %+v", waiting, r.Inside().Problems())
+		}
+		in.Write(Flow(0, 0, 10))
+		anonymous.Until("the address has room", "flow handle=0")
+		named.Until("the address has room", "flow handle=0")
+	})
 }

@@ -386,6 +386,9 @@ func (f *finding) idle(a *idle) *measure.Problem {
 	}
 	if a.kind == measure.FullAddress {
 		p.Text = fmt.Sprintf("address %q is full: %s wait at router %s, and senders get no credit", told(a.name), number(a.waiting, "message"), f.Router.ID)
+		if a.senders == 0 {
+			p.Text += ". That includes those to its topic or exchange, and new anonymous links of users who have left messages there"
+		}
 		p.Advice, p.Command = "See which receivers are slow", "sluice stat links --stuck"+named(a.name)
 		return p
 	}
@@ -414,7 +417,7 @@ func (f *finding) addresses() {
 		}
 		name, ok := address.ParseKey(a.Key)
 		v := a.Measure()
-		if !ok || name.Class != address.Mobile || v.Service || v.Producers == 0 {
+		if !ok || name.Class != address.Mobile || v.Service || v.Producers == 0 && gate != links.GateFull {
 			return
 		}
 		if gate == links.GateClosed && (a.Takes() || name.Phase == address.PhaseFallback) {

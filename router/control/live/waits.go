@@ -56,7 +56,11 @@ func (st *State) senderWaitsFor(k *knownLink, l *links.Status) string {
 		return forWindow
 	case a != nil && !a.Takes():
 		return forReceiver // the credit that it may still have is of no use
-	case l.Credit > 0 || a == nil || l.Key == "":
+	case l.Credit > 0:
+		return ""
+	case l.Key == "" && k.unexplained(l):
+		return forAddress // that its user's earlier links have filled
+	case a == nil || l.Key == "":
 		return ""
 	case a.Gate() == links.GateClosed:
 		return forReceiver
@@ -66,8 +70,16 @@ func (st *State) senderWaitsFor(k *knownLink, l *links.Status) string {
 		return st.pendingFor(k, a)
 	case k.conn.Driver.Conn().Holder().Waits():
 		return forMemory
+	case (a.Topic || a.Spreads()) && k.unexplained(l):
+		return forAddress // that it feeds
 	}
 	return ""
+}
+
+// unexplained reports whether a client's link lacks credit for no reason of its own.
+func (k *knownLink) unexplained(l *links.Status) bool {
+	idle := l.Unsettled == 0 && !l.Stopped && !k.conn.Driver.Conn().Holder().Waits()
+	return idle && k.conn.Peer().Class() == links.Endpoint && k.conn.Role == config.RoleNormal
 }
 
 // pendingFor says what the messages of a sender wait for that have no outcome. Those

@@ -49,6 +49,8 @@ type Copy struct {
 	charged int64 // bytes in account
 	closed  bool  // account takes no more of them
 	partial bool  // the outlet counts the message as one that has not arrived completely
+
+	concluded bool // see conclude
 }
 
 var copyPool = sync.Pool{New: func() any { return new(Copy) }}
@@ -208,7 +210,11 @@ func (c *Copy) leaveOutlet(by *transport.Conn, e copyEvent, was copyState) {
 	case was == copyBound:
 		o.unqueue(c)
 	default:
-		o.countDone(c.n)
+		if c.concluded {
+			o.concluded.Add(-1)
+		} else {
+			o.countDone(c.n)
+		}
 		if o.hop != nil && !c.transit {
 			if e == receiverSettled && o.tuned() && !c.to.stream {
 				o.grow(c, by)

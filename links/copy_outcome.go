@@ -44,6 +44,7 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 			// it, and settles or waits until the receiver does.
 			if c.told == 0 {
 				c.told = state.Kind
+				c.conclude()
 				c.tell(state)
 			}
 			if !c.d.Settled() { // meanwhile
@@ -59,6 +60,15 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 	}
 	c.part(p.ID, p.N, func(c *Copy) { c.settle(&state) })
 	return true
+}
+
+// conclude takes the copy off the load of a receiver that has told its outcome and settles second. What
+// remains is for the sender to do.
+func (c *Copy) conclude() {
+	if c.concluded = c.to.second; c.concluded {
+		c.outlet.concluded.Add(1)
+		c.outlet.countDone(c.n)
+	}
 }
 
 // disposedAlone is Disposed for messages of a run of which the receiver says an outcome, and does

@@ -129,7 +129,10 @@ func (o *Outlet) ExpireGrowth(now int64) {
 
 // Idle tells whether the outlet has no messages, and no grown window that has to expire. It is called
 // under the lock of the address.
-func (o *Outlet) Idle() bool { return o.Load() == 0 && o.Outgoing() <= 0 && o.extra() == 0 }
+func (o *Outlet) Idle() bool {
+	unsettled := o.Load() > 0 || o.concluded.Load() > 0
+	return !unsettled && o.Outgoing() <= 0 && o.extra() == 0
+}
 
 func (o *Outlet) closeGrowth() {
 	if g := o.growth.Load(); g != nil {

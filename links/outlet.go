@@ -61,6 +61,7 @@ type Outlet struct {
 	unpipelined bool   // see SetPipelining
 
 	done      atomic.Uint32 // how many of given have an outcome, or have come back
+	concluded atomic.Int32  // of those, the ones that wait for their sender to settle
 	pending   atomic.Int32  // messages that count towards window
 	window    atomic.Int32
 	adaptive  *adaptiveWindow // nil if the window stays as it is

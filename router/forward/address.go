@@ -145,9 +145,8 @@ func (a *Address) forward(d *links.Delivery, by *transport.Conn) {
 			d.From().NoteStarved(by)
 		}
 	}
-	if a.subscriber().skips(d.Left()) {
-		a.share.gaveBack(l, d.Left())
-		a.drop(newEntry(d), causeSlow, by)
+	if s := a.subscriber(); s.behind() {
+		s.skip(l, d, by)
 		return
 	}
 	if l.ahead(a.priorityOf(d)) {

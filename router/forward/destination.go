@@ -123,8 +123,13 @@ func (s *Destination) spent(l *lane, d *links.Delivery) bool {
 	return s.address.share.withholds(l) && !s.drains
 }
 
-// left is the credit of a receiver that is not used up.
-func (s *Destination) left() int32 { return max(s.limit.Sub(s.bound), 0) }
+// left is the credit of a receiver that is not used up. That of one which is being skipped does not count.
+func (s *Destination) left() int32 {
+	if s.lag.isSkipped() {
+		return 0
+	}
+	return max(s.limit.Sub(s.bound), 0)
+}
 
 // uses has n messages more, or fewer, take credit of a receiver.
 func (s *Destination) uses(n int) { s.setCredit(s.limit, s.bound+amqp.SequenceNo(n)) }

@@ -55,8 +55,7 @@ func (p *destinations) remove(s *Destination) {
 // offer has s considered for the next message. It is called whenever s may have got credit
 // or room.
 func (p *destinations) offer(s *Destination) {
-	competes := s.address.multicast == nil && !s.elsewhere() && !s.lag.isSkipped()
-	if competes && p.has(s) && s.left() > 0 {
+	if s.address.multicast == nil && !s.elsewhere() && p.has(s) && s.left() > 0 {
 		p.ready.put(s)
 	}
 }

@@ -60,7 +60,7 @@ func newDispatcher(r *links.Receiver, from origin) *dispatcher {
 // close delivers what is left.
 func (p *dispatcher) close() {
 	p.flush()
-	p.publication.reset()
+	p.forgetTopic()
 	p.r, p.origin = nil, nil
 	dispatcherPool.Put(p)
 }

@@ -61,6 +61,8 @@ func (e *entry) next() int { return int(e.total - e.left) }
 
 func (e *entry) isStream() bool { return e.kind == streamEntry }
 
+func (e *entry) growing() bool { return !e.d.Complete() }
+
 // A cause says why an entry is dropped.
 type cause uint8
 

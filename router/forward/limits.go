@@ -237,6 +237,7 @@ func (a *Address) senderLeft(r *links.Receiver) (over bool) {
 		for l := range a.lanes {
 			a.dropNewest(l, messages, bytes, expendable)
 		}
+		a.watermark(r.Conn())
 	}
 	a.unlock(r.Conn()) // which drops streams, and only then do they count no more
 	a.mu.Lock()

@@ -251,7 +251,7 @@ func (m *multicast) takeBack(s *Destination, unsent links.Unsent, by *transport.
 	a := m.a
 	back := make([]entry, 0, unsent.Len())
 	for _, d := range unsent.Deliveries {
-		d.AssignTo(a, a.came, a.Priority)
+		a.enter(d)
 		e := newEntry(s.prepare(d))
 		e.siblings = true
 		back = append(back, e)

@@ -70,10 +70,19 @@ func (s *Destination) skips(n int) bool {
 // behind reports whether s has exceeded the patience, and has not caught up since.
 func (s *Destination) behind() bool {
 	if s.lag.isSkipped() && (s.address.Patience == 0 || s.caughtUp()) {
-		s.lag.state, s.lag.since = waited, 0
-		s.address.dests.offer(s)
+		s.setPacing(waited)
 	}
 	return s.lag.isSkipped()
+}
+
+// setPacing also keeps the credit of a skipped worker from other routers, so that their workers get its part.
+func (s *Destination) setPacing(state pacing) {
+	before := s.left()
+	s.lag.state, s.lag.since = state, 0
+	if p := &s.address.dests; !s.far() && p.has(s) {
+		p.credit += int(s.left() - before)
+		p.offer(s)
+	}
 }
 
 // caughtUp reports whether s has finished all its messages, and can take another.
@@ -82,9 +91,9 @@ func (s *Destination) caughtUp() bool {
 	return s.Load() == 0 && s.credit() > 0 && (s.party == traffic.Broker || !s.Slow())
 }
 
-// skips is the same for a shared subscription, which has caught up as soon as a worker takes a message.
+// behind is the same for a shared subscription, which has caught up as soon as a worker takes a message.
 // S may be nil.
-func (s *subscriber) skips(n int) bool {
+func (s *subscriber) behind() bool {
 	if !s.isSkipped() {
 		return false
 	}
@@ -94,10 +103,28 @@ func (s *subscriber) skips(n int) bool {
 	ready := func(w *Destination) bool { return !w.behind() && w.credit() > 0 && !w.AwaitRoom() }
 	if slices.ContainsFunc(s.a.dests.list, ready) || s.a.Patience == 0 {
 		s.lag.state, s.lag.since = waited, 0
-		return false
 	}
-	s.lag.missed += uint64(n)
-	return true
+	return s.isSkipped()
+}
+
+// skipCause is what becomes of a message in l while the subscription is being skipped. It goes back if it has
+// come from a router with other workers.
+func (s *subscriber) skipCause(l *lane, d *links.Delivery) cause {
+	otherWorkers := l.source != nil && l.source.Shared || l.router != nil && s.a.dests.elsewhereToo()
+	if otherWorkers && d.Returnable() {
+		return causeReturned
+	}
+	return causeSlow
+}
+
+// skip ends a message that has come for l while the subscription is being skipped.
+func (s *subscriber) skip(l *lane, d *links.Delivery, by *transport.Conn) {
+	why := s.skipCause(l, d)
+	if why == causeSlow {
+		s.lag.missed += uint64(d.Left())
+	}
+	s.a.share.gaveBack(l, d.Left())
+	s.a.drop(newEntry(d), why, by)
 }
 
 func (s *subscriber) isSkipped() bool { return s != nil && s.lag.isSkipped() }
@@ -174,7 +201,11 @@ type linkState struct {
 func (s *Destination) observe() (st linkState) {
 	l := s.Link()
 	if l == nil {
-		return linkState{relays: true}
+		st.relays = true
+		if carriers := s.Carriers(); len(carriers) > 0 {
+			locked(carriers[0], func(c *transport.Conn) { st.relays = !c.Throttled() })
+		}
+		return st
 	}
 	locked(l, func(c *transport.Conn) {
 		_, st.awaits = l.Awaited()
@@ -202,10 +233,9 @@ func (s *Destination) overdue(link linkState, now int64) bool {
 	if a.Patience == 0 || !g.exceeds(s.patience(), now, s.Done(), outstanding) {
 		return false
 	}
-	g.state = skipped
+	s.setPacing(skipped)
 	g.missed += uint64(s.lane.len())
 	a.multicast.dropLane(s, causeSlow)
-	a.dests.ready.drop(s) // the other workers of a shared subscription get its part
 	return true
 }
 
@@ -219,6 +249,8 @@ func (s *Destination) followsStream(link linkState, moved bool) bool {
 		return false
 	case s.isClient():
 		return link.awaits || moved
+	case !link.relays && m.streams.messages.Load() > 1: // they pile up in front of a slow network
+		return false
 	}
 	return s.lane.len() == 0 || s.lane.streams == 0 // it has the stream on another link
 }
@@ -261,10 +293,11 @@ func (s *subscriber) sweepPatience(now int64, streaming bool) {
 
 // dropIfSkipped drops what waits at a shared subscription that is being skipped. S may be nil.
 func (s *subscriber) dropIfSkipped() {
-	if !s.skips(0) {
+	if !s.behind() {
 		return
 	}
 	for l := range s.a.lanes {
+		s.a.dropIf(l, causeReturned, func(d *links.Delivery) bool { return s.skipCause(l, d) == causeReturned })
 		s.lag.missed += uint64(s.a.dropIf(l, causeSlow, everyDelivery))
 	}
 	s.a.watermark(nil)
@@ -286,7 +319,7 @@ func (a *Address) Skipped(l links.Link) (missed uint64, now bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if s := a.subscriber(); s != nil && s.shared() {
-		return s.lag.missed, s.skips(0)
+		return s.lag.missed, s.behind()
 	}
 	if a.Patience == 0 && a.Stats.DroppedSlow.Load() == 0 {
 		return 0, false

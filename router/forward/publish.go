@@ -25,7 +25,7 @@ type publication struct {
 	chosen  []*subscriber // of matched, those that want the present message
 }
 
-func (p *publication) reset() {
+func (p *publication) forgetTopic() {
 	if p.name != "" {
 		clear(p.matched[:cap(p.matched)])
 		clear(p.chosen[:cap(p.chosen)])

@@ -281,7 +281,7 @@ func (a *Address) travelling() (n int, priority uint8, reach uint32) {
 	for _, s := range a.metering.sources() {
 		add(&s.request, s.Available)
 	}
-	if a.subscriber().skips(0) { // other routers grant credit only when asked, and credit ends the skipping
+	if a.subscriber().behind() { // other routers grant credit only when asked, and credit ends the skipping
 		n, reach = n+1, math.MaxUint32
 	}
 	return n, priority, reach

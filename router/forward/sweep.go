@@ -81,7 +81,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 // timedLinks returns the links that have messages which may expire or time out.
 func (a *Address) timedLinks() (list []*links.Sender) {
 	for _, s := range a.dests.list {
-		if !s.far() && (s.Pending() > 0 || a.UnsettledTimeout > 0 && s.Load() > 0) {
+		if !s.far() && (s.Pending() > 0 || a.UnsettledTimeout > 0 && !s.Idle()) {
 			list = append(list, s.Link())
 		}
 	}

@@ -93,9 +93,10 @@ func (a *Address) wait(l *lane, e entry, by *transport.Conn) {
 		}
 	case e.kind == ownedEntry:
 		e.d.Compact()
-	case e.isStream() && l.streams > 0:
+	}
+	if fansOut := a.multicast != nil || a.subscriber() != nil; fansOut && e.growing() {
 		// Two streams would wait for each other if two receivers began them in different orders.
-		l.queue.Promote(priority, (*entry).isStream)
+		l.queue.Promote(priority, (*entry).growing)
 	}
 	l.queue.Push(priority, e)
 	a.entered(l, &e)

@@ -1,0 +1,130 @@
+package guarantees
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/amqptest"
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
+	"sluice/tests/harness/bubble"
+)
+
+func patientLine(routers ...string) path {
+	return path{name: strings.Join(routers, "-"), routers: routers, configure: func(o *bubble.Options) {
+		for i := range o.Addresses {
+			o.Addresses[i].MulticastPatience = time.Second
+		}
+	}}
+}
+
+// offerFor offers ten times perStep messages a second, and returns by how much count has grown in each second.
+func offerFor(f *fixture, s *sender, perStep, seconds int, count func() int) (rates []int) {
+	all := f.offer(s, 0, 300, traits{})
+	for range seconds {
+		before := count()
+		for range 10 {
+			s.enqueue(perStep, all.template)
+			f.sleep(time.Second / 10)
+		}
+		rates = append(rates, count()-before)
+	}
+	return rates
+}
+
+// A worker that is skipped leaves its messages to the healthy one, wherever it is.
+func TestHungWorkerLeavesItsPartToOthers(t *testing.T) {
+	kind := addressKind{name: "shared", target: event, source: "$share/a/" + event}
+	for _, routers := range [][]string{{"A"}, {"A", "B"}, {"A", "E"}, {"E", "A"}, {"E1", "A", "B", "E2"}} {
+		for _, b := range bottlenecks {
+			for _, presettled := range []bool{false, true} {
+				if presettled && b == slowSettlement {
+					continue // there is nothing to settle
+				}
+				f, c := fixture{addressKind: kind, bottleneck: b}, cell{patientLine(routers...), small, presettled, 2 * time.Millisecond}
+				t.Run(c.path.name+"/"+f.cellName(c), func(t *testing.T) {
+					f.execute(t, c, func(f *fixture) {
+						healthy := f.worker(site{router: f.near.router}, f.source, 10, 2*time.Millisecond)
+						f.attachReceivers()
+						rates := offerFor(f, f.newSender(), 10, 8, func() int { return len(healthy.received) })
+						if last := rates[len(rates)-1]; last < 95 || f.total(droppedSlow) > 1 { // which may have been half sent
+							t.Errorf("the healthy worker got %v of 100 messages a second, and %d were dropped", rates, f.total(droppedSlow))
+						}
+					})
+				})
+			}
+		}
+	}
+}
+
+// A receiver that settles second waits for the sender, who waits for the hung one. That is not its own lag.
+func TestReceiverThatSettlesSecondIsNotSkipped(t *testing.T) {
+	for _, routers := range [][]string{{"A"}, {"A", "B"}, {"E", "A"}} {
+		f := fixture{addressKind: addressKind{name: "multicast", target: topic, source: topic}, bottleneck: slowSettlement}
+		c := cell{patientLine(routers...), small, false, 2 * time.Millisecond}
+		t.Run(c.path.name, func(t *testing.T) {
+			f.execute(t, c, func(f *fixture) {
+				a := amqptest.Receiving("second", 0, topic)
+				a.ReceiverSettleMode = amqp.ReceiverSettleSecond
+				l, got := f.attach(site{router: f.far.router}, a), 0
+				l.onDelivery = func(d delivery) {
+					got++
+					l.conn.send(l.session.channel, &frames.Disposition{Role: amqp.RoleReceiver, First: d.id, Last: d.id, State: messaging.Accepted})
+				}
+				f.sleep(propagation)
+				l.grant(1000, false)
+				f.attachReceivers()
+				if rates := offerFor(f, f.newSender(), 1, 5, func() int { return got }); got != 50 {
+					t.Errorf("it got %v of 10 messages a second", rates)
+				}
+			})
+		})
+	}
+}
+
+// Streams reach all subscriptions in one order, whatever their priorities.
+func TestStreamsOfDifferentPriorityDoNotCross(t *testing.T) {
+	for _, sources := range [][2]string{{"$share/a/" + event, "$share/b/" + event}, {events + "/#", event + "/#"}, {event, event}} {
+		f := fixture{addressKind: addressKind{name: "topic", target: event}}
+		t.Run(sources[0], func(t *testing.T) {
+			f.execute(t, cell{paths[0], small, false, 0}, func(f *fixture) {
+				early, late := f.worker(f.far, sources[0], 100, 0), f.worker(f.far, sources[1], 0, 0)
+				f.sleep(propagation)
+				first, second := f.newSender(), f.newSender()
+				f.send(first, 1, 6<<20, traits{priority: 4})
+				f.send(second, 1, 6<<20, traits{priority: 7})
+				f.sleep(time.Second)
+				late.grant(10, false)
+				f.sleep(5 * time.Second)
+				if len(early.received) != 2 || len(late.received) != 2 {
+					t.Errorf("the receivers got %d and %d of 2 messages", len(early.received), len(late.received))
+				}
+			})
+		})
+	}
+}
+
+// A router behind a slow network is skipped, whatever the size of the messages.
+func TestSlowNetworkIsSkipped(t *testing.T) {
+	for _, routers := range [][]string{{"A", "B"}, {"A", "E"}} {
+		for _, size := range []int{100_000, 200_000} {
+			f, line := fixture{addressKind: addressKind{name: "multicast", target: topic, source: topic}}, patientLine(routers...)
+			line.bandwidth = 400_000
+			t.Run(fmt.Sprint(line.name, "/", size), func(t *testing.T) {
+				f.execute(t, cell{line, small, false, 2 * time.Millisecond}, func(f *fixture) {
+					near := f.worker(site{router: f.near.router}, topic, 1000, 0)
+					f.worker(site{router: f.far.router}, topic, 1000, 0)
+					f.sleep(2 * propagation)
+					f.send(f.newSender(), 100, size, traits{})
+					f.sleep(30 * time.Second) // the network carries 1.5 MB in that time
+					if len(near.received) != 100 || f.total(droppedSlow) == 0 {
+						t.Errorf("the local receiver got %d of 100 messages, and the other missed %d", len(near.received), f.total(droppedSlow))
+					}
+				})
+			})
+		}
+	}
+}

@@ -57,9 +57,12 @@ compat: build
 	SLUICE_BIN="$(BINARY)" $(GO) test -count=1 ./tests/compat
 
 # test needs only Go, so a missing tool never fails it. test-race repeats these
-# packages and does require their tools.
+# packages and does require their tools. Randomized tests use fewer seeds,
+# except in CI and for test-all.
+SHORT = $(if $(CI),,-short)
+test-all: SHORT =
 test: build
-	@CI= SLUICE_BIN="$(BINARY)" $(GOTEST) $(FAST)
+	@CI= SLUICE_BIN="$(BINARY)" $(GOTEST) $(SHORT) $(FAST)
 
 # test-deps lists and installs what test-all needs. clients is its former name.
 test-deps clients:
@@ -74,7 +77,7 @@ test-all: test
 	@SLUICE_SUMMARY="$(SUMMARY)" $(MAKE) --no-print-directory -k -j2 test-race test-external test-load && result=passed || result=FAILED; \
 		echo; echo "test-all $$result"; sort -u "$(SUMMARY)" | sed 's/^/  /'; test $$result = passed
 
-# With -short, randomized tests use fewer seeds; test and race use them all.
+# With -short, randomized tests use fewer seeds; test-all and race use them all.
 # Two things take minutes under the race detector and are left to those targets:
 # the routing engine, which has no goroutines or buffers, and two of the three
 # topologies of the flood of unread replies.

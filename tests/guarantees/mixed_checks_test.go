@@ -296,6 +296,8 @@ func (m *mixed) handsOver(s *subscription) bool {
 		if m.everHad(s.kind, func(c *consumer) bool { return c.fallback != first.fallback }) {
 			return true
 		}
+	case s.source.shared() && m.patience && len(s.members) > 1: // a skipped worker gives back what it has not been sent
+		return true
 	case s.source.shared() && m.refusals && !deferred(checkShareKeeps):
 		return true
 	}

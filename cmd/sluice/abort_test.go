@@ -27,7 +27,6 @@ func TestCreditSurvivesAbortedDeliveries(t *testing.T) {
 		"manage query --timeout 5m":   64,
 	} {
 		t.Run(command, func(t *testing.T) {
-			t.Parallel()
 			l, err := net.Listen("tcp", "127.0.0.1:0")
 			noError(t, err)
 			ended := make(chan int, 1)

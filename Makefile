@@ -80,9 +80,10 @@ test-all: test
 # With -short, randomized tests use fewer seeds; test-all and race use them all.
 # Two things take minutes under the race detector and are left to those targets:
 # the routing engine, which has no goroutines or buffers, and two of the three
-# topologies of the flood of unread replies.
+# topologies of the flood of unread replies. -cpu 1 avoids a crash of the Go
+# runtime in tests with fake time (tests/harness/bubble/race.go).
 test-race: binaries
-	@$(BINS) CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -tags poison -short \
+	@$(BINS) CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -tags poison -short -cpu 1 \
 		-skip '^Test(Edge_ServiceWithA)?ClientThatDoesNotReadReplies' $(filter-out ./router/control/mesh,$(FAST))
 
 test-external: binaries

@@ -36,6 +36,7 @@ const (
 // Add puts a copy into the batch.
 func (o *Outlet) Add(c *Copy) {
 	c.unpark()
+	o.allowBatches(c)
 	o.batch = append(o.batch, item{c: c})
 	o.batched += c.n
 	o.reserved += c.windowed()

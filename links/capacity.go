@@ -41,9 +41,26 @@ type tuning struct {
 
 	// The time from arrival to outcome.
 	minDelay int64
-	// pausedDelay is that of the latest outcome after a pause. Unlike minDelay, it shows distant
-	// receivers on a link that has near ones too. It counts until pausedUntil.
-	pausedDelay, pausedUntil int64
+	paused   pausedDelay
+}
+
+// A pausedDelay is that of the latest outcome after a pause. Unlike the minimum, it shows distant
+// receivers on a link that has near ones too.
+type pausedDelay struct{ delay, until int64 }
+
+// add takes the delay of an outcome, and the time since the one before.
+func (p *pausedDelay) add(now, delay, pause int64) {
+	if pause*pauseShare >= delay && delay > p.at(now) {
+		p.delay, p.until = delay, now+quietTime
+	}
+}
+
+// at returns the delay; 0 if it is out of date.
+func (p *pausedDelay) at(now int64) int64 {
+	if now >= p.until {
+		return 0
+	}
+	return p.delay
 }
 
 func (r *Receiver) tuningState() *tuning {
@@ -60,9 +77,7 @@ func (r *Receiver) timeOutcome(arrived int64) {
 	if t.minDelay == 0 || delay < t.minDelay || pause >= quietTime {
 		t.minDelay = delay
 	}
-	if pause*pauseShare >= delay && (delay > t.pausedDelay || now >= t.pausedUntil) {
-		t.pausedDelay, t.pausedUntil = delay, now+quietTime
-	}
+	t.paused.add(now, delay, pause)
 }
 
 // tune tells the windows what has been passed on since the last call.
@@ -115,8 +130,8 @@ func (t *tuning) cycle(c *transport.Conn, base, local int64) (rtt, limit int64) 
 		return 0, base
 	case rtt >= longPath && t.deliveries.Size(c.Now, 0) >= local*deliveryBytes:
 		return max(rtt, batchTime), maxCapacity
-	case c.Now < t.pausedUntil:
-		rtt = c.RTT() + t.pausedDelay
+	case t.paused.at(c.Now) != 0:
+		rtt = c.RTT() + t.paused.delay
 	}
 	return max(rtt, batchTime), local
 }

@@ -7,18 +7,23 @@ import (
 	"sluice/buffers"
 )
 
-// multicastBytes is what a multicast address may have without an outcome at a next hop, before growth.
-// It leaves room for receivers that settle in batches.
-const multicastBytes = 8 << 20
+// batchBytes is what may be without an outcome at a next hop before growth, for a multicast address and for
+// unsettled messages up an uplink. It leaves room for receivers that settle in batches.
+const batchBytes = 8 << 20
 
-// hopGrowth widens the limits of an outlet whose next hop grants no credit per address: multicast, and
-// receivers at Qpid Dispatch. It follows the bytes that get an outcome per round trip.
+// hopGrowth widens the limits of an outlet whose next hop grants no credit per address: multicast,
+// receivers at Qpid Dispatch, and the anonymous link of an uplink. It follows the bytes that get an outcome
+// per round trip.
 type hopGrowth struct {
 	// extra is the growth in bytes. It is credited to the outlet's account, which raises both marks.
 	extra atomic.Int64
+	// batches says that the window is at least batchBytes. It changes under the lock of the address.
+	batches atomic.Bool
 
-	mu     mutex[hopGrowth] // guards window, and changes of extra
+	mu     mutex[hopGrowth] // guards the fields below, and changes of extra
 	window buffers.Window
+	doneAt int64 // when the last outcome came
+	paused pausedDelay
 }
 
 // RTT is the minimum round-trip time to the next router in nanoseconds; 0 if it is unknown.
@@ -31,6 +36,9 @@ func (h *Hop) RTT() (rtt int64) {
 
 // tuned tells whether the outlet leads to a hop without a fixed window.
 func (o *Outlet) tuned() bool { return o.hop != nil && o.hop.budgets.Capacity == 0 }
+
+// toInterior tells whether the outlet leads up the anonymous link of an edge router.
+func (o *Outlet) toInterior() bool { return o.tuned() && o.hop.side != nil }
 
 // InTransit tells whether a multicast copy of d is exempt from the window: it neither waits for it nor
 // counts in it. The message counts in the window of the first sluice interior router until its outcome.
@@ -46,27 +54,49 @@ func (o *Outlet) extra() int64 {
 	return 0
 }
 
+func (o *Outlet) growthState() *hopGrowth {
+	if o.growth.Load() == nil {
+		o.growth.CompareAndSwap(nil, new(hopGrowth))
+	}
+	return o.growth.Load()
+}
+
+// allowBatches widens the window for an unsettled message that goes to the interior router. That router
+// does not say whether the message waits there, or has reached a receiver that settles in batches. It is
+// called under the lock of the address, which looks for room by itself.
+func (o *Outlet) allowBatches(c *Copy) {
+	if c.multi || c.d.Presettled() || !o.toInterior() {
+		return
+	}
+	if g := o.growthState(); !g.batches.Load() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.batches.Store(true)
+		o.account.budget.Credit(g.update(o, c.d.Arrived))
+	}
+}
+
 // maxWindow is the most messages that may be without an outcome.
 func (o *Outlet) maxWindow() int32 { return hopWindow + int32(o.extra()/deliveryBytes) }
 
 // grow counts a copy that the receiver has settled. The round trip is the shortest time to an outcome
 // since the outlet was last empty, so a queue at a slow receiver does not lengthen it.
 func (o *Outlet) grow(c *Copy, by *transport.Conn) {
-	rtt := o.minRTT.Load()
-	if took := max(by.Now-c.sentAt, 1); rtt == 0 || took < rtt {
+	rtt, took := o.minRTT.Load(), max(by.Now-c.sentAt, 1)
+	if rtt == 0 || took < rtt {
 		rtt = took
 		o.minRTT.Store(rtt)
 	}
 	if o.pending.Load() <= c.n {
 		o.minRTT.Store(0)
 	}
+	if o.toInterior() && !c.multi {
+		rtt = max(rtt, o.growthState().farthest(by.Now, took))
+	}
 	if rtt < buffers.LongRTT {
 		return
 	}
-	if o.growth.Load() == nil {
-		o.growth.CompareAndSwap(nil, new(hopGrowth))
-	}
-	g, base := o.growth.Load(), o.account.budget.High
+	g, base := o.growthState(), o.account.budget.High
 	n := int64(c.n) * deliveryBytes
 	g.mu.Lock()
 	// A message counts as at least its share of the initial window, so the count grows too.
@@ -76,10 +106,27 @@ func (o *Outlet) grow(c *Copy, by *transport.Conn) {
 	o.account.uncharge(more, by)
 }
 
+// farthest returns the round trip of the most distant receivers, for an outlet that carries many addresses.
+// Once the window has grown there are no pauses, so the measurement stands while outcomes take that long.
+func (g *hopGrowth) farthest(now, took int64) int64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.paused.add(now, min(took, quietTime), now-g.doneAt)
+	g.doneAt = now
+	rtt := g.paused.at(now)
+	if rtt != 0 && took > rtt-rtt/8 && took < 2*rtt {
+		g.paused.until = now + quietTime
+	}
+	return rtt
+}
+
 // update follows the window, and returns by how much it has grown. It is called under g.mu.
 func (g *hopGrowth) update(o *Outlet, now int64) (more int64) {
 	base := o.account.budget.High
 	extra := g.window.Size(now, base) - base
+	if g.batches.Load() {
+		extra = max(extra, batchBytes-base)
+	}
 	if more = extra - g.extra.Swap(extra); more < 0 {
 		o.account.budget.Charge(-more)
 	}
@@ -92,7 +139,7 @@ func (g *hopGrowth) update(o *Outlet, now int64) (more int64) {
 // fitWindow sets the window in messages. It bounds the bytes of multicast copies too, which ignore the
 // marks of the account.
 func (o *Outlet) fitWindow() {
-	fit := (multicastBytes + o.extra()) / int64(max(o.copySize.Load(), 1))
+	fit := (batchBytes + o.extra()) / int64(max(o.copySize.Load(), 1))
 	o.window.Store(int32(min(int64(o.maxWindow()), fit)))
 }
 
@@ -114,6 +161,9 @@ func (o *Outlet) ExpireGrowth(now int64) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if o.Load() == 0 {
+		g.batches.Store(false)
+	}
 	if g.window.Size(now, 0) == 0 {
 		g.update(o, now)
 	}
@@ -121,8 +171,8 @@ func (o *Outlet) ExpireGrowth(now int64) {
 		o.NoteBottleneck(now, transport.BottleneckMemoryPool)
 	}
 	free := o.account.budget.High
-	if o.copySize.Load() > 0 {
-		free = multicastBytes
+	if o.copySize.Load() > 0 || g.batches.Load() {
+		free = batchBytes
 	}
 	g.window.Hold(o.Outgoing() - free)
 }

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"sluice/amqp"
@@ -137,6 +138,9 @@ func (c *Client) anonymous(of *Connection) *forward.Anonymous {
 	n := &forward.Anonymous{Lookup: of.lookup(), Stats: &c.router.Table.Past}
 	if !c.peer.Private && !c.peer.Router {
 		n.User = c.router.leftovers.Account(of.User)
+	}
+	if c.router.Identity.Edge {
+		n.Uplink = &linkUplink{c.router, upwardName("link/" + strconv.FormatUint(c.router.anonymousLinks.Add(1), 10))}
 	}
 	return n
 }

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"encoding/base32"
 	"fmt"
@@ -56,7 +57,8 @@ type Router struct {
 	// Drift compares address rules with those of neighbours. It may be nil.
 	Drift *drift.Monitor
 
-	leftovers leftover.Ledger
+	leftovers      leftover.Ledger
+	anonymousLinks atomic.Uint64 // numbers those of an edge router
 }
 
 // notFound is the refusal of an address that is configured as unavailable.
@@ -171,7 +173,11 @@ func (rt *Router) inside(text string) *forward.Address {
 // Place finds where a message goes that names its address, as those of clients do. Nil and
 // nil means that nobody is there.
 func (rt *Router) Place(to []byte, phase byte) (*forward.Address, *amqp.Error) {
-	return rt.place(to, phase)
+	a, refusal := rt.place(to, phase)
+	if a != nil && a.Key == uplinkKey { // so that one target of an exchange does not hold up the others
+		a = cmp.Or(rt.Table.Upward(upwardName("to/"+string(phase)+string(to))), a)
+	}
+	return a, refusal
 }
 
 // place is lookup for clients: on an edge router what nobody here takes goes to

@@ -110,6 +110,11 @@ func (a *Address) WaitingLinks() (in []*links.Receiver, out []*links.Sender) {
 	if !a.holdsBack() && !a.skipsAny() {
 		return nil, nil
 	}
+	return a.links()
+}
+
+// links returns the links that send to the address, and those that it sends to.
+func (a *Address) links() (in []*links.Receiver, out []*links.Sender) {
 	for r := range a.senders.all {
 		in = append(in, r)
 	}

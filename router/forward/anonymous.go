@@ -29,12 +29,16 @@ type Anonymous struct {
 	Stats *Stats
 	// User answers for what the link leaves behind. It is the zero value for other routers.
 	User leftover.Account
+	// Uplink, if not nil, takes what an edge router would send to address.Uplink.
+	Uplink ownUplink
 
 	started bool                  // the link has had credit
 	full    map[*Address]struct{} // that it has fed while they were over their high mark
 
 	last    *Address // that a client's message went to
 	several bool     // they go to more than one
+
+	upward *upward // nil until a message has gone to Uplink
 }
 
 // A Verdict is what becomes of a message that has come from another router.
@@ -115,7 +119,7 @@ func (n *Anonymous) fed(_ *links.Receiver, full *Address) {
 		n.full = make(map[*Address]struct{})
 	}
 	if size := len(n.full); size&(size-1) == 0 { // each time that it doubles
-		maps.DeleteFunc(n.full, func(a *Address, _ struct{}) bool { return a.Gate() != links.GateFull })
+		maps.DeleteFunc(n.full, func(a *Address, _ struct{}) bool { return !a.full() })
 	}
 	n.full[full] = struct{}{}
 }
@@ -197,6 +201,7 @@ func (n *Anonymous) Leave(r *links.Receiver) {
 		}
 	}
 	n.full = nil
+	n.leaveUplink(r)
 	n.Stats.inherit(r)
 }
 
@@ -204,6 +209,7 @@ func (n *Anonymous) Leave(r *links.Receiver) {
 // can take; a message for one without a destination is released.
 func (n *Anonymous) GateFor(r *links.Receiver) links.Gate {
 	if n.started = n.started || !n.User.Wait(r); !n.started {
+		n.User.Recount()
 		return links.GateFull
 	}
 	return links.GateOpen

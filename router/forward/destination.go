@@ -42,7 +42,8 @@ type Destination struct {
 	wants       *condition      // nil for every message
 	drainAt     int64           // since when it drains
 
-	where *Far // of receivers at other routers; nil for others
+	where     *Far       // of receivers at other routers; nil for others
+	remainder *remainder // nil unless it was the way up for an anonymous link that has left
 
 	// Of receivers at another sluice router, to which messages go by name.
 	partner *Partner

@@ -32,6 +32,8 @@ type dispatcher struct {
 type origin interface {
 	// fed tells that messages of r have gone to an address that is over its high mark.
 	fed(r *links.Receiver, full *Address)
+	// via returns the address that takes a batch for a: a, or one that stands in for it.
+	via(a *Address, batch []*links.Delivery) *Address
 }
 
 // A parcel holds the messages for one address.
@@ -138,7 +140,7 @@ func (p *dispatcher) flush() {
 	}
 	for i, c := range p.parcels {
 		if len(c.batch) > 0 {
-			p.note(c.to.enqueue(c.batch, c.filters, p.r.Conn()))
+			p.note(p.origin.via(c.to, c.batch).enqueue(c.batch, c.filters, p.r.Conn()))
 		}
 		clear(c.batch)
 		p.parcels[i] = parcel{batch: c.batch[:0], name: c.name[:0]}
@@ -150,7 +152,7 @@ func (p *dispatcher) flush() {
 // deliver gives messages to a at once, behind all that has been sorted in.
 func (p *dispatcher) deliver(a *Address, batch []*links.Delivery) {
 	if p.flush(); len(batch) > 0 {
-		p.note(a.enqueue(batch, nil, p.r.Conn()))
+		p.note(p.origin.via(a, batch).enqueue(batch, nil, p.r.Conn()))
 	}
 }
 

@@ -36,19 +36,21 @@ func (a *Address) load() (messages int, bytes int64) {
 // left behind counts at no connection: without this, one that comes, sends and goes again and
 // again could fill the memory.
 func (a *Address) byteMarks(waiting int64) (low, high int64) {
-	low, high = a.LowBytes, a.HighBytes
 	if waiting > littleBytes {
-		high = min(high, max(buffers.Share(), littleBytes))
-		low = min(low, high/2)
+		high = affordable(a.HighBytes)
+		return min(a.LowBytes, high/2), high
 	}
-	return low, high
+	return a.LowBytes, a.HighBytes
 }
+
+// affordable lowers a high mark while memory is short.
+func affordable(high int64) int64 { return min(high, max(buffers.Share(), littleBytes)) }
 
 // watermark opens and closes the gate with hysteresis.
 func (a *Address) watermark(by *transport.Conn) {
 	count, bytes := a.load()
 	low, high := a.byteMarks(bytes)
-	switch full := a.Gate() == links.GateFull; {
+	switch full := a.full(); {
 	case len(a.dests.list) == 0:
 	case a.congested(count):
 		if !full {
@@ -159,7 +161,7 @@ func (a *Address) feeds(name string) (all []*Address) {
 	return all
 }
 
-func (a *Address) full() bool { return a.Gate() == links.GateFull }
+func (a *Address) full() bool { return a.senders.full() }
 
 // backedUp reports whether a, or an address that it feeds, is full.
 func (a *Address) backedUp(name string) bool {
@@ -226,24 +228,33 @@ func (a *Address) senderLeft(r *links.Receiver) (over bool) {
 	if !a.full() {
 		return false
 	}
-	// Pre-settled messages cannot be sent again. Other links than anonymous ones meet the gate.
-	outOfMemory := r.Anonymous() && buffers.Limit() > 0 && buffers.Free() < 0
-	expendable := func(d *links.Delivery) bool {
-		return d.From() == r && (outOfMemory || !d.Presettled() && !d.Settled())
-	}
 	a.mu.Lock()
 	delete(a.senders.waiters, r)
-	if messages, bytes := a.excess(r); messages > 0 || bytes > 0 {
+	messages, bytes := a.excess(r)
+	if over = messages > 0 || bytes > 0; over {
 		for l := range a.lanes {
-			a.dropNewest(l, messages, bytes, expendable)
+			a.dropNewest(l, messages, bytes, expendable(r))
 		}
 		a.watermark(r.Conn())
 	}
+	dropped := a.waits.dropping != nil
 	a.unlock(r.Conn()) // which drops streams, and only then do they count no more
+	if !dropped {
+		return over
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	messages, bytes := a.excess(r)
+	messages, bytes = a.excess(r)
 	return messages > 0 || bytes > 0
+}
+
+// expendable returns a test for the messages that r, which leaves, may lose. Pre-settled ones cannot be sent
+// again. Other links than anonymous ones meet the gate.
+func expendable(r *links.Receiver) func(*links.Delivery) bool {
+	outOfMemory := r.Anonymous() && buffers.Limit() > 0 && buffers.Free() < 0
+	return func(d *links.Delivery) bool {
+		return d.From() == r && (outOfMemory || !d.Presettled() && !d.Settled())
+	}
 }
 
 // deliveryBytes is about what a message takes besides its bytes.

@@ -36,18 +36,9 @@ func (c control) Treatment() Treatment {
 
 // Links returns the links that send to the address, and those that it sends to.
 func (c control) Links() (in []*links.Receiver, out []*links.Sender) {
-	a := c.a
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for r := range a.senders.all {
-		in = append(in, r)
-	}
-	for _, d := range a.dests.list {
-		if s := d.Link(); s != nil {
-			out = append(out, s)
-		}
-	}
-	return in, out
+	c.a.mu.Lock()
+	defer c.a.mu.Unlock()
+	return c.a.links()
 }
 
 // Withdraw reports for the last time that the address has neither receivers nor senders, so that

@@ -38,9 +38,11 @@ func (s *senders) set(g links.Gate, by *transport.Conn) {
 	}
 }
 
+func (s *senders) full() bool { return links.Gate(s.gate.Load()) == links.GateFull }
+
 // await adds a waiter if the address is full.
 func (s *senders) await(w waiter) (full, added bool) {
-	if links.Gate(s.gate.Load()) != links.GateFull {
+	if !s.full() {
 		return false, false
 	}
 	if s.waiters == nil {

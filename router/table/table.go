@@ -149,6 +149,26 @@ func (t *Table) Lead(name address.Address, to forward.Far) *forward.Address {
 	return a
 }
 
+// Upward is Lead for an address of an edge router that leads up the anonymous link. It returns nil while
+// there is no uplink.
+func (t *Table) Upward(name address.Address) *forward.Address {
+	up := t.Find(address.Uplink)
+	if up == nil || !up.Takes() {
+		return nil
+	}
+	if a := t.Find(name); a != nil {
+		if a.Visit(); a.NextHop() != nil { // else it has ended just before the visit
+			return a
+		}
+	}
+	a := t.Lead(name, forward.Far{Hop: t.Beyond, Cost: 1})
+	if !up.Takes() { // the others may have been dropped before
+		a.DropFar(t.Beyond)
+	}
+	a.Visit()
+	return a
+}
+
 func (t *Table) leave(e *entry) {
 	for _, gone := range t.remove(e) {
 		gone.a.Retire()

@@ -22,8 +22,9 @@
 // there beyond, at a cost of 1, so that consumers here are closer. Neither is
 // told to the network, and what came down does not go up again.
 //
-// Replies to clients at other routers go up over the anonymous link, but from an address for each
-// client (clients.go).
+// The interior router gives no credit per address on the anonymous link. So whatever shares it has an
+// address of its own here, with a window that outcomes reopen: each client beyond that gets replies
+// (clients.go), each target of an exchange, and each anonymous link of a client (forward/upward.go).
 //
 // A client that attaches a link waits until the interior router has said whether its address
 // is a link route, for askPatience at most.

@@ -23,11 +23,9 @@ const (
 	trackingMessage = 64 << 10 // bytes; a key is as long as an address may be
 	heartbeatQueue  = 4 << 10  // bytes; more than a few that wait are of no use
 
-	// Marks of what may be under way up the anonymous link without an outcome, in
-	// messages and bytes. The senders' credit bounds it; this only keeps one with
-	// very large messages from being the only one.
-	upWindow = 1 << 20
-	upHigh   = 64 << 20
+	// upHigh is how many bytes one address may have up the anonymous link without an outcome, before
+	// its window grows (links/hop_growth.go).
+	upHigh = 2 << 20
 )
 
 // A Control decides what an uplink does. Its methods are called under the lock of
@@ -69,7 +67,7 @@ type Shared struct {
 // control.
 func NewShared(rt *admission.Router) *Shared {
 	side := new(links.Side)
-	b := links.Budgets{Capacity: upWindow, OutgoingHigh: upHigh, OutgoingLow: upHigh / 2}
+	b := links.Budgets{OutgoingHigh: upHigh, OutgoingLow: upHigh / 2}
 	s := &Shared{Router: rt, Side: side, Hop: links.NewHop("uplink", b, side), Bridge: links.NewHop("next uplink", b, side)}
 	rt.Table.Changes().OnReplace(s.replaced)
 	return s

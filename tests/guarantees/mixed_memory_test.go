@@ -48,9 +48,6 @@ func (m *mixed) memoryBound() (bytes int64) {
 		}
 		addresses[s.source] = true
 	}
-	if slices.Contains(m.kinds, replyKind) && slices.ContainsFunc(m.cables, func(c *cable) bool { return isEdge(c.from) }) {
-		bytes += 2 * 64 << 20 // replies that await an outcome, at both ends of an uplink
-	}
 	return bytes + pool
 }
 

@@ -4,4 +4,7 @@
 // An anonymous link has credit before its addresses are known, so no address can keep it out. A user who
 // attaches, sends and leaves again and again would fill the memory. Therefore the new anonymous links of
 // such a user get no credit until those addresses have room.
+//
+// An edge router does not know which addresses are full at its interior router. It adds up what the
+// user's links have left there without an outcome.
 package leftover

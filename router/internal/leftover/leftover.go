@@ -1,6 +1,9 @@
 package leftover
 
 import (
+	"maps"
+	"slices"
+
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/internal/lock"
@@ -15,7 +18,13 @@ type Ledger struct {
 type user struct {
 	addresses int // that are full
 	waiting   map[*links.Receiver]struct{}
+
+	backlogs map[Backlog]float64 // see SetBacklog
+	shares   float64             // their sum
+	over     bool
 }
+
+func (u *user) blocked() bool { return u.addresses > 0 || u.over }
 
 // An Account is one user in a Ledger. Equal accounts stand for the same user. The zero value never waits.
 type Account struct {
@@ -26,38 +35,79 @@ type Account struct {
 // Account returns that of a user.
 func (l *Ledger) Account(name string) Account { return Account{l, name} }
 
-// Charge counts one more full address. It calls GateChanged when it has room again.
-func (a Account) Charge() {
-	l := a.ledger
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.users == nil {
-		l.users = make(map[string]*user)
-	}
-	if l.users[a.name] == nil {
-		l.users[a.name] = &user{waiting: make(map[*links.Receiver]struct{})}
-	}
-	l.users[a.name].addresses++
+// A Backlog is what a link has left behind at the address by which it sent to another router.
+type Backlog interface {
+	// Recount calls SetBacklog.
+	Recount()
 }
 
-// GateChanged undoes one Charge. After the last, it wakes the links that wait.
-func (a Account) GateChanged(by *transport.Conn) {
+// Charge counts one more full address. It calls GateChanged when it has room again.
+func (a Account) Charge() { a.update(nil, func(u *user) { u.addresses++ }) }
+
+// GateChanged undoes one Charge.
+func (a Account) GateChanged(by *transport.Conn) { a.update(by, func(u *user) { u.addresses-- }) }
+
+// SetBacklog records which share of a high mark b takes; 0 when it is gone. The backlogs of a user count as
+// a full address from when their shares add up to 1 until they are down to half. It reports whether they do.
+func (a Account) SetBacklog(b Backlog, share float64, by *transport.Conn) (over bool) {
+	a.update(by, func(u *user) {
+		u.shares += share - u.backlogs[b]
+		if u.backlogs[b] = share; share == 0 {
+			delete(u.backlogs, b)
+		}
+		u.over = u.shares >= 1 || u.over && u.shares > 0.5
+		over = u.over
+	})
+	return over
+}
+
+// Recount brings the backlogs up to date, if they keep links waiting. It is called under no lock of an address.
+func (a Account) Recount() {
+	var list []Backlog
+	a.with(func(u *user) {
+		if u.over {
+			list = slices.Collect(maps.Keys(u.backlogs))
+		}
+	})
+	for _, b := range list {
+		b.Recount()
+	}
+}
+
+// update changes the user, and wakes the links that need not wait any more.
+func (a Account) update(by *transport.Conn, change func(*user)) {
 	l := a.ledger
+	if l == nil {
+		return
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	u := l.users[a.name]
-	if u.addresses--; u.addresses > 0 {
+	if u == nil {
+		if l.users == nil {
+			l.users = make(map[string]*user)
+		}
+		u = &user{waiting: make(map[*links.Receiver]struct{}), backlogs: make(map[Backlog]float64)}
+		l.users[a.name] = u
+	}
+	if change(u); u.blocked() {
 		return
 	}
-	delete(l.users, a.name)
 	for r := range u.waiting {
 		r.GateChanged(by)
+	}
+	if clear(u.waiting); len(u.backlogs) == 0 {
+		delete(l.users, a.name)
 	}
 }
 
 // Wait reports whether a new link has to wait. If so, it is woken when it need not any more.
 func (a Account) Wait(r *links.Receiver) (waits bool) {
-	a.with(func(u *user) { u.waiting[r], waits = struct{}{}, true })
+	a.with(func(u *user) {
+		if waits = u.blocked(); waits {
+			u.waiting[r] = struct{}{}
+		}
+	})
 	return waits
 }
 
@@ -66,7 +116,7 @@ func (a Account) Forget(r *links.Receiver) {
 	a.with(func(u *user) { delete(u.waiting, r) })
 }
 
-// with calls f if the user has been charged.
+// with calls f if the user has left something behind.
 func (a Account) with(f func(*user)) {
 	if l := a.ledger; l != nil {
 		l.mu.Lock()

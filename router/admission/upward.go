@@ -1,0 +1,25 @@
+package admission
+
+import (
+	"sluice/router/address"
+	"sluice/router/forward"
+)
+
+var uplinkKey = address.Uplink.Key()
+
+// upwardName names an address that stands in for address.Uplink. Clients cannot use it.
+func upwardName(suffix string) address.Address {
+	return address.Address{Class: address.Local, Text: address.Uplink.Text + "/" + address.Protocol + "/" + suffix}
+}
+
+// linkUplink is the forward.Anonymous.Uplink of one link.
+type linkUplink struct {
+	router *Router
+	name   address.Address
+}
+
+func (u *linkUplink) Address() *forward.Address { return u.router.Table.Upward(u.name) }
+
+func (u *linkUplink) Treatment(to string) forward.Treatment {
+	return u.router.Treatment(address.Parse(to, u.router.Identity))
+}

@@ -22,8 +22,11 @@ type hopGrowth struct {
 
 	mu     mutex[hopGrowth] // guards the fields below, and changes of extra
 	window buffers.Window
-	doneAt int64 // when the last outcome came
-	paused pausedDelay
+
+	// See farthest.
+	doneAt     int64 // when the last outcome came
+	newestSent int64 // when the newest message with an outcome was sent
+	paused     pausedDelay
 }
 
 // RTT is the minimum round-trip time to the next router in nanoseconds; 0 if it is unknown.
@@ -91,7 +94,7 @@ func (o *Outlet) grow(c *Copy, by *transport.Conn) {
 		o.minRTT.Store(0)
 	}
 	if o.toInterior() && !c.multi {
-		rtt = max(rtt, o.growthState().farthest(by.Now, took))
+		rtt = max(rtt, o.growthState().farthest(by.Now, c.sentAt))
 	}
 	if rtt < buffers.LongRTT {
 		return
@@ -107,12 +110,16 @@ func (o *Outlet) grow(c *Copy, by *transport.Conn) {
 }
 
 // farthest returns the round trip of the most distant receivers, for an outlet that carries many addresses.
-// Once the window has grown there are no pauses, so the measurement stands while outcomes take that long.
-func (g *hopGrowth) farthest(now, took int64) int64 {
+// Only a message that others have overtaken counts, since a receiver that stalls causes a pause too. Once
+// the window has grown there are no pauses, so the measurement stands while outcomes take that long.
+func (g *hopGrowth) farthest(now, sentAt int64) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.paused.add(now, min(took, quietTime), now-g.doneAt)
-	g.doneAt = now
+	took := now - sentAt
+	if sentAt < g.newestSent && took < quietTime {
+		g.paused.add(now, took, now-g.doneAt)
+	}
+	g.doneAt, g.newestSent = now, max(g.newestSent, sentAt)
 	rtt := g.paused.at(now)
 	if rtt != 0 && took > rtt-rtt/8 && took < 2*rtt {
 		g.paused.until = now + quietTime

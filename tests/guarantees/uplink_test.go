@@ -202,7 +202,7 @@ func TestAnonymousAtEdgeFillsLongLink(t *testing.T) {
 					mesh.Join("B", "C", 1)
 					mesh.Settle()
 				})
-				r.sink(site{router: near}, "other")
+r.sink(site{router: near}, "other")
 				received := r.sink(site{router: far}, jobs)
 				r.sleep(3 * time.Second)
 				s, toFar, toNear := r.readySender(site{router: edge}, ""), traits{target: jobs}.template(c.bytes, true), traits{target: "other"}.template(c.bytes, true)

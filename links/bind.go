@@ -19,7 +19,7 @@ type item struct {
 // and does not take the credit of that.
 func (c *Copy) Apart() bool {
 	l := c.outlet.link
-	return l != nil && c.to != l && (c.multi || !l.reports)
+	return l != nil && c.to != l && !c.follows() && (c.multi || !l.reports)
 }
 
 // Keep says what the bytes of a message are kept for after they have been written.
@@ -41,6 +41,9 @@ func (o *Outlet) Add(c *Copy) {
 	o.batched += c.n
 	o.reserved += c.windowed()
 	o.given += uint32(c.n)
+	if c.n > 1 && c.to.stream {
+		c.to.use.messages.Add(c.n - 1) // route has counted one
+	}
 }
 
 // windowed is how many places of the outlet's window the copy takes.
@@ -114,9 +117,9 @@ func (o *Outlet) flushByLink(items []item, by *transport.Conn) Unsent {
 	for len(items) > 0 {
 		s, n, places := items[0].c.to, 0, int32(0)
 		for ; n < len(items) && items[n].c.to == s; n++ {
-			places += items[n].c.windowed()
+			places += items[n].c.pending()
 		}
-		o.countUp(s, places)
+		o.pending.Add(places)
 		if !s.enqueue(items[:n], by) {
 			lost = append(lost, items[:n]...)
 		}
@@ -130,12 +133,13 @@ func (o *Outlet) flushByLink(items []item, by *transport.Conn) Unsent {
 	return o.takeBack(lost, by)
 }
 
-// countUp adds n messages that go over s to those that count towards the window. Where the
-// outlet has a link, only those in the queue of that link count.
-func (o *Outlet) countUp(s *Sender, n int32) {
-	if o.hop != nil || s == o.link {
-		o.pending.Add(n)
+// pending is how many messages of the copy count in Outlet.pending while it is queued. Where the outlet
+// has a link, streams on other links do not.
+func (c *Copy) pending() int32 {
+	if l := c.outlet.link; l != nil && c.to != l && !c.follows() {
+		return 0
 	}
+	return c.windowed()
 }
 
 // Bind binds the only copy of d, and takes the caller's reference to d. If there is
@@ -146,9 +150,7 @@ func (o *Outlet) Bind(d *Delivery, by *transport.Conn, keep Keep) *Copy {
 	if stream && o.awaitStream(d) || o.awaitMemory(d.parent) {
 		return nil
 	}
-	// Pending links get every place that comes free, so a stream would starve at its address.
-	// awaitStream bounds how many an address has.
-	s := o.route(d, stream, by)
+	s := o.route(d, by)
 	if s == nil {
 		return nil
 	}
@@ -163,6 +165,7 @@ func (o *Outlet) Bind(d *Delivery, by *transport.Conn, keep Keep) *Copy {
 	c.n = 1
 	if stream {
 		o.flowing.Add(1)
+		c.occupyLink()
 		if c.attaching = s.fresh; c.attaching {
 			o.attaching.Add(1)
 		}
@@ -174,9 +177,10 @@ func (o *Outlet) Bind(d *Delivery, by *transport.Conn, keep Keep) *Copy {
 
 // accountOf is where the bytes of a copy count that goes over s. A complete message counts
 // at its outlet, to another router until its outcome is known. A stream may be endless, so
-// it counts at its link, and only until it has been written.
+// it counts at its link, and only until it has been written. A small message that follows one counts
+// where it would have without it.
 func (o *Outlet) accountOf(d *Delivery, s *Sender) *account {
-	if s.stream || o.hop != nil && d.needsOwnLink() {
+	if (s.stream || o.hop != nil) && d.needsOwnLink() {
 		return s.account
 	}
 	return &o.account
@@ -184,43 +188,45 @@ func (o *Outlet) accountOf(d *Delivery, s *Sender) *account {
 
 // route returns the link that takes d: the receiver's own, or one for messages of
 // this kind. If there is none now it returns nil, and the address is told when there
-// may be one. With queue, a lack of stream links yields a pending one instead.
-func (o *Outlet) route(d *Delivery, queue bool, by *transport.Conn) *Sender {
+// may be one.
+func (o *Outlet) route(d *Delivery, by *transport.Conn) *Sender {
 	if !o.leadsToRouter() {
 		return o.link
 	}
-	return o.routeToRouter(d, queue, by)
+	s := o.routeToRouter(d, by)
+	if s == nil {
+		o.nextHop().await(o)
+		s = o.routeToRouter(d, by)
+	}
+	return s
+}
+
+// nextHop is the router that the outlet leads to.
+func (o *Outlet) nextHop() *Hop {
+	if o.hop != nil {
+		return o.hop
+	}
+	return o.streamHop
 }
 
 // routeToRouter is route where the receiver is a router, or behind one.
-func (o *Outlet) routeToRouter(d *Delivery, queue bool, by *transport.Conn) *Sender {
-	h := o.hop
-	if o.link != nil {
-		if h = o.streamHop; !d.needsOwnLink() || !h.takesStreams() {
-			return o.link
+func (o *Outlet) routeToRouter(d *Delivery, by *transport.Conn) *Sender {
+	h, stream := o.nextHop(), d.needsOwnLink()
+	if o.pipelines.Load() > 0 {
+		if s, found := h.follow(o.pipelineOf(d), d, stream, by); found {
+			return s
 		}
 	}
-	s := h.route(d, o, false, by)
-	if s == nil && queue {
-		s = h.route(d, o, true, by)
-	}
-	if s == nil {
-		h.await(o)
-		s = h.route(d, o, queue, by)
-	}
-	if s == nil && !h.takesStreams() {
+	if o.link != nil && (!stream || !h.takesStreams()) {
 		return o.link
 	}
-	return s
+	return h.route(d, o, stream, by)
 }
 
 // awaitStream has the address told when there are fewer streams, unless there may
 // be another one now.
 func (o *Outlet) awaitStream(d *Delivery) bool {
-	h := o.hop
-	if h == nil {
-		h = o.streamHop
-	}
+	h := o.nextHop()
 	if h.carries(o.pipelineOf(d)) {
 		return false
 	}
@@ -229,12 +235,38 @@ func (o *Outlet) awaitStream(d *Delivery) bool {
 		most = max(most, int32(l.way.most/2)) // for many clients, each bounded where its messages entered the network
 	}
 	// On an idle link, a stream would overtake those that wait for a new one.
-	waits := func() bool { return o.flowing.Load()-o.queued.Load() >= most || o.Attaching() && h.hasIdleStream() }
+	waits := func() bool { return o.busyLinks.Load() >= most || o.Attaching() && h.hasIdleStream() }
 	if !waits() {
 		return false
 	}
 	o.starved.Store(true)
 	return waits()
+}
+
+// occupyLink has the link of a stream count towards hopStreams. On a shared link each stream counts.
+func (c *Copy) occupyLink() {
+	if c.occupies = true; !c.to.stream || c.to.use.streams.Add(1) == 1 {
+		c.outlet.busyLinks.Add(1)
+	}
+}
+
+// vacateLink undoes occupyLink, if that is still to be done.
+func (c *Copy) vacateLink(by *transport.Conn) {
+	if !c.occupies {
+		return
+	}
+	if c.occupies = false; !c.to.stream || c.to.use.streams.Add(-1) == 0 {
+		c.outlet.busyLinks.Add(-1)
+	}
+	c.outlet.tellRoom(by)
+}
+
+// reachedReceiver notes that a receiver has begun the stream. Once that is written, it will not stay in the
+// window of its session, so other streams need not wait for its outcome.
+func (c *Copy) reachedReceiver() {
+	if c.reached = true; c.state == copySent {
+		c.vacateLink(c.to.conn)
+	}
 }
 
 // Streams is the number of streams without an outcome.

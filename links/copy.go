@@ -51,6 +51,8 @@ type Copy struct {
 	partial bool  // the outlet counts the message as one that has not arrived completely
 
 	concluded bool // see conclude
+	occupies  bool // see occupyLink
+	reached   bool // see reachedReceiver
 }
 
 var copyPool = sync.Pool{New: func() any { return new(Copy) }}
@@ -109,7 +111,15 @@ func (c *Copy) arrived() {
 
 // countsWritten tells whether the bytes of the copy count until they have been written.
 // Those of whole messages to other routers count until the outcome is known.
-func (c *Copy) countsWritten() bool { return c.account == c.to.account }
+func (c *Copy) countsWritten() bool { return c.accountLink() != nil }
+
+// accountLink is the link whose Written takes the bytes of the copy off their account; nil if none does.
+func (c *Copy) accountLink() *Sender {
+	if c.account == c.to.account {
+		return c.to
+	}
+	return c.outlet.link
+}
 
 // end lets e happen to the copy, and gives back all that the copy does not need in its next
 // state. That happens nowhere else. The sender is told outcome, if it waits for one; nil
@@ -203,7 +213,7 @@ func (c *Copy) leaveOutlet(by *transport.Conn, e copyEvent, was copyState) {
 	if c.stream {
 		o.flowing.Add(-1)
 		c.attached(by)
-		o.tellRoom(by)
+		c.vacateLink(by)
 	}
 	switch {
 	case e == forgotten: // it is in no queue
@@ -216,7 +226,7 @@ func (c *Copy) leaveOutlet(by *transport.Conn, e copyEvent, was copyState) {
 			o.countDone(c.n)
 		}
 		if o.hop != nil && !c.transit {
-			if e == receiverSettled && o.tuned() && !c.to.stream {
+			if e == receiverSettled && o.tuned() && (!c.to.stream || c.follows()) {
 				o.grow(c, by)
 			}
 			if o.adaptive != nil && e == receiverSettled {
@@ -246,12 +256,17 @@ func (c *Copy) resolve(by *transport.Conn, outcome *messaging.DeliveryState) {
 	c.d.resolve(by, c.at, c.n, true, state.Clone())
 }
 
+// leaveLink ends the copy's use of its link, if that is a stream link.
+func (c *Copy) leaveLink(aborted bool, by *transport.Conn) {
+	if c.to.stream {
+		c.to.way.releaseStream(c.to, c.n, aborted, by)
+	}
+}
+
 // finish is the last thing done to the copy.
 func (c *Copy) finish(by *transport.Conn, e copyEvent) {
 	d := c.d
-	if c.to.stream {
-		c.to.way.releaseStream(c.to, e == senderAborted, by)
-	}
+	c.leaveLink(e == senderAborted, by)
 	back := e >= returned
 	switch {
 	case c.keep == KeepNot:

@@ -36,6 +36,7 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 		if !state.IsTerminal() {
 			if state.Kind == messaging.StateReceived && !c.d.whole && c.saysKept() {
 				c.started()
+				c.reachedReceiver()
 			}
 			return false
 		}

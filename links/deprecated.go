@@ -28,3 +28,8 @@ func Tallies(s *transport.Session, old, stuck int64) map[transport.Link]Tally {
 //
 // Deprecated: Use [OutstandingOf].
 func (s *Sender) Oldest() int64 { return OutstandingOf(s.Session(), 0, 0)[s].Oldest }
+
+// SetPipelining has no effect.
+//
+// Deprecated: The streams of one sender always share a link, which keeps them in order.
+func (o *Outlet) SetPipelining(bool) {}

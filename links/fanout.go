@@ -120,7 +120,7 @@ func (o *Outlet) BindShare(d *Delivery, at, most int, by *transport.Conn) *Copy 
 	if d.wide() && o.awaitMemory(d) {
 		return nil
 	}
-	s := o.route(d, true, by)
+	s := o.route(d, by)
 	if s == nil {
 		return nil
 	}
@@ -152,7 +152,7 @@ func (o *Outlet) BindShare(d *Delivery, at, most int, by *transport.Conn) *Copy 
 
 // initCopy makes c the copy of a share of d, for the link s.
 func (o *Outlet) initCopy(c *Copy, d *Delivery, s *Sender) {
-	if c.transit = o.InTransit(d); o.tuned() && !s.stream && !c.transit {
+	if c.transit = o.InTransit(d); o.tuned() && (!s.stream || !d.needsOwnLink()) && !c.transit {
 		o.sizeCopy(d)
 	}
 	c.d, c.to, c.outlet, c.account, c.state, c.multi = d, s, o, o.accountOf(d, s), copyBound, true
@@ -173,6 +173,7 @@ func (c *Copy) unbindShare(list []*Delivery, by *transport.Conn) []*Delivery {
 	c.outlet.unqueue(c)
 	c.state = c.state.after(replaced)
 	c.uncharge(by)
+	c.leaveLink(false, by)
 	d.free(c)
 	return append(list, d)
 }

@@ -19,7 +19,7 @@ type streamCopies struct {
 
 // Copy makes one of the copies of a stream, for BindAll. It returns nil if there is no way now.
 func (o *Outlet) Copy(d *Delivery, by *transport.Conn) *Copy {
-	s := o.route(d, true, by)
+	s := o.route(d, by)
 	if s == nil {
 		return nil
 	}
@@ -77,6 +77,7 @@ func (o *Outlet) Replace(c *Copy, by *transport.Conn) *Copy {
 	c.state = c.state.after(replaced)
 	c.unpark()
 	c.uncharge(by)
+	c.leaveLink(false, by)
 	d.mu.Lock()
 	n.charge(d.Content.Size())
 	d.copies = append(d.copies, n)

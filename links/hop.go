@@ -102,23 +102,20 @@ func (h *Hop) changed(by *transport.Conn) {
 	}
 }
 
-// route returns the link for a message: complete ones of moderate size share the link
-// of their priority, others get one to themselves. The search begins with the way of o.
-// With queue, the link may be a pending one.
-func (h *Hop) route(d *Delivery, o *Outlet, queue bool, by *transport.Conn) *Sender {
+// route returns the link for a message that follows no other: a stream gets one to itself, and the rest
+// share that of their priority. Both are on the first way that is ready, from that of o on.
+func (h *Hop) route(d *Delivery, o *Outlet, stream bool, by *transport.Conn) *Sender {
 	ways := h.Ways()
 	for i := range ways {
-		w := ways[(int(o.nth)+i)%len(ways)]
-		if !w.ready() && !w.streamsOnly {
-			continue
+		var s *Sender
+		switch w := ways[(int(o.nth)+i)%len(ways)]; {
+		case !w.ready() && !w.streamsOnly:
+		case !stream || w.noStreams.Load():
+			s = w.sharedLink(d.Priority)
+		default:
+			s = w.takeStream(o.pipelineOf(d), by)
 		}
-		if !d.needsOwnLink() || w.noStreams.Load() {
-			if s := w.sharedLink(d.Priority); s != nil {
-				return s
-			}
-			continue
-		}
-		if s := w.takeStream(o.pipelineOf(d), queue, by); s != nil {
+		if s != nil {
 			return s
 		}
 	}
@@ -173,11 +170,3 @@ func (h *Hop) takesStreams() bool {
 	}
 	return false
 }
-
-// needsOwnLink tells whether the message needs a link to itself, because it would keep
-// others waiting.
-func (d *Delivery) needsOwnLink() bool { return !d.Complete() || d.Largest() > streamAbove }
-
-// streamAbove is the size in bytes from which on a complete message has a link to
-// itself.
-const streamAbove = 128 << 10

@@ -54,11 +54,10 @@ type Outlet struct {
 	subscription *subscription // nil unless that is the hidden address of one
 
 	// Guarded by the lock of the address.
-	batch       []item // bound, and not in a queue yet
-	batched     int32  // messages in it
-	reserved    int32  // of those, the ones that will count towards window
-	given       uint32 // deliveries bound so far
-	unpipelined bool   // see SetPipelining
+	batch    []item // bound, and not in a queue yet
+	batched  int32  // messages in it
+	reserved int32  // of those, the ones that will count towards window
+	given    uint32 // deliveries bound so far
 
 	done      atomic.Uint32 // how many of given have an outcome, or have come back
 	concluded atomic.Int32  // of those, the ones that wait for their sender to settle
@@ -67,7 +66,8 @@ type Outlet struct {
 	adaptive  *adaptiveWindow // nil if the window stays as it is
 	flowing   atomic.Int32    // streams to the hop without an outcome
 	attaching atomic.Int32    // of them, those that wait for a new link
-	queued    atomic.Int32    // of them, those that share the link of an earlier one
+	busyLinks atomic.Int32    // stream links that count towards hopStreams
+	pipelines atomic.Int32    // that have a stream link (order.go)
 	partial   atomic.Int32    // messages bound to the link that have not arrived completely
 	parked    atomic.Int32    // copies of streams that count in the account, and wait at the address
 	starved   atomic.Bool     // the address waits for room
@@ -251,5 +251,5 @@ func (o *Outlet) countDown(n int32, by *transport.Conn) {
 // unqueue counts a copy that leaves the queue of its link unsent.
 func (o *Outlet) unqueue(c *Copy) {
 	o.countDone(c.n)
-	o.countUp(c.to, -c.windowed())
+	o.pending.Add(-c.pending())
 }

@@ -2,8 +2,8 @@ package links
 
 // A Peer says what is at the other end of a connection, as far as its links
 // behave differently because of that. There is one constructor for each kind of
-// peer; what it returns is shared by the links of the connection and does not
-// change.
+// peer; what it returns is shared by the links of the connection, and its exported
+// fields do not change.
 type Peer struct {
 	// Self is the name of this router in annotations, "0/ID".
 	Self string
@@ -44,6 +44,8 @@ type Peer struct {
 	Private bool
 	// Cost is that of the way to receivers at the peer.
 	Cost uint32
+
+	ordering *ordering // nil until it is needed
 }
 
 // ClientPeer is a client or a broker. ID is the id of this router.

@@ -114,11 +114,11 @@ func (s *Sender) Reported() Report {
 	return s.report
 }
 
-// chargeStream takes the link's credit for a message that has begun on a stream link of the same
+// chargeStream takes the link's credit for n messages that have begun on a stream link of the same
 // connection. The peer learns of it from the delivery-count.
-func (s *Sender) chargeStream() {
+func (s *Sender) chargeStream(n int32) {
 	if !s.gone {
-		s.credit.DeliveryCount++
+		s.credit.DeliveryCount += amqp.SequenceNo(n)
 		s.ep.WantFlow()
 		s.giveBackExcess()
 	}

@@ -291,8 +291,11 @@ func (e *newcomer) HandlePost(*transport.Post) {
 // BindSome binds messages of a run, as many as there is room for, and most at most. It returns their
 // copy, or nil if there is no way now. It is called under the lock of the address.
 func (o *Outlet) BindSome(d *Delivery, most int, by *transport.Conn, keep Keep) *Copy {
-	s := o.route(d, false, by)
-	if s == nil || o.awaitMemory(d.parent) {
+	if o.awaitMemory(d.parent) {
+		return nil
+	}
+	s := o.route(d, by)
+	if s == nil {
 		return nil
 	}
 	n, size := o.fit(d, d.taken, most, false)

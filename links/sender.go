@@ -55,6 +55,7 @@ type Sender struct {
 	stream   bool            // carries streams (streams.go)
 	credited bool            // a flow has come
 	fresh    bool            // was made for the latest stream; belongs to whoever has taken the link
+	awaited  bool            // stream links are behind this one (order.go)
 	use      *streamUse      // of a link for streams
 	priority int             // of the messages, unless it is for streams
 	hop      *Hop            // of a link that has an outlet and is shared too (Share); nil for others
@@ -287,8 +288,8 @@ func (s *Sender) Flow(f *frames.Flow) error {
 	if s.outlet != nil {
 		s.grant()
 	}
-	// A shared link queues beyond its credit. Newer messages could overtake what it gives back.
-	if s.way != nil && !s.stream && !s.credit.Limit.Less(limit) {
+	// A link of a way queues beyond its credit. Newer messages could overtake what it gives back.
+	if s.way != nil && !s.credit.Limit.Less(limit) {
 		s.take()
 	} else {
 		s.giveBackExcess()
@@ -333,10 +334,11 @@ func (s *Sender) giveBack(items []item) {
 		for n < len(items) && items[n].c.outlet == o {
 			n++
 		}
-		o.to.Return(s.Conn(), o.takeBack(items[:n], s.Conn()))
+		o.to.Return(s.Conn(), o.takeBack(s.withLater(items[:n]), s.Conn()))
 		told = told || o == s.outlet
 		items = items[n:]
 	}
+	s.wakeBehind()
 	if s.outlet != nil && !told {
 		s.outlet.to.Return(s.Conn(), Unsent{})
 	}

@@ -41,14 +41,19 @@ var creditPrefix = []byte("/$sluice.1/")
 func (c *Copy) flow() flowKey {
 	d := c.d
 	key := flowKey{address: c.home(), priority: d.Priority}
-	if c.prefix == "" && d.from.anonymous && (c.outlet.hop != nil || c.to.hop != nil) {
-		to := d.to
-		if _, rest, _ := bytes.Cut(to, creditPrefix); len(rest) > 0 {
-			to = rest[1:]
-		}
-		key.to = maphash.Bytes(flowSeed, to)
+	if c.prefix == "" && c.outlet.subscription == nil && d.from.anonymous && (c.outlet.hop != nil || c.to.hop != nil) {
+		key.to = d.hashTo()
 	}
 	return key
+}
+
+// hashTo is a hash of the message's final address.
+func (d *Delivery) hashTo() uint64 {
+	to := d.to
+	if _, rest, _ := bytes.Cut(to, creditPrefix); len(rest) > 0 {
+		to = rest[1:]
+	}
+	return maphash.Bytes(flowSeed, to)
 }
 
 // NextPriority implements transport.Prioritized. A message that has begun inherits the priority of
@@ -63,7 +68,7 @@ func (s *Sender) NextPriority() (priority int, group any) {
 		s.taken, s.next = s.taken[:n], 0
 	}
 	s.take()
-	if s.peer.Router {
+	if s.peer.Router && !s.stream { // which has one pipeline
 		s.sortQueue()
 	}
 	c := s.current

@@ -115,7 +115,7 @@ func (s *Sender) pop() *Copy {
 				return nil
 			}
 		}
-		if s.credit.Left() == 0 {
+		if s.credit.Left() == 0 || s.stream && s.behind(s.taken[s.next].c) {
 			return nil
 		}
 		if s.fair != nil {
@@ -167,6 +167,7 @@ func (s *Sender) usable(c *Copy) bool {
 func (s *Sender) drop(c *Copy, outcome messaging.DeliveryState) {
 	o, n, credit := c.outlet, int(c.n), !c.Apart()
 	c.end(s.Conn(), dropped, &outcome)
+	s.wakeBehind()
 	o.to.Dropped(s.Conn(), n, credit)
 }
 
@@ -232,8 +233,8 @@ func (s *Sender) writeWhole(o *transport.Output, c *Copy) (written int) {
 	}
 	s.Counters.Bytes += uint64(size)
 	c.encoded = c.charged
-	if c.account == s.account {
-		o.Charge(s, c.charged)
+	if l := c.accountLink(); l != nil {
+		o.Charge(l, c.charged)
 	}
 	s.complete(c)
 	return size + written
@@ -354,6 +355,9 @@ func (s *Sender) complete(c *Copy) {
 			s.Session().Dispose(amqp.RoleSender, c.id, int(c.n), true, messaging.DeliveryState{})
 		}
 	}
+	if c.reached {
+		c.vacateLink(s.conn)
+	}
 	c.end(s.Conn(), wroteLast, &messaging.Accepted)
 }
 
@@ -375,10 +379,13 @@ func (s *Sender) begin(c *Copy, id amqp.DeliveryNumber, settled bool) {
 	case s.outlet != nil:
 		s.carried += amqp.SequenceNo(c.n)
 	case l != nil && !c.Apart() && l.conn == s.conn:
-		l.chargeStream()
+		l.chargeStream(c.n)
+	}
+	if c.outlet.link != nil && c.follows() {
+		c.outlet.countDown(c.n, s.conn)
 	}
 	c.attached(s.conn)
-	if c.d.notes.kept && !c.keptForPeer() && !c.saysKept() {
+	if c.d.notes.kept && !c.d.whole && !c.keptForPeer() && !c.saysKept() {
 		c.d.tellStarted(s.conn)
 	}
 	if settled {
@@ -414,8 +421,8 @@ func (s *Sender) advance(o *transport.Output, c *Copy, n int) {
 	if !d.own {
 		s.Counters.Bytes += uint64(n)
 	}
-	if c.account == s.account {
-		o.Charge(s, int64(n))
+	if l := c.accountLink(); l != nil {
+		o.Charge(l, int64(n))
 	}
 	if d.whole {
 		c.encoded += int64(n)
@@ -473,9 +480,10 @@ func (s *Sender) collectDeparted(from *Receiver, n, bytes int64) {
 	s.departed.bytes += bytes
 }
 
-// flushDeparted tells the last incoming link of that, and the outlet how many messages have been
-// begun.
+// flushDeparted tells the last incoming link of that, the outlet how many messages have been
+// begun, and the stream links that wait for this one.
 func (s *Sender) flushDeparted() {
+	s.wakeBehind()
 	if n := s.begun; n != 0 {
 		s.begun = 0
 		s.outlet.countDown(n, s.Conn())

@@ -3,6 +3,7 @@ package links
 import (
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"sluice/amqp/transport"
@@ -11,70 +12,45 @@ import (
 
 // The stream links of a Way.
 //
-// Consecutive streams of one sender to one address share a link, without waiting for each other's
-// outcomes. They keep their order, need no attach, and one session window covers the path whatever
-// their size. A stalled one blocks only what it would block on the sender's own link.
+// A link carries one pipeline at a time (order.go). Its messages do not wait for each other's outcomes and
+// need no attach, and one session window covers the path whatever their size. A stalled stream blocks only
+// what it would block on the sender's own link.
 
 // streamBurstFrames is the initial session window of a stream link on a long path.
 const streamBurstFrames = 32
 
-// A pipeline identifies the streams that may share a link. The zero value shares with none.
-type pipeline struct {
-	from     *Receiver
-	outlet   *Outlet
-	to       string
-	priority uint8
-}
-
-// streamUse is the state of a stream link. It is guarded by Way.mu.
+// streamUse is the state of a stream link. It is guarded by Way.mu, but for what is atomic.
 type streamUse struct {
-	pipeline pipeline
-	messages int  // bound, and without an outcome
-	aborted  bool // one of them was, so the link ends with the last
-}
-
-// SetPipelining says whether the next streams may queue behind earlier ones, where the next router does
-// not see them. That is the default. It is called under the lock of the address.
-func (o *Outlet) SetPipelining(on bool) { o.unpipelined = !on }
-
-func (o *Outlet) pipelineOf(d *Delivery) pipeline {
-	// Branches grow side by side, and a returned message is older than those on the link.
-	if o.unpipelined || d.Reached() || d.returned {
-		return pipeline{}
-	}
-	p := pipeline{from: d.from, outlet: o, priority: d.Priority}
-	if d.from.anonymous && !d.from.pipelined() {
-		p.to = string(d.To())
-	}
-	return p
+	pipeline  pipeline
+	messages  atomic.Int32 // bound, and without an outcome; only one who has some adds more without the lock
+	streams   atomic.Int32 // of them, those that count towards hopStreams
+	followers int          // small messages since the last stream
+	aborted   bool         // one of them was, so the link ends with the last
+	opening   atomic.Bool  // the first one may have to wait for the shared link (Sender.behind)
+	shortage
 }
 
 // pipelined tells whether the link is a stream link that may carry a pipeline.
 func (r *Receiver) pipelined() bool { return r.transit && r.peer.MeshCredit && !r.forward.Gathers() }
 
-// carries tells whether the next stream of p needs no further link.
+// carries tells whether p has a link that counts towards hopStreams already.
 func (h *Hop) carries(p pipeline) bool {
 	return slices.ContainsFunc(h.Ways(), func(w *Way) bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		return w.pipelines[p] != nil
+		s := w.pipelines[p]
+		return s != nil && s.use.streams.Load() > 0
 	})
 }
 
-// takeStream returns a link for one stream, until releaseStream. If there are as many as may be, it
-// returns nil, or with queue a pending link.
-func (w *Way) takeStream(p pipeline, queue bool, by *transport.Conn) *Sender {
+// takeStream returns the link for the first stream of p, until releaseStream. If there are as many as
+// may be, that is a pending one. It returns nil if the way is closed.
+func (w *Way) takeStream(p pipeline, by *transport.Conn) (s *Sender) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s := w.pipelines[p]
 	switch n := len(w.idle); {
 	case w.closed:
 		return nil
-	case s != nil:
-		s.use.messages++
-		s.fresh = false
-		p.outlet.queued.Add(1)
-		return s
 	case n > 0:
 		s, w.idle = w.idle[n-1], w.idle[:n-1]
 		s.fresh = false
@@ -82,17 +58,19 @@ func (w *Way) takeStream(p pipeline, queue bool, by *transport.Conn) *Sender {
 		s, w.spare = w.spare, nil
 	case len(w.streamLinks) < w.most:
 		s = w.newStream(by)
-	case queue:
-		s = w.newPending()
 	default:
-		return nil
+		s = w.newPending()
 	}
-	*s.use = streamUse{pipeline: p, messages: 1}
+	u := s.use
+	u.pipeline, u.followers = p, 0
+	u.messages.Store(1)
+	u.opening.Store(true)
 	if p.from != nil && w.peer.MeshCredit {
 		if w.pipelines == nil {
 			w.pipelines = make(map[pipeline]*Sender)
 		}
 		w.pipelines[p] = s
+		p.outlet.pipelines.Add(1)
 	}
 	w.keepSpare(by)
 	return s
@@ -119,6 +97,7 @@ func (w *Way) newPending() *Sender {
 	s.use, s.fresh = new(streamUse), true
 	s.account.budget.High += w.budgets.LinkBytes
 	w.pending = append(w.pending, s)
+	w.watchShortage()
 	if !w.reporting {
 		w.reporting = true
 		time.AfterFunc(time.Duration(probePeriod), w.reportPending)
@@ -132,7 +111,7 @@ func (w *Way) attachPending(by *transport.Conn) {
 	for len(w.pending) > 0 && len(w.streamLinks) < w.most {
 		s := w.pending[0]
 		w.pending[0], w.pending = nil, w.pending[1:]
-		if s.use.messages > 0 {
+		if s.use.messages.Load() > 0 {
 			w.attachStream(s, by)
 		}
 	}
@@ -142,7 +121,7 @@ func (w *Way) attachPending(by *transport.Conn) {
 func (w *Way) stillPending() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.pending = slices.DeleteFunc(w.pending, func(s *Sender) bool { return s.use.messages == 0 })
+	w.pending = slices.DeleteFunc(w.pending, func(s *Sender) bool { return s.use.messages.Load() == 0 })
 	w.reporting = len(w.pending) > 0
 	return w.reporting
 }
@@ -180,24 +159,19 @@ func (w *Way) credited(s *Sender) {
 	w.keepSpare(w.Conn)
 }
 
-// releaseStream is called when a message of the link has an outcome, or was not begun. After the last
+// releaseStream is called when n messages of the link have an outcome, or were not begun. After the last
 // one the other router has nothing left to read, so the link can be reused or ended without loss. An
-// aborted message may stay unread for long, and so rules out reuse.
-func (w *Way) releaseStream(s *Sender, aborted bool, by *transport.Conn) {
+// aborted message may stay unread for long, and so rules out reuse by others.
+func (w *Way) releaseStream(s *Sender, n int32, aborted bool, by *transport.Conn) {
 	w.mu.Lock()
 	u := s.use
-	u.messages--
-	if u.aborted = u.aborted || aborted; u.aborted || u.messages == 0 {
-		w.closePipeline(s)
-	}
-	if u.messages > 0 {
-		u.pipeline.outlet.queued.Add(-1)
+	if u.aborted = u.aborted || aborted; u.messages.Add(-n) > 0 {
 		w.mu.Unlock()
 		return
 	}
+	w.closePipeline(s, by)
 	u.pipeline = pipeline{}
 	_, known := w.streamLinks[s]
-	full := len(w.streamLinks) >= w.most
 	keep := known && !u.aborted && len(w.idle) < maxIdleStreams && len(w.pending) == 0
 	if keep {
 		w.idle = append(w.idle, s)
@@ -209,14 +183,13 @@ func (w *Way) releaseStream(s *Sender, aborted bool, by *transport.Conn) {
 		w.attachPending(by)
 	}
 	w.mu.Unlock()
-	if known && full {
-		w.changed(by)
-	}
 }
 
-// closePipeline has no further stream queue on s. It is called under w.mu.
-func (w *Way) closePipeline(s *Sender) {
+// closePipeline has no further message queue on s. It is called under w.mu.
+func (w *Way) closePipeline(s *Sender, by *transport.Conn) {
 	if s.stream && w.pipelines[s.use.pipeline] == s {
 		delete(w.pipelines, s.use.pipeline)
+		s.use.pipeline.outlet.pipelines.Add(-1)
+		s.use.endPause(by)
 	}
 }

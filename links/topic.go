@@ -24,7 +24,7 @@ func (d *Delivery) FromInterior() bool {
 // Unmeter ends what ties the message to the credit of its address: it will not be returned. It is
 // called under the lock of the sender's connection, before the message is forwarded.
 func (d *Delivery) Unmeter() {
-	if d.notes.kept {
+	if d.notes.kept && !d.whole {
 		d.tellStarted(d.from.Conn())
 	}
 	d.Metered, d.notes.kept = false, false

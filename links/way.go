@@ -41,13 +41,14 @@ type Way struct {
 	spare       *Sender         // being attached, and not taken yet
 	pending     []*Sender       // taken, and to be attached when there are fewer than most; oldest first
 	reporting   bool            // reportPending will run
+	watching    bool            // relieveShortage will run
 	pipelines   map[pipeline]*Sender
 	closed      bool
 }
 
 const (
-	// maxStreams is the most streams on one connection at a time; more wait at
-	// their addresses, or on pending links.
+	// maxStreams is the most streams on one connection at a time; more wait on
+	// pending links (shortage.go).
 	maxStreams = 2000
 	// otherSessions is how many sessions there are besides those of streams.
 	otherSessions = 12
@@ -179,7 +180,10 @@ func (w *Way) Close() {
 		left = append(left, s)
 	}
 	clear(w.streamLinks)
-	w.idle, w.spare, w.pending, w.pipelines = nil, nil, nil, nil
+	for _, s := range w.pipelines {
+		w.closePipeline(s, w.Conn)
+	}
+	w.idle, w.spare, w.pending = nil, nil, nil
 	w.mu.Unlock()
 	for i := range w.shared {
 		w.shared[i].Store(nil)
@@ -196,7 +200,7 @@ func (w *Way) forget(s *Sender) {
 	}
 	w.mu.Lock()
 	delete(w.streamLinks, s)
-	w.closePipeline(s)
+	w.closePipeline(s, w.Conn)
 	if s == w.spare {
 		w.spare = nil
 	}

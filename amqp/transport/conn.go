@@ -352,6 +352,9 @@ type Batcher interface{ EndBatch() }
 // Defer has b.EndBatch called when the frames at hand have been handled.
 func (c *Conn) Defer(b Batcher) { c.batch = append(c.batch, b) }
 
+// Deferred borrows the list of those who wait for the end of the batch. An entry is nil once it has been called.
+func (c *Conn) Deferred() []Batcher { return c.batch }
+
 // EndBatch calls those who have asked for it.
 func (c *Conn) EndBatch() {
 	for i := 0; i < len(c.batch); i++ {

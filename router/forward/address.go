@@ -238,9 +238,6 @@ func (a *Address) bind(l *lane, d *links.Delivery, s *Destination, by *transport
 	if s.partner != nil {
 		return a.sendTo(s, l, d, by)
 	}
-	if s.side != nil {
-		s.SetPipelining(a.pipelines(s))
-	}
 	c := s.Bind(d, by, a.keep(s, d))
 	if c == nil {
 		return false

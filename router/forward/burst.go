@@ -15,8 +15,6 @@ const (
 	// creditStreamBytes is the least that a stream counts as in the window of its address. The window
 	// of its session bounds the rest.
 	creditStreamBytes = 64 << 10
-	// pipelineCredit is the credit from which the receivers behind an edge connection count as fast.
-	pipelineCredit = 16
 )
 
 func burstSize(d *links.Delivery) int64 {
@@ -59,12 +57,6 @@ func (s *Destination) bursts(l *lane, d *links.Delivery) bool {
 		return false
 	}
 	return credit.FitsBurst(s.Load()+1, max(a.retained.Load(), s.underWay())+burstSize(d))
-}
-
-// pipelines tells whether streams to s may queue on one link. An edge connection renews credit for
-// streams that it does not see yet, which would let a slow receiver hoard them.
-func (a *Address) pipelines(s *Destination) bool {
-	return s.far() || len(a.dests.list) == 1 || s.credit() >= pipelineCredit
 }
 
 // returnsStreams tells whether streams that find no credit go back at once. Nothing may be granted

@@ -1,0 +1,191 @@
+package links
+
+import (
+	"slices"
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/clock"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+)
+
+// When all stream links of a way are taken, further streams queue on pending links. Pipelines with only small
+// messages then make room: their senders pause until all outcomes have come, which frees the link. A stream
+// that gets no link within the stall timeout is rejected.
+
+const (
+	// maxPause bounds the pause of a pipeline, since its receiver may wait for more messages before it settles.
+	maxPause = time.Second
+	// shortageInterval is how often a way with pending links looks for room.
+	shortageInterval = time.Second
+)
+
+// shortage is the part of streamUse that deals with this.
+type shortage struct {
+	paused       *pause // nil unless the sender is
+	pausedAt     int64  // when the last pause began
+	pendingSince int64  // when a message was first seen on the pending link; guarded by the connection's lock
+	closing      bool   // the pending link is giving back its messages, and later ones wait for that
+}
+
+// A pause holds an incoming link.
+type pause struct {
+	r     *Receiver
+	timer *time.Timer
+}
+
+// HandlePost implements transport.PostHandler.
+func (p *pause) HandlePost(*transport.Post) { p.r.holds++ }
+
+// pause holds the sender of the pipeline on s until that closes, or for maxPause. It returns false if the
+// sender has had a pause lately, or is a link that others share. It is called under w.mu.
+func (w *Way) pause(s *Sender, by *transport.Conn) bool {
+	u, now := s.use, clock.Now()
+	r := u.pipeline.from
+	if u.paused != nil || u.pausedAt != 0 && now-u.pausedAt < int64(4*maxPause) || r.peer.Router && !r.pipelined() {
+		return false
+	}
+	p := &pause{r: r}
+	u.paused, u.pausedAt = p, now
+	r.Conn().Post(transport.Post{To: p})
+	kick(by, r.Conn())
+	p.timer = time.AfterFunc(maxPause, func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if u.paused == p {
+			u.endPause(nil)
+		}
+	})
+	return true
+}
+
+// endPause is called under Way.mu.
+func (u *shortage) endPause(by *transport.Conn) {
+	if p := u.paused; p != nil {
+		u.paused = nil
+		p.timer.Stop()
+		p.r.post(by, postRelease)
+	}
+}
+
+// watchShortage has relieveShortage called until no link is pending. It is called under w.mu.
+func (w *Way) watchShortage() {
+	if !w.watching {
+		w.watching = true
+		time.AfterFunc(0, w.relieveShortage)
+	}
+}
+
+func (w *Way) relieveShortage() {
+	l, ok := w.Conn.Owner().(transport.Locker)
+	if !ok {
+		return
+	}
+	l.Do(func(by *transport.Conn) {
+		pending, now := w.makeRoom(by), clock.Now()
+		for _, s := range pending {
+			if timeout, overdue := s.lacksLink(now); overdue {
+				w.giveUp(s, timeout)
+			}
+		}
+		if len(pending) > 0 {
+			time.AfterFunc(shortageInterval, w.relieveShortage)
+		}
+	})
+}
+
+// makeRoom pauses a pipeline with only small messages for each pending link, and returns those links.
+func (w *Way) makeRoom(by *transport.Conn) []*Sender {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.pending = slices.DeleteFunc(w.pending, func(s *Sender) bool { return s.use.messages.Load() == 0 })
+	wanted := len(w.pending)
+	w.watching = wanted > 0
+	for _, s := range w.pipelines {
+		if wanted == 0 {
+			break
+		}
+		if _, attached := w.streamLinks[s]; attached && s.use.onlySmall() && w.pause(s, by) {
+			wanted--
+		}
+	}
+	return slices.Clone(w.pending)
+}
+
+func (u *streamUse) onlySmall() bool { return u.followers > 0 && u.streams.Load() == 0 }
+
+// A stallTimer is a Destination that knows how long a message may make no progress; 0 for no limit. Topic is
+// empty unless this router has published the message.
+type stallTimer interface{ StallTimeout(topic string) int64 }
+
+// lacksLink tells whether the first message of the pending link has waited for its timeout.
+func (s *Sender) lacksLink(now int64) (timeout int64, overdue bool) {
+	if s.take(); s.next == len(s.taken) {
+		return 0, false
+	}
+	if s.use.pendingSince == 0 {
+		s.use.pendingSince = now
+	}
+	c := s.taken[s.next].c
+	if t, ok := c.outlet.to.(stallTimer); ok {
+		timeout = t.StallTimeout(c.d.topic)
+	}
+	return timeout, c.follows() || timeout > 0 && now-s.use.pendingSince >= timeout
+}
+
+// giveUp ends a pending link. Its streams are rejected, and its small messages take the shared link.
+func (w *Way) giveUp(s *Sender, timeout int64) {
+	w.mu.Lock()
+	i := slices.Index(w.pending, s)
+	if i >= 0 {
+		w.pending = slices.Delete(w.pending, i, i+1)
+		s.use.closing = true
+		s.use.messages.Add(1) // keeps the pipeline until its messages are back at their address
+	}
+	w.mu.Unlock()
+	if i < 0 {
+		return // it has got a place meanwhile
+	}
+	s.mu.Lock()
+	s.closed = true
+	s.mu.Unlock()
+	rejected := messaging.Rejected(amqp.Errorf(amqp.CondResourceLimitExceeded,
+		"the message waited %v for one of the %d stream links to the next router; send it again, send smaller messages, or use fewer subscriptions",
+		time.Duration(timeout), w.most))
+	var small []item
+	for _, it := range s.removeUnsent(everyCopy) {
+		if c := it.c; c.follows() {
+			small = append(small, it)
+		} else if s.usable(c) {
+			if a, ok := c.home().(lossCounter); ok && c.d.presettled != 0 {
+				a.CountLost(1, true)
+			}
+			if !c.d.Complete() {
+				(&refusal{c.d.Upload(), rejected}).post(w.Conn)
+			}
+			s.drop(c, rejected)
+		}
+	}
+	s.giveBack(small)
+	s.Gone(true)
+	w.changed(w.Conn)
+}
+
+// A refusal ends a message that is still arriving, for all of its receivers.
+type refusal struct {
+	Upload
+	outcome messaging.DeliveryState
+}
+
+func (f *refusal) post(by *transport.Conn) {
+	f.From.Conn().Post(transport.Post{To: f})
+	kick(by, f.From.Conn())
+}
+
+// HandlePost implements transport.PostHandler.
+func (f *refusal) HandlePost(*transport.Post) {
+	if f.Active() {
+		f.From.refuse(f.outcome)
+	}
+}

@@ -108,6 +108,7 @@ func NewReceiver(a *frames.Attach, b Budgets, p *Peer, f Forwarder, info Info) *
 		most:      int64(b.Capacity),
 		size:      SizeEstimate{Eager: p.Router || b.InitialCredit != 0},
 	}
+	r.gatherShared()
 	r.credit.Begin(a)
 	return r
 }

@@ -217,6 +217,7 @@ func (r *Receiver) submit(d *Delivery, more bool) {
 		return
 	}
 	d.Metered = r.metered != nil || d.notes.kept && d.Side != nil
+	r.forwardEarlier(d)
 	m.state = messageForwarded
 	r.follow(d)
 	r.batch = append(r.batch, d)

@@ -97,6 +97,9 @@ func (n *Anonymous) resolve(p *dispatcher, batch []*links.Delivery, sorts bool) 
 	if batch = n.admit(a, p.r, batch); len(batch) == 0 {
 		return
 	}
+	if n.Stream {
+		p.r.ForwardBacklog(a.Key)
+	}
 	a.countIngress(p.r, batch, false)
 	switch {
 	case a.resolves():

@@ -241,7 +241,7 @@ func (s *spreader) find(t *Target) nextHop {
 	}
 	h := nextHop{Target: t}
 	if h.to, _ = s.Find([]byte(t.Text), t.Phase); h.to != nil && s.p.r.Anonymous() && s.p.r.Peer().Router {
-		h.backedUp = h.to.backedUp(t.Text)
+		h.backedUp = s.p.onStreamLink() || h.to.backedUp(t.Text)
 	}
 	s.found = append(s.found, h)
 	return h

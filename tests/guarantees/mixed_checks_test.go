@@ -317,11 +317,6 @@ func (m *mixed) checkOrderAt(c *consumer) {
 		case before == nil || before.number <= msg.number:
 			newest[f] = msg
 		case m.inOutage(msg):
-		case msg.streamed() || before.streamed():
-			m.violation(checkStreamOrder, "%s after %s", m.describe(msg), m.describe(before))
-			if msg.streamed() != before.streamed() && before.streamed() {
-				newest[f] = msg
-			}
 		default:
 			m.violation("order", "%s after %s", m.describe(msg), m.describe(before))
 		}

@@ -24,6 +24,8 @@ type path struct {
 	broker func(*bubble.Options)
 	// configure, if set, changes the options of all routers.
 	configure func(*bubble.Options)
+	// exchangeAt, if set, is the only router that has the exchanges.
+	exchangeAt string
 	// bandwidth is that between routers in bits per second; 0 for no limit.
 	bandwidth int64
 	// ring also connects the two ends.
@@ -99,7 +101,11 @@ func (r *run) startRouters() {
 		if isEdge(i) {
 			add = mesh.AddEdge
 		}
-		r.routers = append(r.routers, add(o, id))
+		own := o
+		if r.path.exchangeAt != "" && r.path.exchangeAt != id {
+			own.Exchanges, own.Bindings = nil, nil
+		}
+		r.routers = append(r.routers, add(own, id))
 		switch {
 		case i == 0:
 		case isEdge(i):

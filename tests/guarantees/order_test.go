@@ -1,0 +1,174 @@
+package guarantees
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+)
+
+// Sizes around every limit that decides how a message crosses between routers.
+var orderSizes = []int{5000, 70_000, 128<<10 - 120, 128<<10 - 60, 128 << 10, 160 << 10, 300 << 10}
+
+var orderPaths = []path{
+	{name: "interiors", routers: []string{"A", "B", "C"}},
+	{name: "edge-up", routers: []string{"E", "A"}},
+	{name: "edge-down", routers: []string{"A", "E"}},
+	{name: "edge-to-edge", routers: []string{"E1", "A", "B", "E2"}},
+}
+
+// TestOrder checks that one sender's messages stay in order whatever their sizes. The cells of a scenario
+// take turns with the kind of sender, the settlement, the round-trip time and the bottleneck.
+func TestOrder(t *testing.T) {
+	scenarios := []struct {
+		name string
+		run  func(*fixture)
+	}{{"Fast", orderFast}, {"Slow", orderSlow}, {"Batches", orderBatches}}
+	rng := rand.New(rand.NewPCG(1, 1))
+	for _, s := range scenarios {
+		for _, p := range orderPaths {
+			p.configure, p.exchangeAt = withAddressKinds(0), p.routers[(len(p.routers)-1)/2]
+			for _, k := range addressKinds {
+				f := fixture{addressKind: k, anonymous: rng.IntN(2) == 0 && !k.fallback, bottleneck: pick(rng, bottlenecks)}
+				c := cell{path: p, size: small, presettled: rng.IntN(2) == 0, rtt: pick(rng, []time.Duration{0, 60 * time.Millisecond})}
+				name := fmt.Sprintf("%s/%s/%s/%dms", s.name, p.name, f.cellName(c), c.rtt.Milliseconds())
+				t.Run(name, func(t *testing.T) { f.execute(t, c, s.run) })
+			}
+		}
+	}
+}
+
+// sendMixed sends small messages with one of each of the sizes between them, and returns their number.
+func (f *fixture) sendMixed(s *sender, sizes []int) (n int) {
+	rng := rand.New(rand.NewPCG(uint64(len(f.Name())), uint64(len(f.senders))))
+	for _, i := range rng.Perm(len(sizes)) {
+		n += f.offer(s, rng.IntN(8), 100, traits{}).count + f.offer(s, 1, sizes[i], traits{}).count
+	}
+	return n + f.offer(s, 3, 100, traits{}).count
+}
+
+// receivers attaches the receiver of the kind, and its sibling.
+func (f *fixture) receivers(prefetch int) []*worker {
+	if f.fallback {
+		f.worker(f.far, f.source, prefetch, 0, asFallback)
+	} else {
+		f.worker(f.far, f.source, prefetch, 0)
+	}
+	if f.sibling != "" {
+		f.worker(f.far, f.sibling, prefetch, 0)
+	}
+	f.sleep(propagation + f.rtt)
+	return f.workers
+}
+
+// wantInOrder waits until each worker has n messages, and checks their order.
+func (r *run) wantInOrder(n int, workers ...*worker) {
+	r.Helper()
+	for _, w := range workers {
+		r.awaitReceived(timeout, n, w)
+		r.checkOrder(w)
+	}
+}
+
+// The second round begins while the first has no outcomes, and the third after them.
+func orderFast(f *fixture) {
+	workers, s := f.receivers(100), f.newSender()
+	n := f.sendMixed(s, orderSizes[:4])
+	f.sleep(f.rtt / 2)
+	n += f.sendMixed(s, orderSizes[4:])
+	f.wantInOrder(n, workers...)
+	f.sleep(tick + f.rtt)
+	f.wantInOrder(n+f.sendMixed(s, orderSizes[5:6]), workers...)
+}
+
+// Small messages fill the queues on the way before the first large one comes.
+func orderSlow(f *fixture) {
+	f.attachReceivers()
+	s := f.newSender()
+	n := f.offer(s, 40, 15_000, traits{}).count + f.sendMixed(s, orderSizes[3:])
+	f.sleep(time.Second)
+	f.slow.throttle(10 * time.Millisecond)
+	f.sleep(time.Second)
+	f.resume()
+	f.wantInOrder(n, f.workers...)
+}
+
+// Nothing waits for an outcome: the receivers settle only when they have all messages.
+func orderBatches(f *fixture) {
+	workers, s := f.receivers(500), f.newSender()
+	for _, w := range workers {
+		w.become(stopped)
+	}
+	f.wantInOrder(f.sendMixed(s, []int{160 << 10, 140 << 10}), workers...)
+}
+
+// TestOrderThroughBroker sends to a queue by auto-links.
+func TestOrderThroughBroker(t *testing.T) {
+	p := paths[slices.IndexFunc(paths, func(p path) bool { return p.name == "auto-link" })]
+	for _, c := range []cell{{path: p, size: small}, {path: p, size: small, presettled: true, rtt: 60 * time.Millisecond}} {
+		t.Run(c.name(), func(t *testing.T) {
+			fixture{addressKind: addressKinds[0]}.execute(t, c, orderFast)
+		})
+	}
+}
+
+// More senders than an address has stream links keep their order, also if the receiver settles nothing
+// until it has all messages.
+func TestOrderOfManySenders(t *testing.T) {
+	for i, p := range orderPaths {
+		c := cell{path: p, size: small, rtt: time.Duration(i%2) * 60 * time.Millisecond}
+		t.Run(c.name(), func(t *testing.T) {
+			fixture{addressKind: addressKinds[0]}.execute(t, c, func(f *fixture) {
+				w, n := f.receivers(2000)[0], 0
+				w.become(stopped)
+				for range 100 {
+					f.sender(f.near, jobs)
+				}
+				for _, s := range f.senders {
+					n += f.offer(s, 2, 100, traits{}).count + f.offer(s, 1, 140<<10, traits{}).count + f.offer(s, 2, 100, traits{}).count
+				}
+				f.wantInOrder(n, w)
+			})
+		})
+	}
+}
+
+// With workers at two routers, each of which takes all that it is sent, no message changes hands.
+func TestOrderAmongWorkers(t *testing.T) {
+	for _, p := range orderPaths {
+		c := cell{path: p, size: small, rtt: 20 * time.Millisecond}
+		t.Run(c.name(), func(t *testing.T) {
+			fixture{addressKind: addressKinds[0]}.execute(t, c, func(f *fixture) {
+				near, far := f.worker(f.near, jobs, 1, time.Second), f.receivers(10)[1]
+				s := f.newSender()
+				n := f.sendMixed(s, orderSizes) + f.sendMixed(s, orderSizes[5:])
+				f.awaitReceived(timeout, n, near, far)
+				f.checkOrder(far)
+			})
+		})
+	}
+}
+
+// An aborted message does not let later ones overtake those before it.
+func TestOrderAfterAbort(t *testing.T) {
+	for _, p := range orderPaths {
+		p.configure = withAddressKinds(0)
+		t.Run(p.name, func(t *testing.T) {
+			fixture{addressKind: addressKinds[0], bottleneck: slowWindow}.execute(t, cell{path: p, size: small}, func(f *fixture) {
+				f.attachReceivers()
+				s := f.newSender()
+				n := f.block(s).count + f.send(s, 1, 160<<10, traits{}).count + f.send(s, 2, 100, traits{}).count
+				s.stallAt = 140 << 10
+				f.send(s, 1, 2<<20, traits{})
+				f.sleep(time.Second)
+				s.abortDelivery()
+				s.stallAt = 0
+				f.sleep(tick)
+				n += f.send(s, 3, 100, traits{}).count
+				f.resume()
+				f.wantInOrder(n, f.workers...)
+			})
+		})
+	}
+}

@@ -38,6 +38,7 @@ type tuning struct {
 	streak     int64          // how many since the link was quiet
 
 	starvedUntil int64 // see NoteStarved
+	followers    int64 // deliveries that have taken the link's credit, and come on stream links (order.go)
 
 	// The time from arrival to outcome.
 	minDelay int64
@@ -70,6 +71,14 @@ func (r *Receiver) tuningState() *tuning {
 	return r.tuning
 }
 
+// arrivals is the number of deliveries that the windows are tuned by.
+func (r *Receiver) arrivals() int64 {
+	if r.tuning == nil {
+		return int64(r.Counters.Deliveries)
+	}
+	return int64(r.Counters.Deliveries) + r.tuning.followers
+}
+
 // timeOutcome measures the outcome of a delivery that arrived at that time.
 func (r *Receiver) timeOutcome(arrived int64) {
 	t, now := r.tuningState(), r.Conn().Now
@@ -82,7 +91,7 @@ func (r *Receiver) timeOutcome(arrived int64) {
 
 // tune tells the windows what has been passed on since the last call.
 func (r *Receiver) tune() {
-	if r.Counters.Deliveries == 0 || r.gone {
+	if r.arrivals() == 0 || r.gone {
 		return
 	}
 	t, c := r.tuningState(), r.Conn()
@@ -92,7 +101,7 @@ func (r *Receiver) tune() {
 	if r.budgets.TuneBytes && !r.transit && (r.growth > 0 || c.Distant()) {
 		r.tuneBytes(t, c)
 	} else {
-		t.taken = int64(r.Counters.Deliveries)
+		t.taken = r.arrivals()
 	}
 }
 
@@ -105,7 +114,7 @@ func (r *Receiver) tuneCapacity(t *tuning, c *transport.Conn) {
 	if t.deliveries.Hold(r.pooled(open)); open > prepaid {
 		r.wants.Store(true) // to hear when they leave
 	}
-	if n := int64(r.Counters.Deliveries) - open - t.done; n > 0 {
+	if n := r.arrivals() - open - t.done; n > 0 {
 		if c.Now-t.doneAt >= quietTime {
 			t.streak = 0
 		}
@@ -137,7 +146,7 @@ func (t *tuning) cycle(c *transport.Conn, base, local int64) (rtt, limit int64) 
 }
 
 func (r *Receiver) tuneBytes(t *tuning, c *transport.Conn) {
-	taken, waiting, bounds := int64(r.Counters.Deliveries), r.bytes.Load()+r.newBytes, r.Session().LinkBounds(r.budgets.LinkBytes)
+	taken, waiting, bounds := r.arrivals(), r.bytes.Load()+r.newBytes, r.Session().LinkBounds(r.budgets.LinkBytes)
 	if t.fanOut { // copies last until the outcome, and no session window bounds them
 		taken, waiting, bounds = taken-r.open.Load()-r.newOpen, 0, buffers.WindowBounds{Min: bounds.Min}
 	}

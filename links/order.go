@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sluice/amqp/transport"
+	"sluice/buffers"
 )
 
 // Order between routers. Small messages share a link, and streams have links of their own, so one sender's
@@ -14,7 +15,8 @@ import (
 //	write in order  Its first message there begins when its earlier ones on the shared link have been written.
 //	read in order   Before a router forwards from a stream link, it forwards what has come on the shared link.
 //
-// On an edge connection, the link of the address has the role of the shared link.
+// On an edge connection, the link of the address has the role of the shared link. What happens when the stream
+// links run out is in shortage.go.
 
 // A pipeline is the messages of one incoming link to one address, at one priority. The zero value is for a
 // message that is ordered with no other.
@@ -38,13 +40,13 @@ func (o *Outlet) pipelineOf(d *Delivery) pipeline {
 
 // An ordering is what the links of one connection know of each other. It is guarded by the lock of the connection.
 type ordering struct {
-	behind   map[*Sender][]*Sender // the stream links that wait for a shared link
-	backlogs map[string]*Receiver  // the links of addresses that have frames in stage one, by key
+	behind       map[*Sender][]*Sender // the stream links that wait for a shared link
+	addressLinks map[string]*Receiver  // the incoming links of an edge connection, by the key of their address
 }
 
 func (p *Peer) order() *ordering {
 	if p.ordering == nil {
-		p.ordering = &ordering{behind: make(map[*Sender][]*Sender), backlogs: make(map[string]*Receiver)}
+		p.ordering = &ordering{behind: make(map[*Sender][]*Sender), addressLinks: make(map[string]*Receiver)}
 	}
 	return p.ordering
 }
@@ -103,16 +105,24 @@ func (w *Way) follow(p pipeline, d *Delivery, stream bool, by *transport.Conn) (
 		s.fresh, u.followers = false, 0
 		return s, true
 	}
-	// Only the link of an address sends these settled, which keeps them in runs for several receivers.
-	if u.followers += d.Len(); u.followers >= maxPresettledFollowers && d.presettled != 0 && p.outlet.link != nil {
+	if u.followers += d.Len(); u.followers >= w.maxFollowers() && p.outlet.link != nil && d.settledMulticast() {
 		w.pause(s, by)
 	}
 	return s, true
 }
 
-// maxPresettledFollowers is how many pre-settled messages follow a stream over an edge connection before
-// their pipeline pauses to return to the link of its address.
-const maxPresettledFollowers = 4096
+// settledMulticast tells whether the link of an address would send d settled, which keeps a run together at a
+// router with several receivers. A stream link cannot, since its pipeline needs the outcomes.
+func (d *Delivery) settledMulticast() bool { return d.presettled != 0 && d.Shares() > 0 }
+
+// maxFollowers is how many such messages follow a stream before their pipeline pauses, and so returns to the
+// link of its address. That takes a round trip.
+func (w *Way) maxFollowers() int {
+	if w.Conn.RTT() >= buffers.LongRTT {
+		return 1 << 18
+	}
+	return 1 << 12
+}
 
 // sharedLink is where the message of the copy, which is for a stream link, would go if it were small.
 func (c *Copy) sharedLink() *Sender {
@@ -218,36 +228,49 @@ func (r *Receiver) forwardEarlier(d *Delivery) {
 	d.Arrived = r.Conn().Now // not before the messages that have just left stage one
 }
 
-// setBacklog notes whether frames wait in stage one.
-func (r *Receiver) setBacklog(waiting bool) {
-	r.ep.SetBacklog(waiting)
-	switch p := r.peer; {
-	case r.anonymous || !p.MeshCredit:
-	case waiting:
-		p.order().backlogs[r.info.Key] = r
-	case p.ordering != nil && p.ordering.backlogs[r.info.Key] == r:
-		delete(p.ordering.backlogs, r.info.Key)
+func (r *Receiver) listAddressLink() {
+	if r.peer.MeshCredit && !r.anonymous {
+		r.peer.order().addressLinks[r.info.Key] = r
 	}
 }
 
-// ForwardBacklog forwards the messages that wait in stage one of the link for the address with this key,
-// on the connection of r. They may be older than what r, a stream link, is about to forward there. It is
-// called under the lock of the connection, and under that of no address.
-func (r *Receiver) ForwardBacklog(key string) {
+func (r *Receiver) unlistAddressLink() {
+	if o := r.peer.ordering; o != nil && o.addressLinks[r.info.Key] == r {
+		delete(o.addressLinks, r.info.Key)
+	}
+}
+
+// MergeWithLink is called before r, a stream link, forwards a batch to the address with this key. If the
+// connection has a link for that address, what waits there is older and goes first. The small messages of the
+// batch have taken that link's credit, so they count in its tuning. No address may be locked.
+func (r *Receiver) MergeWithLink(key string, batch []*Delivery) {
 	if r.peer.ordering == nil {
 		return
 	}
-	l := r.peer.ordering.backlogs[key]
+	l := r.peer.ordering.addressLinks[key]
 	if l == nil {
 		return
 	}
-	for len(l.backlog) > 0 && !l.Held() {
-		f := l.nextWaiting()
-		if err := l.pull(&f); err != nil {
-			l.dropWaiting()
-			l.ep.Contain(err)
+	for _, d := range batch {
+		if !d.needsOwnLink() {
+			l.tuningState().followers += int64(d.n)
+			l.size.Add(d.Largest())
+		}
+	}
+	if len(l.backlog) > 0 {
+		l.forwardBacklog()
+	}
+}
+
+// forwardBacklog empties stage one, although the link is over its byte budget. Its credit bounds the excess.
+func (r *Receiver) forwardBacklog() {
+	for len(r.backlog) > 0 && !r.Held() {
+		f := r.nextWaiting()
+		if err := r.pull(&f); err != nil {
+			r.dropWaiting()
+			r.ep.Contain(err)
 			return
 		}
 	}
-	l.resume()
+	r.resume()
 }

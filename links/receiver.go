@@ -121,6 +121,7 @@ func (r *Receiver) Begin() {
 	if r.pipelined() && r.Conn().RTT() >= buffers.LongRTT {
 		r.Session().AllowBurst(streamBurstFrames)
 	}
+	r.listAddressLink()
 	r.forward.Join(r)
 	r.grant()
 }
@@ -205,6 +206,7 @@ func (r *Receiver) Gone(closed bool) {
 	}
 	r.weigh()
 	r.endTuning()
+	r.unlistAddressLink()
 	r.forward.Leave(r)
 	r.info.Past.add(&r.Counters)
 }

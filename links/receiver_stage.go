@@ -65,7 +65,7 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 		f.payload = f.payload.Compact()
 		r.waiting += int64(f.payload.Len())
 		if len(r.backlog) == 0 {
-			r.setBacklog(true)
+			r.ep.SetBacklog(true)
 		}
 		r.backlog = append(r.backlog, f)
 		if first {
@@ -121,7 +121,7 @@ func (r *Receiver) resume() {
 	}
 	if len(r.backlog) == 0 {
 		r.backlog = nil
-		r.setBacklog(false)
+		r.ep.SetBacklog(false)
 		r.makeWay()
 	}
 	r.EndBatch()
@@ -164,5 +164,5 @@ func (r *Receiver) dropWaiting() {
 		r.Session().Pulled(1)
 	}
 	r.backlog = nil
-	r.setBacklog(false)
+	r.ep.SetBacklog(false)
 }

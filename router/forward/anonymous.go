@@ -98,7 +98,7 @@ func (n *Anonymous) resolve(p *dispatcher, batch []*links.Delivery, sorts bool) 
 		return
 	}
 	if n.Stream {
-		p.r.ForwardBacklog(a.Key)
+		p.r.MergeWithLink(a.Key, batch)
 	}
 	a.countIngress(p.r, batch, false)
 	switch {

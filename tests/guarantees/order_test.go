@@ -6,6 +6,9 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"sluice/amqp/messaging"
+	"sluice/tests/harness/bubble"
 )
 
 // Sizes around every limit that decides how a message crosses between routers.
@@ -170,5 +173,114 @@ func TestOrderAfterAbort(t *testing.T) {
 				f.wantInOrder(n, f.workers...)
 			})
 		})
+	}
+}
+
+// Small messages that follow a large one over a long path get their windows as they would without it.
+func TestOrderKeepsThroughput(t *testing.T) {
+	const n = 8000 // more than 30 times the first credit
+	for i, p := range orderPaths[:3] {
+		for j, address := range []string{jobs, topic} {
+			c := cell{path: p, size: small, presettled: (i+j)%2 == 1, rtt: 100 * time.Millisecond}
+			t.Run(address+"/"+c.name(), func(t *testing.T) {
+				executeWithoutLedger(t, c, func(r *run) {
+					w := r.worker(r.far, address, plenty, 0)
+					r.sleep(propagation)
+					s := r.readySender(r.near, address)
+					s.enqueue(1, newTemplate(nil, streamed.bytes))
+					s.send(n)
+					r.awaitReceived(15*c.rtt, 1+n, w)
+					r.checkOrder(w)
+				})
+			})
+		}
+	}
+}
+
+// streamLinks counts a router's stream links that are in use.
+func streamLinks(r *bubble.Router) (n int) {
+	for _, t := range r.Inside().Network.Status().Neighbors[0].Trunks {
+		all, idle := t.Way().StreamLinks()
+		n += all - idle
+	}
+	return n
+}
+
+// withStreamLinks is a path whose connection has so many stream links.
+func withStreamLinks(n int, stallTimeout time.Duration) cell {
+	return cell{size: small, rtt: 20 * time.Millisecond, path: path{routers: []string{"A", "B"}, configure: func(o *bubble.Options) {
+		o.Limits.MaxSessions = 12 + 2*n
+		for i := range o.Addresses {
+			o.Addresses[i].StallTimeout = stallTimeout
+		}
+	}}}
+}
+
+// Senders that never run out of small messages give their stream links up when others need them.
+func TestOrderWhenStreamLinksAreTaken(t *testing.T) {
+	const links = 4
+	executeWithoutLedger(t, withStreamLinks(links, 20*time.Second), func(r *run) {
+		for i := range links + 1 {
+			r.worker(r.far, fmt.Sprint(jobs, "/", i), 100, 0)
+		}
+		r.sleep(propagation)
+		large, flowing := newTemplate(nil, streamed.bytes), true
+		for i := range links {
+			s := r.readySender(r.near, fmt.Sprint(jobs, "/", i))
+			s.enqueue(1, large)
+			var trickle func()
+			trickle = func() {
+				if flowing {
+					s.send(1)
+					r.after(r.rtt/4, trickle)
+				}
+			}
+			trickle()
+		}
+		defer func() { flowing = false }()
+		r.sleep(time.Second)
+		if n := streamLinks(r.near.router); n != links {
+			r.Fatalf("%d stream links are in use, want %d", n, links)
+		}
+		r.readySender(r.near, fmt.Sprint(jobs, "/", links)).enqueue(1, large)
+		r.awaitReceived(10*r.rtt, 1, r.workers[links])
+		flowing = false
+		for i, s := range r.senders {
+			r.wantInOrder(s.sent+len(s.backlog), r.workers[i])
+		}
+	})
+}
+
+// A message that gets no stream link within the stall timeout is rejected, and the small ones behind it go on.
+func TestStreamWithoutLinkIsRejected(t *testing.T) {
+	const links, stallTimeout = 4, 5 * time.Second
+	for _, bytes := range []int{streamed.bytes, 4 << 20} {
+		for _, address := range []string{orders, topic} {
+			t.Run(fmt.Sprint(address, "/", bytes), func(t *testing.T) {
+				executeWithoutLedger(t, withStreamLinks(links, stallTimeout), func(r *run) {
+					w := r.worker(r.far, address, 100, 0)
+					for i := range links { // their messages get no outcomes
+						to := fmt.Sprint(jobs, "/", i)
+						idle := r.worker(r.far, to, 1, time.Hour)
+						r.sleep(propagation)
+						r.readySender(r.near, to).enqueue(1, newTemplate(nil, streamed.bytes))
+						r.awaitReceived(timeout, 1, idle)
+					}
+					s, large := r.readySender(r.near, address), batch{newTemplate(nil, bytes), 1}
+					s.send(2)
+					s.enqueue(1, large.template)
+					s.send(3)
+					r.sleep(stallTimeout - time.Second)
+					if len(w.received) != 2 {
+						r.Fatalf("received %d messages before the timeout, want 2", len(w.received))
+					}
+					r.awaitReceived(3*time.Second, 5, w)
+					r.checkOrder(w)
+					if m := large.in(r.messages)[0]; m.outcome != messaging.StateRejected {
+						r.Errorf("the large message is %v, want rejected", m.outcome)
+					}
+				})
+			})
+		}
 	}
 }

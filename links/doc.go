@@ -71,6 +71,8 @@
 //	whole    arrived in one frame
 //	stream   a message that is forwarded before it is complete, or that is so large that
 //	         it would keep others waiting; routers have separate links for them
+//	pipeline the messages of one incoming link to one address, at one priority, which stay in
+//	         order on shared and stream links (order.go)
 //	apart    over such a link, and not over that to the receiver
 //	gate     whether an address wants messages of its senders: open, full or closed
 //	place    one of the linkCapacity messages that a sender may have here without an outcome

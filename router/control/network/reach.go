@@ -117,10 +117,18 @@ func (n *Network) apply(key string) {
 	}
 	n.cfg.Table.Changes().SetAnnounced(r.name, r.distributions())
 	wanted := n.wanted(r)
-	for _, had := range r.far {
-		if farBehind(wanted, had.Hop) == nil {
-			n.drop(r, had)
+	dropUnwanted := func(far []forward.Far) {
+		for _, had := range far {
+			if farBehind(wanted, had.Hop) == nil {
+				n.drop(r, had)
+			}
 		}
+	}
+	// What waits must have a destination throughout, but a multicast must not go both ways.
+	if r.anycast {
+		defer dropUnwanted(r.far)
+	} else {
+		dropUnwanted(r.far)
 	}
 	for _, w := range wanted {
 		had := farBehind(r.far, w.Hop)

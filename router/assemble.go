@@ -46,7 +46,7 @@ func (r *Router) assemble(o Options) error {
 	}
 	shared.Routes = &routes.Table{Pools: new(pool.Set), Self: shared.Identity, Past: &shared.Table.Past, Closed: &shared.Table.Closed, Log: core, Resumable: c.AllowResumableLinkRoute}
 	shared.Table.Stalled = r.warnStalled
-	r.reattach, r.store.Changed = reattach.New(shared.Table, r.rules, core), shared.Table.Changes().Notify
+	r.reattach, r.store.Changed = reattach.New(shared.Table, r.rules, reattaching{r}, core), shared.Table.Changes().Notify
 	r.topics = topics.NewIn(r.store, shared.Identity, shared.Table, shared.Place)
 	r.autoLinks = autolinks.NewAgentIn(r.store, shared.Identity, shared.Table, shared.Treatment, core)
 	r.autoLinks.Ending, r.autoLinks.Pools = func() bool { return !r.Ready() }, shared.Routes.Pools

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"sluice/amqp/transport"
 	"sluice/router/address"
 )
 
@@ -14,16 +15,25 @@ func (m managed) PendingAddresses(names []string) (pending, exchanges []string, 
 	if len(names) > 0 {
 		pending = slices.DeleteFunc(pending, func(name string) bool { return !slices.Contains(names, name) })
 	}
-	return pending, m.exchangesFeeding(pending), err
+	return pending, reattaching{m.Router}.ExchangesFeeding(pending), err
 }
 
 func (m managed) StopAddresses(names []string) ([]int64, error) { return m.reattach.Stop(names) }
 func (m managed) SwitchAddresses(names []string) error          { return m.reattach.Switch(names) }
 func (m managed) ResumeAddresses(names []string) error          { return m.reattach.Resume(names) }
 
-// exchangesFeeding returns the addresses of the exchanges whose messages can reach any of the names. An
+// reattaching is the reattach.Router of a router.
+type reattaching struct{ *Router }
+
+func (m reattaching) AwaitBatches() {
+	for _, c := range m.state.All() {
+		c.Driver.Do(func(*transport.Conn) {})
+	}
+}
+
+// ExchangesFeeding returns the addresses of the exchanges whose messages can reach any of the names. An
 // exchange accepts a message before it is delivered, so its senders must stop too.
-func (m managed) exchangesFeeding(names []string) []string {
+func (m reattaching) ExchangesFeeding(names []string) []string {
 	text := func(a string) string { return address.Parse(a, m.state.Shared.Identity).Text }
 	addressOf, feeders := map[string]string{}, map[string][]string{}
 	for _, x := range m.store.Exchanges.Values() {

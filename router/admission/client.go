@@ -135,7 +135,7 @@ func (c *Client) Attached(l transport.Link) {
 
 // anonymous returns the terminus for one link without a target.
 func (c *Client) anonymous(of *Connection) *forward.Anonymous {
-	n := &forward.Anonymous{Lookup: of.lookup(), Stats: &c.router.Table.Past}
+	n := &forward.Anonymous{Lookup: of.lookup(), Stats: &c.router.Table.Past, Pauses: pauses{c.router}}
 	if !c.peer.Private && !c.peer.Router {
 		n.User = c.router.leftovers.Account(of.User)
 	}

@@ -38,3 +38,19 @@ func (c *Client) awaitsResume(r *Request) bool {
 	})
 	return true
 }
+
+// pauses is forward.Anonymous.Pauses.
+type pauses struct{ router *Router }
+
+func (p pauses) Any() bool { return p.router.Table.Changes().AnyPaused() }
+
+func (p pauses) Name(to []byte) string {
+	if name := address.Parse(string(to), p.router.Identity); name.Class == address.Mobile {
+		return name.Text
+	}
+	return ""
+}
+
+func (p pauses) Await(name string, from *links.Peer, done func()) bool {
+	return p.router.Table.Changes().Postpones(name, from.Router, done)
+}

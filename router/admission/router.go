@@ -77,13 +77,13 @@ func unavailable(to []byte) *amqp.Error {
 // Anonymous is where the messages of an edge connection go, which name their
 // addresses themselves.
 func (rt *Router) Anonymous() forward.Anonymous {
-	return forward.Anonymous{Lookup: rt.enter, Stats: &rt.Table.Past}
+	return forward.Anonymous{Lookup: rt.enter, Stats: &rt.Table.Past, Pauses: pauses{rt}}
 }
 
 // Passing is Anonymous for another interior router: its messages may be for the
 // router itself that they are sent to.
 func (rt *Router) Passing() forward.Anonymous {
-	return forward.Anonymous{Lookup: rt.lookup, Stats: &rt.Table.Past}
+	return forward.Anonymous{Lookup: rt.lookup, Stats: &rt.Table.Past, Pauses: pauses{rt}}
 }
 
 // notForClients is the refusal of an address that belongs to the routers.

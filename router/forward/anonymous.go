@@ -31,6 +31,8 @@ type Anonymous struct {
 	User leftover.Account
 	// Uplink, if not nil, takes what an edge router would send to address.Uplink.
 	Uplink ownUplink
+	// Pauses, if not nil, tells for which addresses messages have to wait.
+	Pauses pauses
 
 	started bool                  // the link has had credit
 	full    map[*Address]struct{} // that it has fed while they were over their high mark
@@ -38,7 +40,9 @@ type Anonymous struct {
 	last    *Address // that a client's message went to
 	several bool     // they go to more than one
 
-	upward *upward // nil until a message has gone to Uplink
+	upward    *upward               // nil until a message has gone to Uplink
+	postponed map[string]*postponed // by the name of a paused address
+	gone      bool                  // the link has left
 }
 
 // A Verdict is what becomes of a message that has come from another router.
@@ -64,6 +68,11 @@ func (n *Anonymous) Forward(r *links.Receiver, batch []*links.Delivery) {
 			}
 		}
 	}
+	n.dispatch(r, batch)
+}
+
+// dispatch gives messages to their addresses.
+func (n *Anonymous) dispatch(r *links.Receiver, batch []*links.Delivery) {
 	p := newDispatcher(r, n)
 	sorts := len(batch) >= minSorted && !r.Peer().Router // routers send their messages sorted already
 	for len(batch) > 0 {
@@ -71,7 +80,9 @@ func (n *Anonymous) Forward(r *links.Receiver, batch []*links.Delivery) {
 		for k < len(batch) && sameTarget(batch[k], batch[0]) {
 			k++
 		}
-		n.resolve(p, batch[:k], sorts)
+		if !n.postpones(r, batch[:k]) {
+			n.resolve(p, batch[:k], sorts)
+		}
 		batch = batch[k:]
 	}
 	p.close()
@@ -198,6 +209,16 @@ func (n *Anonymous) Join(r *links.Receiver) {
 // Leave implements links.Forwarder.
 func (n *Anonymous) Leave(r *links.Receiver) {
 	n.User.Forget(r)
+	n.gone = true
+	n.leaveBehind(r)
+	n.Stats.inherit(r)
+}
+
+// leaveBehind bounds the messages of a link that has left.
+func (n *Anonymous) leaveBehind(r *links.Receiver) {
+	for _, p := range n.postponed {
+		p.charge()
+	}
 	for a := range n.full {
 		if a.senderLeft(r) && r.Undelivered() > 0 {
 			a.charge(n.User)
@@ -205,7 +226,6 @@ func (n *Anonymous) Leave(r *links.Receiver) {
 	}
 	n.full = nil
 	n.leaveUplink(r)
-	n.Stats.inherit(r)
 }
 
 // GateFor implements links.Forwarder: credit is granted whatever single addresses

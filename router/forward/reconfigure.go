@@ -52,6 +52,39 @@ func (c control) Withdraw() {
 	a.hooks.Senders = nil
 }
 
+// HandOver leaves it to the next Address under this key to report on its receivers. It returns false, and
+// does nothing, if other routers know of none.
+func (c control) HandOver() bool {
+	a := c.a
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.senders.handedOver = a.dests.public > 0 && a.hooks.Receivers != nil; a.senders.handedOver {
+		a.hooks.Receivers = nil
+	}
+	return a.senders.handedOver
+}
+
+// HandedOver reports whether HandOver has succeeded.
+func (c control) HandedOver() bool {
+	c.a.mu.Lock()
+	defer c.a.mu.Unlock()
+	return c.a.senders.handedOver
+}
+
+// Announce begins or ends telling other routers of a receiver that is expected.
+func (c control) Announce(on bool) {
+	a := c.a
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	had := a.dests.public > 0
+	if on {
+		a.dests.public++
+	} else {
+		a.dests.public--
+	}
+	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
+}
+
 // MoveStats adds the counters to totals, and resets them.
 func (c control) MoveStats(totals *Stats) {
 	for _, p := range totals.beside(&c.a.Stats) {

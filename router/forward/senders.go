@@ -21,6 +21,7 @@ type senders struct {
 	suspended atomic.Int32
 
 	discovered bool // the interior router has told of receivers beyond the uplink, for the present link
+	handedOver bool // see control.HandOver
 	streamed   bool // an incomplete message has come since the address was last idle
 }
 
@@ -64,7 +65,8 @@ func (s *senders) suspend(r *links.Receiver, on bool) {
 	}
 }
 
-// recheck has the suspended links ask again, since bindings may have changed.
+// recheck has the suspended links ask again, since their messages may go elsewhere now: a binding has gone,
+// or a target has got a receiver in place of its fallback or the uplink.
 func (s *senders) recheck() {
 	if s.suspended.Load() == 0 {
 		return

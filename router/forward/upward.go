@@ -74,6 +74,9 @@ func (n *Anonymous) leaveUplink(r *links.Receiver) {
 	n.upward = nil
 	a.mu.Lock()
 	for _, s := range a.dests.list {
+		if s.remainder != nil { // postponed messages have followed
+			left = s.remainder
+		}
 		s.remainder = left
 	}
 	if over := left.count(r.Conn()); over {

@@ -1,6 +1,8 @@
 package table
 
 import (
+	"sync/atomic"
+
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/internal/subscription"
@@ -15,6 +17,7 @@ type changes struct {
 	t         *Table
 	wake      chan struct{} // one slot
 	followers []func(old []*forward.Address)
+	pauses    atomic.Int32 // in all shards
 }
 
 // Changes returns the operations with which new rules reach addresses in use.
@@ -147,13 +150,20 @@ func (c *changes) Phases(text string) (list []*forward.Address) {
 // It is for users that hold an address other than by a link. It is called before the first link.
 func (c *changes) OnReplace(f func(old []*forward.Address)) { c.followers = append(c.followers, f) }
 
+// Replaces reports whether Replace takes a out of the table. The address of a subscription stays, because its
+// treatment depends on its name alone.
+func (c *changes) Replaces(a *forward.Address) bool {
+	name, _ := address.ParseKey(a.Key)
+	_, hidden := subscription.Parse(name.Text)
+	return !hidden
+}
+
 // Replace takes addresses out of the table. The list has all phases of each, so that none keeps an old twin.
-// The address of a subscription stays, because its treatment depends on its name alone.
 func (c *changes) Replace(list []*forward.Address) {
 	var old []*forward.Address
 	for _, a := range list {
 		name, _ := address.ParseKey(a.Key)
-		if _, hidden := subscription.Parse(name.Text); hidden {
+		if !c.Replaces(a) {
 			c.update(name, a, func(_ *shard, e *entry) { e.ofTopic = false })
 			continue
 		}
@@ -216,54 +226,85 @@ func (c *changes) Changing(a *forward.Address) bool {
 	return e == nil || e.a != a || s.paused[name.Text] != nil
 }
 
-// waiters are the functions that wait for the end of a pause.
-type waiters map[*func(resumed bool)]struct{}
+// A pause has the functions that wait for its end.
+type pause struct {
+	attaches map[*func(resumed bool)]struct{}
+	messages []func()
+	routers  bool // the messages of other routers wait too
+}
 
-// Pause makes new senders of an address wait, until Resume.
+// withPause calls f with the shard locked, if the address is paused.
+func (c *changes) withPause(text string, f func(*shard, *pause)) {
+	s := c.t.shard(mobile(text))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if p := s.paused[text]; p != nil {
+		f(s, p)
+	}
+}
+
+// Pause makes new senders of an address wait, and the messages of clients' anonymous links, until Resume.
 func (c *changes) Pause(text string) {
 	s := c.t.shard(mobile(text))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.paused == nil {
-		s.paused = make(map[string]waiters)
+		s.paused = make(map[string]*pause)
 	}
 	if s.paused[text] == nil {
-		s.paused[text] = make(waiters)
+		s.paused[text] = &pause{attaches: make(map[*func(bool)]struct{})}
+		c.pauses.Add(1)
 	}
 }
+
+// PauseRouters extends a pause to the messages that other routers send on anonymous links.
+func (c *changes) PauseRouters(text string) {
+	c.withPause(text, func(_ *shard, p *pause) { p.routers = true })
+}
+
+// AnyPaused reports whether an address is paused. It takes no lock.
+func (c *changes) AnyPaused() bool { return c.pauses.Load() > 0 }
 
 // Await has done called once, under no lock, by Resume or TurnAway. It returns nil if the address is not paused.
 func (c *changes) Await(text string, done func(resumed bool)) (cancel func()) {
-	s := c.t.shard(mobile(text))
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	w := s.paused[text]
-	if w == nil {
-		return nil
-	}
-	w[&done] = struct{}{}
-	return func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		delete(s.paused[text], &done)
-	}
+	c.withPause(text, func(_ *shard, p *pause) {
+		p.attaches[&done] = struct{}{}
+		cancel = func() { c.withPause(text, func(_ *shard, p *pause) { delete(p.attaches, &done) }) }
+	})
+	return cancel
+}
+
+// Postpones reports whether messages for an address have to wait. If so, Resume calls done, under no lock.
+func (c *changes) Postpones(text string, fromRouter bool, done func()) (waits bool) {
+	c.withPause(text, func(_ *shard, p *pause) {
+		if waits = p.routers || !fromRouter; waits {
+			p.messages = append(p.messages, done)
+		}
+	})
+	return waits
 }
 
 // Resume ends a pause.
-func (c *changes) Resume(text string) { c.endWaits(text, true) }
+func (c *changes) Resume(text string) {
+	var ended pause
+	c.withPause(text, func(s *shard, p *pause) {
+		ended = *p
+		delete(s.paused, text)
+		c.pauses.Add(-1)
+	})
+	for _, done := range ended.messages {
+		done()
+	}
+	for done := range ended.attaches {
+		(*done)(true)
+	}
+}
 
 // TurnAway refuses the senders that wait for a paused address. The pause continues.
-func (c *changes) TurnAway(text string) { c.endWaits(text, false) }
-
-func (c *changes) endWaits(text string, resumed bool) {
-	s := c.t.shard(mobile(text))
-	s.mu.Lock()
-	w := s.paused[text]
-	if delete(s.paused, text); w != nil && !resumed {
-		s.paused[text] = make(waiters)
-	}
-	s.mu.Unlock()
-	for done := range w {
-		(*done)(resumed)
+func (c *changes) TurnAway(text string) {
+	var refused map[*func(bool)]struct{}
+	c.withPause(text, func(_ *shard, p *pause) { refused, p.attaches = p.attaches, make(map[*func(bool)]struct{}) })
+	for done := range refused {
+		(*done)(false)
 	}
 }

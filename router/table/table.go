@@ -51,7 +51,7 @@ type shard struct {
 	// See changes.go.
 	stale    map[*entry]mismatch
 	replaced map[*entry]struct{} // no longer among the entries
-	paused   map[string]waiters  // by the text of the address
+	paused   map[string]*pause   // by the text of the address
 
 	_ [32]byte // shards do not share cache lines
 }
@@ -74,7 +74,7 @@ func New(treatment func(address.Address) forward.Treatment) *Table {
 	t := &Table{seed: maphash.MakeSeed(), treatment: treatment}
 	t.Topics = forward.NewTopics(&t.Past)
 	t.Topics.Treatment = treatment
-	t.changes = changes{t: t, wake: make(chan struct{}, 1)}
+	t.changes.t, t.changes.wake = t, make(chan struct{}, 1)
 	for i := range t.shards {
 		t.shards[i].entries = make(map[address.Address]*entry)
 	}

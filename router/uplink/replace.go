@@ -21,10 +21,29 @@ func (s *Shared) replaced(old []*forward.Address) {
 	conn.Do(func(*transport.Conn) {
 		for _, a := range old {
 			for _, d := range [...]Direction{In, Out} {
-				if p := u.proxies[Proxy{a.Key, d}]; p != nil && p.a == a {
+				id := Proxy{a.Key, d}
+				switch p := u.proxies[id]; {
+				case p == nil || p.a != a:
+				case d == In && a.Control().HandedOver():
+					// The interior router must have a receiver throughout. It reports its backlog only to a
+					// link that was the first when it was attached, so a third one covers the gap.
+					u.renew(id)
+					u.renew(id)
+				default:
 					p.ep.Detach(true, nil)
 				}
 			}
 		}
 	})
+}
+
+// renew attaches a proxy anew, and then detaches the old link.
+func (u *Uplink) renew(id Proxy) {
+	old := u.proxies[id]
+	if old == nil {
+		return
+	}
+	delete(u.proxies, id)
+	old.dropped = u.Add(id) == nil // else the control hears of the loss
+	old.ep.Detach(true, nil)
 }

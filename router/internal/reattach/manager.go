@@ -39,10 +39,19 @@ type Rules interface {
 	Explicit(address.Address) (forward.Treatment, bool)
 }
 
+// A Router is what a Manager needs of the rest of its router.
+type Router interface {
+	// ExchangesFeeding returns the addresses of the exchanges whose messages can reach any of the names.
+	ExchangesFeeding(names []string) []string
+	// AwaitBatches returns when all connections have forwarded the messages that they were handling.
+	AwaitBatches()
+}
+
 // A Manager applies the rules to a router's addresses. It is safe for concurrent use.
 type Manager struct {
 	table    *table.Table
 	rules    Rules
+	router   Router
 	log      zerolog.Logger
 	requests chan func()
 	done     chan struct{}
@@ -51,6 +60,9 @@ type Manager struct {
 	version uint64
 	paused  map[string]*pause   // by name
 	traffic map[string]activity // of pending changes, by name
+
+	handovers   []*handover
+	handingOver map[string]int // how many of them have paused each name
 }
 
 // A change is what is pending for one name.
@@ -66,18 +78,29 @@ type activity struct {
 }
 
 // New returns a Manager that does not run yet.
-func New(t *table.Table, rules Rules, log zerolog.Logger) *Manager {
-	return &Manager{table: t, rules: rules, log: log, requests: make(chan func()), done: make(chan struct{}), paused: make(map[string]*pause)}
+func New(t *table.Table, rules Rules, r Router, log zerolog.Logger) *Manager {
+	return &Manager{
+		table: t, rules: rules, router: r, log: log, requests: make(chan func()), done: make(chan struct{}),
+		paused: make(map[string]*pause), handingOver: make(map[string]int),
+	}
 }
 
 // Run serves until ctx is done.
 func (m *Manager) Run(ctx context.Context) {
 	defer close(m.done)
-	var poll <-chan time.Time
+	var poll, handovers <-chan time.Time
 	for {
+		if handovers == nil && len(m.handovers) > 0 {
+			handovers = time.After(handoverInterval)
+		}
 		select {
 		case <-ctx.Done():
+			m.resumeAll()
 			return
+		case now := <-handovers:
+			handovers = nil
+			m.finishHandovers(now)
+			continue
 		case request := <-m.requests:
 			m.applyRules()
 			request()
@@ -149,18 +172,22 @@ func (m *Manager) check() bool {
 			m.table.Changes().TurnAway(name)
 		}
 	}
-	var idle []*forward.Address
+	var idle []*handover
 	traffic := make(map[string]activity)
 	for name, c := range m.pending() {
 		list := m.addresses(name, c)
 		seen := observe(list, m.traffic[name], now)
 		traffic[name] = seen
-		if m.paused[name] == nil && seen.idle(now) && unnoticed(list, c.disputed) {
-			idle = append(idle, list...)
+		if m.handingOver[name] > 0 || !seen.idle(now) || c.disputed && onlyForwarded(list) {
+			continue
+		}
+		h := &handover{names: append([]string{name}, m.router.ExchangesFeeding([]string{name})...), old: list}
+		if !slices.ContainsFunc(h.names, func(name string) bool { return m.paused[name] != nil }) && !m.noticed(h) {
+			idle = append(idle, h)
 		}
 	}
 	m.traffic = traffic
-	m.replace(idle)
+	m.handOver(idle, now)
 	replaced := m.table.Changes().Replaced()
 	m.detach(replaced) // an auto-link joins its address only when the broker has answered
 	return len(traffic)+len(m.paused)+len(replaced) > 0
@@ -179,29 +206,32 @@ func observe(list []*forward.Address, last activity, now time.Time) activity {
 
 func (a activity) idle(now time.Time) bool { return a.messages == 0 || now.Sub(a.since) >= idleTime }
 
-// unnoticed reports whether addresses can be replaced without affecting a client or a message. An edge link
-// stands for the clients behind it. A router that only forwards waits for those that have the receivers.
-func unnoticed(list []*forward.Address, disputed bool) bool {
-	usedHere := false
-	for _, a := range list {
-		in, out := a.Control().Links()
-		if backlog(a) > 0 || slices.ContainsFunc(in, attachedByPeer) || slices.ContainsFunc(out, attachedByPeer) {
-			return false
-		}
-		usedHere = usedHere || len(in)+len(out) > 0 || a.Spreads()
+// inUse reports whether replacing an address would affect a client or a message. An edge link stands for the
+// clients behind it.
+func inUse(a *forward.Address) bool {
+	in, out := a.Control().Links()
+	if backlog(a) > 0 || slices.ContainsFunc(in, attachedByPeer) || slices.ContainsFunc(out, attachedByPeer) {
+		return true
 	}
-	return usedHere || !disputed
+	// What is on its way down to an edge router is lost with the link, unless the interior router has kept it.
+	return slices.ContainsFunc(in, func(l *links.Receiver) bool {
+		return l.Peer().Router && (a.Distribution == forward.Multicast || !l.Peer().MeshCredit)
+	})
+}
+
+// onlyForwarded reports whether addresses have no user at this router. They wait for the routers that have the
+// receivers.
+func onlyForwarded(list []*forward.Address) bool {
+	return !slices.ContainsFunc(list, func(a *forward.Address) bool {
+		in, out := a.Control().Links()
+		return len(in)+len(out) > 0 || a.Spreads()
+	})
 }
 
 // backlog is the number of messages that wait at an address, or for an outcome.
 func backlog(a *forward.Address) int64 {
 	m := a.Measure()
 	return int64(m.Waiting) + m.Outstanding
-}
-
-func (m *Manager) replace(list []*forward.Address) {
-	m.table.Changes().Replace(list)
-	m.detach(list)
 }
 
 // detach ends the links of addresses, except the incoming auto-links that wait for Resume.
@@ -234,6 +264,10 @@ func (m *Manager) Stop(names []string) (left []int64, err error) {
 	err = m.do(func() error {
 		pending, now := m.pending(), time.Now()
 		for _, name := range names {
+			if m.handingOver[name] > 0 {
+				left = append(left, 1)
+				continue
+			}
 			if m.paused[name] == nil {
 				m.paused[name] = &pause{attachesSince: now, senders: make(map[*links.Receiver]*sender)}
 				m.table.Changes().Pause(name)
@@ -260,7 +294,11 @@ func (m *Manager) Switch(names []string) error {
 			list = append(list, m.addresses(name, pending[name])...)
 		}
 		m.log.Info().Int("addresses", len(names)).Msg("a management request detaches the links of addresses, to apply their new settings")
-		m.replace(list)
+		for _, name := range names {
+			m.table.Changes().PauseRouters(name)
+		}
+		m.table.Changes().Replace(list)
+		m.detach(list)
 		return nil
 	})
 }
@@ -285,4 +323,14 @@ func (m *Manager) resume(name string) {
 	}
 	delete(m.paused, name)
 	m.table.Changes().Resume(name)
+}
+
+// resumeAll lets go of the messages that wait, when the router ends.
+func (m *Manager) resumeAll() {
+	for name := range m.paused {
+		m.resume(name)
+	}
+	for _, h := range m.handovers {
+		m.finish(h)
+	}
 }

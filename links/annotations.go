@@ -241,6 +241,9 @@ func (n *notes) take(d *Delivery, b []byte, key, value span, p *Peer) error {
 		n.stream = true
 	case k == keyKept:
 		n.kept = p.MeshCredit
+	case k == keyTurn && p.Turns && !d.whole:
+		dec := encoding.NewDecoder(v)
+		d.from.current.streamState().id, _ = dec.Ulong()
 	case k == keyIngress:
 		if p.Believe != BelieveAll {
 			return nil

@@ -147,7 +147,8 @@ func (c *Copy) pending() int32 {
 // be one.
 func (o *Outlet) Bind(d *Delivery, by *transport.Conn, keep Keep) *Copy {
 	stream := o.leadsToRouter() && d.needsOwnLink()
-	if stream && o.awaitStream(d) || o.awaitMemory(d.parent) {
+	counted := stream && !d.AwaitsOrder() // there is one of these at most for each incoming link
+	if counted && o.awaitStream(d) || o.awaitMemory(d.parent) {
 		return nil
 	}
 	s := o.route(d, by)
@@ -161,9 +162,12 @@ func (o *Outlet) Bind(d *Delivery, by *transport.Conn, keep Keep) *Copy {
 	if c.state != copyNever {
 		c = new(Copy) // news for the earlier copy may still be under way
 	}
-	c.d, c.to, c.outlet, c.account, c.state, c.keep, c.stream = d, s, o, o.accountOf(d, s), copyBound, keep, stream
+	c.d, c.to, c.outlet, c.account, c.state, c.keep, c.stream = d, s, o, o.accountOf(d, s), copyBound, keep, counted
 	c.n = 1
-	if stream {
+	if d.part != nil {
+		c.relay()
+	}
+	if counted {
 		o.flowing.Add(1)
 		c.occupyLink()
 		if c.attaching = s.fresh; c.attaching {

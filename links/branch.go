@@ -90,6 +90,9 @@ func (d *Delivery) branch(p presettled) *Delivery {
 	}
 	if grows {
 		r.current.branches = append(r.current.branches, b)
+		if d.part != nil {
+			b.part = d.part.add(b)
+		}
 	}
 	return b
 }
@@ -140,7 +143,7 @@ func (d *Delivery) leaveParent() {
 
 // outlastOutcome reports whether the message has branches that go on after the sender has its outcome.
 func (m *current) outlastOutcome() bool {
-	return slices.ContainsFunc(m.branches, func(b *Delivery) bool { return b.parent == nil })
+	return m.state != messageDiscarded && slices.ContainsFunc(m.branches, func(b *Delivery) bool { return b.parent == nil })
 }
 
 // settleBranches tells the branches that nobody waits for their outcomes any more.

@@ -37,6 +37,8 @@ type tuning struct {
 	doneAt     int64          // when the last of them was
 	streak     int64          // how many since the link was quiet
 
+	gathering *gathering // nil until a message has forked
+
 	starvedUntil int64 // see NoteStarved
 	followers    int64 // deliveries that have taken the link's credit, and come on stream links (order.go)
 
@@ -95,6 +97,12 @@ func (r *Receiver) tune() {
 		return
 	}
 	t, c := r.tuningState(), r.Conn()
+	if t.gathering != nil {
+		excess := r.gatheredExcess()
+		if t.gathering.window.Hold(excess); excess > 0 {
+			r.wants.Store(true) // to hear when they leave
+		}
+	}
 	if r.budgets.MostCapacity != 0 {
 		r.tuneCapacity(t, c)
 	}
@@ -164,6 +172,9 @@ func (r *Receiver) endTuning() {
 	if t := r.tuning; t != nil {
 		t.bytes.Close()
 		t.deliveries.Close()
+		if t.gathering != nil {
+			t.gathering.window.Close()
+		}
 	}
 }
 

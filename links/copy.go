@@ -48,6 +48,7 @@ type Copy struct {
 	// Guarded by d.mu if the message grows.
 	charged int64 // bytes in account
 	closed  bool  // account takes no more of them
+	relayed bool  // the next router takes part in the rounds of an ordered stream
 	partial bool  // the outlet counts the message as one that has not arrived completely
 
 	concluded bool // see conclude
@@ -154,6 +155,9 @@ func (c *Copy) end(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryS
 func (c *Copy) stopReading(by *transport.Conn, e copyEvent) {
 	d := c.d
 	back := e >= returned
+	if !d.whole && !back {
+		c.streamEnded(by, e)
+	}
 	switch {
 	case c.reader():
 		d.Content.Detach(&c.cursor, back)
@@ -177,6 +181,19 @@ func (c *Copy) stopReading(by *transport.Conn, e copyEvent) {
 	c.account.letGo(d.from, by)
 	if c.countsWritten() {
 		c.uncharge(by)
+	}
+}
+
+// streamEnded tells those who wait for a message of several frames that its copy is written no further.
+func (c *Copy) streamEnded(by *transport.Conn, e copyEvent) {
+	if c.d.part != nil {
+		c.dropOut(by)
+		if !c.multi && c.state == copyOver {
+			c.d.part.begin(by)
+		}
+	}
+	if !c.multi && e != forgotten && c.to == c.outlet.link { // see AwaitComplete
+		c.outlet.tellRoom(by)
 	}
 }
 
@@ -283,7 +300,7 @@ func (c *Copy) finish(by *transport.Conn, e copyEvent) {
 		d.free(c)
 	}
 	if back && d.n == 1 {
-		d.unbind()
+		d.unbind(by)
 	} else {
 		d.Release()
 	}

@@ -27,11 +27,11 @@ type Delivery struct {
 	// presettled says whether the sender has sent the message settled.
 	presettled presettled
 	onCredit   bool                     // this router has given credit for it
+	branched   bool                     // other addresses have got it, so that it must not come again
 	refusal    *messaging.DeliveryState // the outcome, if this router has aborted it; set before Content.Abort
 
-	reached  map[string]struct{} // see Reach; in common with branches
-	branched bool                // other addresses have got it, so that it must not come again
-	trail    *Trail              // of a message whose way is recorded; nil for nearly all
+	reached map[string]struct{} // see Reach; in common with branches
+	trail   *Trail              // of a message whose way is recorded; nil for nearly all
 
 	// returned tells that a router could not deliver the message. It belongs to whoever
 	// alone has the delivery then.
@@ -44,6 +44,8 @@ type Delivery struct {
 	// the sender's connection. While nobody has been chosen for any of it, it may change (MoveTo).
 	address Address
 	before  uint64 // how many messages had come to that before the first one here
+
+	part *streamPart // nil unless it is ordered; set before anybody else has the delivery
 
 	fanout
 	family
@@ -82,6 +84,9 @@ type Provenance struct {
 	HopReturned bool
 	// Metered says that the message has come on the credit of a link with a Meter.
 	Metered bool
+	// Ordered says that the message has passed the Turnstile of its address. It goes to receivers
+	// behind that only, and before all others.
+	Ordered bool
 }
 
 // presettled says where a message was sent settled, if anywhere.
@@ -149,7 +154,7 @@ func (d *Delivery) reset() {
 	d.Provenance = Provenance{}
 	d.whole, d.presettled, d.onCredit, d.refusal, d.returned = false, 0, false, nil, false
 	d.failures, d.moves, d.reached, d.branched = 0, 0, nil, false
-	d.stay = stay{}
+	d.stay, d.part = stay{}, nil
 	if d.offLink.Load() {
 		d.offLink.Store(false)
 	}
@@ -219,6 +224,7 @@ func (d *Delivery) DropBy(by *transport.Conn, state messaging.DeliveryState) {
 		d.DropShare(by, 0, state)
 		return
 	}
+	d.part.begin(by)
 	n := d.n - d.taken
 	if d.presettled == presettledHere && countedAs(&state) != messaging.StateAccepted {
 		d.from.dropped.Add(uint64(n))

@@ -41,9 +41,12 @@ func (d *Delivery) tellBound(by *transport.Conn) {
 }
 
 // unbind is called when the only copy has been given back.
-func (d *Delivery) unbind() {
+func (d *Delivery) unbind(by *transport.Conn) {
 	d.mu.Lock()
 	d.copies = d.copies[:0]
 	d.bound = false
 	d.mu.Unlock()
+	if d.part != nil {
+		d.part.cameBack(by)
+	}
 }

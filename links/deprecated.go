@@ -33,3 +33,52 @@ func (s *Sender) Oldest() int64 { return OutstandingOf(s.Session(), 0, 0)[s].Old
 //
 // Deprecated: The streams of one sender always share a link, which keeps them in order.
 func (o *Outlet) SetPipelining(bool) {}
+
+// A Probe looked for a cycle of streams that wait for each other.
+//
+// Deprecated: Routers agree on the order of streams, and send no probes.
+type Probe struct{}
+
+// AnyOf returns its arguments.
+//
+// Deprecated: There are no probes.
+func AnyOf[T any](p Probe, choices []T) (Probe, []T) { return p, choices }
+
+// Probe does nothing.
+//
+// Deprecated: There are no probes.
+func (s *Sender) Probe(Probe, string, *transport.Conn) {}
+
+// Probe does nothing.
+//
+// Deprecated: There are no probes.
+func (h *Hop) Probe(Probe, string, *transport.Conn) {}
+
+type probedForwarder interface {
+	ProbeAddress(r *Receiver, to string, p Probe)
+}
+
+// PassProbesTo does nothing.
+//
+// Deprecated: There are no probes.
+func (r *Receiver) PassProbesTo(probedForwarder) {}
+
+// ReportsUpstream returns false.
+//
+// Deprecated: There are no probes.
+func (r *Receiver) ReportsUpstream() bool { return false }
+
+// Occupies does nothing.
+//
+// Deprecated: There are no probes.
+func (u Upload) Occupies(*transport.Conn) {}
+
+// Stopped returns the stream whose next bytes the link waits for.
+//
+// Deprecated: Use [Sender.Awaited].
+func (s *Sender) Stopped(int64) (u Upload, ok bool) { return s.Awaited() }
+
+// AbortDeadlocked aborts the message, which is Active.
+//
+// Deprecated: Use [Upload.Expire].
+func (u Upload) AbortDeadlocked() { u.From.breakCycle() }

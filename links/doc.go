@@ -105,13 +105,12 @@
 //	      ├─ driver.socket.mu              the queue of TLS or WebSocket records
 //	      ├─ table.shard.mu
 //	      │  └─ treatment.Rules.mu
-//	      ├─ forward.Topics.streams
-//	      │  ├─ forward.Address.mu, as below
-//	      │  └─ credit.Router.mu
 //	      ├─ forward.Address.mu
 //	      │  ├─ links.Delivery.mu
 //	      │  │  ├─ links.account.mu
 //	      │  │  ├─ buffers.Content.mu
+//	      │  │  ├─ links.Turnstile.mu
+//	      │  │  │  └─ transport.Conn.inboxMu
 //	      │  │  └─ transport.Conn.inboxMu
 //	      │  ├─ forward.ActiveSet.mu, forward.Topics.mu
 //	      │  ├─ leftover.Ledger.mu

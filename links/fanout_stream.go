@@ -11,10 +11,11 @@ import (
 // has to hold the sender. Links do not bound how many such copies they have, so the address counts
 // the message towards its marks until the last copy is done with (Address.Spread).
 type streamCopies struct {
-	open  atomic.Int32 // copies for which the address counts the message
-	bytes int64        // that it counts; -1 when it does so no more. Guarded by Delivery.mu.
-	made  bool         // BindAll has been called
-	away  bool         // one of the copies goes to another router (Copy.streamsAway)
+	open   atomic.Int32 // copies for which the address counts the message
+	bytes  int64        // that it counts; -1 when it does so no more. Guarded by Delivery.mu.
+	counts bool         // it has begun to; likewise
+	made   bool         // BindAll has been called
+	away   bool         // one of the copies goes to another router (Copy.streamsAway)
 }
 
 // Copy makes one of the copies of a stream, for BindAll. It returns nil if there is no way now.
@@ -25,6 +26,7 @@ func (o *Outlet) Copy(d *Delivery, by *transport.Conn) *Copy {
 	}
 	c := copyPool.Get().(*Copy)
 	o.initCopy(c, d, s)
+	c.relay()
 	c.park()
 	return c
 }
@@ -51,16 +53,36 @@ func (d *Delivery) BindAll(copies []*Copy, n int, by *transport.Conn) {
 	d.mu.Lock()
 	st := &d.stream
 	st.open.Store(int32(n))
-	st.bytes, st.made = d.Content.Size(), true
+	st.made = true
+	size := d.Content.Size()
 	for _, c := range copies {
 		if c != nil {
-			c.charge(st.bytes)
+			c.charge(size)
 			d.copies = append(d.copies, c)
 			st.away = st.away || c.streamsAway()
 		}
 	}
 	d.mu.Unlock()
+	if !d.AwaitsOrder() {
+		d.countStream()
+	}
 	d.tellBound(by)
+}
+
+// A streamCounter is a Destination whose address counts streams until Address.Spread. It takes no lock.
+type streamCounter interface{ CountStream(bytes int64) }
+
+// countStream has the address count a stream that has its copies. It does not while the stream awaits its order,
+// or it could withhold the credit that another one needs for its first round.
+func (d *Delivery) countStream() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if st := &d.stream; st.made && !st.counts && st.bytes >= 0 {
+		st.bytes, st.counts = d.Content.Size(), true
+		if to, ok := d.copies[0].outlet.to.(streamCounter); ok {
+			to.CountStream(st.bytes)
+		}
+	}
 }
 
 // Replace returns a copy of a stream that takes the place of c, which has come back because its
@@ -80,7 +102,7 @@ func (o *Outlet) Replace(c *Copy, by *transport.Conn) *Copy {
 	c.leaveLink(false, by)
 	d.mu.Lock()
 	n.charge(d.Content.Size())
-	d.copies = append(d.copies, n)
+	d.copies, c.relayed = append(d.copies, n), false
 	d.mu.Unlock()
 	return n
 }
@@ -94,7 +116,7 @@ func (c *Copy) Forget(by *transport.Conn, outcome messaging.DeliveryState) {
 // grow adds n bytes to those that the address counts. It returns false, and does not, if the address
 // does not count the message. It is called under Delivery.mu.
 func (st *streamCopies) grow(n int64) bool {
-	if !st.made || st.bytes < 0 {
+	if !st.counts || st.bytes < 0 {
 		return false
 	}
 	st.bytes += n
@@ -112,8 +134,10 @@ func (c *Copy) uncountStream(by *transport.Conn) {
 		return
 	}
 	d.mu.Lock()
-	bytes := d.stream.bytes
+	bytes, counted := d.stream.bytes, d.stream.counts
 	d.stream.bytes = -1
 	d.mu.Unlock()
-	d.address.Spread(bytes, by)
+	if counted {
+		d.address.Spread(bytes, by)
+	}
 }

@@ -161,6 +161,14 @@ func (o *Outlet) Pending() int32 { return o.pending.Load() }
 // (§2.6.14).
 func (o *Outlet) Partial() bool { return o.partial.Load() > 0 }
 
+// AwaitComplete is Partial, and if so has Destination.Room called when that message has been written.
+func (o *Outlet) AwaitComplete() bool {
+	if o.Partial() {
+		o.starved.Store(true)
+	}
+	return o.Partial()
+}
+
 // Load is the number of deliveries bound and without an outcome.
 func (o *Outlet) Load() uint32 { return o.given - o.done.Load() }
 

@@ -40,6 +40,8 @@ type Peer struct {
 	MeshCredit bool
 	// Filters says that the peer is a router which knows the outcome unmatched and filter summaries.
 	Filters bool
+	// Turns says that the peer is a router which takes part in ordering streams (total_order.go).
+	Turns bool
 	// Private keeps links from being told to other routers.
 	Private bool
 	// Cost is that of the way to receivers at the peer.

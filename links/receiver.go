@@ -68,10 +68,7 @@ type Receiver struct {
 	chosen   bool        // the next one does
 	deferred bool        // EndBatch will be called
 
-	// Blocked streams (deadlock.go).
-	probes probeQueue
-	probed probedForwarder
-	grewAt atomic.Int64 // when the current message last grew by minProgress
+	signals *signals // nil until the link has brought an ordered stream
 
 	// Credit (receiver_credit.go).
 	credit   transport.IncomingCredit
@@ -145,6 +142,7 @@ const (
 	postCredit               // less of it is under way
 	postGate                 // the gate of its address has changed
 	postSummary              // so have the filters of its receivers
+	postOrder                // something has happened to its ordered stream
 )
 
 // HandlePost implements transport.PostHandler.
@@ -157,9 +155,12 @@ func (r *Receiver) HandlePost(p *transport.Post) {
 		r.current.progressed(clock.Now())
 		r.resume()
 	case postBound:
-		r.unbound = false
 		r.current.progressed(clock.Now())
+		r.current.ordered.review()
+		r.unbound = r.current.ordered.holdsSender()
 		r.resume()
+	case postOrder:
+		r.current.ordered.review()
 	case postSummary:
 		if !r.gone && r.summaryDue.Load() {
 			r.ep.WantFlow()

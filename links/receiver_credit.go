@@ -187,7 +187,7 @@ func (r *Receiver) grantCapacity() {
 		return
 	}
 	// Waiting frames and the pool still have to hear when messages leave.
-	if len(r.backlog) == 0 && r.pooled(r.open.Load()) == 0 {
+	if len(r.backlog) == 0 && r.pooled(r.open.Load())+r.gatheredExcess() == 0 {
 		r.wants.Store(false)
 	}
 	r.raise(room)
@@ -297,8 +297,8 @@ func (r *Receiver) Flow(f *frames.Flow) error {
 	if r.stop == toldToStop && f.HasLinkCredit && f.LinkCredit == 0 && f.DeliveryCount == r.credit.DeliveryCount {
 		r.stop = hasStopped
 	}
-	if r.peer.Filters && len(f.Properties) > 0 {
-		decodeProbes(f, r.probedFromUpstream)
+	if r.peer.Turns && len(f.Properties) > 0 {
+		r.hearSignal(f)
 	}
 	givenUp := r.credit.Flow(f)
 	if r.metered != nil && r.peer.MeshCredit {
@@ -323,9 +323,7 @@ func (r *Receiver) FlowState(f *frames.Flow) {
 	if r.summaryDue.Load() {
 		r.encodeSummary(f)
 	}
-	if r.probes.list != nil {
-		r.probes.encode(f, r.Conn())
-	}
+	r.signals.encode(f)
 	f.Drain = r.draining
 	f.Echo = r.stop == toldToStop && r.revocable()
 	if r.metered != nil && r.peer.MeshCredit {

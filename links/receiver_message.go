@@ -15,10 +15,13 @@ import (
 type current struct {
 	d                        *Delivery // nil between two messages
 	state                    messageState
+	forks                    bool  // it is gathered, or ordered (gather.go)
 	size                     int64 // bytes so far
 	nextLook                 int64 // the size from which on its envelope is looked at again
 	progressAt, progressSize int64 // when it has made progress last, and its size then (stall.go)
+	grewAt                   int64 // when it last grew by minProgress
 	branches                 []*Delivery
+	ordered                  *orderedStream   // nil unless it has several destinations, here or at an earlier router
 	stream                   *streamState     // nil until it is needed (stall.go)
 	order                    *messaging.Order // not nil if the rest must not name another user than the beginning (Delivery.UserID)
 }
@@ -87,7 +90,7 @@ func (r *Receiver) pull(f *waitingFrame) error {
 	}
 	if f.first || m.size-m.progressSize >= minProgress {
 		m.progressed(r.Conn().Now)
-		r.grewAt.Store(r.Conn().Now)
+		m.grewAt = r.Conn().Now
 	}
 	if n := len(m.branches); n > 0 {
 		f.payload.Retain(int32(n))
@@ -186,13 +189,21 @@ func (r *Receiver) append(d *Delivery, s buffers.Slice, end bool) {
 // unboundFull tells whether d holds as much as it may without a destination. It is
 // called under d.mu.
 func (r *Receiver) unboundFull(d *Delivery) bool {
-	return !d.bound && d.Content.Held() >= r.budgets.UnboundBytes
+	most := r.budgets.UnboundBytes
+	if r.current.forks {
+		most = r.tuning.gathering.room
+	}
+	return !d.bound && d.Content.Held() >= most
 }
 
 // submit looks at what is in front of the body of a message. When that is complete, it has
 // the message forwarded.
 func (r *Receiver) submit(d *Delivery, more bool) {
 	m := &r.current
+	if m.forks {
+		r.gather(d, more)
+		return
+	}
 	if more && m.size < m.nextLook {
 		return
 	}
@@ -216,6 +227,30 @@ func (r *Receiver) submit(d *Delivery, more bool) {
 		r.Drop(d, messaging.Rejected(refusal))
 		return
 	}
+	if more && m.stream != nil && m.stream.id != 0 {
+		d.part = newOrderedStream(d, m.stream.id)
+		m.ordered = d.part.orderedStream
+	}
+	if m.forks = more && (m.ordered != nil || r.forks(d)); m.forks {
+		r.gather(d, more)
+	} else {
+		r.dispatch(d, more)
+	}
+}
+
+// gather has a message that forks forwarded when it is complete, has reached its limit, or is ordered already.
+func (r *Receiver) gather(d *Delivery, more bool) {
+	m := &r.current
+	if room := r.gatherRoom(); more && (r.gone || m.ordered == nil && m.size < room) {
+		r.deferBatch() // which sees to the memory
+		return
+	}
+	r.dispatch(d, more)
+}
+
+// dispatch has the message forwarded with its batch.
+func (r *Receiver) dispatch(d *Delivery, more bool) {
+	m := &r.current
 	d.Metered = r.metered != nil || d.notes.kept && d.Side != nil
 	r.forwardEarlier(d)
 	m.state = messageForwarded
@@ -225,14 +260,18 @@ func (r *Receiver) submit(d *Delivery, more bool) {
 	r.deferBatch()
 	if more {
 		r.EndBatch() // streams find their destination at once
+		m.ordered.review()
 		d.mu.Lock()
 		r.unbound = r.unboundFull(d)
 		d.mu.Unlock()
+		r.unbound = r.unbound || m.ordered.holdsSender()
 	}
 }
 
 // endCurrent ends the current message, which has arrived.
 func (r *Receiver) endCurrent() {
+	r.current.ordered.end()
+	r.tuneGathering(&r.current)
 	d, branches := r.current.d, r.current.branches
 	r.size.Add(r.current.size)
 	r.current = current{}
@@ -245,6 +284,7 @@ func (r *Receiver) endCurrent() {
 
 // abort ends the current message before its end (§2.7.5).
 func (r *Receiver) abort() {
+	r.current.abortOrdered()
 	d, state, branches := r.current.d, r.current.state, r.current.branches
 	whole := d.whole // d may be another message after the first Release
 	r.current = current{}
@@ -270,6 +310,17 @@ func (r *Receiver) abort() {
 	if !whole {
 		d.Release() // r.current's
 	}
+}
+
+// abortOrdered takes a message that is being aborted out of the order.
+func (m *current) abortOrdered() {
+	if m.ordered == nil || m.ordered.ended.Load() {
+		return
+	}
+	for _, p := range m.ordered.parts {
+		p.d.Content.Abort()
+	}
+	m.ordered.end()
 }
 
 // giveUp tells all that have the message that its end will not come.

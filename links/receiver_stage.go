@@ -61,7 +61,7 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 		first:   first,
 		payload: payload,
 	}
-	if r.Held() || len(r.backlog) > 0 || first && r.awaitBytes() {
+	if r.Held() || len(r.backlog) > 0 || first && r.awaitBytes(&f) {
 		f.payload = f.payload.Compact()
 		r.waiting += int64(f.payload.Len())
 		if len(r.backlog) == 0 {
@@ -95,12 +95,16 @@ func (r *Receiver) Held() bool {
 // awaitBytes tells whether the next message has to wait because too many bytes of the link
 // are under way. If so, the link is told when there are fewer. Frames of a message
 // that has begun never wait for this.
-func (r *Receiver) awaitBytes() bool {
-	if r.transit && !r.pipelined() || r.bytes.Load()+r.newBytes < r.budgets.LinkBytes {
+func (r *Receiver) awaitBytes(first *waitingFrame) bool {
+	most := r.budgets.LinkBytes
+	if first.more {
+		most = r.startBytes()
+	}
+	if r.transit && !r.pipelined() || r.bytes.Load()+r.newBytes < most {
 		return false
 	}
 	r.wants.Store(true) // whoever counts bytes down after this tells the link
-	return r.bytes.Load()+r.newBytes >= r.budgets.LinkBytes
+	return r.bytes.Load()+r.newBytes >= most
 }
 
 // resume pulls the frames that have waited, as far as the link is not held.
@@ -109,7 +113,7 @@ func (r *Receiver) resume() {
 		return
 	}
 	for len(r.backlog) > 0 && !r.Held() && !r.gone {
-		if r.backlog[0].first && r.awaitBytes() {
+		if r.backlog[0].first && r.awaitBytes(&r.backlog[0]) {
 			break
 		}
 		f := r.nextWaiting()

@@ -51,7 +51,7 @@ func (d *Delivery) returns() bool { return d.Here || d.Metered && d.from.peer.Me
 // Returnable tells whether the previous router still has the message, so that it can be given back
 // without loss.
 func (d *Delivery) Returnable() bool {
-	return d.returns() && !d.branched && !d.Settled() && (d.notes.kept || !d.needsOwnLink())
+	return d.returns() && !d.Ordered && !d.branched && !d.Settled() && (d.notes.kept || !d.needsOwnLink())
 }
 
 // Streamed tells whether the message is incomplete, or so large that it crosses to other routers on a
@@ -87,6 +87,7 @@ func (d *Delivery) tellStarted(by *transport.Conn) { d.Resolve(by, false, stream
 
 // started lets go of a stream that a receiver has begun.
 func (c *Copy) started() {
+	c.d.part.begin(c.to.conn)
 	if c.keep == KeepForReturn {
 		c.d.Content.Detach(new(buffers.Cursor), false)
 		c.d.address.Kept(-c.kept)

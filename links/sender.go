@@ -30,8 +30,8 @@ type Sender struct {
 	current *Copy      // being written
 	fair    *fairQueue // nil until taken has been sorted
 	tags    tags
-	prefix  []byte // reused by compose
-	probes  probeQueue
+	prefix  []byte   // reused by compose
+	signals *signals // nil until the link has carried an ordered stream
 
 	departed struct { // what has left, and its incoming link does not know yet
 		from     *Receiver
@@ -275,8 +275,8 @@ func (s *Sender) Flow(f *frames.Flow) error {
 	if s.reports && s.peer.Filters && len(f.Properties) > 0 {
 		s.decodeSummary(f)
 	}
-	if s.stream && len(f.Properties) > 0 {
-		decodeProbes(f, s.probedFromDownstream)
+	if s.stream && s.peer.Turns && len(f.Properties) > 0 {
+		s.hearSignal(f)
 	}
 	limit := s.credit.Limit
 	if !s.credit.Flow(f) {
@@ -370,9 +370,7 @@ func (s *Sender) FlowState(f *frames.Flow) {
 		report := s.Reported()
 		report.encode(f)
 	}
-	if s.probes.list != nil {
-		s.probes.encode(f, s.conn)
-	}
+	s.signals.encode(f)
 }
 
 // Credit is what the receiver will take now.

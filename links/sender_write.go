@@ -385,6 +385,9 @@ func (s *Sender) begin(c *Copy, id amqp.DeliveryNumber, settled bool) {
 		c.outlet.countDown(c.n, s.conn)
 	}
 	c.attached(s.conn)
+	if c.d.part != nil && !c.multi && !s.relays(c.d) {
+		c.d.part.begin(s.conn)
+	}
 	if c.d.notes.kept && !c.d.whole && !c.keptForPeer() && !c.saysKept() {
 		c.d.tellStarted(s.conn)
 	}

@@ -1,6 +1,7 @@
 package links
 
 import (
+	"fmt"
 	"time"
 
 	"sluice/amqp"
@@ -39,10 +40,9 @@ func (u Upload) Active() bool {
 
 // streamState is what only some incomplete messages need.
 type streamState struct {
+	id         uint64 // of an ordered stream, as the previous router says
 	timeout    int64
 	hasTimeout bool
-	lacksLinks bool // it is deadlocked for want of stream links
-	blockage   blockage
 }
 
 func (m *current) streamState() *streamState {
@@ -72,6 +72,7 @@ func (u Upload) StallTimeout(ofAddress int64) int64 {
 func (u Upload) AbortIfStalled(now, timeout int64) (aborted bool) {
 	switch r := u.From; {
 	case !u.Active():
+	case r.current.ordered != nil && !r.current.ordered.Root(): // it may wait for receivers that only the root knows of
 	case r.paused() || r.Held() && r.Session().Full():
 		r.current.progressed(now)
 	case now-r.current.progressAt >= timeout:
@@ -79,8 +80,7 @@ func (u Upload) AbortIfStalled(now, timeout int64) (aborted bool) {
 		if r.Session().Full() {
 			remedy = "other links have filled its session, so send large messages on separate sessions"
 		}
-		r.refuse(messaging.Rejected(amqp.Errorf(amqp.CondResourceLimitExceeded,
-			"the message blocked its receivers and made no progress for %v; %s", time.Duration(timeout), remedy)))
+		r.reject(fmt.Sprintf("the message blocked its receivers and made no progress for %v; %s", time.Duration(timeout), remedy))
 		return true
 	}
 	return false
@@ -96,12 +96,20 @@ func (u Upload) Release() { u.From.refuse(messaging.Released) }
 
 func (m *current) progressed(now int64) { m.progressAt, m.progressSize = now, m.size }
 
+// reject ends the current message for lack of a resource.
+func (r *Receiver) reject(why string) {
+	r.refuse(messaging.Rejected(amqp.Errorf(amqp.CondResourceLimitExceeded, "%s", why)))
+}
+
 // refuse ends the current message with an outcome. The rest of it is thrown away.
 func (r *Receiver) refuse(outcome messaging.DeliveryState) {
 	m := &r.current
 	m.d.refusal, m.state = &outcome, messageDiscarded
 	for _, b := range m.branches {
 		b.refusal = &outcome
+	}
+	m.abortOrdered()
+	for _, b := range m.branches {
 		r.giveUp(b)
 	}
 	r.giveUp(m.d)

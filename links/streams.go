@@ -1,10 +1,8 @@
 package links
 
 import (
-	"maps"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"sluice/amqp/transport"
 	"sluice/buffers"
@@ -96,12 +94,11 @@ func (w *Way) newPending() *Sender {
 	s := newRouterSender(w, true)
 	s.use, s.fresh = new(streamUse), true
 	s.account.budget.High += w.budgets.LinkBytes
-	w.pending = append(w.pending, s)
 	w.watchShortage()
-	if !w.reporting {
-		w.reporting = true
-		time.AfterFunc(time.Duration(probePeriod), w.reportPending)
+	if n := len(w.pending); n&(n-1) == 0 { // each time that it doubles
+		w.pending = slices.DeleteFunc(w.pending, func(s *Sender) bool { return s.use.messages.Load() == 0 })
 	}
+	w.pending = append(w.pending, s)
 	return s
 }
 
@@ -115,22 +112,6 @@ func (w *Way) attachPending(by *transport.Conn) {
 			w.attachStream(s, by)
 		}
 	}
-}
-
-// stillPending forgets the pending links that are no longer wanted, and tells whether any are left.
-func (w *Way) stillPending() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.pending = slices.DeleteFunc(w.pending, func(s *Sender) bool { return s.use.messages.Load() == 0 })
-	w.reporting = len(w.pending) > 0
-	return w.reporting
-}
-
-// busyLinks returns the links that the pending ones wait for, oldest first.
-func (w *Way) busyLinks() []*Sender {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return slices.SortedFunc(maps.Keys(w.streamLinks), func(a, b *Sender) int { return w.streamLinks[a] - w.streamLinks[b] })
 }
 
 // keepSpare attaches a link ahead of need where that takes long. It is called under w.mu.

@@ -27,8 +27,7 @@ type Way struct {
 	// attach attaches a link for streams, in a session of its own. It is called under
 	// the connection's lock.
 	attach   func(*Sender) error
-	sharedAt int64    // when the first shared link was made; guarded by the connection's lock
-	probed   probeKey // the last probe from a pending link; likewise
+	sharedAt int64 // when the first shared link was made; guarded by the connection's lock
 
 	// What has held an address back lately (bottleneck.go).
 	limit        atomic.Uint32
@@ -40,7 +39,6 @@ type Way struct {
 	idle        []*Sender       // those of streams that carry none
 	spare       *Sender         // being attached, and not taken yet
 	pending     []*Sender       // taken, and to be attached when there are fewer than most; oldest first
-	reporting   bool            // reportPending will run
 	watching    bool            // relieveShortage will run
 	pipelines   map[pipeline]*Sender
 	closed      bool

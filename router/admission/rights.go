@@ -60,6 +60,16 @@ func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
 	}
 }
 
+// Forks passes on the question of a link whether a message may get several destinations.
+func (g *guard) Forks(to []byte, phase byte) bool {
+	f, ok := g.Forwarder.(interface{ Forks([]byte, byte) bool })
+	if ok && g.NeedsTo() && g.of.Tenant != "" {
+		long, refusal := g.of.Tenant.long(string(to))
+		to, ok = []byte(long), refusal == nil
+	}
+	return ok && f.Forks(to, phase)
+}
+
 // astray refuses a message whose target its sender may not use, and gives all others the name that
 // their target has for everybody.
 func (g *guard) astray(r *links.Receiver, d *links.Delivery) bool {

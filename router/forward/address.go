@@ -49,6 +49,7 @@ type Address struct {
 	// Each is nil for an address that does without it.
 	multicast *multicast  // messages for all destinations
 	selection *selection  // filters of the destinations
+	streams   *streams    // incomplete messages that fork
 	replies   *replies    // of services, to a client
 	share     *sharing    // credit between sluice routers
 	metering  *metering   // credit over edge connections
@@ -82,7 +83,7 @@ func (a *Address) Gathers() bool { return true }
 func (a *Address) Forward(r *links.Receiver, batch []*links.Delivery) {
 	a.countIngress(r, batch, false)
 	if !a.resolves() {
-		a.enqueue(batch, nil, r.Conn())
+		a.enqueue(batch, r.Conn())
 		return
 	}
 	p := newDispatcher(r, a)
@@ -90,14 +91,13 @@ func (a *Address) Forward(r *links.Receiver, batch []*links.Delivery) {
 	p.close()
 }
 
-// enqueue is the only way into an address. It takes deliveries or shares, and their evaluation if there has
-// been one. It returns the address that has them if that is over its high mark: a, or its twin.
-func (a *Address) enqueue(batch []*links.Delivery, filters *evaluation, by *transport.Conn) (full *Address) {
+// enqueue is the only way into an address. It takes deliveries or shares. It returns the address that has
+// them if that is over its high mark: a, or its twin.
+func (a *Address) enqueue(batch []*links.Delivery, by *transport.Conn) (full *Address) {
 	a.mu.Lock()
-	if filters == nil && a.selection != nil {
+	var filters *evaluation
+	if a.selection != nil {
 		filters = a.evaluate(batch, by)
-	}
-	if filters != nil {
 		defer filters.release()
 	}
 	if len(a.dests.list) == 0 {
@@ -136,6 +136,10 @@ func (a *Address) forward(d *links.Delivery, by *transport.Conn) {
 	a.enter(d)
 	if a.multicast != nil {
 		a.multicast.forward(d, by)
+		return
+	}
+	if d.AwaitsOrder() && !a.track(d) && a.Key[0] == byte(address.Mobile) {
+		a.dropDuplicate(d, by)
 		return
 	}
 	l := a.laneOf(d)
@@ -232,7 +236,12 @@ func (a *Address) choose(l *lane, d *links.Delivery, by *transport.Conn) *Destin
 // bind gives d to s, and takes the caller's reference. If there is no way to s now, it
 // returns false, and does neither.
 func (a *Address) bind(l *lane, d *links.Delivery, s *Destination, by *transport.Conn) bool {
-	if s.Slow() {
+	if d.AwaitsOrder() && !s.Relays() {
+		if dealt, left := a.bindOrdered(l, d, s, by); dealt {
+			return left
+		}
+	}
+	if a.streams.relayedTo(s, d); s.Slow() {
 		d.Compact()
 	}
 	if s.partner != nil {
@@ -320,7 +329,7 @@ func (a *Address) flush(by *transport.Conn) (all bool) {
 // match gives what waits to destinations with capacity.
 func (a *Address) match(by *transport.Conn) {
 	for {
-		a.dests.run = run{rest: a.waits.count}
+		a.dests.run = run{rest: int(a.waits.count)}
 		a.waits.unstick(a.metering)
 		for {
 			l := a.waits.first(a.share, a.metering)
@@ -334,6 +343,7 @@ func (a *Address) match(by *transport.Conn) {
 			break
 		}
 	}
+	a.recallStranded(by)
 	a.waits.sweep(fewLanes)
 	a.watermark(by)
 }

@@ -116,7 +116,7 @@ func (n *Anonymous) resolve(p *dispatcher, batch []*links.Delivery, sorts bool) 
 	case a.resolves():
 		p.route(a, batch)
 	case a.replies != nil: // admit counts on what the address has, and no resolver leads there
-		p.note(a.enqueue(batch, nil, p.r.Conn()))
+		p.note(a.enqueue(batch, p.r.Conn()))
 	case sorts:
 		p.addNamed(a, name, phase, batch)
 	default:
@@ -199,12 +199,7 @@ func (n *Anonymous) carryOut(v Verdict, r *links.Receiver, d *links.Delivery) (g
 }
 
 // Join implements links.Forwarder.
-func (n *Anonymous) Join(r *links.Receiver) {
-	// What an edge router names is subject to its policy and tenant, which probes know nothing of.
-	if p := r.Peer(); p.Believe == links.BelieveAll {
-		r.PassProbesTo(n)
-	}
-}
+func (n *Anonymous) Join(r *links.Receiver) {}
 
 // Leave implements links.Forwarder.
 func (n *Anonymous) Leave(r *links.Receiver) {

@@ -67,7 +67,7 @@ func (m *metering) fromBrokers() bool {
 			return false
 		}
 	}
-	return stored && waiting == m.a.waits.count
+	return stored && waiting == int(m.a.waits.count)
 }
 
 // demand is how many messages more the fastest destination takes.

@@ -41,3 +41,33 @@ func (n *Anonymous) Gate() links.Gate { return links.GateOpen }
 //
 // Deprecated: Branches are made when a receiver has room, so an address need not hear of their end.
 func (a *Address) BranchEnded() {}
+
+// Contended aborts a stream whose sender has stalled.
+//
+// Deprecated: [Address.Sweep] does so.
+func (a *Address) Contended(u links.Upload, now int64) { a.abortIfStalled(u, now) }
+
+// Deadlocked does nothing.
+//
+// Deprecated: Routers agree on the order of streams, and send no probes.
+func (a *Address) Deadlocked(links.Upload, int64) {}
+
+// ProbeWaiting does nothing.
+//
+// Deprecated: There are no probes.
+func (a *Address) ProbeWaiting(*links.Delivery, links.Probe) {}
+
+// ProbeAddress does nothing.
+//
+// Deprecated: There are no probes.
+func (a *Address) ProbeAddress(*links.Receiver, string, links.Probe) {}
+
+// ProbeAddress does nothing.
+//
+// Deprecated: There are no probes.
+func (n *Anonymous) ProbeAddress(*links.Receiver, string, links.Probe) {}
+
+// RemoteAddress returns an empty string.
+//
+// Deprecated: It named the address in a probe, and there are none.
+func (s *Destination) RemoteAddress([]byte) string { return "" }

@@ -102,7 +102,7 @@ func (p *destinations) nowhere(l *lane) bool {
 // here tells whether what is in l may go to a receiver of this router. It passes over those
 // on the side where the messages have come from.
 func (p *destinations) here(l *lane) bool {
-	if l.Side == nil && (len(p.list) == 0 || p.list[0].address.selection == nil) {
+	if l.Side == nil && !l.Ordered && (len(p.list) == 0 || p.list[0].address.selection == nil) {
 		return len(p.list) > len(p.routers)
 	}
 	return slices.ContainsFunc(p.list, func(s *Destination) bool { return !s.elsewhere() && l.may(s) })

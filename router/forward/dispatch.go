@@ -38,9 +38,8 @@ type origin interface {
 
 // A parcel holds the messages for one address.
 type parcel struct {
-	to      *Address
-	batch   []*links.Delivery
-	filters *evaluation // of batch, if it has been evaluated ahead
+	to    *Address
+	batch []*links.Delivery
 
 	// The last messages have named the address like this, and more may join their run.
 	named bool
@@ -140,7 +139,7 @@ func (p *dispatcher) flush() {
 	}
 	for i, c := range p.parcels {
 		if len(c.batch) > 0 {
-			p.note(p.origin.via(c.to, c.batch).enqueue(c.batch, c.filters, p.r.Conn()))
+			p.note(p.origin.via(c.to, c.batch).enqueue(c.batch, p.r.Conn()))
 		}
 		clear(c.batch)
 		p.parcels[i] = parcel{batch: c.batch[:0], name: c.name[:0]}
@@ -152,7 +151,7 @@ func (p *dispatcher) flush() {
 // deliver gives messages to a at once, behind all that has been sorted in.
 func (p *dispatcher) deliver(a *Address, batch []*links.Delivery) {
 	if p.flush(); len(batch) > 0 {
-		p.note(p.origin.via(a, batch).enqueue(batch, nil, p.r.Conn()))
+		p.note(p.origin.via(a, batch).enqueue(batch, p.r.Conn()))
 	}
 }
 

@@ -79,20 +79,6 @@ func (a *Address) evaluate(batch []*links.Delivery, by *transport.Conn) *evaluat
 	return e
 }
 
-// evaluateAhead is evaluate for a caller who forwards the batch under a lock that others need. It returns
-// nil if the address has no filters.
-func (a *Address) evaluateAhead(batch []*links.Delivery, by *transport.Conn) *evaluation {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.selection == nil || len(batch) == 0 {
-		return nil
-	}
-	e := a.evaluate(batch, by)
-	e.message.Reset(nil, true)
-	e.prefix = nil // the caller may hold thousands of evaluations
-	return e
-}
-
 func (e *evaluation) match(m *filter.Message) {
 	before := len(e.matches)
 	e.matches, e.scratch = e.filtered.Match(m, e.matches, e.scratch[:0])

@@ -83,6 +83,7 @@ func (a *Address) Tick() {
 		return
 	}
 	x.wake = 0
+	a.streams.endClaims(func(w *workerWait) bool { return at >= w.until }, nil)
 	for _, s := range slices.Clone(a.metering.sources()) {
 		s.tick(at)
 	}

@@ -103,6 +103,9 @@ func (a *Address) reroute(batch []*links.Delivery, by *transport.Conn) (full *Ad
 	moved := batch[:0]
 	for _, d := range batch {
 		switch to := a.otherwise(d); {
+		case d.Ordered: // its last receiver here has left
+			d.Displace(by)
+			a.again(d, by)
 		case to == nil:
 			a.lose(d, by)
 		case d.Left() < d.Len(): // the others of the run stay with those who have them
@@ -128,7 +131,7 @@ func (a *Address) reroute(batch []*links.Delivery, by *transport.Conn) (full *Ad
 		d.MoveTo(twin)
 	}
 	a.mu.Unlock()
-	return twin.enqueue(moved, nil, by)
+	return twin.enqueue(moved, by)
 }
 
 // A stray is a message that is rerouted to a multicast address under the lock of its sender's connection,

@@ -14,6 +14,7 @@ import (
 //     router lead (valid origins), so that none goes in circles.
 //   - Those from an edge router do not go back to it.
 //   - Those that another sluice router has sent to this one go only to receivers here.
+//   - A stream that has passed the turnstile goes to no router that takes part in ordering.
 //   - What a next hop has returned goes to none again.
 type lane struct {
 	links.Provenance // of all deliveries in it
@@ -39,6 +40,8 @@ func (l *lane) may(s *Destination) bool { return l.reaches(s) && l.selected(s) }
 // reaches is may without regard to filters.
 func (l *lane) reaches(s *Destination) bool {
 	switch {
+	case l.Ordered && s.Relays():
+		return false
 	case !s.far():
 	case l.Here, s.partner != nil && l.relayed(), s.partner == nil && l.HopReturned, !s.where.takes(l.Origin):
 		return false

@@ -25,7 +25,7 @@ const littleBytes = 1 << 20
 
 // load is what counts towards the marks.
 func (a *Address) load() (messages int, bytes int64) {
-	messages, bytes = a.waits.messages, a.waits.bytes
+	messages, bytes = int(a.waits.messages), a.waits.bytes
 	if m := a.multicast; m != nil {
 		messages, bytes = messages+int(m.streams.messages.Load()), bytes+m.streams.bytes.Load()
 	}

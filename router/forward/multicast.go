@@ -16,7 +16,6 @@ import (
 type multicast struct {
 	a       *Address
 	beyond  *Destination // to Hooks.Beyond, and not among the destinations
-	uploads uploads      // of clients
 	streams streamLoad
 	shared  map[*links.Delivery]sharedWeight
 
@@ -70,7 +69,7 @@ func (m *multicast) fanOut(targets []*Destination, d *links.Delivery, by *transp
 	case len(targets) == 0:
 		m.a.dropLater(newEntry(d), causeNoReceiver)
 	case d.Streamed():
-		m.fanOutStream(targets, d, by)
+		m.orderStream(targets, d, by)
 	case len(targets) == 1 && targets[0].isClient():
 		m.place(targets[0], newEntry(d), by)
 	default:
@@ -125,13 +124,8 @@ func (m *multicast) fanOutStream(targets []*Destination, d *links.Delivery, by *
 	}
 	a.Stats.DroppedSlow.Add(uint64(skipped))
 	a.Stats.DroppedNoDestination.Add(uint64(len(targets) - made - skipped)) // there is no way to them now
-	if a.watchesStalls() && !d.Complete() && !d.From().Peer().Router {
-		track(&m.uploads, d.From(), d.Upload())
-	}
 	d.Compact()
 	d.BindAll(copies, made, by)
-	m.streams.messages.Add(1)
-	m.streams.bytes.Add(d.Size())
 	a.watermark(nil)
 	for i, c := range copies {
 		if c != nil {
@@ -325,6 +319,13 @@ func (s *Destination) takes(e *entry) bool {
 // cutOff reports whether there is no way to s for e, which is then dropped: the other receivers do not
 // wait for a router that cannot be reached.
 func (s *Destination) cutOff(e *entry) bool { return s.far() && !e.isStream() && !s.Hop().Ready() }
+
+// CountStream counts a stream towards the marks, until Address.Spread.
+func (s addressed) CountStream(bytes int64) {
+	load := &s.address.multicast.streams
+	load.messages.Add(1)
+	load.bytes.Add(bytes)
+}
 
 // Spread implements links.Address.
 func (a *Address) Spread(bytes int64, by *transport.Conn) {

@@ -274,7 +274,7 @@ func (s *subscriber) sweepPatience(now int64, streaming bool) {
 	a := s.a
 	a.mu.Lock()
 	defer a.unlock(nil)
-	waiting := a.waits.count
+	waiting := int(a.waits.count)
 	if streaming || slices.ContainsFunc(a.dests.list, func(w *Destination) bool { return w.Streams() > 0 && a.senders.streamed }) {
 		waiting = 0
 	}

@@ -49,7 +49,7 @@ func (a *Address) overlooked() *Destination {
 		if s.lane.len() > 0 {
 			return s
 		}
-		if s.side != nil {
+		if s.side != nil || a.streams != nil && (s.Partial() || a.streams.claimed(s)) { // see bindOrdered
 			continue
 		}
 		for l := range a.waits.lanes {

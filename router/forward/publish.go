@@ -153,7 +153,7 @@ func (p *dispatcher) publishOne(a *Address, d *links.Delivery, forged, filtered 
 	}
 	switch {
 	case p.forks(to) && d.Streamed():
-		p.forkStream(a.topic.Topics, d, to)
+		p.forkStream(d, to)
 	case p.forks(to):
 		p.fork(d, to)
 		for _, s := range to {
@@ -206,16 +206,10 @@ func (p *dispatcher) fork(d *links.Delivery, to []*subscriber) {
 }
 
 // forkStream gives each subscription a branch of a stream at once, since all of them have to grow with it.
-func (p *dispatcher) forkStream(t *Topics, d *links.Delivery, to []*subscriber) {
-	p.flush()
+func (p *dispatcher) forkStream(d *links.Delivery, to []*subscriber) {
+	d.Order()
 	p.fork(d, to)
 	for _, s := range to {
 		p.add(s.a, s.own(d.NextBranch(p.r.Conn())))
 	}
-	for i, c := range p.parcels {
-		p.parcels[i].filters = c.to.evaluateAhead(c.batch, p.r.Conn())
-	}
-	t.streams.Lock()
-	defer t.streams.Unlock()
-	p.flush()
 }

@@ -83,7 +83,7 @@ func (r *replies) count(batch []*links.Delivery, several bool, by *transport.Con
 // left.
 func (r *replies) underWay() (n int, bytes int64) {
 	n, bytes = r.a.dests.underWay()
-	return n + r.a.waits.count, bytes + r.a.waits.bytes
+	return n + int(r.a.waits.count), bytes + r.a.waits.bytes
 }
 
 // unread tells whether the client has taken nothing for too long, of n messages that

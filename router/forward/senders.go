@@ -103,7 +103,6 @@ func (a *Address) Gate() links.Gate { return links.Gate(a.senders.gate.Load()) }
 
 // Join implements links.Forwarder.
 func (a *Address) Join(r *links.Receiver) {
-	r.PassProbesTo(a)
 	a.mu.Lock()
 	had := a.senders.public > 0
 	a.senders.join(r, a.resolves())

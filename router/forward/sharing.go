@@ -2,6 +2,7 @@ package forward
 
 import (
 	"math"
+	"slices"
 
 	"sluice/amqp/transport"
 	"sluice/links"
@@ -73,7 +74,7 @@ func (x *sharing) over(at int64) bool {
 		return true
 	}
 	a := x.a
-	if x.listed || a.waits.count > 0 || len(x.draining) > 0 {
+	if x.listed || a.waits.count > 0 || len(x.draining) > 0 || a.streams != nil {
 		return false
 	}
 	if x.demand != nil && x.demand.Idle(at) {
@@ -125,13 +126,13 @@ func (x *sharing) reserve(l *lane, by *transport.Conn) {
 // withholds tells whether a message of l may not have the credit that there is, since that is
 // left to other routers.
 func (x *sharing) withholds(l *lane) bool {
-	return x.supplies() && l.router == nil && x.a.dests.credit <= x.reserved
+	return x.supplies() && l.router == nil && !l.Ordered && x.a.dests.credit <= x.reserved
 }
 
 // awaitsReturn tells whether what is in l may go nowhere now: older messages are about to come
 // back.
 func (x *sharing) awaitsReturn(l *lane, by *transport.Conn) bool {
-	return x != nil && x.demand != nil && l.travels() && x.demand.AwaitsReturn(now(by))
+	return x != nil && x.demand != nil && l.travels() && !l.Ordered && x.demand.AwaitsReturn(now(by))
 }
 
 // trusts tells whether d may go to another router without credit.
@@ -232,6 +233,7 @@ func (x *sharing) speaks(by *transport.Conn) bool {
 		return false
 	}
 	a, next, speaks := x.a, x.endDrains(by), false
+	next = credit.Sooner(next, a.streams.nextExpiry())
 	for _, s := range a.metering.sources() {
 		next = credit.Sooner(next, s.next(now(by)))
 	}
@@ -266,7 +268,7 @@ func (a *Address) travelling() (n int, priority uint8, reach uint32) {
 		reach = math.MaxUint32
 	}
 	add := func(l *lane, count int) {
-		if count == 0 || !l.travels() {
+		if count == 0 || !l.travels() || l.Ordered && !slices.ContainsFunc(a.dests.routers, l.may) {
 			return
 		}
 		far := uint32(math.MaxUint32)
@@ -280,6 +282,9 @@ func (a *Address) travelling() (n int, priority uint8, reach uint32) {
 	}
 	for _, s := range a.metering.sources() {
 		add(&s.request, s.Available)
+	}
+	if stranded := a.streams.wanted(); stranded > 0 {
+		n, reach = n+stranded, math.MaxUint32
 	}
 	if a.subscriber().behind() { // other routers grant credit only when asked, and credit ends the skipping
 		n, reach = n+1, math.MaxUint32

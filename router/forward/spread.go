@@ -188,6 +188,9 @@ func (s *spreader) spread(d *links.Delivery) *links.Delivery {
 		return nil
 	}
 	s.Forwarded.Add(1)
+	if len(nextHops) > 1 || len(nextHops) == 1 && s.own {
+		d.Order()
+	}
 	if slices.ContainsFunc(nextHops, func(h nextHop) bool { return h.backedUp }) {
 		d.Compact()
 		d.Fork(len(nextHops)+1, false)

@@ -13,7 +13,7 @@ import (
 // are not touched.
 func (a *Address) uploading() bool {
 	if a.senders.streamed {
-		a.senders.streamed = a.waits.count > 0 || a.multicast != nil && len(a.multicast.uploads) > 0 ||
+		a.senders.streamed = a.waits.count > 0 || a.streams != nil ||
 			a.replies != nil && len(a.replies.uploads) > 0 || slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return d.Load() > 0 })
 	}
 	return a.senders.streamed
@@ -33,10 +33,8 @@ func (t *Topics) setStallTimeout(u links.Upload, topic string) {
 // abortStalled aborts half-sent messages that have made no progress for StallTimeout while others wait
 // for their receivers. It is called under no lock.
 func (a *Address) abortStalled(now int64) {
-	a.reportOccupied(now)
 	if a.multicast != nil {
-		a.multicast.abortStalled(now)
-		return
+		return // see sweepStreams
 	}
 	if a.replies != nil {
 		a.replies.releaseBlocked(now)
@@ -54,8 +52,7 @@ func (a *Address) abortStalled(now int64) {
 		var u links.Upload
 		var awaited bool
 		locked(s, func(*transport.Conn) { u, awaited = s.Awaited() })
-		// A branch also stops for its siblings, which only the first router knows of.
-		if awaited && (a.subscriber() == nil || !u.From.ReportsUpstream()) {
+		if awaited {
 			locked(u.From, func(*transport.Conn) { a.abortIfStalled(u, now) })
 		}
 	}
@@ -89,20 +86,49 @@ func (a *Address) reportAbort(u links.Upload) {
 	}
 }
 
-// abortStalled decides for multicast messages that have entered the network here. Other routers
-// cannot tell a stalled sender from one that waits for a slow receiver. This one cannot tell whether
-// messages wait at other routers, and assumes so.
-func (m *multicast) abortStalled(now int64) {
-	a := m.a
+// sweepStreams applies the deadlines of the incomplete messages that fork, and forgets those that have ended.
+// It is called under no lock.
+func (a *Address) sweepStreams(x *streams, now int64) {
 	a.mu.Lock()
-	messages, _ := a.load()
-	blocks := messages > 1 || a.dests.selective > 0 || slices.ContainsFunc(a.dests.list, func(s *Destination) bool { return s.Pending() > 0 })
+	list, blocks, timeout := slices.Collect(maps.Values(x.uploads)), a.blocksOthers(), a.StallTimeout
 	a.mu.Unlock()
-	a.eachUpload(&m.uploads, func(u links.Upload) {
-		if blocks {
-			a.abortIfStalled(u, now)
+	var ended, stranded []*upload
+	for _, u := range list {
+		locked(u.From, func(*transport.Conn) {
+			if timeout := u.StallTimeout(timeout); timeout > 0 && (u.Expire(now, timeout) || blocks && u.AbortIfStalled(now, timeout)) {
+				a.reportAbort(u.Upload)
+			}
+			if !u.Active() {
+				ended = append(ended, u)
+			} else if a.multicast == nil && u.Stranded(a) {
+				stranded = append(stranded, u)
+			}
+		})
+	}
+	a.mu.Lock()
+	defer a.unlock(nil)
+	for _, u := range ended {
+		if x.uploads[u.From] == u {
+			delete(x.uploads, u.From)
 		}
-	})
+	}
+	if x.stranded = stranded; len(x.uploads) == 0 && a.streams == x {
+		a.streams = nil
+	}
+	if len(stranded) > 0 && a.dests.partners > 0 {
+		a.shares().ask()
+	}
+	a.recallStranded(nil)
+}
+
+// blocksOthers reports whether messages may wait behind a stream that forks. This router cannot tell whether
+// they do at others, and assumes so. At a receiver of a balanced address, abortStalled knows.
+func (a *Address) blocksOthers() bool {
+	if a.dests.selective > 0 || a.multicast == nil {
+		return a.dests.selective > 0
+	}
+	messages, _ := a.load()
+	return messages > 1 || slices.ContainsFunc(a.dests.list, func(s *Destination) bool { return s.Pending() > 0 })
 }
 
 // releaseBlocked frees the links of services from large replies that the client does not take. Its

@@ -29,7 +29,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	}
 	a.sweepRouters(now)
 	a.progress.sweep(a)
-	uploading := a.uploading() && a.watchesStalls()
+	uploading, streams := a.uploading() && a.watchesStalls(), a.streams
 	unsettledTimeout, timed := a.UnsettledTimeout, a.timedLinks()
 	patient := a.Patience > 0 || a.skipsAny()
 	if a.share.over(now) {
@@ -57,6 +57,9 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	}
 	for _, s := range partial {
 		locked(s, func(*transport.Conn) { s.GiveWay() })
+	}
+	if streams != nil {
+		a.sweepStreams(streams, now)
 	}
 	if uploading {
 		a.abortStalled(now)

@@ -24,10 +24,6 @@ type Topics struct {
 	beyond   *links.Hop      // as in Hooks
 	uplink   func() *Address // where an edge router sends what it cannot place
 
-	// streams keeps incomplete messages in the same order at all subscriptions. Otherwise two of them
-	// could each wait for a receiver that has begun the other.
-	streams lock.Mutex[Topics]
-
 	mu      lock.RWMutex[Topics] // guards the fields below
 	index   subscription.Index[*subscriber]
 	bytes   int64                 // of the subscriptions in index

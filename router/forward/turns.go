@@ -70,6 +70,9 @@ func (w *waiting) first(x *sharing, m *metering) (first *lane) {
 }
 
 func before(l, o *lane, x *sharing, m *metering) bool {
+	if l.Ordered != o.Ordered {
+		return l.Ordered
+	}
 	if p, q := l.urgency(), o.urgency(); p != q {
 		return p > q
 	}

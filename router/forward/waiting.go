@@ -13,10 +13,10 @@ import (
 type waiting struct {
 	plain  lane    // what entered the network here and may go to all destinations
 	others []*lane // by provenance; those of a multicast address are at its destinations
-	count  int     // messages in all lanes
+	count  int32   // messages in all lanes
 
 	// What counts towards the marks. A delivery counts once, however many lanes have a share of it.
-	messages int
+	messages int32
 	bytes    int64
 
 	pinned   *buffers.Chunk // what deliveries that wait may be in without a copy
@@ -94,7 +94,7 @@ func (a *Address) wait(l *lane, e entry, by *transport.Conn) {
 	case e.kind == ownedEntry:
 		e.d.Compact()
 	}
-	if fansOut := a.multicast != nil || a.subscriber() != nil; fansOut && e.growing() {
+	if a.multicast != nil && e.growing() {
 		// Two streams would wait for each other if two receivers began them in different orders.
 		l.queue.Promote(priority, (*entry).growing)
 	}
@@ -115,7 +115,11 @@ func (a *Address) putBack(l *lane, back []entry) {
 		a.entered(l, e)
 	}
 	a.activate()
-	l.queue.PutBack(a.priorityOf(back[0].d), back, func(e, other *entry) bool {
+	priority := a.priorityOf(back[0].d)
+	if a.multicast != nil && l.streams > 0 { // see wait
+		priority = max(priority, l.priority())
+	}
+	l.queue.PutBack(priority, back, func(e, other *entry) bool {
 		return a.multicast != nil || other.kind == shareEntry || e.d.Before(other.d)
 	})
 }
@@ -171,7 +175,7 @@ func (a *Address) gave(l *lane, n int, bytes int64) {
 	e.left -= uint8(n)
 	a.counts(l, -n)
 	if e.kind == ownedEntry {
-		a.waits.messages -= n
+		a.waits.messages -= int32(n)
 		a.waits.bytes -= bytes
 		e.d.Shrink(bytes)
 	}
@@ -212,6 +216,18 @@ func (a *Address) dropIf(l *lane, why cause, meant func(*links.Delivery) bool) (
 	return n
 }
 
+// takeOut takes d out of l, and reports whether it was there.
+func (a *Address) takeOut(l *lane, d *links.Delivery) (found bool) {
+	l.queue.Remove(func(e *entry) bool {
+		if e.d == d {
+			a.left(l, e)
+			found = true
+		}
+		return e.d == d
+	})
+	return found
+}
+
 func everyDelivery(*links.Delivery) bool { return true }
 
 // entered counts an entry that begins to wait in l, and left one that has waited there.
@@ -235,7 +251,7 @@ func (a *Address) left(l *lane, e *entry) {
 // counts counts n messages more, or fewer, in l.
 func (a *Address) counts(l *lane, n int) {
 	l.count += int32(n)
-	a.waits.count += n
+	a.waits.count += int32(n)
 	if l.source != nil {
 		l.source.waiting += n
 	}
@@ -249,12 +265,12 @@ func (a *Address) counts(l *lane, n int) {
 func (a *Address) weigh(e *entry, sign int) {
 	switch w := &a.waits; {
 	case e.kind == ownedEntry && sign > 0:
-		w.messages, w.bytes = w.messages+int(e.left), w.bytes+e.d.Wait()
+		w.messages, w.bytes = w.messages+int32(e.left), w.bytes+e.d.Wait()
 	case e.kind == ownedEntry:
-		w.messages, w.bytes = w.messages-int(e.left), w.bytes-e.d.Resume()
+		w.messages, w.bytes = w.messages-int32(e.left), w.bytes-e.d.Resume()
 	case e.kind == shareEntry:
 		if bytes, counts := a.multicast.weighShare(e, sign); counts {
-			w.messages, w.bytes = w.messages+sign*int(e.total), w.bytes+int64(sign)*int64(bytes)
+			w.messages, w.bytes = w.messages+int32(sign)*int32(e.total), w.bytes+int64(sign)*int64(bytes)
 		}
 	}
 }

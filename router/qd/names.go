@@ -23,6 +23,8 @@ const (
 	CapCredit amqp.Symbol = "sluice.mesh-credit"
 	// CapFilters is of sluice: see links.Peer.Filters.
 	CapFilters amqp.Symbol = "sluice.subscriptions"
+	// CapTurns is of sluice: see links.Peer.Turns.
+	CapTurns amqp.Symbol = "sluice.turns"
 )
 
 // Capabilities of termini.

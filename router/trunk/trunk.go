@@ -93,6 +93,7 @@ func (t *Trunk) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	t.peer = links.RouterPeer(t.Router.Identity.ID, slices.Contains(peer.OfferedCapabilities, qd.CapSure), qd.Dispatch(c, peer))
 	t.peer.MeshCredit = slices.Contains(peer.OfferedCapabilities, qd.CapCredit)
 	t.peer.Filters = slices.Contains(peer.OfferedCapabilities, qd.CapFilters)
+	t.peer.Turns = slices.Contains(peer.OfferedCapabilities, qd.CapTurns)
 	t.way = links.NewWay(c, t.Budgets, t.peer, func(s *links.Sender) error { return qd.Stream(c, s, qd.CapData) })
 	t.past.Way = t.way
 	if t.peer.Sluice {

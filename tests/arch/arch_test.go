@@ -257,8 +257,6 @@ func TestPackageComments(t *testing.T) {
 var goroutines = map[string]string{
 	"amqp/driver/ahead.go find go":                           "reads the socket of a connection while its reader finds out a step of SASL; waited for by Run",
 	"amqp/driver/driver.go Run AfterFunc":                    "the timer of a connection: heartbeats, time-outs, deadlines; stopped by Run",
-	"links/deadlock.go reportPending AfterFunc":              "repeats every second while streams wait for a link of the connection",
-	"links/streams.go newPending AfterFunc":                  "starts reportPending, unless that runs",
 	"links/shortage.go watchShortage AfterFunc":              "starts relieveShortage, unless that runs",
 	"links/shortage.go relieveShortage AfterFunc":            "repeats every second while streams wait for a link of the connection",
 	"links/shortage.go pause AfterFunc":                      "ends the pause of a sender after a second; stopped when that ends sooner",

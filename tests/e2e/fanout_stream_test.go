@@ -102,7 +102,7 @@ func outcomesOf(senders []*streamSender) map[messaging.StateKind]int {
 	return kinds
 }
 
-// Two streams that each begin at one receiver and wait for the other's do not wait for ever.
+// Two streams that start at once, each beside one of two receivers, both arrive without a pause.
 func TestFanOut_CrossingStreams(t *testing.T) {
 	for _, c := range []struct {
 		name, target, near, far string
@@ -119,30 +119,25 @@ func TestFanOut_CrossingStreams(t *testing.T) {
 				n := newFanOutNet(t, shape)
 				near, far := countWhole(n.session(n.first), c.near, c.credit), countWhole(n.session(n.last), c.far, c.credit)
 				senders := n.streamFrom(c.target, 6<<20, n.first, n.last)
-				for range map[uint32]int{10: 10, 1: 50}[c.credit] {
-					wait(1)
+				for range 40 {
+					time.Sleep(50 * time.Millisecond)
 					for _, in := range []*wholeCounter{near, far} {
 						if in.Messages() > 0 {
 							in.SetCredit(1)
 						}
 					}
 				}
-				got := outcomesOf(senders)
-				aborted := messaging.StateReleased
-				if shape == "edges" && strings.HasPrefix(c.near, "$share") { // the interior router forks
-					got[aborted] += got[messaging.StateRejected]
-				}
-				if got[aborted] == 0 || got[aborted]+got[messaging.StateAccepted] != 2 {
-					t.Fatalf("the outcomes are %v, want two with an abort among them", got)
-				}
-				wantWhole(t, got[messaging.StateAccepted], near, far)
+				synctest.Wait()
+				wantAccepted(t, senders)
+				wantWhole(t, 2, near, far)
+				wait(5)
 				n.Idle()
 			}))
 		}
 	}
 }
 
-// However many streams are entangled, each gets an outcome, and accepted means that every receiver has it.
+// However many streams cross, every receiver gets them all.
 func TestFanOut_ManyCrossingStreams(t *testing.T) {
 	for _, shape := range []string{"two", "edges"} {
 		t.Run(shape, bubbles(func(t *testing.T) {
@@ -154,19 +149,22 @@ func TestFanOut_ManyCrossingStreams(t *testing.T) {
 				}
 			}
 			senders := n.streamFrom("t/a", 3<<20, n.first, n.last, n.first, n.last, n.first, n.last)
-			wait(55)
-			got := outcomesOf(senders)
-			accepted := got[messaging.StateAccepted]
-			if accepted+got[messaging.StateReleased]+got[messaging.StateRejected] != len(senders) {
-				t.Fatalf("the outcomes are %v", got)
-			}
-			for _, in := range receivers {
-				if whole := int(in.whole.Load()); whole < accepted || whole > accepted+got[messaging.StateRejected] {
-					t.Errorf("%s has %d messages, and the outcomes are %v", in.Address(), whole, got)
-				}
-			}
+			wait(5)
+			wantAccepted(t, senders)
+			wantWhole(t, len(senders), receivers...)
 			n.Idle()
 		}))
+	}
+}
+
+// beyondGathering sends more of a message than a router gathers, and then pauses.
+func beyondGathering(out *peer.Peer) {
+	transfer := peer.More(peer.Transfer(0, 0))
+	for part := range slices.Chunk(peer.Message(make([]byte, 8<<20))[:1400<<10], 16_000) {
+		out.Write(peer.With(transfer, part))
+		transfer = peer.More(peer.Next(0))
+		synctest.Wait()
+		time.Sleep(20 * time.Millisecond) // for the session window to reopen
 	}
 }
 
@@ -179,12 +177,12 @@ func TestFanOut_StalledSender(t *testing.T) {
 			stalled := n.first.Connect("stalled")
 			stalled.Write(peer.Sending("out", 0, "t/a"))
 			wait(1)
-			large(stalled)
+			beyondGathering(stalled)
 			wait(1)
 			n.streamFrom("t/a", 100, n.first)
 			wait(5)
 			wantWhole(t, 1, in)
-			finishLarge(stalled)
+			stalled.Write(peer.With(peer.Next(0), []byte{0}))
 			stalled.Until("", "disposition settled ~state=rejected")
 		}))
 	}
@@ -298,7 +296,7 @@ func TestFanOut_CrossingStreamsWithBusyWorker(t *testing.T) {
 	}
 }
 
-// A deadlock ends although every stream in it has a choice of workers.
+// Crossing streams that each have a choice of workers all arrive.
 func TestFanOut_CrossingStreamsWithSeveralWorkers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newFanOutNet(t, "two")
@@ -307,25 +305,13 @@ func TestFanOut_CrossingStreamsWithSeveralWorkers(t *testing.T) {
 			countWhole(n.session(n.last), "$share/far/t/a", 10)
 		}
 		senders := n.streamFrom("t/a", 6<<20, n.first, n.first, n.last, n.last)
-		wait(25)
-		if got := outcomesOf(senders); got[messaging.StateAccepted] == 0 || got[messaging.StateAccepted]+got[messaging.StateReleased] != 4 {
-			t.Fatalf("the outcomes are %v", got)
-		}
+		wait(3)
+		wantAccepted(t, senders)
 	})
 }
 
 // The timeout is that of the topic, not that of the subscriptions.
 func TestFanOut_TimeoutOfTopic(t *testing.T) {
-	t.Run("crossing streams", bubbles(func(t *testing.T) {
-		n := newFanOutNet(t, "two")
-		countWhole(n.session(n.first), "t/*", 10)
-		countWhole(n.session(n.last), "t/#", 10)
-		senders := n.streamFrom("t/big", 6<<20, n.first, n.last)
-		wait(40)
-		if got := outcomesOf(senders); len(got) > 0 {
-			t.Fatalf("the outcomes are %v, want none", got)
-		}
-	}))
 	for _, source := range []string{"t/#", "$share/s/t/#"} {
 		t.Run("stalled sender/"+source, bubbles(func(t *testing.T) {
 			n := newFanOutNet(t, "two")
@@ -333,7 +319,7 @@ func TestFanOut_TimeoutOfTopic(t *testing.T) {
 			stalled := n.first.Connect("stalled")
 			stalled.Write(peer.Sending("out", 0, "t/big"))
 			wait(1)
-			large(stalled)
+			beyondGathering(stalled)
 			n.streamFrom("t/big", 100, n.first)
 			wait(30)
 			wantWhole(t, 0, in)
@@ -341,7 +327,7 @@ func TestFanOut_TimeoutOfTopic(t *testing.T) {
 	}
 }
 
-// An edge router that takes no probes leaves its stalled sender to the interior router.
+// An older edge router leaves its stalled sender to the interior router.
 func TestFanOut_StalledSenderAtOlderEdge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newFanOutNet(t, "two")
@@ -349,7 +335,7 @@ func TestFanOut_StalledSenderAtOlderEdge(t *testing.T) {
 		edge := n.first.DialEdge().Connect("E")
 		edge.Write(peer.Sending("out", 0, "t/a"))
 		wait(1)
-		large(edge)
+		beyondGathering(edge)
 		n.streamFrom("t/a", 100, n.first)
 		wait(6)
 		wantWhole(t, 1, in)
@@ -435,15 +421,8 @@ func TestFanOut_MoreBranchesThanStreamLinks(t *testing.T) {
 					time.Sleep(time.Millisecond) // they all wait for the first credit
 				}
 				wait(50)
-				// Streams may overtake each other between routers, and are then aborted like crossing ones.
-				got := outcomesOf(senders)
-				accepted := got[messaging.StateAccepted]
-				if accepted+got[messaging.StateReleased]+got[messaging.StateRejected] != 3 {
-					t.Fatalf("the outcomes are %v", got)
-				}
-				if got[messaging.StateRejected] == 0 {
-					wantWhole(t, accepted, receivers...)
-				}
+				wantAccepted(t, senders)
+				wantWhole(t, 3, receivers...)
 			})
 		}
 	}

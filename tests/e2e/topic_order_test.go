@@ -52,11 +52,14 @@ func (s *topicSender) numbersSent() (numbers []int) {
 }
 
 func oneTopicRouter(t *testing.T) *filterNet {
+	return topicRouterWith(t, 64<<20) // the copies for stalled subscriptions must not stop the sender
+}
+
+func topicRouterWith(t *testing.T, linkBytes int64) *filterNet {
 	o := topicOptions
-	o.Limits.UnboundBytes = streamThreshold
-	o.Limits.LinkBytes = 64 << 20 // the copies for stalled subscriptions must not stop the sender
-	m := bubble.NewMesh(t, o, "A")
-	return &filterNet{m, t, m.Router("A"), m.Router("A")}
+	o.Limits.UnboundBytes, o.Limits.LinkBytes = streamThreshold, linkBytes
+	r := bubble.New(t, o) // a standalone router gathers nothing
+	return &filterNet{nil, t, r, r}
 }
 
 // No message overtakes its sender's backlog at a subscription, also if that is so large, over all
@@ -119,7 +122,7 @@ func TestTopic_OrderAfterCreditIsWithdrawn(t *testing.T) {
 func TestTopic_ConcurrentStreamsHaveOneOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const rounds = 60
-		n := oneTopicRouter(t)
+		n := topicRouterWith(t, 16) // so that no stream completes while it waits
 		session := n.session(n.last)
 		var receivers []*numberLog
 		for i := range 40 {

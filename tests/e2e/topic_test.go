@@ -231,8 +231,10 @@ func TestTopic_Outcomes(t *testing.T) {
 
 // An aborted stream ends at every subscription, whether it has begun there or waits.
 func TestTopic_AbortedStream(t *testing.T) {
-	onTopicPaths(t, topicOptions, func(p topicPath) {
-		begun, waiting := p.far.Receiver("begun", "t/*", 10), p.far.Receiver("waiting", "$share/s/t/a", 0)
+	o := topicOptions
+	o.Limits.LinkBytes, o.Limits.UnboundBytes = 16<<10, 16<<10
+	onTopicPaths(t, o, func(p topicPath) {
+		begun, waiting := p.far.Receiver("begun", "$share/s/t/a", 10), p.far.Receiver("waiting", "t/*", 0)
 		out := publishOn(p.near.Connect("out"), "t/a")
 		transfer := Transfer(0, 0)
 		for part := range slices.Chunk(Message(make([]byte, 1<<20))[:70_000], 10_000) {

@@ -11,14 +11,12 @@ var runKnown = flag.Bool("known", false, "also run the cells and checks that are
 
 // Checks of the mixed test that the router does not pass yet.
 const (
-	checkCrossingStreams = "progress of crossing streams"
-	checkShareKeeps      = "a shared subscription keeps what a worker has not dealt with"
+	checkShareKeeps = "a shared subscription keeps what a worker has not dealt with"
 )
 
 // deferredChecks lists them with their faults. Remove an entry together with its fault.
 var deferredChecks = map[string]string{
-	checkCrossingStreams: "large messages from several senders to several receivers can deadlock, so only one sender has them",
-	checkShareKeeps:      "what a worker releases, or holds when it leaves, is not always offered to another one",
+	checkShareKeeps: "what a worker releases, or holds when it leaves, is not always offered to another one",
 }
 
 func deferred(check string) bool { return deferredChecks[check] != "" && !*runKnown }

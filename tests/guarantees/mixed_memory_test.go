@@ -81,9 +81,6 @@ func (m *mixed) whileDeaf(f func(to *traits)) {
 func (m *mixed) floodRouters() {
 	m.whileDeaf(func(to *traits) {
 		p, size := m.addProducer(pick(m.rng, m.live), to, nil), pick(m.rng, []int{15_000, 100_000, 1 << 20})
-		if size > 120<<10 && !m.mayStream(p, to.kind) {
-			size = 100_000
-		}
 		m.logf("%s floods with messages of %d bytes", p.name, size)
 		m.send(p, int(m.memoryBound()+32<<20)/size, *to, size)
 		for before := -1; before != p.sent; m.checkMemory() {

@@ -128,17 +128,6 @@ func (m *mixed) send(p *producer, n int, t traits, bodyBytes int) {
 	p.enqueue(n, template)
 }
 
-// mayStream reports whether a producer may send large messages to a kind of address.
-func (m *mixed) mayStream(p *producer, k *kind) bool {
-	if !k.fansOut() || !deferred(checkCrossingStreams) {
-		return true
-	}
-	if m.streamer[k] == nil {
-		m.streamer[k] = p
-	}
-	return m.streamer[k] == p
-}
-
 // sendBatch gives a producer some series of like messages, as far as the run's budget goes.
 func (m *mixed) sendBatch(p *producer) {
 	for range 1 + m.rng.IntN(3) {
@@ -156,9 +145,6 @@ func (m *mixed) sendBatch(p *producer) {
 		}
 		if m.ttl && m.rng.IntN(2) == 0 {
 			t.ttl = time.Millisecond + m.upTo(500*time.Millisecond)
-		}
-		if size > 120<<10 && !m.mayStream(p, t.kind) {
-			size = 100
 		}
 		cost := size + messageCost
 		n := min(pick(m.rng, []int{1, 3, 20, 80, 300}), max(batchBudget/cost, 1), m.budget/cost)

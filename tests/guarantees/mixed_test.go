@@ -78,9 +78,8 @@ type mixed struct {
 	subscriptions []*subscription
 	producerOf    map[*sender]*producer
 	consumerOf    map[*worker]*consumer
-	streamer      map[*kind]*producer // see mayStream
-	offered       map[*kind]load      // all that producers have been given to send
-	visits        int                 // calls of visitorsPass
+	offered       map[*kind]load // all that producers have been given to send
+	visits        int            // calls of visitorsPass
 
 	baseMemory int64 // of buffers, before the routers started
 }
@@ -89,7 +88,7 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 	m := &mixed{
 		run:  &run{T: t, violations: map[string]*violation{}, quiet: true, start: time.Now()},
 		plan: p, rng: rng, budget: runBudget, baseMemory: buffers.InUse(),
-		producerOf: map[*sender]*producer{}, consumerOf: map[*worker]*consumer{}, streamer: map[*kind]*producer{},
+		producerOf: map[*sender]*producer{}, consumerOf: map[*worker]*consumer{},
 		offered: map[*kind]load{},
 	}
 	t.Cleanup(func() { // runs after the routers' own checks

@@ -63,9 +63,6 @@ func TestAnonymousAtEdgeIsHeldBack(t *testing.T) {
 						healthy := r.worker(r.far, "other", 1000, 0)
 						slow, to := attach(r)
 						base, each, senders := buffers.InUse(), offered/bytes, 2
-						if name == "multicast" && deferred(checkCrossingStreams) {
-							senders = 1
-						}
 						for range senders {
 							s := r.readySender(r.near, "")
 							for i := range each {
@@ -202,7 +199,7 @@ func TestAnonymousAtEdgeFillsLongLink(t *testing.T) {
 					mesh.Join("B", "C", 1)
 					mesh.Settle()
 				})
-r.sink(site{router: near}, "other")
+				r.sink(site{router: near}, "other")
 				received := r.sink(site{router: far}, jobs)
 				r.sleep(3 * time.Second)
 				s, toFar, toNear := r.readySender(site{router: edge}, ""), traits{target: jobs}.template(c.bytes, true), traits{target: "other"}.template(c.bytes, true)

@@ -1,0 +1,296 @@
+package forward
+
+import (
+	"bytes"
+	"slices"
+
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/credit"
+)
+
+// The part of an address in ordering streams (links/internal/totalorder). A stream that awaits its order goes on
+// to other routers at once. For receivers here it waits at the turnstile, and takes none of their credit.
+
+// streams is what an address has while incomplete messages pass through it.
+type streams struct {
+	turnstile links.Turnstile
+	uploads   map[*links.Receiver]*upload
+	claims    []*workerWait // that hold credit of a worker
+	stranded  []*upload     // wait for a worker at one router, and would take one elsewhere
+}
+
+// An upload is an incomplete message at the address.
+type upload struct {
+	links.Upload
+	d    *links.Delivery // only to be compared
+	lane lane            // only its provenance
+	via  *Destination    // that it was relayed to; nil for none
+}
+
+// Forks reports whether a message may get several destinations at several routers.
+func (a *Address) Forks([]byte, byte) bool {
+	return a.meshed() && (a.multicast != nil || a.Spreads())
+}
+
+func (a *Address) meshed() bool { return a.hooks.Receivers != nil || a.hooks.Beyond != nil }
+
+// Forks is the same for the address that a message names.
+func (n *Anonymous) Forks(to []byte, phase byte) bool {
+	if bytes.HasPrefix(to, []byte("_topo/")) || bytes.HasPrefix(to, []byte("_edge/")) { // looking them up makes them
+		return false
+	}
+	a, _ := n.Lookup(to, phase)
+	if a != nil && a.unlinked() {
+		meshed := func(s *subscriber) bool { return s.a.meshed() }
+		return a.topic.beyond != nil || slices.ContainsFunc(a.topic.match(nil, address.Trim(string(to))), meshed)
+	}
+	return a != nil && a.Forks(to, phase)
+}
+
+// track has the sweeps look after an incomplete message. It returns false if another branch of it has come
+// before: the two would wait for each other.
+func (a *Address) track(d *links.Delivery) bool {
+	if a.streams == nil {
+		a.streams = &streams{uploads: make(map[*links.Receiver]*upload)}
+	}
+	if known := a.streams.uploads[d.From()]; known != nil && known.Upload == d.Upload() {
+		return known.d == d
+	}
+	a.streams.uploads[d.From()] = &upload{Upload: d.Upload(), d: d, lane: lane{Provenance: d.Provenance}}
+	return true
+}
+
+// dropDuplicate is for a stream that has reached the address twice.
+func (a *Address) dropDuplicate(d *links.Delivery, by *transport.Conn) {
+	a.Stats.count(&a.Stats.DroppedAstray, 1)
+	d.DropUnmatched(by)
+}
+
+// orderStream is fanOut for a streamed message. It is called under the lock of the sender's connection.
+func (m *multicast) orderStream(targets []*Destination, d *links.Delivery, by *transport.Conn) {
+	a := m.a
+	if len(targets) > 1 {
+		d.Order()
+	}
+	if !d.Complete() && !a.track(d) {
+		a.dropDuplicate(d, by)
+		return
+	}
+	if !d.AwaitsOrder() || !slices.ContainsFunc(targets, func(s *Destination) bool { return !s.Relays() }) {
+		m.fanOutStream(targets, d, by)
+		return
+	}
+	w := &multicastWait{m: m, d: d}
+	var relays []*Destination
+	for _, s := range targets {
+		if s.Relays() {
+			relays = append(relays, s)
+		} else {
+			w.targets = append(w.targets, s)
+		}
+	}
+	if w.relayed = len(relays) > 0; w.relayed {
+		d.Fork(2, false)
+		w.d = d.NextBranch(by)
+		w.d.AssignTo(a, a.came, -1)
+		m.fanOutStream(relays, d, by)
+	}
+	if a.streams.turnstile.Has(w.d) {
+		a.dropDuplicate(w.d, by)
+		return
+	}
+	toRouter := slices.ContainsFunc(w.targets, func(s *Destination) bool { return !s.isClient() })
+	a.streams.turnstile.Enter(w.d, w, toRouter, by)
+}
+
+// A multicastWait is a stream at the turnstile of a multicast address.
+type multicastWait struct {
+	m       *multicast
+	d       *links.Delivery
+	targets []*Destination
+	relayed bool // other routers have got it already
+}
+
+// Pass makes the copies, for the receivers that have been there since the message came.
+func (w *multicastWait) Pass(by *transport.Conn, _ bool) (done bool) {
+	m, a := w.m, w.m.a
+	a.mu.Lock()
+	defer a.unlock(by)
+	targets := slices.DeleteFunc(w.targets, func(s *Destination) bool { return !a.dests.has(s) && s != m.beyond })
+	switch {
+	case a.dropUseless(newEntry(w.d), by):
+	case len(targets) > 0:
+		a.activate()
+		m.fanOutStream(targets, w.d, by)
+		a.flush(by)
+	case w.relayed:
+		w.d.DropUnmatched(by)
+	default:
+		a.dropLater(newEntry(w.d), causeNoReceiver)
+	}
+	return true
+}
+
+// Recall is never called, since Pass is done at once.
+func (*multicastWait) Recall(*transport.Conn, bool) {}
+
+// A workerWait is a stream at the turnstile of an address that chooses one receiver.
+type workerWait struct {
+	a      *Address
+	d      *links.Delivery
+	worker *Destination // whose credit it claims; nil for none
+	until  int64        // when the claim ends
+}
+
+// bindOrdered is bind for a stream that awaits its order, if s does not relay it. It reports whether d is dealt
+// with, and if so whether it has left its lane.
+//
+// Its number will bind the stream to this router. Where workers elsewhere compete, it therefore waits for an idle
+// one, and claims a credit of it. A claim is short, because two streams may each need what the other claims.
+func (a *Address) bindOrdered(l *lane, d *links.Delivery, s *Destination, by *transport.Conn) (dealt, left bool) {
+	a.track(d)
+	x, claims := a.streams, s.isClient() && a.contested(l)
+	switch {
+	case !s.far() && x.turnstile.Has(d):
+		a.share.gaveBack(l, 1)
+		a.dropDuplicate(d, by)
+		return true, true
+	case claims && (x.claimed(s) || s.AwaitComplete()):
+		return true, false
+	}
+	w := &workerWait{a: a, d: d}
+	if !x.turnstile.Enter(d, w, !s.isClient(), by) {
+		return false, false
+	}
+	x.relayedTo(s, d)
+	if claims {
+		w.worker, w.until = s, now(by)+answerTimeout(l.roundTrip())
+		x.claims = append(x.claims, w)
+		s.uses(1)
+		a.shares() // which has the claim expire
+	}
+	return true, true
+}
+
+// contested reports whether workers at other routers may take what is in l.
+func (a *Address) contested(l *lane) bool {
+	return l.source != nil && l.source.Shared || len(a.dests.list) > 1 && slices.ContainsFunc(a.dests.list, (*Destination).isRouter)
+}
+
+func (s *Destination) isRouter() bool { return !s.isClient() }
+
+// roundTrip is that to the router where the messages of the lane come from; 0 for this one.
+func (l *lane) roundTrip() int64 {
+	switch {
+	case l.router != nil:
+		return l.router.Trip()
+	case l.source != nil:
+		return l.source.RTT
+	}
+	return 0
+}
+
+func (x *streams) claimed(s *Destination) bool {
+	return slices.ContainsFunc(x.claims, func(w *workerWait) bool { return w.worker == s })
+}
+
+// endClaims gives back the credit of the claims that are meant. X may be nil.
+func (x *streams) endClaims(meant func(*workerWait) bool, by *transport.Conn) {
+	if x == nil {
+		return
+	}
+	x.claims = slices.DeleteFunc(x.claims, func(w *workerWait) bool {
+		if !meant(w) {
+			return false
+		}
+		w.worker.uses(-1)
+		w.worker.askAgain(by)
+		return true
+	})
+}
+
+// nextExpiry is when the next claim ends; 0 for never. X may be nil.
+func (x *streams) nextExpiry() (at int64) {
+	if x != nil {
+		for _, w := range x.claims {
+			at = credit.Sooner(at, w.until)
+		}
+	}
+	return at
+}
+
+// Pass has the stream wait for a worker again: with its number, before all others and only for those here.
+func (w *workerWait) Pass(by *transport.Conn, ordered bool) (done bool) {
+	a := w.a
+	a.mu.Lock()
+	a.streams.endClaims(func(o *workerWait) bool { return o == w }, by)
+	w.d.Ordered = ordered
+	a.requeue([]entry{newEntry(w.d)}, a.laneOf, by)
+	a.rematchUnlock(by)
+	return false
+}
+
+// Recall takes the stream out of the lane that Pass has put it into, if it is still there.
+func (w *workerWait) Recall(by *transport.Conn, giveBack bool) {
+	a, found := w.a, false
+	a.mu.Lock()
+	for _, l := range a.waits.others {
+		if l.Ordered {
+			found = a.takeOut(l, w.d) || found
+		}
+	}
+	a.unlock(by)
+	if !found {
+		return
+	}
+	if w.d.Displace(by); giveBack {
+		a.TakeBack(w.d, by)
+	} else {
+		a.again(w.d, by)
+	}
+}
+
+// relayedTo notes where an ordered stream goes. X may be nil.
+func (x *streams) relayedTo(s *Destination, d *links.Delivery) {
+	if x != nil {
+		if u := x.uploads[d.From()]; u != nil && u.d == d {
+			if u.via = s; s.isClient() {
+				u.via = nil
+			}
+		}
+	}
+}
+
+// wanted is the number of stranded streams that ask other routers for credit. X may be nil.
+func (x *streams) wanted() (n int) {
+	if x != nil {
+		for _, u := range x.stranded {
+			if u.lane.travels() {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// recallStranded fetches stranded streams back for which a worker at another router has credit.
+func (a *Address) recallStranded(by *transport.Conn) {
+	x := a.streams
+	if x == nil || len(x.stranded) == 0 {
+		return
+	}
+	for _, s := range a.dests.list {
+		if s.credit() <= 0 || s.Partial() || s.far() && s.partner == nil {
+			continue
+		}
+		i := slices.IndexFunc(x.stranded, func(u *upload) bool {
+			return u.lane.may(s) && s != u.via && (u.via != nil || s.isRouter())
+		})
+		if i >= 0 {
+			x.stranded[i].Recall(a, by)
+			x.stranded = slices.Delete(x.stranded, i, i+1)
+		}
+	}
+}

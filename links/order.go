@@ -121,7 +121,7 @@ func (w *Way) maxFollowers() int {
 	if w.Conn.RTT() >= buffers.LongRTT {
 		return 1 << 18
 	}
-	return 1 << 12
+	return 1 << 8
 }
 
 // sharedLink is where the message of the copy, which is for a stream link, would go if it were small.

@@ -17,6 +17,8 @@ import (
 const (
 	// maxPause bounds the pause of a pipeline, since its receiver may wait for more messages before it settles.
 	maxPause = time.Second
+	// pauseBackoff is how long such a pipeline then runs without one.
+	pauseBackoff = 4 * time.Second
 	// shortageInterval is how often a way with pending links looks for room.
 	shortageInterval = time.Second
 )
@@ -24,7 +26,7 @@ const (
 // shortage is the part of streamUse that deals with this.
 type shortage struct {
 	paused       *pause // nil unless the sender is
-	pausedAt     int64  // when the last pause began
+	nextPause    int64  // when there may be another one, after a pause that has not freed the link
 	pendingSince int64  // when a message was first seen on the pending link; guarded by the connection's lock
 	closing      bool   // the pending link is giving back its messages, and later ones wait for that
 }
@@ -39,21 +41,21 @@ type pause struct {
 func (p *pause) HandlePost(*transport.Post) { p.r.holds++ }
 
 // pause holds the sender of the pipeline on s until that closes, or for maxPause. It returns false if the
-// sender has had a pause lately, or is a link that others share. It is called under w.mu.
+// sender is paused, has paused in vain lately, or is a link that others share. It is called under w.mu.
 func (w *Way) pause(s *Sender, by *transport.Conn) bool {
-	u, now := s.use, clock.Now()
-	r := u.pipeline.from
-	if u.paused != nil || u.pausedAt != 0 && now-u.pausedAt < int64(4*maxPause) || r.peer.Router && !r.pipelined() {
+	u, r := s.use, s.use.pipeline.from
+	if u.paused != nil || clock.Now() < u.nextPause || r.peer.Router && !r.pipelined() {
 		return false
 	}
 	p := &pause{r: r}
-	u.paused, u.pausedAt = p, now
+	u.paused = p
 	r.Conn().Post(transport.Post{To: p})
 	kick(by, r.Conn())
 	p.timer = time.AfterFunc(maxPause, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if u.paused == p {
+			u.nextPause = clock.Now() + int64(pauseBackoff)
 			u.endPause(nil)
 		}
 	})

@@ -60,7 +60,7 @@ func (w *Way) takeStream(p pipeline, by *transport.Conn) (s *Sender) {
 		s = w.newPending()
 	}
 	u := s.use
-	u.pipeline, u.followers = p, 0
+	u.pipeline, u.followers, u.nextPause = p, 0, 0
 	u.messages.Store(1)
 	u.opening.Store(true)
 	if p.from != nil && w.peer.MeshCredit {

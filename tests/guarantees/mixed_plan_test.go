@@ -127,6 +127,7 @@ type plan struct {
 	kinds     []*kind
 	sizes     []int
 	crowd     bool // every router has a receiver, and senders that begin at the same moment
+	files     bool // large messages cross on their way to several receivers
 	flood     bool // before the end, one sender tries to fill the routers
 	visitors  bool // many senders come, send and go
 	patience  bool // slow subscribers are skipped, at least for part of the run
@@ -158,6 +159,11 @@ func drawPlan(rng *rand.Rand) (p plan) {
 		p.cuts, p.stalls, p.crashes, p.shutdowns, p.reloads = oneIn(3), oneIn(3), oneIn(4), oneIn(3), oneIn(3)
 	}
 	p.visitors, p.patience, p.retunes = oneIn(4), oneIn(3), oneIn(4)
+	if p.files = oneIn(6) || *mixedFiles; p.files {
+		k := pick(rng, []*kind{multicastKind, topicKind, topicKind, topicKind, exchangeKind, alarmKind})
+		p.kinds = append([]*kind{k}, slices.DeleteFunc(p.kinds, func(o *kind) bool { return o == k })...)
+		p.tight = p.tight || !oneIn(3)
+	}
 	return p
 }
 
@@ -175,7 +181,7 @@ func (p plan) String() string {
 		name string
 		on   bool
 	}{
-		{"thin", p.bandwidth > 0}, {"tight", p.tight}, {"crowd", p.crowd}, {"flood", p.flood},
+		{"thin", p.bandwidth > 0}, {"tight", p.tight}, {"crowd", p.crowd}, {"files", p.files}, {"flood", p.flood},
 		{"presettled", p.presettled}, {"anonymous", p.anonymous}, {"shared-sessions", p.sharedSessions},
 		{"priorities", p.priorities}, {"ttl", p.ttl}, {"selectors", p.selectors},
 		{"slow", p.slow}, {"grant-once", p.grantOnce}, {"refusals", p.refusals}, {"departures", p.departures}, {"kills", p.kills},

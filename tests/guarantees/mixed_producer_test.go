@@ -231,3 +231,41 @@ func (m *mixed) startCrowd() {
 	}
 	m.budget /= 4
 }
+
+// subscribeToFiles gives each source of the first kind one or two receivers.
+func (m *mixed) subscribeToFiles() {
+	k := m.kinds[0]
+	for i := range k.sources {
+		for range 1 + m.rng.IntN(2) {
+			m.addConsumer(pick(m.rng, m.live), k, &k.sources[i], true)
+		}
+	}
+}
+
+// filesCross has several producers begin large messages at the same moment, with sizes around what a
+// router gathers.
+func (m *mixed) filesCross() {
+	if m.crossings++; m.crossings > 3 || len(m.live) == 0 {
+		return
+	}
+	var producers []*producer
+	for range 2 + m.rng.IntN(3) {
+		if to := m.drawTarget(m.kinds[0]); to != nil {
+			producers = append(producers, m.addProducer(pick(m.rng, m.live), to, nil))
+		}
+	}
+	m.sleep(m.propagation())
+	limits := m.options("").Limits
+	gathered := int(limits.LinkBytes + limits.UnboundBytes)
+	for _, p := range producers {
+		t := *p.to
+		if t.colour = "red"; m.priorities {
+			t.priority = pick(m.rng, []uint8{0, 1, 9})
+		}
+		for range 1 + m.rng.IntN(2) {
+			size := pick(m.rng, []int{100, gathered - 20_000, gathered + 20_000, 2 * gathered, 2 * gathered, 3 << 20})
+			m.logf("%s sends a file of %d bytes to %s, priority %d", p.name, size, t.target, t.priority)
+			m.send(p, 1, t, size)
+		}
+	}
+}

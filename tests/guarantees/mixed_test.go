@@ -16,6 +16,7 @@ import (
 var (
 	mixedFirst = flag.Int("mixed.first", -1, "first seed of the mixed test; by default 0, or a random one with -mixed.time")
 	mixedSeeds = flag.Int("mixed.seeds", 0, "number of seeds; by default 40, or unlimited with -mixed.time")
+	mixedFiles = flag.Bool("mixed.files", false, "have large messages cross in every run of the mixed test")
 	mixedTime  = flag.Duration("mixed.time", 0, "how long to go on with further seeds")
 )
 
@@ -79,6 +80,7 @@ type mixed struct {
 	producerOf    map[*sender]*producer
 	consumerOf    map[*worker]*consumer
 	offered       map[*kind]load // all that producers have been given to send
+	crossings     int            // calls of filesCross
 	visits        int            // calls of visitorsPass
 
 	baseMemory int64 // of buffers, before the routers started
@@ -141,9 +143,13 @@ func (m *mixed) stir() {
 	add(m.reloads, 1, m.reloadUnrelated)
 	add(m.retunes, 2, m.retune)
 	add(m.visitors, 1, m.visitorsPass)
+	add(m.files, 3, m.filesCross)
 
 	for range m.rng.IntN(2 * len(m.kinds)) {
 		m.consumerJoins()
+	}
+	if m.files {
+		m.subscribeToFiles()
 	}
 	m.sleep(m.propagation())
 	if m.crowd {

@@ -152,19 +152,29 @@ type spreader struct {
 // spread is the resolver of exchanges. It makes the branches of a batch that has come to a, and returns
 // what a has receivers of its own for.
 func (p *dispatcher) spread(a *Address, x *Spread, batch []*links.Delivery) (rest []*links.Delivery) {
-	a.mu.Lock()
-	own := !a.dests.nowhere(&lane{Provenance: links.Provenance{Side: p.r.Peer().Side}})
-	a.mu.Unlock()
-	s := spreader{Spread: x, p: p, a: a, own: own || a.isTopic() && len(a.topic.match(nil, a.topic.name)) > 0}
+	s := spreader{Spread: x, p: p, a: a}
 	batch = links.Singly(batch)
 	x.Received.Add(uint64(len(batch)))
 	rest = batch[:0]
-	for _, d := range batch {
+	var from links.Provenance
+	for i, d := range batch {
+		if i == 0 || d.Provenance != from {
+			from, s.own = d.Provenance, a.receives(d.Provenance)
+		}
 		if d = s.spread(d); d != nil {
 			rest = append(rest, d)
 		}
 	}
 	return rest
+}
+
+// receives reports whether the address has receivers of its own for messages of this provenance. Another
+// router's exchange is none for what has come from there.
+func (a *Address) receives(from links.Provenance) bool {
+	a.mu.Lock()
+	own := !a.dests.nowhere(&lane{Provenance: from})
+	a.mu.Unlock()
+	return own || a.isTopic() && len(a.topic.match(nil, a.topic.name)) > 0
 }
 
 // spread returns the message for the receivers of the address itself; nil if there are none.

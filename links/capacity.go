@@ -98,10 +98,10 @@ func (r *Receiver) tune() {
 	}
 	t, c := r.tuningState(), r.Conn()
 	if t.gathering != nil {
-		excess := r.gatheredExcess()
-		if t.gathering.window.Hold(excess); excess > 0 {
+		if r.gatheredExcess() > 0 {
 			r.wants.Store(true) // to hear when they leave
 		}
+		t.gathering.window.Hold(r.gatheredExcess())
 	}
 	if r.budgets.MostCapacity != 0 {
 		r.tuneCapacity(t, c)

@@ -57,8 +57,8 @@ func TestMulticastDrainsInARing(t *testing.T) {
 	for _, c := range []struct {
 		routers        int
 		target, source string
-	}{{5, topic, topic}, {6, event, events + "/#"}} {
-		ring := path{name: fmt.Sprint("ring-of-", c.routers), routers: []string{"A", "B", "C", "D", "F", "G"}[:c.routers], ring: true}
+	}{{4, topic, topic}, {5, topic, topic}, {6, event, events + "/#"}, {7, topic, topic}} {
+		ring := path{name: fmt.Sprint("ring-of-", c.routers), routers: []string{"A", "B", "C", "D", "F", "G", "H"}[:c.routers], ring: true}
 		t.Run(ring.name, func(t *testing.T) {
 			execute(t, cell{path: ring, size: small, rtt: 100 * time.Millisecond}, func(r *run) {
 				r.multicast = true

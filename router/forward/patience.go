@@ -209,6 +209,7 @@ func (s *Destination) observe() (st linkState) {
 	}
 	locked(l, func(c *transport.Conn) {
 		_, st.awaits = l.Awaited()
+		st.awaits = st.awaits && l.Session().RemoteWindow() > 0 && !c.Blocked.Load() // else streams behind it hold its sender
 		st.bytes, st.streaming, st.relays = l.Counters.Bytes, st.awaits || s.Partial(), l.Reports() && !c.Throttled()
 	})
 	return st
@@ -245,7 +246,7 @@ func (s *Destination) followsStream(link linkState, moved bool) bool {
 	switch {
 	case m == nil:
 		return link.awaits || link.streaming && moved
-	case m.streams.messages.Load() == 0:
+	case m.streams.messages.Load() == 0 && s.address.streams == nil:
 		return false
 	case s.isClient():
 		return link.awaits || moved

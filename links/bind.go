@@ -234,10 +234,7 @@ func (o *Outlet) awaitStream(d *Delivery) bool {
 	if h.carries(o.pipelineOf(d)) {
 		return false
 	}
-	most := h.mostStreams(o.nth)
-	if l := o.link; l != nil && l.hop != nil {
-		most = max(most, int32(l.way.most/2)) // for many clients, each bounded where its messages entered the network
-	}
+	most := o.maxBusyLinks()
 	// On an idle link, a stream would overtake those that wait for a new one.
 	waits := func() bool { return o.busyLinks.Load() >= most || o.Attaching() && h.hasIdleStream() }
 	if !waits() {
@@ -245,6 +242,15 @@ func (o *Outlet) awaitStream(d *Delivery) bool {
 	}
 	o.starved.Store(true)
 	return waits()
+}
+
+// maxBusyLinks is how many stream links the outlet may use at once.
+func (o *Outlet) maxBusyLinks() int32 {
+	most := o.nextHop().mostStreams(o.nth)
+	if l := o.link; l != nil && l.hop != nil {
+		most = max(most, int32(l.way.most/2)) // for many clients, each bounded where its messages entered the network
+	}
+	return most
 }
 
 // occupyLink has the link of a stream count towards hopStreams. On a shared link each stream counts.

@@ -2,6 +2,7 @@ package links
 
 import (
 	"sluice/amqp"
+	"sluice/amqp/clock"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 )
@@ -24,7 +25,8 @@ type Outstanding struct {
 
 // OutstandingOf counts what is not settled on the links of a session, and how much of
 // that was sent, or on links into the router has arrived, before each of two times in
-// clock.Now. A link that is not in the map has nothing outstanding.
+// clock.Now. A link that is not in the map has nothing outstanding. A message does not age while it is being
+// transferred, since nobody can settle it yet.
 func OutstandingOf(s *transport.Session, old, stuck int64) map[transport.Link]Outstanding {
 	var all map[transport.Link]Outstanding
 	add := func(n int, l transport.Link, at int64, of Address, where whereabouts) {
@@ -53,9 +55,17 @@ func OutstandingOf(s *transport.Session, old, stuck int64) map[transport.Link]Ou
 	s.Unsettled(func(n int, u transport.Unsettled) {
 		switch u := u.(type) {
 		case *Copy:
-			add(n, u.to, u.sentAt, u.home(), atPeer)
+			at := u.sentAt
+			if u.to.current == u {
+				at = clock.Now()
+			}
+			add(n, u.to, at, u.home(), atPeer)
 		case *Delivery:
-			add(n, u.from, u.Arrived, u.At(), u.whereabouts())
+			at, where := u.Arrived, u.whereabouts()
+			if u.from.current.d == u && (where != atAddress || u.from.current.state == messageOpen) {
+				at = clock.Now()
+			}
+			add(n, u.from, at, u.At(), where)
 		case routedDelivery:
 			add(n, u.Link(), u.Since(), nil, atPeer)
 		}

@@ -31,6 +31,7 @@ type Status struct {
 	Granted  amqp.SequenceNo // the delivery-count up to which credit was given
 	Window   uint32          // of the session, in the direction of the link
 	Priority int             // of a link between routers that carries only one; otherwise -1
+	Stream   StreamWait
 
 	// Incoming links only.
 	Unsettled    int64  // deliveries
@@ -60,6 +61,7 @@ func (r *Receiver) Status() Status {
 		Capacity: r.Capacity(), Credit: r.Credit(), Granted: r.Granted(), Window: r.Session().Window(),
 		Unsettled: r.Unsettled(), Dropped: r.Dropped(), SessionBytes: r.Waiting(), MessageBytes: r.Undelivered(),
 		Paused: r.Held(), Crowded: r.Waiting() == 0 && r.Session().Crowded(), Stopped: r.Stopped(), LastDelivery: r.Conn().LastDelivery,
+		Stream: r.streamWait(),
 	}
 }
 
@@ -72,7 +74,7 @@ func (s *Sender) Status() Status {
 	return Status{
 		Key: s.Info().Key, Class: s.Info().Class, Counters: s.Counters, Priority: priority,
 		Capacity: s.Capacity(), Credit: s.Credit(), Granted: s.Granted(), Window: s.Session().RemoteWindow(),
-		Unsent: int64(s.Pending()), OutgoingBytes: s.Outgoing(), Info: &s.info,
+		Unsent: int64(s.Pending()), OutgoingBytes: s.Outgoing(), Info: &s.info, Stream: s.streamWait(),
 	}
 }
 

@@ -245,6 +245,14 @@ func (a *Address) Destinations(f func(*links.Sender)) {
 	}
 }
 
+// Outlets returns those of all destinations.
+func (a *Address) Outlets() (all []*links.Outlet) {
+	for _, d := range a.destinations() {
+		all = append(all, d.Outlet)
+	}
+	return all
+}
+
 // destinations returns a copy of the list.
 func (a *Address) destinations() []*Destination {
 	a.mu.Lock()

@@ -13,7 +13,7 @@ var links = &View{
 	typ:   "router.link",
 	names: []string{"linkName", "owningAddr", peerContainer},
 	order: []string{"conn", "id"},
-	few:   []string{"conn", "peer", "dir", "addr", "cred", "unsett", "deliv", "stuck", "waits-for"},
+	few:   []string{"conn", "peer", "dir", "addr", "cred", "unsett", "deliv", "stuck", "waits-for", "stream"},
 	idle:  betweenRouters, idlers: "idle links between routers",
 	columns: slices.Concat([]Column{
 		of(text, "id", "identity"),
@@ -44,6 +44,7 @@ var links = &View{
 		of(text, "name", "linkName").onlyWide(),
 		of(text, "admin", "adminStatus").onlyWide(),
 		of(text, "oper", "operStatus").onlyWide(),
+		of(text, "stream", "streamWaitsFor").rank(1),
 	}),
 	complete: peers,
 }
@@ -54,7 +55,7 @@ func betweenRouters(r *Record) bool {
 		return false
 	}
 	busy, _ := r.sum("undeliveredCount", "unsettledCount", "deliveriesStuck").(float64)
-	return busy == 0 && r.get("waitsFor") == nil
+	return busy == 0 && r.get("waitsFor") == nil && r.get("streamWaitsFor") == nil
 }
 
 // peerContainer is the attribute that peers adds: the container of the peer.

@@ -14,7 +14,7 @@ var Stuck = &View{
 	Name: "links", typ: "router.link",
 	names: []string{"linkName", "owningAddr", waitsForAddress, peerContainer, "waitsForPeer"},
 	order: []string{"for"},
-	few:   []string{"conn", "peer", "dir", "addr", "unsett", "stuck", "alike", "waits-for", "for", "whom"},
+	few:   []string{"conn", "peer", "dir", "addr", "unsett", "stuck", "alike", "waits-for", "for", "whom", "stream"},
 	keep:  waits,
 	columns: slices.Concat([]Column{
 		of(text, "id", "identity"),
@@ -42,6 +42,7 @@ var Stuck = &View{
 		of(text, "waits-for", "waitsFor").marks(some),
 		of(age, "for", "waitsSeconds"),
 		of(text, "whom", "waitsForPeer").cut(6),
+		of(text, "stream", "streamWaitsFor").marks(some),
 	}),
 	complete: together,
 	empty:    saying("has no stuck links; a message counts as stuck after ten seconds"),
@@ -85,13 +86,17 @@ func together(ctx context.Context, c management.Caller, p *management.Page, kept
 	if slices.Contains(at, -1) {
 		return kept
 	}
-	type same struct{ conn, dir, address, waits any }
+	type same struct{ conn, dir, address, waits, stream any }
+	stream := p.Column("streamWaitsFor") // older routers lack it
 	first := make(map[same]int)
 	rows := p.Rows[:0:0]
 	p.Attributes = append(slices.Clone(p.Attributes), alike)
 	for _, row := range p.Rows {
 		row = append(row, nil)
-		s := same{words(row[at[1]]), words(row[at[2]]), words(row[at[3]]), words(row[at[4]])}
+		s := same{words(row[at[1]]), words(row[at[2]]), words(row[at[3]]), words(row[at[4]]), nil}
+		if stream >= 0 {
+			s.stream = words(row[stream])
+		}
 		i, seen := first[s]
 		if row[at[0]] != "inter-router" || s.waits == nil || !seen {
 			first[s] = len(rows)

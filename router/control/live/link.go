@@ -35,8 +35,17 @@ func (st *State) Link(id uint64) (v management.Link, ok bool) {
 		}
 	}
 	v.Missed, _ = st.skipped(&k)
-	key := k.key()
-	if ok && k.waits != "" {
+	st.looking.Lock()
+	stream := st.streamWaitOf(&k)
+	st.looking.Unlock()
+	v.StreamWaitsFor = stream.cause
+	switch key := k.key(); {
+	case !ok || k.waits == "":
+	case k.in && k.stream.Since != 0 && (k.waits == forStream || k.waits == forReceivers):
+		if v.WaitsForAddress = stream.key; stream.peer != nil {
+			v.WaitsForPeer = []string{stream.peer.name()}
+		}
+	default:
 		v.WaitsForAddress, v.WaitsForPeer = key, st.whom(&k, key)
 	}
 	return v, ok

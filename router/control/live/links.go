@@ -34,6 +34,7 @@ type knownLink struct {
 	address string // key
 	other   transport.Link
 	unsent  int64
+	stream  links.StreamWait
 
 	tally    links.Outstanding
 	next     time.Time // since when the oldest message of tally is the next one to be answered
@@ -106,6 +107,7 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 	}
 	l, last := link.Status(), k.tally
 	k.in, k.address, k.other, k.unsent, k.tally = l.In, l.Key, l.Other, l.Unsent, tallies[k.link]
+	k.stream = l.Stream
 	credit, granted, settled, moved := l.Credit, l.Granted, concluded(&l.Counters), k.moved
 	if !l.In {
 		moved = settled + l.Counters.Deliveries + l.Counters.Bytes
@@ -131,10 +133,16 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 		k.noCredit = now
 	}
 	// Who is slow, and goes on, does not wait for anything since long ago.
-	if w := st.waitsFor(k, &l); w != k.waits || moves || given && w == forCredit || reads && w == forSocket {
+	w := st.waitsFor(k, &l)
+	if w == "" && k.streamStalled(now) {
+		w = forStream
+	}
+	if w != k.waits || moves || given && w == forCredit || reads && w == forSocket {
 		k.waits, k.since = w, now
 	}
 	switch {
+	case k.streamStalled(now) && (k.waits == forStream || l.Paused):
+		k.since = clock.Time(k.stream.Since)
 	case k.in && k.tally.Waits != 0 && (k.waits == forCredit || k.waits == forReceivers):
 		k.since = clock.Time(k.tally.Waits)
 	case k.tally.Oldest == 0 || k.waits != forOutcome && k.waits != forRouter:
@@ -147,7 +155,7 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 		k.rate = uint32(float64(settled-k.settled)/d.Seconds() + 0.5)
 		k.settled, k.rated = settled, now
 	}
-	return k.waits == "" && k.tally.Deliveries == 0 && k.rate == 0 && k.settled == settled &&
+	return k.waits == "" && k.stream.Cause == "" && k.tally.Deliveries == 0 && k.rate == 0 && k.settled == settled &&
 		l.Unsent == 0 && l.OutgoingBytes == 0 && l.MessageBytes == 0 && l.SessionBytes == 0
 }
 

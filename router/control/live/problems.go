@@ -68,6 +68,7 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	f.links()
 	f.addresses()
 	f.sessions()
+	f.streams()
 	f.certificates(certificates)
 	f.omitted()
 	f.drift()
@@ -93,6 +94,12 @@ type finding struct {
 }
 
 func (f *finding) add(p measure.Problem) {
+	p.Command += f.at()
+	f.addForMesh(p)
+}
+
+// addForMesh adds a problem whose command is not for this router alone.
+func (f *finding) addForMesh(p measure.Problem) {
 	if p.Key == "" {
 		p.Key = p.Name
 	}
@@ -102,7 +109,6 @@ func (f *finding) add(p measure.Problem) {
 	for i := range p.Peers {
 		p.Peers[i] = told(p.Peers[i])
 	}
-	p.Command += f.at()
 	p.Critical = p.Critical || p.Kind == measure.NoUplink || p.Kind == measure.FailingAutoLink
 	f.found = append(f.found, p)
 }

@@ -16,6 +16,9 @@ func (f *finding) sessions() {
 		if _, sends := k.link.(transport.Receiving); !sends || k.waits != forWindow || f.now.Sub(k.since) < age {
 			continue
 		}
+		if k.stream.Cause == streamSession {
+			continue // see streams
+		}
 		if o := first[k.conn]; o == nil && len(first) < mostProblems || o != nil && k.key() < o.key() {
 			first[k.conn] = k
 		}

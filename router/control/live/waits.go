@@ -23,6 +23,7 @@ const (
 	forWindow    = "window"    // room in the window of the receiver's session
 	forSocket    = "socket"    // the receiver to read
 	forMemory    = "memory"    // the messages that its connection has sent before to be taken
+	forStream    = "stream"    // what its incomplete message waits for (streams.go)
 )
 
 // waitsFor says what keeps a link from going on, under the lock of its
@@ -115,6 +116,10 @@ func (st *State) receiverWaitsFor(k *knownLink, l *links.Status) string {
 	switch {
 	case k.conn.Driver.Conn().Blocked.Load() && l.OutgoingBytes > 0:
 		return forSocket
+	case l.Stream.Cause != "" && !late:
+		return "" // it cannot take another message before the rest of this one has come
+	case l.Window == 0 && l.Unsent == 0 && l.OutgoingBytes > 0: // in the middle of a message
+		return forWindow
 	case has && l.Credit == 0 && !late:
 		return forCredit
 	case has && l.Window == 0:

@@ -36,6 +36,7 @@ func linkValues(l *Link) map[string]any {
 		"creditAvailable": l.Credit, "zeroCreditSeconds": uint32(l.NoCredit / time.Second),
 		"sessionWindow": l.Window, "incomingBytes": l.IncomingBytes, "messageBytes": l.MessageBytes, "outgoingBytes": l.OutgoingBytes,
 		"missedCount": l.Missed, "transferredBytes": l.TransferredBytes, "waitsFor": orNil(l.WaitsFor), "waitsForAddress": orNil(l.WaitsForAddress), "waitsForPeer": orNil(strings.Join(l.WaitsForPeer, ", ")),
+		"streamWaitsFor": orNil(l.StreamWaitsFor),
 	}
 	if l.Peer != 0 {
 		v["peer"] = strconv.FormatUint(l.Peer, 10)

@@ -217,6 +217,7 @@ type Link struct {
 	// WaitsForAddress is the key of the address of what it waits with; empty if it
 	// does not wait, or there is none.
 	WaitsForAddress string
+	StreamWaitsFor  string        // what its incomplete message waits for; empty if there is none
 	Waits           time.Duration // how long it does, as far as it has been seen
 	Oldest          time.Time     // when the oldest unsettled delivery was sent; zero if there is none
 }

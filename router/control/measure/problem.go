@@ -20,6 +20,7 @@ const (
 	FailingAutoLink  ProblemKind = "failing-auto-link"
 	BrokerLimit      ProblemKind = "broker-limit"
 	StuckReceiver    ProblemKind = "stuck-receiver"
+	WaitingStream    ProblemKind = "waiting-stream"
 	NoReceivers      ProblemKind = "no-receivers"
 	FullAddress      ProblemKind = "full-address"
 	AddressLimit     ProblemKind = "address-limit"
@@ -33,7 +34,7 @@ const (
 
 // ProblemKinds are all kinds, in the order in which problems are listed.
 var ProblemKinds = []ProblemKind{
-	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit, StuckReceiver, NoReceivers, FullAddress, AddressDrift, CertificateEnds, RefusedLogin,
+	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit, StuckReceiver, WaitingStream, NoReceivers, FullAddress, AddressDrift, CertificateEnds, RefusedLogin,
 	WrongDistribution, NoTopicSupport, RefusedTopic,
 }
 

@@ -5,7 +5,7 @@ import { betweenRouters, peerKind } from "./peers.js";
 import { addressOf, duration, many } from "./words.js";
 
 const LINK = ["identity", "linkName", "linkType", "linkDir", "owningAddr", "connectionId", "peer", "trafficAddress", "deliveryCount", "creditAvailable", "capacity", "undeliveredCount", "unsettledCount",
-  "oldestUnsettledSeconds", "zeroCreditSeconds", "waitsFor", "waitsForPeer", "waitsSeconds"];
+  "oldestUnsettledSeconds", "zeroCreditSeconds", "waitsFor", "waitsForPeer", "waitsSeconds", "streamWaitsFor"];
 const CONNECTION = ["identity", "container", "host", "user", "role"];
 
 /**
@@ -43,15 +43,34 @@ export async function loadLinks(page, rates, only = {}) {
   return all;
 }
 
+/** What a large message waits for, by streamWaitsFor. */
+const STREAM = {
+  "sender": () => "its sender",
+  "gathering": () => "its sender",
+  "session": () => "room in its session",
+  "memory": () => "memory",
+  "backlog": () => "earlier messages of the link",
+  "credit": (peer) => `credit from ${peer ?? "a receiver"}`,
+  "slow-receiver": (peer) => `${peer ?? "a receiver"} to read`,
+  "earlier-message": () => "an earlier large message",
+  "stream-link": () => "a free stream link",
+  "slow-router": (peer) => peer ?? "the next router",
+  "next-routers": (peer) => peer ?? "the next routers",
+  "order": () => "agreement on its order",
+};
+
 /** Says in words how a link is. Bad is 2 if somebody has to look at it, 1 if it waits. */
 function condition(l) {
   if (l.deliveryCount == null) return { bad: 0, words: "carries the routers' own messages" };
   const since = l.waitsSeconds ? ` for ${duration(l.waitsSeconds)}` : "";
   const waits = l.waitsSeconds ? `has waited ${duration(l.waitsSeconds)} for` : "waits for";
   if (l.linkDir === "in") {
+    if (["stream", "receivers", "window"].includes(l.waitsFor) && Object.hasOwn(STREAM, l.streamWaitsFor)) {
+      return { bad: 1, words: `has a large message that ${waits} ${STREAM[l.streamWaitsFor](l.waitsForPeer)}` };
+    }
     switch (l.waitsFor) {
-      case "receivers": return { bad: 1, words: "waits: nobody receives from this address" };
-      case "receiver": return { bad: 1, words: `${waits} ${l.waitsForPeer ?? "a receiver"}` };
+      case "receiver": return { bad: 1, words: "waits: nobody receives from this address" };
+      case "receivers": return { bad: 1, words: `${waits} ${l.waitsForPeer ?? "a receiver"}` };
       case undefined: case null: break;
       default: return { bad: 1, words: `${waits} ${l.waitsForPeer ?? l.waitsFor}` };
     }

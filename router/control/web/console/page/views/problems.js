@@ -33,6 +33,7 @@ const sections = {
   "failing-auto-link": "sluiceautolinkdown",
   "broker-limit": "sluiceconnectorfailing",
   "stuck-receiver": "sluicereceiverstuck",
+  "waiting-stream": "waiting-streams",
   "no-receivers": "sluicenoreceiver",
   "full-address": "sluiceaddressfull",
   "address-limit": "address-limits",

@@ -35,7 +35,8 @@
 //	router/forward/multicast.go        fanOut         a share for each destination, which waits in its queue
 //	links/fanout.go                    BindShare      the copy of a share, when its destination takes it
 //	links/branch.go                    NextBranch     or a Delivery, for an address that chooses a receiver
-//	links/fanout_stream.go             BindAll        or, for a stream, all copies at once
+//	links/turnstile.go                 Enter          an incomplete one waits for its turn (total_order.go)
+//	links/fanout_stream.go             BindAll        … and then gets all its copies at once
 //	links/tally.go                     resolveOne     the outcomes of all shares become one
 //
 // Two steps are not calls. Receiver.deferBatch has EndBatch called at the end of the

@@ -47,6 +47,7 @@
 //	discovery.go    senders at an edge router wait until it knows of receivers elsewhere
 //	paused.go       messages of anonymous links that wait for a change of their address
 //	upward.go       the address by which one anonymous link sends up from an edge router
+//	total_order.go  streams that wait for their turn among others
 //	stall.go        half-sent messages that block others
 //	measure.go, stats.go
 //	                what management and metrics show

@@ -182,7 +182,8 @@ func (s *shutdown) clients() (done bool) {
 		}
 	}
 	for _, c := range all {
-		if finished(c) && !busy[c.Connector] {
+		// Messages may have moved to it since, from a sender that was looked at later.
+		if finished(c) && !busy[c.Connector] && s.look(c.Connection).idle() {
 			s.part(c.Connection)
 		}
 	}

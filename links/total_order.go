@@ -22,7 +22,7 @@ type orderedStream struct {
 	placed atomic.Bool // the first round is over here
 	ended  atomic.Bool
 
-	unorderedAt int64 // since when it has been known to be able to deadlock; 0 if it is not
+	displacedAt int64 // since when a part has been known to be displaced; 0 if none is
 }
 
 // A streamPart is the message itself or one of its branches.

@@ -22,10 +22,10 @@ func (u Upload) Expire(now, timeout int64) (aborted bool) {
 	}
 	switch {
 	case !o.mayDeadlock():
-		o.unorderedAt = 0
-	case o.unorderedAt == 0:
-		o.unorderedAt = now
-	case u.From.Held() && now-max(o.unorderedAt, m.grewAt) >= timeout+o.jitter(timeout):
+		o.displacedAt = 0
+	case o.displacedAt == 0 && !o.Unordered():
+		o.displacedAt = now
+	case u.From.Held() && now-max(o.displacedAt, m.grewAt) >= timeout+o.jitter(timeout):
 		u.From.breakCycle()
 		return true
 	}

@@ -419,10 +419,14 @@ func TestTopic_StalledSubscriptions(t *testing.T) {
 		for n := range int32(messages) {
 			list = append(list, &messaging.Message{Body: n})
 		}
+		before := buffers.InUse() + buffers.Charged() // Free also follows samples of the heap
 		out.send(true, list...)
 		wait(1)
-		if buffers.Free() <= 0 {
-			p.Errorf("all of %d bytes are used", room)
+		if p.near != p.far {
+			room *= 2 // the routers further on share the budget here, but not in production
+		}
+		if used := buffers.InUse() + buffers.Charged() - before; used > room {
+			p.Errorf("%d of %d bytes are used", used, room)
 		}
 		other.send(true, addressedTo("")...)
 		wantFrames(healthy, "transfer", 1)

@@ -121,7 +121,7 @@ func (u *streamUse) onlySmall() bool { return u.followers > 0 && u.streams.Load(
 // empty unless this router has published the message.
 type stallTimer interface{ StallTimeout(topic string) int64 }
 
-// lacksLink tells whether the first message of the pending link has waited for its timeout.
+// lacksLink tells whether the first stream of the pending link has waited for its timeout.
 func (s *Sender) lacksLink(now int64) (timeout int64, overdue bool) {
 	if s.take(); s.next == len(s.taken) {
 		return 0, false
@@ -129,11 +129,15 @@ func (s *Sender) lacksLink(now int64) (timeout int64, overdue bool) {
 	if s.use.pendingSince == 0 {
 		s.use.pendingSince = now
 	}
-	c := s.taken[s.next].c
+	i := slices.IndexFunc(s.taken[s.next:], func(it item) bool { return !it.c.follows() })
+	if i < 0 {
+		return 0, true // small messages need no link
+	}
+	c := s.taken[s.next+i].c
 	if t, ok := c.outlet.to.(stallTimer); ok {
 		timeout = t.StallTimeout(c.d.topic)
 	}
-	return timeout, c.follows() || timeout > 0 && now-s.use.pendingSince >= timeout
+	return timeout, timeout > 0 && now-s.use.pendingSince >= timeout
 }
 
 // giveUp ends a pending link. Its streams are rejected, and its small messages take the shared link.

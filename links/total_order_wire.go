@@ -71,7 +71,10 @@ func (r *Receiver) hearSignal(f *frames.Flow) {
 // any lock.
 func (s *Sender) signal(g totalorder.Signal, by *transport.Conn) {
 	postCall(s.conn, by, func() {
-		if !s.gone && s.signals != nil && s.signals.heard == g.ID {
+		if s.gone || s.signals == nil || s.signals.heard != g.ID {
+			return
+		}
+		if g.Verb != totalorder.Recall || s.signals.due.Verb == 0 { // GO must not be lost, and a recall is repeated
 			s.signals.due = g
 			s.ep.WantFlow()
 		}

@@ -95,6 +95,6 @@ func (r *Router) warnStuck(s *links.Sender, n int) {
 func (r *Router) warnStalled(from *links.Receiver, address string) {
 	if c := r.state.Of(from.Conn()); c != nil {
 		c.Log.Warn().Str("container", from.Conn().Remote().ContainerID).Str("address", address).
-			Msg("the router aborted a half-sent message that blocked others; if its sender needs longer pauses, raise stallTimeoutSeconds of the address. Large messages that wait for each other's receivers are aborted too; send those one at a time")
+			Msg("the router aborted a half-sent message that made no progress, and may have blocked others; if its sender or its receivers need longer pauses, raise stallTimeoutSeconds of the address")
 	}
 }

@@ -223,7 +223,7 @@ func (a *Address) choose(l *lane, d *links.Delivery, by *transport.Conn) *Destin
 	if a.dests.partners > 0 {
 		a.shares().ask()
 	}
-	if a.share.awaitsReturn(l, by) {
+	if a.share.awaitsReturn(l, by) || a.streams.recalls() && !l.Ordered {
 		return nil
 	}
 	a.share.reserve(l, by)

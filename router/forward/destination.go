@@ -35,6 +35,7 @@ type Destination struct {
 	cost        uint32          // of the way there
 	takesCredit bool            // messages take credit
 	drains      bool            // the link waits to hear that nothing is left for it
+	midStream   uint8           // see occupiedSweeps
 	limit       amqp.SequenceNo // where the credit ends, as of the last flow
 	bound       amqp.SequenceNo // delivery-count when all that is bound has been sent
 	lane        *lane           // what waits for it at a multicast address; nil until something does
@@ -112,7 +113,7 @@ func (s *Destination) credit() int32 {
 // messages take no credit it is never spent, and only AwaitRoom counts.
 func (s *Destination) spent(l *lane, d *links.Delivery) bool {
 	switch {
-	case s.lag.isSkipped() && s.behind():
+	case s.lag.isSkipped() && s.behind(), s.occupied():
 		return true
 	case s.partner != nil:
 		return s.ledger.Credit() <= 0 && !s.address.share.trusts(l, d) && !s.bursts(l, d)
@@ -124,9 +125,9 @@ func (s *Destination) spent(l *lane, d *links.Delivery) bool {
 	return s.address.share.withholds(l) && !s.drains
 }
 
-// left is the credit of a receiver that is not used up. That of one which is being skipped does not count.
+// left is the credit of a receiver that is not used up. That of one which is skipped or occupied does not count.
 func (s *Destination) left() int32 {
-	if s.lag.isSkipped() {
+	if s.lag.isSkipped() || s.occupied() {
 		return 0
 	}
 	return max(s.limit.Sub(s.bound), 0)
@@ -158,6 +159,11 @@ func (s *Destination) takeCredit(n int, by *transport.Conn) {
 func (s *Destination) setCredit(limit, bound amqp.SequenceNo) {
 	before := s.left()
 	s.limit, s.bound = limit, bound
+	s.recount(before)
+}
+
+// recount tells the address that left has changed.
+func (s *Destination) recount(before int32) {
 	if p := &s.address.dests; !s.far() && p.has(s) {
 		n := s.left() - before
 		if p.credit += int(n); n > 0 {
@@ -211,6 +217,7 @@ func (s *Destination) Grant(by *transport.Conn, limit amqp.SequenceNo) {
 func (s *Destination) Room(by *transport.Conn) {
 	a := s.address
 	a.mu.Lock()
+	s.checkOccupied(by)
 	a.dests.offer(s)
 	a.fill(s, by)
 	s.askAgain(by)

@@ -145,14 +145,11 @@ func (p *destinations) underWay() (n int, bytes int64) {
 }
 
 // partial returns the links on which messages wait behind one that has not arrived
-// completely, if another destination is free of those. A stream that is bound anew grows by a frame,
-// which would hide a deadlock.
+// completely, if another destination is free of those, or may be at another router.
 func (p *destinations) partial() (list []*links.Sender) {
-	if !slices.ContainsFunc(p.list, func(d *Destination) bool { return !d.Partial() }) {
-		return nil
-	}
+	another := slices.ContainsFunc(p.list, func(d *Destination) bool { return !d.Partial() })
 	for _, d := range p.list {
-		if d.Partial() && d.Pending() > 0 {
+		if d.Partial() && d.Pending() > 0 && (another || d.occupied()) {
 			list = append(list, d.Link())
 		}
 	}

@@ -48,6 +48,7 @@
 //	paused.go       messages of anonymous links that wait for a change of their address
 //	upward.go       the address by which one anonymous link sends up from an edge router
 //	total_order.go  streams that wait for their turn among others
+//	occupied.go     workers in the middle of a slow stream
 //	stall.go        half-sent messages that block others
 //	measure.go, stats.go
 //	                what management and metrics show

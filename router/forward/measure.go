@@ -23,6 +23,9 @@ func (a *Address) Measure() Measure {
 		Producers: len(a.senders.all), Waiting: int(a.waits.count), WaitingBytes: bytes,
 		Retained: a.retained.Load(), Gate: a.Gate(),
 	}
+	if a.streams != nil {
+		m.Outstanding += a.streams.waiting
+	}
 	for _, d := range a.dests.list {
 		m.Outstanding += int64(int32(d.Load()))
 		if d.far() {

@@ -79,10 +79,8 @@ func (s *Destination) behind() bool {
 func (s *Destination) setPacing(state pacing) {
 	before := s.left()
 	s.lag.state, s.lag.since = state, 0
-	if p := &s.address.dests; !s.far() && p.has(s) {
-		p.credit += int(s.left() - before)
-		p.offer(s)
-	}
+	s.recount(before)
+	s.address.dests.offer(s)
 }
 
 // caughtUp reports whether s has finished all its messages, and can take another.

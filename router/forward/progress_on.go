@@ -37,7 +37,7 @@ func (p *progressCheck) sweep(a *Address) {
 // overlooked returns a receiver of this router that could take a waiting message, or nil.
 func (a *Address) overlooked() *Destination {
 	for _, s := range a.dests.list {
-		if s.far() || s.credit() <= 0 || s.lag.isSkipped() {
+		if s.far() || s.credit() <= 0 || s.lag.isSkipped() || s.occupied() || a.streams.recalls() {
 			continue
 		}
 		if s.lane.len() > 0 && s.lane.streams > 0 && s.Pending() == 0 { // whatever their bytes

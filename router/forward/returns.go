@@ -61,6 +61,7 @@ func (a *Address) TakeBack(d *links.Delivery, by *transport.Conn) {
 // again has d, which comes back, wait for another destination.
 func (a *Address) again(d *links.Delivery, by *transport.Conn) {
 	a.mu.Lock()
+	a.streams.cameBack(d)
 	a.requeue([]entry{newEntry(d)}, a.laneOf, by)
 	a.rematchUnlock(by)
 }

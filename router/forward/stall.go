@@ -100,7 +100,11 @@ func (a *Address) sweepStreams(x *streams, now int64) {
 			}
 			if !u.Active() {
 				ended = append(ended, u)
-			} else if a.multicast == nil && u.Stranded(a) {
+				return
+			}
+			// Usually a worker begins it within a round trip, so it counts from the second sweep on.
+			before := u.wasStranded
+			if u.wasStranded = a.multicast == nil && u.Stranded(a); u.wasStranded && before {
 				stranded = append(stranded, u)
 			}
 		})
@@ -112,7 +116,7 @@ func (a *Address) sweepStreams(x *streams, now int64) {
 			delete(x.uploads, u.From)
 		}
 	}
-	if x.stranded = stranded; len(x.uploads) == 0 && a.streams == x {
+	if x.stranded = stranded; len(x.uploads) == 0 && len(x.claims) == 0 && x.waiting == 0 && a.streams == x {
 		a.streams = nil
 	}
 	if len(stranded) > 0 && a.dests.partners > 0 {

@@ -20,8 +20,9 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	a.expire(now)
 	a.watermark(nil) // the marks follow the free memory
 	a.senders.recheck()
+	workersChanged := a.sweepOccupied()
 	var partial []*links.Sender
-	if a.multicast == nil {
+	if a.multicast == nil && a.senders.streamed {
 		partial = a.dests.partial()
 	}
 	if a.discovering() && now >= a.discoverBy.Load() {
@@ -42,11 +43,11 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	if a.idle(now) {
 		a.deactivate()
 	}
-	wider := a.waits.count > 0 && a.dests.widen()
-	if wider {
+	rematch := a.waits.count > 0 && a.dests.widen() || workersChanged
+	if rematch {
 		a.match(nil)
 	}
-	if wider || a.waits.dropping != nil {
+	if rematch || a.waits.dropping != nil {
 		a.unlock(nil)
 	} else {
 		a.mu.Unlock() // which leaves an idle address out of the active set

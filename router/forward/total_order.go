@@ -16,6 +16,7 @@ import (
 // streams is what an address has while incomplete messages pass through it.
 type streams struct {
 	turnstile links.Turnstile
+	waiting   int64 // at the turnstile
 	uploads   map[*links.Receiver]*upload
 	claims    []*workerWait // that hold credit of a worker
 	stranded  []*upload     // wait for a worker at one router, and would take one elsewhere
@@ -27,6 +28,8 @@ type upload struct {
 	d    *links.Delivery // only to be compared
 	lane lane            // only its provenance
 	via  *Destination    // that it was relayed to; nil for none
+
+	wasStranded bool // at the last sweep, to which it belongs
 }
 
 // Forks reports whether a message may get several destinations at several routers.
@@ -103,6 +106,7 @@ func (m *multicast) orderStream(targets []*Destination, d *links.Delivery, by *t
 	}
 	toRouter := slices.ContainsFunc(w.targets, func(s *Destination) bool { return !s.isClient() })
 	a.streams.turnstile.Enter(w.d, w, toRouter, by)
+	a.streams.waiting++
 }
 
 // A multicastWait is a stream at the turnstile of a multicast address.
@@ -118,6 +122,7 @@ func (w *multicastWait) Pass(by *transport.Conn, _ bool) (done bool) {
 	m, a := w.m, w.m.a
 	a.mu.Lock()
 	defer a.unlock(by)
+	a.streams.waiting--
 	targets := slices.DeleteFunc(w.targets, func(s *Destination) bool { return !a.dests.has(s) && s != m.beyond })
 	switch {
 	case a.dropUseless(newEntry(w.d), by):
@@ -140,7 +145,7 @@ func (*multicastWait) Recall(*transport.Conn, bool) {}
 type workerWait struct {
 	a      *Address
 	d      *links.Delivery
-	worker *Destination // whose credit it claims; nil for none
+	worker *Destination // whose credit it claims; nil for all, while the stream is being recalled
 	until  int64        // when the claim ends
 }
 
@@ -164,6 +169,7 @@ func (a *Address) bindOrdered(l *lane, d *links.Delivery, s *Destination, by *tr
 	if !x.turnstile.Enter(d, w, !s.isClient(), by) {
 		return false, false
 	}
+	x.waiting++
 	x.relayedTo(s, d)
 	if claims {
 		w.worker, w.until = s, now(by)+answerTimeout(l.roundTrip())
@@ -174,13 +180,6 @@ func (a *Address) bindOrdered(l *lane, d *links.Delivery, s *Destination, by *tr
 	return true, true
 }
 
-// contested reports whether workers at other routers may take what is in l.
-func (a *Address) contested(l *lane) bool {
-	return l.source != nil && l.source.Shared || len(a.dests.list) > 1 && slices.ContainsFunc(a.dests.list, (*Destination).isRouter)
-}
-
-func (s *Destination) isRouter() bool { return !s.isClient() }
-
 // roundTrip is that to the router where the messages of the lane come from; 0 for this one.
 func (l *lane) roundTrip() int64 {
 	switch {
@@ -190,6 +189,19 @@ func (l *lane) roundTrip() int64 {
 		return l.source.RTT
 	}
 	return 0
+}
+
+// roundTrip is that to the router behind s; 0 for nil.
+func (s *Destination) roundTrip() int64 {
+	switch {
+	case s == nil:
+		return 0
+	case s.partner != nil:
+		return s.partner.Trip()
+	case s.far():
+		return s.Hop().RTT()
+	}
+	return s.Link().Conn().RTT()
 }
 
 func (x *streams) claimed(s *Destination) bool {
@@ -205,10 +217,20 @@ func (x *streams) endClaims(meant func(*workerWait) bool, by *transport.Conn) {
 		if !meant(w) {
 			return false
 		}
-		w.worker.uses(-1)
-		w.worker.askAgain(by)
+		if w.worker != nil {
+			w.worker.uses(-1)
+			w.worker.askAgain(by)
+		}
 		return true
 	})
+}
+
+// recalls reports whether a stream is on its way back, for credit that nothing else may take meanwhile. X may be nil.
+func (x *streams) recalls() bool { return x != nil && x.claimed(nil) }
+
+// cameBack ends the recall of d. X may be nil.
+func (x *streams) cameBack(d *links.Delivery) {
+	x.endClaims(func(w *workerWait) bool { return w.worker == nil && w.d == d }, nil)
 }
 
 // nextExpiry is when the next claim ends; 0 for never. X may be nil.
@@ -226,6 +248,7 @@ func (w *workerWait) Pass(by *transport.Conn, ordered bool) (done bool) {
 	a := w.a
 	a.mu.Lock()
 	a.streams.endClaims(func(o *workerWait) bool { return o == w }, by)
+	a.streams.waiting--
 	w.d.Ordered = ordered
 	a.requeue([]entry{newEntry(w.d)}, a.laneOf, by)
 	a.rematchUnlock(by)
@@ -282,14 +305,17 @@ func (a *Address) recallStranded(by *transport.Conn) {
 		return
 	}
 	for _, s := range a.dests.list {
-		if s.credit() <= 0 || s.Partial() || s.far() && s.partner == nil {
+		if s.credit() <= 0 || s.Partial() || s.lag.isSkipped() || s.far() && s.partner == nil {
 			continue
 		}
 		i := slices.IndexFunc(x.stranded, func(u *upload) bool {
 			return u.lane.may(s) && s != u.via && (u.via != nil || s.isRouter())
 		})
 		if i >= 0 {
-			x.stranded[i].Recall(a, by)
+			u := x.stranded[i]
+			u.Recall(a, by)
+			x.claims = append(x.claims, &workerWait{d: u.d, until: now(by) + answerTimeout(u.via.roundTrip())})
+			a.shares() // which has the claim expire
 			x.stranded = slices.Delete(x.stranded, i, i+1)
 		}
 	}

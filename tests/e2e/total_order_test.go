@@ -308,3 +308,104 @@ func TestTotalOrder_ReachesAddressTwice(t *testing.T) {
 		}))
 	}
 }
+
+// The credit for which a stream is recalled does not go to a message that comes meanwhile.
+func TestTotalOrder_RecallKeepsItsCredit(t *testing.T) {
+	for _, ms := range []time.Duration{485, 505, 515, 535} { // around the sweep that recalls it
+		t.Run(fmt.Sprint(ms*time.Millisecond), bubbles(func(t *testing.T) {
+			n := newFanOutNet(t, "three")
+			gate := countWhole(n.session(n.last), "$share/gate/t/a", 0)
+			busy, free := countWhole(n.session(n.last), "$share/s/t/*", 1), countWhole(n.session(n.first), "$share/s/t/*", 0)
+			small := &streamSender{Sender: n.session(n.first).MustSender("t/b", rawclient.SenderOptions{})}
+			senders := n.streamFrom("t/a", file, n.first)
+			wait(3)
+			n.streamFrom("t/b", 100, n.first)
+			wait(2)
+			gate.AddCredit(1)
+			wait(10)
+			free.AddCredit(1)
+			time.Sleep(ms * time.Millisecond)
+			small.start(100)
+			wait(10)
+			busy.AddCredit(5)
+			wait(3)
+			wantAccepted(t, senders)
+			wantWhole(t, 1, gate, free)
+		}))
+	}
+}
+
+// A stream keeps its number if the network stalls just when GO is due, and a worker elsewhere is free.
+func TestTotalOrder_RecallDoesNotReplaceGo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, link := bubble.NewMesh(t, topicOptions, "A", "B"), &bubble.Link{RTT: 200 * time.Millisecond, SocketBytes: 64 << 10}
+		m.SetLink(link)
+		m.Join("B", "A", 1)
+		m.Settle()
+		n := &filterNet{m, t, m.Router("A"), m.Router("B")}
+		gate := countWhole(n.session(n.first), "$share/gate/t/a", 0)
+		countWhole(n.session(n.last), "$share/s/t/a", 5)
+		near := countWhole(n.session(n.first), "$share/s/t/a", 0)
+		var others []*streamSender // fill the socket
+		for i := range 12 {
+			countWhole(n.session(n.last), fmt.Sprint("q", i), 5)
+			wait(1)
+			others = append(others, &streamSender{Sender: n.session(n.first).MustSender(fmt.Sprint("q", i), rawclient.SenderOptions{})})
+		}
+		wait(2)
+		senders := n.streamFrom("t/a", 3<<20, n.first)
+		wait(15)
+		near.AddCredit(5)
+		gate.AddCredit(1)
+		time.Sleep(120 * time.Millisecond)
+		link.StallUpstream(3 * time.Second)
+		for _, s := range others {
+			s.start(120 << 10)
+		}
+		wait(30)
+		wantAccepted(t, senders)
+	})
+}
+
+// A worker in the middle of a slow upload keeps nothing from a free one at another router, whatever its credit.
+func TestTotalOrder_OccupiedWorkerKeepsNothing(t *testing.T) {
+	for _, c := range []struct{ busy, free, sender string }{{"A", "B", "A"}, {"B", "A", "A"}, {"B", "E", "E"}, {"F", "A", "B"}, {"E", "A", "E"}, {"E", "F", "A"}} {
+		for source, target := range map[string]string{"$share/s/t/big": "t/big", "jobs": "jobs"} {
+			t.Run(fmt.Sprint(c, target), bubbles(func(t *testing.T) {
+				n := newFanOutNet(t, "edges")
+				busy := countWhole(n.session(n.Router(c.busy)), source, 10)
+				slow := n.session(n.Router("A")).MustSender(target, rawclient.SenderOptions{})
+				wait(1)
+				upload := &pausingReader{after: 2 << 20, resume: make(chan struct{})}
+				go func() { _ = slow.Stream(3<<20, upload, false) }()
+				wait(1)
+				free := countWhole(n.session(n.Router(c.free)), source, 10)
+				senders := n.streamFrom(target, 2<<20, n.Router(c.sender))
+				senders = append(senders, n.streamFrom(target, 100, n.Router(c.sender))...)
+				wait(4)
+				wantAccepted(t, senders)
+				wantWhole(t, 2, free)
+				n.check(free.Detach())
+				close(upload.resume)
+				wait(1)
+				senders = n.streamFrom(target, 100, n.Router(c.sender))
+				time.Sleep(300 * time.Millisecond)
+				wantAccepted(t, senders)
+				wantWhole(t, 2, busy)
+			}))
+		}
+	}
+}
+
+// A pausingReader is the body of a message, which pauses after so many bytes.
+type pausingReader struct {
+	after  int
+	resume chan struct{}
+}
+
+func (r *pausingReader) Read(p []byte) (int, error) {
+	if r.after -= len(p); r.after < 0 {
+		<-r.resume
+	}
+	return len(p), nil
+}

@@ -157,7 +157,7 @@ func (s *Stream[K]) hear(g Signal, now int64) {
 		s.depth, s.askedAt = g.Number, now
 		s.passDown(Here, g)
 		s.Review(now)
-	case g.Verb == Go && g.Number > MaxNumber:
+	case g.Verb == Go && g.Number > MaxNumber && s.state == Offered:
 		s.router.Abort()
 	case g.Verb == Go && s.step(numbered):
 		s.number, s.roundTrip = g.Number, now-s.askedAt

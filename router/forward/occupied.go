@@ -1,0 +1,64 @@
+package forward
+
+import (
+	"slices"
+
+	"sluice/amqp/transport"
+)
+
+// A worker that is in the middle of a slow stream can take nothing else, whatever its credit. Where workers at
+// other routers compete, its credit is set aside until that message ends. Messages then stay at their routers,
+// or go back there, as for any worker without credit.
+
+// occupiedSweeps is how many sweeps in a row must find a worker in the middle of a stream.
+const occupiedSweeps = 2
+
+func (s *Destination) occupied() bool { return s.midStream >= occupiedSweeps }
+
+// sweepOccupied is called under the lock of the address. It reports whether a worker has become free or occupied.
+func (a *Address) sweepOccupied() (changed bool) {
+	if a.multicast != nil || a.Distribution == Closest || !a.senders.streamed {
+		return false
+	}
+	contested := a.contested(nil)
+	for _, s := range a.dests.list {
+		was, sweeps := s.occupied(), uint8(0)
+		if contested && s.isClient() && s.AwaitComplete() {
+			sweeps = min(s.midStream+1, occupiedSweeps)
+		}
+		s.setMidStream(sweeps)
+		changed = changed || was != s.occupied()
+	}
+	return changed
+}
+
+// checkOccupied is for a worker whose link has room.
+func (s *Destination) checkOccupied(by *transport.Conn) {
+	if s.midStream == 0 || s.AwaitComplete() {
+		return
+	}
+	was := s.occupied()
+	if s.setMidStream(0); was {
+		s.address.share.credited(s, s.left(), by)
+	}
+}
+
+func (s *Destination) setMidStream(sweeps uint8) {
+	if sweeps == s.midStream {
+		return
+	}
+	before := s.left()
+	s.midStream = sweeps
+	if s.recount(before); s.left() < before {
+		s.address.metering.creditFell()
+	}
+}
+
+// contested reports whether workers at other routers may take what is in l; with nil, any messages.
+func (a *Address) contested(l *lane) bool {
+	shared := func(s *source) bool { return s.Shared && (l == nil || l.source == s) }
+	return slices.ContainsFunc(a.metering.sources(), shared) ||
+		len(a.dests.list) > 1 && slices.ContainsFunc(a.dests.list, (*Destination).isRouter)
+}
+
+func (s *Destination) isRouter() bool { return !s.isClient() }

@@ -49,9 +49,9 @@ var streamProblems = map[string]struct {
 	"stream-link": {"a free stream link to %s", "the next router",
 		"Send fewer large messages at once. See what the others wait for", seeLinks},
 	"slow-router": {"%s to take more", "the next router",
-		"See what it waits for there", seeProblems},
+		"The cause is among the problems of that router, unless it has stopped answering", seeProblems},
 	"next-routers": {"%s to find receivers that are ready", "the next routers",
-		"See what it waits for there", seeProblems},
+		"The cause is among the problems of that router, unless it has stopped answering", seeProblems},
 	streamOrder: {"%s to agree on its order", "the other routers",
 		"See whether a router has stopped answering", seeProblems},
 }

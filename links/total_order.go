@@ -15,8 +15,9 @@ import (
 // the lock of the sender's connection, but for what is atomic.
 type orderedStream struct {
 	*totalorder.Stream[nextRouter]
-	r     *Receiver
-	parts []*streamPart
+	r      *Receiver
+	parts  []*streamPart
+	forked bool // it has several destinations at this router
 
 	awaits atomic.Bool // it has neither a number nor ended
 	placed atomic.Bool // the first round is over here
@@ -62,13 +63,17 @@ func (o *orderedStream) add(d *Delivery) *streamPart {
 // Order tells that the message is about to get several destinations. If it is incomplete, they take it in
 // the order that all its routers agree on. Order is called under the lock of the sender's connection.
 func (d *Delivery) Order() {
-	if d.part == nil && !d.Complete() {
+	if d.Complete() {
+		return
+	}
+	if !d.ordered() {
 		r := d.from
 		d.part = newOrderedStream(d, 0)
 		r.current.ordered, r.current.forks = d.part.orderedStream, true
 		r.gatherRoom() // for parts that wait
 		d.part.changed(r.Conn())
 	}
+	d.part.forked = true
 }
 
 // AwaitsOrder reports whether the message has to enter a Turnstile, rather than be bound to an outlet that
@@ -83,6 +88,9 @@ func (o *Outlet) Relays() bool {
 	h := o.nextHop()
 	return h != nil && slices.ContainsFunc(h.Ways(), func(w *Way) bool { return w.peer.Turns && !w.noStreams.Load() })
 }
+
+// HasStreams reports whether messages of the outlet are without an outcome on stream links.
+func (o *Outlet) HasStreams() bool { return o.pipelines.Load() > 0 }
 
 // relays reports whether the link tells the next router that d is ordered. Edge routers get no annotations
 // with a message of another format.
@@ -130,7 +138,7 @@ func (p *streamPart) currentTicket() *ticket {
 	return p.ticket
 }
 
-// end is for a message that is complete or aborted. Its parts wait for no others any more. O may be nil.
+// end is for a message that is complete or aborted, or needs no order any more. Its parts wait for no others any more. O may be nil.
 func (o *orderedStream) end() {
 	if o == nil || o.ended.Swap(true) {
 		return

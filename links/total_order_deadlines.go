@@ -13,7 +13,7 @@ import (
 // once a second, under the lock of From's connection.
 func (u Upload) Expire(now, timeout int64) (aborted bool) {
 	m := &u.From.current
-	if !u.Active() || m.ordered == nil {
+	if !u.Active() || m.ordered == nil || m.ordered.ended.Load() {
 		return false
 	}
 	o := m.ordered

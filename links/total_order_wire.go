@@ -61,6 +61,8 @@ func (r *Receiver) hearSignal(f *frames.Flow) {
 	case !ok || o == nil || o.Root() || g.ID != o.ID():
 	case g.Verb == totalorder.Recall:
 		o.recall(nil)
+	case g.Unordered && !o.forked: // nothing waits for it, so it may go back to be given to another worker
+		o.end()
 	default:
 		o.FromPrevious(g, clock.Now())
 		r.current.ordered.review()
@@ -94,7 +96,7 @@ func (s *Sender) hearSignal(f *frames.Flow) {
 	s.signals.heard = g.ID
 	c := s.current
 	if c == nil || c.d.part == nil || c.d.part.ID() != g.ID {
-		s.signal(g.Answer(), s.conn)
+		s.signal(g.Dismiss(), s.conn)
 		return
 	}
 	o := c.d.part.orderedStream

@@ -216,24 +216,26 @@ func TestTotalOrder_StrandedStreamMoves(t *testing.T) {
 		{"three", "A", "B"}, {"three", "B", "A"}, {"three", "B", "M"}, {"three", "M", "B"},
 		{"edges", "F", "E"}, {"edges", "E", "B"}, {"edges", "F", "B"}, {"edges", "A", "E"}, {"edges", "B", "F"},
 	} {
-		t.Run(fmt.Sprint(c), bubbles(func(t *testing.T) {
-			n := newFanOutNet(t, c.shape)
-			gate := countWhole(n.session(n.last), "$share/gate/t/big", 0)
-			busy, free := countWhole(n.session(n.Router(c.busy)), "$share/s/t/*", 1), countWhole(n.session(n.Router(c.free)), "$share/s/t/*", 0)
-			senders := n.streamFrom("t/big", file, n.first)
-			wait(3) // it has chosen its router, and waits for the gate
-			senders = append(senders, n.streamFrom("t/b", 100, n.first)...)
-			wait(2)
-			wantWhole(t, 1, busy)
-			gate.AddCredit(1)
-			wait(30)
-			free.AddCredit(1)
-			wait(3)
-			wantAccepted(t, senders)
-			wantWhole(t, 1, gate, busy, free)
-			wait(5)
-			n.Idle()
-		}))
+		for _, size := range []int64{file, 1400 << 10} { // the smaller one becomes complete at its first router
+			t.Run(fmt.Sprint(c, size), bubbles(func(t *testing.T) {
+				n := newFanOutNet(t, c.shape)
+				gate := countWhole(n.session(n.last), "$share/gate/t/big", 0)
+				busy, free := countWhole(n.session(n.Router(c.busy)), "$share/s/t/*", 1), countWhole(n.session(n.Router(c.free)), "$share/s/t/*", 0)
+				senders := n.streamFrom("t/big", size, n.first)
+				wait(3) // it has chosen its router, and waits for the gate
+				senders = append(senders, n.streamFrom("t/b", 100, n.first)...)
+				wait(2)
+				wantWhole(t, 1, busy)
+				gate.AddCredit(1)
+				wait(30)
+				free.AddCredit(1)
+				wait(3)
+				wantAccepted(t, senders)
+				wantWhole(t, 1, gate, busy, free)
+				wait(5)
+				n.Idle()
+			}))
+		}
 	}
 }
 

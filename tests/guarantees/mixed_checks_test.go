@@ -298,6 +298,8 @@ func (m *mixed) handsOver(s *subscription) bool {
 		}
 	case s.source.shared() && m.patience && len(s.members) > 1: // a skipped worker gives back what it has not been sent
 		return true
+	case len(s.members) > 1 && (m.files || slices.Max(m.sizes) > int(defaultLimits.UnboundBytes)): // from behind a slow stream
+		return true
 	case s.source.shared() && m.refusals && !deferred(checkShareKeeps):
 		return true
 	}
@@ -318,7 +320,7 @@ func (m *mixed) checkOrderAt(c *consumer) {
 			newest[f] = msg
 		case m.inOutage(msg):
 		default:
-			m.violation("order", "%s after %s", m.describe(msg), m.describe(before))
+			m.violation("order", "%s got %s after %s", c.name, m.describe(msg), m.describe(before))
 		}
 	}
 }

@@ -24,7 +24,8 @@ type Signal struct {
 	// Number is that of the stream. In Ask, it is the number of hops between the root and the sender.
 	Number uint64
 	Verb   Verb
-	// Unordered says that the stream goes to a router which does not take part.
+	// Unordered says, upward, that the stream goes to a router which does not take part. Downward it says
+	// that the stream has ended at the sender of the signal, and needs no order for its sake.
 	Unordered bool
 }
 
@@ -33,6 +34,13 @@ func (g Signal) Upward() bool { return g.Verb == Here || g.Verb == Bid }
 
 // Answer is the reply to an upward signal from a router that has nothing to add.
 func (g Signal) Answer() Signal { return Signal{ID: g.ID, Number: g.Number, Verb: g.Verb + 1} }
+
+// Dismiss is Answer from a router where the stream has ended.
+func (g Signal) Dismiss() Signal {
+	g = g.Answer()
+	g.Unordered = true
+	return g
+}
 
 // Append encodes the signal as a list.
 func (g Signal) Append(b []byte) []byte {

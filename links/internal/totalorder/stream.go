@@ -147,6 +147,7 @@ func (s *Stream[K]) FromPrevious(g Signal, now int64) {
 		if g.Verb == Ask {
 			g.Number++
 		}
+		g.Unordered = false // it has not ended here
 		s.hear(g, now)
 	}
 }
@@ -183,19 +184,35 @@ func (s *Stream[K]) FromNext(k K, g Signal, now int64) {
 	switch {
 	case !g.Upward():
 	case !inFirstRound && !inSecondRound:
-		if g.Verb == Bid { // lower numbers stay in front of it
-			g.Number = max(g.Number, s.number)
-		}
-		s.router.Down(k, g.Answer())
+		s.answerLate(k, g)
 	case g.Number > MaxNumber:
 		s.cut(k, now)
 	default:
-		if s.next == nil {
-			s.next = make(map[K]Signal)
-		}
-		s.next[k], s.unordered = g, s.unordered || g.Unordered
+		s.remember(k, g)
+		s.unordered = s.unordered || g.Unordered
 		s.Review(now)
 	}
+}
+
+func (s *Stream[K]) answerLate(k K, g Signal) {
+	if g.Verb == Bid { // lower numbers stay in front of it
+		g.Number = max(g.Number, s.number)
+	}
+	if s.state == Ended {
+		s.router.Down(k, g.Dismiss())
+		return
+	}
+	if g.Verb == Bid && s.state == Numbered {
+		s.remember(k, g.Answer()) // for End
+	}
+	s.router.Down(k, g.Answer())
+}
+
+func (s *Stream[K]) remember(k K, g Signal) {
+	if s.next == nil {
+		s.next = make(map[K]Signal)
+	}
+	s.next[k] = g
 }
 
 func (s *Stream[K]) cut(k K, now int64) {
@@ -211,7 +228,10 @@ func (s *Stream[K]) End() {
 	}
 	for k, g := range s.next {
 		if g.Upward() {
-			s.router.Down(k, g.Answer())
+			s.router.Down(k, g.Dismiss())
+		} else if g.Verb == Go {
+			g.Unordered = true
+			s.router.Down(k, g)
 		}
 	}
 	s.next = nil

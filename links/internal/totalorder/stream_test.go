@@ -89,7 +89,7 @@ func TestStateTable(t *testing.T) {
 		}},
 		{"GO", fromPrevious(signal(Go, 9)), map[State]result{Offered: to(Numbered, "a GO 9", "commit 9")}},
 		{"end", (*Stream[string]).End, map[State]result{
-			Placing: to(Ended), Placed: to(Ended, "a ASK 0"), Bidding: to(Ended), Offered: to(Ended, "a GO 5"), Numbered: to(Ended),
+			Placing: to(Ended), Placed: to(Ended, "a ASK 0"), Bidding: to(Ended), Offered: to(Ended, "a GO 5"), Numbered: to(Ended, "a GO 9"),
 		}},
 		{"review", func(s *Stream[string]) { s.Review(0) }, nil},
 		{"ASK for another stream", fromPrevious(Signal{ID: testID + 1, Verb: Ask}), nil},

@@ -194,7 +194,11 @@ func (u *Uplink) Remove(id Proxy) bool {
 	}
 	p.dropped = true
 	delete(u.proxies, id)
-	p.ep.Detach(true, nil)
+	if p.answered && p.in != nil && p.a.Distribution == forward.Multicast {
+		p.ep.DetachGracefully(nil) // pre-settled messages that cross the detach are counted
+	} else {
+		p.ep.Detach(true, nil)
+	}
 	return true
 }
 

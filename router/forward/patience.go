@@ -244,8 +244,8 @@ func (s *Destination) followsStream(link linkState, moved bool) bool {
 	switch {
 	case m == nil:
 		return link.awaits || link.streaming && moved
-	case link.relays && !s.far() && s.HasStreams(): // the address does not count them once they are written
-		return s.lane.len() == 0 || s.lane.streams == 0
+	case link.relays && s.HasStreams(): // which may wait there for their turn, with small messages behind them
+		return true
 	case m.streams.messages.Load() == 0 && s.address.streams == nil:
 		return false
 	case s.isClient():

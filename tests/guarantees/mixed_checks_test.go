@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/amqp/messaging"
+	"sluice/router/control/config"
 	"sluice/router/forward"
 )
 
@@ -120,6 +121,16 @@ func (m *mixed) mayBeGivenUp(msg *message) bool {
 	return full && !s.presettled && !msg.hasOutcome && !s.open()
 }
 
+// mayBeDisplaced reports whether a stream has waited for the stall timeout, after a worker that it may have
+// chosen has left.
+func (m *mixed) mayBeDisplaced(msg *message) bool {
+	left := func(c *consumer) bool { return c.vanished(msg.sentAt) || c.leftAt.After(msg.sentAt) }
+	return msg.streamed() && msg.hasOutcome && msg.outcomeAt.Sub(msg.sentAt) >= config.DefaultAddress().StallTimeout &&
+		slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
+			return s.source.shared() && s.wants(msg.template) && slices.ContainsFunc(s.members, left)
+		})
+}
+
 func (m *mixed) mayHaveExpired(msg *message) bool {
 	if settler := msg.kind.settler; msg.hasOutcome && settler != byRouter && settler != byBroker {
 		return msg.ttl > 0 && msg.outcomeAt.Sub(msg.sentAt) >= msg.ttl
@@ -133,7 +144,7 @@ func (m *mixed) endangered(msg *message) bool {
 	switch {
 	case !msg.complete, p.killed() && !msg.hasOutcome, m.inOutage(msg), m.mayHaveExpired(msg):
 		return true
-	case m.mayTimeOut(msg), m.mayBeGivenUp(msg):
+	case m.mayTimeOut(msg), m.mayBeGivenUp(msg), m.mayBeDisplaced(msg):
 		return true
 	case msg.kind == replyKind && p.to == nil:
 		return msg.replyTo.throttles > 0 // unread replies are released

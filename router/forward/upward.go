@@ -33,7 +33,7 @@ func (*Address) via(a *Address, _ []*links.Delivery) *Address { return a }
 
 // via implements origin.
 func (n *Anonymous) via(a *Address, batch []*links.Delivery) *Address {
-	if n.Uplink == nil || a.Key != uplinkKey {
+	if n.Uplink == nil || a.Key != uplinkKey && !n.upward.keeps(a, batch[0]) {
 		return a
 	}
 	own := n.Uplink.Address()
@@ -45,6 +45,20 @@ func (n *Anonymous) via(a *Address, batch []*links.Delivery) *Address {
 	}
 	n.upward.own, n.upward.to = own, append(n.upward.to[:0], batch[len(batch)-1].To()...)
 	return own
+}
+
+// keeps reports whether d follows earlier messages up, although another client has meanwhile given its address
+// a link of its own. It would overtake them there. U may be nil.
+func (u *upward) keeps(a *Address, d *links.Delivery) bool {
+	if u == nil || a.Key[0] != byte(address.Mobile) || d.Shares() > 0 || string(u.to) != string(d.To()) {
+		return false
+	}
+	if m := u.own.Measure(); m.Waiting == 0 && m.Outstanding == 0 {
+		return false
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.dests.list) > 0 && len(a.dests.list) == len(a.dests.routers)
 }
 
 // A remainder is what a link has left behind at its own address and beyond. It implements leftover.Backlog.

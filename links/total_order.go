@@ -138,7 +138,7 @@ func (p *streamPart) currentTicket() *ticket {
 	return p.ticket
 }
 
-// end is for a message that is complete or aborted, or needs no order any more. Its parts wait for no others any more. O may be nil.
+// end is for a message that is complete or aborted, or that needs no order any more. O may be nil.
 func (o *orderedStream) end() {
 	if o == nil || o.ended.Swap(true) {
 		return

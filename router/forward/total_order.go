@@ -3,6 +3,7 @@ package forward
 import (
 	"bytes"
 	"slices"
+	"time"
 
 	"sluice/amqp/transport"
 	"sluice/links"
@@ -28,6 +29,11 @@ type upload struct {
 	d    *links.Delivery // only to be compared
 	lane lane            // only its provenance
 	via  *Destination    // that it was relayed to; nil for none
+
+	// A recall pauses the address, and fails if the stream is bound to a worker that does not read. So it is
+	// repeated with exponential back-off.
+	recalls  int
+	recallAt int64
 
 	wasStranded bool // at the last sweep, to which it belongs
 }
@@ -298,6 +304,8 @@ func (x *streams) wanted() (n int) {
 	return n
 }
 
+const maxRecallDoublings = 5
+
 // recallStranded fetches stranded streams back for which a worker at another router has credit.
 func (a *Address) recallStranded(by *transport.Conn) {
 	x := a.streams
@@ -309,11 +317,13 @@ func (a *Address) recallStranded(by *transport.Conn) {
 			continue
 		}
 		i := slices.IndexFunc(x.stranded, func(u *upload) bool {
-			return u.lane.may(s) && s != u.via && (u.via != nil || s.isRouter())
+			return now(by) >= u.recallAt && u.lane.may(s) && s != u.via && (u.via != nil || s.isRouter())
 		})
 		if i >= 0 {
 			u := x.stranded[i]
 			u.Recall(a, by)
+			u.recalls = min(u.recalls+1, maxRecallDoublings)
+			u.recallAt = now(by) + int64(time.Second)<<u.recalls
 			x.claims = append(x.claims, &workerWait{d: u.d, until: now(by) + answerTimeout(u.via.roundTrip())})
 			a.shares() // which has the claim expire
 			x.stranded = slices.Delete(x.stranded, i, i+1)

@@ -186,7 +186,15 @@ func (v *node) hasPassed() bool {
 	return v.lost() || v.State() == Ended || v.State() == Numbered && v.passed == len(v.addresses)
 }
 
-// run returns the ids of the streams that have ended early. The others end once they have passed everywhere.
+// isBehind reports whether a receiver is still busy with a stream that has passed before this one.
+func (v *node) isBehind(early map[uint64]bool) bool {
+	busy := func(o *node) bool { return o.State() != Ended && !early[o.ID()] && !o.lost() }
+	return !v.lost() && !early[v.ID()] && slices.ContainsFunc(v.addresses, func(a *address) bool {
+		return slices.ContainsFunc(a.passed[:max(slices.Index(a.passed, v), 0)], busy)
+	})
+}
+
+// run returns the ids of the streams that have ended early. The others end once they are first everywhere.
 func (n *network) run(trees [][]*node, faults int) (early map[uint64]bool) {
 	early = map[uint64]bool{}
 	for len(n.busy) > 0 {
@@ -201,7 +209,7 @@ func (n *network) run(trees [][]*node, faults int) (early map[uint64]bool) {
 			}
 		}
 		trees = slices.DeleteFunc(trees, func(tree []*node) bool {
-			if slices.ContainsFunc(tree, func(v *node) bool { return !v.hasPassed() }) {
+			if slices.ContainsFunc(tree, func(v *node) bool { return !v.hasPassed() || v.isBehind(early) }) {
 				return false
 			}
 			for _, v := range tree {

@@ -12,8 +12,6 @@ import (
 func TestLockOrderIsChecked(t *testing.T) {
 	var topics Topics
 	var a Address
-	topics.streams.Lock()
-	defer topics.streams.Unlock()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	topics.mu.RLock()

@@ -117,18 +117,14 @@ func (n *Network) apply(key string) {
 	}
 	n.cfg.Table.Changes().SetAnnounced(r.name, r.distributions())
 	wanted := n.wanted(r)
-	dropUnwanted := func(far []forward.Far) {
-		for _, had := range far {
-			if farBehind(wanted, had.Hop) == nil {
-				n.drop(r, had)
-			}
+	for _, had := range r.far {
+		switch {
+		case farBehind(wanted, had.Hop) != nil:
+		case r.anycast && leadsToSameRouter(wanted, had):
+			defer n.drop(r, had) // what waits must have a destination throughout
+		default: // a multicast must not go both ways, and newer messages must wait for those that come back
+			n.drop(r, had)
 		}
-	}
-	// What waits must have a destination throughout, but a multicast must not go both ways.
-	if r.anycast {
-		defer dropUnwanted(r.far)
-	} else {
-		dropUnwanted(r.far)
 	}
 	for _, w := range wanted {
 		had := farBehind(r.far, w.Hop)
@@ -256,4 +252,11 @@ func (n *Network) dropHops() {
 			delete(n.transits, id)
 		}
 	}
+}
+
+// leadsToSameRouter reports whether one of the ways leads to a router that had leads to.
+func leadsToSameRouter(ways []forward.Far, had forward.Far) bool {
+	return slices.ContainsFunc(ways, func(w forward.Far) bool {
+		return slices.ContainsFunc(w.Routers, func(id string) bool { return slices.Contains(had.Routers, id) })
+	})
 }

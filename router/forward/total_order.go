@@ -40,10 +40,15 @@ type upload struct {
 
 // Forks reports whether a message may get several destinations at several routers.
 func (a *Address) Forks([]byte, byte) bool {
-	return a.meshed() && (a.multicast != nil || a.Spreads())
+	return (a.multicast != nil || a.Spreads()) && a.meshed()
 }
 
-func (a *Address) meshed() bool { return a.hooks.Receivers != nil || a.hooks.Beyond != nil }
+// meshed is called under no lock of the address.
+func (a *Address) meshed() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.hooks.Receivers != nil || a.hooks.Beyond != nil
+}
 
 // Forks is the same for the address that a message names.
 func (n *Anonymous) Forks(to []byte, phase byte) bool {

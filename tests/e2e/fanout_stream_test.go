@@ -115,7 +115,7 @@ func TestFanOut_CrossingStreams(t *testing.T) {
 		{"shared without spare credit", "t/a", "$share/near/t/a", "$share/far/t/a", 1},
 	} {
 		for _, shape := range []string{"two", "three", "edges"} {
-			t.Run(c.name+"/"+shape, bubbles(func(t *testing.T) {
+			t.Run(c.name+"/"+shape, sampledBubbles(func(t *testing.T) {
 				n := newFanOutNet(t, shape)
 				near, far := countWhole(n.session(n.first), c.near, c.credit), countWhole(n.session(n.last), c.far, c.credit)
 				senders := n.streamFrom(c.target, 6<<20, n.first, n.last)
@@ -140,7 +140,7 @@ func TestFanOut_CrossingStreams(t *testing.T) {
 // However many streams cross, every receiver gets them all.
 func TestFanOut_ManyCrossingStreams(t *testing.T) {
 	for _, shape := range []string{"two", "edges"} {
-		t.Run(shape, bubbles(func(t *testing.T) {
+		t.Run(shape, sampledBubbles(func(t *testing.T) {
 			n := newFanOutNet(t, shape)
 			var receivers []*wholeCounter
 			for i, r := range []*bubble.Router{n.first, n.last} {
@@ -171,7 +171,7 @@ func beyondGathering(out *peer.Peer) {
 // A sender that pauses in a shared subscription's message is aborted once another message waits.
 func TestFanOut_StalledSender(t *testing.T) {
 	for _, shape := range []string{"two", "edges"} {
-		t.Run(shape, bubbles(func(t *testing.T) {
+		t.Run(shape, sampledBubbles(func(t *testing.T) {
 			n := newFanOutNet(t, shape)
 			in := countWhole(n.session(n.last), "$share/s/t/a", 10)
 			stalled := n.first.Connect("stalled")
@@ -198,7 +198,7 @@ func TestFanOut_SlowReceiverAbortsNothing(t *testing.T) {
 		{"shared", "t/a", "$share/fast/t/a", "$share/slow/t/a"},
 	} {
 		for _, slowIsNear := range []bool{true, false} {
-			t.Run(fmt.Sprint(c.name, "/near=", slowIsNear), bubbles(func(t *testing.T) {
+			t.Run(fmt.Sprint(c.name, "/near=", slowIsNear), sampledBubbles(func(t *testing.T) {
 				n := newFanOutNet(t, "two")
 				slowAt, fastAt := n.last, n.first
 				if slowIsNear {
@@ -237,7 +237,7 @@ func TestFanOut_ChainBehindSlowReceiver(t *testing.T) {
 		"edges": {"1000", "0101"},
 	} {
 		for _, placement := range placements {
-			t.Run(shape+"/"+placement, bubbles(func(t *testing.T) {
+			t.Run(shape+"/"+placement, sampledBubbles(func(t *testing.T) {
 				n := newFanOutNet(t, shape)
 				var in []*wholeCounter
 				for i, source := range []string{"t/a/1", "t/a/*", "t/*/2", "t/b/*"} {
@@ -280,7 +280,7 @@ func TestFanOut_SlowReceiverFillsWindow(t *testing.T) {
 // Streams that cross are not deadlocked while a busy worker can still take one of them.
 func TestFanOut_CrossingStreamsWithBusyWorker(t *testing.T) {
 	for _, at := range []string{"A", "M", "B"} {
-		t.Run(at, bubbles(func(t *testing.T) {
+		t.Run(at, sampledBubbles(func(t *testing.T) {
 			n := newFanOutNet(t, "three")
 			near, far := countWhole(n.session(n.first), "$share/near/t/a", 1), countWhole(n.session(n.last), "$share/far/t/a", 1)
 			busy := countWhole(n.session(n.Router(at)), "$share/far/t/a", 0)
@@ -313,7 +313,7 @@ func TestFanOut_CrossingStreamsWithSeveralWorkers(t *testing.T) {
 // The timeout is that of the topic, not that of the subscriptions.
 func TestFanOut_TimeoutOfTopic(t *testing.T) {
 	for _, source := range []string{"t/#", "$share/s/t/#"} {
-		t.Run("stalled sender/"+source, bubbles(func(t *testing.T) {
+		t.Run("stalled sender/"+source, sampledBubbles(func(t *testing.T) {
 			n := newFanOutNet(t, "two")
 			in := countWhole(n.session(n.last), source, 10)
 			stalled := n.first.Connect("stalled")
@@ -385,7 +385,7 @@ func TestFanOut_MoreBranchesThanStreamLinks(t *testing.T) {
 	for _, shared := range []bool{false, true} {
 		for _, shape := range []string{"two", "edges"} {
 			run := func(name string, test func(*testing.T, *filterNet)) {
-				t.Run(fmt.Sprint(name, "/", shape, "/shared=", shared), bubbles(func(t *testing.T) {
+				t.Run(fmt.Sprint(name, "/", shape, "/shared=", shared), sampledBubbles(func(t *testing.T) {
 					n := newFanOutNet(t, shape)
 					test(t, n)
 					n.Idle()

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"hash/crc32"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -17,6 +18,16 @@ import (
 
 // file is the size of a message that no router gathers, and that no buffers on the way take whole.
 const file = 6 << 20
+
+// sampledBubbles is bubbles for cases that move many megabytes. With -short it runs a third of them.
+func sampledBubbles(f func(*testing.T)) func(*testing.T) {
+	return func(t *testing.T) {
+		if testing.Short() && crc32.ChecksumIEEE([]byte(t.Name()))%3 != 0 {
+			t.Skip("-short runs a third of the cases")
+		}
+		synctest.Test(t, f)
+	}
+}
 
 // newLongNet returns a line of routers with the default limits, whose ends are connected like l.
 func newLongNet(t *testing.T, l *bubble.Link, ids ...string) *filterNet {
@@ -44,7 +55,7 @@ func timeUntil(t *testing.T, in *wholeCounter, n int) time.Duration {
 // A receiver that stops in the middle of a message holds that message, and nothing else.
 func TestTotalOrder_ReceiverStops(t *testing.T) {
 	for _, shape := range []string{"three", "edges"} {
-		t.Run(shape, bubbles(func(t *testing.T) {
+		t.Run(shape, sampledBubbles(func(t *testing.T) {
 			n, base := newFanOutNet(t, shape), buffers.InUse()
 			nc, err := n.last.DialConn(config.RoleNormal, 0)
 			n.check(err)
@@ -76,7 +87,7 @@ func TestTotalOrder_ReceiverStops(t *testing.T) {
 // A stream that waits for a worker of one subscription is in nobody's way at the others.
 func TestTotalOrder_UnplacedStreamDelaysNobody(t *testing.T) {
 	for _, shape := range []string{"two", "edges"} {
-		t.Run(shape, bubbles(func(t *testing.T) {
+		t.Run(shape, sampledBubbles(func(t *testing.T) {
 			n := newFanOutNet(t, shape)
 			busy := countWhole(n.session(n.last), "$share/busy/t/a", 0)
 			others := []*wholeCounter{
@@ -176,7 +187,7 @@ func TestTotalOrder_FillsLongLink(t *testing.T) {
 		ids     []string
 	}{{3 << 20, 3, []string{"A", "B"}}, {50 << 20, 9, []string{"A", "B"}}, {3 << 20, 3, []string{"A", "M", "B"}}} {
 		t.Run(fmt.Sprint(c.size>>20, " MiB/", c.ids), func(t *testing.T) {
-			if testing.Short() && c.seconds > 3 {
+			if testing.Short() {
 				t.Skip("takes long")
 			}
 			synctest.Test(t, func(t *testing.T) {
@@ -217,7 +228,7 @@ func TestTotalOrder_StrandedStreamMoves(t *testing.T) {
 		{"edges", "F", "E"}, {"edges", "E", "B"}, {"edges", "F", "B"}, {"edges", "A", "E"}, {"edges", "B", "F"},
 	} {
 		for _, size := range []int64{file, 1400 << 10} { // the smaller one becomes complete at its first router
-			t.Run(fmt.Sprint(c, size), bubbles(func(t *testing.T) {
+			t.Run(fmt.Sprint(c, size), sampledBubbles(func(t *testing.T) {
 				n := newFanOutNet(t, c.shape)
 				gate := countWhole(n.session(n.last), "$share/gate/t/big", 0)
 				busy, free := countWhole(n.session(n.Router(c.busy)), "$share/s/t/*", 1), countWhole(n.session(n.Router(c.free)), "$share/s/t/*", 0)
@@ -242,7 +253,7 @@ func TestTotalOrder_StrandedStreamMoves(t *testing.T) {
 // Streams that start together go to different workers, though neither uses credit before its number.
 func TestTotalOrder_StreamsSpreadOverWorkers(t *testing.T) {
 	for _, shape := range []string{"three", "edges"} {
-		t.Run(shape, bubbles(func(t *testing.T) {
+		t.Run(shape, sampledBubbles(func(t *testing.T) {
 			n := newFanOutNet(t, shape)
 			near, far := countWhole(n.session(n.first), "$share/s/t/a", 1), countWhole(n.session(n.last), "$share/s/t/a", 1)
 			all := countWhole(n.session(n.last), "t/*", 10)
@@ -259,7 +270,7 @@ func TestTotalOrder_StreamsSpreadOverWorkers(t *testing.T) {
 func TestTotalOrder_LastWorkerLeaves(t *testing.T) {
 	for _, leaves := range []string{"A", "B"} {
 		for _, numbered := range []bool{false, true} {
-			t.Run(fmt.Sprint(leaves, "/numbered=", numbered), bubbles(func(t *testing.T) {
+			t.Run(fmt.Sprint(leaves, "/numbered=", numbered), sampledBubbles(func(t *testing.T) {
 				n := newFanOutNet(t, "three")
 				gate := countWhole(n.session(n.last), "$share/gate/t/a", 0)
 				leaving, staying := countWhole(n.session(n.Router(leaves)), "$share/s/t/a", 1), countWhole(n.session(n.Router("M")), "$share/s/t/a", 0)
@@ -286,7 +297,7 @@ func TestTotalOrder_LastWorkerLeaves(t *testing.T) {
 // A stream that reaches an address twice does not wait for itself.
 func TestTotalOrder_ReachesAddressTwice(t *testing.T) {
 	for _, exchanges := range [][]string{{"A"}, {"A", "B"}} {
-		t.Run(fmt.Sprint(exchanges), bubbles(func(t *testing.T) {
+		t.Run(fmt.Sprint(exchanges), sampledBubbles(func(t *testing.T) {
 			plain, o := topicOptions, topicOptions
 			o.Exchanges = []config.Exchange{{Name: "x", Address: "all/x"}}
 			o.Bindings = []config.Binding{{Exchange: "x", Key: "#", NextHop: "t/a"}, {Exchange: "x", Key: "#", NextHop: "t/b"}}
@@ -314,7 +325,7 @@ func TestTotalOrder_ReachesAddressTwice(t *testing.T) {
 // The credit for which a stream is recalled does not go to a message that comes meanwhile.
 func TestTotalOrder_RecallKeepsItsCredit(t *testing.T) {
 	for _, ms := range []time.Duration{485, 505, 515, 535} { // around the sweep that recalls it
-		t.Run(fmt.Sprint(ms*time.Millisecond), bubbles(func(t *testing.T) {
+		t.Run(fmt.Sprint(ms*time.Millisecond), sampledBubbles(func(t *testing.T) {
 			n := newFanOutNet(t, "three")
 			gate := countWhole(n.session(n.last), "$share/gate/t/a", 0)
 			busy, free := countWhole(n.session(n.last), "$share/s/t/*", 1), countWhole(n.session(n.first), "$share/s/t/*", 0)
@@ -373,7 +384,7 @@ func TestTotalOrder_RecallDoesNotReplaceGo(t *testing.T) {
 func TestTotalOrder_OccupiedWorkerKeepsNothing(t *testing.T) {
 	for _, c := range []struct{ busy, free, sender string }{{"A", "B", "A"}, {"B", "A", "A"}, {"B", "E", "E"}, {"F", "A", "B"}, {"E", "A", "E"}, {"E", "F", "A"}} {
 		for source, target := range map[string]string{"$share/s/t/big": "t/big", "jobs": "jobs"} {
-			t.Run(fmt.Sprint(c, target), bubbles(func(t *testing.T) {
+			t.Run(fmt.Sprint(c, target), sampledBubbles(func(t *testing.T) {
 				n := newFanOutNet(t, "edges")
 				busy := countWhole(n.session(n.Router(c.busy)), source, 10)
 				slow := n.session(n.Router("A")).MustSender(target, rawclient.SenderOptions{})

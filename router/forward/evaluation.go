@@ -14,6 +14,7 @@ import (
 // a snapshot outside the lock of the address, so that costly filters delay only the sender.
 type evaluation struct {
 	filterIndex
+	always  []*Destination // those without a condition
 	matches []*Destination // of all messages in turn; one with a summary may be there repeatedly
 	counts  []int          // how many of them belong to each message
 	next    int            // index into counts
@@ -31,6 +32,7 @@ func newEvaluation() *evaluation { return evaluationPool.Get().(*evaluation) }
 
 func (e *evaluation) release() {
 	e.message.Reset(nil, true)
+	clear(e.always)
 	clear(e.matches)
 	clear(e.scratch)
 	e.filterIndex, e.matches, e.counts, e.next, e.at, e.failed = filterIndex{}, e.matches[:0], e.counts[:0], 0, 0, nil
@@ -64,6 +66,7 @@ func (a *Address) evaluate(batch []*links.Delivery, by *transport.Conn) *evaluat
 	e.filterIndex = a.selection.filterIndex
 	a.selection.evaluated += uint64(links.Messages(batch))
 	a.mu.Unlock()
+	e.always = e.plain.AppendUnfiltered(e.always[:0])
 	for _, d := range batch {
 		for i := d.Len() - d.Left(); i < d.Len(); i++ {
 			e.match(e.read(d, i))
@@ -93,7 +96,7 @@ func (e *evaluation) match(m *filter.Message) {
 
 // skip passes over the next messages that nobody wants, up to limit, and returns their number.
 func (e *evaluation) skip(limit int) (n int) {
-	for len(e.plain) == 0 && n < limit && e.counts[e.next] == 0 {
+	for len(e.always) == 0 && n < limit && e.counts[e.next] == 0 {
 		n++
 		e.next++
 	}
@@ -109,7 +112,7 @@ func (e *evaluation) targets(p *destinations, d *links.Delivery) (targets []*Des
 	p.turn++
 	l := lane{Provenance: d.Provenance}
 	targets = e.scratch[:0]
-	for _, list := range [...][]*Destination{e.plain, matches} {
+	for _, list := range [...][]*Destination{e.always, matches} {
 		for _, s := range list {
 			switch c := s.wants; {
 			case s.turn == p.turn, !l.reaches(s), c != nil && c.noLocal && s.Link().Conn() == d.From().Conn():

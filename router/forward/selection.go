@@ -1,8 +1,6 @@
 package forward
 
 import (
-	"slices"
-
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 	"sluice/links"
@@ -19,8 +17,7 @@ type selection struct {
 
 // A filterIndex has each destination in one of its parts. A copy is a snapshot.
 type filterIndex struct {
-	filtered *filter.Set[*Destination]
-	plain    []*Destination // only appended to, or replaced
+	filtered, plain *filter.Set[*Destination]
 }
 
 // A condition says which messages a destination wants.
@@ -92,7 +89,7 @@ func (a *Address) filtersChanged(summary bool, by *transport.Conn) {
 
 func (x *selection) add(s *Destination) (changed bool) {
 	if c := s.wants; c == nil {
-		x.plain = append(x.plain, s)
+		x.plain = x.plain.With(nil, s)
 	} else {
 		c.since, c.matched = x.evaluated, 0
 		for _, f := range c.filters {
@@ -105,8 +102,7 @@ func (x *selection) add(s *Destination) (changed bool) {
 
 func (x *selection) remove(s *Destination) (changed bool) {
 	if c := s.wants; c == nil {
-		i := slices.Index(x.plain, s)
-		x.plain = slices.Concat(x.plain[:i], x.plain[i+1:])
+		x.plain = x.plain.Without(nil, s)
 	} else {
 		for _, f := range c.filters {
 			x.filtered = x.filtered.Without(f, s)

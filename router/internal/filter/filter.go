@@ -29,7 +29,7 @@ const (
 // Upper estimates of what a filter, and each of its constants, take in a Set.
 const (
 	setOverhead   = 512
-	indexOverhead = 160
+	indexOverhead = 176
 )
 
 func newFilter(clauses []clause) *Filter {
@@ -61,6 +61,10 @@ func (f *Filter) survey(n *node) {
 		f.usesTime = true
 	case opEqual, opIn:
 		f.size += (len(n.args) - 1) * indexOverhead
+	case opLess, opLessEqual, opGreater, opGreaterEqual:
+		f.size += indexOverhead
+	case opLike:
+		f.size += indexOverhead + len(n.pattern[0][0].literal)
 	}
 	for _, arg := range n.args {
 		f.survey(arg)

@@ -1,73 +1,85 @@
 package filter
 
 import (
-	"bytes"
+	"cmp"
 	"hash/maphash"
 	"math"
 	"slices"
 )
 
-var seed = maphash.MakeSeed()
-
-// A requirement is a necessary condition of a filter: a field has one of some
-// constant values.
-type requirement struct {
-	field  *node
-	hashes []uint64 // distinct
+// An index finds the groups whose requirement is on one field. It is immutable,
+// and nil is empty.
+type index[T comparable] struct {
+	field   *node
+	byValue *trie[*group[T]] // those with hashes
+	byRange *intervalTree[T] // the others
 }
 
-func sameField(a, b *node) bool {
-	return a.field == b.field && bytes.Equal(a.value.bytes, b.value.bytes)
-}
+func fieldHash(f field, name []byte) uint64 { return maphash.Bytes(seed, name) + uint64(f) }
 
-// hash is the same for values that compare equal. That is impossible for a large
-// float, which equals every integer that rounds to it.
-func (v *value) hash() (h uint64, ok bool) {
-	if !v.kind.numeric() {
-		return maphash.Bytes(seed, v.bytes) + v.bits, true
+// replace returns x with next in place of old, which has the same requirement. Either may be nil.
+func (x *index[T]) replace(old, next *group[T]) *index[T] {
+	r := cmp.Or(old, next).requirement
+	changed := index[T]{field: r.field}
+	if x != nil {
+		changed = *x
 	}
-	f := v.promoted(kindDouble)
-	if f == 0 { // of either sign
-		return 0, true
+	for _, h := range r.hashes {
+		changed.byValue = changed.byValue.replace(h, old, next)
 	}
-	return maphash.Comparable(seed, math.Float64bits(f)), v.kind != kindFloat || math.Abs(f) < 1<<24
-}
-
-// requirements returns requirements that each hold whenever n is true.
-func requirements(n *node) []requirement {
-	var r requirement
-	switch n.op {
-	case opAnd:
-		var all []requirement
-		for _, arg := range n.args {
-			all = append(all, requirements(arg)...)
-		}
-		return all
-	case opOr:
-		for _, arg := range n.args {
-			options := requirements(arg)
-			i := slices.IndexFunc(options, func(o requirement) bool { return r.field == nil || sameField(r.field, o.field) })
-			if i < 0 {
-				return nil
-			}
-			r = requirement{options[i].field, append(r.hashes, options[i].hashes...)}
-		}
-	case opEqual, opIn:
-		constants := n.args[1:]
-		if r.field = n.args[0]; n.op == opEqual && r.field.op == opConstant {
-			r.field, constants = n.args[1], n.args[:1]
-		}
-		for _, c := range constants {
-			h, ok := c.value.hash()
-			if !ok || c.op != opConstant || r.field.op != opField {
-				return nil
-			}
-			r.hashes = append(r.hashes, h)
-		}
-	default:
+	if r.hashes == nil {
+		changed.byRange = changed.byRange.replace(old, next)
+	}
+	if changed.byValue == nil && changed.byRange == nil {
 		return nil
 	}
-	slices.Sort(r.hashes)
-	r.hashes = slices.Compact(r.hashes)
-	return []requirement{r}
+	return &changed
+}
+
+// maxOverlaps bounds the work of estimating the cost of a range.
+const maxOverlaps = 256
+
+// cost estimates how many groups are evaluated along with one that is indexed by r.
+// A range that is open at one end is the last resort: it may admit most messages.
+func (x *index[T]) cost(r *requirement) (groups int) {
+	if x != nil && r.hashes != nil {
+		for _, h := range r.hashes {
+			groups += x.byValue.get(h).len
+		}
+	} else if x != nil {
+		for i := 0; i < len(r.intervals) && groups < maxOverlaps; i++ {
+			x.byRange.overlapping(&r.intervals[i], func(*group[T]) bool { groups++; return groups < maxOverlaps })
+		}
+	}
+	switch {
+	case r.hashes != nil:
+		return groups
+	case slices.ContainsFunc(r.intervals, interval.halfOpen):
+		return groups + math.MaxInt32/2
+	}
+	return groups + 1 // a hash is quicker to look up
+}
+
+// candidates calls yield once for each group whose requirement m may meet, until
+// it returns false, and reports whether it never did.
+func (x *index[T]) candidates(m *Message, yield func(*group[T]) bool) bool {
+	if !m.load(x.field.field.section()) {
+		return true
+	}
+	var v value
+	if m.read(&v, x.field.field, x.field.value.bytes); v.kind == kindNull {
+		return true
+	}
+	if x.byRange != nil {
+		if i := v.interval(); !x.byRange.overlapping(&i, yield) {
+			return false
+		}
+	}
+	if h, ok := v.hash(); ok {
+		groups := x.byValue.get(h)
+		return groups.each(yield)
+	}
+	return x.byValue.leaves(func(leaf *trie[*group[T]]) bool {
+		return leaf.values.each(func(g *group[T]) bool { return leaf.hash != g.hashes[0] || yield(g) })
+	})
 }

@@ -1,62 +1,55 @@
 package filter
 
 import (
+	"bytes"
 	"hash/maphash"
 	"math"
 	"slices"
 )
 
 // A Set finds the members whose filters match a message. Equal filters are
-// evaluated once, and a filter that requires a field to equal a constant is
-// evaluated only if it does.
+// evaluated once. A filter that requires a field to equal a constant, to be in a
+// range or to begin with a prefix is evaluated only if it does.
 //
-// A Set is immutable: With and Without return a new one that shares most of its
-// memory with the old. nil is empty.
+// A Set is immutable: With and Without take logarithmic time, and return a new one
+// that shares most of its memory with the old. nil is empty.
 type Set[T comparable] struct {
 	len        int
-	unfiltered []T
+	unfiltered bag[T]
 	byKey      *trie[*group[T]] // all groups
-	indexes    []*index[T]      // the groups with a requirement
-	unindexed  []*group[T]      // the others
+	indexes    bag[*index[T]]   // the groups with a requirement
+	byField    *trie[*index[T]] // the same indexes
+	unindexed  *trie[*group[T]] // the other groups, byAge
+	groupsMade uint64
 }
 
 // A group is the members with equal filters.
 type group[T comparable] struct {
 	filter  *Filter
-	members []T
+	members bag[T]
+	serial  uint64
 	requirement
-}
-
-// An index finds groups by the value of one field.
-type index[T comparable] struct {
-	field   *node
-	byValue *trie[*group[T]]
 }
 
 // With returns s with member added under f, which may be nil. A member may be
 // added any number of times, and is returned once for each that matches.
 func (s *Set[T]) With(f *Filter, member T) *Set[T] {
-	return s.change(f, func(members []T) []T { return slices.Concat(members, []T{member}) })
+	return s.change(f, func(members bag[T]) bag[T] { return members.with(member) })
 }
 
 // Without undoes one With of member and an equal filter, if there was one.
 func (s *Set[T]) Without(f *Filter, member T) *Set[T] {
-	return s.change(f, func(members []T) []T {
-		if i := slices.Index(members, member); i >= 0 {
-			return slices.Concat(members[:i], members[i+1:])
-		}
-		return members
-	})
+	return s.change(f, func(members bag[T]) bag[T] { return members.without(member) })
 }
 
-func (s *Set[T]) change(f *Filter, edit func([]T) []T) *Set[T] {
+func (s *Set[T]) change(f *Filter, edit func(bag[T]) bag[T]) *Set[T] {
 	var next Set[T]
 	if s != nil {
 		next = *s
 	}
 	if f == nil {
 		next.unfiltered = edit(next.unfiltered)
-		next.len += len(next.unfiltered) - s.Unfiltered()
+		next.len += next.unfiltered.len - s.Unfiltered()
 	} else {
 		next.changeGroup(f, edit)
 	}
@@ -67,69 +60,62 @@ func (s *Set[T]) change(f *Filter, edit func([]T) []T) *Set[T] {
 }
 
 // changeGroup modifies s, which is not yet shared, but nothing that it points to.
-func (s *Set[T]) changeGroup(f *Filter, edit func([]T) []T) {
+func (s *Set[T]) changeGroup(f *Filter, edit func(bag[T]) bag[T]) {
 	hash := maphash.String(seed, f.key)
-	var old *group[T]
+	old := s.byKey.find(hash, func(g *group[T]) bool { return g.filter.key == f.key })
 	next := &group[T]{filter: f}
-	for _, g := range s.byKey.get(hash) {
-		if g.filter.key == f.key {
-			old, *next = g, *g
-		}
+	if old != nil {
+		*next = *old
 	}
-	before := len(next.members)
-	if next.members = edit(next.members); len(next.members) == before {
+	before := next.members.len
+	if next.members = edit(next.members); next.members.len == before {
 		return
 	}
-	s.len += len(next.members) - before
+	s.len += next.members.len - before
 	if old == nil {
-		next.requirement = s.mostSelective(requirements(f.root))
+		s.groupsMade++
+		next.serial, next.requirement = s.groupsMade, s.mostSelective(requirements(f.root))
 	}
-	r := next.requirement
-	if len(next.members) == 0 {
+	field, serial := next.field, next.serial
+	if next.members.len == 0 {
 		next = nil
 	}
 	s.byKey = s.byKey.replace(hash, old, next)
-	if r.field == nil {
-		s.unindexed = replaced(s.unindexed, old, next)
+	if field == nil {
+		s.unindexed = s.unindexed.replace(byAge(serial), old, next)
 		return
 	}
-	oldIndex, nextIndex := s.indexOf(r.field), &index[T]{field: r.field}
-	if oldIndex != nil {
-		*nextIndex = *oldIndex
-	}
-	for _, h := range r.hashes {
-		nextIndex.byValue = nextIndex.byValue.replace(h, old, next)
-	}
-	if nextIndex.byValue == nil {
-		nextIndex = nil
-	}
-	s.indexes = replaced(s.indexes, oldIndex, nextIndex)
+	oldIndex := s.indexOf(field.field, field.value.bytes)
+	nextIndex := oldIndex.replace(old, next)
+	s.indexes = s.indexes.replace(oldIndex, nextIndex)
+	s.byField = s.byField.replace(fieldHash(field.field, field.value.bytes), oldIndex, nextIndex)
 }
 
-func (s *Set[T]) indexOf(field *node) *index[T] {
-	for _, x := range s.indexes {
-		if sameField(x.field, field) {
-			return x
-		}
-	}
-	return nil
+// byAge is a hash that keeps groups of similar age together in a trie. They are
+// close in memory too, which makes evaluating them in turn faster.
+func byAge(serial uint64) uint64 { return serial / maxLeaf }
+
+func (s *Set[T]) indexOf(f field, name []byte) *index[T] {
+	return s.byField.find(fieldHash(f, name), func(x *index[T]) bool {
+		return x.field.field == f && bytes.Equal(x.field.value.bytes, name)
+	})
 }
 
 // mostSelective chooses the requirement that the fewest groups share, so that
 // filters like "type = 'order' AND customer = 17" are indexed by customer.
 func (s *Set[T]) mostSelective(options []requirement) (best requirement) {
-	fewest := math.MaxInt
+	lowest := math.MaxInt
 	for _, r := range options {
-		shared := 0
-		if x := s.indexOf(r.field); x != nil {
-			for _, h := range r.hashes {
-				shared += len(x.byValue.get(h))
-			}
-		}
-		if shared < fewest {
-			best, fewest = r, shared
+		if len(options) == 1 {
+			best = r
+		} else if cost := s.indexOf(r.field.field, r.field.value.bytes).cost(&r); cost < lowest {
+			best, lowest = r, cost
 		}
 	}
+	if best.hashes != nil {
+		best.intervals = nil
+	}
+	best.intervals = slices.Clone(best.intervals) // without spare capacity
 	return best
 }
 
@@ -146,7 +132,15 @@ func (s *Set[T]) Unfiltered() int {
 	if s == nil {
 		return 0
 	}
-	return len(s.unfiltered)
+	return s.unfiltered.len
+}
+
+// AppendUnfiltered appends the members under the nil filter.
+func (s *Set[T]) AppendUnfiltered(members []T) []T {
+	if s == nil {
+		return members
+	}
+	return s.unfiltered.appendTo(members)
 }
 
 // Match appends the members whose filters match m, and those whose filters were
@@ -155,13 +149,13 @@ func (s *Set[T]) Match(m *Message, matched, tooCostly []T) (_, _ []T) {
 	if s == nil {
 		return matched, tooCostly
 	}
-	matched = append(matched, s.unfiltered...)
+	matched = s.unfiltered.appendTo(matched)
 	s.candidates(m, func(g *group[T]) bool {
 		switch g.filter.Match(m) {
 		case Matched:
-			matched = append(matched, g.members...)
+			matched = g.members.appendTo(matched)
 		case TooCostly:
-			tooCostly = append(tooCostly, g.members...)
+			tooCostly = g.members.appendTo(tooCostly)
 		}
 		return true
 	})
@@ -174,21 +168,29 @@ func (s *Set[T]) candidates(m *Message, yield func(*group[T]) bool) bool {
 	if s.len == 1 { // a lookup costs as much as the filter
 		return s.byKey.each(yield)
 	}
-	var v value
-	for _, x := range s.indexes {
-		if !m.load(x.field.field.section()) {
-			continue
-		}
-		if m.read(&v, x.field.field, x.field.value.bytes); v.kind == kindNull {
-			continue
-		}
-		if h, ok := v.hash(); ok {
-			if !every(x.byValue.get(h), yield) {
-				return false
-			}
-		} else if !s.byKey.each(func(g *group[T]) bool { return g.field == nil || !sameField(g.field, x.field) || yield(g) }) {
+	return s.indexesFor(m, func(x *index[T]) bool { return x.candidates(m, yield) }) && s.unindexed.each(yield)
+}
+
+// indexesFor yields at least the indexes of the fields that m has. It goes through
+// the indexes or through the fields, whichever are fewer.
+func (s *Set[T]) indexesFor(m *Message, yield func(*index[T]) bool) bool {
+	const fixed = 2 * int(standardFields) // each also asJMS
+	if s.indexes.len <= fixed || !m.load(inApplication) || s.indexes.len <= fixed+len(m.props) {
+		return s.indexes.each(yield)
+	}
+	visit := func(f field, name []byte) bool {
+		x := s.indexOf(f, name)
+		return x == nil || yield(x)
+	}
+	for f := range standardFields {
+		if !visit(f, nil) || !visit(f|asJMS, nil) {
 			return false
 		}
 	}
-	return every(s.unindexed, yield)
+	for _, p := range m.props {
+		if name := m.bytes(p.key); m.property(name) == p.value && !visit(fieldApplication, name) { // not a duplicate
+			return false
+		}
+	}
+	return true
 }

@@ -1,7 +1,5 @@
 package filter
 
-import "slices"
-
 const (
 	trieBits = 4
 	trieMask = 1<<trieBits - 1
@@ -12,27 +10,27 @@ const (
 type trie[V comparable] struct {
 	children *[1 << trieBits]*trie[V] // nil in a leaf
 	hash     uint64
-	values   []V
+	values   bag[V]
 }
 
-func (t *trie[V]) get(hash uint64) []V {
+func (t *trie[V]) get(hash uint64) bag[V] {
 	for rest := hash; t != nil && t.children != nil; rest >>= trieBits {
 		t = t.children[rest&trieMask]
 	}
 	if t == nil || t.hash != hash {
-		return nil
+		return bag[V]{}
 	}
 	return t.values
 }
 
-// replace applies replaced to the values under hash.
+// replace applies bag.replace to the values under hash.
 func (t *trie[V]) replace(hash uint64, old, next V) *trie[V] {
-	return t.put(hash, replaced(t.get(hash), old, next), 0)
+	return t.put(hash, t.get(hash).replace(old, next), 0)
 }
 
-func (t *trie[V]) put(hash uint64, values []V, shift int) *trie[V] {
+func (t *trie[V]) put(hash uint64, values bag[V], shift int) *trie[V] {
 	if t == nil || t.children == nil && t.hash == hash {
-		if len(values) == 0 {
+		if values.len == 0 {
 			return nil
 		}
 		return &trie[V]{hash: hash, values: values}
@@ -58,40 +56,36 @@ func (t *trie[V]) put(hash uint64, values []V, shift int) *trie[V] {
 	return leaf
 }
 
+// find returns the value under hash that is the wanted one, or zero.
+func (t *trie[V]) find(hash uint64, wanted func(V) bool) (found V) {
+	values := t.get(hash)
+	values.each(func(v V) bool {
+		if !wanted(v) {
+			return true
+		}
+		found = v
+		return false
+	})
+	return found
+}
+
 // each calls yield until it returns false, and reports whether it never did.
 func (t *trie[V]) each(yield func(V) bool) bool {
+	return t.leaves(func(leaf *trie[V]) bool { return leaf.values.each(yield) })
+}
+
+// leaves is each for the values of one hash at a time.
+func (t *trie[V]) leaves(yield func(*trie[V]) bool) bool {
 	if t == nil {
 		return true
 	}
-	if t.children != nil {
-		for _, c := range t.children {
-			if !c.each(yield) {
-				return false
-			}
-		}
+	if t.children == nil {
+		return yield(t)
 	}
-	return every(t.values, yield)
-}
-
-func every[V any](values []V, yield func(V) bool) bool {
-	for _, v := range values {
-		if !yield(v) {
+	for _, c := range t.children {
+		if !c.leaves(yield) {
 			return false
 		}
 	}
 	return true
-}
-
-// replaced returns a copy of s with next in place of old. If old is zero it adds
-// next, and if next is zero it removes old.
-func replaced[V comparable](s []V, old, next V) []V {
-	var zero V
-	if old == zero {
-		return slices.Concat(s, []V{next})
-	}
-	i := slices.Index(s, old)
-	if next == zero {
-		return slices.Concat(s[:i], s[i+1:])
-	}
-	return slices.Concat(s[:i], []V{next}, s[i+1:])
 }

@@ -1,0 +1,96 @@
+package filter
+
+import (
+	"hash/maphash"
+	"slices"
+)
+
+// maxLeaf is the most values that a change of a bag copies, unless they are equal.
+const maxLeaf = 32
+
+// A bag is a persistent multiset: a change copies one path and leaves the old
+// version intact. The zero bag is empty.
+type bag[V comparable] struct {
+	len      int
+	values   []V                    // of a leaf, in the order in which they were added
+	children *[1 << trieBits]bag[V] // by the hash of the value; nil in a leaf
+}
+
+func (b bag[V]) with(v V) bag[V]    { return b.add(v, 0) }
+func (b bag[V]) without(v V) bag[V] { return b.remove(v, 0) }
+
+// replace returns b with next in place of old. If old is zero it only adds, and
+// if next is zero it only removes.
+func (b bag[V]) replace(old, next V) bag[V] {
+	var zero V
+	if old != zero {
+		b = b.without(old)
+	}
+	if next != zero {
+		b = b.with(next)
+	}
+	return b
+}
+
+func childIndex[V comparable](v V, shift int) uint64 {
+	return maphash.Comparable(seed, v) >> shift & trieMask
+}
+
+func (b bag[V]) add(v V, shift int) bag[V] {
+	if b.children == nil && (b.len < maxLeaf || shift >= 64) {
+		return bag[V]{len: b.len + 1, values: slices.Concat(b.values, []V{v})}
+	}
+	var children [1 << trieBits]bag[V]
+	if b.children != nil {
+		children = *b.children
+	}
+	for _, v := range append(slices.Clip(b.values), v) {
+		i := childIndex(v, shift)
+		children[i] = children[i].add(v, shift+trieBits)
+	}
+	return bag[V]{len: b.len + 1, children: &children}
+}
+
+func (b bag[V]) remove(v V, shift int) bag[V] {
+	if b.children == nil {
+		if i := slices.Index(b.values, v); i >= 0 {
+			return bag[V]{len: b.len - 1, values: slices.Concat(b.values[:i], b.values[i+1:])}
+		}
+		return b
+	}
+	children, i := *b.children, childIndex(v, shift)
+	if children[i] = children[i].remove(v, shift+trieBits); children[i].len == b.children[i].len {
+		return b
+	}
+	b = bag[V]{len: b.len - 1, children: &children}
+	if b.len <= maxLeaf/2 {
+		return bag[V]{len: b.len, values: b.appendTo(make([]V, 0, b.len))}
+	}
+	return b
+}
+
+func (b *bag[V]) appendTo(list []V) []V {
+	if b.children != nil {
+		for i := range b.children {
+			list = b.children[i].appendTo(list)
+		}
+	}
+	return append(list, b.values...)
+}
+
+// each calls yield until it returns false, and reports whether it never did.
+func (b *bag[V]) each(yield func(V) bool) bool {
+	if b.children != nil {
+		for i := range b.children {
+			if !b.children[i].each(yield) {
+				return false
+			}
+		}
+	}
+	for _, v := range b.values {
+		if !yield(v) {
+			return false
+		}
+	}
+	return true
+}

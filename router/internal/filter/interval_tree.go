@@ -1,0 +1,126 @@
+package filter
+
+import (
+	"cmp"
+	"hash/maphash"
+	"strings"
+)
+
+// An intervalTree finds the groups whose intervals overlap a given one. It is a
+// persistent treap, ordered by the low end and then by the key of the filter: a
+// change copies one path. nil is empty.
+type intervalTree[T comparable] struct {
+	left, right *intervalTree[T]
+	maxHigh     *point // of the subtree
+	priority    uint64 // random, and no lower than those of the children
+
+	*interval // group.intervals[at]
+	group     *group[T]
+	at        int
+}
+
+func newIntervalTree[T comparable](g *group[T], at int) intervalTree[T] {
+	i := &g.intervals[at]
+	return intervalTree[T]{priority: maphash.Comparable(seed, i), interval: i, group: g, at: at}
+}
+
+// replace returns t with the intervals of next in place of those of old. Either may be nil.
+func (t *intervalTree[T]) replace(old, next *group[T]) *intervalTree[T] {
+	for at := range cmp.Or(old, next).intervals {
+		if old != nil {
+			entry := newIntervalTree(old, at)
+			t = t.remove(&entry)
+		}
+		if next != nil {
+			entry := newIntervalTree(next, at)
+			t = t.insert(&entry)
+		}
+	}
+	return t
+}
+
+func (t *intervalTree[T]) before(u *intervalTree[T]) bool {
+	if order := t.low.compare(&u.low); order != 0 {
+		return order < 0
+	}
+	return strings.Compare(t.group.filter.key, u.group.filter.key) < 0
+}
+
+// withChildren returns a copy of the root of t.
+func (t *intervalTree[T]) withChildren(left, right *intervalTree[T]) *intervalTree[T] {
+	next := *t
+	next.left, next.right, next.maxHigh = left, right, &t.high
+	for _, child := range [...]*intervalTree[T]{left, right} {
+		if child != nil && child.maxHigh.compare(next.maxHigh) > 0 {
+			next.maxHigh = child.maxHigh
+		}
+	}
+	return &next
+}
+
+func (t *intervalTree[T]) insert(entry *intervalTree[T]) *intervalTree[T] {
+	switch {
+	case t == nil || entry.priority > t.priority:
+		return entry.withChildren(t.split(entry))
+	case entry.before(t):
+		return t.withChildren(t.left.insert(entry), t.right)
+	}
+	return t.withChildren(t.left, t.right.insert(entry))
+}
+
+// split returns what is before entry, and the rest.
+func (t *intervalTree[T]) split(entry *intervalTree[T]) (left, right *intervalTree[T]) {
+	switch {
+	case t == nil:
+		return nil, nil
+	case t.before(entry):
+		left, right = t.right.split(entry)
+		return t.withChildren(t.left, left), right
+	}
+	left, right = t.left.split(entry)
+	return left, t.withChildren(right, t.right)
+}
+
+// remove requires that t has the entry.
+func (t *intervalTree[T]) remove(entry *intervalTree[T]) *intervalTree[T] {
+	switch {
+	case t.interval == entry.interval:
+		return t.left.join(t.right)
+	case entry.before(t):
+		return t.withChildren(t.left.remove(entry), t.right)
+	}
+	return t.withChildren(t.left, t.right.remove(entry))
+}
+
+// join requires that all of t is before all of right.
+func (t *intervalTree[T]) join(right *intervalTree[T]) *intervalTree[T] {
+	switch {
+	case t == nil || right == nil:
+		return cmp.Or(t, right)
+	case t.priority > right.priority:
+		return t.withChildren(t.left, t.right.join(right))
+	}
+	return right.withChildren(t.join(right.left), right.right)
+}
+
+// overlapping calls yield once for each group that overlaps i, until it returns
+// false, and reports whether it never did.
+func (t *intervalTree[T]) overlapping(i *interval, yield func(*group[T]) bool) bool {
+	for ; t != nil && t.maxHigh.compare(&i.low) >= 0; t = t.right {
+		if !t.left.overlapping(i, yield) {
+			return false
+		}
+		if t.low.compare(&i.high) > 0 {
+			break
+		}
+		if t.firstToReach(&i.low) && !yield(t.group) {
+			return false
+		}
+	}
+	return true
+}
+
+// firstToReach reports whether the root of t is the first interval of its group that does not end before p.
+func (t *intervalTree[T]) firstToReach(p *point) bool {
+	return t.high.compare(p) >= 0 && (t.at == 0 || t.group.intervals[t.at-1].high.compare(p) < 0)
+}

@@ -46,12 +46,20 @@ func (f *linkFailure) HandlePost(*transport.Post) {
 	}
 }
 
-// propFilter is the flow property in which the receiving end of an edge link says which messages it
-// wants. The binary value holds until the next one; an empty value asks for all.
-const propFilter = "sluice.filter"
+// The receiving end of an edge link says which messages it wants in one of these flow properties. Both are binary.
+const (
+	propFilter      = "sluice.filter"       // the summary, which holds until the next one; empty asks for all
+	propFilterParts = "sluice.filter-parts" // a change of it, for a peer with FilterParts
+)
 
 // flowOverhead bounds the bytes of a flow frame apart from that value.
-const flowOverhead = 128
+const flowOverhead = 160
+
+// Limits of the summaries that a connection tells in parts.
+const (
+	maxSummaryBytes = 1 << 20 // of all links
+	smallSummary    = 8 << 10 // is told even beyond that
+)
 
 // A Summarizer is a Forwarder that knows which messages of an edge link are wanted.
 type Summarizer interface {
@@ -59,9 +67,51 @@ type Summarizer interface {
 	SummaryFor(r *Receiver, maxBytes int) []byte
 }
 
+// A SummaryFeed returns the next change of a link's summary in at most maxBytes, or nil. More says that
+// another follows. Told is the size of what the peer then has, which budget bounds.
+type SummaryFeed func(maxBytes, budget int) (update []byte, told int, more bool)
+
+// A feeder is a Summarizer that also tells its summary in parts.
+type feeder interface {
+	SummaryFeed(r *Receiver) SummaryFeed
+}
+
+// summaryFeeds are those of a connection, and are guarded by its lock.
+type summaryFeeds struct {
+	byLink map[*Receiver]linkFeed
+	told   int
+}
+
+type linkFeed struct {
+	next SummaryFeed
+	told int
+}
+
+func (x *summaryFeeds) next(r *Receiver, from feeder, maxBytes int) (update []byte, more bool) {
+	feed, ok := x.byLink[r]
+	if !ok {
+		if feed.next = from.SummaryFeed(r); feed.next == nil {
+			return nil, false
+		}
+	}
+	others := x.told - feed.told
+	update, feed.told, more = feed.next(maxBytes, max(maxSummaryBytes-others, smallSummary))
+	x.byLink[r], x.told = feed, others+feed.told
+	return update, more
+}
+
+// remove forgets a link. X may be nil.
+func (x *summaryFeeds) remove(r *Receiver) {
+	if x != nil {
+		x.told -= x.byLink[r].told
+		delete(x.byLink, r)
+	}
+}
+
 // A summarized Destination takes what the Summarizer at the other end has said. The bytes are borrowed.
 type summarized interface {
 	SetSummary(summary []byte, by *transport.Conn)
+	UpdateSummary(update []byte, by *transport.Conn)
 }
 
 // TakesSummary reports whether the peer filters what it sends on the link.
@@ -74,21 +124,46 @@ func (r *Receiver) SummaryChanged(by *transport.Conn) {
 	}
 }
 
-// encodeSummary replaces the properties of f. Links of multicast addresses have no others.
+// encodeSummary adds the summary, or its next change, to the properties of f.
 func (r *Receiver) encodeSummary(f *frames.Flow) {
 	r.summaryDue.Store(false)
-	if from, ok := r.forward.(Summarizer); ok {
-		summary := from.SummaryFor(r, int(min(r.Conn().Remote().MaxFrameSize, 1<<20))-flowOverhead)
-		b, mark := encoding.BeginMap(nil)
-		b = encoding.AppendBinary(encoding.AppendSymbol(b, propFilter), summary)
-		f.Properties = encoding.EndMap(b, mark, 2)
+	p, maxBytes := r.peer, int(min(r.Conn().Remote().MaxFrameSize, 1<<20))-flowOverhead
+	if from, ok := r.forward.(feeder); ok && p.FilterParts {
+		if p.feeds == nil {
+			p.feeds = &summaryFeeds{byLink: map[*Receiver]linkFeed{}}
+		}
+		update, more := p.feeds.next(r, from, maxBytes)
+		if update != nil {
+			addFlowProperty(f, propFilterParts, update)
+		}
+		if more {
+			r.SummaryChanged(nil)
+		}
+	} else if from, ok := r.forward.(Summarizer); ok {
+		addFlowProperty(f, propFilter, from.SummaryFor(r, maxBytes))
 	}
+}
+
+func addFlowProperty(f *frames.Flow, name string, value []byte) {
+	b, mark := encoding.BeginMap(nil)
+	d := encoding.NewDecoder(f.Properties)
+	n, others, err := d.Map()
+	if err == nil {
+		b = append(b, others.Rest()...)
+	}
+	f.Properties = encoding.EndMap(encoding.AppendBinary(encoding.AppendSymbol(b, name), value), mark, n+2)
 }
 
 // decodeSummary passes on the summary in f, if there is one. A value of another type asks for all messages.
 func (s *Sender) decodeSummary(f *frames.Flow) {
-	value, found := flowProperty(f, propFilter)
-	if to, ok := s.outlet.to.(summarized); ok && found {
+	to, ok := s.outlet.to.(summarized)
+	if !ok {
+		return
+	}
+	if value, found := flowProperty(f, propFilterParts); found && s.peer.FilterParts {
+		update, _ := value.Binary()
+		to.UpdateSummary(update, s.conn)
+	} else if value, found := flowProperty(f, propFilter); found {
 		summary, _ := value.Binary()
 		to.SetSummary(summary, s.conn)
 	}

@@ -40,6 +40,8 @@ type Peer struct {
 	MeshCredit bool
 	// Filters says that the peer is a router which knows the outcome unmatched and filter summaries.
 	Filters bool
+	// FilterParts says that it takes the summaries of an edge connection in parts.
+	FilterParts bool
 	// Turns says that the peer is a router which takes part in ordering streams (total_order.go).
 	Turns bool
 	// Private keeps links from being told to other routers.
@@ -47,7 +49,8 @@ type Peer struct {
 	// Cost is that of the way to receivers at the peer.
 	Cost uint32
 
-	ordering *ordering // nil until it is needed
+	ordering *ordering     // nil until it is needed
+	feeds    *summaryFeeds // likewise
 }
 
 // ClientPeer is a client or a broker. ID is the id of this router.

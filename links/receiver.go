@@ -208,6 +208,7 @@ func (r *Receiver) Gone(closed bool) {
 	r.weigh()
 	r.endTuning()
 	r.unlistAddressLink()
+	r.peer.feeds.remove(r)
 	r.forward.Leave(r)
 	r.info.Past.add(&r.Counters)
 }

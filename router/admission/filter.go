@@ -46,3 +46,11 @@ func (g *guard) SummaryFor(r *links.Receiver, maxBytes int) []byte {
 	}
 	return nil
 }
+
+// SummaryFeed is the same for a summary in parts.
+func (g *guard) SummaryFeed(r *links.Receiver) links.SummaryFeed {
+	if a, ok := g.Forwarder.(*forward.Address); ok {
+		return a.SummaryFeed(r)
+	}
+	return nil
+}

@@ -147,6 +147,7 @@ func (c *Client) resolveSource(r *Request, reply *frames.Attach) (a *forward.Add
 // a shared subscription, whose filter is part of its identity.
 func (c *Client) subscribe(r *Request, reply *frames.Attach) (*forward.Address, *amqp.Error) {
 	s := r.subscription
+	var selects *filter.Filter // nil if the name has a placeholder, and an edge router has sent it
 	if s.shared && !c.routed.Router {
 		filters, err := filter.Compile(r.Source.Filter)
 		switch {
@@ -157,11 +158,17 @@ func (c *Client) subscribe(r *Request, reply *frames.Attach) (*forward.Address, 
 		case s.Share == "":
 			return nil, errUnnamedShare
 		}
-		s.Filter = filters.Filter.Key()
+		selects = filters.Filter
 		reply.Source.Capabilities = common(r.Source.Capabilities, capShared, capGlobal)
 		reply.OfferedCapabilities = []amqp.Symbol{capSharedSubs}
-	} else if _, err := filter.Decode(s.Filter); err != nil {
-		return nil, err.AMQP()
+	} else if !s.HasPlaceholder() {
+		var err *filter.Error
+		if selects, err = filter.Decode(s.Filter); err != nil {
+			return nil, err.AMQP()
+		}
+	}
+	if selects != nil {
+		s.SetFilter(selects) // for an edge router too, because the tenant may have made the name longer
 	}
 	if refusal := s.Validate(); refusal != nil {
 		return nil, refusal
@@ -177,7 +184,9 @@ func (c *Client) subscribe(r *Request, reply *frames.Attach) (*forward.Address, 
 	if table.Topics.SubscriptionBytes() >= maxSubscriptionBytes && table.Find(name) == nil {
 		return nil, amqp.Errorf(amqp.CondResourceLimitExceeded, "the wildcard and shared subscriptions of the mesh take %d MiB already; use fewer, or shorter patterns and filters", maxSubscriptionBytes>>20)
 	}
-	return table.Acquire(name), nil
+	a := table.Acquire(name)
+	a.LearnFilter(selects)
+	return a, nil
 }
 
 // common returns those of the supported capabilities that a peer has asked for.

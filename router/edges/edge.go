@@ -64,6 +64,7 @@ func (e *Edge) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	e.peer = links.EdgePeer(e.Edges.Identity.ID, slices.Contains(peer.OfferedCapabilities, qd.CapSure), side, e.hop, qd.Dispatch(c, peer))
 	e.peer.MeshCredit = slices.Contains(peer.OfferedCapabilities, qd.CapCredit)
 	e.peer.Filters = slices.Contains(peer.OfferedCapabilities, qd.CapFilters)
+	e.peer.FilterParts = slices.Contains(peer.OfferedCapabilities, qd.CapFilterParts)
 	e.peer.Turns = slices.Contains(peer.OfferedCapabilities, qd.CapTurns)
 	e.clients = admission.NewClient(e.Edges.Router, e.Budgets, e.peer, links.EdgeUplink)
 	e.clients.ForRouter()

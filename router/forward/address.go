@@ -94,6 +94,7 @@ func (a *Address) Forward(r *links.Receiver, batch []*links.Delivery) {
 // enqueue is the only way into an address. It takes deliveries or shares. It returns the address that has
 // them if that is over its high mark: a, or its twin.
 func (a *Address) enqueue(batch []*links.Delivery, by *transport.Conn) (full *Address) {
+	batch, restricted := a.subscriber().screen(batch, by)
 	a.mu.Lock()
 	var filters *evaluation
 	if a.selection != nil {
@@ -106,7 +107,7 @@ func (a *Address) enqueue(batch []*links.Delivery, by *transport.Conn) (full *Ad
 	}
 	a.activate()
 	a.dests.run = run{rest: links.Messages(batch)}
-	freed := false // reserved credit, which others take if the message does not
+	freed := restricted // reserved credit, which others take if the message does not
 	for _, d := range batch {
 		if d.Metered && a.metering != nil {
 			if from := a.laneOf(d).source; from != nil && from.arrived(d.Len(), by) {

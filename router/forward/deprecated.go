@@ -1,6 +1,12 @@
 package forward
 
-import "sluice/links"
+import (
+	"math"
+
+	"sluice/links"
+	"sluice/router/internal/filter"
+	"sluice/router/internal/summary"
+)
 
 // AddSource is the former name of Address.Join.
 //
@@ -71,3 +77,14 @@ func (n *Anonymous) ProbeAddress(*links.Receiver, string, links.Probe) {}
 //
 // Deprecated: It named the address in a probe, and there are none.
 func (s *Destination) RemoteAddress([]byte) string { return "" }
+
+// SetFarFilters limits the destination behind hop to messages that match one of the filters; none
+// lifts the limit.
+//
+// Deprecated: Use [Address.SetFarSummary].
+func (a *Address) SetFarFilters(hop *links.Hop, filters []*filter.Filter) {
+	var whole summary.Replica
+	whole.Replace(filter.AppendSummary(nil, filters), math.MaxInt)
+	parts, complete := whole.Parts()
+	a.SetFarSummary(hop, parts, complete)
+}

@@ -91,7 +91,9 @@ func (p *destinations) behind(hop *links.Hop) *Destination {
 func (p *destinations) elsewhereToo() bool { return len(p.list) > int(p.local) }
 
 // may tells whether what is in l may go to s.
-func (p *destinations) may(l *lane, s *Destination) bool { return p.selective == 0 || l.may(s) }
+func (p *destinations) may(l *lane, s *Destination) bool {
+	return p.selective == 0 && l.Audience == nil || l.may(s)
+}
 
 // nowhere tells whether nothing in l can ever go to one of the destinations
 // that are there.
@@ -102,7 +104,8 @@ func (p *destinations) nowhere(l *lane) bool {
 // here tells whether what is in l may go to a receiver of this router. It passes over those
 // on the side where the messages have come from.
 func (p *destinations) here(l *lane) bool {
-	if l.Side == nil && !l.Ordered && (len(p.list) == 0 || p.list[0].address.selection == nil) {
+	unfiltered := l.Audience == nil && (len(p.list) == 0 || p.list[0].address.selection == nil)
+	if l.Side == nil && !l.Ordered && unfiltered {
 		return len(p.list) > len(p.routers)
 	}
 	return slices.ContainsFunc(p.list, func(s *Destination) bool { return !s.elsewhere() && l.may(s) })

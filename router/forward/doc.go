@@ -27,12 +27,15 @@
 //	ready.go        receivers here with credit and room: no others are looked at
 //	senders.go      who sends, and the gate that keeps them from a full address
 //	multicast.go    a share of each message for all destinations
-//	selection.go    their filters; evaluation.go applies them, and summary.go tells other routers
+//	selection.go    their filters; evaluation.go applies them
+//	summary.go      tells other routers the filters (demand.go); alternatives.go takes theirs
 //	sharing.go      credit that other sluice routers have here, and this one has there
 //	side.go         receivers and senders at either end of an edge connection
 //	metering.go     credit over edge connections; source.go is one incoming link of those
 //	broker.go       auto-links from brokers, which are metered likewise
-//	topics.go       topics and their subscriptions (subscription.go)
+//	topics.go       topics and their subscriptions (subscription.go), indexed in group.go
+//	shared_filter.go
+//	                the filter of a shared subscription, at its address
 //	replies.go      replies of services, so that no client holds up the others
 //
 // Around it:

@@ -21,6 +21,8 @@ type evaluation struct {
 	at      int            // index into matches
 	failed  []*Destination // receivers whose filters were too costly
 
+	audiences []*links.Audience // of the messages of a run for a shared subscription
+
 	message filter.Message
 	prefix  []byte
 	scratch []*Destination
@@ -143,7 +145,7 @@ func (a *Address) forwardFiltered(d *links.Delivery, e *evaluation, by *transpor
 	if d.Shares() > 0 { // a share cannot be taken apart
 		d = a.branch(d, by)
 	}
-	skips := routable && a.multicast != nil && !a.multicast.goesBeyond(d)
+	skips := routable && a.multicast != nil && !a.multicast.goesBeyond(d) && d.Audience != delegated
 	for d.Left() > 0 {
 		if skips {
 			if n := e.skip(d.Left()); n > 0 {
@@ -163,6 +165,9 @@ func (a *Address) forwardOne(d *links.Delivery, e *evaluation, routable bool, by
 	if m != nil && m.goesBeyond(d) {
 		targets = m.withBeyond(targets)
 	}
+	if d.Audience == delegated && a.isTopic() {
+		targets = a.withUplink(targets)
+	}
 	unwanted := len(targets) == 0 && routable && !missed
 	switch {
 	case m == nil:
@@ -179,7 +184,7 @@ func (a *Address) forwardOne(d *links.Delivery, e *evaluation, routable bool, by
 	}
 }
 
-// nobody is the audience of a reply that no filter matches.
+// nobody is the audience of a reply, or a message of a shared subscription, that no filter matches.
 var nobody = new(links.Audience)
 
 // audience returns that of a reply for these receivers. Replies with the same one wait in one lane, so
@@ -201,6 +206,12 @@ func (a *Address) audience(targets []*Destination) *links.Audience {
 // selected reports whether the filter of s, if it has one, admits what is in the lane. Multicast
 // messages have been selected before they wait.
 func (l *lane) selected(s *Destination) bool {
+	switch l.Audience {
+	case nobody:
+		return false
+	case undecided:
+		return !s.isClient()
+	}
 	return s.wants == nil || s.address.multicast != nil || l.Audience != nil && slices.Contains(l.Audience.Outlets, s.Outlet)
 }
 

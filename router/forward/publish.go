@@ -3,7 +3,6 @@ package forward
 import (
 	"slices"
 
-	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/internal/filter"
@@ -21,14 +20,34 @@ type publication struct {
 	name    string
 	own     *Address    // leads to the receivers of the topic itself; nil if it has none
 	ownSide *links.Side // if not nil, keeps the message from a side that joins meanwhile
-	matched []*subscriber
-	chosen  []*subscriber // of matched, those that want the present message
+	groups  []*group
+
+	plain    []*subscriber // those that get every message
+	filtered []groupIndex  // the others
+	chosen   []*subscriber // those that want the present message
+
+	// At an edge router, the shared subscriptions that are left to the interior router.
+	upAlways bool
+	upIf     []groupIndex
 }
+
+// A groupIndex is a snapshot of the filtered subscriptions of a group.
+type groupIndex struct {
+	group *group
+	index *filter.Set[*subscriber]
+}
+
+// delegated is the audience of a message that goes up from an edge router whatever the interior router's
+// summary says. That has a shared subscription of this router only a round trip after it has begun.
+var delegated = new(links.Audience)
 
 func (p *publication) forgetTopic() {
 	if p.name != "" {
-		clear(p.matched[:cap(p.matched)])
+		clear(p.groups[:cap(p.groups)])
+		clear(p.plain[:cap(p.plain)])
+		clear(p.filtered[:cap(p.filtered)])
 		clear(p.chosen[:cap(p.chosen)])
+		clear(p.upIf[:cap(p.upIf)])
 		p.name, p.own, p.ownSide = "", nil, nil
 	}
 }
@@ -42,13 +61,13 @@ func (p *dispatcher) publish(a *Address, batch []*links.Delivery) {
 	if u := batch[len(batch)-1].Upload(); u.Active() {
 		a.topic.setStallTimeout(u, p.name)
 	}
-	filtered := slices.ContainsFunc(p.matched, func(s *subscriber) bool { return s.filter != nil })
+	filtered := len(p.filtered)+len(p.upIf) > 0
 	// A subscription with selectors needs a branch to take a run apart, which is too costly for many.
-	selects := len(p.matched) >= wideFanOut && slices.ContainsFunc(p.matched, func(s *subscriber) bool { return s.selects.Load() })
+	selects := len(p.plain) >= wideFanOut && slices.ContainsFunc(p.plain, func(s *subscriber) bool { return s.selects.Load() })
 	for _, d := range batch {
 		forged := !d.FromInterior() && d.ClaimsTopic()
 		alike := !forged && !filtered && !selects
-		if d.Len() == 1 || alike && (d.Forkable() || !p.forks(p.matched)) {
+		if d.Len() == 1 || alike && (d.Forkable() || !p.forks(p.plain)) {
 			p.publishOne(a, d, forged, filtered)
 			continue
 		}
@@ -62,20 +81,22 @@ func (p *dispatcher) publish(a *Address, batch []*links.Delivery) {
 // match finds where the messages of a batch go.
 func (p *dispatcher) match(a *Address, batch []*links.Delivery) {
 	t, first := a.topic, batch[0]
-	p.name, p.own, p.ownSide, p.matched = t.name, a, nil, p.matched[:0]
+	p.name, p.own, p.ownSide = t.name, a, nil
+	p.plain, p.filtered, p.upIf, p.upAlways = p.plain[:0], p.filtered[:0], p.upIf[:0], false
 	if a == t.unlinked {
 		p.name, p.own = address.Trim(string(first.To())), nil
 	}
 	if first.FromInterior() {
 		return
 	}
-	goesUp := false
+	goesUp, summarized := false, false
 	if p.own != nil {
 		a.mu.Lock()
 		if a.dests.nowhere(&lane{Provenance: first.Provenance}) {
 			p.own = nil
 		}
 		goesUp = t.beyond != nil && a.sides.on[t.beyond.Side()] > 0
+		summarized = a.selection != nil
 		p.unmeter(a, batch)
 	} else {
 		for _, d := range batch {
@@ -91,34 +112,48 @@ func (p *dispatcher) match(a *Address, batch []*links.Delivery) {
 	if t.beyond != nil && !goesUp {
 		p.ownSide = t.beyond.Side()
 	}
-	sharedBeyond, delegated := goesUp && t.beyond.Topics(), false
+	sharedBeyond := goesUp && t.beyond.Topics()
 	t.mu.RLock()
-	p.matched = slices.DeleteFunc(t.index.Match(p.matched, p.name), func(s *subscriber) bool {
-		if sharedBeyond && s.shared() {
-			delegated = true
-			return true
+	defer t.mu.RUnlock()
+	p.groups = t.index.Match(p.groups[:0], p.name)
+	for _, g := range p.groups {
+		for _, s := range g.wildcards {
+			if s.audience != (extent{1, first.Side}) {
+				p.plain = append(p.plain, s)
+			}
 		}
-		return s.audience == extent{1, first.Side}
-	})
-	t.mu.RUnlock()
-	if delegated {
-		a.unfilterUplink(p.r.Conn())
+		if !sharedBeyond {
+			p.take(g)
+		} else if p.own == a && g.hasShared() {
+			p.delegate(g, summarized)
+		}
 	}
 }
 
-// unfilterUplink drops the interior router's summary for a topic with a shared subscription here. That
-// router withdraws it too, but a round trip after the subscription has begun.
-func (a *Address) unfilterUplink(by *transport.Conn) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.selection == nil {
-		return
+// take adds the shared subscriptions of a group.
+func (p *publication) take(g *group) {
+	if p.plain = append(p.plain, g.unfiltered...); g.index != nil {
+		p.filtered = append(p.filtered, groupIndex{g, g.index})
 	}
-	for _, s := range a.dests.list {
-		if s.wants != nil && s.side == a.topic.beyond.Side() {
-			s.setAlternatives(nil, by)
+}
+
+// delegate leaves them to the interior router. Their filters are worth applying here only if it has a summary.
+func (p *publication) delegate(g *group, summarized bool) {
+	if summarized && len(g.unfiltered) == 0 {
+		p.upIf = append(p.upIf, groupIndex{g, g.index})
+	} else {
+		p.upAlways = true
+	}
+}
+
+// withUplink adds the link to the interior router to the targets of a message.
+func (a *Address) withUplink(targets []*Destination) []*Destination {
+	for _, s := range a.dests.routers {
+		if s.side == a.topic.beyond.Side() && !slices.Contains(targets, s) {
+			targets = append(targets, s)
 		}
 	}
+	return targets
 }
 
 // unmeter accounts for messages that have come on the credit of a, and unlocks it.
@@ -141,9 +176,12 @@ func (p *publication) forks(to []*subscriber) bool {
 
 // publishOne takes one message, or a run whose messages all go the same ways.
 func (p *dispatcher) publishOne(a *Address, d *links.Delivery, forged, filtered bool) {
-	to := p.matched
+	to, up := p.plain, false
 	if filtered {
-		to = p.choose(d)
+		to, up = p.choose(d)
+	}
+	if up || p.upAlways {
+		d.Audience = delegated
 	}
 	if forged {
 		d.DropTopicClaim()
@@ -169,23 +207,30 @@ func (p *dispatcher) publishOne(a *Address, d *links.Delivery, forged, filtered 
 	}
 }
 
-// choose applies the filters of shared subscriptions.
-func (p *dispatcher) choose(d *links.Delivery) []*subscriber {
+// choose applies the filters of shared subscriptions. One that is too costly gets the message, and decides at
+// its address. Up says that a delegated one wants the message.
+func (p *dispatcher) choose(d *links.Delivery) (to []*subscriber, up bool) {
 	e := newEvaluation()
 	defer e.release()
 	message := e.read(d, 0)
-	p.chosen = p.chosen[:0]
-	for _, s := range p.matched {
-		switch s.filter.Match(message) {
-		case filter.Matched:
-			p.chosen = append(p.chosen, s)
-		case filter.TooCostly:
-			s.tooCostly(p.r.Conn())
-		default:
-			s.unmatched.Add(1)
-		}
+	for _, g := range p.upIf {
+		p.chosen = g.match(message, p.chosen[:0])
+		up = up || len(p.chosen) > 0
 	}
-	return p.chosen
+	p.chosen = append(p.chosen[:0], p.plain...)
+	for _, g := range p.filtered {
+		g.group.evaluated.Add(1)
+		p.chosen = g.match(message, p.chosen)
+	}
+	for _, s := range p.chosen[len(p.plain):] {
+		s.chosen.Add(1)
+	}
+	return p.chosen, up
+}
+
+func (g groupIndex) match(m *filter.Message, found []*subscriber) []*subscriber {
+	found, tooCostly := g.index.Match(m, found, nil)
+	return append(found, tooCostly...)
 }
 
 // fork leaves the caller with a share of d for each subscription. The receivers of the topic itself get a

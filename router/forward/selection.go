@@ -22,10 +22,8 @@ type filterIndex struct {
 
 // A condition says which messages a destination wants.
 type condition struct {
-	// filters are alternatives: the filter of a receiver, which is nil with no-local alone, or the
-	// summary of other routers.
-	filters []*filter.Filter
-	summary bool
+	filter  *filter.Filter // of a receiver; nil with no-local alone
+	summary *alternatives  // of other routers; nil for a receiver
 	noLocal bool
 	failed  bool // the filter was too costly, and the link is closing
 
@@ -36,13 +34,6 @@ type condition struct {
 // indexBytes is about what a filter needs in a selection, besides its own size.
 const indexBytes = 512
 
-func (c *condition) size() (bytes int64) {
-	for _, f := range c.filters {
-		bytes += int64(f.Size()) + indexBytes
-	}
-	return bytes
-}
-
 // AppliesFilters reports whether receivers of the address may have filters.
 func (a *Address) AppliesFilters() bool { return a.multicast != nil || a.replies != nil }
 
@@ -50,7 +41,7 @@ func (a *Address) AppliesFilters() bool { return a.multicast != nil || a.replies
 func (a *Address) NewFilteredSender(attach *frames.Attach, b links.Budgets, p *links.Peer, info links.Info, want filter.Request) *links.Sender {
 	s := a.newLink(attach, b, p, info)
 	if want.Filter != nil || want.NoLocal {
-		s.wants = &condition{filters: []*filter.Filter{want.Filter}, noLocal: want.NoLocal}
+		s.wants = &condition{filter: want.Filter, noLocal: want.NoLocal}
 	}
 	return s.Link()
 }
@@ -61,7 +52,7 @@ func (a *Address) indexFilters(s *Destination) (changed bool) {
 	switch {
 	case a.selection != nil:
 		return a.selection.add(s)
-	case s.wants == nil:
+	case s.plain():
 		return false
 	}
 	a.selection = new(selection)
@@ -76,7 +67,7 @@ func (a *Address) unindexFilters(s *Destination) (changed bool) {
 }
 
 func (a *Address) filtersChanged(summary bool, by *transport.Conn) {
-	if summary {
+	if summary || a.selection == nil && len(a.dests.list) <= plainForAll {
 		a.summaryChanged(by)
 	}
 	if a.selection != nil && a.selection.filtered.Len() == 0 {
@@ -88,29 +79,43 @@ func (a *Address) filtersChanged(summary bool, by *transport.Conn) {
 }
 
 func (x *selection) add(s *Destination) (changed bool) {
-	if c := s.wants; c == nil {
-		x.plain = x.plain.With(nil, s)
-	} else {
+	if c := s.wants; c != nil {
 		c.since, c.matched = x.evaluated, 0
-		for _, f := range c.filters {
-			x.filtered = x.filtered.With(f, s)
-		}
-		s.charge(c.size())
 	}
-	return x.demand.count(s, 1)
+	return x.countAll(s, 1)
 }
 
-func (x *selection) remove(s *Destination) (changed bool) {
-	if c := s.wants; c == nil {
-		x.plain = x.plain.Without(nil, s)
-	} else {
-		for _, f := range c.filters {
-			x.filtered = x.filtered.Without(f, s)
-		}
-		s.charge(-c.size())
+func (x *selection) remove(s *Destination) (changed bool) { return x.countAll(s, -1) }
+
+// countAll counts a destination that comes (n = 1) or goes (-1).
+func (x *selection) countAll(s *Destination, n int) (changed bool) {
+	x.demand.track(s, n)
+	if s.plain() {
+		x.plain = changeSet(x.plain, nil, s, n)
+		return x.demand.count(nil, s.announced(), n)
 	}
-	return x.demand.count(s, -1)
+	for f := range s.filters {
+		changed = x.count(s, f, n) || changed
+	}
+	return changed
 }
+
+// count is the same for one of its filters.
+func (x *selection) count(s *Destination, f *filter.Filter, n int) (changed bool) {
+	x.filtered = changeSet(x.filtered, f, s, n)
+	s.charge(int64(n * (f.Size() + indexBytes)))
+	return x.demand.count(f, s.announced(), n)
+}
+
+func changeSet(set *filter.Set[*Destination], f *filter.Filter, s *Destination, n int) *filter.Set[*Destination] {
+	if n > 0 {
+		return set.With(f, s)
+	}
+	return set.Without(f, s)
+}
+
+// announced reports whether the mesh hears of s from this router.
+func (s *Destination) announced() bool { return !s.far() && !s.private }
 
 // charge counts the filters or the subscription of a link as memory of its connection.
 func (s *Destination) charge(bytes int64) {
@@ -136,8 +141,8 @@ func (a *Address) FilteredReceivers() (list []FilteredReceiver) {
 		return nil
 	}
 	for _, s := range a.dests.list {
-		if c := s.wants; c != nil && !c.summary {
-			list = append(list, FilteredReceiver{s.Link(), c.filters[0], c.noLocal, c.matched, a.selection.evaluated - c.since - c.matched})
+		if c := s.wants; c != nil && c.summary == nil {
+			list = append(list, FilteredReceiver{s.Link(), c.filter, c.noLocal, c.matched, a.selection.evaluated - c.since - c.matched})
 		}
 	}
 	return list

@@ -174,7 +174,7 @@ func (a *Address) receives(from links.Provenance) bool {
 	a.mu.Lock()
 	own := !a.dests.nowhere(&lane{Provenance: from})
 	a.mu.Unlock()
-	return own || a.isTopic() && len(a.topic.match(nil, a.topic.name)) > 0
+	return own || a.isTopic() && len(a.topic.groups(nil, a.topic.name)) > 0
 }
 
 // spread returns the message for the receivers of the address itself; nil if there are none.

@@ -9,20 +9,30 @@ import (
 	"sluice/links"
 	"sluice/router/internal/filter"
 	"sluice/router/internal/subscription"
+	"sluice/router/internal/summary"
 )
 
 // A subscriber is the hidden address of a subscription: multicast for a wildcard, balanced for a
 // shared one. It is in the index of Topics while it has a destination.
 type subscriber struct {
-	a      *Address
-	spec   subscription.Spec
-	filter *filter.Filter // of a shared subscription; the receivers of others have their own
+	a    *Address
+	spec subscription.Spec
 
-	audience extent // where its messages may come from; changed under both a.mu and Topics.mu
+	// Of a shared subscription; the receivers of others have their own filters (shared_filter.go).
+	filter      atomic.Pointer[filter.Filter] // nil if it has none, or that is not known yet
+	placeholder bool                          // the name does not have the filter itself
+	told        *summary.Layout               // of such a filter, once it is known; guarded by a.mu
 
-	matched, unmatched atomic.Uint64
-	selects            atomic.Bool // its receivers have selectors
-	lag                lag         // of a shared subscription
+	// Changed under both a.mu and Topics.mu.
+	audience  extent // where its messages may come from
+	group     *group // nil while it has no destination
+	evaluated uint64 // messages that its filter has seen, less group.evaluated while that counts them
+	place     int    // in its list of the group; guarded by Topics.mu
+
+	matched atomic.Uint64
+	chosen  atomic.Uint64 // of them, those that its filter has seen
+	selects atomic.Bool   // its receivers have selectors
+	lag     lag           // of a shared subscription
 }
 
 // newSubscriber returns nil unless a is a valid hidden address.
@@ -31,11 +41,15 @@ func newSubscriber(a *Address) *subscriber {
 	if !ok {
 		return nil
 	}
-	f, err := filter.Decode(spec.Filter)
-	if err != nil {
-		return nil
+	s := &subscriber{a: a, spec: spec, placeholder: spec.HasPlaceholder()}
+	if !s.placeholder {
+		f, err := filter.Decode(spec.Filter)
+		if err != nil {
+			return nil
+		}
+		s.filter.Store(f)
 	}
-	return &subscriber{a: a, spec: spec, filter: f}
+	return s
 }
 
 // subscriber is nil for all but hidden addresses.
@@ -54,7 +68,7 @@ func (s *subscriber) size() int64 {
 	if s == nil {
 		return 0
 	}
-	bytes := 3*len(s.a.Key) + s.filter.Size() // the key, the name in the table, and the spec
+	bytes := 3*len(s.a.Key) + s.filter.Load().Size() // the key, the name in the table, and the spec
 	if source := s.spec.Source(); subscription.IsPattern(source) {
 		bytes += (strings.Count(source, "/") + strings.Count(source, ".") + 1) * wordBytes
 	}
@@ -68,10 +82,17 @@ func (a *Address) isWildcard() bool { return a.subscriber() != nil && !a.subscri
 // Published counts the messages that this router has passed to a hidden address from its topics, and
 // those that the filter of a shared subscription has kept from it.
 func (a *Address) Published() (matched, unmatched uint64) {
-	if s := a.subscriber(); s != nil {
-		return s.matched.Load(), s.unmatched.Load()
+	s := a.subscriber()
+	if s == nil {
+		return 0, 0
 	}
-	return 0, 0
+	a.topic.mu.RLock()
+	defer a.topic.mu.RUnlock()
+	matched, evaluated := s.matched.Load(), s.evaluated
+	if s.group != nil && s.filter.Load() != nil {
+		evaluated += s.group.evaluated.Load()
+	}
+	return matched, evaluated - min(evaluated, s.chosen.Load())
 }
 
 // destinationsChanged updates the index, under the lock of the address.
@@ -89,15 +110,28 @@ func (s *subscriber) destinationsChanged() {
 	t := s.a.topic
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if s.audience.sides == 0 {
-		t.index.Add(&s.spec, s)
-		t.bytes += s.size()
-	} else if audience.sides == 0 {
-		t.index.Remove(&s.spec)
-		t.bytes -= s.size()
+	if s.group == nil {
+		t.enter(s)
 	}
-	s.audience = audience
-	t.schedule()
+	g := s.group
+	if s.audience = audience; audience.sides == 0 {
+		t.leave(s)
+	}
+	t.notify(g, nil)
+	if groupAudience := g.audience(); groupAudience != g.scheduled {
+		g.scheduled = groupAudience
+		t.schedule()
+	}
+}
+
+// selectorsChanged tells the topics of a wildcard that its receivers want other messages. It is called under the
+// lock of the address.
+func (s *subscriber) selectorsChanged(by *transport.Conn) {
+	if t := s.a.topic; s.group != nil {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.notify(s.group, by)
+	}
 }
 
 // redirect addresses a message of a topic to subscriptions, of which s is one.
@@ -112,13 +146,6 @@ func (s *subscriber) own(d *links.Delivery) *links.Delivery {
 		d.Side = nil // it may go back to its edge router
 	}
 	return d
-}
-
-// tooCostly counts a message that the filter could not decide as lost, and ends the links of the
-// receivers at this router.
-func (s *subscriber) tooCostly(by *transport.Conn) {
-	s.a.Stats.DroppedFailed.Add(1)
-	s.a.EndSubscription(filter.ErrSteps, by)
 }
 
 // EndSubscription closes the links of this router's clients with an error, if the address is a hidden one.

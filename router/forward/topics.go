@@ -25,10 +25,14 @@ type Topics struct {
 	uplink   func() *Address // where an edge router sends what it cannot place
 
 	mu      lock.RWMutex[Topics] // guards the fields below
-	index   subscription.Index[*subscriber]
-	bytes   int64                 // of the subscriptions in index
+	index   subscription.Index[*group]
+	count   int                   // of the subscriptions in index
+	bytes   int64                 // of the same
 	watched map[*Address]struct{} // topics whose senders must hear when subscriptions change
 	pending bool                  // refresh will run
+
+	fed      map[string]linkSet // by topic, the followers whose summaries include its subscriptions
+	deferred uint64             // counts the changes of groups that are left to refresh
 }
 
 // topicState is what a topic or a hidden address has besides.
@@ -38,8 +42,10 @@ type topicState struct {
 	subscriber *subscriber // of a hidden address
 
 	// Guarded by the lock of the address.
-	followers int    // links from edge routers and brokers, which send only what somebody wants
-	audience  extent // where its subscriptions have receivers, while there are followers
+	followers  int    // links from edge routers and brokers, which send only what somebody wants
+	audience   extent // where its subscriptions have receivers, while there are followers
+	changedAt  uint64 // the sum of its groups' at the last refresh
+	summarized bool   // a follower's summary has included subscriptions
 }
 
 // refreshCost is the pause before a refresh, for each topic in it. It bounds the CPU share of churn.
@@ -63,7 +69,7 @@ func (t *Topics) Unlinked() *Address { return t.unlinked }
 func (t *Topics) Subscriptions() int {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	return t.index.Len()
+	return t.count
 }
 
 // SubscriptionBytes estimates the memory of those subscriptions.
@@ -106,18 +112,18 @@ func (a *Address) counters() *Stats {
 	return &a.Stats
 }
 
-func (t *Topics) match(found []*subscriber, name string) []*subscriber {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	return t.index.Match(found, name)
-}
+func isFollower(r *links.Receiver) bool { return r.Peer().Side != nil && !r.Peer().ByNeed }
 
 // follow counts a link that joins (n = 1) or leaves (-1) a topic, under the lock of the address.
 func (a *Address) follow(r *links.Receiver, n int) {
-	if p := r.Peer(); a.isTopic() && p.Side != nil && !p.ByNeed {
-		a.topic.followers += n
-		a.refreshTopic()
+	if !a.isTopic() || !isFollower(r) {
+		return
 	}
+	if r.Peer().FilterParts && r.TakesSummary() {
+		a.topic.feed(a.topic.name, r, n)
+	}
+	a.topic.followers += n
+	a.refreshTopic()
 }
 
 // watch and schedule are called under t.mu.
@@ -152,19 +158,24 @@ func (t *Topics) refresh() {
 func (a *Address) refreshTopic() {
 	t := a.topic
 	var audience extent
+	var changedAt uint64
 	t.mu.Lock()
 	if t.followers > 0 {
-		for _, s := range t.index.Match(nil, t.name) {
-			audience = audience.union(s.audience)
+		for _, g := range t.index.Match(nil, t.name) {
+			audience, changedAt = audience.union(g.audience()), changedAt+g.changedAt
 		}
 		t.watch(a)
 	} else if delete(t.watched, a); len(t.watched) == 0 {
 		t.watched = nil
 	}
 	t.mu.Unlock()
-	if before := t.audience; audience != before {
-		t.audience = audience
-		a.summaryChanged(nil)
+	before, changed := t.audience, changedAt != t.changedAt
+	if t.audience, t.changedAt = audience, changedAt; changed || audience != before {
+		for r := range a.senders.all {
+			a.sendSummary(r, nil)
+		}
+	}
+	if audience != before {
 		a.sides.countExtent(audience, 1)
 		a.sides.countExtent(before, -1)
 		a.senders.set(a.Gate(), nil) // auto-links ask for their windows again

@@ -23,6 +23,8 @@ const (
 	CapCredit amqp.Symbol = "sluice.mesh-credit"
 	// CapFilters is of sluice: see links.Peer.Filters.
 	CapFilters amqp.Symbol = "sluice.subscriptions"
+	// CapFilterParts is of sluice: see links.Peer.FilterParts.
+	CapFilterParts amqp.Symbol = "sluice.filter-parts"
 	// CapTurns is of sluice: see links.Peer.Turns.
 	CapTurns amqp.Symbol = "sluice.turns"
 )

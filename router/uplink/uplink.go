@@ -105,6 +105,7 @@ func (u *Uplink) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	u.peer = links.InteriorPeer(u.Identity.ID, slices.Contains(peer.OfferedCapabilities, qd.CapSure), u.Side, u.Hop, qd.Dispatch(c, peer))
 	u.peer.MeshCredit = slices.Contains(peer.OfferedCapabilities, qd.CapCredit)
 	u.peer.Filters = slices.Contains(peer.OfferedCapabilities, qd.CapFilters)
+	u.peer.FilterParts = slices.Contains(peer.OfferedCapabilities, qd.CapFilterParts)
 	u.peer.Turns = slices.Contains(peer.OfferedCapabilities, qd.CapTurns)
 	u.way = links.NewWay(c, u.Budgets, u.peer, func(s *links.Sender) error { return qd.Stream(c, s) })
 	u.past.Way = u.way

@@ -181,7 +181,11 @@ func TestFilter_SteadySubscriberMissesNothing(t *testing.T) {
 		}
 		var list []*rawclient.Receiver
 		for i := range others {
-			list = append(list, s.MustReceiver("news", withSelector(fmt.Sprintf("name = '%0200d'", i))))
+			length := 200
+			if i == others/2 {
+				length = 3500 // too long to be announced
+			}
+			list = append(list, s.MustReceiver("news", withSelector(fmt.Sprintf("name = '%0*d'", length, i))))
 			step()
 		}
 		for _, r := range list {
@@ -191,7 +195,7 @@ func TestFilter_SteadySubscriberMissesNothing(t *testing.T) {
 		n.wantOutcomes(out, 2*len(want), 0)
 		steady.want(t, "k = 0", want...)
 		if unwanted := n.egress() - len(want); n.first != n.last && (unwanted == 0 || unwanted == len(want)) {
-			t.Errorf("%d unwanted messages crossed: the summary should have overflowed for a while", unwanted)
+			t.Errorf("%d unwanted messages crossed: the summary should have been withheld for a while", unwanted)
 		}
 		n.Idle()
 	})

@@ -52,7 +52,10 @@ func (l *subscriptionList) address(a *forward.Address) {
 		row.Address, row.Temporary = addressText(a.Key), a.Key[0] != byte(address.Mobile)
 	}
 	if spec.Share != "" {
-		f, _ := filter.Decode(spec.Filter) // a subscription with an invalid one gets no messages
+		f := a.SharedFilter()
+		if f == nil { // the name has a placeholder; or an invalid filter, and the subscription gets no messages
+			f, _ = filter.Decode(spec.Filter)
+		}
 		row.ID, row.Kind, row.Share, row.Container, row.Filter = "shared/"+digest(a.Key), "shared", spec.Share, spec.Container, f.String()
 		row.Receivers, row.Waiting = 0, a.Measure().Waiting
 		row.Matched, row.Unmatched = a.Published()

@@ -128,9 +128,9 @@ type backlog struct {
 }
 
 type nearness struct {
-	has       bool
-	treatment int
-	multicast *forward.Address // whose receivers may have filters; nil for others
+	has        bool
+	treatment  int
+	summarized *forward.Address // whose receivers may have filters; nil for others
 }
 
 // New returns a Network that does not run yet. It hears of the addresses of the
@@ -218,8 +218,8 @@ func (n *Network) nearer(a *forward.Address, has bool) {
 		treatment = mesh.TreatmentMulticast
 	}
 	near := nearness{has: has, treatment: treatment}
-	if has && a.Distribution == forward.Multicast {
-		near.multicast = a
+	if has && maySummarize(a) {
+		near.summarized = a
 	}
 	n.near[a.Key] = near
 	n.mu.Unlock()
@@ -335,7 +335,7 @@ func (n *Network) take(now time.Time) {
 			break
 		}
 		delete(b.near, key)
-		n.announceSummary(now, key, x.multicast)
+		n.announceSummary(now, key, x.summarized)
 		if x.has {
 			n.engine.Take(now, mesh.LocalAdd{Key: key, Treatment: x.treatment})
 		} else {

@@ -140,8 +140,9 @@ func (n *Network) apply(key string) {
 		r.address.SetFar(w)
 	}
 	for _, w := range wanted {
-		if r.address.Distribution == forward.Multicast {
-			r.address.SetFarFilters(w.Hop, n.summaries.of(key, w.Routers))
+		if maySummarize(r.address) {
+			parts, complete := n.summaries.of(key, w.Routers)
+			r.address.SetFarSummary(w.Hop, parts, complete)
 		}
 	}
 	r.far = wanted

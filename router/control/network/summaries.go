@@ -4,35 +4,49 @@ import (
 	"cmp"
 	"encoding/base64"
 	"fmt"
-	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"sluice/router/control/internal/omitted"
 	"sluice/router/control/mesh"
 	"sluice/router/forward"
-	"sluice/router/internal/filter"
+	"sluice/router/internal/subscription"
+	"sluice/router/internal/summary"
 )
 
-// While all its receivers of a multicast address have filters, a router announces their summary as
-// the mobile key summaryPrefix + "ROUTER/SUMMARY/KEY". Routers that do not know it see an address to
-// which nobody sends. Like announcement, it has a treatment that no client can cause.
-const summaryPrefix = announcement + "f/"
+// While all its receivers of a multicast address have filters, a router announces their summary as mobile
+// keys summaryPrefix + "ROUTER/CODE/KEY". Routers that do not know them see addresses to which nobody sends.
+// Like announcement, they have a treatment that no client can cause.
+//
+// A summary that fits into one key has its base64 as CODE. A longer one has a key for each part, and one with
+// their number while it is complete. Releases without parts cannot read those, and so send every message.
+//
+// Keys are removed before others are added, here and by the engine. So another router has a subset of the keys
+// of one version at any time, and can tell by their number whether that is all of it.
+const (
+	summaryPrefix = announcement + "f/"
+	codePart      = "p."
+	codeCount     = "n."
+)
 
 const (
 	maxSummaryKey     = 4096     // bytes; the default of mesh.Config.MaxKey in every release
 	maxAnnouncedBytes = 1 << 20  // of this router's summary keys
-	maxCompiledBytes  = 16 << 20 // of the filters of all other routers
+	maxCompiledBytes  = 64 << 20 // of the filters of all other routers
 )
 
 var summaryEncoding = base64.RawURLEncoding
 
 // summaries are owned by Run.
 type summaries struct {
-	announced      map[string]string // this router's summary keys, by address key
+	announced      map[string]*localSummary // by address key
 	announcedBytes int
-	remote         map[summaryOwner][]remoteSummary // one each, except during a change
-	compiledBytes  int
+
+	remote      map[summaryOwner]map[string]*summary.Compiled // by code; nil for a count, or a part that is not compiled
+	pool        summary.Pool
+	maxCompiled int                 // bytes of it
+	released    []*summary.Compiled // stay in the pool until the parts that replace them are compiled
 
 	// Summaries over budget wait for room.
 	unannounced map[string]waitingSummary // by address key
@@ -41,8 +55,8 @@ type summaries struct {
 
 func newSummaries() summaries {
 	return summaries{
-		announced: map[string]string{}, remote: map[summaryOwner][]remoteSummary{},
-		unannounced: map[string]waitingSummary{}, uncompiled: map[summaryID]int{},
+		announced: map[string]*localSummary{}, remote: map[summaryOwner]map[string]*summary.Compiled{},
+		unannounced: map[string]waitingSummary{}, uncompiled: map[summaryID]int{}, maxCompiled: maxCompiledBytes,
 	}
 }
 
@@ -58,48 +72,138 @@ type summaryID struct {
 
 type summaryOwner struct{ router, key string }
 
-type remoteSummary struct {
-	code    string
-	filters []*filter.Filter // nil if it is unreadable or over budget
+// A localSummary is what this router has announced for one address.
+type localSummary struct {
+	tracker summary.Tracker
+	keys    map[summary.ID]string // of the parts, and under headID that of the count or the whole summary
 	bytes   int
 }
 
-// announceSummary updates the summary of the address with this key. A is nil unless it is a
-// multicast address with receivers here.
+// headID is that of no part.
+const headID summary.ID = 0
+
+// keyChanges are the new keys of a localSummary; an empty one is removed.
+type keyChanges map[summary.ID]string
+
+// maySummarize reports whether receivers of the address may have filters, or it stands for a subscription with one.
+func maySummarize(a *forward.Address) bool {
+	return a.Distribution == forward.Multicast || strings.HasPrefix(a.Key, "M0"+subscription.Prefix)
+}
+
+// announceSummary updates the summary of the address with this key. A is nil unless it may have one, and has
+// receivers here.
 func (n *Network) announceSummary(now time.Time, key string, a *forward.Address) {
 	s := &n.summaries
-	old, next, withheld := s.announced[key], "", false
-	if a != nil {
-		prefix := summaryPrefix + n.cfg.Engine.ID + "/"
-		room := cmp.Or(n.cfg.Engine.MaxKey, maxSummaryKey)
-		summary, filtered := a.Summary(summaryEncoding.DecodedLen(max(room-len(prefix)-1-len(key), 0)))
-		if summary != nil {
-			next = prefix + summaryEncoding.EncodeToString(summary) + "/" + key
+	local := s.announced[key]
+	if local == nil {
+		local = new(localSummary)
+	}
+	var changes keyChanges
+	filtered := false
+	if delete(s.unannounced, key); a != nil {
+		form := keyForm{summaryPrefix + n.cfg.Engine.ID + "/", "/" + key, cmp.Or(n.cfg.Engine.MaxKey, maxSummaryKey)}
+		room, needs := maxAnnouncedBytes-s.announcedBytes+local.bytes, 0
+		if changes, needs, filtered = local.update(a, form, room); needs > room {
+			s.unannounced[key], changes = waitingSummary{a, needs}, nil
 		}
-		withheld = filtered && summary == nil
 	}
-	delete(s.unannounced, key)
-	if s.announcedBytes-len(old)+len(next) > maxAnnouncedBytes {
-		s.unannounced[key] = waitingSummary{a, len(next)}
-		next, withheld = "", true
+	if changes == nil {
+		changes = local.withdraw()
 	}
-	if withheld {
+	n.changeKeys(now, local, changes)
+	if s.announced[key] = local; len(local.keys) == 0 {
+		delete(s.announced, key)
+	}
+	if filtered && local.keys[headID] == "" {
 		n.unsummarized.Store(key, nil)
 	} else if n.Unsummarized(key) {
 		n.unsummarized.Delete(key)
 	}
-	if next == old {
-		return
+}
+
+// A keyForm makes the summary keys of one address.
+type keyForm struct {
+	prefix, suffix string
+	maxBytes       int
+}
+
+func (f keyForm) key(code string) string { return f.prefix + code + f.suffix }
+
+// room is how many bytes of filters fit into a key whose code begins like this.
+func (f keyForm) room(code string) int {
+	return summaryEncoding.DecodedLen(max(f.maxBytes-len(f.prefix)-len(code)-len(f.suffix), 0))
+}
+
+// update returns the changes that bring the keys up to date, and the bytes that all of them then need. Filtered
+// says that all receivers have filters.
+func (l *localSummary) update(a *forward.Address, form keyForm, room int) (changes keyChanges, needs int, filtered bool) {
+	whole, filtered := a.Summary(form.room(""))
+	if whole != nil {
+		changes = l.withdraw()
+		changes[headID] = form.key(summaryEncoding.EncodeToString(whole))
+		return changes, len(changes[headID]), true
 	}
-	s.announcedBytes += len(next) - len(old)
-	if old != "" {
-		delete(s.announced, key)
-		n.engine.Take(now, mesh.LocalRemove{Key: old})
+	if !filtered && len(l.keys) == 0 {
+		return nil, 0, false
 	}
-	if next != "" {
-		s.announced[key] = next
-		n.engine.Take(now, mesh.LocalAdd{Key: next, Treatment: mesh.TreatmentFlood})
+	scan := l.tracker.Scan(summaryEncoding.DecodedLen(room))
+	a.ScanSummary(scan)
+	u, _ := scan.Finish(form.room(codePart))
+	changes = keyChanges{headID: ""}
+	parts := len(l.keys)
+	if l.keys[headID] != "" {
+		parts--
 	}
+	for _, c := range u.Changes {
+		if len(c.Part) > 0 {
+			changes[c.ID], parts = form.key(codePart+summaryEncoding.EncodeToString(c.Part)), parts+1
+		} else {
+			changes[c.ID], parts = "", parts-1
+		}
+	}
+	if u.Complete {
+		changes[headID] = form.key(codeCount + strconv.Itoa(parts))
+	}
+	needs = l.bytes
+	for id, key := range changes {
+		needs += len(key) - len(l.keys[id])
+	}
+	return changes, max(needs, summaryEncoding.EncodedLen(scan.Needs())), scan.Filtered()
+}
+
+// withdraw returns the changes that remove all keys.
+func (l *localSummary) withdraw() keyChanges {
+	l.tracker = summary.Tracker{}
+	changes := keyChanges{}
+	for id := range l.keys {
+		changes[id] = ""
+	}
+	return changes
+}
+
+func (n *Network) changeKeys(now time.Time, l *localSummary, changes keyChanges) {
+	before := l.bytes
+	for id, key := range changes {
+		if old := l.keys[id]; old == key {
+			delete(changes, id)
+		} else if old != "" {
+			l.bytes -= len(old)
+			delete(l.keys, id)
+			n.engine.Take(now, mesh.LocalRemove{Key: old})
+		}
+	}
+	for id, key := range changes {
+		if key == "" {
+			continue
+		}
+		if l.keys == nil {
+			l.keys = map[summary.ID]string{}
+		}
+		l.keys[id] = key
+		l.bytes += len(key)
+		n.engine.Take(now, mesh.LocalAdd{Key: key, Treatment: mesh.TreatmentFlood})
+	}
+	n.summaries.announcedBytes += l.bytes - before
 }
 
 // announceWaitingSummaries announces summaries that were over budget. It stops at the first that does not fit, so that
@@ -115,70 +219,69 @@ func (n *Network) announceWaitingSummaries(now time.Time) {
 }
 
 // Unsummarized reports whether other routers send every message of the address with this key although
-// all receivers here have filters: these are too long together, or depend on the time.
+// all receivers here have filters: these are too long, or depend on the time.
 func (n *Network) Unsummarized(key string) bool {
 	_, is := n.unsummarized.Load(key)
 	return is
 }
 
-func parseSummaryKey(router, key string) (owner summaryOwner, code string, ok bool) {
+func parseSummaryKey(router, key string) (id summaryID, ok bool) {
 	rest, ok := strings.CutPrefix(key, summaryPrefix)
 	if ok {
 		rest, ok = strings.CutPrefix(rest, router+"/")
 	}
 	if ok {
-		code, key, ok = strings.Cut(rest, "/")
+		id.code, key, ok = strings.Cut(rest, "/")
 	}
-	return summaryOwner{router, key}, code, ok
+	id.summaryOwner = summaryOwner{router, key}
+	return id, ok
 }
 
-// addSummary compiles another router's summary. It returns false if o is not one.
+// addSummary compiles a key of another router's summary. It returns false if o is not one.
 func (n *Network) addSummary(o mesh.RemoteAdd) bool {
-	owner, code, ok := parseSummaryKey(o.Router, o.Key)
+	id, ok := parseSummaryKey(o.Router, o.Key)
 	if !ok || o.Treatment != mesh.TreatmentFlood {
 		return false
 	}
 	s := &n.summaries
-	s.remote[owner] = append(s.remote[owner], s.compile(summaryID{owner, code}))
-	n.fresh[owner.key] = struct{}{}
+	if s.remote[id.summaryOwner] == nil {
+		s.remote[id.summaryOwner] = map[string]*summary.Compiled{}
+	}
+	if s.remote[id.summaryOwner][id.code] == nil {
+		s.compile(id)
+	}
+	n.fresh[id.key] = struct{}{}
 	return true
 }
 
-// compile charges a summary to the budget, or notes that it waits for room.
-func (s *summaries) compile(id summaryID) remoteSummary {
-	compiled := remoteSummary{code: id.code}
-	if b, err := summaryEncoding.DecodeString(id.code); err == nil {
-		if filters, err := filter.DecodeSummary(b, maxCompiledBytes); err == nil {
-			compiled.filters = filters
-		}
+// compile charges a part to the budget, or notes that it waits for room.
+func (s *summaries) compile(id summaryID) {
+	var part *summary.Compiled
+	short := 0
+	if b, err := summaryEncoding.DecodeString(strings.TrimPrefix(id.code, codePart)); err == nil {
+		part, short = s.pool.Compile(b, s.maxCompiled)
 	}
-	for _, f := range compiled.filters {
-		compiled.bytes += f.Size()
+	if s.remote[id.summaryOwner][id.code] = part; short > 0 {
+		s.uncompiled[id] = short
+	} else {
+		delete(s.uncompiled, id)
 	}
-	if s.compiledBytes+compiled.bytes > maxCompiledBytes {
-		s.uncompiled[id] = compiled.bytes
-		return remoteSummary{code: id.code}
-	}
-	delete(s.uncompiled, id)
-	s.compiledBytes += compiled.bytes
-	return compiled
 }
 
-// compileWaitingSummaries is like announceWaitingSummaries, for those of other routers.
+// compileWaitingSummaries is like announceWaitingSummaries, for those of other routers. It ends a round of changes.
 func (n *Network) compileWaitingSummaries() {
 	s := &n.summaries
+	for _, part := range s.released {
+		s.pool.Release(part)
+	}
+	s.released = nil
 	for id, bytes := range s.uncompiled {
-		if s.compiledBytes+bytes > maxCompiledBytes {
+		if s.pool.Bytes()+bytes > s.maxCompiled {
 			return
 		}
-		s.remote[id.summaryOwner][s.index(id)] = s.compile(id)
+		s.compile(id)
 		n.fresh[id.key] = struct{}{}
 	}
-}
-
-// index returns the place of a summary among those of its owner, or -1.
-func (s *summaries) index(id summaryID) int {
-	return slices.IndexFunc(s.remote[id.summaryOwner], func(r remoteSummary) bool { return r.code == id.code })
 }
 
 func (s *summaries) omitted() (groups []omitted.Group) {
@@ -186,39 +289,52 @@ func (s *summaries) omitted() (groups []omitted.Group) {
 		limit := fmt.Sprintf("%d MiB of announced filters", maxAnnouncedBytes>>20)
 		groups = append(groups, omitted.Group{Kind: omitted.LocalSummaries, Count: n, Limit: limit})
 	}
-	if n := len(s.uncompiled); n > 0 {
+	if len(s.uncompiled) > 0 {
+		owners := map[summaryOwner]bool{}
+		for id := range s.uncompiled {
+			owners[id.summaryOwner] = true
+		}
 		limit := fmt.Sprintf("%d MiB of other routers' filters", maxCompiledBytes>>20)
-		groups = append(groups, omitted.Group{Kind: omitted.RemoteSummaries, Count: n, Limit: limit})
+		groups = append(groups, omitted.Group{Kind: omitted.RemoteSummaries, Count: len(owners), Limit: limit})
 	}
 	return groups
 }
 
 func (n *Network) removeSummary(o mesh.RemoteRemove) {
-	owner, code, ok := parseSummaryKey(o.Router, o.Key)
-	if !ok {
+	id, ok := parseSummaryKey(o.Router, o.Key)
+	s := &n.summaries
+	keys := s.remote[id.summaryOwner]
+	part, known := keys[id.code]
+	if !ok || !known {
 		return
 	}
-	s, id := &n.summaries, summaryID{owner, code}
-	list, i := s.remote[owner], s.index(id)
-	if i < 0 {
-		return
-	}
+	s.released = append(s.released, part)
 	delete(s.uncompiled, id)
-	s.compiledBytes -= list[i].bytes
-	if s.remote[owner] = slices.Delete(list, i, i+1); len(list) == 1 {
-		delete(s.remote, owner)
+	if delete(keys, id.code); len(keys) == 0 {
+		delete(s.remote, id.summaryOwner)
 	}
-	n.fresh[owner.key] = struct{}{}
+	n.fresh[id.key] = struct{}{}
 }
 
-// of returns the OR of the routers' summaries for an address; nil if one of them may want everything.
-func (s *summaries) of(key string, routers []string) (filters []*filter.Filter) {
+// of returns the parts of the routers' summaries for an address. Unless they are complete, one of the routers
+// may want everything.
+func (s *summaries) of(key string, routers []string) (parts []*summary.Compiled, complete bool) {
+	complete = len(routers) > 0
 	for _, router := range routers {
-		list := s.remote[summaryOwner{router, key}]
-		if len(list) != 1 || len(list[0].filters) == 0 {
-			return nil
+		keys := s.remote[summaryOwner{router, key}]
+		compiled, whole := 0, false
+		for code, part := range keys {
+			if part != nil {
+				parts, compiled = append(parts, part), compiled+1
+				whole = whole || !strings.HasPrefix(code, codePart)
+			}
 		}
-		filters = append(filters, list[0].filters...)
+		if whole {
+			complete = complete && len(keys) == 1
+		} else {
+			_, counted := keys[codeCount+strconv.Itoa(compiled)]
+			complete = complete && counted && compiled > 0 && len(keys) == compiled+1
+		}
 	}
-	return filters
+	return parts, complete
 }

@@ -22,6 +22,21 @@ type entry[V any] struct {
 // Len is the number of subscriptions.
 func (x *Index[V]) Len() int { return x.size }
 
+// Find returns what was added for the same tenant and address as those of s.
+func (x *Index[V]) Find(s *Spec) (value V, found bool) {
+	list := x.exact[s.Source()]
+	if IsPattern(s.Address) {
+		p, _ := address.ParsePattern(s.Source())
+		list, _ = x.patterns.Get(p)
+	}
+	for _, e := range list {
+		if e.spec.Tenant == s.Tenant && e.spec.Address == s.Address {
+			return e.value, true
+		}
+	}
+	return value, false
+}
+
 // Add adds a valid subscription.
 func (x *Index[V]) Add(s *Spec, value V) {
 	x.size++

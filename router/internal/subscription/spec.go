@@ -25,7 +25,7 @@ type Spec struct {
 	Address   string // a topic or a pattern, as the receivers know it
 	Share     string // the name of a shared subscription; empty if each receiver gets every message
 	Container string // the container-id that Share belongs to; empty if it is global
-	Filter    string // of a shared subscription: a filter.Filter's Key
+	Filter    string // of a shared subscription: a filter.Filter's Key; see SetFilter
 }
 
 func (s *Spec) fields() [5]*string {
@@ -74,7 +74,7 @@ func (s *Spec) Validate() *amqp.Error {
 	wildcard := IsPattern(s.Address)
 	switch source := s.Source(); {
 	case len(s.Name()) > MaxName:
-		return amqp.Errorf(amqp.CondResourceLimitExceeded, "the address, name and filter of the subscription are too long; together they may have about %d bytes", MaxName*3/4/100*100)
+		return amqp.Errorf(amqp.CondResourceLimitExceeded, "the address and name of the subscription are too long; together they may have about %d bytes", (MaxName*3/4-len(samplePlaceholder))/100*100)
 	case s.Address == "", !utf8.ValidString(source), address.Trim(source) != source, s.Tenant != "" && !strings.HasSuffix(s.Tenant, "/"),
 		s.Share == "" && (!wildcard || s.Container != "" || s.Filter != ""):
 		return amqp.Errorf(amqp.CondInvalidField, "%q is not a valid source for a subscription", s.Address)

@@ -1,0 +1,83 @@
+package summary
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"sluice/amqp/encoding"
+)
+
+// partBytes is what the filters of a part may take together. A longer one has a part to itself.
+const partBytes = 1 << 10
+
+// An ID names a part with its present content.
+type ID uint64
+
+var lastID atomic.Uint64
+
+// A Layout divides distinct filters, given by their keys, into parts. The zero Layout is empty.
+type Layout struct {
+	parts []*Part // empty ones stay, and are used again
+	open  []*Part // those that may have room
+	bytes int
+}
+
+// A Part is some filters of a Layout.
+type Part struct {
+	id    ID
+	keys  []string
+	bytes int
+	open  bool
+}
+
+// Bytes is the length of all keys.
+func (l *Layout) Bytes() int { return l.bytes }
+
+// Add adds a key, and returns the part that has it until Remove.
+func (l *Layout) Add(key string) *Part {
+	p := l.partFor(len(key))
+	p.keys = append(p.keys, key)
+	l.resize(p, len(key))
+	return p
+}
+
+func (l *Layout) partFor(bytes int) *Part {
+	for len(l.open) > 0 {
+		p := l.open[len(l.open)-1]
+		if p.bytes == 0 || p.bytes+bytes <= partBytes {
+			return p
+		}
+		p.open, l.open = false, l.open[:len(l.open)-1]
+	}
+	p := &Part{open: true}
+	l.parts, l.open = append(l.parts, p), append(l.open, p)
+	return p
+}
+
+// Remove undoes the Add that returned p.
+func (l *Layout) Remove(p *Part, key string) {
+	i := slices.Index(p.keys, key)
+	p.keys = slices.Delete(p.keys, i, i+1)
+	if l.resize(p, -len(key)); !p.open {
+		p.open, l.open = true, append(l.open, p)
+	}
+}
+
+func (l *Layout) resize(p *Part, by int) {
+	p.bytes += by
+	l.bytes += by
+	p.Touch()
+}
+
+// Touch has the part sent again, because a Scan may now select other keys of it.
+func (p *Part) Touch() { p.id = ID(lastID.Add(1)) }
+
+// encode returns the list that filter.DecodeSummary reads. It sorts keys.
+func encode(keys []string) []byte {
+	slices.Sort(keys)
+	b, mark := encoding.BeginList(nil)
+	for _, key := range keys {
+		b = append(b, key...)
+	}
+	return encoding.EndList(b, mark, len(keys))
+}

@@ -1,0 +1,120 @@
+package summary
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+
+	"sluice/amqp/encoding"
+)
+
+// MaxBytes bounds the filters of a summary that is sent to a Replica.
+const MaxBytes = 1 << 20
+
+// maxReplicaBytes leaves room for the encoding of the parts, each of which counts replicaOverhead more.
+const (
+	maxReplicaBytes = 8 * MaxBytes
+	replicaOverhead = 64
+)
+
+// A Replica is the summary of a peer, kept up to date by its updates. The zero Replica has none.
+type Replica struct {
+	pool     Pool
+	parts    map[ID]*replicaPart
+	bytes    int
+	complete bool
+	broken   bool // an update was malformed or over the limit, so later ones have no base
+}
+
+type replicaPart struct {
+	encoded  []byte // until it is compiled
+	compiled *Compiled
+	bytes    int
+}
+
+// Replace takes a summary in one piece. Like Apply, it compiles at most maxCompiled bytes, and borrows the rest.
+func (r *Replica) Replace(whole []byte, maxCompiled int) {
+	replaced := slices.Collect(maps.Values(r.parts))
+	*r = Replica{pool: r.pool, complete: true}
+	r.change(Change{Part: whole})
+	r.compile(replaced, maxCompiled)
+}
+
+// Apply takes the result of Scan.FinishEncoded. Parts over the limit are tried again with the next update.
+func (r *Replica) Apply(update []byte, maxCompiled int) {
+	u, ok := decodeUpdate(update)
+	if !ok || r.broken {
+		*r = Replica{broken: true}
+		return
+	}
+	var replaced []*replicaPart
+	for _, c := range u.Changes {
+		if old := r.change(c); old != nil {
+			replaced = append(replaced, old)
+		}
+	}
+	r.complete = u.Complete
+	r.compile(replaced, maxCompiled)
+}
+
+func decodeUpdate(b []byte) (u Update, ok bool) {
+	d := encoding.NewDecoder(b)
+	count, body, err := d.List()
+	if err != nil || count%2 != 1 {
+		return u, false
+	}
+	u.Complete, err = body.Bool()
+	for i := 1; i < count && err == nil; i += 2 {
+		id, idErr := body.Ulong()
+		part, partErr := body.Binary()
+		u.Changes, err = append(u.Changes, Change{ID(id), part}), cmp.Or(idErr, partErr)
+	}
+	return u, err == nil
+}
+
+func (r *Replica) change(c Change) (old *replicaPart) {
+	if old = r.parts[c.ID]; old != nil {
+		delete(r.parts, c.ID)
+		r.bytes -= old.bytes
+	}
+	if len(c.Part) > 0 {
+		if r.parts == nil {
+			r.parts = map[ID]*replicaPart{}
+		}
+		p := &replicaPart{encoded: bytes.Clone(c.Part), bytes: len(c.Part) + replicaOverhead}
+		r.parts[c.ID] = p
+		r.bytes += p.bytes
+	}
+	return old
+}
+
+// compile releases the replaced parts last, because the new ones have most of their filters.
+func (r *Replica) compile(replaced []*replicaPart, maxCompiled int) {
+	if r.bytes > maxReplicaBytes {
+		*r = Replica{broken: true}
+		return
+	}
+	for _, p := range r.parts {
+		if p.compiled != nil {
+			continue
+		}
+		if p.compiled, _ = r.pool.Compile(p.encoded, maxCompiled); p.compiled == nil {
+			break
+		}
+		p.encoded = nil
+	}
+	for _, p := range replaced {
+		r.pool.Release(p.compiled)
+	}
+}
+
+// Parts returns those that are compiled. Complete says that the peer wants no message but what they match.
+func (r *Replica) Parts() (parts []*Compiled, complete bool) {
+	for _, p := range r.parts {
+		if p.compiled != nil {
+			parts = append(parts, p.compiled)
+		}
+	}
+	return parts, r.complete && len(parts) > 0 && len(parts) == len(r.parts)
+}

@@ -113,8 +113,8 @@
 //	      │  │  ├─ links.Turnstile.mu
 //	      │  │  │  └─ transport.Conn.inboxMu
 //	      │  │  └─ transport.Conn.inboxMu
-//	      │  ├─ forward.ActiveSet.mu, forward.Topics.mu
-//	      │  ├─ leftover.Ledger.mu
+//	      │  ├─ forward.ActiveSet.mu
+//	      │  ├─ leftover.Ledger.mu, forward.Topics.mu
 //	      │  │  └─ transport.Conn.inboxMu
 //	      │  ├─ links.Way.mu
 //	      │  │  └─ transport.Conn.inboxMu

@@ -24,7 +24,9 @@ func (d *Delivery) bind(c *Copy, by *transport.Conn) {
 	c.charge(d.Content.Size())
 	if !d.whole && c.to == c.outlet.link && !d.Complete() {
 		c.partial = true
-		c.outlet.partial.Add(1)
+		if alone := c.outlet.partial.Add(1) == 1; alone && d.part != nil && !c.outlet.leadsToRouter() {
+			d.part.displaced.Store(false) // only complete messages are in front of it
+		}
 	}
 	d.copies = append(d.copies[:0], c)
 	d.bound = true

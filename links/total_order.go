@@ -33,7 +33,7 @@ type streamPart struct {
 	ticket *ticket // nil until it enters a turnstile; guarded by d.mu
 
 	begun     atomic.Bool // a worker has begun it, here or at another router
-	displaced atomic.Bool // it has lost its place in the order since, and has no worker yet
+	displaced atomic.Bool // it has lost its place in the order since, and has neither a new one nor a worker
 }
 
 // A nextRouter is a copy on its link to a router that takes part.

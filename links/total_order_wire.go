@@ -12,7 +12,7 @@ import (
 
 const (
 	keyTurn  = "\xa3\x0dx-opt-qd.turn" // ulong: the id of an ordered stream
-	propTurn = "sluice.turn"           // flow property: an totalorder.Signal
+	propTurn = "sluice.turn"           // flow property: a totalorder.Signal
 )
 
 // signals is what a link has to say about its latest ordered stream.
@@ -99,8 +99,11 @@ func (s *Sender) hearSignal(f *frames.Flow) {
 		s.signal(g.Dismiss(), s.conn)
 		return
 	}
-	o := c.d.part.orderedStream
+	o := c.d.part
 	postCall(o.r.Conn(), s.conn, func() {
+		if o.Fits(g) {
+			o.displaced.Store(false)
+		}
 		o.FromNext(nextRouter{c, s}, g, clock.Now())
 		o.r.current.ordered.review()
 	})

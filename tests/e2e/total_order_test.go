@@ -250,6 +250,48 @@ func TestTotalOrder_StrandedStreamMoves(t *testing.T) {
 	}
 }
 
+// A stream that has moved has a place in the order again, so it may wait for its new worker without limit.
+func TestTotalOrder_MovedStreamWaitsForSlowWorker(t *testing.T) {
+	for _, c := range []struct{ shape, busy, slow string }{
+		{"three", "A", "B"}, {"three", "B", "A"}, {"three", "B", "M"}, {"three", "M", "B"},
+		{"edges", "F", "E"}, {"edges", "E", "B"}, {"edges", "A", "F"}, {"edges", "B", "F"},
+	} {
+		t.Run(fmt.Sprint(c), sampledBubbles(func(t *testing.T) {
+			n := newFanOutNet(t, c.shape)
+			gate := countWhole(n.session(n.last), "$share/gate/t/a", 0)
+			closed := n.fullSession(n.Router(c.slow))
+			busy, slow := countWhole(n.session(n.Router(c.busy)), "$share/s/t/*", 1), countWhole(closed, "$share/s/t/*", 0)
+			senders := n.streamFrom("t/a", file, n.first)
+			wait(3)
+			senders = append(senders, n.streamFrom("t/b", 100, n.first)...)
+			wait(2)
+			gate.AddCredit(1)
+			wait(10)
+			slow.AddCredit(1)
+			wait(15)
+			closed.Shut(false)
+			wait(10)
+			wantAccepted(t, senders)
+			wantWhole(t, 1, gate, busy, slow)
+		}))
+	}
+}
+
+// fullSession returns a session whose window stays full until Shut(false).
+func (n *filterNet) fullSession(r *bubble.Router) *rawclient.Session {
+	const window, maxFrame = 4, 1 << 16
+	nc, err := r.DialConn(config.RoleNormal, 0)
+	n.check(err)
+	c, err := rawclient.Client(nc, rawclient.Options{Container: "client", MaxFrame: maxFrame, Window: window})
+	n.check(err)
+	n.t.Cleanup(c.Abort)
+	s := c.MustSession()
+	s.Shut(true)
+	countWhole(s, "filler", 1)
+	n.streamFrom("filler", 2*window*maxFrame, r)
+	return s
+}
+
 // Streams that start together go to different workers, though neither uses credit before its number.
 func TestTotalOrder_StreamsSpreadOverWorkers(t *testing.T) {
 	for _, shape := range []string{"three", "edges"} {

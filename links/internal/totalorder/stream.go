@@ -177,7 +177,14 @@ func (s *Stream[K]) passDown(said Verb, g Signal) {
 	}
 }
 
-// FromNext takes a signal of a next router. One that has missed the first round gets a number of its own.
+// Fits reports whether g is a late bid that leaves the stream in the agreed order: no stream with a higher
+// number can have passed the turnstiles behind the bidder.
+func (s *Stream[K]) Fits(g Signal) bool {
+	return s.state == Numbered && g.Verb == Bid && g.Number <= s.number
+}
+
+// FromNext takes a signal of a next router. One that has missed the first round gets the stream's number, or
+// one of its own if there is none yet.
 func (s *Stream[K]) FromNext(k K, g Signal, now int64) {
 	inFirstRound := g.Verb == Here && s.state <= Placed
 	inSecondRound := g.Verb == Bid && s.state == Bidding && s.owesBid(k)
@@ -195,8 +202,8 @@ func (s *Stream[K]) FromNext(k K, g Signal, now int64) {
 }
 
 func (s *Stream[K]) answerLate(k K, g Signal) {
-	if g.Verb == Bid { // lower numbers stay in front of it
-		g.Number = max(g.Number, s.number)
+	if g.Verb == Bid && s.number != 0 {
+		g.Number = s.number
 	}
 	if s.state == Ended {
 		s.router.Down(k, g.Dismiss())

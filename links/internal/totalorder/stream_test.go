@@ -87,6 +87,10 @@ func TestStateTable(t *testing.T) {
 			Placing: to(Placing, "a GO 5"), Placed: to(Placed, "a GO 5"), Bidding: to(Offered, "up BID 5"), Offered: to(Offered, "a GO 5"),
 			Numbered: to(Numbered, "a GO 9"), Ended: to(Ended, "a GO 9"),
 		}},
+		{"high BID", fromNext(signal(Bid, 12)), map[State]result{
+			Placing: to(Placing, "a GO 12"), Placed: to(Placed, "a GO 12"), Bidding: to(Offered, "up BID 12"), Offered: to(Offered, "a GO 12"),
+			Numbered: to(Numbered, "a GO 9"), Ended: to(Ended, "a GO 9"),
+		}},
 		{"GO", fromPrevious(signal(Go, 9)), map[State]result{Offered: to(Numbered, "a GO 9", "commit 9")}},
 		{"end", (*Stream[string]).End, map[State]result{
 			Placing: to(Ended), Placed: to(Ended, "a ASK 0"), Bidding: to(Ended), Offered: to(Ended, "a GO 5"), Numbered: to(Ended, "a GO 9"),
@@ -112,6 +116,18 @@ func TestStateTable(t *testing.T) {
 				}
 				r.want(t, want.calls...)
 			})
+		}
+	}
+}
+
+func TestLateBidFits(t *testing.T) {
+	for state := Placing; state <= Ended; state++ {
+		s, _ := streamIn(t, state)
+		if got := s.Fits(signal(Bid, 9)); got != (state == Numbered) {
+			t.Errorf("in state %d a bid of its own number fits: %v", state, got)
+		}
+		if s.Fits(signal(Bid, 10)) || s.Fits(signal(Here, 0)) {
+			t.Errorf("in state %d a higher bid, or HERE, fits", state)
 		}
 	}
 }

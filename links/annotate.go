@@ -73,6 +73,10 @@ func (d *Delivery) appendEntries(out, b []byte, n *notes, p *Peer, c *Copy) (_ [
 		out = encoding.AppendUlong(append(out, keyTurn...), d.part.ID())
 		items += 2
 	}
+	if n.forked && p.Turns {
+		out = append(append(out, keyForked...), 0x54, 1)
+		items += 2
+	}
 	prefix, address := c.prefix, c.address
 	if c.to != nil && c.saysKept() {
 		out = append(append(out, keyKept...), 0x54, 1)

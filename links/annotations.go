@@ -26,6 +26,9 @@ const (
 // keyKept marks a stream that a router keeps (returns.go). It goes only to peers with MeshCredit.
 const keyKept = "\xa3\x0dx-opt-qd.kept"
 
+// keyForked marks a message of which other destinations have copies. It goes only to peers with Turns.
+const keyForked = "\xa3\x0fx-opt-qd.forked"
+
 // maxPhase is the highest phase, that of fallback destinations.
 const maxPhase = 'F' - '0'
 
@@ -66,6 +69,7 @@ type notes struct {
 	phase   byte // of the overriding address, as in its key; 0 for the default
 	stream  bool // to be forwarded while it arrives
 	kept    bool // see keyKept
+	forked  bool // see keyForked
 
 	// front is where what decides about all this ends: with the first key of an
 	// entry of others, or with the section.
@@ -241,6 +245,8 @@ func (n *notes) take(d *Delivery, b []byte, key, value span, p *Peer) error {
 		n.stream = true
 	case k == keyKept:
 		n.kept = p.MeshCredit
+	case k == keyForked:
+		n.forked = p.Turns
 	case k == keyTurn && p.Turns && !d.whole:
 		dec := encoding.NewDecoder(v)
 		d.from.current.streamState().id, _ = dec.Ulong()
@@ -360,6 +366,13 @@ func (d *Delivery) Rename(to string) {
 	d.to = append(d.to[:0], to...)
 	d.notes.hasTo = true
 }
+
+// MarkForked tells the next routers that other destinations get the message too. It belongs to whoever alone
+// has the delivery.
+func (d *Delivery) MarkForked() { d.notes.forked = true }
+
+// Forked reports whether this router or an earlier one has called MarkForked.
+func (d *Delivery) Forked() bool { return d.notes.forked }
 
 // Moves is how often Readdress has been called.
 func (d *Delivery) Moves() uint8 { return d.moves }

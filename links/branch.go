@@ -64,7 +64,7 @@ func (d *Delivery) Branch(to string, phase byte) *Delivery {
 // reenter gives the message another address, and has it enter the network here.
 func (d *Delivery) reenter(to string, phase byte) {
 	d.to, d.reentered = append(d.to[:0], to...), true
-	d.notes.hasTo, d.notes.phase, d.notes.kept = true, phase, false
+	d.notes.hasTo, d.notes.phase, d.notes.kept, d.notes.forked = true, phase, false, false
 	d.notes.hasFrom, d.notes.passed, d.notes.hops = false, span{}, 0
 }
 

@@ -17,7 +17,7 @@ func (c *Copy) Link() transport.Link { return c.to }
 func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 	state := p.State
 	if says(&state, keyEdgeOnly) {
-		if state = messaging.Released; c.multi {
+		if state = messaging.Released; c.multi || c.d.parent != nil {
 			state = unmatched
 		}
 	}

@@ -100,11 +100,6 @@ func (a *Address) Retire() {
 	defer a.mu.Unlock()
 	a.deactivate()
 	a.hooks.Active = nil
-	if m := a.multicast; m != nil && m.beyond != nil {
-		if m.beyond.Close(); m.beyond.lane.len() > 0 {
-			m.beyond.AwaitRoom() // these still go up
-		}
-	}
 }
 
 // WaitingLinks returns the links of an address that holds messages or senders back, or skips a receiver,

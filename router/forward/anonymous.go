@@ -148,6 +148,15 @@ func (n *Anonymous) admit(a *Address, r *links.Receiver, batch []*links.Delivery
 	if n.Again != nil && a.Distribution == Multicast {
 		batch = slices.DeleteFunc(batch, func(d *links.Delivery) bool { return n.Again(d) && !n.carryOut(Astray, r, d) })
 	}
+	if a.phase() == address.PhaseFallback { // the address itself is gone
+		batch = slices.DeleteFunc(batch, func(d *links.Delivery) bool {
+			if d.Forked() {
+				n.refuse(r, []*links.Delivery{d}, nil)
+				return true
+			}
+			return false
+		})
+	}
 	// What passes by on its way to another router keeps its phase for that.
 	if a.Key[0] == byte(address.Mobile) {
 		for _, d := range batch {

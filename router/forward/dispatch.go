@@ -32,8 +32,8 @@ type dispatcher struct {
 type origin interface {
 	// fed tells that messages of r have gone to an address that is over its high mark.
 	fed(r *links.Receiver, full *Address)
-	// via returns the address that takes a batch for a: a, or one that stands in for it.
-	via(a *Address, batch []*links.Delivery) *Address
+	// sendUp takes what goes up from an edge router by a way of the link's own, and returns what is left for a.
+	sendUp(p *dispatcher, a *Address, batch []*links.Delivery) (rest []*links.Delivery)
 }
 
 // A parcel holds the messages for one address.
@@ -138,9 +138,7 @@ func (p *dispatcher) flush() {
 		return
 	}
 	for i, c := range p.parcels {
-		if len(c.batch) > 0 {
-			p.note(p.origin.via(c.to, c.batch).enqueue(c.batch, p.r.Conn()))
-		}
+		p.enqueue(c.to, c.batch)
 		clear(c.batch)
 		p.parcels[i] = parcel{batch: c.batch[:0], name: c.name[:0]}
 	}
@@ -150,8 +148,16 @@ func (p *dispatcher) flush() {
 
 // deliver gives messages to a at once, behind all that has been sorted in.
 func (p *dispatcher) deliver(a *Address, batch []*links.Delivery) {
-	if p.flush(); len(batch) > 0 {
-		p.note(p.origin.via(a, batch).enqueue(batch, p.r.Conn()))
+	p.flush()
+	p.enqueue(a, batch)
+}
+
+func (p *dispatcher) enqueue(a *Address, batch []*links.Delivery) {
+	if len(batch) == 0 {
+		return
+	}
+	if batch = p.origin.sendUp(p, a, batch); len(batch) > 0 {
+		p.note(a.enqueue(batch, p.r.Conn()))
 	}
 }
 

@@ -49,7 +49,8 @@
 //	drain.go        when a drain ends
 //	discovery.go    senders at an edge router wait until it knows of receivers elsewhere
 //	paused.go       messages of anonymous links that wait for a change of their address
-//	upward.go       the address by which one anonymous link sends up from an edge router
+//	upward.go       the address by which one anonymous link sends up from an edge router, and
+//	                what its user answers for when it leaves (upward_remainder.go)
 //	total_order.go  streams that wait for their turn among others
 //	occupied.go     workers in the middle of a slow stream
 //	stall.go        half-sent messages that block others

@@ -79,10 +79,18 @@ func (a *Address) otherwise(d *links.Delivery) *Address {
 	if to == nil || to.Gate() == links.GateClosed {
 		return nil
 	}
-	if d.Here || a.goesBack(d) || d.Moves() >= mostMoves {
+	if d.Here || d.Forked() || a.goesBack(d) || d.Moves() >= mostMoves {
 		return nil
 	}
 	return to
+}
+
+// markForked keeps a message that gets several destinations from the twin, at all routers. Each that loses
+// its receivers would pass it on otherwise.
+func (a *Address) markForked(d *links.Delivery) {
+	if a.HasFallback() && d.Shares() == 0 {
+		d.MarkForked()
+	}
 }
 
 // goesBack tells whether a message returns over its edge connection rather than go to the twin: the

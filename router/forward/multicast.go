@@ -15,7 +15,6 @@ import (
 // credit left: a message counts there until its last share has left.
 type multicast struct {
 	a       *Address
-	beyond  *Destination // to Hooks.Beyond, and not among the destinations
 	streams streamLoad
 	shared  map[*links.Delivery]sharedWeight
 
@@ -36,9 +35,6 @@ func (m *multicast) destinations(yield func(*Destination) bool) {
 			return
 		}
 	}
-	if m.beyond != nil {
-		yield(m.beyond)
-	}
 }
 
 // forward gives d to the destinations that it may reach.
@@ -54,15 +50,15 @@ func (m *multicast) forward(d *links.Delivery, by *transport.Conn) {
 		}
 		m.targets = targets
 	}
-	if m.goesBeyond(d) {
-		targets = m.withBeyond(targets)
-	}
 	m.fanOut(targets, d, by)
 	clear(m.targets)
 }
 
 // fanOut gives d, which may be a share already, to each target.
 func (m *multicast) fanOut(targets []*Destination, d *links.Delivery, by *transport.Conn) {
+	if len(targets) > 1 {
+		m.a.markForked(d)
+	}
 	switch {
 	case len(targets) == 0 && m.edgeOnly(d):
 		d.DropEdgeOnly(by)
@@ -338,30 +334,10 @@ func (a *Address) Spread(bytes int64, by *transport.Conn) {
 	}
 }
 
-// goesBeyond reports whether an edge router sends d up without knowing of receivers there.
-func (m *multicast) goesBeyond(d *links.Delivery) bool {
-	return m.a.hooks.Beyond != nil && d.From().Anonymous() && d.Side == nil
-}
-
-// edgeOnly reports whether d, which has no destination here, has come up like that from an edge router
-// with receivers.
+// edgeOnly reports whether d, which has no destination here, has come up the anonymous link of an edge
+// router with receivers.
 func (m *multicast) edgeOnly(d *links.Delivery) bool {
 	a, from := m.a, d.From()
 	fromEdge := a.hooks.Beyond == nil && from.Anonymous() && from.Peer().Filters
-	return fromEdge && a.sides.on[d.Side] > 0 && !a.HasFallback()
-}
-
-// withBeyond adds the rest of the network to those who get a message for all,
-// unless a link of the address leads there already.
-func (m *multicast) withBeyond(targets []*Destination) []*Destination {
-	a := m.a
-	side := a.hooks.Beyond.Side()
-	if a.sides.on[side] > 0 || !a.hooks.Beyond.Ready() {
-		return targets
-	}
-	if m.beyond == nil {
-		m.beyond = a.newFar(a.hooks.Beyond, 0)
-	}
-	m.targets = append(append(m.targets[:0:0], targets...), m.beyond)
-	return m.targets
+	return fromEdge && a.sides.on[d.Side] > 0 && (d.Forked() || !a.HasFallback())
 }

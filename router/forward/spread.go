@@ -38,12 +38,13 @@ type Spread struct {
 
 	mu       lock.RWMutex[Spread] // guards the fields below
 	bindings *topic.Tree[*Binding]
-	bound    map[*Target]int // how many bindings each has
+	bound    map[*Target]int      // how many bindings each has
+	upward   map[*Target]*Address // see follow
 }
 
 // NewSpread returns a Spread without bindings, whose keys are written in this way.
 func NewSpread(m topic.Method) *Spread {
-	return &Spread{bindings: topic.NewTree[*Binding](m), bound: map[*Target]int{}}
+	return &Spread{bindings: topic.NewTree[*Binding](m), bound: map[*Target]int{}, upward: map[*Target]*Address{}}
 }
 
 // A Target is an address that gets branches. Bindings to the same one share it, so that it
@@ -74,6 +75,7 @@ func (x *Spread) Unbind(key string, b *Binding) {
 	x.bindings.Remove(key, b)
 	if x.bound[b.Target]--; x.bound[b.Target] <= 0 {
 		delete(x.bound, b.Target)
+		delete(x.upward, b.Target)
 	}
 }
 
@@ -252,8 +254,9 @@ func (s *spreader) find(t *Target) nextHop {
 	if i := slices.IndexFunc(s.found, func(h nextHop) bool { return h.Target == t }); i >= 0 {
 		return s.found[i]
 	}
-	h := nextHop{Target: t}
-	if h.to, _ = s.Find([]byte(t.Text), t.Phase); h.to != nil && s.p.r.Anonymous() && s.p.r.Peer().Router {
+	to, _ := s.Find([]byte(t.Text), t.Phase)
+	h := nextHop{Target: t, to: s.follow(t, to)}
+	if h.to != nil && s.p.r.Anonymous() && s.p.r.Peer().Router {
 		h.backedUp = s.p.onStreamLink() || h.to.backedUp(t.Text)
 	}
 	s.found = append(s.found, h)

@@ -95,9 +95,6 @@ func (a *Address) timedLinks() (list []*links.Sender) {
 // sweepRouters releases what the destinations at other routers no longer use, and notes those that
 // hold messages back.
 func (a *Address) sweepRouters(now int64) {
-	if m := a.multicast; m != nil && m.beyond != nil {
-		m.beyond.ExpireGrowth(now)
-	}
 	for _, s := range a.dests.routers {
 		if s.far() && a.waitsFor(s) && s.credit() <= 0 {
 			s.NoteBottleneck(now, transport.BottleneckLinkCredit)

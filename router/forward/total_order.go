@@ -134,7 +134,7 @@ func (w *multicastWait) Pass(by *transport.Conn, _ bool) (done bool) {
 	a.mu.Lock()
 	defer a.unlock(by)
 	a.streams.waiting--
-	targets := slices.DeleteFunc(w.targets, func(s *Destination) bool { return !a.dests.has(s) && s != m.beyond })
+	targets := slices.DeleteFunc(w.targets, func(s *Destination) bool { return !a.dests.has(s) })
 	switch {
 	case a.dropUseless(newEntry(w.d), by):
 	case len(targets) > 0:

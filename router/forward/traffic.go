@@ -14,6 +14,7 @@ type parties struct {
 	fromBrokers atomic.Uint64
 	relayed     atomic.Uint64 // from edge connections, services and exchanges
 	viaEdge     atomic.Uint64 // of relayed, those that the edge router had no address to count at
+	passedUp    atomic.Uint64 // at an edge router, those that count in viaEdge of its interior router
 
 	toClients, toBrokers uint64 // guarded by the lock of the address
 }
@@ -81,8 +82,8 @@ func (a *Address) Traffic() traffic.Counts {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	c.ToClients, c.ToBrokers = p.toClients, p.toBrokers
-	if a.hooks.Beyond != nil && !a.isTopic() { // anonymous multicast that an edge router passes up counts there, in viaEdge
-		c.FromClients -= min(s.ToRouters.Load(), c.FromClients)
+	if !a.isTopic() {
+		c.FromClients -= min(p.passedUp.Load(), c.FromClients)
 	}
 	return c
 }

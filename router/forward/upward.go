@@ -1,16 +1,18 @@
 package forward
 
 import (
+	"bytes"
+	"hash/maphash"
+
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/internal/leftover"
 )
 
 // An interior router takes whatever comes up the anonymous link of an edge router, so only outcomes bound
 // that. Each anonymous link of a client therefore has an address of its own in place of address.Uplink, and
-// with it a window. What exceeds the window waits there, within the byte budget of the link. When the link
-// leaves, its user answers for what is still at either router.
+// with it a window. What exceeds the window waits there, within the byte budget of the link. A multicast
+// takes the same way, so that the order holds when receivers here come and go.
 
 // ownUplink is what an anonymous link at an edge router needs for that.
 type ownUplink interface {
@@ -22,103 +24,161 @@ type ownUplink interface {
 
 var uplinkKey = address.Uplink.Key()
 
-// upward is where an anonymous link has last sent up.
+// upward is what an anonymous link has sent up.
 type upward struct {
 	own *Address
-	to  []byte
+	to  []byte // the address of the last message
+
+	// Hashes of the addresses whose messages may not have reached the interior router. The older generation
+	// is forgotten when the newer one has more addresses than there are messages under way.
+	newer, older map[uint64]struct{}
 }
 
-// via implements origin.
-func (*Address) via(a *Address, _ []*links.Delivery) *Address { return a }
+// minUpwardAddresses is the smallest generation.
+const minUpwardAddresses = 1024
 
-// via implements origin.
-func (n *Anonymous) via(a *Address, batch []*links.Delivery) *Address {
-	if n.Uplink == nil || a.Key != uplinkKey && !n.upward.keeps(a, batch[0]) {
-		return a
+// sendUp implements origin.
+func (*Address) sendUp(_ *dispatcher, _ *Address, batch []*links.Delivery) []*links.Delivery {
+	return batch
+}
+
+// sendUp implements origin.
+func (n *Anonymous) sendUp(p *dispatcher, a *Address, batch []*links.Delivery) (rest []*links.Delivery) {
+	if n.Uplink == nil {
+		return batch
+	}
+	up, here := n.ways(a, batch[0])
+	if !up {
+		return batch
 	}
 	own := n.Uplink.Address()
 	if own == nil {
-		return a
+		return batch
 	}
 	if n.upward == nil {
 		n.upward = new(upward)
 	}
-	n.upward.own, n.upward.to = own, append(n.upward.to[:0], batch[len(batch)-1].To()...)
-	return own
+	n.upward.note(own, batch)
+	if a.Key != uplinkKey {
+		a.Stats.parties().passedUp.Add(uint64(links.Messages(batch)))
+	}
+	if here {
+		batch, rest = forkUp(a, batch, p.r.Conn())
+	}
+	p.note(own.enqueue(batch, p.r.Conn()))
+	return rest
 }
 
-// keeps reports whether d follows earlier messages up, although another client has meanwhile given its address
-// a link of its own. It would overtake them there. U may be nil.
-func (u *upward) keeps(a *Address, d *links.Delivery) bool {
-	if u == nil || a.Key[0] != byte(address.Mobile) || d.Shares() > 0 || string(u.to) != string(d.To()) {
+// ways reports whether a message for a goes up by the link's own address, and if so whether it goes to receivers
+// here too. An edge router hears of receivers elsewhere only while it has a link for the address.
+func (n *Anonymous) ways(a *Address, d *links.Delivery) (up, here bool) {
+	if a.Key == uplinkKey {
+		return true, false
+	}
+	a.mu.Lock()
+	beyond, here := a.hooks.Beyond, len(a.dests.list) > len(a.dests.routers)
+	linked := beyond != nil && a.sides.on[beyond.Side()] > 0
+	a.mu.Unlock()
+	switch {
+	case beyond == nil, d.Side != nil, here && a.multicast == nil:
+		return false, false
+	case linked: // on that link it would overtake the earlier ones
+		return n.upward.underWay(d), here
+	}
+	return here, here
+}
+
+// forkUp splits each message into a branch that goes up, and one that stays at this router.
+func forkUp(a *Address, batch []*links.Delivery, by *transport.Conn) (up, here []*links.Delivery) {
+	a.mu.Lock()
+	side := a.hooks.Beyond.Side()
+	a.mu.Unlock()
+	fork := func(d *links.Delivery) {
+		a.markForked(d)
+		d.Order()
+		d.Compact() // which cannot be done once it is shared
+		d.Fork(2, false)
+		b := d.NextBranch(by)
+		b.Side = side
+		here, up = append(here, b), append(up, d.NextBranch(by))
+	}
+	for _, d := range batch {
+		if d.Forkable() {
+			fork(d)
+			continue
+		}
+		for d.Left() > 0 {
+			fork(d.Next(by))
+		}
+		d.Release()
+	}
+	return up, here
+}
+
+// note remembers the addresses of a batch that goes to own.
+func (u *upward) note(own *Address, batch []*links.Delivery) {
+	u.own = own
+	for _, d := range batch {
+		if u.newer != nil && bytes.Equal(u.to, d.To()) {
+			continue
+		}
+		if size := len(u.newer); size == 0 || size >= minUpwardAddresses && int64(size) > own.underWay()+int64(len(batch)) {
+			u.older, u.newer = u.newer, make(map[uint64]struct{})
+		}
+		u.to = append(u.to[:0], d.To()...)
+		u.newer[maphash.Bytes(dispatcherSeed, u.to)] = struct{}{}
+	}
+}
+
+// underWay reports whether earlier messages to the address of d may be on their way up. U may be nil.
+func (u *upward) underWay(d *links.Delivery) bool {
+	if u == nil || u.newer == nil {
 		return false
 	}
-	if m := u.own.Measure(); m.Waiting == 0 && m.Outstanding == 0 {
+	if u.own.underWay() == 0 {
+		u.older, u.newer = nil, nil
 		return false
 	}
+	hash := maphash.Bytes(dispatcherSeed, d.To())
+	_, newer := u.newer[hash]
+	_, older := u.older[hash]
+	return newer || older
+}
+
+// underWay is the number of messages that wait at the address, or have no outcome yet.
+func (a *Address) underWay() int64 {
+	m := a.Measure()
+	return int64(m.Waiting) + m.Outstanding
+}
+
+// follow returns the address that takes the branches for a target, given the one that Find has returned. At an
+// edge router they keep their way up while earlier ones are on it, although the target has got a link.
+func (x *Spread) follow(t *Target, to *Address) *Address {
+	x.mu.RLock()
+	earlier := x.upward[t]
+	x.mu.RUnlock()
+	var up *Address
+	switch {
+	case to == earlier || to == nil:
+		return to
+	case to.Key[0] == byte(address.Local) && to.NextHop() != nil:
+		up = to
+	case earlier == nil:
+		return to
+	case earlier.underWay() > 0 && to.onlyRouters():
+		return earlier
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if delete(x.upward, t); up != nil && (x.bound[t] > 0 || t == x.Alternate) {
+		x.upward[t] = up
+	}
+	return to
+}
+
+// onlyRouters reports whether the address has destinations, and none of them is a receiver here.
+func (a *Address) onlyRouters() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return len(a.dests.list) > 0 && len(a.dests.list) == len(a.dests.routers)
-}
-
-// A remainder is what a link has left behind at its own address and beyond. It implements leftover.Backlog.
-type remainder struct {
-	a    *Address
-	user leftover.Account
-	// The marks of the address that the link has named last. Its messages probably wait there.
-	highBytes, highCount int64
-	streamBytes          int64 // the estimated size of a stream
-}
-
-const (
-	// addressBytes is about what an address with one destination takes.
-	addressBytes = 4 << 10
-	// maxStreamBytes is about what the next router takes of a stream that has no receiver.
-	maxStreamBytes = 4 << 20
-)
-
-// leaveUplink charges the user for what r leaves behind. Above the mark, it gives up what it can.
-func (n *Anonymous) leaveUplink(r *links.Receiver) {
-	if n.upward == nil {
-		return
-	}
-	a, rule := n.upward.own, n.Uplink.Treatment(string(n.upward.to))
-	mean := int64(r.Counters.Bytes / max(r.Counters.Deliveries, 1))
-	left := &remainder{a, n.User, rule.HighBytes, int64(rule.HighCount), min(max(mean, burstStreamBytes), maxStreamBytes)}
-	n.upward = nil
-	a.mu.Lock()
-	for _, s := range a.dests.list {
-		if s.remainder != nil { // postponed messages have followed
-			left = s.remainder
-		}
-		s.remainder = left
-	}
-	if over := left.count(r.Conn()); over {
-		a.dropIf(&a.waits.plain, causeSenderLeft, expendable(r))
-		left.count(r.Conn())
-	}
-	a.unlock(r.Conn())
-}
-
-// count tells the user's account what is left now, and reports whether that is over its mark. It is called
-// under the lock of the address. M may be nil.
-func (m *remainder) count(by *transport.Conn) (over bool) {
-	if m == nil {
-		return false
-	}
-	var share float64
-	for _, s := range m.a.dests.list { // one, unless the address has ended
-		if messages := int64(m.a.waits.count) + int64(s.Load()); messages > 0 {
-			bytes := addressBytes + m.a.waits.bytes + s.Outgoing() + int64(s.Streams())*m.streamBytes
-			share = max(float64(bytes)/float64(max(affordable(m.highBytes), 1)), float64(messages)/float64(max(m.highCount, 1)))
-		}
-	}
-	return m.user.SetBacklog(m, share, by)
-}
-
-// Recount implements leftover.Backlog.
-func (m *remainder) Recount() {
-	m.a.mu.Lock()
-	defer m.a.mu.Unlock()
-	m.count(nil)
 }

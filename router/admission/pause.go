@@ -5,6 +5,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/forward"
 )
 
 var errPaused = amqp.Errorf(amqp.CondDetachForced, "the settings of the address are being changed; attach the link again")
@@ -51,6 +52,6 @@ func (p pauses) Name(to []byte) string {
 	return ""
 }
 
-func (p pauses) Await(name string, from *links.Peer, done func()) bool {
-	return p.router.Table.Changes().Postpones(name, from.Router, done)
+func (p pauses) Await(name string, from *links.Receiver) *forward.Postponed {
+	return p.router.Table.Changes().Postpones(name, from.Conn(), from.Peer().Router)
 }

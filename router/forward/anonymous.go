@@ -40,9 +40,10 @@ type Anonymous struct {
 	last    *Address // that a client's message went to
 	several bool     // they go to more than one
 
-	upward    *upward               // nil until a message has gone to Uplink
-	postponed map[string]*postponed // by the name of a paused address
-	gone      bool                  // the link has left
+	upward    *upward                 // nil until a message has gone to Uplink
+	postponed map[*postponed]struct{} // its messages for paused addresses
+	resuming  bool                    // some of those are being forwarded
+	gone      bool                    // the link has left
 }
 
 // A Verdict is what becomes of a message that has come from another router.
@@ -220,7 +221,7 @@ func (n *Anonymous) Leave(r *links.Receiver) {
 
 // leaveBehind bounds the messages of a link that has left.
 func (n *Anonymous) leaveBehind(r *links.Receiver) {
-	for _, p := range n.postponed {
+	for p := range n.postponed {
 		p.charge()
 	}
 	for a := range n.full {

@@ -15,38 +15,61 @@ type pauses interface {
 	Any() bool
 	// Name returns the name under which the address of a message would be paused; empty if it cannot be.
 	Name(to []byte) string
-	// Await reports whether the messages of a peer have to wait. If so, done is called once, under no lock.
-	Await(name string, from *links.Peer, done func()) bool
+	// Await returns where the messages of a link have to wait; nil if they need not.
+	Await(name string, from *links.Receiver) *Postponed
+}
+
+// Postponed are the messages of one connection for one paused address, in the order of their arrival: another
+// router brings those of one sender on several links. They are guarded by the lock of the connection.
+type Postponed struct {
+	Conn  *transport.Conn
+	parts []*postponed
+}
+
+// Resume forwards the messages, also those whose link has left. It calls forget first, under the same hold of
+// the connection's lock, so that later messages neither join them nor overtake them.
+func (q *Postponed) Resume(forget func()) {
+	q.Conn.Owner().(transport.Locker).Do(func(by *transport.Conn) {
+		forget()
+		for _, p := range q.parts {
+			p.resume(by)
+		}
+		q.parts = nil
+	})
 }
 
 // postponedHighBytes is how much the departed links of one user may have postponed, before new ones wait.
 const postponedHighBytes = 16 << 20
 
-// postponed are the messages of one link for one paused address. They wait at an address that is in no
+// postponed are those of them that have come on one link in a row. They wait at an address that is in no
 // table and has no destinations.
 type postponed struct {
-	at   *Address
-	n    *Anonymous
-	r    *links.Receiver
-	name string
+	at *Address
+	n  *Anonymous
+	r  *links.Receiver
 }
 
 // postpones takes messages for one address, if that is paused or earlier ones still wait.
 func (n *Anonymous) postpones(r *links.Receiver, batch []*links.Delivery) bool {
-	if n.Pauses == nil || len(n.postponed) == 0 && !n.Pauses.Any() {
+	if n.Pauses == nil || !n.Pauses.Any() || n.resuming {
 		return false
 	}
 	name := n.Pauses.Name(batch[0].To())
-	p := n.postponed[name]
-	if p == nil {
-		if p = (&postponed{n: n, r: r, name: name}); name == "" || !n.Pauses.Await(name, r.Peer(), p.wake) {
-			return false
-		}
-		if n.postponed == nil {
-			n.postponed = make(map[string]*postponed)
-		}
-		p.at, n.postponed[name] = NewAddress("M0"+name, Treatment{Priority: -1}, Hooks{}), p
+	if name == "" {
+		return false
 	}
+	q := n.Pauses.Await(name, r)
+	if q == nil {
+		return false
+	}
+	if len(q.parts) == 0 || q.parts[len(q.parts)-1].r != r {
+		if n.postponed == nil {
+			n.postponed = make(map[*postponed]struct{})
+		}
+		p := &postponed{NewAddress("M0"+name, Treatment{Priority: -1}, Hooks{}), n, r}
+		q.parts, n.postponed[p] = append(q.parts, p), struct{}{}
+	}
+	p := q.parts[len(q.parts)-1]
 	a := p.at
 	a.mu.Lock()
 	for _, d := range batch {
@@ -71,12 +94,9 @@ func (p *postponed) laneOf(d *links.Delivery) *lane {
 	return l
 }
 
-func (p *postponed) wake() { locked(p.r, p.resume) }
-
-// resume forwards the messages, also if their link has left.
 func (p *postponed) resume(by *transport.Conn) {
 	n, a := p.n, p.at
-	delete(n.postponed, p.name)
+	delete(n.postponed, p)
 	n.User.SetBacklog(p, 0, by)
 	var batch []*links.Delivery
 	a.mu.Lock()
@@ -89,7 +109,9 @@ func (p *postponed) resume(by *transport.Conn) {
 	}
 	a.mu.Unlock()
 	a.Stats.Retire(n.Stats)
-	if n.dispatch(p.r, batch); n.gone {
+	n.resuming = true
+	n.dispatch(p.r, batch)
+	if n.resuming = false; n.gone {
 		n.leaveBehind(p.r)
 	}
 }

@@ -3,6 +3,7 @@ package table
 import (
 	"sync/atomic"
 
+	"sluice/amqp/transport"
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/internal/subscription"
@@ -226,11 +227,13 @@ func (c *changes) Changing(a *forward.Address) bool {
 	return e == nil || e.a != a || s.paused[name.Text] != nil
 }
 
-// A pause has the functions that wait for its end.
+// A pause has what waits for its end.
 type pause struct {
 	attaches map[*func(resumed bool)]struct{}
-	messages []func()
-	routers  bool // the messages of other routers wait too
+	messages map[*transport.Conn]*forward.Postponed
+	order    []*forward.Postponed // of those, the ones that Resume has not taken, oldest first
+	routers  bool                 // the messages of other routers wait too
+	ending   bool                 // only those of connections with postponed ones do
 }
 
 // withPause calls f with the shard locked, if the address is paused.
@@ -252,7 +255,7 @@ func (c *changes) Pause(text string) {
 		s.paused = make(map[string]*pause)
 	}
 	if s.paused[text] == nil {
-		s.paused[text] = &pause{attaches: make(map[*func(bool)]struct{})}
+		s.paused[text] = &pause{attaches: make(map[*func(bool)]struct{}), messages: make(map[*transport.Conn]*forward.Postponed)}
 		c.pauses.Add(1)
 	}
 }
@@ -274,27 +277,33 @@ func (c *changes) Await(text string, done func(resumed bool)) (cancel func()) {
 	return cancel
 }
 
-// Postpones reports whether messages for an address have to wait. If so, Resume calls done, under no lock.
-func (c *changes) Postpones(text string, fromRouter bool, done func()) (waits bool) {
+// Postpones returns where the messages of a connection for an address have to wait; nil if they need not.
+func (c *changes) Postpones(text string, from *transport.Conn, fromRouter bool) (q *forward.Postponed) {
 	c.withPause(text, func(_ *shard, p *pause) {
-		if waits = p.routers || !fromRouter; waits {
-			p.messages = append(p.messages, done)
+		if q = p.messages[from]; q == nil && !p.ending && (p.routers || !fromRouter) {
+			q = &forward.Postponed{Conn: from}
+			p.messages[from], p.order = q, append(p.order, q)
 		}
 	})
-	return waits
+	return q
 }
 
-// Resume ends a pause.
+// Resume ends a pause. New messages wait until the postponed ones have gone. Those that come meanwhile go in a
+// second round, in which only their own connections wait for them, so that busy senders cannot prolong the pause.
 func (c *changes) Resume(text string) {
+	for _, ending := range []bool{false, true} {
+		var round []*forward.Postponed
+		c.withPause(text, func(_ *shard, p *pause) { round, p.order, p.ending = p.order, nil, ending })
+		for _, q := range round {
+			q.Resume(func() { c.withPause(text, func(_ *shard, p *pause) { delete(p.messages, q.Conn) }) })
+		}
+	}
 	var ended pause
 	c.withPause(text, func(s *shard, p *pause) {
 		ended = *p
 		delete(s.paused, text)
 		c.pauses.Add(-1)
 	})
-	for _, done := range ended.messages {
-		done()
-	}
 	for done := range ended.attaches {
 		(*done)(true)
 	}

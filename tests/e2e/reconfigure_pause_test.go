@@ -11,6 +11,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	rawclient "sluice/tests/raw"
 )
 
 // anonymousSender is a client that sends numbered, pre-settled messages on an anonymous link.
@@ -179,6 +180,29 @@ func TestReconfigure_AutoLinkDoesNotReturn(t *testing.T) {
 		out.Write(With(Transfer(0, 0), out.message("q")))
 		wait(12)
 		out.Until("nobody receives", "disposition first=0 settled state=released")
+	})(t)
+}
+
+// Another router brings one sender's large and small messages on different links. They keep their order in a pause.
+func TestReconfigure_PostponedKeepTheirOrder(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		o := bubble.Options{Limits: config.Limits{SessionBytes: 4 << 20, LinkBytes: 4 << 20}}
+		m := bubble.NewMesh(t, o, "A", "B").Line()
+		n := &filterNet{m, t, m.Router("A"), m.Router("B")}
+		in := logNumbers(n.session(n.last), "q", rawclient.ReceiverOptions{Credit: 100})
+		n.Soon()
+		out := n.sender("q")
+		changes := n.last.Inside().Shared.Table.Changes()
+		changes.Pause("q")
+		changes.PauseRouters("q")
+		for i, size := range []int{100, 200_000, 100, 100, 200_000, 100} {
+			n.check(out.Send(rawclient.Numbered(nil, size, uint64(i)), false))
+			n.Soon()
+		}
+		in.want(t, "the receiver, in the pause")
+		changes.Resume("q")
+		n.Soon()
+		in.want(t, "the receiver", 0, 1, 2, 3, 4, 5)
 	})(t)
 }
 

@@ -51,6 +51,7 @@ type Peer struct {
 
 	ordering *ordering     // nil until it is needed
 	feeds    *summaryFeeds // likewise
+	fence    fence         // of a client
 }
 
 // ClientPeer is a client or a broker. ID is the id of this router.
@@ -115,6 +116,9 @@ type Side struct {
 	// address has a destination that is elsewhere: when it is attached, and of
 	// each change. It is called under the lock of the address.
 	Reach func(r *Receiver, has bool)
+	// Confirm, if not nil, has done called when the edge router has applied all that it has been told
+	// of receivers, or has taken too long. Both may be called under the lock of any connection.
+	Confirm func(done func())
 }
 
 // envelope is the most bytes that are looked at in front of the body of a

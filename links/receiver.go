@@ -67,6 +67,7 @@ type Receiver struct {
 	untraced uint64      // messages until one begins a trace (trail.go); 0 if that is not known yet
 	chosen   bool        // the next one does
 	deferred bool        // EndBatch will be called
+	withheld bool        // the link has ended, and its batch waits (fence.go)
 
 	signals *signals // nil until the link has brought an ordered stream
 
@@ -193,6 +194,7 @@ func (r *Receiver) Gone(closed bool) {
 	}
 	r.watch.leaving()
 	defer r.watch.ended()
+	r.withhold()
 	r.takeWaiting()
 	if r.countNew(); len(r.batch) > 0 {
 		r.EndBatch()
@@ -209,6 +211,13 @@ func (r *Receiver) Gone(closed bool) {
 	r.endTuning()
 	r.unlistAddressLink()
 	r.peer.feeds.remove(r)
+	if !r.withheld {
+		r.leave()
+	}
+}
+
+// leave tells of the end of the link, behind its last message.
+func (r *Receiver) leave() {
 	r.forward.Leave(r)
 	r.info.Past.add(&r.Counters)
 }

@@ -387,7 +387,7 @@ func (r *Receiver) EndBatch() {
 		r.credit.TimeArrival(r.Conn()) // of messages that have joined without a call of Transfer
 	}
 	r.run = nil
-	if len(r.batch) > 0 {
+	if len(r.batch) > 0 && !r.withheld {
 		batch := r.batch
 		for _, d := range batch {
 			if d.n > 1 {

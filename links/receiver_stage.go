@@ -21,6 +21,7 @@ type waitingFrame struct {
 	aborted bool
 	first   bool // of its delivery
 	payload buffers.Slice
+	awaits  *confirmation // of a first frame; nil for most (fence.go)
 }
 
 // last tells whether the delivery ends with the frame.
@@ -61,7 +62,10 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 		first:   first,
 		payload: payload,
 	}
-	if r.Held() || len(r.backlog) > 0 || first && r.awaitBytes(&f) {
+	if first && r.peer.fence.until != 0 {
+		r.awaitConfirmation(&f)
+	}
+	if r.Held() || len(r.backlog) > 0 || first && r.defers(&f) {
 		f.payload = f.payload.Compact()
 		r.waiting += int64(f.payload.Len())
 		if len(r.backlog) == 0 {
@@ -92,6 +96,11 @@ func (r *Receiver) Held() bool {
 	return (r.holds > 0 || r.unbound) && r.current.state != messageDiscarded
 }
 
+// defers tells whether the message that begins with this frame has to wait. If so, the link is told when to go on.
+func (r *Receiver) defers(first *waitingFrame) bool {
+	return first.awaits.pending() || r.awaitBytes(first)
+}
+
 // awaitBytes tells whether the next message has to wait because too many bytes of the link
 // are under way. If so, the link is told when there are fewer. Frames of a message
 // that has begun never wait for this.
@@ -113,7 +122,7 @@ func (r *Receiver) resume() {
 		return
 	}
 	for len(r.backlog) > 0 && !r.Held() && !r.gone {
-		if r.backlog[0].first && r.awaitBytes(&r.backlog[0]) {
+		if r.backlog[0].first && r.defers(&r.backlog[0]) {
 			break
 		}
 		f := r.nextWaiting()

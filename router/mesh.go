@@ -46,6 +46,7 @@ func (r *Router) joinMesh(p *live.Options) error {
 		Table:     p.Shared.Table,
 		Treatment: r.rules.Explicit,
 		Marks:     links.Budgets{OutgoingHigh: farHigh, OutgoingLow: farLow},
+		Edges:     func() []*links.Side { return p.Edges.Sides() },
 		Close:     r.refuseNeighbour,
 		Itself:    r.refuseItself,
 		Log:       p.Logs.Logger(logging.RouterHello),
@@ -53,7 +54,7 @@ func (r *Router) joinMesh(p *live.Options) error {
 		Throttle:  func(kind string) zerolog.Sampler { return p.Logs.Throttle(logging.RouterHello, kind) },
 	})
 	p.Network = n
-	p.Shared.Meshed = true
+	p.Shared.Meshed, p.Shared.Confirm = true, n.Confirm
 	r.tasks.Go(n.Run)
 	return err
 }

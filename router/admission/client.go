@@ -29,11 +29,13 @@ type Client struct {
 	class   links.Class
 	past    Past
 	routed  routes.Client
+
+	confirmer confirmer
 }
 
 // NewClient returns a client whose links are of this class.
 func NewClient(rt *Router, b links.Budgets, p *links.Peer, class links.Class) *Client {
-	return &Client{router: rt, budgets: b, peer: p, class: class}
+	return &Client{router: rt, budgets: b, peer: p, class: class, confirmer: confirmer{router: rt}}
 }
 
 // LimitMessages lowers the size of the largest message that the peer may send. A larger one ends the
@@ -94,13 +96,14 @@ func (c *Client) Attach(r *Request) {
 		r.Answer(nil, nil, refusal)
 		return
 	}
-	r.Attach = long
+	r.Attach, c.confirmer.tenant = long, r.conn.Tenant
 	if c.routed.User = r.conn.User; c.routed.User == access.Anonymous {
 		c.routed.User = ""
 	}
 	q := routes.Attach{Attach: r.Attach, Endpoint: r.Endpoint, Answer: r.Answer, Budgets: c.budgets, Otherwise: func() { c.attach(r) }}
+	c.subscribing(r, &q)
 	if c.peer.Private || r.subscription != nil && !r.subscription.routable || !c.router.Routes.Attach(&c.routed, q) {
-		c.attach(r)
+		q.Otherwise()
 	}
 }
 
@@ -126,6 +129,7 @@ func (c *Client) Attached(l transport.Link) {
 		l.Begin()
 	case *links.Sender:
 		l.Begin()
+		c.subscribed(l)
 	case *relay.Receiver:
 		l.Begin()
 	case *links.ControlReceiver:

@@ -12,6 +12,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/encoding"
+	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/internal/drift"
@@ -37,6 +38,10 @@ type Router struct {
 	// Client finds the address of a client beyond the uplink of an edge router, if to is for
 	// replies to one (see uplink.Shared); nil on other routers.
 	Client func(to string) *forward.Address
+
+	// Confirm has done called when this router's subscriptions are in force wherever messages to an address
+	// arrive, or returns false if they are (see network.Network.Confirm); nil on a standalone router.
+	Confirm func(to string, asker *links.Side, done func()) (waits bool)
 
 	// Routes are the link routes; nil for none.
 	Routes *routes.Table

@@ -11,6 +11,7 @@
 //	tracking   tells of each address that the edge router sends to whether there is
 //	           a destination that is not the edge router itself
 //	heartbeat  an edge router that has been silent for too long is given up
+//	confirm    answers when the edge router's subscriptions are in force elsewhere
 //	anonymous  credit comes back when a message has been pulled: it was paid for
 //	           where it entered the network
 //

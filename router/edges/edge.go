@@ -13,6 +13,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/admission"
+	"sluice/router/internal/confirm"
 	"sluice/router/qd"
 )
 
@@ -60,6 +61,9 @@ func (e *Edge) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	e.conn, e.instance, e.transient = c, qd.Instance(peer), qd.Transient(peer)
 	e.tracking = &tracking{conn: c}
 	side := &links.Side{Reach: e.tracking.reach}
+	if slices.Contains(peer.OfferedCapabilities, confirm.Capability) {
+		side.Confirm = e.tracking.confirm
+	}
 	e.hop = links.NewHop(peer.ContainerID, e.Budgets, side)
 	e.peer = links.EdgePeer(e.Edges.Identity.ID, slices.Contains(peer.OfferedCapabilities, qd.CapSure), side, e.hop, qd.Dispatch(c, peer))
 	e.peer.MeshCredit = slices.Contains(peer.OfferedCapabilities, qd.CapCredit)
@@ -109,6 +113,8 @@ func (e *Edge) own(r *admission.Request) (transport.Link, *amqp.Error) {
 			return qd.NewMixed(a, e.Budgets, e.peer, e.Edges.Anonymous(), r.Guard, links.Info{Class: links.EdgeUplink, Past: &e.past.In}, whole), nil
 		case qd.Heartbeat:
 			return e.heartbeat(a), nil
+		case confirm.Target:
+			return e.confirmRequests(a), nil
 		}
 	}
 	return nil, nil

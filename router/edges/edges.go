@@ -101,6 +101,16 @@ func (es *Edges) active(e *Edge) bool {
 	return es.byID[e.router] == e
 }
 
+// Sides are those of the edge routers that use their connections.
+func (es *Edges) Sides() (sides []*links.Side) {
+	es.mu.Lock()
+	defer es.mu.Unlock()
+	for _, e := range es.byID {
+		sides = append(sides, e.peer.Side)
+	}
+	return sides
+}
+
 // Counts are the numbers of connections that are used, and of the others.
 func (es *Edges) Counts() (active, idle int) {
 	es.mu.Lock()

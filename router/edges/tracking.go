@@ -16,8 +16,9 @@ import (
 // that comes and goes while the edge router does not read costs one message, and
 // memory is bounded by its links.
 type tracking struct {
-	conn   *transport.Conn
-	sender *links.ControlSender // guarded by the connection's lock; nil before it is attached
+	conn    *transport.Conn
+	sender  *links.ControlSender // guarded by the connection's lock; nil before it is attached
+	markers markers
 
 	mu     lock.Mutex[tracking] // guards the fields below
 	dirty  map[string]bool      // by key
@@ -85,12 +86,13 @@ func (t *tracking) flush() {
 		if len(t.order) == 0 {
 			t.order, t.dirty = nil, nil
 			t.mu.Unlock()
+			t.mark()
 			return
 		}
 		key := t.order[0]
 		has := t.dirty[key]
 		t.mu.Unlock()
-		if t.sender.Send(qd.AppendTracked(nil, key, has), true, func(messaging.DeliveryState) { t.wake() }) != nil {
+		if t.sender.Send(qd.AppendTracked(nil, key, has), true, func(messaging.DeliveryState) { t.resume() }) != nil {
 			return
 		}
 		t.mu.Lock()

@@ -30,6 +30,8 @@ type Topics struct {
 	bytes   int64                 // of the same
 	watched map[*Address]struct{} // topics whose senders must hear when subscriptions change
 	pending bool                  // refresh will run
+	running int                   // calls of refresh
+	after   []func()              // for the end of the next one
 
 	fed      map[string]linkSet // by topic, the followers whose summaries include its subscriptions
 	deferred uint64             // counts the changes of groups that are left to refresh
@@ -144,13 +146,36 @@ func (t *Topics) schedule() {
 // refresh tells the watched topics that subscriptions have changed.
 func (t *Topics) refresh() {
 	t.mu.Lock()
-	t.pending = false
-	watched := slices.Collect(maps.Keys(t.watched))
+	watched, after := slices.Collect(maps.Keys(t.watched)), t.after
+	t.pending, t.after = false, nil
+	t.running++
 	t.mu.Unlock()
 	for _, a := range watched {
 		a.mu.Lock()
 		a.refreshTopic()
 		a.unlock(nil)
+	}
+	t.mu.Lock()
+	t.running--
+	t.mu.Unlock()
+	for _, f := range after {
+		f()
+	}
+}
+
+// AfterRefresh calls f when the edge links of all topics have heard of the present subscriptions.
+func (t *Topics) AfterRefresh(f func()) {
+	t.mu.Lock()
+	if t.running > 0 { // which may have begun before the last change
+		t.schedule()
+	}
+	waits := t.pending
+	if waits {
+		t.after = append(t.after, f)
+	}
+	t.mu.Unlock()
+	if !waits {
+		f()
 	}
 }
 

@@ -10,6 +10,7 @@
 //	                  sender    questions: is an address a link route?
 //	                  sender    requests to management: there is a link route here
 //	                  receiver  the answers to both
+//	                  sender    questions: are the subscriptions here in force beyond?
 //	sessions          links of clients that a link route leads on, a session for each
 //	streams           a link, and a session, for each message that is not complete
 //

@@ -12,6 +12,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/admission"
+	"sluice/router/internal/confirm"
 	"sluice/router/qd"
 	"sluice/router/relay"
 	"sluice/router/routes"
@@ -59,6 +60,9 @@ type Shared struct {
 	// between one uplink and the next.
 	Bridge *links.Hop
 
+	// CatchUp has f called when the control has acted upon all that it has been told. F must not block.
+	CatchUp func(f func())
+
 	asking  asking                 // routes.go
 	current atomic.Pointer[Uplink] // the active one
 }
@@ -70,6 +74,7 @@ func NewShared(rt *admission.Router) *Shared {
 	b := links.Budgets{OutgoingHigh: upHigh, OutgoingLow: upHigh / 2}
 	s := &Shared{Router: rt, Side: side, Hop: links.NewHop("uplink", b, side), Bridge: links.NewHop("next uplink", b, side)}
 	rt.Table.Changes().OnReplace(s.replaced)
+	rt.Confirm = s.confirmBeyond
 	return s
 }
 
@@ -93,6 +98,8 @@ type Uplink struct {
 	replyTo   string        // where they are answered
 	lookup    *links.ControlSender
 	manage    *links.ControlSender
+	confirms  bool                 // the interior router has confirm.Capability
+	confirm   *links.ControlSender // nil unless it has
 	proxies   map[Proxy]*proxy
 	essential int // links that there must be, and are
 	active    bool
@@ -107,6 +114,7 @@ func (u *Uplink) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	u.peer.Filters = slices.Contains(peer.OfferedCapabilities, qd.CapFilters)
 	u.peer.FilterParts = slices.Contains(peer.OfferedCapabilities, qd.CapFilterParts)
 	u.peer.Turns = slices.Contains(peer.OfferedCapabilities, qd.CapTurns)
+	u.confirms = slices.Contains(peer.OfferedCapabilities, confirm.Capability)
 	u.way = links.NewWay(c, u.Budgets, u.peer, func(s *links.Sender) error { return qd.Stream(c, s) })
 	u.past.Way = u.way
 	if !slices.Contains(peer.OfferedCapabilities, qd.CapStreaming) {
@@ -162,6 +170,9 @@ func (u *Uplink) Activate() error {
 	if _, err = core.Attach(u.heartbeat, a); err != nil {
 		return err
 	}
+	if err = u.attachConfirm(core); err != nil {
+		return err
+	}
 	return u.attachAsking(core)
 }
 
@@ -196,6 +207,10 @@ func (u *Uplink) track(m links.ControlMessage) {
 	key, has, err := qd.DecodeTracked(m.Bytes)
 	if err != nil {
 		m.Done(messaging.Rejected(amqp.Errorf(amqp.CondDecodeError, "%v", err)))
+		return
+	}
+	if key == confirm.Marker && u.confirms {
+		u.CatchUp(func() { m.Done(messaging.Accepted) })
 		return
 	}
 	m.Done(messaging.Accepted)

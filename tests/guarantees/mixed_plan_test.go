@@ -208,6 +208,7 @@ func (p *plan) options(id string) bubble.Options {
 	rule("again", func(a *config.Address) { a.Redeliver = true })
 	rule("alarms", func(a *config.Address) { a.Distribution, a.Fallback = config.Multicast, true })
 	rule("sensors", func(a *config.Address) { a.Distribution = config.Topic })
+	rule("answers", func(a *config.Address) { a.Distribution = config.Topic })
 	rule("bound", func(*config.Address) {})
 	rule("x", func(*config.Address) {})
 	rule("stored", func(a *config.Address) { a.Waypoint, a.EgressPhase = true, 1 })

@@ -74,6 +74,8 @@ type mixed struct {
 	rng    *rand.Rand
 	budget int
 
+	requests requests
+
 	producers     []*producer
 	consumers     []*consumer
 	subscriptions []*subscription
@@ -99,6 +101,7 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 		}
 	})
 	m.startTuning()
+	m.startRequests()
 	m.startNetwork()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -111,6 +114,7 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 	m.heal()
 	m.finish()
 	m.checkMessages()
+	m.checkRequests()
 	m.checkClients()
 	m.checkIdle()
 }
@@ -157,6 +161,7 @@ func (m *mixed) stir() {
 	}
 	for range 50 {
 		pick(m.rng, events)()
+		m.subscribeThenSend()
 		m.sleep(pick(m.rng, []time.Duration{0, 0, 1, 30, 200, 600}) * time.Millisecond)
 		m.checkMemory()
 		if m.repair != nil && m.rng.IntN(4) == 0 {

@@ -2,6 +2,7 @@ package edge
 
 import (
 	"context"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -35,6 +36,7 @@ type Agent struct {
 	mu    lock.Mutex[Agent] // guards the fields below
 	inbox []news
 	local map[near]use // who is here, since it was last looked at
+	next  []func()     // see catchUp
 
 	refusals map[uplink.Proxy]string // reasons, from the active uplink
 
@@ -42,6 +44,7 @@ type Agent struct {
 	engine  *Engine
 	uplinks map[uint64]*uplink.Uplink
 	beyond  *forward.Address // what leads to the network, while there is one
+	behind  []follower       // oldest first
 
 	maxSilence time.Duration // see SetFailover
 	probed     time.Time     // when the uplinks were last probed
@@ -75,7 +78,7 @@ func NewAgent(shared *uplink.Shared, log zerolog.Logger) *Agent {
 	}
 	a.SetFailover(0, 0)
 	a.status.Store(new(Status))
-	shared.Control = a
+	shared.Control, shared.CatchUp = a, a.catchUp
 	shared.Table.Receivers = func(at *forward.Address, has bool) { a.used(at, uplink.In, has) }
 	shared.Table.Senders = func(at *forward.Address, has bool) { a.used(at, uplink.Out, has) }
 	shared.Table.Beyond = shared.Hop
@@ -180,6 +183,8 @@ func (a *Agent) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			a.shut()
+			a.take(time.Now())
+			a.release(math.MaxUint64)
 			return
 		case <-a.wake:
 		case <-timer.C:
@@ -189,10 +194,10 @@ func (a *Agent) Run(ctx context.Context) {
 			now := time.Now()
 			a.engine.Tick(now)
 			actions := a.engine.Ready()
-			if len(actions) == 0 {
+			a.act(now, actions)
+			if a.release(a.engine.worked); len(actions) == 0 {
 				break
 			}
-			a.act(now, actions)
 			a.take(now)
 		}
 		a.report()
@@ -209,8 +214,8 @@ func (a *Agent) Run(ctx context.Context) {
 // take steps the news.
 func (a *Agent) take(now time.Time) {
 	a.mu.Lock()
-	inbox, local := a.inbox, a.local
-	a.inbox = nil
+	inbox, local, next := a.inbox, a.local, a.next
+	a.inbox, a.next = nil, nil
 	if len(local) > 0 {
 		a.local = make(map[near]use)
 	} else {
@@ -232,6 +237,31 @@ func (a *Agent) take(now time.Time) {
 		}
 		a.trackRefusal(n)
 		a.engine.Step(now, n.event)
+	}
+	for _, f := range next {
+		a.behind = append(a.behind, follower{a.engine.worked + uint64(len(a.engine.work)), f})
+	}
+}
+
+// A follower is called when the engine has looked at a number of addresses, and its actions are done.
+type follower struct {
+	worked uint64
+	call   func()
+}
+
+// catchUp is uplink.Shared.CatchUp.
+func (a *Agent) catchUp(f func()) {
+	a.mu.Lock()
+	a.next = append(a.next, f)
+	a.mu.Unlock()
+	a.poke()
+}
+
+// release calls the followers whose turn it is.
+func (a *Agent) release(worked uint64) {
+	for len(a.behind) > 0 && a.behind[0].worked <= worked {
+		a.behind[0].call()
+		a.behind[0], a.behind = follower{}, a.behind[1:]
 	}
 }
 

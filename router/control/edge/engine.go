@@ -18,6 +18,7 @@ type Engine struct {
 
 	addresses map[string]*state
 	work      []string            // keys of addresses that are not as they should be
+	worked    uint64              // how many have left work
 	again     map[string]struct{} // those to be looked at again, at state.at
 	bridged   []string            // those at which messages wait for the active uplink
 	bridgeEnd time.Time           // until when
@@ -342,10 +343,10 @@ func (e *Engine) Ready() []Action {
 				}
 			}
 		}
-		e.work = nil
+		e.worked, e.work = e.worked+uint64(len(e.work)), nil
 	}
 	n := 0
-	for n < len(e.work) && n < batch && e.pending < unanswered {
+	for n < len(e.work) && (n < batch || len(e.out) == 0) && e.pending < unanswered {
 		key := e.work[n]
 		n++
 		if s := e.addresses[key]; s != nil {
@@ -353,6 +354,7 @@ func (e *Engine) Ready() []Action {
 			e.adjust(key, s)
 		}
 	}
+	e.worked += uint64(n)
 	if e.work = e.work[n:]; len(e.work) == 0 {
 		e.work = nil
 	}

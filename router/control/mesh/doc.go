@@ -23,6 +23,8 @@
 //	LSU     one                       my neighbours and their costs
 //	MAR     one                       tell me your addresses, I know up to number m
 //	MAU     all, or one               addresses that came and went, number m; or all there are
+//	CFR     one, of sluice            say when my addresses up to number m are in force (confirm.go)
+//	CFM     one, of sluice            they are
 //
 // A router is a neighbour while it says HELLO with this router in its list. Several links to it are one neighbour.
 // Paths are shortest paths over all link states. All routers break ties alike, and so each can tell which routers' messages

@@ -35,7 +35,8 @@ type Engine struct {
 	raDue     time.Time
 	flux      time.Time // end of the time after a change in which RAs are more frequent
 
-	mobile localAddresses
+	mobile        localAddresses
+	confirmations confirmations
 
 	pathsDirty bool      // link states have changed since paths were calculated
 	pathsAt    time.Time // when they may be again
@@ -103,6 +104,10 @@ func (e *Engine) Take(now time.Time, ev Event) {
 		e.localAdd(ev.Key, ev.Treatment)
 	case LocalRemove:
 		e.localRemove(ev.Key)
+	case Confirm:
+		e.requestConfirmation(ev)
+	case Answer:
+		e.answer(ev)
 	case Forget:
 		e.find(ev.Router)
 	case Leave:
@@ -144,8 +149,11 @@ func (e *Engine) run() {
 	}
 	if due(e.mobile.due, e.now) {
 		e.tellMobile()
+		e.inquireUnsent()
 		e.admitWaiting()
 	}
+	e.resumeEarly()
+	e.expireInquiries()
 	if due(e.raDue, e.now) {
 		e.advertise()
 	}
@@ -170,6 +178,9 @@ func (e *Engine) Next() time.Time {
 	next := e.raDue
 	earliest(&next, e.tellDue)
 	earliest(&next, e.mobile.due)
+	if open := e.confirmations.order; len(open) > 0 {
+		earliest(&next, open[0].deadline)
+	}
 	switch {
 	case e.building != nil:
 		earliest(&next, e.now)

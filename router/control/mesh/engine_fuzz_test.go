@@ -42,7 +42,7 @@ func live(t *testing.T, b []byte) {
 			}
 			e.Step(now, Received{link, &Message{To: to, Trace: trace, Body: body}})
 		}
-		switch b[0] % 12 {
+		switch b[0] % 15 {
 		case 0:
 			e.Step(now, LinkUp{Link: link, Cost: int(n), Slow: n%2 == 1})
 		case 1:
@@ -72,6 +72,12 @@ func live(t *testing.T, b []byte) {
 			} else {
 				e.Step(now, LocalRemove{keys[x%7]})
 			}
+		case 12:
+			e.Step(now, Confirm{Number: int64(len(b)), To: keys[x%7], Routers: []string{id, other}})
+		case 13:
+			receive(&cfr{inquiryFields{id, int64(x >> 6), version{instance, n}}, keys[x%7]})
+		case 14:
+			receive(&cfm{inquiryFields{id, int64(len(b) + 3*(x>>6)), version{5, n}}, n & 1})
 		}
 		data.take(e.Ready())
 		for i := 0; !e.Next().After(now); i++ {

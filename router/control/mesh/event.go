@@ -6,8 +6,8 @@ import (
 	"sluice/amqp"
 )
 
-// Event is what happens to an Engine: LinkUp, LinkDown, Received, Alive, LocalAdd, LocalRemove, Leave or
-// Forget.
+// Event is what happens to an Engine: LinkUp, LinkDown, Received, Alive, LocalAdd, LocalRemove, Confirm, Answer,
+// Leave or Forget.
 type Event interface{ event() }
 
 // LinkUp says that the pair of control links on a connection can be used.
@@ -58,8 +58,8 @@ func (Received) event()    {}
 func (LocalAdd) event()    {}
 func (LocalRemove) event() {}
 
-// Output is what an Engine wants done or known: Send, *Routes, RemoteAdd, RemoteRemove, RouterGone, Refuse or Notice. They
-// are to be acted upon in order.
+// Output is what an Engine wants done or known: Send, *Routes, RemoteAdd, RemoteRemove, RouterGone, Asked, Confirmed,
+// Refuse or Notice. They are to be acted upon in order.
 type Output interface{ output() }
 
 // Send asks for a message to be sent on a link, behind those before it. A message that cannot be sent is simply lost.

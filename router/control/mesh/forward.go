@@ -32,9 +32,11 @@ func (e *Engine) received(l *link, m *Message) {
 	case scopeLink:
 		e.handle(l, m)
 	case scopeRouter:
-		if id == e.cfg.ID {
+		switch {
+		case e.postpone(l, m, id):
+		case id == e.cfg.ID:
 			e.handle(l, m)
-		} else {
+		default:
 			e.passTo(l, m, id)
 		}
 	case scopeAll:
@@ -120,6 +122,10 @@ func (e *Engine) handle(l *link, m *Message) {
 		e.mau(r, b, l.id)
 	case *MAR:
 		e.mar(r, b, l)
+	case *cfr:
+		e.cfr(b)
+	case *cfm:
+		e.cfm(r, b)
 	}
 }
 

@@ -18,12 +18,14 @@ const (
 	OpcodeLSU   Opcode = "LSU"   // to one: my link state
 	OpcodeMAR   Opcode = "MAR"   // to one: tell your mobile addresses
 	OpcodeMAU   Opcode = "MAU"   // to all: changes of my mobile addresses; or to one: all of them
+	opcodeCFR   Opcode = "CFR"   // to one, of sluice: say when my addresses are in force
+	opcodeCFM   Opcode = "CFM"   // to one, of sluice: they are
 )
 
 // what names a message for people who do not know the protocol.
 func (o Opcode) what() string {
 	is := map[Opcode]string{OpcodeRA: "router advertisement", OpcodeLSR: "request for neighbours", OpcodeLSU: "list of neighbours",
-		OpcodeMAR: "request for addresses", OpcodeMAU: "list of addresses"}[o]
+		OpcodeMAR: "request for addresses", OpcodeMAU: "list of addresses", opcodeCFR: "request for confirmation", opcodeCFM: "confirmation"}[o]
 	if is == "" {
 		return string(o) + " message"
 	}
@@ -135,6 +137,10 @@ func newBody(o Opcode) Body {
 		return new(MAR)
 	case OpcodeMAU:
 		return new(MAU)
+	case opcodeCFR:
+		return new(cfr)
+	case opcodeCFM:
+		return new(cfm)
 	}
 	return nil
 }

@@ -167,6 +167,7 @@ func (e *Engine) hide(r *router) {
 		}
 	}
 	a.exposed, a.confirmed = false, time.Time{}
+	e.excuseAll(r)
 }
 
 func sortedKeys(m map[string]int) []string {

@@ -17,6 +17,7 @@ type localAddresses struct {
 	changed map[string]struct{} // those in keys whose treatment differs from what was told
 	due     time.Time
 	hold    time.Time // not before
+	told    time.Time // the last time
 
 	waiting waitingKeys // beyond the limits; in neither add nor keys, unless also in del
 
@@ -136,6 +137,7 @@ func (e *Engine) tellMobile() {
 	if len(a.add) == 0 && len(a.del) == 0 {
 		return
 	}
+	a.told = e.now
 	del, add := sortedKeys(a.del), sortedKeys(a.add)
 	for len(del) > 0 || len(add) > 0 {
 		m := &MAU{ID: e.cfg.ID, Add: []string{}, Del: []string{}, Hints: []int{}}

@@ -27,6 +27,8 @@ const (
 	NoticeNoPath       NoticeKind = "no-path"       // a message is for a router without path
 	NoticeTrace        NoticeKind = "trace"         // a message has passed more routers than there can be
 	NoticeLimit        NoticeKind = "limit"         // something is over a limit of Config and was left out
+
+	noticeUnconfirmed NoticeKind = "unconfirmed" // a router has not answered a CFR in time
 )
 
 // sameID is the text about two routers with the same id.

@@ -28,6 +28,8 @@ type router struct {
 	mobile remoteAddresses
 	mar    request
 
+	overdue request // wanted while it has not answered a CFR in time
+
 	answered   int64 // mobile_seq of the last absolute MAU for it
 	answeredAt time.Time
 
@@ -202,7 +204,7 @@ func (e *Engine) forget(r *router) {
 	e.edges -= len(r.ls.peers)
 	e.keys -= len(r.mobile.keys)
 	r.hasLS, r.ls, r.mobile = false, remoteLinkState{}, remoteAddresses{}
-	r.lsr, r.mar = request{}, request{}
+	r.lsr, r.mar, r.overdue = request{}, request{}, request{}
 	r.other, r.back, r.answeredAt = 0, time.Time{}, time.Time{}
 	r.advertised, r.floods = nil, floodMemory{}
 	e.pathsDirty = true
@@ -263,6 +265,9 @@ func (e *Engine) routerDeadline(r *router) (t time.Time) {
 		if r.mar.want {
 			earliest(&t, r.mar.due)
 		}
+		if r.overdue.want {
+			earliest(&t, r.overdue.due)
+		}
 	}
 	return t
 }
@@ -318,6 +323,10 @@ func (e *Engine) sendRequests() {
 			}
 			r.mar.asked(e.now, timeout, some)
 			e.sendTo(r.id, mobileEndpoint, &MAR{ID: e.cfg.ID, HaveSeq: r.mobile.seq}, nil)
+		}
+		if r.reachable && r.overdue.want && due(r.overdue.due, e.now) {
+			r.overdue.asked(e.now, wait, some)
+			e.sendCFR(r, 0, "")
 		}
 	}
 }

@@ -23,6 +23,9 @@ type sim struct {
 	edges []*simEdge
 	delay func() time.Duration
 
+	confirmed func(Confirmed)
+	loses     func(from *simNode, m *Message) bool // nil for nothing
+
 	config Config // of the routers that are added, apart from id and instance
 
 	sent    map[Opcode]int // messages on all links, a message that is passed on counted each time
@@ -228,6 +231,10 @@ func (s *sim) apply(n *simNode) {
 			})
 		case Notice:
 			s.notices[o.Kind]++
+		case Asked:
+			s.at(s.now, func() { s.step(n, Answer{Asked: o}) })
+		case Confirmed:
+			s.confirmed(o)
 		}
 	}
 }
@@ -258,7 +265,7 @@ func (s *sim) transmit(n *simNode, o Send) {
 		s.t.Fatalf("%s sends a message that does not end its trace with itself: %+v", n.id, o.Message)
 	}
 	e := s.edges[o.Link-1]
-	if !e.up {
+	if !e.up || s.loses != nil && s.loses(n, o.Message) {
 		return
 	}
 	s.sent[o.Message.Body.Opcode()]++

@@ -37,6 +37,8 @@ func (n *Network) act(now time.Time) {
 			case n.addSummary(o):
 			case announces(o):
 				n.speaks(o.Router, true)
+			case o.Key == confirmsPrefix+o.Router && o.Treatment == mesh.TreatmentFlood:
+				n.confirmations.routers[o.Router] = struct{}{}
 			default:
 				n.add(o)
 			}
@@ -45,6 +47,9 @@ func (n *Network) act(now time.Time) {
 			n.removeSummary(o)
 			if o.Key == announcement+o.Router {
 				n.speaks(o.Router, false)
+			}
+			if o.Key == confirmsPrefix+o.Router {
+				delete(n.confirmations.routers, o.Router)
 			}
 			if r := n.reach[o.Key]; r != nil {
 				r.unset(o.Router)
@@ -99,10 +104,19 @@ func (n *Network) applied() bool {
 	return true
 }
 
-// tellAll tells others what they have been kept waiting for.
+// tellAll tells others what they have been kept waiting for. Only confirmations wait for longer than hold.
 func (n *Network) tellAll() {
+	var untrue []mesh.Output
 	for _, o := range n.told {
+		if len(n.fresh) > 0 && mesh.IsConfirmation(o) {
+			untrue = append(untrue, o)
+			continue
+		}
 		switch o := o.(type) {
+		case mesh.Asked:
+			n.asked(o)
+		case mesh.Confirmed:
+			n.confirmed(o)
 		case mesh.Send:
 			n.send(o)
 		case mesh.Refuse:
@@ -119,7 +133,7 @@ func (n *Network) tellAll() {
 			n.notice(o)
 		}
 	}
-	n.told = nil
+	n.told = untrue
 }
 
 // sorted separates what the data plane must know from what others are told, each

@@ -39,6 +39,8 @@ type Config struct {
 	Routes *routes.Table
 	// Exchange brings what addresses have to say to other sluice routers.
 	Exchange *exchange.Exchange
+	// Edges returns the sides of this router's edge routers; nil for none.
+	Edges func() []*links.Side
 	// Close closes the connection of a trunk because of an error.
 	Close func(t *trunk.Trunk, err *amqp.Error)
 	// Itself is called for a connection that leads back to this router.
@@ -62,9 +64,11 @@ type Network struct {
 	unsummarized sync.Map // address keys; see Unsummarized
 
 	mu    lock.Mutex[Network] // guards the fields below
-	first []news              // that wait for nothing else: trunks that are up, and HELLOs
+	first []news              // that wait for nothing else: trunks that are up, HELLOs, and confirmations
 	inbox []news
 	near  map[string]nearness // of addresses by key
+
+	inquiries inquiries // taken together with near, so that they come behind it
 
 	// Owned by Run.
 	listened time.Time
@@ -89,7 +93,8 @@ type Network struct {
 		routes *mesh.Routes
 		at     time.Time
 	}
-	summaries summaries
+	summaries     summaries
+	confirmations confirmations
 }
 
 // peer is what Run knows of a trunk.
@@ -111,6 +116,7 @@ type news struct {
 	message links.ControlMessage
 	router  string // that is to be forgotten
 	key     string // of an address that has been replaced
+	answer  *mesh.Answer
 }
 
 const (
@@ -120,11 +126,13 @@ const (
 	withdrawn
 	forgotten
 	addressReplaced
+	edgesConfirmed
 )
 
 type backlog struct {
-	inbox []news
-	near  map[string]nearness
+	inbox     []news
+	near      map[string]nearness
+	inquiries inquiries
 }
 
 type nearness struct {
@@ -156,7 +164,8 @@ func New(c Config) (*Network, error) {
 		dirty:    make(map[string]struct{}),
 		warned:   make(map[string]struct{}),
 
-		summaries: newSummaries(),
+		summaries:     newSummaries(),
+		confirmations: confirmations{routers: map[string]struct{}{}, open: map[int64][]func(){}},
 	}
 	n.picture.Store(&trunk.Picture{Numbers: map[string]uint32{mesh.NodeView(c.Engine.ID): mesh.SelfNumber}})
 	n.status.Store(&Status{Self: c.Engine.ID})
@@ -250,6 +259,8 @@ func (n *Network) Run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	defer n.discard()
+	defer n.abandonInquiries()
+	n.engine.Take(time.Now(), mesh.LocalAdd{Key: confirmsPrefix + n.cfg.Engine.ID, Treatment: mesh.TreatmentFlood})
 	n.engine.Step(time.Now(), n.announce())
 	for {
 		select {
@@ -324,7 +335,10 @@ func (n *Network) take(now time.Time) {
 	if len(b.near) == 0 && len(n.near) > 0 {
 		b.near, n.near = n.near, make(map[string]nearness)
 	}
-	more := len(n.near) > 0
+	if len(n.near) == 0 && b.inquiries == nil {
+		b.inquiries, n.inquiries = n.inquiries, nil
+	}
+	more := len(n.near) > 0 || n.inquiries != nil
 	n.mu.Unlock()
 	for _, w := range first {
 		n.hear(now, w)
@@ -343,6 +357,12 @@ func (n *Network) take(now time.Time) {
 		}
 	}
 	n.announceWaitingSummaries(now)
+	if len(b.near) == 0 {
+		for to, waiting := range b.inquiries {
+			n.inquire(now, to, waiting)
+		}
+		b.inquiries = nil
+	}
 	left = takeBytes
 	for range takeMessages {
 		if len(b.inbox) == 0 || left <= 0 {
@@ -378,6 +398,8 @@ func (n *Network) hear(now time.Time, w news) {
 		n.engine.Take(now, mesh.Forget{Router: w.router})
 	case addressReplaced:
 		n.fresh[w.key] = struct{}{}
+	case edgesConfirmed:
+		n.engine.Take(now, *w.answer)
 	case trunkUp:
 		n.trunks[t.ID] = &peer{trunk: t, since: now}
 		n.engine.Take(now, mesh.LinkUp{Link: t.ID, Cost: t.Cost, Slow: t.Foreign()})

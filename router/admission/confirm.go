@@ -1,0 +1,92 @@
+package admission
+
+import (
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/forward"
+	"sluice/router/internal/subscription"
+	"sluice/router/routes"
+)
+
+// A client's messages wait until its new subscriptions are in force wherever they arrive (links/fence.go). Other
+// routers would accept and discard an answer for a subscription that they have not heard of. That is not so for
+// other receivers: without them a message is released, or its sender has no credit.
+
+// confirmer is the links.Confirmer of a client. It is guarded by the connection's lock.
+type confirmer struct {
+	router *Router
+	tenant Tenant
+	latest *lookup // nil once it is answered; answers come in order
+}
+
+// A lookup is a subscription of which an edge router asks whether it is a link route.
+type lookup struct{ behind []func() }
+
+// Confirm implements links.Confirmer.
+func (c *confirmer) Confirm(to string, anonymous bool, done func()) bool {
+	if anonymous {
+		to, _ = c.tenant.long(to)
+	}
+	if c.latest == nil {
+		return c.router.Confirm(to, nil, done)
+	}
+	c.latest.behind = append(c.latest.behind, func() {
+		if !c.router.Confirm(to, nil, done) {
+			done()
+		}
+	})
+	return true
+}
+
+// confirms reports whether the peer is a client of a router in a mesh.
+func (c *Client) confirms() bool {
+	return c.router.Confirm != nil && !c.peer.Router && !c.peer.Private && !c.peer.Broker
+}
+
+// subscribed hears of each link on which the peer receives, when it has joined its address.
+func (c *Client) subscribed(s *links.Sender) {
+	name, _ := address.ParseKey(s.Info().Key)
+	if !c.confirms() || name.Class != address.Mobile {
+		return
+	}
+	_, hidden := subscription.Parse(name.Text)
+	if a := c.router.Table.Find(name); hidden || a != nil && a.Distribution == forward.Multicast {
+		c.peer.Subscribed(s.Conn(), &c.confirmer)
+	}
+}
+
+// subscribing is for a client of an edge router that sends without waiting for the answer to its attach. If r is
+// a subscription, its later messages wait until q has been answered.
+func (c *Client) subscribing(r *Request, q *routes.Attach) {
+	if !c.confirms() || !c.router.Identity.Edge || r.Role != amqp.RoleReceiver {
+		return
+	}
+	name := address.Parse(wanted(r.Attach), c.router.Identity)
+	if r.subscription == nil && (name.Class != address.Mobile || c.router.Treatment(name).Distribution != forward.Multicast) {
+		return
+	}
+	l := new(lookup)
+	c.confirmer.latest = l
+	c.peer.Subscribed(r.Endpoint.Conn(), &c.confirmer)
+	q.Otherwise = func() {
+		c.attach(r)
+		c.confirmer.answered(l)
+	}
+	q.Answer = func(link transport.Link, reply *frames.Attach, refusal *amqp.Error) {
+		r.Answer(link, reply, refusal)
+		c.confirmer.answered(l)
+	}
+}
+
+func (c *confirmer) answered(l *lookup) {
+	if c.latest == l {
+		c.latest = nil
+	}
+	for _, f := range l.behind {
+		f()
+	}
+	l.behind = nil
+}

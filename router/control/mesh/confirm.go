@@ -1,0 +1,247 @@
+package mesh
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+)
+
+// A router can find out when its addresses are in force at another, and on the way from there to here:
+//
+//	Confirm ─► MAU, CFR ─► the other router, once it has the MAU: Asked
+//	Confirmed ◄── CFM ◄── each router on the way, once it has the MAU ◄── Answer
+//
+// The CFM takes the path that messages to these addresses will take.
+
+// Confirm asks for Confirmed when some routers have applied every LocalAdd and LocalRemove so far. It has
+// these told sooner than MobileDelay. Routers that do not know CFRs must not be named.
+type Confirm struct {
+	Number  int64  // above 0, and not in use
+	To      string // for Asked
+	Routers []string
+}
+
+// Confirmed says that they have, apart from those that have no path or do not answer in time.
+type Confirmed struct {
+	Number int64
+	Onward bool // one of the Answers has said so
+}
+
+// Asked says that another router waits for an Answer. The RemoteAdds and RemoteRemoves that it asks about came before.
+type Asked struct {
+	To      string
+	request inquiryFields
+}
+
+// Answer says that they are in force for messages to Asked.To. Onward says that such messages may go on to
+// any router from here.
+type Answer struct {
+	Asked  Asked
+	Onward bool
+}
+
+func (Confirm) event()    {}
+func (Answer) event()     {}
+func (Confirmed) output() {}
+func (Asked) output()     {}
+
+const (
+	// confirmTime is how long an answer may take. A router that exceeds it is not waited for until it answers again.
+	confirmTime = 2500 * time.Millisecond
+
+	// hurryPerRouter is the least time between two tellings of addresses that a Confirm has hastened, for each
+	// router that is told, up to MobileDelay. So a burst of changes still goes in batches.
+	hurryPerRouter = time.Millisecond
+
+	// maxEarly is how many CFRs and CFMs may wait for a MAU.
+	maxEarly = 4096
+)
+
+type confirmations struct {
+	unsent map[string]*inquiry // by Confirm.To; they wait until the addresses have been told
+	open   map[int64]*inquiry  // by their first number
+	order  []*inquiry          // by deadline; the first is open
+	early  []earlyMessage
+}
+
+// An inquiry is one round of CFRs, for the Confirms about one address that have waited together.
+type inquiry struct {
+	numbers  []int64
+	routers  []string // of the latest Confirm
+	awaited  []*router
+	onward   bool
+	deadline time.Time
+}
+
+// An earlyMessage is a CFR or CFM that has come before the addresses that it is about.
+type earlyMessage struct {
+	message  *Message
+	link     *link
+	asker    string
+	version  version
+	deadline time.Time
+}
+
+func (e *Engine) requestConfirmation(c Confirm) {
+	a, all := &e.mobile, &e.confirmations
+	if all.open == nil {
+		all.unsent, all.open = map[string]*inquiry{}, map[int64]*inquiry{}
+	}
+	q := cmp.Or(all.unsent[c.To], new(inquiry))
+	q.numbers, q.routers = append(q.numbers, c.Number), c.Routers
+	if a.due.IsZero() {
+		e.inquire(q, c.To)
+		return
+	}
+	all.unsent[c.To] = q
+	gap := min(time.Duration(len(e.sorted))*hurryPerRouter, e.cfg.MobileDelay)
+	if e.mixed() {
+		gap = e.cfg.MobileDelay // each MAU and RA costs Qpid Dispatch much more
+	}
+	earliest(&a.due, slices.MaxFunc([]time.Time{e.now, a.told.Add(gap), a.hold}, time.Time.Compare))
+}
+
+// inquireUnsent is called when the addresses have been told.
+func (e *Engine) inquireUnsent() {
+	unsent := e.confirmations.unsent
+	for _, to := range slices.Sorted(maps.Keys(unsent)) {
+		e.inquire(unsent[to], to)
+	}
+	clear(unsent)
+}
+
+func (e *Engine) inquire(q *inquiry, to string) {
+	for _, id := range q.routers {
+		if r := e.routers[id]; r != nil && r.reachable && !r.overdue.want {
+			q.awaited = append(q.awaited, r)
+			e.sendCFR(r, q.numbers[0], to)
+		}
+	}
+	if len(q.awaited) == 0 {
+		e.conclude(q)
+		return
+	}
+	all := &e.confirmations
+	q.deadline = e.now.Add(confirmTime)
+	all.open[q.numbers[0]], all.order = q, append(all.order, q)
+}
+
+func (e *Engine) conclude(q *inquiry) {
+	for _, number := range q.numbers {
+		e.emit(Confirmed{number, q.onward})
+	}
+}
+
+func (e *Engine) sendCFR(r *router, number int64, to string) {
+	e.sendTo(r.id, mobileEndpoint, &cfr{inquiryFields{e.cfg.ID, number, version{e.cfg.Instance, e.mobile.seq}}, to}, nil)
+}
+
+// cfr takes a CFR that is not early.
+func (e *Engine) cfr(m *cfr) {
+	if asked := (Asked{m.to, m.inquiryFields}); m.number == 0 {
+		e.answer(Answer{Asked: asked})
+	} else {
+		e.emit(asked)
+	}
+}
+
+func (e *Engine) answer(a Answer) {
+	m := &cfm{inquiryFields: a.Asked.request}
+	if m.id = e.cfg.ID; a.Onward {
+		m.onward = 1
+	}
+	e.sendTo(a.Asked.request.id, mobileEndpoint, m, nil)
+}
+
+// cfm takes a CFM of r.
+func (e *Engine) cfm(r *router, m *cfm) {
+	if m.version.instance != e.cfg.Instance {
+		return
+	}
+	r.overdue = request{}
+	if q := e.confirmations.open[m.number]; q != nil {
+		q.onward = q.onward || m.onward != 0
+		e.excuse(q, r)
+	}
+}
+
+// excuse ends the wait of an inquiry for r.
+func (e *Engine) excuse(q *inquiry, r *router) {
+	i := slices.Index(q.awaited, r)
+	if i < 0 {
+		return
+	}
+	if q.awaited = slices.Delete(q.awaited, i, i+1); len(q.awaited) > 0 {
+		return
+	}
+	e.conclude(q)
+	all := &e.confirmations
+	delete(all.open, q.numbers[0])
+	for len(all.order) > 0 && len(all.order[0].awaited) == 0 {
+		all.order = all.order[1:]
+	}
+}
+
+// excuseAll ends all waits for r.
+func (e *Engine) excuseAll(r *router) {
+	for _, q := range e.confirmations.order {
+		e.excuse(q, r)
+	}
+}
+
+// expireInquiries gives up routers that do not answer. They are asked again until they do (sendRequests).
+func (e *Engine) expireInquiries() {
+	for all := &e.confirmations; len(all.order) > 0 && due(all.order[0].deadline, e.now); {
+		r := all.order[0].awaited[0]
+		e.notice(noticeUnconfirmed, r.id, 0, "router %q has not confirmed a new subscription within %v; until it answers, replies from there may miss new subscriptions", r.id, confirmTime)
+		e.ask(&r.overdue)
+		e.excuseAll(r)
+	}
+}
+
+// postpone keeps a message for the router with this id, and reports whether it has: a CFR for this router, or a
+// CFM that passes by, while this router lacks the asker's addresses.
+func (e *Engine) postpone(l *link, m *Message, to string) bool {
+	early := earlyMessage{message: m, link: l, deadline: e.now.Add(confirmTime)}
+	if b, is := m.Body.(*cfr); is && to == e.cfg.ID {
+		early.asker, early.version = b.id, b.version
+	} else if b, is := m.Body.(*cfm); is && to != e.cfg.ID {
+		early.asker, early.version = to, b.version
+	}
+	if early.asker == "" || e.applied(early.asker, early.version) {
+		return false
+	}
+	if all := &e.confirmations; len(all.early) < maxEarly {
+		all.early = append(all.early, early)
+	}
+	return true
+}
+
+// applied reports whether the data plane has been told this version of a router's addresses, or a later one.
+func (e *Engine) applied(id string, v version) bool {
+	r := e.routers[id]
+	return r != nil && r.instance == v.instance && r.mobile.exposed && r.mobile.seq >= v.seq
+}
+
+// resumeEarly takes the messages whose addresses have come, and drops those that nobody waits for any more.
+func (e *Engine) resumeEarly() {
+	all := &e.confirmations
+	all.early = slices.DeleteFunc(all.early, func(m earlyMessage) bool {
+		if !e.applied(m.asker, m.version) {
+			return due(m.deadline, e.now)
+		}
+		e.received(m.link, m.message)
+		return true
+	})
+}
+
+// IsConfirmation reports whether an output tells another router that its addresses are in force here.
+func IsConfirmation(o Output) bool {
+	if s, is := o.(Send); is {
+		_, is = s.Message.Body.(*cfm)
+		return is
+	}
+	_, is := o.(Asked)
+	return is
+}

@@ -1,0 +1,113 @@
+package mesh
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+)
+
+// confirmLine returns the line A–M–B at rest, with 1 ms from one router to the next.
+func confirmLine(t *testing.T) *sim {
+	s := newSim(t, 1)
+	s.delay = func() time.Duration { return time.Millisecond }
+	for i, id := range []string{"A", "M", "B"} {
+		s.addAs(id, id, coarseInstance+1+int64(i))
+		s.localAdd(id, "M0"+id)
+	}
+	s.connect("A", "M", 1)
+	s.connect("M", "B", 1)
+	s.run(20 * time.Second)
+	return s
+}
+
+// confirmAtB adds a key at A, and returns how long B takes to confirm it, and which routers have it then.
+func confirmAtB(s *sim, key string) (took time.Duration, have []string) {
+	began := s.now
+	took = -1
+	s.confirmed = func(Confirmed) {
+		took = s.now.Sub(began)
+		for _, id := range []string{"M", "B"} {
+			if _, has := s.nodes[id].remote["A"][key]; has {
+				have = append(have, id)
+			}
+		}
+	}
+	s.localAdd("A", key)
+	s.step(s.nodes["A"], Confirm{Number: began.UnixNano(), To: "jobs", Routers: []string{"B"}})
+	s.run(5 * time.Second)
+	return took, have
+}
+
+func TestConfirm_TakesOneRoundTrip(t *testing.T) {
+	if took, have := confirmAtB(confirmLine(t), "M0new"); took != 4*time.Millisecond || len(have) != 2 {
+		t.Errorf("confirmed after %v, when %v had the address", took, have)
+	}
+}
+
+// The CFR or the CFM waits at a router that has missed the delta, until that has asked for the addresses.
+func TestConfirm_WaitsForLostAddresses(t *testing.T) {
+	for _, deaf := range []string{"M", "B"} {
+		s := confirmLine(t)
+		until := s.now.Add(100 * time.Millisecond)
+		s.loses = func(from *simNode, m *Message) bool {
+			mau, is := m.Body.(*MAU)
+			if !is || s.now.After(until) {
+				return false
+			}
+			if deaf == "B" {
+				return from.id == "M"
+			}
+			return !mau.Absolute || m.To == routerAddress("M", mobileEndpoint)
+		}
+		if took, have := confirmAtB(s, "M0new"); took < 100*time.Millisecond || took >= confirmTime || len(have) != 2 {
+			t.Errorf("%s misses the delta: confirmed after %v, when %v had the address", deaf, took, have)
+		}
+	}
+}
+
+func TestConfirm_SilentRouter(t *testing.T) {
+	s := confirmLine(t)
+	s.loses = func(_ *simNode, m *Message) bool { return m.Body.Opcode() == opcodeCFM }
+	var times []time.Duration
+	for i := range 3 {
+		if i == 2 {
+			s.loses = nil
+			s.run(10 * time.Second)
+		}
+		took, _ := confirmAtB(s, fmt.Sprint("M0new", i))
+		times = append(times, took)
+	}
+	if want := []time.Duration{confirmTime, 0, 4 * time.Millisecond}; !slices.Equal(times, want) || s.notices[noticeUnconfirmed] != 1 {
+		t.Errorf("confirmed after %v with %d notices, want %v and one", times, s.notices[noticeUnconfirmed], want)
+	}
+}
+
+func TestConfirm_LostRouter(t *testing.T) {
+	s := confirmLine(t)
+	s.at(s.now.Add(time.Millisecond/2), func() { s.stop("B") })
+	if took, _ := confirmAtB(s, "M0new"); took < 0 || took > 100*time.Millisecond {
+		t.Errorf("confirmed after %v, want as soon as the path is gone", took)
+	}
+}
+
+// 5,000 changes in 50 ms, each with a Confirm, are told every 2 ms.
+func TestConfirm_BurstGoesInBatches(t *testing.T) {
+	const burst, batches, hops = 5000, 26, 2
+	s, confirmed := confirmLine(t), 0
+	s.confirmed = func(o Confirmed) {
+		if _, has := s.nodes["B"].remote["A"][fmt.Sprint("M0new", o.Number)]; has {
+			confirmed++
+		}
+	}
+	clear(s.sent)
+	for i := range int64(burst) {
+		s.localAdd("A", fmt.Sprint("M0new", i+1))
+		s.step(s.nodes["A"], Confirm{Number: i + 1, To: "jobs", Routers: []string{"B"}})
+		s.run(10 * time.Microsecond)
+	}
+	s.run(time.Second)
+	if confirmed != burst || s.sent[OpcodeMAU] > batches*hops || s.sent[opcodeCFR] > batches*hops {
+		t.Errorf("%d of %d confirmed, with the messages %v", confirmed, burst, s.sent)
+	}
+}

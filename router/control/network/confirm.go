@@ -1,0 +1,146 @@
+package network
+
+import (
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/control/mesh"
+	"sluice/router/forward"
+)
+
+// A client's messages wait until its new subscriptions are in force wherever they arrive (links/fence.go). The
+// interior routers there are asked through the engine, and each of them asks its edge routers there.
+
+// A router says that it answers by the key confirmsPrefix + "ROUTER", which is like announcement.
+const confirmsPrefix = announcement + "c/"
+
+// inquiries are those who wait for other interior routers, by the address that they send to.
+type inquiries map[string][]func()
+
+// confirmations are owned by Run.
+type confirmations struct {
+	routers map[string]struct{} // that answer
+	open    map[int64][]func()  // by mesh.Confirm.Number
+	number  int64
+}
+
+// Confirm has done called when this router's subscriptions are in force wherever messages to an address
+// arrive; everywhere, if to is empty. It leaves out the edge router that asks, if one does. It returns false,
+// and never calls done, if the messages go to no other router. No address may be locked.
+func (n *Network) Confirm(to string, asker *links.Side, done func()) (waits bool) {
+	places := n.places(to)
+	if places.Spreads {
+		to, places = "", n.places("")
+	}
+	sides := slices.DeleteFunc(places.Sides, func(s *links.Side) bool { return s == asker || s.Confirm == nil })
+	if to != "" && len(places.Routers) == 0 {
+		if len(sides) > 0 {
+			n.confirmEdges(sides, done)
+		}
+		return len(sides) > 0
+	}
+	done = afterCalls(2, done)
+	n.confirmEdges(sides, done)
+	n.mu.Lock()
+	if n.inquiries == nil {
+		n.inquiries = inquiries{}
+	}
+	n.inquiries[to] = append(n.inquiries[to], done)
+	n.mu.Unlock()
+	n.poke()
+	return true
+}
+
+// places are those of an address. For the empty one they are all edge routers, and name no interior ones.
+func (n *Network) places(to string) forward.Places {
+	if to != "" {
+		return n.cfg.Table.Places(address.Parse(to, address.Identity{ID: n.cfg.Engine.ID}))
+	}
+	if n.cfg.Edges == nil {
+		return forward.Places{}
+	}
+	return forward.Places{Sides: n.cfg.Edges()}
+}
+
+// confirmEdges has done called when some edge routers have applied what this router knows now.
+func (n *Network) confirmEdges(sides []*links.Side, done func()) {
+	if len(sides) == 0 {
+		done()
+		return
+	}
+	n.cfg.Table.Topics.AfterRefresh(func() {
+		each := afterCalls(len(sides), done)
+		for _, s := range sides {
+			if s.Confirm == nil { // an older router
+				each()
+			} else {
+				s.Confirm(each)
+			}
+		}
+	})
+}
+
+// afterCalls returns a function that calls f when it has been called n times.
+func afterCalls(n int, f func()) func() {
+	var calls atomic.Int64
+	return func() {
+		if calls.Add(1) == int64(n) {
+			f()
+		}
+	}
+}
+
+// inquire hands the engine an inquiry. The engine has heard of all addresses that changed before it was made.
+func (n *Network) inquire(now time.Time, to string, waiting []func()) {
+	c := &n.confirmations
+	var routers []string
+	if to == "" {
+		routers = slices.Sorted(maps.Keys(c.routers))
+	} else {
+		routers = slices.DeleteFunc(n.places(to).Routers, func(id string) bool { _, answers := c.routers[id]; return !answers })
+	}
+	c.number++
+	c.open[c.number] = waiting
+	n.engine.Take(now, mesh.Confirm{Number: c.number, To: to, Routers: routers})
+}
+
+// confirmed ends an inquiry.
+func (n *Network) confirmed(o mesh.Confirmed) {
+	n.post() // routers that do not answer get the addresses ahead of the messages, at least
+	waiting := n.confirmations.open[o.Number]
+	delete(n.confirmations.open, o.Number)
+	release := func() {
+		for _, done := range waiting {
+			done()
+		}
+	}
+	if o.Onward {
+		n.Confirm("", nil, release)
+	} else {
+		release()
+	}
+}
+
+// asked answers another router, whose addresses are in force here.
+func (n *Network) asked(o mesh.Asked) {
+	places := n.places(o.To)
+	n.confirmEdges(places.Sides, func() {
+		n.tell(&n.first, news{kind: edgesConfirmed, answer: &mesh.Answer{Asked: o, Onward: places.Spreads}})
+	})
+}
+
+// abandonInquiries ends all waits, when Run has ended.
+func (n *Network) abandonInquiries() {
+	n.mu.Lock()
+	unasked := n.inquiries
+	n.inquiries = nil
+	n.mu.Unlock()
+	all := slices.AppendSeq(slices.Collect(maps.Values(unasked)), maps.Values(n.backlog.inquiries))
+	for _, done := range slices.Concat(slices.AppendSeq(all, maps.Values(n.confirmations.open))...) {
+		done()
+	}
+}

@@ -1,0 +1,113 @@
+package edges
+
+import (
+	"errors"
+	"time"
+
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/internal/confirm"
+	"sluice/router/qd"
+)
+
+// New subscriptions are confirmed in both directions of an edge connection (links/fence.go). Each question is
+// an unsettled message, and its outcome is the answer. It follows the attaches, summaries and tracking
+// messages that it is about.
+
+const (
+	confirmCredit  = 1024
+	confirmMessage = 8 << 10 // bytes
+
+	// markerTime is how long an edge router may take. It is less than what other interior routers give this one.
+	markerTime = 2 * time.Second
+)
+
+// confirmRequests answers the attach of the link on which the edge router asks about its subscriptions.
+func (e *Edge) confirmRequests(a *frames.Attach) transport.Link {
+	return links.NewControlReceiver(a, links.ControlReceiverOptions{
+		Credit: confirmCredit, MaxMessageSize: confirmMessage,
+		Deliver: func(m links.ControlMessage) {
+			done := func() { m.Done(messaging.Accepted) }
+			if ask := e.Edges.Confirm; ask == nil || !ask(confirm.Address(m.Bytes), e.peer.Side, done) {
+				done()
+			}
+		},
+	})
+}
+
+// markers find out when the edge router has applied what it was told. They are guarded by the connection's lock.
+type markers struct {
+	unsent  []*markerRequest
+	overdue bool // a request has taken markerTime, and nobody waits until a marker has an outcome
+}
+
+// A markerRequest waits for the outcome of a marker. It is posted, so that it comes behind the summaries that were.
+type markerRequest struct {
+	t     *tracking
+	done  func() // nil once it has been called
+	timer *time.Timer
+}
+
+// confirm is links.Side.Confirm.
+func (t *tracking) confirm(done func()) {
+	t.conn.Post(transport.Post{To: &markerRequest{t: t, done: done}})
+	links.Kick(t.conn)
+}
+
+// HandlePost implements transport.PostHandler.
+func (r *markerRequest) HandlePost(*transport.Post) {
+	t := r.t
+	if t.sender == nil || t.markers.overdue || t.conn.Ended() {
+		r.done()
+		return
+	}
+	r.timer = time.AfterFunc(markerTime, func() { t.conn.Owner().(transport.Locker).Do(r.expire) })
+	t.markers.unsent = append(t.markers.unsent, r)
+	t.flush()
+}
+
+func (r *markerRequest) expire(*transport.Conn) {
+	r.t.markers.overdue = r.t.markers.overdue || r.done != nil
+	r.end()
+}
+
+func (r *markerRequest) end() {
+	if done := r.done; done != nil {
+		r.done = nil
+		r.timer.Stop()
+		done()
+	}
+}
+
+// mark sends one marker for all requests that have none. No tracking message may be unsent.
+func (t *tracking) mark() {
+	requests := t.markers.unsent
+	if len(requests) == 0 {
+		return
+	}
+	outcome := func(messaging.DeliveryState) {
+		t.markers.overdue = false
+		for _, r := range requests {
+			r.end()
+		}
+		t.resume()
+	}
+	switch err := t.sender.Send(qd.AppendTracked(nil, confirm.Marker, false), false, outcome); {
+	case errors.Is(err, links.ErrQueueFull):
+	case err != nil:
+		t.markers.unsent = nil
+		outcome(messaging.Released)
+	default:
+		t.markers.unsent = nil
+	}
+}
+
+// resume goes on with what the link has had no room for. It is called under the connection's lock.
+func (t *tracking) resume() {
+	if t.wake(); len(t.markers.unsent) > 0 {
+		t.conn.Post(transport.Post{To: t})
+		links.Kick(t.conn)
+	}
+}

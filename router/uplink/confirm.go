@@ -1,0 +1,63 @@
+package uplink
+
+import (
+	"errors"
+
+	"sluice/amqp"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/internal/confirm"
+	"sluice/router/qd"
+)
+
+// A client's messages wait until its new subscriptions are in force wherever they arrive (links/fence.go). Only the
+// interior router knows where that is. It is asked behind the proxies and summaries of the subscriptions.
+
+func (u *Uplink) attachConfirm(core *transport.Session) error {
+	if !u.confirms {
+		return nil
+	}
+	u.confirm = links.NewControlSender(nil, links.ControlSenderOptions{QueueBytes: askQueue})
+	a := qd.Attach(amqp.RoleSender, "", confirm.Target)
+	a.Source = nil
+	_, err := core.Attach(u.confirm, a)
+	return err
+}
+
+// confirmBeyond is admission.Router.Confirm for an edge router.
+func (s *Shared) confirmBeyond(to string, _ *links.Side, done func()) (waits bool) {
+	if s.current.Load() == nil {
+		return false
+	}
+	if s.Table.Places(address.Parse(to, s.Identity)).Spreads {
+		to = ""
+	}
+	s.CatchUp(func() {
+		u := s.current.Load()
+		if u == nil {
+			done()
+			return
+		}
+		u.Conn.Post(transport.Post{To: &confirmRequest{u, to, done}})
+		links.Kick(u.Conn)
+	})
+	return true
+}
+
+// A confirmRequest is posted, so that it comes behind the summaries that were.
+type confirmRequest struct {
+	u    *Uplink
+	to   string
+	done func()
+}
+
+// HandlePost implements transport.PostHandler. An interior router that cannot be asked gets the subscriptions ahead
+// of the messages, at least. A request for which the link has no room is left to its time limit.
+func (r *confirmRequest) HandlePost(*transport.Post) {
+	link, outcome := r.u.confirm, func(messaging.DeliveryState) { r.done() }
+	if link == nil || errors.Is(link.Send(confirm.AppendRequest(nil, r.to), false, outcome), links.ErrLinkGone) {
+		r.done()
+	}
+}

@@ -104,6 +104,8 @@ func (r *Receiver) pull(f *waitingFrame) error {
 	}
 	if !f.more {
 		r.endCurrent()
+	} else if m.size > maxKeptStream {
+		r.limitQueuedBranches()
 	}
 	return nil
 }

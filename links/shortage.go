@@ -1,12 +1,11 @@
 package links
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
-	"sluice/amqp"
 	"sluice/amqp/clock"
-	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 )
 
@@ -37,9 +36,6 @@ type pause struct {
 	timer *time.Timer
 }
 
-// HandlePost implements transport.PostHandler.
-func (p *pause) HandlePost(*transport.Post) { p.r.holds++ }
-
 // pause holds the sender of the pipeline on s until that closes, or for maxPause. It returns false if the
 // sender is paused, has paused in vain lately, or is a link that others share. It is called under w.mu.
 func (w *Way) pause(s *Sender, by *transport.Conn) bool {
@@ -49,8 +45,7 @@ func (w *Way) pause(s *Sender, by *transport.Conn) bool {
 	}
 	p := &pause{r: r}
 	u.paused = p
-	r.Conn().Post(transport.Post{To: p})
-	kick(by, r.Conn())
+	postCall(r.Conn(), by, func() { r.holds++ })
 	p.timer = time.AfterFunc(maxPause, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -156,7 +151,7 @@ func (w *Way) giveUp(s *Sender, timeout int64) {
 	s.mu.Lock()
 	s.closed = true
 	s.mu.Unlock()
-	rejected := messaging.Rejected(amqp.Errorf(amqp.CondResourceLimitExceeded,
+	rejected := overLimit(fmt.Sprintf(
 		"the message waited %v for one of the %d stream links to the next router; send it again, send smaller messages, or use fewer subscriptions",
 		time.Duration(timeout), w.most))
 	var small []item
@@ -167,8 +162,12 @@ func (w *Way) giveUp(s *Sender, timeout int64) {
 			if a, ok := c.home().(lossCounter); ok && c.d.presettled != 0 {
 				a.CountLost(1, true)
 			}
-			if !c.d.Complete() {
-				(&refusal{c.d.Upload(), rejected}).post(w.Conn)
+			if u := c.d.Upload(); !c.d.Complete() { // for all of its receivers
+				postCall(u.From.Conn(), w.Conn, func() {
+					if u.Active() {
+						u.From.refuse(rejected)
+					}
+				})
 			}
 			s.drop(c, rejected)
 		}
@@ -178,20 +177,24 @@ func (w *Way) giveUp(s *Sender, timeout int64) {
 	w.changed(w.Conn)
 }
 
-// A refusal ends a message that is still arriving, for all of its receivers.
-type refusal struct {
-	Upload
-	outcome messaging.DeliveryState
-}
-
-func (f *refusal) post(by *transport.Conn) {
-	f.From.Conn().Post(transport.Post{To: f})
-	kick(by, f.From.Conn())
-}
-
-// HandlePost implements transport.PostHandler.
-func (f *refusal) HandlePost(*transport.Post) {
-	if f.Active() {
-		f.From.refuse(f.outcome)
+// limitQueuedBranches is for a next router that takes no stream links. Branches of one message then queue
+// behind each other on a shared link, where the later ones keep all of it.
+func (r *Receiver) limitQueuedBranches() {
+	m := &r.current
+	if m.state != messageForwarded || len(m.branches) == 0 {
+		return
 	}
+	if m.d.overrunsSharedLink() || slices.ContainsFunc(m.branches, (*Delivery).overrunsSharedLink) {
+		r.reject(fmt.Sprintf("the message has several destinations behind a router that accepts no stream links, "+
+			"which limits it to %d MiB; upgrade that router, or send smaller messages", maxKeptStream>>20))
+	}
+}
+
+func (d *Delivery) overrunsSharedLink() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.ContainsFunc(d.copies, func(c *Copy) bool {
+		shared := c.to.peer.Router && !c.to.stream
+		return shared && !c.closed && d.Content.Held() > maxKeptStream+2*c.account.budget.High
+	})
 }

@@ -97,8 +97,10 @@ func (u Upload) Release() { u.From.refuse(messaging.Released) }
 func (m *current) progressed(now int64) { m.progressAt, m.progressSize = now, m.size }
 
 // reject ends the current message for lack of a resource.
-func (r *Receiver) reject(why string) {
-	r.refuse(messaging.Rejected(amqp.Errorf(amqp.CondResourceLimitExceeded, "%s", why)))
+func (r *Receiver) reject(why string) { r.refuse(overLimit(why)) }
+
+func overLimit(why string) messaging.DeliveryState {
+	return messaging.Rejected(amqp.Errorf(amqp.CondResourceLimitExceeded, "%s", why))
 }
 
 // refuse ends the current message with an outcome. The rest of it is thrown away.

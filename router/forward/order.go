@@ -1,7 +1,5 @@
 package forward
 
-import "sluice/router/address"
-
 // What addresses contribute to the order between routers (links/order.go).
 
 // onStreamLink reports whether the batch has come on a stream link. Its outcomes then have to wait for
@@ -15,7 +13,7 @@ func (p *dispatcher) onStreamLink() bool {
 func (s addressed) StallTimeout(topic string) int64 {
 	a := s.address
 	if topic != "" && a.subscriber() != nil && a.topic.Treatment != nil {
-		return a.topic.Treatment(address.Address{Class: address.Mobile, Phase: address.PhaseDefault, Text: topic}).StallTimeout
+		return a.topic.stallTimeout(topic)
 	}
 	return a.stallTimeout()
 }

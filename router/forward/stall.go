@@ -26,8 +26,12 @@ func (a *Address) watchesStalls() bool { return a.StallTimeout > 0 || a.subscrib
 // setStallTimeout gives a stream the timeout of its topic, whichever subscriptions it goes to.
 func (t *Topics) setStallTimeout(u links.Upload, topic string) {
 	if t.Treatment != nil {
-		u.SetStallTimeout(t.Treatment(address.Address{Class: address.Mobile, Phase: address.PhaseDefault, Text: topic}).StallTimeout)
+		u.SetStallTimeout(t.stallTimeout(topic))
 	}
+}
+
+func (t *Topics) stallTimeout(topic string) int64 {
+	return t.Treatment(address.Address{Class: address.Mobile, Phase: address.PhaseDefault, Text: topic}).StallTimeout
 }
 
 // abortStalled aborts half-sent messages that have made no progress for StallTimeout while others wait

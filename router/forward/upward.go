@@ -99,7 +99,7 @@ func forkUp(a *Address, batch []*links.Delivery, by *transport.Conn) (up, here [
 		d.Compact() // which cannot be done once it is shared
 		d.Fork(2, false)
 		b := d.NextBranch(by)
-		b.Side = side
+		b.Side, b.Audience = side, nil
 		here, up = append(here, b), append(up, d.NextBranch(by))
 	}
 	for _, d := range batch {

@@ -428,6 +428,33 @@ func TestFanOut_MoreBranchesThanStreamLinks(t *testing.T) {
 	}
 }
 
+// Without stream links the second branch of a message keeps all of it, so its size is limited.
+func TestFanOut_NeighbourWithoutStreamLinks(t *testing.T) {
+	for _, c := range []struct {
+		branches int
+		size     int64
+		want     messaging.StateKind
+	}{{2, 4 << 20, messaging.StateAccepted}, {2, 40 << 20, messaging.StateRejected}, {1, 40 << 20, messaging.StateAccepted}} {
+		t.Run(fmt.Sprint(c), sampledBubbles(func(t *testing.T) {
+			n := newLongNet(t, &bubble.Link{RTT: time.Millisecond}, "A", "B")
+			for _, trunk := range n.first.Inside().Network.Status().Neighbors[0].Trunks {
+				trunk.Way().NoStreams()
+			}
+			receivers := n.subscribeMany(c.branches, false)
+			receivers = append(receivers, countWhole(n.session(n.first), "t/#", 10))
+			senders := n.streamFrom(wideTopic, c.size, n.first)
+			wait(10)
+			if got := outcomesOf(senders); got[c.want] != 1 {
+				t.Fatalf("the outcomes are %v, want %v", got, c.want)
+			}
+			if c.want == messaging.StateAccepted {
+				wantWhole(t, 1, receivers...)
+			}
+			n.Idle()
+		}))
+	}
+}
+
 // The same with the 2,000 stream links of the default limits.
 func TestFanOut_ThousandsOfBranches(t *testing.T) {
 	if os.Getenv("SLUICE_FULL") == "" {

@@ -31,6 +31,8 @@ const (
 	KeepForReturn
 	// KeepForLoss is for that, and in case the receiver is lost.
 	KeepForLoss
+	// KeepForRefusal is for both, and in case the receiver releases or modifies it (attempts.go).
+	KeepForRefusal
 )
 
 // Add puts a copy into the batch.

@@ -139,6 +139,9 @@ func (c *Copy) end(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryS
 		if e == receiverLost {
 			c.countBranchLoss()
 		}
+		if outcome != nil && outcome.Kind != messaging.StateAccepted {
+			c.countMissed(e, outcome)
+		}
 		if outcome != nil && c.awaitsOutcome() {
 			c.resolve(by, outcome)
 		} else if outcome != nil && outcome.Kind != messaging.StateAccepted && c.d.presettled == presettledHere && !c.d.own {
@@ -288,13 +291,16 @@ func (c *Copy) finish(by *transport.Conn, e copyEvent) {
 	switch {
 	case c.keep == KeepNot:
 	case d.n > 1:
-		d.address.Kept(-buffers.Bytes(d.Content.Messages(int(c.at), int(c.n))))
+		c.countKept(-buffers.Bytes(d.Content.Messages(int(c.at), int(c.n))))
 		if !back {
 			d.Content.Drop(int(c.at), int(c.n))
 		}
 	default:
 		d.Content.Detach(new(buffers.Cursor), back)
-		d.address.Kept(-c.kept)
+		c.countKept(-c.kept)
+	}
+	if c.keep >= KeepForLoss && e != returned { // else the address looks for room by itself
+		c.outlet.keptLess(by)
 	}
 	if c.multi {
 		d.free(c)

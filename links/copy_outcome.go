@@ -24,12 +24,18 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 	if j := c.to.journal; j != nil {
 		j.disposed(c, p)
 	}
+	if p.Settled && !state.IsTerminal() && state.Kind != messaging.StateOther { // which may be an outcome (§3.4)
+		state = c.to.outcome()
+	}
+	if c.refused(p, state) {
+		return true
+	}
 	if c.d.n > 1 && !p.Settled && state.IsTerminal() && c.defers() {
 		c.disposedAlone(p)
 		return false
 	}
 	if c.keep != KeepNot && c.comesBack(state) {
-		c.part(p.ID, p.N, func(c *Copy) { c.comeBack(state.Kind == messaging.StateModified) })
+		c.part(p.ID, p.N, func(c *Copy) { c.comeBack(state) })
 		return true
 	}
 	if !p.Settled {
@@ -54,10 +60,6 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 		}
 		// The receiver settles second: it is told so now (§2.6.12).
 		c.to.Session().Dispose(amqp.RoleSender, p.ID, p.N, true, messaging.DeliveryState{})
-	}
-	// What the standard does not define may be an outcome all the same (§3.4).
-	if !state.IsTerminal() && state.Kind != messaging.StateOther {
-		state = c.to.outcome()
 	}
 	c.part(p.ID, p.N, func(c *Copy) { c.settle(&state) })
 	return true
@@ -178,10 +180,10 @@ func (c *Copy) Lost(id amqp.DeliveryNumber, n int) {
 	by := c.to.Conn()
 	// An edge router detaches a link only when it has settled all that it took from it.
 	if s := c.to; s.retired && s.reports && s.ep.Asked() && c.keptForPeer() && c.told == 0 {
-		c.part(id, n, func(c *Copy) { c.comeBack(false) })
+		c.part(id, n, func(c *Copy) { c.comeBack(messaging.Released) })
 		return
 	}
-	if c.keep != KeepForLoss || c.told != 0 || !c.awaitsOutcome() {
+	if !c.keptForLoss() {
 		failed := messaging.Modified(true, false, nil)
 		c.part(id, n, func(c *Copy) {
 			c.to.count(c, failed.Kind)
@@ -189,12 +191,21 @@ func (c *Copy) Lost(id amqp.DeliveryNumber, n int) {
 		})
 		return
 	}
+	s, shared := c.to, c.keep == KeepForRefusal
 	c.part(id, n, func(c *Copy) {
 		for _, d := range c.retry(by) {
-			d.failures++
+			if d.failures++; shared && s.crashed {
+				s.crashed = false // the later ones have only waited behind this one
+				d.countCrashes(1)
+			}
 			d.address.Retry(d, by)
 		}
 	})
+}
+
+// keptForLoss reports whether the message goes to another receiver if this one is lost.
+func (c *Copy) keptForLoss() bool {
+	return c.keptForRefusal() || c.keep == KeepForLoss && c.told == 0 && c.awaitsOutcome()
 }
 
 // retry ends a copy whose messages go somewhere else, and returns them one by one.

@@ -33,13 +33,12 @@ type Delivery struct {
 	reached map[string]struct{} // see Reach; in common with branches
 	trail   *Trail              // of a message whose way is recorded; nil for nearly all
 
-	// returned tells that a router could not deliver the message. It belongs to whoever
-	// alone has the delivery then.
-	returned bool
 	// failures counts earlier attempts that failed, for the header's delivery-count. It
-	// belongs to the same.
+	// belongs to whoever alone has the delivery then.
 	failures uint32
-	moves    uint8 // see Readdress; likewise
+	returned bool      // a router could not deliver the message, or a worker has refused it; likewise
+	moves    uint8     // see Readdress; likewise
+	attempts *attempts // nil until a worker has refused the message or died with it; likewise
 	// address is where the delivery was forwarded to. It is set under the lock of
 	// the sender's connection. While nobody has been chosen for any of it, it may change (MoveTo).
 	address Address
@@ -154,7 +153,7 @@ func (d *Delivery) reset() {
 	d.Provenance = Provenance{}
 	d.whole, d.presettled, d.onCredit, d.refusal, d.returned = false, 0, false, nil, false
 	d.failures, d.moves, d.reached, d.branched = 0, 0, nil, false
-	d.stay, d.part = stay{}, nil
+	d.stay, d.part, d.attempts = stay{}, nil, nil
 	if d.offLink.Load() {
 		d.offLink.Store(false)
 	}
@@ -256,7 +255,7 @@ func (d *Delivery) Undelivered() messaging.DeliveryState {
 	case d.failures == 0:
 		return messaging.Released
 	case d.returns():
-		return returnedAfterLoss
+		return d.withCrashes(returnedAfterLoss)
 	}
 	return messaging.Modified(true, false, nil)
 }

@@ -16,7 +16,7 @@ func (d *Delivery) bind(c *Copy, by *transport.Conn) {
 		d.Compact()
 		d.Content.Attach(2)
 		c.kept = d.Content.Size()
-		d.address.Kept(c.kept)
+		c.countKept(c.kept)
 	case c.reader():
 		d.Content.Attach(1)
 	}

@@ -244,6 +244,9 @@ func (d *Delivery) Resolve(by *transport.Conn, settled bool, state messaging.Del
 // resolve is Resolve for n messages of the delivery, from the one at on.
 func (d *Delivery) resolve(by *transport.Conn, at, n int32, settled bool, state messaging.DeliveryState) {
 	first := d.id + amqp.DeliveryNumber(at)
+	if state.Kind != messaging.StateAccepted {
+		state = d.reportLoss(state)
+	}
 	switch {
 	case d.Settled():
 	case d.parent != nil:

@@ -75,6 +75,7 @@
 //	pipeline the messages of one incoming link to one address, at one priority, which stay in
 //	         order on shared and stream links (order.go)
 //	apart    over such a link, and not over that to the receiver
+//	round    one offer of a message to each worker of a shared subscription (attempts.go)
 //	gate     whether an address wants messages of its senders: open, full or closed
 //	place    one of the linkCapacity messages that a sender may have here without an outcome
 //	share    one of the parts of a delivery that goes to several places

@@ -65,8 +65,8 @@ func (d *Delivery) Fork(n int, _ bool) {
 	}
 	d.from.holder().Charge(overhead)
 	d.mu.Lock()
-	d.tally.left += int(more)
-	d.tally.open += int(more)
+	d.tally.left += more
+	d.tally.open += more
 	d.overhead += overhead
 	d.bound = true
 	d.mu.Unlock()

@@ -73,6 +73,8 @@ type Outlet struct {
 	starved   atomic.Bool     // the address waits for room
 	rationed  atomic.Bool     // likewise, and any outcome makes room (awaitMemory)
 	watched   atomic.Bool     // the address wants to know when the load falls
+	atQuota   atomic.Bool     // the address waits for kept to fall
+	kept      atomic.Int64    // bytes (kept.go)
 	account   account
 
 	// Of a hop without a fixed window (hop_growth.go).
@@ -207,7 +209,9 @@ func (o *Outlet) AwaitRoom() bool {
 	return o.full()
 }
 
-func (o *Outlet) full() bool { return o.account.budget.Over() && !o.starving() || o.Window() <= 0 }
+func (o *Outlet) full() bool {
+	return o.account.budget.Over() && !o.starving() || o.Window() <= 0 || o.keepsTooMuch()
+}
 
 // starving reports whether the link has nothing to send while streams wait at the address. Their bytes may
 // keep the account over its mark, so the link then takes one message at a time.

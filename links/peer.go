@@ -44,6 +44,8 @@ type Peer struct {
 	FilterParts bool
 	// Turns says that the peer is a router which takes part in ordering streams (total_order.go).
 	Turns bool
+	// Losses says that the peer is an edge router which knows the outcome of a lost stream (subscription_loss.go).
+	Losses bool
 	// Private keeps links from being told to other routers.
 	Private bool
 	// Cost is that of the way to receivers at the peer.

@@ -49,8 +49,11 @@ func says(outcome *messaging.DeliveryState, key string) bool {
 func (d *Delivery) returns() bool { return d.Here || d.Metered && d.from.peer.MeshCredit }
 
 // Returnable tells whether the previous router still has the message, so that it can be given back
-// without loss.
+// without loss. One that a worker has refused stays for the others here until its round ends.
 func (d *Delivery) Returnable() bool {
+	if d.Round() == RoundOpen {
+		return false
+	}
 	return d.returns() && !d.Ordered && !d.branched && !d.Settled() && (d.notes.kept || !d.needsOwnLink())
 }
 
@@ -90,7 +93,7 @@ func (c *Copy) started() {
 	c.d.part.begin(c.to.conn)
 	if c.keep == KeepForReturn {
 		c.d.Content.Detach(new(buffers.Cursor), false)
-		c.d.address.Kept(-c.kept)
+		c.countKept(-c.kept)
 		c.keep = KeepNot
 	}
 	if c.d.notes.kept {
@@ -103,7 +106,7 @@ func (c *Copy) keepWritten() {
 	if c.keep == KeepNot || c.encoded <= c.kept {
 		return
 	}
-	c.d.address.Kept(c.encoded - c.kept)
+	c.countKept(c.encoded - c.kept)
 	if c.kept = c.encoded; c.kept > maxKeptStream {
 		c.started()
 	}
@@ -116,29 +119,46 @@ func (c *Copy) comesBack(outcome messaging.DeliveryState) bool {
 	if !c.returns() && (c.state != copySent || c.outlet.hop == nil || !c.d.Settled()) {
 		return false
 	}
-	return outcome.Kind == messaging.StateReleased || c.keep == KeepForLoss && says(&outcome, keyReturned)
+	return outcome.Kind == messaging.StateReleased || c.keep >= KeepForLoss && says(&outcome, keyReturned)
 }
 
 // comeBack gives the messages of the copy to their address again.
-func (c *Copy) comeBack(failed bool) {
-	s, hop := c.to, !c.returns()
+func (c *Copy) comeBack(outcome messaging.DeliveryState) {
+	by, hop := c.to.conn, !c.returns()
+	_, crashes, _ := cutNumber(outcome, keyCrashes)
+	for _, d := range c.takeBack(outcome.Kind == messaging.StateModified) {
+		d.countCrashes(crashes)
+		d.HopReturned = d.HopReturned || hop
+		d.address.TakeBack(d, by)
+	}
+}
+
+// takeBack ends a copy that has come back, and returns its messages. C may be another copy afterwards.
+func (c *Copy) takeBack(failed bool) []*Delivery {
+	s := c.to
 	if c.state == copyBegun {
 		s.current, s.aborts = nil, true
 		s.Session().Ready(s.ep)
 	}
-	for _, d := range c.retry(s.conn) { // after which c may be another copy
-		d.returned = true
-		if failed {
+	list := c.retry(s.conn)
+	for _, d := range list {
+		if d.returned = true; failed {
 			d.failures++
 		}
-		d.HopReturned = d.HopReturned || hop
-		d.address.TakeBack(d, s.conn)
 	}
+	return list
 }
 
 // crossing translates an outcome from what the copy's receiver means by it to what the sender of
 // the message understands. A copy that gets here is not tried again.
 func (c *Copy) crossing(state messaging.DeliveryState) messaging.DeliveryState {
+	if inner, lost := unwrapLost(state); lost {
+		return wrapLost(c.crossing(inner))
+	}
+	if c.returns() {
+		state, _ = cutEntry(state, keyWorkers)
+		state, _ = cutEntry(state, keyCrashes)
+	}
 	switch {
 	case state.Kind == messaging.StateReleased, says(&state, keyReleased) && c.returns():
 		if c.multi {

@@ -314,7 +314,7 @@ func (o *Outlet) BindSome(d *Delivery, most int, by *transport.Conn, keep Keep) 
 	c.at, c.n, c.packed = d.taken, n, packed
 	c.made = extent{c.at, c.at + c.n}
 	if keep != KeepNot {
-		d.address.Kept(size)
+		c.countKept(size)
 	}
 	d.taken += c.n
 	d.retain(1)
@@ -447,13 +447,16 @@ func (c *Copy) alone(id amqp.DeliveryNumber) *Copy {
 // scatter ends a copy whose messages go somewhere else, and returns them one by one.
 func (c *Copy) scatter(by *transport.Conn, e copyEvent) (list []*Delivery) {
 	if c.keep != KeepNot {
-		c.d.address.Kept(-buffers.Bytes(c.d.Content.Messages(int(c.at), int(c.n))))
+		c.countKept(-buffers.Bytes(c.d.Content.Messages(int(c.at), int(c.n))))
 		c.keep = KeepNot
 	}
 	for i := range c.n {
 		list = append(list, c.d.cutOut(c.at+i, e == retried, by))
 	}
-	c.end(by, e, nil)
+	o := c.outlet
+	if c.end(by, e, nil); e == retried {
+		o.keptLess(by)
+	}
 	return list
 }
 

@@ -20,6 +20,7 @@ type Sender struct {
 	terms
 	capacity  uint32 // see Budgets
 	tuneBytes bool
+	crashed   bool // the client has gone without closing, or with an error; guarded by the connection's lock
 
 	// Guarded by the connection's lock.
 	credit  transport.OutgoingCredit

@@ -13,8 +13,9 @@ import (
 // modification are passed on. The outcome of a single copy is here while it is
 // told and not settled.
 type tally struct {
-	left  int // copies without an outcome
-	open  int // copies that are not settled
+	left  int32 // copies without an outcome
+	open  int32 // copies that are not settled
+	lost  bool  // a shared subscription has lost the stream, so it is not accepted (subscription_loss.go)
 	state messaging.DeliveryState
 	// holder is whose memory the state counts as: whoever gives an outcome with a long error, and does not settle, has it
 	// kept here.
@@ -36,7 +37,7 @@ func (t *tally) forget() {
 	if t.holder != nil {
 		t.holder.Charge(-int64(len(t.state.Raw)))
 	}
-	*t = tally{left: t.left, open: t.open}
+	*t = tally{left: t.left, open: t.open, lost: t.lost}
 }
 
 // yieldsTo reports whether an outcome is stronger than all so far.
@@ -77,9 +78,11 @@ func (t *tally) told() bool {
 // resolveOne adds the outcome of one copy, unless told says that it is there, and
 // reports the combined outcome with the last: settled if all copies are.
 func (d *Delivery) resolveOne(by *transport.Conn, settled, told bool, state messaging.DeliveryState) {
+	state, lost := unwrapLost(state)
 	d.mu.Lock()
 	t := &d.tally
 	if !told {
+		t.lost = t.lost || lost
 		if t.left--; t.yieldsTo(&state) {
 			t.keep(state, by)
 		}
@@ -91,10 +94,16 @@ func (d *Delivery) resolveOne(by *transport.Conn, settled, told bool, state mess
 		d.mu.Unlock()
 		return
 	}
-	final, settled := t.state, t.open == 0
+	final, settled, lost := t.state, t.open == 0, t.lost
 	d.mu.Unlock()
-	if final.Kind == messaging.StateReleased {
+	switch {
+	case final.Kind == messaging.StateReleased:
 		final = d.Declined()
+	case final.Kind == messaging.StateAccepted && lost:
+		final = deliveryFailed
+	}
+	if lost && final.Kind != messaging.StateRejected {
+		final = wrapLost(final)
 	}
 	d.Resolve(by, settled, final)
 }

@@ -67,5 +67,6 @@ func (s *Sender) Watch(w *Watch) { s.watch = w }
 // Detached implements transport.Detached.
 func (s *Sender) Detached(why transport.CloseCause) {
 	s.retired = why.Remote && why.Err == nil && !s.Session().Ended()
+	s.crashed = !s.peer.Router && (why.Lost || why.Remote && why.Err != nil)
 	s.watch.because(why)
 }

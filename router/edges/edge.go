@@ -70,6 +70,7 @@ func (e *Edge) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	e.peer.Filters = slices.Contains(peer.OfferedCapabilities, qd.CapFilters)
 	e.peer.FilterParts = slices.Contains(peer.OfferedCapabilities, qd.CapFilterParts)
 	e.peer.Turns = slices.Contains(peer.OfferedCapabilities, qd.CapTurns)
+	e.peer.Losses = slices.Contains(peer.OfferedCapabilities, qd.CapLosses)
 	e.clients = admission.NewClient(e.Edges.Router, e.Budgets, e.peer, links.EdgeUplink)
 	e.clients.ForRouter()
 	e.way = links.NewStreams(c, e.Budgets, e.peer, func(s *links.Sender) error { return qd.Stream(c, s) })

@@ -285,12 +285,13 @@ const (
 	maxKeptMessages = 1 << 15 // for each connection
 )
 
-// keep tells for which case d is kept once it has been sent to s. There is a bound to what
-// is kept for the loss of a receiver. Messages beyond it are sent all the same, and are lost
-// with their receiver.
+// keep tells for which case d is kept once it has been sent to s. What is kept for the loss of a receiver
+// needs no bound here: a destination that has reached its quota has no room.
 func (a *Address) keep(s *Destination, d *links.Delivery) links.Keep {
 	switch {
-	case a.Redeliver && !d.Settled() && d.Complete() && a.retained.Load()+d.Size() <= a.HighBytes:
+	case a.Redeliver && a.topic != nil && !d.Presettled() && d.Complete(): // a shared subscription
+		return links.KeepForRefusal
+	case a.Redeliver && !d.Settled() && d.Complete():
 		return links.KeepForLoss
 	case s.partner != nil, s.far() && d.Settled() && d.Complete():
 		return links.KeepForReturn

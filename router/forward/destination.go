@@ -28,6 +28,8 @@ type Destination struct {
 	fell   atomic.Bool  // the load has fallen, and the address has not heard it yet
 	fallen *Destination // the next one of those
 
+	lost atomic.Uint64 // see LostBy
+
 	// Guarded by the lock of the address.
 	index       int             // among the address's destinations
 	place       int             // among those that are ready, from 1 on; 0 for others
@@ -113,7 +115,7 @@ func (s *Destination) credit() int32 {
 // messages take no credit it is never spent, and only AwaitRoom counts.
 func (s *Destination) spent(l *lane, d *links.Delivery) bool {
 	switch {
-	case s.lag.isSkipped() && s.behind(), s.occupied():
+	case s.lag.isSkipped() && s.behind(), s.occupied(), l.avoids(s):
 		return true
 	case s.partner != nil:
 		return s.ledger.Credit() <= 0 && !s.address.share.trusts(l, d) && !s.bursts(l, d)

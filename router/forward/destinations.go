@@ -117,7 +117,7 @@ func (p *destinations) choose(l *lane, x *sharing) *Destination {
 	if !x.withholds(l) {
 		return p.ready.first(l)
 	}
-	if s := p.drains; s != nil && s.place != 0 && s.left() > 0 && p.may(l, s) && !s.AwaitRoom() {
+	if s := p.drains; s != nil && s.place != 0 && s.left() > 0 && p.may(l, s) && !l.avoids(s) && !s.AwaitRoom() {
 		return s
 	}
 	return nil

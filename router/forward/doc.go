@@ -18,7 +18,9 @@
 //	waiting.go      the lanes (lane.go) and their totals; turns.go chooses among them
 //	limits.go       the marks, and the senders that they stop
 //	patience.go     receivers that are skipped
-//	returns.go      what comes back after it was bound
+//	returns.go      what comes back after it was bound; rounds.go what workers have refused
+//	quota.go        receivers for which no more can be kept
+//	losses.go       what subscriptions lose
 //	treatment.go    how an address is configured, and whom it tells what
 //
 // Parts of an address, each with fields of its own:

@@ -74,6 +74,7 @@ const (
 	causeSenderLeft // and the address is over its high mark
 	causeUnread     // see replies
 	causeReturned   // to the router that has sent it here
+	causeRefused    // by all workers, too often
 )
 
 // A dropping is an entry that has left its queue, and is dropped when the address is unlocked.
@@ -105,6 +106,7 @@ func (a *Address) drop(e entry, why cause, by *transport.Conn) {
 // countDrop counts the messages of an entry by the cause, and returns their outcome.
 func (a *Address) countDrop(e *entry, why cause) messaging.DeliveryState {
 	d, n, s := e.d, int(e.left), &a.Stats
+	a.countDropped(d, n, why)
 	switch why {
 	case causeExpired:
 		a.Expired(d, n)
@@ -125,7 +127,10 @@ func (a *Address) countDrop(e *entry, why cause) messaging.DeliveryState {
 		s.undelivered(d, n, &s.DroppedUnread)
 	case causeReturned:
 		s.GivenBack.Add(uint64(n))
-		return d.Undelivered()
+		return d.Returning()
+	case causeRefused:
+		s.undelivered(d, n, &s.DroppedFailed)
+		return d.Returning()
 	}
 	return messaging.Released
 }

@@ -16,6 +16,7 @@ import (
 //   - Those that another sluice router has sent to this one go only to receivers here.
 //   - A stream that has passed the turnstile goes to no router that takes part in ordering.
 //   - What a next hop has returned goes to none again.
+//   - What workers of a shared subscription have refused goes to others first (rounds.go).
 type lane struct {
 	links.Provenance // of all deliveries in it
 	queue            queue.Queue[entry]
@@ -25,6 +26,7 @@ type lane struct {
 	count            int32          // messages
 	streams          uint16         // stream entries
 	stuck            bool           // no destination takes the next one now
+	round            links.Round    // of all deliveries in it
 }
 
 // relayed tells whether a sluice router sends the deliveries by next hops.

@@ -153,6 +153,7 @@ func (m *multicast) place(s *Destination, e entry, by *transport.Conn) {
 	case e.left == 0:
 		e.finish()
 	case s.cutOff(&e):
+		s.miss(int(e.left), lossCutOff)
 		a.dropLater(e, causeNoReceiver)
 	default:
 		a.wait(s.ownLane(), e, by)
@@ -177,6 +178,7 @@ func (m *multicast) serve(s *Destination, by *transport.Conn) {
 	for l.len() > 0 && s.takes(l.queue.Peek()) {
 		e := l.queue.Peek()
 		if why, is := useless(e.d, by); is {
+			s.missIfExpired(e, now(by))
 			a.dropLocked(a.pop(l), why, by)
 			continue
 		}
@@ -187,6 +189,7 @@ func (m *multicast) serve(s *Destination, by *transport.Conn) {
 		case n > 0:
 			a.gave(l, n, bytes)
 		case s.cutOff(e):
+			s.miss(int(e.left), lossCutOff)
 			a.dropLater(a.pop(l), causeNoReceiver)
 		default:
 			return
@@ -244,6 +247,7 @@ func (m *multicast) takeBack(s *Destination, unsent links.Unsent, by *transport.
 		a.enter(d)
 		e := newEntry(s.prepare(d))
 		e.siblings = true
+		s.missIfExpired(&e, now(by))
 		back = append(back, e)
 	}
 	for _, c := range unsent.Copies {

@@ -64,6 +64,7 @@ func (s *Destination) skips(n int) bool {
 		return false
 	}
 	s.lag.missed += uint64(n)
+	s.miss(n, lossSkipped)
 	return true
 }
 
@@ -109,7 +110,7 @@ func (s *subscriber) behind() bool {
 // come from a router with other workers.
 func (s *subscriber) skipCause(l *lane, d *links.Delivery) cause {
 	otherWorkers := l.source != nil && l.source.Shared || l.router != nil && s.a.dests.elsewhereToo()
-	if otherWorkers && d.Returnable() {
+	if otherWorkers && (d.Returnable() || d.Round() == links.RoundOpen) {
 		return causeReturned
 	}
 	return causeSlow
@@ -234,6 +235,7 @@ func (s *Destination) overdue(link linkState, now int64) bool {
 	}
 	s.setPacing(skipped)
 	g.missed += uint64(s.lane.len())
+	s.miss(s.lane.len(), lossSkipped)
 	a.multicast.dropLane(s, causeSlow)
 	return true
 }

@@ -43,6 +43,9 @@ func (a *Address) overlooked() *Destination {
 		if s.lane.len() > 0 && s.lane.streams > 0 && s.Pending() == 0 { // whatever their bytes
 			return s
 		}
+		if _, full := s.Kept(); full {
+			continue
+		}
 		if s.Window() <= 0 || s.Outgoing() > 0 || s.Load() > 0 && buffers.Limit() > 0 { // see Outlet.BindShare
 			continue
 		}
@@ -53,7 +56,7 @@ func (a *Address) overlooked() *Destination {
 			continue
 		}
 		for l := range a.waits.lanes {
-			if l.count > 0 && l.may(s) && !a.share.withholds(l) {
+			if l.count > 0 && l.may(s) && !l.avoids(s) && !a.share.withholds(l) {
 				return s
 			}
 		}

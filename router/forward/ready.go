@@ -151,7 +151,7 @@ func (h *ready) first(l *lane) (s *Destination) {
 	h.hear()
 	var passed []*Destination
 	e := h.settle(0)
-	for e != nil && !l.may(e.Destination) { // they are on the side where the message has come from
+	for e != nil && (!l.may(e.Destination) || l.avoids(e.Destination)) { // such as those on the side where it has come from
 		passed = append(passed, e.Destination)
 		h.drop(e.Destination)
 		e = h.settle(0)

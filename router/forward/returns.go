@@ -62,7 +62,7 @@ func (a *Address) TakeBack(d *links.Delivery, by *transport.Conn) {
 func (a *Address) again(d *links.Delivery, by *transport.Conn) {
 	a.mu.Lock()
 	a.streams.cameBack(d)
-	a.requeue([]entry{newEntry(d)}, a.laneOf, by)
+	a.review(d, false, by)
 	a.rematchUnlock(by)
 }
 

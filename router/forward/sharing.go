@@ -268,6 +268,9 @@ func (a *Address) travelling() (n int, priority uint8, reach uint32) {
 		reach = math.MaxUint32
 	}
 	add := func(l *lane, count int) {
+		if l.round == links.RoundPaused {
+			return
+		}
 		if count == 0 || !l.travels() || l.Ordered && !slices.ContainsFunc(a.dests.routers, l.may) {
 			return
 		}

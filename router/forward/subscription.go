@@ -144,6 +144,7 @@ func (s *subscriber) redirect(d *links.Delivery, topic string) {
 func (s *subscriber) own(d *links.Delivery) *links.Delivery {
 	if s.shared() {
 		d.Side = nil // it may go back to its edge router
+		d.MarkShared()
 	}
 	return d
 }

@@ -11,6 +11,7 @@ import (
 //   - deliveries that a receiver does not settle; stuck is told how many it had
 //   - the wait for receivers that have exceeded the patience
 //   - the wait behind a message that arrives slowly, if there are other receivers
+//   - the wait of a message that workers have refused
 //   - a half-sent message that blocks others
 //   - the address itself, if it is there only while it is used
 //
@@ -21,6 +22,8 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	a.watermark(nil) // the marks follow the free memory
 	a.senders.recheck()
 	workersChanged := a.sweepOccupied()
+	workersChanged = a.sweepQuotas() || workersChanged
+	workersChanged = a.sweepRounds() || workersChanged
 	var partial []*links.Sender
 	if a.multicast == nil && a.senders.streamed {
 		partial = a.dests.partial()

@@ -3,6 +3,7 @@ package forward
 import (
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"sluice/links"
@@ -19,10 +20,11 @@ type Topics struct {
 	// Treatment, if not nil, tells how a topic is configured. It is set before the first link.
 	Treatment func(address.Address) Treatment
 
-	unlinked *Address
-	totals   *Stats
-	beyond   *links.Hop      // as in Hooks
-	uplink   func() *Address // where an edge router sends what it cannot place
+	unlinked  *Address
+	totals    *Stats
+	beyond    *links.Hop      // as in Hooks
+	uplink    func() *Address // where an edge router sends what it cannot place
+	lostTotal atomic.Uint64
 
 	mu      lock.RWMutex[Topics] // guards the fields below
 	index   subscription.Index[*group]
@@ -35,13 +37,16 @@ type Topics struct {
 
 	fed      map[string]linkSet // by topic, the followers whose summaries include its subscriptions
 	deferred uint64             // counts the changes of groups that are left to refresh
+
+	losses map[string]*lossRecord // the recent ones, by key
 }
 
 // topicState is what a topic or a hidden address has besides.
 type topicState struct {
 	*Topics
-	name       string      // of a topic
-	subscriber *subscriber // of a hidden address
+	name       string                     // of a topic
+	subscriber *subscriber                // of a hidden address
+	lost       atomic.Pointer[lossRecord] // nil until a message is
 
 	// Guarded by the lock of the address.
 	followers  int    // links from edge routers and brokers, which send only what somebody wants

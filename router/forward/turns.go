@@ -11,7 +11,7 @@ import (
 // laneOf returns the lane of d, which is made for the first. A router that is back after it
 // was lost is another one, and its messages have another lane.
 func (a *Address) laneOf(d *links.Delivery) *lane {
-	if d.Provenance == (links.Provenance{}) || d.Shares() > 0 { // a shared subscription takes messages back to their side
+	if d.Provenance == (links.Provenance{}) && d.Round() == links.RoundNone || d.Shares() > 0 { // a shared subscription takes messages back to their side
 		return &a.waits.plain
 	}
 	var entry *credit.Router
@@ -23,11 +23,11 @@ func (a *Address) laneOf(d *links.Delivery) *lane {
 		from = p.source
 	}
 	for _, l := range a.waits.others {
-		if l.Provenance == d.Provenance && l.entry == entry && l.source == from {
+		if l.Provenance == d.Provenance && l.entry == entry && l.source == from && l.round == d.Round() {
 			return l
 		}
 	}
-	l := &lane{Provenance: d.Provenance, entry: entry, source: from}
+	l := &lane{Provenance: d.Provenance, entry: entry, source: from, round: d.Round()}
 	if l.Here {
 		l.router = entry
 	}

@@ -326,6 +326,7 @@ func (a *Address) expire(now int64) {
 		return
 	}
 	a.waits.park()
+	a.multicast.countExpired(now)
 	for l := range a.lanes {
 		a.dropIf(l, causeExpired, func(d *links.Delivery) bool { return d.Expires(now) })
 	}

@@ -27,6 +27,8 @@ const (
 	CapFilterParts amqp.Symbol = "sluice.filter-parts"
 	// CapTurns is of sluice: see links.Peer.Turns.
 	CapTurns amqp.Symbol = "sluice.turns"
+	// CapLosses is of sluice: see links.Peer.Losses.
+	CapLosses amqp.Symbol = "sluice.losses"
 )
 
 // Capabilities of termini.

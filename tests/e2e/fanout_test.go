@@ -166,12 +166,12 @@ func TestPatience_IsShown(t *testing.T) {
 			}
 			wait(2)
 			problems := r.Inside().Problems()
-			if len(problems) != 1 || !strings.HasPrefix(problems[0].Text, "hung") || !strings.Contains(problems[0].Text, "skipped and has missed 10 messages") {
+			if len(problems) != 2 || !strings.HasPrefix(problems[0].Text, "hung") || !strings.Contains(problems[0].Text, "skipped and has missed 10 messages") {
 				t.Errorf("%s: the problems are %+v", source, problems)
 			}
 			hung.Write(Flow(0, 0, 10))
 			wait(2)
-			wantProblems(t, "it has caught up", r)
+			wantProblems(t, "it has caught up", r, "subscription-loss "+source)
 		})
 	}
 }

@@ -446,24 +446,17 @@ func TestRedeliver(t *testing.T) {
 		if n := r.Address("q").Stats.Redelivered.Load(); n != 2 {
 			t.Errorf("%d counted", n)
 		}
-		// Beyond the bound the ability to send again is given up, not the flow.
+		// The high mark does not bound what is kept.
 		for i := range uint32(5) {
 			out.Write(With(Transfer(0, 2+i), Message(make([]byte, 900))))
 			out.WantAnything()
 			two.Want("", "transfer")
 		}
-		if v := r.Address("q").View(); v.Retained > 3000 {
-			t.Errorf("%+v", v)
-		}
 		three := r.Receiver("three", "q", 10)
 		two.Drop()
-		three.Want("", "transfer delivery-id=0")
-		three.Want("", "transfer delivery-id=1")
-		three.Want("", "transfer delivery-id=2")
-		three.WantIdle("three were kept")
-		out.Until("the others have failed", "disposition first=5 last=6 settled state=modified[true]")
-		three.Write(Disposition(amqp.RoleReceiver, 0, 2, true, messaging.Accepted))
-		out.Until("", "disposition first=2 last=4 settled state=accepted")
+		wantFrames(three, "transfer", 5)
+		three.Write(Disposition(amqp.RoleReceiver, 0, 4, true, messaging.Accepted))
+		out.Until("", "disposition first=2 last=6 settled state=accepted")
 		r.Idle()
 	})
 }

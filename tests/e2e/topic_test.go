@@ -198,32 +198,42 @@ func TestTopic_Outcomes(t *testing.T) {
 		in := []*Peer{p.far.Receiver("wildcard", "t/*", 100), p.far.Receiver("shared", "$share/s/t/a", 100), p.far.Receiver("plain", "t/a", 100)}
 		wait(1)
 		accepted, released, rejected := messaging.Accepted, messaging.Released, messaging.Rejected(&amqp.Error{Condition: "no"})
-		for id, c := range []struct {
+		ids := make([]uint32, len(in))
+		for _, c := range []struct {
 			states []messaging.DeliveryState
 			want   string
 		}{
 			{[]messaging.DeliveryState{released, accepted, released}, "state=accepted"},
 			{[]messaging.DeliveryState{accepted, rejected, accepted}, "state=rejected[@29([no])]"},
+			{[]messaging.DeliveryState{released, messaging.Modified(true, true, nil), released}, "~state=modified[true true"},
 			{[]messaging.DeliveryState{messaging.Modified(true, true, nil), released, released}, "~state=modified[true true"},
 			{[]messaging.DeliveryState{released, released, released}, "state=released"},
 		} {
 			out.send(false, addressedTo("")...)
 			for i, state := range c.states {
-				wantFrames(out.Peer, "disposition", 0)
-				in[i].Until("", "transfer settled=false")
-				in[i].Write(Settle(uint32(id), state))
+				attempts := 1
+				if i == 1 && state.Kind == messaging.StateReleased { // the shared subscription tries again
+					attempts = 5
+				}
+				for range attempts {
+					wantFrames(out.Peer, "disposition", 0)
+					in[i].Until("", "transfer settled=false")
+					in[i].Write(Settle(ids[i], state))
+					ids[i]++
+					wait(1)
+				}
 			}
 			out.Until("", "disposition settled "+c.want)
 		}
 		out.send(false, addressedTo("")...)
-		for _, in := range in {
+		for i, in := range in {
 			in.Until("", "transfer")
-			in.Write(Disposition(amqp.RoleReceiver, 4, 4, false, accepted))
+			in.Write(Disposition(amqp.RoleReceiver, ids[i], ids[i], false, accepted))
 		}
-		out.Until("the receivers have not settled", "disposition first=5 !settled state=accepted")
-		out.Write(Disposition(amqp.RoleSender, 5, 5, true, accepted))
-		for _, in := range in {
-			in.Until("the sender has", "disposition first=4 settled")
+		out.Until("the receivers have not settled", "disposition first=6 !settled state=accepted")
+		out.Write(Disposition(amqp.RoleSender, 6, 6, true, accepted))
+		for i, in := range in {
+			in.Until("the sender has", fmt.Sprintf("disposition first=%d settled", ids[i]))
 		}
 		p.idle()
 	})

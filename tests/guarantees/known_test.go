@@ -9,15 +9,9 @@ import (
 
 var runKnown = flag.Bool("known", false, "also run the cells and checks that are listed as known failures")
 
-// Checks of the mixed test that the router does not pass yet.
-const (
-	checkShareKeeps = "a shared subscription keeps what a worker has not dealt with"
-)
-
-// deferredChecks lists them with their faults. Remove an entry together with its fault.
-var deferredChecks = map[string]string{
-	checkShareKeeps: "what a worker releases, or holds when it leaves, is not always offered to another one",
-}
+// deferredChecks lists the checks of the mixed test that the router does not pass yet, with their faults.
+// Remove an entry together with its fault.
+var deferredChecks = map[string]string{}
 
 func deferred(check string) bool { return deferredChecks[check] != "" && !*runKnown }
 

@@ -64,6 +64,7 @@ type message struct {
 	outcomeAt  time.Time
 	receivers  []*worker
 	verdicts   []verdict // in the order in which they were sent
+	settledFor []*worker // the receivers that got it settled
 	stored     bool      // the broker holds it
 	retries    int       // times that the broker requeued it without knowing whether it arrived
 }
@@ -72,6 +73,7 @@ type message struct {
 type verdict struct {
 	by      *worker
 	outcome messaging.StateKind
+	retry   bool // the outcome asks for another attempt
 }
 
 func (m *message) String() string {

@@ -169,9 +169,6 @@ func (s *subscription) redelivers(msg *message) bool {
 	if s.kind.settler == byBroker {
 		return true
 	}
-	if s.source.shared() && deferred(checkShareKeeps) {
-		return false
-	}
 	return s.source.redelivers && !msg.sender.presettled && !msg.streamed() && msg.sender.open()
 }
 
@@ -253,9 +250,6 @@ func (m *mixed) checkReceipts(s *subscription, msg *message) {
 	if len(receipts) > allowed && (!repeatsInOutage || !m.inOutage(msg)) {
 		m.violation("duplicate", "%s", m.describe(msg))
 	}
-	if s.source.shared() && len(receipts) == 1 && len(s.members) > 1 && m.owed(s, msg) && slices.Contains(msg.verdicts, verdict{receipts[0].worker, messaging.StateReleased}) {
-		m.violation(checkShareKeeps, "%s", m.describe(msg))
-	}
 }
 
 // precedence orders outcomes as a sender with several receivers sees them.
@@ -289,7 +283,7 @@ func (m *mixed) checkOutcome(msg *message) {
 		m.violation("accepted by no receiver", "%s", m.describe(msg))
 	case got == messaging.StateReleased && accepted:
 		m.violation("released although a receiver accepted it", "%s", m.describe(msg))
-	case disturbed, skipped, want == messaging.StateNone:
+	case disturbed, skipped, want == messaging.StateNone, m.unresolvedInShare(msg):
 	case got != want:
 		m.violation("wrong outcome", "%s", m.describe(msg))
 	case got != messaging.StateAccepted && got != messaging.StateReleased && !bytes.Contains(msg.outcomeRaw, []byte(refusalText)):
@@ -311,7 +305,7 @@ func (m *mixed) handsOver(s *subscription) bool {
 		return true
 	case len(s.members) > 1 && (m.files || slices.Max(m.sizes) > int(defaultLimits.UnboundBytes)): // from behind a slow stream
 		return true
-	case s.source.shared() && m.refusals && !deferred(checkShareKeeps):
+	case s.source.shared() && m.refusals:
 		return true
 	}
 	return len(s.members) > 1 && slices.ContainsFunc(s.members, func(c *consumer) bool { return c.conn.router != first.conn.router || !c.stays() })

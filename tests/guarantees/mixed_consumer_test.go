@@ -17,6 +17,7 @@ type subscription struct {
 	source  *source
 	colour  string // what its selector asks for; empty without one
 	members []*consumer
+	key     string // of the address of a shared one, once it is known
 }
 
 func (s *subscription) wants(t *template) bool {
@@ -89,13 +90,16 @@ var (
 	}
 )
 
-const refusalText = "refused by the test"
+const (
+	refusalKey  = amqp.Symbol("x-opt-why")
+	refusalText = "refused by the test"
+)
 
 // refusals are the outcomes other than accepted, with fields that must reach the sender.
 var refusals = []messaging.DeliveryState{
 	messaging.Released,
 	messaging.Rejected(amqp.Errorf(amqp.CondNotAllowed, refusalText)),
-	messaging.Modified(true, true, mustEncode(encoding.Map{{Key: amqp.Symbol("x-opt-why"), Value: refusalText}})),
+	messaging.Modified(true, true, mustEncode(encoding.Map{{Key: refusalKey, Value: refusalText}})),
 }
 
 func mustEncode(v any) []byte {
@@ -149,8 +153,11 @@ func (m *mixed) addConsumer(router *bubble.Router, k *kind, src *source, plain b
 	}
 	if m.refusals && !plain {
 		c.decide = func() messaging.DeliveryState {
-			if n := len(c.received) - len(c.pending); n%5 == 3 {
+			switch n := len(c.received) - len(c.pending); {
+			case n%5 == 3:
 				return refusals[n%len(refusals)]
+			case n%7 == 1 && src.shared():
+				return tryAgain
 			}
 			return messaging.Accepted
 		}

@@ -115,6 +115,7 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 	m.finish()
 	m.checkMessages()
 	m.checkRequests()
+	m.checkShares()
 	m.checkClients()
 	m.checkIdle()
 }
@@ -137,6 +138,7 @@ func (m *mixed) stir() {
 	add(m.slow, 5, m.consumerSlowsDown)
 	add(m.departures, 3, m.consumerLeaves)
 	add(m.departures, 1, m.consumerIsReplaced)
+	add(m.departures && slices.Contains(m.kinds, topicKind), 2, m.workerRestarts)
 	add(m.departures, 1, m.producerSendsAndCloses)
 	add(m.kills, 1, m.consumerDies)
 	add(m.kills, 1, m.producerDies)
@@ -164,6 +166,7 @@ func (m *mixed) stir() {
 		m.subscribeThenSend()
 		m.sleep(pick(m.rng, []time.Duration{0, 0, 1, 30, 200, 600}) * time.Millisecond)
 		m.checkMemory()
+		m.learnKeys()
 		if m.repair != nil && m.rng.IntN(4) == 0 {
 			m.repair()
 		}

@@ -43,7 +43,9 @@ func (r *run) worker(at site, address string, prefetch int, jobTime time.Duratio
 	w := &worker{link: r.attach(site{router: at.router, window: at.window, socketBytes: at.socketBytes}, a), prefetch: prefetch, jobTime: jobTime}
 	w.onChange = w.step
 	w.onDelivery = func(d delivery) {
-		d.receivers = append(d.receivers, w)
+		if d.receivers = append(d.receivers, w); d.settled {
+			d.settledFor = append(d.settledFor, w)
+		}
 		w.pending, w.received = append(w.pending, d), append(w.received, d.message)
 	}
 	r.workers = append(r.workers, w)
@@ -88,10 +90,14 @@ func (w *worker) finishJob() {
 	if w.decide != nil {
 		outcome = w.decide()
 	}
-	if w.settle(d, outcome) {
-		d.verdicts = append(d.verdicts, verdict{w, outcome.Kind})
-	}
+	w.answer(d, outcome)
 	w.pending = w.pending[1:]
+}
+
+func (w *worker) answer(d delivery, outcome messaging.DeliveryState) {
+	if w.settle(d, outcome) {
+		d.verdicts = append(d.verdicts, verdict{w, outcome.Kind, asksForRetry(outcome)})
+	}
 }
 
 func (w *worker) become(state workerState) {

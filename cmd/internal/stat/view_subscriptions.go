@@ -12,6 +12,7 @@ var subscriptions = &View{
 		of(count, "local", "receiverCount").rank(2),
 		of(count, "matched", "matchedCount").counting(),
 		of(count, "unmatched", "unmatchedCount").counting(),
+		of(count, "lost", "lostCount").counting(),
 		of(count, "waiting", "waitingCount").rank(1),
 		of(text, "kind", "kind").onlyWide(),
 		of(text, "conn", "connectionId").onlyWide(),

@@ -69,6 +69,8 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	f.addresses()
 	f.sessions()
 	f.streams()
+	f.fullReceivers()
+	f.subscriptionLosses()
 	f.certificates(certificates)
 	f.omitted()
 	f.drift()

@@ -118,6 +118,7 @@ func (st *State) measure(details bool) *measuring {
 	m.s.SpansSent, m.s.SpansLost = st.Spans()
 
 	m.stats(&st.Shared.Table.Past)
+	m.s.SubscriptionLost = st.Shared.Table.Topics.TotalLost()
 	st.Shared.Table.All(m.address)
 	for _, c := range m.begin(st) {
 		m.connection(st, c)

@@ -59,6 +59,7 @@ func (l *subscriptionList) address(a *forward.Address) {
 		row.ID, row.Kind, row.Share, row.Container, row.Filter = "shared/"+digest(a.Key), "shared", spec.Share, spec.Container, f.String()
 		row.Receivers, row.Waiting = 0, a.Measure().Waiting
 		row.Matched, row.Unmatched = a.Published()
+		row.Lost = a.Lost()
 		clientsOf(a, func(*links.Sender) { row.Receivers++ })
 		l.done = append(l.done, row)
 		return
@@ -75,8 +76,10 @@ func (l *subscriptionList) address(a *forward.Address) {
 		l.pending = make(map[*transport.Conn][]subscriber)
 	}
 	row.Waiting, row.SummaryWithheld = a.Measure().Waiting, l.Network != nil && l.Network.Unsummarized(a.Key)
+	lost := a.LostBy()
 	clientsOf(a, func(link *links.Sender) {
 		if r, ok := filtered[link]; ok || all {
+			row.Lost = lost[link]
 			row.Filter, row.NoLocal, row.Matched, row.Unmatched = r.Filter.String(), r.NoLocal, r.Matched, r.Unmatched
 			l.pending[link.Conn()] = append(l.pending[link.Conn()], subscriber{row, link})
 		}

@@ -15,6 +15,7 @@ func subscriptionValues(s *measure.Subscription) map[string]any {
 		"kind": s.Kind, "address": s.Address, "key": s.Key, "share": orNil(s.Share), "container": orNil(s.Container),
 		"filter": orNil(s.Filter), "noLocal": s.NoLocal, "summaryWithheld": s.SummaryWithheld,
 		"receiverCount": uint32(s.Receivers), "waitingCount": uint32(s.Waiting), "matchedCount": s.Matched, "unmatchedCount": s.Unmatched,
+		"lostCount": s.Lost,
 	}
 	if s.Connection != 0 {
 		v["connectionId"] = identityOf(s.Connection)

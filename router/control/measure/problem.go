@@ -30,11 +30,14 @@ const (
 	WrongDistribution ProblemKind = "wrong-distribution"
 	NoTopicSupport    ProblemKind = "no-topic-support"
 	RefusedTopic      ProblemKind = "refused-topic"
+	SubscriptionLoss  ProblemKind = "subscription-loss"
+	RedeliveryQuota   ProblemKind = "redelivery-quota"
 )
 
 // ProblemKinds are all kinds, in the order in which problems are listed.
 var ProblemKinds = []ProblemKind{
-	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit, StuckReceiver, WaitingStream, NoReceivers, FullAddress, AddressDrift, CertificateEnds, RefusedLogin,
+	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit, StuckReceiver, WaitingStream, NoReceivers, FullAddress,
+	RedeliveryQuota, SubscriptionLoss, AddressDrift, CertificateEnds, RefusedLogin,
 	WrongDistribution, NoTopicSupport, RefusedTopic,
 }
 

@@ -46,8 +46,9 @@ type Snapshot struct {
 
 	Problems []Problem
 
-	Subscriptions []Subscription
-	Unmatched     uint64 // messages that no subscription wanted
+	Subscriptions    []Subscription
+	Unmatched        uint64 // messages that no subscription wanted
+	SubscriptionLost uint64 // once for each subscription that has lost a message
 
 	PooledBytes int64 // memory of buffers that nobody holds
 	BufferLimit int64 // of the memory in use; 0 for none

@@ -21,6 +21,7 @@ type Subscription struct {
 
 	Receivers, Waiting int
 	Matched, Unmatched uint64
+	Lost               uint64
 }
 
 // SubscriptionSource returns the source that a client would write, if key is that

@@ -83,7 +83,7 @@ func NewMetrics(most int, snapshot func() measure.Snapshot) *Metrics {
 	registry := prometheus.NewRegistry()
 	m := &Metrics{
 		turns: &turns{Gatherer: registry, measuring: make(chan struct{}, 1)}, snapshot: snapshot, last: make(map[series]uint64),
-		addresses: newFolder(most, 3), peers: newFolder(most, 4), subscriptions: subscriptionSeries{folder: newFolder(most, 2)},
+		addresses: newFolder(most, 3), peers: newFolder(most, 4), subscriptions: subscriptionSeries{folder: newFolder(most, len(matchCounts{}))},
 	}
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), m)
 	return m

@@ -8,12 +8,13 @@ import (
 
 var (
 	descUnmatched            = gauge("unmatched_total", "Messages that no receiver of an address or pattern wanted. One message counts for each, even if another took it.")
-	descSubscriptionMessages = gauge("subscription_messages_total", "Messages that subscriptions matched, or left unmatched. Sampled at each scrape.", "address", "share", "result")
+	descSubscriptionMessages = gauge("subscription_messages_total", "Messages that subscriptions matched, left unmatched, or matched and then lost. Sampled at each scrape.", "address", "share", "result")
+	descSubscriptionLost     = gauge("subscription_lost_total", "Messages that subscriptions lost, including those that have ended since. The sender may have seen accepted.")
 	descSubscriptionLinks    = gauge("subscription_receivers", "Local receivers of subscriptions.", "address", "share")
 )
 
-// matchCounts are matched and unmatched messages.
-type matchCounts [2]uint64
+// matchCounts are matched, unmatched and lost messages.
+type matchCounts [3]uint64
 
 // subscriptionSeries adds up subscriptions by address and share name; filters are
 // no labels. It accumulates increments, so a sum does not fall when a receiver leaves.
@@ -29,13 +30,13 @@ func (x *subscriptionSeries) rows(list []measure.Subscription) []Row {
 	rows, byID := make([]Row, len(list)), make(map[string]matchCounts, len(list))
 	for i, s := range list {
 		last := x.byID[s.ID]
-		if s.Matched < last[0] || s.Unmatched < last[1] { // it has ended and begun again
+		if s.Matched < last[0] || s.Unmatched < last[1] || s.Lost < last[2] { // it has ended and begun again
 			last = matchCounts{}
 		}
-		byID[s.ID] = matchCounts{s.Matched, s.Unmatched}
+		byID[s.ID] = matchCounts{s.Matched, s.Unmatched, s.Lost}
 		rows[i] = Row{
 			Labels: []string{label(s.Address), label(s.Share)}, Folded: s.Temporary || s.Address == other,
-			Counters: []uint64{s.Matched - last[0], s.Unmatched - last[1]}, Gauges: []float64{float64(s.Receivers)},
+			Counters: []uint64{s.Matched - last[0], s.Unmatched - last[1], s.Lost - last[2]}, Gauges: []float64{float64(s.Receivers)},
 		}
 	}
 	rows = merge(rows)
@@ -55,6 +56,7 @@ func (x *subscriptionSeries) rows(list []measure.Subscription) []Row {
 // subscriptions reports the busiest subscriptions.
 func (c *collection) subscriptions(s *measure.Snapshot, x *subscriptionSeries, now time.Time) {
 	c.count(descUnmatched, s.Unmatched)
+	c.count(descSubscriptionLost, s.SubscriptionLost)
 	rows := x.rows(s.Subscriptions)
 	shown, rest, folded := x.folder.fold(rows, x.total[:], now)
 	if folded > 0 || sum(rest.Counters) > 0 {
@@ -65,6 +67,7 @@ func (c *collection) subscriptions(s *measure.Snapshot, x *subscriptionSeries, n
 	for _, r := range shown {
 		c.count(descSubscriptionMessages, r.Counters[0], r.Labels[0], r.Labels[1], "matched")
 		c.count(descSubscriptionMessages, r.Counters[1], r.Labels[0], r.Labels[1], "unmatched")
+		c.count(descSubscriptionMessages, r.Counters[2], r.Labels[0], r.Labels[1], "lost")
 		if r.Gauges != nil {
 			c.gauge(descSubscriptionLinks, r.Gauges[0], r.Labels...)
 		}

@@ -55,6 +55,7 @@ func (s *Server) edge(c *connection, cfg *transport.Config, l *config.Limits) ad
 	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit, qd.CapFilters, qd.CapFilterParts, qd.CapTurns, confirm.Capability, tether.Capability)
 	c.say(qd.PropAnnotations, int32(1))
 	if s.Uplinks != nil {
+		cfg.OfferedCapabilities = append(cfg.OfferedCapabilities, qd.CapLosses)
 		c.say(qd.PropInstance, uint64(clock.At(s.state.Started)))
 		if s.cfg.Transient {
 			c.say(qd.PropTransient, true)

@@ -27,6 +27,8 @@ const sections = {
   "wrong-distribution": "subscriptions",
   "no-topic-support": "subscriptions",
   "refused-topic": "subscriptions",
+  "subscription-loss": "subscriptions",
+  "redelivery-quota": "subscriptions",
   "short-memory": "sluicememoryshort",
   "certificate": "sluicecertificateendssoon",
   "failing-connector": "sluiceconnectorfailing",

@@ -3,7 +3,7 @@ import { linkTo, listView } from "../parts.js";
 
 /** @typedef {import("../types.js").Entity} Entity */
 
-const COUNTS = ["receiverCount", "matchedCount", "unmatchedCount", "waitingCount"];
+const COUNTS = ["receiverCount", "matchedCount", "unmatchedCount", "lostCount", "waitingCount"];
 
 /**
  * A shared subscription has a row at every router that knows it, each with its part of the counts.
@@ -15,7 +15,7 @@ function mergeShared(subscriptions) {
   for (const s of subscriptions) {
     const key = s.kind === "shared" ? s.addressKey : s.key, first = merged.get(key);
     const row = first ?? { ...s, key, routers: [] };
-    if (first) for (const name of COUNTS) row[name] += s[name];
+    if (first) for (const name of COUNTS) row[name] = (row[name] ?? 0) + (s[name] ?? 0);
     if (s.receiverCount) row.routers.push(s.router.id);
     merged.set(key, row);
   }
@@ -37,6 +37,7 @@ export default listView({
     { title: "Receivers", value: (s) => s.receiverCount, numeric: true },
     { title: "Matched", value: (s) => s.matchedCount, numeric: true },
     { title: "Unmatched", value: (s) => s.unmatchedCount, numeric: true },
+    { title: "Lost", value: (s) => s.lostCount, numeric: true },
     { title: "Waiting", value: (s) => s.waitingCount, numeric: true },
     { title: "Routers", value: (s) => s.routers.join(", ") },
   ],

@@ -1,0 +1,79 @@
+package links
+
+import (
+	"sluice/amqp/encoding"
+	"sluice/amqp/messaging"
+)
+
+// The sender of a message for several subscriptions gets the strongest of their outcomes. So each
+// subscription counts what it loses. And a shared subscription's loss of a stream, which it cannot keep,
+// outweighs the accepted of others.
+
+// A missCounter is a Destination that counts the messages which its subscription does not process. Final
+// says that the receiver has given the outcome, or a router beyond the outlet.
+type missCounter interface {
+	CountMissed(d *Delivery, n int, outcome messaging.DeliveryState, final bool)
+}
+
+// countMissed counts a copy that ends for good, and not as accepted.
+func (c *Copy) countMissed(e copyEvent, outcome *messaging.DeliveryState) {
+	kind := countedAs(outcome)
+	if c.told != 0 {
+		kind = c.told
+	}
+	switch {
+	case e == forgotten, c.d.own, c.d.Aborted(): // the address counts what it drops itself
+		return
+	case e == receiverLost && !c.d.shared && (c.to.retired || !c.to.peer.Router): // the subscription has ended
+		return
+	case kind == messaging.StateRejected && c.d.presettled != 0: // by a router, and the sender does not hear it
+	case kind != messaging.StateReleased && kind != messaging.StateModified:
+		return
+	}
+	if to, ok := c.outlet.to.(missCounter); ok {
+		to.CountMissed(c.d, int(c.n), *outcome, e == receiverSettled)
+	}
+}
+
+// MarkShared notes that the message is for one shared subscription, and that this router has published it.
+// It is called before the message is forwarded.
+func (d *Delivery) MarkShared() { d.shared = true }
+
+// keyLost is the annotation of a modified outcome which says that a shared subscription has lost a stream. Its
+// value is a binary with the outcome that the message has apart from that. It goes only to peers with Losses.
+const keyLost = "x-opt-sluice.lost"
+
+func wrapLost(outcome messaging.DeliveryState) messaging.DeliveryState {
+	return withEntry(deliveryFailed, keyLost, encoding.AppendBinary(nil, messaging.AppendDeliveryState(nil, outcome)))
+}
+
+func unwrapLost(outcome messaging.DeliveryState) (_ messaging.DeliveryState, lost bool) {
+	rest, value := cutEntry(outcome, keyLost)
+	if value == nil {
+		return outcome, false
+	}
+	dec := encoding.NewDecoder(value)
+	raw, _ := dec.Binary()
+	dec = encoding.NewDecoder(raw)
+	inner, err := messaging.DecodeDeliveryState(&dec)
+	if err != nil || !isFailure(&inner) {
+		return rest, true
+	}
+	return inner, true
+}
+
+func isFailure(outcome *messaging.DeliveryState) bool {
+	kind := countedAs(outcome)
+	return kind == messaging.StateReleased || kind == messaging.StateModified
+}
+
+// reportLoss returns the outcome of d for whoever gets it next. Only those who may combine it with others hear
+// of a lost stream.
+func (d *Delivery) reportLoss(outcome messaging.DeliveryState) messaging.DeliveryState {
+	outcome, lost := unwrapLost(outcome)
+	lost = lost || d.shared && d.presettled == 0 && isFailure(&outcome) && d.Streamed() && !d.Aborted()
+	if lost && (d.parent != nil || d.from.peer.Losses) {
+		return wrapLost(outcome)
+	}
+	return outcome
+}

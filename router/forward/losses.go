@@ -1,0 +1,215 @@
+package forward
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"sluice/amqp/clock"
+	"sluice/amqp/messaging"
+	"sluice/links"
+)
+
+// What subscriptions lose, since their senders may see the accepted of another one. A shared subscription
+// counts at the router that has published the message, which hears of every outcome. Others count where the
+// message is dropped.
+
+// A lossCause says why a subscription has lost a message, in words that complete "the last one ...".
+type lossCause string
+
+const (
+	lossRefused    lossCause = "was refused by the workers, or kept crashing them"
+	lossFailed     lossCause = "failed at a worker or its router, and could not be sent again"
+	lossCutOff     lossCause = "was on its way to a receiver or router that went away"
+	lossNoWorker   lossCause = "was waiting when the last worker left"
+	lossExpired    lossCause = "expired, or was undeliverable"
+	lossSkipped    lossCause = "was skipped, because the receivers exceeded multicastPatienceSeconds"
+	lossSenderLeft lossCause = "was given up at a full address when its sender left"
+	lossFilter     lossCause = "exceeded the step limit of the filter"
+)
+
+// lossOfDrop has the causes of drops that are losses.
+var lossOfDrop = map[cause]lossCause{
+	causeNoReceiver: lossNoWorker, causeExpired: lossExpired, causeSlow: lossSkipped,
+	causeSenderLeft: lossSenderLeft, causeRefused: lossRefused,
+}
+
+const (
+	// lossMemory is how long a loss is reported.
+	lossMemory = int64(10 * time.Minute)
+	// maxLossRecords bounds the subscriptions whose losses are reported.
+	maxLossRecords = 1000
+)
+
+// A lossRecord counts the losses of one address. It outlives that, because a subscription often loses messages
+// by ending.
+type lossRecord struct {
+	key    string
+	count  atomic.Uint64
+	lastAt atomic.Int64
+	cause  atomic.Value // a lossCause
+	listed atomic.Bool  // in Topics.losses
+}
+
+// A Loss is what a subscription has lost at this router.
+type Loss struct {
+	Key   string // of its address
+	Count uint64
+	Cause string // of the last one; it completes "the last one ..."
+}
+
+// RecentLosses returns the subscriptions that have lost messages in the last ten minutes.
+func (t *Topics) RecentLosses() (list []Loss) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, r := range t.losses {
+		if clock.Now()-r.lastAt.Load() >= lossMemory {
+			t.forgetLoss(r)
+		} else if cause, ok := r.cause.Load().(lossCause); ok {
+			list = append(list, Loss{r.key, r.count.Load(), string(cause)})
+		}
+	}
+	return list
+}
+
+// forgetLoss is called under t.mu.
+func (t *Topics) forgetLoss(r *lossRecord) {
+	r.listed.Store(false)
+	delete(t.losses, r.key)
+}
+
+// listLoss returns the record of an address, which is among the recent ones from now on.
+func (t *topicState) listLoss(key string) *lossRecord {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	r := t.losses[key]
+	if r == nil {
+		if r = t.lost.Load(); r == nil {
+			r = &lossRecord{key: key}
+		}
+		if t.losses == nil {
+			t.losses = make(map[string]*lossRecord)
+		}
+		for _, other := range t.losses {
+			if len(t.losses) < maxLossRecords {
+				break
+			}
+			t.forgetLoss(other)
+		}
+		t.losses[key] = r
+	}
+	r.lastAt.Store(clock.Now())
+	r.listed.Store(true)
+	t.lost.Store(r)
+	return r
+}
+
+// countLoss counts n messages that the subscriptions of a topic or hidden address have lost.
+func (a *Address) countLoss(n int, why lossCause) {
+	if a.topic == nil || n == 0 {
+		return
+	}
+	r := a.topic.lost.Load()
+	if r == nil || !r.listed.Load() {
+		r = a.topic.listLoss(a.Key)
+	}
+	r.count.Add(uint64(n))
+	r.lastAt.Store(clock.Now())
+	r.cause.Store(why)
+	a.topic.lostTotal.Add(uint64(n))
+}
+
+// TotalLost is how many messages all subscriptions have lost at this router.
+func (t *Topics) TotalLost() uint64 { return t.lostTotal.Load() }
+
+// Lost is how many messages the subscriptions of the address have lost at this router. That includes an
+// earlier address of the same name, if its losses are recent.
+func (a *Address) Lost() uint64 {
+	t := a.topic
+	if t == nil {
+		return 0
+	}
+	r := t.lost.Load()
+	if r == nil {
+		t.mu.RLock()
+		r = t.losses[a.Key]
+		t.mu.RUnlock()
+	}
+	if r == nil {
+		return 0
+	}
+	t.lost.CompareAndSwap(nil, r)
+	return r.count.Load()
+}
+
+func (a *Address) isShared() bool { return a.subscriber() != nil && a.subscriber().shared() }
+
+// countDropped counts n messages of d that a shared subscription drops.
+func (a *Address) countDropped(d *links.Delivery, n int, why cause) {
+	if a.isShared() && !d.FromInterior() {
+		if loss, is := lossOfDrop[why]; is {
+			if why == causeNoReceiver && d.Audience == undecided {
+				loss = lossFilter
+			}
+			a.countLoss(n, loss)
+		}
+	}
+}
+
+// miss counts n messages that a destination of a multicast address does not get.
+func (s *Destination) miss(n int, why lossCause) {
+	if a := s.address; a.multicast != nil {
+		s.lost.Add(uint64(n))
+		a.countLoss(n, why)
+	}
+}
+
+// missIfExpired is miss for an entry that is about to be dropped if its time has run out.
+func (s *Destination) missIfExpired(e *entry, now int64) {
+	if e.d.Expires(now) {
+		s.miss(int(e.left), lossExpired)
+	}
+}
+
+// CountMissed counts messages that were bound to s, and have ended with an outcome other than accepted.
+func (s addressed) CountMissed(d *links.Delivery, n int, outcome messaging.DeliveryState, final bool) {
+	a, why := s.address, lossCutOff
+	if f, err := messaging.ParseModified(outcome); err == nil && f.UndeliverableHere {
+		why = lossExpired
+	} else if final {
+		why = lossFailed
+	}
+	switch {
+	case a.isShared() && !d.FromInterior():
+		a.countLoss(n, why)
+	case !final:
+		s.miss(n, why)
+	case s.isClient(): // its own decision, which is no problem
+		s.lost.Add(uint64(n))
+	}
+}
+
+// LostBy returns how many messages each receiver at this router has missed, released or modified.
+func (a *Address) LostBy() map[*links.Sender]uint64 {
+	lost := make(map[*links.Sender]uint64)
+	for _, s := range slices.DeleteFunc(a.destinations(), (*Destination).far) {
+		if n := s.lost.Load(); n > 0 {
+			lost[s.Link()] = n
+		}
+	}
+	return lost
+}
+
+// countExpired counts what is about to be dropped from the lanes of the destinations. M may be nil.
+func (m *multicast) countExpired(now int64) {
+	for s := range m.destinations {
+		if s.lane.len() == 0 {
+			continue
+		}
+		for entries := range s.lane.queue.Levels() {
+			for i := range entries {
+				s.missIfExpired(&entries[i], now)
+			}
+		}
+	}
+}

@@ -1,0 +1,175 @@
+package guarantees
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"sluice/amqp/encoding"
+	"sluice/amqp/messaging"
+)
+
+// The ledger of shared subscriptions: each processes every accepted message, or counts its loss.
+
+// maxRounds is how often the same workers may refuse a message.
+const maxRounds = 5
+
+// tryAgain is the outcome of a worker that has failed, and wants another attempt.
+var tryAgain = messaging.Modified(true, false, mustEncode(encoding.Map{{Key: refusalKey, Value: refusalText}}))
+
+func asksForRetry(outcome messaging.DeliveryState) bool {
+	f, err := messaging.ParseModified(outcome)
+	return outcome.Kind == messaging.StateReleased || err == nil && !f.UndeliverableHere
+}
+
+// quit releases what the worker has not finished and closes its link, as Qpid Proton does.
+func (w *worker) quit() {
+	for _, d := range w.pending {
+		w.answer(d, messaging.Released)
+	}
+	w.state, w.pending = stopped, nil
+	w.close()
+}
+
+// workerRestarts replaces a worker of a shared subscription that has a backlog, at any router.
+func (m *mixed) workerRestarts() {
+	c := m.anyConsumer(func(c *consumer) bool { return c.subscription.source.shared() })
+	if c == nil || len(m.live) == 0 {
+		return
+	}
+	s := c.subscription
+	m.logf("%s stops in its %s", c.name, c.bottleneck.name)
+	c.throttle(0)
+	if to := m.drawTarget(s.kind); to != nil {
+		m.sendBatch(m.addProducer(pick(m.rng, m.live), to, nil))
+	}
+	m.addConsumer(pick(m.rng, m.live), s.kind, s.source, s.colour == "" && m.rng.IntN(2) == 0)
+	m.sleep(m.upTo(2 * m.propagation()))
+	m.logf("%s releases and closes", c.name)
+	c.leftAt, c.abrupt = time.Now(), true
+	c.quit()
+	c.resume()
+}
+
+// learnKeys finds the addresses of new shared subscriptions, under which routers count their losses.
+func (m *mixed) learnKeys() {
+	for _, s := range m.subscriptions {
+		if !s.source.shared() || s.key != "" {
+			continue
+		}
+		for _, row := range s.members[len(s.members)-1].conn.router.Inside().Subscriptions() {
+			sameFilter := strings.Contains(row.Filter, s.colour) && (row.Filter == "") == (s.colour == "")
+			if "$share/"+row.Share+"/"+row.Address == s.source.address && sameFilter {
+				s.key = row.Key
+			}
+		}
+	}
+}
+
+// lostBy adds up what all routers have counted for the subscription with this key.
+func (r *run) lostBy(key string) (n int) {
+	for _, router := range r.routers {
+		for _, l := range router.Inside().Shared.Table.Topics.RecentLosses() {
+			if l.Key == key {
+				n += int(l.Count)
+			}
+		}
+	}
+	return n
+}
+
+// verdictsOf are those of the members of a subscription.
+func (m *mixed) verdictsOf(s *subscription, msg *message) []verdict {
+	return slices.DeleteFunc(slices.Clone(msg.verdicts), func(v verdict) bool { return m.consumerOf[v.by].subscription != s })
+}
+
+// processed reports whether a worker has accepted or rejected a message, or has got it settled.
+func (m *mixed) processed(s *subscription, msg *message) bool {
+	final := func(v verdict) bool {
+		return v.outcome == messaging.StateAccepted || v.outcome == messaging.StateRejected
+	}
+	return slices.ContainsFunc(m.verdictsOf(s, msg), final) ||
+		slices.ContainsFunc(msg.settledFor, func(w *worker) bool { return m.consumerOf[w].subscription == s })
+}
+
+// inForce reports whether all routers knew of a worker of the subscription throughout a span of time.
+func (m *mixed) inForce(s *subscription, begin, end time.Time) bool {
+	return slices.ContainsFunc(s.members, func(c *consumer) bool {
+		switch {
+		case !m.knownAt(c, begin), c.expelled:
+			return false
+		case c.leftAt.IsZero():
+			return c.stays()
+		}
+		return c.leftAt.After(end) || c.leftAt.After(begin) && m.inForce(s, c.leftAt, end)
+	})
+}
+
+// hides reports whether the sender has seen accepted for a message that a subscription has not processed.
+func (m *mixed) hides(s *subscription, msg *message) bool {
+	if !msg.hasOutcome || msg.outcome != messaging.StateAccepted || m.processed(s, msg) || m.inOutage(msg) {
+		return false
+	}
+	return len(m.receipts(s, msg)) > 0 || m.inForce(s, msg.sentAt, msg.outcomeAt)
+}
+
+func (m *mixed) checkShares() {
+	m.learnKeys()
+	for _, s := range m.subscriptions {
+		if s.key != "" {
+			m.checkLedgerOf(s)
+		}
+	}
+}
+
+func (m *mixed) checkLedgerOf(s *subscription) {
+	var hidden []*message
+	doubtful := 0
+	for _, msg := range m.messages {
+		if !s.wants(msg.template) {
+			continue
+		}
+		m.checkKept(s, msg)
+		if m.hides(s, msg) {
+			if hidden = append(hidden, msg); msg.streamed() {
+				m.violation("accepted although a shared subscription lost the stream", "%s, for %s", m.describe(msg), s.members[0].name)
+			}
+		}
+		if !m.processed(s, msg) || m.endangered(msg) || m.maySkip(s, msg) || s.lostMember(msg.sentAt) {
+			doubtful++
+		}
+	}
+	switch counted := m.lostBy(s.key); {
+	case counted < len(hidden):
+		m.violation("uncounted loss of a subscription", "%q of %s lacks %d accepted messages, from %s to %s; %d are counted",
+			s.source.address, s.members[0].name, len(hidden), m.describe(hidden[0]), m.describe(hidden[len(hidden)-1]), counted)
+	case counted > doubtful:
+		m.violation("processed but counted as lost", "%q of %s: %d, want at most %d", s.source.address, s.members[0].name, counted, doubtful)
+	}
+}
+
+// checkKept finds a message that a subscription has given up before a worker had dealt with it.
+func (m *mixed) checkKept(s *subscription, msg *message) {
+	if !m.owed(s, msg) || !s.redelivers(msg) || m.processed(s, msg) {
+		return
+	}
+	verdicts := m.verdictsOf(s, msg)
+	if undeliverable := slices.ContainsFunc(verdicts, func(v verdict) bool { return !v.retry }); !undeliverable && len(verdicts) < maxRounds {
+		m.violation("a shared subscription keeps what a worker has not dealt with", "%s, for %s", m.describe(msg), s.members[0].name)
+	}
+}
+
+// unresolvedInShare reports whether a shared subscription may have given a message another outcome than its
+// last worker did: because it has ended before the next attempt, or has lost a stream.
+func (m *mixed) unresolvedInShare(msg *message) bool {
+	return slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
+		if !s.source.shared() || !s.wants(msg.template) || m.processed(s, msg) {
+			return false
+		}
+		verdicts, stays := m.verdictsOf(s, msg), m.covers(s, msg.template, msg.sentAt)
+		if msg.streamed() {
+			return msg.outcome == messaging.StateModified && (len(verdicts) > 0 || !stays)
+		}
+		return len(verdicts) > 0 && verdicts[len(verdicts)-1].retry && !stays
+	})
+}

@@ -277,3 +277,69 @@ func TestTopic_CostlySharedFilterEndsItsReceivers(t *testing.T) {
 		n.Idle()
 	})
 }
+
+// An edge connection tells 1 MiB of filters. Its other links then get everything, and nothing is lost.
+func TestTopic_EdgeSummariesAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, line := newSelectorNet(t, "EA", config.Limits{})
+		s, client := n.session(n.last), n.session(n.first)
+		steady := logNumbers(s, "t/#", withSelector("k = 1"))
+		for i := range 50 {
+			s.MustReceiver("t/#", withSelector(fmt.Sprintf("id = '%02000d'", i)))
+		}
+		// crossing attaches a sender to a topic, and counts the copies that leave for two messages.
+		crossing := func(topic int) (*rawclient.Sender, int) {
+			out, before := client.MustSender(fmt.Sprint("t/", topic), rawclient.SenderOptions{Name: fmt.Sprint(topic)}), copiesSent(n.first)
+			n.Soon()
+			n.publish(out, 2, 10, false)
+			steady.want(t, "k = 1", 1)
+			return out, copiesSent(n.first) - before
+		}
+		before := bytesSent(line[1])
+		var senders []*rawclient.Sender
+		for topic := range 20 {
+			out, copies := crossing(topic)
+			if senders = append(senders, out); copies != 1+topic/10 {
+				t.Errorf("topic %d: %d copies left, want %d", topic, copies, 1+topic/10)
+			}
+		}
+		if told := bytesSent(line[1]) - before; told > 1<<20+50<<10 {
+			t.Errorf("the interior router has sent %d bytes", told)
+		}
+		n.check(senders[0].Detach())
+		wait(60)
+		if _, copies := crossing(20); copies != 1 {
+			t.Errorf("%d copies left when there was room again", copies)
+		}
+	})
+}
+
+// With this many topics, changes of a pattern's subscriptions reach the edge links in the next refresh.
+func TestTopic_EdgeSummariesOfManyTopics(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := newSelectorNet(t, "EA", config.Limits{})
+		s, client := n.session(n.last), n.session(n.first)
+		one := logNumbers(s, "$share/one/t/#", withSelector("k = 1"))
+		var out *rawclient.Sender
+		for topic := range 1100 {
+			out = client.MustSender(fmt.Sprint("t/", topic), rawclient.SenderOptions{Name: fmt.Sprint(topic)})
+		}
+		wantCopies := func(want int) {
+			t.Helper()
+			n.Soon()
+			before := copiesSent(n.first)
+			n.publish(out, 4, 10, false)
+			if one.want(t, "k = 1", 1); copiesSent(n.first)-before != want {
+				t.Errorf("%d copies left, want %d", copiesSent(n.first)-before, want)
+			}
+		}
+		wantCopies(1)
+		for _, source := range []string{"$share/two/t/#", "t/*"} {
+			two := logNumbers(s, source, withSelector("k = 2"))
+			wantCopies(2)
+			two.want(t, source, 2)
+			n.check(two.Detach())
+			wantCopies(1)
+		}
+	})
+}

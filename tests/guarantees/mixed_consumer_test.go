@@ -1,7 +1,6 @@
 package guarantees
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -130,6 +129,9 @@ func (m *mixed) addConsumer(router *bubble.Router, k *kind, src *source, plain b
 		if m.selectors && src.selectors {
 			colour = pick(m.rng, []string{"", "red", "blue"})
 		}
+		if m.longSelectors && src.selectors && colour == "" && m.rng.IntN(4) > 0 {
+			colour = "blue" // one receiver without a selector ends the filtering
+		}
 	}
 	if c.bottleneck == slowWindow {
 		at.window = pick(m.rng, []uint32{1, 8, 100})
@@ -141,7 +143,7 @@ func (m *mixed) addConsumer(router *bubble.Router, k *kind, src *source, plain b
 	case src.address == "":
 		options = append(options, dynamic)
 	case colour != "":
-		options = append(options, withSelector(fmt.Sprintf("colour = '%s'", colour)))
+		options = append(options, withSelector(m.selectorFor(src, colour)))
 	}
 	c.worker = m.worker(at, src.address, c.credit, 0, options...)
 	if c.credit == 0 {

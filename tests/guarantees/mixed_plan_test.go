@@ -133,6 +133,8 @@ type plan struct {
 	patience  bool // slow subscribers are skipped, at least for part of the run
 	retunes   bool // reloads change the limits and timeouts of the addresses in use
 
+	longSelectors bool // summaries come in parts, and the names of shared subscriptions have placeholders
+
 	presettled, anonymous, sharedSessions, priorities, ttl, selectors bool
 	slow, grantOnce, refusals, departures, kills                      bool
 	cuts, stalls, crashes, shutdowns, reloads                         bool
@@ -164,6 +166,9 @@ func drawPlan(rng *rand.Rand) (p plan) {
 		p.kinds = append([]*kind{k}, slices.DeleteFunc(p.kinds, func(o *kind) bool { return o == k })...)
 		p.tight = p.tight || !oneIn(3)
 	}
+	if p.longSelectors = p.selectors && p.topology != "A" && oneIn(3); p.longSelectors && !slices.Contains(p.kinds, topicKind) {
+		p.kinds = append(p.kinds, topicKind)
+	}
 	return p
 }
 
@@ -183,7 +188,7 @@ func (p plan) String() string {
 	}{
 		{"thin", p.bandwidth > 0}, {"tight", p.tight}, {"crowd", p.crowd}, {"files", p.files}, {"flood", p.flood},
 		{"presettled", p.presettled}, {"anonymous", p.anonymous}, {"shared-sessions", p.sharedSessions},
-		{"priorities", p.priorities}, {"ttl", p.ttl}, {"selectors", p.selectors},
+		{"priorities", p.priorities}, {"ttl", p.ttl}, {"selectors", p.selectors}, {"long-selectors", p.longSelectors},
 		{"slow", p.slow}, {"grant-once", p.grantOnce}, {"refusals", p.refusals}, {"departures", p.departures}, {"kills", p.kills},
 		{"cuts", p.cuts}, {"stalls", p.stalls}, {"crashes", p.crashes}, {"shutdowns", p.shutdowns}, {"reloads", p.reloads},
 		{"visitors", p.visitors}, {"patience", p.patience}, {"retunes", p.retunes},

@@ -135,6 +135,7 @@ func (m *mixed) stir() {
 	add(true, 10, m.producerSends)
 	add(true, 2, m.producerJoins)
 	add(true, 4, m.consumerJoins)
+	add(m.longSelectors, 2, m.selectorsJoin)
 	add(m.slow, 5, m.consumerSlowsDown)
 	add(m.departures, 3, m.consumerLeaves)
 	add(m.departures, 1, m.consumerIsReplaced)

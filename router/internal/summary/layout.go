@@ -30,9 +30,6 @@ type Part struct {
 	open  bool
 }
 
-// Bytes is the length of all keys.
-func (l *Layout) Bytes() int { return l.bytes }
-
 // Add adds a key, and returns the part that has it until Remove.
 func (l *Layout) Add(key string) *Part {
 	p := l.partFor(len(key))

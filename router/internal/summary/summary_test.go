@@ -87,7 +87,7 @@ func TestPeerNeverLacksAFilter(t *testing.T) {
 				}
 			}
 		}
-		if got, sendable := len(p.filtersBy()), !everything && p.layout.Bytes() <= budget; !abandoned && sendable && got != len(p.parts) {
+		if got, sendable := len(p.filtersBy()), !everything && p.layout.bytes <= budget; !abandoned && sendable && got != len(p.parts) {
 			t.Fatalf("the peer has %d filters of %d", got, len(p.parts))
 		}
 	}

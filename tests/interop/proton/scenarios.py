@@ -545,6 +545,44 @@ def subscriptions(url, options):
     conn.close()
 
 
+def worker(url, options):
+    """A line of input with a source starts a worker that prints each message, and the next line stops it."""
+    while source := sys.stdin.readline().strip():
+        work(url, source)
+        print("closed", flush=True)
+
+
+def work(url, source):
+    """Proton releases what it has buffered when the link closes."""
+    stop = threading.Event()
+    threading.Thread(target=lambda: (sys.stdin.readline(), stop.set()), daemon=True).start()
+
+    class Worker(MessagingHandler):
+        finished = False
+
+        def on_start(self, event):
+            self.receiver = event.container.create_receiver(event.container.connect(url, reconnect=False), source)
+            self.on_timer_task(event)
+
+        def on_timer_task(self, event):
+            if not stop.is_set():
+                event.container.schedule(0.05, self)
+            else:
+                self.receiver.close()
+
+        def on_message(self, event):
+            time.sleep(0.002)
+            print(event.message.body, flush=True)
+            if stop.is_set():
+                self.receiver.close()
+
+        def on_link_closed(self, event):
+            self.finished = True
+            event.connection.close()
+
+    run(Worker())
+
+
 def run(handler):
     Container(handler).run()
     check("finished", handler.finished, True)

@@ -8,6 +8,7 @@
 const assert = require('assert');
 const crypto = require('crypto');
 const fs = require('fs');
+const readline = require('readline');
 const rhea = require('rhea');
 
 const [name, text, ...pairs] = process.argv.slice(2);
@@ -55,6 +56,16 @@ const batch = 20;
 const drainDeadline = 500; // milliseconds for which a drain waits for other routers
 
 const scenarios = {
+    // A line of input with a source starts a worker that prints each message, and the next line stops it.
+    worker() {
+        clearTimeout(timer);
+        let stop;
+        readline.createInterface({ input: process.stdin }).on('line', (line) => {
+            if (line === 'stop') stop();
+            else stop = work(line);
+        }).on('close', () => process.exit(0));
+    },
+
     send_receive() {
         const connection = connect();
         const count = 100;
@@ -399,6 +410,29 @@ const scenarios = {
         });
     },
 };
+
+// work starts a worker, and returns what stops it. It leaves the messages that it has prefetched unsettled.
+function work(source) {
+    const connection = connect();
+    const receiver = connection.open_receiver({ source, autoaccept: false, credit_window: 0 });
+    const jobs = [];
+    receiver.add_credit(50);
+    receiver.on('message', (c) => jobs.push(c));
+    const working = setInterval(() => {
+        const job = jobs.shift();
+        if (!job) return;
+        console.log(job.message.body);
+        job.delivery.accept();
+        receiver.add_credit(1);
+    }, 2);
+    return () => {
+        clearInterval(working);
+        connection.removeAllListeners('disconnected').on('disconnected', () => {});
+        connection.once('connection_close', () => console.log('closed'));
+        receiver.close();
+        connection.close();
+    };
+}
 
 function exchange(connection) {
     const receiver = connection.open_receiver('rhea.secure');

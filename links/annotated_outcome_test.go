@@ -1,0 +1,38 @@
+package links
+
+import (
+	"bytes"
+	"testing"
+
+	"sluice/amqp/encoding"
+	"sluice/amqp/messaging"
+)
+
+// Whatever a peer has put into an outcome, an entry that is added comes out again, and nothing panics.
+func FuzzOutcomeAnnotations(f *testing.F) {
+	for _, s := range []messaging.DeliveryState{
+		deliveryFailed, releasedByReceiver, withNumber(returnedAfterLoss, keyCrashes, 3), wrapLost(messaging.Released), wrapLost(unmatched),
+	} {
+		f.Add(s.Raw, uint64(1)<<40)
+	}
+	f.Fuzz(func(t *testing.T, raw []byte, n uint64) {
+		dec := encoding.NewDecoder(raw)
+		outcome, err := messaging.DecodeDeliveryState(&dec)
+		if err != nil || outcome.Kind != messaging.StateModified {
+			return
+		}
+		if inner, lost := unwrapLost(outcome); lost && inner.Kind == messaging.StateAccepted {
+			t.Errorf("%x turns a loss into accepted", raw)
+		}
+		cutNumber(outcome, keyCrashes)
+		before, entries, _ := annotationsOf(outcome)
+		rest, got, found := cutNumber(withNumber(outcome, keyWorkers, n), keyWorkers)
+		if !found || says(&outcome, keyWorkers) { // the peer's entries may be malformed
+			return
+		}
+		after, kept, _ := annotationsOf(rest)
+		if got != n || !bytes.Equal(kept, entries) || after.DeliveryFailed != before.DeliveryFailed || after.UndeliverableHere != before.UndeliverableHere {
+			t.Errorf("%x with %d became %x with %d", raw, n, rest.Raw, got)
+		}
+	})
+}

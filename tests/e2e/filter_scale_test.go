@@ -70,6 +70,16 @@ func bytesSent(routers ...*bubble.Router) (n int) {
 	return n
 }
 
+// lostMessages counts what the routers report as lost to subscriptions.
+func lostMessages(routers ...*bubble.Router) (n int) {
+	for _, r := range routers {
+		for _, loss := range r.Inside().Shared.Table.Topics.RecentLosses() {
+			n += int(loss.Count)
+		}
+	}
+	return n
+}
+
 // withID returns message i, with the property id.
 func withID(i, size int, id string) []byte {
 	return rawclient.Numbered(&messaging.Message{ApplicationProperties: encoding.Map{{Key: "id", Value: id}}}, size, uint64(i))
@@ -225,6 +235,9 @@ func TestTopic_SharedSubscriptionWithLongFilter(t *testing.T) {
 			}
 			wait(2)
 		}
+		if lost := lostMessages(line...); lost > 0 {
+			t.Errorf("%d unwanted messages count as lost", lost)
+		}
 		if _, err := s.Receiver("$share/s/t/a", longSelector(4200, "a")); err == nil || !strings.Contains(err.Error(), "4096") {
 			t.Errorf("a filter over the limit: %v", err)
 		}
@@ -264,8 +277,8 @@ func TestTopic_CostlySharedFilterEndsItsReceivers(t *testing.T) {
 			n.Soon()
 			n.check(out.Send(withID(0, 10, strings.Repeat("a", 50_000)), false))
 			wait(3)
-			if r := out.Result(); r.Accepted > 0 || r.Released+r.Modified != i+1 {
-				t.Errorf("outcomes %+v", r)
+			if r := out.Result(); r.Accepted > 0 || r.Released+r.Modified != i+1 || lostMessages(line...) != i+1 {
+				t.Errorf("outcomes %+v, and %d count as lost", r, lostMessages(line...))
 			}
 			for _, w := range workers {
 				w.want(t, "the worker")

@@ -116,7 +116,7 @@ func TestSubscriptionsInMixedMesh(t *testing.T) {
 			t.Run("at "+name, func(t *testing.T) {
 				line, plan := []version{current, current, current, current}, linePlan()
 				line[position], plan.Entities = old, harness.Distribution("news", "topic")
-				checkSubscriptions(t, startLine(t, harness.Prepare(t, plan), line...))
+				checkSubscriptions(t, startLine(t, harness.Prepare(t, plan), line...), position)
 			})
 		}
 	})
@@ -139,7 +139,7 @@ func (s subscription) counts() map[int64]int {
 	return sum
 }
 
-func checkSubscriptions(t *testing.T, routers []*harness.Binary) {
+func checkSubscriptions(t *testing.T, routers []*harness.Binary, old int) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*harness.Patience)
 	defer cancel()
 	selector := amqp.NewSelectorFilter("n < 5")
@@ -150,6 +150,11 @@ func checkSubscriptions(t *testing.T, routers []*harness.Binary) {
 			subscription{"a selector at " + lineNames[i], true, []*inbox{subscribe(ctx, t, r, "news/a", selector)}},
 			subscription{"a wildcard at " + lineNames[i], false, []*inbox{subscribe(ctx, t, r, "news/*")}},
 			subscription{"a share at " + lineNames[i], true, []*inbox{subscribe(ctx, t, r, fmt.Sprintf("$share/s%d/news/#", i), selector)}})
+		if quoted := amqp.NewSelectorFilter(`"n" < 5`); i != old { // which the release refuses
+			all = append(all,
+				subscription{"a quoted name at " + lineNames[i], true, []*inbox{subscribe(ctx, t, r, "news/a", quoted)}},
+				subscription{"a share with a quoted name at " + lineNames[i], true, []*inbox{subscribe(ctx, t, r, fmt.Sprintf("$share/q%d/news/#", i), quoted)}})
+		}
 		spread.members = append(spread.members, subscribe(ctx, t, r, "$share/spread/news/a"))
 	}
 	all = append(all, spread)

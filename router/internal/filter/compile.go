@@ -47,7 +47,8 @@ func (f form) tooLong(n int) *Error {
 type Request struct {
 	Filter  *Filter // the conjunction of its entries
 	NoLocal bool
-	Echo    []byte // the entries that were understood, as an encoded map; nil if none
+	Mistake *Mistake // in an expression; nil if none is likely
+	Echo    []byte   // the entries that were understood, as an encoded map; nil if none
 
 	// For addresses that apply no filters. These are set even if Compile fails.
 	Selector  string // the first selector that is not blank
@@ -96,6 +97,10 @@ func Compile(filterSet []byte) (Request, *Error) {
 		}
 	}
 	r.EchoBlank = encodeMap(echoBlank)
+	for _, each := range c.clauses {
+		c.err = cmp.Or(c.err, each.review.unsupported())
+		r.Mistake = worse(r.Mistake, each.review.mistake())
+	}
 	if c.err == nil {
 		r.Filter, r.Echo = newFilter(c.clauses), encodeMap(echo)
 	}
@@ -168,7 +173,12 @@ type clause struct {
 	root   *node  // nil if the filter is empty
 	key    []byte // two encoded values: form and value, or the key and value of an entry
 	text   string
-	length int // counts towards MaxLength
+	length int    // counts towards MaxLength
+	review review // has no tokens for a map
+}
+
+func (c clause) quotesNames() bool {
+	return slices.ContainsFunc(c.review.tokens, func(t token) bool { return t.kind == tokenQuotedName })
 }
 
 // A compiler collects the clauses of one link, up to the first error.

@@ -2,6 +2,7 @@ package filter
 
 import (
 	"fmt"
+	"unicode/utf8"
 
 	"sluice/amqp"
 )
@@ -32,6 +33,12 @@ func (e *Error) Error() string {
 		return fmt.Sprintf("invalid %v at position %d: %s", e.form, e.Pos, e.reason)
 	}
 	return fmt.Sprintf("invalid %v: %s", e.form, e.reason)
+}
+
+// at gives e the position of a token of text.
+func (e *Error) at(text string, t token) *Error {
+	e.Pos = utf8.RuneCountInString(text[:t.offset]) + 1
+	return e
 }
 
 // AMQP returns the error for the link's detach, or nil for nil.

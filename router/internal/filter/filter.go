@@ -1,6 +1,7 @@
 package filter
 
 import (
+	"slices"
 	"unsafe"
 
 	"sluice/amqp/encoding"
@@ -9,12 +10,13 @@ import (
 // A Filter is a compiled condition. It is immutable. The nil Filter matches
 // every message, even an unreadable one.
 type Filter struct {
-	root     *node
-	reads    sections
-	usesTime bool
-	size     int
-	key      string
-	text     string
+	root        *node
+	reads       sections
+	usesTime    bool
+	quotesNames bool
+	size        int
+	key         string
+	text        string
 }
 
 // Result is the result of evaluating a Filter.
@@ -37,8 +39,9 @@ func newFilter(clauses []clause) *Filter {
 		return nil
 	}
 	key, mark := encoding.BeginList(nil)
+	quotesNames := slices.ContainsFunc(clauses, clause.quotesNames)
 	c, n := conjunction(key, clauses)
-	f := &Filter{root: c.root, text: c.text, key: string(encoding.EndList(c.key, mark, 2*n))}
+	f := &Filter{root: c.root, text: c.text, quotesNames: quotesNames, key: string(encoding.EndList(c.key, mark, 2*n))}
 	f.size = setOverhead + len(f.key) + 2*len(f.text)
 	f.survey(f.root)
 	return f
@@ -108,3 +111,8 @@ func (f *Filter) Size() int {
 // UsesTime reports whether f reads the clock or a field that changes in transit,
 // so that another router could get a different result for the same message.
 func (f *Filter) UsesTime() bool { return f != nil && f.usesTime }
+
+// Portable reports whether every release with filters can Decode the Key of f. The
+// first one refuses names in double quotes. It ignores a summary that has such a
+// filter, which is safe, but it would ignore a shared subscription too.
+func (f *Filter) Portable() bool { return f == nil || !f.quotesNames }

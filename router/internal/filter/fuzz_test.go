@@ -19,6 +19,9 @@ func fuzzExpression(f *testing.F, form form, rules []rule) {
 	for _, r := range rules {
 		f.Add(strings.Join(split(r.yes+";"+r.no+";"+r.unknown), " OR "))
 	}
+	for _, c := range likelyMistakes {
+		f.Add(c.text)
+	}
 	m := open(f, sample)
 	f.Fuzz(func(t *testing.T, text string) {
 		filter, err := parseText(form, text)
@@ -26,6 +29,9 @@ func fuzzExpression(f *testing.F, form form, rules []rule) {
 			t.Fatalf("%v, %q", filter, err)
 		}
 		checkFilter(t, filter, m)
+		if filter != nil {
+			checkAdvice(t, form, text)
+		}
 	})
 }
 

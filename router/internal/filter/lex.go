@@ -13,6 +13,7 @@ const (
 	tokenEnd tokenKind = iota
 	tokenSymbol
 	tokenString
+	tokenQuotedName // in double quotes, in a selector
 	tokenKeyword
 	tokenName
 	tokenNumber
@@ -36,19 +37,29 @@ func isNamePart(r rune) bool {
 	return isNameStart(r) || unicode.In(r, unicode.Nd, unicode.Mc, unicode.Mn, unicode.Cf)
 }
 
+// isIdentifier reports whether a name needs no quotes.
+func isIdentifier(name string) bool {
+	first, _ := utf8.DecodeRuneInString(name)
+	reserved := func(word string) bool { return strings.EqualFold(word, name) }
+	return isNameStart(first) && strings.TrimFunc(name, isNamePart) == "" && !slices.ContainsFunc(keywords, reserved) && !reserved("INF") && !reserved("NAN")
+}
+
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
 // lex reads the token that follows offset.
 func (p *parser) lex(offset int) token {
 	s := strings.TrimLeft(p.text[offset:], whiteSpace)
 	t := token{offset: len(p.text) - len(s)}
+	afterName := t.offset == offset && len(p.taken) > 0 && p.taken[len(p.taken)-1].kind == tokenName
 	switch r, _ := utf8.DecodeRuneInString(s); {
 	case s == "":
 	case r == '\'' || p.sql && r == '"':
 		t.kind, t.text = tokenString, s[:p.quotedLen(t, s, s[0])]
+	case r == '"':
+		t.kind, t.text = tokenQuotedName, s[:p.quotedLen(t, s, s[0])]
 	case isDigit(s[0]) || r == '.' && len(s) > 1 && isDigit(s[1]):
 		t.kind, t.text = tokenNumber, s[:numberLen(s)]
-	case isNameStart(r) || p.sql && r == '[':
+	case isNameStart(r) || p.sql && r == '[' && !afterName:
 		n := len(s) - len(strings.TrimLeftFunc(s, func(r rune) bool { return isNamePart(r) || p.sql && r == '.' }))
 		if strings.HasPrefix(s[n:], "[") && (n == 0 || s[n-1] == '.') {
 			n += p.quotedLen(t, s[n:], ']')
@@ -66,12 +77,31 @@ func (p *parser) lex(offset int) token {
 		t.kind, t.text = tokenSymbol, s[:2]
 	case strings.ContainsRune("=<>+-*/(),", r) || p.sql && r == '%':
 		t.kind, t.text = tokenSymbol, s[:1]
-	case r == '"':
-		p.fail(t, "put strings in single quotes")
 	default:
-		p.fail(t, "unexpected character %q", r)
+		p.fail(t, "unexpected character %q%s", r, p.remedy(s, afterName))
 	}
 	return t
+}
+
+// remedy says what to write for s, which begins with an unexpected character.
+func (p *parser) remedy(s string, afterName bool) string {
+	switch r, _ := utf8.DecodeRuneInString(s); {
+	case strings.HasPrefix(s, "&&"):
+		return "; write AND"
+	case strings.HasPrefix(s, "||"):
+		return "; write OR (strings cannot be concatenated)"
+	case r == '!':
+		return "; write NOT"
+	case strings.ContainsRune("‘’“”", r):
+		return "; put strings in plain single quotes"
+	case r == '%':
+		return "; selectors have no remainder operator"
+	case afterName && p.sql && r == '[':
+		return "; elements of lists and maps are not supported"
+	case afterName && r != ';', r == '`', r == '[':
+		return "; write a name with special characters like " + p.form.name("event.type")
+	}
+	return ""
 }
 
 // quotedLen returns the length of the quoted text that s begins with. Within it,

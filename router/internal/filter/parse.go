@@ -2,6 +2,7 @@ package filter
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -57,7 +58,7 @@ func parseExpression(f form, text string) (clause, *Error) {
 	if p.err != nil {
 		return clause{}, p.err
 	}
-	return clause{root: root, key: encoding.AppendString(f.tag(), compact(p.taken)), text: pretty(p.taken), length: len(text)}, nil
+	return clause{root: root, key: encoding.AppendString(f.tag(), compact(p.taken)), text: pretty(p.taken), length: len(text), review: review{f, text, p.taken}}, nil
 }
 
 func (p *parser) fail(at token, format string, args ...any) {
@@ -66,8 +67,7 @@ func (p *parser) fail(at token, format string, args ...any) {
 
 func (p *parser) failWith(at token, err *Error) {
 	if p.err == nil {
-		err.Pos = utf8.RuneCountInString(p.text[:at.offset]) + 1
-		p.err, p.tok = err, token{}
+		p.err, p.tok = err.at(p.text, at), token{}
 	}
 }
 
@@ -145,7 +145,9 @@ func (p *parser) requireCondition(at token, n *node) *node {
 }
 
 func (p *parser) requireNumber(at token, n *node) *node {
-	if k := n.staticKind(); k != kindNull && !k.numeric() {
+	if k := n.staticKind(); k == kindString {
+		p.fail(at, "arithmetic needs numbers; strings cannot be concatenated")
+	} else if k != kindNull && !k.numeric() {
 		p.fail(at, "arithmetic needs numbers")
 	}
 	return n
@@ -160,7 +162,7 @@ func (p *parser) requireOrdered(at token, n *node) *node {
 
 func (p *parser) requireName(at token, n *node, operator string) {
 	if n.op != opField && !p.sql {
-		p.fail(at, "expected an identifier before %s", operator)
+		p.fail(at, "expected an identifier before %s; write a name with special characters like %s", operator, p.form.name("x-tenant"))
 	}
 }
 
@@ -320,7 +322,7 @@ func (p *parser) unary() *node {
 		return constant(stringValue([]byte(p.string())))
 	case at.kind == tokenName && p.sql:
 		return p.sqlName(p.take())
-	case at.kind == tokenName:
+	case at.kind == tokenName, at.kind == tokenQuotedName:
 		return p.jmsName(p.take())
 	case p.accept("TRUE"), p.accept("FALSE"):
 		return constant(boolValue(at.text == "TRUE"))
@@ -350,6 +352,9 @@ func (p *parser) number(negative bool) *node {
 }
 
 func (p *parser) jmsName(t token) *node {
+	if t.kind == tokenQuotedName {
+		t.text = unquote(t.text)
+	}
 	if f, ok := jmsFields[t.text]; ok {
 		return &node{op: opField, field: f}
 	}
@@ -366,10 +371,12 @@ var sqlSections = map[string]sections{
 	"a": inApplication, "application_properties": inApplication,
 }
 
+var unsupportedSections = []string{"d", "delivery_annotations", "m", "message_annotations", "f", "footer"}
+
 func (p *parser) sqlName(t token) *node {
 	if p.accept("(") {
 		if !strings.EqualFold(t.text, "UTC") {
-			p.fail(t, "unknown function %.40q; only UTC() is supported", t.text)
+			p.fail(t, "the function %.40q is not supported; the only one is UTC()", t.text)
 		}
 		p.expect(")")
 		return p.node(opNow)
@@ -388,10 +395,12 @@ func (p *parser) sqlName(t token) *node {
 		return applicationProperty(name)
 	}
 	f, ok := standardField(in, strings.ReplaceAll(name, "_", "-"))
-	if !known {
+	if slices.Contains(unsupportedSections, qualifier) {
+		p.fail(t, "annotations and the footer are not supported; use h.FIELD, p.FIELD or a.KEY")
+	} else if !known {
 		p.fail(t, "expected h.FIELD, p.FIELD or a.KEY; put a key with dots in [brackets]")
 	} else if !ok {
-		p.fail(t, "unknown field %.40q", t.text)
+		p.fail(t, "unknown field %.40q; write names with _, such as p.reply_to or h.delivery_count", t.text)
 	}
 	return &node{op: opField, field: f}
 }

@@ -61,7 +61,7 @@ var sample = messaging.Message{
 		"byte", int8(-8), "short", int16(-300), "i", int32(7), "l", int64(7), "f", float32(1.1), "d", 2.5, "nan", math.NaN(),
 		"ubyte", uint8(200), "ushort", uint16(60000), "uint", uint32(4e9), "ulong", uint64(math.MaxUint64),
 		"time", encoding.Timestamp(5), "sym", amqp.Symbol("red"), "bin", []byte{0xca, 0xfe}, "list", []any{int32(1)},
-		"größe", "ä€😀", "$_1", true, "ın", true, "odd [name].x", true, "wild", `_a%\`, "lines", "a\nb", "amp", "&x", "JMS_own", true, "JMSXAppID", "app"),
+		"größe", "ä€😀", "$_1", true, "ın", true, "odd [name].x", true, "wild", `_a%\`, "lines", "a\nb", "amp", "&x", "JMS_own", true, "JMSXAppID", "app", `a"b`, int32(1)),
 }
 
 // A rule lists expressions, separated by semicolons, by their truth value.
@@ -114,6 +114,7 @@ var selectorRules = []rule{
 	{"approximate literals", `7E3 = 7000; -57.9e2 = -5790; 7. = i; .5 = 5e-1; 7d = 7; 7F = 7; 09.5 = 9.5; 1_0.5 = 10.5; 0x1.4p1 = d; 0.0 = -0.0; 0e9 = 0; 4.9e-324 > 0`, `1.1f = 1.1`, ``},
 	{"booleans", `TRUE; T; T = TRUE; F <> T; (i > 1) = T`, `FALSE; F; T = F`, `U; s; i; (U > 1) = T`},
 	{"identifiers", `$_1; ın; JMS_own; JMSXAppID = 'app'; notes IS NULL`, ``, `S = 'red'; jmstype = 'car'`},
+	{"quoted identifiers", `"s" = 'red'; "odd [name].x"; "T"AND"T"; "JMSType" = 'car'; "s" = "sym"; "a""b" = 1; "NOT" IS NULL; "" IS NULL; "s" IN ('red'); "s" LIKE 'r%'; -"i" = -7`, `s = "s2"`, `s = "red"; "S" = 'red'`},
 	{"keywords ignore case", `tRuE and not false Or s is null; s like 'r%' escape '!'; i between 1 and 9; s in ('red')`, ``, ``},
 	{"white space", "\ti\f=\r\n7 ;s='red'AND(i=7)", ``, ``},
 	{"precedence", `T OR T AND F; NOT T OR T; NOT i = 8; 1 + 2 * 3 = 7; (1 + 2) * 3 = 9; 9 - 3 - 2 = 4; 8 / 4 / 2 = 1; 9 - (3 - 2) = 8; -i + 8 = 1; - -i = +i; 1 - -1 = 2; 14 / -i = -2`, `(T OR T) AND F; NOT F AND F`, ``},
@@ -170,7 +171,7 @@ func TestIDs(t *testing.T) {
 
 // The caret marks the position that the error must name.
 var mistakes = map[form]string{
-	formSelector: `a =^; a = ^'x; ä = 'ö' ^b; (a = 1^; a = 1^); ^= 1; a ^== 1; a ^!= 1; a = ^"x"; a ^% 2 = 0; a^.b = 1; ^[a] = 1; a ^&& b; a = 1 ^= 2;` +
+	formSelector: `a =^; a = ^'x; ä = 'ö' ^b; (a = 1^; a = 1^); ^= 1; a ^== 1; a ^!= 1; a = ^"x; a IN (^"x"); a LIKE ^"x"; ^"JMSReplyTo" = 1; "a" ^"b"; ^x-y IN ('a'); a ^% 2 = 0; a^.b = 1; ^[a] = 1; a ^&& b; a = 1 ^= 2;` +
 		`^1; ^'a'; ^a + 1; a AND ^1; ^1 OR a; NOT ^'a'; a + ^'x' = 1; ^TRUE * 2 = 1; -^'a' = 1; a > ^'x'; ^TRUE < a; a BETWEEN ^'a' AND 'b';` +
 		`a = ^NULL; ^and = 1; ^escape = 1; a IS ^1; ^1 IS NULL; a NOT ^NULL; a BETWEEN 1 ^OR 2; a IN (^); a IN (^1); a IN ('a',^); ^'a' IN ('a');` +
 		`a LIKE ^b; ^'a' LIKE 'a'; a LIKE 'a' ESCAPE ^''; a LIKE 'a' ESCAPE ^'ab'; a LIKE ^'a!' ESCAPE '!'; UTC^() > 1; a /^* b */; ^JMSExpiration > 0;` +

@@ -8,7 +8,7 @@ import (
 	"sluice/router/internal/filter"
 )
 
-// A filter that cannot be part of a name is replaced there by a placeholder: a selector that is always true,
+// A filter that is too long for a name, or not portable, is replaced there by a placeholder: a selector that is always true,
 // and contains the filter's digest. So a router that knows only the name sends every message of the topic,
 // as releases without placeholders do, and the router of the receivers applies the filter.
 const placeholderFormat = "'sha256:%x' <> ''"
@@ -23,7 +23,7 @@ var samplePlaceholder = placeholder("")
 
 // SetFilter makes f, which may be nil, part of the identity of a shared subscription. The other fields are final.
 func (s *Spec) SetFilter(f *filter.Filter) {
-	if s.Filter = f.Key(); f != nil && (len(s.Name()) > MaxName || s.HasPlaceholder()) {
+	if s.Filter = f.Key(); f != nil && (len(s.Name()) > MaxName || !f.Portable() || s.HasPlaceholder()) {
 		s.Filter = placeholder(f.Key())
 	}
 }

@@ -19,7 +19,7 @@ func loadConfig(files []string, id string, o config.Overrides) (*config.Config, 
 // overrideFlags are the flags that change a configuration.
 func overrideFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringSliceFlag{Name: "listen", Usage: "accept AMQP on `HOST:PORT` instead of the configured listeners (repeatable)"},
+		repeatedFlag("listen", "accept AMQP on `HOST:PORT` instead of the configured listeners (repeatable)"),
 		&cli.StringFlag{Name: "http", Usage: "accept HTTP on `HOST:PORT` instead of the configured listeners; \"none\" turns HTTP off"},
 		&cli.StringFlag{Name: "id", Usage: "use `ID` as the router id"},
 		&cli.StringFlag{Name: "log-level", Usage: "log only these `LEVELS`, such as info,error, or debug+ for debug and above"},
@@ -28,6 +28,6 @@ func overrideFlags() []cli.Flag {
 
 func overridesOf(c *cli.Context) config.Overrides {
 	return config.Overrides{
-		Listen: c.StringSlice("listen"), HTTP: c.String("http"), ID: c.String("id"), LogLevel: c.String("log-level"),
+		Listen: splitLists(c.StringSlice("listen"), func(string) bool { return false }), HTTP: c.String("http"), ID: c.String("id"), LogLevel: c.String("log-level"),
 	}
 }

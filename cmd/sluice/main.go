@@ -53,6 +53,8 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 		HideHelpCommand: true,
 		ExitErrHandler:  func(*cli.Context, error) {}, // main does it
 		OnUsageError:    usageError,
+
+		DisableSliceFlagSeparator: true,
 		Commands: []*cli.Command{
 			runCommand(), checkCommand(), migrateCommand(), sendCommand(), receiveCommand(), requestCommand(), replyCommand(), benchCommand(),
 			statCommand(), manageCommand(), meshCommand(), usersCommand(), explainCommand(), contextCommand(), optionsCommand(), guideCommand(), versionCommand(),

@@ -19,8 +19,8 @@ import (
 // routerFlags are the flags of the commands that ask routers.
 func routerFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringSliceFlag{Name: "router", Aliases: []string{"r"}, Usage: "target the router `ID`, anywhere in the mesh"},
-		&cli.StringSliceFlag{Name: "edge", Aliases: []string{"d"}, Usage: "target the edge router `ID`"},
+		repeatedFlag("router", "target the router `ID`, anywhere in the mesh", "r"),
+		repeatedFlag("edge", "target the edge router `ID`", "d"),
 		&cli.DurationFlag{Name: "timeout", Aliases: []string{"t"}, Value: management.DefaultTimeout, Usage: "wait at most `TIME` for each response"},
 	}
 }

@@ -40,8 +40,8 @@ func messageFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "lines", Usage: "send each line of --file as a separate message, as it arrives"},
 		&cli.StringFlag{Name: "size", Usage: "send messages with a body of `BYTES`, such as 64Ki"},
 		&cli.StringFlag{Name: "subject", Usage: "set the message subject to `SUBJECT`"},
-		&cli.StringSliceFlag{Name: "property", Usage: "add the application property `NAME=VALUE` to the messages (repeatable)"},
-		&cli.StringSliceFlag{Name: "typed-property", Usage: "add `NAME:TYPE=VALUE`, where TYPE is " + propertyTypes + " (repeatable)"},
+		repeatedFlag("property", "add the application property `NAME=VALUE` to the messages (repeatable)"),
+		repeatedFlag("typed-property", "add `NAME:TYPE=VALUE`, where TYPE is "+propertyTypes+" (repeatable)"),
 		&cli.DurationFlag{Name: "ttl", Usage: "set the time to live to `TIME`, such as 30s"},
 		&cli.IntFlag{Name: "priority", Value: -1, DefaultText: "none", Usage: "set the message priority to `N`, from 0 to 255"},
 		&cli.BoolFlag{Name: "durable", Usage: "mark the messages as durable"},
@@ -121,7 +121,7 @@ func (t *template) envelope(c *cli.Context) error {
 		}
 		t.setProperty(name, value)
 	}
-	for _, p := range c.StringSlice("typed-property") {
+	for _, p := range typedProperties(c.StringSlice("typed-property")) {
 		name, value, err := typedProperty(p)
 		if err != nil {
 			return err

@@ -7,6 +7,22 @@ import (
 
 const propertyTypes = "boolean, int, long, float, double or string"
 
+// typedProperties splits lists such as a:int=1,b:int=2. Only a string can have a comma, and takes all the rest.
+func typedProperties(args []string) (items []string) {
+	for _, arg := range args {
+		for {
+			key, text, _ := strings.Cut(arg, "=")
+			value, rest, _ := strings.Cut(text, ",")
+			if strings.HasSuffix(key, ":string") || !strings.Contains(rest, "=") {
+				break
+			}
+			items, arg = append(items, key+"="+strings.TrimSpace(value)), strings.TrimLeft(rest, " ")
+		}
+		items = append(items, arg)
+	}
+	return items
+}
+
 // typedProperty parses NAME:TYPE=VALUE.
 func typedProperty(arg string) (name string, value any, err error) {
 	key, text, ok := strings.Cut(arg, "=")

@@ -28,6 +28,7 @@ func receiveCommand() *cli.Command {
 			"   sluice receive queue --count 10 --timeout 5s\n" +
 			"   sluice receive queue --drain                   # only the messages that are there now\n" +
 			"   sluice receive 'sensors/#' --selector 'celsius > 30' --share alarms\n" +
+			"   sluice receive news --sql \"p.subject = 'sport' AND [x-tenant] = 'a'\"\n" +
 			"   sluice receive queue --reject --count 1\n" +
 			"   sluice receive queue --hold                    # behave like a stuck receiver\n" +
 			"   sluice receive queue --json | jq -r 'select(.type == \"message\").body'\n" +
@@ -35,6 +36,7 @@ func receiveCommand() *cli.Command {
 		Flags: append(append([]cli.Flag{
 			&cli.IntFlag{Name: "count", Aliases: []string{"n"}, Usage: "exit after `N` messages"},
 			&cli.StringFlag{Name: "selector", Usage: "receive only messages that match the JMS selector `CONDITION`"},
+			&cli.StringFlag{Name: "sql", Usage: "receive only messages that match the AMQP SQL filter `CONDITION`"},
 			&cli.StringFlag{Name: "share", Usage: "join the shared subscription `NAME` of a topic"},
 			&cli.IntFlag{Name: "credit", Value: 100, Usage: "grant credit for `N` messages (prefetch)"},
 			&cli.DurationFlag{Name: "timeout", Usage: "exit when no message has arrived for `TIME`"},

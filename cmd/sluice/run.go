@@ -18,6 +18,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/files"
 	"sluice/router/control/logging"
+	"sluice/router/control/measure"
 )
 
 func runCommand() *cli.Command {
@@ -38,7 +39,7 @@ func runCommand() *cli.Command {
 			"   sluice run -c /etc/qpid-dispatch/qdrouterd.conf\n" +
 			"   sluice run -c base.conf -c site.yaml --log-level debug+ --log-format json",
 		Flags: append([]cli.Flag{
-			&cli.StringSliceFlag{Name: "config", Aliases: []string{"c"}, Usage: "read the configuration from `FILE` (.conf, .yaml or .json; repeatable)"},
+			repeatedFlag("config", "read the configuration from `FILE` (.conf, .yaml or .json; repeatable)", "c"),
 			&cli.StringFlag{Name: "log-format", Value: "console", Usage: "write logs in `FORMAT`: console or json"},
 			&cli.StringFlag{Name: "pprof", Usage: "serve Go profiles on `HOST:PORT`; HOST must be 127.0.0.1 or localhost"},
 		}, overrideFlags()...),
@@ -51,13 +52,13 @@ func run(c *cli.Context) error {
 	// stays. The default of other commands, which is to end, is right for them.
 	signal.Ignore(syscall.SIGPIPE)
 	if c.NArg() > 0 {
-		return usagef("run takes no arguments; use \"sluice run -c %s\" to read a configuration", c.Args().First())
+		return usagef("run takes no arguments; use \"sluice run -c %s\" to read a configuration", measure.Argument(c.Args().First()))
 	}
 	format, err := logFormat(c.String("log-format"))
 	if err != nil {
 		return err
 	}
-	names, overrides := c.StringSlice("config"), overridesOf(c)
+	names, overrides := splitLists(c.StringSlice("config"), fileExists), overridesOf(c)
 	cfg, problems := loadConfig(names, "", overrides)
 	if len(problems) > 0 {
 		for _, p := range problems {

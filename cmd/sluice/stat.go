@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os/signal"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -140,7 +141,7 @@ func statOptions(c *cli.Context) (o stat.Options, err error) {
 		View: v, Wide: c.Bool("wide") || output(c) == "wide", Format: formats[output(c)], Legend: c.Bool("legend"), Colour: isTerminal(c.App.Writer), Sort: c.String("sort"), Reverse: c.Bool("reverse"),
 		Filter: c.String("filter"), Limit: c.Int("limit"),
 		Connect: connectWords(c),
-		Named:   c.Bool("all") || len(c.StringSlice("router"))+len(c.StringSlice("edge")) > 1,
+		Named:   c.Bool("all") || strings.Contains(strings.Join(slices.Concat(c.StringSlice("router"), c.StringSlice("edge")), ","), ","),
 	}
 	if len(args) == 2 {
 		if o.Filter != "" {
@@ -237,7 +238,7 @@ func (s *statRun) find(ctx context.Context) ([]stat.Router, error) {
 	if s.all && s.everywhere {
 		return s.everybody(ctx, c)
 	}
-	ids := s.routers
+	ids := splitIDs(ctx, s.routers, s.directory.Router)
 	if s.all {
 		if ids, err = management.Routers(ctx, s.here(c)); err != nil {
 			return nil, err
@@ -251,7 +252,7 @@ func (s *statRun) find(ctx context.Context) ([]stat.Router, error) {
 		}
 		list = append(list, stat.Router{ID: id, Node: orMissing(c.Router(id), err)})
 	}
-	for _, id := range s.edges {
+	for _, id := range splitIDs(ctx, s.edges, s.directory.Edge) {
 		list = append(list, stat.Router{ID: id, Node: orMissing(c.Edge(id), s.directory.Edge(ctx, id))})
 	}
 	if len(ids) == 0 && (len(s.edges) == 0 || s.all) {

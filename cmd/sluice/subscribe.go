@@ -11,12 +11,17 @@ import (
 )
 
 // A subscription is what receive asks of its source besides the address.
-type subscription struct{ selector, share string }
+type subscription struct{ selector, sql, share string }
+
+const sqlFilterCode = 0x120
 
 func newSubscription(c *cli.Context) (subscription, error) {
-	s := subscription{selector: c.String("selector"), share: c.String("share")}
+	s := subscription{selector: c.String("selector"), sql: c.String("sql"), share: c.String("share")}
 	if strings.TrimSpace(s.selector) == "" {
 		s.selector = ""
+	}
+	if strings.TrimSpace(s.sql) == "" {
+		s.sql = ""
 	}
 	if c.IsSet("share") && (s.share == "" || strings.Contains(s.share, "|")) {
 		return s, usagef("--share %q is not valid; use a name without |", s.share)
@@ -28,6 +33,9 @@ func newSubscription(c *cli.Context) (subscription, error) {
 func (s subscription) request(o *goamqp.ReceiverOptions) *goamqp.ReceiverOptions {
 	if s.selector != "" {
 		o.Filters = []goamqp.LinkFilter{goamqp.NewSelectorFilter(s.selector)}
+	}
+	if s.sql != "" {
+		o.Filters = append(o.Filters, goamqp.NewLinkFilter("sql-filter", sqlFilterCode, s.sql))
 	}
 	if s.share != "" {
 		o.Name = s.share + "|global-volatile1"
@@ -46,6 +54,8 @@ func (s subscription) confirm(reply *frames.Attach, address string) error {
 		return messagesf("%q has no shared subscriptions; give the address distribution: topic, or omit --share", address)
 	case s.selector != "" && (source == nil || !strings.Contains(string(source.Filter), s.selector)):
 		return messagesf("selectors are not applied on %q; give the address distribution: multicast or topic, or omit --selector", address)
+	case s.sql != "" && (source == nil || !strings.Contains(string(source.Filter), s.sql)):
+		return messagesf("SQL filters are not applied on %q; give the address distribution: multicast or topic, or omit --sql", address)
 	}
 	return nil
 }

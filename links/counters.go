@@ -12,16 +12,26 @@ import (
 type Info struct {
 	Address string // as attached; empty for an anonymous terminus
 	Key     string
-	Dynamic bool
 	// Capabilities are those that the peer has asked for at this end.
 	Capabilities []amqp.Symbol
 	Class        Class
+	Dynamic      bool
 	// Back says that the peer gives back what it got as a fallback destination.
 	Back bool
 	// Waypoint says that the peer has attached as a waypoint, by a capability.
 	Waypoint bool
 	// Past, if not nil, gets what the link has counted when it has gone.
 	Past *Totals
+	// Hint is nil unless the attach suggests a mistake that the other fields do not show.
+	Hint *Hint
+}
+
+// A Hint is what management needs to point out a likely mistake in the source of a link.
+type Hint struct {
+	Source string // as written, if it has lost a word on its way into Info.Address
+	// Wrong is a part of the filter, Why says how it is read, and Right is what to write instead.
+	Wrong, Why, Right string
+	Certain           bool // the result of Wrong is the same for all messages
 }
 
 // phase is that of the address, as in its key; '0' where there is none.

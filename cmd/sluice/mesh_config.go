@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"net"
 	"regexp"
-	"strconv"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -139,9 +137,9 @@ func (w *confWriter) section(comment, kind string, attributes ...string) {
 	for i := 0; i < len(attributes); i += 2 {
 		if value := attributes[i+1]; value != "" {
 			if !plainValue.MatchString(value) {
-				value = strconv.Quote(value)
+				value = config.Quote(value)
 			}
-			fmt.Fprintf(&w.Buffer, "    %s: %s\n", attributes[i], strings.ReplaceAll(value, "${", "$${"))
+			fmt.Fprintf(&w.Buffer, "    %s: %s\n", attributes[i], value)
 		}
 	}
 	w.WriteString("}\n")

@@ -96,6 +96,7 @@ func (c *Client) Attach(r *Request) {
 		r.Answer(nil, nil, refusal)
 		return
 	}
+	r.written = r.Attach
 	r.Attach, c.confirmer.tenant = long, r.conn.Tenant
 	if c.routed.User = r.conn.User; c.routed.User == access.Anonymous {
 		c.routed.User = ""
@@ -229,7 +230,7 @@ func (c *Client) attachReceiver(r *Request) (transport.Link, *frames.Attach, *am
 	source.Filter = want.Echo
 	return addr.NewFilteredSender(a, c.budgets, c.peer, links.Info{
 		Address: source.Address, Key: key, Dynamic: source.Dynamic || own, Capabilities: a.Source.Capabilities, Class: c.class, Past: &c.past.Out,
-		Waypoint: slices.ContainsFunc(a.Source.Capabilities, isWaypoint),
+		Waypoint: slices.ContainsFunc(a.Source.Capabilities, isWaypoint), Hint: r.hint(want.Mistake),
 	}, want), reply, nil
 }
 

@@ -1,6 +1,8 @@
 package admission
 
 import (
+	"strings"
+
 	"sluice/amqp"
 	"sluice/links"
 	"sluice/router/address"
@@ -26,9 +28,24 @@ func (c *Client) filters(r *Request, a *forward.Address) (filter.Request, *amqp.
 	case want.Filter != nil && int64(want.Filter.Size()) > r.Endpoint.Conn().Holder().Room():
 		return filter.Request{}, amqp.Errorf(amqp.CondResourceLimitExceeded, "the connection has too little memory left for this filter; close some of its links, or raise the router's memoryLimit")
 	case shared:
-		return filter.Request{Echo: want.Echo}, nil // applied before a message gets to the address
+		return filter.Request{Echo: want.Echo, Mistake: want.Mistake}, nil // applied before a message gets to the address
 	}
 	return want, nil
+}
+
+// hint returns nil unless the source of a receiver suggests a mistake.
+func (r *Request) hint(m *filter.Mistake) *links.Hint {
+	var h links.Hint
+	if m != nil {
+		h = links.Hint{Wrong: m.Wrong, Why: m.Why, Right: m.Right, Certain: m.Certain}
+	}
+	if source := r.written.Source.Address; r.conn.Tenant != "" && strings.Contains(source, "://") {
+		h.Source = source
+	}
+	if h == (links.Hint{}) {
+		return nil
+	}
+	return new(h)
 }
 
 func (c *Client) selectorRefusal(selector string, a *forward.Address) *amqp.Error {

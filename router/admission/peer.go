@@ -40,6 +40,7 @@ type Request struct {
 	own      bool           // the peer wants to receive from a reply address that it has made itself
 
 	subscription *subscriptionRequest // nil for other links
+	written      *frames.Attach       // before Attach got the names of the tenant
 }
 
 // Answer answers the request: with a link and the reply to send, or with an error,

@@ -131,7 +131,7 @@ func TestProblems_WildcardWithoutTopics(t *testing.T) {
 		r.Connect("out").Attach(Sending("out", 0, "t/a"))
 		wantProblems(t, "the sender has just attached", r)
 		wait(25)
-		if p := r.Inside().Problems(); len(p) != 1 || !strings.Contains(p[0].Advice, `"t/#" needs an address section`) {
+		if p := r.Inside().Problems(); len(p) != 1 || !strings.Contains(p[0].Advice, `"t/#" needs an address section with pattern: "t/#"`) {
 			t.Errorf("%+v", p)
 		}
 	})

@@ -185,7 +185,7 @@ func (p *Plan) takeUsers() (edits []edit, err error) {
 				return nil, fmt.Errorf("%s: %w", l.Cyrus.Database, err)
 			}
 			p.Notice = append(p.Notice, "saslpasswd2 no longer changes the router's users.\n    "+
-				`Use "sluice users" on `+to+", or set saslUsersFile: "+l.Cyrus.Database+" in the listeners.")
+				`Use "sluice users" on `+to+", or set saslUsersFile: "+confValue(l.Cyrus.Database)+" in the listeners.")
 			p.Read = append(p.Read, l.Cyrus.Path, l.Cyrus.Database)
 			p.Files = append(p.Files, File{to, "users and passwords from " + l.Cyrus.Database, data, 0o600})
 		}

@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"encoding/json"
 	"regexp"
 	"slices"
 	"strings"
@@ -141,11 +140,10 @@ func revalue(old, value string) func(text, int) (int, []line) {
 
 // confValue quotes a value that would otherwise be read differently.
 func confValue(value string) string {
-	if !strings.ContainsAny(value, "#\\\n") {
-		return value
+	if quoted := config.Quote(value); quoted != `"`+value+`"` || strings.Contains(value, "#") {
+		return quoted
 	}
-	quoted, _ := json.Marshal(value) // a string cannot fail
-	return string(quoted)
+	return value
 }
 
 // add puts attributes at the beginning of a section, indented as the next line is.

@@ -198,9 +198,9 @@ func apart(text string) string {
 	host, port, err := net.SplitHostPort(rest)
 	switch {
 	case err == nil && host != "" && port != "":
-		return "; use host: " + host + " and port: " + port
+		return "; use host: " + example(host) + " and port: " + example(port)
 	case rest != text && !strings.Contains(rest, ":"):
-		return "; use host: " + rest
+		return "; use host: " + example(rest)
 	}
 	return ""
 }

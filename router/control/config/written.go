@@ -2,7 +2,12 @@ package config
 
 import (
 	"encoding/json"
+	"fmt"
+	"regexp"
 	"strings"
+	"unicode"
+	"unicode/utf16"
+	"unicode/utf8"
 
 	"sluice/router/control/schema"
 )
@@ -139,6 +144,36 @@ func (v value) asWritten() any {
 	}
 	return v.plain()
 }
+
+// Quote returns text as a value in double quotes that a file reads back unchanged: it names no
+// environment variable. It has no invisible characters or runs of spaces, so it survives being shown.
+func Quote(text string) string {
+	text = environmentVariable.ReplaceAllString(text, "$$$0")
+	quoted := []byte{'"'}
+	for i, c := range text {
+		switch _, size := utf8.DecodeRuneInString(text[i:]); {
+		case c == '"' || c == '\\':
+			quoted = append(quoted, '\\', byte(c))
+		case !unicode.IsPrint(c) || c == ' ' && strings.HasSuffix(text[:i], " "):
+			for _, unit := range utf16.AppendRune(nil, c) {
+				quoted = fmt.Appendf(quoted, `\u%04x`, unit)
+			}
+		default:
+			quoted = append(quoted, text[i:i+size]...) // a path need not be UTF-8
+		}
+	}
+	return string(append(quoted, '"'))
+}
+
+// example returns text as a value in advice, with quotes unless it is one plain word.
+func example(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	return Quote(text)
+}
+
+var plainWord = regexp.MustCompile(`^[\w.:-]+$`)
 
 func jsonText(text string) string {
 	var b strings.Builder

@@ -66,14 +66,14 @@ type seen struct {
 	count       int          // of all links, also those without a record
 	active      []*knownLink // that it has updated; the others are idle
 
-	mismatches map[*knownLink]mismatch
+	suspects map[*knownLink]*suspect
 
 	topology string // of the mesh, as of changed
 	changed  time.Time
 }
 
 func newSeen() seen {
-	return seen{links: make(map[transport.Link]*knownLink), byNumber: make(map[uint64]*knownLink), mismatches: make(map[*knownLink]mismatch)}
+	return seen{links: make(map[transport.Link]*knownLink), byNumber: make(map[uint64]*knownLink), suspects: make(map[*knownLink]*suspect)}
 }
 
 // Watch looks at the links every few seconds, so that management can say for how

@@ -74,7 +74,7 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	f.certificates(certificates)
 	f.omitted()
 	f.drift()
-	f.mismatches()
+	f.suspects()
 	f.routersWithoutTopics()
 	f.refusedTopics()
 	f.forgetEnded()
@@ -92,6 +92,7 @@ type finding struct {
 	*State
 	now       time.Time
 	autoLinks []management.AutoLink
+	wildcards []unmatchedWildcard // nil until needed
 	found     []measure.Problem
 }
 
@@ -409,8 +410,8 @@ func (f *finding) idle(a *idle) *measure.Problem {
 	}
 	p.Text = fmt.Sprintf("nobody receives from %q, and %s at router %s", told(a.name), number(a.senders, "sender")+wait, f.Router.ID)
 	p.Advice, p.Command = "Start a receiver, or compare the spelling with other addresses", "sluice stat addresses"
-	if pattern := f.literalWildcard(a.name); pattern != "" {
-		p.Advice = fmt.Sprintf("Start a receiver. The one at %q needs an address section with distribution: topic for its wildcard. See the addresses", told(pattern))
+	if advice := f.spellingAdvice(a.name); advice != "" {
+		p.Advice = advice + ". See the addresses"
 	}
 	return p
 }

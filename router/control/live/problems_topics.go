@@ -3,12 +3,13 @@ package live
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
@@ -20,31 +21,25 @@ import (
 // A mismatch is a receiver's expectation that the distribution of its address does not meet.
 type mismatch struct {
 	key, address string
-	expects      string
+	expects      string              // empty if there is no mismatch
 	distribution config.Distribution // that would meet it
 	wildcard     bool                // only the name suggests it, and ordinary addresses may have such names
 }
 
 // mismatchOf is called under the lock of the link's connection.
-func (st *State) mismatchOf(l transport.Link) (m mismatch, found bool) {
-	link, ok := l.(links.Link)
-	if !ok {
-		return m, false
-	}
-	info := link.Status().Info
-	if info == nil || len(info.Capabilities) == 0 && !strings.ContainsAny(info.Key, "$*#") ||
-		info.Class != links.Endpoint || info.Dynamic || !strings.HasPrefix(info.Key, "M0") {
-		return m, false
+func (st *State) mismatchOf(info *links.Info, tenant string) (m mismatch) {
+	if len(info.Capabilities) == 0 && !strings.ContainsAny(info.Key, "$*#") || info.Dynamic || !strings.HasPrefix(info.Key, "M0") {
+		return m
 	}
 	a := st.addressOf(info.Key)
 	if _, hidden := subscription.ParseKey(info.Key); hidden || a == nil {
-		return m, false
+		return m
 	}
 	m = mismatch{key: a.Key, address: addressText(a.Key), distribution: config.Topic}
-	_, rest, shared := subscription.CutShare(m.address)
+	_, rest, shared := subscription.CutShare(strings.TrimPrefix(m.address, tenant))
 	switch {
 	case shared:
-		m.address, m.expects = rest, "a shared subscription"
+		m.address, m.expects = tenant+rest, "a shared subscription"
 	case slices.Contains(info.Capabilities, "shared"):
 		m.expects = "a shared subscription"
 	case slices.Contains(info.Capabilities, "topic") && a.Distribution != forward.Multicast:
@@ -54,34 +49,36 @@ func (st *State) mismatchOf(l transport.Link) (m mismatch, found bool) {
 	case !a.Topic && subscription.IsPattern(m.address):
 		m.expects, m.wildcard = "a wildcard subscription", true
 	}
-	return m, m.expects != ""
+	return m
 }
 
+func (st *State) hasTopics() bool { return st.Rules != nil && st.Rules.HasTopics() }
+
 // mismatches reports one problem per address. It is called with looking held.
-func (f *finding) mismatches() {
+func (f *finding) mismatches(suspects []*suspect) {
 	reported := make(map[string]bool)
 	for _, c := range f.pendingChanges() {
 		if reported["M0"+c.name] = true; len(reported) <= mostProblems {
 			f.pendingChange(c)
 		}
 	}
-	for _, k := range slices.SortedFunc(maps.Keys(f.seen.mismatches), func(a, b *knownLink) int { return cmp.Compare(a.id, b.id) }) {
-		m := f.seen.mismatches[k]
-		if reported[m.key] || m.wildcard && (f.Rules == nil || !f.Rules.HasTopics()) {
+	for _, s := range suspects {
+		m := s.mismatch
+		if m.expects == "" || reported[m.key] || m.wildcard && !f.hasTopics() {
 			continue
 		}
 		if reported[m.key] = true; len(reported) > mostProblems {
 			continue
 		}
-		client, remedy := k.conn.name(), "Add"
+		client, remedy := s.link.conn.name(), "Give"
 		if m.wildcard {
-			remedy = "Use a pattern within one topic section. Or add"
+			remedy = "Use a pattern within one topic section. Or give"
 		}
 		f.add(measure.Problem{
 			Kind: measure.WrongDistribution, Type: "router.address", Entity: m.key, Name: m.address, Key: m.key, Peers: []string{client},
 			Since:   f.began(measure.WrongDistribution, m.key, 0),
 			Text:    fmt.Sprintf("%s expects %s at %q, but the address has another distribution at router %s", told(client), m.expects, told(m.address), f.Router.ID),
-			Advice:  fmt.Sprintf("%s an address section with pattern: %q and distribution: %v to every router, and reconnect its clients. See the present sections", remedy, told(m.address), m.distribution),
+			Advice:  fmt.Sprintf("%s every router %s, and reconnect its clients. See the present sections", remedy, addressSection(m.address, m.distribution)),
 			Command: "sluice stat config-addresses",
 		})
 	}
@@ -89,6 +86,19 @@ func (f *finding) mismatches() {
 		f.others(measure.WrongDistribution, n, f.began(measure.WrongDistribution, "", 0),
 			"other addresses at router "+f.Router.ID+" have a pending change, or not the distribution that their receivers expect", "sluice stat addresses")
 	}
+}
+
+// addressSection describes the configuration that gives an address or pattern a distribution. A name
+// that is long, or no valid pattern, is covered by its leading words.
+func addressSection(name string, d config.Distribution) string {
+	attribute := "pattern"
+	for text := name; text != ""; attribute = "prefix" {
+		if _, err := address.ParsePattern(text); err == nil && len(text) <= maxTold && utf8.ValidString(text) {
+			return fmt.Sprintf("an address section with %s: %s and distribution: %v", attribute, config.Quote(text), d)
+		}
+		text = text[:max(strings.LastIndexAny(text[:min(len(text), maxTold+1)], "./"), 0)]
+	}
+	return fmt.Sprintf("an address section for it with distribution: %v", d)
 }
 
 // routersWithoutTopics reports interior neighbours that do not publish to the
@@ -114,17 +124,6 @@ func (f *finding) routersWithoutTopics() {
 			Advice: "Upgrade it and any older routers behind it, or move their senders. See the subscriptions", Command: "sluice stat subscriptions",
 		})
 	}
-}
-
-// literalWildcard returns the source of a local receiver that would match name if both were topics.
-// It is called with looking held.
-func (f *finding) literalWildcard(name string) (pattern string) {
-	for _, m := range f.seen.mismatches {
-		if s := (subscription.Spec{Address: m.address}); m.wildcard && s.Matches(name) {
-			pattern = max(pattern, m.address)
-		}
-	}
-	return pattern
 }
 
 // A pendingChange is an address that was in use before its rule changed, and keeps settings of the old one.

@@ -100,12 +100,12 @@ func (s *scan) link(c *Connection, e *transport.Endpoint, tally map[transport.Li
 	if k == nil {
 		fresh := knownLink{conn: c, link: e.Link(), rated: s.now}
 		idle = s.update(&fresh, tally, s.now)
-		m, mismatched := s.mismatchOf(fresh.link)
-		if idle && !record && !mismatched && fresh.moved == 0 && fresh.answers == 0 && fresh.noCredit.IsZero() && fresh.other == nil {
+		suspect := s.suspectOf(&fresh)
+		if idle && !record && suspect == nil && fresh.moved == 0 && fresh.answers == 0 && fresh.noCredit.IsZero() && fresh.other == nil {
 			return
 		}
-		if k = s.seen.add(fresh); mismatched {
-			s.seen.mismatches[k] = m
+		if k = s.seen.add(fresh); suspect != nil {
+			suspect.link, s.seen.suspects[k] = k, suspect
 		}
 	} else {
 		if k.seen.Before(s.last) { // nothing was settled while it was skipped
@@ -136,7 +136,7 @@ func (s *seen) forget(c *Connection, gone func(*knownLink) bool) {
 		}
 		delete(s.links, k.link)
 		delete(s.byNumber, k.id)
-		delete(s.mismatches, k)
+		delete(s.suspects, k)
 		return true
 	})
 }

@@ -32,13 +32,15 @@ const (
 	RefusedTopic      ProblemKind = "refused-topic"
 	SubscriptionLoss  ProblemKind = "subscription-loss"
 	RedeliveryQuota   ProblemKind = "redelivery-quota"
+	WrongSpelling     ProblemKind = "wrong-spelling"
+	FilterMistake     ProblemKind = "filter-mistake"
 )
 
 // ProblemKinds are all kinds, in the order in which problems are listed.
 var ProblemKinds = []ProblemKind{
 	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit, StuckReceiver, WaitingStream, NoReceivers, FullAddress,
 	RedeliveryQuota, SubscriptionLoss, AddressDrift, CertificateEnds, RefusedLogin,
-	WrongDistribution, NoTopicSupport, RefusedTopic,
+	WrongDistribution, NoTopicSupport, RefusedTopic, WrongSpelling, FilterMistake,
 }
 
 // A Problem is something that is wrong now and that somebody has to look at.

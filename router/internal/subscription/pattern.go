@@ -1,11 +1,13 @@
 package subscription
 
 import (
+	"fmt"
 	"strings"
 	"unicode/utf8"
 
 	"sluice/amqp"
 	"sluice/router/address"
+	"sluice/router/internal/spelling"
 )
 
 // Patterns have the words of address.Pattern, with # only at the end. Separators match as written,
@@ -38,6 +40,9 @@ func checkPattern(pattern string) *amqp.Error {
 		switch word, rest := cutWord(text); {
 		case word == "":
 			mistake = "a word is missing"
+			if t := spelling.Translate(pattern, func(string) bool { return false }); t.Scheme {
+				mistake += fmt.Sprintf("; write %q, and make that a topic", &t)
+			}
 		case rest == "":
 			return nil
 		case word == address.AnyTokens:

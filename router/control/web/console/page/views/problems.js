@@ -29,6 +29,8 @@ const sections = {
   "refused-topic": "subscriptions",
   "subscription-loss": "subscriptions",
   "redelivery-quota": "subscriptions",
+  "wrong-spelling": "subscriptions",
+  "filter-mistake": "subscriptions",
   "short-memory": "sluicememoryshort",
   "certificate": "sluicecertificateendssoon",
   "failing-connector": "sluiceconnectorfailing",

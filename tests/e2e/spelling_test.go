@@ -1,0 +1,175 @@
+package e2e
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"sluice/amqp"
+	. "sluice/amqp/amqptest"
+	"sluice/amqp/encoding"
+	"sluice/amqp/messaging"
+	"sluice/router/control/config"
+	"sluice/router/control/measure"
+	"sluice/tests/harness/bubble"
+)
+
+// wantAdvice checks that a router has one problem, or none if kind is empty.
+func wantAdvice(t *testing.T, why string, r *bubble.Router, kind measure.ProblemKind, advice string) {
+	t.Helper()
+	wait(2)
+	switch p := r.Inside().Problems(); {
+	case kind == "" && len(p) == 0:
+	case len(p) != 1 || p[0].Kind != kind || !strings.Contains(p[0].Advice, advice):
+		t.Errorf("%s: %+v, want %q with %s", why, p, kind, advice)
+	}
+}
+
+func TestProblems_WrongSpelling(t *testing.T) {
+	onTopicPaths(t, topicOptions, func(p topicPath) {
+		for source, advice := range map[string]string{
+			"t/+/temp": `Write "t/*/temp" instead.`, "t.c.>": `Write "t.c.#" instead.`, "$share/g/t/+": `Write "$share/g/t/*" instead.`,
+			"topic://t.d": `Write "t.d" instead, in senders and receivers.`, "topic://t.e.*": `Write "t.e.*" instead`, "queue://t.d": `Write "t.d"`,
+			"topic://t/alarm": `Write "t/alarm"`, "queue://a/b": `Write "a/b"`, "$queue/t/a": `Write "$share/queue/t/a"`, "$share/t/a": `Write "$share/workers/t/a"`,
+			"t::g": `Write "$share/g/t"`, "/topic/t.a": `Write "t.a"`,
+			"topic://q": `an address section with pattern: "q" and distribution: topic`, "q/+": `pattern: "q/*"`,
+			"queue://q": "", "topic/q": "", "t/c++": "", "amqp://host/t/a": "", "$share/g/t/#": "",
+		} {
+			in := p.far.Receiver("in", source, 10)
+			kind := measure.WrongSpelling
+			if advice == "" {
+				kind = ""
+			}
+			wantAdvice(p.T, source, p.far, kind, advice)
+			for _, r := range p.routers[:len(p.routers)-1] {
+				wantProblems(p.T, source+" is at another router", r)
+			}
+			in.Goodbye()
+		}
+		wantAdvice(p.T, "the receivers have gone", p.far, "", "")
+	})
+}
+
+// Such addresses keep their meaning. One that gets messages is no problem, unless its receivers compete by mistake.
+func TestProblems_SpellingInUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{Addresses: append([]config.Address{{Pattern: "topic:.#.kept.#", Distribution: config.Topic}}, topicOptions.Addresses...)})
+		for name, kind := range map[string]measure.ProblemKind{"t/+": "", "t::g": "", "$queue/t": "", "topic://t.kept": "", "topic://t.d": measure.WrongSpelling} {
+			in := r.Receiver("in", name, 10)
+			out := publishOn(r.Connect("out"), name)
+			out.send(true, &messaging.Message{})
+			in.Until("the message arrives at "+name, "transfer")
+			wantAdvice(t, name, r, kind, "")
+			out.Goodbye()
+			in.Goodbye()
+		}
+		in := r.Connect("in")
+		in.Write(Receiving("in", 0, "topic://t.kept.*"))
+		in.Until("the refusal names the spelling", "detach ~t.kept.*")
+	})
+}
+
+func TestProblems_SpellingOfTheOtherSide(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{})
+		for _, c := range [][3]string{
+			{"queue://q", "q", `Write "q" instead`}, {"q", "queue://q", "queue:// is part of its name"},
+			{"q/1", "q/+", `Write "q/*" instead, and give every router an address section with pattern: "q/*"`},
+			{"topic://x", "other", `Write "x" instead`},
+		} {
+			in, out := r.Receiver("in", c[1], 10), r.Connect("out")
+			out.Attach(Sending("out", 0, c[0]))
+			wantProblems(t, "the sender has just attached", r)
+			wait(25)
+			wantAdvice(t, c[0], r, measure.NoReceivers, c[2])
+			out.Goodbye()
+			in.Goodbye()
+		}
+	})
+}
+
+func TestProblems_SpellingOfTenants(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{
+			Listener: config.Listener{MultiTenant: true, PolicyVhost: "acme"}, Addresses: []config.Address{{Prefix: "acme/t", Distribution: config.Topic}},
+		})
+		for source, advice := range map[string]string{"t/+": `Write "t/*" instead.`, "topic://t/a": `Write "t/a" instead`, "topic://q": `pattern: "acme/q"`} {
+			in := r.Receiver("in", source, 10)
+			wantAdvice(t, source, r, measure.WrongSpelling, advice)
+			in.Goodbye()
+		}
+		r.Receiver("in", "$share/g/q", 10)
+		wantAdvice(t, "a share of no topic", r, measure.WrongDistribution, `pattern: "acme/q"`)
+	})
+}
+
+func TestProblems_FilterMistake(t *testing.T) {
+	onTopicPaths(t, topicOptions, func(p topicPath) {
+		out := publishOn(p.near.Connect("out"), "t/a")
+		for _, source := range []string{"t/a", "t/#", "$share/g/t/a"} {
+			for _, c := range []struct {
+				selector, advice string
+				stays            bool // once a message has matched
+			}{
+				{`x-tenant = 'a' OR ok`, `Write "x-tenant" = 'a' instead`, true},
+				{`colour = "red"`, `Write colour = 'red' instead`, false},
+				{`"x-tenant" = 'a'`, "", false},
+			} {
+				in, attach := p.far.Connect("in"), Receiving("in", 0, source)
+				attach.Source.Filter = filterSetOf(jmsSelectorCode, c.selector)
+				in.Attach(attach)
+				in.Write(Flow(0, 0, 10))
+				kind := measure.FilterMistake
+				if c.advice == "" {
+					kind = ""
+				}
+				wantAdvice(p.T, c.selector, p.far, kind, c.advice)
+				out.send(true, &messaging.Message{ApplicationProperties: encoding.Map{
+					{Key: "ok", Value: true}, {Key: "colour", Value: "x"}, {Key: "red", Value: "x"}, {Key: "x-tenant", Value: "a"},
+				}})
+				in.Until(c.selector+" matches", "transfer")
+				if !c.stays {
+					kind = ""
+				}
+				wantAdvice(p.T, c.selector+" has matched", p.far, kind, c.advice)
+				in.Goodbye()
+			}
+		}
+	})
+}
+
+var advisedSection = regexp.MustCompile(`with ((?:pattern|prefix): "(?:[^"\\]|\\.)*") and (distribution: \w+)`)
+
+// Whatever a client calls its address, the section that a problem advises is valid, and makes that address a topic.
+func TestProblems_AdviceIsValidConfiguration(t *testing.T) {
+	t.Setenv("SITE_SECRET", "leaked")
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, topicOptions)
+		for _, name := range []string{
+			"${SITE_SECRET}", "a/$${SITE_SECRET}/${user}", `say "hi" \ 'x'`, " a  b ", "a#b/#", "a\nb: c\n}", "a\x00\x7f\x1b[0m\u202e", "{a}",
+			"a//b", "a..*", "a/" + strings.Repeat("é", 200), strings.Repeat("word/", 100) + "x",
+		} {
+			for _, source := range []string{name, "$queue/" + name} {
+				in, attach := r.Connect("in"), Receiving("in", 0, source)
+				attach.Source.Capabilities = []amqp.Symbol{"topic"}
+				in.Attach(attach)
+				wait(2)
+				found := advisedSection.FindStringSubmatch(r.Inside().Problems()[0].Advice)
+				if found == nil {
+					t.Fatalf("%q: %+v", source, r.Inside().Problems())
+				}
+				c, problems := config.LoadAs("a.conf", fmt.Sprintf("address {\n    %s\n    %s\n}\n", found[1], found[2]), config.Options{})
+				if problems.Mistakes() > 0 {
+					t.Fatalf("%q: %s: %v", source, found[0], problems)
+				}
+				a := c.Addresses[0]
+				if covers := a.Pattern == name || a.Prefix != "" && strings.HasPrefix(name, a.Prefix); !covers || a.Distribution != config.Topic {
+					t.Errorf("%q: %s is read as %+v", source, found[0], a)
+				}
+				in.Goodbye()
+			}
+		}
+	})
+}

@@ -9,13 +9,16 @@ import (
 // to be announced as well, so that its messages travel undecided.
 var sharedPadding = map[string]int{"red": 2000, "blue": 4000}
 
+// shortSelectors use a name in quotes, and a range of the index.
+var shortSelectors = map[string]string{"red": `"colour" = 'red'`, "blue": "colour LIKE 'bl%'"}
+
 // selectorFor returns a selector for a colour. With longSelectors, those of other receivers are distinct, and a few of
 // them make a summary in parts.
 func (m *mixed) selectorFor(src *source, colour string) string {
 	text := fmt.Sprintf("colour = '%s'", colour)
 	switch {
 	case !m.longSelectors:
-		return text
+		return shortSelectors[colour]
 	case src.shared():
 		return fmt.Sprintf("%s OR note = '%s'", text, strings.Repeat("x", sharedPadding[colour]))
 	}

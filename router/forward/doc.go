@@ -50,6 +50,7 @@
 //	progress_on.go  debug builds check there that nothing waits for a receiver that could take it
 //	drain.go        when a drain ends
 //	discovery.go    senders at an edge router wait until it knows of receivers elsewhere
+//	republish.go    messages for its shared subscriptions that an edge router could not send up
 //	paused.go       messages of anonymous links that wait for a change of their address
 //	upward.go       the address by which one anonymous link sends up from an edge router, and
 //	                what its user answers for when it leaves (upward_remainder.go)

@@ -67,7 +67,8 @@ func (e *entry) growing() bool { return !e.d.Complete() }
 type cause uint8
 
 const (
-	causeNoReceiver cause = iota // unless the twin has one
+	causeNoReceiver   cause = iota // unless the twin has one
+	causeReceiverLeft              // causeNoReceiver for one destination that is not the uplink
 	causeExpired
 	causeAborted
 	causeSlow       // its receiver has exceeded the patience
@@ -86,6 +87,11 @@ type dropping struct {
 // drop counts an entry that is in no queue, and gives it its outcome. It is called under no lock of the
 // address if the entry is a stream or the cause is causeNoReceiver.
 func (a *Address) drop(e entry, why cause, by *transport.Conn) {
+	if why == causeReceiverLeft {
+		why = causeNoReceiver
+	} else if why == causeNoReceiver && e.kind != ownedEntry && a.republish(e, by) {
+		return
+	}
 	if why == causeNoReceiver && e.kind == ownedEntry {
 		a.reroute([]*links.Delivery{e.d}, by)
 		return

@@ -163,6 +163,7 @@ func (a *Address) lose(d *links.Delivery, by *transport.Conn) {
 	switch {
 	case d.Shares() > 0:
 		a.drop(newEntry(d), causeNoReceiver, by)
+	case a.republish(newEntry(d), by):
 	case d.Audience == nobody, a.isTopic() && a.strands(d):
 		a.dropUnmatched(d, by)
 	default:

@@ -278,6 +278,9 @@ func (m *multicast) takeBack(s *Destination, unsent links.Unsent, by *transport.
 // dropLane drops all that waits for s. M may be nil.
 func (m *multicast) dropLane(s *Destination, why cause) {
 	if s.lane.len() > 0 {
+		if why == causeNoReceiver && s.isClient() {
+			why = causeReceiverLeft
+		}
 		m.a.dropIf(s.lane, why, everyDelivery)
 		m.a.watermark(nil)
 	}

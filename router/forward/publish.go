@@ -41,6 +41,11 @@ type groupIndex struct {
 // summary says. That has a shared subscription of this router only a round trip after it has begun.
 var delegated = new(links.Audience)
 
+func (p *publication) begin(name string, own *Address) {
+	p.name, p.own, p.ownSide = name, own, nil
+	p.plain, p.filtered, p.upIf, p.upAlways = p.plain[:0], p.filtered[:0], p.upIf[:0], false
+}
+
 func (p *publication) forgetTopic() {
 	if p.name != "" {
 		clear(p.groups[:cap(p.groups)])
@@ -61,6 +66,10 @@ func (p *dispatcher) publish(a *Address, batch []*links.Delivery) {
 	if u := batch[len(batch)-1].Upload(); u.Active() {
 		a.topic.setStallTimeout(u, p.name)
 	}
+	p.publishMatched(a, batch)
+}
+
+func (p *dispatcher) publishMatched(a *Address, batch []*links.Delivery) {
 	filtered := len(p.filtered)+len(p.upIf) > 0
 	// A subscription with selectors needs a branch to take a run apart, which is too costly for many.
 	selects := len(p.plain) >= wideFanOut && slices.ContainsFunc(p.plain, func(s *subscriber) bool { return s.selects.Load() })
@@ -81,8 +90,7 @@ func (p *dispatcher) publish(a *Address, batch []*links.Delivery) {
 // match finds where the messages of a batch go.
 func (p *dispatcher) match(a *Address, batch []*links.Delivery) {
 	t, first := a.topic, batch[0]
-	p.name, p.own, p.ownSide = t.name, a, nil
-	p.plain, p.filtered, p.upIf, p.upAlways = p.plain[:0], p.filtered[:0], p.upIf[:0], false
+	p.begin(t.name, a)
 	if a == t.unlinked {
 		p.name, p.own = address.Trim(string(first.To())), nil
 	}
@@ -124,7 +132,7 @@ func (p *dispatcher) match(a *Address, batch []*links.Delivery) {
 		}
 		if !sharedBeyond {
 			p.take(g)
-		} else if p.own == a && g.hasShared() {
+		} else if g.hasShared() {
 			p.delegate(g, summarized)
 		}
 	}

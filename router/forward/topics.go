@@ -3,6 +3,7 @@ package forward
 import (
 	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -86,9 +87,12 @@ func (t *Topics) SubscriptionBytes() int64 {
 	return t.bytes
 }
 
-// Adopt completes a new address if it is a topic or a hidden address.
+// Adopt completes a new address if it is a topic or a hidden address, or leads up from an edge router.
 func (t *Topics) Adopt(a *Address) {
 	if a.Key[0] != byte(address.Mobile) {
+		if strings.HasPrefix(a.Key, uplinkKey) { // see republish
+			a.topic = &topicState{Topics: t}
+		}
 		return
 	}
 	if a.Topic {

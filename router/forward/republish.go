@@ -1,0 +1,75 @@
+package forward
+
+import (
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/address"
+)
+
+// An edge router leaves its shared subscriptions to the interior router (publish.go). If the uplink goes while
+// a message waits for it, the edge router serves them itself after all.
+
+// A republication is such a message. It is published under the lock of its sender's connection.
+type republication struct {
+	at *Address // the topic, or an address that leads up
+	entry
+}
+
+// republish takes an entry that was for the uplink, and reports whether it did. It is called under no lock of
+// the address.
+func (a *Address) republish(e entry, by *transport.Conn) bool {
+	if e.d.Audience != delegated || a.topic == nil {
+		return false
+	}
+	sender := e.d.From().Conn()
+	sender.Post(transport.Post{To: &republication{a, e}})
+	if by != sender {
+		links.Kick(sender)
+	}
+	return true
+}
+
+// HandlePost implements transport.PostHandler.
+func (r *republication) HandlePost(*transport.Post) {
+	a, d, from := r.at, r.d, r.d.From()
+	if why, is := useless(d, from.Conn()); is {
+		a.drop(r.entry, why, from.Conn())
+		return
+	}
+	name := a.topic.name
+	if !a.isTopic() {
+		name = address.Trim(string(d.To()))
+	}
+	if r.kind != ownedEntry {
+		d.Fork(2, false)
+		if d = d.NextBranch(from.Conn()); r.kind == shareEntry && r.next() > 0 { // these have gone up
+			d.SkipUnmatched(r.next(), from.Conn())
+		}
+		a.drop(r.entry, causeReceiverLeft, from.Conn())
+	}
+	d.Displace(from.Conn())
+	d.Audience = nil
+	p := newDispatcher(from, r)
+	p.matchShared(a.topic.Topics, name)
+	p.publishMatched(a.topic.unlinked, []*links.Delivery{d})
+	p.close()
+}
+
+// fed implements origin. The link has given credit for the message already.
+func (*republication) fed(*links.Receiver, *Address) {}
+
+// sendUp implements origin.
+func (*republication) sendUp(_ *dispatcher, _ *Address, batch []*links.Delivery) []*links.Delivery {
+	return batch
+}
+
+// matchShared is match for the shared subscriptions alone.
+func (p *publication) matchShared(t *Topics, name string) {
+	p.begin(name, nil)
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	p.groups = t.index.Match(p.groups[:0], name)
+	for _, g := range p.groups {
+		p.take(g)
+	}
+}

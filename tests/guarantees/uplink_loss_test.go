@@ -1,0 +1,54 @@
+package guarantees
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+)
+
+// The shared subscriptions of an edge router get the messages that were waiting for an uplink when that went.
+func TestSharesAtEdgeSurviveTheUplink(t *testing.T) {
+	p := path{name: "edge-up", routers: []string{"E", "A"}, configure: withAddressKinds(0)}
+	for _, bodyBytes := range []int{100, 15_000, 160 << 10} {
+		for variant := range 8 {
+			anonymous, presettled, sibling := variant&1 != 0, variant&2 != 0, variant&4 != 0
+			name := fmt.Sprintf("%d/anonymous=%v/presettled=%v/sibling=%v", bodyBytes, anonymous, presettled, sibling)
+			f := fixture{addressKind: addressKind{target: event}, anonymous: anonymous}
+			t.Run(name, func(t *testing.T) {
+				executeWithoutLedger(t, cell{path: p, size: small, presettled: presettled, rtt: 20 * time.Millisecond}, func(r *run) {
+					f.run = r
+					f.loseUplink(bodyBytes, sibling)
+				})
+			})
+		}
+	}
+}
+
+func (f *fixture) loseUplink(bodyBytes int, sibling bool) {
+	workers := []*worker{f.worker(f.near, "$share/a/"+event, 100, 0), f.worker(f.near, "$share/b/"+events+"/#", 100, 0)}
+	if sibling {
+		workers = append(workers, f.worker(f.near, event, 1000, 0))
+	}
+	f.worker(f.far, event, 0, 0) // stops the topic at the interior router
+	f.sleep(propagation)
+	s := f.newSender()
+	f.offer(s, min(1500, 6<<20/bodyBytes), bodyBytes, traits{})
+	f.sleep(2 * time.Second)
+	last := len(f.messages) - 1
+	f.far.router.Stop()
+	f.sleep(time.Minute)
+	for _, w := range workers {
+		// Only what has crossed may be missing, and the last message before the shutdown has not.
+		missed := slices.DeleteFunc(slices.Clone(f.messages), func(m *message) bool { return slices.Contains(m.receivers, w) })
+		if len(missed) > maxCrossed || len(missed) > 0 && missed[len(missed)-1].number > last {
+			f.Errorf("%s misses %v; message %d was the last one before the shutdown", w.name, missed, last+1)
+		}
+		if len(w.received)+len(missed) != len(f.messages) {
+			f.Errorf("%s has duplicates", w.name)
+		}
+	}
+}
+
+// maxCrossed is how many messages of these sizes the interior router holds without having published them.
+const maxCrossed = 4

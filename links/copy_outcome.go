@@ -184,7 +184,7 @@ func (c *Copy) Lost(id amqp.DeliveryNumber, n int) {
 		return
 	}
 	if !c.keptForLoss() {
-		failed := messaging.Modified(true, false, nil)
+		failed := c.lostWithLink()
 		c.part(id, n, func(c *Copy) {
 			c.to.count(c, failed.Kind)
 			c.end(by, receiverLost, &failed)

@@ -39,6 +39,18 @@ func (c *Copy) countMissed(e copyEvent, outcome *messaging.DeliveryState) {
 // It is called before the message is forwarded.
 func (d *Delivery) MarkShared() { d.shared = true }
 
+// Delegated is the Audience of a message that an edge router sends up for its own shared subscriptions,
+// whatever the interior router's summary says. They lose it if the connection ends before its outcome.
+var Delegated = new(Audience)
+
+// lostWithLink is the outcome of a copy whose link has gone before its outcome.
+func (c *Copy) lostWithLink() messaging.DeliveryState {
+	if c.d.Audience == Delegated && c.to.peer.Router {
+		return wrapLost(deliveryFailed)
+	}
+	return deliveryFailed
+}
+
 // keyLost is the annotation of a modified outcome which says that a shared subscription has lost a stream. Its
 // value is a binary with the outcome that the message has apart from that. It goes only to peers with Losses.
 const keyLost = "x-opt-sluice.lost"

@@ -145,7 +145,7 @@ func (a *Address) forwardFiltered(d *links.Delivery, e *evaluation, by *transpor
 	if d.Shares() > 0 { // a share cannot be taken apart
 		d = a.branch(d, by)
 	}
-	skips := routable && a.multicast != nil && d.Audience != delegated
+	skips := routable && a.multicast != nil && d.Audience != links.Delegated
 	for d.Left() > 0 {
 		if skips {
 			if n := e.skip(d.Left()); n > 0 {
@@ -162,7 +162,7 @@ func (a *Address) forwardFiltered(d *links.Delivery, e *evaluation, by *transpor
 func (a *Address) forwardOne(d *links.Delivery, e *evaluation, routable bool, by *transport.Conn) {
 	targets, missed := e.targets(&a.dests, d)
 	m := a.multicast
-	if d.Audience == delegated && a.isTopic() {
+	if d.Audience == links.Delegated && a.isTopic() {
 		targets = a.withUplink(targets)
 	}
 	unwanted := len(targets) == 0 && routable && !missed

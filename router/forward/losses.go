@@ -182,6 +182,8 @@ func (s addressed) CountMissed(d *links.Delivery, n int, outcome messaging.Deliv
 	switch {
 	case a.isShared() && !d.FromInterior():
 		a.countLoss(n, why)
+	case !final && d.Audience == links.Delegated && !s.isClient():
+		a.countDelegated(d, n, why)
 	case !final:
 		s.miss(n, why)
 	case s.isClient(): // its own decision, which is no problem

@@ -37,10 +37,6 @@ type groupIndex struct {
 	index *filter.Set[*subscriber]
 }
 
-// delegated is the audience of a message that goes up from an edge router whatever the interior router's
-// summary says. That has a shared subscription of this router only a round trip after it has begun.
-var delegated = new(links.Audience)
-
 func (p *publication) begin(name string, own *Address) {
 	p.name, p.own, p.ownSide = name, own, nil
 	p.plain, p.filtered, p.upIf, p.upAlways = p.plain[:0], p.filtered[:0], p.upIf[:0], false
@@ -189,7 +185,7 @@ func (p *dispatcher) publishOne(a *Address, d *links.Delivery, forged, filtered 
 		to, up = p.choose(d)
 	}
 	if up || p.upAlways {
-		d.Audience = delegated
+		d.Audience = links.Delegated
 	}
 	if forged {
 		d.DropTopicClaim()

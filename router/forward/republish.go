@@ -18,7 +18,7 @@ type republication struct {
 // republish takes an entry that was for the uplink, and reports whether it did. It is called under no lock of
 // the address.
 func (a *Address) republish(e entry, by *transport.Conn) bool {
-	if e.d.Audience != delegated || a.topic == nil {
+	if e.d.Audience != links.Delegated || a.topic == nil || a.subscriber() != nil {
 		return false
 	}
 	sender := e.d.From().Conn()
@@ -36,10 +36,7 @@ func (r *republication) HandlePost(*transport.Post) {
 		a.drop(r.entry, why, from.Conn())
 		return
 	}
-	name := a.topic.name
-	if !a.isTopic() {
-		name = address.Trim(string(d.To()))
-	}
+	name := a.topicOf(d)
 	if r.kind != ownedEntry {
 		d.Fork(2, false)
 		if d = d.NextBranch(from.Conn()); r.kind == shareEntry && r.next() > 0 { // these have gone up
@@ -53,6 +50,30 @@ func (r *republication) HandlePost(*transport.Post) {
 	p.matchShared(a.topic.Topics, name)
 	p.publishMatched(a.topic.unlinked, []*links.Delivery{d})
 	p.close()
+}
+
+// topicOf returns the topic of a delegated message.
+func (a *Address) topicOf(d *links.Delivery) string {
+	if a.isTopic() {
+		return a.topic.name
+	}
+	return address.Trim(string(d.To()))
+}
+
+// countDelegated counts n messages that were lost beyond the uplink. They cannot be read any more, so for
+// subscriptions with filters they count at the topic.
+func (a *Address) countDelegated(d *links.Delivery, n int, why lossCause) {
+	if a.topic == nil {
+		return
+	}
+	var p publication
+	p.matchShared(a.topic.Topics, a.topicOf(d))
+	for _, s := range p.plain {
+		s.a.countLoss(n, why)
+	}
+	if len(p.filtered) > 0 && a.isTopic() {
+		a.countLoss(n, why)
+	}
 }
 
 // fed implements origin. The link has given credit for the message already.

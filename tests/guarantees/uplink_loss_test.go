@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"sluice/amqp/messaging"
 )
 
 // The shared subscriptions of an edge router get the messages that were waiting for an uplink when that went.
@@ -44,8 +46,16 @@ func (f *fixture) loseUplink(bodyBytes int, sibling bool) {
 		if len(missed) > maxCrossed || len(missed) > 0 && missed[len(missed)-1].number > last {
 			f.Errorf("%s misses %v; message %d was the last one before the shutdown", w.name, missed, last+1)
 		}
+		for _, m := range missed {
+			if m.outcome == messaging.StateAccepted {
+				f.Errorf("%v is accepted, but has not reached %s", m, w.name)
+			}
+		}
 		if len(w.received)+len(missed) != len(f.messages) {
 			f.Errorf("%s has duplicates", w.name)
+		}
+		if lost := f.near.router.Inside().Shared.Table.Topics.TotalLost(); !s.presettled && lost < uint64(len(missed)) {
+			f.Errorf("%d losses are counted, but %s misses %d", lost, w.name, len(missed))
 		}
 	}
 }

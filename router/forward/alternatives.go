@@ -44,11 +44,21 @@ func (s *Destination) replicate(apply func(*summary.Replica, []byte, int), encod
 	if buffers.Short() {
 		room = 0
 	}
+	before := s.replicaBytes()
 	apply(&c.summary.replica, encoded, room)
 	parts, complete := c.summary.replica.Parts()
 	s.address.mu.Lock()
 	defer s.address.mu.Unlock()
 	s.setAlternatives(c, parts, complete, by)
+	s.charge(s.replicaBytes() - before)
+}
+
+// replicaBytes is the memory of what an edge link has told, whether it is applied or not. It is charged until Gone.
+func (s *Destination) replicaBytes() int64 {
+	if s.wants == nil || s.wants.summary == nil {
+		return 0
+	}
+	return int64(s.wants.summary.replica.Bytes())
 }
 
 // SetFarSummary limits the destination behind hop to messages that match one of the parts, if they are complete.

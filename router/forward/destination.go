@@ -195,6 +195,7 @@ func (s *Destination) Leave(by *transport.Conn) {
 func (s *Destination) Gone() {
 	if l := s.Link(); l != nil {
 		s.address.Stats.TimedOut.Add(l.Counters.TimedOut)
+		s.charge(-s.replicaBytes())
 	}
 	s.address.hooks.left(s.address)
 }

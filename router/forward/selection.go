@@ -103,7 +103,11 @@ func (x *selection) countAll(s *Destination, n int) (changed bool) {
 // count is the same for one of its filters.
 func (x *selection) count(s *Destination, f *filter.Filter, n int) (changed bool) {
 	x.filtered = changeSet(x.filtered, f, s, n)
-	s.charge(int64(n * (f.Size() + indexBytes)))
+	bytes := indexBytes
+	if s.wants.summary == nil { // else see replicaBytes
+		bytes += f.Size()
+	}
+	s.charge(int64(n * bytes))
 	return x.demand.count(f, s.announced(), n)
 }
 

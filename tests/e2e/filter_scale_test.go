@@ -9,6 +9,8 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
+	"sluice/buffers"
+	"sluice/links"
 	"sluice/router/control/config"
 	"sluice/router/forward"
 	"sluice/tests/harness/bubble"
@@ -353,6 +355,33 @@ func TestTopic_EdgeSummariesOfManyTopics(t *testing.T) {
 			two.want(t, source, 2)
 			n.check(two.Detach())
 			wantCopies(1)
+		}
+	})
+}
+
+// The parts that an edge router has told count as memory of its connection, also while they are not applied.
+func TestFilter_EdgeSummaryIsCharged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := newSelectorNet(t, "AF", config.Limits{})
+		s := n.session(n.last)
+		receivers := []*rawclient.Receiver{s.MustReceiver("all", withSelector("k = 1"))}
+		n.Soon()
+		var holder *buffers.Holder
+		n.first.Address("all").Destinations(func(l *links.Sender) { holder = l.Conn().Holder() })
+		before := holder.Held()
+		for i := range 3 {
+			receivers = append(receivers, s.MustReceiver("all", withSelector(fmt.Sprintf("id = '%03000d'", i))))
+		}
+		n.Soon()
+		receivers = append(receivers, s.MustReceiver("all", rawclient.ReceiverOptions{}))
+		if n.Soon(); holder.Held() < before+3*3000 {
+			t.Errorf("three long filters count %d bytes", holder.Held()-before)
+		}
+		for _, r := range receivers {
+			n.check(r.Detach())
+		}
+		if wait(5); holder.Held() >= before {
+			t.Errorf("%d bytes stay charged", holder.Held()-before)
 		}
 	})
 }

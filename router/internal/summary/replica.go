@@ -109,6 +109,9 @@ func (r *Replica) compile(replaced []*replicaPart, maxCompiled int) {
 	}
 }
 
+// Bytes estimates the memory of the replica.
+func (r *Replica) Bytes() int { return r.bytes + r.pool.Bytes() }
+
 // Parts returns those that are compiled. Complete says that the peer wants no message but what they match.
 func (r *Replica) Parts() (parts []*Compiled, complete bool) {
 	for _, p := range r.parts {

@@ -44,7 +44,16 @@ func newRequestNet(t *testing.T) *requestNet {
 	return &requestNet{filterNet: &filterNet{Mesh: m, t: t}, options: o}
 }
 
-func (n *requestNet) at(id string) *rawclient.Session { return n.session(n.Router(id)) }
+func (n *requestNet) connect(id string) *rawclient.Conn {
+	nc, err := n.Router(id).DialConn(config.RoleNormal, 0)
+	n.check(err)
+	conn, err := rawclient.Client(nc, rawclient.Options{Container: "client", MaxFrame: 16384, Window: 2048})
+	n.check(err)
+	n.t.Cleanup(conn.Abort)
+	return conn
+}
+
+func (n *requestNet) at(id string) *rawclient.Session { return n.connect(id).MustSession() }
 
 // serve answers each request as soon as it begins to arrive. The reply goes to replyTo, on a link with that target
 // or on an anonymous one, and has the request's number in the property k.
@@ -213,11 +222,7 @@ func TestSubscribeThenSend_AnyLink(t *testing.T) {
 				}
 				n.prepare(place[0], secondSelector)
 				n.serve(place[1], source, "news", false)
-				nc, err := n.Router(place[0]).DialConn(config.RoleNormal, 0)
-				n.check(err)
-				conn, err := rawclient.Client(nc, rawclient.Options{Container: "client", MaxFrame: 16384, Window: 2048})
-				n.check(err)
-				t.Cleanup(conn.Abort)
+				conn := n.connect(place[0])
 				c := &client{n, conn, conn.MustSession()}
 				send := way(c)
 				wait(1)
@@ -226,6 +231,31 @@ func TestSubscribeThenSend_AnyLink(t *testing.T) {
 				n.wantReply(in, time.Second)
 			}))
 		}
+	}
+}
+
+// Summaries that are told in parts, and filters that are too long for the name of a shared subscription, are confirmed too.
+func TestSubscribeThenSend_LargeFilters(t *testing.T) {
+	for _, source := range []string{"t/a", "t/*", "$share/s/t/a"} {
+		t.Run(source, bubbles(func(t *testing.T) {
+			n, padding := newRequestNet(t), " OR pad = '"+strings.Repeat("x", 3000)+"'"
+			others := n.at("E")
+			for i := range 500 {
+				o := withSelector(fmt.Sprint("k = -", i+1))
+				o.Name, o.Async = fmt.Sprint(i), true
+				others.MustReceiver(source, o)
+			}
+			n.serve("F", "service", "t/a", false)
+			s := n.at("E")
+			out := s.MustSender("service", rawclient.SenderOptions{})
+			wait(1)
+			for _, more := range []string{"", padding} {
+				n.requests++
+				in := logNumbers(s, source, withSelector(fmt.Sprint("k = ", n.requests, more)))
+				n.check(out.Send(request("service", 100), false))
+				n.wantReply(in, roundTrips(4))
+			}
+		}))
 	}
 }
 
@@ -256,7 +286,8 @@ func TestSubscribeThenSend_ClientLeaves(t *testing.T) {
 			n := newRequestNet(t)
 			got := logNumbers(n.at("B"), "service", rawclient.ReceiverOptions{Credit: 100})
 			n.Soon()
-			s := n.at(id)
+			conn := n.connect(id)
+			s := conn.MustSession()
 			out := s.MustSender("service", rawclient.SenderOptions{})
 			wait(1)
 			for i := range 4 {
@@ -264,7 +295,7 @@ func TestSubscribeThenSend_ClientLeaves(t *testing.T) {
 				n.check(out.Send(rawclient.Numbered(nil, 100+i%2*40_000, uint64(i)), i < 2))
 			}
 			n.check(out.Begin(rawclient.DataHeader(1000)))
-			n.check(s.End())
+			n.check(conn.Close())
 			wait(1)
 			got.want(t, "the service", 0, 1, 2, 3)
 			n.Idle()

@@ -42,7 +42,7 @@ var replyPlaces = [][2]string{
 
 func (m *mixed) startRequests() {
 	m.requests.ledger = &run{T: m.T, violations: m.violations, start: m.start, quiet: true}
-	m.requests.rng = rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(m.plan.String()))), 1))
+	m.requests.rng = rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(m.String()))), 1))
 }
 
 // subscribeThenSend sometimes sets up a service and its client, which asks when all routers know the service.

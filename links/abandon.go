@@ -51,6 +51,9 @@ func (c *Copy) awaitsOutcome() bool { return !c.abandoned && !c.d.Settled() }
 // abandon gives the sender an outcome for n messages that have been sent, from id on.
 func (c *Copy) abandon(id amqp.DeliveryNumber, n int) {
 	d, failed := c.d, deliveryFailed
+	if to, ok := c.outlet.to.(missCounter); ok && d.shared { // the worker may never say what became of them
+		to.CountMissed(d, n, failed, true)
+	}
 	if d.n > 1 { // the sender's session ignores a second outcome
 		d.resolve(c.to.conn, c.at+int32(id.Sub(c.id)), int32(n), true, failed)
 		return

@@ -24,6 +24,8 @@ func (c *Copy) countMissed(e copyEvent, outcome *messaging.DeliveryState) {
 	switch {
 	case e == forgotten, c.d.own, c.d.Aborted(): // the address counts what it drops itself
 		return
+	case c.abandoned && c.d.shared: // it has been counted then
+		return
 	case e == receiverLost && !c.d.shared && (c.to.retired || !c.to.peer.Router): // the subscription has ended
 		return
 	case kind == messaging.StateRejected && c.d.presettled != 0: // by a router, and the sender does not hear it

@@ -66,16 +66,19 @@ func (m *mixed) learnKeys() {
 	}
 }
 
-// lostBy adds up what all routers have counted for the subscription with this key.
-func (r *run) lostBy(key string) (n int) {
-	for _, router := range r.routers {
+// lostBy adds up what all routers have counted for a subscription. Edge routers do not know who is beyond their
+// uplink, and count what does not get there for its topic.
+func (m *mixed) lostBy(s *subscription) (own, atEdges int) {
+	for _, router := range m.routers {
 		for _, l := range router.Inside().Shared.Table.Topics.RecentLosses() {
-			if l.Key == key {
-				n += int(l.Count)
+			if l.Key == s.key {
+				own += int(l.Count)
+			} else if isEdge(router.ID) && slices.Contains(s.kind.targets, strings.TrimPrefix(l.Key, "M0")) {
+				atEdges += int(l.Count)
 			}
 		}
 	}
-	return n
+	return own, atEdges
 }
 
 // verdictsOf are those of the members of a subscription.
@@ -139,8 +142,8 @@ func (m *mixed) checkLedgerOf(s *subscription) {
 			doubtful++
 		}
 	}
-	switch counted := m.lostBy(s.key); {
-	case counted < len(hidden):
+	switch counted, atEdges := m.lostBy(s); {
+	case counted+atEdges < len(hidden):
 		m.violation("uncounted loss of a subscription", "%q of %s lacks %d accepted messages, from %s to %s; %d are counted",
 			s.source.address, s.members[0].name, len(hidden), m.describe(hidden[0]), m.describe(hidden[len(hidden)-1]), counted)
 	case counted > doubtful:

@@ -123,7 +123,7 @@ func (r *shareRun) wantLost(n int, why string) {
 		}
 	}
 	texts, want := r.problems(measure.SubscriptionLoss), fmt.Sprintf("%q has lost %d message", billing, n)
-	if lost != n || len(texts) != min(n, 1) || n > 0 && !(strings.Contains(texts[0], want) && strings.Contains(texts[0], why)) {
+	if lost != n || len(texts) != min(n, 1) || n > 0 && (!strings.Contains(texts[0], want) || !strings.Contains(texts[0], why)) {
 		r.Errorf("%d messages are counted as lost, with the problems %q; want %d, and %q", lost, texts, n, why)
 	}
 }

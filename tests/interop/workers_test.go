@@ -44,7 +44,7 @@ func foreignWorker(t *testing.T, command []string, url string) startWorker {
 	})
 	lines := bufio.NewScanner(out)
 	return func(t *testing.T, _, source string, process func(string)) func() {
-		fmt.Fprintln(in, source)
+		_, _ = fmt.Fprintln(in, source) // a worker that has ended is noticed by its output
 		closed := make(chan bool, 1)
 		go func() {
 			for lines.Scan() && lines.Text() != "closed" {
@@ -53,7 +53,7 @@ func foreignWorker(t *testing.T, command []string, url string) startWorker {
 			closed <- lines.Text() == "closed"
 		}()
 		return func() {
-			fmt.Fprintln(in, "stop")
+			_, _ = fmt.Fprintln(in, "stop") // a worker that has ended is noticed by its output
 			if !<-closed {
 				t.Fatalf("%s has ended", command[1])
 			}
@@ -81,7 +81,7 @@ func goWorker(t *testing.T, url, source string, process func(string)) func() {
 		cancel()
 		wg.Wait()
 		must(t, r.Close(ctx(t)))
-		c.conn.Close()
+		_ = c.conn.Close() // the link is closed already
 	}
 }
 

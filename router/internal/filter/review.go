@@ -249,7 +249,7 @@ func (r *review) headerValue(c *comparison) *Mistake {
 	}
 	var right, why string
 	switch number, err := strconv.ParseInt(value, 10, 64); {
-	case f == asJMS|fieldDurable && value != "PERSISTENT" && value != "NON_PERSISTENT":
+	case f == jmsFields["JMSDeliveryMode"] && value != "PERSISTENT" && value != "NON_PERSISTENT":
 		right, why = "'PERSISTENT'", "uses neither 'PERSISTENT' nor 'NON_PERSISTENT'"
 		if value == "1" || value == "FALSE" || strings.HasPrefix(strings.ToUpper(value), "NON") {
 			right = "'NON_PERSISTENT'"

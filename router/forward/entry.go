@@ -88,7 +88,9 @@ type dropping struct {
 // address if the entry is a stream or the cause is causeNoReceiver.
 func (a *Address) drop(e entry, why cause, by *transport.Conn) {
 	if why == causeReceiverLeft {
-		why = causeNoReceiver
+		if why = causeNoReceiver; e.kind == ownedEntry && e.d.Audience == links.Delegated {
+			e.d.Audience = nil // the uplink has its own share, so this is not to be republished
+		}
 	} else if why == causeNoReceiver && e.kind != ownedEntry && a.republish(e, by) {
 		return
 	}

@@ -60,5 +60,23 @@ func (f *fixture) loseUplink(bodyBytes int, sibling bool) {
 	}
 }
 
+// What a plain subscriber at an edge router leaves behind has gone up as well, so it is not published again.
+func TestLeavingSubscriberRepublishesNothing(t *testing.T) {
+	const n = 200
+	for _, b := range []*bottleneck{slowWindow, slowSocket} {
+		t.Run(b.name, func(t *testing.T) {
+			executeWithoutLedger(t, cell{path: paths[2], size: small, presettled: true, rtt: 20 * time.Millisecond}, func(r *run) {
+				w := r.worker(r.near, billing, 100, 0)
+				subscriber := r.hungReceiver(r.near, event, b)
+				r.readySender(r.near, event).send(n)
+				r.sleep(2 * time.Second)
+				subscriber.conn.abort()
+				r.sleep(2 * time.Second)
+				r.awaitEachOnce(n, w)
+			})
+		})
+	}
+}
+
 // maxCrossed is how many messages of these sizes the interior router holds without having published them.
 const maxCrossed = 4

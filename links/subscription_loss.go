@@ -45,10 +45,16 @@ func (d *Delivery) MarkShared() { d.shared = true }
 // whatever the interior router's summary says. They lose it if the connection ends before its outcome.
 var Delegated = new(Audience)
 
+// A relay is a Destination that knows whether a message only passes through, from a router that may have kept it.
+type relay interface{ PassesThrough(d *Delivery) bool }
+
 // lostWithLink is the outcome of a copy whose link has gone before its outcome.
 func (c *Copy) lostWithLink() messaging.DeliveryState {
 	if c.d.Audience == Delegated && c.to.peer.Router {
 		return wrapLost(deliveryFailed)
+	}
+	if to, ok := c.outlet.to.(relay); ok && c.to.peer.Router && to.PassesThrough(c.d) {
+		return returnedAfterLoss // its first router then acts as if it had lost the link itself
 	}
 	return deliveryFailed
 }

@@ -33,8 +33,9 @@ func (s *Destination) Drain(deliveryCount amqp.SequenceNo) (done bool) {
 		a.fill(s, by)
 	}
 	// What is bound will be sent, and what has no room will have some: the link asks
-	// again then.
-	waits := a.waitsFor(s)
+	// again then. At its quota it has none until the receiver settles, which may wait for the drain.
+	_, atQuota := s.Kept()
+	waits := a.waitsFor(s) && !atQuota
 	if s.bound != deliveryCount || waits && s.credit() > 0 && s.AwaitRoom() {
 		return false
 	}

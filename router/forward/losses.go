@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"bytes"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -189,6 +190,16 @@ func (s addressed) CountMissed(d *links.Delivery, n int, outcome messaging.Deliv
 	case s.isClient(): // its own decision, which is no problem
 		s.lost.Add(uint64(n))
 	}
+}
+
+// PassesThrough reports whether d is an unsettled message that another router has sent to a third one by name.
+func (addressed) PassesThrough(d *links.Delivery) bool {
+	if d.Origin == 0 || !bytes.HasPrefix(d.To(), []byte(beforeID)) {
+		return false
+	}
+	_, rest, _ := bytes.Cut(d.To(), []byte(afterID))
+	_, settled, ok := Sign(rest)
+	return ok && !settled
 }
 
 // LostBy returns how many messages each receiver at this router has missed, released or modified.

@@ -371,6 +371,72 @@ func keepsWithinQuota(r *shareRun, source, target string) {
 	}
 }
 
+// A worker that settles only after its drain would wait for ever if the drain waited for its quota.
+func TestDrainEndsAtRedeliveryQuota(t *testing.T) {
+	const senders, each = 3, 70
+	p := paths[0]
+	p.configure = func(o *bubble.Options) { o.MemoryLimit = 256 << 20 }
+	executeWithoutLedger(t, cell{path: p, size: size{bytes: 100_000}}, func(run *run) {
+		r := &shareRun{run: run}
+		w := r.holder(r.far, 0)
+		for range senders {
+			r.publish(each)
+		}
+		w.grant(1000, false)
+		r.sleep(3 * time.Second)
+		if len(r.problems(measure.RedeliveryQuota)) == 0 {
+			r.Fatalf("the worker has %d messages, and is not at its quota", len(w.received))
+		}
+		w.poll(w.credit())
+		w.prefetch = 100
+		w.become(working)
+		r.awaitEachOnce(senders*each, w)
+	})
+}
+
+// What the workers of a crashed router have held goes to another one, however far away that router was.
+func TestRedeliveryAfterRouterCrash(t *testing.T) {
+	const n = 10
+	for source, target := range map[string]string{billing: event, jobs: jobs} {
+		for hops := 1; hops <= 3; hops++ {
+			p := path{routers: []string{"A", "B", "C", "D"}[:hops+1], configure: func(o *bubble.Options) { o.Addresses[0].Redeliver = true }}
+			t.Run(fmt.Sprint(target, "/", hops), func(t *testing.T) {
+				executeWithoutLedger(t, cell{path: p, size: small, rtt: 30 * time.Millisecond}, func(run *run) {
+					r := &shareRun{run: run}
+					r.sources = map[string]string{billing: source}
+					first := r.holder(r.far, n)
+					r.sleep(propagation)
+					s := r.readySender(r.near, target)
+					s.send(n)
+					r.awaitReceived(timeout, n, first)
+					second := r.worker(r.near, source, n, 0)
+					r.sleep(propagation)
+					r.unlocked(r.far.router.Crash)
+					r.wantOutcomes(s, messaging.StateAccepted)
+					r.awaitEachOnce(n, second)
+				})
+			})
+		}
+	}
+}
+
+// Without redelivery the sender hears of such a crash, and gets none of the routers' annotations.
+func TestRouterCrashWithoutRedelivery(t *testing.T) {
+	executeWithoutLedger(t, cell{path: paths[1], size: small}, func(run *run) {
+		r := &shareRun{run: run}
+		r.sources = map[string]string{billing: jobs}
+		first := r.holder(r.far, 10)
+		r.sleep(propagation)
+		s := r.readySender(r.near, jobs)
+		s.send(10)
+		r.awaitReceived(timeout, 10, first)
+		r.worker(r.near, jobs, 10, 0)
+		r.sleep(propagation)
+		r.unlocked(r.far.router.Crash)
+		r.wantOutcomes(s, messaging.StateModified)
+	})
+}
+
 // Receivers with a subscription of their own count what they miss, too.
 func TestSubscriberCountsItsLosses(t *testing.T) {
 	executeWithoutLedger(t, cell{path: paths[0], size: small}, func(run *run) {

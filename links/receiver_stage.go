@@ -79,7 +79,11 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 		r.makeWay()
 		return nil
 	}
-	return r.pull(&f)
+	err := r.pull(&f)
+	if r.anonymous && r.peer.fence.until != 0 {
+		r.run = nil // Join would let a message to another address pass the fence
+	}
+	return err
 }
 
 // SettledWaiting implements transport.Waiting.

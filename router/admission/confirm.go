@@ -1,6 +1,8 @@
 package admission
 
 import (
+	"time"
+
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
@@ -23,7 +25,13 @@ type confirmer struct {
 }
 
 // A lookup is a subscription of which an edge router asks whether it is a link route.
-type lookup struct{ behind []func() }
+type lookup struct {
+	behind []func()
+	until  int64 // clock.Now from which on it counts as withdrawn
+}
+
+// lookupTime is how long a lookup holds up the confirmation of later subscriptions.
+const lookupTime = 3 * time.Second
 
 // Confirm implements links.Confirmer.
 func (c *confirmer) Confirm(to string, anonymous bool, done func()) bool {
@@ -68,7 +76,14 @@ func (c *Client) subscribing(r *Request, q *routes.Attach) {
 	if r.subscription == nil && (name.Class != address.Mobile || c.router.Treatment(name).Distribution != forward.Multicast) {
 		return
 	}
-	l := new(lookup)
+	now := r.Endpoint.Conn().Now
+	if r.subscription != nil && !r.subscription.routable { // it is attached at once, ahead of earlier ones
+		if l := c.confirmer.latest; l != nil && now >= l.until {
+			c.confirmer.latest = nil
+		}
+		return
+	}
+	l := &lookup{until: now + int64(lookupTime)}
 	c.confirmer.latest = l
 	c.peer.Subscribed(r.Endpoint.Conn(), &c.confirmer)
 	q.Otherwise = func() {

@@ -2,6 +2,7 @@ package uplink
 
 import (
 	"errors"
+	"time"
 
 	"sluice/amqp"
 	"sluice/amqp/messaging"
@@ -14,6 +15,9 @@ import (
 
 // A client's messages wait until its new subscriptions are in force wherever they arrive (links/fence.go). Only the
 // interior router knows where that is. It is asked behind the proxies and summaries of the subscriptions.
+
+// confirmTime is how long the interior router may be silent. It is more than that one gives other routers.
+const confirmTime = 3 * time.Second
 
 func (u *Uplink) attachConfirm(core *transport.Session) error {
 	if !u.confirms {
@@ -56,8 +60,18 @@ type confirmRequest struct {
 // HandlePost implements transport.PostHandler. An interior router that cannot be asked gets the subscriptions ahead
 // of the messages, at least. A request for which the link has no room is left to its time limit.
 func (r *confirmRequest) HandlePost(*transport.Post) {
-	link, outcome := r.u.confirm, func(messaging.DeliveryState) { r.done() }
-	if link == nil || errors.Is(link.Send(confirm.AppendRequest(nil, r.to), false, outcome), links.ErrLinkGone) {
-		r.done()
+	u, done := r.u, r.done
+	if u.awaited.IsZero() {
+		u.awaited = time.Now()
+	} else if time.Since(u.awaited) >= confirmTime { // it is still asked, but not waited for until it answers
+		done()
+		done = func() {}
+	}
+	outcome := func(messaging.DeliveryState) {
+		u.awaited = time.Time{}
+		done()
+	}
+	if u.confirm == nil || errors.Is(u.confirm.Send(confirm.AppendRequest(nil, r.to), false, outcome), links.ErrLinkGone) {
+		done()
 	}
 }

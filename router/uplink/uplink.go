@@ -100,6 +100,7 @@ type Uplink struct {
 	manage    *links.ControlSender
 	confirms  bool                 // the interior router has confirm.Capability
 	confirm   *links.ControlSender // nil unless it has
+	awaited   time.Time            // since when confirm has owed an answer; zero after each answer
 	proxies   map[Proxy]*proxy
 	essential int // links that there must be, and are
 	active    bool

@@ -1,7 +1,9 @@
 package e2e
 
 import (
+	"bytes"
 	"fmt"
+	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -47,6 +49,10 @@ func newRequestNet(t *testing.T) *requestNet {
 func (n *requestNet) connect(id string) *rawclient.Conn {
 	nc, err := n.Router(id).DialConn(config.RoleNormal, 0)
 	n.check(err)
+	return n.open(nc)
+}
+
+func (n *requestNet) open(nc net.Conn) *rawclient.Conn {
 	conn, err := rawclient.Client(nc, rawclient.Options{Container: "client", MaxFrame: 16384, Window: 2048})
 	n.check(err)
 	n.t.Cleanup(conn.Abort)
@@ -279,6 +285,79 @@ func TestSubscribeThenSend_Pipelined(t *testing.T) {
 	}
 }
 
+// An edge router answers the second attach first, because the rules let no link route take its source.
+func TestSubscribeThenSend_PipelinedOutOfOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newRequestNet(t)
+		n.SetRTT(time.Millisecond) // less than an announcement waits for others
+		n.Add(n.options, "Near")
+		n.Join("A", "Near", 1)
+		n.options.Vhosts = topicRules(true, "news", "t/#")
+		n.AddEdge(n.options, "S").Join(n.Router("A"))
+		wait(5)
+		n.prepare("S", secondSelector)
+		n.serve("Near", "service", "news", false)
+		s := n.at("S")
+		out := s.MustSender("service", rawclient.SenderOptions{})
+		wait(1)
+		o := withSelector("k = 1")
+		o.Async, n.requests = true, 1
+		in := logNumbers(s, "news", o)
+		s.MustReceiver("$share/s/t/a", rawclient.ReceiverOptions{Name: "second", Async: true})
+		n.check(out.Send(request("service", 100), false))
+		n.check(in.Await())
+		n.wantReply(in, roundTrips(3))
+	})
+}
+
+// A corkedConn can make several writes into one.
+type corkedConn struct {
+	net.Conn
+	held atomic.Pointer[bytes.Buffer]
+}
+
+func (c *corkedConn) Write(b []byte) (int, error) {
+	if held := c.held.Load(); held != nil {
+		return held.Write(b)
+	}
+	return c.Conn.Write(b)
+}
+
+func (c *corkedConn) together(write func()) error {
+	synctest.Wait()
+	c.held.Store(new(bytes.Buffer))
+	write()
+	synctest.Wait()
+	_, err := c.Conn.Write(c.held.Swap(nil).Bytes())
+	return err
+}
+
+// A request waits also if it is read together with a message like it that need not.
+func TestSubscribeThenSend_InOneRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newRequestNet(t)
+		n.prepare("A", secondSelector)
+		n.serve("B", "service", "news", false)
+		n.at("A").MustReceiver("local", rawclient.ReceiverOptions{Credit: 1000})
+		nc, err := n.Router("A").DialConn(config.RoleNormal, 0)
+		n.check(err)
+		corked := &corkedConn{Conn: nc}
+		s := n.open(corked).MustSession()
+		out := s.MustSender("", rawclient.SenderOptions{})
+		for range 256 { // after which all delivery-ids have one width
+			n.check(out.Send(request("local", 100), true))
+		}
+		wait(1)
+		in := n.subscribe(s, secondSelector)
+		n.check(corked.together(func() {
+			for _, to := range []string{"local", "service"} {
+				n.check(out.Send(request(to, 100), false))
+			}
+		}))
+		n.wantReply(in, roundTrips(2))
+	})
+}
+
 // Messages outlive their connection while they wait, and keep their order.
 func TestSubscribeThenSend_ClientLeaves(t *testing.T) {
 	for _, id := range []string{"A", "E"} {
@@ -377,6 +456,35 @@ func TestSubscribeThenSend_SilentRouter(t *testing.T) {
 			n.wantReply(in, time.Second)
 		}))
 	}
+}
+
+// So does an interior router for the clients of its edge router.
+func TestSubscribeThenSend_SilentInterior(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, link := newRequestNet(t), &bubble.Link{RTT: requestRTT}
+		n.SetLink(link)
+		n.AddEdge(n.options, "S").Join(n.Router("A"))
+		wait(5)
+		n.prepare("S", secondSelector)
+		n.serve("B", "service", "news", false)
+		local, s := logNumbers(n.at("S"), "local", rawclient.ReceiverOptions{Credit: 100}), n.at("S")
+		toLocal, out := s.MustSender("local", rawclient.SenderOptions{}), s.MustSender("service", rawclient.SenderOptions{})
+		wait(1)
+
+		link.Stall(20 * time.Second)
+		for _, within := range []time.Duration{3 * time.Second, 0, 0} {
+			o := withSelector("k = 0")
+			o.Name = time.Now().String()
+			s.MustReceiver("news", o)
+			n.check(toLocal.Send(request("local", 100), false))
+			time.Sleep(within + time.Millisecond)
+			local.want(t, "a receiver at the edge router", 0)
+		}
+		wait(20)
+		in := n.subscribe(s, secondSelector)
+		n.check(out.Send(request("service", 100), false))
+		n.wantReply(in, roundTrips(3))
+	})
 }
 
 // Thousands of other attaches keep the control planes busy, and each is followed by a message.

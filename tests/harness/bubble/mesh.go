@@ -10,7 +10,9 @@ import (
 
 	"sluice/amqp/amqptest"
 	"sluice/buffers"
+	"sluice/router/address"
 	"sluice/router/control/config"
+	"sluice/router/forward"
 )
 
 // A Mesh is all routers in a test's bubble.
@@ -173,6 +175,14 @@ func (m *Mesh) Idle() {
 	}
 }
 
+// waitsForRoute reports whether messages wait for another router, which they do until its route is withdrawn.
+func (r *Router) waitsForRoute() (waits bool) {
+	r.Inside().Shared.Table.All(func(a *forward.Address) {
+		waits = waits || a.Key[0] == byte(address.Router) && a.View().Waiting > 0
+	})
+	return waits
+}
+
 // finish ends peers, connectors and routers, in this order, and checks that nothing is
 // left of them.
 func (m *Mesh) finish() {
@@ -187,7 +197,7 @@ func (m *Mesh) finish() {
 		c.Cut()
 	}
 	for _, r := range m.routers {
-		if r.Connections() > 0 {
+		if r.Connections() > 0 || r.waitsForRoute() {
 			time.Sleep(time.Minute) // something may wait for a time-out
 		}
 		if n := r.Connections(); n != 0 {

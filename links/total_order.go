@@ -280,6 +280,18 @@ func (d *Delivery) Displace(by *transport.Conn) {
 	}
 }
 
+// regainPlace ends a displacement if the bid for c allows it, and c has not come back meanwhile.
+func (p *streamPart) regainPlace(c *Copy, bid totalorder.Signal) {
+	if p.ended.Load() || !p.Fits(bid) {
+		return
+	}
+	p.d.mu.Lock()
+	defer p.d.mu.Unlock()
+	if slices.Contains(p.d.copies, c) && c.relayed {
+		p.displaced.Store(false)
+	}
+}
+
 // cameBack is for a part whose only copy has been given back.
 func (p *streamPart) cameBack(by *transport.Conn) {
 	if k := p.currentTicket(); k == nil || p.begun.Load() || p.ended.Load() {

@@ -101,9 +101,7 @@ func (s *Sender) hearSignal(f *frames.Flow) {
 	}
 	o := c.d.part
 	postCall(o.r.Conn(), s.conn, func() {
-		if o.Fits(g) {
-			o.displaced.Store(false)
-		}
+		o.regainPlace(c, g)
 		o.FromNext(nextRouter{c, s}, g, clock.Now())
 		o.r.current.ordered.review()
 	})

@@ -31,10 +31,10 @@ func TestProblems_WrongSpelling(t *testing.T) {
 	onTopicPaths(t, topicOptions, func(p topicPath) {
 		for source, advice := range map[string]string{
 			"t/+/temp": `Write "t/*/temp" instead.`, "t.c.>": `Write "t.c.#" instead.`, "$share/g/t/+": `Write "$share/g/t/*" instead.`,
-			"topic://t.d": `Write "t.d" instead, in senders and receivers.`, "topic://t.e.*": `Write "t.e.*" instead`, "queue://t.d": `Write "t.d"`,
+			"topic://t.d": `Write "t.d" instead, in senders and receivers.`, "topic://t.e.*": `Write "t.e.*" instead, and remove the scheme`, "queue://t.d": `Write "t.d"`,
 			"topic://t/alarm": `Write "t/alarm"`, "queue://a/b": `Write "a/b"`, "$queue/t/a": `Write "$share/queue/t/a"`, "$share/t/a": `Write "$share/workers/t/a"`,
 			"t::g": `Write "$share/g/t"`, "/topic/t.a": `Write "t.a"`,
-			"topic://q": `an address section with pattern: "q" and distribution: topic`, "q/+": `pattern: "q/*"`,
+			"topic://q": `an address section with pattern: "q" and distribution: topic (it must cover no queue`, "t.a,t.b": "with another link", "q/+": `pattern: "q/*"`,
 			"queue://q": "", "topic/q": "", "t/c++": "", "amqp://host/t/a": "", "$share/g/t/#": "",
 		} {
 			in := p.far.Receiver("in", source, 10)

@@ -30,7 +30,7 @@ func (f *finding) subscriptionLosses() {
 		f.add(measure.Problem{
 			Kind: measure.SubscriptionLoss, Type: "router.address", Entity: l.Key, Name: name, Key: l.Key, Since: f.began(measure.SubscriptionLoss, l.Key, 0),
 			Text:    fmt.Sprintf("subscription %q has lost %s at router %s; the last one %s", told(name), count, f.Router.ID, l.Cause),
-			Advice:  "Senders may have seen accepted from other subscriptions. Check its receivers; this clears ten minutes after the last loss. See the counts",
+			Advice:  "Senders may have seen accepted from other subscriptions. Check its receivers and the routers on their way; this clears ten minutes after the last loss. See the counts",
 			Command: "sluice stat subscriptions",
 		})
 	}

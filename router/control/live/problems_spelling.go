@@ -191,7 +191,12 @@ func (f *finding) respell(tenant string, t *spelling.Translation) string {
 	if right := t.String(); len(right) <= maxAdvised {
 		advice = fmt.Sprintf("Write %q instead", right)
 	}
-	if t.Scheme {
+	switch {
+	case t.List:
+		advice += ", with another link for each other topic"
+	case t.Scheme && subscription.IsPattern(t.Address):
+		advice += ", and remove the scheme in senders too"
+	case t.Scheme:
 		advice += ", in senders and receivers"
 	}
 	if (t.Topic || t.Wildcard) && !f.topicsOf(tenant)(t.Address) {

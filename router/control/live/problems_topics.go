@@ -91,14 +91,17 @@ func (f *finding) mismatches(suspects []*suspect) {
 // addressSection describes the configuration that gives an address or pattern a distribution. A name
 // that is long, or no valid pattern, is covered by its leading words.
 func addressSection(name string, d config.Distribution) string {
-	attribute := "pattern"
+	attribute, caution := "pattern", ""
+	if d == config.Topic {
+		caution = " (it must cover no queue, since a topic discards what has no receiver)"
+	}
 	for text := name; text != ""; attribute = "prefix" {
 		if _, err := address.ParsePattern(text); err == nil && len(text) <= maxTold && utf8.ValidString(text) {
-			return fmt.Sprintf("an address section with %s: %s and distribution: %v", attribute, config.Quote(text), d)
+			return fmt.Sprintf("an address section with %s: %s and distribution: %v%s", attribute, config.Quote(text), d, caution)
 		}
 		text = text[:max(strings.LastIndexAny(text[:min(len(text), maxTold+1)], "./"), 0)]
 	}
-	return fmt.Sprintf("an address section for it with distribution: %v", d)
+	return fmt.Sprintf("an address section for it with distribution: %v%s", d, caution)
 }
 
 // routersWithoutTopics reports interior neighbours that do not publish to the

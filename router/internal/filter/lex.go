@@ -99,6 +99,9 @@ func (p *parser) remedy(s string, afterName bool) string {
 	case afterName && p.sql && r == '[':
 		return "; elements of lists and maps are not supported"
 	case afterName && r != ';', r == '`', r == '[':
+		if _, sql := sqlSections[p.lastText()]; sql && !p.sql {
+			return "; a field like p.subject needs an SQL filter, or its JMS name, such as JMSType"
+		}
 		return "; write a name with special characters like " + p.form.name("event.type")
 	}
 	return ""
@@ -164,4 +167,12 @@ func join(tokens []token, space func(a, b token) bool) string {
 		s.WriteString(t.text)
 	}
 	return s.String()
+}
+
+// lastText is the text of the token before the present position; empty at the start.
+func (p *parser) lastText() string {
+	if p.tok.text != "" || len(p.taken) == 0 {
+		return p.tok.text
+	}
+	return p.taken[len(p.taken)-1].text
 }

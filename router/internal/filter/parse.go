@@ -343,6 +343,8 @@ func (p *parser) number(negative bool) *node {
 	switch {
 	case errors.Is(err, strconv.ErrRange):
 		p.fail(p.tok, "the number %.40q is out of range", p.tok.text)
+	case err != nil && !p.sql && p.tok.text[0] == '0' && strings.Trim(p.tok.text, "0123456789") == "":
+		p.fail(p.tok, "the literal %.40q is malformed, since a leading zero makes it octal; remove that, or put a string in single quotes", p.tok.text)
 	case err != nil:
 		p.fail(p.tok, "the literal %.40q is malformed", p.tok.text)
 	default:

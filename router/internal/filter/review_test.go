@@ -123,6 +123,7 @@ func TestUnsupportedSQLIsRefused(t *testing.T) {
 
 func TestRefusalsNameTheSpelling(t *testing.T) {
 	for text, want := range map[string]string{
+		`p.subject = 'a'`: "JMSType", `zip = 08540`: "octal",
 		`event.type = 'a'`: `"event.type"`, `cloudEvents:type = 'a'`: `"event.type"`, "`a` = 1": `"event.type"`, `[a] = 1`: `"event.type"`,
 		`x-tenant LIKE 'a%'`: `"x-tenant"`, `a IN ("x")`: "single quotes", `a = ‘x’`: "single quotes", `a && b`: "AND", `a || b`: "OR", `!a`: "NOT",
 	} {

@@ -19,6 +19,7 @@ type Translation struct {
 	Wildcard  bool // it has another product's wildcard
 	Scheme    bool // it has topic:// or queue://
 	LosesWord bool // the word after the scheme is taken for a host
+	List      bool // Address is the first of several
 }
 
 // String returns the source or target to write.
@@ -150,7 +151,7 @@ func (t *Translation) topicForms(isTopic func(string) bool) {
 		}
 	}
 	if first, others, list := strings.Cut(t.Address, ","); list && isTopic(first) && isTopic(strings.TrimSpace(others)) {
-		t.Address = first
+		t.Address, t.List = first, true
 		t.because("it is one name, not a list; use a link for each topic")
 	}
 }

@@ -61,8 +61,14 @@ func (c *confirmation) pending() bool { return c != nil && !c.ended }
 
 // Subscribed tells that the peer has got a new subscription. It is called under the lock of c.
 func (p *Peer) Subscribed(c *transport.Conn, by Confirmer) {
+	if p.fence == nil {
+		p.fence = new(fence)
+	}
 	p.fence.confirmer, p.fence.until, p.fence.asked = by, c.Now+int64(fenceTime), nil
 }
+
+// active reports whether messages may have to wait. F may be nil.
+func (f *fence) active() bool { return f != nil && f.until != 0 }
 
 // await returns what a message to this address has to wait for, and has w told of its end; nil for nothing.
 func (f *fence) await(conn *transport.Conn, key fenceKey, w fenced) *confirmation {
@@ -149,8 +155,8 @@ type departure struct {
 
 // withhold keeps the messages of a link that ends from being forwarded, if they still have to wait.
 func (r *Receiver) withhold() {
-	f := &r.peer.fence
-	if f.confirmer == nil || f.withheld+r.waiting > maxWithheldBytes || buffers.Short() {
+	f := r.peer.fence
+	if f == nil || f.withheld+r.waiting > maxWithheldBytes || buffers.Short() {
 		return
 	}
 	d := &departure{r: r, bytes: r.waiting}

@@ -53,7 +53,7 @@ type Peer struct {
 
 	ordering *ordering     // nil until it is needed
 	feeds    *summaryFeeds // likewise
-	fence    fence         // of a client
+	fence    *fence        // of a client; nil before its first subscription
 }
 
 // ClientPeer is a client or a broker. ID is the id of this router.

@@ -62,7 +62,7 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 		first:   first,
 		payload: payload,
 	}
-	if first && r.peer.fence.until != 0 {
+	if first && r.peer.fence.active() {
 		r.awaitConfirmation(&f)
 	}
 	if r.Held() || len(r.backlog) > 0 || first && r.defers(&f) {
@@ -80,7 +80,7 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 		return nil
 	}
 	err := r.pull(&f)
-	if r.anonymous && r.peer.fence.until != 0 {
+	if r.anonymous && r.peer.fence.active() {
 		r.run = nil // Join would let a message to another address pass the fence
 	}
 	return err

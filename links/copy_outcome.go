@@ -144,6 +144,9 @@ func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 	if c.keptForPeer() && c.told == 0 {
 		return // the message may wait at the other router, and come back
 	}
+	if c.keptForRefusal() {
+		return // the subscription needs the outcome
+	}
 	if j := c.to.journal; j != nil && (j.records[c] != nil || c.state == copyBegun) {
 		return // the journal needs the outcome
 	}

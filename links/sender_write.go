@@ -250,7 +250,7 @@ func (s *Sender) settlement(t *frames.Transfer, c *Copy) {
 		return // the journal needs the outcome
 	}
 	if s.outlet != nil && !c.keptForPeer() && (s.way == nil || !s.peer.Sure) {
-		t.Settled = d.presettled != 0 || s.settles == amqp.SenderSettleSettled || d.Settled()
+		t.Settled = d.presettled != 0 || s.settles == amqp.SenderSettleSettled || d.Settled() && !c.keptForRefusal()
 		return
 	}
 	t.Settled = s.peer.Dispatch != nil && c.prefix == "" && (d.presettled != 0 || d.Settled())

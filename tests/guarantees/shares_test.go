@@ -35,6 +35,7 @@ var shareScenarios = []struct {
 	{name: "RollingRestart", run: rollingRestart},
 	{name: "Poison", run: poisonMessage},
 	{name: "SenderLeft", run: refusedAfterSenderLeft},
+	{name: "SenderLeftEarlier", run: sentAfterSenderLeft},
 	{name: "LastWorkerLeaves", run: shareEnds},
 	{name: "Expiry", run: shareExpiry},
 	{name: "WorkerDiesInStream", run: workerDiesInStream},
@@ -256,6 +257,22 @@ func refusedAfterSenderLeft(r *shareRun) {
 	second := r.worker(r.near, billing, 10, 0)
 	r.sleep(propagation)
 	first.quit()
+	r.awaitEachOnce(10, second)
+	r.wantLost(0, "")
+}
+
+// Messages whose sender has left before their turn are kept like any other.
+func sentAfterSenderLeft(r *shareRun) {
+	first := r.holder(r.far, 0)
+	s := r.publish(10)
+	r.sleep(propagation)
+	s.close()
+	r.sleep(propagation)
+	first.grant(10, false)
+	r.awaitReceived(timeout, 10, first)
+	second := r.worker(r.far, billing, 10, 0)
+	r.sleep(propagation)
+	first.conn.abort()
 	r.awaitEachOnce(10, second)
 	r.wantLost(0, "")
 }

@@ -2,12 +2,49 @@ package links
 
 import (
 	"bytes"
+	"slices"
 
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 )
 
 // Routers tell each other more than the standard outcomes can, in the message-annotations of modified.
+
+// outcomeKeys are those annotations.
+var outcomeKeys = [...]string{keyReleased, keyReturned, keyWorkers, keyCrashes, keyLost, keyUnmatched, keyEdgeOnly}
+
+func hasOutcomeKey(encoded []byte) bool {
+	return slices.ContainsFunc(outcomeKeys[:], func(key string) bool { return bytes.Contains(encoded, []byte(key)) })
+}
+
+// believed returns an outcome of the peer without what only routers may say.
+func (p *Peer) believed(outcome messaging.DeliveryState) messaging.DeliveryState {
+	if outcome.Kind != messaging.StateModified || p.Router || !hasOutcomeKey(outcome.Raw) {
+		return outcome
+	}
+	return withoutOutcomeKeys(outcome)
+}
+
+// withoutOutcomeKeys drops the annotations that have such a key anywhere in them, since says looks no closer.
+func withoutOutcomeKeys(outcome messaging.DeliveryState) messaging.DeliveryState {
+	f, entries, _ := annotationsOf(outcome)
+	b, mark := encoding.BeginMap(nil)
+	items := 0
+	for at := 0; at < len(entries); {
+		end := after(entries, after(entries, at, len(entries)), len(entries))
+		if end < 0 {
+			break
+		}
+		if !hasOutcomeKey(entries[at:end]) {
+			b, items = append(b, entries[at:end]...), items+2
+		}
+		at = end
+	}
+	if b = encoding.EndMap(b, mark, items); items == 0 || hasOutcomeKey(b) {
+		b = nil
+	}
+	return messaging.Modified(f.DeliveryFailed, f.UndeliverableHere, b)
+}
 
 // withEntry returns a modified outcome with one more annotation. Value is encoded.
 func withEntry(outcome messaging.DeliveryState, key string, value []byte) messaging.DeliveryState {

@@ -12,6 +12,7 @@ import (
 func FuzzOutcomeAnnotations(f *testing.F) {
 	for _, s := range []messaging.DeliveryState{
 		deliveryFailed, releasedByReceiver, withNumber(returnedAfterLoss, keyCrashes, 3), wrapLost(messaging.Released), wrapLost(unmatched),
+		wrapLost(wrapLost(deliveryFailed)), edgeOnly, unmatched,
 	} {
 		f.Add(s.Raw, uint64(1)<<40)
 	}
@@ -21,8 +22,11 @@ func FuzzOutcomeAnnotations(f *testing.F) {
 		if err != nil || outcome.Kind != messaging.StateModified {
 			return
 		}
-		if inner, lost := unwrapLost(outcome); lost && inner.Kind == messaging.StateAccepted {
-			t.Errorf("%x turns a loss into accepted", raw)
+		if inner, lost := unwrapLost(outcome); lost && (inner.Kind == messaging.StateAccepted || says(&inner, keyLost)) {
+			t.Errorf("%x turns a loss into %x", raw, inner.Raw)
+		}
+		if got := new(Peer).believed(outcome); hasOutcomeKey(got.Raw) {
+			t.Errorf("%x of a client is believed as %x", raw, got.Raw)
 		}
 		cutNumber(outcome, keyCrashes)
 		before, entries, _ := annotationsOf(outcome)

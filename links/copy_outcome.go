@@ -15,7 +15,7 @@ func (c *Copy) Link() transport.Link { return c.to }
 
 // Disposed implements transport.Unsettled: a disposition of the receiver.
 func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
-	state := p.State
+	state := c.to.peer.believed(p.State)
 	if says(&state, keyEdgeOnly) {
 		if state = messaging.Released; c.multi || c.d.parent != nil {
 			state = unmatched
@@ -25,7 +25,7 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 		j.disposed(c, p)
 	}
 	if p.Settled && !state.IsTerminal() && state.Kind != messaging.StateOther { // which may be an outcome (§3.4)
-		state = c.to.outcome()
+		state = c.to.peer.believed(c.to.outcome())
 	}
 	if c.refused(p, state) {
 		return true

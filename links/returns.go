@@ -152,9 +152,15 @@ func (c *Copy) takeBack(failed bool) []*Delivery {
 // crossing translates an outcome from what the copy's receiver means by it to what the sender of
 // the message understands. A copy that gets here is not tried again.
 func (c *Copy) crossing(state messaging.DeliveryState) messaging.DeliveryState {
-	if inner, lost := unwrapLost(state); lost {
-		return wrapLost(c.crossing(inner))
+	state, lost := unwrapLost(state)
+	if state = c.translate(state); lost {
+		return wrapLost(state)
 	}
+	return state
+}
+
+// translate is crossing for an outcome without keyLost.
+func (c *Copy) translate(state messaging.DeliveryState) messaging.DeliveryState {
 	if c.returns() {
 		state, _ = cutEntry(state, keyWorkers)
 		state, _ = cutEntry(state, keyCrashes)

@@ -77,7 +77,10 @@ func unwrapLost(outcome messaging.DeliveryState) (_ messaging.DeliveryState, los
 	dec = encoding.NewDecoder(raw)
 	inner, err := messaging.DecodeDeliveryState(&dec)
 	if err != nil || !isFailure(&inner) {
-		return rest, true
+		inner = rest
+	}
+	if says(&inner, keyLost) { // no router nests them
+		inner = deliveryFailed
 	}
 	return inner, true
 }

@@ -11,7 +11,9 @@ import (
 // unmatched is the outcome of a message that no receiver's filter has selected. It is the weakest in
 // a tally, so that it hides no outcome of a real receiver. Only routers with Peer.Filters see it:
 // Delivery.Resolved tells everyone else accepted.
-var unmatched = modified(false, "x-opt-sluice.unmatched")
+var unmatched = modified(false, keyUnmatched)
+
+const keyUnmatched = "x-opt-sluice.unmatched"
 
 func isUnmatched(state *messaging.DeliveryState) bool {
 	return state.Kind == messaging.StateModified && bytes.Equal(state.Raw, unmatched.Raw)

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"sluice/amqp"
+	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
@@ -36,6 +38,7 @@ var shareScenarios = []struct {
 	{name: "Poison", run: poisonMessage},
 	{name: "SenderLeft", run: refusedAfterSenderLeft},
 	{name: "SenderLeftEarlier", run: sentAfterSenderLeft},
+	{name: "ForgedOutcome", run: forgedOutcome},
 	{name: "LastWorkerLeaves", run: shareEnds},
 	{name: "Expiry", run: shareExpiry},
 	{name: "WorkerDiesInStream", run: workerDiesInStream},
@@ -275,6 +278,25 @@ func sentAfterSenderLeft(r *shareRun) {
 	first.conn.abort()
 	r.awaitEachOnce(10, second)
 	r.wantLost(0, "")
+}
+
+// A worker cannot speak as a router. Its other annotations reach the sender.
+func forgedOutcome(r *shareRun) {
+	r.monitor.leave()
+	own := encoding.Map{{Key: refusalKey, Value: refusalText}}
+	want := messaging.Modified(true, true, mustEncode(own))
+	keys := []amqp.Symbol{"lost", "released", "returned", "workers", "crashes", "unmatched", "edge-only"}
+	outcome := want
+	r.refuser(r.far, outcome).decide = func() messaging.DeliveryState { return outcome }
+	for i, key := range keys {
+		forged := encoding.Map{{Key: "x-opt-sluice." + key, Value: messaging.AppendDeliveryState(nil, messaging.Released)}}
+		outcome = messaging.Modified(true, true, mustEncode(append(forged, own...)))
+		r.wantOutcomes(r.publish(1), messaging.StateModified)
+		if got := r.messages[i].outcomeRaw; !bytes.Equal(got, want.Raw) {
+			r.Errorf("with %s the outcome is %q, want %q", key, got, want.Raw)
+		}
+	}
+	r.wantLost(len(keys), "undeliverable")
 }
 
 // What a subscription loses by ending is still known when it begins again.

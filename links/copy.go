@@ -174,6 +174,9 @@ func (c *Copy) stopReading(by *transport.Conn, e copyEvent) {
 		if n, bytes, last := c.depart(by); last {
 			c.to.collectDeparted(d.from, n, bytes)
 		}
+		if c.leavesAccountEarly() {
+			c.uncharge(by)
+		}
 		return
 	}
 	if e != returned {

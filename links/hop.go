@@ -17,6 +17,9 @@ type Hop struct {
 	transit bool // for messages that pass by on their way to another router
 	ways    atomic.Pointer[[]*Way]
 
+	// Redelivers is Peer.Redelivers for an interior router that messages are sent to by name.
+	Redelivers atomic.Bool
+
 	mu      mutex[Hop]           // guards the field below
 	waiting map[*Outlet]struct{} // whose addresses are told when the ways have changed
 }

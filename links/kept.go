@@ -7,6 +7,9 @@ import (
 
 // What is kept for the loss of a receiver may grow to its credit, within a quota. An outlet that has reached
 // that has no room, so nothing is ever sent that could not be sent again.
+//
+// The quota is for one receiver, so its own router applies it. What the routers before that one keep is bounded
+// by the memory quota of the senders. Only the receivers behind an older router count as one.
 
 const (
 	// leastKept is the quota however little memory is free.
@@ -27,7 +30,21 @@ func keptQuota() int64 {
 // Kept returns the bytes that are kept for the loss of the receiver, and whether they have reached the quota.
 func (o *Outlet) Kept() (bytes int64, full bool) {
 	bytes = o.kept.Load()
-	return bytes, bytes >= leastKept && bytes >= keptQuota()
+	return bytes, bytes >= leastKept && bytes >= keptQuota() && !o.delegatesQuota()
+}
+
+// delegatesQuota reports whether the outlet leads to a router that applies the quota to each of its receivers.
+func (o *Outlet) delegatesQuota() bool {
+	if o.hop != nil {
+		return o.hop.Redelivers.Load()
+	}
+	return o.link.peer.Redelivers
+}
+
+// leavesAccountEarly reports whether the copy counts at its hop only until it has been written. The mark of
+// that account would otherwise be a quota that all receivers there share.
+func (c *Copy) leavesAccountEarly() bool {
+	return c.keep >= KeepForLoss && !c.countsWritten() && c.outlet.delegatesQuota()
 }
 
 // keepsTooMuch reports whether the quota is reached, and then has keptLess tell the address when it is not.

@@ -46,6 +46,9 @@ type Peer struct {
 	Turns bool
 	// Losses says that the peer is an edge router which knows the outcome of a lost stream (subscription_loss.go).
 	Losses bool
+	// Redelivers says that the peer is a router of an edge connection which applies the redelivery quota to its own
+	// receivers (kept.go), and knows the annotations of attempts.go.
+	Redelivers bool
 	// Private keeps links from being told to other routers.
 	Private bool
 	// Cost is that of the way to receivers at the peer.

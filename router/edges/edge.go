@@ -70,6 +70,7 @@ func (e *Edge) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	e.peer.Filters = slices.Contains(peer.OfferedCapabilities, qd.CapFilters)
 	e.peer.FilterParts = slices.Contains(peer.OfferedCapabilities, qd.CapFilterParts)
 	e.peer.Turns = slices.Contains(peer.OfferedCapabilities, qd.CapTurns)
+	e.peer.Redelivers = slices.Contains(peer.OfferedCapabilities, qd.CapRedelivery)
 	e.peer.Losses = slices.Contains(peer.OfferedCapabilities, qd.CapLosses)
 	e.clients = admission.NewClient(e.Edges.Router, e.Budgets, e.peer, links.EdgeUplink)
 	e.clients.ForRouter()

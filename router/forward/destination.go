@@ -38,6 +38,7 @@ type Destination struct {
 	takesCredit bool            // messages take credit
 	drains      bool            // the link waits to hear that nothing is left for it
 	midStream   uint8           // see occupiedSweeps
+	atQuota     bool            // see checkQuota
 	limit       amqp.SequenceNo // where the credit ends, as of the last flow
 	bound       amqp.SequenceNo // delivery-count when all that is bound has been sent
 	lane        *lane           // what waits for it at a multicast address; nil until something does
@@ -127,9 +128,10 @@ func (s *Destination) spent(l *lane, d *links.Delivery) bool {
 	return s.address.share.withholds(l) && !s.drains
 }
 
-// left is the credit of a receiver that is not used up. That of one which is skipped or occupied does not count.
+// left is the credit of a receiver that is not used up. That of one which is skipped, occupied or at its
+// quota does not count.
 func (s *Destination) left() int32 {
-	if s.lag.isSkipped() || s.occupied() {
+	if s.lag.isSkipped() || s.occupied() || s.atQuota {
 		return 0
 	}
 	return max(s.limit.Sub(s.bound), 0)
@@ -221,6 +223,9 @@ func (s *Destination) Room(by *transport.Conn) {
 	a := s.address
 	a.mu.Lock()
 	s.checkOccupied(by)
+	if s.atQuota {
+		s.checkQuota(by)
+	}
 	a.dests.offer(s)
 	a.fill(s, by)
 	s.askAgain(by)

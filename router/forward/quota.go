@@ -1,22 +1,43 @@
 package forward
 
-import "sluice/links"
+import (
+	"sluice/amqp/transport"
+	"sluice/links"
+)
 
 // Receivers whose unsettled messages have reached their quota (links/kept.go).
 
-// sweepQuotas offers messages to receivers whose quota may have grown with the free memory. It reports
-// whether there are any.
+// sweepQuotas finds receivers that have reached their quota, and offers messages to those whose quota may have
+// grown with the free memory. It reports whether there are any.
 func (a *Address) sweepQuotas() (found bool) {
-	if a.waits.count == 0 || a.retained.Load() == 0 {
+	if !a.Redeliver {
 		return false
 	}
 	for _, s := range a.dests.list {
-		if bytes, full := s.Kept(); bytes >= littleBytes && !full && s.credit() > 0 {
+		found = s.checkQuota(nil) || found
+		if bytes, full := s.Kept(); a.waits.count > 0 && bytes >= littleBytes && !full && s.credit() > 0 {
 			a.dests.offer(s)
 			found = true
 		}
 	}
 	return found
+}
+
+// checkQuota sets the credit of a receiver aside while it is at its quota, and reports whether that has changed.
+// Other routers would otherwise send messages for it that their own receivers could take.
+func (s *Destination) checkQuota(by *transport.Conn) (changed bool) {
+	_, full := s.Kept()
+	if full = full && !s.far() && s.AwaitRoom(); full == s.atQuota {
+		return false
+	}
+	before := s.left()
+	s.atQuota = full
+	if s.recount(before); full {
+		s.address.metering.creditFell()
+	} else {
+		s.address.share.credited(s, s.left(), by)
+	}
+	return true
 }
 
 // A FullReceiver has credit, and gets no messages until it settles some.

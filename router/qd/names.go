@@ -29,6 +29,8 @@ const (
 	CapTurns amqp.Symbol = "sluice.turns"
 	// CapLosses is of sluice: see links.Peer.Losses.
 	CapLosses amqp.Symbol = "sluice.losses"
+	// CapRedelivery is of sluice: see links.Peer.Redelivers.
+	CapRedelivery amqp.Symbol = "sluice.redelivery"
 )
 
 // Capabilities of termini.

@@ -115,6 +115,7 @@ func (u *Uplink) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	u.peer.Filters = slices.Contains(peer.OfferedCapabilities, qd.CapFilters)
 	u.peer.FilterParts = slices.Contains(peer.OfferedCapabilities, qd.CapFilterParts)
 	u.peer.Turns = slices.Contains(peer.OfferedCapabilities, qd.CapTurns)
+	u.peer.Redelivers = slices.Contains(peer.OfferedCapabilities, qd.CapRedelivery)
 	u.confirms = slices.Contains(peer.OfferedCapabilities, confirm.Capability)
 	u.way = links.NewWay(c, u.Budgets, u.peer, func(s *links.Sender) error { return qd.Stream(c, s) })
 	u.past.Way = u.way

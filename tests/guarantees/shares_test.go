@@ -410,6 +410,41 @@ func keepsWithinQuota(r *shareRun, source, target string) {
 	}
 }
 
+// Each worker has a quota of its own, wherever it is. Those that hold much, or have reached theirs with credit
+// to spare, leave the rest to a free one.
+func TestRedeliveryQuotaIsPerWorker(t *testing.T) {
+	const senders, each = 5, 150
+	for name, credits := range map[string][]int{"Together": {340, 340}, "Alone": {1000}} {
+		for _, p := range []path{paths[0], paths[1], paths[3]} { // an uplink's credit is less than that
+			t.Run(name+"/"+p.name, func(t *testing.T) {
+				executeWithoutLedger(t, cell{path: p, size: size{bytes: 100_000}}, func(run *run) {
+					r := &shareRun{run: run}
+					var holders []*worker
+					for _, credit := range credits {
+						holders = append(holders, r.holder(r.far, credit))
+					}
+					for range senders {
+						r.publish(each)
+					}
+					r.sleep(5 * time.Second)
+					rest := senders * each
+					for _, w := range holders {
+						rest -= len(w.received)
+					}
+					if rest < 50 {
+						r.Fatalf("the holders have left only %d messages", rest)
+					}
+					at := r.far
+					if len(holders) == 1 {
+						at = r.near
+					}
+					r.awaitEachOnce(rest, r.worker(at, billing, 10, 0))
+				})
+			})
+		}
+	}
+}
+
 // A worker that settles only after its drain would wait for ever if the drain waited for its quota.
 func TestDrainEndsAtRedeliveryQuota(t *testing.T) {
 	const senders, each = 3, 70

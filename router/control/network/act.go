@@ -39,6 +39,7 @@ func (n *Network) act(now time.Time) {
 				n.speaks(o.Router, true)
 			case o.Key == confirmsPrefix+o.Router && o.Treatment == mesh.TreatmentFlood:
 				n.confirmations.routers[o.Router] = struct{}{}
+				n.noteRedelivery(o.Router)
 			default:
 				n.add(o)
 			}
@@ -50,6 +51,7 @@ func (n *Network) act(now time.Time) {
 			}
 			if o.Key == confirmsPrefix+o.Router {
 				delete(n.confirmations.routers, o.Router)
+				n.noteRedelivery(o.Router)
 			}
 			if r := n.reach[o.Key]; r != nil {
 				r.unset(o.Router)

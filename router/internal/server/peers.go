@@ -52,7 +52,8 @@ func (s *Server) trunk(c *connection, cfg *transport.Config, l *config.Limits) a
 
 // edge is an interior router for an edge router, and the other way round.
 func (s *Server) edge(c *connection, cfg *transport.Config, l *config.Limits) admission.Peer {
-	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit, qd.CapFilters, qd.CapFilterParts, qd.CapTurns, confirm.Capability, tether.Capability)
+	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit, qd.CapFilters, qd.CapFilterParts, qd.CapTurns, qd.CapRedelivery,
+		confirm.Capability, tether.Capability)
 	c.say(qd.PropAnnotations, int32(1))
 	if s.Uplinks != nil {
 		cfg.OfferedCapabilities = append(cfg.OfferedCapabilities, qd.CapLosses)

@@ -17,11 +17,13 @@ import (
 // first router pauses and begins the next round. It gives up when the same workers have refused it in maxRounds
 // rounds in a row. A worker that leaves or joins makes them other workers, so restarts use nothing up.
 //
-// A message is also given up when maxCrashes workers have died with it as their oldest one.
+// A message is also given up when maxCrashes workers have died with it as their oldest one, and after
+// maxDeliveries in all, whatever has ended them.
 
 const (
-	maxRounds  = 5
-	maxCrashes = 10
+	maxRounds     = 5
+	maxCrashes    = 10
+	maxDeliveries = 1000
 
 	// firstTimeout is how many sweeps a round waits for workers that have no credit. Each such wait doubles it.
 	firstTimeout = 3
@@ -30,8 +32,9 @@ const (
 
 // Message-annotations of modified outcomes, with a ulong. Older routers ignore them.
 const (
-	keyWorkers = "x-opt-sluice.workers" // identifies the workers that have refused the message
-	keyCrashes = "x-opt-sluice.crashes" // how many have died with it
+	keyWorkers    = "x-opt-sluice.workers"    // identifies the workers that have refused the message
+	keyCrashes    = "x-opt-sluice.crashes"    // how many have died with it
+	keyDeliveries = "x-opt-sluice.deliveries" // how often workers have had it
 )
 
 // Values of keyWorkers that identify nobody.
@@ -51,6 +54,7 @@ var workerSeed = maphash.MakeSeed()
 //	RoundOpen   the others take too long                     RoundNone, or RoundFinal at another router
 //	RoundPaused a sweep                                      RoundNone
 //	any         maxCrashes workers have died with it         RoundFinal
+//	any         workers have had it maxDeliveries times      RoundFinal
 type Round uint8
 
 const (
@@ -74,7 +78,17 @@ type attempts struct {
 	complete bool                    // this round is
 	sweeps   int                     // that it has waited for in this round
 	timeouts int                     // rounds that have ended by waiting
-	crashes  uint64
+	history
+}
+
+// A history counts the attempts that have come to nothing. It goes back with the message to its first router.
+type history struct{ crashes, deliveries uint64 }
+
+// cutHistory returns a router's outcome without the annotations of withHistory, and what they say.
+func cutHistory(outcome messaging.DeliveryState) (rest messaging.DeliveryState, h history) {
+	rest, h.crashes, _ = cutNumber(outcome, keyCrashes)
+	rest, h.deliveries, _ = cutNumber(rest, keyDeliveries)
+	return rest, h
 }
 
 func (d *Delivery) attempted() *attempts {
@@ -108,7 +122,7 @@ func (d *Delivery) Review(outlets iter.Seq[*Outlet], sweep bool) Round {
 	switch {
 	case t == nil:
 		return RoundNone
-	case t.crashes >= maxCrashes:
+	case t.crashes >= maxCrashes, t.deliveries >= maxDeliveries:
 		t.round, t.refusals = RoundFinal, nil
 	case t.round == RoundPaused && sweep:
 		t.nextRound()
@@ -179,24 +193,30 @@ func (d *Delivery) Returning() messaging.DeliveryState {
 	case !d.returns():
 		return t.outcome
 	case !t.complete:
-		return d.withCrashes(withNumber(modified(d.failures > 0, keyReturned), keyWorkers, someWorkers))
+		return d.withHistory(withNumber(modified(d.failures > 0, keyReturned), keyWorkers, someWorkers))
 	case t.outcome.Kind == messaging.StateReleased:
-		return d.withCrashes(withNumber(modified(d.failures > 0, keyReleased), keyWorkers, t.workers))
+		return d.withHistory(withNumber(modified(d.failures > 0, keyReleased), keyWorkers, t.workers))
 	}
-	return d.withCrashes(withNumber(t.outcome, keyWorkers, t.workers))
+	return d.withHistory(withNumber(t.outcome, keyWorkers, t.workers))
 }
 
-// withCrashes adds their number to a modified outcome for the previous router.
-func (d *Delivery) withCrashes(outcome messaging.DeliveryState) messaging.DeliveryState {
-	if d.attempts == nil || d.attempts.crashes == 0 {
+// withHistory adds that to a modified outcome for the previous router.
+func (d *Delivery) withHistory(outcome messaging.DeliveryState) messaging.DeliveryState {
+	t := d.attempts
+	if t == nil {
 		return outcome
 	}
-	return withNumber(outcome, keyCrashes, d.attempts.crashes)
+	if t.crashes > 0 {
+		outcome = withNumber(outcome, keyCrashes, t.crashes)
+	}
+	return withNumber(outcome, keyDeliveries, t.deliveries)
 }
 
-func (d *Delivery) countCrashes(n uint64) {
-	if n > 0 {
-		d.attempted().crashes += min(n, maxCrashes)
+func (d *Delivery) addHistory(h history) {
+	if h != (history{}) {
+		t := d.attempted()
+		t.crashes += min(h.crashes, maxCrashes)
+		t.deliveries += min(h.deliveries, maxDeliveries)
 	}
 }
 
@@ -204,7 +224,7 @@ func (d *Delivery) countCrashes(n uint64) {
 type workerRefusal struct {
 	outcome messaging.DeliveryState // as the worker has given it
 	workers uint64
-	crashes uint64
+	history history
 	failed  bool // it counts in the delivery-count
 }
 
@@ -225,9 +245,11 @@ func (c *Copy) refusalIn(outcome messaging.DeliveryState) (r workerRefusal, is b
 	}
 	if !c.returns() {
 		r.outcome, r.workers = outcome.Clone(), maphash.Comparable(workerSeed, c.outlet)
+		r.history.deliveries = 1
 		return r, true
 	}
-	outcome, r.crashes, _ = cutNumber(outcome, keyCrashes)
+	outcome, r.history = cutHistory(outcome)
+	r.history.deliveries = max(r.history.deliveries, 1) // an older router does not count
 	if outcome, r.workers, is = cutNumber(outcome, keyWorkers); !is {
 		r.workers, is = unnamedWorkers, says(&outcome, keyReleased)
 	}
@@ -253,7 +275,7 @@ func (c *Copy) refused(p *transport.Disposition, outcome messaging.DeliveryState
 	c.part(p.ID, p.N, func(c *Copy) {
 		s.count(c, r.outcome.Kind)
 		for _, d := range c.takeBack(r.failed) {
-			d.countCrashes(r.crashes)
+			d.addHistory(r.history)
 			d.attempted().refusedBy(o, &r)
 			d.address.Retry(d, s.conn)
 		}

@@ -197,9 +197,12 @@ func (c *Copy) Lost(id amqp.DeliveryNumber, n int) {
 	s, shared := c.to, c.keep == KeepForRefusal
 	c.part(id, n, func(c *Copy) {
 		for _, d := range c.retry(by) {
-			if d.failures++; shared && s.crashed {
+			if d.failures++; shared {
+				d.addHistory(history{deliveries: 1})
+			}
+			if shared && s.crashed {
 				s.crashed = false // the later ones have only waited behind this one
-				d.countCrashes(1)
+				d.addHistory(history{crashes: 1})
 			}
 			d.address.Retry(d, by)
 		}

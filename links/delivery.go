@@ -38,7 +38,7 @@ type Delivery struct {
 	failures uint32
 	returned bool      // a router could not deliver the message, or a worker has refused it; likewise
 	moves    uint8     // see Readdress; likewise
-	attempts *attempts // nil until a worker has refused the message or died with it; likewise
+	attempts *attempts // nil until a worker has refused the message or left with it; likewise
 	// address is where the delivery was forwarded to. It is set under the lock of
 	// the sender's connection. While nobody has been chosen for any of it, it may change (MoveTo).
 	address Address
@@ -252,10 +252,12 @@ func (d *Delivery) Undelivered() messaging.DeliveryState {
 	switch {
 	case d.failures == 0 && d.branched:
 		return d.Declined()
+	case d.failures == 0 && d.attempts != nil && d.returns():
+		return d.withHistory(modified(false, keyReturned))
 	case d.failures == 0:
 		return messaging.Released
 	case d.returns():
-		return d.withCrashes(returnedAfterLoss)
+		return d.withHistory(returnedAfterLoss)
 	}
 	return messaging.Modified(true, false, nil)
 }

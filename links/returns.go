@@ -125,9 +125,17 @@ func (c *Copy) comesBack(outcome messaging.DeliveryState) bool {
 // comeBack gives the messages of the copy to their address again.
 func (c *Copy) comeBack(outcome messaging.DeliveryState) {
 	by, hop := c.to.conn, !c.returns()
-	_, crashes, _ := cutNumber(outcome, keyCrashes)
-	for _, d := range c.takeBack(outcome.Kind == messaging.StateModified) {
-		d.countCrashes(crashes)
+	var past history
+	failed := false
+	if outcome.Kind == messaging.StateModified {
+		f, _, _ := annotationsOf(outcome)
+		_, past = cutHistory(outcome)
+		if failed = f.DeliveryFailed; c.keep == KeepForRefusal {
+			past.deliveries = max(past.deliveries, 1) // an older router does not count
+		}
+	}
+	for _, d := range c.takeBack(failed) {
+		d.addHistory(past)
 		d.HopReturned = d.HopReturned || hop
 		d.address.TakeBack(d, by)
 	}
@@ -163,7 +171,7 @@ func (c *Copy) crossing(state messaging.DeliveryState) messaging.DeliveryState {
 func (c *Copy) translate(state messaging.DeliveryState) messaging.DeliveryState {
 	if c.returns() {
 		state, _ = cutEntry(state, keyWorkers)
-		state, _ = cutEntry(state, keyCrashes)
+		state, _ = cutHistory(state)
 	}
 	switch {
 	case state.Kind == messaging.StateReleased, says(&state, keyReleased) && c.returns():

@@ -285,7 +285,7 @@ func forgedOutcome(r *shareRun) {
 	r.monitor.leave()
 	own := encoding.Map{{Key: refusalKey, Value: refusalText}}
 	want := messaging.Modified(true, true, mustEncode(own))
-	keys := []amqp.Symbol{"lost", "released", "returned", "workers", "crashes", "unmatched", "edge-only"}
+	keys := []amqp.Symbol{"lost", "released", "returned", "workers", "crashes", "deliveries", "unmatched", "edge-only"}
 	outcome := want
 	r.refuser(r.far, outcome).decide = func() messaging.DeliveryState { return outcome }
 	for i, key := range keys {
@@ -407,6 +407,28 @@ func keepsWithinQuota(r *shareRun, source, target string) {
 	r.awaitEachOnce(n-30, second)
 	if texts := r.problems(measure.RedeliveryQuota); len(texts) > 0 {
 		r.Errorf("all is settled: %q", texts)
+	}
+}
+
+// A message is given up in the end even if each of its workers closes in order.
+func TestDeliveriesAreBounded(t *testing.T) {
+	const maxDeliveries = 1000
+	for _, p := range []path{paths[0], paths[1], paths[3]} {
+		t.Run(p.name, func(t *testing.T) {
+			executeWithoutLedger(t, cell{path: p, size: small}, func(run *run) {
+				r := &shareRun{run: run}
+				r.holder(r.near, 0) // keeps the subscription
+				r.holder(r.far, 0)
+				s := r.publish(1)
+				for range maxDeliveries {
+					w := r.holder(r.far, 1)
+					r.awaitReceived(timeout, 1, w)
+					w.close()
+				}
+				r.wantOutcomes(s, messaging.StateModified)
+				r.wantLost(1, "refused")
+			})
+		})
 	}
 }
 

@@ -30,7 +30,7 @@ const (
 	maxDoublings = 5
 )
 
-// Message-annotations of modified outcomes, with a ulong. Older routers ignore them.
+// Message-annotations of modified outcomes, with a ulong. Older routers do not get them.
 const (
 	keyWorkers    = "x-opt-sluice.workers"    // identifies the workers that have refused the message
 	keyCrashes    = "x-opt-sluice.crashes"    // how many have died with it
@@ -186,6 +186,10 @@ func (d *Delivery) Returning() messaging.DeliveryState {
 	switch {
 	case t == nil || len(t.refusals) == 0:
 		return d.Undelivered()
+	case d.returns() && !d.reportsAttempts() && t.outcome.Kind == messaging.StateReleased:
+		return modified(d.failures > 0, keyReleased)
+	case d.returns() && !d.reportsAttempts():
+		return t.outcome
 	case !d.returns() && t.outcome.Kind == messaging.StateReleased && d.failures == 0:
 		return d.Declined()
 	case !d.returns() && t.outcome.Kind == messaging.StateReleased:
@@ -200,10 +204,18 @@ func (d *Delivery) Returning() messaging.DeliveryState {
 	return d.withHistory(withNumber(t.outcome, keyWorkers, t.workers))
 }
 
+// MarkRedeliverable notes that the router which has sent the message by name has Hop.Redelivers. It is called
+// before the message is forwarded.
+func (d *Delivery) MarkRedeliverable() { d.keptThere = true }
+
+// reportsAttempts reports whether the previous router knows the annotations. An older one would pass them on
+// to the sender.
+func (d *Delivery) reportsAttempts() bool { return d.keptThere || d.from.peer.Redelivers }
+
 // withHistory adds that to a modified outcome for the previous router.
 func (d *Delivery) withHistory(outcome messaging.DeliveryState) messaging.DeliveryState {
 	t := d.attempts
-	if t == nil {
+	if t == nil || !d.reportsAttempts() {
 		return outcome
 	}
 	if t.crashes > 0 {

@@ -252,7 +252,7 @@ func (d *Delivery) Undelivered() messaging.DeliveryState {
 	switch {
 	case d.failures == 0 && d.branched:
 		return d.Declined()
-	case d.failures == 0 && d.attempts != nil && d.returns():
+	case d.failures == 0 && d.attempts != nil && d.returns() && d.reportsAttempts():
 		return d.withHistory(modified(false, keyReturned))
 	case d.failures == 0:
 		return messaging.Released

@@ -15,6 +15,7 @@ type envelope struct {
 	Priority  uint8
 	reentered bool             // this router has given it another address (branch.go)
 	shared    bool             // see MarkShared
+	keptThere bool             // see MarkRedeliverable
 	topic     string           // for the topic annotation, if this router adds it
 	Deadline  int64            // clock.Now after which the message is of no use; 0 for never
 	to        []byte           // the address in its properties; with an anonymous terminus

@@ -186,12 +186,16 @@ func (x *Exchange) TakeNamed(d *links.Delivery, by *transport.Conn) forward.Verd
 		}
 		return forward.GoesOn
 	}
-	if d.Origin == 0 || x.partner(d.Origin) == nil {
+	from := x.partner(d.Origin)
+	if d.Origin == 0 || from == nil {
 		return forward.Astray
 	}
 	switch credit, settled, ok := forward.Sign(to[len(x.prefix):]); {
 	case ok:
 		d.Strip(len(x.prefix)+forward.SignLen, credit, settled)
+		if from.Hop.Redelivers.Load() {
+			d.MarkRedeliverable()
+		}
 		return forward.GoesOn
 	case len(to) == len(x.prefix):
 		d.Own()

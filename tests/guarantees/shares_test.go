@@ -3,6 +3,7 @@ package guarantees
 import (
 	"bytes"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -436,6 +437,10 @@ func TestDeliveriesAreBounded(t *testing.T) {
 // to spare, leave the rest to a free one.
 func TestRedeliveryQuotaIsPerWorker(t *testing.T) {
 	const senders, each = 5, 150
+	t.Cleanup(func() { // the memory limits of later tests count what is live, and a pool takes two cycles
+		runtime.GC()
+		runtime.GC()
+	})
 	for name, credits := range map[string][]int{"Together": {340, 340}, "Alone": {1000}} {
 		for _, p := range []path{paths[0], paths[1], paths[3]} { // an uplink's credit is less than that
 			t.Run(name+"/"+p.name, func(t *testing.T) {

@@ -380,6 +380,18 @@ func TestRedeliveryQuota(t *testing.T) {
 	}
 }
 
+// quotaProblems waits for some. The quota follows the real heap, and a receiver is below it from a garbage
+// collection that raises it until the next sweep.
+func (r *shareRun) quotaProblems() []string {
+	for range 10 {
+		if texts := r.problems(measure.RedeliveryQuota); len(texts) > 0 {
+			return texts
+		}
+		r.sleep(sweepInterval)
+	}
+	return nil
+}
+
 func keepsWithinQuota(r *shareRun, source, target string) {
 	n := 170 * min(len(r.routers), 2) // the routers of one process add up their limits
 	r.sources = map[string]string{billing: source}
@@ -391,7 +403,8 @@ func keepsWithinQuota(r *shareRun, source, target string) {
 	}
 	n = n / 2 * len(senders)
 	r.sleep(3 * time.Second)
-	held, texts := len(first.received), r.problems(measure.RedeliveryQuota)
+	texts := r.quotaProblems()
+	held := len(first.received)
 	if held < 50 || held >= n || !slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(text, source) }) {
 		r.Fatalf("the worker has %d of %d messages, and the problems are %q", held, n, texts)
 	}
@@ -485,7 +498,7 @@ func TestDrainEndsAtRedeliveryQuota(t *testing.T) {
 		}
 		w.grant(1000, false)
 		r.sleep(3 * time.Second)
-		if len(r.problems(measure.RedeliveryQuota)) == 0 {
+		if len(r.quotaProblems()) == 0 {
 			r.Fatalf("the worker has %d messages, and is not at its quota", len(w.received))
 		}
 		w.poll(w.credit())

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	goamqp "github.com/Azure/go-amqp"
 
@@ -153,18 +154,24 @@ func TestLinkRoutes_BrokerRestarts(t *testing.T) {
 	const queue = "/amq/queue/kept"
 	var accepted atomic.Int64
 	stop, done := make(chan struct{}), make(chan struct{})
+	halt := sync.OnceFunc(func() { close(stop); <-done })
+	defer halt()
 	go func() {
 		defer close(done)
 		for {
 			c := dial(t, m.Addr(p.client))
-			s := c.sender(queue)
+			var s *goamqp.Sender
 			for err := error(nil); err == nil; {
 				select {
 				case <-stop:
 					return
 				default:
 				}
-				if err = s.Send(ctx(t), goamqp.NewMessage([]byte(strconv.FormatInt(accepted.Load(), 10))), nil); err == nil {
+				if s == nil { // refused for as long as the broker takes to start
+					if s, _ = c.session.NewSender(ctx(t), queue, nil); s == nil {
+						time.Sleep(50 * time.Millisecond)
+					}
+				} else if err = s.Send(ctx(t), goamqp.NewMessage([]byte(strconv.FormatInt(accepted.Load(), 10))), nil); err == nil {
 					accepted.Add(1)
 				}
 			}
@@ -184,8 +191,7 @@ func TestLinkRoutes_BrokerRestarts(t *testing.T) {
 		r.start()
 		goOn()
 	}
-	close(stop)
-	<-done
+	halt()
 	in := dial(t, m.Addr(p.client)).receiver(queue, 500)
 	seen := map[int64]int{}
 	twice := 0

@@ -162,8 +162,8 @@ func (a *Address) forwardFiltered(d *links.Delivery, e *evaluation, by *transpor
 func (a *Address) forwardOne(d *links.Delivery, e *evaluation, routable bool, by *transport.Conn) {
 	targets, missed := e.targets(&a.dests, d)
 	m := a.multicast
-	if d.Audience == links.Delegated && a.isTopic() {
-		targets = a.withUplink(targets)
+	if a.delegates(d) {
+		targets, missed = a.withUplink(targets), true // without an uplink it is republished
 	}
 	unwanted := len(targets) == 0 && routable && !missed
 	switch {

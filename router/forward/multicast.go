@@ -59,6 +59,16 @@ func (m *multicast) fanOut(targets []*Destination, d *links.Delivery, by *transp
 	if len(targets) > 1 {
 		m.a.markForked(d)
 	}
+	if m.a.delegates(d) && len(targets) > 0 && !slices.ContainsFunc(targets, (*Destination).isRouter) {
+		if !d.Forkable() {
+			for d.Left() > 0 {
+				m.fanOut(targets, d.Next(by), by)
+			}
+			d.Release()
+			return
+		}
+		m.a.missedUplink(d, by)
+	}
 	switch {
 	case len(targets) == 0 && m.edgeOnly(d):
 		d.DropEdgeOnly(by)
@@ -102,11 +112,14 @@ func (m *multicast) fork(targets []*Destination, d *links.Delivery, by *transpor
 func (m *multicast) fanOutStream(targets []*Destination, d *links.Delivery, by *transport.Conn) {
 	a := m.a
 	copies, made, skipped := make([]*links.Copy, len(targets)), 0, 0
+	cutOff := false // there is no way to a router now
 	for i, s := range targets {
 		if s.skips(1) {
 			skipped++
 		} else if copies[i] = s.Copy(d, by); copies[i] != nil {
 			made++
+		} else {
+			cutOff = cutOff || s.isRouter()
 		}
 	}
 	switch {
@@ -120,7 +133,9 @@ func (m *multicast) fanOutStream(targets []*Destination, d *links.Delivery, by *
 	}
 	a.Stats.DroppedSlow.Add(uint64(skipped))
 	a.Stats.DroppedNoDestination.Add(uint64(len(targets) - made - skipped)) // there is no way to them now
-	d.Compact()
+	if d.Compact(); cutOff && a.delegates(d) {
+		a.missedUplink(d, by)
+	}
 	d.BindAll(copies, made, by)
 	a.watermark(nil)
 	for i, c := range copies {

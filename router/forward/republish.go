@@ -29,6 +29,21 @@ func (a *Address) republish(e entry, by *transport.Conn) bool {
 	return true
 }
 
+// delegates reports whether d, a message of the address, has to go up for shared subscriptions here.
+func (a *Address) delegates(d *links.Delivery) bool {
+	return d.Audience == links.Delegated && a.isTopic()
+}
+
+// missedUplink has a branch of d republished, because d goes only to receivers here after all. It leaves the
+// caller with a share of d, which must be forkable, and is called under the lock of the address.
+func (a *Address) missedUplink(d *links.Delivery, by *transport.Conn) {
+	if d.Shares() == 0 {
+		d.Compact()
+	}
+	d.Fork(2, false)
+	a.dropLater(newEntry(d.NextBranch(by)), causeNoReceiver)
+}
+
 // HandlePost implements transport.PostHandler.
 func (r *republication) HandlePost(*transport.Post) {
 	a, d, from := r.at, r.d, r.d.From()

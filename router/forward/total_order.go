@@ -134,10 +134,14 @@ func (w *multicastWait) Pass(by *transport.Conn, _ bool) (done bool) {
 	a.mu.Lock()
 	defer a.unlock(by)
 	a.streams.waiting--
+	routerLeft := slices.ContainsFunc(w.targets, func(s *Destination) bool { return s.isRouter() && !a.dests.has(s) })
 	targets := slices.DeleteFunc(w.targets, func(s *Destination) bool { return !a.dests.has(s) })
 	switch {
 	case a.dropUseless(newEntry(w.d), by):
 	case len(targets) > 0:
+		if routerLeft && a.delegates(w.d) {
+			a.missedUplink(w.d, by)
+		}
 		a.activate()
 		m.fanOutStream(targets, w.d, by)
 		a.flush(by)

@@ -61,17 +61,17 @@ func (e *Edge) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	e.conn, e.instance, e.transient = c, qd.Instance(peer), qd.Transient(peer)
 	e.tracking = &tracking{conn: c}
 	side := &links.Side{Reach: e.tracking.reach}
-	if slices.Contains(peer.OfferedCapabilities, confirm.Capability) {
+	if slices.Contains(peer.OfferedCapabilities, qd.CapTopics) {
 		side.Confirm = e.tracking.confirm
 	}
 	e.hop = links.NewHop(peer.ContainerID, e.Budgets, side)
 	e.peer = links.EdgePeer(e.Edges.Identity.ID, slices.Contains(peer.OfferedCapabilities, qd.CapSure), side, e.hop, qd.Dispatch(c, peer))
 	e.peer.MeshCredit = slices.Contains(peer.OfferedCapabilities, qd.CapCredit)
 	e.peer.Filters = slices.Contains(peer.OfferedCapabilities, qd.CapFilters)
-	e.peer.FilterParts = slices.Contains(peer.OfferedCapabilities, qd.CapFilterParts)
+	e.peer.FilterParts = slices.Contains(peer.OfferedCapabilities, qd.CapTopics)
 	e.peer.Turns = slices.Contains(peer.OfferedCapabilities, qd.CapTurns)
-	e.peer.Redelivers = slices.Contains(peer.OfferedCapabilities, qd.CapRedelivery)
-	e.peer.Losses = slices.Contains(peer.OfferedCapabilities, qd.CapLosses)
+	e.peer.Redelivers = slices.Contains(peer.OfferedCapabilities, qd.CapTopics)
+	e.peer.Losses = slices.Contains(peer.OfferedCapabilities, qd.CapTopics)
 	e.clients = admission.NewClient(e.Edges.Router, e.Budgets, e.peer, links.EdgeUplink)
 	e.clients.ForRouter()
 	e.way = links.NewStreams(c, e.Budgets, e.peer, func(s *links.Sender) error { return qd.Stream(c, s) })

@@ -23,14 +23,11 @@ const (
 	CapCredit amqp.Symbol = "sluice.mesh-credit"
 	// CapFilters is of sluice: see links.Peer.Filters.
 	CapFilters amqp.Symbol = "sluice.subscriptions"
-	// CapFilterParts is of sluice: see links.Peer.FilterParts.
-	CapFilterParts amqp.Symbol = "sluice.filter-parts"
+	// CapTopics is of sluice: see FilterParts, Redelivers and Losses of links.Peer, and package confirm. They
+	// share one short name, because an open frame may have to fit into 512 bytes.
+	CapTopics amqp.Symbol = "sluice.topics"
 	// CapTurns is of sluice: see links.Peer.Turns.
 	CapTurns amqp.Symbol = "sluice.turns"
-	// CapLosses is of sluice: see links.Peer.Losses.
-	CapLosses amqp.Symbol = "sluice.losses"
-	// CapRedelivery is of sluice: see links.Peer.Redelivers.
-	CapRedelivery amqp.Symbol = "sluice.redelivery"
 )
 
 // Capabilities of termini.

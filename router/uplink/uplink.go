@@ -98,7 +98,7 @@ type Uplink struct {
 	replyTo   string        // where they are answered
 	lookup    *links.ControlSender
 	manage    *links.ControlSender
-	confirms  bool                 // the interior router has confirm.Capability
+	confirms  bool                 // the interior router has qd.CapTopics
 	confirm   *links.ControlSender // nil unless it has
 	awaited   time.Time            // since when confirm has owed an answer; zero after each answer
 	proxies   map[Proxy]*proxy
@@ -113,10 +113,10 @@ func (u *Uplink) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	u.peer = links.InteriorPeer(u.Identity.ID, slices.Contains(peer.OfferedCapabilities, qd.CapSure), u.Side, u.Hop, qd.Dispatch(c, peer))
 	u.peer.MeshCredit = slices.Contains(peer.OfferedCapabilities, qd.CapCredit)
 	u.peer.Filters = slices.Contains(peer.OfferedCapabilities, qd.CapFilters)
-	u.peer.FilterParts = slices.Contains(peer.OfferedCapabilities, qd.CapFilterParts)
+	u.peer.FilterParts = slices.Contains(peer.OfferedCapabilities, qd.CapTopics)
 	u.peer.Turns = slices.Contains(peer.OfferedCapabilities, qd.CapTurns)
-	u.peer.Redelivers = slices.Contains(peer.OfferedCapabilities, qd.CapRedelivery)
-	u.confirms = slices.Contains(peer.OfferedCapabilities, confirm.Capability)
+	u.peer.Redelivers = slices.Contains(peer.OfferedCapabilities, qd.CapTopics)
+	u.confirms = slices.Contains(peer.OfferedCapabilities, qd.CapTopics)
 	u.way = links.NewWay(c, u.Budgets, u.peer, func(s *links.Sender) error { return qd.Stream(c, s) })
 	u.past.Way = u.way
 	if !slices.Contains(peer.OfferedCapabilities, qd.CapStreaming) {

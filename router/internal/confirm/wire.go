@@ -1,14 +1,11 @@
 package confirm
 
 import (
-	"sluice/amqp"
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 )
 
 const (
-	// Capability is that of a connection whose router answers.
-	Capability amqp.Symbol = "sluice.confirm"
 	// Target is that of the link on which an edge router asks.
 	Target = "_$sluice.1/confirm"
 	// Marker is the key of the tracking message with which an interior router asks.

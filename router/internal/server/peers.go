@@ -9,7 +9,6 @@ import (
 	"sluice/router/admission"
 	"sluice/router/control/config"
 	"sluice/router/edges"
-	"sluice/router/internal/confirm"
 	"sluice/router/internal/drift"
 	"sluice/router/internal/tether"
 	"sluice/router/qd"
@@ -52,11 +51,9 @@ func (s *Server) trunk(c *connection, cfg *transport.Config, l *config.Limits) a
 
 // edge is an interior router for an edge router, and the other way round.
 func (s *Server) edge(c *connection, cfg *transport.Config, l *config.Limits) admission.Peer {
-	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit, qd.CapFilters, qd.CapFilterParts, qd.CapTurns, qd.CapRedelivery,
-		confirm.Capability, tether.Capability)
+	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit, qd.CapFilters, qd.CapTopics, qd.CapTurns, tether.Capability)
 	c.say(qd.PropAnnotations, int32(1))
 	if s.Uplinks != nil {
-		cfg.OfferedCapabilities = append(cfg.OfferedCapabilities, qd.CapLosses)
 		c.say(qd.PropInstance, uint64(clock.At(s.state.Started)))
 		if s.cfg.Transient {
 			c.say(qd.PropTransient, true)

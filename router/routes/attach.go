@@ -1,13 +1,11 @@
 package routes
 
 import (
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 
 	"sluice/amqp"
-	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 	"sluice/links"
@@ -49,25 +47,6 @@ func (c *Client) origin(a Attach) *tether.Client {
 		c.local = tether.Local(a.Endpoint.Conn(), c.name())
 	}
 	return c.local
-}
-
-// name identifies a client of this router by container-id and user.
-func (c *Client) name() string {
-	name := noSeparators.Replace(c.Container)
-	if c.User != "" {
-		name += "%" + url.QueryEscape(c.User)
-	}
-	return name
-}
-
-// mostKept is for how many clients behind another router is kept where their links go.
-const mostKept = 10_000
-
-// sharing is a session whose links belong together, and the session in which they go on.
-type sharing struct {
-	from *transport.Session
-	to   *relay.Shared
-	at   destination
 }
 
 // An Attach is a link that a client wants to attach.
@@ -178,141 +157,6 @@ func (t *Table) Lookup(text string, sends bool) (found, leads bool) {
 		return false, false
 	}
 	return true, len(p.here) > 0 || slices.ContainsFunc(p.there, func(o destination) bool { return t.way(o, nil) != nil })
-}
-
-// choose returns where a link goes: the destination, and the connection to it, which is nil if
-// there is none. Found is false if no route matches. Denied is set if the policy has ruled out a destination.
-func (t *Table) choose(c *Client, a Attach, d Direction, text string) (to destination, conn *transport.Conn, pattern address.Pattern, found bool, denied *amqp.Error) {
-	from := a.Endpoint.Conn()
-	client := c.client(a.Name)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	p, ok := t.trees[d].Match(text)
-	if !ok {
-		return to, nil, pattern, false, nil
-	}
-	last, known := c.last[client]
-	if s := c.session(a.Endpoint.Session()); s != nil {
-		last, known = s.at, true
-	}
-	for _, list := range [][]destination{p.here, p.there} {
-		best, chosen := destination{}, false
-		for i := range list {
-			o := list[(p.turn+i)%len(list)]
-			if o.access != nil {
-				if refusal := o.access.Authorize(d == Out, addressOf(a.Attach, d)); refusal != nil {
-					denied = refusal
-					continue
-				}
-			}
-			if t.way(o, from) != nil && (!chosen || known && o.same(last)) {
-				best, chosen = o, true
-			}
-		}
-		if !chosen {
-			continue
-		}
-		if !known || !best.same(last) {
-			p.turn++
-			if c.last == nil || len(c.last) >= mostKept {
-				c.last = make(map[string]destination)
-			}
-			c.last[client] = best
-		}
-		return best, t.way(best, from), pattern, true, nil
-	}
-	return to, nil, pattern, true, denied
-}
-
-// way returns the connection to a destination; nil if there is none but that from which the
-// link comes.
-func (t *Table) way(d destination, from *transport.Conn) *transport.Conn {
-	if d.conn != nil {
-		if d.conn == from && d.far() {
-			return nil
-		}
-		return d.conn
-	}
-	if ways := t.ways[d.router]; len(ways) > 0 && ways[0] != from {
-		return ways[0]
-	}
-	return nil
-}
-
-// client returns which client a link belongs to.
-func (c *Client) client(name string) string {
-	if !c.Router {
-		return ""
-	}
-	return name[strings.LastIndexByte(name, '@')+1:]
-}
-
-// linkName returns the name that a link has at the next hop. On the way there it says whose it
-// is. A container gets the name that the client has given, because some take it for an address:
-// Azure's services reply to it. Only termini that stay when the client has gone are known by
-// both names, so that two clients do not share a subscription, and by that of the user, so that nobody takes the one of
-// somebody else: clients choose their container-id.
-func (c *Client) linkName(a *frames.Attach, d Direction, to destination) string {
-	whole, own := a.Name, a.Name
-	if c.Router {
-		if at := strings.LastIndexByte(whole, '@'); at >= 0 {
-			own = whole[:at]
-		}
-	} else {
-		whole += "@" + c.name()
-	}
-	if to.far() || outlives(a, d) {
-		return whole
-	}
-	return own
-}
-
-var noSeparators = strings.NewReplacer("@", "_", "%", "_")
-
-// mostAliases is how many times a link may get another name because its own is taken. While
-// routers do not agree about the way, a link may come by again and again.
-const mostAliases = 8
-
-// session returns how the links of a session go on that belong together; nil if they do not.
-func (c *Client) session(s *transport.Session) *sharing {
-	for i := range c.shared {
-		if c.shared[i].from == s {
-			return &c.shared[i]
-		}
-	}
-	return nil
-}
-
-// sharedFor returns the session at the next hop that a link shares with others; nil if it has
-// one of its own.
-func (c *Client) sharedFor(a Attach, to destination) *relay.Shared {
-	from := a.Endpoint.Session()
-	s := c.session(from)
-	if s != nil && s.at.same(to) {
-		return s.to
-	}
-	if s != nil || a.Target.Coordinator == nil && !paired(a.Attach) {
-		return nil
-	}
-	kept := c.shared[:0]
-	for _, s := range c.shared {
-		if !s.from.Ended() {
-			kept = append(kept, s)
-		}
-	}
-	clear(c.shared[len(kept):])
-	made := new(relay.Shared)
-	c.shared = append(kept, sharing{from, made, to})
-	return made
-}
-
-// paired tells whether a link says that it is one of a pair: requests go over one, and their
-// replies come over the other, which has the same name. RabbitMQ 4 wants both in one session.
-func paired(a *frames.Attach) bool {
-	d := encoding.NewDecoder(a.Properties)
-	properties, _ := d.Any()
-	m, _ := properties.(encoding.Map)
-	return slices.Contains(m, encoding.MapEntry{Key: amqp.Symbol("paired"), Value: true})
 }
 
 // direction returns who sends on a link that a client attaches.

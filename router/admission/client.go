@@ -14,6 +14,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/containers"
 	"sluice/router/forward"
+	"sluice/router/internal/transaction"
 	"sluice/router/qd"
 	"sluice/router/relay"
 	"sluice/router/routes"
@@ -35,7 +36,9 @@ type Client struct {
 
 // NewClient returns a client whose links are of this class.
 func NewClient(rt *Router, b links.Budgets, p *links.Peer, class links.Class) *Client {
-	return &Client{router: rt, budgets: b, peer: p, class: class, confirmer: confirmer{router: rt}}
+	c := &Client{router: rt, budgets: b, peer: p, class: class, confirmer: confirmer{router: rt}}
+	c.routed.Transactions = new(transaction.Table)
+	return c
 }
 
 // LimitMessages lowers the size of the largest message that the peer may send. A larger one ends the
@@ -53,7 +56,7 @@ func (c *Client) Opened(_ *transport.Conn, open *frames.Open) *amqp.Error {
 }
 
 // ForRouter says that the peer is a router, which attaches links for its own clients.
-func (c *Client) ForRouter() { c.routed.Router = true }
+func (c *Client) ForRouter() { c.routed.Router, c.routed.Transactions = true, nil }
 
 // Closed implements Peer.
 func (c *Client) Closed() { c.routed.Closed() }

@@ -12,6 +12,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/internal/reserved"
 	"sluice/router/internal/tether"
+	"sluice/router/internal/transaction"
 	"sluice/router/qd"
 	"sluice/router/relay"
 )
@@ -29,6 +30,8 @@ type Client struct {
 	Router bool
 	// Container is the peer's container-id, and User who it has logged in as; empty if it has not.
 	Container, User string
+	// Transactions are those that the client has open; nil if the peer is a router.
+	Transactions *transaction.Table
 
 	last   map[string]destination // where the latest link of each client went
 	shared []sharing

@@ -1,0 +1,144 @@
+package transaction
+
+import (
+	"sluice/amqp"
+	"sluice/amqp/encoding"
+	"sluice/amqp/messaging"
+)
+
+// MaxRequestSize is the most bytes of a message to a coordinator. A real one has a few dozen.
+const MaxRequestSize = 4096
+
+// maxIDSize is the most bytes of a txn-id (§4.5.4).
+const maxIDSize = 32
+
+// An ID is a txn-id: opaque bytes.
+type ID string
+
+// A Request is the body of a message to a coordinator: a declare (§4.5.2) or a discharge (§4.5.3).
+type Request struct {
+	Discharge bool
+	Global    bool // a declare names a distributed transaction
+	ID        ID   // of a discharge
+	Fail      bool // the discharge is a rollback
+}
+
+// ParseRequest decodes a whole message to a coordinator.
+func ParseRequest(message []byte) (Request, error) {
+	d := encoding.NewDecoder(message)
+	for d.Len() > 0 {
+		section, err := d.Descriptor()
+		if err != nil {
+			return Request{}, err
+		}
+		if section == encoding.DescAMQPValue {
+			return parseBody(&d)
+		}
+		if err := d.Skip(); err != nil {
+			return Request{}, err
+		}
+	}
+	return Request{}, errNoRequest()
+}
+
+func parseBody(d *encoding.Decoder) (Request, error) {
+	var r Request
+	var f encoding.Fields
+	switch code, err := d.Descriptor(); {
+	case err == nil && code == encoding.DescDeclare:
+		f = d.Fields("declare", 1)
+		r.Global = f.Raw("global-id") != nil
+	case err == nil && code == encoding.DescDischarge:
+		f = d.Fields("discharge", 2)
+		r = Request{Discharge: true, ID: ID(decodeID(&f))}
+		r.Fail = f.Flag("fail")
+	default:
+		return Request{}, errNoRequest()
+	}
+	if err := f.Finish(); err != nil {
+		return Request{}, err
+	}
+	return r, nil
+}
+
+func errNoRequest() *amqp.Error {
+	return amqp.Errorf(amqp.CondDecodeError, "a message to a transaction coordinator must have a declare or a discharge as its amqp-value")
+}
+
+// decodeID reads a mandatory txn-id, which is borrowed from the input. It does not enforce maxIDSize: Artemis has longer ones.
+func decodeID(f *encoding.Fields) []byte {
+	id := f.Binary("txn-id")
+	f.Require("txn-id", id != nil)
+	return id
+}
+
+// Append appends r as a whole message. It leaves Global out.
+func (r Request) Append(b []byte) []byte {
+	b = encoding.AppendDescriptor(b, encoding.DescAMQPValue)
+	if !r.Discharge {
+		w := encoding.BeginComposite(b, encoding.DescDeclare)
+		return w.End()
+	}
+	w := r.ID.begin(b, encoding.DescDischarge)
+	w.Bool(r.Fail, true)
+	return w.End()
+}
+
+// begin starts a composite whose first field is id.
+func (id ID) begin(b []byte, descriptor uint64) encoding.Composite {
+	w := encoding.BeginComposite(b, descriptor)
+	w.Binary(append([]byte{}, id...))
+	return w
+}
+
+// Declared returns the outcome of a declare (§4.5.5).
+func Declared(id ID) messaging.DeliveryState {
+	w := id.begin(nil, encoding.DescDeclared)
+	return messaging.DeliveryState{Kind: messaging.StateDeclared, Raw: w.End()}
+}
+
+// State returns a transactional-state (§4.5.6). The outcome may be of the kind StateNone.
+func State(id ID, outcome messaging.DeliveryState) messaging.DeliveryState {
+	w := id.begin(nil, encoding.DescTransactionalState)
+	if outcome.Kind != messaging.StateNone {
+		w.Raw(messaging.AppendDeliveryState(nil, outcome))
+	}
+	return messaging.DeliveryState{Kind: messaging.StateTransactional, Raw: w.End()}
+}
+
+// ParseState returns the txn-id of a declared outcome or of a transactional-state, and the outcome
+// inside the latter, which borrows from s.
+func ParseState(s messaging.DeliveryState) (id ID, outcome messaging.DeliveryState, err error) {
+	raw, outcome, err := parseState(s)
+	return ID(raw), outcome, err
+}
+
+// parseState is ParseState without an allocation: the id borrows from s, too.
+func parseState(s messaging.DeliveryState) (id []byte, outcome messaging.DeliveryState, err error) {
+	fields := 1
+	if s.Kind == messaging.StateTransactional {
+		fields = 2
+	} else if s.Kind != messaging.StateDeclared {
+		return nil, outcome, amqp.Errorf(amqp.CondInvalidField, "the delivery state %v names no transaction", s.Kind)
+	}
+	d := encoding.NewDecoder(s.Raw)
+	if _, err := d.Descriptor(); err != nil {
+		return nil, outcome, err
+	}
+	f := d.Fields(s.Kind.String(), fields)
+	id = decodeID(&f)
+	var inner []byte
+	if s.Kind == messaging.StateTransactional {
+		inner = f.Raw("outcome")
+	}
+	if err := f.Finish(); err != nil {
+		return nil, outcome, err
+	}
+	if inner != nil {
+		d := encoding.NewDecoder(inner)
+		if outcome, err = messaging.DecodeDeliveryState(&d); err != nil {
+			return nil, outcome, err
+		}
+	}
+	return id, outcome, nil
+}

@@ -1,0 +1,55 @@
+package transaction
+
+// A state says how far a Transaction has got.
+type state uint8
+
+const (
+	never      state = iota // marks what cannot happen
+	active                  // it takes work
+	failed                  // it can only be rolled back; its work is undone already
+	deciding                // the commit is with the coordinator
+	completing              // the coordinator has committed, and the work is being completed
+	over                    // it has left its table
+	stateCount
+)
+
+// An event is what happens to a Transaction.
+type event uint8
+
+const (
+	partFailed  event = iota // Fail
+	commitAsked              // Prepare
+	committed                // Commit
+	completed                // the last of its work is done
+	rolledBack               // Rollback
+	eventCount
+)
+
+// transitions says what follows. What is not there cannot happen.
+var transitions = [stateCount][eventCount]state{
+	active: {partFailed: failed, commitAsked: deciding, rolledBack: over},
+	failed: {partFailed: failed, commitAsked: failed, rolledBack: over},
+	// It is too late to fail, and a second commit is refused.
+	deciding: {partFailed: deciding, commitAsked: deciding, committed: completing, rolledBack: over},
+	// What is committed is completed, also if the client or its coordinator link goes.
+	completing: {partFailed: completing, commitAsked: completing, committed: completing, completed: over, rolledBack: completing},
+	// The coordinator's answer may cross the end of its link.
+	over: {partFailed: over, commitAsked: over, committed: over, rolledBack: over},
+}
+
+func (s state) String() string {
+	return [...]string{"nothing", "active", "failed", "deciding", "completing", "over"}[s]
+}
+
+func (e event) String() string {
+	return [...]string{"part failed", "commit asked", "committed", "completed", "rolled back"}[e]
+}
+
+// after is the state that follows e.
+func (s state) after(e event) state {
+	next := transitions[s][e]
+	if next == never {
+		panic("BUG: " + e.String() + " cannot happen to a transaction that is " + s.String())
+	}
+	return next
+}

@@ -1,0 +1,147 @@
+package transaction
+
+import (
+	"sluice/amqp"
+	"sluice/amqp/transport"
+)
+
+// Work is a part of a transaction that the router does itself. It gets one call of either Commit or Rollback.
+type Work interface {
+	// Prepare is called before the commit is decided. It returns the reason why the work cannot be completed, or "".
+	Prepare() (reason string)
+	// Commit completes the work and calls done once, at once or later, with the reason if it has failed.
+	Commit(done func(reason string))
+	// Rollback undoes the work.
+	Rollback()
+}
+
+// A Transaction is the record of one transaction. Fail and Rollback do nothing on a nil one.
+type Transaction struct {
+	table  *Table
+	id     ID
+	link   *transport.Endpoint // to its coordinator
+	state  state
+	reason string // why it has failed; the first one counts
+	work   []Work // neither completed nor undone, in the order of enlistment
+}
+
+// ID is the txn-id.
+func (x *Transaction) ID() ID { return x.id }
+
+// Link is the client's link on which the transaction was declared.
+func (x *Transaction) Link() *transport.Endpoint { return x.link }
+
+// Active reports whether the transaction is open and can still be committed.
+func (x *Transaction) Active() bool { return x != nil && x.state == active }
+
+// Fail makes the commit fail with the reason, and undoes the work. After Prepare it is too late, and Fail does nothing.
+func (x *Transaction) Fail(reason string) {
+	if x == nil {
+		return
+	}
+	was := x.state
+	if x.state = was.after(partFailed); x.state != was {
+		x.reason = reason
+		x.undo()
+	}
+}
+
+// Enlist adds work. If the transaction is not Active, the work is undone at once.
+func (x *Transaction) Enlist(w Work) {
+	if !x.Active() {
+		w.Rollback()
+		return
+	}
+	x.work = append(x.work, w)
+}
+
+// Prepare is called when the client asks for the commit. If it returns nil, the coordinator may commit, and Commit or
+// Rollback follows. Otherwise the coordinator must roll back, Rollback follows, and the client gets the error.
+func (x *Transaction) Prepare() *amqp.Error {
+	for i := 0; i < len(x.work) && x.Active(); i++ {
+		if reason := x.work[i].Prepare(); reason != "" {
+			x.Fail(reason)
+		}
+	}
+	was := x.state
+	x.state = was.after(commitAsked)
+	switch was {
+	case active:
+		return nil
+	case failed:
+		return errRolledBack(x.reason)
+	}
+	return errUnknown()
+}
+
+// Commit completes the work, after the coordinator has committed. It calls done once, at once or later,
+// with nil or with the error that the client gets in place of the coordinator's outcome.
+func (x *Transaction) Commit(done func(*amqp.Error)) {
+	was := x.state
+	if x.state = was.after(committed); was != deciding {
+		done(errUnknown())
+		return
+	}
+	x.completeNext(done)
+}
+
+// completeNext completes one Work after the other. When one fails in a local transaction, the rest is undone. A broker
+// has committed its part by then, so as much as possible of the router's is completed, too.
+func (x *Transaction) completeNext(done func(*amqp.Error)) {
+	if len(x.work) == 0 {
+		x.state = x.state.after(completed)
+		delete(x.table.open, x.id)
+		done(x.result())
+		return
+	}
+	w := x.work[0]
+	x.work = x.work[1:]
+	w.Commit(func(reason string) {
+		if x.reason == "" {
+			x.reason = reason
+		}
+		if reason != "" && x.id.Local() {
+			x.undo()
+		}
+		x.completeNext(done)
+	})
+}
+
+// result is what the client hears of a commit whose work is done.
+func (x *Transaction) result() *amqp.Error {
+	switch {
+	case x.reason == "":
+		return nil
+	case x.id.Local():
+		return errRolledBack(x.reason)
+	}
+	return amqp.Errorf(amqp.CondInternalError, "the broker has committed its part of the transaction, but %s", x.reason)
+}
+
+// Rollback ends the transaction and undoes its work, unless it is committed already.
+func (x *Transaction) Rollback() {
+	if x == nil {
+		return
+	}
+	was := x.state
+	if x.state = was.after(rolledBack); x.state != was {
+		delete(x.table.open, x.id)
+		x.undo()
+	}
+}
+
+func (x *Transaction) undo() {
+	work := x.work
+	x.work = nil
+	for _, w := range work {
+		w.Rollback()
+	}
+}
+
+func errRolledBack(reason string) *amqp.Error {
+	return amqp.Errorf(amqp.CondTransactionRollback, "the transaction was rolled back: %s", reason)
+}
+
+func errUnknown() *amqp.Error {
+	return amqp.Errorf(amqp.CondTransactionUnknownID, "the transaction was not declared on this connection, or has been discharged")
+}

@@ -28,6 +28,7 @@
 //	destinations.go who is there, and whose turn it is; balanced.go and closest.go choose
 //	ready.go        receivers here with credit and room: no others are looked at
 //	senders.go      who sends, and the gate that keeps them from a full address
+//	split.go        a run as single messages
 //	multicast.go    a share of each message for all destinations
 //	selection.go    their filters; evaluation.go applies them
 //	summary.go      tells other routers the filters (demand.go); alternatives.go takes theirs

@@ -61,10 +61,9 @@ func (m *multicast) fanOut(targets []*Destination, d *links.Delivery, by *transp
 	}
 	if m.a.delegates(d) && len(targets) > 0 && !slices.ContainsFunc(targets, (*Destination).isRouter) {
 		if !d.Forkable() {
-			for d.Left() > 0 {
-				m.fanOut(targets, d.Next(by), by)
+			for one := range split(d, false, by) {
+				m.fanOut(targets, one, by)
 			}
-			d.Release()
 			return
 		}
 		m.a.missedUplink(d, by)
@@ -89,14 +88,9 @@ func (m *multicast) share(targets []*Destination, d *links.Delivery, by *transpo
 	if n := int32(d.Left()); d.Shares() == 0 && slices.ContainsFunc(targets, func(s *Destination) bool { return s.delays(n) }) {
 		d.Compact() // which cannot be done once it is shared
 	}
-	if d.Forkable() {
-		m.fork(targets, d, by)
-		return
+	for part := range split(d, d.Forkable(), by) {
+		m.fork(targets, part, by)
 	}
-	for d.Left() > 0 {
-		m.fork(targets, d.Next(by), by)
-	}
-	d.Release()
 }
 
 func (m *multicast) fork(targets []*Destination, d *links.Delivery, by *transport.Conn) {

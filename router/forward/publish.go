@@ -72,14 +72,10 @@ func (p *dispatcher) publishMatched(a *Address, batch []*links.Delivery) {
 	for _, d := range batch {
 		forged := !d.FromInterior() && d.ClaimsTopic()
 		alike := !forged && !filtered && !selects
-		if d.Len() == 1 || alike && (d.Forkable() || !p.forks(p.plain)) {
-			p.publishOne(a, d, forged, filtered)
-			continue
+		whole := d.Len() == 1 || alike && (d.Forkable() || !p.forks(p.plain))
+		for part := range split(d, whole, p.r.Conn()) {
+			p.publishOne(a, part, forged, filtered)
 		}
-		for d.Left() > 0 {
-			p.publishOne(a, d.Next(p.r.Conn()), forged, filtered)
-		}
-		d.Release()
 	}
 }
 

@@ -103,14 +103,9 @@ func forkUp(a *Address, batch []*links.Delivery, by *transport.Conn) (up, here [
 		here, up = append(here, b), append(up, d.NextBranch(by))
 	}
 	for _, d := range batch {
-		if d.Forkable() {
-			fork(d)
-			continue
+		for part := range split(d, d.Forkable(), by) {
+			fork(part)
 		}
-		for d.Left() > 0 {
-			fork(d.Next(by))
-		}
-		d.Release()
 	}
 	return up, here
 }

@@ -144,7 +144,7 @@ func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 	if c.keptForPeer() && c.told == 0 {
 		return // the message may wait at the other router, and come back
 	}
-	if c.keptForRefusal() {
+	if c.keptForRefusal() || c.delegated() {
 		return // the subscription needs the outcome
 	}
 	if j := c.to.journal; j != nil && (j.records[c] != nil || c.state == copyBegun) {

@@ -249,7 +249,8 @@ func (s *Sender) settlement(t *frames.Transfer, c *Copy) {
 	if j := s.journal; j != nil && (c.state != copyBound || !j.full()) {
 		return // the journal needs the outcome
 	}
-	if s.outlet != nil && !c.keptForPeer() && (s.way == nil || !s.peer.Sure) {
+	confirmed := s.peer.Sure && (s.way != nil || c.delegated())
+	if s.outlet != nil && !c.keptForPeer() && !confirmed {
 		t.Settled = d.presettled != 0 || s.settles == amqp.SenderSettleSettled || d.Settled() && !c.keptForRefusal()
 		return
 	}

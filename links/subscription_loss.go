@@ -45,12 +45,16 @@ func (d *Delivery) MarkShared() { d.shared = true }
 // whatever the interior router's summary says. They lose it if the connection ends before its outcome.
 var Delegated = new(Audience)
 
+// delegated reports whether the copy takes such a message up. It then crosses unsettled even if it was sent
+// settled, so that its loss is counted.
+func (c *Copy) delegated() bool { return c.d.Audience == Delegated && c.to.peer.Router }
+
 // A relay is a Destination that knows whether a message only passes through, from a router that may have kept it.
 type relay interface{ PassesThrough(d *Delivery) bool }
 
 // lostWithLink is the outcome of a copy whose link has gone before its outcome.
 func (c *Copy) lostWithLink() messaging.DeliveryState {
-	if c.d.Audience == Delegated && c.to.peer.Router {
+	if c.delegated() {
 		return wrapLost(deliveryFailed)
 	}
 	if to, ok := c.outlet.to.(relay); ok && c.to.peer.Router && to.PassesThrough(c.d) {

@@ -149,7 +149,7 @@ func (a *Address) isShared() bool { return a.subscriber() != nil && a.subscriber
 func (a *Address) countDropped(d *links.Delivery, n int, why cause) {
 	if a.isShared() && !d.FromInterior() {
 		if loss, is := lossOfDrop[why]; is {
-			if tooCostly := d.Audience == undecided && a.SharedFilter() != nil; tooCostly && why == causeNoReceiver {
+			if tooCostly := d.Audience == undecided && !a.subscriber().placeholder; tooCostly && why == causeNoReceiver {
 				loss = lossFilter
 			}
 			a.countLoss(n, loss)

@@ -130,6 +130,10 @@ func (m *mixed) checkLedgerOf(s *subscription) {
 	doubtful := 0
 	for _, msg := range m.messages {
 		if !s.wants(msg.template) {
+			// A router without workers has only the hash of a long selector, and must assume that it matches.
+			if unfiltered := (subscription{kind: s.kind, source: s.source}); m.longSelectors && unfiltered.wants(msg.template) {
+				doubtful++
+			}
 			continue
 		}
 		m.checkKept(s, msg)

@@ -54,7 +54,7 @@ func (f *fixture) loseUplink(bodyBytes int, sibling bool) {
 		if len(w.received)+len(missed) != len(f.messages) {
 			f.Errorf("%s has duplicates", w.name)
 		}
-		if lost := f.near.router.Inside().Shared.Table.Topics.TotalLost(); !s.presettled && lost < uint64(len(missed)) {
+		if lost := f.near.router.Inside().Shared.Table.Topics.TotalLost(); lost < uint64(len(missed)) {
 			f.Errorf("%d losses are counted, but %s misses %d", lost, w.name, len(missed))
 		}
 	}

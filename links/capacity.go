@@ -32,6 +32,8 @@ type tuning struct {
 	weight int64 // their estimated bytes, less what has been reported as passed on
 	fanOut bool  // the size estimate includes multicast copies
 
+	copyBytes int64 // memory for the copies of a recent message, until their outcomes
+
 	deliveries buffers.Window // each counts as deliveryBytes
 	done       int64          // deliveries that it has seen
 	doneAt     int64          // when the last of them was

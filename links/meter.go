@@ -127,7 +127,7 @@ func (r *Receiver) grantMetered() {
 	limit := max(r.most, int64(r.budgets.MostCapacity))
 	window := min(int64(w.Credit-arriving), r.fit(limit), r.byteRoom())
 	if !r.peer.MeshCredit {
-		window = min(window, limit-r.open.Load())
+		window = min(window, max(limit, r.unsettledLimit())-r.open.Load())
 	}
 	switch left := r.credit.Left(); {
 	case w.Reclaim && left > 0:

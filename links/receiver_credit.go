@@ -22,7 +22,7 @@ const (
 )
 
 // Credit for a sender is bounded three times: no more than the link's capacity
-// may be granted, undelivered or unsettled; what is granted must fit into the
+// may be granted or undelivered, or unsettled while some are undelivered; what is granted must fit into the
 // link's byte budget if its messages are as large as recent ones; and a link
 // that is held gets none. Capacity and budget grow on long paths (capacity.go).
 //
@@ -183,6 +183,9 @@ func (r *Receiver) grantCapacity() {
 	// A small top-up waits for more room, unless the sender has run dry: a stopped receiver may hold
 	// the rest for ever.
 	dry := outstanding == 0 && r.bytes.Load() == 0
+	if dry && room <= 0 { // receivers have taken all that is open (unsettled_limit.go)
+		room = min(target, r.unsettledLimit()-r.open.Load()-r.queued, r.byteRoom())
+	}
 	if room <= 0 || !dry && 2*room < target-outstanding && room < target/4 {
 		return
 	}
@@ -223,7 +226,8 @@ func (r *Receiver) countCopies(d *Delivery, by *transport.Conn) {
 	if d.n > 1 {
 		copies /= int64(d.n)
 	}
-	r.tuningState().fanOut = copies > size
+	t := r.tuningState()
+	t.fanOut, t.copyBytes = copies > size, max(copies, t.copyBytes-t.copyBytes/16)
 	r.size.bytes = max(r.size.bytes, min(r.size.bytes, size)+copies)
 }
 

@@ -44,6 +44,8 @@ type Status struct {
 	Stopped      bool   // the peer has complied with Stop
 	Coordinator  bool   // a routed link that controls transactions; Stop leaves it usable
 	LastDelivery int64  // no delivery has begun after this time, by clock.Now
+	// UnsettledLimit is not 0 while the link gets no credit because receivers have that many of its deliveries.
+	UnsettledLimit int64
 
 	// Outgoing links only.
 	Unsent        int64 // messages; frames on a routed link
@@ -61,7 +63,7 @@ func (r *Receiver) Status() Status {
 		Capacity: r.Capacity(), Credit: r.Credit(), Granted: r.Granted(), Window: r.Session().Window(),
 		Unsettled: r.Unsettled(), Dropped: r.Dropped(), SessionBytes: r.Waiting(), MessageBytes: r.Undelivered(),
 		Paused: r.Held(), Crowded: r.Waiting() == 0 && r.Session().Crowded(), Stopped: r.Stopped(), LastDelivery: r.Conn().LastDelivery,
-		Stream: r.streamWait(),
+		Stream: r.streamWait(), UnsettledLimit: r.reachedUnsettledLimit(),
 	}
 }
 

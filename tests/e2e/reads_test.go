@@ -47,7 +47,7 @@ func TestReads_OneOrMany(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var seen [2][]string // messages, and how links, sessions and the connection ended
 				for i := range seen {
-					r := bubble.New(t, bubble.Options{})
+					r := bubble.New(t, bubble.Options{Limits: config.Limits{LinkCapacity: 251}}) // configured, so that it bounds the unsettled
 					to := r.Receiver("to", "q", 1000)
 					from := r.Sender("from", "q")
 					from.Attach(Sending("second", 1, "q"))

@@ -36,6 +36,8 @@ type knownLink struct {
 	unsent  int64
 	stream  links.StreamWait
 
+	unsettledLimit int64
+
 	tally    links.Outstanding
 	next     time.Time // since when the oldest message of tally is the next one to be answered
 	moved    uint64    // a sum of what the peer has got and answered, which grows as long as it does anything
@@ -107,7 +109,7 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 	}
 	l, last := link.Status(), k.tally
 	k.in, k.address, k.other, k.unsent, k.tally = l.In, l.Key, l.Other, l.Unsent, tallies[k.link]
-	k.stream = l.Stream
+	k.stream, k.unsettledLimit = l.Stream, l.UnsettledLimit
 	credit, granted, settled, moved := l.Credit, l.Granted, concluded(&l.Counters), k.moved
 	if !l.In {
 		moved = settled + l.Counters.Deliveries + l.Counters.Bytes

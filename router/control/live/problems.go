@@ -70,6 +70,7 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	f.sessions()
 	f.streams()
 	f.fullReceivers()
+	f.unsettledLimits()
 	f.subscriptionLosses()
 	f.certificates(certificates)
 	f.omitted()

@@ -32,6 +32,7 @@ const (
 	RefusedTopic      ProblemKind = "refused-topic"
 	SubscriptionLoss  ProblemKind = "subscription-loss"
 	RedeliveryQuota   ProblemKind = "redelivery-quota"
+	UnsettledLimit    ProblemKind = "unsettled-limit"
 	WrongSpelling     ProblemKind = "wrong-spelling"
 	FilterMistake     ProblemKind = "filter-mistake"
 )
@@ -39,7 +40,7 @@ const (
 // ProblemKinds are all kinds, in the order in which problems are listed.
 var ProblemKinds = []ProblemKind{
 	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit, StuckReceiver, WaitingStream, NoReceivers, FullAddress,
-	RedeliveryQuota, SubscriptionLoss, AddressDrift, CertificateEnds, RefusedLogin,
+	RedeliveryQuota, UnsettledLimit, SubscriptionLoss, AddressDrift, CertificateEnds, RefusedLogin,
 	WrongDistribution, NoTopicSupport, RefusedTopic, WrongSpelling, FilterMistake,
 }
 

@@ -29,6 +29,7 @@ const sections = {
   "refused-topic": "subscriptions",
   "subscription-loss": "subscriptions",
   "redelivery-quota": "subscriptions",
+  "unsettled-limit": "subscriptions",
   "wrong-spelling": "subscriptions",
   "filter-mistake": "subscriptions",
   "short-memory": "sluicememoryshort",

@@ -50,6 +50,7 @@ func (r *Router) assemble(o Options) error {
 	r.topics = topics.NewIn(r.store, shared.Identity, shared.Table, shared.Place)
 	r.autoLinks = autolinks.NewAgentIn(r.store, shared.Identity, shared.Table, shared.Treatment, core)
 	r.autoLinks.Ending, r.autoLinks.Pools = func() bool { return !r.Ready() }, shared.Routes.Pools
+	shared.Routes.Treatment, shared.Routes.AutoLink = shared.Treatment, r.autoLinks.Queue
 
 	deps := server.Options{
 		Store: r.store, Tasks: &r.tasks, Sockets: cmp.Or[listen.Sockets](o.Sockets, listen.System{}),

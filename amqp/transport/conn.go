@@ -8,6 +8,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/internal/lock"
+	"sluice/amqp/messaging"
 	"sluice/amqp/sasl"
 	"sluice/buffers"
 )
@@ -130,6 +131,10 @@ type Conn struct {
 	// Config.SessionBytes; 0 for that.
 	PeerSession func(n int) int
 	peerBegun   int
+
+	// Discarded, if not nil, gets the borrowed state of each transactional transfer or disposition
+	// that reaches no link (discarded.go).
+	Discarded func(messaging.DeliveryState)
 
 	// CreditStands says that the peer has to keep the credit that its links have got: it
 	// counts on that for deliveries which have not begun yet.

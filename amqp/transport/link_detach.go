@@ -149,7 +149,13 @@ func (s *Session) EndBatch() {
 		return true
 	}
 	s.received.All(f)
-	s.sent.All(f)
+	s.sent.All(func(id amqp.DeliveryNumber, n int, u Unsettled) bool {
+		lost := f(id, n, u)
+		if lost {
+			s.lost.add(id + amqp.DeliveryNumber(n-1))
+		}
+		return lost
+	})
 }
 
 // Contain answers a link error, which arose outside of the handling of a frame,

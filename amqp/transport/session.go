@@ -45,11 +45,13 @@ type Session struct {
 
 	backlogged map[*Endpoint]struct{} // links with frames in stage one
 	departed   map[Link]struct{}      // links that are gone, whose deliveries will be lost with the batch
-	objects    int64                  // bytes that the session and its links are charged with
+	lost       lostDeliveries
+	objects    int64 // bytes that the session and its links are charged with
 
 	// What a disposition says, for the methods that apply it to each delivery;
 	// they are bound once so that a disposition allocates nothing.
 	disposed                   Disposition
+	found                      int // deliveries that it has been applied to
 	disposeThese, resolveThese visit
 }
 

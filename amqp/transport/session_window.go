@@ -146,6 +146,7 @@ func (s *Session) listFlow() {
 
 func (s *Session) handleTransfer(t *frames.Transfer, chunk *buffers.Chunk, from, to int) error {
 	if s.state != sessionMapped {
+		s.conn.discarded(t.State)
 		return nil
 	}
 	if s.nextIncomingID == s.limit && !s.useRevoked() {
@@ -170,6 +171,7 @@ func (s *Session) handleTransfer(t *frames.Transfer, chunk *buffers.Chunk, from,
 		if e.state == attachReceived { // nobody has given the peer credit
 			e.revoke(amqp.Errorf(amqp.CondTransferLimitExceeded, "delivery %d was sent before the link was attached", t.DeliveryID))
 		}
+		s.conn.discarded(t.State)
 		s.Pulled(1) // §2.6.5: what comes after a detach is discarded
 		return nil
 	}

@@ -74,6 +74,7 @@ func (s *Session) flushSettled() {
 // unsettled and named; ids that are not unsettled mean nothing (§2.7.6).
 func (s *Session) handleDisposition(f *frames.Disposition) error {
 	if s.state != sessionMapped {
+		s.conn.discarded(f.State)
 		return nil
 	}
 	t := &s.received
@@ -87,8 +88,11 @@ func (s *Session) handleDisposition(f *frames.Disposition) error {
 			}
 		}
 	}
-	s.disposed = Disposition{Settled: f.Settled, State: f.State}
+	s.disposed, s.found = Disposition{Settled: f.Settled, State: f.State}, 0
 	t.Range(f.First, f.Last, s.disposeThese)
+	if s.found <= int(f.Last.Sub(f.First)) && s.lost.mayInclude(f) {
+		s.conn.discarded(f.State)
+	}
 	return nil
 }
 
@@ -101,6 +105,7 @@ func (s *Session) HandlePost(p *Post) {
 
 func (s *Session) disposedBy(id amqp.DeliveryNumber, n int, u Unsettled) bool {
 	s.disposed.ID, s.disposed.N = id, n
+	s.found += n
 	return u.Disposed(&s.disposed)
 }
 

@@ -235,6 +235,9 @@ type outgoing struct {
 
 // Flow implements transport.Link: the receiver's credit.
 func (s *Sender) Flow(f *frames.Flow) error {
+	if refusal := s.checkAcquisition(f.Properties); refusal != nil {
+		return &transport.LinkError{Wire: refusal}
+	}
 	if !s.credit.Flow(f) && f.Properties == nil || s.state == ended {
 		return nil
 	}

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"sluice/amqp"
+	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 )
 
@@ -11,16 +12,20 @@ type delivery struct {
 	relay *Relay
 	in    amqp.DeliveryNumber // its id where it has come
 
+	posting *posting // as in its frames
+	request *request
+
 	// Guarded by the lock of the Receiver's connection.
 	arrived int64
 	done    bool // settled there
 
 	// Guarded by the lock of the Sender's connection.
-	sentAt int64
-	out    amqp.DeliveryNumber // its id where it goes
-	begun  bool                // it has one
-	early  *transport.Post     // what its sender has said before it had one; nil for nothing
-	over   bool                // settled there
+	sentAt    int64
+	out       amqp.DeliveryNumber // its id where it goes
+	begun     bool                // it has one
+	early     *transport.Post     // what its sender has said before it had one; nil for nothing
+	retiredIn *txn                // in which the client has given its outcome; nil for none
+	over      bool                // settled there
 }
 
 // settledEarly tells whether the sender has settled the delivery before it went on.
@@ -36,7 +41,13 @@ func (d *received) Link() transport.Link { return &d.relay.in }
 // receiver hears.
 func (d *received) Disposed(p *transport.Disposition) bool {
 	r := &d.relay.in
-	r.conn.Tell(r.other.conn, transport.Post{To: (*sent)(d), Settled: p.Settled, State: p.State.Clone()})
+	state := p.State
+	if r.changesTransaction(d.posting, state) {
+		state = messaging.DeliveryState{}
+	}
+	if d.request == nil { // the router needs the answer to that, even if the client does not
+		r.conn.Tell(r.other.conn, transport.Post{To: (*sent)(d), Settled: p.Settled, State: state.Clone()})
+	}
 	if p.Settled {
 		r.settled((*delivery)(d))
 	}
@@ -68,7 +79,17 @@ func (d *sent) Link() transport.Link { return &d.relay.out }
 // peer hears.
 func (d *sent) Disposed(p *transport.Disposition) bool {
 	s := &d.relay.out
-	s.conn.Settle(d.relay.in.Session(), d.in, 1, p.Settled, p.State.Clone())
+	if d.request != nil {
+		return d.request.answered((*delivery)(d), p)
+	}
+	if d.posting != nil {
+		s.judge(d.posting, p)
+	}
+	if p.State.Kind == messaging.StateTransactional && !s.Far() {
+		s.passRetirement((*delivery)(d), p)
+	} else {
+		s.conn.Settle(d.relay.in.Session(), d.in, 1, p.Settled, p.State.Clone())
+	}
 	if p.Settled {
 		s.Counters.Outcome(1, p.State.Kind)
 		s.settled((*delivery)(d))

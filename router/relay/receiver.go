@@ -21,6 +21,7 @@ type Receiver struct {
 	current  *delivery // to which the next frame belongs; nil if that is settled
 	inside   bool      // between the first frame of a delivery and its last
 	refusing bool      // what comes belongs to a delivery that cannot go on
+	posting  *posting  // to which the next frame that arrives belongs; nil for none
 	length   int64     // bytes of the delivery that have come
 
 	lastTransfer int64 // by clock.Now
@@ -48,6 +49,9 @@ func (r *Receiver) HandlePost(p *transport.Post) {
 		r.wanted(p)
 	case postEnded:
 		r.dropWaiting()
+		if c := r.relay.coordinator; c != nil {
+			c.lost()
+		}
 		r.follow()
 	default:
 		r.heard(p.Kind)
@@ -60,36 +64,46 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 	r.lastTransfer = r.conn.Now
 	if f.first && !r.credit.Arrive() {
 		if !r.Far() {
-			payload.Release()
-			r.Session().Pulled(1)
-			r.cause.Err = amqp.Errorf(amqp.CondTransferLimitExceeded, "delivery %d was sent without credit", t.DeliveryID)
-			return &transport.LinkError{Wire: r.cause.Err}
+			return r.reject(&f, amqp.Errorf(amqp.CondTransferLimitExceeded, "delivery %d was sent without credit", t.DeliveryID))
 		}
 		// RabbitMQ 3.10 adds credits up that it gets before it has sent anything. What comes
 		// too early waits here for the credit of the receiver.
 		r.credit.Overdraw()
 	}
 	r.credit.TimeArrival(r.conn)
+	if c := r.relay.coordinator; c != nil {
+		if whole, err := c.assemble(&f); err != nil {
+			r.cause.Err = err
+			return &transport.LinkError{Wire: err}
+		} else if !whole {
+			return nil
+		}
+	}
 	if f.first {
-		r.refusing = t.CutDeliveryTag
+		r.admit(&f)
 	}
 	if r.refusing {
-		r.refuse(&f)
+		f.payload.Release()
+		r.Session().Pulled(1)
+		r.deferBatch() // its credit is free again
 		return nil
 	}
-	if f.first {
-		r.arrived++
-		r.length = 0
+	if !f.first && r.changesTransaction(r.posting, f.State) {
+		return r.reject(&f, amqp.Errorf(amqp.CondIllegalState, "delivery %d names a transaction that its first transfer did not name", t.DeliveryID))
 	}
-	r.length += int64(payload.Len())
-	if err := r.relay.request.Budgets.Oversize(r.length); err != nil && !r.Far() {
-		payload.Release()
+	r.length += int64(f.payload.Len())
+	if err := r.relay.request.Budgets.Oversize(r.length); err != nil && !r.Far() && f.request == nil {
+		f.payload.Release()
 		r.Session().Pulled(1)
 		r.cause.Err = amqp.Errorf(amqp.CondMessageSizeExceeded, "%s", links.TooLarge)
 		return err
 	}
 	if f.Aborted { // its payload means nothing (§2.7.5), and is not to be cut
-		f.payload = payload.Part(0, 0)
+		f.payload = f.payload.Part(0, 0)
+		r.posting.fail(&r.end, "was aborted", nil)
+	}
+	if f.posting = r.posting; f.last() {
+		r.posting = nil
 	}
 	if len(r.backlog) > 0 || r.full() {
 		f.compacted()
@@ -105,16 +119,37 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 	return nil
 }
 
-// refuse drops a frame of a delivery whose tag is too long. The next hop may end the connection
-// for it, with the links of all others.
-func (r *Receiver) refuse(f *frame) {
+// admit decides whether the delivery that begins with f goes on. It refuses those for which the next
+// hop may end the connection, with the links of all others.
+func (r *Receiver) admit(f *frame) {
+	var refusal *amqp.Error
+	switch c := r.relay.coordinator; {
+	case f.CutDeliveryTag:
+		refusal = amqp.Errorf(amqp.CondInvalidField, "the delivery-tag must have at most %d bytes", frames.MaxDeliveryTag)
+		r.failTransaction(f, refusal)
+	case c != nil:
+		refusal = c.admit(f)
+	default:
+		refusal = r.enlist(f)
+	}
+	switch r.refusing = refusal != nil; {
+	case !r.refusing:
+		r.arrived++
+		r.length = 0
+	case f.Settled:
+		r.relay.request.Past.DroppedFailed.Add(1)
+	default:
+		r.Session().Dispose(amqp.RoleReceiver, f.DeliveryID, 1, true, messaging.Rejected(refusal))
+	}
+}
+
+// reject drops a frame that ends the link, and returns the error for that.
+func (r *Receiver) reject(f *frame, err *amqp.Error) error {
+	r.failTransaction(f, err)
 	f.payload.Release()
 	r.Session().Pulled(1)
-	if f.first && !f.Settled {
-		r.Session().Dispose(amqp.RoleReceiver, f.DeliveryID, 1, true, messaging.Rejected(
-			amqp.Errorf(amqp.CondInvalidField, "the delivery-tag must have at most %d bytes", frames.MaxDeliveryTag)))
-	}
-	r.deferBatch() // its credit is free again
+	r.cause.Err = err
+	return &transport.LinkError{Wire: err}
 }
 
 // full tells whether the queue takes nothing now. If so, the link hears when it does.
@@ -157,6 +192,7 @@ func (r *Receiver) dropWaiting() {
 	}
 	for i := range r.backlog {
 		r.backlog[i].payload.Release()
+		r.backlog[i].posting.fail(&r.end, "was lost with the link", r.other.err)
 	}
 	r.Session().Backlog(-len(r.backlog), -r.waiting)
 	r.Session().Pulled(uint32(len(r.backlog)))
@@ -167,7 +203,7 @@ func (r *Receiver) dropWaiting() {
 // SettledWaiting implements transport.Waiting.
 func (r *Receiver) SettledWaiting(first, last amqp.DeliveryNumber) {
 	for i := range r.backlog {
-		if f := &r.backlog[i]; !f.DeliveryID.Less(first) && !last.Less(f.DeliveryID) {
+		if f := &r.backlog[i]; f.request == nil && !f.DeliveryID.Less(first) && !last.Less(f.DeliveryID) {
 			f.Settled, f.HasSettled = true, true
 		}
 	}
@@ -183,7 +219,10 @@ func (r *Receiver) pull(f frame) {
 		if f.Settled {
 			r.Counters.Presettled++
 		} else if !f.Aborted {
-			r.current = &delivery{relay: r.relay, in: f.DeliveryID, arrived: r.Conn().Now}
+			r.current = &delivery{relay: r.relay, in: f.DeliveryID, arrived: r.Conn().Now, posting: f.posting, request: f.request}
+			if f.request != nil {
+				f.request.d = r.current
+			}
 			r.Session().Received(f.DeliveryID, (*received)(r.current))
 			r.unsettled++
 		}
@@ -197,6 +236,11 @@ func (r *Receiver) pull(f frame) {
 	r.Counters.Bytes += uint64(n)
 	r.inside = !f.last()
 	r.measure(int64(n), f.last())
+	r.queue(f)
+}
+
+// queue has a frame queued at the end of the batch.
+func (r *Receiver) queue(f frame) {
 	r.relay.bytes.Charge(f.size())
 	r.batch = append(r.batch, f)
 	r.deferBatch()
@@ -244,6 +288,12 @@ func (r *Receiver) EndBatch() {
 // is aborted.
 func (r *Receiver) Gone(closed bool) {
 	defer r.retire()
+	incomplete := r.posting
+	r.posting = nil
+	incomplete.fail(&r.end, "was incomplete when the link ended", r.cause.Err)
+	if c := r.relay.coordinator; c != nil {
+		r.conn.Defer(c)
+	}
 	if r.ep == nil || r.state == ended {
 		r.end.gone(closed)
 		return
@@ -254,9 +304,7 @@ func (r *Receiver) Gone(closed bool) {
 	r.ep.SetBacklog(false)
 	if r.inside {
 		r.inside = false
-		f := frame{Transfer: frames.Transfer{Aborted: true}, d: r.current}
-		r.relay.bytes.Charge(f.size())
-		r.batch = append(r.batch, f)
+		r.queue(frame{Transfer: frames.Transfer{Aborted: true}, d: r.current, posting: incomplete})
 	}
 	r.EndBatch()
 	r.end.gone(closed)

@@ -30,6 +30,8 @@ type Request struct {
 	// To is the connection on which the link goes on, and Forward what is attached there.
 	To      *transport.Conn
 	Forward frames.Attach
+	// Transactions are those of the peer's connection.
+	Transactions *Transactions
 	// Pool, if not nil, may choose another connection to the same broker instead of To.
 	Pool *pool.Pool
 	// Client is where the link comes from.
@@ -61,6 +63,8 @@ type Relay struct {
 	in        Receiver
 	out       Sender
 	near, far *end
+
+	coordinator *coordinator // nil unless the link leads to one
 
 	// reply is the answer of the far end's peer. It is written before the near end hears
 	// of it, and not later.
@@ -95,6 +99,9 @@ func Begin(q Request) *Relay {
 		r.in.begin(q.Attach)
 		r.in.size.Eager = q.Budgets.InitialCredit != 0
 		r.out.credit.Begin(q.Attach.InitialDeliveryCount)
+		if q.Attach.Target.Coordinator != nil {
+			r.coordinator = &coordinator{relay: r, open: make(map[*txn]struct{})}
+		}
 	}
 	q.Endpoint.Withdrawn(func(why transport.CloseCause) {
 		r.near.cause = why
@@ -155,6 +162,7 @@ const (
 	postRoom                  // to the Receiver: the queue is below its low mark
 	postCredit                // to the Receiver: the receiver wants so many messages
 	postDrained               // to the Sender: the sender has no more
+	postFinished              // to the Sender of a coordinator: all requests are answered, and no more follow
 )
 
 // tell has the other end hear of something.
@@ -366,6 +374,8 @@ type frame struct {
 	first   bool // of its delivery
 	compact bool
 	d       *delivery // nil if it is settled
+	posting *posting  // nil unless the client sends it in a transaction
+	request *request  // nil unless it is for a coordinator
 	payload buffers.Slice
 }
 

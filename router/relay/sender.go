@@ -19,14 +19,20 @@ type Sender struct {
 	cut   bool                // a part of it has been written
 	id    amqp.DeliveryNumber // of the delivery that is being written
 
-	unsettled int64 // deliveries
+	unsettled int64    // deliveries
+	postings  postings // work.go
 
 	transfer frames.Transfer // reused
 	Counters links.Counters
 }
 
 // Answered implements transport.Initiated.
-func (s *Sender) Answered(a *frames.Attach) { s.joins(a) }
+func (s *Sender) Answered(a *frames.Attach) {
+	if c := s.relay.coordinator; c != nil {
+		c.meet(a)
+	}
+	s.joins(a)
+}
 
 // Bind implements transport.Link.
 func (s *Sender) Bind(e *transport.Endpoint) {
@@ -53,6 +59,10 @@ func (s *Sender) HandlePost(p *transport.Post) {
 		if s.state == joined {
 			s.tryDrain()
 		}
+	case postFinished:
+		if s.relay.coordinator.finished = true; s.state == finishing {
+			s.finish()
+		}
 	case postEnded:
 		if s.state != joined {
 			s.follow()
@@ -70,12 +80,18 @@ func (s *Sender) HandlePost(p *transport.Post) {
 // finish ends the link when all has been sent that came before the end of the other one, or
 // when the receiver wants nothing more.
 func (s *Sender) finish() bool {
-	if s.due() != nil {
+	if s.due() != nil || s.needed() {
 		return false
 	}
 	s.drop()
 	s.follow()
 	return true
+}
+
+// needed reports whether a transaction still needs the link.
+func (s *Sender) needed() bool {
+	c := s.relay.coordinator
+	return s.postings.awaited > 0 || c != nil && c.used && !c.finished
 }
 
 // peek returns the frame to write next, or nil.
@@ -94,12 +110,25 @@ func (s *Sender) peek() *frame {
 	return &s.taken[s.next]
 }
 
-// due is peek for a frame for which there is credit: the first one of a delivery needs it.
+// due is peek for a frame that may be written now. The first one of a delivery needs credit, and
+// a discharge waits for its transaction.
 func (s *Sender) due() *frame {
-	if f := s.peek(); f != nil && (s.cut || !f.first || s.credit.Left() > 0) {
+	f := s.peek()
+	for ; f != nil && s.skips(f); f = s.peek() {
+		s.skip(f)
+	}
+	if f == nil || s.cut || !f.first || s.credit.Left() > 0 && !f.request.waits() {
 		return f
 	}
 	return nil
+}
+
+// advance goes on from f to the next frame.
+func (s *Sender) advance(f *frame) {
+	f.payload.Release()
+	*f = frame{}
+	s.next++
+	s.at, s.cut = 0, false
 }
 
 // WriteTransfers implements transport.Sending.
@@ -145,7 +174,13 @@ func (s *Sender) write(o *transport.Output, f *frame) int {
 	t := &s.transfer
 	if s.cut {
 		*t = frames.Transfer{Settled: f.Settled, HasSettled: f.HasSettled, More: f.More, Batchable: f.Batchable}
+		if f.posting != nil { // §4.4.1: each frame names the transaction
+			t.State = f.State
+		}
 	} else {
+		if f.request != nil {
+			f.request.decide(f)
+		}
 		*t = f.Transfer
 		if f.first {
 			s.begin(f)
@@ -189,10 +224,10 @@ func (s *Sender) write(o *transport.Output, f *frame) int {
 		s.Session().Settled(s.id)
 		s.settled(f.d)
 	}
-	f.payload.Release()
-	*f = frame{}
-	s.next++
-	s.at, s.cut = 0, false
+	if f.posting != nil && f.last() {
+		s.posted(f.posting, f.d == nil || f.d.over || settled || f.Aborted)
+	}
+	s.advance(f)
 	return n + frameBytes
 }
 
@@ -200,6 +235,7 @@ func (s *Sender) write(o *transport.Output, f *frame) int {
 func (s *Sender) settled(d *delivery) {
 	if d.begun && !d.over {
 		d.over = true
+		s.stopAwaiting(d.posting)
 		s.unsettled--
 	}
 }
@@ -240,10 +276,8 @@ func (s *Sender) drop() {
 			s.relay.request.Past.DroppedFailed.Add(1)
 		}
 		n += f.size() - int64(s.at)
-		s.at, s.cut = 0, false
-		f.payload.Release()
-		*f = frame{}
-		s.next++
+		f.posting.fail(&s.end, "was not delivered before the link ended", s.cause.Err)
+		s.advance(f)
 	}
 	if n > 0 {
 		s.departed(n)
@@ -258,6 +292,7 @@ func (s *Sender) Gone(closed bool) {
 	if s.Far() || s.relay.request.FromRouter { // clients often leave without a close
 		s.relay.request.Past.DroppedFailed.Add(uint64(s.credit.LostWith(s.conn)))
 	}
+	s.losePostings()
 	s.end.gone(closed)
 	s.drop()
 	s.conn.RoutedOut.Deliveries += s.Counters.Deliveries

@@ -1,12 +1,9 @@
 package relay
 
 import (
-	"slices"
-
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/internal/traffic"
-	"sluice/router/qd"
 )
 
 // Status implements links.Link.
@@ -66,7 +63,7 @@ func (s *Sender) Bottleneck(int64) transport.Bottleneck {
 // retain keeps the message counts of a closed link to a client or a broker.
 func (e *end) retain(in, out uint64) {
 	closed := e.relay.request.Closed
-	if closed == nil || slices.Contains(e.conn.Config().OfferedCapabilities, qd.CapStreaming) { // offered only to routers
+	if closed == nil || e.toRouter() {
 		return
 	}
 	party := traffic.Client

@@ -33,9 +33,10 @@ type Client struct {
 	// Transactions are those that the client has open; nil if the peer is a router.
 	Transactions *transaction.Table
 
-	last   map[string]destination // where the latest link of each client went
-	shared []sharing
-	local  *tether.Client // from the first routed link on, unless the peer is a router
+	last    map[string]destination // where the latest link of each client went
+	shared  []sharing
+	relayed *relay.Transactions // see transactions
+	local   *tether.Client      // from the first routed link on, unless the peer is a router
 }
 
 // Closed ends the client's dedicated broker connections. It is called when its own has ended.
@@ -65,7 +66,10 @@ type Attach struct {
 // Attach takes a link on if there is a route for it. It returns false if there is none. On an
 // edge router it may take one on, ask the network, and call Otherwise.
 func (t *Table) Attach(c *Client, a Attach) bool {
-	if t == nil || !t.any.Load() && (t.Beyond == nil || c.Router) {
+	if a.Target.Coordinator != nil {
+		a.Endpoint.Conn().Discarded = c.transactions().Discarded
+	}
+	if t == nil || !t.any.Load() && (t.Beyond == nil || c.Router) && len(c.shared) == 0 {
 		return false
 	}
 	d := direction(a.Attach)
@@ -73,6 +77,9 @@ func (t *Table) Attach(c *Client, a Attach) bool {
 	name := address.Parse(text, t.Self)
 	if text == "" || !reserved.Routable(name) {
 		return false
+	}
+	if c.Router && t.beginWaypoint(c, a, d, text) {
+		return true
 	}
 	to, conn, pattern, found, denied := t.choose(c, a, d, name.Text)
 	switch {
@@ -86,7 +93,7 @@ func (t *Table) Attach(c *Client, a Attach) bool {
 			a.Answer(nil, nil, denied)
 		case routed || found:
 			a.Answer(nil, nil, NoRoute(a.Attach))
-		default:
+		case !t.beginWaypoint(c, a, d, text):
 			a.Otherwise()
 		}
 	}):
@@ -95,9 +102,20 @@ func (t *Table) Attach(c *Client, a Attach) bool {
 	case found:
 		a.Answer(nil, nil, NoRoute(a.Attach))
 	default:
-		return false
+		return t.beginWaypoint(c, a, d, text)
 	}
 	return true
+}
+
+// beginWaypoint takes a link on if it is for a waypoint, in a session with a broker's coordinator.
+func (t *Table) beginWaypoint(c *Client, a Attach, d Direction, text string) bool {
+	to, ok, refusal := t.waypoint(c, a, d, text)
+	if refusal != nil {
+		a.Answer(nil, nil, refusal)
+	} else if ok {
+		t.begin(c, a, d, to, to.hop(), text, address.Pattern{})
+	}
+	return ok
 }
 
 // NoRoute refuses a link for which there is a link route that leads to nobody now. Without a broker for transactions, clients
@@ -119,6 +137,10 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 	if !a.Endpoint.Conn().Opened() { // the client left while an edge router looked up the route
 		return
 	}
+	if refusal := t.otherBroker(c, a, conn); refusal != nil {
+		a.Answer(nil, nil, refusal)
+		return
+	}
 	if !t.Resumable && outlives(a.Attach, d) {
 		a.Answer(nil, nil, amqp.Errorf(CondExpiration, "Requested link expiration not allowed: the link has a timeout or the expiry-policy \"never\", and would outlive its connection; to allow that, set allowResumableLinkRoute: yes in the router section"))
 		return
@@ -126,11 +148,11 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 	q := relay.Request{
 		Endpoint: a.Endpoint, Attach: a.Attach, Answer: a.Answer, To: conn, Forward: *a.Attach, Budgets: a.Budgets,
 		Shared: c.sharedFor(a, to), Info: relay.Info{Address: text, Route: pattern.String()}, Past: t.Past, Closed: t.Closed, FromRouter: c.Router,
-		Client: c.origin(a), Pool: t.Pools.Of(conn),
+		Client: c.origin(a), Pool: t.Pools.Of(conn), Transactions: c.transactions(),
 	}
 	q.Forward.Name = c.linkName(a.Attach, d, to)
 	q.Alias = q.Forward.Name + "~" + strconv.FormatUint(t.aliases.Add(1), 10)
-	if r := to.route; r != nil && r.Add+r.Delete != "" {
+	if r := to.route; r != nil && r.Add+r.Delete != "" && to.queue == nil {
 		changed := r.external(text)
 		readdress(&q.Forward, d, changed)
 		q.Reverse = func(answer *frames.Attach) {
@@ -139,7 +161,11 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 			}
 		}
 	}
-	relay.Begin(q)
+	to.queue.adapt(&q, d, text)
+	r := relay.Begin(q)
+	if s := c.session(a.Endpoint.Session()); s != nil && a.Target.Coordinator != nil {
+		s.coordinators, s.pool = append(s.coordinators, r), q.Pool
+	}
 }
 
 // Lookup tells whether there is a route for an address, on links on which the client sends or

@@ -1,6 +1,8 @@
 package routes
 
 import (
+	"slices"
+
 	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/router/address"
@@ -19,6 +21,11 @@ func (t *Table) choose(c *Client, a Attach, d Direction, text string) (to destin
 	p, ok := t.trees[d].Match(text)
 	if !ok {
 		return to, nil, pattern, false, nil
+	}
+	if s := c.transacted(a.Endpoint.Session()); s != nil {
+		if to, ok := t.alongside(s, p, a, d); ok {
+			return to, to.hop(), pattern, true, nil
+		}
 	}
 	last, known := c.last[client]
 	if s := c.session(a.Endpoint.Session()); s != nil {
@@ -48,9 +55,24 @@ func (t *Table) choose(c *Client, a Attach, d Direction, text string) (to destin
 			}
 			c.last[client] = best
 		}
-		return best, t.way(best, from), pattern, true, nil
+		best.via = t.way(best, from)
+		return best, best.via, pattern, true, nil
 	}
 	return to, nil, pattern, true, denied
+}
+
+// alongside returns the destination of a route that lies where the coordinator of a session is, if it has one.
+func (t *Table) alongside(s *sharing, p *place, a Attach, d Direction) (destination, bool) {
+	for _, o := range slices.Concat(p.here, p.there) {
+		if o.access != nil && o.access.Authorize(d == Out, addressOf(a.Attach, d)) != nil {
+			continue
+		}
+		if o.same(s.at) || t.way(o, nil) == s.at.hop() { // in the second case the next router decides
+			o.via = s.at.hop()
+			return o, true
+		}
+	}
+	return destination{}, false
 }
 
 // way returns the connection to a destination; nil if there is none but that from which the

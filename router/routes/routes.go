@@ -1,11 +1,14 @@
 package routes
 
 import (
+	"cmp"
 	"slices"
 	"sync/atomic"
 
 	"github.com/rs/zerolog"
 
+	"sluice/amqp"
+	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 	"sluice/router/address"
 	"sluice/router/containers"
@@ -56,7 +59,14 @@ type destination struct {
 	router string
 	route  *Route                // of this router
 	access containers.Authorizer // may be nil
+
+	container *containers.Container // of conn; nil for a client or a router
+	via       *transport.Conn       // by which the router is reached, once it has been chosen
+	queue     *queue                // nil unless the link is for a waypoint
 }
+
+// hop is the connection on which a link goes on to a destination that has been chosen.
+func (d destination) hop() *transport.Conn { return cmp.Or(d.conn, d.via) }
 
 // far tells whether the container is behind another router.
 func (d destination) far() bool { return d.router != "" || d.route != nil && d.route.Edge }
@@ -88,6 +98,11 @@ type Table struct {
 
 	// Pools are the connections to brokers; nil to use only those of the containers.
 	Pools *pool.Set
+
+	// Treatment says which addresses are waypoints, and AutoLink returns the attach of the auto-link that serves
+	// one at a container, or nil. Both may be nil.
+	Treatment func(address.Address) forward.Treatment
+	AutoLink  func(at *containers.Container, name address.Address, in bool) (*frames.Attach, *amqp.Error)
 
 	Log zerolog.Logger
 	// Beyond is the network of an edge router, where there may be more routes; nil for others.
@@ -199,7 +214,7 @@ func (t *Table) settle(d Direction, pattern address.Pattern, p *place) (changed 
 		}
 		for _, c := range t.containers {
 			if r.To.Selects(c) {
-				p.here = append(p.here, destination{conn: c.Conn, route: r, access: c.Access})
+				p.here = append(p.here, destination{conn: c.Conn, route: r, access: c.Access, container: c})
 			}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
+	"sluice/router/internal/pool"
 	"sluice/router/relay"
 )
 
@@ -15,6 +16,9 @@ type sharing struct {
 	from *transport.Session
 	to   *relay.Shared
 	at   destination
+
+	coordinators []*relay.Relay // of the session; some may have ended
+	pool         *pool.Pool     // of their broker; nil if that is not connected here
 }
 
 // session returns how the links of a session go on that belong together; nil if they do not.
@@ -27,26 +31,59 @@ func (c *Client) session(s *transport.Session) *sharing {
 	return nil
 }
 
+// transacted is session for one that has a link to a broker's coordinator.
+func (c *Client) transacted(from *transport.Session) *sharing {
+	s := c.session(from)
+	if s == nil {
+		return nil
+	}
+	if s.coordinators = slices.DeleteFunc(s.coordinators, (*relay.Relay).Ended); len(s.coordinators) == 0 {
+		return nil
+	}
+	return s
+}
+
+// transactions returns the transactions that brokers have declared for the peer.
+func (c *Client) transactions() *relay.Transactions {
+	if c.relayed == nil {
+		c.relayed = relay.NewTransactions(c.Transactions)
+	}
+	return c.relayed
+}
+
+// otherBroker refuses a link that would go on at conn, away from the coordinator of its session.
+func (t *Table) otherBroker(c *Client, a Attach, conn *transport.Conn) *amqp.Error {
+	s := c.transacted(a.Endpoint.Session())
+	if s == nil || s.at.hop() == conn {
+		return nil
+	}
+	if s.pool != nil && s.pool.PerClient && s.pool == t.Pools.Of(conn) { // the client's connection outlives the connector's own
+		return nil
+	}
+	return amqp.Errorf(amqp.CondNotAllowed, "%.256q is at another broker than the transactions of this session, and a transaction cannot span two brokers; "+
+		"use it in a session without transactions, or route $coordinator to its broker only", addressOf(a.Attach, direction(a.Attach)))
+}
+
 // sharedFor returns the session at the next hop that a link shares with others; nil if it has
 // one of its own.
 func (c *Client) sharedFor(a Attach, to destination) *relay.Shared {
 	from := a.Endpoint.Session()
 	s := c.session(from)
-	if s != nil && s.at.same(to) {
+	if s != nil && s.at.hop() == to.hop() {
 		return s.to
 	}
-	if s != nil || a.Target.Coordinator == nil && !paired(a.Attach) {
+	if a.Target.Coordinator == nil && (s != nil || !paired(a.Attach)) {
 		return nil
 	}
 	kept := c.shared[:0]
 	for _, s := range c.shared {
-		if !s.from.Ended() {
+		if !s.from.Ended() && s.from != from {
 			kept = append(kept, s)
 		}
 	}
 	clear(c.shared[len(kept):])
 	made := new(relay.Shared)
-	c.shared = append(kept, sharing{from, made, to})
+	c.shared = append(kept, sharing{from: from, to: made, at: to})
 	return made
 }
 

@@ -57,10 +57,12 @@ func TestRouteKeepsTransfers(t *testing.T) {
 				settled()
 			}
 		}
-		t.Run(name+", sent", bubbles(func(t *testing.T) {
-			l := sending(t, 1)
-			check(t, func(f *frames.Transfer, b []byte) { l.client.Write(With(f, b)) }, l.broker, func() { l.says(Accept(0)) })
-		}))
+		if name != "state" { // a client's needs a declare: see TestTransactionKeepsStates
+			t.Run(name+", sent", bubbles(func(t *testing.T) {
+				l := sending(t, 1)
+				check(t, func(f *frames.Transfer, b []byte) { l.client.Write(With(f, b)) }, l.broker, func() { l.says(Accept(0)) })
+			}))
+		}
 		t.Run(name+", received", bubbles(func(t *testing.T) {
 			l := receiving(t, 1)
 			check(t, l.sends, l.client, func() { l.client.Write(Accept(0)) })

@@ -38,6 +38,8 @@ type Agent struct {
 
 	wake chan struct{} // one slot
 
+	queues sync.Map // the entities by queueKey; see index
+
 	inboxMu sync.Mutex // guards the field below
 	inbox   []Event
 

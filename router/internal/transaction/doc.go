@@ -7,6 +7,7 @@
 // sees, which is completed after the commit and undone by a rollback.
 //
 //	codec.go        declare, discharge, declared and transactional-state
+//	pending.go      messages that the discharge waits for
 //	states.go       what can happen to a transaction
 //	table.go        the transactions of one connection
 //	transaction.go  one of them, with its work

@@ -23,6 +23,8 @@ type Transaction struct {
 	state  state
 	reason string // why it has failed; the first one counts
 	work   []Work // neither completed nor undone, in the order of enlistment
+
+	pending pending
 }
 
 // ID is the txn-id.
@@ -30,6 +32,9 @@ func (x *Transaction) ID() ID { return x.id }
 
 // Link is the client's link on which the transaction was declared.
 func (x *Transaction) Link() *transport.Endpoint { return x.link }
+
+// Reason is why the transaction has failed.
+func (x *Transaction) Reason() string { return x.reason }
 
 // Active reports whether the transaction is open and can still be committed.
 func (x *Transaction) Active() bool { return x != nil && x.state == active }

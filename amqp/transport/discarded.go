@@ -1,0 +1,33 @@
+package transport
+
+import (
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
+)
+
+// Transfers and dispositions that cross a detach or an end reach no link (§2.6.5). If they are part of a transaction, the
+// peer could still commit the rest of it, so Conn.Discarded hears of them.
+
+// lostDeliveries remembers up to where outgoing deliveries of a session have been lost with their links.
+type lostDeliveries struct {
+	any  bool
+	last amqp.DeliveryNumber
+}
+
+func (l *lostDeliveries) add(last amqp.DeliveryNumber) {
+	if !l.any || l.last.Less(last) {
+		l.any, l.last = true, last
+	}
+}
+
+// mayInclude reports whether a receiver's disposition may name a lost delivery.
+func (l *lostDeliveries) mayInclude(f *frames.Disposition) bool {
+	return f.Role == amqp.RoleReceiver && l.any && !l.last.Less(f.First)
+}
+
+func (c *Conn) discarded(s messaging.DeliveryState) {
+	if s.Kind == messaging.StateTransactional && c.Discarded != nil {
+		c.Discarded(s)
+	}
+}

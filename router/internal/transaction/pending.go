@@ -1,0 +1,30 @@
+package transaction
+
+// pending counts messages that the router forwards to the broker itself, and whose outcomes are not back. The
+// discharge waits for them.
+type pending struct {
+	count int
+	then  func() // nil while no discharge waits
+}
+
+// AddPending makes the discharge wait for a call of DonePending.
+func (x *Transaction) AddPending() { x.pending.count++ }
+
+// DonePending ends the wait of one AddPending. Whoever has to call Fail does so first.
+func (x *Transaction) DonePending() {
+	p := &x.pending
+	if p.count--; p.count == 0 && p.then != nil {
+		then := p.then
+		p.then = nil
+		then()
+	}
+}
+
+// AfterPending calls f, at once or later, when nothing is pending. On a nil Transaction nothing is.
+func (x *Transaction) AfterPending(f func()) {
+	if x == nil || x.pending.count == 0 {
+		f()
+		return
+	}
+	x.pending.then = f
+}

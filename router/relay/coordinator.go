@@ -1,0 +1,340 @@
+package relay
+
+import (
+	"slices"
+	"strings"
+
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/buffers"
+	"sluice/router/internal/transaction"
+	"sluice/router/qd"
+)
+
+// capOrdered, followed by its container-id, is offered by a router that keeps a discharge behind its messages, in
+// the answer to a coordinator link. Older routers pass it on, hence the id.
+const capOrdered = "sluice.ordered:"
+
+// A coordinator reads the declares and discharges on a relay to a broker's transaction coordinator. It outlives the
+// client's link until it has rolled back what that has left open.
+type coordinator struct {
+	relay *Relay
+
+	// Guarded by the lock of the near connection.
+	open       map[*txn]struct{} // declared, and their discharge is not answered
+	unanswered int               // requests
+	head       frames.Transfer   // of a request that comes in several frames
+	partial    []byte            // what has come of it
+	phase      coordinatorPhase
+
+	// Guarded by the lock of the far connection.
+	ordered  bool // the next hop is a router that offers capOrdered
+	used     bool // a request has been written
+	finished bool // nothing more will be queued
+}
+
+// A coordinatorPhase only moves forward.
+type coordinatorPhase uint8
+
+const (
+	serving   coordinatorPhase = iota // the client's link is there
+	abandoned                         // it has gone; the far end is needed for rollbacks and answers
+	closed                            // the far end has gone, or may go
+)
+
+// A request is a declare or a discharge.
+type request struct {
+	coordinator *coordinator
+	txn         *txn      // nil for a declare
+	d           *delivery // nil if the router makes the request
+
+	// rolledBack is the reason why a commit has become a rollback. The far end writes it before it posts the answer.
+	rolledBack *string
+}
+
+// meet reads the answer of the next hop, and makes it that of this router.
+func (c *coordinator) meet(a *frames.Attach) {
+	r := c.relay
+	c.ordered = slices.Contains(a.OfferedCapabilities, amqp.Symbol(capOrdered+r.far.conn.Remote().ContainerID))
+	a.OfferedCapabilities = slices.DeleteFunc(a.OfferedCapabilities, func(s amqp.Symbol) bool { return strings.HasPrefix(string(s), capOrdered) })
+	if r.request.FromRouter {
+		a.OfferedCapabilities = append(a.OfferedCapabilities, amqp.Symbol(capOrdered+r.near.conn.Config().ContainerID))
+	}
+}
+
+// follows reports whether a discharge that is written after a message of s takes effect after it. A broker keeps
+// the order only within a session, and an older router not at all.
+func (c *coordinator) follows(s *Sender) bool {
+	if s.toRouter() {
+		return c.ordered
+	}
+	return s.Session() == c.relay.out.Session()
+}
+
+// toRouter reports whether the peer is another router.
+func (e *end) toRouter() bool {
+	return slices.Contains(e.conn.Config().OfferedCapabilities, qd.CapStreaming) // offered only to routers
+}
+
+// assemble joins the frames of a request. When it returns true, f is the whole message. Otherwise it has taken f.
+func (c *coordinator) assemble(f *frame) (whole bool, err *amqp.Error) {
+	r := &c.relay.in
+	switch {
+	case f.Settled && !f.Aborted:
+		err = amqp.Errorf(amqp.CondIllegalState, "a declare or a discharge must not be sent settled")
+	case len(c.partial)+f.payload.Len() > transaction.MaxRequestSize:
+		err = amqp.Errorf(amqp.CondMessageSizeExceeded, "a message to a transaction coordinator may have at most %d bytes", transaction.MaxRequestSize)
+	case f.first && !f.More && !f.Aborted:
+		return true, nil
+	}
+	if f.first {
+		f.compacted()
+		c.head = f.Transfer
+	}
+	if err == nil {
+		c.partial = append(c.partial, f.payload.Bytes()...)
+	}
+	f.payload.Release()
+	whole = err == nil && !f.More && !f.Aborted
+	if whole {
+		*f = frame{Transfer: c.head, first: true, payload: c.payload(c.partial)}
+		f.More = false
+	} else {
+		r.Session().Pulled(1)
+		r.deferBatch() // after an abort, its credit is free again
+	}
+	if f.last() {
+		c.partial = nil
+	}
+	return whole, err
+}
+
+func (c *coordinator) payload(message []byte) buffers.Slice {
+	chunk := buffers.GetChunk(nil, len(message))
+	return chunk.Slice(0, copy(chunk.Bytes(), message))
+}
+
+// admit reads a request of the client. What it refuses does not reach the broker.
+func (c *coordinator) admit(f *frame) *amqp.Error {
+	ts := c.relay.request.Transactions
+	asked, err := transaction.ParseRequest(f.payload.Bytes())
+	if err != nil {
+		return amqp.Errorf(amqp.CondDecodeError, "the message to the transaction coordinator cannot be decoded: %s", amqp.Text(err))
+	}
+	q := &request{coordinator: c}
+	if asked.Discharge {
+		if q.txn = ts.find(asked.ID, c.relay); q.txn == nil || q.txn.coordinator != c || q.txn.discharged {
+			return errUnknownID()
+		}
+		c.discharge(q.txn, asked.Fail)
+	} else if refusal := ts.records.Room(); refusal != nil {
+		return refusal
+	}
+	c.unanswered++
+	f.request, f.State = q, messaging.DeliveryState{}
+	return nil
+}
+
+// discharge closes t to new work, and releases its discharge when this router's own part is ready.
+func (c *coordinator) discharge(t *txn, rollback bool) {
+	near := c.relay.near
+	t.discharged = true
+	t.rollback.Store(rollback)
+	t.record.AfterPending(func() {
+		if rollback {
+			t.record.Rollback()
+		} else if t.record != nil {
+			if err := t.record.Prepare(); err != nil {
+				t.fail(t.record.Reason())
+			}
+		}
+		if t.doomed() {
+			t.wakeSenders()
+		}
+		t.senders = nil
+		near.conn.Tell(near.other.conn, transport.Post{To: t})
+	})
+}
+
+// rollBack queues a discharge of the router's own.
+func (c *coordinator) rollBack(t *txn) {
+	r := &c.relay.in
+	c.unanswered++
+	r.arrived++
+	f := frame{
+		Transfer: frames.Transfer{HasDeliveryID: true, DeliveryTag: ownTag(r.arrived), HasDeliveryTag: true, HasMessageFormat: true},
+		first:    true,
+		request:  &request{coordinator: c, txn: t},
+		payload:  c.payload(transaction.Request{Discharge: true, ID: t.id, Fail: true}.Append(nil)),
+	}
+	f.d = &delivery{relay: c.relay, request: f.request, done: true}
+	c.discharge(t, true)
+	r.queue(f)
+}
+
+// ownTag returns a delivery-tag that differs from those of clients, which count from zero or are random.
+func ownTag(n uint32) []byte {
+	return append([]byte("sluice.rollback"), byte(n>>24), byte(n>>16), byte(n>>8), byte(n))
+}
+
+// waits reports whether the request must not be written yet.
+func (q *request) waits() bool { return q != nil && q.txn != nil && q.txn.pending.Load() > 0 }
+
+// decide makes a rollback of a commit whose transaction has failed. The far end calls it just before it writes f.
+func (q *request) decide(f *frame) {
+	t, c := q.txn, q.coordinator
+	if c.used = true; t == nil {
+		return
+	}
+	t.over.Store(true)
+	if t.rollback.Load() {
+		return
+	}
+	if q.rolledBack = t.failure.Load(); q.rolledBack != nil {
+		was := f.size()
+		f.compacted()
+		f.payload.Release()
+		f.payload = c.payload(transaction.Request{Discharge: true, ID: t.id, Fail: true}.Append(nil))
+		c.relay.bytes.Charge(f.size())
+		c.relay.out.departed(was)
+	}
+}
+
+// answered posts the answer of the next hop to the near end, and reports whether p is one.
+func (q *request) answered(d *delivery, p *transport.Disposition) bool {
+	s := &d.relay.out
+	if !p.Settled && !p.State.IsTerminal() {
+		return false
+	}
+	if !p.Settled {
+		s.Session().Dispose(amqp.RoleSender, d.out, 1, true, messaging.DeliveryState{})
+	}
+	s.Counters.Outcome(1, p.State.Kind)
+	s.settled(d)
+	s.conn.Tell(s.other.conn, transport.Post{To: q, State: p.State.Clone()})
+	return true
+}
+
+// HandlePost implements transport.PostHandler: the near end gets the answer.
+func (q *request) HandlePost(p *transport.Post) {
+	c := q.coordinator
+	if c.phase == closed {
+		return
+	}
+	c.unanswered--
+	if q.txn == nil {
+		c.declared(q, p.State)
+	} else {
+		c.discharged(q, p.State)
+	}
+	c.closeIfIdle()
+}
+
+func (c *coordinator) declared(q *request, answer messaging.DeliveryState) {
+	id, _, err := transaction.ParseState(answer)
+	if answer.Kind != messaging.StateDeclared || err != nil {
+		if answer.Kind != messaging.StateRejected { // Qpid JMS takes any other outcome for a success
+			answer = messaging.Rejected(amqp.Errorf(amqp.CondInternalError, "the broker has not declared a transaction: its answer was %v", answer.Kind))
+		}
+		q.reply(answer)
+		return
+	}
+	t, ts := &txn{id: id, coordinator: c}, c.relay.request.Transactions
+	t.pending.Store(1)
+	c.open[t] = struct{}{}
+	c.relay.near.conn.Holder().Charge(txnBytes)
+	ts.add(t)
+	var refusal *amqp.Error
+	if ts.records != nil {
+		t.record, refusal = ts.records.Declared(id, c.relay.near.ep)
+	}
+	if refusal != nil {
+		answer = messaging.Rejected(refusal)
+	}
+	if refusal != nil || c.phase == abandoned {
+		c.rollBack(t)
+	}
+	q.reply(answer)
+}
+
+func (c *coordinator) discharged(q *request, answer messaging.DeliveryState) {
+	t := q.txn
+	c.forget(t)
+	switch {
+	case q.rolledBack != nil:
+		answer = messaging.Rejected(amqp.Errorf(amqp.CondTransactionRollback, "the transaction was rolled back: %s", *q.rolledBack))
+	case t.rollback.Load() || answer.Kind == messaging.StateRejected:
+	case answer.Kind != messaging.StateAccepted:
+		c.inDoubt(t, "the answer to the commit was "+answer.Kind.String())
+		return
+	case t.late:
+		c.inDoubt(t, *t.failure.Load())
+		return
+	case t.record != nil:
+		t.record.Commit(func(err *amqp.Error) {
+			if err != nil {
+				answer = messaging.Rejected(err)
+			}
+			q.reply(answer)
+		})
+		return
+	}
+	t.record.Rollback()
+	q.reply(answer)
+}
+
+// inDoubt ends the client's link, because no outcome would tell it the truth about its commit.
+func (c *coordinator) inDoubt(t *txn, why string) {
+	t.record.Rollback()
+	c.relay.near.ep.Detach(true, amqp.Errorf(amqp.CondInternalError, "the transaction may have been committed or not: %s", why))
+}
+
+// reply settles the client's request, if it has made one and is still there.
+func (q *request) reply(answer messaging.DeliveryState) {
+	if r := &q.coordinator.relay.in; q.d != nil && r.state != ended {
+		r.Session().HandlePost(&transport.Post{First: q.d.in, Last: q.d.in, Settled: true, State: answer})
+	}
+}
+
+func (c *coordinator) forget(t *txn) {
+	delete(c.open, t)
+	c.relay.request.Transactions.remove(t)
+	c.relay.near.conn.Holder().Charge(-txnBytes)
+}
+
+// EndBatch implements transport.Batcher: the client's link has gone (§4.2). By now the other links that went with it have
+// posted their ends, so the broker does not give the messages of a rollback to consumers that are about to go.
+func (c *coordinator) EndBatch() {
+	if c.phase != serving {
+		return
+	}
+	c.phase = abandoned
+	for t := range c.open {
+		if !t.discharged {
+			c.rollBack(t)
+		}
+	}
+	c.closeIfIdle()
+}
+
+// closeIfIdle lets the far end go when the client's link has gone and all requests are answered.
+func (c *coordinator) closeIfIdle() {
+	if c.phase == abandoned && c.unanswered == 0 {
+		c.phase = closed
+		c.relay.in.tell(postFinished)
+	}
+}
+
+// lost gives the transactions up, because the far end has gone. The broker, or the router before it, rolls them back.
+func (c *coordinator) lost() {
+	c.phase = closed
+	for t := range c.open {
+		t.discharged = true
+		t.over.Store(true)
+		t.wakeSenders()
+		t.record.Rollback()
+		c.forget(t)
+	}
+}

@@ -1,0 +1,164 @@
+package relay
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"sluice/amqp"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/router/internal/transaction"
+)
+
+// txnBytes is about what an open transaction takes.
+const txnBytes = 512
+
+// A txn is a broker's transaction on its way through this router. Every router on the path has one.
+type txn struct {
+	id          transaction.ID
+	coordinator *coordinator
+
+	// Guarded by the lock of the near connection.
+	record     *transaction.Transaction // nil unless the client is connected to this router
+	discharged bool                     // it takes no more work
+	late       bool                     // an older router has let the discharge overtake a message
+	senders    []*Relay                 // on which it has sent messages
+
+	// pending counts the messages that the discharge has to wait for, and one more until the near end releases it.
+	pending  atomic.Int64
+	failure  atomic.Pointer[string] // the first reason why it must not commit
+	rollback atomic.Bool            // the client has asked for that, or has gone
+	over     atomic.Bool            // the broker may have forgotten it
+}
+
+// fail turns the commit into a rollback, unless it has been written already.
+func (t *txn) fail(reason string) { t.failure.CompareAndSwap(nil, &reason) }
+
+// doomed reports whether the transaction will be rolled back.
+func (t *txn) doomed() bool { return t.rollback.Load() || t.failure.Load() != nil }
+
+// done takes one off pending. It is called under the lock of conn, which is the near or the far connection.
+func (t *txn) done(conn *transport.Conn) {
+	if t.pending.Add(-1) != 0 {
+		return
+	}
+	if s := &t.coordinator.relay.out; s.conn == conn {
+		s.Session().Ready(s.ep)
+	} else {
+		conn.Tell(s.conn, transport.Post{To: s, Kind: postFrames})
+	}
+}
+
+// HandlePost implements transport.PostHandler: the near end releases the discharge. The far connection has handled
+// the dispositions and detaches that came before it, since they were posted earlier.
+func (t *txn) HandlePost(*transport.Post) { t.done(t.coordinator.relay.out.conn) }
+
+// addSender notes a relay that carries messages of the transaction.
+func (t *txn) addSender(r *Relay) {
+	if !slices.Contains(t.senders, r) {
+		t.senders = append(slices.DeleteFunc(t.senders, (*Relay).Ended), r)
+	}
+}
+
+// wakeSenders has the far ends look for messages that no longer need to wait for credit.
+func (t *txn) wakeSenders() {
+	for _, r := range t.senders {
+		r.in.tell(postFrames)
+	}
+}
+
+// Transactions are those that brokers have declared for the peer of one connection. They are guarded by its lock.
+type Transactions struct {
+	records *transaction.Table        // nil if the peer is a router
+	open    map[transaction.ID][]*txn // different brokers may use the same id
+}
+
+// NewTransactions returns an empty table. Records is nil if the peer is a router.
+func NewTransactions(records *transaction.Table) *Transactions {
+	return &Transactions{records: records}
+}
+
+func (ts *Transactions) add(t *txn) {
+	if ts.open == nil {
+		ts.open = make(map[transaction.ID][]*txn)
+	}
+	ts.open[t.id] = append(ts.open[t.id], t)
+}
+
+func (ts *Transactions) remove(t *txn) {
+	if ts.open[t.id] = slices.DeleteFunc(ts.open[t.id], func(o *txn) bool { return o == t }); len(ts.open[t.id]) == 0 {
+		delete(ts.open, t.id)
+	}
+}
+
+// find returns the transaction that the client of r means by id; nil if it has none. It may be that of another session.
+func (ts *Transactions) find(id transaction.ID, r *Relay) (found *txn) {
+	for _, t := range ts.open[id] {
+		switch c := t.coordinator.relay; {
+		case c.near.ep.Session() == r.near.ep.Session():
+			return t
+		case c.request.Client.ID != r.request.Client.ID:
+		case found == nil || c.far.conn == r.far.conn:
+			found = t
+		}
+	}
+	return found
+}
+
+// join returns the transaction in which the peer sends or settles a message on r. If it refuses, the state must not
+// reach the broker, and the transaction has failed.
+func (ts *Transactions) join(s messaging.DeliveryState, r *Relay) (*txn, *amqp.Error) {
+	id, _, err := transaction.ParseState(s)
+	if err != nil {
+		return nil, amqp.Errorf(amqp.CondDecodeError, "the transactional state cannot be decoded: %s", amqp.Text(err))
+	}
+	switch t := ts.find(id, r); {
+	case t == nil:
+		if refusal := ts.records.ToBroker(s, r.request.Info.Address); refusal != nil {
+			return nil, refusal
+		}
+	case t.discharged:
+		if r.request.FromRouter {
+			t.late = true
+			t.fail("an older router on the path has let the commit overtake a message; upgrade that router")
+		}
+	case t.coordinator.relay.far.conn != r.far.conn:
+		refusal := amqp.Errorf(amqp.CondNotAllowed, "the link for %.256q leads to another broker or broker connection than the transaction; "+
+			"use one broker per transaction, and attach its links after the coordinator, in the same session", r.request.Info.Address)
+		t.fail(refusal.Description)
+		return nil, refusal
+	default:
+		return t, nil
+	}
+	return nil, errUnknownID()
+}
+
+// Discarded fails the transaction of a transfer or a disposition that has reached no link. See transport.Conn.
+func (ts *Transactions) Discarded(s messaging.DeliveryState) {
+	const reason = "a message was sent or settled on a link that had ended"
+	id, _, err := transaction.ParseState(s)
+	if err != nil {
+		return
+	}
+	ts.records.Find(id).Fail(reason)
+	for _, t := range ts.open[id] {
+		t.fail(reason)
+	}
+}
+
+func errUnknownID() *amqp.Error {
+	return amqp.Errorf(amqp.CondTransactionUnknownID, "the transaction was not declared on this connection, or has ended")
+}
+
+// failure words the reason why a message of this link has failed its transaction. Cause may be nil.
+func (e *end) failure(what string, cause *amqp.Error) string {
+	reason := fmt.Sprintf("a message on the link for %.256q %s", e.relay.request.Info.Address, what)
+	if cause != nil {
+		reason += fmt.Sprintf(": %.100s: %.400s", cause.Condition, cause.Description)
+	}
+	return reason
+}
+
+// Ended reports whether the peer's link has ended or was refused. It is called under the lock of the peer's connection.
+func (r *Relay) Ended() bool { return r.near.state == ended }

@@ -1,0 +1,177 @@
+package routes
+
+import (
+	"slices"
+	"strings"
+
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/router/address"
+	"sluice/router/forward"
+	"sluice/router/qd"
+	"sluice/router/relay"
+)
+
+// An auto-link is shared by all clients, so it cannot carry the transaction of one. In a session with a broker's
+// coordinator, a link to a waypoint is therefore routed to the auto-link's queue. It follows the coordinator from router to
+// router with the desired capability capWaypoint and its phase, and the router at the broker looks the auto-link up. That
+// router's answer offers capWaypoint: an older one may take the link for an ordinary one.
+const capWaypoint = "sluice.waypoint:"
+
+// A queue is where a link to a waypoint leads.
+type queue struct {
+	phase    byte
+	autoLink *frames.Attach // nil if the broker is behind another router
+}
+
+// waypoint returns where a link goes if it is for a waypoint, in a session with a broker's coordinator. Otherwise
+// ok is false.
+func (t *Table) waypoint(c *Client, a Attach, d Direction, text string) (to destination, ok bool, refusal *amqp.Error) {
+	name := address.Parse(text, t.Self)
+	s := c.transacted(a.Endpoint.Session())
+	phase, marked := markedPhase(c, a.Attach)
+	if s == nil && marked {
+		return to, true, amqp.Errorf(relay.CondLost, "the link to the transaction coordinator of the session has ended")
+	}
+	if s == nil || c.Router && !marked {
+		return to, false, nil
+	}
+	if !c.Router {
+		if phase, ok = t.phase(a.Attach, d, name); !ok {
+			return to, false, nil
+		}
+	}
+	to = s.at
+	to.queue = &queue{phase: phase}
+	if to.far() {
+		return to, true, nil
+	}
+	if to.container != nil && t.AutoLink != nil {
+		to.queue.autoLink, refusal = t.AutoLink(to.container, name.WithPhase(phase), d == Out)
+	}
+	switch autoLink := to.queue.autoLink; {
+	case refusal != nil:
+	case autoLink == nil:
+		refusal = amqp.Errorf(amqp.CondNotAllowed, "the broker of this session's transactions has no autoLink for the waypoint %.256q; "+
+			"a transaction cannot span two brokers, so use the waypoint in a session without transactions", text)
+	case d == Out && len(autoLink.Source.Filter) > 0 && len(a.Source.Filter) > 0:
+		refusal = amqp.Errorf(amqp.CondNotImplemented, "the autoLink of the waypoint %.256q has filters, so a transacted receiver cannot have its own", text)
+	}
+	return to, true, refusal
+}
+
+// phase returns the phase in which a client's link uses a waypoint; false for other links. A link with a capability of
+// the router, such as qd.waypoint or qd.fallback, stands in for the broker.
+func (t *Table) phase(a *frames.Attach, d Direction, name address.Address) (byte, bool) {
+	var dynamic bool
+	var capabilities []amqp.Symbol
+	switch target := a.Target.Target; {
+	case d == Out && a.Source != nil:
+		dynamic, capabilities = a.Source.Dynamic, a.Source.Capabilities
+	case d == In && target != nil:
+		dynamic, capabilities = target.Dynamic, target.Capabilities
+	default:
+		return 0, false
+	}
+	if t.Treatment == nil || dynamic || name.Class != address.Mobile || slices.ContainsFunc(capabilities, prefixed("qd.")) {
+		return 0, false
+	}
+	rule := t.Treatment(name)
+	if rule.Ingress == rule.Egress || rule.Distribution == forward.Multicast || rule.Distribution == forward.Unavailable {
+		return 0, false
+	}
+	if d == In {
+		return '0' + rule.Ingress, true
+	}
+	return '0' + rule.Egress, true
+}
+
+func prefixed(prefix string) func(amqp.Symbol) bool {
+	return func(s amqp.Symbol) bool { return strings.HasPrefix(string(s), prefix) }
+}
+
+// markedPhase returns the phase of a link that another router has sent after its coordinator.
+func markedPhase(c *Client, a *frames.Attach) (phase byte, marked bool) {
+	i := slices.IndexFunc(a.DesiredCapabilities, prefixed(capWaypoint))
+	if !c.Router || i < 0 || len(a.DesiredCapabilities[i]) != len(capWaypoint)+1 {
+		return 0, false
+	}
+	return a.DesiredCapabilities[i][len(capWaypoint)], true
+}
+
+func unmarked(capabilities []amqp.Symbol) []amqp.Symbol {
+	if !slices.ContainsFunc(capabilities, prefixed(capWaypoint)) {
+		return capabilities
+	}
+	return slices.DeleteFunc(slices.Clone(capabilities), prefixed(capWaypoint))
+}
+
+// adapt makes q lead to the queue. For a link that is not for a waypoint, w is nil.
+func (w *queue) adapt(q *relay.Request, d Direction, text string) {
+	q.Forward.DesiredCapabilities = unmarked(q.Forward.DesiredCapabilities) // only routers are believed
+	if w == nil {
+		return
+	}
+	if w.autoLink == nil {
+		q.Forward.DesiredCapabilities = append(slices.Clip(q.Forward.DesiredCapabilities), amqp.Symbol(capWaypoint+string(w.phase)))
+	} else {
+		w.setTerminus(&q.Forward, d)
+		q.Reverse = func(answer *frames.Attach) {
+			readdress(answer, d, text)
+			answer.OfferedCapabilities = append(answer.OfferedCapabilities, capWaypoint)
+		}
+	}
+	if !q.FromRouter {
+		q.Answer = requireQueue(q.Endpoint, q.Answer, text)
+	}
+}
+
+// setTerminus asks for the node that the auto-link has. The client decides only on outcomes and, if the auto-link does
+// not, on filters.
+func (w *queue) setTerminus(a *frames.Attach, d Direction) {
+	if d == In {
+		target := *w.autoLink.Target.Target
+		target.ExpiryPolicy = transport.Expiry
+		a.Target = messaging.TargetField{Target: &target}
+		return
+	}
+	source := *w.autoLink.Source
+	source.ExpiryPolicy, source.DefaultOutcome, source.Outcomes = transport.Expiry, a.Source.DefaultOutcome, a.Source.Outcomes
+	source.DistributionMode = a.Source.DistributionMode // a browser must not consume
+	if len(source.Filter) == 0 {
+		source.Filter = a.Source.Filter
+	}
+	a.Source = &source
+}
+
+type answerFunc = func(transport.Link, *frames.Attach, *amqp.Error)
+
+// requireQueue refuses the client's link unless the answer comes from the router at the broker.
+func requireQueue(ep *transport.Endpoint, answer answerFunc, text string) answerFunc {
+	return func(l transport.Link, reply *frames.Attach, refusal *amqp.Error) {
+		switch {
+		case refusal != nil:
+			answer(nil, nil, explainNoRoute(refusal, text))
+		case slices.Contains(reply.OfferedCapabilities, capWaypoint):
+			reply.OfferedCapabilities = unmarked(reply.OfferedCapabilities)
+			answer(l, reply, nil)
+		default:
+			answer(nil, nil, errOlderRouter(text))
+			ep.Accept(l, reply) // of a refused link: this ends the relay
+		}
+	}
+}
+
+// explainNoRoute replaces the refusal of an older interior router, which has looked for a link route.
+func explainNoRoute(refusal *amqp.Error, text string) *amqp.Error {
+	if refusal.Condition == qd.CondNoRoute {
+		return errOlderRouter(text)
+	}
+	return refusal
+}
+
+func errOlderRouter(text string) *amqp.Error {
+	return amqp.Errorf(amqp.CondNotImplemented, "a router on the path to the broker cannot use the waypoint %.256q in a transaction; upgrade it, or use a linkRoute", text)
+}

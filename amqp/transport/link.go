@@ -154,6 +154,13 @@ func (e *Endpoint) SetBacklog(has bool) {
 	s.backlogged[e] = struct{}{}
 }
 
+// Replace gives an attached endpoint without unsettled deliveries to l. Neither link is told.
+func (e *Endpoint) Replace(l Link) {
+	e.link = l
+	e.session.conn.changes.detached = true
+	e.Touch()
+}
+
 // Attached tells whether the link is still there.
 func (e *Endpoint) Attached() bool { return e.link != nil }
 

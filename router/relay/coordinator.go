@@ -28,6 +28,7 @@ type coordinator struct {
 	head       frames.Transfer   // of a request that comes in several frames
 	partial    []byte            // what has come of it
 	phase      coordinatorPhase
+	move       *move // while it waits to take the link over from another coordinator
 
 	// Guarded by the lock of the far connection.
 	ordered  bool // the next hop is a router that offers capOrdered
@@ -160,6 +161,12 @@ func (c *coordinator) discharge(t *txn, rollback bool) {
 
 // rollBack queues a discharge of the router's own.
 func (c *coordinator) rollBack(t *txn) {
+	c.discharge(t, true)
+	c.ask(t, transaction.Request{Discharge: true, ID: t.brokerID, Fail: true})
+}
+
+// ask queues a request of the router's own.
+func (c *coordinator) ask(t *txn, asked transaction.Request) {
 	r := &c.relay.in
 	c.unanswered++
 	r.arrived++
@@ -167,16 +174,15 @@ func (c *coordinator) rollBack(t *txn) {
 		Transfer: frames.Transfer{HasDeliveryID: true, DeliveryTag: ownTag(r.arrived), HasDeliveryTag: true, HasMessageFormat: true},
 		first:    true,
 		request:  &request{coordinator: c, txn: t},
-		payload:  c.payload(transaction.Request{Discharge: true, ID: t.id, Fail: true}.Append(nil)),
+		payload:  c.payload(asked.Append(nil)),
 	}
 	f.d = &delivery{relay: c.relay, request: f.request, done: true}
-	c.discharge(t, true)
 	r.queue(f)
 }
 
 // ownTag returns a delivery-tag that differs from those of clients, which count from zero or are random.
 func ownTag(n uint32) []byte {
-	return append([]byte("sluice.rollback"), byte(n>>24), byte(n>>16), byte(n>>8), byte(n))
+	return append([]byte("sluice."), byte(n>>24), byte(n>>16), byte(n>>8), byte(n))
 }
 
 // waits reports whether the request must not be written yet.
@@ -189,14 +195,14 @@ func (q *request) decide(f *frame) {
 		return
 	}
 	t.over.Store(true)
-	if t.rollback.Load() {
-		return
+	if !t.rollback.Load() {
+		q.rolledBack = t.failure.Load()
 	}
-	if q.rolledBack = t.failure.Load(); q.rolledBack != nil {
+	if q.rolledBack != nil || t.moved() {
 		was := f.size()
 		f.compacted()
 		f.payload.Release()
-		f.payload = c.payload(transaction.Request{Discharge: true, ID: t.id, Fail: true}.Append(nil))
+		f.payload = c.payload(transaction.Request{Discharge: true, ID: t.brokerID, Fail: q.rolledBack != nil || t.rollback.Load()}.Append(nil))
 		c.relay.bytes.Charge(f.size())
 		c.relay.out.departed(was)
 	}
@@ -239,12 +245,19 @@ func (c *coordinator) declared(q *request, answer messaging.DeliveryState) {
 			answer = messaging.Rejected(amqp.Errorf(amqp.CondInternalError, "the broker has not declared a transaction: its answer was %v", answer.Kind))
 		}
 		q.reply(answer)
+		if c.move != nil {
+			c.move.finish(nil)
+		}
 		return
 	}
-	t, ts := &txn{id: id, coordinator: c}, c.relay.request.Transactions
+	t, ts := &txn{id: id, brokerID: id, coordinator: c}, c.relay.request.Transactions
 	t.pending.Store(1)
 	c.open[t] = struct{}{}
 	c.relay.near.conn.Holder().Charge(txnBytes)
+	if c.move != nil {
+		c.move.finish(t)
+		return
+	}
 	ts.add(t)
 	var refusal *amqp.Error
 	if ts.records != nil {
@@ -336,5 +349,8 @@ func (c *coordinator) lost() {
 		t.wakeSenders()
 		t.record.Rollback()
 		c.forget(t)
+	}
+	if c.move != nil {
+		c.move.finish(nil)
 	}
 }

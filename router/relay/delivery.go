@@ -44,6 +44,8 @@ func (d *received) Disposed(p *transport.Disposition) bool {
 	state := p.State
 	if r.changesTransaction(d.posting, state) {
 		state = messaging.DeliveryState{}
+	} else if d.posting != nil {
+		state = d.posting.txn.toBroker(state)
 	}
 	if d.request == nil { // the router needs the answer to that, even if the client does not
 		r.conn.Tell(r.other.conn, transport.Post{To: (*sent)(d), Settled: p.Settled, State: state.Clone()})
@@ -82,13 +84,15 @@ func (d *sent) Disposed(p *transport.Disposition) bool {
 	if d.request != nil {
 		return d.request.answered((*delivery)(d), p)
 	}
+	state := p.State
 	if d.posting != nil {
 		s.judge(d.posting, p)
+		state = d.posting.txn.toClient(state)
 	}
 	if p.State.Kind == messaging.StateTransactional && !s.Far() {
 		s.passRetirement((*delivery)(d), p)
 	} else {
-		s.conn.Settle(d.relay.in.Session(), d.in, 1, p.Settled, p.State.Clone())
+		s.conn.Settle(d.relay.in.Session(), d.in, 1, p.Settled, state.Clone())
 	}
 	if p.Settled {
 		s.Counters.Outcome(1, p.State.Kind)
@@ -112,6 +116,9 @@ func (d *sent) HandlePost(p *transport.Post) {
 		said := *p
 		d.early = &said
 	default:
+		if d.retiredIn != nil {
+			p.State = d.retiredIn.toClient(p.State)
+		}
 		s.Session().Dispose(amqp.RoleSender, d.out, 1, p.Settled, p.State)
 		if p.Settled {
 			s.Session().Settled(d.out)

@@ -20,9 +20,13 @@
 //	properties.go the properties of flows
 //	drain.go     drains that a broker must not be asked for
 //	delivery.go  outcomes, which go both ways
+//	coordinator.go declares and discharges, which the router reads
+//	transaction.go a broker's transaction, and those of one connection
+//	work.go      messages and outcomes in a transaction
+//	move.go      how an empty transaction goes to another broker
 //	status.go    what management and shutdown see of a link
 //
-// Nothing is added to messages, and nobody looks into them. All fields of attach,
+// Nothing is added to messages, and only those to a coordinator are read. All fields of attach,
 // transfer, disposition and detach pass, apart from what belongs to one connection: names,
 // handles, channels, delivery-ids and windows.
 //
@@ -31,6 +35,25 @@
 // The queue has two marks. Above the high one frames stay in stage one, within the window
 // of the session that they have come on. The sender gets the credit of the receiver, but
 // never for more messages than fit into its byte budget.
+//
+// # Transactions
+//
+// Each relay has its own queue, so a discharge could overtake the messages of other links. Every
+// router on the path therefore keeps a txn from the broker's declared to its answer to the discharge,
+// in a table of the near connection, and applies the same rules:
+//
+//   - A message counts as pending from its first frame until its last one is written. The far end
+//     writes the discharge when none is left, so the order costs no round trip. Dispositions and
+//     detaches are posted before the discharge is released, and are written before any transfer.
+//   - Where the next hop may not keep that order, a message is pending until its outcome has come:
+//     at a broker in another session than the coordinator's, and at an older router.
+//   - Whoever drops or refuses a message fails its txn first. The far end then writes a rollback in
+//     place of the commit, and the client gets amqp:transaction:rollback.
+//   - Work in a transaction that is not open at the link's next hop does not go on.
+//   - When the near end of a coordinator goes, the far end stays until the open transactions are
+//     rolled back.
+//
+// The client's router also has the record of package transaction, for the work that no broker sees.
 //
 // # Sessions
 //

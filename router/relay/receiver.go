@@ -91,6 +91,9 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 	if !f.first && r.changesTransaction(r.posting, f.State) {
 		return r.reject(&f, amqp.Errorf(amqp.CondIllegalState, "delivery %d names a transaction that its first transfer did not name", t.DeliveryID))
 	}
+	if r.posting != nil {
+		f.State = r.posting.txn.toBroker(f.State)
+	}
 	r.length += int64(f.payload.Len())
 	if err := r.relay.request.Budgets.Oversize(r.length); err != nil && !r.Far() && f.request == nil {
 		f.payload.Release()

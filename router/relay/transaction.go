@@ -16,11 +16,12 @@ const txnBytes = 512
 
 // A txn is a broker's transaction on its way through this router. Every router on the path has one.
 type txn struct {
-	id          transaction.ID
-	coordinator *coordinator
+	id, brokerID transaction.ID // the same unless it has moved; see move.go
+	coordinator  *coordinator
 
 	// Guarded by the lock of the near connection.
 	record     *transaction.Transaction // nil unless the client is connected to this router
+	used       bool                     // the client has done work in it
 	discharged bool                     // it takes no more work
 	late       bool                     // an older router has let the discharge overtake a message
 	senders    []*Relay                 // on which it has sent messages
@@ -96,14 +97,25 @@ func (ts *Transactions) remove(t *txn) {
 func (ts *Transactions) find(id transaction.ID, r *Relay) (found *txn) {
 	for _, t := range ts.open[id] {
 		switch c := t.coordinator.relay; {
-		case c.near.ep.Session() == r.near.ep.Session():
+		case c == r:
 			return t
 		case c.request.Client.ID != r.request.Client.ID:
-		case found == nil || c.far.conn == r.far.conn:
+		case found == nil || found.closeness(r) < t.closeness(r):
 			found = t
 		}
 	}
 	return found
+}
+
+// closeness ranks the transactions of one id for a link: first by the next hop, then by the session.
+func (t *txn) closeness(r *Relay) int {
+	switch c := t.coordinator.relay; {
+	case c.far.conn != r.far.conn:
+		return 0
+	case c.near.ep.Session() != r.near.ep.Session():
+		return 1
+	}
+	return 2
 }
 
 // join returns the transaction in which the peer sends or settles a message on r. If it refuses, the state must not
@@ -129,6 +141,7 @@ func (ts *Transactions) join(s messaging.DeliveryState, r *Relay) (*txn, *amqp.E
 		t.fail(refusal.Description)
 		return nil, refusal
 	default:
+		t.used = true
 		return t, nil
 	}
 	return nil, errUnknownID()

@@ -191,10 +191,10 @@ func (s *Sender) passRetirement(d *delivery, p *transport.Disposition) {
 		return
 	}
 	d.retiredIn = t
-	s.conn.Tell(s.other.conn, transport.Post{To: &retirement{d, t}, First: d.in, Last: d.in, Settled: p.Settled, State: p.State.Clone()})
+	s.conn.Tell(s.other.conn, transport.Post{To: &retirement{d, t}, First: d.in, Last: d.in, Settled: p.Settled, State: t.toBroker(p.State).Clone()})
 }
 
-// checkAcquisition refuses a flow of the client that asks the broker for messages in a transaction of the router (§4.4.3).
+// checkAcquisition refuses a flow of the client that asks the broker for messages with a txn-id of the router (§4.4.3).
 func (s *Sender) checkAcquisition(properties []byte) *amqp.Error {
 	if s.Far() || properties == nil {
 		return nil
@@ -204,11 +204,17 @@ func (s *Sender) checkAcquisition(properties []byte) *amqp.Error {
 	entries, _ := decoded.(encoding.Map)
 	value, _ := entries.Get("txn-id")
 	id, _ := value.([]byte)
-	if !transaction.ID(id).Local() {
+	if id == nil {
 		return nil
 	}
-	_, refusal := s.relay.request.Transactions.join(transaction.State(transaction.ID(id), messaging.DeliveryState{}), s.relay)
-	return refusal
+	t, refusal := s.relay.request.Transactions.join(transaction.State(transaction.ID(id), messaging.DeliveryState{}), s.relay)
+	switch {
+	case t != nil && t.moved():
+		return amqp.Errorf(amqp.CondNotImplemented, "a flow cannot name a transaction that has moved to another broker; attach the link before the declare")
+	case transaction.ID(id).Local():
+		return refusal
+	}
+	return nil
 }
 
 func names(s messaging.DeliveryState, t *txn) bool {

@@ -61,6 +61,8 @@ type Attach struct {
 	Budgets  links.Budgets
 	// Otherwise attaches the link as if there were no routes. It is for links of clients.
 	Otherwise func()
+
+	moved bool // the link has tried to move the coordinator of its session
 }
 
 // Attach takes a link on if there is a route for it. It returns false if there is none. On an
@@ -110,10 +112,16 @@ func (t *Table) Attach(c *Client, a Attach) bool {
 // beginWaypoint takes a link on if it is for a waypoint, in a session with a broker's coordinator.
 func (t *Table) beginWaypoint(c *Client, a Attach, d Direction, text string) bool {
 	to, ok, refusal := t.waypoint(c, a, d, text)
-	if refusal != nil {
-		a.Answer(nil, nil, refusal)
-	} else if ok {
+	switch {
+	case !ok:
+	case refusal == nil:
 		t.begin(c, a, d, to, to.hop(), text, address.Pattern{})
+	case to.queue == nil || !t.moveCoordinator(c, a, t.hasAutoLink(address.Parse(text, t.Self).WithPhase(to.queue.phase), d), func(a Attach) {
+		if !t.beginWaypoint(c, a, d, text) { // the coordinator link has ended meanwhile
+			a.Answer(nil, nil, refusal)
+		}
+	}):
+		a.Answer(nil, nil, refusal)
 	}
 	return ok
 }
@@ -138,7 +146,10 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 		return
 	}
 	if refusal := t.otherBroker(c, a, conn); refusal != nil {
-		a.Answer(nil, nil, refusal)
+		alongside := func(o destination) bool { return o.hop() == conn }
+		if !t.moveCoordinator(c, a, alongside, func(a Attach) { t.begin(c, a, d, to, conn, text, pattern) }) {
+			a.Answer(nil, nil, refusal)
+		}
 		return
 	}
 	if !t.Resumable && outlives(a.Attach, d) {

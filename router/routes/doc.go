@@ -13,4 +13,7 @@
 // Whoever is connected here goes first, then other routers. All links of a client lead to the
 // same container as long as that is there, since a transaction needs that. Different clients
 // take turns. No route applies to the routers' own addresses (package reserved).
+//
+// In a session with a broker's coordinator, all links go where that goes (sessions.go), those to
+// waypoints included (waypoints.go). The first one may take the coordinator elsewhere (move.go).
 package routes

@@ -17,6 +17,7 @@ type sharing struct {
 	to   *relay.Shared
 	at   destination
 
+	pinned       bool           // another link than a coordinator has used the session
 	coordinators []*relay.Relay // of the session; some may have ended
 	pool         *pool.Pool     // of their broker; nil if that is not connected here
 }
@@ -61,7 +62,7 @@ func (t *Table) otherBroker(c *Client, a Attach, conn *transport.Conn) *amqp.Err
 		return nil
 	}
 	return amqp.Errorf(amqp.CondNotAllowed, "%.256q is at another broker than the transactions of this session, and a transaction cannot span two brokers; "+
-		"use it in a session without transactions, or route $coordinator to its broker only", addressOf(a.Attach, direction(a.Attach)))
+		"use it in a session without transactions, or in one that uses no other broker and whose $coordinator route leads there", addressOf(a.Attach, direction(a.Attach)))
 }
 
 // sharedFor returns the session at the next hop that a link shares with others; nil if it has
@@ -70,6 +71,7 @@ func (c *Client) sharedFor(a Attach, to destination) *relay.Shared {
 	from := a.Endpoint.Session()
 	s := c.session(from)
 	if s != nil && s.at.hop() == to.hop() {
+		s.pinned = s.pinned || a.Target.Coordinator == nil
 		return s.to
 	}
 	if a.Target.Coordinator == nil && (s != nil || !paired(a.Attach)) {

@@ -303,6 +303,65 @@ func TestTransactionDoesNotSpanBrokers(t *testing.T) {
 	})
 }
 
+// Both brokers have a route for $coordinator, and take turns at it. Each client needs only the second one.
+func TestTransactionMovesToTheBrokerOfItsFirstLink(t *testing.T) {
+	routes := []config.LinkRoute{
+		{Prefix: "other", Direction: "in", ContainerID: "second"}, {Prefix: "other", Direction: "out", ContainerID: "second"},
+		{Prefix: "$coordinator", Direction: "in", ContainerID: "second"},
+	}
+	check := func(t *testing.T, n *txnNetwork, second *txnBroker, address string) {
+		second.queues["other.in"] = []string{"1", "2", "3", "4"}
+		var want []string
+		for i := range 4 {
+			c := n.client().declare()
+			name, fail := fmt.Sprint("message", i), i >= 2
+			sent := c.send(c.sender(address), name, 20_000)
+			c.take(c.receiver("other.in"))
+			if got := c.outcome(sent); !bytes.Equal(got.Raw, inTxn(c.txn, messaging.Accepted).Raw) {
+				t.Errorf("the outcome %q is not of the transaction %q", got.Raw, c.txn)
+			}
+			wantTxnError(t, c.sender("orders.out").refusal(), amqp.CondNotAllowed, "two brokers")
+			if err := c.discharge(fail); err != nil {
+				t.Fatal(err)
+			}
+			if c.declare().commit(); !fail {
+				want = append(want, name)
+			}
+			n.finish()
+		}
+		if second.has(address, want...); len(second.queues["other.in"]) != 2 || n.broker.txns == 0 {
+			t.Errorf("%q are left, and the first broker has declared %d transactions", second.queues["other.in"], n.broker.txns)
+		}
+	}
+	o := bubble.Options{LinkRoutes: routes, AutoLinks: []config.AutoLink{{Address: "stage.other", ContainerID: "second"}}}
+	for _, address := range []string{"other.out", "stage.other"} {
+		t.Run(address, func(t *testing.T) {
+			onEachTxnPath(t, o, func(t *testing.T, n *txnNetwork) { check(t, n, n.addBroker(n.far, "second"), address) })
+		})
+	}
+	t.Run("at another router", bubbles(func(t *testing.T) {
+		n := newTxnNetwork(t, txnPaths[1], bubble.Options{})
+		other := n.mesh.Add(bubble.Options{LinkRoutes: routes}, "C")
+		n.mesh.Join("A", "C", 1)
+		n.mesh.Settle()
+		check(t, n, n.addBroker(other, "second"), "other.out")
+	}))
+	t.Run("the client leaves meanwhile", func(t *testing.T) {
+		onEachTxnPath(t, o, func(_ *testing.T, n *txnNetwork) {
+			n.addBroker(n.far, "second")
+			for steps := range 8 {
+				c := n.client().declare()
+				c.links["late"] = new(clientLink)
+				c.Write(Sending("late", 9, "other.out"))
+				for range steps / 2 {
+					n.step()
+				}
+				n.finish()
+			}
+		})
+	})
+}
+
 // Clients move messages between queues, and commit, roll back, abort or crash at random, while the broker lags. Each
 // transaction takes effect completely or not at all, as its client is told.
 func TestRandomTransactions(t *testing.T) {

@@ -40,6 +40,7 @@ type link struct {
 
 	// For receiving.
 	onDelivery func(delivery)
+	onBytes    func(delivery, []byte) // optional: replaces onDelivery for what is not in the ledger
 	incoming   *delivery
 	payload    []byte // of the incoming delivery
 }
@@ -48,6 +49,7 @@ type delivery struct {
 	*message
 	id      amqp.DeliveryNumber
 	settled bool
+	state   messaging.DeliveryState // of its first transfer
 }
 
 func (l *link) credit() int { return max(0, int(l.limit.Sub(l.count))) }
@@ -172,7 +174,7 @@ func (l *link) handleTransfer(t *frames.Transfer, payload []byte) {
 			l.run.violation("transfer without credit", "to %s, limit %d", l.conn.name, l.limit)
 		}
 		l.count++
-		l.incoming, l.payload = &delivery{id: t.DeliveryID}, l.payload[:0]
+		l.incoming, l.payload = &delivery{id: t.DeliveryID, state: t.State.Clone()}, l.payload[:0]
 	}
 	d := l.incoming
 	d.settled = d.settled || t.Settled
@@ -184,7 +186,9 @@ func (l *link) handleTransfer(t *frames.Transfer, payload []byte) {
 		return
 	}
 	l.incoming = nil
-	if !t.Aborted {
+	if !t.Aborted && l.onBytes != nil {
+		l.onBytes(*d, l.payload)
+	} else if !t.Aborted {
 		if d.message = l.run.identify(l.payload); d.message == nil {
 			l.run.violation("corrupt message", "%d bytes ending in %#x at %s", len(l.payload), l.payload[max(0, len(l.payload)-8):], l.name)
 		} else {

@@ -76,6 +76,9 @@ func (m *mixed) connectBroker(first *bubble.Router) {
 		// A link route fits a broker's credit to the size of the messages.
 		m.startBroker(site{router: first}).yieldsCredit = slices.Contains(m.kinds, linkRouteKind)
 	}
+	if slices.Contains(m.kinds, linkRouteKind) {
+		m.connectBank(first)
+	}
 }
 
 // propagation is how long news of a receiver may take to reach every router.

@@ -230,6 +230,7 @@ func (p *plan) options(id string) bubble.Options {
 	}
 	if id == "A" && slices.Contains(p.kinds, linkRouteKind) {
 		o.LinkRoutes = []config.LinkRoute{{Prefix: "routed", Direction: "in", ContainerID: brokerID}, {Prefix: "routed", Direction: "out", ContainerID: brokerID}}
+		o.LinkRoutes = append(o.LinkRoutes, bankRoutes...)
 	}
 	return o
 }

@@ -75,6 +75,7 @@ type mixed struct {
 	budget int
 
 	requests requests
+	bank     bank
 
 	producers     []*producer
 	consumers     []*consumer
@@ -115,6 +116,7 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 	m.finish()
 	m.checkMessages()
 	m.checkRequests()
+	m.checkTransactions()
 	m.checkShares()
 	m.checkClients()
 	m.checkIdle()
@@ -165,6 +167,7 @@ func (m *mixed) stir() {
 	for range 50 {
 		pick(m.rng, events)()
 		m.subscribeThenSend()
+		m.transact()
 		m.sleep(pick(m.rng, []time.Duration{0, 0, 1, 30, 200, 600}) * time.Millisecond)
 		m.checkMemory()
 		m.learnKeys()

@@ -1,6 +1,8 @@
 package transaction
 
 import (
+	"cmp"
+
 	"sluice/amqp"
 	"sluice/amqp/transport"
 )
@@ -24,7 +26,8 @@ type Transaction struct {
 	reason string // why it has failed; the first one counts
 	work   []Work // neither completed nor undone, in the order of enlistment
 
-	pending pending
+	pending  pending
+	brokerID ID // empty if it is id
 }
 
 // ID is the txn-id.
@@ -32,6 +35,16 @@ func (x *Transaction) ID() ID { return x.id }
 
 // Link is the client's link on which the transaction was declared.
 func (x *Transaction) Link() *transport.Endpoint { return x.link }
+
+// BrokerID is the txn-id that messages have on their way to the broker.
+func (x *Transaction) BrokerID() ID { return cmp.Or(x.brokerID, x.id) }
+
+// Redeclared notes that the transaction has moved to another broker, which has given it this id. It does nothing on nil.
+func (x *Transaction) Redeclared(id ID) {
+	if x != nil {
+		x.brokerID = id
+	}
+}
 
 // Reason is why the transaction has failed.
 func (x *Transaction) Reason() string { return x.reason }

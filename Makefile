@@ -19,7 +19,7 @@ export GOFLAGS     := $(shell $(GO) env GOFLAGS) -trimpath
 # The second tier: packages that run routers as processes, longest first. Their
 # clients run without the race detector.
 LOADED   := ./tests/mesh ./tests/pressure ./tests/manage
-EXTERNAL := ./tests/brokers ./tests/incidents ./tests/packages ./tests/kubernetes ./tests/interop ./tests/console ./tests/tooling ./tests/identity ./tests/traces ./tests/access
+EXTERNAL := ./tests/java ./tests/brokers ./tests/incidents ./tests/packages ./tests/kubernetes ./tests/interop ./tests/console ./tests/tooling ./tests/identity ./tests/traces ./tests/access
 # The first tier is every other package with tests; the end-to-end ones start first.
 TESTED    = $(patsubst sluice/%,./%,$(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./tests/... ./...))
 FAST      = $(filter-out ./tests/compat $(LOADED) $(EXTERNAL),$(TESTED))

@@ -135,8 +135,10 @@ func loaded(t *testing.T, page, text string) (configs []*config.Config) {
 		if b.language == "conf" && !strings.Contains(example, "listener {") {
 			example += "listener {\n  host: 127.0.0.1\n}\n"
 		}
-		if b.language == "conf" && strings.Contains(example, "connection: rabbit") && !strings.Contains(example, "connector {") {
-			example += "connector {\n  name: rabbit\n  host: broker.example.com\n  role: route-container\n}\n"
+		for _, broker := range []string{"rabbit", "artemis"} {
+			if b.language == "conf" && strings.Contains(example, "connection: "+broker) && !strings.Contains(example, "connector {") {
+				example += "connector {\n  name: " + broker + "\n  host: broker.example.com\n  role: route-container\n}\n"
+			}
 		}
 		if strings.Contains(example, "role: edge") && !strings.Contains(example, "router {") {
 			example = "router {\n  id: A\n  mode: interior\n}\n" + example

@@ -1,0 +1,82 @@
+package sluice.scenarios;
+
+import static sluice.runner.Kind.PLAIN;
+import static sluice.runner.Kind.ROUTED;
+
+import jakarta.jms.JMSContext;
+import jakarta.jms.MessageConsumer;
+import jakarta.jms.Session;
+import java.util.ArrayList;
+import java.util.List;
+import sluice.runner.Inbox;
+import sluice.runner.Kind;
+import sluice.runner.Messages;
+import sluice.runner.Run;
+import sluice.runner.Scenario;
+
+/** Topics with ordinary subscribers, at a broker and without any configuration. */
+final class Topics {
+    private static final int COUNT = 20;
+
+    private Topics() {}
+
+    static List<Scenario> all() {
+        var all = new ArrayList<Scenario>();
+        for (Kind kind : List.of(ROUTED, PLAIN)) {
+            all.add(Scenario.of("topic", run -> fanOut(run, Topics::publish), kind));
+            all.add(Scenario.of("topicContext", run -> fanOut(run, Topics::publishAnonymously), kind));
+            all.add(Scenario.of("topicTx", run -> fanOut(run, Topics::publishInTransaction), kind));
+            all.add(Scenario.of("topicWithoutSubscriber", Topics::publish, kind));
+            all.add(Scenario.of("topicIdleSubscriber", Topics::idleSubscriber, kind));
+            all.add(Scenario.of("noLocal", Topics::noLocal, kind));
+        }
+        return all;
+    }
+
+    private static void fanOut(Run run, Scenario.Body publisher) throws Exception {
+        Inbox first = run.inbox("first").listen(run.session().createConsumer(run.topic(0)));
+        Inbox second = run.inbox("second").listen(run.session().createConsumer(run.topic(0)));
+        publisher.run(run);
+        first.await(COUNT);
+        second.await(COUNT);
+    }
+
+    private static void publish(Run run) throws Exception {
+        Messages.send(run.session(), run.topic(0), COUNT);
+    }
+
+    private static void publishAnonymously(Run run) {
+        try (JMSContext context = run.factory(run.url()).createContext()) {
+            for (int id = 0; id < COUNT; id++) {
+                context.createProducer().setProperty(Messages.ID, id).send(run.topic(0), "text");
+            }
+        }
+    }
+
+    private static void publishInTransaction(Run run) throws Exception {
+        Session session = run.session(Session.SESSION_TRANSACTED);
+        Messages.send(session, run.topic(0), 3);
+        session.rollback();
+        Messages.send(session, run.topic(0), COUNT);
+        session.commit();
+    }
+
+    /** A subscriber that is not calling receive must not block the publisher. */
+    private static void idleSubscriber(Run run) throws Exception {
+        MessageConsumer idle = run.session().createConsumer(run.topic(0));
+        publish(run);
+        run.inbox("received").receive(idle, COUNT);
+    }
+
+    /** The subscriber's own message has the ID -1. A last message, from a direct connection if there is a broker, ends the wait. */
+    private static void noLocal(Run run) throws Exception {
+        var connection = run.connect();
+        Inbox inbox = run.inbox("received").listen(connection.createSession().createConsumer(run.topic(0), null, true));
+        Session own = connection.createSession();
+        own.createProducer(run.topic(0)).send(Messages.create(own, -1));
+        Messages.send(run.session(), run.topic(0), 3);
+        Session last = run.connect(run.kind(0) == ROUTED ? run.brokerUrl() : run.url()).createSession();
+        last.createProducer(run.topic(0)).send(Messages.create(last, 100));
+        inbox.awaitId(100);
+    }
+}

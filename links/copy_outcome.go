@@ -147,6 +147,9 @@ func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 	if c.keptForRefusal() || c.delegated() {
 		return // the subscription needs the outcome
 	}
+	if c.to.info.OnBehalfOf != nil && c.told == 0 {
+		return // the link must not end before the message has arrived
+	}
 	if j := c.to.journal; j != nil && (j.records[c] != nil || c.state == copyBegun) {
 		return // the journal needs the outcome
 	}

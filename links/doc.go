@@ -125,6 +125,7 @@
 //	      ├─ containers.Containers.mu
 //	      │  └─ routes.Table.mu
 //	      │     ├─ network.Network.mu
+//	      │     ├─ edges.tracking.mu
 //	      │     └─ uplink.asking.mu
 //	      │        └─ links.ControlSender.mu, transport.Conn.inboxMu
 //	      ├─ pool.Set.mu

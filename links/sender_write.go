@@ -249,6 +249,10 @@ func (s *Sender) settlement(t *frames.Transfer, c *Copy) {
 	if j := s.journal; j != nil && (c.state != copyBound || !j.full()) {
 		return // the journal needs the outcome
 	}
+	if s.info.OnBehalfOf != nil {
+		t.Settled = c.state == copyBound && d.presettled != 0 && !s.confirms()
+		return
+	}
 	confirmed := s.peer.Sure && (s.way != nil || c.delegated())
 	if s.outlet != nil && !c.keptForPeer() && !confirmed {
 		t.Settled = d.presettled != 0 || s.settles == amqp.SenderSettleSettled || d.Settled() && !c.keptForRefusal()
@@ -258,6 +262,14 @@ func (s *Sender) settlement(t *frames.Transfer, c *Copy) {
 	if d.presettled != 0 && s.peer.Sure {
 		t.State = messaging.Accepted
 	}
+}
+
+// maxUnconfirmed is the most messages of a link that may be without an outcome when a pre-settled one is sent unsettled.
+const maxUnconfirmed = 1 << 16
+
+// confirms reports whether there is room to wait for the outcome of a pre-settled message (Info.OnBehalfOf).
+func (s *Sender) confirms() bool {
+	return int32(uint32(s.Counters.Deliveries)-s.outlet.Done()) < maxUnconfirmed
 }
 
 // honourMode clears the settled flag where snd-settle-mode unsettled forbids it (§2.7.5), and returns

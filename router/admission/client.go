@@ -14,6 +14,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/containers"
 	"sluice/router/forward"
+	"sluice/router/internal/ondemand"
 	"sluice/router/internal/transaction"
 	"sluice/router/qd"
 	"sluice/router/relay"
@@ -31,6 +32,7 @@ type Client struct {
 	past    Past
 	routed  routes.Client
 
+	onDemand  *ondemand.Links // nil before the first anonymous link
 	confirmer confirmer
 }
 
@@ -59,7 +61,7 @@ func (c *Client) Opened(_ *transport.Conn, open *frames.Open) *amqp.Error {
 func (c *Client) ForRouter() { c.routed.Router, c.routed.Transactions = true, nil }
 
 // Closed implements Peer.
-func (c *Client) Closed() { c.routed.Closed() }
+func (c *Client) Closed() { c.onDemand.Close(c.routed.Closed) }
 
 // Class implements Peer.
 func (c *Client) Class() links.Class { return c.class }
@@ -175,7 +177,7 @@ func (c *Client) attachSender(a *frames.Attach, of *Connection) (transport.Link,
 		target.Address, target.HasAddress = c.router.dynamicTarget(t.Capabilities, of.Tenant), true
 	} else if t.Address == "" {
 		info := links.Info{Class: c.class, Past: &c.past.In}
-		return links.NewReceiver(a, c.budgets, c.peer, &guard{c.anonymous(of), of, false}, info), reply, nil
+		return links.NewReceiver(a, c.budgets, c.peer, &guard{c.routing(c.anonymous(of), of), of, false}, info), reply, nil
 	}
 	addr, key, refusal := c.resolve(target.Address, true, t.Capabilities...)
 	if refusal != nil {

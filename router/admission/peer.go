@@ -59,6 +59,9 @@ func (r *Request) Answer(l transport.Link, reply *frames.Attach, refusal *amqp.E
 	}
 }
 
+// Tenant is that of the peer.
+func (r *Request) Tenant() Tenant { return r.conn.Tenant }
+
 // asks is the attach as rights see it. Whoever may have a dynamic source may also receive from his own temporary
 // destination.
 func (r *Request) asks() *frames.Attach {

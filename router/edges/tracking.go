@@ -28,10 +28,13 @@ type tracking struct {
 
 // reach is links.Side.Reach: it may be called under the lock of any address.
 func (t *tracking) reach(r *links.Receiver, has bool) {
-	key := r.Info().Key
-	if strings.HasPrefix(key, services) {
-		return
+	if key := r.Info().Key; !strings.HasPrefix(key, services) {
+		t.note(key, has)
 	}
+}
+
+// note has the edge router told of an address, or of the pattern of a link route.
+func (t *tracking) note(key string, has bool) {
 	t.mu.Lock()
 	if t.dirty == nil {
 		t.dirty = make(map[string]bool)

@@ -74,6 +74,30 @@ func (a *Address) newLink(attach *frames.Attach, b links.Budgets, p *links.Peer,
 	return s
 }
 
+// NewWatchedSender is NewSender for a link whose owner waits for it to be idle. After each call of
+// Outlet.WatchLoad, fell is called when the load falls, under any locks. The owner calls Forsake in the end.
+func (a *Address) NewWatchedSender(attach *frames.Attach, b links.Budgets, p *links.Peer, info links.Info, fell func()) *links.Sender {
+	s := &Destination{address: a, party: partyOf(p, false), takesCredit: true}
+	l := links.NewSender(attach, b, p, watched{addressed{s}, fell}, info)
+	s.Outlet = l.Outlet()
+	return l
+}
+
+// watched is a Destination that tells the owner of its link when the load falls.
+type watched struct {
+	addressed
+	fell func()
+}
+
+// Gone implements links.Destination. The owner gives the address up, also if the link is never attached.
+func (w watched) Gone() {}
+
+// LoadFell implements links.Destination.
+func (w watched) LoadFell() {
+	w.addressed.LoadFell()
+	w.fell()
+}
+
 // newFar returns the destination of the address that is reached through hop.
 func (a *Address) newFar(hop *links.Hop, nth uint32) *Destination {
 	s := &Destination{address: a, side: hop.Side()}

@@ -41,10 +41,9 @@ func (q *Postponed) Resume(forget func()) {
 // postponedHighBytes is how much the departed links of one user may have postponed, before new ones wait.
 const postponedHighBytes = 16 << 20
 
-// postponed are those of them that have come on one link in a row. They wait at an address that is in no
-// table and has no destinations.
+// postponed are those of them that have come on one link in a row.
 type postponed struct {
-	at *Address
+	at *Parking
 	n  *Anonymous
 	r  *links.Receiver
 }
@@ -66,51 +65,19 @@ func (n *Anonymous) postpones(r *links.Receiver, batch []*links.Delivery) bool {
 		if n.postponed == nil {
 			n.postponed = make(map[*postponed]struct{})
 		}
-		p := &postponed{NewAddress("M0"+name, Treatment{Priority: -1}, Hooks{}), n, r}
+		p := &postponed{NewParking(name, -1, n.Stats), n, r}
 		q.parts, n.postponed[p] = append(q.parts, p), struct{}{}
 	}
-	p := q.parts[len(q.parts)-1]
-	a := p.at
-	a.mu.Lock()
-	for _, d := range batch {
-		a.enter(d)
-		a.wait(p.laneOf(d), newEntry(d), r.Conn())
-	}
-	a.waits.park()
-	a.unlock(r.Conn())
+	q.parts[len(q.parts)-1].at.Add(batch, r.Conn())
 	return true
 }
 
-// laneOf returns the lane in which Withdraw looks for d.
-func (p *postponed) laneOf(d *links.Delivery) *lane {
-	w := &p.at.waits
-	for l := range w.lanes {
-		if l.Origin == d.Origin {
-			return l
-		}
-	}
-	l := &lane{Provenance: links.Provenance{Origin: d.Origin}}
-	w.others = append(w.others, l)
-	return l
-}
-
 func (p *postponed) resume(by *transport.Conn) {
-	n, a := p.n, p.at
+	n := p.n
 	delete(n.postponed, p)
 	n.User.SetBacklog(p, 0, by)
-	var batch []*links.Delivery
-	a.mu.Lock()
-	for l := range a.lanes {
-		for l.len() > 0 {
-			d := a.pop(l).d
-			d.MoveTo(nil)
-			batch = append(batch, d)
-		}
-	}
-	a.mu.Unlock()
-	a.Stats.Retire(n.Stats)
 	n.resuming = true
-	n.dispatch(p.r, batch)
+	n.dispatch(p.r, p.at.Take())
 	if n.resuming = false; n.gone {
 		n.leaveBehind(p.r)
 	}
@@ -118,10 +85,7 @@ func (p *postponed) resume(by *transport.Conn) {
 
 // charge has the user answer for the messages of a link that has left.
 func (p *postponed) charge() {
-	p.at.mu.Lock()
-	defer p.at.mu.Unlock()
-	messages, bytes := p.at.load()
-	share := float64(bytes+int64(messages)*deliveryBytes) / float64(affordable(postponedHighBytes))
+	share := float64(p.at.load()) / float64(affordable(postponedHighBytes))
 	p.n.User.SetBacklog(p, share, p.r.Conn())
 }
 

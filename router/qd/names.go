@@ -39,6 +39,10 @@ const (
 	CapWaypoint amqp.Symbol = "qd.waypoint"             // of a broker that messages pass through; ".1" to ".9" may follow
 )
 
+// CapRoutes is of sluice, and for the attach of the tracking link: the edge router wants to be told the patterns of
+// link routes on which clients send (routes.Table.Watch).
+const CapRoutes amqp.Symbol = "sluice.routes"
+
 // Conditions with which links are refused.
 const (
 	CondForbidden      amqp.Condition = "qd:forbidden"

@@ -61,6 +61,9 @@ type Attach struct {
 	Budgets  links.Budgets
 	// Otherwise attaches the link as if there were no routes. It is for links of clients.
 	Otherwise func()
+	// Open, if not nil, takes the request in place of relay.Begin. The link is then one that the router
+	// opens for the messages of an anonymous link, to which Endpoint belongs.
+	Open func(relay.Request)
 
 	moved bool // the link has tried to move the coordinator of its session
 }
@@ -142,7 +145,7 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 		a.Answer(nil, nil, qd.NoRoute("the link route to %q leads in a circle", text))
 		return
 	}
-	if !a.Endpoint.Conn().Opened() { // the client left while an edge router looked up the route
+	if a.Open == nil && !a.Endpoint.Conn().Opened() { // the client left while an edge router looked up the route
 		return
 	}
 	if refusal := t.otherBroker(c, a, conn); refusal != nil {
@@ -173,6 +176,10 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 		}
 	}
 	to.queue.adapt(&q, d, text)
+	if a.Open != nil {
+		a.Open(q)
+		return
+	}
 	r := relay.Begin(q)
 	if s := c.session(a.Endpoint.Session()); s != nil && a.Target.Coordinator != nil {
 		s.coordinators, s.pool = append(s.coordinators, r), q.Pool

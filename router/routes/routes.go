@@ -110,11 +110,14 @@ type Table struct {
 
 	any     atomic.Bool // there are routes
 	aliases atomic.Uint64
+	inbound atomic.Pointer[inbound] // nil after a change
 
 	mu         lock.Mutex[Table] // guards the fields below
 	trees      [2]address.Tree[*place]
 	containers []*containers.Container
 	ways       map[string][]*transport.Conn // to other routers, by id
+	beyond     inbound                      // of the network of an edge router
+	watchers   map[*watcher]struct{}
 }
 
 // Add adds a route.
@@ -199,6 +202,7 @@ func (t *Table) place(d Direction, pattern address.Pattern, key string) *place {
 		p = &place{key: key}
 		t.trees[d].Insert(pattern, p)
 		t.any.Store(true)
+		t.changed(d, pattern, true)
 	}
 	return p
 }
@@ -224,6 +228,7 @@ func (t *Table) settle(d Direction, pattern address.Pattern, p *place) (changed 
 	}
 	if len(p.routes) == 0 && len(p.there) == 0 {
 		t.trees[d].Remove(pattern)
+		t.changed(d, pattern, false)
 		t.any.Store(t.trees[In].Len()+t.trees[Out].Len() > 0)
 	}
 	return has != had

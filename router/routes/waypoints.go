@@ -8,6 +8,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
+	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/qd"
@@ -159,7 +160,9 @@ func requireQueue(ep *transport.Endpoint, answer answerFunc, text string) answer
 			answer(l, reply, nil)
 		default:
 			answer(nil, nil, errOlderRouter(text))
-			ep.Accept(l, reply) // of a refused link: this ends the relay
+			if _, feed := l.(*links.Sender); !feed {
+				ep.Accept(l, reply) // of a refused link: this ends the relay
+			}
 		}
 	}
 }

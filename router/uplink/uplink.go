@@ -134,6 +134,7 @@ func (u *Uplink) Activate() error {
 	}
 	u.active = true
 	u.current.Store(u)
+	u.Routes.ResetBeyond(true)
 	var err error
 	if u.endpoint, err = u.Conn.Begin(); err != nil {
 		return err
@@ -162,7 +163,11 @@ func (u *Uplink) Activate() error {
 			},
 		},
 	})
-	if _, err := core.Attach(tracking, qd.Attach(amqp.RoleReceiver, qd.Tracking, "")); err != nil {
+	a = qd.Attach(amqp.RoleReceiver, qd.Tracking, "")
+	if u.peer.Sure {
+		a.DesiredCapabilities = []amqp.Symbol{qd.CapRoutes}
+	}
+	if _, err := core.Attach(tracking, a); err != nil {
 		return err
 	}
 	// An interior router that does not want it can do without.
@@ -216,6 +221,9 @@ func (u *Uplink) track(m links.ControlMessage) {
 		return
 	}
 	m.Done(messaging.Accepted)
+	if u.current.Load() == u && u.Routes.LearnBeyond(key, has) {
+		return
+	}
 	if p := u.proxies[Proxy{key, Out}]; p != nil && !has {
 		p.a.SetDiscovered(true, u.Conn)
 	}
@@ -292,7 +300,9 @@ func (u *Uplink) Closed() {
 		return
 	}
 	u.closed = true
-	u.current.CompareAndSwap(u, nil)
+	if u.current.CompareAndSwap(u, nil) {
+		u.Routes.ResetBeyond(false)
+	}
 	if w := u.Hop.Ways(); len(w) > 0 && w[0] == u.way {
 		u.Hop.SetWays(nil)
 	}

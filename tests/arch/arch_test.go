@@ -261,6 +261,7 @@ var goroutines = map[string]string{
 	"links/shortage.go relieveShortage AfterFunc":            "repeats every second while streams wait for a link of the connection",
 	"links/shortage.go pause AfterFunc":                      "ends the pause of a sender after a second; stopped when that ends sooner",
 	"links/fence.go ask AfterFunc":                           "ends the wait for a confirmation, under the lock of its connection; after three seconds at most",
+	"router/internal/ondemand/links.go startTimer AfterFunc": "ends idle on-demand links, every second under the lock of their connection; stopped with the last of them",
 	"router/edges/confirm.go HandlePost AfterFunc":           "ends the wait for an edge router after two seconds; stopped when it answers or is gone",
 	"links/journal.go wakeAt AfterFunc":                      "stopped when the Sender is gone; it only wakes the link",
 	"amqp/driver/driver.go drain go":                         "serves connections in the place of a reader that has done enough of that; ends when nothing is left to be done",

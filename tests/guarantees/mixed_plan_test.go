@@ -17,8 +17,6 @@ type kind struct {
 	targets []string
 	sources []source
 	settler settler
-
-	targetedOnly bool // anonymous senders cannot reach it
 }
 
 // A settler is who decides the outcome that a sender sees.
@@ -86,7 +84,7 @@ var (
 	waypointKind = &kind{name: "waypoint", targets: []string{"stored"}, settler: byBroker, sources: []source{
 		{address: "stored", competing: true, redelivers: true},
 	}}
-	linkRouteKind = &kind{name: "link-route", targets: []string{"routed"}, settler: byBroker, targetedOnly: true, sources: []source{
+	linkRouteKind = &kind{name: "link-route", targets: []string{"routed"}, settler: byBroker, sources: []source{
 		{address: "routed", competing: true, redelivers: true},
 	}}
 )

@@ -99,7 +99,7 @@ func (m *mixed) newProducer(beside *producer) *producer {
 		return nil
 	}
 	k := pick(m.rng, m.kinds)
-	if m.anonymous && !k.targetedOnly && m.rng.IntN(2) == 0 {
+	if m.anonymous && m.rng.IntN(2) == 0 {
 		return m.addProducer(pick(m.rng, m.live), nil, beside)
 	}
 	if to := m.drawTarget(k); to != nil {
@@ -132,7 +132,7 @@ func (m *mixed) send(p *producer, n int, t traits, bodyBytes int) {
 func (m *mixed) sendBatch(p *producer) {
 	for range 1 + m.rng.IntN(3) {
 		to := p.to
-		if k := pick(m.rng, m.kinds); to == nil && !k.targetedOnly {
+		if k := pick(m.rng, m.kinds); to == nil {
 			to = m.drawTarget(k)
 		}
 		if to == nil {
@@ -189,7 +189,7 @@ func (m *mixed) visitorsPass() {
 // addVisitor attaches a producer, anonymous or not, that closes after its last message.
 func (m *mixed) addVisitor(router *bubble.Router, to *traits, n, size int) *producer {
 	target, t := to, *to
-	if !to.kind.targetedOnly && m.rng.IntN(2) == 0 {
+	if m.rng.IntN(2) == 0 {
 		target = nil
 	}
 	p := m.addProducer(router, target, nil)

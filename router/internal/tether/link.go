@@ -7,6 +7,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 	"sluice/buffers"
+	"sluice/links"
 	"sluice/router/qd"
 )
 
@@ -53,14 +54,23 @@ func Accept(e *transport.Endpoint, a *frames.Attach) bool {
 func find(conn *transport.Conn, id string) (found *Client) {
 	conn.Sessions(func(s *transport.Session) {
 		s.Links(func(l transport.Link) {
-			if routed, ok := l.(interface{ OnBehalfOf() *Client }); ok {
-				if c := routed.OnBehalfOf(); c != nil && c.ID == id {
-					found = c
-				}
+			if c := clientOf(l); c != nil && c.ID == id {
+				found = c
 			}
 		})
 	})
 	return found
+}
+
+// clientOf returns the client for which this router has attached l; nil for none.
+func clientOf(l transport.Link) (c *Client) {
+	switch l := l.(type) {
+	case interface{ OnBehalfOf() *Client }:
+		c = l.OnBehalfOf()
+	case *links.Sender:
+		c, _ = l.Info().OnBehalfOf.(*Client)
+	}
+	return c
 }
 
 // An extension continues a tether on the next connection toward the client.

@@ -1,0 +1,21 @@
+package admission
+
+import (
+	"sluice/links"
+	"sluice/router/internal/ondemand"
+)
+
+// routing puts the link routes in front of the forwarder of a client's anonymous link. The anonymous links of routers
+// carry what the client's router has found no route for.
+func (c *Client) routing(plain links.Forwarder, of *Connection) links.Forwarder {
+	if c.router.Routes == nil || c.peer.Private || c.peer.Router {
+		return plain
+	}
+	if c.onDemand == nil {
+		c.onDemand = ondemand.New(ondemand.Options{
+			Routes: c.router.Routes, Client: &c.routed, Table: c.router.Table, Treatment: c.router.Treatment, Budgets: c.budgets,
+			User: c.router.leftovers.Account(of.User), Refused: of.refused,
+		})
+	}
+	return c.onDemand.Before(plain)
+}

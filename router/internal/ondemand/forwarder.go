@@ -1,0 +1,92 @@
+package ondemand
+
+import (
+	"sluice/links"
+	"sluice/router/address"
+)
+
+// A forwarder sorts the messages of one anonymous link. It implements links.Forwarder.
+type forwarder struct {
+	links.Forwarder // takes those for which there is no route
+	of              *Links
+	link            *links.Receiver
+
+	routed  bool // a message has gone to a target
+	waiting int  // targets at which it has parked messages
+	left    bool
+}
+
+// Before returns the forwarder for an anonymous link that passes to plain what no link route takes.
+func (c *Links) Before(plain links.Forwarder) links.Forwarder {
+	return &forwarder{Forwarder: plain, of: c}
+}
+
+// Join implements links.Forwarder.
+func (f *forwarder) Join(r *links.Receiver) {
+	f.link, f.of.conn = r, r.Conn()
+	f.of.senders++
+	f.Forwarder.Join(r)
+}
+
+// Forward implements links.Forwarder.
+func (f *forwarder) Forward(r *links.Receiver, batch []*links.Delivery) {
+	if f.of.finding > 0 || f.of.Routes.AnyInbound() {
+		batch = f.route(batch)
+	}
+	if len(batch) > 0 {
+		f.Forwarder.Forward(r, batch)
+	}
+}
+
+// route takes the messages that may be for link routes, and returns the others in the memory of batch.
+func (f *forwarder) route(batch []*links.Delivery) (plain []*links.Delivery) {
+	plain = batch[:0]
+	for i, d := range batch {
+		if d.Phase() != address.PhaseDefault || f.of.finding == 0 && !f.of.Routes.MayRoute(string(d.To())) {
+			plain = append(plain, d)
+			continue
+		}
+		capability, mixed := d.JMSDestination()
+		if mixed {
+			rest := append(links.Singly(batch[i:i+1]), batch[i+1:]...)
+			return append(plain, f.route(rest)...)
+		}
+		if !f.of.take(f, d, capability) {
+			plain = append(plain, d)
+		}
+	}
+	return plain
+}
+
+// Forks passes on the question of a link whether a message may get several destinations.
+func (f *forwarder) Forks(to []byte, phase byte) bool {
+	plain, ok := f.Forwarder.(interface{ Forks([]byte, byte) bool })
+	return ok && plain.Forks(to, phase)
+}
+
+// Leave implements links.Forwarder. The plain forwarder hears of it behind the last message that may be for it.
+func (f *forwarder) Leave(r *links.Receiver) {
+	if f.link == nil { // it was never begun
+		f.Forwarder.Leave(r)
+		return
+	}
+	f.left = true
+	if f.routed {
+		f.of.leaveBehind(r)
+	}
+	f.leaveIfDone()
+	f.of.senders--
+	f.of.review()
+}
+
+// unpark notes that a target has no more parked messages of the link.
+func (f *forwarder) unpark() {
+	f.waiting--
+	f.leaveIfDone()
+}
+
+func (f *forwarder) leaveIfDone() {
+	if f.left && f.waiting == 0 {
+		f.Forwarder.Leave(f.link)
+	}
+}

@@ -1,0 +1,192 @@
+package ondemand
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/forward"
+	"sluice/router/internal/leftover"
+	"sluice/router/routes"
+	"sluice/router/table"
+)
+
+const (
+	// MaxLinks is the most links that are open for one connection. More addresses take turns.
+	MaxLinks = 128
+	// IdleTime is how long a link stays without a message.
+	IdleTime = 30 * time.Second
+
+	// attachTimeout is how long the next hop may take to answer. It is longer than a router waits for its own next hop.
+	attachTimeout = 35 * time.Second
+	// maxPlain is for how many addresses a connection remembers that the network has no route.
+	maxPlain = 4096
+	// recheckTime is after how long that is asked again. Messages do not wait for this answer.
+	recheckTime = 2 * time.Second
+
+	sweepInterval = time.Second
+)
+
+// Options are what the links of a connection need of the router.
+type Options struct {
+	Routes    *routes.Table
+	Client    *routes.Client
+	Table     *table.Table
+	Treatment func(address.Address) forward.Treatment
+	Budgets   links.Budgets
+	User      leftover.Account
+	// Refused logs a link that could not be opened.
+	Refused func(*frames.Attach, *amqp.Error)
+}
+
+// Links are the on-demand links of one client connection.
+type Links struct {
+	Options
+	conn    *transport.Conn // nil before the first anonymous link
+	senders int             // anonymous links
+
+	targets map[key]*target
+	finding int       // targets whose messages wait to hear whether there is a route
+	plain   int       // targets that have none
+	linked  []*target // those that count towards MaxLinks
+	queue   []*target // those that wait to be among them
+
+	remainders []*remainder
+	timer      *time.Timer // nil unless there are targets or remainders
+	posted     atomic.Bool // review is due
+	reviewing  bool
+	closed     func() // nil until the connection has closed
+}
+
+// A key names a target. A broker may have a queue and a topic of one name.
+type key struct {
+	to    string
+	topic bool
+}
+
+// New returns the links of a connection, which has none yet.
+func New(o Options) *Links { return &Links{Options: o} }
+
+// Close tells that the connection has ended. Done is called when its last message has left. C may be nil.
+func (c *Links) Close(done func()) {
+	if c == nil {
+		done()
+		return
+	}
+	c.closed = done
+	c.review()
+}
+
+// take gives a message to its target, and reports whether it has. If not, there is no route for it.
+func (c *Links) take(from *forwarder, d *links.Delivery, capability string) bool {
+	k := key{string(d.To()), capability == "topic" || capability == "temporary-topic"}
+	t := c.targets[k]
+	if (t == nil || t.state != finding) && !c.Routes.MayRoute(k.to) {
+		return false
+	}
+	if t == nil {
+		t = &target{of: c, key: k, state: unused}
+		if c.targets == nil {
+			c.targets = make(map[key]*target)
+		}
+		c.targets[k] = t
+		c.startTimer()
+	}
+	return t.take(from, d, capability)
+}
+
+// wake has review called. It may be called under any locks.
+func (c *Links) wake() {
+	if !c.posted.Swap(true) {
+		c.conn.Post(transport.Post{To: c})
+		links.Kick(c.conn)
+	}
+}
+
+// HandlePost implements transport.PostHandler.
+func (c *Links) HandlePost(*transport.Post) {
+	c.posted.Store(false)
+	c.review()
+}
+
+// review ends the links that are done, and opens those whose turn it is.
+func (c *Links) review() {
+	if c.reviewing {
+		c.wake()
+		return
+	}
+	c.reviewing = true
+	leaving := c.closed != nil && c.senders == 0
+	for _, t := range slices.Clone(c.linked) {
+		if leaving && t.state == open {
+			t.step(retired)
+		}
+		if t.state == draining && t.idle() {
+			t.end()
+		}
+	}
+	for len(c.queue) > 0 && (len(c.linked) < MaxLinks || c.makeRoom()) {
+		t := c.queue[0]
+		c.queue = slices.Delete(c.queue, 0, 1)
+		t.attach()
+	}
+	c.reviewing = false
+	if leaving && len(c.targets) == c.plain {
+		clear(c.targets)
+		c.plain = 0
+		c.closed()
+	}
+	c.stopTimerIfIdle()
+}
+
+// makeRoom closes the idle link that was used least recently. If all are busy, it returns false, and they end as they
+// become idle: one whose broker gives no credit must not keep the next address waiting.
+func (c *Links) makeRoom() bool {
+	var oldest *target
+	for _, t := range c.linked {
+		if t.state == open && (oldest == nil || t.usedAt < oldest.usedAt) && t.idle() {
+			oldest = t
+		}
+	}
+	if oldest != nil {
+		oldest.end()
+		return true
+	}
+	for _, t := range c.linked {
+		if t.state == open {
+			t.step(retired)
+		}
+	}
+	return false
+}
+
+func (c *Links) startTimer() {
+	if c.timer == nil {
+		c.timer = time.AfterFunc(sweepInterval, func() { c.conn.Owner().(transport.Locker).Do(c.sweep) })
+	}
+}
+
+func (c *Links) stopTimerIfIdle() {
+	if c.timer != nil && len(c.targets) == 0 && len(c.remainders) == 0 {
+		c.timer.Stop()
+		c.timer, c.targets = nil, nil
+	}
+}
+
+// sweep ends what has lasted too long.
+func (c *Links) sweep(conn *transport.Conn) {
+	if c.timer == nil {
+		return
+	}
+	c.timer.Reset(sweepInterval)
+	for _, t := range c.targets {
+		t.expire(conn.Now)
+	}
+	c.remainders = slices.DeleteFunc(c.remainders, func(m *remainder) bool { return !m.count() })
+	c.review()
+}

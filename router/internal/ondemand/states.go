@@ -1,0 +1,53 @@
+package ondemand
+
+import "fmt"
+
+// A state is how far a target has come.
+type state uint8
+
+const (
+	never     state = iota // marks what cannot happen
+	unused                 // it has no messages, and is forgotten
+	finding                // messages are parked until it is known whether there is a route
+	plain                  // there is none
+	queued                 // messages are parked until the connection may have another link
+	attaching              // messages are parked until the next hop has answered
+	open                   // messages go to the link
+	draining               // new messages are parked, and the link ends when the earlier ones have their outcomes
+)
+
+// An event is what happens to a target.
+type event uint8
+
+const (
+	needed     event = iota // there are messages
+	routeFound              // and it leads to somebody
+	noRoute
+	admitted // among the links of the connection
+	answered // by the next hop
+	retired  // its link is wanted for another address, or the client has gone
+	ended    // it was refused, its link has ended, or it has not been used for long
+	events
+)
+
+// transitions says what follows.
+var transitions = [...][events]state{
+	unused:    {needed: finding},
+	finding:   {routeFound: queued, noRoute: plain, ended: unused},
+	plain:     {routeFound: queued, noRoute: plain, ended: unused},
+	queued:    {admitted: attaching},
+	attaching: {answered: open, ended: unused},
+	open:      {retired: draining, ended: unused},
+	draining:  {ended: unused},
+}
+
+func (s state) after(e event) state {
+	next := transitions[s][e]
+	if next == never {
+		panic(fmt.Sprintf("BUG: event %d for an on-demand link in state %d", e, s))
+	}
+	return next
+}
+
+// linked reports whether a target counts towards MaxLinks.
+func (s state) linked() bool { return s == attaching || s == open || s == draining }

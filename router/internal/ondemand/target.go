@@ -1,0 +1,259 @@
+package ondemand
+
+import (
+	"slices"
+	"strconv"
+	"sync/atomic"
+
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/forward"
+	"sluice/router/qd"
+	"sluice/router/relay"
+	"sluice/router/routes"
+)
+
+// priority is that of all messages while they are in the router: they keep their order, as on any routed link.
+const priority = 4
+
+// serial numbers the links and their addresses.
+var serial atomic.Uint64
+
+// A target is an address that the anonymous links of a connection send to.
+type target struct {
+	of    *Links
+	key   key
+	state state
+
+	capability string              // of the latest message
+	from       *transport.Endpoint // its link
+	usedAt     int64               // when it came, by clock.Now
+	since      int64               // when the routes were asked, or the link was attached
+	asking     bool                // the routes have not answered
+
+	parking *forward.Parking // nil while nothing is parked
+	senders []*forwarder     // of the parked messages
+
+	wanted  *frames.Attach
+	request relay.Request
+	address *forward.Address // like the fields below, nil unless the state is linked
+	sender  *links.Sender
+	feed    *relay.Feed
+}
+
+// step lets e happen, and keeps the counts of the connection.
+func (t *target) step(e event) {
+	c, was := t.of, t.state
+	t.state = was.after(e)
+	c.count(was, -1)
+	c.count(t.state, 1)
+	switch {
+	case t.state.linked() && !was.linked():
+		c.linked = append(c.linked, t)
+	case was.linked() && !t.state.linked():
+		c.linked = slices.DeleteFunc(c.linked, func(o *target) bool { return o == t })
+	}
+}
+
+func (c *Links) count(s state, n int) {
+	switch s {
+	case finding:
+		c.finding += n
+	case plain:
+		c.plain += n
+	}
+}
+
+// take takes a message, unless it is known that there is no route.
+func (t *target) take(from *forwarder, d *links.Delivery, capability string) bool {
+	now := t.of.conn.Now
+	t.usedAt, t.capability, t.from = now, capability, from.link.Endpoint()
+	if t.state == plain && !t.asking && now-t.since >= int64(recheckTime) {
+		t.ask()
+	}
+	if t.state == plain || t.of.targets[t.key] != t {
+		return false
+	}
+	from.routed = true
+	if t.state == open {
+		t.address.Forward(from.link, []*links.Delivery{d})
+		return true
+	}
+	t.park(from, d)
+	if t.state == unused {
+		t.step(needed)
+		t.ask()
+	}
+	return true
+}
+
+func (t *target) park(from *forwarder, d *links.Delivery) {
+	if t.parking == nil {
+		t.parking = forward.NewParking(t.key.to, priority, &t.of.Table.Past)
+	}
+	if !slices.Contains(t.senders, from) {
+		t.senders = append(t.senders, from)
+		from.waiting++
+	}
+	t.parking.Add([]*links.Delivery{d}, t.of.conn)
+}
+
+// unpark passes the parked messages on in their order, with the forwarders of their links.
+func (t *target) unpark(to func(*forwarder, []*links.Delivery)) {
+	t.empty(func(p *forward.Parking, senders []*forwarder) {
+		for batch := p.Take(); len(batch) > 0; {
+			r, n := batch[0].From(), 1
+			for n < len(batch) && batch[n].From() == r {
+				n++
+			}
+			to(senders[slices.IndexFunc(senders, func(f *forwarder) bool { return f.link == r })], batch[:n])
+			batch = batch[n:]
+		}
+	})
+}
+
+// empty has f take what is parked.
+func (t *target) empty(f func(*forward.Parking, []*forwarder)) {
+	parking, senders := t.parking, t.senders
+	if parking == nil {
+		return
+	}
+	t.parking, t.senders = nil, nil
+	f(parking, senders)
+	for _, s := range senders {
+		s.unpark()
+	}
+}
+
+// ask asks the routes as if the client attached a link to the address. They answer at once, except at an edge router.
+func (t *target) ask() {
+	c := t.of
+	a := qd.Attach(amqp.RoleSender, "", t.key.to)
+	a.Name = "anonymous-" + strconv.FormatUint(serial.Add(1), 10)
+	a.Source.Outcomes = []amqp.Symbol{"amqp:accepted:list", "amqp:rejected:list", "amqp:released:list", "amqp:modified:list"}
+	if t.capability != "" {
+		a.Target.Target.Capabilities = []amqp.Symbol{amqp.Symbol(t.capability)}
+	}
+	t.wanted, t.since, t.asking = a, c.conn.Now, true
+	q := routes.Attach{
+		Attach: a, Endpoint: t.from, Budgets: c.Budgets,
+		Open:      func(q relay.Request) { t.routesAnswered(func() { t.enqueue(q) }) },
+		Otherwise: func() { t.routesAnswered(t.notRouted) },
+		Answer:    t.answer,
+	}
+	if !c.Routes.Attach(c.Client, q) {
+		q.Otherwise()
+		if t.state == plain { // nobody had to be asked, so there is nothing to remember
+			t.end()
+		}
+	}
+}
+
+// answer hears the refusal of the routes, or that the link has been attached, was refused or has ended.
+func (t *target) answer(_ transport.Link, _ *frames.Attach, why *amqp.Error) {
+	switch {
+	case t.asking:
+		t.routesAnswered(func() { t.refuse(why) })
+		return
+	case why == nil:
+		t.step(answered)
+		t.unpark(func(f *forwarder, batch []*links.Delivery) { t.address.Forward(f.link, batch) })
+	case t.state == attaching:
+		t.refuse(why)
+	default:
+		t.end()
+	}
+	t.of.review()
+}
+
+// routesAnswered acts on the answer, unless the target has been forgotten meanwhile.
+func (t *target) routesAnswered(act func()) {
+	if t.asking = false; t.of.targets[t.key] == t {
+		act()
+		t.of.review()
+	}
+}
+
+func (t *target) notRouted() {
+	t.step(noRoute)
+	t.unpark(func(f *forwarder, batch []*links.Delivery) { f.Forwarder.Forward(f.link, batch) })
+	if t.of.plain > maxPlain {
+		t.end()
+	}
+}
+
+func (t *target) enqueue(q relay.Request) {
+	t.step(routeFound)
+	t.request = q
+	t.of.queue = append(t.of.queue, t)
+}
+
+// attach opens the link.
+func (t *target) attach() {
+	c, q := t.of, t.request
+	t.step(admitted)
+	t.since, t.request = c.conn.Now, relay.Request{}
+	rule := c.Treatment(address.Parse(t.key.to, c.Routes.Self))
+	name := address.Address{Class: address.Local, Text: address.Protocol + "/" + t.wanted.Name + "/" + address.Trim(t.key.to)}
+	t.address = c.Table.AcquireAs(name, func(address.Address) forward.Treatment {
+		return forward.Treatment{Priority: priority, HighBytes: rule.HighBytes, LowBytes: rule.LowBytes, HighCount: rule.HighCount, LowCount: rule.LowCount}
+	})
+	peer := links.ClientPeer(c.Routes.Self.ID, links.BelieveNone, links.AnnotateNone)
+	peer.Broker = true
+	info := links.Info{Address: t.key.to, Key: t.address.Key, Class: links.Endpoint, OnBehalfOf: q.Client}
+	t.sender = t.address.NewWatchedSender(t.wanted, c.Budgets, peer, info, c.wake)
+	t.feed = relay.NewFeed(q, t.sender)
+	t.feed.Begin()
+}
+
+// refuse ends the parked messages, for which there is no link. They are rejected with the reason, unless a later
+// attempt may succeed.
+func (t *target) refuse(why *amqp.Error) {
+	outcome := messaging.Rejected(why)
+	switch why.Condition {
+	case qd.CondNoRoute, relay.CondLost, amqp.CondDetachForced, amqp.CondConnectionForced:
+		outcome = messaging.Released
+	}
+	t.of.Refused(t.wanted, why)
+	t.empty(func(p *forward.Parking, _ []*forwarder) { p.Refuse(outcome, t.of.conn) })
+	t.end()
+}
+
+// idle reports whether all messages that the link was given have their outcomes. If not, the connection's links
+// are reviewed when that may have changed.
+func (t *target) idle() bool {
+	t.sender.Outlet().WatchLoad()
+	m := t.address.Measure()
+	return m.Waiting == 0 && m.Outstanding == 0
+}
+
+// end gives the link up, if there is one. Messages that have come for the next one begin anew.
+func (t *target) end() {
+	if t.state.linked() {
+		t.feed.Close()
+		t.address.Forsake()
+		t.address, t.sender, t.feed = nil, nil, nil
+	}
+	if t.step(ended); t.parking == nil {
+		delete(t.of.targets, t.key)
+		return
+	}
+	t.step(needed)
+	t.ask()
+}
+
+// expire ends what has lasted too long.
+func (t *target) expire(now int64) {
+	unusedFor := now - t.usedAt
+	switch {
+	case t.state == attaching && now-t.since >= int64(attachTimeout):
+		t.refuse(amqp.Errorf(amqp.CondDetachForced, "the broker did not answer the attach within %v", attachTimeout))
+	case unusedFor < int64(IdleTime):
+	case t.state == plain, t.state == open && t.idle():
+		t.end()
+	}
+}

@@ -1,0 +1,86 @@
+package relay
+
+import (
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/transport"
+	"sluice/links"
+)
+
+// A Feed is a routed link whose messages come from an address of this router, and not from a link of the client. It
+// is placed, named and ended like the far end of any relay, but the link is a links.Sender. The near end has no link.
+type Feed struct {
+	relay  Relay
+	sender *links.Sender
+}
+
+// NewFeed returns the feed that attaches s at the next hop. Its methods are called under the lock of the client's connection.
+// So is q.Answer: without an error when s is a destination of its address, and with one when s was refused or has ended.
+func NewFeed(q Request, s *links.Sender) *Feed {
+	f := &Feed{sender: s}
+	r := &f.relay
+	r.request = q
+	r.near, r.far = &r.in.end, &r.out.end
+	*r.near = end{relay: r, other: r.far, post: (*feedNear)(f), conn: q.Endpoint.Conn()}
+	*r.far = end{relay: r, other: r.near, post: (*feedFar)(f), link: s}
+	s.Watch(&links.Watch{
+		Unused: func(a *frames.Attach) bool {
+			s.Join()
+			r.far.joins(a)
+			return false
+		},
+		Ended: func(why transport.CloseCause) {
+			if r.far.state != ended {
+				r.far.Refused(why)
+				r.far.gone(true)
+			}
+		},
+	})
+	return f
+}
+
+// Begin attaches the link. Answer may be called before it returns.
+func (f *Feed) Begin() { f.relay.place() }
+
+// Close detaches the link. Answer is not called any more.
+func (f *Feed) Close() { f.relay.near.leave(true) }
+
+// feedNear is a Feed under the lock of the client's connection.
+type feedNear Feed
+
+// HandlePost implements transport.PostHandler.
+func (f *feedNear) HandlePost(p *transport.Post) {
+	r := &f.relay
+	switch near := r.near; {
+	case near.state == ended:
+	case p.Kind == postPlaced:
+		r.placed()
+	case p.Kind == postAnswered:
+		near.state = joined
+		r.request.Answer(f.sender, r.reply, nil)
+	case p.Kind == postEnded:
+		near.state = ended
+		err := r.far.err
+		if err == nil {
+			err = amqp.Errorf(amqp.CondDetachForced, "the next router or broker detached the link, and gave no reason")
+		}
+		r.request.Answer(nil, nil, err)
+	}
+}
+
+// feedFar is a Feed under the lock of the connection to the next hop.
+type feedFar Feed
+
+// HandlePost implements transport.PostHandler.
+func (f *feedFar) HandlePost(p *transport.Post) {
+	far := f.relay.far
+	switch p.Kind {
+	case postAttach:
+		far.conn.InTurn(far.other.conn, func() {
+			far.attach()
+			far.ep = f.sender.Endpoint()
+		})
+	case postEnded:
+		far.follow()
+	}
+}

@@ -1,0 +1,126 @@
+package routes
+
+import (
+	"sluice/router/address"
+	"sluice/router/internal/reserved"
+)
+
+// Each message of an anonymous link may be for a link route, so that question has to be cheap. It is answered from an
+// immutable copy of the patterns. An interior router tells its edge routers its own, so that they need not ask about
+// other addresses.
+
+// inbound are the patterns of routes on which clients send.
+type inbound struct {
+	patterns address.Tree[*place]
+	partial  bool // the network of an edge router may have others
+}
+
+// A watcher is an edge router that is told of patterns.
+type watcher struct {
+	notify func(key string, has bool)
+}
+
+// keyInbound followed by a pattern is the key by which an edge router is told of it. Alone, it says that all have been told.
+const keyInbound = "E"
+
+// AnyInbound reports whether MayRoute can be true.
+func (t *Table) AnyInbound() bool {
+	in := t.snapshot()
+	return in.partial || in.patterns.Len() > 0
+}
+
+// MayRoute reports whether Attach may take on a link on which a client sends to the address. It takes no lock.
+func (t *Table) MayRoute(text string) bool {
+	name := address.Parse(text, t.Self)
+	if name.Text == "" || !reserved.Routable(name) {
+		return false
+	}
+	in := t.snapshot()
+	if in.partial {
+		return true
+	}
+	_, matches := in.patterns.Match(name.Text)
+	return matches
+}
+
+func (t *Table) snapshot() *inbound {
+	if in := t.inbound.Load(); in != nil {
+		return in
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if in := t.inbound.Load(); in != nil {
+		return in
+	}
+	in := &inbound{*t.trees[In].Clone(), t.beyond.partial}
+	t.beyond.patterns.All(func(p address.Pattern, _ *place) bool {
+		in.patterns.Insert(p, nil)
+		return true
+	})
+	t.inbound.Store(in)
+	return in
+}
+
+// changed notes that the table has got or lost a pattern. It is called under mu.
+func (t *Table) changed(d Direction, p address.Pattern, has bool) {
+	if d != In {
+		return
+	}
+	t.inbound.Store(nil)
+	for w := range t.watchers {
+		w.notify(keyInbound+p.String(), has)
+	}
+}
+
+// Watch has notify called, under the table's lock, with what an edge router passes to LearnBeyond: at once for
+// the patterns that there are, and for each change until cancel is called.
+func (t *Table) Watch(notify func(key string, has bool)) (cancel func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.trees[In].All(func(p address.Pattern, _ *place) bool {
+		notify(keyInbound+p.String(), true)
+		return true
+	})
+	notify(keyInbound, true)
+	if t.watchers == nil {
+		t.watchers = make(map[*watcher]struct{})
+	}
+	w := &watcher{notify}
+	t.watchers[w] = struct{}{}
+	return func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		delete(t.watchers, w)
+	}
+}
+
+// ResetBeyond forgets the patterns of the network of an edge router, which has a new uplink, or none.
+func (t *Table) ResetBeyond(connected bool) {
+	if t == nil {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.beyond = inbound{partial: connected}
+	t.inbound.Store(nil)
+}
+
+// LearnBeyond notes what the interior router has told of its patterns. It returns false if the key is about something else.
+func (t *Table) LearnBeyond(key string, has bool) bool {
+	d, p, ok := ParseKey(key)
+	if t == nil || key != keyInbound && (!ok || d != In) {
+		return false
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case key == keyInbound:
+		t.beyond.partial = false
+	case has:
+		t.beyond.patterns.Insert(p, nil)
+	default:
+		t.beyond.patterns.Remove(p)
+	}
+	t.inbound.Store(nil)
+	return true
+}

@@ -33,6 +33,7 @@ type coordinator struct {
 	// Guarded by the lock of the far connection.
 	ordered  bool // the next hop is a router that offers capOrdered
 	used     bool // a request has been written
+	refusing bool // the broker has refused a message, and may refuse more
 	finished bool // nothing more will be queued
 }
 
@@ -65,13 +66,13 @@ func (c *coordinator) meet(a *frames.Attach) {
 	}
 }
 
-// follows reports whether a discharge that is written after a message of s takes effect after it. A broker keeps
-// the order only within a session, and an older router not at all.
-func (c *coordinator) follows(s *Sender) bool {
+// needsOutcomes reports whether a discharge waits for the outcomes of the messages on s. A broker keeps the order
+// only within a session, and an older router not at all.
+func (c *coordinator) needsOutcomes(s *Sender) bool {
 	if s.toRouter() {
-		return c.ordered
+		return !c.ordered
 	}
-	return s.Session() == c.relay.out.Session()
+	return c.refusing || s.Session() != c.relay.out.Session()
 }
 
 // toRouter reports whether the peer is another router.
@@ -277,14 +278,13 @@ func (c *coordinator) discharged(q *request, answer messaging.DeliveryState) {
 	c.forget(t)
 	switch {
 	case q.rolledBack != nil:
-		answer = messaging.Rejected(amqp.Errorf(amqp.CondTransactionRollback, "the transaction was rolled back: %s", *q.rolledBack))
+		answer = messaging.Rejected(transaction.RolledBack(*q.rolledBack))
 	case t.rollback.Load() || answer.Kind == messaging.StateRejected:
 	case answer.Kind != messaging.StateAccepted:
 		c.inDoubt(t, "the answer to the commit was "+answer.Kind.String())
 		return
-	case t.late:
-		c.inDoubt(t, *t.failure.Load())
-		return
+	case t.failure.Load() != nil:
+		answer = messaging.Rejected(transaction.Partial(*t.failure.Load()))
 	case t.record != nil:
 		t.record.Commit(func(err *amqp.Error) {
 			if err != nil {
@@ -306,9 +306,16 @@ func (c *coordinator) inDoubt(t *txn, why string) {
 
 // reply settles the client's request, if it has made one and is still there.
 func (q *request) reply(answer messaging.DeliveryState) {
-	if r := &q.coordinator.relay.in; q.d != nil && r.state != ended {
-		r.Session().HandlePost(&transport.Post{First: q.d.in, Last: q.d.in, Settled: true, State: answer})
+	r := &q.coordinator.relay.in
+	if q.d == nil || r.state == ended {
+		return
 	}
+	if answer.Kind == messaging.StateRejected {
+		if err, _ := messaging.ParseRejected(answer); err != nil {
+			answer = messaging.Rejected(transaction.ForClient(r.conn, err))
+		}
+	}
+	r.Session().HandlePost(&transport.Post{First: q.d.in, Last: q.d.in, Settled: true, State: answer})
 }
 
 func (c *coordinator) forget(t *txn) {

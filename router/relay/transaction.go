@@ -23,7 +23,6 @@ type txn struct {
 	record     *transaction.Transaction // nil unless the client is connected to this router
 	used       bool                     // the client has done work in it
 	discharged bool                     // it takes no more work
-	late       bool                     // an older router has let the discharge overtake a message
 	senders    []*Relay                 // on which it has sent messages
 
 	// pending counts the messages that the discharge has to wait for, and one more until the near end releases it.
@@ -33,7 +32,7 @@ type txn struct {
 	over     atomic.Bool            // the broker may have forgotten it
 }
 
-// fail turns the commit into a rollback, unless it has been written already.
+// fail turns the commit into a rollback. If that has been written already, the client still gets an error.
 func (t *txn) fail(reason string) { t.failure.CompareAndSwap(nil, &reason) }
 
 // doomed reports whether the transaction will be rolled back.
@@ -132,7 +131,6 @@ func (ts *Transactions) join(s messaging.DeliveryState, r *Relay) (*txn, *amqp.E
 		}
 	case t.discharged:
 		if r.request.FromRouter {
-			t.late = true
 			t.fail("an older router on the path has let the commit overtake a message; upgrade that router")
 		}
 	case t.coordinator.relay.far.conn != r.far.conn:

@@ -113,7 +113,7 @@ func (s *Sender) posted(p *posting, settled bool) {
 	switch {
 	case settled:
 		s.postings.presettled = p.txn
-	case !p.accepted && !p.finished.Load() && !p.txn.coordinator.follows(s):
+	case !p.accepted && !p.finished.Load() && p.txn.coordinator.needsOutcomes(s):
 		p.awaited = true
 		s.postings.awaited++
 		return
@@ -137,6 +137,9 @@ func (s *Sender) judge(p *posting, d *transport.Disposition) {
 		p.accepted = true
 	default:
 		return
+	}
+	if !p.accepted {
+		p.txn.coordinator.refusing = true
 	}
 	s.stopAwaiting(p)
 }

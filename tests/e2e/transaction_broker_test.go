@@ -151,6 +151,31 @@ func TestFailureFailsTheCommit(t *testing.T) {
 	}
 }
 
+// The first rejection comes too late for a rollback, but the commit is no success. The next one is waited for.
+func TestRejectionCrossesTheCommit(t *testing.T) {
+	onEachTxnPath(t, bubble.Options{}, func(t *testing.T, n *txnNetwork) {
+		n.broker.reject = "b"
+		for product, conditions := range map[string][]amqp.Condition{
+			"other":   {amqp.CondInternalError, amqp.CondTransactionRollback},
+			"QpidJMS": {amqp.CondTransactionRollback, amqp.CondPreconditionFailed},
+		} {
+			p, open := n.near.Dial(), Open(product)
+			open.Properties = encodedMap("product", product)
+			p.Handshake(open)
+			p.BeginSession(0, Begin())
+			c := n.adopt(p).declare()
+			out := c.sender("orders." + product)
+			for _, want := range conditions {
+				c.send(out, "a", 10)
+				c.send(out, "b", 10)
+				wantTxnError(t, c.discharge(false), want, "the queue is full")
+				c.declare()
+			}
+			n.broker.has("orders."+product, "a")
+		}
+	})
+}
+
 // The broker of these tests fails them if it sees a transaction that is not open.
 func TestUnknownTransactionStaysAtTheRouter(t *testing.T) {
 	onEachTxnPath(t, bubble.Options{}, func(t *testing.T, n *txnNetwork) {

@@ -564,8 +564,13 @@ func (n *txnNetwork) finish() {
 
 func (n *txnNetwork) client() *txnClient {
 	n.containers++
+	return n.adopt(n.near.Connect(fmt.Sprint("client", n.containers)))
+}
+
+// adopt makes a client of a peer that has a session.
+func (n *txnNetwork) adopt(p *Peer) *txnClient {
 	c := &txnClient{
-		Peer: n.near.Connect(fmt.Sprint("client", n.containers)), net: n,
+		Peer: p, net: n,
 		links: map[string]*clientLink{}, handles: map[uint32]*clientLink{}, outcomes: map[uint32]messaging.DeliveryState{},
 	}
 	n.clients = append(n.clients, c)

@@ -1,0 +1,40 @@
+package transaction
+
+import (
+	"strings"
+
+	"sluice/amqp"
+	"sluice/amqp/transport"
+)
+
+// The router's own errors for a failed commit begin with one of these, by which the client's router knows them from a broker's.
+const (
+	rolledBackText = "the transaction was rolled back: "
+	partialText    = "the transaction was committed only in part: "
+)
+
+// RolledBack is the error for a commit of which nothing has taken effect.
+func RolledBack(reason string) *amqp.Error {
+	return amqp.Errorf(amqp.CondTransactionRollback, "%s%s", rolledBackText, reason)
+}
+
+// Partial is the error for a commit of which something has.
+func Partial(reason string) *amqp.Error {
+	return amqp.Errorf(amqp.CondInternalError, "%s%s", partialText, reason)
+}
+
+// ForClient returns the error of a discharge as the client on conn has to get it. Qpid JMS reports amqp:transaction:rollback
+// as a transaction in doubt and every other condition as a rollback, so it gets the router's errors the other way round.
+func ForClient(conn *transport.Conn, err *amqp.Error) *amqp.Error {
+	if err == nil || conn.Product() != "QpidJMS" {
+		return err
+	}
+	swapped := *err
+	switch {
+	case strings.HasPrefix(err.Description, rolledBackText):
+		swapped.Condition = amqp.CondPreconditionFailed
+	case strings.HasPrefix(err.Description, partialText):
+		swapped.Condition = amqp.CondTransactionRollback
+	}
+	return &swapped
+}

@@ -78,22 +78,22 @@ func (a *Address) newLink(attach *frames.Attach, b links.Budgets, p *links.Peer,
 // Outlet.WatchLoad, fell is called when the load falls, under any locks. The owner calls Forsake in the end.
 func (a *Address) NewWatchedSender(attach *frames.Attach, b links.Budgets, p *links.Peer, info links.Info, fell func()) *links.Sender {
 	s := &Destination{address: a, party: partyOf(p, false), takesCredit: true}
-	l := links.NewSender(attach, b, p, watched{addressed{s}, fell}, info)
+	l := links.NewSender(attach, b, p, ownedDestination{addressed{s}, fell}, info)
 	s.Outlet = l.Outlet()
 	return l
 }
 
-// watched is a Destination that tells the owner of its link when the load falls.
-type watched struct {
+// An ownedDestination tells the owner of its link when the load falls.
+type ownedDestination struct {
 	addressed
 	fell func()
 }
 
 // Gone implements links.Destination. The owner gives the address up, also if the link is never attached.
-func (w watched) Gone() {}
+func (w ownedDestination) Gone() {}
 
 // LoadFell implements links.Destination.
-func (w watched) LoadFell() {
+func (w ownedDestination) LoadFell() {
 	w.addressed.LoadFell()
 	w.fell()
 }

@@ -124,6 +124,9 @@ type Side struct {
 	// Confirm, if not nil, has done called when the edge router has applied all that it has been told
 	// of receivers, or has taken too long. Both may be called under the lock of any connection.
 	Confirm func(done func())
+	// Subscribed, if not nil, hears whether an address for which the edge router has a link has
+	// implicit subscriptions that need its messages. It is called under the lock of the address.
+	Subscribed func(key string, has bool)
 }
 
 // envelope is the most bytes that are looked at in front of the body of a

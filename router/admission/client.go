@@ -145,7 +145,7 @@ func (c *Client) Attached(l transport.Link) {
 
 // anonymous returns the terminus for one link without a target.
 func (c *Client) anonymous(of *Connection) *forward.Anonymous {
-	n := &forward.Anonymous{Lookup: of.lookup(), Stats: &c.router.Table.Past, Pauses: pauses{c.router}}
+	n := &forward.Anonymous{Lookup: of.lookup(), Stats: &c.router.Table.Past, Pauses: pauses{c.router}, Treatment: c.router.treatmentOf}
 	if !c.peer.Private && !c.peer.Router {
 		n.User = c.router.leftovers.Account(of.User)
 	}
@@ -183,7 +183,7 @@ func (c *Client) attachSender(a *frames.Attach, of *Connection) (transport.Link,
 	if refusal != nil {
 		return nil, nil, refusal
 	}
-	if addr.Topic {
+	if addr.Topic || slices.Contains(t.Capabilities, capTopic) && c.router.treatmentOf(target.Address).Default {
 		target.Capabilities = common(t.Capabilities, capTopic)
 	}
 	return links.NewReceiver(a, c.budgets, c.peer, &guard{addr, of, managed(target.Address)}, links.Info{

@@ -82,7 +82,17 @@ func unavailable(to []byte) *amqp.Error {
 // Anonymous is where the messages of an edge connection go, which name their
 // addresses themselves.
 func (rt *Router) Anonymous() forward.Anonymous {
-	return forward.Anonymous{Lookup: rt.enter, Stats: &rt.Table.Past, Pauses: pauses{rt}}
+	return forward.Anonymous{Lookup: rt.enter, Stats: &rt.Table.Past, Pauses: pauses{rt}, Treatment: rt.treatmentOf}
+}
+
+// treatmentOf is forward.Anonymous.Treatment. A link route counts as a section.
+func (rt *Router) treatmentOf(to string) forward.Treatment {
+	t := rt.Treatment(address.Parse(to, rt.Identity))
+	if rt.Routes != nil && t.Default {
+		routed, _ := rt.Routes.Lookup(to, true)
+		t.Default = !routed
+	}
+	return t
 }
 
 // Passing is Anonymous for another interior router: its messages may be for the
@@ -189,7 +199,7 @@ func (rt *Router) Place(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 // the rest of the network, where it may be known.
 func (rt *Router) place(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 	a, refusal := rt.open(to, phase)
-	if a != nil && a.Topic {
+	if a != nil && (a.Topic || a.Publishes() && a.Ingress == 0) {
 		return a, nil
 	}
 	if phase == address.PhaseDefault && refusal == nil {

@@ -14,6 +14,7 @@ import (
 	"sluice/router/forward"
 	"sluice/router/internal/filter"
 	"sluice/router/internal/subscription"
+	"sluice/router/qd"
 )
 
 // Capabilities of the AMQP JMS mapping.
@@ -32,7 +33,7 @@ const (
 
 var errUnnamedShare = amqp.Errorf(amqp.CondInvalidField, "the shared subscription has no name; use the source $share/NAME/ADDRESS, or the link name NAME|SUFFIX")
 
-// A subscriptionRequest is a receiver's wish for a wildcard or shared subscription.
+// A subscriptionRequest is a receiver's wish for a wildcard, shared or implicit subscription.
 type subscriptionRequest struct {
 	subscription.Spec
 	shared bool
@@ -62,7 +63,7 @@ func (c *Client) subscriptionIn(r *Request) *subscriptionRequest {
 	return s
 }
 
-// parseSubscription returns nil unless a client's source is a wildcard or shared subscription to topics.
+// parseSubscription returns nil unless a client's source is a subscription to topics.
 func (rt *Router) parseSubscription(source *messaging.Source, tenant Tenant, link, container string) *subscriptionRequest {
 	s := subscriptionRequest{Spec: subscription.Spec{Tenant: string(tenant)}}
 	text := source.Address
@@ -74,14 +75,41 @@ func (rt *Router) parseSubscription(source *messaging.Source, tenant Tenant, lin
 			s.Container = container
 		}
 	}
-	if s.Address = address.Trim(text); !s.shared && !subscription.IsPattern(s.Address) {
+	s.Address = address.Trim(text)
+	jms, pattern := isJMSSubscriber(source), subscription.IsPattern(s.Address)
+	if !s.shared && !pattern && !jms {
 		return nil
 	}
 	long, refusal := tenant.long(text)
-	if refusal != nil || text == "" || address.OfRouters(long) || !rt.Treatment(address.Parse(long, rt.Identity)).Topic {
+	if refusal != nil || text == "" || address.OfRouters(long) {
+		return nil
+	}
+	name := address.Parse(long, rt.Identity)
+	if rt.Treatment(name).Topic && (s.shared || pattern) {
+		return new(s)
+	}
+	// What cannot be the name of a subscription is an ordinary address, as for other clients.
+	s.Implicit = true
+	if plain := (subscription.Spec{Tenant: s.Tenant, Address: s.Address, Implicit: true}); !jms || !rt.allowsImplicitTopic(name) || plain.Validate() != nil {
 		return nil
 	}
 	return new(s)
+}
+
+// isJMSSubscriber reports whether a source asks for a topic, and not for a phase of an address.
+func isJMSSubscriber(s *messaging.Source) bool {
+	return slices.Contains(s.Capabilities, capTopic) && !slices.ContainsFunc(s.Capabilities, isWaypoint) &&
+		!slices.Contains(s.Capabilities, qd.CapFallback) && !address.Ambiguous(s.Address)
+}
+
+// allowsImplicitTopic reports whether JMS subscribers of an address get subscriptions. They need none if other routers
+// have made it multicast.
+func (rt *Router) allowsImplicitTopic(name address.Address) bool {
+	if t := rt.Treatment(name); !t.AllowsImplicitTopic() {
+		return false
+	}
+	a := rt.Table.Find(name)
+	return a == nil || a.Distribution != forward.Multicast
 }
 
 // CheckSubscription reports whether source is a wildcard or shared subscription, and why a client with
@@ -177,9 +205,12 @@ func (c *Client) subscribe(r *Request, reply *frames.Attach) (*forward.Address, 
 		r.conn.denied(r.Role)
 		return nil, refusal
 	}
+	if s.Implicit && c.routed.Router && !c.router.allowsImplicitTopic(address.Parse(s.Source(), c.router.Identity)) {
+		return nil, amqp.Errorf(amqp.CondNotAllowed, "%q has a distribution of its own at the interior router, so the edge router has to receive from it as usual", s.Address)
+	}
 	table, name := c.router.Table, address.Parse(s.Name(), c.router.Identity)
 	if table.Topics.Subscriptions() >= maxSubscriptions && table.Find(name) == nil {
-		return nil, amqp.Errorf(amqp.CondResourceLimitExceeded, "the mesh has %d wildcard and shared subscriptions already; use fewer, broader patterns", maxSubscriptions)
+		return nil, amqp.Errorf(amqp.CondResourceLimitExceeded, "the mesh has %d wildcard, shared and JMS subscriptions already; use fewer, broader patterns", maxSubscriptions)
 	}
 	if table.Topics.SubscriptionBytes() >= maxSubscriptionBytes && table.Find(name) == nil {
 		return nil, amqp.Errorf(amqp.CondResourceLimitExceeded, "the wildcard and shared subscriptions of the mesh take %d MiB already; use fewer, or shorter patterns and filters", maxSubscriptionBytes>>20)

@@ -63,7 +63,7 @@ func (e *Edge) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	e.tracking = &tracking{conn: c}
 	side := &links.Side{Reach: e.tracking.reach}
 	if slices.Contains(peer.OfferedCapabilities, qd.CapTopics) {
-		side.Confirm = e.tracking.confirm
+		side.Confirm, side.Subscribed = e.tracking.confirm, e.tracking.subscribed
 	}
 	e.hop = links.NewHop(peer.ContainerID, e.Budgets, side)
 	e.peer = links.EdgePeer(e.Edges.Identity.ID, slices.Contains(peer.OfferedCapabilities, qd.CapSure), side, e.hop, qd.Dispatch(c, peer))

@@ -8,6 +8,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/internal/lock"
+	"sluice/router/internal/subscription"
 	"sluice/router/qd"
 )
 
@@ -32,6 +33,9 @@ func (t *tracking) reach(r *links.Receiver, has bool) {
 		t.note(key, has)
 	}
 }
+
+// subscribed is links.Side.Subscribed.
+func (t *tracking) subscribed(key string, has bool) { t.note(subscription.TrackingPrefix+key, has) }
 
 // note has the edge router told of an address, or of the pattern of a link route.
 func (t *tracking) note(key string, has bool) {

@@ -47,15 +47,15 @@ type Address struct {
 	discoverBy atomic.Int64 // until when senders wait to hear of receivers beyond the uplink; 0 if they do not
 
 	// Each is nil for an address that does without it.
-	multicast *multicast  // messages for all destinations
-	selection *selection  // filters of the destinations
-	streams   *streams    // incomplete messages that fork
-	replies   *replies    // of services, to a client
-	share     *sharing    // credit between sluice routers
-	metering  *metering   // credit over edge connections
-	topic     *topicState // of a topic, or of the hidden address of a subscription
-	twin      twin        // the fallback, or the address that this one is for
-	spread    spread      // bindings to other addresses
+	multicast *multicast        // messages for all destinations
+	selection *selection        // filters of the destinations
+	streams   *streams          // incomplete messages that fork
+	replies   *replies          // of services, to a client
+	share     *sharing          // credit between sluice routers
+	metering  *metering         // credit over edge connections
+	topic     *topicState       // of a topic, or of the hidden address of a subscription
+	twin      twin              // the fallback, or the address that this one is for
+	resolvers optionalResolvers // bindings to other addresses, and implicit subscriptions
 }
 
 // NewAddress returns an address without links.

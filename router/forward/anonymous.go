@@ -33,6 +33,8 @@ type Anonymous struct {
 	Uplink ownUplink
 	// Pauses, if not nil, tells for which addresses messages have to wait.
 	Pauses pauses
+	// Treatment, if not nil, returns the rule for an address that a message names.
+	Treatment func(to string) Treatment
 
 	started bool                  // the link has had credit
 	full    map[*Address]struct{} // that it has fed while they were over their high mark
@@ -191,6 +193,11 @@ func (n *Anonymous) refuse(r *links.Receiver, batch []*links.Delivery, refusal *
 		state = messaging.Rejected(refusal)
 	}
 	for _, d := range batch {
+		if refusal == nil && n.unwanted(d) {
+			n.Stats.Unmatched.Add(uint64(d.Len()))
+			d.DropUnmatched(r.Conn())
+			continue
+		}
 		n.Stats.undelivered(d, d.Len(), &n.Stats.DroppedNoDestination)
 		r.Drop(d, state)
 	}

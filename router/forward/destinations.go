@@ -173,6 +173,7 @@ func (a *Address) add(s *Destination, by *transport.Conn) {
 	had := a.dests.public > 0
 	a.dests.add(s)
 	a.filtersChanged(a.indexFilters(s), by)
+	a.implicit().countDestination(s, 1)
 	a.sides.count(s, 1)
 	s.charge(a.subscriber().size())
 	a.subscriber().destinationsChanged()
@@ -192,6 +193,7 @@ func (a *Address) remove(s *Destination) {
 	a.dests.remove(s)
 	a.multicast.dropLane(s, causeNoReceiver)
 	a.filtersChanged(a.unindexFilters(s), nil)
+	a.implicit().countDestination(s, -1)
 	a.sides.count(s, -1)
 	s.charge(-a.subscriber().size())
 	a.subscriber().destinationsChanged()
@@ -222,10 +224,14 @@ func (a *Address) Hide() {
 func (a *Address) Receivers() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.spread.by.Load() != nil {
-		return int(a.dests.public) - 1
+	n := int(a.dests.public)
+	if a.Spreads() {
+		n--
 	}
-	return int(a.dests.public)
+	if a.implicit().isStandIn() {
+		n--
+	}
+	return n
 }
 
 // Load is the number of deliveries that are bound to s, one of the address's destinations, and

@@ -5,6 +5,7 @@ import (
 	"hash/maphash"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"sluice/links"
 )
@@ -15,6 +16,8 @@ import (
 //	anonymous.go  the address that a message names
 //	spread.go     the bindings of an exchange
 //	publish.go    the subscriptions to a topic
+//	publish_implicit.go
+//	              the JMS subscriptions to an address without a section
 //	fallback.go   the twin of an address without receivers
 type dispatcher struct {
 	r      *links.Receiver
@@ -66,16 +69,48 @@ func (p *dispatcher) close() {
 	dispatcherPool.Put(p)
 }
 
+// optionalResolvers are those that an address gets and loses while it is in use. Nearly all have none. They are changed
+// under the lock of the address, and read without it.
+type optionalResolvers struct{ current atomic.Pointer[resolverSet] }
+
+type resolverSet struct {
+	spread   *Spread
+	implicit *implicitTopic
+}
+
+func (r *optionalResolvers) load() resolverSet {
+	if set := r.current.Load(); set != nil {
+		return *set
+	}
+	return resolverSet{}
+}
+
+func (r *optionalResolvers) setSpread(x *Spread) { r.store(resolverSet{x, r.load().implicit}) }
+
+func (r *optionalResolvers) setImplicit(x *implicitTopic) { r.store(resolverSet{r.load().spread, x}) }
+
+func (r *optionalResolvers) store(set resolverSet) {
+	if set == (resolverSet{}) {
+		r.current.Store(nil)
+	} else {
+		r.current.Store(&set)
+	}
+}
+
 // resolves reports whether messages for the address may go to others.
-func (a *Address) resolves() bool { return a.isTopic() || a.Spreads() }
+func (a *Address) resolves() bool { return a.isTopic() || a.resolvers.current.Load() != nil }
 
 // route passes messages for a to its resolvers, and sorts them in.
 func (p *dispatcher) route(a *Address, batch []*links.Delivery) {
-	if x := a.spread.by.Load(); x != nil {
+	if x := a.resolvers.load().spread; x != nil {
 		batch = p.spread(a, x, batch)
 	}
 	if a.isTopic() {
 		p.publish(a, batch)
+		return
+	}
+	if x := a.implicit(); x != nil {
+		p.publishImplicit(x, batch)
 		return
 	}
 	for _, d := range batch {

@@ -37,6 +37,8 @@
 //	metering.go     credit over edge connections; source.go is one incoming link of those
 //	broker.go       auto-links from brokers, which are metered likewise
 //	topics.go       topics and their subscriptions (subscription.go), indexed in group.go
+//	implicit.go     an address without a section that has JMS subscribers; publish_implicit.go
+//	                is its resolver
 //	shared_filter.go
 //	                the filter of a shared subscription, at its address
 //	replies.go      replies of services, so that no client holds up the others

@@ -208,6 +208,10 @@ func (l *lane) selected(s *Destination) bool {
 		return false
 	case undecided:
 		return !s.isClient()
+	case links.Delegated:
+		if s.isClient() && s.address.multicast == nil && s.address.implicit().delegates() {
+			return false
+		}
 	}
 	return s.wants == nil || s.address.multicast != nil || l.Audience != nil && slices.Contains(l.Audience.Outlets, s.Outlet)
 }

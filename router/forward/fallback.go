@@ -164,7 +164,7 @@ func (a *Address) lose(d *links.Delivery, by *transport.Conn) {
 	case d.Shares() > 0:
 		a.drop(newEntry(d), causeNoReceiver, by)
 	case a.republish(newEntry(d), by):
-	case d.Audience == nobody, a.isTopic() && a.strands(d):
+	case d.Audience == nobody, a.isTopic() && a.strands(d), a.unwanted(d):
 		a.dropUnmatched(d, by)
 	default:
 		a.countDropped(d, d.Left(), causeNoReceiver)

@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"cmp"
 	"slices"
 	"sync/atomic"
 
@@ -13,7 +14,7 @@ import (
 
 // A group is the subscriptions to one topic or pattern that have receivers. It is guarded by Topics.mu.
 type group struct {
-	spec subscription.Spec // only the tenant and the address
+	spec subscription.Spec // only the tenant, the address and Implicit
 
 	wildcards []*subscriber
 	// The shared subscriptions. One whose filter is not known here counts as unfiltered.
@@ -56,7 +57,7 @@ func (g *group) audience() (audience extent) {
 func (t *Topics) enter(s *subscriber) {
 	g, found := t.index.Find(&s.spec)
 	if !found {
-		g = &group{spec: subscription.Spec{Tenant: s.spec.Tenant, Address: s.spec.Address}}
+		g = &group{spec: subscription.Spec{Tenant: s.spec.Tenant, Address: s.spec.Address, Implicit: s.spec.Implicit}}
 		t.index.Add(&g.spec, g)
 	}
 	s.group = g
@@ -107,11 +108,30 @@ func (t *Topics) groups(found []*group, name string) []*group {
 	return t.index.Match(found, name)
 }
 
-// match appends all subscriptions to a topic, whatever their filters.
-func (t *Topics) match(found []*subscriber, name string) []*subscriber {
+// matching is groups under t.mu. An implicit topic has only implicit subscriptions: patterns match no queue.
+func (t *Topics) matching(found []*group, name string, implicit bool) []*group {
+	if implicit {
+		return slices.DeleteFunc(t.index.MatchExact(found, name), func(g *group) bool { return !g.spec.Implicit })
+	}
+	return t.index.Match(found, name)
+}
+
+// subscriptions returns those that the address publishes to. Name is that of a topic without links.
+func (a *Address) subscriptions(name string) []*subscriber {
+	if a.isTopic() {
+		return a.topic.match(cmp.Or(a.topic.name, name), false)
+	}
+	if x := a.implicit(); x != nil {
+		return x.match(x.name(), true)
+	}
+	return nil
+}
+
+// match returns all subscriptions to a topic, whatever their filters.
+func (t *Topics) match(name string, implicit bool) (found []*subscriber) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	for _, g := range t.index.Match(nil, name) {
+	for _, g := range t.matching(nil, name, implicit) {
 		found = append(append(append(found, g.wildcards...), g.unfiltered...), g.filtered...)
 	}
 	return found

@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"cmp"
 	"slices"
 
 	"sluice/amqp/transport"
@@ -91,7 +90,7 @@ func (a *Address) GateFor(r *links.Receiver) links.Gate {
 		return links.GateFull
 	case a.discovering() && !r.Peer().Router, a.feedsFull(r):
 		return links.GateFull
-	case g != links.GateClosed:
+	case g != links.GateClosed, a.Welcomes(r.Info()):
 		return links.GateOpen
 	}
 	if f := a.fallsBack(r); f != nil {
@@ -141,7 +140,7 @@ func (a *Address) feeds(name string) (all []*Address) {
 	seen := map[node]bool{{a, name}: true}
 	for todo := []node{{a, name}}; len(todo) > 0; todo = todo[1:] {
 		from := todo[0]
-		if x := from.spread.by.Load(); x != nil {
+		if x := from.resolvers.load().spread; x != nil {
 			for _, t := range x.allTargets() {
 				to, _ := x.Find([]byte(t.Text), t.Phase)
 				if n := (node{to, t.Text}); to != nil && to != a && !seen[n] {
@@ -149,10 +148,8 @@ func (a *Address) feeds(name string) (all []*Address) {
 				}
 			}
 		}
-		if from.isTopic() {
-			for _, s := range from.topic.match(nil, cmp.Or(from.topic.name, from.name)) {
-				all = append(all, s.a)
-			}
+		for _, s := range from.subscriptions(from.name) {
+			all = append(all, s.a)
 		}
 		if from.twin.fallback != nil && from.Gate() == links.GateClosed {
 			all = append(all, from.twin.fallback)

@@ -107,17 +107,20 @@ func (t *topicState) listLoss(key string) *lossRecord {
 
 // countLoss counts n messages that the subscriptions of a topic or hidden address have lost.
 func (a *Address) countLoss(n int, why lossCause) {
-	if a.topic == nil || n == 0 {
-		return
+	if a.topic != nil && n > 0 {
+		a.topic.countLoss(a.Key, n, why)
 	}
-	r := a.topic.lost.Load()
+}
+
+func (t *topicState) countLoss(key string, n int, why lossCause) {
+	r := t.lost.Load()
 	if r == nil || !r.listed.Load() {
-		r = a.topic.listLoss(a.Key)
+		r = t.listLoss(key)
 	}
 	r.count.Add(uint64(n))
 	r.lastAt.Store(clock.Now())
 	r.cause.Store(why)
-	a.topic.lostTotal.Add(uint64(n))
+	t.lostTotal.Add(uint64(n))
 }
 
 // TotalLost is how many messages all subscriptions have lost at this router.

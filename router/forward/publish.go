@@ -22,6 +22,9 @@ type publication struct {
 	ownSide *links.Side // if not nil, keeps the message from a side that joins meanwhile
 	groups  []*group
 
+	implicit *implicitTopic // nil for a configured topic
+	standIn  bool           // the messages are for the subscriptions of this router alone
+
 	plain    []*subscriber // those that get every message
 	filtered []groupIndex  // the others
 	chosen   []*subscriber // those that want the present message
@@ -38,7 +41,7 @@ type groupIndex struct {
 }
 
 func (p *publication) begin(name string, own *Address) {
-	p.name, p.own, p.ownSide = name, own, nil
+	p.name, p.own, p.ownSide, p.implicit, p.standIn = name, own, nil, nil, false
 	p.plain, p.filtered, p.upIf, p.upAlways = p.plain[:0], p.filtered[:0], p.upIf[:0], false
 }
 
@@ -49,7 +52,7 @@ func (p *publication) forgetTopic() {
 		clear(p.filtered[:cap(p.filtered)])
 		clear(p.chosen[:cap(p.chosen)])
 		clear(p.upIf[:cap(p.upIf)])
-		p.name, p.own, p.ownSide = "", nil, nil
+		p.name, p.own, p.ownSide, p.implicit = "", nil, nil, nil
 	}
 }
 
@@ -70,7 +73,7 @@ func (p *dispatcher) publishMatched(a *Address, batch []*links.Delivery) {
 	// A subscription with selectors needs a branch to take a run apart, which is too costly for many.
 	selects := len(p.plain) >= wideFanOut && slices.ContainsFunc(p.plain, func(s *subscriber) bool { return s.selects.Load() })
 	for _, d := range batch {
-		forged := !d.FromInterior() && d.ClaimsTopic()
+		forged := (p.standIn || !d.FromInterior()) && d.ClaimsTopic()
 		alike := !forged && !filtered && !selects
 		whole := d.Len() == 1 || alike && (d.Forkable() || !p.forks(p.plain))
 		for part := range split(d, whole, p.r.Conn()) {
@@ -198,9 +201,10 @@ func (p *dispatcher) publishOne(a *Address, d *links.Delivery, forged, filtered 
 			p.add(s.a, d)
 		}
 	case len(to) == 1:
-		to[0].redirect(d, p.name)
+		p.redirect(d, to[0])
 		p.add(to[0].a, to[0].own(d))
 	case p.own != nil:
+		p.prepareOwn(d)
 		p.add(p.own, d)
 	default:
 		a.dropUnmatched(d, p.r.Conn())
@@ -245,9 +249,16 @@ func (p *dispatcher) fork(d *links.Delivery, to []*subscriber) {
 		if p.ownSide != nil {
 			b.Side = p.ownSide
 		}
+		p.prepareOwn(b)
 		p.add(p.own, b)
 	}
-	to[0].redirect(d, p.name)
+	p.redirect(d, to[0])
+}
+
+// redirect addresses the present message to subscriptions, of which s is one.
+func (p *publication) redirect(d *links.Delivery, s *subscriber) {
+	d.Redirect(s.a.known, p.name)
+	d.Origin, d.Here = 0, p.standIn
 }
 
 // forkStream gives each subscription a branch of a stream at once, since all of them have to grow with it.

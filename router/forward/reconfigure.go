@@ -22,6 +22,10 @@ func (c control) SetLimits(t Treatment) {
 	a.Priority, a.Redeliver = t.Priority, t.Redeliver
 	a.HighBytes, a.LowBytes, a.HighCount, a.LowCount = t.HighBytes, t.LowBytes, t.HighCount, t.LowCount
 	a.UnsettledTimeout, a.Patience, a.StallTimeout = t.UnsettledTimeout, t.Patience, t.StallTimeout
+	if a.Default != t.Default {
+		a.Default = t.Default
+		a.senders.set(a.Gate(), nil) // see Welcomes
+	}
 	a.activate()
 	a.watermark(nil)
 	a.unlock(nil)
@@ -73,16 +77,22 @@ func (c control) HandedOver() bool {
 
 // Announce begins or ends telling other routers of a receiver that is expected.
 func (c control) Announce(on bool) {
+	c.a.mu.Lock()
+	defer c.a.mu.Unlock()
+	c.announce(on)
+}
+
+func (c control) announce(on bool) {
 	a := c.a
-	a.mu.Lock()
-	defer a.mu.Unlock()
 	had := a.dests.public > 0
 	if on {
 		a.dests.public++
 	} else {
 		a.dests.public--
 	}
-	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
+	if has := a.dests.public > 0; a.hooks.Receivers != nil && (had || has) { // OnlyStandsIn may have changed
+		a.hooks.Receivers(a, has)
+	}
 }
 
 // MoveStats adds the counters to totals, and resets them.

@@ -13,16 +13,17 @@ import (
 type republication struct {
 	at *Address // the topic, or an address that leads up
 	entry
+	topics *Topics
 }
 
 // republish takes an entry that was for the uplink, and reports whether it did. It is called under no lock of
 // the address.
 func (a *Address) republish(e entry, by *transport.Conn) bool {
-	if e.d.Audience != links.Delegated || a.topic == nil || a.subscriber() != nil {
+	if e.d.Audience != links.Delegated || a.topics() == nil || a.subscriber() != nil {
 		return false
 	}
 	sender := e.d.From().Conn()
-	sender.Post(transport.Post{To: &republication{a, e}})
+	sender.Post(transport.Post{To: &republication{a, e, a.topics()}})
 	if by != sender {
 		links.Kick(sender)
 	}
@@ -62,15 +63,35 @@ func (r *republication) HandlePost(*transport.Post) {
 	d.Displace(from.Conn())
 	d.Audience = nil
 	p := newDispatcher(from, r)
-	p.matchShared(a.topic.Topics, name)
-	p.publishMatched(a.topic.unlinked, []*links.Delivery{d})
+	if p.matchShared(r.topics, name); !r.topics.isConfigured(name) { // its receivers have not had their copy either
+		own := r.topics.Acquire(topicAddress(name))
+		defer own.Forsake()
+		p.own, p.ownSide = own, r.topics.beyond.Side()
+	}
+	p.publishMatched(r.topics.unlinked, []*links.Delivery{d})
 	p.close()
+}
+
+// topics is nil for an address that has nothing to do with them.
+func (a *Address) topics() *Topics {
+	if x := a.implicit(); x != nil {
+		return x.Topics
+	}
+	if a.topic != nil {
+		return a.topic.Topics
+	}
+	return nil
+}
+
+// isConfigured tells a configured topic from an implicit one.
+func (t *Topics) isConfigured(name string) bool {
+	return t.Treatment == nil || t.Treatment(topicAddress(name)).Topic
 }
 
 // topicOf returns the topic of a delegated message.
 func (a *Address) topicOf(d *links.Delivery) string {
-	if a.isTopic() {
-		return a.topic.name
+	if a.Key[0] == byte(address.Mobile) {
+		return a.Key[2:]
 	}
 	return address.Trim(string(d.To()))
 }
@@ -78,16 +99,21 @@ func (a *Address) topicOf(d *links.Delivery) string {
 // countDelegated counts n messages that were lost beyond the uplink. They cannot be read any more, so for
 // subscriptions with filters they count at the topic.
 func (a *Address) countDelegated(d *links.Delivery, n int, why lossCause) {
-	if a.topic == nil {
+	t := a.topics()
+	if t == nil {
 		return
 	}
 	var p publication
-	p.matchShared(a.topic.Topics, a.topicOf(d))
+	p.matchShared(t, a.topicOf(d))
 	for _, s := range p.plain {
 		s.a.countLoss(n, why)
 	}
-	if len(p.filtered) > 0 && a.isTopic() {
+	switch {
+	case len(p.filtered) == 0:
+	case a.isTopic():
 		a.countLoss(n, why)
+	case a.implicit() != nil:
+		(&topicState{Topics: t}).countLoss(a.Key, n, why)
 	}
 }
 
@@ -102,9 +128,10 @@ func (*republication) sendUp(_ *dispatcher, _ *Address, batch []*links.Delivery)
 // matchShared is match for the shared subscriptions alone.
 func (p *publication) matchShared(t *Topics, name string) {
 	p.begin(name, nil)
+	implicit := !t.isConfigured(name)
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	p.groups = t.index.Match(p.groups[:0], name)
+	p.groups = t.matching(p.groups[:0], name, implicit)
 	for _, g := range p.groups {
 		p.take(g)
 	}

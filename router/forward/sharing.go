@@ -200,6 +200,10 @@ func (x *sharing) prefetches(now int64) bool {
 // grant gives credit to other routers until it is the turn of a message of l; l is nil
 // if nothing waits that a receiver here could take.
 func (x *sharing) grant(l *lane, by *transport.Conn) {
+	if x.supplies() && x.a.implicit().lends() {
+		x.supply.Grant(now(by), standInCredit, credit.Claim{})
+		return
+	}
 	if !x.supplies() || x.a.streams.recalls() || x.a.dests.local == 0 || x.a.dests.credit == 0 && !x.prefetches(now(by)) {
 		return
 	}

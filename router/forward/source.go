@@ -165,7 +165,7 @@ func (s *source) Window(o links.Offer) links.Window {
 	s.Offer, s.notified = o, false
 	s.RTT = min(s.RTT, maxRTT)
 	// What an edge router cannot deliver itself may as well wait here, like a client's messages.
-	s.exact = (s.link.Peer().ByNeed || o.Shared || o.Stored || s.peer.dest != nil) && !a.Spreads() && !a.topic.subscribed(s.request.Side)
+	s.exact = (s.link.Peer().ByNeed || o.Shared || o.Stored || s.peer.dest != nil) && !s.feedsOthers()
 	if s.queue != nil && len(a.dests.list) == 0 {
 		f := a.fallsBack(s.link)
 		s.exact, s.Available = s.exact && (f == nil || f.Gate() == links.GateClosed), 0
@@ -178,6 +178,11 @@ func (s *source) Window(o links.Offer) links.Window {
 	w.Reclaim, s.surplus = s.surplus && s.exact && o.Credit > w.Credit, false
 	s.Credit = max(s.Credit, w.Credit)
 	return w
+}
+
+// feedsOthers reports whether messages of the source are wanted at other addresses too, whose credit is not known.
+func (s *source) feedsOthers() bool {
+	return s.a.Spreads() || s.a.topic.subscribed(s.request.Side) || s.a.implicit().takesAll(s.link.Peer())
 }
 
 // starved tells whether the source needs a request to get its turn.

@@ -22,11 +22,6 @@ import (
 // not slow down a router that passes messages on. So while a target is full, such a router gets no
 // outcome until the branches have left.
 
-// spread is what an address has of this.
-type spread struct {
-	by atomic.Pointer[Spread] // nil for nearly all addresses
-}
-
 // A Spread says who else gets the messages of an address.
 type Spread struct {
 	// Find returns where messages for a text and a phase go; nil if nobody takes them.
@@ -111,7 +106,7 @@ func (a *Address) SetSpread(x *Spread) {
 	if x == nil {
 		n = -1
 	}
-	a.spread.by.Store(x)
+	a.resolvers.setSpread(x)
 	a.dests.public += int32(n)
 	a.summaryChanged(nil)
 	a.sides.count(&Destination{address: a}, n)
@@ -125,14 +120,14 @@ func (a *Address) SetSpread(x *Spread) {
 // deserted moves the gate of an address without destinations. Bindings and topics still take what comes.
 func (a *Address) deserted(by *transport.Conn) {
 	gate := links.GateClosed
-	if a.spread.by.Load() != nil || a.isTopic() {
+	if a.resolvers.load().spread != nil || a.isTopic() || a.implicit().hasAudience() {
 		gate = links.GateOpen
 	}
 	a.senders.set(gate, by)
 }
 
 // Spreads tells whether bindings get the messages of the address.
-func (a *Address) Spreads() bool { return a.spread.by.Load() != nil }
+func (a *Address) Spreads() bool { return a.resolvers.load().spread != nil }
 
 // A nextHop is what a Target leads to during one batch.
 type nextHop struct {
@@ -176,7 +171,7 @@ func (a *Address) receives(from links.Provenance) bool {
 	a.mu.Lock()
 	own := !a.dests.nowhere(&lane{Provenance: from})
 	a.mu.Unlock()
-	return own || a.isTopic() && len(a.topic.groups(nil, a.topic.name)) > 0
+	return own || len(a.subscriptions("")) > 0
 }
 
 // spread returns the message for the receivers of the address itself; nil if there are none.

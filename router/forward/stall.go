@@ -6,7 +6,6 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/address"
 )
 
 // uploading tells whether abortStalled has anything to look at. The destinations of an idle address
@@ -31,7 +30,7 @@ func (t *Topics) setStallTimeout(u links.Upload, topic string) {
 }
 
 func (t *Topics) stallTimeout(topic string) int64 {
-	return t.Treatment(address.Address{Class: address.Mobile, Phase: address.PhaseDefault, Text: topic}).StallTimeout
+	return t.Treatment(topicAddress(topic)).StallTimeout
 }
 
 // abortStalled aborts half-sent messages that have made no progress for StallTimeout while others wait

@@ -12,8 +12,8 @@ import (
 	"sluice/router/internal/summary"
 )
 
-// A subscriber is the hidden address of a subscription: multicast for a wildcard, balanced for a
-// shared one. It is in the index of Topics while it has a destination.
+// A subscriber is the hidden address of a subscription: balanced for a shared one, and otherwise
+// multicast. It is in the index of Topics while it has a destination.
 type subscriber struct {
 	a    *Address
 	spec subscription.Spec
@@ -28,6 +28,11 @@ type subscriber struct {
 	group     *group // nil while it has no destination
 	evaluated uint64 // messages that its filter has seen, less group.evaluated while that counts them
 	place     int    // in its list of the group; guarded by Topics.mu
+
+	// Of an implicit subscription (implicit.go); guarded by Topics.mu.
+	topic        *implicitTopic
+	wantsStandIn bool // it has receivers that older routers cannot reach otherwise; at an interior router also under a.mu
+	retired      bool
 
 	matched atomic.Uint64
 	chosen  atomic.Uint64 // of them, those that its filter has seen
@@ -104,10 +109,15 @@ func (s *subscriber) destinationsChanged() {
 	if s.shared() && audience.sides > 0 {
 		audience = extent{sides: 2} // its messages may go back to their edge router
 	}
+	t := s.a.topic
+	if wanted := s.a.dests.public > 0; s.spec.Implicit && t.beyond == nil && wanted != s.wantsStandIn {
+		t.mu.Lock()
+		s.setStandIn(wanted)
+		t.mu.Unlock()
+	}
 	if audience == s.audience {
 		return
 	}
-	t := s.a.topic
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if s.group == nil {
@@ -120,6 +130,7 @@ func (s *subscriber) destinationsChanged() {
 	t.notify(g, nil)
 	if groupAudience := g.audience(); groupAudience != g.scheduled {
 		g.scheduled = groupAudience
+		s.topic.invalidate()
 		t.schedule()
 	}
 }
@@ -134,16 +145,10 @@ func (s *subscriber) selectorsChanged(by *transport.Conn) {
 	}
 }
 
-// redirect addresses a message of a topic to subscriptions, of which s is one.
-func (s *subscriber) redirect(d *links.Delivery, topic string) {
-	d.Redirect(s.a.known, topic)
-	d.Origin = 0
-}
-
 // own returns a message that has been redirected, or a branch of it, as one of this subscription alone.
 func (s *subscriber) own(d *links.Delivery) *links.Delivery {
 	if s.shared() {
-		d.Side = nil // it may go back to its edge router
+		d.Side, d.Here = nil, false // it may go back to its edge router
 		d.MarkShared()
 	}
 	return d

@@ -20,6 +20,8 @@ import (
 type Topics struct {
 	// Treatment, if not nil, tells how a topic is configured. It is set before the first link.
 	Treatment func(address.Address) Treatment
+	// Acquire counts a user of the address of an implicit topic. It is set likewise.
+	Acquire func(address.Address) *Address
 
 	unlinked  *Address
 	totals    *Stats
@@ -35,6 +37,9 @@ type Topics struct {
 	pending bool                  // refresh will run
 	running int                   // calls of refresh
 	after   []func()              // for the end of the next one
+
+	stale      map[*implicitTopic]struct{} // for the next refresh
+	publishers map[string]struct{}         // see SetPublishes
 
 	fed      map[string]linkSet // by topic, the followers whose summaries include its subscriptions
 	deferred uint64             // counts the changes of groups that are left to refresh
@@ -61,7 +66,7 @@ const refreshCost = 10 * time.Microsecond
 
 // NewTopics returns a router's Topics. Totals count the messages of topics without links.
 func NewTopics(totals *Stats) *Topics {
-	t := &Topics{totals: totals}
+	t := &Topics{totals: totals, publishers: make(map[string]struct{})}
 	t.unlinked = NewAddress("M0", Treatment{Distribution: Multicast, Topic: true}, Hooks{})
 	t.Adopt(t.unlinked)
 	return t
@@ -127,6 +132,7 @@ func isFollower(r *links.Receiver) bool { return r.Peer().Side != nil && !r.Peer
 
 // follow counts a link that joins (n = 1) or leaves (-1) a topic, under the lock of the address.
 func (a *Address) follow(r *links.Receiver, n int) {
+	a.implicit().countLink(r.Peer().Side, n)
 	if !a.isTopic() || !isFollower(r) {
 		return
 	}
@@ -146,19 +152,24 @@ func (t *Topics) watch(a *Address) {
 }
 
 func (t *Topics) schedule() {
-	if len(t.watched) > 0 && !t.pending {
+	if len(t.watched)+len(t.stale) > 0 && !t.pending {
 		t.pending = true
-		time.AfterFunc(time.Duration(len(t.watched)-1)*refreshCost, t.refresh)
+		time.AfterFunc(time.Duration(len(t.watched)+len(t.stale)-1)*refreshCost, t.refresh)
 	}
 }
 
 // refresh tells the watched topics that subscriptions have changed.
 func (t *Topics) refresh() {
 	t.mu.Lock()
-	watched, after := slices.Collect(maps.Keys(t.watched)), t.after
-	t.pending, t.after = false, nil
+	watched, stale, after := slices.Collect(maps.Keys(t.watched)), t.stale, t.after
+	t.pending, t.stale, t.after = false, nil, nil
 	t.running++
 	t.mu.Unlock()
+	for x := range stale {
+		x.a.mu.Lock()
+		x.refresh(nil)
+		x.a.unlock(nil)
+	}
 	for _, a := range watched {
 		a.mu.Lock()
 		a.refreshTopic()
@@ -218,8 +229,11 @@ func (a *Address) refreshTopic() {
 
 // subscribed reports whether a subscription wants what a follower on side sends to a topic.
 func (t *topicState) subscribed(side *links.Side) bool {
-	return t != nil && t.audience.sides > 0 && t.audience != extent{1, side}
+	return t != nil && t.audience.reaches(side)
 }
+
+// reaches reports whether a message from side has a destination that is elsewhere.
+func (e extent) reaches(side *links.Side) bool { return e.sides > 0 && e != extent{1, side} }
 
 func (e extent) union(o extent) extent {
 	switch {

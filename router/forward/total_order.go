@@ -40,7 +40,7 @@ type upload struct {
 
 // Forks reports whether a message may get several destinations at several routers.
 func (a *Address) Forks([]byte, byte) bool {
-	return (a.multicast != nil || a.Spreads()) && a.meshed()
+	return (a.multicast != nil || a.resolves()) && a.meshed()
 }
 
 // meshed is called under no lock of the address.
@@ -58,7 +58,7 @@ func (n *Anonymous) Forks(to []byte, phase byte) bool {
 	a, _ := n.Lookup(to, phase)
 	if a != nil && a.unlinked() {
 		meshed := func(s *subscriber) bool { return s.a.meshed() }
-		return a.topic.beyond != nil || slices.ContainsFunc(a.topic.match(nil, address.Trim(string(to))), meshed)
+		return a.topic.beyond != nil || slices.ContainsFunc(a.subscriptions(address.Trim(string(to))), meshed)
 	}
 	return a != nil && a.Forks(to, phase)
 }

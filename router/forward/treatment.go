@@ -36,6 +36,8 @@ type Treatment struct {
 	// Redeliver keeps messages until they are settled and sends them again when
 	// the receiver that had them is lost.
 	Redeliver bool
+	// Default says that no address section matches, so that JMS clients may use the address as a topic.
+	Default bool
 
 	Priority int // overrides that of messages; -1 for none
 
@@ -53,6 +55,11 @@ type Treatment struct {
 	// StallTimeout is how long a half-sent message may block others without progress, in
 	// nanoseconds; 0 for ever.
 	StallTimeout int64
+}
+
+// AllowsImplicitTopic reports whether JMS subscribers get subscriptions. On a multicast address they need none.
+func (t *Treatment) AllowsImplicitTopic() bool {
+	return t.Default && (t.Distribution == Balanced || t.Distribution == Closest)
 }
 
 // DistributionName is the distribution as it is configured.

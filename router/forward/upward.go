@@ -77,6 +77,7 @@ func (n *Anonymous) ways(a *Address, d *links.Delivery) (up, here bool) {
 	}
 	a.mu.Lock()
 	beyond, here := a.hooks.Beyond, len(a.dests.list) > len(a.dests.routers)
+	here = here && (a.multicast != nil || d.Audience != links.Delegated)
 	linked := beyond != nil && a.sides.on[beyond.Side()] > 0
 	a.mu.Unlock()
 	switch {

@@ -85,8 +85,12 @@ func (c *changes) compare(e *entry, rule forward.Treatment, explicit bool) misma
 	}
 	if spec, hidden := subscription.Parse(e.name.Text); hidden {
 		source := c.t.treatment(mobile(spec.Source()))
-		if e.ofTopic = e.ofTopic || source.Topic; !e.ofTopic || source.Topic {
+		served := serves(source, &spec)
+		if e.ofTopic = e.ofTopic || served; !e.ofTopic || served {
 			return mismatch{}
+		}
+		if spec.Implicit {
+			return mismatch{spec.Source(), "distribution from implicit topic to " + source.DistributionName(), rule.Distribution}
 		}
 		topic := forward.Treatment{Distribution: forward.Multicast, Topic: true}
 		return mismatch{spec.Source(), topic.Differences(&source), rule.Distribution}
@@ -182,6 +186,9 @@ func (c *changes) Replace(list []*forward.Address) {
 			c.t.Closed.Add(a.Key, traffic)
 			old = append(old, a)
 		}
+	}
+	for _, a := range old {
+		c.t.Topics.Rebind(a)
 	}
 	if len(old) > 0 {
 		for _, f := range c.followers {

@@ -73,7 +73,7 @@ type entry struct {
 func New(treatment func(address.Address) forward.Treatment) *Table {
 	t := &Table{seed: maphash.MakeSeed(), treatment: treatment}
 	t.Topics = forward.NewTopics(&t.Past)
-	t.Topics.Treatment = treatment
+	t.Topics.Treatment, t.Topics.Acquire = treatment, t.acquireTopic
 	t.changes.t, t.changes.wake = t, make(chan struct{}, 1)
 	for i := range t.shards {
 		t.shards[i].entries = make(map[address.Address]*entry)
@@ -94,6 +94,24 @@ func (t *Table) Acquire(name address.Address) *forward.Address {
 // AcquireAs is Acquire with another opinion on how the address is treated, if it
 // comes into being.
 func (t *Table) AcquireAs(name address.Address, treatment func(address.Address) forward.Treatment) *forward.Address {
+	a := t.acquire(name, treatment)
+	t.Topics.Bind(a)
+	return a
+}
+
+// acquireTopic is forward.Topics.Acquire. Like any address that another router announces, the topic is
+// available to messages that pass through unless a section says otherwise.
+func (t *Table) acquireTopic(name address.Address) *forward.Address {
+	return t.acquire(name, func(name address.Address) forward.Treatment {
+		rule := t.treatment(name)
+		if rule.Default && rule.Distribution == forward.Unavailable {
+			rule.Distribution = forward.Balanced
+		}
+		return rule
+	})
+}
+
+func (t *Table) acquire(name address.Address, treatment func(address.Address) forward.Treatment) *forward.Address {
 	s := t.shard(name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -119,7 +137,7 @@ func (t *Table) AcquireAs(name address.Address, treatment func(address.Address) 
 func (t *Table) make(s *shard, name address.Address, treatment func(address.Address) forward.Treatment) *entry {
 	e := &entry{name: name, configured: t.treatment(name).Distribution}
 	if spec, hidden := subscription.Parse(name.Text); hidden {
-		e.ofTopic = t.treatment(mobile(spec.Source())).Topic
+		e.ofTopic = serves(t.treatment(mobile(spec.Source())), &spec)
 	}
 	e.a = forward.NewAddress(name.Key(), treatment(name), forward.Hooks{
 		Left: func(*forward.Address) { t.leave(e) }, Receivers: t.Receivers, Senders: t.Senders, Beyond: t.beyond(name), Exchange: t.Exchange,
@@ -128,6 +146,14 @@ func (t *Table) make(s *shard, name address.Address, treatment func(address.Addr
 	t.Topics.Adopt(e.a)
 	s.entries[name] = e
 	return e
+}
+
+// serves reports whether an address with this rule can have the subscription.
+func serves(rule forward.Treatment, s *subscription.Spec) bool {
+	if s.Implicit {
+		return rule.AllowsImplicitTopic()
+	}
+	return rule.Topic
 }
 
 // beyond is where messages for all go from an anonymous terminus, if they name an
@@ -172,6 +198,7 @@ func (t *Table) Upward(name address.Address) *forward.Address {
 func (t *Table) leave(e *entry) {
 	for _, gone := range t.remove(e) {
 		gone.a.Retire()
+		t.Topics.Unbind(gone.a)
 		if gone.name.Class == address.Mobile && !gone.replaced {
 			t.Closed.Add(gone.a.Key, gone.a.Traffic())
 		}

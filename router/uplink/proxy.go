@@ -12,6 +12,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/internal/reattach"
+	"sluice/router/internal/subscription"
 	"sluice/router/qd"
 )
 
@@ -53,10 +54,22 @@ func (u *Uplink) Add(id Proxy) error {
 	}
 	text := name.Known()
 	p := &proxy{a: u.Table.Acquire(name)}
+	implicit := subscription.IsImplicitKey(id.Key)
+	if implicit && !u.confirms {
+		u.standIn(id, p.a)
+		p.a.Forsake()
+		return nil
+	}
+	if _, subscribed := u.subscribed[id.Key]; subscribed { // the address may be a new one
+		u.Table.Topics.SetRemote(p.a, true, u.Conn)
+	}
 	info := links.Info{Address: text, Key: id.Key, Class: links.EdgeUplink}
 	watch := &links.Watch{
 		Answered: func() {
 			p.answered = true
+			if implicit {
+				u.Table.Topics.SetRefused(p.a, false, u.Conn)
+			}
 			if p.joined {
 				p.out.Join()
 				p.a.SetDiscovered(true, u.Conn)
@@ -71,7 +84,11 @@ func (u *Uplink) Add(id Proxy) error {
 			if p.out != nil {
 				p.a.SetDiscovered(false, u.Conn)
 			}
-			if !p.dropped && !u.ending() {
+			switch {
+			case p.dropped || u.ending():
+			case implicit && why.Remote && why.Err != nil && why.Err.Condition == amqp.CondNotAllowed:
+				u.standIn(id, p.a)
+			default:
 				if !why.Remote && u.Table.Find(name) != p.a {
 					why.Err = reattach.Err
 				}

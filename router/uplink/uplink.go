@@ -87,24 +87,25 @@ type Uplink struct {
 	Conn    *transport.Conn
 	Budgets links.Budgets
 
-	past      admission.Past
-	peer      *links.Peer
-	way       *links.Way
-	endpoint  *transport.Session // where proxies are attached
-	heartbeat *links.ControlSender
-	beatAt    atomic.Int64  // when the last heartbeat was queued, by clock.Now
-	routed    routes.Client // for links that come down to containers here
-	asking    int           // of the links for questions, those that are there
-	replyTo   string        // where they are answered
-	lookup    *links.ControlSender
-	manage    *links.ControlSender
-	confirms  bool                 // the interior router has qd.CapTopics
-	confirm   *links.ControlSender // nil unless it has
-	awaited   time.Time            // since when confirm has owed an answer; zero after each answer
-	proxies   map[Proxy]*proxy
-	essential int // links that there must be, and are
-	active    bool
-	closed    bool
+	past       admission.Past
+	peer       *links.Peer
+	way        *links.Way
+	endpoint   *transport.Session // where proxies are attached
+	heartbeat  *links.ControlSender
+	beatAt     atomic.Int64  // when the last heartbeat was queued, by clock.Now
+	routed     routes.Client // for links that come down to containers here
+	asking     int           // of the links for questions, those that are there
+	replyTo    string        // where they are answered
+	lookup     *links.ControlSender
+	manage     *links.ControlSender
+	confirms   bool                 // the interior router has qd.CapTopics
+	confirm    *links.ControlSender // nil unless it has
+	awaited    time.Time            // since when confirm has owed an answer; zero after each answer
+	proxies    map[Proxy]*proxy
+	subscribed map[string]struct{} // keys of addresses with implicit subscriptions beyond
+	essential  int                 // links that there must be, and are
+	active     bool
+	closed     bool
 }
 
 // Opened implements admission.Peer. It attaches nothing.
@@ -221,7 +222,7 @@ func (u *Uplink) track(m links.ControlMessage) {
 		return
 	}
 	m.Done(messaging.Accepted)
-	if u.current.Load() == u && u.Routes.LearnBeyond(key, has) {
+	if u.trackSubscriptions(key, has) || u.current.Load() == u && u.Routes.LearnBeyond(key, has) {
 		return
 	}
 	if p := u.proxies[Proxy{key, Out}]; p != nil && !has {
@@ -306,6 +307,7 @@ func (u *Uplink) Closed() {
 	if w := u.Hop.Ways(); len(w) > 0 && w[0] == u.way {
 		u.Hop.SetWays(nil)
 	}
+	u.forgetSubscriptions()
 	u.asksNoMore()
 	u.way.Close()
 	u.Control.Down(u)

@@ -19,7 +19,11 @@ type inbox struct {
 }
 
 func subscribe(ctx context.Context, t *testing.T, r *harness.Binary, source string, filters ...amqp.LinkFilter) *inbox {
-	receiver, err := session(ctx, t, r).NewReceiver(ctx, source, &amqp.ReceiverOptions{Credit: 50, Filters: filters})
+	return subscribeWith(ctx, t, r, source, &amqp.ReceiverOptions{Credit: 50, Filters: filters})
+}
+
+func subscribeWith(ctx context.Context, t *testing.T, r *harness.Binary, source string, options *amqp.ReceiverOptions) *inbox {
+	receiver, err := session(ctx, t, r).NewReceiver(ctx, source, options)
 	must(t, err)
 	in := &inbox{counts: map[int64]int{}}
 	go func() {

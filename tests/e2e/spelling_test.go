@@ -153,7 +153,7 @@ func TestProblems_AdviceIsValidConfiguration(t *testing.T) {
 		} {
 			for _, source := range []string{name, "$queue/" + name} {
 				in, attach := r.Connect("in"), Receiving("in", 0, source)
-				attach.Source.Capabilities = []amqp.Symbol{"topic"}
+				attach.Source.Capabilities = []amqp.Symbol{"shared"}
 				in.Attach(attach)
 				wait(2)
 				found := advisedSection.FindStringSubmatch(r.Inside().Problems()[0].Advice)

@@ -137,6 +137,9 @@ func (m *mixed) addConsumer(router *bubble.Router, k *kind, src *source, plain b
 		at.window = pick(m.rng, []uint32{1, 8, 100})
 	}
 	var options []func(*messaging.Source)
+	if src.jms {
+		options = append(options, asJMSSubscriber)
+	}
 	switch {
 	case src.fallback:
 		options = append(options, asFallback)

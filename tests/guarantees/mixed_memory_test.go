@@ -102,8 +102,8 @@ func (m *mixed) floodWithVisitors() {
 		return
 	}
 	m.whileDeaf(func(to *traits) {
-		if to.kind == replyKind {
-			return // no rule sets the marks of a dynamic address
+		if to.kind == replyKind || to.kind == implicitKind {
+			return // no rule sets the marks of these addresses
 		}
 		router := pick(m.rng, m.live)
 		if to.kind == exchangeKind {

@@ -37,6 +37,7 @@ type source struct {
 	redelivers bool   // what a lost receiver had not settled goes to another one
 	fallback   bool   // its receivers get what nobody else is there for
 	selectors  bool
+	jms        bool // its receivers have the capability "topic"
 }
 
 func (s *source) shared() bool { return strings.HasPrefix(s.address, "$share/") }

@@ -37,6 +37,7 @@ func TestMixed(t *testing.T) {
 			sampleIfShort(t)
 			rng := rand.New(rand.NewPCG(uint64(seed), 0))
 			p := drawPlan(rng)
+			p.addImplicitTopic(seed)
 			if *mixedTime > 0 {
 				fmt.Printf("seed %d: %v\n", seed, p) // a panic in a router does not name the test
 			}

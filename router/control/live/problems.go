@@ -430,7 +430,7 @@ func (f *finding) addresses() {
 		if !ok || name.Class != address.Mobile || v.Service || v.Producers == 0 && gate != links.GateFull {
 			return
 		}
-		if gate == links.GateClosed && (a.Takes() || name.Phase == address.PhaseFallback) {
+		if gate == links.GateClosed && (a.Takes() || name.Phase == address.PhaseFallback || onlyPublishers(a)) {
 			return // senders wait only if neither an address nor its fallback has a receiver
 		}
 		kind, events, grace := measure.NoReceivers, uint64(0), stuckAfter

@@ -46,9 +46,12 @@ func (l *subscriptionList) address(a *forward.Address) {
 		return
 	}
 	row := measure.Subscription{Kind: "address", Key: a.Key, Receivers: 1}
-	if hidden {
+	switch {
+	case spec.Implicit && hidden:
+		row.Address = spec.Source()
+	case hidden:
 		row.Kind, row.Address = "wildcard", spec.Source()
-	} else {
+	default:
 		row.Address, row.Temporary = addressText(a.Key), a.Key[0] != byte(address.Mobile)
 	}
 	if spec.Share != "" {

@@ -139,7 +139,7 @@ func (t *trafficTable) addAddress(a *forward.Address) {
 	}
 	row.Add(counts)
 	row.Distribution = view.Distribution.String()
-	if a.Topic || strings.HasPrefix(a.Key, "M0"+subscription.Prefix) {
+	if a.Publishes() || strings.HasPrefix(a.Key, "M0"+subscription.Prefix) {
 		row.Distribution = "topic"
 	}
 	row.Waiting += view.Waiting

@@ -55,7 +55,7 @@ func (st *State) senderWaitsFor(k *knownLink, l *links.Status) string {
 		return st.pendingFor(k, a) // links between routers wait for what the next one waits for
 	case l.Crowded:
 		return forWindow
-	case a != nil && !a.Takes():
+	case a != nil && !a.Takes() && !welcomed(a, k.link):
 		return forReceiver // the credit that it may still have is of no use
 	case l.Credit > 0:
 		return ""
@@ -63,7 +63,7 @@ func (st *State) senderWaitsFor(k *knownLink, l *links.Status) string {
 		return forAddress // that its user's earlier links have filled
 	case a == nil || l.Key == "":
 		return ""
-	case a.Gate() == links.GateClosed:
+	case a.Gate() == links.GateClosed && !welcomed(a, k.link):
 		return forReceiver
 	case a.Gate() == links.GateFull:
 		return forAddress
@@ -71,10 +71,30 @@ func (st *State) senderWaitsFor(k *knownLink, l *links.Status) string {
 		return st.pendingFor(k, a)
 	case k.conn.Driver.Conn().Holder().Waits():
 		return forMemory
-	case (a.Topic || a.Spreads()) && k.unexplained(l):
+	case (a.Publishes() || a.Spreads()) && k.unexplained(l):
 		return forAddress // that it feeds
 	}
 	return ""
+}
+
+// welcomed reports whether a link is a JMS publisher that needs no receiver.
+func welcomed(a *forward.Address, l transport.Link) bool {
+	described, ok := l.(interface{ Info() links.Info })
+	return ok && a.Welcomes(described.Info())
+}
+
+// onlyPublishers reports whether all clients that send to an address are such.
+func onlyPublishers(a *forward.Address) (only bool) {
+	in, _ := a.WaitingLinks()
+	for _, r := range in {
+		if r.Peer().Router {
+			continue
+		}
+		if only = a.Welcomes(r.Info()); !only {
+			return false
+		}
+	}
+	return only
 }
 
 // unexplained reports whether a client's link lacks credit for no reason of its own.

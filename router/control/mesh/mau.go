@@ -31,7 +31,10 @@ const (
 	TreatmentBalanced     = 3
 	TreatmentLinkBalanced = 4 // link routes
 	TreatmentUnavailable  = 5
-	TreatmentUnknown      = -1 // no hint was given
+	// TreatmentStandIn is of sluice: the router has only implicit subscriptions to the address. Routers that do
+	// not know the number apply their default distribution.
+	TreatmentStandIn = 6
+	TreatmentUnknown = -1 // no hint was given
 )
 
 // Hint returns the treatment of the i-th key of Exist or Add.
@@ -95,7 +98,10 @@ func hints(d *encoding.Decoder) ([]int, error) {
 		if err != nil {
 			return nil, inElement(err)
 		}
-		list = append(list, int(min(v, TreatmentUnavailable)))
+		if v > TreatmentStandIn {
+			v = TreatmentUnavailable
+		}
+		list = append(list, int(v))
 	}
 	return list, body.End()
 }

@@ -103,7 +103,7 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 			e.keys++
 		}
 		a.keys[key] = m.Hint(i)
-		if a.exposed && (!known || !m.Absolute && redistributed(hint, m.Hint(i))) {
+		if a.exposed && (!known || standInChanged(hint, m.Hint(i)) || !m.Absolute && redistributed(hint, m.Hint(i))) {
 			e.emit(RemoteAdd{Router: r.id, Key: key, Treatment: m.Hint(i)})
 		}
 	}
@@ -130,6 +130,9 @@ func redistributed(from, to int) bool {
 	distributes := func(t int) bool { return t == TreatmentMulticast || t == TreatmentClosest || t == TreatmentBalanced }
 	return from != to && distributes(from) && distributes(to)
 }
+
+// standInChanged reports whether an address has become a stand-in, or has stopped being one.
+func standInChanged(from, to int) bool { return (from == TreatmentStandIn) != (to == TreatmentStandIn) }
 
 func (e *Engine) removeKey(r *router, key string) {
 	if _, known := r.mobile.keys[key]; !known {

@@ -39,7 +39,7 @@ const envelopeSize = 4096 // bytes
 
 func (e *Engine) localAdd(key string, treatment int) {
 	a := &e.mobile
-	if treatment < TreatmentFlood || treatment > TreatmentUnavailable {
+	if treatment < TreatmentFlood || treatment > TreatmentStandIn {
 		treatment = TreatmentBalanced // what addresses have that nobody has configured
 	}
 	add := LocalAdd{Key: key, Treatment: treatment}

@@ -40,6 +40,9 @@ func (n *Network) act(now time.Time) {
 			case o.Key == confirmsPrefix+o.Router && o.Treatment == mesh.TreatmentFlood:
 				n.confirmations.routers[o.Router] = struct{}{}
 				n.noteRedelivery(o.Router)
+				n.cfg.Table.Topics.SetPublishes(mesh.NodeView(o.Router), true)
+			case o.Treatment == mesh.TreatmentStandIn: // its subscriptions are announced too
+				n.remove(o.Key, o.Router)
 			default:
 				n.add(o)
 			}
@@ -52,11 +55,9 @@ func (n *Network) act(now time.Time) {
 			if o.Key == confirmsPrefix+o.Router {
 				delete(n.confirmations.routers, o.Router)
 				n.noteRedelivery(o.Router)
+				n.cfg.Table.Topics.SetPublishes(mesh.NodeView(o.Router), false)
 			}
-			if r := n.reach[o.Key]; r != nil {
-				r.unset(o.Router)
-				n.fresh[o.Key] = struct{}{}
-			}
+			n.remove(o.Key, o.Router)
 		}
 	}
 	n.compileWaitingSummaries()

@@ -225,6 +225,8 @@ func (n *Network) nearer(a *forward.Address, has bool) {
 	treatment := treatmentNumber(a.Distribution)
 	if a.Spreads() { // all messages may come, and nobody here gives credit for them
 		treatment = mesh.TreatmentMulticast
+	} else if a.OnlyStandsIn() {
+		treatment = mesh.TreatmentStandIn
 	}
 	near := nearness{has: has, treatment: treatment}
 	if has && maySummarize(a) {

@@ -95,6 +95,14 @@ func (n *Network) add(o mesh.RemoteAdd) {
 	n.fresh[o.Key] = struct{}{}
 }
 
+// remove notes that it has not.
+func (n *Network) remove(key, router string) {
+	if r := n.reach[key]; r != nil {
+		r.unset(router)
+		n.fresh[key] = struct{}{}
+	}
+}
+
 // apply brings an address up to date with where it can be reached: one
 // destination for each next hop, at the cost of the nearest router behind it,
 // for messages from where any of the routers behind it may be reached this way.

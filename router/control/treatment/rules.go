@@ -106,6 +106,7 @@ func (r *Rules) Explicit(a address.Address) (forward.Treatment, bool) {
 			}
 		}
 		found.Topic = found.Topic && a.Phase == address.PhaseDefault && !address.OfRouters(a.Text)
+		found.Default = !ok && a.Phase == address.PhaseDefault && !address.OfRouters(a.Text)
 		return found, ok || found.Topic
 	}
 	return own, false

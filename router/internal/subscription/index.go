@@ -7,7 +7,7 @@ import (
 )
 
 // An Index finds the subscriptions of a topic, at a cost that does not depend on how many others
-// there are. The zero Index is empty. Only Match and Len may run concurrently.
+// there are. The zero Index is empty. Only Match, MatchExact and Len may run concurrently.
 type Index[V any] struct {
 	exact    map[string][]entry[V]
 	patterns address.Tree[[]entry[V]]
@@ -22,7 +22,7 @@ type entry[V any] struct {
 // Len is the number of subscriptions.
 func (x *Index[V]) Len() int { return x.size }
 
-// Find returns what was added for the same tenant and address as those of s.
+// Find returns what was added for the same tenant, address and Implicit as those of s.
 func (x *Index[V]) Find(s *Spec) (value V, found bool) {
 	list := x.exact[s.Source()]
 	if IsPattern(s.Address) {
@@ -30,7 +30,7 @@ func (x *Index[V]) Find(s *Spec) (value V, found bool) {
 		list, _ = x.patterns.Get(p)
 	}
 	for _, e := range list {
-		if e.spec.Tenant == s.Tenant && e.spec.Address == s.Address {
+		if e.spec.Tenant == s.Tenant && e.spec.Address == s.Address && e.spec.Implicit == s.Implicit {
 			return e.value, true
 		}
 	}
@@ -73,11 +73,17 @@ func (x *Index[V]) update(s *Spec, change func([]entry[V]) []entry[V]) {
 	}
 }
 
-// Match appends the subscriptions of a topic to found.
-func (x *Index[V]) Match(found []V, topic string) []V {
+// MatchExact is Match without patterns.
+func (x *Index[V]) MatchExact(found []V, topic string) []V {
 	for _, e := range x.exact[topic] {
 		found = append(found, e.value)
 	}
+	return found
+}
+
+// Match appends the subscriptions of a topic to found.
+func (x *Index[V]) Match(found []V, topic string) []V {
+	found = x.MatchExact(found, topic)
 	x.patterns.MatchAll(topic, func(list []entry[V]) {
 		for _, e := range list {
 			if e.spec.Matches(topic) {

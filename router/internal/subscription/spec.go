@@ -13,6 +13,10 @@ import (
 // Prefix begins the name of every hidden address.
 const Prefix = "_" + address.Protocol + "/s/"
 
+// TrackingPrefix, in front of the key in a tracking message, asks an edge router for all messages of that address:
+// it has implicit subscriptions. No key begins like this.
+const TrackingPrefix = "subscribed:"
+
 // MaxName bounds the name of a hidden address, which each message carries between routers.
 const MaxName = 2 << 10
 
@@ -26,6 +30,8 @@ type Spec struct {
 	Share     string // the name of a shared subscription; empty if each receiver gets every message
 	Container string // the container-id that Share belongs to; empty if it is global
 	Filter    string // of a shared subscription: a filter.Filter's Key; see SetFilter
+	// Implicit says that Address has no section, and is a topic only for JMS subscribers. It is no pattern then.
+	Implicit bool
 }
 
 func (s *Spec) fields() [5]*string {
@@ -40,6 +46,9 @@ func (s *Spec) Name() string {
 	var b []byte
 	for _, f := range s.fields() {
 		b = encoding.AppendBinary(b, []byte(*f))
+	}
+	if s.Implicit { // which makes the name invalid for releases without implicit topics
+		b = encoding.AppendBool(b, true)
 	}
 	return Prefix + base64.RawURLEncoding.EncodeToString(b)
 }
@@ -63,11 +72,18 @@ func Parse(name string) (Spec, bool) {
 		}
 		*f = string(value)
 	}
+	s.Implicit = d.Len() > 0
 	return s, s.Validate() == nil && s.Name() == name
 }
 
 // ParseKey is Parse for the key of an address.
 func ParseKey(key string) (Spec, bool) { return Parse(strings.TrimPrefix(key, "M0")) }
+
+// IsImplicitKey reports whether key is that of an implicit subscription.
+func IsImplicitKey(key string) bool {
+	s, ok := ParseKey(key)
+	return ok && s.Implicit
+}
 
 // Validate returns the refusal of a subscription that cannot exist.
 func (s *Spec) Validate() *amqp.Error {
@@ -76,7 +92,7 @@ func (s *Spec) Validate() *amqp.Error {
 	case len(s.Name()) > MaxName:
 		return amqp.Errorf(amqp.CondResourceLimitExceeded, "the address and name of the subscription are too long; together they may have about %d bytes", (MaxName*3/4-len(samplePlaceholder))/100*100)
 	case s.Address == "", !utf8.ValidString(source), address.Trim(source) != source, s.Tenant != "" && !strings.HasSuffix(s.Tenant, "/"),
-		s.Share == "" && (!wildcard || s.Container != "" || s.Filter != ""):
+		s.Implicit && wildcard, s.Share == "" && (!wildcard && !s.Implicit || s.Container != "" || s.Filter != ""):
 		return amqp.Errorf(amqp.CondInvalidField, "%q is not a valid source for a subscription", s.Address)
 	case IsPattern(s.Tenant), wildcard && checkPattern(s.Tenant+address.AnyToken) != nil:
 		return amqp.Errorf(amqp.CondInvalidField, "the tenant %q cannot have subscriptions: its name has a wildcard or an empty word", s.Tenant)

@@ -1,0 +1,53 @@
+package uplink
+
+import (
+	"strings"
+
+	"sluice/router/address"
+	"sluice/router/forward"
+	"sluice/router/internal/subscription"
+)
+
+// What an uplink does for implicit topics (forward/implicit.go).
+
+// standIn does without the proxy of a subscription, because the interior router is an older one or has a section for
+// the topic. The topic gets a proxy instead.
+func (u *Uplink) standIn(id Proxy, hidden *forward.Address) {
+	u.Table.Topics.SetRefused(hidden, true, u.Conn)
+	u.Control.Answered(u, id)
+}
+
+// trackSubscriptions reports whether a tracking message is about subscriptions, and applies it if so.
+func (u *Uplink) trackSubscriptions(tracked string, has bool) bool {
+	key, is := strings.CutPrefix(tracked, subscription.TrackingPrefix)
+	if is {
+		u.setSubscribed(key, has)
+	}
+	return is
+}
+
+func (u *Uplink) setSubscribed(key string, has bool) {
+	delete(u.subscribed, key)
+	name, ok := address.ParseKey(key)
+	if !ok || name.Class != address.Mobile {
+		return
+	}
+	a := u.Table.Find(name)
+	if a == nil {
+		return
+	}
+	if has {
+		if u.subscribed == nil {
+			u.subscribed = make(map[string]struct{})
+		}
+		u.subscribed[key] = struct{}{}
+	}
+	u.Table.Topics.SetRemote(a, has, u.Conn)
+}
+
+// forgetSubscriptions is for the end of the uplink.
+func (u *Uplink) forgetSubscriptions() {
+	for key := range u.subscribed {
+		u.setSubscribed(key, false)
+	}
+}

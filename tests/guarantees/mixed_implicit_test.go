@@ -1,0 +1,31 @@
+package guarantees
+
+import (
+	"flag"
+
+	"sluice/amqp"
+	"sluice/amqp/messaging"
+)
+
+var mixedImplicit = flag.Bool("mixed.implicit", false, "have only an implicit topic in every run of the mixed test")
+
+// bulletin has no section. JMS subscribers make it an implicit topic, whose plain receivers compete.
+const bulletin = "bulletin"
+
+var implicitKind = &kind{name: "implicit-topic", targets: []string{bulletin}, settler: byMatching, sources: []source{
+	{address: bulletin, jms: true, selectors: true},
+	{address: "$share/a/" + bulletin, jms: true, competing: true, redelivers: true, selectors: true},
+	{address: bulletin, competing: true},
+}}
+
+func asJMSSubscriber(s *messaging.Source) { s.Capabilities = []amqp.Symbol{"topic"} }
+
+// addImplicitTopic draws nothing, so that plans without the kind stay what their seeds have been.
+func (p *plan) addImplicitTopic(seed int) {
+	switch {
+	case *mixedImplicit:
+		p.kinds, p.longSelectors = []*kind{implicitKind}, false
+	case seed%5 == 4:
+		p.kinds = append(p.kinds, implicitKind)
+	}
+}

@@ -33,6 +33,8 @@ const (
 	KeepForLoss
 	// KeepForRefusal is for both, and in case the receiver releases or modifies it (attempts.go).
 	KeepForRefusal
+	// KeepForRollback is only in case a subscriber rolls it back, and then for that subscriber (transaction.go).
+	KeepForRollback
 )
 
 // Add puts a copy into the batch.

@@ -120,6 +120,9 @@ func (r *ControlReceiver) grant() {
 	r.ep.WantFlow()
 }
 
+// Credit is what the peer may send now.
+func (r *ControlReceiver) Credit() uint32 { return uint32(max(r.credit.Left(), 0)) }
+
 // Flow implements transport.Link.
 func (r *ControlReceiver) Flow(f *frames.Flow) error {
 	if r.credit.Flow(f) {

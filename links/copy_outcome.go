@@ -15,6 +15,9 @@ func (c *Copy) Link() transport.Link { return c.to }
 
 // Disposed implements transport.Unsettled: a disposition of the receiver.
 func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
+	if c.to.peer.transactional(&p.State) {
+		return c.disposedInTransaction(p)
+	}
 	state := c.to.peer.believed(p.State)
 	if says(&state, keyEdgeOnly) {
 		if state = messaging.Released; c.multi || c.d.parent != nil {
@@ -27,7 +30,7 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 	if p.Settled && !state.IsTerminal() && state.Kind != messaging.StateOther { // which may be an outcome (§3.4)
 		state = c.to.peer.believed(c.to.outcome())
 	}
-	if c.refused(p, state) {
+	if c.keptForRollback() && c.redeliver(p, state) || c.refused(p, state) {
 		return true
 	}
 	if c.d.n > 1 && !p.Settled && state.IsTerminal() && c.defers() {
@@ -141,6 +144,9 @@ func (c *Copy) HandlePost(p *transport.Post) {
 // settleForSender ends the waiting for outcomes that nobody wants any more: those of the messages
 // that have ids from first to last at their sender.
 func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
+	if c.keptForRollback() {
+		return // the receiver may roll it back
+	}
 	if c.keptForPeer() && c.told == 0 {
 		return // the message may wait at the other router, and come back
 	}
@@ -214,6 +220,9 @@ func (c *Copy) Lost(id amqp.DeliveryNumber, n int) {
 
 // keptForLoss reports whether the message goes to another receiver if this one is lost.
 func (c *Copy) keptForLoss() bool {
+	if c.keep == KeepForLoss && c.keptForRollback() {
+		return c.d.Complete()
+	}
 	return c.keptForRefusal() || c.keep == KeepForLoss && c.told == 0 && c.awaitsOutcome()
 }
 

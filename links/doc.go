@@ -50,6 +50,7 @@
 // a Delivery is in two tables, copy_states.go and delivery_states.go.
 //
 // The Sender of an auto-link has a journal (journal.go), with which it survives the end of its link.
+// Transfers and outcomes in a transaction leave this path at its beginning, and enter it again at the commit (transaction.go).
 //
 // # Three stages
 //

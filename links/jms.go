@@ -40,6 +40,15 @@ func (d *Delivery) JMSDestination() (capability string, mixed bool) {
 	return capability, false
 }
 
+// JMSDestinationIn is JMSDestination for a section of message annotations, which may be empty.
+func JMSDestinationIn(section []byte) string {
+	if len(section) == 0 {
+		return ""
+	}
+	m, _ := annotationsAt(section, 0)
+	return jmsDestinationIn(section, m)
+}
+
 // jmsDestinationIn looks for the annotation among the entries m of the message b.
 func jmsDestinationIn(b []byte, m annotationMap) string {
 	at, end := m.entries.from, m.entries.to

@@ -53,6 +53,8 @@ type Peer struct {
 	Private bool
 	// Cost is that of the way to receivers at the peer.
 	Cost uint32
+	// Transactions takes what the peer does in transactions; nil if it may have none.
+	Transactions Transactions
 
 	ordering *ordering     // nil until it is needed
 	feeds    *summaryFeeds // likewise

@@ -41,6 +41,8 @@ type Receiver struct {
 	transit   bool // and come from a router (Peer.Router)
 	phase     byte // of the link's address, as in its key; '0' if it has none
 
+	inTransaction bool // the message that is arriving is part of one (transaction.go)
+
 	summaryDue atomic.Bool // the next flow carries a summary (filters.go)
 
 	forward   Forwarder
@@ -194,6 +196,9 @@ func (r *Receiver) Gone(closed bool) {
 	}
 	r.watch.leaving()
 	defer r.watch.ended()
+	if r.inTransaction {
+		r.peer.Transactions.Interrupted(r)
+	}
 	r.withhold()
 	r.takeWaiting()
 	if r.countNew(); len(r.batch) > 0 {

@@ -42,6 +42,9 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 			err = errResumed()
 		}
 		if err != nil {
+			if r.peer.transactional(&t.State) {
+				r.peer.Transactions.Fail(t.State, err.Description)
+			}
 			r.watch.because(transport.CloseCause{Err: err})
 			payload.Release()
 			r.Session().Pulled(1)
@@ -52,6 +55,9 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 		}
 	}
 	r.credit.TimeArrival(r.Conn())
+	if r.inTransaction || first && r.peer.transactional(&t.State) {
+		return r.holdTransactional(t, payload)
+	}
 	f := waitingFrame{
 		id:      t.DeliveryID,
 		format:  t.MessageFormat,

@@ -71,6 +71,8 @@ type Sender struct {
 	burst  atomic.Int32 // see BurstCredit
 	posted atomic.Bool  // a post about new work is under way
 
+	transacted atomic.Bool // see MarkTransacted
+
 	Counters Counters
 }
 

@@ -255,7 +255,7 @@ func (s *Sender) settlement(t *frames.Transfer, c *Copy) {
 	}
 	confirmed := s.peer.Sure && (s.way != nil || c.delegated())
 	if s.outlet != nil && !c.keptForPeer() && !confirmed {
-		t.Settled = d.presettled != 0 || s.settles == amqp.SenderSettleSettled || d.Settled() && !c.keptForRefusal()
+		t.Settled = d.presettled != 0 || s.settles == amqp.SenderSettleSettled || d.Settled() && !c.keptForRefusal() && !c.keptForRollback()
 		return
 	}
 	t.Settled = s.peer.Dispatch != nil && c.prefix == "" && (d.presettled != 0 || d.Settled())

@@ -42,7 +42,7 @@ type Status struct {
 	Paused       bool   // by backpressure
 	Crowded      bool   // paused links have filled the window of its session
 	Stopped      bool   // the peer has complied with Stop
-	Coordinator  bool   // a routed link that controls transactions; Stop leaves it usable
+	Coordinator  bool   // the link controls transactions; Stop leaves it usable
 	LastDelivery int64  // no delivery has begun after this time, by clock.Now
 	// UnsettledLimit is not 0 while the link gets no credit because receivers have that many of its deliveries.
 	UnsettledLimit int64

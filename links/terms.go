@@ -78,7 +78,7 @@ func errResumed() *amqp.Error {
 }
 
 func errTransactional() *amqp.Error {
-	return amqp.Errorf(amqp.CondNotImplemented, "the router does not support transactions")
+	return amqp.Errorf(amqp.CondNotImplemented, "this link cannot be used in a transaction")
 }
 
 // TooLarge is what a peer hears whose connection ends because of a message beyond the limit of a policy.

@@ -23,6 +23,7 @@ type Session struct {
 	localChannel  uint16
 	remoteChannel uint16
 	state         sessionState
+	loopback      LoopbackPeer // nil for a session on the wire
 
 	incoming // session_window.go
 	outgoing // session_send.go

@@ -63,6 +63,10 @@ func (e *Endpoint) handleFlow(f *frames.Flow) error {
 // WantFlow has a flow with the link's state sent with the next output. It means
 // nothing while the link is not attached at both ends.
 func (e *Endpoint) WantFlow() {
+	if peer := e.session.loopback; peer != nil {
+		peer.Flow()
+		return
+	}
 	if e.flowDue || e.state != attached {
 		return
 	}

@@ -104,8 +104,9 @@ func (s *Session) Window() uint32 { return s.incoming.window }
 
 // Pulled takes n frames out of stage one.
 func (s *Session) Pulled(n uint32) {
-	s.waiting -= n
-	s.reopen()
+	if s.waiting -= n; s.loopback == nil {
+		s.reopen()
+	}
 }
 
 // room is how many frames the peer may have a window for. While the only link is paused, a large

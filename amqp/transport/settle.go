@@ -28,6 +28,9 @@ type pendingDisposition struct {
 // leave as one frame. The state is taken.
 func (s *Session) Dispose(role amqp.Role, id amqp.DeliveryNumber, n int, settled bool, state messaging.DeliveryState) {
 	if s.state != sessionMapped {
+		if s.loopback != nil {
+			s.loopback.Disposed(id, n, state)
+		}
 		return
 	}
 	last := id + amqp.DeliveryNumber(n-1)

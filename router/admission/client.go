@@ -32,8 +32,10 @@ type Client struct {
 	past    Past
 	routed  routes.Client
 
-	onDemand  *ondemand.Links // nil before the first anonymous link
-	confirmer confirmer
+	onDemand     *ondemand.Links // nil before the first anonymous link
+	confirmer    confirmer
+	transactions *transactions // nil unless it may have some
+	commits      bool          // it stands for the client while a commit forwards messages, none of which is for a broker
 }
 
 // NewClient returns a client whose links are of this class.
@@ -61,7 +63,12 @@ func (c *Client) Opened(_ *transport.Conn, open *frames.Open) *amqp.Error {
 func (c *Client) ForRouter() { c.routed.Router, c.routed.Transactions = true, nil }
 
 // Closed implements Peer.
-func (c *Client) Closed() { c.onDemand.Close(c.routed.Closed) }
+func (c *Client) Closed() {
+	c.onDemand.Close(c.routed.Closed)
+	if c.transactions != nil {
+		c.transactions.plain.Close()
+	}
+}
 
 // Class implements Peer.
 func (c *Client) Class() links.Class { return c.class }
@@ -103,6 +110,13 @@ func (c *Client) Attach(r *Request) {
 	}
 	r.written = r.Attach
 	r.Attach, c.confirmer.tenant = long, r.conn.Tenant
+	if c.transactions != nil {
+		c.transactions.of = r.conn
+	}
+	if refusal := c.transactions.checkSource(r); refusal != nil {
+		r.Answer(nil, nil, refusal)
+		return
+	}
 	if c.routed.User = r.conn.User; c.routed.User == access.Anonymous {
 		c.routed.User = ""
 	}
@@ -130,7 +144,10 @@ func (c *Client) attach(r *Request) {
 
 // Attached implements Peer.
 func (c *Client) Attached(l transport.Link) {
+	c.transactions.attached(l)
 	switch l := l.(type) {
+	case *transaction.Coordinator:
+		l.Begin()
 	case *links.Receiver:
 		l.Begin()
 	case *links.Sender:
@@ -160,7 +177,7 @@ func (c *Client) attachSender(a *frames.Attach, of *Connection) (transport.Link,
 	t := a.Target.Target
 	switch {
 	case a.Target.Coordinator != nil:
-		return nil, nil, amqp.Errorf(amqp.CondNotImplemented, "the router itself does not support transactions; to use those of a broker, add a linkRoute with prefix: $coordinator to the router's configuration")
+		return c.attachCoordinator(a)
 	case t == nil:
 		return nil, nil, amqp.Errorf(amqp.CondInvalidField, "the link has no target, or a target of an unknown type")
 	}

@@ -8,7 +8,7 @@ import (
 // routing puts the link routes in front of the forwarder of a client's anonymous link. The anonymous links of routers
 // carry what the client's router has found no route for.
 func (c *Client) routing(plain links.Forwarder, of *Connection) links.Forwarder {
-	if c.router.Routes == nil || c.peer.Private || c.peer.Router {
+	if c.router.Routes == nil || c.peer.Private || c.peer.Router || c.commits {
 		return plain
 	}
 	if c.onDemand == nil {

@@ -96,10 +96,12 @@ func (g *guard) impersonates(d *links.Delivery) bool {
 	return !d.InNameOf(g.of.User) && (r.Alias == "" || !d.InNameOf(r.Alias))
 }
 
+var errProxy = amqp.Errorf(amqp.CondUnauthorizedAccess, "user_id proxy violation")
+
 // unmasks refuses a message that does.
 func (g *guard) unmasks(r *links.Receiver, d *links.Delivery) bool {
 	g.of.forbade(r.Info().Address, "its user-id names another user")
-	r.Drop(d, messaging.Rejected(amqp.Errorf(amqp.CondUnauthorizedAccess, "user_id proxy violation")))
+	r.Drop(d, messaging.Rejected(errProxy))
 	return true
 }
 

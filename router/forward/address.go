@@ -291,7 +291,7 @@ func (a *Address) keep(s *Destination, d *links.Delivery) links.Keep {
 	switch {
 	case a.Redeliver && a.topic != nil && !d.Presettled() && d.Complete(): // a shared subscription
 		return links.KeepForRefusal
-	case a.Redeliver && !d.Settled() && d.Complete():
+	case a.Redeliver && !d.Settled() && d.Complete(), s.KeepsForRollback(d):
 		return links.KeepForLoss
 	case s.partner != nil, s.far() && d.Settled() && d.Complete():
 		return links.KeepForReturn

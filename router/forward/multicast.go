@@ -147,7 +147,7 @@ func (m *multicast) place(s *Destination, e entry, by *transport.Conn) {
 		return
 	}
 	if s.lane.len() == 0 || s.InTransit(e.d) || !s.lane.ahead(a.priorityOf(e.d)) && !e.isStream() {
-		if a.Priority >= 0 && m.needsBranch(&e) && s.takes(&e) {
+		if (a.Priority >= 0 || s.KeepsForRollback(e.d)) && m.needsBranch(s, &e) && s.takes(&e) {
 			e = newEntry(m.branch(s, e.d, by))
 		}
 		for e.left > 0 && s.takes(&e) {
@@ -191,7 +191,7 @@ func (m *multicast) serve(s *Destination, by *transport.Conn) {
 			a.dropLocked(a.pop(l), why, by)
 			continue
 		}
-		if m.needsBranch(e) {
+		if m.needsBranch(s, e) {
 			a.exchangeHead(l, m.branch(s, e.d, by))
 		}
 		switch n, bytes := m.bind(s, e, by); {
@@ -220,12 +220,12 @@ func (m *multicast) bind(s *Destination, e *entry, by *transport.Conn) (n int, b
 		}
 		c = s.BindShare(d, e.next(), most, by)
 	case d.Len() > 1 && s.TakesRun(d):
-		c = s.BindSome(d, int(s.credit()), by, links.KeepNot)
+		c = s.BindSome(d, int(s.credit()), by, m.keep(s, d))
 	default:
 		if d = d.Next(by); s.Slow() {
 			d.Compact()
 		}
-		c = s.Bind(d, by, links.KeepNot) // which refuses no message of a run
+		c = s.Bind(d, by, m.keep(s, d)) // which refuses no message of a run
 	}
 	if c == nil {
 		return 0, 0
@@ -237,10 +237,18 @@ func (m *multicast) bind(s *Destination, e *entry, by *transport.Conn) (n int, b
 	return c.Len(), bytes
 }
 
-// needsBranch reports whether a share cannot be sent as it is, because the address gives it another
-// priority.
-func (m *multicast) needsBranch(e *entry) bool {
-	return e.kind == shareEntry && e.next() == 0 && m.a.priorityOf(e.d) != e.d.Priority
+// keep tells for which case d, which only s gets, is kept once it has been sent.
+func (m *multicast) keep(s *Destination, d *links.Delivery) links.Keep {
+	if s.KeepsForRollback(d) {
+		return links.KeepForRollback
+	}
+	return links.KeepNot
+}
+
+// needsBranch reports whether a share cannot be sent to s as it is, because the address gives it another
+// priority, or because it is kept.
+func (m *multicast) needsBranch(s *Destination, e *entry) bool {
+	return e.kind == shareEntry && e.next() == 0 && (m.a.priorityOf(e.d) != e.d.Priority || s.KeepsForRollback(e.d))
 }
 
 // branch turns a share into a delivery of the address, for s.

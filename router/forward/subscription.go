@@ -145,9 +145,9 @@ func (s *subscriber) selectorsChanged(by *transport.Conn) {
 	}
 }
 
-// own returns a message that has been redirected, or a branch of it, as one of this subscription alone.
+// own returns a message that has been redirected, or a branch of it, as one of this subscription alone. S may be nil.
 func (s *subscriber) own(d *links.Delivery) *links.Delivery {
-	if s.shared() {
+	if s != nil && s.shared() {
 		d.Side, d.Here = nil, false // it may go back to its edge router
 		d.MarkShared()
 	}

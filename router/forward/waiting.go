@@ -120,7 +120,10 @@ func (a *Address) putBack(l *lane, back []entry) {
 		priority = max(priority, l.priority())
 	}
 	l.queue.PutBack(priority, back, func(e, other *entry) bool {
-		return a.multicast != nil || other.kind == shareEntry || e.d.Before(other.d)
+		if a.multicast != nil { // in front, but behind what a rollback has returned earlier
+			return other.kind != ownedEntry || !other.d.Redelivered() || e.kind == ownedEntry && e.d.Before(other.d)
+		}
+		return other.kind == shareEntry || e.d.Before(other.d)
 	})
 }
 

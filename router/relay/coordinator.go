@@ -300,7 +300,7 @@ func (c *coordinator) discharged(q *request, answer messaging.DeliveryState) {
 
 // inDoubt ends the client's link, because no outcome would tell it the truth about its commit.
 func (c *coordinator) inDoubt(t *txn, why string) {
-	t.record.Rollback()
+	t.record.Abandon()
 	c.relay.near.ep.Detach(true, amqp.Errorf(amqp.CondInternalError, "the transaction may have been committed or not: %s", why))
 }
 
@@ -354,7 +354,7 @@ func (c *coordinator) lost() {
 		t.discharged = true
 		t.over.Store(true)
 		t.wakeSenders()
-		t.record.Rollback()
+		t.record.Abandon()
 		c.forget(t)
 	}
 	if c.move != nil {

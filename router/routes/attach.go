@@ -104,7 +104,7 @@ func (t *Table) Attach(c *Client, a Attach) bool {
 	}):
 	case denied != nil:
 		a.Answer(nil, nil, denied)
-	case found:
+	case found, text == coordinator && t.Beyond != nil: // without an uplink, a route elsewhere cannot be ruled out
 		a.Answer(nil, nil, NoRoute(a.Attach))
 	default:
 		return t.beginWaypoint(c, a, d, text)
@@ -189,7 +189,7 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 // Lookup tells whether there is a route for an address, on links on which the client sends or
 // receives, and whether it leads to somebody.
 func (t *Table) Lookup(text string, sends bool) (found, leads bool) {
-	if !t.any.Load() {
+	if t == nil || !t.any.Load() && !t.Coordinated() {
 		return false, false
 	}
 	d := Out
@@ -201,7 +201,7 @@ func (t *Table) Lookup(text string, sends bool) (found, leads bool) {
 	defer t.mu.Unlock()
 	p, ok := t.trees[d].Match(name.Text)
 	if !ok || !reserved.Routable(name) {
-		return false, false
+		return sends && text == coordinator && t.Coordinated(), false
 	}
 	return true, len(p.here) > 0 || slices.ContainsFunc(p.there, func(o destination) bool { return t.way(o, nil) != nil })
 }

@@ -112,6 +112,11 @@ type Table struct {
 	aliases atomic.Uint64
 	inbound atomic.Pointer[inbound] // nil after a change
 
+	coordinator struct { // what is known of routes for $coordinator (coordinator.go)
+		here, elsewhere atomic.Bool
+		announced       bool // guarded by mu
+	}
+
 	mu         lock.Mutex[Table] // guards the fields below
 	trees      [2]address.Tree[*place]
 	containers []*containers.Container
@@ -231,6 +236,7 @@ func (t *Table) settle(d Direction, pattern address.Pattern, p *place) (changed 
 		t.changed(d, pattern, false)
 		t.any.Store(t.trees[In].Len()+t.trees[Out].Len() > 0)
 	}
+	t.noteCoordinator(p)
 	return has != had
 }
 

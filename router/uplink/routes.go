@@ -85,12 +85,12 @@ func (s *Shared) Ask(client *transport.Conn, text string, sends bool, answer fun
 	if a.open == nil {
 		a.open = make(map[string]*question)
 	}
-	a.open[id] = &question{client: client, asked: time.Now(), answer: answer}
+	a.open[id] = &question{client: client, asked: time.Now(), answer: answer, routed: text == "$coordinator"} // see Expire
 	return true
 }
 
 // Expire answers the questions that have waited for too long: their addresses are like any
-// other. It is called about once a second.
+// other, but the router must not stand in for a broker's coordinator. It is called about once a second.
 func (s *Shared) Expire(now time.Time) {
 	s.asking.endAll(func(q *question) bool { return now.Sub(q.asked) >= askPatience })
 }

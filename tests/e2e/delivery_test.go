@@ -527,7 +527,7 @@ func TestResumeIsRefused(t *testing.T) {
 	})
 }
 
-// Transactions are refused: the delivery's link, not the session.
+// A message for an unknown transaction is rejected.
 func TestTransactionalTransferIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{})
@@ -539,7 +539,7 @@ func TestTransactionalTransferIsRefused(t *testing.T) {
 		b = encoding.AppendBinary(b, []byte("txn"))
 		f.State = messaging.DeliveryState{Kind: messaging.StateTransactional, Raw: encoding.EndList(b, mark, 1)}
 		out.Write(With(f, Text("x")))
-		out.Until("", "detach handle=0 closed ~condition=amqp:not-implemented")
+		out.Until("", "disposition settled ~amqp:transaction:unknown-id")
 		r.Idle()
 	})
 }

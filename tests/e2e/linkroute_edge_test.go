@@ -59,7 +59,7 @@ func TestRouteThroughAnEdge(t *testing.T) {
 	}))
 	t.Run("down", bubbles(func(t *testing.T) {
 		a, e := edged(t)
-		addRoutes(t, e, orders...)
+		addRoutes(t, e, orders[:2]...) // one for $coordinator would be announced as unavailable
 		broker := e.Broker("broker")
 		p := a.Connect("client")
 		p.Write(Sending("s", 0, "orders"))

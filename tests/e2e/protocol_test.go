@@ -437,7 +437,7 @@ func TestRefusedLinkIsAttachedAndDetached(t *testing.T) {
 	})
 }
 
-// A coordinator is refused (§4.2), and the session lives.
+// Without localTransactions, a coordinator is refused (§4.2), and the session lives.
 func TestCoordinatorIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{})

@@ -304,11 +304,13 @@ type clientLink struct {
 	reply        *frames.Attach
 	detach       *frames.Detach
 	inbox        []clientMessage
+	partial      *clientMessage // that is arriving
 }
 
 type clientMessage struct {
-	id   uint32
-	name string
+	id      uint32
+	name    string
+	payload []byte
 }
 
 // A txnClient has one session. Like Qpid JMS, it commits without waiting for the outcomes of its messages.
@@ -338,9 +340,8 @@ func (c *txnClient) step() bool {
 			}
 		case frames.PerformativeTransfer:
 			var t frames.Transfer
-			name := label(f.Decode(&t))
-			l := c.handles[t.Handle]
-			l.inbox = append(l.inbox, clientMessage{uint32(t.DeliveryID), name})
+			payload := f.Decode(&t)
+			c.handles[t.Handle].receive(&t, payload)
 		case frames.PerformativeDisposition:
 			var d frames.Disposition
 			f.Decode(&d)

@@ -78,6 +78,8 @@ type mixed struct {
 	requests requests
 	bank     bank
 
+	transfers transfers
+
 	producers     []*producer
 	consumers     []*consumer
 	subscriptions []*subscription
@@ -117,6 +119,7 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 	m.finish()
 	m.checkMessages()
 	m.checkRequests()
+	m.checkTransfers()
 	m.checkTransactions()
 	m.checkShares()
 	m.checkClients()
@@ -169,6 +172,7 @@ func (m *mixed) stir() {
 		pick(m.rng, events)()
 		m.subscribeThenSend()
 		m.transact()
+		m.transferInTransactions()
 		m.sleep(pick(m.rng, []time.Duration{0, 0, 1, 30, 200, 600}) * time.Millisecond)
 		m.checkMemory()
 		m.learnKeys()

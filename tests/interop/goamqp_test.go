@@ -7,7 +7,6 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"os"
 	"reflect"
@@ -18,7 +17,6 @@ import (
 
 	goamqp "github.com/Azure/go-amqp"
 
-	"sluice/amqp"
 	"sluice/tests/harness"
 	"sluice/tests/raw"
 )
@@ -114,10 +112,7 @@ func TestGoAMQP(t *testing.T) {
 		must(t, err)
 		defer c.Abort()
 		_, err = c.MustSession().Sender("", raw.SenderOptions{Name: "txn", Coordinator: true})
-		var d *raw.DetachError
-		if !errors.As(err, &d) || d.Err == nil || d.Err.Condition != amqp.CondNotImplemented {
-			t.Errorf("the coordinator was answered with %v", err)
-		}
+		must(t, err)
 	})
 	t.Run("tls_external", func(t *testing.T) {
 		c := dialGo(t, "amqps://"+at(b, external), &goamqp.ConnOptions{TLSConfig: s.client(), SASLType: goamqp.SASLTypeExternal("")})

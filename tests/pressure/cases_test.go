@@ -232,7 +232,7 @@ func TestSameNamesOnManyConnectionsHarmNobody(t *testing.T) {
 func TestRefusalsLeaveNothing(t *testing.T) {
 	rig.Parallel(t)
 	const n = 10_000
-	b := harness.Start(t, harness.Listeners("maxLinks: 100000"), harness.Profiled())
+	b := harness.Start(t, harness.Listeners("maxLinks: 100000\nlocalTransactions: no"), harness.Profiled())
 	s := session(t, b.Addr())
 	refuse := func(k int) {
 		for range k {

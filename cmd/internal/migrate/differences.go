@@ -62,8 +62,8 @@ var differences = []difference{
 	{when(func(c *config.Config) bool {
 		return !slices.ContainsFunc(c.LinkRoutes, func(r config.LinkRoute) bool { return strings.HasPrefix(r.Text(), "$coordinator") })
 	}),
-		"Transactions are refused with amqp:not-implemented instead of amqp:precondition-failed.",
-		noSetting + "."},
+		"Transactions without a broker are coordinated by the router, at least once and not durably; Qpid Dispatch refused them.",
+		"To refuse them, set localTransactions: no in the listener."},
 	{always,
 		"Reusing a link name steals the first link, even from another session of the connection.",
 		noSetting + "; give each link its own name."},

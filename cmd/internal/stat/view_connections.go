@@ -31,6 +31,8 @@ var connections = &View{
 		of(age, "last-dlv", "lastDlvSeconds").rank(7),
 		of(age, "uptime", "uptimeSeconds").rank(2),
 		made(text, "product", product, "properties").onlyWide(),
+		of(count, "transactions", "openTransactions").onlyWide(),
+		of(size, "held", "transactionBytes").onlyWide(),
 		of(count, "frames-in", "framesIn").onlyWide(),
 		of(count, "frames-out", "framesOut").onlyWide(),
 		of(text, "admin", "adminStatus").onlyWide(),

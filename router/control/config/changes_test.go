@@ -55,7 +55,7 @@ func TestEveryFieldIsAnAttribute(t *testing.T) {
 		for _, f := range reflect.VisibleFields(typ) {
 			switch {
 			case f.Anonymous || f.Name == "Pos" || f.Tag.Get("attr") == "-":
-			case section == "connector" && f.Name == "InitialCredit": // always zero: only listeners have it
+			case section == "connector" && (f.Name == "InitialCredit" || strings.Contains(f.Name, "Transaction")): // always zero: only listeners have them
 			case bound[f.Name] != 1:
 				t.Errorf("%s.%s is bound to %d attributes", typ.Name(), f.Name, bound[f.Name])
 			}

@@ -130,6 +130,11 @@ type Limits struct {
 	Trace            bool        // log every frame
 	LogMessages      Components  `attr:"messageLoggingComponents"`
 	Fixed            FixedLimits `attr:"-"` // set to exactly their defaults; see FixedWindows
+
+	// Listeners only.
+	LocalTransactions   bool          // the router coordinates transactions where no broker does
+	TransactionTimeout  time.Duration // of what the router holds for a transaction; 0: the default
+	MaxTransactionBytes int64         // held for the transactions of one connection; 0: the default
 }
 
 // Listener is a listener entity.

@@ -12,6 +12,7 @@ import (
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/admission"
 	"sluice/router/control/config"
 	"sluice/router/control/management"
 	"sluice/router/forward"
@@ -49,6 +50,9 @@ func (st *State) Connection(id uint64) (v management.Connection, ok bool) {
 		v.FramesIn, v.FramesOut, v.Blocked = tc.FramesIn, tc.FramesOut, tc.Blocked.Load()
 		v.User, v.SASL, v.Container, v.Tenant = c.Handler.User, c.Handler.Mechanism, tc.Remote().ContainerID, string(c.Handler.Tenant)
 		v.Properties = openProperties(tc.Remote().Properties)
+		if client, ok := c.Peer().(*admission.Client); ok {
+			v.Transactions, v.TransactionBytes = client.Transactions()
+		}
 		if tc.LastDelivery != 0 {
 			v.LastDelivery = clock.Time(tc.LastDelivery)
 		}

@@ -45,6 +45,9 @@ func connectionValues(c *Connection) map[string]any {
 	}
 	v["properties"] = shown(c.Properties)
 	v["receiveWindowBytes"], v["bottleneck"] = c.Flow.ReceiveWindow, c.Flow.Bottleneck
+	if c.Transactions > 0 || c.TransactionBytes > 0 {
+		v["openTransactions"], v["transactionBytes"] = int64(c.Transactions), c.TransactionBytes
+	}
 	if c.Flow.RTT > 0 {
 		v["rttMicroseconds"] = c.Flow.RTT.Microseconds()
 	}

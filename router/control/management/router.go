@@ -177,6 +177,8 @@ type Connection struct {
 	Started             time.Time
 	LastDelivery        time.Time // zero if there was none
 	Links               int
+	Transactions        int   // that are open
+	TransactionBytes    int64 // held for them
 	FramesIn, FramesOut uint64
 	BytesIn, BytesOut   uint64
 	Blocked             bool // the socket does not take what is to be written

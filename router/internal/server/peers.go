@@ -11,6 +11,7 @@ import (
 	"sluice/router/edges"
 	"sluice/router/internal/drift"
 	"sluice/router/internal/tether"
+	"sluice/router/internal/transaction"
 	"sluice/router/qd"
 	"sluice/router/trunk"
 	"sluice/router/uplink"
@@ -36,7 +37,9 @@ func (s *Server) client(c *connection, _ *transport.Config, l *config.Limits) ad
 	}
 	peer := links.ClientPeer(s.cfg.ID, believe, annotate)
 	peer.Broker = c.Role == config.RoleRouteContainer
-	return admission.NewClient(s.shared, s.budgets(l), peer, links.Endpoint)
+	client := admission.NewClient(s.shared, s.budgets(l), peer, links.Endpoint)
+	client.AllowTransactions(l.LocalTransactions, transaction.Limits{Timeout: l.TransactionTimeout, Bytes: l.MaxTransactionBytes})
+	return client
 }
 
 // trunk is another interior router.

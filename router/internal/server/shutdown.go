@@ -8,6 +8,7 @@ import (
 	"sluice/amqp/clock"
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/admission"
 	"sluice/router/control/config"
 	"sluice/router/control/live"
 	"sluice/router/forward"
@@ -261,6 +262,11 @@ func patience(l *links.Status) time.Duration {
 func (s *shutdown) look(c *live.Connection) *underWay {
 	v := &underWay{Connection: c}
 	c.Driver.Do(func(tc *transport.Conn) {
+		if client, ok := c.Peer().(*admission.Client); ok {
+			if _, held := client.Transactions(); held > 0 { // a commit may follow, and needs the receivers
+				v.sent, v.expected.anywhere = v.sent+1, true
+			}
+		}
 		tc.Sessions(func(ss *transport.Session) {
 			if links.OldestSent(ss) != 0 {
 				v.got++

@@ -8,6 +8,10 @@
 //
 //	codec.go        declare, discharge, declared and transactional-state
 //	pending.go      messages that the discharge waits for
+//	coordinator.go  the link on which a client controls local transactions
+//	plain.go        transfers and outcomes on links that lead to no broker
+//	holding.go      what one transaction has of those, and its commit
+//	outbox.go       its messages for one target
 //	states.go       what can happen to a transaction
 //	table.go        the transactions of one connection
 //	transaction.go  one of them, with its work

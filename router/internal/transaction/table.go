@@ -82,13 +82,14 @@ func (t *Table) ToBroker(s messaging.DeliveryState, address string) *amqp.Error 
 	if err != nil || !ID(id).Local() {
 		return nil
 	}
-	refusal := errAtBroker(address)
+	refusal := ErrAtBroker(address)
 	t.Find(ID(id)).Fail(refusal.Description)
 	return refusal
 }
 
-func errAtBroker(address string) *amqp.Error {
-	return amqp.Errorf(amqp.CondNotAllowed, "%q is at a broker, which cannot take part in a transaction of the router; "+
+// ErrAtBroker refuses an address at a broker in a local transaction.
+func ErrAtBroker(address string) *amqp.Error {
+	return amqp.Errorf(amqp.CondNotAllowed, "%.256q is at a broker, which cannot take part in a transaction of the router; "+
 		"to use the broker's transactions, add a linkRoute with prefix: $coordinator to the router's configuration", address)
 }
 
@@ -111,7 +112,7 @@ func (t *Table) LinkEnded(link *transport.Endpoint) {
 	}
 	for _, x := range t.open {
 		if x.link == link {
-			x.Rollback()
+			x.Abandon()
 		}
 	}
 }

@@ -28,6 +28,9 @@ type Transaction struct {
 
 	pending  pending
 	brokerID ID // empty if it is id
+
+	holding *holding // its work on plain links, which is among work; nil for none
+	inDoubt bool     // it has ended without the answer to its commit
 }
 
 // ID is the txn-id.
@@ -145,6 +148,14 @@ func (x *Transaction) Rollback() {
 	if x.state = was.after(rolledBack); x.state != was {
 		delete(x.table.open, x.id)
 		x.undo()
+	}
+}
+
+// Abandon is Rollback for a transaction whose coordinator will not answer. If that may have committed, the held messages are forwarded.
+func (x *Transaction) Abandon() {
+	if x != nil {
+		x.inDoubt = x.state == deciding
+		x.Rollback()
 	}
 }
 

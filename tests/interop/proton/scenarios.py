@@ -13,8 +13,8 @@ import sys
 import threading
 import time
 
-from proton import Condition, ConnectionException, Delivery, Described, Handler, Message, SSLDomain, Terminus, symbol
-from proton.handlers import IncomingMessageHandler, MessagingHandler
+from proton import Condition, ConnectionException, Delivery, Described, Handler, Message, SSLDomain, symbol
+from proton.handlers import IncomingMessageHandler, MessagingHandler, TransactionHandler
 from proton.reactor import AtLeastOnce, AtMostOnce, Container, Filter, Selector
 from proton.utils import BlockingConnection, LinkDetached
 
@@ -159,17 +159,35 @@ def drain(url, options):
     run(Drain(url, options))
 
 
-class Transactions(Scenario):
-    def begin(self, container):
-        session = self.conn.session()
-        session.open()
-        self.link = session.sender("coordinator")
-        self.link.target.type = Terminus.COORDINATOR
-        self.link.open()
+class Transactions(Scenario, TransactionHandler):
+    """Sends one message in a transaction that is rolled back, and one in a transaction that commits."""
 
-    def on_link_error(self, event):
-        check("condition", event.link.remote_condition.name, "amqp:not-implemented")
-        self.link.close()
+    def begin(self, container):
+        self.container, self.bodies, self.got = container, ["rolled back", "committed"], []
+        container.create_receiver(self.conn, "proton.transactions")
+        self.sender = container.create_sender(self.conn, "proton.transactions")
+        self.declared = False
+
+    def on_sendable(self, event):
+        if event.sender == self.sender and not self.declared:
+            self.declared = True
+            self.container.declare_transaction(self.conn, handler=self)
+
+    def on_transaction_declared(self, event):
+        event.transaction.send(self.sender, Message(body=self.bodies.pop(0)))
+        if self.bodies:
+            event.transaction.abort()
+        else:
+            event.transaction.commit()
+
+    def on_transaction_aborted(self, event):
+        self.container.declare_transaction(self.conn, handler=self)
+
+    def on_message(self, event):
+        self.got.append(event.message.body)
+
+    def on_transaction_committed(self, event):
+        check("messages", self.got, ["committed"])
         self.done()
 
 

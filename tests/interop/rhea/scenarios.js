@@ -169,10 +169,8 @@ const scenarios = {
         const types = rhea.types;
         const sender = connection.open_sender({ target: {} });
         sender.local.attach.target = types.described(types.wrap_ulong(0x30), types.wrap_list([]));
-        sender.on('sender_error', () => {
-            assert.strictEqual(sender.error.condition, 'amqp:not-implemented');
-            done(connection);
-        });
+        sender.on('sender_error', () => fail(sender.error));
+        sender.once('sendable', () => done(connection));
     },
 
     presettled() {

@@ -1,0 +1,44 @@
+package transport
+
+import (
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
+	"sluice/buffers"
+)
+
+// A LoopbackPeer sends on a link in place of the connection's peer. Its methods are called in the middle of the link's
+// own, so they must not call the link.
+type LoopbackPeer interface {
+	// Flow tells that the link's credit has changed.
+	Flow()
+	// Disposed tells the state of n deliveries, from id on.
+	Disposed(id amqp.DeliveryNumber, n int, state messaging.DeliveryState)
+}
+
+// Loopback attaches l to a session of its own that is not on the wire, and is not among the Sessions of the connection.
+// The router feeds it with messages that it has held back, which then take the same path as if they arrived now. The caller
+// detaches the link, at the latest when the connection is closed.
+func (c *Conn) Loopback(l Receiving, name string, peer LoopbackPeer) *Endpoint {
+	s := &Session{conn: c, state: sessionUnmapped, loopback: peer}
+	s.disposeThese, s.resolveThese = s.disposedBy, s.resolvedBy
+	s.init(c, 0)
+	e := &Endpoint{session: s, state: attached, link: l, name: name, role: amqp.RoleReceiver}
+	e.countLink(1)
+	l.Bind(e)
+	return e
+}
+
+// Feed takes payload, and gives it to a link that Loopback has attached as the next frame of the unsettled delivery id.
+func (e *Endpoint) Feed(id amqp.DeliveryNumber, format uint32, payload buffers.Slice, more bool) {
+	if e.link == nil {
+		payload.Release()
+		return
+	}
+	e.first, e.inDelivery = !e.inDelivery, more
+	e.session.waiting++
+	t := frames.Transfer{DeliveryID: id, HasDeliveryID: true, MessageFormat: format, HasMessageFormat: true, More: more}
+	if err := e.link.(Receiving).Transfer(&t, payload); err != nil {
+		e.Detach(true, nil)
+	}
+}

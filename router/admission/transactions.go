@@ -1,0 +1,200 @@
+package admission
+
+import (
+	"slices"
+
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/forward"
+	"sluice/router/internal/transaction"
+	"sluice/router/routes"
+)
+
+// transactions is what a Client needs for transactions on its plain links. It implements transaction.Addresses.
+type transactions struct {
+	client *Client
+	of     *Connection // from the first attach on
+	plain  *transaction.Plain
+	local  bool // the router may coordinate
+	used   bool // the client has attached a coordinator link
+}
+
+// AllowTransactions lets the client use plain links in transactions. With local, the router coordinates them if no broker does.
+func (c *Client) AllowTransactions(local bool, limits transaction.Limits) {
+	t := &transactions{client: c, local: local}
+	t.plain = transaction.NewPlain(c.routed.Transactions, t, limits)
+	c.transactions, c.peer.Transactions = t, t.plain
+}
+
+// Transactions returns the number of the client's open transactions, and the bytes that the router holds for them.
+func (c *Client) Transactions() (open int, bytes int64) {
+	if c.transactions == nil {
+		return 0, 0
+	}
+	return c.transactions.plain.Usage()
+}
+
+// attachCoordinator answers a link to a coordinator that no route has taken.
+func (c *Client) attachCoordinator(a *frames.Attach) (transport.Link, *frames.Attach, *amqp.Error) {
+	refusal := func() *amqp.Error {
+		if c.router.Routes.Coordinated() {
+			return routes.NoRoute(a)
+		}
+		return nil
+	}
+	if err := refusal(); err != nil {
+		return nil, nil, err
+	}
+	if c.transactions == nil || !c.transactions.local {
+		return nil, nil, amqp.Errorf(amqp.CondNotImplemented, "the router's own transactions are turned off for this connection; "+
+			"set localTransactions: yes on the listener, or use those of a broker with a linkRoute with prefix: $coordinator")
+	}
+	l, reply := transaction.NewCoordinator(c.routed.Transactions, a, refusal)
+	return l, reply, nil
+}
+
+// attached marks the plain receivers of a session with a coordinator link. T may be nil.
+func (t *transactions) attached(l transport.Link) {
+	if t == nil {
+		return
+	}
+	switch l := l.(type) {
+	case *links.Sender:
+		if !t.used {
+			return
+		}
+		if transacted, _ := transaction.CoordinatorIn(l.Session()); transacted {
+			l.MarkTransacted()
+		}
+	case interface {
+		Endpoint() *transport.Endpoint
+		Wanted() *frames.Attach
+	}:
+		if l.Wanted().Target.Coordinator == nil {
+			return
+		}
+		t.used = true
+		l.Endpoint().Session().Links(func(l transport.Link) {
+			if s, ok := l.(*links.Sender); ok {
+				s.MarkTransacted()
+			}
+		})
+	}
+}
+
+// checkSource refuses a receiver whose commits would all fail. T may be nil.
+func (t *transactions) checkSource(r *Request) *amqp.Error {
+	if t == nil || !t.used || r.Role != amqp.RoleReceiver || r.Source == nil {
+		return nil
+	}
+	routed, _ := t.client.router.Routes.Lookup(r.Source.Address, false)
+	if routed || t.waypoint(r.Source.Address, r.Source.Capabilities) {
+		return transaction.CheckSource(r.Endpoint.Session(), r.Source)
+	}
+	return nil
+}
+
+// waypoint reports whether a link to this address leads to a broker's queue. One that stands in for the broker does not.
+func (t *transactions) waypoint(text string, capabilities []amqp.Symbol) bool {
+	name := address.Parse(text, t.client.router.Identity)
+	if name.Class != address.Mobile || slices.ContainsFunc(capabilities, isWaypoint) {
+		return false
+	}
+	rule := t.client.router.Treatment(name)
+	return rule.Ingress != rule.Egress
+}
+
+func errAtBroker(text string, local bool) *amqp.Error {
+	if local {
+		return transaction.ErrAtBroker(text)
+	}
+	return amqp.Errorf(amqp.CondNotAllowed, "%.256q is at a broker, but this link does not lead to the broker of the transaction; "+
+		"attach it after the coordinator link, in the same session", text)
+}
+
+// CheckSize implements transaction.Addresses.
+func (t *transactions) CheckSize(bytes int64) error { return t.client.budgets.Oversize(bytes) }
+
+// CheckReceive implements transaction.Addresses.
+func (t *transactions) CheckReceive(link links.Info, local bool) *amqp.Error {
+	if t.waypoint(link.Address, link.Capabilities) {
+		return errAtBroker(link.Address, local)
+	}
+	return nil
+}
+
+// CheckSend implements transaction.Addresses. The guard applies the same rights when the message is forwarded.
+func (t *transactions) CheckSend(link links.Info, m transaction.Envelope, local bool) (reply bool, refusal *amqp.Error) {
+	if r, user := t.of.Rights, string(m.UserID); r != nil && !r.Proxy && !slices.Contains([]string{"", t.of.User, r.Alias}, user) {
+		return false, errProxy
+	}
+	to := link.Address
+	if to == "" {
+		if to, refusal = t.checkTo(m, local); refusal != nil {
+			return false, refusal
+		}
+	}
+	if t.waypoint(to, link.Capabilities) {
+		return false, errAtBroker(to, local)
+	}
+	return address.IsReply(to), nil
+}
+
+// checkTo returns the address of an anonymous message, with the name that it has for everybody.
+func (t *transactions) checkTo(m transaction.Envelope, local bool) (to string, refusal *amqp.Error) {
+	if len(m.To) == 0 {
+		return "", amqp.Errorf(amqp.CondInvalidField, "a message on an anonymous link must have an address in its to property")
+	}
+	if refusal = t.of.Rights.Send(m.To); refusal != nil {
+		t.of.forbade(string(m.To), refusal.Description)
+		return "", refusal
+	}
+	if to, refusal = t.of.Tenant.long(string(m.To)); refusal != nil {
+		return "", refusal
+	}
+	if routed, _ := t.client.router.Routes.Lookup(to, true); routed || t.waypoint(to, nil) {
+		return "", errAtBroker(to, local)
+	}
+	a, refusal := t.of.lookup()([]byte(to), address.PhaseDefault)
+	if refusal == nil && !receives(a) && !address.IsReply(to) && !t.publishes(m, to) {
+		refusal = amqp.Errorf(amqp.CondNotFound, "%.256q has no receiver", m.To)
+	}
+	return to, refusal
+}
+
+// receives reports whether a message for a, which may be nil, can be accepted now.
+func receives(a *forward.Address) bool { return a != nil && (a.Takes() || a.Publishes() || a.Spreads()) }
+
+// publishes reports whether an anonymous message is for a JMS topic, which needs no receiver.
+func (t *transactions) publishes(m transaction.Envelope, to string) bool {
+	return links.JMSDestinationIn(m.Annotations) == string(capTopic) && t.client.router.treatmentOf(to).Default
+}
+
+// loopbackCapacity is the capacity of the link on which a commit forwards its messages. They are in memory already, and a receiver may
+// want all of them before it accepts any.
+const loopbackCapacity = 1 << 20
+
+// Open implements transaction.Addresses.
+func (t *transactions) Open(link links.Info) (*links.Receiver, *amqp.Error) {
+	c := t.client
+	if name := address.Parse(link.Address, c.router.Identity); name.Class == address.Mobile && c.router.Table.Changes().AnyPaused() {
+		if cancel := c.router.Table.Changes().Await(name.Text, func(bool) {}); cancel != nil {
+			cancel()
+			return nil, amqp.Errorf(amqp.CondIllegalState, "the settings of the address are being changed; try again")
+		}
+	}
+	b := c.budgets
+	b.Capacity, b.MostCapacity, b.InitialCredit, b.TuneBytes, b.MaxMessageSize = loopbackCapacity, 0, 0, false, 0
+	// It has counters of its own, since those of the client have the messages already.
+	sender := &Client{router: c.router, budgets: b, peer: c.peer, class: c.class, commits: true}
+	target := &messaging.Target{Address: link.Address, Capabilities: link.Capabilities}
+	l, _, refusal := sender.attachSender(&frames.Attach{Target: messaging.TargetField{Target: target}}, t.of)
+	if refusal != nil {
+		return nil, refusal
+	}
+	return l.(*links.Receiver), nil
+}

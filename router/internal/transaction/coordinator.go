@@ -1,0 +1,158 @@
+package transaction
+
+import (
+	"slices"
+
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/links"
+)
+
+// coordinatorCredit is how many requests on one link may be without an answer.
+const coordinatorCredit = 64
+
+// capabilities are those of the router's coordinator (§4.5.7).
+var capabilities = []amqp.Symbol{"amqp:local-transactions", "amqp:multi-txns-per-ssn", "amqp:multi-ssns-per-txn"}
+
+// A Coordinator is a link on which a client declares and discharges local transactions.
+type Coordinator struct {
+	*links.ControlReceiver
+	table    *Table
+	wanted   frames.Attach
+	refusal  func() *amqp.Error
+	requests uint64
+}
+
+// NewCoordinator returns the link that a client has asked for with a, and the answer. Refusal is asked at each declare whether
+// the router may still coordinate.
+func NewCoordinator(t *Table, a *frames.Attach, refusal func() *amqp.Error) (*Coordinator, *frames.Attach) {
+	target := messaging.TargetField{Coordinator: &messaging.Coordinator{Capabilities: capabilities}}
+	c := &Coordinator{table: t, wanted: frames.Attach{Role: amqp.RoleSender, Target: target}, refusal: refusal}
+	c.ControlReceiver = links.NewControlReceiver(a, links.ControlReceiverOptions{
+		Credit: coordinatorCredit, MaxMessageSize: MaxRequestSize, Deliver: c.handle,
+		ControlEvents: links.ControlEvents{Ended: func(transport.CloseCause) { t.LinkEnded(c.Endpoint()) }},
+	})
+	return c, &frames.Attach{
+		SenderSettleMode: a.SenderSettleMode, ReceiverSettleMode: a.ReceiverSettleMode, Source: a.Source, Target: target, MaxMessageSize: MaxRequestSize,
+	}
+}
+
+func (c *Coordinator) handle(m links.ControlMessage) {
+	c.requests++
+	r, err := ParseRequest(m.Bytes)
+	switch {
+	case err != nil:
+		c.answer(m, amqp.Errorf(amqp.CondDecodeError, "%s", amqp.Text(err)))
+	case r.Discharge:
+		c.discharge(m, r)
+	case r.Global:
+		c.answer(m, amqp.Errorf(amqp.CondNotImplemented, "the router does not support distributed transactions; declare without a global-id"))
+	case m.Settled: // §4.3
+		c.answer(m, amqp.Errorf(amqp.CondIllegalState, "a declare must be sent unsettled, since its outcome has the id of the transaction"))
+	default:
+		c.declare(m)
+	}
+}
+
+func (c *Coordinator) declare(m links.ControlMessage) {
+	if refusal := c.refusal(); refusal != nil {
+		c.answer(m, refusal)
+		c.Endpoint().Conn().Defer(closing{c, refusal}) // a new link gets to the broker
+		return
+	}
+	x, refusal := c.table.Declared(newLocalID(), c.Endpoint())
+	if refusal != nil {
+		c.answer(m, refusal)
+		return
+	}
+	m.Done(Declared(x.id))
+}
+
+func (c *Coordinator) discharge(m links.ControlMessage, r Request) {
+	x := c.table.Find(r.ID)
+	if x == nil || !r.ID.Local() || x.state > failed {
+		c.answer(m, errUnknown())
+		return
+	}
+	if r.Fail {
+		x.Rollback()
+		c.answer(m, nil)
+		return
+	}
+	if err := x.Prepare(); err != nil {
+		x.Rollback()
+		c.answer(m, err)
+		return
+	}
+	x.Commit(func(err *amqp.Error) { c.answer(m, err) })
+}
+
+// answer accepts a request, or rejects it with err. A client that cannot be told so gets the error with a detach (§4.2).
+func (c *Coordinator) answer(m links.ControlMessage, err *amqp.Error) {
+	if err == nil {
+		m.Done(messaging.Accepted)
+		return
+	}
+	if m.Done(messaging.Rejected(err)); m.Settled {
+		c.Endpoint().Conn().Defer(closing{c, err})
+	}
+}
+
+// closing detaches a Coordinator after its answers.
+type closing struct {
+	*Coordinator
+	why *amqp.Error
+}
+
+// EndBatch implements transport.Batcher.
+func (c closing) EndBatch() { c.Endpoint().Detach(true, c.why) }
+
+// Wanted is the attach as far as the rights of the client are concerned.
+func (c *Coordinator) Wanted() *frames.Attach { return &c.wanted }
+
+// Status implements links.Link. Each transaction that holds something counts as unsettled.
+func (c *Coordinator) Status() links.Status {
+	ep := c.Endpoint()
+	s := links.Status{
+		In: true, Class: links.Endpoint, Coordinator: true, Stopped: true, Priority: -1,
+		Capacity: coordinatorCredit, Credit: c.Credit(), Window: ep.Session().Window(), LastDelivery: ep.Conn().LastDelivery,
+	}
+	s.Counters.Deliveries = c.requests
+	for _, x := range c.table.open {
+		if h := x.holding; x.link == ep && h != nil && h.phase < lingering {
+			s.Unsettled++
+			s.MessageBytes += h.bytes
+		}
+	}
+	return s
+}
+
+// Stop implements links.Link. The link stays usable, so that open transactions can commit.
+func (c *Coordinator) Stop() {}
+
+// CoordinatorIn returns whether a session has a link to a coordinator, and whether that is the router's own.
+func CoordinatorIn(s *transport.Session) (transacted, local bool) {
+	s.Links(func(l transport.Link) {
+		if l, ok := l.(interface{ Wanted() *frames.Attach }); ok && l.Wanted().Target.Coordinator != nil {
+			_, own := l.(*Coordinator)
+			transacted, local = true, local || own
+		}
+	})
+	return transacted, local
+}
+
+// CheckSource refuses a JMS consumer of an address at a broker, in a session with the router's coordinator. Each of its commits
+// would fail, after the application has processed the message, until the broker gives the message up. Other clients may use one
+// session with and without transactions.
+func CheckSource(s *transport.Session, source *messaging.Source) *amqp.Error {
+	jms := slices.Contains(source.Capabilities, "queue") || slices.Contains(source.Capabilities, "topic")
+	if !jms || source.DistributionMode == "copy" {
+		return nil
+	}
+	if _, local := CoordinatorIn(s); local {
+		return ErrAtBroker(source.Address)
+	}
+	return nil
+}

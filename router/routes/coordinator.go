@@ -1,0 +1,33 @@
+package routes
+
+import "slices"
+
+// The router coordinates transactions itself only where no broker is meant to. Routers announce a route only while it
+// leads to a broker, so one whose route for $coordinator leads nowhere announces the route idleCoordinator instead. Older routers
+// pass that on like any other.
+const idleCoordinator = "C$coordinator-unavailable"
+
+// Coordinated reports whether transactions belong to a broker, even if none is available now. A route of another router is
+// remembered until this one restarts, since a router that is down cannot be told from a route that was deleted. T may be nil.
+func (t *Table) Coordinated() bool {
+	return t != nil && (t.coordinator.here.Load() || t.coordinator.elsewhere.Load())
+}
+
+// noteCoordinator brings Coordinated up to date after a change of p. It is called under the lock.
+func (t *Table) noteCoordinator(p *place) {
+	c, here, idle := &t.coordinator, false, false
+	if p.key == idleCoordinator {
+		c.elsewhere.Store(true)
+	}
+	if match, ok := t.trees[In].Match(coordinator); ok {
+		here = slices.ContainsFunc(match.routes, func(r *Route) bool { return !r.Edge })
+		idle = here && len(match.here)+len(match.there) == 0
+		if len(match.there) > 0 || slices.ContainsFunc(match.routes, func(r *Route) bool { return r.Edge }) {
+			c.elsewhere.Store(true)
+		}
+	}
+	if c.here.Store(here); idle != c.announced && t.Announce != nil {
+		c.announced = idle
+		t.Announce(idleCoordinator, idle)
+	}
+}

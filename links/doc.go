@@ -132,6 +132,7 @@
 //	      ├─ pool.Set.mu
 //	      │  └─ pool.Pool.mu
 //	      │     └─ transport.Conn.inboxMu, server.Tasks.mu
+//	      ├─ relay.Claims.mu
 //	      ├─ relay.Relay.mu
 //	      │  └─ autolinks.Agent.inboxMu
 //	      ├─ traffic.Closed.mu, credit.Router.mu, edges.Edges.mu, live.State.mu, forward.Spread.mu, policy.Keeper.mu

@@ -189,6 +189,8 @@ type Conn struct {
 	Now     int64
 	lingers []*linger
 
+	detaching []pendingDetach
+
 	requests  []*Endpoint // attached by the peer and not answered, the oldest first
 	requested int         // bytes that they count
 

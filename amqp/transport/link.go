@@ -71,7 +71,9 @@ type Outgoing interface{ Written(bytes int64) }
 //
 // A peer that attaches a link of the same name again gets another Endpoint, and
 // the first one is detached. Where a detach is sent in state "attach received",
-// an attach without terminus goes before it (§2.6.3).
+// an attach without terminus goes before it (§2.6.3). A Deferring link can put
+// "detach received" between attached and gone, which AnswerDetach, the same link
+// again or the end of the session ends.
 type endpointState uint8
 
 const (
@@ -80,6 +82,7 @@ const (
 	attachReceived                      // from the peer; the layer above has to answer
 	attached                            // both ends are
 	detachSent                          // what comes is discarded until the peer's detach
+	detachReceived                      // from the peer; the layer above has to answer
 	endpointGone                        // nothing is left of it
 )
 
@@ -95,9 +98,11 @@ type Endpoint struct {
 
 	bytes int64 // that the link of a peer is charged with
 
-	request     *request  // in the state attachReceived
-	refused     bool      // by this end, and not detached by the peer
-	nextPending *Endpoint // attached later under the same name by this end, and not answered either
+	request     *request         // in the state attachReceived
+	refused     bool             // by this end, and not detached by the peer
+	peerClosed  bool             // its detach has, in the state detachReceived
+	confirmed   func(CloseCause) // see DetachAndWait
+	nextPending *Endpoint        // attached later under the same name by this end, and not answered either
 
 	first       bool // the transfer being handled begins a delivery
 	inDelivery  bool // between the first and the last transfer of a delivery

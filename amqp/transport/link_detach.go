@@ -15,6 +15,10 @@ func (s *Session) steal(name string, role amqp.Role) {
 	if e == nil {
 		return
 	}
+	if e.state == detachReceived { // the peer must see the old link end before the new one begins
+		e.AnswerDetach(nil)
+		return
+	}
 	e.revoke(amqp.Errorf(amqp.CondStolen, "another link with the same name has replaced this link"))
 }
 
@@ -27,6 +31,9 @@ func (s *Session) handleDetach(f *frames.Detach) error {
 	e := s.byRemote.get(f.Handle)
 	if e == nil {
 		return sessionErrorf(amqp.CondUnattachedHandle, "the router received a detach for a link that is not attached: handle %d", f.Handle)
+	}
+	if e.deferDetach(f) {
+		return nil
 	}
 	switch e.state {
 	case attachReceived:
@@ -44,6 +51,7 @@ func (s *Session) handleDetach(f *frames.Detach) error {
 		s.release(e.localHandle)
 		s.charge(-e.bytes)
 	}
+	e.confirm(CloseCause{Err: f.Error, Remote: true})
 	return nil
 }
 
@@ -92,6 +100,8 @@ func (e *Endpoint) drop(why CloseCause) {
 		if f != nil {
 			f(why)
 		}
+	case e.state == detachReceived:
+		e.session.forget(e)
 	case e.link != nil:
 		e.tell(why)
 		if link := e.link; link != nil {
@@ -103,6 +113,7 @@ func (e *Endpoint) drop(why CloseCause) {
 		}
 	}
 	e.goes()
+	e.confirm(why)
 }
 
 // goes notes that neither end has the link any more.
@@ -201,6 +212,7 @@ func (l *linger) expire() {
 // Tick ends what has lasted too long. The driver calls it about once a second.
 func (c *Conn) Tick(now time.Time) {
 	c.expireRequests(now)
+	c.expireDetaches(now)
 	c.spillAgain()
 	kept := c.lingers[:0]
 	for _, l := range c.lingers {
@@ -219,4 +231,6 @@ func (c *Conn) Tick(now time.Time) {
 }
 
 // Idle tells whether Tick has nothing to wait for.
-func (c *Conn) Idle() bool { return len(c.lingers) == 0 && len(c.requests) == 0 && !c.spillDue }
+func (c *Conn) Idle() bool {
+	return len(c.lingers) == 0 && len(c.requests)+len(c.detaching) == 0 && !c.spillDue
+}

@@ -22,6 +22,11 @@ type linkCase struct {
 	e *transport.Endpoint
 }
 
+// deferring is a link that leaves the peer's detach unanswered.
+type deferring struct{ *recorder }
+
+func (deferring) DefersDetach() bool { return true }
+
 // ways leads to each state.
 var ways = map[string]func(*linkCase){
 	"attach sent": func(c *linkCase) {
@@ -39,6 +44,11 @@ var ways = map[string]func(*linkCase){
 	"attached": func(c *linkCase) {
 		c.p.Write(Sending("x", 0, "a"))
 		c.do(func(*transport.Conn) { c.e.Accept(c.l, Receiving("", 0, "a")) })
+	},
+	"detach received": func(c *linkCase) {
+		c.p.Write(Sending("x", 0, "a"))
+		c.do(func(*transport.Conn) { c.e.Accept(deferring{c.l}, Receiving("", 0, "a")) })
+		c.p.Write(Detach(0, true))
 	},
 	"detach sent": func(c *linkCase) {
 		c.p.Write(Sending("x", 0, "a"))
@@ -109,6 +119,7 @@ func TestStatesOfALink(t *testing.T) {
 		{"another attach of the peer for the same link", func(c *linkCase) { c.p.Write(Sending("x", 1, "a")) }, map[string]outcome{
 			"attach received": {"detach sent", "attach, detach stolen", "withdrawn"},
 			"attached":        {"detach sent", "detach stolen", "detached, gone"},
+			"detach received": {"gone", "detach", ""},
 			"detach sent":     {"detach sent", "", ""},
 		}},
 		{"Accept", func(c *linkCase) {
@@ -129,6 +140,12 @@ func TestStatesOfALink(t *testing.T) {
 			"attached":    {"detach sent", "detach", "gone"},
 			"detach sent": {"detach sent", "", ""},
 		}},
+		{"AnswerDetach", func(c *linkCase) {
+			c.do(func(*transport.Conn) { c.e.AnswerDetach(amqp.Errorf(amqp.CondNotFound, "not here")) })
+		}, map[string]outcome{
+			"attached":        {"attached", "", ""},
+			"detach received": {"gone", "detach not-found", ""},
+		}},
 		{"half a minute", func(c *linkCase) { time.Sleep(31 * time.Second) }, map[string]outcome{
 			"attach sent":     {"attach sent", "", ""},
 			"refused":         {"refused", "", ""},
@@ -142,6 +159,7 @@ func TestStatesOfALink(t *testing.T) {
 			"attach received": {"gone", "end", "withdrawn"},
 			"attached":        {"gone", "end", "detached, gone"},
 			"detach sent":     {"gone", "end", ""},
+			"detach received": {"gone", "end", ""},
 		}},
 	} {
 		for state, want := range row.want {

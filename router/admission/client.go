@@ -98,7 +98,9 @@ func (c *Client) Attach(r *Request) {
 		links = func() int { return r.Endpoint.Alike() - n.Links(r.Role) }
 	}
 	r.own, r.subscription = r.owns(), c.subscriptionIn(r)
-	if refusal := r.conn.Rights.Attach(r.asks(), links); refusal != nil {
+	// A receiver without a source can name only a subscription of its own user, and may delete it.
+	lookup := r.Role == amqp.RoleReceiver && r.Source == nil && r.conn.Rights != nil
+	if refusal := r.conn.Rights.Attach(r.asks(), links); refusal != nil && (!lookup || refusal.Condition != amqp.CondUnauthorizedAccess) {
 		r.conn.denied(r.Role)
 		r.Answer(nil, nil, refusal)
 		return
@@ -121,6 +123,7 @@ func (c *Client) Attach(r *Request) {
 		c.routed.User = ""
 	}
 	q := routes.Attach{Attach: r.Attach, Endpoint: r.Endpoint, Answer: r.Answer, Budgets: c.budgets, Otherwise: func() { c.attach(r) }}
+	q.LookupOnly = lookup
 	c.subscribing(r, &q)
 	if c.peer.Private || r.subscription != nil && !r.subscription.routable || !c.router.Routes.Attach(&c.routed, q) {
 		q.Otherwise()

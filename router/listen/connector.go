@@ -62,6 +62,8 @@ type Connector struct {
 	Sockets Sockets
 	Network string
 	Place   Place // as configured
+	// FollowRedirects lets a peer send the connection elsewhere.
+	FollowRedirects bool
 	// TLS returns the configuration for the next attempt; nil for none.
 	TLS func(Place) *tls.Config
 	// Proxy, WebSocket and TunnelTLS are the other layers of a Dialer.
@@ -85,6 +87,7 @@ type Connector struct {
 	mu     lock.Mutex[Connector] // guards the fields below
 	status Status
 	places places
+	target *Place      // to which the present connection has been redirected
 	holds  *time.Timer // ends quiet when the connection has been worth making
 }
 
@@ -149,7 +152,9 @@ func (c *Connector) Status() Status {
 	defer c.mu.Unlock()
 	s := c.status
 	s.ReachedSelf, s.NoSuchHost = c.reachedSelf.Load(), c.noSuchHost.Load()
-	s.Places = c.placesLocked().order()
+	if s.Places = c.placesLocked().order(); c.target != nil {
+		s.Places = slices.Insert(s.Places, 0, *c.target)
+	}
 	return s
 }
 
@@ -219,7 +224,15 @@ func (c *Connector) Run(ctx context.Context) {
 	for ctx.Err() == nil && !c.ended.Load() {
 		c.set("CONNECTING", c.Status().Text)
 		began, at := time.Now(), c.present()
-		opened, err := c.attempt(ctx, at)
+		opened := false
+		err := c.Follow(at, func(to Place) (err error) {
+			if to != at {
+				c.redirected(&to)
+			}
+			opened, err = c.attempt(ctx, to)
+			return err
+		})
+		c.redirected(nil)
 		if ctx.Err() != nil || c.ended.Load() {
 			break
 		}

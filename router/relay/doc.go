@@ -12,6 +12,9 @@
 //
 //	relay.go     how the links are attached, and how they end
 //	placement.go which connection to a broker the far end uses
+//	claims.go    who has the name of a durable link
+//	lookup.go    asking a broker whether it has a subscription
+//	detach.go    detaches that wait for the broker's
 //	session.go   sessions at the next hop that several links share
 //	states.go    what can happen to an end
 //	receiver.go  frames come in, wait if they have to, and are queued

@@ -16,7 +16,7 @@ func (r *Relay) place() {
 		near.tell(postAttach)
 		return
 	}
-	want := pool.Request{Client: q.Client, Name: q.Forward.Name, Notify: func() {
+	want := pool.Request{Client: q.Client, Name: q.Forward.Name, Durable: q.Conflict != Rename, Notify: func() {
 		near.conn.Post(transport.Post{To: near.post, Kind: postPlaced})
 		links.Kick(near.conn)
 	}}
@@ -51,10 +51,14 @@ func (e *end) OnBehalfOf() *tether.Client {
 	return e.relay.request.Client
 }
 
-// disconnects reports whether the other end was lost with a dedicated connection, and if so
-// disconnects the client. The link then ends with the connection: after a detach, the client's
+// disconnects disconnects a client that could not recover from a detach, if the other end was lost,
+// and reports whether it did. The link then ends with the connection: after a detach, the client's
 // library would not restore it when it reconnects.
 func (e *end) disconnects() bool {
-	err := e.other.err
-	return !e.Far() && e.relay.dedicated && err != nil && err.Condition == CondLost && e.relay.request.Client.Close()
+	if e.Far() || !hasCondition(e.other.err, CondLost) {
+		return false
+	}
+	q := &e.relay.request
+	retries := e.state == waiting && q.Shared == nil // see package routes
+	return (e.relay.dedicated || q.Client.IsJMS() && !retries) && q.Client.Close()
 }

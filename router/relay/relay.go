@@ -38,6 +38,13 @@ type Request struct {
 	Client *tether.Client
 	// Alias is the name of the link there if that in Forward is taken.
 	Alias string
+	// Conflict says what the link does then. All but Rename need Claims.
+	Conflict Conflict
+	Claims   *Claims
+	// Lookup, if not nil, runs before the link is attached.
+	Lookup *Lookup
+	// LookupOnly says that the client may find and delete a subscription, but not receive from it.
+	LookupOnly bool
 	// Shared is the session there that the link is attached to; nil for one of its own.
 	Shared *Shared
 	// Reverse, if not nil, changes the answer of the next hop back where Forward was changed.
@@ -129,7 +136,7 @@ func (e *end) outlives() bool {
 	if e.relay.out.Far() {
 		return a.Target.Target.Outlives()
 	}
-	return a.Source.Outlives()
+	return a.Source == nil || a.Source.Outlives() // without a source, the link names a durable subscription
 }
 
 // An end is one of the two links of a relay, as far as both are alike. It is guarded by the
@@ -144,6 +151,9 @@ type end struct {
 	state state
 	cause transport.CloseCause // why the link ends, if the peer or the connection has ended it
 
+	claim     *claim // on the name of a durable link at the next hop; see claims.go
+	detaching bool   // the end has ended, and a detach is still unanswered; see detach.go
+
 	properties []byte // for flows to the peer; see properties.go
 
 	// closed and err are what the other end hears when this one has ended. They are written
@@ -154,15 +164,16 @@ type end struct {
 
 // News for an end from the other one.
 const (
-	postAttach   uint8 = iota // to the far end: attach the link
-	postPlaced                // to the near end, from the pool: the lease has its result
-	postAnswered              // to the near end: the far one has been attached
-	postEnded                 // the other end has ended
-	postFrames                // to the Sender: there is something in the queue
-	postRoom                  // to the Receiver: the queue is below its low mark
-	postCredit                // to the Receiver: the receiver wants so many messages
-	postDrained               // to the Sender: the sender has no more
-	postFinished              // to the Sender of a coordinator: all requests are answered, and no more follow
+	postAttach    uint8 = iota // to the far end: attach the link
+	postPlaced                 // to the near end, from the pool: the lease has its result
+	postAnswered               // to the near end: the far one has been attached
+	postEnded                  // the other end has ended
+	postFrames                 // to the Sender: there is something in the queue
+	postRoom                   // to the Receiver: the queue is below its low mark
+	postCredit                 // to the Receiver: the receiver wants so many messages
+	postDrained                // to the Sender: the sender has no more
+	postFinished               // to the Sender of a coordinator: all requests are answered, and no more follow
+	postNameInUse              // to the far end: the link that has its name stays
 )
 
 // tell has the other end hear of something.
@@ -175,6 +186,8 @@ func (e *end) heard(kind uint8) {
 	switch kind {
 	case postAttach:
 		e.conn.InTurn(e.other.conn, e.attach)
+	case postNameInUse:
+		e.nameInUse()
 	case postPlaced:
 		e.relay.placed()
 	case postAnswered:
@@ -192,10 +205,21 @@ func (e *end) heard(kind uint8) {
 
 // attach attaches the link at the next hop, if it is still wanted.
 func (e *end) attach() {
+	if e.state != ended && e.claimName() {
+		e.open()
+	}
+}
+
+// open is attach for an end that has no need to wait for its name.
+func (e *end) open() {
 	if e.state == ended {
 		return
 	}
 	q := &e.relay.request
+	if q.Lookup != nil {
+		e.lookUp()
+		return
+	}
 	q.Forward.Name = e.freeName()
 	tether.MarkRequest(e.conn, &q.Forward, q.Client)
 	s, err := q.Shared.begin(e)
@@ -206,11 +230,16 @@ func (e *end) attach() {
 		}
 	}
 	if err != nil {
-		if e.cause.Err = e.relay.lease.Explain(errorOf(err)); !e.conn.Opened() {
-			e.cause.Err = errLost()
-		}
-		e.leave(true)
+		e.fail(e.relay.lease.Explain(errorOf(err)))
 	}
+}
+
+// fail ends a far end that has not been attached.
+func (e *end) fail(err *amqp.Error) {
+	if e.cause.Err = err; !e.conn.Opened() {
+		e.cause.Err = errLost()
+	}
+	e.leave(true)
 }
 
 // freeName returns the name that the link gets at the next hop. Both links of a pair get the same.
@@ -220,27 +249,15 @@ func (e *end) freeName() string {
 	if other := q.Shared.other(e); other != nil {
 		return other.relay.request.Forward.Name
 	}
-	taken := e.conn.Named(name, role)
-	if old, is := taken.(interface{ giveWay() }); is && e.outlives() {
+	taken, exclusive := e.conn.Named(name, role), q.Conflict == Replace || q.Conflict == Refuse
+	if old, is := taken.(interface{ giveWay() }); is && exclusive {
 		old.giveWay()
 		return name
 	}
-	if taken != nil || q.Shared != nil && e.conn.Named(name, !role) != nil || !e.outlives() && e.relay.lease.NameTaken() {
+	if taken != nil || q.Shared != nil && e.conn.Named(name, !role) != nil || !exclusive && e.relay.lease.NameTaken() {
 		return q.Alias
 	}
 	return name
-}
-
-// giveWay detaches the link at the next hop, where the terminus stays, for another link of its
-// name: a client that has a durable subscription has come back before this router has noticed
-// that it had gone.
-func (e *end) giveWay() {
-	if e.state == ended {
-		return
-	}
-	e.cause.Err = amqp.Errorf(amqp.CondStolen, "another link with the same name has replaced this link")
-	e.leave(false)
-	e.ep.Detach(false, nil)
 }
 
 func errorOf(err error) *amqp.Error {
@@ -306,12 +323,18 @@ func (e *end) gone(closed bool) bool {
 		if e.Far() {
 			e.cause.Err = errLost()
 		}
+	case e.Far() && hasCondition(e.cause.Err, amqp.CondConnectionForced): // the broker is shutting down
+		closed, e.cause.Err = !e.outlives(), errLost()
 	case e.ep.Session().Ended():
 		closed = !e.outlives() || e.cause.Err != nil && e.Far()
+	case !e.cause.Remote && hasCondition(e.cause.Err, amqp.CondStolen): // the new link resumes the terminus
+		closed = closed && !e.outlives()
 	}
 	e.leave(closed)
 	return true
 }
+
+func hasCondition(err *amqp.Error, c amqp.Condition) bool { return err != nil && err.Condition == c }
 
 func errLost() *amqp.Error {
 	return amqp.Errorf(CondLost, "Connectivity to the peer container was lost: the broker or router to which this link leads has disconnected")
@@ -337,18 +360,23 @@ func (e *end) leave(closed bool) {
 
 // freeSession ends the session at the next hop, unless others share it.
 func (e *end) freeSession() {
-	if !e.Far() {
+	if !e.Far() || e.detaching {
 		return
 	}
 	if e.ep != nil {
 		e.relay.request.Shared.leave(e, e.ep.Session())
 	}
 	e.relay.lease.Release()
+	e.releaseName()
 }
 
 // follow ends this end because the other one has ended.
 func (e *end) follow() {
-	if e.state == ended || e.disconnects() {
+	if e.state == ended {
+		e.answerDetach()
+		return
+	}
+	if e.disconnects() {
 		return
 	}
 	was := e.state
@@ -361,10 +389,7 @@ func (e *end) follow() {
 		e.relay.request.Answer(nil, nil, err)
 		return
 	}
-	if e.ep != nil {
-		e.ep.Detach(closed, err)
-	}
-	e.freeSession()
+	e.detach(closed, err)
 }
 
 // A frame is a transfer frame on its way from the Receiver to the Sender. What the transfer

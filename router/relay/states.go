@@ -13,7 +13,8 @@ package relay
 //	all has been sent             –                    –                  ended
 //
 // An end that has ended stays so. Where it does so by itself, it detaches its link, or
-// refuses that of the peer, with what the other end has heard from its own peer.
+// refuses that of the peer, with what the other end has heard from its own peer. It may
+// still wait for the answer to that detach, or owe one (detach.go).
 type state uint8
 
 const (

@@ -2,7 +2,6 @@ package routes
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"sluice/amqp"
@@ -45,7 +44,7 @@ func (c *Client) Closed() { c.local.Close() }
 // origin returns the client connection that a link comes from.
 func (c *Client) origin(a Attach) *tether.Client {
 	if c.Router {
-		return tether.Remote(a.Endpoint.Conn(), a.Attach, c.client(a.Name))
+		return tether.Remote(a.Endpoint.Session(), a.Attach, c.client(a.Name))
 	}
 	if c.local == nil {
 		c.local = tether.Local(a.Endpoint.Conn(), c.name())
@@ -64,8 +63,11 @@ type Attach struct {
 	// Open, if not nil, takes the request in place of relay.Begin. The link is then one that the router
 	// opens for the messages of an anonymous link, to which Endpoint belongs.
 	Open func(relay.Request)
+	// LookupOnly says that a link without a source must get no messages, because no address could be authorized.
+	LookupOnly bool
 
-	moved bool // the link has tried to move the coordinator of its session
+	retried bool // Answer is that of a retry
+	moved   bool // the link has tried to move the coordinator of its session
 }
 
 // Attach takes a link on if there is a route for it. It returns false if there is none. On an
@@ -76,6 +78,9 @@ func (t *Table) Attach(c *Client, a Attach) bool {
 	}
 	if t == nil || !t.any.Load() && (t.Beyond == nil || c.Router) && len(c.shared) == 0 {
 		return false
+	}
+	if a = t.withRetry(c, a); resumes(a.Attach) {
+		return t.search(c, a)
 	}
 	d := direction(a.Attach)
 	text := addressOf(a.Attach, d)
@@ -164,8 +169,7 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 		Shared: c.sharedFor(a, to), Info: relay.Info{Address: text, Route: pattern.String()}, Past: t.Past, Closed: t.Closed, FromRouter: c.Router,
 		Client: c.origin(a), Pool: t.Pools.Of(conn), Transactions: c.transactions(),
 	}
-	q.Forward.Name = c.linkName(a.Attach, d, to)
-	q.Alias = q.Forward.Name + "~" + strconv.FormatUint(t.aliases.Add(1), 10)
+	q.LookupOnly = a.LookupOnly
 	if r := to.route; r != nil && r.Add+r.Delete != "" && to.queue == nil {
 		changed := r.external(text)
 		readdress(&q.Forward, d, changed)
@@ -174,6 +178,10 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 				readdress(answer, d, text)
 			}
 		}
+	}
+	if refusal := t.nameLink(&q, c, to); refusal != nil {
+		a.Answer(nil, nil, refusal)
+		return
 	}
 	to.queue.adapt(&q, d, text)
 	if a.Open != nil {
@@ -237,7 +245,7 @@ func outlives(a *frames.Attach, d Direction) bool {
 	if d == In {
 		return a.Target.Target.Outlives()
 	}
-	return a.Source.Outlives()
+	return resumes(a) || a.Source.Outlives()
 }
 
 // external returns an address as the container knows it.

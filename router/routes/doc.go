@@ -16,4 +16,7 @@
 //
 // In a session with a broker's coordinator, all links go where that goes (sessions.go), those to
 // waypoints included (waypoints.go). The first one may take the coordinator elsewhere (move.go).
+//
+// JMS clients need more: subscriptions.go names their subscriptions at a broker, search.go finds one
+// by its name alone, and retry.go holds an attach while the broker is away.
 package routes

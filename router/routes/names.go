@@ -30,18 +30,22 @@ func (c *Client) client(name string) string {
 // both names, so that two clients do not share a subscription, and by that of the user, so that nobody takes the one of
 // somebody else: clients choose their container-id.
 func (c *Client) linkName(a *frames.Attach, d Direction, to destination) string {
-	whole, own := a.Name, a.Name
-	if c.Router {
-		if at := strings.LastIndexByte(whole, '@'); at >= 0 {
-			own = whole[:at]
-		}
-	} else {
+	whole := a.Name
+	if !c.Router {
 		whole += "@" + c.name()
 	}
 	if to.far() || outlives(a, d) {
 		return whole
 	}
-	return own
+	return c.ownName(a.Name)
+}
+
+// ownName returns the name that the client has given a link.
+func (c *Client) ownName(name string) string {
+	if at := strings.LastIndexByte(name, '@'); at >= 0 && c.Router {
+		return name[:at]
+	}
+	return name
 }
 
 var noSeparators = strings.NewReplacer("@", "_", "%", "_")

@@ -16,6 +16,7 @@ import (
 	"sluice/router/internal/lock"
 	"sluice/router/internal/pool"
 	"sluice/router/internal/traffic"
+	"sluice/router/relay"
 )
 
 // A Direction says who sends on the links of a route.
@@ -111,6 +112,7 @@ type Table struct {
 	any     atomic.Bool // there are routes
 	aliases atomic.Uint64
 	inbound atomic.Pointer[inbound] // nil after a change
+	claims  relay.Claims
 
 	coordinator struct { // what is known of routes for $coordinator (coordinator.go)
 		here, elsewhere atomic.Bool

@@ -89,6 +89,16 @@ func (s *Shared) Ask(client *transport.Conn, text string, sends bool, answer fun
 	return true
 }
 
+// Conn returns the connection to the interior router that Ask asks; nil if there is none.
+func (s *Shared) Conn() *transport.Conn {
+	s.asking.mu.Lock()
+	defer s.asking.mu.Unlock()
+	if s.asking.up == nil {
+		return nil
+	}
+	return s.asking.up.Conn
+}
+
 // Expire answers the questions that have waited for too long: their addresses are like any
 // other, but the router must not stand in for a broker's coordinator. It is called about once a second.
 func (s *Shared) Expire(now time.Time) {

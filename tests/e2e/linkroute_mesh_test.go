@@ -46,6 +46,7 @@ func TestRouteOverAMesh(t *testing.T) {
 		p.Write(Detach(0, false))
 		p.Want("", "detach !closed")
 		broker.Want("", "detach !closed")
+		broker.Write(On(channel, Detach(0, false)))
 		broker.Want("", "end")
 	}))
 	t.Run("receiving", bubbles(func(t *testing.T) {

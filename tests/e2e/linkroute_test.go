@@ -363,6 +363,9 @@ func TestRouteLost(t *testing.T) {
 				l := route(r, r.Broker("broker"), a)
 				l.client.Drop()
 				l.broker.Want("clients come and go, and that is no error", strings.Replace(want, lost, "!error", 1))
+				if keeps { // the name is in use until the broker has answered
+					l.says(Detach(0, false))
+				}
 				l.broker.Want("", "end")
 			}))
 		}
@@ -464,7 +467,9 @@ func TestRouteOfASubscription(t *testing.T) {
 		again := r.Connect("client")
 		again.Write(a)
 		l.client.Want("", "detach !closed ~amqp:link:stolen")
-		broker.Want("the link ends, and its terminus does not", "end")
+		broker.Want("the link ends, and its terminus does not", "detach !closed")
+		l.says(Detach(0, false))
+		broker.Want("", "end")
 		_, b := attachAt(broker)
 		if b.Name != l.asked.Name {
 			t.Errorf("names %q and %q", l.asked.Name, b.Name)

@@ -25,7 +25,9 @@ type limitedBroker struct {
 	sessions    int           // per connection
 	connections int           // 0 for no limit
 	delay       time.Duration // before it serves a connection other than the first
+	sole        bool          // it takes each container-id once, as ActiveMQ Classic does
 
+	ids      sync.Map
 	mu       sync.Mutex
 	conns    []*driver.Driver
 	messages []links.ControlMessage
@@ -59,10 +61,17 @@ func (b *limitedBroker) serve(c net.Conn) {
 	b.conns = slices.DeleteFunc(b.conns, func(o *driver.Driver) bool { return o == d })
 }
 
-func (*limitedBroker) Authenticated(*transport.Conn, string, string)    {}
-func (*limitedBroker) Opened(*transport.Conn, *frames.Open) *amqp.Error { return nil }
-func (*limitedBroker) Closed(*transport.Conn, *transport.CloseCause)    {}
-func (*limitedBroker) Attached(l transport.Link)                        { l.(*links.ControlReceiver).Begin() }
+func (*limitedBroker) Authenticated(*transport.Conn, string, string) {}
+func (*limitedBroker) Closed(*transport.Conn, *transport.CloseCause) {}
+func (*limitedBroker) Attached(l transport.Link)                     { l.(*links.ControlReceiver).Begin() }
+
+func (b *limitedBroker) Opened(c *transport.Conn, open *frames.Open) *amqp.Error {
+	if _, taken := b.ids.LoadOrStore(open.ContainerID, nil); !taken || !b.sole {
+		return nil
+	}
+	c.Config().Properties = encodedMap("amqp:connection-establishment-failed", true)
+	return &amqp.Error{Condition: amqp.CondInvalidField, Info: encodedMap("invalid-field", amqp.Symbol("container-id"))}
+}
 
 func (b *limitedBroker) Attach(e *transport.Endpoint, a *frames.Attach) {
 	if t := a.Target.Target; t != nil && t.Address == "orders.missing" || len(a.DesiredCapabilities) > 0 {

@@ -264,6 +264,8 @@ type Connector struct {
 	AllowInsecure  bool
 	// ConnectionPerClient gives each client of a link route its own connection to the broker.
 	ConnectionPerClient bool
+	// FollowRedirects lets the peer send the connection to another host.
+	FollowRedirects bool
 	// DiscoverSites makes it the template of connectors to the mesh's other sites.
 	DiscoverSites bool
 

@@ -107,6 +107,21 @@ func Compile(filterSet []byte) (Request, *Error) {
 	return r, c.err
 }
 
+// HasNoLocal reports whether an encoded filter set has a no-local filter. It compiles nothing.
+func HasNoLocal(filterSet []byte) bool {
+	d := encoding.NewDecoder(filterSet)
+	count, body, err := d.Map()
+	for i := 0; err == nil && i < int(count); i++ {
+		var item []byte
+		if item, err = body.Raw(); err == nil && i%2 == 1 {
+			if f, _ := classify(item); f == formNoLocal {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // ParseSelector compiles a JMS selector. A blank one is nil.
 func ParseSelector(text string) (*Filter, *Error) { return parseText(formSelector, text) }
 

@@ -11,9 +11,10 @@ import (
 
 // A Request describes a link that needs a connection.
 type Request struct {
-	Client *tether.Client // nil for an auto-link
-	Name   string         // of a routed link
-	Group  any            // links of one group share a session; nil for none
+	Client  *tether.Client // nil for an auto-link
+	Name    string         // of a routed link
+	Durable bool           // the link's terminus outlives it
+	Group   any            // links of one group share a session; nil for none
 	// Notify is called when a lease that had to wait has its Result. It must not block or call
 	// the pool.
 	Notify func()

@@ -8,7 +8,7 @@ const (
 	// One in headroomShare sessions is kept for clients that already use the connection, because
 	// temporary queues and tokens belong to it.
 	headroomShare = 4
-	// redialDelay is how long a pool does not dial after a failure. A connection that ends sooner
+	// redialDelay is how long a pool does not dial an overflow connection after a failure. A connection that ends sooner
 	// than this after its open has failed too: that is how AMQP refuses one (§2.4.1).
 	redialDelay = time.Second
 	// failureMemory is how long a refusal is reported, and how long after a failed dial the

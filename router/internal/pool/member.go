@@ -9,6 +9,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/router/containers"
+	"sluice/router/qd"
 )
 
 // A state is how far a connection of a pool has come.
@@ -82,7 +83,7 @@ func (p *Pool) dialLocked(owner, name string) (*member, *amqp.Error) {
 	m, dial := newMember(), p.dial
 	m.owner, m.limit = owner, p.primary.limit
 	if !p.Start(func(ctx context.Context) { p.run(ctx, m, dial, name) }) {
-		return nil, amqp.Errorf(amqp.CondDetachForced, "the router is shutting down")
+		return nil, amqp.Errorf(qd.CondNoRoute, "the router is shutting down")
 	}
 	p.dialed++
 	return m, nil
@@ -110,11 +111,25 @@ func (p *Pool) run(ctx context.Context, m *member, dial Dial, name string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.dialed--
-	// A client can make the broker close its dedicated connection, which must not affect others.
-	if m.state == dialing || m.state == open && m.owner == "" && time.Since(m.openedAt) < redialDelay {
-		p.dialErr, p.failedAt = cmp.Or(err, errors.New("the broker closed it")), time.Now()
+	err = cmp.Or(err, errors.New("the broker closed it"))
+	switch {
+	case m.owner != "": // what happens to one client's connection must not affect others
+		p.failWaitingLocked(m, err)
+	case m.state == dialing || m.state == open && time.Since(m.openedAt) < redialDelay:
+		p.dialErr, p.failedAt = err, time.Now()
 	}
 	p.retireLocked(m)
+}
+
+// failWaitingLocked refuses the leases that have waited for a dedicated connection. To their
+// client, the broker is unavailable.
+func (p *Pool) failWaitingLocked(m *member, err error) {
+	for _, l := range slices.Clone(m.waiting) {
+		l.leaveLocked()
+		l.err = p.refuseLocked("the client's own connection failed: %v", err)
+		l.err.Condition = qd.CondNoRoute
+		l.request.Notify()
+	}
 }
 
 // awaitUnused returns when a connection can be closed.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"sluice/amqp"
@@ -20,6 +21,8 @@ type Dial func(ctx context.Context, client string, opened func(*containers.Conta
 type Pool struct {
 	// PerClient gives each client a dedicated connection.
 	PerClient bool
+	// UniqueIDs says that the broker takes a container-id once, so overflow connections have others.
+	UniqueIDs atomic.Bool
 	// Start runs a goroutine, or returns false during a shutdown. It is needed for dialing.
 	Start func(func(context.Context)) bool
 
@@ -67,6 +70,14 @@ func (p *Pool) chooseLocked(q *Request) (*member, *amqp.Error) {
 	if p.PerClient && q.Client != nil {
 		return p.dedicatedLocked(q)
 	}
+	// A subscription belongs to the container-id, and a transaction's session may get one later.
+	if p.UniqueIDs.Load() && (q.Durable || q.Group != nil) {
+		if p.primary.free() <= 0 {
+			return nil, p.refuseLocked("the limit of %d sessions per connection (%s) is reached, and durable links cannot use another connection, which would need another container-id; raise the limit, or set connectionPerClient: yes",
+				p.primary.limit, p.primary.limitName)
+		}
+		return p.primary, nil
+	}
 	var roomy, tight *member
 	for _, m := range p.shared {
 		switch free := m.free(); {
@@ -82,7 +93,7 @@ func (p *Pool) chooseLocked(q *Request) (*member, *amqp.Error) {
 	if roomy != nil {
 		return roomy, nil
 	}
-	obstacle := p.obstacleLocked()
+	obstacle := p.obstacleLocked(false)
 	if tight != nil && (obstacle != "" || time.Since(p.failedAt) < failureMemory) {
 		return tight, nil
 	}
@@ -105,7 +116,7 @@ func (p *Pool) dedicatedLocked(q *Request) (*member, *amqp.Error) {
 	if m := p.dedicated[id]; m != nil {
 		return m, nil
 	}
-	if obstacle := p.obstacleLocked(); obstacle != "" {
+	if obstacle := p.obstacleLocked(true); obstacle != "" {
 		return nil, p.refuseLocked("each client needs its own connection, and %s", obstacle)
 	}
 	m, err := p.dialLocked(id, cmp.Or(q.Client.Name, "_")) // no name would mean an overflow connection
@@ -116,13 +127,13 @@ func (p *Pool) dedicatedLocked(q *Request) (*member, *amqp.Error) {
 }
 
 // obstacleLocked says why the pool cannot dial now, or returns "".
-func (p *Pool) obstacleLocked() string {
+func (p *Pool) obstacleLocked(dedicated bool) string {
 	switch {
 	case p.dial == nil:
 		return "the router cannot open another connection to a broker that connects to a listener"
 	case p.dialed >= maxConnections:
 		return fmt.Sprintf("the router's limit of %d connections per connector is reached", maxConnections)
-	case time.Since(p.failedAt) < redialDelay:
+	case !dedicated && time.Since(p.failedAt) < redialDelay: // one client's failure is not another's
 		return fmt.Sprintf("another connection failed: %v", p.dialErr)
 	}
 	return ""

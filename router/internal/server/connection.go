@@ -312,7 +312,7 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 			log := c.lines(s, "Connection Opened")
 			opened(log.Info())
 		}
-		if p, is := to.(*admission.Client); is && c.Role == config.RoleRouteContainer {
+		if p, is := to.(*admission.Client); is && c.Role == config.RoleRouteContainer && !announcesClose(open) {
 			relay.Meet(conn, open)
 			c.onContainer(&containers.Container{Connection: c.ID, ID: h.Container, Name: c.via, Conn: c.Driver.Conn(), Do: c.Driver.Do, Terms: p.Terms(), Access: h})
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"sync/atomic"
@@ -24,9 +25,7 @@ type connector struct {
 	profile *tlsprofile.Profile // of the innermost TLS layer; nil without TLS
 	// ownID says that the peer takes a container-id once, and that another connection has
 	// that of the router.
-	ownID atomic.Bool
-	// uniqueIDs says the same for the overflow connections of the pool.
-	uniqueIDs  atomic.Bool
+	ownID      atomic.Bool
 	pool       pool.Pool
 	remote     atomic.Value // string: the container-id of the latest peer
 	crlFailure atomic.Value // string: see enroll.Route.Report
@@ -104,6 +103,9 @@ func (s *Server) newConnector(tx *store.Tx, step store.Step[config.Connector]) (
 		c.TunnelTLS = func(at listen.Place) *tls.Config {
 			return inner.Client(cmp.Or(cfg.TunnelHostname, at.Host), cfg.VerifyHostname || cfg.TunnelHostname != "")
 		}
+	}
+	if c.FollowRedirects = cfg.FollowRedirects; c.FollowRedirects && c.profile != nil && c.profile.Enrolled() {
+		return nil, errors.New("followRedirects needs an sslProfile that verifies host names, which one with meshDir does not")
 	}
 	c.Serve = func(ctx context.Context, at listen.Place, peer listen.Peer) (bool, error) {
 		return s.serveDialled(ctx, c, at, peer)

@@ -6,6 +6,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 
+	"sluice/amqp/encoding"
+	"sluice/amqp/frames"
 	"sluice/router/containers"
 	"sluice/router/internal/pool"
 	"sluice/router/listen"
@@ -14,6 +16,16 @@ import (
 // maxClientName is the length in bytes above which a client's name is hashed for the
 // container-id of its dedicated connection: an open may be limited to 512 bytes (§2.4.1).
 const maxClientName = 100
+
+// announcesClose reports whether a broker's open only precedes the close with which it refuses or
+// redirects the connection. No link may be routed there.
+func announcesClose(open *frames.Open) bool {
+	d := encoding.NewDecoder(open.Properties)
+	v, _ := d.Any()
+	properties, _ := v.(encoding.Map)
+	failed, _ := properties.Get("amqp:connection-establishment-failed")
+	return failed == true
+}
 
 // brokerUp activates the link routes and auto-links of a broker whose primary connection is open.
 func (s *Server) brokerUp(p *pool.Pool, c *containers.Container, dial pool.Dial) {
@@ -34,16 +46,18 @@ func (s *Server) dialPooled(life context.Context, cn *connector, at listen.Place
 			id = fmt.Sprintf("%s/%x", s.cfg.ID, sha256.Sum256([]byte(client)))
 		case client != "":
 			id = s.cfg.ID + "/" + client
-		case cn.uniqueIDs.Load():
+		case cn.pool.UniqueIDs.Load():
 			id += "/" + rand.Text()
 		}
-		peer, err := cn.Dial(ctx, at)
-		if err != nil {
-			return err
-		}
-		err = s.serveOutgoing(ctx, cn, &connection{pooled: true, onContainer: opened}, id, at, peer, nil)
+		err := cn.Follow(at, func(at listen.Place) error {
+			peer, err := cn.Dial(ctx, at)
+			if err != nil {
+				return err
+			}
+			return s.serveOutgoing(ctx, cn, &connection{pooled: true, onContainer: opened}, id, at, peer, nil)
+		})
 		if client == "" && idTaken(err) {
-			cn.uniqueIDs.Store(true)
+			cn.pool.UniqueIDs.Store(true)
 		}
 		return err
 	}

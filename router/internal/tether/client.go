@@ -3,6 +3,7 @@ package tether
 import (
 	"context"
 	"crypto/rand"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,14 +17,30 @@ type Client struct {
 	ID   string // empty if a router on the path does not pass it on
 	Name string // container-id and user, which need not be unique
 
-	conn *transport.Conn // to the client, or to the previous router
-	life context.Context // of a local client; nil otherwise
-	end  context.CancelFunc
+	conn    *transport.Conn    // to the client, or to the previous router
+	session *transport.Session // of the link from the previous router
+	life    context.Context    // of a local client; nil otherwise
+	end     context.CancelFunc
 }
+
+// jmsPrefix begins the ID of a JMS client.
+const jmsPrefix = "jms-"
+
+// IsJMS reports whether the peer follows the AMQP JMS mapping, which has it ask to be the sole
+// connection of its container. Such a client recovers from a lost connection, but never from a detach.
+func IsJMS(conn *transport.Conn) bool {
+	return slices.Contains(conn.Remote().DesiredCapabilities, "sole-connection-for-container")
+}
+
+// IsJMS is the function IsJMS for the client's own connection. It is false for nil.
+func (c *Client) IsJMS() bool { return c != nil && strings.HasPrefix(c.ID, jmsPrefix) }
 
 // Local returns the client of a connection to this router. Call Close when that has ended.
 func Local(conn *transport.Conn, name string) *Client {
 	c := &Client{ID: rand.Text() + ":" + strconv.Itoa(len(name)), Name: name, conn: conn}
+	if IsJMS(conn) {
+		c.ID = jmsPrefix + c.ID
+	}
 	c.life, c.end = context.WithCancel(context.Background())
 	context.AfterFunc(c.life, func() {
 		open := false
@@ -37,13 +54,14 @@ func Local(conn *transport.Conn, name string) *Client {
 }
 
 // Remote returns the client of a link that another router attaches.
-func Remote(conn *transport.Conn, a *frames.Attach, name string) *Client {
+func Remote(s *transport.Session, a *frames.Attach, name string) *Client {
+	conn := s.Conn()
 	id, _ := get(conn, a.DesiredCapabilities, capClient)
 	_, length, _ := strings.Cut(id, ":")
 	if n, err := strconv.Atoi(length); err == nil && n >= 0 && n < len(name) {
 		name = name[:n]
 	}
-	return &Client{ID: id, Name: name, conn: conn}
+	return &Client{ID: id, Name: name, conn: conn, session: s}
 }
 
 // Close disconnects a local client and ends all that is tied to it, without blocking. It returns

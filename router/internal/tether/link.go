@@ -17,12 +17,12 @@ type link struct {
 	end  context.CancelFunc
 }
 
-// attach attaches a tether to the previous router, in a session of its own.
+// attach attaches a tether to the previous router, in a session of its own. At the connection's
+// limit it joins the session of the routed link, which is the client's too and then outlasts that link.
 func (c *Client) attach(l *link) {
 	s, err := c.conn.Begin()
 	if err != nil {
-		l.end()
-		return
+		s = c.session
 	}
 	a := qd.Attach(amqp.RoleSender, "", "")
 	a.DesiredCapabilities = []amqp.Symbol{amqp.Symbol(capTether + c.ID)}

@@ -18,15 +18,15 @@ const (
 	capDedicated = "sluice.dedicated"
 )
 
-// negotiated reports whether both ends offer Capability. This end does so only to routers.
-func negotiated(c *transport.Conn) bool {
+// Negotiated reports whether both ends offer Capability. This end does so only to routers.
+func Negotiated(c *transport.Conn) bool {
 	return slices.Contains(c.Config().OfferedCapabilities, Capability) && slices.Contains(c.Remote().OfferedCapabilities, Capability)
 }
 
 // get returns the rest of the capability with a prefix, from a list received on c.
 func get(c *transport.Conn, list []amqp.Symbol, prefix string) (string, bool) {
 	for _, s := range list {
-		if rest, ok := strings.CutPrefix(string(s), prefix); ok && negotiated(c) {
+		if rest, ok := strings.CutPrefix(string(s), prefix); ok && Negotiated(c) {
 			return rest, true
 		}
 	}
@@ -46,7 +46,7 @@ func without(list []amqp.Symbol) (rest []amqp.Symbol) {
 // MarkRequest prepares the attach of a client's link for the connection next, under its lock.
 func MarkRequest(next *transport.Conn, a *frames.Attach, c *Client) {
 	a.DesiredCapabilities = without(a.DesiredCapabilities)
-	if c != nil && c.ID != "" && negotiated(next) {
+	if c != nil && c.ID != "" && Negotiated(next) {
 		a.DesiredCapabilities = append(a.DesiredCapabilities, amqp.Symbol(capClient+c.ID))
 	}
 }
@@ -54,7 +54,7 @@ func MarkRequest(next *transport.Conn, a *frames.Attach, c *Client) {
 // MarkAnswer prepares the answer to a routed link for the connection to, under its lock.
 func MarkAnswer(to *transport.Conn, a *frames.Attach, dedicated bool) {
 	a.OfferedCapabilities = without(a.OfferedCapabilities)
-	if dedicated && negotiated(to) {
+	if dedicated && Negotiated(to) {
 		a.OfferedCapabilities = append(a.OfferedCapabilities, capDedicated)
 	}
 }

@@ -204,6 +204,7 @@ connector:
   maxLinks: []
   trace: []
   connectionPerClient: []
+  followRedirects: []
   allowInsecure: []
   proxyProfile: []
   websocket: []

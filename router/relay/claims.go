@@ -1,0 +1,146 @@
+package relay
+
+import (
+	"slices"
+
+	"sluice/amqp"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/internal/lock"
+)
+
+// A Conflict says what a link does when another one uses its name at the next hop. With all but
+// Rename the name is that of a durable terminus, so the link first waits for one that is detaching.
+type Conflict uint8
+
+const (
+	// Rename attaches the link under its alias.
+	Rename Conflict = iota
+	// Join does the same for a subscription that many clients share.
+	Join
+	// Replace detaches the other link: a client has come back before the router has noticed that
+	// it had gone (§2.6.1).
+	Replace
+	// Refuse leaves the name to the other link: a JMS client ID is for one connection at a time.
+	Refuse
+)
+
+// Claims are the names of durable links. A name is claimed from before the attach until the next
+// hop has answered the detach, on all connections to one broker. The zero value is empty, and it
+// is safe for concurrent use.
+type Claims struct {
+	mu   lock.Mutex[Claims] // guards held, and the waiting of each claim
+	held map[claimKey]*claim
+}
+
+type claimKey struct {
+	at   any // the pool, or the connection if it has none
+	name string
+	role amqp.Role
+}
+
+type claim struct {
+	key     claimKey
+	holder  *end
+	waiting []*end
+}
+
+// acquire claims a name for e. If another end has it, e waits for that one, which is returned.
+func (cs *Claims) acquire(key claimKey, e *end) (rival *end) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if c := cs.held[key]; c != nil {
+		c.waiting = append(c.waiting, e)
+		return c.holder
+	}
+	if cs.held == nil {
+		cs.held = make(map[claimKey]*claim)
+	}
+	e.claim = &claim{key: key, holder: e}
+	cs.held[key] = e.claim
+	return nil
+}
+
+// release frees a name, and returns the ends that have waited for it.
+func (cs *Claims) release(c *claim) []*end {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	delete(cs.held, c.key)
+	return c.waiting
+}
+
+// dismiss stops e from waiting for a name.
+func (cs *Claims) dismiss(c *claim, e *end) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	c.waiting = slices.DeleteFunc(c.waiting, func(o *end) bool { return o == e })
+}
+
+// claimName reports whether the far end may attach now. Otherwise it gets postAttach when the name
+// is free, or postNameInUse.
+func (e *end) claimName() bool {
+	q := &e.relay.request
+	// On a connection of the client's own, the broker decides about a takeover.
+	if q.Conflict == Rename || q.Conflict == Replace && e.relay.dedicated {
+		return true
+	}
+	key := claimKey{e.conn, q.Forward.Name, q.Forward.Role}
+	if q.Pool != nil {
+		key.at = q.Pool
+	}
+	rival := q.Claims.acquire(key, e)
+	if rival != nil {
+		e.conn.Tell(rival.conn, transport.Post{To: &contest{rival, e}})
+	}
+	return rival == nil
+}
+
+// A contest is posted to the holder of a name that another end waits for.
+type contest struct{ holder, newcomer *end }
+
+// HandlePost implements transport.PostHandler.
+func (c *contest) HandlePost(*transport.Post) {
+	switch q := &c.newcomer.relay.request; {
+	case c.holder.state == ended: // it has released the name, or will
+	case q.Conflict == Replace:
+		c.holder.giveWay()
+	default:
+		q.Claims.dismiss(c.holder.claim, c.newcomer)
+		c.holder.conn.Tell(c.newcomer.conn, transport.Post{To: c.newcomer.post, Kind: postNameInUse})
+	}
+}
+
+// nameInUse handles postNameInUse.
+func (e *end) nameInUse() {
+	if e.relay.request.Conflict == Join {
+		e.conn.InTurn(e.other.conn, e.open)
+		return
+	}
+	e.fail(amqp.Errorf(amqp.CondResourceLocked,
+		"another connection with the same client ID is using this durable subscription; close it, or give each connection its own client ID"))
+}
+
+// giveWay detaches the link at the next hop, where the terminus stays, for another link of its name.
+func (e *end) giveWay() {
+	if e.state == ended {
+		return
+	}
+	e.cause.Err = amqp.Errorf(amqp.CondStolen, "another link with the same name has replaced this link")
+	if e.ep == nil {
+		e.leave(false)
+		return
+	}
+	e.detachAndWait(false, nil, func(transport.CloseCause) {})
+}
+
+// releaseName lets the ends that wait for the name of e try again.
+func (e *end) releaseName() {
+	if e.claim == nil {
+		return
+	}
+	for _, next := range e.relay.request.Claims.release(e.claim) {
+		next.conn.Post(transport.Post{To: next.post, Kind: postAttach})
+		links.Kick(next.conn)
+	}
+	e.claim = nil
+}

@@ -1,0 +1,61 @@
+package relay
+
+import (
+	"sluice/amqp"
+	"sluice/amqp/transport"
+)
+
+// A client that has closed a consumer may count on the broker having let go of it: it reopens the
+// subscription, or polls the queue again. And only the broker's detach says whether an unsubscribe
+// has worked. So for durable links and JMS consumers, the far end waits for that detach, and a
+// receiving client's detach is answered only then. The far end's deadline bounds both.
+
+// confirms reports whether the far end waits for the answer to its detach.
+func (r *Relay) confirms() bool {
+	q := &r.request
+	return q.Conflict != Rename || q.Attach.Role == amqp.RoleReceiver && q.Client.IsJMS()
+}
+
+// DefersDetach implements transport.Deferring. A sending client is answered at once, because its
+// detach follows messages that may wait for the broker indefinitely.
+func (s *Sender) DefersDetach() bool {
+	s.detaching = !s.Far() && s.state == joined && s.relay.confirms()
+	return s.detaching
+}
+
+// detach detaches the link because the other end has ended.
+func (e *end) detach(closed bool, err *amqp.Error) {
+	if e.ep == nil || !e.Far() || !e.relay.confirms() {
+		if e.ep != nil {
+			e.ep.Detach(closed, err)
+		}
+		e.freeSession()
+		return
+	}
+	e.detachAndWait(closed, err, func(why transport.CloseCause) {
+		if e.err = why.Err; !e.conn.Opened() {
+			e.err = errLost()
+		}
+		e.tell(postEnded)
+	})
+}
+
+// detachAndWait detaches the far end, which keeps its session and its name until the answer.
+func (e *end) detachAndWait(closed bool, err *amqp.Error, done func(transport.CloseCause)) {
+	e.detaching = true
+	e.ep.DetachAndWait(closed, err, func(why transport.CloseCause) {
+		e.detaching = false
+		e.freeSession()
+		done(why)
+	})
+}
+
+// answerDetach answers a deferred detach of the client, now that the far end has ended.
+func (e *end) answerDetach() {
+	if e.Far() || !e.detaching {
+		return
+	}
+	if e.detaching = false; !e.disconnects() {
+		e.ep.AnswerDetach(e.other.err)
+	}
+}

@@ -1,0 +1,101 @@
+package relay
+
+import (
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/buffers"
+)
+
+// A Lookup asks the broker for a durable subscription before the link is attached, by attaching a
+// receiver without a source and detaching it without closing.
+type Lookup struct {
+	Name         string
+	Capabilities []amqp.Symbol // desired
+	// Then gets the source of the subscription, or nil if there is none. It may change the names
+	// in the request, or refuse the link.
+	Then func(q *Request, found *messaging.Source) *amqp.Error
+}
+
+// lookUp runs the Lookup of the request, and then opens the link.
+func (e *end) lookUp() {
+	l := &lookupLink{far: e, Lookup: e.relay.request.Lookup}
+	e.relay.request.Lookup = nil
+	if inUse, ok := e.conn.Named(l.Name, amqp.RoleReceiver).(*Receiver); ok {
+		l.found = inUse.Wanted().Source
+		l.finish(nil)
+		return
+	}
+	s, err := e.conn.Begin()
+	if err == nil {
+		l.session = s
+		_, err = s.Attach(l, &frames.Attach{
+			Name: l.Name, Role: amqp.RoleReceiver, Target: messaging.TargetField{Target: new(messaging.Target)}, DesiredCapabilities: l.Capabilities,
+		})
+	}
+	if err != nil {
+		l.finish(errorOf(err))
+	}
+}
+
+// A lookupLink is the link of a Lookup. It grants no credit.
+type lookupLink struct {
+	*Lookup
+	far     *end
+	session *transport.Session // nil if none was begun
+	ep      *transport.Endpoint
+	found   *messaging.Source
+	err     *amqp.Error
+}
+
+func (l *lookupLink) Answered(a *frames.Attach) {
+	l.found = a.Source
+	l.ep.DetachAndWait(false, nil, func(why transport.CloseCause) { l.finish(why.Err) })
+}
+
+func (l *lookupLink) Refused(why transport.CloseCause) {
+	if why.Err.Condition != amqp.CondNotFound {
+		l.err = why.Err
+	}
+}
+
+func (l *lookupLink) Gone(bool) {
+	if l.found == nil {
+		l.finish(l.err)
+	}
+}
+
+func (l *lookupLink) finish(err *amqp.Error) {
+	if l.session != nil {
+		l.session.End(nil)
+	}
+	e := l.far
+	if err == nil && e.conn.Opened() {
+		err = l.Then(&e.relay.request, l.found)
+	}
+	if err != nil {
+		e.fail(err)
+		return
+	}
+	e.open()
+}
+
+func (l *lookupLink) Bind(ep *transport.Endpoint) { l.ep = ep }
+func (l *lookupLink) Flow(*frames.Flow) error     { return nil }
+func (l *lookupLink) FlowState(*frames.Flow)      {}
+
+func (l *lookupLink) Transfer(_ *frames.Transfer, payload buffers.Slice) error {
+	payload.Release() // unreachable: the link is detached as soon as it is attached
+	return nil
+}
+
+// refusesCredit detaches a link that may only look its subscription up, if the client asks for messages.
+func (s *Sender) refusesCredit(f *frames.Flow) bool {
+	if !s.relay.request.LookupOnly || f.LinkCredit == 0 {
+		return false
+	}
+	s.ep.Detach(false, amqp.Errorf(amqp.CondUnauthorizedAccess,
+		"the policy cannot check a link without a source; to receive from the subscription, set its address in the source"))
+	return true
+}

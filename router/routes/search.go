@@ -1,0 +1,149 @@
+package routes
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/transport"
+	"sluice/router/address"
+	"sluice/router/internal/tether"
+	"sluice/router/qd"
+	"sluice/router/relay"
+)
+
+// A JMS client unsubscribes with a link that has the subscription's name and no source, so no
+// address selects a route. Instead the brokers of all outbound routes are asked in turn. An edge
+// router leaves those beyond its uplink to the interior router, which sends the link to each router
+// that has some, with that router's ID in a capability.
+
+const capSearchAt = "sluice.search:"
+
+// A search is a link without a source on its way from broker to broker.
+type search struct {
+	table   *Table
+	client  *Client
+	attach  Attach
+	pending []candidate
+
+	asked   bool        // a broker has answered that it has no such subscription
+	outage  *amqp.Error // why a broker could not be asked
+	refusal *amqp.Error // the first one that says more
+}
+
+// A candidate is a broker, or a router that leads to some.
+type candidate struct {
+	destination
+	pattern address.Pattern
+}
+
+// search routes a link without a source, and reports whether there is anybody to ask.
+func (t *Table) search(c *Client, a Attach) bool {
+	if !t.Resumable {
+		return false
+	}
+	attach, at := *a.Attach, ""
+	attach.DesiredCapabilities = slices.DeleteFunc(slices.Clone(attach.DesiredCapabilities), func(s amqp.Symbol) bool {
+		id, is := strings.CutPrefix(string(s), capSearchAt)
+		if is && c.Router {
+			at = id
+		}
+		return is
+	})
+	a.Attach = &attach
+	s := &search{table: t, client: c, attach: a}
+	s.collect(at)
+	if beyond, ok := t.Beyond.(interface{ Conn() *transport.Conn }); ok && !c.Router {
+		if up := beyond.Conn(); up != nil && tether.Negotiated(up) {
+			s.pending, s.outage = append(s.pending, candidate{destination: destination{conn: up, router: "uplink"}}), nil
+		}
+	}
+	if !c.Router && len(s.pending) == 0 && s.outage == nil {
+		return false
+	}
+	s.next()
+	return true
+}
+
+// collect finds the candidates of the router with the ID at, or of all routers if that is empty.
+func (s *search) collect(at string) {
+	t, from := s.table, s.attach.Endpoint.Conn()
+	seen := make(map[destination]bool)
+	// Otherwise this router answers only for its own brokers, and the one that asks knows the rest.
+	complete := !s.client.Router || at == "" && !t.Self.Edge
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.trees[Out].All(func(pattern address.Pattern, p *place) bool {
+		served := len(p.here) > 0
+		for _, d := range slices.Concat(p.here, p.there) {
+			via := t.way(d, from)
+			served = served || via != nil
+			key := destination{conn: d.conn, router: d.router}
+			if via == nil || seen[key] || at != "" && at != cmp.Or(d.router, t.Self.ID) {
+				continue
+			}
+			if seen[key] = true; d.far() && tether.Negotiated(via) || !d.far() && keepsSubscriptions(via) {
+				d.via = via
+				s.pending = append(s.pending, candidate{d, pattern})
+			}
+		}
+		if !served && complete {
+			s.outage = amqp.Errorf(relay.CondLost, "no broker is connected for the link route %q", pattern.String())
+		}
+		return true
+	})
+	if at != "" && at != t.Self.ID && len(s.pending) == 0 {
+		s.outage = amqp.Errorf(relay.CondLost, "the router %.256q cannot be reached", at)
+	}
+}
+
+// next asks the next candidate, or answers the client if none is left.
+func (s *search) next() {
+	if len(s.pending) == 0 {
+		s.attach.Answer(nil, nil, s.failure())
+		return
+	}
+	to := s.pending[0]
+	s.pending = s.pending[1:]
+	a, attach := s.attach, *s.attach.Attach
+	if to.conn == nil { // another interior router
+		attach.DesiredCapabilities = append(slices.Clip(attach.DesiredCapabilities), amqp.Symbol(capSearchAt+to.router))
+	}
+	a.Attach, a.Answer = &attach, s.answered
+	s.table.begin(s.client, a, Out, to.destination, to.hop(), "", to.pattern)
+}
+
+func (s *search) answered(l transport.Link, reply *frames.Attach, err *amqp.Error) {
+	switch {
+	case err == nil:
+		s.attach.Answer(l, reply, nil)
+		return
+	case err.Condition == amqp.CondNotFound:
+		s.asked = true
+	case err.Condition == relay.CondLost:
+		s.outage = err
+	case err.Condition == qd.CondNoRoute: // waiting would not help if that is all that the router knows to say
+		s.refusal = cmp.Or(s.refusal, amqp.Errorf(amqp.CondPreconditionFailed,
+			"a router could not ask its broker for the durable subscription; check that it is connected, and upgrade all routers between client and broker"))
+	default:
+		s.refusal = cmp.Or(s.refusal, err)
+	}
+	s.next()
+}
+
+// failure is the answer when no broker has the subscription. One broker's outage does not hold up
+// a client that may have nothing to do with it.
+func (s *search) failure() *amqp.Error {
+	name := s.client.ownName(s.attach.Name)
+	switch {
+	case s.refusal != nil:
+		return s.refusal
+	case s.outage == nil:
+		return amqp.Errorf(amqp.CondNotFound, "no broker has the durable subscription %.256q", name)
+	case s.asked:
+		return amqp.Errorf(amqp.CondPreconditionFailed, "the connected brokers have no durable subscription %.256q, but another might: %s", name, s.outage.Description)
+	}
+	return s.outage
+}

@@ -59,11 +59,12 @@ var differences = []difference{
 	{always,
 		"Queue browsers are refused, except on link routes. Qpid Dispatch let them consume messages.",
 		noSetting + "; use an ordinary receiver."},
-	{when(func(c *config.Config) bool {
-		return !slices.ContainsFunc(c.LinkRoutes, func(r config.LinkRoute) bool { return strings.HasPrefix(r.Text(), "$coordinator") })
-	}),
-		"Transactions without a broker are coordinated by the router, at least once and not durably; Qpid Dispatch refused them.",
+	{when(func(c *config.Config) bool { return !routesTransactions(c) }),
+		"Transactions without a $coordinator link route are local: at least once, and neither durable nor atomic across receivers. Qpid Dispatch refused them.",
 		"To refuse them, set localTransactions: no in the listener."},
+	{when(routesTransactions),
+		"A broker's transaction covers its link routes and waypoints. Work on other addresses completes after the commit, and a second broker is refused.",
+		noSetting + "; use one broker per transacted session."},
 	{always,
 		"Reusing a link name steals the first link, even from another session of the connection.",
 		noSetting + "; give each link its own name."},
@@ -90,6 +91,20 @@ var differences = []difference{
 	{when(func(c *config.Config) bool { return len(c.LinkRoutes) > 0 }),
 		"A connector may open several connections to its broker for link routes, and their transit messages do not count as ingress.",
 		noSetting + "; check the broker's connection limit."},
+	{when(func(c *config.Config) bool {
+		return c.Router.Mode == config.EdgeMode || routesReceivers(c) && acceptsEdges(c)
+	}),
+		"A durable subscription made through an edge router is named after the client; Qpid Dispatch named it after the edge router. It starts empty, and the old one keeps filling.",
+		noSetting + "; drain such subscriptions before the switch, and delete them at the broker afterwards."},
+	{both(when(mayRouteReceivers), listeners(authenticatesClients)),
+		"An authenticated client's durable subscription at a broker gets %USER appended to its name. It starts empty, and the old one keeps filling.",
+		noSetting + "; drain such subscriptions before the switch, and delete them at the broker afterwards."},
+	{when(mayRouteReceivers),
+		"On a link route to a JMS broker, new no-local subscriptions are refused. Qpid Dispatch dropped the messages of all its clients.",
+		"To allow them, set connectionPerClient: yes in the broker's connector, which renames durable subscriptions."},
+	{when(func(c *config.Config) bool { return len(c.LinkRoutes) > 0 }),
+		"A JMS client that loses a routed link is disconnected, so that its failover recovers. Qpid Dispatch only detached the link.",
+		noSetting + "; give such clients a failover: URL."},
 	{meshed,
 		"A burst on a balanced address goes to local receivers with credit first, instead of being split by cost.",
 		noSetting + "; less prefetch spreads the work more evenly."},
@@ -180,6 +195,28 @@ var (
 )
 
 func hasPolicy(c *config.Config) bool { return c.Policy.Enabled }
+
+func routesTransactions(c *config.Config) bool {
+	return slices.ContainsFunc(c.LinkRoutes, func(r config.LinkRoute) bool { return strings.HasPrefix(r.Text(), "$coordinator") })
+}
+
+func routesReceivers(c *config.Config) bool {
+	return slices.ContainsFunc(c.LinkRoutes, func(r config.LinkRoute) bool { return r.Direction == "out" })
+}
+
+// mayRouteReceivers includes the routes that a router can learn from others.
+func mayRouteReceivers(c *config.Config) bool {
+	return routesReceivers(c) || c.Router.Mode != config.Standalone
+}
+
+func acceptsEdges(c *config.Config) bool {
+	return slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return l.Role == config.RoleEdge })
+}
+
+// authenticatesClients includes listeners at which a login is optional.
+func authenticatesClients(l *config.Listener) bool {
+	return carriesClients(l) && (l.AuthenticatePeer || !slices.Equal(l.SASLMechanisms, []string{"ANONYMOUS"}))
+}
 
 func carriesClients(l *config.Listener) bool {
 	return !l.Role.BetweenRouters() && (!l.HTTP || l.WebSockets)

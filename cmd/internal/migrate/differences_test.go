@@ -24,13 +24,21 @@ func TestDifferences(t *testing.T) {
 		policy = "policy: {enableVhostPolicy: true}\n"
 		group  = policy + "vhost: {hostname: h, groups: {g: {users: u, remoteHosts: '*', %}}}\n"
 		route  = "linkRoute: {prefix: $coordinator, containerId: b, direction: in}\n"
+		out    = "linkRoute: {prefix: news, containerId: b, direction: out}\n"
 	)
 	for _, c := range []struct{ want, text, meets, avoids string }{
 		{"multicastPatienceSeconds", "address: {prefix: a, distribution: multicast, %}", "", "multicastPatienceSeconds: 1"},
 		{"multicastPatienceSeconds", "router: {%}", "defaultDistribution: multicast", ""},
 		{"multicastPatienceSeconds", "%", "exchange: {name: e, address: e}", "router: {}"},
 		{"ignoreSelectors: yes", "router: {%}", "", "ignoreSelectors: yes"},
-		{"Transactions", "%", "router: {}", route},
+		{"localTransactions: no", "%", "router: {}", route},
+		{"link routes and waypoints", "%", route, "router: {}"},
+		{"after the edge router", "router: {id: A, %}", "mode: edge", "mode: interior"},
+		{"after the edge router", "router: {id: A, mode: interior}\nlistener: {role: edge}\n%", out, route},
+		{"%USER", out + "listener: {%}", "", "saslMechanisms: ANONYMOUS"},
+		{"%USER", "listener: {}\n%", "router: {id: A, mode: interior}", route},
+		{"no-local", "%", out, route},
+		{"failover: URL", "%", route, "router: {}"},
 		{"maxSessions: 32768", "listener: {%}", "", "maxSessions: 32768"},
 		{"maxLinks", "listener: {%}", "", "maxLinks: 100000"},
 		{"initialHandshakeTimeoutSeconds", "listener: {%}", "", "initialHandshakeTimeoutSeconds: 60"},

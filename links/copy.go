@@ -136,6 +136,9 @@ func (c *Copy) end(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryS
 			j.forget(c)
 		}
 		c.leaveOutlet(by, e, was)
+		if outcome != nil && c.d.posting != nil {
+			c.d.posting.Judge(*outcome)
+		}
 		if e == receiverLost {
 			c.countBranchLoss()
 		}

@@ -15,6 +15,9 @@ func (c *Copy) Link() transport.Link { return c.to }
 
 // Disposed implements transport.Unsettled: a disposition of the receiver.
 func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
+	if c.d.posting != nil {
+		return c.disposedPosting(p)
+	}
 	if c.to.peer.transactional(&p.State) {
 		return c.disposedInTransaction(p)
 	}
@@ -153,7 +156,7 @@ func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 	if c.keptForRefusal() || c.delegated() {
 		return // the subscription needs the outcome
 	}
-	if c.to.info.OnBehalfOf != nil && c.told == 0 {
+	if c.to.Client() != nil && c.told == 0 {
 		return // the link must not end before the message has arrived
 	}
 	if j := c.to.journal; j != nil && (j.records[c] != nil || c.state == copyBegun) {

@@ -24,9 +24,6 @@ type Info struct {
 	Past *Totals
 	// Hint is nil unless the attach suggests a mistake that the other fields do not show.
 	Hint *Hint
-	// OnBehalfOf is the client whose anonymous messages the link carries over a link route; nil for other links.
-	// Such a link sends pre-settled messages unsettled, so that their fate is known when it ends.
-	OnBehalfOf any
 }
 
 // A Hint is what management needs to point out a likely mistake in the source of a link.

@@ -19,11 +19,11 @@ type Delivery struct {
 	// Set by the Receiver before the delivery is forwarded; constant then.
 	from    *Receiver
 	session *transport.Session
-	id      amqp.DeliveryNumber // incoming delivery-id, of the first message
-	Arrived int64               // clock.Now
+	Arrived int64 // clock.Now
 	envelope
-	Provenance      // but for HopReturned, which changes with returned
-	whole      bool // arrived in one frame
+	Provenance                     // but for HopReturned, which changes with returned
+	id         amqp.DeliveryNumber // incoming delivery-id, of the first message
+	whole      bool                // arrived in one frame
 	// presettled says whether the sender has sent the message settled.
 	presettled presettled
 	onCredit   bool                     // this router has given credit for it
@@ -31,6 +31,7 @@ type Delivery struct {
 	refusal    *messaging.DeliveryState // the outcome, if this router has aborted it; set before Content.Abort
 
 	reached map[string]struct{} // see Reach; in common with branches
+	posting *posting            // nil for nearly all
 	trail   *Trail              // of a message whose way is recorded; nil for nearly all
 
 	// failures counts earlier attempts that failed, for the header's delivery-count. It
@@ -134,6 +135,10 @@ func (d *Delivery) Release() {
 	if d.trail != nil {
 		d.endTrail()
 	}
+	if d.posting != nil {
+		d.posting.End()
+		d.posting = nil
+	}
 	d.Content.Discard()
 	if n := d.uncount(); n != 0 {
 		d.from.countDeparted(nil, 0, n)
@@ -222,6 +227,9 @@ func (d *Delivery) DropBy(by *transport.Conn, state messaging.DeliveryState) {
 	if d.Shares() > 0 {
 		d.DropShare(by, 0, state)
 		return
+	}
+	if d.posting != nil {
+		state = d.posting.Judge(state)
 	}
 	d.part.begin(by)
 	n := d.n - d.taken

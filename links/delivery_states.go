@@ -247,6 +247,9 @@ func (d *Delivery) resolve(by *transport.Conn, at, n int32, settled bool, state 
 	if state.Kind != messaging.StateAccepted {
 		state = d.reportLoss(state)
 	}
+	if d.posting != nil {
+		state = d.posting.State(state)
+	}
 	switch {
 	case d.Settled():
 	case d.parent != nil:

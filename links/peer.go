@@ -58,6 +58,7 @@ type Peer struct {
 
 	ordering *ordering     // nil until it is needed
 	feeds    *summaryFeeds // likewise
+	heads    *heads        // nil until one is kept
 	fence    *fence        // of a client; nil before its first subscription
 }
 

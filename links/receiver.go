@@ -197,6 +197,7 @@ func (r *Receiver) Gone(closed bool) {
 	r.watch.leaving()
 	defer r.watch.ended()
 	if r.inTransaction {
+		r.dropHead()
 		r.peer.Transactions.Interrupted(r)
 	}
 	r.withhold()

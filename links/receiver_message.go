@@ -61,6 +61,9 @@ func (r *Receiver) pull(f *waitingFrame) error {
 	}
 	if f.aborted {
 		f.payload.Release()
+		if d.posting != nil { // the client has withdrawn it, which does not fail its transaction
+			d.posting.Judge(messaging.Accepted)
+		}
 		r.abort()
 		return nil
 	}
@@ -112,7 +115,7 @@ func (r *Receiver) pull(f *waitingFrame) error {
 
 // begin starts a delivery with its first frame.
 func (r *Receiver) begin(f *waitingFrame) error {
-	if f.state == messaging.StateTransactional {
+	if f.state == messaging.StateTransactional && f.posting == nil {
 		return &transport.LinkError{Wire: errTransactional()}
 	}
 	refs := int32(1) // for whoever forwards it
@@ -124,7 +127,7 @@ func (r *Receiver) begin(f *waitingFrame) error {
 	}
 	d := newDelivery(r, f.id, f.settled, refs)
 	d.whole = f.last()
-	d.format = f.format
+	d.format, d.posting = f.format, f.posting
 	d.Arrived = r.Conn().Now
 	r.Conn().LastDelivery = d.Arrived
 	d.Side = r.peer.Side

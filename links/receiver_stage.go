@@ -21,6 +21,7 @@ type waitingFrame struct {
 	aborted bool
 	first   bool // of its delivery
 	payload buffers.Slice
+	posting *posting      // of a first frame; nil for most (posting.go)
 	awaits  *confirmation // of a first frame; nil for most (fence.go)
 }
 
@@ -56,8 +57,16 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 	}
 	r.credit.TimeArrival(r.Conn())
 	if r.inTransaction || first && r.peer.transactional(&t.State) {
-		return r.holdTransactional(t, payload)
+		if r.anonymous {
+			return r.sortTransactional(t, payload, first)
+		}
+		return r.holdTransactional(t, payload, first)
 	}
+	return r.stage(t, payload, first, nil)
+}
+
+// stage pulls a frame, or has it wait.
+func (r *Receiver) stage(t *frames.Transfer, payload buffers.Slice, first bool, posting *posting) error {
 	f := waitingFrame{
 		id:      t.DeliveryID,
 		format:  t.MessageFormat,
@@ -67,6 +76,7 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 		aborted: t.Aborted,
 		first:   first,
 		payload: payload,
+		posting: posting,
 	}
 	if first && r.peer.fence.active() {
 		r.awaitConfirmation(&f)
@@ -183,7 +193,10 @@ func (r *Receiver) nextWaiting() waitingFrame {
 // dropWaiting gives up the frames in stage one.
 func (r *Receiver) dropWaiting() {
 	for len(r.backlog) > 0 {
-		r.nextWaiting().payload.Release()
+		f := r.nextWaiting()
+		if f.payload.Release(); f.posting != nil {
+			f.posting.End()
+		}
 		r.Session().Pulled(1)
 	}
 	r.backlog = nil

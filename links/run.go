@@ -62,7 +62,9 @@ func (r *Receiver) begins(d *Delivery) {
 }
 
 // batchable reports whether the messages of d may be in a run.
-func (d *Delivery) batchable() bool { return d.whole && d.trail == nil && d.Largest() < runBelow }
+func (d *Delivery) batchable() bool {
+	return d.whole && d.trail == nil && d.posting == nil && d.Largest() < runBelow
+}
 
 // joins adds the message of one frame to the run that is arriving. It returns false if there is
 // none, or if the message is not like the others.

@@ -46,7 +46,7 @@ func (s *Sender) WriteTransfers(o *transport.Output, room int) (again bool) {
 				s.tryDrain()
 				return false
 			}
-			if s.current = c; c.d.whole && c.d.Largest() <= int64(s.fits) && s.journal == nil {
+			if s.current = c; c.d.whole && c.d.Largest() <= int64(s.fits) && s.journal == nil && c.d.posting == nil {
 				room -= s.writeWhole(o, c)
 				continue
 			}
@@ -146,7 +146,7 @@ func transferOf(s *Sender, format uint32) frames.Transfer {
 // usable drops a copy that has become pointless before it was begun.
 func (s *Sender) usable(c *Copy) bool {
 	d := c.d
-	if d.whole && d.Deadline == 0 {
+	if d.whole && d.Deadline == 0 && d.posting == nil {
 		return true
 	}
 	var state messaging.DeliveryState
@@ -156,6 +156,8 @@ func (s *Sender) usable(c *Copy) bool {
 		state = d.Expired()
 	case d.Content.Aborted():
 		state = d.GivenUp()
+	case d.posting != nil && d.posting.Void():
+		state = messaging.Accepted // as if the broker had taken it before the rollback
 	default:
 		return true
 	}
@@ -249,8 +251,8 @@ func (s *Sender) settlement(t *frames.Transfer, c *Copy) {
 	if j := s.journal; j != nil && (c.state != copyBound || !j.full()) {
 		return // the journal needs the outcome
 	}
-	if s.info.OnBehalfOf != nil {
-		t.Settled = c.state == copyBound && d.presettled != 0 && !s.confirms()
+	if s.Client() != nil {
+		t.Settled = c.state == copyBound && d.presettled != 0 && d.posting == nil && !s.confirms()
 		return
 	}
 	confirmed := s.peer.Sure && (s.way != nil || c.delegated())
@@ -267,7 +269,7 @@ func (s *Sender) settlement(t *frames.Transfer, c *Copy) {
 // maxUnconfirmed is the most messages of a link that may be without an outcome when a pre-settled one is sent unsettled.
 const maxUnconfirmed = 1 << 16
 
-// confirms reports whether there is room to wait for the outcome of a pre-settled message (Info.OnBehalfOf).
+// confirms reports whether there is room to wait for the outcome of a pre-settled message (Watch.Client).
 func (s *Sender) confirms() bool {
 	return int32(uint32(s.Counters.Deliveries)-s.outlet.Done()) < maxUnconfirmed
 }
@@ -308,6 +310,9 @@ func (s *Sender) write(o *transport.Output, c *Copy) (n int, done bool) {
 		t.HasDeliveryTag, t.DeliveryTag = true, s.tags.next(1)
 		t.HasMessageFormat, t.MessageFormat = true, d.format
 		t.HasDeliveryID = true
+	}
+	if d.posting != nil { // §4.4.1: in each frame
+		t.State = d.posting.TransferState()
 	}
 	// The overhead depends on which fields are there, not on their values.
 	size := s.Session().Room(t)

@@ -22,10 +22,10 @@ type Transactions interface {
 }
 
 // holdTransactional passes a frame of a transaction on. It never waits in stage one, so the discharge cannot overtake it.
-func (r *Receiver) holdTransactional(t *frames.Transfer, payload buffers.Slice) error {
+func (r *Receiver) holdTransactional(t *frames.Transfer, payload buffers.Slice, first bool) error {
 	defer payload.Release()
 	r.Session().Pulled(1)
-	if r.ep.FirstTransfer() {
+	if first {
 		r.Counters.Deliveries++
 		r.Conn().LastDelivery = r.Conn().Now
 	}

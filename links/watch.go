@@ -19,6 +19,9 @@ type Watch struct {
 	// Ended tells once that it has, and why. There is no error if the link has ended
 	// itself, and there may be none if the peer has detached it.
 	Ended func(transport.CloseCause)
+	// Client is the one whose anonymous messages a Sender carries over a link route; nil for other links.
+	// Such a link sends pre-settled messages unsettled, so that their fate is known when it ends.
+	Client any
 
 	cause transport.CloseCause
 }
@@ -69,4 +72,12 @@ func (s *Sender) Detached(why transport.CloseCause) {
 	s.retired = why.Remote && why.Err == nil && !s.Session().Ended()
 	s.crashed = !s.peer.Router && (why.Lost || why.Remote && why.Err != nil)
 	s.watch.because(why)
+}
+
+// Client is that of the link's Watch; nil if it has none.
+func (s *Sender) Client() any {
+	if s.watch == nil {
+		return nil
+	}
+	return s.watch.Client
 }

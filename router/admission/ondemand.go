@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"sluice/amqp/messaging"
 	"sluice/links"
 	"sluice/router/internal/ondemand"
 )
@@ -15,6 +16,9 @@ func (c *Client) routing(plain links.Forwarder, of *Connection) links.Forwarder 
 		c.onDemand = ondemand.New(ondemand.Options{
 			Routes: c.router.Routes, Client: &c.routed, Table: c.router.Table, Treatment: c.router.Treatment, Budgets: c.budgets,
 			User: c.router.leftovers.Account(of.User), Refused: of.refused,
+			Hold: func(r *links.Receiver, state messaging.DeliveryState, message []byte) messaging.DeliveryState {
+				return c.transactions.plain.Hold(r, state, message)
+			},
 		})
 	}
 	return c.onDemand.Before(plain)

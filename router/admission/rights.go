@@ -70,6 +70,21 @@ func (g *guard) Forks(to []byte, phase byte) bool {
 	return ok && f.Forks(to, phase)
 }
 
+// Posting passes on the question of an anonymous link whether a message of a transaction is for a broker.
+func (g *guard) Posting(state messaging.DeliveryState, to []byte) links.Posting {
+	f, ok := g.Forwarder.(interface {
+		Posting(messaging.DeliveryState, []byte) links.Posting
+	})
+	if ok && g.of.Tenant != "" {
+		long, refusal := g.of.Tenant.long(string(to))
+		to, ok = []byte(long), refusal == nil
+	}
+	if !ok {
+		return nil
+	}
+	return f.Posting(state, to)
+}
+
 // astray refuses a message whose target its sender may not use, and gives all others the name that
 // their target has for everybody.
 func (g *guard) astray(r *links.Receiver, d *links.Delivery) bool {

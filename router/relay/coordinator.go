@@ -144,6 +144,9 @@ func (c *coordinator) discharge(t *txn, rollback bool) {
 	near := c.relay.near
 	t.discharged = true
 	t.rollback.Store(rollback)
+	if rollback {
+		t.record.Withdraw()
+	}
 	t.record.AfterPending(func() {
 		if rollback {
 			t.record.Rollback()

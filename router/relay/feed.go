@@ -24,6 +24,7 @@ func NewFeed(q Request, s *links.Sender) *Feed {
 	*r.near = end{relay: r, other: r.far, post: (*feedNear)(f), conn: q.Endpoint.Conn()}
 	*r.far = end{relay: r, other: r.near, post: (*feedFar)(f), link: s}
 	s.Watch(&links.Watch{
+		Client: q.Client,
 		Unused: func(a *frames.Attach) bool {
 			s.Join()
 			r.far.joins(a)
@@ -44,6 +45,9 @@ func (f *Feed) Begin() { f.relay.place() }
 
 // Close detaches the link. Answer is not called any more.
 func (f *Feed) Close() { f.relay.near.leave(true) }
+
+// Recall has the messages released that the link has not sent. It takes no others.
+func (f *Feed) Recall() { f.relay.near.tell(postDrained) }
 
 // feedNear is a Feed under the lock of the client's connection.
 type feedNear Feed
@@ -80,6 +84,8 @@ func (f *feedFar) HandlePost(p *transport.Post) {
 			far.attach()
 			far.ep = f.sender.Endpoint()
 		})
+	case postDrained:
+		f.sender.Leave()
 	case postEnded:
 		far.follow()
 	}

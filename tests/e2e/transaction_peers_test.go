@@ -51,6 +51,10 @@ func dischargeBody(id string, fail bool) []byte {
 
 // label is the name with which the payload of a test message begins.
 func label(payload []byte) string {
+	if m, err := messaging.DecodeMessage(payload); err == nil && m.Properties != nil { // of an anonymous link
+		body, _ := m.Body.(string)
+		return strings.TrimRight(body, ".")
+	}
 	name, _, _ := bytes.Cut(payload, []byte{0})
 	return string(name)
 }

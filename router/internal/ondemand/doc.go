@@ -12,10 +12,14 @@
 // A link ends only when all its messages have their outcomes, and pre-settled ones are sent unsettled for that. So
 // the next link to the address cannot overtake it, and a loss is counted.
 //
+// In a broker's transaction, a message for a link route or a waypoint goes the same way as a links.Posting, on a link in the
+// session of the coordinator. The discharge waits for its outcome.
+//
 //	forwarder.go  which messages of one anonymous link are routed
 //	links.go      the targets of a connection: how many have a link, and for how long
 //	target.go     one of them
 //	states.go     what can happen to it
+//	posting.go    messages in transactions
 //	remainder.go  what the user answers for when an anonymous link leaves
 //
 // Everything is guarded by the lock of the client's connection, also after that has closed.

@@ -2,7 +2,6 @@ package ondemand
 
 import (
 	"sluice/links"
-	"sluice/router/address"
 )
 
 // A forwarder sorts the messages of one anonymous link. It implements links.Forwarder.
@@ -30,7 +29,7 @@ func (f *forwarder) Join(r *links.Receiver) {
 
 // Forward implements links.Forwarder.
 func (f *forwarder) Forward(r *links.Receiver, batch []*links.Delivery) {
-	if f.of.finding > 0 || f.of.Routes.AnyInbound() {
+	if f.of.finding > 0 || f.of.unsorted > 0 || f.of.Routes.AnyInbound() {
 		batch = f.route(batch)
 	}
 	if len(batch) > 0 {
@@ -42,7 +41,7 @@ func (f *forwarder) Forward(r *links.Receiver, batch []*links.Delivery) {
 func (f *forwarder) route(batch []*links.Delivery) (plain []*links.Delivery) {
 	plain = batch[:0]
 	for i, d := range batch {
-		if d.Phase() != address.PhaseDefault || f.of.finding == 0 && !f.of.Routes.MayRoute(string(d.To())) {
+		if !f.of.mayTake(d) {
 			plain = append(plain, d)
 			continue
 		}
@@ -52,10 +51,19 @@ func (f *forwarder) route(batch []*links.Delivery) (plain []*links.Delivery) {
 			return append(plain, f.route(rest)...)
 		}
 		if !f.of.take(f, d, capability) {
-			plain = append(plain, d)
+			plain = f.appendPlain(plain, d)
 		}
 	}
 	return plain
+}
+
+// appendPlain appends a message for which there is no route to those for the plain forwarder, unless its transaction holds it.
+func (f *forwarder) appendPlain(plain []*links.Delivery, d *links.Delivery) []*links.Delivery {
+	if p := postingOf(d); p != nil {
+		f.hold(d, p)
+		return plain
+	}
+	return append(plain, d)
 }
 
 // Forks passes on the question of a link whether a message may get several destinations.

@@ -7,11 +7,13 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/internal/leftover"
+	"sluice/router/internal/transaction"
 	"sluice/router/routes"
 	"sluice/router/table"
 )
@@ -42,6 +44,8 @@ type Options struct {
 	User      leftover.Account
 	// Refused logs a link that could not be opened.
 	Refused func(*frames.Attach, *amqp.Error)
+	// Hold is transaction.Plain.Hold.
+	Hold func(r *links.Receiver, state messaging.DeliveryState, message []byte) messaging.DeliveryState
 }
 
 // Links are the on-demand links of one client connection.
@@ -56,6 +60,10 @@ type Links struct {
 	linked  []*target // those that count towards MaxLinks
 	queue   []*target // those that wait to be among them
 
+	parts    map[*transaction.Transaction]*part
+	unsorted int                     // postings that have not reached their target
+	ended    atomic.Pointer[posting] // a stack of those of which their transactions have not heard
+
 	remainders []*remainder
 	timer      *time.Timer // nil unless there are targets or remainders
 	posted     atomic.Bool // review is due
@@ -65,8 +73,9 @@ type Links struct {
 
 // A key names a target. A broker may have a queue and a topic of one name.
 type key struct {
-	to    string
-	topic bool
+	to          string
+	topic       bool
+	coordinator *transport.Endpoint // the client's link to that of the messages' transactions; nil outside of them
 }
 
 // New returns the links of a connection, which has none yet.
@@ -82,11 +91,20 @@ func (c *Links) Close(done func()) {
 	c.review()
 }
 
+// mayTake reports whether take has to look at a message. It is cheap.
+func (c *Links) mayTake(d *links.Delivery) bool {
+	return d.Posting() != nil || d.Phase() == address.PhaseDefault && (c.finding > 0 || c.Routes.MayRoute(string(d.To())))
+}
+
 // take gives a message to its target, and reports whether it has. If not, there is no route for it.
 func (c *Links) take(from *forwarder, d *links.Delivery, capability string) bool {
-	k := key{string(d.To()), capability == "topic" || capability == "temporary-topic"}
+	k, p := key{to: string(d.To()), topic: capability == "topic" || capability == "temporary-topic"}, postingOf(d)
+	if p != nil {
+		p.sort()
+		k.coordinator = p.txn.Link()
+	}
 	t := c.targets[k]
-	if (t == nil || t.state != finding) && !c.Routes.MayRoute(k.to) {
+	if p == nil && (t == nil || t.state != finding) && !c.Routes.MayRoute(k.to) {
 		return false
 	}
 	if t == nil {
@@ -111,6 +129,7 @@ func (c *Links) wake() {
 // HandlePost implements transport.PostHandler.
 func (c *Links) HandlePost(*transport.Post) {
 	c.posted.Store(false)
+	c.reportEnded()
 	c.review()
 }
 
@@ -185,6 +204,7 @@ func (c *Links) sweep(conn *transport.Conn) {
 	}
 	c.timer.Reset(sweepInterval)
 	for _, t := range c.targets {
+		t.recallVoid()
 		t.expire(conn.Now)
 	}
 	c.remainders = slices.DeleteFunc(c.remainders, func(m *remainder) bool { return !m.count() })

@@ -12,6 +12,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
+	"sluice/router/internal/transaction"
 	"sluice/router/qd"
 	"sluice/router/relay"
 	"sluice/router/routes"
@@ -37,6 +38,7 @@ type target struct {
 
 	parking *forward.Parking // nil while nothing is parked
 	senders []*forwarder     // of the parked messages
+	parts   []*part          // of its postings; some may have ended
 
 	wanted  *frames.Attach
 	request relay.Request
@@ -70,17 +72,17 @@ func (c *Links) count(s state, n int) {
 
 // take takes a message, unless it is known that there is no route.
 func (t *target) take(from *forwarder, d *links.Delivery, capability string) bool {
-	now := t.of.conn.Now
-	t.usedAt, t.capability, t.from = now, capability, from.link.Endpoint()
-	if t.state == plain && !t.asking && now-t.since >= int64(recheckTime) {
-		t.ask()
+	t.usedAt, t.capability, t.from = t.of.conn.Now, capability, from.link.Endpoint()
+	if p := postingOf(d); p != nil {
+		t.from = t.key.coordinator // whose session the link has to share
+		t.join(p.part)
 	}
-	if t.state == plain || t.of.targets[t.key] != t {
+	if t.state == plain && t.staysPlain() {
 		return false
 	}
 	from.routed = true
 	if t.state == open {
-		t.address.Forward(from.link, []*links.Delivery{d})
+		t.forward(from, []*links.Delivery{d})
 		return true
 	}
 	t.park(from, d)
@@ -89,6 +91,28 @@ func (t *target) take(from *forwarder, d *links.Delivery, capability string) boo
 		t.ask()
 	}
 	return true
+}
+
+// staysPlain asks the routes again if their answer is old. It returns false if they have found a route at once.
+func (t *target) staysPlain() bool {
+	if !t.asking && t.of.conn.Now-t.since >= int64(recheckTime) {
+		t.ask()
+	}
+	return t.state == plain || t.state == unused
+}
+
+// forward gives messages to the link.
+func (t *target) forward(from *forwarder, batch []*links.Delivery) {
+	batch = from.discardVoid(batch)
+	for _, d := range batch {
+		d.Deadline = 0 // the broker decides what becomes of an expired message
+		if p := postingOf(d); p != nil {
+			p.departs()
+		}
+	}
+	if len(batch) > 0 {
+		t.address.Forward(from.link, batch)
+	}
 }
 
 func (t *target) park(from *forwarder, d *links.Delivery) {
@@ -161,7 +185,7 @@ func (t *target) answer(_ transport.Link, _ *frames.Attach, why *amqp.Error) {
 		return
 	case why == nil:
 		t.step(answered)
-		t.unpark(func(f *forwarder, batch []*links.Delivery) { t.address.Forward(f.link, batch) })
+		t.unpark(t.forward)
 	case t.state == attaching:
 		t.refuse(why)
 	default:
@@ -180,13 +204,25 @@ func (t *target) routesAnswered(act func()) {
 
 func (t *target) notRouted() {
 	t.step(noRoute)
-	t.unpark(func(f *forwarder, batch []*links.Delivery) { f.Forwarder.Forward(f.link, batch) })
+	t.unpark(func(f *forwarder, batch []*links.Delivery) {
+		plain := batch[:0]
+		for _, d := range batch {
+			plain = f.appendPlain(plain, d)
+		}
+		if len(plain) > 0 {
+			f.Forwarder.Forward(f.link, plain)
+		}
+	})
 	if t.of.plain > maxPlain {
 		t.end()
 	}
 }
 
 func (t *target) enqueue(q relay.Request) {
+	if slices.ContainsFunc(t.parts, func(p *part) bool { return p.txn.ID().Local() }) {
+		t.refuse(transaction.ErrAtBroker(t.key.to))
+		return
+	}
 	t.step(routeFound)
 	t.request = q
 	t.of.queue = append(t.of.queue, t)
@@ -204,7 +240,7 @@ func (t *target) attach() {
 	})
 	peer := links.ClientPeer(c.Routes.Self.ID, links.BelieveNone, links.AnnotateNone)
 	peer.Broker = true
-	info := links.Info{Address: t.key.to, Key: t.address.Key, Class: links.Endpoint, OnBehalfOf: q.Client}
+	info := links.Info{Address: t.key.to, Key: t.address.Key, Class: links.Endpoint}
 	t.sender = t.address.NewWatchedSender(t.wanted, c.Budgets, peer, info, c.wake)
 	t.feed = relay.NewFeed(q, t.sender)
 	t.feed.Begin()
@@ -219,6 +255,9 @@ func (t *target) refuse(why *amqp.Error) {
 		outcome = messaging.Released
 	}
 	t.of.Refused(t.wanted, why)
+	if t.key.coordinator != nil { // so that the commit fails with the reason
+		outcome = messaging.Rejected(why)
+	}
 	t.empty(func(p *forward.Parking, _ []*forwarder) { p.Refuse(outcome, t.of.conn) })
 	t.end()
 }

@@ -68,7 +68,7 @@ func clientOf(l transport.Link) (c *Client) {
 	case interface{ OnBehalfOf() *Client }:
 		c = l.OnBehalfOf()
 	case *links.Sender:
-		c, _ = l.Info().OnBehalfOf.(*Client)
+		c, _ = l.Client().(*Client)
 	}
 	return c
 }

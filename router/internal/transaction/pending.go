@@ -28,3 +28,10 @@ func (x *Transaction) AfterPending(f func()) {
 	}
 	x.pending.then = f
 }
+
+// Withdraw tells that the transaction will be rolled back, so that what is pending need not be sent. X may be nil.
+func (x *Transaction) Withdraw() {
+	if x != nil && x.pending.count > 0 {
+		x.Fail("the client has ended it")
+	}
+}

@@ -153,6 +153,15 @@ func (p *Plain) Transfer(r *links.Receiver, t *frames.Transfer, payload []byte) 
 	return nil
 }
 
+// Hold is Transfer for a whole message that has arrived earlier. It takes the message, and returns what its sender is told.
+func (p *Plain) Hold(r *links.Receiver, state messaging.DeliveryState, message []byte) messaging.DeliveryState {
+	a := p.begin(r, &frames.Transfer{State: state})
+	if a.message.size = int64(len(message)); a.holding.reserve(a.message, a.message.size+frameCost) {
+		a.message.frames = [][]byte{message}
+	}
+	return p.arrived(p.table.Find(a.id), r, a)
+}
+
 func (p *Plain) begin(r *links.Receiver, t *frames.Transfer) *arrival {
 	a := &arrival{message: &message{format: t.MessageFormat}}
 	if x := p.table.Of(t.State); x != nil {

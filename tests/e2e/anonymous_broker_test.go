@@ -214,9 +214,9 @@ func droppedAt(r *bubble.Router) uint64 {
 
 // overAnonymousPaths runs a test for a client at the first router and a broker at the last, which alone has the routes.
 func overAnonymousPaths(t *testing.T, routes []config.LinkRoute, test func(t *testing.T, first, last *bubble.Router)) {
-	o := bubble.Options{Limits: config.Limits{MaxSessions: 2 * onDemandLinks}, Listener: config.Listener{LocalTransactions: true}}
+	o := bubble.Options{Limits: config.Limits{MaxSessions: 2 * onDemandLinks, LocalTransactions: true}}
 	t.Run("one router", bubbles(func(t *testing.T) {
-		r := bubble.New(t, bubble.Options{LinkRoutes: routes, Limits: o.Limits, Listener: o.Listener})
+		r := bubble.New(t, bubble.Options{LinkRoutes: routes, Limits: o.Limits})
 		test(t, r, r)
 	}))
 	for _, from := range []string{"interior", "edge", "edge that asks"} {

@@ -42,9 +42,10 @@ func (x *implicitTopic) unpublished(d *links.Delivery) bool {
 	if !x.isStandIn() || x.beyond != nil {
 		return x.isStandIn()
 	}
+	ingress := d.Ingress()
 	x.mu.RLock()
 	defer x.mu.RUnlock()
-	_, published := x.publishers[string(d.Ingress())]
+	_, published := x.publishers[string(ingress)]
 	return !published && !d.Forked() // which is known before the announcements of a new router are
 }
 

@@ -99,7 +99,7 @@ func (c *Client) Attach(r *Request) {
 	}
 	r.own, r.subscription = r.owns(), c.subscriptionIn(r)
 	// A receiver without a source can name only a subscription of its own user, and may delete it.
-	lookup := r.Role == amqp.RoleReceiver && r.Source == nil && r.conn.Rights != nil
+	lookup := r.Role == amqp.RoleReceiver && r.Source == nil && (r.conn.Rights != nil || r.conn.Tenant != "")
 	if refusal := r.conn.Rights.Attach(r.asks(), links); refusal != nil && (!lookup || refusal.Condition != amqp.CondUnauthorizedAccess) {
 		r.conn.denied(r.Role)
 		r.Answer(nil, nil, refusal)
@@ -125,7 +125,9 @@ func (c *Client) Attach(r *Request) {
 	q := routes.Attach{Attach: r.Attach, Endpoint: r.Endpoint, Answer: r.Answer, Budgets: c.budgets, Otherwise: func() { c.attach(r) }}
 	q.LookupOnly = lookup
 	c.subscribing(r, &q)
-	if c.peer.Private || r.subscription != nil && !r.subscription.routable || !c.router.Routes.Attach(&c.routed, q) {
+	// The name of a subscription has no tenant, so only its user keeps a lookup out of the others.
+	leavesTenant := lookup && r.conn.Tenant != "" && (c.routed.User == "" || c.routed.Router)
+	if c.peer.Private || leavesTenant || r.subscription != nil && !r.subscription.routable || !c.router.Routes.Attach(&c.routed, q) {
 		q.Otherwise()
 	}
 }

@@ -238,7 +238,7 @@ func (s *Sender) Flow(f *frames.Flow) error {
 	if refusal := s.checkAcquisition(f.Properties); refusal != nil {
 		return &transport.LinkError{Wire: refusal}
 	}
-	if !s.credit.Flow(f) && f.Properties == nil || s.state == ended || s.refusesCredit(f) {
+	if !s.credit.Flow(f) && f.Properties == nil || s.state == ended || s.refusesCredit() {
 		return nil
 	}
 	s.drained = false

@@ -14,7 +14,7 @@ type Lookup struct {
 	Name         string
 	Capabilities []amqp.Symbol // desired
 	// Then gets the source of the subscription, or nil if there is none. It may change the names
-	// in the request, or refuse the link.
+	// in the request, set another Lookup, or refuse the link.
 	Then func(q *Request, found *messaging.Source) *amqp.Error
 }
 
@@ -91,11 +91,12 @@ func (l *lookupLink) Transfer(_ *frames.Transfer, payload buffers.Slice) error {
 }
 
 // refusesCredit detaches a link that may only look its subscription up, if the client asks for messages.
-func (s *Sender) refusesCredit(f *frames.Flow) bool {
-	if !s.relay.request.LookupOnly || f.LinkCredit == 0 {
+// A flow's delivery-count can grant credit too.
+func (s *Sender) refusesCredit() bool {
+	if !s.relay.request.LookupOnly || s.credit.Left() == 0 {
 		return false
 	}
 	s.ep.Detach(false, amqp.Errorf(amqp.CondUnauthorizedAccess,
-		"the policy cannot check a link without a source; to receive from the subscription, set its address in the source"))
+		"the policy or tenant cannot be checked for a link without a source; to receive from the subscription, set its address in the source"))
 	return true
 }

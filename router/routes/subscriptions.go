@@ -23,7 +23,7 @@ import (
 //	shared and global       NAME@%USER|SUFFIX, or NAME|SUFFIX without a user
 //
 // Earlier releases named a shared link NAME|SUFFIX@CLIENT%USER. A durable subscription that exists
-// under that name keeps it.
+// only under that name keeps it.
 
 // Capabilities of the AMQP JMS mapping.
 const (
@@ -125,14 +125,18 @@ func nameSubscription(q *relay.Request, own, alias string) *amqp.Error {
 		}
 	}
 	global := slices.Contains(kind, capGlobal)
-	if kind != nil || impersonates(name) {
+	switch {
+	case impersonates(name):
+		formerName = scoped(name, q.Client.Name, global) + suffix
+		rename(q, formerName)
+	case kind != nil:
 		rename(q, scoped(name, q.Client.Name, global)+suffix)
+	case impersonates(own) && formerName == own: // the broker does not cut the name of an unshared one
+		formerName = scoped(own, q.Client.Name, false)
+		rename(q, formerName)
 	}
 	if global && q.Conflict != relay.Rename {
 		q.Conflict = relay.Join
-	}
-	if impersonates(name) {
-		formerName = q.Forward.Name
 	}
 	// Such a client got no shared subscription from earlier releases, which lacked this capability.
 	wantsCapability := slices.Contains(a.DesiredCapabilities, capSharedSubs)
@@ -154,14 +158,26 @@ func nameSubscription(q *relay.Request, own, alias string) *amqp.Error {
 			return nil
 		}}
 	case durable && !wantsCapability && formerName != q.Forward.Name:
-		q.Lookup = &relay.Lookup{Name: formerName, Capabilities: kind, Then: func(q *relay.Request, found *messaging.Source) *amqp.Error {
-			if found != nil {
-				rename(q, formerName)
-			}
-			return nil
-		}}
+		q.Lookup = formerLookup(formerName, q.Forward.Name, kind, func(q *relay.Request) { rename(q, formerName) })
 	}
 	return nil
+}
+
+// formerLookup calls use if a subscription exists only under its former name. That name may be another client's, which
+// must not take a subscription away from its backlog under the present one.
+func formerLookup(former, present string, kind []amqp.Symbol, use func(*relay.Request)) *relay.Lookup {
+	second := &relay.Lookup{Name: present, Capabilities: kind, Then: func(q *relay.Request, found *messaging.Source) *amqp.Error {
+		if found == nil {
+			use(q)
+		}
+		return nil
+	}}
+	return &relay.Lookup{Name: former, Capabilities: kind, Then: func(q *relay.Request, found *messaging.Source) *amqp.Error {
+		if found != nil {
+			q.Lookup = second
+		}
+		return nil
+	}}
 }
 
 // hasNoLocal reports whether a source has a no-local filter that a broker would apply.

@@ -284,24 +284,31 @@ func TestJMSRoute_SharedSubscriptions(t *testing.T) {
 	})
 }
 
-// A subscription that exists under the name that earlier releases gave it keeps that name.
+// A subscription that exists only under the name that earlier releases gave it keeps that name.
 func TestJMSRoute_FormerNames(t *testing.T) {
 	overRoutedPaths(t, func(t *testing.T, first, last *bubble.Router) {
 		broker := jmsBroker(last, "broker")
-		for client, exists := range map[string]bool{"old": true, "new": false} {
+		lookup := func(name string, exists bool) {
+			l := nextLink(broker)
+			if l.asked.Source != nil || l.asked.Name != name {
+				t.Fatalf("the lookup is for %q with the source %v, want %q", l.asked.Name, l.asked.Source, name)
+			}
+			if !exists {
+				l.refuse(notFound)
+				return
+			}
+			l.accept().peer.Want("the subscription stays", "detach !closed")
+			l.says(Detach(0, false))
+			l.end()
+		}
+		for client, exists := range map[string]struct{ former, present bool }{"old": {true, false}, "new": {}, "both": {true, true}} {
 			p := first.Connect(client)
 			p.Write(durableLink("sub|1", "shared"))
-			l, want := nextLink(broker), "sub|1@"+client
-			if l.asked.Source != nil || l.asked.Name != want {
-				t.Fatalf("the lookup is for %q with the source %v", l.asked.Name, l.asked.Source)
-			}
-			if exists {
-				l.accept().peer.Want("the subscription stays", "detach !closed")
-				l.says(Detach(0, false))
-				l.end()
-			} else {
-				l.refuse(notFound)
-				want = "sub@" + client + "|1"
+			former, want := "sub|1@"+client, "sub@"+client+"|1"
+			if lookup(former, exists.former); exists.former {
+				if lookup(want, exists.present); !exists.present {
+					want = former
+				}
 			}
 			if name := nextLink(broker).accept().asked.Name; name != want {
 				t.Errorf("the link's name is %q, want %q", name, want)
@@ -330,6 +337,12 @@ func TestJMSRoute_OthersSubscriptions(t *testing.T) {
 					}
 				}
 			}
+		}
+		// The name of an unshared one counts as a whole, and its owner may follow a "|".
+		expiring := durableLink("a|b@app%alice")
+		expiring.Source.ExpiryPolicy = "link-detach"
+		if got := subscribeAt(first.Connect("other"), broker, expiring).asked.Name; got != expiring.Name+"@other" {
+			t.Errorf("the link named %q is %q at the broker", expiring.Name, got)
 		}
 	})
 }
@@ -368,11 +381,26 @@ func TestJMSRoute_Unsubscribe(t *testing.T) {
 func TestJMSRoute_UnsubscribeUnderPolicy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{LinkRoutes: orders, Vhosts: everybody(func(g *config.Group) { g.Sources, g.Targets = []string{"other"}, []string{"orders"} })})
+		broker := jmsBroker(r, "broker")
+		for i, flow := range []*frames.Flow{Flow(0, 0, 10), Flow(0, 10, 0)} {
+			jms := jmsClient(r, fmt.Sprint("app", i))
+			l := subscribeAt(jms, broker, unsubscribeLink("sub"))
+			jms.Write(flow)
+			jms.Want("it may not read the subscription", "detach ~amqp:unauthorized-access")
+			broker.Want("the broker gets no credit", "detach !closed")
+			l.says(Detach(0, false))
+			l.end()
+		}
+	})
+}
+
+func TestJMSRoute_UnsubscribeStaysInTenant(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{LinkRoutes: orders, Listener: config.Listener{MultiTenant: true, PolicyVhost: "acme"}})
 		broker, jms := jmsBroker(r, "broker"), jmsClient(r, "app")
-		subscribeAt(jms, broker, unsubscribeLink("sub"))
-		jms.Write(Flow(0, 0, 10))
-		jms.Want("it may not read the subscription", "detach ~amqp:unauthorized-access")
-		broker.Want("the broker gets no credit", "detach !closed")
+		jms.Write(unsubscribeLink("sub"))
+		broker.WantIdle("the subscription of that name is another tenant's")
+		jms.Until("", "detach ~amqp:not-found")
 	})
 }
 

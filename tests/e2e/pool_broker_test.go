@@ -4,6 +4,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,6 +27,8 @@ type limitedBroker struct {
 	connections int           // 0 for no limit
 	delay       time.Duration // before it serves a connection other than the first
 	sole        bool          // it takes each container-id once, as ActiveMQ Classic does
+
+	redirects atomic.Int32 // how many of the next connections it redirects
 
 	ids      sync.Map
 	mu       sync.Mutex
@@ -66,6 +69,10 @@ func (*limitedBroker) Closed(*transport.Conn, *transport.CloseCause) {}
 func (*limitedBroker) Attached(l transport.Link)                     { l.(*links.ControlReceiver).Begin() }
 
 func (b *limitedBroker) Opened(c *transport.Conn, open *frames.Open) *amqp.Error {
+	if b.redirects.Add(-1) >= 0 {
+		c.Config().Properties = encodedMap("amqp:connection-establishment-failed", true)
+		return redirectToServer()
+	}
 	if _, taken := b.ids.LoadOrStore(open.ContainerID, nil); !taken || !b.sole {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -49,14 +50,24 @@ func (s *Server) dialPooled(life context.Context, cn *connector, at listen.Place
 		case cn.pool.UniqueIDs.Load():
 			id += "/" + rand.Text()
 		}
+		// Once the pool has a connection, it must hear of its end: it would go on placing links there.
+		var ended error
 		err := cn.Follow(at, func(at listen.Place) error {
 			peer, err := cn.Dial(ctx, at)
 			if err != nil {
 				return err
 			}
-			return s.serveOutgoing(ctx, cn, &connection{pooled: true, onContainer: opened}, id, at, peer, nil)
+			used := false
+			c := &connection{pooled: true, onContainer: func(b *containers.Container) {
+				used = true
+				opened(b)
+			}}
+			if err = s.serveOutgoing(ctx, cn, c, id, at, peer, nil); used {
+				ended, err = err, nil
+			}
+			return err
 		})
-		if client == "" && idTaken(err) {
+		if err = cmp.Or(err, ended); client == "" && idTaken(err) {
 			cn.pool.UniqueIDs.Store(true)
 		}
 		return err

@@ -28,7 +28,8 @@ type coordinator struct {
 	head       frames.Transfer   // of a request that comes in several frames
 	partial    []byte            // what has come of it
 	phase      coordinatorPhase
-	move       *move // while it waits to take the link over from another coordinator
+	postponed  []frame // requests that wait for a possible move
+	move       *move   // while it waits to take the link over from another coordinator
 
 	// Guarded by the lock of the far connection.
 	ordered  bool // the next hop is a router that offers capOrdered

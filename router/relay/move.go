@@ -81,10 +81,51 @@ func (m *move) finish(fresh *txn) {
 		ts.add(fresh)
 	}
 	to.in.credit, to.in.window = from.in.credit, 0
+	m.to.postponed, m.from.postponed = m.from.postponed, nil
 	to.in.ep.Replace(&to.in)
 	to.in.refill()
 	m.from.retire()
 	m.done(to)
+}
+
+// maxPostponed is the most requests that wait for a move. Qpid JMS sends a discharge and a declare.
+const maxPostponed = 2
+
+// postpones takes a request that comes while the first messages of an anonymous link are on their way. They may yet move the
+// transaction, and its discharge has to go where they go.
+func (c *coordinator) postpones(f frame) bool {
+	if len(c.postponed) == maxPostponed {
+		c.resume()
+		return false
+	}
+	if len(c.postponed) == 0 {
+		if !c.relay.Movable() || c.only() == nil || !c.only().record.Pending() {
+			return false
+		}
+		ep := c.relay.in.ep
+		c.only().record.AfterPending(func() {
+			if r, attached := ep.Link().(*Receiver); attached {
+				r.relay.coordinator.resume()
+			}
+		})
+	}
+	f.compacted()
+	c.postponed = append(c.postponed, f)
+	return true
+}
+
+// resume handles the postponed requests.
+func (c *coordinator) resume() {
+	r, postponed := &c.relay.in, c.postponed
+	c.postponed = nil
+	for _, f := range postponed {
+		if r.state == ended {
+			f.payload.Release()
+			r.Session().Pulled(1)
+		} else {
+			_ = r.take(f) // a whole request causes no link error
+		}
+	}
 }
 
 // retire ends a relay that does not have the client's link, as if the client had detached.

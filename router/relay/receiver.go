@@ -75,10 +75,15 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 		if whole, err := c.assemble(&f); err != nil {
 			r.cause.Err = err
 			return &transport.LinkError{Wire: err}
-		} else if !whole {
+		} else if !whole || c.postpones(f) {
 			return nil
 		}
 	}
+	return r.take(f)
+}
+
+// take handles a frame that has arrived within the credit.
+func (r *Receiver) take(f frame) error {
 	if f.first {
 		r.admit(&f)
 	}
@@ -89,7 +94,7 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 		return nil
 	}
 	if !f.first && r.changesTransaction(r.posting, f.State) {
-		return r.reject(&f, amqp.Errorf(amqp.CondIllegalState, "delivery %d names a transaction that its first transfer did not name", t.DeliveryID))
+		return r.reject(&f, amqp.Errorf(amqp.CondIllegalState, "delivery %d names a transaction that its first transfer did not name", f.DeliveryID))
 	}
 	if r.posting != nil {
 		f.State = r.posting.txn.toBroker(f.State)
@@ -295,6 +300,7 @@ func (r *Receiver) Gone(closed bool) {
 	r.posting = nil
 	incomplete.fail(&r.end, "was incomplete when the link ended", r.cause.Err)
 	if c := r.relay.coordinator; c != nil {
+		c.resume()
 		r.conn.Defer(c)
 	}
 	if r.ep == nil || r.state == ended {

@@ -20,9 +20,12 @@ func (x *Transaction) DonePending() {
 	}
 }
 
-// AfterPending calls f, at once or later, when nothing is pending. On a nil Transaction nothing is.
+// Pending reports whether a discharge has to wait. It is false for nil.
+func (x *Transaction) Pending() bool { return x != nil && x.pending.count > 0 }
+
+// AfterPending calls f, at once or later, when nothing is pending. It replaces an earlier f that still waits.
 func (x *Transaction) AfterPending(f func()) {
-	if x == nil || x.pending.count == 0 {
+	if !x.Pending() {
 		f()
 		return
 	}

@@ -298,8 +298,20 @@ func (c *coordinator) discharged(q *request, answer messaging.DeliveryState) {
 		})
 		return
 	}
-	t.record.Rollback()
+	if transaction.IsPartial(rejection(answer)) {
+		t.record.Abandon()
+	} else {
+		t.record.Rollback()
+	}
 	q.reply(answer)
+}
+
+// rejection is the error of a rejected outcome; nil for others.
+func rejection(s messaging.DeliveryState) (err *amqp.Error) {
+	if s.Kind == messaging.StateRejected {
+		err, _ = messaging.ParseRejected(s)
+	}
+	return err
 }
 
 // inDoubt ends the client's link, because no outcome would tell it the truth about its commit.
@@ -314,10 +326,8 @@ func (q *request) reply(answer messaging.DeliveryState) {
 	if q.d == nil || r.state == ended {
 		return
 	}
-	if answer.Kind == messaging.StateRejected {
-		if err, _ := messaging.ParseRejected(answer); err != nil {
-			answer = messaging.Rejected(transaction.ForClient(r.conn, err))
-		}
+	if err := rejection(answer); err != nil {
+		answer = messaging.Rejected(transaction.ForClient(r.conn, err))
 	}
 	r.Session().HandlePost(&transport.Post{First: q.d.in, Last: q.d.in, Settled: true, State: answer})
 }

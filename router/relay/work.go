@@ -129,8 +129,7 @@ func (s *Sender) judge(p *posting, d *transport.Disposition) {
 	}
 	switch {
 	case outcome.Kind == messaging.StateRejected:
-		cause, _ := messaging.ParseRejected(outcome)
-		p.fail(&s.end, "was rejected", cause)
+		p.fail(&s.end, "was rejected", rejection(outcome))
 	case outcome.Kind == messaging.StateReleased || outcome.Kind == messaging.StateModified:
 		p.fail(&s.end, "was "+outcome.Kind.String(), nil)
 	case outcome.Kind == messaging.StateAccepted || d.Settled:

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"sluice/amqp"
 	. "sluice/amqp/amqptest"
@@ -305,6 +306,30 @@ func TestWaypointInTransaction(t *testing.T) {
 		c.commit()
 		n.finish()
 		n.broker.has("stage-queue")
+	})
+}
+
+// A link that comes before the coordinator uses the auto-link, which cannot carry the transaction.
+func TestEarlierWaypointLinkFailsTheCommit(t *testing.T) {
+	onEachTxnPath(t, bubble.Options{}, func(t *testing.T, n *txnNetwork) {
+		n.broker.queues["stage-queue"] = []string{string(Text("request"))}
+		c := n.client()
+		out, in := c.sender("stage"), c.receiver("stage")
+		for range 3 { // for the credit of the auto-links
+			time.Sleep(time.Second)
+			n.settle()
+		}
+		routed := c.declare().sender("orders.out")
+		for _, work := range []func(){
+			func() { c.transfer(out, inTxn(c.txn, messaging.DeliveryState{}), Text("staged"), false) },
+			func() { c.take(in) },
+		} {
+			work()
+			c.send(routed, "a", 10)
+			wantTxnError(t, c.discharge(false), amqp.CondTransactionRollback, "after the coordinator")
+			c.declare()
+		}
+		n.broker.has("orders.out")
 	})
 }
 

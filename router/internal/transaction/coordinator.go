@@ -95,7 +95,7 @@ func (c *Coordinator) answer(m links.ControlMessage, err *amqp.Error) {
 		m.Done(messaging.Accepted)
 		return
 	}
-	if m.Done(messaging.Rejected(err)); m.Settled {
+	if m.Done(messaging.Rejected(ForClient(c.Endpoint().Conn(), err))); m.Settled {
 		c.Endpoint().Conn().Defer(closing{c, err})
 	}
 }

@@ -7,6 +7,7 @@
 // sees, which is completed after the commit and undone by a rollback.
 //
 //	codec.go        declare, discharge, declared and transactional-state
+//	errors.go       what a client hears of a failed commit
 //	pending.go      messages that the discharge waits for
 //	coordinator.go  the link on which a client controls local transactions
 //	plain.go        transfers and outcomes on links that lead to no broker

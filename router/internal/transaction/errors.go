@@ -23,6 +23,11 @@ func Partial(reason string) *amqp.Error {
 	return amqp.Errorf(amqp.CondInternalError, "%s%s", partialText, reason)
 }
 
+// IsPartial reports whether a router has made err with Partial.
+func IsPartial(err *amqp.Error) bool {
+	return err != nil && strings.HasPrefix(err.Description, partialText)
+}
+
 // ForClient returns the error of a discharge as the client on conn has to get it. Qpid JMS reports amqp:transaction:rollback
 // as a transaction in doubt and every other condition as a rollback, so it gets the router's errors the other way round.
 func ForClient(conn *transport.Conn, err *amqp.Error) *amqp.Error {
@@ -33,7 +38,7 @@ func ForClient(conn *transport.Conn, err *amqp.Error) *amqp.Error {
 	switch {
 	case strings.HasPrefix(err.Description, rolledBackText):
 		swapped.Condition = amqp.CondPreconditionFailed
-	case strings.HasPrefix(err.Description, partialText):
+	case IsPartial(err):
 		swapped.Condition = amqp.CondTransactionRollback
 	}
 	return &swapped

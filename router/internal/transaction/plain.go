@@ -192,7 +192,7 @@ func (p *Plain) arrived(x *Transaction, r *links.Receiver, a *arrival) messaging
 	case x.Active():
 		return State(x.id, messaging.Accepted)
 	case x != nil && x.state == failed:
-		return State(x.id, messaging.Rejected(errRolledBack(x.reason)))
+		return State(x.id, messaging.Rejected(RolledBack(x.reason)))
 	}
 	return messaging.Rejected(errUnknown())
 }

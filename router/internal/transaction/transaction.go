@@ -90,7 +90,7 @@ func (x *Transaction) Prepare() *amqp.Error {
 	case active:
 		return nil
 	case failed:
-		return errRolledBack(x.reason)
+		return RolledBack(x.reason)
 	}
 	return errUnknown()
 }
@@ -134,9 +134,9 @@ func (x *Transaction) result() *amqp.Error {
 	case x.reason == "":
 		return nil
 	case x.id.Local():
-		return errRolledBack(x.reason)
+		return RolledBack(x.reason)
 	}
-	return amqp.Errorf(amqp.CondInternalError, "the broker has committed its part of the transaction, but %s", x.reason)
+	return Partial("the broker has committed its part of the transaction, but " + x.reason)
 }
 
 // Rollback ends the transaction and undoes its work, unless it is committed already.
@@ -165,10 +165,6 @@ func (x *Transaction) undo() {
 	for _, w := range work {
 		w.Rollback()
 	}
-}
-
-func errRolledBack(reason string) *amqp.Error {
-	return amqp.Errorf(amqp.CondTransactionRollback, "the transaction was rolled back: %s", reason)
 }
 
 func errUnknown() *amqp.Error {

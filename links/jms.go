@@ -42,10 +42,10 @@ func (d *Delivery) JMSDestination() (capability string, mixed bool) {
 
 // JMSDestinationIn is JMSDestination for a section of message annotations, which may be empty.
 func JMSDestinationIn(section []byte) string {
-	if len(section) == 0 {
+	m, ok := annotationsAt(section, 0)
+	if !ok {
 		return ""
 	}
-	m, _ := annotationsAt(section, 0)
 	return jmsDestinationIn(section, m)
 }
 

@@ -91,8 +91,8 @@ func (m *move) finish(fresh *txn) {
 // maxPostponed is the most requests that wait for a move. Qpid JMS sends a discharge and a declare.
 const maxPostponed = 2
 
-// postpones takes a request that comes while the first messages of an anonymous link are on their way. They may yet move the
-// transaction, and its discharge has to go where they go.
+// postpones takes a commit, and what follows it, while the first messages of an anonymous link are on their way. They may yet
+// move the transaction, and the commit has to go where they go.
 func (c *coordinator) postpones(f frame) bool {
 	if len(c.postponed) == maxPostponed {
 		c.resume()
@@ -100,6 +100,9 @@ func (c *coordinator) postpones(f frame) bool {
 	}
 	if len(c.postponed) == 0 {
 		if !c.relay.Movable() || c.only() == nil || !c.only().record.Pending() {
+			return false
+		}
+		if asked, _ := transaction.ParseRequest(f.payload.Bytes()); !asked.Discharge || asked.Fail {
 			return false
 		}
 		ep := c.relay.in.ep

@@ -396,6 +396,22 @@ func TestTransactionMovesToTheBrokerOfItsFirstLink(t *testing.T) {
 		n.mesh.Settle()
 		check(t, n, n.addBroker(other, "second"), "other.out")
 	}))
+	t.Run("the commit follows an anonymous message at once", func(t *testing.T) {
+		onEachTxnPath(t, o, func(t *testing.T, n *txnNetwork) {
+			second := n.addBroker(n.far, "second")
+			for _, name := range []string{"a", "b", "c"} {
+				c := n.client().declare()
+				m, _ := (&messaging.Message{Properties: &messaging.Properties{To: "other.out"}, Body: name}).Append(nil)
+				c.transfer(c.sender(""), inTxn(c.txn, messaging.DeliveryState{}), m, false)
+				commit := c.ask(dischargeBody(c.txn, false))
+				c.declare().commit()
+				if err := c.rejection(commit); err != nil {
+					t.Fatal(err)
+				}
+			}
+			second.has("other.out", "a", "b", "c")
+		})
+	})
 	t.Run("the client leaves meanwhile", func(t *testing.T) {
 		onEachTxnPath(t, o, func(_ *testing.T, n *txnNetwork) {
 			n.addBroker(n.far, "second")

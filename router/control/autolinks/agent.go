@@ -39,6 +39,7 @@ type Agent struct {
 	wake chan struct{} // one slot
 
 	queues sync.Map // the entities by queueKey; see index
+	kinds  sync.Map // the nodeKind of each entity that has been probed; see kindAt
 
 	inboxMu sync.Mutex // guards the field below
 	inbox   []Event
@@ -161,6 +162,11 @@ func (a *Agent) step(now time.Time, ev Event) {
 		delete(a.links, ev.Pair)
 	case detached:
 		delete(a.links, ev.pair)
+	case probed:
+		delete(a.links, ev.pair)
+		if _, wanted := a.entities[ev.pair.AutoLink]; wanted {
+			a.kinds.Store(ev.pair.AutoLink, ev.kind)
+		}
 	}
 	a.engine.Step(now, ev)
 	switch ev := ev.(type) {
@@ -212,6 +218,7 @@ type job struct {
 	cfg   config.AutoLink
 	link  *carrier // to be ended
 	lease *pool.Lease
+	kind  nodeKind
 }
 
 // jobs looks up what actions need. It is called with mu held.
@@ -220,7 +227,11 @@ func (a *Agent) jobs(actions []Action) []job {
 	for _, o := range actions {
 		p := o.pair()
 		cfg := a.entities[p.AutoLink]
-		list = append(list, job{o, a.containers[p.Connection], cfg, a.links[p], nil})
+		j := job{Action: o, at: a.containers[p.Connection], cfg: cfg, link: a.links[p]}
+		if l := a.engine.links[p]; l != nil {
+			j.kind = l.kind
+		}
+		list = append(list, j)
 	}
 	return list
 }
@@ -232,7 +243,7 @@ func (a *Agent) do(jobs []job) {
 		for _, j := range jobs {
 			switch o := j.Action.(type) {
 			case Attach:
-				l, err := a.attach(c, j.at, j.lease, o.Pair, &j.cfg)
+				l, err := a.attach(c, j.at, j.lease, o.Pair, &j.cfg, j.kind)
 				if err != nil {
 					j.lease.Release()
 					a.tell(Ended{o.Pair, err.Error()})

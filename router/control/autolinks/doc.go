@@ -5,6 +5,7 @@
 //	agent.go   does what the engine wants, and hears of containers
 //	link.go    a link, in a session of its own
 //	terminus.go  what it asks of the source or target
+//	probe.go   whether Artemis is asked for a queue
 //	status.go  what management shows
 //
 // There is a link for each pair of an auto-link and a connection to a container that it

@@ -14,7 +14,7 @@ import (
 //	its time has come  attaching  –          –         asked again
 //	answered           –          attached   –         ignored
 //	ended              –          waiting    waiting   gone
-//	detached           –          waiting    waiting   gone
+//	detached, probed   –          waiting    waiting   gone
 //	busy               –          –          –         waits
 //	removed            gone       leaving    leaving   –
 //	connection down    gone       gone       gone      gone
@@ -65,6 +65,7 @@ type link struct {
 	at       time.Time // when it is looked at again, in the states waiting and leaving
 	since    time.Time // when it got into its state
 	failures int       // in a row
+	kind     nodeKind  // as a probe has found for the present attempt
 }
 
 // A suspect is a link that may have been the end of a connection. The container is known by
@@ -110,6 +111,11 @@ func (e *Engine) Step(now time.Time, ev Event) {
 		e.ended(now, ev.Pair, true)
 	case detached:
 		e.ended(now, ev.pair, false)
+	case probed:
+		if l := e.links[ev.pair]; l != nil {
+			e.ended(now, ev.pair, false)
+			l.kind = ev.kind
+		}
 	case Busy:
 		if l := e.links[ev.Pair]; l != nil && l.state == leaving {
 			l.at = now.Add(leavePause)
@@ -132,6 +138,7 @@ func (e *Engine) begin(now time.Time, autoLink uint64, c *containers.Container) 
 		l = &link{at: now}
 	}
 	l.enter(now, waiting)
+	l.kind = nodeUnknown
 	p := Pair{autoLink, c.Connection}
 	e.links[p], e.due[p] = l, struct{}{}
 }
@@ -164,7 +171,7 @@ func (e *Engine) ended(now time.Time, p Pair, failure bool) {
 		e.forget(p)
 		return
 	}
-	if !failure {
+	if l.kind = nodeUnknown; !failure {
 		l.at = now
 	} else if e.failed(now, l); l.state == attached && l.failures == 1 {
 		l.at = now // it was working

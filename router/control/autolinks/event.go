@@ -34,6 +34,11 @@ type (
 	Busy struct{ Pair Pair }
 	// detached tells that the router has ended a link to change its address. That is no failure.
 	detached struct{ pair Pair }
+	// probed tells that a probe has ended, which was attached in place of the link.
+	probed struct {
+		pair Pair
+		kind nodeKind
+	}
 )
 
 func (Added) event()    {}
@@ -44,6 +49,7 @@ func (Answered) event() {}
 func (Ended) event()    {}
 func (Busy) event()     {}
 func (detached) event() {}
+func (probed) event()   {}
 
 // An Action is what an Engine wants done. Each is about one link.
 type Action interface{ pair() Pair }

@@ -34,20 +34,24 @@ type carrier struct {
 }
 
 // attach attaches the link of an auto-link to a container.
-func (a *Agent) attach(c *transport.Conn, at *containers.Container, lease *pool.Lease, p Pair, cfg *config.AutoLink) (*carrier, error) {
+func (a *Agent) attach(c *transport.Conn, at *containers.Container, lease *pool.Lease, p Pair, cfg *config.AutoLink, kind nodeKind) (*carrier, error) {
 	if reserved.Name(cfg.Serves(a.identity)) {
 		return nil, fmt.Errorf("the address %q is reserved for the router; use another one", cfg.Address)
 	}
 	if refusal := at.Authorize(cfg.In, cfg.Address); refusal != nil {
 		return nil, refusal
 	}
-	attach, err := attachFrame(cfg, a.identity.ID)
+	attach, err := attachFrame(cfg, a.identity.ID, kind)
 	if err != nil {
 		return nil, err
 	}
 	s, err := lease.Begin(c, transport.SessionOptions{})
 	if err != nil {
 		return nil, err
+	}
+	if kind == nodeUnknown && needsProbe(c, cfg) {
+		l := &carrier{pair: p, at: at, session: s}
+		return l, a.probe(l, cfg, lease.Release)
 	}
 	to := a.table.AcquireAs(cfg.Serves(a.identity), a.treatment)
 	l := &carrier{durable: durabilities[cfg.Durability] != 0, pair: p, at: at, to: to, session: s}

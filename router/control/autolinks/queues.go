@@ -24,6 +24,8 @@ func (a *Agent) index(id uint64, cfg *config.AutoLink, present bool) {
 	maps.Copy(next, a.serving(key))
 	if delete(next, id); present {
 		next[id] = *cfg
+	} else {
+		a.kinds.Delete(id)
 	}
 	if len(next) == 0 {
 		a.queues.Delete(key)
@@ -50,7 +52,7 @@ func (a *Agent) Queue(at *containers.Container, name address.Address, in bool) (
 		if refusal := at.Authorize(in, cfg.Address); refusal != nil {
 			return nil, refusal
 		}
-		attach, err := attachFrame(&cfg, a.identity.ID)
+		attach, err := attachFrame(&cfg, a.identity.ID, a.kindAt(at, id, &cfg))
 		if err != nil {
 			return nil, amqp.Errorf(amqp.CondInternalError, "%v", err)
 		}
@@ -60,4 +62,12 @@ func (a *Agent) Queue(at *containers.Container, name address.Address, in bool) (
 		return attach, nil
 	}
 	return nil, nil
+}
+
+// kindAt is what the last probe of an auto-link has found, if the container needs one.
+func (a *Agent) kindAt(at *containers.Container, id uint64, cfg *config.AutoLink) nodeKind {
+	if kind, known := a.kinds.Load(id); known && needsProbe(at.Conn, cfg) {
+		return kind.(nodeKind)
+	}
+	return nodeUnknown
 }

@@ -14,10 +14,13 @@ import (
 var durabilities = map[string]uint32{"configuration": 1, "unsettled-state": 2}
 
 // attachFrame returns the attach of an auto-link, with the terminus that it asks of the container.
-func attachFrame(cfg *config.AutoLink, router string) (attach *frames.Attach, err error) {
+func attachFrame(cfg *config.AutoLink, router string, kind nodeKind) (attach *frames.Attach, err error) {
 	var capabilities []amqp.Symbol
 	for c := range strings.FieldsFuncSeq(cfg.Capabilities, func(r rune) bool { return r == ',' }) {
 		capabilities = append(capabilities, amqp.Symbol(c))
+	}
+	if kind == nodeQueue {
+		capabilities = append(capabilities, capQueue)
 	}
 	attach = qd.Attach(amqp.RoleSender, "", "")
 	durable, expiry := durabilities[cfg.Durability], transport.Expiry

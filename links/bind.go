@@ -35,6 +35,8 @@ const (
 	KeepForRefusal
 	// KeepForRollback is only in case a subscriber rolls it back, and then for that subscriber (transaction.go).
 	KeepForRollback
+	// KeepForRelease is in case the receiver leaves in good order without having processed it (exit.go).
+	KeepForRelease
 )
 
 // Add puts a copy into the batch.

@@ -21,6 +21,7 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 	if c.to.peer.transactional(&p.State) {
 		return c.disposedInTransaction(p)
 	}
+	c.to.settling = c.to.settling || p.Settled || p.State.IsTerminal()
 	state := c.to.peer.believed(p.State)
 	if says(&state, keyEdgeOnly) {
 		if state = messaging.Released; c.multi || c.d.parent != nil {
@@ -153,8 +154,8 @@ func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 	if c.keptForPeer() && c.told == 0 {
 		return // the message may wait at the other router, and come back
 	}
-	if c.keptForRefusal() || c.delegated() {
-		return // the subscription needs the outcome
+	if c.keptForRefusal() || c.delegated() || c.keptForRelease() {
+		return // the address needs the outcome
 	}
 	if c.to.Client() != nil && c.told == 0 {
 		return // the link must not end before the message has arrived
@@ -189,15 +190,21 @@ func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 }
 
 // Lost implements transport.Unsettled: the receiver's link or session has ended.
-// What it was sent has failed, unless the address keeps the message for another
-// attempt.
+// What it was sent has failed, unless it has left in good order.
 func (c *Copy) Lost(id amqp.DeliveryNumber, n int) {
-	by := c.to.Conn()
 	// An edge router detaches a link only when it has settled all that it took from it.
 	if s := c.to; s.retired && s.reports && s.ep.Asked() && c.keptForPeer() && c.told == 0 {
 		c.part(id, n, func(c *Copy) { c.comeBack(messaging.Released) })
 		return
 	}
+	if !c.leftBehind(id, n) {
+		c.lose(id, n)
+	}
+}
+
+// lose has n messages fail with their receiver, from id on. The address may keep them for another attempt.
+func (c *Copy) lose(id amqp.DeliveryNumber, n int) {
+	by := c.to.Conn()
 	if !c.keptForLoss() {
 		failed := c.lostWithLink()
 		c.part(id, n, func(c *Copy) {

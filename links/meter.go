@@ -22,6 +22,8 @@ type Window struct {
 	Exact bool
 	// Reclaim has the link get back all credit first.
 	Reclaim bool
+	// Drain asks the peer to use the credit now, or give it up.
+	Drain bool
 }
 
 // An Offer is the state of a metered link.
@@ -32,6 +34,7 @@ type Offer struct {
 	Shared    bool  // the peer has other destinations, and takes messages back
 	Stored    bool  // see Report
 	Paused    bool  // the link cannot grant now
+	Drained   bool  // the peer has given up its credit since the last offer, and all before that has been forwarded
 	RTT       int64 // nanoseconds; 0 if unknown
 }
 
@@ -54,6 +57,7 @@ type metered struct {
 	probe    amqp.SequenceNo // the limit in the flow that asked for an echo
 	probedAt int64
 	probing  bool
+	drained  bool // see Offer
 	bursts   bool // flows include burstCredit
 }
 
@@ -66,9 +70,9 @@ func (r *Receiver) SetMeter(m Meter) {
 }
 
 // burstCredit is what a flow grants beyond the receivers' credit. The peer does not pass it on to
-// other routers or to brokers.
+// other routers or to brokers. A drain has none, or it would use up more than the peer's address knows of.
 func (r *Receiver) burstCredit() int64 {
-	if r.metered != nil && r.metered.bursts && r.stop == mayGoOn && r.credit.Left() > 0 {
+	if r.metered != nil && r.metered.bursts && !r.draining && r.stop == mayGoOn && r.credit.Left() > 0 {
 		return burstCredit
 	}
 	return 0
@@ -115,6 +119,9 @@ func (r *Receiver) grantMetered() {
 	if !paused {
 		offer.Available = int(max(m.report.Until.Sub(r.credit.DeliveryCount), 0))
 	}
+	if m.drained && arriving == 0 && r.queued == 0 {
+		offer.Drained, m.drained = true, false
+	}
 	w := m.Window(offer)
 	m.bursts = r.peer.MeshCredit && w.Exact && !offer.Shared && !offer.Stored && r.Conn().RTT() >= buffers.LongRTT
 	if r.stop != mayGoOn {
@@ -136,6 +143,9 @@ func (r *Receiver) grantMetered() {
 			r.post(r.Conn(), postCredit) // no answer will come, after which the link would grant
 		}
 	case r.draining && left > 0: // until the peer has answered
+	case w.Drain && max(window, left) > 0 && !paused && !m.drained:
+		r.raise(max(window-left, 0))
+		r.setDraining(true)
 	case window > left && 4*(window-left) >= left && !paused:
 		r.setDraining(false)
 		r.raise(window - left)

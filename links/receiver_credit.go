@@ -305,6 +305,9 @@ func (r *Receiver) Flow(f *frames.Flow) error {
 		r.hearSignal(f)
 	}
 	givenUp := r.credit.Flow(f)
+	if r.metered != nil && givenUp && r.draining && r.credit.Left() == 0 {
+		r.metered.drained = true
+	}
 	if r.metered != nil && r.peer.MeshCredit {
 		r.metered.received(f)
 		r.deferBatch() // which refills

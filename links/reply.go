@@ -36,6 +36,9 @@ func (o *Outlet) Carriers() (list []*Sender) {
 	if o.link != nil {
 		return []*Sender{o.link}
 	}
+	if o.hop == nil { // it leads nowhere
+		return nil
+	}
 	for _, w := range o.hop.Ways() {
 		for i := range w.shared {
 			if s := w.shared[i].Load(); s != nil {

@@ -293,7 +293,7 @@ func TestRun_OutcomeNotSettled(t *testing.T) {
 		{"the sender detaches", func(x *crossing) { x.from.write(peer.Detach(0, true)) },
 			map[uint32]string{2: "accepted?", 3: "accepted?"}, map[uint32]string{2: "settled", 3: "settled"}},
 		{"the receiver detaches", func(x *crossing) { x.to.write(peer.Detach(0, true)) },
-			map[uint32]string{1: "modified", 2: "accepted? accepted", 3: "accepted? accepted", 4: "modified", 5: "modified"}, nil},
+			map[uint32]string{1: "released", 2: "accepted? accepted", 3: "accepted? accepted", 4: "released", 5: "released"}, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			x := runs(t, nil)
@@ -446,7 +446,7 @@ func TestRun_CreditTakenBack(t *testing.T) {
 	}
 }
 
-// A run may outlive its receiver or its sender at any time. What has been sent has failed with its receiver, and
+// A run may outlive its receiver or its sender at any time. What has been sent has failed with a receiver that is lost, and
 // the rest goes back to the address.
 func TestRun_OneGoes(t *testing.T) {
 	points := []struct {
@@ -485,6 +485,9 @@ func TestRun_OneGoes(t *testing.T) {
 					x.says(1, 5, true, messaging.Modified(true, false, nil))
 				}
 				expect := outcomes(1, p.sent, "modified")
+				if name == "closes" || name == "ends" { // in good order, and it has settled message 0
+					expect = outcomes(1, p.sent, "released")
+				}
 				for id, s := range p.told {
 					expect[id] = strings.Replace(s, "?", "? accepted", 1)
 				}

@@ -21,6 +21,8 @@ type Sender struct {
 	capacity  uint32 // see Budgets
 	tuneBytes bool
 	crashed   bool // the client has gone without closing, or with an error; guarded by the connection's lock
+	settling  bool // the receiver has given an outcome; likewise
+	exit      exit // likewise
 
 	// Guarded by the connection's lock.
 	credit  transport.OutgoingCredit

@@ -256,6 +256,9 @@ func (s *Sender) settlement(t *frames.Transfer, c *Copy) {
 		return
 	}
 	confirmed := s.peer.Sure && (s.way != nil || c.delegated())
+	if c.keptForRelease() {
+		return // and so does the address
+	}
 	if s.outlet != nil && !c.keptForPeer() && !confirmed {
 		t.Settled = d.presettled != 0 || s.settles == amqp.SenderSettleSettled || d.Settled() && !c.keptForRefusal() && !c.keptForRollback()
 		return

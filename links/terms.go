@@ -15,6 +15,7 @@ type terms struct {
 	settles       amqp.SenderSettleMode // how they are sent
 	unsettledOnly bool                  // no transfer may be settled
 	second        bool                  // it settles when the sender has (§2.8.3)
+	queueConsumer bool                  // it has asked for a queue, and settles what it takes (exit.go)
 	most          int64                 // its max-message-size in bytes; 0 for any
 	// defaultOutcome is used when it settles without an outcome (§3.5.3).
 	defaultOutcome *messaging.DeliveryState
@@ -25,6 +26,7 @@ func termsOf(a *frames.Attach) terms {
 		settles:       a.SenderSettleMode,
 		unsettledOnly: a.SenderSettleMode == amqp.SenderSettleUnsettled,
 		second:        a.ReceiverSettleMode == amqp.ReceiverSettleSecond,
+		queueConsumer: asksForQueue(a.Source) && a.Role == amqp.RoleReceiver && a.SenderSettleMode != amqp.SenderSettleSettled,
 		most:          int64(min(a.MaxMessageSize, 1<<62)),
 	}
 	if a.Source != nil && a.Source.DefaultOutcome != nil {

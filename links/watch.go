@@ -71,6 +71,7 @@ func (s *Sender) Watch(w *Watch) { s.watch = w }
 func (s *Sender) Detached(why transport.CloseCause) {
 	s.retired = why.Remote && why.Err == nil && !s.Session().Ended()
 	s.crashed = !s.peer.Router && (why.Lost || why.Remote && why.Err != nil)
+	s.exit = s.exitFor(why)
 	s.watch.because(why)
 }
 

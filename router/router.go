@@ -157,7 +157,9 @@ func (r *Router) serve(ctx context.Context) {
 }
 
 func (r *Router) shutdown() {
+	endVacancies(r.state.Shared.Table) // while their senders can hear it
 	r.server.Shutdown()
+	endVacancies(r.state.Shared.Table)
 	r.topics.Close()
 	r.memory.reserve(0)
 	logging.Notice(&r.log).Msg("Shut Down")

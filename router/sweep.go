@@ -8,6 +8,7 @@ import (
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/forward"
+	"sluice/router/table"
 )
 
 // sweepInterval is how often addresses are looked at for what has waited too
@@ -38,6 +39,11 @@ func (r *Router) trimStreams() {
 			w.Trim(idleStreams)
 		}
 	}
+}
+
+// endVacancies releases the messages that wait for polling consumers, which cannot come back to a router that stops.
+func endVacancies(t *table.Table) {
+	t.Active(func(a *forward.Address) { a.Control().EndVacancy() })
 }
 
 // sweep is a control goroutine; it is never on the message path.

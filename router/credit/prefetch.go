@@ -38,3 +38,11 @@ func (s *Supply) Expected() (n int, priority uint8, rtt int64) {
 func (s *Supply) Stored() bool {
 	return len(s.ledgers) > 0 && !slices.ContainsFunc(s.ledgers, func(a *ledgerHere) bool { return !a.stored })
 }
+
+// Trip is the longest round-trip time to a router that has had messages for the receivers here.
+func (s *Supply) Trip() (rtt int64) {
+	for _, a := range s.ledgers {
+		rtt = max(rtt, a.router.Trip())
+	}
+	return rtt
+}

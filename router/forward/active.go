@@ -90,7 +90,7 @@ func (a *Address) idle(now int64) bool {
 	if x := a.share; x != nil && (x.demand != nil || x.supply == nil || !x.supply.Idle(now) || x.listed || len(x.draining) > 0) {
 		return false
 	}
-	return !a.holdsBack() && !a.discovering() && !a.Visited() && !a.senders.streamed && !a.skipsAny() &&
+	return !a.holdsBack() && !a.discovering() && !a.Visited() && !a.senders.streamed && !a.skipsAny() && a.vacancy() == nil &&
 		!slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return !d.Idle() })
 }
 

@@ -25,6 +25,8 @@ type Destination struct {
 	private bool        // a service of this router, which others do not hear of
 	party   traffic.Party
 
+	succeeded bool // a vacancy has its reference to the address; guarded by the lock of its connection
+
 	fell   atomic.Bool  // the load has fallen, and the address has not heard it yet
 	fallen *Destination // the next one of those
 
@@ -213,6 +215,9 @@ func (s *Destination) Join(by *transport.Conn) {
 func (s *Destination) Leave(by *transport.Conn) {
 	a := s.address
 	a.mu.Lock()
+	if a.keepsPlace(s) {
+		a.keepPlace(s, by)
+	}
 	a.remove(s)
 	a.unlock(by)
 }
@@ -223,7 +228,9 @@ func (s *Destination) Gone() {
 		s.address.Stats.TimedOut.Add(l.Counters.TimedOut)
 		s.charge(-s.replicaBytes())
 	}
-	s.address.hooks.left(s.address)
+	if !s.succeeded {
+		s.address.hooks.left(s.address)
+	}
 }
 
 // Grant implements links.Destination.

@@ -177,10 +177,14 @@ func (a *Address) add(s *Destination, by *transport.Conn) {
 	a.sides.count(s, 1)
 	s.charge(a.subscriber().size())
 	a.subscriber().destinationsChanged()
+	a.vacancy().destinationsChanged(a, by)
 	a.addProxy(s)
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
 	if len(a.dests.list) == 1 {
 		a.senders.set(links.GateOpen, by)
+	}
+	if !had && a.dests.public > 0 {
+		a.expectBroker(by)
 	}
 }
 
@@ -197,6 +201,7 @@ func (a *Address) remove(s *Destination) {
 	a.sides.count(s, -1)
 	s.charge(-a.subscriber().size())
 	a.subscriber().destinationsChanged()
+	a.vacancy().destinationsChanged(a, nil)
 	a.metering.removeProxy(s)
 	for _, from := range a.metering.sources() {
 		if slices.ContainsFunc(from.reserved, func(r reservation) bool { return r.dest == s }) {

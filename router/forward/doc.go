@@ -20,6 +20,7 @@
 //	patience.go     receivers that are skipped
 //	returns.go      what comes back after it was bound; rounds.go what workers have refused
 //	quota.go        receivers for which no more can be kept
+//	vacancy.go      the place of a polling consumer between two polls
 //	losses.go       what subscriptions lose
 //	treatment.go    how an address is configured, and whom it tells what
 //

@@ -6,12 +6,16 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/transport"
+	"sluice/links"
 	"sluice/router/credit"
 )
 
 // A drain ends when the receiver has got what waits for it, here and at other routers. Those that
 // have reported a backlog get credit, and the drain waits for their messages or their word that
 // they have none, but no longer than answerTimeout.
+//
+// A broker reports no backlog, so the drain is passed on to it, also over edge connections. Interior routers
+// cannot pass it on. There the broker's router reports a backlog until the broker has left credit unused.
 
 // answerTimeout is how long a router with a backlog may take to use credit. It may have to pass the
 // credit on, and to attach a stream link.
@@ -27,7 +31,7 @@ func (s *Destination) Drain(deliveryCount amqp.SequenceNo) (done bool) {
 	a.mu.Lock()
 	defer a.unlock(by)
 	if !s.drains {
-		s.drains, s.drainAt = true, now(nil)
+		s.beginDrain(by)
 	}
 	if s.bound == deliveryCount && a.dests.has(s) {
 		a.fill(s, by)
@@ -42,6 +46,7 @@ func (s *Destination) Drain(deliveryCount amqp.SequenceNo) (done bool) {
 	if now(nil) < s.drainDeadline() {
 		if x := a.share; !slices.Contains(x.draining, s) {
 			x.draining = append(x.draining, s)
+			s.passDrainOn(by)
 		}
 		return false
 	}
@@ -52,18 +57,100 @@ func (s *Destination) Drain(deliveryCount amqp.SequenceNo) (done bool) {
 	return true
 }
 
+func (s *Destination) beginDrain(by *transport.Conn) {
+	s.drains, s.drainAt = true, now(nil)
+	for _, from := range s.address.metering.sources() {
+		s.drainAt = max(s.drainAt, from.emptyAt+1) // the clock may not have moved
+	}
+	s.passDrainOn(by)
+}
+
+// passDrainOn has the links that lead to brokers ask whether a drain waits for them.
+func (s *Destination) passDrainOn(by *transport.Conn) {
+	for _, from := range s.address.metering.sources() {
+		if from.takesDrains() {
+			from.wake(by)
+		}
+	}
+}
+
+// takesDrains reports whether the source is a broker that can be drained, or a router that leads to one.
+func (s *source) takesDrains() bool {
+	if s.queue != nil {
+		return !s.link.Conn().BreaksOnDrain
+	}
+	return s.link.Peer().MeshCredit && (s.Stored || s.link.Peer().ByNeed && s.a.behindWaypoint())
+}
+
+// behindWaypoint reports whether the address is the phase of a waypoint that clients receive from.
+func (a *Address) behindWaypoint() bool { return a.Egress != a.Ingress && a.phase() == '0'+a.Egress }
+
+// awaits reports whether the drain of s waits for the answer of a source to a drain of its own.
+func (s *Destination) awaits(from *source) bool {
+	return s.drains && s.drainAt > from.emptyAt && from.takesDrains() && from.request.may(s)
+}
+
+// lastDrain is when the newest of those drains began; 0 if there are none. Their credit is free, or reserved for the source.
+func (s *source) lastDrain() (at int64) {
+	if s.a.share == nil {
+		return 0
+	}
+	for _, d := range s.a.share.draining {
+		if d.credit() > 0 && d.awaits(s) {
+			at = max(at, d.drainAt)
+		}
+	}
+	for _, r := range s.reserved {
+		if r.dest.awaits(s) {
+			at = max(at, r.dest.drainAt)
+		}
+	}
+	return at
+}
+
+// noteDrained ends the wait of the drains if the peer has given up its credit, and so has no backlog.
+func (s *source) noteDrained(o *links.Offer) {
+	if !o.Drained || s.lastDrain() == 0 {
+		return
+	}
+	if s.emptyAt, o.Available = s.lastDrain(), 0; s.queue != nil {
+		s.queue.busyUntil = 0
+	}
+}
+
+// expectBroker is called when the address gets its first receiver. The router of a waypoint's broker has yet to hear
+// of that, and drains wait for it.
+func (a *Address) expectBroker(by *transport.Conn) {
+	if a.behindWaypoint() && a.hooks.Exchange != nil && !a.knowsBroker() {
+		a.shares().brokerBy = now(by) + answerTimeout(0)
+	}
+}
+
+func (a *Address) knowsBroker() bool { return a.fedByBroker() || len(a.metering.sources()) > 0 }
+
 // drainDeadline is until when the drain waits for other routers; 0 if they have nothing for it.
 func (s *Destination) drainDeadline() (deadline int64) {
 	a := s.address
-	if !s.drains || s.credit() <= 0 || !a.share.supplies() || !a.dests.has(s) {
+	if !s.drains || s.credit() <= 0 || a.share == nil || !a.dests.has(s) {
 		return 0
+	}
+	if !a.knowsBroker() {
+		deadline = a.share.brokerBy
+	}
+	if !a.share.supplies() {
+		return deadline
 	}
 	if n, _, rtt := a.share.supply.Expected(); n > 0 {
 		deadline = s.drainAt + answerTimeout(rtt)
+	} else if a.share.supply.Stored() { // a message that the broker has just got may be on its way
+		deadline = s.drainAt + silentTimeout(a.share.supply.Trip())
 	}
 	for _, from := range a.metering.sources() {
 		switch {
 		case !from.request.may(s):
+		case s.awaits(from):
+			deadline = max(deadline, s.drainAt+answerTimeout(from.RTT))
+		case from.takesDrains(): // and has answered
 		case from.queue == nil && !from.link.Peer().MeshCredit:
 			deadline = max(deadline, s.drainAt+silentTimeout(from.RTT))
 		case from.Available > 0:

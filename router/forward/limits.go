@@ -86,6 +86,8 @@ func (a *Address) GateFor(r *links.Receiver) links.Gate {
 	switch {
 	case g == links.GateFull && a.isWildcard():
 		return links.GateClosed // see congested; its messages only come down
+	case !r.Peer().Router && a.multicast == nil && a.onlyVacancy():
+		return links.GateClosed
 	case g == links.GateFull && (!r.Peer().Router || a.multicast.holdsUp(r)):
 		return links.GateFull
 	case a.discovering() && !r.Peer().Router, a.feedsFull(r):

@@ -32,7 +32,9 @@ func (a *Address) Measure() Measure {
 			m.NextHops++
 			continue
 		}
-		m.Consumers++
+		if !d.vacant() {
+			m.Consumers++
+		}
 		m.Credit += int64(max(d.credit(), 0))
 	}
 	m.Service = a.dests.public == 0 && a.senders.public == 0 && m.NextHops == 0 && len(a.dests.list) > 0

@@ -10,7 +10,7 @@ import (
 // sweepQuotas finds receivers that have reached their quota, and offers messages to those whose quota may have
 // grown with the free memory. It reports whether there are any.
 func (a *Address) sweepQuotas() (found bool) {
-	if !a.Redeliver {
+	if !a.Redeliver && a.retained.Load() == 0 {
 		return false
 	}
 	for _, s := range a.dests.list {

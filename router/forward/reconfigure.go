@@ -50,6 +50,7 @@ func (c control) Links() (in []*links.Receiver, out []*links.Sender) {
 func (c control) Withdraw() {
 	a := c.a
 	a.Hide()
+	c.EndVacancy()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.hooks.tell(a.hooks.Senders, a, a.senders.public > 0, false)

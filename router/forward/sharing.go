@@ -21,6 +21,8 @@ type sharing struct {
 	reserved    int            // as much credit of the receivers here is left to other routers
 	wake        int64          // when Tick is called; 0 for never
 	returnUntil int64          // see followsReturn
+	brokerBy    int64          // see expectBroker
+	vacancy     *vacancy       // see Address.vacancy
 	listed      bool           // Exchange.Speaks has been called, and Tell not yet
 	draining    []*Destination // whose drains wait for other routers
 }
@@ -74,7 +76,8 @@ func (x *sharing) over(at int64) bool {
 		return true
 	}
 	a := x.a
-	if x.listed || a.waits.count > 0 || len(x.draining) > 0 || a.streams != nil {
+	awaited := x.vacancy != nil || at < x.brokerBy // a polling consumer, or a broker
+	if awaited || x.listed || a.waits.count > 0 || len(x.draining) > 0 || a.streams != nil {
 		return false
 	}
 	if x.demand != nil && x.demand.Idle(at) {

@@ -39,6 +39,7 @@ type source struct {
 	served   int64 // its turn (metering.turn)
 	takenAt  int64 // when one of its messages was taken, or began to wait behind no other
 	checkAt  int64 // when to look for messages to return; 0 for never
+	emptyAt  int64 // the drains that began until then have got all that the peer had (drain.go)
 	prefetch credit.Prefetch
 }
 
@@ -161,6 +162,7 @@ func (s *source) Window(o links.Offer) links.Window {
 	if s.queue != nil {
 		s.queue.complete(&o, now(by))
 	}
+	s.noteDrained(&o)
 	s.surplus = s.surplus || o.Stored && !s.exact
 	s.Offer, s.notified = o, false
 	s.RTT = min(s.RTT, maxRTT)
@@ -174,7 +176,7 @@ func (s *source) Window(o links.Offer) links.Window {
 	if s.setRequesting(s.starved(now(by)), by) || freed {
 		a.match(by)
 	}
-	w := links.Window{Credit: s.window(now(by)), Exact: s.exact}
+	w := links.Window{Credit: s.window(now(by)), Exact: s.exact, Drain: s.lastDrain() != 0}
 	w.Reclaim, s.surplus = s.surplus && s.exact && o.Credit > w.Credit, false
 	s.Credit = max(s.Credit, w.Credit)
 	return w
@@ -339,7 +341,9 @@ func (s *source) tick(now int64) {
 	if s.checkAt == 0 || now < s.checkAt {
 		return
 	}
-	s.checkAt = 0
+	if s.checkAt = 0; s.queue != nil && s.a.vacancy() != nil {
+		return // the next poll takes them, and a release may cost an attempt
+	}
 	keep, ahead := s.demand(now)
 	switch idle := now - s.takenAt; {
 	case idle < s.returnDelay():

@@ -13,10 +13,12 @@ import (
 //   - the wait behind a message that arrives slowly, if there are other receivers
 //   - the wait of a message that workers have refused
 //   - a half-sent message that blocks others
+//   - the wait for a polling consumer
 //   - the address itself, if it is there only while it is used
 //
 // It is called under no lock, and calls stuck under the lock of the link's connection.
 func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
+	a.sweepVacancy(now)
 	a.mu.Lock()
 	a.expire(now)
 	a.watermark(nil) // the marks follow the free memory

@@ -285,7 +285,8 @@ func TestUnsentMessagesGoToOthers(t *testing.T) {
 				t.Errorf("at %d came % x", i, f.Payload)
 			}
 		}
-		out.Until("", "disposition first=0 last=1 settled state=modified[true]")
+		out.Until("it has never settled one", "disposition first=0 settled state=modified[true]")
+		out.Until("", "disposition first=1 settled state=released")
 		other.Write(Disposition(amqp.RoleReceiver, 0, 3, true, messaging.Accepted))
 		out.Until("", "disposition first=2 last=5 settled state=accepted")
 		if n := stats.Egress.Load(); n != 6 {

@@ -349,6 +349,8 @@ type sink struct {
 }
 
 type inlet struct {
+	detached bool // in good order
+
 	name         string
 	remote       uint32
 	count, limit uint32
@@ -520,11 +522,15 @@ func (r *sink) compare(rc *receipt) {
 	if h := decoded(r.t, rc.parcel.bytes).Header; h != nil {
 		was = *h
 	}
-	lost := uint32(len(rc.got) - 1)
-	if r.multi {
-		lost = 0
+	var least, most uint32 // a receiver that detaches costs an attempt only for its oldest message, if it has settled none
+	for _, o := range rc.got {
+		if o != rc && !r.multi {
+			if most++; !o.link.detached {
+				least++
+			}
+		}
 	}
-	if got.DeliveryCount != lost && !rc.shaken || got.TTL > was.TTL || got.TTL == 0 && was.TTL != 0 {
+	if (got.DeliveryCount < least || got.DeliveryCount > most) && !rc.shaken || got.TTL > was.TTL || got.TTL == 0 && was.TTL != 0 {
 		r.fatal(r.p, "%s: the header is %+v, and was %+v", rc.key, got, was)
 	}
 	got.DeliveryCount, got.TTL = was.DeliveryCount, was.TTL
@@ -619,6 +625,7 @@ func (r *sink) step() {
 		closed := r.rnd.Intn(3) > 0
 		r.read()
 		r.note("%s detaches, closed %v", r.links[l].name, closed)
+		r.links[l].detached = true
 		r.leaves(r.links[l], closed)
 		r.p.Write(Detach(uint32(l), closed))
 		r.read() // the other link may get what was bound to this one
@@ -666,6 +673,8 @@ func (w *crowd) outcomes(m *parcel) (may []string) {
 		case rc.said != "":
 		case rc.settled && rc.complete:
 			each = []string{"accepted"}
+		case rc.gone && rc.link.detached && !w.multi:
+			each = append(rc.late, "modified", "released")
 		case rc.gone:
 			each = append(rc.late, "modified")
 		}

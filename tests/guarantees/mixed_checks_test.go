@@ -232,7 +232,7 @@ func (m *mixed) checkReceipts(s *subscription, msg *message) {
 	}
 	allowed := 1
 	for _, c := range receipts {
-		if s.source.redelivers && c.vanished(msg.sentAt) {
+		if (s.source.redelivers || c.polls) && c.vanished(msg.sentAt) {
 			allowed++
 		}
 	}

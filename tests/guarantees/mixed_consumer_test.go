@@ -32,8 +32,10 @@ type consumer struct {
 	subscription *subscription
 	fallback     bool
 	attachedAt   time.Time
-	leftAt       time.Time // when it began to leave
-	abrupt       bool      // it left without finishing what it had
+	leftAt       time.Time  // when it began to leave
+	abrupt       bool       // it left without finishing what it had
+	polls        bool       // it has asked for a queue (mixed_polling_test.go)
+	prefetched   []delivery // that it has left after finishing another
 
 	bottleneck *bottleneck
 	credit     int // the prefetch while it is not throttled; 0 if it has granted all its credit at once
@@ -143,6 +145,8 @@ func (m *mixed) addConsumer(router *bubble.Router, k *kind, src *source, plain b
 	switch {
 	case src.fallback:
 		options = append(options, asFallback)
+	case src.polled:
+		options = append(options, asQueue)
 	case src.address == "":
 		options = append(options, dynamic)
 	case k == linkRouteKind && len(m.consumers)%2 == 1: // each router claims its name, and waits for the broker's detach

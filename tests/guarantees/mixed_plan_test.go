@@ -38,6 +38,7 @@ type source struct {
 	fallback   bool   // its receivers get what nobody else is there for
 	selectors  bool
 	jms        bool // its receivers have the capability "topic"
+	polled     bool // its receivers ask for a queue
 }
 
 func (s *source) shared() bool { return strings.HasPrefix(s.address, "$share/") }

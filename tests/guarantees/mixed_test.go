@@ -122,6 +122,7 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 	m.checkTransfers()
 	m.checkTransactions()
 	m.checkShares()
+	m.checkPolls()
 	m.checkClients()
 	m.checkIdle()
 }
@@ -147,6 +148,7 @@ func (m *mixed) stir() {
 	add(m.departures, 1, m.consumerIsReplaced)
 	add(m.departures && slices.Contains(m.kinds, topicKind), 2, m.workerRestarts)
 	add(m.departures, 1, m.producerSendsAndCloses)
+	add(m.departures, 2, m.consumerPolls)
 	add(m.kills, 1, m.consumerDies)
 	add(m.kills, 1, m.producerDies)
 	add(m.cuts, 1, m.cut)
@@ -278,7 +280,7 @@ func (m *mixed) awaitProgress(rule string, chosen func(*producer) bool) {
 		m.checkMemory()
 		if now := m.progress(); now != before {
 			before, since = now, time.Now()
-		} else if time.Since(since) > 50*time.Second {
+		} else if time.Since(since) > maxVacancy+10*time.Second {
 			m.Fatalf("%s: %s\n%s\n%s", rule, obstacle(), m.status(), m.routerStatus())
 		}
 	}

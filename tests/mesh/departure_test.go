@@ -11,7 +11,7 @@ import (
 )
 
 // What a receiver had and did not settle when it leaves is reported as modified
-// with delivery-failed, whatever way it leaves; what it was not sent goes to
+// with delivery-failed: all of it if it is lost, and otherwise the oldest; what it was not sent goes to
 // another receiver, wherever that is, or back as released.
 func TestReceiverLeavesAcrossHops(t *testing.T) {
 	t.Parallel()
@@ -59,7 +59,14 @@ func TestReceiverLeavesAcrossHops(t *testing.T) {
 					}
 					must(t, out.WaitSettled(5))
 					r := out.Result()
-					if r.Modified != 3 || other && r.Accepted != 2 || !other && r.Released != 2 || r.Twice != 0 {
+					failed, accepted := 1, 0
+					if how == "abort" {
+						failed = 3
+					}
+					if other {
+						accepted = 2
+					}
+					if r.Modified != failed || r.Accepted != accepted || r.Released != 5-failed-accepted || r.Twice != 0 {
 						t.Errorf("outcomes %+v", r)
 					}
 					for _, s := range r.States {

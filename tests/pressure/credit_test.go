@@ -115,12 +115,12 @@ func TestInFlightIsBoundedByCapacity(t *testing.T) {
 	must(t, out.WaitSettled(400))
 }
 
-// A consumer that takes and never settles uses up the sender's credit. Settling
+// A consumer that takes and never settles uses up a configured linkCapacity. Settling
 // by the sender gives it back; so does unsettledTimeoutSeconds.
 func TestUnsettledDeliveriesGiveTheirPlaceBack(t *testing.T) {
 	t.Parallel()
 	start := func(t *testing.T, more string) (*harness.Binary, *raw.Sender) {
-		b := harness.Start(t, harness.Listeners("", "address {\n prefix: q\n"+more+"}"))
+		b := harness.Start(t, harness.Listeners(" linkCapacity: 250\n", "address {\n prefix: q\n"+more+"}"))
 		receiver(t, session(t, b.Addr()), "q", raw.ReceiverOptions{Credit: 5000, Manual: true})
 		out := sender(t, session(t, b.Addr()), "q", raw.SenderOptions{})
 		for range 250 {

@@ -197,6 +197,7 @@ func (m *Mesh) finish() {
 		c.Cut()
 	}
 	for _, r := range m.routers {
+		r.Inside().Shared.Table.Active(func(a *forward.Address) { a.Control().EndVacancy() })
 		if r.Connections() > 0 || r.waitsForRoute() {
 			time.Sleep(time.Minute) // something may wait for a time-out
 		}

@@ -1,0 +1,175 @@
+package guarantees
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/amqptest"
+	"sluice/amqp/messaging"
+)
+
+// maxVacancy is how long messages wait for a polling consumer to come back.
+const maxVacancy = time.Minute
+
+func asQueue(s *messaging.Source) { s.Capabilities = []amqp.Symbol{"queue"} }
+
+// pollOnce does what JmsTemplate.receive does: it attaches with 1,000 credits, accepts one message and leaves.
+// With noWait it drains, and returns nil if that brings none.
+func (r *run) pollOnce(at site, address string, noWait bool) (got *message) {
+	r.Helper()
+	a := amqptest.Receiving(fmt.Sprint("poller", len(r.conns)), 0, address)
+	a.SenderSettleMode = amqp.SenderSettleUnsettled
+	asQueue(a.Source)
+	l, granted := r.attach(site{router: at.router}, a), false
+	var first *delivery
+	l.onDelivery = func(d delivery) {
+		if first == nil {
+			first = &d
+		}
+	}
+	l.onChange = func() {
+		if l.open() && !granted {
+			granted = true
+			l.grant(1000, noWait)
+		}
+	}
+	r.await(timeout, "a message", func() bool { return first != nil || granted && l.credit() == 0 })
+	if first != nil {
+		got = first.message
+		l.settle(*first, messaging.Accepted)
+	}
+	l.close()
+	r.await(timeout, "the end of the poll", func() bool { return l.ended })
+	return got
+}
+
+// brokerPaths have a waypoint, whose broker is at the second router.
+func brokerPaths() (list []path) {
+	for name, routers := range map[string][]string{"here": {"E", "A"}, "interior": {"A", "B", "C"}, "edge": {"E1", "A", "E2"}, "mesh": {"A", "B", "C", "E"}} {
+		list = append(list, path{name: "broker-" + name, routers: routers, broker: paths[5].broker})
+	}
+	return list
+}
+
+func (r *run) wantPolled(n int, noWait bool, pause time.Duration) {
+	r.Helper()
+	for i := 1; i <= n; i++ {
+		if m := r.pollOnce(r.far, jobs, noWait); m == nil || m.number != i {
+			r.Fatalf("poll %d brought %v: %s", i, m, r.status())
+		}
+		r.sleep(pause)
+	}
+}
+
+// The sender does not resend, and may be gone before the polls end.
+func TestPollingLosesNothing(t *testing.T) {
+	for _, p := range paths[:5] {
+		for _, sender := range []string{"unsettled", "presettled", "departed"} {
+			t.Run(p.name+"/"+sender, func(t *testing.T) {
+				executeWithoutLedger(t, cell{path: p, size: size{bytes: 100}, rtt: 6 * time.Millisecond}, func(r *run) {
+					s := r.sender(r.near, jobs)
+					s.presettled, s.autoClose = sender == "presettled", sender == "departed"
+					s.send(12)
+					r.wantPolled(12, false, 4*time.Second)
+					if m := r.pollOnce(r.far, jobs, true); m != nil || r.tally().dropped > 0 {
+						r.Errorf("after the last message came %v; drops: %v", m, r.drops())
+					}
+					if sender == "unsettled" {
+						(&shareRun{run: r}).wantOutcomes(s, messaging.StateAccepted)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestPollingConsumerThatStaysAway(t *testing.T) {
+	for _, p := range paths[:5] {
+		t.Run(p.name, func(t *testing.T) {
+			executeWithoutLedger(t, cell{path: p, size: size{bytes: 100}}, func(r *run) {
+				s := r.sender(r.near, jobs)
+				s.send(5)
+				r.wantPolled(1, false, maxVacancy+2*sweepInterval)
+				for _, m := range r.messages[1:] {
+					if m.outcome != messaging.StateReleased {
+						r.Errorf("%v is %v, want released", m, m.outcome)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestPollingConsumerLeavesItsPrefetchToOthers(t *testing.T) {
+	for _, p := range paths[:5] {
+		t.Run(p.name, func(t *testing.T) {
+			executeWithoutLedger(t, cell{path: p, size: size{bytes: 100}}, func(r *run) {
+				r.sender(r.near, jobs).send(50)
+				r.wantPolled(1, false, 0)
+				r.awaitReceived(propagation, 49, r.worker(r.near, jobs, 100, 0))
+			})
+		})
+	}
+}
+
+// fillQueue stores n messages at the broker.
+func (r *run) fillQueue(n int) {
+	s := r.readySender(r.near, jobs)
+	s.send(n)
+	(&shareRun{run: r}).wantOutcomes(s, messaging.StateAccepted)
+}
+
+// RabbitMQ counts even a release as an attempt.
+func TestPollingAWaypointCostsNoAttempts(t *testing.T) {
+	for _, p := range brokerPaths() {
+		for _, noWait := range []bool{false, true} {
+			t.Run(fmt.Sprint(p.name, "/", noWait), func(t *testing.T) {
+				executeWithoutLedger(t, cell{path: p, size: size{bytes: 100}, rtt: 6 * time.Millisecond}, func(r *run) {
+					r.fillQueue(20)
+					if r.wantPolled(15, noWait, 300*time.Millisecond); r.requeued > 0 {
+						r.Errorf("%d messages went back to the broker between the polls", r.requeued)
+					}
+					r.sleep(4 * time.Second)
+					for _, m := range r.messages[15:] {
+						if !m.stored || m.retries > 0 {
+							r.Errorf("%v has failed %d times; it is back at the broker: %v", m, m.retries, m.stored)
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestDrainOnAWaypoint(t *testing.T) {
+	for _, p := range brokerPaths() {
+		for _, rtt := range []time.Duration{0, 30 * time.Millisecond} {
+			t.Run(fmt.Sprint(p.name, "/", rtt), func(t *testing.T) {
+				executeWithoutLedger(t, cell{path: p, size: size{bytes: 100}, rtt: rtt}, func(r *run) {
+					r.fillQueue(40)
+					w := r.worker(r.far, jobs, 0, 0)
+					r.await(timeout, "the attach", w.open)
+					for i := range 40 {
+						if w.poll(1) != 1 {
+							r.Fatalf("poll %d is empty", i)
+						}
+					}
+					for i := range 6 {
+						began := time.Now()
+						n := w.poll(1)
+						direct := p.name == "broker-here" || p.name == "broker-edge"
+						if took := time.Since(began); n != 0 || direct && took > 2*rtt+tick || took > 300*time.Millisecond+4*rtt {
+							r.Errorf("poll %d of the empty queue brought %d messages in %v", i, n, took)
+						}
+						r.sleep(time.Duration(i) * 100 * time.Millisecond)
+						if r.fillQueue(1); w.poll(1) != 1 {
+							r.Fatalf("poll %d misses a message that the broker has accepted", i)
+						}
+					}
+				})
+			})
+		}
+	}
+}

@@ -99,7 +99,7 @@ func asksForQueue(source *messaging.Source) bool {
 // keeping. It gets a pre-settled message unsettled for that, if it has asked for nothing but unsettled ones.
 func (o *Outlet) Prefetches(d *Delivery) bool {
 	s := o.link
-	return s != nil && s.queueConsumer && (s.unsettledOnly || !d.Presettled())
+	return s != nil && s.queueConsumer && d.part == nil && (s.unsettledOnly || !d.Presettled())
 }
 
 // keptForRelease reports whether the message is offered again if its receiver leaves in good order, even though its

@@ -110,7 +110,7 @@ func (c *Copy) keepWritten() {
 	if c.kept = c.encoded; c.kept > maxKeptStream {
 		c.started()
 	}
-	c.limitRollback()
+	c.limitKept()
 }
 
 // comesBack tells whether the address sends a kept message elsewhere after this outcome. A plain

@@ -89,9 +89,9 @@ func (c *Copy) keptForRollback() bool {
 	return c.keep >= KeepForLoss && c.to.transacted.Load() && c.told == 0 && !c.abandoned
 }
 
-// limitRollback lets go of a stream that is too large to keep: its sender would run out of memory before the end.
-func (c *Copy) limitRollback() {
-	if c.keptForRollback() && c.kept > min(maxKeptStream, keptQuota()/2) && !c.d.Complete() {
+// limitKept lets go of a stream that is too large to keep: its sender would run out of memory before the end.
+func (c *Copy) limitKept() {
+	if kept := c.keptForRollback() || c.keptForRelease(); kept && c.kept > min(maxKeptStream, keptQuota()/2) && !c.d.Complete() {
 		c.d.Content.Detach(new(buffers.Cursor), false)
 		c.countKept(-c.kept)
 		c.keep = KeepNot

@@ -293,7 +293,7 @@ func (a *Address) keep(s *Destination, d *links.Delivery) links.Keep {
 		return links.KeepForRefusal
 	case a.Redeliver && !d.Settled() && d.Complete(), s.KeepsForRollback(d):
 		return links.KeepForLoss
-	case s.Prefetches(d) && d.Complete() && s.Load() < maxKeptMessages:
+	case s.Prefetches(d) && s.Load() < maxKeptMessages:
 		return links.KeepForRelease
 	case s.partner != nil, s.far() && d.Settled() && d.Complete():
 		return links.KeepForReturn

@@ -10,7 +10,7 @@ import (
 // consumerPolls has a queue consumer attach a few times. Each time it finishes one message at most, and closes.
 func (m *mixed) consumerPolls() {
 	k := pick(m.rng, m.kinds)
-	if len(m.live) == 0 || !k.sources[0].competing {
+	if len(m.live) == 0 || !k.sources[0].competing || k.sources[0].jms {
 		return
 	}
 	router, src := pick(m.rng, m.live), k.sources[0]

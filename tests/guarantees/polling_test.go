@@ -85,6 +85,21 @@ func TestPollingLosesNothing(t *testing.T) {
 	}
 }
 
+func TestPollingLargeMessages(t *testing.T) {
+	for _, p := range []path{paths[0], paths[4]} {
+		for _, presettled := range []bool{false, true} {
+			t.Run(fmt.Sprint(p.name, "/", presettled), func(t *testing.T) {
+				executeWithoutLedger(t, cell{path: p, size: size{bytes: 300 << 10}}, func(r *run) {
+					s := r.sender(r.near, jobs)
+					s.presettled = presettled
+					s.send(5)
+					r.wantPolled(5, false, 3*time.Second)
+				})
+			})
+		}
+	}
+}
+
 func TestPollingConsumerThatStaysAway(t *testing.T) {
 	for _, p := range paths[:5] {
 		t.Run(p.name, func(t *testing.T) {

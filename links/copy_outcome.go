@@ -34,7 +34,7 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 	if p.Settled && !state.IsTerminal() && state.Kind != messaging.StateOther { // which may be an outcome (§3.4)
 		state = c.to.peer.believed(c.to.outcome())
 	}
-	if c.keptForRollback() && c.redeliver(p, state) || c.refused(p, state) {
+	if (c.keptForRollback() || c.returnsPrefetch(state)) && c.redeliver(p, state) || c.refused(p, state) {
 		return true
 	}
 	if c.d.n > 1 && !p.Settled && state.IsTerminal() && c.defers() {

@@ -108,6 +108,14 @@ func (c *Copy) keptForRelease() bool {
 	return c.keep >= KeepForLoss && c.to.queueConsumer && c.told == 0 && !c.abandoned
 }
 
+// returnsPrefetch reports whether an outcome only hands back a prefetched message. Qpid JMS does that for a consumer
+// that is closed before its messages are acknowledged: it stops the link, releases the rest, and detaches later.
+func (c *Copy) returnsPrefetch(outcome messaging.DeliveryState) bool {
+	s := c.to
+	return outcome.Kind == messaging.StateReleased && c.keptForRelease() && !c.keptForRefusal() &&
+		s.credit.Left() == 0 && s.conn.Product() == reportingProduct
+}
+
 // MayReturn reports whether the link has ended like that of a polling consumer: in good order, and either for a queue
 // or with messages that are offered again. It is called under the lock of the link's connection.
 func (s *Sender) MayReturn() bool {

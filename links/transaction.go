@@ -103,7 +103,7 @@ func (c *Copy) limitKept() {
 // sender hears that it has failed.
 const maxRollbacks = 10
 
-// redeliver gives messages to their address again that a transacted receiver has rolled back, or has released after a rollback.
+// redeliver gives messages to their address again that a receiver has rolled back, or has released unseen.
 func (c *Copy) redeliver(p *transport.Disposition, outcome messaging.DeliveryState) bool {
 	again, failed := asksAgain(outcome)
 	if !again || c.state != copySent || failed && c.d.failures+1 >= maxRollbacks {

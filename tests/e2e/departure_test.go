@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bytes"
 	"testing"
 	"testing/synctest"
 
@@ -76,6 +77,51 @@ func TestDeparture_Outcomes(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// Qpid JMS releases its prefetch before the detach if the application has a message to acknowledge.
+func TestDeparture_ReleasedPrefetch(t *testing.T) {
+	for name, c := range map[string]struct {
+		product string
+		credit  uint32
+		kept    bool
+	}{
+		"stopped":      {"QpidJMS", 3, true},
+		"receiving":    {"QpidJMS", 10, false},
+		"other client": {"", 3, false},
+	} {
+		t.Run(name, bubbles(func(t *testing.T) {
+			r := bubble.New(t, bubble.Options{})
+			in := r.Dial()
+			in.Handshake(openAs(t, "in", c.product))
+			in.BeginSession(0, Begin())
+			a := Receiving("in", 0, "q")
+			a.Source.Capabilities = []amqp.Symbol{"queue"}
+			in.Attach(a)
+			in.Write(Flow(0, 0, c.credit))
+			out := r.Sender("out", "q")
+			out.Write(With(Transfer(0, 0), Text("first")), With(Transfer(0, 1), Text("second")), With(Transfer(0, 2), Text("third")))
+			in.Until("", "transfer delivery-id=2")
+			in.Write(Settle(1, messaging.Released), Settle(2, messaging.Released))
+			synctest.Wait()
+			if heard := len(out.All("disposition")) > 0; heard == c.kept {
+				t.Fatalf("the sender hears of the release: %v", heard)
+			}
+			if !c.kept {
+				return
+			}
+			in.Write(Accept(0), Detach(0, true))
+			in.Until("", "detach")
+			next := r.Connect("next")
+			next.Attach(Receiving("next", 0, "q"))
+			next.Write(Flow(0, 0, 10))
+			for _, want := range []string{"second", "third"} {
+				if f := next.Until("the next poll gets the prefetch", "transfer"); !bytes.Contains(f.Payload, []byte(want)) {
+					t.Errorf("got %q, want %q", f.Payload, want)
+				}
+			}
+		}))
 	}
 }
 

@@ -52,7 +52,15 @@ type heads map[*Receiver]*head
 type head struct {
 	transfer frames.Transfer
 	bytes    []byte
-	nextLook int // doubles, so that the cost is linear
+	nextLook int   // doubles, so that the cost is linear
+	charged  int64 // to the connection
+}
+
+// weigh brings the memory that is charged for h up to date.
+func (h *head) weigh(to *buffers.Holder) {
+	size := int64(cap(h.bytes) + len(h.transfer.State.Raw))
+	to.Charge(size - h.charged)
+	h.charged = size
 }
 
 // sortTransactional takes a frame of a transaction on an anonymous link.
@@ -78,14 +86,15 @@ func (r *Receiver) sortTransactional(t *frames.Transfer, payload buffers.Slice, 
 	}
 	if r.inTransaction = !known; !known {
 		if h == nil {
-			r.peer.keepHead(r, t, b)
+			h = r.peer.keepHead(r, t, b)
 		}
+		h.weigh(r.holder())
 		payload.Release()
 		r.Session().Pulled(1)
 		return nil
 	}
 	if h != nil {
-		delete(*r.peer.heads, r)
+		r.forgetHead(h)
 		payload.Release()
 		chunk := buffers.GetChunk(r.holder(), len(b))
 		payload = chunk.Slice(0, copy(chunk.Bytes(), b))
@@ -118,20 +127,27 @@ func (m *heads) of(r *Receiver) *head {
 	return (*m)[r]
 }
 
-func (p *Peer) keepHead(r *Receiver, t *frames.Transfer, b []byte) {
+func (p *Peer) keepHead(r *Receiver, t *frames.Transfer, b []byte) *head {
 	if p.heads == nil {
 		p.heads = &heads{}
 	}
-	(*p.heads)[r] = &head{
+	h := &head{
 		transfer: frames.Transfer{DeliveryID: t.DeliveryID, MessageFormat: t.MessageFormat, State: t.State.Clone(), Settled: t.Settled},
 		bytes:    append([]byte(nil), b...),
 	}
+	(*p.heads)[r] = h
+	return h
+}
+
+func (r *Receiver) forgetHead(h *head) {
+	delete(*r.peer.heads, r)
+	r.holder().Charge(-h.charged)
 }
 
 // dropHead fails the transaction of a message whose link has ended before its address was known.
 func (r *Receiver) dropHead() {
 	if h := r.peer.heads.of(r); h != nil {
-		delete(*r.peer.heads, r)
+		r.forgetHead(h)
 		r.peer.Transactions.Fail(h.transfer.State, "an anonymous link ended in the middle of a message")
 	}
 }

@@ -10,6 +10,8 @@ import (
 	. "sluice/amqp/amqptest"
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
+	"sluice/buffers"
+	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 )
 
@@ -162,4 +164,60 @@ func TestAnonymousTransaction_Local(t *testing.T) {
 			t.Error("the broker has got a link")
 		}
 	})
+}
+
+// sendAndCommit sends a message and the commit in one write, and returns the id of the commit.
+func (c *txnClient) sendAndCommit(l *clientLink, to, name string) uint32 {
+	c.T.Helper()
+	c.until("credit", func() bool { return l.count < l.limit })
+	message, commit := Transfer(l.handle, c.next), Transfer(c.coordinator.handle, c.next+1)
+	message.State = inTxn(c.txn, noState)
+	c.Write(With(message, newPosted(c.T, to, name, 0, 0)), With(commit, dischargeBody(c.txn, false)))
+	c.next, l.count, c.coordinator.count = c.next+2, l.count+1, c.coordinator.count+1
+	return c.next - 1
+}
+
+// The commit of a local transaction waits until the router knows where each message belongs.
+func TestAnonymousTransaction_LocalCommitStaysBehindItsMessages(t *testing.T) {
+	overAnonymousPaths(t, orders[:1], func(t *testing.T, first, last *bubble.Router) {
+		n := &txnNetwork{near: first}
+		n.addBroker(last, "broker")
+		in := n.client().consumer("q")
+		time.Sleep(5 * time.Second)
+		c := n.client().declare()
+		l := c.sender("")
+		wantTxnError(t, c.rejection(c.sendAndCommit(l, "orders", "refused")), amqp.CondTransactionRollback, "is at a broker")
+
+		commit := c.declare().sendAndCommit(l, "q", "plain")
+		c.wantOpen(commit, "the receiver has not accepted the message")
+		if len(in.inbox) != 1 {
+			t.Fatalf("the receiver has %d messages, want 1", len(in.inbox))
+		}
+		n.clients[0].Write(Accept(in.inbox[0].id))
+		if err := c.rejection(commit); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
+// What has arrived of a message before its address counts as memory of the connection.
+func TestAnonymousTransaction_ChargesMessageWithoutAddress(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		const size = 30_000
+		n := localNetwork(t, localOptions(config.Limits{}))
+		c := n.client().declare()
+		l := c.sender("")
+		before := buffers.Charged()
+		c.transfer(l, inTxn(c.txn, noState), newPosted(t, "q", "half", 2*size, 0)[:size], true)
+		n.settle()
+		if got := buffers.Charged() - before; got < size {
+			t.Errorf("%d bytes are charged for %d", got, size)
+		}
+		c.Write(Detach(l.handle, true))
+		n.settle()
+		if got := buffers.Charged() - before; got > 0 {
+			t.Errorf("%d bytes are charged after the link has ended", got)
+		}
+		n.finish()
+	})(t)
 }

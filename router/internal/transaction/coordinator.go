@@ -72,7 +72,7 @@ func (c *Coordinator) declare(m links.ControlMessage) {
 
 func (c *Coordinator) discharge(m links.ControlMessage, r Request) {
 	x := c.table.Find(r.ID)
-	if x == nil || !r.ID.Local() || x.state > failed {
+	if x == nil || !r.ID.Local() || x.state > failed || x.pending.then != nil {
 		c.answer(m, errUnknown())
 		return
 	}
@@ -81,6 +81,11 @@ func (c *Coordinator) discharge(m links.ControlMessage, r Request) {
 		c.answer(m, nil)
 		return
 	}
+	x.AfterPending(func() { c.commit(m, x) })
+}
+
+// commit commits a transaction whose anonymous messages have all been held or refused.
+func (c *Coordinator) commit(m links.ControlMessage, x *Transaction) {
 	if err := x.Prepare(); err != nil {
 		x.Rollback()
 		c.answer(m, err)

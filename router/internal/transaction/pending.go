@@ -1,6 +1,6 @@
 package transaction
 
-// pending counts messages that the router forwards to the broker itself, and whose outcomes are not back. The
+// pending counts messages of anonymous links that may be for a broker, and are neither held nor settled yet. The
 // discharge waits for them.
 type pending struct {
 	count int

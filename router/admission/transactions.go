@@ -167,7 +167,9 @@ func (t *transactions) checkTo(m transaction.Envelope, local bool) (to string, r
 }
 
 // receives reports whether a message for a, which may be nil, can be accepted now.
-func receives(a *forward.Address) bool { return a != nil && (a.Takes() || a.Publishes() || a.Spreads()) }
+func receives(a *forward.Address) bool {
+	return a != nil && (a.Takes() || a.Publishes() || a.Spreads())
+}
 
 // publishes reports whether an anonymous message is for a JMS topic, which needs no receiver.
 func (t *transactions) publishes(m transaction.Envelope, to string) bool {

@@ -304,7 +304,9 @@ func TestFailedPlainWorkFailsTheCommit(t *testing.T) {
 		},
 		"transactionTimeoutSeconds": func(c *txnClient, _ *clientLink) { c.net.pass(21 * time.Second) },
 		"max-message-size":          func(c *txnClient, out *clientLink) { c.post(out, "", 2, 70_000) },
-		"commit in the middle":      func(c *txnClient, out *clientLink) { c.transfer(out, inTxn(c.txn, noState), txnMessage("", 2, 10), true) },
+		"commit in the middle": func(c *txnClient, out *clientLink) {
+			c.transfer(out, inTxn(c.txn, noState), txnMessage("", 2, 10), true)
+		},
 		"ended in the middle": func(c *txnClient, out *clientLink) {
 			c.transfer(out, inTxn(c.txn, noState), txnMessage("", 2, 10), true)
 			c.Write(Detach(out.handle, true))

@@ -15,7 +15,21 @@ type difference struct {
 	observed report // patterns for what those runs report instead
 }
 
-var differences = []difference{}
+const anything = ".*"
+
+var differences = []difference{
+	{"Selectors and browsers on a waypoint", "browse-waypoint/.*", report{"browse": "threw JMSException", "browsed": "nothing"}},
+	{"Selectors and browsers on a waypoint", "selector-waypoint/.*", report{"select": "threw JMSException", "received": "nothing", "depths": `\[invoices[^,]*=10\]`}},
+	{"Delivery delay on a waypoint", "delay-waypoint/.*", report{"send": "threw JMSException", "early": ""}},
+	{"Message groups on a waypoint", "groups-waypoint/.*", report{"a group was split": "true|false"}},
+	{"A transaction with two brokers", "txTwoBrokers-.*", report{"send to the second broker": "threw JMSException"}},
+	{"An anonymous producer while the broker is down", "contextDuringOutage-.*", report{"send": "returned|threw JMSRuntimeException"}},
+	{"Queue names of subscriptions", "(durable|sameClientId|sharedDurableId)-routed/.*", report{"queue names": anything}},
+	{"A client ID that is in use", "sameClientId-routed/.*", report{"second client": "threw .*"}},
+	{"`noLocal` on a link route", "noLocal-routed/(router|mesh)", report{"received": "100"}},
+	{"A plain address without a consumer", "withoutConsumer-plain/.*", report{"send": "threw JMSRuntimeException"}},
+	{"An idle subscriber of a plain topic", "topicIdleSubscriber-plain/.*", report{"sent before receive": "false"}},
+}
 
 func (d difference) appliesTo(scenario, path string) bool {
 	return regexp.MustCompile("^(" + d.runs + ")$").MatchString(scenario + "/" + path)

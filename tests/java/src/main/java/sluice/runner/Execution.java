@@ -18,11 +18,11 @@ final class Execution {
         if (run.scenario.disruptive()) {
             runAndClose(run);
         } else {
-            try (var connection = new JmsConnectionFactory(run.url()).createConnection()) {
+            try (var connection = new JmsConnectionFactory(run.url() + "?jms.requestTimeout=" + Wait.TIMEOUT_MILLIS).createConnection()) {
                 connection.start();
                 Session session = connection.createSession();
                 Kind kind = run.broker() == null ? Kind.PLAIN : Kind.ROUTED;
-                MessageConsumer bystander = session.createConsumer(session.createQueue(kind.prefix + ".bystander"));
+                MessageConsumer bystander = session.createConsumer(session.createQueue(kind.prefix + ".bystander-" + run.name()));
                 runAndClose(run);
                 step(run, bystander::receiveNoWait);
             }

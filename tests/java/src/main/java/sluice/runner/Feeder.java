@@ -6,7 +6,9 @@ import jakarta.jms.Message;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** Sends persistent messages in the background without waiting for each outcome, which on a plain address comes from the consumer. */
@@ -20,10 +22,14 @@ public final class Feeder implements CompletionListener {
 
     /** Starts to send the messages 0 to count-1, from the other end of a mesh. */
     public static Feeder start(Run run, Destination to, int count) {
+        return start(run, to, count, run.farUrl());
+    }
+
+    public static Feeder start(Run run, Destination to, int count, String url) {
         var feeder = new Feeder(count);
         new Thread(() -> {
             try {
-                Session session = run.farSession();
+                Session session = run.connect(url).createSession();
                 MessageProducer producer = session.createProducer(to);
                 for (int id = 0; id < count; id++) {
                     producer.send(Messages.create(session, id), feeder);
@@ -38,6 +44,16 @@ public final class Feeder implements CompletionListener {
     /** Waits until all messages are accepted, and throws if one is not. */
     public void await() throws Exception {
         done.get(Wait.TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+    }
+
+    /** Reports whether all messages are accepted within a time. */
+    public boolean finishesWithin(long millis) throws InterruptedException, ExecutionException {
+        try {
+            done.get(millis, TimeUnit.MILLISECONDS);
+            return true;
+        } catch (TimeoutException e) {
+            return false;
+        }
     }
 
     @Override

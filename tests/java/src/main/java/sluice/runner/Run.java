@@ -103,6 +103,10 @@ public final class Run {
         return "amqp://127.0.0.1:" + broker.port();
     }
 
+    public boolean isDirect() {
+        return broker != null && url().equals(brokerUrl());
+    }
+
     /** Returns a URL like {@link #url()} whose connections {@link #crash()} resets. */
     public String crashableUrl() throws IOException {
         return "amqp://" + driver.call("proxy");

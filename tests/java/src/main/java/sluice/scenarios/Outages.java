@@ -6,11 +6,13 @@ import static sluice.runner.Kind.ROUTED;
 import static sluice.runner.Kind.WAYPOINT;
 
 import jakarta.jms.Connection;
+import jakarta.jms.JMSContext;
 import jakarta.jms.MessageConsumer;
 import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.springframework.jms.core.JmsTemplate;
 import sluice.runner.Inbox;
@@ -31,6 +33,7 @@ final class Outages {
             all.add(Scenario.of("txCrash", run -> crash(run, SESSION_TRANSACTED), kind));
         }
         all.add(Scenario.disruptive("restartBroker", run -> failover(run, () -> restartBroker(run)), ROUTED, WAYPOINT));
+        all.add(Scenario.disruptive("contextDuringOutage", Outages::sendDuringOutage, ROUTED));
         for (int i = 0; i < 3; i++) {
             int hops = i;
             all.add(Scenario.disruptive("restartRouter" + hops, run -> failover(run, () -> run.restartRouter(hops)), ROUTED, WAYPOINT));
@@ -41,6 +44,28 @@ final class Outages {
     private static void restartBroker(Run run) throws Exception {
         run.broker().stop();
         run.broker().start();
+    }
+
+    private static String failoverUrl(Run run) {
+        return "failover:(" + run.url() + ")?failover.maxReconnectDelay=200";
+    }
+
+    /** An anonymous producer sends while the broker is down. The message is stored if, and only if, the send returns. */
+    private static void sendDuringOutage(Run run) throws Exception {
+        JMSContext context = run.closeLater(run.factory(failoverUrl(run)).createContext());
+        context.createProducer().setProperty(Messages.ID, 0).send(run.queue(0), "before");
+        run.broker().stop();
+        var returned = new AtomicBoolean();
+        var sender = new Thread(() -> run.attempt("send", () -> {
+            context.createProducer().setProperty(Messages.ID, 1).send(run.queue(0), "during");
+            returned.set(true);
+        }));
+        sender.start();
+        run.broker().start();
+        sender.join();
+        int stored = (int) run.broker().depth(run.address(0));
+        run.observe("stored as reported", stored == (returned.get() ? 2 : 1));
+        new Inbox().receive(run.connect(run.brokerUrl()).createSession().createConsumer(run.queue(0)), stored);
     }
 
     /** A worker dies with twenty messages unacknowledged. The next worker must get all. */
@@ -61,7 +86,7 @@ final class Outages {
 
     /** Listeners and a cached producer under a failover URL go on after an outage, and a transaction that it interrupted does not commit. */
     private static void failover(Run run, Run.Action outage) throws Exception {
-        String url = "failover:(" + run.url() + ")?failover.maxReconnectDelay=200";
+        String url = failoverUrl(run);
         var template = new JmsTemplate(Factories.cached(run, url));
         var inboxes = new ArrayList<Inbox>();
         var transactions = new ArrayList<Session>();

@@ -53,7 +53,8 @@ final class QueueFeatures {
     private static void selector(Run run) throws Exception {
         Messages.fill(run, 10);
         Inbox inbox = run.inbox("received");
-        run.attempt("select", () -> inbox.receive(run.session().createConsumer(run.queue(0), Messages.ID + " >= 7"), 3));
+        Session session = run.session();
+        run.attempt("select", () -> inbox.receive(session.createConsumer(run.queue(0), Messages.ID + " >= 7"), 3));
     }
 
     private static void groups(Run run) throws Exception {

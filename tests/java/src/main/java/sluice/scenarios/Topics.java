@@ -8,11 +8,13 @@ import jakarta.jms.MessageConsumer;
 import jakarta.jms.Session;
 import java.util.ArrayList;
 import java.util.List;
+import sluice.runner.Feeder;
 import sluice.runner.Inbox;
 import sluice.runner.Kind;
 import sluice.runner.Messages;
 import sluice.runner.Run;
 import sluice.runner.Scenario;
+import sluice.runner.Wait;
 
 /** Topics with ordinary subscribers, at a broker and without any configuration. */
 final class Topics {
@@ -61,11 +63,14 @@ final class Topics {
         session.commit();
     }
 
-    /** A subscriber that is not calling receive must not block the publisher. */
+    /** Whether a persistent send completes while the subscriber is not calling receive. Where it is known not to, the wait is short. */
     private static void idleSubscriber(Run run) throws Exception {
         MessageConsumer idle = run.session().createConsumer(run.topic(0));
-        publish(run);
-        run.inbox("received").receive(idle, COUNT);
+        Feeder feeder = Feeder.start(run, run.topic(0), 1, run.url());
+        boolean stored = run.isDirect() || run.kind(0) == ROUTED;
+        run.observe("sent before receive", feeder.finishesWithin(stored ? Wait.TIMEOUT_MILLIS : 500));
+        run.inbox("received").receive(idle, 1);
+        feeder.await();
     }
 
     /** The subscriber's own message has the ID -1. A last message, from a direct connection if there is a broker, ends the wait. */

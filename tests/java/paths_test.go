@@ -85,6 +85,9 @@ func (p path) connect(t testing.TB, brokerPort, config string) *deployment {
 		t.Fatal(missing)
 	}
 	d.near, d.far = d.mesh.Addr(p.routers[0]), d.mesh.Addr("B")
+	if autoLinks := float64(strings.Count(config, "autoLink {")); autoLinks > 0 {
+		d.mesh.Router("B").WaitMetric(`sluice_auto_links{status="active"}`, "all", func(n float64) bool { return n == autoLinks })
+	}
 	for _, prefix := range []string{routedPrefix, elsewherePrefix} {
 		if strings.Contains(config, "prefix: "+prefix) {
 			waitForRoutes(t, d.near, prefix+".probe")

@@ -170,8 +170,7 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 		Client: c.origin(a), Pool: t.Pools.Of(conn), Transactions: c.transactions(),
 	}
 	q.LookupOnly = a.LookupOnly
-	if r := to.route; r != nil && r.Add+r.Delete != "" && to.queue == nil {
-		changed := r.external(text)
+	if changed := to.external(conn, a.Attach, d, text); changed != text {
 		readdress(&q.Forward, d, changed)
 		q.Reverse = func(answer *frames.Attach) {
 			if addressOf(answer, d) == changed {

@@ -15,8 +15,6 @@ type difference struct {
 	observed report // patterns for what those runs report instead
 }
 
-const anything = ".*"
-
 var differences = []difference{
 	{"Selectors and browsers on a waypoint", "browse-waypoint/.*", report{"browse": "threw JMSException", "browsed": "nothing"}},
 	{"Selectors and browsers on a waypoint", "selector-waypoint/.*", report{"select": "threw JMSException", "received": "nothing", "depths": `\[invoices[^,]*=10\]`}},
@@ -24,9 +22,9 @@ var differences = []difference{
 	{"Message groups on a waypoint", "groups-waypoint/.*", report{"a group was split": "true|false"}},
 	{"A transaction with two brokers", "txTwoBrokers-.*", report{"send to the second broker": "threw JMSException"}},
 	{"An anonymous producer while the broker is down", "contextDuringOutage-.*", report{"send": "returned|threw JMSRuntimeException"}},
-	{"Queue names of subscriptions", "(durable|sameClientId|sharedDurableId)-routed/.*", report{"queue names": anything}},
-	{"A client ID that is in use", "sameClientId-routed/.*", report{"second client": "threw .*"}},
-	{"`noLocal` on a link route", "noLocal-routed/(router|mesh)", report{"received": "100"}},
+	{"Queue names of subscriptions", "(durable|sameClientId|sharedDurableId)-routed/.*", report{"queue names": `\[B[./][^ ]*@[^ ]*(, B[./][^ ]*@[^ ]*)?\]`}},
+	{"A client ID that is in use", "sameClientId-routed/.*", report{"second client": "threw JMSException"}},
+	{"`noLocal` on a link route", "noLocal-routed/(router|mesh)", report{"subscribe": "threw JMSException", "received": "nothing"}},
 	{"A plain address without a consumer", "withoutConsumer-plain/.*", report{"send": "threw JMSRuntimeException"}},
 	{"An idle subscriber of a plain topic", "topicIdleSubscriber-plain/.*", report{"sent before receive": "false"}},
 }

@@ -48,17 +48,6 @@ public final class Inbox implements MessageListener {
         }
     }
 
-    /** Waits for a certain message to reach the listener. */
-    public void awaitId(int id) throws InterruptedException, TimeoutException {
-        while (!contains(id)) {
-            await(1);
-        }
-    }
-
-    private synchronized boolean contains(int id) {
-        return receipts.stream().anyMatch(receipt -> receipt.id() == id);
-    }
-
     /** Receives messages from a consumer, and returns the last. */
     public Message receive(MessageConsumer consumer, int count) throws JMSException, TimeoutException {
         Message message = null;

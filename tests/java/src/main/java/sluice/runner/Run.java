@@ -49,14 +49,16 @@ public final class Run {
         driver.write("observe", key, String.valueOf(value));
     }
 
-    /** Reports whether an action returns or what it throws. */
-    public void attempt(String key, Action action) {
+    /** Reports whether an action returns or what it throws. The result is true if it returned. */
+    public boolean attempt(String key, Action action) {
         try {
             action.run();
             observe(key, "returned");
+            return true;
         } catch (Exception e) {
             driver.write("note", key + ": " + e);
             observe(key, "threw " + e.getClass().getSimpleName());
+            return false;
         }
     }
 

@@ -12,7 +12,7 @@ import jakarta.jms.MessageProducer;
 import jakarta.jms.Session;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.FutureTask;
 import org.apache.qpid.jms.JmsConnectionFactory;
 import org.springframework.jms.core.JmsTemplate;
 import sluice.runner.Inbox;
@@ -55,14 +55,9 @@ final class Outages {
         JMSContext context = run.closeLater(run.factory(failoverUrl(run)).createContext());
         context.createProducer().setProperty(Messages.ID, 0).send(run.queue(0), "before");
         run.broker().stop();
-        var returned = new AtomicBoolean();
-        var sender = new Thread(() -> run.attempt("send", () -> {
-            context.createProducer().setProperty(Messages.ID, 1).send(run.queue(0), "during");
-            returned.set(true);
-        }));
-        sender.start();
+        var returned = new FutureTask<>(() -> run.attempt("send", () -> context.createProducer().setProperty(Messages.ID, 1).send(run.queue(0), "during")));
+        new Thread(returned).start();
         run.broker().start();
-        sender.join();
         int stored = returned.get() ? 2 : 1;
         new Inbox().receive(run.connect(run.brokerUrl()).createSession().createConsumer(run.queue(0)), stored);
     }

@@ -73,15 +73,16 @@ final class Topics {
         feeder.await();
     }
 
-    /** The subscriber's own message has the ID -1. A last message, from a direct connection if there is a broker, ends the wait. */
+    /** The subscriber's own message has the ID -1. */
     private static void noLocal(Run run) throws Exception {
         var connection = run.connect();
-        Inbox inbox = run.inbox("received").listen(connection.createSession().createConsumer(run.topic(0), null, true));
+        Inbox inbox = run.inbox("received");
+        if (!run.attempt("subscribe", () -> inbox.listen(connection.createSession().createConsumer(run.topic(0), null, true)))) {
+            return;
+        }
         Session own = connection.createSession();
         own.createProducer(run.topic(0)).send(Messages.create(own, -1));
         Messages.send(run.session(), run.topic(0), 3);
-        Session last = run.connect(run.kind(0) == ROUTED ? run.brokerUrl() : run.url()).createSession();
-        last.createProducer(run.topic(0)).send(Messages.create(last, 100));
-        inbox.awaitId(100);
+        inbox.await(3);
     }
 }

@@ -28,7 +28,6 @@ func TestExactlyOnce(t *testing.T) {
 			if c.onlyFull && !full {
 				t.Skip("runs with SLUICE_FULL=1")
 			}
-			skipKnownFailure(t)
 			broker := startBrokerProcess(t, cheap...)
 			d := c.path.connect(t, broker.port, linkRoutes(t, broker.port, c.path.connector)+waypoints(t, []string{waypoint}))
 			moveUnderCrashes(t, broker, d, c.from, c.to)

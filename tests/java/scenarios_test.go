@@ -50,7 +50,6 @@ func (s *suite) compare(t *testing.T, sc scenario) {
 			continue
 		}
 		t.Run(p.name, func(t *testing.T) {
-			skipKnownFailure(t)
 			got := s.runner.run(t, sc.name, s.deployment(t, p, sc))
 			check(t, got, want, allowedDifferences(sc.name, p.name))
 		})

@@ -3,8 +3,10 @@ package java
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -29,8 +31,9 @@ func startJVM(t testing.TB, options []string, args ...string) *jvm {
 		fmt.Sprint("-Dsluice.timeout=", timeout.Milliseconds()), fmt.Sprint("-Dsluice.full=", full))
 	cmd.Args = append(append(cmd.Args, options...), args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	log := io.Discard
 	if *showLog {
-		cmd.Stderr = os.Stderr
+		log, cmd.Stderr = os.Stderr, os.Stderr
 	}
 	stdout, err := cmd.StdoutPipe()
 	must(t, err)
@@ -38,12 +41,14 @@ func startJVM(t testing.TB, options []string, args ...string) *jvm {
 	j := &jvm{cmd: cmd}
 	watchdog := time.AfterFunc(2*harness.Patience, j.kill)
 	defer watchdog.Stop()
-	lines := bufio.NewScanner(stdout)
-	if !lines.Scan() {
+	output := bufio.NewReader(stdout)
+	line, err := output.ReadString('\n')
+	if err != nil {
 		j.kill()
 		t.Fatalf("java %v did not start; -java.log shows why", args)
 	}
-	j.firstLine = lines.Text()
+	j.firstLine = strings.TrimSpace(line)
+	go func() { _, _ = io.Copy(log, output) }() // PN_TRACE_FRM=1 prints frames there
 	return j
 }
 

@@ -62,6 +62,10 @@ public final class Run {
         }
     }
 
+    public boolean hasAsynchronousError() {
+        return !asynchronousErrors.isEmpty();
+    }
+
     /** Returns the broker, or null on a path without one. */
     public Artemis broker() {
         return broker;

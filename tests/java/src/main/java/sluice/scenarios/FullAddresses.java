@@ -56,15 +56,15 @@ final class FullAddresses {
         run.inbox("afterwards").receive(consumer, 1);
     }
 
-    /** A transaction exceeds the limit. Qpid JMS does not wait for the outcomes of its sends. */
+    /** The last send of a transaction is refused, which Qpid JMS does not wait for. Another would block, since Artemis drains the credit. */
     private static void failInTransaction(Run run) throws Exception {
         run.broker().limit(run.address(0), LIMIT_BYTES, AddressFullMessagePolicy.FAIL);
         Session session = run.session(Session.SESSION_TRANSACTED);
         MessageProducer producer = session.createProducer(run.queue(0));
-        for (int id = 0; id < 5; id++) {
+        for (int id = 0; id < 3; id++) {
             producer.send(Messages.create(session, id, LIMIT_BYTES * 6 / 10));
         }
-        session.createProducer(run.queue(0)); // A round trip, which the refusals precede.
+        Wait.until("the refusal", run::hasAsynchronousError);
         run.attempt("commit", session::commit);
     }
 

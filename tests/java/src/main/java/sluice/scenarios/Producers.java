@@ -46,6 +46,10 @@ final class Producers {
     private static Scenario received(String title, Scenario.Body sender, Kind kind) {
         return Scenario.of(title, run -> {
             Inbox inbox = run.inbox("received").listen(run.farSession().createConsumer(run.queue(0)));
+            // A named producer waits until the mesh knows of the consumer; an anonymous one would not.
+            Session session = run.session();
+            session.createProducer(run.queue(0)).send(Messages.create(session, -100));
+            inbox.await(1);
             sender.run(run);
             inbox.await(COUNT);
             run.observe("in order", inbox.inOrder());

@@ -269,7 +269,7 @@ func (c *Copy) leaveOutlet(by *transport.Conn, e copyEvent, was copyState) {
 // resolve reports that the copy is settled with an outcome; if the sender has
 // been told one, with that.
 func (c *Copy) resolve(by *transport.Conn, outcome *messaging.DeliveryState) {
-	state := c.crossing(*outcome)
+	state := c.markExpired(c.crossing(*outcome))
 	switch {
 	case c.multi:
 		c.d.resolveOne(by, true, c.told != 0, state)

@@ -63,6 +63,18 @@ func (c *Copy) lostWithLink() messaging.DeliveryState {
 	return deliveryFailed
 }
 
+// markExpired reports a stream as lost that has expired on its way up to the shared subscriptions of an edge router.
+// The interior router has not published it, so they cannot say so themselves.
+func (c *Copy) markExpired(outcome messaging.DeliveryState) messaging.DeliveryState {
+	if !c.delegated() || !c.d.Streamed() || c.d.presettled != 0 || says(&outcome, keyLost) || isUnmatched(&outcome) {
+		return outcome
+	}
+	if f, err := messaging.ParseModified(outcome); err != nil || !f.UndeliverableHere {
+		return outcome
+	}
+	return wrapLost(outcome)
+}
+
 // keyLost is the annotation of a modified outcome which says that a shared subscription has lost a stream. Its
 // value is a binary with the outcome that the message has apart from that. It goes only to peers with Losses.
 const keyLost = "x-opt-sluice.lost"

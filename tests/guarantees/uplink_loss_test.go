@@ -60,6 +60,29 @@ func (f *fixture) loseUplink(bodyBytes int, sibling bool) {
 	}
 }
 
+// A stream that expires on its way up is not accepted, although a subscriber at the edge router has got it.
+func TestShareAtEdgeReportsExpiredStreams(t *testing.T) {
+	p := path{name: "edge-up", routers: []string{"E", "A"}, configure: withAddressKinds(0)}
+	executeWithoutLedger(t, cell{path: p, size: small, rtt: 300 * time.Millisecond}, func(r *run) {
+		f := fixture{addressKind: addressKind{target: event}}
+		f.run = r
+		share := f.worker(f.near, billing, 100, 0)
+		f.worker(f.near, events+"/#", 100, 0)
+		f.sleep(propagation)
+		f.offer(f.newSender(), 6, 160<<10, traits{ttl: 240 * time.Millisecond})
+		f.sleep(time.Minute)
+		missed := slices.DeleteFunc(slices.Clone(f.messages), func(m *message) bool { return slices.Contains(m.receivers, share) })
+		if !slices.ContainsFunc(missed, func(m *message) bool { return len(m.receivers) > 0 }) {
+			f.Errorf("no message has expired for the shared subscription alone")
+		}
+		for _, m := range missed {
+			if m.outcome == messaging.StateAccepted {
+				f.Errorf("%v is accepted, but has not reached %s", m, share.name)
+			}
+		}
+	})
+}
+
 // What a plain subscriber at an edge router leaves behind has gone up as well, so it is not published again.
 func TestLeavingSubscriberRepublishesNothing(t *testing.T) {
 	const n = 200

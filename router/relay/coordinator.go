@@ -366,9 +366,13 @@ func (c *coordinator) lost() {
 	c.phase = closed
 	for t := range c.open {
 		t.discharged = true
-		t.over.Store(true)
+		written := t.over.Swap(true)
 		t.wakeSenders()
-		t.record.Abandon()
+		if written {
+			t.record.Abandon()
+		} else {
+			t.record.Rollback()
+		}
 		c.forget(t)
 	}
 	if c.move != nil {

@@ -75,7 +75,7 @@ func TestConnectorRedirect(t *testing.T) {
 	ca := filepath.Join(t.TempDir(), "ca.pem")
 	noError(t, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}), 0o600))
 	secure := &tls.Config{Certificates: s.TLS.Certificates}
-	const follow, followTLS = "followRedirects: yes", "followRedirects: yes\nsslProfile: s"
+	const followTLS = "followRedirects: yes\nsslProfile: s"
 	for _, c := range []struct {
 		name, attributes string
 		first, second    *tls.Config
@@ -83,13 +83,11 @@ func TestConnectorRedirect(t *testing.T) {
 		want             string // in the status; empty for a connection to the second broker
 	}{
 		{"not by default", "", nil, nil, nil, "followRedirects: yes"},
-		{"plain", follow, nil, nil, nil, ""},
 		{"TLS", followTLS, secure, secure, []string{"scheme", "amqps"}, ""},
 		{"the new host is verified", followTLS, secure, secure, []string{"hostname", "other.invalid"}, "other.invalid"},
 		{"no downgrade", followTLS, secure, nil, []string{"scheme", "amqp"}, "without TLS"},
 		{"no silent downgrade", followTLS, secure, nil, nil, "failed"},
-		{"TLS needs a profile", follow, nil, secure, []string{"scheme", "amqps"}, "set sslProfile"},
-		{"loop", follow, nil, nil, nil, "more than 5 redirects"},
+		{"loop", followTLS, secure, secure, nil, "more than 5 redirects"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			first, second := newRedirector(t, c.first), newRedirector(t, c.second)

@@ -128,8 +128,8 @@ func (b *builder) addConnector(e *entity) {
 	if c.ConnectionPerClient && c.Role != RoleRouteContainer {
 		b.mistake(e.posOf("connectionPerClient"), "connectionPerClient needs role: route-container, but the connector has role: %s", c.Role)
 	}
-	if c.FollowRedirects && !c.VerifyHostname {
-		b.mistake(e.posOf("followRedirects"), "followRedirects needs verifyHostname: yes, so that a redirect cannot lead to just any holder of a certificate")
+	if verifies := c.VerifyHostname && c.SSLProfile+c.TunnelSSLProfile != ""; c.FollowRedirects && !verifies {
+		b.mistake(e.posOf("followRedirects"), "followRedirects needs an sslProfile and verifyHostname: yes, so that the credentials go only to a verified host")
 	}
 	if c.SASLUsername != "" && c.exposed() && !c.AllowInsecure && (c.SASLMechanisms == nil || slices.Contains(c.SASLMechanisms, "PLAIN")) {
 		b.warn(e.posOf("saslUsername"), "the password and all messages go to %s without encryption; set sslProfile in the connector, or allowInsecure: yes if this is intended", c.Address())

@@ -6,9 +6,9 @@ import (
 )
 
 func TestFollowRedirects_NeedsVerifiedHosts(t *testing.T) {
-	for attribute, refused := range map[string]bool{"": false, "verifyHostname: yes": false, "verifyHostname: no": true} {
-		got := mistakesOf("x.conf", "connector {\nport: 1\nfollowRedirects: yes\n"+attribute+"\n}\n")
-		if strings.Contains(got, "followRedirects needs verifyHostname: yes") != refused {
+	for attribute, refused := range map[string]bool{"": true, "sslProfile: s": false, "sslProfile: s\nverifyHostname: no": true} {
+		got := mistakesOf("x.conf", "sslProfile {\nname: s\n}\nconnector {\nport: 1\nfollowRedirects: yes\n"+attribute+"\n}\n")
+		if strings.Contains(got, "followRedirects needs an sslProfile and verifyHostname: yes") != refused {
 			t.Errorf("%q: %q", attribute, got)
 		}
 	}

@@ -125,8 +125,7 @@ func (t *transfer) receive(coordinator, in *link) {
 	x, rollback := t.receiver, true
 	var id string
 	var taken []uint64
-	var next func()
-	next = func() {
+	next := func() {
 		x.declare(coordinator, func(declared string) {
 			id, taken = declared, nil
 			in.grant(t.messages, false)

@@ -38,7 +38,6 @@ type Edge struct {
 	claimed   atomic.Bool // there was one
 	transient bool        // it is not missed when it vanishes
 	tracking  *tracking
-	unwatch   func()      // nil unless it is told of link routes
 	beating   atomic.Bool // there is a link for heartbeats
 	peer      *links.Peer
 	clients   *admission.Client // for the links that are like those of clients
@@ -104,8 +103,8 @@ func (e *Edge) own(r *admission.Request) (transport.Link, *amqp.Error) {
 		case slices.Contains(s.Capabilities, qd.CapDownlink):
 			return e.downlink(r)
 		case s.Address == qd.Tracking:
-			if e.unwatch == nil && r.Tenant() == "" && slices.Contains(a.DesiredCapabilities, qd.CapRoutes) {
-				e.unwatch = e.Edges.Routes.Watch(e.tracking.note)
+			if e.tracking.unwatch == nil && r.Tenant() == "" && slices.Contains(a.DesiredCapabilities, qd.CapRoutes) {
+				e.tracking.unwatch = e.Edges.Routes.Watch(e.tracking.note)
 			}
 			return e.tracking.attach(a), nil
 		}
@@ -212,8 +211,8 @@ func (e *Edge) Closed() {
 		return
 	}
 	e.closed = true
-	if e.unwatch != nil {
-		e.unwatch()
+	if e.tracking.unwatch != nil {
+		e.tracking.unwatch()
 	}
 	e.hop.SetWays(nil)
 	e.way.Close()

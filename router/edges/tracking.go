@@ -17,6 +17,8 @@ import (
 // that comes and goes while the edge router does not read costs one message, and
 // memory is bounded by its links.
 type tracking struct {
+	unwatch func() // nil unless the edge router is told of link routes; guarded by the lock of conn
+
 	conn    *transport.Conn
 	sender  *links.ControlSender // guarded by the connection's lock; nil before it is attached
 	markers markers

@@ -97,7 +97,7 @@ func (a *Address) topicOf(d *links.Delivery) string {
 }
 
 // countDelegated counts n messages that were lost beyond the uplink. They cannot be read any more, so for
-// subscriptions with filters they count at the topic.
+// subscriptions with filters they count at the topic, as they do for those at other routers.
 func (a *Address) countDelegated(d *links.Delivery, n int, why lossCause) {
 	t := a.topics()
 	if t == nil {
@@ -109,10 +109,9 @@ func (a *Address) countDelegated(d *links.Delivery, n int, why lossCause) {
 		s.a.countLoss(n, why)
 	}
 	switch {
-	case len(p.filtered) == 0:
 	case a.isTopic():
 		a.countLoss(n, why)
-	case a.implicit() != nil:
+	case len(p.filtered) > 0 && a.implicit() != nil:
 		(&topicState{Topics: t}).countLoss(a.Key, n, why)
 	}
 }

@@ -92,20 +92,10 @@ func (t *transactions) checkSource(r *Request) *amqp.Error {
 		return nil
 	}
 	routed, _ := t.client.router.Routes.Lookup(r.Source.Address, false)
-	if routed || t.waypoint(r.Source.Address, r.Source.Capabilities) {
+	if routed || t.client.router.Routes.IsWaypoint(r.Source.Address, r.Source.Capabilities) {
 		return transaction.CheckSource(r.Endpoint.Session(), r.Source)
 	}
 	return nil
-}
-
-// waypoint reports whether a link to this address leads to a broker's queue. One that stands in for the broker does not.
-func (t *transactions) waypoint(text string, capabilities []amqp.Symbol) bool {
-	name := address.Parse(text, t.client.router.Identity)
-	if name.Class != address.Mobile || slices.ContainsFunc(capabilities, isWaypoint) {
-		return false
-	}
-	rule := t.client.router.Treatment(name)
-	return rule.Ingress != rule.Egress
 }
 
 func errAtBroker(text string, local bool) *amqp.Error {
@@ -121,7 +111,7 @@ func (t *transactions) CheckSize(bytes int64) error { return t.client.budgets.Ov
 
 // CheckReceive implements transaction.Addresses.
 func (t *transactions) CheckReceive(link links.Info, local bool) *amqp.Error {
-	if t.waypoint(link.Address, link.Capabilities) {
+	if t.client.router.Routes.IsWaypoint(link.Address, link.Capabilities) {
 		return errAtBroker(link.Address, local)
 	}
 	return nil
@@ -138,7 +128,7 @@ func (t *transactions) CheckSend(link links.Info, m transaction.Envelope, local 
 			return false, refusal
 		}
 	}
-	if t.waypoint(to, link.Capabilities) {
+	if t.client.router.Routes.IsWaypoint(to, link.Capabilities) {
 		return false, errAtBroker(to, local)
 	}
 	return address.IsReply(to), nil
@@ -156,7 +146,7 @@ func (t *transactions) checkTo(m transaction.Envelope, local bool) (to string, r
 	if to, refusal = t.of.Tenant.long(string(m.To)); refusal != nil {
 		return "", refusal
 	}
-	if routed, _ := t.client.router.Routes.Lookup(to, true); routed || t.waypoint(to, nil) {
+	if routed, _ := t.client.router.Routes.Lookup(to, true); routed || t.client.router.Routes.IsWaypoint(to, nil) {
 		return "", errAtBroker(to, local)
 	}
 	a, refusal := t.of.lookup()([]byte(to), address.PhaseDefault)

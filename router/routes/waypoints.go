@@ -40,7 +40,7 @@ func (t *Table) waypoint(c *Client, a Attach, d Direction, text string) (to dest
 		return to, false, nil
 	}
 	if !c.Router {
-		if phase, ok = t.phase(a.Attach, d, name); !ok {
+		if phase, ok = t.phase(a.Attach, d, text); !ok {
 			return to, false, nil
 		}
 	}
@@ -63,9 +63,25 @@ func (t *Table) waypoint(c *Client, a Attach, d Direction, text string) (to dest
 	return to, true, refusal
 }
 
-// phase returns the phase in which a client's link uses a waypoint; false for other links. A link with a capability of
-// the router, such as qd.waypoint or qd.fallback, stands in for the broker.
-func (t *Table) phase(a *frames.Attach, d Direction, name address.Address) (byte, bool) {
+// IsWaypoint reports whether a client's link with this address and these terminus capabilities leads to a broker's queue
+// through auto-links. One with qd.waypoint or qd.fallback does not: it stands in for the broker. T may be nil.
+func (t *Table) IsWaypoint(text string, capabilities []amqp.Symbol) bool {
+	if t == nil || t.Treatment == nil || slices.ContainsFunc(capabilities, standsIn) {
+		return false
+	}
+	name := address.Parse(text, t.Self)
+	if name.Class != address.Mobile {
+		return false
+	}
+	rule := t.Treatment(name)
+	return rule.Ingress != rule.Egress
+}
+
+func standsIn(c amqp.Symbol) bool { return c == qd.CapFallback || prefixed(string(qd.CapWaypoint))(c) }
+
+// phase returns the phase in which a client's link uses a waypoint. It returns false for other links, and where
+// no single queue could replace the waypoint.
+func (t *Table) phase(a *frames.Attach, d Direction, text string) (byte, bool) {
 	var dynamic bool
 	var capabilities []amqp.Symbol
 	switch target := a.Target.Target; {
@@ -76,11 +92,11 @@ func (t *Table) phase(a *frames.Attach, d Direction, name address.Address) (byte
 	default:
 		return 0, false
 	}
-	if t.Treatment == nil || dynamic || name.Class != address.Mobile || slices.ContainsFunc(capabilities, prefixed("qd.")) {
+	if dynamic || !t.IsWaypoint(text, capabilities) {
 		return 0, false
 	}
-	rule := t.Treatment(name)
-	if rule.Ingress == rule.Egress || rule.Distribution == forward.Multicast || rule.Distribution == forward.Unavailable {
+	rule := t.Treatment(address.Parse(text, t.Self))
+	if rule.Distribution == forward.Multicast || rule.Distribution == forward.Unavailable {
 		return 0, false
 	}
 	if d == In {

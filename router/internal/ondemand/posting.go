@@ -9,7 +9,6 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/links"
-	"sluice/router/address"
 	"sluice/router/internal/transaction"
 )
 
@@ -53,7 +52,7 @@ type posting struct {
 func (f *forwarder) Posting(state messaging.DeliveryState, to []byte) links.Posting {
 	c, text := f.of, string(to)
 	x := c.Client.Transactions.Of(state)
-	if !x.Active() || !c.Routes.MayRoute(text) && !c.waypoint(text) || c.knowsPlain(text, x) {
+	if !x.Active() || !c.Routes.MayRoute(text) && !c.Routes.IsWaypoint(text, nil) || c.knowsPlain(text, x) {
 		return nil
 	}
 	p := c.parts[x]
@@ -69,15 +68,6 @@ func (f *forwarder) Posting(state messaging.DeliveryState, to []byte) links.Post
 	c.unsorted++
 	x.AddPending()
 	return &posting{part: p, to: text}
-}
-
-func (c *Links) waypoint(text string) bool {
-	name := address.Parse(text, c.Routes.Self)
-	if name.Class != address.Mobile {
-		return false
-	}
-	rule := c.Treatment(name)
-	return rule.Ingress != rule.Egress
 }
 
 // knowsPlain reports whether a message can be held at once: its address has no route, and it overtakes no posting.

@@ -366,7 +366,7 @@ func (a *Address) step(l *lane, by *transport.Conn) bool {
 	if why, is := useless(d, by); is {
 		e := a.pop(l)
 		a.share.gaveBack(l, int(e.left))
-		a.drop(e, why, by)
+		a.dropLocked(e, why, by)
 		return true
 	}
 	if d.Shares() > 0 {

@@ -85,7 +85,7 @@ type dropping struct {
 }
 
 // drop counts an entry that is in no queue, and gives it its outcome. It is called under no lock of the
-// address if the entry is a stream or the cause is causeNoReceiver.
+// address if the entry is a stream or on its way up, or the cause is causeNoReceiver.
 func (a *Address) drop(e entry, why cause, by *transport.Conn) {
 	if why == causeReceiverLeft {
 		if why = causeNoReceiver; e.kind == ownedEntry && e.d.Audience == links.Delegated {
@@ -145,7 +145,7 @@ func (a *Address) countDrop(e *entry, why cause) messaging.DeliveryState {
 
 // dropLocked is drop under the lock of the address.
 func (a *Address) dropLocked(e entry, why cause, by *transport.Conn) {
-	if e.isStream() || why == causeNoReceiver {
+	if e.isStream() || why == causeNoReceiver || a.takesUp(e.d) {
 		a.dropLater(e, why)
 	} else {
 		a.drop(e, why, by)

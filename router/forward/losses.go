@@ -148,15 +148,17 @@ func (a *Address) Lost() uint64 {
 
 func (a *Address) isShared() bool { return a.subscriber() != nil && a.subscriber().shared() }
 
-// countDropped counts n messages of d that a shared subscription drops.
+// countDropped counts n messages of d that a shared subscription drops, or an edge router on their way up.
 func (a *Address) countDropped(d *links.Delivery, n int, why cause) {
-	if a.isShared() && !d.FromInterior() {
-		if loss, is := lossOfDrop[why]; is {
-			if tooCostly := d.Audience == undecided && !a.subscriber().placeholder; tooCostly && why == causeNoReceiver {
-				loss = lossFilter
-			}
-			a.countLoss(n, loss)
+	switch loss, is := lossOfDrop[why]; {
+	case !is:
+	case a.isShared() && !d.FromInterior():
+		if tooCostly := d.Audience == undecided && !a.subscriber().placeholder; tooCostly && why == causeNoReceiver {
+			loss = lossFilter
 		}
+		a.countLoss(n, loss)
+	case why != causeNoReceiver && a.takesUp(d):
+		a.countLostUpward(d, n, loss)
 	}
 }
 
@@ -186,8 +188,8 @@ func (s addressed) CountMissed(d *links.Delivery, n int, outcome messaging.Deliv
 	switch {
 	case a.isShared() && !d.FromInterior():
 		a.countLoss(n, why)
-	case !final && d.Audience == links.Delegated && !s.isClient():
-		a.countDelegated(d, n, why)
+	case !final && !s.isClient() && (d.Audience == links.Delegated || a.takesUp(d)):
+		a.countLostUpward(d, n, why)
 	case !final:
 		s.miss(n, why)
 	case s.isClient(): // its own decision, which is no problem

@@ -96,24 +96,31 @@ func (a *Address) topicOf(d *links.Delivery) string {
 	return address.Trim(string(d.To()))
 }
 
-// countDelegated counts n messages that were lost beyond the uplink. They cannot be read any more, so for
-// subscriptions with filters they count at the topic, as they do for those at other routers.
-func (a *Address) countDelegated(d *links.Delivery, n int, why lossCause) {
+// takesUp reports whether d waits at the address only for the uplink. A multicast address has a lane for that.
+func (a *Address) takesUp(d *links.Delivery) bool {
+	if a.Key[0] != byte(address.Mobile) {
+		return a.topic != nil
+	}
+	return d.Audience == links.Delegated && a.multicast == nil && a.subscriber() == nil
+}
+
+// countLostUpward counts n messages that were lost on their way up. For the subscriptions at other routers they
+// count at the topic, as they do for those with filters here, since they may not be readable any more.
+func (a *Address) countLostUpward(d *links.Delivery, n int, why lossCause) {
 	t := a.topics()
 	if t == nil {
 		return
 	}
+	name := a.topicOf(d)
 	var p publication
-	p.matchShared(t, a.topicOf(d))
-	for _, s := range p.plain {
-		s.a.countLoss(n, why)
+	if p.matchShared(t, name); d.Audience == links.Delegated {
+		for _, s := range p.plain {
+			s.a.countLoss(n, why)
+		}
+	} else if isTopic := len(p.groups) > 0 || t.isConfigured(name); !isTopic {
+		return
 	}
-	switch {
-	case a.isTopic():
-		a.countLoss(n, why)
-	case len(p.filtered) > 0 && a.implicit() != nil:
-		(&topicState{Topics: t}).countLoss(a.Key, n, why)
-	}
+	(&topicState{Topics: t}).countLoss(topicAddress(name).Key(), n, why)
 }
 
 // fed implements origin. The link has given credit for the message already.

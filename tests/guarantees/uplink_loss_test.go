@@ -3,6 +3,7 @@ package guarantees
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -81,6 +82,48 @@ func TestShareAtEdgeReportsExpiredStreams(t *testing.T) {
 			}
 		}
 	})
+}
+
+// What expires while it waits for the uplink is counted, although a subscriber at the edge router has accepted it.
+func TestEdgeCountsWhatExpiresOnItsWayUp(t *testing.T) {
+	p := path{name: "edge-up", routers: []string{"E", "A"}, configure: withAddressKinds(0)}
+	for variant := range 8 {
+		anonymous, shareAtEdge, implicit := variant&1 != 0, variant&2 != 0, variant&4 != 0
+		t.Run(fmt.Sprintf("anonymous=%v/shareAtEdge=%v/implicit=%v", anonymous, shareAtEdge, implicit), func(t *testing.T) {
+			executeWithoutLedger(t, cell{path: p, size: small, rtt: 300 * time.Millisecond}, func(r *run) {
+				name := event
+				var options []func(*messaging.Source)
+				if implicit {
+					name, options = bulletin, append(options, asJMSSubscriber)
+				}
+				f := fixture{addressKind: addressKind{target: name}, anonymous: anonymous}
+				f.run = r
+				far := f.worker(f.far, "$share/a/"+name, 1000, 0, options...)
+				f.worker(f.near, name, 1000, 0, options...)
+				if shareAtEdge {
+					f.worker(f.near, "$share/b/"+name, 1000, 0, options...)
+				}
+				f.sleep(propagation + time.Second)
+				f.offer(f.newSender(), 600, 100, traits{ttl: 50 * time.Millisecond})
+				f.sleep(time.Minute)
+				missed := uint64(len(f.messages) - len(far.received))
+				if missed == 0 {
+					f.Errorf("no message has expired")
+				}
+				var counted uint64
+				for _, router := range f.routers {
+					for _, loss := range router.Inside().Shared.Table.Topics.RecentLosses() {
+						if loss.Key == "M0"+name || router == f.far.router && strings.Contains(loss.Key, "/a/") {
+							counted += loss.Count
+						}
+					}
+				}
+				if counted != missed {
+					f.Errorf("%d losses are counted, but %s misses %d", counted, far.name, missed)
+				}
+			})
+		})
+	}
 }
 
 // What a plain subscriber at an edge router leaves behind has gone up as well, so it is not published again.

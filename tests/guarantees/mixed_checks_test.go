@@ -323,7 +323,7 @@ func (m *mixed) checkOrderAt(c *consumer) {
 		switch before := newest[f]; {
 		case before == nil || before.number <= msg.number:
 			newest[f] = msg
-		case m.inOutage(msg):
+		case m.inOutage(msg), m.publishedLate(c, msg):
 		default:
 			m.violation("order", "%s got %s after %s", c.name, m.describe(msg), m.describe(before))
 		}

@@ -177,7 +177,7 @@ func (m *mixed) addConsumer(router *bubble.Router, k *kind, src *source, plain b
 	c.subscription.members = append(c.subscription.members, c)
 	m.consumers = append(m.consumers, c)
 	m.consumerOf[c.worker] = c
-	m.logf("%s receives from %q: prefetch %d, selector %q, fallback %v", c.name, src.address, c.credit, colour, c.fallback)
+	m.logf("%s receives from %q: prefetch %d, selector %q, fallback %v, JMS %v", c.name, src.address, c.credit, colour, c.fallback, src.jms)
 	return c
 }
 

@@ -20,6 +20,13 @@ var implicitKind = &kind{name: "implicit-topic", targets: []string{bulletin}, se
 
 func asJMSSubscriber(s *messaging.Source) { s.Capabilities = []amqp.Symbol{"topic"} }
 
+// publishedLate reports whether a subscriber may have got a message only because that was handed to another worker:
+// it was sent before the subscription, to a plain receiver, and came back to its edge router.
+func (m *mixed) publishedLate(c *consumer, msg *message) bool {
+	plain := func(o *consumer) bool { return !o.subscription.source.jms && o.leftAt.After(msg.sentAt) }
+	return c.subscription.source.jms && isEdge(msg.sender.conn.router.ID) && !m.knownAt(c, msg.sentAt) && m.everHad(implicitKind, plain)
+}
+
 // addImplicitTopic draws nothing, so that plans without the kind stay what their seeds have been.
 func (p *plan) addImplicitTopic(seed int) {
 	switch {

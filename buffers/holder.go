@@ -16,8 +16,9 @@ import (
 //
 // All methods may be called from anywhere, and on nil, which may have everything.
 type Holder struct {
-	held atomic.Int64
-	mark atomic.Int64 // of held: waiting ends when it has fallen to this; -1 if nobody waits
+	held     atomic.Int64
+	reserved atomic.Int64 // see Reserve
+	mark     atomic.Int64 // of held: waiting ends when it has fallen to this; -1 if nobody waits
 
 	trusted bool
 	wake    func()
@@ -57,6 +58,15 @@ func (h *Holder) Charge(n int64) {
 	}
 }
 
+// Reserve is Charge for bytes that only more input from the peer can free, and that have a bound of their own. They leave
+// less for everybody, but do not use up the holder's share: it would wait for itself.
+func (h *Holder) Reserve(n int64) {
+	if h != nil && n != 0 {
+		charged.Add(n)
+		h.reserved.Add(n)
+	}
+}
+
 func (h *Holder) add(n int64) {
 	left := h.held.Add(n)
 	if n < 0 && left <= h.mark.Load() && h.endWait() {
@@ -69,7 +79,7 @@ func (h *Holder) Held() int64 {
 	if h == nil {
 		return 0
 	}
-	return h.held.Load()
+	return h.held.Load() + h.reserved.Load()
 }
 
 // unbounded tells whether the holder may have everything.

@@ -2,6 +2,7 @@ package links
 
 import (
 	"errors"
+	"slices"
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
@@ -42,6 +43,22 @@ func (d *Delivery) Posting() Posting {
 	return d.posting.Posting
 }
 
+// ArrivingPosting returns that of the message whose last frame has not come; nil if there is none.
+func (r *Receiver) ArrivingPosting() Posting {
+	for _, f := range slices.Backward(r.backlog) {
+		switch {
+		case f.last(), f.first && f.posting == nil:
+			return nil
+		case f.first:
+			return f.posting.Posting
+		}
+	}
+	if r.current.d == nil {
+		return nil
+	}
+	return r.current.d.Posting()
+}
+
 // A posting keeps a Posting in one word of a Delivery.
 type posting struct{ Posting }
 
@@ -52,8 +69,9 @@ type heads map[*Receiver]*head
 type head struct {
 	transfer frames.Transfer
 	bytes    []byte
-	nextLook int   // doubles, so that the cost is linear
-	charged  int64 // to the connection
+	nextLook int    // doubles, so that the cost is linear
+	charged  int64  // to the connection
+	done     func() // see Transactions.Begun
 }
 
 // weigh brings the memory that is charged for h up to date.
@@ -134,6 +152,7 @@ func (p *Peer) keepHead(r *Receiver, t *frames.Transfer, b []byte) *head {
 	h := &head{
 		transfer: frames.Transfer{DeliveryID: t.DeliveryID, MessageFormat: t.MessageFormat, State: t.State.Clone(), Settled: t.Settled},
 		bytes:    append([]byte(nil), b...),
+		done:     p.Transactions.Begun(t.State),
 	}
 	(*p.heads)[r] = h
 	return h
@@ -142,6 +161,7 @@ func (p *Peer) keepHead(r *Receiver, t *frames.Transfer, b []byte) *head {
 func (r *Receiver) forgetHead(h *head) {
 	delete(*r.peer.heads, r)
 	r.holder().Charge(-h.charged)
+	h.done()
 }
 
 // dropHead fails the transaction of a message whose link has ended before its address was known.

@@ -61,8 +61,8 @@ func (r *Receiver) pull(f *waitingFrame) error {
 	}
 	if f.aborted {
 		f.payload.Release()
-		if d.posting != nil { // the client has withdrawn it, which does not fail its transaction
-			d.posting.Judge(messaging.Accepted)
+		if d.posting != nil {
+			r.peer.Transactions.Fail(d.posting.State(messaging.DeliveryState{}), "a message for an anonymous target was aborted")
 		}
 		r.abort()
 		return nil

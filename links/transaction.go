@@ -13,6 +13,8 @@ import (
 type Transactions interface {
 	// Transfer takes a frame of a message that is sent in a transaction. An error ends the link or the connection.
 	Transfer(r *Receiver, t *frames.Transfer, payload []byte) error
+	// Begun tells that such a message has begun, whose frames the link keeps for now. It calls done before it passes them on or ends.
+	Begun(state messaging.DeliveryState) (done func())
 	// Interrupted tells that the link has ended in the middle of such a message.
 	Interrupted(r *Receiver)
 	// Retire takes deliveries to which the client has given a transactional state. It returns false if that has no outcome.

@@ -26,6 +26,9 @@ type Watch struct {
 	cause transport.CloseCause
 }
 
+// Cause is what Ended will be told. It is known when Leaving is called for a link that has ended.
+func (w *Watch) Cause() transport.CloseCause { return w.cause }
+
 func (w *Watch) answered() {
 	if w != nil && w.Answered != nil {
 		w.Answered()

@@ -41,6 +41,7 @@ func (r *Router) assemble(o Options) error {
 		Table:          table.New(r.rules.Of),
 		RefusalLines:   o.Logs.Throttle(logging.Server, "attach refused"),
 		ForbiddenLines: o.Logs.Throttle(logging.Server, "message refused"),
+		LossLines:      o.Logs.Throttle(logging.Server, "messages dropped"),
 
 		IgnoreSelectors: c.IgnoreSelectors,
 	}

@@ -81,7 +81,9 @@ func (s *Session) unlink(e *Endpoint, closed bool) {
 	s.conn.changes.remove(e)
 	e.countLink(-1)
 	s.forget(e)
-	link.Gone(closed)
+	if link.Gone(closed); s.loopback != nil { // see Forget
+		return
+	}
 	if closed || !used {
 		s.lose(link)
 		return

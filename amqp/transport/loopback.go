@@ -17,8 +17,8 @@ type LoopbackPeer interface {
 }
 
 // Loopback attaches l to a session of its own that is not on the wire, and is not among the Sessions of the connection.
-// The router feeds it with messages that it has held back, which then take the same path as if they arrived now. The caller
-// detaches the link, at the latest when the connection is closed.
+// The router feeds it with messages that it has held back, which then take the same path as if they arrived now. The link
+// outlasts the connection, and the outcomes of its messages outlast the link. The caller ends both, with Detach and Forget.
 func (c *Conn) Loopback(l Receiving, name string, peer LoopbackPeer) *Endpoint {
 	s := &Session{conn: c, state: sessionUnmapped, loopback: peer}
 	s.disposeThese, s.resolveThese = s.disposedBy, s.resolvedBy
@@ -42,3 +42,6 @@ func (e *Endpoint) Feed(id amqp.DeliveryNumber, format uint32, payload buffers.S
 		e.Detach(true, nil)
 	}
 }
+
+// Forget settles the deliveries of a link that Loopback has attached, after its detach. Its peer hears no more outcomes.
+func (e *Endpoint) Forget() { e.session.received.All(lostAll) }

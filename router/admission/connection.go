@@ -190,6 +190,15 @@ func (c *Connection) forbade(to, why string) {
 	c.who(log.Info()).Str("address", to).Msg("message refused: " + why)
 }
 
+// lost logs messages that are dropped although the peer has been told that the router has them.
+func (c *Connection) lost(to string, n int, why string) {
+	log := c.log
+	if t := c.router.LossLines; t != nil {
+		log = log.Sample(t)
+	}
+	c.who(log.Warn()).Str("address", to).Int("messages", n).Msg("messages dropped: " + why)
+}
+
 // wanted is the address that a peer has asked for; empty if it gave none.
 func wanted(a *frames.Attach) string {
 	switch {

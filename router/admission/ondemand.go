@@ -15,7 +15,7 @@ func (c *Client) routing(plain links.Forwarder, of *Connection) links.Forwarder 
 	if c.onDemand == nil {
 		c.onDemand = ondemand.New(ondemand.Options{
 			Routes: c.router.Routes, Client: &c.routed, Table: c.router.Table, Treatment: c.router.Treatment, Budgets: c.budgets,
-			User: c.router.leftovers.Account(of.User), Refused: of.refused,
+			User: c.router.leftovers.Account(of.User), Refused: of.refused, Lost: of.lost, Timeout: c.transactions.timeout(),
 			Hold: func(r *links.Receiver, state messaging.DeliveryState, message []byte) messaging.DeliveryState {
 				return c.transactions.plain.Hold(r, state, message)
 			},

@@ -55,6 +55,8 @@ type Router struct {
 	// RefusalLines and ForbiddenLines bound the log lines of refused links and messages, which
 	// cost a peer nothing; nil for no bound.
 	RefusalLines, ForbiddenLines zerolog.Sampler
+	// LossLines does so for dropped messages.
+	LossLines zerolog.Sampler
 
 	// Counters over the router's life.
 	Attaches, Refusals atomic.Uint64

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"slices"
+	"time"
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
@@ -10,6 +11,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
+	"sluice/router/internal/leftover"
 	"sluice/router/internal/transaction"
 	"sluice/router/routes"
 )
@@ -164,6 +166,33 @@ func receives(a *forward.Address) bool {
 // publishes reports whether an anonymous message is for a JMS topic, which needs no receiver.
 func (t *transactions) publishes(m transaction.Envelope, to string) bool {
 	return links.JMSDestinationIn(m.Annotations) == string(capTopic) && t.client.router.treatmentOf(to).Default
+}
+
+// timeout is that of the client's transactions. T may be nil.
+func (t *transactions) timeout() time.Duration {
+	if t == nil {
+		return 0
+	}
+	return t.plain.Timeout()
+}
+
+// Lost implements transaction.Addresses.
+func (t *transactions) Lost(to string, n int, cause transaction.Loss, why string) {
+	totals := &t.client.router.Table.Past
+	switch cause {
+	case transaction.LostNoReceiver:
+		totals.DroppedNoDestination.Add(uint64(n))
+	case transaction.LostExpired:
+		totals.DroppedExpired.Add(uint64(n))
+	case transaction.LostFailed:
+		totals.DroppedFailed.Add(uint64(n))
+	}
+	t.of.lost(to, n, why)
+}
+
+// Leftovers implements transaction.Addresses.
+func (t *transactions) Leftovers() leftover.Account {
+	return t.client.router.leftovers.Account(t.of.User)
 }
 
 // loopbackCapacity is the capacity of the link on which a commit forwards its messages. They are in memory already, and a receiver may

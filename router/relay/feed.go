@@ -23,7 +23,7 @@ func NewFeed(q Request, s *links.Sender) *Feed {
 	r.near, r.far = &r.in.end, &r.out.end
 	*r.near = end{relay: r, other: r.far, post: (*feedNear)(f), conn: q.Endpoint.Conn()}
 	*r.far = end{relay: r, other: r.near, post: (*feedFar)(f), link: s}
-	s.Watch(&links.Watch{
+	w := &links.Watch{
 		Client: q.Client,
 		Unused: func(a *frames.Attach) bool {
 			s.Join()
@@ -36,8 +36,22 @@ func NewFeed(q Request, s *links.Sender) *Feed {
 				r.far.gone(true)
 			}
 		},
-	})
+	}
+	if q.Client.IsJMS() {
+		w.Leaving = func() { f.reportLoss(w.Cause().Err) }
+	}
+	s.Watch(w)
 	return f
+}
+
+// reportLoss has a JMS client disconnected if the link has lost its broker. That comes before the outcomes of the link's
+// messages, for which a send would throw: after a lost connection, the library sends them again.
+func (f *Feed) reportLoss(cause *amqp.Error) {
+	far := f.relay.far
+	lost := !far.conn.Opened() || hasCondition(cause, amqp.CondConnectionForced) || hasCondition(cause, CondLost)
+	if lost && far.state == joined {
+		far.tell(postLost)
+	}
 }
 
 // Begin attaches the link. Answer may be called before it returns.
@@ -59,6 +73,8 @@ func (f *feedNear) HandlePost(p *transport.Post) {
 	case near.state == ended:
 	case p.Kind == postPlaced:
 		r.placed()
+	case p.Kind == postLost:
+		near.conn.Close(amqp.Errorf(amqp.CondConnectionForced, "the link for %.256q has lost its broker", r.request.Info.Address))
 	case p.Kind == postAnswered:
 		near.state = joined
 		r.request.Answer(f.sender, r.reply, nil)

@@ -46,7 +46,7 @@ func (c *Client) origin(a Attach) *tether.Client {
 	if c.Router {
 		return tether.Remote(a.Endpoint.Session(), a.Attach, c.client(a.Name))
 	}
-	if c.local == nil {
+	if c.local == nil || c.local.Closed() && !a.Endpoint.Conn().Opened() { // its last messages may need a new broker connection
 		c.local = tether.Local(a.Endpoint.Conn(), c.name())
 	}
 	return c.local

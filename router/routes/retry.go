@@ -6,33 +6,23 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
-	"sluice/links"
+	"sluice/router/internal/outage"
 	"sluice/router/internal/tether"
 	"sluice/router/qd"
 	"sluice/router/relay"
 )
 
-// A JMS client's failover waits for a broker that it cannot connect to, but passes a refused link
-// on to the application. So while the broker is away its attach is retried here, and in the end
-// its connection is closed. The wait also keeps it from reconnecting in a tight loop.
+// lockedTimeout is how long an attach waits for a subscription, in case the client has just closed
+// the connection that had it at another router.
+const lockedTimeout = time.Second
 
-const (
-	retryInterval = 250 * time.Millisecond
-	// outageTimeout is how long an attach waits for a broker. It exceeds a connector's longest backoff.
-	outageTimeout = 10 * time.Second
-	// lockedTimeout is how long it waits for a subscription, in case the client has just closed
-	// the connection that had it at another router.
-	lockedTimeout = time.Second
-)
-
-// A retry is an attach of a JMS client. It is guarded by the lock of the client's connection.
+// A retry is an attach of a JMS client, which waits for its broker. It is guarded by the lock of the client's connection.
 type retry struct {
 	table     *Table
 	client    *Client
 	attach    Attach // with the Answer of this retry
 	answer    func(transport.Link, *frames.Attach, *amqp.Error)
-	began     time.Time
-	last      *amqp.Error // the latest refusal
+	wait      outage.Wait
 	withdrawn bool
 }
 
@@ -41,7 +31,7 @@ func (t *Table) withRetry(c *Client, a Attach) Attach {
 	if first := !a.retried && a.Open == nil; c.Router || !first || !tether.IsJMS(a.Endpoint.Conn()) {
 		return a
 	}
-	r := &retry{table: t, client: c, answer: a.Answer, began: time.Now()}
+	r := &retry{table: t, client: c, answer: a.Answer}
 	a.Answer, a.retried = r.answered, true
 	r.attach = a
 	r.watch()
@@ -53,21 +43,14 @@ func (r *retry) watch() {
 }
 
 func (r *retry) answered(l transport.Link, reply *frames.Attach, err *amqp.Error) {
-	outage := err != nil && (err.Condition == qd.CondNoRoute || err.Condition == relay.CondLost)
+	away := err != nil && (err.Condition == qd.CondNoRoute || err.Condition == relay.CondLost)
 	locked := err != nil && err.Condition == amqp.CondResourceLocked
-	if again := outage || locked && time.Since(r.began) < lockedTimeout; !again || r.withdrawn {
+	if again := away || locked && !r.wait.Exceeds(lockedTimeout); !again || r.withdrawn {
 		r.answer(l, reply, err)
 		return
 	}
-	r.last = err
 	r.watch() // a relay has replaced the callback
-	time.AfterFunc(retryInterval, r.post)
-}
-
-func (r *retry) post() {
-	conn := r.attach.Endpoint.Conn()
-	conn.Post(transport.Post{To: r})
-	links.Kick(conn)
+	r.wait.Retry(r.attach.Endpoint.Conn(), err, r)
 }
 
 // HandlePost implements transport.PostHandler: it makes the next attempt. If the route is gone
@@ -77,11 +60,11 @@ func (r *retry) HandlePost(*transport.Post) {
 		return
 	}
 	a := r.attach
-	if time.Since(r.began) >= outageTimeout {
-		a.Endpoint.Conn().Close(amqp.Errorf(amqp.CondConnectionForced, "the link has waited %v for its broker: %s", outageTimeout, r.last.Description))
+	if r.wait.Expired() {
+		r.wait.Disconnect(a.Endpoint.Conn())
 		return
 	}
-	a.Otherwise = func() { r.answered(nil, nil, r.last) }
+	a.Otherwise = func() { r.answered(nil, nil, r.wait.Refusal()) }
 	if resumes(a.Attach) { // which no plain address takes
 		a.Otherwise = r.attach.Otherwise
 	}

@@ -286,7 +286,7 @@ var goroutines = map[string]string{
 	"router/internal/transaction/holding.go hold AfterFunc":  "times a transaction out and repeats its sends, under the lock of its connection; ends with it",
 	"router/internal/tether/client.go Local AfterFunc":       "disconnects a client whose dedicated broker connection is lost; ends at once",
 	"router/internal/tether/client.go Tie AfterFunc":         "cancels one context with another; ends at once",
-	"router/routes/retry.go answered AfterFunc":              "posts the next attempt of a JMS client's attach; for 10 s at most",
+	"router/internal/outage/outage.go Retry AfterFunc":       "posts the next attempt to attach a JMS client's link; ends at once",
 	"router/internal/tether/link.go Bind AfterFunc":          "ends the session of a tether; ends at once",
 	"router/internal/server/pools.go dialPooled AfterFunc":   "closes a pooled connection when its connector stops; stopped when it ends before",
 	"router/listen/connector.go Opened AfterFunc":            "says that a connection holds, after many that have not; stopped when it ends",

@@ -258,11 +258,7 @@ func TestMoveIsAtLeastOnce(t *testing.T) {
 		commit := move()
 		wantNumbers(t, other.settleAll(result, messaging.Released), 1)
 		wantNumbers(t, other.settleAll(result, messaging.Rejected(amqp.Errorf(amqp.CondNotAllowed, "no thanks"))), 1)
-		condition := amqp.CondTransactionRollback
-		if n.broker != nil {
-			condition = amqp.CondInternalError
-		}
-		wantTxnError(t, mover.rejection(commit), condition, "no thanks")
+		wantTxnError(t, mover.rejection(commit), amqp.CondInternalError, "no thanks")
 		mover.declare()
 		commit = move()
 		other.wantOpen(original, "its successor has no outcome")

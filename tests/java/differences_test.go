@@ -21,7 +21,6 @@ var differences = []difference{
 	{"Delivery delay on a waypoint", "delay-waypoint/.*", report{"send": "threw JMSException", "early": ""}},
 	{"Message groups on a waypoint", "groups-waypoint/.*", report{"a group was split": "true|false"}},
 	{"A transaction with two brokers", "txTwoBrokers-.*", report{"send to the second broker": "threw JMSException"}},
-	{"An anonymous producer while the broker is down", "contextDuringOutage-.*", report{"send": "returned|threw JMSRuntimeException"}},
 	{"Queue names of subscriptions", "(durable|sameClientId|sharedDurableId)-routed/.*", report{"queue names": `\[B[./][^ ]*@[^ ]*(, B[./][^ ]*@[^ ]*)?\]`}},
 	{"A client ID that is in use", "sameClientId-routed/.*", report{"second client": "threw JMSException"}},
 	{"`noLocal` on a link route", "noLocal-routed/(router|mesh)", report{"subscribe": "threw JMSException", "received": "nothing"}},

@@ -19,6 +19,7 @@
 //	links.go      the targets of a connection: how many have a link, and for how long
 //	target.go     one of them
 //	states.go     what can happen to it
+//	outage.go     messages of a JMS client while their broker is away
 //	posting.go    messages in transactions
 //	remainder.go  what the user answers for when an anonymous link leaves
 //

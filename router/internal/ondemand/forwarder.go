@@ -23,7 +23,7 @@ func (c *Links) Before(plain links.Forwarder) links.Forwarder {
 // Join implements links.Forwarder.
 func (f *forwarder) Join(r *links.Receiver) {
 	f.link, f.of.conn = r, r.Conn()
-	f.of.senders++
+	f.of.senders[f] = struct{}{}
 	f.Forwarder.Join(r)
 }
 
@@ -83,7 +83,7 @@ func (f *forwarder) Leave(r *links.Receiver) {
 		f.of.leaveBehind(r)
 	}
 	f.leaveIfDone()
-	f.of.senders--
+	delete(f.of.senders, f)
 	f.of.review()
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sluice/amqp"
+	"sluice/amqp/clock"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
@@ -44,6 +45,10 @@ type Options struct {
 	User      leftover.Account
 	// Refused logs a link that could not be opened.
 	Refused func(*frames.Attach, *amqp.Error)
+	// Lost logs messages that are dropped without their sender's knowledge.
+	Lost func(to string, n int, why string)
+	// Timeout is how long a discharge waits for the rest of a message.
+	Timeout time.Duration
 	// Hold is transaction.Plain.Hold.
 	Hold func(r *links.Receiver, state messaging.DeliveryState, message []byte) messaging.DeliveryState
 }
@@ -51,8 +56,8 @@ type Options struct {
 // Links are the on-demand links of one client connection.
 type Links struct {
 	Options
-	conn    *transport.Conn // nil before the first anonymous link
-	senders int             // anonymous links
+	conn    *transport.Conn         // nil before the first anonymous link
+	senders map[*forwarder]struct{} // anonymous links
 
 	targets map[key]*target
 	finding int       // targets whose messages wait to hear whether there is a route
@@ -61,14 +66,16 @@ type Links struct {
 	queue   []*target // those that wait to be among them
 
 	parts    map[*transaction.Transaction]*part
+	postings int                     // that have not ended
 	unsorted int                     // postings that have not reached their target
 	ended    atomic.Pointer[posting] // a stack of those of which their transactions have not heard
 
 	remainders []*remainder
-	timer      *time.Timer // nil unless there are targets or remainders
+	timer      *time.Timer // nil unless there are targets, postings or remainders
 	posted     atomic.Bool // review is due
 	reviewing  bool
 	closed     func() // nil until the connection has closed
+	closedAt   int64  // by clock.Now
 }
 
 // A key names a target. A broker may have a queue and a topic of one name.
@@ -79,7 +86,7 @@ type key struct {
 }
 
 // New returns the links of a connection, which has none yet.
-func New(o Options) *Links { return &Links{Options: o} }
+func New(o Options) *Links { return &Links{Options: o, senders: make(map[*forwarder]struct{})} }
 
 // Close tells that the connection has ended. Done is called when its last message has left. C may be nil.
 func (c *Links) Close(done func()) {
@@ -87,7 +94,7 @@ func (c *Links) Close(done func()) {
 		done()
 		return
 	}
-	c.closed = done
+	c.closed, c.closedAt = done, clock.Now()
 	c.review()
 }
 
@@ -140,7 +147,7 @@ func (c *Links) review() {
 		return
 	}
 	c.reviewing = true
-	leaving := c.closed != nil && c.senders == 0
+	leaving := c.closed != nil && len(c.senders) == 0
 	for _, t := range slices.Clone(c.linked) {
 		if leaving && t.state == open {
 			t.step(retired)
@@ -191,7 +198,7 @@ func (c *Links) startTimer() {
 }
 
 func (c *Links) stopTimerIfIdle() {
-	if c.timer != nil && len(c.targets) == 0 && len(c.remainders) == 0 {
+	if c.timer != nil && len(c.targets)+c.postings+len(c.remainders) == 0 {
 		c.timer.Stop()
 		c.timer, c.targets = nil, nil
 	}
@@ -203,6 +210,9 @@ func (c *Links) sweep(conn *transport.Conn) {
 		return
 	}
 	c.timer.Reset(sweepInterval)
+	for f := range c.senders {
+		f.endOverdue(conn.Now)
+	}
 	for _, t := range c.targets {
 		t.recallVoid()
 		t.expire(conn.Now)

@@ -65,7 +65,9 @@ func (f *forwarder) Posting(state messaging.DeliveryState, to []byte) links.Post
 		x.Enlist(p)
 	}
 	p.open++
+	c.postings++
 	c.unsorted++
+	c.startTimer()
 	x.AddPending()
 	return &posting{part: p, to: text}
 }
@@ -144,8 +146,22 @@ func (c *Links) reportEnded() {
 		}
 		p.sort()
 		p.open--
+		c.postings--
 		p.txn.DonePending()
 	}
+}
+
+// endOverdue ends the link if a discharge has waited too long for the rest of its message. Only the abort of that message lets the
+// discharge go on: the broker must not get any of it afterwards.
+func (f *forwarder) endOverdue(now int64) {
+	p, _ := f.link.ArrivingPosting().(*posting)
+	if p == nil || p.txn.Waited(now) < f.of.Timeout {
+		return
+	}
+	reason := fmt.Sprintf("a message for %.256q was still incomplete %v after the discharge; "+
+		"send all of it first, or raise transactionTimeoutSeconds of the listener", p.to, f.of.Timeout)
+	p.txn.Fail(reason)
+	f.link.Endpoint().Detach(true, transaction.RolledBack(reason))
 }
 
 // failure says what has gone wrong with a message that has this outcome; empty if nothing has.

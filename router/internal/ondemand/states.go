@@ -8,7 +8,7 @@ type state uint8
 const (
 	never     state = iota // marks what cannot happen
 	unused                 // it has no messages, and is forgotten
-	finding                // messages are parked until it is known whether there is a route
+	finding                // messages are parked until it is known whether there is a route that leads to somebody
 	plain                  // there is none
 	queued                 // messages are parked until the connection may have another link
 	attaching              // messages are parked until the next hop has answered
@@ -23,20 +23,21 @@ const (
 	needed     event = iota // there are messages
 	routeFound              // and it leads to somebody
 	noRoute
-	admitted // among the links of the connection
-	answered // by the next hop
-	retired  // its link is wanted for another address, or the client has gone
-	ended    // it was refused, its link has ended, or it has not been used for long
+	admitted  // among the links of the connection
+	answered  // by the next hop
+	retired   // its link is wanted for another address, or the client has gone
+	postponed // its broker is away, and the messages wait for another attempt
+	ended     // it was refused, its link has ended, or it has not been used for long
 	events
 )
 
 // transitions says what follows.
 var transitions = [...][events]state{
 	unused:    {needed: finding},
-	finding:   {routeFound: queued, noRoute: plain, ended: unused},
+	finding:   {routeFound: queued, noRoute: plain, postponed: finding, ended: unused},
 	plain:     {routeFound: queued, noRoute: plain, ended: unused},
 	queued:    {admitted: attaching},
-	attaching: {answered: open, ended: unused},
+	attaching: {answered: open, postponed: finding, ended: unused},
 	open:      {retired: draining, ended: unused},
 	draining:  {ended: unused},
 }

@@ -12,6 +12,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
+	"sluice/router/internal/outage"
 	"sluice/router/internal/transaction"
 	"sluice/router/qd"
 	"sluice/router/relay"
@@ -35,6 +36,7 @@ type target struct {
 	usedAt     int64               // when it came, by clock.Now
 	since      int64               // when the routes were asked, or the link was attached
 	asking     bool                // the routes have not answered
+	outage     outage.Wait         // begun while the messages wait for a broker
 
 	parking *forward.Parking // nil while nothing is parked
 	senders []*forwarder     // of the parked messages
@@ -184,7 +186,10 @@ func (t *target) answer(_ transport.Link, _ *frames.Attach, why *amqp.Error) {
 		t.routesAnswered(func() { t.refuse(why) })
 		return
 	case why == nil:
-		t.step(answered)
+		if t.step(answered); t.outage.Begun() && !t.of.conn.Opened() {
+			t.discardResent()
+		}
+		t.outage = outage.Wait{}
 		t.unpark(t.forward)
 	case t.state == attaching:
 		t.refuse(why)
@@ -203,6 +208,11 @@ func (t *target) routesAnswered(act func()) {
 }
 
 func (t *target) notRouted() {
+	if t.outage.Begun() && !t.outage.Expired() { // the route may have gone with the broker's router, which must not be bypassed
+		t.retryLater(t.outage.Refusal())
+		return
+	}
+	t.outage = outage.Wait{}
 	t.step(noRoute)
 	t.unpark(func(f *forwarder, batch []*links.Delivery) {
 		plain := batch[:0]
@@ -249,14 +259,14 @@ func (t *target) attach() {
 // refuse ends the parked messages, for which there is no link. They are rejected with the reason, unless a later
 // attempt may succeed.
 func (t *target) refuse(why *amqp.Error) {
-	outcome := messaging.Rejected(why)
-	switch why.Condition {
-	case qd.CondNoRoute, relay.CondLost, amqp.CondDetachForced, amqp.CondConnectionForced:
-		outcome = messaging.Released
+	if t.awaitsBroker(why) {
+		t.retryLater(why)
+		return
 	}
 	t.of.Refused(t.wanted, why)
-	if t.key.coordinator != nil { // so that the commit fails with the reason
-		outcome = messaging.Rejected(why)
+	outcome := messaging.Rejected(why)
+	if temporary(why) && t.key.coordinator == nil { // a commit fails with the reason
+		outcome = messaging.Released
 	}
 	t.empty(func(p *forward.Parking, _ []*forwarder) { p.Refuse(outcome, t.of.conn) })
 	t.end()
@@ -270,13 +280,18 @@ func (t *target) idle() bool {
 	return m.Waiting == 0 && m.Outstanding == 0
 }
 
-// end gives the link up, if there is one. Messages that have come for the next one begin anew.
-func (t *target) end() {
+// unlink gives the link up, if there is one.
+func (t *target) unlink() {
 	if t.state.linked() {
 		t.feed.Close()
 		t.address.Forsake()
 		t.address, t.sender, t.feed = nil, nil, nil
 	}
+}
+
+// end ends the target's link. Messages that have come for the next one begin anew.
+func (t *target) end() {
+	t.unlink()
 	if t.step(ended); t.parking == nil {
 		delete(t.of.targets, t.key)
 		return

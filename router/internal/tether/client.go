@@ -74,6 +74,9 @@ func (c *Client) Close() bool {
 	return true
 }
 
+// Closed reports whether a local client has been disconnected.
+func (c *Client) Closed() bool { return c.life.Err() != nil }
+
 // Tie calls end, which cancels life, when the client has gone, and disconnects the client when
 // life is done. It is called under the lock of the connection that the client's link came from.
 func (c *Client) Tie(life context.Context, end context.CancelFunc) {

@@ -13,6 +13,7 @@
 //	plain.go        transfers and outcomes on links that lead to no broker
 //	holding.go      what one transaction has of those, and its commit
 //	outbox.go       its messages for one target
+//	outcome.go      what becomes of them after an outcome
 //	states.go       what can happen to a transaction
 //	table.go        the transactions of one connection
 //	transaction.go  one of them, with its work

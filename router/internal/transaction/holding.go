@@ -23,10 +23,9 @@ type holding struct {
 	phase phase
 	bytes int64 // its part of Plain.bytes
 
-	incomplete int // messages whose last frame has not arrived
-	outboxes   []*outbox
-	byTarget   map[target]*outbox
-	outcomes   []heldOutcome
+	outboxes []*outbox
+	byTarget map[target]*outbox
+	outcomes []heldOutcome
 
 	timer    *time.Timer
 	deadline int64               // by clock.Now
@@ -80,7 +79,7 @@ func (h *holding) progressed() { h.deadline = h.conn.Now + int64(h.plain.limits.
 func (h *holding) charge(n int64) {
 	h.bytes += n
 	h.plain.bytes += n
-	h.conn.Holder().Charge(n)
+	h.conn.Holder().Reserve(n)
 }
 
 // grow charges n bytes more, or fails the transaction if there is no room for them. It reports whether h is still open.
@@ -88,7 +87,7 @@ func (h *holding) grow(n int64) bool {
 	if !h.open() {
 		return false
 	}
-	limit := h.plain.limit()
+	limit := h.plain.limit(h.conn)
 	if h.plain.bytes+n <= limit {
 		h.charge(n)
 		return true
@@ -117,14 +116,6 @@ func (h *holding) reserve(m *message, n int64) bool {
 	return true
 }
 
-// abort forgets a message that its sender has given up.
-func (h *holding) abort(m *message) {
-	if h.open() {
-		h.incomplete--
-		h.charge(-m.cost)
-	}
-}
-
 // send holds a complete message.
 func (h *holding) send(link links.Info, m *message) {
 	to := target{link.Address, link.Key, slices.Contains(link.Capabilities, "topic")}
@@ -150,9 +141,6 @@ func (h *holding) retire(c links.HeldCopy, outcome messaging.DeliveryState) {
 
 // Prepare implements Work.
 func (h *holding) Prepare() string {
-	if h.incomplete > 0 {
-		return "the client asked for the commit in the middle of a message"
-	}
 	for _, o := range h.outboxes {
 		if reason := o.attach(); reason != "" {
 			return reason
@@ -182,9 +170,25 @@ func (h *holding) forward(next phase) {
 	h.progressed()
 	h.timer.Reset(retryInterval)
 	if h.EndBatch(); h.plain.closed {
+		h.outlastClient()
+	}
+}
+
+// leftoverBytes is how much the departed connections of one user may leave to be delivered again.
+const leftoverBytes = 16 << 20
+
+// outlastClient goes on without the client. A local commit that has not returned ends here.
+func (h *holding) outlastClient() {
+	if h.phase == committing && !h.x.id.Local() {
+		h.conclude(clientGone)
+	}
+	if h.phase != lingering || h.plain.addresses.Leftovers().SetBacklog(h, float64(h.bytes)/leftoverBytes, h.conn) {
 		h.finish(clientGone)
 	}
 }
+
+// Recount implements leftover.Backlog. The share of a holding stands until that ends.
+func (*holding) Recount() {}
 
 // Rollback implements Work. If the broker may have committed, at least once means that the messages go on and the outcomes do not.
 func (h *holding) Rollback() {
@@ -238,7 +242,7 @@ func (h *holding) EndBatch() {
 		h.conclude(h.problem)
 	}
 	// What nobody waits for must leave room for the next transactions.
-	if h.phase == lingering && (left == 0 || h.plain.bytes > h.plain.limit()/4) {
+	if h.phase == lingering && (left == 0 || h.plain.bytes > h.plain.limit(h.conn)/4) {
 		h.finish("")
 	}
 }
@@ -264,7 +268,9 @@ func (h *holding) finish(reason string) {
 	h.settle(false)
 	h.timer.Stop()
 	h.charge(-h.bytes)
-	delete(h.plain.sending, h)
+	if delete(h.plain.sending, h); h.plain.closed {
+		h.plain.addresses.Leftovers().SetBacklog(h, 0, h.conn)
+	}
 	if was == committing {
 		h.done(reason)
 	}

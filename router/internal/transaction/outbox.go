@@ -3,6 +3,7 @@ package transaction
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"sluice/amqp"
@@ -14,12 +15,14 @@ import (
 
 // A message is one that a client has sent in a transaction.
 type message struct {
-	frames [][]byte // payloads, as they have arrived
-	format uint32
-	size   int64 // bytes
-	cost   int64 // memory that is charged for it
-	number int   // in its outbox
-	reply  bool  // it is for a reply address
+	frames  [][]byte // payloads, as they have arrived
+	format  uint32
+	size    int64  // bytes
+	cost    int64  // memory that is charged for it
+	number  int    // in its outbox
+	reply   bool   // it is for a reply address
+	expires bool   // it has a ttl
+	to      string // of an anonymous link, from the time that it is sent
 }
 
 // An outbox has the messages of one transaction for one target. At the commit it sends them over a loopback link, as the
@@ -37,6 +40,8 @@ type outbox struct {
 
 	left    int // messages in all three
 	replies int // of those
+
+	detached bool // it only waits for the outcomes of those in sent, to count the losses
 }
 
 func (o *outbox) add(m *message) {
@@ -50,6 +55,9 @@ func (o *outbox) add(m *message) {
 // attach attaches the link, or returns why it cannot. A broker's commit cannot be undone, so it needs a receiver beforehand.
 func (o *outbox) attach() (reason string) {
 	h := o.holding
+	if reason := o.recheck(); reason != "" {
+		return reason
+	}
 	link, refusal := h.plain.addresses.Open(o.info)
 	if refusal != nil {
 		return fmt.Sprintf("%s takes no messages: %s", describe(o.info), refusal.Description)
@@ -64,6 +72,21 @@ func (o *outbox) attach() (reason string) {
 	return ""
 }
 
+// recheck returns why a message of an anonymous link cannot be sent any more: its receivers may have left since it arrived.
+func (o *outbox) recheck() (reason string) {
+	if o.info.Address != "" {
+		return ""
+	}
+	h := o.holding
+	for _, m := range o.queue {
+		envelope, _ := m.envelope()
+		if _, refusal := h.plain.addresses.CheckSend(o.info, envelope, h.x.id.Local()); refusal != nil {
+			return fmt.Sprintf("a message for %s was refused: %s", o.describe(m), refusal.Description)
+		}
+	}
+	return ""
+}
+
 // feed sends as many messages as the link takes.
 func (o *outbox) feed() {
 	ep := o.link.Endpoint()
@@ -71,7 +94,10 @@ func (o *outbox) feed() {
 		o.sendNext(ep)
 	}
 	if !ep.Attached() && o.left > 0 {
-		o.fail(o.oldest(), "could not be forwarded")
+		const why = "could not be forwarded"
+		o.fail(o.oldest(), why)
+		o.lose(slices.Concat(o.released, o.queue, slices.Collect(maps.Values(o.sent))), LostFailed, why)
+		o.holding.x.delivered = o.holding.x.delivered || len(o.sent) > 0
 		o.queue, o.released, o.sent, o.left, o.replies = nil, nil, nil, 0, 0
 	}
 }
@@ -79,7 +105,9 @@ func (o *outbox) feed() {
 func (o *outbox) sendNext(ep *transport.Endpoint) {
 	m, id := o.queue[0], o.nextID
 	o.queue[0], o.queue = nil, o.queue[1:]
-	o.sent[id] = m
+	if o.sent[id] = m; o.info.Address == "" {
+		m.to = o.address(m)
+	}
 	o.nextID++
 	for i, frame := range m.frames {
 		c := buffers.GetChunk(ep.Conn().Holder(), len(frame))
@@ -114,47 +142,66 @@ func (o *outbox) Disposed(first amqp.DeliveryNumber, n int, state messaging.Deli
 	if state.Kind == messaging.StateReceived {
 		return
 	}
-	h := o.holding
-	again, why := judge(state, h.x.id.Local())
+	h, v := o.holding, judge(state)
+	var lost []*message
 	for id := first; id != first+amqp.DeliveryNumber(n); id++ {
 		m := o.sent[id]
 		if m == nil {
 			continue
 		}
-		if delete(o.sent, id); again {
+		delete(o.sent, id)
+		h.x.delivered = h.x.delivered || v.taken
+		switch {
+		case o.detached:
+		case v.again == always, v.again == ifCommitted && o.committed(m):
 			o.released = append(o.released, m)
 			continue
+		default:
+			o.remove(m, v.why)
 		}
-		if o.left--; m.reply {
-			o.replies--
-		} else if why != "" {
-			o.fail(m, why)
+		if v.why != "" {
+			lost = append(lost, m)
 		}
-		h.charge(-m.cost)
-		h.progressed()
 	}
-	h.wake()
+	o.lose(lost, v.cause, v.why)
+	if h.wake(); o.detached && len(o.sent) == 0 {
+		h.conn.Defer(o)
+	}
 }
 
-// judge says whether a message with this outcome is sent again, or else why it has failed; "" if it has not. A failed delivery
-// is repeated only where the commit can no longer be rolled back.
-func judge(outcome messaging.DeliveryState, local bool) (again bool, why string) {
-	switch outcome.Kind {
-	case messaging.StateReleased:
-		return true, ""
-	case messaging.StateModified:
-		f, _ := messaging.ParseModified(outcome)
-		if f.UndeliverableHere {
-			return false, "has expired, or its receiver has refused it"
-		}
-		return !f.DeliveryFailed || !local, "has failed at its receiver"
-	case messaging.StateRejected:
-		if e, _ := messaging.ParseRejected(outcome); e != nil {
-			return false, fmt.Sprintf("was rejected: %.256q", e.Error())
-		}
-		return false, "was rejected"
+// committed reports whether m is the router's to deliver, whatever becomes of it: the broker has committed, or the commit does not wait for it.
+func (o *outbox) committed(m *message) bool { return m.reply || !o.holding.x.id.Local() }
+
+// remove ends a message that has its last outcome. Why is empty unless it has failed.
+func (o *outbox) remove(m *message, why string) {
+	if o.left--; m.reply {
+		o.replies--
+	} else if why != "" {
+		o.fail(m, why)
 	}
-	return false, ""
+	o.holding.charge(-m.cost)
+	o.holding.progressed()
+}
+
+// lose counts the committed ones among messages that are dropped. The others fail their commit.
+func (o *outbox) lose(messages []*message, cause Loss, why string) {
+	type kind struct {
+		to    string
+		cause Loss
+	}
+	counts := make(map[kind]int)
+	for _, m := range messages {
+		k := kind{o.address(m), cause}
+		if cause == LostExpired && !m.expires { // its receiver has refused it
+			k.cause = LostFailed
+		}
+		if o.committed(m) {
+			counts[k]++
+		}
+	}
+	for k, n := range counts {
+		o.holding.plain.addresses.Lost(k.to, n, k.cause, "after its commit, a message "+why)
+	}
 }
 
 func (o *outbox) fail(m *message, why string) {
@@ -173,16 +220,19 @@ func (o *outbox) oldest() *message {
 	return slices.MinFunc(all, byNumber)
 }
 
-// describe names the address of m.
-func (o *outbox) describe(m *message) string {
-	if o.info.Address == "" {
-		envelope, _ := m.envelope()
-		return fmt.Sprintf("%.256q", envelope.To)
+// address is where m goes.
+func (o *outbox) address(m *message) string {
+	if to := cmp.Or(o.info.Address, m.to); to != "" {
+		return to
 	}
-	return describe(o.info)
+	envelope, _ := m.envelope()
+	return string(envelope.To)
 }
 
-// detach ends the link. With flush, the remaining messages are sent first, without credit: the address then bounds and counts
+// describe names the address of m.
+func (o *outbox) describe(m *message) string { return fmt.Sprintf("%.256q", o.address(m)) }
+
+// detach ends the link. With flush, the remaining messages get a last attempt first, without credit: the address then bounds
 // them like those of any sender that leaves.
 func (o *outbox) detach(flush bool) {
 	if o.link == nil {
@@ -193,7 +243,16 @@ func (o *outbox) detach(flush bool) {
 		for o.retry(); len(o.queue) > 0 && ep.Attached(); {
 			o.sendNext(ep)
 		}
+		o.lose(o.queue, LostFailed, "could not be forwarded")
 	}
-	o.queue, o.released, o.sent = nil, nil, nil
-	ep.Detach(true, nil)
+	for _, m := range o.sent {
+		m.frames, o.holding.x.delivered = nil, true
+	}
+	o.queue, o.released, o.detached = nil, nil, true
+	if ep.Detach(true, nil); len(o.sent) == 0 {
+		o.EndBatch()
+	}
 }
+
+// EndBatch implements transport.Batcher: the last outcome has come after the detach.
+func (o *outbox) EndBatch() { o.link.Endpoint().Forget() }

@@ -1,10 +1,17 @@
 package transaction
 
+import (
+	"time"
+
+	"sluice/amqp/clock"
+)
+
 // pending counts messages of anonymous links that may be for a broker, and are neither held nor settled yet. The
-// discharge waits for them.
+// discharge waits for them. Whoever has one ends it if its sender keeps the discharge waiting: see Waited.
 type pending struct {
 	count int
 	then  func() // nil while no discharge waits
+	since int64  // when it came, by clock.Now
 }
 
 // AddPending makes the discharge wait for a call of DonePending.
@@ -29,7 +36,15 @@ func (x *Transaction) AfterPending(f func()) {
 		f()
 		return
 	}
-	x.pending.then = f
+	x.pending.then, x.pending.since = f, clock.Now()
+}
+
+// Waited is how long a discharge has been waiting; zero if none is.
+func (x *Transaction) Waited(now int64) time.Duration {
+	if x.pending.then == nil {
+		return 0
+	}
+	return time.Duration(now - x.pending.since)
 }
 
 // Withdraw tells that the transaction will be rolled back, so that what is pending need not be sent. X may be nil.

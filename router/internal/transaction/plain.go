@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"sluice/amqp"
+	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/buffers"
 	"sluice/links"
+	"sluice/router/internal/leftover"
 )
 
 // Limits bound what the transactions of one connection hold. Zero means the default.
@@ -48,12 +50,18 @@ type Addresses interface {
 	CheckReceive(link links.Info, local bool) *amqp.Error
 	// Open returns a link that leads where the client's does, or did. It must be bound.
 	Open(link links.Info) (*links.Receiver, *amqp.Error)
+	// Lost counts and logs messages that are dropped after their commit.
+	Lost(to string, n int, cause Loss, why string)
+	// Leftovers answers for the messages that outlast the connection.
+	Leftovers() leftover.Account
 }
 
 // An Envelope is what Addresses needs to know of a message. It is borrowed.
 type Envelope struct {
 	To, UserID  []byte
 	Annotations []byte // the section of message annotations
+
+	expires bool // it has a ttl
 }
 
 // Plain takes the transactional work on the plain links of one connection: those that are not routed to a broker. It
@@ -72,6 +80,7 @@ type Plain struct {
 // An arrival is a message whose frames are arriving.
 type arrival struct {
 	id      ID
+	done    func()   // see Begun
 	holding *holding // nil if the message is refused
 	message *message
 	settled bool
@@ -91,7 +100,10 @@ func (p *Plain) Usage() (open int, bytes int64) {
 	return len(p.table.open), p.bytes
 }
 
-// Close ends the commits in progress, when the connection has ended. P may be nil.
+// Timeout is that of the Limits.
+func (p *Plain) Timeout() time.Duration { return p.limits.Timeout }
+
+// Close tells that the connection has ended. What is committed is still delivered. P may be nil.
 func (p *Plain) Close() {
 	if p == nil {
 		return
@@ -103,17 +115,23 @@ func (p *Plain) Close() {
 		}
 	}
 	for h := range p.sending {
-		h.finish(clientGone)
+		h.outlastClient()
 	}
 }
 
 const clientGone = "the client has disconnected"
 
-// limit is the most bytes that may be held now. It stays well below the part of its memory quota at which the connection gets
-// no more credit, since the discharge could not arrive then.
-func (p *Plain) limit() int64 {
-	if buffers.Limit() == 0 {
+// minLimit is what the transactions of a connection may hold however short memory is.
+const minLimit = 8 << 10
+
+// limit is the most bytes that may be held now. They do not use up the connection's memory quota, since only the discharge frees
+// them, and that must get through. So the limit leaves the last quarter of the memory to what forwards them, but for small transactions.
+func (p *Plain) limit(conn *transport.Conn) int64 {
+	switch {
+	case buffers.Limit() == 0:
 		return p.limits.Bytes
+	case buffers.Short():
+		return min(p.limits.Bytes, max(min(conn.Holder().Promise(), buffers.Free()/4)/4, minLimit))
 	}
 	return min(p.limits.Bytes, buffers.Share()/4)
 }
@@ -127,7 +145,7 @@ func (p *Plain) Transfer(r *links.Receiver, t *frames.Transfer, payload []byte) 
 	delete(p.arriving, r)
 	x := p.table.Find(a.id)
 	if t.Aborted {
-		a.holding.abort(a.message)
+		x.Fail(fmt.Sprintf("a message for %s was aborted", describe(r.Info())))
 		return nil
 	}
 	a.settled = a.settled || t.Settled
@@ -163,11 +181,10 @@ func (p *Plain) Hold(r *links.Receiver, state messaging.DeliveryState, message [
 }
 
 func (p *Plain) begin(r *links.Receiver, t *frames.Transfer) *arrival {
-	a := &arrival{message: &message{format: t.MessageFormat}}
+	a := &arrival{message: &message{format: t.MessageFormat}, done: p.Begun(t.State)}
 	if x := p.table.Of(t.State); x != nil {
 		if a.id = x.id; x.Active() {
 			a.holding = p.hold(x, r.Conn())
-			a.holding.incomplete++
 			a.holding.reserve(a.message, messageCost)
 		}
 	}
@@ -176,10 +193,10 @@ func (p *Plain) begin(r *links.Receiver, t *frames.Transfer) *arrival {
 
 // arrived puts a complete message into its outbox, and returns what its sender is told.
 func (p *Plain) arrived(x *Transaction, r *links.Receiver, a *arrival) messaging.DeliveryState {
-	if x.Active() && a.holding.open() {
-		a.holding.incomplete--
+	if a.done(); x.Active() && a.holding.open() {
 		envelope, refusal := a.message.envelope()
 		if refusal == nil {
+			a.message.expires = envelope.expires
 			a.message.reply, refusal = p.addresses.CheckSend(r.Info(), envelope, x.id.Local())
 		}
 		if refusal != nil {
@@ -220,7 +237,22 @@ func (m *message) envelope() (e Envelope, refusal *amqp.Error) {
 		e.To, _, _ = messaging.PropertiesTo(env.Properties.Of(b))
 		e.UserID, _ = messaging.PropertiesUserID(env.Properties.Of(b))
 	}
+	if err == nil && env.Header.Len() > 0 {
+		d := encoding.NewDecoder(env.Header.Of(b))
+		header, _ := messaging.DecodeHeader(&d)
+		e.expires = header.TTL > 0
+	}
 	return e, nil
+}
+
+// Begun implements links.Transactions. A commit fails until done is called.
+func (p *Plain) Begun(state messaging.DeliveryState) (done func()) {
+	x := p.table.Of(state)
+	if x == nil {
+		return func() {}
+	}
+	x.incomplete++
+	return func() { x.incomplete-- }
 }
 
 // Interrupted implements links.Transactions.

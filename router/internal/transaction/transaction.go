@@ -26,11 +26,13 @@ type Transaction struct {
 	reason string // why it has failed; the first one counts
 	work   []Work // neither completed nor undone, in the order of enlistment
 
-	pending  pending
-	brokerID ID // empty if it is id
+	incomplete int // messages that are not pending, and whose last frame has not arrived
+	pending    pending
+	brokerID   ID // empty if it is id
 
-	holding *holding // its work on plain links, which is among work; nil for none
-	inDoubt bool     // it has ended without the answer to its commit
+	holding   *holding // its work on plain links, which is among work; nil for none
+	inDoubt   bool     // it has ended without the answer to its commit
+	delivered bool     // a receiver may have taken one of its held messages
 }
 
 // ID is the txn-id.
@@ -79,6 +81,9 @@ func (x *Transaction) Enlist(w Work) {
 // Prepare is called when the client asks for the commit. If it returns nil, the coordinator may commit, and Commit or
 // Rollback follows. Otherwise the coordinator must roll back, Rollback follows, and the client gets the error.
 func (x *Transaction) Prepare() *amqp.Error {
+	if x.incomplete > 0 {
+		x.Fail("the client asked for the commit in the middle of a message")
+	}
 	for i := 0; i < len(x.work) && x.Active(); i++ {
 		if reason := x.work[i].Prepare(); reason != "" {
 			x.Fail(reason)
@@ -133,6 +138,8 @@ func (x *Transaction) result() *amqp.Error {
 	switch {
 	case x.reason == "":
 		return nil
+	case x.id.Local() && x.delivered:
+		return Partial("receivers may have taken some of its messages, but " + x.reason)
 	case x.id.Local():
 		return RolledBack(x.reason)
 	}

@@ -1,7 +1,9 @@
 package sluice.scenarios;
 
+import static jakarta.jms.DeliveryMode.NON_PERSISTENT;
 import static jakarta.jms.Session.CLIENT_ACKNOWLEDGE;
 import static jakarta.jms.Session.SESSION_TRANSACTED;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static sluice.runner.Kind.ROUTED;
 import static sluice.runner.Kind.WAYPOINT;
 
@@ -50,16 +52,25 @@ final class Outages {
         return "failover:(" + run.url() + ")?failover.maxReconnectDelay=200";
     }
 
-    /** An anonymous producer sends while the broker is down. The message is stored if, and only if, the send returns. */
+    /** Anonymous producers send while the broker is down: one that has used it before, and a new one whose messages are not persistent. */
     private static void sendDuringOutage(Run run) throws Exception {
         JMSContext context = run.closeLater(run.factory(failoverUrl(run)).createContext());
         context.createProducer().setProperty(Messages.ID, 0).send(run.queue(0), "before");
         run.broker().stop();
-        var returned = new FutureTask<>(() -> run.attempt("send", () -> context.createProducer().setProperty(Messages.ID, 1).send(run.queue(0), "during")));
-        new Thread(returned).start();
+        var persistent = new FutureTask<>(() -> context.createProducer().setProperty(Messages.ID, 1).send(run.queue(0), "during"));
+        var nonPersistent = new FutureTask<>(() -> {
+            try (JMSContext brief = run.factory(failoverUrl(run)).createContext()) {
+                return brief.createProducer().setDeliveryMode(NON_PERSISTENT).setProperty(Messages.ID, 2).send(run.queue(0), "during");
+            }
+        });
+        new Thread(persistent).start();
+        new Thread(nonPersistent).start();
+        Thread.sleep(500);
+        run.observe("the send waits", !persistent.isDone());
         run.broker().start();
-        int stored = returned.get() ? 2 : 1;
-        new Inbox().receive(run.connect(run.brokerUrl()).createSession().createConsumer(run.queue(0)), stored);
+        run.attempt("persistent send", () -> persistent.get(Wait.TIMEOUT_MILLIS, MILLISECONDS));
+        run.attempt("non-persistent send", () -> nonPersistent.get(Wait.TIMEOUT_MILLIS, MILLISECONDS));
+        run.inbox("received").receive(run.connect(run.brokerUrl()).createSession().createConsumer(run.queue(0)), 3);
     }
 
     /** A worker dies with twenty messages unacknowledged. The next worker must get all. */

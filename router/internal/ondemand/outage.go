@@ -1,0 +1,107 @@
+package ondemand
+
+import (
+	"slices"
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/encoding"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/forward"
+	"sluice/router/internal/tether"
+	"sluice/router/qd"
+	"sluice/router/relay"
+)
+
+// While a broker is away, the messages of a JMS client stay parked, and their link is retried (package outage).
+//
+// The client is blocked in the send of a persistent message, and resends that after a reconnect. So such a message ends the
+// connection when the wait has expired, and is discarded with it. The client has forgotten a non-persistent one, which
+// therefore goes on waiting, and holds its sender by credit.
+
+const (
+	// orphanTimeout is how long messages wait for a broker after their client has gone.
+	orphanTimeout = 10 * time.Minute
+	// maxHeader is more than the bytes of a header section.
+	maxHeader = 128
+)
+
+// temporary reports whether a later attempt may succeed where a link was refused with err.
+func temporary(err *amqp.Error) bool {
+	switch err.Condition {
+	case qd.CondNoRoute, relay.CondLost, amqp.CondDetachForced, amqp.CondConnectionForced:
+		return true
+	}
+	return false
+}
+
+// awaitsBroker reports whether the parked messages stay after a refusal. Those of a transaction fail its commit instead.
+func (t *target) awaitsBroker(why *amqp.Error) bool {
+	return temporary(why) && t.parking != nil && t.key.coordinator == nil && tether.IsJMS(t.of.conn)
+}
+
+// retryLater keeps the messages parked until the next attempt.
+func (t *target) retryLater(why *amqp.Error) {
+	if !t.outage.Begun() {
+		t.of.Refused(t.wanted, why)
+	}
+	t.unlink()
+	t.step(postponed)
+	t.outage.Retry(t.of.conn, why, t)
+}
+
+// HandlePost implements transport.PostHandler: it makes the next attempt.
+func (t *target) HandlePost(*transport.Post) {
+	c := t.of
+	if t.outage.Expired() && c.conn.Opened() && t.discardResent() {
+		t.outage.Disconnect(c.conn)
+	}
+	if !c.conn.Opened() {
+		t.discardResent()
+		if time.Duration(c.conn.Now-c.closedAt) >= orphanTimeout {
+			t.empty(t.giveUp)
+		}
+	}
+	if t.parking == nil {
+		t.end()
+	} else {
+		t.ask()
+	}
+	c.review()
+}
+
+// discardResent discards the parked messages that the client sends again on its next connection, and reports whether there were any.
+// Their outcomes are posted, and so come too late for a connection that is closed now.
+func (t *target) discardResent() (found bool) {
+	t.unpark(func(f *forwarder, batch []*links.Delivery) {
+		for _, d := range links.Singly(slices.Clone(batch)) {
+			if !resent(d) {
+				t.park(f, d)
+				continue
+			}
+			found = true
+			f.link.Drop(d, messaging.Released)
+		}
+	})
+	return found
+}
+
+// resent reports whether the client waits for the outcome of d.
+func resent(d *links.Delivery) bool {
+	decoder := encoding.NewDecoder(d.Content.Prefix(nil, int(min(d.Size(), maxHeader))))
+	header, err := messaging.DecodeHeader(&decoder)
+	return err == nil && header.Durable && !d.Presettled()
+}
+
+// giveUp drops the messages of a client that has gone. They are lost, since nobody hears their outcomes.
+func (t *target) giveUp(p *forward.Parking, _ []*forwarder) {
+	n := 0
+	for _, d := range p.Take() {
+		n += d.Len()
+		d.From().Drop(d, messaging.Released)
+	}
+	t.of.Table.Past.DroppedNoDestination.Add(uint64(n))
+	t.of.Lost(t.key.to, n, "no broker has connected within "+orphanTimeout.String()+" after their sender left")
+}

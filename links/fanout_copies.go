@@ -24,10 +24,11 @@ func (d *Delivery) shareCopy(by *transport.Conn) (c *Copy, unlisted bool) {
 	if alone && (wide || len(d.copies) == 0) {
 		d.from.countCopies(d, by)
 	}
-	if alone && !wide && !loose {
-		c = d.fromStock()
-		d.copies = append(d.copies, c)
-		return c, false
+	if d.address != nil && !wide && !loose { // its lock guards the stock
+		if c = d.fromStock(); alone {
+			d.copies = append(d.copies, c)
+		}
+		return c, !alone
 	}
 	c = copyPool.Get().(*Copy)
 	if c.wide, c.loose = wide, loose; wide {

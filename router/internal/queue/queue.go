@@ -28,10 +28,14 @@ type level[T any] struct {
 	head  int
 }
 
-// maxPooled is the largest capacity of a level that is used again.
+// maxPooled is the largest capacity that a level keeps when it is empty.
 const maxPooled = 64
 
 var levelsPool sync.Pool
+
+// itemPools have the memory of longer levels by the logarithm of its capacity, since a busy queue fills and
+// empties hundreds of times a second.
+var itemPools [13]sync.Pool
 
 // Empty reports whether the queue has no entries.
 func (q *Queue[T]) Empty() bool { return q.levels == nil }
@@ -47,8 +51,12 @@ func (q *Queue[T]) Priority() uint8 {
 // Push adds an entry behind the others of its priority.
 func (q *Queue[T]) Push(priority uint8, v T) {
 	l := q.level(priority)
-	if len(l.items) == cap(l.items) && l.head >= len(l.items)/2 {
+	switch {
+	case len(l.items) < cap(l.items):
+	case l.head > 0 && l.head >= len(l.items)/2:
 		l.slide()
+	case len(l.items) >= maxPooled/2:
+		l.grow()
 	}
 	l.items = append(l.items, v)
 }
@@ -154,7 +162,7 @@ func (q *Queue[T]) tidy(priority uint8) {
 		return
 	}
 	if l.items, l.head = l.items[:0], 0; cap(l.items) > maxPooled {
-		l.items = nil
+		l.replace(nil)
 	}
 	if q.levels.used &^= 1 << priority; q.levels.used == 0 {
 		levelsPool.Put(q.levels)
@@ -167,4 +175,30 @@ func (l *level[T]) slide() {
 	n := copy(l.items, l.items[l.head:])
 	clear(l.items[n:])
 	l.items, l.head = l.items[:n], 0
+}
+
+// grow moves the entries to more memory, unless they are too many for the pools.
+func (l *level[T]) grow() {
+	class := bits.Len(uint(cap(l.items)))
+	if class >= len(itemPools) {
+		return
+	}
+	var items []T
+	if pooled, ok := itemPools[class].Get().(*[]T); ok {
+		items = *pooled
+	} else {
+		items = make([]T, 0, 1<<class)
+	}
+	items = append(items, l.items[l.head:]...)
+	clear(l.items)
+	l.replace(items)
+}
+
+// replace recycles the memory of the level, which holds no entries any more.
+func (l *level[T]) replace(items []T) {
+	if class := bits.Len(uint(cap(l.items))) - 1; class < len(itemPools) && cap(l.items) == 1<<class {
+		old := l.items[:0]
+		itemPools[class].Put(&old)
+	}
+	l.items, l.head = items, 0
 }

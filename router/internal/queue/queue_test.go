@@ -83,3 +83,27 @@ func TestQueueThatNeverEmptiesDoesNotGrow(t *testing.T) {
 		t.Errorf("10 entries have room for %d", n)
 	}
 }
+
+func TestLongQueuesExchangeMemory(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 0))
+	var queues [3]struct {
+		Queue[item]
+		first, next int
+	}
+	for range 300 {
+		q := &queues[rng.IntN(len(queues))]
+		for range rng.IntN(1 << rng.IntN(14)) {
+			q.Push(0, item{age: q.next})
+			q.next++
+		}
+		for n := rng.IntN(1 << rng.IntN(16)); n > 0 && q.first < q.next; n-- {
+			if got := q.Pop().age; got != q.first {
+				t.Fatalf("Pop = %d, want %d", got, q.first)
+			}
+			q.first++
+		}
+		if q.Empty() != (q.first == q.next) {
+			t.Fatalf("Empty = %v with %d entries", q.Empty(), q.next-q.first)
+		}
+	}
+}

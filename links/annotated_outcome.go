@@ -11,7 +11,7 @@ import (
 // Routers tell each other more than the standard outcomes can, in the message-annotations of modified.
 
 // outcomeKeys are those annotations.
-var outcomeKeys = [...]string{keyReleased, keyReturned, keyWorkers, keyCrashes, keyDeliveries, keyLost, keyUnmatched, keyEdgeOnly}
+var outcomeKeys = [...]string{keyReleased, keyReturned, keyWorkers, keyCrashes, keyDeliveries, keyLost, keyUnmatched, keyEdgeOnly, keyRetired}
 
 func hasOutcomeKey(encoded []byte) bool {
 	return slices.ContainsFunc(outcomeKeys[:], func(key string) bool { return bytes.Contains(encoded, []byte(key)) })

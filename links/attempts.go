@@ -273,7 +273,7 @@ func (c *Copy) refusalIn(outcome messaging.DeliveryState) (r workerRefusal, is b
 
 // refused gives the messages of a disposition to their address again, if it is a refusal.
 func (c *Copy) refused(p *transport.Disposition, outcome messaging.DeliveryState) bool {
-	if outcome.Kind == messaging.StateAccepted || !c.keptForRefusal() {
+	if outcome.Kind == messaging.StateAccepted || !c.keptForRefusal() || says(&outcome, keyRetired) {
 		return false
 	}
 	r, is := c.refusalIn(outcome)

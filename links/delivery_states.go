@@ -170,6 +170,9 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 	if d.trail != nil {
 		d.trail.Outcome = countedAs(&p.State)
 	}
+	if says(&p.State, keyRetired) && !r.peer.Router {
+		p = r.redeem(*p)
+	}
 	// Azure/go-amqp misses a disposition that comes before it has sent the last transfer, and then
 	// waits for ever. Qpid Dispatch misses only the settlement.
 	// A sluice router aborts a stream that has its outcome, but the branches of an exchange need the rest.

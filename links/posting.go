@@ -11,7 +11,7 @@ import (
 	"sluice/buffers"
 )
 
-// What an anonymous link sends in a transaction is held until the commit (transaction.go), unless its address is at the
+// What a link sends in a transaction is held until the commit (transaction.go), unless its address is at the
 // broker of the transaction. Then it is a posting (§4.4.1): a Delivery like any other, which goes to the broker at once
 // with the transactional state. The discharge waits for its end.
 
@@ -31,7 +31,8 @@ type Posting interface {
 
 // A poster is a Forwarder that takes postings.
 type poster interface {
-	// Posting returns nil if a message with this state and address is to be held. It borrows both.
+	// Posting returns nil if a message with this state and address is to be held. It borrows both. The address is nil
+	// unless the link is anonymous.
 	Posting(state messaging.DeliveryState, to []byte) Posting
 }
 
@@ -117,12 +118,19 @@ func (r *Receiver) sortTransactional(t *frames.Transfer, payload buffers.Slice, 
 		chunk := buffers.GetChunk(r.holder(), len(b))
 		payload = chunk.Slice(0, copy(chunk.Bytes(), b))
 	}
-	if f, ok := r.forward.(poster); ok && len(to) > 0 && !t.Aborted {
+	return r.postOrHold(t, payload, true, to)
+}
+
+// postOrHold takes a frame of a transaction whose address is known. To is nil unless the link is anonymous.
+func (r *Receiver) postOrHold(t *frames.Transfer, payload buffers.Slice, first bool, to []byte) error {
+	addressed := !r.anonymous || len(to) > 0
+	if f, ok := r.forward.(poster); ok && first && addressed && !t.Aborted {
 		if p := f.Posting(t.State, to); p != nil {
+			r.run = nil
 			return r.stage(t, payload, true, &posting{p})
 		}
 	}
-	return r.holdTransactional(t, payload, true)
+	return r.holdTransactional(t, payload, first)
 }
 
 // destinationIn returns the address of the message that begins with b. Known is false if more of it is needed.

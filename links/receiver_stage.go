@@ -60,7 +60,7 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 		if r.anonymous {
 			return r.sortTransactional(t, payload, first)
 		}
-		return r.holdTransactional(t, payload, first)
+		return r.postOrHold(t, payload, first, nil)
 	}
 	return r.stage(t, payload, first, nil)
 }

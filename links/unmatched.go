@@ -38,7 +38,7 @@ func countedAs(state *messaging.DeliveryState) messaging.StateKind {
 
 func modifiedCountedAs(state *messaging.DeliveryState) messaging.StateKind {
 	switch {
-	case isUnmatched(state):
+	case isUnmatched(state), says(state, keyRetired):
 		return messaging.StateAccepted
 	case says(state, keyEdgeOnly):
 		return messaging.StateReleased

@@ -135,6 +135,8 @@ type Conn struct {
 	// Discarded, if not nil, gets the borrowed state of each transactional transfer or disposition
 	// that reaches no link (discarded.go).
 	Discarded func(messaging.DeliveryState)
+	// Enlister, if not nil, knows the transactions that the peer has open for others. Only the layers above use it.
+	Enlister Enlister
 
 	// CreditStands says that the peer has to keep the credit that its links have got: it
 	// counts on that for deliveries which have not begun yet.

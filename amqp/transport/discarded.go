@@ -31,3 +31,11 @@ func (c *Conn) discarded(s messaging.DeliveryState) {
 		c.Discarded(s)
 	}
 }
+
+// An Enlister enters outcomes of incoming messages in transactions that the peer coordinates. It is called under the
+// lock of the connection.
+type Enlister interface {
+	// Enlist returns the state that the peer must now get for n messages. It returns false if the ticket, which is
+	// borrowed, names no open transaction.
+	Enlist(ticket []byte, n int) (messaging.DeliveryState, bool)
+}

@@ -32,7 +32,7 @@ type Client struct {
 	past    Past
 	routed  routes.Client
 
-	onDemand     *ondemand.Links // nil before the first anonymous link
+	onDemand     *ondemand.Links // nil before the first link that is anonymous or for a waypoint
 	confirmer    confirmer
 	transactions *transactions // nil unless it may have some
 	commits      bool          // it stands for the client while a commit forwards messages, none of which is for a broker
@@ -199,7 +199,7 @@ func (c *Client) attachSender(a *frames.Attach, of *Connection) (transport.Link,
 		target.Address, target.HasAddress = c.router.dynamicTarget(t.Capabilities, of.Tenant), true
 	} else if t.Address == "" {
 		info := links.Info{Class: c.class, Past: &c.past.In}
-		return links.NewReceiver(a, c.budgets, c.peer, &guard{c.routing(c.anonymous(of), of), of, false}, info), reply, nil
+		return links.NewReceiver(a, c.budgets, c.peer, &guard{c.routing(c.anonymous(of), "", of), of, false}, info), reply, nil
 	}
 	addr, key, refusal := c.resolve(target.Address, true, t.Capabilities...)
 	if refusal != nil {
@@ -208,7 +208,11 @@ func (c *Client) attachSender(a *frames.Attach, of *Connection) (transport.Link,
 	if addr.Topic || slices.Contains(t.Capabilities, capTopic) && c.router.treatmentOf(target.Address).Default {
 		target.Capabilities = common(t.Capabilities, capTopic)
 	}
-	return links.NewReceiver(a, c.budgets, c.peer, &guard{addr, of, managed(target.Address)}, links.Info{
+	var to links.Forwarder = addr
+	if c.transactions != nil && c.router.Routes.IsWaypoint(target.Address, t.Capabilities) {
+		to = c.routing(addr, target.Address, of)
+	}
+	return links.NewReceiver(a, c.budgets, c.peer, &guard{to, of, managed(target.Address)}, links.Info{
 		Address: target.Address, Key: key, Dynamic: t.Dynamic, Capabilities: t.Capabilities, Class: c.class, Past: &c.past.In,
 		Waypoint: slices.ContainsFunc(t.Capabilities, isWaypoint),
 	}), reply, nil

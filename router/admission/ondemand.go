@@ -6,9 +6,9 @@ import (
 	"sluice/router/internal/ondemand"
 )
 
-// routing puts the link routes in front of the forwarder of a client's anonymous link. The anonymous links of routers
-// carry what the client's router has found no route for.
-func (c *Client) routing(plain links.Forwarder, of *Connection) links.Forwarder {
+// routing puts the link routes in front of the forwarder of a client's anonymous link, or of its link to a waypoint.
+// The links of routers carry what the client's router has found no route for.
+func (c *Client) routing(plain links.Forwarder, waypoint string, of *Connection) links.Forwarder {
 	if c.router.Routes == nil || c.peer.Private || c.peer.Router || c.commits {
 		return plain
 	}
@@ -21,5 +21,5 @@ func (c *Client) routing(plain links.Forwarder, of *Connection) links.Forwarder 
 			},
 		})
 	}
-	return c.onDemand.Before(plain)
+	return c.onDemand.Before(plain, waypoint)
 }

@@ -70,12 +70,12 @@ func (g *guard) Forks(to []byte, phase byte) bool {
 	return ok && f.Forks(to, phase)
 }
 
-// Posting passes on the question of an anonymous link whether a message of a transaction is for a broker.
+// Posting passes on the question of a link whether a message of a transaction is for a broker.
 func (g *guard) Posting(state messaging.DeliveryState, to []byte) links.Posting {
 	f, ok := g.Forwarder.(interface {
 		Posting(messaging.DeliveryState, []byte) links.Posting
 	})
-	if ok && g.of.Tenant != "" {
+	if ok && g.NeedsTo() && g.of.Tenant != "" {
 		long, refusal := g.of.Tenant.long(string(to))
 		to, ok = []byte(long), refusal == nil
 	}

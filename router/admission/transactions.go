@@ -104,7 +104,7 @@ func errAtBroker(text string, local bool) *amqp.Error {
 	if local {
 		return transaction.ErrAtBroker(text)
 	}
-	return amqp.Errorf(amqp.CondNotAllowed, "%.256q is at a broker, but this link does not lead to the broker of the transaction; "+
+	return amqp.Errorf(amqp.CondNotAllowed, "%.256q is at a broker, but this link does not lead to the broker connection of the transaction; "+
 		"attach it after the coordinator link, in the same session", text)
 }
 

@@ -36,6 +36,7 @@ type coordinator struct {
 	used     bool // a request has been written
 	refusing bool // the broker has refused a message, and may refuse more
 	finished bool // nothing more will be queued
+	tickets  tickets
 }
 
 // A coordinatorPhase only moves forward.
@@ -62,7 +63,7 @@ func (c *coordinator) meet(a *frames.Attach) {
 	r := c.relay
 	c.ordered = slices.Contains(a.OfferedCapabilities, amqp.Symbol(capOrdered+r.far.conn.Remote().ContainerID))
 	a.OfferedCapabilities = slices.DeleteFunc(a.OfferedCapabilities, func(s amqp.Symbol) bool { return strings.HasPrefix(string(s), capOrdered) })
-	if r.request.FromRouter {
+	if a.OfferedCapabilities = c.exchangeToken(a.OfferedCapabilities); r.request.FromRouter {
 		a.OfferedCapabilities = append(a.OfferedCapabilities, amqp.Symbol(capOrdered+r.near.conn.Config().ContainerID))
 	}
 }
@@ -131,6 +132,7 @@ func (c *coordinator) admit(f *frame) *amqp.Error {
 		if q.txn = ts.find(asked.ID, c.relay); q.txn == nil || q.txn.coordinator != c || q.txn.discharged {
 			return errUnknownID()
 		}
+		q.txn.retired = asked.Retired
 		c.discharge(q.txn, asked.Fail)
 	} else if refusal := ts.records.Room(); refusal != nil {
 		return refusal
@@ -149,6 +151,7 @@ func (c *coordinator) discharge(t *txn, rollback bool) {
 		t.record.Withdraw()
 	}
 	t.record.AfterPending(func() {
+		t.retired = max(t.retired, t.record.Retired())
 		if rollback {
 			t.record.Rollback()
 		} else if t.record != nil {
@@ -191,7 +194,9 @@ func ownTag(n uint32) []byte {
 }
 
 // waits reports whether the request must not be written yet.
-func (q *request) waits() bool { return q != nil && q.txn != nil && q.txn.pending.Load() > 0 }
+func (q *request) waits() bool {
+	return q != nil && q.txn != nil && (q.txn.pending.Load() > 0 || q.coordinator.tickets.await(q.txn))
+}
 
 // decide makes a rollback of a commit whose transaction has failed. The far end calls it just before it writes f.
 func (q *request) decide(f *frame) {
@@ -200,14 +205,16 @@ func (q *request) decide(f *frame) {
 		return
 	}
 	t.over.Store(true)
+	retired := c.tickets.close(t)
 	if !t.rollback.Load() {
 		q.rolledBack = t.failure.Load()
 	}
-	if q.rolledBack != nil || t.moved() {
+	if q.rolledBack != nil || t.moved() || t.retired > 0 {
 		was := f.size()
 		f.compacted()
 		f.payload.Release()
-		f.payload = c.payload(transaction.Request{Discharge: true, ID: t.brokerID, Fail: q.rolledBack != nil || t.rollback.Load()}.Append(nil))
+		fail := q.rolledBack != nil || t.rollback.Load()
+		f.payload = c.payload(transaction.Request{Discharge: true, ID: t.brokerID, Fail: fail, Retired: retired}.Append(nil))
 		c.relay.bytes.Charge(f.size())
 		c.relay.out.departed(was)
 	}
@@ -222,8 +229,10 @@ func (q *request) answered(d *delivery, p *transport.Disposition) bool {
 	if !p.Settled {
 		s.Session().Dispose(amqp.RoleSender, d.out, 1, true, messaging.DeliveryState{})
 	}
+	q.coordinator.tickets.open(p.State)
 	s.Counters.Outcome(1, p.State.Kind)
 	s.settled(d)
+	s.limitFinish()
 	s.conn.Tell(s.other.conn, transport.Post{To: q, State: p.State.Clone()})
 	return true
 }
@@ -267,6 +276,7 @@ func (c *coordinator) declared(q *request, answer messaging.DeliveryState) {
 	var refusal *amqp.Error
 	if ts.records != nil {
 		t.record, refusal = ts.records.Declared(id, c.relay.near.ep)
+		t.record.SetToken(c.tickets.token)
 	}
 	if refusal != nil {
 		answer = messaging.Rejected(refusal)

@@ -26,6 +26,8 @@
 //	coordinator.go declares and discharges, which the router reads
 //	transaction.go a broker's transaction, and those of one connection
 //	work.go      messages and outcomes in a transaction
+//	tickets.go   outcomes in a transaction that reach the broker through an auto-link
+//	deadline.go  the end of a wait at the far end
 //	move.go      how an empty transaction goes to another broker
 //	status.go    what management and shutdown see of a link
 //
@@ -55,7 +57,9 @@
 //     place of the commit, and the client gets amqp:transaction:rollback.
 //   - Work in a transaction that is not open at the link's next hop does not go on.
 //   - When the near end of a coordinator goes, the far end stays until the open transactions are
-//     rolled back.
+//     rolled back, or the next hop has not answered for 30 s.
+//   - A commit names the number of outcomes that take the way of an auto-link. The router at the broker
+//     waits for them, and writes a rollback if they do not come.
 //
 // The client's router also has the record of package transaction, for the work that no broker sees.
 //

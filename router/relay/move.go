@@ -26,7 +26,7 @@ func (r *Relay) Movable() bool {
 		return false
 	}
 	t := c.only()
-	return t == nil || !t.used
+	return t == nil || !t.used && t.record.Retired() == 0
 }
 
 // only returns the open transaction of a movable coordinator; nil for none.
@@ -78,6 +78,7 @@ func (m *move) finish(fresh *txn) {
 		fresh.id, fresh.record, old.record = old.id, old.record, nil
 		fresh.failure.Store(old.failure.Load())
 		fresh.record.Redeclared(fresh.brokerID)
+		fresh.record.SetToken(m.to.tickets.token)
 		ts.add(fresh)
 	}
 	to.in.credit, to.in.window = from.in.credit, 0

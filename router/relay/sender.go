@@ -1,6 +1,8 @@
 package relay
 
 import (
+	"time"
+
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
@@ -21,6 +23,7 @@ type Sender struct {
 
 	unsettled int64    // deliveries
 	postings  postings // work.go
+	deadline  deadline // while it is finishing
 
 	transfer frames.Transfer // reused
 	Counters links.Counters
@@ -70,6 +73,7 @@ func (s *Sender) HandlePost(p *transport.Post) {
 		}
 		s.state = finishing
 		if !s.finish() {
+			s.limitFinish()
 			s.Session().Ready(s.ep)
 		}
 	default:
@@ -86,6 +90,28 @@ func (s *Sender) finish() bool {
 	s.drop()
 	s.follow()
 	return true
+}
+
+// How long the far end waits for each answer of the next hop after the near end has gone. A coordinator link waits
+// longer, so that it can still roll back a transaction whose message got no outcome.
+const (
+	outcomeTimeout = 20 * time.Second
+	answerTimeout  = 30 * time.Second
+)
+
+// limitFinish begins that time anew, if a finishing link waits for such an answer.
+func (s *Sender) limitFinish() {
+	if s.state != finishing || !s.needed() {
+		return
+	}
+	timeout := outcomeTimeout
+	if s.relay.coordinator != nil {
+		timeout = answerTimeout
+	}
+	s.deadline.set(s.conn, timeout, func() {
+		s.cause.Err = amqp.Errorf(amqp.CondDetachForced, "the broker gave no answer within %v", timeout)
+		s.ep.Detach(true, nil) // some brokers close the connection because of an error
+	})
 }
 
 // needed reports whether a transaction still needs the link.
@@ -291,6 +317,9 @@ func (s *Sender) Gone(closed bool) {
 	}
 	if s.Far() || s.relay.request.FromRouter { // clients often leave without a close
 		s.relay.request.Past.DroppedFailed.Add(uint64(s.credit.LostWith(s.conn)))
+	}
+	if s.deadline.stop(); s.relay.coordinator != nil {
+		s.relay.coordinator.tickets.withdraw(s.conn)
 	}
 	s.losePostings()
 	s.end.gone(closed)

@@ -24,6 +24,7 @@ type txn struct {
 	used       bool                     // the client has done work in it
 	discharged bool                     // it takes no more work
 	senders    []*Relay                 // on which it has sent messages
+	retired    uint64                   // outcomes with tickets; constant once the discharge is released
 
 	// pending counts the messages that the discharge has to wait for, and one more until the near end releases it.
 	pending  atomic.Int64
@@ -134,8 +135,8 @@ func (ts *Transactions) join(s messaging.DeliveryState, r *Relay) (*txn, *amqp.E
 			t.fail("an older router on the path has let the commit overtake a message; upgrade that router")
 		}
 	case t.coordinator.relay.far.conn != r.far.conn:
-		refusal := amqp.Errorf(amqp.CondNotAllowed, "the link for %.256q leads to another broker or broker connection than the transaction; "+
-			"use one broker per transaction, and attach its links after the coordinator, in the same session", r.request.Info.Address)
+		refusal := amqp.Errorf(amqp.CondNotAllowed, "the link for %.256q leads to another broker or broker connection than the transaction; %s",
+			r.request.Info.Address, attachLater)
 		t.fail(refusal.Description)
 		return nil, refusal
 	default:

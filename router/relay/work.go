@@ -151,6 +151,7 @@ func (s *Sender) stopAwaiting(p *posting) {
 	p.awaited = false
 	p.finish(s.conn)
 	if s.postings.awaited--; s.state == finishing {
+		s.limitFinish()
 		s.Session().Ready(s.ep)
 	}
 }
@@ -196,7 +197,7 @@ func (s *Sender) passRetirement(d *delivery, p *transport.Disposition) {
 	s.conn.Tell(s.other.conn, transport.Post{To: &retirement{d, t}, First: d.in, Last: d.in, Settled: p.Settled, State: t.toBroker(p.State).Clone()})
 }
 
-// checkAcquisition refuses a flow of the client that asks the broker for messages with a txn-id of the router (§4.4.3).
+// checkAcquisition refuses a flow of the client that asks the broker for messages with a txn-id of the router or of another broker (§4.4.3).
 func (s *Sender) checkAcquisition(properties []byte) *amqp.Error {
 	if s.Far() || properties == nil {
 		return nil
@@ -213,7 +214,7 @@ func (s *Sender) checkAcquisition(properties []byte) *amqp.Error {
 	switch {
 	case t != nil && t.moved():
 		return amqp.Errorf(amqp.CondNotImplemented, "a flow cannot name a transaction that has moved to another broker; attach the link before the declare")
-	case transaction.ID(id).Local():
+	case transaction.ID(id).Local(), hasCondition(refusal, amqp.CondNotAllowed):
 		return refusal
 	}
 	return nil

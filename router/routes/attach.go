@@ -63,6 +63,8 @@ type Attach struct {
 	// Open, if not nil, takes the request in place of relay.Begin. The link is then one that the router
 	// opens for the messages of an anonymous link, to which Endpoint belongs.
 	Open func(relay.Request)
+	// Transacted says that such a link is for the messages of the coordinator's transactions. Endpoint is then that of the coordinator.
+	Transacted bool
 	// LookupOnly says that a link without a source must get no messages, because no address could be authorized.
 	LookupOnly bool
 
@@ -120,18 +122,24 @@ func (t *Table) Attach(c *Client, a Attach) bool {
 // beginWaypoint takes a link on if it is for a waypoint, in a session with a broker's coordinator.
 func (t *Table) beginWaypoint(c *Client, a Attach, d Direction, text string) bool {
 	to, ok, refusal := t.waypoint(c, a, d, text)
+	if !ok {
+		return false
+	}
+	asked := a
+	if !c.Router && !c.transactsOn(a) {
+		a.Answer = orAutoLink(a)
+	}
 	switch {
-	case !ok:
 	case refusal == nil:
 		t.begin(c, a, d, to, to.hop(), text, address.Pattern{})
-	case to.queue == nil || !t.moveCoordinator(c, a, t.hasAutoLink(address.Parse(text, t.Self).WithPhase(to.queue.phase), d), func(a Attach) {
-		if !t.beginWaypoint(c, a, d, text) { // the coordinator link has ended meanwhile
+	case to.queue == nil || !t.moveCoordinator(c, asked, t.hasAutoLink(address.Parse(text, t.Self).WithPhase(to.queue.phase), d), func(again Attach) {
+		if !t.beginWaypoint(c, again, d, text) { // the coordinator link has ended meanwhile
 			a.Answer(nil, nil, refusal)
 		}
 	}):
 		a.Answer(nil, nil, refusal)
 	}
-	return ok
+	return true
 }
 
 // NoRoute refuses a link for which there is a link route that leads to nobody now. Without a broker for transactions, clients
@@ -155,10 +163,13 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 	}
 	if refusal := t.otherBroker(c, a, conn); refusal != nil {
 		alongside := func(o destination) bool { return o.hop() == conn }
-		if !t.moveCoordinator(c, a, alongside, func(a Attach) { t.begin(c, a, d, to, conn, text, pattern) }) {
-			a.Answer(nil, nil, refusal)
+		if t.moveCoordinator(c, a, alongside, func(a Attach) { t.begin(c, a, d, to, conn, text, pattern) }) {
+			return
 		}
-		return
+		if c.transactsOn(a) {
+			a.Answer(nil, nil, refusal)
+			return
+		}
 	}
 	if !t.Resumable && outlives(a.Attach, d) {
 		a.Answer(nil, nil, amqp.Errorf(CondExpiration, "Requested link expiration not allowed: the link has a timeout or the expiry-policy \"never\", and would outlive its connection; to allow that, set allowResumableLinkRoute: yes in the router section"))

@@ -28,6 +28,7 @@ func (t *Table) choose(c *Client, a Attach, d Direction, text string) (to destin
 		}
 	}
 	last, known := c.last[client]
+	early := a.Target.Coordinator == nil && c.transacted(a.Endpoint.Session()) == nil
 	if s := c.session(a.Endpoint.Session()); s != nil {
 		last, known = s.at, true
 	}
@@ -48,8 +49,11 @@ func (t *Table) choose(c *Client, a Attach, d Direction, text string) (to destin
 		if !chosen {
 			continue
 		}
-		if !known || !best.same(last) {
+		stays := known && best.same(last)
+		if !stays {
 			p.turn++
+		}
+		if best.early = early || stays && last.early; !stays || best.early != last.early {
 			if c.last == nil || len(c.last) >= mostKept {
 				c.last = make(map[string]destination)
 			}

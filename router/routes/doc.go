@@ -14,8 +14,9 @@
 // same container as long as that is there, since a transaction needs that. Different clients
 // take turns. No route applies to the routers' own addresses (package reserved).
 //
-// In a session with a broker's coordinator, all links go where that goes (sessions.go), those to
-// waypoints included (waypoints.go). The first one may take the coordinator elsewhere (move.go).
+// In a session with a broker's coordinator, links go where that goes if they can (sessions.go), those to
+// waypoints included (waypoints.go). The first one may take the coordinator elsewhere (move.go). One that
+// cannot is refused only if transactions are sure to use it.
 //
 // JMS clients need more: subscriptions.go names their subscriptions at a broker, search.go finds one
 // by its name alone, and retry.go holds an attach while the broker is away.

@@ -64,6 +64,7 @@ type destination struct {
 	container *containers.Container // of conn; nil for a client or a router
 	via       *transport.Conn       // by which the router is reached, once it has been chosen
 	queue     *queue                // nil unless the link is for a waypoint
+	early     bool                  // the client has had a link here outside of a session with a coordinator
 }
 
 // hop is the connection on which a link goes on to a destination that has been chosen.

@@ -17,7 +17,7 @@ type sharing struct {
 	to   *relay.Shared
 	at   destination
 
-	pinned       bool           // another link than a coordinator has used the session
+	pinned       bool           // transactions may use a link that leads to this broker
 	coordinators []*relay.Relay // of the session; some may have ended
 	pool         *pool.Pool     // of their broker; nil if that is not connected here
 }
@@ -52,7 +52,16 @@ func (c *Client) transactions() *relay.Transactions {
 	return c.relayed
 }
 
-// otherBroker refuses a link that would go on at conn, away from the coordinator of its session.
+// transactsOn reports whether a link in a session with a coordinator is sure to be used in transactions, as those of a JMS
+// session are. Other clients, such as Proton with its one session per connection, also have links there that no transaction uses.
+func (c *Client) transactsOn(a Attach) bool {
+	if a.Open != nil {
+		return a.Transacted
+	}
+	return c.origin(a).IsJMS()
+}
+
+// otherBroker returns why a link that goes on at conn cannot be used in the transactions of its session; nil if it can.
 func (t *Table) otherBroker(c *Client, a Attach, conn *transport.Conn) *amqp.Error {
 	s := c.transacted(a.Endpoint.Session())
 	if s == nil || s.at.hop() == conn {
@@ -85,7 +94,7 @@ func (c *Client) sharedFor(a Attach, to destination) *relay.Shared {
 	}
 	clear(c.shared[len(kept):])
 	made := new(relay.Shared)
-	c.shared = append(kept, sharing{from: from, to: made, at: to})
+	c.shared = append(kept, sharing{from: from, to: made, at: to, pinned: to.early && !c.origin(a).IsJMS()})
 	return made
 }
 

@@ -15,8 +15,8 @@ import (
 	"sluice/router/relay"
 )
 
-// An auto-link is shared by all clients, so it cannot carry the transaction of one. In a session with a broker's
-// coordinator, a link to a waypoint is therefore routed to the auto-link's queue. It follows the coordinator from router to
+// An auto-link is shared by all clients, and may be at another broker connection than a transaction. In a session with a
+// broker's coordinator, a link to a waypoint is therefore routed to the auto-link's queue. It follows the coordinator from router to
 // router with the desired capability capWaypoint and its phase, and the router at the broker looks the auto-link up. That
 // router's answer offers capWaypoint: an older one may take the link for an ordinary one.
 const capWaypoint = "sluice.waypoint:"
@@ -36,7 +36,7 @@ func (t *Table) waypoint(c *Client, a Attach, d Direction, text string) (to dest
 	if s == nil && marked {
 		return to, true, amqp.Errorf(relay.CondLost, "the link to the transaction coordinator of the session has ended")
 	}
-	if s == nil || c.Router && !marked {
+	if s == nil || c.Router && !marked || a.Open != nil && !a.Transacted {
 		return to, false, nil
 	}
 	if !c.Router {
@@ -175,11 +175,24 @@ func requireQueue(ep *transport.Endpoint, answer answerFunc, text string) answer
 			reply.OfferedCapabilities = unmarked(reply.OfferedCapabilities)
 			answer(l, reply, nil)
 		default:
-			answer(nil, nil, errOlderRouter(text))
-			if _, feed := l.(*links.Sender); !feed {
-				ep.Accept(l, reply) // of a refused link: this ends the relay
+			if _, feed := l.(*links.Sender); !feed { // the relay ends, and leaves the endpoint to the answer
+				l.Bind(ep)
+				l.Gone(true)
 			}
+			answer(nil, nil, errOlderRouter(text))
 		}
+	}
+}
+
+// orAutoLink returns an answer that has the link use the shared auto-link if it cannot have its own. A transaction that needs
+// more than that fails when it uses the link.
+func orAutoLink(a Attach) answerFunc {
+	return func(l transport.Link, reply *frames.Attach, refusal *amqp.Error) {
+		if refusal != nil {
+			a.Otherwise()
+			return
+		}
+		a.Answer(l, reply, nil)
 	}
 }
 

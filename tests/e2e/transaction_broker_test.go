@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"time"
 
 	"sluice/amqp"
 	. "sluice/amqp/amqptest"
@@ -309,30 +308,6 @@ func TestWaypointInTransaction(t *testing.T) {
 	})
 }
 
-// A link that comes before the coordinator uses the auto-link, which cannot carry the transaction.
-func TestEarlierWaypointLinkFailsTheCommit(t *testing.T) {
-	onEachTxnPath(t, bubble.Options{}, func(t *testing.T, n *txnNetwork) {
-		n.broker.queues["stage-queue"] = []string{string(Text("request"))}
-		c := n.client()
-		out, in := c.sender("stage"), c.receiver("stage")
-		for range 3 { // for the credit of the auto-links
-			time.Sleep(time.Second)
-			n.settle()
-		}
-		routed := c.declare().sender("orders.out")
-		for _, work := range []func(){
-			func() { c.transfer(out, inTxn(c.txn, messaging.DeliveryState{}), Text("staged"), false) },
-			func() { c.take(in) },
-		} {
-			work()
-			c.send(routed, "a", 10)
-			wantTxnError(t, c.discharge(false), amqp.CondTransactionRollback, "after the coordinator")
-			c.declare()
-		}
-		n.broker.has("orders.out")
-	})
-}
-
 // A second broker has the prefix "other" and the waypoint "stage.other", but no route for $coordinator.
 func TestTransactionDoesNotSpanBrokers(t *testing.T) {
 	o := bubble.Options{
@@ -341,7 +316,7 @@ func TestTransactionDoesNotSpanBrokers(t *testing.T) {
 	}
 	onEachTxnPath(t, o, func(t *testing.T, n *txnNetwork) {
 		second := n.addBroker(n.far, "second")
-		c := n.client()
+		c := n.jmsClient()
 		early := c.sender("other.early")
 		c.declare().send(c.sender("orders.out"), "a", 10)
 		wantTxnError(t, c.sender("other.late").refusal(), amqp.CondNotAllowed, "two brokers")
@@ -363,14 +338,16 @@ func TestTransactionMovesToTheBrokerOfItsFirstLink(t *testing.T) {
 		second.queues["other.in"] = []string{"1", "2", "3", "4"}
 		var want []string
 		for i := range 4 {
-			c := n.client().declare()
-			name, fail := fmt.Sprint("message", i), i >= 2
+			c := []func() *txnClient{n.client, n.jmsClient}[i/2]().declare()
+			name, fail := fmt.Sprint("message", i), i%2 == 1
 			sent := c.send(c.sender(address), name, 20_000)
 			c.take(c.receiver("other.in"))
 			if got := c.outcome(sent); !bytes.Equal(got.Raw, inTxn(c.txn, messaging.Accepted).Raw) {
 				t.Errorf("the outcome %q is not of the transaction %q", got.Raw, c.txn)
 			}
-			wantTxnError(t, c.sender("orders.out").refusal(), amqp.CondNotAllowed, "two brokers")
+			if l := c.sender("orders.out"); i >= 2 {
+				wantTxnError(t, l.refusal(), amqp.CondNotAllowed, "two brokers")
+			}
 			if err := c.discharge(fail); err != nil {
 				t.Fatal(err)
 			}
@@ -549,5 +526,54 @@ func (r *randomTxns) check(t *testing.T) {
 		if name := fmt.Sprint("request", i); stored[name] > 1 || (stored[name] == 0) != consumed[name] {
 			t.Errorf("%s is stored %d times; consumed by a commit: %v", name, stored[name], consumed[name])
 		}
+	}
+}
+
+// The client has gone, and the broker answers neither its rollback nor a message that its commit waits for.
+func TestBrokerDoesNotAnswerAbandonedTransaction(t *testing.T) {
+	onEachTxnPath(t, bubble.Options{}, func(t *testing.T, n *txnNetwork) {
+		n.broker.deferred = true
+		c, other := n.client(), n.client().declare()
+		early := c.sender("orders.early")
+		c.declare().send(early, "a", 10)
+		c.ask(dischargeBody(c.txn, false))
+		n.settle()
+		n.broker.silent = other.txn
+		n.crash(c)
+		n.crash(other)
+		if n.wait(19); len(n.broker.events) != 1 {
+			t.Fatalf("the broker has seen %q, want one rollback", n.broker.events)
+		}
+		n.wait(2)
+		n.broker.has("orders.early")
+		if slices.ContainsFunc(n.broker.links, func(l *txnLink) bool { return l.queue == "orders.early" }) {
+			t.Error("the link still waits for the outcome")
+		}
+		n.wait(3 * 30) // each router in turn; then the coordinator links must have gone
+	})
+}
+
+// The broker is lost during a commit. Messages for plain addresses go on only if it may have committed.
+func TestHeldMessagesFollowTheLostCommit(t *testing.T) {
+	for name, left := range map[string]bool{"the commit has left": true, "the commit waits for a message": false} {
+		t.Run(name, bubbles(func(t *testing.T) {
+			n := newTxnNetwork(t, txnPaths[0], bubble.Options{})
+			in, c := n.client().consumer("q"), n.client().declare()
+			out, plain := c.sender("orders.out"), c.sender("q")
+			if !left {
+				n.broker.grant(n.broker.latest("orders.out"), 0)
+				n.settle()
+			}
+			c.send(out, "a", 10)
+			c.sendTo(plain, "q", "held")
+			c.ask(dischargeBody(c.txn, false))
+			n.broker.All("")
+			n.broker.Drop()
+			n.brokers = nil
+			if n.wait(1); (len(in.inbox) == 1) != left || c.coordinator.refusal() == nil {
+				t.Errorf("the receiver has %d messages, and the coordinator link the error %v", len(in.inbox), c.coordinator.refusal())
+			}
+			n.finish()
+		}))
 	}
 }

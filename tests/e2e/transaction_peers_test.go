@@ -88,6 +88,7 @@ type txnBroker struct {
 	window   uint32                   // of its sessions, in frames
 	reject   string                   // the message of this name
 	answer   *messaging.DeliveryState // to a discharge, if it is not accepted
+	silent   string                   // the transaction whose discharge gets no answer
 	deferred bool                     // outcomes of messages wait in owed
 	owed     []any
 }
@@ -229,7 +230,9 @@ func (b *txnBroker) transfer(f Frame) {
 	}
 	switch m := (queued{l.queue, label(l.body)}); {
 	case l.queue == "":
-		outcome = b.request(l.body)
+		if outcome = b.request(l.body); b.silent != "" && bytes.Contains(l.body, []byte(b.silent)) {
+			return
+		}
 	case first.State.Kind != messaging.StateTransactional:
 		b.queues[m.queue] = append(b.queues[m.queue], m.name)
 	default:

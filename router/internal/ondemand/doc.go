@@ -13,7 +13,8 @@
 // the next link to the address cannot overtake it, and a loss is counted.
 //
 // In a broker's transaction, a message for a link route or a waypoint goes the same way as a links.Posting, on a link in the
-// session of the coordinator. The discharge waits for its outcome.
+// session of the coordinator. The discharge waits for its outcome. So does a message on a link to a waypoint
+// that uses the shared auto-link, because it was attached before the coordinator or in another session.
 //
 //	forwarder.go  which messages of one anonymous link are routed
 //	links.go      the targets of a connection: how many have a link, and for how long

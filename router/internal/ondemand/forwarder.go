@@ -4,20 +4,21 @@ import (
 	"sluice/links"
 )
 
-// A forwarder sorts the messages of one anonymous link. It implements links.Forwarder.
+// A forwarder sorts the messages of one anonymous link, or of a link to a waypoint. It implements links.Forwarder.
 type forwarder struct {
 	links.Forwarder // takes those for which there is no route
 	of              *Links
 	link            *links.Receiver
+	waypoint        string // the link's address, if it has one; then only postings are routed
 
 	routed  bool // a message has gone to a target
 	waiting int  // targets at which it has parked messages
 	left    bool
 }
 
-// Before returns the forwarder for an anonymous link that passes to plain what no link route takes.
-func (c *Links) Before(plain links.Forwarder) links.Forwarder {
-	return &forwarder{Forwarder: plain, of: c}
+// Before returns the forwarder for a link that passes to plain what is not routed. Waypoint is empty for an anonymous link.
+func (c *Links) Before(plain links.Forwarder, waypoint string) links.Forwarder {
+	return &forwarder{Forwarder: plain, of: c, waypoint: waypoint}
 }
 
 // Join implements links.Forwarder.
@@ -29,7 +30,7 @@ func (f *forwarder) Join(r *links.Receiver) {
 
 // Forward implements links.Forwarder.
 func (f *forwarder) Forward(r *links.Receiver, batch []*links.Delivery) {
-	if f.of.finding > 0 || f.of.unsorted > 0 || f.of.Routes.AnyInbound() {
+	if f.of.unsorted > 0 || f.waypoint == "" && (f.of.finding > 0 || f.of.Routes.AnyInbound()) {
 		batch = f.route(batch)
 	}
 	if len(batch) > 0 {
@@ -41,7 +42,7 @@ func (f *forwarder) Forward(r *links.Receiver, batch []*links.Delivery) {
 func (f *forwarder) route(batch []*links.Delivery) (plain []*links.Delivery) {
 	plain = batch[:0]
 	for i, d := range batch {
-		if !f.of.mayTake(d) {
+		if d.Posting() == nil && (f.waypoint != "" || !f.of.mayTake(d)) {
 			plain = append(plain, d)
 			continue
 		}

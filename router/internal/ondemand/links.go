@@ -1,6 +1,7 @@
 package ondemand
 
 import (
+	"cmp"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -56,8 +57,8 @@ type Options struct {
 // Links are the on-demand links of one client connection.
 type Links struct {
 	Options
-	conn    *transport.Conn         // nil before the first anonymous link
-	senders map[*forwarder]struct{} // anonymous links
+	conn    *transport.Conn         // nil before the first forwarder has a link
+	senders map[*forwarder]struct{} // those that have one
 
 	targets map[key]*target
 	finding int       // targets whose messages wait to hear whether there is a route
@@ -98,14 +99,14 @@ func (c *Links) Close(done func()) {
 	c.review()
 }
 
-// mayTake reports whether take has to look at a message. It is cheap.
+// mayTake reports whether take has to look at a message that is no posting. It is cheap.
 func (c *Links) mayTake(d *links.Delivery) bool {
-	return d.Posting() != nil || d.Phase() == address.PhaseDefault && (c.finding > 0 || c.Routes.MayRoute(string(d.To())))
+	return d.Phase() == address.PhaseDefault && (c.finding > 0 || c.Routes.MayRoute(string(d.To())))
 }
 
 // take gives a message to its target, and reports whether it has. If not, there is no route for it.
 func (c *Links) take(from *forwarder, d *links.Delivery, capability string) bool {
-	k, p := key{to: string(d.To()), topic: capability == "topic" || capability == "temporary-topic"}, postingOf(d)
+	k, p := key{to: cmp.Or(from.waypoint, string(d.To())), topic: capability == "topic" || capability == "temporary-topic"}, postingOf(d)
 	if p != nil {
 		p.sort()
 		k.coordinator = p.txn.Link()

@@ -50,9 +50,12 @@ type posting struct {
 
 // Posting takes a message of a transaction if it may be for a broker.
 func (f *forwarder) Posting(state messaging.DeliveryState, to []byte) links.Posting {
-	c, text := f.of, string(to)
+	c, text := f.of, cmp.Or(f.waypoint, string(to))
 	x := c.Client.Transactions.Of(state)
 	if !x.Active() || !c.Routes.MayRoute(text) && !c.Routes.IsWaypoint(text, nil) || c.knowsPlain(text, x) {
+		return nil
+	}
+	if f.waypoint != "" && x.ID().Local() { // holding refuses it
 		return nil
 	}
 	p := c.parts[x]

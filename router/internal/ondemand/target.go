@@ -166,7 +166,7 @@ func (t *target) ask() {
 	}
 	t.wanted, t.since, t.asking = a, c.conn.Now, true
 	q := routes.Attach{
-		Attach: a, Endpoint: t.from, Budgets: c.Budgets,
+		Attach: a, Endpoint: t.from, Budgets: c.Budgets, Transacted: t.key.coordinator != nil,
 		Open:      func(q relay.Request) { t.routesAnswered(func() { t.enqueue(q) }) },
 		Otherwise: func() { t.routesAnswered(t.notRouted) },
 		Answer:    t.answer,

@@ -21,6 +21,9 @@ type Request struct {
 	Global    bool // a declare names a distributed transaction
 	ID        ID   // of a discharge
 	Fail      bool // the discharge is a rollback
+
+	// Retired is how many outcomes the commit has to wait for (retirement.go). It is a third field, which only routers get.
+	Retired uint64
 }
 
 // ParseRequest decodes a whole message to a coordinator.
@@ -49,9 +52,10 @@ func parseBody(d *encoding.Decoder) (Request, error) {
 		f = d.Fields("declare", 1)
 		r.Global = f.Raw("global-id") != nil
 	case err == nil && code == encoding.DescDischarge:
-		f = d.Fields("discharge", 2)
+		f = d.Fields("discharge", 3)
 		r = Request{Discharge: true, ID: ID(decodeID(&f))}
 		r.Fail = f.Flag("fail")
+		r.Retired, _ = f.Ulong("retired")
 	default:
 		return Request{}, errNoRequest()
 	}
@@ -81,6 +85,7 @@ func (r Request) Append(b []byte) []byte {
 	}
 	w := r.ID.begin(b, encoding.DescDischarge)
 	w.Bool(r.Fail, true)
+	w.Ulong(r.Retired, r.Retired > 0)
 	return w.End()
 }
 

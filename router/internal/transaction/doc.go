@@ -14,6 +14,7 @@
 //	holding.go      what one transaction has of those, and its commit
 //	outbox.go       its messages for one target
 //	outcome.go      what becomes of them after an outcome
+//	retirement.go   outcomes that go to the broker through an auto-link
 //	states.go       what can happen to a transaction
 //	table.go        the transactions of one connection
 //	transaction.go  one of them, with its work

@@ -46,7 +46,7 @@ type Addresses interface {
 	// CheckSend returns why a message cannot be sent in a transaction, as far as that can be known before it is forwarded.
 	// Otherwise it tells whether the message is for a reply address.
 	CheckSend(link links.Info, m Envelope, local bool) (reply bool, refusal *amqp.Error)
-	// CheckReceive returns why messages of the link cannot be accepted in a transaction.
+	// CheckReceive returns why messages of the link cannot be held for a transaction: they come from a broker.
 	CheckReceive(link links.Info, local bool) *amqp.Error
 	// Open returns a link that leads where the client's does, or did. It must be bound.
 	Open(link links.Info) (*links.Receiver, *amqp.Error)
@@ -280,8 +280,8 @@ func (p *Plain) Retire(s *links.Sender, d *transport.Disposition, c links.HeldCo
 		c.Settle(deliveryFailed)
 		return true
 	}
-	if refusal := p.addresses.CheckReceive(s.Info(), x.id.Local()); refusal != nil {
-		x.Fail(refusal.Description)
+	if refusal := p.addresses.CheckReceive(s.Info(), x.id.Local()); refusal != nil && x.retireAtBroker(s.Info(), c, outcome, refusal) {
+		return true
 	}
 	// A transaction that has failed holds outcomes too. The client would otherwise get the same message again and again, before
 	// it learns of the failure.

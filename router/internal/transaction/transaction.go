@@ -30,6 +30,9 @@ type Transaction struct {
 	pending    pending
 	brokerID   ID // empty if it is id
 
+	token   string // for tickets (retirement.go); empty if the broker's router takes none
+	retired uint64 // outcomes that have left with one
+
 	holding   *holding // its work on plain links, which is among work; nil for none
 	inDoubt   bool     // it has ended without the answer to its commit
 	delivered bool     // a receiver may have taken one of its held messages

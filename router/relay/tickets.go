@@ -1,0 +1,124 @@
+package relay
+
+import (
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/router/internal/transaction"
+)
+
+// Outcomes of an auto-link's messages reach the router at the broker by another way than their discharge, with tickets
+// (see package transaction). That router counts them, and holds the commit back until it has as many as the commit names.
+
+// capToken, followed by the token, is offered in the answer to a coordinator link by the router at the broker. The
+// routers in between pass it on.
+const capToken = "sluice.token:"
+
+// ticketTimeout is how long a commit waits for those outcomes.
+const ticketTimeout = 10 * time.Second
+
+// tickets is what the far end of a coordinator knows of them. It is guarded by the lock of the far connection.
+type tickets struct {
+	token    string                    // empty if the broker's router takes none; written like Relay.reply
+	redeemed map[transaction.ID]uint64 // by open transaction; nil unless the next hop is the broker
+	awaited  *txn                      // whose commit waits for some
+	deadline deadline
+}
+
+// enlister has the coordinators of one broker connection, by token. It implements transport.Enlister.
+type enlister map[string]*coordinator
+
+// Enlist implements transport.Enlister.
+func (e enlister) Enlist(ticket []byte, n int) (messaging.DeliveryState, bool) {
+	token, id := transaction.ParseTicket(ticket)
+	c := e[token]
+	if c == nil {
+		return messaging.DeliveryState{}, false
+	}
+	if _, open := c.tickets.redeemed[id]; !open {
+		return messaging.DeliveryState{}, false
+	}
+	c.tickets.redeemed[id] += uint64(n)
+	if s := &c.relay.out; c.tickets.awaited != nil {
+		s.Session().Ready(s.ep) // the disposition is written before any transfer
+	}
+	return transaction.State(id, messaging.Accepted), true
+}
+
+// exchangeToken takes the token from the offered capabilities of the next hop, or makes one if that is the broker. It
+// returns those that the near end offers.
+func (c *coordinator) exchangeToken(offered []amqp.Symbol) []amqp.Symbol {
+	r, k := c.relay, &c.tickets
+	isToken := func(s amqp.Symbol) bool { return strings.HasPrefix(string(s), capToken) }
+	switch i := slices.IndexFunc(offered, isToken); {
+	case r.far.toRouter():
+		if i >= 0 && len(offered[i]) == len(capToken)+transaction.TokenSize {
+			k.token = string(offered[i][len(capToken):])
+		}
+	case !r.dedicated: // a client's own connection has no auto-links
+		k.token, k.redeemed = rand.Text()[:transaction.TokenSize], make(map[transaction.ID]uint64)
+		if r.far.conn.Enlister == nil {
+			r.far.conn.Enlister = enlister{}
+		}
+		r.far.conn.Enlister.(enlister)[k.token] = c
+	}
+	if offered = slices.DeleteFunc(offered, isToken); k.token != "" && r.request.FromRouter {
+		offered = append(offered, amqp.Symbol(capToken+k.token))
+	}
+	return offered
+}
+
+// open takes tickets for the transaction in the broker's answer, if that has declared one.
+func (k *tickets) open(answer messaging.DeliveryState) {
+	if k.redeemed == nil || answer.Kind != messaging.StateDeclared {
+		return
+	}
+	if id, _, err := transaction.ParseState(answer); err == nil {
+		k.redeemed[id] = 0
+	}
+}
+
+// await reports whether the commit of t has to wait for tickets. Its deadline begins with the first such call.
+func (k *tickets) await(t *txn) bool {
+	if t.retired == 0 || k.redeemed == nil || k.redeemed[t.brokerID] >= t.retired || t.doomed() {
+		return false
+	}
+	if s := &t.coordinator.relay.out; k.awaited != t {
+		k.awaited = t
+		k.deadline.set(s.conn, ticketTimeout, func() {
+			t.fail(fmt.Sprintf("the outcome of a waypoint's message did not reach the broker connection of the transaction within %v; %s", ticketTimeout, attachLater))
+			s.Session().Ready(s.ep)
+		})
+	}
+	return true
+}
+
+const attachLater = "use one broker per transaction, and attach its links after the coordinator, in the same session"
+
+// close takes no more tickets for t, whose discharge is about to be written. It returns the number that the next hop is told.
+func (k *tickets) close(t *txn) uint64 {
+	k.awaited = nil
+	k.deadline.stop()
+	delete(k.redeemed, t.brokerID)
+	if t.retired > 0 && k.token == "" { // the transaction has moved
+		t.fail("a waypoint's message was accepted on a link that does not lead to the broker connection of the transaction; " + attachLater)
+	}
+	if k.redeemed != nil || t.doomed() {
+		return 0
+	}
+	return t.retired
+}
+
+// withdraw ends the token, because the far end has gone.
+func (k *tickets) withdraw(conn *transport.Conn) {
+	k.deadline.stop()
+	if k.redeemed != nil {
+		delete(conn.Enlister.(enlister), k.token)
+	}
+}

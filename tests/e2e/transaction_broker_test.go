@@ -573,6 +573,8 @@ func TestHeldMessagesFollowTheLostCommit(t *testing.T) {
 			if n.wait(1); (len(in.inbox) == 1) != left || c.coordinator.refusal() == nil {
 				t.Errorf("the receiver has %d messages, and the coordinator link the error %v", len(in.inbox), c.coordinator.refusal())
 			}
+			n.clients[0].settleAll(in, messaging.Accepted)
+			n.settle()
 			n.finish()
 		}))
 	}

@@ -56,14 +56,14 @@ type session struct {
 }
 
 // dial opens a connection. It does not wait for the router's answer.
-func (r *run) dial(name string, at site, role config.Role) *conn {
+func (r *run) dial(name string, at site, role config.Role, desired ...amqp.Symbol) *conn {
 	socket, err := at.router.DialLink(role, &bubble.Link{RTT: at.rtt, Bandwidth: at.bandwidth, SocketBytes: at.socketBytes})
 	if err != nil {
 		r.Fatalf("%s cannot connect: %v", name, err)
 	}
 	c := &conn{run: r, name: name, router: at.router, socket: socket, wake: sync.NewCond(&r.mu), sessions: map[uint16]*session{}}
 	c.out = amqptest.Header(frames.ProtoAMQP)
-	c.send(0, &frames.Open{ContainerID: name, MaxFrameSize: maxFrame, ChannelMax: frames.DefaultChannelMax})
+	c.send(0, &frames.Open{ContainerID: name, MaxFrameSize: maxFrame, ChannelMax: frames.DefaultChannelMax, DesiredCapabilities: desired})
 	r.conns = append(r.conns, c)
 	go c.read()
 	go c.write()

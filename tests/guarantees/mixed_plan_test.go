@@ -232,5 +232,8 @@ func (p *plan) options(id string) bubble.Options {
 		o.LinkRoutes = []config.LinkRoute{{Prefix: "routed", Direction: "in", ContainerID: brokerID}, {Prefix: "routed", Direction: "out", ContainerID: brokerID}}
 		o.LinkRoutes = append(o.LinkRoutes, bankRoutes...)
 	}
+	if slices.Contains(p.kinds, linkRouteKind) {
+		o.LinkRoutes = append(o.LinkRoutes, ledgerRoute(id))
+	}
 	return o
 }

@@ -79,6 +79,7 @@ type mixed struct {
 	bank     bank
 
 	transfers transfers
+	recovery  recovery
 
 	producers     []*producer
 	consumers     []*consumer
@@ -121,6 +122,7 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 	m.checkRequests()
 	m.checkTransfers()
 	m.checkTransactions()
+	m.checkRecovery()
 	m.checkShares()
 	m.checkPolls()
 	m.checkClients()
@@ -175,6 +177,7 @@ func (m *mixed) stir() {
 		m.subscribeThenSend()
 		m.transact()
 		m.transferInTransactions()
+		m.sendWithFailover()
 		m.sleep(pick(m.rng, []time.Duration{0, 0, 1, 30, 200, 600}) * time.Millisecond)
 		m.checkMemory()
 		m.learnKeys()

@@ -78,6 +78,9 @@ func (m *mixed) connectBank(at *bubble.Router) {
 }
 
 func (b *bank) handle(r *run, state messaging.DeliveryState, payload []byte) messaging.DeliveryState {
+	if b.storeJMS(payload) {
+		return messaging.Accepted
+	}
 	if string(payload) == declare {
 		b.declared++
 		id := fmt.Sprint(b.declared)

@@ -62,7 +62,7 @@ func (r *Receiver) pull(f *waitingFrame) error {
 	if f.aborted {
 		f.payload.Release()
 		if d.posting != nil {
-			r.peer.Transactions.Fail(d.posting.State(messaging.DeliveryState{}), "a message for an anonymous target was aborted")
+			r.peer.Transactions.Fail(d.posting.State(messaging.DeliveryState{}), "a message was aborted")
 		}
 		r.abort()
 		return nil

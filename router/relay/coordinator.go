@@ -147,6 +147,9 @@ func (c *coordinator) discharge(t *txn, rollback bool) {
 	near := c.relay.near
 	t.discharged = true
 	t.rollback.Store(rollback)
+	for _, r := range t.senders {
+		r.in.uncork()
+	}
 	if rollback {
 		t.record.Withdraw()
 	}

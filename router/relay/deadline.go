@@ -6,7 +6,7 @@ import (
 	"sluice/amqp/transport"
 )
 
-// A deadline ends a wait of the far end. It is guarded by the lock of that connection.
+// A deadline ends a wait. It is guarded by the lock of one connection.
 type deadline struct{ timer *time.Timer }
 
 // set has expire called under the lock of conn after d, unless set or stop is called first.
@@ -23,6 +23,8 @@ func (l *deadline) set(conn *transport.Conn, d time.Duration, expire func()) {
 	})
 	l.timer = timer
 }
+
+func (l *deadline) running() bool { return l.timer != nil }
 
 func (l *deadline) stop() {
 	if l.timer != nil {

@@ -23,6 +23,7 @@ type Receiver struct {
 	refusing bool      // what comes belongs to a delivery that cannot go on
 	posting  *posting  // to which the next frame that arrives belongs; nil for none
 	length   int64     // bytes of the delivery that have come
+	cork     cork
 
 	lastTransfer int64 // by clock.Now
 	unsettled    int64 // deliveries
@@ -283,9 +284,7 @@ func (r *Receiver) EndBatch() {
 		}
 		r.relay.queue = append(r.relay.queue, r.batch...)
 		r.relay.mu.Unlock()
-		if first {
-			r.tell(postFrames)
-		}
+		r.announce(first)
 		clear(r.batch)
 		r.batch = r.batch[:0]
 	}
@@ -296,6 +295,7 @@ func (r *Receiver) EndBatch() {
 // is aborted.
 func (r *Receiver) Gone(closed bool) {
 	defer r.retire()
+	defer r.uncork()
 	incomplete := r.posting
 	r.posting = nil
 	incomplete.fail(&r.end, "was incomplete when the link ended", r.cause.Err)

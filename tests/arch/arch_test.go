@@ -283,7 +283,7 @@ var goroutines = map[string]string{
 	"router/control/web/server.go Serve AfterFunc":           "closes the HTTP server when the router shuts down",
 	"router/edges/edge.go end go":                            "closes a connection from a place that may not take its lock; ends at once",
 	"router/forward/topics.go schedule AfterFunc":            "tells topics that subscriptions have changed; one at a time, and ends after one pass",
-	"router/relay/deadline.go set AfterFunc":                 "ends a transaction's wait for the broker or for outcomes, under the lock of the far connection; stopped with the link",
+	"router/relay/deadline.go set AfterFunc":                 "ends a transaction's wait for the broker, for outcomes or for more messages, under the lock of a connection; stopped with the link",
 	"router/internal/transaction/holding.go hold AfterFunc":  "times a transaction out and repeats its sends, under the lock of its connection; ends with it",
 	"router/internal/tether/client.go Local AfterFunc":       "disconnects a client whose dedicated broker connection is lost; ends at once",
 	"router/internal/tether/client.go Tie AfterFunc":         "cancels one context with another; ends at once",

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"sluice/amqp"
 	. "sluice/amqp/amqptest"
@@ -578,4 +579,45 @@ func TestHeldMessagesFollowTheLostCommit(t *testing.T) {
 			n.finish()
 		}))
 	}
+}
+
+// Time stands still in these transactions unless the test lets it pass, so whatever arrives has waited for no timer.
+func TestTransactedMessagesGoInBatches(t *testing.T) {
+	const messages = 90
+	onEachTxnPath(t, bubble.Options{}, func(t *testing.T, n *txnNetwork) {
+		c := n.client().declare()
+		out := c.sender("orders.out")
+		for range messages {
+			c.outcome(c.send(out, "awaited", 1000))
+		}
+		c.commit()
+
+		c.declare()
+		n.broker.deferred = true
+		writes := 0
+		for range messages {
+			if c.send(out, "pipelined", 1000); n.broker.step() {
+				writes++
+			}
+		}
+		if c.commit(); writes > messages/4 || len(n.broker.queues["orders.out"]) != 2*messages {
+			t.Errorf("the broker was written to %d times, and has %d messages", writes, len(n.broker.queues["orders.out"]))
+		}
+
+		c.declare()
+		n.broker.deferred = false
+		pauses := 0
+		for range messages / 2 { // a client with a window of two
+			c.send(out, "first", 10)
+			last := c.send(out, "second", 10)
+			if n.settle(); c.outcomes[last].Kind == messaging.StateNone {
+				pauses++
+				time.Sleep(2 * time.Millisecond)
+			}
+			c.outcome(last)
+		}
+		if c.commit(); pauses > 4 {
+			t.Errorf("the client was delayed %d times", pauses)
+		}
+	})
 }

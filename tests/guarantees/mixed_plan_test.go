@@ -231,9 +231,11 @@ func (p *plan) options(id string) bubble.Options {
 	if id == "A" && slices.Contains(p.kinds, linkRouteKind) {
 		o.LinkRoutes = []config.LinkRoute{{Prefix: "routed", Direction: "in", ContainerID: brokerID}, {Prefix: "routed", Direction: "out", ContainerID: brokerID}}
 		o.LinkRoutes = append(o.LinkRoutes, bankRoutes...)
+		o.AutoLinks = append(o.AutoLinks, config.AutoLink{Address: bankWaypoint, ContainerID: bankID})
 	}
 	if slices.Contains(p.kinds, linkRouteKind) {
 		o.LinkRoutes = append(o.LinkRoutes, ledgerRoute(id))
+		o.Addresses = append(o.Addresses, config.Address{Prefix: bankWaypoint, EgressPhase: 1})
 	}
 	return o
 }

@@ -20,7 +20,10 @@ import (
 // In runs with a link route, clients also send to a second broker in transactions, which they commit, roll back or abandon.
 // Each transaction takes effect completely or not at all, as its client is told, and none stays open.
 
-const bankID = "bank"
+const (
+	bankID       = "bank"
+	bankWaypoint = "vault" // every second client attaches a link to it before the coordinator
+)
 
 var bankRoutes = []config.LinkRoute{
 	{Prefix: bankID, Direction: "in", ContainerID: bankID}, {Prefix: "$coordinator", Direction: "in", ContainerID: bankID},
@@ -155,8 +158,12 @@ func (m *mixed) transact() {
 	x.expect = map[*link]map[*message]func(messaging.DeliveryState){}
 	a := amqptest.Sending("coordinator", 0, "")
 	a.Target = messaging.TargetField{Coordinator: new(messaging.Coordinator)}
+	var out []*link
+	if len(b.clients)%2 == 0 {
+		out = append(out, attach(amqptest.Sending("early", 3, bankWaypoint)))
+	}
 	coordinator := attach(a)
-	out := []*link{attach(amqptest.Sending("one", 1, bankID+"/one")), attach(amqptest.Sending("two", 2, bankID+"/two"))}
+	out = append(out, attach(amqptest.Sending("one", 1, bankID+"/one")), attach(amqptest.Sending("two", 2, bankID+"/two")))
 	x.queue = []outgoing{{link: coordinator, payload: []byte(declare), onOutcome: func(s messaging.DeliveryState) {
 		if s.Kind != messaging.StateDeclared {
 			return
@@ -166,7 +173,7 @@ func (m *mixed) transact() {
 		for i := range x.messages {
 			payload := append(raw.DataHeader(size), make([]byte, size)...)
 			copy(payload[len(payload)-size:], fmt.Sprint(x.name, "/", i))
-			x.queue = append(x.queue, outgoing{link: out[i%2], state: state, payload: payload, onOutcome: func(messaging.DeliveryState) {}})
+			x.queue = append(x.queue, outgoing{link: out[i%len(out)], state: state, payload: payload, onOutcome: func(messaging.DeliveryState) {}})
 		}
 		last := outgoing{link: coordinator, onOutcome: func(s messaging.DeliveryState) { x.answer = s.Kind; x.session.conn.close() }}
 		if x.ending != "crash" {

@@ -125,6 +125,7 @@
 //	      ├─ links.ControlSender.mu, links.ControlReceiver.mu, drift.Monitor.mu
 //	      ├─ containers.Containers.mu
 //	      │  └─ routes.Table.mu
+//	      │     ├─ table.shard.mu, forward.Address.mu, as above
 //	      │     ├─ network.Network.mu
 //	      │     ├─ edges.tracking.mu
 //	      │     └─ uplink.asking.mu

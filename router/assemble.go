@@ -47,7 +47,12 @@ func (r *Router) assemble(o Options) error {
 	}
 	shared.Routes = &routes.Table{Pools: new(pool.Set), Self: shared.Identity, Past: &shared.Table.Past, Closed: &shared.Table.Closed, Log: core, Resumable: c.AllowResumableLinkRoute}
 	shared.Table.Stalled = r.warnStalled
-	r.reattach, r.store.Changed = reattach.New(shared.Table, r.rules, reattaching{r}, core), shared.Table.Changes().Notify
+	shared.Table.AutoLinked, shared.Routes.AutoLinkChanged = shared.Routes.AutoLinked, shared.Table.Changes().AutoLinkChanged
+	r.reattach = reattach.New(shared.Table, r.rules, reattaching{r}, core)
+	r.store.Changed = func() {
+		r.autoLinks.ReportUnconfigured(r.rules.Version(), shared.Routes.SetAutoLinked)
+		shared.Table.Changes().Notify()
+	}
 	r.topics = topics.NewIn(r.store, shared.Identity, shared.Table, shared.Place)
 	r.autoLinks = autolinks.NewAgentIn(r.store, shared.Identity, shared.Table, shared.Treatment, core)
 	r.autoLinks.Ending, r.autoLinks.Pools = func() bool { return !r.Ready() }, shared.Routes.Pools

@@ -87,12 +87,13 @@ func (rt *Router) Anonymous() forward.Anonymous {
 	return forward.Anonymous{Lookup: rt.enter, Stats: &rt.Table.Past, Pauses: pauses{rt}, Treatment: rt.treatmentOf}
 }
 
-// treatmentOf is forward.Anonymous.Treatment. A link route counts as a section.
+// treatmentOf is forward.Anonymous.Treatment. A link route or an out auto-link counts as a section.
 func (rt *Router) treatmentOf(to string) forward.Treatment {
-	t := rt.Treatment(address.Parse(to, rt.Identity))
+	name := address.Parse(to, rt.Identity)
+	t := rt.Treatment(name)
 	if rt.Routes != nil && t.Default {
 		routed, _ := rt.Routes.Lookup(to, true)
-		t.Default = !routed
+		t.Default = !routed && !rt.Routes.AutoLinked(name.Text)
 	}
 	return t
 }

@@ -148,25 +148,26 @@ func (p *publication) prepareOwn(d *links.Delivery) {
 	d.MarkForked()
 }
 
-// acceptsUnwanted reports whether messages of a JMS publisher for an address without a receiver count as unmatched.
+// acceptsUnwanted reports whether messages of a JMS publisher for an address without a receiver count as unmatched,
+// unless it has an auto-link.
 func acceptsUnwanted(t *Treatment) bool { return t.Default && t.Distribution != Unavailable }
 
 // Welcomes reports whether a link is that of a JMS publisher, which gets credit without a receiver. It is called
 // under no lock of the address.
 func (a *Address) Welcomes(sender links.Info) bool {
-	return slices.Contains(sender.Capabilities, capTopic) && a.isDefault()
+	return slices.Contains(sender.Capabilities, capTopic) && a.needsNoReceiver()
 }
 
-func (a *Address) isDefault() bool {
+func (a *Address) needsNoReceiver() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return acceptsUnwanted(&a.Treatment)
+	return acceptsUnwanted(&a.Treatment) && !a.senders.autoLinked
 }
 
 // unwanted reports whether d, which has no destination, was published to nobody. One that has waited for a receiver
 // was not.
 func (a *Address) unwanted(d *links.Delivery) bool {
-	return d.At() == nil && !d.FromInterior() && sentToTopic(d) && a.isDefault()
+	return d.At() == nil && !d.FromInterior() && sentToTopic(d) && a.needsNoReceiver()
 }
 
 // unwanted is the same for a message whose address does not exist.

@@ -31,6 +31,17 @@ func (c control) SetLimits(t Treatment) {
 	a.unlock(nil)
 }
 
+// SetAutoLinked says whether the address has an out auto-link at any router, for which JMS publishers wait.
+func (c control) SetAutoLinked(has bool) {
+	a := c.a
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.senders.autoLinked != has {
+		a.senders.autoLinked = has
+		a.senders.set(a.Gate(), nil) // see Welcomes
+	}
+}
+
 // Treatment returns the present settings.
 func (c control) Treatment() Treatment {
 	c.a.mu.Lock()

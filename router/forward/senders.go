@@ -22,6 +22,7 @@ type senders struct {
 
 	discovered bool // the interior router has told of receivers beyond the uplink, for the present link
 	handedOver bool // see control.HandOver
+	autoLinked bool // see control.SetAutoLinked
 	streamed   bool // an incomplete message has come since the address was last idle
 }
 

@@ -66,6 +66,7 @@ func (t *Table) changed(d Direction, p address.Pattern, has bool) {
 	if d != In {
 		return
 	}
+	t.hearAutoLink(p, has)
 	t.inbound.Store(nil)
 	for w := range t.watchers {
 		w.notify(keyInbound+p.String(), has)
@@ -81,6 +82,9 @@ func (t *Table) Watch(notify func(key string, has bool)) (cancel func()) {
 		notify(keyInbound+p.String(), true)
 		return true
 	})
+	for text := range t.autoLinked.own.Range {
+		notify(keyInbound+t.autoLinkPattern(text.(string)), true)
+	}
 	notify(keyInbound, true)
 	if t.watchers == nil {
 		t.watchers = make(map[*watcher]struct{})
@@ -121,6 +125,7 @@ func (t *Table) LearnBeyond(key string, has bool) bool {
 	default:
 		t.beyond.patterns.Remove(p)
 	}
+	t.hearAutoLink(p, has)
 	t.inbound.Store(nil)
 	return true
 }

@@ -98,6 +98,9 @@ type Table struct {
 	// there are none. It is called under the table's lock.
 	Announce func(key string, active bool)
 
+	// AutoLinkChanged, if not nil, is called under the table's lock when AutoLinked may have changed for an address.
+	AutoLinkChanged func(text string)
+
 	// Pools are the connections to brokers; nil to use only those of the containers.
 	Pools *pool.Set
 
@@ -114,6 +117,8 @@ type Table struct {
 	aliases atomic.Uint64
 	inbound atomic.Pointer[inbound] // nil after a change
 	claims  relay.Claims
+
+	autoLinked autoLinked
 
 	coordinator struct { // what is known of routes for $coordinator (coordinator.go)
 		here, elsewhere atomic.Bool

@@ -137,6 +137,13 @@ func (c *changes) SetAnnounced(name address.Address, distributions uint8) {
 	}
 }
 
+// AutoLinkChanged is called when Table.AutoLinked has changed for an address.
+func (c *changes) AutoLinkChanged(text string) {
+	if a := c.t.Find(mobile(text)); a != nil {
+		a.Control().SetAutoLinked(c.t.AutoLinked(text))
+	}
+}
+
 // Phases returns the addresses with this name, in all phases.
 func (c *changes) Phases(text string) (list []*forward.Address) {
 	name := mobile(text)

@@ -28,6 +28,8 @@ type Table struct {
 	Beyond  *links.Hop
 	// Stalled is as in forward.Hooks.
 	Stalled func(from *links.Receiver, address string)
+	// AutoLinked, if not nil, reports without a lock whether an address has an out auto-link at any router.
+	AutoLinked func(name string) bool
 	// Exchange is as in forward.Hooks.
 	Exchange forward.Exchange
 	// Topics has the subscriptions among the addresses.
@@ -112,6 +114,15 @@ func (t *Table) acquireTopic(name address.Address) *forward.Address {
 }
 
 func (t *Table) acquire(name address.Address, treatment func(address.Address) forward.Treatment) *forward.Address {
+	a := t.use(name, treatment)
+	if t.AutoLinked != nil && name == mobile(name.Text) && t.AutoLinked(name.Text) {
+		a.Control().SetAutoLinked(true)
+	}
+	return a
+}
+
+// use counts a user more, and makes the address for the first.
+func (t *Table) use(name address.Address, treatment func(address.Address) forward.Treatment) *forward.Address {
 	s := t.shard(name)
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -50,6 +50,8 @@ type Agent struct {
 	containers map[uint64]*containers.Container // by connection
 	links      map[Pair]*carrier
 	lastErrors map[uint64]string // by entity, since a link of it was attached
+
+	unconfigured unconfigured
 }
 
 // NewAgent returns an agent without auto-links.

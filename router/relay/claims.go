@@ -7,6 +7,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/internal/lock"
+	"sluice/router/internal/tether"
 )
 
 // A Conflict says what a link does when another one uses its name at the next hop. With all but
@@ -37,6 +38,8 @@ type claimKey struct {
 	at   any // the pool, or the connection if it has none
 	name string
 	role amqp.Role
+
+	tenant string // see end.tenant
 }
 
 type claim struct {
@@ -84,7 +87,7 @@ func (e *end) claimName() bool {
 	if q.Conflict == Rename || q.Conflict == Replace && e.relay.dedicated {
 		return true
 	}
-	key := claimKey{e.conn, q.Forward.Name, q.Forward.Role}
+	key := claimKey{e.conn, q.Forward.Name, q.Forward.Role, e.tenant()}
 	if q.Pool != nil {
 		key.at = q.Pool
 	}
@@ -93,6 +96,20 @@ func (e *end) claimName() bool {
 		e.conn.Tell(rival.conn, transport.Post{To: &contest{rival, e}})
 	}
 	return rival == nil
+}
+
+// tenant is that of the client, if the next router is told of it. Links of two tenants then do not compete for a name.
+func (e *end) tenant() string {
+	if c := e.relay.request.Client; c != nil && tether.Negotiated(e.conn) {
+		return c.Tenant
+	}
+	return ""
+}
+
+// A namesake is a link that has the name which another one wants.
+type namesake interface {
+	giveWay()
+	tenant() string
 }
 
 // A contest is posted to the holder of a name that another end waits for.

@@ -251,7 +251,7 @@ func (e *end) freeName() string {
 		return other.relay.request.Forward.Name
 	}
 	taken, exclusive := e.conn.Named(name, role), q.Conflict == Replace || q.Conflict == Refuse
-	if old, is := taken.(interface{ giveWay() }); is && exclusive {
+	if old, is := taken.(namesake); is && exclusive && old.tenant() == e.tenant() {
 		old.giveWay()
 		return name
 	}

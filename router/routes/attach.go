@@ -29,6 +29,8 @@ type Client struct {
 	Router bool
 	// Container is the peer's container-id, and User who it has logged in as; empty if it has not.
 	Container, User string
+	// Tenant is what the peer's addresses begin with; empty if it is in none.
+	Tenant string
 	// Transactions are those that the client has open; nil if the peer is a router.
 	Transactions *transaction.Table
 
@@ -44,10 +46,10 @@ func (c *Client) Closed() { c.local.Close() }
 // origin returns the client connection that a link comes from.
 func (c *Client) origin(a Attach) *tether.Client {
 	if c.Router {
-		return tether.Remote(a.Endpoint.Session(), a.Attach, c.client(a.Name))
+		return tether.Remote(a.Endpoint.Session(), a.Attach, c.client(a.Name), c.Tenant)
 	}
 	if c.local == nil || c.local.Closed() && !a.Endpoint.Conn().Opened() { // its last messages may need a new broker connection
-		c.local = tether.Local(a.Endpoint.Conn(), c.name())
+		c.local = tether.Local(a.Endpoint.Conn(), c.name(), c.Tenant)
 	}
 	return c.local
 }

@@ -18,6 +18,7 @@
 // waypoints included (waypoints.go). The first one may take the coordinator elsewhere (move.go). One that
 // cannot is refused only if transactions are sure to use it.
 //
-// JMS clients need more: subscriptions.go names their subscriptions at a broker, search.go finds one
-// by its name alone, and retry.go holds an attach while the broker is away.
+// JMS clients need more: subscriptions.go attaches their subscriptions at a broker, under the names of
+// subscription_names.go, search.go finds one by its name alone, retry.go holds an attach while the broker
+// is away, and autolinked.go has publishers wait for the broker of an auto-link.
 package routes

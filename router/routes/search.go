@@ -31,6 +31,7 @@ type search struct {
 	asked   bool        // a broker has answered that it has no such subscription
 	outage  *amqp.Error // why a broker could not be asked
 	refusal *amqp.Error // the first one that says more
+	denied  *amqp.Error // why the policy has ruled out a container
 }
 
 // A candidate is a broker, or a router that leads to some.
@@ -60,7 +61,7 @@ func (t *Table) search(c *Client, a Attach) bool {
 			s.pending, s.outage = append(s.pending, candidate{destination: destination{conn: up, router: "uplink"}}), nil
 		}
 	}
-	if !c.Router && len(s.pending) == 0 && s.outage == nil {
+	if !c.Router && len(s.pending) == 0 && s.outage == nil && s.denied == nil {
 		return false
 	}
 	s.next()
@@ -84,6 +85,10 @@ func (s *search) collect(at string) {
 			if via == nil || seen[key] || at != "" && at != cmp.Or(d.router, t.Self.ID) {
 				continue
 			}
+			if denied := d.authorizeRoute(); denied != nil {
+				s.denied = denied
+				continue
+			}
 			if seen[key] = true; d.far() && tether.Negotiated(via) || !d.far() && keepsSubscriptions(via) {
 				d.via = via
 				s.pending = append(s.pending, candidate{d, pattern})
@@ -99,6 +104,21 @@ func (s *search) collect(at string) {
 	}
 }
 
+// authorizeRoute refuses a container whose policy does not let it serve the route that leads to it. The address of the
+// subscription is not known, and brokers answer with the name of its queue.
+func (d destination) authorizeRoute() (denied *amqp.Error) {
+	if d.access == nil {
+		return nil
+	}
+	prefix := strings.TrimRight(strings.TrimSuffix(d.route.Text, address.AnyTokens), "./")
+	for _, text := range []string{d.route.Text, prefix + ".#", prefix + "/#", prefix} {
+		if denied = d.access.Authorize(true, text); denied == nil {
+			break
+		}
+	}
+	return denied
+}
+
 // next asks the next candidate, or answers the client if none is left.
 func (s *search) next() {
 	if len(s.pending) == 0 {
@@ -112,6 +132,7 @@ func (s *search) next() {
 		attach.DesiredCapabilities = append(slices.Clip(attach.DesiredCapabilities), amqp.Symbol(capSearchAt+to.router))
 	}
 	a.Attach, a.Answer = &attach, s.answered
+	a.LookupOnly = a.LookupOnly || to.access != nil && to.access.Authorize(true, address.AnyTokens) != nil
 	s.table.begin(s.client, a, Out, to.destination, to.hop(), "", to.pattern)
 }
 
@@ -140,6 +161,8 @@ func (s *search) failure() *amqp.Error {
 	switch {
 	case s.refusal != nil:
 		return s.refusal
+	case s.outage == nil && s.denied != nil && !s.asked:
+		return s.denied
 	case s.outage == nil:
 		return amqp.Errorf(amqp.CondNotFound, "no broker has the durable subscription %.256q", name)
 	case s.asked:

@@ -6,24 +6,12 @@ import (
 	"strings"
 
 	"sluice/amqp"
-	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/router/internal/filter"
 	"sluice/router/relay"
 )
-
-// A broker names a subscription after the container-id and the link name. Clients share the
-// router's container-id, so their identity goes into the link name. A broker with shared
-// subscriptions ignores what follows the first "|", so there it must come before that:
-//
-//	durable                 NAME@CLIENT%USER
-//	shared                  NAME@CLIENT%USER|SUFFIX
-//	shared and global       NAME@%USER|SUFFIX, or NAME|SUFFIX without a user
-//
-// Earlier releases named a shared link NAME|SUFFIX@CLIENT%USER. A durable subscription that exists
-// only under that name keeps it.
 
 // Capabilities of the AMQP JMS mapping.
 const (
@@ -44,14 +32,7 @@ func sharesSubscriptions(broker *transport.Conn) bool {
 // keepsSubscriptions reports whether a broker is known to follow the JMS mapping. Others may take
 // a link without a source for a protocol error, at the cost of all clients.
 func keepsSubscriptions(broker *transport.Conn) bool {
-	if sharesSubscriptions(broker) {
-		return true
-	}
-	d := encoding.NewDecoder(broker.Remote().Properties)
-	v, _ := d.Any()
-	properties, _ := v.(encoding.Map)
-	product, _ := properties.Get("product")
-	return product == "ActiveMQ"
+	return sharesSubscriptions(broker) || broker.Product() == "ActiveMQ"
 }
 
 // resumes reports whether a link asks for a durable subscription by name alone.
@@ -70,26 +51,6 @@ func subscriptionKind(a *frames.Attach) []amqp.Symbol {
 		return []amqp.Symbol{capShared}
 	}
 	return nil
-}
-
-// impersonates reports whether a name is like that of an authenticated user's subscription.
-func impersonates(name string) bool {
-	at := strings.LastIndexByte(name, '@')
-	return at >= 0 && strings.Contains(name[at:], "%")
-}
-
-// scoped appends its owner to the name of a subscription.
-func scoped(name, client string, global bool) string {
-	if !global {
-		return name + "@" + strings.ReplaceAll(client, "|", "_")
-	}
-	if _, user, ok := strings.Cut(client, "%"); ok {
-		return name + "@%" + user
-	}
-	if strings.Contains(name, "@") { // or it could pass for another's
-		return name + "@"
-	}
-	return name
 }
 
 // nameLink gives a link its names at the next hop, and says what happens if another link has them.
@@ -113,29 +74,21 @@ func (t *Table) nameLink(q *relay.Request, c *Client, to destination) *amqp.Erro
 
 // nameSubscription is nameLink for a receiver at a broker that follows the JMS mapping.
 func nameSubscription(q *relay.Request, own, alias string) *amqp.Error {
-	a, formerName := q.Attach, q.Forward.Name
-	name, suffix, kind := own, "", []amqp.Symbol(nil)
-	if sharesSubscriptions(q.To) {
-		name, _, _ = strings.Cut(own, "|")
-		suffix, kind = own[len(name):], subscriptionKind(a)
-	}
+	a, n := q.Attach, subscriptionNameOf(q, own)
 	rename := func(q *relay.Request, name string) {
-		if q.Forward.Name, q.Alias = name, name+alias; kind != nil && !strings.Contains(name, "|") {
+		if q.Forward.Name, q.Alias = name, name+alias; n.kind != nil && !strings.Contains(name, "|") {
 			q.Alias = name + "|" + alias
 		}
 	}
-	global := slices.Contains(kind, capGlobal)
-	switch {
-	case impersonates(name):
-		formerName = scoped(name, q.Client.Name, global) + suffix
-		rename(q, formerName)
-	case kind != nil:
-		rename(q, scoped(name, q.Client.Name, global)+suffix)
-	case impersonates(own) && formerName == own: // the broker does not cut the name of an unshared one
-		formerName = scoped(own, q.Client.Name, false)
-		rename(q, formerName)
+	useFormer := func(q *relay.Request, found *messaging.Source) *amqp.Error {
+		if n.contested && !strings.HasSuffix(found.Address, n.former) { // the broker has cut the name
+			return errContested(own)
+		}
+		rename(q, n.former)
+		return nil
 	}
-	if global && q.Conflict != relay.Rename {
+	rename(q, n.present)
+	if slices.Contains(n.kind, capGlobal) && q.Conflict != relay.Rename {
 		q.Conflict = relay.Join
 	}
 	// Such a client got no shared subscription from earlier releases, which lacked this capability.
@@ -146,36 +99,38 @@ func nameSubscription(q *relay.Request, own, alias string) *amqp.Error {
 
 	dropsOthers := hasNoLocal(a.Source) && (q.Pool == nil || !q.Pool.PerClient)
 	durable := a.Source != nil && (a.Source.Durable != 0 || a.Source.Outlives())
+	renamed := n.former != n.present && (durable && !wantsCapability || resumes(a) && !strings.Contains(own, "|") && q.Client.Tenant != "")
 	switch {
 	case dropsOthers && !durable:
 		return errNoLocal
+	case n.contested && n.kind != nil && (renamed || dropsOthers):
+		return errContested(own)
 	case dropsOthers: // one that exists stays readable
-		q.Lookup = &relay.Lookup{Name: formerName, Capabilities: kind, Then: func(q *relay.Request, found *messaging.Source) *amqp.Error {
+		q.Lookup = &relay.Lookup{Name: n.former, Capabilities: n.kind, Then: func(q *relay.Request, found *messaging.Source) *amqp.Error {
 			if !hasNoLocal(found) {
 				return errNoLocal
 			}
-			rename(q, formerName)
-			return nil
+			return useFormer(q, found)
 		}}
-	case durable && !wantsCapability && formerName != q.Forward.Name:
-		q.Lookup = formerLookup(formerName, q.Forward.Name, kind, func(q *relay.Request) { rename(q, formerName) })
+	case renamed:
+		q.Lookup = n.formerLookup(useFormer)
 	}
 	return nil
 }
 
 // formerLookup calls use if a subscription exists only under its former name. That name may be another client's, which
 // must not take a subscription away from its backlog under the present one.
-func formerLookup(former, present string, kind []amqp.Symbol, use func(*relay.Request)) *relay.Lookup {
-	second := &relay.Lookup{Name: present, Capabilities: kind, Then: func(q *relay.Request, found *messaging.Source) *amqp.Error {
-		if found == nil {
-			use(q)
+func (n *subscriptionName) formerLookup(use func(*relay.Request, *messaging.Source) *amqp.Error) *relay.Lookup {
+	return &relay.Lookup{Name: n.former, Capabilities: n.kind, Then: func(q *relay.Request, former *messaging.Source) *amqp.Error {
+		if former == nil {
+			return nil
 		}
-		return nil
-	}}
-	return &relay.Lookup{Name: former, Capabilities: kind, Then: func(q *relay.Request, found *messaging.Source) *amqp.Error {
-		if found != nil {
-			q.Lookup = second
-		}
+		q.Lookup = &relay.Lookup{Name: n.present, Capabilities: n.kind, Then: func(q *relay.Request, present *messaging.Source) *amqp.Error {
+			if present != nil {
+				return nil
+			}
+			return use(q, former)
+		}}
 		return nil
 	}}
 }

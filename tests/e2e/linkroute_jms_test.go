@@ -258,10 +258,10 @@ func TestJMSRoute_SharedSubscriptions(t *testing.T) {
 			{"audit", "sub|2", "sub@audit|2", false, false},
 			{"audit", "sub|volatile1", "sub@audit|volatile1", false, true},
 			{"audit", "sub|volatile1", "sub@audit|volatile1~", false, true},
-			{"a", "sub|global", "sub|global", true, false},
-			{"b", "sub|global", "sub|global~", true, false},
-			{"a", "bare", "bare", true, false},
-			{"b", "bare", "bare|~", true, false},
+			{"a", "sub|global", "sub@%|global", true, false},
+			{"b", "sub|global", "sub@%|global~", true, false},
+			{"a", "bare", "bare@%", true, false},
+			{"b", "bare", "bare@%|~", true, false},
 		} {
 			a := durableLink(c.link, "topic", "shared")
 			if a.DesiredCapabilities = []amqp.Symbol{"SHARED-SUBS"}; c.global {
@@ -284,23 +284,28 @@ func TestJMSRoute_SharedSubscriptions(t *testing.T) {
 	})
 }
 
+// answerLookup answers a link without a source as Artemis does, with the name of the queue.
+func answerLookup(broker *Peer, name, queue string, exists bool) {
+	broker.T.Helper()
+	l := nextLink(broker)
+	if l.asked.Source != nil || l.asked.Name != name {
+		broker.T.Fatalf("the lookup is for %q with the source %v, want %q", l.asked.Name, l.asked.Source, name)
+	}
+	if !exists {
+		l.refuse(notFound)
+		return
+	}
+	l.asked.Source = &messaging.Source{Address: "router." + queue, HasAddress: true}
+	l.accept().peer.Want("the subscription stays", "detach !closed")
+	l.says(Detach(0, false))
+	l.end()
+}
+
 // A subscription that exists only under the name that earlier releases gave it keeps that name.
 func TestJMSRoute_FormerNames(t *testing.T) {
 	overRoutedPaths(t, func(t *testing.T, first, last *bubble.Router) {
 		broker := jmsBroker(last, "broker")
-		lookup := func(name string, exists bool) {
-			l := nextLink(broker)
-			if l.asked.Source != nil || l.asked.Name != name {
-				t.Fatalf("the lookup is for %q with the source %v, want %q", l.asked.Name, l.asked.Source, name)
-			}
-			if !exists {
-				l.refuse(notFound)
-				return
-			}
-			l.accept().peer.Want("the subscription stays", "detach !closed")
-			l.says(Detach(0, false))
-			l.end()
-		}
+		lookup := func(name string, exists bool) { answerLookup(broker, name, name, exists) }
 		for client, exists := range map[string]struct{ former, present bool }{"old": {true, false}, "new": {}, "both": {true, true}} {
 			p := first.Connect(client)
 			p.Write(durableLink("sub|1", "shared"))
@@ -325,12 +330,15 @@ func TestJMSRoute_FormerNames(t *testing.T) {
 func TestJMSRoute_OthersSubscriptions(t *testing.T) {
 	overRoutedPaths(t, func(t *testing.T, first, last *bubble.Router) {
 		broker := jmsBroker(last, "broker")
-		for _, victim := range []string{"sub@app%alice", "sub@%alice"} {
+		for _, victim := range []string{"sub@app%alice", "sub@%alice", "sub@app%:acme", "sub@%"} {
 			for _, name := range []string{victim, victim + "|x"} {
 				expiring, global := durableLink(name), unsubscribeLink(name)
 				expiring.Source.ExpiryPolicy, global.DesiredCapabilities = "link-detach", []amqp.Symbol{"shared", "global"}
 				for i, a := range []*frames.Attach{durableLink(name), durableLink(name, "shared"), durableLink(name, "shared", "global"), expiring, unsubscribeLink(name), global} {
-					p := first.Connect(fmt.Sprint(i, "|", len(name), "%alice"))
+					if a.Source != nil && a != expiring { // TestJMSRoute_ContestedNames has the other clients
+						a.DesiredCapabilities = []amqp.Symbol{"SHARED-SUBS"}
+					}
+					p := first.Connect(fmt.Sprint(i, "|", name, "%alice"))
 					got := subscribeAt(p, broker, a).asked.Name
 					if queue, _, _ := strings.Cut(got, "|"); queue == victim {
 						t.Errorf("link %d named %q is %q at the broker", i, name, got)

@@ -3,6 +3,7 @@ package tether
 import (
 	"context"
 	"crypto/rand"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +17,8 @@ import (
 type Client struct {
 	ID   string // empty if a router on the path does not pass it on
 	Name string // container-id and user, which need not be unique
+	// Tenant is what the addresses of the client begin with, such as "acme/"; empty if it is in none.
+	Tenant string
 
 	conn    *transport.Conn    // to the client, or to the previous router
 	session *transport.Session // of the link from the previous router
@@ -36,8 +39,8 @@ func IsJMS(conn *transport.Conn) bool {
 func (c *Client) IsJMS() bool { return c != nil && strings.HasPrefix(c.ID, jmsPrefix) }
 
 // Local returns the client of a connection to this router. Call Close when that has ended.
-func Local(conn *transport.Conn, name string) *Client {
-	c := &Client{ID: rand.Text() + ":" + strconv.Itoa(len(name)), Name: name, conn: conn}
+func Local(conn *transport.Conn, name, tenant string) *Client {
+	c := &Client{ID: rand.Text() + ":" + strconv.Itoa(len(name)), Name: name, Tenant: tenant, conn: conn}
 	if IsJMS(conn) {
 		c.ID = jmsPrefix + c.ID
 	}
@@ -53,15 +56,20 @@ func Local(conn *transport.Conn, name string) *Client {
 	return c
 }
 
-// Remote returns the client of a link that another router attaches.
-func Remote(s *transport.Session, a *frames.Attach, name string) *Client {
+// Remote returns the client of a link that another router attaches. Tenant is that of the router's connection,
+// which its clients cannot leave.
+func Remote(s *transport.Session, a *frames.Attach, name, tenant string) *Client {
 	conn := s.Conn()
 	id, _ := get(conn, a.DesiredCapabilities, capClient)
 	_, length, _ := strings.Cut(id, ":")
 	if n, err := strconv.Atoi(length); err == nil && n >= 0 && n < len(name) {
 		name = name[:n]
 	}
-	return &Client{ID: id, Name: name, conn: conn, session: s}
+	claimed, _ := get(conn, a.DesiredCapabilities, capTenant)
+	if unescaped, err := url.QueryUnescape(claimed); err == nil {
+		claimed = unescaped
+	}
+	return &Client{ID: id, Name: name, Tenant: tenant + claimed, conn: conn, session: s}
 }
 
 // Close disconnects a local client and ends all that is tied to it, without blocking. It returns

@@ -6,7 +6,7 @@
 //  1. The attach of a routed link has the desired capability "sluice.client:ID". The ID is random
 //     and stands for the client's connection. It ends in ":N", the length of the client's name:
 //     that name travels at the end of the link's, to which routers append if it is taken.
-//     It begins with "jms-" for a JMS client.
+//     It begins with "jms-" for a JMS client. A client in a tenant also has "sluice.tenant:NAME".
 //  2. A router that opens a dedicated connection attaches a tether toward the client: a link
 //     without messages, with the desired capability "sluice.tether:ID". Each router on the path
 //     attaches the next one. When a tether ends for any reason, so do those on both sides of it.

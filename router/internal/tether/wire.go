@@ -1,6 +1,7 @@
 package tether
 
 import (
+	"net/url"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ const Capability amqp.Symbol = "sluice.tether"
 
 const (
 	capClient    = "sluice.client:"
+	capTenant    = "sluice.tenant:"
 	capTether    = "sluice.tether:"
 	capDedicated = "sluice.dedicated"
 )
@@ -36,7 +38,8 @@ func get(c *transport.Conn, list []amqp.Symbol, prefix string) (string, bool) {
 // without returns a copy of list without the capabilities of this package.
 func without(list []amqp.Symbol) (rest []amqp.Symbol) {
 	for _, s := range list {
-		if !strings.HasPrefix(string(s), capClient) && !strings.HasPrefix(string(s), capTether) && s != capDedicated {
+		name, _, _ := strings.Cut(string(s), ":")
+		if !slices.Contains([]string{capClient, capTenant, capTether}, name+":") && s != capDedicated {
 			rest = append(rest, s)
 		}
 	}
@@ -46,8 +49,14 @@ func without(list []amqp.Symbol) (rest []amqp.Symbol) {
 // MarkRequest prepares the attach of a client's link for the connection next, under its lock.
 func MarkRequest(next *transport.Conn, a *frames.Attach, c *Client) {
 	a.DesiredCapabilities = without(a.DesiredCapabilities)
-	if c != nil && c.ID != "" && Negotiated(next) {
+	if c == nil || !Negotiated(next) {
+		return
+	}
+	if c.ID != "" {
 		a.DesiredCapabilities = append(a.DesiredCapabilities, amqp.Symbol(capClient+c.ID))
+	}
+	if c.Tenant != "" {
+		a.DesiredCapabilities = append(a.DesiredCapabilities, amqp.Symbol(capTenant+url.QueryEscape(c.Tenant)))
 	}
 }
 

@@ -2,6 +2,7 @@ package links
 
 import (
 	"sluice/amqp"
+	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 )
 
@@ -46,7 +47,7 @@ func (s *Sender) abortCurrent() {
 }
 
 // awaitsOutcome reports whether the sender of the message waits for what the receiver says of the copy.
-func (c *Copy) awaitsOutcome() bool { return !c.abandoned && !c.d.Settled() }
+func (c *Copy) awaitsOutcome() bool { return !c.abandoned && !c.accepted && !c.d.Settled() }
 
 // abandon gives the sender an outcome for n messages that have been sent, from id on.
 func (c *Copy) abandon(id amqp.DeliveryNumber, n int) {
@@ -58,9 +59,14 @@ func (c *Copy) abandon(id amqp.DeliveryNumber, n int) {
 		d.resolve(c.to.conn, c.at+int32(id.Sub(c.id)), int32(n), true, failed)
 		return
 	}
-	c.resolve(c.to.conn, &failed)
+	c.resolveInPlace(&failed)
 	c.abandoned = true
-	if !c.multi && d.parent != nil {
+}
+
+// resolveInPlace gives the sender of a single message an outcome in place of the receiver's.
+func (c *Copy) resolveInPlace(outcome *messaging.DeliveryState) {
+	c.resolve(c.to.conn, outcome)
+	if d := c.d; !c.multi && d.parent != nil {
 		d.state.Store(uint32(deliverySettled)) // another attempt must not count in the tally again
 	}
 }

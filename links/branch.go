@@ -23,6 +23,9 @@ type family struct {
 	branches []*Delivery // those that exist, without references; guarded by mu
 }
 
+// IsBranch reports whether the message has gone to other addresses too, from this router.
+func (d *Delivery) IsBranch() bool { return d.parent != nil }
+
 // Reach notes that the message gets to an address, itself or as a branch. It returns false if it
 // has been there. It is called under the lock of the sender's connection, and concerns the branches
 // that are made after it.

@@ -54,6 +54,7 @@ type Copy struct {
 	concluded bool // see conclude
 	occupies  bool // see occupyLink
 	reached   bool // see reachedReceiver
+	accepted  bool // see acceptEarly
 }
 
 var copyPool = sync.Pool{New: func() any { return new(Copy) }}

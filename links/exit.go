@@ -30,9 +30,6 @@ const (
 	exitFinal
 )
 
-// reportingProduct is a client library that gives an outcome for every message that its application has seen.
-const reportingProduct = "QpidJMS"
-
 func (s *Sender) exitFor(why transport.CloseCause) exit {
 	orderly := why.Remote && !why.Lost && why.Err == nil
 	if !orderly || s.peer.Router || s.peer.Private || s.journal != nil {
@@ -44,7 +41,7 @@ func (s *Sender) exitFor(why transport.CloseCause) exit {
 		return exitLost
 	case refusesForGood(outcome):
 		return exitFinal
-	case s.settling, s.conn.Product() == reportingProduct:
+	case s.settling, IsQpidJMS(s.conn): // which gives an outcome for every message that its application has seen
 		return exitClean
 	}
 	return exitSilent
@@ -113,7 +110,7 @@ func (c *Copy) keptForRelease() bool {
 func (c *Copy) returnsPrefetch(outcome messaging.DeliveryState) bool {
 	s := c.to
 	return outcome.Kind == messaging.StateReleased && c.keptForRelease() && !c.keptForRefusal() &&
-		s.credit.Left() == 0 && s.conn.Product() == reportingProduct
+		s.credit.Left() == 0 && IsQpidJMS(s.conn)
 }
 
 // MayReturn reports whether the link has ended like that of a polling consumer: in good order, and either for a queue

@@ -4,7 +4,11 @@ import (
 	"bytes"
 
 	"sluice/amqp/encoding"
+	"sluice/amqp/transport"
 )
+
+// IsQpidJMS reports whether the peer is that library, for what it does beyond the AMQP JMS mapping.
+func IsQpidJMS(c *transport.Conn) bool { return c.Product() == "QpidJMS" }
 
 // keyJMSDestination is the message annotation in which JMS clients say what kind of destination "to" is.
 const keyJMSDestination = "x-opt-jms-dest"

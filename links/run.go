@@ -359,7 +359,7 @@ func (o *Outlet) TakesRun(d *Delivery) bool {
 	if o.hop != nil {
 		s = o.hop.routeShared(d, o.nth)
 	}
-	return s != nil && s.journal == nil && d.largest <= s.fits && (d.presettled != 0 || s.settles != amqp.SenderSettleSettled)
+	return s != nil && s.journal == nil && d.largest <= s.fits && (d.presettled != 0 || s.settles != amqp.SenderSettleSettled && !s.acceptsSent)
 }
 
 // split takes the first n messages out of a copy that has not been sent, and returns a copy of them.

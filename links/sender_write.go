@@ -379,7 +379,10 @@ func (s *Sender) complete(c *Copy) {
 	if c.reached {
 		c.vacateLink(s.conn)
 	}
-	c.end(s.Conn(), wroteLast, &messaging.Accepted)
+	early := s.acceptsSent && c.state == copyBegun // otherwise c may be over after this
+	if c.end(s.Conn(), wroteLast, &messaging.Accepted); early {
+		c.acceptEarly()
+	}
 }
 
 // begin notes the first transfer of c, whose delivery-id is id.

@@ -26,6 +26,7 @@ func (c *Copy) countMissed(e copyEvent, outcome *messaging.DeliveryState) {
 		return
 	case c.abandoned && c.d.shared: // it has been counted then
 		return
+	case c.accepted && kind != messaging.StateAccepted: // whatever has happened, nobody else hears of it
 	case e == receiverLost && !c.d.shared && (c.to.retired || !c.to.peer.Router): // the subscription has ended
 		return
 	case kind == messaging.StateRejected && c.d.presettled != 0: // by a router, and the sender does not hear it
@@ -33,7 +34,7 @@ func (c *Copy) countMissed(e copyEvent, outcome *messaging.DeliveryState) {
 		return
 	}
 	if to, ok := c.outlet.to.(missCounter); ok {
-		to.CountMissed(c.d, int(c.n), *outcome, e == receiverSettled)
+		to.CountMissed(c.d, int(c.n), *outcome, e == receiverSettled && !c.accepted)
 	}
 }
 

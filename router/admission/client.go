@@ -122,10 +122,11 @@ func (c *Client) Attach(r *Request) {
 	if c.routed.User = r.conn.User; c.routed.User == access.Anonymous {
 		c.routed.User = ""
 	}
+	c.routed.Tenant = string(r.conn.Tenant)
 	q := routes.Attach{Attach: r.Attach, Endpoint: r.Endpoint, Answer: r.Answer, Budgets: c.budgets, Otherwise: func() { c.attach(r) }}
 	q.LookupOnly = lookup
 	c.subscribing(r, &q)
-	// The name of a subscription has no tenant, so only its user keeps a lookup out of the others.
+	// The former name of a subscription has no tenant, so only its user keeps a lookup out of the others.
 	leavesTenant := lookup && r.conn.Tenant != "" && (c.routed.User == "" || c.routed.Router)
 	if c.peer.Private || leavesTenant || r.subscription != nil && !r.subscription.routable || !c.router.Routes.Attach(&c.routed, q) {
 		q.Otherwise()
@@ -259,10 +260,14 @@ func (c *Client) attachReceiver(r *Request) (transport.Link, *frames.Attach, *am
 		return nil, nil, refusal
 	}
 	source.Filter = want.Echo
-	return addr.NewFilteredSender(a, c.budgets, c.peer, links.Info{
+	out := addr.NewFilteredSender(a, c.budgets, c.peer, links.Info{
 		Address: source.Address, Key: key, Dynamic: source.Dynamic || own, Capabilities: a.Source.Capabilities, Class: c.class, Past: &c.past.Out,
 		Waypoint: slices.ContainsFunc(a.Source.Capabilities, isWaypoint), Hint: r.hint(want.Mistake),
-	}, want), reply, nil
+	}, want)
+	if isPlainSubscriber(r, addr) {
+		out.AcceptWhenSent()
+	}
+	return out, reply, nil
 }
 
 // unkept refuses a source that asks for what the router cannot do, if messages would be lost. The answer to the attach

@@ -14,6 +14,7 @@ import (
 	"sluice/router/forward"
 	"sluice/router/internal/filter"
 	"sluice/router/internal/subscription"
+	"sluice/router/internal/tether"
 	"sluice/router/qd"
 )
 
@@ -100,6 +101,13 @@ func (rt *Router) parseSubscription(source *messaging.Source, tenant Tenant, lin
 func isJMSSubscriber(s *messaging.Source) bool {
 	return slices.Contains(s.Capabilities, capTopic) && !slices.ContainsFunc(s.Capabilities, isWaypoint) &&
 		!slices.Contains(s.Capabilities, qd.CapFallback) && !address.Ambiguous(s.Address)
+}
+
+// isPlainSubscriber reports whether a link is that of a JMS client to a topic, and neither durable nor shared. A broker
+// would drop its messages when it leaves, and so does not let publishers wait for it.
+func isPlainSubscriber(r *Request, at *forward.Address) bool {
+	ofTopic := at.Topic || r.subscription != nil && !r.subscription.shared
+	return ofTopic && isJMSSubscriber(r.Source) && r.Source.Durable == 0 && tether.IsJMS(r.Endpoint.Conn())
 }
 
 // allowsImplicitTopic reports whether JMS subscribers of an address get subscriptions. They need none if other routers

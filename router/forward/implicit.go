@@ -309,6 +309,9 @@ func (x *implicitTopic) isStandIn() bool { return x != nil && x.standsIn.Load() 
 
 func (x *implicitTopic) hasAudience() bool { return x != nil && x.audience.sides > 0 }
 
+// hasSubscribers also counts those beyond the uplink.
+func (x *implicitTopic) hasSubscribers() bool { return x.hasAudience() || x != nil && x.remote }
+
 // delegates reports whether an edge router leaves the choice of a receiver to its interior router, which has to
 // see each message.
 func (x *implicitTopic) delegates() bool {

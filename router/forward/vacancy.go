@@ -16,10 +16,13 @@ type vacancy struct {
 	dest  *Destination // has taken over the reference of the link that left
 	since int64        // when the last poll ended
 	alone bool         // there is no other destination, so clients get no credit
+	// overdue says that it is kept beyond maxVacancy for senders at this router. Other routers see no receiver.
+	overdue bool
 }
 
 const (
-	// minVacancy is how long a vacancy lasts without messages, or with those that a broker can take back.
+	// minVacancy is how long a vacancy lasts without messages, with those that a broker can take back, and with
+	// those that subscribers have got too, whose publishers must not wait for a receiver that is not there.
 	minVacancy = int64(2 * time.Second)
 	// maxVacancy is how long other messages wait for the next poll.
 	maxVacancy = int64(time.Minute)
@@ -68,7 +71,10 @@ func (s *Destination) vacant() bool { return s.Link() == nil && !s.far() }
 // keepPlace begins a vacancy for s, or renews it. It is called before s is removed.
 func (a *Address) keepPlace(s *Destination, by *transport.Conn) {
 	if v := a.vacancy(); v != nil {
-		v.since = now(by)
+		if v.since = now(by); v.overdue {
+			v.overdue = false
+			control{a}.announce(true)
+		}
 		return
 	}
 	v := &vacancy{dest: &Destination{Outlet: new(links.Outlet), address: a, takesCredit: true}, since: now(by)}
@@ -85,20 +91,72 @@ func (v *vacancy) destinationsChanged(a *Address, by *transport.Conn) {
 	}
 }
 
-// onlyVacancy reports whether the address has a vacancy and no other destination. It is called under no lock.
+// onlyVacancy reports whether the address has a vacancy, and neither another destination nor subscribers. It is called under no lock.
 func (a *Address) onlyVacancy() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	v := a.vacancy()
-	return v != nil && v.alone
+	return v != nil && v.alone && !a.implicit().hasSubscribers()
 }
 
 // sweepVacancy ends a vacancy whose consumer has not come back. It is called under no lock.
 func (a *Address) sweepVacancy(at int64) {
 	a.endVacancy(func(v *vacancy) bool {
-		age := at - v.since
-		return !a.allowsVacancy(v.dest) || age >= maxVacancy || age >= minVacancy && (a.fedByBroker() || !a.hasBacklog())
+		switch age := at - v.since; {
+		case !a.allowsVacancy(v.dest):
+			return true
+		case age < minVacancy:
+			return false
+		case a.fedByBroker(), !a.hasBacklog(), a.allPublished():
+			return true
+		default:
+			return age >= maxVacancy && !v.prolong(a)
+		}
 	})
+}
+
+// anyWaiting reports whether a message that waits at the address meets a condition.
+func (a *Address) anyWaiting(meets func(*links.Delivery) bool) bool {
+	for l := range a.lanes {
+		for entries := range l.queue.Levels() {
+			if slices.ContainsFunc(entries, func(e entry) bool { return meets(e.d) }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// allPublished reports whether the address has subscribers, and no message waits that is older than they are.
+func (a *Address) allPublished() bool {
+	return a.implicit().hasSubscribers() && !a.anyWaiting(func(d *links.Delivery) bool { return !d.Forked() && !d.IsBranch() })
+}
+
+// prolong keeps the messages that would be lost if they were released, and releases the others. It returns false,
+// and does nothing, if there are none to keep. Only a client's link to this address may wait so long: its credit
+// bounds the messages, and it has nowhere else to send.
+func (v *vacancy) prolong(a *Address) bool {
+	ignoresOutcomes := make(map[*links.Receiver]bool) // as Qpid JMS does for non-persistent messages
+	for r := range a.senders.all {
+		if !r.Peer().Router {
+			ignoresOutcomes[r] = links.IsQpidJMS(r.Conn())
+		}
+	}
+	stays := func(d *links.Delivery) bool {
+		ignores, attached := ignoresOutcomes[d.From()]
+		return ignores || attached && d.Presettled()
+	}
+	if !v.alone || a.implicit().hasSubscribers() || !a.anyWaiting(stays) {
+		return false
+	}
+	for l := range a.lanes {
+		a.dropIf(l, causeReceiverLeft, func(d *links.Delivery) bool { return !stays(d) })
+	}
+	if !v.overdue {
+		v.overdue = true
+		control{a}.announce(false)
+	}
+	return true
 }
 
 // EndVacancy stops waiting for a polling consumer, and reports whether the address did.
@@ -108,8 +166,11 @@ func (a *Address) endVacancy(due func(*vacancy) bool) bool {
 	a.mu.Lock()
 	v := a.vacancy()
 	if v == nil || !due(v) {
-		a.mu.Unlock()
+		a.mu.Unlock() // the sweep goes on, and ends what has been dropped
 		return false
+	}
+	if v.overdue {
+		a.dests.public++ // which remove counts down
 	}
 	a.share.vacancy = nil
 	a.remove(v.dest)

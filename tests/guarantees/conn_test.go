@@ -10,6 +10,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
+	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
@@ -63,7 +64,14 @@ func (r *run) dial(name string, at site, role config.Role, desired ...amqp.Symbo
 	}
 	c := &conn{run: r, name: name, router: at.router, socket: socket, wake: sync.NewCond(&r.mu), sessions: map[uint16]*session{}}
 	c.out = amqptest.Header(frames.ProtoAMQP)
-	c.send(0, &frames.Open{ContainerID: name, MaxFrameSize: maxFrame, ChannelMax: frames.DefaultChannelMax, DesiredCapabilities: desired})
+	open := &frames.Open{ContainerID: name, MaxFrameSize: maxFrame, ChannelMax: frames.DefaultChannelMax, DesiredCapabilities: desired}
+	if at.jms {
+		open.DesiredCapabilities = []amqp.Symbol{"sole-connection-for-container"}
+	}
+	if at.qpidJMS {
+		open.Properties, _ = encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("product"), Value: "QpidJMS"}})
+	}
+	c.send(0, open)
 	r.conns = append(r.conns, c)
 	go c.read()
 	go c.write()

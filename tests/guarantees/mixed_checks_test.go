@@ -269,6 +269,11 @@ func (m *mixed) checkOutcome(msg *message) {
 	for _, v := range msg.verdicts {
 		last[m.consumerOf[v.by].subscription] = v.outcome
 	}
+	for _, w := range msg.receivers {
+		if c := m.consumerOf[w]; c.acceptedEarly {
+			last[c.subscription] = messaging.StateAccepted
+		}
+	}
 	want, accepted := messaging.StateNone, false
 	for _, outcome := range last {
 		if accepted = accepted || outcome == messaging.StateAccepted; slices.Index(precedence, outcome) > slices.Index(precedence, want) {

@@ -28,6 +28,8 @@ func (s *subscription) wants(t *template) bool {
 
 // A consumer is a worker with the habits that its seed has drawn.
 type consumer struct {
+	acceptedEarly bool // a plain JMS subscriber, whose publishers do not wait for its outcomes
+
 	*worker
 	subscription *subscription
 	fallback     bool
@@ -141,6 +143,8 @@ func (m *mixed) addConsumer(router *bubble.Router, k *kind, src *source, plain b
 	var options []func(*messaging.Source)
 	if src.jms {
 		options = append(options, asJMSSubscriber)
+		at.jms = !src.competing && !m.refusals && len(m.consumers)%2 == 0
+		c.acceptedEarly = at.jms
 	}
 	switch {
 	case src.fallback:

@@ -62,6 +62,8 @@ type site struct {
 
 	window      uint32 // the client's incoming-window in frames; 0 for unlimited
 	socketBytes int    // 0 for the default
+
+	jms, qpidJMS bool // the client opens as one of the JMS mapping, or names that product
 }
 
 var defaultLimits = config.Default("test").Listeners[0].Limits

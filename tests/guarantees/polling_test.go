@@ -8,6 +8,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
 	"sluice/amqp/messaging"
+	"sluice/router/forward"
 )
 
 // maxVacancy is how long messages wait for a polling consumer to come back.
@@ -114,6 +115,34 @@ func TestPollingConsumerThatStaysAway(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// Releasing would lose these messages, so they wait for as long as their sender does. Then they are counted.
+func TestPollingKeepsWhatItsSenderWouldNotResend(t *testing.T) {
+	for _, qpidJMS := range []bool{false, true} {
+		for _, p := range []path{paths[0], paths[4]} {
+			t.Run(fmt.Sprint(p.name, "/", qpidJMS), func(t *testing.T) {
+				executeWithoutLedger(t, cell{path: p, size: size{bytes: 100}}, func(r *run) {
+					s := r.sender(site{router: r.far.router, qpidJMS: qpidJMS}, jobs)
+					s.presettled = !qpidJMS
+					s.send(5)
+					r.wantPolled(3, false, 2*maxVacancy)
+					elsewhere := r.sender(r.near, jobs)
+					if r.sleep(propagation); elsewhere.credit() > 0 {
+						r.Errorf("another sender has credit without a receiver")
+					}
+					s.close()
+					r.sleep(2 * sweepInterval)
+					table := r.far.router.Inside().Shared.Table
+					sentBack := table.Past.SentBack.Load()
+					table.All(func(a *forward.Address) { sentBack += a.Stats.SentBack.Load() })
+					if dropped := r.tally().dropped; qpidJMS && sentBack != 2 || !qpidJMS && dropped != 2 {
+						r.Errorf("%d messages count as released and %d as dropped, want 2", sentBack, dropped)
+					}
+				})
+			})
+		}
 	}
 }
 

@@ -22,10 +22,11 @@ var differences = []difference{
 	{"Message groups on a waypoint", "groups-waypoint/.*", report{"a group was split": "true|false"}},
 	{"A transaction with two brokers", "txTwoBrokers-.*", report{"send to the second broker": "threw JMSException"}},
 	{"Queue names of subscriptions", "(durable|sameClientId|sharedDurableId)-routed/.*", report{"queue names": `\[B[./][^ ]*@[^ ]*(, B[./][^ ]*@[^ ]*)?\]`}},
+	{"Queue names of subscriptions", "sharedDurable-routed/.*", report{"queue names": `\[[^ ]*@%:global\]`}},
 	{"A client ID that is in use", "sameClientId-routed/.*", report{"second client": "threw JMSException"}},
 	{"`noLocal` on a link route", "noLocal-routed/(router|mesh)", report{"subscribe": "threw JMSException", "received": "nothing"}},
 	{"A plain address without a consumer", "withoutConsumer-plain/.*", report{"send": "threw JMSRuntimeException"}},
-	{"An idle subscriber of a plain topic", "topicIdleSubscriber-plain/.*", report{"sent before receive": "false"}},
+	{"An idle durable or shared subscriber of a plain topic", "topicIdleSharedSubscriber-plain/.*", report{"sent before receive": "false"}},
 }
 
 func (d difference) appliesTo(scenario, path string) bool {

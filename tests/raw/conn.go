@@ -30,6 +30,7 @@ type Options struct {
 	ReadBuffer int    // bytes of the socket's receive buffer; 0: the system's
 	SendBuffer int
 	Silent     bool // send no heartbeats
+	JMS        bool // open as a client of the AMQP JMS mapping does
 }
 
 // A Conn is a connection to a router.
@@ -91,9 +92,13 @@ func Client(nc net.Conn, o Options) (*Conn, error) {
 	c.cond = sync.NewCond(&c.mu)
 	h := frames.ProtocolHeader(frames.ProtoAMQP)
 	c.out = append(c.out, h[:]...)
+	var desired []amqp.Symbol
+	if o.JMS {
+		desired = []amqp.Symbol{"sole-connection-for-container"}
+	}
 	c.out = frames.AppendFrame(c.out, frames.TypeAMQP, 0, &frames.Open{
 		ContainerID: o.Container, MaxFrameSize: o.MaxFrame, ChannelMax: frames.DefaultChannelMax,
-		IdleTimeout: 0,
+		IdleTimeout: 0, DesiredCapabilities: desired,
 	})
 	c.wg.Go(c.read)
 	c.wg.Go(c.write)

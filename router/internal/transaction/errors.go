@@ -5,6 +5,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/transport"
+	"sluice/links"
 )
 
 // The router's own errors for a failed commit begin with one of these, by which the client's router knows them from a broker's.
@@ -31,7 +32,7 @@ func IsPartial(err *amqp.Error) bool {
 // ForClient returns the error of a discharge as the client on conn has to get it. Qpid JMS reports amqp:transaction:rollback
 // as a transaction in doubt and every other condition as a rollback, so it gets the router's errors the other way round.
 func ForClient(conn *transport.Conn, err *amqp.Error) *amqp.Error {
-	if err == nil || conn.Product() != "QpidJMS" {
+	if err == nil || !links.IsQpidJMS(conn) {
 		return err
 	}
 	swapped := *err

@@ -29,7 +29,8 @@ final class Topics {
             all.add(Scenario.of("topicContext", run -> fanOut(run, Topics::publishAnonymously), kind));
             all.add(Scenario.of("topicTx", run -> fanOut(run, Topics::publishInTransaction), kind));
             all.add(Scenario.of("topicWithoutSubscriber", Topics::publish, kind));
-            all.add(Scenario.of("topicIdleSubscriber", Topics::idleSubscriber, kind));
+            all.add(Scenario.of("topicIdleSubscriber", run -> idleSubscriber(run, false), kind));
+            all.add(Scenario.of("topicIdleSharedSubscriber", run -> idleSubscriber(run, true), kind));
             all.add(Scenario.of("noLocal", Topics::noLocal, kind));
         }
         return all;
@@ -64,11 +65,12 @@ final class Topics {
     }
 
     /** Whether a persistent send completes while the subscriber is not calling receive. Where it is known not to, the wait is short. */
-    private static void idleSubscriber(Run run) throws Exception {
-        MessageConsumer idle = run.session().createConsumer(run.topic(0));
+    private static void idleSubscriber(Run run, boolean shared) throws Exception {
+        Session session = run.session();
+        MessageConsumer idle = shared ? session.createSharedConsumer(run.topic(0), run.name()) : session.createConsumer(run.topic(0));
         Feeder feeder = Feeder.start(run, run.topic(0), 1, run.url());
-        boolean stored = run.isDirect() || run.kind(0) == ROUTED;
-        run.observe("sent before receive", feeder.finishesWithin(stored ? Wait.TIMEOUT_MILLIS : 500));
+        boolean completes = !shared || run.isDirect() || run.kind(0) == ROUTED;
+        run.observe("sent before receive", feeder.finishesWithin(completes ? Wait.TIMEOUT_MILLIS : 500));
         run.inbox("received").receive(idle, 1);
         feeder.await();
     }

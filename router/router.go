@@ -159,6 +159,7 @@ func (r *Router) serve(ctx context.Context) {
 func (r *Router) shutdown() {
 	endVacancies(r.state.Shared.Table) // while their senders can hear it
 	r.server.Shutdown()
+	r.state.Shared.Close()
 	endVacancies(r.state.Shared.Table)
 	r.topics.Close()
 	r.memory.reserve(0)

@@ -87,6 +87,9 @@ func (rt *Router) Anonymous() forward.Anonymous {
 	return forward.Anonymous{Lookup: rt.enter, Stats: &rt.Table.Past, Pauses: pauses{rt}, Treatment: rt.treatmentOf}
 }
 
+// Close drops the messages that the router still keeps for departed clients. It is called when all connections have ended.
+func (rt *Router) Close() { rt.leftovers.Close() }
+
 // treatmentOf is forward.Anonymous.Treatment. A link route or an out auto-link counts as a section.
 func (rt *Router) treatmentOf(to string) forward.Treatment {
 	name := address.Parse(to, rt.Identity)

@@ -95,6 +95,20 @@ func TestAnonymousJMS_WaitEndsAfterTheClient(t *testing.T) {
 	})(t)
 }
 
+func TestAnonymousJMS_WaitEndsWithTheRouter(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{LinkRoutes: orders})
+		p := newJMSProducer(r)
+		p.Write(p.frame(false, "orders", "0"), p.frame(true, "orders", "1"))
+		shortly()
+		r.Stop()
+		r.Ended()
+		if n := droppedAt(r); n != 2 {
+			t.Errorf("%d messages count as lost, want 2", n)
+		}
+	})(t)
+}
+
 func TestAnonymousJMS_BrokerLost(t *testing.T) {
 	overRoutedPaths(t, func(t *testing.T, first, last *bubble.Router) {
 		b := newStoringBroker(last, false)

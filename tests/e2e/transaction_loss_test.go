@@ -211,6 +211,23 @@ func TestReplyAfterItsCommit(t *testing.T) {
 	}
 }
 
+func TestCommittedReplyEndsWithTheRouter(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		n := localNetwork(t, localOptions(shortTransactions))
+		service, requester := n.client().declare(), n.farClient()
+		a := Receiving("", 0, "")
+		a.Source.Dynamic = true
+		m := rawclient.To(requester.attach(a).reply.Source.Address)
+		n.crash(requester)
+		service.transfer(service.producer(""), inTxn(service.txn, noState), rawclient.Numbered(m, 8, 1), false)
+		service.commit()
+		n.crash(service)
+		n.near.Stop()
+		n.near.Ended()
+		n.wantDropped(t, [3]uint64{1, 0, 0})
+	})(t)
+}
+
 // One client after the other fills a transaction. Those that were not refused then commit, the largest first, while the others
 // still hold their memory.
 func TestTransactionsUnderMemoryLimit(t *testing.T) {

@@ -7,4 +7,6 @@
 //
 // An edge router does not know which addresses are full at its interior router. It adds up what the
 // user's links have left there without an outcome.
+//
+// The router also keeps some messages of departed clients to try them again. Those end when it stops (orphans.go).
 package leftover

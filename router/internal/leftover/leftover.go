@@ -11,8 +11,9 @@ import (
 
 // A Ledger has the users of a router who have left too much behind. The zero value is empty.
 type Ledger struct {
-	mu    lock.Mutex[Ledger]
-	users map[string]*user
+	mu      lock.Mutex[Ledger]
+	users   map[string]*user
+	orphans map[Orphan]*transport.Conn
 }
 
 type user struct {

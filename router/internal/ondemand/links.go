@@ -95,7 +95,9 @@ func (c *Links) Close(done func()) {
 		done()
 		return
 	}
-	c.closed, c.closedAt = done, clock.Now()
+	if c.closed, c.closedAt = done, clock.Now(); len(c.targets) > 0 {
+		c.User.Adopt(c, c.conn)
+	}
 	c.review()
 }
 
@@ -166,6 +168,7 @@ func (c *Links) review() {
 	if leaving && len(c.targets) == c.plain {
 		clear(c.targets)
 		c.plain = 0
+		c.User.Disown(c)
 		c.closed()
 	}
 	c.stopTimerIfIdle()

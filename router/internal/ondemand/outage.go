@@ -55,13 +55,16 @@ func (t *target) retryLater(why *amqp.Error) {
 // HandlePost implements transport.PostHandler: it makes the next attempt.
 func (t *target) HandlePost(*transport.Post) {
 	c := t.of
+	if c.targets[t.key] != t { // it has been abandoned
+		return
+	}
 	if t.outage.Expired() && c.conn.Opened() && t.discardResent() {
 		t.outage.Disconnect(c.conn)
 	}
 	if !c.conn.Opened() {
 		t.discardResent()
 		if time.Duration(c.conn.Now-c.closedAt) >= orphanTimeout {
-			t.empty(t.giveUp)
+			t.giveUp("no broker has connected within " + orphanTimeout.String() + " after their sender left")
 		}
 	}
 	if t.parking == nil {
@@ -96,12 +99,26 @@ func resent(d *links.Delivery) bool {
 }
 
 // giveUp drops the messages of a client that has gone. They are lost, since nobody hears their outcomes.
-func (t *target) giveUp(p *forward.Parking, _ []*forwarder) {
-	n := 0
-	for _, d := range p.Take() {
-		n += d.Len()
-		d.From().Drop(d, messaging.Released)
+func (t *target) giveUp(why string) {
+	t.empty(func(p *forward.Parking, _ []*forwarder) {
+		n := 0
+		for _, d := range p.Take() {
+			n += d.Len()
+			d.From().Drop(d, messaging.Released)
+		}
+		t.of.Table.Past.DroppedNoDestination.Add(uint64(n))
+		t.of.Lost(t.key.to, n, why)
+	})
+}
+
+// Abandon implements leftover.Orphan.
+func (c *Links) Abandon() {
+	for _, t := range c.targets {
+		if t.state == finding && t.outage.Begun() {
+			t.discardResent()
+			t.giveUp("the router has stopped before their broker connected")
+			t.end()
+		}
 	}
-	t.of.Table.Past.DroppedNoDestination.Add(uint64(n))
-	t.of.Lost(t.key.to, n, "no broker has connected within "+orphanTimeout.String()+" after their sender left")
+	c.review()
 }

@@ -182,10 +182,16 @@ func (h *holding) outlastClient() {
 	if h.phase == committing && !h.x.id.Local() {
 		h.conclude(clientGone)
 	}
-	if h.phase != lingering || h.plain.addresses.Leftovers().SetBacklog(h, float64(h.bytes)/leftoverBytes, h.conn) {
-		h.finish(clientGone)
+	user := h.plain.addresses.Leftovers()
+	if h.phase != lingering || user.SetBacklog(h, float64(h.bytes)/leftoverBytes, h.conn) {
+		h.Abandon()
+		return
 	}
+	user.Adopt(h, h.conn)
 }
+
+// Abandon implements leftover.Orphan.
+func (h *holding) Abandon() { h.finish(clientGone) }
 
 // Recount implements leftover.Backlog. The share of a holding stands until that ends.
 func (*holding) Recount() {}
@@ -269,7 +275,9 @@ func (h *holding) finish(reason string) {
 	h.timer.Stop()
 	h.charge(-h.bytes)
 	if delete(h.plain.sending, h); h.plain.closed {
-		h.plain.addresses.Leftovers().SetBacklog(h, 0, h.conn)
+		user := h.plain.addresses.Leftovers()
+		user.SetBacklog(h, 0, h.conn)
+		user.Disown(h)
 	}
 	if was == committing {
 		h.done(reason)

@@ -220,7 +220,9 @@ func (m *Mesh) finish() {
 			n.Leave()
 		}
 		if n := r.Inside().Shared.Table.Len(); n != 0 {
-			m.T.Errorf("router %s: %d addresses are left", r.ID, n)
+			var keys []string
+			r.Inside().Shared.Table.All(func(a *forward.Address) { keys = append(keys, a.Key) })
+			m.T.Errorf("router %s: %d addresses are left: %q", r.ID, n, keys)
 		}
 	}
 	if n := buffers.Outstanding(); n != m.base && !m.T.Failed() {

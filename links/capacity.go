@@ -131,7 +131,7 @@ func (r *Receiver) tuneCapacity(t *tuning, c *transport.Conn) {
 		t.done, t.doneAt, t.streak = t.done+n, c.Now, t.streak+n
 		rtt, limit := c.RTT(), int64(maxCapacity)
 		if !r.transit {
-			rtt, limit = t.cycle(c, base, prepaid)
+			rtt, limit = t.cycle(c, base, prepaid, r.budgets.LinkBytes)
 		}
 		if r.transit || 4*r.bytes.Load() < 3*r.most*r.size.bytes { // the receivers keep up
 			t.deliveries.Pass(c.Now, rtt, n*deliveryBytes,
@@ -142,8 +142,9 @@ func (r *Receiver) tuneCapacity(t *tuning, c *transport.Conn) {
 }
 
 // cycle returns how long a credit takes to come back, and how far the capacity may grow for that.
-func (t *tuning) cycle(c *transport.Conn, base, local int64) (rtt, limit int64) {
+func (t *tuning) cycle(c *transport.Conn, base, local, linkBytes int64) (rtt, limit int64) {
 	rtt = c.RTT() + t.minDelay
+	near := rtt < buffers.LongRTT
 	switch {
 	case rtt < longPath && t.streak < base:
 		return 0, base
@@ -151,6 +152,9 @@ func (t *tuning) cycle(c *transport.Conn, base, local int64) (rtt, limit int64) 
 		return max(rtt, batchTime), maxCapacity
 	case t.paused.at(c.Now) != 0:
 		rtt = c.RTT() + t.paused.delay
+	}
+	if t.fanOut && near && rtt < batchTime { // the copies make the batches large, and more messages would only wait
+		local = max(base, min(local, linkBytes/t.copyBytes))
 	}
 	return max(rtt, batchTime), local
 }

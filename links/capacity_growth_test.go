@@ -36,6 +36,16 @@ func TestCapacityGrowsOnlyWhileReceiversKeepUp(t *testing.T) {
 	}
 }
 
+func TestLocalCapacityCountsCopies(t *testing.T) {
+	const ms = int64(time.Millisecond)
+	for _, c := range []struct{ copies, delay, want int64 }{{1, ms, 2000}, {8, ms, 682}, {1000, ms, 250}, {8, 8 * ms, 2000}} {
+		state := tuning{fanOut: c.copies > 1, copyBytes: c.copies * copyBytes, minDelay: c.delay, streak: 250}
+		if _, got := state.cycle(new(transport.Conn), 250, 2000, 1<<20); got != c.want {
+			t.Errorf("%d copies at %v: the capacity grows to %d, want %d", c.copies, time.Duration(c.delay), got, c.want)
+		}
+	}
+}
+
 // The pool gets both windows back when the link ends, not only when they have been idle.
 func TestEndTuningRepaysThePool(t *testing.T) {
 	r, now := tunedReceiver(t, 0)

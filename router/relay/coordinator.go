@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -28,8 +29,9 @@ type coordinator struct {
 	head       frames.Transfer   // of a request that comes in several frames
 	partial    []byte            // what has come of it
 	phase      coordinatorPhase
-	postponed  []frame // requests that wait for a possible move
-	move       *move   // while it waits to take the link over from another coordinator
+	postponed  []frame  // requests that wait for a possible move
+	move       *move    // while it waits to take the link over from another coordinator
+	deadline   deadline // while it is abandoned
 
 	// Guarded by the lock of the far connection.
 	ordered  bool // the next hop is a router that offers capOrdered
@@ -165,7 +167,6 @@ func (c *coordinator) discharge(t *txn, rollback bool) {
 		if t.doomed() {
 			t.wakeSenders()
 		}
-		t.senders = nil
 		near.conn.Tell(near.other.conn, transport.Post{To: t})
 	})
 }
@@ -347,6 +348,7 @@ func (q *request) reply(answer messaging.DeliveryState) {
 
 func (c *coordinator) forget(t *txn) {
 	delete(c.open, t)
+	t.senders = nil
 	c.relay.request.Transactions.remove(t)
 	c.relay.near.conn.Holder().Charge(-txnBytes)
 }
@@ -363,13 +365,32 @@ func (c *coordinator) EndBatch() {
 			c.rollBack(t)
 		}
 	}
-	c.closeIfIdle()
+	if c.closeIfIdle(); c.phase == abandoned {
+		c.deadline.set(c.relay.near.conn, outcomeTimeout, c.stopWaiting)
+	}
+}
+
+// stopWaiting ends the links whose messages still hold a discharge up, so that a rollback is written before the far end gives up.
+// Otherwise the broker would keep the transaction, and the messages accepted in it, for as long as the shared connection lasts.
+func (c *coordinator) stopWaiting() {
+	reason := fmt.Sprintf("a message was incomplete or had no outcome %v after the end of the coordinator link", outcomeTimeout)
+	for t := range c.open {
+		if t.pending.Load() == 0 {
+			continue
+		}
+		t.fail(reason)
+		t.record.StopWaiting(reason)
+		for _, r := range t.senders {
+			r.in.tell(postOverdue)
+		}
+	}
 }
 
 // closeIfIdle lets the far end go when the client's link has gone and all requests are answered.
 func (c *coordinator) closeIfIdle() {
 	if c.phase == abandoned && c.unanswered == 0 {
 		c.phase = closed
+		c.deadline.stop()
 		c.relay.in.tell(postFinished)
 	}
 }
@@ -377,6 +398,7 @@ func (c *coordinator) closeIfIdle() {
 // lost gives the transactions up, because the far end has gone. The broker, or the router before it, rolls them back.
 func (c *coordinator) lost() {
 	c.phase = closed
+	c.deadline.stop()
 	for t := range c.open {
 		t.discharged = true
 		written := t.over.Swap(true)

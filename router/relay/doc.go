@@ -58,7 +58,7 @@
 //     place of the commit, and the client gets amqp:transaction:rollback.
 //   - Work in a transaction that is not open at the link's next hop does not go on.
 //   - When the near end of a coordinator goes, the far end stays until the open transactions are
-//     rolled back, or the next hop has not answered for 30 s.
+//     rolled back, or the next hop has not answered for 30 s. After 20 s, it ends the links of pending messages.
 //   - A commit names the number of outcomes that take the way of an auto-link. The router at the broker
 //     waits for them, and writes a rollback if they do not come.
 //

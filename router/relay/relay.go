@@ -173,6 +173,7 @@ const (
 	postCredit                 // to the Receiver: the receiver wants so many messages
 	postDrained                // to the Sender: the sender has no more
 	postFinished               // to the Sender of a coordinator: all requests are answered, and no more follow
+	postOverdue                // a transaction with messages on the link waits no longer
 	postLost                   // to the near end of a Feed: the far one is about to end without its broker
 	postNameInUse              // to the far end: the link that has its name stays
 )

@@ -66,6 +66,10 @@ func (s *Sender) HandlePost(p *transport.Post) {
 		if s.relay.coordinator.finished = true; s.state == finishing {
 			s.finish()
 		}
+	case postOverdue:
+		if s.state != ended {
+			s.giveUp(amqp.Errorf(amqp.CondTransactionRollback, "a transaction with messages on this link was still unfinished %v after the end of its coordinator link", outcomeTimeout))
+		}
 	case postEnded:
 		if s.state != joined {
 			s.follow()
@@ -102,6 +106,7 @@ const (
 // limitFinish begins that time anew, if a finishing link waits for such an answer.
 func (s *Sender) limitFinish() {
 	if s.state != finishing || !s.needed() {
+		s.deadline.stop()
 		return
 	}
 	timeout := outcomeTimeout
@@ -109,9 +114,14 @@ func (s *Sender) limitFinish() {
 		timeout = answerTimeout
 	}
 	s.deadline.set(s.conn, timeout, func() {
-		s.cause.Err = amqp.Errorf(amqp.CondDetachForced, "the broker gave no answer within %v", timeout)
-		s.ep.Detach(true, nil) // some brokers close the connection because of an error
+		s.giveUp(amqp.Errorf(amqp.CondDetachForced, "the broker gave no answer within %v", timeout))
 	})
+}
+
+// giveUp ends the far link. Only the near end hears why, since some brokers close the connection because of an error.
+func (s *Sender) giveUp(why *amqp.Error) {
+	s.cause.Err = why
+	s.ep.Detach(true, nil)
 }
 
 // needed reports whether a transaction still needs the link.
@@ -169,6 +179,9 @@ func (s *Sender) WriteTransfers(o *transport.Output, room int) (again bool) {
 	}
 	if s.state == finishing && s.finish() {
 		return false
+	}
+	if !s.deadline.running() { // the wait may have begun with these frames
+		s.limitFinish()
 	}
 	s.wait(f == nil || s.Session().RemoteWindow() == 0 || s.conn.Blocked.Load())
 	return f != nil

@@ -158,11 +158,18 @@ func (c *Links) reportEnded() {
 // discharge go on: the broker must not get any of it afterwards.
 func (f *forwarder) endOverdue(now int64) {
 	p, _ := f.link.ArrivingPosting().(*posting)
-	if p == nil || p.txn.Waited(now) < f.of.Timeout {
+	var reason string
+	switch {
+	case p == nil:
+		return
+	case p.txn.Overdue():
+		reason = fmt.Sprintf("a message for %.256q was still incomplete after the end of the coordinator link", p.to)
+	case p.txn.Waited(now) >= f.of.Timeout:
+		reason = fmt.Sprintf("a message for %.256q was still incomplete %v after the discharge; "+
+			"send all of it first, or raise transactionTimeoutSeconds of the listener", p.to, f.of.Timeout)
+	default:
 		return
 	}
-	reason := fmt.Sprintf("a message for %.256q was still incomplete %v after the discharge; "+
-		"send all of it first, or raise transactionTimeoutSeconds of the listener", p.to, f.of.Timeout)
 	p.txn.Fail(reason)
 	f.link.Endpoint().Detach(true, transaction.RolledBack(reason))
 }
@@ -215,6 +222,11 @@ func (t *target) join(p *part) {
 	if !slices.Contains(t.parts, p) {
 		t.parts = append(slices.DeleteFunc(t.parts, func(o *part) bool { return o.open == 0 }), p)
 	}
+}
+
+// overdue reports whether the target's link may keep a rollback waiting that cannot wait any longer.
+func (t *target) overdue() bool {
+	return (t.state == open || t.state == draining) && slices.ContainsFunc(t.parts, func(p *part) bool { return p.open > 0 && p.txn.Overdue() })
 }
 
 // recallVoid takes back the postings that keep a rollback waiting, because there is no link or no credit for them.

@@ -306,6 +306,8 @@ func (t *target) expire(now int64) {
 	switch {
 	case t.state == attaching && now-t.since >= int64(attachTimeout):
 		t.refuse(amqp.Errorf(amqp.CondDetachForced, "the broker did not answer the attach within %v", attachTimeout))
+	case t.overdue():
+		t.end()
 	case unusedFor < int64(IdleTime):
 	case t.state == plain, t.state == open && t.idle():
 		t.end()

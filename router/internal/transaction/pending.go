@@ -12,6 +12,8 @@ type pending struct {
 	count int
 	then  func() // nil while no discharge waits
 	since int64  // when it came, by clock.Now
+
+	overdue bool // see StopWaiting
 }
 
 // AddPending makes the discharge wait for a call of DonePending.
@@ -46,6 +48,17 @@ func (x *Transaction) Waited(now int64) time.Duration {
 	}
 	return time.Duration(now - x.pending.since)
 }
+
+// StopWaiting fails the transaction, and has the links ended on which its messages are still pending. X may be nil.
+func (x *Transaction) StopWaiting(reason string) {
+	if x.Pending() {
+		x.pending.overdue = true
+		x.Fail(reason)
+	}
+}
+
+// Overdue reports whether StopWaiting has been called.
+func (x *Transaction) Overdue() bool { return x.pending.overdue }
 
 // Withdraw tells that the transaction will be rolled back, so that what is pending need not be sent. X may be nil.
 func (x *Transaction) Withdraw() {

@@ -25,6 +25,7 @@ type coordinator struct {
 
 	// Guarded by the lock of the near connection.
 	open       map[*txn]struct{} // declared, and their discharge is not answered
+	declares   uint64            // successful ones; every router on the path counts the same
 	unanswered int               // requests
 	head       frames.Transfer   // of a request that comes in several frames
 	partial    []byte            // what has come of it
@@ -269,6 +270,8 @@ func (c *coordinator) declared(q *request, answer messaging.DeliveryState) {
 		return
 	}
 	t, ts := &txn{id: id, brokerID: id, coordinator: c}, c.relay.request.Transactions
+	c.declares++
+	t.ticket = transaction.Ticket{Token: c.tickets.token, Number: c.declares, ID: id}
 	t.pending.Store(1)
 	c.open[t] = struct{}{}
 	c.relay.near.conn.Holder().Charge(txnBytes)
@@ -280,7 +283,7 @@ func (c *coordinator) declared(q *request, answer messaging.DeliveryState) {
 	var refusal *amqp.Error
 	if ts.records != nil {
 		t.record, refusal = ts.records.Declared(id, c.relay.near.ep)
-		t.record.SetToken(c.tickets.token)
+		t.record.SetTicket(t.ticket)
 	}
 	if refusal != nil {
 		answer = messaging.Rejected(refusal)

@@ -78,7 +78,7 @@ func (m *move) finish(fresh *txn) {
 		fresh.id, fresh.record, old.record = old.id, old.record, nil
 		fresh.failure.Store(old.failure.Load())
 		fresh.record.Redeclared(fresh.brokerID)
-		fresh.record.SetToken(m.to.tickets.token)
+		fresh.record.SetTicket(fresh.ticket)
 		ts.add(fresh)
 	}
 	to.in.credit, to.in.window = from.in.credit, 0

@@ -25,9 +25,10 @@ const ticketTimeout = 10 * time.Second
 
 // tickets is what the far end of a coordinator knows of them. It is guarded by the lock of the far connection.
 type tickets struct {
-	token    string                    // empty if the broker's router takes none; written like Relay.reply
-	redeemed map[transaction.ID]uint64 // by open transaction; nil unless the next hop is the broker
-	awaited  *txn                      // whose commit waits for some
+	token    string                        // empty if the broker's router takes none; written like Relay.reply
+	declared uint64                        // transactions so far
+	redeemed map[transaction.Ticket]uint64 // by open transaction; nil unless the next hop is the broker
+	awaited  *txn                          // whose commit waits for some
 	deadline deadline
 }
 
@@ -36,19 +37,19 @@ type enlister map[string]*coordinator
 
 // Enlist implements transport.Enlister.
 func (e enlister) Enlist(ticket []byte, n int) (messaging.DeliveryState, bool) {
-	token, id := transaction.ParseTicket(ticket)
-	c := e[token]
+	parsed := transaction.ParseTicket(ticket)
+	c := e[parsed.Token]
 	if c == nil {
 		return messaging.DeliveryState{}, false
 	}
-	if _, open := c.tickets.redeemed[id]; !open {
+	if _, open := c.tickets.redeemed[parsed]; !open {
 		return messaging.DeliveryState{}, false
 	}
-	c.tickets.redeemed[id] += uint64(n)
+	c.tickets.redeemed[parsed] += uint64(n)
 	if s := &c.relay.out; c.tickets.awaited != nil {
 		s.Session().Ready(s.ep) // the disposition is written before any transfer
 	}
-	return transaction.State(id, messaging.Accepted), true
+	return transaction.State(parsed.ID, messaging.Accepted), true
 }
 
 // exchangeToken takes the token from the offered capabilities of the next hop, or makes one if that is the broker. It
@@ -62,7 +63,7 @@ func (c *coordinator) exchangeToken(offered []amqp.Symbol) []amqp.Symbol {
 			k.token = string(offered[i][len(capToken):])
 		}
 	case !r.dedicated: // a client's own connection has no auto-links
-		k.token, k.redeemed = rand.Text()[:transaction.TokenSize], make(map[transaction.ID]uint64)
+		k.token, k.redeemed = rand.Text()[:transaction.TokenSize], make(map[transaction.Ticket]uint64)
 		if r.far.conn.Enlister == nil {
 			r.far.conn.Enlister = enlister{}
 		}
@@ -80,13 +81,14 @@ func (k *tickets) open(answer messaging.DeliveryState) {
 		return
 	}
 	if id, _, err := transaction.ParseState(answer); err == nil {
-		k.redeemed[id] = 0
+		k.declared++
+		k.redeemed[transaction.Ticket{Token: k.token, Number: k.declared, ID: id}] = 0
 	}
 }
 
 // await reports whether the commit of t has to wait for tickets. Its deadline begins with the first such call.
 func (k *tickets) await(t *txn) bool {
-	if t.retired == 0 || k.redeemed == nil || k.redeemed[t.brokerID] >= t.retired || t.doomed() {
+	if t.retired == 0 || k.redeemed == nil || k.redeemed[t.ticket] >= t.retired || t.doomed() {
 		return false
 	}
 	if s := &t.coordinator.relay.out; k.awaited != t {
@@ -105,7 +107,7 @@ const attachLater = "use one broker per transaction, and attach its links after 
 func (k *tickets) close(t *txn) uint64 {
 	k.awaited = nil
 	k.deadline.stop()
-	delete(k.redeemed, t.brokerID)
+	delete(k.redeemed, t.ticket)
 	if t.retired > 0 && k.token == "" { // the transaction has moved
 		t.fail("a waypoint's message was accepted on a link that does not lead to the broker connection of the transaction; " + attachLater)
 	}

@@ -18,6 +18,7 @@ const txnBytes = 512
 type txn struct {
 	id, brokerID transaction.ID // the same unless it has moved; see move.go
 	coordinator  *coordinator
+	ticket       transaction.Ticket
 
 	// Guarded by the lock of the near connection.
 	record     *transaction.Transaction // nil unless the client is connected to this router

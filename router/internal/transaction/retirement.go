@@ -1,6 +1,7 @@
 package transaction
 
 import (
+	"encoding/binary"
 	"fmt"
 
 	"sluice/amqp"
@@ -9,16 +10,39 @@ import (
 )
 
 // A receiver that was attached before the coordinator gets a waypoint's messages through the shared auto-link. What it accepts
-// in a broker's transaction goes back that way, with a ticket: the token of the coordinator link at the broker, and the
-// txn-id. The discharge says how many such outcomes there are, and the router at the broker commits only if it has seen them all.
+// in a broker's transaction goes back that way, with a ticket: the token of the coordinator link at the broker, the number of the
+// transaction on that link, and the txn-id. The discharge says how many such outcomes there are, and the router at the broker commits
+// only if it has seen them all. A rollback does not wait for them, so the number keeps a late one out of a transaction that reuses the id.
 
 // TokenSize is the length of a token, which is that of rand.Text.
 const TokenSize = 26
 
-// SetToken says that the router at the broker takes tickets with this token. It does nothing on nil.
-func (x *Transaction) SetToken(token string) {
+// A Ticket names a transaction at the router of its broker.
+type Ticket struct {
+	Token  string // empty if that router takes no tickets
+	Number uint64 // how many transactions the broker has declared on the coordinator link, up to this one
+	ID     ID     // at the broker
+}
+
+const numberSize = 8
+
+// Append appends the encoding of k.
+func (k Ticket) Append(b []byte) []byte {
+	return append(binary.BigEndian.AppendUint64(append(b, k.Token...), k.Number), k.ID...)
+}
+
+// ParseTicket decodes a ticket. The result is empty if b is too short.
+func ParseTicket(b []byte) Ticket {
+	if len(b) < TokenSize+numberSize {
+		return Ticket{}
+	}
+	return Ticket{string(b[:TokenSize]), binary.BigEndian.Uint64(b[TokenSize:]), ID(b[TokenSize+numberSize:])}
+}
+
+// SetTicket sets the ticket for the transaction's outcomes. It does nothing on nil.
+func (x *Transaction) SetTicket(k Ticket) {
 	if x != nil {
-		x.token = token
+		x.ticket = k
 	}
 }
 
@@ -30,26 +54,18 @@ func (x *Transaction) Retired() uint64 {
 	return x.retired
 }
 
-// ParseTicket returns the parts of a ticket. Both are empty if it is too short.
-func ParseTicket(ticket []byte) (token string, id ID) {
-	if len(ticket) < TokenSize {
-		return "", ""
-	}
-	return string(ticket[:TokenSize]), ID(ticket[TokenSize:])
-}
-
 // retireAtBroker sends the outcome of a waypoint's messages to the broker, and reports whether it has. If the broker cannot
 // take it, the transaction fails with the refusal. Other outcomes than accepted are held until the commit: Artemis ignores
 // them in a transaction, and the messages would stay with the auto-link for as long as that lasts.
 func (x *Transaction) retireAtBroker(link links.Info, c links.HeldCopy, outcome messaging.DeliveryState, refusal *amqp.Error) bool {
 	switch {
-	case x.token == "":
+	case x.ticket.Token == "":
 		x.Fail(refusal.Description)
 	case outcome.Kind != messaging.StateAccepted || !x.Active():
 	case !c.ReachesSender():
 		x.Fail(fmt.Sprintf("a message of %s was accepted, but the broker has taken it back, or other receivers have it too", describe(link)))
 	default:
-		x.retired += uint64(c.Retire(State(x.id, outcome), []byte(x.token+string(x.BrokerID()))))
+		x.retired += uint64(c.Retire(State(x.id, outcome), x.ticket.Append(nil)))
 		return true
 	}
 	return false

@@ -30,8 +30,8 @@ type Transaction struct {
 	pending    pending
 	brokerID   ID // empty if it is id
 
-	token   string // for tickets (retirement.go); empty if the broker's router takes none
-	retired uint64 // outcomes that have left with one
+	ticket  Ticket // see retirement.go
+	retired uint64 // outcomes that have left with it
 
 	holding   *holding // its work on plain links, which is among work; nil for none
 	inDoubt   bool     // it has ended without the answer to its commit

@@ -37,8 +37,8 @@ func (r *Receiver) redeem(p transport.Disposition) *transport.Disposition {
 	dec := encoding.NewDecoder(value)
 	ticket, err := dec.Binary()
 	p.State = deliveryFailed
-	if to := r.Conn().Enlister; to != nil && err == nil && p.Settled {
-		if state, ok := to.Enlist(ticket, p.N); ok {
+	if to := r.Conn().Enlister; to != nil && err == nil && p.Settled && !r.gone {
+		if state, ok := to.Enlist(ticket, r.ep, p.N); ok {
 			p.State = state
 		}
 	}

@@ -35,7 +35,10 @@ func (c *Conn) discarded(s messaging.DeliveryState) {
 // An Enlister enters outcomes of incoming messages in transactions that the peer coordinates. It is called under the
 // lock of the connection.
 type Enlister interface {
-	// Enlist returns the state that the peer must now get for n messages. It returns false if the ticket, which is
-	// borrowed, names no open transaction.
-	Enlist(ticket []byte, n int) (messaging.DeliveryState, bool)
+	// Enlist returns the state that the peer must now get for n messages of a link. It returns false if the ticket,
+	// which is borrowed, names no open transaction.
+	Enlist(ticket []byte, link *Endpoint, n int) (messaging.DeliveryState, bool)
 }
+
+// EndedByPeer reports whether the peer has ended the link first, so that it may have discarded the last dispositions.
+func (e *Endpoint) EndedByPeer() bool { return e.endedByPeer }

@@ -143,6 +143,7 @@ func (e *Endpoint) revoke(err *amqp.Error) {
 
 // tell lets the link know why it ends.
 func (e *Endpoint) tell(why CloseCause) {
+	e.endedByPeer = why.Remote
 	if e.state == attached {
 		if l, ok := e.link.(Detached); ok {
 			l.Detached(why)

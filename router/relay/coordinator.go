@@ -234,7 +234,11 @@ func (q *request) answered(d *delivery, p *transport.Disposition) bool {
 	if !p.Settled {
 		s.Session().Dispose(amqp.RoleSender, d.out, 1, true, messaging.DeliveryState{})
 	}
-	q.coordinator.tickets.open(p.State)
+	if q.txn == nil {
+		q.coordinator.tickets.open(p.State)
+	} else {
+		q.txn.checkAutoLinks()
+	}
 	s.Counters.Outcome(1, p.State.Kind)
 	s.settled(d)
 	s.limitFinish()

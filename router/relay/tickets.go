@@ -25,27 +25,37 @@ const ticketTimeout = 10 * time.Second
 
 // tickets is what the far end of a coordinator knows of them. It is guarded by the lock of the far connection.
 type tickets struct {
-	token    string                        // empty if the broker's router takes none; written like Relay.reply
-	declared uint64                        // transactions so far
-	redeemed map[transaction.Ticket]uint64 // by open transaction; nil unless the next hop is the broker
-	awaited  *txn                          // whose commit waits for some
+	token    string                          // empty if the broker's router takes none; written like Relay.reply
+	declared uint64                          // transactions so far
+	redeemed map[transaction.Ticket]redeemed // by open transaction; nil unless the next hop is the broker
+	awaited  *txn                            // whose commit waits for some
 	deadline deadline
+}
+
+// redeemed is the outcomes that have joined one transaction.
+type redeemed struct {
+	count uint64
+	links []*transport.Endpoint // the auto-links of their messages
 }
 
 // enlister has the coordinators of one broker connection, by token. It implements transport.Enlister.
 type enlister map[string]*coordinator
 
 // Enlist implements transport.Enlister.
-func (e enlister) Enlist(ticket []byte, n int) (messaging.DeliveryState, bool) {
+func (e enlister) Enlist(ticket []byte, link *transport.Endpoint, n int) (messaging.DeliveryState, bool) {
 	parsed := transaction.ParseTicket(ticket)
 	c := e[parsed.Token]
 	if c == nil {
 		return messaging.DeliveryState{}, false
 	}
-	if _, open := c.tickets.redeemed[parsed]; !open {
+	joined, open := c.tickets.redeemed[parsed]
+	if !open {
 		return messaging.DeliveryState{}, false
 	}
-	c.tickets.redeemed[parsed] += uint64(n)
+	if joined.count += uint64(n); !slices.Contains(joined.links, link) {
+		joined.links = append(joined.links, link)
+	}
+	c.tickets.redeemed[parsed] = joined
 	if s := &c.relay.out; c.tickets.awaited != nil {
 		s.Session().Ready(s.ep) // the disposition is written before any transfer
 	}
@@ -63,7 +73,7 @@ func (c *coordinator) exchangeToken(offered []amqp.Symbol) []amqp.Symbol {
 			k.token = string(offered[i][len(capToken):])
 		}
 	case !r.dedicated: // a client's own connection has no auto-links
-		k.token, k.redeemed = rand.Text()[:transaction.TokenSize], make(map[transaction.Ticket]uint64)
+		k.token, k.redeemed = rand.Text()[:transaction.TokenSize], make(map[transaction.Ticket]redeemed)
 		if r.far.conn.Enlister == nil {
 			r.far.conn.Enlister = enlister{}
 		}
@@ -82,13 +92,13 @@ func (k *tickets) open(answer messaging.DeliveryState) {
 	}
 	if id, _, err := transaction.ParseState(answer); err == nil {
 		k.declared++
-		k.redeemed[transaction.Ticket{Token: k.token, Number: k.declared, ID: id}] = 0
+		k.redeemed[transaction.Ticket{Token: k.token, Number: k.declared, ID: id}] = redeemed{}
 	}
 }
 
 // await reports whether the commit of t has to wait for tickets. Its deadline begins with the first such call.
 func (k *tickets) await(t *txn) bool {
-	if t.retired == 0 || k.redeemed == nil || k.redeemed[t.ticket] >= t.retired || t.doomed() {
+	if t.retired == 0 || k.redeemed == nil || k.redeemed[t.ticket].count >= t.retired || t.doomed() {
 		return false
 	}
 	if s := &t.coordinator.relay.out; k.awaited != t {
@@ -107,7 +117,9 @@ const attachLater = "use one broker per transaction, and attach its links after 
 func (k *tickets) close(t *txn) uint64 {
 	k.awaited = nil
 	k.deadline.stop()
+	t.autoLinks = k.redeemed[t.ticket].links
 	delete(k.redeemed, t.ticket)
+	t.checkAutoLinks()
 	if t.retired > 0 && k.token == "" { // the transaction has moved
 		t.fail("a waypoint's message was accepted on a link that does not lead to the broker connection of the transaction; " + attachLater)
 	}
@@ -115,6 +127,14 @@ func (k *tickets) close(t *txn) uint64 {
 		return 0
 	}
 	return t.retired
+}
+
+// checkAutoLinks fails t if the broker may have taken a message back before it read the outcome. The client cannot know,
+// since its own link stays.
+func (t *txn) checkAutoLinks() {
+	if slices.ContainsFunc(t.autoLinks, (*transport.Endpoint).EndedByPeer) {
+		t.fail("the broker has detached the auto-link of an accepted message, and may deliver that again")
+	}
 }
 
 // withdraw ends the token, because the far end has gone.

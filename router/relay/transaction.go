@@ -27,6 +27,9 @@ type txn struct {
 	senders    []*Relay                 // on which it has sent messages
 	retired    uint64                   // outcomes with tickets; constant once the discharge is released
 
+	// Guarded by the lock of the far connection.
+	autoLinks []*transport.Endpoint // on which the broker got those outcomes; set when the discharge is written
+
 	// pending counts the messages that the discharge has to wait for, and one more until the near end releases it.
 	pending  atomic.Int64
 	failure  atomic.Pointer[string] // the first reason why it must not commit

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sluice/amqp"
@@ -256,5 +257,44 @@ func TestCoordinatorStaysWithEarlyLink(t *testing.T) {
 		}
 		n.broker.has("orders.out", "inside", "inside")
 		second.has("other.out", "outside", "outside")
+	})
+}
+
+// The broker has taken the message back before it reads the outcome. The client does not see that detach, so the commit has to tell.
+func TestEarlyWaypointReceiver_OutcomeCrossesDetach(t *testing.T) {
+	for name, condition := range map[string]amqp.Condition{"before the commit": amqp.CondTransactionRollback, "with the commit": amqp.CondInternalError} {
+		t.Run(name, func(t *testing.T) {
+			onEachTxnPath(t, bubble.Options{}, func(t *testing.T, n *txnNetwork) {
+				n.broker.store("stage-queue", "a")
+				c := n.client()
+				in, autoLink := c.early(c.receiver, "stage"), n.broker.latest("stage-queue")
+				c.declare().take(in)
+				var commit uint32
+				if name == "with the commit" {
+					commit = c.ask(dischargeBody(c.txn, false))
+				}
+				synctest.Wait()
+				n.broker.detach(autoLink, notFound)
+				if n.settle(); name == "before the commit" {
+					commit = c.ask(dischargeBody(c.txn, false))
+				}
+				wantTxnError(t, c.rejection(commit), condition, "auto-link")
+				n.broker.keeps("stage-queue", "a")
+			})
+		})
+	}
+}
+
+// The commit waits for an outcome that the client has not asked for.
+func TestEarlyWaypointSender_Settled(t *testing.T) {
+	onEachTxnPath(t, bubble.Options{}, func(t *testing.T, n *txnNetwork) {
+		c := n.client()
+		out := c.early(c.sender, "stage")
+		f := Settled(out.handle, c.declare().next)
+		f.State = inTxn(c.txn, messaging.DeliveryState{})
+		c.next++
+		c.Write(With(f, newPosted(t, "", "settled", 0, 0)))
+		c.commit()
+		n.broker.has("stage-queue", "settled")
 	})
 }

@@ -40,7 +40,7 @@ func (r *run) worker(at site, address string, prefetch int, jobTime time.Duratio
 	for _, option := range options {
 		option(a.Source)
 	}
-	w := &worker{link: r.attach(site{router: at.router, window: at.window, socketBytes: at.socketBytes}, a), prefetch: prefetch, jobTime: jobTime}
+	w := &worker{link: r.attach(site{router: at.router, window: at.window, socketBytes: at.socketBytes, jms: at.jms}, a), prefetch: prefetch, jobTime: jobTime}
 	w.onChange = w.step
 	w.onDelivery = func(d delivery) {
 		if d.receivers = append(d.receivers, w); d.settled {

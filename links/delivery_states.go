@@ -189,7 +189,9 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 		}
 		return false
 	}
-	d.session.Dispose(amqp.RoleReceiver, p.ID, p.N, p.Settled, p.State)
+	if !r.withholds(p) {
+		d.session.Dispose(amqp.RoleReceiver, p.ID, p.N, p.Settled, p.State)
+	}
 	if p.Settled {
 		d.settle(outcomeSettled, p.ID, p.N)
 	} else {

@@ -59,6 +59,8 @@ type metered struct {
 	probing  bool
 	drained  bool // see Offer
 	bursts   bool // flows include burstCredit
+
+	withheld []withheldOutcome // until a drain has been answered
 }
 
 // SetMeter has m decide the link's credit. It is called from Forwarder.Join.
@@ -106,6 +108,7 @@ func (m *metered) received(f *frames.Flow) {
 // grantMetered brings the credit to what the Meter says, within the link's byte budget.
 func (r *Receiver) grantMetered() {
 	m := r.metered
+	r.writeWithheld()
 	r.wants.Store(true) // before the counters are read
 	paused := r.stop != mayGoOn || r.paused() || r.bytes.Load() >= r.linkBytes()
 	arriving := Messages(r.batch)
@@ -142,7 +145,7 @@ func (r *Receiver) grantMetered() {
 		if r.revocable() {
 			r.post(r.Conn(), postCredit) // no answer will come, after which the link would grant
 		}
-	case r.draining && left > 0: // until the peer has answered
+	case r.drainPending(): // until the peer has answered
 	case w.Drain && max(window, left) > 0 && !paused && !m.drained:
 		r.raise(max(window-left, 0))
 		r.setDraining(true)

@@ -7,6 +7,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 	"sluice/buffers"
+	"sluice/links"
 	"sluice/router/control/config"
 	"sluice/router/qd"
 )
@@ -31,7 +32,7 @@ const (
 // which queue is meant.
 func needsProbe(c *transport.Conn, cfg *config.AutoLink) bool {
 	subscribes := durabilities[cfg.Durability] != 0
-	return cfg.Capabilities == "" && !subscribes && !strings.Contains(cfg.At(), "::") && strings.Contains(strings.ToLower(c.Product()), "artemis")
+	return cfg.Capabilities == "" && !subscribes && !strings.Contains(cfg.At(), "::") && links.IsArtemis(c)
 }
 
 // A probe is a link that ends as soon as it is answered. It implements transport.Initiated.

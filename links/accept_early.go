@@ -4,7 +4,8 @@ import "sluice/amqp/messaging"
 
 // A JMS subscriber settles a message only when its application takes it, and a persistent publisher waits for the
 // outcome. So the sender hears accepted as soon as the message has been sent, as on a link that sends settled. The
-// transfer stays unsettled, so that the subscription can count what the subscriber leaves behind.
+// transfer stays unsettled, so that the subscription can count what the subscriber leaves behind. The same goes for
+// the consumer of a temporary destination.
 
 // maxAcceptedEarly bounds the messages that a subscriber has not settled, whatever credit it gives. The senders of
 // further ones wait for its outcome, and their own limits apply.
@@ -12,6 +13,9 @@ const maxAcceptedEarly = 1 << 13
 
 // AcceptWhenSent has senders not wait for the receiver's outcomes. It is called before the link is attached.
 func (s *Sender) AcceptWhenSent() { s.acceptsSent = true }
+
+// acceptedForQueue reports whether the sender has heard accepted, and no subscription counts the message if it is lost.
+func (c *Copy) acceptedForQueue() bool { return c.accepted && c.to.queueConsumer }
 
 // acceptEarly is for a single message that has been sent unsettled.
 func (c *Copy) acceptEarly() {

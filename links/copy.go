@@ -148,7 +148,7 @@ func (c *Copy) end(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryS
 		}
 		if outcome != nil && c.awaitsOutcome() {
 			c.resolve(by, outcome)
-		} else if outcome != nil && outcome.Kind != messaging.StateAccepted && c.d.presettled == presettledHere && !c.d.own {
+		} else if outcome != nil && outcome.Kind != messaging.StateAccepted && (c.d.presettled == presettledHere && !c.d.own || c.acceptedForQueue()) {
 			c.countLoss(e, outcome)
 		}
 	}

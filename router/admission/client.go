@@ -264,7 +264,7 @@ func (c *Client) attachReceiver(r *Request) (transport.Link, *frames.Attach, *am
 		Address: source.Address, Key: key, Dynamic: source.Dynamic || own, Capabilities: a.Source.Capabilities, Class: c.class, Past: &c.past.Out,
 		Waypoint: slices.ContainsFunc(a.Source.Capabilities, isWaypoint), Hint: r.hint(want.Mistake),
 	}, want)
-	if isPlainSubscriber(r, addr) {
+	if isPlainSubscriber(r, addr) || (own || source.Dynamic) && isTemporaryConsumer(r) {
 		out.AcceptWhenSent()
 	}
 	return out, reply, nil

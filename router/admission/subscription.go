@@ -110,6 +110,13 @@ func isPlainSubscriber(r *Request, at *forward.Address) bool {
 	return ofTopic && isJMSSubscriber(r.Source) && r.Source.Durable == 0 && tether.IsJMS(r.Endpoint.Conn())
 }
 
+// isTemporaryConsumer reports whether a link is that of a JMS client to a temporary destination, which ends with the
+// client's connection. If a service waited for its outcome of a reply, both would block in their sends.
+func isTemporaryConsumer(r *Request) bool {
+	temporary := func(c amqp.Symbol) bool { return c == "temporary-queue" || c == "temporary-topic" }
+	return slices.ContainsFunc(r.Source.Capabilities, temporary) && tether.IsJMS(r.Endpoint.Conn())
+}
+
 // allowsImplicitTopic reports whether JMS subscribers of an address get subscriptions. They need none if other routers
 // have made it multicast.
 func (rt *Router) allowsImplicitTopic(name address.Address) bool {

@@ -180,3 +180,53 @@ func TestAutoLink_AsksArtemisForAQueue(t *testing.T) {
 		})
 	}
 }
+
+// Artemis would assign the message to the drained link, where no other consumer gets it.
+func TestAutoLink_ReturnsNothingToArtemisDuringADrain(t *testing.T) {
+	for product, waits := range map[string]bool{"apache-activemq-artemis": true, "other": false} {
+		t.Run(product, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				link := config.AutoLink{Address: "q", ContainerID: "broker", In: true, Capabilities: "queue"}
+				r := bubble.New(t, bubble.Options{AutoLinks: []config.AutoLink{link}})
+				p := r.Accept(config.Connector{Role: config.RoleRouteContainer})
+				login(p)
+				p.Write(openAs(t, "broker", product))
+				channel := answer(p)[0].Channel
+				in := r.Receiver("in", "q", 10)
+				p.Until("the receiver's credit", "flow link-credit=10")
+				m := With(Transfer(0, 0), Text("m"))
+				m.Channel = channel
+				p.Write(m)
+				in.Message("from the broker")
+				in.Drop()
+				synctest.Wait()
+				if early := p.All("disposition"); (len(early) == 0) != waits {
+					t.Fatalf("before the answer to the drain:\n%s", p.Trace())
+				}
+				if p.Write(On(channel, Drain(Flow(0, 10, 0)))); waits {
+					p.Until("after the answer", "disposition first=0 settled")
+				}
+			})
+		})
+	}
+}
+
+func TestTemporaryQueue_AcceptsForAJMSConsumer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{})
+		in, a := jmsClient(r, "requester"), Receiving("replies", 0, "")
+		a.Source.Dynamic, a.Source.Capabilities = true, []amqp.Symbol{"temporary-queue"}
+		in.Write(a, Flow(0, 0, 10))
+		var reply frames.Attach
+		in.Until("", "attach").Decode(&reply)
+		out := r.Sender("out", reply.Source.Address)
+		out.Write(With(Transfer(0, 0), Text("m")))
+		out.Until("the requester may be blocked in its own send", "disposition first=0 settled state=accepted")
+		in.Drop()
+		out.Drop()
+		synctest.Wait()
+		if n := droppedAt(r); n != 1 {
+			t.Errorf("%d messages count as lost, want 1", n)
+		}
+	})
+}

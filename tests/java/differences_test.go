@@ -26,7 +26,7 @@ var differences = []difference{
 	{"A client ID that is in use", "sameClientId-routed/.*", report{"second client": "threw JMSException"}},
 	{"`noLocal` on a link route", "noLocal-routed/(router|mesh)", report{"subscribe": "threw JMSException", "received": "nothing"}},
 	{"A plain address without a consumer", "withoutConsumer-plain/.*", report{"send": "threw JMSRuntimeException"}},
-	{"An idle durable or shared subscriber of a plain topic", "topicIdleSharedSubscriber-plain/.*", report{"sent before receive": "false"}},
+	{"An idle subscriber of a plain topic", "topicIdleSharedSubscriber-plain/.*", report{"sent before receive": "false"}},
 }
 
 func (d difference) appliesTo(scenario, path string) bool {

@@ -8,6 +8,7 @@ import static sluice.runner.Kind.WAYPOINT;
 import jakarta.jms.ConnectionFactory;
 import jakarta.jms.Message;
 import jakarta.jms.MessageConsumer;
+import jakarta.jms.Queue;
 import jakarta.jms.Session;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,7 +39,40 @@ final class Consumers {
             all.add(Scenario.of("zeroPrefetch", Consumers::zeroPrefetch, kind));
             all.add(Scenario.of("closeUnacknowledged", Consumers::closeUnacknowledged, kind));
         }
+        for (Kind kind : List.of(ROUTED, PLAIN)) {
+            all.add(Scenario.of("requestReply", Consumers::requestReply, kind));
+        }
+        all.add(Scenario.of("pollTemporary", Consumers::pollTemporary, PLAIN));
         return all;
+    }
+
+    /** The service sends its persistent reply before it acknowledges the request, for which the requester's send waits. */
+    private static void requestReply(Run run) throws Exception {
+        Session service = run.farSession();
+        service.createConsumer(run.queue(0)).setMessageListener(request -> run.attempt("reply",
+                () -> service.createProducer(request.getJMSReplyTo()).send(Messages.create(service, Messages.id(request)))));
+        var template = new JmsTemplate(run.factory(run.url()));
+        template.setReceiveTimeout(Wait.TIMEOUT_MILLIS);
+        Inbox inbox = run.inbox("replies");
+        for (int i = 0; i < 3; i++) {
+            int id = i;
+            inbox.onMessage(Objects.requireNonNull(template.sendAndReceive(run.queue(0), s -> Messages.create(s, id)), "no reply"));
+        }
+        service.close(); // which waits for the listener
+    }
+
+    /** Messages that were accepted when they were prefetched stay for the next consumer. */
+    private static void pollTemporary(Run run) throws Exception {
+        Session session = run.session();
+        Queue queue = session.createTemporaryQueue();
+        MessageConsumer consumer = session.createConsumer(queue);
+        Messages.send(run.farSession(), queue, 5);
+        Inbox inbox = run.inbox("received");
+        for (int i = 0; i < 5; i++) {
+            inbox.onMessage(Messages.next(consumer));
+            consumer.close();
+            consumer = session.createConsumer(queue);
+        }
     }
 
     /** JmsTemplate.receive opens a consumer for each call, which prefetches 1,000 messages and hands out one. The broker allows ten attempts. */

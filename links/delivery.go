@@ -36,10 +36,11 @@ type Delivery struct {
 
 	// failures counts earlier attempts that failed, for the header's delivery-count. It
 	// belongs to whoever alone has the delivery then.
-	failures uint32
-	returned bool      // a router could not deliver the message, or a worker has refused it; likewise
-	moves    uint8     // see Readdress; likewise
-	attempts *attempts // nil until a worker has refused the message or left with it; likewise
+	failures    uint32
+	returned    bool      // a router could not deliver the message, or a worker has refused it; likewise
+	moves       uint8     // see Readdress; likewise
+	returnsLeft uint8     // see AwaitBroker; likewise
+	attempts    *attempts // nil until a worker has refused the message or left with it; likewise
 	// address is where the delivery was forwarded to. It is set under the lock of
 	// the sender's connection. While nobody has been chosen for any of it, it may change (MoveTo).
 	address Address
@@ -158,7 +159,7 @@ func (d *Delivery) reset() {
 	d.Provenance = Provenance{}
 	d.whole, d.presettled, d.onCredit, d.refusal, d.returned = false, 0, false, nil, false
 	d.failures, d.moves, d.reached, d.branched = 0, 0, nil, false
-	d.stay, d.part, d.attempts = stay{}, nil, nil
+	d.stay, d.part, d.attempts, d.returnsLeft = stay{}, nil, nil, 0
 	if d.offLink.Load() {
 		d.offLink.Store(false)
 	}

@@ -159,6 +159,9 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 		d.session.Dispose(amqp.RoleReceiver, p.ID, p.N, false, p.State)
 		return false
 	}
+	if d.withholds(p) {
+		return false
+	}
 	r := d.from
 	unwanted := isUnmatched(&p.State) && !r.peer.Filters
 	if unwanted {

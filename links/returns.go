@@ -115,9 +115,10 @@ func (c *Copy) keepWritten() {
 
 // comesBack tells whether the address sends a kept message elsewhere after this outcome. A plain
 // next hop does not say whether a receiver has had the message, so its outcomes are for the sender.
-// Only if the sender has settled, the message comes back from there too: it would be lost otherwise.
+// Only if the sender has settled or awaits a broker, the message comes back from there too: it would be lost otherwise.
 func (c *Copy) comesBack(outcome messaging.DeliveryState) bool {
-	if !c.returns() && (c.state != copySent || c.outlet.hop == nil || !c.d.Settled()) {
+	unheard := c.outlet.hop != nil && c.d.Settled() || c.to.peer.Router && c.d.AwaitsBroker()
+	if !c.returns() && (c.state != copySent || !unheard) {
 		return false
 	}
 	return outcome.Kind == messaging.StateReleased || c.keep >= KeepForLoss && says(&outcome, keyReturned)
@@ -138,6 +139,9 @@ func (c *Copy) comeBack(outcome messaging.DeliveryState) {
 	for _, d := range c.takeBack(failed) {
 		d.addHistory(past)
 		d.HopReturned = d.HopReturned || hop
+		if hop && d.AwaitsBroker() {
+			d.returnsLeft--
+		}
 		d.address.TakeBack(d, by)
 	}
 }

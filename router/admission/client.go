@@ -15,6 +15,7 @@ import (
 	"sluice/router/containers"
 	"sluice/router/forward"
 	"sluice/router/internal/ondemand"
+	"sluice/router/internal/tether"
 	"sluice/router/internal/transaction"
 	"sluice/router/qd"
 	"sluice/router/relay"
@@ -35,6 +36,7 @@ type Client struct {
 	onDemand     *ondemand.Links // nil before the first link that is anonymous or for a waypoint
 	confirmer    confirmer
 	transactions *transactions // nil unless it may have some
+	jms          bool          // see tether.IsJMS
 	commits      bool          // it stands for the client while a commit forwards messages, none of which is for a broker
 }
 
@@ -90,6 +92,7 @@ func (c *Client) Attach(r *Request) {
 		r.Answer(nil, nil, refusal)
 		return
 	}
+	c.jms = tether.IsJMS(r.Endpoint.Conn())
 	links := r.Endpoint.Alike
 	if n := r.conn.Node; n != nil {
 		if n.Attach(r) {
@@ -210,7 +213,8 @@ func (c *Client) attachSender(a *frames.Attach, of *Connection) (transport.Link,
 		target.Capabilities = common(t.Capabilities, capTopic)
 	}
 	var to links.Forwarder = addr
-	if c.transactions != nil && c.router.Routes.IsWaypoint(target.Address, t.Capabilities) {
+	awaitsBroker := c.jms && c.router.Routes.IsQueue(target.Address, t.Capabilities)
+	if awaitsBroker || c.transactions != nil && c.router.Routes.IsWaypoint(target.Address, t.Capabilities) {
 		to = c.routing(addr, target.Address, of)
 	}
 	return links.NewReceiver(a, c.budgets, c.peer, &guard{to, of, managed(target.Address)}, links.Info{

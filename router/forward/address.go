@@ -299,6 +299,8 @@ func (a *Address) keep(s *Destination, d *links.Delivery) links.Keep {
 		return links.KeepForReturn
 	case s.side != nil && !s.far() && s.Link().Reports() && a.retained.Load() < maxKeptBytes && s.Load() < maxKeptMessages:
 		return links.KeepForReturn
+	case d.AwaitsBroker() && d.Complete() && (s.far() || s.side != nil) && a.retained.Load() < maxKeptBytes:
+		return links.KeepForReturn
 	}
 	return links.KeepNot
 }

@@ -55,6 +55,7 @@
 //	drain.go        when a drain ends
 //	discovery.go    senders at an edge router wait until it knows of receivers elsewhere
 //	republish.go    messages for its shared subscriptions that an edge router could not send up
+//	interest.go     anonymous links that count as senders of an address
 //	paused.go       messages of anonymous links that wait for a change of their address
 //	upward.go       the address by which one anonymous link sends up from an edge router, and
 //	                what its user answers for when it leaves (upward_remainder.go)

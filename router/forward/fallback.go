@@ -166,6 +166,7 @@ func (a *Address) lose(d *links.Delivery, by *transport.Conn) {
 	case a.republish(newEntry(d), by):
 	case d.Audience == nobody, a.isTopic() && a.strands(d), a.unwanted(d):
 		a.dropUnmatched(d, by)
+	case d.HandBack(by):
 	default:
 		a.countDropped(d, d.Left(), causeNoReceiver)
 		a.Stats.undelivered(d, d.Left(), &a.Stats.DroppedNoDestination)

@@ -15,7 +15,7 @@ type senders struct {
 	public int32                    // of them, those that are not private
 	gate   atomic.Uint32            // a links.Gate; changed under the lock of the address
 
-	waiters map[waiter]struct{} // feed this address through a resolver; nil unless it is full
+	waiters map[waiter]struct{} // feed this address through a resolver; nil unless it is full, or an Interest waits
 	// suspended counts the links that may feed another address which is full. They get credit only after
 	// a look at those addresses.
 	suspended atomic.Int32

@@ -28,7 +28,7 @@ type autoLinked struct {
 	withdrawn map[string]struct{} // among heard
 }
 
-// AutoLinked reports whether an address without a section has an out auto-link at any router. It takes no lock.
+// AutoLinked reports whether an out auto-link at any router makes a queue of an address. It takes no lock.
 func (t *Table) AutoLinked(text string) bool {
 	_, own := t.autoLinked.own.Load(text)
 	_, heard := t.autoLinked.heard.Load(text)

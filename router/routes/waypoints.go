@@ -11,6 +11,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
+	"sluice/router/internal/reserved"
 	"sluice/router/qd"
 	"sluice/router/relay"
 )
@@ -75,6 +76,19 @@ func (t *Table) IsWaypoint(text string, capabilities []amqp.Symbol) bool {
 	}
 	rule := t.Treatment(name)
 	return rule.Ingress != rule.Egress
+}
+
+// IsQueue is IsWaypoint, and also true for an address that is AutoLinked.
+func (t *Table) IsQueue(text string, capabilities []amqp.Symbol) bool {
+	if t == nil || t.Treatment == nil || slices.ContainsFunc(capabilities, standsIn) {
+		return false
+	}
+	name := address.Parse(text, t.Self)
+	if name.Class != address.Mobile || address.Ambiguous(text) || !reserved.Routable(name) {
+		return false
+	}
+	rule := t.Treatment(name)
+	return rule.Distribution != forward.Unavailable && (rule.Ingress != rule.Egress || t.AutoLinked(name.Text))
 }
 
 func standsIn(c amqp.Symbol) bool { return c == qd.CapFallback || prefixed(string(qd.CapWaypoint))(c) }

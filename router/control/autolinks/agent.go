@@ -51,7 +51,7 @@ type Agent struct {
 	links      map[Pair]*carrier
 	lastErrors map[uint64]string // by entity, since a link of it was attached
 
-	unconfigured unconfigured
+	outbound outbound
 }
 
 // NewAgent returns an agent without auto-links.

@@ -31,7 +31,7 @@ func (a *Agent) added(e *store.Entity[config.AutoLink]) {
 	defer a.mu.Unlock()
 	a.entities[e.ID] = e.Value
 	a.index(e.ID, &e.Value, true)
-	a.unconfigured.count(&e.Value, a.identity, 1)
+	a.outbound.count(&e.Value, a.identity, 1)
 	a.engine.Step(time.Now(), Added{e.ID, containers.Selector{ID: e.Value.ContainerID, Name: e.Value.Connection}})
 	a.poke()
 }
@@ -41,7 +41,7 @@ func (a *Agent) removed(e *store.Entity[config.AutoLink]) {
 	defer a.mu.Unlock()
 	delete(a.entities, e.ID)
 	a.index(e.ID, &e.Value, false)
-	a.unconfigured.count(&e.Value, a.identity, -1)
+	a.outbound.count(&e.Value, a.identity, -1)
 	a.engine.Step(time.Now(), Removed{e.ID})
 	delete(a.lastErrors, e.ID)
 	a.poke()

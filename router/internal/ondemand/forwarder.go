@@ -2,18 +2,21 @@ package ondemand
 
 import (
 	"sluice/links"
+	"sluice/router/internal/tether"
 )
 
-// A forwarder sorts the messages of one anonymous link, or of a link to a waypoint. It implements links.Forwarder.
+// A forwarder sorts the messages of one anonymous link, or of a link to a waypoint or auto-link. It implements links.Forwarder.
 type forwarder struct {
 	links.Forwarder // takes those for which there is no route
 	of              *Links
 	link            *links.Receiver
 	waypoint        string // the link's address, if it has one; then only postings are routed
 
+	jms     bool // its messages wait for the broker of a waypoint or auto-link
 	routed  bool // a message has gone to a target
 	waiting int  // targets at which it has parked messages
 	left    bool
+	done    bool // the plain forwarder has heard of that
 }
 
 // Before returns the forwarder for a link that passes to plain what is not routed. Waypoint is empty for an anonymous link.
@@ -25,17 +28,18 @@ func (c *Links) Before(plain links.Forwarder, waypoint string) links.Forwarder {
 func (f *forwarder) Join(r *links.Receiver) {
 	f.link, f.of.conn = r, r.Conn()
 	f.of.senders[f] = struct{}{}
+	if f.jms = tether.IsJMS(r.Conn()); f.jms {
+		r.Watch(&links.Watch{Returned: f.returned, Withholds: f.withholds})
+	}
 	f.Forwarder.Join(r)
 }
 
 // Forward implements links.Forwarder.
-func (f *forwarder) Forward(r *links.Receiver, batch []*links.Delivery) {
+func (f *forwarder) Forward(_ *links.Receiver, batch []*links.Delivery) {
 	if f.of.unsorted > 0 || f.waypoint == "" && (f.of.finding > 0 || f.of.Routes.AnyInbound()) {
 		batch = f.route(batch)
 	}
-	if len(batch) > 0 {
-		f.Forwarder.Forward(r, batch)
-	}
+	f.forwardPlain(batch)
 }
 
 // route takes the messages that may be for link routes, and returns the others in the memory of batch.
@@ -95,7 +99,8 @@ func (f *forwarder) unpark() {
 }
 
 func (f *forwarder) leaveIfDone() {
-	if f.left && f.waiting == 0 {
+	if f.left && f.waiting == 0 && !f.done {
+		f.done = true
 		f.Forwarder.Leave(f.link)
 	}
 }

@@ -63,6 +63,7 @@ type Links struct {
 	targets map[key]*target
 	finding int       // targets whose messages wait to hear whether there is a route
 	plain   int       // targets that have none
+	shared  int       // targets of waypoints and auto-links
 	linked  []*target // those that count towards MaxLinks
 	queue   []*target // those that wait to be among them
 
@@ -75,14 +76,16 @@ type Links struct {
 	timer      *time.Timer // nil unless there are targets, postings or remainders
 	posted     atomic.Bool // review is due
 	reviewing  bool
-	closed     func() // nil until the connection has closed
-	closedAt   int64  // by clock.Now
+	lost       *amqp.Error // closes the connection, since an outcome is withheld; nil before
+	closed     func()      // nil until the connection has closed
+	closedAt   int64       // by clock.Now
 }
 
 // A key names a target. A broker may have a queue and a topic of one name.
 type key struct {
 	to          string
 	topic       bool
+	shared      bool                // the messages have no route (shared.go)
 	coordinator *transport.Endpoint // the client's link to that of the messages' transactions; nil outside of them
 }
 
@@ -118,14 +121,19 @@ func (c *Links) take(from *forwarder, d *links.Delivery, capability string) bool
 		return false
 	}
 	if t == nil {
-		t = &target{of: c, key: k, state: unused}
-		if c.targets == nil {
-			c.targets = make(map[key]*target)
-		}
-		c.targets[k] = t
-		c.startTimer()
+		t = c.newTarget(k)
 	}
 	return t.take(from, d, capability)
+}
+
+func (c *Links) newTarget(k key) *target {
+	t := &target{of: c, key: k, state: unused}
+	if c.targets == nil {
+		c.targets = make(map[key]*target)
+	}
+	c.targets[k] = t
+	c.startTimer()
+	return t
 }
 
 // wake has review called. It may be called under any locks.
@@ -139,6 +147,9 @@ func (c *Links) wake() {
 // HandlePost implements transport.PostHandler.
 func (c *Links) HandlePost(*transport.Post) {
 	c.posted.Store(false)
+	if c.lost != nil && c.conn.Opened() {
+		c.conn.Close(c.lost)
+	}
 	c.reportEnded()
 	c.review()
 }
@@ -151,6 +162,9 @@ func (c *Links) review() {
 	}
 	c.reviewing = true
 	leaving := c.closed != nil && len(c.senders) == 0
+	if leaving && c.shared > 0 || c.shared > maxPlain {
+		c.endShared()
+	}
 	for _, t := range slices.Clone(c.linked) {
 		if leaving && t.state == open {
 			t.step(retired)

@@ -55,11 +55,11 @@ func (t *target) retryLater(why *amqp.Error) {
 // HandlePost implements transport.PostHandler: it makes the next attempt.
 func (t *target) HandlePost(*transport.Post) {
 	c := t.of
-	if c.targets[t.key] != t { // it has been abandoned
-		return
-	}
 	if t.outage.Expired() && c.conn.Opened() && t.discardResent() {
 		t.outage.Disconnect(c.conn)
+	}
+	if c.targets[t.key] != t { // it has been abandoned, or has ended with the connection
+		return
 	}
 	if !c.conn.Opened() {
 		t.discardResent()
@@ -67,9 +67,14 @@ func (t *target) HandlePost(*transport.Post) {
 			t.giveUp("no broker has connected within " + orphanTimeout.String() + " after their sender left")
 		}
 	}
-	if t.parking == nil {
+	switch {
+	case t.state == shared:
+		if t.asking = false; !t.resume() {
+			t.retryShared()
+		}
+	case t.parking == nil:
 		t.end()
-	} else {
+	default:
 		t.ask()
 	}
 	c.review()
@@ -114,7 +119,7 @@ func (t *target) giveUp(why string) {
 // Abandon implements leftover.Orphan.
 func (c *Links) Abandon() {
 	for _, t := range c.targets {
-		if t.state == finding && t.outage.Begun() {
+		if t.state == finding && t.outage.Begun() || t.state == shared {
 			t.discardResent()
 			t.giveUp("the router has stopped before their broker connected")
 			t.end()

@@ -52,7 +52,8 @@ type posting struct {
 func (f *forwarder) Posting(state messaging.DeliveryState, to []byte) links.Posting {
 	c, text := f.of, cmp.Or(f.waypoint, string(to))
 	x := c.Client.Transactions.Of(state)
-	if !x.Active() || !c.Routes.MayRoute(text) && !c.Routes.IsWaypoint(text, nil) || c.knowsPlain(text, x) {
+	mayRoute := f.waypoint == "" && c.Routes.MayRoute(text)
+	if !x.Active() || !mayRoute && !c.Routes.IsWaypoint(text, nil) || c.knowsPlain(text, x) {
 		return nil
 	}
 	if f.waypoint != "" && x.ID().Local() { // holding refuses it
@@ -77,7 +78,7 @@ func (f *forwarder) Posting(state messaging.DeliveryState, to []byte) links.Post
 
 // knowsPlain reports whether a message can be held at once: its address has no route, and it overtakes no posting.
 func (c *Links) knowsPlain(to string, x *transaction.Transaction) bool {
-	t := cmp.Or(c.targets[key{to, false, x.Link()}], c.targets[key{to, true, x.Link()}])
+	t := cmp.Or(c.targets[key{to: to, coordinator: x.Link()}], c.targets[key{to: to, topic: true, coordinator: x.Link()}])
 	if t == nil || t.state != plain || c.unsorted > 0 {
 		return false
 	}

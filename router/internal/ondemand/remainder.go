@@ -1,6 +1,8 @@
 package ondemand
 
 import (
+	"slices"
+
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/internal/leftover"
@@ -23,6 +25,9 @@ const (
 
 // leaveBehind has the user answer for the messages of a link that has left.
 func (c *Links) leaveBehind(r *links.Receiver) {
+	if slices.ContainsFunc(c.remainders, func(m *remainder) bool { return m.link == r }) {
+		return
+	}
 	if m := (&remainder{r, c.User}); m.count() {
 		c.remainders = append(c.remainders, m)
 		c.startTimer()

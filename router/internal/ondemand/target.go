@@ -35,12 +35,15 @@ type target struct {
 	from       *transport.Endpoint // its link
 	usedAt     int64               // when it came, by clock.Now
 	since      int64               // when the routes were asked, or the link was attached
-	asking     bool                // the routes have not answered
+	asking     bool                // the routes have not answered, or a shared target waits for its next attempt
 	outage     outage.Wait         // begun while the messages wait for a broker
 
 	parking *forward.Parking // nil while nothing is parked
 	senders []*forwarder     // of the parked messages
 	parts   []*part          // of its postings; some may have ended
+
+	interest *forward.Interest // nil unless the state is shared
+	delayed  delayedReleases
 
 	wanted  *frames.Attach
 	request relay.Request
@@ -69,6 +72,8 @@ func (c *Links) count(s state, n int) {
 		c.finding += n
 	case plain:
 		c.plain += n
+	case shared:
+		c.shared += n
 	}
 }
 
@@ -119,7 +124,11 @@ func (t *target) forward(from *forwarder, batch []*links.Delivery) {
 
 func (t *target) park(from *forwarder, d *links.Delivery) {
 	if t.parking == nil {
-		t.parking = forward.NewParking(t.key.to, priority, &t.of.Table.Past)
+		p := priority
+		if t.key.shared {
+			p = -1 // the address decides
+		}
+		t.parking = forward.NewParking(t.key.to, p, &t.of.Table.Past)
 	}
 	if !slices.Contains(t.senders, from) {
 		t.senders = append(t.senders, from)
@@ -131,7 +140,7 @@ func (t *target) park(from *forwarder, d *links.Delivery) {
 // unpark passes the parked messages on in their order, with the forwarders of their links.
 func (t *target) unpark(to func(*forwarder, []*links.Delivery)) {
 	t.empty(func(p *forward.Parking, senders []*forwarder) {
-		for batch := p.Take(); len(batch) > 0; {
+		for batch := t.takeParked(p); len(batch) > 0; {
 			r, n := batch[0].From(), 1
 			for n < len(batch) && batch[n].From() == r {
 				n++
@@ -219,9 +228,7 @@ func (t *target) notRouted() {
 		for _, d := range batch {
 			plain = f.appendPlain(plain, d)
 		}
-		if len(plain) > 0 {
-			f.Forwarder.Forward(f.link, plain)
-		}
+		f.forwardPlain(plain)
 	})
 	if t.of.plain > maxPlain {
 		t.end()
@@ -280,8 +287,13 @@ func (t *target) idle() bool {
 	return m.Waiting == 0 && m.Outstanding == 0
 }
 
-// unlink gives the link up, if there is one.
+// unlink gives the link or the shared address up, if there is one.
 func (t *target) unlink() {
+	if t.state == shared {
+		t.passReleases()
+		t.interest.Close()
+		t.interest = nil
+	}
 	if t.state.linked() {
 		t.feed.Close()
 		t.address.Forsake()
@@ -302,14 +314,19 @@ func (t *target) end() {
 
 // expire ends what has lasted too long.
 func (t *target) expire(now int64) {
+	if now-t.delayed.since >= int64(withdrawalTime) {
+		t.passReleases()
+	}
 	unusedFor := now - t.usedAt
 	switch {
 	case t.state == attaching && now-t.since >= int64(attachTimeout):
 		t.refuse(amqp.Errorf(amqp.CondDetachForced, "the broker did not answer the attach within %v", attachTimeout))
 	case t.overdue():
 		t.end()
+	case t.state == shared && t.parking == nil && !t.refresh():
+		t.end()
 	case unusedFor < int64(IdleTime):
-	case t.state == plain, t.state == open && t.idle():
+	case t.state == plain, t.state == open && t.idle(), t.state == shared && t.parking == nil:
 		t.end()
 	}
 }

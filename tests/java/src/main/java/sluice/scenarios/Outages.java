@@ -35,7 +35,7 @@ final class Outages {
             all.add(Scenario.of("txCrash", run -> crash(run, SESSION_TRANSACTED), kind));
         }
         all.add(Scenario.disruptive("restartBroker", run -> failover(run, () -> restartBroker(run)), ROUTED, WAYPOINT));
-        all.add(Scenario.disruptive("contextDuringOutage", Outages::sendDuringOutage, ROUTED));
+        all.add(Scenario.disruptive("contextDuringOutage", Outages::sendDuringOutage, ROUTED, WAYPOINT));
         for (int i = 0; i < 3; i++) {
             int hops = i;
             all.add(Scenario.disruptive("restartRouter" + hops, run -> failover(run, () -> run.restartRouter(hops)), ROUTED, WAYPOINT));
@@ -54,23 +54,32 @@ final class Outages {
 
     /** Anonymous producers send while the broker is down: one that has used it before, and a new one whose messages are not persistent. */
     private static void sendDuringOutage(Run run) throws Exception {
-        JMSContext context = run.closeLater(run.factory(failoverUrl(run)).createContext());
-        context.createProducer().setProperty(Messages.ID, 0).send(run.queue(0), "before");
+        var persistent = new ArrayList<FutureTask<?>>();
+        var nonPersistent = new ArrayList<FutureTask<?>>();
+        for (int i = 0; i < 2; i++) {
+            var queue = run.queue(i);
+            JMSContext context = run.closeLater(run.factory(failoverUrl(run)).createContext());
+            context.createProducer().setProperty(Messages.ID, 0).send(queue, "before");
+            persistent.add(new FutureTask<>(() -> context.createProducer().setProperty(Messages.ID, 1).send(queue, "during")));
+            nonPersistent.add(new FutureTask<>(() -> {
+                try (JMSContext brief = run.factory(failoverUrl(run)).createContext()) {
+                    return brief.createProducer().setDeliveryMode(NON_PERSISTENT).setProperty(Messages.ID, 2).send(queue, "during");
+                }
+            }));
+        }
         run.broker().stop();
-        var persistent = new FutureTask<>(() -> context.createProducer().setProperty(Messages.ID, 1).send(run.queue(0), "during"));
-        var nonPersistent = new FutureTask<>(() -> {
-            try (JMSContext brief = run.factory(failoverUrl(run)).createContext()) {
-                return brief.createProducer().setDeliveryMode(NON_PERSISTENT).setProperty(Messages.ID, 2).send(run.queue(0), "during");
-            }
-        });
-        new Thread(persistent).start();
-        new Thread(nonPersistent).start();
+        persistent.forEach(send -> new Thread(send).start());
+        nonPersistent.forEach(send -> new Thread(send).start());
         Thread.sleep(500);
-        run.observe("the send waits", !persistent.isDone());
+        run.observe("the sends wait", persistent.stream().noneMatch(FutureTask::isDone));
         run.broker().start();
-        run.attempt("persistent send", () -> persistent.get(Wait.TIMEOUT_MILLIS, MILLISECONDS));
-        run.attempt("non-persistent send", () -> nonPersistent.get(Wait.TIMEOUT_MILLIS, MILLISECONDS));
-        run.inbox("received").receive(run.connect(run.brokerUrl()).createSession().createConsumer(run.queue(0)), 3);
+        for (int i = 0; i < 2; i++) {
+            FutureTask<?> first = persistent.get(i);
+            FutureTask<?> second = nonPersistent.get(i);
+            run.attempt("persistent send, " + run.kind(i), () -> first.get(Wait.TIMEOUT_MILLIS, MILLISECONDS));
+            run.attempt("non-persistent send, " + run.kind(i), () -> second.get(Wait.TIMEOUT_MILLIS, MILLISECONDS));
+            run.inbox("received, " + run.kind(i)).receive(run.connect(run.brokerUrl()).createSession().createConsumer(run.queue(i)), 3);
+        }
     }
 
     /** A worker dies with twenty messages unacknowledged. The next worker must get all. */

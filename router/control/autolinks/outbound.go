@@ -3,10 +3,11 @@ package autolinks
 import (
 	"sluice/router/address"
 	"sluice/router/control/config"
+	"sluice/router/forward"
 )
 
-// unconfigured finds the addresses that have an out auto-link and no section. It is guarded by Agent.mu.
-type unconfigured struct {
+// outbound finds the addresses that are queues because of an out auto-link. It is guarded by Agent.mu.
+type outbound struct {
 	links    map[address.Address]int // out auto-links, by the address that they serve
 	changed  map[address.Address]struct{}
 	reported map[address.Address]struct{}
@@ -14,7 +15,7 @@ type unconfigured struct {
 }
 
 // count notes an auto-link that comes (n = 1) or goes (-1).
-func (u *unconfigured) count(cfg *config.AutoLink, self address.Identity, n int) {
+func (u *outbound) count(cfg *config.AutoLink, self address.Identity, n int) {
 	if cfg.In {
 		return
 	}
@@ -31,14 +32,14 @@ func (u *unconfigured) count(cfg *config.AutoLink, self address.Identity, n int)
 	u.changed[name] = struct{}{}
 }
 
-// ReportUnconfigured calls report for each address that has begun or ceased to have an out auto-link and no section.
+// ReportQueues calls report for each address that has begun or ceased to be such a queue.
 // It is called after each change of the store, with the version of the address rules.
-func (a *Agent) ReportUnconfigured(rules uint64, report func(text string, has bool)) {
+func (a *Agent) ReportQueues(rules uint64, report func(text string, has bool)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	u := &a.unconfigured
+	u := &a.outbound
 	check := func(name address.Address) {
-		has := u.links[name] > 0 && a.treat(name).Default
+		has := u.links[name] > 0 && isQueue(a.treat(name))
 		if _, had := u.reported[name]; had == has {
 			return
 		}
@@ -56,4 +57,9 @@ func (a *Agent) ReportUnconfigured(rules uint64, report func(text string, has bo
 			check(name)
 		}
 	}
+}
+
+// isQueue reports whether an out auto-link makes a queue of an address. A waypoint is one by its section, which all routers have.
+func isQueue(t forward.Treatment) bool {
+	return t.Default || t.Ingress == t.Egress && t.Distribution != forward.Multicast && t.Distribution != forward.Unavailable
 }

@@ -1,0 +1,193 @@
+package ondemand
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/forward"
+	"sluice/router/internal/outage"
+	"sluice/router/qd"
+)
+
+// A waypoint, or an address with an out auto-link, reaches its broker over links that all clients share. A JMS client's messages go
+// there like anybody's, but through a target without a link, which parks them while the address has no destination. Those that
+// find none on their way come back to it. If one is lost with the broker or a router, the connection is closed before
+// its outcome, as for a routed link.
+
+// forwardPlain passes on messages for which there is no route, unless they have to wait for a broker.
+func (f *forwarder) forwardPlain(batch []*links.Delivery) {
+	if f.jms {
+		batch = f.parkShared(batch)
+	}
+	if len(batch) > 0 {
+		f.Forwarder.Forward(f.link, batch)
+	}
+}
+
+// parkShared parks the messages that have to wait, and returns the others in the memory of batch.
+func (f *forwarder) parkShared(batch []*links.Delivery) (rest []*links.Delivery) {
+	rest = batch[:0]
+	var t *target
+	var previous *links.Delivery
+	for _, d := range batch {
+		if previous == nil || f.waypoint == "" && (!bytes.Equal(d.To(), previous.To()) || d.Phase() != previous.Phase()) {
+			if t = nil; f.waypoint != "" || d.Phase() == address.PhaseDefault {
+				t = f.sharedTarget(d)
+			}
+		}
+		if previous = d; t != nil {
+			d.AwaitBroker()
+		}
+		if t == nil || t.parking == nil && t.interest.Address.Takes() {
+			rest = append(rest, d)
+		} else {
+			t.await(f, d)
+		}
+	}
+	return rest
+}
+
+// sharedTarget returns the target of a message; nil if its address does not lead to a broker.
+func (f *forwarder) sharedTarget(d *links.Delivery) *target {
+	c, k := f.of, key{to: cmp.Or(f.waypoint, string(d.To())), shared: true}
+	t := c.targets[k]
+	if t == nil {
+		if !c.Routes.IsQueue(k.to, nil) {
+			return nil
+		}
+		t = c.newTarget(k)
+		t.step(queueFound)
+		t.acquire()
+	}
+	t.usedAt = c.conn.Now
+	return t
+}
+
+// ingress is the name of the address in the phase that clients send to.
+func (t *target) ingress() address.Address {
+	name := address.Parse(t.key.to, t.of.Routes.Self)
+	return name.WithPhase('0' + t.of.Treatment(name).Ingress)
+}
+
+func (t *target) acquire() {
+	c := t.of
+	t.interest = forward.NewInterest(c.Table.AcquireAs(t.ingress(), c.Treatment), func() {
+		c.conn.Post(transport.Post{To: (*gateChange)(t)})
+		links.Kick(c.conn)
+	})
+}
+
+// refresh follows a change of the configuration, and reports whether the address still leads to a broker.
+func (t *target) refresh() bool {
+	if old := t.interest; t.of.Table.Find(t.ingress()) != old.Address {
+		t.acquire()
+		old.Close()
+	}
+	return t.of.Routes.IsQueue(t.key.to, nil)
+}
+
+// await parks a message until the address has a destination.
+func (t *target) await(from *forwarder, d *links.Delivery) {
+	from.routed = true
+	first := t.parking == nil
+	if t.park(from, d); first {
+		t.interest.Await()
+		t.retryShared()
+	}
+}
+
+// retryShared has HandlePost called once after the retry interval.
+func (t *target) retryShared() {
+	if !t.asking {
+		t.asking = true
+		t.outage.Retry(t.of.conn, qd.NoRoute("no broker is connected for %.256q", t.key.to), t)
+	}
+}
+
+// resume forwards the parked messages if the address has a destination, and reports whether none is left.
+func (t *target) resume() bool {
+	if t.parking == nil {
+		return true
+	}
+	isQueue := t.refresh()
+	if t.interest.Await(); isQueue && !t.interest.Address.Takes() {
+		return false
+	}
+	if !t.of.conn.Opened() {
+		t.discardResent()
+	}
+	t.outage = outage.Wait{}
+	t.unpark(func(f *forwarder, batch []*links.Delivery) {
+		if f.waypoint == "" {
+			f.Forwarder.Forward(f.link, batch)
+		} else { // the link may have left its address
+			t.interest.Address.Forward(f.link, batch)
+		}
+	})
+	if !isQueue {
+		t.end()
+	}
+	return true
+}
+
+// A gateChange is a target whose address may have got or lost its destinations.
+type gateChange target
+
+// HandlePost implements transport.PostHandler.
+func (g *gateChange) HandlePost(*transport.Post) {
+	t := (*target)(g)
+	if t.state != shared {
+		return
+	}
+	if len(t.delayed.posts) > 0 && !t.interest.Address.Takes() {
+		t.disconnect()
+	}
+	if t.resume() {
+		t.of.review()
+	}
+}
+
+// returned is links.Watch.Returned.
+func (f *forwarder) returned(d *links.Delivery) {
+	c, t := f.of, f.sharedTarget(d)
+	if t == nil {
+		c.Table.Past.DroppedNoDestination.Add(uint64(d.Len()))
+		f.link.Drop(d, d.Undelivered())
+		return
+	}
+	if t.await(f, d); f.left {
+		c.leaveBehind(f.link)
+	}
+	if c.closed != nil {
+		c.User.Adopt(c, c.conn)
+		c.wake()
+	}
+}
+
+// endShared ends the targets without a link that have no parked messages.
+func (c *Links) endShared() {
+	for _, t := range c.targets {
+		if t.state != shared {
+			continue
+		}
+		if !c.conn.Opened() {
+			t.discardResent()
+		}
+		if t.parking == nil && (len(t.delayed.posts) == 0 || !c.conn.Opened()) {
+			t.end()
+		}
+	}
+}
+
+// takeParked returns the messages of p in the order of their arrival, which those that have come back may have lost.
+func (t *target) takeParked(p *forward.Parking) []*links.Delivery {
+	batch := p.Take()
+	if t.key.shared {
+		slices.SortStableFunc(batch, links.CompareArrival)
+	}
+	return batch
+}

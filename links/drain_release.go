@@ -13,7 +13,9 @@ import (
 // outcomes wait for the answer to the drain, which Artemis always gives.
 
 // IsArtemis reports whether the peer is that broker.
-func IsArtemis(c *transport.Conn) bool { return strings.Contains(strings.ToLower(c.Product()), "artemis") }
+func IsArtemis(c *transport.Conn) bool {
+	return strings.Contains(strings.ToLower(c.Product()), "artemis")
+}
 
 // A withheldOutcome is a settlement that has not been written.
 type withheldOutcome struct {

@@ -233,9 +233,12 @@ func TestCommittedReplyEndsWithTheRouter(t *testing.T) {
 func TestTransactionsUnderMemoryLimit(t *testing.T) {
 	bubbles(func(t *testing.T) {
 		const clients, size = 80, 14_000
-		n := localNetwork(t, localOptions(config.Limits{TransactionTimeout: time.Hour}))
+		o := localOptions(config.Limits{TransactionTimeout: time.Hour})
+		o.Embedded = true
+		n := localNetwork(t, o)
 		receiver := n.client()
 		in := receiver.consumer("q")
+		buffers.SetRest(0) // as the routers of earlier tests have measured it
 		buffers.SetLimit(buffers.InUse() + buffers.Charged() + 16<<20)
 		defer buffers.SetLimit(0)
 		var open []*txnClient

@@ -25,6 +25,8 @@ import (
 
 // Options are configuration. What is zero is as in Limits and Address.
 type Options struct {
+	// Embedded keeps the heap of the test process out of the router's memory accounting.
+	Embedded bool
 	// Limits are those of all listeners and connectors.
 	Limits config.Limits
 	// Listener is the one for clients.
@@ -138,7 +140,7 @@ func (m *Mesh) add(o Options, id string, mode config.Mode) *Router {
 	if o.Configure != nil {
 		o.Configure(c)
 	}
-	made, err := router.New(router.Options{Config: c, Logs: logging.Discard(), Sockets: &host{m.network, id}})
+	made, err := router.New(router.Options{Config: c, Logs: logging.Discard(), Sockets: &host{m.network, id}, Embedded: o.Embedded})
 	if err != nil {
 		m.T.Fatal(err)
 	}

@@ -23,7 +23,6 @@ const (
 
 var (
 	pools [classes]sync.Pool
-	inUse atomic.Int64 // bytes
 	// One more than there are classes: what is larger has no pool.
 	counts [classes + 1]count
 )
@@ -57,11 +56,9 @@ func GetChunk(h *Holder, size int) *Chunk {
 		c = newChunk(uint8(class), MinChunk<<class)
 	}
 	c.refs.Store(1)
-	inUse.Add(int64(len(c.b)))
 	counts[class].held.Add(1)
-	if c.holder = h; h != nil {
-		h.add(int64(len(c.b)))
-	}
+	c.holder = h
+	h.countChunk(int64(len(c.b)))
 	return c
 }
 
@@ -100,12 +97,9 @@ func (c *Chunk) Release(n int32) {
 	case left < 0:
 		panic(fmt.Sprintf("BUG: chunk of %d bytes released more often than retained (%d)", len(c.b), left))
 	default:
-		inUse.Add(-int64(len(c.b)))
 		counts[c.class].held.Add(-1)
-		if c.holder != nil {
-			c.holder.add(-int64(len(c.b)))
-			c.holder = nil
-		}
+		c.holder.countChunk(-int64(len(c.b)))
+		c.holder = nil
 		poison(c.b)
 		if c.class < classes {
 			pools[c.class].Put(c)
@@ -119,9 +113,6 @@ func (c *Chunk) Slice(from, to int) Slice {
 	return Slice{c: c, off: uint32(from), end: uint32(to)}
 }
 
-// InUse is the number of bytes in Chunks that are referenced by somebody.
-func InUse() int64 { return inUse.Load() }
-
 // Pooled is the number of bytes in Chunks that nobody refers to: they are used
 // again, unless the collector takes them first.
 func Pooled() int64 {
@@ -129,7 +120,7 @@ func Pooled() int64 {
 	for class := range classes {
 		made += counts[class].made.Load() * (MinChunk << class)
 	}
-	return max(made-inUse.Load(), 0)
+	return max(made-InUse(), 0)
 }
 
 // Outstanding is the number of Chunks that are referenced by somebody.

@@ -113,7 +113,7 @@ func TestClasses(t *testing.T) {
 func TestChunkMisusePanics(t *testing.T) {
 	c := &Chunk{class: classes, b: make([]byte, 10)} // of nobody's pool
 	c.refs.Store(1)
-	inUse.Add(10)
+	process.inUse.Add(10)
 	counts[classes].held.Add(1)
 	c.Release(1)
 	mustPanic(t, "released twice", func() { c.Release(1) })

@@ -8,4 +8,4 @@ func (b *Budget) IsLow() bool { return b.used.Load() <= b.Low }
 // Tight reports whether the memory limit is reached.
 //
 // Deprecated: Use [Holder.Tight].
-func Tight() bool { return limit.Load() != 0 && Free() <= 0 }
+func Tight() bool { return Limit() != 0 && Free() <= 0 }

@@ -21,8 +21,8 @@
 // "poison" a returned Chunk is overwritten, so that a reader that kept a stale
 // reference delivers visible garbage instead of somebody else's message.
 //
-// InUse is the number of bytes of all Chunks that somebody holds. It is the
-// figure that the process-wide byte budget looks at.
+// Memory is charged to the Holder of the connection that causes its use, and so to
+// the Pool of its router, which has the limit.
 //
 // A Window sizes flow control to the bandwidth-delay product, and one pool pays for the
 // growth of all of them.

@@ -9,7 +9,7 @@ import (
 // it has sent count here while they are in a Chunk, and so does what else it has caused, as
 // far as its connection charges that.
 //
-// If the process has a limit (SetLimit), a Holder may have a quarter of what is free. One that
+// If its Pool has a limit, a Holder may have a quarter of what is free. One that
 // takes all that it can get leaves four fifths of the limit to others. If there are many of
 // them, each can get less, and some is always free. So those who hold the most wait, and
 // whoever holds little goes on. There is no list to search: a Holder compares two numbers.
@@ -20,9 +20,28 @@ type Holder struct {
 	reserved atomic.Int64 // see Reserve
 	mark     atomic.Int64 // of held: waiting ends when it has fallen to this; -1 if nobody waits
 
-	trusted bool
-	wake    func()
+	pool *Pool
+	kind Kind
+	wake func()
 }
+
+// A Kind says how a Holder is kept within its share.
+type Kind uint8
+
+const (
+	// A Client waits as a whole: at half of its share it gets no credit, links or sessions, and at the whole it is hardly read from.
+	Client Kind = iota
+	// An Edge router is like an Interior one, and at half of its share gets no more links.
+	Edge
+	// An Interior router never waits as a whole, since it carries the traffic of many, and the outcomes that free memory. Its
+	// Room shrinks, and with it the windows of its links and sessions.
+	Interior
+	// Unlimited is for the router's own services.
+	Unlimited
+)
+
+// minRouterRoom is the Room of a router that has used up its share. It keeps the links going that hold nothing.
+const minRouterRoom = 256 << 10
 
 // alwaysBytes is what every Holder may have, however little is free: enough to log in, and
 // to ask management what is wrong.
@@ -33,19 +52,29 @@ const noMark = -1
 
 // NewHolder returns the Holder of a connection, which calls Close when it has ended. Wake is
 // called when Wait has returned true and there may be room. It is called without locks, and
-// must not block. A trusted one never waits: its peer is a router, to which this one has
-// promised to take what it sends.
-func NewHolder(trusted bool, wake func()) *Holder {
-	h := &Holder{trusted: trusted, wake: wake}
+// must not block.
+func (p *Pool) NewHolder(kind Kind, wake func()) *Holder {
+	h := &Holder{pool: p.orProcess(), kind: kind, wake: wake}
 	h.mark.Store(noMark)
-	holders.Add(1)
+	h.pool.holders.Add(1)
 	return h
 }
+
+// Pool is where the holder's bytes count.
+func (h *Holder) Pool() *Pool {
+	if h == nil {
+		return nil
+	}
+	return h.pool
+}
+
+// Router tells whether the peer is an Edge or Interior router.
+func (h *Holder) Router() bool { return h != nil && (h.kind == Edge || h.kind == Interior) }
 
 // Close says that the peer has gone. What it has left behind still counts.
 func (h *Holder) Close() {
 	if h != nil {
-		holders.Add(-1)
+		h.pool.orProcess().holders.Add(-1)
 		h.endWait()
 	}
 }
@@ -53,7 +82,7 @@ func (h *Holder) Close() {
 // Charge counts n bytes that are in no Chunk, or with n below zero takes them off.
 func (h *Holder) Charge(n int64) {
 	if h != nil && n != 0 {
-		charged.Add(n)
+		h.pool.orProcess().charge(n)
 		h.add(n)
 	}
 }
@@ -62,9 +91,21 @@ func (h *Holder) Charge(n int64) {
 // less for everybody, but do not use up the holder's share: it would wait for itself.
 func (h *Holder) Reserve(n int64) {
 	if h != nil && n != 0 {
-		charged.Add(n)
+		h.pool.orProcess().charge(n)
 		h.reserved.Add(n)
 	}
+}
+
+// countChunk counts a Chunk of n bytes, or with n below zero takes it off.
+func (h *Holder) countChunk(n int64) {
+	process.inUse.Add(n)
+	if h == nil {
+		return
+	}
+	if p := h.pool.orProcess(); p != &process {
+		p.inUse.Add(n)
+	}
+	h.add(n)
 }
 
 func (h *Holder) add(n int64) {
@@ -83,14 +124,25 @@ func (h *Holder) Held() int64 {
 }
 
 // unbounded tells whether the holder may have everything.
-func (h *Holder) unbounded() bool { return h == nil || h.trusted || limit.Load() == 0 }
+func (h *Holder) unbounded() bool { return h == nil || h.kind == Unlimited || h.pool.Limit() == 0 }
 
 // Room is how many bytes more the holder may have; below zero if it has too many.
 func (h *Holder) Room() int64 {
 	if h.unbounded() {
 		return math.MaxInt64
 	}
-	return share() - h.held.Load()
+	if h.Router() {
+		return max(h.share()-h.held.Load(), minRouterRoom)
+	}
+	return h.share() - h.held.Load()
+}
+
+// share is how much the holder may have. A router stands for many clients, and may have twice as much as one.
+func (h *Holder) share() int64 {
+	if h.Router() {
+		return 2 * h.pool.Share()
+	}
+	return h.pool.Share()
 }
 
 // fewHolders is how many holders count at least: few connections get large windows.
@@ -99,25 +151,28 @@ const fewHolders = 32
 // Promise is how many bytes the holder may be asked for at a time. All promises together are
 // about half of the limit: everybody may send at once.
 func (h *Holder) Promise() int64 {
-	if h.unbounded() {
+	if h.unbounded() || h.Router() {
 		return math.MaxInt64
 	}
-	return limit.Load() / (2 * max(holders.Load(), fewHolders))
+	return h.pool.Limit() / (2 * max(h.pool.orProcess().holders.Load(), fewHolders))
 }
 
 // Tight tells whether the holder should be asked for nothing more: it has more than half of
 // what it may have. The other half is for what it has been asked for before.
-func (h *Holder) Tight() bool { return !h.unbounded() && 2*h.held.Load() > share() }
+func (h *Holder) Tight() bool {
+	return !h.unbounded() && h.kind != Interior && 2*h.held.Load() > h.share()
+}
 
 // Wait is Tight for somebody who has something to ask for, and does so later. Wake is called
-// when there may be room.
+// when there may be room. A router never waits.
 func (h *Holder) Wait() bool {
-	if !h.Tight() {
+	if !h.Tight() || h.Router() {
 		return false
 	}
 	if h.Waits() {
 		return true
 	}
+	waiting := &h.pool.orProcess().waiting
 	waiting.mu.Lock()
 	if waiting.all == nil {
 		waiting.all = make(map[*Holder]struct{})
@@ -136,6 +191,7 @@ func (h *Holder) endWait() bool {
 	if !h.Waits() {
 		return false
 	}
+	waiting := &h.pool.orProcess().waiting
 	waiting.mu.Lock()
 	defer waiting.mu.Unlock()
 	delete(waiting.all, h)
@@ -148,17 +204,17 @@ type waiters struct {
 	all map[*Holder]struct{}
 }
 
-var waiting waiters
-
 // Waiting tells whether any holder waits for room.
-func Waiting() bool {
+func (p *Pool) Waiting() bool {
+	waiting := &p.orProcess().waiting
 	waiting.mu.Lock()
 	defer waiting.mu.Unlock()
 	return len(waiting.all) > 0
 }
 
 // Relieve wakes the holders for which there is room again, because others have less.
-func Relieve() {
+func (p *Pool) Relieve() {
+	waiting := &p.orProcess().waiting
 	var ready []*Holder
 	waiting.mu.Lock()
 	for h := range waiting.all {

@@ -27,6 +27,8 @@ type WindowBounds struct {
 	Prepaid int64
 	// Irrevocable says that the peer keeps what it is granted, however long it is idle.
 	Irrevocable bool
+	// Pool pays for growth.
+	Pool *Pool
 }
 
 const (
@@ -97,10 +99,10 @@ func (b WindowBounds) earned(passed int64) int64 {
 func (w *Window) resize(now, size int64, b WindowBounds) {
 	free := max(b.Min, b.Prepaid)
 	if size > free && w.loan == nil {
-		w.loan = &loan{irrevocable: b.Irrevocable}
+		w.loan = &loan{pool: b.Pool.orProcess(), irrevocable: b.Irrevocable}
 	}
 	if w.loan != nil && (size > free || w.size != 0 || w.loan.refused) {
-		size = min(size, free+growth.lend(w.loan, max(size-free, 0), now, w.expires))
+		size = min(size, free+w.loan.pool.windows.lend(w.loan, max(size-free, 0), now, w.expires))
 	}
 	if w.size = size; size <= b.Min {
 		w.size = 0
@@ -112,7 +114,7 @@ func (w *Window) resize(now, size int64, b WindowBounds) {
 // overdrawn, so the owner has to hold a grant from the moment that it makes it.
 func (w *Window) Hold(n int64) {
 	if w.loan != nil {
-		growth.hold(w.loan, n)
+		w.loan.pool.windows.hold(w.loan, n)
 	}
 }
 
@@ -122,7 +124,7 @@ func (w *Window) Starved(now int64) bool { return w.loan != nil && w.loan.refuse
 // Close returns everything to the pool and resets the window.
 func (w *Window) Close() {
 	if w.loan != nil {
-		growth.repay(w.loan)
+		w.loan.pool.windows.repay(w.loan)
 	}
 	*w = Window{}
 }

@@ -13,7 +13,7 @@ const (
 	expiryInterval = int64(100 * time.Millisecond)
 )
 
-// A windowPool pays for the growth of all Windows of the process. A window gets at most half of what
+// A windowPool pays for the growth of all Windows of a router. A window gets at most half of what
 // the others leave, so stalled windows never take everything and busy ones converge on equal shares.
 // Idle windows are found when somebody else asks: there is no timer.
 //
@@ -27,10 +27,9 @@ type windowPool struct {
 	searched    int64
 }
 
-var growth = windowPool{loans: make(map[*loan]struct{})}
-
 // A loan is what one Window has of the pool.
 type loan struct {
+	pool          *Pool // not nil
 	lent, expires int64
 	held          int64 // the part of claimed that is charged
 	irrevocable   bool
@@ -42,15 +41,16 @@ type loan struct {
 func (l *loan) charge() int64 { return max(l.lent, l.held) }
 
 // WindowPool returns how many bytes of the window pool are in use, and its size.
-func WindowPool(now int64) (used, size int64) {
-	growth.mu.Lock()
-	defer growth.mu.Unlock()
-	growth.expire(now)
-	return growth.used, windowPoolSize()
+func (p *Pool) WindowPool(now int64) (used, size int64) {
+	w := &p.orProcess().windows
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.expire(now)
+	return w.used, p.windowPoolSize()
 }
 
-func windowPoolSize() int64 {
-	if n := Limit(); n != 0 {
+func (p *Pool) windowPoolSize() int64 {
+	if n := p.Limit(); n != 0 {
 		return min(n/windowPoolShare, maxWindowPool)
 	}
 	return maxWindowPool
@@ -58,7 +58,7 @@ func windowPoolSize() int64 {
 
 // share is the most that the pool can spare for l.
 func (p *windowPool) share(l *loan) int64 {
-	size := windowPoolSize()
+	size := l.pool.windowPoolSize()
 	n := (size - p.used + l.charge()) / 2
 	if l.irrevocable {
 		n = min(n, (size*2/3-p.irrevocable+l.charge())*3/4)
@@ -72,7 +72,7 @@ func (p *windowPool) lend(l *loan, want, now, expires int64) int64 {
 	defer p.mu.Unlock()
 	p.expire(now)
 	n := min(want, p.share(l))
-	if Short() {
+	if l.pool.Short() {
 		n = 0
 	}
 	l.expires, l.refused = expires, n < want
@@ -102,6 +102,9 @@ func (p *windowPool) set(l *loan, lent, held int64) {
 		p.irrevocable += more
 	}
 	if l.lent, l.held = lent, held; lent > 0 {
+		if p.loans == nil {
+			p.loans = make(map[*loan]struct{})
+		}
 		p.loans[l] = struct{}{}
 	} else {
 		delete(p.loans, l)

@@ -135,7 +135,7 @@ func (r *Receiver) tuneCapacity(t *tuning, c *transport.Conn) {
 		}
 		if r.transit || 4*r.bytes.Load() < 3*r.most*r.size.bytes { // the receivers keep up
 			t.deliveries.Pass(c.Now, rtt, n*deliveryBytes,
-				buffers.WindowBounds{Min: base * deliveryBytes, Max: limit * deliveryBytes, Prepaid: prepaid * deliveryBytes})
+				buffers.WindowBounds{Min: base * deliveryBytes, Max: limit * deliveryBytes, Prepaid: prepaid * deliveryBytes, Pool: c.Holder().Pool()})
 		}
 	}
 	r.most = t.deliveries.Size(c.Now, base*deliveryBytes) / deliveryBytes
@@ -162,7 +162,7 @@ func (t *tuning) cycle(c *transport.Conn, base, local, linkBytes int64) (rtt, li
 func (r *Receiver) tuneBytes(t *tuning, c *transport.Conn) {
 	taken, waiting, bounds := r.arrivals(), r.bytes.Load()+r.newBytes, r.Session().LinkBounds(r.budgets.LinkBytes)
 	if t.fanOut { // copies last until the outcome, and no session window bounds them
-		taken, waiting, bounds = taken-r.open.Load()-r.newOpen, 0, buffers.WindowBounds{Min: bounds.Min}
+		taken, waiting, bounds = taken-r.open.Load()-r.newOpen, 0, buffers.WindowBounds{Min: bounds.Min, Pool: bounds.Pool}
 	}
 	t.weight += (taken - t.taken) * r.size.bytes
 	t.taken = taken

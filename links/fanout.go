@@ -185,7 +185,7 @@ func (o *Outlet) awaitMemory(d *Delivery) bool {
 	if d == nil || !d.wide() || o.Load() == 0 || o.InTransit(d) {
 		return false
 	}
-	if d.from.holder().Held() <= buffers.Share()/2 && !buffers.Short() {
+	if d.from.holder().Held() <= o.memory.Share()/2 && !o.memory.Short() {
 		return false
 	}
 	o.starved.Store(true)

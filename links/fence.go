@@ -6,7 +6,6 @@ import (
 
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
-	"sluice/buffers"
 )
 
 // A subscription has to be in force wherever its client's later messages arrive, or an answer to them could
@@ -156,7 +155,7 @@ type departure struct {
 // withhold keeps the messages of a link that ends from being forwarded, if they still have to wait.
 func (r *Receiver) withhold() {
 	f := r.peer.fence
-	if f == nil || f.withheld+r.waiting > maxWithheldBytes || buffers.Short() {
+	if f == nil || f.withheld+r.waiting > maxWithheldBytes || r.holder().Pool().Short() {
 		return
 	}
 	d := &departure{r: r, bytes: r.waiting}

@@ -84,7 +84,7 @@ func (r *Receiver) tuneGathering(m *current) {
 	g.endedAt, g.lastSize = now, m.size
 	if r.budgets.TuneBytes {
 		passed := float64(m.size) * float64(g.roundTrip) / float64(max(now-since, g.roundTrip, 1))
-		g.window.Pass(now, g.roundTrip, int64(passed), buffers.WindowBounds{Min: r.budgets.gatherBytes()})
+		g.window.Pass(now, g.roundTrip, int64(passed), buffers.WindowBounds{Min: r.budgets.gatherBytes(), Pool: r.holder().Pool()})
 	}
 }
 

@@ -103,7 +103,7 @@ func (o *Outlet) grow(c *Copy, by *transport.Conn) {
 	n := int64(c.n) * deliveryBytes
 	g.mu.Lock()
 	// A message counts as at least its share of the initial window, so the count grows too.
-	g.window.Pass(by.Now, rtt, max(c.encoded+n, int64(c.n)*base/hopWindow), buffers.WindowBounds{Min: base})
+	g.window.Pass(by.Now, rtt, max(c.encoded+n, int64(c.n)*base/hopWindow), buffers.WindowBounds{Min: base, Pool: o.memory})
 	more := g.update(o, by.Now)
 	g.mu.Unlock()
 	o.account.uncharge(more, by)

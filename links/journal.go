@@ -308,7 +308,7 @@ func (j *journal) tune(r *record) {
 	c := j.s.conn
 	c.SampleRTT(c.Now - r.begunAt)
 	if j.s.tuneBytes && c.Now-r.begunAt < longTrips*c.RTT() {
-		j.window.Pass(c.Now, c.RTT(), int64(max(r.size, deliveryBytes)), buffers.WindowBounds{Min: maxJournalBytes})
+		j.window.Pass(c.Now, c.RTT(), int64(max(r.size, deliveryBytes)), buffers.WindowBounds{Min: maxJournalBytes, Pool: c.Holder().Pool()})
 		j.growth = j.window.Size(c.Now, maxJournalBytes) - maxJournalBytes
 	}
 }

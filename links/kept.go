@@ -1,9 +1,6 @@
 package links
 
-import (
-	"sluice/amqp/transport"
-	"sluice/buffers"
-)
+import "sluice/amqp/transport"
 
 // What is kept for the loss of a receiver may grow to its credit, within a quota. An outlet that has reached
 // that has no room, so nothing is ever sent that could not be sent again.
@@ -20,17 +17,17 @@ const (
 
 // keptQuota is a quarter of a connection's memory quota. The bytes are charged to their senders, who get no
 // credit at half of theirs: so one receiver that does not settle leaves them room for the others.
-func keptQuota() int64 {
-	if buffers.Limit() == 0 {
+func (o *Outlet) keptQuota() int64 {
+	if o.memory.Limit() == 0 {
 		return keptWithoutLimit
 	}
-	return max(buffers.Share()/4, leastKept)
+	return max(o.memory.Share()/4, leastKept)
 }
 
 // Kept returns the bytes that are kept for the loss of the receiver, and whether they have reached the quota.
 func (o *Outlet) Kept() (bytes int64, full bool) {
 	bytes = o.kept.Load()
-	return bytes, bytes >= leastKept && bytes >= keptQuota() && !o.delegatesQuota()
+	return bytes, bytes >= leastKept && bytes >= o.keptQuota() && !o.delegatesQuota()
 }
 
 // delegatesQuota reports whether the outlet leads to a router that applies the quota to each of its receivers.

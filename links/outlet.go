@@ -5,6 +5,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/transport"
+	"sluice/buffers"
 )
 
 // A Destination is what an address knows of a place that its messages go to. It
@@ -51,6 +52,7 @@ type Outlet struct {
 	streamHop *Hop    // takes the streams for a link; nil if the link itself does
 
 	address      Address       // see addressed
+	memory       *buffers.Pool // of its router
 	subscription *subscription // nil unless that is the hidden address of one
 
 	// Guarded by the lock of the address.
@@ -114,6 +116,7 @@ func NewHopOutlet(to Destination, hop *Hop, nth uint32) *Outlet {
 // name is what other routers call that, and tenant the prefix of topics that its receivers do not see.
 type addressed interface {
 	Address() (a Address, name, tenant string)
+	Memory() *buffers.Pool
 }
 
 func (o *Outlet) learnAddress() {
@@ -121,6 +124,7 @@ func (o *Outlet) learnAddress() {
 	if !ok {
 		return
 	}
+	o.memory = to.Memory()
 	a, name, tenant := to.Address()
 	if o.address = a; name != "" {
 		o.subscription = &subscription{name, len(tenant)}

@@ -93,7 +93,7 @@ func (c *Copy) keptForRollback() bool {
 
 // limitKept lets go of a stream that is too large to keep: its sender would run out of memory before the end.
 func (c *Copy) limitKept() {
-	if kept := c.keptForRollback() || c.keptForRelease(); kept && c.kept > min(maxKeptStream, keptQuota()/2) && !c.d.Complete() {
+	if kept := c.keptForRollback() || c.keptForRelease(); kept && c.kept > min(maxKeptStream, c.outlet.keptQuota()/2) && !c.d.Complete() {
 		c.d.Content.Detach(new(buffers.Cursor), false)
 		c.countKept(-c.kept)
 		c.keep = KeepNot

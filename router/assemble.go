@@ -46,6 +46,7 @@ func (r *Router) assemble(o Options) error {
 		IgnoreSelectors: c.IgnoreSelectors,
 	}
 	shared.Routes = &routes.Table{Pools: new(pool.Set), Self: shared.Identity, Past: &shared.Table.Past, Closed: &shared.Table.Closed, Log: core, Resumable: c.AllowResumableLinkRoute}
+	shared.Table.SetMemory(r.memory.pool)
 	shared.Table.Stalled = r.warnStalled
 	shared.Table.AutoLinked, shared.Routes.AutoLinkChanged = shared.Routes.AutoLinked, shared.Table.Changes().AutoLinkChanged
 	r.reattach = reattach.New(shared.Table, r.rules, reattaching{r}, core)

@@ -33,15 +33,15 @@ func TestEmbeddedRoutersLeaveTheHostAlone(t *testing.T) {
 	hostHeap := make([]byte, 128<<20)
 	runtime.GC()
 	limited.memory.watch()
-	if buffers.Short() {
+	if limited.memory.pool.Short() {
 		t.Error("the host's heap counts against the router's limit")
 	}
 	runtime.KeepAlive(hostHeap)
 	greet(t, other)
 	noError(t, other.Close())
 	greet(t, limited)
-	if buffers.Limit() != inUse(64<<20) {
-		t.Errorf("another router has changed the limit to %d", buffers.Limit())
+	if own, others := limited.memory.pool.Limit(), other.memory.pool.Limit(); own != inUse(64<<20) || others != 0 {
+		t.Errorf("the routers have the limits %d and %d", own, others)
 	}
 	noError(t, limited.Close())
 	got := fmt.Sprint(debug.SetGCPercent(77), debug.SetMemoryLimit(-1)>>30, buffers.Limit(), " ", zerolog.LevelFieldMarshalFunc(zerolog.WarnLevel))

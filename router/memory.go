@@ -17,8 +17,8 @@ import (
 // A memory keeps the process within its memory limit. What peers cause is counted in package
 // buffers; what else the process needs is measured here, whenever memory has been collected.
 type memory struct {
-	limit    atomic.Int64 // bytes that the process may use; 0 if not known
-	embedded bool         // see Options.Embedded
+	limit atomic.Int64  // bytes that the process may use; 0 if not known
+	pool  *buffers.Pool // its own for an embedded router, and else nil
 
 	// These belong to sweep.
 	percent   int       // for debug.SetGCPercent; 0 before the first look
@@ -47,6 +47,16 @@ const (
 	memoryWarning = time.Minute
 )
 
+// init gives an embedded router a pool of its own. Others answer for the whole process.
+func (m *memory) init(embedded bool) {
+	if embedded {
+		m.pool = new(buffers.Pool)
+	}
+}
+
+// embedded is Options.Embedded.
+func (m *memory) embedded() bool { return m.pool != nil }
+
 // inUse is the part of the memory limit that may be in use. The rest is for what has not
 // been collected yet, for fragments, and for what is in the pools of package buffers.
 func inUse(limit int64) int64 { return limit / 8 * 5 }
@@ -55,7 +65,7 @@ func inUse(limit int64) int64 { return limit / 8 * 5 }
 // (GOMEMLIMIT, the container).
 func (m *memory) setLimit(configured int64) {
 	limit := configured
-	if limit == 0 && !m.embedded {
+	if limit == 0 && !m.embedded() {
 		if limit = debug.SetMemoryLimit(-1); limit == math.MaxInt64 {
 			limit = 0
 		}
@@ -63,7 +73,7 @@ func (m *memory) setLimit(configured int64) {
 	m.reserve(limit)
 }
 
-// A budget is the sum of the limits of a process's routers, which share its buffers.
+// A budget is the sum of the limits of the routers that are not embedded. There is seldom more than one.
 type budget struct {
 	mu    sync.Mutex
 	bytes int64
@@ -73,6 +83,11 @@ var processBudget budget
 
 // reserve sets this router's part of the budget.
 func (m *memory) reserve(limit int64) {
+	if m.embedded() {
+		m.limit.Store(limit)
+		m.pool.SetLimit(inUse(limit))
+		return
+	}
 	processBudget.mu.Lock()
 	defer processBudget.mu.Unlock()
 	processBudget.bytes += limit - m.limit.Swap(limit)
@@ -81,13 +96,13 @@ func (m *memory) reserve(limit int64) {
 
 // watch measures what is in use, and wakes those for whom there is memory again.
 func (m *memory) watch() {
-	if live, collected := measure.Live(); collected != m.collected && !m.embedded {
+	if live, collected := measure.Live(); collected != m.collected && !m.embedded() {
 		m.collected = collected
 		messages := buffers.InUse() + buffers.Pooled()
 		m.collect(heapPercent(live, messages))
 		buffers.SetRest(max(live-messages-buffers.Charged(), 0))
 	}
-	buffers.Relieve()
+	m.pool.Relieve()
 }
 
 // collect says how often memory is to be collected from now on.
@@ -114,12 +129,12 @@ func heapPercent(live, messages int64) int {
 // meanwhile. A reload may set a limit.
 func (m *memory) pause() time.Duration {
 	switch {
-	case buffers.Limit() == 0:
+	case m.pool.Limit() == 0:
 		return sweepInterval
-	case buffers.Waiting():
+	case m.pool.Waiting():
 		return memoryInterval
 	}
-	return min(max(time.Duration(float64(buffers.Free())/(2*fastestFill)*float64(time.Second)), memoryInterval), sweepInterval)
+	return min(max(time.Duration(float64(m.pool.Free())/(2*fastestFill)*float64(time.Second)), memoryInterval), sweepInterval)
 }
 
 const closedForMemory = "the router has no memory left, so it closes the connections that use the most of it, and the newest ones"
@@ -129,11 +144,11 @@ const closedForMemory = "the router has no memory left, so it closes the connect
 func (r *Router) relieve(now time.Time) {
 	r.state.LookForShortage()
 	why := r.state.Shortage()
-	if why != "" && buffers.Short() && now.Sub(r.memory.warned) >= memoryWarning {
+	if why != "" && r.memory.pool.Short() && now.Sub(r.memory.warned) >= memoryWarning {
 		r.memory.warned = now
-		r.log.Warn().Int64("freeBytes", max(buffers.Free(), 0)).Msg(why)
+		r.log.Warn().Int64("freeBytes", max(r.memory.pool.Free(), 0)).Msg(why)
 	}
-	exhausted := r.memory.limit.Load() != 0 && buffers.Exhausted()
+	exhausted := r.memory.limit.Load() != 0 && r.memory.pool.Exhausted()
 	if exhausted && r.memory.exhausted {
 		connections := len(r.state.All())
 		for _, c := range r.state.Surplus() {

@@ -85,7 +85,8 @@ func New(o Options) (*Router, error) {
 		o.Config, _ = config.LoadDefault(config.Options{Overrides: config.Overrides{Listen: []string{"127.0.0.1:0"}, HTTP: "none"}})
 	}
 	c := &o.Config.Router
-	r := &Router{store: store.New(), memory: memory{embedded: o.Embedded}, ownLogs: o.Logs == nil, done: make(chan struct{})}
+	r := &Router{store: store.New(), ownLogs: o.Logs == nil, done: make(chan struct{})}
+	r.memory.init(o.Embedded)
 	r.closing, r.cancel = context.WithCancel(context.Background())
 	switch {
 	case o.Logs != nil:

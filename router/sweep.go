@@ -79,7 +79,7 @@ func (r *Router) sweep(ctx context.Context) {
 				trimmed = now
 				r.trimStreams()
 			}
-			if n := r.state.Occupied(); !r.memory.embedded && after.due(n, n+buffers.Pooled()) {
+			if n := r.state.Occupied(); !r.memory.embedded() && after.due(n, n+buffers.Pooled()) {
 				trim()
 			}
 		}

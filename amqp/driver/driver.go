@@ -22,8 +22,12 @@ type Options struct {
 	// HandshakeTimeout is how long the peer may take until its open. Zero means
 	// DefaultHandshakeTimeout.
 	HandshakeTimeout time.Duration
-	// Trusted peers are routers, and this process itself. They never wait for memory.
+	// Trusted peers, such as this process itself, never wait for memory.
 	Trusted bool
+	// Pool is where the peer's memory counts.
+	Pool *buffers.Pool
+	// Kind says how a peer that is not Trusted is kept within its share of that.
+	Kind buffers.Kind
 }
 
 // DefaultHandshakeTimeout is how long a peer that has connected may take until
@@ -80,7 +84,10 @@ func New(c net.Conn, first []byte, opts Options, cfg transport.Config, h transpo
 	}
 	d := &Driver{id: lastID.Add(1), opts: opts}
 	d.written.L = &d.mu
-	d.holder = buffers.NewHolder(opts.Trusted, d.relieve)
+	if opts.Trusted {
+		opts.Kind = buffers.Unlimited
+	}
+	d.holder = opts.Pool.NewHolder(opts.Kind, d.relieve)
 	d.in.holder, d.out.Holder, cfg.Holder = d.holder, d.holder, d.holder
 	if s, layered := layer[*socket](c); layered {
 		d.wire = newLayeredWire(c, s, d.holder, d.Kick)

@@ -5,7 +5,6 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/transport"
-	"sluice/buffers"
 )
 
 // A pause is a time in which little is read from a peer, because it has more in memory than it
@@ -35,7 +34,7 @@ func (d *Driver) awaitMemory() {
 		}
 		d.in.size = minRead
 	}
-	if p.gone && buffers.Exhausted() && !d.conn.Ended() {
+	if p.gone && d.holder.Pool().Exhausted() && !d.conn.Ended() {
 		d.conn.Lost(amqp.Errorf(amqp.CondResourceLimitExceeded, "the client disconnected before the router had read its last messages, because the router was short of memory"))
 	}
 	if p.on && !d.short() {

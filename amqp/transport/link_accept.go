@@ -59,7 +59,7 @@ func (s *Session) handleAttach(f *frames.Attach, bytes int, malformed error) err
 		return nil
 	}
 	// A peer that has much may still receive: that frees memory.
-	if h := s.conn.cfg.Holder; role == amqp.RoleReceiver && h.Tight() || h.Room() < 0 {
+	if h := s.conn.cfg.Holder; (role == amqp.RoleReceiver || h.Router()) && h.Tight() || h.Room() < 0 {
 		if s.conn.refused > mostRefused {
 			return &ConnError{s.conn.errMemory("links")} // it attaches one after the other, and answers no detach
 		}

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 
 	"sluice/amqp"
-	"sluice/buffers"
 )
 
 // The links of a session share its incoming-window, so the frames of one paused link could stop
@@ -61,11 +60,11 @@ func (s *Session) moveToOverflow() (moved bool) {
 	}
 	c := s.conn
 	n := min(s.backlog-s.overflow, cmp.Or(c.MaxOverflow, defaultOverflow)-c.overflow)
-	if limit := buffers.Limit(); limit != 0 {
+	if limit := s.holder.Pool().Limit(); limit != 0 {
 		// A connection with more than half of its share gets no window at all.
 		n = min(n, limit/overflowShare-totalOverflow.Load(), s.holder.Room()/2-s.holder.Held())
 	}
-	if moved = n > 0 && !buffers.Short(); moved {
+	if moved = n > 0 && !s.holder.Pool().Short(); moved {
 		s.growOverflow(n)
 	}
 	c.spillDue = c.spillDue || s.overflow < s.backlog

@@ -145,7 +145,7 @@ func (c *Conn) handleBegin(channel uint16, f *frames.Begin) error {
 		return nil
 	}
 	s.sendBegin(true)
-	if !c.cfg.Holder.Tight() {
+	if !c.cfg.Holder.Tight() || c.cfg.Holder.Router() { // a router's streams need sessions
 		return nil
 	}
 	if c.ending > mostEnding {

@@ -36,7 +36,7 @@ func (s *Session) tune() {
 	n := int64(pulled.Sub(s.pulled))
 	s.pulled = pulled
 	if (s.growth > 0 || c.Distant()) && c.cfg.TuneWindows && s.state == sessionMapped {
-		cost, bounds := s.frameCost(cmp.Or(s.largest, s.frame)), buffers.WindowBounds{Min: s.base(), Irrevocable: !c.ping.active()}
+		cost, bounds := s.frameCost(cmp.Or(s.largest, s.frame)), buffers.WindowBounds{Min: s.base(), Irrevocable: !c.ping.active(), Pool: s.holder.Pool()}
 		bounds.Max = max(bounds.Min, cost*int64(s.mostFrames()))
 		s.tuned.Pass(c.Now, c.RTT(), n*cost, bounds)
 	}
@@ -57,7 +57,7 @@ func (in *incoming) mostFrames() uint32 {
 func (s *Session) LinkBounds(budget int64) buffers.WindowBounds {
 	budget = min(budget, s.conn.cfg.Holder.Promise()/int64(max(s.conn.links, 1)))
 	limit := max(budget, 2*(int64(s.budget)+s.growth))
-	return buffers.WindowBounds{Min: budget, Max: limit, Prepaid: limit}
+	return buffers.WindowBounds{Min: budget, Max: limit, Prepaid: limit, Pool: s.holder.Pool()}
 }
 
 // GrownLinkRoom is LinkRoom for a link whose window has grown by so many bytes.

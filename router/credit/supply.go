@@ -18,6 +18,9 @@ import (
 //	   ▼
 //	 free
 type Supply struct {
+	// Memory pays for the window. It is set before the first use.
+	Memory *buffers.Pool
+
 	ledgers []*ledgerHere
 	heap    heap // of those that want more than they have
 
@@ -217,7 +220,7 @@ func (s *Supply) Took(now int64, r *Router, n int) {
 		return
 	}
 	s.took = now
-	s.window.Pass(now, max(s.minRTT, r.MinRTT()), s.cost(n), buffers.WindowBounds{Min: minWindow})
+	s.window.Pass(now, max(s.minRTT, r.MinRTT()), s.cost(n), buffers.WindowBounds{Min: minWindow, Pool: s.Memory})
 	if a := s.find(r); a != nil {
 		s.clock = max(s.clock, a.served()-1)
 	}

@@ -3,6 +3,7 @@ package forward
 import (
 	"slices"
 
+	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/internal/lock"
 )
@@ -11,6 +12,9 @@ import (
 // only these, so an idle address costs no CPU. An address enters when something happens to it, and
 // leaves when a sweep finds it idle.
 type ActiveSet struct {
+	// Memory is that of the router. It is here because an Address has no room for it.
+	Memory *buffers.Pool
+
 	mu   lock.Mutex[ActiveSet]
 	list []*Address
 }

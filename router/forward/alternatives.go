@@ -2,7 +2,6 @@ package forward
 
 import (
 	"sluice/amqp/transport"
-	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/internal/filter"
 	"sluice/router/internal/summary"
@@ -41,7 +40,7 @@ func (s *Destination) UpdateSummary(update []byte, by *transport.Conn) {
 // replicate compiles outside the lock of the address. Only the link's connection changes s.wants.
 func (s *Destination) replicate(apply func(*summary.Replica, []byte, int), encoded []byte, by *transport.Conn) {
 	c, room := s.summaryCondition(), maxEdgeCompiled
-	if buffers.Short() {
+	if s.address.memory().Short() {
 		room = 0
 	}
 	before := s.replicaBytes()

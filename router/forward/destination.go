@@ -6,6 +6,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
+	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/credit"
 	"sluice/router/internal/traffic"
@@ -284,3 +285,6 @@ func (s *Destination) Dropped(by *transport.Conn, n int, credit bool) {
 	s.askAgain(by)
 	a.unlock(by)
 }
+
+// Memory tells package links where the address's memory counts.
+func (s addressed) Memory() *buffers.Pool { return s.address.memory() }

@@ -36,14 +36,24 @@ func (a *Address) load() (messages int, bytes int64) {
 // again could fill the memory.
 func (a *Address) byteMarks(waiting int64) (low, high int64) {
 	if waiting > littleBytes {
-		high = affordable(a.HighBytes)
+		high = affordable(a.memory(), a.HighBytes)
 		return min(a.LowBytes, high/2), high
 	}
 	return a.LowBytes, a.HighBytes
 }
 
 // affordable lowers a high mark while memory is short.
-func affordable(high int64) int64 { return min(high, max(buffers.Share(), littleBytes)) }
+func affordable(memory *buffers.Pool, high int64) int64 {
+	return min(high, max(memory.Share(), littleBytes))
+}
+
+// memory is that of the address's router.
+func (a *Address) memory() *buffers.Pool {
+	if a.hooks.Active == nil {
+		return nil
+	}
+	return a.hooks.Active.Memory
+}
 
 // watermark opens and closes the gate with hysteresis.
 func (a *Address) watermark(by *transport.Conn) {
@@ -73,7 +83,7 @@ func (a *Address) congested(waiting int) bool {
 		return false
 	}
 	for r := range a.senders.all {
-		if r.Conn().Holder().Held() > buffers.Share()/2 {
+		if r.Conn().Holder().Held() > a.memory().Share()/2 {
 			return true
 		}
 	}
@@ -232,7 +242,7 @@ func (a *Address) senderLeft(r *links.Receiver) (over bool) {
 	messages, bytes := a.excess(r)
 	if over = messages > 0 || bytes > 0; over {
 		for l := range a.lanes {
-			a.dropNewest(l, messages, bytes, expendable(r))
+			a.dropNewest(l, messages, bytes, a.expendable(r))
 		}
 		a.watermark(r.Conn())
 	}
@@ -249,8 +259,9 @@ func (a *Address) senderLeft(r *links.Receiver) (over bool) {
 
 // expendable returns a test for the messages that r, which leaves, may lose. Pre-settled ones cannot be sent
 // again. Other links than anonymous ones meet the gate.
-func expendable(r *links.Receiver) func(*links.Delivery) bool {
-	outOfMemory := r.Anonymous() && buffers.Limit() > 0 && buffers.Free() < 0
+func (a *Address) expendable(r *links.Receiver) func(*links.Delivery) bool {
+	memory := a.memory()
+	outOfMemory := r.Anonymous() && memory.Limit() > 0 && memory.Free() < 0
 	return func(d *links.Delivery) bool {
 		return d.From() == r && (outOfMemory || !d.Presettled() && !d.Settled())
 	}

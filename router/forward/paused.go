@@ -85,7 +85,7 @@ func (p *postponed) resume(by *transport.Conn) {
 
 // charge has the user answer for the messages of a link that has left.
 func (p *postponed) charge() {
-	share := float64(p.at.load()) / float64(affordable(postponedHighBytes))
+	share := float64(p.at.load()) / float64(affordable(p.r.Conn().Holder().Pool(), postponedHighBytes))
 	p.n.User.SetBacklog(p, share, p.r.Conn())
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"sluice/amqp"
-	"sluice/buffers"
 )
 
 // A progressCheck finds lost wake-ups: no message may wait while its receiver has credit and room. A
@@ -46,7 +45,7 @@ func (a *Address) overlooked() *Destination {
 		if _, full := s.Kept(); full {
 			continue
 		}
-		if s.Window() <= 0 || s.Outgoing() > 0 || s.Load() > 0 && buffers.Limit() > 0 { // see Outlet.BindShare
+		if s.Window() <= 0 || s.Outgoing() > 0 || s.Load() > 0 && s.address.memory().Limit() > 0 { // see Outlet.BindShare
 			continue
 		}
 		if s.lane.len() > 0 {

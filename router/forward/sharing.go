@@ -100,7 +100,7 @@ func (x *sharing) over(at int64) bool {
 // first call on.
 func (x *sharing) lend(by *transport.Conn) *credit.Supply {
 	if x.supply == nil {
-		x.supply = new(credit.Supply)
+		x.supply = &credit.Supply{Memory: x.a.memory()}
 		for _, s := range x.a.dests.list {
 			if !s.far() {
 				s.pace = credit.Pace{}

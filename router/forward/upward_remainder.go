@@ -39,7 +39,7 @@ func (n *Anonymous) leaveUplink(r *links.Receiver) {
 		s.remainder = left
 	}
 	if over := left.count(r.Conn()); over {
-		a.dropIf(&a.waits.plain, causeSenderLeft, expendable(r))
+		a.dropIf(&a.waits.plain, causeSenderLeft, a.expendable(r))
 		left.count(r.Conn())
 	}
 	a.unlock(r.Conn())
@@ -55,7 +55,7 @@ func (m *remainder) count(by *transport.Conn) (over bool) {
 	for _, s := range m.a.dests.list { // one, unless the address has ended
 		if messages := int64(m.a.waits.count) + int64(s.Load()); messages > 0 {
 			bytes := addressBytes + m.a.waits.bytes + s.Outgoing() + int64(s.Streams())*m.streamBytes
-			share = max(float64(bytes)/float64(max(affordable(m.highBytes), 1)), float64(messages)/float64(max(m.highCount, 1)))
+			share = max(float64(bytes)/float64(max(affordable(m.a.memory(), m.highBytes), 1)), float64(messages)/float64(max(m.highCount, 1)))
 		}
 	}
 	return m.user.SetBacklog(m, share, by)

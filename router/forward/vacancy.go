@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"sluice/amqp/transport"
-	"sluice/buffers"
 	"sluice/links"
 )
 
@@ -48,7 +47,7 @@ func (a *Address) keepsPlace(s *Destination) bool {
 // allowsVacancy reports whether one would keep no messages from other receivers than s.
 func (a *Address) allowsVacancy(s *Destination) bool {
 	switch {
-	case a.multicast != nil, a.topic != nil, a.HasFallback(), a.twin.primary.Load() != nil, buffers.Short():
+	case a.multicast != nil, a.topic != nil, a.HasFallback(), a.twin.primary.Load() != nil, a.memory().Short():
 		return false
 	case a.Distribution == Balanced, a.replies != nil:
 		return true

@@ -306,7 +306,7 @@ func (a *Address) pin(d *links.Delivery) {
 	if d.Shares() == 0 { // else it is compact already
 		pin = d.Content.Pin()
 	}
-	if pin != a.waits.pinned || buffers.Short() {
+	if pin != a.waits.pinned || a.memory().Short() {
 		a.waits.park()
 		a.waits.pinned = pin
 	}

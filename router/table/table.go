@@ -3,6 +3,7 @@ package table
 import (
 	"hash/maphash"
 
+	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
@@ -158,6 +159,16 @@ func (t *Table) make(s *shard, name address.Address, treatment func(address.Addr
 	s.entries[name] = e
 	return e
 }
+
+// SetMemory says where the memory of the router counts. It is called before the first address.
+func (t *Table) SetMemory(p *buffers.Pool) {
+	for i := range t.shards {
+		t.shards[i].active.Memory = p
+	}
+}
+
+// Memory is what SetMemory has set.
+func (t *Table) Memory() *buffers.Pool { return t.shards[0].active.Memory }
 
 // serves reports whether an address with this rule can have the subscription.
 func serves(rule forward.Treatment, s *subscription.Spec) bool {

@@ -11,7 +11,6 @@ import (
 	"sluice/amqp"
 	. "sluice/amqp/amqptest"
 	"sluice/amqp/messaging"
-	"sluice/buffers"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
@@ -124,15 +123,13 @@ func TestFanOut_CopiesAreRationed(t *testing.T) {
 				in.Write(Flow(i, 0, count))
 			}
 			out := publishOn(r.Connect("out"), "t/a")
-			buffers.SetLimit(1 << 40)
-			defer buffers.SetLimit(0)
-			buffers.SetLimit(1<<40 - buffers.Free() + 12<<20)
+			r.LeaveFree(12 << 20)
 			messages, _ := numberedMessages(count, 10)
 			out.send(false, messages...)
 			for got, rounds := 0, 0; got < receivers*count; rounds++ {
 				n := len(in.All("transfer"))
-				if n == 0 || n == receivers*count || buffers.Free() <= 0 {
-					t.Fatalf("%s: round %d brought %d messages after %d, with %d bytes free", source, rounds, n, got, buffers.Free())
+				if n == 0 || n == receivers*count || r.Memory().Free() <= 0 {
+					t.Fatalf("%s: round %d brought %d messages after %d, with %d bytes free", source, rounds, n, got, r.Memory().Free())
 				}
 				in.Write(Disposition(amqp.RoleReceiver, uint32(got), uint32(got+n-1), true, messaging.Accepted), SessionFlow())
 				got += n

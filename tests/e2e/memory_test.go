@@ -21,15 +21,14 @@ var largeFrames = config.Limits{MaxFrameSize: 256 << 10, SessionBytes: 64 << 20}
 
 // shortOfMemory leaves nothing free but what each client may always have: less than 1 MiB.
 // Relieve ends that.
-func shortOfMemory(t *testing.T) (relieve func()) {
+func shortOfMemory(r *bubble.Router) (relieve func()) {
 	const limit = 16 << 20
-	buffers.SetLimit(limit)
-	t.Cleanup(func() { buffers.SetLimit(0) })
-	others := buffers.NewHolder(true, nil)
+	r.Memory().SetLimit(limit)
+	others := r.Memory().NewHolder(buffers.Unlimited, nil)
 	others.Charge(2 * limit)
-	t.Cleanup(func() { others.Charge(-2 * limit); others.Close() })
+	r.T.Cleanup(func() { others.Charge(-2 * limit); others.Close() })
 	return func() {
-		buffers.SetLimit(0)
+		r.Memory().SetLimit(0)
 		time.Sleep(2 * time.Second)
 		synctest.Wait()
 	}
@@ -44,7 +43,7 @@ func TestMemoryIsShort_WhoHasMuchWaits(t *testing.T) {
 		out := r.Sender("out", "q")
 		in := r.Receiver("in", "fine", 1000)
 		other := r.Sender("other", "fine")
-		relieve := shortOfMemory(t)
+		relieve := shortOfMemory(r)
 		const sent = uint32(20)
 		go func() {
 			for id := range sent {
@@ -92,7 +91,7 @@ func TestMemoryIsShort_PromisesAreKept(t *testing.T) {
 			out.Attach(Sending(fmt.Sprint(i), i, "q"))
 			out.Want("", "flow link-credit=250")
 		}
-		relieve := shortOfMemory(t)
+		relieve := shortOfMemory(r)
 		for i := range uint32(links) {
 			out.Write(With(Settled(i, i), Message(make([]byte, 100_000))))
 		}
@@ -123,7 +122,7 @@ func TestMemoryIsShort_NoMoreLinks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{Limits: config.Limits{MaxLinks: 10_000}})
 		p := r.Connect("many")
-		relieve := shortOfMemory(t)
+		relieve := shortOfMemory(r)
 		refused := uint32(0)
 		for i := uint32(0); refused == 0; i++ {
 			p.Write(Receiving(fmt.Sprint(i), i, "q"))
@@ -151,7 +150,7 @@ func TestMemoryIsShort_NoMoreConnections(t *testing.T) {
 		const late = 32
 		r := bubble.New(t, bubble.Options{})
 		r.Connect("early").WantIdle("")
-		relieve := shortOfMemory(t)
+		relieve := shortOfMemory(r)
 		for i := range late {
 			r.Connect(fmt.Sprint("late", i)).WantIdle("")
 		}
@@ -176,7 +175,7 @@ func TestMemoryIsExhausted_TheLastOfTooManyGo(t *testing.T) {
 		for i := range 150 {
 			idle = append(idle, r.Connect(fmt.Sprint("idle", i)))
 		}
-		relieve := shortOfMemory(t)
+		relieve := shortOfMemory(r)
 		time.Sleep(3 * time.Second)
 		idle[149].Until("there were too many", "close ~amqp:resource-limit-exceeded")
 		for _, p := range idle[:130] {
@@ -201,7 +200,7 @@ func TestMemoryIsShort_WhoWaitsCanFreeMemory(t *testing.T) {
 			p.Attach(Sending(fmt.Sprint(i), i, "q"))
 			p.Want("", "flow link-credit=250")
 		}
-		shortOfMemory(t)
+		shortOfMemory(r)
 		for i := range uint32(links) {
 			p.Write(With(Settled(i, i), Message(make([]byte, 100_000))))
 		}
@@ -227,7 +226,7 @@ func TestMemoryIsShort_Window(t *testing.T) {
 			out.Write(With(Transfer(0, i), Message(make([]byte, 100_000))))
 			out.WantAnything()
 		}
-		shortOfMemory(t)
+		shortOfMemory(r)
 		out.Write(With(Transfer(0, 9), Message(nil)), Echo(SessionFlow()))
 		time.Sleep(time.Second)
 		var f frames.Flow
@@ -244,7 +243,7 @@ func TestMemoryIsShort_SessionsThatAreNotEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{Limits: config.Limits{MaxSessions: 10_000}})
 		p := r.Connect("many")
-		shortOfMemory(t)
+		shortOfMemory(r)
 		ended := 0
 		for i := uint16(1); ended <= 64; i++ {
 			p.Write(On(i, Begin()))
@@ -262,7 +261,7 @@ func TestMemoryIsShort_LinksThatAreNotDetached(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{Limits: config.Limits{MaxLinks: 10_000}})
 		p := r.Connect("many")
-		shortOfMemory(t)
+		shortOfMemory(r)
 		for i := range uint32(1000) {
 			p.Write(Receiving(fmt.Sprint(i), i, "q"))
 		}

@@ -14,7 +14,6 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
-	"sluice/buffers"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 )
@@ -421,22 +420,20 @@ func TestTopic_StalledSubscriptions(t *testing.T) {
 		}
 		out, other := publishOn(p.near.Connect("out"), "t"+strings.Repeat("/a", 10)), publishOn(p.near.Connect("other"), "t/b")
 		stalled.WantAnything()
-		buffers.SetLimit(1 << 40)
-		defer buffers.SetLimit(0)
 		room := int64(fullSize(6, 8, 100)) << 20 // less than the branches would take, but for -short
-		buffers.SetLimit(1<<40 - buffers.Free() + room)
+		for _, r := range p.routers {
+			r.LeaveFree(room)
+		}
 		var list []*messaging.Message
 		for n := range int32(messages) {
 			list = append(list, &messaging.Message{Body: n})
 		}
-		before := buffers.InUse() + buffers.Charged() // Free also follows samples of the heap
 		out.send(true, list...)
 		wait(1)
-		if p.near != p.far {
-			room *= 2 // the routers further on share the budget here, but not in production
-		}
-		if used := buffers.InUse() + buffers.Charged() - before; used > room {
-			p.Errorf("%d of %d bytes are used", used, room)
+		for _, r := range p.routers {
+			if free := r.Memory().Free(); free < 0 {
+				p.Errorf("%s uses %d bytes more than the %d that were free", r.ID, -free, room)
+			}
 		}
 		other.send(true, addressedTo("")...)
 		wantFrames(healthy, "transfer", 1)

@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/amqp/clock"
 	"sluice/amqp/messaging"
 	"sluice/buffers"
 	"sluice/router/control/config"
@@ -213,7 +212,7 @@ func TestTotalOrder_FillsLongLink(t *testing.T) {
 				}
 				stop.Store(true)
 				wait(30)
-				if used, _ := buffers.WindowPool(clock.Now()); used > 1<<20 { // idle stream links keep a little
+				if used := n.WindowPoolsUsed(); used > 1<<20 { // idle stream links keep a little
 					t.Errorf("an idle sender keeps %d KiB of the window pool", used>>10)
 				}
 			})

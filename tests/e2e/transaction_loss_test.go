@@ -8,7 +8,6 @@ import (
 	"sluice/amqp"
 	. "sluice/amqp/amqptest"
 	"sluice/amqp/messaging"
-	"sluice/buffers"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 	rawclient "sluice/tests/raw"
@@ -234,24 +233,22 @@ func TestTransactionsUnderMemoryLimit(t *testing.T) {
 	bubbles(func(t *testing.T) {
 		const clients, size = 80, 14_000
 		o := localOptions(config.Limits{TransactionTimeout: time.Hour})
-		o.Embedded = true
 		n := localNetwork(t, o)
 		receiver := n.client()
 		in := receiver.consumer("q")
-		buffers.SetRest(0) // as the routers of earlier tests have measured it
-		buffers.SetLimit(buffers.InUse() + buffers.Charged() + 16<<20)
-		defer buffers.SetLimit(0)
+		n.near.LeaveFree(16 << 20)
+		memory := n.near.Memory()
 		var open []*txnClient
 		counts, refused := map[*txnClient]int{}, 0
 		for range clients {
 			c := n.client().declare()
 			out := c.sender("q")
-			counts[c] = int(buffers.Share()/5/size) + 1
+			counts[c] = int(memory.Share()/5/size) + 1
 			var last uint32
 			for i := range counts[c] {
 				last = c.post(out, "", i, size)
 			}
-			if free := buffers.Free(); free < 0 {
+			if free := memory.Free(); free < 0 {
 				t.Fatalf("%d bytes beyond the limit", -free)
 			}
 			if string(c.outcome(last).Raw) == string(inTxn(c.txn, messaging.Accepted).Raw) {
@@ -265,8 +262,8 @@ func TestTransactionsUnderMemoryLimit(t *testing.T) {
 		for _, c := range n.near.Inside().All() {
 			most = max(most, c.Driver.Conn().Holder().Held())
 		}
-		if want := int64(counts[open[0]] * size); most < want || !buffers.Short() || refused == 0 {
-			t.Fatalf("at most %d bytes count for a connection, want %d; %d are free; %d clients were refused", most, want, buffers.Free(), refused)
+		if want := int64(counts[open[0]] * size); most < want || !memory.Short() || refused == 0 {
+			t.Fatalf("at most %d bytes count for a connection, want %d; %d are free; %d clients were refused", most, want, memory.Free(), refused)
 		}
 		for _, c := range open {
 			commit := c.ask(dischargeBody(c.txn, false))

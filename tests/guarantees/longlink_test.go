@@ -12,7 +12,6 @@ import (
 	"sluice/amqp/clock"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
-	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
@@ -36,7 +35,7 @@ func onLongLink(t *testing.T, o bubble.Options, bytes int, scenario func(*run)) 
 			scenario(r)
 		})
 		time.Sleep(time.Minute)
-		if used := poolUsed(); used != 0 {
+		if used := r.poolUsed(); used != 0 {
 			t.Errorf("%d bytes of the window pool were not returned", used)
 		}
 	})
@@ -46,9 +45,8 @@ func optionsOf(name string) bubble.Options {
 	return paths[slices.IndexFunc(paths, func(p path) bool { return p.name == name })].options()
 }
 
-func poolUsed() int64 {
-	used, _ := buffers.WindowPool(clock.Now())
-	return used
+func (r *run) poolUsed() int64 {
+	return r.routers[0].Mesh().WindowPoolsUsed()
 }
 
 // sink attaches a receiver that accepts everything, and returns a count of its bytes.
@@ -181,7 +179,7 @@ func TestWindowsThatMustNotGrow(t *testing.T) {
 				if n := (s.sent - before) / 2; n > c.perTrip {
 					r.Errorf("%d messages per round trip, want at most %d", n, c.perTrip)
 				}
-				if used := poolUsed(); used != 0 {
+				if used := r.poolUsed(); used != 0 {
 					r.Errorf("%d bytes of the pool are in use", used)
 				}
 			})
@@ -209,11 +207,11 @@ func TestLongLinkStoppedReceivers(t *testing.T) {
 			total += buffered
 		}
 		base := stalled * (defaultLimits.SessionBytes + defaultLimits.LinkBytes + defaultLimits.UnboundBytes)
-		if used, size := buffers.WindowPool(clock.Now()); total <= base || total > base+used || used >= size {
+		if used, size := r.routers[0].Memory().WindowPool(clock.Now()); total <= base || total > base+used || used >= size {
 			r.Errorf("%d bytes wait, %d without growth; the pool is charged %d of %d", total, base, used, size)
 		}
 
-		before, received, s := poolUsed(), r.sink(r.near, jobs), r.readySender(r.far, jobs)
+		before, received, s := r.poolUsed(), r.sink(r.near, jobs), r.readySender(r.far, jobs)
 		s.send(plenty)
 		if got := r.utilization(2*time.Second, received); got < 90 {
 			r.Errorf("the next sender uses %d%% of its link", got)
@@ -227,8 +225,8 @@ func TestLongLinkStoppedReceivers(t *testing.T) {
 		s.backlog = nil
 		r.sleep(2 * time.Second)
 		s.close()
-		if r.sleep(10 * time.Second); poolUsed() != before {
-			r.Errorf("the closed sender keeps %d bytes of the pool", poolUsed()-before)
+		if r.sleep(10 * time.Second); r.poolUsed() != before {
+			r.Errorf("the closed sender keeps %d bytes of the pool", r.poolUsed()-before)
 		}
 	})
 }
@@ -255,7 +253,7 @@ func TestLongLinkIdleSenders(t *testing.T) {
 			r.sleep(10 * time.Second)
 			w.become(stopped)
 		}
-		reserved, size := buffers.WindowPool(clock.Now())
+		reserved, size := r.routers[0].Memory().WindowPool(clock.Now())
 		var total int64
 		for _, s := range r.senders {
 			s.send(plenty)
@@ -264,8 +262,8 @@ func TestLongLinkIdleSenders(t *testing.T) {
 			total += buffered
 		}
 		base := senders * (defaultLimits.SessionBytes + defaultLimits.LinkBytes + defaultLimits.UnboundBytes)
-		if total <= base || total > base+reserved || max(reserved, poolUsed()) > size*2/3 {
-			r.Errorf("%d bytes wait, %d without growth; the pool was charged %d of %d, now %d", total, base, reserved, size, poolUsed())
+		if total <= base || total > base+reserved || max(reserved, r.poolUsed()) > size*2/3 {
+			r.Errorf("%d bytes wait, %d without growth; the pool was charged %d of %d, now %d", total, base, reserved, size, r.poolUsed())
 		}
 	})
 }

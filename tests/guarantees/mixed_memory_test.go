@@ -12,7 +12,7 @@ import (
 // what the run cannot use, such as the session windows of receivers.
 func (m *mixed) memoryBound() (bytes int64) {
 	o := m.options("")
-	l, pool := o.Limits, poolUsed()
+	l, pool := o.Limits, m.poolUsed()
 	const connection = 512 << 10
 	for _, c := range m.conns {
 		senders := int64(0)

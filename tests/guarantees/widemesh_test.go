@@ -164,11 +164,11 @@ func TestWideMesh_IdleWindowsReturn(t *testing.T) {
 				for i := 1; i <= 2; i++ {
 					send(16)
 					r.awaitReceived(4*time.Second, 16*i, w)
-					if r.sleep(4 * time.Second); poolUsed() == 0 {
+					if r.sleep(4 * time.Second); r.poolUsed() == 0 {
 						r.Errorf("the pool is not charged for a window that the peer still has")
 					}
-					if r.sleep(time.Minute); poolUsed() != 0 {
-						r.Errorf("idle routers keep %d bytes of the pool", poolUsed())
+					if r.sleep(time.Minute); r.poolUsed() != 0 {
+						r.Errorf("idle routers keep %d bytes of the pool", r.poolUsed())
 					}
 				}
 				r.checkOrder(w)

@@ -41,8 +41,8 @@ func (st *State) Hoarders() (waiting int, most []Hoarder) {
 // waiting are the connections that get no more memory for now, those first that have the most: those that wait for some,
 // and while there is none, those that have more than half of their share.
 func (st *State) waiting() (list []*Connection) {
-	exhausted := buffers.Exhausted()
-	if !exhausted && !buffers.Waiting() {
+	exhausted := st.Memory().Exhausted()
+	if !exhausted && !st.Memory().Waiting() {
 		return nil
 	}
 	for _, c := range st.All() {
@@ -66,7 +66,7 @@ const (
 // if it is their number that takes the memory, the last that have come. So nobody can drive out who was here before.
 func (st *State) Surplus() []*Connection {
 	list := st.waiting()
-	if !buffers.Crowded() || len(list) > 0 && list[0].Driver.Conn().Holder().Held() > buffers.Limit()/much {
+	if !st.Memory().Crowded() || len(list) > 0 && list[0].Driver.Conn().Holder().Held() > st.Memory().Limit()/much {
 		return list[:min(len(list), 1)]
 	}
 	clients := slices.DeleteFunc(st.All(), func(c *Connection) bool { return c.Role != config.RoleNormal })
@@ -134,3 +134,6 @@ func (st *State) shortageNow() string {
 	return fmt.Sprintf("the router is short of memory, so %s cannot send for now. Most memory is used by %s",
 		number(waiting, "connection"), strings.Join(names, ", "))
 }
+
+// Memory is where the memory of the router counts.
+func (st *State) Memory() *buffers.Pool { return st.Shared.Table.Memory() }

@@ -29,7 +29,7 @@ func (st *State) Snapshot() measure.Snapshot {
 	s.PeersAll = m.all
 	slices.SortFunc(s.Flows, func(a, b measure.Flow) int { return cmp.Compare(a.ID, b.ID) })
 	s.Subscriptions = st.Subscriptions()
-	s.WindowPoolUsed, s.WindowPoolSize = buffers.WindowPool(clock.Now())
+	s.WindowPoolUsed, s.WindowPoolSize = st.Memory().WindowPool(clock.Now())
 	s.Stuck, s.LinksStuck = int(st.stuck.deliveries.Load()), int(st.stuck.links.Load())
 	st.looking.Lock()
 	defer st.looking.Unlock()
@@ -106,9 +106,9 @@ func (st *State) measure(details bool) *measuring {
 		AttachesTotal:   st.Shared.Attaches.Load(),
 		RefusalsTotal:   st.Shared.Refusals.Load(),
 		LogLinesDropped: st.Logs.Lost(),
-		ChunkBytes:      buffers.InUse(),
+		ChunkBytes:      st.Memory().InUse(),
 		PooledBytes:     buffers.Pooled(),
-		BufferLimit:     buffers.Limit(),
+		BufferLimit:     st.Memory().Limit(),
 		MemoryLimit:     st.MemoryLimit(),
 		AutoLinks:       st.AutoLinks(),
 		Certificates:    st.Certificates(),

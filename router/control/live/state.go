@@ -12,7 +12,6 @@ import (
 
 	"sluice/amqp/driver"
 	"sluice/amqp/transport"
-	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/admission"
@@ -255,5 +254,5 @@ func (st *State) Occupied() int64 {
 	st.mu.Lock()
 	connections := len(st.conns)
 	st.mu.Unlock()
-	return buffers.InUse() + measure.Objects(connections, links, st.Shared.Table.Len())
+	return st.Memory().InUse() + measure.Objects(connections, links, st.Shared.Table.Len())
 }

@@ -3,7 +3,6 @@ package ondemand
 import (
 	"slices"
 
-	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/internal/leftover"
 )
@@ -39,7 +38,7 @@ func (m *remainder) count() bool {
 	var share float64
 	bytes := m.link.Undelivered()
 	if bytes > 0 {
-		share = float64(bytes+linkBytes) / float64(min(highBytes, max(buffers.Share(), minHighBytes)))
+		share = float64(bytes+linkBytes) / float64(min(highBytes, max(m.link.Conn().Holder().Pool().Share(), minHighBytes)))
 	}
 	m.user.SetBacklog(m, share, nil)
 	return bytes > 0

@@ -100,7 +100,7 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 	c.Profile, c.acceptedBy = l.profile, l
 	c.onContainer = func(b *containers.Container) { s.brokerUp(new(pool.Pool), b, nil) }
 	c.whereabouts(peer.Conn, peer.Proxied || l.cfg.BehindProxy)
-	if c.Role == config.RoleNormal && buffers.Full() {
+	if c.Role == config.RoleNormal && s.state.Memory().Full() {
 		defer s.late.Add(-1)
 		if s.late.Add(1) > maxLate {
 			_ = peer.Conn.Close()
@@ -260,7 +260,7 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 	if c.Connector != nil {
 		c.Log = c.Log.Sample(s.logs.Unless(logging.Server, c.Connector.Quiet))
 	}
-	o.Trusted = c.Role.BetweenRouters()
+	o.Pool, o.Kind = s.state.Memory(), holderKind(c)
 	to := peers[c.Role](s, c, &cfg, limits)
 	rules := s.offerRules(c)
 	cfg.Properties = s.openProperties(c)
@@ -356,3 +356,14 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 
 // name is that of the connection in logs.
 func (c *connection) name() string { return logging.Conn(c.ID) }
+
+// holderKind says how the peer is kept within its share of memory.
+func holderKind(c *connection) buffers.Kind {
+	switch {
+	case c.Role == config.RoleEdge && c.In:
+		return buffers.Edge
+	case c.Role.BetweenRouters():
+		return buffers.Interior
+	}
+	return buffers.Client
+}

@@ -26,5 +26,5 @@ func (s *Server) ServeEdgeServices(c net.Conn) {
 func (s *Server) serveInside(c net.Conn, m logging.Module, channelMax uint16, b links.Budgets) {
 	peer := admission.NewClient(s.shared, b, links.ServicePeer(s.cfg.ID), links.Endpoint)
 	cfg := transport.Config{ContainerID: s.cfg.ID, MaxFrameSize: 16 << 10, ChannelMax: channelMax, HandleMax: 4095, SessionBytes: int(b.LinkBytes)}
-	_ = driver.New(c, nil, driver.Options{Trusted: true}, cfg, admission.NewConnection(s.shared, peer, s.logs.Logger(m), nil, nil)).Run()
+	_ = driver.New(c, nil, driver.Options{Trusted: true, Pool: s.state.Memory()}, cfg, admission.NewConnection(s.shared, peer, s.logs.Logger(m), nil, nil)).Run()
 }

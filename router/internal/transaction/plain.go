@@ -12,7 +12,6 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
-	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/internal/leftover"
 )
@@ -127,13 +126,14 @@ const minLimit = 8 << 10
 // limit is the most bytes that may be held now. They do not use up the connection's memory quota, since only the discharge frees
 // them, and that must get through. So the limit leaves the last quarter of the memory to what forwards them, but for small transactions.
 func (p *Plain) limit(conn *transport.Conn) int64 {
+	memory := conn.Holder().Pool()
 	switch {
-	case buffers.Limit() == 0:
+	case memory.Limit() == 0:
 		return p.limits.Bytes
-	case buffers.Short():
-		return min(p.limits.Bytes, max(min(conn.Holder().Promise(), buffers.Free()/4)/4, minLimit))
+	case memory.Short():
+		return min(p.limits.Bytes, max(min(conn.Holder().Promise(), memory.Free()/4)/4, minLimit))
 	}
-	return min(p.limits.Bytes, buffers.Share()/4)
+	return min(p.limits.Bytes, memory.Share()/4)
 }
 
 // Transfer implements links.Transactions.

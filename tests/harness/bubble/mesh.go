@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/amqp/amqptest"
+	"sluice/amqp/clock"
 	"sluice/buffers"
 	"sluice/router/address"
 	"sluice/router/control/config"
@@ -228,4 +229,13 @@ func (m *Mesh) finish() {
 	if n := buffers.Outstanding(); n != m.base && !m.T.Failed() {
 		m.T.Errorf("%d chunks are left, %d were there before", n, m.base)
 	}
+}
+
+// WindowPoolsUsed is how many bytes of their window pools all routers use together.
+func (m *Mesh) WindowPoolsUsed() (n int64) {
+	for _, r := range m.routers {
+		used, _ := r.Memory().WindowPool(clock.Now())
+		n += used
+	}
+	return n
 }

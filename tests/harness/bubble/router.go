@@ -13,6 +13,7 @@ import (
 	"sluice/amqp/amqptest"
 	"sluice/amqp/driver"
 	"sluice/amqp/transport"
+	"sluice/buffers"
 	"sluice/links"
 	"sluice/router"
 	"sluice/router/address"
@@ -25,8 +26,6 @@ import (
 
 // Options are configuration. What is zero is as in Limits and Address.
 type Options struct {
-	// Embedded keeps the heap of the test process out of the router's memory accounting.
-	Embedded bool
 	// Limits are those of all listeners and connectors.
 	Limits config.Limits
 	// Listener is the one for clients.
@@ -140,7 +139,7 @@ func (m *Mesh) add(o Options, id string, mode config.Mode) *Router {
 	if o.Configure != nil {
 		o.Configure(c)
 	}
-	made, err := router.New(router.Options{Config: c, Logs: logging.Discard(), Sockets: &host{m.network, id}, Embedded: o.Embedded})
+	made, err := router.New(router.Options{Config: c, Logs: logging.Discard(), Sockets: &host{m.network, id}, Embedded: true})
 	if err != nil {
 		m.T.Fatal(err)
 	}
@@ -402,3 +401,15 @@ func (r *Router) UnderWay() (lines []string) {
 	})
 	return lines
 }
+
+// Memory is the router's own pool. The heap of the test process does not count there.
+func (r *Router) Memory() *buffers.Pool { return r.Inside().Memory() }
+
+// LeaveFree sets the limit of the router's pool so that n bytes are free.
+func (r *Router) LeaveFree(n int64) {
+	p := r.Memory()
+	p.SetLimit(p.InUse() + p.Charged() + n)
+}
+
+// Mesh is the one that the router belongs to.
+func (r *Router) Mesh() *Mesh { return r.mesh }

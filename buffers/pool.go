@@ -1,0 +1,102 @@
+package buffers
+
+import (
+	"math"
+	"sync/atomic"
+)
+
+// A Pool is the memory of one router: its limit, what its Holders have of it, and the window pool.
+//
+// The nil Pool is that of the process. It counts the bytes of all other Pools too, since its limit is that of the
+// process. The functions of this package that are named like methods of Pool apply to it.
+type Pool struct {
+	limit   atomic.Int64 // bytes; 0 for none
+	inUse   atomic.Int64 // bytes in Chunks
+	charged atomic.Int64 // what holders are charged with, besides Chunks
+	rest    atomic.Int64 // what the process needs for everything else
+	holders atomic.Int64 // how many there are
+
+	waiting waiters
+	windows windowPool
+}
+
+var process Pool
+
+// orProcess returns p, or for nil the Pool of the process.
+func (p *Pool) orProcess() *Pool {
+	if p == nil {
+		return &process
+	}
+	return p
+}
+
+// SetLimit sets how much memory may be in use, in bytes; 0 for no limit. It must leave room for
+// what has not been collected, and for what the runtime needs.
+func (p *Pool) SetLimit(n int64) { p.orProcess().limit.Store(n) }
+
+// Limit is what SetLimit has set.
+func (p *Pool) Limit() int64 { return p.orProcess().limit.Load() }
+
+// InUse is the number of bytes in Chunks that are referenced by somebody.
+func (p *Pool) InUse() int64 { return p.orProcess().inUse.Load() }
+
+// Charged is the number of bytes that are charged to holders, besides those in Chunks.
+func (p *Pool) Charged() int64 { return p.orProcess().charged.Load() }
+
+// charge counts n bytes that are in no Chunk.
+func (p *Pool) charge(n int64) {
+	if process.charged.Add(n); p != &process {
+		p.charged.Add(n)
+	}
+}
+
+// Free is what the limit leaves; below zero if more is in use. Without a limit it means
+// nothing.
+func (p *Pool) Free() int64 {
+	p = p.orProcess()
+	return p.limit.Load() - p.inUse.Load() - p.charged.Load() - p.rest.Load()
+}
+
+// Share is how much each Holder may have, and each place where messages wait whose senders may
+// have gone.
+func (p *Pool) Share() int64 {
+	if p.Limit() == 0 {
+		return math.MaxInt64
+	}
+	return p.orProcess().share()
+}
+
+// share is how much each Holder may have. When little is free, a quarter of the limit is divided
+// among all of them, or half of it if they are many, and nobody is ever left without anything.
+func (p *Pool) share() int64 {
+	most, n := p.limit.Load(), max(p.holders.Load(), 1)
+	return max(p.Free()/4, most/(4*n), most/(2*max(n, fewHolders)), alwaysBytes)
+}
+
+// Short tells whether less than a quarter of the memory is free.
+func (p *Pool) Short() bool {
+	n := p.Limit()
+	return n != 0 && p.Free() < n/4
+}
+
+// Crowded tells whether there are so many holders that what each may always have is more than a quarter of the limit.
+func (p *Pool) Crowded() bool {
+	n := p.Limit()
+	return n != 0 && p.orProcess().holders.Load() > n/(4*alwaysBytes)
+}
+
+// holderBytes is about what the process needs for a peer that does nothing.
+const holderBytes = 14 << 10
+
+// Full tells whether there is no room for another Holder. All of them may need three quarters of the limit for being there, so
+// that those who work go on.
+func (p *Pool) Full() bool {
+	n := p.Limit()
+	return n != 0 && p.orProcess().holders.Load() > n/4*3/holderBytes || p.Exhausted()
+}
+
+// Exhausted tells whether too much is in use beyond the limit.
+func (p *Pool) Exhausted() bool {
+	n := p.Limit()
+	return n != 0 && p.Free() < -n/4
+}

@@ -131,42 +131,91 @@ const (
 	errUnknownSite  refusal = "the CA does not know this site's key" + inviteAgain + ", and join in an empty directory"
 )
 
-// enroll returns the site's certificate, and whether it is new. It tells strangers nothing about which names exist.
-func (a *authority) enroll(q *request) (der []byte, issued bool, err error) {
-	r, joining := a.find(q.csr.Subject.CommonName), q.Proof != nil
-	var current *x509.Certificate
+// A decision is the answer to a request that is not refused.
+type decision struct {
+	current *x509.Certificate // nil for a site that joins
+	issue   bool              // otherwise the site gets its current certificate again
+}
+
+// decide judges a request by the record with its name, which may be nil. It tells strangers nothing about which names exist.
+func (d Dir) decide(r *record, q *request) (v decision, err error) {
 	if r != nil && r.Certificate != nil {
-		if current, err = x509.ParseCertificate(r.Certificate); err != nil {
-			return nil, false, a.dir.damaged(registryFile, err)
+		if v.current, err = x509.ParseCertificate(r.Certificate); err != nil {
+			return v, d.damaged(registryFile, err)
 		}
 	}
-	sameKey := current != nil && certifies(current, q.csr.PublicKey)
+	joining, sameKey := q.Proof != nil, v.current != nil && certifies(v.current, q.csr.PublicKey)
 	switch {
 	case joining && (r == nil || len(r.TokenKey) != sha256.Size || !hmac.Equal(q.Proof, proof(r.TokenKey, q.CSR))):
-		return nil, false, errUnknownToken
+		return v, errUnknownToken
 	case !joining && !sameKey:
-		return nil, false, errUnknownSite
+		return v, errUnknownSite
 	case r.State == revoked:
-		return nil, false, errRevoked
-	case sameKey && time.Now().Before(renewalTime(current)) && !premature(current): // the response was lost
-		return r.Certificate, false, nil
+		return v, errRevoked
+	case sameKey && time.Now().Before(renewalTime(v.current)) && !premature(v.current): // the response was lost
+		return v, nil
 	case sameKey:
 	case r.State == joined:
-		return nil, false, errUsedToken
+		return v, errUsedToken
 	case time.Now().After(r.Expires):
-		return nil, false, errExpiredToken
-	default:
-		if r.Role == Interior && !q.Unreachable {
-			r.Address = q.address
+		return v, errExpiredToken
+	}
+	v.issue = true
+	return v, nil
+}
+
+// addressFor returns the address that an invited site gets by joining.
+func (r *record) addressFor(q *request) Address {
+	if r.Role == Interior && !q.Unreachable {
+		return q.address
+	}
+	return r.Address
+}
+
+// An index finds the records of a registry.
+type index struct {
+	byName    map[string]*record
+	byAddress map[Address]*record // of sites that have joined
+}
+
+func (g *registry) index() index {
+	x := index{make(map[string]*record, len(g.Sites)), map[Address]*record{}}
+	for _, r := range g.Sites {
+		if x.byName[r.Name] = r; r.State == joined && r.Address.Host != "" {
+			x.byAddress[r.Address] = r
 		}
-		for _, other := range a.Sites {
-			if other.State == joined && r.Address.Host != "" && other.Address == r.Address {
-				return nil, false, refusal(fmt.Sprintf("site %q has the address %s already; use --address with another port, or --address none", other.Name, r.Address))
-			}
-		}
+	}
+	return x
+}
+
+// review decides on a request, and changes nothing.
+func (d Dir) review(x index, q *request) (decision, error) {
+	r := x.byName[q.csr.Subject.CommonName]
+	v, err := d.decide(r, q)
+	if err != nil || v.current != nil {
+		return v, err
+	}
+	if other := x.byAddress[r.addressFor(q)]; other != nil {
+		return v, refusal(fmt.Sprintf("site %q has the address %s already; use --address with another port, or --address none", other.Name, other.Address))
+	}
+	return v, nil
+}
+
+// enroll returns the site's certificate, and whether it is new.
+func (a *authority) enroll(q *request) (der []byte, issued bool, err error) {
+	v, err := a.dir.review(a.index(), q)
+	if err != nil {
+		return nil, false, err
+	}
+	if !v.issue {
+		return v.current.Raw, false, nil
+	}
+	r := a.find(q.csr.Subject.CommonName)
+	if v.current == nil {
+		r.Address = r.addressFor(q)
 		a.put(r)
 	}
-	err = a.issue(r, q.csr.PublicKey, current)
+	err = a.issue(r, q.csr.PublicKey, v.current)
 	return r.Certificate, true, err
 }
 

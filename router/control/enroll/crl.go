@@ -41,6 +41,7 @@ type crl struct {
 	*x509.RevocationList
 	sites   []Site // in the order of joining; the first holds the CA
 	serials map[string]bool
+	joined  map[string]int // positions in sites
 }
 
 func parseCRL(der []byte, ca *x509.Certificate) (*crl, error) {
@@ -51,7 +52,7 @@ func parseCRL(der []byte, ca *x509.Certificate) (*crl, error) {
 	if list.CheckSignatureFrom(ca) != nil {
 		return nil, errors.New("the CRL is not signed by the mesh's CA")
 	}
-	l := &crl{RevocationList: list, serials: map[string]bool{}}
+	l := &crl{RevocationList: list, serials: map[string]bool{}, joined: map[string]int{}}
 	for _, e := range list.RevokedCertificateEntries {
 		l.serials[e.SerialNumber.Text(16)] = true
 	}
@@ -59,9 +60,12 @@ func parseCRL(der []byte, ca *x509.Certificate) (*crl, error) {
 	if _, err := asn1.Unmarshal(l.extension(), &text); err != nil || json.Unmarshal(text, &l.sites) != nil || len(l.sites) == 0 || l.Number == nil {
 		return nil, errors.New("the CRL does not list the sites")
 	}
-	for _, s := range l.sites {
+	for i, s := range l.sites {
 		if err := checkName(s.Name); err != nil {
 			return nil, err
+		}
+		if s.State == joined {
+			l.joined[s.Name] = i
 		}
 	}
 	return l, nil
@@ -94,7 +98,10 @@ func (l *crl) missing(other *crl) (entries []x509.RevocationListEntry) {
 
 // index returns a joined site's position, or -1.
 func (l *crl) index(name string) int {
-	return slices.IndexFunc(l.sites, func(s Site) bool { return s.Name == name && s.State == joined })
+	if i, ok := l.joined[name]; ok {
+		return i
+	}
+	return -1
 }
 
 // publish writes a new CRL if the registry or extra entries call for one. Entries are never removed.

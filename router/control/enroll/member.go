@@ -43,7 +43,8 @@ type Member struct {
 	ca      *x509.Certificate
 	holdsCA bool
 	cert    atomic.Pointer[x509.Certificate]
-	slots   chan struct{} // for certificate requests in progress
+	cache   atomic.Pointer[registryCache] // only at the CA
+	slots   chan struct{}                 // for certificate requests in progress
 	stopped chan struct{}
 
 	mu      sync.Mutex // guards the fields below; never held during I/O
@@ -71,6 +72,7 @@ func NewMember(d Dir, o MemberOptions) (m *Member, err error) {
 // Run renews the certificate and watches the directory until ctx is done.
 func (m *Member) Run(ctx context.Context) {
 	defer close(m.stopped)
+	defer func() { m.cache.Swap(nil).close() }()
 	l, _ := m.current()
 	m.announce(l)
 	var wg sync.WaitGroup
@@ -94,10 +96,7 @@ func (m *Member) reload() error {
 	if err := m.store(); err != nil || !m.holdsCA {
 		return err
 	}
-	return m.dir.withAuthority(func(a *authority) error {
-		m.adopt(a.crl)
-		return nil
-	})
+	return m.loadCache().err
 }
 
 // adopt puts l in force if it is newer.

@@ -13,10 +13,14 @@ RUN go mod download
 COPY . .
 ARG VERSION=devel
 RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /sluice ./cmd/sluice
+RUN mkdir -p /writable/crash && chmod 1777 /writable/crash
 
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /sluice /sluice
+# Crash reports outlast a restart of the container, whichever user it runs as.
+COPY --from=build /writable /var
+ENV SLUICE_CRASH_DIR=/var/crash/sluice
 USER 65532:65532
 EXPOSE 5672 8672
 ENTRYPOINT ["/sluice"]

@@ -84,6 +84,7 @@ func (o *Outlet) takeBack(items []item, by *transport.Conn) (u Unsent) {
 			u.Credit += int(c.n)
 		}
 		switch {
+		case !c.allows(returned):
 		case c.d.stream.made:
 			o.unqueue(c)
 			c.park()

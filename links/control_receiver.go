@@ -268,7 +268,7 @@ func (r *ControlReceiver) resolve(d *controlDelivery, state messaging.DeliverySt
 		second := r.mode == amqp.ReceiverSettleSecond
 		r.ep.Session().Dispose(amqp.RoleReceiver, d.id, 1, !second, state)
 		if second { // the sender settles (§2.6.12), and then it is over
-			d.state = d.state.after(outcomeTold)
+			d.step(outcomeTold)
 			return
 		}
 		d.settle(outcomeSettled)
@@ -278,7 +278,7 @@ func (r *ControlReceiver) resolve(d *controlDelivery, state messaging.DeliverySt
 
 // settle ends the delivery for its sender.
 func (d *controlDelivery) settle(e deliveryEvent) {
-	d.state = d.state.after(e)
+	d.step(e)
 	d.r.ep.Session().Unsettle(d.id)
 }
 
@@ -291,7 +291,7 @@ func (d *controlDelivery) Disposed(p *transport.Disposition) bool {
 		return false
 	}
 	told := d.state == deliveryTold
-	d.state = d.state.after(settledBySender)
+	d.step(settledBySender)
 	if told {
 		d.r.open--
 		d.r.grant()
@@ -304,7 +304,7 @@ func (d *controlDelivery) Disposed(p *transport.Disposition) bool {
 func (d *controlDelivery) Resolved(*transport.Disposition) bool { return false }
 
 // Lost implements transport.Unsettled.
-func (d *controlDelivery) Lost(amqp.DeliveryNumber, int) { d.state = d.state.after(senderGone) }
+func (d *controlDelivery) Lost(amqp.DeliveryNumber, int) { d.step(senderGone) }
 
 // Gone implements transport.Link.
 func (r *ControlReceiver) Gone(bool) {

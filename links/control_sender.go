@@ -246,10 +246,10 @@ func (s *ControlSender) write(o *transport.Output, c *controlCopy) int {
 	if c.state == copyBound {
 		s.credit.DeliveryCount++
 		if s.settles == amqp.SenderSettleSettled || c.settled && s.settles == amqp.SenderSettleMixed {
-			c.state = c.state.after(wroteFirstSettled)
+			c.step(wroteFirstSettled)
 			c.id = s.ep.Session().NextDelivery(nil)
 		} else {
-			c.state = c.state.after(wroteFirst)
+			c.step(wroteFirst)
 			c.id = s.ep.Session().NextDelivery(c)
 		}
 		t.HasDeliveryID, t.DeliveryID = true, c.id
@@ -276,7 +276,9 @@ func (s *ControlSender) write(o *transport.Output, c *controlCopy) int {
 // which is taken, if there is one now.
 func (c *controlCopy) end(e copyEvent, outcome messaging.DeliveryState) {
 	was := c.state
-	c.state = was.after(e)
+	if !c.step(e) {
+		return
+	}
 	if was.reads() && !c.state.reads() {
 		c.s.free(int64(len(c.rest)))
 		c.rest = nil

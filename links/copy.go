@@ -128,7 +128,9 @@ func (c *Copy) accountLink() *Sender {
 // tells it nothing.
 func (c *Copy) end(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryState) {
 	was := c.state
-	c.state = was.after(e)
+	if !c.step(e) {
+		return
+	}
 	if was.reads() && !c.state.reads() {
 		c.stopReading(by, e)
 	}

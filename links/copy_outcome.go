@@ -166,7 +166,7 @@ func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 	s := c.to.Session()
 	switch c.state {
 	case copyBegun:
-		c.state = c.state.after(senderSettled) // the remaining transfers say so
+		c.step(senderSettled) // the remaining transfers say so
 		s.Settled(c.id)
 	case copySent:
 		if c.keep != KeepNot && c.outlet.hop != nil && c.told == 0 {
@@ -185,7 +185,7 @@ func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 			return true
 		})
 	default:
-		c.state = c.state.after(senderSettled)
+		c.step(senderSettled)
 	}
 }
 
@@ -238,6 +238,9 @@ func (c *Copy) keptForLoss() bool {
 
 // retry ends a copy whose messages go somewhere else, and returns them one by one.
 func (c *Copy) retry(by *transport.Conn) []*Delivery {
+	if !c.allows(retried) {
+		return nil
+	}
 	if c.d.n > 1 {
 		return c.scatter(by, retried)
 	}

@@ -104,15 +104,6 @@ func (e copyEvent) String() string {
 		"link gone", "receiver lost", "dropped", "forgotten", "replaced", "returned", "retried"}[e]
 }
 
-// after is the state that follows e.
-func (s copyState) after(e copyEvent) copyState {
-	next := copyStates[s%copyStateCount][e%copyEventCount]
-	if next == copyNever {
-		panic(impossible{e, s})
-	}
-	return next
-}
-
 // reads tells whether the copy still reads the message.
 func (s copyState) reads() bool { return s <= copyCut }
 

@@ -1,7 +1,6 @@
 package links
 
 import (
-	"fmt"
 	"sync/atomic"
 
 	"sluice/amqp"
@@ -90,28 +89,14 @@ type settlement struct {
 // has been settled since, or its sender is gone. It may be called from anywhere.
 func (s *settlement) Settled() bool { return deliveryState(s.state.Load()) == deliverySettled }
 
-// after is the state that follows e.
-func (s deliveryState) after(e deliveryEvent) deliveryState {
-	next := deliveryStates[s][e]
-	if next == deliveryNever {
-		panic(impossible{e, s})
-	}
-	return next
-}
-
-// step lets e happen.
-func (s *settlement) step(e deliveryEvent) {
-	s.state.Store(uint32(deliveryState(s.state.Load()).after(e)))
-}
-
 // settle ends n messages for their sender, from id on. The caller takes them out of the
 // session's table.
 func (d *Delivery) settle(e deliveryEvent, id amqp.DeliveryNumber, n int) {
 	r := d.from
 	d.owed -= int32(n)
 	last := d.owed == 0
-	if last {
-		d.step(e)
+	if last && !d.step(e) {
+		return
 	}
 	if d.isParent.Load() {
 		d.settleBranches(e)
@@ -270,8 +255,3 @@ func (d *Delivery) resolve(by *transport.Conn, at, n int32, settled bool, state 
 		kick(nil, c)
 	}
 }
-
-// impossible is an event that a table of states does not have.
-type impossible struct{ event, state fmt.Stringer }
-
-func (i impossible) Error() string { return fmt.Sprintf("BUG: %s for %s", i.event, i.state) }

@@ -171,7 +171,7 @@ func (c *Copy) unbindShare(list []*Delivery, by *transport.Conn) []*Delivery {
 		return list
 	}
 	c.outlet.unqueue(c)
-	c.state = c.state.after(replaced)
+	c.step(replaced)
 	c.uncharge(by)
 	c.leaveLink(false, by)
 	d.free(c)

@@ -88,6 +88,9 @@ func (d *Delivery) countStream() {
 // Replace returns a copy of a stream that takes the place of c, which has come back because its
 // link has gone; nil if there is no way now.
 func (o *Outlet) Replace(c *Copy, by *transport.Conn) *Copy {
+	if !c.allows(replaced) {
+		return nil
+	}
 	d := c.d
 	n := o.Copy(d, by)
 	if n == nil {
@@ -96,7 +99,7 @@ func (o *Outlet) Replace(c *Copy, by *transport.Conn) *Copy {
 	// The caller has the lock of the address, and looks for room by itself.
 	o.starved.Store(false)
 	// The share of c belongs to the new one.
-	c.state = c.state.after(replaced)
+	c.step(replaced)
 	c.unpark()
 	c.uncharge(by)
 	c.leaveLink(false, by)

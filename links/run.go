@@ -280,13 +280,13 @@ func (e *newcomer) HandlePost(*transport.Post) {
 	d := (*Delivery)(e)
 	was, _ := d.session.Assume(d.id, d).(*Delivery)
 	if was == nil { // the sender has settled, or has gone
-		d.step(settledBySender)
-		d.settleCopies(d.id, 1)
-		d.Release()
+		if d.step(settledBySender) {
+			d.settleCopies(d.id, 1)
+			d.Release()
+		}
 		return
 	}
-	if was.owed--; was.owed == 0 {
-		was.step(scattered)
+	if was.owed--; was.owed == 0 && was.step(scattered) {
 		was.Release()
 	}
 }

@@ -346,7 +346,7 @@ func (s *Sender) write(o *transport.Output, c *Copy) (n int, done bool) {
 		}
 		s.begin(c, t.DeliveryID, t.Settled)
 	case t.Settled && c.state == copyBegun:
-		c.state = c.state.after(senderSettled)
+		c.step(senderSettled)
 		s.Session().Settled(c.id)
 	}
 	s.honourMode(t)
@@ -416,13 +416,13 @@ func (s *Sender) begin(c *Copy, id amqp.DeliveryNumber, settled bool) {
 		c.d.tellStarted(s.conn)
 	}
 	if settled {
-		c.state = c.state.after(wroteFirstSettled)
+		c.step(wroteFirstSettled)
 		if s.peer.Router && !c.d.own && !c.d.from.peer.Private {
 			s.credit.SentSettled(c.n, c.sentAt)
 			s.settledFor = c.home()
 		}
 	} else {
-		c.state = c.state.after(wroteFirst)
+		c.step(wroteFirst)
 	}
 	if c.d.presettled != 0 && !c.d.own {
 		s.Counters.Presettled += uint64(c.n)

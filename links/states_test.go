@@ -1,9 +1,7 @@
 package links
 
 import (
-	"errors"
 	"fmt"
-	"strings"
 	"testing"
 
 	"sluice/amqp"
@@ -103,7 +101,7 @@ func TestCopyStates(t *testing.T) {
 			t.Run(fmt.Sprintf("%v/%v", s, e), func(t *testing.T) {
 				next := copyStates[s][e]
 				if next == copyNever {
-					wantBug(t, func() { s.after(e) })
+					forbiddenForCopy(t, s, e)
 					return
 				}
 				x := cross(t, func(x *crossing, a *frames.Attach) {
@@ -187,7 +185,7 @@ func TestDeliveryStates(t *testing.T) {
 			t.Run(fmt.Sprintf("%v/%v", s, e), func(t *testing.T) {
 				next := deliveryStates[s][e]
 				if next == deliveryNever {
-					wantBug(t, func() { s.after(e) })
+					forbiddenForDelivery(t, s, e)
 					return
 				}
 				x := cross(t, func(x *crossing, _ *frames.Attach) {
@@ -220,15 +218,4 @@ func TestDeliveryStates(t *testing.T) {
 			})
 		}
 	}
-}
-
-func wantBug(t *testing.T, f func()) {
-	t.Helper()
-	defer func() {
-		err, _ := recover().(error)
-		if !errors.As(err, new(impossible)) || !strings.Contains(fmt.Sprint(err), "BUG") {
-			t.Errorf("got %v", err)
-		}
-	}()
-	f()
 }

@@ -43,6 +43,7 @@ func (r *Router) assemble(o Options) error {
 		ForbiddenLines: o.Logs.Throttle(logging.Server, "message refused"),
 		LossLines:      o.Logs.Throttle(logging.Server, "messages dropped"),
 
+		Faults:          newFaultRecorder(o.Logs),
 		IgnoreSelectors: c.IgnoreSelectors,
 	}
 	shared.Routes = &routes.Table{Pools: new(pool.Set), Self: shared.Identity, Past: &shared.Table.Past, Closed: &shared.Table.Closed, Log: core, Resumable: c.AllowResumableLinkRoute}
@@ -72,7 +73,7 @@ func (r *Router) assemble(o Options) error {
 		r.tasks.Go(traces.Run)
 	}
 	parts := live.Options{
-		Router: *c, Version: o.Version, Started: time.Now(), Shared: shared, Logs: o.Logs, Rules: r.rules,
+		Router: *c, Version: o.Version, Started: time.Now(), LastCrash: o.LastCrash, Shared: shared, Logs: o.Logs, Rules: r.rules,
 		Exchange:     exchange.New(c.ID, shared.Table),
 		Start:        func(f func(context.Context)) { r.tasks.Go(f) },
 		AutoLinks:    r.autoLinks.Counts,
@@ -90,12 +91,13 @@ func (r *Router) assemble(o Options) error {
 	r.state = live.New(parts)
 	deps.Web = web.Options{
 		Name: c.ID, Ready: r.Readiness, Joining: r.state.CheckRollout, Shortage: r.state.Shortage, Alerts: o.Alerts, Guide: o.Guide,
-		Metrics: web.NewMetrics(c.MetricsSeries, r.state.Snapshot),
+		Metrics: web.NewMetrics(c.MetricsSeries, escalating(r.state.Snapshot)),
 	}
 	r.server = server.New(r.state, deps)
 	r.management = management.NewAgent(managed{r.state, r, r.rules, r.topics, r.vhosts}, r.server.ServeManagement, o.Logs.Logger(logging.Agent))
 	shared.LocalRequest = r.management.TrackLocal()
 	r.server.ScreenRequest = r.management.ProtectSite(r.server)
+	r.management.Faults = shared.Faults
 	r.management.Throttle = o.Logs.Throttle(logging.Agent, "management requests dropped")
 	r.handleSettings(o.OnMemoryLimit)
 	for _, run := range []func(context.Context){r.sweep, shared.Drift.Run, parts.Exchange.Run, r.autoLinks.Run, r.reattach.Run, r.management.Run} {

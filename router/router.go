@@ -15,6 +15,7 @@ import (
 	"sluice/router/control/live"
 	"sluice/router/control/logging"
 	"sluice/router/control/management"
+	"sluice/router/control/measure"
 	"sluice/router/control/policy"
 	"sluice/router/control/topics"
 	"sluice/router/control/treatment"
@@ -43,6 +44,8 @@ type Options struct {
 	// OnMemoryLimit, if not nil, is called with memoryLimit at start-up and at each successful
 	// reload. It may set the runtime's limit, which applies if memoryLimit is 0 and Embedded is false.
 	OnMemoryLimit func(bytes int64)
+	// LastCrash, if not nil, is how an earlier process of this router has ended. It becomes a problem and a metric.
+	LastCrash *measure.Crash
 }
 
 // A Router is a running message router.

@@ -3,8 +3,10 @@ package driver
 import (
 	"context"
 
+	"sluice/amqp"
 	"sluice/amqp/clock"
 	"sluice/amqp/sasl"
+	"sluice/internal/fault"
 )
 
 // maxAhead is how many bytes are read of a peer while a step of SASL is pending. A
@@ -37,7 +39,10 @@ func (d *Driver) find(step func(context.Context) sasl.Step) {
 	}
 	d.mu.Unlock()
 	for step != nil {
-		found := step(ctx)
+		var found sasl.Step
+		if !d.conn.Config().Faults.Guard(fault.Login, func() { found = step(ctx) }) {
+			d.Close(amqp.Errorf(amqp.CondInternalError, "the router had an internal error during the login, which is in its log"))
+		}
 		d.mu.Lock()
 		if step = nil; d.cause == nil {
 			d.conn.Now = clock.Now()

@@ -11,6 +11,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/sasl"
 	"sluice/buffers"
+	"sluice/internal/fault"
 )
 
 // Config is what the layer above decides about a connection before it starts.
@@ -37,6 +38,9 @@ type Config struct {
 
 	// Holder counts the memory that the peer causes; nil for nobody.
 	Holder *buffers.Holder
+
+	// Faults records the internal errors that cost only the connection. If it is nil, they panic.
+	Faults *fault.Recorder
 
 	// Client makes this end speak first.
 	Client bool
@@ -180,6 +184,8 @@ type Conn struct {
 	// may be read from anywhere, as a hint.
 	Blocked atomic.Bool
 	blocked blockedTime
+
+	faulty atomic.Bool // it is being closed for an internal error
 
 	// Strange are the first bytes of a peer that does not speak what is spoken here; nil for
 	// others. It may be read when the connection has ended.

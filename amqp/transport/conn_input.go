@@ -116,7 +116,7 @@ func (c *Conn) frameLimit() uint32 {
 func (c *Conn) handleFrame(h frames.Header, chunk *buffers.Chunk, body, end int) error {
 	b := chunk.Bytes()[body:end:end]
 	if c.state == stateSASL {
-		return c.handleSASLFrame(h, b)
+		return c.guardLogin(func() error { return c.handleSASLFrame(h, b) })
 	}
 	if h.Type != frames.TypeAMQP {
 		return connErrorf(amqp.CondFramingError, "the router received a frame that is not an AMQP frame: its type is %d", h.Type)

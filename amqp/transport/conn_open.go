@@ -39,9 +39,16 @@ func (c *Conn) ensureOpen() {
 // heartbeats. Our own are longer, since the configuration has whole seconds.
 const leastIdleTimeout = 100
 
-func (c *Conn) handleOpen(b []byte) error {
+func (c *Conn) decodeOpen(b []byte) error {
 	if _, err := c.remote.Decode(b); err != nil {
 		return invalidFrame(err)
+	}
+	return nil
+}
+
+func (c *Conn) handleOpen(b []byte) error {
+	if err := c.guardLogin(func() error { return c.decodeOpen(b) }); err != nil {
+		return err
 	}
 	if c.remote.MaxFrameSize < MinMaxFrameSize {
 		return invalidFrame(amqp.Errorf(amqp.CondInvalidField, "open.max-frame-size must be at least %d, but is %d", MinMaxFrameSize, c.remote.MaxFrameSize))

@@ -7,6 +7,7 @@ import (
 	"sluice/router"
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
+	"sluice/router/control/measure"
 )
 
 // process is what run does with a router.
@@ -20,9 +21,9 @@ type process interface {
 }
 
 // assemble makes a router. Tests of signals replace it.
-var assemble = func(cfg *config.Config, logs *logging.Logs) (process, error) {
+var assemble = func(cfg *config.Config, logs *logging.Logs, lastCrash *measure.Crash) (process, error) {
 	return router.New(router.Options{
-		Config: cfg, Logs: logs, Version: versionText(), Alerts: deploy.Alert, Guide: deploy.Guide,
+		Config: cfg, Logs: logs, Version: versionText(), Alerts: deploy.Alert, Guide: deploy.Guide, LastCrash: lastCrash,
 		OnMemoryLimit: func(bytes int64) { limitMemory(logs.Logger(logging.Router), bytes) },
 	})
 }

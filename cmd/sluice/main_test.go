@@ -18,6 +18,7 @@ import (
 	"sluice/router"
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
+	"sluice/router/control/measure"
 )
 
 func TestFlagsFirst(t *testing.T) {
@@ -203,7 +204,7 @@ func runFake(t *testing.T, args ...string) (f *fakeRouter, log *syncBuffer, stat
 	f = &fakeRouter{make(chan struct{}), make(chan struct{}), make(chan error, 1), make(chan *config.Config, 1)}
 	old := assemble
 	t.Cleanup(func() { assemble = old })
-	assemble = func(*config.Config, *logging.Logs) (process, error) { return f, nil }
+	assemble = func(*config.Config, *logging.Logs, *measure.Crash) (process, error) { return f, nil }
 	log, status = new(syncBuffer), make(chan int, 1)
 	go func() { status <- sluice(append([]string{"sluice", "run"}, args...), log, log) }()
 	<-f.started

@@ -40,7 +40,7 @@ func TestFailedReloadChangesNothing(t *testing.T) {
 	defer func() { noError(t, broker.Close()) }()
 	const text = "router: {memoryLimit: %s}\nconnector: {port: %d, idleTimeoutSeconds: %d}\nlistener: {host: 127.0.0.1, port: %d}"
 	port := broker.Addrs()[0].(*net.TCPAddr).Port
-	p, err := assemble(yamlConfig(t, text, "2Gi", port, 20, 0), logging.Discard())
+	p, err := assemble(yamlConfig(t, text, "2Gi", port, 20, 0), logging.Discard(), nil)
 	noError(t, err)
 	r := p.(*router.Router)
 	go func() { _ = r.Run(t.Context()) }()

@@ -41,6 +41,7 @@ func runCommand() *cli.Command {
 		Flags: append([]cli.Flag{
 			repeatedFlag("config", "read the configuration from `FILE` (.conf, .yaml or .json; repeatable)", "c"),
 			&cli.StringFlag{Name: "log-format", Value: "console", Usage: "write logs in `FORMAT`: console or json"},
+			&cli.StringFlag{Name: "crash-dir", EnvVars: []string{"SLUICE_CRASH_DIR"}, Usage: "keep crash reports in `DIR`, or none (default: the state directory of the service or user)"},
 			&cli.StringFlag{Name: "pprof", Usage: "serve Go profiles on `HOST:PORT`; HOST must be 127.0.0.1 or localhost"},
 		}, overrideFlags()...),
 		Action: run,
@@ -76,7 +77,17 @@ func run(c *cli.Context) error {
 	}
 	log := logs.Logger(logging.Router)
 	warnAbout(&log, cfg)
+	reporter, lastCrash := startCrashReports(c.String("crash-dir"), cfg, &log)
+	err = serve(c, cfg, logs, lastCrash, func(current *config.Config, router process) *config.Config {
+		return reload(names, current, overrides, router, logs)
+	})
+	reporter.Stop()
+	return err
+}
 
+// serve runs the router until a signal ends it.
+func serve(c *cli.Context, cfg *config.Config, logs *logging.Logs, lastCrash *measure.Crash, reload func(*config.Config, process) *config.Config) error {
+	log := logs.Logger(logging.Router)
 	ctx, stop := context.WithCancel(c.Context)
 	defer stop()
 	if addr := c.String("pprof"); addr != "" {
@@ -84,7 +95,7 @@ func run(c *cli.Context) error {
 			return err
 		}
 	}
-	router, err := assemble(cfg, logs)
+	router, err := assemble(cfg, logs, lastCrash)
 	if err != nil {
 		return err
 	}
@@ -105,7 +116,7 @@ func run(c *cli.Context) error {
 			switch {
 			case s == syscall.SIGHUP:
 				manager.reloading()
-				now := reload(names, current, overrides, router, logs)
+				now := reload(current, router)
 				manager.reloaded(now != current)
 				current = now
 			case time.Since(stopping) < again:

@@ -801,6 +801,9 @@ spec:
             # For commands such as "kubectl exec sluice-0 -- sluice stat problems".
             - name: SLUICE_URL
               value: amqp://127.0.0.1:5670
+            # The pod's /dev/shm outlasts a restart of the container. Unlike an emptyDir, it does not hold up "kubectl drain".
+            - name: SLUICE_CRASH_DIR
+              value: /dev/shm/sluice-crashes
           ports:
             - name: amqp
               containerPort: 5672

@@ -1145,6 +1145,9 @@ spec:
             # For commands such as "kubectl exec sluice-0 -- sluice stat problems".
             - name: SLUICE_URL
               value: amqp://127.0.0.1:5670
+            # The pod's /dev/shm outlasts a restart of the container. Unlike an emptyDir, it does not hold up "kubectl drain".
+            - name: SLUICE_CRASH_DIR
+              value: /dev/shm/sluice-crashes
           ports:
             - name: amqps
               containerPort: 5671
@@ -1270,6 +1273,9 @@ spec:
             # For commands such as "kubectl exec sluice-0 -- sluice stat problems".
             - name: SLUICE_URL
               value: amqp://127.0.0.1:5670
+            # The pod's /dev/shm outlasts a restart of the container. Unlike an emptyDir, it does not hold up "kubectl drain".
+            - name: SLUICE_CRASH_DIR
+              value: /dev/shm/sluice-crashes
           ports:
             - name: amqps
               containerPort: 5671

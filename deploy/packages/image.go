@@ -36,7 +36,7 @@ func (r *release) image(p *program) error {
 		Created: v1.Time{Time: r.time}, OS: "linux", Architecture: p.processor,
 		RootFS: must(img.ConfigFile()).RootFS, History: must(img.ConfigFile()).History,
 		Config: v1.Config{
-			User: user + ":" + user, Env: []string{"PATH=/usr/bin"}, Entrypoint: []string{"/usr/bin/sluice"},
+			User: user + ":" + user, Env: []string{"PATH=/usr/bin", "SLUICE_CRASH_DIR=/var/crash/sluice"}, Entrypoint: []string{"/usr/bin/sluice"},
 			// The default configuration listens on loopback, which nobody reaches in a container.
 			Cmd:          []string{"run", "--listen", "0.0.0.0:5672", "--http", "0.0.0.0:8672"},
 			ExposedPorts: map[string]struct{}{"5672/tcp": {}, "8672/tcp": {}},
@@ -76,12 +76,13 @@ func (r *release) layer(p *program) (v1.Layer, error) {
 	}
 	var files bytes.Buffer
 	t := tar.NewWriter(&files)
-	for _, dir := range []string{"etc/", "etc/sluice/", "etc/ssl/", "etc/ssl/certs/", "usr/", "usr/bin/"} {
+	for _, dir := range []string{"etc/", "etc/sluice/", "etc/ssl/", "etc/ssl/certs/", "usr/", "usr/bin/", "var/"} {
 		if err := t.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: dir, Mode: 0o755, ModTime: r.time}); err != nil {
 			return nil, err
 		}
 	}
 	err = errors.Join(
+		t.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: "var/crash/", Mode: 0o1777, ModTime: r.time}), // for any user
 		addText(t, "etc/passwd", 0o644, []byte("sluice:x:"+user+":"+user+":sluice:/:/usr/bin/sluice\n"), r.time),
 		addText(t, "etc/group", 0o644, []byte("sluice:x:"+user+":\n"), r.time),
 		addText(t, "etc/ssl/certs/ca-certificates.crt", 0o644, roots.Bytes(), r.time),

@@ -16,7 +16,7 @@ func (c *Client) filters(r *Request, a *forward.Address) (filter.Request, *amqp.
 	if len(r.Source.Filter) == 0 {
 		return filter.Request{}, nil
 	}
-	want, err := filter.Compile(r.Source.Filter)
+	want, err := filter.Guarded(c.router.Faults, filter.Compile, r.Source.Filter)
 	switch shared := r.subscription != nil && r.subscription.shared; {
 	case !shared && !a.AppliesFilters():
 		if want.Selector != "" && !c.router.IgnoreSelectors {

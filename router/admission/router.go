@@ -12,6 +12,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/encoding"
+	"sluice/internal/fault"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
@@ -28,6 +29,8 @@ type Router struct {
 	Identity  address.Identity
 	Table     *table.Table
 	Treatment func(address.Address) forward.Treatment
+	// Faults records the internal errors that are contained. If it is nil, they panic.
+	Faults *fault.Recorder
 	// Meshed says that there may be other routers.
 	Meshed bool
 	// IgnoreSelectors accepts receivers whose selector the router cannot apply.

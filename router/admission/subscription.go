@@ -192,7 +192,7 @@ func (c *Client) subscribe(r *Request, reply *frames.Attach) (*forward.Address, 
 	s := r.subscription
 	var selects *filter.Filter // nil if the name has a placeholder, and an edge router has sent it
 	if s.shared && !c.routed.Router {
-		filters, err := filter.Compile(r.Source.Filter)
+		filters, err := filter.Guarded(c.router.Faults, filter.Compile, r.Source.Filter)
 		switch {
 		case err != nil:
 			return nil, err.AMQP()
@@ -206,7 +206,7 @@ func (c *Client) subscribe(r *Request, reply *frames.Attach) (*forward.Address, 
 		reply.OfferedCapabilities = []amqp.Symbol{capSharedSubs}
 	} else if !s.HasPlaceholder() {
 		var err *filter.Error
-		if selects, err = filter.Decode(s.Filter); err != nil {
+		if selects, err = filter.Guarded(c.router.Faults, filter.Decode, s.Filter); err != nil {
 			return nil, err.AMQP()
 		}
 	}

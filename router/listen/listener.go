@@ -16,6 +16,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"sluice/amqp/driver"
+	"sluice/internal/fault"
 	"sluice/router/listen/websocket"
 )
 
@@ -58,6 +59,8 @@ type Listener struct {
 	// Throttle bounds the log lines of one kind that clients can provoke; nil for no
 	// bound.
 	Throttle func(kind string) zerolog.Sampler
+	// Faults records a panic during a handshake, which then costs only that connection. It may be nil.
+	Faults *fault.Recorder
 	// Delegate, if not nil, returns the Listener whose settings apply to the next connection.
 	Delegate func() *Listener
 
@@ -132,10 +135,14 @@ func (l *Listener) serve(ctx context.Context, c net.Conn) {
 	if l.Delegate != nil {
 		l = l.Delegate()
 	}
-	c, err := l.client(ctx, c)
 	var p Peer
-	if err == nil {
-		p, err = l.negotiate(ctx, c)
+	var err error
+	if !l.Faults.Guard(fault.Handshake, func() {
+		if c, err = l.client(ctx, c); err == nil {
+			p, err = l.negotiate(ctx, c)
+		}
+	}) {
+		err = errors.New("internal error")
 	}
 	if err != nil {
 		c.Close()

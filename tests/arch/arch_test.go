@@ -69,7 +69,7 @@ func load(t *testing.T) []file {
 func under(dir, top string) bool { return dir == top || strings.HasPrefix(dir, top+"/") }
 
 // layers, from below: each may import those before it and itself.
-var layers = []string{"buffers", "amqp", "links", "router", "cmd"}
+var layers = []string{"internal", "buffers", "amqp", "links", "router", "cmd"}
 
 func layer(dir string) int {
 	return slices.IndexFunc(layers, func(l string) bool { return under(dir, l) })
@@ -266,6 +266,8 @@ var goroutines = map[string]string{
 	"links/journal.go wakeAt AfterFunc":                      "stopped when the Sender is gone; it only wakes the link",
 	"amqp/driver/driver.go drain go":                         "serves connections in the place of a reader that has done enough of that; ends when nothing is left to be done",
 	"amqp/driver/driver.go unlock go":                        "the writer of a connection, while its socket does not take what is to be written; waited for by Run",
+	"amqp/transport/internal_error.go InternalError go":      "closes a connection from a place that may not take its lock; ends at once",
+	"internal/fault/fault.go crash go":                       "ends the process",
 	"buffers/holder.go add go":                               "has a connection go on that has waited for memory; ends at once",
 	"links/kick.go kick go":                                  "news for a connection from a place that may not take its lock; ends at once",
 	"router/internal/server/connection.go serve AfterFunc":   "closes a connection when the router shuts down",
@@ -357,6 +359,33 @@ func TestDataPlaneHasNoChannels(t *testing.T) {
 			switch n.(type) {
 			case *ast.ChanType, *ast.SelectStmt, *ast.SendStmt:
 				t.Errorf("%s uses channels", f.path)
+			}
+			return true
+		})
+	}
+}
+
+// panicsAndRecovers lists the files of the data plane that panic, and all that recover. A state table does neither:
+// it calls transport.Conn.InternalError.
+var panicsAndRecovers = map[string]string{
+	"internal/fault/fault.go panic":              "the policy for internal errors",
+	"internal/fault/fault.go recover":            "likewise",
+	"router/control/files/yaml_parse.go recover": "the library panics on some malformed input",
+	"buffers/chunk.go panic":                     "the memory may have another owner already",
+	"amqp/messaging/state.go panic":              "half of a frame is written",
+	"router/address/tree.go panic":               "a mistake of the control plane",
+	"router/forward/progress_on.go panic":        "only with the tag poison",
+}
+
+func TestPanicsAndRecovers(t *testing.T) {
+	for _, f := range load(t) {
+		if f.test || under(f.dir, "tests") || under(f.dir, "amqp/amqptest") {
+			continue
+		}
+		ast.Inspect(f.ast, func(n ast.Node) bool {
+			id, _ := n.(*ast.Ident)
+			if id != nil && (id.Name == "recover" || id.Name == "panic" && dataPlane(f.dir)) && panicsAndRecovers[f.path+" "+id.Name] == "" {
+				t.Errorf("%s calls %s; see \"Internal errors\" in architecture.md", f.path, id.Name)
 			}
 			return true
 		})

@@ -82,6 +82,7 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	st.looking.Unlock()
 	f.logins()
 	f.brokerLimits()
+	f.crash()
 	slices.SortStableFunc(f.found, func(a, b measure.Problem) int {
 		return cmp.Or(cmp.Compare(slices.Index(measure.ProblemKinds, a.Kind), slices.Index(measure.ProblemKinds, b.Kind)), a.Since.Compare(b.Since), cmp.Compare(a.Key, b.Key))
 	})

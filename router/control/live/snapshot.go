@@ -105,6 +105,8 @@ func (st *State) measure(details bool) *measuring {
 		ID: st.Router.ID, Mode: string(st.Router.Mode), Version: st.Version, Started: st.Started,
 		AttachesTotal:   st.Shared.Attaches.Load(),
 		RefusalsTotal:   st.Shared.Refusals.Load(),
+		InternalErrors:  st.Shared.Faults.Count(),
+		LastCrash:       st.LastCrash,
 		LogLinesDropped: st.Logs.Lost(),
 		ChunkBytes:      st.Memory().InUse(),
 		PooledBytes:     buffers.Pooled(),

@@ -118,11 +118,12 @@ type Options struct {
 	Shared  *admission.Router
 	Logs    *logging.Logs
 	// Each of these is nil where the router has none.
-	Rules    *treatment.Rules
-	Network  *network.Network
-	Exchange *exchange.Exchange
-	Agent    *edge.Agent
-	Edges    *edges.Edges
+	LastCrash *measure.Crash
+	Rules     *treatment.Rules
+	Network   *network.Network
+	Exchange  *exchange.Exchange
+	Agent     *edge.Agent
+	Edges     *edges.Edges
 	// AutoLinks are their numbers, by how they are doing.
 	AutoLinks func() map[string]int
 	// Connectors and AutoLinkList are those that there are, with how they are doing.

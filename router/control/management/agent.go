@@ -12,6 +12,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/messaging"
+	"sluice/internal/fault"
 	"sluice/router/address"
 	"sluice/router/control/service"
 )
@@ -36,6 +37,8 @@ type Agent struct {
 	// Throttle bounds the log lines about requests that cannot be answered; nil
 	// for no bound.
 	Throttle zerolog.Sampler
+	// Faults records a panic in a request that changes nothing, which then costs only that request. It may be nil.
+	Faults *fault.Recorder
 }
 
 // NewAgent returns an agent for a router, whose end of the agent's connection
@@ -141,7 +144,11 @@ func (a *Agent) Counts() (requests, replies uint64) { return a.requests.Load(), 
 // receive decodes a request. It returns nil for one that cannot be answered.
 func (a *Agent) receive(m service.Message) *request {
 	a.requests.Add(1)
-	q, err := decode(m.Bytes)
+	var q *request
+	var err error
+	if !a.Faults.Guard(fault.Query, func() { q, err = decode(m.Bytes) }) {
+		err = errInternal
+	}
 	if err != nil {
 		log := a.log
 		if a.Throttle != nil {
@@ -171,7 +178,7 @@ func (a *Agent) answer(q *request) []byte {
 	if q.operation == attestOperation && q.err == nil && a.site.active() {
 		return a.site.attest(q).message(q)
 	}
-	r := a.desk.answer(q)
+	r := a.consult(q)
 	switch {
 	case r.status < statusBadRequest && changes(q.operation):
 		a.changed(q)
@@ -179,6 +186,19 @@ func (a *Agent) answer(q *request) []byte {
 		a.by(a.failure().Int32("status", r.status), q).Msgf("Error performing %s: %s", brief(q.operation), r.text)
 	}
 	return r.message(q)
+}
+
+var errInternal = &Status{statusInternalError, "The router had an internal error, which is in its log"}
+
+// consult has the desk answer. A panic in a change is not contained, since half of it may have been made.
+func (a *Agent) consult(q *request) (r *reply) {
+	if changes(q.operation) {
+		return a.desk.answer(q)
+	}
+	if !a.Faults.Guard(fault.Query, func() { r = a.desk.answer(q) }) {
+		return failed(errInternal, false)
+	}
+	return r
 }
 
 // by adds to a line whose request it is about.

@@ -13,6 +13,7 @@ type ProblemKind string
 
 const (
 	LostRouter       ProblemKind = "lost-router"
+	Crashed          ProblemKind = "crash"
 	NoUplink         ProblemKind = "no-uplink"
 	ShortMemory      ProblemKind = "short-memory"
 	CertificateEnds  ProblemKind = "certificate"
@@ -40,7 +41,7 @@ const (
 // ProblemKinds are all kinds, in the order in which problems are listed.
 var ProblemKinds = []ProblemKind{
 	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit, StuckReceiver, WaitingStream, NoReceivers, FullAddress,
-	RedeliveryQuota, UnsettledLimit, SubscriptionLoss, AddressDrift, CertificateEnds, RefusedLogin,
+	RedeliveryQuota, UnsettledLimit, SubscriptionLoss, AddressDrift, CertificateEnds, Crashed, RefusedLogin,
 	WrongDistribution, NoTopicSupport, RefusedTopic, WrongSpelling, FilterMistake,
 }
 

@@ -13,6 +13,8 @@ type Snapshot struct {
 	ConnectionsTotal              uint64
 	AttachesTotal, RefusalsTotal  uint64
 	LogLinesDropped               uint64
+	InternalErrors                uint64 // that were contained
+	LastCrash                     *Crash // nil if none is known
 	SpansSent, SpansLost          uint64 // of traces
 
 	// Bytes by stage (deploy/guide/flow-control.md explains them).

@@ -167,6 +167,8 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 	c.count(descReturned, s.TakenBack, "taken")
 	c.count(descTimedOut, s.TimedOut)
 	c.count(descLogLines, s.LogLinesDropped)
+	c.count(descInternal, s.InternalErrors)
+	c.lastCrash(s.LastCrash)
 	c.count(descSpans, s.SpansSent, "sent")
 	c.count(descSpans, s.SpansLost, "lost")
 	c.count(descOutcomes, s.Accepted, "accepted")

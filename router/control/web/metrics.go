@@ -32,6 +32,8 @@ var (
 	descTimedOut    = gauge("deliveries_unsettled_timeout_total", "Messages reclaimed after unsettledTimeoutSeconds.")
 	descSpans       = gauge("trace_spans_total", "Trace spans exported or lost.", "result")
 	descLogLines    = gauge("log_lines_dropped_total", "Log lines dropped because the output was blocked or failed.")
+	descInternal    = gauge("internal_errors_total", "Internal errors that cost only a connection, link or request. The log has the stack.")
+	descLastCrash   = gauge("last_crash_timestamp_seconds", "Unix time of the last crash that left a report; 0 if none.")
 	descStuck       = gauge("deliveries_stuck", "Messages unsettled for longer than stuckDeliverySeconds.")
 	descLinksStuck  = gauge("links_stuck", "Links with a message unread or unsettled for longer than stuckDeliverySeconds.")
 	descMemory      = gauge("memory_bytes", "Process memory, by purpose.", "part")

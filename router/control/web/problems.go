@@ -34,3 +34,11 @@ func (c *collection) problems(list []measure.Problem) {
 		c.gauge(descProblems, float64(count[kind]), string(kind))
 	}
 }
+
+func (c *collection) lastCrash(crash *measure.Crash) {
+	var at int64
+	if crash != nil {
+		at = crash.Time.Unix()
+	}
+	c.gauge(descLastCrash, float64(at))
+}

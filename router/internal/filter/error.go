@@ -24,8 +24,9 @@ type Error struct {
 	Limit bool // the filter exceeds a limit; otherwise it is malformed
 	Pos   int  // character of an expression, counted from 1; 0 if there is none
 
-	form   form
-	reason string
+	form     form
+	reason   string
+	internal bool // the parser has failed
 }
 
 func (e *Error) Error() string {
@@ -46,6 +47,8 @@ func (e *Error) AMQP() *amqp.Error {
 	switch {
 	case e == nil:
 		return nil
+	case e.internal:
+		return amqp.Errorf(amqp.CondInternalError, "%s", e.reason)
 	case e.Limit:
 		return amqp.Errorf(amqp.CondResourceLimitExceeded, "%v", e)
 	}

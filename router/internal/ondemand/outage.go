@@ -48,7 +48,9 @@ func (t *target) retryLater(why *amqp.Error) {
 		t.of.Refused(t.wanted, why)
 	}
 	t.unlink()
-	t.step(postponed)
+	if !t.step(postponed) {
+		return
+	}
 	t.outage.Retry(t.of.conn, why, t)
 }
 

@@ -1,7 +1,5 @@
 package ondemand
 
-import "fmt"
-
 // A state is how far a target has come.
 type state uint8
 
@@ -43,14 +41,6 @@ var transitions = [...][events]state{
 	open:      {retired: draining, ended: unused},
 	draining:  {ended: unused},
 	shared:    {ended: unused},
-}
-
-func (s state) after(e event) state {
-	next := transitions[s][e]
-	if next == never {
-		panic(fmt.Sprintf("BUG: event %d for an on-demand link in state %d", e, s))
-	}
-	return next
 }
 
 // linked reports whether a target counts towards MaxLinks.

@@ -52,10 +52,14 @@ type target struct {
 	feed    *relay.Feed
 }
 
-// step lets e happen, and keeps the counts of the connection.
-func (t *target) step(e event) {
+// step lets e happen, and keeps the counts of the connection. A forbidden event changes nothing, and costs the connection.
+func (t *target) step(e event) (allowed bool) {
 	c, was := t.of, t.state
-	t.state = was.after(e)
+	if transitions[was][e] == never {
+		c.conn.InternalError("event %d is forbidden for an on-demand link in state %d", e, was)
+		return false
+	}
+	t.state = transitions[was][e]
 	c.count(was, -1)
 	c.count(t.state, 1)
 	switch {
@@ -64,6 +68,7 @@ func (t *target) step(e event) {
 	case was.linked() && !t.state.linked():
 		c.linked = slices.DeleteFunc(c.linked, func(o *target) bool { return o == t })
 	}
+	return true
 }
 
 func (c *Links) count(s state, n int) {
@@ -195,7 +200,10 @@ func (t *target) answer(_ transport.Link, _ *frames.Attach, why *amqp.Error) {
 		t.routesAnswered(func() { t.refuse(why) })
 		return
 	case why == nil:
-		if t.step(answered); t.outage.Begun() && !t.of.conn.Opened() {
+		if !t.step(answered) {
+			return
+		}
+		if t.outage.Begun() && !t.of.conn.Opened() {
 			t.discardResent()
 		}
 		t.outage = outage.Wait{}
@@ -222,7 +230,9 @@ func (t *target) notRouted() {
 		return
 	}
 	t.outage = outage.Wait{}
-	t.step(noRoute)
+	if !t.step(noRoute) {
+		return
+	}
 	t.unpark(func(f *forwarder, batch []*links.Delivery) {
 		plain := batch[:0]
 		for _, d := range batch {
@@ -240,7 +250,9 @@ func (t *target) enqueue(q relay.Request) {
 		t.refuse(transaction.ErrAtBroker(t.key.to))
 		return
 	}
-	t.step(routeFound)
+	if !t.step(routeFound) {
+		return
+	}
 	t.request = q
 	t.of.queue = append(t.of.queue, t)
 }
@@ -248,7 +260,9 @@ func (t *target) enqueue(q relay.Request) {
 // attach opens the link.
 func (t *target) attach() {
 	c, q := t.of, t.request
-	t.step(admitted)
+	if !t.step(admitted) {
+		return
+	}
 	t.since, t.request = c.conn.Now, relay.Request{}
 	rule := c.Treatment(address.Parse(t.key.to, c.Routes.Self))
 	name := address.Address{Class: address.Local, Text: address.Protocol + "/" + t.wanted.Name + "/" + address.Trim(t.key.to)}
@@ -304,7 +318,10 @@ func (t *target) unlink() {
 // end ends the target's link. Messages that have come for the next one begin anew.
 func (t *target) end() {
 	t.unlink()
-	if t.step(ended); t.parking == nil {
+	if !t.step(ended) {
+		return
+	}
+	if t.parking == nil {
 		delete(t.of.targets, t.key)
 		return
 	}

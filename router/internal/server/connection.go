@@ -189,6 +189,7 @@ func (s *Server) transportConfig(l *config.Limits) transport.Config {
 		OfferedCapabilities: []amqp.Symbol{qd.CapRelay},
 		SessionBytes:        int(l.SessionBytes),
 		MaxSessionFrames:    l.MaxSessionFrames,
+		Faults:              s.shared.Faults,
 		TuneWindows:         !l.FixedWindows().SessionBytes,
 	}
 }

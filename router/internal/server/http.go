@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"sluice/internal/fault"
 	"sluice/router/address"
 	"sluice/router/control/auth"
 	"sluice/router/control/policy"
@@ -34,8 +35,17 @@ func (l *listener) serveHTTP(ctx context.Context) {
 		o.AMQP = func(w http.ResponseWriter, r *http.Request) { l.webSocket(ctx, w, r) }
 	}
 	log := l.Log.Sample(l.Throttle("HTTP connection failed"))
-	_ = web.Serve(ctx, l.queue, l.dropOutdated(web.Handler(o)), log)
+	_ = web.Serve(ctx, l.queue, l.dropOutdated(l.guard(web.Handler(o))), log)
 	l.webSockets.Wait()
+}
+
+// guard takes the place of net/http's recovery, which would also swallow a panic under a lock of the router.
+func (l *listener) guard(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !l.Faults.Guard(fault.HTTP, func() { next.ServeHTTP(w, r) }) {
+			panic(http.ErrAbortHandler)
+		}
+	})
 }
 
 // dropOutdated applies closeOutdated to HTTP keep-alive connections, whose client certificate may have

@@ -45,11 +45,13 @@ func (e event) String() string {
 	return [...]string{"part failed", "commit asked", "committed", "completed", "rolled back"}[e]
 }
 
-// after is the state that follows e.
-func (s state) after(e event) state {
-	next := transitions[s][e]
-	if next == never {
-		panic("BUG: " + e.String() + " cannot happen to a transaction that is " + s.String())
+// step lets e happen, and returns the state before it. A forbidden event changes nothing, and costs the connection.
+func (x *Transaction) step(e event) (was state) {
+	was = x.state
+	if next := transitions[was][e]; next != never {
+		x.state = next
+	} else {
+		x.link.Session().Conn().InternalError("event %q is forbidden for a transaction that is %s", e, was)
 	}
-	return next
+	return was
 }

@@ -65,8 +65,7 @@ func (x *Transaction) Fail(reason string) {
 	if x == nil {
 		return
 	}
-	was := x.state
-	if x.state = was.after(partFailed); x.state != was {
+	if was := x.step(partFailed); x.state != was {
 		x.reason = reason
 		x.undo()
 	}
@@ -92,9 +91,7 @@ func (x *Transaction) Prepare() *amqp.Error {
 			x.Fail(reason)
 		}
 	}
-	was := x.state
-	x.state = was.after(commitAsked)
-	switch was {
+	switch x.step(commitAsked) {
 	case active:
 		return nil
 	case failed:
@@ -106,8 +103,7 @@ func (x *Transaction) Prepare() *amqp.Error {
 // Commit completes the work, after the coordinator has committed. It calls done once, at once or later,
 // with nil or with the error that the client gets in place of the coordinator's outcome.
 func (x *Transaction) Commit(done func(*amqp.Error)) {
-	was := x.state
-	if x.state = was.after(committed); was != deciding {
+	if was := x.step(committed); was != deciding {
 		done(errUnknown())
 		return
 	}
@@ -118,7 +114,7 @@ func (x *Transaction) Commit(done func(*amqp.Error)) {
 // has committed its part by then, so as much as possible of the router's is completed, too.
 func (x *Transaction) completeNext(done func(*amqp.Error)) {
 	if len(x.work) == 0 {
-		x.state = x.state.after(completed)
+		x.step(completed)
 		delete(x.table.open, x.id)
 		done(x.result())
 		return
@@ -154,8 +150,7 @@ func (x *Transaction) Rollback() {
 	if x == nil {
 		return
 	}
-	was := x.state
-	if x.state = was.after(rolledBack); x.state != was {
+	if was := x.step(rolledBack); x.state != was {
 		delete(x.table.open, x.id)
 		x.undo()
 	}

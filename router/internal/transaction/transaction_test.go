@@ -37,7 +37,9 @@ func TestEveryStateIsReachedAndCanEnd(t *testing.T) {
 			reached[next] = true
 		}
 		for _, e := range []event{partFailed, commitAsked, rolledBack} {
-			s.after(e) // a peer can cause these at any time, so they must not panic
+			if transitions[s][e] == never {
+				t.Errorf("%v is forbidden when %v, but a peer can cause it at any time", e, s)
+			}
 		}
 		if transitions[s][rolledBack] != over && transitions[s][completed] != over {
 			t.Errorf("%v has no end", s)

@@ -72,6 +72,9 @@ spec:
         # For commands such as "kubectl exec {{ $name }}-0 -- sluice stat problems".
         - name: SLUICE_URL
           value: amqp://127.0.0.1:5670
+        # The pod's /dev/shm outlasts a restart of the container. Unlike an emptyDir, it does not hold up "kubectl drain".
+        - name: SLUICE_CRASH_DIR
+          value: /dev/shm/sluice-crashes
         {{- with $v.env }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -41,6 +41,7 @@ const sections = {
   "waiting-stream": "waiting-streams",
   "no-receivers": "sluicenoreceiver",
   "full-address": "sluiceaddressfull",
+  "crash": "crashes",
   "address-limit": "address-limits",
   "address-drift": "configuration-drift",
   "refused-login": "sluiceloginsrefused",

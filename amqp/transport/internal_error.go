@@ -1,0 +1,28 @@
+package transport
+
+import (
+	"fmt"
+
+	"sluice/amqp"
+	"sluice/internal/fault"
+)
+
+var errInternal = amqp.Errorf(amqp.CondInternalError, "the router had an internal error on this connection, which is in its log; connect again")
+
+// InternalError records a defect that was detected before it has changed anything, such as an event that a state
+// table forbids, and has the connection closed. The caller gives up what it was doing, and leaks what that holds.
+// It may be called from any goroutine, under any lock.
+func (c *Conn) InternalError(format string, args ...any) {
+	c.cfg.Faults.Report(fmt.Sprintf(format, args...))
+	if owner, ok := c.owner.(interface{ Close(*amqp.Error) }); ok && !c.faulty.Swap(true) {
+		go owner.Close(errInternal)
+	}
+}
+
+// guardLogin runs a step of a connection that has not opened. A panic in it costs only the connection.
+func (c *Conn) guardLogin(step func() error) (err error) {
+	if !c.cfg.Faults.Guard(fault.Login, func() { err = step() }) {
+		return &ConnError{errInternal}
+	}
+	return err
+}

@@ -309,11 +309,23 @@ func (d *Demand) Tick(now int64) {
 			d.note(g, unanswered)
 		}
 		d.next = Sooner(d.next, g.repeat.at)
+		d.keepDeadline(now, g.askAgain)
+		if g.told > 0 {
+			d.keepDeadline(now, d.asking+2*g.router.Trip()) // see overdue
+		}
 	}
+	d.keepDeadline(now, d.returnBy)
 	if d.left() > 0 && len(d.ledgers) > mostAsked && d.overdue(now) {
 		d.replace(now)
 	}
 	d.look(now)
+}
+
+// keepDeadline has Tick called again for a deadline that is still to come.
+func (d *Demand) keepDeadline(now, at int64) {
+	if at > now {
+		d.next = Sooner(d.next, at)
+	}
 }
 
 // replace gives up those who were asked and gave nothing, so that others are asked.

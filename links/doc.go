@@ -122,7 +122,7 @@
 //	      │  │  └─ transport.Conn.inboxMu
 //	      │  ├─ links.Sender.mu, links.Hop.mu, links.adaptiveWindow.mu, links.hopGrowth.mu, links.Trail.mu
 //	      │  └─ exchange.Exchange.mu, network.Network.mu, edge.Agent.mu, edges.tracking.mu
-//	      ├─ links.ControlSender.mu, links.ControlReceiver.mu, drift.Monitor.mu
+//	      ├─ links.ControlSender.mu, links.ControlReceiver.mu, drift.Monitor.mu, quota.Ledger.mu
 //	      ├─ containers.Containers.mu
 //	      │  └─ routes.Table.mu
 //	      │     ├─ table.shard.mu, forward.Address.mu, as above

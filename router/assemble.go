@@ -22,6 +22,7 @@ import (
 	"sluice/router/control/web"
 	"sluice/router/exchange"
 	"sluice/router/internal/pool"
+	"sluice/router/internal/quota"
 	"sluice/router/internal/reattach"
 	"sluice/router/internal/server"
 	"sluice/router/listen"
@@ -48,6 +49,9 @@ func (r *Router) assemble(o Options) error {
 	}
 	shared.Routes = &routes.Table{Pools: new(pool.Set), Self: shared.Identity, Past: &shared.Table.Past, Closed: &shared.Table.Closed, Log: core, Resumable: c.AllowResumableLinkRoute}
 	shared.Table.SetMemory(r.memory.pool)
+	shared.Quota = quota.NewLedger(r.memory.pool, func() (count, bytes int64) {
+		return int64(shared.Table.Topics.Subscriptions()), shared.Table.Topics.SubscriptionBytes()
+	})
 	shared.Table.Stalled = r.warnStalled
 	shared.Table.AutoLinked, shared.Routes.AutoLinkChanged = shared.Routes.AutoLinked, shared.Table.Changes().AutoLinkChanged
 	r.reattach = reattach.New(shared.Table, r.rules, reattaching{r}, core)

@@ -53,10 +53,14 @@ func (r *Router) joinMesh(p *live.Options) error {
 		Ending:    func() bool { return !r.Ready() },
 		Throttle:  func(kind string) zerolog.Sampler { return p.Logs.Throttle(logging.RouterHello, kind) },
 	})
+	if err != nil {
+		return err
+	}
+	n.SetLedger(p.Shared.Quota)
 	p.Network = n
 	p.Shared.Meshed, p.Shared.Confirm = true, n.Confirm
 	r.tasks.Go(n.Run)
-	return err
+	return nil
 }
 
 // refuseNeighbour closes the connection of a trunk.

@@ -169,6 +169,7 @@ type Conn struct {
 	channels atomic.Int32 // in use
 	ending   int          // sessions that this end has ended, and the peer has not
 	refused  int          // links that this end has refused, and the peer has not detached
+	objects  int64        // bytes of the links and sessions that count for the share of the peer
 
 	control   []byte     // control frames in the order in which they were made
 	flows     []*Session // sessions or their links have a flow to send

@@ -96,7 +96,8 @@ type Endpoint struct {
 	role        amqp.Role // ours
 	localHandle amqp.LocalHandle
 
-	bytes int64 // that the link of a peer is charged with
+	bytes  int64  // that the link of a peer is charged with
+	onGone func() // see OnGone
 
 	request     *request         // in the state attachReceived
 	refused     bool             // by this end, and not detached by the peer

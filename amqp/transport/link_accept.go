@@ -59,9 +59,9 @@ func (s *Session) handleAttach(f *frames.Attach, bytes int, malformed error) err
 		return nil
 	}
 	// A peer that has much may still receive: that frees memory.
-	if h := s.conn.cfg.Holder; (role == amqp.RoleReceiver || h.Router()) && h.Tight() || h.Room() < 0 {
-		if s.conn.refused > mostRefused {
-			return &ConnError{s.conn.errMemory("links")} // it attaches one after the other, and answers no detach
+	if h := s.conn.cfg.Holder; (role == amqp.RoleReceiver || h.Router()) && s.conn.refusesObjects() || h.Room() < 0 {
+		if s.conn.ignoresRefusals() {
+			return &ConnError{s.conn.errMemory("links")}
 		}
 		e.Refuse(s.conn.errMemory("links"))
 		return nil

@@ -121,6 +121,10 @@ func (e *Endpoint) drop(why CloseCause) {
 // goes notes that neither end has the link any more.
 func (e *Endpoint) goes() {
 	e.state = endpointGone
+	if f := e.onGone; f != nil {
+		e.onGone = nil
+		f()
+	}
 	if e.refused {
 		e.refused = false
 		e.session.conn.refused--

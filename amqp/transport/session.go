@@ -145,7 +145,7 @@ func (c *Conn) handleBegin(channel uint16, f *frames.Begin) error {
 		return nil
 	}
 	s.sendBegin(true)
-	if !c.cfg.Holder.Tight() || c.cfg.Holder.Router() { // a router's streams need sessions
+	if !c.refusesObjects() {
 		return nil
 	}
 	if c.ending > mostEnding {
@@ -232,6 +232,7 @@ func lostAll(id amqp.DeliveryNumber, n int, u Unsettled) bool {
 // takes them off.
 func (s *Session) charge(n int64) {
 	s.objects += n
+	s.conn.objects += n
 	s.conn.cfg.Holder.Charge(n)
 }
 

@@ -15,6 +15,7 @@ import (
 	"sluice/router/containers"
 	"sluice/router/forward"
 	"sluice/router/internal/ondemand"
+	"sluice/router/internal/quota"
 	"sluice/router/internal/tether"
 	"sluice/router/internal/transaction"
 	"sluice/router/qd"
@@ -34,6 +35,7 @@ type Client struct {
 	routed  routes.Client
 
 	onDemand     *ondemand.Links // nil before the first link that is anonymous or for a waypoint
+	account      *quota.Account  // nil before the first link that takes from a total
 	confirmer    confirmer
 	transactions *transactions // nil unless it may have some
 	jms          bool          // see tether.IsJMS
@@ -140,7 +142,7 @@ func (c *Client) Attach(r *Request) {
 func (c *Client) attach(r *Request) {
 	if r.Role == amqp.RoleSender {
 		if !c.awaitsResume(r) {
-			r.Answer(c.attachSender(r.Attach, r.conn))
+			r.Answer(c.attachSender(r))
 		}
 	} else {
 		if s := r.Source; s != nil && subscribes(s) {
@@ -182,7 +184,8 @@ func (c *Client) anonymous(of *Connection) *forward.Anonymous {
 }
 
 // attachSender answers a peer that wants to send.
-func (c *Client) attachSender(a *frames.Attach, of *Connection) (transport.Link, *frames.Attach, *amqp.Error) {
+func (c *Client) attachSender(r *Request) (transport.Link, *frames.Attach, *amqp.Error) {
+	a, of := r.Attach, r.conn
 	t := a.Target.Target
 	switch {
 	case a.Target.Coordinator != nil:
@@ -207,6 +210,10 @@ func (c *Client) attachSender(a *frames.Attach, of *Connection) (transport.Link,
 	}
 	addr, key, refusal := c.resolve(target.Address, true, t.Capabilities...)
 	if refusal != nil {
+		return nil, nil, refusal
+	}
+	if refusal = c.charge(r, addr); refusal != nil {
+		addr.Forsake()
 		return nil, nil, refusal
 	}
 	if addr.Topic || slices.Contains(t.Capabilities, capTopic) && c.router.treatmentOf(target.Address).Default {
@@ -259,6 +266,9 @@ func (c *Client) attachReceiver(r *Request) (transport.Link, *frames.Attach, *am
 		return nil, nil, refusal
 	}
 	want, refusal := c.filters(r, addr)
+	if refusal == nil {
+		refusal = c.charge(r, addr)
+	}
 	if refusal != nil {
 		addr.Forsake()
 		return nil, nil, refusal

@@ -18,6 +18,7 @@ import (
 	"sluice/router/forward"
 	"sluice/router/internal/drift"
 	"sluice/router/internal/leftover"
+	"sluice/router/internal/quota"
 	"sluice/router/internal/reserved"
 	"sluice/router/internal/subscription"
 	"sluice/router/routes"
@@ -66,6 +67,9 @@ type Router struct {
 
 	// Drift compares address rules with those of neighbours. It may be nil.
 	Drift *drift.Monitor
+
+	// Quota shares the totals among connections; nil for no limits.
+	Quota *quota.Ledger
 
 	leftovers      leftover.Ledger
 	anonymousLinks atomic.Uint64 // numbers those of an edge router

@@ -26,12 +26,6 @@ const (
 	capSharedSubs = amqp.Symbol("SHARED-SUBS")
 )
 
-// These bound the hidden addresses that a router knows of. Every interior router holds all of them.
-const (
-	maxSubscriptions     = 100_000
-	maxSubscriptionBytes = 128 << 20
-)
-
 var errUnnamedShare = amqp.Errorf(amqp.CondInvalidField, "the shared subscription has no name; use the source $share/NAME/ADDRESS, or the link name NAME|SUFFIX")
 
 // A subscriptionRequest is a receiver's wish for a wildcard, shared or implicit subscription.
@@ -223,14 +217,7 @@ func (c *Client) subscribe(r *Request, reply *frames.Attach) (*forward.Address, 
 	if s.Implicit && c.routed.Router && !c.router.allowsImplicitTopic(address.Parse(s.Source(), c.router.Identity)) {
 		return nil, amqp.Errorf(amqp.CondNotAllowed, "%q has a distribution of its own at the interior router, so the edge router has to receive from it as usual", s.Address)
 	}
-	table, name := c.router.Table, address.Parse(s.Name(), c.router.Identity)
-	if table.Topics.Subscriptions() >= maxSubscriptions && table.Find(name) == nil {
-		return nil, amqp.Errorf(amqp.CondResourceLimitExceeded, "the mesh has %d wildcard, shared and JMS subscriptions already; use fewer, broader patterns", maxSubscriptions)
-	}
-	if table.Topics.SubscriptionBytes() >= maxSubscriptionBytes && table.Find(name) == nil {
-		return nil, amqp.Errorf(amqp.CondResourceLimitExceeded, "the wildcard and shared subscriptions of the mesh take %d MiB already; use fewer, or shorter patterns and filters", maxSubscriptionBytes>>20)
-	}
-	a := table.Acquire(name)
+	a := c.router.Table.Acquire(address.Parse(s.Name(), c.router.Identity))
 	a.LearnFilter(selects)
 	return a, nil
 }

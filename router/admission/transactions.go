@@ -213,7 +213,7 @@ func (t *transactions) Open(link links.Info) (*links.Receiver, *amqp.Error) {
 	// It has counters of its own, since those of the client have the messages already.
 	sender := &Client{router: c.router, budgets: b, peer: c.peer, class: c.class, commits: true}
 	target := &messaging.Target{Address: link.Address, Capabilities: link.Capabilities}
-	l, _, refusal := sender.attachSender(&frames.Attach{Target: messaging.TargetField{Target: target}}, t.of)
+	l, _, refusal := sender.attachSender(&Request{Attach: &frames.Attach{Target: messaging.TargetField{Target: target}}, conn: t.of})
 	if refusal != nil {
 		return nil, refusal
 	}

@@ -92,6 +92,25 @@ func (t *Topics) SubscriptionBytes() int64 {
 	return t.bytes
 }
 
+// Subscription returns the memory of a subscription, and whether it has receivers anywhere; 0 for other addresses.
+func (t *Topics) Subscription(a *Address) (bytes int64, exists bool) {
+	s := a.subscriber()
+	if s == nil {
+		return 0, false
+	}
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return s.size(), s.group != nil
+}
+
+// SubscriptionBytes is the memory that Topics.Subscription would return for the address with this key.
+func SubscriptionBytes(key string) int64 {
+	if !strings.HasPrefix(key, "M0"+subscription.Prefix) {
+		return 0
+	}
+	return newSubscriber(&Address{Key: key}).size()
+}
+
 // Adopt completes a new address if it is a topic or a hidden address, or leads up from an edge router.
 func (t *Topics) Adopt(a *Address) {
 	if a.Key[0] != byte(address.Mobile) {

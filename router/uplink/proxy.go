@@ -11,6 +11,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
+	"sluice/router/internal/quota"
 	"sluice/router/internal/reattach"
 	"sluice/router/internal/subscription"
 	"sluice/router/qd"
@@ -113,6 +114,10 @@ func (u *Uplink) Add(id Proxy) error {
 		p.out = p.a.NewSender(a, u.Budgets, u.peer, info)
 		p.out.Watch(watch)
 		l = p.out
+	}
+	if u.Quota != nil && u.confirms {
+		report := u.Quota.Report(quota.Item{Key: id.Key, Sends: id.Direction == Out})
+		a.Properties = report.Properties()
 	}
 	u.proxies[id] = p
 	ep, err := u.attach(l, a)

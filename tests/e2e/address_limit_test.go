@@ -20,7 +20,7 @@ func wantProblemText(t *testing.T, r *bubble.Router, text string) {
 	}
 }
 
-// Long names fill the 16 MiB of a router's announcement. What attaches meanwhile is reachable afterwards.
+// Long names fill the 16 MiB of a router's announcement. What an edge router attaches meanwhile is reachable afterwards.
 func TestAddressLimit_EndsWithThePeak(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := bubble.NewMesh(t, bubble.Options{}, "A", "B").Line()
@@ -34,24 +34,28 @@ func TestAddressLimit_EndsWithThePeak(t *testing.T) {
 			}
 			peak = append(peak, b.Connect(fmt.Sprint("peak", i)))
 			for handle := range uint32(100) {
-				peak[i].Attach(Receiving(fmt.Sprint(handle), handle, name(fmt.Sprintf("%02d.%02d", i, handle))))
+				peak[i].Write(Receiving(fmt.Sprint(handle), handle, name(fmt.Sprintf("%02d.%02d", i, handle))))
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
-		services := map[string]*Peer{}
-		for address, r := range map[string]*bubble.Router{name("local"): b, name("edge."): e} {
-			services[address] = r.Receiver("service", address, 1)
+		service := e.Connect("service")
+		for handle := range uint32(64) { // which the edge router accepts in any case
+			service.Attach(Receiving(fmt.Sprint(handle), handle, name(fmt.Sprint("edge.", handle))))
 		}
 		time.Sleep(time.Second)
-		wantProblemText(t, b, "bytes of addresses, so other routers cannot send to")
+		wantProblemText(t, b, "16.0 MiB of address names")
+		wantProblemText(t, e, "the interior router has no room")
 
-		peak[0].Drop()
-		time.Sleep(time.Second)
+		for _, p := range peak[:3] {
+			p.Drop()
+		}
+		time.Sleep(3 * time.Second)
 		wantProblems(t, "there is room", b)
-		for address, service := range services {
-			a.Sender(address[:5], address).Write(With(Settled(0, 0), Text("m")))
-			time.Sleep(time.Second)
-			service.Until("the service is reachable", "transfer")
+		wantProblems(t, "there is room", e)
+		for handle := range 64 {
+			if a.Address(name(fmt.Sprint("edge.", handle))) == nil {
+				t.Fatalf("address %d of the edge router is not known", handle)
+			}
 		}
 	})
 }

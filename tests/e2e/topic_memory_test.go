@@ -6,7 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"sluice/amqp"
 	peer "sluice/amqp/amqptest"
 	"sluice/tests/harness/bubble"
 	rawclient "sluice/tests/raw"
@@ -66,11 +65,17 @@ func TestTopic_SubscriptionBytesAreLimited(t *testing.T) {
 			}
 		}
 		wait(5)
-		p := n.first.Connect("client")
-		wantSourceRefused(p, "t/*", amqp.CondResourceLimitExceeded)
-		n.session(n.first).MustReceiver("$share/s0/t/a", costly)
-		n.check(last.Detach())
-		wait(5)
+		other := n.session(n.first)
+		for i := 0; ; i++ {
+			if _, err := other.Receiver(fmt.Sprintf("$share/o%d/t/a", i), costly); err != nil {
+				break
+			}
+			if i == 500 {
+				t.Fatal("the subscriptions at the other router do not count")
+			}
+		}
+		other.MustReceiver("$share/s0/t/a", costly)
 		n.session(n.first).MustReceiver("t/*", rawclient.ReceiverOptions{})
+		n.check(last.Detach())
 	})
 }

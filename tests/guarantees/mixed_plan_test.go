@@ -120,6 +120,9 @@ var sizeMixes = [][]int{
 // A plan is what a seed draws before the run. Each feature is left out of many plans, so that
 // it cannot hide the faults of the others.
 type plan struct {
+	greedy   bool // see startGreedyClient
+	greedyAt int  // chooses its router
+
 	topology  string
 	rtt       time.Duration // of each connection between routers
 	bandwidth int64

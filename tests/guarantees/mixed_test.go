@@ -38,6 +38,7 @@ func TestMixed(t *testing.T) {
 			rng := rand.New(rand.NewPCG(uint64(seed), 0))
 			p := drawPlan(rng)
 			p.addImplicitTopic(seed)
+			p.greedy, p.greedyAt = seed%8 == 3, seed/8
 			if *mixedTime > 0 {
 				fmt.Printf("seed %d: %v\n", seed, p) // a panic in a router does not name the test
 			}
@@ -113,6 +114,7 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 	defer m.disconnect()
 	defer m.reportViolations()
 	m.connectBroker(m.live[0])
+	m.startGreedyClient()
 	m.sleep(2*time.Second + 2*m.propagation())
 
 	m.stir()

@@ -14,6 +14,7 @@ import (
 	"sluice/router/control/logging"
 	"sluice/router/forward"
 	"sluice/router/internal/lock"
+	"sluice/router/internal/quota"
 	"sluice/router/internal/reattach"
 	"sluice/router/internal/subscription"
 	"sluice/router/uplink"
@@ -45,6 +46,7 @@ type Agent struct {
 	uplinks map[uint64]*uplink.Uplink
 	beyond  *forward.Address // what leads to the network, while there is one
 	behind  []follower       // oldest first
+	noRoom  string           // the last reason for which a proxy waits for room
 
 	maxSilence time.Duration // see SetFailover
 	probed     time.Time     // when the uplinks were last probed
@@ -75,6 +77,11 @@ func NewAgent(shared *uplink.Shared, log zerolog.Logger) *Agent {
 		refusals: make(map[uplink.Proxy]string),
 		engine:   NewEngine(time.Now()),
 		uplinks:  make(map[uint64]*uplink.Uplink),
+	}
+	if shared.Quota != nil {
+		a.engine.weight = func(p uplink.Proxy) int64 {
+			return shared.Quota.Report(quota.Item{Key: p.Key, Sends: p.Direction == uplink.Out}).Connection[quota.Memory]
+		}
 	}
 	a.SetFailover(0, 0)
 	a.status.Store(new(Status))
@@ -151,6 +158,9 @@ func (a *Agent) Lost(u *uplink.Uplink, p uplink.Proxy, why transport.CloseCause)
 	n := news{event: Lost{u.ID, p}}
 	if why.Remote {
 		n.refusal = why.Err
+	}
+	if n.refusal != nil && n.refusal.Condition == amqp.CondResourceLimitExceeded {
+		n.event = noRoom{Lost{u.ID, p}}
 	}
 	a.tell(n)
 }

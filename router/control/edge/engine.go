@@ -26,6 +26,9 @@ type Engine struct {
 	proxies   [2]int              // that the active uplink has, by direction
 	joined    int                 // of the senders, destinations
 
+	waiting waitingProxies
+	weight  func(uplink.Proxy) int64 // what its lightest client holds; nil if that is not known
+
 	standbyInterval time.Duration // between heartbeats while there is a standby; 0 for the usual
 
 	beats uint32
@@ -36,18 +39,19 @@ type Engine struct {
 
 // state is what is known of an address.
 type state struct {
-	here    [2]bool // by direction: somebody is
-	beside  bool    // somebody receives from the twin here
-	want    [2]bool // by direction, what follows from that
-	all     bool    // each message goes to all consumers
-	have    [2]bool // the active uplink has a proxy
-	pending [2]bool // which has not been answered
-	leaving [2]bool // which is to be removed
-	tracked bool    // there is a destination beyond
-	joined  bool    // the proxy sender is a destination
-	bridged bool    // messages wait for what the active uplink says
-	queued  bool    // in work
-	refused bool    // a proxy was refused or lost, and none has been attached since
+	here    [2]bool      // by direction: somebody is
+	beside  bool         // somebody receives from the twin here
+	want    [2]bool      // by direction, what follows from that
+	all     bool         // each message goes to all consumers
+	have    [2]bool      // the active uplink has a proxy
+	pending [2]bool      // which has not been answered
+	leaving [2]bool      // which is to be removed
+	tracked bool         // there is a destination beyond
+	joined  bool         // the proxy sender is a destination
+	bridged bool         // messages wait for what the active uplink says
+	queued  bool         // in work
+	refused bool         // a proxy was refused or lost, and none has been attached since
+	room    [2]roomState // by direction
 	at      time.Time
 	wait    time.Duration // the last time between two looks
 }
@@ -84,12 +88,20 @@ func (e *Engine) Step(now time.Time, ev Event) {
 		if s := e.proxy(ev.Uplink, ev.Proxy); s != nil {
 			e.answered(s, ev.Proxy.Direction)
 			s.refused, s.wait = false, 0
+			e.foundRoom(s, ev.Proxy.Direction)
 			e.queue(ev.Proxy.Key, s)
+		}
+	case noRoom:
+		if s := e.proxy(ev.Uplink, ev.Proxy); s != nil {
+			e.answered(s, ev.Proxy.Direction)
+			e.gone(s, ev.Proxy.Direction)
+			e.awaitRoom(ev.Proxy, s)
 		}
 	case Lost:
 		if s := e.proxy(ev.Uplink, ev.Proxy); s != nil {
 			e.answered(s, ev.Proxy.Direction)
 			e.gone(s, ev.Proxy.Direction)
+			e.setRoom(s, ev.Proxy.Direction, needsNone)
 			if !s.refused {
 				s.refused, s.wait = true, 0
 			}
@@ -175,6 +187,7 @@ func (e *Engine) down(id uint64) {
 	}
 	slices.Sort(e.bridged)
 	clear(e.again)
+	e.waiting = waitingProxies{}
 	if len(e.uplinks) == 0 {
 		e.releaseAll()
 		e.do(Shut{})
@@ -277,6 +290,7 @@ func (e *Engine) Tick(now time.Time) {
 	if len(e.bridged) > 0 && !now.Before(e.bridgeEnd) {
 		e.releaseAll()
 	}
+	e.probe()
 	var due []string
 	for key := range e.again {
 		s := e.addresses[key]
@@ -307,6 +321,9 @@ func (e *Engine) Next() time.Time {
 	}
 	if len(e.bridged) > 0 {
 		sooner(e.bridgeEnd)
+	}
+	if e.waiting.count > 0 {
+		sooner(e.waiting.probeAt)
 	}
 	for key := range e.again {
 		if s := e.addresses[key]; s != nil {
@@ -367,7 +384,11 @@ func (e *Engine) Ready() []Action {
 func (e *Engine) adjust(key string, s *state) {
 	for _, d := range [...]uplink.Direction{uplink.In, uplink.Out} {
 		p := uplink.Proxy{Key: key, Direction: d}
+		if !s.want[d] {
+			e.setRoom(s, d, needsNone)
+		}
 		switch {
+		case s.room[d] == waitsForRoom:
 		case s.want[d] && !s.have[d] && !e.away(s):
 			set(&s.have[d], true, &e.proxies[d])
 			s.pending[d] = true

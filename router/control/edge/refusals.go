@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"sluice/amqp"
 	"sluice/router/uplink"
 )
 
@@ -29,10 +30,14 @@ func (a *Agent) Refusals() (list []Refusal) {
 func (a *Agent) trackRefusal(n news) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	switch ev := n.event.(type) {
+	event := n.event
+	if ev, ok := event.(noRoom); ok {
+		event, a.noRoom = ev.Lost, reason(n.refusal)
+	}
+	switch ev := event.(type) {
 	case Lost:
 		if s := a.engine.proxy(ev.Uplink, ev.Proxy); s != nil && s.here[ev.Proxy.Direction] && n.refusal != nil {
-			a.refusals[ev.Proxy] = fmt.Sprintf("%.400s", cmp.Or(n.refusal.Description, string(n.refusal.Condition)))
+			a.refusals[ev.Proxy] = reason(n.refusal)
 		}
 	case Answered:
 		delete(a.refusals, ev.Proxy)
@@ -41,6 +46,10 @@ func (a *Agent) trackRefusal(n news) {
 			clear(a.refusals)
 		}
 	}
+}
+
+func reason(refusal *amqp.Error) string {
+	return fmt.Sprintf("%.400s", cmp.Or(refusal.Description, string(refusal.Condition)))
 }
 
 func (a *Agent) forgetRefusal(p uplink.Proxy) {

@@ -34,6 +34,9 @@ func omittedProblem(router string, g omitted.Group) measure.Problem {
 	case omitted.RemoteAddresses:
 		effect, p.Peers = fmt.Sprintf("it cannot send to %s at router %s", addresses, told(g.Router)), []string{g.Router}
 		p.Critical, p.Advice, p.Command = true, "Close unused receivers anywhere in the mesh, or use dynamic addresses for replies. See the addresses", "sluice stat addresses"
+		if g.Memory {
+			p.Advice = "Raise this router's memoryLimit, or close unused receivers at that router. See the addresses"
+		}
 	case omitted.LocalSummaries:
 		effect = fmt.Sprintf("other routers send every message of %s, whatever the filters here", addresses)
 	case omitted.RemoteSummaries:

@@ -74,6 +74,7 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	f.subscriptionLosses()
 	f.certificates(certificates)
 	f.omitted()
+	f.shortages()
 	f.drift()
 	f.suspects()
 	f.routersWithoutTopics()

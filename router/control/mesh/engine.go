@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"sluice/router/internal/quota"
 )
 
 // Engine is one router's part in the routing protocol. It has no goroutine, clock or socket: events and the time go in,
@@ -52,6 +54,9 @@ type Engine struct {
 
 	edges int // peers in the link states of all others
 	keys  int // mobile keys of all others
+
+	budget *quota.Remote         // nil for none
+	inUse  func(key string) bool // see SetBudget
 
 	refetchAt time.Time // when the next router may be asked for keys that were left out
 
@@ -104,6 +109,8 @@ func (e *Engine) Take(now time.Time, ev Event) {
 		e.localAdd(ev.Key, ev.Treatment)
 	case LocalRemove:
 		e.localRemove(ev.Key)
+	case Want:
+		e.want(ev.Key)
 	case Confirm:
 		e.requestConfirmation(ev)
 	case Answer:

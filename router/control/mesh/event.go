@@ -6,7 +6,7 @@ import (
 	"sluice/amqp"
 )
 
-// Event is what happens to an Engine: LinkUp, LinkDown, Received, Alive, LocalAdd, LocalRemove, Confirm, Answer,
+// Event is what happens to an Engine: LinkUp, LinkDown, Received, Alive, LocalAdd, LocalRemove, Want, Confirm, Answer,
 // Leave or Forget.
 type Event interface{ event() }
 

@@ -15,9 +15,11 @@ type remoteAddresses struct {
 	seq  int64          // mobile_seq up to which keys is complete
 	told int64          // highest mobile_seq that it has mentioned
 
-	missing int     // keys up to seq that are not in keys for lack of room
-	limit   string  // that has kept one out last
-	refetch request // for them; its want is unused
+	missing  int             // keys up to seq that are not in keys for lack of room
+	limit    string          // that has kept one out last
+	noMemory bool            // which is that of the budget
+	digests  map[uint64]int8 // treatment of those that lack memory, by digest
+	refetch  request         // for them; its want is unused
 
 	confirmed  time.Time // when the router last said that seq is its last; zero: not since there was no path
 	exposed    bool
@@ -72,6 +74,7 @@ func (e *Engine) replace(r *router, m *MAU, from uint64) {
 		e.removeKey(r, key)
 	}
 	r.mobile.missing, r.mobile.refetch.tries = 0, 0
+	e.forgetDigests(r)
 	e.addKeys(r, m.Exist, m, from)
 }
 
@@ -81,7 +84,7 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 	if a.keys == nil {
 		a.keys = map[string]int{}
 	}
-	var long, beyond, beyondAll int // keys that are left out
+	var long, beyond, beyondAll, noMemory int // keys that are left out
 	for i, key := range keys {
 		hint, known := a.keys[key]
 		if !known {
@@ -94,8 +97,11 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 			case len(a.keys) >= e.cfg.MaxAddresses:
 				beyond++
 				continue
-			case e.keys >= e.cfg.MaxKeys:
+			case !e.fitsTotal(r):
 				beyondAll++
+				continue
+			case !e.fitsMemory(r, key, m.Hint(i)):
+				noMemory++
 				continue
 			}
 		}
@@ -108,9 +114,12 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 		}
 	}
 	if n := beyond + beyondAll; n > 0 {
-		a.missing, a.limit = a.missing+n, e.remoteLimit(r)
+		a.missing, a.limit, a.noMemory = a.missing+n, e.remoteLimit(r), false
 	}
-	leftOut := func(n int, why string, limit int) {
+	if noMemory > 0 {
+		a.missing, a.limit, a.noMemory = a.missing+noMemory, e.budget.Limit(), true
+	}
+	leftOut := func(n int, why string, limit any) {
 		if n == 0 {
 			return
 		}
@@ -123,6 +132,7 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 	leftOut(long, "an address must not have more than %d bytes", e.cfg.MaxKey)
 	leftOut(beyond, "a router must not have more than %d addresses", e.cfg.MaxAddresses)
 	leftOut(beyondAll, "all routers together must not have more than %d addresses", e.cfg.MaxKeys)
+	leftOut(noMemory, "it has reached its limit of %s; raise its memoryLimit", a.limit)
 }
 
 // redistributed reports whether the treatment of an address has changed from one distribution to another.
@@ -138,11 +148,12 @@ func (e *Engine) removeKey(r *router, key string) {
 	if _, known := r.mobile.keys[key]; !known {
 		if wasLeftOut := key != "" && len(key) <= e.cfg.MaxKey; wasLeftOut {
 			r.mobile.missing = max(r.mobile.missing-1, 0)
+			e.forgetDigest(r, key)
 		}
 		return
 	}
 	delete(r.mobile.keys, key)
-	e.keys--
+	e.releaseKey(r, key)
 	if r.mobile.exposed {
 		e.emit(RemoteRemove{Router: r.id, Key: key})
 	}

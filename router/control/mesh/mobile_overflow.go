@@ -125,11 +125,15 @@ func (e *Engine) remoteLimit(r *router) string {
 	return fmt.Sprintf("%d addresses of all other routers", e.cfg.MaxKeys)
 }
 
+func (e *Engine) hasRoom(r *router) bool {
+	a := &r.mobile
+	return len(a.keys) < e.cfg.MaxAddresses && e.fitsTotal(r) && (e.budget == nil || e.budget.HasRoom(r.id, a.missing))
+}
+
 // refetchDue returns when to ask r for the keys that were left out; zero if there are none, or no room for them.
 func (e *Engine) refetchDue(r *router) time.Time {
 	a := &r.mobile
-	hasRoom := len(a.keys) < e.cfg.MaxAddresses && e.keys < e.cfg.MaxKeys
-	if a.missing == 0 || !hasRoom || !r.reachable {
+	if a.missing == 0 || !r.reachable || !e.hasRoom(r) {
 		return time.Time{}
 	}
 	if a.refetch.due.After(e.refetchAt) {
@@ -167,7 +171,7 @@ func (e *Engine) Omitted() (groups []omitted.Group) {
 	}
 	for _, r := range e.sorted {
 		if a := &r.mobile; a.missing > 0 && r.reachable {
-			groups = append(groups, omitted.Group{Kind: omitted.RemoteAddresses, Count: a.missing, Limit: a.limit, Router: r.id})
+			groups = append(groups, omitted.Group{Kind: omitted.RemoteAddresses, Count: a.missing, Limit: a.limit, Memory: a.noMemory, Router: r.id})
 		}
 	}
 	return groups

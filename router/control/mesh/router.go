@@ -202,7 +202,10 @@ func (e *Engine) forget(r *router) {
 	}
 	e.hide(r)
 	e.edges -= len(r.ls.peers)
-	e.keys -= len(r.mobile.keys)
+	for key := range r.mobile.keys {
+		e.releaseKey(r, key)
+	}
+	e.forgetDigests(r)
 	r.hasLS, r.ls, r.mobile = false, remoteLinkState{}, remoteAddresses{}
 	r.lsr, r.mar, r.overdue = request{}, request{}, request{}
 	r.other, r.back, r.answeredAt = 0, time.Time{}, time.Time{}

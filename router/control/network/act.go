@@ -77,6 +77,7 @@ func (n *Network) act(now time.Time) {
 	}
 	n.post()
 	n.report(now)
+	n.reportTotals()
 }
 
 func isHello(o mesh.Output) bool {

@@ -19,6 +19,7 @@ import (
 	"sluice/router/exchange"
 	"sluice/router/forward"
 	"sluice/router/internal/lock"
+	"sluice/router/internal/quota"
 	"sluice/router/qd"
 	"sluice/router/routes"
 	"sluice/router/table"
@@ -60,6 +61,9 @@ type Network struct {
 	picture atomic.Pointer[trunk.Picture]
 	status  atomic.Pointer[Status]
 	wake    chan struct{} // one slot
+
+	ledger *quota.Ledger // see SetLedger
+	remote *quota.Remote
 
 	unsummarized sync.Map // address keys; see Unsummarized
 
@@ -115,7 +119,7 @@ type news struct {
 	kind    uint8
 	message links.ControlMessage
 	router  string // that is to be forgotten
-	key     string // of an address that has been replaced
+	key     string // of an address that has been replaced, or is wanted
 	answer  *mesh.Answer
 }
 
@@ -126,6 +130,7 @@ const (
 	withdrawn
 	forgotten
 	addressReplaced
+	addressWanted
 	edgesConfirmed
 )
 
@@ -261,6 +266,7 @@ func (n *Network) Run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	defer n.discard()
+	defer n.remote.Close()
 	defer n.abandonInquiries()
 	n.engine.Take(time.Now(), mesh.LocalAdd{Key: confirmsPrefix + n.cfg.Engine.ID, Treatment: mesh.TreatmentFlood})
 	n.engine.Step(time.Now(), n.announce())
@@ -400,6 +406,8 @@ func (n *Network) hear(now time.Time, w news) {
 		n.engine.Take(now, mesh.Forget{Router: w.router})
 	case addressReplaced:
 		n.fresh[w.key] = struct{}{}
+	case addressWanted:
+		n.engine.Take(now, mesh.Want{Key: w.key})
 	case edgesConfirmed:
 		n.engine.Take(now, *w.answer)
 	case trunkUp:

@@ -16,5 +16,6 @@ type Group struct {
 	Count  int
 	Limit  string // the one that is reached, as a noun phrase such as "131072 addresses for each router"
 	Router string // whose RemoteAddresses they are
+	Memory bool   // the limit follows from memoryLimit
 	Oldest string // the key of the LocalAddresses that has waited longest
 }

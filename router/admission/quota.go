@@ -1,0 +1,69 @@
+package admission
+
+import (
+	"sluice/amqp"
+	"sluice/router/address"
+	"sluice/router/forward"
+	"sluice/router/internal/quota"
+)
+
+// maxAnnouncedKey is the default of mesh.Config.MaxKey. Longer addresses stay local.
+const maxAnnouncedKey = 4096
+
+// announcedKeyBytes is what an announcement takes besides the key.
+const announcedKeyBytes = 7
+
+// charge counts a link to an address for the totals that it takes from, until it has ended, or refuses it.
+func (c *Client) charge(r *Request, a *forward.Address) *amqp.Error {
+	claim, counts := c.claim(r, a)
+	if !counts {
+		return nil
+	}
+	if c.account == nil {
+		c.account = c.router.Quota.Open(quota.Owner{Container: r.conn.Container, User: r.conn.User, Tenant: string(r.conn.Tenant), Edge: c.routed.Router})
+	}
+	release, refusal := c.account.Take(claim)
+	switch {
+	case refusal != nil:
+		return refusal
+	case !c.routed.Router:
+		r.Endpoint.OnGone(release)
+		return nil
+	}
+	// The links of an edge router must not use up its share for messages, or its light clients would wait for good.
+	holder, bytes := r.Endpoint.Conn().Holder(), claim.Cost[quota.SubscriptionBytes] // which the address charges
+	holder.Charge(-bytes)
+	holder.Reserve(bytes)
+	r.Endpoint.Reserve(func() {
+		release()
+		holder.Reserve(-bytes)
+		holder.Charge(bytes)
+	})
+	return nil
+}
+
+// claim returns what a link takes, and whether that is from any total here or at the interior router.
+func (c *Client) claim(r *Request, a *forward.Address) (claim quota.Claim, counts bool) {
+	rt, sends, mobile := c.router, r.Role == amqp.RoleSender, address.Class(a.Key[0]) == address.Mobile
+	if rt.Quota == nil || c.peer.Private || r.Endpoint == nil { // the last is the link of a commit
+		return claim, false
+	}
+	claim.Item = quota.Item{Key: a.Key, Sends: sends}
+	cost := &claim.Cost
+	cost[quota.Memory] = r.Endpoint.Cost()
+	if bytes, exists := rt.Table.Topics.Subscription(a); !sends && bytes > 0 {
+		cost[quota.Subscriptions], cost[quota.SubscriptionBytes], claim.Subscribed = 1, bytes, exists
+		cost[quota.Memory] += bytes
+	}
+	if mobile && !sends && len(a.Key) <= maxAnnouncedKey {
+		cost[quota.Addresses], cost[quota.MeshAddresses], cost[quota.AddressBytes] = 1, 1, int64(len(a.Key)+announcedKeyBytes)
+	}
+	switch {
+	case c.routed.Router:
+		claim.Client = quota.ParseReport(r.Properties)
+		return claim, true
+	case rt.Identity.Edge:
+		return claim, mobile && !managed(a.Key[2:])
+	}
+	return claim, cost[quota.Subscriptions] > 0 || rt.Meshed && cost[quota.Addresses] > 0
+}

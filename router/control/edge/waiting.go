@@ -1,0 +1,134 @@
+package edge
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"sluice/router/uplink"
+)
+
+// Proxies for which the interior router has no room wait in one queue. A few of them are tried at intervals, and each
+// that is taken lets two more try. So they cost next to nothing while there is no room, and all are back soon after there is.
+
+const (
+	// probeSize is how many of the oldest proxies are tried at a time, and how many of the lightest clients'.
+	probeSize = 4
+	// The interval between probes doubles while none succeeds.
+	minProbeInterval = time.Second
+	maxProbeInterval = 8 * time.Second
+)
+
+// A roomState says whether a proxy waits for room.
+//
+//	                   needsNone   waitsForRoom   triesForRoom
+//	refused, no room   waits       –              waits
+//	its turn           –           tries          –
+//	any other answer   –           –              needsNone
+//	not wanted         –           needsNone      needsNone
+type roomState uint8
+
+const (
+	needsNone roomState = iota
+	waitsForRoom
+	triesForRoom
+)
+
+// noRoom is Lost for a proxy that the interior router has refused because of a limit.
+type noRoom struct{ Lost }
+
+// waitingProxies are those of the active uplink.
+type waitingProxies struct {
+	queue    []uplink.Proxy // oldest first; may have some that wait no longer
+	count    int            // that wait or try
+	probeAt  time.Time      // zero while count is
+	interval time.Duration
+}
+
+func (e *Engine) setRoom(s *state, d uplink.Direction, to roomState) {
+	w, was := &e.waiting, s.room[d] != needsNone
+	set(&was, to != needsNone, &w.count)
+	if s.room[d] = to; w.count == 0 {
+		*w = waitingProxies{}
+	}
+}
+
+// awaitRoom queues a proxy that has been refused.
+func (e *Engine) awaitRoom(p uplink.Proxy, s *state) {
+	w := &e.waiting
+	e.setRoom(s, p.Direction, waitsForRoom)
+	if w.queue = append(w.queue, p); w.probeAt.IsZero() {
+		w.interval, w.probeAt = minProbeInterval, e.now.Add(minProbeInterval)
+	}
+	e.queue(p.Key, s) // it may not be wanted any more
+}
+
+// foundRoom notes that a proxy has been attached.
+func (e *Engine) foundRoom(s *state, d uplink.Direction) {
+	if s.room[d] != needsNone {
+		e.waiting.interval = minProbeInterval
+		e.setRoom(s, d, needsNone)
+		e.retryOldest(2)
+	}
+}
+
+func (e *Engine) waits(p uplink.Proxy) bool {
+	s := e.addresses[p.Key]
+	return s != nil && s.room[p.Direction] == waitsForRoom
+}
+
+// retry reports whether the proxy was waiting.
+func (e *Engine) retry(p uplink.Proxy) bool {
+	if !e.waits(p) {
+		return false
+	}
+	s := e.addresses[p.Key]
+	e.setRoom(s, p.Direction, triesForRoom)
+	e.queue(p.Key, s)
+	return true
+}
+
+func (e *Engine) retryOldest(n int) {
+	for w := &e.waiting; n > 0 && len(w.queue) > 0; w.queue = w.queue[1:] {
+		if e.retry(w.queue[0]) {
+			n--
+		}
+	}
+}
+
+// probe tries a few proxies if that is due. The interior router may have room for light clients only.
+func (e *Engine) probe() {
+	w := &e.waiting
+	if w.probeAt.IsZero() || e.now.Before(w.probeAt) {
+		return
+	}
+	w.interval = min(2*w.interval, maxProbeInterval)
+	w.probeAt = e.now.Add(w.interval)
+	e.retryOldest(probeSize)
+	for _, p := range e.lightest() {
+		e.retry(p.Proxy)
+	}
+	seen := make(map[uplink.Proxy]bool, len(w.queue)) // one that has gone and come back is queued twice
+	w.queue = slices.DeleteFunc(w.queue, func(p uplink.Proxy) bool {
+		stale := seen[p] || !e.waits(p)
+		seen[p] = true
+		return stale
+	})
+}
+
+type weightedProxy struct {
+	uplink.Proxy
+	weight int64
+}
+
+// lightest returns the waiting proxies whose clients hold the least.
+func (e *Engine) lightest() (list []weightedProxy) {
+	for _, p := range e.waiting.queue {
+		if e.weight != nil && e.waits(p) {
+			list = append(list, weightedProxy{p, e.weight(p)})
+			slices.SortStableFunc(list, func(a, b weightedProxy) int { return cmp.Compare(a.weight, b.weight) })
+			list = list[:min(len(list), probeSize)]
+		}
+	}
+	return list
+}

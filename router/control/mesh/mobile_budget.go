@@ -1,0 +1,111 @@
+package mesh
+
+import (
+	"hash/fnv"
+
+	"sluice/router/internal/quota"
+)
+
+// SetBudget bounds the addresses of other routers by their memory too. It is called before the first event. Wanted
+// reports whether somebody here has a link to an address.
+func (e *Engine) SetBudget(b *quota.Remote, wanted func(key string) bool) {
+	e.budget, e.inUse = b, wanted
+}
+
+// Totals returns the use and the limit of this router's keys, of their bytes, and of the keys of all others.
+func (e *Engine) Totals() (used, limit [3]int64) {
+	a := &e.mobile
+	return [...]int64{int64(len(a.keys) + len(a.add) - len(a.del)), int64(a.bytes), int64(e.keys)},
+		[...]int64{int64(e.cfg.MaxAddresses), int64(e.cfg.MaxMessage - envelopeSize), int64(e.cfg.MaxKeys)}
+}
+
+// Want says that an address has got its first sender here. If it was left out for lack of memory, it may use the reserve.
+// So the light clients of a router with a greedy one can be reached.
+type Want struct{ Key string }
+
+func (Want) event() {}
+
+// digestBytes is what it takes to remember a key that lacks memory by its digest, which is enough to recognize it.
+const digestBytes = 32
+
+func digest(key string) uint64 {
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(key)) // which cannot fail
+	return h.Sum64()
+}
+
+// fitsTotal reports whether r may have another key within MaxKeys.
+func (e *Engine) fitsTotal(r *router) bool {
+	return quota.Allows(quota.Mesh, int64(e.cfg.MaxKeys), int64(e.cfg.MaxKeys-e.keys), int64(len(r.mobile.keys)), 1)
+}
+
+// fitsMemory charges a new key of r to the budget, or remembers that it is left out.
+func (e *Engine) fitsMemory(r *router, key string, treatment int) bool {
+	if e.budget == nil {
+		return true
+	}
+	// Edge routers, link routes and the keys by which routers offer features stand for many clients.
+	urgent := key[0] != 'M' || treatment == TreatmentFlood && len(r.mobile.keys) < fewAddresses || e.inUse(key)
+	if e.budget.Take(r.id, key, urgent) {
+		e.forgetDigest(r, key)
+		return true
+	}
+	e.remember(r, key, treatment)
+	return false
+}
+
+// remember keeps the digest of a key, if need be in the place of another: a light client may come after a greedy one.
+func (e *Engine) remember(r *router, key string, treatment int) {
+	a, d := &r.mobile, digest(key)
+	if _, known := a.digests[d]; !known && !e.budget.Note(digestBytes) {
+		if len(a.digests) == 0 {
+			return
+		}
+		for other := range a.digests {
+			delete(a.digests, other)
+			break
+		}
+	}
+	if a.digests == nil {
+		a.digests = map[uint64]int8{}
+	}
+	a.digests[d] = int8(treatment)
+}
+
+func (e *Engine) forgetDigest(r *router, key string) {
+	a := &r.mobile
+	if len(a.digests) == 0 {
+		return
+	}
+	d := digest(key)
+	if _, known := a.digests[d]; known {
+		delete(a.digests, d)
+		e.budget.Note(-digestBytes)
+	}
+	if len(a.digests) == 0 {
+		a.digests = nil // a map never shrinks
+	}
+}
+
+func (e *Engine) forgetDigests(r *router) {
+	if n := len(r.mobile.digests); n > 0 {
+		e.budget.Note(-int64(n) * digestBytes)
+	}
+	r.mobile.digests = nil
+}
+
+func (e *Engine) releaseKey(r *router, key string) {
+	if e.keys--; e.budget != nil {
+		e.budget.Release(r.id, key)
+	}
+}
+
+func (e *Engine) want(key string) {
+	d := digest(key)
+	for _, r := range e.sorted {
+		if treatment, leftOut := r.mobile.digests[d]; leftOut {
+			r.mobile.missing = max(r.mobile.missing-1, 0) // addKeys counts it again if it still does not fit
+			e.addKeys(r, []string{key}, &MAU{Hints: []int{int(treatment)}}, 0)
+		}
+	}
+}

@@ -1,0 +1,39 @@
+package network
+
+import (
+	"sluice/router/address"
+	"sluice/router/forward"
+	"sluice/router/internal/quota"
+)
+
+// SetLedger gives the ledger the limits of announcements, and has it charge the addresses of other routers. It is called
+// before Run, and before the first link.
+func (n *Network) SetLedger(l *quota.Ledger) {
+	_, limits := n.engine.Totals()
+	for i, t := range []quota.Total{quota.Addresses, quota.AddressBytes, quota.MeshAddresses} {
+		l.SetLimit(t, limits[i])
+	}
+	n.ledger, n.remote = l, l.NewRemote(forward.SubscriptionBytes)
+	n.engine.SetBudget(n.remote, n.hasSenders)
+	n.cfg.Table.Senders = n.sendersChanged
+}
+
+func (n *Network) hasSenders(key string) bool {
+	name, _ := address.ParseKey(key)
+	a := n.cfg.Table.Find(name)
+	return a != nil && a.Senders() > 0
+}
+
+// sendersChanged hears from an address, under its lock, that it has got senders, or none any more.
+func (n *Network) sendersChanged(a *forward.Address, has bool) {
+	if has && n.remote.HasRefused() {
+		n.tell(&n.inbox, news{kind: addressWanted, key: a.Key})
+	}
+}
+
+func (n *Network) reportTotals() {
+	if n.ledger != nil {
+		used, _ := n.engine.Totals()
+		n.ledger.SetAnnounced(used[0], used[1], used[2])
+	}
+}

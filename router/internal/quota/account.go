@@ -1,0 +1,180 @@
+package quota
+
+import (
+	"sluice/amqp"
+	"sluice/router/shrink"
+)
+
+// An Owner is the connection of an Account.
+type Owner struct {
+	Container, User, Tenant string
+	Edge                    bool // it is an edge router
+}
+
+// An Account is what one connection holds. It needs no closing, since it is known to its Ledger only while it has links.
+type Account struct {
+	ledger *Ledger
+	owner  Owner
+
+	held   Usage
+	links  int
+	groups []*group // its user, and its tenant if it has one; nil without links
+}
+
+// A group is the connections of one user or tenant.
+type group struct {
+	id       groupID
+	held     Usage
+	accounts int
+}
+
+type groupID struct {
+	tier         Tier
+	tenant, user string
+}
+
+// An Item is one direction of an address.
+type Item struct {
+	Key   string
+	Sends bool // its links are those of senders
+}
+
+type item struct {
+	links    int
+	lightest *Account // of those that came with a link; nil once that has ended
+}
+
+// A Claim is what one link takes.
+type Claim struct {
+	Item
+	// Cost counts for the link's connection in any case. Links to the same Item share the address in the totals.
+	Cost Usage
+	// Subscribed says that the subscription exists already, here or at another router.
+	Subscribed bool
+	// Client is what an edge router has said of the client behind the link; nil for nothing.
+	Client *Report
+}
+
+// Open returns the account of a connection.
+func (l *Ledger) Open(o Owner) *Account { return &Account{ledger: l, owner: o} }
+
+// Take charges a link to the account, or refuses it. Release is to be called once, when the link has ended.
+func (a *Account) Take(c Claim) (release func(), refusal *amqp.Error) {
+	l := a.ledger
+	v := l.lock()
+	defer l.mu.Unlock()
+	it := l.items[c.Item]
+	if it.links == 0 && l.overloadsUplink(a) {
+		return nil, l.uplinkRefusal(a)
+	}
+	need := a.counted(c.Cost, it.links == 0)
+	if c.Subscribed {
+		need[Subscriptions], need[SubscriptionBytes] = 0, 0
+	}
+	a.enter()
+	var buffer [5]holding
+	if t, heavy, lacks := v.lacking(&need, a.holdings(buffer[:0], c.Client)); lacks {
+		l.refused[t]++
+		refusal = refuse(t, v.limit[t], heavy)
+		a.leaveIfIdle()
+		return nil, refusal
+	}
+	l.claimed.add(&need, 1)
+	a.count(&c.Cost, 1)
+	if it.links++; it.lightest == nil || a.held[Memory] < it.lightest.held[Memory] {
+		it.lightest = a
+	}
+	l.items[c.Item] = it
+	key, cost := c.Item, c.Cost
+	return func() { a.release(key, cost) }, nil
+}
+
+// counted is the part of a link's cost that counts for the totals. The links of clients are a matter of their buffers.Holder.
+func (a *Account) counted(cost Usage, onlyLink bool) Usage {
+	if !onlyLink {
+		cost[Addresses], cost[AddressBytes], cost[MeshAddresses] = 0, 0, 0
+	}
+	if !a.owner.Edge {
+		cost[Memory] = 0
+	}
+	return cost
+}
+
+func (a *Account) release(key Item, cost Usage) {
+	l := a.ledger
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	it := l.items[key]
+	if it.links--; it.lightest == a {
+		it.lightest = nil
+	}
+	if l.items[key] = it; it.links == 0 {
+		delete(l.items, key)
+		l.items = shrink.Map(l.items, &l.maxItems)
+	}
+	freed := a.counted(cost, it.links == 0)
+	l.claimed.add(&freed, -1)
+	a.count(&cost, -1)
+	a.leaveIfIdle()
+}
+
+// count adds a link to the account and its groups, or takes one off.
+func (a *Account) count(cost *Usage, sign int64) {
+	a.links += int(sign)
+	a.held.add(cost, sign)
+	a.ledger.held.add(cost, sign)
+	for _, g := range a.groups {
+		g.held.add(cost, sign)
+	}
+}
+
+// enter makes the account known to the ledger, unless it is.
+func (a *Account) enter() {
+	if a.groups != nil {
+		return
+	}
+	l, o := a.ledger, &a.owner
+	l.accounts[a] = struct{}{}
+	ids := []groupID{{User, o.Tenant, o.User}}
+	if o.Edge {
+		ids[0].tier = Tenant
+	}
+	if o.Tenant != "" {
+		ids = append(ids, groupID{tier: Tenant, tenant: o.Tenant})
+	}
+	for _, id := range ids {
+		g := l.groups[id]
+		if g == nil {
+			g = &group{id: id}
+			l.groups[id] = g
+		}
+		g.accounts++
+		a.groups = append(a.groups, g)
+	}
+}
+
+func (a *Account) leaveIfIdle() {
+	if a.links > 0 {
+		return
+	}
+	delete(a.ledger.accounts, a)
+	for _, g := range a.groups {
+		if g.accounts--; g.accounts == 0 {
+			delete(a.ledger.groups, g.id)
+		}
+	}
+	a.groups = nil
+}
+
+// holdings appends everybody to whom a link is charged. An edge router that says nothing of its clients counts as one.
+func (a *Account) holdings(list []holding, client *Report) []holding {
+	if a.owner.Edge && client != nil {
+		list = append(list, holding{Connection, &client.Connection}, holding{User, &client.User}, holding{Edge, &a.held})
+	} else {
+		list = append(list, holding{Connection, &a.held})
+	}
+	for _, g := range a.groups {
+		list = append(list, holding{g.id.tier, &g.held})
+	}
+	return list
+}

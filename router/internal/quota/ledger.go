@@ -1,0 +1,90 @@
+package quota
+
+import (
+	"sluice/buffers"
+	"sluice/router/internal/lock"
+)
+
+// The default limits of subscriptions. Every interior router holds all of them.
+const (
+	maxSubscriptions     = 100_000
+	maxSubscriptionBytes = 128 << 20
+)
+
+// A Ledger has the totals of one router, and who holds them. It is safe for concurrent use.
+type Ledger struct {
+	pool          *buffers.Pool
+	subscriptions func() (count, bytes int64)
+
+	mu       lock.Mutex[Ledger] // guards the fields below, and those of all accounts
+	limits   Usage              // that of Memory follows from the pool
+	claimed  Usage              // counted at once; its subscriptions are not used
+	reported Usage              // see SetAnnounced
+	held     Usage              // by all accounts
+	items    map[Item]item
+	maxItems int // see shrink.Map
+	accounts map[*Account]struct{}
+	groups   map[groupID]*group
+	refused  [totals]uint64 // links, since the total was last seen with room
+	uplink   uplinkState
+}
+
+// NewLedger returns the ledger of a router with this memory. Subscriptions returns those that the router knows of.
+func NewLedger(pool *buffers.Pool, subscriptions func() (count, bytes int64)) *Ledger {
+	return &Ledger{
+		pool: pool, subscriptions: subscriptions,
+		limits: Usage{Subscriptions: maxSubscriptions, SubscriptionBytes: maxSubscriptionBytes},
+		items:  map[Item]item{}, accounts: map[*Account]struct{}{}, groups: map[groupID]*group{},
+	}
+}
+
+// SetLimit sets the limit of a total other than Memory.
+func (l *Ledger) SetLimit(t Total, limit int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.limits[t] = limit
+}
+
+// SetAnnounced passes on what the routing protocol counts. That includes link routes, auto-links and filters, but lags
+// behind a burst of links.
+func (l *Ledger) SetAnnounced(own, ownBytes, remote int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.reported = Usage{Addresses: own, AddressBytes: ownBytes, MeshAddresses: remote}
+}
+
+// levels are the limits of the totals, and what is free of them.
+type levels struct{ limit, free Usage }
+
+// lock locks the ledger, and returns its levels.
+func (l *Ledger) lock() (v levels) {
+	var used Usage
+	used[Subscriptions], used[SubscriptionBytes] = l.subscriptions() // which has a lock of its own
+	l.mu.Lock()
+	used[Addresses] = max(l.claimed[Addresses], l.reported[Addresses])
+	used[AddressBytes] = max(l.claimed[AddressBytes], l.reported[AddressBytes])
+	used[MeshAddresses] = used[Addresses] + l.reported[MeshAddresses]
+	v.limit, v.free = l.limits, l.limits
+	v.free.add(&used, -1)
+	v.limit[Memory], v.free[Memory] = l.memory()
+	return v
+}
+
+// memory is the level of that total: two thirds of the pool, and less while messages fill the rest. A little is left for light users
+// however many messages there are.
+func (l *Ledger) memory() (limit, free int64) {
+	limit = l.pool.Limit() / 3 * 2
+	return limit, min(limit-l.claimed[Memory], max(l.pool.Free()+limit/16, limit/64))
+}
+
+// lacking returns the first total of which one of the users may not take what is needed, and that user.
+func (v *levels) lacking(need *Usage, users []holding) (t Total, heavy holding, lacks bool) {
+	for t := range totals {
+		for _, u := range users {
+			if need[t] > 0 && v.limit[t] > 0 && !Allows(u.tier, v.limit[t], v.free[t], u.held[t], need[t]) {
+				return t, u, true
+			}
+		}
+	}
+	return 0, holding{}, false
+}

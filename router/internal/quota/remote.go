@@ -1,0 +1,142 @@
+package quota
+
+import (
+	"sync/atomic"
+
+	"sluice/buffers"
+	"sluice/router/shrink"
+)
+
+// What an address of another interior router takes here, besides its name, as measured in tests/e2e.
+const (
+	addressBytes  = 2 << 10 // once: the forward.Address, and its entries in the tables
+	locationBytes = 256     // for each router that has it
+)
+
+// Remote charges the addresses that other interior routers announce to the total Memory. It belongs to one goroutine.
+type Remote struct {
+	ledger *Ledger
+	holder *buffers.Holder
+	size   func(key string) int64
+
+	refused atomic.Bool
+
+	routers map[string]int64 // what each holds
+	keys    map[string]remoteKey
+	maxKeys int   // see shrink.Map
+	notes   int64 // bytes
+}
+
+type remoteKey struct {
+	routers int32
+	bytes   int32
+}
+
+// NewRemote returns a Remote without addresses. Size is what an address takes beyond an ordinary one. The caller calls Close.
+func (l *Ledger) NewRemote(size func(key string) int64) *Remote {
+	return &Remote{
+		ledger: l, holder: l.pool.NewHolder(buffers.Interior, nil), size: size,
+		routers: map[string]int64{}, keys: map[string]remoteKey{},
+	}
+}
+
+func locationCost(key string) int64 { return locationBytes + int64(len(key)) }
+
+// Take charges an address to a router if there is room. One that is urgent may use all of the reserve.
+func (r *Remote) Take(router, key string, urgent bool) bool {
+	k, known := r.keys[key]
+	need, held := locationCost(key), r.routers[router]
+	if urgent {
+		held = 0
+	}
+	if !known {
+		k.bytes = addressBytes + int32(len(key))
+		if !r.allows(held, need+int64(k.bytes)) { // before a filter is compiled for its size
+			return false
+		}
+		k.bytes += int32(r.size(key))
+		need += int64(k.bytes)
+	}
+	if !r.allows(held, need) {
+		return false
+	}
+	k.routers++
+	r.keys[key] = k
+	r.routers[router] += locationCost(key) + int64(k.bytes)
+	r.charge(need)
+	return true
+}
+
+// Release undoes Take.
+func (r *Remote) Release(router, key string) {
+	k, freed := r.keys[key], locationCost(key)
+	if r.routers[router] -= freed + int64(k.bytes); r.routers[router] == 0 {
+		delete(r.routers, router)
+	}
+	k.routers--
+	if r.keys[key] = k; k.routers == 0 {
+		delete(r.keys, key)
+		r.keys = shrink.Map(r.keys, &r.maxKeys)
+		freed += int64(k.bytes)
+	}
+	r.charge(-freed)
+}
+
+// Note charges n bytes for remembering what was left out, or with n below zero takes them off. They have a bound of
+// their own, so that they do not use up the reserve.
+func (r *Remote) Note(n int64) bool {
+	if limit, _ := r.level(); n > 0 && r.notes+n > limit/lightShare {
+		return false
+	}
+	r.notes += n
+	r.holder.Reserve(n)
+	return true
+}
+
+func (r *Remote) charge(n int64) {
+	r.holder.Reserve(n)
+	r.ledger.mu.Lock()
+	defer r.ledger.mu.Unlock()
+	r.ledger.claimed[Memory] += n
+}
+
+func (r *Remote) level() (limit, free int64) {
+	r.ledger.mu.Lock()
+	defer r.ledger.mu.Unlock()
+	return r.ledger.memory()
+}
+
+func (r *Remote) allows(held, need int64) bool {
+	limit, free := r.level()
+	allowed := limit == 0 || Allows(Router, limit, free, held, need)
+	if !allowed {
+		r.refused.Store(true)
+	}
+	return allowed
+}
+
+// HasRefused reports whether Take has ever refused an address. Any goroutine may call it.
+func (r *Remote) HasRefused() bool { return r.refused.Load() }
+
+// HasRoom reports whether it is worth asking a router for its addresses again: so many fit, or a good part of the total is free.
+func (r *Remote) HasRoom(router string, addresses int) bool {
+	limit, free := r.level()
+	wanted := min(int64(addresses)*(addressBytes+locationBytes), limit/lightShare)
+	return limit == 0 || Allows(Router, limit, free-wanted, r.routers[router]+wanted, 0)
+}
+
+// Limit names the limit in a sentence.
+func (r *Remote) Limit() string {
+	limit, _ := r.level()
+	return Memory.Describe(limit)
+}
+
+// Close releases everything. R may be nil.
+func (r *Remote) Close() {
+	if r == nil {
+		return
+	}
+	r.Note(-r.notes)
+	r.charge(-r.holder.Held())
+	r.holder.Close()
+}

@@ -1,0 +1,92 @@
+package quota
+
+import (
+	"fmt"
+
+	"sluice/amqp"
+)
+
+// wording describes each total: its name behind an amount, and what a user can do about it.
+var wording = [totals]struct {
+	name, remedy string
+	bytes        bool
+}{
+	Addresses:         {"addresses with receivers", "close unused receivers, use dynamic addresses for replies, or connect to another interior router", false},
+	AddressBytes:      {"of address names", "close unused receivers, use shorter addresses, or connect to another interior router", true},
+	MeshAddresses:     {"addresses in the mesh", "close unused receivers, or use dynamic addresses for replies", false},
+	Subscriptions:     {"wildcard, shared and JMS subscriptions in the mesh", "use fewer, broader patterns", false},
+	SubscriptionBytes: {"of subscription patterns and filters in the mesh", "use fewer subscriptions, or shorter patterns and filters", true},
+	Memory:            {"of memory for other routers' links and addresses", "close unused links, or raise the interior router's memoryLimit", true},
+}
+
+// Amount formats n in the unit of the total.
+func (t Total) Amount(n int64) string {
+	switch {
+	case !wording[t].bytes:
+		return fmt.Sprint(n)
+	case n < 1<<20:
+		return fmt.Sprintf("%d KiB", n>>10)
+	}
+	return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20))
+}
+
+// Describe names n of the total, such as "131072 addresses with receivers".
+func (t Total) Describe(n int64) string { return t.Amount(n) + " " + wording[t].name }
+
+// Remedy says how to use less of the total.
+func (t Total) Remedy() string { return wording[t].remedy }
+
+var tierNames = map[Tier]string{
+	Connection: "this connection", User: "this connection's user", Edge: "this edge router", Tenant: "this connection's tenant or site",
+}
+
+func refuse(t Total, limit int64, heavy holding) *amqp.Error {
+	return amqp.Errorf(amqp.CondResourceLimitExceeded, "the router is near its limit of %s, and %s already has %s; %s",
+		t.Describe(limit), tierNames[heavy.tier], t.Amount(heavy.held[t]), t.Remedy())
+}
+
+// A Culprit is the connection that holds the most of a total, among those of the user that holds the most.
+type Culprit struct {
+	Owner
+	Links       int
+	Held        int64
+	Connections int   // of its user
+	UserHeld    int64 // by them
+}
+
+// A Shortage is a total for which links have been refused, and of which no more than the reserve is free.
+type Shortage struct {
+	Total   Total
+	Limit   int64
+	Used    int64
+	Refused uint64
+	Culprit Culprit // zero if no connection here holds any
+}
+
+// Shortages returns those that last.
+func (l *Ledger) Shortages() (list []Shortage) {
+	v := l.lock()
+	defer l.mu.Unlock()
+	for t := range totals {
+		if v.limit[t] == 0 || !inReserve(Connection, v.limit[t], v.free[t]) {
+			l.refused[t] = 0
+		}
+		if l.refused[t] > 0 {
+			list = append(list, Shortage{t, v.limit[t], v.limit[t] - v.free[t], l.refused[t], l.culprit(t)})
+		}
+	}
+	return list
+}
+
+func (l *Ledger) culprit(t Total) (c Culprit) {
+	for a := range l.accounts {
+		if t == Memory && !a.owner.Edge && l.uplink.waiting == 0 {
+			continue // a client's links count only at its edge router
+		}
+		user := a.groups[0]
+		if user.held[t] > c.UserHeld || user.held[t] == c.UserHeld && a.held[t] > c.Held {
+			c = Culprit{a.owner, a.links, a.held[t], user.accounts, user.held[t]}
+		}
+	}
+	return c
+}

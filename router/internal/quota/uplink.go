@@ -1,0 +1,107 @@
+package quota
+
+import (
+	"sluice/amqp"
+	"sluice/amqp/encoding"
+)
+
+// What the ledger of an edge router does for the totals of its interior router.
+
+// A Report is what the client behind a link of an edge router holds there. The interior router believes it: an edge router
+// that lies gets no further than its own tier.
+type Report struct{ Connection, User Usage }
+
+// ReportProperty is the link property with a Report: a list of longs, two for each total. Other routers ignore it.
+const ReportProperty amqp.Symbol = "sluice.held"
+
+// Report returns that for the lightest client of an item. Links that no client has caused, such as auto-links, count as light.
+func (l *Ledger) Report(of Item) (r Report) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if a := l.items[of].lightest; a != nil {
+		r = Report{a.held, a.groups[0].held}
+	}
+	return r
+}
+
+// Properties encodes the link properties with r.
+func (r *Report) Properties() []byte {
+	values := make([]any, 0, 2*totals)
+	for t := range totals {
+		values = append(values, r.Connection[t], r.User[t])
+	}
+	b, _ := encoding.AppendAny(nil, encoding.Map{{Key: ReportProperty, Value: values}}) // which knows these types
+	return b
+}
+
+// maxReported keeps sums from overflowing.
+const maxReported = 1 << 50
+
+// ParseReport is the inverse of Properties. It returns nil if they have no valid Report.
+func ParseReport(properties []byte) *Report {
+	d := encoding.NewDecoder(properties)
+	n, body, err := d.Map()
+	for ; err == nil && n >= 2; n -= 2 {
+		var key []byte
+		if key, err = body.Symbol(); err != nil {
+			break
+		}
+		if string(key) == string(ReportProperty) {
+			return parseValues(&body)
+		}
+		err = body.Skip()
+	}
+	return nil
+}
+
+func parseValues(d *encoding.Decoder) *Report {
+	n, list, err := d.List()
+	if err != nil || n < 2*int(totals) {
+		return nil
+	}
+	r := new(Report)
+	for t := range totals {
+		for _, u := range []*Usage{&r.Connection, &r.User} {
+			if u[t], err = list.Long(); err != nil || u[t] < 0 || u[t] > maxReported {
+				return nil
+			}
+		}
+	}
+	return r
+}
+
+// uplinkState is what the interior router has refused for lack of room.
+type uplinkState struct {
+	waiting int // links
+	reason  string
+}
+
+// SetWaiting says how many links wait for room at the interior router, and why it has refused the last one.
+func (l *Ledger) SetWaiting(links int, reason string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.uplink = uplinkState{links, reason}
+}
+
+// Waiting returns what SetWaiting was told, and who has the most links.
+func (l *Ledger) Waiting() (links int, reason string, c Culprit) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.uplink.waiting > 0 {
+		c = l.culprit(Memory)
+	}
+	return l.uplink.waiting, l.uplink.reason, c
+}
+
+// fewLinks is how many links a client of an edge router may have in any case.
+const fewLinks = 64
+
+// overloadsUplink reports whether the interior router has no room, and a is a heavy user of it. The edge router refuses
+// such a client further addresses itself, since it has answered an attach by the time that the interior router does.
+func (l *Ledger) overloadsUplink(a *Account) bool {
+	return l.uplink.waiting > 0 && a.links >= fewLinks && a.held[Memory] > l.held[Memory]/lightShare
+}
+
+func (l *Ledger) uplinkRefusal(a *Account) *amqp.Error {
+	return amqp.Errorf(amqp.CondResourceLimitExceeded, "this connection already has %d links, and the interior router has no room for more: %s", a.links, l.uplink.reason)
+}

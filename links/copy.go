@@ -150,7 +150,8 @@ func (c *Copy) end(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryS
 		}
 		if outcome != nil && c.awaitsOutcome() {
 			c.resolve(by, outcome)
-		} else if outcome != nil && outcome.Kind != messaging.StateAccepted && (c.d.presettled == presettledHere && !c.d.own || c.acceptedForQueue()) {
+		}
+		if outcome != nil && outcome.Kind != messaging.StateAccepted && c.lossGoesUnnoticed() {
 			c.countLoss(e, outcome)
 		}
 	}

@@ -206,6 +206,9 @@ func (d *Delivery) Largest() int64 {
 // Presettled tells whether the message was sent settled, here or where it entered the network.
 func (d *Delivery) Presettled() bool { return d.presettled != 0 }
 
+// Durable is that field of the header.
+func (d *Delivery) Durable() bool { return d.header.Durable }
+
 // From is the link that the delivery arrived on.
 func (d *Delivery) From() *Receiver { return d.from }
 
@@ -267,6 +270,8 @@ func (d *Delivery) Undelivered() messaging.DeliveryState {
 		return messaging.Released
 	case d.returns():
 		return d.withHistory(returnedAfterLoss)
+	case d.AwaitsBroker():
+		return returnedAfterLoss
 	}
 	return messaging.Modified(true, false, nil)
 }

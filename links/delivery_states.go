@@ -144,7 +144,7 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 		d.session.Dispose(amqp.RoleReceiver, p.ID, p.N, false, p.State)
 		return false
 	}
-	if d.withholds(p) {
+	if d.withheldByWatch(p) {
 		return false
 	}
 	r := d.from
@@ -177,7 +177,7 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 		}
 		return false
 	}
-	if !r.withholds(p) {
+	if !r.defersUntilDrained(p) {
 		d.session.Dispose(amqp.RoleReceiver, p.ID, p.N, p.Settled, p.State)
 	}
 	if p.Settled {

@@ -17,8 +17,8 @@ func IsArtemis(c *transport.Conn) bool {
 	return strings.Contains(strings.ToLower(c.Product()), "artemis")
 }
 
-// A withheldOutcome is a settlement that has not been written.
-type withheldOutcome struct {
+// A deferredOutcome is a settlement that has not been written.
+type deferredOutcome struct {
 	id    amqp.DeliveryNumber
 	n     int
 	state messaging.DeliveryState
@@ -27,22 +27,22 @@ type withheldOutcome struct {
 // drainPending reports whether the peer has been asked to drain, and still has credit.
 func (r *Receiver) drainPending() bool { return r.draining && r.credit.Left() > 0 }
 
-// withholds keeps a settlement for writeWithheld, and reports whether it did.
-func (r *Receiver) withholds(p *transport.Disposition) bool {
+// defersUntilDrained keeps a settlement for writeDeferred, and reports whether it did.
+func (r *Receiver) defersUntilDrained(p *transport.Disposition) bool {
 	if r.metered == nil || r.gone || !r.drainPending() || !p.Settled || !isFailure(&p.State) || !IsArtemis(r.Conn()) {
 		return false
 	}
-	r.metered.withheld = append(r.metered.withheld, withheldOutcome{p.ID, p.N, p.State.Clone()})
+	r.metered.deferred = append(r.metered.deferred, deferredOutcome{p.ID, p.N, p.State.Clone()})
 	return true
 }
 
-// writeWithheld writes those settlements if the drain is over. If the link ends first, the broker takes the messages back itself.
-func (r *Receiver) writeWithheld() {
-	if len(r.metered.withheld) == 0 || r.gone || r.drainPending() {
+// writeDeferred writes those settlements if the drain is over. If the link ends first, the broker takes the messages back itself.
+func (r *Receiver) writeDeferred() {
+	if len(r.metered.deferred) == 0 || r.gone || r.drainPending() {
 		return
 	}
-	for _, o := range r.metered.withheld {
+	for _, o := range r.metered.deferred {
 		r.Session().Dispose(amqp.RoleReceiver, o.id, o.n, true, o.state)
 	}
-	r.metered.withheld = nil
+	r.metered.deferred = nil
 }

@@ -89,7 +89,7 @@ func (c *Copy) leftBehind(id amqp.DeliveryNumber, n int) bool {
 
 // asksForQueue reports whether a receiver expects a queue, by the capabilities of the AMQP JMS mapping.
 func asksForQueue(source *messaging.Source) bool {
-	return source != nil && slices.ContainsFunc(source.Capabilities, func(c amqp.Symbol) bool { return c == "queue" || c == "temporary-queue" })
+	return source != nil && slices.ContainsFunc(source.Capabilities, isQueue)
 }
 
 // Prefetches reports whether the outlet leads to a queue consumer that may leave d unprocessed, so that d is worth

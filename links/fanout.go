@@ -96,17 +96,19 @@ func (d *Delivery) endShare(n int32, by *transport.Conn) {
 }
 
 // DropShare ends the caller's share, from message at on, with an outcome. It returns how many
-// pre-settled messages are lost by that, because all their receivers have left.
+// pre-settled or Unchecked messages are lost by that, because all their receivers have left.
 func (d *Delivery) DropShare(by *transport.Conn, at int, outcome messaging.DeliveryState) (lost int) {
 	n := d.n - int32(at)
-	switch {
-	case d.presettled != presettledHere:
-		d.resolveOne(by, true, false, outcome)
-	case outcome.Kind == messaging.StateReleased:
-		lost = d.miss(int32(at), n)
+	settled, released := d.presettled == presettledHere, outcome.Kind == messaging.StateReleased
+	if (released || isUnmatched(&outcome)) && (settled || d.Unchecked()) {
+		if missed := d.miss(int32(at), n); released {
+			lost = missed
+		}
+	}
+	if settled {
 		d.from.dropped.Add(uint64(lost))
-	case isUnmatched(&outcome):
-		d.miss(int32(at), n)
+	} else {
+		d.resolveOne(by, true, false, outcome)
 	}
 	d.endShare(n, by)
 	d.Release()

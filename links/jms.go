@@ -3,6 +3,7 @@ package links
 import (
 	"bytes"
 
+	"sluice/amqp"
 	"sluice/amqp/encoding"
 	"sluice/amqp/transport"
 )
@@ -10,11 +11,27 @@ import (
 // IsQpidJMS reports whether the peer is that library, for what it does beyond the AMQP JMS mapping.
 func IsQpidJMS(c *transport.Conn) bool { return c.Product() == "QpidJMS" }
 
+// The terminus capabilities of the AMQP JMS mapping. A client makes a temporary destination with a dynamic target, and only
+// its connection may receive from that.
+const (
+	capQueue          = "queue"
+	capTemporaryQueue = "temporary-queue"
+	// CapTopic is that of a topic.
+	CapTopic = "topic"
+	// CapTemporaryTopic is that of a temporary one.
+	CapTemporaryTopic = "temporary-topic"
+)
+
+func isQueue(c amqp.Symbol) bool { return c == capQueue || c == capTemporaryQueue }
+
+// IsTemporary reports whether a capability is that of a temporary destination.
+func IsTemporary(c amqp.Symbol) bool { return c == capTemporaryQueue || c == CapTemporaryTopic }
+
 // keyJMSDestination is the message annotation in which JMS clients say what kind of destination "to" is.
 const keyJMSDestination = "x-opt-jms-dest"
 
 // jmsDestinations are the terminus capabilities for the values of that annotation.
-var jmsDestinations = [...]string{"queue", "topic", "temporary-queue", "temporary-topic"}
+var jmsDestinations = [...]string{capQueue, CapTopic, capTemporaryQueue, CapTemporaryTopic}
 
 // JMSDestination returns the capability that a JMS client would give the target of a link for the message; empty if the
 // message does not say. Mixed reports that the messages of a run disagree. It is called before d is forwarded.

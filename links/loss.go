@@ -11,7 +11,7 @@ import (
 // expired message and a multicast copy for a slow receiver or a lost router, which count where they
 // are dropped.
 
-// A lossCounter is an Address that counts pre-settled messages which were bound and did not arrive.
+// A lossCounter is an Address that counts pre-settled and Unchecked messages which were bound and did not arrive.
 type lossCounter interface {
 	CountLost(n int, failed bool)
 }
@@ -22,13 +22,26 @@ func (d *Delivery) SettledUpstream() bool {
 	return d.presettled == presettledBefore && (d.from.peer.MeshCredit || !d.Streamed())
 }
 
-// countLoss counts a copy of a message that was sent settled to this router, if it ends undelivered.
+// Unchecked reports whether the message is unsettled, but its sender does not act on the outcome, as Qpid JMS does not for a
+// non-persistent one. Its loss counts like that of a message that was sent settled to this router.
+func (d *Delivery) Unchecked() bool {
+	original := d.parent == nil && d.posting == nil && !d.own
+	return d.presettled == 0 && !d.header.Durable && original && !d.from.peer.Router && IsQpidJMS(d.from.Conn())
+}
+
+// lossGoesUnnoticed reports whether only a counter can tell that the copy has not arrived.
+func (c *Copy) lossGoesUnnoticed() bool {
+	answered := c.accepted || c.abandoned // and counted by its subscription
+	return c.d.presettled == presettledHere && !c.d.own || c.acceptedForQueue() || !answered && c.d.Unchecked()
+}
+
+// countLoss counts such a copy, if it ends undelivered.
 func (c *Copy) countLoss(e copyEvent, outcome *messaging.DeliveryState) {
 	released := outcome.Kind == messaging.StateReleased || says(outcome, keyReleased)
 	switch {
 	case e == receiverLost, outcome.Kind == messaging.StateRejected:
 	case released && (e != dropped || c.d.Aborted()):
-	case e == receiverSettled && !c.multi && bytes.Equal(outcome.Raw, deliveryFailed.Raw):
+	case e == receiverSettled && !c.multi && (bytes.Equal(outcome.Raw, deliveryFailed.Raw) || says(outcome, keyReturned)):
 	default:
 		return
 	}

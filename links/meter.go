@@ -60,7 +60,7 @@ type metered struct {
 	drained  bool // see Offer
 	bursts   bool // flows include burstCredit
 
-	withheld []withheldOutcome // until a drain has been answered
+	deferred []deferredOutcome // until a drain has been answered
 }
 
 // SetMeter has m decide the link's credit. It is called from Forwarder.Join.
@@ -108,7 +108,7 @@ func (m *metered) received(f *frames.Flow) {
 // grantMetered brings the credit to what the Meter says, within the link's byte budget.
 func (r *Receiver) grantMetered() {
 	m := r.metered
-	r.writeWithheld()
+	r.writeDeferred()
 	r.wants.Store(true) // before the counters are read
 	paused := r.stop != mayGoOn || r.paused() || r.bytes.Load() >= r.linkBytes()
 	arriving := Messages(r.batch)

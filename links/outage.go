@@ -53,12 +53,27 @@ func (h *handedBack) HandlePost(*transport.Post) {
 	d.from.watch.Returned(d)
 }
 
-// withholds reports whether the sender is not to hear of an outcome.
-func (d *Delivery) withholds(p *transport.Disposition) bool {
+// withheldByWatch reports whether the sender is not to hear of an outcome. It takes the mark of a loss off one for a client.
+func (d *Delivery) withheldByWatch(p *transport.Disposition) bool {
 	outcome := &p.State
+	lost := says(outcome, keyReturned) && !d.from.peer.Router
+	if lost {
+		*outcome = deliveryFailed
+	}
 	failed := outcome.Kind == messaging.StateModified && bytes.Equal(outcome.Raw, deliveryFailed.Raw)
-	return (failed || outcome.Kind == messaging.StateReleased) && d.AwaitsBroker() && d.from.watch.Withholds(d, p)
+	return (failed || outcome.Kind == messaging.StateReleased) && d.AwaitsBroker() && d.from.watch.Withholds(d, p, lost)
 }
+
+// marksLoss reports whether the sender's side can tell returnedAfterLoss from a receiver's own delivery-failed. The previous router
+// cannot say whether the message awaits a broker, so it hears that of any.
+func (c *Copy) marksLoss() bool {
+	d := c.d
+	single := !c.multi && d.parent == nil && d.presettled == 0
+	return single && (d.returns() || d.AwaitsBroker())
+}
+
+// mayLeadToBroker reports whether the peer is a broker, stands in for one, or is a router.
+func (s *Sender) mayLeadToBroker() bool { return s.peer.Broker || s.info.Waypoint || s.peer.Router }
 
 // CompareArrival orders deliveries of one connection. Those of one session are in the order in which they were sent.
 func CompareArrival(d, e *Delivery) int {

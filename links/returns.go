@@ -184,6 +184,8 @@ func (c *Copy) translate(state messaging.DeliveryState) messaging.DeliveryState 
 			return messaging.Released // the tally translates the result
 		}
 		return c.d.Declined()
+	case says(&state, keyReturned) && c.returns() && c.marksLoss():
+		return returnedAfterLoss
 	case says(&state, keyReturned) && c.returns():
 		return deliveryFailed
 	}

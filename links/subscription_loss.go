@@ -61,6 +61,9 @@ func (c *Copy) lostWithLink() messaging.DeliveryState {
 	if to, ok := c.outlet.to.(relay); ok && c.to.peer.Router && to.PassesThrough(c.d) {
 		return returnedAfterLoss // its first router then acts as if it had lost the link itself
 	}
+	if c.to.mayLeadToBroker() && c.marksLoss() {
+		return returnedAfterLoss
+	}
 	return deliveryFailed
 }
 

@@ -24,8 +24,9 @@ type Watch struct {
 	Client any
 	// Returned takes a message of a Receiver that awaits a broker, and has found no destination (outage.go).
 	Returned func(*Delivery)
-	// Withholds tells whether such a message stays unsettled although it was released, or has failed.
-	Withholds func(*Delivery, *transport.Disposition) bool
+	// Withholds tells whether such a message stays unsettled although it was released, or has failed. Lost says
+	// that it has failed with the link to a broker or router.
+	Withholds func(d *Delivery, p *transport.Disposition, lost bool) bool
 
 	cause transport.CloseCause
 }

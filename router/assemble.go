@@ -56,7 +56,7 @@ func (r *Router) assemble(o Options) error {
 	shared.Table.AutoLinked, shared.Routes.AutoLinkChanged = shared.Routes.AutoLinked, shared.Table.Changes().AutoLinkChanged
 	r.reattach = reattach.New(shared.Table, r.rules, reattaching{r}, core)
 	r.store.Changed = func() {
-		r.autoLinks.ReportQueues(r.rules.Version(), shared.Routes.SetAutoLinked)
+		r.autoLinks.ReportQueues(shared.Routes.SetAutoLinked)
 		shared.Table.Changes().Notify()
 	}
 	r.topics = topics.NewIn(r.store, shared.Identity, shared.Table, shared.Place)

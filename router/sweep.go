@@ -69,6 +69,7 @@ func (r *Router) sweep(ctx context.Context) {
 				a.Sweep(clock.At(now), r.warnStuck)
 			})
 			r.state.Watch(now)
+			r.state.Shared.Routes.SweepAutoLinks(now)
 			if r.server.Uplinks != nil {
 				r.server.Uplinks.Expire(now)
 			}

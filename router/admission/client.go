@@ -220,7 +220,8 @@ func (c *Client) attachSender(r *Request) (transport.Link, *frames.Attach, *amqp
 		target.Capabilities = common(t.Capabilities, capTopic)
 	}
 	var to links.Forwarder = addr
-	awaitsBroker := c.jms && c.router.Routes.IsQueue(target.Address, t.Capabilities)
+	// The address may turn out to be a queue later: a JMS client reconnects before a new router has heard of auto-links.
+	awaitsBroker := c.jms && c.router.Routes.MayBeQueue(target.Address, t.Capabilities)
 	if awaitsBroker || c.transactions != nil && c.router.Routes.IsWaypoint(target.Address, t.Capabilities) {
 		to = c.routing(addr, target.Address, of)
 	}
@@ -278,7 +279,7 @@ func (c *Client) attachReceiver(r *Request) (transport.Link, *frames.Attach, *am
 		Address: source.Address, Key: key, Dynamic: source.Dynamic || own, Capabilities: a.Source.Capabilities, Class: c.class, Past: &c.past.Out,
 		Waypoint: slices.ContainsFunc(a.Source.Capabilities, isWaypoint), Hint: r.hint(want.Mistake),
 	}, want)
-	if isPlainSubscriber(r, addr) || (own || source.Dynamic) && isTemporaryConsumer(r) {
+	if isVolatile(r, addr) {
 		out.AcceptWhenSent()
 	}
 	return out, reply, nil
@@ -324,18 +325,11 @@ func phase(t forward.Treatment, sends bool, capabilities []amqp.Symbol) byte {
 	return '0' + t.Egress
 }
 
-// JMS clients make a temporary destination with a dynamic target that has one of these capabilities. Only
-// the connection that has made it may receive from it.
-const (
-	temporaryQueue = amqp.Symbol("temporary-queue")
-	temporaryTopic = amqp.Symbol("temporary-topic") // all its receivers get each message
-)
-
 // dynamicTarget returns the full name of a new address that a client makes to send there. A temporary
 // destination is for replies to this client. So its name leads to this router, and replies arrive even if
 // other routers have not heard of it yet. Other addresses may have receivers at any router.
 func (rt *Router) dynamicTarget(capabilities []amqp.Symbol, of Tenant) string {
-	if slices.Contains(capabilities, temporaryQueue) || slices.Contains(capabilities, temporaryTopic) {
+	if slices.ContainsFunc(capabilities, links.IsTemporary) {
 		return rt.dynamicSource()
 	}
 	made, _ := of.long("amqp:/" + temporary("_$temp."))
@@ -402,7 +396,7 @@ func (c *Client) resolve(text string, sends bool, capabilities ...amqp.Symbol) (
 	}
 	a := c.router.Table.AcquireAs(name, func(name address.Address) forward.Treatment {
 		t := c.router.Treatment(name)
-		if name.Class == address.Local && slices.Contains(capabilities, temporaryTopic) {
+		if name.Class == address.Local && slices.Contains(capabilities, links.CapTemporaryTopic) {
 			t.Distribution = forward.Multicast
 		}
 		return t

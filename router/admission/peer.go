@@ -59,6 +59,12 @@ func (r *Request) Answer(l transport.Link, reply *frames.Attach, refusal *amqp.E
 	}
 }
 
+// MayReceive returns a function that asks the peer's current rights about a source, under the lock of its connection.
+func (r *Request) MayReceive() func(text string) bool {
+	c := r.conn
+	return func(text string) bool { return c.Rights == nil || c.Rights.May(false, text) }
+}
+
 // Tenant is that of the peer.
 func (r *Request) Tenant() Tenant { return r.conn.Tenant }
 

@@ -20,7 +20,7 @@ import (
 
 // Capabilities of the AMQP JMS mapping.
 const (
-	capTopic      = amqp.Symbol("topic")
+	capTopic      = amqp.Symbol(links.CapTopic)
 	capShared     = amqp.Symbol("shared")
 	capGlobal     = amqp.Symbol("global")
 	capSharedSubs = amqp.Symbol("SHARED-SUBS")
@@ -97,18 +97,15 @@ func isJMSSubscriber(s *messaging.Source) bool {
 		!slices.Contains(s.Capabilities, qd.CapFallback) && !address.Ambiguous(s.Address)
 }
 
-// isPlainSubscriber reports whether a link is that of a JMS client to a topic, and neither durable nor shared. A broker
-// would drop its messages when it leaves, and so does not let publishers wait for it.
-func isPlainSubscriber(r *Request, at *forward.Address) bool {
+// isVolatile reports whether a broker would drop the messages of a JMS client's link with it, and so lets no sender wait for its
+// outcomes. That is so for a subscriber that is neither durable nor shared, and for the consumer of a temporary destination, whose
+// client may itself be blocked in the send of a request.
+func isVolatile(r *Request, at *forward.Address) bool {
+	source := r.Source
 	ofTopic := at.Topic || r.subscription != nil && !r.subscription.shared
-	return ofTopic && isJMSSubscriber(r.Source) && r.Source.Durable == 0 && tether.IsJMS(r.Endpoint.Conn())
-}
-
-// isTemporaryConsumer reports whether a link is that of a JMS client to a temporary destination, which ends with the
-// client's connection. If a service waited for its outcome of a reply, both would block in their sends.
-func isTemporaryConsumer(r *Request) bool {
-	temporary := func(c amqp.Symbol) bool { return c == "temporary-queue" || c == "temporary-topic" }
-	return slices.ContainsFunc(r.Source.Capabilities, temporary) && tether.IsJMS(r.Endpoint.Conn())
+	subscribes := ofTopic && isJMSSubscriber(source) && source.Durable == 0
+	temporary := (r.own || source.Dynamic) && slices.ContainsFunc(source.Capabilities, links.IsTemporary)
+	return (subscribes || temporary) && tether.IsJMS(r.Endpoint.Conn())
 }
 
 // allowsImplicitTopic reports whether JMS subscribers of an address get subscriptions. They need none if other routers

@@ -38,6 +38,7 @@ type Edge struct {
 	claimed   atomic.Bool // there was one
 	transient bool        // it is not missed when it vanishes
 	tracking  *tracking
+	autoLinks autoLinks
 	beating   atomic.Bool // there is a link for heartbeats
 	peer      *links.Peer
 	clients   *admission.Client // for the links that are like those of clients
@@ -106,6 +107,7 @@ func (e *Edge) own(r *admission.Request) (transport.Link, *amqp.Error) {
 			if e.tracking.unwatch == nil && r.Tenant() == "" && slices.Contains(a.DesiredCapabilities, qd.CapRoutes) {
 				e.tracking.unwatch = e.Edges.Routes.Watch(e.tracking.note)
 			}
+			e.beginAutoLinks(r)
 			return e.tracking.attach(a), nil
 		}
 	}
@@ -120,6 +122,8 @@ func (e *Edge) own(r *admission.Request) (transport.Link, *amqp.Error) {
 			return e.heartbeat(a), nil
 		case confirm.Target:
 			return e.confirmRequests(a), nil
+		case confirm.AutoLinks:
+			return e.learnAutoLinks(r), nil
 		}
 	}
 	return nil, nil
@@ -214,6 +218,7 @@ func (e *Edge) Closed() {
 	if e.tracking.unwatch != nil {
 		e.tracking.unwatch()
 	}
+	e.autoLinks.close()
 	e.hop.SetWays(nil)
 	e.way.Close()
 	e.Edges.remove(e)

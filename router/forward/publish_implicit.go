@@ -15,9 +15,6 @@ import (
 //
 // While there are subscriptions elsewhere, an edge router sends the copy for the address up (links.Delegated).
 
-// capTopic is the terminus capability of the AMQP JMS mapping.
-const capTopic = "topic"
-
 // publishImplicit takes messages for the address of x.
 func (p *dispatcher) publishImplicit(x *implicitTopic, batch []*links.Delivery) {
 	for len(batch) > 0 {
@@ -155,7 +152,7 @@ func acceptsUnwanted(t *Treatment) bool { return t.Default && t.Distribution != 
 // Welcomes reports whether a link is that of a JMS publisher, which gets credit without a receiver. It is called
 // under no lock of the address.
 func (a *Address) Welcomes(sender links.Info) bool {
-	return slices.Contains(sender.Capabilities, capTopic) && a.needsNoReceiver()
+	return slices.Contains(sender.Capabilities, links.CapTopic) && a.needsNoReceiver()
 }
 
 func (a *Address) needsNoReceiver() bool {
@@ -182,8 +179,8 @@ func (n *Anonymous) unwanted(d *links.Delivery) bool {
 // sentToTopic reports whether a JMS publisher has sent d. The link of an edge router does not say.
 func sentToTopic(d *links.Delivery) bool {
 	if r := d.From(); !r.Anonymous() && !r.Peer().Router {
-		return slices.Contains(r.Info().Capabilities, capTopic)
+		return slices.Contains(r.Info().Capabilities, links.CapTopic)
 	}
 	kind, _ := d.JMSDestination()
-	return kind == capTopic
+	return kind == links.CapTopic
 }

@@ -82,21 +82,21 @@ func (s *Stats) beside(o *Stats) []counterPair {
 	}
 }
 
-// undelivered counts n messages of d that no receiver gets here: as dropped for a cause, if they were sent settled, and as sent
-// back otherwise. What goes back to another router is for that one to count.
+// undelivered counts n messages of d that no receiver gets here: as dropped for a cause, if they were sent settled or are
+// unchecked, and as sent back otherwise. What goes back to another router is for that one to count.
 func (s *Stats) undelivered(d *links.Delivery, n int, cause *atomic.Uint64) {
 	switch _, letter := Addressee(d.To()); {
 	case letter: // about credit, and repeated if it matters
 		return
 	case cause != &s.DroppedExpired && (d.SettledUpstream() || d.Returnable()):
 		cause = &s.GivenBack
-	case !d.Presettled():
+	case !d.Presettled() && !d.Unchecked():
 		cause = &s.SentBack
 	}
 	s.count(cause, n)
 }
 
-// CountLost counts n pre-settled messages that were bound, and then failed or found no receiver.
+// CountLost counts n pre-settled or unchecked messages that were bound, and then failed or found no receiver.
 func (a *Address) CountLost(n int, failed bool) {
 	if s := &a.Stats; failed {
 		s.count(&s.DroppedFailed, n)

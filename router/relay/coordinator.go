@@ -10,6 +10,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/buffers"
+	"sluice/router/internal/deadline"
 	"sluice/router/internal/transaction"
 	"sluice/router/qd"
 )
@@ -30,9 +31,9 @@ type coordinator struct {
 	head       frames.Transfer   // of a request that comes in several frames
 	partial    []byte            // what has come of it
 	phase      coordinatorPhase
-	postponed  []frame  // requests that wait for a possible move
-	move       *move    // while it waits to take the link over from another coordinator
-	deadline   deadline // while it is abandoned
+	postponed  []frame        // requests that wait for a possible move
+	move       *move          // while it waits to take the link over from another coordinator
+	deadline   deadline.Timer // while it is abandoned
 
 	// Guarded by the lock of the far connection.
 	ordered  bool // the next hop is a router that offers capOrdered
@@ -373,7 +374,7 @@ func (c *coordinator) EndBatch() {
 		}
 	}
 	if c.closeIfIdle(); c.phase == abandoned {
-		c.deadline.set(c.relay.near.conn, outcomeTimeout, c.stopWaiting)
+		c.deadline.Set(c.relay.near.conn, outcomeTimeout, c.stopWaiting)
 	}
 }
 
@@ -397,7 +398,7 @@ func (c *coordinator) stopWaiting() {
 func (c *coordinator) closeIfIdle() {
 	if c.phase == abandoned && c.unanswered == 0 {
 		c.phase = closed
-		c.deadline.stop()
+		c.deadline.Stop()
 		c.relay.in.tell(postFinished)
 	}
 }
@@ -405,7 +406,7 @@ func (c *coordinator) closeIfIdle() {
 // lost gives the transactions up, because the far end has gone. The broker, or the router before it, rolls them back.
 func (c *coordinator) lost() {
 	c.phase = closed
-	c.deadline.stop()
+	c.deadline.Stop()
 	for t := range c.open {
 		t.discharged = true
 		written := t.over.Swap(true)

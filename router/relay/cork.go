@@ -1,6 +1,10 @@
 package relay
 
-import "time"
+import (
+	"time"
+
+	"sluice/router/internal/deadline"
+)
 
 // A client such as Qpid JMS writes each message of a transaction by itself. Passed on like that, each costs a write and a
 // wake-up of the broker, and the same again for its outcome. But nobody sees it before the commit, so the client's router
@@ -23,7 +27,7 @@ type cork struct {
 
 	frames   int // that the Sender has not been told of
 	bytes    int64
-	deadline deadline // runs while there are some
+	deadline deadline.Timer // runs while there are some
 }
 
 // holds counts a batch that is being queued, and reports whether the Sender need not hear of it yet.
@@ -52,11 +56,11 @@ func (k *cork) holds(r *Receiver) bool {
 // announce tells the Sender of the batch that has been queued, now or later. First says that the queue was empty.
 func (r *Receiver) announce(first bool) {
 	switch k := &r.cork; {
-	case !first && !k.deadline.running(): // it has yet to take the earlier ones
+	case !first && !k.deadline.Running(): // it has yet to take the earlier ones
 	case !k.holds(r):
 		r.flush()
-	case !k.deadline.running():
-		k.deadline.set(r.conn, corkTimeout, func() {
+	case !k.deadline.Running():
+		k.deadline.Set(r.conn, corkTimeout, func() {
 			if time.Duration(r.conn.Now-r.lastTransfer) > corkTimeout/2 {
 				k.prompt = 2 * k.messages // the client may be waiting for outcomes, so back off
 			}
@@ -67,7 +71,7 @@ func (r *Receiver) announce(first bool) {
 
 // uncork ends the delay, if there is one.
 func (r *Receiver) uncork() {
-	if r.cork.deadline.running() {
+	if r.cork.deadline.Running() {
 		r.flush()
 	}
 }
@@ -75,6 +79,6 @@ func (r *Receiver) uncork() {
 func (r *Receiver) flush() {
 	k := &r.cork
 	k.frames, k.bytes = 0, 0
-	k.deadline.stop()
+	k.deadline.Stop()
 	r.tell(postFrames)
 }

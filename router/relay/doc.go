@@ -27,7 +27,6 @@
 //	transaction.go a broker's transaction, and those of one connection
 //	work.go      messages and outcomes in a transaction
 //	tickets.go   outcomes in a transaction that reach the broker through an auto-link
-//	deadline.go  the end of a wait
 //	cork.go      messages of a transaction go on in batches
 //	move.go      how an empty transaction goes to another broker
 //	status.go    what management and shutdown see of a link

@@ -8,6 +8,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/internal/deadline"
 )
 
 // A Sender is the end of a relay on which this router sends.
@@ -21,9 +22,9 @@ type Sender struct {
 	cut   bool                // a part of it has been written
 	id    amqp.DeliveryNumber // of the delivery that is being written
 
-	unsettled int64    // deliveries
-	postings  postings // work.go
-	deadline  deadline // while it is finishing
+	unsettled int64          // deliveries
+	postings  postings       // work.go
+	deadline  deadline.Timer // while it is finishing
 
 	transfer frames.Transfer // reused
 	Counters links.Counters
@@ -106,14 +107,14 @@ const (
 // limitFinish begins that time anew, if a finishing link waits for such an answer.
 func (s *Sender) limitFinish() {
 	if s.state != finishing || !s.needed() {
-		s.deadline.stop()
+		s.deadline.Stop()
 		return
 	}
 	timeout := outcomeTimeout
 	if s.relay.coordinator != nil {
 		timeout = answerTimeout
 	}
-	s.deadline.set(s.conn, timeout, func() {
+	s.deadline.Set(s.conn, timeout, func() {
 		s.giveUp(amqp.Errorf(amqp.CondDetachForced, "the broker gave no answer within %v", timeout))
 	})
 }
@@ -180,7 +181,7 @@ func (s *Sender) WriteTransfers(o *transport.Output, room int) (again bool) {
 	if s.state == finishing && s.finish() {
 		return false
 	}
-	if !s.deadline.running() { // the wait may have begun with these frames
+	if !s.deadline.Running() { // the wait may have begun with these frames
 		s.limitFinish()
 	}
 	s.wait(f == nil || s.Session().RemoteWindow() == 0 || s.conn.Blocked.Load())
@@ -331,7 +332,7 @@ func (s *Sender) Gone(closed bool) {
 	if s.Far() || s.relay.request.FromRouter { // clients often leave without a close
 		s.relay.request.Past.DroppedFailed.Add(uint64(s.credit.LostWith(s.conn)))
 	}
-	if s.deadline.stop(); s.relay.coordinator != nil {
+	if s.deadline.Stop(); s.relay.coordinator != nil {
 		s.relay.coordinator.tickets.withdraw(s.conn)
 	}
 	s.losePostings()

@@ -10,6 +10,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
+	"sluice/router/internal/deadline"
 	"sluice/router/internal/transaction"
 )
 
@@ -29,7 +30,7 @@ type tickets struct {
 	declared uint64                          // transactions so far
 	redeemed map[transaction.Ticket]redeemed // by open transaction; nil unless the next hop is the broker
 	awaited  *txn                            // whose commit waits for some
-	deadline deadline
+	deadline deadline.Timer
 }
 
 // redeemed is the outcomes that have joined one transaction.
@@ -103,7 +104,7 @@ func (k *tickets) await(t *txn) bool {
 	}
 	if s := &t.coordinator.relay.out; k.awaited != t {
 		k.awaited = t
-		k.deadline.set(s.conn, ticketTimeout, func() {
+		k.deadline.Set(s.conn, ticketTimeout, func() {
 			t.fail(fmt.Sprintf("the outcome of a waypoint's message did not reach the broker connection of the transaction within %v; %s", ticketTimeout, attachLater))
 			s.Session().Ready(s.ep)
 		})
@@ -116,7 +117,7 @@ const attachLater = "use one broker per transaction, and attach its links after 
 // close takes no more tickets for t, whose discharge is about to be written. It returns the number that the next hop is told.
 func (k *tickets) close(t *txn) uint64 {
 	k.awaited = nil
-	k.deadline.stop()
+	k.deadline.Stop()
 	t.autoLinks = k.redeemed[t.ticket].links
 	delete(k.redeemed, t.ticket)
 	t.checkAutoLinks()
@@ -139,7 +140,7 @@ func (t *txn) checkAutoLinks() {
 
 // withdraw ends the token, because the far end has gone.
 func (k *tickets) withdraw(conn *transport.Conn) {
-	k.deadline.stop()
+	k.deadline.Stop()
 	if k.redeemed != nil {
 		delete(conn.Enlister.(enlister), k.token)
 	}

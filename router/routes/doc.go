@@ -20,5 +20,5 @@
 //
 // JMS clients need more: subscriptions.go attaches their subscriptions at a broker, under the names of
 // subscription_names.go, search.go finds one by its name alone, retry.go holds an attach while the broker
-// is away, and autolinked.go has publishers wait for the broker of an auto-link.
+// is away, and autolinked.go has publishers wait for the broker of an auto-link, for as long as claims.go says.
 package routes

@@ -66,7 +66,6 @@ func (t *Table) changed(d Direction, p address.Pattern, has bool) {
 	if d != In {
 		return
 	}
-	t.hearAutoLink(p, has)
 	t.inbound.Store(nil)
 	for w := range t.watchers {
 		w.notify(keyInbound+p.String(), has)
@@ -82,9 +81,6 @@ func (t *Table) Watch(notify func(key string, has bool)) (cancel func()) {
 		notify(keyInbound+p.String(), true)
 		return true
 	})
-	for text := range t.autoLinked.own.Range {
-		notify(keyInbound+t.autoLinkPattern(text.(string)), true)
-	}
 	notify(keyInbound, true)
 	if t.watchers == nil {
 		t.watchers = make(map[*watcher]struct{})
@@ -106,10 +102,14 @@ func (t *Table) ResetBeyond(connected bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.beyond = inbound{partial: connected}
+	uplink := claimant{kind: uplinkRouter}
+	if t.autoLinks.connect(uplink, -1); connected { // there is one at a time
+		t.autoLinks.connect(uplink, 1)
+	}
 	t.inbound.Store(nil)
 }
 
-// LearnBeyond notes what the interior router has told of its patterns. It returns false if the key is about something else.
+// LearnBeyond notes what the interior router has told of its patterns and auto-links. It returns false if the key is about something else.
 func (t *Table) LearnBeyond(key string, has bool) bool {
 	d, p, ok := ParseKey(key)
 	if t == nil || key != keyInbound && (!ok || d != In) {
@@ -117,6 +117,10 @@ func (t *Table) LearnBeyond(key string, has bool) bool {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if text, is := parseAutoLinkKey(key); is {
+		t.setClaim(claimant{kind: uplinkRouter}, text, has)
+		return true
+	}
 	switch {
 	case key == keyInbound:
 		t.beyond.partial = false
@@ -125,7 +129,6 @@ func (t *Table) LearnBeyond(key string, has bool) bool {
 	default:
 		t.beyond.patterns.Remove(p)
 	}
-	t.hearAutoLink(p, has)
 	t.inbound.Store(nil)
 	return true
 }

@@ -50,12 +50,11 @@ func (r *retry) answered(l transport.Link, reply *frames.Attach, err *amqp.Error
 		return
 	}
 	r.watch() // a relay has replaced the callback
-	r.wait.Retry(r.attach.Endpoint.Conn(), err, r)
+	r.wait.Retry(r.attach.Endpoint.Conn(), err, r.attempt)
 }
 
-// HandlePost implements transport.PostHandler: it makes the next attempt. If the route is gone
-// meanwhile, the link must not bypass the broker as a plain one.
-func (r *retry) HandlePost(*transport.Post) {
+// attempt makes the next attempt. If the route is gone meanwhile, the link must not bypass the broker as a plain one.
+func (r *retry) attempt() {
 	if r.withdrawn {
 		return
 	}

@@ -98,8 +98,9 @@ type Table struct {
 	// there are none. It is called under the table's lock.
 	Announce func(key string, active bool)
 
-	// AutoLinkChanged, if not nil, is called under the table's lock when AutoLinked may have changed for an address.
-	AutoLinkChanged func(text string)
+	// AutoLinkChanged, if not nil, is called under the table's lock when AutoLinked may have changed for an address, or
+	// with many for all that begin with the text.
+	AutoLinkChanged func(text string, many bool)
 
 	// Pools are the connections to brokers; nil to use only those of the containers.
 	Pools *pool.Set
@@ -118,7 +119,7 @@ type Table struct {
 	inbound atomic.Pointer[inbound] // nil after a change
 	claims  relay.Claims
 
-	autoLinked autoLinked
+	autoLinks autoLinks
 
 	coordinator struct { // what is known of routes for $coordinator (coordinator.go)
 		here, elsewhere atomic.Bool
@@ -284,6 +285,10 @@ func (t *Table) ContainerDown(c *containers.Container) {
 // Learn notes that another router knows the route with this key, or does not any more. It returns
 // false if the key is not that of a route.
 func (t *Table) Learn(key, router string, knows bool) bool {
+	if text, is := parseAutoLinkKey(key); is {
+		t.learnAutoLink(text, router, knows)
+		return true
+	}
 	d, pattern, ok := ParseKey(key)
 	if !ok {
 		return false

@@ -64,31 +64,39 @@ func (t *Table) waypoint(c *Client, a Attach, d Direction, text string) (to dest
 	return to, true, refusal
 }
 
-// IsWaypoint reports whether a client's link with this address and these terminus capabilities leads to a broker's queue
-// through auto-links. One with qd.waypoint or qd.fallback does not: it stands in for the broker. T may be nil.
-func (t *Table) IsWaypoint(text string, capabilities []amqp.Symbol) bool {
-	if t == nil || t.Treatment == nil || slices.ContainsFunc(capabilities, standsIn) {
-		return false
-	}
-	name := address.Parse(text, t.Self)
-	if name.Class != address.Mobile {
-		return false
-	}
-	rule := t.Treatment(name)
-	return rule.Ingress != rule.Egress
+// MayBeQueue reports whether auto-links could serve a client's link with this address and these terminus capabilities. They do
+// not serve one with qd.waypoint or qd.fallback, which stands in for the broker. T may be nil.
+func (t *Table) MayBeQueue(text string, capabilities []amqp.Symbol) bool {
+	_, may := t.queueName(text, capabilities)
+	return may
 }
 
-// IsQueue is IsWaypoint, and also true for an address that is AutoLinked.
-func (t *Table) IsQueue(text string, capabilities []amqp.Symbol) bool {
+func (t *Table) queueName(text string, capabilities []amqp.Symbol) (name address.Address, may bool) {
 	if t == nil || t.Treatment == nil || slices.ContainsFunc(capabilities, standsIn) {
-		return false
+		return name, false
 	}
-	name := address.Parse(text, t.Self)
-	if name.Class != address.Mobile || address.Ambiguous(text) || !reserved.Routable(name) {
+	name = address.Parse(text, t.Self)
+	return name, name.Class == address.Mobile
+}
+
+// IsWaypoint reports whether such a link leads to a broker's queue through auto-links. T may be nil.
+func (t *Table) IsWaypoint(text string, capabilities []amqp.Symbol) bool {
+	name, may := t.queueName(text, capabilities)
+	return may && hasPhases(t.Treatment(name))
+}
+
+func hasPhases(rule forward.Treatment) bool { return rule.Ingress != rule.Egress }
+
+// IsQueue reports whether messages that clients send to an address are meant for a broker: it is a waypoint, or it has an out
+// auto-link and no section that makes it multicast.
+func (t *Table) IsQueue(text string) bool {
+	name, may := t.queueName(text, nil)
+	if !may {
 		return false
 	}
 	rule := t.Treatment(name)
-	return rule.Distribution != forward.Unavailable && (rule.Ingress != rule.Egress || t.AutoLinked(name.Text))
+	queue := hasPhases(rule) || (rule.Default || rule.Distribution != forward.Multicast) && t.autoLinks.has(name.Text)
+	return queue && rule.Distribution != forward.Unavailable && !address.Ambiguous(text) && reserved.Routable(name)
 }
 
 func standsIn(c amqp.Symbol) bool { return c == qd.CapFallback || prefixed(string(qd.CapWaypoint))(c) }

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"strings"
 	"sync/atomic"
 
 	"sluice/amqp/transport"
@@ -137,11 +138,20 @@ func (c *changes) SetAnnounced(name address.Address, distributions uint8) {
 	}
 }
 
-// AutoLinkChanged is called when Table.AutoLinked has changed for an address.
-func (c *changes) AutoLinkChanged(text string) {
+// AutoLinkChanged is called when Table.AutoLinked has changed for an address, or with many for any that begins with the text.
+func (c *changes) AutoLinkChanged(text string, many bool) {
 	if a := c.t.Find(mobile(text)); a != nil {
 		a.Control().SetAutoLinked(c.t.AutoLinked(text))
 	}
+	if !many {
+		return
+	}
+	prefix := mobile(text).Key()
+	c.t.All(func(a *forward.Address) {
+		if strings.HasPrefix(a.Key, prefix) {
+			a.Control().SetAutoLinked(c.t.AutoLinked(a.Key[len(prefix)-len(text):]))
+		}
+	})
 }
 
 // Phases returns the addresses with this name, in all phases.

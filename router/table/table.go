@@ -29,7 +29,7 @@ type Table struct {
 	Beyond  *links.Hop
 	// Stalled is as in forward.Hooks.
 	Stalled func(from *links.Receiver, address string)
-	// AutoLinked, if not nil, reports without a lock whether an address has an out auto-link at any router.
+	// AutoLinked, if not nil, reports without a lock whether an address may have an out auto-link at any router.
 	AutoLinked func(name string) bool
 	// Exchange is as in forward.Hooks.
 	Exchange forward.Exchange

@@ -100,6 +100,7 @@ type Uplink struct {
 	manage     *links.ControlSender
 	confirms   bool                 // the interior router has qd.CapTopics
 	confirm    *links.ControlSender // nil unless it has
+	unwatch    func()               // ends tellAutoLinks; may be nil
 	awaited    time.Time            // since when confirm has owed an answer; zero after each answer
 	proxies    map[Proxy]*proxy
 	subscribed map[string]struct{} // keys of addresses with implicit subscriptions beyond
@@ -179,6 +180,9 @@ func (u *Uplink) Activate() error {
 		return err
 	}
 	if err = u.attachConfirm(core); err != nil {
+		return err
+	}
+	if err = u.tellAutoLinks(core); err != nil {
 		return err
 	}
 	return u.attachAsking(core)
@@ -306,6 +310,9 @@ func (u *Uplink) Closed() {
 	}
 	if w := u.Hop.Ways(); len(w) > 0 && w[0] == u.way {
 		u.Hop.SetWays(nil)
+	}
+	if u.unwatch != nil {
+		u.unwatch()
 	}
 	u.forgetSubscriptions()
 	u.asksNoMore()

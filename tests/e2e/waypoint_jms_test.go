@@ -9,6 +9,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
+	"sluice/router/qd"
 	"sluice/tests/harness/bubble"
 )
 
@@ -204,5 +205,61 @@ func TestWaypointJMS_Reconfigured(t *testing.T) {
 		r.ReloadWith(waypointSection...)
 		newStoringBroker(r, false).wantStored(t, "q", "0")
 		p.wantOutcome(0, 0, "accepted")
+	})(t)
+}
+
+// A receiver's own delivery-failed reaches the client, which would otherwise reconnect and resend without end.
+func TestWaypointJMS_ReceiverFailsMessage(t *testing.T) {
+	test := func(_ *testing.T, first, last *bubble.Router) {
+		b := last.Connect("server")
+		a := Receiving("waypoint", 0, "q")
+		a.Source.Capabilities = []amqp.Symbol{"qd.waypoint"}
+		b.Attach(a)
+		b.Write(Flow(0, 0, 10))
+		time.Sleep(2 * time.Second)
+		p := newJMSProducer(first)
+		p.sendPersistent("q", "0")
+		shortly()
+		b.Message("the message")
+		b.Write(&frames.Disposition{Role: amqp.RoleReceiver, Settled: true, State: messaging.Modified(true, false, nil)})
+		time.Sleep(3 * time.Second)
+		p.wantOutcome(0, 0, "modified")
+	}
+	overAllQueues(t, test)
+	t.Run("beside an older router", func(t *testing.T) {
+		overAutoLinkPaths(t, waypointSection, func(t *testing.T, first, last *bubble.Router) {
+			if first != last {
+				scriptedEdge(last, true).Attach(Receiving("tracking", 0, qd.Tracking))
+				test(t, first, last)
+			}
+		})
+	})
+}
+
+// The loss of a broker is told from its answer although the address keeps a destination.
+func TestWaypointJMS_OneOfTwoBrokersLost(t *testing.T) {
+	overQueues(t, func(t *testing.T, first, last *bubble.Router) {
+		b, p := newStoringBroker(last, false), newJMSProducer(first)
+		p.sendPersistent(blockedQueue, "in flight")
+		b.wantStored(t, blockedQueue, "in flight")
+		other, a := last.Connect("other"), Receiving("waypoint", 0, blockedQueue)
+		a.Source.Capabilities = []amqp.Symbol{"qd.waypoint"}
+		other.Attach(a)
+		b.conns[0].Abort()
+		p.wantClosed()
+	})
+}
+
+// A named producer that is older than the auto-link is treated like a new one.
+func TestWaypointJMS_ProducerBeforeAutoLink(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{})
+		p := newNamedJMSProducer(r, blockedQueue)
+		r.CreateAutoLink(config.AutoLink{Address: blockedQueue, Connection: "b"})
+		b := newStoringBroker(r, false)
+		p.sendPersistent(blockedQueue, "in flight")
+		b.wantStored(t, blockedQueue, "in flight")
+		b.conns[0].Abort()
+		p.wantClosed()
 	})(t)
 }

@@ -8,7 +8,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
 	"sluice/amqp/messaging"
-	"sluice/router/forward"
+	"sluice/tests/raw"
 )
 
 // maxVacancy is how long messages wait for a polling consumer to come back.
@@ -134,14 +134,36 @@ func TestPollingKeepsWhatItsSenderWouldNotResend(t *testing.T) {
 					}
 					s.close()
 					r.sleep(2 * sweepInterval)
-					table := r.far.router.Inside().Shared.Table
-					sentBack := table.Past.SentBack.Load()
-					table.All(func(a *forward.Address) { sentBack += a.Stats.SentBack.Load() })
-					if dropped := r.tally().dropped; qpidJMS && sentBack != 2 || !qpidJMS && dropped != 2 {
-						r.Errorf("%d messages count as released and %d as dropped, want 2", sentBack, dropped)
+					if dropped := r.tally().dropped; dropped != 2 {
+						r.Errorf("%d messages count as dropped, want 2", dropped)
 					}
 				})
 			})
+		}
+	}
+}
+
+// What its sender would not resend counts as dropped once, from any router and link. A persistent message is only sent back.
+func TestPollingCountsWhatItsSenderWouldNotResend(t *testing.T) {
+	for _, p := range paths[:5] {
+		for _, target := range []string{jobs, ""} {
+			for _, sender := range []string{"presettled", "non-persistent", "persistent"} {
+				t.Run(fmt.Sprint(p.name, "/", target, "/", sender), func(t *testing.T) {
+					executeWithoutLedger(t, cell{path: p, size: size{bytes: 100}}, func(r *run) {
+						s, sections, want := r.sender(site{router: r.near.router, qpidJMS: true}, target), raw.To(jobs), 4
+						if s.presettled = sender == "presettled"; sender == "persistent" {
+							sections.Header, want = &messaging.Header{Durable: true}, 0
+						}
+						r.after(time.Second, func() { s.sendWith(5, sections) })
+						r.wantPolled(1, false, maxVacancy+2*sweepInterval)
+						s.close()
+						r.sleep(2*sweepInterval + propagation)
+						if dropped := r.tally().dropped; dropped != want {
+							r.Errorf("%d messages count as dropped, want %d: %v", dropped, want, r.drops())
+						}
+					})
+				})
+			}
 		}
 	}
 }

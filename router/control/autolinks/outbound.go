@@ -3,15 +3,13 @@ package autolinks
 import (
 	"sluice/router/address"
 	"sluice/router/control/config"
-	"sluice/router/forward"
 )
 
-// outbound finds the addresses that are queues because of an out auto-link. It is guarded by Agent.mu.
+// outbound finds the addresses that have an out auto-link, in whatever phase. Their sections do not matter, since other routers
+// may lack them. It is guarded by Agent.mu.
 type outbound struct {
-	links    map[address.Address]int // out auto-links, by the address that they serve
-	changed  map[address.Address]struct{}
-	reported map[address.Address]struct{}
-	rules    uint64 // the version by which all have been checked
+	links   map[string]int // out auto-links, by the address that they serve
+	changed map[string]struct{}
 }
 
 // count notes an auto-link that comes (n = 1) or goes (-1).
@@ -20,46 +18,25 @@ func (u *outbound) count(cfg *config.AutoLink, self address.Identity, n int) {
 		return
 	}
 	if u.links == nil {
-		u.links, u.reported = make(map[address.Address]int), make(map[address.Address]struct{})
+		u.links = make(map[string]int)
 	}
 	if u.changed == nil {
-		u.changed = make(map[address.Address]struct{})
+		u.changed = make(map[string]struct{})
 	}
-	name := cfg.Serves(self)
-	if u.links[name] += n; u.links[name] == 0 {
-		delete(u.links, name)
+	text := cfg.Serves(self).Text
+	if u.links[text] += n; u.links[text] == 0 {
+		delete(u.links, text)
 	}
-	u.changed[name] = struct{}{}
+	u.changed[text] = struct{}{}
 }
 
-// ReportQueues calls report for each address that has begun or ceased to be such a queue.
-// It is called after each change of the store, with the version of the address rules.
-func (a *Agent) ReportQueues(rules uint64, report func(text string, has bool)) {
+// ReportQueues calls report for each address whose out auto-links have changed. It is called after each change of the store.
+func (a *Agent) ReportQueues(report func(text string, has bool)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	u := &a.outbound
-	check := func(name address.Address) {
-		has := u.links[name] > 0 && isQueue(a.treat(name))
-		if _, had := u.reported[name]; had == has {
-			return
-		}
-		if delete(u.reported, name); has {
-			u.reported[name] = struct{}{}
-		}
-		report(name.Text, has)
+	for text := range u.changed {
+		report(text, u.links[text] > 0)
 	}
-	for name := range u.changed {
-		check(name)
-	}
-	if u.changed = nil; rules != u.rules {
-		u.rules = rules
-		for name := range u.links {
-			check(name)
-		}
-	}
-}
-
-// isQueue reports whether an out auto-link makes a queue of an address. A waypoint is one by its section, which all routers have.
-func isQueue(t forward.Treatment) bool {
-	return t.Default || t.Ingress == t.Egress && t.Distribution != forward.Multicast && t.Distribution != forward.Unavailable
+	u.changed = nil
 }

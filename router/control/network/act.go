@@ -41,6 +41,7 @@ func (n *Network) act(now time.Time) {
 				n.confirmations.routers[o.Router] = struct{}{}
 				n.noteRedelivery(o.Router)
 				n.cfg.Table.Topics.SetPublishes(mesh.NodeView(o.Router), true)
+				n.cfg.Routes.SetTellsAutoLinks(o.Router, true)
 			case o.Treatment == mesh.TreatmentStandIn: // its subscriptions are announced too
 				n.remove(o.Key, o.Router)
 			default:
@@ -56,6 +57,7 @@ func (n *Network) act(now time.Time) {
 				delete(n.confirmations.routers, o.Router)
 				n.noteRedelivery(o.Router)
 				n.cfg.Table.Topics.SetPublishes(mesh.NodeView(o.Router), false)
+				n.cfg.Routes.SetTellsAutoLinks(o.Router, false)
 			}
 			n.remove(o.Key, o.Router)
 		}

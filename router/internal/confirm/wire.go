@@ -8,6 +8,8 @@ import (
 const (
 	// Target is that of the link on which an edge router asks.
 	Target = "_$sluice.1/confirm"
+	// AutoLinks is the target of the link on which an edge router tells of its auto-links, in tracking messages.
+	AutoLinks = "_$sluice.1/auto-links"
 	// Marker is the key of the tracking message with which an interior router asks.
 	Marker = ""
 )

@@ -14,6 +14,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
+	"sluice/router/internal/deadline"
 	"sluice/router/internal/leftover"
 	"sluice/router/internal/transaction"
 	"sluice/router/routes"
@@ -73,8 +74,8 @@ type Links struct {
 	ended    atomic.Pointer[posting] // a stack of those of which their transactions have not heard
 
 	remainders []*remainder
-	timer      *time.Timer // nil unless there are targets, postings or remainders
-	posted     atomic.Bool // review is due
+	timer      deadline.Timer // runs while there are targets, postings or remainders
+	posted     atomic.Bool    // review is due
 	reviewing  bool
 	lost       *amqp.Error // closes the connection, since an outcome is withheld; nil before
 	closed     func()      // nil until the connection has closed
@@ -111,7 +112,7 @@ func (c *Links) mayTake(d *links.Delivery) bool {
 
 // take gives a message to its target, and reports whether it has. If not, there is no route for it.
 func (c *Links) take(from *forwarder, d *links.Delivery, capability string) bool {
-	k, p := key{to: cmp.Or(from.waypoint, string(d.To())), topic: capability == "topic" || capability == "temporary-topic"}, postingOf(d)
+	k, p := key{to: cmp.Or(from.waypoint, string(d.To())), topic: capability == links.CapTopic || capability == links.CapTemporaryTopic}, postingOf(d)
 	if p != nil {
 		p.sort()
 		k.coordinator = p.txn.Link()
@@ -210,30 +211,27 @@ func (c *Links) makeRoom() bool {
 }
 
 func (c *Links) startTimer() {
-	if c.timer == nil {
-		c.timer = time.AfterFunc(sweepInterval, func() { c.conn.Owner().(transport.Locker).Do(c.sweep) })
+	if !c.timer.Running() {
+		c.timer.Set(c.conn, sweepInterval, c.sweep)
 	}
 }
 
 func (c *Links) stopTimerIfIdle() {
-	if c.timer != nil && len(c.targets)+c.postings+len(c.remainders) == 0 {
+	if len(c.targets)+c.postings+len(c.remainders) == 0 {
 		c.timer.Stop()
-		c.timer, c.targets = nil, nil
+		c.targets = nil
 	}
 }
 
 // sweep ends what has lasted too long.
-func (c *Links) sweep(conn *transport.Conn) {
-	if c.timer == nil {
-		return
-	}
-	c.timer.Reset(sweepInterval)
+func (c *Links) sweep() {
+	c.startTimer()
 	for f := range c.senders {
-		f.endOverdue(conn.Now)
+		f.endOverdue(c.conn.Now)
 	}
 	for _, t := range c.targets {
 		t.recallVoid()
-		t.expire(conn.Now)
+		t.expire(c.conn.Now)
 	}
 	c.remainders = slices.DeleteFunc(c.remainders, func(m *remainder) bool { return !m.count() })
 	c.review()

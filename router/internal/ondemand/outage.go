@@ -5,9 +5,7 @@ import (
 	"time"
 
 	"sluice/amqp"
-	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
-	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/forward"
 	"sluice/router/internal/tether"
@@ -21,12 +19,8 @@ import (
 // connection when the wait has expired, and is discarded with it. The client has forgotten a non-persistent one, which
 // therefore goes on waiting, and holds its sender by credit.
 
-const (
-	// orphanTimeout is how long messages wait for a broker after their client has gone.
-	orphanTimeout = 10 * time.Minute
-	// maxHeader is more than the bytes of a header section.
-	maxHeader = 128
-)
+// orphanTimeout is how long messages wait for a broker after their client has gone.
+const orphanTimeout = 10 * time.Minute
 
 // temporary reports whether a later attempt may succeed where a link was refused with err.
 func temporary(err *amqp.Error) bool {
@@ -48,14 +42,13 @@ func (t *target) retryLater(why *amqp.Error) {
 		t.of.Refused(t.wanted, why)
 	}
 	t.unlink()
-	if !t.step(postponed) {
-		return
+	if t.step(postponed) {
+		t.outage.Retry(t.of.conn, why, t.attempt)
 	}
-	t.outage.Retry(t.of.conn, why, t)
 }
 
-// HandlePost implements transport.PostHandler: it makes the next attempt.
-func (t *target) HandlePost(*transport.Post) {
+// attempt makes the next attempt.
+func (t *target) attempt() {
 	c := t.of
 	if t.outage.Expired() && c.conn.Opened() && t.discardResent() {
 		t.outage.Disconnect(c.conn)
@@ -71,7 +64,7 @@ func (t *target) HandlePost(*transport.Post) {
 	}
 	switch {
 	case t.state == shared:
-		if t.asking = false; !t.resume() {
+		if !t.resume() {
 			t.retryShared()
 		}
 	case t.parking == nil:
@@ -99,11 +92,7 @@ func (t *target) discardResent() (found bool) {
 }
 
 // resent reports whether the client waits for the outcome of d.
-func resent(d *links.Delivery) bool {
-	decoder := encoding.NewDecoder(d.Content.Prefix(nil, int(min(d.Size(), maxHeader))))
-	header, err := messaging.DecodeHeader(&decoder)
-	return err == nil && header.Durable && !d.Presettled()
-}
+func resent(d *links.Delivery) bool { return d.Durable() && !d.Presettled() }
 
 // giveUp drops the messages of a client that has gone. They are lost, since nobody hears their outcomes.
 func (t *target) giveUp(why string) {

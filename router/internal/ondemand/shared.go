@@ -5,11 +5,11 @@ import (
 	"cmp"
 	"slices"
 
+	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/outage"
 	"sluice/router/qd"
 )
 
@@ -56,7 +56,7 @@ func (f *forwarder) sharedTarget(d *links.Delivery) *target {
 	c, k := f.of, key{to: cmp.Or(f.waypoint, string(d.To())), shared: true}
 	t := c.targets[k]
 	if t == nil {
-		if !c.Routes.IsQueue(k.to, nil) {
+		if !c.Routes.IsQueue(k.to) {
 			return nil
 		}
 		t = c.newTarget(k)
@@ -87,7 +87,7 @@ func (t *target) refresh() bool {
 		t.acquire()
 		old.Close()
 	}
-	return t.of.Routes.IsQueue(t.key.to, nil)
+	return t.of.Routes.IsQueue(t.key.to)
 }
 
 // await parks a message until the address has a destination.
@@ -100,11 +100,10 @@ func (t *target) await(from *forwarder, d *links.Delivery) {
 	}
 }
 
-// retryShared has HandlePost called once after the retry interval.
+// retryShared has attempt called once after the retry interval.
 func (t *target) retryShared() {
-	if !t.asking {
-		t.asking = true
-		t.outage.Retry(t.of.conn, qd.NoRoute("no broker is connected for %.256q", t.key.to), t)
+	if !t.outage.Pending() {
+		t.outage.Retry(t.of.conn, qd.NoRoute("no broker is connected for %.256q", t.key.to), t.attempt)
 	}
 }
 
@@ -120,7 +119,7 @@ func (t *target) resume() bool {
 	if !t.of.conn.Opened() {
 		t.discardResent()
 	}
-	t.outage = outage.Wait{}
+	t.outage.End()
 	t.unpark(func(f *forwarder, batch []*links.Delivery) {
 		if f.waypoint == "" {
 			f.Forwarder.Forward(f.link, batch)
@@ -155,8 +154,9 @@ func (g *gateChange) HandlePost(*transport.Post) {
 func (f *forwarder) returned(d *links.Delivery) {
 	c, t := f.of, f.sharedTarget(d)
 	if t == nil {
-		c.Table.Past.DroppedNoDestination.Add(uint64(d.Len()))
-		f.link.Drop(d, d.Undelivered())
+		p := forward.NewParking(f.waypoint, -1, &c.Table.Past) // which counts it by what its sender hears
+		p.Add([]*links.Delivery{d}, c.conn)
+		p.Refuse(messaging.Released, c.conn)
 		return
 	}
 	if t.await(f, d); f.left {

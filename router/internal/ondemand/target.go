@@ -35,7 +35,7 @@ type target struct {
 	from       *transport.Endpoint // its link
 	usedAt     int64               // when it came, by clock.Now
 	since      int64               // when the routes were asked, or the link was attached
-	asking     bool                // the routes have not answered, or a shared target waits for its next attempt
+	asking     bool                // the routes have not answered
 	outage     outage.Wait         // begun while the messages wait for a broker
 
 	parking *forward.Parking // nil while nothing is parked
@@ -43,7 +43,7 @@ type target struct {
 	parts   []*part          // of its postings; some may have ended
 
 	interest *forward.Interest // nil unless the state is shared
-	delayed  delayedReleases
+	delayed  delayedOutcomes
 
 	wanted  *frames.Attach
 	request relay.Request
@@ -206,7 +206,7 @@ func (t *target) answer(_ transport.Link, _ *frames.Attach, why *amqp.Error) {
 		if t.outage.Begun() && !t.of.conn.Opened() {
 			t.discardResent()
 		}
-		t.outage = outage.Wait{}
+		t.outage.End()
 		t.unpark(t.forward)
 	case t.state == attaching:
 		t.refuse(why)
@@ -229,7 +229,7 @@ func (t *target) notRouted() {
 		t.retryLater(t.outage.Refusal())
 		return
 	}
-	t.outage = outage.Wait{}
+	t.outage.End()
 	if !t.step(noRoute) {
 		return
 	}
@@ -304,7 +304,8 @@ func (t *target) idle() bool {
 // unlink gives the link or the shared address up, if there is one.
 func (t *target) unlink() {
 	if t.state == shared {
-		t.passReleases()
+		t.passDelayed()
+		t.outage.End()
 		t.interest.Close()
 		t.interest = nil
 	}
@@ -332,7 +333,7 @@ func (t *target) end() {
 // expire ends what has lasted too long.
 func (t *target) expire(now int64) {
 	if now-t.delayed.since >= int64(withdrawalTime) {
-		t.passReleases()
+		t.passDelayed()
 	}
 	unusedFor := now - t.usedAt
 	switch {

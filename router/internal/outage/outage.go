@@ -5,7 +5,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/transport"
-	"sluice/links"
+	"sluice/router/internal/deadline"
 )
 
 const (
@@ -18,18 +18,25 @@ const (
 type Wait struct {
 	began time.Time
 	last  *amqp.Error
+	timer deadline.Timer
 }
 
-// Retry notes a refusal, and posts to next when another attempt is due.
-func (w *Wait) Retry(conn *transport.Conn, refusal *amqp.Error, next transport.PostHandler) {
+// Retry notes a refusal, and calls next when another attempt is due.
+func (w *Wait) Retry(conn *transport.Conn, refusal *amqp.Error, next func()) {
 	if !w.Begun() {
 		w.began = time.Now()
 	}
 	w.last = refusal
-	time.AfterFunc(retryInterval, func() {
-		conn.Post(transport.Post{To: next})
-		links.Kick(conn)
-	})
+	w.timer.Set(conn, retryInterval, next)
+}
+
+// Pending reports whether that call is yet to come.
+func (w *Wait) Pending() bool { return w.timer.Running() }
+
+// End cancels it, and forgets the refusals.
+func (w *Wait) End() {
+	w.timer.Stop()
+	w.last = nil
 }
 
 // Begun reports whether an attempt has been refused.

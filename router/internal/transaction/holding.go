@@ -8,6 +8,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/internal/deadline"
 )
 
 // A holding is the Work of one transaction on plain links: messages that the client has sent, and outcomes that it has given.
@@ -27,7 +28,7 @@ type holding struct {
 	byTarget map[target]*outbox
 	outcomes []heldOutcome
 
-	timer    *time.Timer
+	timer    deadline.Timer
 	deadline int64               // by clock.Now
 	done     func(reason string) // while the phase is committing
 	problem  string              // the first message that has failed for good
@@ -66,7 +67,7 @@ func (p *Plain) hold(x *Transaction, conn *transport.Conn) *holding {
 	}
 	h := &holding{plain: p, x: x, conn: conn}
 	h.progressed()
-	h.timer = time.AfterFunc(p.limits.Timeout, func() { conn.Owner().(transport.Locker).Do(h.tick) })
+	h.timer.Set(conn, p.limits.Timeout, h.tick)
 	x.holding, x.work = h, append(x.work, h)
 	return h
 }
@@ -168,7 +169,7 @@ func (h *holding) forward(next phase) {
 	h.plain.sending[h] = struct{}{}
 	h.phase = next
 	h.progressed()
-	h.timer.Reset(retryInterval)
+	h.timer.Set(h.conn, retryInterval, h.tick)
 	if h.EndBatch(); h.plain.closed {
 		h.outlastClient()
 	}
@@ -285,15 +286,15 @@ func (h *holding) finish(reason string) {
 }
 
 // tick is called by the timer.
-func (h *holding) tick(*transport.Conn) {
+func (h *holding) tick() {
 	timeout, left := h.plain.limits.Timeout, time.Duration(h.deadline-h.conn.Now)
 	switch {
 	case h.phase == ended:
 	case left > 0 && h.forwarding():
-		h.timer.Reset(min(left, h.retry()))
+		h.timer.Set(h.conn, min(left, h.retry()), h.tick)
 		h.wake()
 	case left > 0:
-		h.timer.Reset(left)
+		h.timer.Set(h.conn, left, h.tick)
 	case h.phase == collecting:
 		h.fail(fmt.Sprintf("it was not committed within %v of its first message; commit sooner, or raise transactionTimeoutSeconds of the listener", timeout))
 	case h.phase == prepared:

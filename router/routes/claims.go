@@ -1,0 +1,185 @@
+package routes
+
+import (
+	"sync"
+	"time"
+)
+
+// A claim is a router's word that an address has an out auto-link (autolinked.go). It outlasts the connection to that router,
+// since publishers have to wait while it is down.
+//
+//	state      event                                              next state
+//	confirmed  the router takes it back                           forgotten
+//	confirmed  its connection or its announcement ends            in doubt
+//	in doubt   the router repeats it                              confirmed
+//	in doubt   the router has been reachable for repeatTimeout    forgotten
+//	in doubt   the router has been unreachable for absentTimeout  forgotten
+const (
+	// repeatTimeout includes the time in which the edge routers of a restarted router reconnect.
+	repeatTimeout = 30 * time.Second
+	absentTimeout = 24 * time.Hour
+)
+
+const (
+	// claimBytes is about what a claim takes besides its text.
+	claimBytes = 128
+	// maxClaimText keeps the key of an edge router's claim within what other edge routers take.
+	maxClaimText = 8 << 10
+	// maxEdgeClaimBytes bounds the claims of one edge router.
+	maxEdgeClaimBytes = 4 << 20
+	// maxClaimBytes is the total beyond which edge routers add no addresses, and claims in doubt are forgotten.
+	maxClaimBytes = 32 << 20
+)
+
+type claimantKind uint8
+
+const (
+	thisRouter     claimantKind = iota
+	edgeRouter                  // of this one
+	interiorRouter              // another one
+	olderRouter                 // the same, for which this router assumes the claim
+	uplinkRouter                // whichever this edge router is connected to
+)
+
+// A claimant is a router that makes claims.
+type claimant struct {
+	kind claimantKind
+	id   string
+}
+
+// A claimList is the claims of one claimant.
+type claimList struct {
+	texts     map[string]struct{}
+	doubted   map[string]time.Time // since when; zero before the next sweep
+	bytes     int
+	reachable bool // at the last sweep
+}
+
+// A claimCount is how many claimants an address has. Near ones are this router and its edge routers.
+type claimCount struct{ all, near int }
+
+// autoLinks are the claims. But for known they are guarded by Table.mu.
+type autoLinks struct {
+	known  sync.Map // the keys of counts
+	counts map[string]claimCount
+	lists  map[claimant]*claimList
+	bytes  int
+
+	connections map[claimant]int
+	telling     map[string]struct{}  // see SetTellsAutoLinks
+	silentSince map[string]time.Time // the other reachable interior routers
+	watchers    map[*autoLinkWatcher]struct{}
+}
+
+func put[K comparable, V any](m *map[K]V, key K, value V) {
+	if *m == nil {
+		*m = make(map[K]V)
+	}
+	(*m)[key] = value
+}
+
+func (l *autoLinks) has(text string) bool {
+	_, has := l.known.Load(text)
+	return has
+}
+
+// fits reports whether an edge router may make or repeat a claim.
+func (l *autoLinks) fits(by claimant, text string) bool {
+	list := l.lists[by]
+	if list == nil || len(text) > maxClaimText {
+		return l.bytes < maxClaimBytes && len(text) <= maxClaimText
+	}
+	_, repeats := list.texts[text]
+	return repeats || l.bytes < maxClaimBytes && list.bytes < maxEdgeClaimBytes
+}
+
+// setClaim confirms a claim, or forgets it.
+func (t *Table) setClaim(by claimant, text string, has bool) {
+	l := &t.autoLinks
+	list := l.lists[by]
+	if list == nil {
+		list = new(claimList)
+	}
+	delete(list.doubted, text)
+	if _, had := list.texts[text]; had == has {
+		return
+	}
+	n := -1
+	if delete(list.texts, text); has {
+		n = 1
+		put(&list.texts, text, struct{}{})
+	}
+	if put(&l.lists, by, list); len(list.texts) == 0 {
+		delete(l.lists, by)
+	}
+	list.bytes += n * (claimBytes + len(text))
+	l.bytes += n * (claimBytes + len(text))
+	was := l.counts[text]
+	t.publishAutoLink(text, was, l.count(text, n, by.kind <= edgeRouter))
+}
+
+func (l *autoLinks) count(text string, n int, near bool) claimCount {
+	c := l.counts[text]
+	if c.all += n; near {
+		c.near += n
+	}
+	if c.all > 0 {
+		put(&l.counts, text, c)
+		l.known.Store(text, nil)
+	} else {
+		delete(l.counts, text)
+		l.known.Delete(text)
+	}
+	return c
+}
+
+// doubt puts a claim in doubt, if there is one.
+func (l *autoLinks) doubt(by claimant, text string) {
+	if list := l.lists[by]; list != nil {
+		if _, has := list.texts[text]; has {
+			put(&list.doubted, text, time.Time{})
+		}
+	}
+}
+
+// connect counts an edge connection that begins (n = 1) or ends (-1). The other end repeats its claims on each, so the end of
+// one that has been replaced changes nothing.
+func (l *autoLinks) connect(by claimant, n int) {
+	left := l.connections[by] + n
+	if put(&l.connections, by, left); left <= 0 {
+		delete(l.connections, by)
+	}
+	if list := l.lists[by]; list != nil && (n > 0 || left <= 0) {
+		for text := range list.texts {
+			l.doubt(by, text)
+		}
+	}
+}
+
+// SweepAutoLinks forgets the auto-links that other routers no longer have. It is called about once a second.
+func (t *Table) SweepAutoLinks(now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.findOlderRouters(now)
+	for by, list := range t.autoLinks.lists {
+		was, timeout := list.reachable, absentTimeout
+		if list.reachable = t.reaches(by); list.reachable {
+			timeout = repeatTimeout
+		}
+		for text, since := range list.doubted {
+			switch {
+			case since.IsZero(), was != list.reachable:
+				list.doubted[text] = now
+			case now.Sub(since) >= timeout, t.autoLinks.bytes > maxClaimBytes:
+				t.setClaim(by, text, false)
+			}
+		}
+	}
+}
+
+func (t *Table) reaches(by claimant) bool {
+	if by.kind == interiorRouter || by.kind == olderRouter {
+		return len(t.ways[by.id]) > 0
+	}
+	return t.autoLinks.connections[by] > 0
+}

@@ -27,7 +27,9 @@ func (r *run) startBroker(at site) *broker {
 	b := &broker{conn: r.dial(brokerID, at, config.RoleRouteContainer), credit: brokerCredit}
 	b.accept = func(l *link) {
 		if l.sending {
-			b.addConsumer(l)
+			if b.addConsumer(l); at.artemis {
+				b.drainLikeArtemis(l)
+			}
 		} else {
 			b.addProducer(l)
 		}
@@ -80,5 +82,30 @@ func (b *broker) addConsumer(l *link) {
 			}
 			clear(l.unsettled)
 		}
+	}
+}
+
+// drainLikeArtemis has a consumer take its time over a drain. Artemis could strand a message that is handed back meanwhile.
+func (b *broker) drainLikeArtemis(l *link) {
+	const drainTime = 50 * time.Millisecond
+	var due time.Time
+	l.answersDrain = func() bool {
+		if due.IsZero() {
+			due = time.Now().Add(drainTime)
+			b.run.after(drainTime, b.wake.Broadcast)
+		}
+		if time.Now().Before(due) {
+			return false
+		}
+		due = time.Time{}
+		return true
+	}
+	requeue := l.onOutcome
+	l.onOutcome = func(m *message, outcome messaging.DeliveryState) {
+		handedBack := outcome.Kind == messaging.StateReleased || outcome.Kind == messaging.StateModified
+		if handedBack && l.drain && l.credit() > 0 && !l.ended {
+			b.run.violation("handed back to Artemis during a drain", "%v", m)
+		}
+		requeue(m, outcome)
 	}
 }

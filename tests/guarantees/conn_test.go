@@ -71,6 +71,9 @@ func (r *run) dial(name string, at site, role config.Role, desired ...amqp.Symbo
 	if at.qpidJMS {
 		open.Properties, _ = encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("product"), Value: "QpidJMS"}})
 	}
+	if at.artemis {
+		open.Properties, _ = encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("product"), Value: "apache-activemq-artemis"}})
+	}
 	c.send(0, open)
 	r.conns = append(r.conns, c)
 	go c.read()

@@ -29,14 +29,15 @@ type link struct {
 	onChange        func() // optional: the link attached or ended, or its credit changed
 
 	// For sending.
-	presettled bool
-	offset     int             // bytes sent of the current delivery
-	next       func() *message // returns nil if there is nothing to send
-	onSent     func(*message)  // optional
-	onOutcome  func(*message, messaging.DeliveryState)
-	current    *message
-	stallAt    int // if not 0, the offset at which transmission stops
-	unsettled  map[amqp.DeliveryNumber]*message
+	presettled   bool
+	offset       int             // bytes sent of the current delivery
+	next         func() *message // returns nil if there is nothing to send
+	onSent       func(*message)  // optional
+	onOutcome    func(*message, messaging.DeliveryState)
+	answersDrain func() bool // optional: reports whether it is time for that
+	current      *message
+	stallAt      int // if not 0, the offset at which transmission stops
+	unsettled    map[amqp.DeliveryNumber]*message
 
 	// For receiving.
 	onDelivery func(delivery)
@@ -143,7 +144,7 @@ func (l *link) startDelivery(t *frames.Transfer) bool {
 		return false
 	}
 	if l.current = l.next(); l.current == nil {
-		if l.drain {
+		if l.drain && (l.answersDrain == nil || l.answersDrain()) {
 			l.count = l.limit
 			l.sendFlow()
 		}

@@ -351,7 +351,8 @@ func (m *mixed) checkClients() {
 	}
 	for _, c := range m.conns {
 		for _, l := range c.links {
-			if l.expelled && c.accept == nil && !m.disrupted(m.lastRead(l), l.endedAt) && !m.orphaned(l) {
+			excused := l.expelled && (m.disrupted(m.lastRead(l), l.endedAt) || m.orphaned(l) || m.recovery.depot.excuses(l))
+			if l.expelled && c.accept == nil && !excused {
 				m.violation("link ended without a fault", "%s", l.name)
 			}
 		}

@@ -38,18 +38,9 @@ type transfer struct {
 
 // newTransactor connects a client with a coordinator link, and one other.
 func (m *mixed) newTransactor(name string, at *bubble.Router, a *frames.Attach) (x *transactor, coordinator, other *link) {
-	x = &transactor{name: name, began: time.Now(), expect: map[*link]map[*message]func(messaging.DeliveryState){}}
+	x = &transactor{name: name, began: time.Now()}
 	x.session = m.dial(name, site{router: at}, config.RoleNormal).begin(0, false, sessionWindow)
-	attach := func(a *frames.Attach) *link {
-		l := x.session.attach(a)
-		x.expect[l] = map[*message]func(messaging.DeliveryState){}
-		l.presettled, l.next = false, func() *message { return nil }
-		l.onOutcome = func(key *message, s messaging.DeliveryState) { x.expect[l][key](s) }
-		return l
-	}
-	c := amqptest.Sending("coordinator", 0, "")
-	c.Target = messaging.TargetField{Coordinator: new(messaging.Coordinator)}
-	return x, attach(c), attach(a)
+	return x, x.attach(coordinatorAttach()), x.attach(a)
 }
 
 // declare has then called with the id of a new transaction.

@@ -74,7 +74,7 @@ func (m *mixed) join(c *cable) {
 func (m *mixed) connectBroker(first *bubble.Router) {
 	if m.hasBroker() {
 		// A link route fits a broker's credit to the size of the messages.
-		m.startBroker(site{router: first}).yieldsCredit = slices.Contains(m.kinds, linkRouteKind)
+		m.startBroker(site{router: first, artemis: m.artemis}).yieldsCredit = slices.Contains(m.kinds, linkRouteKind)
 	}
 	if slices.Contains(m.kinds, linkRouteKind) {
 		m.connectBank(first)

@@ -136,6 +136,8 @@ type plan struct {
 	patience  bool // slow subscribers are skipped, at least for part of the run
 	retunes   bool // reloads change the limits and timeouts of the addresses in use
 
+	artemis bool // the broker of the waypoint is that product, and drains like it
+
 	longSelectors bool // summaries come in parts, and the names of shared subscriptions have placeholders
 
 	presettled, anonymous, sharedSessions, priorities, ttl, selectors bool
@@ -194,7 +196,7 @@ func (p plan) String() string {
 		{"priorities", p.priorities}, {"ttl", p.ttl}, {"selectors", p.selectors}, {"long-selectors", p.longSelectors},
 		{"slow", p.slow}, {"grant-once", p.grantOnce}, {"refusals", p.refusals}, {"departures", p.departures}, {"kills", p.kills},
 		{"cuts", p.cuts}, {"stalls", p.stalls}, {"crashes", p.crashes}, {"shutdowns", p.shutdowns}, {"reloads", p.reloads},
-		{"visitors", p.visitors}, {"patience", p.patience}, {"retunes", p.retunes},
+		{"artemis", p.artemis}, {"visitors", p.visitors}, {"patience", p.patience}, {"retunes", p.retunes},
 	} {
 		if feature.on {
 			words = append(words, feature.name)
@@ -234,11 +236,15 @@ func (p *plan) options(id string) bubble.Options {
 	if id == "A" && slices.Contains(p.kinds, linkRouteKind) {
 		o.LinkRoutes = []config.LinkRoute{{Prefix: "routed", Direction: "in", ContainerID: brokerID}, {Prefix: "routed", Direction: "out", ContainerID: brokerID}}
 		o.LinkRoutes = append(o.LinkRoutes, bankRoutes...)
-		o.AutoLinks = append(o.AutoLinks, config.AutoLink{Address: bankWaypoint, ContainerID: bankID})
+		o.AutoLinks = append(o.AutoLinks, config.AutoLink{Address: bankWaypoint, ContainerID: bankID},
+			config.AutoLink{Address: bankWaypoint, ContainerID: bankID, In: true, Phase: 1})
 	}
 	if slices.Contains(p.kinds, linkRouteKind) {
 		o.LinkRoutes = append(o.LinkRoutes, ledgerRoute(id))
 		o.Addresses = append(o.Addresses, config.Address{Prefix: bankWaypoint, EgressPhase: 1})
+	}
+	if p.hasBroker() {
+		addDepot(&o, id)
 	}
 	return o
 }

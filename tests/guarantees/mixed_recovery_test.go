@@ -17,7 +17,7 @@ import (
 
 // In runs with a link route, JMS clients send persistent messages to the second broker, as Qpid JMS does with a failover URL: one
 // at a time, and again after a lost connection. Whatever fails, none sees a detach or another outcome than accepted, and the broker gets
-// every message. A JMS client without a routed link stays connected.
+// every message. A JMS client without a routed link stays connected. Others send through auto-links (mixed_outages_test.go).
 
 // ledger is the prefix of their route, which every router has, as the manual asks.
 const ledger = "ledger"
@@ -35,14 +35,17 @@ type recovery struct {
 	rng        *rand.Rand
 	senders    []*jmsSender
 	bystanders []*link
+	stored     map[string]int
+	depot      depot
 }
 
 type jmsSender struct {
-	name, target string
-	messages     int
-	accepted     int
-	attempts     map[int]int // by message
-	waiting      bool        // for the outcome of a message
+	name, to, target string
+	size             int
+	messages         int
+	accepted         int         // or failed, as it should be
+	attempts         map[int]int // by message
+	waiting          bool        // for the outcome of a message
 
 	peer *transactor // its present connection
 	link *link
@@ -61,11 +64,13 @@ func (m *mixed) sendWithFailover() {
 	r := &m.recovery
 	if r.rng == nil {
 		r.rng = rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(m.String()))), 5))
+		r.stored = map[string]int{}
 	}
-	if m.bank.conn == nil || len(m.live) == 0 || r.rng.IntN(12) != 0 {
+	if !m.hasBroker() || len(m.live) == 0 || r.rng.IntN(12) != 0 {
 		return
 	}
-	s := &jmsSender{name: fmt.Sprint("jmsSender", len(r.senders)), target: pick(r.rng, []string{ledger, ""}), messages: 10, attempts: map[int]int{}}
+	s := &jmsSender{name: fmt.Sprint("jmsSender", len(r.senders)), to: pick(r.rng, m.jmsAddresses()), messages: 10, attempts: map[int]int{}}
+	s.target, s.size = pick(r.rng, []string{s.to, ""}), pick(r.rng, []int{0, 0, 0, 100_000})
 	r.senders = append(r.senders, s)
 	r.bystanders = append(r.bystanders, m.connectJMS("beside-"+s.name, pick(r.rng, m.live), ""))
 	s.poll(m)
@@ -73,6 +78,7 @@ func (m *mixed) sendWithFailover() {
 
 // poll reconnects, or sends the next message.
 func (s *jmsSender) poll(m *mixed) {
+	m.tendDepot()
 	connected := s.link != nil && !s.link.conn.closing
 	switch {
 	case s.accepted == s.messages || m.Failed():
@@ -86,57 +92,82 @@ func (s *jmsSender) poll(m *mixed) {
 	case s.link.ended && slices.Contains(m.live, s.link.conn.router):
 		m.violation("JMS link detached", "%s by target %q", s.name, s.target)
 		s.link.conn.close()
-	case !s.waiting:
+	default:
 		s.send(m)
 	}
 	m.after(300*time.Millisecond, func() { s.poll(m) })
 }
 
 func (s *jmsSender) connect(m *mixed, at *bubble.Router) {
-	m.logf("%s connects to %s, with the target %q", s.name, at.ID, s.target)
+	m.logf("%s connects to %s, for %s by target %q, with %d bytes", s.name, at.ID, s.to, s.target, s.size)
 	l, outcomes := m.connectJMS(s.name, at, s.target), map[*message]func(messaging.DeliveryState){}
 	l.onOutcome = func(key *message, outcome messaging.DeliveryState) { outcomes[key](outcome) }
 	s.link, s.waiting = l, false
 	s.peer = &transactor{session: l.session, expect: map[*link]map[*message]func(messaging.DeliveryState){l: outcomes}}
 }
 
+// outcomeOf is what the broker answers to a message.
+func (s *jmsSender) outcomeOf(i int) messaging.StateKind {
+	if s.to != ledger && i == poisonNumber {
+		return messaging.StateModified
+	}
+	return messaging.StateAccepted
+}
+
+// send goes on with the present message, or begins the next.
 func (s *jmsSender) send(m *mixed) {
-	message := raw.To(ledger)
-	message.Header, message.Body = &messaging.Header{Durable: true}, fmt.Sprintf("%s/%d\x00", s.name, s.accepted)
+	if !s.waiting {
+		s.waiting = true
+		s.attempts[s.accepted]++
+		s.peer.queue = []outgoing{s.nextMessage(m)}
+	}
+	for len(s.peer.queue) > 0 && s.peer.sendFrame(&s.peer.queue[0]) {
+	}
+}
+
+func (s *jmsSender) nextMessage(m *mixed) outgoing {
+	message := raw.To(s.to)
+	message.Header, message.Body = &messaging.Header{Durable: true}, fmt.Sprintf("%s/%d\x00%*s", s.name, s.accepted, s.size, "")
 	payload, err := message.Append(nil)
 	if err != nil {
 		m.Fatal(err)
 	}
-	s.peer.queue = []outgoing{{link: s.link, payload: payload, onOutcome: func(outcome messaging.DeliveryState) {
-		if s.waiting = false; outcome.Kind == messaging.StateAccepted {
+	return outgoing{link: s.link, payload: payload, onOutcome: func(outcome messaging.DeliveryState) {
+		if s.waiting = false; outcome.Kind == s.outcomeOf(s.accepted) {
 			s.accepted++
 		} else {
-			m.violation("JMS send throws", "message %d of %s by target %q was %v", s.accepted, s.name, s.target, outcome.Kind)
+			m.violation("JMS send throws", "message %d of %s to %s by target %q was %v", s.accepted, s.name, s.to, s.target, outcome.Kind)
 		}
-	}}}
-	if s.waiting = s.peer.sendFrame(&s.peer.queue[0]); s.waiting {
-		s.attempts[s.accepted]++
-	}
+	}}
 }
 
-// storeJMS stores a message, and reports whether it is one of those clients'.
-func (b *bank) storeJMS(payload []byte) bool {
+// jmsName is that of a message of those clients; nil for others.
+func jmsName(payload []byte) []byte {
 	i := bytes.Index(payload, []byte("jmsSender"))
-	if i >= 0 {
-		name, _, _ := bytes.Cut(payload[i:], []byte{0})
-		b.stored[string(name)]++
+	if i < 0 {
+		return nil
 	}
-	return i >= 0
+	name, _, _ := bytes.Cut(payload[i:], []byte{0})
+	return name
+}
+
+// store counts a message, and reports whether it is one of those clients'.
+func (r *recovery) store(payload []byte) bool {
+	name := jmsName(payload)
+	if name != nil {
+		r.stored[string(name)]++
+	}
+	return name != nil
 }
 
 func (m *mixed) checkRecovery() {
 	for _, s := range m.recovery.senders {
-		if !m.eventually(time.Minute, func() bool { return s.accepted == s.messages && s.link.conn.closing }) {
+		if !m.eventually(10*time.Minute, func() bool { return s.accepted == s.messages && s.link.conn.closing }) {
 			m.violation("JMS client has not recovered", "%s has sent %d of %d", s.name, s.accepted, s.messages)
 			s.messages = s.accepted
 		}
 		for i := range s.accepted {
-			if n := m.bank.stored[fmt.Sprint(s.name, "/", i)]; n == 0 || n > s.attempts[i] {
+			if n := m.recovery.stored[fmt.Sprint(s.name, "/", i)]; n == 0 && s.outcomeOf(i) == messaging.StateAccepted || n > s.attempts[i] {
 				m.violation("JMS message lost or duplicated", "message %d of %s was sent %d times, and stored %d times", i, s.name, s.attempts[i], n)
 			}
 		}

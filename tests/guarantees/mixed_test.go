@@ -39,6 +39,7 @@ func TestMixed(t *testing.T) {
 			p := drawPlan(rng)
 			p.addImplicitTopic(seed)
 			p.greedy, p.greedyAt = seed%8 == 3, seed/8
+			p.artemis = slices.Contains(p.kinds, waypointKind) && seed%2 == 0
 			if *mixedTime > 0 {
 				fmt.Printf("seed %d: %v\n", seed, p) // a panic in a router does not name the test
 			}
@@ -79,8 +80,9 @@ type mixed struct {
 	requests requests
 	bank     bank
 
-	transfers transfers
-	recovery  recovery
+	transfers   transfers
+	recovery    recovery
+	temporaries temporaries
 
 	producers     []*producer
 	consumers     []*consumer
@@ -125,6 +127,7 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 	m.checkTransfers()
 	m.checkTransactions()
 	m.checkRecovery()
+	m.checkTemporaryQueues()
 	m.checkShares()
 	m.checkPolls()
 	m.checkClients()
@@ -179,7 +182,9 @@ func (m *mixed) stir() {
 		m.subscribeThenSend()
 		m.transact()
 		m.transferInTransactions()
+		m.withdraw()
 		m.sendWithFailover()
+		m.replyToTemporaryQueue()
 		m.sleep(pick(m.rng, []time.Duration{0, 0, 1, 30, 200, 600}) * time.Millisecond)
 		m.checkMemory()
 		m.learnKeys()

@@ -36,6 +36,8 @@ type bank struct {
 	open     map[string][]string // the messages of each transaction
 	stored   map[string]int
 	declared int
+	served   int // messages from the waypoint
+	recovery *recovery
 	clients  []*transactor
 }
 
@@ -70,7 +72,12 @@ func (m *mixed) connectBank(at *bubble.Router) {
 		b.rng, b.stored = rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(m.String()))), 2)), map[string]int{}
 	}
 	b.conn, b.open = m.dial(bankID, site{router: at}, config.RoleRouteContainer), map[string][]string{}
+	b.recovery = &m.recovery
 	b.conn.accept = func(l *link) {
+		if l.sending {
+			b.serveVault(m.run, l)
+			return
+		}
 		l.onBytes = func(d delivery, payload []byte) { l.settle(d, b.handle(m.run, d.state, payload)) }
 		l.onChange = func() {
 			if l.credit() <= brokerCredit/2 {
@@ -81,7 +88,7 @@ func (m *mixed) connectBank(at *bubble.Router) {
 }
 
 func (b *bank) handle(r *run, state messaging.DeliveryState, payload []byte) messaging.DeliveryState {
-	if b.storeJMS(payload) {
+	if b.recovery.store(payload) {
 		return messaging.Accepted
 	}
 	if string(payload) == declare {
@@ -120,6 +127,7 @@ type transactor struct {
 	session  *session
 	ending   string // commit, rollback or crash
 	messages int
+	work     []string                                             // what the broker has after a commit
 	queue    []outgoing                                           // not sent yet
 	offset   int                                                  // into the first of them
 	expect   map[*link]map[*message]func(messaging.DeliveryState) // who gets the outcomes
@@ -147,23 +155,12 @@ func (m *mixed) transact() {
 	at, size := pick(b.rng, m.live), pick(b.rng, []int{100, 100, 100_000})
 	m.logf("%s at %s sends %d messages of %d bytes before a %s", x.name, at.ID, x.messages, size, x.ending)
 	x.session = m.dial(x.name, site{router: at}, config.RoleNormal).begin(0, false, sessionWindow)
-	attach := func(a *frames.Attach) *link {
-		l := x.session.attach(a)
-		outcomes := map[*message]func(messaging.DeliveryState){}
-		l.presettled, l.next = false, func() *message { return nil }
-		l.onOutcome = func(key *message, s messaging.DeliveryState) { outcomes[key](s) }
-		x.expect[l] = outcomes
-		return l
-	}
-	x.expect = map[*link]map[*message]func(messaging.DeliveryState){}
-	a := amqptest.Sending("coordinator", 0, "")
-	a.Target = messaging.TargetField{Coordinator: new(messaging.Coordinator)}
 	var out []*link
 	if len(b.clients)%2 == 0 {
-		out = append(out, attach(amqptest.Sending("early", 3, bankWaypoint)))
+		out = append(out, x.attach(amqptest.Sending("early", 3, bankWaypoint)))
 	}
-	coordinator := attach(a)
-	out = append(out, attach(amqptest.Sending("one", 1, bankID+"/one")), attach(amqptest.Sending("two", 2, bankID+"/two")))
+	coordinator := x.attach(coordinatorAttach())
+	out = append(out, x.attach(amqptest.Sending("one", 1, bankID+"/one")), x.attach(amqptest.Sending("two", 2, bankID+"/two")))
 	x.queue = []outgoing{{link: coordinator, payload: []byte(declare), onOutcome: func(s messaging.DeliveryState) {
 		if s.Kind != messaging.StateDeclared {
 			return
@@ -172,16 +169,34 @@ func (m *mixed) transact() {
 		state := messaging.DeliveryState{Kind: messaging.StateTransactional, Raw: described("", encoding.DescTransactionalState, id)}
 		for i := range x.messages {
 			payload := append(raw.DataHeader(size), make([]byte, size)...)
-			copy(payload[len(payload)-size:], fmt.Sprint(x.name, "/", i))
+			x.work = append(x.work, fmt.Sprint(x.name, "/", i))
+			copy(payload[len(payload)-size:], x.work[i])
 			x.queue = append(x.queue, outgoing{link: out[i%len(out)], state: state, payload: payload, onOutcome: func(messaging.DeliveryState) {}})
 		}
-		last := outgoing{link: coordinator, onOutcome: func(s messaging.DeliveryState) { x.answer = s.Kind; x.session.conn.close() }}
-		if x.ending != "crash" {
-			last.payload = described(amqpValue, encoding.DescDischarge, id, x.ending == "rollback")
-		}
-		x.queue = append(x.queue, last)
+		x.discharge(coordinator, id)
 	}}}
 	x.poll(m.run)
+}
+
+// attach attaches a link for outgoing messages, or a receiver.
+func (x *transactor) attach(a *frames.Attach) *link {
+	l, outcomes := x.session.attach(a), map[*message]func(messaging.DeliveryState){}
+	l.presettled, l.next = false, func() *message { return nil }
+	l.onOutcome = func(key *message, s messaging.DeliveryState) { outcomes[key](s) }
+	if x.expect == nil {
+		x.expect = map[*link]map[*message]func(messaging.DeliveryState){}
+	}
+	x.expect[l] = outcomes
+	return l
+}
+
+// discharge ends the transaction and the connection.
+func (x *transactor) discharge(coordinator *link, id string) {
+	last := outgoing{link: coordinator, onOutcome: func(s messaging.DeliveryState) { x.answer = s.Kind; x.session.conn.close() }}
+	if x.ending != "crash" {
+		last.payload = described(amqpValue, encoding.DescDischarge, id, x.ending == "rollback")
+	}
+	x.queue = append(x.queue, last)
 }
 
 // poll sends what credit and window allow, again and again. A client that has lost a link or waited for long gives up.
@@ -235,11 +250,11 @@ func (m *mixed) checkTransactions() {
 	}
 	for _, x := range b.clients {
 		want := 0
-		if inDoubt := x.answer == messaging.StateNone; x.ending == "commit" && (x.answer == messaging.StateAccepted || inDoubt && b.stored[x.name+"/0"] > 0) {
+		if inDoubt := x.answer == messaging.StateNone; x.ending == "commit" && (x.answer == messaging.StateAccepted || inDoubt && len(x.work) > 0 && b.stored[x.work[0]] > 0) {
 			want = 1
 		}
-		for i := range x.messages {
-			if name := fmt.Sprint(x.name, "/", i); b.stored[name] != want {
+		for _, name := range x.work {
+			if b.stored[name] != want {
 				m.violation("transaction not atomic", "%s is stored %d times after a %s that was %v", name, b.stored[name], x.ending, x.answer)
 			}
 		}

@@ -64,6 +64,7 @@ type site struct {
 	socketBytes int    // 0 for the default
 
 	jms, qpidJMS bool // the client opens as one of the JMS mapping, or names that product
+	artemis      bool // the peer is that broker
 }
 
 var defaultLimits = config.Default("test").Listeners[0].Limits

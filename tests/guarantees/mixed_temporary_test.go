@@ -1,0 +1,109 @@
+package guarantees
+
+import (
+	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/amqptest"
+	"sluice/amqp/messaging"
+	"sluice/router/control/config"
+	"sluice/tests/raw"
+)
+
+// Beside all other traffic, services reply to the temporary queues of JMS clients, which settle nothing before the end: they may be
+// blocked in their own sends. Each reply arrives once and in order, and is accepted.
+
+// temporaries are those queues. They have random numbers of their own.
+type temporaries struct {
+	rng *rand.Rand
+	all []*temporaryQueue
+}
+
+type temporaryQueue struct {
+	description string
+	began       time.Time
+	sizes       []int
+	received    []uint64
+	accepted    int
+	service     *transactor
+	in          *link
+	unsettled   []delivery
+}
+
+// replyToTemporaryQueue sometimes starts such a client and a service.
+func (m *mixed) replyToTemporaryQueue() {
+	all := &m.temporaries
+	if all.rng == nil {
+		all.rng = rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(m.String()))), 6))
+	}
+	rng, n := all.rng, len(all.all)
+	if len(m.live) == 0 || rng.IntN(30) != 0 {
+		return
+	}
+	q := &temporaryQueue{began: time.Now()}
+	for range 4 {
+		q.sizes = append(q.sizes, pick(rng, []int{8, 100, 100, 15_000, 40_000, 300 << 10}))
+	}
+	clientAt, serviceAt, anonymous := pick(rng, m.live), pick(rng, m.live), rng.IntN(2) == 0
+	q.description = fmt.Sprintf("replies of %v bytes from %s (anonymous %v) to a temporary queue at %s", q.sizes, serviceAt.ID, anonymous, clientAt.ID)
+	all.all = append(all.all, q)
+	m.logf("%s", q.description)
+
+	a := amqptest.Receiving("replies", 0, "")
+	a.Source.Dynamic, a.Source.HasAddress, a.Source.Capabilities = true, false, []amqp.Symbol{"temporary-queue"}
+	in := m.dial(fmt.Sprint("requester", n), site{router: clientAt, jms: true, qpidJMS: true}, config.RoleNormal).begin(0, false, sessionWindow).attach(a)
+	q.in, in.onBytes = in, func(d delivery, payload []byte) {
+		q.received, q.unsettled = append(q.received, raw.Number(payload)), append(q.unsettled, d)
+	}
+	in.onChange = func() {
+		in.onChange = nil
+		in.grant(1000, false)
+	}
+	m.after(2*m.propagation(), func() {
+		if in.source == nil || !slices.Contains(m.live, serviceAt) {
+			in.conn.close()
+			return
+		}
+		target := in.source.Address
+		if anonymous {
+			target = ""
+		}
+		q.service = &transactor{began: time.Now(), session: m.dial(fmt.Sprint("replier", n), site{router: serviceAt}, config.RoleNormal).begin(0, false, sessionWindow)}
+		q.reply(q.service.attach(amqptest.Sending("replies", 0, target)), in)
+		q.service.poll(m.run)
+	})
+}
+
+// reply sends the next reply when the last has its outcome, as a JMS service does.
+func (q *temporaryQueue) reply(out, in *link) {
+	payload := raw.Numbered(raw.To(in.source.Address), q.sizes[q.accepted], uint64(q.accepted+1))
+	q.service.queue = append(q.service.queue, outgoing{link: out, payload: payload, onOutcome: func(s messaging.DeliveryState) {
+		if s.Kind == messaging.StateAccepted {
+			q.accepted++
+		}
+		if s.Kind == messaging.StateAccepted && q.accepted < len(q.sizes) {
+			q.reply(out, in)
+		} else {
+			out.conn.close()
+		}
+	}})
+}
+
+func (m *mixed) checkTemporaryQueues() {
+	for _, q := range m.temporaries.all {
+		m.eventually(transactionPatience, func() bool { return q.service != nil && q.service.session.conn.closing || q.in.conn.closing })
+		m.eventually(timeout, func() bool { return len(q.received) >= q.accepted })
+		complete := q.accepted == len(q.sizes) && slices.Equal(q.received, []uint64{1, 2, 3, 4})
+		if !complete && !m.disrupted(q.began, q.began.Add(transactionPatience)) {
+			m.violation("reply to a temporary queue", "%d accepted, %v received: %s", q.accepted, q.received, q.description)
+		}
+		for _, d := range q.unsettled {
+			q.in.settle(d, messaging.Accepted)
+		}
+		q.in.close()
+	}
+}

@@ -78,6 +78,9 @@ func TestAddressLimit_Summaries(t *testing.T) {
 		wantProblems(t, "within the budget", b)
 		subscribe("late", 100)
 		wantProblemText(t, b, "1 MiB of announced filters")
+		if subscribe("light", 1); b.Inside().Network.Unsummarized("M0t/light/000") {
+			t.Error("the filter of a light client is not announced")
+		}
 
 		peak.Drop()
 		time.Sleep(time.Second)

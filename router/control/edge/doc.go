@@ -15,6 +15,8 @@
 // new uplink has told whether the address has a destination beyond, for bridgeTime
 // at most.
 //
+// Proxies for which the interior router has no room wait in a queue (waiting.go).
+//
 // What an interior router offers edge routers besides links, answers to lookups,
 // is here too (Services).
 package edge

@@ -92,7 +92,9 @@
 // # Bounds
 //
 // Config limits routers, peers, addresses and the lengths of ids and keys. What is beyond is left out, with a Notice.
-// Addresses are left out only until there is room, and Omitted counts them meanwhile. A message that is malformed is
-// dropped, with a Notice. The memory of floods is bounded for each router. A hostile router within these bounds can lie
+// Addresses are left out only until there is room, and Omitted counts them meanwhile. Those of other routers also need
+// memory (SetBudget), and the router that has the most goes without first (package quota). A message that is
+// malformed is dropped, with a Notice.
+// The memory of floods is bounded for each router. A hostile router within these bounds can lie
 // about itself, as in any link-state protocol; connections between routers are to be authenticated.
 package mesh

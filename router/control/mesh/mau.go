@@ -69,7 +69,7 @@ func (u *MAU) field(key string, d *encoding.Decoder) (known bool, err error) {
 		u.MobileSeq, err = integer(d)
 	case "exist":
 		u.has |= 2
-		u.Exist, err = texts(d, maxKeys)
+		u.Exist, err = textsWith(d, maxKeys, borrowedText) // a small router has no room for 16 MiB twice
 	case "add":
 		u.has |= 4
 		u.Add, err = texts(d, maxKeys)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"strings"
+	"unsafe"
 
 	"sluice/amqp"
 	"sluice/amqp/encoding"
@@ -172,6 +173,12 @@ func eachEntry(d *encoding.Decoder, field func(key string, d *encoding.Decoder) 
 
 // text reads a string or symbol and copies it.
 func text(d *encoding.Decoder) (string, error) {
+	s, err := borrowedText(d)
+	return strings.Clone(s), err
+}
+
+// borrowedText is text without the copy: the result keeps the whole message in memory.
+func borrowedText(d *encoding.Decoder) (string, error) {
 	var s []byte
 	var err error
 	if c := d.Peek(); c == 0xa3 || c == 0xb3 {
@@ -182,11 +189,13 @@ func text(d *encoding.Decoder) (string, error) {
 	if err == nil && len(s) > maxText {
 		err = fmt.Errorf("the value has %d bytes, but the limit is %d", len(s), maxText)
 	}
-	return string(s), err
+	return unsafe.String(unsafe.SliceData(s), len(s)), err
 }
 
 // texts reads a list of strings or symbols.
-func texts(d *encoding.Decoder, most int) ([]string, error) {
+func texts(d *encoding.Decoder, most int) ([]string, error) { return textsWith(d, most, text) }
+
+func textsWith(d *encoding.Decoder, most int, text func(*encoding.Decoder) (string, error)) ([]string, error) {
 	count, body, err := d.List()
 	if err != nil {
 		return nil, err

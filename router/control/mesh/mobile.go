@@ -87,6 +87,12 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 	var long, beyond, beyondAll, noMemory int // keys that are left out
 	for i, key := range keys {
 		hint, known := a.keys[key]
+		if known && hint == m.Hint(i) {
+			continue
+		}
+		if m.Absolute {
+			key = strings.Clone(key) // see borrowedText
+		}
 		if !known {
 			switch {
 			case key == "":

@@ -154,3 +154,17 @@ func TestOverflow_RefetchIsPaced(t *testing.T) {
 		t.Errorf("%d requests in 10 s", n)
 	}
 }
+
+// The router with the most addresses leaves some of the total to the others.
+func TestOverflow_KeepsAReserveForLightRouters(t *testing.T) {
+	s := limitedLine(t, 1, Config{MaxKeys: 2048})
+	for i := range 2100 {
+		s.localAdd("A", fmt.Sprint("M0a", i))
+	}
+	s.run(time.Second)
+	s.localAdd("C", "M0c")
+	s.run(time.Second)
+	if heavy, light := len(s.nodes["B"].remote["A"]), len(s.nodes["B"].remote["C"]); heavy < 2000 || light != 1 {
+		t.Errorf("B knows %d addresses of the heavy router, and %d of the light one", heavy, light)
+	}
+}

@@ -37,3 +37,20 @@ func (n *Network) reportTotals() {
 		n.ledger.SetAnnounced(used[0], used[1], used[2])
 	}
 }
+
+// summariesLimit is maxAnnouncedBytes with a reserve for light clients on top.
+const summariesLimit = maxAnnouncedBytes * 8 / 7
+
+// summaryFits reports whether the summary of an address may take so many bytes beside the others. All addresses
+// of its lightest client are taken to need as much.
+func (n *Network) summaryFits(key string, others, bytes int) bool {
+	free := int64(summariesLimit - others - bytes)
+	if bytes == 0 || others+bytes <= maxAnnouncedBytes {
+		return true
+	}
+	if n.ledger == nil {
+		return false
+	}
+	addresses := max(n.ledger.Report(quota.Item{Key: key}).Connection[quota.Addresses], 1)
+	return quota.Allows(quota.Connection, summariesLimit, free, addresses*int64(bytes), 0)
+}

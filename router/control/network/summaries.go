@@ -102,8 +102,8 @@ func (n *Network) announceSummary(now time.Time, key string, a *forward.Address)
 	filtered := false
 	if delete(s.unannounced, key); a != nil {
 		form := keyForm{summaryPrefix + n.cfg.Engine.ID + "/", "/" + key, cmp.Or(n.cfg.Engine.MaxKey, maxSummaryKey)}
-		room, needs := maxAnnouncedBytes-s.announcedBytes+local.bytes, 0
-		if changes, needs, filtered = local.update(a, form, room); needs > room {
+		others, needs := s.announcedBytes-local.bytes, 0
+		if changes, needs, filtered = local.update(a, form, summariesLimit-others); !n.summaryFits(key, others, needs) {
 			s.unannounced[key], changes = waitingSummary{a, needs}, nil
 		}
 	}
@@ -211,7 +211,7 @@ func (n *Network) changeKeys(now time.Time, l *localSummary, changes keyChanges)
 func (n *Network) announceWaitingSummaries(now time.Time) {
 	s := &n.summaries
 	for key, w := range s.unannounced {
-		if s.announcedBytes+w.bytes > maxAnnouncedBytes {
+		if !n.summaryFits(key, s.announcedBytes, w.bytes) {
 			return
 		}
 		n.announceSummary(now, key, w.address)

@@ -7,7 +7,7 @@ import (
 	"sluice/router/shrink"
 )
 
-// What an address of another interior router takes here, besides its name, as measured in tests/e2e.
+// What an address of another interior router takes here, besides its name.
 const (
 	addressBytes  = 2 << 10 // once: the forward.Address, and its entries in the tables
 	locationBytes = 256     // for each router that has it

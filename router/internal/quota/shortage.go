@@ -58,7 +58,6 @@ type Culprit struct {
 type Shortage struct {
 	Total   Total
 	Limit   int64
-	Used    int64
 	Refused uint64
 	Culprit Culprit // zero if no connection here holds any
 }
@@ -72,7 +71,7 @@ func (l *Ledger) Shortages() (list []Shortage) {
 			l.refused[t] = 0
 		}
 		if l.refused[t] > 0 {
-			list = append(list, Shortage{t, v.limit[t], v.limit[t] - v.free[t], l.refused[t], l.culprit(t)})
+			list = append(list, Shortage{t, v.limit[t], l.refused[t], l.culprit(t)})
 		}
 	}
 	return list

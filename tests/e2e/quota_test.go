@@ -124,7 +124,7 @@ func TestQuota_HeaviestUserIsRefusedFirst(t *testing.T) {
 	}
 }
 
-var smallRouter = bubble.Options{MemoryLimit: 4 << 20}
+var smallRouter = bubble.Options{MemoryLimit: 5_600_000}
 
 // The links of an edge router stay within the memory of its interior router, and those that it refuses come back.
 func TestQuota_EdgeLinksWaitForRoom(t *testing.T) {

@@ -70,10 +70,10 @@ func (l *Ledger) lock() (v levels) {
 	return v
 }
 
-// memory is the level of that total: two thirds of the pool, and less while messages fill the rest. A little is left for light users
+// memory is the level of that total: half of the pool, and less while messages fill the rest. A little is left for light users
 // however many messages there are.
 func (l *Ledger) memory() (limit, free int64) {
-	limit = l.pool.Limit() / 3 * 2
+	limit = l.pool.Limit() / 2
 	return limit, min(limit-l.claimed[Memory], max(l.pool.Free()+limit/16, limit/64))
 }
 

@@ -18,6 +18,7 @@ import (
 type Holder struct {
 	held     atomic.Int64
 	reserved atomic.Int64 // see Reserve
+	steps    atomic.Int64 // see ChargeSteps
 	mark     atomic.Int64 // of held: waiting ends when it has fallen to this; -1 if nobody waits
 
 	pool *Pool

@@ -115,7 +115,7 @@
 //	      │  │  ├─ links.Turnstile.mu
 //	      │  │  │  └─ transport.Conn.inboxMu
 //	      │  │  └─ transport.Conn.inboxMu
-//	      │  ├─ forward.ActiveSet.mu
+//	      │  ├─ forward.ActiveSet.mu, forward.Evaluator.mu
 //	      │  ├─ leftover.Ledger.mu, forward.Topics.mu
 //	      │  │  └─ transport.Conn.inboxMu
 //	      │  ├─ links.Way.mu

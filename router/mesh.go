@@ -1,6 +1,7 @@
 package router
 
 import (
+	"context"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -63,10 +64,10 @@ func (r *Router) joinMesh(p *live.Options) error {
 	return nil
 }
 
-// refuseNeighbour closes the connection of a trunk.
+// refuseNeighbour closes the connection of a trunk. The mesh's goroutine must not wait for its lock.
 func (r *Router) refuseNeighbour(t *trunk.Trunk, err *amqp.Error) {
 	if c := r.state.Find(t.ID); c != nil {
-		c.Driver.Close(err)
+		r.tasks.Go(func(context.Context) { c.Driver.Close(err) })
 	}
 }
 
@@ -74,7 +75,7 @@ func (r *Router) refuseNeighbour(t *trunk.Trunk, err *amqp.Error) {
 func (r *Router) refuseItself(t *trunk.Trunk) {
 	if c := r.state.Find(t.ID); c != nil && c.Connector != nil {
 		c.Connector.Itself()
-		c.Driver.Close(nil)
+		r.refuseNeighbour(t, nil)
 	}
 }
 

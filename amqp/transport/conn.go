@@ -195,7 +195,10 @@ type Conn struct {
 	ChannelMaxExceeded bool
 
 	// Now is the time of the batch that is being handled, by clock.Now.
-	Now     int64
+	Now int64
+	// Steps counts the work that the batch has caused, for those who bound it. EndBatch resets it.
+	Steps int
+
 	lingers []*linger
 
 	detaching []pendingDetach
@@ -377,7 +380,7 @@ func (c *Conn) EndBatch() {
 		c.batch[i].EndBatch()
 		c.batch[i] = nil
 	}
-	c.batch = c.batch[:0]
+	c.batch, c.Steps = c.batch[:0], 0
 }
 
 // Owner is the driver that this connection was made with.

@@ -12,6 +12,9 @@ import (
 // only these, so an idle address costs no CPU. An address enters when something happens to it, and
 // leaves when a sweep finds it idle.
 type ActiveSet struct {
+	// Evaluator, if not nil, evaluates the costly filters of the addresses. It is set before the first link.
+	Evaluator *Evaluator
+
 	// Memory is that of the router. It is here because an Address has no room for it.
 	Memory *buffers.Pool
 
@@ -95,7 +98,7 @@ func (a *Address) idle(now int64) bool {
 		return false
 	}
 	return !a.holdsBack() && !a.discovering() && !a.Visited() && !a.senders.streamed && !a.skipsAny() && a.vacancy() == nil &&
-		!slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return !d.Idle() })
+		a.backlog() == nil && !slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return !d.Idle() })
 }
 
 // Retire ends the sweeps of an address that has left its table.

@@ -94,12 +94,18 @@ func (a *Address) Forward(r *links.Receiver, batch []*links.Delivery) {
 // enqueue is the only way into an address. It takes deliveries or shares. It returns the address that has
 // them if that is over its high mark: a, or its twin.
 func (a *Address) enqueue(batch []*links.Delivery, by *transport.Conn) (full *Address) {
-	batch, restricted := a.subscriber().screen(batch, by)
 	a.mu.Lock()
-	var filters *evaluation
-	if a.selection != nil {
-		filters = a.evaluate(batch, by)
-		defer filters.release()
+	if a.selection != nil || a.subscriber().screens() || a.backlog().len() > 0 {
+		return a.enqueueFiltered(batch, by)
+	}
+	return a.admit(batch, nil, by)
+}
+
+// admit is the rest of enqueue, once the filters have been evaluated, if there are any. It unlocks the address.
+func (a *Address) admit(batch []*links.Delivery, filters *evaluation, by *transport.Conn) (full *Address) {
+	freed := false // reserved credit, which others take if the message does not
+	if filters != nil {
+		batch, freed = filters.apply(a, batch, by)
 	}
 	if len(a.dests.list) == 0 {
 		a.mu.Unlock()
@@ -107,16 +113,12 @@ func (a *Address) enqueue(batch []*links.Delivery, by *transport.Conn) (full *Ad
 	}
 	a.activate()
 	a.dests.run = run{rest: links.Messages(batch)}
-	freed := restricted // reserved credit, which others take if the message does not
 	for _, d := range batch {
-		if d.Metered && a.metering != nil {
-			if from := a.laneOf(d).source; from != nil && from.arrived(d.Len(), by) {
-				freed = true
-			}
+		if d.Metered && a.arrivedMetered(d, by) {
+			freed = true
 		}
 		if filters != nil {
 			a.forwardFiltered(d, filters, by)
-			freed = freed || a.multicast == nil // no flow of a receiver follows an unmatched reply
 		} else {
 			a.forward(d, by)
 		}
@@ -129,6 +131,24 @@ func (a *Address) enqueue(batch []*links.Delivery, by *transport.Conn) (full *Ad
 	}
 	a.unlock(by)
 	return full
+}
+
+// arrivedMetered accounts for d, which has come on the credit of a link with a meter. It reports whether that
+// has freed credit of a receiver.
+func (a *Address) arrivedMetered(d *links.Delivery, by *transport.Conn) (freed bool) {
+	if a.metering == nil {
+		return false
+	}
+	from := a.laneOf(d).source
+	return from != nil && from.arrived(d.Len(), by)
+}
+
+// arrivedByName accounts for d, which a partner has sent to this router.
+func (a *Address) arrivedByName(l *lane, d *links.Delivery, by *transport.Conn) {
+	a.shares().lend(by).Arrived(now(by), l.router, d.Len(), d.OnCredit(), creditSize(d))
+	if a.share.supply.Starved(now(by)) {
+		d.From().NoteStarved(by)
+	}
 }
 
 // forward brings a message to its destinations, or lets it wait. Messages that have come together
@@ -145,10 +165,7 @@ func (a *Address) forward(d *links.Delivery, by *transport.Conn) {
 	}
 	l := a.laneOf(d)
 	if l.router != nil {
-		a.shares().lend(by).Arrived(now(by), l.router, d.Len(), d.OnCredit(), creditSize(d))
-		if a.share.supply.Starved(now(by)) {
-			d.From().NoteStarved(by)
-		}
+		a.arrivedByName(l, d, by)
 	}
 	if s := a.subscriber(); s.behind() {
 		s.skip(l, d, by)

@@ -39,17 +39,27 @@ func (s *Destination) UpdateSummary(update []byte, by *transport.Conn) {
 
 // replicate compiles outside the lock of the address. Only the link's connection changes s.wants.
 func (s *Destination) replicate(apply func(*summary.Replica, []byte, int), encoded []byte, by *transport.Conn) {
-	c, room := s.summaryCondition(), maxEdgeCompiled
-	if s.address.memory().Short() {
-		room = 0
-	}
-	before := s.replicaBytes()
-	apply(&c.summary.replica, encoded, room)
+	c, before := s.summaryCondition(), s.replicaBytes()
+	apply(&c.summary.replica, encoded, s.maxCompiled(before))
 	parts, complete := c.summary.replica.Parts()
 	s.address.mu.Lock()
 	defer s.address.mu.Unlock()
 	s.setAlternatives(c, parts, complete, by)
 	s.charge(s.replicaBytes() - before)
+}
+
+// maxCompiled is how many bytes the summary of an edge link may take, which has so many now. Summaries only save
+// traffic, so they get no more once their connection has a quarter of its share, which is twice that of a client.
+func (s *Destination) maxCompiled(has int64) int {
+	h := s.Link().Conn().Holder()
+	switch memory := h.Pool(); {
+	case memory.Limit() == 0:
+		return maxEdgeCompiled
+	case memory.Short():
+		return 0
+	default:
+		return int(min(has+max(h.Room()-memory.Share()*3/2, 0), maxEdgeCompiled))
+	}
 }
 
 // replicaBytes is the memory of what an edge link has told, whether it is applied or not. It is charged until Gone.

@@ -32,6 +32,9 @@
 //	split.go        a run as single messages
 //	multicast.go    a share of each message for all destinations
 //	selection.go    their filters; evaluation.go applies them
+//	filter_backlog.go
+//	                messages that wait for costly filters, which evaluator.go runs outside the
+//	                connections; slow_filters.go finds whose they are, and skips them
 //	summary.go      tells other routers the filters (demand.go); alternatives.go takes theirs
 //	sharing.go      credit that other sluice routers have here, and this one has there
 //	side.go         receivers and senders at either end of an edge connection

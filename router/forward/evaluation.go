@@ -10,9 +10,33 @@ import (
 	"sluice/router/internal/filter"
 )
 
-// An evaluation holds the destinations whose filters match each message of a batch. It is made from
-// a snapshot outside the lock of the address, so that costly filters delay only the sender.
+// Filters cost the connection that brings a message only so many steps. The rest is left to the Evaluator.
+const (
+	// batchSteps is for all that one read of a connection has brought: one to three milliseconds.
+	batchSteps = 100_000
+	// freeSteps is what each message gets besides at each address, so that cheap filters never wait for costly
+	// ones elsewhere. It is about the cost of putting a message into a queue.
+	freeSteps = 32
+)
+
+// stepsLeft is what the present batch of by may still spend. By may be nil.
+func stepsLeft(by *transport.Conn) int {
+	if by == nil {
+		return 0
+	}
+	return max(batchSteps-by.Steps, 0)
+}
+
+func spendSteps(by *transport.Conn, steps int) {
+	if by != nil && steps > 0 {
+		by.Steps += steps
+	}
+}
+
+// An evaluation holds what the filters of an address say of each message of a batch. It is made from a
+// snapshot outside the lock of the address.
 type evaluation struct {
+	// Of an address whose destinations have filters.
 	filterIndex
 	always  []*Destination // those without a condition
 	matches []*Destination // of all messages in turn; one with a summary may be there repeatedly
@@ -21,7 +45,17 @@ type evaluation struct {
 	at      int            // index into matches
 	failed  []*Destination // receivers whose filters were too costly
 
-	audiences []*links.Audience // of the messages of a run for a shared subscription
+	// Of a shared subscription.
+	subscriber *subscriber
+	audiences  []*links.Audience // of each message
+	tooCostly  bool
+
+	// Of one in a backlog.
+	postponed bool
+	skipsSlow bool                        // slow filters are left out
+	skipped   int                         // receivers that miss the messages for that reason
+	cursor    filter.Cursor[*Destination] // of the next message, unless it is done
+	begun     int                         // index into matches at which that message begins
 
 	message filter.Message
 	prefix  []byte
@@ -32,14 +66,35 @@ var evaluationPool = sync.Pool{New: func() any { return new(evaluation) }}
 
 func newEvaluation() *evaluation { return evaluationPool.Get().(*evaluation) }
 
+// newEvaluation takes the snapshot, under the lock of the address.
+func (a *Address) newEvaluation() *evaluation {
+	e := newEvaluation()
+	if s := a.subscriber(); s.screens() {
+		e.subscriber = s
+	} else if a.selection != nil {
+		e.filterIndex = a.selection.filterIndex
+	}
+	return e
+}
+
 func (e *evaluation) release() {
 	e.message.Reset(nil, true)
+	e.message.Unlimit()
 	clear(e.always)
 	clear(e.matches)
 	clear(e.scratch)
+	e.cursor.Reset()
 	e.filterIndex, e.matches, e.counts, e.next, e.at, e.failed = filterIndex{}, e.matches[:0], e.counts[:0], 0, 0, nil
+	e.subscriber, e.audiences, e.tooCostly = nil, e.audiences[:0], false
+	e.always, e.postponed, e.skipsSlow, e.skipped = e.always[:0], false, false, 0
 	evaluationPool.Put(e)
 }
+
+// decided is the number of messages that have their result.
+func (e *evaluation) decided() int { return len(e.counts) + len(e.audiences) }
+
+// selects reports whether the result is in counts and matches.
+func (e *evaluation) selects() bool { return e.filtered != nil || e.slow != nil }
 
 // read returns message i of d, which has not been bound. The result is valid until the next call.
 func (e *evaluation) read(d *links.Delivery, i int) *filter.Message {
@@ -50,9 +105,11 @@ func (e *evaluation) read(d *links.Delivery, i int) *filter.Message {
 	case whole:
 		m.Reset(d.Content.Messages(i, 1)[0].Bytes(), true)
 	default:
-		first, more := d.Content.Next(new(buffers.Cursor), filter.MaxPrefix)
-		if m.Reset(first.Bytes(), !more) != filter.Incomplete {
-			break
+		if !e.postponed { // else the sender may abort the message meanwhile, so it is copied
+			first, more := d.Content.Next(new(buffers.Cursor), filter.MaxPrefix)
+			if m.Reset(first.Bytes(), !more) != filter.Incomplete {
+				break
+			}
 		}
 		e.prefix = d.Content.Prefix(e.prefix[:0], filter.MaxPrefix)
 		if m.Reset(e.prefix, d.Complete() && int64(len(e.prefix)) == d.Size()) == filter.Incomplete {
@@ -62,43 +119,100 @@ func (e *evaluation) read(d *links.Delivery, i int) *filter.Message {
 	return m
 }
 
-// evaluate runs the filters of the address on a batch. It releases the lock meanwhile.
-func (a *Address) evaluate(batch []*links.Delivery, by *transport.Conn) *evaluation {
-	e := newEvaluation()
-	e.filterIndex = a.selection.filterIndex
-	a.selection.evaluated += uint64(links.Messages(batch))
+// enqueueFiltered is enqueue with filters. It is called under the lock of the address, and unlocks it.
+func (a *Address) enqueueFiltered(batch []*links.Delivery, by *transport.Conn) (full *Address) {
+	if b := a.backlog(); b.len() > 0 || b.hasSlow() {
+		return b.push(batch, nil, by)
+	}
+	e, evaluator := a.newEvaluation(), a.evaluator()
 	a.mu.Unlock()
-	e.always = e.plain.AppendUnfiltered(e.always[:0])
+	before, free := e.message.Spent(), freeSteps*links.Messages(batch)
+	if evaluator != nil {
+		e.message.Limit(stepsLeft(by) + free)
+	}
+	complete := e.run(batch)
+	spendSteps(by, e.message.Spent()-before-free)
+	a.mu.Lock()
+	if !complete {
+		return a.ensureBacklog(evaluator).push(batch, e, by)
+	}
+	defer e.release()
+	return a.admit(batch, e, by)
+}
+
+// run evaluates a batch, and reports whether the limit of steps has allowed all of it.
+func (e *evaluation) run(batch []*links.Delivery) (complete bool) {
 	for _, d := range batch {
 		for i := d.Len() - d.Left(); i < d.Len(); i++ {
-			e.match(e.read(d, i))
+			if !e.decide(d, i) {
+				return false
+			}
 		}
 	}
-	a.mu.Lock()
+	return true
+}
+
+// decide evaluates message i of d, and reports whether the limit of steps has allowed that.
+func (e *evaluation) decide(d *links.Delivery, i int) bool {
+	if e.subscriber != nil {
+		audience := e.subscriber.audienceOf(e, d, i)
+		if e.message.Exhausted() {
+			return false
+		}
+		e.audiences = append(e.audiences, audience)
+		return true
+	}
+	e.begun = len(e.matches)
+	e.matches, e.scratch = e.filtered.Match(e.read(d, i), e.matches, e.scratch[:0])
+	if e.message.Exhausted() {
+		clear(e.matches[e.begun:])
+		e.matches = e.matches[:e.begun]
+		return false
+	}
+	if len(e.scratch) > 0 {
+		e.matches = append(e.matches, e.scratch...) // the last router decides for a summary
+		e.fail(e.scratch)
+	}
+	e.counts = append(e.counts, len(e.matches)-e.begun)
+	return true
+}
+
+// fail notes the receivers among destinations whose filters were too costly.
+func (e *evaluation) fail(tooCostly []*Destination) {
+	for _, s := range tooCostly {
+		if s.isClient() && !slices.Contains(e.failed, s) {
+			e.failed = append(e.failed, s)
+		}
+	}
+}
+
+// apply acts on the evaluation, under the lock of the address. It returns the batch that is to be forwarded, and
+// whether credit that was reserved for one of its messages may stay unused.
+func (e *evaluation) apply(a *Address, batch []*links.Delivery, by *transport.Conn) (_ []*links.Delivery, freed bool) {
+	if e.subscriber != nil {
+		if e.tooCostly {
+			a.failClients(filter.ErrSteps, by)
+		}
+		return e.subscriber.screen(batch, e.audiences, by)
+	}
+	if a.selection != nil {
+		a.selection.evaluated += uint64(len(e.counts))
+	}
+	if e.always = e.plain.AppendUnfiltered(e.always); e.skipsSlow {
+		e.skipSlow(a)
+	}
 	for _, s := range e.failed {
 		if !s.wants.failed {
 			s.wants.failed = true
 			s.Link().Fail(filter.ErrSteps, by)
 		}
 	}
-	return e
-}
-
-func (e *evaluation) match(m *filter.Message) {
-	before := len(e.matches)
-	e.matches, e.scratch = e.filtered.Match(m, e.matches, e.scratch[:0])
-	for _, s := range e.scratch {
-		e.matches = append(e.matches, s) // the last router decides for a summary
-		if !s.far() && s.side == nil && !slices.Contains(e.failed, s) {
-			e.failed = append(e.failed, s)
-		}
-	}
-	e.counts = append(e.counts, len(e.matches)-before)
+	return batch, a.multicast == nil // no flow of a receiver follows an unmatched reply
 }
 
 // skip passes over the next messages that nobody wants, up to limit, and returns their number.
 func (e *evaluation) skip(limit int) (n int) {
-	for len(e.always) == 0 && n < limit && e.counts[e.next] == 0 {
+	for len(e.always)+e.skipped == 0 && n < limit && e.counts[e.next] == 0 {
 		n++
 		e.next++
 	}
@@ -136,6 +250,18 @@ func (e *evaluation) targets(p *destinations, d *links.Delivery) (targets []*Des
 
 // forwardFiltered is forward for the next delivery of an evaluated batch.
 func (a *Address) forwardFiltered(d *links.Delivery, e *evaluation, by *transport.Conn) {
+	switch {
+	case e.postponed && d.Aborted():
+		if e.selects() {
+			e.at += e.counts[e.next]
+			e.next++
+		}
+		a.discard(newEntry(d), causeAborted, by)
+		return
+	case !e.selects():
+		a.forward(d, by)
+		return
+	}
 	// A message that could reach no receiver whatever its properties is undeliverable, not unmatched.
 	routable := a.multicast == nil || !a.dests.nowhere(&lane{Provenance: d.Provenance})
 	if d.Len() == 1 {
@@ -166,6 +292,13 @@ func (a *Address) forwardOne(d *links.Delivery, e *evaluation, routable bool, by
 		targets, missed = a.withUplink(targets), true // without an uplink it is republished
 	}
 	unwanted := len(targets) == 0 && routable && !missed
+	if e.skipped > 0 && unwanted {
+		a.Stats.count(&a.Stats.DroppedSlow, e.skipped-1)
+		a.dropLocked(newEntry(d), causeSlow, by)
+		return
+	} else if e.skipped > 0 {
+		a.Stats.count(&a.Stats.DroppedSlow, e.skipped)
+	}
 	switch {
 	case m == nil:
 		// An unwanted reply takes the usual path too, which accounts for its mesh credit.

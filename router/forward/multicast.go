@@ -17,6 +17,7 @@ type multicast struct {
 	a       *Address
 	streams streamLoad
 	shared  map[*links.Delivery]sharedWeight
+	backlog *filterBacklog
 
 	gatesRouters bool           // an edge connection waits for a lane to empty (holdsUp)
 	targets      []*Destination // scratch

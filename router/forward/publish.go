@@ -28,6 +28,7 @@ type publication struct {
 	plain    []*subscriber // those that get every message
 	filtered []groupIndex  // the others
 	chosen   []*subscriber // those that want the present message
+	cursor   filter.Cursor[*subscriber]
 
 	// At an edge router, the shared subscriptions that are left to the interior router.
 	upAlways bool
@@ -162,10 +163,8 @@ func (a *Address) withUplink(targets []*Destination) []*Destination {
 // unmeter accounts for messages that have come on the credit of a, and unlocks it.
 func (p *dispatcher) unmeter(a *Address, batch []*links.Delivery) {
 	for _, d := range batch {
-		if d.Metered && a.metering != nil {
-			if from := a.laneOf(d).source; from != nil {
-				from.arrived(d.Len(), p.r.Conn())
-			}
+		if d.Metered {
+			a.arrivedMetered(d, p.r.Conn())
 		}
 		d.Unmeter()
 	}
@@ -211,20 +210,20 @@ func (p *dispatcher) publishOne(a *Address, d *links.Delivery, forged, filtered 
 	}
 }
 
-// choose applies the filters of shared subscriptions. One that is too costly gets the message, and decides at
-// its address. Up says that a delegated one wants the message.
+// choose applies the filters of shared subscriptions. One that is too costly, or for which the connection has
+// no steps left, gets the message, and decides at its address. Up says that a delegated one may want the message.
 func (p *dispatcher) choose(d *links.Delivery) (to []*subscriber, up bool) {
 	e := newEvaluation()
 	defer e.release()
 	message := e.read(d, 0)
 	for _, g := range p.upIf {
-		p.chosen = g.match(message, p.chosen[:0])
+		p.chosen = p.candidates(g, message, p.chosen[:0])
 		up = up || len(p.chosen) > 0
 	}
 	p.chosen = append(p.chosen[:0], p.plain...)
 	for _, g := range p.filtered {
 		g.group.evaluated.Add(1)
-		p.chosen = g.match(message, p.chosen)
+		p.chosen = p.candidates(g, message, p.chosen)
 	}
 	for _, s := range p.chosen[len(p.plain):] {
 		s.chosen.Add(1)
@@ -232,9 +231,19 @@ func (p *dispatcher) choose(d *links.Delivery) (to []*subscriber, up bool) {
 	return p.chosen, up
 }
 
-func (g groupIndex) match(m *filter.Message, found []*subscriber) []*subscriber {
-	found, tooCostly := g.index.Match(m, found, nil)
-	return append(found, tooCostly...)
+// candidates appends the subscriptions of a group that want the message, or have not decided.
+func (p *dispatcher) candidates(g groupIndex, m *filter.Message, found []*subscriber) []*subscriber {
+	by := p.r.Conn()
+	m.Unlimit()
+	found = p.cursor.Add(g.index, m, found)
+	for !p.cursor.Done() {
+		before := m.Spent()
+		m.Limit(stepsLeft(by) + freeSteps)
+		found, _ = p.cursor.Next(m, found)
+		spendSteps(by, m.Spent()-before-freeSteps)
+	}
+	p.cursor.Reset()
+	return found
 }
 
 // fork leaves the caller with a share of d for each subscription. The receivers of the topic itself get a

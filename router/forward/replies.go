@@ -36,6 +36,7 @@ type replies struct {
 	done    uint32  // deliveries that the client was done with at the last look
 	since   int64   // since when it has been done with no others, by clock.Now
 	uploads uploads // of services with other clients
+	backlog *filterBacklog
 }
 
 // forReplies tells whether an address is one that a router has made for one client,
@@ -83,7 +84,7 @@ func (r *replies) count(batch []*links.Delivery, several bool, by *transport.Con
 // left.
 func (r *replies) underWay() (n int, bytes int64) {
 	n, bytes = r.a.dests.underWay()
-	return n + int(r.a.waits.count), bytes + r.a.waits.bytes
+	return n + int(r.a.waits.count) + r.backlog.len(), bytes + r.a.waits.bytes
 }
 
 // unread tells whether the client has taken nothing for too long, of n messages that
@@ -114,11 +115,15 @@ func (r *replies) sweep(at int64) {
 		return
 	}
 	r.onLink.Store(false)
+	onLink := func(d *links.Delivery) bool { // of a service at this router
+		return d.Provenance == links.Provenance{Audience: d.Audience} && !d.OffLink() && d.Complete()
+	}
 	for l := range a.waits.lanes {
-		if l.Provenance == (links.Provenance{Audience: l.Audience}) { // from a service at this router
-			a.dropIf(l, causeUnread, func(d *links.Delivery) bool { return !d.OffLink() && d.Complete() })
+		if l.Provenance == (links.Provenance{Audience: l.Audience}) {
+			a.dropIf(l, causeUnread, onLink)
 		}
 	}
+	r.backlog.dropIf(causeUnread, onLink)
 	a.watermark(nil)
 	a.unlock(nil)
 	for _, s := range a.destinations() {

@@ -18,6 +18,8 @@ type selection struct {
 // A filterIndex has each destination in one of its parts. A copy is a snapshot.
 type filterIndex struct {
 	filtered, plain *filter.Set[*Destination]
+	slow            *filter.Set[*Destination] // in place of filtered for some (slow_filters.go)
+	slowDests       *filter.Set[*Destination] // these, once each and without filters
 }
 
 // A condition says which messages a destination wants.
@@ -26,6 +28,7 @@ type condition struct {
 	summary *alternatives  // of other routers; nil for a receiver
 	noLocal bool
 	failed  bool // the filter was too costly, and the link is closing
+	slow    bool // its filters are in filterIndex.slow
 
 	matched uint64
 	since   uint64 // selection.evaluated when the destination joined
@@ -70,7 +73,7 @@ func (a *Address) filtersChanged(summary bool, by *transport.Conn) {
 	if summary || a.selection == nil && len(a.dests.list) <= plainForAll {
 		a.summaryChanged(by)
 	}
-	if a.selection != nil && a.selection.filtered.Len() == 0 {
+	if a.selection != nil && a.selection.filtered.Len()+a.selection.slow.Len() == 0 {
 		a.selection = nil
 	}
 	if s := a.subscriber(); s != nil {
@@ -85,7 +88,13 @@ func (x *selection) add(s *Destination) (changed bool) {
 	return x.countAll(s, 1)
 }
 
-func (x *selection) remove(s *Destination) (changed bool) { return x.countAll(s, -1) }
+func (x *selection) remove(s *Destination) (changed bool) {
+	changed = x.countAll(s, -1)
+	if c := s.wants; c != nil && c.slow {
+		c.slow, x.slowDests = false, x.slowDests.Without(nil, s)
+	}
+	return changed
+}
 
 // countAll counts a destination that comes (n = 1) or goes (-1).
 func (x *selection) countAll(s *Destination, n int) (changed bool) {
@@ -102,13 +111,21 @@ func (x *selection) countAll(s *Destination, n int) (changed bool) {
 
 // count is the same for one of its filters.
 func (x *selection) count(s *Destination, f *filter.Filter, n int) (changed bool) {
-	x.filtered = changeSet(x.filtered, f, s, n)
+	x.index(s, f, n)
 	bytes := indexBytes
 	if s.wants.summary == nil { // else see replicaBytes
 		bytes += f.Size()
 	}
 	s.charge(int64(n * bytes))
 	return x.demand.count(f, s.announced(), n)
+}
+
+func (x *filterIndex) index(s *Destination, f *filter.Filter, n int) {
+	if s.wants.slow {
+		x.slow = changeSet(x.slow, f, s, n)
+	} else {
+		x.filtered = changeSet(x.filtered, f, s, n)
+	}
 }
 
 func changeSet(set *filter.Set[*Destination], f *filter.Filter, s *Destination, n int) *filter.Set[*Destination] {

@@ -73,52 +73,52 @@ func (s *subscriber) learn(f *filter.Filter, by *transport.Conn) {
 // tellsFilter reports whether the filter is the summary of the address, because its name lacks it. S may be nil.
 func (s *subscriber) tellsFilter() bool { return s != nil && s.told != nil }
 
-// screen applies the filter to a batch that enters the address, under no lock of that. It returns the
-// deliveries with their audiences, and whether any is not for everybody. S may be nil.
-func (s *subscriber) screen(batch []*links.Delivery, by *transport.Conn) (screened []*links.Delivery, restricted bool) {
-	if s == nil || s.spec.Filter == "" {
-		return batch, false
-	}
-	e := newEvaluation()
-	defer e.release()
-	for i, d := range batch {
-		e.audiences = e.audiences[:0]
-		for at := d.Len() - d.Left(); at < d.Len(); at++ {
-			e.audiences = append(e.audiences, s.audienceOf(e, d, at, by))
-		}
-		if slices.ContainsFunc(e.audiences, func(a *links.Audience) bool { return a != nil }) {
-			if !restricted {
-				screened, restricted = slices.Clone(batch[:i]), true
-			}
-			screened = s.restrict(screened, d, e.audiences, by)
-		} else if restricted {
-			screened = append(screened, d)
-		}
-	}
-	if !restricted {
-		return batch, false
-	}
-	return screened, true
-}
+// screens reports whether the address is a shared subscription with a filter. S may be nil.
+func (s *subscriber) screens() bool { return s != nil && s.spec.Filter != "" }
 
-// audienceOf returns nil for a message that any receiver may have.
-func (s *subscriber) audienceOf(e *evaluation, d *links.Delivery, at int, by *transport.Conn) *links.Audience {
+// audienceOf applies the filter to message i of d, under no lock of the address. It returns nil for a message that any
+// receiver may have.
+func (s *subscriber) audienceOf(e *evaluation, d *links.Delivery, i int) *links.Audience {
 	f := s.filter.Load()
 	if f == nil {
 		return undecided
 	}
-	switch result := f.Match(e.read(d, at)); {
-	case result == filter.TooCostly:
-		s.a.EndSubscription(filter.ErrSteps, by)
+	switch f.Match(e.read(d, i)) {
+	case filter.TooCostly:
+		e.tooCostly = true
 		return undecided
-	case result == filter.NoMatch && s.placeholder: // otherwise it has matched at its first router, if at another time
-		return nobody
+	case filter.NoMatch:
+		if s.placeholder || !d.FromInterior() { // otherwise it has matched at its first router, if at another time
+			return nobody
+		}
 	}
 	return nil
 }
 
+// screen returns the deliveries of a batch with their audiences, and whether any is not for everybody.
+func (s *subscriber) screen(batch []*links.Delivery, audiences []*links.Audience, by *transport.Conn) (screened []*links.Delivery, restricted bool) {
+	isRestricted := func(a *links.Audience) bool { return a != nil }
+	if !slices.ContainsFunc(audiences, isRestricted) {
+		return batch, false
+	}
+	for _, d := range batch {
+		own := audiences[:d.Left()]
+		if audiences = audiences[len(own):]; slices.ContainsFunc(own, isRestricted) {
+			screened = s.restrict(screened, d, own, by)
+		} else {
+			screened = append(screened, d)
+		}
+	}
+	return screened, true
+}
+
 // restrict appends the messages of d to list, each with its audience.
 func (s *subscriber) restrict(list []*links.Delivery, d *links.Delivery, audiences []*links.Audience, by *transport.Conn) []*links.Delivery {
+	for _, audience := range audiences {
+		if audience == nobody && !s.placeholder { // it was counted as a match when it was published undecided
+			s.misjudged.Add(1)
+		}
+	}
 	if d.Shares() > 0 { // other subscriptions have the same delivery
 		d = s.own(d.NextBranch(by))
 	}

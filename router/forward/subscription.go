@@ -38,6 +38,9 @@ type subscriber struct {
 	chosen  atomic.Uint64 // of them, those that its filter has seen
 	selects atomic.Bool   // its receivers have selectors
 	lag     lag           // of a shared subscription
+
+	misjudged atomic.Uint64  // of chosen, those that were undecided, and have not matched at the address
+	backlog   *filterBacklog // of a shared subscription; guarded by a.mu
 }
 
 // newSubscriber returns nil unless a is a valid hidden address.
@@ -97,7 +100,8 @@ func (a *Address) Published() (matched, unmatched uint64) {
 	if s.group != nil && s.filter.Load() != nil {
 		evaluated += s.group.evaluated.Load()
 	}
-	return matched, evaluated - min(evaluated, s.chosen.Load())
+	misjudged := min(s.misjudged.Load(), matched)
+	return matched - misjudged, evaluated - min(evaluated, s.chosen.Load()) + misjudged
 }
 
 // destinationsChanged updates the index, under the lock of the address.
@@ -159,8 +163,14 @@ func (a *Address) EndSubscription(err *amqp.Error, by *transport.Conn) {
 	if a.subscriber() == nil {
 		return
 	}
-	for _, d := range a.destinations() {
-		if !d.far() && d.side == nil {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.failClients(err, by)
+}
+
+func (a *Address) failClients(err *amqp.Error, by *transport.Conn) {
+	for _, d := range a.dests.list {
+		if d.isClient() {
 			d.Link().Fail(err, by)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 //   - deliveries whose ttl has run out
 //   - deliveries that a receiver does not settle; stuck is told how many it had
 //   - the wait for receivers that have exceeded the patience
+//   - the wait for filters that have exceeded it
 //   - the wait behind a message that arrives slowly, if there are other receivers
 //   - the wait of a message that workers have refused
 //   - a half-sent message that blocks others
@@ -21,6 +22,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	a.sweepVacancy(now)
 	a.mu.Lock()
 	a.expire(now)
+	a.backlog().sweep(now)
 	a.watermark(nil) // the marks follow the free memory
 	a.senders.recheck()
 	workersChanged := a.sweepOccupied()

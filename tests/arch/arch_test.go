@@ -268,6 +268,8 @@ var goroutines = map[string]string{
 	"amqp/transport/internal_error.go InternalError go":      "closes a connection from a place that may not take its lock; ends at once",
 	"internal/fault/fault.go crash go":                       "ends the process",
 	"buffers/holder.go add go":                               "has a connection go on that has waited for memory; ends at once",
+	"router/forward/evaluator.go schedule go":                "evaluates costly filters, on at most half of the CPUs; ends when no message waits for that",
+	"router/forward/evaluator.go work AfterFunc":             "goes on with that after a pause of about a millisecond",
 	"links/kick.go kick go":                                  "news for a connection from a place that may not take its lock; ends at once",
 	"router/internal/server/connection.go serve AfterFunc":   "closes a connection when the router shuts down",
 	"router/control/auth/edit.go Import Go":                  "makes keys of passwords for a users file; waited for by Import",

@@ -138,7 +138,8 @@ type plan struct {
 
 	artemis bool // the broker of the waypoint is that product, and drains like it
 
-	longSelectors bool // summaries come in parts, and the names of shared subscriptions have placeholders
+	longSelectors   bool // summaries come in parts, and the names of shared subscriptions have placeholders
+	costlySelectors bool // connections leave them to the evaluator
 
 	presettled, anonymous, sharedSessions, priorities, ttl, selectors bool
 	slow, grantOnce, refusals, departures, kills                      bool
@@ -194,6 +195,7 @@ func (p plan) String() string {
 		{"thin", p.bandwidth > 0}, {"tight", p.tight}, {"crowd", p.crowd}, {"files", p.files}, {"flood", p.flood},
 		{"presettled", p.presettled}, {"anonymous", p.anonymous}, {"shared-sessions", p.sharedSessions},
 		{"priorities", p.priorities}, {"ttl", p.ttl}, {"selectors", p.selectors}, {"long-selectors", p.longSelectors},
+		{"costly-selectors", p.costlySelectors},
 		{"slow", p.slow}, {"grant-once", p.grantOnce}, {"refusals", p.refusals}, {"departures", p.departures}, {"kills", p.kills},
 		{"cuts", p.cuts}, {"stalls", p.stalls}, {"crashes", p.crashes}, {"shutdowns", p.shutdowns}, {"reloads", p.reloads},
 		{"artemis", p.artemis}, {"visitors", p.visitors}, {"patience", p.patience}, {"retunes", p.retunes},

@@ -17,6 +17,7 @@ type traits struct {
 	target   string
 	replyTo  *consumer // whose dynamic address the target is
 	colour   string    // an application property
+	costly   bool      // it has the property that costlyClause searches
 	priority uint8
 	ttl      time.Duration
 }
@@ -26,6 +27,9 @@ func (t traits) template(bodyBytes int, anonymous bool) *template {
 	sections := &messaging.Message{
 		Properties:            &messaging.Properties{Subject: "subject", To: t.target, HasTo: anonymous},
 		ApplicationProperties: encoding.Map{{Key: "colour", Value: t.colour}},
+	}
+	if t.costly {
+		sections.ApplicationProperties = append(sections.ApplicationProperties, costlyProperty...)
 	}
 	if t.priority != 0 || t.ttl != 0 {
 		sections.Header = &messaging.Header{Priority: t.priority, HasPriority: t.priority != 0, TTL: uint32(t.ttl.Milliseconds()), HasTTL: t.ttl != 0}
@@ -140,6 +144,7 @@ func (m *mixed) sendBatch(p *producer) {
 		}
 		t, size := *to, pick(m.rng, m.sizes)
 		t.colour = pick(m.rng, []string{"red", "red", "blue"})
+		t.costly = m.costlySelectors && m.rng.IntN(3) > 0
 		if m.priorities {
 			t.priority = pick(m.rng, []uint8{0, 0, 1, 9})
 		}

@@ -38,6 +38,7 @@ func TestMixed(t *testing.T) {
 			rng := rand.New(rand.NewPCG(uint64(seed), 0))
 			p := drawPlan(rng)
 			p.addImplicitTopic(seed)
+			p.costlySelectors = p.selectors && seed%2 == 0
 			p.greedy, p.greedyAt = seed%8 == 3, seed/8
 			p.artemis = slices.Contains(p.kinds, waypointKind) && seed%2 == 0
 			if *mixedTime > 0 {
@@ -149,7 +150,7 @@ func (m *mixed) stir() {
 	add(true, 10, m.producerSends)
 	add(true, 2, m.producerJoins)
 	add(true, 4, m.consumerJoins)
-	add(m.longSelectors, 2, m.selectorsJoin)
+	add(m.longSelectors || m.costlySelectors, 2, m.selectorsJoin)
 	add(m.slow, 5, m.consumerSlowsDown)
 	add(m.departures, 3, m.consumerLeaves)
 	add(m.departures, 1, m.consumerIsReplaced)

@@ -71,6 +71,7 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	f.streams()
 	f.fullReceivers()
 	f.unsettledLimits()
+	f.slowFilters()
 	f.subscriptionLosses()
 	f.certificates(certificates)
 	f.omitted()

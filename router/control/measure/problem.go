@@ -34,6 +34,7 @@ const (
 	SubscriptionLoss  ProblemKind = "subscription-loss"
 	RedeliveryQuota   ProblemKind = "redelivery-quota"
 	UnsettledLimit    ProblemKind = "unsettled-limit"
+	SlowFilters       ProblemKind = "slow-filters"
 	WrongSpelling     ProblemKind = "wrong-spelling"
 	FilterMistake     ProblemKind = "filter-mistake"
 )
@@ -41,7 +42,7 @@ const (
 // ProblemKinds are all kinds, in the order in which problems are listed.
 var ProblemKinds = []ProblemKind{
 	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit, StuckReceiver, WaitingStream, NoReceivers, FullAddress,
-	RedeliveryQuota, UnsettledLimit, SubscriptionLoss, AddressDrift, CertificateEnds, Crashed, RefusedLogin,
+	RedeliveryQuota, UnsettledLimit, SlowFilters, SubscriptionLoss, AddressDrift, CertificateEnds, Crashed, RefusedLogin,
 	WrongDistribution, NoTopicSupport, RefusedTopic, WrongSpelling, FilterMistake,
 }
 

@@ -27,6 +27,7 @@ const (
 // wait for that.
 func (n *Network) act(now time.Time) {
 	known, told := sorted(n.engine.Ready())
+	n.summaries.fit(n.cfg.Table.Memory())
 	for _, o := range known {
 		switch o := o.(type) {
 		case *mesh.Routes:
@@ -63,6 +64,7 @@ func (n *Network) act(now time.Time) {
 		}
 	}
 	n.compileWaitingSummaries()
+	n.summaries.charges.update(n.summaries.pool.Bytes(), n.holderOf)
 	for _, o := range told {
 		if isHello(o) {
 			n.send(o.(mesh.Send))

@@ -268,6 +268,7 @@ func (n *Network) Run(ctx context.Context) {
 	defer n.discard()
 	defer n.remote.Close()
 	defer n.abandonInquiries()
+	defer n.summaries.charges.update(0, n.holderOf)
 	n.engine.Take(time.Now(), mesh.LocalAdd{Key: confirmsPrefix + n.cfg.Engine.ID, Treatment: mesh.TreatmentFlood})
 	n.engine.Step(time.Now(), n.announce())
 	for {

@@ -45,7 +45,8 @@ type summaries struct {
 
 	remote      map[summaryOwner]map[string]*summary.Compiled // by code; nil for a count, or a part that is not compiled
 	pool        summary.Pool
-	maxCompiled int                 // bytes of it
+	maxCompiled int // bytes of it
+	charges     summaryCharges
 	released    []*summary.Compiled // stay in the pool until the parts that replace them are compiled
 
 	// Summaries over budget wait for room.
@@ -261,6 +262,7 @@ func (s *summaries) compile(id summaryID) {
 	if b, err := summaryEncoding.DecodeString(strings.TrimPrefix(id.code, codePart)); err == nil {
 		part, short = s.pool.Compile(b, s.maxCompiled)
 	}
+	s.charges.count(id.router, part.Bytes())
 	if s.remote[id.summaryOwner][id.code] = part; short > 0 {
 		s.uncompiled[id] = short
 	} else {
@@ -294,7 +296,7 @@ func (s *summaries) omitted() (groups []omitted.Group) {
 		for id := range s.uncompiled {
 			owners[id.summaryOwner] = true
 		}
-		limit := fmt.Sprintf("%d MiB of other routers' filters", maxCompiledBytes>>20)
+		limit := fmt.Sprintf("%d MiB of other routers' filters", s.maxCompiled>>20)
 		groups = append(groups, omitted.Group{Kind: omitted.RemoteSummaries, Count: len(owners), Limit: limit})
 	}
 	return groups
@@ -309,6 +311,7 @@ func (n *Network) removeSummary(o mesh.RemoteRemove) {
 		return
 	}
 	s.released = append(s.released, part)
+	s.charges.count(id.router, -part.Bytes())
 	delete(s.uncompiled, id)
 	if delete(keys, id.code); len(keys) == 0 {
 		delete(s.remote, id.summaryOwner)

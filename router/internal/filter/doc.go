@@ -10,5 +10,6 @@
 // allocate once its buffers have grown.
 //
 // Filters and messages both come from clients, so size, depth and the work for
-// one message are bounded.
+// one message are bounded. Work is counted in steps. A caller bounds their sum with
+// Message.Limit, or spreads it over several calls with a Cursor.
 package filter

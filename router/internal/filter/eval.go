@@ -71,13 +71,13 @@ func (m *Message) test(n *node) truth {
 	switch n.op {
 	case opAnd:
 		t := isTrue
-		for i := 0; i < len(n.args) && t != isFalse; i++ {
+		for i := 0; i < len(n.args) && t != isFalse && m.steps <= MaxSteps; i++ {
 			t = min(t, m.test(n.args[i]))
 		}
 		return t
 	case opOr:
 		t := isFalse
-		for i := 0; i < len(n.args) && t != isTrue; i++ {
+		for i := 0; i < len(n.args) && t != isTrue && m.steps <= MaxSteps; i++ {
 			t = max(t, m.test(n.args[i]))
 		}
 		return t
@@ -129,6 +129,9 @@ func (m *Message) eval(v *value, n *node) {
 		var b value
 		m.eval(v, n.args[0])
 		for _, arg := range n.args[1:] {
+			if m.steps > MaxSteps {
+				return
+			}
 			if m.eval(&b, arg); n.sql {
 				*v = sqlArithmetic(arg.operator, v, &b)
 			} else {

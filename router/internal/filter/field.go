@@ -121,9 +121,9 @@ func (m *Message) toJMS(f field, v value) value {
 		}
 		return stringValue(v.bytes)
 	case f == fieldMessageID:
-		return jmsID(&m.ids[0], v)
+		return m.jmsID(&m.ids[0], v)
 	case f == fieldCorrelationID && (v.kind != kindString || hasPrefix(v.bytes, "ID:")):
-		return jmsID(&m.ids[1], v)
+		return m.jmsID(&m.ids[1], v)
 	}
 	return v
 }
@@ -140,8 +140,11 @@ const (
 var idPrefixes = []string{idUUID, idUlong, idBinary, idString, idNoPrefix}
 
 // jmsID converts an id to its JMS string, which it keeps in cache.
-func jmsID(cache *[]byte, v value) value {
+func (m *Message) jmsID(cache *[]byte, v value) value {
 	b := *cache
+	if len(b) == 0 && v.kind == kindBinary && !m.spend(len(v.bytes)/4) { // hex encoding is slower than comparing
+		return value{}
+	}
 	switch {
 	case len(b) > 0:
 	case v.kind == kindString && !hasPrefix(v.bytes, "ID:"):

@@ -26,6 +26,7 @@ const (
 	NoMatch Result = iota
 	Matched
 	TooCostly // abandoned after MaxSteps
+	Postponed // abandoned at the end of the budget (Message.Limit)
 )
 
 // Upper estimates of what a filter, and each of its constants, take in a Set.
@@ -79,11 +80,16 @@ func (f *Filter) Match(m *Message) Result {
 	if f == nil {
 		return Matched
 	}
-	if !m.load(f.reads) {
-		return NoMatch
+	t := isFalse
+	if m.steps = 0; m.load(f.reads) {
+		m.steps = MaxSteps - m.left(MaxSteps) // so that one comparison checks both limits
+		began := m.steps
+		t = m.test(f.root)
+		m.spent += m.steps - began
 	}
-	m.steps = 0
-	switch t := m.test(f.root); {
+	switch {
+	case m.Exhausted():
+		return Postponed
 	case m.steps > MaxSteps:
 		return TooCostly
 	case t == isTrue:

@@ -70,6 +70,9 @@ func (x *index[T]) candidates(m *Message, yield func(*group[T]) bool) bool {
 	if m.read(&v, x.field.field, x.field.value.bytes); v.kind == kindNull {
 		return true
 	}
+	if !m.spend(1 + len(v.bytes)/bytesPerStep) {
+		return false
+	}
 	if x.byRange != nil {
 		if i := v.interval(); !x.byRange.overlapping(&i, yield) {
 			return false

@@ -51,7 +51,7 @@ func (p pattern) match(text []byte, steps *int) bool {
 		return ok && len(text) == 0
 	}
 	text, ok = p[len(p)-1].cutSuffix(text, steps)
-	for i := 1; ok && i < len(p)-1; i++ {
+	for i := 1; ok && i < len(p)-1 && *steps <= MaxSteps; i++ {
 		text, ok = p[i].find(text, steps)
 	}
 	return ok
@@ -102,9 +102,10 @@ func (s segment) find(text []byte, steps *int) (rest []byte, ok bool) {
 		s = s[1:]
 	}
 	for *steps <= MaxSteps {
-		i := bytes.Index(text, s[0].literal)
+		affordable := min(len(text), (MaxSteps-*steps+1)*bytesPerStep+len(s[0].literal))
+		i := bytes.Index(text[:affordable], s[0].literal)
 		if i < 0 {
-			*steps += len(text) / bytesPerStep
+			*steps += affordable / bytesPerStep
 			break
 		}
 		*steps += i / bytesPerStep

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
+	"math/bits"
 	"slices"
 
 	"sluice/amqp/encoding"
@@ -50,7 +51,9 @@ type Message struct {
 	props  []property
 	ids    [2][]byte // JMSMessageID and JMSCorrelationID; empty until needed
 	now    int64     // UTC(); 0 until needed
-	steps  int       // spent by the current filter
+	steps  int       // spent by the current filter, which ends above MaxSteps
+
+	budget
 }
 
 // Reset points m at the first bytes of a message, which it borrows until the next
@@ -125,6 +128,9 @@ func (m *Message) load(need sections) bool {
 		return false
 	}
 	missing := need &^ m.loaded
+	if missing&inApplication != 0 && !m.spend(m.loadSteps()) {
+		return false
+	}
 	if missing&inHeader != 0 && !m.loadList(m.header, m.fields[:fieldMessageID]) {
 		m.malformed |= inHeader
 	}
@@ -165,6 +171,16 @@ func (m *Message) loadList(s span, fields []span) bool {
 		fields[i], ok = m.next(&rest)
 	}
 	return ok
+}
+
+// loadSteps is the cost of indexing the application properties.
+func (m *Message) loadSteps() int {
+	count, rest, _ := m.elements(m.application)
+	n := int(min(count, rest.end-rest.start) / 2)
+	if n > maxUnsorted {
+		n *= bits.Len(uint(n)) / 2
+	}
+	return n
 }
 
 func (m *Message) loadApplication() bool {

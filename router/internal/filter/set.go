@@ -5,6 +5,7 @@ import (
 	"hash/maphash"
 	"math"
 	"slices"
+	"sync/atomic"
 )
 
 // A Set finds the members whose filters match a message. Equal filters are
@@ -28,6 +29,7 @@ type group[T comparable] struct {
 	filter  *Filter
 	members bag[T]
 	serial  uint64
+	steps   *atomic.Int64 // that Cursors have spent on the filter; the same in all versions of the group
 	requirement
 }
 
@@ -74,6 +76,7 @@ func (s *Set[T]) changeGroup(f *Filter, edit func(bag[T]) bag[T]) {
 	s.len += next.members.len - before
 	if old == nil {
 		s.groupsMade++
+		next.steps = new(atomic.Int64)
 		next.serial, next.requirement = s.groupsMade, s.mostSelective(requirements(f.root))
 	}
 	field, serial := next.field, next.serial
@@ -144,7 +147,7 @@ func (s *Set[T]) AppendUnfiltered(members []T) []T {
 }
 
 // Match appends the members whose filters match m, and those whose filters were
-// TooCostly, in no particular order.
+// TooCostly, in no particular order. The result is incomplete if m is Exhausted.
 func (s *Set[T]) Match(m *Message, matched, tooCostly []T) (_, _ []T) {
 	if s == nil {
 		return matched, tooCostly
@@ -156,6 +159,8 @@ func (s *Set[T]) Match(m *Message, matched, tooCostly []T) (_, _ []T) {
 			matched = g.members.appendTo(matched)
 		case TooCostly:
 			tooCostly = g.members.appendTo(tooCostly)
+		case Postponed:
+			return false
 		}
 		return true
 	})

@@ -29,6 +29,16 @@ func (c *Compiled) Filters(yield func(*filter.Filter) bool) {
 	}
 }
 
+// Bytes estimates the memory of the part if no other has its filters. C may be nil.
+func (c *Compiled) Bytes() (bytes int) {
+	if c != nil {
+		for _, e := range c.entries {
+			bytes += e.size()
+		}
+	}
+	return bytes
+}
+
 // Bytes estimates the memory of the filters.
 func (p *Pool) Bytes() int { return p.bytes }
 

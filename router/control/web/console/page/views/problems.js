@@ -30,6 +30,7 @@ const sections = {
   "subscription-loss": "subscriptions",
   "redelivery-quota": "subscriptions",
   "unsettled-limit": "subscriptions",
+  "slow-filters": "subscriptions",
   "wrong-spelling": "subscriptions",
   "filter-mistake": "subscriptions",
   "short-memory": "sluicememoryshort",

@@ -1,0 +1,78 @@
+package live
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"sluice/amqp/clock"
+	"sluice/router/control/measure"
+	"sluice/router/forward"
+	"sluice/router/internal/subscription"
+)
+
+// A filterOwner is a connection whose filters do not keep up, with the first of its addresses.
+type filterOwner struct {
+	forward.FilterBacklog
+	conn      *Connection
+	key       string
+	addresses int
+}
+
+// slowFilters reports one problem for each such connection. It is called with looking held.
+func (f *finding) slowFilters() {
+	owners := make(map[uint64]*filterOwner)
+	f.Shared.Table.Active(func(a *forward.Address) {
+		b, is := a.FilterBacklog(clock.At(f.now))
+		if !is {
+			return
+		}
+		c := f.Of(b.Owner)
+		if c == nil {
+			return
+		}
+		o := cmp.Or(owners[c.ID], &filterOwner{conn: c, key: a.Key})
+		if owners[c.ID] = o; a.Key <= o.key {
+			o.FilterBacklog, o.key = b, a.Key
+		}
+		o.addresses++
+	})
+	ids := slices.Sorted(maps.Keys(owners))
+	for _, id := range ids[:min(len(ids), mostProblems)] {
+		f.slowFiltersOf(owners[id])
+	}
+	if n := len(ids) - mostProblems; n > 0 {
+		f.others(measure.SlowFilters, n, f.began(measure.SlowFilters, "", 0),
+			"other connections at router "+f.Router.ID+" have filters that do not keep up", "sluice stat subscriptions")
+	}
+}
+
+func (f *finding) slowFiltersOf(o *filterOwner) {
+	name, peer, key := addressText(o.key), o.conn.name(), fmt.Sprint("C", o.conn.ID)
+	if spec, hidden := subscription.ParseKey(o.key); hidden {
+		name = spec.Source()
+	}
+	owner, where := told(peer), fmt.Sprintf("%q", told(name))
+	if o.Remote {
+		owner = "receivers behind " + owner
+	}
+	if o.addresses > 1 {
+		where += " and " + number(o.addresses-1, "other subscription")
+	}
+	effect, advice := "messages wait for them", "Use fewer or simpler filters, or set multicastPatienceSeconds to protect the other receivers"
+	switch {
+	case o.Skipped && o.Summary:
+		effect, advice = "messages are sent there unfiltered", "Use fewer or simpler filters"
+	case o.Skipped:
+		effect, advice = "those receivers are skipped and miss messages", "Use fewer or simpler filters"
+	}
+	text := fmt.Sprintf("the filters of %s on %s take too much CPU time at router %s, so %s", owner, where, f.Router.ID, effect)
+	if o.Others > 0 {
+		text += fmt.Sprintf("; they are the costliest among %d connections", o.Others+1)
+	}
+	f.add(measure.Problem{
+		Kind: measure.SlowFilters, Type: "connection", Entity: fmt.Sprint(o.conn.ID), Name: name, Key: key, Peers: []string{peer},
+		Since: f.began(measure.SlowFilters, key, 0), Text: text, Advice: advice + ". See the filters", Command: "sluice stat subscriptions",
+	})
+}

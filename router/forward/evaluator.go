@@ -1,0 +1,119 @@
+package forward
+
+import (
+	"container/heap"
+	"runtime"
+	"time"
+
+	"sluice/amqp/clock"
+	"sluice/buffers"
+	"sluice/router/internal/lock"
+)
+
+// An Evaluator runs the costly filters of a router, under no connection's lock and on at most half of the CPUs.
+// Each turn of a backlog is charged to the connection that owns its filters, and the connection with the fewest
+// steps goes next (start-time fair queuing). It has goroutines only while there is work. The zero value is ready.
+type Evaluator struct {
+	mu      lock.Mutex[Evaluator] // guards the fields below
+	payers  map[*buffers.Holder]*payer
+	ready   payerHeap
+	served  int64 // the steps that the last payer had when its turn began
+	workers int
+	busyTo  int64 // when the turns so far would have ended, at stepTime
+}
+
+// A payer is a connection, and the backlogs that wait for a turn at its expense.
+type payer struct {
+	holder   *buffers.Holder
+	steps    int64 // of the holder, when it was last looked at
+	backlogs []*filterBacklog
+}
+
+const (
+	// stepTime is the least time that a step counts for. Most take longer. It makes the rate of the cheapest ones
+	// the same on every machine.
+	stepTime = 4 * time.Nanosecond
+	minPause = time.Millisecond
+)
+
+// schedule gives b one turn. It is called under the lock of the address.
+func (x *Evaluator) schedule(b *filterBacklog, h *buffers.Holder) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	p := x.payers[h]
+	if p == nil {
+		h.ChargeSteps(max(x.served-turnSteps-h.Steps(), 0)) // idle time is worth one turn, and no more
+		if x.payers == nil {
+			x.payers = make(map[*buffers.Holder]*payer)
+		}
+		p = &payer{holder: h, steps: h.Steps()}
+		x.payers[h] = p
+		heap.Push(&x.ready, p)
+	}
+	p.backlogs = append(p.backlogs, b)
+	if x.workers == 0 || x.workers < runtime.GOMAXPROCS(0)/2 {
+		x.workers++
+		go x.work()
+	}
+}
+
+// work takes turns until there are none.
+func (x *Evaluator) work() {
+	for {
+		b, h, pause := x.next()
+		if b == nil {
+			if pause > 0 {
+				time.AfterFunc(pause, x.work)
+			}
+			return
+		}
+		began := clock.Now()
+		steps := int64(b.turn())
+		h.ChargeSteps(steps)
+		x.mu.Lock()
+		x.busyTo = max(x.busyTo, began) + steps*int64(stepTime)
+		x.mu.Unlock()
+		runtime.Gosched()
+	}
+}
+
+// next returns the backlog whose turn it is. Without one the worker pauses, or ends if pause is 0.
+func (x *Evaluator) next() (b *filterBacklog, h *buffers.Holder, pause time.Duration) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if len(x.ready) == 0 {
+		x.workers--
+		x.payers, x.ready = nil, nil // maps do not shrink
+		return nil, nil, 0
+	}
+	if pause = time.Duration(x.busyTo - clock.Now()); pause >= minPause {
+		return nil, nil, pause
+	}
+	p := x.ready[0]
+	for ; p.steps != p.holder.Steps(); p = x.ready[0] {
+		p.steps = p.holder.Steps()
+		heap.Fix(&x.ready, 0)
+	}
+	x.served = max(x.served, p.steps)
+	b, p.backlogs[0], p.backlogs = p.backlogs[0], nil, p.backlogs[1:]
+	if len(p.backlogs) == 0 {
+		heap.Pop(&x.ready)
+		delete(x.payers, p.holder)
+	}
+	return b, p.holder, 0
+}
+
+// A payerHeap implements heap.Interface.
+type payerHeap []*payer
+
+func (h payerHeap) Len() int           { return len(h) }
+func (h payerHeap) Less(i, j int) bool { return h[i].steps < h[j].steps }
+func (h payerHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *payerHeap) Push(p any)        { *h = append(*h, p.(*payer)) }
+
+func (h *payerHeap) Pop() any {
+	list, last := *h, len(*h)-1
+	p := list[last]
+	list[last], *h = nil, list[:last]
+	return p
+}

@@ -45,6 +45,7 @@ type Anonymous struct {
 	upward    *upward                 // nil until a message has gone to Uplink
 	postponed map[*postponed]struct{} // its messages for paused addresses
 	resuming  bool                    // some of those are being forwarded
+	topics    *Topics                 // nil until its messages have waited to be published
 	gone      bool                    // the link has left
 }
 
@@ -220,6 +221,7 @@ func (n *Anonymous) Join(r *links.Receiver) {}
 
 // Leave implements links.Forwarder.
 func (n *Anonymous) Leave(r *links.Receiver) {
+	n.topics.publishAllOf(r)
 	n.User.Forget(r)
 	n.gone = true
 	n.leaveBehind(r)

@@ -22,6 +22,8 @@ import (
 type dispatcher struct {
 	r      *links.Receiver
 	origin origin
+	// resumes is set while messages come out of a publishBacklog.
+	resumes *publishBacklog
 
 	parcels   []parcel
 	byAddress map[*Address]int
@@ -65,7 +67,7 @@ func newDispatcher(r *links.Receiver, from origin) *dispatcher {
 func (p *dispatcher) close() {
 	p.flush()
 	p.forgetTopic()
-	p.r, p.origin = nil, nil
+	p.r, p.origin, p.resumes = nil, nil, nil
 	dispatcherPool.Put(p)
 }
 
@@ -76,6 +78,9 @@ type optionalResolvers struct{ current atomic.Pointer[resolverSet] }
 type resolverSet struct {
 	spread   *Spread
 	implicit *implicitTopic
+	// Messages wait to be published, and later ones must not overtake them (publish_backlog.go).
+	backlogs int
+	topics   *Topics // that has them
 }
 
 func (r *optionalResolvers) load() resolverSet {
@@ -85,9 +90,25 @@ func (r *optionalResolvers) load() resolverSet {
 	return resolverSet{}
 }
 
-func (r *optionalResolvers) setSpread(x *Spread) { r.store(resolverSet{x, r.load().implicit}) }
+func (r *optionalResolvers) setSpread(x *Spread) {
+	set := r.load()
+	set.spread = x
+	r.store(set)
+}
 
-func (r *optionalResolvers) setImplicit(x *implicitTopic) { r.store(resolverSet{r.load().spread, x}) }
+func (r *optionalResolvers) setImplicit(x *implicitTopic) {
+	set := r.load()
+	set.implicit = x
+	r.store(set)
+}
+
+func (r *optionalResolvers) countBacklog(t *Topics, n int) {
+	set := r.load()
+	if set.backlogs, set.topics = set.backlogs+n, t; set.backlogs == 0 {
+		set.topics = nil
+	}
+	r.store(set)
+}
 
 func (r *optionalResolvers) store(set resolverSet) {
 	if set == (resolverSet{}) {
@@ -105,6 +126,13 @@ func (p *dispatcher) route(a *Address, batch []*links.Delivery) {
 	if x := a.resolvers.load().spread; x != nil {
 		batch = p.spread(a, x, batch)
 	}
+	if !p.joinsBacklog(a, batch) {
+		p.publishOrAdd(a, batch)
+	}
+}
+
+// publishOrAdd is route behind the bindings.
+func (p *dispatcher) publishOrAdd(a *Address, batch []*links.Delivery) {
 	if a.isTopic() {
 		p.publish(a, batch)
 		return

@@ -69,10 +69,10 @@ func newEvaluation() *evaluation { return evaluationPool.Get().(*evaluation) }
 // newEvaluation takes the snapshot, under the lock of the address.
 func (a *Address) newEvaluation() *evaluation {
 	e := newEvaluation()
-	if s := a.subscriber(); s.screens() {
-		e.subscriber = s
-	} else if a.selection != nil {
+	if a.selection != nil {
 		e.filterIndex = a.selection.filterIndex
+	} else if a.subscriber().screens() {
+		e.subscriber = a.subscriber()
 	}
 	return e
 }
@@ -92,6 +92,9 @@ func (e *evaluation) release() {
 
 // decided is the number of messages that have their result.
 func (e *evaluation) decided() int { return len(e.counts) + len(e.audiences) }
+
+// hasFilters is false for a backlog whose filters have gone.
+func (e *evaluation) hasFilters() bool { return e.selects() || e.subscriber != nil }
 
 // selects reports whether the result is in counts and matches.
 func (e *evaluation) selects() bool { return e.filtered != nil || e.slow != nil }

@@ -10,7 +10,7 @@ import (
 	"sluice/router/internal/lock"
 )
 
-// An Evaluator runs the costly filters of a router, under no connection's lock and on at most half of the CPUs.
+// An Evaluator runs the costly filters of a router, in short turns and on at most half of the CPUs.
 // Each turn of a backlog is charged to the connection that owns its filters, and the connection with the fewest
 // steps goes next (start-time fair queuing). It has goroutines only while there is work. The zero value is ready.
 type Evaluator struct {
@@ -22,11 +22,14 @@ type Evaluator struct {
 	busyTo  int64 // when the turns so far would have ended, at stepTime
 }
 
+// A job is a backlog. Its turn returns the steps that it has taken, unless it charges them itself.
+type job interface{ turn() (steps int) }
+
 // A payer is a connection, and the backlogs that wait for a turn at its expense.
 type payer struct {
-	holder   *buffers.Holder
-	steps    int64 // of the holder, when it was last looked at
-	backlogs []*filterBacklog
+	holder *buffers.Holder
+	steps  int64 // of the holder, when it was last looked at
+	jobs   []job
 }
 
 const (
@@ -36,8 +39,8 @@ const (
 	minPause = time.Millisecond
 )
 
-// schedule gives b one turn. It is called under the lock of the address.
-func (x *Evaluator) schedule(b *filterBacklog, h *buffers.Holder) {
+// schedule gives b one turn.
+func (x *Evaluator) schedule(b job, h *buffers.Holder) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	p := x.payers[h]
@@ -50,7 +53,7 @@ func (x *Evaluator) schedule(b *filterBacklog, h *buffers.Holder) {
 		x.payers[h] = p
 		heap.Push(&x.ready, p)
 	}
-	p.backlogs = append(p.backlogs, b)
+	p.jobs = append(p.jobs, b)
 	if x.workers == 0 || x.workers < runtime.GOMAXPROCS(0)/2 {
 		x.workers++
 		go x.work()
@@ -68,17 +71,21 @@ func (x *Evaluator) work() {
 			return
 		}
 		began := clock.Now()
-		steps := int64(b.turn())
-		h.ChargeSteps(steps)
-		x.mu.Lock()
-		x.busyTo = max(x.busyTo, began) + steps*int64(stepTime)
-		x.mu.Unlock()
+		x.charge(h, b.turn(), began)
 		runtime.Gosched()
 	}
 }
 
+// charge counts the steps of a turn that has begun at a time.
+func (x *Evaluator) charge(h *buffers.Holder, steps int, began int64) {
+	h.ChargeSteps(int64(steps))
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.busyTo = max(x.busyTo, began) + int64(steps)*int64(stepTime)
+}
+
 // next returns the backlog whose turn it is. Without one the worker pauses, or ends if pause is 0.
-func (x *Evaluator) next() (b *filterBacklog, h *buffers.Holder, pause time.Duration) {
+func (x *Evaluator) next() (b job, h *buffers.Holder, pause time.Duration) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if len(x.ready) == 0 {
@@ -95,8 +102,8 @@ func (x *Evaluator) next() (b *filterBacklog, h *buffers.Holder, pause time.Dura
 		heap.Fix(&x.ready, 0)
 	}
 	x.served = max(x.served, p.steps)
-	b, p.backlogs[0], p.backlogs = p.backlogs[0], nil, p.backlogs[1:]
-	if len(p.backlogs) == 0 {
+	b, p.jobs[0], p.jobs = p.jobs[0], nil, p.jobs[1:]
+	if len(p.jobs) == 0 {
 		heap.Pop(&x.ready)
 		delete(x.payers, p.holder)
 	}

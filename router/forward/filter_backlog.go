@@ -165,13 +165,17 @@ func (b *filterBacklog) claim(now int64) *evaluation {
 		return nil
 	}
 	skipsSlow := b.hasSlow() && now-b.queue[0].since >= slowFilterDelay
-	if e := b.evaluation; e != nil && (skipsSlow && !e.skipsSlow || e.selects() && b.a.selection == nil) {
+	if e := b.evaluation; e != nil && (skipsSlow && !e.skipsSlow || e.hasFilters() && !b.needsFilters()) {
 		b.unclaim().release() // what it is busy with is not needed any more
 	}
 	if b.evaluation != nil {
 		return b.evaluation
 	}
-	b.evaluation = b.a.newEvaluation()
+	if b.needsFilters() {
+		b.evaluation = b.a.newEvaluation()
+	} else {
+		b.evaluation = newEvaluation()
+	}
 	b.evaluation.postponed, b.evaluation.skipsSlow = true, skipsSlow
 	sender, messages := b.queue[0].d.From().Conn(), 0
 	for _, p := range b.queue {
@@ -181,6 +185,11 @@ func (b *filterBacklog) claim(now int64) *evaluation {
 		b.claimed, messages = append(b.claimed, p.d), messages+int(p.left)
 	}
 	return b.evaluation
+}
+
+// needsFilters reports whether anybody is there whose filters apply.
+func (b *filterBacklog) needsFilters() bool {
+	return b.a.selection != nil || b.a.subscriber().screens() && len(b.a.dests.list) > 0
 }
 
 func (b *filterBacklog) unclaim() (e *evaluation) {
@@ -243,6 +252,11 @@ func (b *filterBacklog) HandlePost(*transport.Post) {
 	a.mu.Lock()
 	by, e := b.claimed[0].From().Conn(), b.unclaim()
 	defer e.release()
+	if !e.hasFilters() && b.needsFilters() { // a receiver has come since the claim
+		b.schedule()
+		a.mu.Unlock()
+		return
+	}
 	batch := b.take(e.decided(), by)
 	b.usage.decided(e, now(by))
 	b.schedule()

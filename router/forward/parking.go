@@ -62,6 +62,19 @@ func (p *Parking) Take() (batch []*links.Delivery) {
 	return batch
 }
 
+// takeOne returns the next message likewise; nil if there is none.
+func (p *Parking) takeOne(by *transport.Conn) *links.Delivery {
+	a := p.at
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for l := range a.lanes {
+		d := a.popOne(l, by)
+		d.MoveTo(nil)
+		return d
+	}
+	return nil
+}
+
 // Refuse gives all messages the outcome, and counts the pre-settled ones as dropped.
 func (p *Parking) Refuse(outcome messaging.DeliveryState, by *transport.Conn) {
 	cause := &p.totals.DroppedNoDestination

@@ -73,13 +73,21 @@ func (p *dispatcher) publishMatched(a *Address, batch []*links.Delivery) {
 	filtered := len(p.filtered)+len(p.upIf) > 0
 	// A subscription with selectors needs a branch to take a run apart, which is too costly for many.
 	selects := len(p.plain) >= wideFanOut && slices.ContainsFunc(p.plain, func(s *subscriber) bool { return s.selects.Load() })
+	var rest []*links.Delivery
 	for _, d := range batch {
 		forged := (p.standIn || !d.FromInterior()) && d.ClaimsTopic()
 		alike := !forged && !filtered && !selects
 		whole := d.Len() == 1 || alike && (d.Forkable() || !p.forks(p.plain))
 		for part := range split(d, whole, p.r.Conn()) {
-			p.publishOne(a, part, forged, filtered)
+			if filtered && p.mustWait(a, part) {
+				rest = append(rest, part)
+			} else {
+				p.publishOne(a, part, forged, filtered)
+			}
 		}
+	}
+	if rest != nil {
+		p.newBacklog(a).add(p, a, rest)
 	}
 }
 
@@ -233,15 +241,17 @@ func (p *dispatcher) choose(d *links.Delivery) (to []*subscriber, up bool) {
 
 // candidates appends the subscriptions of a group that want the message, or have not decided.
 func (p *dispatcher) candidates(g groupIndex, m *filter.Message, found []*subscriber) []*subscriber {
-	by := p.r.Conn()
 	m.Unlimit()
+	before, inline := m.Spent(), stepsLeft(p.r.Conn())
 	found = p.cursor.Add(g.index, m, found)
 	for !p.cursor.Done() {
-		before := m.Spent()
-		m.Limit(stepsLeft(by) + freeSteps)
-		found, _ = p.cursor.Next(m, found)
-		spendSteps(by, m.Spent()-before-freeSteps)
+		spent := m.Spent()
+		m.Limit(max(inline-(spent-before), freeSteps))
+		if found, _ = p.cursor.Next(m, found); p.resumes != nil {
+			p.cursor.Charge(m.Spent() - spent)
+		}
 	}
+	spendSteps(p.r.Conn(), m.Spent()-before-freeSteps)
 	p.cursor.Reset()
 	return found
 }

@@ -124,6 +124,7 @@ func (a *Address) Join(r *links.Receiver) {
 
 // Leave implements links.Forwarder.
 func (a *Address) Leave(r *links.Receiver) {
+	a.resolvers.load().topics.publishAllOf(r)
 	if a.senderLeft(r); a.resolves() {
 		for _, to := range a.feeds("") {
 			to.senderLeft(r)

@@ -64,16 +64,22 @@ func (s *Destination) owner() *transport.Conn {
 // Until a sweep has measured that, any with filters will do.
 func (b *filterBacklog) culprit() *Destination {
 	a, u := b.a, &b.usage
-	if u.heaviest != nil && a.dests.has(u.heaviest) {
-		return u.heaviest
-	}
-	u.heaviest = nil
-	for _, s := range a.dests.list {
-		if (!s.plain() || a.subscriber().screens()) && (u.heaviest == nil || u.heaviest.far()) {
-			u.heaviest = s
-		}
+	if u.heaviest == nil || !a.dests.has(u.heaviest) {
+		u.heaviest = a.nearestWithFilters()
 	}
 	return u.heaviest
+}
+
+// nearestWithFilters returns a destination for which filters run, if possible at this router; nil if there is none.
+func (a *Address) nearestWithFilters() (found *Destination) {
+	for _, s := range a.dests.list {
+		if !s.plain() || a.subscriber().screens() {
+			if found = s; !s.far() {
+				break
+			}
+		}
+	}
+	return found
 }
 
 // payer is who is charged for the next turn.

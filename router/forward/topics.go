@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/internal/lock"
@@ -22,6 +23,9 @@ type Topics struct {
 	Treatment func(address.Address) Treatment
 	// Acquire counts a user of the address of an implicit topic. It is set likewise.
 	Acquire func(address.Address) *Address
+
+	// Evaluator, if not nil, paces the filters of shared subscriptions. It is set likewise.
+	Evaluator *Evaluator
 
 	unlinked  *Address
 	totals    *Stats
@@ -45,6 +49,9 @@ type Topics struct {
 	deferred uint64             // counts the changes of groups that are left to refresh
 
 	losses map[string]*lossRecord // the recent ones, by key
+
+	backlogs    map[*transport.Conn]map[string]*publishBacklog // by connection and topic
+	hasBacklogs atomic.Bool
 }
 
 // topicState is what a topic or a hidden address has besides.

@@ -78,10 +78,10 @@ func New(treatment func(address.Address) forward.Treatment) *Table {
 	t.Topics = forward.NewTopics(&t.Past)
 	t.Topics.Treatment, t.Topics.Acquire = treatment, t.acquireTopic
 	t.changes.t, t.changes.wake = t, make(chan struct{}, 1)
-	evaluator := new(forward.Evaluator)
+	t.Topics.Evaluator = new(forward.Evaluator)
 	for i := range t.shards {
 		t.shards[i].entries = make(map[address.Address]*entry)
-		t.shards[i].active.Evaluator = evaluator
+		t.shards[i].active.Evaluator = t.Topics.Evaluator
 	}
 	return t
 }

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -273,9 +274,8 @@ func TestFilterCost_SummariesAreCharged(t *testing.T) {
 	const selectors, compiledBytes = 60, 70_000 // each, at least
 	for _, limit := range []int64{0, 8 << 20} {
 		synctest.Test(t, func(t *testing.T) {
-			m := bubble.NewMesh(t, topicOptions, "A")
-			a, b, e := m.Router("A"), m.Add(topicOptions, "B"), m.AddEdge(topicOptions, "E")
-			b.Join(a)
+			m := bubble.NewMesh(t, topicOptions, "A", "B").Line()
+			a, b, e := m.Router("A"), m.Router("B"), m.AddEdge(topicOptions, "E")
 			e.Join(a)
 			if m.Settle(); limit > 0 {
 				a.LeaveFree(limit)
@@ -290,7 +290,7 @@ func TestFilterCost_SummariesAreCharged(t *testing.T) {
 					}
 					return bytes
 				}
-				before, s := held(), n.session(far)
+				before, charged, s := held(), a.Memory().Charged(), n.session(far)
 				var logs []*numberLog
 				for i := range selectors {
 					logs = append(logs, logNumbers(s, "all", withSelector(strings.Repeat("k+", 700)+fmt.Sprint("0 = ", 700*i))))
@@ -310,10 +310,96 @@ func TestFilterCost_SummariesAreCharged(t *testing.T) {
 				for _, l := range logs {
 					n.check(l.Detach())
 				}
-				if wait(2); held()-before > compiledBytes {
-					t.Errorf("limit %d: %d bytes are left of the filters of %s", limit, held()-before, far.ID)
+				if wait(2); a.Memory().Charged()-charged > compiledBytes {
+					t.Errorf("limit %d: %d bytes are left of the filters of %s", limit, a.Memory().Charged()-charged, far.ID)
 				}
 			}
 		})
 	}
+}
+
+// Each of these filters is too cheap to be left to its subscription. Together they take 9,000 steps for a message.
+func TestFilterCost_ManyCheapSharedFilters(t *testing.T) {
+	for _, target := range []string{"t/a", ""} {
+		synctest.Test(t, func(t *testing.T) {
+			m := bubble.NewMesh(t, topicOptions, "A")
+			n := &filterNet{m, t, m.AddEdge(topicOptions, "E"), m.Router("A")}
+			n.first.Join(n.last)
+			m.Settle()
+			s := n.session(n.last)
+			var first *numberLog
+			for i := range 300 { // the time keeps the edge router from applying them
+				o := withFilter(sqlFilterCode, fmt.Sprintf("text LIKE 'a%s' OR k = -%d OR UTC() < 0", strings.Repeat("_", 14), i+1))
+				if i == 0 {
+					o = withFilter(sqlFilterCode, "k = 1")
+				}
+				first = cmp.Or(first, logNumbers(s, fmt.Sprintf("$share/s%d/t/a", i), o))
+			}
+			orders := logNumbers(n.session(n.last), "orders", rawclient.ReceiverOptions{Credit: 10})
+			wait(1)
+			out, shop := n.sender(target), n.sender("orders")
+			const count = 200
+			publish := func(out *rawclient.Sender) {
+				for i := range count {
+					size := 10
+					if i == 151 {
+						size = 400_000
+					}
+					n.check(out.Send(costlyMessage("t/a", i, size), out.Attached().Name == "local"))
+				}
+			}
+			publish(out)
+			n.check(shop.Send(keyed(7, 10), false))
+			synctest.Wait()
+			orders.want(t, "another address", 7)
+			n.wantOutcomes(out, count, 0)
+			first.want(t, "from the edge router", numbersBelow(count, 1, 2)...)
+
+			local := n.session(n.last).MustSender(target, rawclient.SenderOptions{Name: "local"})
+			publish(local)
+			n.check(local.Detach())
+			n.Soon()
+			first.want(t, "from a link that has left", numbersBelow(count, 1, 2)...)
+			n.Idle()
+		})
+	}
+}
+
+// An edge router keeps its link up for the messages that a sender has left in the backlog.
+func TestFilterCost_SenderLeavesAnEdgeRouter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newCostlyNet(t, topicOptions, "edges")
+		n.subscribeCostly(n.session(n.first), costlyCases["multicast"], 0, 40)
+		remote := logNumbers(n.session(n.last), "all", rawclient.ReceiverOptions{Credit: 100})
+		wait(1)
+		out := n.sender("all")
+		for i := range 200 {
+			n.check(out.Send(costlyMessage("all", 2*i, 10), true))
+		}
+		n.check(out.Detach())
+		wait(8)
+		remote.want(t, "a receiver at another router", numbersBelow(400, 0, 2)...)
+		n.Idle()
+	})
+}
+
+// Nothing is evaluated for a shared subscription without workers, so its publisher goes on at once.
+func TestFilterCost_SharedBacklogEndsWithItsWorkers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newCostlyNet(t, topicOptions, "one")
+		const count = 200 // which takes 6 s
+		costly := n.subscribeCostly(n.session(n.last), costlyCases["shared"], 0, 40)
+		logNumbers(n.session(n.last), "t/a", rawclient.ReceiverOptions{Credit: 100})
+		out := n.sender("t/a")
+		sendCostly(out, "t/a", count)
+		time.Sleep(200 * time.Millisecond)
+		for _, l := range costly {
+			n.check(l.Detach())
+		}
+		time.Sleep(100 * time.Millisecond)
+		if r := out.Result(); r.Settled != count {
+			t.Errorf("outcomes: %+v", r)
+		}
+		n.Idle()
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"sluice/amqp/clock"
+	"sluice/amqp/transport"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
 	"sluice/router/internal/subscription"
@@ -15,28 +16,33 @@ import (
 // A filterOwner is a connection whose filters do not keep up, with the first of its addresses.
 type filterOwner struct {
 	forward.FilterBacklog
-	conn      *Connection
-	key       string
-	addresses int
+	conn *Connection
+	key  string
+	keys map[string]bool // of all
 }
 
 // slowFilters reports one problem for each such connection. It is called with looking held.
 func (f *finding) slowFilters() {
 	owners := make(map[uint64]*filterOwner)
-	f.Shared.Table.Active(func(a *forward.Address) {
-		b, is := a.FilterBacklog(clock.At(f.now))
-		if !is {
-			return
-		}
-		c := f.Of(b.Owner)
+	conns := make(map[*transport.Conn]*Connection)
+	for _, c := range f.seen.connections {
+		conns[c.Driver.Conn()] = c
+	}
+	note := func(key string, b forward.FilterBacklog) {
+		c := conns[b.Owner]
 		if c == nil {
 			return
 		}
-		o := cmp.Or(owners[c.ID], &filterOwner{conn: c, key: a.Key})
-		if owners[c.ID] = o; a.Key <= o.key {
-			o.FilterBacklog, o.key = b, a.Key
+		o := cmp.Or(owners[c.ID], &filterOwner{conn: c, key: key, keys: make(map[string]bool)})
+		if owners[c.ID], o.keys[key] = o, true; key <= o.key {
+			o.FilterBacklog, o.key = b, key
 		}
-		o.addresses++
+	}
+	f.Shared.Table.Topics.FilterBacklogs(clock.At(f.now), note)
+	f.Shared.Table.Active(func(a *forward.Address) {
+		if b, is := a.FilterBacklog(clock.At(f.now)); is {
+			note(a.Key, b)
+		}
 	})
 	ids := slices.Sorted(maps.Keys(owners))
 	for _, id := range ids[:min(len(ids), mostProblems)] {
@@ -57,8 +63,8 @@ func (f *finding) slowFiltersOf(o *filterOwner) {
 	if o.Remote {
 		owner = "receivers behind " + owner
 	}
-	if o.addresses > 1 {
-		where += " and " + number(o.addresses-1, "other subscription")
+	if len(o.keys) > 1 {
+		where += fmt.Sprintf(" (and %d more)", len(o.keys)-1)
 	}
 	effect, advice := "messages wait for them", "Use fewer or simpler filters, or set multicastPatienceSeconds to protect the other receivers"
 	switch {

@@ -1,0 +1,234 @@
+package forward
+
+import (
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/address"
+)
+
+// A costly filter of a shared subscription is left to its address. That does not help against thousands of cheap
+// ones, since passing a message on costs more than they do. So a connection that has used up its steps parks its
+// further messages for that topic, and publishes a few in each turn that the Evaluator gives it.
+
+// publishSteps is the most steps that one batch of a connection spends, and those of one message more.
+const publishSteps = 2 * batchSteps
+
+// A publishBacklog holds the messages of one connection for one topic, which may have come on several links. They
+// count on these. It is guarded by the lock of the connection.
+type publishBacklog struct {
+	topics *Topics
+	conn   *transport.Conn
+	name   string
+	parts  []publishPart // none once it has ended
+	since  int64
+
+	measuredAt int64
+	heaviest   atomic.Pointer[Destination] // of the connection whose filters had the most steps then
+}
+
+// A publishPart is messages that have come on one link in a row.
+type publishPart struct {
+	*Parking
+	r      *links.Receiver
+	origin origin
+	to     *Address
+}
+
+// mayWait reports whether messages like d can be parked. The link must publish them when it leaves, which one to an
+// exchange would not know of.
+func (p *dispatcher) mayWait(a *Address, d *links.Delivery) bool {
+	_, anonymous := p.origin.(*Anonymous)
+	return p.resumes == nil && !d.FromInterior() && (anonymous || p.origin == origin(a))
+}
+
+// mustWait reports whether the connection has no steps left for publishing d.
+func (p *dispatcher) mustWait(a *Address, d *links.Delivery) bool {
+	return p.r.Conn().Steps >= publishSteps && p.mayWait(a, d) && p.topicsOf(a).Evaluator != nil
+}
+
+// topicsOf returns those of the present publication.
+func (p *dispatcher) topicsOf(a *Address) *Topics {
+	if p.implicit != nil {
+		return p.implicit.Topics
+	}
+	return a.topic.Topics
+}
+
+// joinsBacklog parks messages if earlier ones of their connection wait for the same topic.
+func (p *dispatcher) joinsBacklog(a *Address, batch []*links.Delivery) bool {
+	t := a.topics()
+	if t == nil {
+		t = a.resolvers.load().topics
+	}
+	if t == nil || !t.hasBacklogs.Load() || len(batch) == 0 || !p.mayWait(a, batch[0]) {
+		return false
+	}
+	name := a.Key[2:]
+	if a.unlinked() {
+		name = address.Trim(string(batch[0].To()))
+	}
+	t.mu.RLock()
+	b := t.backlogs[p.r.Conn()][name]
+	t.mu.RUnlock()
+	if b != nil {
+		a.mu.Lock()
+		p.unmeter(a, batch)
+		b.add(p, a, batch)
+	}
+	return b != nil
+}
+
+// newBacklog returns one for the present publication, to which the caller adds messages.
+func (p *dispatcher) newBacklog(a *Address) *publishBacklog {
+	t, conn := p.topicsOf(a), p.r.Conn()
+	t.mu.Lock()
+	b := t.backlogs[conn][p.name]
+	if b != nil { // of an earlier part of the batch
+		t.mu.Unlock()
+		return b
+	}
+	b = &publishBacklog{topics: t, conn: conn, name: p.name, since: now(conn)}
+	if t.backlogs == nil {
+		t.backlogs = make(map[*transport.Conn]map[string]*publishBacklog)
+	}
+	if t.backlogs[conn] == nil {
+		t.backlogs[conn] = make(map[string]*publishBacklog)
+	}
+	t.backlogs[conn][b.name] = b
+	t.hasBacklogs.Store(true)
+	t.mu.Unlock()
+	b.schedule()
+	return b
+}
+
+func (b *publishBacklog) add(p *dispatcher, a *Address, batch []*links.Delivery) {
+	if n := len(b.parts); n == 0 || b.parts[n-1].r != p.r || b.parts[n-1].to != a {
+		b.parts = append(b.parts, publishPart{NewParking(b.name, -1, b.topics.totals), p.r, p.origin, a})
+		b.count(a, 1)
+		if link, anonymous := p.origin.(*Anonymous); anonymous {
+			link.topics = b.topics
+		}
+	}
+	b.parts[len(b.parts)-1].Add(batch, b.conn)
+}
+
+// count counts a part at its address.
+func (b *publishBacklog) count(a *Address, n int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.resolvers.countBacklog(b.topics, n)
+}
+
+// payer is the connection whose filters are the costliest, or the sender's until that is known.
+func (b *publishBacklog) payer() *transport.Conn {
+	if s := b.heaviest.Load(); s != nil && s.owner() != nil {
+		return s.owner()
+	}
+	return b.conn
+}
+
+func (b *publishBacklog) schedule() { b.topics.Evaluator.schedule(b, b.payer().Holder()) }
+
+// turn implements job.
+func (b *publishBacklog) turn() (steps int) {
+	b.conn.Post(transport.Post{To: b})
+	b.conn.Owner().Kick()
+	return 0
+}
+
+// HandlePost implements transport.PostHandler.
+func (b *publishBacklog) HandlePost(*transport.Post) {
+	if len(b.parts) == 0 {
+		return
+	}
+	began, before := now(b.conn), b.conn.Steps
+	for n := 0; len(b.parts) > 0 && (n == 0 || b.conn.Steps < publishSteps && n < turnMessages); n++ {
+		b.publishNext()
+	}
+	b.topics.Evaluator.charge(b.payer().Holder(), b.conn.Steps-before, began)
+	if len(b.parts) > 0 {
+		b.measure(began)
+		b.schedule()
+	}
+}
+
+// publishNext publishes one message, or ends a part that has none left.
+func (b *publishBacklog) publishNext() {
+	part := b.parts[0]
+	if d := part.takeOne(b.conn); d != nil {
+		p := newDispatcher(part.r, part.origin)
+		p.resumes = b
+		p.publishOrAdd(part.to, []*links.Delivery{d})
+		p.close()
+		return
+	}
+	b.count(part.to, -1)
+	if b.parts[0], b.parts = (publishPart{}), b.parts[1:]; len(b.parts) > 0 {
+		return
+	}
+	t := b.topics
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if delete(t.backlogs[b.conn], b.name); len(t.backlogs[b.conn]) == 0 {
+		delete(t.backlogs, b.conn)
+	}
+	t.hasBacklogs.Store(len(t.backlogs) > 0)
+}
+
+// publishAllOf publishes the parked messages of a link that leaves, since nothing would bound them afterwards. T may be nil.
+func (t *Topics) publishAllOf(r *links.Receiver) {
+	if t == nil || !t.hasBacklogs.Load() {
+		return
+	}
+	t.mu.RLock()
+	backlogs := slices.Collect(maps.Values(t.backlogs[r.Conn()]))
+	t.mu.RUnlock()
+	for _, b := range backlogs {
+		for slices.ContainsFunc(b.parts, func(p publishPart) bool { return p.r == r }) {
+			b.publishNext()
+		}
+	}
+}
+
+// measure finds the heaviest connection, after half of the time at which the backlog is reported, and as often from then on.
+func (b *publishBacklog) measure(now int64) {
+	if now-max(b.measuredAt, b.since) < backlogPatience/2 {
+		return
+	}
+	b.measuredAt = now
+	var p publication
+	p.matchShared(b.topics, b.name)
+	steps, most := make(map[*transport.Conn]float64), 0.0
+	for _, g := range p.filtered {
+		g.index.TakeSteps(func(s *subscriber, n float64) {
+			s.a.mu.Lock()
+			defer s.a.mu.Unlock()
+			if d := s.a.nearestWithFilters(); d != nil {
+				owner := d.owner()
+				if steps[owner] += n; steps[owner] > most {
+					most = steps[owner]
+					b.heaviest.Store(d)
+				}
+			}
+		})
+	}
+}
+
+// FilterBacklogs reports the topics whose messages have waited to be published for a second at the time now.
+func (t *Topics) FilterBacklogs(now int64, report func(key string, f FilterBacklog)) {
+	var all []*publishBacklog
+	t.mu.RLock()
+	for _, byName := range t.backlogs {
+		all = slices.AppendSeq(all, maps.Values(byName))
+	}
+	t.mu.RUnlock()
+	for _, b := range all {
+		if s := b.heaviest.Load(); s != nil && s.owner() != nil && now-b.since >= backlogPatience {
+			report(topicAddress(b.name).Key(), FilterBacklog{Owner: s.owner(), Remote: !s.isClient()})
+		}
+	}
+}

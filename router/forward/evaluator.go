@@ -51,7 +51,8 @@ func (x *Evaluator) schedule(b job, h *buffers.Holder) {
 		}
 		p = &payer{holder: h, steps: h.Steps()}
 		x.payers[h] = p
-		heap.Push(&x.ready, p)
+		x.ready = append(x.ready, p)
+		heap.Fix(&x.ready, len(x.ready)-1)
 	}
 	p.jobs = append(p.jobs, b)
 	if x.workers == 0 || x.workers < runtime.GOMAXPROCS(0)/2 {

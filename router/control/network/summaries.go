@@ -34,6 +34,7 @@ const (
 	maxSummaryKey     = 4096     // bytes; the default of mesh.Config.MaxKey in every release
 	maxAnnouncedBytes = 1 << 20  // of this router's summary keys
 	maxCompiledBytes  = 64 << 20 // of the filters of all other routers
+	compileAtOnce     = 64 << 10 // bytes of keys in one round, which may take some tens of milliseconds
 )
 
 var summaryEncoding = base64.RawURLEncoding
@@ -49,6 +50,9 @@ type summaries struct {
 	charges     summaryCharges
 	released    []*summary.Compiled // stay in the pool until the parts that replace them are compiled
 
+	compiledNow int                    // bytes of keys in this round
+	deferred    map[summaryID]struct{} // parts that are left to the next, so that HELLOs go out in between
+
 	// Summaries over budget wait for room.
 	unannounced map[string]waitingSummary // by address key
 	uncompiled  map[summaryID]int         // bytes needed
@@ -58,6 +62,7 @@ func newSummaries() summaries {
 	return summaries{
 		announced: map[string]*localSummary{}, remote: map[summaryOwner]map[string]*summary.Compiled{},
 		unannounced: map[string]waitingSummary{}, uncompiled: map[summaryID]int{}, maxCompiled: maxCompiledBytes,
+		deferred: map[summaryID]struct{}{},
 	}
 }
 
@@ -257,6 +262,12 @@ func (n *Network) addSummary(o mesh.RemoteAdd) bool {
 
 // compile charges a part to the budget, or notes that it waits for room.
 func (s *summaries) compile(id summaryID) {
+	if s.compiledNow >= compileAtOnce {
+		s.remote[id.summaryOwner][id.code], s.deferred[id] = nil, struct{}{}
+		return
+	}
+	delete(s.deferred, id)
+	s.compiledNow += len(id.code)
 	var part *summary.Compiled
 	short := 0
 	if b, err := summaryEncoding.DecodeString(strings.TrimPrefix(id.code, codePart)); err == nil {
@@ -277,13 +288,24 @@ func (n *Network) compileWaitingSummaries() {
 		s.pool.Release(part)
 	}
 	s.released = nil
-	for id, bytes := range s.uncompiled {
-		if s.pool.Bytes()+bytes > s.maxCompiled {
-			return
+	for id := range s.deferred {
+		if s.compiledNow >= compileAtOnce {
+			break
 		}
 		s.compile(id)
 		n.fresh[id.key] = struct{}{}
 	}
+	for id, bytes := range s.uncompiled {
+		if s.pool.Bytes()+bytes > s.maxCompiled || s.compiledNow >= compileAtOnce {
+			break
+		}
+		s.compile(id)
+		n.fresh[id.key] = struct{}{}
+	}
+	if s.compiledNow >= compileAtOnce {
+		n.poke()
+	}
+	s.compiledNow = 0
 }
 
 func (s *summaries) omitted() (groups []omitted.Group) {
@@ -313,6 +335,7 @@ func (n *Network) removeSummary(o mesh.RemoteRemove) {
 	s.released = append(s.released, part)
 	s.charges.count(id.router, -part.Bytes())
 	delete(s.uncompiled, id)
+	delete(s.deferred, id)
 	if delete(keys, id.code); len(keys) == 0 {
 		delete(s.remote, id.summaryOwner)
 	}

@@ -1,6 +1,7 @@
 package network
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -105,6 +106,28 @@ func TestRemoteSummaryWaitsForRoom(t *testing.T) {
 	n.compileWaitingSummaries()
 	if _, applied := n.fresh["M0a/b2"]; !applied || s.omitted() != nil || filtersOf(s, "M0a/b2", "B") != 1 || s.pool.Bytes() != s.maxCompiled {
 		t.Errorf("with room: %+v", s)
+	}
+}
+
+// A large summary is compiled over several rounds, and is no problem meanwhile.
+func TestRemoteSummaryIsCompiledInRounds(t *testing.T) {
+	const parts = 100
+	n := summaryNetwork()
+	n.wake = make(chan struct{}, 1)
+	add := func(key string) { n.addSummary(mesh.RemoteAdd{Router: "B", Key: key, Treatment: mesh.TreatmentFlood}) }
+	for i := range parts {
+		add(strings.Replace(summaryKeyOf(t, fmt.Sprintf("k = '%02000d'", i)), "/B/", "/B/p.", 1))
+	}
+	add(fmt.Sprintf("M0_$sluice.1/f/B/n.%d/M0a/b", parts))
+	rounds := 0
+	for n.compileWaitingSummaries(); len(n.wake) > 0 && rounds < parts; n.compileWaitingSummaries() {
+		<-n.wake
+		if rounds++; n.summaries.omitted() != nil {
+			t.Fatal("a summary that fits is reported")
+		}
+	}
+	if got := filtersOf(&n.summaries, "M0a/b", "B"); got != parts || rounds < 3 || rounds > 5 {
+		t.Errorf("%d filters after %d more rounds", got, rounds)
 	}
 }
 

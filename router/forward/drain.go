@@ -118,6 +118,20 @@ func (s *source) noteDrained(o *links.Offer) {
 	}
 }
 
+// drainedCredit is the credit of the receivers whose drains the source has answered, and which are about to give it up. A message
+// that a broker sent for it would wait here, out of reach of the queue's other consumers.
+func (s *source) drainedCredit(now int64) (n int) {
+	if s.emptyAt == 0 || now-s.emptyAt > 2*answerTimeout(s.RTT) { // they have ended
+		return 0
+	}
+	for _, d := range s.a.dests.list {
+		if d.drains && d.drainAt <= s.emptyAt && s.request.may(d) {
+			n += int(max(d.credit(), 0))
+		}
+	}
+	return n
+}
+
 // expectBroker is called when the address gets its first receiver. The router of a waypoint's broker has yet to hear
 // of that, and drains wait for it.
 func (a *Address) expectBroker(by *transport.Conn) {

@@ -253,7 +253,7 @@ func (s *source) demand(now int64) (free, ahead int) {
 		}
 	}
 	if !s.link.Peer().MeshCredit || s.Stored {
-		return max(free-s.fetching(), 0), 0 // nothing can be returned for free
+		return max(free-s.fetching()-s.drainedCredit(now), 0), 0 // nothing can be returned for free
 	}
 	if free == 0 && (s.returned && a.share.returnsStreams(now) || a.subscriber().isSkipped()) {
 		return 0, 0

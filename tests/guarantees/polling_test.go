@@ -2,6 +2,7 @@ package guarantees
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -237,5 +238,30 @@ func TestDrainOnAWaypoint(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// After the answer to a drain the broker gets no credit, so a message that arrives then is left to its other consumers.
+func TestDrainLeavesTheBrokerNoCredit(t *testing.T) {
+	for _, p := range brokerPaths() {
+		if p.name != "broker-here" && p.name != "broker-edge" { // interior routers cannot pass a drain on
+			continue
+		}
+		t.Run(p.name, func(t *testing.T) {
+			executeWithoutLedger(t, cell{path: p, size: size{bytes: 100}, rtt: 10 * time.Millisecond}, func(r *run) {
+				w := r.worker(r.far, jobs, 0, 0)
+				r.await(timeout, "the attach", w.open)
+				r.sleep(propagation)
+				broker := r.conns[slices.IndexFunc(r.conns, func(c *conn) bool { return c.name == brokerID })]
+				queue := broker.links[slices.IndexFunc(broker.links, func(l *link) bool { return l.sending })]
+				for i := range 5 {
+					before := queue.limit
+					w.poll(1)
+					if r.sleep(200 * time.Millisecond); queue.limit.Sub(before) != 1 {
+						r.Errorf("poll %d has given the broker %d credits, want 1", i, queue.limit.Sub(before))
+					}
+				}
+			})
+		})
 	}
 }

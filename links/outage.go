@@ -1,7 +1,6 @@
 package links
 
 import (
-	"bytes"
 	"cmp"
 
 	"sluice/amqp/messaging"
@@ -60,8 +59,16 @@ func (d *Delivery) withheldByWatch(p *transport.Disposition) bool {
 	if lost {
 		*outcome = deliveryFailed
 	}
-	failed := outcome.Kind == messaging.StateModified && bytes.Equal(outcome.Raw, deliveryFailed.Raw)
-	return (failed || outcome.Kind == messaging.StateReleased) && d.AwaitsBroker() && d.from.watch.Withholds(d, p, lost)
+	return isFailure(outcome) && d.AwaitsBroker() && mayMeanLoss(outcome) && d.from.watch.Withholds(d, p, lost)
+}
+
+// mayMeanLoss reports whether a router gives such a failure for a lost receiver. Qpid Dispatch has its own encoding.
+func mayMeanLoss(failure *messaging.DeliveryState) bool {
+	if failure.Kind != messaging.StateModified {
+		return failure.Kind == messaging.StateReleased
+	}
+	f, _, annotations := annotationsOf(*failure)
+	return f.DeliveryFailed && !f.UndeliverableHere && annotations == 0
 }
 
 // marksLoss reports whether the sender's side can tell returnedAfterLoss from a receiver's own delivery-failed. The previous router

@@ -307,6 +307,7 @@ func (r *Receiver) Flow(f *frames.Flow) error {
 	givenUp := r.credit.Flow(f)
 	if r.metered != nil && givenUp && r.draining && r.credit.Left() == 0 {
 		r.metered.drained = true
+		r.watch.drained()
 	}
 	if r.metered != nil && r.peer.MeshCredit {
 		r.metered.received(f)

@@ -19,6 +19,8 @@ type Watch struct {
 	// Ended tells once that it has, and why. There is no error if the link has ended
 	// itself, and there may be none if the peer has detached it.
 	Ended func(transport.CloseCause)
+	// Drained tells that the peer of a Receiver with a Meter has given up its credit for a drain.
+	Drained func()
 	// Client is the one whose anonymous messages a Sender carries over a link route; nil for other links.
 	// Such a link sends pre-settled messages unsettled, so that their fate is known when it ends.
 	Client any
@@ -37,6 +39,12 @@ func (w *Watch) Cause() transport.CloseCause { return w.cause }
 func (w *Watch) answered() {
 	if w != nil && w.Answered != nil {
 		w.Answered()
+	}
+}
+
+func (w *Watch) drained() {
+	if w != nil && w.Drained != nil {
+		w.Drained()
 	}
 }
 

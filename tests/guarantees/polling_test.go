@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
 	"sluice/amqp/messaging"
+	"sluice/router/control/config"
+	"sluice/tests/harness/bubble"
 	"sluice/tests/raw"
 )
 
@@ -264,4 +267,27 @@ func TestDrainLeavesTheBrokerNoCredit(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Artemis can strand a message at a link that it drains. The link is kept while it has a receiver, and replaced once after that.
+func TestDrainedLinkAtArtemisIsReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &run{T: t, violations: map[string]*violation{}, start: time.Now()}
+		router := bubble.New(t, bubble.Options{AutoLinks: []config.AutoLink{{Address: jobs, ContainerID: brokerID, In: true, Capabilities: "queue"}}})
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		defer r.disconnect()
+		defer r.reportViolations()
+		b := r.startBroker(site{router: router, artemis: true})
+		w := r.worker(site{router: router}, jobs, 0, 0)
+		r.sleep(propagation)
+		w.poll(1)
+		if r.sleep(10 * time.Second); len(b.links) != 1 {
+			r.Errorf("the broker has had %d links while the receiver stayed, want 1", len(b.links))
+		}
+		w.close()
+		if r.sleep(time.Minute); len(b.links) != 2 || !b.links[0].ended || !b.links[1].open() {
+			r.Errorf("the broker has had %d links, want a second one in place of the first", len(b.links))
+		}
+	})
 }

@@ -6,7 +6,8 @@
 //	link.go    a link, in a session of its own
 //	terminus.go  what it asks of the source or target
 //	probe.go   whether Artemis is asked for a queue
-//	outbound.go  which addresses are queues because of an out auto-link
+//	stranded.go  when a link that Artemis has drained is replaced
+//	outbound.go  which addresses have an out auto-link
 //	status.go  what management shows
 //
 // There is a link for each pair of an auto-link and a connection to a container that it

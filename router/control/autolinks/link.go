@@ -12,6 +12,7 @@ import (
 	"sluice/router/containers"
 	"sluice/router/control/config"
 	"sluice/router/forward"
+	"sluice/router/internal/deadline"
 	"sluice/router/internal/pool"
 	"sluice/router/internal/reserved"
 )
@@ -28,9 +29,11 @@ type carrier struct {
 	answered bool
 	unused   bool // the container has made no node for it
 	leaving  bool
-	changing bool // it has ended during a change of its address
+	changing bool // it has ended during a change of its address, or to be replaced
 	replaced uint // how often the link has been reattached
 	durable  bool // closing the link would delete its subscription at the broker
+
+	stranded deadline.Timer // see stranded.go
 }
 
 // attach attaches the link of an auto-link to a container.
@@ -68,8 +71,9 @@ func (a *Agent) attach(c *transport.Conn, at *containers.Container, lease *pool.
 			}
 			a.tell(Answered{p, l.unused})
 		},
-		Leaving: func() { l.changing = a.table.Changes().Changing(to) },
+		Leaving: func() { l.changing = l.changing || a.table.Changes().Changing(to) },
 		Ended: func(why transport.CloseCause) {
+			l.stranded.Stop()
 			l.session.End(nil)
 			lease.Release()
 			switch {
@@ -86,6 +90,9 @@ func (a *Agent) attach(c *transport.Conn, at *containers.Container, lease *pool.
 		attach.MaxMessageSize = at.Budgets.MaxMessageSize
 		info.Past = at.In
 		l.in = links.NewReceiver(attach, at.Budgets, at.Peer.Queue(), to, info)
+		if mayStrand(c, attach) {
+			watch.Drained = l.drained
+		}
 		l.in.Watch(watch)
 		l.in.Overdraw()
 		link = l.in

@@ -42,10 +42,15 @@ func (f *forwarder) parkShared(batch []*links.Delivery) (rest []*links.Delivery)
 		if previous = d; t != nil {
 			d.AwaitBroker()
 		}
-		if t == nil || t.parking == nil && t.interest.Address.Takes() {
+		switch {
+		case t == nil, t.parking == nil && t.interest.Address.Takes():
 			rest = append(rest, d)
-		} else {
+		case t.parking != nil:
 			t.await(f, d)
+		default:
+			if t.await(f, d); t.interest.Address.Takes() { // just before the wait began
+				t.interest.GateChanged(nil)
+			}
 		}
 	}
 	return rest

@@ -19,6 +19,7 @@ type Holder struct {
 	held     atomic.Int64
 	reserved atomic.Int64 // see Reserve
 	steps    atomic.Int64 // see ChargeSteps
+	overflow atomic.Int64 // the part of held that CountOverflow has marked
 	mark     atomic.Int64 // of held: waiting ends when it has fallen to this; -1 if nobody waits
 
 	pool *Pool
@@ -161,7 +162,13 @@ func (h *Holder) Promise() int64 {
 // Tight tells whether the holder should be asked for nothing more: it has more than half of
 // what it may have. The other half is for what it has been asked for before.
 func (h *Holder) Tight() bool {
-	return !h.unbounded() && h.kind != Interior && 2*h.held.Load() > h.share()
+	return !h.unbounded() && h.kind != Interior && h.overHalf()
+}
+
+// overHalf reports whether the holder has more than half of what its overflow leaves of its share.
+func (h *Holder) overHalf() bool {
+	held := h.held.Load()
+	return held+h.besidesOverflow(held) > h.share()
 }
 
 // Wait is Tight for somebody who has something to ask for, and does so later. Wake is called

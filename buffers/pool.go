@@ -16,6 +16,8 @@ type Pool struct {
 	rest    atomic.Int64 // what the process needs for everything else
 	holders atomic.Int64 // how many there are
 
+	overflow atomic.Int64 // bytes; see Holder.CountOverflow
+
 	waiting waiters
 	windows windowPool
 }

@@ -111,6 +111,7 @@ type Endpoint struct {
 	deliveryID  amqp.DeliveryNumber
 	tag         []byte // of the delivery, if it has several transfers
 	format      uint32 // likewise
+	size        int64  // of the latest delivery so far, with waitingFrameCost for each transfer
 	flowDue     bool
 	listedReady bool
 	cutoff      cutoff

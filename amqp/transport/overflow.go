@@ -1,28 +1,20 @@
 package transport
 
-import (
-	"cmp"
-	"sync/atomic"
-
-	"sluice/amqp"
-)
+import "sluice/amqp"
 
 // The links of a session share its incoming-window, so the frames of one paused link could stop
 // all the others. Where the peer sends on more than one link, waiting frames therefore move out of
 // the window and count against the connection's overflow instead, until that is full too.
 
 const (
-	// defaultOverflow is the overflow of a connection in bytes: the first credit of two links with
-	// messages of 64 KiB.
-	defaultOverflow = 32 << 20
-	// overflowShare divides the memory limit to give the overflow of all connections together.
-	overflowShare = 4
+	// maxOverflow is the most overflow of a connection in bytes: a first credit of messages of 2 MiB.
+	maxOverflow = 512 << 20
+	// streamOverflow is how far one message makes the overflow grow. Credit bounds the number of messages, but
+	// nothing bounds a stream, which would always take all that there is.
+	streamOverflow = 32 << 20
 	// waitingFrameCost is about how many bytes a waiting frame takes besides its payload.
 	waitingFrameCost = 256
 )
-
-// totalOverflow is the overflow in use on all connections, in bytes.
-var totalOverflow atomic.Int64
 
 // Backlog counts frames and their payload bytes that a link keeps in stage one. Negative
 // numbers take them off again, before the link calls Pulled.
@@ -59,16 +51,32 @@ func (s *Session) moveToOverflow() (moved bool) {
 		return false
 	}
 	c := s.conn
-	n := min(s.backlog-s.overflow, cmp.Or(c.MaxOverflow, defaultOverflow)-c.overflow)
-	if limit := s.holder.Pool().Limit(); limit != 0 {
-		// A connection with more than half of its share gets no window at all.
-		n = min(n, limit/overflowShare-totalOverflow.Load(), s.holder.Room()/2-s.holder.Held())
-	}
-	if moved = n > 0 && !s.holder.Pool().Short(); moved {
+	n := min(s.backlog-s.overflow, s.overflowLimit()-c.overflow, s.holder.OverflowRoom())
+	if moved = n > 0; moved {
 		s.growOverflow(n)
 	}
 	c.spillDue = c.spillDue || s.overflow < s.backlog
 	return moved
+}
+
+// overflowLimit is how far the session may fill the connection's overflow, if there is memory.
+func (s *Session) overflowLimit() int64 {
+	if s.conn.MaxOverflow != 0 {
+		return s.conn.MaxOverflow
+	}
+	if s.conn.overflow+s.backlog > streamOverflow {
+		for e := range s.backlogged {
+			if e.inDelivery && e.size > streamOverflow {
+				return streamOverflow
+			}
+		}
+	}
+	return maxOverflow
+}
+
+// Overflow returns the bytes in the connection's overflow, and whether the session could add to them if there were more memory.
+func (s *Session) Overflow() (bytes int64, needsMemory bool) {
+	return s.conn.overflow, s.conn.overflow < s.overflowLimit()
 }
 
 // spillAgain tries the sessions that found no room. No frame may come that would do so.
@@ -82,7 +90,7 @@ func (c *Conn) spillAgain() {
 func (s *Session) growOverflow(n int64) {
 	s.overflow += n
 	s.conn.overflow += n
-	totalOverflow.Add(n)
+	s.holder.CountOverflow(n)
 }
 
 // countLink counts a link that is attached (n = 1) or gone (n = -1).

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 )
@@ -23,6 +24,7 @@ const (
 // rttEstimate is the minimum round-trip time of a connection, in nanoseconds.
 type rttEstimate struct {
 	minimum   int64
+	lowest    int64        // that the minimum has ever been
 	confirmed atomic.Int64 // the same; 0 until an exact sample has come close to it
 	arrival   int64        // of the latest batch of transfers
 	silence   int64        // before that batch
@@ -43,6 +45,7 @@ func (e *rttEstimate) add(sample int64, exact, silent bool) {
 	case sample > maxRTT:
 	case old == 0 || sample <= old:
 		e.minimum = max(sample, 1)
+		e.lowest = min(cmp.Or(e.lowest, e.minimum), e.minimum)
 		e.slow = 0
 	case 2*sample < 3*old:
 		e.slow = 0

@@ -47,6 +47,8 @@ type incoming struct {
 	pulled amqp.TransferNumber // frames before this one have been reported to tuned
 	probe  grantProbe
 	grant  grownGrant
+
+	streaming streaming
 }
 
 func (in *incoming) init(c *Conn, bytes int) {
@@ -116,7 +118,7 @@ func (s *Session) room() int64 {
 	if s.incomingLinks == 1 && s.backlog > 0 && s.budget > pausedWindow {
 		room = min(room, (int64(max(s.budget/2, pausedWindow))+s.growth-s.backlog)/int64(s.frame))
 	}
-	return room
+	return s.streamRoom(room)
 }
 
 // reopen opens the window again when enough of the room in it has been used: early enough that
@@ -168,6 +170,7 @@ func (s *Session) handleTransfer(t *frames.Transfer, chunk *buffers.Chunk, from,
 	if err := s.number(e, t); err != nil {
 		return err
 	}
+	e.countTransfer(to - from)
 	if e.state != attached || e.cutoff.discards(t, e.first) {
 		if e.state == attachReceived { // nobody has given the peer credit
 			e.revoke(amqp.Errorf(amqp.CondTransferLimitExceeded, "delivery %d was sent before the link was attached", t.DeliveryID))

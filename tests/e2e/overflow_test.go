@@ -1,13 +1,18 @@
 package e2e
 
 import (
+	"encoding/binary"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	peer "sluice/amqp/amqptest"
 	"sluice/amqp/frames"
 	"sluice/router/control/config"
+	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
 )
 
@@ -61,14 +66,90 @@ func TestOverflow_NeedsASecondIncomingLink(t *testing.T) {
 	})
 }
 
-func TestOverflow_IsSharedBySessions(t *testing.T) {
+// sendUntilStopped sends up to n messages of about so many bytes on handle 0, and returns how many the session window has let through.
+func sendUntilStopped(p *peer.Peer, channel uint16, n, size int) int {
+	part := make([]byte, 16_000)
+	parts := size / len(part)
+	head := slices.Clone(part)
+	binary.BigEndian.PutUint32(head[copy(head, []byte{0, 0x53, 0x75, 0xb0}):], uint32(parts*len(part)-8)) // a data section
+	window := 0
+	for id := range n {
+		for i := range parts {
+			if window == 0 {
+				if window = int(p.Window(channel)); window <= 0 {
+					return id
+				}
+			}
+			switch window--; i {
+			case 0:
+				p.Write(peer.With(peer.More(peer.Transfer(0, uint32(id))), head).On(channel))
+			case parts - 1:
+				p.Write(peer.With(peer.Next(0), part).On(channel))
+			default:
+				p.Write(peer.With(peer.More(peer.Next(0)), part).On(channel))
+			}
+		}
+	}
+	return n
+}
+
+func TestOverflow_HoldsAFirstCredit(t *testing.T) {
+	for _, limit := range []int64{0, 700 << 20} { // of which the quota is just enough
+		t.Run(fmt.Sprint(limit), bubbles(func(t *testing.T) {
+			r := bubble.New(t, bubble.Options{MemoryLimit: limit, Limits: config.Limits{SessionBytes: overflowWindow}})
+			r.Receiver("stopped", "stopped", 0)
+			free, out := r.Receiver("free", "free", 10), r.Connect("out")
+			attachSiblings(out, 1)
+			if n := sendUntilStopped(out, 1, 250, 256_000); n != 250 || out.Window(1) <= 0 {
+				t.Fatalf("the window is closed after %d messages", n)
+			}
+			out.Write(peer.With(peer.Settled(1, 250), peer.Text("x")).On(1))
+			free.Want("the sibling goes on", "transfer")
+		}))
+	}
+}
+
+func TestOverflow_StaysWithinTheQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, _, _ := overflowRouter(t)
+		r := bubble.New(t, bubble.Options{MemoryLimit: 150 << 20, Limits: config.Limits{SessionBytes: overflowWindow}})
+		r.Inside().StuckAfter(time.Second)
+		r.Receiver("stopped", "stopped", 0)
+		r.Receiver("free", "free", 10)
 		out := r.Connect("out")
 		attachSiblings(out, 1)
 		attachSiblings(out, 2)
-		fillWindow(out, 1, peer.Transfer(0, 0), overflowBytes)
-		fillWindow(out, 2, peer.Transfer(0, 0), 0)
+		sent := sendUntilStopped(out, 1, 250, 256_000) + sendUntilStopped(out, 2, 250, 256_000)
+		if used, quota := r.Memory().InUse(), r.Memory().Limit()/5; used < quota/2 || used > quota {
+			t.Errorf("%d messages take %d bytes of a quota of %d", sent, used, quota)
+		}
+		out.WantAnything()
+		time.Sleep(20 * time.Second)
+		if list := r.Inside().Problems(); !slices.ContainsFunc(list, func(p measure.Problem) bool { return strings.Contains(p.Text, "all that its memory quota allows") }) {
+			t.Errorf("the quota is not named: %+v", list)
+		}
+	})
+}
+
+// A stalled stream of a nearby client costs about the budget of a link.
+func TestStalledStreamOfANearbyClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{Configure: func(c *config.Config) { c.Listeners[0].Limits = loadConfig(t, "listener {\n}\n").Listeners[0].Limits }})
+		in, out := r.Receiver("in", "q", 1), r.Sender("out", "q")
+		out.WantAnything()
+		const size = 8 << 20
+		for id := range uint32(2) { // the receiver has credit for the first
+			first, part := peer.Settled(0, id), make([]byte, 16_000)
+			binary.BigEndian.PutUint32(part[copy(part, []byte{0, 0x53, 0x75, 0xb0}):], size/16_000*16_000-8)
+			for left := size / 16_000; left > 0 && out.Window(0) > 0; left-- {
+				first.More = left > 1
+				out.Write(peer.With(first, part))
+				first = peer.Next(0)
+				in.WantAnything()
+			}
+		}
+		if waiting := r.Inside().Snapshot().SessionBytes; waiting < 256<<10 || waiting > 1<<20 {
+			t.Errorf("%d bytes wait in the session", waiting)
+		}
 	})
 }
 

@@ -24,12 +24,29 @@ func (f *finding) sessions() {
 		}
 	}
 	for c, k := range first {
-		f.add(measure.Problem{
-			Kind: measure.FullAddress, Type: "connection", Entity: fmt.Sprint(c.ID), Name: addressText(k.key()), Key: fmt.Sprintf("C%d", c.ID),
-			Peers: []string{c.name()}, Since: k.since,
-			Text: fmt.Sprintf("%s cannot send to %q, because messages for a slow receiver have filled the session that its links share",
-				told(c.name()), told(addressText(k.key()))),
-			Advice: "Give each link its own session, or set initialCredit: 1 on the listener. See the links that wait", Command: "sluice stat links --stuck",
-		})
+		f.crowdedSession(c, k)
 	}
+}
+
+func (f *finding) crowdedSession(c *Connection, k *knownLink) {
+	var overflow int64
+	var needsMemory bool
+	c.Driver.Do(func(conn *transport.Conn) {
+		conn.Sessions(func(s *transport.Session) {
+			if s.Crowded() {
+				overflow, needsMemory = s.Overflow()
+			}
+		})
+	})
+	limit, advice := "which is the most for such messages", "Give each link its own session, or set initialCredit: 1 on the listener"
+	if needsMemory {
+		limit, advice = "which is all that its memory quota allows", "Raise memoryLimit, give each link its own session, or set initialCredit: 1 on the listener"
+	}
+	f.add(measure.Problem{
+		Kind: measure.FullAddress, Type: "connection", Entity: fmt.Sprint(c.ID), Name: addressText(k.key()), Key: fmt.Sprintf("C%d", c.ID),
+		Peers: []string{c.name()}, Since: k.since,
+		Text: fmt.Sprintf("%s cannot send to %q, because messages for a slow receiver have filled the session that its links share, and an overflow of %d MiB, %s",
+			told(c.name()), told(addressText(k.key())), overflow>>20, limit),
+		Advice: advice + ". See the links that wait", Command: "sluice stat links --stuck",
+	})
 }

@@ -1,0 +1,37 @@
+package transport
+
+import (
+	"testing"
+	"time"
+)
+
+func TestOverflowOfAllSessionsIsBounded(t *testing.T) {
+	c := new(Conn)
+	for _, want := range []int64{300 << 20, 212 << 20, 0} {
+		s := &Session{conn: c}
+		s.incomingLinks, s.window, s.waiting, s.backlog = 2, 8, 4800, 300<<20
+		if s.moveToOverflow(); s.overflow != want {
+			t.Errorf("%d MiB, want %d", s.overflow>>20, want>>20)
+		}
+	}
+}
+
+func TestStreamWindowFollowsTheDistance(t *testing.T) {
+	const frame, whole = 64 << 10, 64
+	for _, x := range []struct {
+		rtt            time.Duration
+		probing, later int64
+	}{{0, whole, whole}, {100 * time.Microsecond, 16, 16}, {time.Millisecond, 16, 32}, {20 * time.Millisecond, 16, whole}, {50 * time.Millisecond, whole, whole}} {
+		c := &Conn{cfg: Config{TuneWindows: true}}
+		if x.rtt != 0 {
+			c.SampleRTT(int64(x.rtt))
+		}
+		s := &Session{conn: c}
+		s.incomingLinks, s.frame, s.streaming.active = 1, frame, true
+		probing := s.streamRoom(whole)
+		s.streaming.bytes = 250 * 512 << 10 // 512 KiB per millisecond
+		if c.Now += probeTime; probing != x.probing || s.streamRoom(whole) != x.later {
+			t.Errorf("%+v: %d frames, and later %d", x, probing, s.streamRoom(whole))
+		}
+	}
+}

@@ -1,0 +1,31 @@
+package buffers
+
+import "math"
+
+// overflowShare divides the limit of a Pool to give the overflow of all its Holders together.
+const overflowShare = 4
+
+// CountOverflow marks n bytes that the holder has as overflow, or with n below zero unmarks them. Those are frames of paused
+// links that no longer count against a window. Unlike other bytes, they may fill the holder's whole share.
+func (h *Holder) CountOverflow(n int64) {
+	if h != nil {
+		h.overflow.Add(n)
+		h.pool.orProcess().overflow.Add(n)
+	}
+}
+
+// OverflowRoom is how many bytes more may become overflow, and be replaced by as many new ones without making the holder Tight.
+func (h *Holder) OverflowRoom() int64 {
+	if h.unbounded() {
+		return math.MaxInt64
+	}
+	p := h.pool.orProcess()
+	if p.Short() {
+		return 0
+	}
+	held := h.held.Load()
+	return min(p.Limit()/overflowShare-p.overflow.Load(), (h.share()-held)/2-h.besidesOverflow(held))
+}
+
+// besidesOverflow is the part of held that is not overflow.
+func (h *Holder) besidesOverflow(held int64) int64 { return max(held-h.overflow.Load(), 0) }

@@ -47,6 +47,9 @@ func inCostlyNets(t *testing.T, patience time.Duration, test func(*testing.T, *f
 	}}
 	for name, c := range costlyCases {
 		for _, shape := range []string{"one", "edges"} {
+			if testing.Short() && (shape == "edges" || name == "wildcard") { // the race detector makes steps very slow
+				continue
+			}
 			t.Run(name+"/"+shape, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) { test(t, newCostlyNet(t, o, shape), c) })
 			})

@@ -199,6 +199,9 @@ func (n *Anonymous) refuse(r *links.Receiver, batch []*links.Delivery, refusal *
 			d.DropUnmatched(r.Conn())
 			continue
 		}
+		if refusal == nil && d.HandBack(r.Conn()) { // its address has just been replaced
+			continue
+		}
 		n.Stats.undelivered(d, d.Len(), &n.Stats.DroppedNoDestination)
 		r.Drop(d, state)
 	}

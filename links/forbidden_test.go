@@ -9,14 +9,13 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
-	"sluice/internal/fault"
 )
 
 // wantInternalError checks that f reports one error on c, and panics without a Recorder.
 func wantInternalError(t *testing.T, c *transport.Conn, event, state fmt.Stringer, f func()) {
 	t.Helper()
 	var cause string
-	faults := &fault.Recorder{Log: func(text string, _ []byte) { cause = text }}
+	faults := &transport.FaultRecorder{Log: func(text string, _ []byte) { cause = text }}
 	c.Config().Faults = faults
 	if f(); faults.Count() != 1 || !strings.Contains(cause, event.String()) || !strings.Contains(cause, state.String()) {
 		t.Errorf("%d errors, the last %q", faults.Count(), cause)

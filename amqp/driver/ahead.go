@@ -5,8 +5,8 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/clock"
+	"sluice/amqp/internal/fault"
 	"sluice/amqp/sasl"
-	"sluice/internal/fault"
 )
 
 // maxAhead is how many bytes are read of a peer while a step of SASL is pending. A

@@ -8,9 +8,9 @@ import (
 	"sluice/amqp/amqptest"
 	"sluice/amqp/driver"
 	"sluice/amqp/frames"
+	"sluice/amqp/internal/fault"
 	"sluice/amqp/sasl"
 	"sluice/amqp/transport"
-	"sluice/internal/fault"
 )
 
 // unopened is the handler of a connection that only ends.

@@ -7,11 +7,11 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
+	"sluice/amqp/internal/fault"
 	"sluice/amqp/internal/lock"
 	"sluice/amqp/messaging"
 	"sluice/amqp/sasl"
 	"sluice/buffers"
-	"sluice/internal/fault"
 )
 
 // Config is what the layer above decides about a connection before it starts.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"sluice/amqp"
-	"sluice/internal/fault"
+	"sluice/amqp/internal/fault"
 )
 
 var errInternal = amqp.Errorf(amqp.CondInternalError, "the router had an internal error on this connection, which is in its log; connect again")
@@ -26,3 +26,12 @@ func (c *Conn) guardLogin(step func() error) (err error) {
 	}
 	return err
 }
+
+// A FaultRecorder counts and logs a router's internal errors, and recovers from a panic where that is safe.
+type FaultRecorder = fault.Recorder
+
+// FaultScopes are the kinds of work during which FaultRecorder.Guard may recover.
+var FaultScopes = struct{ Handshake, Filter, Query, HTTP fault.Scope }{fault.Handshake, fault.Filter, fault.Query, fault.HTTP}
+
+// EscalatePanic is deferred where a library would recover from any panic. It ends the process instead.
+var EscalatePanic = fault.Escalate

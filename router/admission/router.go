@@ -12,7 +12,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/encoding"
-	"sluice/internal/fault"
+	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
@@ -31,7 +31,7 @@ type Router struct {
 	Table     *table.Table
 	Treatment func(address.Address) forward.Treatment
 	// Faults records the internal errors that are contained. If it is nil, they panic.
-	Faults *fault.Recorder
+	Faults *transport.FaultRecorder
 	// Meshed says that there may be other routers.
 	Meshed bool
 	// IgnoreSelectors accepts receivers whose selector the router cannot apply.

@@ -16,7 +16,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"sluice/amqp/driver"
-	"sluice/internal/fault"
+	"sluice/amqp/transport"
 	"sluice/router/listen/websocket"
 )
 
@@ -60,7 +60,7 @@ type Listener struct {
 	// bound.
 	Throttle func(kind string) zerolog.Sampler
 	// Faults records a panic during a handshake, which then costs only that connection. It may be nil.
-	Faults *fault.Recorder
+	Faults *transport.FaultRecorder
 	// Delegate, if not nil, returns the Listener whose settings apply to the next connection.
 	Delegate func() *Listener
 
@@ -137,7 +137,7 @@ func (l *Listener) serve(ctx context.Context, c net.Conn) {
 	}
 	var p Peer
 	var err error
-	if !l.Faults.Guard(fault.Handshake, func() {
+	if !l.Faults.Guard(transport.FaultScopes.Handshake, func() {
 		if c, err = l.client(ctx, c); err == nil {
 			p, err = l.negotiate(ctx, c)
 		}

@@ -7,12 +7,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"sluice/internal/fault"
+	"sluice/amqp/transport"
 )
 
 func TestPanicInAHandshakeCostsItsConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &Listener{Handshake: time.Second, Faults: &fault.Recorder{Log: func(string, []byte) {}}, TLS: func() *tls.Config {
+		l := &Listener{Handshake: time.Second, Faults: &transport.FaultRecorder{Log: func(string, []byte) {}}, TLS: func() *tls.Config {
 			return &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { panic("boom") }}
 		}}
 		here, there := net.Pipe()

@@ -69,7 +69,7 @@ func load(t *testing.T) []file {
 func under(dir, top string) bool { return dir == top || strings.HasPrefix(dir, top+"/") }
 
 // layers, from below: each may import those before it and itself.
-var layers = []string{"internal", "buffers", "amqp", "links", "router", "cmd"}
+var layers = []string{"buffers", "amqp", "links", "router", "cmd"}
 
 func layer(dir string) int {
 	return slices.IndexFunc(layers, func(l string) bool { return under(dir, l) })
@@ -266,7 +266,7 @@ var goroutines = map[string]string{
 	"amqp/driver/driver.go drain go":                         "serves connections in the place of a reader that has done enough of that; ends when nothing is left to be done",
 	"amqp/driver/driver.go unlock go":                        "the writer of a connection, while its socket does not take what is to be written; waited for by Run",
 	"amqp/transport/internal_error.go InternalError go":      "closes a connection from a place that may not take its lock; ends at once",
-	"internal/fault/fault.go crash go":                       "ends the process",
+	"amqp/internal/fault/fault.go crash go":                  "ends the process",
 	"buffers/holder.go add go":                               "has a connection go on that has waited for memory; ends at once",
 	"router/forward/evaluator.go schedule go":                "evaluates costly filters, on at most half of the CPUs; ends when no message waits for that",
 	"router/forward/evaluator.go work AfterFunc":             "goes on with that after a pause of about a millisecond",
@@ -367,8 +367,8 @@ func TestDataPlaneHasNoChannels(t *testing.T) {
 // panicsAndRecovers lists the files of the data plane that panic, and all that recover. A state table does neither:
 // it calls transport.Conn.InternalError.
 var panicsAndRecovers = map[string]string{
-	"internal/fault/fault.go panic":              "the policy for internal errors",
-	"internal/fault/fault.go recover":            "likewise",
+	"amqp/internal/fault/fault.go panic":         "the policy for internal errors",
+	"amqp/internal/fault/fault.go recover":       "likewise",
 	"router/control/files/yaml_parse.go recover": "the library panics on some malformed input",
 	"buffers/chunk.go panic":                     "the memory may have another owner already",
 	"amqp/messaging/state.go panic":              "half of a frame is written",
@@ -388,5 +388,14 @@ func TestPanicsAndRecovers(t *testing.T) {
 			}
 			return true
 		})
+	}
+}
+
+// The directories at the top level are fixed.
+func TestTopLevel(t *testing.T) {
+	for _, f := range load(t) {
+		if top, _, _ := strings.Cut(f.dir, "/"); !slices.Contains(layers, top) && top != "tests" && top != "deploy" {
+			t.Errorf("%s is outside %v, tests and deploy", f.path, layers)
+		}
 	}
 }

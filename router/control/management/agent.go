@@ -12,7 +12,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/messaging"
-	"sluice/internal/fault"
+	"sluice/amqp/transport"
 	"sluice/router/address"
 	"sluice/router/control/service"
 )
@@ -38,7 +38,7 @@ type Agent struct {
 	// for no bound.
 	Throttle zerolog.Sampler
 	// Faults records a panic in a request that changes nothing, which then costs only that request. It may be nil.
-	Faults *fault.Recorder
+	Faults *transport.FaultRecorder
 }
 
 // NewAgent returns an agent for a router, whose end of the agent's connection
@@ -146,7 +146,7 @@ func (a *Agent) receive(m service.Message) *request {
 	a.requests.Add(1)
 	var q *request
 	var err error
-	if !a.Faults.Guard(fault.Query, func() { q, err = decode(m.Bytes) }) {
+	if !a.Faults.Guard(transport.FaultScopes.Query, func() { q, err = decode(m.Bytes) }) {
 		err = errInternal
 	}
 	if err != nil {
@@ -195,7 +195,7 @@ func (a *Agent) consult(q *request) (r *reply) {
 	if changes(q.operation) {
 		return a.desk.answer(q)
 	}
-	if !a.Faults.Guard(fault.Query, func() { r = a.desk.answer(q) }) {
+	if !a.Faults.Guard(transport.FaultScopes.Query, func() { r = a.desk.answer(q) }) {
 		return failed(errInternal, false)
 	}
 	return r

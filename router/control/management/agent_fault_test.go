@@ -5,13 +5,13 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"sluice/internal/fault"
+	"sluice/amqp/transport"
 )
 
 func TestOnlyAPanicInAReadIsContained(t *testing.T) {
 	a := NewAgent(struct{ Router }{}, nil, zerolog.Nop())
 	a.desk.router, a.desk.byName = nil, nil // so that requests panic
-	a.Faults = &fault.Recorder{Log: func(string, []byte) {}}
+	a.Faults = &transport.FaultRecorder{Log: func(string, []byte) {}}
 	if r := a.consult(&request{operation: "GET-MGMT-NODES"}); r.status != statusInternalError || a.Faults.Count() != 1 {
 		t.Errorf("status %d, %d errors", r.status, a.Faults.Count())
 	}

@@ -4,11 +4,11 @@ import (
 	"testing"
 
 	"sluice/amqp"
-	"sluice/internal/fault"
+	"sluice/amqp/transport"
 )
 
 func TestGuardedRefusesAFilterWhoseParserPanics(t *testing.T) {
-	faults := &fault.Recorder{Log: func(string, []byte) {}}
+	faults := &transport.FaultRecorder{Log: func(string, []byte) {}}
 	if f, err := Guarded(faults, ParseSelector, "a = 1"); f == nil || err != nil {
 		t.Errorf("%v, %v", f, err)
 	}

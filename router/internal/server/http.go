@@ -10,7 +10,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"sluice/internal/fault"
+	"sluice/amqp/transport"
 	"sluice/router/address"
 	"sluice/router/control/auth"
 	"sluice/router/control/policy"
@@ -42,7 +42,7 @@ func (l *listener) serveHTTP(ctx context.Context) {
 // guard takes the place of net/http's recovery, which would also swallow a panic under a lock of the router.
 func (l *listener) guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !l.Faults.Guard(fault.HTTP, func() { next.ServeHTTP(w, r) }) {
+		if !l.Faults.Guard(transport.FaultScopes.HTTP, func() { next.ServeHTTP(w, r) }) {
 			panic(http.ErrAbortHandler)
 		}
 	})

@@ -70,7 +70,7 @@ func crash(cause any) {
 
 const (
 	module    = "sluice/"
-	guardName = module + "internal/fault.(*Recorder).Guard"
+	guardName = module + "amqp/internal/fault.(*Recorder).Guard"
 	maxFrames = 1024
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-var here = Scope{"internal/fault"}
+var here = Scope{"amqp/internal/fault"}
 
 //go:noinline
 func outOfRange(i int) int { return []int{1}[i] }

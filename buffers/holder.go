@@ -162,7 +162,7 @@ func (h *Holder) Promise() int64 {
 // Tight tells whether the holder should be asked for nothing more: it has more than half of
 // what it may have. The other half is for what it has been asked for before.
 func (h *Holder) Tight() bool {
-	return !h.unbounded() && h.kind != Interior && h.overHalf()
+	return !h.unbounded() && h.overHalf()
 }
 
 // overHalf reports whether the holder has more than half of what its overflow leaves of its share.
@@ -173,8 +173,11 @@ func (h *Holder) overHalf() bool {
 
 // Wait is Tight for somebody who has something to ask for, and does so later. Wake is called
 // when there may be room. A router never waits.
-func (h *Holder) Wait() bool {
-	if !h.Tight() || h.Router() {
+func (h *Holder) Wait() bool { return !h.Router() && h.Throttle() }
+
+// Throttle is Wait for somebody who only asks for less meanwhile, and so for routers too.
+func (h *Holder) Throttle() bool {
+	if !h.Tight() {
 		return false
 	}
 	if h.Waits() {

@@ -50,7 +50,7 @@ func TestHolder_SharesWhatIsFree(t *testing.T) {
 				hoarders = append(hoarders, holder(t, false, nil))
 			}
 			defer hold(hoarders...)()
-			has, want := hoarders[0].Held(), 100*mib/(n+4)
+			has, want := hoarders[0].Held(), max(min(100*mib/(n+4), 75*mib/(n+2)), 100*mib/(2*max(n, fewHolders)))
 			if has < want*9/10 || has > want*11/10 {
 				t.Errorf("%d holders have all that they can get, which is %d bytes for one; want about %d", n, has, want)
 			}

@@ -20,12 +20,20 @@ func (h *Holder) OverflowRoom() int64 {
 		return math.MaxInt64
 	}
 	p := h.pool.orProcess()
-	if p.Short() {
+	switch {
+	case h.Router() && !p.Exhausted(): // its links have credit for those bytes, and its other links serve other clients
+		return math.MaxInt64
+	case p.Short():
 		return 0
 	}
 	held := h.held.Load()
 	return min(p.Limit()/overflowShare-p.overflow.Load(), (h.share()-held)/2-h.besidesOverflow(held))
 }
 
-// besidesOverflow is the part of held that is not overflow.
-func (h *Holder) besidesOverflow(held int64) int64 { return max(held-h.overflow.Load(), 0) }
+// besidesOverflow is the part of held that is not overflow. That of a router counts in full, so that it is throttled.
+func (h *Holder) besidesOverflow(held int64) int64 {
+	if h.Router() {
+		return held
+	}
+	return max(held-h.overflow.Load(), 0)
+}

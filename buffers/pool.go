@@ -68,11 +68,13 @@ func (p *Pool) Share() int64 {
 	return p.orProcess().share()
 }
 
-// share is how much each Holder may have. When little is free, a quarter of the limit is divided
-// among all of them, or half of it if they are many, and nobody is ever left without anything.
+// share is how much each Holder may have. It is a quarter of what is free, and falls faster in the second half
+// of the limit, so that heavy holders leave the last quarter alone. That is divided among all of them, or half of
+// the limit if they are many, and nobody is ever left without anything.
 func (p *Pool) share() int64 {
 	most, n := p.limit.Load(), max(p.holders.Load(), 1)
-	return max(p.Free()/4, most/(4*n), most/(2*max(n, fewHolders)), alwaysBytes)
+	free := p.Free()
+	return max(min(free/4, (free-most/4)/2), most/(4*n), most/(2*max(n, fewHolders)), alwaysBytes)
 }
 
 // Short tells whether less than a quarter of the memory is free.

@@ -174,7 +174,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} is short of memory, so {{ $value }} connections cannot send for now"
+          summary: "{{ $labels.instance }} is short of memory, so it is throttling {{ $value }} connections"
           description: >-
             What these clients have sent is still in memory, mostly because a receiver takes nothing. All other clients
             can send.

@@ -1,8 +1,6 @@
 package links
 
-import (
-	"sluice/amqp/transport"
-)
+import "sluice/amqp/transport"
 
 // Binding. An address that has chosen an Outlet for a message binds the message
 // to it, and flushes the outlet when a batch of messages has been bound. All of
@@ -43,6 +41,7 @@ const (
 func (o *Outlet) Add(c *Copy) {
 	c.unpark()
 	o.allowBatches(c)
+	o.weigh(c)
 	o.batch = append(o.batch, item{c: c})
 	o.batched += c.n
 	o.reserved += c.windowed()

@@ -51,10 +51,11 @@ type Copy struct {
 	relayed bool  // the next router takes part in the rounds of an ordered stream
 	partial bool  // the outlet counts the message as one that has not arrived completely
 
-	concluded bool // see conclude
-	occupies  bool // see occupyLink
-	reached   bool // see reachedReceiver
-	accepted  bool // see acceptEarly
+	concluded bool   // see conclude
+	occupies  bool   // see occupyLink
+	reached   bool   // see reachedReceiver
+	accepted  bool   // see acceptEarly
+	weight    uint16 // of each message, in weightUnit, while it counts towards the next router's allowance
 }
 
 var copyPool = sync.Pool{New: func() any { return new(Copy) }}

@@ -44,6 +44,13 @@ func (r *Receiver) gatherLimit() int64 {
 	return min(g.limit, r.holder().Room())
 }
 
+// affordsGathering reports whether the client has memory for more of the current message. If not, that is streamed:
+// only more input could free its bytes, so the client would wait for itself.
+func (r *Receiver) affordsGathering() bool {
+	h := r.holder()
+	return h.Router() || r.current.size < h.Room()/4 && !h.Tight()
+}
+
 // gatherRoom is how much of the current message that leaves room for, beside earlier ones.
 func (r *Receiver) gatherRoom() int64 {
 	g, earlier := r.gatheringState(), max(r.bytes.Load()+r.newBytes-r.current.size, 0)

@@ -56,6 +56,9 @@ type Peer struct {
 	// Transactions takes what the peer does in transactions; nil if it may have none.
 	Transactions Transactions
 
+	allowance *allowance // what a sluice router has memory for; nil for other peers
+	offer     *offer     // what it is told of this router's; likewise
+
 	ordering *ordering     // nil until it is needed
 	feeds    *summaryFeeds // likewise
 	heads    *heads        // nil until one is kept
@@ -81,25 +84,33 @@ func ServicePeer(id string) *Peer {
 
 // RouterPeer is another interior router, seen from an interior router.
 func RouterPeer(id string, sluice bool, d *Dispatch) *Peer {
-	return &Peer{Self: routerName(id), Believe: BelieveAll, Annotate: AnnotateAll, Router: true, Sluice: sluice, Sure: sluice, Dispatch: d}
+	return withLimits(&Peer{Self: routerName(id), Believe: BelieveAll, Annotate: AnnotateAll, Router: true, Sluice: sluice, Sure: sluice, Dispatch: d})
 }
 
 // InteriorPeer is an interior router, seen from an edge router. Side is all that
 // lies beyond, and streams the way there. Receivers at this router are closer.
 func InteriorPeer(id string, sure bool, side *Side, streams *Hop, d *Dispatch) *Peer {
-	return &Peer{
+	return withLimits(&Peer{
 		Self: routerName(id), Believe: BelieveAll, Annotate: AnnotateTo, Router: true, Sure: sure, Dispatch: d,
 		Side: side, StreamHop: streams, ByNeed: true, Private: true, Cost: 1,
-	}
+	})
 }
 
 // EdgePeer is an edge router, seen from an interior router. Side is all that lies
 // behind it, and streams the way there.
 func EdgePeer(id string, sure bool, side *Side, streams *Hop, d *Dispatch) *Peer {
-	return &Peer{
+	return withLimits(&Peer{
 		Self: routerName(id), Believe: BelieveTo, Annotate: AnnotateAll, Router: true, Sure: sure, Dispatch: d,
 		Side: side, StreamHop: streams,
+	})
+}
+
+// withLimits has the connection to a sluice router exchange memory limits. Older releases ignore them, and set none.
+func withLimits(p *Peer) *Peer {
+	if p.Sure {
+		p.allowance, p.offer = new(allowance), new(offer)
 	}
+	return p
 }
 
 // routerName is the name of a router in annotations.

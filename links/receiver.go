@@ -121,9 +121,13 @@ func (r *Receiver) Begin() {
 	if r.pipelined() && r.Conn().RTT() >= buffers.LongRTT {
 		r.Session().AllowBurst(streamBurstFrames)
 	}
+	if r.carriesMany() {
+		r.Session().MarkShared()
+	}
 	r.listAddressLink()
 	r.forward.Join(r)
 	r.grant()
+	r.reviseOffer()
 }
 
 // Answered implements transport.Initiated.
@@ -217,6 +221,7 @@ func (r *Receiver) Gone(closed bool) {
 	r.endTuning()
 	r.unlistAddressLink()
 	r.peer.feeds.remove(r)
+	r.peer.offer.leave(r)
 	if !r.withheld {
 		r.leave()
 	}

@@ -83,6 +83,7 @@ func (r *Receiver) Stopped() bool {
 // refill grants credit if that is worth a flow.
 func (r *Receiver) refill() {
 	r.tune()
+	r.reviseOffer()
 	if r.weigh(); !r.gone && r.ep != nil && (r.metered != nil || r.stop == mayGoOn && r.topUpDue()) {
 		r.grant()
 	}
@@ -164,8 +165,8 @@ func (r *Receiver) grantCapacity() {
 		return
 	}
 	r.setDraining(false)
-	// Memory is never tight for a router. It has credit for what it sends: if two of them
-	// were full of messages for each other, and neither took any, both would wait for ever.
+	// A router is not paused for memory (allowance.go): if two of them were full of messages
+	// for each other, and neither took any, both would wait for ever.
 	if gate == GateFull || r.paused() {
 		return
 	}
@@ -213,6 +214,7 @@ func (r *Receiver) Relieve() {
 	if !r.gone {
 		r.tune()
 		r.grant()
+		r.reviseOffer()
 	}
 }
 
@@ -332,6 +334,7 @@ func (r *Receiver) FlowState(f *frames.Flow) {
 		r.encodeSummary(f)
 	}
 	r.signals.encode(f)
+	r.peer.offer.encode(f)
 	f.Drain = r.draining
 	f.Echo = r.stop == toldToStop && r.revocable()
 	if r.metered != nil && r.peer.MeshCredit {

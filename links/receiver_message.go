@@ -212,7 +212,7 @@ func (r *Receiver) submit(d *Delivery, more bool) {
 	if more && m.size < m.nextLook {
 		return
 	}
-	if more && (r.gone || m.size < r.budgets.UnboundBytes && r.forward.Gathers()) {
+	if more && (r.gone || m.size < r.budgets.UnboundBytes && r.forward.Gathers() && r.affordsGathering()) {
 		r.deferBatch() // which sees to the memory
 		return
 	}
@@ -246,7 +246,7 @@ func (r *Receiver) submit(d *Delivery, more bool) {
 // gather has a message that forks forwarded when it is complete, has reached its limit, or is ordered already.
 func (r *Receiver) gather(d *Delivery, more bool) {
 	m := &r.current
-	if room := r.gatherRoom(); more && (r.gone || m.ordered == nil && m.size < room) {
+	if room := r.gatherRoom(); more && (r.gone || m.ordered == nil && m.size < room && r.affordsGathering()) {
 		r.deferBatch() // which sees to the memory
 		return
 	}

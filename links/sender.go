@@ -283,6 +283,9 @@ func (s *Sender) Flow(f *frames.Flow) error {
 	if s.stream && s.peer.Turns && len(f.Properties) > 0 {
 		s.hearSignal(f)
 	}
+	if s.peer.allowance != nil && len(f.Properties) > 0 {
+		s.hearLimits(f)
+	}
 	limit := s.credit.Limit
 	if !s.credit.Flow(f) {
 		return nil

@@ -408,6 +408,9 @@ func (s *Sender) begin(c *Copy, id amqp.DeliveryNumber, settled bool) {
 	if c.outlet.link != nil && c.follows() {
 		c.outlet.countDown(c.n, s.conn)
 	}
+	if c.unweigh() {
+		c.outlet.tellRoom(s.conn)
+	}
 	c.attached(s.conn)
 	if c.d.part != nil && !c.multi && !s.relays(c.d) {
 		c.d.part.begin(s.conn)

@@ -183,6 +183,9 @@ func (w *Way) Close() {
 	}
 	w.idle, w.spare, w.pending = nil, nil, nil
 	w.mu.Unlock()
+	if a := w.peer.allowance; a != nil {
+		a.set(memoryLimits{}, w.Conn)
+	}
 	for i := range w.shared {
 		w.shared[i].Store(nil)
 	}

@@ -73,6 +73,9 @@ func (m *memory) setLimit(configured int64) {
 	m.reserve(limit)
 }
 
+// liveTenths is the same part of the runtime's limit, which is lower where the executable takes much of a small limit.
+const liveTenths = 7
+
 // A budget is the sum of the limits of the routers that are not embedded. There is seldom more than one.
 type budget struct {
 	mu    sync.Mutex
@@ -91,7 +94,7 @@ func (m *memory) reserve(limit int64) {
 	processBudget.mu.Lock()
 	defer processBudget.mu.Unlock()
 	processBudget.bytes += limit - m.limit.Swap(limit)
-	buffers.SetLimit(inUse(processBudget.bytes))
+	buffers.SetLimit(min(inUse(processBudget.bytes), debug.SetMemoryLimit(-1)/10*liveTenths))
 }
 
 // watch measures what is in use, and wakes those for whom there is memory again.
@@ -137,7 +140,7 @@ func (m *memory) pause() time.Duration {
 	return min(max(time.Duration(float64(m.pool.Free())/(2*fastestFill)*float64(time.Second)), memoryInterval), sweepInterval)
 }
 
-const closedForMemory = "the router has no memory left, so it closes the connections that use the most of it, and the newest ones"
+const closedForMemory = "the router has no memory left, so it closes the connections that use the most of it or for which the most messages wait, and the newest ones"
 
 // relieve looks who has the memory, if somebody waits for some, and says so. If nothing is left
 // at all, it closes connections: the process would die otherwise.

@@ -103,7 +103,7 @@ func (s *Session) sendFlows() {
 }
 
 func (s *Session) flowFrame() frames.Flow {
-	s.adapt(s.conn.Now, s.conn.expectsBursts())
+	s.adapt(s.conn, s.conn.expectsBursts())
 	s.moveToOverflow() // the window may have shrunk below what waits
 	s.updateLimit()
 	s.probe.announce(s.conn, uint32(s.limit))

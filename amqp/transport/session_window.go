@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bytes"
+	"math"
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
@@ -39,6 +40,7 @@ type incoming struct {
 	overflow       int64               // of backlog, the bytes that do not count against the window
 	incomingLinks  int                 // links on which the peer sends
 	nextDeliveryID amqp.DeliveryNumber
+	shared         bool  // see MarkShared
 	anyDelivery    bool  // nextDeliveryID is known
 	received       Table // incoming deliveries that are not settled
 
@@ -57,8 +59,32 @@ func (in *incoming) init(c *Conn, bytes int) {
 		in.budget = min(in.budget, bytes)
 	}
 	in.holder, in.maxFrame = c.cfg.Holder, in.frame
-	in.window = in.least(c.cfg.Holder.Promise() / int64(len(c.byLocal)+1))
+	in.window = in.least(min(c.cfg.Holder.Promise()/int64(len(c.byLocal)+1), c.routerRoom()))
 }
+
+// minRouterWindow is the least that routerRoom leaves for a session, in bytes.
+const minRouterWindow = 128 << 10
+
+// routerRoom is the most bytes for a session's window, before growth, if the peer is a router. It is always read from, so
+// its sessions may all be filled at once.
+func (c *Conn) routerRoom() int64 {
+	if !c.cfg.Holder.Router() {
+		return math.MaxInt64
+	}
+	return max(c.cfg.Holder.Room()/int64(c.channels.Load()+1), minRouterWindow)
+}
+
+// sharedByRouter reports whether another router sends to many addresses on the session. A small window would
+// delay the messages of all its clients, and none of them would stay away.
+func (in *incoming) sharedByRouter() bool {
+	return in.holder.Router() && (in.shared || in.incomingLinks > 1)
+}
+
+// sharedWindowShare divides the limit of the pool to give the least window of such a session.
+const sharedWindowShare = 12
+
+// MarkShared says that one link of the session carries the messages of many addresses.
+func (s *Session) MarkShared() { s.shared = true }
 
 // least is how many frames may wait here if they are as large as possible and take at most so
 // many bytes. It is never less than minWindow.
@@ -73,7 +99,7 @@ func (in *incoming) least(bytes int64) uint32 {
 // adapt sets the window to what the budget holds of frames like the recent ones.
 // Growth of the frames counts at once, shrinking by halves. Unless exact is set, a window
 // that would not double stays sized for the largest frames.
-func (in *incoming) adapt(now int64, exact bool) {
+func (in *incoming) adapt(c *Conn, exact bool) {
 	if in.largest != 0 {
 		in.frame = max(in.largest, (in.frame+in.largest)/2)
 		in.largest = 0
@@ -81,8 +107,11 @@ func (in *incoming) adapt(now int64, exact bool) {
 		return
 	}
 	base := in.base()
-	in.growth = in.tuned.Size(now, base) - base
-	room := min(base+in.growth, max(in.holder.Room()/2, 0))
+	in.growth = in.tuned.Size(c.Now, base) - base
+	room := min(min(base, c.routerRoom())+in.growth, max(in.holder.Room()/2, 0))
+	if in.sharedByRouter() {
+		room = max(room, min(base, in.holder.Pool().Limit()/sharedWindowShare))
+	}
 	in.window = in.least(room)
 	if w := room / in.frameCost(in.frame); w >= 2*int64(in.window) || in.growth > 0 || exact {
 		in.window = max(in.window, uint32(min(w, int64(in.mostFrames()))))

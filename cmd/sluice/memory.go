@@ -14,6 +14,9 @@ import (
 // for what the runtime does not count: kernel buffers, the binary, fragments.
 const goShare = 0.9
 
+// executableBytes is how much of the executable becomes resident, and a margin, since the runtime's limit is soft.
+const executableBytes = 25_000_000
+
 // initialMemoryLimit is GOMEMLIMIT as the runtime has parsed it.
 var initialMemoryLimit = debug.SetMemoryLimit(-1)
 
@@ -37,6 +40,6 @@ func limitMemory(log zerolog.Logger, limit int64) {
 			limit, level = int64(machine/4*3), zerolog.DebugLevel // as everywhere
 		}
 	}
-	debug.SetMemoryLimit(int64(float64(limit) * goShare))
+	debug.SetMemoryLimit(min(int64(float64(limit)*goShare), max(limit-executableBytes, limit/2)))
 	log.WithLevel(level).Str("limit", schema.FormatBytes(limit)).Msg("memory is limited")
 }

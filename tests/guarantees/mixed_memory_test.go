@@ -8,7 +8,7 @@ import (
 	"sluice/router/forward"
 )
 
-// memoryBound is the formula of deploy/guide/flow-control.md for all routers together. It leaves out
+// memoryBound is what the three stages may hold at all routers together. It leaves out
 // what the run cannot use, such as the session windows of receivers.
 func (m *mixed) memoryBound() (bytes int64) {
 	o := m.options("")
@@ -142,4 +142,24 @@ func (m *mixed) sentBytes(except ...*producer) (bytes int64) {
 		}
 	}
 	return bytes
+}
+
+// squeezeNeighbours has each router throttle all that are connected to it, as if they had used up their memory
+// there. Clients keep theirs.
+func (m *mixed) squeezeNeighbours() {
+	const limit = 64 << 20
+	if !m.squeezed {
+		return
+	}
+	for _, r := range m.live {
+		r.Memory().SetLimit(limit)
+		for _, c := range r.Inside().All() {
+			if h := c.Driver.Conn().Holder(); h.Router() && !h.Tight() {
+				h.Charge(limit)
+				refund := r.Memory().NewHolder(buffers.Unlimited, nil)
+				refund.Charge(-limit)
+				refund.Close()
+			}
+		}
+	}
 }

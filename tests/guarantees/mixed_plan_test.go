@@ -122,6 +122,7 @@ var sizeMixes = [][]int{
 type plan struct {
 	greedy   bool // see startGreedyClient
 	greedyAt int  // chooses its router
+	squeezed bool // see squeezeNeighbours
 
 	topology  string
 	rtt       time.Duration // of each connection between routers

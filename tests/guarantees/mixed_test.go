@@ -41,6 +41,7 @@ func TestMixed(t *testing.T) {
 			p.costlySelectors = p.selectors && seed%2 == 0
 			p.greedy, p.greedyAt = seed%8 == 3, seed/8
 			p.artemis = slices.Contains(p.kinds, waypointKind) && seed%2 == 0
+			p.squeezed = seed%4 == 1
 			if *mixedTime > 0 {
 				fmt.Printf("seed %d: %v\n", seed, p) // a panic in a router does not name the test
 			}
@@ -187,6 +188,7 @@ func (m *mixed) stir() {
 		m.sendWithFailover()
 		m.replyToTemporaryQueue()
 		m.sleep(pick(m.rng, []time.Duration{0, 0, 1, 30, 200, 600}) * time.Millisecond)
+		m.squeezeNeighbours()
 		m.checkMemory()
 		m.learnKeys()
 		if m.repair != nil && m.rng.IntN(4) == 0 {
@@ -288,6 +290,7 @@ func (m *mixed) awaitProgress(rule string, chosen func(*producer) bool) {
 		return ""
 	}
 	for before, since := -1, time.Now(); obstacle() != ""; m.sleep(250 * time.Millisecond) {
+		m.squeezeNeighbours()
 		m.checkMemory()
 		if now := m.progress(); now != before {
 			before, since = now, time.Now()

@@ -31,6 +31,7 @@ type Node struct {
 	ID       string // of the router; "": the name
 	Edge     bool
 	Entities string
+	Self     string // attributes, one a line
 }
 
 // A Trunk is a connection from a router to an interior one. From an edge router
@@ -115,7 +116,7 @@ func (m *Mesh) Config(name string) string {
 		mode = "edge"
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "router {\n mode: %s\n id: %s\n%s\n}\n", mode, n.ID, m.plan.Self)
+	fmt.Fprintf(&b, "router {\n mode: %s\n id: %s\n%s\n%s\n}\n", mode, n.ID, m.plan.Self, n.Self)
 	fmt.Fprintf(&b, "listener {\n host: 127.0.0.1\n port: %d\n%s\n}\n", n.clients, m.plan.Listener)
 	fmt.Fprintf(&b, "listener {\n host: 127.0.0.1\n port: %d\n http: yes\n}\n", n.web)
 	if !n.Edge {

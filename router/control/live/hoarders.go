@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"sluice/amqp/transport"
 	"sluice/buffers"
@@ -27,11 +28,15 @@ const maxHoarders = 3
 // Hoarders counts the connections that wait for memory, and names those that have the most.
 func (st *State) Hoarders() (waiting int, most []Hoarder) {
 	list := st.waiting()
+	slowest := sync.OnceValue(func() []string { return st.slowest(list) })
 	for _, c := range list[:min(len(list), maxHoarders)] {
 		h := Hoarder{Peer: cmp.Or(c.container(), c.Host), Bytes: c.Driver.Conn().Holder().Held()}
 		if k := st.fullest(c); k != nil {
 			key := k.key()
 			h.Address, h.For = addressText(key), st.whom(k, key)
+		}
+		if len(h.For) == 0 { // a router's links carry many addresses
+			h.For = slowest()
 		}
 		most = append(most, h)
 	}
@@ -62,12 +67,15 @@ const (
 	leavers = 64
 )
 
-// Surplus are the clients that have to go when no memory is left: the one that has the most, of those that wait for some; or
+// Surplus are the clients that have to go when no memory is left: the one that causes the use of the most; or
 // if it is their number that takes the memory, the last that have come. So nobody can drive out who was here before.
 func (st *State) Surplus() []*Connection {
-	list := st.waiting()
-	if !st.Memory().Crowded() || len(list) > 0 && list[0].Driver.Conn().Holder().Held() > st.Memory().Limit()/much {
-		return list[:min(len(list), 1)]
+	c, bytes := st.culprit(st.waiting())
+	switch crowded := st.Memory().Crowded(); {
+	case c != nil && (!crowded || bytes > st.Memory().Limit()/much):
+		return []*Connection{c}
+	case !crowded:
+		return nil
 	}
 	clients := slices.DeleteFunc(st.All(), func(c *Connection) bool { return c.Role != config.RoleNormal })
 	return clients[len(clients)-(len(clients)+leavers-1)/leavers:]
@@ -131,7 +139,7 @@ func (st *State) shortageNow() string {
 	for i, h := range most {
 		names[i] = h.String()
 	}
-	return fmt.Sprintf("the router is short of memory, so %s cannot send for now. Most memory is used by %s",
+	return fmt.Sprintf("the router is short of memory, so it is throttling %s. Most memory is used by %s",
 		number(waiting, "connection"), strings.Join(names, ", "))
 }
 

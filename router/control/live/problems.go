@@ -206,12 +206,13 @@ func (f *finding) memory(waiting int, most []Hoarder) {
 	}
 	p := measure.Problem{
 		Kind: measure.ShortMemory, Type: "router", Entity: f.Router.ID, Name: f.Router.ID,
-		Text:   fmt.Sprintf("router %s is short of memory, so %s cannot send for now", f.Router.ID, number(waiting, "connection")),
+		Text:   fmt.Sprintf("router %s is short of memory, so it is throttling %s", f.Router.ID, number(waiting, "connection")),
 		Advice: "See which clients use the most, and which receivers they wait for", Command: "sluice stat memory",
 	}
 	for _, h := range most {
 		p.Peers = append(p.Peers, h.Peer)
 	}
+	p.Text += ". Most is used by " + most[0].String()
 	p.Since = f.began(p.Kind, p.Name, 0)
 	f.add(p)
 }

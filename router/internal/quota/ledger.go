@@ -74,7 +74,7 @@ func (l *Ledger) lock() (v levels) {
 // however many messages there are.
 func (l *Ledger) memory() (limit, free int64) {
 	limit = l.pool.Limit() / 2
-	return limit, min(limit-l.claimed[Memory], max(l.pool.Free()+limit/16, limit/64))
+	return limit, min(limit-l.claimed[Memory], max(l.pool.Free()+limit/4, limit/64))
 }
 
 // lacking returns the first total of which one of the users may not take what is needed, and that user.

@@ -1,0 +1,178 @@
+package links
+
+import (
+	"cmp"
+	"math"
+	"sync/atomic"
+
+	"sluice/amqp/encoding"
+	"sluice/amqp/frames"
+	"sluice/amqp/transport"
+)
+
+// Backpressure for memory between sluice routers.
+//
+// A router reads all that another one sends, since that includes the outcomes that free its memory. So it tells
+// the other in flow frames how much may come (offer.go), and the other applies that when it binds messages. The rest
+// waits at its address, where it costs the senders their credit. An outlet with nothing under way may always take
+// one message, so routers never wait for each other.
+
+// propMemory is the flow property with the memoryLimits, as a list of two ulongs.
+const propMemory = "sluice.memory"
+
+// memoryLimits are what a router allows a neighbour, in bytes. Zero is no limit.
+type memoryLimits struct {
+	queue   int64 // bound to the connection and not begun: that will arrive whatever is said later
+	address int64 // without an outcome, for one address; set only while the router is short of memory
+}
+
+// An allowance is the memoryLimits that a neighbour has set for this router.
+type allowance struct {
+	queue, address atomic.Int64
+	queued         atomic.Int64 // bytes that count towards queue
+	feeders        feeders      // the neighbours whose messages go there in transit
+}
+
+const (
+	// weightUnit is the granularity of Copy.weight, in bytes.
+	weightUnit = 256
+	// streamWeight is about what the next router holds of a stream that it cannot pass on.
+	streamWeight = 1 << 20
+	// queueShare divides what the other outlets leave of the queue limit to give the part of one. There is
+	// always some left, so those that have queued the most wait first.
+	queueShare = 4
+	// maxQueue applies whatever the neighbour has set, since a router behind it may have less memory, and says so only
+	// when messages come. A longer queue would carry no more.
+	maxQueue = 8 << 20
+	// minQueue is what each outlet may have queued, however much the others have.
+	minQueue = 64 << 10
+	// runMessageBytes is what the messages that are bound together count as in advance. Large ones are bound one at a time.
+	runMessageBytes = 2 << 10
+)
+
+// hearLimits takes the limits from a flow, if it has any.
+func (s *Sender) hearLimits(f *frames.Flow) {
+	value, found := flowProperty(f, propMemory)
+	if !found {
+		return
+	}
+	s.peer.allowance.set(decodeLimits(&value), s.conn)
+	if s.way != nil {
+		s.way.changed(s.conn)
+	} else if h := s.peer.StreamHop; h != nil {
+		h.changed(s.conn)
+	}
+}
+
+func (l memoryLimits) encode(f *frames.Flow) {
+	b, mark := encoding.BeginList(nil)
+	b = encoding.AppendUlong(encoding.AppendUlong(b, uint64(l.queue)), uint64(l.address))
+	addFlowProperty(f, propMemory, encoding.EndList(b, mark, 2))
+}
+
+// decodeLimits reads the property. What is malformed or too large is no limit.
+func decodeLimits(value *encoding.Decoder) (l memoryLimits) {
+	encoded, _ := value.Binary()
+	d := encoding.NewDecoder(encoded)
+	_, items, err := d.List()
+	for _, field := range []*int64{&l.queue, &l.address} {
+		var n uint64
+		if err == nil {
+			n, err = items.Ulong()
+		}
+		if err == nil && n < noLimitFrom {
+			*field = int64(n)
+		}
+	}
+	return l
+}
+
+func (a *allowance) set(l memoryLimits, by *transport.Conn) {
+	a.queue.Store(l.queue)
+	a.address.Store(l.address)
+	a.feeders.notify(by)
+}
+
+// allowance is that of the router that the outlet leads to; nil if that is no sluice router.
+func (o *Outlet) allowance() *allowance {
+	if o.link != nil {
+		return o.link.peer.allowance
+	}
+	if ways := o.hop.Ways(); len(ways) > 0 && !o.hop.transit {
+		return ways[int(o.nth)%len(ways)].peer.allowance
+	}
+	return nil
+}
+
+// allowed is how many more messages the next router has memory for. It is called under the lock of the address.
+func (o *Outlet) allowed() int32 {
+	a := o.allowance()
+	if a == nil {
+		return math.MaxInt32
+	}
+	free := min(cmp.Or(a.queue.Load(), maxQueue), maxQueue) - a.queued.Load()
+	n := (max(free/queueShare, minQueue) - o.queued.Load() + runMessageBytes - 1) / runMessageBytes
+	if limit := a.address.Load(); limit != 0 {
+		size := max(int64(o.weight)*weightUnit, deliveryBytes)
+		n = min(n, max(limit/size, 1)-o.outstanding())
+	}
+	return int32(n)
+}
+
+// outstanding is the number of messages without an outcome, but for those in transit.
+func (o *Outlet) outstanding() int64 {
+	if o.hop != nil {
+		return int64(o.pending.Load() + o.reserved)
+	}
+	return int64(o.Load())
+}
+
+// awaitAllowance has the address told of whatever may allow more.
+func (o *Outlet) awaitAllowance() {
+	o.rationed.Store(true)
+	o.awaitsQueue.Store(true)
+	o.nextHop().await(o)
+}
+
+// weigh counts a copy that is bound to a sluice router.
+func (o *Outlet) weigh(c *Copy) {
+	a := c.to.peer.allowance
+	if a == nil {
+		return
+	}
+	c.weight = uint16(min((c.d.Largest()+deliveryBytes)/weightUnit, math.MaxUint16))
+	queued := a.queued.Add(c.queuedBytes())
+	if !c.inTransit() {
+		o.queued.Add(c.queuedBytes())
+		if o.weight = max(c.weight, o.weight-o.weight/16); !c.d.Complete() {
+			o.weight = max(o.weight, streamWeight/weightUnit)
+		}
+		return
+	}
+	limit := a.queue.Load()
+	if limit == 0 {
+		return
+	}
+	c.d.from.peer.offer.feeds(a, c.d.Arrived)
+	if queued > limit && queued-c.queuedBytes() <= limit {
+		a.feeders.notify(nil)
+	}
+}
+
+func (c *Copy) queuedBytes() int64 { return int64(c.n) * int64(c.weight) * weightUnit }
+
+// inTransit reports whether the copy was bound without regard to any window.
+func (c *Copy) inTransit() bool { return c.transit || c.outlet.hop != nil && c.outlet.hop.transit }
+
+// unweigh undoes weigh when the copy is begun, or leaves its queue unsent. It reports whether the address waits for that.
+func (c *Copy) unweigh() (awaited bool) {
+	if c.weight == 0 {
+		return false
+	}
+	n, o, a := c.queuedBytes(), c.outlet, c.to.peer.allowance
+	c.weight = 0
+	if queued, limit := a.queued.Add(-n), a.queue.Load(); limit != 0 && queued <= limit && queued+n > limit {
+		a.feeders.notify(nil)
+	}
+	return !c.inTransit() && o.queued.Add(-n) <= 0 && o.awaitsQueue.Swap(false)
+}

@@ -1,0 +1,77 @@
+package live
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"sluice/amqp/clock"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/forward"
+)
+
+// A stalledReceiver is a connection for which messages wait in memory, whoever has sent them.
+type stalledReceiver struct {
+	*Connection
+	bytes int64
+}
+
+// stalledAfter is how long a message must have waited for its receiver to count as stalled.
+const stalledAfter = time.Second
+
+// stalledReceivers lists them, those first for which the most waits. Senders are the connections that wait for memory.
+func (st *State) stalledReceivers(senders []*Connection) (list []stalledReceiver) {
+	inSessions := map[string]int64{}
+	for _, c := range senders {
+		c.look(nil, func(*transport.Conn) {}, func(link transport.Link) {
+			if l, ok := link.(links.Link); ok {
+				s := l.Status()
+				inSessions[s.Key] += s.SessionBytes
+			}
+		})
+	}
+	waiting, before := map[*transport.Conn]int64{}, clock.Now()-int64(stalledAfter)
+	st.Shared.Table.Active(func(a *forward.Address) {
+		a.StalledReceivers(before, inSessions[a.Key], func(c *transport.Conn, bytes int64) { waiting[c] += bytes })
+	})
+	for _, c := range st.All() {
+		if bytes := waiting[c.Driver.Conn()]; bytes > 0 {
+			list = append(list, stalledReceiver{c, bytes})
+		}
+	}
+	slices.SortStableFunc(list, func(a, b stalledReceiver) int { return cmp.Compare(b.bytes, a.bytes) })
+	return list
+}
+
+// slowest names the stalled receivers for which the most waits.
+func (st *State) slowest(senders []*Connection) (names []string) {
+	list := st.stalledReceivers(senders)
+	for _, r := range list[:min(len(list), maxPeers)] {
+		if r.bytes >= list[0].bytes/minorPart {
+			names = append(names, r.name())
+		}
+	}
+	return names
+}
+
+// minorPart divides the bytes of the heaviest connection to give the least that makes another one a cause too.
+const minorPart = 4
+
+// culprit returns the client whose end frees the most memory, and how much that is. A receiver for which messages wait goes
+// before those who have sent them. Routers are never closed: they are throttled, and carry the traffic of others.
+func (st *State) culprit(waiting []*Connection) (c *Connection, bytes int64) {
+	var heaviest int64
+	for _, each := range waiting {
+		held := each.Driver.Conn().Holder().Held()
+		if heaviest = max(heaviest, held); c == nil && !each.Role.BetweenRouters() && held >= heaviest/minorPart {
+			c, bytes = each, held
+		}
+	}
+	for _, r := range st.stalledReceivers(waiting) {
+		if !r.Role.BetweenRouters() && r.bytes >= max(bytes/minorPart, st.Memory().Limit()/much) {
+			return r.Connection, r.bytes
+		}
+	}
+	return c, bytes
+}

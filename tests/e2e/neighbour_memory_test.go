@@ -1,0 +1,164 @@
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	. "sluice/amqp/amqptest"
+	"sluice/router/control/config"
+	"sluice/router/control/measure"
+	"sluice/tests/harness/bubble"
+	rawclient "sluice/tests/raw"
+)
+
+// limitedNet returns routers of which the last has a memory limit. In shape, a lower-case letter is an edge router.
+func limitedNet(t *testing.T, shape string, limit int64, rtt time.Duration) *filterNet {
+	o := topicOptions
+	o.Limits = config.Default("test").Listeners[0].Limits
+	o.Limits.IdleTimeout = 0
+	m := bubble.NewMesh(t, o)
+	m.SetRTT(rtt)
+	var line []*bubble.Router
+	for i, id := range strings.Split(shape, "") {
+		if i == len(shape)-1 {
+			o.MemoryLimit = limit
+		}
+		switch edge := id == strings.ToLower(id); {
+		case edge:
+			if line = append(line, m.AddEdge(o, id)); i > 0 {
+				line[i].Join(line[i-1])
+			}
+		case i == 0:
+			line = append(line, m.Add(o, id))
+		case line[i-1].ID == strings.ToLower(line[i-1].ID):
+			line = append(line, m.Add(o, id))
+			line[i-1].Join(line[i])
+		default:
+			line = append(line, m.Add(o, id))
+			m.Join(line[i-1].ID, id, 1)
+		}
+	}
+	wait(5)
+	return &filterNet{m, t, line[0], line[len(line)-1]}
+}
+
+func shortageAt(r *bubble.Router) string {
+	problems := r.Inside().Problems()
+	if i := slices.IndexFunc(problems, func(p measure.Problem) bool { return p.Kind == measure.ShortMemory }); i >= 0 {
+		return problems[i].Text
+	}
+	return ""
+}
+
+// A client hangs on many multicast addresses that are fed elsewhere. Its router stays within its limit, names it, and
+// carries other multicast from there. Nothing is lost, and the throttling ends when the client goes on.
+func TestMemoryLimit_SlowsNeighbours(t *testing.T) {
+	const addresses, offered, limit = 12, 4 << 20, 40 << 20
+	for _, shape := range []string{"AB", "ABC", "aB", "Ab"} {
+		for i, size := range []int{4000, 60_000, 300_000} {
+			rtt := []time.Duration{0, 300 * time.Millisecond}[(i+len(shape))%2]
+			t.Run(fmt.Sprint(shape, "/", size, "/", rtt), sampledBubbles(func(t *testing.T) {
+				n, count := limitedNet(t, shape, limit, rtt), offered/size
+				hung, other := n.namedSession(n.last, "hung"), countWhole(n.session(n.last), "all/other", 1000)
+				var receivers []*wholeCounter
+				for i := range addresses {
+					receivers = append(receivers, countWhole(hung, fmt.Sprint("all/", i), 1))
+				}
+				wait(5)
+				for i := range addresses {
+					target, to := fmt.Sprint("all/", i), rawclient.To(fmt.Sprint("all/", i))
+					if i%2 == 1 {
+						target = ""
+					}
+					out, message := n.session(n.first).MustSender(target, rawclient.SenderOptions{}), rawclient.Numbered(to, size, 0)
+					go func() {
+						for sent := 0; sent < count && out.Send(message, i%4 < 2) == nil; sent++ {
+						}
+					}()
+				}
+				for range 150 {
+					if time.Sleep(100 * time.Millisecond); n.last.Memory().Exhausted() {
+						t.Fatalf("%d KiB are used beyond the limit", -n.last.Memory().Free()>>10)
+					}
+				}
+				if text := shortageAt(n.last); !strings.Contains(text, "slow receiver hung") {
+					t.Errorf("the problem is %q", text)
+				}
+				out := n.sender("all/other")
+				wait(3)
+				n.publish(out, min(out.Credit(), 200), 100, false) // without credit, it would wait for ever
+				wait(3)
+				wantWhole(t, 200, other)
+				for _, in := range receivers {
+					in.AddCredit(uint32(count))
+				}
+				for _, in := range receivers {
+					timeUntil(t, in, count)
+				}
+				if wait(3); shortageAt(n.last) != "" {
+					t.Errorf("the problem stays: %s", shortageAt(n.last))
+				}
+			}))
+		}
+	}
+}
+
+// Each sender leaves little, and they go. When the router has no memory left, it closes the receiver for which that waits.
+func TestMemoryIsExhausted_TheStalledReceiverGoes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{Limits: largeFrames, MemoryLimit: 16 << 20})
+		n := &filterNet{r.Mesh(), t, r, r}
+		hung, healthy := n.namedSession(n.last, "hung"), countWhole(n.session(n.last), "other", 10)
+		stays := n.sender("other")
+		for i := range 200 {
+			countWhole(hung, fmt.Sprint("q", i), 0)
+		}
+		for i := 0; i < 200 && !n.last.Memory().Exhausted(); i++ {
+			visitor := n.last.Sender("visitor", fmt.Sprint("q", i))
+			transfer := Transfer(0, 0)
+			transfer.Settled, transfer.HasSettled = true, true
+			visitor.Write(With(transfer, Message(make([]byte, 100_000))))
+			visitor.Goodbye()
+		}
+		wait(4)
+		if n.last.Memory().Exhausted() {
+			t.Fatal("nobody was closed")
+		}
+		if _, err := hung.Receiver("again", rawclient.ReceiverOptions{}); err == nil || !strings.Contains(err.Error(), "no memory left") {
+			t.Errorf("the stalled receiver is told: %v", err)
+		}
+		n.publish(stays, 1, 100, false)
+		if wantWhole(t, 1, healthy); n.last.Memory().Short() {
+			t.Error("memory is still short")
+		}
+	})
+}
+
+// A client's quota may be smaller than what the router gathers of a message. It must not wait for those bytes to leave.
+func TestMemoryIsShort_LargeMessagesAreNotGathered(t *testing.T) {
+	for _, to := range []string{"q", "all"} {
+		synctest.Test(t, func(t *testing.T) {
+			n := limitedNet(t, "A", 0, 0)
+			for i := range 80 {
+				n.last.Connect(fmt.Sprint("idle", i))
+			}
+			in := []*wholeCounter{countWhole(n.session(n.last), to, 10)}
+			if to == "all" {
+				in = append(in, countWhole(n.session(n.last), to, 10))
+			}
+			out := n.sender(to)
+			defer shortOfMemory(n.last)()
+			go func() {
+				for range 3 {
+					_ = out.Send(keyed(0, 1<<20), false)
+				}
+			}()
+			wait(10)
+			wantWhole(t, 3, in...)
+		})
+	}
+}

@@ -27,6 +27,7 @@ import (
 const (
 	runningSuffix = ".running"
 	reportSuffix  = ".crash"
+	lockName      = ".lock"
 	timeLayout    = "20060102T150405.000000000Z"
 
 	maxReports    = 5       // of one router
@@ -90,7 +91,7 @@ func openPrivate(dir string) (*os.Root, error) {
 }
 
 func (r *Reporter) start() error {
-	unlock, err := files.Lock(r.dir.Name()) // another start must not see the new file before it is locked
+	unlock, err := r.lock() // another start must not see the new file before it is locked
 	if err != nil {
 		return err
 	}
@@ -113,6 +114,16 @@ func (r *Reporter) start() error {
 		return err
 	}
 	return debug.SetCrashOutput(r.file, debug.CrashOptions{})
+}
+
+// lock waits for other starts. It does not lock the directory, which every user who may read that could do for ever.
+func (r *Reporter) lock() (unlock func(), err error) {
+	f, err := r.dir.OpenFile(lockName, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	_ = f.Close()
+	return files.Lock(filepath.Join(r.dir.Name(), lockName))
 }
 
 // list returns the names of regular files, sorted.

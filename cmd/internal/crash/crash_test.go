@@ -8,6 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"sluice/router/control/files"
 )
 
 func check(t *testing.T, err error) {
@@ -63,7 +66,7 @@ func TestNextStartFindsACrash(t *testing.T) {
 		t.Errorf("the second start: %v, %+v", r.Fresh, r.Last)
 	}
 	check(t, os.Remove(first.Last.File))
-	if r := restart(t, dir, "A"); r.Last != nil || count(dir, "") != 0 {
+	if r := restart(t, dir, "A"); r.Last != nil || count(dir, "") != count(dir, lockName) {
 		t.Errorf("%+v, and %d files", r.Last, count(dir, ""))
 	}
 }
@@ -104,4 +107,29 @@ func TestOthersCannotRedirectReports(t *testing.T) {
 		t.Errorf("a link was followed: %+v", r.Last)
 	}
 	restart(t, filepath.Join(link, "crashes"), "A") // as with systemd's DynamicUser
+}
+
+// Whoever may read a directory may lock it.
+func TestOthersCannotDelayAStart(t *testing.T) {
+	dir := t.TempDir()
+	check(t, os.Chmod(dir, 0o755))
+	unlock, err := files.Lock(dir)
+	check(t, err)
+	defer unlock()
+	started := make(chan error, 1)
+	go func() {
+		r, err := Start(dir, "A")
+		r.Stop()
+		started <- err
+	}()
+	select {
+	case err := <-started:
+		check(t, err)
+	case <-time.After(time.Minute):
+		t.Fatal("the start waits for the lock of the directory")
+	}
+	info, err := os.Stat(filepath.Join(dir, lockName))
+	if check(t, err); info.Mode() != 0o600 {
+		t.Errorf("the lock has mode %v", info.Mode())
+	}
 }

@@ -25,11 +25,22 @@ func (c *Conn) ignoresRefusals() bool {
 // Cost is how many bytes the connection's Holder is charged for a link that the peer has asked for.
 func (e *Endpoint) Cost() int64 { return e.bytes }
 
-// OnGone has f called once, when both ends have detached the link or its session has ended.
-func (e *Endpoint) OnGone(f func()) { e.onGone = f }
+// OnGone has f called once, when both ends have detached the link or its session has ended. That may be so
+// already if the answer to the attach has been put off.
+func (e *Endpoint) OnGone(f func()) {
+	if e.state == endpointGone {
+		f()
+		return
+	}
+	e.onGone = f
+}
 
 // Reserve is OnGone for a link that the layer above bounds. Its Cost no longer uses up the peer's share (buffers.Holder.Reserve).
 func (e *Endpoint) Reserve(onGone func()) {
+	if e.state == endpointGone {
+		onGone()
+		return
+	}
 	h, n := e.Conn().cfg.Holder, e.bytes-1 // see Asked
 	e.session.charge(-n)
 	e.bytes -= n

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"sluice/amqp"
+	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 	rawclient "sluice/tests/raw"
 )
@@ -179,6 +180,36 @@ func TestQuota_RemoteAddressesStayWithinMemory(t *testing.T) {
 		wantProblems(t, "there is room", b)
 		if b.Address("b/399") == nil {
 			t.Error("an address that was left out is still missing")
+		}
+	})
+}
+
+// An edge router answers an attach after it has asked for a link route. A link that has ended by then takes nothing.
+func TestQuota_LinkEndsBeforeItsAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const limit = 16
+		n := quotaNet(t, bubble.Options{}, bubble.Options{})
+		e := n.AddEdge(bubble.Options{}, "E")
+		e.Join(n.last)
+		wait(1)
+		e.Inside().Shared.Quota.SetLimit(totalAddresses, limit)
+		for i := range limit {
+			nc, err := e.DialConn(config.RoleNormal, 0)
+			n.check(err)
+			corked := &corkedConn{Conn: nc}
+			c, err := rawclient.Client(corked, rawclient.Options{Container: "hasty", MaxFrame: 16384, Window: 2048})
+			n.check(err)
+			t.Cleanup(c.Abort)
+			s := c.MustSession()
+			n.check(corked.together(func() {
+				go func() { _, _ = s.Receiver(fmt.Sprint("gone/", i), rawclient.ReceiverOptions{}) }()
+				synctest.Wait()
+				go func() { _ = c.Close() }()
+			}))
+		}
+		wait(1)
+		if h := n.hoard(e, "next", "q/%d", limit/2); h.refusal != nil {
+			t.Error(h.refusal)
 		}
 	})
 }

@@ -224,7 +224,6 @@ func (n *Anonymous) Join(r *links.Receiver) {}
 
 // Leave implements links.Forwarder.
 func (n *Anonymous) Leave(r *links.Receiver) {
-	n.topics.publishAllOf(r)
 	n.User.Forget(r)
 	n.gone = true
 	n.leaveBehind(r)
@@ -235,6 +234,9 @@ func (n *Anonymous) Leave(r *links.Receiver) {
 func (n *Anonymous) leaveBehind(r *links.Receiver) {
 	for p := range n.postponed {
 		p.charge()
+	}
+	if n.topics.postponesLeave(r, n.leaveBehind) {
+		return
 	}
 	for a := range n.full {
 		if a.senderLeft(r) && r.Undelivered() > 0 {

@@ -79,8 +79,7 @@ type resolverSet struct {
 	spread   *Spread
 	implicit *implicitTopic
 	// Messages wait to be published, and later ones must not overtake them (publish_backlog.go).
-	backlogs int
-	topics   *Topics // that has them
+	parked *parkedLoad
 }
 
 func (r *optionalResolvers) load() resolverSet {
@@ -102,11 +101,9 @@ func (r *optionalResolvers) setImplicit(x *implicitTopic) {
 	r.store(set)
 }
 
-func (r *optionalResolvers) countBacklog(t *Topics, n int) {
+func (r *optionalResolvers) setParked(x *parkedLoad) {
 	set := r.load()
-	if set.backlogs, set.topics = set.backlogs+n, t; set.backlogs == 0 {
-		set.topics = nil
-	}
+	set.parked = x
 	r.store(set)
 }
 

@@ -36,7 +36,8 @@
 //	                messages that wait for costly filters, which evaluator.go runs outside the
 //	                connections; slow_filters.go finds whose they are, and skips them
 //	publish_backlog.go
-//	                messages that wait for the filters of very many shared subscriptions
+//	                messages that wait for the filters of very many shared subscriptions;
+//	                publish_parked.go counts them, and bounds those whose link has left
 //	summary.go      tells other routers the filters (demand.go); alternatives.go takes theirs
 //	sharing.go      credit that other sluice routers have here, and this one has there
 //	side.go         receivers and senders at either end of an edge connection

@@ -10,8 +10,8 @@ import (
 )
 
 // A filterBacklog holds the messages of an address whose filters cost more than their connection could spend, and all
-// that come after them. They count towards the marks of the address and the credit of their senders. For all else
-// they are still on their way.
+// that come after them. They count towards the marks of the address and the credit of their senders, go by priority,
+// expire, and are given up with their sender like those in a lane. For all else they are still on their way.
 //
 //	push ─► Evaluator ─► turn ─► the sender's inbox ─► HandlePost ─► admit
 //	            ▲─────────┴───────────────────────────────┘
@@ -21,9 +21,9 @@ import (
 type filterBacklog struct {
 	a         *Address
 	evaluator *Evaluator
-	queue     []backlogEntry // in the order of arrival, whatever the priority
+	queue     []backlogEntry // the claimed ones, and then by priority and arrival
 	messages  int
-	done      uint32 // messages that have left, as a serial number
+	done      uint32 // messages that have been decided, as a serial number
 	scheduled bool
 
 	evaluation *evaluation       // nil between two claims
@@ -106,7 +106,7 @@ func (b *filterBacklog) push(batch []*links.Delivery, begun *evaluation, by *tra
 		}
 		p := backlogEntry{newEntry(d), now(by)}
 		b.count(&p.entry, 1)
-		b.queue = append(b.queue, p)
+		b.insert(p)
 	}
 	if !b.scheduled {
 		b.schedule()
@@ -117,6 +117,15 @@ func (b *filterBacklog) push(batch []*links.Delivery, begun *evaluation, by *tra
 	}
 	a.unlock(by)
 	return full
+}
+
+// insert puts p behind the others of its priority, and behind those that are being evaluated.
+func (b *filterBacklog) insert(p backlogEntry) {
+	at, priority := len(b.queue), b.a.priorityOf(p.d)
+	for at > len(b.claimed) && b.a.priorityOf(b.queue[at-1].d) < priority {
+		at--
+	}
+	b.queue = slices.Insert(b.queue, at, p)
 }
 
 // count counts an entry that comes (sign = 1) or goes (-1).
@@ -138,8 +147,10 @@ func (b *filterBacklog) schedule() {
 func (b *filterBacklog) turn() (steps int) {
 	a := b.a
 	a.mu.Lock()
-	e := b.claim(clock.Now())
-	a.mu.Unlock()
+	now := clock.Now()
+	b.expireFront(now)
+	e := b.claim(now)
+	a.unlock(nil)
 	if e == nil {
 		return 0
 	}
@@ -148,6 +159,8 @@ func (b *filterBacklog) turn() (steps int) {
 	steps = e.message.Spent() - before + decided
 	if decided == 0 {
 		a.mu.Lock()
+		clear(b.claimed[1:]) // the first may take many turns, in which the others can expire or be overtaken
+		b.claimed = b.claimed[:1]
 		b.schedule()
 		a.mu.Unlock()
 		return steps
@@ -156,6 +169,23 @@ func (b *filterBacklog) turn() (steps int) {
 	sender.Post(transport.Post{To: b})
 	sender.Owner().Kick()
 	return steps
+}
+
+// expireFront drops the first messages while their time has run out, so that no steps are spent on them.
+func (b *filterBacklog) expireFront(now int64) {
+	n := 0
+	for n < len(b.queue) && b.queue[n].d.Expires(now) {
+		n++
+	}
+	if n == 0 {
+		return
+	}
+	if b.evaluation != nil {
+		b.unclaim().release()
+	}
+	b.drop(b.queue[:n], causeExpired, nil)
+	clear(b.queue[:n])
+	b.queue = b.queue[n:]
 }
 
 // claim returns the evaluation of the first messages, which are all from one connection; nil if there are none.
@@ -301,22 +331,53 @@ func (b *filterBacklog) splitFirst(by *transport.Conn) {
 	b.queue = slices.Replace(b.queue, 0, 1, singles...)
 }
 
-// dropIf drops the messages that are meant, unless they are being evaluated. They must not be metered.
-// B may be nil.
-func (b *filterBacklog) dropIf(why cause, meant func(*links.Delivery) bool) {
+// unclaimed goes through the messages that are not being evaluated. B may be nil.
+func (b *filterBacklog) unclaimed(yield func(*links.Delivery) bool) {
 	if b == nil {
 		return
 	}
-	rest := slices.DeleteFunc(b.queue[len(b.claimed):], func(p backlogEntry) bool {
-		if !meant(p.d) {
-			return false
+	for _, p := range b.queue[len(b.claimed):] {
+		if !yield(p.d) {
+			return
 		}
+	}
+}
+
+// dropIf drops those of them that are meant. B may be nil.
+func (b *filterBacklog) dropIf(why cause, meant func(*links.Delivery) bool, by *transport.Conn) {
+	if b == nil {
+		return
+	}
+	var dropped []backlogEntry
+	kept := b.queue[:len(b.claimed)]
+	for _, p := range b.queue[len(kept):] {
+		if meant(p.d) {
+			dropped = append(dropped, p)
+		} else {
+			kept = append(kept, p)
+		}
+	}
+	clear(b.queue[len(kept):])
+	if b.queue = kept; dropped != nil {
+		b.drop(dropped, why, by)
+	}
+}
+
+// drop has entries that leave the queue dropped when the address is unlocked. They do not count as done, or
+// messages that expire sooner than the patience would keep costly filters from being skipped.
+func (b *filterBacklog) drop(list []backlogEntry, why cause, by *transport.Conn) {
+	a, freed := b.a, false // credit that was reserved for them
+	for _, p := range list {
 		b.count(&p.entry, -1)
-		b.done += uint32(p.left)
-		b.a.discard(p.entry, why, nil)
-		return true
-	})
-	b.queue = b.queue[:len(b.claimed)+len(rest)]
+		if p.d.Metered && a.arrivedMetered(p.d, by) {
+			freed = true
+		}
+		a.discard(p.entry, why, by)
+	}
+	if freed || a.share.supplies() {
+		a.match(by)
+	}
+	a.watermark(by)
 }
 
 // discard drops a message from the backlog in place of forwarding it.

@@ -85,6 +85,17 @@ func (l *lane) head() *links.Delivery {
 	return l.queue.Peek().d
 }
 
+// deliveries goes through what waits.
+func (l *lane) deliveries(yield func(*links.Delivery) bool) {
+	for entries := range l.queue.Levels() {
+		for i := range entries {
+			if !yield(entries[i].d) {
+				return
+			}
+		}
+	}
+}
+
 // park copies what waits out of the memory that it was read into. What has been copied is at the
 // front of each priority.
 func (l *lane) park() {

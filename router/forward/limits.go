@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"iter"
 	"slices"
 
 	"sluice/amqp/transport"
@@ -100,7 +101,7 @@ func (a *Address) GateFor(r *links.Receiver) links.Gate {
 		return links.GateClosed
 	case g == links.GateFull && (!r.Peer().Router || a.multicast.holdsUp(r)):
 		return links.GateFull
-	case a.discovering() && !r.Peer().Router, a.feedsFull(r):
+	case a.discovering() && !r.Peer().Router, a.feedsFull(r), a.resolvers.load().parked.isFull():
 		return links.GateFull
 	case g != links.GateClosed, a.Welcomes(r.Info()):
 		return links.GateOpen
@@ -241,8 +242,11 @@ func (a *Address) senderLeft(r *links.Receiver) (over bool) {
 	delete(a.senders.waiters, r)
 	messages, bytes := a.excess(r)
 	if over = messages > 0 || bytes > 0; over {
+		expendable, b := a.expendable(r), a.backlog()
+		b.dropIf(causeSenderLeft, newest(b.unclaimed, messages, bytes, expendable), r.Conn())
+		messages, bytes = a.excess(r)
 		for l := range a.lanes {
-			a.dropNewest(l, messages, bytes, a.expendable(r))
+			a.dropIf(l, causeSenderLeft, newest(l.deliveries, messages, bytes, expendable))
 		}
 		a.watermark(r.Conn())
 	}
@@ -282,23 +286,22 @@ func (a *Address) excess(r *links.Receiver) (messages int, bytes int64) {
 	return messages - most + 1, bytes - high + 1
 }
 
-// dropNewest drops so many messages and bytes from the end of l, of those that are expendable.
-func (a *Address) dropNewest(l *lane, messages int, bytes int64, expendable func(*links.Delivery) bool) {
+// newest returns a test for one pass over a queue. It selects so many messages and bytes from the end, of those that
+// are expendable.
+func newest(queue iter.Seq[*links.Delivery], messages int, bytes int64, expendable func(*links.Delivery) bool) func(*links.Delivery) bool {
 	keepMessages, keepBytes := -messages, -bytes
-	for entries := range l.queue.Levels() {
-		for i := range entries {
-			if d := entries[i].d; expendable(d) {
-				keepMessages, keepBytes = keepMessages+d.Left(), keepBytes+restBytes(d)
-			}
+	for d := range queue {
+		if expendable(d) {
+			keepMessages, keepBytes = keepMessages+d.Left(), keepBytes+restBytes(d)
 		}
 	}
-	a.dropIf(l, causeSenderLeft, func(d *links.Delivery) bool {
+	return func(d *links.Delivery) bool {
 		if !expendable(d) {
 			return false
 		}
 		keepMessages, keepBytes = keepMessages-d.Left(), keepBytes-restBytes(d)
 		return keepMessages < 0 || keepBytes < 0
-	})
+	}
 }
 
 // restBytes is about the size of the messages of d that have not been bound.

@@ -20,7 +20,7 @@ func (a *Address) Measure() Measure {
 	defer a.mu.Unlock()
 	_, bytes := a.load()
 	m := Measure{
-		Producers: len(a.senders.all), Waiting: int(a.waits.count) + a.backlog().len(), WaitingBytes: bytes,
+		Producers: len(a.senders.all), Waiting: a.waitingMessages(), WaitingBytes: bytes,
 		Retained: a.retained.Load(), Gate: a.Gate(),
 	}
 	if a.streams != nil {
@@ -66,11 +66,20 @@ func (a *Address) View() View {
 	_, bytes := a.load()
 	v := View{
 		Key: a.Key, Distribution: a.Distribution, Destinations: len(a.dests.list), Senders: len(a.senders.all),
-		Waiting: int(a.waits.count) + a.backlog().len(), WaitingBytes: bytes, Retained: a.retained.Load(), Gate: a.Gate(),
+		Waiting: a.waitingMessages(), WaitingBytes: bytes, Retained: a.retained.Load(), Gate: a.Gate(),
 	}
 	if a.share.supplies() {
 		v.Granted, v.Guests = a.share.supply.Granted()
 	}
 	v.Wanted = a.wanted()
 	return v
+}
+
+// waitingMessages includes those that wait for filters. It is called under the lock of the address.
+func (a *Address) waitingMessages() int {
+	n := int(a.waits.count) + a.backlog().len()
+	if parked := a.resolvers.load().parked; parked != nil {
+		n += parked.messages
+	}
+	return n
 }

@@ -62,17 +62,36 @@ func (p *Parking) Take() (batch []*links.Delivery) {
 	return batch
 }
 
-// takeOne returns the next message likewise; nil if there is none.
+// takeOne returns the next message likewise; nil if there is none. It drops those that have expired on the way.
 func (p *Parking) takeOne(by *transport.Conn) *links.Delivery {
 	a := p.at
 	a.mu.Lock()
-	defer a.mu.Unlock()
+	defer a.unlock(by)
 	for l := range a.lanes {
-		d := a.popOne(l, by)
-		d.MoveTo(nil)
-		return d
+		for l.len() > 0 && l.head().Expires(now(by)) {
+			a.dropLater(a.pop(l), causeExpired)
+		}
+		if l.len() > 0 {
+			d := a.popOne(l, by)
+			d.MoveTo(nil)
+			return d
+		}
 	}
 	return nil
+}
+
+// expire drops the messages whose time has run out.
+func (p *Parking) expire(by *transport.Conn) {
+	p.at.mu.Lock()
+	p.at.expire(now(by))
+	p.at.unlock(by)
+}
+
+// len is the number of messages.
+func (p *Parking) len() int {
+	p.at.mu.Lock()
+	defer p.at.mu.Unlock()
+	return int(p.at.waits.count)
 }
 
 // Refuse gives all messages the outcome, and counts the pre-settled ones as dropped.

@@ -3,6 +3,7 @@ package forward
 import (
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/internal/leftover"
 )
 
 // While the settings of an address change, its receivers are away. Links with a target are stopped then.
@@ -85,8 +86,12 @@ func (p *postponed) resume(by *transport.Conn) {
 
 // charge has the user answer for the messages of a link that has left.
 func (p *postponed) charge() {
-	share := float64(p.at.load()) / float64(affordable(p.r.Conn().Holder().Pool(), postponedHighBytes))
-	p.n.User.SetBacklog(p, share, p.r.Conn())
+	p.n.chargeParked(p, p.at.load(), p.r.Conn())
+}
+
+// chargeParked records how many bytes b, which the link has left behind, has now.
+func (n *Anonymous) chargeParked(b leftover.Backlog, bytes int64, by *transport.Conn) {
+	n.User.SetBacklog(b, float64(bytes)/float64(affordable(by.Holder().Pool(), postponedHighBytes)), by)
 }
 
 // Recount implements leftover.Backlog. Nothing leaves before the pause ends.

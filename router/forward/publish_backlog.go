@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"sluice/amqp/transport"
 	"sluice/links"
@@ -23,9 +24,10 @@ type publishBacklog struct {
 	topics *Topics
 	conn   *transport.Conn
 	name   string
-	parts  []publishPart // none once it has ended
+	parts  []*publishPart // none once it has ended
 	since  int64
 
+	sweptAt    int64
 	measuredAt int64
 	heaviest   atomic.Pointer[Destination] // of the connection whose filters had the most steps then
 }
@@ -36,9 +38,13 @@ type publishPart struct {
 	r      *links.Receiver
 	origin origin
 	to     *Address
+
+	counted   int        // messages, in the parkedLoad of to
+	departure *departure // nil unless the link has left
+	leftBytes int64      // what it took then
 }
 
-// mayWait reports whether messages like d can be parked. The link must publish them when it leaves, which one to an
+// mayWait reports whether messages like d can be parked. The link must answer for them when it leaves, which one to an
 // exchange would not know of.
 func (p *dispatcher) mayWait(a *Address, d *links.Delivery) bool {
 	_, anonymous := p.origin.(*Anonymous)
@@ -62,7 +68,7 @@ func (p *dispatcher) topicsOf(a *Address) *Topics {
 func (p *dispatcher) joinsBacklog(a *Address, batch []*links.Delivery) bool {
 	t := a.topics()
 	if t == nil {
-		t = a.resolvers.load().topics
+		t = a.resolvers.load().parked.heldBy()
 	}
 	if t == nil || !t.hasBacklogs.Load() || len(batch) == 0 || !p.mayWait(a, batch[0]) {
 		return false
@@ -91,7 +97,7 @@ func (p *dispatcher) newBacklog(a *Address) *publishBacklog {
 		t.mu.Unlock()
 		return b
 	}
-	b = &publishBacklog{topics: t, conn: conn, name: p.name, since: now(conn)}
+	b = &publishBacklog{topics: t, conn: conn, name: p.name, since: now(conn), sweptAt: now(conn)}
 	if t.backlogs == nil {
 		t.backlogs = make(map[*transport.Conn]map[string]*publishBacklog)
 	}
@@ -107,20 +113,15 @@ func (p *dispatcher) newBacklog(a *Address) *publishBacklog {
 
 func (b *publishBacklog) add(p *dispatcher, a *Address, batch []*links.Delivery) {
 	if n := len(b.parts); n == 0 || b.parts[n-1].r != p.r || b.parts[n-1].to != a {
-		b.parts = append(b.parts, publishPart{NewParking(b.name, -1, b.topics.totals), p.r, p.origin, a})
-		b.count(a, 1)
+		b.parts = append(b.parts, &publishPart{Parking: NewParking(b.name, -1, b.topics.totals), r: p.r, origin: p.origin, to: a})
+		a.countParts(b.topics, 1)
 		if link, anonymous := p.origin.(*Anonymous); anonymous {
 			link.topics = b.topics
 		}
 	}
-	b.parts[len(b.parts)-1].Add(batch, b.conn)
-}
-
-// count counts a part at its address.
-func (b *publishBacklog) count(a *Address, n int) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.resolvers.countBacklog(b.topics, n)
+	last := b.parts[len(b.parts)-1]
+	last.Add(batch, b.conn)
+	last.recount()
 }
 
 // payer is the connection whose filters are the costliest, or the sender's until that is known.
@@ -146,11 +147,13 @@ func (b *publishBacklog) HandlePost(*transport.Post) {
 		return
 	}
 	began, before := now(b.conn), b.conn.Steps
+	b.sweep(began)
 	for n := 0; len(b.parts) > 0 && (n == 0 || b.conn.Steps < publishSteps && n < turnMessages); n++ {
 		b.publishNext()
 	}
 	b.topics.Evaluator.charge(b.payer().Holder(), b.conn.Steps-before, began)
 	if len(b.parts) > 0 {
+		b.parts[0].recount()
 		b.measure(began)
 		b.schedule()
 	}
@@ -166,10 +169,14 @@ func (b *publishBacklog) publishNext() {
 		p.close()
 		return
 	}
-	b.count(part.to, -1)
-	if b.parts[0], b.parts = (publishPart{}), b.parts[1:]; len(b.parts) > 0 {
-		return
+	if b.parts[0], b.parts = nil, b.parts[1:]; len(b.parts) == 0 {
+		b.end()
 	}
+	part.end()
+}
+
+// end takes a backlog without parts out of its Topics.
+func (b *publishBacklog) end() {
 	t := b.topics
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -179,18 +186,15 @@ func (b *publishBacklog) publishNext() {
 	t.hasBacklogs.Store(len(t.backlogs) > 0)
 }
 
-// publishAllOf publishes the parked messages of a link that leaves, since nothing would bound them afterwards. T may be nil.
-func (t *Topics) publishAllOf(r *links.Receiver) {
-	if t == nil || !t.hasBacklogs.Load() {
+// sweep drops what has expired, about once a second.
+func (b *publishBacklog) sweep(now int64) {
+	if now-b.sweptAt < int64(time.Second) {
 		return
 	}
-	t.mu.RLock()
-	backlogs := slices.Collect(maps.Values(t.backlogs[r.Conn()]))
-	t.mu.RUnlock()
-	for _, b := range backlogs {
-		for slices.ContainsFunc(b.parts, func(p publishPart) bool { return p.r == r }) {
-			b.publishNext()
-		}
+	b.sweptAt = now
+	for _, p := range b.parts {
+		p.expire(b.conn)
+		p.recount()
 	}
 }
 

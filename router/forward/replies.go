@@ -123,7 +123,7 @@ func (r *replies) sweep(at int64) {
 			a.dropIf(l, causeUnread, onLink)
 		}
 	}
-	r.backlog.dropIf(causeUnread, onLink)
+	r.backlog.dropIf(causeUnread, onLink, nil)
 	a.watermark(nil)
 	a.unlock(nil)
 	for _, s := range a.destinations() {

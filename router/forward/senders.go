@@ -122,9 +122,11 @@ func (a *Address) Join(r *links.Receiver) {
 	}
 }
 
-// Leave implements links.Forwarder.
+// Leave implements links.Forwarder. A link counts as a sender until its last message has been published.
 func (a *Address) Leave(r *links.Receiver) {
-	a.resolvers.load().topics.publishAllOf(r)
+	if a.resolvers.load().parked.heldBy().postponesLeave(r, a.Leave) {
+		return
+	}
 	if a.senderLeft(r); a.resolves() {
 		for _, to := range a.feeds("") {
 			to.senderLeft(r)

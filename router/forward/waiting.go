@@ -322,6 +322,8 @@ func (w *waiting) park() {
 
 // expire drops what has run out of time.
 func (a *Address) expire(now int64) {
+	expired := func(d *links.Delivery) bool { return d.Expires(now) }
+	a.backlog().dropIf(causeExpired, expired, nil)
 	if a.waits.count == 0 {
 		if a.multicast != nil {
 			a.multicast.shared = nil // a map does not shrink
@@ -331,7 +333,7 @@ func (a *Address) expire(now int64) {
 	a.waits.park()
 	a.multicast.countExpired(now)
 	for l := range a.lanes {
-		a.dropIf(l, causeExpired, func(d *links.Delivery) bool { return d.Expires(now) })
+		a.dropIf(l, causeExpired, expired)
 	}
 }
 

@@ -54,7 +54,7 @@ func TestNoOtherContainerOfMessages(t *testing.T) {
 		"waiting.dropping": "emptied when the address is unlocked",
 		"multicast.shared": "only counts the entries of a delivery",
 
-		"filterBacklog.queue":   "its messages have not been admitted yet, and then meet every rule; they count towards the marks",
+		"filterBacklog.queue":   "its messages have not been admitted yet, but count towards the marks, go by priority, and expire",
 		"filterBacklog.claimed": "only refers to the first of those",
 	}
 	elements := []string{"links.Delivery", "links.Copy", "entry", "backlogEntry", "dropping"}

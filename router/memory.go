@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/amqp"
+	"sluice/amqp/transport"
 	"sluice/buffers"
 	"sluice/router/control/logging"
 	"sluice/router/control/measure"
@@ -151,14 +152,21 @@ func (r *Router) relieve(now time.Time) {
 		r.memory.warned = now
 		r.log.Warn().Int64("freeBytes", max(r.memory.pool.Free(), 0)).Msg(why)
 	}
-	exhausted := r.memory.limit.Load() != 0 && r.memory.pool.Exhausted()
-	if exhausted && r.memory.exhausted {
+	exhausted := r.memory.pool.Exhausted()
+	if exhausted && r.memory.exhausted && r.memory.limit.Load() != 0 {
 		connections := len(r.state.All())
 		for _, c := range r.state.Surplus() {
 			log := c.Log.Sample(r.state.Logs.Throttle(logging.Server, "connection closed: memory"))
 			log.Warn().Int64("heldBytes", c.Driver.Conn().Holder().Held()).Int("connections", connections).
 				Msg(closedForMemory)
 			c.Driver.Close(amqp.Errorf(amqp.CondResourceLimitExceeded, closedForMemory))
+		}
+	}
+	if exhausted || r.memory.exhausted {
+		for _, c := range r.state.All() {
+			if c.Role.BetweenRouters() {
+				c.Driver.Do((*transport.Conn).Relieve) // its windows are rationed
+			}
 		}
 	}
 	r.memory.exhausted = exhausted

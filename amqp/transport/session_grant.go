@@ -39,7 +39,8 @@ func (in *incoming) holdGrowth() {
 // updateLimit sets the limit for the flow that is being sent.
 func (s *Session) updateLimit() {
 	g := &s.grant
-	if more := s.room() - s.unused(); more > 0 {
+	if more := s.room() - s.unused(); more > 0 && !s.rationed() {
+		s.reopenedAt = s.conn.Now
 		s.limit += amqp.TransferNumber(more)
 		g.revoked -= min(g.revoked, uint32(more))
 	} else if less := s.unused() - int64(s.window); less > 0 && g.revokeDue {

@@ -2,7 +2,6 @@ package transport
 
 import (
 	"bytes"
-	"math"
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
@@ -40,6 +39,7 @@ type incoming struct {
 	overflow       int64               // of backlog, the bytes that do not count against the window
 	incomingLinks  int                 // links on which the peer sends
 	nextDeliveryID amqp.DeliveryNumber
+	reopenedAt     int64 // when the limit was last raised
 	shared         bool  // see MarkShared
 	anyDelivery    bool  // nextDeliveryID is known
 	received       Table // incoming deliveries that are not settled
@@ -61,30 +61,6 @@ func (in *incoming) init(c *Conn, bytes int) {
 	in.holder, in.maxFrame = c.cfg.Holder, in.frame
 	in.window = in.least(min(c.cfg.Holder.Promise()/int64(len(c.byLocal)+1), c.routerRoom()))
 }
-
-// minRouterWindow is the least that routerRoom leaves for a session, in bytes.
-const minRouterWindow = 128 << 10
-
-// routerRoom is the most bytes for a session's window, before growth, if the peer is a router. It is always read from, so
-// its sessions may all be filled at once.
-func (c *Conn) routerRoom() int64 {
-	if !c.cfg.Holder.Router() {
-		return math.MaxInt64
-	}
-	return max(c.cfg.Holder.Room()/int64(c.channels.Load()+1), minRouterWindow)
-}
-
-// sharedByRouter reports whether another router sends to many addresses on the session. A small window would
-// delay the messages of all its clients, and none of them would stay away.
-func (in *incoming) sharedByRouter() bool {
-	return in.holder.Router() && (in.shared || in.incomingLinks > 1)
-}
-
-// sharedWindowShare divides the limit of the pool to give the least window of such a session.
-const sharedWindowShare = 12
-
-// MarkShared says that one link of the session carries the messages of many addresses.
-func (s *Session) MarkShared() { s.shared = true }
 
 // least is how many frames may wait here if they are as large as possible and take at most so
 // many bytes. It is never less than minWindow.
@@ -156,7 +132,7 @@ func (s *Session) room() int64 {
 func (s *Session) reopen() {
 	s.tune()
 	room, left := s.room(), int64(s.limit.Sub(s.nextIncomingID))
-	if room > 0 && s.topUpDue(left, room) && !s.conn.cfg.Holder.Wait() {
+	if room > 0 && s.topUpDue(left, room) && !s.conn.cfg.Holder.Wait() && !s.rationed() {
 		s.wantFlow()
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	. "sluice/amqp/amqptest"
 	"sluice/router/control/config"
+	"sluice/router/control/live"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
 	rawclient "sluice/tests/raw"
@@ -21,7 +22,9 @@ func limitedNet(t *testing.T, shape string, limit int64, rtt time.Duration) *fil
 	o.Limits = config.Default("test").Listeners[0].Limits
 	o.Limits.IdleTimeout = 0
 	m := bubble.NewMesh(t, o)
-	m.SetRTT(rtt)
+	if rtt > 0 {
+		m.SetLink(&bubble.Link{RTT: rtt, Bandwidth: 100_000_000})
+	}
 	var line []*bubble.Router
 	for i, id := range strings.Split(shape, "") {
 		if i == len(shape)-1 {
@@ -161,4 +164,29 @@ func TestMemoryIsShort_LargeMessagesAreNotGathered(t *testing.T) {
 			wantWhole(t, 3, in...)
 		})
 	}
+}
+
+// A router that has filled the memory gets one session window a second, whatever it would send, and all again afterwards.
+func TestMemoryIsExhausted_RoutersAreRationed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const count, size = 2000, 15_000
+		n := limitedNet(t, "AB", 0, 0)
+		in := countWhole(n.session(n.last), "all", count)
+		out := n.sender("all")
+		n.last.Memory().SetLimit(16 << 20)
+		trunk := n.last.Inside().All()[slices.IndexFunc(n.last.Inside().All(), func(c *live.Connection) bool { return c.Role.BetweenRouters() })]
+		trunk.Driver.Conn().Holder().Charge(32 << 20)
+		go func() {
+			for sent := 0; sent < count && out.Send(keyed(0, size), false) == nil; sent++ {
+			}
+		}()
+		wait(3)
+		before := in.whole.Load()
+		if wait(3); in.whole.Load() == before || in.whole.Load() > count/2 {
+			t.Errorf("%d messages have passed in three seconds, and %d in six", before, in.whole.Load())
+		}
+		trunk.Driver.Conn().Holder().Charge(-32 << 20)
+		wait(2)
+		wantWhole(t, count, in)
+	})
 }

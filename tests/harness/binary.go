@@ -216,7 +216,7 @@ func start(t testing.TB, config string, options ...Option) (*Binary, error) {
 	}
 	b.cmd = exec.Command(s.binary, append([]string{"run", "-c", file}, s.args...)...)
 	b.cmd.Dir = s.dir
-	b.cmd.Env = append(os.Environ(), s.env...)
+	b.cmd.Env = append(append(os.Environ(), "SLUICE_CRASH_DIR=none"), s.env...) // not the user's directory
 	r, w, err := os.Pipe()
 	if err != nil {
 		return b, err

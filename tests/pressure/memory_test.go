@@ -24,7 +24,7 @@ const (
 	readChunk    = 256 << 10
 )
 
-// bound is the guide's formula for payload bytes: stage 1 for each session
+// bound is the formula for payload bytes: stage 1 for each session
 // that sends, stages 2 and 3 for each stream, an output batch for each
 // connection.
 func bound(sendingSessions, streams, connections int) int64 {

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"math"
 	"sync/atomic"
+	"time"
 
+	"sluice/amqp/clock"
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
@@ -46,6 +48,10 @@ const (
 	maxQueue = 8 << 20
 	// minQueue is what each outlet may have queued, however much the others have.
 	minQueue = 64 << 10
+	// earnedBytes is what an address may have without an outcome, however low the limit, if half as many messages have had
+	// one within earningTime and two round trips. So those that flow keep their rate, and those that queue get no more.
+	earnedBytes = 128 << 10
+	earningTime = int64(20 * time.Millisecond)
 	// runMessageBytes is what the messages that are bound together count as in advance. Large ones are bound one at a time.
 	runMessageBytes = 2 << 10
 )
@@ -112,11 +118,32 @@ func (o *Outlet) allowed() int32 {
 	}
 	free := min(cmp.Or(a.queue.Load(), maxQueue), maxQueue) - a.queued.Load()
 	n := (max(free/queueShare, minQueue) - o.queued.Load() + runMessageBytes - 1) / runMessageBytes
-	if limit := a.address.Load(); limit != 0 {
-		size := max(int64(o.weight)*weightUnit, deliveryBytes)
-		n = min(n, max(limit/size, 1)-o.outstanding())
+	limit := a.address.Load()
+	if limit == 0 {
+		o.outcomes.since = 0
+		return int32(n)
 	}
-	return int32(n)
+	size := max(int64(o.weight)*weightUnit, deliveryBytes)
+	earned := min(2*o.outcomes.recent(o.Done(), clock.Now(), earningTime+2*o.nextHop().RTT()), earnedBytes/size)
+	return int32(min(n, max(limit/size, earned, 1)-o.outstanding()))
+}
+
+// An outcomeRate counts the outcomes of an outlet in periods, while it is throttled.
+type outcomeRate struct {
+	since int64  // when the period began; 0 before the first
+	mark  uint32 // Outlet.Done then
+	last  uint32 // outcomes in the period before
+}
+
+// recent returns the number of outcomes in about one period.
+func (r *outcomeRate) recent(done uint32, now, period int64) int64 {
+	switch elapsed := now - r.since; {
+	case r.since == 0:
+		*r = outcomeRate{since: now, mark: done}
+	case elapsed >= period:
+		*r = outcomeRate{now, done, uint32(int64(done-r.mark) * period / elapsed)}
+	}
+	return int64(max(r.last, done-r.mark))
 }
 
 // outstanding is the number of messages without an outcome, but for those in transit.

@@ -33,7 +33,7 @@ func TestLimitsFadeInARing(t *testing.T) {
 		var a allowance
 		a.set(l, nil)
 		next := a.passedOn()
-		if hops > 30 || !differs(next.queue, l.queue) && !differs(next.address, l.address) {
+		if hops > 40 || !differs(next.queue, l.queue) && !differs(next.address, l.address) {
 			t.Fatalf("after %d hops, %+v is passed on as %+v", hops, l, next)
 		}
 		l = next

@@ -28,7 +28,8 @@ type Copy struct {
 	abandoned bool                // the sender has been given an outcome in place of the receiver's (abandon.go)
 
 	n        int32               // messages that it stands for
-	packed   int32               // how many there were when the bytes that are kept got memory of their own; 0 if they have none
+	packed   int16               // how many there were when the bytes that are kept got memory of their own; 0 if they have none
+	weight   uint16              // of each message, in weightUnit, while it counts towards the next router's allowance
 	at       int32               // the first of them, in a run
 	made     extent              // what it has stood for since it was bound; guarded by d.mu
 	id       amqp.DeliveryNumber // outgoing delivery-id of that
@@ -51,11 +52,10 @@ type Copy struct {
 	relayed bool  // the next router takes part in the rounds of an ordered stream
 	partial bool  // the outlet counts the message as one that has not arrived completely
 
-	concluded bool   // see conclude
-	occupies  bool   // see occupyLink
-	reached   bool   // see reachedReceiver
-	accepted  bool   // see acceptEarly
-	weight    uint16 // of each message, in weightUnit, while it counts towards the next router's allowance
+	concluded bool // see conclude
+	occupies  bool // see occupyLink
+	reached   bool // see reachedReceiver
+	accepted  bool // see acceptEarly
 }
 
 var copyPool = sync.Pool{New: func() any { return new(Copy) }}

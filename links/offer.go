@@ -30,10 +30,12 @@ type feed struct {
 const (
 	// noLimitFrom is the number of bytes from which a limit is not worth counting for.
 	noLimitFrom = 1 << 30
-	// addressShare divides a client's share of the memory to give the limit for one address. Each that stalls leaves less for the next.
-	addressShare = 16
-	// minLimit is the lowest limit in bytes. It has room for a hundred small messages.
-	minLimit = 128 << 10
+	// addressShare divides the free memory to give the limit for one address. Each that stalls leaves less for the next.
+	addressShare = 64
+	// spareShare divides the limit of the pool to give the memory that does not count as free for that.
+	spareShare = 4
+	// minLimit is the lowest limit in bytes.
+	minLimit = 8 << 10
 	// feedIdle is the time without messages after which onward limits cease to apply.
 	feedIdle = int64(10 * time.Second)
 )
@@ -75,7 +77,7 @@ func ownLimits(h *buffers.Holder) (l memoryLimits) {
 	share := h.Pool().Share()
 	throttled := h.Throttle()
 	if throttled {
-		l.address = max(share/addressShare, minLimit)
+		l.address = max((h.Pool().Free()-h.Pool().Limit()/spareShare)/addressShare, minLimit)
 	}
 	if throttled || share/2 < noLimitFrom {
 		l.queue = min(max(share/2, minLimit), noLimitFrom-1)

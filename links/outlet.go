@@ -60,6 +60,7 @@ type Outlet struct {
 	batched  int32  // messages in it
 	reserved int32  // of those, the ones that will count towards window
 	given    uint32 // deliveries bound so far
+	outcomes outcomeRate
 	weight   uint16 // of recent messages, as in Copy
 
 	done        atomic.Uint32 // how many of given have an outcome, or have come back

@@ -305,9 +305,9 @@ func (o *Outlet) BindSome(d *Delivery, most int, by *transport.Conn, keep Keep) 
 	if o.Slow() || keep != KeepNot {
 		d.Content.CompactRun(int(d.taken), int(n))
 	}
-	packed := int32(0)
+	packed := int16(0)
 	if keep != KeepNot {
-		packed = n
+		packed = int16(n)
 	}
 	c := &d.one
 	if d.taken > 0 { // an earlier one may have it
@@ -408,10 +408,10 @@ func (c *Copy) part(id amqp.DeliveryNumber, n int, f func(*Copy)) {
 // pack gives the bytes that are kept memory of their own, without those of the messages that had an outcome meanwhile. It is
 // done each time that few are left.
 func (c *Copy) pack() {
-	if c.n*buffers.CompactRatio > c.packed || c.keep == KeepNot {
+	if c.n*buffers.CompactRatio > int32(c.packed) || c.keep == KeepNot {
 		return
 	}
-	c.packed = c.n
+	c.packed = int16(c.n)
 	c.d.Content.CompactRun(int(c.made.from), int(c.made.to-c.made.from))
 }
 

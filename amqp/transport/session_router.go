@@ -8,7 +8,7 @@ import (
 // The session windows of another router while memory is short. Its socket is always read.
 
 // minRouterWindow is the least that routerRoom leaves for a session, in bytes.
-const minRouterWindow = 128 << 10
+const minRouterWindow = 32 << 10
 
 // routerRoom is the most bytes for a session's window, before growth, if the peer is a router. It is always read from, so
 // its sessions may all be filled at once.

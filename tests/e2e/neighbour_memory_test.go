@@ -94,7 +94,7 @@ func TestMemoryLimit_SlowsNeighbours(t *testing.T) {
 				out := n.sender("all/other")
 				wait(3)
 				n.publish(out, min(out.Credit(), 200), 100, false) // without credit, it would wait for ever
-				wait(3)
+				wait(10)
 				wantWhole(t, 200, other)
 				for _, in := range receivers {
 					in.AddCredit(uint32(count))

@@ -37,14 +37,18 @@ func (m *mix) flood(s *raw.Session, address string, size int, anonymous, settled
 	}()
 }
 
+// maxOffered bounds the bytes of one message to each of a receiver's addresses.
+const maxOffered = 256 << 20
+
 // maxFlood bounds the bytes of one flood.
 const maxFlood = 1 << 30
 
 // hungReceiver has one client stop taking messages from many addresses, which are fed at other routers.
 func (m *mix) hungReceiver() {
 	at, from, kind := pick(m, limited), pick(m, []string{"N", "F", "E"}), pick(m, []string{"multicast", "multicast", "topic", "balanced"})
-	n, size, deaf, settled := pick(m, []int{8, 30, 60}), pick(m, messageSizes), m.rng.IntN(2) == 0, m.rng.IntN(2) == 0
+	n, size, deaf, settled := pick(m, []int{8, 30, 300}), pick(m, messageSizes), m.rng.IntN(2) == 0, m.rng.IntN(2) == 0
 	anonymous := m.rng.IntN(3) == 0
+	size = min(size, maxOffered/n)
 	m.Logf("a receiver at %s hangs (deaf: %t) on %d %s addresses; %d bytes from %s, pre-settled: %t, anonymous: %t", at, deaf, n, kind, size, from, settled, anonymous)
 	conn := dial(m, m.Addr(at), raw.Options{})
 	s, o := conn.MustSession(), raw.ReceiverOptions{}

@@ -30,7 +30,7 @@ func (st *State) Hoarders() (waiting int, most []Hoarder) {
 	list := st.waiting()
 	slowest := sync.OnceValue(func() []string { return st.slowest(list) })
 	for _, c := range list[:min(len(list), maxHoarders)] {
-		h := Hoarder{Peer: cmp.Or(c.container(), c.Host), Bytes: c.Driver.Conn().Holder().Held()}
+		h := Hoarder{Peer: cmp.Or(c.name(), c.Host), Bytes: c.Driver.Conn().Holder().Held()}
 		if k := st.fullest(c); k != nil {
 			key := k.key()
 			h.Address, h.For = addressText(key), st.whom(k, key)
@@ -101,9 +101,9 @@ func (st *State) fullest(c *Connection) *knownLink {
 
 // String says who it is, and who is to blame.
 func (h Hoarder) String() string {
-	s := fmt.Sprintf("%s (%.1f MiB of messages", h.Peer, float64(h.Bytes)/(1<<20))
+	s := fmt.Sprintf("%s (%.1f MiB", h.Peer, float64(h.Bytes)/(1<<20))
 	if h.Address != "" {
-		s += fmt.Sprintf(" to %q", h.Address)
+		s += fmt.Sprintf(", with messages to %q", h.Address)
 	}
 	switch len(h.For) {
 	case 0:

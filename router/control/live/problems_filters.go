@@ -77,8 +77,12 @@ func (f *finding) slowFiltersOf(o *filterOwner) {
 	if o.Others > 0 {
 		text += fmt.Sprintf("; they are the costliest among %d connections", o.Others+1)
 	}
-	f.add(measure.Problem{
+	command := "sluice stat subscriptions" + f.at()
+	if o.Remote {
+		command = "sluice stat subscriptions --all"
+	}
+	f.addForMesh(measure.Problem{
 		Kind: measure.SlowFilters, Type: "connection", Entity: fmt.Sprint(o.conn.ID), Name: name, Key: key, Peers: []string{peer},
-		Since: f.began(measure.SlowFilters, key, 0), Text: text, Advice: advice + ". See the filters", Command: "sluice stat subscriptions",
+		Since: f.began(measure.SlowFilters, key, 0), Text: text, Advice: advice + ". See the filters", Command: command,
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	. "sluice/amqp/amqptest"
+	"sluice/buffers"
 	"sluice/router/control/config"
 	"sluice/router/control/live"
 	"sluice/router/control/measure"
@@ -174,8 +175,8 @@ func TestMemoryIsExhausted_RoutersAreRationed(t *testing.T) {
 		in := countWhole(n.session(n.last), "all", count)
 		out := n.sender("all")
 		n.last.Memory().SetLimit(16 << 20)
-		trunk := n.last.Inside().All()[slices.IndexFunc(n.last.Inside().All(), func(c *live.Connection) bool { return c.Role.BetweenRouters() })]
-		trunk.Driver.Conn().Holder().Charge(32 << 20)
+		trunk := neighbourOf(n.last)
+		trunk.Charge(32 << 20)
 		go func() {
 			for sent := 0; sent < count && out.Send(keyed(0, size), false) == nil; sent++ {
 			}
@@ -185,8 +186,46 @@ func TestMemoryIsExhausted_RoutersAreRationed(t *testing.T) {
 		if wait(3); in.whole.Load() == before || in.whole.Load() > count/2 {
 			t.Errorf("%d messages have passed in three seconds, and %d in six", before, in.whole.Load())
 		}
-		trunk.Driver.Conn().Holder().Charge(-32 << 20)
+		trunk.Charge(-32 << 20)
 		wait(2)
 		wantWhole(t, count, in)
 	})
+}
+
+// However low the limit for each address, one whose messages flow soon has a hundred under way again.
+func TestMemoryIsShort_FlowingAddressesKeepTheirRate(t *testing.T) {
+	const rtt, window = 300 * time.Millisecond, 100
+	for _, shape := range []string{"AB", "aB", "Ab"} {
+		for _, to := range []string{"q", "all"} {
+			t.Run(shape+"/"+to, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					n := limitedNet(t, shape, 64<<20, rtt)
+					n.session(n.last).MustReceiver(to, rawclient.ReceiverOptions{Credit: 1000})
+					wait(3)
+					out := n.sender(to)
+					neighbour := neighbourOf(n.last)
+					neighbour.Charge(n.last.Memory().Limit() * 9 / 10)
+					var took time.Duration
+					for round := 1; round <= 8; round++ {
+						start := time.Now()
+						for range window {
+							n.check(out.Send(keyed(0, 100), false))
+						}
+						n.check(out.WaitSettled(round * window))
+						took = time.Since(start)
+					}
+					if took > rtt*5/4 {
+						t.Errorf("%d messages take %v", window, took)
+					}
+					neighbour.Charge(-n.last.Memory().Limit() * 9 / 10)
+				})
+			})
+		}
+	}
+}
+
+// neighbourOf returns the holder of the one router that is connected to r.
+func neighbourOf(r *bubble.Router) *buffers.Holder {
+	all := r.Inside().All()
+	return all[slices.IndexFunc(all, func(c *live.Connection) bool { return c.Role.BetweenRouters() })].Driver.Conn().Holder()
 }

@@ -66,7 +66,7 @@ func TestReportPanicsInTestBuilds(t *testing.T) {
 
 func TestScopesNamePackages(t *testing.T) {
 	for _, pkg := range slices.Concat(Handshake, Login, Filter, Query, HTTP) {
-		if _, err := os.Stat(filepath.Join("..", "..", pkg, "doc.go")); err != nil {
+		if _, err := os.Stat(filepath.Join("..", "..", "..", pkg, "doc.go")); err != nil {
 			t.Error(err)
 		}
 	}

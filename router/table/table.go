@@ -169,8 +169,13 @@ func (t *Table) SetMemory(p *buffers.Pool) {
 	}
 }
 
-// Memory is what SetMemory has set.
-func (t *Table) Memory() *buffers.Pool { return t.shards[0].active.Memory }
+// Memory is what SetMemory has set. T may be nil.
+func (t *Table) Memory() *buffers.Pool {
+	if t == nil {
+		return nil
+	}
+	return t.shards[0].active.Memory
+}
 
 // serves reports whether an address with this rule can have the subscription.
 func serves(rule forward.Treatment, s *subscription.Spec) bool {

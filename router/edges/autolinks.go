@@ -17,7 +17,7 @@ type autoLinks struct {
 
 // beginAutoLinks is called for the links of that exchange. A standby connection has none.
 func (e *Edge) beginAutoLinks(r *admission.Request) {
-	x, tenant, older := &e.autoLinks, string(r.Tenant()), e.peer.Side.Subscribed == nil
+	x, tenant, older := e.autoLinks, string(r.Tenant()), e.peer.Side.Subscribed == nil
 	if x.theirs != nil {
 		return
 	}

@@ -38,7 +38,7 @@ type Edge struct {
 	claimed   atomic.Bool // there was one
 	transient bool        // it is not missed when it vanishes
 	tracking  *tracking
-	autoLinks autoLinks
+	autoLinks *autoLinks
 	beating   atomic.Bool // there is a link for heartbeats
 	peer      *links.Peer
 	clients   *admission.Client // for the links that are like those of clients
@@ -60,7 +60,7 @@ func (e *Edge) LimitMessages(most uint64) {
 // Opened implements admission.Peer.
 func (e *Edge) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	e.conn, e.instance, e.transient = c, qd.Instance(peer), qd.Transient(peer)
-	e.tracking = &tracking{conn: c}
+	e.tracking, e.autoLinks = &tracking{conn: c}, new(autoLinks)
 	side := &links.Side{Reach: e.tracking.reach}
 	if slices.Contains(peer.OfferedCapabilities, qd.CapTopics) {
 		side.Confirm, side.Subscribed = e.tracking.confirm, e.tracking.subscribed

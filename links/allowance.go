@@ -120,8 +120,11 @@ func (o *Outlet) allowed() int32 {
 	n := (max(free/queueShare, minQueue) - o.queued.Load() + runMessageBytes - 1) / runMessageBytes
 	limit := a.address.Load()
 	if limit == 0 {
-		o.outcomes.since = 0
+		o.outcomes = nil
 		return int32(n)
+	}
+	if o.outcomes == nil {
+		o.outcomes = &outcomeRate{since: clock.Now(), mark: o.Done()}
 	}
 	size := max(int64(o.weight)*weightUnit, deliveryBytes)
 	earned := min(2*o.outcomes.recent(o.Done(), clock.Now(), earningTime+2*o.nextHop().RTT()), earnedBytes/size)
@@ -130,17 +133,14 @@ func (o *Outlet) allowed() int32 {
 
 // An outcomeRate counts the outcomes of an outlet in periods, while it is throttled.
 type outcomeRate struct {
-	since int64  // when the period began; 0 before the first
+	since int64  // when the period began
 	mark  uint32 // Outlet.Done then
 	last  uint32 // outcomes in the period before
 }
 
 // recent returns the number of outcomes in about one period.
 func (r *outcomeRate) recent(done uint32, now, period int64) int64 {
-	switch elapsed := now - r.since; {
-	case r.since == 0:
-		*r = outcomeRate{since: now, mark: done}
-	case elapsed >= period:
+	if elapsed := now - r.since; elapsed >= period {
 		*r = outcomeRate{now, done, uint32(int64(done-r.mark) * period / elapsed)}
 	}
 	return int64(max(r.last, done-r.mark))

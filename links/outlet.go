@@ -48,7 +48,6 @@ type Outlet struct {
 	to        Destination
 	link      *Sender // nil where a hop leads to the receivers
 	hop       *Hop    // nil for a link
-	nth       uint32  // which of several connections to the hop is taken
 	streamHop *Hop    // takes the streams for a link; nil if the link itself does
 
 	address      Address       // see addressed
@@ -56,12 +55,12 @@ type Outlet struct {
 	subscription *subscription // nil unless that is the hidden address of one
 
 	// Guarded by the lock of the address.
-	batch    []item // bound, and not in a queue yet
-	batched  int32  // messages in it
-	reserved int32  // of those, the ones that will count towards window
-	given    uint32 // deliveries bound so far
-	outcomes outcomeRate
-	weight   uint16 // of recent messages, as in Copy
+	batch    []item       // bound, and not in a queue yet
+	outcomes *outcomeRate // nil unless the next router has a limit for the address
+	batched  int32        // messages in it
+	reserved int32        // of those, the ones that will count towards window
+	given    uint32       // deliveries bound so far
+	weight   uint16       // of recent messages, as in Copy
 
 	done        atomic.Uint32 // how many of given have an outcome, or have come back
 	concluded   atomic.Int32  // of those, the ones that wait for their sender to settle
@@ -78,15 +77,17 @@ type Outlet struct {
 	rationed    atomic.Bool     // likewise, and any outcome makes room (awaitMemory)
 	watched     atomic.Bool     // the address wants to know when the load falls
 	atQuota     atomic.Bool     // the address waits for kept to fall
+	awaitsQueue atomic.Bool     // the address waits for those to be begun
 	kept        atomic.Int64    // bytes (kept.go)
 	queued      atomic.Int64    // bytes that count towards the next router's allowance
-	awaitsQueue atomic.Bool     // the address waits for those to be begun
 	account     account
 
 	// Of a hop without a fixed window (hop_growth.go).
 	growth   atomic.Pointer[hopGrowth] // nil until the path proves long
 	minRTT   atomic.Int64
 	copySize atomic.Int32 // average bytes of multicast copies
+
+	nth uint32 // which of several connections to the hop is taken
 }
 
 // hopWindow is the most messages of one address that may be under way to one

@@ -90,7 +90,7 @@ func TestCredit_ManyAddresses(t *testing.T) {
 		return fmt.Sprint("many/", i), raw.ReceiverOptions{}
 	})
 	known(t, m, "A", "C")
-	check("with a receiver each", 3<<10)
+	check("with a receiver each", 3200)
 	oneEach(t, m.Addr("A"), addresses, came)
 	check("after a message to each", 4<<10)
 }

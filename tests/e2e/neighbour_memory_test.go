@@ -192,9 +192,9 @@ func TestMemoryIsExhausted_RoutersAreRationed(t *testing.T) {
 	})
 }
 
-// However low the limit for each address, one whose messages flow soon has a hundred under way again.
+// However low the limit for each address, one whose messages flow soon has many under way again.
 func TestMemoryIsShort_FlowingAddressesKeepTheirRate(t *testing.T) {
-	const rtt, window = 300 * time.Millisecond, 100
+	const rtt, window = 300 * time.Millisecond, 60 // which the credit covers, also just before a top-up
 	for _, shape := range []string{"AB", "aB", "Ab"} {
 		for _, to := range []string{"q", "all"} {
 			t.Run(shape+"/"+to, func(t *testing.T) {

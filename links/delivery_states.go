@@ -177,9 +177,7 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 		}
 		return false
 	}
-	if !r.defersUntilDrained(p) {
-		d.session.Dispose(amqp.RoleReceiver, p.ID, p.N, p.Settled, p.State)
-	}
+	d.sendOutcome(*p)
 	if p.Settled {
 		d.settle(outcomeSettled, p.ID, p.N)
 	} else {
@@ -192,10 +190,10 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 func (d *Delivery) arrived() {
 	switch state := deliveryState(d.state.Load()); {
 	case state == deliveryDue:
-		d.session.Dispose(amqp.RoleReceiver, d.id, 1, true, d.outcome)
+		d.sendOutcome(transport.Disposition{ID: d.id, N: 1, Settled: true, State: d.outcome})
 		d.settleNow(allArrived)
 	case state == deliveryTold && !d.from.peer.Router:
-		d.session.Dispose(amqp.RoleReceiver, d.id, 1, false, d.outcome)
+		d.sendOutcome(transport.Disposition{ID: d.id, N: 1, State: d.outcome})
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"sluice/amqp"
-	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 )
 
@@ -17,32 +16,32 @@ func IsArtemis(c *transport.Conn) bool {
 	return strings.Contains(strings.ToLower(c.Product()), "artemis")
 }
 
-// A deferredOutcome is a settlement that has not been written.
-type deferredOutcome struct {
-	id    amqp.DeliveryNumber
-	n     int
-	state messaging.DeliveryState
-}
-
 // drainPending reports whether the peer has been asked to drain, and still has credit.
 func (r *Receiver) drainPending() bool { return r.draining && r.credit.Left() > 0 }
 
-// defersUntilDrained keeps a settlement for writeDeferred, and reports whether it did.
-func (r *Receiver) defersUntilDrained(p *transport.Disposition) bool {
-	if r.metered == nil || r.gone || !r.drainPending() || !p.Settled || !isFailure(&p.State) || !IsArtemis(r.Conn()) {
-		return false
+// sendOutcome writes an outcome to the sender, now or after the drain.
+func (d *Delivery) sendOutcome(p transport.Disposition) {
+	if r := d.from; r.metered != nil && !r.gone && r.mustDefer(&p) {
+		p.State = p.State.Clone()
+		r.metered.deferred = append(r.metered.deferred, p)
+		r.metered.deferAll = r.metered.deferAll || !p.Settled
+		return
 	}
-	r.metered.deferred = append(r.metered.deferred, deferredOutcome{p.ID, p.N, p.State.Clone()})
-	return true
+	d.session.Dispose(amqp.RoleReceiver, p.ID, p.N, p.Settled, p.State)
 }
 
-// writeDeferred writes those settlements if the drain is over. If the link ends first, the broker takes the messages back itself.
+// mustDefer reports whether p has to wait. Artemis acts on an outcome whether or not it is settled.
+func (r *Receiver) mustDefer(p *transport.Disposition) bool {
+	return r.metered.deferAll || r.drainPending() && isFailure(&p.State) && IsArtemis(r.Conn())
+}
+
+// writeDeferred writes those outcomes if the drain is over. If the link ends first, the broker takes the messages back itself.
 func (r *Receiver) writeDeferred() {
 	if len(r.metered.deferred) == 0 || r.gone || r.drainPending() {
 		return
 	}
-	for _, o := range r.metered.deferred {
-		r.Session().Dispose(amqp.RoleReceiver, o.id, o.n, true, o.state)
+	for _, p := range r.metered.deferred {
+		r.Session().Dispose(amqp.RoleReceiver, p.ID, p.N, p.Settled, p.State)
 	}
-	r.metered.deferred = nil
+	r.metered.deferred, r.metered.deferAll = nil, false
 }

@@ -6,6 +6,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/clock"
 	"sluice/amqp/frames"
+	"sluice/amqp/transport"
 	"sluice/buffers"
 )
 
@@ -60,7 +61,8 @@ type metered struct {
 	drained  bool // see Offer
 	bursts   bool // flows include burstCredit
 
-	deferred []deferredOutcome // until a drain has been answered
+	deferAll bool                    // one of deferred is unsettled, and its settlement must not overtake it
+	deferred []transport.Disposition // until a drain has been answered
 }
 
 // SetMeter has m decide the link's credit. It is called from Forwarder.Join.
@@ -109,7 +111,8 @@ func (m *metered) received(f *frames.Flow) {
 func (r *Receiver) grantMetered() {
 	m := r.metered
 	r.writeDeferred()
-	r.wants.Store(true) // before the counters are read
+	defer r.writeDeferred() // if the drain is called off
+	r.wants.Store(true)     // before the counters are read
 	paused := r.stop != mayGoOn || r.paused() || r.bytes.Load() >= r.linkBytes()
 	arriving := Messages(r.batch)
 	if r.current.d != nil && r.current.state == messageOpen {

@@ -91,6 +91,9 @@ func (s *Session) sendFlows() {
 		f.HasHandle, f.Handle = true, uint32(e.localHandle)
 		e.link.FlowState(f)
 		f.Echo = s.conn.ping.start(e, s.conn.Now) || f.Echo
+		if f.Drain {
+			s.flushSettled() // the peer's answer has to take account of what was handed back before
+		}
 		s.conn.send(s.localChannel, f)
 	}
 	if s.flowDue && len(s.linkFlows) == 0 {

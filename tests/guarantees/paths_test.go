@@ -28,6 +28,8 @@ type path struct {
 	exchangeAt string
 	// bandwidth is that between routers in bits per second; 0 for no limit.
 	bandwidth int64
+	// artemis has the broker name that product, and drain like it.
+	artemis bool
 	// ring also connects the two ends.
 	ring bool
 }
@@ -124,7 +126,7 @@ func (r *run) startRouters() {
 	}
 	r.near, r.far = site{router: r.routers[0]}, site{router: r.routers[len(ids)-1]}
 	if r.path.broker != nil {
-		r.locked(func() { r.startBroker(site{router: r.routers[1]}) })
+		r.locked(func() { r.startBroker(site{router: r.routers[1], artemis: r.path.artemis}) })
 	}
 	mesh.Settle()
 }

@@ -2,7 +2,6 @@ package guarantees
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -255,8 +254,7 @@ func TestDrainLeavesTheBrokerNoCredit(t *testing.T) {
 				w := r.worker(r.far, jobs, 0, 0)
 				r.await(timeout, "the attach", w.open)
 				r.sleep(propagation)
-				broker := r.conns[slices.IndexFunc(r.conns, func(c *conn) bool { return c.name == brokerID })]
-				queue := broker.links[slices.IndexFunc(broker.links, func(l *link) bool { return l.sending })]
+				queue := r.brokerQueue()
 				for i := range 5 {
 					before := queue.limit
 					w.poll(1)

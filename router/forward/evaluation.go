@@ -259,7 +259,7 @@ func (a *Address) forwardFiltered(d *links.Delivery, e *evaluation, by *transpor
 			e.at += e.counts[e.next]
 			e.next++
 		}
-		a.discard(newEntry(d), causeAborted, by)
+		a.discard(d, causeAborted, by)
 		return
 	case !e.selects():
 		a.forward(d, by)

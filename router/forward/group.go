@@ -19,10 +19,11 @@ type group struct {
 	wildcards []*subscriber
 	// The shared subscriptions. One whose filter is not known here counts as unfiltered.
 	unfiltered, filtered subscriberList
-	index                *filter.Set[*subscriber] // the filtered ones; a copy is a snapshot
+	index, slow          *filter.Set[*subscriber] // each has some of the filtered ones; a copy is a snapshot
 	demand               filterDemand
 
 	evaluated atomic.Uint64 // messages that index has been applied to
+	skipped   atomic.Uint64 // of them, those that slow has not
 	scheduled extent        // the audience that the topics have been told, or will be
 	changedAt uint64        // see Topics.deferred
 }
@@ -72,7 +73,7 @@ func (t *Topics) enter(s *subscriber) {
 		g.unfiltered.add(s)
 	default:
 		g.filtered.add(s)
-		g.index = g.index.With(f, s)
+		g.indexFilter(s, 1)
 		s.evaluated -= g.evaluated.Load()
 	}
 	g.demand.count(f, false, 1)
@@ -90,7 +91,7 @@ func (t *Topics) leave(s *subscriber) {
 		g.unfiltered.remove(s)
 	default:
 		g.filtered.remove(s)
-		g.index = g.index.Without(f, s)
+		g.indexFilter(s, -1)
 		s.evaluated += g.evaluated.Load()
 	}
 	if s.shared() {
@@ -98,6 +99,15 @@ func (t *Topics) leave(s *subscriber) {
 	}
 	if len(g.wildcards) == 0 && !g.hasShared() {
 		t.index.Remove(&g.spec)
+	}
+}
+
+// indexFilter enters the filter of a shared subscription (n = 1), or takes it out (-1).
+func (g *group) indexFilter(s *subscriber, n int) {
+	if s.isSlow() {
+		g.slow, s.skippedBefore = changeSet(g.slow, s.filter.Load(), s, n), g.skipped.Load()
+	} else {
+		g.index = changeSet(g.index, s.filter.Load(), s, n)
 	}
 }
 

@@ -17,6 +17,8 @@ import (
 //   - A stream that has passed the turnstile goes to no router that takes part in ordering.
 //   - What a next hop has returned goes to none again.
 //   - What workers of a shared subscription have refused goes to others first (rounds.go).
+//
+// Messages that wait for filters have lanes of their own (filter_backlog.go).
 type lane struct {
 	links.Provenance // of all deliveries in it
 	queue            queue.Queue[entry]

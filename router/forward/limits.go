@@ -242,10 +242,9 @@ func (a *Address) senderLeft(r *links.Receiver) (over bool) {
 	delete(a.senders.waiters, r)
 	messages, bytes := a.excess(r)
 	if over = messages > 0 || bytes > 0; over {
-		expendable, b := a.expendable(r), a.backlog()
-		b.dropIf(causeSenderLeft, newest(b.unclaimed, messages, bytes, expendable), r.Conn())
-		messages, bytes = a.excess(r)
-		for l := range a.lanes {
+		expendable := a.expendable(r)
+		for l := range a.allLanes {
+			messages, bytes = a.excess(r)
 			a.dropIf(l, causeSenderLeft, newest(l.deliveries, messages, bytes, expendable))
 		}
 		a.watermark(r.Conn())

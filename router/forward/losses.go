@@ -14,6 +14,9 @@ import (
 // What subscriptions lose, since their senders may see the accepted of another one. A shared subscription
 // counts at the router that has published the message, which hears of every outcome. Others count where the
 // message is dropped.
+//
+// A message that is dropped before a costly filter has been applied to it may not be for the subscription at all. It
+// is counted apart, as unevaluated.
 
 // A lossCause says why a subscription has lost a message, in words that complete "the last one ...".
 type lossCause string
@@ -45,18 +48,21 @@ const (
 // A lossRecord counts the losses of one address. It outlives that, because a subscription often loses messages
 // by ending.
 type lossRecord struct {
-	key    string
-	count  atomic.Uint64
-	lastAt atomic.Int64
-	cause  atomic.Value // a lossCause
-	listed atomic.Bool  // in Topics.losses
+	key         string
+	count       atomic.Uint64
+	unevaluated atomic.Uint64
+	lastAt      atomic.Int64
+	cause       atomic.Value // a lossCause
+	listed      atomic.Bool  // in Topics.losses
 }
 
 // A Loss is what a subscription has lost at this router.
 type Loss struct {
 	Key   string // of its address
 	Count uint64
-	Cause string // of the last one; it completes "the last one ..."
+	// Unevaluated messages were dropped before its filter was applied. They are not in Count.
+	Unevaluated uint64
+	Cause       string // of the last one; it completes "the last one ..."
 }
 
 // RecentLosses returns the subscriptions that have lost messages in the last ten minutes.
@@ -67,7 +73,7 @@ func (t *Topics) RecentLosses() (list []Loss) {
 		if clock.Now()-r.lastAt.Load() >= lossMemory {
 			t.forgetLoss(r)
 		} else if cause, ok := r.cause.Load().(lossCause); ok {
-			list = append(list, Loss{r.key, r.count.Load(), string(cause)})
+			list = append(list, Loss{r.key, r.count.Load(), r.unevaluated.Load(), string(cause)})
 		}
 	}
 	return list
@@ -113,17 +119,29 @@ func (a *Address) countLoss(n int, why lossCause) {
 }
 
 func (t *topicState) countLoss(key string, n int, why lossCause) {
+	t.noteLoss(key, n, why).count.Add(uint64(n))
+}
+
+// countUnevaluated is countLoss for messages that they may not have wanted.
+func (a *Address) countUnevaluated(n int, why lossCause) {
+	if a.topic != nil && n > 0 {
+		a.topic.noteLoss(a.Key, n, why).unevaluated.Add(uint64(n))
+	}
+}
+
+// noteLoss returns the record in which the caller counts n messages.
+func (t *topicState) noteLoss(key string, n int, why lossCause) *lossRecord {
 	r := t.lost.Load()
 	if r == nil || !r.listed.Load() {
 		r = t.listLoss(key)
 	}
-	r.count.Add(uint64(n))
 	r.lastAt.Store(clock.Now())
 	r.cause.Store(why)
 	t.lostTotal.Add(uint64(n))
+	return r
 }
 
-// TotalLost is how many messages all subscriptions have lost at this router.
+// TotalLost is how many messages all subscriptions have lost at this router, including unevaluated ones.
 func (t *Topics) TotalLost() uint64 { return t.lostTotal.Load() }
 
 // Lost is how many messages the subscriptions of the address have lost at this router. That includes an
@@ -151,7 +169,9 @@ func (a *Address) isShared() bool { return a.subscriber() != nil && a.subscriber
 // countDropped counts n messages of d that a shared subscription drops, or an edge router on their way up.
 func (a *Address) countDropped(d *links.Delivery, n int, why cause) {
 	switch loss, is := lossOfDrop[why]; {
-	case !is:
+	case !is, d.Audience == nobody:
+	case d.Audience == unevaluated && !d.FromInterior():
+		a.countUnevaluated(n, loss)
 	case a.isShared() && !d.FromInterior():
 		if tooCostly := d.Audience == undecided && !a.subscriber().placeholder; tooCostly && why == causeNoReceiver {
 			loss = lossFilter
@@ -228,6 +248,20 @@ func (m *multicast) countExpired(now int64) {
 			for i := range entries {
 				s.missIfExpired(&entries[i], now)
 			}
+		}
+	}
+}
+
+// countExpiredUnevaluated counts n messages that have expired in the filter backlog. M may be nil.
+func (m *multicast) countExpiredUnevaluated(n int) {
+	if n == 0 {
+		return
+	}
+	for s := range m.destinations {
+		if s.plain() && s.isClient() {
+			s.miss(n, lossExpired)
+		} else {
+			m.a.countUnevaluated(n, lossExpired)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package forward
 import (
 	"slices"
 
+	"sluice/amqp/messaging"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/internal/filter"
@@ -37,8 +38,8 @@ type publication struct {
 
 // A groupIndex is a snapshot of the filtered subscriptions of a group.
 type groupIndex struct {
-	group *group
-	index *filter.Set[*subscriber]
+	group       *group
+	index, slow *filter.Set[*subscriber]
 }
 
 func (p *publication) begin(name string, own *Address) {
@@ -144,15 +145,15 @@ func (p *dispatcher) match(a *Address, batch []*links.Delivery) {
 
 // take adds the shared subscriptions of a group.
 func (p *publication) take(g *group) {
-	if p.plain = append(p.plain, g.unfiltered...); g.index != nil {
-		p.filtered = append(p.filtered, groupIndex{g, g.index})
+	if p.plain = append(p.plain, g.unfiltered...); len(g.filtered) > 0 {
+		p.filtered = append(p.filtered, groupIndex{g, g.index, g.slow})
 	}
 }
 
 // delegate leaves them to the interior router. Their filters are worth applying here only if it has a summary.
 func (p *publication) delegate(g *group, summarized bool) {
 	if summarized && len(g.unfiltered) == 0 {
-		p.upIf = append(p.upIf, groupIndex{g, g.index})
+		p.upIf = append(p.upIf, groupIndex{g, g.index, g.slow})
 	} else {
 		p.upAlways = true
 	}
@@ -186,9 +187,9 @@ func (p *publication) forks(to []*subscriber) bool {
 
 // publishOne takes one message, or a run whose messages all go the same ways.
 func (p *dispatcher) publishOne(a *Address, d *links.Delivery, forged, filtered bool) {
-	to, up := p.plain, false
+	to, up, skipped := p.plain, false, false
 	if filtered {
-		to, up = p.choose(d)
+		to, up, skipped = p.choose(d)
 	}
 	if up || p.upAlways {
 		d.Audience = links.Delegated
@@ -213,6 +214,8 @@ func (p *dispatcher) publishOne(a *Address, d *links.Delivery, forged, filtered 
 	case p.own != nil:
 		p.prepareOwn(d)
 		p.add(p.own, d)
+	case skipped: // the subscriptions count it
+		d.DropBy(p.r.Conn(), messaging.Modified(true, false, nil))
 	default:
 		a.dropUnmatched(d, p.r.Conn())
 	}
@@ -220,30 +223,37 @@ func (p *dispatcher) publishOne(a *Address, d *links.Delivery, forged, filtered 
 
 // choose applies the filters of shared subscriptions. One that is too costly, or for which the connection has
 // no steps left, gets the message, and decides at its address. Up says that a delegated one may want the message.
-func (p *dispatcher) choose(d *links.Delivery) (to []*subscriber, up bool) {
+// Skipped says that slow filters have been left out.
+func (p *dispatcher) choose(d *links.Delivery) (to []*subscriber, up, skipped bool) {
 	e := newEvaluation()
 	defer e.release()
 	message := e.read(d, 0)
+	late := p.resumes != nil && now(p.r.Conn())-d.Arrived >= slowFilterDelay
 	for _, g := range p.upIf {
-		p.chosen = p.candidates(g, message, p.chosen[:0])
-		up = up || len(p.chosen) > 0
+		if up = up || late && g.slow != nil; !up {
+			p.chosen = p.candidates(g, message, p.chosen[:0])
+			up = len(p.chosen) > 0
+		}
 	}
 	p.chosen = append(p.chosen[:0], p.plain...)
 	for _, g := range p.filtered {
-		g.group.evaluated.Add(1)
+		if g.group.evaluated.Add(1); late && g.slow != nil {
+			g.group.skipped.Add(1)
+			g.slow, skipped = nil, true
+		}
 		p.chosen = p.candidates(g, message, p.chosen)
 	}
 	for _, s := range p.chosen[len(p.plain):] {
 		s.chosen.Add(1)
 	}
-	return p.chosen, up
+	return p.chosen, up, skipped
 }
 
 // candidates appends the subscriptions of a group that want the message, or have not decided.
 func (p *dispatcher) candidates(g groupIndex, m *filter.Message, found []*subscriber) []*subscriber {
 	m.Unlimit()
 	before, inline := m.Spent(), stepsLeft(p.r.Conn())
-	found = p.cursor.Add(g.index, m, found)
+	found = p.cursor.Add(g.slow, m, p.cursor.Add(g.index, m, found))
 	for !p.cursor.Done() {
 		spent := m.Spent()
 		m.Limit(max(inline-(spent-before), freeSteps))

@@ -30,6 +30,11 @@ type publishBacklog struct {
 	sweptAt    int64
 	measuredAt int64
 	heaviest   atomic.Pointer[Destination] // of the connection whose filters had the most steps then
+	bytes      atomic.Int64                // that the messages took then
+
+	lag          lag
+	done         uint32 // messages that have been published, as a serial number
+	measuredDone uint32 // done at measuredAt
 }
 
 // A publishPart is messages that have come on one link in a row.
@@ -165,6 +170,7 @@ func (b *publishBacklog) publishNext() {
 	if d := part.takeOne(b.conn); d != nil {
 		p := newDispatcher(part.r, part.origin)
 		p.resumes = b
+		b.done++
 		p.publishOrAdd(part.to, []*links.Delivery{d})
 		p.close()
 		return
@@ -198,41 +204,96 @@ func (b *publishBacklog) sweep(now int64) {
 	}
 }
 
-// measure finds the heaviest connection, after half of the time at which the backlog is reported, and as often from then on.
+// A sharedFilterUse is the steps that the filter of a shared subscription has taken.
+type sharedFilterUse struct {
+	dest  *Destination // for which it runs
+	steps float64
+}
+
+// measure finds the heaviest connection and applies the patience, after half of the time at which the backlog is
+// reported, and as often from then on.
 func (b *publishBacklog) measure(now int64) {
-	if now-max(b.measuredAt, b.since) < backlogPatience/2 {
+	took := now - max(b.measuredAt, b.since)
+	if took < backlogPatience/2 {
 		return
 	}
-	b.measuredAt = now
+	published, waiting, bytes := int(b.done-b.measuredDone), 0, int64(0)
+	for _, part := range b.parts {
+		waiting, bytes = waiting+part.len(), bytes+part.load()
+	}
+	b.measuredAt, b.measuredDone = now, b.done
+	b.bytes.Store(bytes)
+	uses, hasSlow := b.takeSteps()
+	var all filterUsers
+	for _, use := range uses {
+		all.add(use.dest, use.steps)
+	}
+	users := all.heaviestFirst()
+	if len(users) == 0 {
+		return
+	}
+	first := users[0].dest
+	if !hasSlow { // else the cause is not among the users
+		b.heaviest.Store(first)
+	}
+	first.address.mu.Lock()
+	patience := first.patience()
+	first.address.mu.Unlock()
+	if b.lag.exceeds(patience, now, b.done, waiting) {
+		b.slowDown(uses, heavyUsers(users, published, waiting, took, patience), now)
+	}
+}
+
+// takeSteps returns what the filters that are not slow have taken since the last call, and whether there are others.
+func (b *publishBacklog) takeSteps() (uses []sharedFilterUse, hasSlow bool) {
 	var p publication
 	p.matchShared(b.topics, b.name)
-	steps, most := make(map[*transport.Conn]float64), 0.0
 	for _, g := range p.filtered {
-		g.index.TakeSteps(func(s *subscriber, n float64) {
+		hasSlow = hasSlow || g.slow != nil
+		g.index.TakeSteps(func(s *subscriber, steps float64) {
 			s.a.mu.Lock()
 			defer s.a.mu.Unlock()
 			if d := s.a.nearestWithFilters(); d != nil {
-				owner := d.owner()
-				if steps[owner] += n; steps[owner] > most {
-					most = steps[owner]
-					b.heaviest.Store(d)
-				}
+				uses = append(uses, sharedFilterUse{d, steps})
 			}
 		})
 	}
+	return uses, hasSlow
+}
+
+// slowDown makes the filters of heavy users slow, where the patience allows it. It spares those that cost less than
+// half of their user's average, which behind a router are probably another client's.
+func (b *publishBacklog) slowDown(uses []sharedFilterUse, heavy map[*transport.Conn]filterUser, now int64) {
+	for _, use := range uses {
+		user, is := heavy[use.dest.owner()]
+		if !is || use.steps < user.steps/float64(2*user.filters) {
+			continue
+		}
+		a := use.dest.address
+		a.mu.Lock()
+		if a.Patience > 0 && a.dests.has(use.dest) {
+			a.ensureBacklog(b.topics.Evaluator).usage.skippedAt = now // whose sweep ends the slowness
+			a.subscriber().setSlow(true)
+			a.activate()
+		}
+		a.mu.Unlock()
+	}
+}
+
+func (t *Topics) allBacklogs() (all []*publishBacklog) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, byName := range t.backlogs {
+		all = slices.AppendSeq(all, maps.Values(byName))
+	}
+	return all
 }
 
 // FilterBacklogs reports the topics whose messages have waited to be published for a second at the time now.
 func (t *Topics) FilterBacklogs(now int64, report func(key string, f FilterBacklog)) {
-	var all []*publishBacklog
-	t.mu.RLock()
-	for _, byName := range t.backlogs {
-		all = slices.AppendSeq(all, maps.Values(byName))
-	}
-	t.mu.RUnlock()
-	for _, b := range all {
+	for _, b := range t.allBacklogs() {
 		if s := b.heaviest.Load(); s != nil && s.owner() != nil && now-b.since >= backlogPatience {
-			report(topicAddress(b.name).Key(), FilterBacklog{Owner: s.owner(), Remote: !s.isClient()})
+			report(topicAddress(b.name).Key(), FilterBacklog{Owner: s.owner(), Remote: !s.isClient(), Skipped: s.address.subscriber().isSlow()})
 		}
 	}
 }

@@ -118,12 +118,11 @@ func (r *replies) sweep(at int64) {
 	onLink := func(d *links.Delivery) bool { // of a service at this router
 		return d.Provenance == links.Provenance{Audience: d.Audience} && !d.OffLink() && d.Complete()
 	}
-	for l := range a.waits.lanes {
+	for l := range a.allLanes {
 		if l.Provenance == (links.Provenance{Audience: l.Audience}) {
 			a.dropIf(l, causeUnread, onLink)
 		}
 	}
-	r.backlog.dropIf(causeUnread, onLink, nil)
 	a.watermark(nil)
 	a.unlock(nil)
 	for _, s := range a.destinations() {

@@ -128,7 +128,7 @@ func (x *filterIndex) index(s *Destination, f *filter.Filter, n int) {
 	}
 }
 
-func changeSet(set *filter.Set[*Destination], f *filter.Filter, s *Destination, n int) *filter.Set[*Destination] {
+func changeSet[T comparable](set *filter.Set[T], f *filter.Filter, s T, n int) *filter.Set[T] {
 	if n > 0 {
 		return set.With(f, s)
 	}

@@ -7,13 +7,14 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/buffers"
-	"sluice/links"
 )
 
 // A receiver whose filters keep a backlog waiting is a slow receiver. When the backlog exceeds the patience of the
 // address, the filters of the connections with the most steps become slow: they are left out for messages that have
 // waited for slowFilterDelay. A receiver misses these messages, like a shared subscription. A summary only saves
 // traffic, so its router gets them all, and no patience is needed for that.
+//
+// The same holds for the filters of shared subscriptions where messages wait to be published (publish_backlog.go).
 //
 // Filters stay slow until they have not been left out for as long as the patience.
 
@@ -29,7 +30,6 @@ type filterUsage struct {
 	messages  int   // decided since the last sweep
 	busySince int64 // the first sweep since the backlog was empty; 0 for none
 	skippedAt int64 // when slow filters were last left out
-	slow      bool  // the filter of the shared subscription is
 
 	heaviest *Destination // one of the connection with the most steps; nil until a sweep has found it
 	owners   int          // connections that have had steps then
@@ -44,7 +44,7 @@ func (u *filterUsage) decided(e *evaluation, now int64) {
 
 // hasSlow reports whether any filter of the address is slow. B may be nil.
 func (b *filterBacklog) hasSlow() bool {
-	return b != nil && (b.usage.slow || b.a.selection != nil && b.a.selection.slowDests != nil)
+	return b != nil && (b.a.subscriber().isSlow() || b.a.selection != nil && b.a.selection.slowDests != nil)
 }
 
 // owner is the connection that pays for the filters of s: that of the receiver, or one to the next router. It may be nil.
@@ -87,7 +87,7 @@ func (b *filterBacklog) payer() *buffers.Holder {
 	if s := b.culprit(); s != nil && s.owner() != nil {
 		return s.owner().Holder()
 	}
-	return b.queue[0].d.Holder()
+	return b.head().Holder()
 }
 
 // sweep applies the patience, and removes a backlog that is not needed any more. It is called under the lock of the
@@ -97,11 +97,14 @@ func (b *filterBacklog) sweep(now int64) {
 		return
 	}
 	a, u := b.a, &b.usage
-	if b.messages > 0 && u.busySince == 0 {
+	if a.subscriber().countSkipped() {
+		u.skippedAt = now
+	}
+	if b.len() > 0 && u.busySince == 0 {
 		u.busySince = now
 	}
 	patience, users := cmp.Or(a.Patience, backlogPatience), b.measure()
-	if u.lag.exceeds(patience, now, b.done, b.messages) {
+	if u.lag.exceeds(patience, now, b.done, b.len()) {
 		b.slowDown(users, patience)
 		u.skippedAt = now
 	}
@@ -113,10 +116,53 @@ func (b *filterBacklog) sweep(now int64) {
 	}
 }
 
-// A filterUser is a connection, and the steps of its filters at one address since the last sweep.
+// A filterUser is a connection, and the steps of its filters at one address or topic since they were last measured.
 type filterUser struct {
-	dest  *Destination // one of its destinations
-	steps float64
+	dest    *Destination // one of its destinations
+	steps   float64
+	filters int // that have taken them
+}
+
+// filterUsers sums up steps by connection. The zero value is empty.
+type filterUsers struct {
+	list  []filterUser
+	index map[*transport.Conn]int
+}
+
+func (u *filterUsers) add(s *Destination, steps float64) {
+	if u.index == nil {
+		u.index = make(map[*transport.Conn]int)
+	}
+	i, known := u.index[s.owner()]
+	if !known {
+		i, u.index[s.owner()], u.list = len(u.list), len(u.list), append(u.list, filterUser{dest: s})
+	}
+	u.list[i].steps += steps
+	u.list[i].filters++
+}
+
+// heaviestFirst is the last call.
+func (u *filterUsers) heaviestFirst() []filterUser {
+	slices.SortFunc(u.list, func(p, q filterUser) int { return cmp.Compare(q.steps, p.steps) })
+	return u.list
+}
+
+// heavyUsers returns the first of the users, so many that the others need a quarter of the patience for the messages
+// that wait, and at most half of the steps. The steps were for the decided messages, and have taken the given time.
+func heavyUsers(users []filterUser, decided, waiting int, took, patience int64) map[*transport.Conn]filterUser {
+	messages, steps := float64(max(decided, 1)), 0.0
+	for _, user := range users {
+		steps += user.steps
+	}
+	affordable := steps * min(messages*float64(patience)/float64(took)/float64(4*waiting), 0.5)
+	heavy := make(map[*transport.Conn]filterUser)
+	for _, user := range users {
+		if steps <= affordable || user.steps <= freeSteps*messages {
+			break
+		}
+		heavy[user.dest.owner()], steps = user, steps-user.steps
+	}
+	return heavy
 }
 
 // measure returns the users whose filters are not slow, the heaviest first.
@@ -125,47 +171,28 @@ func (b *filterBacklog) measure() []filterUser {
 	if x == nil {
 		return nil
 	}
-	var users []filterUser
-	index := make(map[*transport.Conn]int)
-	x.filtered.TakeSteps(func(s *Destination, steps float64) {
-		i, known := index[s.owner()]
-		if !known {
-			i, index[s.owner()], users = len(users), len(users), append(users, filterUser{dest: s})
-		}
-		users[i].steps += steps
-	})
-	slices.SortFunc(users, func(p, q filterUser) int { return cmp.Compare(q.steps, p.steps) })
+	var all filterUsers
+	x.filtered.TakeSteps(all.add)
+	users := all.heaviestFirst()
 	if len(users) > 0 && !b.hasSlow() {
 		b.usage.heaviest, b.usage.owners = users[0].dest, len(users)
 	}
 	return users
 }
 
-// slowDown makes the filters of the heaviest users slow, until the others need a quarter of the patience for the
-// backlog, and at most half of the steps.
+// slowDown makes the filters of the heaviest users slow.
 func (b *filterBacklog) slowDown(users []filterUser, patience int64) {
 	a, u := b.a, &b.usage
 	if a.subscriber().screens() {
-		u.slow = a.Patience > 0
+		a.subscriber().setSlow(a.Patience > 0)
 		return
 	}
 	if a.multicast == nil {
 		return
 	}
-	messages, steps := float64(max(u.messages, 1)), 0.0
-	for _, user := range users {
-		steps += user.steps
-	}
-	affordable := steps * min(messages*time.Duration(patience).Seconds()/float64(4*b.messages), 0.5)
-	heavy := make(map[*transport.Conn]bool)
-	for _, user := range users {
-		if steps <= affordable || user.steps <= freeSteps*messages {
-			break
-		}
-		heavy[user.dest.owner()], steps = true, steps-user.steps
-	}
+	heavy := heavyUsers(users, u.messages, b.len(), int64(time.Second), patience)
 	for _, s := range a.dests.list {
-		if heavy[s.owner()] && !s.plain() && s.maySkipFilters() {
+		if _, is := heavy[s.owner()]; is && !s.plain() && s.maySkipFilters() {
 			a.selection.setSlow(s, true)
 		}
 	}
@@ -179,8 +206,8 @@ func (s *Destination) maySkipFilters() bool { return s.wants.summary != nil || s
 // restore ends the slowness of all filters, or of those to which the patience does not apply any more.
 func (b *filterBacklog) restore(all bool) {
 	a := b.a
-	if all || a.Patience == 0 {
-		b.usage.slow = false
+	if a.subscriber().isSlow() && (all || a.Patience == 0) {
+		a.subscriber().setSlow(false)
 	}
 	if a.selection == nil {
 		return
@@ -223,24 +250,62 @@ func (e *evaluation) skipSlow(a *Address) {
 				s.lag = new(lag)
 			}
 			s.lag.missed += uint64(e.decided())
-			s.miss(e.decided(), lossSkipped)
+			a.countUnevaluated(e.decided(), lossSkipped)
 			e.skipped++
 		}
 	}
 }
 
-// skipUndecided ends messages for which the filter of a shared subscription has been left out.
-func (s *subscriber) skipUndecided(batch []*links.Delivery, by *transport.Conn) {
-	for _, d := range batch {
-		if d.Metered {
-			s.a.arrivedMetered(d, by)
-		}
-		why := s.skipCause(s.a.laneOf(d), d)
+// skip ends the first n claimed messages, for which the filter of a shared subscription has been left out.
+func (b *filterBacklog) skip(n int, by *transport.Conn) {
+	a, s := b.a, b.a.subscriber()
+	for range n {
+		e := a.pop(&b.claimed)
+		why := s.skipCause(a.laneOf(e.d), e.d)
 		if why == causeSlow {
-			s.lag.missed += uint64(d.Left())
+			s.lag.missed++
 		}
-		s.a.discard(newEntry(d), why, by)
+		b.drop(e, why, by)
 	}
+	b.afterDrops(by)
+}
+
+// isSlow reports whether the filter of a shared subscription is. S may be nil.
+func (s *subscriber) isSlow() bool { return s != nil && s.slow.Load() }
+
+// setSlow moves the filter of a shared subscription to the other part of its group's index. Like countSkipped, it is
+// called under the lock of the address.
+func (s *subscriber) setSlow(slow bool) {
+	s.countSkipped()
+	t := s.a.topic
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	indexed := s.group != nil && s.filter.Load() != nil
+	if indexed {
+		s.group.indexFilter(s, -1)
+	}
+	if s.slow.Store(slow); indexed {
+		s.group.indexFilter(s, 1)
+	}
+}
+
+// countSkipped counts the messages that have been published without the slow filter of a shared subscription, and
+// reports whether there were any. S may be nil.
+func (s *subscriber) countSkipped() bool {
+	if !s.isSlow() {
+		return false
+	}
+	t, n := s.a.topic, uint64(0)
+	t.mu.Lock()
+	if s.group != nil && s.filter.Load() != nil {
+		n = s.group.skipped.Load() - s.skippedBefore
+		s.skippedBefore, s.evaluated = s.skippedBefore+n, s.evaluated-n
+	}
+	t.mu.Unlock()
+	s.lag.missed += n
+	s.a.Stats.count(&s.a.Stats.DroppedSlow, int(n))
+	s.a.countUnevaluated(int(n), lossSkipped)
+	return n > 0
 }
 
 // A FilterBacklog describes an address whose filters do not keep up with its messages.
@@ -268,6 +333,6 @@ func (a *Address) FilterBacklog(now int64) (f FilterBacklog, is bool) {
 	}
 	return FilterBacklog{
 		Owner: s.owner(), Remote: !s.isClient(), Others: max(b.usage.owners-1, 0),
-		Skipped: b.usage.slow || s.wants != nil && s.wants.slow, Summary: a.multicast != nil && !s.isClient(),
+		Skipped: a.subscriber().isSlow() || s.wants != nil && s.wants.slow, Summary: a.multicast != nil && !s.isClient(),
 	}, true
 }

@@ -39,6 +39,9 @@ type subscriber struct {
 	selects atomic.Bool   // its receivers have selectors
 	lag     lag           // of a shared subscription
 
+	slow          atomic.Bool // see slow_filters.go; changed under both a.mu and Topics.mu
+	skippedBefore uint64      // what has been counted of group.skipped, or was before; guarded by Topics.mu
+
 	misjudged atomic.Uint64  // of chosen, those that were undecided, and have not matched at the address
 	backlog   *filterBacklog // of a shared subscription; guarded by a.mu
 }
@@ -109,6 +112,7 @@ func (s *subscriber) destinationsChanged() {
 	if s == nil {
 		return
 	}
+	s.countSkipped() // while it has its group
 	audience := s.a.sides.extent()
 	if s.shared() && audience.sides > 0 {
 		audience = extent{sides: 2} // its messages may go back to their edge router

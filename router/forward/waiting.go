@@ -13,7 +13,7 @@ import (
 type waiting struct {
 	plain  lane    // what entered the network here and may go to all destinations
 	others []*lane // by provenance; those of a multicast address are at its destinations
-	count  int32   // messages in all lanes
+	count  int32   // messages in all lanes but those of the filter backlog
 
 	// What counts towards the marks. A delivery counts once, however many lanes have a share of it.
 	messages int32
@@ -44,7 +44,15 @@ func (w *waiting) lanes(yield func(*lane) bool) {
 	}
 }
 
-// lanes goes through the lanes in which something waits.
+// allLanes goes through the lanes whose messages may be dropped: the one in which the latest wait for filters, and
+// then those of lanes.
+func (a *Address) allLanes(yield func(*lane) bool) {
+	if b := a.backlog(); b == nil || b.lane.len() == 0 || yield(&b.lane) {
+		a.lanes(yield)
+	}
+}
+
+// lanes goes through the lanes in which something waits for a destination.
 func (a *Address) lanes(yield func(*lane) bool) {
 	if a.waits.count == 0 {
 		return
@@ -79,14 +87,14 @@ func (a *Address) priorityOf(d *links.Delivery) uint8 {
 
 // wait puts an entry behind the others of its priority.
 func (a *Address) wait(l *lane, e entry, by *transport.Conn) {
-	if e.d.Aborted() { // on its way from the twin, where Withdraw did not find it
+	if e.d.Aborted() && !l.awaitsFilters() { // on its way from the twin, where Withdraw did not find it
 		a.share.gaveBack(l, 1)
 		a.dropLocked(e, causeAborted, by)
 		return
 	}
 	priority := a.priorityOf(e.d)
 	switch {
-	case a.multicast == nil:
+	case a.multicast == nil && !l.awaitsFilters():
 		a.pin(e.d)
 		if l.count == 0 && l.router == nil {
 			a.resume(l)
@@ -94,7 +102,7 @@ func (a *Address) wait(l *lane, e entry, by *transport.Conn) {
 	case e.kind == ownedEntry:
 		e.d.Compact()
 	}
-	if a.multicast != nil && e.growing() {
+	if a.multicast != nil && e.growing() && !l.awaitsFilters() {
 		// Two streams would wait for each other if two receivers began them in different orders.
 		l.queue.Promote(priority, (*entry).growing)
 	}
@@ -210,12 +218,17 @@ func (a *Address) dropIf(l *lane, why cause, meant func(*links.Delivery) bool) (
 		if !meant(e.d) {
 			return false
 		}
-		a.left(l, e)
-		a.dropLater(*e, why)
+		if a.left(l, e); l.awaitsFilters() {
+			a.backlog().drop(*e, why, nil)
+		} else {
+			a.dropLater(*e, why)
+		}
 		n += int(e.left)
 		return true
 	})
-	a.share.gaveBack(l, n)
+	if a.share.gaveBack(l, n); n > 0 && l.awaitsFilters() {
+		a.backlog().afterDrops(nil)
+	}
 	return n
 }
 
@@ -253,7 +266,9 @@ func (a *Address) left(l *lane, e *entry) {
 
 // counts counts n messages more, or fewer, in l.
 func (a *Address) counts(l *lane, n int) {
-	l.count += int32(n)
+	if l.count += int32(n); l.awaitsFilters() {
+		return
+	}
 	a.waits.count += int32(n)
 	if l.source != nil {
 		l.source.waiting += n
@@ -322,18 +337,14 @@ func (w *waiting) park() {
 
 // expire drops what has run out of time.
 func (a *Address) expire(now int64) {
-	expired := func(d *links.Delivery) bool { return d.Expires(now) }
-	a.backlog().dropIf(causeExpired, expired, nil)
-	if a.waits.count == 0 {
-		if a.multicast != nil {
-			a.multicast.shared = nil // a map does not shrink
-		}
-		return
+	if a.waits.count > 0 {
+		a.waits.park()
+		a.multicast.countExpired(now)
+	} else if a.multicast != nil {
+		a.multicast.shared = nil // a map does not shrink
 	}
-	a.waits.park()
-	a.multicast.countExpired(now)
-	for l := range a.lanes {
-		a.dropIf(l, causeExpired, expired)
+	for l := range a.allLanes {
+		a.dropIf(l, causeExpired, func(d *links.Delivery) bool { return d.Expires(now) })
 	}
 }
 
@@ -370,8 +381,8 @@ func (a *Address) Withdraw(d *links.Delivery, by *transport.Conn) {
 		to.Withdraw(d, by)
 		return
 	}
-	for l := range a.lanes {
-		if l.streams > 0 || d.Waits() && l.Origin == d.Origin {
+	for l := range a.allLanes {
+		if l.streams > 0 || d.Waits() && (l.Origin == d.Origin || l.awaitsFilters()) {
 			a.dropIf(l, causeAborted, func(other *links.Delivery) bool { return other == d })
 		}
 	}

@@ -53,11 +53,8 @@ func TestNoOtherContainerOfMessages(t *testing.T) {
 		"parcel.batch":     "emptied before Forward returns",
 		"waiting.dropping": "emptied when the address is unlocked",
 		"multicast.shared": "only counts the entries of a delivery",
-
-		"filterBacklog.queue":   "its messages have not been admitted yet, but count towards the marks, go by priority, and expire",
-		"filterBacklog.claimed": "only refers to the first of those",
 	}
-	elements := []string{"links.Delivery", "links.Copy", "entry", "backlogEntry", "dropping"}
+	elements := []string{"links.Delivery", "links.Copy", "entry", "dropping"}
 	inspectForward(t, func(in string, n ast.Node) {
 		spec, ok := n.(*ast.StructType)
 		if !ok {

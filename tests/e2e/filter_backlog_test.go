@@ -10,6 +10,7 @@ import (
 
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
+	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
 	rawclient "sluice/tests/raw"
 )
@@ -117,9 +118,7 @@ func parkingNet(t *testing.T, highBytes int64) (*filterNet, *numberLog) {
 	o := bubble.Options{Addresses: []config.Address{{Prefix: "t", Distribution: config.Topic, WaitingHighBytes: highBytes, WaitingLowBytes: highBytes / 2}}}
 	n := newCostlyNet(t, o, "one")
 	s := n.session(n.last)
-	for i := range 300 {
-		logNumbers(s, fmt.Sprintf("$share/s%d/t/a", i), withSelector(fmt.Sprintf("text LIKE 'a%s' OR k = -%d", strings.Repeat("_", 14), i+1)))
-	}
+	subscribeCheaply(s, 300)
 	return n, logNumbers(s, "t/a", rawclient.ReceiverOptions{Credit: 1000})
 }
 
@@ -190,6 +189,163 @@ func TestPublishBacklog_Expiry(t *testing.T) {
 		if late := n.first.Address("t/a").Stats.DroppedExpired.Load(); late > 0 {
 			t.Errorf("%d messages have been published after their time", late)
 		}
+		n.Idle()
+	})
+}
+
+// losses adds up what a router reports of its subscriptions.
+func losses(r *bubble.Router) (lost, unevaluated int) {
+	synctest.Wait()
+	for _, l := range r.Inside().Shared.Table.Topics.RecentLosses() {
+		lost, unevaluated = lost+int(l.Count), unevaluated+int(l.Unevaluated)
+	}
+	return lost, unevaluated
+}
+
+// A message that is dropped before a filter has seen it is reported, but not as lost: none of these matches.
+func TestFilterBacklog_UnevaluatedIsNotLost(t *testing.T) {
+	const count, receivers = 240, 40 // which takes 7 s
+	for _, end := range []string{"ttl", "patience", "detach"} {
+		for _, name := range []string{"shared", "wildcard"} {
+			if end == "detach" && name == "wildcard" { // whose receivers take their losses with them
+				continue
+			}
+			t.Run(end+"/"+name, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					topic, h := config.Address{Prefix: "t", Distribution: config.Topic}, messaging.Header{}
+					switch end {
+					case "ttl":
+						h = withTTL(100 * time.Millisecond)
+					case "patience":
+						topic.MulticastPatience = time.Second
+					}
+					n := newCostlyNet(t, bubble.Options{Addresses: []config.Address{topic}}, "one")
+					logs := n.subscribeCostly(n.session(n.last), costlyCases[name], 0, receivers)
+					out := n.sender("t/a")
+					for i := range count {
+						n.check(out.Send(costlyWith(h, "t/a", 2*i), false))
+					}
+					if time.Sleep(50 * time.Millisecond); end == "detach" {
+						for _, l := range logs {
+							n.check(l.Detach())
+						}
+					}
+					wait(5)
+					if lost, unevaluated := losses(n.last); lost != 0 || unevaluated < count || unevaluated > count*receivers {
+						t.Errorf("%d messages count as lost, and %d as unevaluated", lost, unevaluated)
+					}
+					reported := func(p measure.Problem) bool {
+						return p.Kind == measure.SubscriptionLoss && strings.Contains(p.Text, "may have lost up to")
+					}
+					if found := n.last.Inside().Problems(); !slices.ContainsFunc(found, reported) {
+						t.Errorf("problems: %+v", found)
+					}
+					n.Idle()
+				})
+			})
+		}
+	}
+}
+
+// A receiver without a filter has lost what expires behind the filters of others.
+func TestFilterBacklog_ExpiryIsLostToPlainReceivers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const count = 100
+		n := newCostlyNet(t, topicOptions, "one")
+		n.subscribeCostly(n.session(n.last), costlyCases["wildcard"], 0, 40)
+		plain := logNumbers(n.session(n.last), "t/*", rawclient.ReceiverOptions{Credit: count})
+		out := n.sender("t/a")
+		for i := range count {
+			n.check(out.Send(costlyWith(withTTL(100*time.Millisecond), "t/a", 2*i), false))
+		}
+		wait(2)
+		got := len(plain.taken())
+		if lost, _ := losses(n.last); got > count/2 || got+lost != count {
+			t.Errorf("%d messages have arrived, and %d count as lost", got, lost)
+		}
+		n.Idle()
+	})
+}
+
+// subscribeCheaply attaches shared subscriptions whose filters are too cheap to be left to their addresses.
+func subscribeCheaply(s *rawclient.Session, count int) {
+	for i := range count {
+		logNumbers(s, fmt.Sprintf("$share/s%d/t/a", i), withSelector(fmt.Sprintf("text LIKE 'a%s' OR k = -%d", strings.Repeat("_", 14), i+1)))
+	}
+}
+
+// wantCulprit checks whom the router would close if it had no memory left.
+func wantCulprit(t *testing.T, r *bubble.Router, container string) {
+	t.Helper()
+	synctest.Wait()
+	limit := r.Memory().Limit()
+	r.LeaveFree(-1)
+	defer r.Memory().SetLimit(limit)
+	var names []string
+	for _, c := range r.Inside().Surplus() {
+		names = append(names, c.Driver.Conn().Remote().ContainerID)
+	}
+	if !slices.Equal(names, []string{container}) {
+		t.Errorf("the router would close %q, want %q", names, container)
+	}
+}
+
+func TestFilterBacklog_LastResortBlamesTheFilters(t *testing.T) {
+	for _, name := range []string{"multicast", "shared"} {
+		synctest.Test(t, func(t *testing.T) {
+			n, c := newCostlyNet(t, topicOptions, "one"), costlyCases[name]
+			logs := n.subscribeCostly(n.namedSession(n.last, "reader"), c, 0, 40)
+			logNumbers(n.session(n.last), fmt.Sprintf(c.source, "innocent"), withSelector("k = 7"))
+			out := n.sender(c.target)
+			for i := range 100 { // which takes 3 s
+				n.check(out.Send(costlyMessage(c.target, 2*i, 5000), false))
+			}
+			time.Sleep(2100 * time.Millisecond)
+			wantCulprit(t, n.last, "reader")
+			for _, l := range logs {
+				n.check(l.Detach())
+			}
+			wait(1)
+			n.Idle()
+		})
+	}
+}
+
+// No single filter is worth skipping, but their sum keeps messages waiting for longer than the patience.
+func TestPublishBacklog_PatienceCountsTheSum(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the race detector makes steps very slow")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		const filters, count = 1000, 20_000 // which takes 2.4 s with all filters
+		o := bubble.Options{Addresses: []config.Address{{Prefix: "t", Distribution: config.Topic, MulticastPatience: 100 * time.Millisecond}}}
+		o.Limits.LinkCapacity, o.Limits.LinkBytes, o.Limits.SessionBytes = count, 64<<20, 64<<20
+		n := newCostlyNet(t, o, "one")
+		subscribeCheaply(n.namedSession(n.last, "reader"), filters)
+		wantsAll := withSelector("k >= 0")
+		wantsAll.Credit = count
+		innocent := logNumbers(n.session(n.last), "$share/innocent/t/a", wantsAll)
+		const first = 100 // which begin the backlog
+		out := n.publishAtOnce("t/a", first, false, func(int) messaging.Header { return messaging.Header{} })
+		go func() {
+			for i := first; i < count && out.Send(costlyMessage("t/a", i, 10), false) == nil; i++ {
+			}
+		}()
+		time.Sleep(1500 * time.Millisecond)
+		if got := innocent.taken(); !slices.Equal(got, numbersBelow(count, 0, 1)) {
+			t.Errorf("the other subscription has got %d messages", len(got))
+		}
+		if found := slowFilters(n.last); len(found) != 1 || !strings.Contains(found[0].Text, "skipped") || found[0].Peers[0] != "reader" {
+			t.Errorf("problems: %+v", found)
+		}
+		wait(3)
+		if lost, unevaluated := losses(n.last); lost != 0 || unevaluated < filters*count/4 {
+			t.Errorf("%d messages count as lost, and %d as unevaluated", lost, unevaluated)
+		}
+		if found := slowFilters(n.last); len(found) > 0 {
+			t.Errorf("without messages: %+v", found)
+		}
+		n.wantOutcomes(out, count, 0)
 		n.Idle()
 	})
 }

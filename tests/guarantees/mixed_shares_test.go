@@ -68,17 +68,17 @@ func (m *mixed) learnKeys() {
 
 // lostBy adds up what all routers have counted for a subscription. Edge routers do not know who is beyond their
 // uplink, and count what does not get there for its topic.
-func (m *mixed) lostBy(s *subscription) (own, atEdges int) {
+func (m *mixed) lostBy(s *subscription) (own, unevaluated, atEdges int) {
 	for _, router := range m.routers {
 		for _, l := range router.Inside().Shared.Table.Topics.RecentLosses() {
 			if l.Key == s.key {
-				own += int(l.Count)
+				own, unevaluated = own+int(l.Count), unevaluated+int(l.Unevaluated)
 			} else if isEdge(router.ID) && slices.Contains(s.kind.targets, strings.TrimPrefix(l.Key, "M0")) {
 				atEdges += int(l.Count)
 			}
 		}
 	}
-	return own, atEdges
+	return own, unevaluated, atEdges
 }
 
 // verdictsOf are those of the members of a subscription.
@@ -127,12 +127,15 @@ func (m *mixed) checkShares() {
 
 func (m *mixed) checkLedgerOf(s *subscription) {
 	var hidden []*message
-	doubtful := 0
+	doubtful, unwanted := 0, 0
 	for _, msg := range m.messages {
 		if !s.wants(msg.template) {
-			// A router without workers has only the hash of a long selector, and must assume that it matches.
-			if unfiltered := (subscription{kind: s.kind, source: s.source}); m.longSelectors && unfiltered.wants(msg.template) {
+			switch unfiltered := (subscription{kind: s.kind, source: s.source}); {
+			case !unfiltered.wants(msg.template):
+			case m.longSelectors: // a router without workers has only their hash, and must assume that they match
 				doubtful++
+			default:
+				unwanted++
 			}
 			continue
 		}
@@ -146,12 +149,14 @@ func (m *mixed) checkLedgerOf(s *subscription) {
 			doubtful++
 		}
 	}
-	switch counted, atEdges := m.lostBy(s); {
-	case counted+atEdges < len(hidden):
+	switch counted, unevaluated, atEdges := m.lostBy(s); {
+	case counted+unevaluated+atEdges < len(hidden):
 		m.violation("uncounted loss of a subscription", "%q of %s lacks %d accepted messages, from %s to %s; %d are counted",
 			s.source.address, s.members[0].name, len(hidden), m.describe(hidden[0]), m.describe(hidden[len(hidden)-1]), counted)
 	case counted > doubtful:
 		m.violation("processed but counted as lost", "%q of %s: %d, want at most %d", s.source.address, s.members[0].name, counted, doubtful)
+	case counted+unevaluated > doubtful+unwanted:
+		m.violation("processed but counted as unevaluated", "%q of %s: %d, want at most %d", s.source.address, s.members[0].name, unevaluated, doubtful+unwanted-counted)
 	}
 }
 

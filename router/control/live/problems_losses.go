@@ -21,15 +21,14 @@ func sourceOf(key string) string {
 // is called with looking held.
 func (f *finding) subscriptionLosses() {
 	list := f.Shared.Table.Topics.RecentLosses()
-	slices.SortFunc(list, func(a, b forward.Loss) int { return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Key, b.Key)) })
+	slices.SortFunc(list, func(a, b forward.Loss) int {
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(b.Unevaluated, a.Unevaluated), cmp.Compare(a.Key, b.Key))
+	})
 	for _, l := range list[:min(len(list), mostProblems)] {
-		name, count := sourceOf(l.Key), fmt.Sprintf("%d messages", l.Count)
-		if l.Count == 1 {
-			count = "1 message"
-		}
+		name := sourceOf(l.Key)
 		f.add(measure.Problem{
 			Kind: measure.SubscriptionLoss, Type: "router.address", Entity: l.Key, Name: name, Key: l.Key, Since: f.began(measure.SubscriptionLoss, l.Key, 0),
-			Text:    fmt.Sprintf("subscription %q has lost %s at router %s; the last one %s", told(name), count, f.Router.ID, l.Cause),
+			Text:    fmt.Sprintf("subscription %q %s at router %s; the last one %s", told(name), lossText(l), f.Router.ID, l.Cause),
 			Advice:  "Senders may have seen accepted from other subscriptions. Check its receivers and the routers on their way; this clears ten minutes after the last loss. See the counts",
 			Command: "sluice stat subscriptions",
 		})
@@ -38,6 +37,23 @@ func (f *finding) subscriptionLosses() {
 		f.others(measure.SubscriptionLoss, n, f.began(measure.SubscriptionLoss, "", 0),
 			"other subscriptions have lost messages at router "+f.Router.ID, "sluice stat subscriptions")
 	}
+}
+
+// lossText says how many messages a subscription has lost.
+func lossText(l forward.Loss) string {
+	messages := func(n uint64) string {
+		if n == 1 {
+			return "1 message"
+		}
+		return fmt.Sprintf("%d messages", n)
+	}
+	switch {
+	case l.Unevaluated == 0:
+		return "has lost " + messages(l.Count)
+	case l.Count == 0:
+		return fmt.Sprintf("may have lost up to %s, dropped before its filter was applied,", messages(l.Unevaluated))
+	}
+	return fmt.Sprintf("has lost %s, and up to %d more that were dropped before its filter was applied,", messages(l.Count), l.Unevaluated)
 }
 
 // fullReceivers reports the addresses whose messages wait because too many are kept for redelivery. It is called

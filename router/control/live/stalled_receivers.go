@@ -32,9 +32,9 @@ func (st *State) stalledReceivers(senders []*Connection) (list []stalledReceiver
 		})
 	}
 	waiting, before := map[*transport.Conn]int64{}, clock.Now()-int64(stalledAfter)
-	st.Shared.Table.Active(func(a *forward.Address) {
-		a.StalledReceivers(before, inSessions[a.Key], func(c *transport.Conn, bytes int64) { waiting[c] += bytes })
-	})
+	blame := func(c *transport.Conn, bytes int64) { waiting[c] += bytes }
+	st.Shared.Table.Active(func(a *forward.Address) { a.StalledReceivers(before, inSessions[a.Key], blame) })
+	st.Shared.Table.Topics.StalledByFilters(before, blame)
 	for _, c := range st.All() {
 		if bytes := waiting[c.Driver.Conn()]; bytes > 0 {
 			list = append(list, stalledReceiver{c, bytes})

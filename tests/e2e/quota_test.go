@@ -141,7 +141,7 @@ func TestQuota_EdgeLinksWaitForRoom(t *testing.T) {
 			t.Errorf("the interior router has taken %d links", in)
 		}
 		_, second.refusal = second.session.Receiver("more", rawclient.ReceiverOptions{})
-		n.wantRefusal(second, "already has 300 links", "raise the interior router's memoryLimit")
+		n.wantRefusal(second, "already has 300 links", `edge router "E" already has`, "raise the interior router's memoryLimit")
 		n.wantNewcomer(n.first, e, "down", "down")
 		n.wantNewcomer(e, b, "up", "up")
 

@@ -75,7 +75,7 @@ func (a *Account) Take(c Claim) (release func(), refusal *amqp.Error) {
 	var buffer [5]holding
 	if t, heavy, lacks := v.lacking(&need, a.holdings(buffer[:0], c.Client)); lacks {
 		l.refused[t]++
-		refusal = refuse(t, v.limit[t], heavy)
+		refusal = a.refusal(t, v.limit[t], heavy, c.Client != nil)
 		a.leaveIfIdle()
 		return nil, refusal
 	}

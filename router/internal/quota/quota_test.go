@@ -2,6 +2,7 @@ package quota
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"sluice/buffers"
@@ -114,4 +115,37 @@ func FuzzParseReport(f *testing.F) {
 			t.Errorf("%+v comes back as %+v", r, again)
 		}
 	})
+}
+
+// A refusal at the interior router is read by all clients of the edge router, and a light user is not the cause.
+func TestRefusalNamesWhoHasTheMost(t *testing.T) {
+	heavy := &Report{Connection: Usage{Addresses: 900}, User: Usage{Addresses: 900}}
+	for _, c := range []struct {
+		owner  Owner
+		report *Report
+		want   string
+	}{
+		{Owner{Container: "c"}, nil, "and this connection already has 897;"},
+		{Owner{Container: "E", Edge: true}, nil, `and edge router "E" already has 897;`},
+		{Owner{Container: "E", Edge: true}, heavy, `and a client of edge router "E" already has 900;`},
+	} {
+		a := newLedger(1024).Open(c.owner)
+		if got := firstRefusal(a, c.report); !strings.Contains(got, c.want) {
+			t.Errorf("%q, want %q", got, c.want)
+		}
+	}
+	l := newLedger(1024)
+	l.SetAnnounced(1024, 0, 0)
+	if got := firstRefusal(l.Open(Owner{}), nil); !strings.Contains(got, "because of other connections: this connection has only 0;") {
+		t.Errorf("a newcomer is told %q", got)
+	}
+}
+
+func firstRefusal(a *Account, client *Report) string {
+	for i := range 2000 {
+		if _, refusal := a.Take(Claim{Item: Item{Key: fmt.Sprint(i)}, Cost: Usage{Addresses: 1}, Client: client}); refusal != nil {
+			return refusal.Description
+		}
+	}
+	return ""
 }

@@ -36,13 +36,43 @@ func (t Total) Describe(n int64) string { return t.Amount(n) + " " + wording[t].
 // Remedy says how to use less of the total.
 func (t Total) Remedy() string { return wording[t].remedy }
 
-var tierNames = map[Tier]string{
-	Connection: "this connection", User: "this connection's user", Edge: "this edge router", Tenant: "this connection's tenant or site",
+// name is what a refusal calls the user of a tier. That for an edge router's link is read in its log and by its other
+// clients, to whom "this connection" would mean their own.
+func (a *Account) name(t Tier, reported bool) string {
+	edge := fmt.Sprintf("edge router %q", a.owner.Container)
+	switch {
+	case !a.owner.Edge && t == Connection:
+		return "this connection"
+	case !a.owner.Edge && t == User:
+		return "this connection's user"
+	case !a.owner.Edge:
+		return "this connection's tenant"
+	case t == Tenant:
+		return "the site or tenant of " + edge
+	case t == User:
+		return "a user at " + edge
+	case t == Connection && reported:
+		return "a client of " + edge
+	}
+	return edge
 }
 
-func refuse(t Total, limit int64, heavy holding) *amqp.Error {
-	return amqp.Errorf(amqp.CondResourceLimitExceeded, "the router is near its limit of %s, and %s already has %s; %s",
-		t.Describe(limit), tierNames[heavy.tier], t.Amount(heavy.held[t]), t.Remedy())
+// minorShare is the part of a limit below which a refused user is not told that it is the cause.
+const minorShare = 100
+
+// refusal says why a link is refused. Reported says that an edge router has told what its client holds.
+func (a *Account) refusal(t Total, limit int64, heavy holding, reported bool) *amqp.Error {
+	router := "the router"
+	if a.owner.Edge {
+		router = "the interior router"
+	}
+	who, held := a.name(heavy.tier, reported), t.Amount(heavy.held[t])
+	if heavy.held[t] < limit/minorShare {
+		return amqp.Errorf(amqp.CondResourceLimitExceeded, "%s is near its limit of %s because of other connections: %s has only %s; "+
+			"try again later, or find the heaviest with sluice stat problems", router, t.Describe(limit), who, held)
+	}
+	return amqp.Errorf(amqp.CondResourceLimitExceeded, "%s is near its limit of %s, and %s already has %s; %s",
+		router, t.Describe(limit), who, held, t.Remedy())
 }
 
 // A Culprit is the connection that holds the most of a total, among those of the user that holds the most.

@@ -103,5 +103,6 @@ func (l *Ledger) overloadsUplink(a *Account) bool {
 }
 
 func (l *Ledger) uplinkRefusal(a *Account) *amqp.Error {
-	return amqp.Errorf(amqp.CondResourceLimitExceeded, "this connection already has %d links, and the interior router has no room for more: %s", a.links, l.uplink.reason)
+	return amqp.Errorf(amqp.CondResourceLimitExceeded,
+		"this connection already has %d links, and the interior router has no room for more. Its last refusal to this edge router was: %s", a.links, l.uplink.reason)
 }

@@ -155,7 +155,9 @@ func (r *Router) relieve(now time.Time) {
 	exhausted := r.memory.pool.Exhausted()
 	if exhausted && r.memory.exhausted && r.memory.limit.Load() != 0 {
 		connections := len(r.state.All())
-		for _, c := range r.state.Surplus() {
+		surplus := r.state.Surplus()
+		r.state.ClosingForMemory(surplus)
+		for _, c := range surplus {
 			log := c.Log.Sample(r.state.Logs.Throttle(logging.Server, "connection closed: memory"))
 			log.Warn().Int64("heldBytes", c.Driver.Conn().Holder().Held()).Int("connections", connections).
 				Msg(closedForMemory)

@@ -111,6 +111,36 @@ func TestMemoryLimit_SlowsNeighbours(t *testing.T) {
 	}
 }
 
+// Bytes are charged to their sender, and shown at the receiver that does not take them.
+func TestMemoryByConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const sent = 50 * 10_000
+		n := limitedNet(t, "A", 0, 0)
+		in := countWhole(n.namedSession(n.last, "hung"), "q", 0)
+		n.publish(n.namedSession(n.last, "heavy").MustSender("q", rawclient.SenderOptions{}), 50, sent/50, true)
+		want := func(heavy, hung string) {
+			t.Helper()
+			wait(3)
+			var used, stalled string
+			for _, id := range n.last.Inside().Connections() {
+				c, _ := n.last.Inside().Connection(id)
+				if c.MemoryBytes >= sent {
+					used += c.Container
+				}
+				if c.StalledBytes >= sent {
+					stalled += c.Container
+				}
+			}
+			if used != heavy || stalled != hung {
+				t.Errorf("the bytes are used by %q and wait for %q, want %q and %q", used, stalled, heavy, hung)
+			}
+		}
+		want("heavy", "hung")
+		in.AddCredit(50)
+		want("", "")
+	})
+}
+
 // Each sender leaves little, and they go. When the router has no memory left, it closes the receiver for which that waits.
 func TestMemoryIsExhausted_TheStalledReceiverGoes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -139,6 +169,13 @@ func TestMemoryIsExhausted_TheStalledReceiverGoes(t *testing.T) {
 		if wantWhole(t, 1, healthy); n.last.Memory().Short() {
 			t.Error("memory is still short")
 		}
+		wait(590)
+		if p := r.Inside().Problems(); len(p) != 1 || p[0].Kind != measure.ClosedForMemory || !strings.Contains(p[0].Text, `1 connection of "hung"`) ||
+			!strings.Contains(p[0].Text, "MiB waited for its stalled receivers") {
+			t.Errorf("the problems are %+v", p)
+		}
+		wait(10)
+		wantProblems(t, "ten minutes later", r)
 	})
 }
 

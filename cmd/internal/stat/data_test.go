@@ -23,7 +23,8 @@ var edge3 = like(client12, "name", "connection/127.0.0.1:50003", "identity", "3"
 	"isAuthenticated", true, "user", "anonymous", "sasl", "ANONYMOUS", "active", true, "uptimeSeconds", uint32(400_000))
 
 func own(e map[string]any, links, bytes int) map[string]any {
-	return like(e, "linkCount", uint32(links), "bytesIn", uint64(bytes), "bytesOut", uint64(bytes/3), "blocked", false)
+	return like(e, "linkCount", uint32(links), "bytesIn", uint64(bytes), "bytesOut", uint64(bytes/3), "blocked", false,
+		"memoryBytes", int64(bytes/64), "stalledBytes", int64(links%2*3<<20), "throttled", bytes >= 1<<30)
 }
 
 var link21 = map[string]any{

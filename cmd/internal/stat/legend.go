@@ -47,6 +47,7 @@ var meanings = map[string]string{
 	"time":           "Time at which the line was written.",
 	"tls":            "TLS profile; for a tunnel, the one inside the WebSocket.",
 	"users":          "Number of users that are connected.",
+	"used+stalled":   "Memory that the connection uses or holds up. The table is sorted by it.",
 	"vhost":          "Name of the vhost.",
 	"win":            "Number of frames that the session can still take. A dash means that there is no limit.",
 }

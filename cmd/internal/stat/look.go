@@ -109,6 +109,9 @@ type source struct {
 // It fails only if none has answered.
 func (l *Look) Run(ctx context.Context, routers []Router) error {
 	for i, part := range l.View.Parts() {
+		if part.top > 0 && l.Format != Table {
+			continue
+		}
 		if err := l.part(ctx, part, routers, i); err != nil {
 			return err
 		}
@@ -167,7 +170,7 @@ func (l *Look) part(ctx context.Context, v *View, routers []Router, number int) 
 	if err != nil {
 		return err
 	}
-	if v.spare && !slices.ContainsFunc(sources, func(s *source) bool { return s.first != nil && len(s.first.Rows) > 0 }) {
+	if v.omitted(sources, served) {
 		return nil
 	}
 	if v.title != "" && !l.objects() && len(l.View.Parts()) > 1 {
@@ -278,7 +281,7 @@ func (l *Look) sorted(v *View, served map[string]bool) (order, error) {
 		titles = append([]string{l.Sort}, titles...)
 	case l.Named && v.latest: // cause and effect may be at two routers
 		titles = append(slices.Clone(titles), routerTitle)
-	case l.Named && titles != nil:
+	case l.Named && titles != nil && v.top == 0:
 		titles = append([]string{routerTitle}, titles...)
 	}
 	var o order
@@ -311,6 +314,9 @@ func (l *Look) print(ctx context.Context, v *View, sources []*source, columns []
 	l.sentence = v.sentence
 	p := l.printer(v, sources, columns)
 	c := &collector{order: sorted, asked: l.Sort != "" || l.Reverse || l.height > 0, limit: l.Limit, latest: v.latest, emit: p.row}
+	if c.asked = c.asked || v.top > 0; c.limit == 0 && !l.Wide {
+		c.limit = v.top
+	}
 	if l.height > 0 && !v.list && (c.limit == 0 || l.height < c.limit) {
 		c.limit = l.height
 	}
@@ -401,7 +407,9 @@ func (l *Look) print(ctx context.Context, v *View, sources []*source, columns []
 		}
 		l.Notes = append(l.Notes, what+fmt.Sprintf("hidden columns: %s; -o wide shows them", strings.Join(hidden, ", ")))
 	}
-	if rest := c.seen - c.emitted; l.height > 0 && rest > 0 && c.limit == l.height {
+	if rest := c.seen - c.emitted; v.top > 0 && rest > 0 {
+		l.Notes = append(l.Notes, fmt.Sprintf("%s: hidden rows: %d; --limit shows more", v.title, rest))
+	} else if l.height > 0 && rest > 0 && c.limit == l.height {
 		l.Notes = append(l.Notes, fmt.Sprintf("hidden rows: %d; --limit shows more, and --sort chooses which rows come first", rest))
 	}
 	return err

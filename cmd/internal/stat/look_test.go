@@ -414,3 +414,22 @@ func TestConnectors_TLSInsideWebSocket(t *testing.T) {
 		t.Errorf("no TLS profile in\n%s", got)
 	}
 }
+
+// The heaviest connections are listed for people. Programs get the objects that they have always got.
+func TestMemoryListsTheHeaviestConnections(t *testing.T) {
+	a := sluice()
+	var all []map[string]any
+	for i := range 30 {
+		all = append(all, like(own(client7, 2, i<<20), "identity", fmt.Sprint(i), "container", fmt.Sprintf("client-%02d", i)))
+	}
+	a.Tables["connection"] = rows(all...)
+	got := shownBy(t, Options{View: memory}, a)
+	if strings.Count(got, "client-") != 10 || strings.Count(got, "client-2") != 10 || !strings.Contains(got, "hidden rows: 20") {
+		t.Errorf("%s", got)
+	}
+	for _, o := range []Options{{View: memory, Format: JSON}, {View: memory, Format: CSV}} {
+		if got := shownBy(t, o, a); strings.Contains(got, "client-") {
+			t.Errorf("%s", got)
+		}
+	}
+}

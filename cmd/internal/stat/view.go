@@ -25,7 +25,10 @@ type View struct {
 	parts   []*View // shown instead, one after the other
 	title   string  // of a part
 	spare   bool    // a part that is not shown if it is empty
-	latest  bool    // a limit means the last rows; a watch shows only new ones
+	// top makes a part a summary for people: it is only in tables, and has so many rows unless more are asked for. It is
+	// not shown unless a router serves the column that it is sorted by.
+	top    int
+	latest bool // a limit means the last rows; a watch shows only new ones
 	// exact returns the only attribute that a pattern is about, which then must be it;
 	// empty if it is about names.
 	exact func(pattern string) string
@@ -86,6 +89,15 @@ func (v *View) Parts() []*View {
 		return v.parts
 	}
 	return []*View{v}
+}
+
+// omitted reports whether a part has nothing to show.
+func (v *View) omitted(sources []*source, served map[string]bool) bool {
+	if v.top > 0 {
+		c, _ := v.column(v.order[0])
+		return !c.in(served)
+	}
+	return v.spare && !slices.ContainsFunc(sources, func(s *source) bool { return s.first != nil && len(s.first.Rows) > 0 })
 }
 
 // Column returns the column with a title, or nil and the nearest title.

@@ -54,5 +54,20 @@ var memory = &View{
 			of(count, "rebal-in", "batchesRebalancedToThreads").rank(4),
 			of(count, "rebal-out", "batchesRebalancedToGlobal").rank(4),
 		},
+	}, {
+		title: "Connections", typ: "connection", names: connections.names, order: []string{"used+stalled", "id"}, top: 10,
+		keep: func(r *Record) bool { return r.get("memoryBytes") != nil },
+		columns: []Column{
+			of(text, "id", "identity"),
+			of(text, "container", "container").cut(12),
+			of(text, "host", "host").cut(15).rank(1),
+			of(text, "user", "user").cut(8).rank(2),
+			of(text, "role", "role").rank(3),
+			of(count, "links", "linkCount").rank(3),
+			of(size, "used", "memoryBytes"),
+			of(size, "stalled", "stalledBytes"),
+			total(size, "used+stalled", "memoryBytes", "stalledBytes").onlyWide(),
+			of(flagged, "throttled", "throttled").marks(some),
+		},
 	}},
 }

@@ -51,7 +51,7 @@ func (st *State) waiting() (list []*Connection) {
 		return nil
 	}
 	for _, c := range st.All() {
-		if h := c.Driver.Conn().Holder(); h.Waits() || exhausted && h.Tight() {
+		if c.throttled(exhausted) {
 			list = append(list, c)
 		}
 	}

@@ -83,6 +83,7 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	f.forgetEnded()
 	st.looking.Unlock()
 	f.logins()
+	f.closures()
 	f.brokerLimits()
 	f.crash()
 	slices.SortStableFunc(f.found, func(a, b measure.Problem) int {

@@ -36,13 +36,18 @@ func (st *State) Refused(user, host, why string) { st.refuse(user, host, why, fa
 func (st *State) Denied(user, host, why string) { st.refuse(user, host, why, true) }
 
 func (st *State) refuse(user, host, why string, denied bool) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.refused = withRefusal(st.refused, user, host, why, denied)
+}
+
+// withRefusal adds one to a list, and keeps that within its bounds.
+func withRefusal(list []refusal, user, host, why string, denied bool) []refusal {
 	now := time.Now()
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	list := slices.DeleteFunc(st.refused, func(r refusal) bool { return now.Sub(r.last) >= refusedFor })
+	list = slices.DeleteFunc(list, func(r refusal) bool { return now.Sub(r.last) >= refusedFor })
 	known, tried := false, 0
 	for _, r := range list {
 		if r.host == host {
@@ -66,7 +71,7 @@ func (st *State) refuse(user, host, why string, denied bool) {
 	if denied {
 		r.denied++
 	}
-	st.refused = append(list, r) // the last is the latest
+	return append(list, r) // the last is the latest
 }
 
 // Taken notes that a login was taken.
@@ -85,5 +90,9 @@ func (st *State) Taken(user, host string) {
 func (st *State) refusals(now time.Time) []refusal {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(st.refused), func(r refusal) bool { return now.Sub(r.last) >= refusedFor })
+	return recentRefusals(st.refused, now)
+}
+
+func recentRefusals(list []refusal, now time.Time) []refusal {
+	return slices.DeleteFunc(slices.Clone(list), func(r refusal) bool { return now.Sub(r.last) >= refusedFor })
 }

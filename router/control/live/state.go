@@ -51,6 +51,8 @@ type Connection struct {
 	Opened bool
 	Traced bool // every frame is logged, whatever the levels
 
+	closedForMemory bool // guarded by State.mu
+
 	// Guarded by State.looking.
 	records []*knownLink
 	scanned uint64 // the last scan that has seen it
@@ -155,8 +157,10 @@ type State struct {
 	lastID     uint64      // the number of connections that there have ever been
 	edges      []mesh.Lost // edge routers that have vanished, as far as is known
 	refused    []refusal   // logins, the latest last
+	closed     []refusal   // connections that were closed for lack of memory, by container
 
 	shortage atomic.Pointer[string] // see Shortage
+	stalled  atomic.Pointer[stalledBytes]
 
 	looking sync.Mutex // guards seen and begun; connections' locks are taken under it
 	seen    seen

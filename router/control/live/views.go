@@ -40,6 +40,7 @@ func (st *State) Connection(id uint64) (v management.Connection, ok bool) {
 		ID: id, Host: c.Host, Role: c.Role, In: c.In, TLS: c.TLS != nil, Started: c.Started,
 		BytesIn: c.Driver.BytesIn.Load(), BytesOut: c.Driver.BytesOut.Load(), Flow: st.flow(c),
 	}
+	v.MemoryBytes, v.StalledBytes, v.Throttled = c.Driver.Conn().Holder().Held(), st.stalledFor(c), c.throttled(st.Memory().Exhausted())
 	if s := c.TLS; s != nil {
 		v.TLSProto, v.TLSCipher = protocolName(s.Version), tls.CipherSuiteName(s.CipherSuite)
 	}

@@ -45,6 +45,7 @@ func connectionValues(c *Connection) map[string]any {
 	}
 	v["properties"] = shown(c.Properties)
 	v["receiveWindowBytes"], v["bottleneck"] = c.Flow.ReceiveWindow, c.Flow.Bottleneck
+	v["memoryBytes"], v["stalledBytes"], v["throttled"] = c.MemoryBytes, c.StalledBytes, c.Throttled
 	if c.Transactions > 0 || c.TransactionBytes > 0 {
 		v["openTransactions"], v["transactionBytes"] = int64(c.Transactions), c.TransactionBytes
 	}

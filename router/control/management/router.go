@@ -179,6 +179,9 @@ type Connection struct {
 	Links               int
 	Transactions        int   // that are open
 	TransactionBytes    int64 // held for them
+	MemoryBytes         int64 // charged to it
+	StalledBytes        int64 // that wait for its stalled receivers
+	Throttled           bool  // for lack of memory
 	FramesIn, FramesOut uint64
 	BytesIn, BytesOut   uint64
 	Blocked             bool // the socket does not take what is to be written

@@ -16,6 +16,7 @@ const (
 	Crashed          ProblemKind = "crash"
 	NoUplink         ProblemKind = "no-uplink"
 	ShortMemory      ProblemKind = "short-memory"
+	ClosedForMemory  ProblemKind = "closed-for-memory"
 	CertificateEnds  ProblemKind = "certificate"
 	FailingConnector ProblemKind = "failing-connector"
 	FailingAutoLink  ProblemKind = "failing-auto-link"
@@ -41,7 +42,7 @@ const (
 
 // ProblemKinds are all kinds, in the order in which problems are listed.
 var ProblemKinds = []ProblemKind{
-	LostRouter, NoUplink, ShortMemory, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit, StuckReceiver, WaitingStream, NoReceivers, FullAddress,
+	LostRouter, NoUplink, ShortMemory, ClosedForMemory, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit, StuckReceiver, WaitingStream, NoReceivers, FullAddress,
 	RedeliveryQuota, UnsettledLimit, SlowFilters, SubscriptionLoss, AddressDrift, CertificateEnds, Crashed, RefusedLogin,
 	WrongDistribution, NoTopicSupport, RefusedTopic, WrongSpelling, FilterMistake,
 }

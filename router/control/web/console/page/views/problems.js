@@ -34,6 +34,7 @@ const sections = {
   "wrong-spelling": "subscriptions",
   "filter-mistake": "subscriptions",
   "short-memory": "sluicememoryshort",
+  "closed-for-memory": "sluicememoryshort",
   "certificate": "sluicecertificateendssoon",
   "failing-connector": "sluiceconnectorfailing",
   "failing-auto-link": "sluiceautolinkdown",

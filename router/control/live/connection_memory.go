@@ -1,0 +1,83 @@
+package live
+
+import (
+	"fmt"
+	"time"
+
+	"sluice/router/control/measure"
+)
+
+// throttled reports whether the connection gets no more memory for now. Exhausted says that the router has none left.
+func (c *Connection) throttled(exhausted bool) bool {
+	h := c.Driver.Conn().Holder()
+	return h.Waits() || exhausted && h.Tight()
+}
+
+// stalledBytes is what waited for the stalled receivers of each connection, by its ID. It is immutable.
+type stalledBytes struct {
+	at    time.Time
+	bytes map[uint64]int64
+}
+
+func (st *State) measureStalled() *stalledBytes {
+	s := &stalledBytes{bytes: map[uint64]int64{}}
+	for _, r := range st.stalledReceivers(st.waiting()) {
+		s.bytes[r.ID] = r.bytes
+	}
+	s.at = time.Now()
+	st.stalled.Store(s)
+	return s
+}
+
+// stalledFor returns what waits for the stalled receivers of c. The rows of a query share one pass over the addresses.
+func (st *State) stalledFor(c *Connection) int64 {
+	s := st.stalled.Load()
+	if s == nil || time.Since(s.at) >= fresh {
+		s = st.measureStalled()
+	}
+	return s.bytes[c.ID]
+}
+
+// ClosingForMemory notes that the connections are about to be closed for lack of memory, which is a problem for as long
+// as a refused login.
+func (st *State) ClosingForMemory(list []*Connection) {
+	if len(list) == 0 {
+		return
+	}
+	stalled, large := st.measureStalled(), st.Memory().Limit()/much
+	for _, c := range list {
+		name, used, waiting := told(c.name()), c.Driver.Conn().Holder().Held(), stalled.bytes[c.ID]
+		why := "it was among the newest of too many connections"
+		switch {
+		case waiting >= max(used, large):
+			why = fmt.Sprintf("%.1f MiB waited for its stalled receivers", float64(waiting)/(1<<20))
+		case used > large || !st.Memory().Crowded():
+			why = fmt.Sprintf("it used %.1f MiB", float64(used)/(1<<20))
+		}
+		st.mu.Lock()
+		if !c.closedForMemory { // it may take a while to end
+			c.closedForMemory, st.closed = true, withRefusal(st.closed, name, c.Host, why, false)
+		}
+		st.mu.Unlock()
+	}
+}
+
+// closures reports the connections that were closed for lack of memory.
+func (f *finding) closures() {
+	f.mu.Lock()
+	list := recentRefusals(f.closed, f.now)
+	f.mu.Unlock()
+	for _, r := range list {
+		who, peers := fmt.Sprintf("%q", r.user), []string{r.user, r.host}
+		if r.user == manyUsers {
+			who, peers = "other clients", peers[1:]
+		}
+		f.add(measure.Problem{
+			Kind: measure.ClosedForMemory, Type: "router", Entity: f.Router.ID, Name: peers[0], Key: r.user + "@" + r.host, Peers: peers, Since: r.first,
+			Text: fmt.Sprintf("router %s ran out of memory and closed %s of %s from %s, the last one because %s",
+				f.Router.ID, number(r.times, "connection"), who, r.host, r.why),
+			Advice:  "Fix that client, or raise memoryLimit; this clears ten minutes after the last one. See who uses the memory now",
+			Command: "sluice stat memory",
+		})
+	}
+}

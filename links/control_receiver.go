@@ -26,8 +26,19 @@ type ControlReceiverOptions struct {
 	Deliver func(ControlMessage)
 	// Ping has the connection measure its RTT on this link. The peer must be a sluice router.
 	Ping bool
+	// Memory, if not nil, provides the bytes of messages. Whoever gets one releases them there.
+	Memory ControlMemory
 
 	ControlEvents
+}
+
+// A ControlMemory bounds the messages of ControlReceivers. It is called under the lock of a connection.
+type ControlMemory interface {
+	// Grow returns a copy of an incomplete message with room for its next frame, and releases the original. If it
+	// returns nil instead, the message is discarded.
+	Grow(message, frame []byte, last bool) []byte
+	// Release takes back what Grow has returned, or nil.
+	Release(message []byte)
 }
 
 // A ControlReceiver is a link on which the peer sends to the control plane. But
@@ -41,7 +52,8 @@ type ControlReceiver struct {
 	open   uint32 // deliveries that have begun and are not done
 
 	current *controlDelivery // between its first and last frame
-	bytes   []byte           // of current
+	bytes   []byte           // of current; nil if it is being discarded
+	size    int64            // of current so far
 
 	mu     mutex[ControlReceiver] // guards the fields below
 	done   []controlDone          // what the control plane is done with
@@ -56,6 +68,8 @@ type ControlMessage struct {
 	Settled bool
 	// Format is the message-format.
 	Format uint32
+	// Discarded tells that ControlReceiverOptions.Memory had no room for the message, which has no Bytes.
+	Discarded bool
 
 	d *controlDelivery
 }
@@ -153,17 +167,42 @@ func (r *ControlReceiver) Transfer(t *frames.Transfer, payload buffers.Slice) er
 		r.abort()
 		return nil
 	}
-	if size := int64(len(r.bytes)) + int64(payload.Len()); size > r.o.MaxMessageSize {
+	if r.size+int64(payload.Len()) > r.o.MaxMessageSize {
 		return r.oversize(d)
 	}
-	r.bytes = append(r.bytes, payload.Bytes()...)
-	if t.More {
+	if r.collect(payload.Bytes(), !t.More); t.More {
 		return nil
 	}
-	m := ControlMessage{Bytes: r.bytes, Settled: d.state == deliverySettled, Format: d.format, d: d}
-	r.current, r.bytes = nil, nil
+	m := ControlMessage{Bytes: r.bytes, Settled: d.state == deliverySettled, Format: d.format, Discarded: r.discards(), d: d}
+	r.current, r.bytes, r.size = nil, nil, 0
 	r.deliver(m)
 	return nil
+}
+
+func (r *ControlReceiver) discards() bool { return r.size > int64(len(r.bytes)) }
+
+// collect adds a frame to the current message.
+func (r *ControlReceiver) collect(frame []byte, last bool) {
+	keeps := !r.discards()
+	r.size += int64(len(frame))
+	if memory := r.o.Memory; keeps && memory != nil && r.size > int64(cap(r.bytes)) {
+		grown := memory.Grow(r.bytes, frame, last)
+		if keeps = grown != nil; !keeps {
+			memory.Release(r.bytes)
+		}
+		r.bytes = grown
+	}
+	if keeps {
+		r.bytes = append(r.bytes, frame...)
+	}
+}
+
+// forget drops what has arrived of the current message.
+func (r *ControlReceiver) forget() {
+	bytes := r.bytes
+	if r.current, r.bytes, r.size = nil, nil, 0; r.o.Memory != nil {
+		r.o.Memory.Release(bytes)
+	}
 }
 
 func (r *ControlReceiver) begin(t *frames.Transfer) error {
@@ -193,7 +232,7 @@ func (r *ControlReceiver) fail(err *amqp.Error) error {
 // abort forgets the current delivery, which is settled by that (§2.7.5).
 func (r *ControlReceiver) abort() {
 	d := r.current
-	r.current, r.bytes = nil, nil
+	r.forget()
 	if d.state != deliverySettled {
 		d.settle(abortedBySender)
 	}
@@ -309,6 +348,6 @@ func (d *controlDelivery) Lost(amqp.DeliveryNumber, int) { d.step(senderGone) }
 // Gone implements transport.Link.
 func (r *ControlReceiver) Gone(bool) {
 	r.gone = true
-	r.current, r.bytes = nil, nil
+	r.forget()
 	r.ended()
 }

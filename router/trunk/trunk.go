@@ -183,6 +183,12 @@ func (t *Trunk) Send(messages [][]byte, urgent bool) (int, error) {
 	return t.out.SendAll(messages, urgent)
 }
 
+// SendOne is Send for one message that is not urgent. Unless it returns an error, done is called once the link holds
+// the message no more.
+func (t *Trunk) SendOne(message []byte, done func()) error {
+	return t.out.Send(message, true, func(messaging.DeliveryState) { done() })
+}
+
 // Closed implements admission.Peer.
 func (t *Trunk) Closed() {
 	if t.closed || t.way == nil {
@@ -201,12 +207,20 @@ func (t *Trunk) down() {
 }
 
 func (t *Trunk) controlIn(a *frames.Attach) *links.ControlReceiver {
+	var memory links.ControlMemory
+	if n, ok := t.Network.(interface{ Memory() links.ControlMemory }); ok {
+		memory = n.Memory()
+	}
 	return links.NewControlReceiver(a, links.ControlReceiverOptions{
+		Memory:         memory,
 		MaxMessageSize: controlMessage,
 		Credit:         controlCredit,
 		Ping:           t.peer.Sure,
 		Deliver: func(m links.ControlMessage) {
 			if !t.up {
+				if memory != nil {
+					memory.Release(m.Bytes)
+				}
 				m.Done(messaging.Accepted)
 				return
 			}

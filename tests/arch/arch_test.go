@@ -270,6 +270,7 @@ var goroutines = map[string]string{
 	"buffers/holder.go add go":                               "has a connection go on that has waited for memory; ends at once",
 	"router/forward/evaluator.go schedule go":                "evaluates costly filters, on at most half of the CPUs; ends when no message waits for that",
 	"router/forward/evaluator.go work AfterFunc":             "goes on with that after a pause of about a millisecond",
+	"router/internal/quota/routing.go Release go":            "collects the garbage of a large routing message under a small memory limit; one at a time, and ends after that",
 	"links/kick.go kick go":                                  "news for a connection from a place that may not take its lock; ends at once",
 	"router/internal/server/connection.go serve AfterFunc":   "closes a connection when the router shuts down",
 	"router/control/auth/edit.go Import Go":                  "makes keys of passwords for a users file; waited for by Import",

@@ -37,6 +37,13 @@ func omittedProblem(router string, g omitted.Group) measure.Problem {
 		if g.Memory {
 			p.Advice = "Raise this router's memoryLimit, or close unused receivers at that router. See the addresses"
 		}
+	case omitted.RoutingMessages:
+		effect = fmt.Sprintf("it has dropped %s, and addresses become known late", number(g.Count, "list"))
+		if g.Router != "" {
+			effect, p.Peers = effect+"; the last was from or for router "+told(g.Router), []string{g.Router}
+		}
+		p.Key = string(g.Kind)
+		p.Advice, p.Command = "If this goes on, raise this router's memoryLimit, or use fewer or shorter addresses. See the memory", "sluice stat memory"
 	case omitted.LocalSummaries:
 		effect = fmt.Sprintf("other routers send every message of %s, whatever the filters here", addresses)
 	case omitted.RemoteSummaries:

@@ -3,6 +3,7 @@ package mesh
 import (
 	"bytes"
 	"reflect"
+	"slices"
 	"testing"
 )
 
@@ -22,9 +23,16 @@ func FuzzDecode(f *testing.F) {
 	f.Add(NewMessage("B", routerAddress("A", mobileEndpoint), &cfr{fields, "jobs"}).Append(nil))
 	f.Add(NewMessage("B", routerAddress("A", mobileEndpoint), &cfm{fields, 1}).Append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
+		if Size(b) < 0 || DecodedSize(b) < 0 {
+			t.Fatalf("the sizes are %d and %d", Size(b), DecodedSize(b))
+		}
 		m, err := Decode(b)
 		if err != nil {
 			return
+		}
+		spare, _ := Decode(slices.Grow(slices.Clone(b), 64))
+		if reused := spare.Reuse(); reused != nil && !bytes.Equal(reused, m.Append(nil)) {
+			t.Fatalf("passed on without a copy, it is %x", reused)
 		}
 		passed, err := Decode(m.Append(nil))
 		if err != nil {

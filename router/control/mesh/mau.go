@@ -3,6 +3,7 @@ package mesh
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"sluice/amqp/encoding"
 )
@@ -46,7 +47,13 @@ func (u *MAU) Hint(i int) int {
 }
 
 func (u *MAU) appendValue(b []byte) []byte {
-	w := beginBody(b, true)
+	size := len(u.ID) + 128 // a list that grows as it is written takes several times its size
+	for _, keys := range [][]string{u.Exist, u.Add, u.Del} {
+		for _, key := range keys {
+			size += encodedKey(key)
+		}
+	}
+	w := beginBody(slices.Grow(b, size), true)
 	w.common(u.ID)
 	w.integer("mobile_seq", u.MobileSeq)
 	if u.Absolute {
@@ -72,10 +79,10 @@ func (u *MAU) field(key string, d *encoding.Decoder) (known bool, err error) {
 		u.Exist, err = textsWith(d, maxKeys, borrowedText) // a small router has no room for 16 MiB twice
 	case "add":
 		u.has |= 4
-		u.Add, err = texts(d, maxKeys)
+		u.Add, err = textsWith(d, maxKeys, borrowedText)
 	case "del":
 		u.has |= 8
-		u.Del, err = texts(d, maxKeys)
+		u.Del, err = textsWith(d, maxKeys, borrowedText)
 	case "hints":
 		u.Hints, err = hints(d)
 	default:

@@ -70,6 +70,7 @@ type Message struct {
 
 	// Of a message that came in: what is before and behind the message-annotations, which is passed on as it came.
 	head, tail []byte
+	whole      []byte // see Reuse
 }
 
 // NodeView returns the form in which a router id stands in ingress and trace.

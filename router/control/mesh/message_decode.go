@@ -41,7 +41,7 @@ func Decode(b []byte) (*Message, error) {
 	case len(to) > maxText:
 		return nil, fmt.Errorf("the address of the message has %d bytes, but the limit is %d", len(to), maxText)
 	}
-	m := &Message{To: string(to), head: b[:e.Properties.Start:e.Properties.Start], tail: b[e.Properties.Start:]}
+	m := &Message{To: string(to), head: b[:e.Properties.Start:e.Properties.Start], tail: b[e.Properties.Start:], whole: b}
 	if r := e.MessageAnnotations; r.Len() > 0 {
 		m.head = b[:r.Start:r.Start]
 		if err := m.decodeAnnotations(r.Of(b)); err != nil {

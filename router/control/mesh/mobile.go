@@ -1,6 +1,7 @@
 package mesh
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -59,18 +60,11 @@ func (e *Engine) mau(r *router, m *MAU, from uint64) {
 
 // replace makes the keys of r those that an absolute MAU lists.
 func (e *Engine) replace(r *router, m *MAU, from uint64) {
-	listed := make(map[string]struct{}, len(m.Exist))
+	gone := maps.Clone(r.mobile.keys) // which may be far fewer than are listed
 	for _, key := range m.Exist {
-		listed[key] = struct{}{}
+		delete(gone, key)
 	}
-	var gone []string
-	for key := range r.mobile.keys {
-		if _, still := listed[key]; !still {
-			gone = append(gone, key)
-		}
-	}
-	slices.Sort(gone)
-	for _, key := range gone {
+	for _, key := range sortedKeys(gone) {
 		e.removeKey(r, key)
 	}
 	r.mobile.missing, r.mobile.refetch.tries = 0, 0
@@ -90,10 +84,9 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 		if known && hint == m.Hint(i) {
 			continue
 		}
-		if m.Absolute {
+		if known {
 			key = strings.Clone(key) // see borrowedText
-		}
-		if !known {
+		} else {
 			switch {
 			case key == "":
 				continue // which is no address
@@ -106,12 +99,12 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 			case !e.fitsTotal(r):
 				beyondAll++
 				continue
-			case !e.fitsMemory(r, key, m.Hint(i)):
+			}
+			var fits bool
+			if key, fits = e.store(r, key, m.Hint(i)); !fits {
 				noMemory++
 				continue
 			}
-		}
-		if !known {
 			e.keys++
 		}
 		a.keys[key] = m.Hint(i)
@@ -158,6 +151,7 @@ func (e *Engine) removeKey(r *router, key string) {
 		}
 		return
 	}
+	key = strings.Clone(key) // see borrowedText
 	delete(r.mobile.keys, key)
 	e.releaseKey(r, key)
 	if r.mobile.exposed {

@@ -1,7 +1,8 @@
 package mesh
 
 import (
-	"hash/fnv"
+	"hash/maphash"
+	"strings"
 
 	"sluice/router/internal/quota"
 )
@@ -28,30 +29,28 @@ func (Want) event() {}
 // digestBytes is what it takes to remember a key that lacks memory by its digest, which is enough to recognize it.
 const digestBytes = 32
 
-func digest(key string) uint64 {
-	h := fnv.New64a()
-	_, _ = h.Write([]byte(key)) // which cannot fail
-	return h.Sum64()
-}
+var digestSeed = maphash.MakeSeed()
+
+func digest(key string) uint64 { return maphash.String(digestSeed, key) }
 
 // fitsTotal reports whether r may have another key within MaxKeys.
 func (e *Engine) fitsTotal(r *router) bool {
 	return quota.Allows(quota.Mesh, int64(e.cfg.MaxKeys), int64(e.cfg.MaxKeys-e.keys), int64(len(r.mobile.keys)), 1)
 }
 
-// fitsMemory charges a new key of r to the budget, or remembers that it is left out.
-func (e *Engine) fitsMemory(r *router, key string, treatment int) bool {
+// store charges a new key of r to the budget and returns a copy of it, or remembers that it is left out.
+func (e *Engine) store(r *router, key string, treatment int) (kept string, fits bool) {
 	if e.budget == nil {
-		return true
+		return strings.Clone(key), true
 	}
 	// Edge routers, link routes and the keys by which routers offer features stand for many clients.
 	urgent := key[0] != 'M' || treatment == TreatmentFlood && len(r.mobile.keys) < fewAddresses || e.inUse(key)
-	if e.budget.Take(r.id, key, urgent) {
+	if kept, fits = e.budget.Take(r.id, key, urgent); fits {
 		e.forgetDigest(r, key)
-		return true
+	} else {
+		e.remember(r, key, treatment)
 	}
-	e.remember(r, key, treatment)
-	return false
+	return kept, fits
 }
 
 // remember keeps the digest of a key, if need be in the place of another: a light client may come after a greedy one.

@@ -75,6 +75,7 @@ func (n *Network) act(now time.Time) {
 	switch {
 	case n.applied(), !n.held.IsZero() && now.Sub(n.held) >= hold:
 		n.tellAll()
+		n.memory.releaseRead()
 		n.held = time.Time{}
 	case n.held.IsZero():
 		n.held = now
@@ -161,50 +162,80 @@ func sorted(outputs []mesh.Output) (known, told []mesh.Output) {
 // letters are the routing messages of a round, by trunk. Each trunk is told of them
 // at once, which costs little more than telling it of one.
 type letters struct {
-	to    map[uint64][][]byte
-	last  *mesh.Message // a message goes to several trunks, and is encoded once
-	bytes []byte
+	to     map[uint64][]*letter
+	last   *mesh.Message // a message goes to several trunks, and is encoded once
+	letter *letter       // of last; nil if there is no room for it
 }
 
 // send has a message sent at the end of the round; a HELLO goes before all that
 // waits.
 func (n *Network) send(o mesh.Send) {
-	if n.trunks[o.Link] == nil {
+	p := n.trunks[o.Link]
+	if p == nil {
 		return
 	}
 	l := &n.letters
 	if l.last != o.Message {
-		l.last, l.bytes = o.Message, o.Message.Append(nil)
+		l.letter.release()
+		l.last, l.letter = o.Message, n.memory.encode(o.Message, isHello(o))
 	}
-	if isHello(o) {
-		n.hand(o.Link, [][]byte{l.bytes}, true)
-		return
+	switch {
+	case l.letter == nil:
+		p.lost++
+		n.noteDropped(p)
+	case isHello(o):
+		n.hand(p, [][]byte{l.letter.bytes}, true)
+	default:
+		if l.to == nil {
+			l.to = make(map[uint64][]*letter)
+		}
+		l.letter.holders.Add(1)
+		l.to[o.Link] = append(l.to[o.Link], l.letter)
 	}
-	if l.to == nil {
-		l.to = make(map[uint64][][]byte)
-	}
-	l.to[o.Link] = append(l.to[o.Link], l.bytes)
 }
 
 // post hands the trunks what is to be sent.
 func (n *Network) post() {
-	for id, messages := range n.letters.to {
-		n.hand(id, messages, false)
+	for id, list := range n.letters.to {
+		n.postTo(n.trunks[id], list)
 	}
+	n.letters.letter.release()
 	n.letters = letters{}
 }
 
-func (n *Network) hand(id uint64, messages [][]byte, urgent bool) {
-	p := n.trunks[id]
-	if p == nil {
-		return
+// postTo hands over small letters together, and large ones singly, since these count until they have left.
+func (n *Network) postTo(p *peer, list []*letter) {
+	var small [][]byte
+	for _, l := range list {
+		if l.charged == 0 {
+			small = append(small, l.bytes)
+			continue
+		}
+		n.hand(p, small, false)
+		small = nil
+		if err := p.trunk.SendOne(l.bytes, l.release); err != nil {
+			l.release()
+			n.countSent(p, 0, 1, err)
+		} else {
+			n.countSent(p, 1, 0, nil)
+		}
 	}
-	sent, err := p.trunk.Send(messages, urgent)
+	n.hand(p, small, false)
+}
+
+func (n *Network) hand(p *peer, messages [][]byte, urgent bool) {
+	if len(messages) > 0 {
+		sent, err := p.trunk.Send(messages, urgent)
+		n.countSent(p, sent, len(messages)-sent, err)
+	}
+}
+
+func (n *Network) countSent(p *peer, sent, lost int, err error) {
 	p.sent += uint64(sent)
-	p.lost += uint64(len(messages) - sent)
+	p.lost += uint64(lost)
 	if err != nil && !errors.Is(err, links.ErrLinkGone) { // the end of the connection is the next news, and has a line of its own
 		log := n.log("send")
-		log.Warn().Err(err).Str("conn", logging.Conn(id)).Int("messages", len(messages)-sent).Msg("routing messages could not be sent to a neighbour")
+		log.Warn().Err(err).Str("conn", logging.Conn(p.trunk.ID)).Int("messages", lost).Msg("routing messages could not be sent to a neighbour")
 	}
 }
 

@@ -97,6 +97,7 @@ type Network struct {
 		routes *mesh.Routes
 		at     time.Time
 	}
+	memory        messageMemory
 	summaries     summaries
 	confirmations confirmations
 }
@@ -194,6 +195,9 @@ func (n *Network) Forget(id string) { n.tell(&n.inbox, news{kind: forgotten, rou
 
 // Withdraw tells other routers that this one is about to end (mesh.Leave).
 func (n *Network) Withdraw() { n.tell(&n.inbox, news{kind: withdrawn}) }
+
+// Memory is where trunks collect routing messages.
+func (n *Network) Memory() links.ControlMemory { return &n.memory }
 
 // Received implements trunk.Network. HELLOs are read before all else.
 func (n *Network) Received(t *trunk.Trunk, m links.ControlMessage) {
@@ -299,9 +303,11 @@ func (n *Network) discard() {
 	n.mu.Unlock()
 	for _, w := range inbox {
 		if w.kind == trunkMessage {
+			n.memory.Release(w.message.Bytes)
 			w.message.Done(messaging.Accepted)
 		}
 	}
+	n.memory.releaseRead()
 }
 
 // listenInterval is the least time between two looks at all connections.
@@ -421,9 +427,13 @@ func (n *Network) hear(now time.Time, w news) {
 		}
 	case trunkMessage:
 		if p := n.trunks[t.ID]; p != nil {
-			p.received++
-			n.read(now, p, w.message.Bytes)
+			if p.received++; w.message.Discarded || !n.memory.canDecode(w.message.Bytes) {
+				n.noteDropped(p)
+			} else {
+				n.read(now, p, w.message.Bytes)
+			}
 		}
+		n.memory.read += charged(w.message.Bytes)
 		n.done = append(n.done, w.message)
 	}
 }

@@ -14,6 +14,7 @@ func (n *Network) SetLedger(l *quota.Ledger) {
 		l.SetLimit(t, limits[i])
 	}
 	n.ledger, n.remote = l, l.NewRemote(forward.SubscriptionBytes)
+	n.memory.budget = l.Routing()
 	n.engine.SetBudget(n.remote, n.hasSenders)
 	n.cfg.Table.Senders = n.sendersChanged
 }

@@ -39,7 +39,7 @@ const reportInterval = 250 * time.Millisecond
 
 // report makes the status anew, if there is more to tell than some messages.
 func (n *Network) report(now time.Time) {
-	last, lost, leftOut := n.status.Load(), n.engine.Lost(), append(n.engine.Omitted(), n.summaries.omitted()...)
+	last, lost, leftOut := n.status.Load(), n.engine.Lost(), slices.Concat(n.engine.Omitted(), n.summaries.omitted(), n.memory.omitted(now))
 	unchanged := n.reported.routes == n.routes && slices.Equal(last.Lost, lost) && slices.Equal(last.Omitted, leftOut)
 	if last.Joined && unchanged && now.Sub(n.reported.at) < reportInterval {
 		return

@@ -1,5 +1,5 @@
 // Package quota shares the totals that clients and routers have in common: announced addresses, subscriptions, and
-// the memory for the links and addresses of other routers.
+// the memory for the links, addresses and routing messages of other routers.
 //
 // One rule applies to all of them (Allows). Anybody may take from a total until only its reserve is left, which is
 // for light users: those who hold little compared with what is still free. As with buffers.Holder, nobody searches

@@ -15,6 +15,7 @@ const (
 type Ledger struct {
 	pool          *buffers.Pool
 	subscriptions func() (count, bytes int64)
+	routing       Routing
 
 	mu       lock.Mutex[Ledger] // guards the fields below, and those of all accounts
 	limits   Usage              // that of Memory follows from the pool
@@ -27,15 +28,20 @@ type Ledger struct {
 	groups   map[groupID]*group
 	refused  [totals]uint64 // links, since the total was last seen with room
 	uplink   uplinkState
+
+	routingBytes int64 // see Routing
 }
 
 // NewLedger returns the ledger of a router with this memory. Subscriptions returns those that the router knows of.
 func NewLedger(pool *buffers.Pool, subscriptions func() (count, bytes int64)) *Ledger {
-	return &Ledger{
+	l := &Ledger{
 		pool: pool, subscriptions: subscriptions,
 		limits: Usage{Subscriptions: maxSubscriptions, SubscriptionBytes: maxSubscriptionBytes},
 		items:  map[Item]item{}, accounts: map[*Account]struct{}{}, groups: map[groupID]*group{},
 	}
+	l.routing.ledger, l.routing.holder = l, pool.NewHolder(buffers.Unlimited, nil)
+	l.routing.holder.Close() // it is no peer that needs a share
+	return l
 }
 
 // SetLimit sets the limit of a total other than Memory.
@@ -71,10 +77,10 @@ func (l *Ledger) lock() (v levels) {
 }
 
 // memory is the level of that total: half of the pool, and less while messages fill the rest. A little is left for light users
-// however many messages there are.
+// however many messages there are. Routing messages do not count, or a list of addresses would keep out what it lists.
 func (l *Ledger) memory() (limit, free int64) {
 	limit = l.pool.Limit() / 2
-	return limit, min(limit-l.claimed[Memory], max(l.pool.Free()+limit/4, limit/64))
+	return limit, min(limit-l.claimed[Memory], max(l.pool.Free()+l.routingBytes+limit/4, limit/64))
 }
 
 // lacking returns the first total of which one of the users may not take what is needed, and that user.

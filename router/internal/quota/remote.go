@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"strings"
 	"sync/atomic"
 
 	"sluice/buffers"
@@ -25,6 +26,7 @@ type Remote struct {
 	keys    map[string]remoteKey
 	maxKeys int   // see shrink.Map
 	notes   int64 // bytes
+	claimed int64 // bytes of addresses
 }
 
 type remoteKey struct {
@@ -42,8 +44,9 @@ func (l *Ledger) NewRemote(size func(key string) int64) *Remote {
 
 func locationCost(key string) int64 { return locationBytes + int64(len(key)) }
 
-// Take charges an address to a router if there is room. One that is urgent may use all of the reserve.
-func (r *Remote) Take(router, key string, urgent bool) bool {
+// Take charges an address to a router if there is room. One that is urgent may use all of the reserve. It
+// returns the copy of the key that it keeps, so a key that does not fit is never copied.
+func (r *Remote) Take(router, key string, urgent bool) (kept string, fits bool) {
 	k, known := r.keys[key]
 	need, held := locationCost(key), r.routers[router]
 	if urgent {
@@ -52,19 +55,20 @@ func (r *Remote) Take(router, key string, urgent bool) bool {
 	if !known {
 		k.bytes = addressBytes + int32(len(key))
 		if !r.allows(held, need+int64(k.bytes)) { // before a filter is compiled for its size
-			return false
+			return "", false
 		}
 		k.bytes += int32(r.size(key))
 		need += int64(k.bytes)
 	}
 	if !r.allows(held, need) {
-		return false
+		return "", false
 	}
+	key = strings.Clone(key)
 	k.routers++
 	r.keys[key] = k
 	r.routers[router] += locationCost(key) + int64(k.bytes)
 	r.charge(need)
-	return true
+	return key, true
 }
 
 // Release undoes Take.
@@ -94,16 +98,24 @@ func (r *Remote) Note(n int64) bool {
 }
 
 func (r *Remote) charge(n int64) {
+	r.claimed += n
 	r.holder.Reserve(n)
 	r.ledger.mu.Lock()
 	defer r.ledger.mu.Unlock()
 	r.ledger.claimed[Memory] += n
 }
 
+// listRoom is what the addresses leave of a small pool, so that the largest list of them still fits (see Routing).
+const listRoom = 20_000_000
+
 func (r *Remote) level() (limit, free int64) {
 	r.ledger.mu.Lock()
 	defer r.ledger.mu.Unlock()
-	return r.ledger.memory()
+	limit, free = r.ledger.memory()
+	if rest := r.ledger.pool.Limit() - listRoom; rest >= limit/2 && rest < limit {
+		return rest, min(free, rest-r.claimed)
+	}
+	return limit, free
 }
 
 func (r *Remote) allows(held, need int64) bool {

@@ -22,9 +22,10 @@ type Holder struct {
 	overflow atomic.Int64 // the part of held that CountOverflow has marked
 	mark     atomic.Int64 // of held: waiting ends when it has fallen to this; -1 if nobody waits
 
-	pool *Pool
-	kind Kind
-	wake func()
+	pool      *Pool
+	kind      Kind
+	suspended atomic.Bool // see Suspend
+	wake      func()
 }
 
 // A Kind says how a Holder is kept within its share.

@@ -14,3 +14,16 @@ func (h *Holder) Steps() int64 {
 	}
 	return h.steps.Load()
 }
+
+// Suspend has little read from the peer until Resume, because it has used more CPU time than it may at once. It reports
+// whether the holder was not suspended already.
+func (h *Holder) Suspend() bool { return h != nil && h.wake != nil && !h.suspended.Swap(true) }
+
+// Resume undoes Suspend. It is called without locks.
+func (h *Holder) Resume() {
+	h.suspended.Store(false)
+	h.wake()
+}
+
+// Suspended reports whether Resume has yet to be called.
+func (h *Holder) Suspended() bool { return h != nil && h.suspended.Load() }

@@ -8,7 +8,7 @@ import (
 )
 
 // A pause is a time in which little is read from a peer, because it has more in memory than it
-// may (buffers.Holder). Most of what it sends stays in its socket. It still gets what there is for
+// may, or waits for CPU time (buffers.Holder). Most of what it sends stays in its socket. It still gets what there is for
 // it, heartbeats included, and its silence is not held against it. A pause is guarded by
 // Driver.mu.
 type pause struct {
@@ -44,11 +44,15 @@ func (d *Driver) awaitMemory() {
 	}
 }
 
-// short tells whether the peer has too much in memory. One that has gone does not wait: what it
+// short tells whether the peer has too much in memory, or is suspended. One that has gone does not wait: what it
 // has left in its socket is read, or lost if there is no memory at all. The end of the connection
 // frees what belongs to messages that are not complete.
 func (d *Driver) short() bool {
-	return d.holder.Room() < 0 && d.conn.Opened() && !d.failed && !d.pause.gone && d.holder.Wait()
+	suspended := d.holder.Suspended()
+	if !suspended && d.holder.Room() >= 0 {
+		return false
+	}
+	return d.conn.Opened() && !d.failed && !d.pause.gone && (suspended || d.holder.Wait())
 }
 
 // lookEvery is the least time between two looks whether a peer has gone.
@@ -75,4 +79,4 @@ func (d *Driver) HandlePost(*transport.Post) {
 
 // Paused tells whether little is read from the peer, because it has too much in memory. It
 // is called under Do.
-func (d *Driver) Paused() bool { return d.pause.on }
+func (d *Driver) Paused() bool { return d.pause.on && !d.holder.Suspended() }

@@ -16,7 +16,7 @@ func (c *Client) filters(r *Request, a *forward.Address) (filter.Request, *amqp.
 	if len(r.Source.Filter) == 0 {
 		return filter.Request{}, nil
 	}
-	want, err := filter.Guarded(c.router.Faults, filter.Compile, r.Source.Filter)
+	want, err := c.compile(r)
 	switch shared := r.subscription != nil && r.subscription.shared; {
 	case !shared && !a.AppliesFilters():
 		if want.Selector != "" && !c.router.IgnoreSelectors {
@@ -31,6 +31,17 @@ func (c *Client) filters(r *Request, a *forward.Address) (filter.Request, *amqp.
 		return filter.Request{Echo: want.Echo, Mistake: want.Mistake}, nil // applied before a message gets to the address
 	}
 	return want, nil
+}
+
+// compile compiles the filters of a receiver, at the expense of its connection.
+func (c *Client) compile(r *Request) (filter.Request, *filter.Error) {
+	want, err := filter.Guarded(c.router.Faults, filter.Compile, r.Source.Filter)
+	c.chargeCompile(r, filter.CompileSteps(len(r.Source.Filter), want.Filter, err))
+	return want, err
+}
+
+func (c *Client) chargeCompile(r *Request, steps int) {
+	c.router.Table.Topics.Evaluator.ChargeCompile(r.Endpoint.Conn(), steps)
 }
 
 // hint returns nil unless the source of a receiver suggests a mistake.

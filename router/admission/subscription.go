@@ -183,7 +183,7 @@ func (c *Client) subscribe(r *Request, reply *frames.Attach) (*forward.Address, 
 	s := r.subscription
 	var selects *filter.Filter // nil if the name has a placeholder, and an edge router has sent it
 	if s.shared && !c.routed.Router {
-		filters, err := filter.Guarded(c.router.Faults, filter.Compile, r.Source.Filter)
+		filters, err := c.compile(r)
 		switch {
 		case err != nil:
 			return nil, err.AMQP()
@@ -197,7 +197,8 @@ func (c *Client) subscribe(r *Request, reply *frames.Attach) (*forward.Address, 
 		reply.OfferedCapabilities = []amqp.Symbol{capSharedSubs}
 	} else if !s.HasPlaceholder() {
 		var err *filter.Error
-		if selects, err = filter.Guarded(c.router.Faults, filter.Decode, s.Filter); err != nil {
+		selects, err = filter.Guarded(c.router.Faults, filter.Decode, s.Filter)
+		if c.chargeCompile(r, filter.CompileSteps(len(s.Filter), selects, err)); err != nil {
 			return nil, err.AMQP()
 		}
 	}

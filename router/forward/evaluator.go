@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"sluice/amqp/clock"
+	"sluice/amqp/transport"
 	"sluice/buffers"
 	"sluice/router/internal/lock"
 )
@@ -22,7 +23,7 @@ type Evaluator struct {
 	busyTo  int64 // when the turns so far would have ended, at stepTime
 }
 
-// A job is a backlog. Its turn returns the steps that it has taken, unless it charges them itself.
+// A job is a backlog, or a reader. Its turn returns the steps that it has taken, unless it charges them itself.
 type job interface{ turn() (steps int) }
 
 // A payer is a connection, and the backlogs that wait for a turn at its expense.
@@ -59,6 +60,27 @@ func (x *Evaluator) schedule(b job, h *buffers.Holder) {
 		x.workers++
 		go x.work()
 	}
+}
+
+// ChargeCompile counts the steps that a connection's reader has spent on compiling a filter. A client that exceeds the
+// budget of its read has to wait for a turn before more is read from it. X may be nil.
+func (x *Evaluator) ChargeCompile(c *transport.Conn, steps int) {
+	h := c.Holder()
+	if spendSteps(c, steps); x == nil || stepsLeft(c) > 0 || h.Router() {
+		h.ChargeSteps(int64(steps))
+		return
+	}
+	if x.charge(h, steps, clock.Now()); h.Suspend() {
+		x.schedule(suspendedReader{h}, h)
+	}
+}
+
+// A suspendedReader is the job of a connection that waits to be read from.
+type suspendedReader struct{ holder *buffers.Holder }
+
+func (r suspendedReader) turn() (steps int) {
+	r.holder.Resume()
+	return 0
 }
 
 // work takes turns until there are none.

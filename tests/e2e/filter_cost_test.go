@@ -406,3 +406,29 @@ func TestFilterCost_SharedBacklogEndsWithItsWorkers(t *testing.T) {
 		n.Idle()
 	})
 }
+
+// No fake time passes in the reader of a connection, so one that takes some has waited for the evaluator.
+func TestFilterCost_CompilingIsPaced(t *testing.T) {
+	for name, selector := range map[string]string{"valid": strings.Repeat("k+", 2000) + "0 = 1", "invalid": strings.Repeat("k+", 2000)} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newCostlyNet(t, topicOptions, "one")
+			attach := func(selector string) time.Duration {
+				s, began := n.session(n.last), time.Now()
+				for i := range 20 {
+					o := withSelector(selector)
+					o.Name = fmt.Sprint(i)
+					if _, err := s.Receiver("all", o); (err != nil) != strings.HasSuffix(selector, "+") {
+						t.Fatalf("%s: %v", name, err)
+					}
+				}
+				return time.Since(began)
+			}
+			if took := attach(selector); took < 20*time.Millisecond || took > 200*time.Millisecond {
+				t.Errorf("%s: long selectors have taken %v", name, took)
+			}
+			if took := attach("k = 1"); took != 0 {
+				t.Errorf("%s: the short selectors of another connection have taken %v", name, took)
+			}
+		})
+	}
+}

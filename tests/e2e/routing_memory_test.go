@@ -40,12 +40,13 @@ func TestMemoryLimit_ListsOfAddresses(t *testing.T) {
 			for _, pair := range joins {
 				m.Join(pair[0], pair[1], 1)
 			}
-			peak, reported := int64(0), false
-			for range 150 {
+			peak := int64(0)
+			for range 80 {
 				time.Sleep(100 * time.Millisecond)
 				synctest.Wait()
-				peak, reported = max(peak, small.Memory().Charged()), reported || slices.ContainsFunc(small.Inside().Problems(), dropped)
+				peak = max(peak, small.Memory().Charged())
 			}
+			reported := slices.ContainsFunc(small.Inside().Problems(), dropped)
 			if peak < names*nameBytes || peak > small.Memory().Limit() || !reported {
 				t.Errorf("%v: %d of %d bytes were charged; reported: %v", joins, peak, small.Memory().Limit(), reported)
 			}
@@ -60,7 +61,7 @@ func TestMemoryLimit_ListsOfAddresses(t *testing.T) {
 				logs[i].want(t, "a receiver at "+id, 7)
 			}
 		}
-		wait(20)
+		wait(12)
 		if found := small.Inside().Problems(); slices.ContainsFunc(found, dropped) {
 			t.Errorf("problems: %+v", found)
 		}

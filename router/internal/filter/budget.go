@@ -33,3 +33,13 @@ func (b *budget) left(wanted int) int {
 	}
 	return max(min(b.limit-b.spent, wanted), 0)
 }
+
+// CompileSteps estimates the work of compiling and indexing so many bytes of filters, given the result. An
+// error may have been found at the very end.
+func CompileSteps(bytes int, f *Filter, err *Error) int {
+	const stepsPerByte, worstStepsPerByte = 16, 128
+	if bytes = min(bytes, MaxLength); err != nil {
+		return bytes * worstStepsPerByte
+	}
+	return bytes*stepsPerByte + f.Size()
+}

@@ -43,7 +43,9 @@ const (
 )
 
 // FitsDecoded reports whether there is room for n more bytes for the few milliseconds in which a message is read.
-func (r *Routing) FitsDecoded(n int64) bool { return n <= alwaysRoutingBytes || r.fits(n, decodedExcess) }
+func (r *Routing) FitsDecoded(n int64) bool {
+	return n <= alwaysRoutingBytes || r.fits(n, decodedExcess)
+}
 
 func (r *Routing) fits(n, excess int64) bool {
 	pool := r.ledger.pool

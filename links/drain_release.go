@@ -19,6 +19,9 @@ func IsArtemis(c *transport.Conn) bool {
 // drainPending reports whether the peer has been asked to drain, and still has credit.
 func (r *Receiver) drainPending() bool { return r.draining && r.credit.Left() > 0 }
 
+// SettlesBeforeDrain tells the session that a drain must not overtake outcomes, which would then arrive during it.
+func (r *Receiver) SettlesBeforeDrain() bool { return IsArtemis(r.Conn()) }
+
 // sendOutcome writes an outcome to the sender, now or after the drain.
 func (d *Delivery) sendOutcome(p transport.Disposition) {
 	if r := d.from; r.metered != nil && !r.gone && r.mustDefer(&p) {

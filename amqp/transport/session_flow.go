@@ -91,8 +91,8 @@ func (s *Session) sendFlows() {
 		f.HasHandle, f.Handle = true, uint32(e.localHandle)
 		e.link.FlowState(f)
 		f.Echo = s.conn.ping.start(e, s.conn.Now) || f.Echo
-		if f.Drain {
-			s.flushSettled() // the peer's answer has to take account of what was handed back before
+		if f.Drain && settlesBeforeDrain(e.link) {
+			s.flushSettled()
 		}
 		s.conn.send(s.localChannel, f)
 	}
@@ -103,6 +103,13 @@ func (s *Session) sendFlows() {
 	}
 	s.linkFlows = s.linkFlows[:0]
 	s.flowDue = false
+}
+
+// settlesBeforeDrain reports whether the link's drain has to follow the dispositions of the same write. Otherwise it goes
+// first, so that a sender does not use its last credit for what is released.
+func settlesBeforeDrain(l Link) bool {
+	ordered, ok := l.(interface{ SettlesBeforeDrain() bool })
+	return ok && ordered.SettlesBeforeDrain()
 }
 
 func (s *Session) flowFrame() frames.Flow {

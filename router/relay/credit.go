@@ -296,3 +296,7 @@ func (s *Sender) Credit() uint32 { return uint32(s.credit.Left()) }
 // Granted is the delivery-count up to which there has been credit. It moves whenever credit is given, also if that has
 // been used up since.
 func (s *Sender) Granted() amqp.SequenceNo { return s.credit.Limit }
+
+// SettlesBeforeDrain tells the session that a drain must not overtake outcomes: a client that has released a message
+// expects it in the answer.
+func (r *Receiver) SettlesBeforeDrain() bool { return true }

@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"sluice/amqp/messaging"
+	"sluice/tests/harness/bubble"
 )
 
 // artemisCell has a broker that checks its drains. Its messages are of that size.
 func artemisCell(p path, bytes int) cell {
 	p.artemis = true
+	p.configure = func(o *bubble.Options) { o.Limits.SessionBytes, o.Limits.LinkBytes = 512<<10, 256<<10 }
 	return cell{path: p, size: size{bytes: bytes}}
 }
 
@@ -31,7 +33,7 @@ func TestMessageDuringADrainGoesBackAfterIt(t *testing.T) {
 				queue := r.brokerQueue()
 				next := queue.next
 				queue.next = func() *message {
-					if !w.ended || !queue.drain {
+					if !w.conn.closing || !queue.drain {
 						return nil
 					}
 					return next()

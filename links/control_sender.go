@@ -244,13 +244,8 @@ func (s *ControlSender) write(o *transport.Output, c *controlCopy) int {
 		return controlOverhead
 	}
 	if c.state == copyBound {
-		s.credit.DeliveryCount++
-		if s.settles == amqp.SenderSettleSettled || c.settled && s.settles == amqp.SenderSettleMixed {
-			c.step(wroteFirstSettled)
-			c.id = s.ep.Session().NextDelivery(nil)
-		} else {
-			c.step(wroteFirst)
-			c.id = s.ep.Session().NextDelivery(c)
+		if !s.begin(c) {
+			return controlOverhead
 		}
 		t.HasDeliveryID, t.DeliveryID = true, c.id
 		t.HasDeliveryTag, t.DeliveryTag = true, s.tags.next(8)
@@ -272,12 +267,30 @@ func (s *ControlSender) write(o *transport.Output, c *controlCopy) int {
 	return n + controlOverhead
 }
 
+// begin numbers c for its first transfer. It returns false if c has ended instead.
+func (s *ControlSender) begin(c *controlCopy) bool {
+	first, unsettled := wroteFirst, transport.Unsettled(c)
+	if s.settles == amqp.SenderSettleSettled || c.settled && s.settles == amqp.SenderSettleMixed {
+		first, unsettled = wroteFirstSettled, nil
+	}
+	if c.end(first, messaging.DeliveryState{}); c.state == copyOver {
+		return false
+	}
+	s.credit.DeliveryCount++
+	c.id = s.ep.Session().NextDelivery(unsettled)
+	return true
+}
+
 // end gives back what the message does not need after e, and reports the outcome,
-// which is taken, if there is one now.
+// which is taken, if there is one now. After a forbidden event the message has failed:
+// it shares nothing, and the control plane may be waiting for its outcome.
 func (c *controlCopy) end(e copyEvent, outcome messaging.DeliveryState) {
 	was := c.state
 	if !c.step(e) {
-		return
+		c.state, outcome = copyOver, messaging.Modified(true, false, nil)
+		if c.s.current == c {
+			c.s.current = nil
+		}
 	}
 	if was.reads() && !c.state.reads() {
 		c.s.free(int64(len(c.rest)))

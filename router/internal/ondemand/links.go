@@ -202,7 +202,7 @@ func (c *Links) makeRoom() bool {
 		oldest.end()
 		return true
 	}
-	for _, t := range c.linked {
+	for _, t := range slices.Clone(c.linked) {
 		if t.state == open {
 			t.step(retired)
 		}

@@ -241,9 +241,8 @@ func (t *target) recallVoid() {
 		}
 	})
 	if (t.state == open || t.state == draining) && t.address.Measure().Waiting > 0 {
-		if t.state == open {
-			t.step(retired)
+		if t.state == draining || t.step(retired) {
+			t.feed.Recall()
 		}
-		t.feed.Recall()
 	}
 }

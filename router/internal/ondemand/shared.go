@@ -65,7 +65,9 @@ func (f *forwarder) sharedTarget(d *links.Delivery) *target {
 			return nil
 		}
 		t = c.newTarget(k)
-		t.step(queueFound)
+		if !t.step(queueFound) {
+			return nil
+		}
 		t.acquire()
 	}
 	t.usedAt = c.conn.Now

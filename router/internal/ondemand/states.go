@@ -4,7 +4,7 @@ package ondemand
 type state uint8
 
 const (
-	never     state = iota // marks what cannot happen
+	never     state = iota // marks what cannot happen, and a target that was discarded because it did
 	unused                 // it has no messages, and is forgotten
 	finding                // messages are parked until it is known whether there is a route that leads to somebody
 	plain                  // there is none

@@ -52,14 +52,36 @@ type target struct {
 	feed    *relay.Feed
 }
 
-// step lets e happen, and keeps the counts of the connection. A forbidden event changes nothing, and costs the connection.
+// step lets e happen. A forbidden event costs the connection, and discards the target.
 func (t *target) step(e event) (allowed bool) {
-	c, was := t.of, t.state
-	if transitions[was][e] == never {
-		c.conn.InternalError("event %d is forbidden for an on-demand link in state %d", e, was)
-		return false
+	next := transitions[t.state][e]
+	switch {
+	case next != never:
+		t.become(next)
+	case t.state != never:
+		t.of.conn.InternalError("event %d is forbidden for an on-demand link in state %d", e, t.state)
+		t.discard()
 	}
-	t.state = transitions[was][e]
+	return next != never
+}
+
+// discard gives up all that the target has, whatever its state, so that its connection can end. It ignores later events.
+func (t *target) discard() {
+	c := t.of
+	t.unlink()
+	t.outage.End()
+	t.become(never)
+	c.queue = slices.DeleteFunc(c.queue, func(o *target) bool { return o == t })
+	if c.targets[t.key] == t {
+		delete(c.targets, t.key)
+	}
+	t.empty(func(p *forward.Parking, _ []*forwarder) { p.Refuse(messaging.Released, c.conn) })
+}
+
+// become changes the state, and keeps the counts of the connection.
+func (t *target) become(next state) {
+	c, was := t.of, t.state
+	t.state = next
 	c.count(was, -1)
 	c.count(t.state, 1)
 	switch {
@@ -68,7 +90,6 @@ func (t *target) step(e event) (allowed bool) {
 	case was.linked() && !t.state.linked():
 		c.linked = slices.DeleteFunc(c.linked, func(o *target) bool { return o == t })
 	}
-	return true
 }
 
 func (c *Links) count(s state, n int) {
@@ -98,8 +119,7 @@ func (t *target) take(from *forwarder, d *links.Delivery, capability string) boo
 		return true
 	}
 	t.park(from, d)
-	if t.state == unused {
-		t.step(needed)
+	if t.state == unused && t.step(needed) {
 		t.ask()
 	}
 	return true
@@ -110,7 +130,7 @@ func (t *target) staysPlain() bool {
 	if !t.asking && t.of.conn.Now-t.since >= int64(recheckTime) {
 		t.ask()
 	}
-	return t.state == plain || t.state == unused
+	return t.state == plain || t.state == unused || t.state == never
 }
 
 // forward gives messages to the link.
@@ -303,13 +323,13 @@ func (t *target) idle() bool {
 
 // unlink gives the link or the shared address up, if there is one.
 func (t *target) unlink() {
-	if t.state == shared {
+	if t.interest != nil {
 		t.passDelayed()
 		t.outage.End()
 		t.interest.Close()
 		t.interest = nil
 	}
-	if t.state.linked() {
+	if t.feed != nil {
 		t.feed.Close()
 		t.address.Forsake()
 		t.address, t.sender, t.feed = nil, nil, nil
@@ -326,8 +346,9 @@ func (t *target) end() {
 		delete(t.of.targets, t.key)
 		return
 	}
-	t.step(needed)
-	t.ask()
+	if t.step(needed) {
+		t.ask()
+	}
 }
 
 // expire ends what has lasted too long.

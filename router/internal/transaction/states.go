@@ -45,13 +45,20 @@ func (e event) String() string {
 	return [...]string{"part failed", "commit asked", "committed", "completed", "rolled back"}[e]
 }
 
-// step lets e happen, and returns the state before it. A forbidden event changes nothing, and costs the connection.
+// step lets e happen, and returns the state before it. A forbidden event costs the connection, and step returns never.
+// The connection is not closed at once, so the transaction ends here: it must not be committed without a part of its work.
 func (x *Transaction) step(e event) (was state) {
 	was = x.state
 	if next := transitions[was][e]; next != never {
 		x.state = next
-	} else {
-		x.link.Session().Conn().InternalError("event %q is forbidden for a transaction that is %s", e, was)
+		return was
 	}
-	return was
+	x.link.Session().Conn().InternalError("event %q is forbidden for a transaction that is %s", e, was)
+	if was < completing {
+		brokerMayCommit := was == deciding && e != rolledBack && !x.id.Local()
+		x.state, x.inDoubt = over, x.inDoubt || brokerMayCommit
+		delete(x.table.open, x.id)
+		x.undo()
+	}
+	return never
 }

@@ -65,7 +65,7 @@ func (x *Transaction) Fail(reason string) {
 	if x == nil {
 		return
 	}
-	if was := x.step(partFailed); x.state != was {
+	if was := x.step(partFailed); was != never && x.state != was {
 		x.reason = reason
 		x.undo()
 	}
@@ -103,11 +103,14 @@ func (x *Transaction) Prepare() *amqp.Error {
 // Commit completes the work, after the coordinator has committed. It calls done once, at once or later,
 // with nil or with the error that the client gets in place of the coordinator's outcome.
 func (x *Transaction) Commit(done func(*amqp.Error)) {
-	if was := x.step(committed); was != deciding {
+	switch x.step(committed) {
+	case deciding:
+		x.completeNext(done)
+	case never:
+		done(amqp.Errorf(amqp.CondInternalError, "the router had an internal error, and does not know whether the transaction is committed"))
+	default:
 		done(errUnknown())
-		return
 	}
-	x.completeNext(done)
 }
 
 // completeNext completes one Work after the other. When one fails in a local transaction, the rest is undone. A broker
@@ -150,7 +153,7 @@ func (x *Transaction) Rollback() {
 	if x == nil {
 		return
 	}
-	if was := x.step(rolledBack); x.state != was {
+	if was := x.step(rolledBack); was != never && x.state != was {
 		delete(x.table.open, x.id)
 		x.undo()
 	}

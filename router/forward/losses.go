@@ -16,7 +16,7 @@ import (
 // message is dropped.
 //
 // A message that is dropped before a costly filter has been applied to it may not be for the subscription at all. It
-// is counted apart, as unevaluated.
+// is counted apart, as unevaluated, and once however many receivers have such filters.
 
 // A lossCause says why a subscription has lost a message, in words that complete "the last one ...".
 type lossCause string
@@ -51,6 +51,7 @@ type lossRecord struct {
 	key         string
 	count       atomic.Uint64
 	unevaluated atomic.Uint64
+	receivers   atomic.Uint64 // of a multicast address, that have missed messages
 	lastAt      atomic.Int64
 	cause       atomic.Value // a lossCause
 	listed      atomic.Bool  // in Topics.losses
@@ -62,7 +63,9 @@ type Loss struct {
 	Count uint64
 	// Unevaluated messages were dropped before its filter was applied. They are not in Count.
 	Unevaluated uint64
-	Cause       string // of the last one; it completes "the last one ..."
+	// Receivers is how many of a multicast address have missed messages. Count includes the copy of each.
+	Receivers uint64
+	Cause     string // of the last one; it completes "the last one ..."
 }
 
 // RecentLosses returns the subscriptions that have lost messages in the last ten minutes.
@@ -73,7 +76,7 @@ func (t *Topics) RecentLosses() (list []Loss) {
 		if clock.Now()-r.lastAt.Load() >= lossMemory {
 			t.forgetLoss(r)
 		} else if cause, ok := r.cause.Load().(lossCause); ok {
-			list = append(list, Loss{r.key, r.count.Load(), r.unevaluated.Load(), string(cause)})
+			list = append(list, Loss{r.key, r.count.Load(), r.unevaluated.Load(), r.receivers.Load(), string(cause)})
 		}
 	}
 	return list
@@ -184,9 +187,13 @@ func (a *Address) countDropped(d *links.Delivery, n int, why cause) {
 
 // miss counts n messages that a destination of a multicast address does not get.
 func (s *Destination) miss(n int, why lossCause) {
-	if a := s.address; a.multicast != nil {
-		s.lost.Add(uint64(n))
-		a.countLoss(n, why)
+	a := s.address
+	if a.multicast == nil || n <= 0 {
+		return
+	}
+	first := s.lost.Add(uint64(n)) == uint64(n)
+	if a.countLoss(n, why); first && a.topic != nil {
+		a.topic.lost.Load().receivers.Add(1)
 	}
 }
 
@@ -257,11 +264,15 @@ func (m *multicast) countExpiredUnevaluated(n int) {
 	if n == 0 {
 		return
 	}
+	filtered := false
 	for s := range m.destinations {
 		if s.plain() && s.isClient() {
 			s.miss(n, lossExpired)
 		} else {
-			m.a.countUnevaluated(n, lossExpired)
+			filtered = true
 		}
+	}
+	if filtered {
+		m.a.countUnevaluated(n, lossExpired)
 	}
 }

@@ -241,6 +241,7 @@ func (x *filterIndex) setSlow(s *Destination, slow bool) {
 // skipSlow deals with the destinations whose filters have been left out.
 func (e *evaluation) skipSlow(a *Address) {
 	e.scratch = e.slowDests.AppendUnfiltered(e.scratch[:0])
+	before := e.skipped
 	for _, s := range e.scratch {
 		switch {
 		case s.wants.summary != nil:
@@ -250,9 +251,11 @@ func (e *evaluation) skipSlow(a *Address) {
 				s.lag = new(lag)
 			}
 			s.lag.missed += uint64(e.decided())
-			a.countUnevaluated(e.decided(), lossSkipped)
 			e.skipped++
 		}
+	}
+	if e.skipped > before {
+		a.countUnevaluated(e.decided(), lossSkipped)
 	}
 }
 

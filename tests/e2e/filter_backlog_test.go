@@ -231,7 +231,8 @@ func TestFilterBacklog_UnevaluatedIsNotLost(t *testing.T) {
 						}
 					}
 					wait(5)
-					if lost, unevaluated := losses(n.last); lost != 0 || unevaluated < count || unevaluated > count*receivers {
+					subscriptions := map[string]int{"shared": receivers, "wildcard": 1}[name] // a message counts once for each
+					if lost, unevaluated := losses(n.last); lost != 0 || unevaluated < count || unevaluated > count*subscriptions {
 						t.Errorf("%d messages count as lost, and %d as unevaluated", lost, unevaluated)
 					}
 					reported := func(p measure.Problem) bool {
@@ -264,6 +265,24 @@ func TestFilterBacklog_ExpiryIsLostToPlainReceivers(t *testing.T) {
 			t.Errorf("%d messages have arrived, and %d count as lost", got, lost)
 		}
 		n.Idle()
+	})
+}
+
+// Each receiver that is skipped misses a copy of its own, and the problem does not call those messages.
+func TestProblems_LossOfSeveralReceivers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newCostlyNet(t, bubble.Options{Addresses: []config.Address{{Prefix: "t", Distribution: config.Topic, MulticastPatience: time.Second}}}, "one")
+		for range 3 {
+			countWhole(n.session(n.last), "t/a", 0)
+		}
+		n.publish(n.sender("t/a"), 5, 100, true)
+		wait(4)
+		reported := func(p measure.Problem) bool {
+			return strings.Contains(p.Text, "has lost 15 copies of messages for 3 receivers")
+		}
+		if found := n.last.Inside().Problems(); !slices.ContainsFunc(found, reported) {
+			t.Errorf("problems: %+v", found)
+		}
 	})
 }
 

@@ -47,13 +47,17 @@ func lossText(l forward.Loss) string {
 		}
 		return fmt.Sprintf("%d messages", n)
 	}
+	lost := messages(l.Count)
+	if l.Receivers > 1 {
+		lost = fmt.Sprintf("%d copies of messages for %d receivers", l.Count, l.Receivers)
+	}
 	switch {
 	case l.Unevaluated == 0:
-		return "has lost " + messages(l.Count)
+		return "has lost " + lost
 	case l.Count == 0:
 		return fmt.Sprintf("may have lost up to %s, dropped before its filter was applied,", messages(l.Unevaluated))
 	}
-	return fmt.Sprintf("has lost %s, and up to %d more that were dropped before its filter was applied,", messages(l.Count), l.Unevaluated)
+	return fmt.Sprintf("has lost %s, and up to %s dropped before its filter was applied,", lost, messages(l.Unevaluated))
 }
 
 // fullReceivers reports the addresses whose messages wait because too many are kept for redelivery. It is called

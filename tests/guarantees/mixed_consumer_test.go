@@ -331,6 +331,6 @@ func (m *mixed) consumerDies() {
 	if c := m.anyConsumer(every); c != nil {
 		m.logf("%s is killed", c.name)
 		c.leftAt, c.abrupt = time.Now(), true
-		c.conn.abort()
+		m.kill(c.conn)
 	}
 }

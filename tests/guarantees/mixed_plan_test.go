@@ -120,6 +120,8 @@ var sizeMixes = [][]int{
 // A plan is what a seed draws before the run. Each feature is left out of many plans, so that
 // it cannot hide the faults of the others.
 type plan struct {
+	seed uint64
+
 	greedy   bool // see startGreedyClient
 	greedyAt int  // chooses its router
 	squeezed bool // see squeezeNeighbours

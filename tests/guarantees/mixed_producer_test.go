@@ -211,7 +211,7 @@ func (m *mixed) producerDies() {
 		m.sendBatch(p)
 		d := m.upTo(time.Second)
 		m.logf("%s stops at byte %d of a message, and is killed in %v", p.name, p.stallAt, d)
-		m.after(d, p.conn.abort)
+		m.after(d, func() { m.kill(p.conn) })
 	}
 }
 

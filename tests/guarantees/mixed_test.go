@@ -42,6 +42,7 @@ func TestMixed(t *testing.T) {
 			p.greedy, p.greedyAt = seed%8 == 3, seed/8
 			p.artemis = slices.Contains(p.kinds, waypointKind) && seed%2 == 0
 			p.squeezed = seed%4 == 1
+			p.seed = uint64(seed)
 			if *mixedTime > 0 {
 				fmt.Printf("seed %d: %v\n", seed, p) // a panic in a router does not name the test
 			}
@@ -85,6 +86,8 @@ type mixed struct {
 	transfers   transfers
 	recovery    recovery
 	temporaries temporaries
+	siblings    siblings
+	defects     defects
 
 	producers     []*producer
 	consumers     []*consumer
@@ -110,6 +113,12 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 			t.Logf("%v\n%s", p, strings.Join(m.history, "\n"))
 		}
 	})
+	if p.seed%8 == 7 {
+		m.siblings.rng = rand.New(rand.NewPCG(p.seed, 7))
+	}
+	if p.seed%3 == 1 {
+		m.defects.rng = rand.New(rand.NewPCG(p.seed, 8))
+	}
 	m.startTuning()
 	m.startRequests()
 	m.startNetwork()
@@ -130,6 +139,7 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 	m.checkTransactions()
 	m.checkRecovery()
 	m.checkTemporaryQueues()
+	m.checkSiblings()
 	m.checkShares()
 	m.checkPolls()
 	m.checkClients()
@@ -187,6 +197,8 @@ func (m *mixed) stir() {
 		m.withdraw()
 		m.sendWithFailover()
 		m.replyToTemporaryQueue()
+		m.stallOneSibling()
+		m.breakBetweenRouters()
 		m.sleep(pick(m.rng, []time.Duration{0, 0, 1, 30, 200, 600}) * time.Millisecond)
 		m.squeezeNeighbours()
 		m.checkMemory()

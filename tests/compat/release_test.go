@@ -20,7 +20,7 @@ import (
 // releases are those that the working tree must stay compatible with, oldest first. After adding one, run
 // "go test ./tests/compat -run ReleasedNames -update" and remove the names from tests/api/additions.txt.
 var releases = []*release{
-	{commit: "85a47b2be783e2f5378b55560995fe685d279a1c"},
+	{commit: "85a47b2be783e2f5378b55560995fe685d279a1c", earlyOutcomes: true},
 	{commit: "c14badb8e58cd8070d09ad78280523575a4be2ef", topics: true, sites: true},
 }
 
@@ -28,6 +28,8 @@ type release struct {
 	commit string
 	topics bool // has selectors, wildcards and shared subscriptions
 	sites  bool // has "sluice mesh"
+	// earlyOutcomes marks a release that settles a stream before its last transfer. go-amqp misses that outcome.
+	earlyOutcomes bool
 
 	once  sync.Once
 	built version

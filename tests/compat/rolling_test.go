@@ -29,7 +29,7 @@ func TestRollingUpgradeAndRollback(t *testing.T) {
 		var streams []*stream
 		for i, from := range lineNames {
 			to := lineNames[len(lineNames)-1-i]
-			s := &stream{address: from + ".to." + to, received: map[uint64]int{}}
+			s := &stream{address: from + ".to." + to, earlyOutcomes: old.earlyOutcomes, received: map[uint64]int{}}
 			streams = append(streams, s)
 			clients.Go(func() { reconnecting(ctx, mesh.Addr(to), s.receive) })
 			clients.Go(func() { reconnecting(ctx, mesh.Addr(from), s.send) })
@@ -53,7 +53,8 @@ func TestRollingUpgradeAndRollback(t *testing.T) {
 // A stream is a sender and a receiver of numbered messages. No number is sent twice, so any duplicate is the routers'.
 // A message that is not accepted is the sender's to resend, and may have arrived or not.
 type stream struct {
-	address string
+	address       string
+	earlyOutcomes bool // see release
 
 	mu       sync.Mutex // guards accepted; each other field belongs to one client
 	sent     uint64
@@ -62,10 +63,13 @@ type stream struct {
 	damaged  int
 }
 
-// numberedBody repeats n. Every eighth is large enough to be streamed.
+// streamed tells whether message n is large enough to be streamed.
+func streamed(n uint64) bool { return n%8 == 0 }
+
+// numberedBody repeats n.
 func numberedBody(n uint64) []byte {
 	words := 16
-	if n%8 == 0 {
+	if streamed(n) {
 		words = 32 << 10
 	}
 	return bytes.Repeat(binary.BigEndian.AppendUint64(nil, n), words)
@@ -102,7 +106,7 @@ func (s *stream) send(ctx context.Context, session *amqp.Session) {
 		if err != nil {
 			return
 		}
-		outcome, err := receipt.Wait(ctx)
+		outcome, err := s.awaitOutcome(ctx, receipt)
 		if err != nil {
 			return
 		}
@@ -112,6 +116,16 @@ func (s *stream) send(ctx context.Context, session *amqp.Session) {
 			s.mu.Unlock()
 		}
 	}
+}
+
+// awaitOutcome gives up only on an outcome that the client may have missed. Any other that does not come stops the stream.
+func (s *stream) awaitOutcome(ctx context.Context, receipt amqp.SendReceipt) (amqp.DeliveryState, error) {
+	if s.earlyOutcomes && streamed(s.sent) {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, 3*time.Second)
+		defer cancel()
+	}
+	return receipt.Wait(ctx)
 }
 
 func (s *stream) receive(ctx context.Context, session *amqp.Session) {

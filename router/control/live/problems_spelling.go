@@ -23,7 +23,8 @@ const maxAdvised = 300
 // A suspect is a link of a client whose attach may not say what was meant. Whether that is a problem is
 // decided each time, because it depends on the configuration and on the messages that the link has got.
 type suspect struct {
-	link     *knownLink
+	link     *knownLink // set when the link has a record
+	in       bool
 	tenant   string
 	written  string // the address, as the client knows it
 	mismatch mismatch
@@ -40,7 +41,7 @@ func (st *State) suspectOf(k *knownLink) *suspect {
 	if info == nil || info.Class != links.Endpoint || k.other != nil {
 		return nil
 	}
-	s := suspect{link: k, tenant: string(k.conn.Handler.Tenant)}
+	s := suspect{in: k.in, tenant: string(k.conn.Handler.Tenant)}
 	s.mismatch = st.mismatchOf(info, s.tenant)
 	if info.Hint != nil {
 		s.hint = *info.Hint
@@ -55,7 +56,7 @@ func (st *State) suspectOf(k *knownLink) *suspect {
 }
 
 func (s *suspect) translate(isTopic func(string) bool) spelling.Translation {
-	if s.link.in {
+	if s.in {
 		return spelling.TranslateTarget(s.written, isTopic)
 	}
 	return spelling.Translate(s.written, isTopic)

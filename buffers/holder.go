@@ -16,11 +16,13 @@ import (
 //
 // All methods may be called from anywhere, and on nil, which may have everything.
 type Holder struct {
-	held     atomic.Int64
-	reserved atomic.Int64 // see Reserve
-	steps    atomic.Int64 // see ChargeSteps
-	overflow atomic.Int64 // the part of held that CountOverflow has marked
-	mark     atomic.Int64 // of held: waiting ends when it has fallen to this; -1 if nobody waits
+	held      atomic.Int64
+	reserved  atomic.Int64 // see Reserve
+	steps     atomic.Int64 // see ChargeSteps
+	overflow  atomic.Int64 // the part of held that CountOverflow has marked
+	committed atomic.Int64 // see Commit
+	earnedIn  atomic.Int64 // the period of the last Earn
+	mark      atomic.Int64 // of held: waiting ends when it has fallen to this; -1 if nobody waits
 
 	pool      *Pool
 	kind      Kind
@@ -99,6 +101,25 @@ func (h *Holder) Reserve(n int64) {
 	}
 }
 
+// Commit counts n bytes that the peer has been allowed to send, or with n below zero takes them off. They count only for
+// Overcommitted.
+func (h *Holder) Commit(n int64) {
+	if h != nil {
+		h.committed.Add(n)
+		h.pool.orProcess().committed.Add(n)
+	}
+}
+
+// Overcommitted tells whether the pool would be Exhausted, and the holder Tight, if all that is committed arrived, and
+// so many bytes more.
+func (h *Holder) Overcommitted(more int64) bool {
+	if h.unbounded() {
+		return false
+	}
+	p := h.pool.orProcess()
+	return p.exhaustedBy(p.committed.Load()+more) && 2*(h.held.Load()+h.committed.Load()) > h.share()
+}
+
 // countChunk counts a Chunk of n bytes, or with n below zero takes it off.
 func (h *Holder) countChunk(n int64) {
 	process.inUse.Add(n)
@@ -145,7 +166,7 @@ func (h *Holder) share() int64 {
 	if h.Router() {
 		return 2 * h.pool.Share()
 	}
-	return h.pool.Share()
+	return h.pool.Share() + h.earned()
 }
 
 // fewHolders is how many holders count at least: few connections get large windows.
@@ -157,7 +178,7 @@ func (h *Holder) Promise() int64 {
 	if h.unbounded() || h.Router() {
 		return math.MaxInt64
 	}
-	return h.pool.Limit() / (2 * max(h.pool.orProcess().holders.Load(), fewHolders))
+	return h.pool.Limit()/(2*max(h.pool.orProcess().holders.Load(), fewHolders)) + h.earned()
 }
 
 // Tight tells whether the holder should be asked for nothing more: it has more than half of
@@ -166,10 +187,11 @@ func (h *Holder) Tight() bool {
 	return !h.unbounded() && h.overHalf()
 }
 
-// overHalf reports whether the holder has more than half of what its overflow leaves of its share.
+// overHalf reports whether the holder has more than half of what its overflow leaves of its share, and more than it may
+// always have.
 func (h *Holder) overHalf() bool {
 	held := h.held.Load()
-	return held+h.besidesOverflow(held) > h.share()
+	return held >= alwaysBytes && held+h.besidesOverflow(held) > h.share()
 }
 
 // Wait is Tight for somebody who has something to ask for, and does so later. Wake is called
@@ -217,11 +239,14 @@ type waiters struct {
 }
 
 // Waiting tells whether any holder waits for room.
-func (p *Pool) Waiting() bool {
+func (p *Pool) Waiting() bool { return p.Waiters() > 0 }
+
+// Waiters is how many do.
+func (p *Pool) Waiters() int {
 	waiting := &p.orProcess().waiting
 	waiting.mu.Lock()
 	defer waiting.mu.Unlock()
-	return len(waiting.all) > 0
+	return len(waiting.all)
 }
 
 // Relieve wakes the holders for which there is room again, because others have less.

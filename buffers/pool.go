@@ -16,9 +16,11 @@ type Pool struct {
 	rest    atomic.Int64 // what the process needs for everything else
 	holders atomic.Int64 // how many there are
 
-	overflow atomic.Int64 // bytes; see Holder.CountOverflow
+	overflow  atomic.Int64 // bytes; see Holder.CountOverflow
+	committed atomic.Int64 // bytes; see Holder.Commit
 
 	waiting waiters
+	earners earners
 	windows windowPool
 }
 
@@ -59,6 +61,16 @@ func (p *Pool) Free() int64 {
 	return p.limit.Load() - p.inUse.Load() - p.charged.Load() - p.rest.Load()
 }
 
+// minSpare is about what a few hundred connections need that hold little.
+const minSpare = 10 << 20
+
+// Available is Free without the spare memory, which is kept for those who hold little. That is a quarter of the limit, or
+// up to half of a small one.
+func (p *Pool) Available() int64 {
+	n := p.Limit()
+	return p.Free() - max(n/4, min(n/2, minSpare))
+}
+
 // Share is how much each Holder may have, and each place where messages wait whose senders may
 // have gone.
 func (p *Pool) Share() int64 {
@@ -68,20 +80,20 @@ func (p *Pool) Share() int64 {
 	return p.orProcess().share()
 }
 
-// share is how much each Holder may have. It is a quarter of what is free, and falls faster in the second half
-// of the limit, so that heavy holders leave the last quarter alone. That is divided among all of them, or half of
-// the limit if they are many, and nobody is ever left without anything.
+// share is how much each Holder may have. It is a quarter of what is free, and falls faster towards the end, so that heavy
+// holders leave the spare memory alone. In any case a quarter of the limit is divided among them, or half if they are many.
+// That falls to a quarter once the spare memory is in use, and nobody is ever left without anything.
 func (p *Pool) share() int64 {
 	most, n := p.limit.Load(), max(p.holders.Load(), 1)
-	free := p.Free()
-	return max(min(free/4, (free-most/4)/2), most/(4*n), most/(2*max(n, fewHolders)), alwaysBytes)
+	least, available := max(most/(4*n), most/(2*max(n, fewHolders))), p.Available()
+	if available < 0 {
+		least /= 4
+	}
+	return max(min(p.Free()/4, available/2), least, alwaysBytes)
 }
 
-// Short tells whether less than a quarter of the memory is free.
-func (p *Pool) Short() bool {
-	n := p.Limit()
-	return n != 0 && p.Free() < n/4
-}
+// Short tells whether only the spare memory is left.
+func (p *Pool) Short() bool { return p.Limit() != 0 && p.Available() < 0 }
 
 // Crowded tells whether there are so many holders that what each may always have is more than a quarter of the limit.
 func (p *Pool) Crowded() bool {
@@ -100,7 +112,10 @@ func (p *Pool) Full() bool {
 }
 
 // Exhausted tells whether too much is in use beyond the limit.
-func (p *Pool) Exhausted() bool {
+func (p *Pool) Exhausted() bool { return p.exhaustedBy(0) }
+
+// exhaustedBy is Exhausted if so many bytes more were in use.
+func (p *Pool) exhaustedBy(more int64) bool {
 	n := p.Limit()
-	return n != 0 && p.Free() < -n/4
+	return n != 0 && p.Free()-more < -n/4
 }

@@ -62,6 +62,7 @@ func (s *Sender) hearLimits(f *frames.Flow) {
 	if !found {
 		return
 	}
+	s.conn.HeedsLimits = true
 	s.peer.allowance.set(decodeLimits(&value), s.conn)
 	if s.way != nil {
 		s.way.changed(s.conn)
@@ -104,8 +105,8 @@ func (o *Outlet) allowance() *allowance {
 	if o.link != nil {
 		return o.link.peer.allowance
 	}
-	if ways := o.hop.Ways(); len(ways) > 0 && !o.hop.transit {
-		return ways[int(o.nth)%len(ways)].peer.allowance
+	if w := o.hop.way(o.nth); w != nil && !o.hop.transit {
+		return w.peer.allowance
 	}
 	return nil
 }
@@ -157,7 +158,6 @@ func (o *Outlet) outstanding() int64 {
 // awaitAllowance has the address told of whatever may allow more.
 func (o *Outlet) awaitAllowance() {
 	o.rationed.Store(true)
-	o.awaitsQueue.Store(true)
 	o.nextHop().await(o)
 }
 
@@ -201,5 +201,5 @@ func (c *Copy) unweigh() (awaited bool) {
 	if queued, limit := a.queued.Add(-n), a.queue.Load(); limit != 0 && queued <= limit && queued+n > limit {
 		a.feeders.notify(nil)
 	}
-	return !c.inTransit() && o.queued.Add(-n) <= 0 && o.awaitsQueue.Swap(false)
+	return !c.inTransit() && o.queued.Add(-n) <= 0 && o.rationed.Load() && o.rationed.Swap(false)
 }

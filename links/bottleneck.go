@@ -14,8 +14,7 @@ const noteLife = int64(1500 * time.Millisecond)
 
 // NoteBottleneck reports what holds back the messages of an outlet that leads to a hop.
 func (o *Outlet) NoteBottleneck(now int64, b transport.Bottleneck) {
-	if ways := o.hop.Ways(); len(ways) > 0 {
-		w := ways[o.nth%uint32(len(ways))]
+	if w := o.hop.way(o.nth); w != nil {
 		w.limit.Store(uint32(b))
 		w.limitedUntil.Store(now + noteLife)
 	}

@@ -110,6 +110,7 @@ func (r *ControlReceiver) Bind(e *transport.Endpoint) { r.ep = e }
 
 // Begin is called when the peer's attach has been answered: it grants credit.
 func (r *ControlReceiver) Begin() {
+	r.ep.Session().MarkShared()
 	if r.o.Ping {
 		r.ep.Ping()
 	}

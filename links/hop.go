@@ -64,6 +64,14 @@ func (h *Hop) Ways() []*Way {
 	return nil
 }
 
+// way returns the one that the nth address keeps to; nil if there is none.
+func (h *Hop) way(nth uint32) *Way {
+	if ways := h.Ways(); len(ways) > 0 {
+		return ways[nth%uint32(len(ways))]
+	}
+	return nil
+}
+
 // Ready tells whether a message can be sent to the router.
 func (h *Hop) Ready() bool {
 	for _, w := range h.Ways() {
@@ -137,11 +145,10 @@ const (
 // mostStreams is how many streams one address may have that begins its search with the
 // nth way.
 func (h *Hop) mostStreams(nth uint32) int32 {
-	ways := h.Ways()
-	if h.transit || len(ways) == 0 {
+	w := h.way(nth)
+	if h.transit || w == nil {
 		return math.MaxInt32
 	}
-	w := ways[int(nth)%len(ways)]
 	all, idle := w.StreamLinks()
 	return int32(max(min((w.most-all+idle)/wayShare, hopStreams), 1))
 }

@@ -30,10 +30,8 @@ type feed struct {
 const (
 	// noLimitFrom is the number of bytes from which a limit is not worth counting for.
 	noLimitFrom = 1 << 30
-	// addressShare divides the free memory to give the limit for one address. Each that stalls leaves less for the next.
+	// addressShare divides the available memory to give the limit for one address. Each that stalls leaves less for the next.
 	addressShare = 64
-	// spareShare divides the limit of the pool to give the memory that does not count as free for that.
-	spareShare = 4
 	// minLimit is the lowest limit in bytes.
 	minLimit = 8 << 10
 	// feedIdle is the time without messages after which onward limits cease to apply.
@@ -77,7 +75,7 @@ func ownLimits(h *buffers.Holder) (l memoryLimits) {
 	share := h.Pool().Share()
 	throttled := h.Throttle()
 	if throttled {
-		l.address = max((h.Pool().Free()-h.Pool().Limit()/spareShare)/addressShare, minLimit)
+		l.address = max(h.Pool().Available()/addressShare, minLimit)
 	}
 	if throttled || share/2 < noLimitFrom {
 		l.queue = min(max(share/2, minLimit), noLimitFrom-1)
@@ -149,6 +147,9 @@ func (o *offer) feeds(a *allowance, at int64) {
 	f.last.Store(at)
 	update(&o.onward, func(list []*feed) []*feed { return append(list, f) })
 	update(&a.feeders.list, func(list []*offer) []*offer { return append(list, o) })
+	if o.link.Load() == nil { // leave may have missed it
+		o.endFeed(f)
+	}
 	o.notify(nil)
 }
 

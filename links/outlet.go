@@ -62,25 +62,24 @@ type Outlet struct {
 	given    uint32       // deliveries bound so far
 	weight   uint16       // of recent messages, as in Copy
 
-	done        atomic.Uint32 // how many of given have an outcome, or have come back
-	concluded   atomic.Int32  // of those, the ones that wait for their sender to settle
-	pending     atomic.Int32  // messages that count towards window
-	window      atomic.Int32
-	adaptive    *adaptiveWindow // nil if the window stays as it is
-	flowing     atomic.Int32    // streams to the hop without an outcome
-	attaching   atomic.Int32    // of them, those that wait for a new link
-	busyLinks   atomic.Int32    // stream links that count towards hopStreams
-	pipelines   atomic.Int32    // that have a stream link (order.go)
-	partial     atomic.Int32    // messages bound to the link that have not arrived completely
-	parked      atomic.Int32    // copies of streams that count in the account, and wait at the address
-	starved     atomic.Bool     // the address waits for room
-	rationed    atomic.Bool     // likewise, and any outcome makes room (awaitMemory)
-	watched     atomic.Bool     // the address wants to know when the load falls
-	atQuota     atomic.Bool     // the address waits for kept to fall
-	awaitsQueue atomic.Bool     // the address waits for those to be begun
-	kept        atomic.Int64    // bytes (kept.go)
-	queued      atomic.Int64    // bytes that count towards the next router's allowance
-	account     account
+	done      atomic.Uint32 // how many of given have an outcome, or have come back
+	concluded atomic.Int32  // of those, the ones that wait for their sender to settle
+	pending   atomic.Int32  // messages that count towards window
+	window    atomic.Int32
+	adaptive  *adaptiveWindow // nil if the window stays as it is
+	flowing   atomic.Int32    // streams to the hop without an outcome
+	attaching atomic.Int32    // of them, those that wait for a new link
+	busyLinks atomic.Int32    // stream links that count towards hopStreams
+	pipelines atomic.Int32    // that have a stream link (order.go)
+	partial   atomic.Int32    // messages bound to the link that have not arrived completely
+	parked    atomic.Int32    // copies of streams that count in the account, and wait at the address
+	starved   atomic.Bool     // the address waits for room
+	rationed  atomic.Bool     // likewise, for memory: any outcome may make room, and so may an empty queue
+	watched   atomic.Bool     // the address wants to know when the load falls
+	atQuota   atomic.Bool     // the address waits for kept to fall
+	kept      atomic.Int64    // bytes (kept.go)
+	queued    atomic.Int64    // bytes that count towards the next router's allowance
+	account   account
 
 	// Of a hop without a fixed window (hop_growth.go).
 	growth   atomic.Pointer[hopGrowth] // nil until the path proves long
@@ -274,7 +273,7 @@ func (o *Outlet) countDown(n int32, by *transport.Conn) {
 
 // unqueue counts a copy that leaves the queue of its link unsent.
 func (o *Outlet) unqueue(c *Copy) {
-	c.unweigh()
+	c.unweigh() // the address looks for room when it hears of the copy
 	o.countDone(c.n)
 	o.pending.Add(-c.pending())
 }

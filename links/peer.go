@@ -108,7 +108,7 @@ func EdgePeer(id string, sure bool, side *Side, streams *Hop, d *Dispatch) *Peer
 // withLimits has the connection to a sluice router exchange memory limits. Older releases ignore them, and set none.
 func withLimits(p *Peer) *Peer {
 	if p.Sure {
-		p.allowance, p.offer = new(allowance), new(offer)
+		p.allowance, p.offer = new(allowance), &offer{due: true} // the first says that this router knows them
 	}
 	return p
 }

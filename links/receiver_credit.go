@@ -180,6 +180,9 @@ func (r *Receiver) grantCapacity() {
 	// sees it and posts.
 	r.wants.Store(true)
 	target := r.target()
+	if target < r.most && r.flows(target) {
+		r.holder().Earn(r.Conn().Now)
+	}
 	room := min(target, r.most-r.open.Load()-r.queued, r.byteRoom()) - outstanding
 	// A small top-up waits for more room, unless the sender has run dry: a stopped receiver may hold
 	// the rest for ever.
@@ -195,6 +198,11 @@ func (r *Receiver) grantCapacity() {
 		r.wants.Store(false)
 	}
 	r.raise(room)
+}
+
+// flows reports whether the link has turned this much credit over, and has no more than that under way.
+func (r *Receiver) flows(credit int64) bool {
+	return r.open.Load() <= credit && int64(r.Counters.Deliveries) > 2*credit
 }
 
 // raise grants room deliveries more.

@@ -74,8 +74,8 @@ func (m *memory) setLimit(configured int64) {
 	m.reserve(limit)
 }
 
-// liveTenths is the same part of the runtime's limit, which is lower where the executable takes much of a small limit.
-const liveTenths = 7
+// inHeap is the same part of the runtime's limit, which is lower where the executable takes much of a small limit.
+func inHeap(runtimeLimit int64) int64 { return runtimeLimit / 3 * 2 }
 
 // A budget is the sum of the limits of the routers that are not embedded. There is seldom more than one.
 type budget struct {
@@ -95,7 +95,7 @@ func (m *memory) reserve(limit int64) {
 	processBudget.mu.Lock()
 	defer processBudget.mu.Unlock()
 	processBudget.bytes += limit - m.limit.Swap(limit)
-	buffers.SetLimit(min(inUse(processBudget.bytes), debug.SetMemoryLimit(-1)/10*liveTenths))
+	buffers.SetLimit(min(inUse(processBudget.bytes), inHeap(debug.SetMemoryLimit(-1))))
 }
 
 // watch measures what is in use, and wakes those for whom there is memory again.
@@ -152,7 +152,8 @@ func (r *Router) relieve(now time.Time) {
 		r.memory.warned = now
 		r.log.Warn().Int64("freeBytes", max(r.memory.pool.Free(), 0)).Msg(why)
 	}
-	exhausted := r.memory.pool.Exhausted()
+	rationed := r.state.Rationed()
+	exhausted := r.memory.pool.Exhausted() || len(rationed) > 0
 	if exhausted && r.memory.exhausted && r.memory.limit.Load() != 0 {
 		connections := len(r.state.All())
 		surplus := r.state.Surplus()
@@ -164,12 +165,8 @@ func (r *Router) relieve(now time.Time) {
 			c.Driver.Close(amqp.Errorf(amqp.CondResourceLimitExceeded, closedForMemory))
 		}
 	}
-	if exhausted || r.memory.exhausted {
-		for _, c := range r.state.All() {
-			if c.Role.BetweenRouters() {
-				c.Driver.Do((*transport.Conn).Relieve) // its windows are rationed
-			}
-		}
+	for _, c := range rationed {
+		c.Driver.Do((*transport.Conn).Relieve)
 	}
 	r.memory.exhausted = exhausted
 }

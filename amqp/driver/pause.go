@@ -21,13 +21,24 @@ type pause struct {
 // pauseTurn is the time between two reads from a peer that has too much in memory.
 const pauseTurn = 250 * time.Millisecond
 
+// turnSpacing is the average time between the turns of any two peers while no memory is free. What they bring adds up.
+const turnSpacing = 25 * time.Millisecond
+
+// untilTurn is the time until the next small read.
+func (d *Driver) untilTurn() time.Duration {
+	if pool := d.holder.Pool(); pool.Free() < 0 {
+		return max(pauseTurn, time.Duration(pool.Waiters())*turnSpacing)
+	}
+	return pauseTurn
+}
+
 // awaitMemory waits until the peer may have more in memory, or has its turn for a small read. It
 // is called by the reader with mu held, which it gives up meanwhile.
 func (d *Driver) awaitMemory() {
 	p := &d.pause
 	if d.short() {
 		d.in.rest(d.in.need)
-		p.on, p.turn = true, time.Now().Add(pauseTurn)
+		p.on, p.turn = true, time.Now().Add(d.untilTurn())
 		d.arm(time.Now())
 		for d.short() && time.Now().Before(p.turn) {
 			d.written.Wait()

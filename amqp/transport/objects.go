@@ -45,8 +45,8 @@ func (e *Endpoint) Reserve(onGone func()) {
 	e.session.charge(-n)
 	e.bytes -= n
 	h.Reserve(n)
-	e.onGone = func() {
+	e.OnGone(func() {
 		h.Reserve(-n)
 		onGone()
-	}
+	})
 }

@@ -137,9 +137,10 @@ func (c *Conn) handleBegin(channel uint16, f *frames.Begin) error {
 		return nil
 	}
 	s.remoteHandleMax = f.HandleMax
-	s.incoming.begin(f)
+	s.beginIncoming(f)
 	s.outgoing.begin(f)
 	s.state = sessionMapped
+	s.commitWindow()
 	if f.HasRemoteChannel {
 		s.limitHandles()
 		return nil
@@ -156,11 +157,15 @@ func (c *Conn) handleBegin(channel uint16, f *frames.Begin) error {
 }
 
 func (s *Session) sendBegin(answer bool) {
+	window := s.incoming.window
+	if answer {
+		window = uint32(s.unused())
+	}
 	s.conn.send(s.localChannel, &frames.Begin{
 		RemoteChannel:    s.remoteChannel,
 		HasRemoteChannel: answer,
 		NextOutgoingID:   s.nextOutgoingID,
-		IncomingWindow:   s.incoming.window,
+		IncomingWindow:   window,
 		OutgoingWindow:   outgoingWindow,
 		HandleMax:        s.handleMax,
 	})
@@ -211,6 +216,7 @@ func (s *Session) drop(why CloseCause) {
 		return
 	}
 	s.state = sessionUnmapped
+	s.commitWindow()
 	for _, e := range s.byHandle {
 		if e != nil {
 			e.drop(why)

@@ -39,8 +39,7 @@ func (in *incoming) holdGrowth() {
 // updateLimit sets the limit for the flow that is being sent.
 func (s *Session) updateLimit() {
 	g := &s.grant
-	if more := s.room() - s.unused(); more > 0 && !s.rationed() {
-		s.reopenedAt = s.conn.Now
+	if more := s.room() - s.unused(); more > 0 && s.takeWindow() {
 		s.limit += amqp.TransferNumber(more)
 		g.revoked -= min(g.revoked, uint32(more))
 	} else if less := s.unused() - int64(s.window); less > 0 && g.revokeDue {
@@ -48,6 +47,7 @@ func (s *Session) updateLimit() {
 		g.revoked, g.pings = g.revoked+uint32(less), confirmingPings
 	}
 	g.revokeDue = false
+	s.commitWindow()
 	if g.paid > 0 || s.growth > 0 {
 		held := min(max(g.paid, s.growth), s.excess())
 		g.paid = max(held, s.growth)

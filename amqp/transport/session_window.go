@@ -39,7 +39,9 @@ type incoming struct {
 	overflow       int64               // of backlog, the bytes that do not count against the window
 	incomingLinks  int                 // links on which the peer sends
 	nextDeliveryID amqp.DeliveryNumber
-	reopenedAt     int64 // when the limit was last raised
+	committed      int64 // bytes; see commitWindow
+	ownRation      ration
+	byPeer         bool  // the peer has begun the session
 	shared         bool  // see MarkShared
 	anyDelivery    bool  // nextDeliveryID is known
 	received       Table // incoming deliveries that are not settled
@@ -63,9 +65,9 @@ func (in *incoming) init(c *Conn, bytes int) {
 }
 
 // least is how many frames may wait here if they are as large as possible and take at most so
-// many bytes. It is never less than minWindow.
+// many bytes. It is never less than leastFrames.
 func (in *incoming) least(bytes int64) uint32 {
-	w := uint32(max(minWindow, min(int64(in.budget), bytes)/int64(in.maxFrame)))
+	w := uint32(max(in.leastFrames(), min(int64(in.budget), bytes)/int64(in.maxFrame)))
 	if in.most != 0 {
 		w = min(w, in.most)
 	}
@@ -85,7 +87,7 @@ func (in *incoming) adapt(c *Conn, exact bool) {
 	base := in.base()
 	in.growth = in.tuned.Size(c.Now, base) - base
 	room := min(min(base, c.routerRoom())+in.growth, max(in.holder.Room()/2, 0))
-	if in.sharedByRouter() {
+	if in.sharedByRouter() && !c.overruns() {
 		room = max(room, min(base, in.holder.Pool().Limit()/sharedWindowShare))
 	}
 	in.window = in.least(room)
@@ -94,10 +96,16 @@ func (in *incoming) adapt(c *Conn, exact bool) {
 	}
 }
 
-func (in *incoming) begin(f *frames.Begin) {
-	in.nextIncomingID, in.pulled = f.NextOutgoingID, f.NextOutgoingID
-	in.limit = in.nextIncomingID + amqp.TransferNumber(in.window)
-	in.probe = grantProbe{limit: uint32(in.limit)}
+// beginIncoming grants the first window. This end's own begin has announced it already.
+func (s *Session) beginIncoming(f *frames.Begin) {
+	s.nextIncomingID, s.pulled, s.limit, s.byPeer = f.NextOutgoingID, f.NextOutgoingID, f.NextOutgoingID, !f.HasRemoteChannel
+	if s.carriesStreams() {
+		s.incoming.window = min(s.incoming.window, s.least(s.conn.routerRoom()))
+	}
+	if !s.byPeer || s.takeWindow() {
+		s.limit += amqp.TransferNumber(s.incoming.window)
+	}
+	s.probe = grantProbe{limit: uint32(s.limit)}
 }
 
 // Waiting is the number of frames in stage one.
@@ -131,8 +139,9 @@ func (s *Session) room() int64 {
 // not pulled leaves less room for the others, and does not stop them.
 func (s *Session) reopen() {
 	s.tune()
+	s.commitWindow()
 	room, left := s.room(), int64(s.limit.Sub(s.nextIncomingID))
-	if room > 0 && s.topUpDue(left, room) && !s.conn.cfg.Holder.Wait() && !s.rationed() {
+	if room > 0 && s.topUpDue(left, room) && !s.conn.cfg.Holder.Wait() && !s.windowWithheld() {
 		s.wantFlow()
 	}
 }

@@ -21,8 +21,10 @@ var largeFrames = config.Limits{MaxFrameSize: 256 << 10, SessionBytes: 64 << 20}
 
 // shortOfMemory leaves nothing free but what each client may always have: less than 1 MiB.
 // Relieve ends that.
-func shortOfMemory(r *bubble.Router) (relieve func()) {
-	const limit = 16 << 20
+func shortOfMemory(r *bubble.Router) (relieve func()) { return exhaust(r, 64<<20) }
+
+// exhaust sets the limit of the router's pool, and uses twice as much.
+func exhaust(r *bubble.Router, limit int64) (relieve func()) {
 	r.Memory().SetLimit(limit)
 	others := r.Memory().NewHolder(buffers.Unlimited, nil)
 	others.Charge(2 * limit)
@@ -175,7 +177,7 @@ func TestMemoryIsExhausted_TheLastOfTooManyGo(t *testing.T) {
 		for i := range 150 {
 			idle = append(idle, r.Connect(fmt.Sprint("idle", i)))
 		}
-		relieve := shortOfMemory(r)
+		relieve := exhaust(r, 16<<20)
 		time.Sleep(3 * time.Second)
 		idle[149].Until("there were too many", "close ~amqp:resource-limit-exceeded")
 		for _, p := range idle[:130] {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	. "sluice/amqp/amqptest"
+	"sluice/amqp/frames"
 	"sluice/buffers"
 	"sluice/router/control/config"
 	"sluice/router/control/live"
@@ -156,7 +157,10 @@ func TestMemoryIsExhausted_TheStalledReceiverGoes(t *testing.T) {
 			transfer := Transfer(0, 0)
 			transfer.Settled, transfer.HasSettled = true, true
 			visitor.Write(With(transfer, Message(make([]byte, 100_000))))
-			visitor.Goodbye()
+			visitor.Write(&frames.Close{})
+			time.Sleep(300 * time.Millisecond) // one that has more than its share is read in turns
+			visitor.Until("the visitor leaves", "close")
+			visitor.Drop()
 		}
 		wait(4)
 		if n.last.Memory().Exhausted() {
@@ -231,7 +235,7 @@ func TestMemoryIsExhausted_RoutersAreRationed(t *testing.T) {
 
 // However low the limit for each address, one whose messages flow soon has many under way again.
 func TestMemoryIsShort_FlowingAddressesKeepTheirRate(t *testing.T) {
-	const rtt, window = 300 * time.Millisecond, 60 // which the credit covers, also just before a top-up
+	const rtt, window = 300 * time.Millisecond, 100
 	for _, shape := range []string{"AB", "aB", "Ab"} {
 		for _, to := range []string{"q", "all"} {
 			t.Run(shape+"/"+to, func(t *testing.T) {
@@ -259,6 +263,42 @@ func TestMemoryIsShort_FlowingAddressesKeepTheirRate(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Hundreds of stalled connections leave small shares. A client whose messages flow gets its credit back, and one whose
+// receiver has stalled does not.
+func TestMemoryIsShort_FlowingClientsKeepTheirCredit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const window = 100
+		n := limitedNet(t, "A", 40<<20, 0)
+		pool := n.last.Memory()
+		for range 400 {
+			h, bytes := pool.NewHolder(buffers.Client, nil), pool.Limit()/400
+			h.Charge(bytes)
+			defer h.Close()
+			defer h.Charge(-bytes)
+		}
+		n.session(n.last).MustReceiver("q", rawclient.ReceiverOptions{Credit: 1000})
+		n.session(n.last).MustReceiver("stalled", rawclient.ReceiverOptions{})
+		flowing, stalled := n.sender("q"), n.sender("stalled")
+		go func() {
+			for stalled.Send(keyed(0, 100), false) == nil {
+			}
+		}()
+		for round := 1; round <= 5; round++ {
+			for range window {
+				n.check(flowing.Send(keyed(0, 100), false))
+			}
+			n.check(flowing.WaitSettled(round * window))
+		}
+		synctest.Wait()
+		if credit := flowing.Credit(); credit < window {
+			t.Errorf("the client whose messages flow has a credit of %d", credit)
+		}
+		if sent := stalled.Result().Sent; sent > window/2 {
+			t.Errorf("the stalled client has sent %d messages", sent)
+		}
+	})
 }
 
 // neighbourOf returns the holder of the one router that is connected to r.

@@ -51,16 +51,20 @@ var limited = []string{"M", "L"}
 
 func startMix(t *testing.T, seed, megabytes int, rtt time.Duration) *mix {
 	limit := fmt.Sprintf("memoryLimit: %dM", megabytes)
-	m := harness.StartMesh(t, harness.Plan{
+	plan := harness.Plan{
 		Nodes: []harness.Node{{Name: "M", Self: limit}, {Name: "N"}, {Name: "F"}, {Name: "S"}, {Name: "E", Edge: true}, {Name: "L", Edge: true, Self: limit}},
 		Trunks: []harness.Trunk{
 			{From: "N", To: "M", Proxied: true}, {From: "F", To: "N"}, {From: "S", To: "M", Proxied: true},
 			{From: "E", To: "M", Proxied: true}, {From: "L", To: "M"},
 		},
 		Entities: harness.Distribution("multicast", "multicast") + harness.Distribution("topic", "topic"),
-	})
+	}
+	m := harness.Prepare(t, plan)
 	m.Proxy("N-M").Delay(rtt/2, rtt/2)
 	m.Proxy("E-M").Delay(rtt/2, rtt/2)
+	for _, n := range plan.Nodes { // afterwards, since routers are slow to believe that a path has become longer
+		m.Start(n.Name)
+	}
 	if missing := m.WaitTrunks(); missing != "" {
 		t.Fatal(missing)
 	}

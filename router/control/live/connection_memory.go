@@ -10,7 +10,7 @@ import (
 // throttled reports whether the connection gets no more memory for now. Exhausted says that the router has none left.
 func (c *Connection) throttled(exhausted bool) bool {
 	h := c.Driver.Conn().Holder()
-	return h.Waits() || exhausted && h.Tight()
+	return h.Waits() || exhausted && h.Tight() || c.Driver.Conn().Withholding()
 }
 
 // stalledBytes is what waited for the stalled receivers of each connection, by its ID. It is immutable.

@@ -47,7 +47,7 @@ func (st *State) Hoarders() (waiting int, most []Hoarder) {
 // and while there is none, those that have more than half of their share.
 func (st *State) waiting() (list []*Connection) {
 	exhausted := st.Memory().Exhausted()
-	if !exhausted && !st.Memory().Waiting() {
+	if !exhausted && !st.Memory().Waiting() && len(st.Rationed()) == 0 {
 		return nil
 	}
 	for _, c := range st.All() {
@@ -60,7 +60,21 @@ func (st *State) waiting() (list []*Connection) {
 	return list
 }
 
+// Rationed are the connections of routers that wait for a session window, because there is no memory for it.
+func (st *State) Rationed() (list []*Connection) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	for _, c := range st.conns {
+		if c.Role.BetweenRouters() && c.Driver.Conn().Withholding() {
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
 const (
+	// blocking is the part of the limit that makes a stalled receiver the reason why streams get no window.
+	blocking = 8
 	// much is the part of the limit that makes one client the cause of a shortage, whoever else there is.
 	much = 100
 	// leavers is the part of too many clients that go at a time.
@@ -69,7 +83,14 @@ const (
 
 // Surplus are the clients that have to go when no memory is left: the one that causes the use of the most; or
 // if it is their number that takes the memory, the last that have come. So nobody can drive out who was here before.
+// While routers are rationed before that, only a stalled receiver has to go.
 func (st *State) Surplus() []*Connection {
+	if !st.Memory().Exhausted() {
+		if r, found := st.stalledClient(st.waiting(), st.Memory().Limit()/blocking); found {
+			return []*Connection{r.Connection}
+		}
+		return nil
+	}
 	c, bytes := st.culprit(st.waiting())
 	switch crowded := st.Memory().Crowded(); {
 	case c != nil && (!crowded || bytes > st.Memory().Limit()/much):

@@ -68,10 +68,18 @@ func (st *State) culprit(waiting []*Connection) (c *Connection, bytes int64) {
 			c, bytes = each, held
 		}
 	}
-	for _, r := range st.stalledReceivers(waiting) {
-		if !r.Role.BetweenRouters() && r.bytes >= max(bytes/minorPart, st.Memory().Limit()/much) {
-			return r.Connection, r.bytes
-		}
+	if r, found := st.stalledClient(waiting, max(bytes/minorPart, st.Memory().Limit()/much)); found {
+		return r.Connection, r.bytes
 	}
 	return c, bytes
+}
+
+// stalledClient returns the client for whose stalled receivers the most waits, if that is at least so many bytes.
+func (st *State) stalledClient(senders []*Connection, least int64) (stalledReceiver, bool) {
+	for _, r := range st.stalledReceivers(senders) {
+		if !r.Role.BetweenRouters() && r.bytes >= least {
+			return r, true
+		}
+	}
+	return stalledReceiver{}, false
 }

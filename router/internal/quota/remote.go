@@ -112,7 +112,7 @@ func (r *Remote) level() (limit, free int64) {
 	r.ledger.mu.Lock()
 	defer r.ledger.mu.Unlock()
 	limit, free = r.ledger.memory()
-	if rest := r.ledger.pool.Limit() - listRoom; rest >= limit/2 && rest < limit {
+	if rest := r.ledger.pool.Limit() - listRoom; rest >= limit/3 && rest < limit {
 		return rest, min(free, rest-r.claimed)
 	}
 	return limit, free

@@ -83,7 +83,7 @@ func New(c net.Conn, first []byte, opts Options, cfg transport.Config, h transpo
 		opts.HandshakeTimeout = DefaultHandshakeTimeout
 	}
 	d := &Driver{id: lastID.Add(1), opts: opts}
-	d.written.L = &d.mu
+	d.written.L = (*waitLock)(d)
 	if opts.Trusted {
 		opts.Kind = buffers.Unlimited
 	}
@@ -300,6 +300,17 @@ func (d *Driver) Kick() {
 func (d *Driver) kick(w *worklist) {
 	d.again.Store(true)
 	d.run(w)
+}
+
+// A waitLock is Driver.mu for who waits for Driver.written. Like any holder of that lock, it looks for news after unlocking.
+type waitLock Driver
+
+func (l *waitLock) Lock() { l.mu.Lock() }
+
+func (l *waitLock) Unlock() {
+	if l.mu.Unlock(); l.again.Load() {
+		go (*Driver)(l).Kick()
+	}
 }
 
 // run processes what is there, unless another goroutine holds the lock: that one

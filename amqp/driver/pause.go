@@ -24,10 +24,13 @@ const pauseTurn = 250 * time.Millisecond
 // turnSpacing is the average time between the turns of any two peers while no memory is free. What they bring adds up.
 const turnSpacing = 25 * time.Millisecond
 
+// maxPauseTurn bounds the time between two reads, however many peers wait.
+const maxPauseTurn = 5 * time.Second
+
 // untilTurn is the time until the next small read.
 func (d *Driver) untilTurn() time.Duration {
 	if pool := d.holder.Pool(); pool.Free() < 0 {
-		return max(pauseTurn, time.Duration(pool.Waiters())*turnSpacing)
+		return min(max(pauseTurn, time.Duration(pool.Waiters())*turnSpacing), maxPauseTurn)
 	}
 	return pauseTurn
 }

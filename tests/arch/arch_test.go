@@ -267,6 +267,7 @@ var goroutines = map[string]string{
 	"router/edges/confirm.go HandlePost AfterFunc":           "ends the wait for an edge router after two seconds; stopped when it answers or is gone",
 	"links/journal.go wakeAt AfterFunc":                      "stopped when the Sender is gone; it only wakes the link",
 	"amqp/driver/driver.go drain go":                         "serves connections in the place of a reader that has done enough of that; ends when nothing is left to be done",
+	"amqp/driver/driver.go Unlock go":                        "a kick that has found the lock taken; it never blocks",
 	"amqp/driver/driver.go unlock go":                        "the writer of a connection, while its socket does not take what is to be written; waited for by Run",
 	"amqp/transport/internal_error.go InternalError go":      "closes a connection from a place that may not take its lock; ends at once",
 	"amqp/internal/fault/fault.go crash go":                  "ends the process",

@@ -39,7 +39,7 @@ func (a *Address) overlooked() *Destination {
 		if s.far() || s.credit() <= 0 || s.lag.isSkipped() || s.occupied() || a.streams.recalls() {
 			continue
 		}
-		if s.Window() <= 0 { // which holds streams back too
+		if s.Window() <= 0 && s.Load() > 0 { // which holds streams back too
 			continue
 		}
 		if s.lane.len() > 0 && s.lane.streams > 0 && s.Pending() == 0 { // whatever their bytes

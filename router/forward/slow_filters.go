@@ -32,6 +32,7 @@ type filterUsage struct {
 	skippedAt int64 // when slow filters were last left out
 
 	heaviest *Destination // one of the connection with the most steps; nil until a sweep has found it
+	guess    *Destination // what stands in for it until then
 	owners   int          // connections that have had steps then
 }
 
@@ -63,11 +64,24 @@ func (s *Destination) owner() *transport.Conn {
 // culprit returns a destination of the connection that causes the backlog; nil if there is none any more.
 // Until a sweep has measured that, any with filters will do.
 func (b *filterBacklog) culprit() *Destination {
-	a, u := b.a, &b.usage
-	if u.heaviest == nil || !a.dests.has(u.heaviest) {
-		u.heaviest = a.nearestWithFilters()
+	if s := b.measuredCulprit(); s != nil {
+		return s
 	}
-	return u.heaviest
+	if u := &b.usage; u.guess == nil || !b.a.dests.has(u.guess) {
+		u.guess = b.a.nearestWithFilters()
+	}
+	return b.usage.guess
+}
+
+// measuredCulprit is culprit without the guess. The workers of a shared subscription all have its filter.
+func (b *filterBacklog) measuredCulprit() *Destination {
+	if b.a.subscriber().screens() {
+		return b.a.nearestWithFilters()
+	}
+	if s := b.usage.heaviest; s != nil && b.a.dests.has(s) {
+		return s
+	}
+	return nil
 }
 
 // nearestWithFilters returns a destination for which filters run, if possible at this router; nil if there is none.

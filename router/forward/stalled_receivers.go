@@ -39,7 +39,7 @@ func (b *filterBacklog) stalledBy(before int64) (c *transport.Conn, bytes int64)
 	}
 	bytes, old := b.lane.backlog(before)
 	claimedBytes, claimedOld := b.claimed.backlog(before)
-	if s := b.culprit(); s != nil && (old || claimedOld) {
+	if s := b.measuredCulprit(); s != nil && (old || claimedOld) {
 		return s.owner(), bytes + claimedBytes
 	}
 	return nil, 0

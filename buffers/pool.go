@@ -65,10 +65,10 @@ func (p *Pool) Free() int64 {
 const minSpare = 10 << 20
 
 // Available is Free without the spare memory, which is kept for those who hold little. That is a quarter of the limit, or
-// up to half of a small one.
+// up to two fifths of a small one.
 func (p *Pool) Available() int64 {
 	n := p.Limit()
-	return p.Free() - max(n/4, min(n/2, minSpare))
+	return p.Free() - max(n/4, min(n/5*2, minSpare))
 }
 
 // Share is how much each Holder may have, and each place where messages wait whose senders may

@@ -48,7 +48,7 @@ const (
 	maxQueue = 8 << 20
 	// minQueue is what each outlet may have queued, however much the others have.
 	minQueue = 64 << 10
-	// earnedBytes is what an address may have without an outcome, however low the limit, if half as many messages have had
+	// earnedBytes is what an address may have without an outcome under a limit of minLimit, if half as many messages have had
 	// one within earningTime and two round trips. So those that flow keep their rate, and those that queue get no more.
 	earnedBytes = 128 << 10
 	earningTime = int64(20 * time.Millisecond)
@@ -62,7 +62,6 @@ func (s *Sender) hearLimits(f *frames.Flow) {
 	if !found {
 		return
 	}
-	s.conn.HeedsLimits = true
 	s.peer.allowance.set(decodeLimits(&value), s.conn)
 	if s.way != nil {
 		s.way.changed(s.conn)
@@ -128,7 +127,7 @@ func (o *Outlet) allowed() int32 {
 		o.outcomes = &outcomeRate{since: clock.Now(), mark: o.Done()}
 	}
 	size := max(int64(o.weight)*weightUnit, deliveryBytes)
-	earned := min(2*o.outcomes.recent(o.Done(), clock.Now(), earningTime+2*o.nextHop().RTT()), earnedBytes/size)
+	earned := min(2*o.outcomes.recent(o.Done(), clock.Now(), earningTime+2*o.nextHop().RTT()), min(earnedBytes, limit*(earnedBytes/minLimit))/size)
 	return int32(min(n, max(limit/size, earned, 1)-o.outstanding()))
 }
 

@@ -44,11 +44,14 @@ func (r *Receiver) gatherLimit() int64 {
 	return min(g.limit, r.holder().Room())
 }
 
-// affordsGathering reports whether the client has memory for more of the current message. If not, that is streamed:
-// only more input could free its bytes, so the client would wait for itself.
+// affordsGathering reports whether the peer has memory for more of the current message. If not, that is streamed:
+// only more input could free its bytes, so the peer would wait for itself. Of a router's links, only those for streams do.
 func (r *Receiver) affordsGathering() bool {
 	h := r.holder()
-	return h.Router() || r.current.size < h.Room()/4 && !h.Tight()
+	if h.Router() {
+		return r.forward.Gathers() || !h.Tight()
+	}
+	return r.current.size < h.Room()/4 && !h.Tight()
 }
 
 // gatherRoom is how much of the current message that leaves room for, beside earlier ones.

@@ -34,6 +34,8 @@ const (
 	addressShare = 64
 	// minLimit is the lowest limit in bytes.
 	minLimit = 8 << 10
+	// overrunLimit replaces it for a neighbour that has used up nearly all spare memory even so, since its addresses have earned much.
+	overrunLimit = 1 << 10
 	// feedIdle is the time without messages after which onward limits cease to apply.
 	feedIdle = int64(10 * time.Second)
 )
@@ -76,6 +78,9 @@ func ownLimits(h *buffers.Holder) (l memoryLimits) {
 	throttled := h.Throttle()
 	if throttled {
 		l.address = max(h.Pool().Available()/addressShare, minLimit)
+		if limit := h.Pool().Limit(); h.Held() > limit/2 && h.Pool().Free() < limit/16 {
+			l.address = overrunLimit
+		}
 	}
 	if throttled || share/2 < noLimitFrom {
 		l.queue = min(max(share/2, minLimit), noLimitFrom-1)

@@ -108,10 +108,13 @@ func EdgePeer(id string, sure bool, side *Side, streams *Hop, d *Dispatch) *Peer
 // withLimits has the connection to a sluice router exchange memory limits. Older releases ignore them, and set none.
 func withLimits(p *Peer) *Peer {
 	if p.Sure {
-		p.allowance, p.offer = new(allowance), &offer{due: true} // the first says that this router knows them
+		p.allowance, p.offer = new(allowance), new(offer)
 	}
 	return p
 }
+
+// heedsLimits reports whether the peer is a router that applies memory limits. Turns came with the same release.
+func (p *Peer) heedsLimits() bool { return p.Turns }
 
 // routerName is the name of a router in annotations.
 func routerName(id string) string { return "0/" + id }

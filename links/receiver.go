@@ -118,11 +118,16 @@ func (r *Receiver) Bind(e *transport.Endpoint) { r.ep, r.boundAt = e, clock.Now(
 
 // Begin is called when the attach has been answered.
 func (r *Receiver) Begin() {
+	if r.carriesMany() {
+		r.Session().MarkShared()
+	} else if r.transit {
+		r.Session().MarkStreams()
+	}
 	if r.pipelined() && r.Conn().RTT() >= buffers.LongRTT {
 		r.Session().AllowBurst(streamBurstFrames)
 	}
-	if r.carriesMany() {
-		r.Session().MarkShared()
+	if r.peer.heedsLimits() {
+		r.Conn().HeedsLimits = true
 	}
 	r.listAddressLink()
 	r.forward.Join(r)

@@ -11,6 +11,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/buffers"
+	"sluice/router/control/live"
 	"sluice/router/control/logging"
 	"sluice/router/control/measure"
 )
@@ -100,11 +101,11 @@ func (m *memory) reserve(limit int64) {
 
 // watch measures what is in use, and wakes those for whom there is memory again.
 func (m *memory) watch() {
-	if live, collected := measure.Live(); collected != m.collected && !m.embedded() {
+	if heap, collected := measure.Live(); collected != m.collected && !m.embedded() {
 		m.collected = collected
 		messages := buffers.InUse() + buffers.Pooled()
-		m.collect(heapPercent(live, messages))
-		buffers.SetRest(max(live-messages-buffers.Charged(), 0))
+		m.collect(heapPercent(heap, messages))
+		buffers.SetRest(max(heap-messages-buffers.Charged(), 0))
 	}
 	m.pool.Relieve()
 }
@@ -153,20 +154,25 @@ func (r *Router) relieve(now time.Time) {
 		r.log.Warn().Int64("freeBytes", max(r.memory.pool.Free(), 0)).Msg(why)
 	}
 	rationed := r.state.Rationed()
-	exhausted := r.memory.pool.Exhausted() || len(rationed) > 0
-	if exhausted && r.memory.exhausted && r.memory.limit.Load() != 0 {
-		connections := len(r.state.All())
-		surplus := r.state.Surplus()
-		r.state.ClosingForMemory(surplus)
-		for _, c := range surplus {
-			log := c.Log.Sample(r.state.Logs.Throttle(logging.Server, "connection closed: memory"))
-			log.Warn().Int64("heldBytes", c.Driver.Conn().Holder().Held()).Int("connections", connections).
-				Msg(closedForMemory)
-			c.Driver.Close(amqp.Errorf(amqp.CondResourceLimitExceeded, closedForMemory))
-		}
+	exhausted := r.memory.pool.Exhausted()
+	switch {
+	case r.memory.limit.Load() == 0:
+	case exhausted && r.memory.exhausted:
+		closeForMemory(r.state, r.state.Surplus())
+	case len(rationed) > 0:
+		closeForMemory(r.state, r.state.Blockers())
 	}
 	for _, c := range rationed {
 		c.Driver.Do((*transport.Conn).Relieve)
 	}
 	r.memory.exhausted = exhausted
+}
+
+func closeForMemory(st *live.State, clients []*live.Connection) {
+	st.ClosingForMemory(clients)
+	for _, c := range clients {
+		log := c.Log.Sample(st.Logs.Throttle(logging.Server, "connection closed: memory"))
+		log.Warn().Int64("heldBytes", c.Driver.Conn().Holder().Held()).Int("connections", len(st.All())).Msg(closedForMemory)
+		c.Driver.Close(amqp.Errorf(amqp.CondResourceLimitExceeded, closedForMemory))
+	}
 }

@@ -164,16 +164,16 @@ type Conn struct {
 	rtt  rttEstimate
 	ping pinger
 
-	byRemote     dense[Session]
-	byLocal      []*Session // nil where a channel is free
-	names        map[linkName]*Endpoint
-	links        int
-	channels     atomic.Int32 // in use
-	ending       int          // sessions that this end has ended, and the peer has not
-	refused      int          // links that this end has refused, and the peer has not detached
-	withholding  atomic.Bool  // see Withholding
-	streamRation ration
-	objects      int64 // bytes of the links and sessions that count for the share of the peer
+	byRemote    dense[Session]
+	byLocal     []*Session // nil where a channel is free
+	names       map[linkName]*Endpoint
+	links       int
+	channels    atomic.Int32 // in use
+	ending      int          // sessions that this end has ended, and the peer has not
+	refused     int          // links that this end has refused, and the peer has not detached
+	withholding atomic.Bool  // see Withholding
+	nextRation  int64        // see reopenWithheld
+	objects     int64        // bytes of the links and sessions that count for the share of the peer
 
 	control   []byte     // control frames in the order in which they were made
 	flows     []*Session // sessions or their links have a flow to send
@@ -298,8 +298,7 @@ func (c *Conn) LinkRoom() int64 {
 
 // Relieve has sessions and links ask for what they could not ask for while memory was short.
 func (c *Conn) Relieve() {
-	c.Sessions((*Session).revokeIdleWindow)
-	c.withholding.Store(false)
+	c.reopenWithheld()
 	c.Sessions(func(s *Session) {
 		s.Pulled(0)
 		s.Links(func(l Link) {

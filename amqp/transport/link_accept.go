@@ -48,7 +48,8 @@ func (s *Session) handleAttach(f *frames.Attach, bytes int, malformed error) err
 		return sessionErrorf(amqp.CondResourceLimitExceeded, "the session has reached its limit of links")
 	}
 	e := &Endpoint{session: s, state: attachReceived, name: f.Name, role: role, localHandle: h, request: &request{attach: f}}
-	s.byHandle[h] = e
+	s.byHandle[h], s.anyLink = e, true
+	s.commitWindow()
 	s.byRemote.set(f.Handle, e)
 	s.usedHandles = max(s.usedHandles, f.Handle+1)
 	s.conn.names[linkName{f.Name, role}] = e

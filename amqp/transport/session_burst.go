@@ -8,7 +8,7 @@ import "sluice/amqp"
 func (s *Session) AllowBurst(frames int) {
 	c, limit := s.conn, s.nextIncomingID+amqp.TransferNumber(frames)
 	if c.cfg.TuneWindows && s.most == 0 && !s.anyDelivery && s.state == sessionMapped &&
-		s.base() == int64(s.budget) && s.limit.Less(limit) && s.ration() == nil {
+		s.base() == int64(s.budget) && s.limit.Less(limit) && !s.rationed() {
 		s.limit, s.window = limit, uint32(frames)
 		s.frame = min(s.frame, s.budget/frames+1)
 		s.wantFlow()

@@ -1,10 +1,6 @@
 package transport
 
-import (
-	"math"
-	"slices"
-	"time"
-)
+import "math"
 
 // The session windows of another router while memory is short. Its socket is always read.
 
@@ -32,10 +28,17 @@ const sharedWindowShare = 12
 // MarkShared says that one link of the session serves many addresses or clients.
 func (s *Session) MarkShared() { s.shared = true }
 
-// carriesStreams reports whether another router has begun the session for the messages of one link. There may be
-// thousands of those, and each may fill its window at any time, so their windows count as committed memory.
+// MarkStreams says that the link of the session is for one large message after the other.
+func (s *Session) MarkStreams() {
+	s.forStreams = true
+	s.commitWindow()
+}
+
+// carriesStreams reports whether another router has begun the session for the large messages of one link, or may have. There
+// may be thousands of those, and each is about to fill its window, so their windows count as committed memory. The
+// session of a routed link counts only while it brings a message or is paused.
 func (in *incoming) carriesStreams() bool {
-	return in.byPeer && in.holder.Router() && !in.sharedByRouter()
+	return in.byPeer && in.holder.Router() && !in.sharedByRouter() && (in.forStreams || !in.anyLink || in.inDelivery || in.backlog > 0)
 }
 
 // commitStep is the precision of that count, in bytes.
@@ -51,28 +54,6 @@ func (s *Session) commitWindow() {
 		s.holder.Commit(n - s.committed)
 		s.committed = n
 	}
-}
-
-// rationInterval is the least time between two windows for a router that is rationed.
-const rationInterval = int64(900 * time.Millisecond)
-
-// A ration is the last resort against a router that fills the memory although it has been told to hold back, or
-// that cannot be told. It still gets a window about every second, when Conn.Relieve is called, or two such routers
-// would wait for each other.
-type ration struct{ due int64 }
-
-// ration returns the one that applies to the session now, or nil. All streams of a connection share one.
-func (s *Session) ration() *ration {
-	switch {
-	case !s.holder.Router():
-	case s.carriesStreams():
-		if s.overcommits() {
-			return &s.conn.streamRation
-		}
-	case s.conn.overruns():
-		return &s.ownRation
-	}
-	return nil
 }
 
 // newStreamShare divides the limit of the pool to give the memory that streams leave alone until they have proved to flow.
@@ -105,36 +86,3 @@ func (in *incoming) leastFrames() int64 {
 	}
 	return minWindow
 }
-
-// windowWithheld reports whether the window has to stay as it is.
-func (s *Session) windowWithheld() bool {
-	r := s.ration()
-	if r == nil || s.conn.Now >= r.due {
-		return false
-	}
-	s.conn.withholding.Store(true)
-	return true
-}
-
-// takeWindow reports whether the window may be opened, and counts that against the ration.
-func (s *Session) takeWindow() bool {
-	if s.windowWithheld() {
-		return false
-	}
-	if r := s.ration(); r != nil {
-		r.due = s.conn.Now + rationInterval
-	}
-	return true
-}
-
-// revokeIdleWindow takes back what a sluice router does not use between two streams, if other streams need the memory.
-func (s *Session) revokeIdleWindow() {
-	idle := s.anyDelivery && !slices.ContainsFunc(s.byHandle, func(e *Endpoint) bool { return e != nil && e.inDelivery })
-	if idle && s.carriesStreams() && s.conn.ping.active() && s.unused() > minStreamWindow && s.conn.Withholding() {
-		s.incoming.window, s.largest, s.grant.revokeDue = minStreamWindow, 0, true
-		s.wantFlow()
-	}
-}
-
-// Withholding reports whether a window has been withheld since the last Relieve. It needs no lock.
-func (c *Conn) Withholding() bool { return c.withholding.Load() }

@@ -40,7 +40,10 @@ type incoming struct {
 	incomingLinks  int                 // links on which the peer sends
 	nextDeliveryID amqp.DeliveryNumber
 	committed      int64 // bytes; see commitWindow
-	ownRation      ration
+	ration         ration
+	anyLink        bool  // the peer has attached one
+	inDelivery     bool  // the latest transfer said that more follows
+	forStreams     bool  // see MarkStreams
 	byPeer         bool  // the peer has begun the session
 	shared         bool  // see MarkShared
 	anyDelivery    bool  // nextDeliveryID is known
@@ -236,6 +239,7 @@ func (s *Session) number(e *Endpoint, t *frames.Transfer) error {
 		}
 	}
 	e.inDelivery = t.More && !t.Aborted
+	s.inDelivery = e.inDelivery
 	return nil
 }
 

@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	. "sluice/amqp/amqptest"
+	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
 	rawclient "sluice/tests/raw"
 )
@@ -39,7 +41,7 @@ func peakUse(r *bubble.Router, seconds int) (peak float64) {
 
 // Each address may have one stream under way, and all of them together need several times the memory.
 func TestMemoryLimit_HoldsForManyStreams(t *testing.T) {
-	const addresses, size, limit, most = 150, 400_000, 24 << 20, 1.3
+	const addresses, size, limit, most = 220, 400_000, 24 << 20, 1.3
 	for _, c := range []struct {
 		shape string
 		rtt   time.Duration
@@ -52,8 +54,8 @@ func TestMemoryLimit_HoldsForManyStreams(t *testing.T) {
 				if peak := peakUse(n.last, 30); peak > most {
 					t.Errorf("%.2f times the limit was in use", peak)
 				}
-				if _, err := hung.Receiver("again", rawclient.ReceiverOptions{}); err == nil || !strings.Contains(err.Error(), "no memory left") {
-					t.Errorf("the stalled receiver is told: %v", err)
+				if p := n.last.Inside().Problems(); len(p) != 1 || p[0].Kind != measure.ClosedForMemory || !strings.Contains(p[0].Text, `1 connection of "hung"`) {
+					t.Fatalf("the problems are %+v", p)
 				}
 				n.publish(n.sender("q"), 2, size, false)
 				wait(5)
@@ -63,12 +65,53 @@ func TestMemoryLimit_HoldsForManyStreams(t *testing.T) {
 		t.Run(c.shape+"/flowing", func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := limitedNet(t, c.shape, limit, c.rtt)
-				receivers := n.manyStreams(n.session(n.last), addresses, 1, size, 10)
+				receivers := n.manyStreams(n.session(n.last), addresses, 2, size, 10)
 				if peak := peakUse(n.last, 20); peak > most {
 					t.Errorf("%.2f times the limit was in use", peak)
 				}
-				wantWhole(t, 1, receivers...)
+				wait(20) // the long link needs 15 s for the bytes
+				wantWhole(t, 2, receivers...)
 			})
 		})
 	}
+}
+
+// Each routed link has a session between routers, whose window costs nothing while the link is idle.
+func TestMemoryLimit_IdleRoutedLinksHoldNothingUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := limitedNet(t, "AB", 40<<20, 0)
+		addRoutes(t, n.last, orders...)
+		broker := n.last.Broker("broker")
+		n.Soon()
+		for i := range 150 {
+			p := n.first.Connect(fmt.Sprint("client", i))
+			if i%2 == 0 {
+				p.Write(Receiving("link", 0, "orders"))
+			} else {
+				p.Write(Sending("link", 0, "orders"))
+			}
+			attachAt(broker)
+			p.Want("", "attach")
+		}
+		receivers := n.manyStreams(n.session(n.last), 10, 1, 400_000, 10)
+		time.Sleep(500 * time.Millisecond)
+		wantWhole(t, 1, receivers...)
+		if wait(3); shortageAt(n.last) != "" {
+			t.Error(shortageAt(n.last))
+		}
+	})
+}
+
+// A receiver that takes a message now and then has more waiting than fits. It gets all of them, and stays.
+func TestMemoryLimit_SlowReceiverOfManyStreamsStays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := limitedNet(t, "AB", 24<<20, 0)
+		receivers := n.manyStreams(n.session(n.last), 100, 1, 400_000, 0)
+		for _, in := range receivers {
+			time.Sleep(150 * time.Millisecond)
+			in.AddCredit(1)
+		}
+		wait(10)
+		wantWhole(t, 1, receivers...)
+	})
 }

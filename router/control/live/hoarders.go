@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"sluice/amqp/transport"
 	"sluice/buffers"
@@ -60,21 +61,9 @@ func (st *State) waiting() (list []*Connection) {
 	return list
 }
 
-// Rationed are the connections of routers that wait for a session window, because there is no memory for it.
-func (st *State) Rationed() (list []*Connection) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	for _, c := range st.conns {
-		if c.Role.BetweenRouters() && c.Driver.Conn().Withholding() {
-			list = append(list, c)
-		}
-	}
-	return list
-}
-
 const (
-	// blocking is the part of the limit that makes a stalled receiver the reason why streams get no window.
-	blocking = 8
+	// little is less than any client has to go for, in bytes, unless the limit is very low.
+	little = 128 << 10
 	// much is the part of the limit that makes one client the cause of a shortage, whoever else there is.
 	much = 100
 	// leavers is the part of too many clients that go at a time.
@@ -83,17 +72,10 @@ const (
 
 // Surplus are the clients that have to go when no memory is left: the one that causes the use of the most; or
 // if it is their number that takes the memory, the last that have come. So nobody can drive out who was here before.
-// While routers are rationed before that, only a stalled receiver has to go.
 func (st *State) Surplus() []*Connection {
-	if !st.Memory().Exhausted() {
-		if r, found := st.stalledClient(st.waiting(), st.Memory().Limit()/blocking); found {
-			return []*Connection{r.Connection}
-		}
-		return nil
-	}
 	c, bytes := st.culprit(st.waiting())
 	switch crowded := st.Memory().Crowded(); {
-	case c != nil && (!crowded || bytes > st.Memory().Limit()/much):
+	case c != nil && (!crowded && bytes > little || bytes > st.Memory().Limit()/much):
 		return []*Connection{c}
 	case !crowded:
 		return nil
@@ -147,6 +129,7 @@ func (st *State) Shortage() string {
 
 // LookForShortage brings Shortage up to date.
 func (st *State) LookForShortage() {
+	st.rationing.note(len(st.Rationed()) > 0, time.Now())
 	s := st.shortageNow()
 	st.shortage.Store(&s)
 }

@@ -159,8 +159,9 @@ type State struct {
 	refused    []refusal   // logins, the latest last
 	closed     []refusal   // connections that were closed for lack of memory, by container
 
-	shortage atomic.Pointer[string] // see Shortage
-	stalled  atomic.Pointer[stalledBytes]
+	shortage  atomic.Pointer[string] // see Shortage
+	rationing rationing              // belongs to the sweep
+	stalled   atomic.Pointer[stalledBytes]
 
 	looking sync.Mutex // guards seen and begun; connections' locks are taken under it
 	seen    seen

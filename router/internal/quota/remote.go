@@ -112,7 +112,8 @@ func (r *Remote) level() (limit, free int64) {
 	r.ledger.mu.Lock()
 	defer r.ledger.mu.Unlock()
 	limit, free = r.ledger.memory()
-	if rest := r.ledger.pool.Limit() - listRoom; rest >= limit/3 && rest < limit {
+	if rest := r.ledger.pool.Limit() - listRoom; rest > 0 && rest < limit {
+		rest = max(rest, limit/3)
 		return rest, min(free, rest-r.claimed)
 	}
 	return limit, free

@@ -22,7 +22,7 @@ func (r *Router) Provoke(victim *amqptest.Peer, steps ...func()) bool {
 	if faults.Count() > 0 {
 		victim.Until("the error costs its connection", "close ~condition=amqp:internal-error")
 	}
-	victim.End.Close()
+	_ = victim.End.Close()
 	if time.Sleep(time.Minute); faults.Count() == 0 {
 		return false
 	}

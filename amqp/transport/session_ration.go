@@ -1,0 +1,89 @@
+package transport
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// Rationing is the last resort against a router that fills the memory although it has been told to hold back, or that
+// cannot be told. Its sessions get no more window. But two such routers would wait for each other, so about every second
+// Conn.Relieve lets each session have one, and of those that carry streams the one that has waited longest.
+
+// rationInterval is the least time between two rations.
+const rationInterval = int64(900 * time.Millisecond)
+
+// A ration is the state of one session.
+type ration struct {
+	waitsSince int64 // for a window, by clock.Now; 0 if it does not
+	granted    bool  // it may have one
+}
+
+// rationed reports whether there is no memory for another window of the session.
+func (s *Session) rationed() bool {
+	if s.carriesStreams() {
+		return s.overcommits()
+	}
+	return s.holder.Router() && s.incomingLinks > 0 && s.conn.overruns()
+}
+
+// windowWithheld reports whether the window has to stay as it is.
+func (s *Session) windowWithheld() bool {
+	if s.ration.granted || !s.rationed() {
+		return false
+	}
+	s.ration.waitsSince = cmp.Or(s.ration.waitsSince, s.conn.Now, 1)
+	s.conn.withholding.Store(true)
+	return true
+}
+
+// takeWindow reports whether the window may be opened, and uses up the ration.
+func (s *Session) takeWindow() bool {
+	if s.windowWithheld() {
+		return false
+	}
+	s.ration = ration{}
+	return true
+}
+
+// Withholding reports whether a window has been withheld since the last Relieve. It needs no lock.
+func (c *Conn) Withholding() bool { return c.withholding.Load() }
+
+// reopenWithheld retries the windows that have been withheld, those first that have waited longest.
+func (c *Conn) reopenWithheld() {
+	if !c.withholding.Swap(false) {
+		return
+	}
+	var waiting []*Session
+	c.Sessions(func(s *Session) {
+		if s.revokeIdleWindow(); s.ration.waitsSince != 0 && s.room() > s.unused() {
+			waiting = append(waiting, s)
+		} else {
+			s.ration = ration{}
+		}
+	})
+	slices.SortStableFunc(waiting, func(a, b *Session) int { return cmp.Compare(a.ration.waitsSince, b.ration.waitsSince) })
+	due := c.Now >= c.nextRation
+	if due {
+		c.nextRation = c.Now + rationInterval
+	}
+	dueForStream := due
+	for _, s := range waiting {
+		if !s.carriesStreams() {
+			s.ration.granted = s.ration.granted || due
+		} else if dueForStream {
+			s.ration.granted, dueForStream = true, false
+		}
+		if !s.windowWithheld() {
+			s.wantFlow()
+		}
+	}
+}
+
+// revokeIdleWindow takes back what a sluice router does not use between two streams.
+func (s *Session) revokeIdleWindow() {
+	if s.anyDelivery && !s.inDelivery && s.carriesStreams() && s.conn.ping.active() && s.unused() > minStreamWindow {
+		s.window, s.largest, s.grant.revokeDue = minStreamWindow, 0, true
+		s.wantFlow()
+	}
+}

@@ -20,12 +20,16 @@ type Query struct {
 	Limit  int // rows; 0: all
 	Page   int // rows at a time; 0: DefaultPage
 	First  int // rows of the first page; 0: Page
+	Selection
 }
 
 // A Page is a part of the answer to a query.
 type Page struct {
 	Attributes []string
 	Rows       [][]any // each as long as Attributes
+	// Of the first page: whether the router has applied a Selection, and how many rows its Top leaves out.
+	Selected bool
+	Omitted  int
 }
 
 // Column returns where an attribute is in each row, or -1.
@@ -95,14 +99,12 @@ func served(p *Page, names []string) []string {
 }
 
 func (q *Query) page(ctx context.Context, c Caller, names []string, offset, count int) (*Page, error) {
-	list := make([]any, len(names))
-	for i, name := range names {
-		list[i] = name
-	}
+	body := map[string]any{"attributeNames": anyList(names)}
+	q.addTo(body)
 	r := &Request{
 		Operation:  "QUERY",
 		Properties: map[string]any{"offset": int32(offset), "count": int32(count)},
-		Body:       map[string]any{"attributeNames": list},
+		Body:       body,
 	}
 	if q.Type != "" {
 		r.Properties["entityType"] = q.Type
@@ -114,6 +116,10 @@ func (q *Query) page(ctx context.Context, c Caller, names []string, offset, coun
 	p, err := page(reply.Body)
 	if err != nil {
 		return nil, fmt.Errorf("the router has sent an invalid answer to the request QUERY: %w", err)
+	}
+	if offset == 0 {
+		answer, _ := reply.Body.(map[string]any)
+		q.report(p, answer)
 	}
 	return p, nil
 }

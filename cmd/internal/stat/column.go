@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"sluice/cmd/internal/management"
 	"sluice/cmd/internal/render"
 	"sluice/cmd/internal/table"
+	"sluice/router/control/schema"
 )
 
 // kind says how the values of a column are written and sorted.
@@ -33,15 +33,16 @@ func (k kind) number() bool { return k != text && k != flagged && k != moment }
 // A Column is made of attributes.
 type Column struct {
 	table.Column
-	label   string   // in lists; empty: the title
-	needs   []string // attributes; where a router has none of them there is no column
-	kind    kind
-	value   func(*Record) any // string, float64, bool or nil
-	direct  bool              // it shows one attribute as it is
-	wide    bool              // only where there is room without end
-	counter bool              // only goes up: its rate is of interest
-	any     bool              // needs only one of its attributes
-	wrong   func(any) bool    // tells which values are marked; nil: none
+	label     string   // in lists; empty: the title
+	needs     []string // attributes; where a router has none of them there is no column
+	kind      kind
+	value     func(*Record) any // string, float64, bool or nil
+	direct    bool              // it shows one attribute as it is
+	hidesZero bool              // see unlessZero
+	wide      bool              // only where there is room without end
+	counter   bool              // only goes up: its rate is of interest
+	any       bool              // needs only one of its attributes
+	wrong     func(any) bool    // tells which values are marked; nil: none
 }
 
 // of returns a column that shows one attribute.
@@ -68,6 +69,7 @@ func total(k kind, title string, needs ...string) Column {
 // thing.
 func (c Column) unlessZero() Column {
 	value := c.value
+	c.hidesZero = true
 	c.value = func(r *Record) any {
 		if v := value(r); v != 0.0 {
 			return v
@@ -199,7 +201,7 @@ func compare(a, b any, descending bool) int {
 	default:
 		s, _ := a.(string)
 		t, _ := b.(string)
-		order = natural(s, t)
+		order = schema.CompareNatural(s, t)
 	}
 	if descending {
 		return -order
@@ -212,32 +214,4 @@ func truth(b bool) int {
 		return 0 // what is so comes first
 	}
 	return 1
-}
-
-// natural compares text in which runs of digits count as numbers: a9 < a10.
-func natural(a, b string) int {
-	for a != "" && b != "" {
-		m, n := digits(a), digits(b)
-		if m > 0 && n > 0 {
-			x, y := strings.TrimLeft(a[:m], "0"), strings.TrimLeft(b[:n], "0")
-			if c := cmp.Or(cmp.Compare(len(x), len(y)), cmp.Compare(x, y)); c != 0 {
-				return c
-			}
-			a, b = a[m:], b[n:]
-			continue
-		}
-		if a[0] != b[0] {
-			return cmp.Compare(a[0], b[0])
-		}
-		a, b = a[1:], b[1:]
-	}
-	return cmp.Compare(len(a), len(b))
-}
-
-func digits(s string) int {
-	n := 0
-	for n < len(s) && '0' <= s[n] && s[n] <= '9' {
-		n++
-	}
-	return n
 }

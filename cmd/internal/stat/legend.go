@@ -54,7 +54,7 @@ var meanings = map[string]string{
 
 // meaning says what a column of the view is.
 func (v *View) meaning(c *Column) string {
-	if e := schema.ByName(v.typ); e != nil && len(c.needs) == 1 && c.direct {
+	if e := schema.ByName(v.typ); e != nil && len(c.needs) == 1 && c.direct && c.needs[0] != peerContainer {
 		if a := e.Attribute(c.needs[0]); a != nil && a.Doc != "" {
 			return a.Doc
 		}

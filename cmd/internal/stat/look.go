@@ -219,7 +219,7 @@ func (l *Look) open(ctx context.Context, v *View, routers []Router) []*source {
 	var asking sync.WaitGroup
 	for i, r := range routers {
 		s := &source{Router: r}
-		s.next, s.stop = iter.Pull2(v.ask(ctx, r.Node, limit, max(firstRows/len(routers), 1), l.objects()))
+		s.next, s.stop = iter.Pull2(l.ask(ctx, v, r.Node, limit, max(firstRows/len(routers), 1)))
 		sources[i] = s
 		asking.Go(func() {
 			room <- struct{}{}
@@ -273,8 +273,8 @@ func (l *Look) shows(v *View, c *Column) bool {
 	return v.few == nil || v.list && !l.Named || slices.Contains(v.few, c.Title)
 }
 
-// sorted returns the order of rows.
-func (l *Look) sorted(v *View, served map[string]bool) (order, error) {
+// sortTitles are the columns that rows are sorted by.
+func (l *Look) sortTitles(v *View) []string {
 	titles := v.order
 	switch {
 	case l.Sort != "":
@@ -284,8 +284,13 @@ func (l *Look) sorted(v *View, served map[string]bool) (order, error) {
 	case l.Named && titles != nil && v.top == 0:
 		titles = append([]string{routerTitle}, titles...)
 	}
+	return titles
+}
+
+// sorted returns the order of rows.
+func (l *Look) sorted(v *View, served map[string]bool) (order, error) {
 	var o order
-	for i, title := range titles {
+	for i, title := range l.sortTitles(v) {
 		c, _ := v.column(title)
 		if c == nil && title == routerTitle {
 			named := made(text, routerTitle, func(r *Record) any { return r.Router })
@@ -309,17 +314,26 @@ func (l *Look) sorted(v *View, served map[string]bool) (order, error) {
 	return o, nil
 }
 
-// print prints the rows of all routers.
-func (l *Look) print(ctx context.Context, v *View, sources []*source, columns []Column, counters []*Column, sorted order) error {
-	l.sentence = v.sentence
-	p := l.printer(v, sources, columns)
-	c := &collector{order: sorted, asked: l.Sort != "" || l.Reverse || l.height > 0, limit: l.Limit, latest: v.latest, emit: p.row}
+// collector returns one that knows how many rows are shown.
+func (l *Look) collector(v *View) *collector {
+	c := &collector{asked: l.Sort != "" || l.Reverse || l.height > 0, limit: l.Limit, latest: v.latest}
 	if c.asked = c.asked || v.top > 0; c.limit == 0 && !l.Wide {
 		c.limit = v.top
 	}
 	if l.height > 0 && !v.list && (c.limit == 0 || l.height < c.limit) {
 		c.limit = l.height
 	}
+	return c
+}
+
+func (l *Look) hidesIdle(v *View) bool { return v.idle != nil && l.Filter == "" && !l.all() }
+
+// print prints the rows of all routers.
+func (l *Look) print(ctx context.Context, v *View, sources []*source, columns []Column, counters []*Column, sorted order) error {
+	l.sentence = v.sentence
+	p := l.printer(v, sources, columns)
+	c := l.collector(v)
+	c.order, c.emit = sorted, p.row
 	var keep filter
 	if l.Filter != "" {
 		keep = newFilter(l.Filter)
@@ -339,6 +353,7 @@ func (l *Look) print(ctx context.Context, v *View, sources []*source, columns []
 		if l.tally != nil {
 			l.tally.at[s.ID] = l.at
 		}
+		c.seen += s.first.Omitted
 		rows := 0
 		var kept any
 		for page := s.first; page != nil && more; {
@@ -353,7 +368,7 @@ func (l *Look) print(ctx context.Context, v *View, sources []*source, columns []
 					continue
 				}
 				rows++
-				if v.idle != nil && l.Filter == "" && !l.all() && v.idle(&r) {
+				if l.hidesIdle(v) && v.idle(&r) {
 					idle++
 					continue
 				}

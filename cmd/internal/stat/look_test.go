@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"sluice/cmd/internal/management"
+	"sluice/router/control/schema"
 )
 
 func TestMain(m *testing.M) {
@@ -359,7 +360,7 @@ func TestALimitIsWhatIsHeld(t *testing.T) {
 
 func TestNatural(t *testing.T) {
 	list := []string{"b", "a10", "a9", "a09b", "", "a", "10", "9", "C2"}
-	slices.SortFunc(list, natural)
+	slices.SortFunc(list, schema.CompareNatural)
 	if got := strings.Join(list, " "); got != " 9 10 C2 a a9 a09b a10 b" {
 		t.Errorf("%s", got)
 	}

@@ -43,6 +43,8 @@ type View struct {
 	// idle tells whether a row is left out of a table unless all are asked for, and idlers what such rows are.
 	idle   func(*Record) bool
 	idlers string
+	// neverIdle holds only for rows that are not idle.
+	neverIdle management.Condition
 
 	// pages asks for the rows, where that is not a plain query.
 	pages func(ctx context.Context, c management.Caller, limit int) iter.Seq2[*management.Page, error]
@@ -131,14 +133,17 @@ func (v *View) wanted() []string {
 	return slices.Compact(names)
 }
 
-// ask returns the rows of the view at a router.
-func (v *View) ask(ctx context.Context, c management.Caller, limit, first int, all bool) iter.Seq2[*management.Page, error] {
+// ask returns the rows of a view at a router.
+func (l *Look) ask(ctx context.Context, v *View, c management.Caller, limit, first int) iter.Seq2[*management.Page, error] {
 	if v.pages != nil {
 		return v.pages(ctx, c, limit)
 	}
-	q := management.Query{Type: schema.Prefix + v.typ, Limit: limit, First: min(first, management.DefaultPage), Wanted: v.wanted()}
-	if all {
+	q := management.Query{Type: schema.Prefix + v.typ, Limit: limit, First: min(first, management.DefaultPage), Wanted: v.wanted(), Selection: l.selection(v)}
+	if l.objects() {
 		q.Wanted = nil
+	}
+	if q.Top > 0 && l.hidesIdle(v) {
+		return v.askBusyFirst(ctx, c, q)
 	}
 	return q.Run(ctx, c)
 }

@@ -15,6 +15,7 @@ var links = &View{
 	order: []string{"conn", "id"},
 	few:   []string{"conn", "peer", "dir", "addr", "cred", "unsett", "deliv", "stuck", "waits-for", "stream"},
 	idle:  betweenRouters, idlers: "idle links between routers",
+	neverIdle: management.Condition{Attributes: []string{"linkType"}, In: []string{"endpoint", "edge-downlink"}},
 	columns: slices.Concat([]Column{
 		of(text, "id", "identity"),
 		of(text, "conn", "connectionId"),
@@ -58,7 +59,7 @@ func betweenRouters(r *Record) bool {
 	return busy == 0 && r.get("waitsFor") == nil && r.get("streamWaitsFor") == nil
 }
 
-// peerContainer is the attribute that peers adds: the container of the peer.
+// peerContainer is the attribute with the container of a link's peer. For older routers, peers adds it.
 const peerContainer = "connectionContainer"
 
 // containers are those of connections, by the connection's identity.
@@ -72,7 +73,7 @@ func peers(ctx context.Context, c management.Caller, p *management.Page, kept an
 		known = make(containers)
 	}
 	at := p.Column("connectionId")
-	if at < 0 {
+	if at < 0 || p.Column(peerContainer) >= 0 {
 		return known
 	}
 	var unknown []string

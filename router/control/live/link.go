@@ -28,7 +28,7 @@ func (st *State) Link(id uint64) (v management.Link, ok bool) {
 	if k.tally.Oldest != 0 {
 		v.Oldest = clock.Time(k.tally.Oldest)
 	}
-	k.conn.Driver.Do(func(*transport.Conn) { ok = st.view(&v, &k) })
+	k.conn.Driver.Do(func(tc *transport.Conn) { v.Container, ok = tc.Remote().ContainerID, st.view(&v, &k) })
 	if k.other != nil {
 		if other := st.known(k.other); other != nil {
 			v.Peer = other.id

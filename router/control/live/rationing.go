@@ -41,7 +41,7 @@ func (r *rationing) blames(c *Connection, now time.Time) bool {
 func (st *State) Rationed() (list []*Connection) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	for _, c := range st.conns {
+	for c := range st.throughput { // which has no clients
 		if c.Role.BetweenRouters() && c.Driver.Conn().Withholding() {
 			list = append(list, c)
 		}

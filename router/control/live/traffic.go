@@ -3,6 +3,7 @@ package live
 import (
 	"cmp"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -22,7 +23,10 @@ const unlinkedTopics = "M0(other topics)"
 func (st *State) Traffic() []traffic.Address {
 	closed := &st.Shared.Table.Closed
 	retained := closed.All() // first, so that what closes meanwhile is not counted twice
-	t := trafficTable{rows: make(map[string]*traffic.Address), dynamic: make(map[string]string)}
+	st.looking.Lock()
+	expected := min(st.seen.count, st.Shared.Table.Len()) + len(retained) + 2
+	st.looking.Unlock()
+	t := trafficTable{rows: make([]traffic.Address, 0, expected), index: make(map[string]int32, expected), dynamic: make(map[string]string)}
 	for _, c := range st.All() {
 		if c.Peer().Class() == links.Endpoint {
 			t.addConnection(c)
@@ -32,27 +36,39 @@ func (st *State) Traffic() []traffic.Address {
 	t.row(unlinkedTopics).Add(st.Shared.Table.Topics.Unlinked().Traffic())
 	st.addUnsettled(&t)
 	for key := range retained {
-		if t.rows[t.name(key)] != nil {
+		if _, used := t.index[t.name(key)]; used {
 			closed.Keep(key)
 		}
 	}
 	for key, counts := range retained {
 		t.row(key).Add(counts)
 	}
-	list := make([]traffic.Address, 0, len(t.rows))
-	for name, row := range t.rows {
-		if name != "" && *row != (traffic.Address{Name: name, Distribution: row.Distribution}) {
-			list = append(list, *row)
-		}
-	}
-	slices.SortFunc(list, func(a, b traffic.Address) int { return cmp.Compare(a.Name, b.Name) })
+	list := slices.DeleteFunc(t.rows, func(row traffic.Address) bool {
+		return row.Name == "" || row == traffic.Address{Name: row.Name, Distribution: row.Distribution}
+	})
+	sort.Slice(list, func(i, j int) bool { return list[i].Name < list[j].Name }) // SortFunc would copy the rows to compare them
 	return list
 }
 
 type trafficTable struct {
-	rows    map[string]*traffic.Address // by name; "" absorbs what is not reported
-	dynamic map[string]string           // names of clients' reply addresses, by key
+	rows    []traffic.Address
+	index   map[string]int32  // of rows, by name; "" absorbs what is not reported
+	dynamic map[string]string // names of clients' reply addresses, by key
+	names   strings.Builder   // see intern
 	scratch []transport.Link
+}
+
+// intern copies a name next to the others. Looking up and sorting names that are scattered over the heap mostly
+// waits for memory.
+func (t *trafficTable) intern(name string) string {
+	if t.names.Cap()-t.names.Len() < len(name) {
+		size := min(2*t.names.Cap(), 64<<10)
+		t.names.Reset()
+		t.names.Grow(max(size, len(name)))
+	}
+	start := t.names.Len()
+	t.names.WriteString(name)
+	return t.names.String()[start:]
 }
 
 // publicName is the name that clients know a mobile address by; empty for the routers' own addresses.
@@ -69,14 +85,16 @@ func publicName(key string) string {
 
 func (t *trafficTable) name(key string) string { return cmp.Or(publicName(key), t.dynamic[key]) }
 
-func (t *trafficTable) row(key string) *traffic.Address {
-	name := t.name(key)
-	row := t.rows[name]
-	if row == nil {
-		row = &traffic.Address{Name: name}
-		t.rows[name] = row
+// row returns the row of a key, which is valid until the next call.
+func (t *trafficTable) row(key string) *traffic.Address { return t.named(t.name(key)) }
+
+func (t *trafficTable) named(name string) *traffic.Address {
+	i, ok := t.index[name]
+	if !ok {
+		name, i = t.intern(name), int32(len(t.rows))
+		t.index[name], t.rows = i, append(t.rows, traffic.Address{Name: name})
 	}
-	return row
+	return &t.rows[i]
 }
 
 func (t *trafficTable) addConnection(c *Connection) {
@@ -88,11 +106,11 @@ func (t *trafficTable) addConnection(c *Connection) {
 			return
 		}
 		status := link.Status()
-		broker := status.Onward
+		name, broker := publicName(status.Key), status.Onward
 		if described, ok := l.(interface{ Info() links.Info }); ok {
 			info := described.Info()
 			broker = c.Role == config.RoleRouteContainer || info.Waypoint
-			if publicName(status.Key) == "" {
+			if name == "" {
 				manages = manages || strings.HasSuffix(info.Address, address.Management)
 				if info.Dynamic && !status.In {
 					replies = append(replies, info)
@@ -100,7 +118,7 @@ func (t *trafficTable) addConnection(c *Connection) {
 				return
 			}
 		}
-		addLink(t.row(status.Key), &status, broker)
+		addLink(t.named(cmp.Or(name, t.dynamic[status.Key])), &status, broker)
 	})
 	if manages { // its replies come from the router
 		return

@@ -104,6 +104,7 @@ func (a *Agent) attend(ctx context.Context) error {
 	o := newReplyLinks(ctx, c, a)
 	tidy := time.NewTicker(tidyInterval)
 	defer tidy.Stop()
+	defer a.desk.retained.clear()
 	for {
 		select {
 		case <-ctx.Done():
@@ -133,6 +134,7 @@ func (a *Agent) attend(ctx context.Context) error {
 			o.resume()
 		case now := <-tidy.C:
 			o.tidy(now)
+			a.desk.retained.expire(now)
 		}
 	}
 }

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"hash/maphash"
 	"strings"
+	"time"
 
 	"sluice/amqp/encoding"
+	"sluice/buffers"
 	"sluice/router/control/schema"
 )
 
@@ -23,11 +25,17 @@ type Desk struct {
 	asker    string                    // where the reply to that request goes
 	made     map[*kind]map[string]bool // identities of what has been made, of which some may have gone
 	versions versions
+	retained retained
+	now      func() time.Time
 }
 
 // NewDesk returns a desk for a router.
 func NewDesk(r Router) *Desk {
 	d := &Desk{router: r, byName: make(map[string]*kind), made: make(map[*kind]map[string]bool), versions: versions{seed: maphash.MakeSeed()}}
+	d.now = time.Now
+	if m, ok := r.(interface{ Memory() *buffers.Pool }); ok {
+		d.retained.pool = m.Memory()
+	}
 	made := map[string]*kind{}
 	for _, k := range []*kind{
 		d.trafficKind(), d.subscriptionKind(), d.certificateKind(),

@@ -17,6 +17,10 @@
 // held for longer than one of them takes; and configuration, of which package
 // schema knows the rules.
 //
+// A QUERY takes one list of the entities (list.go), filters, sorts and limits it
+// (selection.go), and continues it for the client's next page (cursor.go). What is
+// kept between requests is bounded and counts against the memory limit (retained.go).
+//
 // Replies wait for the credit of those who have asked. They have a bound in
 // number and bytes for each address that replies go to and for all, so that who
 // does not read costs himself.

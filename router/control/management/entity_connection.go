@@ -3,14 +3,14 @@ package management
 import (
 	"net"
 	"strconv"
+	"time"
 
 	"sluice/amqp/encoding"
 	"sluice/router/control/config"
-	"sluice/router/control/schema"
 )
 
 func (d *Desk) connectionKind() *kind {
-	k := indexedKind("connection", d.router.Connections, d.router.Connection, connectionValues)
+	k := connectionGetters.indexedKind("connection", d.router.Connections, d.router.Connection)
 	k.update = func(identity string, a attributes) error { return d.updateConnection(identity, a) }
 	return k
 }
@@ -31,40 +31,6 @@ func (d *Desk) updateConnection(identity string, a attributes) error {
 		return badRequest("there is no connection %d", id)
 	}
 	return nil
-}
-
-func connectionValues(c *Connection) map[string]any {
-	v := map[string]any{
-		"name": "connection/" + c.Host, "identity": strconv.FormatUint(c.ID, 10), "type": schema.Prefix + "connection",
-		"host": unbracketed(c.Host), "role": string(c.Role), "protocol": "amqp", "dir": direction(c.In), "container": c.Container,
-		"sasl": orNil(c.SASL), "isAuthenticated": c.Authenticated, "user": c.User, "tenant": orNil(c.Tenant), "isEncrypted": c.TLS,
-		"sslProto": orNil(c.TLSProto), "sslCipher": orNil(c.TLSCipher), "sslSsf": int64(0), "ssl": c.TLS,
-		"opened": c.Opened, "active": c.Active, "adminStatus": "enabled", "operStatus": "up", "enableProtocolTrace": c.Traced,
-		"uptimeSeconds": uint32(seconds(c.Started)),
-		"linkCount":     uint32(c.Links), "framesIn": c.FramesIn, "framesOut": c.FramesOut, "bytesIn": c.BytesIn, "bytesOut": c.BytesOut, "blocked": c.Blocked,
-	}
-	v["properties"] = shown(c.Properties)
-	v["receiveWindowBytes"], v["bottleneck"] = c.Flow.ReceiveWindow, c.Flow.Bottleneck
-	v["memoryBytes"], v["stalledBytes"], v["throttled"] = c.MemoryBytes, c.StalledBytes, c.Throttled
-	if c.Transactions > 0 || c.TransactionBytes > 0 {
-		v["openTransactions"], v["transactionBytes"] = int64(c.Transactions), c.TransactionBytes
-	}
-	if c.Flow.RTT > 0 {
-		v["rttMicroseconds"] = c.Flow.RTT.Microseconds()
-	}
-	if c.Role != config.RoleNormal {
-		v["bytesInPerSecond"], v["bytesOutPerSecond"] = int64(c.Flow.RateIn), int64(c.Flow.RateOut)
-	}
-	if cert := c.PeerCertificate; cert != nil {
-		v["peerSubject"], v["peerNotAfter"] = cert.Subject.String(), cert.NotAfter.Unix()
-	}
-	if c.Closing {
-		v["adminStatus"], v["operStatus"] = "deleted", "closing"
-	}
-	if !c.LastDelivery.IsZero() {
-		v["lastDlvSeconds"] = uint32(seconds(c.LastDelivery))
-	}
-	return v
 }
 
 // shown returns the properties of a peer's open that are text or integers.
@@ -106,4 +72,80 @@ func unbracketed(host string) string {
 		return host + ":" + port
 	}
 	return host
+}
+
+// age is the seconds since a time; null for the zero time.
+func age(t time.Time) any {
+	if t.IsZero() {
+		return nil
+	}
+	return uint32(seconds(t))
+}
+
+func (c *Connection) status(open, closing string) string {
+	if c.Closing {
+		return closing
+	}
+	return open
+}
+
+func (c *Connection) transacts() bool { return c.Transactions > 0 || c.TransactionBytes > 0 }
+
+func peerSubject(c *Connection) any {
+	if c.PeerCertificate == nil {
+		return nil
+	}
+	return c.PeerCertificate.Subject.String()
+}
+
+func peerNotAfter(c *Connection) any {
+	if c.PeerCertificate == nil {
+		return nil
+	}
+	return c.PeerCertificate.NotAfter.Unix()
+}
+
+var connectionGetters = getters[Connection]{
+	"peerSubject":         peerSubject,
+	"peerNotAfter":        peerNotAfter,
+	"name":                func(c *Connection) any { return "connection/" + c.Host },
+	"identity":            func(c *Connection) any { return identityOf(c.ID) },
+	"host":                func(c *Connection) any { return unbracketed(c.Host) },
+	"role":                func(c *Connection) any { return string(c.Role) },
+	"protocol":            func(_ *Connection) any { return "amqp" },
+	"dir":                 func(c *Connection) any { return direction(c.In) },
+	"container":           func(c *Connection) any { return c.Container },
+	"sasl":                func(c *Connection) any { return orNil(c.SASL) },
+	"isAuthenticated":     func(c *Connection) any { return c.Authenticated },
+	"user":                func(c *Connection) any { return c.User },
+	"tenant":              func(c *Connection) any { return orNil(c.Tenant) },
+	"isEncrypted":         func(c *Connection) any { return c.TLS },
+	"sslProto":            func(c *Connection) any { return orNil(c.TLSProto) },
+	"sslCipher":           func(c *Connection) any { return orNil(c.TLSCipher) },
+	"sslSsf":              func(_ *Connection) any { return int64(0) },
+	"ssl":                 func(c *Connection) any { return c.TLS },
+	"opened":              func(c *Connection) any { return c.Opened },
+	"active":              func(c *Connection) any { return c.Active },
+	"adminStatus":         func(c *Connection) any { return c.status("enabled", "deleted") },
+	"operStatus":          func(c *Connection) any { return c.status("up", "closing") },
+	"enableProtocolTrace": func(c *Connection) any { return c.Traced },
+	"uptimeSeconds":       func(c *Connection) any { return uint32(seconds(c.Started)) },
+	"lastDlvSeconds":      func(c *Connection) any { return age(c.LastDelivery) },
+	"linkCount":           func(c *Connection) any { return uint32(c.Links) },
+	"framesIn":            func(c *Connection) any { return c.FramesIn },
+	"framesOut":           func(c *Connection) any { return c.FramesOut },
+	"bytesIn":             func(c *Connection) any { return c.BytesIn },
+	"bytesOut":            func(c *Connection) any { return c.BytesOut },
+	"blocked":             func(c *Connection) any { return c.Blocked },
+	"properties":          func(c *Connection) any { return shown(c.Properties) },
+	"receiveWindowBytes":  func(c *Connection) any { return c.Flow.ReceiveWindow },
+	"bottleneck":          func(c *Connection) any { return c.Flow.Bottleneck },
+	"memoryBytes":         func(c *Connection) any { return c.MemoryBytes },
+	"stalledBytes":        func(c *Connection) any { return c.StalledBytes },
+	"throttled":           func(c *Connection) any { return c.Throttled },
+	"openTransactions":    func(c *Connection) any { return when(c.transacts(), int64(c.Transactions)) },
+	"transactionBytes":    func(c *Connection) any { return when(c.transacts(), c.TransactionBytes) },
+	"rttMicroseconds":     func(c *Connection) any { return when(c.Flow.RTT > 0, c.Flow.RTT.Microseconds()) },
+	"bytesInPerSecond":    func(c *Connection) any { return when(c.Role != config.RoleNormal, int64(c.Flow.RateIn)) },
+	"bytesOutPerSecond":   func(c *Connection) any { return when(c.Role != config.RoleNormal, int64(c.Flow.RateOut)) },
 }

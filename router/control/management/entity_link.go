@@ -6,11 +6,10 @@ import (
 	"time"
 
 	"sluice/amqp/messaging"
-	"sluice/router/control/schema"
 )
 
 func (d *Desk) linkKind() *kind {
-	k := indexedKind("router.link", d.router.Links, d.router.Link, linkValues)
+	k := linkGetters.indexedKind("router.link", d.router.Links, d.router.Link)
 	k.update = func(identity string, a attributes) error {
 		id, _ := strconv.ParseUint(identity, 10, 64)
 		switch a["adminStatus"] {
@@ -24,45 +23,6 @@ func (d *Desk) linkKind() *kind {
 	return k
 }
 
-func linkValues(l *Link) map[string]any {
-	v := map[string]any{
-		"name": l.Name, "identity": strconv.FormatUint(l.ID, 10), "type": schema.Prefix + "router.link",
-		"linkName": l.Name, "linkType": l.Type, "linkDir": direction(l.In), "owningAddr": orNil(l.Key), "trafficAddress": orNil(l.TrafficAddress),
-		"capacity": l.Capacity, "undeliveredCount": uint64(l.Undelivered), "unsettledCount": uint64(l.Unsettled), "deliveryCount": l.Deliveries,
-		"connectionId": strconv.FormatUint(l.Connection, 10), "adminStatus": "enabled", "operStatus": "up",
-		"presettledCount": l.Presettled, "droppedPresettledCount": l.DroppedPresettled, "acceptedCount": l.Accepted,
-		"rejectedCount": l.Rejected, "releasedCount": l.Released, "modifiedCount": l.Modified,
-		"deliveriesStuck": uint64(l.Stuck), "deliveriesDelayed1Sec": l.Delayed, "deliveriesDelayed10Sec": l.VeryDelayed, "priority": linkPriority(l), "settleRate": l.Rate,
-		"creditAvailable": l.Credit, "zeroCreditSeconds": uint32(l.NoCredit / time.Second),
-		"sessionWindow": l.Window, "incomingBytes": l.IncomingBytes, "messageBytes": l.MessageBytes, "outgoingBytes": l.OutgoingBytes,
-		"missedCount": l.Missed, "transferredBytes": l.TransferredBytes, "waitsFor": orNil(l.WaitsFor), "waitsForAddress": orNil(l.WaitsForAddress), "waitsForPeer": orNil(strings.Join(l.WaitsForPeer, ", ")),
-		"streamWaitsFor": orNil(l.StreamWaitsFor),
-	}
-	if l.Peer != 0 {
-		v["peer"] = strconv.FormatUint(l.Peer, 10)
-	}
-	if !l.Counted {
-		for _, name := range counters {
-			v[name] = nil
-		}
-	}
-	if l.WaitsFor != "" {
-		v["waitsSeconds"] = uint32(l.Waits / time.Second)
-	}
-	if !l.Oldest.IsZero() {
-		v["oldestUnsettledSeconds"] = uint32(seconds(l.Oldest))
-	}
-	return v
-}
-
-// counters are the attributes that links of the control plane do not have. Delays
-// are 0 there, because tools add them up.
-var counters = []string{
-	"capacity", "undeliveredCount", "unsettledCount", "deliveryCount", "presettledCount", "droppedPresettledCount", "acceptedCount", "rejectedCount",
-	"releasedCount", "modifiedCount", "deliveriesStuck", "settleRate", "creditAvailable", "sessionWindow", "incomingBytes", "messageBytes",
-	"outgoingBytes", "transferredBytes", "missedCount",
-}
-
 // linkPriority is the priority of what a link carries, the default where it
 // carries all, as tools expect.
 func linkPriority(l *Link) uint32 {
@@ -73,4 +33,49 @@ func linkPriority(l *Link) uint32 {
 		return 9
 	}
 	return messaging.DefaultPriority
+}
+
+// Links of the control plane have no counters. Their delays are 0, because tools add them up.
+var linkGetters = getters[Link]{
+	"name":                   func(l *Link) any { return l.Name },
+	"identity":               func(l *Link) any { return identityOf(l.ID) },
+	"linkName":               func(l *Link) any { return l.Name },
+	"linkType":               func(l *Link) any { return l.Type },
+	"linkDir":                func(l *Link) any { return direction(l.In) },
+	"owningAddr":             func(l *Link) any { return orNil(l.Key) },
+	"trafficAddress":         func(l *Link) any { return orNil(l.TrafficAddress) },
+	"connectionId":           func(l *Link) any { return identityOf(l.Connection) },
+	"connectionContainer":    func(l *Link) any { return orNil(l.Container) },
+	"peer":                   func(l *Link) any { return when(l.Peer != 0, identityOf(l.Peer)) },
+	"adminStatus":            func(_ *Link) any { return "enabled" },
+	"operStatus":             func(_ *Link) any { return "up" },
+	"priority":               func(l *Link) any { return linkPriority(l) },
+	"capacity":               func(l *Link) any { return when(l.Counted, l.Capacity) },
+	"undeliveredCount":       func(l *Link) any { return when(l.Counted, uint64(l.Undelivered)) },
+	"unsettledCount":         func(l *Link) any { return when(l.Counted, uint64(l.Unsettled)) },
+	"deliveryCount":          func(l *Link) any { return when(l.Counted, l.Deliveries) },
+	"presettledCount":        func(l *Link) any { return when(l.Counted, l.Presettled) },
+	"droppedPresettledCount": func(l *Link) any { return when(l.Counted, l.DroppedPresettled) },
+	"acceptedCount":          func(l *Link) any { return when(l.Counted, l.Accepted) },
+	"rejectedCount":          func(l *Link) any { return when(l.Counted, l.Rejected) },
+	"releasedCount":          func(l *Link) any { return when(l.Counted, l.Released) },
+	"modifiedCount":          func(l *Link) any { return when(l.Counted, l.Modified) },
+	"deliveriesStuck":        func(l *Link) any { return when(l.Counted, uint64(l.Stuck)) },
+	"settleRate":             func(l *Link) any { return when(l.Counted, l.Rate) },
+	"creditAvailable":        func(l *Link) any { return when(l.Counted, l.Credit) },
+	"sessionWindow":          func(l *Link) any { return when(l.Counted, l.Window) },
+	"incomingBytes":          func(l *Link) any { return when(l.Counted, l.IncomingBytes) },
+	"messageBytes":           func(l *Link) any { return when(l.Counted, l.MessageBytes) },
+	"outgoingBytes":          func(l *Link) any { return when(l.Counted, l.OutgoingBytes) },
+	"transferredBytes":       func(l *Link) any { return when(l.Counted, l.TransferredBytes) },
+	"missedCount":            func(l *Link) any { return when(l.Counted, l.Missed) },
+	"deliveriesDelayed1Sec":  func(l *Link) any { return l.Delayed },
+	"deliveriesDelayed10Sec": func(l *Link) any { return l.VeryDelayed },
+	"zeroCreditSeconds":      func(l *Link) any { return uint32(l.NoCredit / time.Second) },
+	"waitsFor":               func(l *Link) any { return orNil(l.WaitsFor) },
+	"waitsForAddress":        func(l *Link) any { return orNil(l.WaitsForAddress) },
+	"waitsForPeer":           func(l *Link) any { return orNil(strings.Join(l.WaitsForPeer, ", ")) },
+	"streamWaitsFor":         func(l *Link) any { return orNil(l.StreamWaitsFor) },
+	"waitsSeconds":           func(l *Link) any { return when(l.WaitsFor != "", uint32(l.Waits/time.Second)) },
+	"oldestUnsettledSeconds": func(l *Link) any { return age(l.Oldest) },
 }

@@ -10,7 +10,7 @@ import (
 // null.
 func TestDelaysAreNumbers(t *testing.T) {
 	for _, l := range []Link{{Type: "router-control"}, {Type: "endpoint", Counted: true, Outcomes: measure.Outcomes{Delayed: 3, VeryDelayed: 4}}} {
-		v := linkValues(&l)
+		v := linkGetters.values(&l)
 		if v["deliveriesDelayed1Sec"] != l.Delayed || v["deliveriesDelayed10Sec"] != l.VeryDelayed {
 			t.Errorf("%s: %v, %v", l.Type, v["deliveriesDelayed1Sec"], v["deliveriesDelayed10Sec"])
 		}

@@ -7,16 +7,39 @@ func (d *Desk) trafficKind() *kind {
 	if !ok {
 		return newKind("traffic")
 	}
-	k := listedKind("traffic", r.Traffic, func(a *traffic.Address) string { return "traffic/" + a.Name }, trafficValues)
+	k := listedKind("traffic", r.Traffic, trafficIdentity, trafficGetters.values)
 	k.named = func(name string) (string, bool) { return name, true }
+	meter := &trafficMeter{desk: d}
+	k.snapshot = func() *list {
+		rows := r.Traffic()
+		return &list{
+			len: len(rows), bytes: sizeOf(rows), totals: meter.totals(rows),
+			identity: func(i int) string { return trafficIdentity(&rows[i]) },
+			reader:   trafficGetters.reader(k, func(i int) *traffic.Address { return &rows[i] }),
+		}
+	}
 	return k
 }
 
-func trafficValues(a *traffic.Address) map[string]any {
-	return map[string]any{
-		"address": a.Name, "distribution": orNil(a.Distribution), "dynamic": a.Dynamic, "linkRouted": a.Routed, "full": a.Full,
-		"senders": uint32(a.Senders), "receivers": uint32(a.Receivers), "brokerSenders": uint32(a.BrokerSenders), "brokerReceivers": uint32(a.BrokerReceivers),
-		"fromClients": a.FromClients, "toClients": a.ToClients, "fromBrokers": a.FromBrokers, "toBrokers": a.ToBrokers,
-		"waiting": uint32(a.Waiting), "unsettled": uint32(a.Unsettled), "stuckReceivers": uint32(a.StuckReceivers),
-	}
+func trafficIdentity(a *traffic.Address) string { return "traffic/" + a.Name }
+
+var trafficGetters = getters[traffic.Address]{
+	"name":            func(a *traffic.Address) any { return trafficIdentity(a) },
+	"identity":        func(a *traffic.Address) any { return trafficIdentity(a) },
+	"address":         func(a *traffic.Address) any { return a.Name },
+	"distribution":    func(a *traffic.Address) any { return orNil(a.Distribution) },
+	"dynamic":         func(a *traffic.Address) any { return a.Dynamic },
+	"linkRouted":      func(a *traffic.Address) any { return a.Routed },
+	"full":            func(a *traffic.Address) any { return a.Full },
+	"senders":         func(a *traffic.Address) any { return uint32(a.Senders) },
+	"receivers":       func(a *traffic.Address) any { return uint32(a.Receivers) },
+	"brokerSenders":   func(a *traffic.Address) any { return uint32(a.BrokerSenders) },
+	"brokerReceivers": func(a *traffic.Address) any { return uint32(a.BrokerReceivers) },
+	"fromClients":     func(a *traffic.Address) any { return a.FromClients },
+	"toClients":       func(a *traffic.Address) any { return a.ToClients },
+	"fromBrokers":     func(a *traffic.Address) any { return a.FromBrokers },
+	"toBrokers":       func(a *traffic.Address) any { return a.ToBrokers },
+	"waiting":         func(a *traffic.Address) any { return uint32(a.Waiting) },
+	"unsettled":       func(a *traffic.Address) any { return uint32(a.Unsettled) },
+	"stuckReceivers":  func(a *traffic.Address) any { return uint32(a.StuckReceivers) },
 }

@@ -1,6 +1,7 @@
 package management
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -15,6 +16,14 @@ func (d *Desk) query(q *request) (*reply, error) {
 	if err != nil {
 		return nil, err
 	}
+	body, _ := q.bodyMap() // attributeNames has checked it
+	s, err := parseSelection(body)
+	if err != nil {
+		return nil, err
+	}
+	if q.hasSince && s.encoded != "" {
+		return nil, badRequest("'since' cannot be used with 'where', 'orderBy', 'limit' or 'totals'")
+	}
 	typ := q.entityType
 	if typ == "" && !agent(q.typ) {
 		typ = q.typ // some clients give it there
@@ -23,7 +32,7 @@ func (d *Desk) query(q *request) (*reply, error) {
 		if q.hasSince {
 			return nil, sinceOneType()
 		}
-		return d.queryAll(q, names)
+		return d.queryKinds(q, s, nil, names)
 	}
 	k, err := d.kind(typ)
 	if err != nil {
@@ -36,7 +45,7 @@ func (d *Desk) query(q *request) (*reply, error) {
 		if q.hasSince {
 			return nil, sinceOneType()
 		}
-		return d.queryBase(q, k, names)
+		return d.queryKinds(q, s, k.schema, names)
 	}
 	columns, err := k.choose(names)
 	if err != nil {
@@ -45,13 +54,10 @@ func (d *Desk) query(q *request) (*reply, error) {
 	if q.hasSince {
 		return d.querySince(q, k, columns)
 	}
-	t := newListing(columns)
-	ids, rowOf := k.all()
-	err = t.entities(k, columns, page(ids, q.offset, q.count), rowOf, func(string, int) {})
-	if err != nil {
+	if _, err := k.choose(s.names); err != nil {
 		return nil, err
 	}
-	return t.reply(), nil
+	return d.page(q, s, k.name(), columns, k.all)
 }
 
 // attributeNames reads what the body of a QUERY asks for; none is all. A name that
@@ -111,40 +117,14 @@ func (k *kind) choose(names []string) ([]string, error) {
 	return columns, nil
 }
 
-// page cuts a list.
-func page(list []string, offset, count int) []string {
-	list = list[min(offset, len(list)):]
-	if count > 0 {
-		list = list[:min(count, len(list))]
-	}
-	return list
-}
-
-// queryAll lists entities of all types.
-func (d *Desk) queryAll(q *request, names []string) (*reply, error) {
-	var list []*kind
-	for _, k := range d.kinds {
-		if !abstract(k) {
-			list = append(list, k)
+// queryKinds lists the entities of all types that extend base, or of all types if that is nil.
+func (d *Desk) queryKinds(q *request, s *selection, base *schema.Entity, names []string) (*reply, error) {
+	kinds := slices.DeleteFunc(slices.Clone(d.kinds), func(k *kind) bool { return abstract(k) || base != nil && !extends(k.schema, base) })
+	for _, name := range s.names {
+		if !slices.ContainsFunc(kinds, func(k *kind) bool { return k.known(name) || k.column(name) >= 0 }) {
+			return nil, &Status{statusNotFound, "Unknown attribute '" + brief(name) + "' in 'where' or 'orderBy'."}
 		}
 	}
-	return d.queryKinds(q, list, names)
-}
-
-// queryBase lists the entities of all types that extend another.
-func (d *Desk) queryBase(q *request, base *kind, names []string) (*reply, error) {
-	var list []*kind
-	for _, k := range d.kinds {
-		if !abstract(k) && extends(k.schema, base.schema) {
-			list = append(list, k)
-		}
-	}
-	return d.queryKinds(q, list, names)
-}
-
-// queryKinds lists entities of several types. Rows in which all that was asked
-// for is null are left out. The router's counts are those of the lists here.
-func (d *Desk) queryKinds(q *request, kinds []*kind, names []string) (*reply, error) {
 	if len(names) == 0 {
 		seen := make(map[string]bool)
 		for _, k := range kinds {
@@ -156,53 +136,8 @@ func (d *Desk) queryKinds(q *request, kinds []*kind, names []string) (*reply, er
 			}
 		}
 	}
-	counts := make(map[string]int)
-	lists := make([][]string, len(kinds))
-	rowsOf := make([]func(string, []any) ([]any, bool), len(kinds))
-	for i, k := range kinds {
-		lists[i], rowsOf[i] = k.all()
-		counts[k.name()] = len(lists[i])
-	}
-	t := newListing(names)
-	offset, left := q.offset, q.count
-	var row []any
-	for i, k := range kinds {
-		at := make([]int, len(names))
-		for j, name := range names {
-			at[j] = k.column(name)
-		}
-		for _, id := range lists[i] {
-			r, ok := rowsOf[i](id, row)
-			if !ok {
-				continue
-			}
-			row = r
-			k.qualify(row, counts)
-			if empty(row, at) {
-				continue
-			}
-			if offset > 0 {
-				offset--
-				continue
-			}
-			for _, c := range at {
-				if c < 0 {
-					t.cell(nil)
-				} else {
-					t.cell(row[c])
-				}
-			}
-			if err := t.endRow(); err != nil {
-				return nil, err
-			}
-			if left > 0 {
-				if left--; left == 0 {
-					return t.reply(), nil
-				}
-			}
-		}
-	}
-	return t.reply(), nil
+	what := fmt.Sprintf("%q %q %q", q.entityType, q.typ, names) // the columns decide which rows there are
+	return d.page(q, s, what, names, func() *list { return joined(kinds, names) })
 }
 
 // qualify gives a row an identity that says its type too, as in lists of several
@@ -223,25 +158,15 @@ func (k *kind) qualify(row []any, counts map[string]int) {
 	}
 }
 
-func empty(row []any, at []int) bool {
-	for _, c := range at {
-		if c >= 0 && row[c] != nil {
-			return false
-		}
-	}
-	return true
-}
-
 // A listing is the body of an answer to a QUERY, encoded as far as it goes.
 type listing struct {
-	b               []byte
-	body, list, row encoding.Mark
-	rows, cells     int
-	err             error
+	b          []byte
+	body, list encoding.Mark
+	rows       int
 }
 
 func newListing(columns []string) *listing {
-	t := &listing{cells: -1}
+	t := new(listing)
 	t.b, t.body = encoding.BeginMap(nil)
 	t.b = encoding.AppendString(t.b, "attributeNames")
 	t.b, _ = encoding.AppendAny(t.b, texts(columns))
@@ -250,54 +175,18 @@ func newListing(columns []string) *listing {
 	return t
 }
 
-func (t *listing) cell(v any) {
-	if t.cells < 0 {
-		t.b, t.row = encoding.BeginList(t.b)
-		t.cells = 0
+func (t *listing) add(row []any) (err error) {
+	var start encoding.Mark
+	t.b, start = encoding.BeginList(t.b)
+	for _, v := range row {
+		if t.b, err = encoding.AppendAny(t.b, v); err != nil {
+			return &Status{statusInternalError, err.Error()}
+		}
 	}
-	b, err := encoding.AppendAny(t.b, v)
-	if err != nil && t.err == nil {
-		t.err = &Status{statusInternalError, err.Error()}
-	}
-	t.b = b
-	t.cells++
-}
-
-func (t *listing) endRow() error {
-	if t.cells < 0 { // no column is left
-		t.b, t.row = encoding.BeginList(t.b)
-		t.cells = 0
-	}
-	t.b = encoding.EndList(t.b, t.row, t.cells)
-	t.rows, t.cells = t.rows+1, -1
+	t.b = encoding.EndList(t.b, start, len(row))
+	t.rows++
 	if len(t.b) > maxReply {
 		return tooLarge()
-	}
-	return t.err
-}
-
-// entities writes the columns of entities of a kind, those that are still there,
-// and tells of each row where it begins.
-func (t *listing) entities(k *kind, columns, ids []string, rowOf func(string, []any) ([]any, bool), written func(id string, from int)) error {
-	at := make([]int, len(columns))
-	for i, name := range columns {
-		at[i] = k.column(name)
-	}
-	var row []any
-	for _, id := range ids {
-		r, ok := rowOf(id, row)
-		if !ok {
-			continue
-		}
-		row = r
-		from := len(t.b)
-		for _, i := range at {
-			t.cell(row[i])
-		}
-		if err := t.endRow(); err != nil {
-			return err
-		}
-		written(id, from)
 	}
 	return nil
 }

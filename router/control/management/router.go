@@ -196,6 +196,7 @@ type Link struct {
 	In             bool   // the peer sends
 	Key            string // of its address; empty if it has none of its own
 	TrafficAddress string // its address as clients know it
+	Container      string // of its connection's peer
 	Peer           uint64 // number of the link to which a link route ties it; 0 for none
 	Priority       int    // of the messages it carries; -1 for any
 	Capacity       uint32

@@ -75,24 +75,27 @@ func indexedKind[T any](name string, all func() []uint64, get func(uint64) (T, b
 // listedKind is a kind whose entities the router returns as one list.
 func listedKind[T any](name string, all func() []T, identity func(*T) string, values func(*T) map[string]any) *kind {
 	k := newKind(name)
-	k.rows = func() (ids []string, row func(string, []any) ([]any, bool)) {
-		list := all()
-		at := make(map[string]*T, len(list))
-		for i := range list {
-			id := identity(&list[i])
-			if at[id] == nil {
-				ids = append(ids, id)
+	unique := func() (ids []string, entities []T) { // of those with one identity, the last counts
+		listed := all()
+		at := make(map[string]int, len(listed))
+		ids, entities = make([]string, 0, len(listed)), make([]T, 0, len(listed))
+		for i := range listed {
+			id := identity(&listed[i])
+			if first, seen := at[id]; seen {
+				entities[first] = listed[i]
+				continue
 			}
-			at[id] = &list[i]
+			at[id], ids, entities = len(ids), append(ids, id), append(entities, listed[i])
 		}
-		return ids, func(id string, to []any) ([]any, bool) {
-			if at[id] == nil {
-				return nil, false
-			}
-			return k.fill(to, id, values(at[id])), true
-		}
+		return ids, entities
 	}
-	k.list = func() []string { ids, _ := k.rows(); return ids }
+	k.snapshot = func() *list {
+		ids, entities := unique()
+		l := k.listOf(ids, func(i int, to []any) ([]any, bool) { return k.fill(to, ids[i], values(&entities[i])), true })
+		l.bytes += sizeOf(entities)
+		return l
+	}
+	k.list = func() []string { ids, _ := unique(); return ids }
 	k.row = func(id string, to []any) ([]any, bool) {
 		list := all()
 		for i := range slices.Backward(list) { // CREATE asks for the newest

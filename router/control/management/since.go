@@ -73,16 +73,22 @@ func (d *Desk) querySince(q *request, k *kind, columns []string) (*reply, error)
 	old := d.versions.take(what, q.since)
 	now := &snapshot{what: what, rows: make(map[string]uint64)}
 	t := newListing(columns)
-	ids, rowOf := k.all()
-	err := t.entities(k, columns, ids, rowOf, func(id string, from int) {
-		digest := maphash.Bytes(d.versions.seed, t.b[from:])
+	l := k.all()
+	read := l.reader(columns)
+	for i := range l.len {
+		row, ok := read(i)
+		if !ok {
+			continue
+		}
+		from := len(t.b)
+		if err := t.add(row); err != nil {
+			return nil, err
+		}
+		id, digest := l.identity(i), maphash.Bytes(d.versions.seed, t.b[from:])
 		now.rows[id] = digest
 		if was, had := old.row(id); had && was == digest {
 			t.unwrite(from)
 		}
-	})
-	if err != nil {
-		return nil, err
 	}
 	var removed []string
 	if old != nil {

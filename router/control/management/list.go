@@ -1,0 +1,166 @@
+package management
+
+import (
+	"reflect"
+	"slices"
+
+	"sluice/amqp/encoding"
+)
+
+// pinnedBytes estimates the strings that an entry of a list keeps alive.
+const pinnedBytes = 48
+
+// A list is the entities of one moment, in a stable order. Their rows are made on demand.
+type list struct {
+	len      int
+	bytes    int64 // about what it holds
+	identity func(i int) string
+	reader   func(names []string) rowReader
+	// sparse says that many entries have no row, so that an offset is not an index.
+	sparse bool
+	// totals sums over all entities. It is nil for most kinds.
+	totals func() encoding.Map
+}
+
+// A rowReader returns some attributes of an entry, or false if it has gone. The row is valid until the next call.
+type rowReader func(i int) ([]any, bool)
+
+// all lists the entities of the kind.
+func (k *kind) all() *list {
+	if k.snapshot != nil {
+		return k.snapshot()
+	}
+	ids := k.list()
+	return k.listOf(ids, func(i int, to []any) ([]any, bool) { return k.row(ids[i], to) })
+}
+
+// listOf returns a list whose rows can only be made whole, in the order of k.columns.
+func (k *kind) listOf(ids []string, whole func(i int, to []any) ([]any, bool)) *list {
+	l := &list{len: len(ids), bytes: sizeOf(ids), identity: func(i int) string { return ids[i] }}
+	l.reader = func(names []string) rowReader {
+		var scratch []any
+		project := k.projection(names)
+		return func(i int) ([]any, bool) {
+			row, ok := whole(i, scratch)
+			if !ok {
+				return nil, false
+			}
+			scratch = row
+			return project(row), true
+		}
+	}
+	return l
+}
+
+// projection returns a function that picks attributes from a whole row. Those that the kind lacks are null.
+func (k *kind) projection(names []string) func(whole []any) []any {
+	at, row := make([]int, len(names)), make([]any, len(names))
+	for i, name := range names {
+		at[i] = k.column(name)
+	}
+	return func(whole []any) []any {
+		for i, column := range at {
+			if column >= 0 {
+				row[i] = whole[column]
+			}
+		}
+		return row
+	}
+}
+
+func sizeOf[T any](entries []T) int64 {
+	return int64(cap(entries))*int64(reflect.TypeFor[T]().Size()) + int64(len(entries))*pinnedBytes
+}
+
+// getters compute the attributes of an entity one by one, so that a long list costs only the columns that are read.
+type getters[T any] map[string]func(*T) any
+
+// values returns all attributes.
+func (g getters[T]) values(e *T) map[string]any {
+	values := make(map[string]any, len(g))
+	for name, get := range g {
+		values[name] = get(e)
+	}
+	return values
+}
+
+// reader is list.reader for the entities that entry returns, which is nil for one that has gone.
+func (g getters[T]) reader(k *kind, entry func(i int) *T) func([]string) rowReader {
+	return func(names []string) rowReader {
+		get, row := make([]func(*T) any, len(names)), make([]any, len(names))
+		for i, name := range names {
+			if get[i] = g[name]; name == "type" {
+				row[i] = k.full()
+			}
+		}
+		return func(i int) ([]any, bool) {
+			e := entry(i)
+			if e == nil {
+				return nil, false
+			}
+			for column, value := range get {
+				if value != nil {
+					row[column] = value(e)
+				}
+			}
+			return row, true
+		}
+	}
+}
+
+// indexedKind is the function of that name for entities that have getters.
+func (g getters[T]) indexedKind(name string, all func() []uint64, get func(uint64) (T, bool)) *kind {
+	k := indexedKind(name, all, get, g.values)
+	k.snapshot = func() *list {
+		ids, current := all(), new(T)
+		entry := func(i int) *T {
+			var ok bool
+			if *current, ok = get(ids[i]); !ok {
+				return nil
+			}
+			return current
+		}
+		return &list{len: len(ids), bytes: 8 * int64(cap(ids)), identity: func(i int) string { return identityOf(ids[i]) }, reader: g.reader(k, entry)}
+	}
+	return k
+}
+
+// when returns null unless a value is known.
+func when[T any](known bool, v T) any {
+	if known {
+		return v
+	}
+	return nil
+}
+
+// joined lists the entities of several kinds. It has no row where all of the columns are null. The router's counts
+// are those of this list.
+func joined(kinds []*kind, columns []string) *list {
+	l := &list{sparse: true}
+	parts, ends, counts := make([]*list, len(kinds)), make([]int, len(kinds)), make(map[string]int)
+	for i, k := range kinds {
+		parts[i] = k.all()
+		l.len += parts[i].len
+		l.bytes += parts[i].bytes
+		ends[i], counts[k.name()] = l.len, parts[i].len
+	}
+	l.reader = func(names []string) rowReader {
+		readers := make([]rowReader, len(kinds))
+		for i, k := range kinds {
+			read, shown, project := parts[i].reader(k.columns), k.projection(columns), k.projection(names)
+			readers[i] = func(entry int) ([]any, bool) {
+				row, ok := read(entry)
+				if !ok {
+					return nil, false
+				}
+				k.qualify(row, counts)
+				return project(row), slices.ContainsFunc(shown(row), func(v any) bool { return v != nil })
+			}
+		}
+		return func(i int) ([]any, bool) {
+			part, _ := slices.BinarySearch(ends, i+1)
+			return readers[part](i - ends[part] + parts[part].len)
+		}
+	}
+	return l
+}

@@ -1,0 +1,275 @@
+package management
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"sluice/amqp/encoding"
+	"sluice/router/control/schema"
+)
+
+const (
+	// maxTerms bounds the conditions of a selection, the attributes and substrings of each, and its sort keys.
+	maxTerms = 8
+	// sortBatch is how many rows beyond its limit a selection gathers before it drops the last.
+	sortBatch = 1024
+)
+
+// A selection is the part of a QUERY's body that filters, sorts and limits the list.
+type selection struct {
+	names  []string // the attributes that it reads; conditions and sort keys index them
+	where  []condition
+	order  []sortKey
+	limit  int // 0: all
+	totals bool
+	// encoded identifies the selection; it is empty if the request has none.
+	encoded string
+}
+
+// A condition holds if one of its attributes passes the test or, when negated, if none does.
+type condition struct {
+	columns []int
+	test    func(string) bool
+	negated bool
+}
+
+type sortKey struct {
+	column     int
+	descending bool
+}
+
+// parseSelection ignores the keys of the body that are not its own.
+func parseSelection(body encoding.Map) (*selection, error) {
+	s := new(selection)
+	var own encoding.Map
+	for _, e := range body {
+		if e.Value == nil {
+			continue
+		}
+		var err error
+		switch key, _ := text(e.Key); key {
+		case "where":
+			err = s.parseWhere(e.Value)
+		case "orderBy":
+			err = s.parseOrder(e.Value)
+		case "limit":
+			n, ok := encoding.Integer(e.Value)
+			if s.limit = int(min(n, 1<<30)); !ok || n < 0 {
+				err = badRequest("'limit' must be a number of rows, or 0 for all")
+			}
+		case "totals":
+			var ok bool
+			if s.totals, ok = e.Value.(bool); !ok {
+				err = badRequest("'totals' must be a boolean")
+			}
+		default:
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		own = append(own, e)
+	}
+	if own == nil {
+		return s, nil
+	}
+	b, err := encoding.AppendAny(nil, own)
+	s.encoded = string(b)
+	return s, err
+}
+
+func (s *selection) parseWhere(v any) error {
+	list, ok := v.([]any)
+	if !ok || len(s.where)+len(list) > maxTerms {
+		return badRequest("'where' must be a list of at most %d conditions", maxTerms)
+	}
+	for i, entry := range list {
+		c, ok := s.parseCondition(entry)
+		if !ok {
+			return badRequest("condition %d of 'where' must be a map with 'attributes' (a list of 1 to %d names), "+
+				"either 'in' (a list of strings) or 'contains' (a list of at most %d strings), and optionally 'not' (a boolean)", i+1, maxTerms, maxTerms)
+		}
+		s.where = append(s.where, c)
+	}
+	return nil
+}
+
+func (s *selection) parseCondition(v any) (c condition, ok bool) {
+	entries, _ := v.(encoding.Map)
+	var names, values []string
+	tests := 0
+	for _, e := range entries {
+		switch key, _ := text(e.Key); key {
+		case "attributes":
+			names, ok = textList(e.Value)
+		case "in":
+			values, ok = textList(e.Value)
+			slices.Sort(values)
+			c.test = func(s string) bool { _, found := slices.BinarySearch(values, s); return found }
+			tests++
+		case "contains":
+			values, ok = textList(e.Value)
+			ok = ok && len(values) <= maxTerms
+			c.test = containsAny(values)
+			tests++
+		case "not":
+			c.negated, ok = e.Value.(bool)
+		default:
+			ok = false
+		}
+		if !ok {
+			return c, false
+		}
+	}
+	if tests != 1 || len(names) == 0 || len(names) > maxTerms {
+		return c, false
+	}
+	for _, name := range names {
+		c.columns = append(c.columns, s.column(name))
+	}
+	return c, true
+}
+
+// containsAny returns a test that ignores case.
+func containsAny(parts []string) func(string) bool {
+	for i := range parts {
+		parts[i] = strings.ToLower(parts[i])
+	}
+	return func(s string) bool {
+		s = strings.ToLower(s)
+		return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(s, part) })
+	}
+}
+
+func (s *selection) parseOrder(v any) error {
+	names, ok := textList(v)
+	if !ok || len(s.order)+len(names) > maxTerms {
+		return badRequest("'orderBy' must be a list of at most %d attribute names, with '-' before those that descend", maxTerms)
+	}
+	for _, name := range names {
+		name, descending := strings.CutPrefix(name, "-")
+		s.order = append(s.order, sortKey{s.column(name), descending})
+	}
+	return nil
+}
+
+func textList(v any) ([]string, bool) {
+	list, ok := v.([]any)
+	out := make([]string, len(list))
+	for i := 0; ok && i < len(list); i++ {
+		out[i], ok = text(list[i])
+	}
+	return out, ok
+}
+
+func (s *selection) column(name string) int {
+	if !slices.Contains(s.names, name) {
+		s.names = append(s.names, name)
+	}
+	return slices.Index(s.names, name)
+}
+
+func (c *condition) holds(row []any) bool {
+	for _, column := range c.columns {
+		if s := textOf(row[column]); s != "" && c.test(s) {
+			return !c.negated
+		}
+	}
+	return c.negated
+}
+
+// textOf returns a string, or the strings of a list as one. Other values have no text.
+func textOf(v any) string {
+	if s, ok := text(v); ok {
+		return s
+	}
+	list, _ := textList(v)
+	return strings.Join(list, ", ")
+}
+
+// A candidate is an entry of a list with the attributes that the selection reads.
+type candidate struct {
+	index int32
+	row   []any
+}
+
+func (s *selection) compare(a, b candidate) int {
+	for _, key := range s.order {
+		if c := key.compare(a.row[key.column], b.row[key.column]); c != 0 {
+			return c
+		}
+	}
+	return cmp.Compare(a.index, b.index)
+}
+
+// compare puts true before false, and null and empty text last in both directions.
+func (k sortKey) compare(a, b any) int {
+	m, x := sortValue(a)
+	n, y := sortValue(b)
+	if x == "" || y == "" {
+		return cmp.Compare(len(y), len(x))
+	}
+	c := cmp.Compare(m, n)
+	if c == 0 {
+		c = schema.CompareNatural(x, y)
+	}
+	if k.descending {
+		return -c
+	}
+	return c
+}
+
+// sortValue returns a number and a text, which is empty only if there is no value.
+func sortValue(v any) (int64, string) {
+	const numeric = "#"
+	if n, ok := encoding.Integer(v); ok {
+		return n, numeric
+	}
+	switch v {
+	case true:
+		return 0, numeric
+	case false:
+		return 1, numeric
+	}
+	return 0, textOf(v)
+}
+
+// filters reports whether the selection has to read the rows.
+func (s *selection) filters() bool { return len(s.names) > 0 }
+
+// apply returns the indexes of the selected entries in order, and how many there are without the limit. With a limit
+// it holds only a batch more than that.
+func (s *selection) apply(l *list) (indexes []int32, matched int) {
+	var best []candidate
+	full := false // best[s.limit-1] is the worst that can still be selected
+	read := l.reader(s.names)
+	for i := range l.len {
+		row, ok := read(i)
+		if !ok || slices.ContainsFunc(s.where, func(c condition) bool { return !c.holds(row) }) {
+			continue
+		}
+		matched++
+		if full && s.compare(candidate{int32(i), row}, best[s.limit-1]) > 0 {
+			continue
+		}
+		best = append(best, candidate{int32(i), slices.Clone(row)})
+		if s.limit > 0 && len(best)-s.limit >= max(s.limit, sortBatch) {
+			slices.SortFunc(best, s.compare)
+			best, full = best[:s.limit], true
+		}
+	}
+	slices.SortFunc(best, s.compare)
+	indexes = make([]int32, s.limited(len(best)))
+	for i := range indexes {
+		indexes[i] = best[i].index
+	}
+	return indexes, matched
+}
+
+func (s *selection) limited(n int) int {
+	if s.limit > 0 {
+		return min(n, s.limit)
+	}
+	return n
+}

@@ -116,8 +116,10 @@ function menu() {
 async function run() {
   const m = page.management;
   let known = -Infinity; // when the routers were asked for last
+  let rested = -Infinity; // when they may be asked for lists again
   for (;;) {
     if (m.connection.over) throw m.connection.over;
+    const { stale } = page;
     page.stale = false;
     if (document.hidden) {
       // Browsers let hidden pages do little, and the router would miss the heartbeats.
@@ -127,6 +129,10 @@ async function run() {
         await shown();
         return;
       }
+    } else if (!stale && performance.now() < rested) {
+      page.problems = await findProblems(page);
+      menu();
+      page.draw();
     } else {
       const begun = performance.now();
       if (begun - known > 10000) {
@@ -134,11 +140,13 @@ async function run() {
         known = begun;
       }
       const { view } = page;
-      [page.problems] = await Promise.all([findProblems(page), page.traffic.poll(page), load(view)]);
+      [page.problems] = await Promise.all([findProblems(page), page.traffic.poll(page, view.focus?.(page)), load(view)]);
       await breath();
       menu();
       if (view === page.view) page.draw();
       // Whoever looks must not keep the routers busy. Rates are there after the second look.
+      const rest = m.sizes.takePause();
+      rested = view.looks && rest > 1000 ? begun + rest : -Infinity;
       page.pause = Math.max(view.looks++ ? view.every ?? 2 : 1, Math.min((performance.now() - begun) / 200, 10));
       if (page.problems.some((p) => p.kind === "silent-router")) known = -Infinity; // is it still there?
     }

@@ -2,6 +2,7 @@
 
 import { breath } from "./dom.js";
 import { betweenRouters, peerKind } from "./peers.js";
+import { oneOf } from "./selection.js";
 import { addressOf, duration, many } from "./words.js";
 
 const LINK = ["identity", "linkName", "linkType", "linkDir", "owningAddr", "connectionId", "peer", "trafficAddress", "deliveryCount", "creditAvailable", "capacity", "undeliveredCount", "unsettledCount",
@@ -12,19 +13,26 @@ const CONNECTION = ["identity", "container", "host", "user", "role"];
  * Returns the links of clients and brokers, those of one address, or all links of one connection.
  * @param {import("./types.js").Page} page
  * @param {import("./words.js").Rates} rates
- * @param {{routers?: import("./types.js").Router[], address?: string, connection?: string}} only
+ * @param {{routers?: import("./types.js").Router[], address?: string, connection?: string, selection?: import("./selection.js").Selection}} only
  */
 export async function loadLinks(page, rates, only = {}) {
   const m = page.management;
-  const answers = await m.each(only.routers ?? page.routers, async (router) => [
-    await m.query(router, "connection", CONNECTION), await m.query(router, "router.link", LINK)]);
+  const where = [];
+  if (only.address) where.push({ attributes: ["trafficAddress", "owningAddr"], in: [only.address] });
+  if (only.connection) where.push(oneOf("connectionId", [only.connection.slice(only.connection.lastIndexOf("/") + 1)]));
+  const answers = await m.each(only.routers ?? page.routers, async (router) => {
+    const links = await m.query(router, "router.link", LINK, { ...only.selection, where });
+    const theirs = links.listed == null ? [] : [oneOf("identity", new Set(links.map((l) => l.connectionId)))];
+    return [links.length ? await m.query(router, "connection", CONNECTION, { where: theirs }) : [], links];
+  });
   rates.look();
-  const all = [];
+  const all = Object.assign([], { omitted: 0 });
   for (const { router, result } of answers) {
     if (!result) continue;
     const [connections, links] = result;
     const by = new Map(connections.map((c) => [`${c.identity}`, c]));
     all.cut ||= links.cut;
+    all.omitted += links.omitted ?? 0;
     let n = 0;
     for (const l of links) {
       if (++n % 1000 === 0) await breath();

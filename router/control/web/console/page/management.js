@@ -1,19 +1,24 @@
 // Requests to the management of routers.
 
 import { Connection, encodeMessage } from "./amqp.js";
+import { ListSizes, oneOf } from "./selection.js";
 
 const TYPE = "org.apache.qpid.dispatch.";
 const TIMEOUT = 5000; // milliseconds
 const PAGE = 500; // rows of one answer: what is read at once keeps the page waiting
+const MAX_READ = 20000; // rows of one list
 const SCHEMA_TTL = 300_000; // a router may be upgraded while the page is open
 
 export class Management {
+  sizes = new ListSizes();
+  container = `sluice-console-${Math.random().toString(36).slice(2, 8)}`;
+
   /** Logs in. */
   static async open(login) {
     const url = new URL("amqp", location.href);
     url.protocol = url.protocol.replace("http", "ws");
     const m = new Management();
-    m.connection = await Connection.open(url, { ...login, container: `sluice-console-${Math.random().toString(36).slice(2, 8)}` });
+    m.connection = await Connection.open(url, { ...login, container: m.container });
     m.waiting = new Map();
     m.senders = new Map();
     m.schemas = new Map();
@@ -65,8 +70,11 @@ export class Management {
     const key = `${type} ${router.id}`;
     if (!(performance.now() < this.schemas.get(key)?.until)) {
       // GET-ATTRIBUTES would not do: it omits some types and attributes that QUERY serves.
-      const names = this.request(router, { operation: "QUERY", type: "org.amqp.management", entityType: TYPE + type, offset: 0, count: 1 }, { attributeNames: [] })
-        .then((answer) => answer.attributeNames, (err) => {
+      const names = this.request(router, { operation: "QUERY", type: "org.amqp.management", entityType: TYPE + type, offset: 0, count: 1 }, { attributeNames: [], limit: 1 })
+        .then((answer) => {
+          this.sizes.note(router.id, type, answer.listed);
+          return answer.attributeNames;
+        }, (err) => {
           if (err.status === 400 || err.status === 404) return undefined;
           this.schemas.delete(key);
           throw err;
@@ -82,30 +90,43 @@ export class Management {
    * @param {import("./types.js").Router[]} routers
    * @param {string} type
    * @param {string[]} names
-   * @returns {Promise<{entities: import("./types.js").Entity[], missing: string[]}>}
+   * @param {import("./selection.js").Selection} selection
+   * @returns {Promise<{entities: import("./types.js").Entity[], missing: string[], omitted: number}>}
    */
-  async everywhere(routers, type, names = []) {
-    const answers = await this.each(routers, async (r) => await this.supports(r, type) && this.query(r, type, names));
+  async everywhere(routers, type, names = [], selection = {}) {
+    const answers = await this.each(routers, async (r) => await this.supports(r, type) && this.query(r, type, names, selection));
     return {
       entities: answers.flatMap(({ router, result }) => (result ?? []).map((e) => ({ ...e, router, addressKey: e.key, key: `${router.id}/${e.identity}` }))),
       missing: answers.filter(({ result }) => !result || result.cut).map(({ router }) => router.id),
+      omitted: answers.reduce((sum, { result }) => sum + (result?.omitted ?? 0), 0),
     };
   }
 
-  /** Returns entities of a type, with those of the named attributes that the router has. No more than most are read. */
-  async query(router, type, names, most = 20000) {
+  /**
+   * Returns entities of a type, with those of the named attributes that the router has.
+   * @param {import("./types.js").Router} router
+   * @param {string} type
+   * @param {string[]} names
+   * @param {import("./selection.js").Selection} selection
+   * @returns {Promise<import("./selection.js").Rows>}
+   */
+  async query(router, type, names, { where = [], search = [], limit = MAX_READ, ...rest } = {}) {
     const rows = [], known = await this.supports(router, type);
     if (!known) return rows;
-    names = names.filter((name) => known.includes(name));
-    while (rows.length < most) {
-      const { attributeNames, results } = await this.request(router,
-        { operation: "QUERY", type: "org.amqp.management", entityType: TYPE + type, offset: rows.length, count: PAGE }, { attributeNames: names });
+    const body = { attributeNames: names.filter((name) => known.includes(name)), where: this.sizes.long(type) ? [...where, ...search] : where, limit, ...rest };
+    while (rows.length < MAX_READ) {
+      const { attributeNames, results, listed, matched, totals } = await this.request(router,
+        { operation: "QUERY", type: "org.amqp.management", entityType: TYPE + type, offset: rows.length, count: PAGE }, body);
+      if (!rows.length && listed != null) {
+        this.sizes.note(router.id, type, listed);
+        Object.assign(rows, { listed, totals, omitted: Math.max(0, matched - limit) });
+      }
       for (const values of results) {
         const row = {};
         attributeNames.forEach((name, i) => { row[name] = values[i]; });
         rows.push(row);
       }
-      if (results.length < PAGE) return rows;
+      if (results.length < PAGE || rows.length >= matched) return rows;
     }
     rows.cut = true;
     return rows;
@@ -122,13 +143,15 @@ export class Management {
   /** Returns the routers that can be asked: this one first, then the others of the mesh and their edge routers. */
   async routers() {
     const here = { id: this.self };
-    const [{ mode }] = await this.query(here, "router", ["mode"]);
+    this.mode ??= (await this.query(here, "router", ["mode"]))[0].mode; // the router entity sums over all links
+    const { mode } = this;
     here.edge = mode === "edge";
-    const uplinks = here.edge ? await this.query(here, "connection", ["container", "role"]) : [];
+    const edgeConnections = (r) => this.query(r, "connection", ["container", "role"], { where: [oneOf("role", ["edge"])] });
+    const uplinks = here.edge ? await edgeConnections(here) : [];
     const nearest = mode === "interior" ? [here] : uplinks.filter((c) => c.role === "edge" && c.container).map((c) => ({ id: c.container }));
     const nodes = (await this.each(nearest, (r) => this.query(r, "router.node", ["id"]))).flatMap(({ result }) => result ?? []);
     const interior = [here, ...[...new Set(nodes.map((n) => n.id))].filter((id) => id !== here.id).map((id) => ({ id, edge: false }))];
-    const edges = await this.each(interior.filter((r) => !r.edge), (r) => this.query(r, "connection", ["container", "role"]));
+    const edges = await this.each(interior.filter((r) => !r.edge), edgeConnections);
     const names = new Set(edges.flatMap(({ result }) => result ?? []).filter((c) => c.role === "edge" && c.container && c.container !== here.id).map((c) => c.container));
     return [...interior, ...[...names].map((id) => ({ id, edge: true }))];
   }

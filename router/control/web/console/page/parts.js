@@ -74,21 +74,22 @@ export const missingNote = (ids) => ids.length > 0 && h("p", { class: "mild" }, 
  * @param {string} list.guide The chapter that explains the subject.
  * @param {Column[]} list.columns
  * @param {string} list.sort
+ * @param {string[]} [list.searched] For a list that may be long, the attributes that routers search.
  * @param {(entities: Entity[], page: Page) => Entity[] | Promise<Entity[]>} list.rows
- * @returns {import("./types.js").View<{found: Entity[], missing: string[]}>}
+ * @returns {import("./types.js").View<{found: Entity[], missing: string[], omitted: number}>}
  */
-export function listView({ title, about, type, empty, guide, columns, sort, rows }) {
+export function listView({ title, about, type, empty, guide, columns, sort, searched, rows }) {
   const table = new Table(columns, sort);
   return {
     title,
     every: 3,
     async load(page) {
-      const { entities, missing } = await page.management.everywhere(page.routers, type);
-      return { found: await rows(entities, page), missing };
+      const { entities, missing, omitted } = await page.management.everywhere(page.routers, type, [], searched && table.selection(type, searched));
+      return { found: await rows(entities, page), missing, omitted };
     },
-    render: ({ found, missing }, page) => [
+    render: ({ found, missing, omitted }, page) => [
       h("h1", {}, title), h("p", { class: "quiet" }, about, " ", linkTo("guide", guide, "Learn more")),
-      found.length ? [table.search(page, `Search ${title.toLowerCase()}`), table.render(found, page)] : h("p", { class: "card empty" }, empty),
+      found.length || table.text ? [table.search(page, `Search ${title.toLowerCase()}`), table.render(found, page, omitted)] : h("p", { class: "card empty" }, empty),
       missingNote(missing),
     ],
   };

@@ -2,9 +2,11 @@
 // the page slow, and nobody reads them.
 
 import { h } from "./dom.js";
+import { MAX_ROWS, containing } from "./selection.js";
 import { number } from "./words.js";
 
 const FIRST = 50;
+const TYPING = 400; // milliseconds without a key before the routers are asked
 
 export class Table {
   /**
@@ -19,15 +21,39 @@ export class Table {
     this.most = FIRST;
   }
 
+  /**
+   * Returns what routers are asked for. From now on the table reloads a long list when it is searched or sorted.
+   * @param {string} type of the entities
+   * @param {string[]} searched the attributes that routers search
+   * @param {string[]} fallback their order when the sorted column has none
+   * @returns {import("./selection.js").Selection}
+   */
+  selection(type, searched, fallback = []) {
+    this.type = type;
+    const order = this.columns.find((c) => c.title === this.by).order?.map((name) => (this.descending ? `-${name}` : name));
+    return { search: containing(searched, this.words()), orderBy: order ?? fallback, limit: MAX_ROWS };
+  }
+
+  words() {
+    return this.text.toLowerCase().split(/\s+/).filter(Boolean);
+  }
+
+  changed(page) {
+    page.draw();
+    clearTimeout(this.reload);
+    if (page.management?.sizes.long(this.type)) this.reload = setTimeout(() => page.refresh(), TYPING);
+  }
+
   search(page, label) {
     return h("input", {
       type: "search", placeholder: `${label} (press /)`, "aria-label": label, value: this.text,
-      oninput: (e) => { this.text = e.target.value; this.most = FIRST; page.draw(); },
+      oninput: (e) => { this.text = e.target.value; this.most = FIRST; this.changed(page); },
     });
   }
 
-  render(rows, page) {
-    const words = this.text.toLowerCase().split(/\s+/).filter(Boolean);
+  /** Omitted is how many more rows the routers have. */
+  render(rows, page, omitted = 0) {
+    const words = this.words();
     const found = words.length ? rows.filter((r) => words.every((w) => this.columns.some((c) => String(c.value(r) ?? "").toLowerCase().includes(w)))) : [...rows];
     const column = this.columns.find((c) => c.title === this.by), sign = this.descending ? -1 : 1;
     const order = (a, b) => (typeof a === "number" ? a - b : String(a).localeCompare(String(b)));
@@ -41,8 +67,9 @@ export class Table {
         h("button", { onclick: () => this.sort(c, page) }, c.title))))),
         h("tbody", {}, shown.map(([, r]) => h("tr", { key: r.key, class: r.class }, this.columns.map((c) =>
           h("td", { class: c.numeric ? "number" : null, "data-title": c.title }, c.show ? c.show(r) : text(c.value(r))))))))),
-      h("p", { class: "quiet" }, found.length > shown.length
-        ? [`${number(shown.length)} of ${number(found.length)} rows are shown. `, h("button", { class: "small", onclick: () => { this.most *= 4; page.draw(); } }, "Show more")]
+      h("p", { class: "quiet" }, found.length + omitted > shown.length
+        ? [`${number(shown.length)} of ${number(found.length + omitted)} rows are shown. `, found.length > shown.length
+          ? h("button", { class: "small", onclick: () => { this.most *= 4; page.draw(); } }, "Show more") : "Search or sort to see others."]
         : words.length > 0 && `${number(found.length)} of ${number(rows.length)} rows match.`, !rows.length && "This list is empty.", rows.cut && " There are more rows than this page can show."),
     ];
   }
@@ -50,7 +77,7 @@ export class Table {
   sort(column, page) {
     this.descending = column.title === this.by ? !this.descending : Boolean(column.numeric);
     this.by = column.title;
-    page.draw();
+    this.changed(page);
   }
 }
 

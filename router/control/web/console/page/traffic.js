@@ -3,19 +3,32 @@
 import { Deltas, History, MAX_INTERVAL } from "./history.js";
 import { ADDRESS, LINK, deriveTraffic } from "./legacy.js";
 import { peerKind } from "./peers.js";
-import { many } from "./words.js";
+import { MAX_ROWS, oneOf } from "./selection.js";
+import { addressOf, many } from "./words.js";
 
 /** @typedef {import("./types.js").Entity} Entity */
 /** @typedef {import("./types.js").Page} Page */
 /** @typedef {import("./types.js").Router} Router */
+/** @typedef {import("./selection.js").Rows} Rows */
+/** @typedef {import("./selection.js").Selection} Selection */
+/** @typedef {{router: Router, connections: Rows, addresses: Rows, links?: Rows}} Answer Only routers without the traffic entity give links. */
 
 const COUNTERS = ["fromClients", "toClients", "fromBrokers", "toBrokers"];
 const BACKLOG = ["waiting", "unsettled"];
 const SUMMED = [...COUNTERS, ...BACKLOG, "senders", "receivers", "brokerSenders", "brokerReceivers", "stuckReceivers"];
 const FLAGS = ["distribution", "dynamic", "linkRouted", "full"];
+const TRAFFIC = ["address", ...SUMMED, ...FLAGS];
 const CONNECTION = ["identity", "container", "role", "dir", "bytesIn", "bytesOut"];
 /** An address is stuck when its backlog has not moved for this long. */
 const STUCK_AFTER = 10_000;
+/** The addresses that need attention come first, then the most used. */
+export const BY_STATE = ["-stuckReceivers", "full", "-waiting", "-unsettled", "-fromClients", "-toClients"];
+const OTHER_ROLES = ["inter-router", "edge", "route-container"];
+/** Characters of the names in one request, which may have 256 KiB. */
+const MAX_NAMES = 64_000;
+
+/** @param {Rows} rows */
+const isPartial = (rows) => rows.length < (rows.listed ?? 0);
 
 /**
  * @param {string} name
@@ -28,39 +41,51 @@ export class Traffic {
   history = new History();
   /** @type {Map<string, Entity>} Sums over the mesh, by name. */
   addresses = new Map();
-  /** @type {Entity[]} */
+  /** Matching addresses that routers have left out, at least. */
+  omitted = 0;
+  /** The number of addresses; in a mesh with long lists a lower bound. */
+  addressCount = { value: 0, exact: true };
+  /** @type {Entity[]} Of long lists, those of routers and brokers and the watched ones. */
   connections = [];
+  /** @type {Entity[]} The connections whose rates the view shows. */
+  watched = [];
   /** @type {string[]} Routers whose figures are missing or truncated. */
   incomplete = [];
-  /** @type {Map<string, Deltas>} */
+  /** @type {Map<string, number>} By router, the clients that are not among the connections. */
+  #unlisted = new Map();
+  /** @type {Map<string, {addresses: Deltas, connections: Deltas}>} */
   #deltas = new Map();
   #due = 0;
+  #focus = "";
 
   /**
    * Polls, unless that would keep the routers busy for more than a fifth of the time.
    * @param {Page} page
+   * @param {Selection} focus The addresses to fetch of long lists.
    */
-  async poll(page) {
-    const at = performance.now();
-    if (at < this.#due) return;
-    const answers = await page.management.each(page.routers, (/** @type {Router} */ r) => this.#read(page, r));
-    this.#due = at + Math.min(Math.max(900, 5 * (performance.now() - at)), MAX_INTERVAL / 4);
-    const before = this.addresses;
-    this.history.next(at);
+  async poll(page, focus = { orderBy: BY_STATE }) {
+    const at = performance.now(), m = page.management;
+    const refocused = m.sizes.long("traffic") && JSON.stringify(focus) !== this.#focus;
+    if (at < this.#due && !refocused) return;
+    this.#focus = JSON.stringify(focus);
+    const results = await m.each(page.routers, (/** @type {Router} */ r) => this.#read(page, r, focus));
+    const answers = results.flatMap(({ result }) => result ?? []);
+    const complete = await completeSums(page, answers);
+    this.#due = at + (refocused ? 900 : Math.min(Math.max(900, 5 * (performance.now() - at)), MAX_INTERVAL / 4));
+    this.incomplete = results.filter(({ result: a }) => !a || a.connections.cut || a.addresses.cut || a.links?.cut).map(({ router }) => router.id);
+    const before = this.addresses, partial = answers.some((a) => isPartial(a.addresses));
+    this.history.next(at, [...partial ? ["address/"] : [], ...answers.filter((a) => isPartial(a.connections)).map((a) => `connection/${a.router.id}/`)]);
     this.addresses = new Map();
-    this.#deltas = new Map();
-    this.connections = answers.flatMap(({ result }) => result?.connections ?? []);
-    this.incomplete = answers.filter(({ result }) => !result || result.cut).map(({ router }) => router.id);
-    for (const { router, result } of answers) {
-      if (!result) continue;
-      this.#deltas.set(router.id, result.deltas);
-      for (const row of result.rows) this.#add(router, row);
+    this.#deltas = new Map(answers.map(({ router: { id } }) => [id, this.#deltas.get(id) ?? { addresses: new Deltas(), connections: new Deltas() }]));
+    this.#unlisted = new Map(answers.map(({ router, connections: c }) => [router.id, c.listed == null ? 0 : c.listed - c.length]));
+    this.connections = answers.flatMap((a) => a.connections);
+    for (const answer of answers) {
+      this.#addConnections(answer);
+      this.#addAddresses(answer, complete);
     }
-    for (const c of this.connections) {
-      for (const name of ["bytesIn", "bytesOut"]) {
-        this.history.add(`connection/${c.key}`, name, this.#deltas.get(c.router.id)?.of(`${name} ${c.identity}`, c[name]));
-      }
-    }
+    const value = Math.max(this.addresses.size, ...answers.map((a) => a.addresses.listed ?? 0));
+    this.addressCount = { value, exact: !partial || answers.length === 1 };
+    this.omitted = Math.max(0, ...answers.map((a) => a.addresses.omitted ?? 0));
     for (const a of this.addresses.values()) {
       if (a.waiting && !a.toClients && !a.toBrokers) a.stalledSince = before.get(a.name)?.stalledSince ?? at;
       a.stalled = at - a.stalledSince >= STUCK_AFTER;
@@ -70,43 +95,109 @@ export class Traffic {
   /**
    * @param {Page} page
    * @param {Router} router
+   * @param {Selection} focus
+   * @returns {Promise<Answer>}
    */
-  async #read({ management: m }, router) {
-    const deltas = this.#deltas.get(router.id) ?? new Deltas();
+  async #read({ management: m }, router, focus) {
     const native = await m.supports(router, "traffic");
-    /** @type {(Entity[] & {cut?: boolean})[]} */
-    const lists = await Promise.all([m.query(router, "connection", CONNECTION), ...(native
-      ? [m.query(router, "traffic", ["address", ...SUMMED, ...FLAGS])]
+    const watched = this.watched.filter((c) => c.router.id === router.id).map((c) => `${c.identity}`);
+    const search = [{ attributes: ["role", "identity", "container"], in: [...OTHER_ROLES, ...watched, m.container] }];
+    const [connections, addresses, links] = await Promise.all([m.query(router, "connection", CONNECTION, { search }), ...(native
+      ? [m.query(router, "traffic", TRAFFIC, { ...focus, limit: MAX_ROWS, totals: true })]
       : [m.query(router, "router.address", ADDRESS), m.query(router, "router.link", LINK)])]);
-    const [connections, addresses, links] = lists;
     for (const c of connections) Object.assign(c, { router, key: `${router.id}/${c.identity}` });
-    deltas.next();
-    if (native) for (const a of addresses) for (const name of COUNTERS) a[name] = deltas.of(`${name} ${a.address}`, a[name]);
-    const rows = native ? addresses : deriveTraffic(router, { connections, addresses, links }, deltas);
-    return { deltas, connections, rows, cut: lists.some((l) => l.cut) };
+    return { router, connections, addresses, links };
   }
 
-  /**
-   * @param {Router} router
-   * @param {Entity} row
-   */
-  #add(router, row) {
-    const sum = this.addresses.get(row.address) ?? unusedAddress(row.address);
-    this.addresses.set(row.address, sum);
-    for (const name of SUMMED) sum[name] += row[name] ?? 0;
-    for (const name of FLAGS) sum[name] ||= row[name];
-    for (const subject of ["mesh", `router/${router.id}`, `address/${row.address}`]) {
-      for (const name of [...COUNTERS, ...BACKLOG]) this.history.add(subject, name, row[name]);
+  /** @param {Answer} answer */
+  #addConnections({ router, connections }) {
+    const deltas = this.#deltas.get(router.id)?.connections ?? new Deltas();
+    deltas.next(isPartial(connections));
+    for (const c of connections) {
+      if (deltas.knows(`bytesIn ${c.identity}`)) this.history.observe(`connection/${c.key}`);
+      for (const name of ["bytesIn", "bytesOut"]) this.history.add(`connection/${c.key}`, name, deltas.of(`${name} ${c.identity}`, c[name]));
     }
   }
 
   /**
-   * Counts client connections, at one router or at all.
+   * @param {Answer} answer
+   * @param {Set<string> | undefined} complete The addresses whose sums are complete, unless all are.
+   */
+  #addAddresses({ router, connections, addresses, links }, complete) {
+    const deltas = this.#deltas.get(router.id)?.addresses ?? new Deltas(), { totals } = addresses;
+    const whole = ["mesh", `router/${router.id}`];
+    deltas.next(isPartial(addresses));
+    if (!links) for (const a of totals ? [totals, ...addresses] : addresses) for (const name of COUNTERS) a[name] = deltas.of(`${name} ${a.address ?? ""}`, a[name]);
+    if (totals) this.#record(whole, totals);
+    for (const row of links ? deriveTraffic(router, { connections, addresses, links }, deltas) : addresses) {
+      if (!totals) this.#record(whole, row);
+      if (complete && !complete.has(row.address)) continue;
+      const sum = this.addresses.get(row.address) ?? unusedAddress(row.address);
+      this.addresses.set(row.address, sum);
+      for (const name of SUMMED) sum[name] += row[name] ?? 0;
+      for (const name of FLAGS) sum[name] ||= row[name];
+      if (deltas.knows(`fromClients ${row.address}`)) this.history.observe(`address/${row.address}`);
+      this.#record([`address/${row.address}`], row);
+    }
+  }
+
+  /**
+   * @param {string[]} subjects
+   * @param {Entity} row
+   */
+  #record(subjects, row) {
+    for (const subject of subjects) for (const name of [...COUNTERS, ...BACKLOG]) this.history.add(subject, name, row[name]);
+  }
+
+  /**
+   * Counts client connections, at one router or at all. Of a long list, other monitors count too.
    * @param {string} [id]
    */
   clients(id) {
-    return this.connections.filter((c) => peerKind(c) === "client" && (id == null || c.router.id === id)).length;
+    return this.connections.filter((c) => peerKind(c) === "client" && (id == null || c.router.id === id)).length + this.unlisted(id);
   }
+
+  /**
+   * Counts the clients that are not among the connections.
+   * @param {string} [id]
+   */
+  unlisted(id) {
+    return id == null ? [...this.#unlisted.values()].reduce((sum, n) => sum + n, 0) : this.#unlisted.get(id) ?? 0;
+  }
+}
+
+/**
+ * An address may be among the first rows of one router and omitted by another, which has its receivers. This chooses
+ * the first addresses of all routers, fetches their omitted rows, and returns their names; undefined if none is omitted.
+ * @param {Page} page
+ * @param {Answer[]} answers
+ */
+async function completeSums({ management: m }, answers) {
+  if (!answers.some((a) => a.addresses.omitted)) return undefined;
+  /** @type {Set<string>} */
+  const names = new Set();
+  let size = 0;
+  for (let rank = 0; rank < MAX_ROWS && names.size < MAX_ROWS; rank++) {
+    for (const { addresses, links } of answers) {
+      const row = addresses[rank], name = row && (links ? addressOf(row.key) : row.address);
+      if (name == null || names.has(name) || size + name.length > MAX_NAMES) continue;
+      names.add(name);
+      size += name.length;
+    }
+  }
+  const cut = new Map(answers.filter((a) => a.addresses.omitted).map((a) => [a.router, a.addresses]));
+  await m.each([...cut.keys()], async (/** @type {Router} */ router) => {
+    /** @type {Rows} */
+    const rows = cut.get(router) ?? [];
+    const lacking = new Set(names);
+    for (const row of rows) lacking.delete(row.address);
+    try {
+      if (lacking.size) rows.push(...await m.query(router, "traffic", TRAFFIC, { where: [oneOf("address", lacking)] }));
+    } catch {
+      rows.cut = true;
+    }
+  });
+  return names;
 }
 
 /**

@@ -21,6 +21,7 @@
  * @property {(row: Entity) => unknown} value What rows are sorted and searched by.
  * @property {(row: Entity) => Content} [show]
  * @property {boolean} [numeric]
+ * @property {string[]} [order] The attributes by which routers choose the rows of a long list when it is sorted by this column.
  */
 
 /**
@@ -29,6 +30,7 @@
  * @property {string} title
  * @property {string} [parent] The menu entry of a detail page.
  * @property {number} [every] Seconds between loads.
+ * @property {(page: Page) => import("./selection.js").Selection} [focus] The addresses that it shows of a long list.
  * @property {(page: Page) => Promise<T>} load
  * @property {(data: T, page: Page) => Content} render
  */

@@ -3,23 +3,24 @@ import { trafficCharts } from "../chart.js";
 import { h } from "../dom.js";
 import { loadLinks } from "../links.js";
 import { linkTo, missingNote, pill, stateColumn, tiles, trafficFigures } from "../parts.js";
+import { oneOf } from "../selection.js";
 import { Table } from "../table.js";
-import { describeAddress, unusedAddress } from "../traffic.js";
+import { BY_STATE, describeAddress, unusedAddress } from "../traffic.js";
 import { Rates, rate } from "../words.js";
 
 const KEPT = 20; // messages that are shown
 
 const linkRates = new Rates();
 const table = new Table([
-  { title: "Address", value: (a) => a.name, show: (a) => linkTo("addresses", a.name) },
+  { title: "Address", order: ["address"], value: (a) => a.name, show: (a) => linkTo("addresses", a.name) },
   stateColumn,
-  { title: "Routing", value: routing },
-  { title: "Senders", value: (a) => a.senders, numeric: true },
-  { title: "Receivers", value: (a) => a.receivers, numeric: true },
-  { title: "Sent", value: (a) => a.sent, show: (a) => rate(a.sent), numeric: true },
-  { title: "Delivered", value: (a) => a.delivered, show: (a) => rate(a.delivered), numeric: true },
-  { title: "Waiting", value: (a) => a.waiting, numeric: true },
-  { title: "Unsettled", value: (a) => a.unsettled, numeric: true },
+  { title: "Routing", order: ["distribution"], value: routing },
+  { title: "Senders", order: ["senders"], value: (a) => a.senders, numeric: true },
+  { title: "Receivers", order: ["receivers"], value: (a) => a.receivers, numeric: true },
+  { title: "Sent", order: ["fromClients"], value: (a) => a.sent, show: (a) => rate(a.sent), numeric: true },
+  { title: "Delivered", order: ["toClients"], value: (a) => a.delivered, show: (a) => rate(a.delivered), numeric: true },
+  { title: "Waiting", order: ["waiting"], value: (a) => a.waiting, numeric: true },
+  { title: "Unsettled", order: ["unsettled"], value: (a) => a.unsettled, numeric: true },
 ], "State");
 
 /** The box for test messages, of the address that is shown. */
@@ -28,17 +29,19 @@ let test = {};
 export default {
   title: "Addresses",
 
+  focus: ({ argument }) => (argument ? { search: [oneOf("address", [argument])] } : table.selection("traffic", ["address"], BY_STATE)),
+
   async load(page) {
     const name = page.argument;
     return { name, links: name ? await loadLinks(page, linkRates, { address: name }) : [] };
   },
 
   render({ name, links }, page) {
-    const { addresses, history, incomplete } = page.traffic;
+    const { addresses, history, incomplete, omitted } = page.traffic;
     if (!name) {
       return [
         h("h1", {}, "Addresses"), h("p", { class: "quiet" }, "Clients send messages to an address, and receive messages from it."), table.search(page, "Search addresses"),
-        table.render([...addresses.keys()].sort().map((key) => describeAddress(addresses.get(key), page)), page), missingNote(incomplete),
+        table.render([...addresses.keys()].sort().map((key) => describeAddress(addresses.get(key), page)), page, omitted), missingNote(incomplete),
       ];
     }
     if (test.address !== name) {

@@ -1,4 +1,5 @@
 import { linkTo, listView, routerColumn, stateColumn } from "../parts.js";
+import { oneOf } from "../selection.js";
 import { Rates, duration, rate } from "../words.js";
 
 /** @type {Record<string, [import("../types.js").Level, string]>} */
@@ -24,7 +25,8 @@ export default listView({
   ],
   async rows(autoLinks, page) {
     const routers = [...new Set(autoLinks.map((l) => l.router))];
-    const { entities } = await page.management.everywhere(routers, "router.link", ["identity", "deliveryCount"]);
+    const { entities } = await page.management.everywhere(routers, "router.link", ["identity", "deliveryCount"],
+      { where: [oneOf("identity", new Set(autoLinks.map((l) => `${l.linkRef}`)))] });
     const counts = new Map(entities.map((l) => [l.key, l.deliveryCount]));
     rates.look();
     return autoLinks.map((l) => {

@@ -5,6 +5,7 @@ import { h } from "../dom.js";
 import { loadLinks } from "../links.js";
 import { byteRate, date, facts, linkTo, tiles } from "../parts.js";
 import { betweenRouters, peerKind, userOf } from "../peers.js";
+import { oneOf } from "../selection.js";
 import { Table } from "../table.js";
 import { Rates, bytes, duration } from "../words.js";
 import { connectionRows, rtt } from "./connections.js";
@@ -23,7 +24,9 @@ export default {
 
   async load(page) {
     const key = page.argument, routers = page.routers.filter((r) => r.id === key.slice(0, key.lastIndexOf("/")));
-    const [{ entities, missing }, links] = await Promise.all([page.management.everywhere(routers, "connection"), loadLinks(page, rates, { routers, connection: key })]);
+    const where = [oneOf("identity", [key.slice(key.lastIndexOf("/") + 1)])];
+    const [{ entities, missing }, links] = await Promise.all([
+      page.management.everywhere(routers, "connection", [], { where }), loadLinks(page, rates, { routers, connection: key })]);
     return { found: entities.find((c) => c.key === key), unreachable: !routers.length || missing.length > 0, links };
   },
 

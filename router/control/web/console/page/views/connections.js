@@ -1,6 +1,7 @@
 import { h } from "../dom.js";
 import { byteRate, linkTo, missingNote, routerColumn } from "../parts.js";
 import { peerKind, userOf } from "../peers.js";
+import { oneOf } from "../selection.js";
 import { Table } from "../table.js";
 import { duration } from "../words.js";
 
@@ -9,16 +10,16 @@ export const rtt = (c) => (c.rttMicroseconds == null ? "–" : `${(c.rttMicrosec
 
 /** @type {import("../types.js").Column[]} */
 export const connectionColumns = [
-  { title: "Peer", value: (c) => c.container, show: (c) => linkTo("connection", c.key, c.container || c.host) },
-  { title: "Kind", value: peerKind },
-  { title: "Host", value: (c) => c.host },
-  { title: "User", value: userOf },
+  { title: "Peer", order: ["container"], value: (c) => c.container, show: (c) => linkTo("connection", c.key, c.container || c.host) },
+  { title: "Kind", order: ["role"], value: peerKind },
+  { title: "Host", order: ["host"], value: (c) => c.host },
+  { title: "User", order: ["user"], value: userOf },
   { title: "TLS", value: (c) => (c.isEncrypted ? "yes" : "no") },
-  { title: "Links", value: (c) => c.linkCount, numeric: true },
-  { title: "In", value: (c) => c.in, show: (c) => byteRate(c.in), numeric: true },
-  { title: "Out", value: (c) => c.out, show: (c) => [byteRate(c.out), c.blocked && c.role === "normal" && h("small", {}, "reads too slowly")], numeric: true },
-  { title: "RTT", value: (c) => c.rttMicroseconds, show: (c) => [rtt(c), (c.bottleneck ?? "none") !== "none" && h("small", { title: "Bottleneck" }, c.bottleneck)], numeric: true },
-  { title: "Age", value: (c) => c.uptimeSeconds, show: (c) => duration(c.uptimeSeconds), numeric: true },
+  { title: "Links", order: ["linkCount"], value: (c) => c.linkCount, numeric: true },
+  { title: "In", order: ["bytesIn"], value: (c) => c.in, show: (c) => byteRate(c.in), numeric: true },
+  { title: "Out", order: ["bytesOut"], value: (c) => c.out, show: (c) => [byteRate(c.out), c.blocked && c.role === "normal" && h("small", {}, "reads too slowly")], numeric: true },
+  { title: "RTT", order: ["rttMicroseconds"], value: (c) => c.rttMicroseconds, show: (c) => [rtt(c), (c.bottleneck ?? "none") !== "none" && h("small", { title: "Bottleneck" }, c.bottleneck)], numeric: true },
+  { title: "Age", order: ["uptimeSeconds"], value: (c) => c.uptimeSeconds, show: (c) => duration(c.uptimeSeconds), numeric: true },
   routerColumn,
   { title: "", value: () => null, show: (c) => c.role === "normal" && h("button", { class: "small", onclick: c.close }, "Close") },
 ];
@@ -30,6 +31,7 @@ const table = new Table(connectionColumns, "Peer");
  * @returns {import("../types.js").Entity[]}
  */
 export function connectionRows(connections, page) {
+  page.traffic.watched = connections;
   const speed = (c, name) => (c[name] == null ? null : page.traffic.history.rate(`connection/${c.key}`, name));
   return connections.map((c) => ({
     ...c, in: speed(c, "bytesIn"), out: speed(c, "bytesOut"), class: c.blocked ? "row-mild" : null,
@@ -40,12 +42,16 @@ export function connectionRows(connections, page) {
 export default {
   title: "Connections",
   every: 3,
-  load: (page) => page.management.everywhere(page.routers, "connection"),
-  render: ({ entities, missing }, page) => [
+  load(page) {
+    const selection = table.selection("connection", ["container", "host", "user"]);
+    if (page.argument) selection.search.push(oneOf("user", [page.argument]));
+    return page.management.everywhere(page.routers, "connection", [], selection);
+  },
+  render: ({ entities, missing, omitted }, page) => [
     h("h1", {}, page.argument ? `Connections of ${page.argument}` : "Connections"),
     h("p", { class: "quiet" }, "Clients, brokers and routers. A connection between two routers is listed at both ends."),
     table.search(page, "Search connections"),
-    table.render(connectionRows(entities.filter((c) => !page.argument || userOf(c) === page.argument), page), page),
+    table.render(connectionRows(entities.filter((c) => !page.argument || userOf(c) === page.argument), page), page, omitted),
     missingNote(missing),
   ],
 };

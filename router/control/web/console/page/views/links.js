@@ -7,25 +7,25 @@ import { Rates, rate } from "../words.js";
 const rates = new Rates();
 /** @type {import("../types.js").Column[]} */
 export const linkColumns = [
-  { title: "Client", value: (l) => l.client, show: (l) => linkTo("connection", l.connection, l.client || l.host) },
-  { title: "Direction", value: (l) => (l.sends ? "sends to" : "receives from") },
-  { title: "Address", value: (l) => l.address, show: (l) => (l.address == null ? h("span", { class: "quiet" }, l.owningAddr ? "internal" : "any address") : linkTo("addresses", l.address)) },
+  { title: "Client", order: ["connectionContainer"], value: (l) => l.client, show: (l) => linkTo("connection", l.connection, l.client || l.host) },
+  { title: "Direction", order: ["linkDir"], value: (l) => (l.sends ? "sends to" : "receives from") },
+  { title: "Address", order: ["trafficAddress"], value: (l) => l.address, show: (l) => (l.address == null ? h("span", { class: "quiet" }, l.owningAddr ? "internal" : "any address") : linkTo("addresses", l.address)) },
   { title: "State", value: (l) => l.words, show: (l) => h("span", { class: ["", "mild", "severe"][l.bad] }, l.words) },
-  { title: "Messages", value: (l) => l.rate, show: (l) => rate(l.rate), numeric: true },
-  { title: "Unsettled", value: (l) => l.unsettledCount, numeric: true },
+  { title: "Messages", order: ["deliveryCount"], value: (l) => l.rate, show: (l) => rate(l.rate), numeric: true },
+  { title: "Unsettled", order: ["unsettledCount"], value: (l) => l.unsettledCount, numeric: true },
   routerColumn,
-  { title: "Seconds waiting", value: (l) => (l.bad ? Math.max(l.waitsSeconds ?? 0, l.oldestUnsettledSeconds ?? 0, 1) : null), numeric: true },
+  { title: "Seconds waiting", order: ["waitsSeconds", "deliveryCount"], value: (l) => (l.bad ? Math.max(l.waitsSeconds ?? 0, l.oldestUnsettledSeconds ?? 0, 1) : null), numeric: true },
 ];
 const table = new Table(linkColumns, "-Seconds waiting");
 
 export default {
   title: "Links",
   every: 3,
-  load: (page) => loadLinks(page, rates),
+  load: (page) => loadLinks(page, rates, { selection: table.selection("router.link", ["connectionContainer", "trafficAddress"], ["-waitsSeconds"]) }),
   render: (links, page) => [
     h("h1", {}, "Links"),
     h("p", { class: "quiet" }, "A client has one link for each address that it sends to or receives from."),
     table.search(page, "Search links"),
-    table.render(links, page),
+    table.render(links, page, links.omitted),
   ],
 };

@@ -2,7 +2,7 @@ import { trafficCharts } from "../chart.js";
 import { h } from "../dom.js";
 import { missingNote, tiles, trafficFigures } from "../parts.js";
 import { betweenRouters } from "../peers.js";
-import { clock, duration, many } from "../words.js";
+import { clock, duration, many, number } from "../words.js";
 
 /** What can be done about a problem from here, by its kind. */
 const remedies = {
@@ -57,11 +57,12 @@ export default {
   load: async () => ({}), // problems and traffic are polled for every view
 
   render(_, page) {
-    const { traffic } = page, connections = traffic.connections.filter((c) => !betweenRouters(c) || c.dir === "out").length;
+    const { traffic } = page, connections = traffic.connections.filter((c) => !betweenRouters(c) || c.dir === "out").length + traffic.unlisted();
+    const { value, exact } = traffic.addressCount;
     return [
       h("h1", {}, page.problems.length ? "Problems now" : "Nothing is wrong"),
       h("p", { class: "quiet" }, `${many(page.routers.length, "router")}, ${many(connections, "connection")}`),
-      tiles({ Clients: traffic.clients(), Addresses: traffic.addresses.size, ...trafficFigures(traffic.history, "mesh") }),
+      tiles({ Clients: traffic.clients(), Addresses: exact ? value : `${number(value)}+`, ...trafficFigures(traffic.history, "mesh") }),
       trafficCharts(traffic.history, "mesh"),
       missingNote(traffic.incomplete),
       problemList(page.problems, page),

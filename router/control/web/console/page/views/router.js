@@ -31,20 +31,21 @@ function connectorState(c) {
 /** @param {number | undefined} n */
 const size = (n) => (n ? bytes(n) : null);
 
-/** @type {import("../types.js").View<{self?: Entity, connections: Entity[], endpoints: Entity[]}>} */
+/** @type {import("../types.js").View<{self?: Entity, connections: Entity[], omitted: number, endpoints: Entity[]}>} */
 export default {
   title: "Router",
   parent: "mesh",
 
   async load(page) {
     const routers = page.routers.filter((r) => r.id === page.argument);
-    const [[self], connections, listeners, connectors] = await Promise.all(["router", "connection", "listener", "connector"]
-      .map(async (type) => (await page.management.everywhere(routers, type)).entities));
+    const [{ entities: [self] }, { entities: connections, omitted }, { entities: listeners }, { entities: connectors }] = await Promise.all(
+      ["router", "connection", "listener", "connector"].map((type) =>
+        page.management.everywhere(routers, type, [], type === "connection" ? connectionTable.selection(type, []) : {})));
     const endpoints = [...listeners.map((l) => ({ ...l, level: "good", state: "Listening" })), ...connectors.map((c) => ({ ...c, ...connectorState(c) }))];
-    return { self, connections, endpoints };
+    return { self, connections, omitted, endpoints };
   },
 
-  render({ self, connections, endpoints }, page) {
+  render({ self, connections, omitted, endpoints }, page) {
     const id = page.argument, { history } = page.traffic;
     const head = [h("p", { class: "back" }, linkTo("mesh", "", "← Mesh")), h("h1", {}, `Router ${id}`)];
     const problems = problemList(page.problems.filter((p) => (p.kind === "lost-router" ? p.subject : p.router.id) === id), page);
@@ -63,7 +64,7 @@ export default {
           Accepted: self.acceptedDeliveries, Rejected: self.rejectedDeliveries, Released: self.releasedDeliveries, Modified: self.modifiedDeliveries,
           "Pre-settled": self.presettledDeliveries, "Pre-settled and dropped": self.droppedPresettledDeliveries,
         })),
-      h("h2", {}, "Connections"), connectionTable.render(connectionRows(connections, page), page),
+      h("h2", {}, "Connections"), connectionTable.render(connectionRows(connections, page), page, omitted),
       h("h2", {}, "Listeners and connectors"), endpointTable.render(endpoints, page),
     ];
   },

@@ -27,6 +27,8 @@ type clientOptions struct {
 	rabbitMQ   bool
 	competing  bool // receivers of one address share its messages
 	responder  bool // onMessage needs replyTo
+	// edgeID, if set, makes the connection the uplink of an edge router with that id.
+	edgeID string
 	// tenant, if not nil, names the tenant that a receiving link selects.
 	tenant func(link uint32) string
 	// onMessage runs on the reading goroutine and borrows payload.

@@ -19,6 +19,9 @@ const (
 	receiverCredit = 1000          // renewed when half is used
 	sessionWindow  = math.MaxInt32 // frames; only link credit limits the server
 	idleTimeout    = 30_000        // milliseconds; makes the server send heartbeats
+
+	// edgeTracking tells an edge router which addresses have receivers.
+	edgeTracking = "_$qd.edge_addr_tracking"
 )
 
 // An amqpClient has one session, at most one sending link and any number of
@@ -62,10 +65,15 @@ func newAMQPClient(conn net.Conn, o clientOptions) (client, error) {
 		}
 	}
 	header := frames.ProtocolHeader(frames.ProtoAMQP)
-	hello := frames.AppendFrame(header[:], frames.TypeAMQP, 0, &frames.Open{
+	open := &frames.Open{
 		ContainerID: fmt.Sprintf("bench-%x", rand.Uint64()), MaxFrameSize: maxFrame, ChannelMax: 9,
 		IdleTimeout: idleTimeout, HasIdleTimeout: true,
-	})
+	}
+	if o.edgeID != "" {
+		open.ContainerID, open.IdleTimeout, open.HasIdleTimeout = o.edgeID, 0, false
+		open.OfferedCapabilities = []amqp.Symbol{"ANONYMOUS-RELAY", "sluice.mesh-credit"}
+	}
+	hello := frames.AppendFrame(header[:], frames.TypeAMQP, 0, open)
 	hello = frames.AppendFrame(hello, frames.TypeAMQP, 0, &frames.Begin{
 		IncomingWindow: sessionWindow, OutgoingWindow: sessionWindow, HandleMax: math.MaxUint16,
 	})
@@ -78,6 +86,9 @@ func newAMQPClient(conn net.Conn, o clientOptions) (client, error) {
 		time.AfterFunc(rand.N(interval), func() { c.heartbeat(interval, 0) })
 	}
 	go func() { c.fail(c.read()) }()
+	if o.edgeID != "" {
+		c.attach(amqp.RoleReceiver, o.edgeID, edgeTracking)
+	}
 	return c, nil
 }
 
@@ -137,6 +148,8 @@ func (c *amqpClient) attach(role amqp.Role, addresses ...string) (l *clientLink)
 		switch {
 		case role == amqp.RoleSender:
 			a.Target.Target.Address, c.sender = address, l
+		case address != "" && address == c.edgeID:
+			a.Source.Address, a.Source.Capabilities = address, []amqp.Symbol{"qd.router-edge-downlink"}
 		case address != "":
 			if a.Source.Address = address; c.tenant != nil {
 				a.Source.Filter = tenantFilter(c.tenant(l.handle))
@@ -347,6 +360,9 @@ func (c *amqpClient) handleTransferLocked(body []byte) error {
 	l.settled = false
 	if l.deliveryCount++; l.credit() <= receiverCredit/2 {
 		c.flowLocked(l, receiverCredit, false)
+	}
+	if l.address == edgeTracking {
+		return nil
 	}
 	c.mu.Unlock() // onMessage may send
 	defer c.mu.Lock()

@@ -12,6 +12,8 @@
 // messages through clients that both send and receive, in AMQP or the NATS
 // protocol, to sluice and to each server named by a flag (servers.go).
 //
+// The growth rows (growth.go) compare small deployments with large ones.
+//
 // The load is made here, in few lines over the frames of amqp/frames; a small
 // message takes it about 0.6 µs. All processes that are started end with this
 // one.

@@ -23,6 +23,7 @@ type options struct {
 	repeats   int
 	only      string
 	scale     bool
+	growth    bool
 	other     string
 	otherPID  int
 	multicast string
@@ -44,7 +45,8 @@ func main() {
 	flag.StringVar(&o.args, "args", "", "more arguments of its run, such as \"--pprof 127.0.0.1:6060\"")
 	flag.IntVar(&o.repeats, "n", 3, "repeats of each row, of which the median is printed")
 	flag.StringVar(&o.only, "rows", "", "only rows whose name matches this regular expression")
-	flag.BoolVar(&o.scale, "scale", true, "measure connections, links, start and memory, too")
+	flag.BoolVar(&o.scale, "scale", true, "measure connections, links, start, memory and growth, too")
+	flag.BoolVar(&o.growth, "growth", false, "measure only how cost grows with routers, addresses and connections;\n-rows chooses among: edge routers, mesh, stat traffic, console, remote addresses, connections")
 	flag.StringVar(&o.other, "other", "", "host:port of another router to compare with")
 	flag.IntVar(&o.otherPID, "other-pid", 0, "its process, for CPU and memory")
 	flag.StringVar(&o.multicast, "multicast", "multicast/bench", "an address that is multicast there")
@@ -105,6 +107,9 @@ func run(ctx context.Context, out, progress io.Writer, o options) error {
 	first, _, _ := strings.Cut(string(version), "\n")
 	fmt.Fprintf(out, "%s; %s; %d × %s, load %s; medians of %d\n\n", first, time.Now().Format("2006-01-02 15:04"),
 		runtime.NumCPU(), processor(), loadAverage(), o.repeats)
+	if o.growth {
+		return b.runGrowth(ctx, out, o, only)
+	}
 	if o.workloads {
 		if err := b.runWorkloads(ctx, out, o, only); err != nil {
 			return err
@@ -132,7 +137,8 @@ func run(ctx context.Context, out, progress io.Writer, o options) error {
 	}
 	fmt.Fprintln(out)
 	factTable(facts).Print(out)
-	return nil
+	fmt.Fprintln(out)
+	return b.runGrowth(ctx, out, o, regexp.MustCompile(""))
 }
 
 // processor is the name of the processor.

@@ -103,7 +103,9 @@ func TestRun(t *testing.T) {
 	for _, want := range []string{
 		"medians of 1", "| 100 B, unsettled", "| 1 MiB, credit 50", "floor: msg/s", "| start to ready", "| idle RSS", "| binary",
 		"| 10 links on one connection", "| 200 links on 2 connections", "| an idle connection, of 10 ", "| connect, attach, send, close",
-		"| RSS a minute after 2 GB",
+		"| RSS a minute after 2 GB", "| a message to a service at 4 edge routers", "| 4 edge routers to 2", "a worker at each of 3 routers",
+		"| a short-lived address", "| stat traffic, 40 addresses to 10", "| an open console at 100 addresses", "| an address of another router, of 100",
+		"| a connection with a receiver, of 10",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, &out)
@@ -111,6 +113,15 @@ func TestRun(t *testing.T) {
 	}
 	if strings.Contains(out.String(), "| 1 KiB") {
 		t.Errorf("a row that was not chosen:\n%s", &out)
+	}
+}
+
+func TestGrowthAlone(t *testing.T) {
+	var out bytes.Buffer
+	o := smoke(t)
+	o.growth, o.only = true, "stat traffic"
+	if err := run(t.Context(), &out, io.Discard, o); err != nil || strings.Count(out.String(), "\n| ") != 2+3 {
+		t.Errorf("%v: want a table of three rows:\n%s", err, &out)
 	}
 }
 

@@ -38,6 +38,8 @@ const (
 	singleTLS
 	twoNodes // senders on one node, receivers on the other
 	edgeNode // senders on an edge router, receivers on its interior router
+	meshNode // one of many, connected to its peers
+	hubNode  // an interior router without heartbeats to its edge routers
 )
 
 func (t topology) hasTwoNodes() bool { return t == twoNodes || t == edgeNode }

@@ -22,9 +22,10 @@ type node struct {
 	topology topology
 	topics   bool
 	dir      string
-	port     int // for clients
-	meshPort int // for other nodes
-	joinPort int // the meshPort to connect to; 0 on the first node
+	port     int   // for clients
+	meshPort int   // for other nodes
+	joinPort int   // the meshPort to connect to; 0 on the first node
+	peers    []int // the meshPorts that a meshNode connects to
 }
 
 func (n *node) addr() string     { return loopback(n.port) }
@@ -44,6 +45,13 @@ func (n *node) routerConfig() string {
 	case n.topology == singleTLS:
 		endpoints = entity("sslProfile", "name: bench", "certFile: "+n.certFile(), "privateKeyFile: "+n.keyFile(), "caCertFile: "+n.certFile()) +
 			endpoint("listener", n.port, "sslProfile: bench", "requireSsl: yes")
+	case n.topology == hubNode:
+		mode, endpoints = "interior", endpoint("listener", n.meshPort, "role: edge", "idleTimeoutSeconds: 0")+endpoints
+	case n.topology == meshNode:
+		mode, endpoints = "interior", endpoint("listener", n.meshPort, "role: inter-router")+endpoints
+		for _, port := range n.peers {
+			endpoints += endpoint("connector", port, "role: inter-router")
+		}
 	case n.topology == edgeNode && n.joinPort != 0:
 		mode, endpoints = "edge", endpoint("connector", n.joinPort, "role: edge")+endpoints
 	case n.topology == edgeNode:
@@ -66,6 +74,12 @@ func (n *node) natsConfig() string {
 	switch {
 	case n.topology == singleTLS:
 		config += fmt.Sprintf("tls {cert_file: %q, key_file: %q, timeout: 20}\n", n.certFile(), n.keyFile())
+	case n.topology == meshNode:
+		var routes []string
+		for _, port := range n.peers {
+			routes = append(routes, fmt.Sprintf("%q", "nats://"+loopback(port)))
+		}
+		config += fmt.Sprintf("cluster {name: bench, listen: %q, routes: [%s]}\n", loopback(n.meshPort), strings.Join(routes, ", "))
 	case n.joinPort != 0:
 		config += fmt.Sprintf("cluster {name: bench, listen: %q, routes: [%q]}\n", loopback(n.meshPort), "nats://"+loopback(n.joinPort))
 	case n.topology == twoNodes:

@@ -107,7 +107,7 @@
 //	   └─ driver.Driver.mu                 a connection, with its sessions, links and copies
 //	      ├─ driver.socket.mu              the queue of TLS or WebSocket records
 //	      ├─ table.shard.mu
-//	      │  └─ treatment.Rules.mu
+//	      │  └─ treatment.Rules.mu, forward.Address.mu, as below
 //	      ├─ forward.Address.mu
 //	      │  ├─ links.Delivery.mu
 //	      │  │  ├─ links.account.mu

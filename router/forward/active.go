@@ -17,6 +17,8 @@ type ActiveSet struct {
 
 	// Memory is that of the router. It is here because an Address has no room for it.
 	Memory *buffers.Pool
+	// Find returns the address that the table has under a key now, or nil. It is needed for Suspend.
+	Find func(key string) *Address
 
 	mu   lock.Mutex[ActiveSet]
 	list []*Address
@@ -105,8 +107,13 @@ func (a *Address) idle(now int64) bool {
 func (a *Address) Retire() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.deactivate()
-	a.hooks.Active = nil
+	switch {
+	case !a.suspended:
+		a.deactivate()
+		a.hooks.Active = nil
+	case a.idle(0): // otherwise a sweep has windows to shrink
+		a.deactivate()
+	}
 }
 
 // WaitingLinks returns the links of an address that holds messages or senders back, or skips a receiver,

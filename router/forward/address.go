@@ -35,6 +35,7 @@ type Address struct {
 	progress progressCheck
 
 	active      bool  // it is in hooks.Active
+	suspended   bool  // see dormant.go
 	activeIndex int32 // there; guarded by the lock of the set
 
 	came    uint64         // messages so far
@@ -95,6 +96,9 @@ func (a *Address) Forward(r *links.Receiver, batch []*links.Delivery) {
 // them if that is over its high mark: a, or its twin.
 func (a *Address) enqueue(batch []*links.Delivery, by *transport.Conn) (full *Address) {
 	a.mu.Lock()
+	if a.suspended {
+		return a.enqueueAtSuccessor(batch, by)
+	}
 	if a.selection != nil || a.subscriber().screens() || a.backlog().len() > 0 {
 		return a.enqueueFiltered(batch, by)
 	}

@@ -20,6 +20,8 @@ type changes struct {
 	wake      chan struct{} // one slot
 	followers []func(old []*forward.Address)
 	pauses    atomic.Int32 // in all shards
+
+	rule atomic.Pointer[func(address.Address) (forward.Treatment, bool)] // of the last Apply, for dormant addresses
 }
 
 // Changes returns the operations with which new rules reach addresses in use.
@@ -58,18 +60,17 @@ func (c *changes) Apply(rule func(address.Address) (t forward.Treatment, explici
 		t forward.Treatment
 	}
 	var updates []update
+	c.rule.Store(&rule)
 	for i := range c.t.shards {
 		s := &c.t.shards[i]
 		s.mu.Lock()
 		s.stale, updates = nil, updates[:0]
+		c.wakeStale(s)
 		for name, e := range s.entries {
 			t, explicit := rule(name)
 			updates = append(updates, update{e.a, t})
 			if m := c.compare(e, t, explicit); m.text != "" {
-				if s.stale == nil {
-					s.stale = make(map[*entry]mismatch)
-				}
-				s.stale[e] = m
+				s.setStale(e, m)
 			}
 		}
 		s.mu.Unlock()
@@ -78,6 +79,16 @@ func (c *changes) Apply(rule func(address.Address) (t forward.Treatment, explici
 		}
 	}
 }
+
+func (s *shard) setStale(e *entry, m mismatch) {
+	if s.stale == nil {
+		s.stale = make(map[*entry]mismatch)
+	}
+	s.stale[e] = m
+}
+
+// disputed reports whether one of the distributions, as for SetAnnounced, is not the new one.
+func (m *mismatch) disputed(announced uint8) bool { return announced&^(1<<m.distribution) != 0 }
 
 // compare returns a mismatch without text if e agrees with its rule. The shard is locked.
 func (c *changes) compare(e *entry, rule forward.Treatment, explicit bool) mismatch {
@@ -96,11 +107,16 @@ func (c *changes) compare(e *entry, rule forward.Treatment, explicit bool) misma
 		topic := forward.Treatment{Distribution: forward.Multicast, Topic: true}
 		return mismatch{spec.Source(), topic.Differences(&source), rule.Distribution}
 	}
+	return differences(e.name, &e.a.Treatment, e.configured, rule, explicit)
+}
+
+// differences is compare for an ordinary address, which has been made with treatment t.
+func differences(name address.Address, t *forward.Treatment, configured forward.Distribution, rule forward.Treatment, explicit bool) mismatch {
 	// Other routers decide where no section does, and auto-links may use what is unavailable to clients.
-	if mayDiffer := !explicit || rule.Distribution == forward.Unavailable; mayDiffer && rule.Distribution == e.configured {
-		rule.Distribution = e.a.Distribution
+	if mayDiffer := !explicit || rule.Distribution == forward.Unavailable; mayDiffer && rule.Distribution == configured {
+		rule.Distribution = t.Distribution
 	}
-	return mismatch{e.name.Text, e.a.Differences(&rule), rule.Distribution}
+	return mismatch{name.Text, t.Differences(&rule), rule.Distribution}
 }
 
 // Stale calls f for each stale address, under no lock. Name is that of the address, or the source of
@@ -116,7 +132,7 @@ func (c *changes) Stale(f func(a *forward.Address, name, differences string, dis
 		s := &c.t.shards[i]
 		s.mu.Lock()
 		for e, m := range s.stale {
-			list = append(list, item{m, e.a, e.announced&^(1<<m.distribution) != 0})
+			list = append(list, item{m, e.a, m.disputed(e.announced)})
 		}
 		s.mu.Unlock()
 	}
@@ -140,7 +156,7 @@ func (c *changes) SetAnnounced(name address.Address, distributions uint8) {
 
 // AutoLinkChanged is called when Table.AutoLinked has changed for an address, or with many for any that begins with the text.
 func (c *changes) AutoLinkChanged(text string, many bool) {
-	if a := c.t.Find(mobile(text)); a != nil {
+	if a, _ := c.t.Peek(mobile(text)); a != nil {
 		a.Control().SetAutoLinked(c.t.AutoLinked(text))
 	}
 	if !many {
@@ -160,6 +176,7 @@ func (c *changes) Phases(text string) (list []*forward.Address) {
 	s := c.t.shard(name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	c.t.wake(s, name)
 	for _, phase := range []byte(phases) {
 		if e := s.entries[name.WithPhase(phase)]; e != nil {
 			list = append(list, e.a)

@@ -51,6 +51,9 @@ type shard struct {
 	most    int // see shrink.Map
 	active  forward.ActiveSet
 
+	dormant     map[string]*Dormant // by the text of the address, which is not among the entries
+	mostDormant int
+
 	// See changes.go.
 	stale    map[*entry]mismatch
 	replaced map[*entry]struct{} // no longer among the entries
@@ -82,6 +85,7 @@ func New(treatment func(address.Address) forward.Treatment) *Table {
 	for i := range t.shards {
 		t.shards[i].entries = make(map[address.Address]*entry)
 		t.shards[i].active.Evaluator = t.Topics.Evaluator
+		t.shards[i].active.Find = t.findKey
 	}
 	return t
 }
@@ -118,10 +122,14 @@ func (t *Table) acquireTopic(name address.Address) *forward.Address {
 
 func (t *Table) acquire(name address.Address, treatment func(address.Address) forward.Treatment) *forward.Address {
 	a := t.use(name, treatment)
+	t.noteAutoLinks(name, a)
+	return a
+}
+
+func (t *Table) noteAutoLinks(name address.Address, a *forward.Address) {
 	if t.AutoLinked != nil && name == mobile(name.Text) && t.AutoLinked(name.Text) {
 		a.Control().SetAutoLinked(true)
 	}
-	return a
 }
 
 // use counts a user more, and makes the address for the first.
@@ -129,22 +137,30 @@ func (t *Table) use(name address.Address, treatment func(address.Address) forwar
 	s := t.shard(name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	t.wake(s, name)
 	e := s.entries[name]
 	if e == nil {
-		e = t.make(s, name, treatment)
-		if e.a.Fallback && name.Class == address.Mobile {
-			twin := name.WithPhase(address.PhaseFallback)
-			f := s.entries[twin] // which is in the same shard
-			if f == nil {
-				f = t.make(s, twin, t.treatment)
-			}
-			f.users++
-			e.twin = f
-			e.a.SetFallback(f.a)
-		}
+		e = t.makeWithTwin(s, name, treatment)
 	}
 	e.users++
 	return e.a
+}
+
+// makeWithTwin is make, and gives the address its fallback if it has one.
+func (t *Table) makeWithTwin(s *shard, name address.Address, treatment func(address.Address) forward.Treatment) *entry {
+	e := t.make(s, name, treatment)
+	if e.a.Fallback && name.Class == address.Mobile {
+		twin := name.WithPhase(address.PhaseFallback)
+		t.wake(s, twin)
+		f := s.entries[twin] // which is in the same shard
+		if f == nil {
+			f = t.make(s, twin, t.treatment)
+		}
+		f.users++
+		e.twin = f
+		e.a.SetFallback(f.a)
+	}
+	return e
 }
 
 // make enters an address that nobody uses yet, with the shard locked.
@@ -225,7 +241,16 @@ func (t *Table) Upward(name address.Address) *forward.Address {
 }
 
 func (t *Table) leave(e *entry) {
-	for _, gone := range t.remove(e) {
+	s := t.shard(e.name)
+	s.mu.Lock()
+	gone := t.remove(s, e)
+	s.mu.Unlock()
+	t.retire(gone)
+}
+
+// retire completes remove, under no lock.
+func (t *Table) retire(list []*entry) {
+	for _, gone := range list {
 		gone.a.Retire()
 		t.Topics.Unbind(gone.a)
 		if gone.name.Class == address.Mobile && !gone.replaced {
@@ -234,11 +259,8 @@ func (t *Table) leave(e *entry) {
 	}
 }
 
-// remove counts a user less, and returns the addresses that have gone with it.
-func (t *Table) remove(e *entry) (gone []*entry) {
-	s := t.shard(e.name)
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// remove counts a user less, with the shard locked, and returns the addresses that have gone with it.
+func (t *Table) remove(s *shard, e *entry) (gone []*entry) {
 	for ; e != nil; e = e.twin {
 		if e.users--; e.users != 0 {
 			break
@@ -256,18 +278,28 @@ func (t *Table) remove(e *entry) (gone []*entry) {
 	return gone
 }
 
-// Find returns the address with this name if a link uses it.
+// Find returns the address with this name if a link uses it, or another router has it.
 func (t *Table) Find(name address.Address) *forward.Address {
 	s := t.shard(name)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e := s.entries[name]; e != nil {
-		return e.a
+	e := s.entries[name]
+	if e == nil && len(s.dormant) > 0 {
+		t.wake(s, name)
+		e = s.entries[name]
 	}
-	return nil
+	if e == nil {
+		return nil
+	}
+	return e.a
 }
 
-// All calls f for every address.
+func (t *Table) findKey(key string) *forward.Address {
+	name, _ := address.ParseKey(key)
+	return t.Find(name)
+}
+
+// All calls f for every address that is not dormant.
 func (t *Table) All(f func(*forward.Address)) {
 	for i := range t.shards {
 		s := &t.shards[i]
@@ -290,7 +322,7 @@ func (t *Table) Active(f func(*forward.Address)) {
 	}
 }
 
-// Len is the number of addresses, including replaced ones that are still in use.
+// Len is the number of addresses that are not dormant, including replaced ones that are still in use.
 func (t *Table) Len() int {
 	n := 0
 	for i := range t.shards {

@@ -163,7 +163,8 @@ func TestQuota_RemoteAddressesStayWithinMemory(t *testing.T) {
 		n := quotaNet(t, bubble.Options{}, smallRouter)
 		a, b, c := n.first, n.last, n.Add(bubble.Options{}, "C")
 		n.Join("B", "C", 1)
-		first, second := n.hoard(a, "first", "a/%03d", 600), n.hoard(a, "second", "b/%03d", 400)
+		const long = "%02060d" // a remote address takes little more than its name
+		first, second := n.hoard(a, "first", "a/"+long, 600), n.hoard(a, "second", "b/"+long, 400)
 		wantProblemText(t, b, "at router A")
 		if known := b.Inside().Network.Status().Addresses; known < 600 || known > 750 {
 			t.Errorf("the router keeps %d addresses", known)
@@ -178,7 +179,7 @@ func TestQuota_RemoteAddressesStayWithinMemory(t *testing.T) {
 		n.check(first.session.End())
 		wait(3)
 		wantProblems(t, "there is room", b)
-		if b.Address("b/399") == nil {
+		if b.Address(fmt.Sprintf("b/"+long, 399)) == nil {
 			t.Error("an address that was left out is still missing")
 		}
 	})

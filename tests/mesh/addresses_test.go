@@ -65,7 +65,7 @@ func profiled(p harness.Plan) harness.Plan {
 	return p
 }
 
-// An address that routers share costs each of them what the guide says: 3 KiB, and 1 KiB
+// An address that routers share costs each of them at most 3 KiB, and 1 KiB
 // more for a while after a message.
 func TestCredit_ManyAddresses(t *testing.T) {
 	rig.Parallel(t)

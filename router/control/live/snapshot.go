@@ -122,6 +122,7 @@ func (st *State) measure(details bool) *measuring {
 	m.stats(&st.Shared.Table.Past)
 	m.s.SubscriptionLost = st.Shared.Table.Topics.TotalLost()
 	st.Shared.Table.All(m.address)
+	m.dormant(st.Shared.Table)
 	for _, c := range m.begin(st) {
 		m.connection(st, c)
 	}

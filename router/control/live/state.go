@@ -260,5 +260,5 @@ func (st *State) Occupied() int64 {
 	st.mu.Lock()
 	connections := len(st.conns)
 	st.mu.Unlock()
-	return st.Memory().InUse() + measure.Objects(connections, links, st.Shared.Table.Len())
+	return st.Memory().InUse() + measure.Objects(connections, links, st.Shared.Table.Len()) + int64(st.Shared.Table.DormantLen())*measure.DormantBytes
 }

@@ -16,6 +16,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/management"
 	"sluice/router/forward"
+	"sluice/router/table"
 )
 
 // Self is the router entity.
@@ -114,6 +115,7 @@ func (st *State) Addresses() []string {
 			list = append(list, a.Key)
 		}
 	})
+	st.Shared.Table.AllDormant(func(name address.Address, _ *table.Dormant) { list = append(list, name.Key()) })
 	list = append(list, st.Shared.Routes.Keys()...)
 	local := func(key string) bool { return strings.HasPrefix(key, "L") }
 	slices.SortFunc(list, func(a, b string) int {
@@ -136,8 +138,12 @@ func (st *State) Address(key string) (v management.Address, ok bool) {
 			Remotes: len(routers), RemoteRouters: append([]string{}, routers...), Gate: gateNames[links.GateOpen],
 		}, true
 	}
-	a := st.addressOf(key)
-	if a == nil {
+	name, named := address.ParseKey(key)
+	a, dormant := st.Shared.Table.Peek(name)
+	switch {
+	case named && dormant != nil:
+		return st.dormantAddress(key, name, dormant), true
+	case !named || a == nil:
 		return v, false
 	}
 	state, far := a.View(), a.Far()

@@ -15,6 +15,9 @@ const (
 	addressBytes    = 1536
 )
 
+// DormantBytes is the same for an address of another router that nobody uses here.
+const DormantBytes = 160
+
 // Objects is about what connections, links and addresses take on the Go heap.
 func Objects(connections, links, addresses int) int64 {
 	return int64(connections)*connectionBytes + int64(links)*linkBytes + int64(addresses)*addressBytes
@@ -52,7 +55,7 @@ var samples = []string{
 
 // Memory takes the resident memory apart, as far as s has measured what it is for.
 func (s *Snapshot) Memory() []MemoryPart {
-	return memory(s.ChunkBytes, s.PooledBytes, s.Connections, s.Links, s.Addresses)
+	return memory(s.ChunkBytes, s.PooledBytes, s.Connections, s.Links, s.Addresses-s.Dormant+s.Dormant*DormantBytes/addressBytes)
 }
 
 // Resident is the resident memory of the process in bytes; 0 where the system does

@@ -8,6 +8,7 @@ type Snapshot struct {
 	Started           time.Time
 
 	Connections, Links, Addresses int
+	Dormant                       int // of the addresses, those of other routers that nobody uses here
 	WebSockets                    int // connections that are such
 	Services                      int // addresses that only services of the router use
 	ConnectionsTotal              uint64

@@ -36,8 +36,8 @@ type Config struct {
 	MaxRouters   int // routers known, the own one not counted; 1,024
 	MaxPeers     int // neighbours in one link state; 1,024
 	MaxLinks     int // peers in the link states of all others together; 65,536
-	MaxAddresses int // mobile keys of one router, and of this one; 131,072
-	MaxKeys      int // mobile keys of all others together; 1,048,576
+	MaxAddresses int // mobile keys of one router, and of this one; 1,000,000
+	MaxKeys      int // mobile keys of all others together; 16,000,000
 	MaxID        int // length of a router id; 255 bytes
 	MaxKey       int // length of a mobile key; 4,096 bytes
 
@@ -74,8 +74,8 @@ func (c Config) withDefaults() Config {
 	number(&c.MaxRouters, 1024)
 	number(&c.MaxPeers, 1024)
 	number(&c.MaxLinks, 65536)
-	number(&c.MaxAddresses, 131072)
-	number(&c.MaxKeys, 1<<20)
+	number(&c.MaxAddresses, 1_000_000)
+	number(&c.MaxKeys, 16_000_000)
 	number(&c.MaxID, 255)
 	number(&c.MaxKey, 4096)
 	number(&c.MaxMessage, 16<<20)

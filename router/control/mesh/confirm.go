@@ -212,6 +212,9 @@ func (e *Engine) postpone(l *link, m *Message, to string) bool {
 	if early.asker == "" || e.applied(early.asker, early.version) {
 		return false
 	}
+	if r := e.routers[early.asker]; r != nil && r.instance == early.version.instance && early.version.seq > r.mobile.seq {
+		e.expect(r, early.version.seq) // the RA behind a lost delta may be seconds away
+	}
 	if all := &e.confirmations; len(all.early) < maxEarly {
 		all.early = append(all.early, early)
 	}

@@ -53,9 +53,10 @@
 //   - There, addresses of dead routers stay for a minute. Here they go with the path.
 //   - There, a router that waits for the answer to a MAR applies whatever deltas come. Here nothing is applied that does
 //     not fit, and the question is repeated.
-//   - There, floods multiply on cyclic graphs. Here each is passed on once, to all neighbours rather than along a tree, so
-//     that it arrives even while trees are in flux. It is passed on a second time only when a copy comes by a way shorter
-//     by two, because 1.19 drops messages that have passed more routers than its radius plus one.
+//   - There, floods multiply on cyclic graphs. Here each is passed on once, to all neighbours, so that it arrives even while
+//     trees are in flux; only deltas take a tree, and only while the paths are settled (tree.go). A flood is passed on a
+//     second time only when a copy comes by a way shorter by two, because 1.19 drops messages that have passed more routers
+//     than its radius plus one.
 //   - There, everything takes whole seconds. Here a change of links is told after 5 ms, and one of addresses after 20 ms.
 //     1.19 takes messages at any time.
 //   - There, a router that joins learns of the others by their next RAs. Here the neighbour passes their last ones on.

@@ -49,6 +49,7 @@ type Engine struct {
 	routesPace  pace
 	building    *building // Routes in the making
 	routes      *Routes
+	nextHops    nextHops
 	gone        []goneRouter // to be told behind Routes without them
 	lost        []Lost       // never changed in place
 
@@ -196,6 +197,7 @@ func (e *Engine) Next() time.Time {
 	case e.pathsDirty, e.routesDirty:
 		earliest(&next, e.routesAt)
 	}
+	earliest(&next, e.nextHopsDue())
 	for _, l := range e.order {
 		earliest(&next, e.linkDeadline(l))
 	}

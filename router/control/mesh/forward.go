@@ -43,9 +43,11 @@ func (e *Engine) received(l *link, m *Message) {
 		news := e.hasNews(m)
 		e.handle(l, m)
 		switch {
-		case !news && m.Body != nil && m.Body.Opcode() == OpcodeMAU && len(e.sorted) > promptRouters:
+		case !news && m.Body != nil && m.Body.Opcode() == OpcodeMAU && len(e.sorted) > promptRouters && !e.settled():
 			// It comes late. Routers that missed it learn from an RA.
 		case !e.firstCopy(m):
+		case m.Body != nil && m.Body.Opcode() == OpcodeMAU:
+			e.flood(m.Passed(e.cfg.ID), l)
 		case !news && len(e.sorted) > promptRouters && e.paths.radius <= mostRides:
 			e.riders = append(e.riders, rider{m.Passed(e.cfg.ID), l})
 		default:
@@ -180,9 +182,12 @@ func (e *Engine) passTo(l *link, m *Message, id string) {
 	}
 }
 
-// flood sends a message to each neighbour that it has not passed. It goes along all links and not along a tree, so that
-// it reaches everybody even while routers disagree about the trees.
+// flood sends a message to each neighbour that it has not passed. It goes along all links, so that it reaches everybody
+// even while routers disagree about the trees, unless it is a delta and they agree.
 func (e *Engine) flood(m *Message, from *link) {
+	if e.sendAlongTree(m) {
+		return
+	}
 	for _, n := range e.self.neighbors {
 		if from != nil && n.id == from.peer || m.passed(n.id) {
 			continue

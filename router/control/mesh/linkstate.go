@@ -25,6 +25,9 @@ type remoteLinkState struct {
 func (e *Engine) topologyChanged() {
 	e.flux = e.now.Add(2 * e.fluxInterval())
 	e.advertiseAt(e.now.Add(e.fluxInterval()))
+	if e.mobile.unadvertised {
+		e.advertiseAt(e.raPace.from(e.now))
+	}
 }
 
 // fluxInterval is the time between RAs during a change of the topology.
@@ -121,7 +124,7 @@ func (e *Engine) advertiseSoon() {
 // advertise sends an RA to all.
 func (e *Engine) advertise() {
 	e.raPace.done(e.now, e.late, greetDelay, e.mostSpacing())
-	e.raDue = e.now.Add(e.cfg.RAInterval)
+	e.raDue, e.mobile.unadvertised = e.now.Add(e.cfg.RAInterval), false
 	if e.now.Before(e.flux) {
 		e.raDue = e.now.Add(e.fluxInterval())
 	}
@@ -129,7 +132,7 @@ func (e *Engine) advertise() {
 }
 
 func (e *Engine) ownRA() *RA {
-	return &RA{ID: e.cfg.ID, Instance: e.cfg.Instance, LSSeq: e.self.seq, MobileSeq: e.mobile.seq}
+	return &RA{ID: e.cfg.ID, Instance: e.cfg.Instance, LSSeq: e.self.seq, MobileSeq: e.mobile.seq, large: e.cfg.MaxAddresses > smallAddresses}
 }
 
 // coarseInstance is above any start time in whole seconds, as Qpid Dispatch tells it.
@@ -141,6 +144,7 @@ func (e *Engine) ra(r *router, m *RA) {
 		return
 	}
 	e.heard(r)
+	r.small = !m.large
 	if m.LSSeq < max(r.ls.seq, r.ls.told) || m.MobileSeq < max(r.mobile.seq, r.mobile.told) {
 		// Either an old RA that is late, or a router that counts anew without saying so. Only the latter goes on, and
 		// only a router can do it that may begin two lives within the unit of its instance.
@@ -163,10 +167,7 @@ func (e *Engine) ra(r *router, m *RA) {
 		r.ls.told = m.LSSeq
 	}
 	if m.MobileSeq > r.mobile.seq {
-		if m.MobileSeq > r.mobile.told || !r.mar.want {
-			e.askAt(&r.mar, e.patience(r.mobile.seq > 0))
-		}
-		r.mobile.told = m.MobileSeq
+		e.expect(r, m.MobileSeq)
 		return
 	}
 	r.mar.want = false

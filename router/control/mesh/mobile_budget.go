@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"hash/maphash"
+	"slices"
 	"strings"
 
 	"sluice/router/internal/quota"
@@ -13,11 +14,27 @@ func (e *Engine) SetBudget(b *quota.Remote, wanted func(key string) bool) {
 	e.budget, e.inUse = b, wanted
 }
 
-// Totals returns the use and the limit of this router's keys, of their bytes, and of the keys of all others.
+// Totals returns the use and the limit of this router's keys, of their bytes, and of the keys of all others. The limits
+// are for admitting receivers, so they are those that every router can keep.
 func (e *Engine) Totals() (used, limit [3]int64) {
 	a := &e.mobile
+	own, others := e.cfg.MaxAddresses, e.cfg.MaxKeys
+	if e.HasSmallRouters() {
+		own, others = min(own, smallAddresses), min(others, smallKeys)
+	}
 	return [...]int64{int64(len(a.keys) + len(a.add) - len(a.del)), int64(a.bytes), int64(e.keys)},
-		[...]int64{int64(e.cfg.MaxAddresses), int64(e.cfg.MaxMessage - envelopeSize), int64(e.cfg.MaxKeys)}
+		[...]int64{int64(own), int64(e.cfg.MaxMessage - envelopeSize), int64(others)}
+}
+
+// Older releases ignore the keys beyond these, of one router and of all.
+const (
+	smallAddresses = 131072
+	smallKeys      = 1 << 20
+)
+
+// HasSmallRouters reports whether there is a path to a router of an older release, or of Qpid Dispatch.
+func (e *Engine) HasSmallRouters() bool {
+	return slices.ContainsFunc(e.sorted, func(r *router) bool { return r.small && r.reachable })
 }
 
 // Want says that an address has got its first sender here. If it was left out for lack of memory, it may use the reserve.

@@ -19,6 +19,8 @@ type localAddresses struct {
 	hold    time.Time // not before
 	told    time.Time // the last time
 
+	unadvertised bool // deltas have gone along the tree since the last RA
+
 	waiting waitingKeys // beyond the limits; in neither add nor keys, unless also in del
 
 	// An absolute MAU of seq, when one was asked for.
@@ -164,7 +166,7 @@ func (e *Engine) tellMobile() {
 	clear(a.add)
 	clear(a.del)
 	a.exist, a.hints = nil, nil
-	e.advertiseSoon()
+	e.advertiseDeltas()
 }
 
 // list returns all keys that were told and their treatments. What is still to be told is left out, or still in, so that

@@ -37,7 +37,7 @@ func (e *Engine) linksChanged() {
 		return
 	}
 	e.self.neighbors = list
-	e.routesDirty = true
+	e.routesDirty, e.nextHops.changed = true, true
 
 	peers := make([]Peer, len(list))
 	for i, n := range list {

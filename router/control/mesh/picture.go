@@ -19,7 +19,7 @@ func (e *Engine) findPaths() {
 	if !e.pathsDirty || e.now.Before(e.pathsAt) {
 		return
 	}
-	e.pathsDirty, e.routesDirty = false, true
+	e.pathsDirty, e.routesDirty, e.nextHops.changed = false, true, true
 	e.dropUnmentioned()
 	p := &e.paths
 	p.graph, p.self = e.buildGraph()
@@ -140,15 +140,19 @@ func (e *Engine) reachableRouters() []*router {
 // calculateIfDue makes a new picture for the data plane if something has changed, but not more often than it takes, and not
 // all of it at once in a large mesh.
 func (e *Engine) calculateIfDue() {
+	if e.findPaths(); due(e.nextHopsDue(), e.now) && !e.completesAtOnce() {
+		e.publishNextHops()
+		return // so that they are in force before the rest is calculated
+	}
 	if e.building == nil {
-		if e.findPaths(); e.pathsDirty || !e.routesDirty || e.now.Before(e.routesAt) {
+		if e.pathsDirty || !e.routesDirty || e.now.Before(e.routesAt) {
 			return
 		}
 		e.routesDirty = false
 		least, most := routesSpacing(len(e.paths.tree.order))
 		e.routesPace.done(e.now, e.late, least, most)
 		e.routesAt = e.routesPace.from(e.now)
-		e.building = e.beginRoutes()
+		e.building, e.nextHops.ahead = e.beginRoutes(), false
 		for i := range e.gone {
 			e.gone[i].left = true
 		}
@@ -157,10 +161,9 @@ func (e *Engine) calculateIfDue() {
 		return
 	}
 	r := e.building.routes
-	e.building = nil
-	if !r.equal(e.routes) {
-		e.routes = r
-		e.emit(r)
+	e.building, e.nextHops.complete = nil, r
+	if e.nextHops.changed = e.routesDirty; !e.nextHops.ahead {
+		e.publish(r)
 	}
 	// Only now is nothing in use any more that has the number.
 	e.gone = slices.DeleteFunc(e.gone, func(g goneRouter) bool {
@@ -170,6 +173,13 @@ func (e *Engine) calculateIfDue() {
 		}
 		return g.left
 	})
+}
+
+func (e *Engine) publish(r *Routes) {
+	if !r.equal(e.routes) {
+		e.routes = r
+		e.emit(r)
+	}
 }
 
 // A building is Routes in the making: what is missing is what comes from others.
@@ -193,6 +203,19 @@ func (b *building) next(visits int) (done bool) {
 
 func (e *Engine) beginRoutes() *building {
 	p := &e.paths
+	b := &building{
+		routes: e.newRoutes(), origins: newOrigins(p.graph, p.self, &p.tree),
+		numbers: make([]int, len(p.graph.ids)), place: make([]int32, len(p.graph.ids)),
+	}
+	for place, node := range p.tree.order[1:] {
+		b.numbers[node], b.place[node] = b.routes.Routers[place].Number, int32(place)
+	}
+	return b
+}
+
+// newRoutes returns Routes with the present next hops, and without what comes from others.
+func (e *Engine) newRoutes() *Routes {
+	p := &e.paths
 	routes := &Routes{
 		Self: e.cfg.ID, Radius: p.radius,
 		Neighbors: make([]Neighbor, 0, len(e.self.neighbors)), Routers: make([]Route, 0, len(p.tree.order)),
@@ -209,14 +232,8 @@ func (e *Engine) beginRoutes() *building {
 			routes.Neighbors = append(routes.Neighbors, Neighbor{ID: n.id, Number: r.number, Cost: n.cost, Links: ids})
 		}
 	}
-	b := &building{
-		routes: routes, origins: newOrigins(p.graph, p.self, &p.tree),
-		numbers: make([]int, len(p.graph.ids)), place: make([]int32, len(p.graph.ids)),
-	}
 	for _, r := range e.reachableRouters() {
-		i, _ := slices.BinarySearch(p.graph.ids, r.id)
-		b.numbers[i], b.place[i] = r.number, int32(len(routes.Routers))
-		routes.byID[r.id] = b.place[i]
+		routes.byID[r.id] = int32(len(routes.Routers))
 		origins := newNumberSet(len(e.numbers) - 1)
 		origins.add(SelfNumber)
 		routes.Routers = append(routes.Routers, Route{
@@ -224,5 +241,5 @@ func (e *Engine) beginRoutes() *building {
 			Peers: r.ls.peers,
 		})
 	}
-	return b
+	return routes
 }

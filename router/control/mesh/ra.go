@@ -10,7 +10,8 @@ type RA struct {
 	LSSeq     int64
 	MobileSeq int64
 
-	has uint8 // mandatory fields found
+	large bool  // the router takes more addresses than smallAddresses and smallKeys; older ones ignore the field
+	has   uint8 // mandatory fields found
 }
 
 func (r *RA) Opcode() Opcode { return OpcodeRA }
@@ -22,6 +23,9 @@ func (r *RA) appendValue(b []byte) []byte {
 	w.integer("instance", r.Instance)
 	w.integer("ls_seq", r.LSSeq)
 	w.integer("mobile_seq", r.MobileSeq)
+	if r.large {
+		w.integer("large", 1)
+	}
 	return w.end()
 }
 
@@ -37,6 +41,10 @@ func (r *RA) field(key string, d *encoding.Decoder) (known bool, err error) {
 	case "mobile_seq":
 		r.MobileSeq, err = integer(d)
 		r.has |= 2
+	case "large":
+		var n int64
+		n, err = integer(d)
+		r.large = n != 0
 	default:
 		return false, nil
 	}

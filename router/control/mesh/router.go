@@ -25,6 +25,7 @@ type router struct {
 	ls    remoteLinkState
 	lsr   request
 
+	small  bool // its RAs do not say that it is large
 	mobile remoteAddresses
 	mar    request
 

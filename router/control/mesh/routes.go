@@ -15,6 +15,10 @@ type Routes struct {
 	Neighbors []Neighbor // by id
 	Routers   []Route    // nearest first: by cost, then id; the own router is not among them
 
+	// Provisional says that ValidOrigins and Before are still those of earlier paths, as far as there were any. In a large
+	// mesh they take long, so the next hops are handed out ahead of them.
+	Provisional bool
+
 	byID map[string]int32
 }
 
@@ -76,7 +80,7 @@ func (s NumberSet) add(n int) { s[n>>6] |= 1 << (n & 63) }
 func newNumberSet(most int) NumberSet { return make(NumberSet, most>>6+1) }
 
 func (r *Routes) equal(o *Routes) bool {
-	return o != nil && r.Radius == o.Radius &&
+	return o != nil && r.Radius == o.Radius && r.Provisional == o.Provisional &&
 		slices.EqualFunc(r.Neighbors, o.Neighbors, func(a, b Neighbor) bool {
 			return a.ID == b.ID && a.Number == b.Number && a.Cost == b.Cost && slices.Equal(a.Links, b.Links)
 		}) &&

@@ -97,6 +97,9 @@ func isHello(o mesh.Output) bool {
 // applied brings addresses up to date and reports whether all are. Those that
 // have come or gone come before those to which the way has changed.
 func (n *Network) applied() bool {
+	n.publishWays()
+	n.adoptWoken()
+	changed := n.makeChanges()
 	left := applyAtOnce
 	for _, keys := range []map[string]struct{}{n.fresh, n.dirty} {
 		for key := range keys {
@@ -108,8 +111,13 @@ func (n *Network) applied() bool {
 			delete(keys, key)
 		}
 	}
+	if !changed {
+		n.poke()
+		return false
+	}
 	n.dropHops()
 	n.dismiss()
+	n.suspendIdle()
 	return true
 }
 
@@ -117,7 +125,7 @@ func (n *Network) applied() bool {
 func (n *Network) tellAll() {
 	var untrue []mesh.Output
 	for _, o := range n.told {
-		if len(n.fresh) > 0 && mesh.IsConfirmation(o) {
+		if len(n.fresh)+len(n.dormant.pending) > 0 && mesh.IsConfirmation(o) {
 			untrue = append(untrue, o)
 			continue
 		}

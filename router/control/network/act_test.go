@@ -74,7 +74,8 @@ func testNetwork(t testing.TB, addresses int) (n *Network, routes func(cost int6
 		return r
 	}
 	n.follow(routes(1))
-	for i := range addresses {
+	for i := range addresses { // with a link each, so that they are not dormant
+		t.Cleanup(addressTable.Acquire(mobile(fmt.Sprint(i))).Forsake)
 		n.add(mesh.RemoteAdd{Router: "B", Key: fmt.Sprint("M0", i)})
 	}
 	return n, routes

@@ -6,6 +6,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/address"
 	"sluice/router/control/mesh"
 	"sluice/router/trunk"
 )
@@ -14,7 +15,7 @@ import (
 // far as it is concerned.
 func (n *Network) follow(r *mesh.Routes) {
 	old := n.routes
-	n.routes = r
+	n.routes, n.rerouted = r, true
 	numbers := make(map[string]uint32, len(r.Routers)+1)
 	numbers[mesh.NodeView(r.Self)] = mesh.SelfNumber
 	for i := range r.Routers {
@@ -79,8 +80,9 @@ func (n *Network) follow(r *mesh.Routes) {
 		}
 	}
 	changed := changes(old, r)
+	passingChanged := old != nil && old.Provisional != r.Provisional // see way.passing
 	for key, at := range n.reach {
-		if slices.ContainsFunc(at.routers, func(l location) bool { return changed[l.router] }) {
+		if passingChanged && at.name.Class == address.Edge || slices.ContainsFunc(at.routers, func(l location) bool { return changed[l.router] }) {
 			n.dirty[key] = struct{}{}
 		}
 	}

@@ -60,10 +60,12 @@ type Network struct {
 	cfg     Config
 	picture atomic.Pointer[trunk.Picture]
 	status  atomic.Pointer[Status]
+	ways    atomic.Pointer[ways]
 	wake    chan struct{} // one slot
 
 	ledger *quota.Ledger // see SetLedger
 	remote *quota.Remote
+	limits [3]int64 // that the ledger has been given; owned by Run
 
 	unsummarized sync.Map // address keys; see Unsummarized
 
@@ -71,6 +73,7 @@ type Network struct {
 	first []news              // that wait for nothing else: trunks that are up, HELLOs, and confirmations
 	inbox []news
 	near  map[string]nearness // of addresses by key
+	woken []wokenAddress
 
 	inquiries inquiries // taken together with near, so that they come behind it
 
@@ -84,7 +87,9 @@ type Network struct {
 	speakers map[string]struct{}         // routers that give credit
 	partners map[string]*forward.Partner // those of them that there is a way to
 	retired  []*forward.Partner          // those that addresses may still know
-	reach    map[string]*reach           // by key
+	rerouted bool                        // since ways were published
+	reach    map[string]*reach           // by key, unless the address is dormant
+	maxReach int                         // see shrink.Map
 	fresh    map[string]struct{}         // addresses that have come or gone somewhere
 	dirty    map[string]struct{}         // and those to which the way has changed
 	told     []mesh.Output               // to be done when nothing is dirty
@@ -97,6 +102,7 @@ type Network struct {
 		routes *mesh.Routes
 		at     time.Time
 	}
+	dormant       dormancy
 	memory        messageMemory
 	summaries     summaries
 	confirmations confirmations
@@ -170,10 +176,12 @@ func New(c Config) (*Network, error) {
 		dirty:    make(map[string]struct{}),
 		warned:   make(map[string]struct{}),
 
+		dormant:       dormancy{routes: map[string]*route{}},
 		summaries:     newSummaries(),
 		confirmations: confirmations{routers: map[string]struct{}{}, open: map[int64][]func(){}},
 	}
 	n.picture.Store(&trunk.Picture{Numbers: map[string]uint32{mesh.NodeView(c.Engine.ID): mesh.SelfNumber}})
+	n.ways.Store(new(ways))
 	n.status.Store(&Status{Self: c.Engine.ID})
 	c.Table.Receivers, c.Table.Exchange = n.nearer, c.Exchange
 	c.Table.Changes().OnReplace(n.replaced)

@@ -6,7 +6,6 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/control/mesh"
-	"sluice/router/forward"
 )
 
 // Sluice routers give each other credit for each address (package credit). A router
@@ -80,6 +79,7 @@ func (n *Network) retire(id string) {
 
 // touch has the addresses of a router brought up to date.
 func (n *Network) touch(router string) {
+	n.rerouted = true
 	for key, r := range n.reach {
 		if slices.ContainsFunc(r.routers, func(l location) bool { return l.router == router }) {
 			n.dirty[key] = struct{}{}
@@ -93,15 +93,6 @@ func (n *Network) dismiss() {
 		n.cfg.Exchange.Remove(p)
 	}
 	n.retired = nil
-}
-
-// partner is the partner that a message of this kind of address is sent to by name;
-// nil if it goes by next hops.
-func (n *Network) partner(r *reach, l location) *forward.Partner {
-	if !r.anycast || l.treatment == mesh.TreatmentMulticast {
-		return nil
-	}
-	return n.partners[l.router]
 }
 
 // announce says that this router gives credit.

@@ -1,27 +1,35 @@
 package network
 
 import (
+	"strings"
+
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/internal/quota"
+	"sluice/router/table"
 )
 
 // SetLedger gives the ledger the limits of announcements, and has it charge the addresses of other routers. It is called
 // before Run, and before the first link.
 func (n *Network) SetLedger(l *quota.Ledger) {
-	_, limits := n.engine.Totals()
-	for i, t := range []quota.Total{quota.Addresses, quota.AddressBytes, quota.MeshAddresses} {
-		l.SetLimit(t, limits[i])
-	}
-	n.ledger, n.remote = l, l.NewRemote(forward.SubscriptionBytes)
+	n.ledger, n.remote = l, l.NewRemote(sharedBytes)
+	n.reportTotals()
 	n.memory.budget = l.Routing()
 	n.engine.SetBudget(n.remote, n.hasSenders)
 	n.cfg.Table.Senders = n.sendersChanged
 }
 
+// sharedBytes is what an announced key takes however many routers have it: nothing if its address can be dormant.
+func sharedBytes(key string) int64 {
+	if table.MayBeDormant(key) && !strings.HasPrefix(key, summaryPrefix) { // a summary keeps its address awake
+		return 0
+	}
+	return quota.AwakeBytes + int64(len(key)) + forward.SubscriptionBytes(key)
+}
+
 func (n *Network) hasSenders(key string) bool {
 	name, _ := address.ParseKey(key)
-	a := n.cfg.Table.Find(name)
+	a, _ := n.cfg.Table.Peek(name)
 	return a != nil && a.Senders() > 0
 }
 
@@ -33,10 +41,19 @@ func (n *Network) sendersChanged(a *forward.Address, has bool) {
 }
 
 func (n *Network) reportTotals() {
-	if n.ledger != nil {
-		used, _ := n.engine.Totals()
-		n.ledger.SetAnnounced(used[0], used[1], used[2])
+	if n.ledger == nil {
+		return
 	}
+	used, limits := n.engine.Totals()
+	n.ledger.SetAnnounced(used[0], used[1], used[2])
+	if limits == n.limits {
+		return
+	}
+	n.limits = limits
+	for i, t := range []quota.Total{quota.Addresses, quota.AddressBytes, quota.MeshAddresses} {
+		n.ledger.SetLimit(t, limits[i])
+	}
+	n.ledger.SetSmallMesh(n.engine.HasSmallRouters())
 }
 
 // summariesLimit is maxAnnouncedBytes with a reserve for light clients on top.

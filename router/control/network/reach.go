@@ -1,8 +1,8 @@
 package network
 
 import (
+	"container/list"
 	"slices"
-	"strings"
 
 	"sluice/links"
 	"sluice/router/address"
@@ -19,6 +19,9 @@ type reach struct {
 	routers []location
 	address *forward.Address
 	far     []forward.Far // what the address has been told
+
+	awake *list.Element // in dormancy.awake; nil if the address cannot be dormant
+	used  bool          // see dormancy.used
 }
 
 // location is a router that has an address, and how it treats it.
@@ -44,8 +47,8 @@ var hinted = map[int]forward.Distribution{
 }
 
 // distributions are those that the routers announce, as 1 << Distribution each.
-func (r *reach) distributions() (set uint8) {
-	for _, l := range r.routers {
+func distributions(routers []location) (set uint8) {
+	for _, l := range routers {
 		if d, ok := hinted[l.treatment]; ok {
 			set |= 1 << d
 		}
@@ -80,29 +83,6 @@ func announceable(name address.Address) bool {
 	return !reserved.Name(name) || name.Class == address.Edge && !address.IsReply("_edge/"+name.Text)
 }
 
-// add notes that a router has an address.
-func (n *Network) add(o mesh.RemoteAdd) {
-	r := n.reach[o.Key]
-	if r == nil {
-		name, ok := address.ParseKey(o.Key)
-		if !ok || !announceable(name) {
-			return
-		}
-		r = &reach{name: name}
-		n.reach[o.Key] = r
-	}
-	r.set(o.Router, o.Treatment)
-	n.fresh[o.Key] = struct{}{}
-}
-
-// remove notes that it has not.
-func (n *Network) remove(key, router string) {
-	if r := n.reach[key]; r != nil {
-		r.unset(router)
-		n.fresh[key] = struct{}{}
-	}
-}
-
 // apply brings an address up to date with where it can be reached: one
 // destination for each next hop, at the cost of the nearest router behind it,
 // for messages from where any of the routers behind it may be reached this way.
@@ -123,8 +103,8 @@ func (n *Network) apply(key string) {
 		}
 		r.anycast = r.name.Class == address.Mobile && r.address.Distribution != forward.Multicast
 	}
-	n.cfg.Table.Changes().SetAnnounced(r.name, r.distributions())
-	wanted := n.wanted(r)
+	n.cfg.Table.Changes().SetAnnounced(r.name, distributions(r.routers))
+	wanted := n.ways.Load().wanted(r)
 	for _, had := range r.far {
 		switch {
 		case farBehind(wanted, had.Hop) != nil:
@@ -155,7 +135,7 @@ func (n *Network) apply(key string) {
 	}
 	r.far = wanted
 	if len(r.routers) == 0 {
-		delete(n.reach, key)
+		n.forget(key, r)
 	}
 }
 
@@ -166,41 +146,6 @@ func (n *Network) drop(r *reach, w forward.Far) {
 	} else {
 		r.address.DropFar(w.Hop)
 	}
-}
-
-// wanted are the destinations that an address should have at other routers: one for each
-// partner that has it, and one for each next hop to others.
-func (n *Network) wanted(r *reach) (far []forward.Far) {
-	if n.routes == nil {
-		return nil
-	}
-	for _, l := range r.routers {
-		route := n.routes.Lookup(l.router)
-		if route == nil {
-			continue
-		}
-		to := forward.Far{
-			Hop: n.hops[route.NextHop], Cost: uint32(min(route.Cost, 1<<30)),
-			Origins: forward.Origins(route.ValidOrigins), Routers: []string{l.router},
-		}
-		switch p := n.partner(r, l); {
-		case p != nil:
-			to.Partner, to.Hop = p, p.Hop
-		case r.name.Class == address.Router, r.name.Class == address.Edge:
-			// What passes by waits for no outcome here: one receiver that takes its time
-			// would hold up all that others send to that router.
-			passing := to
-			passing.Hop, passing.For = n.transits[route.NextHop], forward.PassingBy
-			to.For = forward.FromHere
-			far = append(far, passing)
-		}
-		if w := farBehind(far, to.Hop); w != nil {
-			w.Cost, w.Origins, w.Routers = min(w.Cost, to.Cost), union(w.Origins, to.Origins), append(w.Routers, l.router)
-		} else {
-			far = append(far, to)
-		}
-	}
-	return far
 }
 
 func farBehind(far []forward.Far, hop *links.Hop) *forward.Far {
@@ -228,23 +173,26 @@ func (n *Network) treatment(r *reach) func(address.Address) forward.Treatment {
 		t, explicit := n.cfg.Treatment(name)
 		// After a replacement, the announcements may still follow a section that has been removed.
 		replaced := len(r.far) > 0 && t.Distribution != forward.Unavailable
-		if explicit || replaced || name.Class != address.Mobile {
-			return t
-		}
-		by := slices.SortedFunc(slices.Values(r.routers), func(a, b location) int { return strings.Compare(a.router, b.router) })
-		for _, l := range by {
-			if d, ok := hinted[l.treatment]; ok {
-				t.Distribution = d
-				break
-			}
-		}
-		return t
+		return announcedTreatment(t, explicit || replaced || name.Class != address.Mobile, r.routers)
 	}
+}
+
+// announcedTreatment gives t, unless it is fixed, the distribution that the router with the least id announces.
+func announcedTreatment(t forward.Treatment, fixed bool, routers []location) forward.Treatment {
+	least := ""
+	for _, l := range routers {
+		if d, ok := hinted[l.treatment]; ok && !fixed && (least == "" || l.router < least) {
+			t.Distribution, least = d, l.router
+		}
+	}
+	return t
 }
 
 // Leave gives back the addresses of other routers. It is for the time after Run,
 // when there are no trunks any more.
 func (n *Network) Leave() {
+	n.cfg.Table.ClearDormant()
+	n.adoptWoken()
 	for _, r := range n.reach {
 		for _, w := range r.far {
 			n.drop(r, w)

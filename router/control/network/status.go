@@ -45,7 +45,7 @@ func (n *Network) report(now time.Time) {
 		return
 	}
 	n.reported.routes, n.reported.at = n.routes, now
-	s := &Status{Self: n.cfg.Engine.ID, Joined: last.Joined, Addresses: len(n.reach), Lost: lost, Omitted: leftOut}
+	s := &Status{Self: n.cfg.Engine.ID, Joined: last.Joined, Addresses: len(n.reach) + n.dormant.count, Lost: lost, Omitted: leftOut}
 	if r := n.routes; r != nil {
 		s.Radius, s.Routers = r.Radius, r.Routers
 		s.Addresses -= len(r.Routers)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/router/address"
 	"sluice/router/control/internal/omitted"
 	"sluice/router/control/mesh"
 	"sluice/router/forward"
@@ -252,6 +253,9 @@ func (n *Network) addSummary(o mesh.RemoteAdd) bool {
 	s := &n.summaries
 	if s.remote[id.summaryOwner] == nil {
 		s.remote[id.summaryOwner] = map[string]*summary.Compiled{}
+		if name, ok := address.ParseKey(id.key); ok && n.dormant.count > 0 { // a dormant address has no summary
+			n.cfg.Table.Find(name)
+		}
 	}
 	if s.remote[id.summaryOwner][id.code] == nil {
 		s.compile(id)

@@ -1,14 +1,20 @@
 package quota
 
 import (
+	"cmp"
+
 	"sluice/buffers"
 	"sluice/router/internal/lock"
 )
 
-// The default limits of subscriptions. Every interior router holds all of them.
+// The limits of subscriptions follow the memory, since every interior router holds all of them. The least are those of
+// older releases.
 const (
-	maxSubscriptions     = 100_000
-	maxSubscriptionBytes = 128 << 20
+	minSubscriptions     = 100_000
+	minSubscriptionBytes = 128 << 20
+	maxSubscriptions     = 1_000_000
+	// subscriptionShare is the memory of the total Memory for each. That is twice what a common one takes.
+	subscriptionShare = 8 << 10
 )
 
 // A Ledger has the totals of one router, and who holds them. It is safe for concurrent use.
@@ -18,7 +24,7 @@ type Ledger struct {
 	routing       Routing
 
 	mu       lock.Mutex[Ledger] // guards the fields below, and those of all accounts
-	limits   Usage              // that of Memory follows from the pool
+	limits   Usage              // that of Memory follows from the pool, and so do those of subscriptions unless they are set
 	claimed  Usage              // counted at once; its subscriptions are not used
 	reported Usage              // see SetAnnounced
 	held     Usage              // by all accounts
@@ -28,6 +34,7 @@ type Ledger struct {
 	groups   map[groupID]*group
 	refused  [totals]uint64 // links, since the total was last seen with room
 	uplink   uplinkState
+	small    bool // see SetSmallMesh
 
 	routingBytes int64 // see Routing
 }
@@ -36,8 +43,7 @@ type Ledger struct {
 func NewLedger(pool *buffers.Pool, subscriptions func() (count, bytes int64)) *Ledger {
 	l := &Ledger{
 		pool: pool, subscriptions: subscriptions,
-		limits: Usage{Subscriptions: maxSubscriptions, SubscriptionBytes: maxSubscriptionBytes},
-		items:  map[Item]item{}, accounts: map[*Account]struct{}{}, groups: map[groupID]*group{},
+		items: map[Item]item{}, accounts: map[*Account]struct{}{}, groups: map[groupID]*group{},
 	}
 	l.routing.ledger, l.routing.holder = l, pool.NewHolder(buffers.Unlimited, nil)
 	l.routing.holder.Close() // it is no peer that needs a share
@@ -49,6 +55,25 @@ func (l *Ledger) SetLimit(t Total, limit int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.limits[t] = limit
+}
+
+// SetSmallMesh says whether the mesh has routers that are built for no more than the least limits of subscriptions.
+func (l *Ledger) SetSmallMesh(small bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.small = small
+}
+
+func (l *Ledger) subscriptionLimits() (count, bytes int64) {
+	switch memory := l.pool.Limit() / 2; {
+	case l.small:
+		count = minSubscriptions
+	case memory == 0:
+		count = maxSubscriptions
+	default:
+		count = min(max(memory/subscriptionShare, minSubscriptions), maxSubscriptions)
+	}
+	return count, minSubscriptionBytes * count / minSubscriptions
 }
 
 // SetAnnounced passes on what the routing protocol counts. That includes link routes, auto-links and filters, but lags
@@ -70,7 +95,10 @@ func (l *Ledger) lock() (v levels) {
 	used[Addresses] = max(l.claimed[Addresses], l.reported[Addresses])
 	used[AddressBytes] = max(l.claimed[AddressBytes], l.reported[AddressBytes])
 	used[MeshAddresses] = used[Addresses] + l.reported[MeshAddresses]
-	v.limit, v.free = l.limits, l.limits
+	count, bytes := l.subscriptionLimits()
+	v.limit = l.limits
+	v.limit[Subscriptions], v.limit[SubscriptionBytes] = cmp.Or(v.limit[Subscriptions], count), cmp.Or(v.limit[SubscriptionBytes], bytes)
+	v.free = v.limit
 	v.free.add(&used, -1)
 	v.limit[Memory], v.free[Memory] = l.memory()
 	return v

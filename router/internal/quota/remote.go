@@ -1,6 +1,7 @@
 package quota
 
 import (
+	"math"
 	"strings"
 	"sync/atomic"
 
@@ -10,8 +11,9 @@ import (
 
 // What an address of another interior router takes here, besides its name.
 const (
-	addressBytes  = 2 << 10 // once: the forward.Address, and its entries in the tables
-	locationBytes = 256     // for each router that has it
+	// AwakeBytes is for one that is not dormant: the forward.Address, and its entries in the tables.
+	AwakeBytes    = 2 << 10
+	locationBytes = 256 // for each router that has it
 )
 
 // Remote charges the addresses that other interior routers announce to the total Memory. It belongs to one goroutine.
@@ -22,11 +24,12 @@ type Remote struct {
 
 	refused atomic.Bool
 
-	routers map[string]int64 // what each holds
-	keys    map[string]remoteKey
-	maxKeys int   // see shrink.Map
-	notes   int64 // bytes
-	claimed int64 // bytes of addresses
+	routers map[string]int64     // what each holds
+	keys    map[string]remoteKey // those with a size
+	maxKeys int                  // see shrink.Map
+	notes   int64                // bytes
+	awake   int64                // bytes, see SetAwake
+	claimed int64                // bytes of addresses
 }
 
 type remoteKey struct {
@@ -34,7 +37,8 @@ type remoteKey struct {
 	bytes   int32
 }
 
-// NewRemote returns a Remote without addresses. Size is what an address takes beyond an ordinary one. The caller calls Close.
+// NewRemote returns a Remote without addresses. Size is what an address takes once, besides what it takes for each
+// router. The caller calls Close.
 func (l *Ledger) NewRemote(size func(key string) int64) *Remote {
 	return &Remote{
 		ledger: l, holder: l.pool.NewHolder(buffers.Interior, nil), size: size,
@@ -53,19 +57,19 @@ func (r *Remote) Take(router, key string, urgent bool) (kept string, fits bool) 
 		held = 0
 	}
 	if !known {
-		k.bytes = addressBytes + int32(len(key))
-		if !r.allows(held, need+int64(k.bytes)) { // before a filter is compiled for its size
+		if !r.allows(held, need) { // before a filter is compiled for its size
 			return "", false
 		}
-		k.bytes += int32(r.size(key))
+		k.bytes = int32(r.size(key))
 		need += int64(k.bytes)
 	}
-	if !r.allows(held, need) {
+	if k.bytes > 0 && !r.allows(held, need) {
 		return "", false
 	}
-	key = strings.Clone(key)
-	k.routers++
-	r.keys[key] = k
+	if key = strings.Clone(key); k.bytes > 0 {
+		k.routers++
+		r.keys[key] = k
+	}
 	r.routers[router] += locationCost(key) + int64(k.bytes)
 	r.charge(need)
 	return key, true
@@ -77,8 +81,9 @@ func (r *Remote) Release(router, key string) {
 	if r.routers[router] -= freed + int64(k.bytes); r.routers[router] == 0 {
 		delete(r.routers, router)
 	}
-	k.routers--
-	if r.keys[key] = k; k.routers == 0 {
+	if k.routers--; k.routers > 0 {
+		r.keys[key] = k
+	} else if k.bytes > 0 {
 		delete(r.keys, key)
 		r.keys = shrink.Map(r.keys, &r.maxKeys)
 		freed += int64(k.bytes)
@@ -95,6 +100,25 @@ func (r *Remote) Note(n int64) bool {
 	r.notes += n
 	r.holder.Reserve(n)
 	return true
+}
+
+// awakeShare is the part of the pool for addresses that are awake although no link uses them.
+const awakeShare = 16
+
+// MaxAwake is how many such addresses there is room for. R may be nil.
+func (r *Remote) MaxAwake() int {
+	if r == nil || r.ledger.pool.Limit() == 0 {
+		return math.MaxInt
+	}
+	return int(r.ledger.pool.Limit() / awakeShare / AwakeBytes)
+}
+
+// SetAwake charges so many of them. They do not count in the total, since they give way. R may be nil.
+func (r *Remote) SetAwake(addresses int) {
+	if bytes := int64(addresses) * AwakeBytes; r != nil && bytes != r.awake {
+		r.holder.Reserve(bytes - r.awake)
+		r.awake = bytes
+	}
 }
 
 func (r *Remote) charge(n int64) {
@@ -134,7 +158,7 @@ func (r *Remote) HasRefused() bool { return r.refused.Load() }
 // HasRoom reports whether it is worth asking a router for its addresses again: so many fit, or a good part of the total is free.
 func (r *Remote) HasRoom(router string, addresses int) bool {
 	limit, free := r.level()
-	wanted := min(int64(addresses)*(addressBytes+locationBytes), limit/lightShare)
+	wanted := min(int64(addresses)*2*locationBytes, limit/lightShare)
 	return limit == 0 || Allows(Router, limit, free-wanted, r.routers[router]+wanted, 0)
 }
 
@@ -150,6 +174,7 @@ func (r *Remote) Close() {
 		return
 	}
 	r.Note(-r.notes)
+	r.SetAwake(0)
 	r.charge(-r.holder.Held())
 	r.holder.Close()
 }

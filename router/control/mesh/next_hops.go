@@ -1,0 +1,60 @@
+package mesh
+
+import "time"
+
+// nextHops hands out provisional Routes. Next hops take one tree, and valid origins one for each router.
+type nextHops struct {
+	changed  bool // since Routes were last handed out
+	ahead    bool // those are newer than the Routes in the making
+	pace     pace
+	complete *Routes // the last that were not provisional
+}
+
+// The time between provisional Routes, for each router: at first, and while link states change all the time.
+const (
+	nextHopsLeast = 20 * time.Microsecond
+	nextHopsMost  = time.Millisecond
+)
+
+// nextHopsDue returns when provisional Routes are to be handed out; zero for never. A small mesh needs none.
+func (e *Engine) nextHopsDue() time.Time {
+	if !e.nextHops.changed || e.pathsDirty || len(e.sorted) <= promptRouters {
+		return time.Time{}
+	}
+	return e.nextHops.pace.from(e.now)
+}
+
+// completesAtOnce reports whether complete Routes may be calculated now, and take only one slice.
+func (e *Engine) completesAtOnce() bool {
+	routers := len(e.paths.tree.order)
+	return e.building == nil && !e.now.Before(e.routesAt) && routers*(routers+e.edges+len(e.self.peers)) <= originsSlice
+}
+
+func (e *Engine) publishNextHops() {
+	h, routes := &e.nextHops, e.newRoutes()
+	routers := time.Duration(len(routes.Routers))
+	h.pace.done(e.now, e.late, routers*nextHopsLeast, routers*nextHopsMost)
+	h.changed, h.ahead, routes.Provisional = false, e.routesDirty, true
+	for i := range routes.Routers {
+		if h.complete == nil {
+			break
+		}
+		route := &routes.Routers[i]
+		if old := h.complete.Lookup(route.ID); old != nil {
+			route.ValidOrigins = old.ValidOrigins
+			if routes.hasNeighbor(old.Before) {
+				route.Before = old.Before
+			}
+		}
+	}
+	e.publish(routes)
+}
+
+func (r *Routes) hasNeighbor(number int) bool {
+	for i := range r.Neighbors {
+		if r.Neighbors[i].Number == number {
+			return true
+		}
+	}
+	return false
+}

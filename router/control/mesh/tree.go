@@ -1,0 +1,74 @@
+package mesh
+
+// While the paths are settled, a delta travels along the tree of its origin, so that each router gets one copy, and one
+// RA follows many deltas. All else is flooded, RAs too, so they repair what a tree has lost:
+//
+//   - A router that learns of a change of the topology sends the RA that it owes at once.
+//   - Until the paths have settled again, it floods deltas, and sends an RA behind each of its own.
+//
+// Older sluice routers flood everything, which includes the tree. Qpid Dispatch drops messages by their number of hops, and
+// learns of changes late, so the paths of a mesh with it never count as settled.
+
+// settled reports whether all routers can be taken to agree on the trees.
+func (e *Engine) settled() bool {
+	if e.now.Before(e.flux) || e.pathsDirty || e.routesDirty || e.building != nil || e.routes == nil {
+		return false
+	}
+	for _, r := range e.sorted {
+		if r.reachable && (!r.hasLS || r.lsr.want || r.instance <= coarseInstance) {
+			return false
+		}
+	}
+	return true
+}
+
+// treeCopies is how many of several links to a neighbour get a delta. The loss of one is no change of the topology.
+const treeCopies = 2
+
+// sendAlongTree sends a delta to the neighbours that follow this router on the tree of its origin. It returns false, and does
+// nothing, for other messages and while the paths are not settled.
+func (e *Engine) sendAlongTree(m *Message) bool {
+	delta, is := m.Body.(*MAU)
+	if !is || delta.Absolute || !e.settled() {
+		return false
+	}
+	origin := SelfNumber
+	if delta.ID != e.cfg.ID {
+		route := e.routes.Lookup(delta.ID)
+		if route == nil {
+			return false
+		}
+		origin = route.Number
+	}
+	for _, n := range e.self.neighbors {
+		if to := e.routes.Lookup(n.id); to != nil && to.Hops == 1 && to.ValidOrigins.Has(origin) && !m.passed(n.id) {
+			for _, l := range n.links[:min(len(n.links), treeCopies)] {
+				e.send(l, m)
+			}
+		}
+	}
+	return true
+}
+
+// advertiseDeltas has an RA follow the deltas that have just been sent.
+func (e *Engine) advertiseDeltas() {
+	if e.mobile.unadvertised = e.settled(); e.mobile.unadvertised {
+		e.advertiseAt(e.now.Add(e.fluxInterval()))
+	} else {
+		e.advertiseSoon()
+	}
+}
+
+// expect notes that r has mentioned a mobile_seq whose addresses have not come, and asks for them. While the paths are
+// settled that waits a little: the delta may have been overtaken on the tree, and the answer is the whole list.
+func (e *Engine) expect(r *router, seq int64) {
+	a := &r.mobile
+	if seq > a.told || !r.mar.want {
+		at := e.patience(a.seq > 0)
+		if later := e.now.Add(e.cfg.RequestTimeout); a.exposed && later.After(at) && e.settled() {
+			at = later
+		}
+		e.askAt(&r.mar, at)
+	}
+	a.told = max(a.told, seq)
+}

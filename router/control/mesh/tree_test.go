@@ -1,0 +1,130 @@
+package mesh
+
+import (
+	"fmt"
+	"testing"
+	"time"
+)
+
+// settledMesh returns a ring of sluice routers with random chords and costs, some time after its start.
+func settledMesh(t *testing.T, seed uint64, routers int) *sim {
+	s := newSim(t, seed)
+	s.lives = coarseInstance
+	ring(s, routers)
+	for i := range routers {
+		s.connect(routerName(i), routerName((i+2+s.rng.IntN(routers-3))%routers), 1+s.rng.IntN(3))
+	}
+	s.converge(10 * time.Second)
+	s.run(4 * s.nodes["R00"].engine.fluxInterval())
+	clear(s.sent)
+	return s
+}
+
+func routerName(i int) string { return fmt.Sprintf("R%02d", i) }
+
+func TestTree_EachRouterGetsOneCopy(t *testing.T) {
+	for seed, routers := range []int{6, 10, 10, 40} {
+		s := settledMesh(t, uint64(seed), routers)
+		parallel := 0
+		for _, n := range s.nodes {
+			for _, to := range n.engine.self.neighbors {
+				parallel += min(len(to.links), treeCopies) - 1
+			}
+		}
+		const deltas = 50
+		for i := range deltas {
+			s.localAdd("R01", fmt.Sprint("M0", i))
+			s.run(50 * time.Millisecond)
+		}
+		s.converge(0)
+		if got := s.sent[OpcodeMAU]; got < deltas*(routers-1) || got > deltas*(routers-1+parallel/2) || s.sent[OpcodeMAR] > 0 {
+			t.Errorf("%d routers: %d deltas cost %v", routers, deltas, s.sent)
+		}
+	}
+}
+
+func TestTree_OneRAFollowsManyDeltas(t *testing.T) {
+	s := settledMesh(t, 1, 10)
+	advertised := map[int64]bool{}
+	s.loses = func(_ *simNode, m *Message) bool {
+		if ra, is := m.Body.(*RA); is && ra.ID == "R01" {
+			advertised[ra.MobileSeq] = true
+		}
+		return false
+	}
+	for i := range 100 {
+		s.localAdd("R01", fmt.Sprint("M0", i))
+		s.run(30 * time.Millisecond)
+	}
+	if s.run(2 * time.Second); len(advertised) != 1 || !advertised[100] {
+		t.Errorf("RAs with the numbers %v", advertised)
+	}
+}
+
+// Each link, and each router, is lost in turn with a delta under way.
+func TestTree_RepairsAfterAChangeOfTheTopology(t *testing.T) {
+	const routers = 8
+	for victim := range 3*routers - 1 {
+		for _, after := range []time.Duration{-3 * time.Millisecond, 100 * time.Microsecond, 700 * time.Microsecond} {
+			s := settledMesh(t, uint64(victim), routers)
+			s.localAdd("R00", "M0q")
+			s.run(s.nodes["R00"].engine.cfg.MobileDelay + after)
+			if victim < len(s.edges) {
+				s.cut(s.edges[victim])
+			} else {
+				s.stop(routerName(1 + victim - len(s.edges)))
+			}
+			s.converge(400 * time.Millisecond)
+		}
+	}
+}
+
+func TestTree_RepairsALostDelta(t *testing.T) {
+	s := settledMesh(t, 1, 8)
+	s.loses = func(_ *simNode, m *Message) bool { delta, is := m.Body.(*MAU); return is && !delta.Absolute }
+	s.localAdd("R00", "M0q")
+	s.converge(s.nodes["R00"].engine.fluxInterval() + 500*time.Millisecond)
+}
+
+// A router of an older release limits what the others admit, for as long as it is there.
+func TestTotals_FollowTheSmallestRouter(t *testing.T) {
+	s := settledMesh(t, 1, 6)
+	check := func(own, all int64) {
+		t.Helper()
+		s.run(time.Second)
+		if _, limit := s.nodes["R03"].engine.Totals(); limit[0] != own || limit[2] != all {
+			t.Errorf("limits %v, want %d and %d", limit, own, all)
+		}
+	}
+	check(1_000_000, 16_000_000)
+	s.config.MaxAddresses = smallAddresses
+	s.add("old")
+	s.connect("old", "R00", 1)
+	check(smallAddresses, smallKeys)
+	s.stop("old")
+	check(1_000_000, 16_000_000)
+}
+
+// In a large mesh, next hops follow each change at once, however long the valid origins wait.
+func TestNextHops_ComeFirst(t *testing.T) {
+	s := settledMesh(t, 1, 40)
+	n := s.nodes["R00"]
+	n.engine.routesAt = s.now.Add(time.Minute)
+	before := n.routes
+	lost := before.Routers[0].NextHop
+	s.stop(lost)
+	s.run(200 * time.Millisecond)
+	if !n.routes.Provisional || len(n.routes.Routers) != len(before.Routers)-1 {
+		t.Fatalf("provisional: %t, with %d routers", n.routes.Provisional, len(n.routes.Routers))
+	}
+	for _, r := range n.routes.Routers {
+		if r.NextHop == lost || !r.ValidOrigins.Has(SelfNumber) {
+			t.Errorf("route %+v", r)
+		}
+	}
+	s.run(time.Minute)
+	if s.converge(0); n.routes.Provisional {
+		t.Error("the routes stay provisional")
+	}
+	s.checkForwarding()
+}

@@ -1,0 +1,79 @@
+package network
+
+import (
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/control/mesh"
+	"sluice/router/forward"
+)
+
+// ways lead to the routers that have a path, by their ids. They do not change, so any goroutine can give a dormant address
+// its destinations.
+type ways map[string]way
+
+type way struct {
+	hop, transit *links.Hop
+	partner      *forward.Partner // nil unless the router gives credit
+	cost         uint32
+	origins      forward.Origins
+	passing      forward.Origins // likewise, for messages to that router or to its edge routers
+}
+
+// publishWays replaces the ways if the paths or the partners have changed.
+func (n *Network) publishWays() {
+	if !n.rerouted {
+		return
+	}
+	n.rerouted = false
+	all := make(ways, len(n.routes.Routers))
+	anyOrigin := anyOrigin(n.routes)
+	for i := range n.routes.Routers {
+		r := &n.routes.Routers[i]
+		passing := forward.Origins(r.ValidOrigins)
+		if n.routes.Provisional { // such a message has one destination, and its trace ends any loop
+			passing = anyOrigin
+		}
+		all[r.ID] = way{
+			hop: n.hops[r.NextHop], transit: n.transits[r.NextHop], partner: n.partners[r.ID],
+			cost: uint32(min(r.Cost, 1<<30)), origins: forward.Origins(r.ValidOrigins), passing: passing,
+		}
+	}
+	n.ways.Store(&all)
+}
+
+func anyOrigin(r *mesh.Routes) forward.Origins {
+	all := forward.Origins(nil).With(mesh.SelfNumber)
+	for i := range r.Routers {
+		all = all.With(uint32(r.Routers[i].Number))
+	}
+	return all
+}
+
+// wanted are the destinations that an address should have at other routers: one for each
+// partner that has it, and one for each next hop to others.
+func (all *ways) wanted(r *reach) (far []forward.Far) {
+	for _, l := range r.routers {
+		way, reachable := (*all)[l.router]
+		if !reachable {
+			continue
+		}
+		to := forward.Far{Hop: way.hop, Cost: way.cost, Origins: way.origins, Routers: []string{l.router}}
+		switch {
+		case way.partner != nil && r.anycast && l.treatment != mesh.TreatmentMulticast:
+			to.Partner, to.Hop = way.partner, way.partner.Hop
+		case r.name.Class == address.Router, r.name.Class == address.Edge:
+			// What passes by waits for no outcome here: one receiver that takes its time
+			// would hold up all that others send to that router.
+			passing := to
+			passing.Hop, passing.For, passing.Origins = way.transit, forward.PassingBy, way.passing
+			to.For = forward.FromHere
+			far = append(far, passing)
+		}
+		if w := farBehind(far, to.Hop); w != nil {
+			w.Cost, w.Origins, w.Routers = min(w.Cost, to.Cost), union(w.Origins, to.Origins), append(w.Routers, l.router)
+		} else {
+			far = append(far, to)
+		}
+	}
+	return far
+}

@@ -10,7 +10,7 @@ import (
 // Demand asks other routers for credit for the messages of an address that wait
 // here. It is guarded by the lock of the address.
 type Demand struct {
-	ledgers []*LedgerThere
+	ledgers roster
 
 	waiting  int32  // messages that wait here and may go to other routers
 	priority uint8  // the highest of those
@@ -19,6 +19,10 @@ type Demand struct {
 	reach    uint32 // the cost of the farthest routers that they may go to
 	expected int32  // messages that will probably come within a trip
 	speed    speed  // of messages to other routers
+	trip     int64  // the longest to a router that has granted credit lately
+	sent     int64  // when a message has gone to another router last
+	width    int    // so many routers are asked at least, since fewer have given nothing
+	starving int64  // since when they have given nothing
 	said     bool   // somebody has to be told something
 	asking   int64  // since when those are asked who are asked now
 	returnBy int64  // until when messages wait for others to come back
@@ -29,12 +33,20 @@ type Demand struct {
 const (
 	// mostAsked is the most routers that are asked at a time.
 	mostAsked = 16
+	// widening is the factor by which more routers are asked when none has given credit in two trips.
+	widening = 4
+	// While no router gives credit, all are asked in turn. A tour takes this part of the time that
+	// has passed since the last credit, with at most maxTourPause between two groups of routers.
+	tourShare    = 8
+	maxTourPause = int64(250 * time.Millisecond)
 	// enough is for how long credit lasts at least that is asked for ahead, so that
 	// many messages share the cost of asking.
 	enough = int64(8 * time.Millisecond)
 	// returnTime is how long newer messages wait at most for older ones to come back
 	// from a router that has lost its receivers.
 	returnTime = int64(10 * time.Millisecond)
+	// maxWaiting keeps the sum of very many backlogs within what a Need can say.
+	maxWaiting = 1 << 29
 	// MostTrusted is the size in bytes up to which a message may go without credit.
 	MostTrusted = 16 << 10
 )
@@ -44,8 +56,9 @@ const (
 func (d *Demand) Add(now int64, r *Router, cost uint32, load interface{ Load() uint32 }) *LedgerThere {
 	// Serial numbers go on from those of an earlier ledger.
 	first := uint32(now / int64(time.Microsecond))
-	g := &LedgerThere{router: r, Cost: cost, first: first, serial: first, load: load, news: quiet, standing: serving}
-	d.ledgers = append(d.ledgers, g)
+	g := &LedgerThere{router: r, Cost: cost, first: first, serial: first, load: load, news: quiet, standing: serving, roster: &d.ledgers}
+	d.ledgers.engaged = append(d.ledgers.engaged, g)
+	d.ledgers.loaded.Put(g, &g.loadedAt, load.Load() > 0)
 	d.last = now
 	return g
 }
@@ -54,6 +67,7 @@ func (d *Demand) Add(now int64, r *Router, cost uint32, load interface{ Load() u
 // reached. What is on its way there will come back, and newer messages wait for
 // that for a moment.
 func (d *Demand) Remove(now int64, g *LedgerThere, reachable bool) {
+	g.engage()
 	if reachable && g.number != 0 {
 		g.returned += uint32(g.Credit())
 		d.note(g, emptied)
@@ -78,14 +92,9 @@ func (d *Demand) note(g *LedgerThere, e thereEvent) {
 
 // sweep forgets routers that are away, when nothing is left to be said or heard.
 func (d *Demand) sweep() {
-	kept := d.ledgers[:0]
-	for _, g := range d.ledgers {
-		if g.standing != away || g.news != quiet || d.returnBy != 0 && g.load.Load() > 0 {
-			kept = append(kept, g)
-		}
-	}
-	clear(d.ledgers[len(kept):])
-	d.ledgers = kept
+	d.ledgers.forget(func(g *LedgerThere) bool {
+		return g.standing == away && g.news == quiet && (d.returnBy == 0 || g.load.Load() == 0)
+	})
 }
 
 // AwaitsReturn tells whether messages wait for older ones to come back.
@@ -94,7 +103,7 @@ func (d *Demand) AwaitsReturn(now int64) bool {
 		return false
 	}
 	if now < d.returnBy {
-		for _, g := range d.ledgers {
+		for _, g := range d.ledgers.engaged {
 			if g.standing == away && g.load.Load() > 0 {
 				return true
 			}
@@ -107,13 +116,15 @@ func (d *Demand) AwaitsReturn(now int64) bool {
 
 // Trusts tells whether a message may go without credit: only one for which there is
 // none, while no other message is on its way.
-func (d *Demand) Trusts() bool {
-	for _, g := range d.ledgers {
-		if g.load.Load() > 0 {
-			return false
+func (d *Demand) Trusts() bool { return d.ledgers.inFlight(1) == 0 }
+
+// Credited yields the load, as given to Add, of each router at which there is credit.
+func (d *Demand) Credited(yield func(load interface{ Load() uint32 }) bool) {
+	for _, g := range d.ledgers.engaged {
+		if g.Credit() > 0 && !yield(g.load) {
+			return
 		}
 	}
-	return true
 }
 
 // Waits tells how many messages wait here that may go to other routers, the highest
@@ -123,7 +134,7 @@ func (d *Demand) Waits(now int64, n int, priority uint8, reach uint32) {
 		// Go on asking for what is expected: it would wait a round trip otherwise.
 		priority, reach = d.priority, max(reach, d.reach)
 	}
-	d.waiting, d.priority, d.reach = int32(n), priority, reach
+	d.waiting, d.priority, d.reach = int32(min(n, maxWaiting)), priority, reach
 	if n > 0 {
 		d.last = now
 	}
@@ -136,22 +147,27 @@ func (d *Demand) Waits(now int64, n int, priority uint8, reach uint32) {
 func (d *Demand) expect(now int64) {
 	trip, trips, limit := int64(0), int64(2), float64(mostAhead)
 	d.distant = false
-	for _, g := range d.ledgers {
+	for _, g := range d.ledgers.engaged {
 		if g.number != 0 && g.standing != away {
 			trip = max(trip, g.router.Trip())
 			d.distant = d.distant || g.router.MinRTT() >= buffers.LongRTT
 		}
 	}
-	if d.distant {
+	if d.trip = trip; d.distant {
 		trips, limit = 3, maxAhead // the reserve must outlast the next request
 	}
 	d.expected = int32(min(float64(max(trips*trip, enough))*d.speed.per(now, max(trip, shortestTrip)), limit))
 }
 
-// Sends tells that n messages go to another router.
+// Sends tells that n messages have gone to another router. A single one after a pause raises no expectations:
+// asking for credit would cost many times as much as the message.
 func (d *Demand) Sends(now int64, n int) {
-	d.last = now
-	d.speed.add(now, int32(n), max(d.ledgers[0].router.Trip(), shortestTrip))
+	trip := max(d.trip, d.ledgers.engaged[0].router.Trip(), shortestTrip)
+	paused := !d.distant && (d.sent == 0 || now-d.sent > max(enough, 2*trip))
+	if lone := paused && n == 1 && d.ledgers.inFlight(2) < 2; !lone {
+		d.speed.add(now, int32(n), trip)
+	}
+	d.last, d.sent = now, now
 }
 
 // left is for how many messages credit is missing. Those that wait need some at
@@ -159,7 +175,7 @@ func (d *Demand) Sends(now int64, n int) {
 // for when half of them would not, or a quarter on a long path.
 func (d *Demand) left() int32 {
 	credit := int32(0)
-	for _, g := range d.ledgers {
+	for _, g := range d.ledgers.engaged {
 		credit += g.Credit()
 	}
 	reserve := d.expected / 2
@@ -176,19 +192,25 @@ func (d *Demand) left() int32 {
 func (d *Demand) look(now int64) {
 	left := d.left()
 	asked := 0
-	for _, g := range d.ledgers {
+	for _, g := range d.ledgers.engaged {
 		if g.standing == away {
 			continue
 		}
 		if left := d.concerns(g, left); g.news == quiet && (left == 0 || g.told > 0) && g.isOutdated(left, d.waiting+d.expected, d.priority, d.Stored) {
 			d.note(g, outdated)
 		}
-		if g.told > 0 || g.news != quiet {
+		if g.isAsked() {
 			asked++
 		}
 	}
+	if d.waiting == 0 {
+		d.width = 0
+	}
 	if left > 0 {
-		d.ask(now, left, asked)
+		d.ask(now, asked)
+	}
+	if d.ledgers.retire(now); buffers.Poisoned {
+		d.ledgers.check(now)
 	}
 }
 
@@ -200,51 +222,69 @@ func (d *Demand) concerns(g *LedgerThere, left int32) int32 {
 	return left
 }
 
-// ask asks one router more than messages wait, and after two trips the others.
-func (d *Demand) ask(now int64, left int32, asked int) {
-	if asked == 0 {
+// ask asks one router more than messages wait, here or for an outcome: what is only expected adds to the credit
+// that is asked for, but not to the routers. If none gives credit in time, more are asked, or others.
+func (d *Demand) ask(now int64, asked int) {
+	if asked == 0 || d.waiting == 0 {
+		d.asking, d.starving = now, now
+	}
+	if d.candidate(now) == nil {
+		return
+	}
+	if asked > 0 && d.waiting > 0 && now >= d.overdueAt() {
+		if d.width = min(widening*asked, mostAsked); asked >= mostAsked {
+			asked -= d.replace()
+		}
 		d.asking = now
 	}
-	for asked < mostAsked && (asked <= int(left) || d.overdue(now)) {
+	wanted := int(d.waiting) + d.ledgers.inFlight(mostAsked) + 1
+	for ; asked < min(max(wanted, d.width), mostAsked); asked++ {
 		g := d.candidate(now)
 		if g == nil {
 			return
 		}
+		g.engage()
 		g.asked = now
 		d.note(g, outdated)
-		asked++
-		d.next = Sooner(d.next, now+2*g.router.Trip())
+	}
+	if d.waiting > 0 {
+		d.next = Sooner(d.next, max(d.overdueAt(), now+1))
 	}
 }
 
-// overdue tells whether those who are asked have had two trips to answer.
-func (d *Demand) overdue(now int64) bool {
-	trip := int64(0)
-	for _, g := range d.ledgers {
-		if g.told > 0 {
-			trip = max(trip, g.router.Trip())
+// overdueAt is when those who are asked have had time to give credit: two trips, and longer when they
+// are asked in turn.
+func (d *Demand) overdueAt() int64 {
+	pause, asked := int64(0), 0
+	for _, g := range d.ledgers.engaged {
+		if g.isAsked() {
+			pause, asked = max(pause, 2*g.router.Trip()), asked+1
 		}
 	}
-	return now-d.asking >= 2*trip
+	if asked >= mostAsked {
+		groups := int64(d.ledgers.len()+mostAsked-1) / mostAsked
+		pause = max(pause, min((d.asking-d.starving)/(tourShare*groups), maxTourPause))
+	}
+	return d.asking + pause
 }
 
 // candidate is the best router to ask of those that are not asked: one that has
 // given credit lately, that has not been asked for long, that is near.
 func (d *Demand) candidate(now int64) (best *LedgerThere) {
-	for _, g := range d.ledgers {
-		if g.told > 0 || g.news != quiet || now < g.askAgain || d.concerns(g, 1) == 0 {
-			continue
+	d.ledgers.candidates(d.reach, func(g *LedgerThere) {
+		if g.isAsked() || now < g.askAgain || d.concerns(g, 1) == 0 {
+			return
 		}
 		if best == nil || g.gave > best.gave || g.gave == best.gave && (g.asked < best.asked || g.asked == best.asked && g.Cost < best.Cost) {
 			best = g
 		}
-	}
+	})
 	return best
 }
 
 // Grant handles what a router says of the credit that it gives.
 func (d *Demand) Grant(now int64, r *Router, grant Grant) {
-	g := d.find(r)
+	g := d.ledgers.find(r)
 	if g == nil || grant.Ledger < g.number {
 		return
 	}
@@ -261,7 +301,8 @@ func (d *Demand) Grant(now int64, r *Router, grant Grant) {
 	if n := int32(grant.Granted - g.granted); n > 0 {
 		g.granted = grant.Granted
 		g.told -= n
-		g.gave, d.asking, d.last = now, now, now
+		g.gave, d.asking, d.starving, d.last = now, now, now, now
+		d.width /= 2
 		g.repeat.begin(now, r.patience())
 		d.next = Sooner(d.next, g.repeat.at)
 	}
@@ -276,7 +317,7 @@ func (d *Demand) Grant(now int64, r *Router, grant Grant) {
 // Refused handles the word of a router that nobody receives from the address there. It returns
 // false if a later Need is on its way, which has an answer of its own.
 func (d *Demand) Refused(r *Router, serial uint32) bool {
-	g := d.find(r)
+	g := d.ledgers.find(r)
 	if g == nil || serial != g.serial {
 		return false
 	}
@@ -284,15 +325,6 @@ func (d *Demand) Refused(r *Router, serial uint32) bool {
 	g.repeat.end()
 	d.speed = speed{} // no more are expected
 	return true
-}
-
-func (d *Demand) find(r *Router) *LedgerThere {
-	for _, g := range d.ledgers {
-		if g.router == r && g.standing != away {
-			return g
-		}
-	}
-	return nil
 }
 
 // Next is when Tick has something to do; 0 for never.
@@ -304,20 +336,14 @@ func (d *Demand) Tick(now int64) {
 		return
 	}
 	d.next = 0
-	for _, g := range d.ledgers {
+	for _, g := range d.ledgers.engaged {
 		if g.repeat.due(now) {
 			d.note(g, unanswered)
 		}
 		d.next = Sooner(d.next, g.repeat.at)
 		d.keepDeadline(now, g.askAgain)
-		if g.told > 0 {
-			d.keepDeadline(now, d.asking+2*g.router.Trip()) // see overdue
-		}
 	}
 	d.keepDeadline(now, d.returnBy)
-	if d.left() > 0 && len(d.ledgers) > mostAsked && d.overdue(now) {
-		d.replace(now)
-	}
 	d.look(now)
 }
 
@@ -328,20 +354,22 @@ func (d *Demand) keepDeadline(now, at int64) {
 	}
 }
 
-// replace gives up those who were asked and gave nothing, so that others are asked.
-func (d *Demand) replace(now int64) {
-	for _, g := range d.ledgers {
-		if g.told > 0 && g.gave < d.asking {
+// replace gives up those who were asked and gave nothing, so that others are asked. It returns their number.
+func (d *Demand) replace() (n int) {
+	for _, g := range d.ledgers.engaged {
+		if g.told > 0 && g.standing == serving && g.gave < d.asking {
 			d.note(g, replaced)
+			g.gave = 0 // or it would be the best to ask again
+			n++
 		}
 	}
-	d.asking = now
+	return n
 }
 
 // Idle tells whether the address may forget all this: there has been nothing to do for
 // long, and no router waits for a word.
 func (d *Demand) Idle(now int64) bool {
-	return now-d.last >= remembered && d.returnBy == 0 && !slices.ContainsFunc(d.ledgers, (*LedgerThere).busy)
+	return now-d.last >= remembered && d.returnBy == 0 && d.Trusts() && !slices.ContainsFunc(d.ledgers.engaged, (*LedgerThere).negotiates)
 }
 
 // Speaks tells whether Tell has something to say.
@@ -353,7 +381,7 @@ func (d *Demand) Tell(now int64, f func(*Router, Need)) {
 		return
 	}
 	d.said = false
-	for _, g := range d.ledgers {
+	for _, g := range d.ledgers.engaged {
 		if n := g.Credit(); g.news == returning && n > 0 {
 			g.returned += uint32(n)
 			if d.waiting > 0 { // and cannot go there
@@ -363,7 +391,7 @@ func (d *Demand) Tell(now int64, f func(*Router, Need)) {
 		}
 	}
 	all := d.left()
-	for _, g := range d.ledgers {
+	for _, g := range d.ledgers.engaged {
 		left := d.concerns(g, all)
 		if g.news == doubtful && !g.isOutdated(left, d.waiting+d.expected, d.priority, d.Stored) {
 			d.note(g, sufficient)

@@ -56,6 +56,12 @@
 // router leave as much free credit as has been granted to others; messages that
 // have arrived from others may always take it.
 //
+// # Who is asked
+//
+// One router more than messages wait or are in flight, and 16 at most. If none grants, more are asked,
+// and then all in turn. An event looks only at the ledgers that have credit or something to say (roster.go),
+// and at sums of the others. Debug builds recount them (check.go).
+//
 // # When something goes wrong
 //
 // Credit that a silent router holds does not count after three trips; it is asked

@@ -18,6 +18,8 @@ type ledgerHere struct {
 	stored   bool // see Need
 	burst    bool // several of its messages have come without credit since none waited
 
+	listAt, replyAt, idleAt, timerAt int32 // in the collections of Supply
+
 	presence  presence
 	reply     reply
 	confirmed bool // the router has named the ledger
@@ -31,6 +33,9 @@ type ledgerHere struct {
 
 // out is the credit that the router may still use.
 func (a *ledgerHere) out() int { return max(int(int32(a.granted-a.arrived-a.returned)), 0) }
+
+// expected is how many messages the router has for the receivers here, waiting or on their way.
+func (a *ledgerHere) expected() int { return int(a.want) + max(a.out()-int(a.idle), 0) }
 
 // bursting is how many of the router's messages wait here as part of a burst, or behind one.
 func (a *ledgerHere) bursting() int {

@@ -1,15 +1,18 @@
 package credit
 
 import (
-	"slices"
 	"time"
+
+	"sluice/buffers"
+	"sluice/router/internal/indexed"
 )
 
 // What Supply does when a router says nothing, or has nothing to say for long.
 
 // recall asks for credit back that somebody has and does not need.
 func (s *Supply) recall(now int64) {
-	for _, a := range s.ledgers {
+	for a := range s.idlers.All {
+		s.idlers.Put(a, &a.idleAt, false) // until its next Need
 		if a.idle > 0 && a.out() > 0 {
 			s.ask(now, a)
 		}
@@ -22,12 +25,25 @@ func (s *Supply) ask(now int64, a *ledgerHere) {
 		return
 	}
 	a.recall.begin(now, a.router.patience())
-	s.next = Sooner(s.next, a.recall.at)
+	s.schedule(a, a.recall.at)
 	s.note(a, answerable)
 }
 
 // Next is when Tick has something to do; 0 for never.
-func (s *Supply) Next() int64 { return s.next }
+func (s *Supply) Next() int64 {
+	if buffers.Poisoned {
+		s.check()
+	}
+	_, at, _ := s.timers.First()
+	return at[0]
+}
+
+// schedule has Tick look at a ledger no later than at, unless that is 0.
+func (s *Supply) schedule(a *ledgerHere, at int64) {
+	if at != 0 && (a.timerAt == 0 || at < s.timers.Key(a.timerAt)[0]) {
+		s.timers.Put(a, &a.timerAt, indexed.Key{at})
+	}
+}
 
 // answerWithin is how soon a Need is answered if there is no credit to be told of: so
 // soon that it is not repeated.
@@ -40,40 +56,45 @@ const remembered = int64(30 * time.Second)
 // Tick does what is due: credit of silent routers does not count any more, what
 // was lost on the way is written off, and who has long been idle is forgotten.
 func (s *Supply) Tick(now int64) {
-	if s.next == 0 || now < s.next {
-		return
-	}
-	s.next = 0
-	for i := len(s.ledgers) - 1; i >= 0; i-- { // forget moves the last one here
-		a := s.ledgers[i]
-		patience := a.router.patience()
-		if a.missed != 0 && now-a.missed >= 4*patience {
-			s.change(a, func() {
-				a.turn -= int64(int32(a.used - a.arrived))
-				a.arrived, a.missed = a.used, 0
-			})
+	for a, at, ok := s.timers.First(); ok && at[0] <= now; a, at, ok = s.timers.First() {
+		s.timers.Remove(&a.timerAt)
+		s.tick(now, a)
+		s.cursor = (s.cursor + 1) % int32(s.ledgers.Len())
+		if other := s.ledgers.At(int(s.cursor)); other.forgettable(now) {
+			s.forget(other)
 		}
-		if a.missed != 0 {
-			s.next = Sooner(s.next, a.missed+4*patience)
-		}
-		switch {
-		case a.out() > 0 && now-a.heard >= patience:
-			s.note(a, overdue)
-			s.ask(now, a)
-		case a.out() > 0:
-			s.next = Sooner(s.next, a.heard+patience)
-		case !a.busy() && now-a.heard >= remembered:
-			s.forget(a)
-		}
-		if a.reply == replySoon && now >= a.answer || a.recall.due(now) {
-			s.note(a, answerable)
-		}
-		if a.reply == replySoon {
-			s.next = Sooner(s.next, a.answer)
-		}
-		s.next = Sooner(s.next, a.recall.at)
 	}
 }
+
+// tick does what is due for one ledger, and schedules the rest, all of which is after now.
+func (s *Supply) tick(now int64, a *ledgerHere) {
+	patience := a.router.patience()
+	if a.missed != 0 && now-a.missed >= 4*patience {
+		s.change(a, func() {
+			a.turn -= int64(int32(a.used - a.arrived))
+			a.arrived, a.missed = a.used, 0
+		})
+	}
+	if a.missed != 0 {
+		s.schedule(a, a.missed+4*patience)
+	}
+	switch {
+	case a.out() > 0 && now-a.heard >= patience:
+		s.note(a, overdue)
+		s.ask(now, a)
+	case a.out() > 0:
+		s.schedule(a, a.heard+patience)
+	}
+	if repeated := a.recall.due(now); repeated || a.reply == replySoon && now >= a.answer {
+		s.note(a, answerable)
+	}
+	if a.reply == replySoon {
+		s.schedule(a, a.answer)
+	}
+	s.schedule(a, a.recall.at)
+}
+
+func (a *ledgerHere) forgettable(now int64) bool { return !a.busy() && now-a.heard >= remembered }
 
 // Gone forgets a router that cannot be reached any more, as soon as none of its
 // messages waits here.
@@ -92,7 +113,7 @@ func (s *Supply) Gone(r *Router) {
 // Deserted tells that the address has no receivers, and that other routers will hear it only
 // from here. Those whose messages wait, or that have credit, are told.
 func (s *Supply) Deserted() {
-	for _, a := range s.ledgers {
+	for a := range s.ledgers.All {
 		if a.want > 0 || a.out() > 0 {
 			s.close(a)
 			s.note(a, answerable)
@@ -112,15 +133,22 @@ func (s *Supply) close(a *ledgerHere) {
 // Idle tells whether the address may forget all this: no router has had to do with it for
 // long.
 func (s *Supply) Idle(now int64) bool {
-	return !slices.ContainsFunc(s.ledgers, func(a *ledgerHere) bool { return a.busy() || now-a.heard < remembered })
+	for a := range s.ledgers.All {
+		if !a.forgettable(now) {
+			return false
+		}
+	}
+	return true
 }
 
 func (s *Supply) forget(a *ledgerHere) {
 	s.counts(a, -1)
 	s.heap.remove(a)
-	i, last := slices.Index(s.ledgers, a), len(s.ledgers)-1
-	s.ledgers[i], s.ledgers[last] = s.ledgers[last], nil
-	s.ledgers = s.ledgers[:last]
+	s.timers.Remove(&a.timerAt)
+	s.replies.Put(a, &a.replyAt, false)
+	s.idlers.Put(a, &a.idleAt, false)
+	s.ledgers.Put(a, &a.listAt, false)
+	delete(s.byRouter, a.router)
 }
 
 // Patience is how long a message of r waits here, while the receivers take nothing,

@@ -1,10 +1,6 @@
 package credit
 
-import (
-	"slices"
-
-	"sluice/buffers"
-)
+import "sluice/buffers"
 
 // A Prefetch is A of the package comment for one link of an edge connection, which carries its
 // credit in flow frames instead of records.
@@ -23,25 +19,29 @@ func (p *Prefetch) Size(now, rtt int64, rate float64, free int) int {
 	return ahead(rtt, rate, p.speed.per(now, max(rtt, shortestTrip)), free, limit)
 }
 
-// Expected is how many messages other routers have for the receivers here, waiting or on their way,
-// with their highest priority and the longest round-trip time to those routers.
+// Backlog is how many messages other routers have for the receivers here, waiting or on their way,
+// with their highest priority.
+func (s *Supply) Backlog() (n int, priority uint8) { return s.expected.Messages, s.expected.Priority() }
+
+// Expected is Backlog with the longest round-trip time to those routers, which takes a look at each.
 func (s *Supply) Expected() (n int, priority uint8, rtt int64) {
-	for _, a := range s.ledgers {
-		if k := int(a.want) + max(a.out()-int(a.idle), 0); k > 0 {
-			n, priority, rtt = n+k, max(priority, a.priority), max(rtt, a.router.Trip())
+	if n, priority = s.Backlog(); n == 0 {
+		return 0, 0, 0
+	}
+	for a := range s.ledgers.All {
+		if a.expected() > 0 {
+			rtt = max(rtt, a.router.Trip())
 		}
 	}
 	return n, priority, rtt
 }
 
 // Stored tells whether other routers have messages for the receivers here only from brokers.
-func (s *Supply) Stored() bool {
-	return len(s.ledgers) > 0 && !slices.ContainsFunc(s.ledgers, func(a *ledgerHere) bool { return !a.stored })
-}
+func (s *Supply) Stored() bool { return s.stored > 0 && s.stored == s.ledgers.Len() }
 
 // Trip is the longest round-trip time to a router that has had messages for the receivers here.
 func (s *Supply) Trip() (rtt int64) {
-	for _, a := range s.ledgers {
+	for a := range s.ledgers.All {
 		rtt = max(rtt, a.router.Trip())
 	}
 	return rtt

@@ -9,7 +9,7 @@ func (r *repeat) restart(now int64, to *Router) {
 
 // Rerouted has the next Tick repeat unanswered NEEDs, which may be lost with an old path.
 func (d *Demand) Rerouted(now int64) {
-	for _, g := range d.ledgers {
+	for _, g := range d.ledgers.engaged {
 		g.repeat.restart(now, g.router)
 		d.next = Sooner(d.next, g.repeat.at)
 	}
@@ -17,8 +17,8 @@ func (d *Demand) Rerouted(now int64) {
 
 // Rerouted has the next Tick repeat unanswered recalls.
 func (s *Supply) Rerouted(now int64) {
-	for _, a := range s.ledgers {
+	for a := range s.ledgers.All {
 		a.recall.restart(now, a.router)
-		s.next = Sooner(s.next, a.recall.at)
+		s.schedule(a, a.recall.at)
 	}
 }

@@ -57,6 +57,8 @@ func (r *node) match() {
 			}
 		}
 		r.demand.Waits(now, n, priority, math.MaxUint32)
+		r.demand.ledgers.check(now)
+		r.supply.check()
 		r.flush()
 		r.tick()
 	})
@@ -192,8 +194,8 @@ func (r *node) outcome(m *message) {
 func (r *node) pass(to int, m *message) {
 	s := r.net
 	m.credit = r.ledgers[to].Use(1)
-	r.demand.Sends(s.now, 1)
 	r.under[to]++
+	r.demand.Sends(s.now, 1)
 	m.legs++
 	s.send(r.id, to, func() { s.nodes[to].arrive(m) })
 }

@@ -21,6 +21,7 @@ func newBorrower() *borrower {
 			b.g = g
 		}
 	}
+	b.width = mostAsked // so that the next to be asked replace the first
 	b.wait(1)
 	b.tell()
 	b.hear(Grant{}) // the ledger has a number

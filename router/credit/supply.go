@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"sluice/buffers"
+	"sluice/router/internal/indexed"
 )
 
 // Supply shares the credit that the receivers of an address give at this router
@@ -21,13 +22,16 @@ type Supply struct {
 	// Memory pays for the window. It is set before the first use.
 	Memory *buffers.Pool
 
-	ledgers []*ledgerHere
-	heap    heap // of those that want more than they have
+	ledgers  indexed.Set[*ledgerHere]
+	byRouter map[*Router]*ledgerHere   // nil until there are more than fewLedgers
+	heap     heap                      // of those that want more than they have
+	replies  indexed.Set[*ledgerHere]  // those that Tell has something to say to
+	idlers   indexed.Set[*ledgerHere]  // includes those with idle credit that is not being recalled
+	timers   indexed.Heap[*ledgerHere] // by when Tick has to look at them
+	cursor   int32                     // among ledgers, the one that Tick has tried to forget last
+	events   int32                     // calls of Stale since Refresh
 
-	out    int // granted to routers that are not silent, and neither used nor returned
-	idle   int // of that, what they do not need
-	guests int // messages of others that wait here
-	burst  int // of those, the ones in bursts, which count only against their own router
+	supplySums
 
 	turn  int64 // messages of this router that receivers here have taken
 	clock int64 // the turn of who was served last
@@ -40,9 +44,20 @@ type Supply struct {
 	minRTT int64   // likewise, without queueing
 	could  float64 // messages that the receivers could take in a nanosecond
 	fresh  int64   // when trip and could were looked at
-	next   int64   // when Tick has something to do; 0 for never
 	size   int32   // bytes of a recent message
-	said   bool    // somebody has to be told something
+}
+
+// supplySums are the totals of all ledgers.
+type supplySums struct {
+	out    int // granted to routers that are not silent, and neither used nor returned
+	idle   int // of that, what they do not need
+	guests int // messages of others that wait here
+	burst  int // of those, the ones in bursts, which count only against their own router
+
+	granted  int             // like out, with silent routers
+	wanted   int             // messages that wait for credit, but for those of brokers
+	stored   int             // ledgers whose messages are at brokers
+	expected indexed.Backlog // messages that wait for credit or are on their way
 }
 
 const (
@@ -67,6 +82,13 @@ func (s *Supply) fits(now int64, waiting int) int {
 func (s *Supply) counts(a *ledgerHere, n int) {
 	s.guests += n * int(a.guests)
 	s.burst += n * a.bursting()
+	s.granted += n * a.out()
+	s.expected.Count(a.expected(), a.priority, n)
+	if a.stored {
+		s.stored += n
+	} else {
+		s.wanted += n * int(a.want)
+	}
 	if a.presence != silent {
 		out := a.out()
 		s.out += n * out
@@ -83,15 +105,29 @@ func (s *Supply) change(a *ledgerHere, f func()) {
 }
 
 func (s *Supply) find(r *Router) *ledgerHere {
-	for i, a := range s.ledgers {
+	if s.byRouter != nil {
+		return s.byRouter[r]
+	}
+	for a := range s.ledgers.All {
 		if a.router == r {
-			if i > 0 { // the next one is probably the same
-				s.ledgers[0], s.ledgers[i] = a, s.ledgers[0]
-			}
 			return a
 		}
 	}
 	return nil
+}
+
+func (s *Supply) add(a *ledgerHere) {
+	s.ledgers.Put(a, &a.listAt, true)
+	s.events = math.MaxInt32 // its trip counts soon
+	switch {
+	case s.byRouter != nil:
+		s.byRouter[a.router] = a
+	case s.ledgers.Len() > fewLedgers:
+		s.byRouter = make(map[*Router]*ledgerHere)
+		for a := range s.ledgers.All {
+			s.byRouter[a.router] = a
+		}
+	}
 }
 
 // hear notes a sign of life of a router, which has a ledger from then on.
@@ -99,7 +135,7 @@ func (s *Supply) hear(now int64, r *Router, e hereEvent) *ledgerHere {
 	a := s.find(r)
 	if a == nil {
 		a = &ledgerHere{router: r, turn: s.clock, at: -1, presence: present, reply: noReply}
-		s.ledgers = append(s.ledgers, a)
+		s.add(a)
 	}
 	a.heard = now
 	s.note(a, e)
@@ -112,14 +148,14 @@ func (s *Supply) note(a *ledgerHere, e hereEvent) {
 		s.change(a, func() { a.presence = next })
 	}
 	a.reply = after(replyAfter[e][:], a.reply)
-	s.said = s.said || a.reply == replyAtEnd
+	s.replies.Put(a, &a.replyAt, a.reply == replyAtEnd)
 }
 
 // Need handles what a router says of its messages.
 func (s *Supply) Need(now int64, r *Router, n Need) {
 	a := s.hear(now, r, needed)
 	a.answer = now + answerWithin
-	s.next = Sooner(s.next, a.answer)
+	s.schedule(a, a.answer)
 	switch {
 	case n.Ledger == 0 && (a.confirmed || a.arrived > 0), a.number == 0:
 		s.open(now, a)
@@ -155,6 +191,7 @@ func (s *Supply) Need(now int64, r *Router, n Need) {
 			a.turn = max(a.turn, s.clock)
 		}
 	})
+	s.idlers.Put(a, &a.idleAt, a.idle > 0)
 }
 
 // open begins a new ledger.
@@ -260,16 +297,23 @@ func (s *Supply) Turn(r *Router) int64 {
 func (s *Supply) Credited(now int64, n int32) { s.speed.add(now, n, max(s.trip, shortestTrip)) }
 
 // Stale tells whether could and trip had better be looked at again (Refresh), which
-// takes time for each of n receivers.
+// takes time for each of n receivers and each router. With many, that time is spread over many calls.
 func (s *Supply) Stale(now int64, n int) bool {
+	if n += s.ledgers.Len(); int(s.events) < n/refreshesPerEvent {
+		s.events++
+		return false
+	}
 	return now-s.fresh >= max(s.trip/4, int64(100*time.Microsecond), int64(n)*int64(2*time.Microsecond))
 }
+
+// refreshesPerEvent is how many receivers and routers Refresh looks at for each event, at most.
+const refreshesPerEvent = 16
 
 // Refresh tells how many messages in a nanosecond the receivers here could take:
 // the sum of their Rates.
 func (s *Supply) Refresh(now int64, could float64) {
-	s.could, s.fresh, s.trip, s.minRTT = could, now, 0, 0
-	for _, a := range s.ledgers {
+	s.could, s.fresh, s.trip, s.minRTT, s.events = could, now, 0, 0, 0
+	for a := range s.ledgers.All {
 		if a.want > 0 || a.guests > 0 || a.out() > 0 {
 			s.trip, s.minRTT = max(s.trip, a.router.Trip()), max(s.minRTT, a.router.MinRTT())
 		}
@@ -344,7 +388,7 @@ func (s *Supply) grant(now int64, a *ledgerHere, n int) {
 		a.idle = 0
 	})
 	s.tellLow(a)
-	s.next = Sooner(s.next, a.heard+a.router.patience())
+	s.schedule(a, a.heard+a.router.patience())
 }
 
 // tellLow has a router told of new credit when that is as much as what it still has:
@@ -361,20 +405,14 @@ func (s *Supply) tellLow(a *ledgerHere) {
 }
 
 // Speaks tells whether Tell has something to say.
-func (s *Supply) Speaks() bool { return s.said }
+func (s *Supply) Speaks() bool { return s.replies.Len() > 0 }
 
 // Tell hands over what routers have to be told.
 func (s *Supply) Tell(f func(*Router, Grant)) {
-	if !s.said {
-		return
-	}
-	s.said = false
-	for _, a := range s.ledgers {
-		if a.reply == replyAtEnd {
-			s.note(a, answered)
-			a.told = a.granted
-			f(a.router, Grant{Ledger: a.number, Serial: a.serial, Granted: a.granted, Back: a.recall.runs()})
-		}
+	for a := range s.replies.All {
+		s.note(a, answered)
+		a.told = a.granted
+		f(a.router, Grant{Ledger: a.number, Serial: a.serial, Granted: a.granted, Back: a.recall.runs()})
 	}
 }
 
@@ -397,21 +435,10 @@ func (s *Supply) ResetWindow() { s.window.Close() }
 // Taken is when a receiver here has taken a message of another router last.
 func (s *Supply) Taken() int64 { return s.took }
 
-// Wanted is how many messages wait at other routers for credit of the receivers here.
-func (s *Supply) Wanted() (n int) {
-	for _, a := range s.ledgers {
-		if !a.stored { // whose number is not known
-			n += int(a.want)
-		}
-	}
-	return n
-}
+// Wanted is how many messages wait at other routers for credit of the receivers here. The number of those at
+// brokers is not known.
+func (s *Supply) Wanted() (n int) { return s.wanted }
 
 // Granted is how much credit other routers have, and how many of their messages wait
 // here.
-func (s *Supply) Granted() (credit, guests int) {
-	for _, a := range s.ledgers {
-		credit += a.out()
-	}
-	return credit, s.guests
-}
+func (s *Supply) Granted() (credit, guests int) { return s.granted, s.guests }

@@ -5,7 +5,11 @@ package credit
 type LedgerThere struct {
 	router *Router
 	load   interface{ Load() uint32 }
-	Cost   uint32 // of the way to the router
+	Cost   uint32 // of the way to the router; see SetCost
+
+	roster              *roster // nil once the ledger has ended
+	dormantAt, loadedAt int32
+	dormantCost         uint32
 
 	number                  uint64
 	granted, used, returned uint32 // totals of the ledger
@@ -36,9 +40,21 @@ func (g *LedgerThere) Credit() int32 {
 	return max(int32(g.granted-g.used-g.returned), 0)
 }
 
+// SetCost changes the cost of the way to the router.
+func (g *LedgerThere) SetCost(cost uint32) {
+	if cost != g.Cost {
+		g.engage()
+		g.Cost = cost
+	}
+}
+
 // Use takes credit for n messages, and tells whether there was any. There is enough for all of
-// them, unless it is one.
+// them, unless it is one. It is called for all messages that go to the router, also without credit.
 func (g *LedgerThere) Use(n int) bool {
+	if g != nil && g.roster != nil {
+		g.engage()
+		g.roster.loaded.Put(g, &g.loadedAt, true)
+	}
 	if g.Credit() <= 0 {
 		return false
 	}
@@ -47,7 +63,10 @@ func (g *LedgerThere) Use(n int) bool {
 }
 
 // Unuse gives the credit of n messages back that have not left after all.
-func (g *LedgerThere) Unuse(n int) { g.used -= uint32(n) }
+func (g *LedgerThere) Unuse(n int) {
+	g.engage()
+	g.used -= uint32(n)
+}
 
 // isOutdated tells whether what the router believes of the messages here is wrong by
 // so much that it had better know.
@@ -58,8 +77,13 @@ func (g *LedgerThere) isOutdated(left, expected int32, priority uint8, stored bo
 	return g.told <= 0 || left > 2*g.told || priority != g.toldPriority || stored != g.toldStored
 }
 
-// busy tells whether the router has to hear something, or has been sent messages or given
-// credit that nothing has become of.
-func (g *LedgerThere) busy() bool {
-	return g.news != quiet || g.told > 0 || g.Credit() > 0 || g.repeat.runs() || g.load.Load() > 0
+// negotiates tells whether the router has to hear or to answer something, or has given credit that
+// nothing has become of.
+func (g *LedgerThere) negotiates() bool {
+	return g.news != quiet || g.told > 0 || g.Credit() > 0 || g.repeat.runs()
+}
+
+// isAsked tells whether the router knows of messages that wait here, or is about to hear.
+func (g *LedgerThere) isAsked() bool {
+	return g.standing == serving && (g.told > 0 || g.news != quiet)
 }

@@ -86,10 +86,8 @@ func (a *Address) wanted() (n int) {
 	if a.share.supplies() {
 		n = a.share.supply.Wanted()
 	}
-	for _, s := range a.metering.sources() {
-		if !s.Stored {
-			n += s.Available
-		}
+	if a.metering != nil {
+		n += a.metering.sums.wanted
 	}
 	return n
 }

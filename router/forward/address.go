@@ -5,6 +5,7 @@ import (
 
 	"sluice/amqp/clock"
 	"sluice/amqp/transport"
+	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/internal/lock"
@@ -116,7 +117,7 @@ func (a *Address) admit(batch []*links.Delivery, filters *evaluation, by *transp
 		return a.reroute(batch, by)
 	}
 	a.activate()
-	a.dests.run = run{rest: links.Messages(batch)}
+	a.dests.run = run{rest: int32(links.Messages(batch))}
 	for _, d := range batch {
 		if d.Metered && a.arrivedMetered(d, by) {
 			freed = true
@@ -331,6 +332,7 @@ func (a *Address) bound(s *Destination, n int, apart bool, by *transport.Conn) {
 	if s.Batched() == n {
 		a.touched = append(a.touched, s)
 	}
+	a.metering.touchSide(s.side)
 	if !apart {
 		s.takeCredit(n, by)
 	}
@@ -356,22 +358,26 @@ func (a *Address) flush(by *transport.Conn) (all bool) {
 // match gives what waits to destinations with capacity.
 func (a *Address) match(by *transport.Conn) {
 	for {
-		a.dests.run = run{rest: int(a.waits.count)}
-		a.waits.unstick(a.metering)
+		a.dests.run = run{rest: a.waits.count}
+		a.waits.unstick()
 		for {
 			l := a.waits.first(a.share, a.metering)
 			a.share.grant(l, by)
 			if l == nil {
 				break
 			}
-			l.stuck = !a.step(l, by)
+			if !a.step(l, by) {
+				a.waits.pass(l)
+			}
 		}
 		if a.flush(by) {
 			break
 		}
 	}
 	a.recallStranded(by)
-	a.waits.sweep(fewLanes)
+	if a.waits.sweep(fewLanes); buffers.Poisoned {
+		a.checkEdgeLanes()
+	}
 	a.watermark(by)
 }
 
@@ -380,6 +386,7 @@ func (a *Address) step(l *lane, by *transport.Conn) bool {
 	d := l.head()
 	s := a.choose(l, d, by)
 	if s == nil {
+		a.refuse(l)
 		return false
 	}
 	if l.isRequest() {

@@ -15,9 +15,9 @@ const partialLoad = 1 << 30
 type run struct {
 	to   *Destination
 	lane *lane
-	rest int // messages to be given out in all
-	left int32
-	row  int32 // how many each gets in a row, where all get as many
+	rest int32 // messages to be given out in all
+	left int16
+	row  int16 // how many each gets in a row, where all get as many
 }
 
 // balanced returns the destination with capacity that has the lowest load: deliveries
@@ -43,7 +43,7 @@ func (p *destinations) balanced(l *lane, d *links.Delivery, x *sharing) *Destina
 			second = p.ready.next()
 		}
 	}
-	for _, s := range p.routers {
+	for _, s := range p.candidates(l, d, x) {
 		if s.spent(l, d) || !p.may(l, s) {
 			continue
 		}
@@ -60,7 +60,7 @@ func (p *destinations) balanced(l *lane, d *links.Delivery, x *sharing) *Destina
 	if best == nil {
 		return nil
 	}
-	if rest := p.run.rest; many {
+	if rest := int(p.run.rest); many {
 		level := min(int(second-least), rest)
 		if able == 1 {
 			level = rest
@@ -85,7 +85,7 @@ func (p *destinations) again(l *lane, d *links.Delivery) *Destination {
 // begin notes that s gets n messages in a row, of which this is the first.
 func (p *destinations) begin(l *lane, s *Destination, n int) {
 	r := &p.run
-	r.to, r.lane, r.left = s, l, int32(min(n, maxRun)-1)
+	r.to, r.lane, r.left = s, l, int16(min(n, maxRun)-1)
 	r.rest--
 }
 
@@ -100,7 +100,7 @@ func (p *destinations) inARow(s *Destination, n int) int {
 // gave notes that n messages more have gone to the destination that was chosen last.
 func (p *destinations) gave(n int) {
 	if len(p.list) > 1 {
-		p.run.left -= int32(n)
-		p.run.rest -= n
+		p.run.left -= int16(n)
+		p.run.rest -= int32(n)
 	}
 }

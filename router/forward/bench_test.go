@@ -30,6 +30,8 @@ type end struct {
 
 	link  *links.Sender
 	taken uint64 // deliveries that were accepted
+
+	onTouch func(*end) // if not nil, hears of the ends that this one has posted to
 }
 
 // Kick implements transport.Owner: all ends look by themselves.
@@ -51,6 +53,11 @@ func (e *end) move() {
 		e.conn.HandleInbox()
 		e.conn.Encode(&e.out)
 		e.owners = e.conn.Touched(e.owners[:0])
+		for _, o := range e.owners {
+			if e.onTouch != nil {
+				e.onTouch(o.(*end))
+			}
+		}
 		if e.out.Len() == 0 {
 			return
 		}
@@ -89,12 +96,16 @@ func newRouter(d forward.Distribution) *admission.Router {
 
 // open connects a client to a router. It sends more frames at once.
 func open(tb testing.TB, rt *admission.Router, more ...any) *end {
+	return openAs(tb, rt, links.ClientPeer("r", links.BelieveNone, links.AnnotateNone), more...)
+}
+
+func openAs(tb testing.TB, rt *admission.Router, peer *links.Peer, more ...any) *end {
 	budgets := links.Budgets{
 		Capacity: 250, LinkBytes: 1 << 20, UnboundBytes: 64 << 10, OutgoingHigh: 1 << 20, OutgoingLow: 1 << 19,
 	}
 	cfg := transport.Config{ContainerID: "r", MaxFrameSize: 16 << 10, ChannelMax: 9, HandleMax: 9, SessionBytes: 8 << 20}
 	e := &end{}
-	client := admission.NewClient(rt, budgets, links.ClientPeer("r", links.BelieveNone, links.AnnotateNone), links.Endpoint)
+	client := admission.NewClient(rt, budgets, peer, links.Endpoint)
 	e.conn = transport.NewConn(cfg, admission.NewConnection(rt, client, zerolog.Nop(), nil, nil), e)
 	e.write(Wire(append([]any{Header(frames.ProtoAMQP), Open("c"), Begin()}, more...)...))
 	if !e.conn.Opened() {

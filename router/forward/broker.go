@@ -51,23 +51,17 @@ func (s *source) idleAt() int64 {
 
 // creditFell tells the sources that stand for brokers that a receiver has left, or has given up credit.
 func (m *metering) creditFell() {
-	for _, s := range m.sources() {
-		s.surplus = s.Stored
+	for s := range m.sources(storing).All {
+		if s.surplus = s.Stored; s.surplus {
+			m.touch(s.peer)
+		}
 	}
 }
 
 // fromBrokers tells whether all that waits for the address's destinations, here and at its sources,
 // comes from brokers.
 func (m *metering) fromBrokers() bool {
-	stored, waiting := false, 0
-	for _, s := range m.sources() {
-		if s.Stored {
-			stored, waiting = true, waiting+s.waiting
-		} else if s.Available > 0 {
-			return false
-		}
-	}
-	return stored && waiting == int(m.a.waits.count)
+	return m != nil && m.sums.stored > 0 && m.sums.wanted == 0 && m.sums.storedWaiting == int(m.a.waits.count)
 }
 
 // demand is how many messages more the fastest destination takes.

@@ -37,7 +37,7 @@ func (s *Destination) underWay() int64 { return s.Outgoing() + int64(s.Streams()
 // bursts tells whether d, which is in l, may go to s as part of a burst, beyond the receivers' credit.
 func (s *Destination) bursts(l *lane, d *links.Delivery) bool {
 	a := s.address
-	if d == nil || len(a.dests.list) != 1 || a.waits.count > 0 || d.Returned() || len(a.metering.pending()) > 0 ||
+	if d == nil || len(a.dests.list) != 1 || a.waits.count > 0 || d.Returned() || a.waits.edges.pending() > 0 ||
 		l.source != nil && (l.source.Stored || l.source.returned) {
 		return false
 	}

@@ -19,7 +19,7 @@ func (p *destinations) closest(l *lane, d *links.Delivery, x *sharing) (best *De
 		best, able = p.choose(l, x), len(p.ready.heap)
 	} else {
 		cost := p.nearest(l)
-		for _, s := range p.routers {
+		for _, s := range p.candidates(l, d, x) {
 			if s.cost != cost || !p.may(l, s) || s.spent(l, d) || s.AwaitRoom() {
 				continue
 			}
@@ -33,7 +33,7 @@ func (p *destinations) closest(l *lane, d *links.Delivery, x *sharing) (best *De
 	}
 	if r := &p.run; r.rest > 1 {
 		if r.row == 0 {
-			r.row = int32(evenRow(r.rest, max(able, 1)))
+			r.row = int16(evenRow(int(r.rest), max(able, 1)))
 		}
 		p.begin(l, best, int(r.row))
 	}
@@ -61,7 +61,7 @@ func (p *destinations) nearest(l *lane) uint32 {
 		return 0
 	}
 	cost := uint32(math.MaxUint32)
-	for _, s := range p.routers {
+	for _, s := range p.nearestCandidates(l) {
 		if p.may(l, s) {
 			cost = min(cost, s.cost)
 		}

@@ -35,7 +35,8 @@ type Destination struct {
 
 	// Guarded by the lock of the address.
 	index       int             // among the address's destinations
-	place       int             // among those that are ready, from 1 on; 0 for others
+	place       int32           // among those that are ready, from 1 on; 0 for others
+	indexAt     int32           // likewise, in the routerIndex
 	turn        uint64          // when it was chosen last
 	cost        uint32          // of the way there
 	takesCredit bool            // messages take credit
@@ -170,7 +171,7 @@ func (s *Destination) uses(n int) { s.setCredit(s.limit, s.bound+amqp.SequenceNo
 // takeCredit has n messages take credit of a receiver, for which other routers may ask, too.
 func (s *Destination) takeCredit(n int, by *transport.Conn) {
 	if s.far() {
-		if s.partner != nil && len(s.address.metering.sources()) > 0 {
+		if s.partner != nil && s.address.metering.isActive() {
 			// A partner grants only while it is asked: at other times its pace says nothing.
 			if backlog, _, _ := s.address.travelling(); backlog > n {
 				s.pace.Sent(now(by), s.bound)
@@ -196,6 +197,7 @@ func (s *Destination) setCredit(limit, bound amqp.SequenceNo) {
 // recount tells the address that left has changed.
 func (s *Destination) recount(before int32) {
 	if p := &s.address.dests; !s.far() && p.has(s) {
+		s.address.metering.touchSide(s.side)
 		n := s.left() - before
 		if p.credit += int(n); n > 0 {
 			p.offer(s)

@@ -12,7 +12,7 @@ import (
 type destinations struct {
 	list      []*Destination
 	ready     ready          // receivers here that can take a message
-	routers   []*Destination // the way to receivers elsewhere: few, which are looked at one by one
+	routers   []*Destination // the way to receivers elsewhere; see routerIndex
 	local     int32          // of them, links of this router
 	selective int32          // of them, those that do not take messages from everywhere
 	partners  int32          // of them, receivers at partners
@@ -105,10 +105,35 @@ func (p *destinations) nowhere(l *lane) bool {
 // on the side where the messages have come from.
 func (p *destinations) here(l *lane) bool {
 	unfiltered := l.Audience == nil && (len(p.list) == 0 || p.list[0].address.selection == nil)
-	if l.Side == nil && !l.Ordered && unfiltered {
-		return len(p.list) > len(p.routers)
+	switch local := len(p.list) - len(p.routers); {
+	case local == 0:
+		return false
+	case !l.Ordered && unfiltered && (l.Side == nil || local > p.list[0].address.sides.on[l.Side]):
+		return true
 	}
 	return slices.ContainsFunc(p.list, func(s *Destination) bool { return !s.elsewhere() && l.may(s) })
+}
+
+// soleSide returns the side that has all the destinations that are meant; nil if there is none.
+func (p *destinations) soleSide(meant func(*Destination) bool) (side *links.Side) {
+	for _, s := range p.list {
+		if !meant(s) {
+			continue
+		}
+		if s.side == nil || side != nil && s.side != side {
+			return nil
+		}
+		side = s.side
+	}
+	return side
+}
+
+// soleLocalSide is soleSide for the receivers of this router. With Closest, only messages from there go to other routers.
+func (p *destinations) soleLocalSide() *links.Side {
+	if len(p.list) == len(p.routers) || len(p.routers) == 0 {
+		return nil
+	}
+	return p.soleSide(func(s *Destination) bool { return !s.elsewhere() })
 }
 
 // choose returns the receiver of this router whose turn it is; nil if none can take what is
@@ -126,7 +151,9 @@ func (p *destinations) choose(l *lane, x *sharing) *Destination {
 // chose notes that it was the turn of s.
 func (p *destinations) chose(s *Destination) *Destination {
 	p.turn++
-	s.turn = p.turn
+	if s.turn = p.turn; s.partner != nil {
+		s.address.share.index().put(s)
+	}
 	return s
 }
 
@@ -172,6 +199,7 @@ func (p *destinations) widen() (wider bool) {
 func (a *Address) add(s *Destination, by *transport.Conn) {
 	had := a.dests.public > 0
 	a.dests.add(s)
+	a.share.index().put(s)
 	a.filtersChanged(a.indexFilters(s), by)
 	a.implicit().countDestination(s, 1)
 	a.sides.count(s, 1)
@@ -179,6 +207,7 @@ func (a *Address) add(s *Destination, by *transport.Conn) {
 	a.subscriber().destinationsChanged()
 	a.vacancy().destinationsChanged(a, by)
 	a.addProxy(s)
+	a.metering.destinationsChanged()
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
 	if len(a.dests.list) == 1 {
 		a.senders.set(links.GateOpen, by)
@@ -195,6 +224,7 @@ func (a *Address) remove(s *Destination) {
 	}
 	had := a.dests.public > 0
 	a.dests.remove(s)
+	a.share.index().drop(s)
 	a.multicast.dropLane(s, causeNoReceiver)
 	a.filtersChanged(a.unindexFilters(s), nil)
 	a.implicit().countDestination(s, -1)
@@ -203,7 +233,8 @@ func (a *Address) remove(s *Destination) {
 	a.subscriber().destinationsChanged()
 	a.vacancy().destinationsChanged(a, nil)
 	a.metering.removeProxy(s)
-	for _, from := range a.metering.sources() {
+	a.metering.destinationsChanged()
+	for from := range a.metering.sources(reserving).All {
 		if slices.ContainsFunc(from.reserved, func(r reservation) bool { return r.dest == s }) {
 			from.release(len(from.reserved), nil)
 		}

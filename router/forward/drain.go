@@ -59,15 +59,15 @@ func (s *Destination) Drain(deliveryCount amqp.SequenceNo) (done bool) {
 
 func (s *Destination) beginDrain(by *transport.Conn) {
 	s.drains, s.drainAt = true, now(nil)
-	for _, from := range s.address.metering.sources() {
-		s.drainAt = max(s.drainAt, from.emptyAt+1) // the clock may not have moved
+	if m := s.address.metering; m != nil {
+		s.drainAt = max(s.drainAt, m.emptyAt+1) // the clock may not have moved
 	}
 	s.passDrainOn(by)
 }
 
 // passDrainOn has the links that lead to brokers ask whether a drain waits for them.
 func (s *Destination) passDrainOn(by *transport.Conn) {
-	for _, from := range s.address.metering.sources() {
+	for from := range s.address.metering.sources(draining).All {
 		if from.takesDrains() {
 			from.wake(by)
 		}
@@ -116,6 +116,7 @@ func (s *source) noteDrained(o *links.Offer) {
 	if s.emptyAt, o.Available = s.lastDrain(), 0; s.queue != nil {
 		s.queue.busyUntil = 0
 	}
+	s.a.metering.emptyAt = max(s.a.metering.emptyAt, s.emptyAt)
 }
 
 // drainedCredit is the credit of the receivers whose drains the source has answered, and which are about to give it up. A message
@@ -140,7 +141,7 @@ func (a *Address) expectBroker(by *transport.Conn) {
 	}
 }
 
-func (a *Address) knowsBroker() bool { return a.fedByBroker() || len(a.metering.sources()) > 0 }
+func (a *Address) knowsBroker() bool { return a.fedByBroker() || a.metering.isActive() }
 
 // drainDeadline is until when the drain waits for other routers; 0 if they have nothing for it.
 func (s *Destination) drainDeadline() (deadline int64) {
@@ -159,7 +160,7 @@ func (s *Destination) drainDeadline() (deadline int64) {
 	} else if a.share.supply.Stored() { // a message that the broker has just got may be on its way
 		deadline = s.drainAt + silentTimeout(a.share.supply.Trip())
 	}
-	for _, from := range a.metering.sources() {
+	for from := range a.metering.sources(draining).All {
 		switch {
 		case !from.request.may(s):
 		case s.awaits(from):

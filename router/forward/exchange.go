@@ -36,11 +36,12 @@ func (a *Address) HearGrant(r *credit.Router, g credit.Grant, by *transport.Conn
 		switch {
 		case g.Ledger != 0:
 			x.demand.Grant(now(by), r, g)
-			for _, s := range a.dests.routers {
-				if s.partner != nil && &s.partner.Router == r && s.credit() > 0 {
+			for load := range x.demand.Credited {
+				if s := load.(*Destination); &s.partner.Router == r {
 					s.pace.Credited(now(by), s.bound+amqp.SequenceNo(s.credit()), s.credit())
-					for _, from := range a.metering.sources() {
+					for from := range a.metering.sources(returning).All {
 						from.returned = false
+						from.changed()
 					}
 				}
 			}
@@ -84,9 +85,7 @@ func (a *Address) Tick() {
 	}
 	x.wake = 0
 	a.streams.endClaims(func(w *workerWait) bool { return at >= w.until }, nil)
-	for _, s := range slices.Clone(a.metering.sources()) {
-		s.tick(at)
-	}
+	a.metering.tick(at)
 	if x.demand != nil {
 		x.demand.Tick(at)
 	}

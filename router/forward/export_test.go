@@ -21,3 +21,16 @@ func (a *Address) Credit() (counted, sum int) {
 	}
 	return a.dests.credit, sum
 }
+
+// Visits is how many edge peers and lanes have been looked at.
+func (a *Address) Visits() (n int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.waits.edges != nil {
+		n = a.waits.edges.visits
+	}
+	if a.metering != nil && a.metering.watch != nil {
+		n += a.metering.watch.visits
+	}
+	return n
+}

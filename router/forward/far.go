@@ -52,10 +52,12 @@ func (a *Address) SetFar(f Far) (added bool) {
 	}
 	s.where, s.cost = &f, f.Cost
 	if s.ledger != nil {
-		s.ledger.Cost = f.Cost
+		s.ledger.SetCost(f.Cost)
 	}
 	if added {
 		a.add(s, nil)
+	} else {
+		a.share.index().put(s)
 	}
 	a.rematchUnlock(nil) // some may go now, others nowhere any more
 	return added

@@ -22,17 +22,24 @@ import (
 type lane struct {
 	links.Provenance // of all deliveries in it
 	queue            queue.Queue[entry]
-	entry            *credit.Router // the sluice router at which they entered the network; nil for others
-	router           *credit.Router // the same, if it has sent them here by name
+	rank             *rank          // nil unless it is among edgeLanes
+	router           *credit.Router // the sluice router that has sent them here by name; nil for others
 	source           *source        // the metered link that they have come on; nil for others
 	count            int32          // messages
 	streams          uint16         // stream entries
-	stuck            bool           // no destination takes the next one now
-	round            links.Round    // of all deliveries in it
+	flags            laneFlags
+	round            links.Round // of all deliveries in it
 }
 
-// relayed tells whether a sluice router sends the deliveries by next hops.
-func (l *lane) relayed() bool { return l.entry != nil && !l.Here }
+type laneFlags uint8
+
+const (
+	laneStuck   laneFlags = 1 << iota // no destination takes the next one in this round of matching
+	laneRelayed                       // a sluice router sends the deliveries by next hops
+)
+
+func (l *lane) stuck() bool   { return l.flags&laneStuck != 0 }
+func (l *lane) relayed() bool { return l.flags&laneRelayed != 0 }
 
 // travels tells whether the deliveries may be sent to another router by name: they
 // belong to this one, if no sluice router before it has them.

@@ -67,7 +67,11 @@ func (a *Address) watermark(by *transport.Conn) {
 			a.senders.set(links.GateFull, by)
 		}
 	case full && bytes <= low && count <= a.LowCount:
-		a.senders.set(links.GateOpen, by)
+		if a.senders.reopen(by); a.multicast != nil {
+			for s := range a.metering.sources(storing).All {
+				s.wake(by) // see multicast.demand
+			}
+		}
 	case !full && (bytes >= high || count >= a.HighCount):
 		a.Stats.GateClosed.Add(1)
 		a.senders.gate.Store(uint32(links.GateFull)) // they see it when they send
@@ -94,6 +98,9 @@ func (a *Address) congested(waiting int) bool {
 // GateFor implements links.Forwarder.
 func (a *Address) GateFor(r *links.Receiver) links.Gate {
 	g := a.Gate()
+	for g == links.GateFull && !a.await(r) {
+		g = a.Gate()
+	}
 	switch {
 	case g == links.GateFull && a.isWildcard():
 		return links.GateClosed // see congested; its messages only come down
@@ -136,8 +143,8 @@ func (m *multicast) laneEmptied() {
 		return
 	}
 	m.gatesRouters = false
-	for r := range m.a.senders.all {
-		if r.Peer().Router {
+	for w := range m.a.senders.waiters {
+		if r, ok := w.(*links.Receiver); ok && r.Peer().Router {
 			r.GateChanged(nil)
 		}
 	}

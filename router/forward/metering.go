@@ -1,12 +1,12 @@
 package forward
 
 import (
-	"slices"
 	"time"
 
 	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/internal/indexed"
 )
 
 // Mesh credit over edge connections. Such a connection has a link for each address and direction, so
@@ -22,18 +22,22 @@ import (
 
 // metering is what an address has that such links lead to or from.
 type metering struct {
-	a       *Address
-	peers   map[*links.Side]*edgePeer
-	active  []*source   // those that are metered exactly, or have a request or a reservation
-	proxies []*edgePeer // those with a destination that reports
+	a      *Address
+	peers  map[*links.Side]*edgePeer
+	all    indexed.Set[*edgePeer]
+	active indexed.Set[*source] // those that are metered exactly, or have a request or a reservation
+	sums   sourceSums           // of those
+	watch  *watchlist           // nil until there are two peers
 
 	// Sources take turns with each other and with the senders of this router, which count as one.
-	requests []*lane // of sources
-	served   int64   // the turn of this router's senders
-	clock    int64   // the turn of who was served last
+	served int64 // the turn of this router's senders
+	clock  int64 // the turn of who was served last
 
-	rate    float64 // messages per nanosecond that all destinations could take
-	ratedAt int64
+	rate     float64 // messages per nanosecond that all destinations could take
+	ratedAt  int64
+	rateUses int // since then
+
+	emptyAt int64 // the latest of the sources
 }
 
 // An edgePeer is the other end of one edge connection.
@@ -41,19 +45,40 @@ type edgePeer struct {
 	source   *source      // nil if it does not send to the address
 	dest     *Destination // nil if it does not receive
 	reported links.Report // to dest, last
-	own      int          // scratch of report: messages from the peer itself
+	side     *links.Side
+	allAt    int32
+	watchPositions
 }
+
+// ownCredit is that of the receivers at the peer, which its own messages cannot use.
+func (p *edgePeer) ownCredit() int {
+	if p.dest == nil {
+		return 0
+	}
+	return int(p.dest.left())
+}
+
+// isProxy reports whether the peer receives, and is told what waits for it.
+func (p *edgePeer) isProxy() bool { return p.dest != nil && p.dest.Link().Reports() }
+
+// known is how many messages a proxy believes to wait for it.
+func (p *edgePeer) known() int { return int(p.reported.Until.Sub(p.dest.bound)) }
 
 // peerOf returns what is behind side, which is known from the first call until forget.
 func (a *Address) peerOf(side *links.Side) *edgePeer {
 	if a.metering == nil {
 		a.metering = &metering{a: a, peers: make(map[*links.Side]*edgePeer, 1)}
 	}
-	p := a.metering.peers[side]
+	m := a.metering
+	p := m.peers[side]
 	if p == nil {
-		p = new(edgePeer)
-		a.metering.peers[side] = p
+		p = &edgePeer{side: side}
+		m.peers[side] = p
+		if m.all.Put(p, &p.allAt, true); m.watch == nil && m.all.Len() > 1 {
+			m.startWatching()
+		}
 	}
+	m.touch(p)
 	return p
 }
 
@@ -64,9 +89,13 @@ func (m *metering) peer(side *links.Side) *edgePeer {
 	return m.peers[side]
 }
 
-func (m *metering) forget(side *links.Side) {
-	if p := m.peers[side]; p.source == nil && p.dest == nil {
-		delete(m.peers, side)
+func (m *metering) forget(p *edgePeer) {
+	if p.source != nil || p.dest != nil {
+		return
+	}
+	delete(m.peers, p.side)
+	if m.all.Put(p, &p.allAt, false); m.watch != nil {
+		m.watch.forget(p)
 	}
 }
 
@@ -78,9 +107,6 @@ func (a *Address) addProxy(s *Destination) {
 	if p := a.peerOf(s.side); p.dest == nil {
 		p.dest, p.reported = s, s.Link().Reported()
 		p.reported.Until = s.bound
-		if s.Link().Reports() {
-			a.metering.proxies = append(a.metering.proxies, p)
-		}
 	}
 }
 
@@ -90,117 +116,190 @@ func (m *metering) removeProxy(s *Destination) {
 		return
 	}
 	if s.Link().Reports() {
-		m.proxies = slices.DeleteFunc(m.proxies, func(o *edgePeer) bool { return o == p })
 		s.Link().Report(links.Report{Until: s.bound - amqp.SequenceNo(s.Load()), Stored: m.fromBrokers()}, nil)
 	}
 	p.dest = nil
-	m.forget(s.side)
+	m.touch(p)
+	m.forget(p)
 }
 
-// sources are those that need attention when the address changes.
-func (m *metering) sources() []*source {
-	if m == nil {
-		return nil
-	}
-	return m.active
-}
-
-// pending are the requests that wait for their turn.
-func (m *metering) pending() []*lane {
-	if m == nil {
-		return nil
-	}
-	return m.requests
-}
+// isActive reports whether any source is. M may be nil.
+func (m *metering) isActive() bool { return m != nil && m.active.Len() > 0 }
 
 // update tells the links what has changed under this hold of the address's lock.
 func (m *metering) update(by *transport.Conn) {
-	if m == nil {
+	if m == nil || m.all.Len() == 0 {
 		return
 	}
-	for _, s := range m.active {
+	var b backlog
+	w := m.watch
+	if w == nil {
+		p := m.all.At(0)
+		if p.isProxy() {
+			b = m.backlog()
+		}
+		m.visit(p, &b, by)
+		return
+	}
+	b = m.backlog()
+	m.touchConcerned(&b, now(by))
+	for p := range w.touched.All {
+		w.touched.Put(p, &p.touchedAt, false)
+		w.visits++
+		t, own := unarmed, m.visit(p, &b, by)
+		if s := p.source; s != nil && s.isActive() {
+			t.ofSource(s, now(by))
+		}
+		if p.isProxy() {
+			t.ofProxy(p, own)
+		}
+		w.arm(p, &t)
+	}
+}
+
+// visit tells a peer what it has to know. For a proxy it returns how many messages of b come from there.
+func (m *metering) visit(p *edgePeer, b *backlog, by *transport.Conn) (own int) {
+	if s := p.source; s != nil && s.isActive() {
 		s.notify(by)
 	}
-	if len(m.proxies) > 0 {
-		m.report(by)
+	if !p.isProxy() {
+		return 0
 	}
+	r, own := m.reportFor(p, b)
+	if p.misled(r) || p.overestimates(r) {
+		p.reported = r
+		p.dest.Link().Report(r, by)
+	}
+	return own
 }
 
-// A backlog sums up messages by where they come from, since none goes back to its own side.
-type backlog struct {
-	n             int
-	top           *edgePeer // where those with the highest priority come from
-	first, second uint8     // the highest priority, and the highest from elsewhere
-}
-
-func (b *backlog) add(from *edgePeer, n int, priority uint8) {
-	if n <= 0 {
-		return
-	}
-	if b.n += n; from != nil {
-		from.own += n
-	}
+// nextDeadline is when tick has something to do; 0 for never. It follows update. M may be nil.
+func (m *metering) nextDeadline(by *transport.Conn) int64 {
 	switch {
-	case from == b.top:
-		b.first = max(b.first, priority)
-	case priority > b.first:
-		b.top, b.first, b.second = from, priority, b.first
+	case !m.isActive():
+		return 0
+	case m.watch == nil:
+		return m.active.At(0).next(now(by))
+	}
+	_, at, _ := m.watch.thresholds[byDeadline].First()
+	return at[0]
+}
+
+// tick has the sources do what is due. M may be nil.
+func (m *metering) tick(now int64) {
+	switch {
+	case !m.isActive():
+	case m.watch == nil:
+		m.active.At(0).tick(now)
 	default:
-		b.second = max(b.second, priority)
+		for p := range m.watch.thresholds[byDeadline].UpTo(now) {
+			if m.touch(p); p.source != nil && p.source.isActive() {
+				p.source.tick(now)
+			}
+		}
 	}
 }
 
-// report tells each peer what waits for it, if its idea of that would mislead it. A peer without
-// credit is not told that the backlog has gone until it grants some: that keeps the reports in
-// proportion to the grants, however many peers there are.
-func (m *metering) report(by *transport.Conn) {
+// A backlog is all that waits for the destinations of an address, here and at other routers.
+type backlog struct {
+	indexed.Backlog
+	stored bool // it is all at brokers
+}
+
+func (m *metering) backlog() backlog {
 	a := m.a
-	for _, p := range m.proxies {
-		p.own = 0
+	b := backlog{a.edgeBacklog(), m.fromBrokers()}
+	for l := range a.waits.listed {
+		b.Count(int(l.count), l.priority(), 1)
 	}
-	var all backlog
-	for l := range a.waits.lanes {
-		all.add(m.peer(l.Side), int(l.count), l.priority())
-	}
-	for _, s := range m.active {
-		all.add(s.peer, s.Available, s.Priority)
-	}
-	stored := m.fromBrokers()
 	if a.share.supplies() {
-		n, priority, _ := a.share.supply.Expected()
+		n, priority := a.share.supply.Backlog()
 		if remote := a.share.supply.Stored(); n > 0 || remote {
 			_, guests := a.share.supply.Granted()
-			stored = remote && (stored || all.n == guests)
+			b.stored = remote && (b.stored || b.Messages == guests)
 		}
-		all.add(nil, n, priority)
+		b.Count(n, priority, 1)
 	}
-	for _, p := range m.proxies {
-		s, n, priority := p.dest, all.n-p.own, all.first
-		if p == all.top {
-			priority = all.second
-		}
-		if a.Distribution == Closest && s.cost > 0 && a.dests.here(&a.waits.plain) {
-			n = 0
-		}
-		known, left, shared := int(p.reported.Until.Sub(s.bound)), int(s.left()), len(a.dests.list) > 1
-		switch {
-		case shared != p.reported.Shared, stored != p.reported.Stored && n > 0:
-		case n == 0 && known > 0 && left > 0:
-		case known < 0 && s.Attaching(): // a drain there has to wait for the stream
-		case n > left && (2*known < n || priority != p.reported.Priority):
-		default:
-			continue
-		}
-		p.reported = links.Report{Until: s.bound + amqp.SequenceNo(n), Priority: priority, Shared: shared, Stored: stored}
-		s.Link().Report(p.reported, by)
-	}
+	return b
 }
+
+// edgeBacklog is what waits in edgeLanes and at sources.
+func (a *Address) edgeBacklog() (b indexed.Backlog) {
+	if a.metering != nil {
+		b = a.metering.sums.backlog
+	}
+	if e := a.waits.edges; e != nil {
+		e.update()
+		b.Add(&e.backlog)
+	}
+	return b
+}
+
+// without takes a side's part of edgeBacklog off b.
+func (a *Address) without(b indexed.Backlog, side *links.Side) indexed.Backlog {
+	for _, l := range a.waits.edges.of(side) {
+		b.Count(int(l.count), l.priority(), -1)
+	}
+	if p := a.metering.peer(side); p != nil && p.source != nil {
+		b.Count(p.source.counted.available, p.source.counted.priority, -1)
+	}
+	return b
+}
+
+// reportFor returns what waits for a proxy, and how many messages of b do not since they come from there.
+func (m *metering) reportFor(p *edgePeer, b *backlog) (r links.Report, own int) {
+	a, s := m.a, p.dest
+	others := a.without(b.Backlog, p.side)
+	for _, l := range a.waits.others {
+		if l.Side == p.side {
+			others.Count(int(l.count), l.priority(), -1)
+		}
+	}
+	n := min(others.Messages, maxReported)
+	if s.cost > 0 && a.staysHere(&a.waits.plain) {
+		n = 0
+	}
+	r = links.Report{Until: s.bound + amqp.SequenceNo(n), Priority: others.Priority(), Shared: len(a.dests.list) > 1, Stored: b.stored}
+	return r, b.Messages - others.Messages
+}
+
+// maxReported keeps the sum of very many backlogs within the range of serial numbers.
+const maxReported = 1 << 30
+
+// misled reports whether a proxy has to be told r at once. One without credit is not told that the backlog has gone
+// until it grants some: that keeps the reports in proportion to the grants, however many peers there are.
+func (p *edgePeer) misled(r links.Report) bool {
+	s, told := p.dest, &p.reported
+	n, known, left := int(r.Until.Sub(s.bound)), p.known(), int(s.left())
+	switch {
+	case r.Shared != told.Shared, n > 0 && r.Stored && !told.Stored:
+		return true
+	case n == 0 && known > 0 && left > 0:
+		return true
+	case known < 0 && s.Attaching(): // a drain there has to wait for the stream
+		return true
+	}
+	return n > left && (2*known < n || r.Priority > told.Priority)
+}
+
+// overestimates reports whether a proxy takes the backlog for more urgent than it is, or for a broker's. It is told at
+// its next visit.
+func (p *edgePeer) overestimates(r links.Report) bool {
+	n := r.Until.Sub(p.dest.bound)
+	return n > 0 && p.reported.Stored && !r.Stored || n > p.dest.left() && r.Priority < p.reported.Priority
+}
+
+// ratesPerUse is how many destinations capacity looks at for each call, at most.
+const ratesPerUse = 8
 
 // capacity is how many messages per nanosecond the destinations could take. With many of them it is
 // summed up only now and then.
 func (m *metering) capacity(now int64) float64 {
-	if list := m.a.dests.list; len(list) <= 8 || now-m.ratedAt >= int64(len(list))*int64(10*time.Microsecond) {
-		m.rate, m.ratedAt = 0, now
+	list := m.a.dests.list
+	m.rateUses++
+	stale := m.rateUses*ratesPerUse >= len(list) && now-m.ratedAt >= int64(len(list))*int64(10*time.Microsecond)
+	if stale || len(list) <= ratesPerUse {
+		m.rate, m.ratedAt, m.rateUses = 0, now, 0
 		for _, s := range list {
 			m.rate += s.pace.Rate(now)
 		}

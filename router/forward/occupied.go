@@ -56,8 +56,11 @@ func (s *Destination) setMidStream(sweeps uint8) {
 
 // contested reports whether workers at other routers may take what is in l; with nil, any messages.
 func (a *Address) contested(l *lane) bool {
-	shared := func(s *source) bool { return s.Shared && (l == nil || l.source == s) }
-	return slices.ContainsFunc(a.metering.sources(), shared) ||
+	shared := a.metering != nil && a.metering.sums.shared > 0
+	if l != nil {
+		shared = l.source != nil && l.source.counted.shared
+	}
+	return shared ||
 		len(a.dests.list) > 1 && slices.ContainsFunc(a.dests.list, (*Destination).isRouter)
 }
 

@@ -44,7 +44,7 @@ func (h *ready) drop(s *Destination) {
 	if s.place == 0 {
 		return
 	}
-	i, n := s.place-1, len(h.heap)-1
+	i, n := int(s.place-1), len(h.heap)-1
 	last := h.heap[n]
 	h.heap[n] = rated{}
 	h.heap = h.heap[:n]
@@ -92,7 +92,7 @@ func (h *ready) down(i int) {
 func (h *ready) set(i int, e rated) {
 	h.steps++
 	h.heap[i] = e
-	e.place = i + 1
+	e.place = int32(i + 1)
 }
 
 // hear puts those in their places whose load has fallen.
@@ -105,7 +105,7 @@ func (h *ready) hear() {
 		s.fallen = nil
 		s.fell.Store(false) // from now on it is told again
 		if s.place != 0 {
-			i := s.place - 1
+			i := int(s.place - 1)
 			h.heap[i].load = s.watchedLoad()
 			h.down(h.up(i))
 		}

@@ -60,6 +60,7 @@ type company struct {
 
 func newCompany(tb testing.TB, of forward.Distribution) *company {
 	c := &company{rt: newRouter(of)}
+	c.rt.Table.Exchange = new(partner) // for the deadlines of edge connections
 	c.from = open(tb, c.rt, Sending("out", 0, "q"))
 	return c
 }

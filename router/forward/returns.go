@@ -48,6 +48,7 @@ func (a *Address) TakeBack(d *links.Delivery, by *transport.Conn) {
 		further := d.Here && a.dests.elsewhereToo() || from != nil && from.Shared
 		if further && from != nil {
 			from.returned = true
+			from.changed()
 		}
 		a.mu.Unlock()
 		if further {
@@ -75,11 +76,18 @@ func (a *Address) rematchUnlock(by *transport.Conn) {
 		a.deserted(by)
 		a.share.deserted()
 	}
-	for l := range a.waits.lanes {
+	dropIfNowhere := func(l *lane) {
 		if l.count > 0 && a.dests.nowhere(l) {
 			a.dropIf(l, causeNoReceiver, everyDelivery)
 			a.watermark(by) // the others have room
 		}
+	}
+	if a.waits.edges == nil || a.dests.nowhere(&a.waits.plain) {
+		for l := range a.waits.lanes {
+			dropIfNowhere(l)
+		}
+	} else {
+		a.waits.from(a.dests.soleSide(a.waits.plain.may), dropIfNowhere)
 	}
 	a.waits.sweep(fewLanes)
 	a.unlock(by)

@@ -15,7 +15,7 @@ type senders struct {
 	public int32                    // of them, those that are not private
 	gate   atomic.Uint32            // a links.Gate; changed under the lock of the address
 
-	waiters map[waiter]struct{} // feed this address through a resolver; nil unless it is full, or an Interest waits
+	waiters map[waiter]struct{} // have met the full gate, also through a resolver; nil unless it is full, or an Interest waits
 	// suspended counts the links that may feed another address which is full. They get credit only after
 	// a look at those addresses.
 	suspended atomic.Int32
@@ -26,18 +26,28 @@ type senders struct {
 	streamed   bool // an incomplete message has come since the address was last idle
 }
 
-// set moves the gate, and tells those who may send again, or need not wait any more.
+// set moves the gate, and has all senders look at it again.
 func (s *senders) set(g links.Gate, by *transport.Conn) {
 	s.gate.Store(uint32(g))
 	for r := range s.all {
 		r.GateChanged(by)
 	}
 	if g != links.GateFull {
-		for w := range s.waiters {
-			w.GateChanged(by)
-		}
-		s.waiters = nil
+		s.wakeWaiters(by)
 	}
+}
+
+// reopen opens a full gate, and tells those who have met it.
+func (s *senders) reopen(by *transport.Conn) {
+	s.gate.Store(uint32(links.GateOpen))
+	s.wakeWaiters(by)
+}
+
+func (s *senders) wakeWaiters(by *transport.Conn) {
+	for w := range s.waiters {
+		w.GateChanged(by)
+	}
+	s.waiters = nil
 }
 
 func (s *senders) full() bool { return links.Gate(s.gate.Load()) == links.GateFull }
@@ -92,6 +102,7 @@ func (s *senders) leave(r *links.Receiver) (was bool) {
 	if _, was = s.all[r]; was {
 		s.suspend(r, false)
 		delete(s.all, r)
+		delete(s.waiters, r)
 		if !r.Peer().Private {
 			s.public--
 		}

@@ -18,6 +18,7 @@ type sharing struct {
 	a           *Address
 	demand      *credit.Demand // nil unless messages here may go to receivers there
 	supply      *credit.Supply // nil unless messages there may go to receivers here
+	routers     *routerIndex   // see index
 	reserved    int            // as much credit of the receivers here is left to other routers
 	wake        int64          // when Tick is called; 0 for never
 	returnUntil int64          // see followsReturn
@@ -35,7 +36,7 @@ func (x *sharing) expects() bool {
 	if !x.supplies() {
 		return false
 	}
-	n, _, _ := x.supply.Expected()
+	n, _ := x.supply.Backlog()
 	return n > 0
 }
 
@@ -51,7 +52,7 @@ func (a *Address) shares() *sharing {
 // ask begins to ask other routers for credit, if the address does not do so yet: it gets
 // a ledger at each partner with receivers.
 func (x *sharing) ask() {
-	if x.demand != nil {
+	if x.indexRouters(); x.demand != nil {
 		return
 	}
 	x.demand = new(credit.Demand)
@@ -65,7 +66,7 @@ func (x *sharing) ask() {
 // welcome opens a ledger for s, receivers at a partner, if the address asks for credit.
 func (x *sharing) welcome(s *Destination) {
 	if x != nil && x.demand != nil {
-		s.ledger = x.demand.Add(now(nil), &s.partner.Router, s.cost, s.Outlet)
+		s.ledger = x.demand.Add(now(nil), &s.partner.Router, s.cost, s)
 	}
 }
 
@@ -81,15 +82,15 @@ func (x *sharing) over(at int64) bool {
 		return false
 	}
 	if x.demand != nil && x.demand.Idle(at) {
-		x.demand = nil
+		x.demand, x.routers = nil, nil
 		for _, s := range a.dests.routers {
 			if s.ledger != nil {
 				s.ledger.ChargeBurst(0, 0)
 			}
-			s.ledger = nil
+			s.ledger, s.indexAt = nil, 0
 		}
 	}
-	if x.supply != nil && x.supply.Idle(at) && len(a.metering.sources()) == 0 {
+	if x.supply != nil && x.supply.Idle(at) && !a.metering.isActive() {
 		x.supply = nil
 		a.waits.sweep(0)
 	}
@@ -241,9 +242,7 @@ func (x *sharing) speaks(by *transport.Conn) bool {
 	}
 	a, next, speaks := x.a, x.endDrains(by), false
 	next = credit.Sooner(next, a.streams.nextExpiry())
-	for _, s := range a.metering.sources() {
-		next = credit.Sooner(next, s.next(now(by)))
-	}
+	next = credit.Sooner(next, a.metering.nextDeadline(by))
 	if d := x.demand; d != nil {
 		n, priority, reach := a.travelling()
 		d.Stored = a.metering.fromBrokers()
@@ -287,11 +286,11 @@ func (a *Address) travelling() (n int, priority uint8, reach uint32) {
 		}
 		n, priority, reach = n+count, max(priority, l.urgency()), max(reach, far)
 	}
-	for l := range a.waits.lanes {
+	for l := range a.waits.listed {
 		add(l, int(l.count))
 	}
-	for _, s := range a.metering.sources() {
-		add(&s.request, s.Available)
+	if edges := a.edgeBacklog(); edges.Messages > 0 {
+		n, priority, reach = n+edges.Messages, max(priority, edges.Priority()), max(reach, a.edgeReach())
 	}
 	if stranded := a.streams.wanted(); stranded > 0 {
 		n, reach = n+stranded, math.MaxUint32
@@ -300,4 +299,18 @@ func (a *Address) travelling() (n int, priority uint8, reach uint32) {
 		n, reach = n+1, math.MaxUint32
 	}
 	return n, priority, reach
+}
+
+// edgeReach is the cost of the farthest routers that the messages of edgeBacklog may go to.
+func (a *Address) edgeReach() uint32 {
+	if a.Distribution != Closest {
+		return math.MaxUint32
+	}
+	if side := a.dests.soleLocalSide(); side != nil {
+		all := a.edgeBacklog()
+		if others := a.without(all, side); others.Messages < all.Messages {
+			return a.dests.nearest(&lane{Provenance: links.Provenance{Side: side}})
+		}
+	}
+	return a.dests.nearest(&a.waits.plain)
 }

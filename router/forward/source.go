@@ -23,13 +23,15 @@ type source struct {
 	peer  *edgePeer
 	queue *broker // nil for a router
 
+	counted  sourceCount // its part of metering.sums
+	activeAt int32       // among metering.active; 0 if it is not active
+
 	exact    bool // the window is a limit, and not just a minimum
-	active   bool // among metering.active
 	notified bool // the link is about to ask for its window
 	returned bool // a message has gone back, and no partner has given credit since
 	surplus  bool // it stands for a broker, and may have credit that no receiver has given
 
-	requesting bool // request is among metering.requests
+	requesting bool // request waits for its turn
 	overdue    bool // reservations have expired, and nothing has arrived since
 	request    lane // stands for the backlog, and holds nothing
 	reserved   []reservation
@@ -82,9 +84,9 @@ func (a *Address) addSource(r *links.Receiver) {
 		if p.Broker {
 			// An uplink's proxy may be attached before the first Window, and has to report a broker.
 			s.queue, s.Stored, s.exact = new(broker), true, true
-			s.setRequesting(false, nil)
 		}
 		peer.source = s
+		s.setRequesting(false, nil)
 		r.SetMeter(s)
 	}
 }
@@ -95,10 +97,12 @@ func (m *metering) removeSource(r *links.Receiver) {
 		return
 	}
 	s := p.source
-	p.source, s.exact = nil, false
-	m.forget(r.Peer().Side)
+	s.exact = false
 	s.release(len(s.reserved), nil)
 	s.setRequesting(false, nil)
+	p.source = nil
+	m.touch(p)
+	m.forget(p)
 	if m.a.waits.count > 0 || m.a.share.supplies() {
 		m.a.match(nil)
 	}
@@ -108,25 +112,22 @@ func (m *metering) removeSource(r *links.Receiver) {
 // it needs attention. It reports whether the request is new.
 func (s *source) setRequesting(on bool, by *transport.Conn) (made bool) {
 	a := s.a
-	if active := s.exact || on || len(s.reserved) > 0; active != s.active {
-		if s.active = active; active {
-			a.metering.active = append(a.metering.active, s)
-			a.shares().lend(by) // which has the receivers' pace measured
-		} else {
-			a.metering.active = slices.DeleteFunc(a.metering.active, func(o *source) bool { return o == s })
+	active := s.exact || on || len(s.reserved) > 0
+	if active && !s.isActive() {
+		a.shares().lend(by) // which has the receivers' pace measured
+	}
+	a.metering.active.Put(s, &s.activeAt, active)
+	if on != s.requesting {
+		s.requesting, made = on, on
+		if a.waits.edgeLanes().request(&s.request, on); on {
+			a.resume(&s.request)
 		}
 	}
-	if on == s.requesting {
-		return false
-	}
-	if s.requesting = on; on {
-		a.metering.requests = append(a.metering.requests, &s.request)
-		a.resume(&s.request)
-	} else {
-		a.metering.requests = slices.DeleteFunc(a.metering.requests, func(l *lane) bool { return l == &s.request })
-	}
-	return on
+	s.changed()
+	return made
 }
+
+func (s *source) isActive() bool { return s.activeAt != 0 }
 
 // reserve sets one credit of d aside, which counts as a turn. The request goes on only while others
 // compete: credit that nobody takes is in the window anyway.
@@ -136,7 +137,7 @@ func (s *source) reserve(d *Destination, by *transport.Conn) {
 	s.reserved, s.expiry = append(s.reserved, r), now(by)+answerTimeout(s.RTT)
 	s.served++
 	a.share.took(d, &s.request, 1, by)
-	contested := a.waits.count > 0 || len(a.metering.requests) > 1 || a.share.expects()
+	contested := a.waits.count > 0 || a.waits.edges.pending() > 1 || a.share.expects()
 	s.setRequesting(contested && len(s.reserved) < min(s.Available, maxReserved), by)
 }
 
@@ -150,7 +151,9 @@ func (s *source) release(n int, by *transport.Conn) bool {
 			s.a.share.untook(&s.request)
 		}
 	}
-	s.reserved = slices.Delete(s.reserved, 0, n)
+	if s.reserved = slices.Delete(s.reserved, 0, n); n > 0 {
+		s.changed()
+	}
 	return n > 0
 }
 
@@ -172,6 +175,7 @@ func (s *source) Window(o links.Offer) links.Window {
 		f := a.fallsBack(s.link)
 		s.exact, s.Available = s.exact && (f == nil || f.Gate() == links.GateClosed), 0
 	}
+	s.changed()
 	freed := s.release(len(s.reserved)-s.Available, by)
 	if s.setRequesting(s.starved(now(by)), by) || freed {
 		a.match(by)
@@ -179,6 +183,7 @@ func (s *source) Window(o links.Offer) links.Window {
 	w := links.Window{Credit: s.window(now(by)), Exact: s.exact, Drain: s.lastDrain() != 0}
 	w.Reclaim, s.surplus = s.surplus && s.exact && o.Credit > w.Credit, false
 	s.Credit = max(s.Credit, w.Credit)
+	s.changed()
 	return w
 }
 
@@ -204,17 +209,15 @@ func (s *source) fetching() (n int) {
 	if !s.Stored {
 		return 0
 	}
-	for _, o := range s.a.metering.active {
-		if o != s && o.Stored && o.Available > 0 {
-			n += max(o.Credit-len(o.reserved), 0)
-		}
-	}
-	return n
+	return s.a.metering.sums.fetching - s.counted.fetching
 }
 
 // waitsWith tells whether a message of the source with at least this priority waits here.
-func (s *source) waitsWith(priority uint8) bool {
-	return s.waiting > 0 && slices.ContainsFunc(s.a.waits.others, func(l *lane) bool { return l.source == s && l.ahead(priority) })
+func (s *source) waitsWith(priority uint8) (waits bool) {
+	if s.waiting > 0 {
+		s.a.waits.from(s.request.Side, func(l *lane) { waits = waits || l.source == s && l.ahead(priority) })
+	}
+	return waits
 }
 
 // window is the credit that the link should have.
@@ -236,33 +239,57 @@ func (s *source) demand(now int64) (free, ahead int) {
 	if a.dests.nowhere(l) {
 		return 0, 0 // whatever came would go back at once
 	}
-	free, rate := a.dests.credit, a.metering.capacity(now)
-	if own := s.peer.dest; own != nil {
-		free, rate = free-int(own.left()), rate-own.pace.Rate(now)
-	}
-	if a.share.supplies() {
-		free = max(free-a.share.supply.Reserved(now, a.dests.credit), 0)
-	}
-	partners := false
-	if a.Distribution != Closest || !a.dests.here(l) {
-		for _, d := range a.dests.routers {
-			if d.far() && l.may(d) && d.Hop().Ready() {
-				free += int(max(d.credit(), 0))
-				partners = partners || d.partner != nil
-			}
-		}
-	}
+	free = max(a.localCredit(now)-s.peer.ownCredit(), 0) + a.remoteCredit(l)
 	if !s.link.Peer().MeshCredit || s.Stored {
 		return max(free-s.fetching()-s.drainedCredit(now), 0), 0 // nothing can be returned for free
 	}
 	if free == 0 && (s.returned && a.share.returnsStreams(now) || a.subscriber().isSkipped()) {
 		return 0, 0
 	}
-	ahead = s.prefetch.Size(now, s.RTT, rate, free)
-	if partners && free+ahead == 0 && !s.returned && s.Available == 0 && s.waiting == 0 {
+	ahead = s.ahead(now, free)
+	if idle := !s.returned && s.Available == 0 && s.waiting == 0; idle && free+ahead == 0 && a.reachesPartner(l) {
 		ahead = 1 // partners grant only when asked, so the first message goes unasked
 	}
 	return free, ahead
+}
+
+// ahead is A, if the destinations have so much free credit.
+func (s *source) ahead(now int64, free int) int {
+	rate := s.a.metering.capacity(now)
+	if own := s.peer.dest; own != nil {
+		rate -= own.pace.Rate(now)
+	}
+	return s.prefetch.Size(now, s.RTT, rate, free)
+}
+
+// localCredit is the free credit of the receivers here, less what is left to other interior routers.
+func (a *Address) localCredit(now int64) int {
+	if a.share.supplies() {
+		return a.dests.credit - a.share.supply.Reserved(now, a.dests.credit)
+	}
+	return a.dests.credit
+}
+
+// staysHere reports whether what is in l goes to no other router, since receivers here are closer.
+func (a *Address) staysHere(l *lane) bool { return a.Distribution == Closest && a.dests.here(l) }
+
+// remoteCredit is the credit at other routers for what is in l.
+func (a *Address) remoteCredit(l *lane) (n int) {
+	if len(a.dests.routers) == 0 || a.staysHere(l) {
+		return 0
+	}
+	for _, d := range a.dests.candidates(l, nil, a.share) {
+		if d.far() && l.may(d) && d.Hop().Ready() {
+			n += int(max(d.credit(), 0))
+		}
+	}
+	return n
+}
+
+// reachesPartner reports whether what is in l may go to a partner.
+func (a *Address) reachesPartner(l *lane) bool {
+	return a.dests.partners > 0 && !a.staysHere(l) &&
+		slices.ContainsFunc(a.dests.routers, func(d *Destination) bool { return d.partner != nil && l.may(d) && d.Hop().Ready() })
 }
 
 // notify has the link ask again if its window has grown enough for a flow.
@@ -270,11 +297,13 @@ func (s *source) notify(by *transport.Conn) {
 	if s.notified {
 		return
 	}
-	if more := s.window(now(by)) - s.Credit; more > 0 && 4*more >= s.Credit || s.surplus ||
-		s.Stored && !s.requesting && s.starved(now(by)) {
+	if s.window(now(by)) >= s.worthAFlow() || s.surplus || s.Stored && !s.requesting && s.starved(now(by)) {
 		s.wake(by)
 	}
 }
+
+// worthAFlow is the least window for which the link should ask again: a quarter more than its credit.
+func (s *source) worthAFlow() int { return s.Credit + max((s.Credit+3)/4, 1) }
 
 func (s *source) wake(by *transport.Conn) {
 	if !s.notified {
@@ -302,6 +331,7 @@ func (s *source) arrived(n int, by *transport.Conn) bool {
 func (s *source) took(n int, by *transport.Conn) {
 	s.takenAt = now(by)
 	s.prefetch.Took(s.takenAt, s.RTT, n)
+	s.changed()
 	if s.Credit == 0 && s.Available > 0 && s.waiting <= n {
 		s.wake(by) // for the next request
 	}
@@ -331,8 +361,10 @@ func (s *source) next(now int64) int64 {
 // tick ends reservations that nobody has used. It returns messages to the peer if the receivers here will
 // not take them soon.
 func (s *source) tick(now int64) {
+	defer s.changed()
 	if at := s.idleAt(); at != 0 && now >= at {
 		s.Available, s.expiry = 0, now
+		s.changed()
 	}
 	if now >= s.expiry && s.release(len(s.reserved), nil) {
 		s.overdue = true
@@ -352,9 +384,9 @@ func (s *source) tick(now int64) {
 		keep += ahead
 	}
 	a, excess := s.a, s.waiting-keep
-	for _, l := range a.waits.others {
+	a.waits.from(s.request.Side, func(l *lane) {
 		if l.source != s || excess <= 0 {
-			continue
+			return
 		}
 		a.dropIf(l, causeReturned, func(d *links.Delivery) bool {
 			if excess <= 0 || !d.Returnable() && (s.queue == nil || d.Settled()) {
@@ -365,5 +397,5 @@ func (s *source) tick(now int64) {
 			s.wake(nil)
 			return true
 		})
-	}
+	})
 }

@@ -63,7 +63,7 @@ func (a *Address) abortStalled(now int64) {
 
 // awaited tells whether messages wait for any of the destinations, here or at other routers.
 func (a *Address) awaited() bool {
-	return a.waits.count > 0 || len(a.metering.pending()) > 0 || a.share.expects()
+	return a.waits.count > 0 || a.waits.edges.pending() > 0 || a.share.expects()
 }
 
 // stallTimeout is called under no lock of the address.

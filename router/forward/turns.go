@@ -22,27 +22,65 @@ func (a *Address) laneOf(d *links.Delivery) *lane {
 	if p := a.metering.peer(d.Side); p != nil && d.Metered {
 		from = p.source
 	}
-	for _, l := range a.waits.others {
-		if l.Provenance == d.Provenance && l.entry == entry && l.source == from && l.round == d.Round() {
+	want := lane{Provenance: d.Provenance, source: from, round: d.Round()}
+	if want.Here {
+		want.router = entry
+	} else if entry != nil {
+		want.flags = laneRelayed
+	}
+	return a.waits.lane(&want)
+}
+
+// lane returns the lane that is like want, which is made for the first delivery.
+func (w *waiting) lane(want *lane) *lane {
+	alike := func(l *lane) bool {
+		return l.Provenance == want.Provenance && l.source == want.source && l.round == want.round &&
+			l.router == want.router && l.relayed() == want.relayed()
+	}
+	for _, l := range w.edges.of(want.Side) {
+		if alike(l) {
 			return l
 		}
 	}
-	l := &lane{Provenance: d.Provenance, entry: entry, source: from, round: d.Round()}
-	if l.Here {
-		l.router = entry
+	for _, l := range w.others {
+		if alike(l) {
+			return l
+		}
 	}
-	a.waits.others = append(a.waits.others, l)
+	l := new(lane)
+	*l = *want
+	if l.Side != nil && l.isOrdinary() && len(w.others) > 0 { // a single edge connection needs no index
+		w.edgeLanes().add(l)
+	} else {
+		w.others = append(w.others, l)
+	}
 	return l
 }
 
 // unstick has each lane tried again.
-func (w *waiting) unstick(m *metering) {
-	w.plain.stuck = false
-	for _, l := range w.others {
-		l.stuck = false
+func (w *waiting) unstick() {
+	for l := range w.listed {
+		l.flags &^= laneStuck
 	}
-	for _, l := range m.pending() {
-		l.stuck = false
+	w.edges.unstick()
+}
+
+// pass takes a lane that cannot go on out of this round of matching.
+func (w *waiting) pass(l *lane) {
+	l.flags |= laneStuck
+	w.edges.pass(l)
+}
+
+// refuse notes that no destination takes the next message of l, and passes over the lanes that would fare alike.
+func (a *Address) refuse(l *lane) {
+	a.waits.edges.refuse(a, l)
+	if l.router == nil || a.dests.credit > 0 || l.Audience != nil || l.round != links.RoundNone {
+		return
+	}
+	for _, o := range a.waits.others {
+		if o.router != nil { // it can go only to the receivers here
+			a.waits.pass(o)
+		}
 	}
 }
 
@@ -50,22 +88,18 @@ func (w *waiting) unstick(m *metering) {
 // the most urgent delivery, and among equals that of the router which has had least,
 // or else that with the oldest.
 func (w *waiting) first(x *sharing, m *metering) (first *lane) {
-	if w.count == 0 && len(m.pending()) == 0 {
+	if w.count == 0 && w.edges.pending() == 0 {
 		return nil
 	}
-	if w.plain.count > 0 && !w.plain.stuck {
-		first = &w.plain
-	}
-	for _, l := range w.others {
-		if l.count > 0 && !l.stuck && (first == nil || before(l, first, x, m)) {
+	consider := func(l *lane) {
+		if l.competes() && !l.stuck() && (first == nil || before(l, first, x, m)) {
 			first = l
 		}
 	}
-	for _, l := range m.pending() {
-		if !l.stuck && (first == nil || before(l, first, x, m)) {
-			first = l
-		}
+	for l := range w.listed {
+		consider(l)
 	}
+	w.edges.leaders(m, consider)
 	return first
 }
 
@@ -97,7 +131,9 @@ func (m *metering) turn(l *lane) *int64 {
 func (a *Address) resume(l *lane) {
 	if m := a.metering; m != nil {
 		turn := m.turn(l)
-		*turn = max(*turn, m.clock)
+		if *turn = max(*turn, m.clock); l.source != nil {
+			l.source.changed()
+		}
 	}
 	if a.share.supplies() {
 		a.share.supply.Resume()

@@ -62,7 +62,7 @@ func (a *Address) hasBacklog() bool {
 
 // fedByBroker reports whether messages come from an auto-link, here or at another router.
 func (a *Address) fedByBroker() bool {
-	return a.share.supplies() && a.share.supply.Stored() || slices.ContainsFunc(a.metering.sources(), func(s *source) bool { return s.Stored })
+	return a.share.supplies() && a.share.supply.Stored() || a.metering != nil && a.metering.sums.stored > 0
 }
 
 func (s *Destination) vacant() bool { return s.Link() == nil && !s.far() }

@@ -11,9 +11,10 @@ import (
 // waiting is what waits at an address. Every change of a lane goes through this file, which keeps the
 // totals.
 type waiting struct {
-	plain  lane    // what entered the network here and may go to all destinations
-	others []*lane // by provenance; those of a multicast address are at its destinations
-	count  int32   // messages in all lanes but those of the filter backlog
+	plain  lane       // what entered the network here and may go to all destinations
+	others []*lane    // by provenance; those of a multicast address are at its destinations
+	edges  *edgeLanes // more of them; nil unless several edge connections send, or one has a request
+	count  int32      // messages in all lanes but those of the filter backlog
 
 	// What counts towards the marks. A delivery counts once, however many lanes have a share of it.
 	messages int32
@@ -34,6 +35,35 @@ const fewLanes = 2
 
 // lanes goes through the lanes by provenance.
 func (w *waiting) lanes(yield func(*lane) bool) {
+	for l := range w.listed {
+		if !yield(l) {
+			return
+		}
+	}
+	if w.edges == nil {
+		return
+	}
+	for _, lanes := range w.edges.bySide {
+		for _, l := range lanes {
+			if !yield(l) {
+				return
+			}
+		}
+	}
+}
+
+// from goes through the lanes of a side, and through all that are listed: the caller picks.
+func (w *waiting) from(side *links.Side, yield func(*lane)) {
+	for l := range w.listed {
+		yield(l)
+	}
+	for _, l := range w.edges.of(side) {
+		yield(l)
+	}
+}
+
+// listed goes through the lanes that are not among edgeLanes.
+func (w *waiting) listed(yield func(*lane) bool) {
 	if !yield(&w.plain) {
 		return
 	}
@@ -105,6 +135,9 @@ func (a *Address) wait(l *lane, e entry, by *transport.Conn) {
 	if a.multicast != nil && e.growing() && !l.awaitsFilters() {
 		// Two streams would wait for each other if two receivers began them in different orders.
 		l.queue.Promote(priority, (*entry).growing)
+	}
+	if r := l.rank; r != nil && !r.unparked {
+		r.unparked, a.waits.edges.unparked = true, append(a.waits.edges.unparked, l)
 	}
 	l.queue.Push(priority, e)
 	a.entered(l, &e)
@@ -270,9 +303,12 @@ func (a *Address) counts(l *lane, n int) {
 		return
 	}
 	a.waits.count += int32(n)
+	a.waits.edges.touch(l)
 	if l.source != nil {
 		l.source.waiting += n
+		l.source.recount()
 	}
+	a.metering.touchSide(l.Side)
 	if l.router != nil && a.share.supplies() && n != 0 {
 		a.share.supply.Waits(l.router, n)
 	}
@@ -330,8 +366,15 @@ func (a *Address) pin(d *links.Delivery) {
 // park copies what waits out of the memory that it was read into.
 func (w *waiting) park() {
 	w.pinned = nil
-	for l := range w.lanes {
+	for l := range w.listed {
 		l.park()
+	}
+	if e := w.edges; e != nil {
+		for _, l := range e.unparked {
+			l.park()
+			l.rank.unparked = false
+		}
+		e.unparked = emptied(e.unparked)
 	}
 }
 

@@ -379,6 +379,8 @@ var panicsAndRecovers = map[string]string{
 	"amqp/messaging/state.go panic":              "half of a frame is written",
 	"router/address/tree.go panic":               "a mistake of the control plane",
 	"router/forward/progress_on.go panic":        "only with the tag poison",
+	"router/forward/check.go panic":              "likewise",
+	"router/credit/check.go panic":               "likewise",
 }
 
 func TestPanicsAndRecovers(t *testing.T) {

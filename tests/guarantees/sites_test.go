@@ -1,0 +1,123 @@
+package guarantees
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sluice/amqp/messaging"
+	"sluice/router/control/config"
+	"sluice/tests/harness/bubble"
+	"sluice/tests/raw"
+)
+
+// executeAtSites runs a scenario at a line of interior routers, with edge routers at the first.
+func executeAtSites(t *testing.T, interiors, edges int, d config.Distribution, scenario func(r *run, hubs, sites []site)) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &run{T: t, cell: cell{size: small, rtt: time.Millisecond}, violations: map[string]*violation{}, quiet: true}
+		o := r.path.options()
+		o.Addresses[0].Distribution = d
+		mesh := bubble.NewMesh(t, o)
+		mesh.SetLink(&bubble.Link{RTT: r.rtt})
+		var hubs, sites []site
+		for i := range interiors {
+			r.routers = append(r.routers, mesh.Add(o, fmt.Sprint("A", i)))
+			if hubs = append(hubs, site{router: r.routers[i]}); i > 0 {
+				mesh.Join(r.routers[i-1].ID, r.routers[i].ID, 1)
+			}
+		}
+		for i := range edges {
+			e := mesh.AddEdge(o, fmt.Sprint("E", i))
+			e.Join(r.routers[0])
+			r.routers, sites = append(r.routers, e), append(sites, site{router: e})
+		}
+		mesh.Settle()
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		defer r.disconnect()
+		defer r.reportViolations()
+		r.start = time.Now()
+		scenario(r, hubs, sites)
+		r.windDown()
+		r.checkLedger()
+	})
+}
+
+// Many sites with a backlog have equal shares of a busy worker, wherever that is.
+func TestSites_TakeTurns(t *testing.T) {
+	for at, name := range []string{"their interior router", "another interior router"} {
+		t.Run(name, func(t *testing.T) {
+			executeAtSites(t, 2, 8, config.Balanced, func(r *run, hubs, sites []site) {
+				w := r.worker(hubs[at], jobs, 1, 5*time.Millisecond)
+				r.sleep(propagation)
+				for _, at := range sites {
+					r.readySender(at, jobs).send(100)
+				}
+				r.awaitReceived(timeout, 500, w)
+				for _, s := range r.senders {
+					if n := s.share(w.received[100:500]); n < 45 || n > 55 {
+						r.Errorf("%s has had %d of 400 messages, want 50", s.name, n)
+					}
+				}
+			})
+		})
+	}
+}
+
+// Whatever many sites send and serve, and whichever workers come and go, every message is delivered. Debug builds
+// also check the sums and thresholds of the routers at each event.
+func TestSites_Random(t *testing.T) {
+	for seed := max(*mixedFirst, 0); seed < max(*mixedFirst, 0)+max(*mixedSeeds, 4); seed++ {
+		t.Run(fmt.Sprint("Seed", seed), func(t *testing.T) {
+			rng := rand.New(rand.NewPCG(uint64(seed), 0))
+			d := []config.Distribution{config.Balanced, config.Closest}[seed%2]
+			executeAtSites(t, 4, 8, d, func(r *run, hubs, sites []site) {
+				all := append(sites, hubs...)
+				hire := func() *worker {
+					jobTime := []time.Duration{0, time.Millisecond, 20 * time.Millisecond}[rng.IntN(3)]
+					return r.worker(all[rng.IntN(len(all))], jobs, []int{1, 3, 50}[rng.IntN(3)], jobTime)
+				}
+				hire()
+				r.sleep(propagation)
+				var visitors []*worker
+				anonymous := map[*sender]bool{}
+				for _, at := range all {
+					if rng.IntN(4) == 0 {
+						anonymous[r.readySender(at, "")] = true
+					} else {
+						r.readySender(at, jobs)
+					}
+				}
+				for range 60 {
+					switch s := r.senders[rng.IntN(len(r.senders))]; rng.IntN(8) {
+					case 0:
+						visitors = append(visitors, hire())
+					case 1:
+						if len(visitors) > 0 {
+							visitors[0].become(leaving)
+							visitors = visitors[1:]
+						}
+					default:
+						m := new(messaging.Message)
+						if anonymous[s] {
+							m = raw.To(jobs)
+						}
+						m.Header = withPriority([]uint8{4, 4, 4, 9}[rng.IntN(4)]).Header
+						s.sendWith(1+rng.IntN(20), m)
+					}
+					r.sleep(time.Duration(rng.IntN(3)*rng.IntN(30)) * time.Millisecond)
+				}
+				r.await(timeout, "all outcomes", func() bool {
+					for _, s := range r.senders {
+						if s.waiting() || len(s.backlog) > 0 {
+							return false
+						}
+					}
+					return true
+				})
+			})
+		})
+	}
+}

@@ -135,17 +135,21 @@ func (g *growth) converge(d *deployment, nodes []node) error {
 	if err := reach(t, addresses); err != nil {
 		return err
 	}
-	if d.kind == sluiceServer {
-		g.pause(8 * time.Second)
+	const quietBytes = 10_000 // a second and node
+	g.pause(6 * time.Second)
+	for range 20 {
+		before := d.written()
+		if g.pause(time.Second); d.written()-before < int64(quietBytes*len(nodes)) {
+			break
+		}
 	}
-	return nil
+	return t.err()
 }
 
 // churn measures the bytes that the servers write for devices that each connect to some node for a moment. That
 // includes the answers to the device.
 func (g *growth) churn(d *deployment, nodes []node) error {
-	const interval, lifetime = 5 * time.Millisecond, 300 * time.Millisecond
-	count := g.size(600, 3)
+	const lifetime = 300 * time.Millisecond
 	written := func(during func()) (bytes, seconds float64) {
 		before, start := d.written(), time.Now()
 		during()
@@ -153,21 +157,26 @@ func (g *growth) churn(d *deployment, nodes []node) error {
 	}
 	g.pause(time.Second)
 	idleBytes, idleSeconds := written(func() { g.pause(3 * time.Second) })
-	errs := make([]error, count)
-	bytes, seconds := written(func() {
-		var devices sync.WaitGroup
-		for i := range count {
-			devices.Go(func() {
-				sleep(g.ctx, time.Duration(i)*interval)
-				errs[i] = g.visit(d, nodes[i%len(nodes)].addr(), fmt.Sprint("reply.", i), lifetime)
-			})
+	for _, load := range []struct{ rate, devices int }{{10, 40}, {200, 300}} {
+		errs := make([]error, g.size(load.devices, 2))
+		bytes, seconds := written(func() {
+			var devices sync.WaitGroup
+			for i := range errs {
+				devices.Go(func() {
+					sleep(g.ctx, time.Duration(i)*time.Second/time.Duration(load.rate))
+					errs[i] = g.visit(d, nodes[i%len(nodes)].addr(), fmt.Sprintf("reply.%d.%d", load.rate, i), lifetime)
+				})
+			}
+			devices.Wait()
+			g.pause(1500 * time.Millisecond)
+		})
+		if err := errors.Join(errs...); err != nil {
+			return err
 		}
-		devices.Wait()
-		g.pause(2 * time.Second)
-	})
-	bytes = max(bytes-idleBytes/idleSeconds*seconds, 0)
-	g.add(number(bytes/float64(count*len(nodes))), "a short-lived address, 200 a second: bytes for each of %s routers", len(nodes))
-	return errors.Join(errs...)
+		bytes = max(bytes-idleBytes/idleSeconds*seconds, 0)
+		g.add(number(bytes/float64(len(errs)*len(nodes))), "a short-lived address, %s a second: bytes for each of %s routers", load.rate, len(nodes))
+	}
+	return nil
 }
 
 // visit receives from an address for a while, and disconnects.

@@ -79,7 +79,8 @@ func (n *node) natsConfig() string {
 		for _, port := range n.peers {
 			routes = append(routes, fmt.Sprintf("%q", "nats://"+loopback(port)))
 		}
-		config += fmt.Sprintf("cluster {name: bench, listen: %q, routes: [%s]}\n", loopback(n.meshPort), strings.Join(routes, ", "))
+		// With its default of four routes to each node, a cluster of 30 takes long to settle.
+		config += fmt.Sprintf("cluster {name: bench, listen: %q, pool_size: -1, routes: [%s]}\n", loopback(n.meshPort), strings.Join(routes, ", "))
 	case n.joinPort != 0:
 		config += fmt.Sprintf("cluster {name: bench, listen: %q, routes: [%q]}\n", loopback(n.meshPort), "nats://"+loopback(n.joinPort))
 	case n.topology == twoNodes:

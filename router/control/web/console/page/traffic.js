@@ -167,6 +167,17 @@ export class Traffic {
 }
 
 /**
+ * Approximates BY_STATE for the routers that do not sort.
+ * @param {Entity} a
+ * @param {Entity} b
+ */
+function byState(a, b) {
+  const names = ["stuckReceivers", "waiting", "waitingCount", "unsettled", "fromClients", "toClients", "deliveriesIngress"];
+  const first = names.find((name) => a[name] !== b[name]);
+  return first ? (b[first] ?? 0) - (a[first] ?? 0) : 0;
+}
+
+/**
  * An address may be among the first rows of one router and omitted by another, which has its receivers. This chooses
  * the first addresses of all routers, fetches their omitted rows, and returns their names; undefined if none is omitted.
  * @param {Page} page
@@ -177,6 +188,7 @@ async function completeSums({ management: m }, answers) {
   /** @type {Set<string>} */
   const names = new Set();
   let size = 0;
+  for (const { addresses } of answers) if (addresses.listed == null) addresses.sort(byState);
   for (let rank = 0; rank < MAX_ROWS && names.size < MAX_ROWS; rank++) {
     for (const { addresses, links } of answers) {
       const row = addresses[rank], name = row && (links ? addressOf(row.key) : row.address);

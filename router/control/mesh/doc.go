@@ -2,7 +2,8 @@
 // have consumers where. Two halves:
 //
 // Message is one control message with its typed body. Decode and Append translate it from and to the bytes of a whole
-// AMQP message, byte for byte in the form of Qpid Dispatch 1.19, so that meshes may be mixed.
+// AMQP message, byte for byte in the form of Qpid Dispatch 1.19, so that meshes may be mixed. Only small deltas have a
+// second form, for neighbours that offer it.
 //
 // Engine is the state machine. Events and the time go in, outputs come out; there is no goroutine, clock, socket or lock.
 // Whoever owns it reads control links into Step, calls Tick at Next, and acts upon Ready in order.

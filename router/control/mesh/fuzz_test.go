@@ -22,6 +22,8 @@ func FuzzDecode(f *testing.F) {
 	fields := inquiryFields{"B", 1, version{2, 3}}
 	f.Add(NewMessage("B", routerAddress("A", mobileEndpoint), &cfr{fields, "jobs"}).Append(nil))
 	f.Add(NewMessage("B", routerAddress("A", mobileEndpoint), &cfm{fields, 1}).Append(nil))
+	f.Add(compactDelta(2).Append(nil))
+	f.Add(compactDelta(40).Append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if Size(b) < 0 || DecodedSize(b) < 0 {
 			t.Fatalf("the sizes are %d and %d", Size(b), DecodedSize(b))

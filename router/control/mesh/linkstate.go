@@ -144,7 +144,9 @@ func (e *Engine) ra(r *router, m *RA) {
 		return
 	}
 	e.heard(r)
-	r.small = !m.large
+	if r.size = sizeSmall; m.large {
+		r.size = sizeLarge
+	}
 	if m.LSSeq < max(r.ls.seq, r.ls.told) || m.MobileSeq < max(r.mobile.seq, r.mobile.told) {
 		// Either an old RA that is late, or a router that counts anew without saying so. Only the latter goes on, and
 		// only a router can do it that may begin two lives within the unit of its instance.

@@ -71,6 +71,8 @@ type Message struct {
 	// Of a message that came in: what is before and behind the message-annotations, which is passed on as it came.
 	head, tail []byte
 	whole      []byte // see Reuse
+
+	compact bool // it is encoded as in message_compact.go
 }
 
 // NodeView returns the form in which a router id stands in ingress and trace.

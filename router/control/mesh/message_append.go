@@ -25,6 +25,9 @@ const (
 // Append appends the whole message: header, message-annotations, properties, application-properties, amqp-value. Of a
 // message that came in only the message-annotations are made anew.
 func (m *Message) Append(b []byte) []byte {
+	if m.compact {
+		return m.appendCompact(b)
+	}
 	b = slices.Grow(b, len(m.head)+len(m.tail)+512) // enough for most
 	if m.tail != nil {
 		b = append(b, m.head...)

@@ -23,6 +23,9 @@ func Decode(b []byte) (*Message, error) {
 	if bytes.HasPrefix(b, annotationsVersion2) {
 		return nil, ErrAnnotationsVersion2
 	}
+	if rest, compact := bytes.CutPrefix(b, []byte(compactPrefix)); compact {
+		return decodeCompact(rest)
+	}
 	e, err := messaging.Scan(b, messaging.SectionProperties)
 	if err == messaging.ErrIncomplete {
 		return nil, errors.New("the message is incomplete")

@@ -26,6 +26,15 @@ func (e *Engine) Totals() (used, limit [3]int64) {
 		[...]int64{int64(own), int64(e.cfg.MaxMessage - envelopeSize), int64(others)}
 }
 
+// A size is what the RAs of a router's present life say of it.
+type size uint8
+
+const (
+	sizeUnknown size = iota
+	sizeSmall
+	sizeLarge
+)
+
 // Older releases ignore the keys beyond these, of one router and of all.
 const (
 	smallAddresses = 131072
@@ -34,7 +43,7 @@ const (
 
 // HasSmallRouters reports whether there is a path to a router of an older release, or of Qpid Dispatch.
 func (e *Engine) HasSmallRouters() bool {
-	return slices.ContainsFunc(e.sorted, func(r *router) bool { return r.small && r.reachable })
+	return slices.ContainsFunc(e.sorted, func(r *router) bool { return r.size == sizeSmall && r.reachable })
 }
 
 // Want says that an address has got its first sender here. If it was left out for lack of memory, it may use the reserve.

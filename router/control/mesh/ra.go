@@ -10,7 +10,7 @@ type RA struct {
 	LSSeq     int64
 	MobileSeq int64
 
-	large bool  // the router takes more addresses than smallAddresses and smallKeys; older ones ignore the field
+	large bool  // the router takes more than smallAddresses and smallKeys, and compact deltas; older ones ignore the field
 	has   uint8 // mandatory fields found
 }
 

@@ -25,7 +25,7 @@ type router struct {
 	ls    remoteLinkState
 	lsr   request
 
-	small  bool // its RAs do not say that it is large
+	size   size
 	mobile remoteAddresses
 	mar    request
 
@@ -210,7 +210,7 @@ func (e *Engine) forget(r *router) {
 	r.hasLS, r.ls, r.mobile = false, remoteLinkState{}, remoteAddresses{}
 	r.lsr, r.mar, r.overdue = request{}, request{}, request{}
 	r.other, r.back, r.answeredAt = 0, time.Time{}, time.Time{}
-	r.advertised, r.floods = nil, floodMemory{}
+	r.advertised, r.floods, r.size = nil, floodMemory{}, sizeUnknown
 	e.pathsDirty = true
 }
 

@@ -40,11 +40,17 @@ func (e *Engine) sendAlongTree(m *Message) bool {
 		}
 		origin = route.Number
 	}
+	compact := m.compacted(delta)
 	for _, n := range e.self.neighbors {
-		if to := e.routes.Lookup(n.id); to != nil && to.Hops == 1 && to.ValidOrigins.Has(origin) && !m.passed(n.id) {
-			for _, l := range n.links[:min(len(n.links), treeCopies)] {
-				e.send(l, m)
-			}
+		if to := e.routes.Lookup(n.id); to == nil || to.Hops > 1 || !to.ValidOrigins.Has(origin) || m.passed(n.id) {
+			continue
+		}
+		form := m
+		if e.routers[n.id].size == sizeLarge {
+			form = compact
+		}
+		for _, l := range n.links[:min(len(n.links), treeCopies)] {
+			e.send(l, form)
 		}
 	}
 	return true

@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"fmt"
+	"reflect"
 	"testing"
 	"time"
 )
@@ -39,6 +40,64 @@ func TestTree_EachRouterGetsOneCopy(t *testing.T) {
 		s.converge(0)
 		if got := s.sent[OpcodeMAU]; got < deltas*(routers-1) || got > deltas*(routers-1+parallel/2) || s.sent[OpcodeMAR] > 0 {
 			t.Errorf("%d routers: %d deltas cost %v", routers, deltas, s.sent)
+		}
+	}
+}
+
+func compactDelta(keys int) *Message {
+	delta := &MAU{ID: "A", MobileSeq: 300, Add: []string{}, Del: []string{"M0gone"}, Hints: []int{}}
+	for i := range keys {
+		delta.Add, delta.Hints = append(delta.Add, fmt.Sprint("M0reply.", i)), append(delta.Hints, i%TreatmentStandIn)
+	}
+	return NewMessage("A", mobileToAll, delta).Passed("B").compacted(delta)
+}
+
+func TestCompactDelta(t *testing.T) {
+	for keys, limit := range map[int]int{0: 25, 1: 35, 40: 550} {
+		want := compactDelta(keys)
+		b := want.Append(nil)
+		want.compact = false
+		if got, err := Decode(b); err != nil || !reflect.DeepEqual(got, want) || len(b) > limit {
+			t.Errorf("%d keys take %d bytes, and come back as %+v, %v", keys, len(b), got, err)
+		}
+		for n := range b {
+			if m, err := Decode(b[:n]); err == nil {
+				t.Errorf("%d of %d bytes are read as %+v", n, len(b), m)
+			}
+		}
+	}
+	if compactDelta(1000).compact {
+		t.Error("a large delta is compact")
+	}
+}
+
+// A neighbour that has not said that it reads compact deltas gets the usual form, also when it has restarted as such.
+func TestTree_CompactOnlyWhereUnderstood(t *testing.T) {
+	s := newSim(t, 1)
+	s.lives = coarseInstance
+	s.add("A")
+	s.add("B")
+	s.add("C")
+	s.connect("A", "B", 1)
+	last := s.connect("B", "C", 1)
+	compact := map[string]bool{}
+	s.loses = func(from *simNode, m *Message) bool {
+		if delta, is := m.Body.(*MAU); is && !delta.Absolute {
+			compact[from.id] = m.compact
+		}
+		return false
+	}
+	for _, older := range []bool{false, true} {
+		if older {
+			s.stop("C")
+			s.config.MaxAddresses = smallAddresses
+			s.add("C")
+			s.heal(last)
+		}
+		s.run(20 * time.Second)
+		s.localAdd("A", fmt.Sprint("M0", older))
+		if s.converge(100 * time.Millisecond); !compact["A"] || compact["B"] == older {
+			t.Errorf("C is older: %t; compact deltas are sent by %v", older, compact)
 		}
 	}
 }

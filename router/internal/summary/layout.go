@@ -15,11 +15,11 @@ type ID uint64
 
 var lastID atomic.Uint64
 
-// A Layout divides distinct filters, given by their keys, into parts. The zero Layout is empty.
+// A Layout divides distinct filters, given by their keys, into parts. The zero Layout is empty. It must not be copied.
 type Layout struct {
-	parts []*Part // empty ones stay, and are used again
-	open  []*Part // those that may have room
-	bytes int
+	newest *Part   // of a list by the time of their last change; empty ones stay, and are used again
+	open   []*Part // those that may have room
+	bytes  int
 }
 
 // A Part is some filters of a Layout.
@@ -28,6 +28,9 @@ type Part struct {
 	keys  []string
 	bytes int
 	open  bool
+
+	layout       *Layout
+	older, newer *Part
 }
 
 // Add adds a key, and returns the part that has it until Remove.
@@ -46,8 +49,8 @@ func (l *Layout) partFor(bytes int) *Part {
 		}
 		p.open, l.open = false, l.open[:len(l.open)-1]
 	}
-	p := &Part{open: true}
-	l.parts, l.open = append(l.parts, p), append(l.open, p)
+	p := &Part{open: true, layout: l}
+	l.open = append(l.open, p)
 	return p
 }
 
@@ -67,7 +70,23 @@ func (l *Layout) resize(p *Part, by int) {
 }
 
 // Touch has the part sent again, because a Scan may now select other keys of it.
-func (p *Part) Touch() { p.id = ID(lastID.Add(1)) }
+func (p *Part) Touch() {
+	p.id = ID(lastID.Add(1))
+	l := p.layout
+	if l.newest == p {
+		return
+	}
+	if p.newer != nil {
+		p.newer.older = p.older
+	}
+	if p.older != nil {
+		p.older.newer = p.newer
+	}
+	if p.older, p.newer = l.newest, nil; p.older != nil {
+		p.older.newer = p
+	}
+	l.newest = p
+}
 
 // encode returns the list that filter.DecodeSummary reads. It sorts keys.
 func encode(keys []string) []byte {

@@ -2,21 +2,30 @@ package summary
 
 import (
 	"math"
+	"slices"
 
 	"sluice/amqp/encoding"
 )
 
 // A Tracker knows which parts a peer has. The zero Tracker is that of a peer without any.
 type Tracker struct {
-	parts    map[ID]trackedPart
+	layouts  map[*Layout]*trackedLayout
 	bytes    int
 	scans    uint64
 	complete bool
 }
 
+// A trackedLayout is what the peer has of one Layout. A scan looks only at the parts that have changed since.
+type trackedLayout struct {
+	parts   map[*Part]trackedPart
+	seen    uint64 // by the last scan that included it
+	removed ID     // the peer has no earlier version of the parts up to this one
+	added   ID     // it also has their present versions
+}
+
 type trackedPart struct {
-	bytes int    // 0 if the peer needs none of its filters, and was not told of it
-	seen  uint64 // by the last scan that found it
+	id    ID
+	bytes int // 0 if the peer needs none of its filters, and was not told of it
 }
 
 // Bytes is the length of the parts that the peer has.
@@ -29,12 +38,22 @@ type Scan struct {
 	maxBytes   int
 	everything bool
 	unportable bool
-	missing    []selectedPart // at the peer
+	included   []includedLayout
+	outdated   []selectedPart // at the peer; without keys
+	missing    []selectedPart // likewise
+	visits     int            // what it all costs
+}
+
+type includedLayout struct {
+	tracked *trackedLayout
+	newest  ID
 }
 
 type selectedPart struct {
-	id   ID
-	keys []string
+	layout *trackedLayout
+	part   *Part // only as a key: the lock of its Layout is not held at the end of the scan
+	id     ID
+	keys   []string
 }
 
 // Scan begins a scan. If the filters take more than maxBytes, the peer is left without any.
@@ -68,15 +87,26 @@ func (s *Scan) sendable() bool { return s.Needs() > 0 && !s.tooLong() }
 // Include adds the filters of l that the peer needs; nil needs all. The caller holds the lock of l. Where
 // the answer for a key changes, its part has been touched.
 func (s *Scan) Include(l *Layout, needs func(key string) bool) {
-	if s.bytes += l.bytes; s.tooLong() {
+	if s.bytes += l.bytes; s.tooLong() || l.newest == nil {
 		return
 	}
-	t := s.tracker
-	for _, p := range l.parts {
-		if had, ok := t.parts[p.id]; ok {
-			t.parts[p.id] = trackedPart{had.bytes, t.scans}
-		} else if p.bytes > 0 && s.sendable() {
-			selected := selectedPart{p.id, make([]string, 0, len(p.keys))}
+	t := s.tracker.track(l)
+	s.included = append(s.included, includedLayout{t, l.newest.id})
+	since, first := t.removed, len(s.missing)
+	if s.sendable() {
+		since = t.added
+	}
+	for p := l.newest; p != nil && p.id > since; p = p.older {
+		s.visits++
+		had, has := t.parts[p]
+		if had.id == p.id {
+			continue
+		}
+		if has {
+			s.outdated = append(s.outdated, selectedPart{layout: t, part: p})
+		}
+		if p.bytes > 0 && s.sendable() {
+			selected := selectedPart{t, p, p.id, make([]string, 0, len(p.keys))}
 			for _, key := range p.keys {
 				if needs == nil || needs(key) {
 					selected.keys = append(selected.keys, key)
@@ -85,6 +115,20 @@ func (s *Scan) Include(l *Layout, needs func(key string) bool) {
 			s.missing = append(s.missing, selected)
 		}
 	}
+	slices.Reverse(s.missing[first:]) // those that rarely change go first
+}
+
+// track returns what the peer has of a Layout that the present scan includes.
+func (t *Tracker) track(l *Layout) *trackedLayout {
+	tracked := t.layouts[l]
+	if tracked == nil {
+		if tracked = (&trackedLayout{parts: map[*Part]trackedPart{}}); t.layouts == nil {
+			t.layouts = map[*Layout]*trackedLayout{}
+		}
+		t.layouts[l] = tracked
+	}
+	tracked.seen = t.scans
+	return tracked
 }
 
 // Whole returns the summary in one piece of at most maxBytes, or nil. The tracker must be a new one.
@@ -144,16 +188,29 @@ func (s *Scan) finish(maxPart, room int) (u Update, changed bool) {
 		}
 		return room >= 0
 	}
-	for id, p := range t.parts {
-		if gone := p.seen != t.scans || s.tooLong(); gone && (p.bytes == 0 || fits(Change{ID: id})) {
+	remove := func(l *trackedLayout, part *Part) {
+		if p, has := l.parts[part]; has && (p.bytes == 0 || fits(Change{ID: p.id})) {
 			t.bytes -= p.bytes
-			delete(t.parts, id)
+			delete(l.parts, part)
 		}
 	}
-	u.Complete = s.sendable()
-	if t.parts == nil && u.Complete {
-		t.parts = map[ID]trackedPart{}
+	for _, p := range s.outdated {
+		remove(p.layout, p.part)
 	}
+	for key, l := range t.layouts {
+		if l.seen == t.scans && !s.tooLong() {
+			continue
+		}
+		l.removed, l.added = 0, 0
+		for part := range l.parts {
+			remove(l, part)
+		}
+		if len(l.parts) == 0 {
+			delete(t.layouts, key)
+		}
+	}
+	removed := room >= 0 && !s.tooLong()
+	u.Complete = s.sendable() && removed
 	for i := 0; i < len(s.missing) && u.Complete; i++ {
 		c := Change{ID: s.missing[i].id}
 		if keys := s.missing[i].keys; len(keys) > 0 {
@@ -161,8 +218,16 @@ func (s *Scan) finish(maxPart, room int) (u Update, changed bool) {
 			u.Complete = len(c.Part) <= maxPart && fits(c)
 		}
 		if u.Complete {
-			t.parts[c.ID] = trackedPart{len(c.Part), t.scans}
+			s.missing[i].layout.parts[s.missing[i].part] = trackedPart{c.ID, len(c.Part)}
 			t.bytes += len(c.Part)
+		}
+	}
+	for _, l := range s.included {
+		if removed {
+			l.tracked.removed = l.newest
+		}
+		if u.Complete {
+			l.tracked.added = l.newest
 		}
 	}
 	u.More, u.Complete = room < 0, u.Complete && t.bytes > 0

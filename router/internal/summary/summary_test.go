@@ -105,15 +105,15 @@ func TestChangeCostsOnePart(t *testing.T) {
 		p.toggle(keyOf(t, i, 8))
 	}
 	p.update(false, MaxBytes, math.MaxInt, math.MaxInt)
-	parts := len(p.layout.parts)
+	parts := p.layout.countParts()
 	for i := range 400 {
 		p.toggle(keyOf(t, []int{5 * i, 2000 + i}[i%2], 8))
 		if bytes, _ := p.update(i%7 == 3, MaxBytes, math.MaxInt, math.MaxInt); bytes > 2*(partBytes+2*changeOverhead)+updateOverhead {
 			t.Fatalf("change %d costs %d bytes", i, bytes)
 		}
 	}
-	if len(p.layout.parts) > parts || len(p.filtersBy()) != 2000 {
-		t.Errorf("%d parts have become %d, with %d filters", parts, len(p.layout.parts), len(p.filtersBy()))
+	if p.layout.countParts() > parts || len(p.filtersBy()) != 2000 {
+		t.Errorf("%d parts have become %d, with %d filters", parts, p.layout.countParts(), len(p.filtersBy()))
 	}
 }
 

@@ -75,16 +75,18 @@ func TestSites_Random(t *testing.T) {
 			d := []config.Distribution{config.Balanced, config.Closest}[seed%2]
 			executeAtSites(t, 4, 8, d, func(r *run, hubs, sites []site) {
 				all := append(sites, hubs...)
-				hire := func() *worker {
+				hire := func(among []site) *worker {
 					jobTime := []time.Duration{0, time.Millisecond, 20 * time.Millisecond}[rng.IntN(3)]
-					return r.worker(all[rng.IntN(len(all))], jobs, []int{1, 3, 50}[rng.IntN(3)], jobTime)
+					return r.worker(among[rng.IntN(len(among))], jobs, []int{1, 3, 50}[rng.IntN(3)], jobTime)
 				}
-				hire()
+				hire(all)
 				r.sleep(propagation)
 				var visitors []*worker
 				anonymous := map[*sender]bool{}
-				for _, at := range all {
-					if rng.IntN(4) == 0 {
+				// An edge router releases what anonymous links have waiting for its last receiver when that leaves.
+				const anonymousSites = 2
+				for i, at := range all {
+					if i < anonymousSites {
 						anonymous[r.readySender(at, "")] = true
 					} else {
 						r.readySender(at, jobs)
@@ -93,7 +95,7 @@ func TestSites_Random(t *testing.T) {
 				for range 60 {
 					switch s := r.senders[rng.IntN(len(r.senders))]; rng.IntN(8) {
 					case 0:
-						visitors = append(visitors, hire())
+						visitors = append(visitors, hire(all[anonymousSites:]))
 					case 1:
 						if len(visitors) > 0 {
 							visitors[0].become(leaving)

@@ -30,7 +30,7 @@ var (
 // A count is how many Chunks of a class there are.
 type count struct {
 	made atomic.Int64 // that the collector has not taken
-	held atomic.Int64 // of these, referenced by somebody
+	held counter      // of these, referenced by somebody
 }
 
 var largeMade atomic.Int64 // bytes of Chunks above MaxChunk that the collector has not taken
@@ -40,6 +40,7 @@ var largeMade atomic.Int64 // bytes of Chunks above MaxChunk that the collector 
 type Chunk struct {
 	refs   atomic.Int32
 	class  uint8
+	stripe stripe
 	b      []byte
 	holder *Holder // where it counts; nil for nowhere
 }
@@ -56,14 +57,14 @@ func GetChunk(h *Holder, size int) *Chunk {
 		c = newChunk(uint8(class), MinChunk<<class)
 	}
 	c.refs.Store(1)
-	counts[class].held.Add(1)
+	counts[class].held.add(c.stripe, 1, maxSlack)
 	c.holder = h
-	h.countChunk(int64(len(c.b)))
+	h.countChunk(c.stripe, int64(len(c.b)))
 	return c
 }
 
 func newChunk(class uint8, size int) *Chunk {
-	c := &Chunk{class: class, b: make([]byte, size)}
+	c := &Chunk{class: class, stripe: nextStripe(), b: make([]byte, size)}
 	counts[class].made.Add(1)
 	if class == classes {
 		largeMade.Add(int64(size))
@@ -97,8 +98,8 @@ func (c *Chunk) Release(n int32) {
 	case left < 0:
 		panic(fmt.Sprintf("BUG: chunk of %d bytes released more often than retained (%d)", len(c.b), left))
 	default:
-		counts[c.class].held.Add(-1)
-		c.holder.countChunk(-int64(len(c.b)))
+		counts[c.class].held.add(c.stripe, -1, maxSlack)
+		c.holder.countChunk(c.stripe, -int64(len(c.b)))
 		c.holder = nil
 		poison(c.b)
 		if c.class < classes {
@@ -127,7 +128,7 @@ func Pooled() int64 {
 func Outstanding() int64 {
 	n := int64(0)
 	for class := range counts {
-		n += counts[class].held.Load()
+		n += counts[class].held.sum()
 	}
 	return n
 }
@@ -145,7 +146,7 @@ func Classes() []Class {
 	list := make([]Class, classes)
 	for class := range list {
 		n := &counts[class]
-		held := n.held.Load()
+		held := n.held.sum()
 		list[class] = Class{Size: MinChunk << class, Made: max(n.made.Load(), held), Held: held}
 	}
 	return list

@@ -113,8 +113,8 @@ func TestClasses(t *testing.T) {
 func TestChunkMisusePanics(t *testing.T) {
 	c := &Chunk{class: classes, b: make([]byte, 10)} // of nobody's pool
 	c.refs.Store(1)
-	process.inUse.Add(10)
-	counts[classes].held.Add(1)
+	process.inUse.add(0, 10, 0)
+	counts[classes].held.add(0, 1, 0)
 	c.Release(1)
 	mustPanic(t, "released twice", func() { c.Release(1) })
 	d := &Chunk{class: classes, b: make([]byte, 10)}

@@ -26,6 +26,7 @@ type Holder struct {
 
 	pool      *Pool
 	kind      Kind
+	stripe    stripe
 	suspended atomic.Bool // see Suspend
 	wake      func()
 }
@@ -59,7 +60,7 @@ const noMark = -1
 // called when Wait has returned true and there may be room. It is called without locks, and
 // must not block.
 func (p *Pool) NewHolder(kind Kind, wake func()) *Holder {
-	h := &Holder{pool: p.orProcess(), kind: kind, wake: wake}
+	h := &Holder{pool: p.orProcess(), kind: kind, stripe: nextStripe(), wake: wake}
 	h.mark.Store(noMark)
 	h.pool.holders.Add(1)
 	return h
@@ -87,7 +88,7 @@ func (h *Holder) Close() {
 // Charge counts n bytes that are in no Chunk, or with n below zero takes them off.
 func (h *Holder) Charge(n int64) {
 	if h != nil && n != 0 {
-		h.pool.orProcess().charge(n)
+		h.pool.orProcess().charge(h.stripe, n)
 		h.add(n)
 	}
 }
@@ -96,7 +97,7 @@ func (h *Holder) Charge(n int64) {
 // less for everybody, but do not use up the holder's share: it would wait for itself.
 func (h *Holder) Reserve(n int64) {
 	if h != nil && n != 0 {
-		h.pool.orProcess().charge(n)
+		h.pool.orProcess().charge(h.stripe, n)
 		h.reserved.Add(n)
 	}
 }
@@ -121,13 +122,13 @@ func (h *Holder) Overcommitted(more int64) bool {
 }
 
 // countChunk counts a Chunk of n bytes, or with n below zero takes it off.
-func (h *Holder) countChunk(n int64) {
-	process.inUse.Add(n)
+func (h *Holder) countChunk(s stripe, n int64) {
+	process.inUse.add(s, n, process.slack())
 	if h == nil {
 		return
 	}
 	if p := h.pool.orProcess(); p != &process {
-		p.inUse.Add(n)
+		p.inUse.add(s, n, p.slack())
 	}
 	h.add(n)
 }

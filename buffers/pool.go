@@ -2,6 +2,7 @@ package buffers
 
 import (
 	"math"
+	"math/bits"
 	"sync/atomic"
 )
 
@@ -11,10 +12,11 @@ import (
 // process. The functions of this package that are named like methods of Pool apply to it.
 type Pool struct {
 	limit   atomic.Int64 // bytes; 0 for none
-	inUse   atomic.Int64 // bytes in Chunks
-	charged atomic.Int64 // what holders are charged with, besides Chunks
 	rest    atomic.Int64 // what the process needs for everything else
 	holders atomic.Int64 // how many there are
+
+	inUse   counter // bytes in Chunks
+	charged counter // what holders are charged with, besides Chunks
 
 	overflow  atomic.Int64 // bytes; see Holder.CountOverflow
 	committed atomic.Int64 // bytes; see Holder.Commit
@@ -36,29 +38,42 @@ func (p *Pool) orProcess() *Pool {
 
 // SetLimit sets how much memory may be in use, in bytes; 0 for no limit. It must leave room for
 // what has not been collected, and for what the runtime needs.
-func (p *Pool) SetLimit(n int64) { p.orProcess().limit.Store(n) }
+func (p *Pool) SetLimit(n int64) {
+	p = p.orProcess()
+	p.limit.Store(n)
+	p.inUse.flush()
+	p.charged.flush()
+}
+
+// slack is that of the pool's counters. It keeps each estimate within a thousandth of the limit.
+func (p *Pool) slack() int64 {
+	if n := p.limit.Load(); n != 0 {
+		return min(n>>10>>bits.Len(uint(stripeCount-1)), maxSlack)
+	}
+	return maxSlack
+}
 
 // Limit is what SetLimit has set.
 func (p *Pool) Limit() int64 { return p.orProcess().limit.Load() }
 
 // InUse is the number of bytes in Chunks that are referenced by somebody.
-func (p *Pool) InUse() int64 { return p.orProcess().inUse.Load() }
+func (p *Pool) InUse() int64 { return p.orProcess().inUse.sum() }
 
 // Charged is the number of bytes that are charged to holders, besides those in Chunks.
-func (p *Pool) Charged() int64 { return p.orProcess().charged.Load() }
+func (p *Pool) Charged() int64 { return p.orProcess().charged.sum() }
 
 // charge counts n bytes that are in no Chunk.
-func (p *Pool) charge(n int64) {
-	if process.charged.Add(n); p != &process {
-		p.charged.Add(n)
+func (p *Pool) charge(s stripe, n int64) {
+	if process.charged.add(s, n, process.slack()); p != &process {
+		p.charged.add(s, n, p.slack())
 	}
 }
 
-// Free is what the limit leaves; below zero if more is in use. Without a limit it means
+// Free is about what the limit leaves; below zero if more is in use. Without a limit it means
 // nothing.
 func (p *Pool) Free() int64 {
 	p = p.orProcess()
-	return p.limit.Load() - p.inUse.Load() - p.charged.Load() - p.rest.Load()
+	return p.limit.Load() - p.inUse.estimate() - p.charged.estimate() - p.rest.Load()
 }
 
 // minSpare is about what a few hundred connections need that hold little.

@@ -37,9 +37,8 @@ type Exchange struct {
 	wake     chan struct{} // one slot
 	rerouted atomic.Bool
 
-	mu       lock.Mutex[Exchange] // guards the fields below
-	speaking []*forward.Address
-	alarms   alarms
+	mu     lock.Mutex[Exchange] // guards the fields below
+	alarms alarms
 }
 
 // New returns the Exchange of the router with this id, which knows no other.
@@ -108,31 +107,35 @@ func (x *Exchange) Router(number uint32) *credit.Router {
 
 // Speaks implements forward.Exchange.
 func (x *Exchange) Speaks(a *forward.Address, by *transport.Conn) {
-	x.mu.Lock()
-	x.speaking = append(x.speaking, a)
-	x.mu.Unlock()
 	if by == nil || by.Ended() {
-		x.tell(by)
-	} else {
-		by.Defer(&teller{x, by})
+		x.tell([]*forward.Address{a}, by)
+		return
 	}
+	for _, b := range slices.Backward(by.Deferred()) {
+		if t, is := b.(*teller); is && t.x == x && t.speaking != nil {
+			t.speaking = append(t.speaking, a)
+			return
+		}
+	}
+	by.Defer(&teller{x, by, []*forward.Address{a}})
 }
 
-// teller has everything told at the end of a batch.
+// A teller collects the addresses that have something to say during a batch of one connection, so that they share letters.
 type teller struct {
-	x  *Exchange
-	by *transport.Conn
+	x        *Exchange
+	by       *transport.Conn
+	speaking []*forward.Address // nil once the batch ends
 }
 
 // EndBatch implements transport.Batcher.
-func (t *teller) EndBatch() { t.x.tell(t.by) }
+func (t *teller) EndBatch() {
+	speaking := t.speaking
+	t.speaking = nil
+	t.x.tell(speaking, t.by)
+}
 
 // tell sends what addresses have to say.
-func (x *Exchange) tell(by *transport.Conn) {
-	x.mu.Lock()
-	speaking := x.speaking
-	x.speaking = nil
-	x.mu.Unlock()
+func (x *Exchange) tell(speaking []*forward.Address, by *transport.Conn) {
 	var letters []letter
 	for _, a := range speaking {
 		a.Tell(by, func(r *credit.Router, record credit.Record) { letters = add(letters, r, record) })

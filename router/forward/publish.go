@@ -7,6 +7,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/internal/filter"
+	"sluice/router/internal/lock"
 )
 
 // A message is published at its first interior or standalone router: it goes to the receivers of its
@@ -126,8 +127,9 @@ func (p *dispatcher) match(a *Address, batch []*links.Delivery) {
 		p.ownSide = t.beyond.Side()
 	}
 	sharedBeyond := goesUp && t.beyond.Topics()
-	t.mu.RLock()
-	defer t.mu.RUnlock()
+	stripe := lock.Stripe(&t.mu, p.r)
+	stripe.RLock()
+	defer stripe.RUnlock()
 	p.groups = t.index.Match(p.groups[:0], p.name)
 	for _, g := range p.groups {
 		for _, s := range g.wildcards {

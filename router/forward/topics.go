@@ -33,7 +33,7 @@ type Topics struct {
 	uplink    func() *Address // where an edge router sends what it cannot place
 	lostTotal atomic.Uint64
 
-	mu      lock.RWMutex[Topics] // guards the fields below
+	mu      lock.StripedMutex[Topics] // guards the fields below
 	index   subscription.Index[*group]
 	count   int                   // of the subscriptions in index
 	bytes   int64                 // of the same

@@ -156,7 +156,7 @@ type lockField struct {
 	typeArg    string // empty for the types of package sync
 }
 
-var mutexType = regexp.MustCompile(`^(?:sync\.(?:RW)?Mutex|(?:mutex|lock\.(?:RW)?Mutex)\[(.+)\])$`)
+var mutexType = regexp.MustCompile(`^(?:sync\.(?:RW)?Mutex|(?:mutex|lock\.(?:RW|Striped)?Mutex)\[(.+)\])$`)
 
 // declaredLocks returns the mutexes of the router, by package.Type.field.
 func declaredLocks(t *testing.T) map[string]lockField {

@@ -9,3 +9,9 @@ type Mutex[Owner any] = lockorder.Mutex[Owner]
 
 // An RWMutex is a field of Owner, and checks the lock order.
 type RWMutex[Owner any] = lockorder.RWMutex[Owner]
+
+// A StripedMutex has no stripes in this build.
+type StripedMutex[Owner any] = lockorder.RWMutex[Owner]
+
+// Stripe returns m.
+func Stripe[Owner, Key any](m *StripedMutex[Owner], _ *Key) *StripedMutex[Owner] { return m }

@@ -160,9 +160,10 @@
 //	any other lock
 //	├─ logging.Throttle.mu, logging.recent.mu, logging.sink.mu
 //	├─ buffers.waiters.mu, buffers.windowPool.mu
-//	└─ tracing.Exporter.mu
+//	├─ tracing.Exporter.mu
+//	└─ driver.loopSet.mu, driver.polled.mu, driver.loop.mu
 //
-// The last three lines are for logging, counting memory and ending a trace. Nothing else is
+// The last four lines are for logging, counting memory, ending a trace and using a socket. Nothing else is
 // locked under or above websocket.Conn.mu.
 //
 // Builds with the tag "poison" check the locks of the data plane against this tree as they are

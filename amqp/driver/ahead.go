@@ -61,7 +61,7 @@ func (d *Driver) find(step func(context.Context) sasl.Step) {
 func (d *Driver) readAhead() {
 	in := input{holder: d.holder}
 	for {
-		err := d.wire.read(&in)
+		err := d.wire.read(&in, true)
 		d.mu.Lock()
 		d.ahead.take(&in)
 		finding := d.ahead.cancel != nil
@@ -81,11 +81,10 @@ func (d *Driver) readAhead() {
 	}
 }
 
-// read waits for bytes of the peer and adds them to d.in. Those that were read ahead come
-// first.
-func (d *Driver) read() error {
+// read adds bytes of the peer to d.in. Those that were read ahead come first. Wait is as for wire.read.
+func (d *Driver) read(wait bool) error {
 	if !d.readsAhead {
-		return d.wire.read(&d.in)
+		return d.wire.read(&d.in, wait)
 	}
 	d.mu.Lock()
 	for d.ahead.reading && d.ahead.start == d.ahead.end {
@@ -101,7 +100,7 @@ func (d *Driver) read() error {
 	case err != nil:
 		return err
 	}
-	return d.wire.read(&d.in)
+	return d.wire.read(&d.in, wait)
 }
 
 // take moves the bytes of other, which have not been handled, behind those of in.

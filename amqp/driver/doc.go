@@ -1,7 +1,9 @@
 // Package driver moves the bytes of one connection between a socket and the
 // state in package transport.
 //
-// A Driver has one goroutine, which reads. While the socket does not take what is to be
+// On Linux a Driver has no goroutine while it waits: it is parked at its socket (polled_linux.go), and an event loop reads
+// small batches for it (loop_linux.go). It gets a goroutine that reads while it is busy or has to wait for something else,
+// and on any other net.Conn it always has one (reader.go). While the socket does not take what is to be
 // written there is a second one, which writes. The lock of the Driver guards everything of
 // the connection: transport.Conn, sessions and link endpoints. All frames of one read are
 // handled under one hold of it.
@@ -14,7 +16,6 @@
 // Writes are sized to the rate of the link, so that little waits in the socket (pacer.go).
 //
 // TLS and WebSocket transform bytes in memory, on top of the same reads and writes (layered.go).
-// Under load, the readers of several connections share a write to one peer (coalesce.go).
 //
 // A step of SASL that takes long is found out by the reader without the lock; another
 // goroutine reads the socket meanwhile (ahead.go).

@@ -40,14 +40,13 @@ const CloseTimeout = 2 * time.Second
 
 // A Driver runs one connection.
 type Driver struct {
-	id     uint32 // tells sources apart for a coalescer
 	opts   Options
 	wire   wire
 	conn   *transport.Conn
 	holder *buffers.Holder // counts the memory that the peer causes
+	ended  func(error)
 
-	again     atomic.Bool // work may be there that nobody has looked at
-	coalescer coalescer
+	again atomic.Bool // work may be there that nobody has looked at
 
 	mu      lock.Mutex[Driver] // guards conn and all below it, and these fields
 	out     transport.Output
@@ -68,13 +67,13 @@ type Driver struct {
 	pause     pause
 
 	// Only the reader uses these.
-	in         input
-	readsAhead bool // bytes or an error may be in ahead, or will be
+	in          input
+	readsAhead  bool  // bytes or an error may be in ahead, or will be
+	opened      bool  // as of the last read
+	bannedUntil int64 // by clock.Now; see banFactor
 
 	BytesIn, BytesOut atomic.Uint64
 }
-
-var lastID atomic.Uint32
 
 // New makes a Driver for an established socket. first, if not nil, are bytes
 // that have been read from it already.
@@ -82,7 +81,7 @@ func New(c net.Conn, first []byte, opts Options, cfg transport.Config, h transpo
 	if opts.HandshakeTimeout == 0 {
 		opts.HandshakeTimeout = DefaultHandshakeTimeout
 	}
-	d := &Driver{id: lastID.Add(1), opts: opts}
+	d := &Driver{opts: opts}
 	d.written.L = (*waitLock)(d)
 	if opts.Trusted {
 		opts.Kind = buffers.Unlimited
@@ -110,9 +109,23 @@ func (d *Driver) Conn() *transport.Conn { return d.conn }
 
 // Run serves the connection until it has ended. It returns nil when both sides
 // closed it.
-func (d *Driver) Run() error {
+func (d *Driver) Run() (err error) {
+	var running sync.WaitGroup
+	running.Add(1)
+	d.Serve(func(result error) {
+		err = result
+		running.Done()
+	})
+	running.Wait()
+	return err
+}
+
+// Serve is Run for a caller that has nothing to wait for: it calls ended with the result. On a socket of Poll it returns as soon
+// as there is nothing to read, and otherwise after that call.
+func (d *Driver) Serve(ended func(error)) {
 	now := time.Now()
 	d.mu.Lock()
+	d.ended = ended
 	d.started, d.lastWrite = now, now
 	d.lastRead.Store(0)
 	d.timer = time.AfterFunc(d.opts.HandshakeTimeout, d.tick)
@@ -120,6 +133,10 @@ func (d *Driver) Run() error {
 	d.conn.Start()
 	d.leave()
 	d.readLoop()
+}
+
+// finish is the last thing that the reader does.
+func (d *Driver) finish() {
 	d.mu.Lock()
 	d.done = true
 	d.timer.Stop()
@@ -143,9 +160,9 @@ func (d *Driver) Run() error {
 	d.wire.close()
 	d.holder.Close()
 	if err == errEnded {
-		return nil
+		err = nil
 	}
-	return err
+	d.ended(err)
 }
 
 var errEnded = errors.New("ended")
@@ -170,71 +187,6 @@ func lost(cause error) *amqp.Error {
 	return amqp.Errorf(amqp.CondConnectionForced, "the connection was lost (%v)", cause)
 }
 
-// readLoop reads and handles until nothing more will come.
-func (d *Driver) readLoop() {
-	var w worklist
-	for {
-		if d.in.start == d.in.end || !d.in.fresh {
-			if err := d.read(); err != nil {
-				d.mu.Lock()
-				d.lose(err)
-				last := d.conn.Ended() && !d.failed
-				d.leave()
-				if last {
-					d.lingeringClose()
-				}
-				return
-			}
-		}
-		d.in.fresh = false
-		now := time.Now()
-		d.lastRead.Store(int64(now.Sub(d.started)))
-		d.mu.Lock()
-		d.conn.Now = clock.At(now)
-		from := d.in.start
-		d.in.start = d.conn.Consume(d.in.chunk, d.in.start, d.in.end)
-		d.BytesIn.Add(uint64(d.in.start - from))
-		d.in.need = d.conn.Need(d.in.chunk.Bytes()[d.in.start:d.in.end])
-		if p := d.currentPhase(); p != d.phase {
-			d.phase = p
-			d.arm(time.Now())
-		}
-		pending := d.conn.Pending()
-		w.rounds = 0
-		d.unlock(&w)
-		d.run(&w)
-		if d.in.start-from <= smallBatch {
-			w.drainShared(d.id, clock.At(now))
-		}
-		w.drain()
-		if pending != nil {
-			d.find(pending)
-			d.in.fresh = true
-		}
-		d.mu.Lock()
-		for d.writing && (d.conn.Congested() || d.conn.Ended()) {
-			// The peer has to read what it was sent before more is read from it.
-			d.written.Wait()
-		}
-		d.awaitMemory()
-		ended := d.conn.Ended() || d.failed && d.conn.Congested()
-		if ended {
-			d.lose(errEnded)
-		}
-		d.mu.Unlock()
-		// Whoever had news meanwhile did not get the lock, and waits for nobody.
-		w.rounds = 0
-		d.run(&w)
-		w.drain()
-		if ended {
-			if !d.conn.PeerClosed() || d.in.start < d.in.end {
-				d.lingeringClose()
-			}
-			return
-		}
-	}
-}
-
 // A phase is a time of a connection's life in which its timer waits for other
 // things than before.
 type phase struct{ opened, closing, lingers bool }
@@ -251,7 +203,7 @@ func (d *Driver) lingeringClose() {
 	d.wire.setReadDeadline(time.Now().Add(time.Second))
 	for range 64 {
 		d.in.start = d.in.end
-		if d.read() != nil {
+		if d.read(true) != nil {
 			break
 		}
 	}
@@ -335,10 +287,13 @@ func (d *Driver) leave() {
 	w.drain()
 }
 
-func (d *Driver) unlock(w *worklist) {
-	rest := d.pump(w)
+func (d *Driver) unlock(w *worklist) { d.release(d.pump(w), w) }
+
+// release unlocks after pump.
+func (d *Driver) release(rest [][]byte, w *worklist) {
 	w.owners = d.conn.Touched(w.owners)
 	if rest != nil {
+		w.shared = true
 		go d.writer(rest)
 	}
 	d.mu.Unlock()
@@ -427,7 +382,8 @@ func (d *Driver) writer(rest [][]byte) {
 // for a goroutine of its own.
 type worklist struct {
 	owners []transport.Owner
-	rounds int // of writing
+	rounds int  // of writing
+	shared bool // another goroutine has got some of the work
 }
 
 // maxRounds is how many times a goroutine writes before it does what it is there
@@ -451,13 +407,17 @@ func (w *worklist) drain() {
 		if i+1 < len(w.owners) && w.owners[i+1] == o {
 			continue
 		}
-		if d, ok := o.(*Driver); ok {
-			d.kick(w)
-		} else {
-			o.Kick()
-		}
+		w.kick(o)
 	}
 	w.owners = w.owners[:0]
+}
+
+func (w *worklist) kick(o transport.Owner) {
+	if d, ok := o.(*Driver); ok {
+		d.kick(w)
+	} else {
+		o.Kick()
+	}
 }
 
 // Close begins an orderly end.

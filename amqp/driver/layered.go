@@ -36,10 +36,10 @@ func newLayeredWire(top net.Conn, s *socket, h *buffers.Holder, flush func()) *l
 	return &layeredWire{wire: newWire(s.Conn), top: top, socket: s, flush: flush, received: input{holder: h}}
 }
 
-func (w *layeredWire) read(in *input) error {
+func (w *layeredWire) read(in *input, wait bool) error {
 	for w.readErr == nil {
 		if w.starved {
-			if err := w.receive(in); err != nil {
+			if err := w.receive(in, wait); err != nil {
 				return err
 			}
 		}
@@ -56,12 +56,14 @@ func (w *layeredWire) read(in *input) error {
 	return w.readErr
 }
 
-// receive waits for bytes from the socket, and reads as many as a plain read into in would.
-func (w *layeredWire) receive(in *input) error {
+func (w *layeredWire) drained() bool { return w.starved && w.readErr == nil && w.wire.drained() }
+
+// receive reads as many bytes from the socket as a plain read into in would.
+func (w *layeredWire) receive(in *input, wait bool) error {
 	in.rest(in.need)
 	r := &w.received
 	r.size = in.size
-	if err := w.wire.read(r); err != nil {
+	if err := w.wire.read(r, wait); err != nil {
 		return err
 	}
 	in.size = r.size

@@ -41,7 +41,7 @@ type tlsPair struct {
 
 func newTLSPair(t *testing.T) *tlsPair {
 	l := must(net.Listen("tcp", "127.0.0.1:0"))
-	there, here := must(net.Dial("tcp", l.Addr().String())), must(l.Accept())
+	there, here := must(net.Dial("tcp", l.Addr().String())), Poll(must(l.Accept()))
 	_ = l.Close()
 	_ = there.SetDeadline(time.Now().Add(time.Minute))
 	_ = here.SetDeadline(time.Now().Add(time.Minute))
@@ -90,7 +90,7 @@ func (p *tlsPair) updateKey() error {
 	p.secret, p.seq = p.expand("traffic upd", 32), 0
 	must(p.client.NetConn().Write(append(b, p.record("x\x17")...)))
 	p.in.drop()
-	return p.read(&p.in)
+	return p.read(&p.in, true)
 }
 
 func TestKeyUpdatesDuringWrites(t *testing.T) {
@@ -137,7 +137,7 @@ func TestRecordsAreReadTogetherAndResumed(t *testing.T) {
 	size := len(b) / 4
 	for i, part := range [][]byte{b[:2*size+3], b[2*size+3 : 3*size+9], b[3*size+9:]} {
 		must(p.client.NetConn().Write(part))
-		must(0, p.read(&p.in))
+		must(0, p.read(&p.in, true))
 		if got, want := string(p.in.chunk.Bytes()[p.in.start:p.in.end]), "abcd"[:i+2]; got != want {
 			t.Fatalf("read %q, want %q", got, want)
 		}
@@ -148,7 +148,7 @@ func TestAlertReachesThePeer(t *testing.T) {
 	p := newTLSPair(t)
 	p.seq++
 	must(p.client.NetConn().Write(p.record("x\x17")))
-	if err := p.read(&p.in); err == nil {
+	if err := p.read(&p.in, true); err == nil {
 		t.Fatal("a record out of sequence was accepted")
 	}
 	p.close()

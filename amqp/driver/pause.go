@@ -58,6 +58,11 @@ func (d *Driver) awaitMemory() {
 	}
 }
 
+// mayPause is false if awaitMemory has nothing to do.
+func (d *Driver) mayPause() bool {
+	return d.pause.on || d.pause.gone || d.holder.Suspended() || d.holder.Room() < 0
+}
+
 // short tells whether the peer has too much in memory, or is suspended. One that has gone does not wait: what it
 // has left in its socket is read, or lost if there is no memory at all. The end of the connection
 // frees what belongs to messages that are not complete.

@@ -11,7 +11,7 @@ import (
 type tcpQueue struct{ raw syscall.RawConn }
 
 func kernelQueue(c net.Conn) sendQueue {
-	if tcp, ok := layer[*net.TCPConn](c); ok {
+	if tcp, ok := layer[syscall.Conn](c); ok {
 		if raw, err := tcp.SyscallConn(); err == nil {
 			return tcpQueue{raw}
 		}

@@ -10,17 +10,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// rawWire is a TCP or Unix socket on which reads and writes are tried without
+// rawWire is a socket of Poll, on which reads and writes are tried without
 // blocking, so that the goroutine that handled a batch can write its results,
 // and a waiting connection holds no buffer.
 type rawWire struct {
 	conn net.Conn
-	raw  syscall.RawConn
+	raw  *rawConn
 
-	readFn  func(fd uintptr) bool
-	in      *input
-	readErr error
-	streak  int // reads since the socket was last empty; a large one counts as several
+	readFn   func(fd uintptr) bool
+	in       *input
+	waitRead bool // whether readFn may wait for the socket
+	last     readResult
+	readErr  error
+	streak   int // reads since the socket was last empty; a large one counts as several
 
 	writeFn  func(fd uintptr) bool
 	vec      [][]byte
@@ -36,8 +38,9 @@ func newWire(c net.Conn) wire {
 	if !ok {
 		return newStreamWire(c)
 	}
-	raw, err := sc.SyscallConn()
-	if err != nil {
+	conn, _ := sc.SyscallConn()
+	raw, polled := conn.(*rawConn)
+	if !polled {
 		return newStreamWire(c)
 	}
 	w := &rawWire{conn: c, raw: raw, pacer: newPacer(kernelQueue(c))}
@@ -45,8 +48,19 @@ func newWire(c net.Conn) wire {
 	return w
 }
 
-func (w *rawWire) read(in *input) error {
-	w.in, w.readErr = in, nil
+func (w *rawWire) drained() bool { return w.last != readFull }
+
+func (w *rawWire) park(d *Driver) bool {
+	streak := w.streak
+	if w.streak = 0; (*polled)(w.raw).park(d, w.last) {
+		return true
+	}
+	w.streak = streak
+	return false
+}
+
+func (w *rawWire) read(in *input, wait bool) error {
+	w.in, w.waitRead, w.readErr, w.last = in, wait, nil, readFull
 	if err := w.raw.Read(w.readFn); err != nil {
 		return err
 	}
@@ -61,6 +75,9 @@ func (w *rawWire) tryRead(fd uintptr) bool {
 		n, err := transfer(syscall.SYS_READ, fd, in.free(), w.streak < maxQuickReads)
 		switch {
 		case n > 0:
+			if w.last = readFull; n < len(in.free()) && n <= smallBatch { // after a large batch, more has usually come
+				w.last = readShort
+			}
 			in.filled(n)
 			w.streak += 1 + n/smallBatch
 			return true
@@ -68,8 +85,10 @@ func (w *rawWire) tryRead(fd uintptr) bool {
 			continue
 		case err == syscall.EAGAIN:
 			in.rest(in.need)
-			w.streak = 0
-			return false
+			if w.streak = 0; w.waitRead {
+				return false
+			}
+			w.last, w.readErr = readEmpty, errNoInput
 		case err != 0:
 			w.readErr = err
 		default:

@@ -4,6 +4,9 @@ package driver
 
 import "net"
 
+// Poll returns c: event loops exist only on Linux.
+func Poll(c net.Conn) net.Conn { return c }
+
 func newWire(c net.Conn) wire { return newStreamWire(c) }
 
 // kernelQueue is not implemented here, so writes are not paced.

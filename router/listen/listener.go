@@ -28,6 +28,17 @@ type Peer struct {
 	Began time.Time            // the TLS handshake
 
 	Proxied bool // an HTTP proxy has forwarded the connection
+
+	running *sync.WaitGroup // of the Listener that has accepted it
+}
+
+// Keep lets the connection outlast the call of Listener.Serve: Run waits until done is called. For other peers it does nothing.
+func (p *Peer) Keep() (done func()) {
+	if p.running == nil {
+		return func() {}
+	}
+	p.running.Add(1)
+	return p.running.Done
 }
 
 // Socket is the connection, with the bytes that have been read in front of the others.
@@ -132,6 +143,7 @@ func remedy(err error) string {
 }
 
 func (l *Listener) serve(ctx context.Context, c net.Conn) {
+	running := &l.wg
 	if l.Delegate != nil {
 		l = l.Delegate()
 	}
@@ -158,6 +170,7 @@ func (l *Listener) serve(ctx context.Context, c net.Conn) {
 		at(l.Log.Debug()).Err(err).Msg("connection attempt failed")
 		return
 	}
+	p.running = running
 	l.Serve(ctx, p)
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"net/netip"
+
+	"sluice/amqp/driver"
 )
 
 // Sockets are the network as listeners and connectors see it. That of a test may be
@@ -18,12 +20,28 @@ type System struct{}
 
 // Listen implements Sockets.
 func (System) Listen(network, address string) (net.Listener, error) {
-	return net.Listen(network, address)
+	l, err := net.Listen(network, address)
+	if err != nil {
+		return nil, err
+	}
+	return pollingListener{l}, nil
+}
+
+// A pollingListener hands its sockets to the driver's event loops.
+type pollingListener struct{ net.Listener }
+
+func (l pollingListener) Accept() (net.Conn, error) { return polled(l.Listener.Accept()) }
+
+func polled(c net.Conn, err error) (net.Conn, error) {
+	if err != nil {
+		return nil, err
+	}
+	return driver.Poll(c), nil
 }
 
 // Dial implements Sockets.
 func (System) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	return (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, address)
+	return polled((&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, address))
 }
 
 // LookupNetIP lets connectors try each address of a name.

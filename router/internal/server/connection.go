@@ -79,15 +79,23 @@ const loginPutOff = "login postponed"
 // maxLate is how many clients may connect while there is no memory: somebody has to look what is wrong.
 const maxLate = 32
 
-// serveAccepted runs a connection that a listener has accepted.
-func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Peer) {
+// serveAccepted runs a connection that a listener has accepted, and calls done when it has ended. It may return before that.
+func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Peer, done func()) {
 	if !s.Policy.Accept() {
 		_ = peer.Conn.Close()
 		log := s.log.Sample(s.logs.Throttle(logging.Router, "the router refused a connection (policy)"))
 		log.Warn().Str("peer", peer.Conn.RemoteAddr().String()).Msg("the router refused a connection: maxConnections of the policy is reached")
+		done()
 		return
 	}
-	defer s.Policy.Left()
+	late := false
+	ended := func(error) {
+		if late {
+			s.late.Add(-1)
+		}
+		s.Policy.Left()
+		done()
+	}
 	cfg := s.transportConfig(&l.cfg.Limits)
 	c := &connection{via: l.cfg.Name, listener: l.Name, cost: l.cfg.Cost, extra: l.cfg.OpenProperties, others: l.cfg.FailoverURLs, tokens: l.tokens}
 	c.login = login.Login{Listener: l.cfg, Methods: l.methods, From: auth.Source(peer.Conn.RemoteAddr().String()), TLS: peer.TLS, Began: time.Now()}
@@ -101,12 +109,12 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 	c.onContainer = func(b *containers.Container) { s.brokerUp(new(pool.Pool), b, nil) }
 	c.whereabouts(peer.Conn, peer.Proxied || l.cfg.BehindProxy)
 	if c.Role == config.RoleNormal && s.state.Memory().Full() {
-		defer s.late.Add(-1)
-		if s.late.Add(1) > maxLate {
+		if late = true; s.late.Add(1) > maxLate {
 			_ = peer.Conn.Close()
 			log := s.log.Sample(s.logs.Throttle(logging.Router, "the router refused a connection: the memory limit is reached"))
 			log.Warn().Str("peer", c.Host).Int("connections", len(s.state.All())).
 				Msg("the router refused a connection: the memory limit is reached")
+			ended(nil)
 			return
 		}
 	}
@@ -114,9 +122,11 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 		_ = peer.Conn.Close()
 		log := s.log.Sample(s.logs.Throttle(logging.Router, "Client connection unencrypted"))
 		log.Warn().Str("peer", c.Host).Str("listener", l.cfg.Address()).Msg("Client connection unencrypted - forbidden")
+		ended(nil)
 		return
 	}
-	_ = s.serve(ctx, c, &l.cfg.Limits, cfg, peer, driver.Options{HandshakeTimeout: l.cfg.HandshakeTimeout}, nil)
+	conclude := s.begin(ctx, c, &l.cfg.Limits, cfg, peer, driver.Options{HandshakeTimeout: l.cfg.HandshakeTimeout}, nil)
+	c.Driver.Serve(func(err error) { ended(conclude(err)) })
 }
 
 // serveDialled runs a connection that a connector has made.
@@ -159,7 +169,8 @@ func (s *Server) serveOutgoing(ctx context.Context, cn *connector, c *connection
 	c.via, c.cost, c.extra, c.policyVhost = cc.Name, cc.Cost, cc.OpenProperties, cc.PolicyVhost
 	c.Profile, c.peerIDs = cn.profile, cc.PeerIDs
 	c.Host, c.Connector, c.Role = at.Address, &cn.Connector, cc.Role
-	return explain(c, s.serve(ctx, c, &cc.Limits, cfg, peer, driver.Options{}, onOpen))
+	conclude := s.begin(ctx, c, &cc.Limits, cfg, peer, driver.Options{}, onOpen)
+	return explain(c, conclude(c.Driver.Run()))
 }
 
 // idTaken tells whether a peer has closed a connection because it knows another one with the
@@ -250,8 +261,8 @@ func failoverList(urls []string) []any {
 	return list
 }
 
-// serve runs a connection until it has ended.
-func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits, cfg transport.Config, peer listen.Peer, o driver.Options, onOpen func()) error {
+// begin makes the Driver of a connection, which the caller runs. The result of that goes to conclude, which says why it ended.
+func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits, cfg transport.Config, peer listen.Peer, o driver.Options, onOpen func()) (conclude func(error) error) {
 	if t, ok := peer.Conn.(*net.TCPConn); ok {
 		_ = t.SetNoDelay(true)
 	}
@@ -343,16 +354,17 @@ func (s *Server) serve(ctx context.Context, c *connection, limits *config.Limits
 		}
 		c.Driver.Close(amqp.Errorf(amqp.CondConnectionForced, "%s", why))
 	})
-	err := c.Driver.Run()
-	stop()
-	c.login.End()
-	s.connections.Delete(c)
-	s.state.End(&c.Connection)
-	if s.Ready() && (cause == nil || !cause.Remote) {
-		s.state.Vanished(&c.Connection)
+	return func(err error) error {
+		stop()
+		c.login.End()
+		s.connections.Delete(c)
+		s.state.End(&c.Connection)
+		if s.Ready() && (cause == nil || !cause.Remote) {
+			s.state.Vanished(&c.Connection)
+		}
+		s.dropClientRoutes(func(r clientRoute) bool { return r.Client == c.ID })
+		return s.logEnd(c, cause, err)
 	}
-	s.dropClientRoutes(func(r clientRoute) bool { return r.Client == c.ID })
-	return s.logEnd(c, cause, err)
 }
 
 // name is that of the connection in logs.

@@ -134,9 +134,10 @@ func (l *listener) webSocket(ctx context.Context, w http.ResponseWriter, r *http
 		return
 	}
 	l.webSockets.Add(1)
-	defer l.webSockets.Done()
-	defer c.Finish()
-	l.server.serveAccepted(ctx, l, listen.Peer{Conn: c, TLS: r.TLS, Began: web.HandshakeStart(r), Proxied: proxied(r)})
+	l.server.serveAccepted(ctx, l, listen.Peer{Conn: c, TLS: r.TLS, Began: web.HandshakeStart(r), Proxied: proxied(r)}, func() {
+		c.Finish()
+		l.webSockets.Done()
+	})
 }
 
 // proxied reports whether a request has the headers of a reverse proxy.

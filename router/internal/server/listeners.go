@@ -94,7 +94,7 @@ func placed(tx *store.Tx, cfg *config.Listener, err error) error {
 func (l *listener) serve(ctx context.Context, peer listen.Peer) {
 	switch {
 	case !l.cfg.HTTP:
-		l.server.serveAccepted(ctx, l, peer)
+		l.server.serveAccepted(ctx, l, peer, peer.Keep())
 	case peer.TLS != nil:
 		l.queue.Put(peer.Socket())
 	default:

@@ -1,0 +1,167 @@
+package driver
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"sluice/amqp/clock"
+	"sluice/amqp/sasl"
+)
+
+// The reader is whoever reads from a connection at the moment: a goroutine in readLoop, or an event loop in turn. A Driver that
+// is parked at its wire has none.
+
+// errNoInput is the result of a read that would have to wait, from a wire at which a Driver can park.
+var errNoInput = errors.New("no input")
+
+const (
+	// smallBatch is the size in bytes up to which the fixed cost of a system call dominates.
+	smallBatch = 16 << 10
+	// longTurn is the time beyond which a turn delays an event loop's other connections noticeably.
+	longTurn = 500 * time.Microsecond
+	// banFactor says for how many times the length of such a turn a connection is read only by goroutines of its own.
+	banFactor = 20
+)
+
+// readLoop reads and handles until the Driver is parked or has ended.
+func (d *Driver) readLoop() {
+	var w worklist
+	for {
+		if !d.in.fresh || d.in.start == d.in.end {
+			if d.park() {
+				return
+			}
+			if err := d.read(false); errors.Is(err, errNoInput) {
+				continue
+			} else if err != nil {
+				d.readFailed(err)
+				return
+			}
+		}
+		d.mu.Lock()
+		w.rounds = 0
+		pending, quiet := d.consume(&w)
+		w.drain()
+		if !quiet && !d.await(pending, &w) {
+			return
+		}
+	}
+}
+
+// turn is one round of readLoop for an event loop. It leaves the writes to other connections in w, and never waits. Now is
+// the time by clock.Now, and it returns the time afterwards.
+func (d *Driver) turn(now int64, w *worklist) int64 {
+	next := d.smallRound(now, w)
+	end := clock.Now()
+	if took := end - now; took > int64(longTurn) {
+		d.bannedUntil = end + banFactor*took
+	}
+	if next == nil && !d.park() {
+		next = (*Driver).readLoop
+	}
+	if next != nil {
+		w.shared = true
+		go next(d)
+	}
+	return end
+}
+
+// smallRound reads and handles one small batch. It returns what is left for a goroutine, if anything.
+func (d *Driver) smallRound(now int64, w *worklist) func(*Driver) {
+	if now < d.bannedUntil || !d.opened {
+		return (*Driver).readLoop
+	}
+	switch err := d.read(false); {
+	case errors.Is(err, errNoInput):
+		return nil
+	case err != nil:
+		return func(d *Driver) { d.readFailed(err) }
+	case d.in.end-d.in.start > smallBatch && d.in.end-d.in.start >= d.in.need, !d.mu.TryLock():
+		d.in.fresh = true
+		return (*Driver).readLoop
+	}
+	pending, quiet := d.consume(w)
+	if quiet {
+		return nil
+	}
+	return func(d *Driver) {
+		if d.await(pending, new(worklist)) {
+			d.readLoop()
+		}
+	}
+}
+
+// park leaves the Driver without a reader if there is nothing to read. The caller must not touch the reader's fields afterwards.
+func (d *Driver) park() bool {
+	if d.readsAhead || !d.wire.drained() {
+		return false
+	}
+	d.in.rest(d.in.need)
+	return d.wire.park(d)
+}
+
+// consume handles the frames that have been read, and writes the answers. It is called with mu held and releases it. It returns
+// a step of SASL that has to be found out, and whether the next read may follow without await.
+func (d *Driver) consume(w *worklist) (pending func(context.Context) sasl.Step, quiet bool) {
+	now := time.Now()
+	d.in.fresh = false
+	d.lastRead.Store(int64(now.Sub(d.started)))
+	d.conn.Now = clock.At(now)
+	from := d.in.start
+	d.in.start = d.conn.Consume(d.in.chunk, d.in.start, d.in.end)
+	d.BytesIn.Add(uint64(d.in.start - from))
+	d.in.need = d.conn.Need(d.in.chunk.Bytes()[d.in.start:d.in.end])
+	if p := d.currentPhase(); p != d.phase {
+		d.phase = p
+		d.arm(time.Now())
+	}
+	pending, d.opened = d.conn.Pending(), d.conn.Opened()
+	rest := d.pump(w)
+	quiet = pending == nil && d.opened && !d.conn.Ended() && !d.conn.Congested() && !d.mayPause()
+	d.release(rest, w)
+	d.run(w)
+	return pending, quiet
+}
+
+// await does what the reader has to wait for between two reads. It returns false if the connection has ended.
+func (d *Driver) await(pending func(context.Context) sasl.Step, w *worklist) bool {
+	if pending != nil {
+		d.find(pending)
+		d.in.fresh = true
+	}
+	d.mu.Lock()
+	for d.writing && (d.conn.Congested() || d.conn.Ended()) {
+		// The peer has to read what it was sent before more is read from it.
+		d.written.Wait()
+	}
+	d.awaitMemory()
+	ended := d.conn.Ended() || d.failed && d.conn.Congested()
+	if ended {
+		d.lose(errEnded)
+	}
+	d.mu.Unlock()
+	// Whoever had news meanwhile did not get the lock, and waits for nobody.
+	w.rounds = 0
+	d.run(w)
+	w.drain()
+	if ended {
+		if !d.conn.PeerClosed() || d.in.start < d.in.end {
+			d.lingeringClose()
+		}
+		d.finish()
+	}
+	return !ended
+}
+
+// readFailed ends a connection from which nothing more will come.
+func (d *Driver) readFailed(err error) {
+	d.mu.Lock()
+	d.lose(err)
+	last := d.conn.Ended() && !d.failed
+	d.leave()
+	if last {
+		d.lingeringClose()
+	}
+	d.finish()
+}

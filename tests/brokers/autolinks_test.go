@@ -56,9 +56,7 @@ func TestAutoLinks(t *testing.T) {
 					t.Errorf("message %d came %d times, want %d", i, got, want)
 				}
 			}
-			if bad := m.Router(p.broker); !strings.Contains(bad.Log(), "missing") {
-				t.Error("the log does not name the queue that is not there")
-			}
+			m.Router(p.broker).WaitLog("missing", 1)
 		})
 	}
 }

@@ -127,6 +127,7 @@ func TestLoginWithoutRights(t *testing.T) {
 		b.Click("Log in")
 		b.WaitFor(test.want)
 	}
+	r.WaitLog("attach refused", 1)
 	if n := strings.Count(r.Log(), "attach refused"); n != 1 {
 		t.Errorf("it was refused %d times", n)
 	}
@@ -222,9 +223,7 @@ func TestOtherSite(t *testing.T) {
 	defer other.Close()
 	b := browser.Open(t, other.URL)
 	b.WaitFor("ws refused", "get refused")
-	if !strings.Contains(r.Log(), "websocketOrigins") {
-		t.Errorf("the log does not say how a page may be allowed:\n%s", r.Log())
-	}
+	r.WaitLog("websocketOrigins", 1)
 	// A frame that is refused shows a page of the browser, whose origin is opaque.
 	frames := browser.Evaluate[int](b, `performance.getEntriesByType("resource").filter((e) => e.name.endsWith("/console/app.js")).length`)
 	if frames != 0 {

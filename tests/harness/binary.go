@@ -274,7 +274,7 @@ func (b *Binary) URL() string { return "amqp://" + b.AMQP[0] }
 // Addr is the address of the first AMQP listener.
 func (b *Binary) Addr() string { return b.AMQP[0] }
 
-// Log returns what the process has printed so far.
+// Log returns what the process has printed so far. That lags behind what it does: to expect a line, use WaitLog.
 func (b *Binary) Log() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -77,9 +77,7 @@ func TestLogIn(t *testing.T) {
 		t.Errorf("bob is no reader, and reads: %v\n%s", err, out)
 	}
 	for _, want := range []string{"sasl=XOAUTH2 tls=false user=ada", "sasl=OAUTHBEARER tls=false user=bob"} {
-		if !strings.Contains(r.Log(), want) {
-			t.Errorf("the log does not say %s", want)
-		}
+		r.WaitLog(want, 1)
 	}
 }
 
@@ -100,9 +98,7 @@ func TestRefused(t *testing.T) {
 			t.Error("the token is in the log")
 		}
 	}
-	if !strings.Contains(r.Log(), "tried=ada") {
-		t.Error("the log does not say who it was")
-	}
+	r.WaitLog("tried=ada", 1)
 }
 
 // put sends a token to $cbs, as Azure's clients do, and returns the status.

@@ -3,7 +3,6 @@ package interop
 import (
 	"net"
 	"os"
-	"strings"
 	"testing"
 
 	"sluice/tests/harness"
@@ -28,15 +27,11 @@ func foreign(t *testing.T, command []string) {
 	t.Run("tls_external", func(t *testing.T) {
 		play(t, command, "tls_external", "amqps://"+at(b, external),
 			"ca="+s.path("ca.pem"), "cert="+s.path("client.pem"), "key="+s.path("client.key"))
-		if !strings.Contains(b.Log(), "user=client-7") {
-			t.Errorf("the user is not that of the certificate:\n%s", b.Log())
-		}
+		b.WaitLog("user=client-7", 1)
 	})
 	t.Run("plain", func(t *testing.T) {
 		play(t, command, "plain", "amqp://"+b.AMQP[plain], "user="+user, "password="+password)
-		if !strings.Contains(b.Log(), "user="+user) {
-			t.Errorf("the user is not the one of PLAIN:\n%s", b.Log())
-		}
+		b.WaitLog("user="+user, 1)
 	})
 	t.Run("plain_wrong", func(t *testing.T) {
 		play(t, command, "plain_wrong", "amqp://"+b.AMQP[plain], "user="+user)
@@ -57,9 +52,7 @@ func TestRheaWebSocket(t *testing.T) {
 	t.Run("plain", func(t *testing.T) {
 		_, port, _ := net.SplitHostPort(b.HTTP[secure])
 		play(t, command, "plain", "wss://localhost:"+port, "ca="+s.path("ca.pem"), "user="+user, "password="+password)
-		if !strings.Contains(b.Log(), "sasl=PLAIN tls=true user="+user+" ws=true") {
-			t.Errorf("the user is not the one of PLAIN:\n%s", b.Log())
-		}
+		b.WaitLog("sasl=PLAIN tls=true user="+user+" ws=true", 1)
 	})
 	t.Run("plain_wrong", func(t *testing.T) {
 		_, port, _ := net.SplitHostPort(b.HTTP[secure])

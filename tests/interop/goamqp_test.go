@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"os"
 	"reflect"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -117,9 +116,7 @@ func TestGoAMQP(t *testing.T) {
 	t.Run("tls_external", func(t *testing.T) {
 		c := dialGo(t, "amqps://"+at(b, external), &goamqp.ConnOptions{TLSConfig: s.client(), SASLType: goamqp.SASLTypeExternal("")})
 		goExchange(c)
-		if !strings.Contains(b.Log(), "user=client-7") {
-			t.Errorf("the user is not that of the certificate:\n%s", b.Log())
-		}
+		b.WaitLog("user=client-7", 1)
 	})
 	t.Run("tls_without_certificate", func(t *testing.T) {
 		tc := s.client()

@@ -63,7 +63,7 @@ func TestDebianPackage(t *testing.T) {
 	if file("/etc/sluice/sluice.conf") != conf {
 		t.Error("the upgrade has changed the configuration")
 	}
-	if !strings.Contains(s.log.String(), "version=1.1.0") || !strings.Contains(s.log.String(), "Shut Down") {
+	if !s.logs("version=1.1.0") || !s.logs("Shut Down") {
 		t.Error("the router did not start again in order")
 	}
 

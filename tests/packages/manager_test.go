@@ -261,3 +261,8 @@ func (s *manager) reload() error {
 	}
 	return errors.Join(s.await("RELOADING=1"), s.await("READY=1"))
 }
+
+// logs waits for text in the router's log, which lags behind what the router does.
+func (s *manager) logs(text string) bool {
+	return harness.Eventually(harness.Patience, func() bool { return strings.Contains(s.log.String(), text) })
+}

@@ -5,7 +5,6 @@ package packages
 import (
 	"os"
 	"os/exec"
-	"strings"
 	"testing"
 
 	"sluice/tests/harness"
@@ -42,7 +41,7 @@ func TestRPM(t *testing.T) {
 	m.message("/usr/bin/sluice")
 	m.must("sluice version | grep -F 'sluice 1.1.0 '")
 	m.must("grep '# mine' /etc/sluice/sluice.conf")
-	if !strings.Contains(s.log.String(), "version=1.1.0") {
+	if !s.logs("version=1.1.0") {
 		t.Error("the router did not start again")
 	}
 

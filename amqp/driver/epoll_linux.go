@@ -73,20 +73,44 @@ func (e *epoll) add(fd int) error {
 
 func (e *epoll) remove(fd int) { _ = unix.EpollCtl(e.fd, unix.EPOLL_CTL_DEL, fd, nil) }
 
-// wait returns the next events, which are valid until the next call. Shared says that the last ones have made other goroutines
-// runnable.
-func (e *epoll) wait(shared bool) []unix.EpollEvent {
+// check returns the events that are there, which are valid until the next call.
+func (e *epoll) check() []unix.EpollEvent {
+	e.yield()
+	e.poll(0)
+	return e.events[:e.n]
+}
+
+// yield lets other goroutines run, if that is due, and notices if there were any.
+func (e *epoll) yield() {
 	now := clock.Now()
-	if time.Duration(now-e.yielded) > yieldEvery {
-		runtime.Gosched()
-		e.yielded = clock.Now()
-		shared, now = shared || time.Duration(e.yielded-now) > directGap, e.yielded
+	if time.Duration(now-e.yielded) <= yieldEvery {
+		return
 	}
+	runtime.Gosched()
+	if e.yielded = clock.Now(); time.Duration(e.yielded-now) > directGap {
+		e.share()
+	}
+}
+
+// share stops direct waits for the next few events.
+func (e *epoll) share() { e.gap = max(e.gap, 2*directGap) }
+
+// wait is check that waits for an event, after a pause. Shared says that the last ones have made other goroutines runnable.
+func (e *epoll) wait(pause time.Duration, shared bool) []unix.EpollEvent {
 	if shared {
-		e.gap = max(e.gap, 2*directGap)
+		e.share()
 	}
-	slept := false
-	if !quickCalls || e.gap >= directGap || !e.pollDirectly() {
+	e.yield()
+	direct := quickCalls && e.gap < directGap
+	if direct {
+		e.setDirect(true)
+		if pause > timerSlack {
+			t := unix.NsecToTimespec(int64(pause - timerSlack))
+			_, _, _ = unix.RawSyscall(unix.SYS_NANOSLEEP, uintptr(unsafe.Pointer(&t)), 0, 0)
+		}
+	}
+	now, slept := clock.Now(), false
+	if !direct || !e.poll(directWait) {
 		e.setDirect(false)
 		_ = e.gate.Read(e.pollFn) // it is never closed, and has no deadline
 		slept = true
@@ -102,10 +126,8 @@ func (e *epoll) wait(shared bool) []unix.EpollEvent {
 // sleepCost is a time that a poll takes only if it has slept.
 const sleepCost = 20 * time.Microsecond
 
-func (e *epoll) pollDirectly() bool {
-	e.setDirect(true)
-	return e.poll(directWait)
-}
+// timerSlack is how much longer than asked for a thread sleeps, by the kernel's default.
+const timerSlack = 50 * time.Microsecond
 
 // setDirect keeps events from waking the runtime's poller, or lets them.
 func (e *epoll) setDirect(direct bool) {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"sluice/amqp/clock"
 	"sluice/amqp/internal/lock"
 	"sluice/amqp/transport"
@@ -17,11 +19,13 @@ import (
 // long as that lasts, and so does the rest of a long batch; that is how the other cores come into use. If one step does not
 // end nevertheless, a watchdog starts another goroutine in the loop's place.
 type loop struct {
-	epoll *epoll // only the goroutine that is the loop waits on it
+	// Only the goroutine that is the loop uses these, and not during a step.
+	moderator moderator
+	batch     batch
+	epoll     *epoll // but anybody may add and remove sockets
 
 	mu       lock.Mutex[loop] // guards the fields below
 	sockets  map[int32]*polled
-	batch    batch
 	runner   uint64 // counts the goroutines that have been the loop
 	steps    uint64 // that have begun
 	stepping bool   // the last of them has not ended
@@ -33,6 +37,7 @@ type loop struct {
 // A batch is the work of one poll.
 type batch struct {
 	reads      []*Driver
+	again      []*Driver // the reads with which the next batch begins
 	kicks      []transport.Owner
 	read, kick int // how many have been taken
 }
@@ -94,11 +99,22 @@ func (l *loop) remove(p *polled) {
 
 // run is the loop, until the watchdog replaces it.
 func (l *loop) run(runner uint64) {
-	var w worklist
+	var r round
 	var ready [maxEvents]*polled
-	for l.work(runner, &w) {
-		events := l.epoll.wait(w.shared)
-		w.shared = false
+	for {
+		began := clock.Now()
+		r.now, r.reads, r.bytes = began, 0, 0
+		if !l.work(runner, &r) {
+			return
+		}
+		pause := l.moderator.count(began, r.now, r.reads, r.bytes)
+		var events []unix.EpollEvent
+		if len(l.batch.reads) > 0 {
+			events = l.epoll.check()
+		} else {
+			events = l.epoll.wait(pause, r.shared)
+		}
+		r.shared = false
 		l.mu.Lock()
 		for i, e := range events {
 			ready[i] = l.sockets[e.Fd]
@@ -108,50 +124,61 @@ func (l *loop) run(runner uint64) {
 			if p := ready[i]; p != nil {
 				ready[i] = nil
 				d, woken := p.notify(e.Events)
-				if w.shared = w.shared || woken; d != nil {
-					l.batch.reads = append(l.batch.reads, d) // nobody else looks between steps
+				if r.shared = r.shared || woken; d != nil {
+					l.batch.reads = append(l.batch.reads, d)
 				}
 			}
 		}
 	}
 }
 
-// work does the batch. It returns false if the caller has been replaced meanwhile.
-func (l *loop) work(runner uint64, w *worklist) bool {
-	now := clock.Now()
-	end := now + int64(batchTime)
+// work does the batch, and begins the next one with the connections that have more to read. It returns false if the caller has been
+// replaced meanwhile.
+func (l *loop) work(runner uint64, r *round) bool {
+	end := r.now + int64(batchTime)
 	l.mu.Lock()
-	for !l.batch.done() && now < end {
+	for !l.batch.done() && r.now < end {
 		d, o := l.batch.take()
+		r.spread = l.moderator.spreads(r.now) && l.batch.read < len(l.batch.reads)
 		l.beginStep()
 		l.mu.Unlock()
-		now = step(d, o, now, w)
+		r.step(d, o)
 		l.mu.Lock()
 		if l.runner != runner {
 			l.mu.Unlock()
-			w.drain()
+			r.finish()
 			return false
 		}
 		l.stepping = false
-		l.batch.add(w)
+		l.batch.add(r)
 	}
 	if !l.batch.done() {
 		l.batch.handOver()
-		w.shared = true
+		r.shared = true
 	}
-	l.batch.reset()
+	l.batch.next()
 	l.mu.Unlock()
 	return true
 }
 
-// step reads from d or else kicks o, and returns the time afterwards.
-func step(d *Driver, o transport.Owner, now int64, w *worklist) int64 {
-	w.rounds = maxRounds - stepRounds
+// step reads from d or else kicks o.
+func (r *round) step(d *Driver, o transport.Owner) {
+	r.rounds = maxRounds - stepRounds
 	if d != nil {
-		return d.turn(now, w)
+		d.turn(r)
+		return
 	}
-	w.kick(o)
-	return clock.Now()
+	r.kick(o)
+	r.now = clock.Now()
+}
+
+// finish does what is left of a round outside a loop.
+func (r *round) finish() {
+	for _, d := range r.again {
+		go d.readLoop()
+	}
+	r.rounds = 0
+	r.drain()
 }
 
 // stepRounds is how many times one step writes.
@@ -197,8 +224,11 @@ func (b *batch) take() (*Driver, transport.Owner) {
 	return nil, b.kicks[b.kick-1]
 }
 
-// add takes over the connections that a step has touched.
-func (b *batch) add(w *worklist) {
+// add takes over what a step has left to do.
+func (b *batch) add(w *round) {
+	b.again = append(b.again, w.again...)
+	clear(w.again)
+	w.again = w.again[:0]
 	for _, o := range w.owners {
 		if waiting := b.kicks[b.kick:]; !slices.Contains(waiting[max(len(waiting)-recentKicks, 0):], o) {
 			b.kicks = append(b.kicks, o)
@@ -227,18 +257,16 @@ const readGroup = 32
 
 // readAll gives each Driver a turn, and then writes.
 func readAll(drivers []*Driver) {
-	var w worklist
-	now := clock.Now()
+	r := round{now: clock.Now(), spread: true}
 	for _, d := range drivers {
-		w.rounds = 0
-		now = d.turn(now, &w)
+		r.step(d, nil)
 	}
-	w.rounds = 0
-	w.drain()
+	r.finish()
 }
 
-func (b *batch) reset() {
+// next empties the batch, except for the connections that have more to read.
+func (b *batch) next() {
 	clear(b.reads)
 	clear(b.kicks)
-	*b = batch{reads: b.reads[:0], kicks: b.kicks[:0]}
+	*b = batch{reads: b.again, again: b.reads[:0], kicks: b.kicks[:0]}
 }

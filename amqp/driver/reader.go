@@ -27,18 +27,20 @@ const (
 // readLoop reads and handles until the Driver is parked or has ended.
 func (d *Driver) readLoop() {
 	var w worklist
-	for {
+	for large := false; ; { // after a large batch, more has usually come
 		if !d.in.fresh || d.in.start == d.in.end {
-			if d.park() {
+			if !large && d.park() {
 				return
 			}
 			if err := d.read(false); errors.Is(err, errNoInput) {
+				large = false
 				continue
 			} else if err != nil {
 				d.readFailed(err)
 				return
 			}
 		}
+		large = d.in.end-d.in.start > smallBatch
 		d.mu.Lock()
 		w.rounds = 0
 		pending, quiet := d.consume(&w)
@@ -49,39 +51,49 @@ func (d *Driver) readLoop() {
 	}
 }
 
-// turn is one round of readLoop for an event loop. It leaves the writes to other connections in w, and never waits. Now is
-// the time by clock.Now, and it returns the time afterwards.
-func (d *Driver) turn(now int64, w *worklist) int64 {
-	next := d.smallRound(now, w)
-	end := clock.Now()
-	if took := end - now; took > int64(longTurn) {
-		d.bannedUntil = end + banFactor*took
-	}
-	if next == nil && !d.park() {
-		next = (*Driver).readLoop
-	}
-	if next != nil {
-		w.shared = true
-		go next(d)
-	}
-	return end
+// A round is the turns that one goroutine gives to the connections that an event loop has found ready.
+type round struct {
+	worklist
+	now          int64 // when the last step ended, by clock.Now
+	spread       bool  // large batches are for goroutines of their own
+	reads, bytes int
+	again        []*Driver // have more to read
 }
 
-// smallRound reads and handles one small batch. It returns what is left for a goroutine, if anything.
-func (d *Driver) smallRound(now int64, w *worklist) func(*Driver) {
-	if now < d.bannedUntil || !d.opened {
+// turn is one pass of readLoop for an event loop. It leaves the writes to other connections to the round, and never waits.
+func (d *Driver) turn(w *round) {
+	began := w.now
+	next := d.readOnce(w)
+	if w.now = clock.Now(); w.now-began > int64(longTurn) {
+		d.bannedUntil = w.now + banFactor*(w.now-began)
+	}
+	switch {
+	case next != nil:
+		w.shared = true
+		go next(d)
+	case !d.park():
+		w.again = append(w.again, d)
+	}
+}
+
+// readOnce reads and handles one batch. It returns what is left for a goroutine, if anything.
+func (d *Driver) readOnce(w *round) func(*Driver) {
+	if w.now < d.bannedUntil || !d.opened {
 		return (*Driver).readLoop
 	}
+	had := d.in.end - d.in.start
 	switch err := d.read(false); {
 	case errors.Is(err, errNoInput):
 		return nil
 	case err != nil:
 		return func(d *Driver) { d.readFailed(err) }
-	case d.in.end-d.in.start > smallBatch && d.in.end-d.in.start >= d.in.need, !d.mu.TryLock():
+	case w.spread && d.in.end-d.in.start > smallBatch, !d.mu.TryLock():
 		d.in.fresh = true
 		return (*Driver).readLoop
 	}
-	pending, quiet := d.consume(w)
+	w.reads++
+	w.bytes += d.in.end - d.in.start - had
+	pending, quiet := d.consume(&w.worklist)
 	if quiet {
 		return nil
 	}

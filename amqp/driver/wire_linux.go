@@ -75,7 +75,7 @@ func (w *rawWire) tryRead(fd uintptr) bool {
 		n, err := transfer(syscall.SYS_READ, fd, in.free(), w.streak < maxQuickReads)
 		switch {
 		case n > 0:
-			if w.last = readFull; n < len(in.free()) && n <= smallBatch { // after a large batch, more has usually come
+			if w.last = readFull; n < len(in.free()) {
 				w.last = readShort
 			}
 			in.filled(n)

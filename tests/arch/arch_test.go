@@ -264,6 +264,7 @@ var goroutines = map[string]string{
 	"amqp/driver/loop_linux.go watch go":                     "takes the place of an event loop that is stuck, which ends after its step",
 	"amqp/driver/loop_linux.go beginStep AfterFunc":          "the watchdog of an event loop; stops when that is idle",
 	"amqp/driver/loop_linux.go handOver go":                  "the rest of a long batch; ends after it",
+	"amqp/driver/loop_linux.go finish go":                    "the reader of a connection that has more to read; as in turn",
 	"amqp/driver/polled_linux.go expireAt AfterFunc":         "a deadline of a socket; stopped by the next one, or by Close",
 	"amqp/driver/polled_linux.go interrupt go":               "the reader of a parked connection whose socket has failed; waited for by Run",
 	"amqp/driver/reader.go turn go":                          "the reader of a connection that is busy or has to wait, until it is parked again; waited for by Run",

@@ -1,0 +1,93 @@
+package driver
+
+import "time"
+
+// A moderator watches the load of an event loop, and decides two things when that is high.
+//
+// Large reads go to goroutines, and so to other cores, if further reads wait behind them.
+//
+// And the loop may pause between polls, as a network card moderates its interrupts. A peer that sends at full speed, one
+// message at a time, otherwise costs a read and a write for every few messages. But a peer that waits for answers is only slowed
+// by pauses. So they are tried for one period, and kept only if they save most reads and cost no throughput.
+type moderator struct {
+	state       moderation
+	began       int64 // the period, by clock.Now
+	period      usage
+	unpaused    usage // the last period without pauses
+	left        int   // periods until pauses are tried again, or compared again
+	backoff     int   // what left was set to after the last trial that failed
+	spreadUntil int64 // by clock.Now
+}
+
+// A usage is what a loop has done in some time.
+type usage struct {
+	length, busy time.Duration
+	reads, bytes int
+}
+
+type moderation uint8
+
+const (
+	unpaused moderation = iota // polls follow at once
+	pausing                    // polls are pollSpacing apart
+)
+
+const (
+	// loadPeriod is the time over which load is measured.
+	loadPeriod = 4 * time.Millisecond
+	// pollSpacing is the time from one poll to the next while the loop pauses.
+	pollSpacing = 200 * time.Microsecond
+	// pausedPeriods is how many periods pass before the loop looks how it does without pauses.
+	pausedPeriods = 32
+	// maxBackoff bounds the periods between two trials.
+	maxBackoff = 256
+	// spreadTime is how long large reads go to goroutines after a period in which the loop was saturated.
+	spreadTime = 25 * loadPeriod
+)
+
+// spreads reports whether large reads go to goroutines.
+func (m *moderator) spreads(now int64) bool { return now < m.spreadUntil }
+
+// count adds a batch, which was worked on from began to now. It returns how long to pause before the next poll.
+func (m *moderator) count(began, now int64, reads, bytes int) time.Duration {
+	busy := time.Duration(now - began)
+	m.period.busy += busy
+	m.period.reads += reads
+	m.period.bytes += bytes
+	if m.period.length = time.Duration(now - m.began); m.period.length >= loadPeriod {
+		m.endPeriod(now)
+	}
+	if m.state == pausing {
+		return max(pollSpacing-busy, 0)
+	}
+	return 0
+}
+
+func (m *moderator) endPeriod(now int64) {
+	last := m.period
+	m.began, m.period = now, usage{}
+	if last.busy > last.length*3/4 {
+		m.spreadUntil = now + int64(spreadTime)
+	}
+	m.left--
+	switch {
+	case m.state == unpaused:
+		if m.unpaused = last; m.left < 0 && last.busy > last.length/2 && last.bytes < last.reads*smallBatch/2 {
+			m.state, m.left = pausing, pausedPeriods
+		}
+	case !last.betterThan(m.unpaused):
+		m.backoff = min(2*m.backoff+1, maxBackoff)
+		m.state, m.left = unpaused, m.backoff
+	case m.left == 0:
+		m.state = unpaused
+	default:
+		m.backoff /= 2
+	}
+}
+
+// betterThan reports whether u has about the throughput of other, with reads that are at least twice as large.
+func (u usage) betterThan(other usage) bool {
+	return u.rate() >= 0.9*other.rate() && u.bytes*other.reads >= 2*other.bytes*u.reads
+}
+
+func (u usage) rate() float64 { return float64(u.bytes) / float64(u.length) }

@@ -1,0 +1,49 @@
+package driver
+
+import (
+	"testing"
+	"time"
+)
+
+// A simulated peer sends 500 bytes at each interval, but at most window messages between two polls. A batch costs 15 µs.
+func TestModerator_PausesOnlyWhereThatPays(t *testing.T) {
+	const cost = 15 * time.Microsecond
+	for name, c := range map[string]struct {
+		interval    time.Duration
+		window      int
+		least, most float64 // share of the time with pauses
+	}{
+		"a sender at full speed":    {5 * time.Microsecond, 250, 0.9, 1},
+		"a sender with little load": {200 * time.Microsecond, 250, 0, 0},
+		"a small window":            {5 * time.Microsecond, 16, 0, 0.02},
+		"a lone requester":          {20 * time.Microsecond, 1, 0, 0.02},
+	} {
+		var m moderator
+		var now, gap, paused time.Duration
+		for now < 10*time.Second {
+			pause := m.count(int64(now), int64(now+cost), 1, 500*min(max(int(gap/c.interval), 1), c.window))
+			if gap = max(cost+pause, c.interval); pause > 0 {
+				paused += gap
+			}
+			now += gap
+		}
+		if share := float64(paused) / float64(now); share < c.least || share > c.most {
+			t.Errorf("%s: pauses for %.1f %% of the time", name, 100*share)
+		}
+	}
+}
+
+func TestModerator_SpreadsWhileSaturated(t *testing.T) {
+	var m moderator
+	now := int64(0)
+	work := func(busy time.Duration) {
+		for end := now + int64(2*spreadTime); now < end; now += int64(time.Millisecond) {
+			m.count(now, now+int64(busy), 1, 4*smallBatch)
+		}
+	}
+	for _, busy := range []time.Duration{100, 900, 100} {
+		if work(busy * time.Microsecond); m.spreads(now) != (busy > 500) || m.state != unpaused {
+			t.Errorf("busy for %d µs in each ms: spreads %v, state %d", busy, m.spreads(now), m.state)
+		}
+	}
+}

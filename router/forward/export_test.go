@@ -34,3 +34,6 @@ func (a *Address) Visits() (n int) {
 	}
 	return n
 }
+
+// FirstDestination is the only one, if there is one.
+func (a *Address) FirstDestination() *Destination { return a.destinations()[0] }

@@ -165,3 +165,24 @@ func TestReopenedGateLeavesIdleSendersAlone(t *testing.T) {
 		t.Errorf("woken: the refused sender %t, the idle one %t", slices.Contains(touched, late), slices.Contains(touched, idle))
 	}
 }
+
+// Senders hear once that the last receiver has left, however many more return their messages afterwards.
+func TestClosedGateWakesSendersOnce(t *testing.T) {
+	c := newCompany(t, forward.Balanced)
+	w := c.hire(t)
+	d := c.address().FirstDestination()
+	wakes := 0
+	w.onTouch = func(e *end) {
+		if e == c.from {
+			wakes++
+		}
+	}
+	d.Leave(w.conn)
+	for range 3 {
+		d.Return(w.conn, links.Unsent{})
+		w.move()
+	}
+	if wakes != 1 {
+		t.Errorf("the sender was woken %d times, want once", wakes)
+	}
+}

@@ -73,7 +73,10 @@ func (a *Address) rematchUnlock(by *transport.Conn) {
 	if len(a.dests.list) > 0 {
 		a.match(by)
 	} else {
-		a.deserted(by)
+		// Of many receivers that have left together, each comes here. The senders need to hear of it once.
+		if a.Gate() != links.GateClosed || a.desertedGate() != links.GateClosed {
+			a.deserted(by)
+		}
 		a.share.deserted()
 	}
 	dropIfNowhere := func(l *lane) {

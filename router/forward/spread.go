@@ -118,12 +118,13 @@ func (a *Address) SetSpread(x *Spread) {
 }
 
 // deserted moves the gate of an address without destinations. Bindings and topics still take what comes.
-func (a *Address) deserted(by *transport.Conn) {
-	gate := links.GateClosed
+func (a *Address) deserted(by *transport.Conn) { a.senders.set(a.desertedGate(), by) }
+
+func (a *Address) desertedGate() links.Gate {
 	if a.resolvers.load().spread != nil || a.isTopic() || a.implicit().hasAudience() {
-		gate = links.GateOpen
+		return links.GateOpen
 	}
-	a.senders.set(gate, by)
+	return links.GateClosed
 }
 
 // Spreads tells whether bindings get the messages of the address.

@@ -161,29 +161,6 @@ func (l *loop) work(runner uint64, r *round) bool {
 	return true
 }
 
-// step reads from d or else kicks o.
-func (r *round) step(d *Driver, o transport.Owner) {
-	r.rounds = maxRounds - stepRounds
-	if d != nil {
-		d.turn(r)
-		return
-	}
-	r.kick(o)
-	r.now = clock.Now()
-}
-
-// finish does what is left of a round outside a loop.
-func (r *round) finish() {
-	for _, d := range r.again {
-		go d.readLoop()
-	}
-	r.rounds = 0
-	r.drain()
-}
-
-// stepRounds is how many times one step writes.
-const stepRounds = 4
-
 func (l *loop) beginStep() {
 	l.steps++
 	l.stepping = true

@@ -15,14 +15,8 @@ import (
 // errNoInput is the result of a read that would have to wait, from a wire at which a Driver can park.
 var errNoInput = errors.New("no input")
 
-const (
-	// smallBatch is the size in bytes up to which the fixed cost of a system call dominates.
-	smallBatch = 16 << 10
-	// longTurn is the time beyond which a turn delays an event loop's other connections noticeably.
-	longTurn = 500 * time.Microsecond
-	// banFactor says for how many times the length of such a turn a connection is read only by goroutines of its own.
-	banFactor = 20
-)
+// smallBatch is the size in bytes up to which the fixed cost of a system call dominates.
+const smallBatch = 16 << 10
 
 // readLoop reads and handles until the Driver is parked or has ended.
 func (d *Driver) readLoop() {
@@ -47,59 +41,6 @@ func (d *Driver) readLoop() {
 		w.drain()
 		if !quiet && !d.await(pending, &w) {
 			return
-		}
-	}
-}
-
-// A round is the turns that one goroutine gives to the connections that an event loop has found ready.
-type round struct {
-	worklist
-	now          int64 // when the last step ended, by clock.Now
-	spread       bool  // large batches are for goroutines of their own
-	reads, bytes int
-	again        []*Driver // have more to read
-}
-
-// turn is one pass of readLoop for an event loop. It leaves the writes to other connections to the round, and never waits.
-func (d *Driver) turn(w *round) {
-	began := w.now
-	next := d.readOnce(w)
-	if w.now = clock.Now(); w.now-began > int64(longTurn) {
-		d.bannedUntil = w.now + banFactor*(w.now-began)
-	}
-	switch {
-	case next != nil:
-		w.shared = true
-		go next(d)
-	case !d.park():
-		w.again = append(w.again, d)
-	}
-}
-
-// readOnce reads and handles one batch. It returns what is left for a goroutine, if anything.
-func (d *Driver) readOnce(w *round) func(*Driver) {
-	if w.now < d.bannedUntil || !d.opened {
-		return (*Driver).readLoop
-	}
-	had := d.in.end - d.in.start
-	switch err := d.read(false); {
-	case errors.Is(err, errNoInput):
-		return nil
-	case err != nil:
-		return func(d *Driver) { d.readFailed(err) }
-	case w.spread && d.in.end-d.in.start > smallBatch, !d.mu.TryLock():
-		d.in.fresh = true
-		return (*Driver).readLoop
-	}
-	w.reads++
-	w.bytes += d.in.end - d.in.start - had
-	pending, quiet := d.consume(&w.worklist)
-	if quiet {
-		return nil
-	}
-	return func(d *Driver) {
-		if d.await(pending, new(worklist)) {
-			d.readLoop()
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unsafe"
 
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
@@ -218,6 +219,19 @@ func TestTrafficTotals(t *testing.T) {
 		if !strings.Contains(summary, fmt.Sprintf("{fromClients %d}", step.want)) || !strings.Contains(summary, "{waiting 2}") {
 			t.Errorf("%+v: %s", step, summary)
 		}
+	}
+}
+
+// The names of a list share blocks of memory, so each name of an older list would hold a whole block.
+func TestTrafficTotalsKeepOnlyTheLastList(t *testing.T) {
+	c, d, now := newCrowded(t, newFake(t), 0)
+	for range 2 {
+		c.rows = []traffic.Address{{Name: strings.Clone("orders"), Counts: traffic.Counts{FromClients: 1}}}
+		fetch(t, d, "x", "traffic", 0, 0, m("totals", true))
+	}
+	readings, _ := d.retained.take(readingsKey, *now).([]reading)
+	if len(readings) != 1 || unsafe.StringData(readings[0].name) != unsafe.StringData(c.rows[0].Name) {
+		t.Errorf("the readings %v do not have the name of the last list", readings)
 	}
 }
 

@@ -55,7 +55,7 @@ func (m *trafficMeter) advance(rows []traffic.Address) {
 		}
 		r := reading{name: row.Name}
 		if len(previous) > 0 && previous[0].name == row.Name {
-			r = previous[0]
+			r.Counts, r.fell = previous[0].Counts, previous[0].fell // its name would keep a block of an older list alive
 		}
 		if increase := r.update(row.Counts); started {
 			m.sum.Add(increase)

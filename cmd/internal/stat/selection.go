@@ -88,7 +88,7 @@ func (l *Look) orderBy(v *View) (names []string) {
 }
 
 // plainValue reports whether the column sorts like its attribute.
-func (c *Column) plainValue() bool { return c.direct && !c.hidesZero }
+func (c *Column) plainValue() bool { return c.direct && len(c.needs) == 1 && !c.hidesZero }
 
 // askBusyFirst is for a limited selection of a view that hides and counts its idle rows. The limit applies to those
 // that are never idle; the others are all read.

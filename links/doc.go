@@ -161,7 +161,7 @@
 //	├─ logging.Throttle.mu, logging.recent.mu, logging.sink.mu
 //	├─ buffers.waiters.mu, buffers.windowPool.mu
 //	├─ tracing.Exporter.mu
-//	└─ driver.loopSet.mu, driver.polled.mu, driver.loop.mu
+//	└─ driver.loopSet.mu, driver.polled.mu, driver.loop.mu, driver.executor.mu
 //
 // The last four lines are for logging, counting memory, ending a trace and using a socket. Nothing else is
 // locked under or above websocket.Conn.mu.

@@ -288,7 +288,11 @@ func (d *Driver) leave() {
 	w.drain()
 }
 
-func (d *Driver) unlock(w *worklist) { d.release(d.pump(w), w) }
+func (d *Driver) unlock(w *worklist) {
+	if rest, locked := d.pump(w); locked {
+		d.release(rest, w)
+	}
+}
 
 // release unlocks after pump.
 func (d *Driver) release(rest [][]byte, w *worklist) {
@@ -302,37 +306,61 @@ func (d *Driver) release(rest [][]byte, w *worklist) {
 
 // pump handles the inbox and writes until there is nothing to write, or the
 // socket is full, in which case it returns what is left to be written, or it has
-// done enough. It is called with mu held and releases it while it writes.
-func (d *Driver) pump(w *worklist) [][]byte {
+// done enough. It is called with mu held and releases it while it writes. If somebody has taken it meanwhile, an impatient
+// caller leaves the rest to a goroutine, and no longer holds it.
+func (d *Driver) pump(w *worklist) (rest [][]byte, locked bool) {
 	for {
 		d.conn.HandleInbox()
 		if d.writing {
-			return nil
+			return nil, true
 		}
 		if d.failed {
 			d.out.Reset()
-			return nil
+			return nil, true
 		}
 		if w.spent() {
 			d.again.Store(true) // there may be more
-			return nil
+			return nil, true
 		}
 		w.rounds++
 		d.conn.Encode(&d.out)
 		n := d.out.Len()
 		if n == 0 && !d.wire.buffered() {
-			return nil
+			return nil, true
 		}
 		d.writing = true
 		vec := d.out.Vector()
 		d.mu.Unlock()
 		rest, err := d.wire.tryWrite(vec)
-		d.mu.Lock()
-		if err == nil && rest != nil {
-			d.conn.Blocked.Store(true)
-			return rest
+		if !w.impatient {
+			d.mu.Lock()
+		} else if !d.mu.TryLock() {
+			w.shared = true
+			go d.endTryLater(n, rest, err)
+			return nil, false
 		}
-		d.endWrite(n, err)
+		if d.endTry(n, rest, err) {
+			return rest, true
+		}
+	}
+}
+
+// endTry handles the result of tryWrite for n bytes. It returns true if a writer has to wait for the socket.
+func (d *Driver) endTry(n int, rest [][]byte, err error) bool {
+	if err == nil && rest != nil {
+		d.conn.Blocked.Store(true)
+		return true
+	}
+	d.endWrite(n, err)
+	return false
+}
+
+// endTryLater waits for the lock, and goes on where pump has stopped.
+func (d *Driver) endTryLater(n int, rest [][]byte, err error) {
+	d.mu.Lock()
+	blocked := d.endTry(n, rest, err)
+	if d.leave(); blocked {
+		d.writer(rest)
 	}
 }
 
@@ -366,7 +394,7 @@ func (d *Driver) writer(rest [][]byte) {
 		d.mu.Lock()
 		d.conn.Unblock(since, clock.Now())
 		d.endWrite(d.out.Len(), err)
-		rest = d.pump(&w)
+		rest, _ = d.pump(&w)
 		w.owners = d.conn.Touched(w.owners)
 		if d.conn.Ended() && rest == nil && !d.lingering {
 			d.wire.setReadDeadline(time.Now()) // wake the reader, which closes
@@ -382,9 +410,10 @@ func (d *Driver) writer(rest [][]byte) {
 // there is something would read nothing meanwhile: after some rounds the rest is
 // for a goroutine of its own.
 type worklist struct {
-	owners []transport.Owner
-	rounds int  // of writing
-	shared bool // another goroutine has got some of the work
+	owners    []transport.Owner
+	rounds    int  // of writing
+	impatient bool // the goroutine is an event loop, which waits for no lock
+	shared    bool // another goroutine has got some of the work
 }
 
 // maxRounds is how many times a goroutine writes before it does what it is there

@@ -38,7 +38,8 @@ func newLayeredWire(top net.Conn, s *socket, h *buffers.Holder, flush func()) *l
 
 func (w *layeredWire) read(in *input, wait bool) error {
 	for w.readErr == nil {
-		if w.starved {
+		received := w.starved
+		if received {
 			if err := w.receive(in, wait); err != nil {
 				return err
 			}
@@ -51,6 +52,9 @@ func (w *layeredWire) read(in *input, wait bool) error {
 		}
 		if n > 0 {
 			return nil
+		}
+		if received && !wait && w.readErr == nil {
+			return errNoInput // a flood of pongs or empty records must not hold an event loop
 		}
 	}
 	return w.readErr

@@ -12,6 +12,8 @@ import (
 	"os"
 	"runtime"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -181,26 +183,69 @@ func TestLoop_StuckStepIsLeftBehind(t *testing.T) {
 	for range 2 * runtime.GOMAXPROCS(0) { // some are on the same loop
 		others = append(others, serve(t, false, transport.Config{}, openOnly{}))
 	}
-	h := &blocking{entered: make(chan struct{}), proceed: make(chan struct{})}
+	h := &blocking{proceed: make(chan struct{})}
 	stuck := serve(t, false, transport.Config{}, h)
 	defer close(h.proceed)
 	stuck.settle(t)
 	time.Sleep(banFactor * longTurn) // in case the open was slow
 	stuck.send(frames.AppendFrame(nil, frames.TypeAMQP, 0, &frames.Close{}))
-	<-h.entered
+	eventually(t, "the handler is called", h.entered.Load)
 	for _, s := range others {
 		s.send(heartbeat)
 		s.settle(t)
 	}
 }
 
+// The same holds for the part of a batch that a loop has handed over.
+func TestLoop_StuckStepInAHandedOverBatch(t *testing.T) {
+	h := &blocking{proceed: make(chan struct{})}
+	stuck, other := serve(t, false, transport.Config{}, h), serve(t, false, transport.Config{}, openOnly{})
+	defer close(h.proceed)
+	var b batch
+	for s, frame := range map[*served][]byte{stuck: frames.AppendFrame(nil, frames.TypeAMQP, 0, &frames.Close{}), other: heartbeat} {
+		s.settle(t)
+		s.socket.notify(syscall.EPOLLIN) // the test takes the place of the loop
+		s.bannedUntil = 0
+		s.send(frame)
+	}
+	b.reads = []*Driver{stuck.Driver, other.Driver}
+	b.handOver()
+	eventually(t, "the handler is called", h.entered.Load)
+	other.settle(t)
+}
+
+// Records without data end a read that may not wait, however many follow.
+func TestLoop_ControlRecordsEndATurn(t *testing.T) {
+	p := newTLSPair(t)
+	must(p.client.NetConn().Write(p.record("x\x17")))
+	must(0, p.read(&p.in, true))
+	below := &endless{wire: p.wire, record: func() []byte { return p.record("\x17") }}
+	if p.wire = below; !errors.Is(p.read(&p.in, false), errNoInput) || below.reads != 1 {
+		t.Errorf("one turn took %d reads", below.reads)
+	}
+}
+
+type endless struct {
+	wire
+	record func() []byte
+	reads  int
+}
+
+func (w *endless) read(in *input, _ bool) error {
+	w.reads++
+	in.room(0)
+	in.filled(copy(in.free(), w.record()))
+	return nil
+}
+
 type blocking struct {
 	openOnly
-	entered, proceed chan struct{}
+	entered atomic.Bool
+	proceed chan struct{}
 }
 
 func (h *blocking) Closed(*transport.Conn, *transport.CloseCause) {
-	close(h.entered)
+	h.entered.Store(true)
 	<-h.proceed
 }
 

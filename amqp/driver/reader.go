@@ -70,7 +70,10 @@ func (d *Driver) consume(w *worklist) (pending func(context.Context) sasl.Step, 
 		d.arm(time.Now())
 	}
 	pending, d.opened = d.conn.Pending(), d.conn.Opened()
-	rest := d.pump(w)
+	rest, locked := d.pump(w)
+	if !locked {
+		return pending, false
+	}
 	quiet = pending == nil && d.opened && !d.conn.Ended() && !d.conn.Congested() && !d.mayPause()
 	d.release(rest, w)
 	d.run(w)

@@ -37,7 +37,7 @@ func (d *Driver) turn(w *round) {
 	w.now = clock.Now()
 	if took := time.Duration(w.now - began); took > longTurn {
 		// On a busy machine most long turns have only been preempted. CPU time tells, but costs a system call.
-		if took > stuckAfter || d.timed && threadTime()-cpu > longTurn {
+		if took > stuckAfter || d.timed && (threadTime()-cpu).Abs() > longTurn { // after a change of threads, it has waited
 			d.bannedUntil = w.now + int64(banFactor*took)
 		}
 		d.timed = true

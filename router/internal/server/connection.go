@@ -88,14 +88,19 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 		done()
 		return
 	}
-	late := false
-	ended := func(error) {
+	late, served := false, false
+	ended := sync.OnceFunc(func() {
 		if late {
 			s.late.Add(-1)
 		}
 		s.Policy.Left()
 		done()
-	}
+	})
+	defer func() {
+		if !served { // it was refused, or a panic will be contained
+			ended()
+		}
+	}()
 	cfg := s.transportConfig(&l.cfg.Limits)
 	c := &connection{via: l.cfg.Name, listener: l.Name, cost: l.cfg.Cost, extra: l.cfg.OpenProperties, others: l.cfg.FailoverURLs, tokens: l.tokens}
 	c.login = login.Login{Listener: l.cfg, Methods: l.methods, From: auth.Source(peer.Conn.RemoteAddr().String()), TLS: peer.TLS, Began: time.Now()}
@@ -114,7 +119,6 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 			log := s.log.Sample(s.logs.Throttle(logging.Router, "the router refused a connection: the memory limit is reached"))
 			log.Warn().Str("peer", c.Host).Int("connections", len(s.state.All())).
 				Msg("the router refused a connection: the memory limit is reached")
-			ended(nil)
 			return
 		}
 	}
@@ -122,11 +126,14 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 		_ = peer.Conn.Close()
 		log := s.log.Sample(s.logs.Throttle(logging.Router, "Client connection unencrypted"))
 		log.Warn().Str("peer", c.Host).Str("listener", l.cfg.Address()).Msg("Client connection unencrypted - forbidden")
-		ended(nil)
 		return
 	}
 	conclude := s.begin(ctx, c, &l.cfg.Limits, cfg, peer, driver.Options{HandshakeTimeout: l.cfg.HandshakeTimeout}, nil)
-	c.Driver.Serve(func(err error) { ended(conclude(err)) })
+	c.Driver.Serve(func(err error) {
+		_ = conclude(err) // it is in the log
+		ended()
+	})
+	served = true
 }
 
 // serveDialled runs a connection that a connector has made.

@@ -1,0 +1,164 @@
+package driver
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"sluice/amqp/clock"
+	"sluice/amqp/internal/lock"
+	"sluice/amqp/transport"
+)
+
+// An executor works through batches, one step at a time. If a step does not end, a watchdog leaves it behind and
+// goes on in another goroutine.
+type executor struct {
+	resume func(runner uint64) // what that goroutine does
+
+	// Only the current goroutine uses these, and not during a step.
+	moderator moderator
+	batch     batch
+
+	mu       lock.Mutex[executor] // guards the fields below
+	runner   uint64               // numbers the current goroutine
+	steps    uint64               // that have begun
+	stepping bool                 // the last of them has not ended
+	watchdog *time.Timer
+	watching bool   // watchdog is set
+	seen     uint64 // steps, when it was set
+}
+
+// A batch is the work of one poll.
+type batch struct {
+	reads      []*Driver
+	again      []*Driver // the reads with which the next batch begins
+	kicks      []transport.Owner
+	read, kick int // how many have been taken
+}
+
+const (
+	// batchTime is how long an executor works on a batch before it leaves the rest to another goroutine.
+	batchTime = time.Millisecond
+	// stuckAfter is the watchdog's period.
+	stuckAfter = 100 * time.Millisecond
+)
+
+// work does the batch, and begins the next one with the connections that have more to read. It returns false if the caller has been
+// replaced meanwhile.
+func (x *executor) work(runner uint64, r *round) bool {
+	end := r.now + int64(batchTime)
+	x.mu.Lock()
+	for !x.batch.done() && r.now < end {
+		d, o := x.batch.take()
+		r.spread = x.moderator.spreads(r.now) && x.batch.read < len(x.batch.reads)
+		x.beginStep()
+		x.mu.Unlock()
+		r.step(d, o)
+		x.mu.Lock()
+		if x.runner != runner {
+			x.mu.Unlock()
+			r.finish()
+			return false
+		}
+		x.stepping = false
+		x.batch.add(r)
+	}
+	if !x.batch.done() {
+		x.batch.handOver()
+		r.shared = true
+	}
+	x.batch.next()
+	x.mu.Unlock()
+	return true
+}
+
+func (x *executor) beginStep() {
+	x.steps++
+	x.stepping = true
+	if x.watching {
+		return
+	}
+	x.watching, x.seen = true, x.steps
+	if x.watchdog == nil {
+		x.watchdog = time.AfterFunc(stuckAfter, x.watch)
+	} else {
+		x.watchdog.Reset(stuckAfter)
+	}
+}
+
+// watch replaces a goroutine that has been in one step for a whole period.
+func (x *executor) watch() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.stepping && x.steps == x.seen {
+		x.runner++
+		x.stepping = false
+		go x.resume(x.runner)
+	}
+	if x.watching, x.seen = x.stepping, x.steps; x.watching {
+		x.watchdog.Reset(stuckAfter)
+	}
+}
+
+func (b *batch) done() bool { return b.read == len(b.reads) && b.kick == len(b.kicks) }
+
+// take returns the next Driver to read from or, after the last one, the next connection to kick.
+func (b *batch) take() (*Driver, transport.Owner) {
+	if b.read < len(b.reads) {
+		b.read++
+		return b.reads[b.read-1], nil
+	}
+	b.kick++
+	return nil, b.kicks[b.kick-1]
+}
+
+// add takes over what a step has left to do.
+func (b *batch) add(w *round) {
+	b.again = append(b.again, w.again...)
+	clear(w.again)
+	w.again = w.again[:0]
+	for _, o := range w.owners {
+		if waiting := b.kicks[b.kick:]; !slices.Contains(waiting[max(len(waiting)-recentKicks, 0):], o) {
+			b.kicks = append(b.kicks, o)
+		}
+	}
+	clear(w.owners)
+	w.owners = w.owners[:0]
+}
+
+// recentKicks is how far add looks for a duplicate. One that it misses finds nothing to do.
+const recentKicks = 8
+
+// handOver leaves the rest to other goroutines: one for the writes, and one for each group of reads.
+func (b *batch) handOver() {
+	if b.kick < len(b.kicks) {
+		rest := worklist{owners: slices.Clone(b.kicks[b.kick:])}
+		go rest.drain()
+	}
+	for group := range slices.Chunk(b.reads[b.read:], readGroup) {
+		x := &executor{batch: batch{reads: slices.Clone(group)}}
+		x.resume = x.once
+		go x.once(0)
+	}
+}
+
+// readGroup is how many reads of a batch are worth a goroutine.
+const readGroup = 32
+
+// once does a batch that a loop has handed over.
+func (x *executor) once(runner uint64) {
+	r := round{worklist: worklist{impatient: true}, now: clock.Now()}
+	x.moderator.spreadUntil = math.MaxInt64
+	if x.work(runner, &r) {
+		r.again = x.batch.reads
+		r.finish()
+		x.watchdog.Stop()
+	}
+}
+
+// next empties the batch, except for the connections that have more to read.
+func (b *batch) next() {
+	clear(b.reads)
+	clear(b.kicks)
+	*b = batch{reads: b.again, again: b.reads[:0], kicks: b.kicks[:0]}
+}

@@ -107,4 +107,12 @@ func (e *Endpoint) countLink(n int) {
 
 // Crowded tells whether paused links have filled both window and overflow, so that another link of
 // the session cannot send either.
-func (s *Session) Crowded() bool { return s.Full() && s.incomingLinks > len(s.backlogged) }
+func (s *Session) Crowded() bool {
+	return (s.Full() || s.overflowAtQuota()) && s.incomingLinks > len(s.backlogged)
+}
+
+// overflowAtQuota reports whether the window is closed because a client with an overflow waits for memory. The
+// overflow ends about where that wait begins, so the window may not be quite full then.
+func (s *Session) overflowAtQuota() bool {
+	return s.overflow > 0 && s.limit == s.nextIncomingID && !s.holder.Router() && s.holder.Waits()
+}

@@ -235,7 +235,8 @@ func TestMemoryIsExhausted_RoutersAreRationed(t *testing.T) {
 
 // However low the limit for each address, one whose messages flow soon has many under way again.
 func TestMemoryIsShort_FlowingAddressesKeepTheirRate(t *testing.T) {
-	const rtt, window = 300 * time.Millisecond, 100
+	// An edge router that is short of memory grants a credit of about 106, and renews it when a quarter is used.
+	const rtt, window = 300 * time.Millisecond, 75
 	for _, shape := range []string{"AB", "aB", "Ab"} {
 		for _, to := range []string{"q", "all"} {
 			t.Run(shape+"/"+to, func(t *testing.T) {
@@ -246,17 +247,15 @@ func TestMemoryIsShort_FlowingAddressesKeepTheirRate(t *testing.T) {
 					out := n.sender(to)
 					neighbour := neighbourOf(n.last)
 					neighbour.Charge(n.last.Memory().Limit() * 9 / 10)
-					var took time.Duration
 					for round := 1; round <= 8; round++ {
 						start := time.Now()
 						for range window {
 							n.check(out.Send(keyed(0, 100), false))
 						}
 						n.check(out.WaitSettled(round * window))
-						took = time.Since(start)
-					}
-					if took > rtt*5/4 {
-						t.Errorf("%d messages take %v", window, took)
+						if took := time.Since(start); round > 4 && took > rtt*5/4 {
+							t.Errorf("%d messages take %v in round %d", window, took, round)
+						}
 					}
 					neighbour.Charge(-n.last.Memory().Limit() * 9 / 10)
 				})

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"strings"
+	"unicode/utf8"
 )
 
 // A small delta takes about 280 bytes in the form of Qpid Dispatch, nearly all of them the same each time. Neighbours whose
@@ -128,8 +129,13 @@ func (r *compactReader) count() int {
 	return int(n)
 }
 
+// text accepts only UTF-8, since it goes on to older routers and to management as an AMQP string.
 func (r *compactReader) text() string {
 	n := r.count()
+	if !utf8.Valid(r.rest[:n]) {
+		r.rest, r.failed = nil, true
+		return ""
+	}
 	text := string(r.rest[:n])
 	r.rest = r.rest[n:]
 	return text

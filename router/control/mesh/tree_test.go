@@ -71,6 +71,22 @@ func TestCompactDelta(t *testing.T) {
 	}
 }
 
+// What is accepted in the compact form must be valid in the usual one, in which older routers get it.
+func TestCompactDelta_RefusesInvalidUTF8(t *testing.T) {
+	for place, spoil := range map[string]func(*Message){
+		"added key":   func(m *Message) { m.Body.(*MAU).Add[0] += "\xff" },
+		"removed key": func(m *Message) { m.Body.(*MAU).Del[0] += "\xff" },
+		"origin":      func(m *Message) { m.Trace[0] += "\xff" },
+		"trace":       func(m *Message) { m.Trace[1] += "\xff" },
+	} {
+		m := compactDelta(1)
+		spoil(m)
+		if got, err := Decode(m.Append(nil)); err == nil {
+			t.Errorf("an invalid %s is read as %+v", place, got)
+		}
+	}
+}
+
 // A neighbour that has not said that it reads compact deltas gets the usual form, also when it has restarted as such.
 func TestTree_CompactOnlyWhereUnderstood(t *testing.T) {
 	s := newSim(t, 1)

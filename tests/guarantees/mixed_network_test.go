@@ -61,6 +61,16 @@ func (m *mixed) startNetwork() {
 		}
 	}
 	m.live = slices.Clone(m.routers)
+	for _, r := range m.live {
+		m.suspendAddresses(r)
+	}
+}
+
+// suspendAddresses has a router make each remote address dormant as soon as it has neither links nor messages.
+func (m *mixed) suspendAddresses(r *bubble.Router) {
+	if m.suspends {
+		r.Inside().Shared.Quota.KeepNoneAwake()
+	}
 }
 
 func (m *mixed) join(c *cable) {
@@ -157,6 +167,7 @@ func (m *mixed) stopRouter(how string, stop func(*bubble.Router)) {
 		var next *bubble.Router
 		m.unlocked(func() { next = old.Restart() })
 		m.logf("router %s starts again", old.ID)
+		m.suspendAddresses(next)
 		for _, c := range m.conns {
 			if c.router == old {
 				c.abort() // a throttled client has not seen its end

@@ -125,6 +125,7 @@ type plan struct {
 	greedy   bool // see startGreedyClient
 	greedyAt int  // chooses its router
 	squeezed bool // see squeezeNeighbours
+	suspends bool // see suspendAddresses
 
 	topology  string
 	rtt       time.Duration // of each connection between routers
@@ -202,6 +203,7 @@ func (p plan) String() string {
 		{"slow", p.slow}, {"grant-once", p.grantOnce}, {"refusals", p.refusals}, {"departures", p.departures}, {"kills", p.kills},
 		{"cuts", p.cuts}, {"stalls", p.stalls}, {"crashes", p.crashes}, {"shutdowns", p.shutdowns}, {"reloads", p.reloads},
 		{"artemis", p.artemis}, {"visitors", p.visitors}, {"patience", p.patience}, {"retunes", p.retunes},
+		{"suspends", p.suspends},
 	} {
 		if feature.on {
 			words = append(words, feature.name)

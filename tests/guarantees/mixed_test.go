@@ -18,6 +18,8 @@ var (
 	mixedSeeds = flag.Int("mixed.seeds", 0, "number of seeds; by default 40, or unlimited with -mixed.time")
 	mixedFiles = flag.Bool("mixed.files", false, "have large messages cross in every run of the mixed test")
 	mixedTime  = flag.Duration("mixed.time", 0, "how long to go on with further seeds")
+
+	mixedSuspends = flag.Bool("mixed.suspends", false, "suspend idle remote addresses in every run of the mixed test")
 )
 
 // TestMixed runs everything at once: each seed draws a topology, kinds of addresses, messages and
@@ -42,6 +44,8 @@ func TestMixed(t *testing.T) {
 			p.greedy, p.greedyAt = seed%8 == 3, seed/8
 			p.artemis = slices.Contains(p.kinds, waypointKind) && seed%2 == 0
 			p.squeezed = seed%4 == 1
+			p.suspends = seed%5 == 2 || *mixedSuspends
+			p.anonymous = p.anonymous || p.suspends // a sender with a target keeps its address awake
 			p.seed = uint64(seed)
 			if *mixedTime > 0 {
 				fmt.Printf("seed %d: %v\n", seed, p) // a panic in a router does not name the test

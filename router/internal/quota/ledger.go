@@ -2,6 +2,7 @@ package quota
 
 import (
 	"cmp"
+	"sync/atomic"
 
 	"sluice/buffers"
 	"sluice/router/internal/lock"
@@ -22,6 +23,7 @@ type Ledger struct {
 	pool          *buffers.Pool
 	subscriptions func() (count, bytes int64)
 	routing       Routing
+	noneAwake     atomic.Bool // see KeepNoneAwake
 
 	mu       lock.Mutex[Ledger] // guards the fields below, and those of all accounts
 	limits   Usage              // that of Memory follows from the pool, and so do those of subscriptions unless they are set
@@ -56,6 +58,9 @@ func (l *Ledger) SetLimit(t Total, limit int64) {
 	defer l.mu.Unlock()
 	l.limits[t] = limit
 }
+
+// KeepNoneAwake makes Remote.MaxAwake zero, as if the pool were tiny. It is for tests, which have few addresses.
+func (l *Ledger) KeepNoneAwake() { l.noneAwake.Store(true) }
 
 // SetSmallMesh says whether the mesh has routers that are built for no more than the least limits of subscriptions.
 func (l *Ledger) SetSmallMesh(small bool) {

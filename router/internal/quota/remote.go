@@ -107,6 +107,9 @@ const awakeShare = 16
 
 // MaxAwake is how many such addresses there is room for. R may be nil.
 func (r *Remote) MaxAwake() int {
+	if r != nil && r.ledger.noneAwake.Load() {
+		return 0
+	}
 	if r == nil || r.ledger.pool.Limit() == 0 {
 		return math.MaxInt
 	}

@@ -56,8 +56,8 @@ type Engine struct {
 	edges int // peers in the link states of all others
 	keys  int // mobile keys of all others
 
-	budget *quota.Remote         // nil for none
-	inUse  func(key string) bool // see SetBudget
+	budget *quota.Remote              // nil for none
+	useOf  func(key string) quota.Use // see SetBudget
 
 	refetchAt time.Time // when the next router may be asked for keys that were left out
 

@@ -21,6 +21,7 @@ type remoteAddresses struct {
 	noMemory bool            // which is that of the budget
 	digests  map[uint64]int8 // treatment of those that lack memory, by digest
 	refetch  request         // for them; its want is unused
+	wanted   bool            // a sender here may wait for one of them
 
 	confirmed  time.Time // when the router last said that seq is its last; zero: not since there was no path
 	exposed    bool
@@ -61,16 +62,26 @@ func (e *Engine) mau(r *router, m *MAU, from uint64) {
 // replace makes the keys of r those that an absolute MAU lists.
 func (e *Engine) replace(r *router, m *MAU, from uint64) {
 	gone := maps.Clone(r.mobile.keys) // which may be far fewer than are listed
+	listed := 0
 	for _, key := range m.Exist {
-		delete(gone, key)
+		if delete(gone, key); e.validKey(key) {
+			listed++
+		}
 	}
 	for _, key := range sortedKeys(gone) {
 		e.removeKey(r, key)
 	}
-	r.mobile.missing, r.mobile.refetch.tries = 0, 0
+	a := &r.mobile
+	a.missing, a.refetch.tries, a.wanted = 0, 0, false
 	e.forgetDigests(r)
 	e.addKeys(r, m.Exist, m, from)
+	a.missing = min(a.missing, listed-len(a.keys)) // a key that was displaced before its turn has been counted too often
 }
+
+func (e *Engine) validKey(key string) bool { return key != "" && len(key) <= e.cfg.MaxKey }
+
+// maxAddress is the length of the longest address that fits a key, after its class and phase.
+func (e *Engine) maxAddress() int { return e.cfg.MaxKey - len("M0") }
 
 // addKeys adds the keys of a MAU.
 func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
@@ -79,6 +90,7 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 		a.keys = map[string]int{}
 	}
 	var long, beyond, beyondAll, noMemory int // keys that are left out
+	var failed failedSearches
 	for i, key := range keys {
 		hint, known := a.keys[key]
 		if known && hint == m.Hint(i) {
@@ -101,7 +113,7 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 				continue
 			}
 			var fits bool
-			if key, fits = e.store(r, key, m.Hint(i)); !fits {
+			if key, fits = e.store(r, key, m.Hint(i), &failed); !fits {
 				noMemory++
 				continue
 			}
@@ -128,7 +140,7 @@ func (e *Engine) addKeys(r *router, keys []string, m *MAU, from uint64) {
 		}
 		e.notice(NoticeLimit, r.id, from, "this router sends no messages to %d %s of router %q, because "+why, n, addresses, r.id, limit)
 	}
-	leftOut(long, "an address must not have more than %d bytes", e.cfg.MaxKey)
+	leftOut(long, "an address must not have more than %d bytes", e.maxAddress())
 	leftOut(beyond, "a router must not have more than %d addresses", e.cfg.MaxAddresses)
 	leftOut(beyondAll, "all routers together must not have more than %d addresses", e.cfg.MaxKeys)
 	leftOut(noMemory, "it has reached its limit of %s; raise its memoryLimit", a.limit)
@@ -145,7 +157,7 @@ func standInChanged(from, to int) bool { return (from == TreatmentStandIn) != (t
 
 func (e *Engine) removeKey(r *router, key string) {
 	if _, known := r.mobile.keys[key]; !known {
-		if wasLeftOut := key != "" && len(key) <= e.cfg.MaxKey; wasLeftOut {
+		if wasLeftOut := e.validKey(key); wasLeftOut {
 			r.mobile.missing = max(r.mobile.missing-1, 0)
 			e.forgetDigest(r, key)
 		}

@@ -8,10 +8,10 @@ import (
 	"sluice/router/internal/quota"
 )
 
-// SetBudget bounds the addresses of other routers by their memory too. It is called before the first event. Wanted
-// reports whether somebody here has a link to an address.
-func (e *Engine) SetBudget(b *quota.Remote, wanted func(key string) bool) {
-	e.budget, e.inUse = b, wanted
+// SetBudget bounds the addresses of other routers by their memory too. It is called before the first event. Use
+// reports how an address is used here.
+func (e *Engine) SetBudget(b *quota.Remote, use func(key string) quota.Use) {
+	e.budget, e.useOf = b, use
 }
 
 // Totals returns the use and the limit of this router's keys, of their bytes, and of the keys of all others. The limits
@@ -46,8 +46,8 @@ func (e *Engine) HasSmallRouters() bool {
 	return slices.ContainsFunc(e.sorted, func(r *router) bool { return r.size == sizeSmall && r.reachable })
 }
 
-// Want says that an address has got its first sender here. If it was left out for lack of memory, it may use the reserve.
-// So the light clients of a router with a greedy one can be reached.
+// Want says that an address has got its first sender here. If it was left out for lack of memory, it displaces others or
+// uses the reserve. So the light clients of a router with a greedy one can be reached.
 type Want struct{ Key string }
 
 func (Want) event() {}
@@ -65,13 +65,16 @@ func (e *Engine) fitsTotal(r *router) bool {
 }
 
 // store charges a new key of r to the budget and returns a copy of it, or remembers that it is left out.
-func (e *Engine) store(r *router, key string, treatment int) (kept string, fits bool) {
+func (e *Engine) store(r *router, key string, treatment int, failed *failedSearches) (kept string, fits bool) {
 	if e.budget == nil {
 		return strings.Clone(key), true
 	}
 	// Edge routers, link routes and the keys by which routers offer features stand for many clients.
-	urgent := key[0] != 'M' || treatment == TreatmentFlood && len(r.mobile.keys) < fewAddresses || e.inUse(key)
-	if kept, fits = e.budget.Take(r.id, key, urgent); fits {
+	urgent := key[0] != 'M' || treatment == TreatmentFlood && len(r.mobile.keys) < fewAddresses
+	if kept, fits = e.budget.Take(r.id, key, urgent); !fits {
+		kept, fits = e.makeRoom(r, key, failed)
+	}
+	if fits {
 		e.forgetDigest(r, key)
 	} else {
 		e.remember(r, key, treatment)
@@ -126,11 +129,27 @@ func (e *Engine) releaseKey(r *router, key string) {
 }
 
 func (e *Engine) want(key string) {
+	if !announced(key) || !e.validKey(key) {
+		return
+	}
 	d := digest(key)
+	treatment, found := e.mobile.keys[key]
 	for _, r := range e.sorted {
-		if treatment, leftOut := r.mobile.digests[d]; leftOut {
+		if hint, leftOut := r.mobile.digests[d]; leftOut {
 			r.mobile.missing = max(r.mobile.missing-1, 0) // addKeys counts it again if it still does not fit
-			e.addKeys(r, []string{key}, &MAU{Hints: []int{int(treatment)}}, 0)
+			e.addKeys(r, []string{key}, &MAU{Hints: []int{int(hint)}}, 0)
+		}
+		if hint, known := r.mobile.keys[key]; known {
+			treatment, found = hint, true
+		}
+	}
+	if found && treatment != TreatmentMulticast {
+		return
+	}
+	for _, r := range e.sorted { // only its list tells whether a router has a key of which not even the digest was kept
+		a := &r.mobile
+		if _, known := a.keys[key]; !known && a.noMemory && a.missing > len(a.digests) {
+			a.wanted = true
 		}
 	}
 }

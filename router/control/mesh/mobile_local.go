@@ -67,7 +67,7 @@ func (e *Engine) localAdd(key string, treatment int) {
 		e.notice(NoticeLimit, e.cfg.ID, 0, "address %q is of a class that is not announced to other routers", clip(key))
 		return
 	case len(key) > e.cfg.MaxKey:
-		e.notice(NoticeLimit, e.cfg.ID, 0, "this router cannot announce address %q, so other routers cannot send to it: it is longer than %d bytes", clip(strings.TrimPrefix(key, "M0")), e.cfg.MaxKey)
+		e.notice(NoticeLimit, e.cfg.ID, 0, "this router cannot announce address %q, so other routers cannot send to it: it is longer than %d bytes", clip(strings.TrimPrefix(key, "M0")), e.maxAddress())
 		return
 	}
 	switch {

@@ -127,7 +127,7 @@ func (e *Engine) remoteLimit(r *router) string {
 
 func (e *Engine) hasRoom(r *router) bool {
 	a := &r.mobile
-	return len(a.keys) < e.cfg.MaxAddresses && e.fitsTotal(r) && (e.budget == nil || e.budget.HasRoom(r.id, a.missing))
+	return len(a.keys) < e.cfg.MaxAddresses && e.fitsTotal(r) && (e.budget == nil || a.wanted || e.budget.HasRoom(r.id, a.missing))
 }
 
 // refetchDue returns when to ask r for the keys that were left out; zero if there are none, or no room for them.

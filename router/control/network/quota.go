@@ -15,27 +15,41 @@ func (n *Network) SetLedger(l *quota.Ledger) {
 	n.ledger, n.remote = l, l.NewRemote(sharedBytes)
 	n.reportTotals()
 	n.memory.budget = l.Routing()
-	n.engine.SetBudget(n.remote, n.hasSenders)
+	n.engine.SetBudget(n.remote, n.useOf)
 	n.cfg.Table.Senders = n.sendersChanged
 }
 
 // sharedBytes is what an announced key takes however many routers have it: nothing if its address can be dormant.
 func sharedBytes(key string) int64 {
-	if table.MayBeDormant(key) && !strings.HasPrefix(key, summaryPrefix) { // a summary keeps its address awake
+	if mayBeDormant(key) {
 		return 0
 	}
 	return quota.AwakeBytes + int64(len(key)) + forward.SubscriptionBytes(key)
 }
 
-func (n *Network) hasSenders(key string) bool {
-	name, _ := address.ParseKey(key)
-	a, _ := n.cfg.Table.Peek(name)
-	return a != nil && a.Senders() > 0
+func mayBeDormant(key string) bool {
+	return table.MayBeDormant(key) && !strings.HasPrefix(key, summaryPrefix) // a summary keeps its address awake
 }
+
+func (n *Network) useOf(key string) quota.Use {
+	name, _ := address.ParseKey(key)
+	switch a, _ := n.cfg.Table.Peek(name); {
+	case a != nil && a.Senders() > 0:
+		return quota.HasSenders
+	case !mayBeDormant(key):
+		return quota.Pinned
+	case a != nil:
+		return quota.Awake
+	}
+	return quota.Unused
+}
+
+// managementKey is served by every router itself, so no list of another is fetched for it.
+const managementKey = "M0" + address.Management
 
 // sendersChanged hears from an address, under its lock, that it has got senders, or none any more.
 func (n *Network) sendersChanged(a *forward.Address, has bool) {
-	if has && n.remote.HasRefused() {
+	if has && n.remote.HasRefused() && a.Key != managementKey {
 		n.tell(&n.inbox, news{kind: addressWanted, key: a.Key})
 	}
 }

@@ -66,13 +66,41 @@ func (r *Remote) Take(router, key string, urgent bool) (kept string, fits bool) 
 	if k.bytes > 0 && !r.allows(held, need) {
 		return "", false
 	}
+	return r.put(router, key, k, need), true
+}
+
+// Cost is what Take or Put would charge for an address.
+func (r *Remote) Cost(key string) int64 {
+	_, need := r.lookup(key)
+	return need
+}
+
+func (r *Remote) lookup(key string) (k remoteKey, need int64) {
+	k, known := r.keys[key]
+	if known {
+		return k, locationCost(key)
+	}
+	k.bytes = int32(r.size(key))
+	return k, locationCost(key) + int64(k.bytes)
+}
+
+// Put is Take without a limit, for a caller that has just released the Cost.
+func (r *Remote) Put(router, key string) (kept string) {
+	k, need := r.lookup(key)
+	return r.put(router, key, k, need)
+}
+
+// Held is what the addresses of a router take.
+func (r *Remote) Held(router string) int64 { return r.routers[router] }
+
+func (r *Remote) put(router, key string, k remoteKey, need int64) (kept string) {
 	if key = strings.Clone(key); k.bytes > 0 {
 		k.routers++
 		r.keys[key] = k
 	}
 	r.routers[router] += locationCost(key) + int64(k.bytes)
 	r.charge(need)
-	return key, true
+	return key
 }
 
 // Release undoes Take.

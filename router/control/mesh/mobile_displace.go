@@ -1,0 +1,104 @@
+package mesh
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"sluice/router/internal/quota"
+)
+
+// A key that lacks memory may take the place of others, which are then left out like any that did not fit. It frees
+// what it takes, and no more, so a shortage that has another cause does not empty the table.
+
+const (
+	// heavierBy is how many times as much a router must hold to give way to another's key without senders. Above one, it
+	// keeps two routers from displacing each other in turn.
+	heavierBy = 2
+
+	// maxExamined is how many keys of each router one search looks at. It starts at a random one.
+	maxExamined = 1024
+
+	// crowdedPause is how long to wait before a list is fetched again for a key with senders that could displace nothing.
+	crowdedPause = 5 * time.Second
+)
+
+// failedSearches are not repeated for the other keys of a message.
+type failedSearches struct{ heavier, unused, awake bool }
+
+// makeRoom charges a key of r that does not fit in the usual way, if it can.
+func (e *Engine) makeRoom(r *router, key string, failed *failedSearches) (kept string, fits bool) {
+	if e.useOf(key) != quota.HasSenders {
+		return e.displace(r, key, heavierBy*e.budget.Held(r.id), quota.Unused, &failed.heavier)
+	}
+	if kept, fits = e.displace(r, key, 0, quota.Unused, &failed.unused); fits {
+		return kept, true
+	}
+	if kept, fits = e.budget.Take(r.id, key, true); fits {
+		return kept, true
+	}
+	if kept, fits = e.displace(r, key, 0, quota.Awake, &failed.awake); !fits {
+		r.mobile.wanted, r.mobile.refetch.due = true, e.now.Add(crowdedPause)
+	}
+	return kept, fits
+}
+
+// displace charges a key of r in the place of keys with at most the given use. They are taken from the routers that hold
+// more than floor, the heaviest first.
+func (e *Engine) displace(r *router, key string, floor int64, use quota.Use, failed *bool) (kept string, fits bool) {
+	if *failed {
+		return "", false
+	}
+	victims := e.findVictims(key, floor, use)
+	if *failed = victims == nil; *failed {
+		return "", false
+	}
+	for _, v := range victims {
+		a := &v.router.mobile
+		treatment := a.keys[v.key]
+		e.removeKey(v.router, v.key)
+		e.remember(v.router, v.key, treatment)
+		a.missing, a.limit, a.noMemory = a.missing+1, e.budget.Limit(), true
+	}
+	return e.budget.Put(r.id, key), true
+}
+
+type victim struct {
+	router *router
+	key    string
+}
+
+// findVictims returns keys that together cost as much as key; nil if it finds too few.
+func (e *Engine) findVictims(key string, floor int64, use quota.Use) (victims []victim) {
+	var heavy []*router
+	for _, r := range e.sorted {
+		if e.budget.Held(r.id) > floor {
+			heavy = append(heavy, r)
+		}
+	}
+	if heavy == nil {
+		return nil // before a filter is compiled for its size
+	}
+	slices.SortStableFunc(heavy, func(a, b *router) int { return cmp.Compare(e.budget.Held(b.id), e.budget.Held(a.id)) })
+	need := e.budget.Cost(key)
+	for _, r := range heavy {
+		left, spare := maxExamined, e.budget.Held(r.id)-floor
+		for other, treatment := range r.mobile.keys {
+			if left--; left < 0 {
+				break
+			}
+			if treatment == TreatmentFlood || e.useOf(other) > use {
+				continue
+			}
+			cost := e.budget.Cost(other)
+			if spare -= cost; spare < 0 {
+				break
+			}
+			victims = append(victims, victim{r, other})
+			if need -= cost; need <= 0 {
+				return victims
+			}
+		}
+	}
+	return nil
+}

@@ -37,7 +37,8 @@ func (o order) keys(r *Record) []any {
 }
 
 // A collector brings rows into order and passes on so many of them. Without an
-// order that was asked for, many rows are passed on as they come.
+// order that was asked for, many rows are passed on as they come. A limit only
+// cuts the list: it does not change which rows come first.
 type collector struct {
 	order  order
 	asked  bool // for this order
@@ -60,7 +61,7 @@ func (c *collector) add(i *item) (bool, error) {
 	case c.latest: // a router keeps few
 		c.items = append(c.items, i)
 		return true, nil
-	case c.limit > 0 && !c.asked:
+	case c.limit > 0 && len(c.order) == 0:
 		c.items = append(c.items, i)
 		return c.seen < c.limit, nil
 	}
@@ -82,6 +83,17 @@ func (c *collector) add(i *item) (bool, error) {
 		return false, fmt.Errorf("there are more than %d rows to sort; use --filter to get fewer", maxSorted)
 	}
 	return true, nil
+}
+
+// needed returns how many of a router's first rows decide what is shown; 0 if all do.
+func (c *collector) needed(v *View) int {
+	switch {
+	case c.limit == 0 || c.asked:
+		return 0
+	case v.order == nil:
+		return c.limit
+	}
+	return max(c.limit, sortedAnyway+1)
 }
 
 func (c *collector) pass(i *item) (bool, error) {

@@ -212,7 +212,9 @@ func (l *Look) of(s *source) error {
 func (l *Look) open(ctx context.Context, v *View, routers []Router) []*source {
 	limit := 0
 	if l.Filter == "" && l.Sort == "" && v.keep == nil && (v.idle == nil || l.all()) && l.height == 0 {
-		limit = l.Limit
+		if limit = l.Limit; !v.latest {
+			limit = l.collector(v).needed(v)
+		}
 	}
 	sources := make([]*source, len(routers))
 	room := make(chan struct{}, atOnce)
@@ -316,7 +318,7 @@ func (l *Look) sorted(v *View, served map[string]bool) (order, error) {
 
 // collector returns one that knows how many rows are shown.
 func (l *Look) collector(v *View) *collector {
-	c := &collector{asked: l.Sort != "" || l.Reverse || l.height > 0, limit: l.Limit, latest: v.latest}
+	c := &collector{asked: l.Sort != "" || l.Reverse || l.height > 0, limit: l.Limit, latest: v.latest && !l.Reverse}
 	if c.asked = c.asked || v.top > 0; c.limit == 0 && !l.Wide {
 		c.limit = v.top
 	}

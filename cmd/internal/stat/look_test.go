@@ -224,7 +224,8 @@ func TestSortFilterLimit(t *testing.T) {
 		{Options{View: links, Filter: "order"}, "9 10 21"},
 		{Options{View: links, Filter: "order?"}, "9 21"}, // the whole name
 		{Options{View: links, Filter: "l"}, "9 10 21"},   // the name of them all
-		{Options{View: links, Limit: 2}, "9 21"},         // the first two there are
+		{Options{View: links, Limit: 2}, "9 10"},
+		{Options{View: links, Limit: 2, Reverse: true}, "21 9"},
 		{Options{View: connections, Sort: "in"}, "3 12 7"},
 		{Options{View: connections, Filter: "alice"}, "7"},
 	} {
@@ -310,7 +311,7 @@ func TestManyRows(t *testing.T) {
 		{Options{View: links, Format: JSON}, 50_000, 4},
 		{Options{View: links, Sort: "deliv"}, 50_002, 60},
 		{Options{View: links, Sort: "deliv", Limit: 10}, 12, 60},
-		{Options{View: links, Limit: 1500}, 1502, 2},
+		{Options{View: links, Limit: 1500}, 1502, 3},
 		{Options{View: links, Filter: "queue.7"}, 5552, 30},
 	} {
 		a := many(50_000)

@@ -1,6 +1,10 @@
 package stat
 
-import "testing"
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
 
 // A router may cut a list only if it can sort by what the column shows.
 func TestRoutersLimitOnlyWhatTheyCanSort(t *testing.T) {
@@ -9,6 +13,27 @@ func TestRoutersLimitOnlyWhatTheyCanSort(t *testing.T) {
 		l.Sort, l.Limit = title, 2
 		if s := l.selection(connectors); s.Top != want {
 			t.Errorf("sorted by %s: the router is asked for %+v, want a limit of %d", title, s, want)
+		}
+	}
+}
+
+// A limit cuts the list that is shown without one, whether that is sorted or printed as it comes.
+func TestLimitShowsTheStartOfTheList(t *testing.T) {
+	for _, n := range []int{200, sortedAnyway + 1} {
+		var entities []map[string]any
+		for i := range n {
+			name := fmt.Sprint("a.", (i+7)*13%n)
+			entities = append(entities, map[string]any{"name": name, "identity": name, "address": name, "key": "M0" + name})
+		}
+		a := sluice()
+		a.Tables["traffic"], a.Tables["router.address"] = rows(entities...), rows(entities...)
+		for _, o := range []Options{{View: traffic}, {View: traffic, Filter: "a.1"}, {View: traffic, Reverse: true}, {View: addresses, Reverse: true}} {
+			o.Wide, o.Format = true, CSV
+			all := shownBy(t, o, a)
+			o.Limit = 3
+			if got := shownBy(t, o, a); strings.Count(got, "a.") < 3 || strings.Count(got, "\n") != 4 || !strings.HasPrefix(all, got) {
+				t.Errorf("%s of %d, filter %q, reverse %v:\n%swant the start of\n%.200s", o.View.Name, n, o.Filter, o.Reverse, got, all)
+			}
 		}
 	}
 }

@@ -2,6 +2,7 @@ package management
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -172,11 +173,20 @@ func (s *selection) column(name string) int {
 
 func (c *condition) holds(row []any) bool {
 	for _, column := range c.columns {
-		if s := textOf(row[column]); s != "" && c.test(s) {
+		if s := matchedText(row[column]); s != "" && c.test(s) {
 			return !c.negated
 		}
 	}
 	return c.negated
+}
+
+// matchedText is textOf, and the usual text of a number or a boolean.
+func matchedText(v any) string {
+	switch v.(type) {
+	case bool, int, int8, int16, int32, int64, uint8, uint16, uint32, uint64, float32, float64:
+		return fmt.Sprint(v)
+	}
+	return textOf(v)
 }
 
 // textOf returns a string, or the strings of a list as one. Other values have no text.

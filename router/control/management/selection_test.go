@@ -172,6 +172,8 @@ func TestSelection(t *testing.T) {
 		{m("orderBy", []any{"-waiting"}, "limit", int32(3)), "[a6 a13 a20]", 5000},
 		{m("orderBy", []any{"distribution"}, "limit", int32(2)), "[a0 a1]", 5000},
 		{where(m("attributes", []any{"distribution", "address"}, "in", []any{"a70", "a7", "A8"})), "[a7 a70]", 2},
+		{where(m("attributes", []any{"full"}, "in", []any{"true"})), "[a5]", 1},
+		{where(m("attributes", []any{"waiting"}, "in", []any{"6"})), "[a6 a13 a20 a27]", 714},
 		{where(m("attributes", address, "in", []any{})), "[]", 0},
 		{where(m("attributes", address, "contains", []any{"A499", "1234"}), m("attributes", address, "contains", []any{"a4990", "99"}, "not", true)), "[a1234]", 1},
 		{append(where(m("attributes", address, "contains", []any{"a499"})), m("orderBy", []any{"-address"}, "limit", int32(3))...), "[a4999 a4998 a4997]", 11},

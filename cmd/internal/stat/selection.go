@@ -14,6 +14,9 @@ import (
 // maxConditions is how many conditions come from a pattern. Routers accept eight.
 const maxConditions = 6
 
+// runnersUp is how many rows a watch reads beyond those that it shows, so that one that rises into them has a rate at once.
+const runnersUp = 500
+
 // hiddenKey is part of the keys of subscriptions, whose address is encoded and must be matched here.
 const hiddenKey = "M0_" + address.Protocol
 
@@ -29,7 +32,9 @@ func (l *Look) selection(v *View) (s management.Selection) {
 		return s
 	}
 	if s.OrderBy = l.orderBy(v); s.OrderBy != nil {
-		s.Top = c.limit
+		if s.Top = c.limit; l.tally != nil {
+			s.Top += runnersUp
+		}
 	}
 	return s
 }

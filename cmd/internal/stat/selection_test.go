@@ -37,3 +37,10 @@ func TestLimitShowsTheStartOfTheList(t *testing.T) {
 		}
 	}
 }
+
+func TestWatchReadsRowsThatMayRise(t *testing.T) {
+	l := Look{Options: Options{Sort: "sent", Limit: 2}, tally: newTally()}
+	if s := l.selection(traffic); s.Top != 2+runnersUp || l.collector(traffic).limit != 2 {
+		t.Errorf("the router is asked for %+v, and %d rows are shown", s, l.collector(traffic).limit)
+	}
+}

@@ -224,6 +224,23 @@ func TestTrafficTotals(t *testing.T) {
 	}
 }
 
+func TestTrafficTotals_SayWhenMemoryIsShort(t *testing.T) {
+	c, d, _ := newCrowded(t, newFake(t), 2000)
+	for i := range c.rows {
+		c.rows[i].FromClients = 1
+	}
+	for i, step := range []struct {
+		limit      int64
+		incomplete bool
+	}{{0, false}, {smallRetained, false}, {smallRetained, true}, {0, true}, {0, false}} {
+		c.pool.SetLimit(step.limit)
+		_, summary := fetch(t, d, "x", "traffic", 0, 0, m("totals", true, "limit", int32(1)))
+		if strings.Contains(summary, "{incomplete true}") != step.incomplete {
+			t.Errorf("request %d: %s", i, summary)
+		}
+	}
+}
+
 // The names of a list share blocks of memory, so each name of an older list would hold a whole block.
 func TestTrafficTotalsKeepOnlyTheLastList(t *testing.T) {
 	c, d, now := newCrowded(t, newFake(t), 0)

@@ -18,6 +18,8 @@ var readingsKey retainedKey
 type trafficMeter struct {
 	desk *Desk
 	sum  traffic.Counts
+
+	expires time.Time // of the readings, unless memory is short
 }
 
 // A reading is the counts of an address in the previous list.
@@ -30,21 +32,26 @@ type reading struct {
 // totals returns list.totals for rows that are sorted by name.
 func (m *trafficMeter) totals(rows []traffic.Address) func() encoding.Map {
 	return func() encoding.Map {
-		m.advance(rows)
+		lost := m.advance(rows)
 		var waiting, unsettled uint64
 		for i := range rows {
 			waiting += uint64(rows[i].Waiting)
 			unsettled += uint64(rows[i].Unsettled)
 		}
-		return encoding.Map{
+		totals := encoding.Map{
 			{Key: "fromClients", Value: m.sum.FromClients}, {Key: "toClients", Value: m.sum.ToClients},
 			{Key: "fromBrokers", Value: m.sum.FromBrokers}, {Key: "toBrokers", Value: m.sum.ToBrokers},
 			{Key: "waiting", Value: waiting}, {Key: "unsettled", Value: unsettled},
 		}
+		if lost {
+			totals = append(totals, encoding.Map{{Key: "incomplete", Value: true}}...)
+		}
+		return totals
 	}
 }
 
-func (m *trafficMeter) advance(rows []traffic.Address) {
+// advance reports whether the previous readings were dropped early, so that the increases since then are not counted.
+func (m *trafficMeter) advance(rows []traffic.Address) (lost bool) {
 	now := m.desk.now()
 	previous, started := m.desk.retained.take(readingsKey, now).([]reading)
 	readings := make([]reading, 0, len(previous))
@@ -64,7 +71,9 @@ func (m *trafficMeter) advance(rows []traffic.Address) {
 			readings = append(readings, r)
 		}
 	}
-	m.desk.retained.put(readingsKey, readings, sizeOf(readings), now.Add(readingsLifetime))
+	lost, m.expires = !started && now.Before(m.expires), now.Add(readingsLifetime)
+	m.desk.retained.put(readingsKey, readings, sizeOf(readings), m.expires)
+	return lost
 }
 
 func (r *reading) update(c traffic.Counts) (increase traffic.Counts) {

@@ -72,7 +72,8 @@ export class Traffic {
     const answers = results.flatMap(({ result }) => result ?? []);
     const complete = await completeSums(page, answers);
     this.#due = at + (refocused ? 900 : Math.min(Math.max(900, 5 * (performance.now() - at)), MAX_INTERVAL / 4));
-    this.incomplete = results.filter(({ result: a }) => !a || a.connections.cut || a.addresses.cut || a.links?.cut).map(({ router }) => router.id);
+    this.incomplete = results.filter(({ result: a }) => !a || a.connections.cut || a.addresses.cut || a.addresses.totals?.incomplete || a.links?.cut)
+      .map(({ router }) => router.id);
     const before = this.addresses, partial = answers.some((a) => isPartial(a.addresses));
     this.history.next(at, [...partial ? ["address/"] : [], ...answers.filter((a) => isPartial(a.connections)).map((a) => `connection/${a.router.id}/`)]);
     this.addresses = new Map();

@@ -2,7 +2,7 @@
 
 import { trafficCharts } from "../chart.js";
 import { h } from "../dom.js";
-import { facts, linkTo, stateColumn, tiles, trafficFigures } from "../parts.js";
+import { facts, linkTo, missingNote, stateColumn, tiles, trafficFigures } from "../parts.js";
 import { Table } from "../table.js";
 import { bytes, duration } from "../words.js";
 import { connectionColumns, connectionRows } from "./connections.js";
@@ -54,6 +54,7 @@ export default {
       head,
       tiles({ Clients: page.traffic.clients(id), ...trafficFigures(history, `router/${id}`), Memory: size(self.residentMemory) }),
       trafficCharts(history, `router/${id}`),
+      missingNote(page.traffic.incomplete.filter((other) => other === id)),
       problems,
       h("div", { class: "pair" },
         facts("Process", {

@@ -185,6 +185,36 @@ func TestQuota_RemoteAddressesStayWithinMemory(t *testing.T) {
 	})
 }
 
+// Addresses that were added for senders give way once those have left, and so do a heavy router's for a light one's.
+func TestQuota_UnusedRemoteAddressesGiveWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := quotaNet(t, bubble.Options{}, smallRouter)
+		a, b, c := n.first, n.last, n.Add(bubble.Options{}, "C")
+		n.Join("B", "C", 1)
+		const long = "a/%04000d"
+		heavy := n.hoard(a, "heavy", long, 480)
+		n.hoard(c, "light", "c/%d", 200)
+		for i := range 200 {
+			if b.Address(fmt.Sprint("c/", i)) == nil {
+				t.Fatalf("address %d of the light router is left out", i)
+			}
+		}
+		for i, s := 400, n.session(b); i < 480; i++ {
+			out, err := s.Sender(fmt.Sprintf(long, i), rawclient.SenderOptions{Name: fmt.Sprint(i)})
+			n.check(err)
+			if wait(1); out.Credit() == 0 {
+				t.Fatalf("the sender to address %d has no credit", i)
+			}
+			n.check(out.Send(rawclient.Data([]byte("m")), true))
+			if wait(1); heavy.receivers[i].Messages() != 1 {
+				t.Fatalf("the receiver of address %d has no message", i)
+			}
+			n.check(out.Detach())
+		}
+		wantProblemText(t, b, "at router A")
+	})
+}
+
 // An edge router answers an attach after it has asked for a link route. A link that has ended by then takes nothing.
 func TestQuota_LinkEndsBeforeItsAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

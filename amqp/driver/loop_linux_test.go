@@ -30,7 +30,7 @@ const patience = time.Minute
 func socketPair(t *testing.T) (here *polled, there *net.TCPConn) {
 	t.Helper()
 	l := must(net.Listen("tcp", "127.0.0.1:0"))
-	defer l.Close()
+	defer func() { _ = l.Close() }()
 	there, here = must(net.Dial("tcp", l.Addr().String())).(*net.TCPConn), Poll(must(l.Accept())).(*polled)
 	_ = there.SetDeadline(time.Now().Add(patience))
 	t.Cleanup(func() { _, _ = there.Close(), here.Close() })

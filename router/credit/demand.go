@@ -23,6 +23,7 @@ type Demand struct {
 	sent     int64  // when a message has gone to another router last
 	width    int    // so many routers are asked at least, since fewer have given nothing
 	starving int64  // since when they have given nothing
+	lone     bool   // the last message to another router has raised no expectations
 	said     bool   // somebody has to be told something
 	asking   int64  // since when those are asked who are asked now
 	returnBy int64  // until when messages wait for others to come back
@@ -164,10 +165,20 @@ func (d *Demand) expect(now int64) {
 func (d *Demand) Sends(now int64, n int) {
 	trip := max(d.trip, d.ledgers.engaged[0].router.Trip(), shortestTrip)
 	paused := !d.distant && (d.sent == 0 || now-d.sent > max(enough, 2*trip))
-	if lone := paused && n == 1 && d.ledgers.inFlight(2) < 2; !lone {
+	if d.lone = paused && n == 1 && d.ledgers.inFlight(2) < 2; !d.lone {
 		d.speed.add(now, int32(n), trip)
 	}
 	d.last, d.sent = now, now
+}
+
+// Stays tells that a message has gone to a receiver here. If a single one is still at another router, that was not alone after
+// all and does raise expectations: no other can follow it without credit, and the receivers here would get everything.
+func (d *Demand) Stays(now int64) {
+	if d.lone && d.ledgers.inFlight(1) > 0 {
+		d.speed.add(now, 1, max(d.trip, shortestTrip))
+		d.last = now
+	}
+	d.lone = false
 }
 
 // left is for how many messages credit is missing. Those that wait need some at

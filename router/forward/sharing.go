@@ -161,6 +161,9 @@ func (x *sharing) free(s *Destination, l *lane, n int) int {
 
 // took notes that s takes n messages of l.
 func (x *sharing) took(s *Destination, l *lane, n int, by *transport.Conn) {
+	if x != nil && x.demand != nil && s.partner == nil && l.travels() {
+		x.demand.Stays(now(by))
+	}
 	if x.supplies() && !s.far() {
 		x.returnUntil = 0
 		x.supply.Took(now(by), l.router, n)

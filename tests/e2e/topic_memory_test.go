@@ -52,6 +52,9 @@ func TestTopic_SubscriptionBytesAreLimited(t *testing.T) {
 		o.Limits.MaxLinks = 10_000
 		m := bubble.NewMesh(t, o, "A", "B").Line()
 		n := &filterNet{m, t, m.Router("A"), m.Router("B")}
+		for _, r := range []*bubble.Router{n.first, n.last} {
+			r.Memory().SetLimit(1 << 30) // with more, the budget is larger
+		}
 		costly := withSelector("0 = a" + strings.Repeat("+a", 300))
 		s := n.session(n.last)
 		var last *rawclient.Receiver

@@ -19,6 +19,9 @@ type hoard struct {
 	refusal   error
 }
 
+// firstReceivers are announced before the others. An edge router passes a burst on in any order.
+const firstReceivers = 512*3/4 + 1
+
 // hoard attaches receivers until one is refused, or it has count.
 func (n *filterNet) hoard(r *bubble.Router, container, format string, count int) *hoard {
 	h := &hoard{session: n.namedSession(r, container)}
@@ -27,7 +30,9 @@ func (n *filterNet) hoard(r *bubble.Router, container, format string, count int)
 		if h.refusal = err; err != nil {
 			break
 		}
-		h.receivers = append(h.receivers, in)
+		if h.receivers = append(h.receivers, in); len(h.receivers) == firstReceivers {
+			synctest.Wait()
+		}
 	}
 	wait(1)
 	return h

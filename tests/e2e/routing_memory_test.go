@@ -53,7 +53,11 @@ func TestMemoryLimit_ListsOfAddresses(t *testing.T) {
 			s := n.session(m.Router(joins[0][0]))
 			for i, id := range []string{"A", "B"} {
 				out := s.MustSender("orders/"+id, rawclient.SenderOptions{Name: id})
-				if wait(1); out.Credit() == 0 {
+				wait(1)
+				for end := time.Now().Add(20 * time.Second); out.Credit() == 0 && time.Now().Before(end); {
+					wait(1) // a router that is short of memory paces its requests for lists
+				}
+				if out.Credit() == 0 {
 					t.Fatalf("%v: no credit for a receiver at %s", joins, id)
 				}
 				n.check(out.Send(keyed(7, 10), false))

@@ -244,7 +244,7 @@ func TestSecondSignalEndsAtOnce(t *testing.T) {
 	if got != 130 {
 		t.Errorf("exit status %d", got)
 	}
-	if !strings.Contains(log.String(), "the router ends at once") {
+	if !strings.Contains(log.String(), "exiting immediately") {
 		t.Errorf("log:\n%s", log)
 	}
 	f.end <- nil

@@ -48,6 +48,7 @@ func manageCommand() *cli.Command {
 			"Examples:\n" +
 			"   sluice manage query --type listener name port\n" +
 			"   sluice manage query connection container user -o csv\n" +
+			"   sluice manage query traffic --body '{\"orderBy\": [\"-waiting\"], \"limit\": 5}'\n" +
 			"   sluice manage create --type listener --name extra host=127.0.0.1 port=5673\n" +
 			"   sluice manage delete --type listener --name extra\n" +
 			"   sluice manage create --type address prefix=orders distribution=balanced\n" +
@@ -60,7 +61,7 @@ func manageCommand() *cli.Command {
 			&cli.StringFlag{Name: "name", Usage: "the `NAME` of the entity"},
 			&cli.StringFlag{Name: "identity", Usage: "select the entity with identity `ID`"},
 			&cli.BoolFlag{Name: "stdin", Usage: "read the attributes from stdin: a JSON object, or a list of them"},
-			&cli.StringFlag{Name: "body", Usage: "send `JSON` as the body of a custom operation"},
+			&cli.StringFlag{Name: "body", Usage: "send `JSON` as the body of a query or a custom operation"},
 			&cli.StringFlag{Name: "properties", Usage: "add this `JSON` object to the properties of a custom operation"},
 			&cli.IntFlag{Name: "limit", Usage: "print at most `N` entities or log lines"},
 			&cli.DurationFlag{Name: "wait", Value: defaultDrainTime, Usage: "with reattach, wait at most `TIME` for messages to be delivered"},
@@ -193,7 +194,9 @@ func (m *managing) check() error {
 		return usagef("--stdin works only with create and update")
 	case m.stdin && len(m.arguments) > 0:
 		return usagef("--stdin and NAME=VALUE cannot be used together")
-	case !m.free() && (m.body != "" || m.properties != ""):
+	case m.operation == "query" && m.properties != "":
+		return usagef("--properties cannot be used with the operation query")
+	case m.operation != "query" && !m.free() && (m.body != "" || m.properties != ""):
 		return usagef("--body and --properties cannot be used with the operation %s", m.operation)
 	}
 	return nil

@@ -34,7 +34,7 @@ func (m *managing) closeConnection(ctx context.Context) error {
 	reply, err := m.call(ctx, &management.Request{Operation: "READ", Type: connection, Identity: id})
 	var refused *management.StatusError
 	if errors.As(err, &refused) && refused.Code == 404 {
-		return fmt.Errorf("the router has no connection %s; it has ended, or belongs to another router", id)
+		return fmt.Errorf("the router has no connection %s; it has closed, or belongs to another router", id)
 	}
 	if err != nil {
 		return err

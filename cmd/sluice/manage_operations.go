@@ -18,10 +18,14 @@ func (m *managing) query(ctx context.Context) error {
 			return usagef("query takes only names of attributes; remove the value from %q", name)
 		}
 	}
+	body, err := m.queryBody()
+	if err != nil {
+		return err
+	}
 	if err := m.connected(ctx); err != nil {
 		return err
 	}
-	q := management.Query{Type: m.typ, Attributes: m.arguments, Limit: m.limit}
+	q := management.Query{Type: m.typ, Attributes: m.arguments, Limit: m.limit, Body: body}
 	list := m.out.list()
 	first := true
 	for page, err := range q.Run(ctx, m.node) {
@@ -29,6 +33,7 @@ func (m *managing) query(ctx context.Context) error {
 			list.columns = page.Attributes
 			err = m.unknown(ctx, page)
 			first = false
+			m.noteSelection(body, page)
 		}
 		if err != nil {
 			list.abandon()

@@ -307,6 +307,9 @@ type jsonMessage struct {
 	Subject    *string        `json:"subject,omitempty"`
 	ReplyTo    *string        `json:"reply_to,omitempty"`
 	Properties map[string]any `json:"properties,omitempty"`
+
+	Annotations         map[string]any `json:"annotations,omitempty"`
+	DeliveryAnnotations map[string]any `json:"delivery_annotations,omitempty"`
 }
 
 func toJSON(m *goamqp.Message) jsonMessage {
@@ -314,7 +317,7 @@ func toJSON(m *goamqp.Message) jsonMessage {
 	if !utf8.ValidString(j.Body) {
 		j.Body, j.Encoding = base64.StdEncoding.EncodeToString([]byte(j.Body)), "base64"
 	}
-	j.Topic, _ = m.Annotations["x-opt-sluice.address"].(string)
+	j.Topic, _ = m.Annotations[topicAnnotation].(string)
 	if h := m.Header; h != nil {
 		j.Durable, j.Priority, j.TTL, j.Deliveries = h.Durable, &h.Priority, h.TTL.Seconds(), h.DeliveryCount
 	}
@@ -327,18 +330,22 @@ func toJSON(m *goamqp.Message) jsonMessage {
 			j.RequestID = plainText(p.CorrelationID)
 		}
 	}
-	for name, v := range m.ApplicationProperties {
-		if j.Properties == nil {
-			j.Properties = map[string]any{}
-		}
+	j.Properties, j.Annotations, j.DeliveryAnnotations = plainMap(m.ApplicationProperties), plainMap(m.Annotations), plainMap(m.DeliveryAnnotations)
+	return j
+}
+
+// plainMap returns a map with text in place of the keys and values that JSON lacks.
+func plainMap[M ~map[K]any, K comparable](m M) map[string]any {
+	plain := make(map[string]any, len(m))
+	for key, v := range m {
 		switch v.(type) {
 		case string, bool, int8, int16, int32, int64, uint8, uint16, uint32, uint64, nil:
-			j.Properties[name] = v
+			plain[plainText(key)] = v
 		default:
-			j.Properties[name] = plainText(v)
+			plain[plainText(key)] = plainText(v)
 		}
 	}
-	return j
+	return plain
 }
 
 func plainText(v any) string {

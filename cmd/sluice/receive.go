@@ -29,6 +29,7 @@ func receiveCommand() *cli.Command {
 			"   sluice receive queue --drain                   # only the messages that are there now\n" +
 			"   sluice receive 'sensors/#' --selector 'celsius > 30' --share alarms\n" +
 			"   sluice receive news --sql \"p.subject = 'sport' AND [x-tenant] = 'a'\"\n" +
+			"   sluice receive 'sensors/#' --headers           # with topics and annotations\n" +
 			"   sluice receive queue --reject --count 1\n" +
 			"   sluice receive queue --hold                    # behave like a stuck receiver\n" +
 			"   sluice receive queue --json | jq -r 'select(.type == \"message\").body'\n" +
@@ -47,6 +48,7 @@ func receiveCommand() *cli.Command {
 			&cli.BoolFlag{Name: "modify", Usage: "return messages as modified (delivery-failed)"},
 			&cli.BoolFlag{Name: "undeliverable-here", Usage: "with --modify: ask that the messages do not come back to this receiver"},
 			&cli.BoolFlag{Name: "hold", Usage: "simulate a stuck receiver: hold up to --credit messages unsettled until exit"},
+			&cli.BoolFlag{Name: "headers", Usage: "print each message's topic, headers, properties and annotations above its body"},
 			&cli.BoolFlag{Name: "no-body", Usage: "do not print the bodies of messages"},
 		}, reportFlags()...), connectFlags()...),
 		Action: receive,
@@ -62,6 +64,9 @@ func receive(c *cli.Context) error {
 	opts, address, err := withAddress(c, c.Args().First())
 	if err != nil {
 		return err
+	}
+	if r.reporter.headers = c.Bool("headers"); r.reporter.headers && !r.print {
+		r.print, r.reporter.noBody = true, true
 	}
 	if r.subscription, err = newSubscription(c); err != nil {
 		return err

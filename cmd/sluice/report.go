@@ -19,15 +19,16 @@ import (
 // reporter shows what a command does: a bar on a terminal, and the result at the end, both on
 // stderr. With -o json or yaml it prints objects on stdout instead, also once a second.
 type reporter struct {
-	verb   string // sent, received
-	format string // json or yaml; otherwise text
-	quiet  bool
-	person bool   // stderr is a terminal
-	escape bool   // stdout is a terminal, which message bodies must not control
-	total  uint64 // messages that are to come; 0: unknown
-	stdout *lineWriter
-	stderr io.Writer
-	start  time.Time
+	verb            string // sent, received
+	format          string // json or yaml; otherwise text
+	quiet           bool
+	person          bool   // stderr is a terminal
+	escape          bool   // stdout is a terminal, which message bodies must not control
+	headers, noBody bool   // what is printed of a message
+	total           uint64 // messages that are to come; 0: unknown
+	stdout          *lineWriter
+	stderr          io.Writer
+	start           time.Time
 
 	messages atomic.Uint64 // done so far
 	bytes    atomic.Uint64

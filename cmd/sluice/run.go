@@ -121,7 +121,7 @@ func serve(c *cli.Context, cfg *config.Config, logs *logging.Logs, lastCrash *me
 				current = now
 			case time.Since(stopping) < again:
 			case !stopping.IsZero():
-				log.Warn().Stringer("signal", s).Msg("the router ends at once, because it got a second signal")
+				log.Warn().Stringer("signal", s).Msg("second signal: exiting immediately")
 				return quietly(128 + int(s.(syscall.Signal)))
 			default:
 				logging.Notice(&log).Stringer("signal", s).Stringer("deadline", cfg.Router.ShutdownDelay+cfg.Router.ShutdownTimeout).Msg("shutting down")
@@ -156,7 +156,7 @@ func reload(names []string, old *config.Config, overrides config.Overrides, rout
 				log.Error().Msg(p.String())
 			}
 		}
-		log.Error().Int("mistakes", problems.Mistakes()).Msg("configuration not reloaded: the old one stays in use")
+		log.Error().Int("errors", problems.Mistakes()).Msg("configuration not reloaded: the old one stays in use")
 		return old
 	}
 	warnAbout(&log, cfg)

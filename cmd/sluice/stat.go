@@ -40,6 +40,7 @@ func statCommand() *cli.Command {
 			"   sluice stat links --stuck                # which messages wait, how long, and for what\n" +
 			"   sluice stat connections --sort in --limit 10\n" +
 			"   sluice stat addresses 'orders.*' --watch 1\n" +
+			"   sluice stat subscriptions sensors/hall --all   # who gets the messages of a topic\n" +
 			"   sluice stat nodes --router B             # the mesh as router B sees it\n" +
 			"   sluice stat general --all                # all routers of the mesh\n" +
 			"   sluice stat log --watch --all            # follow the logs of all routers\n" +
@@ -58,7 +59,7 @@ func statCommand() *cli.Command {
 			&cli.BoolFlag{Name: "json", Usage: "print a JSON object on each line, with all attributes (the same as -o json)"},
 			&cli.BoolFlag{Name: "csv", Hidden: true}, // of qdstat
 			&cli.GenericFlag{Name: "watch", Value: &interval{}, Usage: "update the table every 2 seconds, or every `SECONDS`"},
-			&cli.BoolFlag{Name: "all", Usage: "query all interior routers, and in some views edge routers too"},
+			&cli.BoolFlag{Name: "all", Usage: "query all routers of the mesh, including edge routers"},
 		}, statAliases()...), append(routerFlags(), connectFlags()...)...),
 		Action: statAction,
 	}
@@ -173,7 +174,7 @@ func statAction(c *cli.Context) error {
 	defer a.close()
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	s := &statRun{agents: a, routers: c.StringSlice("router"), edges: c.StringSlice("edge"), all: c.Bool("all"), everywhere: o.View.IncludesEdges(), stderr: c.App.ErrWriter}
+	s := &statRun{agents: a, routers: c.StringSlice("router"), edges: c.StringSlice("edge"), all: c.Bool("all"), stderr: c.App.ErrWriter}
 	width, _, terminal := screen(c.App.Writer)
 	if every := c.Generic("watch").(*interval).d; every > 0 {
 		w := &stat.Watch{Options: o, Interval: every, Out: c.App.Writer, Routers: s.find, Lost: s.lost, Note: s.note}
@@ -203,7 +204,7 @@ func statAction(c *cli.Context) error {
 	switch {
 	case o.View == stat.Problems && look.Rows > 0:
 		return quietly(exitFailed)
-	case len(look.Failed) > 0:
+	case len(look.Failed) > 0, s.incomplete:
 		return quietly(exitMessages)
 	case o.View == stat.Problems:
 		text := "no router has problems."
@@ -220,7 +221,7 @@ type statRun struct {
 	*agents
 	routers, edges []string
 	all            bool
-	everywhere     bool // all includes edge routers
+	incomplete     bool // some routers could not be listed
 	stderr         io.Writer
 	connected      bool // at least once
 }
@@ -235,27 +236,18 @@ func (s *statRun) find(ctx context.Context) ([]stat.Router, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.all && s.everywhere {
+	if s.all {
 		return s.everybody(ctx, c)
 	}
 	ids := splitIDs(ctx, s.routers, s.directory.Router)
-	if s.all {
-		if ids, err = management.Routers(ctx, s.here(c)); err != nil {
-			return nil, err
-		}
-	}
 	var list []stat.Router
 	for _, id := range ids {
-		var err error
-		if !s.all {
-			err = s.directory.Router(ctx, id)
-		}
-		list = append(list, stat.Router{ID: id, Node: orMissing(c.Router(id), err)})
+		list = append(list, stat.Router{ID: id, Node: orMissing(c.Router(id), s.directory.Router(ctx, id))})
 	}
 	for _, id := range splitIDs(ctx, s.edges, s.directory.Edge) {
 		list = append(list, stat.Router{ID: id, Node: orMissing(c.Edge(id), s.directory.Edge(ctx, id))})
 	}
-	if len(ids) == 0 && (len(s.edges) == 0 || s.all) {
+	if len(ids) == 0 && len(s.edges) == 0 {
 		id, err := s.id(ctx, c)
 		if err != nil {
 			return nil, err
@@ -273,8 +265,8 @@ func (s *statRun) everybody(ctx context.Context, c *management.Client) ([]stat.R
 		return nil, err
 	}
 	interior, edges, err := s.directory.All(ctx)
-	if err != nil {
-		s.note("not all edge routers are shown: " + err.Error())
+	if s.incomplete = err != nil; s.incomplete {
+		s.note("not all routers are shown: " + err.Error())
 	}
 	list := []stat.Router{{ID: self, Node: s.here(c)}}
 	add := func(ids []string, node func(string) *management.Node) {
@@ -286,6 +278,11 @@ func (s *statRun) everybody(ctx context.Context, c *management.Client) ([]stat.R
 	}
 	add(interior, c.Router)
 	add(edges, c.Edge)
+	for _, id := range splitIDs(ctx, s.edges, s.directory.Edge) {
+		if !slices.Contains(edges, id) {
+			list = append(list, stat.Router{ID: id, Node: orMissing(c.Edge(id), s.directory.Edge(ctx, id))})
+		}
+	}
 	s.connected = true
 	return list, nil
 }

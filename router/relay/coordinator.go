@@ -91,7 +91,7 @@ func (c *coordinator) assemble(f *frame) (whole bool, err *amqp.Error) {
 	r := &c.relay.in
 	switch {
 	case f.Settled && !f.Aborted:
-		err = amqp.Errorf(amqp.CondIllegalState, "a declare or a discharge must not be sent settled")
+		err = amqp.Errorf(amqp.CondIllegalState, "a declare or a discharge must not be pre-settled")
 	case len(c.partial)+f.payload.Len() > transaction.MaxRequestSize:
 		err = amqp.Errorf(amqp.CondMessageSizeExceeded, "a message to a transaction coordinator may have at most %d bytes", transaction.MaxRequestSize)
 	case f.first && !f.More && !f.Aborted:

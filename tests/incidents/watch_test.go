@@ -94,13 +94,20 @@ func (w *watch) sluice(args ...string) (stdout string, status int) {
 	return string(out), cmd.ProcessState.ExitCode()
 }
 
-// problems are the lines of "sluice stat problems" for the whole mesh.
+// problemBlock matches a problem: its start, cause, advice and command.
+var problemBlock = regexp.MustCompile(`(?m)^(?:CRITICAL|WARNING): .*?(?:, since ([^()]*))?\)\n  (.*)\n  (.*)\n    (.*)$`)
+
+// problems are those of "sluice stat problems" for the whole mesh, each joined into one line.
 func (w *watch) problems() []string {
 	w.t.Helper()
 	out, status := w.sluice("stat", "problems", "--all")
-	lines := strings.Split(strings.TrimSuffix(out, "\n"), "\n")
-	if out == "" {
-		lines = nil
+	var lines []string
+	for _, m := range problemBlock.FindAllStringSubmatch(out, -1) {
+		line := strings.Join(m[2:], " ")
+		if m[1] != "" {
+			line = "Since " + m[1] + ", " + line
+		}
+		lines = append(lines, line)
 	}
 	if (len(lines) > 0) != (status == 1) {
 		w.t.Errorf("exit status %d with the problems %q", status, lines)

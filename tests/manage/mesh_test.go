@@ -227,7 +227,7 @@ func TestProblemsOfAllRouters(t *testing.T) {
 		out, _ := cmd.Output() // the status says that there are problems
 		return string(out)
 	}
-	const want = `worker (127.0.0.1) has 1 message from "orders" and does not settle it. `
+	const want = `worker (127.0.0.1) has 1 message from "orders" and does not settle it.`
 	next := ""
 	for _, at := range []string{"edge-1", "A", "B"} {
 		text := ""
@@ -235,10 +235,10 @@ func TestProblemsOfAllRouters(t *testing.T) {
 			text = sluice(at, "sluice stat problems --all")
 			return strings.Contains(text, want)
 		})
-		if strings.Count(text, "\n") != 1 {
+		if strings.Count(text, "\n") != 4 {
 			t.Errorf("%s lists more:\n%s", at, text)
 		}
-		_, next, _ = strings.Cut(text, "Close its connection: ")
+		_, next, _ = strings.Cut(text, "Close its connection:\n    ")
 	}
 	wait(t, "its link is listed, too", func() bool { return strings.Contains(sluice("B", "sluice stat links --stuck --all"), "worker") })
 	if got := sluice("B", next); !strings.HasPrefix(got, "closed the connection of worker") {

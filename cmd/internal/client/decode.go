@@ -22,7 +22,9 @@ func decodeMessage(m *goamqp.Message, payload []byte) error {
 	if err != nil {
 		return err
 	}
-	full.DeliveryAnnotations, full.MessageAnnotations, full.Footer = nil, nil, nil
+	full.Footer = nil
+	simplify(full.DeliveryAnnotations)
+	simplify(full.MessageAnnotations)
 	full.Body = simplify(full.Body)
 	simplify(full.ApplicationProperties)
 	for _, sequence := range full.Sequences {

@@ -36,6 +36,7 @@ type sender struct {
 	ready chan struct{}
 	link  *goamqp.Sender
 	err   error
+	users int // requests under way; guarded by Client.mu
 }
 
 // NewInbox returns the Inbox with which to dial the connection of one Client.
@@ -125,12 +126,12 @@ func (c *Client) forget(id string) {
 	delete(c.waiting, id)
 }
 
-// sender returns the link to an address, which the first to ask for it makes.
-func (c *Client) sender(ctx context.Context, address string) (*goamqp.Sender, error) {
+// sender returns the link to an address, which the first to ask for it makes. The caller must release it.
+func (c *Client) sender(ctx context.Context, address string) (*sender, error) {
 	c.mu.Lock()
 	s := c.senders[address]
 	if s == nil {
-		s = &sender{ready: make(chan struct{})}
+		s = &sender{ready: make(chan struct{}), users: 1}
 		c.senders[address] = s
 		c.mu.Unlock()
 		s.link, s.err = c.session.NewSender(ctx, address, nil)
@@ -139,13 +140,30 @@ func (c *Client) sender(ctx context.Context, address string) (*goamqp.Sender, er
 		}
 		close(s.ready)
 	} else {
+		s.users++
 		c.mu.Unlock()
 	}
 	select {
 	case <-s.ready:
-		return s.link, s.err
+		return s, s.err
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return s, ctx.Err()
+	}
+}
+
+// release ends the use of a link, and detaches it if there are too many.
+func (c *Client) release(address string, s *sender) {
+	c.mu.Lock()
+	s.users--
+	surplus := s.users == 0 && c.senders[address] == s && len(c.senders) > maxIdleLinks
+	if surplus {
+		delete(c.senders, address)
+	}
+	c.mu.Unlock()
+	if surplus {
+		ctx, done := context.WithTimeout(context.Background(), closeTimeout)
+		defer done()
+		_ = s.link.Close(ctx) // the request is over
 	}
 }
 
@@ -198,10 +216,12 @@ func (c *Client) call(ctx context.Context, n *Node, r *Request) (*Reply, error) 
 }
 
 func (c *Client) exchange(ctx context.Context, n *Node, r *Request) (*goamqp.Message, error) {
-	to, err := c.sender(ctx, n.Address)
+	s, err := c.sender(ctx, n.Address)
+	defer c.release(n.Address, s)
 	if err != nil {
 		return nil, client.ExplainAttach(err, n.Address)
 	}
+	to := s.link
 	id, arrives := c.wait()
 	defer c.forget(id)
 	var state goamqp.DeliveryState

@@ -146,13 +146,16 @@ func (d *Directory) All(ctx context.Context) (interior, edges []string, err erro
 		}
 		return []string{d.id}, nil, nil
 	}
+	if now, err := Routers(ctx, d.knows); err == nil && len(now) > 0 { // a watch asks again and again
+		d.routers = now
+	}
 	edges, err = edgesOf(ctx, d.knows)
 	return d.routers, edges, err
 }
 
 // edgesOf returns the ids of the edge routers that an interior router knows. Each has an address.
 func edgesOf(ctx context.Context, c Caller) (ids []string, err error) {
-	q := Query{Type: schema.Prefix + "router.address", Attributes: []string{"key"}, Limit: DefaultPage}
+	q := Query{Type: schema.Prefix + "router.address", Attributes: []string{"key"}}
 	for page, err := range q.Run(ctx, c) {
 		if err != nil {
 			return ids, err

@@ -14,6 +14,10 @@ const (
 	// are asked at the same time.
 	replyCredit = 64
 
+	// maxIdleLinks is how many links to routers stay attached between requests. A mesh may have
+	// more edge routers than a session may have links.
+	maxIdleLinks = 256
+
 	// maxReply is the size of the largest reply in bytes. Routers that do not
 	// know pages send all rows at once.
 	maxReply = 256 << 20

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 )
 
@@ -21,6 +22,8 @@ type Query struct {
 	Page   int // rows at a time; 0: DefaultPage
 	First  int // rows of the first page; 0: Page
 	Selection
+	// Body has more members for the request, such as a selection that a user has written.
+	Body map[string]any
 }
 
 // A Page is a part of the answer to a query.
@@ -30,6 +33,7 @@ type Page struct {
 	// Of the first page: whether the router has applied a Selection, and how many rows its Top leaves out.
 	Selected bool
 	Omitted  int
+	Totals   any
 }
 
 // Column returns where an attribute is in each row, or -1.
@@ -100,6 +104,7 @@ func served(p *Page, names []string) []string {
 
 func (q *Query) page(ctx context.Context, c Caller, names []string, offset, count int) (*Page, error) {
 	body := map[string]any{"attributeNames": anyList(names)}
+	maps.Copy(body, q.Body)
 	q.addTo(body)
 	r := &Request{
 		Operation:  "QUERY",

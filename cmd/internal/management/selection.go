@@ -43,6 +43,7 @@ func (s *Selection) addTo(body map[string]any) {
 
 // report notes in the first page what the router has made of the selection.
 func (s *Selection) report(p *Page, body map[string]any) {
+	p.Totals = body["totals"]
 	matched, ok := encoding.Integer(body["matched"])
 	if p.Selected = ok; ok && s.Top > 0 {
 		p.Omitted = max(int(matched)-s.Top, 0)

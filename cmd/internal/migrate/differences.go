@@ -25,7 +25,7 @@ const noSetting = "No setting restores this"
 var differences = []difference{
 	// Delivery
 	{always,
-		"If a receiver is slow, senders of settled messages wait for it. Qpid Dispatch dropped such messages.",
+		"If a receiver is slow, senders of pre-settled messages wait for it. Qpid Dispatch dropped such messages.",
 		noSetting + " on balanced and closest addresses; a ttl limits how long messages wait."},
 	{addresses(func(a *config.Address) bool { return a.Distribution == config.Multicast && a.MulticastPatience == 0 }),
 		"One stalled multicast receiver stops the senders, and so all other receivers.",
@@ -109,7 +109,7 @@ var differences = []difference{
 		"A burst on a balanced address goes to local receivers with credit first, instead of being split by cost.",
 		noSetting + "; less prefetch spreads the work more evenly."},
 	{meshed,
-		"While the mesh still has Qpid Dispatch routers, they drop settled messages under load and share work less evenly.",
+		"While the mesh still has Qpid Dispatch routers, they drop pre-settled messages under load and share work less evenly.",
 		`"sluice guide qpid-dispatch" lists the limits of mixed meshes.`},
 
 	// TLS and authentication

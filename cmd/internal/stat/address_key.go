@@ -1,6 +1,7 @@
 package stat
 
 import (
+	"cmp"
 	"strings"
 
 	"sluice/router/control/measure"
@@ -12,6 +13,9 @@ var classes = map[byte]string{
 	'M': "mobile", 'L': "local", 'T': "topo", 'R': "router", 'A': "area", 'H': "edge",
 	'C': "link-in", 'D': "link-out", 'E': "link-in", 'F': "link-out",
 }
+
+// classNames replace some of those in tables.
+var classNames = map[string]string{"mobile": "client", "sub": "subscription"}
 
 // A key is one of the address table, taken apart.
 type key struct{ class, phase, address string }
@@ -41,8 +45,11 @@ func keyColumns(attribute string) []Column {
 		return made(text, title, func(r *Record) any { return words(choose(split(r.text(attribute)))) }, attribute)
 	}
 	return []Column{
-		part("class", func(k key) string { return k.class }).rank(4),
-		part("addr", func(k key) string { return strings.TrimSpace(k.address) }).cut(16),
-		part("phs", func(k key) string { return k.phase }).onlyWide(),
+		part("class", func(k key) string { return k.class }).rank(4).displays(func(r *Record) any {
+			class := split(r.text(attribute)).class
+			return words(cmp.Or(classNames[class], class))
+		}),
+		part("address", func(k key) string { return strings.TrimSpace(k.address) }).cut(16).formerly("addr"),
+		part("phase", func(k key) string { return k.phase }).onlyWide().formerly("phs"),
 	}
 }

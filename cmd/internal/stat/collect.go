@@ -10,6 +10,10 @@ type item struct {
 	cells []string // for a table
 	line  []byte   // for JSON
 	keys  []any    // what it is sorted by
+
+	// Of a problem: what its reports have in common, and the causes that are only its effects.
+	cause    string
+	explains []string
 }
 
 // An order is how rows are sorted: by the first key, then by the next.
@@ -44,6 +48,7 @@ type collector struct {
 	asked  bool // for this order
 	limit  int  // rows; 0: all
 	latest bool // the limit means the last ones
+	causes bool // rows are problems
 	emit   func(*item) error
 
 	items   []*item
@@ -58,7 +63,7 @@ func (c *collector) add(i *item) (bool, error) {
 	switch {
 	case c.streams:
 		return c.pass(i)
-	case c.latest: // a router keeps few
+	case c.latest, c.causes: // a router has few
 		c.items = append(c.items, i)
 		return true, nil
 	case c.limit > 0 && len(c.order) == 0:
@@ -107,6 +112,10 @@ func (c *collector) finish() error {
 		return nil
 	}
 	slices.SortStableFunc(c.items, c.order.compare)
+	if c.causes {
+		c.items = rootCauses(c.items)
+		c.seen = len(c.items)
+	}
 	if c.limit > 0 && len(c.items) > c.limit {
 		if c.latest {
 			c.items = c.items[len(c.items)-c.limit:]

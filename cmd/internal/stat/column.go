@@ -33,8 +33,11 @@ func (k kind) number() bool { return k != text && k != flagged && k != moment }
 // A Column is made of attributes.
 type Column struct {
 	table.Column
-	label     string   // in lists; empty: the title
-	needs     []string // attributes; where a router has none of them there is no column
+	label     string            // in lists; empty: the title
+	former    string            // an earlier title, which CSV keeps and options accept
+	display   func(*Record) any // replaces value in tables; nil: the same
+	sortOnly  bool              // never shown
+	needs     []string          // attributes; where a router has none of them there is no column
 	kind      kind
 	value     func(*Record) any // string, float64, bool or nil
 	direct    bool              // it shows one attribute as it is
@@ -81,6 +84,44 @@ func (c Column) unlessZero() Column {
 
 // cut says how narrow the column may become.
 func (c Column) cut(width int) Column { c.Cut = width; return c }
+
+// wrap says that a long text continues on the next line, and how narrow the column may become.
+func (c Column) wrap(width int) Column { c.Cut, c.Wrap = width, true; return c }
+
+// formerly gives the title that the column has in CSV.
+func (c Column) formerly(title string) Column { c.former = title; return c }
+
+// displays gives tables another value than CSV has, which may use the view's extra attributes.
+func (c Column) displays(value func(*Record) any) Column { c.display = value; return c }
+
+// onlySorts says that the column is never shown.
+func (c Column) onlySorts() Column { c.sortOnly = true; return c }
+
+// key is the name of the column for programs.
+func (c *Column) key() string { return cmp.Or(c.former, c.Title) }
+
+// named reports whether an option means this column.
+func (c *Column) named(title string) bool { return title == c.Title || title == c.key() }
+
+// as returns the column with the values that it has in a format.
+func (c Column) as(f Format) Column {
+	if f == Table && c.display != nil {
+		c.value = c.display
+	}
+	return c
+}
+
+// preferring is a value for displays: the first attribute that the router reports, unless that is 0.
+func preferring(attributes ...string) func(*Record) any {
+	return func(r *Record) any {
+		for _, name := range attributes {
+			if v := words(r.get(name)); some(v) {
+				return v
+			}
+		}
+		return nil
+	}
+}
 
 // rank says how early the column goes when there is no room; never if 0.
 func (c Column) rank(n int) Column { c.Rank = n; return c }

@@ -3,6 +3,8 @@ package stat
 import (
 	"path"
 	"strings"
+
+	"sluice/router/control/measure"
 )
 
 // A filter chooses by name. The zero filter chooses all.
@@ -31,6 +33,9 @@ func newFilter(pattern string) filter {
 
 // literal quotes what path.Match would see more in.
 var literal = strings.NewReplacer("/", "\x00", "[", `\[`, `\`, `\\`)
+
+// subscribes reports whether a record is a subscription to the topic that the pattern names.
+func (f filter) subscribes(r *Record) bool { return measure.Subscribes(r.text("key"), f.pattern) }
 
 // keeps tells whether one of the names of a record is looked for. Keys of the
 // address table count without their first letters, too. Names of links are

@@ -11,14 +11,14 @@ import (
 // meanings are those of columns that are more than one attribute, by their titles. The schema
 // explains the others.
 var meanings = map[string]string{
-	"addr":           "Address.",
-	"alike":          "Number of other links that wait for the same thing as this one. They have no row of their own.",
+	"address":        "Address.",
+	"similar":        "Number of other links that wait for the same thing as this one. They have no row of their own.",
 	"authentication": "User name, and how the user has logged in.",
 	"batch":          "Pieces of memory that a thread takes from the pool, or gives back, at a time.",
 	"broker":         "Container id of the broker, or name of the connector or listener that connects it.",
 	"changed":        "Time since the router's connections to other routers last changed.",
-	"class":          "Who uses the address. mobile: clients. sub: a wildcard or shared subscription. link-in, link-out: a link route. local, topo, router, area, edge: routers.",
-	"delay":          "Messages that took a second or more to be settled.",
+	"class":          "Who uses the address. client: clients. subscription: a wildcard or shared subscription. link-in, link-out: a link route. local, topo, router, area, edge: routers.",
+	"delayed":        "Messages that took a second or more to be settled.",
 	"dropped":        "Messages that had no receiver, that expired, or whose receiver was too slow.",
 	"group":          "Name of the group.",
 	"groups":         "Number of user groups.",
@@ -31,8 +31,8 @@ var meanings = map[string]string{
 	"next-hop":       "Next router on the path; direct if there is none in between.",
 	"peer":           "Container id: the name that the client has given itself.",
 	"phases":         "Phase of the address for senders, and phase for receivers. They differ if messages pass through a queue of a broker: 0 is before the queue, 1 is behind it.",
-	"phs":            "Phase of the address: 0, or 1 for messages that have passed through a queue of a broker.",
-	"pri":            "Priority of the messages, if the configuration sets one.",
+	"phase":          "Phase of the address: 0, or 1 for messages that have passed through a queue of a broker.",
+	"priority":       "Priority of the messages, if the configuration sets one.",
 	"product":        "Library or program that the client uses.",
 	"rebal-in":       "Batches that threads have taken from the pool.",
 	"rebal-out":      "Batches that threads have given back to the pool.",
@@ -49,7 +49,7 @@ var meanings = map[string]string{
 	"users":          "Number of users that are connected.",
 	"used+stalled":   "Memory that the connection uses or holds up. The table is sorted by it.",
 	"vhost":          "Name of the vhost.",
-	"win":            "Number of frames that the session can still take. A dash means that there is no limit.",
+	"window":         "Number of frames that the session can still take. A dash means that there is no limit.",
 }
 
 // meaning says what a column of the view is.

@@ -19,6 +19,8 @@ const (
 	singly = 16
 	// maxLogLines is how many lines a router keeps at most.
 	maxLogLines = 1000
+	// maxLogRows is how many lines are read of all routers together.
+	maxLogRows = 100_000
 
 	// MinInterval is the shortest time between two looks of a watch.
 	MinInterval = 100 * time.Millisecond

@@ -1,6 +1,7 @@
 package stat
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,20 +90,11 @@ type Look struct {
 	// Of a watch: the counters at the look before, and now; what takes away the
 	// rows that have been shown.
 	before, tally *tally
-	sentence      func(*Record, *Options) string // of the view
+	block         func(*Record, *Options) []string // of the view
 	fresh         func(router string, p *management.Page)
 	goesOn        bool // no heading: rows have been shown before
 	height        int  // rows of a table that are shown; 0: all
 	at            time.Time
-}
-
-// source is one router while it is read.
-type source struct {
-	Router
-	next  func() (*management.Page, error, bool)
-	stop  func()
-	first *management.Page
-	err   error
 }
 
 // Run asks all routers at once and prints what they have, one after the other.
@@ -123,7 +115,7 @@ func (l *Look) part(ctx context.Context, v *View, routers []Router, number int) 
 	sources := l.open(ctx, v, routers)
 	defer func() {
 		for _, s := range sources {
-			s.stop()
+			s.close()
 		}
 	}()
 	served, alive := map[string]bool{}, 0
@@ -152,19 +144,7 @@ func (l *Look) part(ctx context.Context, v *View, routers []Router, number int) 
 		l.Failed = nil
 		return failed
 	}
-	if v.lacking != nil {
-		for _, s := range sources {
-			if s.err == nil {
-				has := make(map[string]bool)
-				for _, name := range s.first.Attributes {
-					has[name] = true
-				}
-				if text := v.lacking(has); text != "" {
-					l.Notes = append(l.Notes, fmt.Sprintf("router %s %s", s.ID, text))
-				}
-			}
-		}
-	}
+	l.noteLacking(v, sources)
 	columns, counters := l.columns(v, served)
 	sorted, err := l.sorted(v, served)
 	if err != nil {
@@ -182,6 +162,30 @@ func (l *Look) part(ctx context.Context, v *View, routers []Router, number int) 
 		}
 	}
 	return l.print(ctx, v, sources, columns, counters, sorted)
+}
+
+// noteLacking says once which routers lack attributes of a view.
+func (l *Look) noteLacking(v *View, sources []*source) {
+	var ids []string
+	text := ""
+	for _, s := range sources {
+		if s.err != nil || v.lacking == nil {
+			continue
+		}
+		has := make(map[string]bool)
+		for _, name := range s.first.Attributes {
+			has[name] = true
+		}
+		if lacks := v.lacking(has); lacks != "" {
+			ids, text = append(ids, s.ID), lacks
+		}
+	}
+	switch {
+	case len(ids) == 1:
+		l.Notes = append(l.Notes, fmt.Sprintf("router %s %s", ids[0], text))
+	case len(ids) > 1:
+		l.Notes = append(l.Notes, fmt.Sprintf("router %s, like %d more, %s", ids[0], len(ids)-1, text))
+	}
 }
 
 // explain says what it means that a router knows nothing of a view.
@@ -216,6 +220,10 @@ func (l *Look) open(ctx context.Context, v *View, routers []Router) []*source {
 			limit = l.collector(v).needed(v)
 		}
 	}
+	if share := max(maxLogRows/max(len(routers), 1), 1); v.latest && share < cmp.Or(limit, maxLogLines) {
+		limit = share
+		l.Notes = append(l.Notes, fmt.Sprintf("only the latest %d lines of each router are read; --router or --edge reads all of one", share))
+	}
 	sources := make([]*source, len(routers))
 	room := make(chan struct{}, atOnce)
 	var asking sync.WaitGroup
@@ -223,8 +231,8 @@ func (l *Look) open(ctx context.Context, v *View, routers []Router) []*source {
 		s := &source{Router: r}
 		s.next, s.stop = iter.Pull2(l.ask(ctx, v, r.Node, limit, max(firstRows/len(routers), 1)))
 		sources[i] = s
+		room <- struct{}{}
 		asking.Go(func() {
-			room <- struct{}{}
 			defer func() { <-room }()
 			s.first, s.err, _ = s.next()
 			if s.first == nil && s.err == nil {
@@ -256,7 +264,11 @@ func (l *Look) columns(v *View, served map[string]bool) (columns []Column, count
 		if !l.shows(v, c) {
 			continue
 		}
-		columns = append(columns, *c)
+		shown := c.as(l.Format)
+		if c.named(l.Sort) {
+			shown.Rank = 0
+		}
+		columns = append(columns, shown)
 		if c.counter && l.tally != nil {
 			columns = append(columns, perSecond(c))
 		}
@@ -267,7 +279,9 @@ func (l *Look) columns(v *View, served map[string]bool) (columns []Column, count
 // shows tells whether a column is one of those that are shown.
 func (l *Look) shows(v *View, c *Column) bool {
 	switch {
-	case l.all(), c.Title == l.Sort:
+	case c.sortOnly:
+		return false
+	case l.all(), c.named(l.Sort):
 		return true
 	case c.wide:
 		return false
@@ -281,7 +295,7 @@ func (l *Look) sortTitles(v *View) []string {
 	switch {
 	case l.Sort != "":
 		titles = append([]string{l.Sort}, titles...)
-	case l.Named && v.latest: // cause and effect may be at two routers
+	case l.Named && (v.latest || v.causes): // cause and effect may be at two routers
 		titles = append(slices.Clone(titles), routerTitle)
 	case l.Named && titles != nil && v.top == 0:
 		titles = append([]string{routerTitle}, titles...)
@@ -304,22 +318,22 @@ func (l *Look) sorted(v *View, served map[string]bool) (order, error) {
 			}
 			continue
 		}
-		descend := c.descends()
+		shown, descend := c.as(l.Format), c.descends()
 		if i == 0 && l.Reverse {
 			descend = !descend
 		}
 		o = append(o, struct {
 			column  *Column
 			descend bool
-		}{c, descend})
+		}{&shown, descend})
 	}
 	return o, nil
 }
 
 // collector returns one that knows how many rows are shown.
 func (l *Look) collector(v *View) *collector {
-	c := &collector{asked: l.Sort != "" || l.Reverse || l.height > 0, limit: l.Limit, latest: v.latest && !l.Reverse}
-	if c.asked = c.asked || v.top > 0; c.limit == 0 && !l.Wide {
+	c := &collector{asked: l.Sort != "" || l.Reverse || l.height > 0, limit: l.Limit, latest: v.latest && !l.Reverse, causes: v.causes}
+	if c.asked = c.asked || v.top > 0 || v.causes; c.limit == 0 && !l.Wide {
 		c.limit = v.top
 	}
 	if l.height > 0 && !v.list && (c.limit == 0 || l.height < c.limit) {
@@ -332,7 +346,7 @@ func (l *Look) hidesIdle(v *View) bool { return v.idle != nil && l.Filter == "" 
 
 // print prints the rows of all routers.
 func (l *Look) print(ctx context.Context, v *View, sources []*source, columns []Column, counters []*Column, sorted order) error {
-	l.sentence = v.sentence
+	l.block = v.block
 	p := l.printer(v, sources, columns)
 	c := l.collector(v)
 	c.order, c.emit = sorted, p.row
@@ -347,10 +361,12 @@ func (l *Look) print(ctx context.Context, v *View, sources []*source, columns []
 		}
 	}
 	more, idle := true, 0
-	seen := make(map[string]bool) // see View.once
-	for _, s := range sources {
+	for n, s := range sources {
 		if s.err != nil || !more {
 			continue
+		}
+		for _, later := range sources[n+1 : min(n+atOnce, len(sources))] {
+			later.readAhead()
 		}
 		if l.tally != nil {
 			l.tally.at[s.ID] = l.at
@@ -366,7 +382,7 @@ func (l *Look) print(ctx context.Context, v *View, sources []*source, columns []
 				kept = v.complete(ctx, s.Node, page, kept)
 			}
 			for _, r := range records(s.ID, page) {
-				if v.keep != nil && !v.keep(&r) || !keep.keeps(&r, names) {
+				if v.keep != nil && !v.keep(&r) || !keep.keeps(&r, names) && (!v.topics || !keep.subscribes(&r)) {
 					continue
 				}
 				rows++
@@ -374,15 +390,10 @@ func (l *Look) print(ctx context.Context, v *View, sources []*source, columns []
 					idle++
 					continue
 				}
-				if v.once != nil && !l.objects() {
-					if id := v.once(&r); id != "" {
-						if seen[id] {
-							continue
-						}
-						seen[id] = true
-					}
-				}
 				i := l.item(&r, columns, counters, sorted)
+				if v.causes {
+					i.cause, i.explains = causeOf(&r), explainedBy(&r)
+				}
 				ok, err := c.add(i)
 				if err != nil {
 					return err
@@ -394,15 +405,15 @@ func (l *Look) print(ctx context.Context, v *View, sources []*source, columns []
 			if !more {
 				break
 			}
-			page, s.err, _ = s.next()
+			page, s.err = s.read()
 		}
-		s.stop()
+		s.close()
 		if s.err != nil {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
 			l.Failed = append(l.Failed, fmt.Errorf("%w, so only its first %d rows are shown", l.of(s), rows))
-		} else if rows == 0 && v.empty != nil && l.Filter == "" {
+		} else if rows == 0 && v.empty != nil && l.Filter == "" && len(sources) == 1 {
 			l.Notes = append(l.Notes, v.empty(ctx, s.Router))
 		}
 	}
@@ -410,8 +421,11 @@ func (l *Look) print(ctx context.Context, v *View, sources []*source, columns []
 		return err
 	}
 	l.Rows += c.emitted
+	if c.seen == 0 && len(sources) > 1 && v.none != "" && l.Filter == "" {
+		l.Notes = append(l.Notes, v.none)
+	}
 	hidden, err := p.flush()
-	if l.Legend && l.Format == Table && v.sentence == nil {
+	if l.Legend && l.Format == Table && v.block == nil {
 		l.legend(v, columns, hidden, l.lists(v, sources))
 	}
 	if idle > 0 {
@@ -444,8 +458,8 @@ func (l *Look) printer(v *View, sources []*source, columns []Column) printer {
 		return yamlPrinter{l.Out}
 	case l.Format == CSV:
 		return newCSVPrinter(l.Out, columns, l.goesOn)
-	case v.sentence != nil:
-		return linePrinter{l.Out}
+	case v.block != nil:
+		return &blockPrinter{w: l.Out}
 	case l.lists(v, sources):
 		return newListPrinter(l.Out, width, columns)
 	}
@@ -472,8 +486,8 @@ func (l *Look) item(r *Record, columns []Column, counters []*Column, sorted orde
 		i.line = object(r, at, counters, rates)
 		return i
 	}
-	if l.sentence != nil && l.Format == Table {
-		i.cells = []string{management.Printable(l.sentence(r, &l.Options))}
+	if l.block != nil && l.Format == Table {
+		i.cells = l.block(r, &l.Options)
 		return i
 	}
 	i.cells = make([]string, len(columns))

@@ -97,7 +97,7 @@ func TestStuck_StreamsTogether(t *testing.T) {
 	if strings.Join(ids(got), " ") != "32 34" {
 		t.Errorf("rows of %q in\n%s", ids(got), got)
 	}
-	for _, want := range []string{"alike", "big", "other"} {
+	for _, want := range []string{"similar", "big", "other"} {
 		if strings.Count(got, want) != 1 {
 			t.Errorf("no %s in\n%s", want, got)
 		}
@@ -140,7 +140,7 @@ func TestFewColumns(t *testing.T) {
 func TestLegend(t *testing.T) {
 	for _, v := range append(slices.Clone(Views), Stuck) {
 		for _, part := range v.Parts() {
-			if part.list && part != general || part.sentence != nil {
+			if part.list && part != general || part.block != nil {
 				continue
 			}
 			for i := range part.columns {
@@ -237,8 +237,8 @@ func TestSortFilterLimit(t *testing.T) {
 }
 
 func TestColumnsThatAreNotThere(t *testing.T) {
-	o := Options{View: links, Sort: "delivv"}
-	if err := o.Check(); err == nil || err.Error() != `links has no column "delivv"; did you mean deliv?` {
+	o := Options{View: links, Sort: "credt"}
+	if err := o.Check(); err == nil || err.Error() != `links has no column "credt"; did you mean credit?` {
 		t.Errorf("%v", err)
 	}
 	// The view has it, this router does not.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 
 	"sluice/amqp/encoding"
 	"sluice/cmd/internal/management"
@@ -42,6 +43,9 @@ func (p *tablePrinter) flush() ([]string, error) {
 type listPrinter struct {
 	t       *table.Writer
 	columns []Column
+	w       io.Writer
+	width   int
+	prose   []string // values that are too long for the list, and follow it
 }
 
 func newListPrinter(w io.Writer, width int, columns []Column) *listPrinter {
@@ -52,12 +56,17 @@ func newListPrinter(w io.Writer, width int, columns []Column) *listPrinter {
 			break
 		}
 	}
-	return &listPrinter{table.New(w, width, heads), columns}
+	return &listPrinter{t: table.New(w, width, heads), columns: columns, w: w, width: width}
 }
 
 func (p *listPrinter) row(i *item) error {
 	for at := 0; at < len(p.columns); at++ {
 		c := &p.columns[at]
+		if c.Wrap && i.cells[at] != nothing {
+			p.prose = append(p.prose, "", c.name()+":")
+			p.prose = append(p.prose, indented(i.cells[at], p.width)...)
+			continue
+		}
 		cells := []string{c.name(), i.cells[at], ""}
 		if at+1 < len(p.columns) && p.columns[at+1].value == nil {
 			at++
@@ -70,17 +79,37 @@ func (p *listPrinter) row(i *item) error {
 	return nil
 }
 
-func (p *listPrinter) flush() ([]string, error) { return nil, p.t.Flush() }
+func (p *listPrinter) flush() ([]string, error) {
+	if err := p.t.Flush(); err != nil || p.prose == nil {
+		return nil, err
+	}
+	_, err := io.WriteString(p.w, strings.Join(p.prose, "\n")+"\n")
+	return nil, err
+}
 
-// linePrinter shows each row as a line of text.
-type linePrinter struct{ w io.Writer }
+// indented returns the lines of a paragraph below a heading.
+func indented(text string, width int) []string {
+	const indent = "  "
+	lines := table.Wrap(text, width-len(indent))
+	for i := range lines {
+		lines[i] = indent + lines[i]
+	}
+	return lines
+}
 
-func (p linePrinter) row(i *item) error {
-	_, err := io.WriteString(p.w, i.cells[0]+"\n")
+// blockPrinter shows each row as some lines of text, with an empty line between rows.
+type blockPrinter struct {
+	w   io.Writer
+	gap string
+}
+
+func (p *blockPrinter) row(i *item) error {
+	_, err := io.WriteString(p.w, p.gap+strings.Join(i.cells, "\n")+"\n")
+	p.gap = "\n"
 	return err
 }
 
-func (p linePrinter) flush() ([]string, error) { return nil, nil }
+func (p *blockPrinter) flush() ([]string, error) { return nil, nil }
 
 // jsonPrinter shows each row as an object on a line of its own.
 type jsonPrinter struct{ w io.Writer }
@@ -113,7 +142,7 @@ func newCSVPrinter(w io.Writer, columns []Column, goesOn bool) csvPrinter {
 	if !goesOn {
 		titles := make([]string, len(columns))
 		for i := range columns {
-			titles[i] = columns[i].Title
+			titles[i] = columns[i].key()
 		}
 		p.w.Write(titles)
 	}
@@ -149,7 +178,7 @@ func object(r *Record, at string, counters []*Column, rates []any) []byte {
 			b = append(b, `,"rates":{`...)
 			some = true
 		}
-		name := c.Title
+		name := c.key()
 		if len(c.needs) == 1 {
 			name = c.needs[0]
 		}

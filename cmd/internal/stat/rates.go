@@ -48,6 +48,9 @@ func perSecond(c *Column) Column {
 	title := c.Title + "/s"
 	r := Column{kind: kind, value: nil}
 	r.Column = c.Column
-	r.Title, r.Cut = title, 0
+	r.Title, r.former, r.Cut = title, c.key()+"/s", 0
+	if r.Rank > 1 { // in a watch the rate matters more than the count
+		r.Rank--
+	}
 	return r
 }

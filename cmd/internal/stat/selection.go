@@ -40,7 +40,7 @@ func (l *Look) selection(v *View) (s management.Selection) {
 }
 
 // dropsRows reports whether rows are left out by rules that routers do not know.
-func (v *View) dropsRows() bool { return v.keep != nil || v.once != nil || v.latest }
+func (v *View) dropsRows() bool { return v.keep != nil || v.causes || v.latest }
 
 // selectable reports whether a router has an attribute, and compares its values as they are compared here.
 func (v *View) selectable(name string) bool {
@@ -67,9 +67,12 @@ func (v *View) conditions(pattern string) (where []management.Condition, exact b
 		if keyed {
 			c.Contains = append(c.Contains, hiddenKey)
 		}
+		if v.topics && !keyed {
+			c.Contains = append(c.Contains, address.AnyToken, address.AnyTokens)
+		}
 		where = append(where, c)
 	}
-	return where, !strings.ContainsAny(pattern, "*?") && !keyed && !slices.Contains(v.names, "linkName")
+	return where, !v.topics && !strings.ContainsAny(pattern, "*?") && !keyed && !slices.Contains(v.names, "linkName")
 }
 
 // orderBy translates the order of rows; nil if its first column is computed here. A computed column that only
@@ -93,7 +96,9 @@ func (l *Look) orderBy(v *View) (names []string) {
 }
 
 // plainValue reports whether the column sorts like its attribute.
-func (c *Column) plainValue() bool { return c.direct && len(c.needs) == 1 && !c.hidesZero }
+func (c *Column) plainValue() bool {
+	return c.direct && len(c.needs) == 1 && !c.hidesZero && c.display == nil
+}
 
 // askBusyFirst is for a limited selection of a view that hides and counts its idle rows. The limit applies to those
 // that are never idle; the others are all read.

@@ -19,6 +19,8 @@ type View struct {
 	columns []Column
 	few     []string // titles of the columns of a table that are shown unless all are asked for; none: all
 	names   []string // attributes that a filter looks at
+	extra   []string // attributes that are used besides those of columns
+	topics  bool     // a filter that names a topic also selects its subscriptions
 	order   []string // columns to sort by; none: as the router has them
 	keep    func(*Record) bool
 	list    bool    // of one router, a list of names and values
@@ -34,11 +36,13 @@ type View struct {
 	exact func(pattern string) string
 	// empty says what there is to say of a router that has none.
 	empty func(ctx context.Context, r Router) string
+	// none replaces that if several routers have none.
+	none string
 
-	// sentence returns a row as one line of text, which is not cut: such a view is no table.
-	sentence func(r *Record, o *Options) string
-	// once returns what is the same for rows of several routers that are one thing; empty if there is no other.
-	once func(r *Record) string
+	// block returns a row as lines of text, which are not cut: such a view is no table.
+	block func(r *Record, o *Options) []string
+	// causes says that rows are problems: sorted across routers, and one for each cause.
+	causes bool
 
 	// idle tells whether a row is left out of a table unless all are asked for, and idlers what such rows are.
 	idle   func(*Record) bool
@@ -106,7 +110,7 @@ func (v *View) omitted(sources []*source, served map[string]bool) bool {
 func (v *View) column(title string) (c *Column, nearest string) {
 	var titles []string
 	for i := range v.columns {
-		if c := &v.columns[i]; c.Title == title {
+		if c := &v.columns[i]; c.named(title) {
 			return c, ""
 		}
 		titles = append(titles, v.columns[i].Title)
@@ -116,16 +120,18 @@ func (v *View) column(title string) (c *Column, nearest string) {
 
 // Titles are the names of the columns.
 func (v *View) Titles() []string {
-	titles := make([]string, len(v.columns))
+	var titles []string
 	for i := range v.columns {
-		titles[i] = v.columns[i].Title
+		if !v.columns[i].sortOnly {
+			titles = append(titles, v.columns[i].Title)
+		}
 	}
 	return titles
 }
 
 // wanted are the attributes that the view is made of.
 func (v *View) wanted() []string {
-	names := slices.Clone(v.names)
+	names := slices.Concat(v.names, v.extra)
 	for i := range v.columns {
 		names = append(names, v.columns[i].needs...)
 	}
@@ -146,9 +152,4 @@ func (l *Look) ask(ctx context.Context, v *View, c management.Caller, limit, fir
 		return v.askBusyFirst(ctx, c, q)
 	}
 	return q.Run(ctx, c)
-}
-
-// IncludesEdges reports whether --all also queries edge routers for the view.
-func (v *View) IncludesEdges() bool {
-	return v == Problems || v == Stuck || v == traffic || v == certificates || v == subscriptions || v == network
 }

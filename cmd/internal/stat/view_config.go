@@ -44,7 +44,7 @@ var connectors = &View{
 		of(text, "port", "port"),
 		of(text, "role", "role"),
 		of(text, "status", "connectionStatus").marks(otherwise("SUCCESS")),
-		of(text, "message", "connectionMsg").cut(20).rank(1),
+		of(text, "message", "connectionMsg").wrap(20),
 		connectorTLS().cut(8).rank(2),
 		of(text, "user", "saslUsername").cut(8).rank(3),
 		of(count, "cost", "cost").rank(4),
@@ -69,7 +69,7 @@ func connectorTLS() Column {
 var configAddresses = &View{
 	Name: "config-addresses", Also: []string{"config-address"}, About: "settings of addresses, such as their distribution",
 	title: "Addresses", typ: "router.config.address", names: []string{"name", "prefix", "pattern"}, order: []string{"match"},
-	few: []string{"match", "distrib", "waypoint", "redeliver", "high", "high-count"},
+	few: []string{"match", "distribution", "waypoint", "redeliver", "high", "high-count"},
 	columns: []Column{
 		made(text, "match", func(r *Record) any {
 			if p := r.text("pattern"); p != "" {
@@ -80,8 +80,8 @@ var configAddresses = &View{
 			}
 			return nil
 		}, "prefix").cut(16),
-		of(text, "distrib", "distribution"),
-		made(count, "pri", priority, "priority").rank(3),
+		of(text, "distribution", "distribution").formerly("distrib"),
+		made(count, "priority", priority, "priority").rank(3).formerly("pri"),
 		of(flagged, "waypoint", "waypoint").rank(5),
 		made(text, "phases", func(r *Record) any {
 			return shown(r.get("ingressPhase")) + "→" + shown(r.get("egressPhase"))
@@ -100,6 +100,7 @@ var configAddresses = &View{
 var linkRoutes = &View{
 	Name: "linkroutes", Also: []string{"linkroute", "link-routes", "link-route"}, About: "addresses whose links the router passes on to a broker, and whether the broker is connected",
 	title: "Link Routes", typ: "router.config.linkRoute", names: []string{"name", "prefix", "pattern", "containerId", "connection"}, order: []string{"match", "dir"},
+	extra: []string{"via"},
 	columns: []Column{
 		made(text, "match", func(r *Record) any {
 			if p := r.text("pattern"); p != "" {
@@ -108,13 +109,21 @@ var linkRoutes = &View{
 			return r.text("prefix") + " (prefix)"
 		}, "prefix").cut(16),
 		of(text, "dir", "direction"),
-		of(text, "status", "operStatus").marks(otherwise("active")),
+		of(text, "status", "operStatus").displays(routeStatus).cut(12).marks(oneOf("inactive")),
 		of(text, "container", "containerId").cut(12),
 		of(text, "connection", "connection").cut(12),
 		of(text, "add", "addExternalPrefix").rank(2),
 		of(text, "delete", "delExternalPrefix").rank(2),
 		of(text, "name", "name").cut(10).rank(3),
 	},
+}
+
+// routeStatus says where a link route leads if its broker is not connected to this router.
+func routeStatus(r *Record) any {
+	if via := r.text("via"); via != "" {
+		return "via " + via
+	}
+	return words(r.get("operStatus"))
 }
 
 var autoLinks = &View{
@@ -136,7 +145,7 @@ var autoLinks = &View{
 		of(text, "link", "linkRef").rank(5),
 		of(count, "failures", "failureCount").unlessZero().rank(3),
 		of(age, "retry", "retrySeconds").rank(3),
-		of(text, "last-error", "lastError").cut(20).rank(1).marks(some),
+		of(text, "last-error", "lastError").wrap(20).marks(some),
 		of(flagged, "fallback", "fallback").onlyWide(),
 		of(text, "name", "name").onlyWide(),
 	},
@@ -178,7 +187,7 @@ var sslProfiles = &View{
 		of(text, "name", "name").cut(12),
 		of(text, "certificate", "certFile").cut(16),
 		of(text, "key", "privateKeyFile").cut(16).rank(2),
-		of(text, "trusts", "caCertFile").cut(16).rank(1),
+		of(text, "ca", "caCertFile").cut(16).rank(1).formerly("trusts"),
 		of(text, "protocols", "protocols").cut(8).rank(3),
 		of(text, "ciphers", "ciphers").cut(10).rank(4),
 		of(text, "uid", "uidFormat").rank(5),

@@ -24,8 +24,8 @@ var logLines = &View{
 			return seconds + part/1e6
 		}, "time"),
 		of(text, "module", "module").rank(2),
-		of(text, "level", "level").rank(1).marks(oneOf("warning", "error", "critical")),
-		of(text, "text", "text").cut(20),
+		of(text, "level", "level").marks(oneOf("warning", "error", "critical")),
+		of(text, "text", "text").wrap(20),
 		made(text, "source", func(r *Record) any {
 			if r.text("file") == "" {
 				return nil

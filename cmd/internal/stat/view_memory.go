@@ -12,11 +12,13 @@ var memory = &View{
 	Name: "memory", About: "what memory is used for",
 	parts: []*View{{
 		title: "Memory", typ: "router", names: []string{"id"}, order: []string{"router"}, list: true,
+		extra: []string{"effectiveMemoryLimit"},
+		few:   []string{"router", "limit", "resident", "buffers", "waiting", "shortage"},
 		columns: []Column{
 			of(text, "router", "id").cut(12).called("Router Id"),
 			of(size, "virtual", "memoryUsage").called("Virtual memory of the process"),
-			of(size, "limit", "memoryLimit").called("Limit").unlessZero(),
-			of(text, "short", "memoryShortage").called("Short of memory").marks(some),
+			of(size, "limit", "memoryLimit").called("Limit").unlessZero().displays(preferring("effectiveMemoryLimit", "memoryLimit")),
+			of(text, "shortage", "memoryShortage").called("Memory shortage").wrap(20).marks(some).formerly("short"),
 			of(size, "resident", "residentMemory").called("Resident memory of the process"),
 			part("in-use", "buffers", "- buffers in use"),
 			part("pools", "pools", "- buffers in pools"),

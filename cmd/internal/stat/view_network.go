@@ -23,6 +23,7 @@ var network = &View{
 		of(size, "window", "receiveWindowBytes").rank(1),
 		of(text, "bottleneck", "bottleneck").marks(oneOf("memory-pool")),
 	},
+	none: "no router is connected to another router or to a broker",
 	empty: func(_ context.Context, r Router) string {
 		return "router " + r.ID + " is connected to no other router and to no broker"
 	},

@@ -1,43 +1,109 @@
 package stat
 
 import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
 	"time"
 
+	"sluice/cmd/internal/management"
+	"sluice/cmd/internal/table"
 	"sluice/router/control/measure"
 )
 
-// Problems are what is wrong now, each a sentence with the next command.
+// Problems are what is wrong now, worst first, each with its cause and the next command.
 var Problems = &View{
 	Name: "problems", Also: []string{"problem"}, About: "what is wrong now, and what to do; exit status 1 if there is a problem",
 	typ:   "problem",
 	names: []string{"kind", "subject", "peers", "text"},
+	extra: []string{"critical", "heading", "rank", "cause", "explains"},
+	order: []string{"severity", "since"},
 	columns: []Column{
 		of(text, "kind", "kind"),
 		of(moment, "since", "since"),
 		of(text, "problem", "text"),
 		of(text, "advice", "advice"),
 		of(text, "command", "command"),
+		made(count, "severity", severity, "kind").onlySorts(),
 	},
-	sentence: sentence,
-	unknown:  "this router has no list of problems; use \"sluice stat links --stuck\" and \"sluice stat connectors\"",
-	once: func(r *Record) string {
-		if r.text("kind") == string(measure.LostRouter) { // all others miss it
-			return r.text("subject")
-		}
-		if kind := measure.ProblemKind(r.text("kind")); kind == measure.NoTopicSupport || kind == measure.WrongDistribution { // several routers may say the same
-			return r.text("text")
-		}
-		return ""
-	},
+	block:   problemLines,
+	causes:  true,
+	unknown: "this router has no list of problems; use \"sluice stat links --stuck\" and \"sluice stat connectors\"",
 }
 
-// sentence says what is wrong, since when, and what to do next.
-func sentence(r *Record, o *Options) string {
-	text := r.text("text")
-	if since, ok := r.number("since"); ok && r.text("kind") != string(measure.CertificateEnds) {
-		text = "Since " + clock(time.Unix(int64(since), 0), time.Now()) + ", " + text
+// severity is larger for worse problems. Those of older routers, which have no rank, follow the others.
+func severity(r *Record) any {
+	rank, ranked := r.number("rank")
+	if !ranked {
+		rank = float64(math.MaxInt16 + slices.Index(measure.ProblemKinds, measure.ProblemKind(r.text("kind"))))
 	}
-	return text + ". " + r.text("advice") + ": " + r.text("command") + o.Connect
+	if r.yes("critical") {
+		return math.MaxInt32 - rank
+	}
+	return -rank
+}
+
+// causeOf returns what all reports of one cause have in common; empty if only one router reports it.
+func causeOf(r *Record) string {
+	switch kind := measure.ProblemKind(r.text("kind")); {
+	case kind == measure.LostRouter && r.text("cause") == "":
+		return string(kind) + "/" + r.text("subject")
+	case kind == measure.NoTopicSupport, kind == measure.WrongDistribution:
+		return cmp.Or(r.text("cause"), r.text("text"))
+	}
+	return r.text("cause")
+}
+
+func explainedBy(r *Record) (causes []string) {
+	list, _ := management.Plain(r.get("explains")).([]any)
+	for _, v := range list {
+		if cause, ok := v.(string); ok {
+			causes = append(causes, cause)
+		}
+	}
+	return causes
+}
+
+// rootCauses keeps the first problem of each cause, unless another problem explains it.
+func rootCauses(problems []*item) []*item {
+	covered := make(map[string]bool)
+	for _, p := range problems {
+		for _, cause := range p.explains {
+			covered[cause] = covered[cause] || cause != p.cause
+		}
+	}
+	return slices.DeleteFunc(problems, func(p *item) bool {
+		repeated := covered[p.cause]
+		covered[p.cause] = true
+		return repeated && p.cause != ""
+	})
+}
+
+// problemLines returns a heading, the cause, the advice and the command. The command is on one line, to be copied.
+func problemLines(r *Record, o *Options) []string {
+	level, where := "WARNING", "router "+r.Router
+	if r.yes("critical") {
+		level = "CRITICAL"
+	}
+	if o.Colour && r.yes("critical") {
+		level = table.Wrong(level)
+	}
+	if since, ok := r.number("since"); ok && r.text("kind") != string(measure.CertificateEnds) {
+		where += ", since " + clock(time.Unix(int64(since), 0), time.Now())
+	}
+	heading := cmp.Or(r.text("heading"), strings.ReplaceAll(r.text("kind"), "-", " "))
+	width := o.Width
+	if o.Wide {
+		width = 0
+	}
+	lines := []string{level + ": " + management.Printable(heading+" ("+where+")")}
+	lines = append(lines, indented(management.Printable(r.text("text")+"."), width)...)
+	if r.text("command") == "" {
+		return lines
+	}
+	lines = append(lines, indented(management.Printable(r.text("advice")+":"), width)...)
+	return append(lines, "    "+management.Printable(r.text("command")+o.Connect))
 }
 
 // clock is a time as people say it: with the date only if that is another one.

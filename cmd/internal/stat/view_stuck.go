@@ -13,39 +13,40 @@ import (
 var Stuck = &View{
 	Name: "links", typ: "router.link",
 	names: []string{"linkName", "owningAddr", waitsForAddress, peerContainer, "waitsForPeer"},
-	order: []string{"for"},
-	few:   []string{"conn", "peer", "dir", "addr", "unsett", "stuck", "alike", "waits-for", "for", "whom", "stream"},
+	order: []string{"waited"},
+	few:   []string{"conn", "peer", "dir", "address", "unsettled", "stuck", "similar", "waits-for", "waited", "blocked-by", "stream"},
 	keep:  waits,
 	columns: slices.Concat([]Column{
 		of(text, "id", "identity"),
-		of(text, "conn", "connectionId").rank(4),
-		of(text, "peer", peerContainer).cut(10).rank(2),
-		of(text, "dir", "linkDir").rank(1),
-		made(text, "addr", func(r *Record) any {
+		of(text, "conn", "connectionId"),
+		of(text, "peer", peerContainer).cut(10),
+		of(text, "dir", "linkDir"),
+		made(text, "address", func(r *Record) any {
 			if s := r.text(waitsForAddress); s != "" {
 				return words(split(s).address)
 			}
 			return words(split(r.text("owningAddr")).address)
-		}, "owningAddr").cut(16),
+		}, "owningAddr").cut(12).formerly("addr"),
 		of(text, "type", "linkType").onlyWide(),
-		of(count, "cred", "creditAvailable").rank(3),
-		made(count, "win", window, "sessionWindow").rank(5),
+		of(count, "credit", "creditAvailable").rank(3).formerly("cred"),
+		made(count, "window", window, "sessionWindow").rank(5).formerly("win"),
 		of(size, "in", "incomingBytes").rank(3),
 		of(size, "held", "messageBytes").rank(3),
 		of(size, "out", "outgoingBytes").rank(3),
-		of(count, "undel", "undeliveredCount").rank(5),
-		of(count, "unsett", "unsettledCount").rank(3),
+		of(count, "undelivered", "undeliveredCount").rank(5).formerly("undel"),
+		of(count, "unsettled", "unsettledCount").rank(3).formerly("unsett"),
 		of(age, "oldest", "oldestUnsettledSeconds").rank(6),
 		of(count, "stuck", "deliveriesStuck").rank(7).marks(some),
-		of(age, "blkd", "zeroCreditSeconds").unlessZero().rank(8),
-		made(count, "alike", func(r *Record) any { return words(r.get(alike)) }, waitsForAddress).rank(4),
+		of(age, "blocked", "zeroCreditSeconds").unlessZero().rank(8).formerly("blkd"),
+		made(count, "similar", func(r *Record) any { return words(r.get(alike)) }, waitsForAddress).rank(4).formerly("alike"),
 		of(text, "waits-for", "waitsFor").marks(some),
-		of(age, "for", "waitsSeconds"),
-		of(text, "whom", "waitsForPeer").cut(6),
+		of(age, "waited", "waitsSeconds").formerly("for"),
+		of(text, "blocked-by", "waitsForPeer").cut(10).formerly("whom"),
 		of(text, "stream", "streamWaitsFor").marks(some),
 	}),
 	complete: together,
 	empty:    saying("has no stuck links; a message counts as stuck after ten seconds"),
+	none:     "no router has stuck links; a message counts as stuck after ten seconds",
 	lacking: func(served map[string]bool) string {
 		if served["waitsFor"] {
 			return ""

@@ -14,6 +14,6 @@ var traffic = &View{
 		of(count, "from-brokers", "fromBrokers").rank(3).counting(),
 		of(count, "waiting", "waiting").rank(1),
 		of(count, "unsettled", "unsettled").rank(2),
-		of(count, "stuck", "stuckReceivers").rank(1).marks(some),
+		of(count, "stuck", "stuckReceivers").marks(some),
 	},
 }

@@ -74,6 +74,9 @@ func (w *Watch) look(ctx context.Context, first bool) error {
 		l.goesOn = w.before != nil
 	case w.Screen != nil && w.Format == Table:
 		l.height = max(height-frame, 1)
+		if w.View.block != nil {
+			l.height = max(l.height/blockLines, 1)
+		}
 	}
 	routers, err := w.Routers(ctx)
 	if err == nil {
@@ -139,6 +142,9 @@ func (w *Watch) title(at time.Time, routers []Router) string {
 // the head of the table, and notes.
 const frame = 7
 
+// blockLines is about how many lines a problem takes.
+const blockLines = 7
+
 const (
 	clearScreen = "\x1b[2J"
 	home        = "\x1b[H"
@@ -149,18 +155,25 @@ const (
 // paint shows a frame in place of the last one. It never is more than the
 // screen holds.
 func (w *Watch) paint(title, body string, notes []string, width, height int) {
+	if width > 0 {
+		title = table.Fit(title, width)
+	}
 	lines := append([]string{title, ""}, strings.Split(strings.TrimSuffix(body, "\n"), "\n")...)
 	for _, n := range notes {
-		lines = append(lines, management.Printable(n))
-	}
-	if height > 0 && len(lines) > height-1 {
-		lines = lines[:max(height-1, 1)]
+		if n = management.Printable(n); width > 0 {
+			n = table.Fit(n, width)
+		}
+		lines = append(lines, n)
 	}
 	var b strings.Builder
 	b.WriteString(home)
-	for _, line := range lines {
-		if width > 0 {
-			line = table.Fit(line, width)
+	used := 0
+	for i, line := range lines {
+		if used++; width > 0 { // the terminal folds a long command, which then can still be copied
+			used += max(table.Width(line)-1, 0) / width
+		}
+		if height > 0 && used >= height && i > 0 {
+			break
 		}
 		b.WriteString(line)
 		b.WriteString(clearLine)

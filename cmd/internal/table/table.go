@@ -17,6 +17,8 @@ type Column struct {
 	Right bool // numbers
 	// Cut is how narrow the column may become by cutting its text; 0: not at all.
 	Cut int
+	// Wrap continues a long text on more lines. Other text loses its middle.
+	Wrap bool
 	// Rank says which columns go first when there is no room: those with the
 	// largest. Those with 0 stay.
 	Rank int
@@ -44,7 +46,7 @@ func New(w io.Writer, width int, columns []Column) *Writer {
 // Row adds a row. It has a cell for each column.
 func (t *Writer) Row(cells []string) error {
 	if t.widths != nil {
-		t.line(cells)
+		t.row(cells)
 		return nil
 	}
 	t.rows = append(t.rows, slices.Clone(cells))
@@ -61,7 +63,7 @@ func (t *Writer) Flush() error {
 		t.measure()
 		t.head()
 		for _, r := range t.rows {
-			t.line(r)
+			t.row(r)
 		}
 		t.rows = nil
 	}
@@ -170,7 +172,35 @@ func (t *Writer) head() {
 	t.w.WriteByte('\n')
 }
 
-// line prints a row. Nothing follows the last character. Where even the columns
+// row prints a row, on several lines if a cell is wrapped.
+func (t *Writer) row(cells []string) {
+	if t.width <= 0 {
+		t.line(cells)
+		return
+	}
+	lines := [][]string{make([]string, len(t.columns))}
+	for i, c := range t.columns {
+		switch {
+		case t.widths[i] < 0:
+		case c.Wrap:
+			for n, part := range Wrap(cells[i], t.widths[i]) {
+				if n == len(lines) {
+					lines = append(lines, make([]string, len(t.columns)))
+				}
+				lines[n][i] = part
+			}
+		case c.Cut > 0:
+			lines[0][i] = elide(cells[i], t.widths[i])
+		default:
+			lines[0][i] = cells[i]
+		}
+	}
+	for _, l := range lines {
+		t.line(l)
+	}
+}
+
+// line prints one line. Nothing follows the last character. Where even the columns
 // that must stay have no room, the line is cut.
 func (t *Writer) line(cells []string) {
 	t.b.Reset()

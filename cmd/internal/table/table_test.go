@@ -38,25 +38,25 @@ id  peer                       addr                       deliv  rej  acc
 		{60, "", `
 id  peer              addr                   deliv  rej  acc
 ============================================================
-1   a-client-with-a…  orders.europe.ge…  1,234,567    0    7
+1   a-client…ng-name  orders.e….germany  1,234,567    0    7
 22  b                                            1   12    -
 `},
 		{44, "peer", `
 id  addr                     deliv  rej  acc
 ============================================
-1   orders.europe.germ…  1,234,567    0    7
+1   orders.eu…e.germany  1,234,567    0    7
 22                               1   12    -
 `},
 		{30, "peer rej acc", `
 id  addr                 deliv
 ==============================
-1   orders.europe.…  1,234,567
+1   orders.…germany  1,234,567
 22                           1
 `},
 		{20, "peer rej acc", `
 id  addr          d…
 ====================
-1   orders.…  1,234…
+1   orde…any  1,234…
 22                 …
 `},
 	} {
@@ -97,7 +97,7 @@ func TestLaterRowsComeAtOnce(t *testing.T) {
 	}
 	table.Row([]string{"7", "much longer than what came before"})
 	table.Flush()
-	if !strings.HasSuffix(b.String(), "  7  much…\n") {
+	if !strings.HasSuffix(b.String(), "  7  mu…re\n") {
 		t.Errorf("the last line is %q", b.String()[b.Len()-40:])
 	}
 	b.Reset()

@@ -156,7 +156,7 @@ func (u *Users) Reload() (changed bool, err error) {
 func (u *Users) Watch(ctx context.Context, log zerolog.Logger) {
 	filewatch.Run(ctx, []string{u.path}, u.Reload, func(err error) {
 		if err != nil {
-			log.Error().Str("file", u.path).Err(err).Msg("the changed users file cannot be used, so the router goes on with the old users")
+			log.Error().Str("file", u.path).Err(err).Msg("the changed users file cannot be used, so the router keeps the old users")
 			return
 		}
 		for _, warning := range u.Warnings() {

@@ -129,7 +129,7 @@ func (a *Agent) reattach(c *transport.Conn, l *carrier, attach *frames.Attach, w
 	l.ep = ep
 	if l.replaced++; bits.OnesCount(l.replaced) == 1 {
 		a.log.Warn().Str("address", l.out.Info().Address).Str("error", reason(why)).Uint("times", l.replaced).
-			Msg("an auto-link has ended and is reattached at once")
+			Msg("an auto-link was detached; reattaching")
 	}
 	return true
 }

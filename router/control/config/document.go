@@ -119,7 +119,7 @@ func (r *reporter) add(p Problem) {
 		return
 	}
 	if !p.Warning && len(r.mistakes) == maxMistakes {
-		p = Problem{Pos: p.Pos, Text: "there are too many mistakes; the rest are not shown"}
+		p = Problem{Pos: p.Pos, Text: "there are too many errors; the rest are not shown"}
 	}
 	if p.Warning {
 		r.warnings = append(r.warnings, p)

@@ -293,7 +293,7 @@ func (p *confParser) badLine(start int, name, rest string) {
 		p.report.mistake(pos, "files cannot include others; give sluice all of them, as in: sluice run -c A.conf -c B.conf")
 	case name == "" || strings.HasPrefix(name, "--"):
 		text := strings.TrimSpace(p.lineText(start))
-		p.report.mistake(pos, "this line has a mistake: %s; use %s", quoted(text), lineHint(text))
+		p.report.mistake(pos, "syntax error: %s; use %s", quoted(text), lineHint(text))
 	case rest == "":
 		p.report.mistake(pos, "this line has only the name %[1]s; use %[1]s: VALUE or %[1]s {", name)
 		if p.open == nil {

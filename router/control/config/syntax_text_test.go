@@ -67,7 +67,7 @@ func TestNoTextIsIgnoredSilently(t *testing.T) {
 		`groups: {"a": {}, "a": {}}`:  "also on line 2",
 		strings.Repeat("a: {\n", 100): "nested more than 64",
 		`groups: {"a": [` + strings.Repeat("1,", maxJSONValues): "split it",
-		strings.Repeat("}", 5000):                               "too many mistakes",
+		strings.Repeat("}", 5000):                               "too many errors",
 	} {
 		r := new(reporter)
 		parseText("x.conf", "s {\n"+line+"\n}\n", r)

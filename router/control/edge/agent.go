@@ -150,7 +150,7 @@ func (a *Agent) Lost(u *uplink.Uplink, p uplink.Proxy, why transport.CloseCause)
 	if err := why.Err; err != nil {
 		e = e.Str("condition", string(err.Condition)).Str("description", err.Description)
 	}
-	what := "edge: a link to the interior router has ended, and this router will open it again"
+	what := "edge: a link to the interior router was detached; reattaching"
 	if why.Remote {
 		what = "edge: the interior router has closed a link, and this router will open it again"
 	}

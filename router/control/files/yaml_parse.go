@@ -18,7 +18,7 @@ import (
 func parseDocuments(text string) (bodies []ast.Node, err error) {
 	defer func() {
 		if recover() != nil { // the library panics on some malformed input
-			bodies, err = nil, &YAMLError{Reason: "the YAML has a mistake at an unknown line; check it with another YAML program"}
+			bodies, err = nil, &YAMLError{Reason: "YAML syntax error at an unknown line; check it with another YAML program"}
 		}
 	}()
 	for _, tokens := range splitDocuments(tokenize(text)) {
@@ -270,5 +270,5 @@ func yamlMistake(message string) string {
 			return m.means
 		}
 	}
-	return "the YAML has a mistake here; check the indentation, and put quotes around values that begin with punctuation"
+	return "YAML syntax error; check the indentation, and put quotes around values that begin with punctuation"
 }

@@ -189,7 +189,7 @@ func (d *Desk) forbidden(q *request, k *kind) error {
 }
 
 func (d *Desk) cannot(q *request, k *kind) error {
-	return notImplemented("Operation '%s' not implemented for '%s' %s; the brackets have the operations that are possible", brief(q.operation), k.full(), quotedList(k.operations()))
+	return notImplemented("Operation '%s' not implemented for '%s'; supported operations: %s", brief(q.operation), k.full(), strings.Join(k.operations(), ", "))
 }
 
 // locate finds the entity that a request names.

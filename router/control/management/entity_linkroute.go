@@ -60,7 +60,7 @@ func linkRouteValues(l *LinkRoute) map[string]any {
 		status = "active"
 	}
 	return configured("linkRoute", &l.LinkRoute, map[string]any{
-		"name": nameOr(l.Name, "linkRoute", l.ID), "dir": l.Direction, "operStatus": status,
+		"name": nameOr(l.Name, "linkRoute", l.ID), "dir": l.Direction, "operStatus": status, "via": orNil(l.Via),
 		"prefix": orNil(strings.Trim(l.Prefix, "./")), "pattern": orNil(strings.Trim(l.Pattern, "./")),
 	})
 }

@@ -2,6 +2,7 @@ package management
 
 import (
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -64,7 +65,7 @@ func routerValues(c *config.Router, s *measure.Snapshot, changes []string) map[s
 		"linksBlocked": uint32(t.Blocked), "uptimeSeconds": uint32(seconds(s.Started)), "memoryUsage": nil,
 		"metricsSeries": int64(c.MetricsSeries), "traceOneIn": int64(c.TraceOneIn), // long, however small
 		"incomingBytes": s.SessionBytes, "messageBytes": s.ContentBytes, "outgoingBytes": s.OutgoingBytes, "bufferBytes": s.ChunkBytes, "memoryShortage": orNil(s.Shortage),
-		"managed": texts(changes),
+		"managed": texts(changes), "effectiveMemoryLimit": s.MemoryLimit, "processors": uint32(runtime.GOMAXPROCS(0)),
 	})
 	if host, err := os.Hostname(); err == nil {
 		v["hostName"] = host

@@ -16,8 +16,8 @@ func TestErrors(t *testing.T) {
 		text   string
 	}{
 		{"type=org.amqp.management", nil, 400, "No 'operation' property"},
-		{"operation=FROB, type=org.amqp.management, name=self", nil, 501, "Operation 'FROB' not implemented for 'org.apache.qpid.dispatch.management' ['GET-SCHEMA', 'GET-JSON-SCHEMA', 'GET-LOG', 'QUERY', "},
-		{"operation=FROB", nil, 501, "Operation 'FROB' not implemented for 'org.apache.qpid.dispatch.management' ["},
+		{"operation=FROB, type=org.amqp.management, name=self", nil, 501, "Operation 'FROB' not implemented for 'org.apache.qpid.dispatch.management'; supported operations: GET-SCHEMA, GET-JSON-SCHEMA, GET-LOG, QUERY, "},
+		{"operation=FROB", nil, 501, "Operation 'FROB' not implemented for 'org.apache.qpid.dispatch.management'; supported operations: "},
 		{"operation=PROFILE, start=x", nil, 501, "Operation 'PROFILE' not implemented"},
 		{"operation=QUERY, entityType=nope", m(), 400, "No such entity type 'nope'"},
 		{"operation=GET-TYPES, entityType=nope", nil, 400, "No such entity type 'nope'"},
@@ -46,7 +46,7 @@ func TestErrors(t *testing.T) {
 		{"operation=DELETE, type=...connection, identity=5", nil, 403, "Forbidden: to close a connection, use UPDATE with adminStatus=deleted"},
 		{"operation=READ, type=...console, name=x", nil, 403, "Forbidden"},
 		{"operation=CREATE", m("type", "listener"), 400, "No 'type' attribute in "},
-		{"operation=CREATE, type=...log", m("module", "SERVER"), 501, "Operation 'CREATE' not implemented for 'org.apache.qpid.dispatch.log' ['UPDATE', 'READ']"},
+		{"operation=CREATE, type=...log", m("module", "SERVER"), 501, "Operation 'CREATE' not implemented for 'org.apache.qpid.dispatch.log'; supported operations: UPDATE, READ"},
 		{"operation=CREATE, type=...vhost", m("hostname", "h", "groups", m("g", m("user", "u"))), 500, `PolicyError: Policy 'h' is invalid: group has no attribute "user"; did you mean users?`},
 		{"operation=DELETE, type=...log, name=log/HTTP", nil, 501, "Operation 'DELETE' not implemented for 'org.apache.qpid.dispatch.log'"},
 		{"operation=UPDATE, type=...listener, name=amqp-in", m("cost", int32(2)), 501, "Operation 'UPDATE' not implemented for 'org.apache.qpid.dispatch.listener'"},

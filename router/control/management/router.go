@@ -274,6 +274,8 @@ type LinkRoute struct {
 	config.LinkRoute
 	ID     uint64
 	Active bool
+	// Via names the routers that a route leads to while it is not Active; "uplink" at an edge router.
+	Via string
 	// Client is the number of the connection that has asked for the route and which it leads
 	// to; 0 for a route of the configuration. Container is the container-id of its peer.
 	Client    uint64

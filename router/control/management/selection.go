@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"sluice/amqp/encoding"
+	"sluice/router/control/measure"
 	"sluice/router/control/schema"
 )
 
@@ -89,7 +90,7 @@ func (s *selection) parseWhere(v any) error {
 		c, ok := s.parseCondition(entry)
 		if !ok {
 			return badRequest("condition %d of 'where' must be a map with 'attributes' (a list of 1 to %d names), "+
-				"either 'in' (a list of strings) or 'contains' (a list of at most %d strings), and optionally 'not' (a boolean)", i+1, maxTerms, maxTerms)
+				"either 'in' (a list of strings) or 'contains' (a list of at most %d strings) or 'topic' (a string), and optionally 'not' (a boolean)", i+1, maxTerms, maxTerms)
 		}
 		s.where = append(s.where, c)
 	}
@@ -113,6 +114,11 @@ func (s *selection) parseCondition(v any) (c condition, ok bool) {
 			values, ok = textList(e.Value)
 			ok = ok && len(values) <= maxTerms
 			c.test = containsAny(values)
+			tests++
+		case "topic":
+			var topic string
+			topic, ok = text(e.Value)
+			c.test = func(key string) bool { return measure.Subscribes(key, topic) }
 			tests++
 		case "not":
 			c.negated, ok = e.Value.(bool)

@@ -36,3 +36,13 @@ func SubscriptionSource(key string) (source string, ok bool) {
 	}
 	return source + spec.Source(), true
 }
+
+// Subscribes reports whether the receivers at the address with a key subscribe to a topic. If topic is a pattern, only
+// subscriptions to that pattern do.
+func Subscribes(key, topic string) bool {
+	spec, hidden := subscription.ParseKey(key)
+	if !hidden {
+		return key == "M0"+topic
+	}
+	return spec.Source() == topic || !subscription.IsPattern(topic) && spec.Matches(topic)
+}

@@ -25,7 +25,7 @@ func (s *Spec) files() []string {
 func (p *Profile) Watch(ctx context.Context) {
 	filewatch.Run(ctx, p.spec.files(), p.Reload, func(err error) {
 		if err != nil {
-			p.log.Error().Err(err).Msg("the changed files of an sslProfile cannot be used, so the router goes on with the old ones")
+			p.log.Error().Err(err).Msg("the changed files of an sslProfile cannot be used, so the router keeps the old ones")
 			return
 		}
 		p.log.Info().Msg("the router has reloaded the changed files of an sslProfile")

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strings"
 
+	"sluice/amqp/transport"
 	"sluice/router/containers"
 	"sluice/router/control/config"
 	"sluice/router/control/live"
@@ -39,7 +41,21 @@ func (s *Server) prepareRoutes(tx *store.Tx, steps []store.Step[config.LinkRoute
 }
 
 func (s *Server) routeView(e *store.Entity[config.LinkRoute]) any {
-	return management.LinkRoute{ID: e.ID, LinkRoute: e.Value, Active: s.shared.Routes.Active(e.Live.(*routes.Route))}
+	route := e.Live.(*routes.Route)
+	view := management.LinkRoute{ID: e.ID, LinkRoute: e.Value, Active: s.shared.Routes.Active(route)}
+	if !view.Active {
+		view.Via = s.routeVia(route)
+	}
+	return view
+}
+
+// routeVia says where the links of a route go that has no container at this router.
+func (s *Server) routeVia(r *routes.Route) string {
+	if edge, ok := s.shared.Routes.Beyond.(interface{ Conn() *transport.Conn }); ok && edge.Conn() != nil {
+		return "uplink"
+	}
+	_, routers, _ := s.shared.Routes.Leads(routes.Key(r.Direction, r.Text))
+	return strings.Join(routers, ", ")
 }
 
 // A clientRoute leads to the connection that has asked for it. It is not part of the configuration.

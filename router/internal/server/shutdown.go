@@ -1,6 +1,7 @@
 package server
 
 import (
+	"regexp"
 	"slices"
 	"time"
 
@@ -217,18 +218,26 @@ func (s *shutdown) rest() {
 }
 
 // part ends a connection in the way from which its peer recovers fastest. Routers and brokers
-// are told why.
+// are told why, and so are the sluice commands, which do not reconnect.
 func (s *shutdown) part(c *live.Connection) {
 	if s.parted[c.ID] {
 		return
 	}
 	s.parted[c.ID] = true
 	why := errShuttingDown(amqp.CondConnectionForced)
-	if c.In && c.Role == config.RoleNormal {
+	if c.In && c.Role == config.RoleNormal && !isCommand(c) {
 		c.Driver.HangUp(why)
 	} else {
 		c.Driver.Close(why)
 	}
+}
+
+// commandContainer matches the container IDs of the sluice commands, which end with a process ID.
+var commandContainer = regexp.MustCompile(`^sluice-(send|receive|request|reply|bench|stat|manage|trace|tap)-\d+$`)
+
+func isCommand(c *live.Connection) (is bool) {
+	c.Driver.Do(func(tc *transport.Conn) { is = tc.Opened() && commandContainer.MatchString(tc.Remote().ContainerID) })
+	return is
 }
 
 // underWay is what is under way on a connection.

@@ -1,0 +1,109 @@
+package stat
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"sluice/cmd/internal/management"
+	"sluice/cmd/internal/table"
+)
+
+// Each name ends with what tells it from its neighbours, and each message with its cause.
+func TestCulpritsFit100Columns(t *testing.T) {
+	const long = "billing-worker-production-eu-west-7f9c4d5b68-"
+	a := sluice()
+	for _, entities := range a.Tables {
+		for i, name := range entities.Attributes {
+			for _, row := range entities.Rows {
+				switch name {
+				case "container", "address", "subject", "hostname", "host", "prefix", "filter", "share", "waitsForPeer", "containerId", "name":
+					row[i] = long + "@" + name[:2]
+				case "owningAddr", "key":
+					row[i] = "M0" + long + "@ad"
+				case "connectionMsg", "lastError":
+					row[i] = strings.Repeat(long+" ", 3) + "@cause"
+				}
+			}
+		}
+	}
+	a.Tables["router"] = rows(like(routerA, "memoryLimit", int64(0), "effectiveMemoryLimit", int64(3<<30), "memoryShortage", strings.Repeat(long+" ", 3)+"@cause"))
+	a.Log = [][]any{{"SERVER", "error", strings.Repeat(long+" ", 3) + "@cause", nil, nil, int32(1796045000)}}
+	culprits := map[*View][]string{
+		Stuck: {"conn ", "dir ", "waits-for", "@co", "@ad", "@wa"}, links: {"conn ", "waits-for", "@co", "@ad"}, memory: {"3.0 GiB", "@cause", "@co", "throttled"},
+		connections: {"@co", "@ho", "blocked"}, addresses: {"@ad", "full"}, traffic: {"@ad", "stuck"}, subscriptions: {"@ad", "@sh", "waiting"},
+		connectors: {"@cause", "@ho"}, autoLinks: {"@cause", "@ad"}, logLines: {"@cause"}, network: {"@co", "bottleneck"}, certificates: {"@su", "expires"},
+	}
+	for _, v := range append(slices.Clone(Views), Stuck) {
+		for _, named := range []bool{false, true} {
+			got, _, _ := strings.Cut(shownBy(t, Options{View: v, Width: 100, Named: named}, a), "note:")
+			lines := strings.Split(got, "\n")
+			for i, line := range lines {
+				cutHeading := strings.HasPrefix(line, "==") && strings.HasSuffix(lines[i-1], "…")
+				if cutHeading || table.Width(line) > 100 {
+					t.Errorf("%s does not fit:\n%s", v.Name, got)
+				}
+			}
+			for _, want := range culprits[v] {
+				if !strings.Contains(got, want) {
+					t.Errorf("%s lacks %q:\n%s", v.Name, want, got)
+				}
+			}
+		}
+	}
+}
+
+func TestProblemsWorstFirst(t *testing.T) {
+	problem := func(heading string, critical bool, rank any, more ...any) map[string]any {
+		return like(map[string]any{"kind": "stuck-receiver", "heading": heading, "critical": critical, "rank": rank, "since": int64(1_700_000_000),
+			"text": "a cause that is too long for one line of this terminal", "advice": "Close it", "command": "sluice manage close 7 --router a-router-with-a-long-name"}, more...)
+	}
+	a, b := sluice(), sluice()
+	a.Tables["problem"] = rows(problem("Login", false, int32(20)), problem("Backlog", true, int32(3), "cause", "backlog"), problem("Lost", true, int32(1), "cause", "lost"), problem("", false, nil))
+	b.Tables["problem"] = rows(problem("Lost", true, int32(1), "cause", "lost"), problem("Stuck \u202e", true, int32(2), "explains", []any{"backlog"}))
+	golden(t, "problems-order", shownBy(t, Options{View: Problems, Named: true, Width: 40}, a, b))
+}
+
+// distant answers after a second, and counts the requests that are under way.
+type distant struct {
+	management.Caller
+	busy, excess *atomic.Int32
+}
+
+func (d distant) Call(ctx context.Context, r *management.Request) (*management.Reply, error) {
+	if d.busy.Add(1) > atOnce {
+		d.excess.Add(1)
+	}
+	defer d.busy.Add(-1)
+	time.Sleep(time.Second)
+	return d.Caller.Call(ctx, r)
+}
+
+func TestThousandsOfRouters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const n, each = 2000, 12 // more rows than the first page has
+		var busy, excess atomic.Int32
+		a := sluice()
+		var entities []map[string]any
+		for i := range each {
+			entities = append(entities, map[string]any{"identity": fmt.Sprint(i), "address": fmt.Sprint(i)})
+		}
+		a.Tables["traffic"] = rows(entities...)
+		var edges []Router
+		for i := range n {
+			edges = append(edges, Router{fmt.Sprint("E", i), distant{a, &busy, &excess}})
+		}
+		start, l := time.Now(), &Look{Options: Options{View: traffic, Named: true}, Out: new(strings.Builder)}
+		if err := l.Run(t.Context(), edges); err != nil || l.Rows != n*each {
+			t.Errorf("%d rows, %v", l.Rows, err)
+		}
+		if trips := time.Since(start) / time.Second; excess.Load() > 0 || trips > 3*n/atOnce {
+			t.Errorf("%d round trips in a row, and %d requests beyond the limit", trips, excess.Load())
+		}
+	})
+}

@@ -85,8 +85,8 @@ func TestLostRouter(t *testing.T) {
 	b.Picture("mesh")
 	b.Click("Problems")
 	b.WaitFor("router C is lost")
-	b.Click("Take it off the list")
-	b.Click("Take it off the list") // in the question, too
+	b.Click("Forget the router")
+	b.Click("Forget the router") // in the question, too
 	b.WaitFor("Nothing is wrong")
 }
 

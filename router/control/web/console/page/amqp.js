@@ -197,7 +197,7 @@ export class Connection {
         this.end(err);
       }
     };
-    this.ws.onclose = () => this.end(new Error("the router has ended the connection, or cannot be reached"));
+    this.ws.onclose = () => this.end(new Error("the router has closed the connection, or cannot be reached"));
   }
 
   /** Ends the connection, with what is to be told to all who wait. */

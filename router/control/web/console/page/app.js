@@ -1,7 +1,7 @@
 // The page: it logs in, shows the view that the address of the page names, and keeps it up to date.
 
 import { LoginNeeded } from "./amqp.js";
-import { breath, h, show } from "./dom.js";
+import { breath, h, show, visible } from "./dom.js";
 import { Management } from "./management.js";
 import { findProblems } from "./problems.js";
 import { Traffic } from "./traffic.js";
@@ -18,10 +18,12 @@ import connection from "./views/connection.js";
 import linkroutes from "./views/linkroutes.js";
 import autolinks from "./views/autolinks.js";
 import subscriptions from "./views/subscriptions.js";
+import rules from "./views/rules.js";
+import permissions from "./views/permissions.js";
 import users from "./views/users.js";
 import certificates from "./views/certificates.js";
 
-const views = { problems, addresses, subscriptions, mesh, router, connections, connection, links, linkroutes, autolinks, users, certificates, log, guide };
+const views = { problems, addresses, subscriptions, mesh, router, connections, connection, links, rules, linkroutes, autolinks, users, permissions, certificates, log, guide };
 const main = document.getElementById("main"), state = document.getElementById("state"), who = document.getElementById("who");
 const sleep = (seconds) => new Promise((resolve) => { setTimeout(resolve, 1000 * seconds); });
 
@@ -65,7 +67,7 @@ const page = {
 
 function say(text, wrong = false) {
   state.className = wrong ? "wrong" : "";
-  state.textContent = text;
+  show(state, text || null);
 }
 
 function confirmed(question, button) {
@@ -101,7 +103,14 @@ function navigate() {
   page.argument = argument;
   page.draw();
   menu();
+  revealCurrent();
   page.refresh();
+}
+
+/** On a phone the menu is one row that scrolls. */
+function revealCurrent() {
+  const nav = document.querySelector("nav"), current = nav.querySelector("[aria-current]");
+  if (current) nav.scrollLeft = current.offsetLeft - (nav.clientWidth - current.offsetWidth) / 2;
 }
 
 function menu() {
@@ -109,7 +118,7 @@ function menu() {
   show(document.querySelector("nav"), Object.entries(views).map(([name, view]) => !view.parent &&
     h("a", { href: `#/${name}`, "aria-current": view === page.view || name === page.view?.parent ? "page" : null }, view.title,
       view === problems && count > 0 && h("span", { class: "badge", "aria-label": many(count, "problem") }, `${count}`))));
-  document.title = `${count ? `(${count}) ` : ""}${page.view?.title} – sluice ${page.management?.self ?? ""}`;
+  document.title = visible(`${count ? `(${count}) ` : ""}${page.view?.title} – sluice ${page.management?.self ?? ""}`);
 }
 
 /** Loads what is shown, again and again, as long as the connection lives. */
@@ -213,6 +222,10 @@ async function start() {
 
 window.addEventListener("hashchange", () => page.management && navigate());
 document.addEventListener("visibilitychange", () => page.refresh());
+window.addEventListener("resize", () => {
+  if (page.management) page.draw();
+  revealCurrent();
+});
 document.addEventListener("keydown", (e) => {
   if (e.key !== "/" || e.target.matches("input, textarea")) return;
   const search = main.querySelector("input[type=search]");

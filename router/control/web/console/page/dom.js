@@ -3,6 +3,13 @@
 const SVG = new Set(["svg", "g", "line", "circle", "rect", "path", "text", "title"]);
 const EVENTS = ["onclick", "oninput", "onchange", "onkeydown", "onsubmit"];
 
+const READ = new Set(["title", "aria-label", "placeholder"]); // attributes that people read
+
+/** Escapes the characters that would reorder or hide the text around them. All text of the page passes through here. */
+export const visible = (text) => `${text}`.replace(/(?![\n\t])[\p{Bidi_Control}\p{Cc}\p{Zl}\p{Zp}]/gu, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
+
+const nodes = (children) => children.flat(Infinity).filter((c) => c != null && c !== false).map((c) => (c instanceof Node ? c : visible(c)));
+
 /** Makes an element. A child that is null or false is left out. The attribute key tells siblings apart. */
 export function h(tag, attributes, ...children) {
   const e = SVG.has(tag) ? document.createElementNS("http://www.w3.org/2000/svg", tag) : document.createElement(tag);
@@ -10,9 +17,10 @@ export function h(tag, attributes, ...children) {
     if (value == null || value === false) continue;
     if (name.startsWith("on")) e[name] = value;
     else if (name === "key") e.key = value;
+    else if (READ.has(name)) e.setAttribute(name, visible(value));
     else e.setAttribute(name, value === true ? "" : value);
   }
-  e.append(...children.flat(Infinity).filter((c) => c != null && c !== false));
+  e.append(...nodes(children));
   return e;
 }
 
@@ -22,7 +30,7 @@ export const breath = () => new Promise((resolve) => { setTimeout(resolve); });
 /** Changes the children of an element to those given. */
 export function show(parent, ...children) {
   const wanted = document.createDocumentFragment();
-  wanted.append(...children.flat(Infinity).filter((c) => c != null && c !== false));
+  wanted.append(...nodes(children));
   change(parent, wanted);
 }
 

@@ -10,15 +10,15 @@ const LINK = ["identity", "linkName", "linkType", "linkDir", "owningAddr", "conn
 const CONNECTION = ["identity", "container", "host", "user", "role"];
 
 /**
- * Returns the links of clients and brokers, those of one address, or all links of one connection.
+ * Returns the links of clients and brokers, those of one address with the receivers of some patterns, or all links of one connection.
  * @param {import("./types.js").Page} page
  * @param {import("./words.js").Rates} rates
- * @param {{routers?: import("./types.js").Router[], address?: string, connection?: string, selection?: import("./selection.js").Selection}} only
+ * @param {{routers?: import("./types.js").Router[], address?: string, patterns?: string[], connection?: string, selection?: import("./selection.js").Selection}} only
  */
 export async function loadLinks(page, rates, only = {}) {
   const m = page.management;
   const where = [];
-  if (only.address) where.push({ attributes: ["trafficAddress", "owningAddr"], in: [only.address] });
+  if (only.address) where.push({ attributes: ["trafficAddress", "owningAddr"], in: [only.address, ...only.patterns ?? []] });
   if (only.connection) where.push(oneOf("connectionId", [only.connection.slice(only.connection.lastIndexOf("/") + 1)]));
   const answers = await m.each(only.routers ?? page.routers, async (router) => {
     const links = await m.query(router, "router.link", LINK, { ...only.selection, where });
@@ -40,7 +40,8 @@ export async function loadLinks(page, rates, only = {}) {
       if (!c) continue;
       const address = l.trafficAddress ?? addressOf(l.owningAddr) ?? (l.peer ? l.owningAddr : null);
       if (only.connection ? only.connection !== connection : betweenRouters(c) || (address == null && l.owningAddr)) continue;
-      if (only.address ? only.address !== address : !only.connection && peerKind(c) === "monitor") continue;
+      const subscribes = l.linkDir === "out" && only.patterns?.includes(address);
+      if (only.address ? only.address !== address && !subscribes : !only.connection && peerKind(c) === "monitor") continue;
       const key = `${router.id}/${l.identity}`;
       all.push({
         ...l, key, router, address, connection, broker: c.role === "route-container", client: c.container, host: c.host, user: c.user, sends: l.linkDir === "in",

@@ -94,3 +94,27 @@ export function listView({ title, about, type, empty, guide, columns, sort, sear
     ],
   };
 }
+
+/**
+ * Makes one row of the settings that are the same at several routers, so that differences stand out.
+ * @param {Entity[]} entities
+ * @param {Column[]} columns
+ * @param {Page} page
+ * @returns {Entity[]}
+ */
+export function acrossRouters(entities, columns, page) {
+  /** @type {Map<string, Entity>} */
+  const rows = new Map();
+  for (const e of entities) {
+    const key = JSON.stringify(columns.map((c) => c.value(e))), row = rows.get(key) ?? { ...e, key, routers: new Set() };
+    rows.set(key, row);
+    row.routers.add(e.router.id);
+  }
+  return [...rows.values()].map((row) => ({ ...row, where: row.routers.size === page.routers.length ? "all" : some([...row.routers]) }));
+}
+
+/** @param {string[]} ids */
+const some = (ids) => ids.slice(0, 5).join(", ") + (ids.length > 5 ? ` and ${number(ids.length - 5)} more` : "");
+
+/** @type {Column} For the rows of acrossRouters. */
+export const routersColumn = { title: "Routers", value: (r) => r.where };

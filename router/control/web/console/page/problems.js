@@ -1,24 +1,22 @@
 // What is wrong at any router of the mesh, worst first.
 
-const NAMES = ["identity", "kind", "critical", "affectedType", "affected", "subject", "peers", "since", "text", "advice", "command"];
+const NAMES = ["identity", "kind", "critical", "rank", "cause", "explains", "affectedType", "affected", "subject", "peers", "since", "heading", "text", "advice", "command"];
+/** Older routers give no rank. Of their problems, those that hold up no message come last. */
+const UNRANKED = 1000, HARMLESS = ["refused-login", "crash", "certificate"];
+
+const rank = (p) => p.rank ?? UNRANKED + HARMLESS.includes(p.kind);
+const cause = (p) => p.cause ?? (p.kind === "lost-router" ? `lost-router/${p.subject}` : null);
 
 export async function findProblems(page) {
   const m = page.management;
   const answers = await m.each(page.routers, (r) => m.query(r, "problem", NAMES));
-  const list = [], lost = new Set();
-  for (const { router, result, error } of answers) {
-    if (error) {
-      list.push({ kind: "silent-router", identity: "silent", router, critical: true, text: `Router ${router.id} does not answer` });
-      continue;
-    }
-    for (const p of result) {
-      if (p.kind === "lost-router") { // each of the others misses it
-        if (lost.has(p.subject)) continue;
-        lost.add(p.subject);
-      }
-      list.push({ ...p, router });
-    }
-  }
-  return list.filter((p) => p.kind !== "silent-router" || !lost.has(p.router.id))
-    .sort((a, b) => b.critical - a.critical || a.since - b.since);
+  const list = answers.flatMap(({ router, result }) => result?.map((p) => ({ ...p, router }))
+    ?? { kind: "silent-router", identity: "silent", router, critical: true, rank: -1, heading: `Router ${router.id} does not answer` });
+  const lost = new Set(list.filter((p) => p.kind === "lost-router").map((p) => p.subject));
+  // One cause is one problem: the first of its reports, unless it is only an effect of another.
+  const covered = new Set(list.flatMap((p) => (p.explains ?? []).filter((effect) => effect !== p.cause)));
+  return list.sort((a, b) => b.critical - a.critical || rank(a) - rank(b) || a.since - b.since).filter((p) => {
+    if (p.kind === "silent-router") return !lost.has(p.router.id);
+    return cause(p) == null || (!covered.has(cause(p)) && covered.add(cause(p)));
+  });
 }

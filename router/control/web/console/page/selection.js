@@ -9,7 +9,7 @@ const MAX_PAUSE = 30_000;
 /** Routers accept eight conditions. */
 const MAX_WORDS = 6;
 
-/** @typedef {{attributes: string[], in?: string[], contains?: string[]}} Condition */
+/** @typedef {{attributes: string[], in?: string[], contains?: string[], topic?: string}} Condition */
 
 /**
  * Older routers and Qpid Dispatch ignore a selection, so callers must filter the rows again.

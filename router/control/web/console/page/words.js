@@ -15,6 +15,12 @@ export function bytes(n) {
   return `${number(n < 10 ? n : Math.round(n))} ${units[i]}`;
 }
 
+/** A size from the configuration, in the unit that it was probably written in. */
+export function configuredBytes(n) {
+  const power = [3, 2, 1].find((p) => n % 1024 ** p === 0);
+  return power ? `${number(n / 1024 ** power)} ${["KiB", "MiB", "GiB"][power - 1]}` : bytes(n);
+}
+
 export function duration(seconds) {
   const s = Math.max(0, Math.round(seconds));
   if (s < 60) return many(s, "second");

@@ -7,8 +7,11 @@ import { oneOf } from "../selection.js";
 import { Table } from "../table.js";
 import { BY_STATE, describeAddress, unusedAddress } from "../traffic.js";
 import { Rates, rate } from "../words.js";
+import { problemList } from "./problems.js";
+import { subscriptionColumns, subscriptionsOf } from "./subscriptions.js";
 
 const KEPT = 20; // messages that are shown
+const MAX_PATTERNS = 100; // whose receivers are listed
 
 const linkRates = new Rates();
 const table = new Table([
@@ -23,6 +26,8 @@ const table = new Table([
   { title: "Unsettled", order: ["unsettled"], value: (a) => a.unsettled, numeric: true },
 ], "State");
 
+const subscriptionTable = new Table(subscriptionColumns, "-Waiting");
+
 /** The box for test messages, of the address that is shown. */
 let test = {};
 
@@ -33,10 +38,15 @@ export default {
 
   async load(page) {
     const name = page.argument;
-    return { name, links: name ? await loadLinks(page, linkRates, { address: name }) : [] };
+    if (!name) return { name };
+    // Routers keep nothing of a topic that has only anonymous senders, so an unknown address may be one.
+    const mayBeTopic = (page.traffic.addresses.get(name)?.distribution || "topic") === "topic";
+    const subscriptions = mayBeTopic ? await subscriptionsOf(page, name) : { rows: [], omitted: 0, missing: [] };
+    const patterns = [...new Set(subscriptions.rows.map((s) => s.address))].filter((p) => p !== name).slice(0, MAX_PATTERNS);
+    return { name, subscriptions, patterns, links: await loadLinks(page, linkRates, { address: name, patterns }) };
   },
 
-  render({ name, links }, page) {
+  render({ name, links, subscriptions, patterns }, page) {
     const { addresses, history, incomplete, omitted } = page.traffic;
     if (!name) {
       return [
@@ -48,24 +58,41 @@ export default {
       stop();
       test = { address: name, text: "hello", got: [] };
     }
-    const a = describeAddress(addresses.get(name) ?? unusedAddress(name), page);
+    const known = addresses.get(name) ?? unusedAddress(name);
+    const topic = known.distribution ? known.distribution === "topic" : subscriptions.rows.length > 0;
+    const a = topic ? describeTopic(known, subscriptions, patterns, page) : describeAddress(known, page);
+    const ownDeliveries = !topic || !patterns.length; // a wildcard counts what it gets under its own name
     const side = (sends, broker = false) => links.filter((l) => l.sends === sends && l.broker === broker).sort((x, y) => y.bad - x.bad);
     return [
       h("p", { class: "back" }, h("a", { href: "#/addresses" }, "← All addresses")),
       h("div", { class: "heading" }, h("h1", {}, name), pill(a)),
       h("p", { class: "quiet" }, h("span", { class: a.level }, `${a.reason}. `), explain[routing(a)]),
-      tiles(trafficFigures(history, `address/${name}`)),
-      trafficCharts(history, `address/${name}`),
+      problemList(page.problems.filter((p) => p.subject === name || (topic && patterns.includes(p.subject))), page),
+      tiles({ ...trafficFigures(history, `address/${name}`), ...!ownDeliveries && { Delivered: null }, Subscriptions: topic && subscriptions.rows.length + subscriptions.omitted }),
+      trafficCharts(history, `address/${name}`, ownDeliveries),
       h("div", { class: "flow pair" },
         column("Senders", side(true), a.sent ? "Messages come from anonymous or short-lived senders." : "Nobody sends to this address."),
-        column("Receivers", side(false), "Nobody receives from this address."),
+        column("Receivers", side(false), topic ? "No receiver is connected to a matching subscription." : "Nobody receives from this address.", name),
         links.some((l) => l.broker) && [column("To brokers", side(false, true), "No links."), column("From brokers", side(true, true), "No links.")]),
-      testBox(page),
+      topic && subscriptions.rows.length > 0 && [h("h2", {}, "Matching subscriptions"), subscriptionTable.render(subscriptions.rows, page, subscriptions.omitted)],
+      topic && missingNote(subscriptions.missing),
+      testBox(page, topic || a.distribution === "multicast"),
     ];
   },
 
   leave: () => stop(),
 };
+
+/** A topic is in the state of its worst subscription. */
+function describeTopic(known, { rows, missing }, patterns, page) {
+  const topic = describeAddress({ ...known, distribution: "topic", receivers: known.receivers + rows.length }, page);
+  const reported = (kind) => page.problems.some((p) => p.kind === kind && (p.subject === known.name || patterns.includes(p.subject)));
+  if (topic.level === "severe") return topic;
+  if (reported("stuck-receiver")) return { ...topic, level: "severe", state: "Stuck", reason: "A subscriber is not taking or settling messages" };
+  if (reported("slow-subscriber")) return { ...topic, level: "mild", state: "Slow subscriber", reason: "A subscriber sets the pace for the others" };
+  if (topic.sent && !topic.receivers && !missing.length) return { ...topic, level: "mild", state: "No subscriber", reason: "Messages are sent, but no subscription matches" };
+  return topic;
+}
 
 const explain = {
   balanced: "Each message goes to one receiver: the least busy.",
@@ -84,14 +111,14 @@ function routing(a) {
   return a.dynamic ? "reply" : a.distribution;
 }
 
-function column(title, links, none) {
+function column(title, links, none, address) {
   return h("section", {}, h("h2", {}, `${title} (${links.length})`),
     links.length ? h("ul", {}, links.slice(0, 100).map((l) => h("li", { key: l.key, class: ["", "mild", "severe"][l.bad] },
-      h("strong", {}, linkTo("connection", l.connection, l.client || l.host)), ` ${l.words}`, h("span", { class: "quiet" }, ` · ${rate(l.rate)} · ${l.router.id}`)))) : h("p", { class: "quiet" }, none),
+      h("strong", {}, linkTo("connection", l.connection, l.client || l.host)), ` ${l.words}`, h("span", { class: "quiet" }, address && l.address !== address && ` · via ${l.address}`, ` · ${rate(l.rate)} · ${l.router.id}`)))) : h("p", { class: "quiet" }, none),
     links.length > 100 && h("p", { class: "quiet" }, "Only the first 100 are shown."));
 }
 
-function testBox(page) {
+function testBox(page, copies) {
   return h("section", { class: "test" }, h("h2", {}, "Try it"),
     h("form", { onsubmit: (e) => { e.preventDefault(); send(page); } },
       h("label", {}, "Message", h("input", { name: "text", value: test.text, autocomplete: "off", oninput: (e) => { test.text = e.target.value; } })),
@@ -99,7 +126,8 @@ function testBox(page) {
       h("span", { role: "status" }, test.sent),
       test.link?.waiting > 0 && h("button", { type: "button", onclick: () => { test.link.cancel(); page.draw(); } }, "Give up")),
     h("p", {}, h("button", { onclick: () => (test.listening ? stop() : listen(page), page.draw()) }, test.listening ? "Stop receiving" : "Receive here"), " ",
-      h("span", { class: "quiet" }, test.listening ? "This page is a receiver now." : "This page then receives messages from the address. Other receivers do not get them, unless the address is multicast.")),
+      h("span", { class: "quiet" }, test.listening ? "This page is a receiver now." : copies
+        ? "This page then gets a copy of each message. Other receivers still get theirs." : "This page then competes with other receivers, which do not get the messages that it takes.")),
     test.got.length > 0 && h("ol", { class: "messages" }, test.got.map((m) => h("li", { key: m.at }, h("time", {}, new Date(m.when).toLocaleTimeString("en-GB")), " ", h("code", {}, m.text)))));
 }
 

@@ -1,5 +1,11 @@
 import { listView, routerColumn, stateColumn } from "../parts.js";
 
+/** @param {import("../types.js").Entity} route */
+function status({ operStatus, via }) {
+  if (operStatus === "active") return { level: "good", state: "Active" };
+  return via ? { level: "quiet", state: `Via ${via}` } : { level: "mild", state: "No broker" };
+}
+
 export default listView({
   title: "Link routes",
   about: "A link route passes a client's link through to a broker.",
@@ -16,5 +22,5 @@ export default listView({
     { title: "Name", value: (r) => r.name },
     routerColumn,
   ],
-  rows: (routes) => routes.map((r) => ({ ...r, ...(r.operStatus === "active" ? { level: "good", state: "Active" } : { level: "mild", state: "No broker" }) })),
+  rows: (routes) => routes.map((r) => ({ ...r, ...status(r) })),
 });

@@ -3,7 +3,15 @@ import { linkTo, stateColumn } from "../parts.js";
 import { Table } from "../table.js";
 import { bytes, clock, number, rate } from "../words.js";
 
-const WIDTH = 1000, HEIGHT = 440, RIM = 70;
+const RIM = 70, MAX_LABEL = 18;
+
+/** The map is as wide as the page, so that its labels keep their size. */
+function size() {
+  const width = Math.min(1000, document.getElementById("main").clientWidth - 26);
+  return { width, height: width < 600 ? 480 : 440 };
+}
+
+const label = (id) => (id.length > MAX_LABEL ? `${id.slice(0, MAX_LABEL / 2)}…${id.slice(1 - MAX_LABEL / 2)}` : id);
 
 const table = new Table([
   { title: "Router or broker", value: (n) => n.id, show: (n) => (n.kind === "broker" ? n.id : linkTo("router", n.id)) },
@@ -30,7 +38,7 @@ export default {
     return [
       h("h1", {}, "Mesh"),
       h("p", { class: "quiet" }, "Thicker lines carry more bytes. The numbers are costs: messages take the path with the lowest total cost. Red means lost, or failing."),
-      h("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, role: "img", "aria-label": "Map of the routers. The table below says the same." },
+      h("svg", { viewBox: `0 0 ${size().width} ${size().height}`, role: "img", "aria-label": "Map of the routers. The table below says the same." },
         edges.map((e) => h("g", { key: `${e.a.id} ${e.b.id}`, class: e.failing ? "edge failing" : "edge" },
           h("line", { x1: e.a.x, y1: e.a.y, x2: e.b.x, y2: e.b.y, "stroke-width": 1.5 + 7 * Math.sqrt(e.speed / most) * (e.speed > 2000) }),
           e.cost > 0 && h("text", { x: (e.a.x + e.b.x) / 2, y: (e.a.y + e.b.y) / 2 - 5 }, number(e.cost)),
@@ -38,7 +46,7 @@ export default {
         nodes.map((n) => h("g", { key: n.id, class: `node ${n.kind} ${n.wrong ? "failing" : ""}`, transform: `translate(${n.x} ${n.y})`,
           onclick: n.kind !== "broker" && (() => { location.hash = `#/router/${encodeURIComponent(n.id)}`; }) },
           n.kind === "broker" ? h("rect", { x: -11, y: -11, width: 22, height: 22, rx: 4 }) : h("circle", { r: n.kind === "edge" ? 9 : 16 }),
-          h("text", { y: n.kind === "edge" ? 24 : 32 }, n.id, n.id === page.management.self && " (here)"),
+          h("text", { y: n.kind === "edge" ? 24 : 32 }, label(n.id), n.id === page.management.self && " (here)"),
           (n.wrong || n.warning) && h("text", { y: n.kind === "edge" ? 39 : 47, class: "why" }, n.wrong || n.warning)))),
       table.render(nodes.map((n) => nodeRow(n, edges, page.traffic)), page),
     ];
@@ -126,9 +134,10 @@ class Graph {
       const at = e ? (e.a === n ? e.b : e.a) : inner[0];
       hanging.set(at, [...(hanging.get(at) ?? []), n]);
     }
+    const { width, height } = size();
     const put = (n, angle, part) => {
-      n.x = Math.round(WIDTH / 2 + (WIDTH / 2 - RIM) * part * Math.cos(angle));
-      n.y = Math.round(HEIGHT / 2 - 10 + (HEIGHT / 2 - RIM / 1.4) * part * Math.sin(angle));
+      n.x = Math.round(width / 2 + (width / 2 - RIM) * part * Math.cos(angle));
+      n.y = Math.round(height / 2 - 10 + (height / 2 - RIM / 1.4) * part * Math.sin(angle));
     };
     const part = inner.length === 1 ? 0 : hanging.size ? 0.6 : 0.85;
     inner.forEach((n, i) => {

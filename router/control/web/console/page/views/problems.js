@@ -10,13 +10,13 @@ const remedies = {
     onclick: () => page.close(p.router, p.affected, p.peers?.[0] ?? "this client", "The connection is closed."),
   }, "Close the connection"),
   "lost-router": (p, page) => h("button", {
-    onclick: () => page.act(`Take router ${p.subject} off the list of lost routers? Do this only if the router will not come back.`, "Take it off the list", async () => {
+    onclick: () => page.act(`Stop reporting router ${p.subject} as lost? Do this only if it will not come back.`, "Forget the router", async () => {
       const answers = await page.management.each(page.routers, (r) => page.management.change(r, "DELETE", "problem", p.identity, {}));
       const refused = answers.find(({ error }) => error && error.status !== 404); // some may not have missed it
       if (refused) throw refused.error;
-      return `Router ${p.subject} is off the list of lost routers.`;
+      return `Router ${p.subject} is no longer reported as lost.`;
     }),
-  }, "Take it off the list"),
+  }, "Forget the router"),
 };
 
 /** The section of the guide about each kind of problem. */
@@ -62,10 +62,10 @@ export default {
     return [
       h("h1", {}, page.problems.length ? "Problems now" : "Nothing is wrong"),
       h("p", { class: "quiet" }, `${many(page.routers.length, "router")}, ${many(connections, "connection")}`),
+      problemList(page.problems, page),
       tiles({ Clients: traffic.clients(), Addresses: exact ? value : `${number(value)}+`, ...trafficFigures(traffic.history, "mesh") }),
       trafficCharts(traffic.history, "mesh"),
       missingNote(traffic.incomplete),
-      problemList(page.problems, page),
     ];
   },
 };
@@ -76,13 +76,16 @@ export default {
  */
 export const problemList = (problems, page) => h("ul", { class: "problems" }, problems.map((p) => card(p, page)));
 
+const kindName = (kind) => kind.replaceAll("-", " ").replace(/^./, (c) => c.toUpperCase());
+
 function card(p, page) {
   return h("li", { key: `${p.router.id}/${p.identity}`, class: p.critical ? "severe" : "mild" },
-    h("h2", {}, p.text),
+    h("h2", {}, h("span", { class: `pill ${p.critical ? "severe" : "mild"}` }, p.critical ? "Critical" : "Warning"), " ", p.heading ?? kindName(p.kind)),
+    p.text && h("p", {}, `${p.text}.`),
     h("p", { class: "quiet" }, p.kind !== "certificate" && p.since && `Since ${clock(p.since)}, for ${duration(Date.now() / 1000 - p.since)}. `,
       p.kind !== "silent-router" && `Router ${p.router.id} reports it.`, p.peers?.length > 1 && ` Affected: ${p.peers.join(", ")}.`),
-    p.command && h("p", {}, `${p.advice}: `, h("code", {}, p.command), " ",
-      h("button", { class: "small", onclick: (e) => copy(p.command, e.target) }, "Copy")),
+    p.command && [h("p", {}, `${p.advice}:`), h("p", { class: "command" }, h("code", { tabindex: 0 }, p.command),
+      h("button", { class: "small", onclick: (e) => copy(p.command, e.target) }, "Copy"))],
     h("p", { class: "remedies" }, p.subject != null && remedies[p.kind]?.(p, page),
       p.subject != null && hasAddress.includes(p.kind) && h("a", { href: `#/addresses/${encodeURIComponent(p.subject)}` }, `Look at ${p.subject}`),
       sections[p.kind] && h("a", { href: `#/guide/monitoring/${sections[p.kind]}` }, "What to do")));

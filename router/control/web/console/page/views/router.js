@@ -58,8 +58,8 @@ export default {
       problems,
       h("div", { class: "pair" },
         facts("Process", {
-          Mode: self.mode, Version: self.version, Host: self.hostName, Uptime: duration(self.uptimeSeconds), Threads: self.workerThreads || null,
-          "Message buffers": size(self.bufferBytes), "Memory limit": size(self.memoryLimit),
+          Mode: self.mode, Version: self.version, Host: self.hostName, Uptime: duration(self.uptimeSeconds), "CPU cores": self.processors,
+          "Message buffers": size(self.bufferBytes), "Memory limit": size(self.effectiveMemoryLimit ?? self.memoryLimit),
         }),
         facts("Deliveries since start, with management", {
           Accepted: self.acceptedDeliveries, Rejected: self.rejectedDeliveries, Released: self.releasedDeliveries, Modified: self.modifiedDeliveries,

@@ -1,5 +1,6 @@
 import { h } from "../dom.js";
 import { linkTo, listView } from "../parts.js";
+import { MAX_ROWS, oneOf } from "../selection.js";
 
 /** @typedef {import("../types.js").Entity} Entity */
 
@@ -22,6 +23,41 @@ function mergeShared(subscriptions) {
   return [...merged.values()];
 }
 
+/**
+ * Returns the subscriptions of a topic, and the routers that can name only those to its exact address.
+ * @param {import("../types.js").Page} page
+ * @param {string} topic
+ */
+export async function subscriptionsOf({ management: m, routers }, topic) {
+  const answers = await m.each(routers, async (router) => {
+    const matching = await m.query(router, "subscription", [], { where: [{ attributes: ["key"], topic }], limit: MAX_ROWS }).catch((err) => {
+      if (err.status !== 400) throw err;
+    });
+    if (matching?.listed != null) return { rows: matching, omitted: matching.omitted ?? 0, complete: true };
+    const exact = matching ?? await m.query(router, "subscription", [], { where: [oneOf("address", [topic])], limit: MAX_ROWS });
+    return { rows: exact.filter((s) => s.address === topic), omitted: 0, complete: false };
+  });
+  return {
+    rows: mergeShared(answers.flatMap(({ router, result }) => (result?.rows ?? []).map((s) => ({ ...s, router, addressKey: s.key, key: `${router.id}/${s.identity}` })))),
+    omitted: answers.reduce((sum, { result }) => sum + (result?.omitted ?? 0), 0),
+    missing: answers.filter(({ result }) => !result?.complete).map(({ router }) => router.id),
+  };
+}
+
+/** @type {import("../types.js").Column[]} */
+export const subscriptionColumns = [
+  { title: "Address", order: ["address"], value: (s) => s.address, show: (s) => linkTo("addresses", s.address) },
+  { title: "Kind", order: ["kind"], value: (s) => s.kind },
+  { title: "Subscriber", order: ["share", "container"], value: (s) => s.share ?? s.container, show: (s) => s.share ?? linkTo("connection", `${s.router.id}/${s.connectionId}`, s.container) },
+  { title: "Filter", order: ["filter"], value: (s) => s.filter, show: (s) => [s.filter && h("code", {}, s.filter), s.noLocal ? " no-local" : !s.filter && "–"] },
+  { title: "Receivers", order: ["receiverCount"], value: (s) => s.receiverCount, numeric: true },
+  { title: "Matched", order: ["matchedCount"], value: (s) => s.matchedCount, numeric: true },
+  { title: "Unmatched", order: ["unmatchedCount"], value: (s) => s.unmatchedCount, numeric: true },
+  { title: "Lost", order: ["lostCount"], value: (s) => s.lostCount, numeric: true },
+  { title: "Waiting", order: ["waitingCount"], value: (s) => s.waitingCount, numeric: true },
+  { title: "Routers", value: (s) => s.routers.join(", ") },
+];
+
 export default listView({
   title: "Subscriptions",
   about: "Receivers with a filter, a wildcard or a share. Messages that an earlier router filtered out are not in a receiver's unmatched count.",
@@ -30,17 +66,6 @@ export default listView({
   guide: "subscriptions",
   sort: "Address",
   searched: ["address", "kind", "share", "container", "filter"],
-  columns: [
-    { title: "Address", order: ["address"], value: (s) => s.address, show: (s) => linkTo("addresses", s.address) },
-    { title: "Kind", order: ["kind"], value: (s) => s.kind },
-    { title: "Subscriber", order: ["share", "container"], value: (s) => s.share ?? s.container, show: (s) => s.share ?? linkTo("connection", `${s.router.id}/${s.connectionId}`, s.container) },
-    { title: "Filter", order: ["filter"], value: (s) => s.filter, show: (s) => [s.filter && h("code", {}, s.filter), s.noLocal ? " no-local" : !s.filter && "–"] },
-    { title: "Receivers", order: ["receiverCount"], value: (s) => s.receiverCount, numeric: true },
-    { title: "Matched", order: ["matchedCount"], value: (s) => s.matchedCount, numeric: true },
-    { title: "Unmatched", order: ["unmatchedCount"], value: (s) => s.unmatchedCount, numeric: true },
-    { title: "Lost", order: ["lostCount"], value: (s) => s.lostCount, numeric: true },
-    { title: "Waiting", order: ["waitingCount"], value: (s) => s.waitingCount, numeric: true },
-    { title: "Routers", value: (s) => s.routers.join(", ") },
-  ],
+  columns: subscriptionColumns,
   rows: mergeShared,
 });

@@ -27,7 +27,7 @@ func (d *Delivery) annotate(out, b []byte, p *Peer, c *Copy) (_ []byte, next int
 	if n.mixed != nil {
 		user = n.mixed
 	}
-	if d.trail != nil {
+	if d.trail.spans() {
 		user, items = d.trail.replaceParent(user, items, p)
 	}
 	if !first {
@@ -43,7 +43,7 @@ func (d *Delivery) annotate(out, b []byte, p *Peer, c *Copy) (_ []byte, next int
 	}
 	switch {
 	case !first:
-	case n.mixed == nil && n.user.to == n.section.to && len(user) > 0 && d.trail == nil:
+	case n.mixed == nil && n.user.to == n.section.to && len(user) > 0 && !d.trail.spans():
 		return encoding.EndMapBefore(out, mark, items, len(user)), n.user.from
 	default:
 		out = append(out, user...)
@@ -56,6 +56,9 @@ func (d *Delivery) annotate(out, b []byte, p *Peer, c *Copy) (_ []byte, next int
 func (d *Delivery) appendEntries(out, b []byte, n *notes, p *Peer, c *Copy) (_ []byte, items int) {
 	if p.Annotate == AnnotateNone {
 		return out, 0
+	}
+	if d.trail != nil {
+		out, items = d.appendTapIDs(out, c)
 	}
 	phase := n.phase
 	if phase == 0 && !n.hasTo {

@@ -59,17 +59,18 @@ type notes struct {
 	mixed   []byte
 	all     annotationMap // the entries of both
 
-	routers bool // there are entries of routers
-	hasTo   bool // Delivery.to is theirs
-	hasFrom bool // ingress is believed
-	inTrace bool // this router is in the trace
-	ingress span // the text
-	passed  span // the strings of the trace, encoded
-	hops    int  // their number
-	phase   byte // of the overriding address, as in its key; 0 for the default
-	stream  bool // to be forwarded while it arrives
-	kept    bool // see keyKept
-	forked  bool // see keyForked
+	routers bool   // there are entries of routers
+	hasTo   bool   // Delivery.to is theirs
+	hasFrom bool   // ingress is believed
+	inTrace bool   // this router is in the trace
+	ingress span   // the text
+	passed  span   // the strings of the trace, encoded
+	hops    int    // their number
+	phase   byte   // of the overriding address, as in its key; 0 for the default
+	stream  bool   // to be forwarded while it arrives
+	kept    bool   // see keyKept
+	forked  bool   // see keyForked
+	tapped  uint16 // bytes of the entry keyTap; 0 without one
 
 	// front is where what decides about all this ends: with the first key of an
 	// entry of others, or with the section.
@@ -245,6 +246,8 @@ func (n *notes) take(d *Delivery, b []byte, key, value span, p *Peer) error {
 		n.stream = true
 	case k == keyKept:
 		n.kept = p.MeshCredit
+	case k == keyTap && p.Sure:
+		n.tapped = uint16(min(len(k)+len(v), maxTapAnnotation))
 	case k == keyForked:
 		n.forked = p.Turns
 	case k == keyTurn && p.Turns && !d.whole:

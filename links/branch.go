@@ -58,6 +58,9 @@ func (d *Delivery) Branch(to string, phase byte) *Delivery {
 	d.branched = true
 	b := d.branch(presettledHere)
 	b.reenter(to, phase)
+	if t := d.from.tapper(); t != nil {
+		(*t).Branched(d, b)
+	}
 	if d.Shares() > 0 {
 		d.adopt(b, d.from.Conn())
 	}
@@ -80,7 +83,7 @@ func (d *Delivery) branch(p presettled) *Delivery {
 	}
 	b := newDelivery(r, d.id, true, refs)
 	b.Arrived, b.whole, b.reached, b.presettled = d.Arrived, d.whole, d.reached, p
-	b.n, b.largest, b.varies = d.n, d.largest, d.varies
+	b.n, b.largest, b.varies, b.trail = d.n, d.largest, d.varies, d.trail.branch()
 	to := append(b.to[:0], d.to...)
 	b.envelope = d.envelope
 	b.to = to

@@ -156,7 +156,7 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 		r.Counters.Outcome(p.N, countedAs(&p.State))
 	}
 	if d.trail != nil {
-		d.trail.Outcome = countedAs(&p.State)
+		d.trail.resolved(&p.State)
 	}
 	if says(&p.State, keyRetired) && !r.peer.Router {
 		p = r.redeem(*p)

@@ -122,7 +122,7 @@
 //	      │  │  └─ transport.Conn.inboxMu
 //	      │  ├─ links.Sender.mu, links.Hop.mu, links.adaptiveWindow.mu, links.hopGrowth.mu, links.Trail.mu
 //	      │  └─ exchange.Exchange.mu, network.Network.mu, edge.Agent.mu, edges.tracking.mu
-//	      ├─ links.ControlSender.mu, links.ControlReceiver.mu, drift.Monitor.mu, quota.Ledger.mu
+//	      ├─ links.ControlSender.mu, links.ControlReceiver.mu, tap.Taps.mu, drift.Monitor.mu, quota.Ledger.mu
 //	      ├─ containers.Containers.mu
 //	      │  └─ routes.Table.mu
 //	      │     ├─ table.shard.mu, forward.Address.mu, as above
@@ -160,7 +160,7 @@
 //	any other lock
 //	├─ logging.Throttle.mu, logging.recent.mu, logging.sink.mu
 //	├─ buffers.waiters.mu, buffers.windowPool.mu
-//	├─ tracing.Exporter.mu
+//	├─ tracing.Exporter.mu, links.Observation.mu
 //	└─ driver.loopSet.mu, driver.polled.mu, driver.loop.mu, driver.executor.mu
 //
 // The last four lines are for logging, counting memory, ending a trace and using a socket. Nothing else is

@@ -83,7 +83,7 @@ func (d *Delivery) open(p *Peer, needsTo, more bool) (ready bool, refusal *amqp.
 		at := max(env.Header.End, env.DeliveryAnnotations.End)
 		d.notes.section = span{at, at}
 	}
-	if d.notes.hasTo && d.whole && p.Sluice {
+	if d.notes.hasTo && d.whole && p.Sluice && d.notes.tapped == 0 {
 		d.from.fronts = d.from.fronts.remember(d, b)
 	}
 	if !needsTo || d.notes.hasTo {
@@ -169,7 +169,7 @@ func (d *Delivery) changes(s *Sender) bool {
 
 // annotates reports whether the message-annotations are rewritten going out on s.
 func (d *Delivery) annotates(s *Sender) bool {
-	return d.notes.routers || s.peer.Annotate != AnnotateNone || d.trail != nil || d.topic != ""
+	return d.notes.routers || s.peer.Annotate != AnnotateNone || d.trail.spans() || d.topic != ""
 }
 
 // compose returns what replaces the first skip bytes of the nth message of c on its way

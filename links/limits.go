@@ -1,10 +1,14 @@
 package links
 
+import "sync/atomic"
+
 // Budgets bound what links hold. They are numbers only, from the configuration
 // of a connection. All bytes are payload bytes.
 type Budgets struct {
 	// Trace chooses messages whose way is recorded; nil for none.
 	Trace *Tracer
+	// Tap, if not nil, points to a Tapper while the router has a tap.
+	Tap *atomic.Pointer[Tapper]
 
 	// Capacity is the most deliveries of one incoming link that may be granted,
 	// undelivered or unsettled at a time.
@@ -14,11 +18,11 @@ type Budgets struct {
 	MostCapacity uint32
 	// InitialCredit limits a link's credit until the size of its messages is known; 0 for Capacity.
 	InitialCredit uint32
+	// TuneBytes lets credit grow beyond LinkBytes with the bandwidth-delay product.
+	TuneBytes bool
 	// LinkBytes is the byte budget of one incoming link: credit is granted
 	// only as far as messages of the recent size fit into it.
 	LinkBytes int64
-	// TuneBytes lets credit grow beyond LinkBytes with the bandwidth-delay product.
-	TuneBytes bool
 	// UnboundBytes is what a delivery without a destination may hold, and how much of
 	// a message is there before it is forwarded.
 	UnboundBytes int64

@@ -69,7 +69,7 @@ func (r *Receiver) pull(f *waitingFrame) error {
 	}
 	n := int64(f.payload.Len())
 	m.size += n
-	if err := r.budgets.Oversize(m.size); err != nil { // §2.7.3
+	if err := r.budgets.Oversize(m.size); err != nil && !r.oversizeByTap(f.payload.Bytes()) { // §2.7.3
 		f.payload.Release()
 		if r.cutOff(errTooLarge(int64(r.budgets.MaxMessageSize)), f.more) == nil {
 			return nil
@@ -150,6 +150,9 @@ func (r *Receiver) grow(d *Delivery, s buffers.Slice, end bool) {
 	n := int64(s.Len())
 	r.bytes.Add(n)
 	d.counted.Add(n)
+	if d.trail != nil {
+		d.trail.grew(s.Bytes(), end)
+	}
 	r.append(d, s, end)
 }
 
@@ -399,7 +402,11 @@ func (r *Receiver) EndBatch() {
 				d.counted.Store(d.Content.Size())
 			}
 		}
-		r.forward.Forward(r, batch)
+		if t := r.tapper(); t != nil {
+			r.forward.Forward(r, (*t).Arrived(batch))
+		} else {
+			r.forward.Forward(r, batch)
+		}
 		clear(batch)
 		r.batch = batch[:0]
 	}

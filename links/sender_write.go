@@ -51,7 +51,7 @@ func (s *Sender) WriteTransfers(o *transport.Output, room int) (again bool) {
 				continue
 			}
 		}
-		if s.most != 0 && c.d.Size() > s.most {
+		if s.most != 0 && c.d.untappedSize() > s.most {
 			if s.tooLarge(c); s.current == nil {
 				continue // it has not been begun
 			}

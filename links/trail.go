@@ -35,7 +35,13 @@ type Trail struct {
 	mu     mutex[Trail] // guards Legs, which receivers take at the same time
 	Legs   []Leg        // the first mostLegs
 	Copies int          // how many there are
+
+	observations []*Observation // of taps; constant once the message is forwarded
+	onlyTapped   bool           // the Tracer has not chosen it
 }
+
+// spans reports whether the message belongs to a trace. T may be nil.
+func (t *Trail) spans() bool { return t != nil && !t.onlyTapped }
 
 // mostLegs is how many receivers of a message are named.
 const mostLegs = 16
@@ -174,6 +180,9 @@ func (r *Receiver) follow(d *Delivery) {
 
 // sent notes that the message begins to leave on s.
 func (t *Trail) sent(s *Sender, at int64) {
+	for _, o := range t.observations {
+		o.sent(s, at)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.Copies++; len(t.Legs) < mostLegs {
@@ -185,6 +194,9 @@ func (t *Trail) sent(s *Sender, at int64) {
 func (d *Delivery) endTrail() {
 	t := d.trail
 	d.trail = nil
+	if t.endObservations(d.Aborted()); t.onlyTapped {
+		return
+	}
 	t.Size, t.Settled = d.Content.Size(), clock.Now()
 	d.from.budgets.Trace.Record(t)
 }

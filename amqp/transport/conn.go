@@ -388,5 +388,8 @@ func (c *Conn) EndBatch() {
 	c.batch, c.Steps = c.batch[:0], 0
 }
 
+// Handler is the one that this connection was made with.
+func (c *Conn) Handler() Handler { return c.handler }
+
 // Owner is the driver that this connection was made with.
 func (c *Conn) Owner() Owner { return c.owner }

@@ -34,6 +34,8 @@ type Rights struct {
 	Close         bool // the peer may close connections
 
 	NoSharedSubscriptions bool
+	// Tap lets the peer watch the messages of its sources.
+	Tap bool
 
 	// ReadOnly lets the peer look at what management shows, and change nothing.
 	ReadOnly bool

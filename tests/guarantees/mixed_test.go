@@ -92,6 +92,7 @@ type mixed struct {
 	temporaries temporaries
 	siblings    siblings
 	defects     defects
+	taps        taps
 
 	producers     []*producer
 	consumers     []*consumer
@@ -122,6 +123,9 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 	}
 	if p.seed%3 == 1 {
 		m.defects.rng = rand.New(rand.NewPCG(p.seed, 8))
+	}
+	if p.seed%5 < 2 {
+		m.taps.rng = rand.New(rand.NewPCG(p.seed, 9))
 	}
 	m.startTuning()
 	m.startRequests()
@@ -203,6 +207,7 @@ func (m *mixed) stir() {
 		m.replyToTemporaryQueue()
 		m.stallOneSibling()
 		m.breakBetweenRouters()
+		m.tapsComeAndGo()
 		m.sleep(pick(m.rng, []time.Duration{0, 0, 1, 30, 200, 600}) * time.Millisecond)
 		m.squeezeNeighbours()
 		m.checkMemory()

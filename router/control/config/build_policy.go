@@ -64,6 +64,7 @@ type Group struct {
 	AllowWaypointLinks       bool
 	AllowFallbackLinks       bool
 	AllowSharedSubscriptions bool
+	AllowTap                 bool
 	AllowDynamicLinkRoutes   bool
 	AllowAdminStatusUpdate   bool
 	ReadOnlyManagement       bool // may look at what management shows, and change nothing

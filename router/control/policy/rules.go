@@ -305,7 +305,7 @@ func (d *Decision) Rights(c *Caller) *access.Rights {
 		Senders: g.MaxSenders, Receivers: g.MaxReceivers, Sources: g.sources, Targets: g.targets,
 		DynamicSource: g.AllowDynamicSource, Anonymous: g.AllowAnonymousSender, Proxy: g.AllowUserIDProxy,
 		Waypoint: g.AllowWaypointLinks, Fallback: g.AllowFallbackLinks, LinkRoutes: g.AllowDynamicLinkRoutes, Close: g.AllowAdminStatusUpdate,
-		NoSharedSubscriptions: !g.AllowSharedSubscriptions,
+		NoSharedSubscriptions: !g.AllowSharedSubscriptions, Tap: g.AllowTap,
 
 		ReadOnly: g.ReadOnlyManagement || c.readOnlyByDefault() && !g.ManagementForAll,
 	}

@@ -347,7 +347,7 @@ func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits
 		s.leave(c, cc)
 	})
 	c.Handler.Node, c.Handler.Drift = s.tokenNode(c), rules
-	c.Driver = driver.New(peer.Conn, peer.First, o, cfg, c.Handler)
+	c.Driver = driver.New(peer.Conn, peer.First, o, cfg, s.tapPeer(c))
 	s.state.Begin(&c.Connection)
 	s.connections.Store(c, nil)
 	stop := context.AfterFunc(ctx, func() {

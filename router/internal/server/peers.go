@@ -95,6 +95,7 @@ func (s *Server) budgets(l *config.Limits) links.Budgets {
 	}
 	return links.Budgets{
 		Trace:          s.Tracer,
+		Tap:            &s.taps.Switch,
 		Capacity:       uint32(l.LinkCapacity),
 		MostCapacity:   most,
 		InitialCredit:  uint32(l.InitialCredit),

@@ -16,6 +16,7 @@ import (
 	"sluice/router/control/policy"
 	"sluice/router/control/web"
 	"sluice/router/internal/store"
+	"sluice/router/internal/tap"
 	"sluice/router/listen"
 	"sluice/router/uplink"
 )
@@ -44,8 +45,9 @@ type Server struct {
 	shared *admission.Router
 	logs   *logging.Logs
 	log    zerolog.Logger
-	logins *auth.Queue  // for passwords
-	tokens *auth.Queue  // for signatures, which take a hundredth of the time
+	logins *auth.Queue // for passwords
+	tokens *auth.Queue // for signatures, which take a hundredth of the time
+	taps   *tap.Taps
 	late   atomic.Int32 // clients that have connected while there was no memory
 
 	members     sync.Map // *tlsprofile.Profile → *enroll.Member
@@ -63,7 +65,7 @@ func New(state *live.State, o Options) *Server {
 		Options: o, state: state, cfg: &state.Router, shared: state.Shared, logs: state.Logs, log: state.Logs.Logger(logging.Router),
 		logins: auth.NewQueue(), tokens: auth.NewQueue(), users: map[string]*usersFile{}, clientRoutes: map[uint64]clientRoute{},
 	}
-	state.Revoked = s.revoked
+	state.Revoked, s.taps = s.revoked, s.newTaps()
 	o.Store.SSLProfiles.Handle(store.Handler[config.SSLProfile]{Prepare: s.newProfile, Batch: s.reviewProfiles, Stop: stopTask[config.SSLProfile](s)})
 	o.Store.AuthServices.Handle(store.Handler[config.AuthService]{Prepare: s.newAuthService})
 	o.Store.Providers.Handle(store.Handler[config.OAuthProvider]{Prepare: s.newProvider, Stop: s.stopProvider})

@@ -1,0 +1,122 @@
+package tap
+
+import (
+	"encoding/json"
+	"time"
+
+	"sluice/amqp/messaging"
+)
+
+const (
+	maxRecord = 64 << 10 // bytes
+	maxName   = 128      // bytes of a container-id, link name or user in a record
+)
+
+// A record is one AMQP message on a tap's link, whose body is a string of JSON. It has one of its parts.
+type record struct {
+	Message *message `json:"message,omitempty"`
+	Report  *report  `json:"report,omitempty"`  // between routers only
+	Skipped uint64   `json:"skipped,omitempty"` // since the last such record
+	Routers []status `json:"routers,omitempty"` // those that have changed
+}
+
+// A report says where one router has sent a message.
+type report struct {
+	ID        uint64   `json:"id,omitempty"`
+	Router    string   `json:"router"`
+	Receivers []party  `json:"receivers,omitempty"` // the first of Copies
+	Copies    int      `json:"copies,omitempty"`
+	Next      []string `json:"next,omitempty"` // routers that are to report too
+}
+
+// A message is the report of the router where it has entered the network.
+type message struct {
+	report
+	Address   string    `json:"address"`
+	Time      time.Time `json:"time"`
+	Sender    party     `json:"sender"`
+	Exchange  bool      `json:"exchange,omitempty"` // it was sent to an exchange, which has copied it to Address
+	Outcome   string    `json:"outcome"`
+	Error     string    `json:"error,omitempty"`
+	LatencyUS *int64    `json:"latency_us,omitempty"`
+	Size      int64     `json:"size"`
+	Excerpt   []byte    `json:"excerpt,omitempty"` // an AMQP message
+	Truncated bool      `json:"truncated,omitempty"`
+}
+
+// A party is a sender or a receiver. Of one behind a router that is not tapped, only that router is known.
+type party struct {
+	Router    string `json:"router"`
+	Container string `json:"container,omitempty"`
+	Link      string `json:"link,omitempty"`
+	User      string `json:"user,omitempty"`
+}
+
+// A status says whether a router shows its messages.
+type status struct {
+	Router string `json:"router"`
+	State  string `json:"state"`
+	Reason string `json:"reason,omitempty"`
+	// LinkRoutes says that the address may be link-routed, and those messages are not shown.
+	LinkRoutes bool `json:"link_routes,omitempty"`
+}
+
+// The states of a router.
+const (
+	tapped      = "tapped"
+	refused     = "refused"
+	unsupported = "unsupported"
+	unreachable = "unreachable"
+	lost        = "lost" // it had another state, and has none now
+)
+
+// rank decides between branches that tell of the same router: the highest is right.
+var rank = map[string]int{tapped: 4, refused: 3, unsupported: 2, unreachable: 1}
+
+func marshal(v any) []byte {
+	b, _ := json.Marshal(v) // the types of this package always encode
+	return b
+}
+
+func (r *record) encode() []byte {
+	b, _ := (&messaging.Message{Body: string(marshal(r))}).Append(nil) // as does a string
+	return b
+}
+
+func decodeRecord(b []byte) (r record, ok bool) {
+	m, err := messaging.DecodeMessage(b)
+	if err != nil {
+		return r, false
+	}
+	text, _ := m.Body.(string)
+	return r, json.Unmarshal([]byte(text), &r) == nil
+}
+
+// confine makes a record of an edge router speak of that router only, with the names that addresses have here.
+func (r *record) confine(edge, tenant string) {
+	for _, p := range []*report{r.Report, r.Message.ownReport()} {
+		if p == nil {
+			continue
+		}
+		p.Router = edge
+		for i := range p.Receivers {
+			p.Receivers[i].Router = edge
+		}
+	}
+	if m := r.Message; m != nil {
+		m.Address, m.Sender.Router = tenant+m.Address, edge
+	}
+	for i := range r.Routers {
+		r.Routers[i].Router = edge
+	}
+}
+
+// ownReport returns nil for a nil message.
+func (m *message) ownReport() *report {
+	if m == nil {
+		return nil
+	}
+	return &m.report
+}
+
+func brief(name string) string { return name[:min(len(name), maxName)] }

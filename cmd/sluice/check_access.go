@@ -166,7 +166,7 @@ func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Gr
 	}{
 		{g.AllowDynamicSource, "temporary addresses for replies"}, {g.AllowAnonymousSender, "senders without an address"}, {g.AllowUserIDProxy, "messages with the user-id of others"},
 		{g.AllowWaypointLinks, "waypoint links (they take messages from an address, and send them on)"}, {g.AllowFallbackLinks, "fallback links (they get messages that have no other receiver)"},
-		{g.AllowSharedSubscriptions, "shared subscriptions"},
+		{g.AllowSharedSubscriptions, "shared subscriptions"}, {g.AllowTap, "taps"},
 		{manages && g.AllowDynamicLinkRoutes, "link routes to this client"}, {manages && g.AllowAdminStatusUpdate, "closing the connections of others"},
 	} {
 		if p.may {

@@ -54,7 +54,7 @@ class Writer {
     else if (typeof v === "number") { this.bytes(0x71); this.uint32(v | 0); } // an int
     else if (Array.isArray(v)) this.compound(0xd0, v.length, () => v.forEach((x) => this.any(x)));
     else {
-      const entries = Object.entries(v);
+      const entries = v instanceof Map ? [...v] : Object.entries(v);
       this.compound(0xd1, 2 * entries.length, () => entries.forEach(([key, x]) => { this.any(key); this.any(x); }));
     }
   }
@@ -363,13 +363,13 @@ export class Connection {
     this.links[link.handle] = link;
     const source = composite(SOURCE, [link.role === RECEIVER ? link.address : null, null, null, null, link.dynamic ?? null]);
     const target = composite(TARGET, [link.role === SENDER ? link.address : null]);
-    this.frame(0, composite(ATTACH, [link.name, uint(link.handle), link.role, null, null, source, target, null, null, link.role === SENDER ? uint(0) : null]));
+    this.frame(0, composite(ATTACH, [link.name, uint(link.handle), link.role, null, null, source, target, null, null, link.role === SENDER ? uint(0) : null, null, null, null, link.properties]));
     return link.whenAttached;
   }
 
   /** Attaches a link that messages arrive on. Without an address, the router makes one up: it is link.address then. */
-  receive(address, credit, onmessage) {
-    return this.attach(new ReceivingLink(this, address, credit, onmessage));
+  receive(address, credit, onmessage, properties) {
+    return this.attach(Object.assign(new ReceivingLink(this, address, credit, onmessage), { properties }));
   }
 
   /** Attaches a link to send on. */
@@ -396,7 +396,7 @@ class Link {
   begin() {}
   pump() {}
   flow() {}
-  end(why) { this.reject(why); this.onclose(why); }
+  end(why) { this.over = why; this.reject(why); this.onclose(why); }
   close() {
     if (this.closing || this.connection.over) return;
     this.closing = true;

@@ -54,11 +54,11 @@ func permit(user, source string, policy bool, rights *access.Rights, mayChange b
 // authorizePeer decides about the client or edge router at the other end of the tap's link. It is called under
 // the lock of the connection.
 func (ts *Taps) authorizePeer(p *Peer, source string) (Caller, *amqp.Error) {
-	c, rights := p.Caller(), p.Connection.Rights
+	c, rights := p.Caller(), p.Rights
 	c.ManagesInterior = manages(rights, "_topo/0/"+anyRouter+"/"+address.Management)
 	c.ManagesEdges = manages(rights, "_edge/"+anyRouter+"/"+address.Management)
-	if p.Connection.Tenant != "" {
-		return c, denied("taps are not available at a multiTenant listener; connect to another listener, and tap %q", string(p.Connection.Tenant)+source)
+	if p.Tenant != "" {
+		return c, denied("taps are not available at a multiTenant listener; connect to another listener, and tap %q", string(p.Tenant)+source)
 	}
 	return c, permit(c.User, source, ts.HasPolicy(), rights, manages(rights, address.Management))
 }

@@ -57,7 +57,7 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 		DisableSliceFlagSeparator: true,
 		Commands: []*cli.Command{
 			runCommand(), checkCommand(), migrateCommand(), sendCommand(), receiveCommand(), tapCommand(), requestCommand(), replyCommand(), benchCommand(),
-			statCommand(), manageCommand(), meshCommand(), usersCommand(), explainCommand(), contextCommand(), optionsCommand(), guideCommand(), versionCommand(),
+			statCommand(), traceCommand(), manageCommand(), meshCommand(), usersCommand(), explainCommand(), contextCommand(), optionsCommand(), guideCommand(), versionCommand(),
 			completionCommand(), completeCommand(), manualCommand(),
 		},
 		Action: func(c *cli.Context) error {

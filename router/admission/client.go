@@ -350,44 +350,53 @@ func outside(text string) *amqp.Error {
 	return qd.NoRoute("%q belongs to another router, and only clients that are connected there can receive from it", text)
 }
 
-// resolve returns the address for the text of a terminus, counted for a link.
+// name returns the name of the address for the text of a terminus.
 // One may send to what is inside other routers, and receive from inside this one
 // only.
-func (c *Client) resolve(text string, sends bool, capabilities ...amqp.Symbol) (*forward.Address, string, *amqp.Error) {
+func (c *Client) name(text string, sends bool, capabilities []amqp.Symbol) (address.Address, *amqp.Error) {
 	if address.OfRouters(text) {
-		return nil, "", notForClients(text)
+		return address.Address{}, notForClients(text)
 	}
 	if address.Ambiguous(text) {
-		return nil, "", ambiguous(text)
+		return address.Address{}, ambiguous(text)
 	}
 	name := address.Parse(text, c.router.Identity)
 	switch name.Class {
 	case address.Mobile, address.Local:
 		if name == address.Uplink && !sends {
-			return nil, "", outside(text)
+			return address.Address{}, outside(text)
 		}
 	case address.Router, address.Edge:
 		switch {
 		case !sends:
-			return nil, "", outside(text)
+			return address.Address{}, outside(text)
 		case !c.router.Meshed:
-			return nil, "", qd.NoRoute("%q leads to another router, but this one has mode: standalone", text)
+			return address.Address{}, qd.NoRoute("%q leads to another router, but this one has mode: standalone", text)
 		}
 	default:
-		return nil, "", qd.NoRoute("%q leads to several routers, and clients cannot use such addresses", text)
+		return address.Address{}, qd.NoRoute("%q leads to several routers, and clients cannot use such addresses", text)
 	}
 	if name.Text == "" {
-		return nil, "", empty(text)
+		return address.Address{}, empty(text)
 	}
 	if refusal := c.mayUse(name, text, sends); refusal != nil {
-		return nil, "", refusal
+		return address.Address{}, refusal
 	}
 	if name.Class == address.Mobile {
 		t := c.router.Treatment(name)
 		if t.Distribution == forward.Unavailable {
-			return nil, "", notFound()
+			return address.Address{}, notFound()
 		}
 		name = name.WithPhase(phase(t, sends, capabilities))
+	}
+	return name, nil
+}
+
+// resolve returns the address for the text of a terminus, counted for a link.
+func (c *Client) resolve(text string, sends bool, capabilities ...amqp.Symbol) (*forward.Address, string, *amqp.Error) {
+	name, refusal := c.name(text, sends, capabilities)
+	if refusal != nil {
+		return nil, "", refusal
 	}
 	if sends {
 		if a := c.router.inside(text); a != nil {

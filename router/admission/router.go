@@ -71,6 +71,7 @@ type Router struct {
 	// Quota shares the totals among connections; nil for no limits.
 	Quota *quota.Ledger
 
+	previews       bool // see preview.go
 	leftovers      leftover.Ledger
 	anonymousLinks atomic.Uint64 // numbers those of an edge router
 }
@@ -163,7 +164,7 @@ func (rt *Router) enter(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 // phase. It has no destination unless a link or another router made it.
 func (rt *Router) lookup(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 	name := address.Parse(string(to), rt.Identity).WithPhase(phase)
-	if a := rt.Table.Find(name); a != nil {
+	if a := rt.find(name); a != nil {
 		if a.Distribution == forward.Unavailable {
 			return nil, unavailable(to)
 		}
@@ -177,7 +178,7 @@ func (rt *Router) lookup(to []byte, phase byte) (*forward.Address, *amqp.Error) 
 		return rt.Table.Topics.Unlinked(), nil
 	}
 	if t.Fallback && phase != address.PhaseFallback {
-		return rt.Table.Find(name.WithPhase(address.PhaseFallback)), nil
+		return rt.find(name.WithPhase(address.PhaseFallback)), nil
 	}
 	return nil, nil
 }
@@ -233,7 +234,7 @@ func (rt *Router) place(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 	if !rt.Identity.Edge || refusal != nil || a != nil && a.Takes() {
 		return a, refusal
 	}
-	if up := rt.Table.Find(address.Uplink); up != nil && !reserved.Service(address.Trim(string(to))) {
+	if up := rt.find(address.Uplink); up != nil && !reserved.Service(address.Trim(string(to))) {
 		return up, nil
 	}
 	return a, nil

@@ -72,6 +72,7 @@
 //	total_order.go  streams that wait for their turn among others
 //	occupied.go     workers in the middle of a slow stream
 //	stall.go        half-sent messages that block others
+//	preview.go      where a message would go, for "sluice trace"
 //	measure.go, stats.go
 //	                what management and metrics show
 //

@@ -130,10 +130,15 @@ func (p *dispatcher) match(a *Address, batch []*links.Delivery) {
 	stripe := lock.Stripe(&t.mu, p.r)
 	stripe.RLock()
 	defer stripe.RUnlock()
+	p.matchGroups(t.Topics, first.Side, sharedBeyond, summarized)
+}
+
+// matchGroups finds the subscriptions for messages from side, under the lock of t.
+func (p *publication) matchGroups(t *Topics, side *links.Side, sharedBeyond, summarized bool) {
 	p.groups = t.index.Match(p.groups[:0], p.name)
 	for _, g := range p.groups {
 		for _, s := range g.wildcards {
-			if s.audience != (extent{1, first.Side}) {
+			if s.audience != (extent{1, side}) {
 				p.plain = append(p.plain, s)
 			}
 		}

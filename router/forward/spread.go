@@ -53,12 +53,15 @@ type Target struct {
 type Binding struct {
 	*Target
 	Matched atomic.Uint64
+
+	key string // guarded by Spread.mu
 }
 
 // Bind puts a binding into force.
 func (x *Spread) Bind(key string, b *Binding) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	b.key = key
 	x.bindings.Add(key, b)
 	x.bound[b.Target]++
 }

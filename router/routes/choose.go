@@ -32,15 +32,13 @@ func (t *Table) choose(c *Client, a Attach, d Direction, text string) (to destin
 	if s := c.session(a.Endpoint.Session()); s != nil {
 		last, known = s.at, true
 	}
-	for _, list := range [][]destination{p.here, p.there} {
+	for _, list := range p.byPreference() {
 		best, chosen := destination{}, false
 		for i := range list {
 			o := list[(p.turn+i)%len(list)]
-			if o.access != nil {
-				if refusal := o.access.Authorize(d == Out, addressOf(a.Attach, d)); refusal != nil {
-					denied = refusal
-					continue
-				}
+			if refusal := o.authorize(d, addressOf(a.Attach, d)); refusal != nil {
+				denied = refusal
+				continue
 			}
 			if t.way(o, from) != nil && (!chosen || known && o.same(last)) {
 				best, chosen = o, true
@@ -65,10 +63,21 @@ func (t *Table) choose(c *Client, a Attach, d Direction, text string) (to destin
 	return to, nil, pattern, true, denied
 }
 
+// byPreference returns the destinations of a pattern. A later list is used only if no earlier one can be.
+func (p *place) byPreference() [2][]destination { return [...][]destination{p.here, p.there} }
+
+// authorize refuses a container whose policy does not let it serve the address.
+func (d destination) authorize(dir Direction, text string) *amqp.Error {
+	if d.access == nil {
+		return nil
+	}
+	return d.access.Authorize(dir == Out, text)
+}
+
 // alongside returns the destination of a route that lies where the coordinator of a session is, if it has one.
 func (t *Table) alongside(s *sharing, p *place, a Attach, d Direction) (destination, bool) {
 	for _, o := range slices.Concat(p.here, p.there) {
-		if o.access != nil && o.access.Authorize(d == Out, addressOf(a.Attach, d)) != nil {
+		if o.authorize(d, addressOf(a.Attach, d)) != nil {
 			continue
 		}
 		if o.same(s.at) || t.way(o, nil) == s.at.hop() { // in the second case the next router decides

@@ -87,6 +87,7 @@ var nodeOperations = map[string]func(*Desk, *request) (*reply, error){
 	"GET-JSON-SCHEMA": (*Desk).getJSONSchema,
 	"GET-LOG":         (*Desk).getLog,
 	"GET-LOGINS":      (*Desk).getLogins,
+	"GET-TRACE":       (*Desk).getTrace,
 	"REATTACH":        (*Desk).reattach,
 }
 

@@ -1,0 +1,2 @@
+// Package trace compares what GET-TRACE predicts with what real messages do, on routers in fake time.
+package trace

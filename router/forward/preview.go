@@ -48,7 +48,7 @@ func previewDestination(s *Destination) preview.Destination {
 	d := preview.Destination{
 		Link: s.Link(), Hop: s.Hop(), Side: s.side, Cost: s.cost, ByName: s.partner != nil,
 		Credit: int(max(s.credit(), 0)), Unsettled: int(int32(s.Load())), Waiting: s.lane.len(),
-		Skipped: s.lag.isSkipped(), Occupied: s.occupied(), AtQuota: s.atQuota, Full: s.Window() <= 0,
+		Skipped: s.lag.isSkipped(), Occupied: s.occupied(), AtQuota: s.atQuota, Full: s.Window() <= 0 || !s.far() && s.Pending() > 0 && s.Slow(),
 	}
 	if s.far() {
 		d.Routers = s.where.Routers

@@ -25,7 +25,7 @@ func must[T any](v T, err error) T {
 }
 
 func dial(t *testing.T, r *bubble.Router, container string) *raw.Conn {
-	c := must(raw.Client(must(r.DialConn(config.RoleNormal, 0)), raw.Options{Container: container}))
+	c := must(raw.Client(must(r.DialConn(config.RoleNormal, 0)), raw.Options{Container: container, MaxFrame: 16 << 10, Window: 2048}))
 	t.Cleanup(c.Abort)
 	return c
 }

@@ -44,7 +44,7 @@ var kinds = []kind{
 	}},
 	{"jms", []source{{address: "jms"}, {"jms", "", "topic"}, {"jms", "colour = 'red'", "topic"}}},
 	{"spare/x", []source{{address: "spare/x"}, {"spare/x", "", "qd.fallback"}, {"spare/x", "", "qd.fallback"}, {"spare/x", "", "qd.fallback"}}},
-	{"exchange", []source{{address: "bound"}, {address: "all/bound"}, {address: "other"}, {address: "news/bound/#"}}},
+	{"exchange", []source{{address: "bound"}, {address: "all/bound"}, {address: "other"}, {address: "feed/bound/#"}}},
 	{"queue/x", []source{{address: "queue/x"}}},
 	{"routed/x", []source{{address: "routed/x"}}},
 }
@@ -66,12 +66,12 @@ func newWorld(t *testing.T, rng *rand.Rand) *world {
 	for i := range interior + edges {
 		o := bubble.Options{Addresses: []config.Address{
 			{Prefix: "near", Distribution: config.Closest}, {Prefix: "all", Distribution: config.Multicast}, {Prefix: "news", Distribution: config.Topic},
-			{Prefix: "spare", Fallback: true}, {Prefix: "queue", Waypoint: true, EgressPhase: 1},
+			{Prefix: "feed", Distribution: config.Topic}, {Prefix: "spare", Fallback: true}, {Prefix: "queue", Waypoint: true, EgressPhase: 1},
 		}}
 		if i == exchange {
 			o.Exchanges = []config.Exchange{{Name: "x", Address: "exchange", Alternate: "other", MatchMethod: "amqp"}}
 			o.Bindings = []config.Binding{
-				{Exchange: "x", Key: "red.#", NextHop: "bound"}, {Exchange: "x", Key: "*", NextHop: "all/bound"}, {Exchange: "x", Key: "blue", NextHop: "news/bound"},
+				{Exchange: "x", Key: "red.#", NextHop: "bound"}, {Exchange: "x", Key: "*", NextHop: "all/bound"}, {Exchange: "x", Key: "blue", NextHop: "feed/bound"},
 			}
 		}
 		if i == queue {
@@ -123,7 +123,7 @@ func (w *world) compare(t *testing.T, k kind) int {
 	w.pause()
 	at, colour, anonymous := pick(w.rng, w.routers), pick(w.rng, []string{"red", "blue", "green.x"}), w.rng.IntN(3) == 0
 	message := must((&messaging.Message{
-		Properties:            &messaging.Properties{To: k.to, HasTo: true, Subject: colour, HasSubject: true},
+		Properties:            &messaging.Properties{To: k.to, HasTo: true, Subject: colour},
 		ApplicationProperties: encoding.Map{{Key: "colour", Value: colour}}, Body: "x",
 	}).Append(nil))
 	predicted := newCourier(t, at).trace(map[string]any{"address": k.to, "message": message, "anonymous": anonymous})

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 
 	"sluice/amqp/encoding"
+	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 	"sluice/tests/raw"
@@ -27,8 +28,8 @@ func to(address string) map[string]any { return map[string]any{"address": addres
 func TestReasons(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := bubble.NewMesh(t, rules, "A", "B", "C").Line()
-		for _, address := range []string{"work", "all/x", "stuck"} {
-			receive(t, m.Router("C"), "idle", address, "", 0)
+		for _, source := range []string{"work", "all/x", "stuck"} {
+			receive(t, m.Router("C"), "idle", source, "", 0)
 		}
 		receive(t, m.Router("B"), "ready", "work", "", 1)
 		receive(t, m.Router("B"), "ready", "all/x", "", 1)
@@ -60,7 +61,8 @@ func TestTraceLeavesNoState(t *testing.T) {
 				t.Errorf("router %s has %d dormant addresses, want 1", id, n)
 			}
 		}
-		if x.Messages() != 0 || m.Router("A").Address("nobody") != nil {
+		made, _ := m.Router("A").Inside().Shared.Table.Peek(address.Parse("nobody", address.Identity{}))
+		if x.Messages() != 0 || made != nil {
 			t.Error("the trace has delivered a message, or made an address")
 		}
 	})

@@ -228,7 +228,7 @@ func (t *pathFinder) verdict(d preview.Destination) trace.Verdict {
 		return v(trace.Waits, "its unsettled messages have reached the redelivery quota")
 	case d.Occupied:
 		return v(trace.Waits, "it is receiving a large message")
-	case d.Full || d.Waiting > 0 || d.Link.Conn().Blocked.Load():
+	case d.Full || d.Waiting > 0:
 		return v(trace.Waits, "it does not read fast enough")
 	}
 	return v(trace.Delivered, "")

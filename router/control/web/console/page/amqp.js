@@ -14,6 +14,8 @@ export const ubyte = (n) => new Typed((w) => w.bytes(0x50, n));
 export const ushort = (n) => new Typed((w) => w.bytes(0x60, n >> 8, n & 255));
 export const uint = (n) => new Typed((w) => { w.bytes(0x70); w.uint32(n); });
 export const ulong = (n) => new Typed((w) => { w.bytes(0x80); w.uint32(Math.floor(n / 2 ** 32)); w.uint32(n % 2 ** 32); });
+export const double = (n) => new Typed((w) => { w.bytes(0x82); w.raw(new Uint8Array(Float64Array.of(n).buffer).reverse()); });
+export const long = (n) => new Typed((w) => { w.bytes(0x81); w.raw(new Uint8Array(BigInt64Array.of(n).buffer).reverse()); });
 export const described = (code, value) => new Typed((w) => { w.bytes(0, 0x53, code); w.any(value); });
 /** A composite type: fields at the end that are null are left out. */
 export const composite = (code, fields) => described(code, fields.slice(0, fields.findLastIndex((f) => f != null) + 1));

@@ -20,11 +20,12 @@ import autolinks from "./views/autolinks.js";
 import subscriptions from "./views/subscriptions.js";
 import rules from "./views/rules.js";
 import permissions from "./views/permissions.js";
+import trace from "./views/trace.js";
 import users from "./views/users.js";
 import certificates from "./views/certificates.js";
 import tap from "./views/tap.js";
 
-const views = { problems, addresses, subscriptions, tap, mesh, router, connections, connection, links, rules, linkroutes, autolinks, users, permissions, certificates, log, guide };
+const views = { problems, addresses, subscriptions, trace, tap, mesh, router, connections, connection, links, rules, linkroutes, autolinks, users, permissions, certificates, log, guide };
 const main = document.getElementById("main"), state = document.getElementById("state"), who = document.getElementById("who");
 const sleep = (seconds) => new Promise((resolve) => { setTimeout(resolve, 1000 * seconds); });
 

@@ -12,6 +12,7 @@
  * @property {Router[]} routers
  * @property {Entity[]} problems
  * @property {string} argument What follows the view's name in the URL.
+ * @property {() => void} draw
  * @property {(router: Router, identity: string, client: string, done: string) => Promise<void>} close
  */
 

@@ -34,30 +34,36 @@ export default {
   render(answers, page) {
     const graph = buildGraph(answers, page);
     const nodes = [...graph.nodes.values()], edges = [...graph.edges.values()];
-    const most = Math.max(1, ...edges.map((e) => e.speed));
     return [
       h("h1", {}, "Mesh"),
       h("p", { class: "quiet" }, "Thicker lines carry more bytes. The numbers are costs: messages take the path with the lowest total cost. Red means lost, or failing."),
-      h("svg", { viewBox: `0 0 ${size().width} ${size().height}`, role: "img", "aria-label": "Map of the routers. The table below says the same." },
-        edges.map((e) => h("g", { key: `${e.a.id} ${e.b.id}`, class: e.failing ? "edge failing" : "edge" },
-          h("line", { x1: e.a.x, y1: e.a.y, x2: e.b.x, y2: e.b.y, "stroke-width": 1.5 + 7 * Math.sqrt(e.speed / most) * (e.speed > 2000) }),
-          e.cost > 0 && h("text", { x: (e.a.x + e.b.x) / 2, y: (e.a.y + e.b.y) / 2 - 5 }, number(e.cost)),
-          h("title", {}, describe(e)))),
-        nodes.map((n) => h("g", { key: n.id, class: `node ${n.kind} ${n.wrong ? "failing" : ""}`, transform: `translate(${n.x} ${n.y})`,
-          onclick: n.kind !== "broker" && (() => { location.hash = `#/router/${encodeURIComponent(n.id)}`; }) },
-          n.kind === "broker" ? h("rect", { x: -11, y: -11, width: 22, height: 22, rx: 4 }) : h("circle", { r: n.kind === "edge" ? 9 : 16 }),
-          h("text", { y: n.kind === "edge" ? 24 : 32 }, label(n.id), n.id === page.management.self && " (here)"),
-          (n.wrong || n.warning) && h("text", { y: n.kind === "edge" ? 39 : 47, class: "why" }, n.wrong || n.warning)))),
+      drawMap(graph, page),
       table.render(nodes.map((n) => nodeRow(n, edges, page.traffic)), page),
     ];
   },
 };
 
+/** Draws a graph. Nodes and edges may have a class in `mark`, and edges a `label` in place of their cost. */
+export function drawMap(graph, page) {
+  const nodes = [...graph.nodes.values()], edges = [...graph.edges.values()];
+  const most = Math.max(1, ...edges.map((e) => e.speed));
+  return h("svg", { viewBox: `0 0 ${size().width} ${size().height}`, role: "img", "aria-label": "Map of the routers. The page says the same in text." },
+    edges.map((e) => h("g", { key: `${e.a.id} ${e.b.id}`, class: `edge ${e.failing ? "failing" : ""} ${e.mark ?? ""}` },
+      h("line", { x1: e.a.x, y1: e.a.y, x2: e.b.x, y2: e.b.y, "stroke-width": 1.5 + 7 * Math.sqrt(e.speed / most) * (e.speed > 2000) }),
+      (e.label || e.cost > 0) && h("text", { x: (e.a.x + e.b.x) / 2, y: (e.a.y + e.b.y) / 2 - 5 }, e.label || number(e.cost)),
+      h("title", {}, describe(e)))),
+    nodes.map((n) => h("g", { key: n.id, class: `node ${n.kind} ${n.wrong ? "failing" : ""} ${n.mark ?? ""}`, transform: `translate(${n.x} ${n.y})`,
+      onclick: n.kind !== "broker" && (() => { location.hash = `#/router/${encodeURIComponent(n.id)}`; }) },
+      n.kind === "broker" ? h("rect", { x: -11, y: -11, width: 22, height: 22, rx: 4 }) : h("circle", { r: n.kind === "edge" ? 9 : 16 }),
+      h("text", { y: n.kind === "edge" ? 24 : 32 }, label(n.id), n.id === page.management.self && " (here)"),
+      (n.wrong || n.warning) && h("text", { y: n.kind === "edge" ? 39 : 47, class: "why" }, n.wrong || n.warning))));
+}
+
 /**
  * @param {import("../types.js").Entity[]} answers
  * @param {import("../types.js").Page} page
  */
-function buildGraph(answers, { problems, traffic }) {
+export function buildGraph(answers, { problems, traffic }) {
   const graph = new Graph();
   for (const p of problems) {
     if (p.kind === "lost-router") graph.node(p.subject, p.text.startsWith("edge ") ? "edge" : "interior", `lost since ${clock(p.since)}`);

@@ -33,6 +33,7 @@ func (v previewer) State(from links.Provenance) preview.Address {
 		l.flags = laneRelayed
 	}
 	state := preview.Address{Waiting: a.waitingMessages(), Full: a.Gate() == links.GateFull, Reaches: a.sides.reaches(from.Side)}
+	state.Delegates = a.implicit().delegates()
 	nearest := a.dests.nearest(l)
 	for _, s := range a.dests.list {
 		if l.reaches(s) && !s.vacant() {

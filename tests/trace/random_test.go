@@ -44,7 +44,7 @@ var kinds = []kind{
 	}},
 	{"jms", []source{{address: "jms"}, {"jms", "", "topic"}, {"jms", "colour = 'red'", "topic"}}},
 	{"spare/x", []source{{address: "spare/x"}, {"spare/x", "", "qd.fallback"}, {"spare/x", "", "qd.fallback"}, {"spare/x", "", "qd.fallback"}}},
-	{"exchange", []source{{address: "bound"}, {address: "all/bound"}, {address: "other"}, {address: "feed/bound/#"}}},
+	{"exchange", []source{{address: "bound"}, {address: "all/bound"}, {address: "other"}, {address: "feed/bound/#"}, {address: "feed/bound"}}},
 	{"queue/x", []source{{address: "queue/x"}}},
 	{"routed/x", []source{{address: "routed/x"}}},
 }

@@ -40,6 +40,8 @@ type pathFinder struct {
 type passage struct {
 	trace.Arrival
 	from links.Provenance
+	// addressed marks the branch of an exchange whose message has come on a link with a target.
+	addressed bool
 }
 
 // Trace implements trace.Tracer.
@@ -254,11 +256,11 @@ func (t *pathFinder) address(s *trace.Step, a *forward.Address, p passage) {
 		p.Phase = name.Phase
 	}
 	v, from := a.Preview(), p.from
-	if p.Via == trace.ViaEdge && v.Publishes(from.Side) {
+	if (p.Via == trace.ViaEdge || p.Via == trace.ViaEdgeRelay) && v.Publishes(from.Side) {
 		from.Side = nil // the edge router has delegated the choice, so its receivers compete too
 	}
 	state := v.State(from)
-	dests, goesUp := t.withUplink(state.Destinations, a, p)
+	dests, goesUp := t.withUplink(state, a, p)
 	var subscriptions []preview.Subscription
 	if p.Via != trace.ViaInterior {
 		subscriptions = v.Subscriptions(p.from.Side, goesUp && t.Shared.Table.Beyond.Topics())
@@ -320,7 +322,9 @@ func (t *pathFinder) exchange(parent *trace.Step, a *forward.Address, p passage,
 
 // bind follows one binding, and reports whether its target takes messages.
 func (t *pathFinder) bind(s *trace.Step, b preview.Binding, p passage) bool {
+	addressed := p.addressed || p.Via != trace.ViaAnonymous
 	p = p.reenter(trace.ViaAnonymous, b.To, b.Phase)
+	p.addressed = addressed
 	a, refusal := t.place(p)
 	if refusal != nil || reserved.Name(t.name(p)) {
 		s.Set(trace.None, "%s is not available", trace.Clip(b.To))

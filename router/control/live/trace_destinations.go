@@ -105,7 +105,8 @@ func (t *pathFinder) routerStep(id string, edge bool, rtt int64, next trace.Arri
 
 // withUplink corrects the destinations at an edge router, which has a link up only while the address has a sender.
 // The way up has a Hop if it is the anonymous link.
-func (t *pathFinder) withUplink(dests []preview.Destination, a *forward.Address, p passage) (_ []preview.Destination, goesUp bool) {
+func (t *pathFinder) withUplink(state preview.Address, a *forward.Address, p passage) (dests []preview.Destination, goesUp bool) {
+	dests = state.Destinations
 	interior, _ := t.uplink()
 	if interior == "" || p.Via == trace.ViaInterior {
 		return dests, false
@@ -127,8 +128,11 @@ func (t *pathFinder) withUplink(dests []preview.Destination, a *forward.Address,
 	switch {
 	case linked >= 0:
 		goesUp = true
+	case p.addressed: // as in dispatcher.match: such a branch has the anonymous link only for a topic without links
+		inUse, _ := t.Shared.Table.Peek(t.name(p))
+		goesUp = a.Topic && inUse == nil
 	case p.Via == trace.ViaAnonymous:
-		goesUp = a.Distribution == forward.Multicast || len(dests) == 0 && a.Publishes()
+		goesUp = a.Distribution == forward.Multicast || state.Delegates || len(dests) == 0 && a.Publishes()
 	case p.Phase == address.PhaseFallback:
 		goesUp = told.Fallback
 	default:
@@ -137,7 +141,7 @@ func (t *pathFinder) withUplink(dests []preview.Destination, a *forward.Address,
 	if !goesUp {
 		return dests, false
 	}
-	if told.Subscribed && a.Distribution != forward.Multicast { // the interior router chooses among all receivers
+	if (told.Subscribed || state.Delegates) && a.Distribution != forward.Multicast { // the interior router chooses among all receivers
 		dests = nil
 	}
 	up.Farther = a.Distribution == forward.Closest && len(dests) > 0

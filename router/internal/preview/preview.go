@@ -12,6 +12,7 @@ type Address struct {
 	Destinations []Destination
 	Waiting      int
 	Full         bool // over its high mark
+	Delegates    bool // this edge router leaves the choice of a receiver to its interior router
 	Reaches      bool // an edge router at which the messages enter is told that there are receivers
 }
 

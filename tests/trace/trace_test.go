@@ -138,3 +138,21 @@ func TestBadRequests(t *testing.T) {
 		}
 	})
 }
+
+// A client that may only read from management can trace, also for another user.
+func TestAccessRules(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		group := func(user string, targets ...string) config.Group {
+			return config.Group{
+				Name: user, Users: []string{user}, RemoteHosts: []string{"*"}, Targets: targets, MaxSenders: 10, MaxReceivers: 10, PerUser: 10, PerHost: 10,
+				AllowDynamicSource: true, AllowAnonymousSender: true, ReadOnlyManagement: true,
+			}
+		}
+		groups := []config.Group{group("anonymous", "$management"), group("alice", "work")}
+		c := newCourier(t, bubble.New(t, bubble.Options{Vhosts: []config.Vhost{{Hostname: "$default", MaxConnections: 10, PerUser: 10, PerHost: 10, Groups: groups}}}))
+		c.trace(map[string]any{"address": "work", "user": "alice"}).want(t, "waits", "no receiver", true)
+		c.trace(map[string]any{"address": "other", "user": "alice"}).want(t, "refused", "not among the targets", true)
+		c.trace(map[string]any{"address": "other", "user": "alice", "anonymous": true}).want(t, "refused", "not among the targets", true)
+		c.trace(map[string]any{"address": "work", "user": "bob"}).want(t, "refused", "in no group", true)
+	})
+}

@@ -38,7 +38,7 @@ function parseProperties(lines) {
 /** @param {Page} page */
 async function trace({ management, routers }) {
   const ask = (/** @type {Entity} */ router, /** @type {Entity} */ body) => management.request(router, { operation: "GET-TRACE", type: "org.amqp.management" }, body);
-  const first = routers.find((r) => r.id === fields.router) ?? { id: management.self };
+  const first = routers.find((r) => r.id === fields.router) ?? routers[0];
   const message = encodeMessage({ properties: { subject: fields.subject || null }, application: parseProperties(fields.properties), body: "" });
   let round = await ask(first, { address: fields.address, message: binary(message), user: fields.user, vhost: location.hostname }).catch((err) => {
     throw err.status === 501 ? new Error(`Router ${first.id} does not support trace. Upgrade it, or start at another router.`) : err;

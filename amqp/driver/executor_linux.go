@@ -15,9 +15,7 @@ import (
 type executor struct {
 	resume func(runner uint64) // what that goroutine does
 
-	// Only the current goroutine uses these, and not during a step.
-	moderator moderator
-	batch     batch
+	batch batch // only the current goroutine uses it, and not during a step
 
 	mu       lock.Mutex[executor] // guards the fields below
 	runner   uint64               // numbers the current goroutine
@@ -50,7 +48,7 @@ func (x *executor) work(runner uint64, r *round) bool {
 	x.mu.Lock()
 	for !x.batch.done() && r.now < end {
 		d, o := x.batch.take()
-		r.spread = x.moderator.spreads(r.now) && x.batch.read < len(x.batch.reads)
+		r.queued = x.batch.read < len(x.batch.reads)
 		x.beginStep()
 		x.mu.Unlock()
 		r.step(d, o)
@@ -147,8 +145,7 @@ const readGroup = 32
 
 // once does a batch that a loop has handed over.
 func (x *executor) once(runner uint64) {
-	r := round{worklist: worklist{impatient: true}, now: clock.Now()}
-	x.moderator.spreadUntil = math.MaxInt64
+	r := round{worklist: worklist{impatient: true}, now: clock.Now(), spreadUntil: math.MaxInt64}
 	if x.work(runner, &r) {
 		r.again = x.batch.reads
 		r.finish()

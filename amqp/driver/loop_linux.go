@@ -16,7 +16,10 @@ import (
 // long as that lasts, and so does the rest of a long batch; that is how the other cores come into use.
 type loop struct {
 	executor
-	epoll *epoll // only the executor's goroutine waits on it
+
+	// Only the executor's goroutine waits on epoll and uses moderator.
+	epoll     *epoll
+	moderator moderator
 
 	mu      lock.Mutex[loop] // guards sockets
 	sockets map[int32]*polled
@@ -77,7 +80,7 @@ func (l *loop) run(runner uint64) {
 	var ready [maxEvents]*polled
 	for {
 		began := clock.Now()
-		r.now, r.reads, r.bytes = began, 0, 0
+		r.now, r.reads, r.bytes, r.spreadUntil = began, 0, 0, l.moderator.spreadUntil
 		if !l.work(runner, &r) {
 			return
 		}

@@ -16,7 +16,7 @@ type moderator struct {
 	unpaused    usage // the last period without pauses
 	left        int   // periods until pauses are tried again, or compared again
 	backoff     int   // what left was set to after the last trial that failed
-	spreadUntil int64 // by clock.Now
+	spreadUntil int64 // large reads go to goroutines until then, by clock.Now
 }
 
 // A usage is what a loop has done in some time.
@@ -44,9 +44,6 @@ const (
 	// spreadTime is how long large reads go to goroutines after a period in which the loop was saturated.
 	spreadTime = 25 * loadPeriod
 )
-
-// spreads reports whether large reads go to goroutines.
-func (m *moderator) spreads(now int64) bool { return now < m.spreadUntil }
 
 // count adds a batch, which was worked on from began to now. It returns how long to pause before the next poll.
 func (m *moderator) count(began, now int64, reads, bytes int) time.Duration {

@@ -42,8 +42,22 @@ func TestModerator_SpreadsWhileSaturated(t *testing.T) {
 		}
 	}
 	for _, busy := range []time.Duration{100, 900, 100} {
-		if work(busy * time.Microsecond); m.spreads(now) != (busy > 500) || m.state != unpaused {
-			t.Errorf("busy for %d µs in each ms: spreads %v, state %d", busy, m.spreads(now), m.state)
+		if work(busy * time.Microsecond); (now < m.spreadUntil) != (busy > 500) || m.state != unpaused {
+			t.Errorf("busy for %d µs in each ms: spreads %v, state %d", busy, now < m.spreadUntil, m.state)
 		}
+	}
+}
+
+func TestRound_KeepsOneBusyConnection(t *testing.T) {
+	first, second := new(Driver), new(Driver)
+	r := round{queued: true}
+	if !r.keeps(second) || !r.keeps(first) {
+		t.Error("a loop with spare time hands over a read")
+	}
+	if r.spreadUntil = 1; r.keeps(second) || !r.keeps(first) {
+		t.Error("a saturated loop must keep its last busy connection, and only that")
+	}
+	if r.queued = false; !r.keeps(second) {
+		t.Error("a read is handed over although none waits behind it")
 	}
 }

@@ -21,8 +21,10 @@ const (
 // A round is the turns that one goroutine gives to the connections that an event loop has found ready.
 type round struct {
 	worklist
-	now          int64 // when the last step ended, by clock.Now
-	spread       bool  // large batches are for goroutines of their own
+	now          int64   // when the last step ended, by clock.Now
+	spreadUntil  int64   // until then large reads go to goroutines if other reads wait behind them
+	queued       bool    // other reads do wait
+	busiest      *Driver // had the last large read that was not handed over
 	reads, bytes int
 	again        []*Driver // have more to read
 }
@@ -65,7 +67,7 @@ func (d *Driver) readOnce(w *round) func(*Driver) {
 		return nil
 	case err != nil:
 		return func(d *Driver) { d.readFailed(err) }
-	case w.spread && d.in.end-d.in.start > smallBatch, !d.mu.TryLock():
+	case d.in.end-d.in.start > smallBatch && !w.keeps(d), !d.mu.TryLock():
 		d.in.fresh = true
 		return (*Driver).readLoop
 	}
@@ -80,6 +82,16 @@ func (d *Driver) readOnce(w *round) func(*Driver) {
 			d.readLoop()
 		}
 	}
+}
+
+// keeps decides whether a large read is handled here. One busy connection stays even while the loop is saturated: if all left,
+// the loop would only pass work to another core, which costs more and gains nothing.
+func (r *round) keeps(d *Driver) bool {
+	if r.queued && r.now < r.spreadUntil && d != r.busiest {
+		return false
+	}
+	r.busiest = d
+	return true
 }
 
 // step reads from d or else kicks o.

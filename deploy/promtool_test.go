@@ -30,6 +30,25 @@ var alarms = []alarm{
 		`sluice_problem{instance="paris:8672",kind="lost-router",name="rome",peer=""}`: "_x4 1x1500 stale",
 		`sluice_problem{instance="oslo:8672",kind="lost-router",name="rome",peer=""}`:  "_x4 1x1500 stale",
 	}, []int{6, 100, 1504}, []int{4, 1506}},
+	{"SluiceSiteUnreachable", map[string]string{
+		`sluice_problem{instance="paris:8672",kind="unreachable-site",name="rome",peer=""}`: "1x10 stale",
+		`sluice_problem{instance="oslo:8672",kind="unreachable-site",name="rome",peer=""}`:  "1x10 stale",
+	}, []int{1, 10}, []int{0, 11}},
+	{"SluiceRouterLost", map[string]string{ // paris has restarted since
+		`sluice_problem{instance="paris:8672",kind="unreachable-site",name="rome",peer=""}`: "1x10",
+		`sluice_problem{instance="oslo:8672",kind="lost-router",name="rome",peer=""}`:       "1x10",
+	}, []int{5}, nil},
+	{"SluiceConnectionFlapping", map[string]string{
+		`sluice_problem{instance="a",kind="flapping-connection",name="a - b",peer=""}`: "_ 1x10 stale",
+		`sluice_problem{instance="b",kind="flapping-connection",name="a - b",peer=""}`: "_ 1x10 stale",
+	}, []int{1, 11}, []int{0, 13}},
+	{"SluiceReloadFailed", map[string]string{`sluice_problem{instance="a",kind="failed-reload",name="a",peer=""}`: "1x60 stale"}, []int{1, 60}, []int{0, 61}},
+	{"SluiceSubscriberSlow", map[string]string{ // the backlog at the publisher's router is no alert of its own
+		`sluice_problem{instance="b",kind="slow-subscriber",name="news/#",peer="archiver"}`: "1x10 stale",
+		`sluice_problem{instance="a",kind="full-address",name="news/#",peer=""}`:            "1x10 stale",
+	}, []int{1, 10}, []int{0, 11}},
+	{"SluiceSubscriptionLost", map[string]string{`sluice_subscription_lost_total{instance="a"}`: "0x3 9x30"}, []int{4, 12}, []int{3, 20}},
+	{"SluiceTopicUnmatched", map[string]string{`sluice_problem{instance="a",kind="unmatched-topic",name="nwes/a",peer=""}`: "1x10 stale"}, []int{1, 10}, []int{0, 11}},
 	{"SluiceMeshNotJoined", map[string]string{
 		`sluice_mesh_joined{job="sluice",instance="a"}`:                 "0x10 1x5",
 		`sluice_mesh_neighbor_up{job="sluice",instance="a",router="b"}`: "1x20",
@@ -58,7 +77,7 @@ var alarms = []alarm{
 		`qdr_links_blocked_total{instance="a"}`:                "0x20",
 	}, nil, []int{10, 20}},
 	{"SluiceAddressFull", map[string]string{`sluice_problem{instance="a",kind="full-address",name="orders",peer=""}`: "1x60 stale"}, []int{1, 60}, []int{0, 61}},
-	{"SluiceNoReceiver", map[string]string{`sluice_problem{instance="a",kind="no-receivers",name="mails",peer=""}`: "1x10 stale"}, []int{5, 10}, []int{4, 11}},
+	{"SluiceNoReceiver", map[string]string{`sluice_problem{instance="a",kind="no-receivers",name="mails",peer=""}`: "1x10 stale"}, []int{2, 10}, []int{1, 11}},
 	{"SluiceMemoryNearLimit", map[string]string{
 		`sluice_memory_bytes{instance="a",part="buffers"}`: "500x10 100x5",
 		`sluice_memory_bytes{instance="a",part="stacks"}`:  "450x15",

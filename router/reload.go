@@ -1,6 +1,7 @@
 package router
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,10 +24,13 @@ type Reloaded struct {
 // certificates and users files read again.
 func (r *Router) Reload(c *config.Config) (o Reloaded, err error) {
 	tx, err := r.store.Load(c)
-	if err != nil {
+	if r.state.Reloaded(err); err != nil {
 		return Reloaded{Differs: tx.NotUndone}, err
 	}
 	reread, failed := r.server.RereadFiles()
+	if len(failed) > 0 {
+		r.ReloadFailed(errors.New(strings.Join(failed, "; ")))
+	}
 	o.Applied, o.Failed = slices.Concat(summarize(tx.Changes), tx.Notes, reread), failed
 	for _, change := range config.Changes(&config.Config{Router: r.state.Router}, &config.Config{Router: c.Router}) {
 		if rest, any := change.Restart(); any {
@@ -35,6 +39,10 @@ func (r *Router) Reload(c *config.Config) (o Reloaded, err error) {
 	}
 	return o, nil
 }
+
+// ReloadFailed reports that a new configuration could not be read. Like a failure of Reload, that is listed as a
+// problem until a reload succeeds.
+func (r *Router) ReloadFailed(why error) { r.state.Reloaded(why) }
 
 // handleSettings has the router and log sections take part in loads.
 func (r *Router) handleSettings(onMemoryLimit func(int64)) {

@@ -16,6 +16,8 @@ type process interface {
 	Run(ctx context.Context) error
 	// Reload applies a new configuration. Some settings need a restart.
 	Reload(*config.Config) (router.Reloaded, error)
+	// ReloadFailed reports that a new configuration could not be read.
+	ReloadFailed(error)
 	// Readiness says what it waits for before it serves, and nothing when it does.
 	Readiness() string
 }

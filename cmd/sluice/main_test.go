@@ -176,8 +176,9 @@ func (f *fakeRouter) Reload(c *config.Config) (router.Reloaded, error) {
 	return router.Reloaded{Applied: []string{"the taste"}, Failed: []string{"the smell"}, Restart: []string{"the colour"}}, nil
 }
 
-func (f *fakeRouter) LogsChanged()      {}
-func (f *fakeRouter) Readiness() string { return "" }
+func (f *fakeRouter) ReloadFailed(error) {}
+func (f *fakeRouter) LogsChanged()       {}
+func (f *fakeRouter) Readiness() string  { return "" }
 
 // syncBuffer is a buffer that may be read while it is written.
 type syncBuffer struct {

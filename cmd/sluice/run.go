@@ -143,12 +143,14 @@ func reload(names []string, old *config.Config, overrides config.Overrides, rout
 	for _, name := range names {
 		// A pipe that a shell has made has been read already: nothing would come.
 		if err := files.Regular(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			router.ReloadFailed(err)
 			log.Error().Err(err).Msg("configuration not reloaded: the old one stays in use")
 			return old
 		}
 	}
 	cfg, problems := loadConfig(names, old.Router.ID, overrides)
 	if len(problems) > 0 {
+		router.ReloadFailed(problems.Err())
 		for _, p := range problems {
 			if p.Warning {
 				warn(&log, p)

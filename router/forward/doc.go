@@ -73,7 +73,7 @@
 //	occupied.go     workers in the middle of a slow stream
 //	stall.go        half-sent messages that block others
 //	preview.go      where a message would go, for "sluice trace"
-//	measure.go, stats.go
+//	measure.go, stats.go, backlogs.go
 //	                what management and metrics show
 //
 // The most urgent delivery goes first, then that of the router which has had least, then

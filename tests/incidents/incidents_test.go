@@ -73,7 +73,7 @@ func TestIncidents(t *testing.T) {
 	t.Run("a router is dead", func(t *testing.T) {
 		w.t = t
 		m.Router("rome").Kill()
-		w.told(`^Since \d\d:\d\d, router rome is lost: it cannot be reached, and was not shut down properly\. Restart it on its machine, or take it off the list of lost routers: sluice manage forget rome$`,
+		w.told(`^Since \d\d:\d\d, router rome is lost: it cannot be reached, and did not shut down cleanly\. Restart it on its machine, or take it off the list of lost routers: sluice manage forget rome$`,
 			"SluiceRouterLost", "router rome is lost")
 		w.told("rome is lost", "SluiceRouterDown", "router "+m.Web("rome")+" does not answer")
 		lost := 0
@@ -139,8 +139,8 @@ func TestIncidents(t *testing.T) {
 	t.Run("a certificate ends", func(t *testing.T) {
 		w.t = t
 		certificate(t, files, 10*day+time.Hour)
-		w.told(`^the certificate of sslProfile "tls" at router oslo ends in 10 days, on .*\. Replace the file .*/tls.pem, and check that the router uses the new one: sluice stat ssl-profiles tls --router oslo$`,
-			"SluiceCertificateEndsSoon", `the certificate of sslProfile "tls" of `+m.Web("oslo")+" ends in 10d ")
+		w.told(`^the certificate of sslProfile "tls" at router oslo expires in 10 days, on .*\. Replace the file .*/tls.pem, and check that the router uses the new one: sluice stat ssl-profiles tls --router oslo$`,
+			"SluiceCertificateEndsSoon", `the certificate of sslProfile "tls" of `+m.Web("oslo")+" expires in 10d ")
 		certificate(t, files, 365*day)
 		w.well("when there is a new one")
 	})

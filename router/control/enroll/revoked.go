@@ -11,3 +11,14 @@ func (m *Member) Revoked(site string) bool {
 	}
 	return slices.ContainsFunc(l.sites, func(s Site) bool { return s.Name == site && s.State == revoked })
 }
+
+// Joined returns the names of the sites that belong to the mesh, by the CRL in force.
+func (m *Member) Joined() (names []string) {
+	l, _ := m.current()
+	for _, s := range l.sites {
+		if s.State == joined {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}

@@ -7,6 +7,8 @@
 //	network.go   the mesh, and the connections of edge routers
 //	links.go     every few seconds, what each link does and waits for
 //	problems.go  what is wrong now, and what to do
+//	slow_subscribers.go, interruptions.go, sites.go, reload.go, typos.go
+//	             problems that need a history, each with its own
 //	lost.go      edge routers that have vanished
 //	refusals.go  logins that were refused
 //	messages.go  what messages say of themselves, for the log

@@ -25,7 +25,7 @@ func (f *finding) drift() {
 		d, since := byKey[key], f.began(measure.AddressDrift, key, 0)
 		ids := peers[d]
 		p := measure.Problem{
-			Kind: measure.AddressDrift, Type: "router", Entity: f.Router.ID, Name: told(d.Pattern), Key: key, Peers: ids[:min(len(ids), maxDriftPeers)], Since: since,
+			Kind: measure.AddressDrift, Type: "router", Entity: f.Router.ID, Name: told(d.Pattern), Key: key, Cause: causeOf("drift", d.Pattern), Peers: ids[:min(len(ids), maxDriftPeers)], Since: since,
 			Advice: "Give all routers the same address sections. See this router's", Command: "sluice stat config-addresses",
 		}
 		if i == mostProblems {

@@ -34,10 +34,13 @@ func (st *State) Hoarders() (waiting int, most []Hoarder) {
 		h := Hoarder{Peer: cmp.Or(c.name(), c.Host), Bytes: c.Driver.Conn().Holder().Held()}
 		if k := st.fullest(c); k != nil {
 			key := k.key()
-			h.Address, h.For = addressText(key), st.whom(k, key)
+			h.Address, h.For = addressText(key), st.whom(k, key, (*Connection).label)
 		}
 		if len(h.For) == 0 { // a router's links carry many addresses
 			h.For = slowest()
+		}
+		if len(h.For) == 0 && st.Agent != nil && c.Peer().Class() == links.Endpoint && h.Address != "" && st.Agent.Status().Usable {
+			h.For = []string{"router " + st.Agent.Status().Interior}
 		}
 		most = append(most, h)
 	}
@@ -108,9 +111,11 @@ func (h Hoarder) String() string {
 	if h.Address != "" {
 		s += fmt.Sprintf(", with messages to %q", h.Address)
 	}
-	switch len(h.For) {
-	case 0:
-	case 1:
+	switch {
+	case len(h.For) == 0:
+	case len(h.For) == 1 && strings.HasPrefix(strings.TrimPrefix(h.For[0], "edge "), "router "):
+		s += ", for a slow receiver at or behind " + h.For[0]
+	case len(h.For) == 1:
 		s += ", for the slow receiver " + h.For[0]
 	default:
 		s += ", for the slow receivers " + strings.Join(h.For, ", ")

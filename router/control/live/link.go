@@ -46,7 +46,7 @@ func (st *State) Link(id uint64) (v management.Link, ok bool) {
 			v.WaitsForPeer = []string{stream.peer.name()}
 		}
 	default:
-		v.WaitsForAddress, v.WaitsForPeer = key, st.whom(&k, key)
+		v.WaitsForAddress, v.WaitsForPeer = key, st.whom(&k, key, (*Connection).name)
 	}
 	return v, ok
 }

@@ -82,6 +82,7 @@ func newSeen() seen {
 // long they have been as they are. It is called about once a second.
 func (st *State) Watch(now time.Time) {
 	st.sampleThroughput(now)
+	st.sampleNeighbors(now)
 	st.Shared.Table.Closed.Expire(now)
 	if st.watch(now) {
 		st.problems(2 * watchInterval) // which notes when each has begun, whether somebody asks or not
@@ -93,6 +94,7 @@ func (st *State) watch(now time.Time) (looked bool) {
 	st.looking.Lock()
 	defer st.looking.Unlock()
 	st.changed(now)
+	st.samplePaces(now)
 	if looked = now.Sub(st.seen.looked) >= watchInterval; looked {
 		st.look(now)
 	}
@@ -159,6 +161,16 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 	}
 	return k.waits == "" && k.stream.Cause == "" && k.tally.Deliveries == 0 && k.rate == 0 && k.settled == settled &&
 		l.Unsent == 0 && l.OutgoingBytes == 0 && l.MessageBytes == 0 && l.SessionBytes == 0
+}
+
+// blocked reports whether the link has had no credit for long. A receiver that fetches one message at a time has none
+// while it works, or between two polls, and counts only if it has nothing to do while messages wait.
+func (k *knownLink) blocked(now time.Time) bool {
+	fetches := !k.in && k.moved > 0 && k.tally.Deliveries <= 1
+	if fetches && (k.tally.Deliveries == 1 || k.waits != forCredit) {
+		return false
+	}
+	return !k.noCredit.IsZero() && now.Sub(k.noCredit) >= stuckAfter
 }
 
 func concluded(c *links.Counters) uint64 {

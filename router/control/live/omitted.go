@@ -2,6 +2,7 @@ package live
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"sluice/router/address"
@@ -21,6 +22,13 @@ func (f *finding) omitted() {
 	}
 }
 
+// omitsAddresses reports whether this router may not know some receivers at other routers.
+func (st *State) omitsAddresses() bool {
+	return st.Network != nil && slices.ContainsFunc(st.Network.Status().Omitted, func(g omitted.Group) bool {
+		return g.Kind == omitted.RemoteAddresses || g.Kind == omitted.RoutingMessages
+	})
+}
+
 func omittedProblem(router string, g omitted.Group) measure.Problem {
 	p := measure.Problem{
 		Kind: measure.AddressLimit, Type: "router", Entity: router, Name: router, Key: strings.Join([]string{string(g.Kind), g.Router, g.Limit}, "/"),
@@ -30,6 +38,7 @@ func omittedProblem(router string, g omitted.Group) measure.Problem {
 	switch g.Kind {
 	case omitted.LocalAddresses:
 		effect = fmt.Sprintf("other routers cannot send to %s here, such as %s", addresses, keyText(g.Oldest))
+		p.Explains = []string{causeOf("no-receivers", addressText(g.Oldest))}
 		p.Critical, p.Advice, p.Command = true, "Close unused receivers, or move clients or edge routers to another interior router. See the addresses", "sluice stat addresses"
 	case omitted.RemoteAddresses:
 		effect, p.Peers = fmt.Sprintf("it cannot send to %s at router %s", addresses, told(g.Router)), []string{g.Router}

@@ -51,12 +51,17 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	connectors := st.Connectors()
 	f.autoLinks = st.AutoLinkList()
 	waiting, most := st.Hoarders()
+	var sites []string
+	if st.Sites != nil {
+		sites = st.Sites()
+	}
 	st.looking.Lock()
 	if f.now.Sub(st.seen.looked) >= age {
 		st.look(f.now)
 	}
 	f.memory(waiting, most)
 	f.uplink()
+	f.unreachableSites(sites)
 	for i := range connectors {
 		f.connector(&connectors[i])
 	}
@@ -65,7 +70,8 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 			f.autoLink(&l.AutoLink, l.ID, l.LastError)
 		}
 	}
-	f.links()
+	f.slowSubscribers(f.links())
+	f.unmatchedTopics()
 	f.addresses()
 	f.sessions()
 	f.streams()
@@ -86,8 +92,10 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	f.closures()
 	f.brokerLimits()
 	f.crash()
+	f.flapping()
+	f.failedReload()
 	slices.SortStableFunc(f.found, func(a, b measure.Problem) int {
-		return cmp.Or(cmp.Compare(slices.Index(measure.ProblemKinds, a.Kind), slices.Index(measure.ProblemKinds, b.Kind)), a.Since.Compare(b.Since), cmp.Compare(a.Key, b.Key))
+		return cmp.Or(cmp.Compare(a.Rank(), b.Rank()), a.Since.Compare(b.Since), cmp.Compare(a.Key, b.Key))
 	})
 	return f.found
 }
@@ -118,6 +126,9 @@ func (f *finding) addForMesh(p measure.Problem) {
 		p.Peers[i] = told(p.Peers[i])
 	}
 	p.Critical = p.Critical || p.Kind == measure.NoUplink || p.Kind == measure.FailingAutoLink
+	if p.Heading == "" {
+		p.Heading = heading(&p)
+	}
 	f.found = append(f.found, p)
 }
 
@@ -180,12 +191,11 @@ func (f *finding) lostRouter(id, what string, since time.Time) {
 		return // cut off on purpose
 	}
 	p := measure.Problem{
-		Kind: measure.LostRouter, Critical: true, Type: "router.node", Entity: "router.node/" + id, Name: id, Since: since,
-		Text:   what + " " + id + " is lost: it cannot be reached, and was not shut down properly",
+		Kind: measure.LostRouter, Critical: true, Type: "router.node", Entity: "router.node/" + id, Name: id, Since: since, Cause: routerCause(id),
+		Text:   what + " " + id + " is lost: it cannot be reached, and did not shut down cleanly",
 		Advice: "Restart it on its machine, or take it off the list of lost routers", Command: "sluice manage forget " + measure.Argument(id),
 	}
-	p.Key = p.Name
-	f.found = append(f.found, p) // every router is told to forget it
+	f.addForMesh(p) // every router is told to forget it
 }
 
 func (f *finding) uplink() {
@@ -194,7 +204,7 @@ func (f *finding) uplink() {
 	}
 	if since := f.began(measure.NoUplink, f.Router.ID, 0); f.now.Sub(since) >= stuckAfter {
 		f.add(measure.Problem{
-			Kind: measure.NoUplink, Type: "router", Entity: f.Router.ID, Name: f.Router.ID, Since: since,
+			Kind: measure.NoUplink, Type: "router", Entity: f.Router.ID, Name: f.Router.ID, Since: since, Cause: uplinkCause(f.Router.ID),
 			Text:   "edge router " + f.Router.ID + " has no connection to an interior router, and reaches only its own clients",
 			Advice: "See why its connectors fail", Command: "sluice stat connectors",
 		})
@@ -239,12 +249,12 @@ func (f *finding) certificates(list []measure.Certificate) {
 		if c.Overdue {
 			since, advice = f.began(measure.CertificateEnds, c.Profile, 0), "Renewal is failing. Start the router that holds the mesh's CA, or see this router's log"
 		}
-		text := "ends in " + number(int(left/(24*time.Hour)), "day")
+		text := "expires in " + number(int(left/(24*time.Hour)), "day")
 		switch {
 		case left <= 0:
-			text = "has ended"
+			text = "has expired"
 		case left < 24*time.Hour:
-			text = "ends in " + number(int(left/time.Hour), "hour")
+			text = "expires in " + number(int(left/time.Hour), "hour")
 		}
 		f.add(measure.Problem{
 			Kind: measure.CertificateEnds, Critical: left <= 0, Type: "sslProfile", Entity: c.Profile, Name: c.Profile, Since: since,
@@ -268,8 +278,19 @@ func (f *finding) connector(c *management.Connector) {
 	} else {
 		to += fmt.Sprintf(" (connector %q)", name)
 	}
+	cause := ""
+	if c.Role.BetweenRouters() && c.Failure != "" && peerAbsent(c) {
+		if f.inMaintenance(name) {
+			return
+		}
+		if len(c.PeerIDs) == 1 {
+			cause = routerCause(cmp.Or(c.RemoteContainer, c.PeerIDs[0]))
+		} else if c.RemoteContainer != "" {
+			cause = routerCause(c.RemoteContainer)
+		}
+	}
 	f.add(measure.Problem{
-		Kind: measure.FailingConnector, Type: "connector", Entity: name, Name: key, Peers: []string{c.Address()}, Since: f.began(measure.FailingConnector, key, 0),
+		Kind: measure.FailingConnector, Cause: cause, Type: "connector", Entity: name, Name: key, Peers: []string{c.Address()}, Since: f.began(measure.FailingConnector, key, 0),
 		Text:   fmt.Sprintf("router %s cannot %s %s: %s", f.Router.ID, action, to, failure),
 		Advice: "See its attempts", Command: "sluice stat log " + module,
 	})
@@ -293,12 +314,16 @@ type receiver struct {
 	key       string // of the address that has waited for longest
 	links     int
 	unsettled int
-	routed    bool // the link that has waited for longest
-	answers   bool // some of its messages
+	routed    bool     // the link that has waited for longest
+	answers   bool     // some of its messages
+	explains  []string // the backlogs of its addresses
 }
 
-// links finds clients that do not go on with their messages.
-func (f *finding) links() {
+// maxExplained is how many addresses a stuck receiver answers for.
+const maxExplained = 16
+
+// links finds clients that do not go on with their messages, and returns them by connection.
+func (f *finding) links() map[uint64]*receiver {
 	age := time.Duration(f.stuck.age.Load())
 	stuck := make(map[uint64]*receiver)
 	for _, k := range f.seen.active {
@@ -316,7 +341,12 @@ func (f *finding) links() {
 			r = &receiver{conn: k.conn, since: f.now}
 			stuck[k.conn.ID] = r
 		}
-		r.links++
+		if r.links++; len(r.explains) < maxExplained {
+			r.explains = append(r.explains, backlogCause(addressText(k.key())))
+			if s, is := k.link.(*links.Sender); is && f.paces[s] != nil && f.paces[s].topic != "" {
+				r.explains = append(r.explains, backlogCause(f.paces[s].topic))
+			}
+		}
 		if skipped {
 			r.skipped, r.missed = true, r.missed+missed
 		}
@@ -338,6 +368,7 @@ func (f *finding) links() {
 		}
 		f.receiver(r)
 	}
+	return stuck
 }
 
 func (f *finding) receiver(r *receiver) {
@@ -367,7 +398,7 @@ func (f *finding) receiver(r *receiver) {
 	}
 	p := measure.Problem{
 		Kind: measure.StuckReceiver, Type: "connection", Entity: fmt.Sprint(r.conn.ID), Name: from, Key: fmt.Sprintf("C%d", r.conn.ID), Peers: []string{told(id)}, Since: r.since,
-		Text: text, Advice: "Close its connection", Command: fmt.Sprintf("sluice manage close %d", r.conn.ID),
+		Explains: r.explains, Text: text, Advice: "Close its connection", Command: fmt.Sprintf("sluice manage close %d", r.conn.ID),
 	}
 	if r.conn.Role == config.RoleRouteContainer { // it would be connected again, and its queue as full
 		p.Type, p.Entity = "router.address", r.key
@@ -390,35 +421,29 @@ type idle struct {
 
 func (f *finding) idle(a *idle) *measure.Problem {
 	p := &measure.Problem{Kind: a.kind, Type: "router.address", Entity: a.key, Name: a.name, Key: a.key, Since: a.since}
-	wait := " wait"
-	if a.senders == 1 {
-		wait = " waits"
-	}
+	wait := " " + verb(a.senders, "wait")
 	if a.broker != "" {
 		p.Text = fmt.Sprintf("%s takes no more messages for %q, and %s at router %s", told(a.broker), told(a.name), number(a.senders, "sender")+wait, f.Router.ID)
-		p.Advice, p.Command = "Check whether the queue is full. See the links that wait", "sluice stat links --stuck"+named(a.name)
+		p.Advice, p.Command = "Check whether the queue is full. See the links that wait", "sluice stat links --stuck"+named(a.name)+f.at()
 		return p
 	}
 	if a.kind == measure.FullAddress {
+		p.Cause = backlogCause(a.name)
 		p.Text = fmt.Sprintf("address %q is full: %s wait at router %s, and senders get no credit", told(a.name), number(a.waiting, "message"), f.Router.ID)
 		if a.senders == 0 {
 			p.Text += ". That includes those to its topic or exchange, and new anonymous links of users who have left messages there"
 		}
-		p.Advice, p.Command = "See which receivers are slow", "sluice stat links --stuck"+named(a.name)
+		p.Advice, p.Command = "See which receivers are slow", "sluice stat links --stuck"+named(a.name)+f.at()
 		return p
 	}
 	for _, l := range f.autoLinks {
 		if !l.In && l.Address == a.name && l.Oper != "active" {
 			p.Text = fmt.Sprintf("address %q has no link to its queue, and %s at router %s", told(a.name), number(a.senders, "sender")+wait, f.Router.ID)
-			p.Advice, p.Command = "See whether its broker is connected", "sluice stat auto-links"
+			p.Advice, p.Command = "See whether its broker is connected", "sluice stat auto-links"+f.at()
 			return p
 		}
 	}
-	p.Text = fmt.Sprintf("nobody receives from %q, and %s at router %s", told(a.name), number(a.senders, "sender")+wait, f.Router.ID)
-	p.Advice, p.Command = "Start a receiver, or compare the spelling with other addresses", "sluice stat addresses"
-	if advice := f.spellingAdvice(a.name); advice != "" {
-		p.Advice = advice + ". See the addresses"
-	}
+	f.explainNoReceivers(p, a)
 	return p
 }
 
@@ -474,7 +499,7 @@ func (f *finding) addresses() {
 	}
 	for _, p := range wanted {
 		slices.Sort(p.Peers)
-		f.add(*p)
+		f.addForMesh(*p)
 	}
 }
 
@@ -539,6 +564,9 @@ func (f *finding) brokerLimits() {
 
 func (f *finding) logins() {
 	for _, r := range f.refusals(f.now) {
+		if r.onlyUnanswered() && r.times < minUnanswered {
+			continue
+		}
 		f.add(measure.Problem{
 			Kind: measure.RefusedLogin, Type: "listener", Name: r.user, Key: r.user + "@" + r.host, Peers: []string{r.host}, Since: r.first,
 			Text:   fmt.Sprintf("router %s has refused %s of %s from %s: %s", f.Router.ID, number(r.times, "login"), cmp.Or(r.user, "a client"), r.host, r.why),

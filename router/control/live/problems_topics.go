@@ -122,7 +122,7 @@ func (f *finding) routersWithoutTopics() {
 	}
 	for id := range old {
 		f.add(measure.Problem{
-			Kind: measure.NoTopicSupport, Type: "router.node", Entity: "router.node/" + id, Name: id, Since: f.began(measure.NoTopicSupport, id, 0),
+			Kind: measure.NoTopicSupport, Type: "router.node", Entity: "router.node/" + id, Name: id, Cause: causeOf("no-topics", id), Since: f.began(measure.NoTopicSupport, id, 0),
 			Text:   fmt.Sprintf("router %s does not support topics, so its senders reach no wildcard or shared subscription", told(id)),
 			Advice: "Upgrade it and any older routers behind it, or move their senders. See the subscriptions", Command: "sluice stat subscriptions",
 		})
@@ -145,7 +145,7 @@ func (f *finding) pendingChanges() (list []pendingChange) {
 func (f *finding) pendingChange(c pendingChange) {
 	key := "M0" + c.name
 	f.add(measure.Problem{
-		Kind: measure.WrongDistribution, Type: "router.address", Entity: c.key, Name: c.name, Key: key, Since: f.began(measure.WrongDistribution, key, 0),
+		Kind: measure.WrongDistribution, Type: "router.address", Entity: c.key, Name: c.name, Key: key, Cause: causeOf("pending", c.name), Since: f.began(measure.WrongDistribution, key, 0),
 		Text:   fmt.Sprintf("address %q is in use, so its change of %s is pending", told(c.name), c.differences),
 		Advice: "Its links must attach again. Once all routers have the new settings, complete all pending changes",
 	})

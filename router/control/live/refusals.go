@@ -18,6 +18,8 @@ const (
 	// mistyped is how many times somebody may be refused who logs in then, and has just mistyped a password. Who was refused more often
 	// may have guessed it.
 	mistyped = 5
+	// minUnanswered is how often a host must leave before choosing a login mechanism to be a problem. A broken connection looks the same.
+	minUnanswered = 3
 )
 
 // A refusal is a user whose logins from a host are refused.
@@ -26,7 +28,18 @@ type refusal struct {
 	why         string // the last time
 	times       int
 	denied      int // of those, by the policy after authentication
+	unanswered  int // of those, the client left before it chose a mechanism
 	first, last time.Time
+}
+
+func (r *refusal) onlyUnanswered() bool { return r.unanswered == r.times }
+
+// Unanswered notes that a client left before it chose a login mechanism. Any login from its host clears that.
+func (st *State) Unanswered(host, why string) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	st.refused = withRefusal(st.refused, "", host, why, false)
+	st.refused[len(st.refused)-1].unanswered++
 }
 
 // Refused notes that a login was refused. The user may not be known.
@@ -82,7 +95,9 @@ func (st *State) Taken(user, host string) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if len(st.refused) > 0 {
-		st.refused = slices.DeleteFunc(st.refused, func(r refusal) bool { return r.user == user && r.host == host && r.times-r.denied <= mistyped })
+		st.refused = slices.DeleteFunc(st.refused, func(r refusal) bool {
+			return r.host == host && (r.onlyUnanswered() || r.user == user && r.times-r.denied <= mistyped)
+		})
 	}
 }
 

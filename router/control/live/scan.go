@@ -100,6 +100,7 @@ func (s *scan) link(c *Connection, e *transport.Endpoint, tally map[transport.Li
 	if k == nil {
 		fresh := knownLink{conn: c, link: e.Link(), rated: s.now}
 		idle = s.update(&fresh, tally, s.now)
+		s.notePublisher(&fresh)
 		suspect := s.suspectOf(&fresh)
 		if idle && !record && suspect == nil && fresh.moved == 0 && fresh.answers == 0 && fresh.noCredit.IsZero() && fresh.other == nil {
 			return
@@ -112,6 +113,7 @@ func (s *scan) link(c *Connection, e *transport.Endpoint, tally map[transport.Li
 			k.rated = s.last
 		}
 		idle = s.update(k, tally, s.now)
+		s.notePublisher(k)
 	}
 	k.endpoint, k.seen = e, s.now
 	s.seen.active = append(s.seen.active, k)

@@ -75,7 +75,7 @@ func (st *State) totals(s *measure.Snapshot) *measure.Totals {
 	t.Egress -= min(received, t.Egress)
 	for _, k := range st.seen.links {
 		t.Stuck += k.tally.Old
-		if !k.noCredit.IsZero() && time.Since(k.noCredit) >= stuckAfter {
+		if k.blocked(time.Now()) {
 			t.Blocked++
 		}
 	}
@@ -263,7 +263,7 @@ func (m *measuring) connection(st *State, c *Connection) {
 			one.Blocked = 1
 		}
 		tc.Sessions(func(ss *transport.Session) {
-			if at := links.OldestSent(ss); at != 0 {
+			if at := links.OldestSent(ss); at != 0 && m.class == links.Endpoint { // else the receiver's router has it
 				s.OldestUnsettled = max(s.OldestUnsettled, m.now.Sub(clock.Time(at)))
 			}
 		})

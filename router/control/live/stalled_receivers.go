@@ -49,7 +49,7 @@ func (st *State) slowest(senders []*Connection) (names []string) {
 	list := st.stalledReceivers(senders)
 	for _, r := range list[:min(len(list), maxPeers)] {
 		if r.bytes >= list[0].bytes/minorPart {
-			names = append(names, r.name())
+			names = append(names, r.label())
 		}
 	}
 	return names

@@ -135,6 +135,8 @@ type Options struct {
 	Certificates func() []measure.Certificate
 	// Revoked reports whether the mesh's CA has revoked a site. It may be nil.
 	Revoked func(site string) bool
+	// Sites are the names of those that have joined the mesh of "sluice mesh". It may be nil.
+	Sites func() []string
 	// Spans are how many a collector of traces has got, and how many have not reached it.
 	Spans func() (sent, lost uint64)
 	// MemoryLimit is how much memory the process may use; 0 if there is no limit.
@@ -159,21 +161,31 @@ type State struct {
 	refused    []refusal   // logins, the latest last
 	closed     []refusal   // connections that were closed for lack of memory, by container
 
+	interruptions interruptions
+
 	shortage  atomic.Pointer[string] // see Shortage
 	rationing rationing              // belongs to the sweep
 	stalled   atomic.Pointer[stalledBytes]
+	reload    atomic.Pointer[failedReload] // nil unless the last one failed
 
-	looking sync.Mutex // guards seen and begun; connections' locks are taken under it
-	seen    seen
-	begun   map[problemID]beginning // of problems
-	stuck   stuck
+	looking    sync.Mutex // guards the fields below; connections' locks are taken under it
+	seen       seen
+	begun      map[problemID]beginning // of problems
+	stuck      stuck
+	paces      map[*links.Sender]*pace // of subscribers that are behind
+	sites      map[string]presence
+	unheard    map[string]uint64 // topics without subscribers, by key, with the connection of a publisher
+	dictionary *dictionary       // nil until needed
 
 	joined atomic.Bool // see Joining
 }
 
 // New returns the state of a router without connections.
 func New(o Options) *State {
-	return &State{Options: o, conns: make(map[uint64]*Connection), throughput: make(map[*Connection]*byteHistory), seen: newSeen(), begun: make(map[problemID]beginning)}
+	return &State{
+		Options: o, conns: make(map[uint64]*Connection), throughput: make(map[*Connection]*byteHistory), seen: newSeen(), begun: make(map[problemID]beginning),
+		unheard: make(map[string]uint64), interruptions: interruptions{byPeer: make(map[string]*interrupted), stopped: make(map[string]time.Time)},
+	}
 }
 
 // NextID returns the number of another connection.

@@ -172,7 +172,9 @@ func (f *finding) stream(g *waitingStreams) {
 	}
 	p.Text = fmt.Sprintf("%s %s at router %s for %s", subject, verb, f.Router.ID, fmt.Sprintf(words.text, peer))
 	if p.Command == seeProblems { // of other routers
-		p.Command += " --all"
+		if p.Command += " --all"; name != "" {
+			p.Cause = backlogCause(name)
+		}
 		f.addForMesh(p)
 	} else {
 		f.add(p)

@@ -1,6 +1,7 @@
 package live
 
 import (
+	"fmt"
 	"net"
 	"slices"
 
@@ -163,26 +164,32 @@ func (k *knownLink) unsettledFor() string {
 const maxPeers = 3
 
 // whom names those that a link waits for, as far as they are known.
-func (st *State) whom(k *knownLink, key string) []string {
+func (st *State) whom(k *knownLink, key string, name func(*Connection) string) []string {
 	switch {
 	case !k.in:
-		return []string{k.conn.name()}
+		return []string{name(k.conn)}
 	case k.other != nil:
 		if other := st.known(k.other); other != nil {
-			return []string{other.conn.name()}
+			return []string{name(other.conn)}
 		}
 		return nil
 	}
+	forDestinations := slices.Contains([]string{forCredit, forOutcome, forRouter, forReceivers, forAddress}, k.waits)
+	if a := st.addressOf(key); a != nil && forDestinations {
+		if names := st.slowestSubscribers(a, name); len(names) > 0 {
+			return names
+		}
+	}
 	switch k.waits {
 	case forCredit:
-		return st.cause(key, func(k *knownLink) bool { return !k.noCredit.IsZero() },
+		return st.cause(key, name, func(k *knownLink) bool { return !k.noCredit.IsZero() },
 			func(f *forward.FarView) bool { return f.NoCredit || f.Pending > 0 })
 	case forOutcome:
-		return st.cause(key, func(k *knownLink) bool { return k.tally.Deliveries > 0 }, nil)
+		return st.cause(key, name, func(k *knownLink) bool { return k.tally.Deliveries > 0 }, nil)
 	case forRouter:
-		return st.cause(key, nil, func(f *forward.FarView) bool { return f.Pending > 0 })
+		return st.cause(key, name, nil, func(f *forward.FarView) bool { return f.Pending > 0 })
 	case forReceivers, forAddress:
-		return st.cause(key, func(*knownLink) bool { return true },
+		return st.cause(key, name, func(*knownLink) bool { return true },
 			func(f *forward.FarView) bool { return f.NoCredit || f.Pending > 0 })
 	}
 	return nil
@@ -190,7 +197,7 @@ func (st *State) whom(k *knownLink, key string) []string {
 
 // cause names the receivers of an address that are meant, and the routers that have such.
 // Either function may be nil, for none.
-func (st *State) cause(key string, here func(*knownLink) bool, far func(*forward.FarView) bool) (names []string) {
+func (st *State) cause(key string, name func(*Connection) string, here func(*knownLink) bool, far func(*forward.FarView) bool) (names []string) {
 	a := st.addressOf(key)
 	if a == nil {
 		return nil
@@ -204,7 +211,7 @@ func (st *State) cause(key string, here func(*knownLink) bool, far func(*forward
 	})
 	st.looking.Unlock()
 	for _, c := range late {
-		names = append(names, c.name())
+		names = append(names, name(c))
 	}
 	for _, f := range a.Far() {
 		if far != nil && len(names) < maxPeers && far(&f) {
@@ -223,6 +230,14 @@ func (c *Connection) origin() string {
 		host = user + " from " + host
 	}
 	return " (" + host + ")"
+}
+
+// label is name with the number of a client's connection, since clients may share a container-id.
+func (c *Connection) label() string {
+	if c.Peer().Class() != links.Endpoint {
+		return c.name()
+	}
+	return fmt.Sprintf("%s (connection %d)", told(c.name()), c.ID)
 }
 
 // name is the peer's container-id, behind a word for a router.

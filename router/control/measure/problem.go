@@ -2,6 +2,7 @@ package measure
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -38,13 +39,20 @@ const (
 	SlowFilters       ProblemKind = "slow-filters"
 	WrongSpelling     ProblemKind = "wrong-spelling"
 	FilterMistake     ProblemKind = "filter-mistake"
+
+	SlowSubscriber     ProblemKind = "slow-subscriber"
+	FlappingConnection ProblemKind = "flapping-connection"
+	FailedReload       ProblemKind = "failed-reload"
+	UnreachableSite    ProblemKind = "unreachable-site"
+	UnmatchedTopic     ProblemKind = "unmatched-topic"
 )
 
-// ProblemKinds are all kinds, in the order in which problems are listed.
+// ProblemKinds are all kinds, worst first.
 var ProblemKinds = []ProblemKind{
-	LostRouter, NoUplink, ShortMemory, ClosedForMemory, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit, StuckReceiver, WaitingStream, NoReceivers, FullAddress,
-	RedeliveryQuota, UnsettledLimit, SlowFilters, SubscriptionLoss, AddressDrift, CertificateEnds, Crashed, RefusedLogin,
-	WrongDistribution, NoTopicSupport, RefusedTopic, WrongSpelling, FilterMistake,
+	LostRouter, UnreachableSite, NoUplink, ShortMemory, ClosedForMemory, FlappingConnection, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit,
+	StuckReceiver, SlowSubscriber, WaitingStream, NoReceivers, UnmatchedTopic, FullAddress,
+	RedeliveryQuota, UnsettledLimit, SlowFilters, SubscriptionLoss, FailedReload, AddressDrift, CertificateEnds, Crashed,
+	WrongDistribution, NoTopicSupport, RefusedTopic, WrongSpelling, FilterMistake, RefusedLogin,
 }
 
 // A Problem is something that is wrong now and that somebody has to look at.
@@ -65,7 +73,16 @@ type Problem struct {
 	Key string
 	// Others is how many more there are of the kind that are not told one by one; 0 for a problem that is told.
 	Others int
+	// Heading says in a few words what is wrong.
+	Heading string
+	// Cause, unless it is empty, is the same at all routers that report one cause. A list of the mesh shows the worst
+	// problem of each cause, and none whose cause another problem Explains.
+	Cause    string
+	Explains []string
 }
+
+// Rank is lower for worse kinds.
+func (p *Problem) Rank() int { return slices.Index(ProblemKinds, p.Kind) }
 
 // Cut returns the beginning of a name that is longer than so many bytes.
 func Cut(name string, most int) string {

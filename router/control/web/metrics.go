@@ -22,7 +22,7 @@ var (
 	descFull        = gauge("addresses_full", "Addresses at their high watermark.")
 	descGate        = gauge("addresses_full_total", "Times an address reached its high watermark.")
 	descWaiting     = gauge("deliveries_waiting", "Messages awaiting receiver credit.")
-	descOldest      = gauge("oldest_unsettled_seconds", "Age of the oldest unsettled message.")
+	descOldest      = gauge("oldest_unsettled_seconds", "Age of the oldest message that a client or broker at this router has not settled.")
 	descIngress     = gauge("deliveries_ingress_total", "Messages received.")
 	descEgress      = gauge("deliveries_egress_total", "Messages sent to receivers.")
 	descDropped     = gauge("deliveries_dropped_total", "Messages dropped, by cause.", "cause")

@@ -22,7 +22,7 @@ func (c *collection) problems(list []measure.Problem) {
 		switch p.Kind {
 		case measure.RefusedLogin: // somebody who guesses names would create a series for each
 			name, peer = "", label(p.Peers[0])
-		case measure.StuckReceiver:
+		case measure.StuckReceiver, measure.SlowSubscriber:
 			peer = label(measure.ContainerLabel(p.Peers[0]))
 		}
 		if key := keyOf([]string{string(p.Kind), name, peer}); !told[key] {

@@ -366,8 +366,8 @@ func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits
 		c.login.End()
 		s.connections.Delete(c)
 		s.state.End(&c.Connection)
-		if s.Ready() && (cause == nil || !cause.Remote) {
-			s.state.Vanished(&c.Connection)
+		if s.Ready() {
+			s.state.Closed(&c.Connection, cause)
 		}
 		s.dropClientRoutes(func(r clientRoute) bool { return r.Client == c.ID })
 		return s.logEnd(c, cause, err)

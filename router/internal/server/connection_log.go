@@ -38,7 +38,7 @@ func (s *Server) logEnd(c *connection, cause *transport.CloseCause, err error) e
 	case errors.Is(err, io.EOF) && c.In && c.Driver.Conn().Unanswered() != "":
 		log := c.Log.Sample(s.logs.Throttle(logging.Server, "authentication failed"))
 		c.account(log.Warn()).Msg("Connection Closed: " + c.Driver.Conn().Unanswered())
-		s.state.Refused("", c.Host, c.Driver.Conn().Unanswered())
+		s.state.Unanswered(c.Host, c.Driver.Conn().Unanswered())
 		return err
 	case c.In && stranger(c.Driver.Conn(), cause) != "":
 		log := c.Log.Sample(s.logs.Throttle(logging.Server, "Connection Closed (not AMQP 1.0)"))

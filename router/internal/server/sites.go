@@ -150,3 +150,11 @@ func (s *Server) revoked(site string) bool {
 	}
 	return false
 }
+
+// sites are those that have joined a mesh that this router belongs to.
+func (s *Server) sites() (names []string) {
+	for _, m := range s.members.Range {
+		names = append(names, m.(*enroll.Member).Joined()...)
+	}
+	return names
+}

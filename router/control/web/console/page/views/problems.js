@@ -23,6 +23,11 @@ const remedies = {
 const sections = {
   "silent-router": "sluicerouterdown",
   "lost-router": "sluicerouterlost",
+  "unreachable-site": "sluicesiteunreachable",
+  "flapping-connection": "sluiceconnectionflapping",
+  "failed-reload": "sluicereloadfailed",
+  "slow-subscriber": "sluicesubscriberslow",
+  "unmatched-topic": "sluicetopicunmatched",
   "no-uplink": "sluicenouplink",
   "wrong-distribution": "subscriptions",
   "no-topic-support": "subscriptions",

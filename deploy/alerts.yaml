@@ -49,7 +49,7 @@ groups:
         annotations:
           summary: 'the connection {{ $labels.name }} is flapping'
           description: >-
-            It broke or stalled at least three times in five minutes. Each time, messages in flight are released or lost.
+            It broke or stalled at least three times in five minutes. That delays, releases or loses messages in flight.
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceConnectionFlapping'
 
       - alert: SluiceReloadFailed

@@ -31,7 +31,7 @@ func (d *Delivery) Unchecked() bool {
 
 // lossGoesUnnoticed reports whether only a counter can tell that the copy has not arrived.
 func (c *Copy) lossGoesUnnoticed() bool {
-	if c.d.presettled == presettledHere && !c.d.own && c.d.from.peer.Private {
+	if c.d.presettled == presettledHere && !c.d.own && c.d.from.peer.Private && !c.d.from.peer.Router {
 		return false // a reply of management, whose client has given up
 	}
 	answered := c.accepted || c.abandoned // and counted by its subscription

@@ -88,7 +88,7 @@ func (s *Stats) undelivered(d *links.Delivery, n int, cause *atomic.Uint64) {
 	switch _, letter := Addressee(d.To()); {
 	case letter: // about credit, and repeated if it matters
 		return
-	case d.From().Peer().Private: // a reply of management, whose client has given up
+	case d.From().Peer().Private && !d.From().Peer().Router: // a reply of management, whose client has given up
 		return
 	case cause != &s.DroppedExpired && (d.SettledUpstream() || d.Returnable()):
 		cause = &s.GivenBack

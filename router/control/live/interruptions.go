@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/management"
 	"sluice/router/control/measure"
+	"sluice/router/control/mesh"
 )
 
 const (
@@ -20,6 +22,8 @@ const (
 	flapWindow = 5 * time.Minute
 	// maintenanceTime is how long a router may stay away after a clean shutdown.
 	maintenanceTime = 10 * time.Minute
+	// restartTime is how long the routers behind it may be out of reach.
+	restartTime = 20 * time.Second
 	// maxInterrupted bounds the peers that are remembered, and maxInterruptions the times for each.
 	maxInterrupted   = 1024
 	maxInterruptions = 1000
@@ -29,7 +33,9 @@ const (
 type interruptions struct {
 	byPeer  map[string]*interrupted
 	stopped map[string]time.Time // by connector, when its router shut down cleanly
-	heard   map[string]time.Time // by neighbour, its last HELLO as of the last sample
+
+	routed    map[string]bool // the routers of the last sample
+	departure time.Time       // when one last left cleanly
 }
 
 type interrupted struct {
@@ -86,7 +92,7 @@ func (st *State) Closed(c *Connection, cause *transport.CloseCause) {
 	if why == "" {
 		why = amqp.SocketClosed
 	}
-	if peer := told(c.Handler.Container); broken || containsAny(why, "silent", "idle time-out") {
+	if peer := told(c.Handler.Container); broken || containsAny(why, "silent", "has not responded", "idle time-out") {
 		h.note(peer, router, told(why), c.Started, now)
 	}
 }
@@ -98,27 +104,38 @@ func containsAny(text string, parts ...string) bool {
 	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(text, part) })
 }
 
-// sampleNeighbors counts those that routing has given up for their silence, while their connections stay open. It is
-// called about once a second.
-func (st *State) sampleNeighbors(now time.Time) {
-	var heard map[string]time.Time
-	if st.Network != nil {
-		heard = make(map[string]time.Time)
-		for _, n := range st.Network.Status().Neighbors {
-			heard[n.ID] = n.Heard
-		}
-	}
+// sampleMesh notes neighbours that are silent, and routers that have left cleanly. It is called at least once a second.
+func (st *State) sampleMesh(now time.Time) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	h := &st.interruptions
-	for id, last := range h.heard {
-		// The last sample may have missed one HELLO.
-		if _, still := heard[id]; !still && now.Sub(last) >= st.Router.HelloMaxAge {
-			h.note(told(id), true, "no HELLO arrived within helloMaxAgeSeconds", last, now)
+	if h.expire(now); st.Network == nil {
+		return
+	}
+	status, interval := st.Network.Status(), cmp.Or(st.Router.HelloInterval, time.Second)
+	for _, n := range status.Neighbors {
+		if !n.Heard.IsZero() && now.Sub(n.Heard) > cmp.Or(st.Router.HelloMaxAge, 3*interval)+interval {
+			h.note(told(n.ID), true, "no HELLO arrived within helloMaxAgeSeconds", n.Heard, now)
 		}
 	}
-	h.heard = heard
-	h.expire(now)
+	known := make(map[string]bool, len(status.Routers))
+	for i := range status.Routers {
+		known[status.Routers[i].ID] = true
+	}
+	for id := range h.routed {
+		if !known[id] && !slices.ContainsFunc(status.Lost, func(l mesh.Lost) bool { return l.ID == id }) {
+			h.departure = now
+		}
+	}
+	h.routed = known
+}
+
+// behindRestart reports whether a router was lost a moment ago, just when another one shut down cleanly, which
+// was probably the way to it.
+func (st *State) behindRestart(l mesh.Lost, now time.Time) bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return now.Sub(l.Since) < restartTime && l.Since.Sub(st.interruptions.departure).Abs() < 2*time.Second
 }
 
 func (f *finding) flapping() {
@@ -149,7 +166,7 @@ func flappingProblem(self, peer string, e *interrupted) measure.Problem {
 	return measure.Problem{
 		Kind: measure.FlappingConnection, Type: "router", Entity: self, Name: ends, Key: peer, Peers: []string{peer}, Since: e.times[0],
 		Cause: "flapping/" + ends,
-		Text: fmt.Sprintf("the connection between router %s and %s %s broke or stalled %d times in the last five minutes (last: %s), and each time messages in flight were released or lost",
+		Text: fmt.Sprintf("the connection between router %s and %s %s broke or stalled %d times in the last five minutes (last: %s), which delays, releases or loses messages in flight",
 			self, other, peer, len(e.times), e.why),
 		Advice: "Check the network, proxies and CPU load between them. See each interruption", Command: "sluice stat log" + named(peer),
 	}

@@ -82,7 +82,7 @@ func newSeen() seen {
 // long they have been as they are. It is called about once a second.
 func (st *State) Watch(now time.Time) {
 	st.sampleThroughput(now)
-	st.sampleNeighbors(now)
+	st.sampleMesh(now)
 	st.Shared.Table.Closed.Expire(now)
 	if st.watch(now) {
 		st.problems(2 * watchInterval) // which notes when each has begun, whether somebody asks or not

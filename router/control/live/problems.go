@@ -177,8 +177,12 @@ func (f *finding) forgetEnded() {
 
 func (f *finding) lost() {
 	if f.Network != nil {
-		for _, l := range f.Network.Status().Lost {
-			f.lostRouter(l.ID, "router", l.Since)
+		lost := f.Network.Status().Lost
+		f.sampleMesh(f.now)
+		for _, l := range lost {
+			if !f.behindRestart(l, f.now) {
+				f.lostRouter(l.ID, "router", l.Since)
+			}
 		}
 	}
 	for _, l := range f.lostEdges() {

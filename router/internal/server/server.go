@@ -65,7 +65,7 @@ func New(state *live.State, o Options) *Server {
 		Options: o, state: state, cfg: &state.Router, shared: state.Shared, logs: state.Logs, log: state.Logs.Logger(logging.Router),
 		logins: auth.NewQueue(), tokens: auth.NewQueue(), users: map[string]*usersFile{}, clientRoutes: map[uint64]clientRoute{},
 	}
-	state.Revoked, s.taps = s.revoked, s.newTaps()
+	state.Revoked, state.Sites, s.taps = s.revoked, s.sites, s.newTaps()
 	o.Store.SSLProfiles.Handle(store.Handler[config.SSLProfile]{Prepare: s.newProfile, Batch: s.reviewProfiles, Stop: stopTask[config.SSLProfile](s)})
 	o.Store.AuthServices.Handle(store.Handler[config.AuthService]{Prepare: s.newAuthService})
 	o.Store.Providers.Handle(store.Handler[config.OAuthProvider]{Prepare: s.newProvider, Stop: s.stopProvider})

@@ -1,0 +1,41 @@
+package sites
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"sluice/router/control/enroll"
+)
+
+func TestUnreachableSite(t *testing.T) {
+	for _, role := range []string{enroll.Interior, enroll.Edge} {
+		withMesh(t, func(m *mesh) {
+			want := func(why string, after time.Duration, want ...string) {
+				t.Helper()
+				time.Sleep(after)
+				var got []string
+				for _, p := range m.routers["paris"].Inside().Problems() {
+					got = append(got, string(p.Kind)+" "+p.Name)
+				}
+				if !slices.Equal(got, want) {
+					t.Errorf("%s site, %s: the problems are %q, want %q", role, why, got, want)
+				}
+			}
+			m.start("paris")
+			m.add("rome", role, "paris")
+			want("connected", time.Minute)
+			m.stop("rome")
+			want("after a clean shutdown", time.Minute)
+			want("when it stays away", 10*time.Minute, "unreachable-site rome")
+			m.stop("paris")
+			m.start("paris")
+			want("just after a restart", 10*time.Second)
+			want("after a restart", 20*time.Second, "unreachable-site rome")
+			m.start("rome")
+			want("when it is back", 10*time.Second)
+			m.stop("rome")
+			m.stop("paris")
+		})
+	}
+}

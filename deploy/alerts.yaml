@@ -43,7 +43,7 @@ groups:
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceSiteUnreachable'
 
       - alert: SluiceConnectionFlapping
-        expr: max by (name) (max_over_time(sluice_problem{kind="flapping-connection"}[1m]))
+        expr: max by (name) (sluice_problem{kind="flapping-connection"}) > 0
         labels:
           severity: warning
         annotations:

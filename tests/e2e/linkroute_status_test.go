@@ -69,7 +69,7 @@ func TestLinkRoute_Stuck(t *testing.T) {
 		wantProblems(t, "the last router names the broker", path[3], "stuck-receiver orders")
 		wantProblems(t, "the others do not repeat it", path[1])
 		for _, r := range path {
-			if s := r.Inside().Snapshot(); s.LinksStuck != 1 || s.OldestUnsettled < 20*time.Second {
+			if s := r.Inside().Snapshot(); s.LinksStuck != 1 || (s.OldestUnsettled >= 20*time.Second) != (r == path[3]) {
 				t.Errorf("router %s: %d stuck links, oldest delivery %v", r.ID, s.LinksStuck, s.OldestUnsettled)
 			}
 		}

@@ -347,8 +347,8 @@ func (f *finding) links() map[uint64]*receiver {
 		}
 		if r.links++; len(r.explains) < maxExplained {
 			r.explains = append(r.explains, backlogCause(addressText(k.key())))
-			if s, is := k.link.(*links.Sender); is && f.paces[s] != nil && f.paces[s].topic != "" {
-				r.explains = append(r.explains, backlogCause(f.paces[s].topic))
+			if p := f.paces[k.link]; p != nil && p.topic != "" {
+				r.explains = append(r.explains, backlogCause(p.topic))
 			}
 		}
 		if skipped {

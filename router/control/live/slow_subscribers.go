@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
@@ -46,7 +47,7 @@ func (p *pace) sample(b forward.Backlog, now time.Time) bool {
 
 // samplePaces is called about once a second, with looking held.
 func (st *State) samplePaces(now time.Time) {
-	var behind map[*links.Sender]*pace
+	var behind map[transport.Link]*pace
 	st.Shared.Table.Active(func(a *forward.Address) {
 		for _, b := range a.Backlogs() {
 			if b.Link == nil || b.Link.Info().Class != links.Endpoint {
@@ -59,7 +60,7 @@ func (st *State) samplePaces(now time.Time) {
 				continue
 			}
 			if behind == nil {
-				behind = make(map[*links.Sender]*pace)
+				behind = make(map[transport.Link]*pace)
 			}
 			behind[b.Link] = p
 		}
@@ -81,11 +82,11 @@ func (st *State) alone(a *forward.Address) bool {
 func (f *finding) slowSubscribers(stuck map[uint64]*receiver) {
 	age := time.Duration(f.stuck.age.Load())
 	groups := make(map[*forward.Address][]slowSubscriber)
-	for link, p := range f.paces {
+	for _, p := range f.paces {
 		if age == 0 || p.sampled.Sub(p.since) < age || f.now.Sub(p.moved) > age {
 			continue
 		}
-		if c := f.connectionOf(link); c != nil && stuck[c.ID] == nil {
+		if c := f.connectionOf(p.backlog.Link); c != nil && stuck[c.ID] == nil {
 			groups[p.address] = append(groups[p.address], slowSubscriber{c, p})
 		}
 	}

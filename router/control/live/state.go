@@ -172,7 +172,7 @@ type State struct {
 	seen       seen
 	begun      map[problemID]beginning // of problems
 	stuck      stuck
-	paces      map[*links.Sender]*pace // of subscribers that are behind
+	paces      map[transport.Link]*pace // of subscribers that are behind
 	sites      map[string]presence
 	unheard    map[string]uint64 // topics without subscribers, by key, with the connection of a publisher
 	dictionary *dictionary       // nil until needed

@@ -16,6 +16,7 @@ import (
 	"sluice/router/forward"
 	"sluice/router/internal/ondemand"
 	"sluice/router/internal/quota"
+	"sluice/router/internal/reserved"
 	"sluice/router/internal/tether"
 	"sluice/router/internal/transaction"
 	"sluice/router/qd"
@@ -178,7 +179,7 @@ func (c *Client) anonymous(of *Connection) *forward.Anonymous {
 		n.User = c.router.leftovers.Account(of.User)
 	}
 	if c.router.Identity.Edge {
-		n.Uplink = &linkUplink{c.router, upwardName("link/" + strconv.FormatUint(c.router.anonymousLinks.Add(1), 10))}
+		n.Uplink = &linkUplink{c.router, reserved.UpwardLink(strconv.FormatUint(c.router.anonymousLinks.Add(1), 10))}
 	}
 	return n
 }

@@ -204,7 +204,7 @@ func (rt *Router) inside(text string) *forward.Address {
 func (rt *Router) Place(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 	a, refusal := rt.place(to, phase)
 	if a != nil && a.Key == uplinkKey { // so that one target of an exchange does not hold up the others
-		a = cmp.Or(rt.Table.Upward(upwardName("to/"+string(phase)+string(to))), a)
+		a = cmp.Or(rt.Table.Upward(reserved.UpwardTarget(string(to), phase)), a)
 	}
 	return a, refusal
 }

@@ -7,11 +7,6 @@ import (
 
 var uplinkKey = address.Uplink.Key()
 
-// upwardName names an address that stands in for address.Uplink. Clients cannot use it.
-func upwardName(suffix string) address.Address {
-	return address.Address{Class: address.Local, Text: address.Uplink.Text + "/" + address.Protocol + "/" + suffix}
-}
-
 // linkUplink is the forward.Anonymous.Uplink of one link.
 type linkUplink struct {
 	router *Router

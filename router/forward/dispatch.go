@@ -29,6 +29,8 @@ type dispatcher struct {
 	byAddress map[*Address]int
 	// byName caches indexes of parcels by the hash of a name. Entries may be stale.
 	byName [2048]uint16
+	// waysUp has the result of Spread.Upward for the multicast addresses that bindings have led to.
+	waysUp map[*Address]*Address
 
 	publication
 }
@@ -53,7 +55,7 @@ type parcel struct {
 }
 
 var (
-	dispatcherPool = sync.Pool{New: func() any { return &dispatcher{byAddress: map[*Address]int{}} }}
+	dispatcherPool = sync.Pool{New: func() any { return &dispatcher{byAddress: map[*Address]int{}, waysUp: map[*Address]*Address{}} }}
 	dispatcherSeed = maphash.MakeSeed()
 )
 
@@ -67,6 +69,7 @@ func newDispatcher(r *links.Receiver, from origin) *dispatcher {
 func (p *dispatcher) close() {
 	p.flush()
 	p.forgetTopic()
+	clear(p.waysUp)
 	p.r, p.origin, p.resumes = nil, nil, nil
 	dispatcherPool.Put(p)
 }
@@ -117,6 +120,10 @@ func (r *optionalResolvers) store(set resolverSet) {
 
 // resolves reports whether messages for the address may go to others.
 func (a *Address) resolves() bool { return a.isTopic() || a.resolvers.current.Load() != nil }
+
+// unattached reports whether messages come to a from a link that is not attached to it: an anonymous one, or that of
+// an exchange. An edge router then may have no link up for a.
+func (p *dispatcher) unattached(a *Address) bool { return p.r.Anonymous() || p.origin != origin(a) }
 
 // route passes messages for a to its resolvers, and sorts them in.
 func (p *dispatcher) route(a *Address, batch []*links.Delivery) {

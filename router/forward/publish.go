@@ -117,7 +117,7 @@ func (p *dispatcher) match(a *Address, batch []*links.Delivery) {
 			d.Unmeter()
 		}
 	}
-	if t.beyond != nil && first.Side == nil && (p.r.Anonymous() || a == t.unlinked) && t.beyond.Ready() {
+	if t.beyond != nil && first.Side == nil && p.unattached(a) && t.beyond.Ready() {
 		if p.own == nil {
 			p.own = t.uplink()
 		}

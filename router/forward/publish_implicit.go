@@ -95,7 +95,7 @@ func (p *dispatcher) chooseWayUp(x *implicitTopic) (viaUplink bool) {
 		return false
 	}
 	linked := a.sides.on[x.beyond.Side()] > 0
-	viaUplink = !linked && p.r.Anonymous() && x.beyond.Ready() && (p.own == nil || x.delegates())
+	viaUplink = !linked && p.unattached(a) && x.beyond.Ready() && (p.own == nil || x.delegates())
 	p.upAlways = x.delegates() && (linked || viaUplink)
 	if x.delegates() && !p.upAlways { // shared subscriptions are served here, and must not be again
 		p.ownSide = x.beyond.Side()

@@ -26,6 +26,8 @@ import (
 type Spread struct {
 	// Find returns where messages for a text and a phase go; nil if nobody takes them.
 	Find func(to []byte, phase byte) (*Address, *amqp.Error)
+	// Upward, at an edge router, returns the address that leads up for a target; nil while there is no uplink.
+	Upward func(t *Target) *Address
 	// Alternate gets what no binding takes; nil for nobody.
 	Alternate *Target
 
@@ -255,6 +257,9 @@ func (s *spreader) find(t *Target) nextHop {
 	}
 	to, _ := s.Find([]byte(t.Text), t.Phase)
 	h := nextHop{Target: t, to: s.follow(t, to)}
+	if s.Upward != nil && h.to != nil && h.to.Distribution == Multicast && !h.to.isTopic() {
+		s.p.waysUp[h.to] = s.Upward(t)
+	}
 	if h.to != nil && s.p.r.Anonymous() && s.p.r.Peer().Router {
 		h.backedUp = s.p.onStreamLink() || h.to.backedUp(t.Text)
 	}

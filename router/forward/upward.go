@@ -38,16 +38,19 @@ type upward struct {
 const minUpwardAddresses = 1024
 
 // sendUp implements origin.
-func (*Address) sendUp(_ *dispatcher, _ *Address, batch []*links.Delivery) []*links.Delivery {
-	return batch
+func (a *Address) sendUp(p *dispatcher, to *Address, batch []*links.Delivery) []*links.Delivery {
+	if to == a {
+		return batch
+	}
+	return p.sendBranchesUp(to, batch)
 }
 
 // sendUp implements origin.
 func (n *Anonymous) sendUp(p *dispatcher, a *Address, batch []*links.Delivery) (rest []*links.Delivery) {
 	if n.Uplink == nil {
-		return batch
+		return p.sendBranchesUp(a, batch)
 	}
-	up, here := n.ways(a, batch[0])
+	up, here := a.ways(batch[0], n.upward.underWay)
 	if !up {
 		return batch
 	}
@@ -59,19 +62,59 @@ func (n *Anonymous) sendUp(p *dispatcher, a *Address, batch []*links.Delivery) (
 		n.upward = new(upward)
 	}
 	n.upward.note(own, batch)
+	return p.passUp(a, own, batch, here)
+}
+
+// sendBranchesUp is sendUp for a link that has no way up of its own. Only the branches of exchanges need one, since
+// nobody need be attached to their targets.
+func (p *dispatcher) sendBranchesUp(a *Address, batch []*links.Delivery) (rest []*links.Delivery) {
+	way := p.wayUp(a)
+	if way == nil {
+		return batch
+	}
+	rest = batch[:0]
+	var branches []*links.Delivery
+	for _, d := range batch {
+		if d.Side == nil && !d.FromInterior() {
+			branches = append(branches, d)
+		} else {
+			rest = append(rest, d)
+		}
+	}
+	if len(branches) == 0 {
+		return rest
+	}
+	// All topics share their way, so its load says nothing about one of them.
+	if up, here := a.ways(branches[0], func(*links.Delivery) bool { return !a.isTopic() && way.underWay() > 0 }); up {
+		branches = p.passUp(a, way, branches, here)
+	}
+	return append(rest, branches...)
+}
+
+// wayUp returns the address that branches for a would take if it had no receiver here. It is nil unless a is a multicast
+// address at an edge router with an uplink.
+func (p *dispatcher) wayUp(a *Address) *Address {
+	if a.isTopic() && a.topic.beyond != nil && a.topic.beyond.Ready() {
+		return a.topic.uplink()
+	}
+	return p.waysUp[a]
+}
+
+// passUp gives messages for a to an address that leads up. If they go to receivers here too, it returns their branches.
+func (p *dispatcher) passUp(a, way *Address, batch []*links.Delivery, here bool) (rest []*links.Delivery) {
 	if a.Key != uplinkKey {
 		a.Stats.parties().passedUp.Add(uint64(links.Messages(batch)))
 	}
 	if here {
 		batch, rest = forkUp(a, batch, p.r.Conn())
 	}
-	p.note(own.enqueue(batch, p.r.Conn()))
+	p.note(way.enqueue(batch, p.r.Conn()))
 	return rest
 }
 
-// ways reports whether a message for a goes up by the link's own address, and if so whether it goes to receivers
+// ways reports whether a message for a goes up the anonymous link, and if so whether it goes to receivers
 // here too. An edge router hears of receivers elsewhere only while it has a link for the address.
-func (n *Anonymous) ways(a *Address, d *links.Delivery) (up, here bool) {
+func (a *Address) ways(d *links.Delivery, followsOthers func(*links.Delivery) bool) (up, here bool) {
 	if a.Key == uplinkKey {
 		return true, false
 	}
@@ -84,7 +127,7 @@ func (n *Anonymous) ways(a *Address, d *links.Delivery) (up, here bool) {
 	case beyond == nil, d.Side != nil, here && a.multicast == nil:
 		return false, false
 	case linked: // on that link it would overtake the earlier ones
-		return n.upward.underWay(d), here
+		return followsOthers(d), here
 	}
 	return here, here
 }

@@ -40,8 +40,6 @@ type pathFinder struct {
 type passage struct {
 	trace.Arrival
 	from links.Provenance
-	// addressed marks the branch of an exchange whose message has come on a link with a target.
-	addressed bool
 }
 
 // Trace implements trace.Tracer.
@@ -322,9 +320,7 @@ func (t *pathFinder) exchange(parent *trace.Step, a *forward.Address, p passage,
 
 // bind follows one binding, and reports whether its target takes messages.
 func (t *pathFinder) bind(s *trace.Step, b preview.Binding, p passage) bool {
-	addressed := p.addressed || p.Via != trace.ViaAnonymous
 	p = p.reenter(trace.ViaAnonymous, b.To, b.Phase)
-	p.addressed = addressed
 	a, refusal := t.place(p)
 	if refusal != nil || reserved.Name(t.name(p)) {
 		s.Set(trace.None, "%s is not available", trace.Clip(b.To))

@@ -128,9 +128,6 @@ func (t *pathFinder) withUplink(state preview.Address, a *forward.Address, p pas
 	switch {
 	case linked >= 0:
 		goesUp = true
-	case p.addressed: // as in dispatcher.match: such a branch has the anonymous link only for a topic without links
-		inUse, _ := t.Shared.Table.Peek(t.name(p))
-		goesUp = a.Topic && inUse == nil
 	case p.Via == trace.ViaAnonymous:
 		goesUp = a.Distribution == forward.Multicast || state.Delegates || len(dests) == 0 && a.Publishes()
 	case p.Phase == address.PhaseFallback:

@@ -105,6 +105,9 @@ func (t *Topics) prepareExchanges(tx *store.Tx, steps []store.Step[config.Exchan
 		cfg := &s.New.Value
 		r := newRunning(cfg)
 		s.New.Live, r.Find = r, t.findTarget
+		if t.identity.Edge {
+			r.Upward = t.upward
+		}
 		if cfg.Alternate != "" {
 			r.Alternate = &forward.Target{Text: cfg.Alternate, Phase: '0' + byte(cfg.AlternatePhase)}
 		}
@@ -126,6 +129,10 @@ func (t *Topics) findTarget(to []byte, phase byte) (*forward.Address, *amqp.Erro
 		return nil, nil
 	}
 	return t.find(to, phase)
+}
+
+func (t *Topics) upward(to *forward.Target) *forward.Address {
+	return t.table.Upward(reserved.UpwardTarget(to.Text, to.Phase))
 }
 
 func newRunning(cfg *config.Exchange) *running {

@@ -222,7 +222,7 @@ func (t *pathFinder) verdict(d preview.Destination) trace.Verdict {
 	case match != filter.Matched:
 		return v(trace.Unknown, "the selector is too costly to evaluate")
 	case d.Skipped:
-		return v(trace.Skipped, "it is skipped as too slow")
+		return v(trace.Skipped, trace.TooSlow)
 	case d.Credit == 0:
 		return v(trace.Waits, "it has no credit")
 	case d.AtQuota:
@@ -311,7 +311,7 @@ func (t *pathFinder) hopStep(d preview.Destination, a *forward.Address, p passag
 		s.Set(trace.Skipped, "a nearer receiver gets the message")
 	case d.Skipped:
 		s.Next = nil
-		s.Set(trace.Skipped, "it is skipped as too slow")
+		s.Set(trace.Skipped, "%s", trace.TooSlow)
 	case d.Waiting > 0 || d.Full && d.Hop != nil:
 		s.Set(trace.Waits, "earlier messages to it have no outcome yet")
 	}
@@ -320,7 +320,7 @@ func (t *pathFinder) hopStep(d preview.Destination, a *forward.Address, p passag
 
 func (t *pathFinder) meshStep(d preview.Destination, a *forward.Address, p passage, next trace.Arrival) *trace.Step {
 	id := d.Hop.ID
-	if next.Ingress = cmp.Or(p.Ingress, t.id()); d.ByName {
+	if next.Ingress = cmp.Or(p.Ingress, t.id()); d.ByName && len(d.Routers) > 0 {
 		next.For = d.Routers[0]
 		if route := t.route(next.For); route != nil {
 			id = route.NextHop

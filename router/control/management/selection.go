@@ -90,7 +90,8 @@ func (s *selection) parseWhere(v any) error {
 		c, ok := s.parseCondition(entry)
 		if !ok {
 			return badRequest("condition %d of 'where' must be a map with 'attributes' (a list of 1 to %d names), "+
-				"either 'in' (a list of strings) or 'contains' (a list of at most %d strings) or 'topic' (a string), and optionally 'not' (a boolean)", i+1, maxTerms, maxTerms)
+				"either 'in' (a list of strings) or 'contains' (a list of at most %d strings) or 'topic' (a string of at most %d bytes), "+
+				"and optionally 'not' (a boolean)", i+1, maxTerms, maxTerms, maxTopic)
 		}
 		s.where = append(s.where, c)
 	}
@@ -118,6 +119,7 @@ func (s *selection) parseCondition(v any) (c condition, ok bool) {
 		case "topic":
 			var topic string
 			topic, ok = text(e.Value)
+			ok = ok && len(topic) <= maxTopic
 			c.test = func(key string) bool { return measure.Subscribes(key, topic) }
 			tests++
 		case "not":
@@ -137,6 +139,9 @@ func (s *selection) parseCondition(v any) (c condition, ok bool) {
 	}
 	return c, true
 }
+
+// maxTopic bounds the topic of a condition, in bytes. It is matched against each entity.
+const maxTopic = 2 << 10
 
 // containsAny returns a test that ignores case.
 func containsAny(parts []string) func(string) bool {

@@ -198,6 +198,7 @@ func TestSelection(t *testing.T) {
 		{m("orderBy", slices.Repeat(address, maxTerms+1)), "at most 8"},
 		{m("orderBy", []any{"adress"}), "'adress'"},
 		{m("where", "address"), "'where' must be"},
+		{where(m("attributes", address, "topic", strings.Repeat("x", maxTopic+1))), "at most 2048 bytes"},
 		{where(m("attributes", address)), "condition 1 of"},
 		{where(m("attributes", address, "in", address), m("attributes", address, "like", address)), "condition 2 of"},
 		{where(m("attributes", address, "in", address, "contains", address)), "condition 1 of"},

@@ -30,7 +30,7 @@ var precedence = map[string][]Status{
 // judge sets the status of a step at a router from those below it, and returns the first cause.
 func judge(s *Step, router string) Verdict {
 	if s.isRouter() {
-		router = s.Kind + " " + s.Name
+		router = s.Kind + " " + Clip(s.Name)
 	}
 	var verdicts []Verdict
 	for _, below := range s.Steps {
@@ -52,6 +52,8 @@ func judge(s *Step, router string) Verdict {
 	// A receiver without credit is the cause of the backlog before it. What lies behind a broker is no concern of the sender.
 	inherits := s.Status == "" || s.Kind != Broker && s.Status == Waits && v.Status == Waits
 	switch {
+	case s.Status == Skipped && s.Reason == TooSlow: // the sender gets the message back unless another receiver takes it
+		v = Verdict{Released, fmt.Sprintf("%s %s is skipped as too slow", s.Kind, s.Name)}
 	case s.Status == Skipped && s.Selector != "":
 		v = Verdict{Discarded, "no selector matches the message"}
 	case inherits:

@@ -75,6 +75,9 @@ const (
 	Skipped   Status = "skipped" // the message does not go this way
 )
 
+// TooSlow is the reason for a Skipped step whose receiver has exceeded its patience.
+const TooSlow = "it is skipped as too slow"
+
 // The choices among the steps below a step.
 const (
 	All = "all"

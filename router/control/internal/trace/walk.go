@@ -23,6 +23,9 @@ const (
 	// maxQuestions is how many are asked in one round, and maxRounds ends a walk whatever routers answer.
 	maxQuestions = 32
 	maxRounds    = 500
+	// maxPending and maxVisited are beyond what a real trace reaches. They bound the work for a forged one.
+	maxPending = maxState / 64
+	maxVisited = 4 * maxRounds
 )
 
 // A Tracer fills in a step with what its router does with an arriving message, in about so many bytes.
@@ -62,6 +65,8 @@ type walk struct {
 	Rounds int               `json:"rounds"`
 	Notes  []string          `json:"notes,omitempty"`
 	Failed map[string]Answer `json:"failed,omitempty"` // by router, so that none is waited for twice
+
+	grown int // bytes that failures have added in this round
 }
 
 var errDamaged = errors.New("the state, question or answers of the trace are damaged; start it again")
@@ -85,7 +90,7 @@ func Begin(q Query, root, access *Step, local Tracer) Round {
 // Continue takes the answers to the questions of a round, in their order.
 func Continue(state string, answers []Answer) (Round, error) {
 	var w walk
-	if json.Unmarshal([]byte(state), &w) != nil || !valid(w.Root) {
+	if len(state) > maxState || json.Unmarshal([]byte(state), &w) != nil || !w.valid() || !w.Root.valid() {
 		return Round{}, errDamaged
 	}
 	pending := w.pending()
@@ -94,7 +99,7 @@ func Continue(state string, answers []Answer) (Round, error) {
 	}
 	for i, a := range answers {
 		var answer *Step
-		if a.Failure == "" && (json.Unmarshal([]byte(a.Text), &answer) != nil || !valid(answer)) {
+		if a.Failure == "" && (len(a.Text) > maxRoom || json.Unmarshal([]byte(a.Text), &answer) != nil || !answer.valid()) {
 			a.Failure = "its answer is not valid"
 		}
 		if a.Failure != "" {
@@ -103,13 +108,16 @@ func Continue(state string, answers []Answer) (Round, error) {
 			pending[i].merge(answer)
 		}
 	}
+	if len(w.pending()) > maxPending {
+		return Round{}, errDamaged
+	}
 	return w.ask(), nil
 }
 
 // Reply answers a Question.
 func Reply(text string, local Tracer) (string, error) {
 	var q question
-	if json.Unmarshal([]byte(text), &q) != nil || q.At == nil || q.At.Via == ViaLookup && q.At.Then == nil {
+	if json.Unmarshal([]byte(text), &q) != nil || !q.valid() || !q.At.valid() {
 		return "", errDamaged
 	}
 	q.Limit = min(max(q.Limit, 1), MaxLimit)
@@ -129,8 +137,21 @@ func tooLarge() *Step {
 	return &Step{Kind: Omitted, Name: "steps", Status: Unknown, Reason: "the trace is too large"}
 }
 
-func valid(s *Step) bool {
-	return s != nil && !slices.ContainsFunc(s.Steps, func(s *Step) bool { return !valid(s) })
+func (q *Query) valid() bool { return len(q.Address) <= MaxAddress && len(q.Message) <= MaxMessage }
+
+func (s *Step) valid() bool {
+	return s != nil && (s.Next == nil || s.Next.valid()) && !slices.ContainsFunc(s.Steps, func(s *Step) bool { return !s.valid() })
+}
+
+// valid allows Then only for a lookup, which must lead to a message.
+func (a *Arrival) valid() bool {
+	switch {
+	case a == nil || len(a.Visited) > maxVisited:
+		return false
+	case a.Via == ViaLookup:
+		return a.Then != nil && a.Then.Via != ViaLookup && a.Then.valid()
+	}
+	return a.Then == nil
 }
 
 // encode cannot fail for the types of this package.
@@ -171,10 +192,10 @@ func (w *walk) fail(s *Step, a Answer) {
 	if old {
 		reason = "does not support trace (an older sluice, or Qpid Dispatch)"
 	}
-	w.Notes = appendNote(w.Notes, "router "+at.Router+" "+reason)
+	w.Notes = appendNote(w.Notes, "router "+Clip(at.Router)+" "+reason)
 	s.Next = nil
 	switch {
-	case at.Via == ViaLookup && at.Then != nil:
+	case at.Via == ViaLookup:
 		s.Next = at.Then
 		s.Next.Uplink = &Uplink{Receivers: true}
 		return
@@ -187,6 +208,10 @@ func (w *walk) fail(s *Step, a Answer) {
 	}
 	s.Detail, s.Choice = reason, All
 	for _, id := range at.Behind {
+		if w.grown > maxState { // each of these steps repeats the arrival
+			s.Steps = append(s.Steps, tooLarge())
+			break
+		}
 		next := *at
 		next.Router, next.For, next.Behind = id, id, nil
 		behind := &Step{Kind: Router, Name: id, Detail: "by an unknown path", Next: &next}
@@ -194,6 +219,7 @@ func (w *walk) fail(s *Step, a Answer) {
 			behind = &Step{Kind: Receiver, Name: "unknown", Status: Unknown, Reason: "the router announces receivers, but cannot list them"}
 		}
 		s.Steps = append(s.Steps, behind)
+		w.grown += len(encode(behind))
 	}
 }
 

@@ -158,7 +158,7 @@ func reload(names []string, old *config.Config, overrides config.Overrides, rout
 				log.Error().Msg(p.String())
 			}
 		}
-		log.Error().Int("errors", problems.Mistakes()).Msg("configuration not reloaded: the old one stays in use")
+		log.Error().Int("mistakes", problems.Mistakes()).Msg("configuration not reloaded: the old one stays in use")
 		return old
 	}
 	warnAbout(&log, cfg)

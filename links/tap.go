@@ -71,7 +71,11 @@ func (d *Delivery) Observe(id TapID, keep func(head []byte) int) *Observation {
 	}
 	o := &Observation{id: id, first: d.trail, seen: Observed{Size: d.Size(), Complete: d.Complete()}}
 	if keep != nil {
-		o.seen.Head = d.Content.Prefix(make([]byte, 0, keep(d.head())), keep(d.head()))
+		n := keep(d.head())
+		if o.seen.Complete {
+			n = int(min(int64(n), o.seen.Size))
+		}
+		o.seen.Head = d.Content.Prefix(make([]byte, 0, n), n)
 	}
 	o.open.Store(1)
 	d.trail.observations = append(slices.Clip(d.trail.observations), o)
@@ -86,6 +90,13 @@ func (o *Observation) Seen() Observed {
 	seen := o.seen // its slices are only appended to
 	seen.Ended = ended
 	return seen
+}
+
+// Discard frees the copied bytes, which the message would otherwise keep until it is settled. Snapshots stay valid.
+func (o *Observation) Discard() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.seen.Head = nil
 }
 
 // TapIDs returns those under which the previous router has observed the message. Only a Tapper calls it.

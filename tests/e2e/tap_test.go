@@ -18,6 +18,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/router/control/policy"
+	"sluice/router/qd"
 	"sluice/tests/harness/bubble"
 )
 
@@ -336,6 +337,78 @@ func TestTap_Permission(t *testing.T) {
 		loadPolicy(t, b, readOnly)
 		tapAt(t, b, "q").wantStates("A:refused B:tapped C:refused U:refused V:refused")
 		for _, p := range []*Peer{in, atB, atC} {
+			p.WantAnything()
+		}
+	})
+}
+
+// A router that link-routes a client's attach must not lend its own authority to the request in it.
+func TestTap_RelayedRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := bubble.NewMesh(t, bubble.Options{}, "A").Router("A")
+		const request = `{"address": "q", "path": ["site"], "callers": [{"user": "ops", "interior": true}]}`
+		openTap(t, a.DialEdge().Connect("other-product"), request, 10).wantEnd("only a sluice router")
+
+		p, open, routed := a.DialEdge(), Open("older"), tapAttach(request)
+		open.OfferedCapabilities, routed.Source.Dynamic = []amqp.Symbol{qd.CapSure}, true
+		p.Handshake(open)
+		p.BeginSession(0, Begin())
+		p.Write(routed)
+		(&tapClient{Peer: p, t: t, states: map[string]string{}}).read(time.Second).wantEnd("must not be dynamic")
+	})
+}
+
+// The clients of A and the edge router U are in tenants. An operator at B taps by the full names.
+func TestTap_Tenants(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		vhosts := tapPolicy(true, "acme", "acme/*", "q")
+		for _, name := range []string{"acme", "other"} {
+			vhosts = append(vhosts, tapPolicy(true, "*")...)
+			vhosts[len(vhosts)-1].Hostname = name
+		}
+		m := bubble.NewMesh(t, bubble.Options{})
+		a := m.Add(bubble.Options{Vhosts: vhosts, Configure: func(c *config.Config) {
+			for i := range c.Listeners {
+				if l := &c.Listeners[i]; l.Role == config.RoleEdge {
+					l.MultiTenant, l.PolicyVhost = true, "acme"
+				}
+			}
+		}, Listener: config.Listener{MultiTenant: true}}, "A")
+		b := m.Add(bubble.Options{Vhosts: vhosts}, "B")
+		m.Line()
+		m.AddEdge(bubble.Options{}, "U").Join(a)
+		m.Settle()
+		connect := func(tenant, container string) *Peer {
+			p, open := a.Dial(), Open(container)
+			open.Hostname = tenant
+			p.Handshake(open)
+			p.BeginSession(0, Begin())
+			return p
+		}
+		openTap(t, connect("acme", "tap"), `{"address": "q"}`, 10).wantEnd("multiTenant")
+		tapAt(t, m.Router("U"), "#").wantStates("A:refused U:tapped")
+		tapAt(t, b, "other/q").wantEnd("may not receive from")
+		tapAt(t, b, "*/q").wantEnd("narrower pattern")
+		full, short := tapAt(t, b, "acme/#"), tapAt(t, b, "q")
+		full.wantStates("A:tapped B:tapped U:tapped")
+		short.wantStates("A:tapped B:tapped U:refused")
+
+		var peers []*Peer
+		for _, tenant := range []string{"other", "acme"} {
+			in, out := connect(tenant, "worker"), connect(tenant, tenant)
+			in.Write(Receiving("in", 0, "q"), Flow(0, 0, 10))
+			out.Write(Sending("named", 0, "q"), Sending("anonymous", 1, ""))
+			m.Soon()
+			out.Write(With(Settled(0, 0), Text("m")), With(Settled(1, 1), tapMessage("q", "", nil)))
+			peers = append(peers, in, out)
+		}
+		const shown = "acme/q acme@A [worker@A] presettled"
+		full.want(shown, shown)
+		behindEdge := tapSender(m, "U", "")
+		behindEdge.Write(With(Settled(0, 0), tapMessage("q", "", nil)))
+		full.want("acme/q sender@U [worker@A] presettled")
+		short.want()
+		for _, p := range append(peers, behindEdge) {
 			p.WantAnything()
 		}
 	})

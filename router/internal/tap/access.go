@@ -3,12 +3,16 @@ package tap
 import (
 	"crypto/rand"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"sluice/amqp"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
 	"sluice/router/access"
 	"sluice/router/address"
 	"sluice/router/internal/subscription"
+	"sluice/router/qd"
 )
 
 // A Caller is a client or an edge router, as the router knows it to which it is connected. Other routers apply their
@@ -51,12 +55,34 @@ func permit(user, source string, policy bool, rights *access.Rights, mayChange b
 	return nil
 }
 
+// describe returns the client or edge router at the other end of a connection. It is called under the lock of that.
+func (p *Peer) describe() Caller {
+	c := p.Caller()
+	c.ManagesInterior = manages(p.Rights, "_topo/0/"+anyRouter+"/"+address.Management)
+	c.ManagesEdges = manages(p.Rights, "_edge/"+anyRouter+"/"+address.Management)
+	return c
+}
+
+func isSluice(c *transport.Conn) bool {
+	return slices.Contains(c.Remote().OfferedCapabilities, qd.CapSure)
+}
+
+// checkOrigin refuses an attach that a router may have relayed for a client, who would then speak with that router's
+// authority. A dynamic source is link-routed by its node properties, whatever its address. Other products may route any.
+func (t *tap) checkOrigin(source *messaging.Source) *amqp.Error {
+	switch {
+	case source.Dynamic:
+		return denied("the source of a tap must not be dynamic")
+	case t.peer.Kind != Client && !isSluice(t.conn):
+		return denied("only a sluice router can pass a tap on; connect the client to one")
+	}
+	return nil
+}
+
 // authorizePeer decides about the client or edge router at the other end of the tap's link. It is called under
 // the lock of the connection.
 func (ts *Taps) authorizePeer(p *Peer, source string) (Caller, *amqp.Error) {
-	c, rights := p.Caller(), p.Rights
-	c.ManagesInterior = manages(rights, "_topo/0/"+anyRouter+"/"+address.Management)
-	c.ManagesEdges = manages(rights, "_edge/"+anyRouter+"/"+address.Management)
+	c, rights := p.describe(), p.Rights
 	if p.Tenant != "" {
 		return c, denied("taps are not available at a multiTenant listener; connect to another listener, and tap %q", string(p.Tenant)+source)
 	}

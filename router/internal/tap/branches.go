@@ -3,6 +3,7 @@ package tap
 import (
 	"math"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -12,7 +13,6 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/qd"
 )
 
 const (
@@ -47,7 +47,8 @@ type branch struct {
 // A branchLink is written under the lock of its connection, and read by the goroutine of the tap.
 type branchLink struct {
 	session   *transport.Session
-	records   chan links.ControlMessage // has room for the credit
+	records   []links.ControlMessage // guarded by the lock of the connection
+	arrived   atomic.Bool            // there may be records
 	supported atomic.Bool
 	ended     atomic.Pointer[transport.CloseCause]
 }
@@ -84,19 +85,20 @@ func (b *branch) attach(p *Peer, q request, now int64) {
 	case !p.Connection.Peer().Active():
 		b.retryAt = now
 		return
-	case !slices.Contains(b.conn.Remote().OfferedCapabilities, qd.CapSure):
+	case !isSluice(b.conn):
 		b.set(unsupported, "it is not a sluice router")
 		return
 	case !inside:
 		b.set(refused, "it belongs to a tenant, and has only addresses that begin with "+b.tenant)
 		return
 	}
-	l := &branchLink{records: make(chan links.ControlMessage, branchCredit)}
+	l := new(branchLink)
 	in := links.NewControlReceiver(nil, links.ControlReceiverOptions{
 		Credit: branchCredit, MaxMessageSize: maxRecord,
 		Deliver: func(m links.ControlMessage) {
 			b.conn.Holder().Charge(int64(len(m.Bytes)))
-			l.records <- m
+			l.records = append(l.records, m)
+			l.arrived.Store(true)
 		},
 		ControlEvents: links.ControlEvents{
 			Answered: func(a *frames.Attach) { l.supported.Store(slices.Contains(a.OfferedCapabilities, Capability)) },
@@ -122,54 +124,86 @@ func (b *branch) set(state, reason string) {
 	b.statuses = map[string]status{b.id: {Router: b.id, State: state, Reason: reason}}
 }
 
+// A batch is the messages and reports that one step takes from all branches together. Each neighbour may send at the
+// tap's rate, and there may be thousands.
+type batch struct {
+	records  []record
+	messages int   // that it has room for
+	bytes    int64 // likewise
+}
+
 // receive returns the messages and reports that have arrived, and notes all else.
-func (bs *branches) receive(now int64) (list []record) {
+func (bs *branches) receive(now int64) []record {
 	t := bs.tap
-	for _, b := range bs.all {
+	in := batch{messages: int(t.allowance), bytes: maxHeld}
+	for _, b := range bs.all { // in random order, so that none is preferred
 		if b.link == nil {
 			continue
 		}
 		why := b.link.ended.Load()
-		for range len(b.link.records) {
-			r, ok := decodeRecord(b.next())
-			if !ok {
-				continue
-			}
-			if b.edge {
-				r.confine(b.id, b.tenant)
-			}
-			t.skipped.Add(r.Skipped)
-			for _, s := range r.Routers {
-				b.note(s)
-				t.changed = true
-			}
-			if m := r.Message; m != nil && t.matches(m.Address) && tappable(address.Parse(m.Address, address.Identity{})) {
-				list = append(list, record{Message: m})
-			} else if r.Report != nil {
-				list = append(list, record{Report: r.Report})
-			}
+		for _, m := range b.take() {
+			bs.read(b, recordText(m.Bytes), &in)
 		}
 		if why != nil {
 			b.ended(why, now)
 			t.changed = true
 		}
 	}
-	return list
+	return in.records
 }
 
-// next takes a record that has arrived.
-func (b *branch) next() []byte {
-	m := <-b.link.records
-	m.Done(messaging.Accepted)
-	b.conn.Holder().Charge(-int64(len(m.Bytes)))
-	return m.Bytes
+// read handles one record of a branch. What the batch has no room for is not decoded.
+func (bs *branches) read(b *branch, text string, in *batch) {
+	t, full := bs.tap, in.bytes <= 0
+	if (full || in.messages <= 0) && strings.HasPrefix(text, messagePrefix) {
+		t.skipped.Add(1)
+		return
+	}
+	if full && strings.HasPrefix(text, reportPrefix) {
+		return
+	}
+	r, ok := decodeRecord(text)
+	if !ok {
+		return
+	}
+	if b.edge {
+		r.confine(b.id, b.tenant)
+	}
+	t.skipped.Add(r.Skipped)
+	for _, s := range r.Routers {
+		b.note(s)
+		t.changed = true
+	}
+	switch m := r.Message; {
+	case full:
+		return
+	case m != nil && t.matches(m.Address) && tappable(address.Parse(m.Address, address.Identity{})):
+		in.records, in.messages = append(in.records, record{Message: m, size: r.size}), in.messages-1
+	case r.Report != nil:
+		in.records = append(in.records, record{Report: r.Report, size: r.size})
+	default:
+		return
+	}
+	in.bytes -= overhead + r.size
+}
+
+// take returns the records that have arrived, and gives their credit back.
+func (b *branch) take() (list []links.ControlMessage) {
+	if l := b.link; l.arrived.Swap(false) {
+		do(b.conn, func() { list, l.records = l.records, nil })
+	}
+	for _, m := range list {
+		m.Done(messaging.Accepted)
+		b.conn.Holder().Charge(-int64(len(m.Bytes)))
+	}
+	return list
 }
 
 func (b *branch) note(s status) {
 	if b.statuses == nil {
 		b.statuses = map[string]status{}
 	}
-	s.Reason = s.Reason[:min(len(s.Reason), 2*maxName)]
+	s.Reason = strings.Clone(s.Reason[:min(len(s.Reason), 2*maxName)])
 	if b.statuses[s.Router] = s; rank[s.State] == 0 {
 		delete(b.statuses, s.Router)
 	}
@@ -193,9 +227,7 @@ func (b *branch) ended(why *transport.CloseCause, now int64) {
 
 func (b *branch) detach() {
 	do(b.conn, func() { b.link.session.End(nil) })
-	for range len(b.link.records) {
-		b.next()
-	}
+	b.take()
 	b.link = nil
 }
 

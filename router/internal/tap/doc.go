@@ -16,6 +16,7 @@
 //	taps.go      the taps of a router, and its connections to others
 //	observe.go   the message path
 //	tap.go       one tap at one router
+//	memory.go    who is charged for it
 //	branches.go  its links to the next routers
 //	join.go      reports become one record for each message
 //	record.go    what the links carry

@@ -56,7 +56,7 @@ func FuzzRequestAndRecord(f *testing.F) {
 		if q, err := parseRequest(properties, Edge, "E"); err == nil && (len(q.Path) != 1 || len(q.Callers) != 1 || q.matcher()(address.Management)) {
 			t.Errorf("%+v", q)
 		}
-		r, _ := decodeRecord(encoded(messaging.Message{Body: text}))
+		r, _ := decodeRecord(recordText(encoded(messaging.Message{Body: text})))
 		r.confine("E", "")
 		for _, s := range r.Routers {
 			if s.Router != "E" {

@@ -36,6 +36,7 @@ func (j *joiner) add(r record, now int64) {
 		p, cost, timeout = &m.report, cost+int64(len(m.Excerpt)+len(m.Address)+len(m.Error)), reportTimeout
 	}
 	cost += int64(len(p.Receivers)+len(p.Next)) * maxName
+	cost = max(cost, r.size) // the names of another router may have any length
 	e := j.byID[p.ID]
 	// The message of an early report may have been skipped, so those get only half of the budget.
 	crowded := m == nil && e == nil && t.held > maxHeld/2

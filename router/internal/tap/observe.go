@@ -146,6 +146,7 @@ func (t *tap) hand(o *observed) {
 	select {
 	case t.observed <- o:
 	default:
+		o.Discard()
 		t.skip(o.message)
 	}
 }

@@ -18,7 +18,12 @@ type record struct {
 	Report  *report  `json:"report,omitempty"`  // between routers only
 	Skipped uint64   `json:"skipped,omitempty"` // since the last such record
 	Routers []status `json:"routers,omitempty"` // those that have changed
+
+	size int64 // bytes as it has arrived; 0 for one of this router
 }
+
+// How marshal begins a record with a message or a report.
+const messagePrefix, reportPrefix = `{"message":`, `{"report":`
 
 // A report says where one router has sent a message.
 type report struct {
@@ -83,13 +88,18 @@ func (r *record) encode() []byte {
 	return b
 }
 
-func decodeRecord(b []byte) (r record, ok bool) {
-	m, err := messaging.DecodeMessage(b)
-	if err != nil {
-		return r, false
+// recordText returns the JSON in an AMQP message; empty if it has none.
+func recordText(b []byte) (text string) {
+	if m, err := messaging.DecodeMessage(b); err == nil {
+		text, _ = m.Body.(string)
 	}
-	text, _ := m.Body.(string)
-	return r, json.Unmarshal([]byte(text), &r) == nil
+	return text
+}
+
+func decodeRecord(text string) (r record, ok bool) {
+	ok = json.Unmarshal([]byte(text), &r) == nil
+	r.size = int64(len(text))
+	return r, ok
 }
 
 // confine makes a record of an edge router speak of that router only, with the names that addresses have here.

@@ -49,7 +49,7 @@ func invalid(format string, args ...any) *amqp.Error {
 }
 
 // parseRequest reads the properties of an attach. It keeps only as much of the path and the callers as the
-// peer is trusted with.
+// peer is trusted with, also of a request that it refuses: they go into the audit log.
 func parseRequest(properties []byte, from Kind, container string) (q request, _ *amqp.Error) {
 	var text string
 	if len(properties) <= maxRequest {
@@ -60,7 +60,15 @@ func parseRequest(properties []byte, from Kind, container string) (q request, _ 
 		text, _ = v.(string)
 	}
 	if json.Unmarshal([]byte(text), &q) != nil {
-		return q, invalid(`a tap needs the link property %s, with at most %d bytes of JSON such as {"address": "orders"}`, Capability, maxRequest)
+		return request{}, invalid(`a tap needs the link property %s, with at most %d bytes of JSON such as {"address": "orders"}`, Capability, maxRequest)
+	}
+	switch {
+	case from == Client:
+		q.Nonce, q.Path, q.Callers = rand.Text(), nil, nil
+	case len(q.Path) == 0 || len(q.Callers) == 0:
+		return request{Address: q.Address}, invalid("the request of a router must name its path and its client")
+	case from == Edge:
+		q.Path, q.Callers = []string{container}, q.Callers[:1]
 	}
 	q.Rate, q.WaitMS = cmp.Or(q.Rate, defaultRate), cmp.Or(q.WaitMS, defaultWait.Milliseconds())
 	switch {
@@ -68,12 +76,6 @@ func parseRequest(properties []byte, from Kind, container string) (q request, _ 
 		return q, invalid("the rate of a tap must be from 1 to %d messages a second, but is %d", maxRate, q.Rate)
 	case q.WaitMS < 1 || q.WaitMS > maxWait.Milliseconds():
 		return q, invalid("a tap can wait for an outcome from 1 ms to %v, but not %d ms", maxWait, q.WaitMS)
-	case from == Client:
-		q.Nonce, q.Path, q.Callers = rand.Text(), nil, nil
-	case len(q.Path) == 0 || len(q.Callers) == 0:
-		return q, invalid("the request of a router must name its path and its client")
-	case from == Edge:
-		q.Path, q.Callers = []string{container}, q.Callers[:1]
 	}
 	return q, q.checkAddress()
 }

@@ -12,6 +12,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/clock"
+	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
@@ -54,27 +55,31 @@ type tap struct {
 	pending  []*observed
 	joiner   *joiner // nil unless the peer is the client
 
-	allowance     float64 // messages that may be passed on, from all routers together
-	fraction      float64 // of a token
-	held, charged int64   // bytes
-	shown         uint64
+	allowance float64 // messages that may be passed on, from all routers together
+	fraction  float64 // of a token
+	held      int64   // bytes
+	memory    memory
+	shown     uint64
 }
 
 // open reads the request and enters the tap into the router's list. It is called under the lock of the connection.
-func (t *tap) open(properties []byte) (refusal *amqp.Error) {
+func (t *tap) open(a *frames.Attach) (refusal *amqp.Error) {
 	p := t.peer
-	if t.request, refusal = parseRequest(properties, p.Kind, p.Container); refusal != nil {
+	t.request, refusal = parseRequest(a.Properties, p.Kind, p.Container)
+	if t.remote = t.Callers; p.Kind != Interior {
+		t.Callers = append(slices.Clip(t.Callers), p.describe())
+	}
+	if refusal != nil {
 		return refusal
 	}
 	if slices.Contains(t.Path, t.Identity.ID) {
 		return errDuplicate
 	}
-	t.Path, t.remote = append(t.Path, t.Identity.ID), t.Callers
-	if p.Kind != Interior {
-		c, refusal := t.authorizePeer(p, t.Address)
-		if t.Callers = append(slices.Clip(t.Callers), c); refusal != nil {
-			return refusal
-		}
+	if t.Path = append(t.Path, t.Identity.ID); p.Kind != Interior {
+		_, refusal = t.authorizePeer(p, t.Address)
+	}
+	if refusal = cmp.Or(refusal, t.checkOrigin(a.Source)); refusal != nil {
+		return refusal
 	}
 	if p.Kind == Client {
 		t.joiner = &joiner{tap: t, byID: map[uint64]*joined{}}
@@ -132,7 +137,7 @@ func (t *tap) step(review bool) *amqp.Error {
 		t.skipped.Add(n)
 	}
 	t.refill()
-	t.charge(t.held + t.out.Queued())
+	t.memory.charge(t.held + t.out.Queued())
 	return nil
 }
 
@@ -179,10 +184,12 @@ func (t *tap) collect(now int64) (ready []record) {
 		if seen.Ended || now-o.arrived >= int64(t.wait()) {
 			t.held -= o.cost
 			ready = append(ready, t.recordOf(o, &seen))
+			o.Discard()
 			return true
 		}
 		if cost := overhead + int64(cap(seen.Head)); o.cost == 0 {
 			if o.cost = cost; !t.hold(cost) {
+				o.Discard()
 				t.skip(o.message)
 				return true
 			}
@@ -254,7 +261,7 @@ func (t *tap) pass(r record, now int64) {
 
 // show sends a message or a report, unless the peer is too slow or short of memory.
 func (t *tap) show(r record) {
-	if t.conn.Holder().Tight() || t.out.Queued() > maxQueued-maxRecord || !t.send(&r) {
+	if t.memory.tight() || t.out.Queued() > maxQueued-maxRecord || !t.send(&r) {
 		t.skip(r.Message)
 	} else if r.Message != nil {
 		t.shown++
@@ -297,7 +304,7 @@ func (t *tap) sendStatuses(now int64) {
 func (t *tap) refill() {
 	perTick := float64(t.Rate) * tick.Seconds()
 	t.allowance = min(t.allowance+perTick, float64(2*t.Rate))
-	if t.out.Queued() > maxQueued-maxRecord || t.conn.Holder().Tight() {
+	if t.out.Queued() > maxQueued-maxRecord || t.memory.tight() {
 		t.tokens.Store(0)
 		return
 	}
@@ -309,36 +316,40 @@ func (t *tap) refill() {
 
 // hold takes bytes from the budget, if it has them.
 func (t *tap) hold(bytes int64) bool {
-	if t.held+bytes > maxHeld || t.conn.Holder().Tight() {
+	if t.held+bytes > maxHeld || t.memory.tight() {
 		return false
 	}
 	t.held += bytes
 	return true
 }
 
-// charge makes so many bytes count for the connection that has asked for the tap.
-func (t *tap) charge(bytes int64) {
-	t.conn.Holder().Charge(bytes - t.charged)
-	t.charged = bytes
-}
-
 func (t *tap) close(why *amqp.Error) {
 	t.remove(t)
 	do(t.conn, func() { t.out.Endpoint().Detach(true, why) })
 	t.branches.close()
-	t.charge(0)
+	for range len(t.observed) {
+		(<-t.observed).Discard()
+	}
+	for _, o := range t.pending {
+		o.Discard()
+	}
+	t.memory.charge(0)
 	if t.own.State == tapped {
 		t.logEnd(why)
 	}
 }
 
-// audit adds to a log line who taps what.
+// audit adds to a log line who taps what. An edge router can name any user, so its own login is there too.
 func (t *tap) audit(e *zerolog.Event) *zerolog.Event {
 	e.Str("address", t.Address[:min(len(t.Address), maxAddress)])
 	if len(t.Callers) == 0 {
 		return e.Str("user", t.peer.UserName())
 	}
-	return e.Str("user", t.Callers[0].User).Stringer("peer", t.Callers[0].Host).Strs("path", t.Path)
+	e.Str("user", t.Callers[0].User).Stringer("peer", t.Callers[0].Host)
+	if len(t.Callers) > 1 {
+		e.Str("edge_user", t.Callers[1].User).Stringer("edge_peer", t.Callers[1].Host)
+	}
+	return e.Strs("path", t.Path)
 }
 
 func (t *tap) logRefusal(why *amqp.Error) {

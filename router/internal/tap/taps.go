@@ -97,13 +97,13 @@ func (p *Peer) Attach(e *transport.Endpoint, a *frames.Attach) {
 		p.Connection.Attach(e, a)
 		return
 	}
-	t := &tap{Taps: p.Taps, peer: p, conn: e.Conn(), detached: make(chan struct{})}
+	t := &tap{Taps: p.Taps, peer: p, conn: e.Conn(), memory: memory{holder: e.Conn().Holder()}, detached: make(chan struct{})}
 	t.out = links.NewControlSender(a, links.ControlSenderOptions{
 		QueueBytes: maxQueued, ControlEvents: links.ControlEvents{Ended: func(transport.CloseCause) { close(t.detached) }},
 	})
 	reply := qd.Reply(a)
 	reply.SenderSettleMode, reply.OfferedCapabilities = a.SenderSettleMode, []amqp.Symbol{Capability}
-	refusal := t.open(a.Properties)
+	refusal := t.open(a)
 	p.accepting = true
 	e.Accept(t.out, reply)
 	p.accepting = false

@@ -173,6 +173,9 @@ func (o *Outlet) Bind(d *Delivery, by *transport.Conn, keep Keep) *Copy {
 	if d.part != nil {
 		c.relay()
 	}
+	if c.early = c.relayed && !counted; c.early {
+		o.early.Add(1)
+	}
 	if counted {
 		o.flowing.Add(1)
 		c.occupyLink()

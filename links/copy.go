@@ -50,6 +50,7 @@ type Copy struct {
 	charged int64 // bytes in account
 	closed  bool  // account takes no more of them
 	relayed bool  // the next router takes part in the rounds of an ordered stream
+	early   bool  // it counts in Outlet.early
 	partial bool  // the outlet counts the message as one that has not arrived completely
 
 	concluded bool // see conclude
@@ -240,6 +241,9 @@ func (c *Copy) leaveOutlet(by *transport.Conn, e copyEvent, was copyState) {
 	}
 	if c.multi && c.streamsAway() {
 		c.uncountStream(by)
+	}
+	if c.early {
+		o.early.Add(-1)
 	}
 	if c.stream {
 		o.flowing.Add(-1)

@@ -69,6 +69,7 @@ type Outlet struct {
 	adaptive  *adaptiveWindow // nil if the window stays as it is
 	flowing   atomic.Int32    // streams to the hop without an outcome
 	attaching atomic.Int32    // of them, those that wait for a new link
+	early     atomic.Int32    // streams without an outcome that were relayed before they had their order; not in flowing
 	busyLinks atomic.Int32    // stream links that count towards hopStreams
 	pipelines atomic.Int32    // that have a stream link (order.go)
 	partial   atomic.Int32    // messages bound to the link that have not arrived completely

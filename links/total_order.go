@@ -92,6 +92,10 @@ func (o *Outlet) Relays() bool {
 // HasStreams reports whether messages of the outlet are without an outcome on stream links.
 func (o *Outlet) HasStreams() bool { return o.pipelines.Load() > 0 }
 
+// Streaming reports whether a stream to the next router, ordered or not, has no outcome yet. Unlike HasStreams, it
+// ignores small messages that have followed one.
+func (o *Outlet) Streaming() bool { return o.flowing.Load() > 0 || o.early.Load() > 0 }
+
 // relays reports whether the link tells the next router that d is ordered. Edge routers get no annotations
 // with a message of another format.
 func (s *Sender) relays(d *Delivery) bool {

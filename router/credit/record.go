@@ -30,6 +30,10 @@ type Grant struct {
 	Back bool
 }
 
+// StreamingNotice says that a worker is busy with a streamed message. It is a Grant without a ledger, which
+// older routers ignore for a mobile address.
+func StreamingNotice() Grant { return Grant{Back: true} }
+
 // A Letter is what one router tells another at a time. Its times are in
 // microseconds; the receiver learns from them how long a trip takes.
 type Letter struct {

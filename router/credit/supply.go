@@ -404,6 +404,15 @@ func (s *Supply) tellLow(a *ledgerHere) {
 	}
 }
 
+// RepeatGrants has Tell speak to all routers that have messages for the receivers here.
+func (s *Supply) RepeatGrants() {
+	for a := range s.ledgers.All {
+		if a.presence != gone && a.expected() > 0 {
+			s.note(a, answerable)
+		}
+	}
+}
+
 // Speaks tells whether Tell has something to say.
 func (s *Supply) Speaks() bool { return s.replies.Len() > 0 }
 

@@ -17,7 +17,7 @@
 //	entry.go        what waits, and how it is dropped
 //	waiting.go      the lanes (lane.go) and their totals; turns.go chooses among them
 //	limits.go       the marks, and the senders that they stop
-//	patience.go     receivers that are skipped
+//	patience.go     receivers that are skipped; patience_streams.go workers that a stream keeps busy
 //	returns.go      what comes back after it was bound; rounds.go what workers have refused
 //	quota.go        receivers for which no more can be kept
 //	vacancy.go      the place of a polling consumer between two polls

@@ -34,6 +34,8 @@ func (a *Address) HearGrant(r *credit.Router, g credit.Grant, by *transport.Conn
 	a.mu.Lock()
 	if x := a.share; x != nil && x.demand != nil {
 		switch {
+		case g == credit.StreamingNotice():
+			a.subscriber().hearStreaming(now(by))
 		case g.Ledger != 0:
 			x.demand.Grant(now(by), r, g)
 			for load := range x.demand.Credited {
@@ -68,6 +70,10 @@ func (a *Address) Tell(by *transport.Conn, f func(*credit.Router, credit.Record)
 	if x.supply != nil {
 		x.supply.Tell(func(r *credit.Router, g credit.Grant) {
 			f(r, credit.Record{Key: a.Key, Grant: &g})
+			if a.subscriber().announcesStreaming() {
+				notice := credit.StreamingNotice()
+				f(r, credit.Record{Key: a.Key, Grant: &notice})
+			}
 		})
 	}
 	a.unlock(by)

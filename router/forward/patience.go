@@ -161,10 +161,12 @@ func (a *Address) sweepPatience(now int64) {
 		}
 	}
 	a.mu.Unlock()
-	streaming := false
+	var streaming []*Destination
 	overdue := slices.DeleteFunc(busy, func(s *Destination) bool {
 		link := s.observe()
-		streaming = streaming || link.streaming
+		if link.streaming {
+			streaming = append(streaming, s)
+		}
 		return !s.overdue(link, now)
 	})
 	if s := a.subscriber(); s != nil && s.shared() {
@@ -272,13 +274,13 @@ func (s *Destination) abandon() {
 }
 
 // sweepPatience skips a shared subscription whose messages wait too long for a worker, or whose workers
-// are all here and have all exceeded the patience.
-func (s *subscriber) sweepPatience(now int64, streaming bool) {
+// are all here and have all exceeded the patience. Streaming are the workers here in the middle of a stream.
+func (s *subscriber) sweepPatience(now int64, streaming []*Destination) {
 	a := s.a
 	a.mu.Lock()
 	defer a.unlock(nil)
 	waiting := int(a.waits.count)
-	if streaming || slices.ContainsFunc(a.dests.list, func(w *Destination) bool { return w.Streams() > 0 && a.senders.streamed }) {
+	if s.sweepStreaming(now, streaming) {
 		waiting = 0
 	}
 	overdue := s.lag.exceeds(a.Patience, now, uint32(a.Stats.Egress.Load()), waiting)

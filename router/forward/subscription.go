@@ -38,6 +38,7 @@ type subscriber struct {
 	chosen  atomic.Uint64 // of them, those that its filter has seen
 	selects atomic.Bool   // its receivers have selectors
 	lag     lag           // of a shared subscription
+	busy    busyWorkers   // likewise
 
 	slow          atomic.Bool // see slow_filters.go; changed under both a.mu and Topics.mu
 	skippedBefore uint64      // what has been counted of group.skipped, or was before; guarded by Topics.mu

@@ -128,3 +128,37 @@ func TestSlowNetworkIsSkipped(t *testing.T) {
 		}
 	}
 }
+
+// The patience of a shared subscription does not run while its worker is busy with a stream, wherever other messages wait.
+// It runs again afterwards.
+func TestWorkerBusyWithStreamIsNotSkipped(t *testing.T) {
+	kind := addressKind{name: "shared", target: event, source: "$share/a/" + event}
+	for _, routers := range [][]string{{"A"}, {"A", "B"}, {"A", "E"}, {"E1", "A", "B", "E2"}} {
+		for _, ordered := range []bool{false, true} {
+			f, c := fixture{addressKind: kind}, cell{patientLine(routers...), small, false, 2 * time.Millisecond}
+			t.Run(fmt.Sprint(c.path.name, "/ordered=", ordered), func(t *testing.T) {
+				f.execute(t, c, func(f *fixture) {
+					w := f.worker(f.far, f.source, 1, 0)
+					if ordered { // a second receiver makes the stream fork
+						f.worker(f.far, events+"/#", 1000, 0)
+					}
+					f.sleep(propagation)
+					uploader, s := f.readySender(f.far, event), f.newSender()
+					uploader.stallAt = 2 << 20
+					file := f.send(uploader, 1, 3<<20, traits{})
+					rest := f.send(s, 100, 100, traits{})
+					f.sleep(6 * time.Second)
+					uploader.stallAt = 0
+					uploader.conn.wake.Broadcast()
+					f.sleep(3 * time.Second)
+					f.wantReceived(w, file, rest)
+
+					w.become(stopped)
+					missed := f.send(s, 100, 100, traits{})
+					f.sleep(5 * time.Second)
+					f.wantOutcomes(missed, messaging.StateModified, messaging.StateAccepted)
+				})
+			})
+		}
+	}
+}

@@ -253,6 +253,9 @@ func (r *Receiver) Info() Info { return r.info }
 // Peer is what the link comes from.
 func (r *Receiver) Peer() *Peer { return r.peer }
 
+// Forwarder is what the link gives its messages to.
+func (r *Receiver) Forwarder() Forwarder { return r.forward }
+
 // Anonymous tells whether the link has no address of its own.
 func (r *Receiver) Anonymous() bool { return r.anonymous }
 

@@ -207,7 +207,8 @@ func (c *Client) attachSender(r *Request) (transport.Link, *frames.Attach, *amqp
 		target.Address, target.HasAddress = c.router.dynamicTarget(t.Capabilities, of.Tenant), true
 	} else if t.Address == "" {
 		info := links.Info{Class: c.class, Past: &c.past.In}
-		return links.NewReceiver(a, c.budgets, c.peer, &guard{c.routing(c.anonymous(of), "", of), of, false}, info), reply, nil
+		n := c.anonymous(of)
+		return links.NewReceiver(a, c.budgets, c.peer, &anonymousGuard{guard{c.routing(n, "", of), of, false}, n}, info), reply, nil
 	}
 	addr, key, refusal := c.resolve(target.Address, true, t.Capabilities...)
 	if refusal != nil {

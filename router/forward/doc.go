@@ -68,7 +68,8 @@
 //	interest.go     anonymous links that count as senders of an address
 //	paused.go       messages of anonymous links that wait for a change of their address
 //	upward.go       the address by which one anonymous link sends up from an edge router, and
-//	                what its user answers for when it leaves (upward_remainder.go)
+//	                what its user answers for when it leaves (upward_remainder.go);
+//	                upward_reroute.go sends up what has lost its last receiver here
 //	total_order.go  streams that wait for their turn among others
 //	occupied.go     workers in the middle of a slow stream
 //	stall.go        half-sent messages that block others

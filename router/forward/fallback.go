@@ -105,22 +105,24 @@ func (a *Address) goesBack(d *links.Delivery) bool {
 }
 
 // reroute is the resolver for messages that have no destination at the address. It gives them to the twin,
-// or drops them, and returns what enqueue does. It is called under no lock of the address.
+// sends them up from an edge router, or drops them, and returns what enqueue does. It is called under no lock of the address.
 func (a *Address) reroute(batch []*links.Delivery, by *transport.Conn) (full *Address) {
 	var twin *Address
 	moved := batch[:0]
 	for _, d := range batch {
-		switch to := a.otherwise(d); {
+		switch to, up := a.otherwise(d), a.terminusUp(d); {
 		case d.Ordered: // its last receiver here has left
 			d.Displace(by)
 			a.again(d, by)
-		case to == nil:
+		case to == nil && up == nil:
 			a.lose(d, by)
 		case d.Left() < d.Len(): // the others of the run stay with those who have them
 			for d.Left() > 0 {
 				a.reroute([]*links.Delivery{d.Next(by)}, by)
 			}
 			d.Release()
+		case to == nil:
+			up.sendUpLater(a, d, by)
 		case to.multicast != nil && by != d.From().Conn():
 			sender := d.From().Conn()
 			sender.Post(transport.Post{To: &stray{a, d}})

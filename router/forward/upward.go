@@ -58,6 +58,11 @@ func (n *Anonymous) sendUp(p *dispatcher, a *Address, batch []*links.Delivery) (
 	if own == nil {
 		return batch
 	}
+	return n.passUp(p, a, own, batch, here)
+}
+
+// passUp is that of the dispatcher for the link's own address, which remembers what has gone there.
+func (n *Anonymous) passUp(p *dispatcher, a, own *Address, batch []*links.Delivery, here bool) (rest []*links.Delivery) {
 	if n.upward == nil {
 		n.upward = new(upward)
 	}

@@ -75,18 +75,16 @@ func TestSites_Random(t *testing.T) {
 			d := []config.Distribution{config.Balanced, config.Closest}[seed%2]
 			executeAtSites(t, 4, 8, d, func(r *run, hubs, sites []site) {
 				all := append(sites, hubs...)
-				hire := func(among []site) *worker {
+				hire := func() *worker {
 					jobTime := []time.Duration{0, time.Millisecond, 20 * time.Millisecond}[rng.IntN(3)]
-					return r.worker(among[rng.IntN(len(among))], jobs, []int{1, 3, 50}[rng.IntN(3)], jobTime)
+					return r.worker(all[rng.IntN(len(all))], jobs, []int{1, 3, 50}[rng.IntN(3)], jobTime)
 				}
-				hire(all)
+				hire()
 				r.sleep(propagation)
 				var visitors []*worker
 				anonymous := map[*sender]bool{}
-				// An edge router releases what anonymous links have waiting for its last receiver when that leaves.
-				const anonymousSites = 2
-				for i, at := range all {
-					if i < anonymousSites {
+				for _, at := range all {
+					if rng.IntN(4) == 0 {
 						anonymous[r.readySender(at, "")] = true
 					} else {
 						r.readySender(at, jobs)
@@ -95,7 +93,7 @@ func TestSites_Random(t *testing.T) {
 				for range 60 {
 					switch s := r.senders[rng.IntN(len(r.senders))]; rng.IntN(8) {
 					case 0:
-						visitors = append(visitors, hire(all[anonymousSites:]))
+						visitors = append(visitors, hire())
 					case 1:
 						if len(visitors) > 0 {
 							visitors[0].become(leaving)
@@ -119,6 +117,34 @@ func TestSites_Random(t *testing.T) {
 					}
 					return true
 				})
+			})
+		})
+	}
+}
+
+// What an anonymous link has waiting at an edge router goes to workers elsewhere when the last one there leaves.
+func TestSites_AnonymousMessagesOutlastLocalWorker(t *testing.T) {
+	for _, c := range []struct{ presettled, senderLeaves bool }{{false, false}, {true, false}, {true, true}} {
+		t.Run(fmt.Sprint("presettled=", c.presettled, "/senderLeaves=", c.senderLeaves), func(t *testing.T) {
+			f := fixture{addressKind: addressKinds[0], anonymous: true}
+			line := path{name: "edge-up", routers: []string{"E", "A", "B"}}
+			f.execute(t, cell{line, small, c.presettled, 2 * time.Millisecond}, func(f *fixture) {
+				local, distant := f.worker(f.near, jobs, 0, 0), f.worker(f.far, jobs, 10, 0)
+				f.sleep(propagation)
+				s := f.newSender()
+				waiting := f.send(s, 100, 100, traits{})
+				large := f.send(s, 1, 200_000, traits{})
+				if n := f.total(waitingCount); n != 101 {
+					f.Fatalf("%d of 101 messages wait for the local worker", n)
+				}
+				if c.senderLeaves {
+					s.conn.close()
+					f.sleep(tick)
+				}
+				local.leave()
+				f.sleep(propagation)
+				f.wantReceived(distant, waiting, large)
+				f.wantOutcomes(waiting, messaging.StateAccepted)
 			})
 		})
 	}

@@ -7,9 +7,6 @@ import (
 	"sluice/router/internal/quota"
 )
 
-// maxAnnouncedKey is the default of mesh.Config.MaxKey. Longer addresses stay local.
-const maxAnnouncedKey = 4096
-
 // announcedKeyBytes is what an announcement takes besides the key.
 const announcedKeyBytes = 7
 
@@ -55,7 +52,7 @@ func (c *Client) claim(r *Request, a *forward.Address) (claim quota.Claim, count
 		cost[quota.Subscriptions], cost[quota.SubscriptionBytes], claim.Subscribed = 1, bytes, exists
 		cost[quota.Memory] += bytes
 	}
-	if mobile && !sends && len(a.Key) <= maxAnnouncedKey {
+	if mobile && !sends && len(a.Key) <= quota.MaxKey {
 		cost[quota.Addresses], cost[quota.MeshAddresses], cost[quota.AddressBytes] = 1, 1, int64(len(a.Key)+announcedKeyBytes)
 	}
 	switch {

@@ -10,6 +10,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
+	"sluice/router/internal/quota"
 	"sluice/router/internal/spelling"
 	"sluice/router/internal/subscription"
 	"sluice/router/table"
@@ -21,6 +22,8 @@ const (
 	// A dictionary is built from at most maxDictionary addresses, and used for dictionaryAge.
 	maxDictionary = 10_000
 	dictionaryAge = 15 * time.Second
+	// maxComparisons bounds the work with one dictionary, whatever names clients choose.
+	maxComparisons = 1 << 20
 )
 
 // A dictionary has the addresses and patterns that receivers use.
@@ -28,6 +31,8 @@ type dictionary struct {
 	built   time.Time
 	byWord  map[string][]subscription.Spec
 	similar map[string]string // results so far
+
+	comparisons int
 }
 
 func (st *State) newDictionary(now time.Time) *dictionary {
@@ -66,10 +71,15 @@ func words(name string) []string {
 // lookUp returns a receiver's address or pattern that name would match but for one typo; the first in alphabetical order.
 func (d *dictionary) lookUp(name string) (found string) {
 	for _, typed := range words(name) {
+		if d.comparisons >= maxComparisons {
+			break
+		}
+		d.comparisons += len(d.byWord)
 		for word, specs := range d.byWord {
 			if !spelling.IsTypo(typed, word) {
 				continue
 			}
+			d.comparisons += len(specs)
 			corrected := strings.Replace(name, typed, word, 1)
 			for i := range specs {
 				if s := &specs[i]; s.Matches(corrected) && (found == "" || s.Source() < found) {
@@ -139,9 +149,6 @@ func (f *finding) unmatchedTopics() {
 	}
 }
 
-// maxAnnounced is the length of the longest key that routers announce to each other (mesh.Config.MaxKey).
-const maxAnnounced = 4096
-
 // explainNoReceivers completes the problem of an address that has no receiver as far as this router knows.
 func (f *finding) explainNoReceivers(p *measure.Problem, a *idle) {
 	senders := number(a.senders, "sender") + " " + verb(a.senders, "wait")
@@ -156,9 +163,9 @@ func (f *finding) explainNoReceivers(p *measure.Problem, a *idle) {
 	switch advice := f.spellingAdvice(a.name); {
 	case advice != "":
 		p.Advice = advice + ". See the addresses"
-	case meshed && len(a.key) > maxAnnounced:
+	case meshed && len(a.key) > quota.MaxKey:
 		p.Text = unknown + "; the address is too long to be announced between routers"
-		p.Advice = fmt.Sprintf("Use an address of at most %d bytes, or attach a receiver to this router. See the addresses", maxAnnounced-len("M0"))
+		p.Advice = fmt.Sprintf("Use an address of at most %d bytes, or attach a receiver to this router. See the addresses", quota.MaxKey-len("M0"))
 	case f.omitsAddresses():
 		p.Text = unknown + "; receivers at other routers may have been left out at an address limit"
 		p.Advice, p.Command = "Resolve the address-limit problem first", seeProblems+" --all"

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"sluice/router/internal/quota"
 )
 
 // Config says who the router is and how it behaves. A zero field other than ID and Instance has the default named there.
@@ -77,7 +79,7 @@ func (c Config) withDefaults() Config {
 	number(&c.MaxAddresses, 1_000_000)
 	number(&c.MaxKeys, 16_000_000)
 	number(&c.MaxID, 255)
-	number(&c.MaxKey, 4096)
+	number(&c.MaxKey, quota.MaxKey)
 	number(&c.MaxMessage, 16<<20)
 	number(&c.KeysPerDelta, 2000)
 	number(&c.BytesPerDelta, 256<<10)

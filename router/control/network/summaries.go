@@ -12,6 +12,7 @@ import (
 	"sluice/router/control/internal/omitted"
 	"sluice/router/control/mesh"
 	"sluice/router/forward"
+	"sluice/router/internal/quota"
 	"sluice/router/internal/subscription"
 	"sluice/router/internal/summary"
 )
@@ -32,7 +33,6 @@ const (
 )
 
 const (
-	maxSummaryKey     = 4096     // bytes; the default of mesh.Config.MaxKey in every release
 	maxAnnouncedBytes = 1 << 20  // of this router's summary keys
 	maxCompiledBytes  = 64 << 20 // of the filters of all other routers
 	compileAtOnce     = 64 << 10 // bytes of keys in one round, which may take some tens of milliseconds
@@ -108,7 +108,7 @@ func (n *Network) announceSummary(now time.Time, key string, a *forward.Address)
 	var changes keyChanges
 	filtered := false
 	if delete(s.unannounced, key); a != nil {
-		form := keyForm{summaryPrefix + n.cfg.Engine.ID + "/", "/" + key, cmp.Or(n.cfg.Engine.MaxKey, maxSummaryKey)}
+		form := keyForm{summaryPrefix + n.cfg.Engine.ID + "/", "/" + key, cmp.Or(n.cfg.Engine.MaxKey, quota.MaxKey)}
 		others, needs := s.announcedBytes-local.bytes, 0
 		if changes, needs, filtered = local.update(a, form, summariesLimit-others); !n.summaryFits(key, others, needs) {
 			s.unannounced[key], changes = waitingSummary{a, needs}, nil

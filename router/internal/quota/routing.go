@@ -96,3 +96,6 @@ func (r *Routing) release(n int64) {
 	l.routingBytes -= n
 	r.holder.Reserve(-n)
 }
+
+// MaxKey is the length of the longest key that routers announce to each other, in every release. Longer addresses stay local.
+const MaxKey = 4096

@@ -92,12 +92,13 @@ func headerLines(m *goamqp.Message) string {
 	}
 	section := func(kind string, values map[string]any) {
 		for _, name := range slices.Sorted(maps.Keys(values)) {
-			line(kind+" "+name, values[name])
+			line(kind+" "+name, literal(values[name]))
 		}
 	}
-	section("property", j.Properties)
-	delete(j.Annotations, topicAnnotation)
-	section("annotation", j.Annotations)
-	section("delivery-annotation", j.DeliveryAnnotations)
+	annotations := byName(m.Annotations)
+	delete(annotations, topicAnnotation)
+	section("property", m.ApplicationProperties)
+	section("annotation", annotations)
+	section("delivery-annotation", byName(m.DeliveryAnnotations))
 	return b.String()
 }

@@ -170,6 +170,7 @@ func (s *sending) send(ctx context.Context, conn *goamqp.Conn, sender *goamqp.Se
 			case <-ctx.Done():
 				return ctx.Err()
 			}
+			*m.Properties.CreationTime = time.Now() // or the pause would look like latency
 		}
 		if !s.presettled {
 			if err := s.acquire(ctx); err != nil {

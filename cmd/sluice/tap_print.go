@@ -118,7 +118,7 @@ func (p *tapPrinter) printStatuses(list []tapStatus) error {
 				return err
 			}
 		case s.State != "tapped":
-			p.note("router %s is not tapped: %s", s.Router, s.Reason)
+			p.note("router %s is not tapped, nor any that is reached only through it: %s", s.Router, s.Reason)
 		case s.LinkRoutes && !p.warned:
 			p.warned = true
 			p.note("a link route may apply to %q, and link-routed messages are not shown; watch them at the broker", p.source)
@@ -181,7 +181,7 @@ func (p *tapPrinter) printMessage(f tapFacts, size int64, m *goamqp.Message) err
 		b.WriteString("  " + line)
 	}
 	if p.bodies { // behind a bar, so that a body cannot pose as another message
-		body := render.Text(bodyText(m))
+		body := render.Text(tappedBody(m))
 		if f.Truncated {
 			body += " [truncated]"
 		}
@@ -189,6 +189,18 @@ func (p *tapPrinter) printMessage(f tapFacts, size int64, m *goamqp.Message) err
 	}
 	_, err := fmt.Fprintln(p.stdout, b.String())
 	return err
+}
+
+// tappedBody is bodyText with lists and maps as literals.
+func tappedBody(m *goamqp.Message) string {
+	switch m.Value.(type) {
+	case []any, map[any]any, map[string]any:
+		return literal(m.Value)
+	}
+	if len(m.Sequence) > 0 {
+		return literal(slices.Concat(m.Sequence...))
+	}
+	return bodyText(m)
 }
 
 // finish prints the totals, and names the routers that showed nothing at the end.

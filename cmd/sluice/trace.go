@@ -91,6 +91,9 @@ func runTrace(c *cli.Context) error {
 	if err != nil {
 		return notAnswered(ctx, err)
 	}
+	if a.options.User != "" && !given(c, "user") {
+		_, _ = fmt.Fprintln(c.App.ErrWriter, "Access rules are not applied to the sender; add --user NAME for that.") // only a hint
+	}
 	return printTrace(c, result)
 }
 

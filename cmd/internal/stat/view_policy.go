@@ -76,6 +76,7 @@ var vhostGroups = &View{
 		of(count, "senders", "maxSenders").rank(3),
 		of(count, "receivers", "maxReceivers").rank(3),
 		of(text, "user-id-proxy", "allowUserIdProxy").rank(2),
+		of(text, "tap", "allowTap").rank(2),
 	},
 }
 

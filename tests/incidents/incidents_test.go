@@ -129,8 +129,13 @@ func TestIncidents(t *testing.T) {
 		must(t, err)
 		in.AddCredit(1)
 		out := sender(t, dial(t, m.Addr("oslo"), "scheduler"), "jobs", 12)
-		w.told(`^Since .*, address "jobs" is full: \d+ messages wait at router oslo, and senders get no credit\. See which receivers are slow: sluice stat links --stuck jobs --router oslo$`,
-			"SluiceAddressFull", `address "jobs" at `+m.Web("oslo")+" is full")
+		if !harness.Eventually(harness.Patience, func() bool { return m.Router("oslo").Metric("sluice_addresses_full") == 1 }) {
+			t.Fatal("the address is not full")
+		}
+		w.told(`^Since .*, slow-worker .* has 1 message from "jobs" and does not settle it\.`, "SluiceReceiverStuck", "slow-worker has stopped")
+		if lines := w.problems(); len(lines) != 1 {
+			t.Errorf("one cause gives the problems %q", lines)
+		}
 		must(t, in.Detach())
 		must(t, out.Detach())
 		w.well("when receiver and sender have gone")

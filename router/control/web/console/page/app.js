@@ -38,6 +38,7 @@ const page = {
   management: null,
   routers: [],
   problems: [],
+  reports: [],
   traffic: new Traffic(),
   view: null,
   /** What stands behind the name of the view in the page's address: an address, or what is searched. */
@@ -141,7 +142,7 @@ async function run() {
         return;
       }
     } else if (!stale && performance.now() < rested) {
-      page.problems = await findProblems(page);
+      await findProblems(page);
       menu();
       page.draw();
     } else {
@@ -151,7 +152,7 @@ async function run() {
         known = begun;
       }
       const { view } = page;
-      [page.problems] = await Promise.all([findProblems(page), page.traffic.poll(page, view.focus?.(page)), load(view)]);
+      await Promise.all([findProblems(page), page.traffic.poll(page, view.focus?.(page)), load(view)]);
       await breath();
       menu();
       if (view === page.view) page.draw();

@@ -7,6 +7,7 @@ const UNRANKED = 1000, HARMLESS = ["refused-login", "crash", "certificate"];
 const rank = (p) => p.rank ?? UNRANKED + HARMLESS.includes(p.kind);
 const cause = (p) => p.cause ?? (p.kind === "lost-router" ? `lost-router/${p.subject}` : null);
 
+/** Sets page.reports to what all routers report, and page.problems to one report for each cause. */
 export async function findProblems(page) {
   const m = page.management;
   const answers = await m.each(page.routers, (r) => m.query(r, "problem", NAMES));
@@ -15,7 +16,8 @@ export async function findProblems(page) {
   const lost = new Set(list.filter((p) => p.kind === "lost-router").map((p) => p.subject));
   // One cause is one problem: the first of its reports, unless it is only an effect of another.
   const covered = new Set(list.flatMap((p) => (p.explains ?? []).filter((effect) => effect !== p.cause)));
-  return list.sort((a, b) => b.critical - a.critical || rank(a) - rank(b) || a.since - b.since).filter((p) => {
+  page.reports = list.sort((a, b) => b.critical - a.critical || rank(a) - rank(b) || a.since - b.since);
+  page.problems = list.filter((p) => {
     if (p.kind === "silent-router") return !lost.has(p.router.id);
     return cause(p) == null || (!covered.has(cause(p)) && covered.add(cause(p)));
   });

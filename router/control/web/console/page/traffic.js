@@ -219,9 +219,9 @@ async function completeSums({ management: m }, answers) {
  * @param {Page} page
  * @returns {Entity}
  */
-export function describeAddress(a, { traffic: { history }, problems }) {
+export function describeAddress(a, { traffic: { history }, reports }) {
   const [sent, delivered] = COUNTERS.slice(0, 2).map((name) => history.rate(`address/${a.name}`, name));
-  const [level, state, reason] = addressState(a, Boolean(sent || delivered), problems.filter((p) => p.subject === a.name).map((p) => p.kind));
+  const [level, state, reason] = addressState(a, Boolean(sent || delivered), reports.filter((p) => p.subject === a.name).map((p) => p.kind));
   return { ...a, sent, delivered, level, state, reason, class: `row-${level}` };
 }
 

@@ -10,7 +10,8 @@
  * @property {import("./management.js").Management} management
  * @property {import("./traffic.js").Traffic} traffic
  * @property {Router[]} routers
- * @property {Entity[]} problems
+ * @property {Entity[]} problems one for each cause
+ * @property {Entity[]} reports the problems of all routers
  * @property {string} argument What follows the view's name in the URL.
  * @property {() => void} draw
  * @property {(router: Router, identity: string, client: string, done: string) => Promise<void>} close

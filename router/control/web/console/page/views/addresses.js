@@ -86,7 +86,7 @@ export default {
 /** A topic is in the state of its worst subscription. */
 function describeTopic(known, { rows, missing }, patterns, page) {
   const topic = describeAddress({ ...known, distribution: "topic", receivers: known.receivers + rows.length }, page);
-  const reported = (kind) => page.problems.some((p) => p.kind === kind && (p.subject === known.name || patterns.includes(p.subject)));
+  const reported = (kind) => page.reports.some((p) => p.kind === kind && (p.subject === known.name || patterns.includes(p.subject)));
   if (topic.level === "severe") return topic;
   if (reported("stuck-receiver")) return { ...topic, level: "severe", state: "Stuck", reason: "A subscriber is not taking or settling messages" };
   if (reported("slow-subscriber")) return { ...topic, level: "mild", state: "Slow subscriber", reason: "A subscriber sets the pace for the others" };

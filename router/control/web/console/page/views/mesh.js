@@ -63,9 +63,9 @@ export function drawMap(graph, page) {
  * @param {import("../types.js").Entity[]} answers
  * @param {import("../types.js").Page} page
  */
-export function buildGraph(answers, { problems, traffic }) {
+export function buildGraph(answers, { reports, traffic }) {
   const graph = new Graph();
-  for (const p of problems) {
+  for (const p of reports) {
     if (p.kind === "lost-router") graph.node(p.subject, p.text.startsWith("edge ") ? "edge" : "interior", `lost since ${clock(p.since)}`);
   }
   for (const { router, result } of answers) graph.node(router.id, router.edge ? "edge" : "interior", result ? "" : "does not answer");
@@ -79,7 +79,7 @@ export function buildGraph(answers, { problems, traffic }) {
   }
   for (const { router, result } of answers) {
     for (const n of result?.nodes ?? []) if (!n.nextHop && n.cost != null && graph.nodes.has(n.id)) graph.edge(router.id, n.id).cost = n.cost;
-    for (const p of problems) {
+    for (const p of reports) {
       const connector = p.kind === "failing-connector" && p.router.id === router.id && result?.connectors.find((c) => c.name === p.affected);
       if (!connector) continue;
       const broker = connector.role !== "inter-router" && connector.role !== "edge", host = p.peers?.[0] ?? p.subject;

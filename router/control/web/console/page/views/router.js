@@ -48,7 +48,10 @@ export default {
   render({ self, connections, omitted, endpoints }, page) {
     const id = page.argument, { history } = page.traffic;
     const head = [h("p", { class: "back" }, linkTo("mesh", "", "← Mesh")), h("h1", {}, `Router ${id}`)];
-    const problems = problemList(page.problems.filter((p) => (p.kind === "lost-router" ? p.subject : p.router.id) === id), page);
+    const problems = problemList([
+      ...page.problems.filter((p) => (p.kind === "lost-router" && p.subject === id) || (p.kind === "silent-router" && p.router.id === id)),
+      ...page.reports.filter((p) => p.kind !== "lost-router" && p.kind !== "silent-router" && p.router.id === id),
+    ], page);
     if (!self) return [head, h("p", { class: "card empty" }, "This router cannot be reached."), problems];
     return [
       head,

@@ -38,6 +38,7 @@ type tapFacts struct {
 	Error     string     `json:"error,omitempty"`
 	LatencyUS *int64     `json:"latency_us,omitempty"`
 	Truncated bool       `json:"truncated,omitempty"`
+	Undecoded bool       `json:"undecoded,omitempty"`
 }
 
 type tapParty struct {
@@ -182,6 +183,9 @@ func (p *tapPrinter) printMessage(f tapFacts, size int64, m *goamqp.Message) err
 	}
 	if p.bodies { // behind a bar, so that a body cannot pose as another message
 		body := render.Text(tappedBody(m))
+		if f.Undecoded {
+			body = "[AMQP encoding] " + body
+		}
 		if f.Truncated {
 			body += " [truncated]"
 		}

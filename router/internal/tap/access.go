@@ -86,7 +86,11 @@ func (ts *Taps) authorizePeer(p *Peer, source string) (Caller, *amqp.Error) {
 	if p.Tenant != "" {
 		return c, denied("taps are not available at a multiTenant listener; connect to another listener, and tap %q", string(p.Tenant)+source)
 	}
-	return c, permit(c.User, source, ts.HasPolicy(), rights, manages(rights, address.Management))
+	refusal := permit(c.User, source, ts.HasPolicy(), rights, manages(rights, address.Management))
+	if refusal != nil && p.Kind != Client {
+		return c, denied("the edge router's own login needs the permission too: %s", refusal.Description)
+	}
+	return c, refusal
 }
 
 // authorizeRemote decides about callers that are connected to other routers.

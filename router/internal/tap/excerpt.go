@@ -38,13 +38,13 @@ func headSize(b []byte) int {
 }
 
 // excerpt returns a well-formed message with the headers of the one that begins with head, and at most maxBody bytes of
-// its body. What cannot be cut as binary or text becomes a data section with its encoding.
-func excerpt(head []byte, whole bool) (out []byte, truncated bool) {
+// its body. What cannot be cut as binary or text becomes a data section with its encoding, and is undecoded.
+func excerpt(head []byte, whole bool) (out []byte, truncated, undecoded bool) {
 	at, found := bodyStart(head)
 	headers, body := head[:at:at], head[at:]
 	if whole && len(body) <= maxBody {
 		if _, err := messaging.DecodeMessage(head); err == nil {
-			return head, false
+			return head, false, false
 		}
 	}
 	if _, err := messaging.DecodeMessage(appendData(headers, nil)); err != nil {
@@ -60,12 +60,12 @@ func excerpt(head []byte, whole bool) (out []byte, truncated bool) {
 				content = content[:len(content)-1]
 			}
 			if text && code == encoding.DescAMQPValue && utf8.Valid(content) {
-				return encoding.AppendString(encoding.AppendDescriptor(headers, code), string(content)), truncated
+				return encoding.AppendString(encoding.AppendDescriptor(headers, code), string(content)), truncated, false
 			}
-			return appendData(headers, content), truncated
+			return appendData(headers, content), truncated, false
 		}
 	}
-	return appendData(headers, body[:min(len(body), maxBody)]), !whole || len(body) > maxBody
+	return appendData(headers, body[:min(len(body), maxBody)]), !whole || len(body) > maxBody, len(body) > 0
 }
 
 func appendData(headers, data []byte) []byte {

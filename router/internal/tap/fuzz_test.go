@@ -16,7 +16,25 @@ func encoded(m messaging.Message) []byte {
 
 func cut(message []byte) ([]byte, bool) {
 	head := message[:min(len(message), headSize(message))]
-	return excerpt(head, len(head) == len(message))
+	out, truncated, _ := excerpt(head, len(head) == len(message))
+	return out, truncated
+}
+
+func TestExcerptSaysWhatIsUndecoded(t *testing.T) {
+	long := strings.Repeat("x", 2*maxHeaders)
+	for name, c := range map[string]struct {
+		in   messaging.Message
+		want bool
+	}{
+		"text":          {messaging.Message{Body: long}, false},
+		"large map":     {messaging.Message{Body: encoding.Map{{Key: "a", Value: long}}}, true},
+		"large headers": {messaging.Message{Properties: &messaging.Properties{Subject: long}, Body: "b"}, true},
+	} {
+		m := encoded(c.in)
+		if _, _, got := excerpt(m[:headSize(m)], false); got != c.want {
+			t.Errorf("%s: undecoded is %v", name, got)
+		}
+	}
 }
 
 func TestExcerpt(t *testing.T) {

@@ -47,6 +47,7 @@ type message struct {
 	Size      int64     `json:"size"`
 	Excerpt   []byte    `json:"excerpt,omitempty"` // an AMQP message
 	Truncated bool      `json:"truncated,omitempty"`
+	Undecoded bool      `json:"undecoded,omitempty"` // the body of Excerpt is AMQP encoding
 }
 
 // A party is a sender or a receiver. Of one behind a router that is not tapped, only that router is known.

@@ -209,7 +209,7 @@ func (t *tap) recordOf(o *observed, seen *links.Observed) record {
 		return record{Report: &r}
 	}
 	m.report, m.Size, m.Outcome = r, seen.Size, outcomeOf(seen, o.presettled)
-	m.Excerpt, m.Truncated = excerpt(seen.Head, seen.Complete && int64(len(seen.Head)) == seen.Size)
+	m.Excerpt, m.Truncated, m.Undecoded = excerpt(seen.Head, seen.Complete && int64(len(seen.Head)) == seen.Size)
 	if seen.Settled != 0 {
 		m.LatencyUS = new(time.Duration(seen.Settled - o.arrived).Microseconds())
 	}

@@ -79,7 +79,7 @@ function item(m) {
     h("p", {}, h("strong", {}, m.address), h("span", { class: `pill ${LEVELS[m.outcome] ?? "mild"}` }, m.outcome),
       h("span", { class: "quiet" }, `${new Date(m.time).toLocaleTimeString("en-GB")}${latency} · ${bytes(m.size)}`)),
     h("div", {}, rows(facts), m.headers.length > 0 && rows(m.headers)),
-    h("pre", {}, m.body, m.truncated && h("span", { class: "quiet" }, " [truncated]")));
+    h("pre", {}, m.undecoded && h("span", { class: "quiet" }, "[AMQP encoding] "), m.body, m.truncated && h("span", { class: "quiet" }, " [truncated]")));
 }
 
 /** @param {unknown} v */

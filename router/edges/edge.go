@@ -108,7 +108,7 @@ func (e *Edge) own(r *admission.Request) (transport.Link, *amqp.Error) {
 				e.tracking.unwatch = e.Edges.Routes.Watch(e.tracking.note)
 			}
 			e.beginAutoLinks(r)
-			return e.tracking.attach(a), nil
+			return e.tracking.attach(a, string(r.Tenant())), nil
 		}
 	}
 	if t := a.Target.Target; a.Role == amqp.RoleSender && t != nil && !t.Dynamic {

@@ -7,6 +7,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/address"
 	"sluice/router/internal/lock"
 	"sluice/router/internal/subscription"
 	"sluice/router/qd"
@@ -21,6 +22,7 @@ type tracking struct {
 
 	conn    *transport.Conn
 	sender  *links.ControlSender // guarded by the connection's lock; nil before it is attached
+	tenant  string               // prefix of the addresses of the edge router here; set with sender
 	markers markers
 
 	mu     lock.Mutex[tracking] // guards the fields below
@@ -78,9 +80,21 @@ func (t *tracking) HandlePost(*transport.Post) {
 }
 
 // attach answers the attach of the link on which the edge router is told.
-func (t *tracking) attach(a *frames.Attach) transport.Link {
+func (t *tracking) attach(a *frames.Attach, tenant string) transport.Link {
+	t.tenant = tenant
 	t.sender = links.NewControlSender(a, links.ControlSenderOptions{QueueBytes: trackingQueue})
 	return t.sender
+}
+
+// keyAtEdge returns the key by which the edge router knows an address. That of a tenant uses the short names.
+func (t *tracking) keyAtEdge(key string) string {
+	plain := strings.TrimPrefix(key, subscription.TrackingPrefix)
+	a, _ := address.ParseKey(plain)
+	if t.tenant == "" || a.Class != address.Mobile {
+		return key
+	}
+	a.Text = strings.TrimPrefix(a.Text, t.tenant)
+	return key[:len(key)-len(plain)] + a.Key()
 }
 
 // flush sends what the edge router has not been told, as far as the link takes it;
@@ -101,7 +115,7 @@ func (t *tracking) flush() {
 		key := t.order[0]
 		has := t.dirty[key]
 		t.mu.Unlock()
-		if t.sender.Send(qd.AppendTracked(nil, key, has), true, func(messaging.DeliveryState) { t.resume() }) != nil {
+		if t.sender.Send(qd.AppendTracked(nil, t.keyAtEdge(key), has), true, func(messaging.DeliveryState) { t.resume() }) != nil {
 			return
 		}
 		t.mu.Lock()

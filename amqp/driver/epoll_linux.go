@@ -33,9 +33,11 @@ const (
 	// maxEvents is how many events are taken at a time.
 	maxEvents = 256
 	// directGap is the average wait below which events count as frequent.
-	directGap = 300 * time.Microsecond
-	// directWait bounds a direct wait. It is the resolution of epoll_wait.
-	directWait = time.Millisecond
+	directGap = 700 * time.Microsecond
+	// directWait bounds a direct wait. The resolution of epoll_wait is 1 ms.
+	directWait = 2 * time.Millisecond
+	// slowYield is a time that yielding takes only if other goroutines have work.
+	slowYield = 300 * time.Microsecond
 	// yieldEvery is how long a loop keeps its P at most, besides one batch.
 	yieldEvery = 2 * time.Millisecond
 )
@@ -87,7 +89,7 @@ func (e *epoll) yield() {
 		return
 	}
 	runtime.Gosched()
-	if e.yielded = clock.Now(); time.Duration(e.yielded-now) > directGap {
+	if e.yielded = clock.Now(); time.Duration(e.yielded-now) > slowYield {
 		e.share()
 	}
 }

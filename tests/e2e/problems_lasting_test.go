@@ -178,7 +178,7 @@ func TestProblems_FailedReload(t *testing.T) {
 		r.ReloadFailed(errors.New("x.conf:3: no such distribution"))
 		wait(3600)
 		wantProblems(t, "after a failure", r, "failed-reload router")
-		if text := r.Inside().Problems()[0].Text; !strings.HasSuffix(text, "x.conf:3: no such distribution") {
+		if text := r.Inside().Problems()[0].Text; !strings.HasSuffix(text, "x.conf:3: no such distribution)") {
 			t.Error(text)
 		}
 		r.ReloadWith()

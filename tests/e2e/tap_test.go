@@ -422,7 +422,7 @@ func hasTap(r *bubble.Router) (is bool) {
 		p.Write(a)
 	}
 	is = slices.ContainsFunc(p.All(""), func(f Frame) bool { return strings.Contains(f.Text, "resource-limit-exceeded") })
-	p.End.Close()
+	_ = p.End.Close()
 	time.Sleep(time.Second)
 	return is
 }
@@ -448,7 +448,7 @@ func TestTap_Faults(t *testing.T) {
 		if tap.read(5 * time.Second); tap.states["V"] != "tapped" {
 			t.Errorf("V is not tapped again: %v", tap.states)
 		}
-		tap.End.Close()
+		_ = tap.End.Close()
 		time.Sleep(time.Second)
 		for _, id := range []string{"U", "A", "C", "V"} {
 			if hasTap(m.Router(id)) {

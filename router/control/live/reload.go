@@ -30,7 +30,7 @@ func (f *finding) failedReload() {
 		f.add(measure.Problem{
 			Kind: measure.FailedReload, Type: "router", Entity: f.Router.ID, Name: f.Router.ID, Since: r.since,
 			Cause:  causeOf("reload", r.why), // routers that share a file
-			Text:   fmt.Sprintf("router %s runs with earlier settings, and a restart may fail, because its last reload failed: %s", f.Router.ID, r.why),
+			Text:   fmt.Sprintf("router %s runs with earlier settings, and a restart may fail, because its last reload failed (%s)", f.Router.ID, r.why),
 			Advice: "Correct the files, test them with sluice check, and reload again. See all errors", Command: "sluice stat log ROUTER",
 		})
 	}

@@ -1493,9 +1493,41 @@ spec:
           annotations:
             summary: "router {{ $labels.name }} is lost"
             description: >-
-              It was part of the mesh, was not stopped in order, and cannot be reached. The alert ends when the router is
+              It was part of the mesh, did not shut down cleanly, and cannot be reached. The alert ends when the router is
               back, or when somebody takes it off the list with sluice manage forget.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceRouterLost'
+  
+        - alert: SluiceSiteUnreachable
+          expr: max by (name) (sluice_problem{kind="unreachable-site"}) unless on (name) sluice_problem{kind="lost-router"}
+          for: 30s
+          labels:
+            severity: critical
+          annotations:
+            summary: 'site {{ $labels.name }} is unreachable'
+            description: >-
+              It has joined the mesh, but has no route to or from other sites.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceSiteUnreachable'
+  
+        - alert: SluiceConnectionFlapping
+          expr: max by (name) (sluice_problem{kind="flapping-connection"}) > 0
+          labels:
+            severity: warning
+          annotations:
+            summary: 'the connection {{ $labels.name }} is flapping'
+            description: >-
+              It broke or stalled at least three times in five minutes. That delays, releases or loses messages in flight.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceConnectionFlapping'
+  
+        - alert: SluiceReloadFailed
+          expr: sluice_problem{kind="failed-reload"} > 0
+          for: 30s
+          labels:
+            severity: warning
+          annotations:
+            summary: 'router {{ $labels.name }} could not reload its configuration'
+            description: >-
+              It runs with the earlier settings, and a restart may fail.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceReloadFailed'
   
         - alert: SluiceMeshNotJoined
           expr: sluice_mesh_joined == 0 and on (instance, job) sluice_mesh_neighbor_up
@@ -1516,7 +1548,7 @@ spec:
           annotations:
             summary: "{{ $labels.instance }} has not heard from router {{ $labels.router }} for {{ $value | humanizeDuration }}"
             description: >-
-              The connection is there, and the router at its other end says nothing.
+              The connection is open, but no HELLO arrives.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceNeighborSilent'
   
         - alert: SluiceRoutingMessagesLost
@@ -1526,7 +1558,7 @@ spec:
           annotations:
             summary: "{{ $labels.instance }} could not send routing messages to router {{ $labels.router }}"
             description: >-
-              The connection is overloaded or about to break. What was lost is repeated.
+              The connection is overloaded or about to break. Lost routing messages are sent again.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceRoutingMessagesLost'
   
         - alert: SluiceNoUplink
@@ -1548,7 +1580,7 @@ spec:
           annotations:
             summary: 'connector "{{ $labels.name }}" of {{ $labels.instance }} cannot connect'
             description: >-
-              The router tries again and again. sluice stat problems says why it fails.
+              The router keeps retrying. sluice stat problems says why it fails.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceConnectorFailing'
   
         - alert: SluiceAutoLinkDown
@@ -1566,7 +1598,7 @@ spec:
       rules:
         - alert: SluiceReceiverStuck
           expr: sluice_problem{kind="stuck-receiver"} > 0
-          for: 1m
+          for: 30s
           labels:
             severity: warning
           annotations:
@@ -1576,6 +1608,17 @@ spec:
               that wait for it.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceReceiverStuck'
   
+        - alert: SluiceSubscriberSlow
+          expr: sluice_problem{kind="slow-subscriber"} > 0
+          for: 30s
+          labels:
+            severity: warning
+          annotations:
+            summary: '{{ $labels.peer }} is too slow for "{{ $labels.name }}"'
+            description: >-
+              It sets the pace for publishers and other subscribers.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceSubscriberSlow'
+  
         - alert: SluiceMessageNeverSettled
           expr: sluice_oldest_unsettled_seconds > 300
           for: 1m
@@ -1584,7 +1627,7 @@ spec:
           annotations:
             summary: "a receiver at {{ $labels.instance }} has not settled a message for {{ $value | humanizeDuration }}"
             description: >-
-              The sender of the message does not know what has become of it.
+              Its sender is still waiting for the outcome.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMessageNeverSettled'
   
         - alert: SluiceMessagesLost
@@ -1594,31 +1637,51 @@ spec:
           annotations:
             summary: "{{ $labels.instance }} has lost messages ({{ $labels.cause }})"
             description: >-
-              Their senders do not know: they have sent them settled, or a slow receiver has missed its copy. Messages that
+              Their senders do not know: the messages were pre-settled, or a slow receiver has missed its copy. Messages that
               went back to their senders do not count.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMessagesLost'
   
+        - alert: SluiceSubscriptionLost
+          expr: increase(sluice_subscription_lost_total[10m]) > 0
+          labels:
+            severity: warning
+          annotations:
+            summary: 'subscriptions at {{ $labels.instance }} have lost messages'
+            description: >-
+              Publishers may have seen accepted from other subscriptions. sluice stat problems names the subscription and the cause.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceSubscriptionLost'
+  
+        - alert: SluiceTopicUnmatched
+          expr: max by (name) (sluice_problem{kind="unmatched-topic"}) > 0
+          for: 30s
+          labels:
+            severity: warning
+          annotations:
+            summary: 'topic "{{ $labels.name }}" may be misspelt'
+            description: >-
+              Its messages match no subscription and are discarded, but a subscription with a similar name exists.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceTopicUnmatched'
+  
         - alert: SluiceAddressFull
-          expr: sluice_problem{kind="full-address"} > 0
+          expr: sluice_problem{kind="full-address"} unless on (name) sluice_problem{kind=~"stuck-receiver|slow-subscriber"}
           for: 1m
           labels:
             severity: warning
           annotations:
             summary: 'address "{{ $labels.name }}" at {{ $labels.instance }} is full'
             description: >-
-              As many messages wait there as may, so that senders get no credit. Its receivers are stuck, too slow, or too
-              few.
+              The backlog is at its limit, so senders get no credit. Its receivers are too slow or too few.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceAddressFull'
   
         - alert: SluiceNoReceiver
-          expr: sluice_problem{kind="no-receivers"} > 0
-          for: 5m
+          expr: max by (name) (sluice_problem{kind="no-receivers"}) > 0
+          for: 2m
           labels:
             severity: warning
           annotations:
-            summary: 'nobody receives from "{{ $labels.name }}", and its senders at {{ $labels.instance }} wait'
+            summary: 'nobody receives from "{{ $labels.name }}", and its senders wait'
             description: >-
-              They go on as soon as there is a receiver.
+              They continue as soon as a receiver attaches. Check the spelling of the address.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceNoReceiver'
   
     - name: sluice resources
@@ -1631,7 +1694,7 @@ spec:
           annotations:
             summary: "{{ $labels.instance }} uses {{ $value | humanize1024 }}B of memory, near its limit"
             description: >-
-              sluice stat memory says what for.
+              sluice stat memory shows what uses it.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMemoryNearLimit'
   
         - alert: SluiceMemoryShort
@@ -1651,9 +1714,9 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: 'the certificate of sslProfile "{{ $labels.profile }}" of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}'
+            summary: 'the certificate of sslProfile "{{ $labels.profile }}" of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
             description: >-
-              Put a new one in its place. The router reads it by itself.
+              Replace the file; no restart is needed.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceCertificateEndsSoon'
   
         - alert: SluiceCertificateEnded
@@ -1661,9 +1724,9 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: 'the certificate of sslProfile "{{ $labels.profile }}" of {{ $labels.instance }} has ended'
+            summary: 'the certificate of sslProfile "{{ $labels.profile }}" of {{ $labels.instance }} has expired'
             description: >-
-              Clients and other routers refuse to connect. Put a new one in its place. The router reads it by itself.
+              Clients and other routers refuse to connect. Replace the file; no restart is needed.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceCertificateEnded'
   
         - alert: SluiceLoginsRefused
@@ -1672,9 +1735,9 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ $labels.instance }} refuses logins from {{ $labels.peer }} again and again"
+            summary: "{{ $labels.instance }} keeps refusing logins from {{ $labels.peer }}"
             description: >-
-              A client has a wrong password, or somebody tries passwords.
+              A client has a wrong password, or somebody is guessing passwords.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceLoginsRefused'
   
         - alert: SluiceLinksRefused
@@ -1685,7 +1748,7 @@ spec:
           annotations:
             summary: "{{ $labels.instance }} refuses {{ $value | humanize }} links a second"
             description: >-
-              Some client tries again and again. The log says which, and why it is refused.
+              A client keeps retrying. The log says which, and why it is refused.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceLinksRefused'
   
         - alert: SluiceLogLinesLost
@@ -1706,5 +1769,5 @@ spec:
           annotations:
             summary: "{{ $labels.instance }} needs {{ $value | humanizeDuration }} to collect its metrics"
             description: >-
-              There are very many connections, links or addresses, or too little processor time.
+              There are very many connections, links or addresses, or too little CPU.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceScrapesSlow'

@@ -92,7 +92,7 @@ func TestGuideSubscriptions(t *testing.T) {
 	}
 	for line, want := range map[string]string{
 		"stat subscriptions": `sensors/# +archive .* 1 +3 +0 +0 .*\nsensors/\*/temperature .* 1 +1 +1 +0 .* celsius > 30\n`,
-		"stat addresses":     `sub +\$share/archive/sensors/# `,
+		"stat addresses":     `subscription +\$share/archive/sensors/# `,
 	} {
 		if got := run(line); !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("%s:\n%s", line, got)

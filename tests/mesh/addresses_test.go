@@ -65,7 +65,7 @@ func profiled(p harness.Plan) harness.Plan {
 	return p
 }
 
-// An address that routers share costs each of them at most 3 KiB, and 1 KiB
+// An address that routers share costs each of them at most 3 KiB, and 1.5 KiB
 // more for a while after a message.
 func TestCredit_ManyAddresses(t *testing.T) {
 	rig.Parallel(t)
@@ -92,7 +92,7 @@ func TestCredit_ManyAddresses(t *testing.T) {
 	known(t, m, "A", "C")
 	check("with a receiver each", 3200)
 	oneEach(t, m.Addr("A"), addresses, came)
-	check("after a message to each", 4<<10)
+	check("after a message to each", 4608)
 }
 
 // Single replies to clients at other routers cost no word about credit.

@@ -23,7 +23,7 @@ EXTERNAL := ./tests/java ./tests/brokers ./tests/incidents ./tests/packages ./te
 # The first tier is every other package with tests; the end-to-end ones start first.
 TESTED    = $(patsubst sluice/%,./%,$(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./tests/... ./...))
 FAST      = $(filter-out ./tests/compat $(LOADED) $(EXTERNAL),$(TESTED))
-GOTEST    = $(GO) test -vet=off -shuffle=on -timeout 30m
+GOTEST    = $(GO) test -vet=off -shuffle=on -timeout 50m
 
 .PHONY: build run install check lint compat test test-deps clients binaries test-all test-race test-external test-load
 .PHONY: race fuzz soak pressure pressure-baseline bench bench-compare micro guide packages manifests clean

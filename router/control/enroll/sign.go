@@ -1,0 +1,38 @@
+package enroll
+
+import "fmt"
+
+// sign answers a request at the CA. Only one that earns a new certificate locks and reads the directory.
+func (m *Member) sign(q *request, from string) (response message, err error) {
+	c, name := m.cached(), q.csr.Subject.CommonName
+	if c.err != nil {
+		return message{}, c.err
+	}
+	v, err := m.dir.review(c.sites, q)
+	if err != nil {
+		return message{}, fmt.Errorf("site %q: %w", name, err)
+	}
+	if !v.issue {
+		return q.grant(v.current.Raw, c.crl), nil
+	}
+	err = m.dir.withAuthority(func(a *authority) error {
+		der, issued, err := a.enroll(q)
+		if err != nil {
+			return fmt.Errorf("site %q: %w", name, err)
+		}
+		m.adopt(a.crl)
+		if response = q.grant(der, a.crl); issued {
+			m.opts.Log.Info().Str("site", name).Str("peer", from).Bool("renewal", q.Proof == nil).Msg("certificate issued")
+		}
+		return nil
+	})
+	return response, err
+}
+
+// grant returns the response with a certificate. A site that joins also needs the CRL.
+func (q *request) grant(certificate []byte, l *crl) message {
+	if q.Proof == nil {
+		return message{Certificate: certificate}
+	}
+	return message{Certificate: certificate, CRL: l.Raw}
+}

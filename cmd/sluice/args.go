@@ -12,7 +12,7 @@ import (
 // --count 3" is what people write. After "--" everything is an argument.
 func flagsFirst(app *cli.App, args []string) []string {
 	if len(args) > 1 && args[1] == "help" { // "sluice help send"
-		args = slices.Concat(args[:1], args[2:min(len(args), 3)], []string{"--help"})
+		args = slices.Concat(args[:1], args[2:min(len(args), 4)], []string{"--help"})
 	}
 	if len(args) < 3 {
 		return args
@@ -21,6 +21,25 @@ func flagsFirst(app *cli.App, args []string) []string {
 	if command == nil {
 		return args
 	}
+	head, words := args[:2], args[2:]
+	if len(command.Subcommands) > 0 {
+		name, others := cutSubcommand(command, words)
+		switch sub := command.Command(name); {
+		case sub != nil:
+			command, head, words = sub, slices.Concat(head, []string{name}), others
+		case name == "help" && len(others) > 0:
+			return flagsFirst(app, slices.Concat(head, others, []string{"--help"}))
+		case name == "help" || slices.Contains(words, "--help") || slices.Contains(words, "-h"):
+			return slices.Concat(head, []string{"--help"})
+		default:
+			return slices.Concat(head, []string{"--", name})
+		}
+	}
+	return slices.Concat(head, sortWords(command, words))
+}
+
+// sortWords returns the options of a command, and then its arguments.
+func sortWords(command *cli.Command, args []string) []string {
 	takesValue, mayTake := map[string]bool{}, map[string]bool{}
 	for _, f := range command.Flags {
 		_, isBool := f.(*cli.BoolFlag)
@@ -31,7 +50,7 @@ func flagsFirst(app *cli.App, args []string) []string {
 		}
 	}
 	var flags, rest []string
-	for i := 2; i < len(args); i++ {
+	for i := 0; i < len(args); i++ {
 		arg := args[i]
 		if arg == "--" {
 			rest = append(rest, args[i+1:]...)
@@ -43,7 +62,7 @@ func flagsFirst(app *cli.App, args []string) []string {
 			continue
 		}
 		if name == "help" || arg == "-h" { // whatever else there is
-			return []string{args[0], args[1], "--help"}
+			return []string{"--help"}
 		}
 		flags = append(flags, arg)
 		switch short := name[:1]; {
@@ -56,16 +75,15 @@ func flagsFirst(app *cli.App, args []string) []string {
 			i++
 			flags = append(flags, args[i])
 		case takesValue[name]: // and has none, which cli must see
-			return append([]string{args[0], args[1]}, flags...)
+			return flags
 		case !strings.HasPrefix(arg, "--") && len(name) > 1 && name[1] != '=' && takesValue[short] && !isFlag(takesValue, name): // -n3
 			flags = append(flags[:len(flags)-1], "-"+short, name[1:])
 		}
 	}
-	out := append([]string{args[0], args[1]}, flags...)
 	if len(rest) > 0 {
-		out = append(append(out, "--"), rest...)
+		flags = append(append(flags, "--"), rest...)
 	}
-	return out
+	return flags
 }
 
 // isFlag reports whether name, which may have a value after "=", is a flag.

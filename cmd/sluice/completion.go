@@ -122,6 +122,19 @@ func complete(app *cli.App, words []string) (found []word) {
 	if command == nil {
 		return nil
 	}
+	if len(command.Subcommands) > 0 {
+		name, rest := cutSubcommand(command, words[1:len(words)-1])
+		if sub := command.Command(name); sub != nil {
+			command, words = sub, slices.Concat(words[:1], rest, []string{last})
+		} else {
+			if name == "" && !strings.HasPrefix(words[len(words)-2], "-") {
+				for _, sub := range command.Subcommands {
+					offer(sub.Name, sub.Usage)
+				}
+			}
+			return found
+		}
+	}
 	if f := flagNamed(command, words[len(words)-2]); f != nil && takesValue(f) {
 		for _, v := range valuesOf(command, f.Names()[0]) {
 			offer(v, "")
@@ -168,10 +181,6 @@ func complete(app *cli.App, words []string) (found []word) {
 		}
 	case "context":
 		for _, verb := range contextVerbs {
-			offer(verb, "")
-		}
-	case "mesh":
-		for _, verb := range slices.Sorted(maps.Keys(meshVerbs)) {
 			offer(verb, "")
 		}
 	case "users":

@@ -65,9 +65,9 @@ func visibleOptions(c *cli.Command) (own []cli.Flag, common bool) {
 }
 
 // helpOf returns what "sluice COMMAND --help" prints, as a template of cli.
-func helpOf(c *cli.Command) string {
+func helpOf(name string, c *cli.Command) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "NAME:\n   sluice %s - %s\n\nUSAGE:\n   sluice %s", c.Name, c.Usage, c.Name)
+	fmt.Fprintf(&b, "NAME:\n   sluice %s - %s\n\nUSAGE:\n   sluice %s", name, c.Usage, name)
 	if len(c.Flags) > 0 {
 		b.WriteString(" [OPTION]...")
 	}
@@ -77,6 +77,12 @@ func helpOf(c *cli.Command) string {
 	b.WriteString("\n\nDESCRIPTION:\n")
 	for line := range strings.SplitSeq(c.Description, "\n") {
 		b.WriteString(strings.TrimRight("   "+line, " ") + "\n")
+	}
+	if len(c.Subcommands) > 0 {
+		b.WriteString("\nSUBCOMMANDS:\n")
+	}
+	for _, sub := range c.Subcommands {
+		fmt.Fprintf(&b, "   %s\t%s\n", strings.TrimSpace(sub.Name+" "+sub.ArgsUsage), sub.Usage)
 	}
 	own, common := visibleOptions(c)
 	b.WriteString("\nOPTIONS:\n")

@@ -72,7 +72,11 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 	}
 	for _, c := range app.Commands {
 		c.HideHelpCommand = true // help and h may be addresses
-		c.CustomHelpTemplate = helpOf(c)
+		c.CustomHelpTemplate = helpOf(c.Name, c)
+		for _, sub := range c.Subcommands {
+			sub.HideHelpCommand = true
+			sub.CustomHelpTemplate = helpOf(c.Name+" "+sub.Name, sub)
+		}
 	}
 	return app
 }
@@ -94,6 +98,9 @@ func usageError(c *cli.Context, err error, _ bool) error {
 	text := err.Error()
 	if name, ok := strings.CutPrefix(text, "flag provided but not defined: -"); ok {
 		name = strings.TrimLeft(name, "-")
+		if parent := parentOf(c); parent != nil && has(subcommandFlags(parent), dashes(name)) {
+			return usagef("%s does not apply to %q", dashes(name), commandLine(c))
+		}
 		var known []string
 		for _, f := range flagsOf(c) {
 			known = append(known, f.Names()...)
@@ -101,11 +108,7 @@ func usageError(c *cli.Context, err error, _ bool) error {
 		if near := schema.Nearest(name, known); near != "" {
 			return usagef("unknown option %s; did you mean %s?", dashes(name), dashes(near))
 		}
-		command := "sluice"
-		if c.Command.Name != c.App.Name {
-			command += " " + c.Command.Name
-		}
-		return usagef("unknown option %s; see \"%s --help\"", dashes(name), command)
+		return usagef("unknown option %s; see \"%s --help\"", dashes(name), commandLine(c))
 	}
 	if name, ok := strings.CutPrefix(text, "flag needs an argument: -"); ok {
 		return usagef("%s needs a value; use %s", dashes(strings.TrimLeft(name, "-")), valueWords(c, strings.TrimLeft(name, "-")))

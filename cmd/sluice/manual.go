@@ -52,13 +52,20 @@ func manual(app *cli.App) (pages []*page) {
 	main.text("sluice COMMAND [OPTION]... [ARGUMENT]...")
 	main.section("COMMANDS")
 	pages = append(pages, main)
-	for _, c := range shown(app) {
-		main.item("sluice-"+c.Name+"(1)", c.Usage)
-		p := &page{name: "sluice-" + c.Name + ".1", about: c.Usage}
+	for name, c := range allCommands(app) {
+		title := "sluice-" + strings.ReplaceAll(name, " ", "-")
+		main.item(title+"(1)", c.Usage)
+		p := &page{name: title + ".1", about: c.Usage}
 		p.section("SYNOPSIS")
-		p.text(strings.TrimSpace("sluice " + c.Name + " [OPTION]... " + c.ArgsUsage))
+		p.text(strings.TrimSpace("sluice " + name + " [OPTION]... " + c.ArgsUsage))
 		p.section("DESCRIPTION")
 		p.text(c.Description)
+		if len(c.Subcommands) > 0 {
+			p.section("SUBCOMMANDS")
+		}
+		for _, sub := range c.Subcommands {
+			p.item(title+"-"+sub.Name+"(1)", sub.Usage)
+		}
 		p.section("OPTIONS")
 		own, common := visibleOptions(c)
 		for _, f := range own {

@@ -5,15 +5,12 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/url"
-	"os"
 	"strings"
 
 	"github.com/rs/zerolog"
 	"github.com/urfave/cli/v2"
-	"golang.org/x/term"
 
 	"sluice/router/control/auth"
 	"sluice/router/control/enroll"
@@ -21,6 +18,24 @@ import (
 	"sluice/router/control/tlsprofile"
 	"sluice/router/listen"
 )
+
+func meshJoinCommand() *cli.Command {
+	return meshSubcommand(&cli.Command{
+		Name:      "join",
+		Usage:     "redeem a token at a new site",
+		ArgsUsage: "TOKEN",
+		Description: "Writes DIR/sluice.conf. TOKEN can be env:NAME, file:PATH or - for standard input, and may be\n" +
+			"surrounded by other text.\n" + aboutAddresses + "\n\n" +
+			"Examples:\n" +
+			"   sluice mesh join file:rome.token\n" +
+			"   sluice mesh join - --proxy http://proxy.example.com:3128",
+		Flags: append(siteFlags(),
+			viaFlag(),
+			&cli.StringFlag{Name: "proxy", Usage: "use the HTTP proxy at `URL`, env:NAME or file:PATH"},
+			&cli.StringFlag{Name: "https-ca", Usage: "trust the CAs in `FILE` for wss, instead of the system's"},
+			&cli.BoolFlag{Name: "no-discover", Usage: "connect to one site only", DisableDefaultText: true}),
+	}, meshJoin)
+}
 
 func meshJoin(c *cli.Context, dir enroll.Dir, arg string) error {
 	text, err := tokenText(c, arg)
@@ -81,24 +96,6 @@ func explainJoin(err error, o enroll.JoinOptions) error {
 		remedy = "check the URL, and that the reverse proxy passes WebSocket upgrades to a running router"
 	}
 	return &statusError{exitConnection, fmt.Errorf("%s; %s", cause, remedy)}
-}
-
-func tokenText(c *cli.Context, arg string) (string, error) {
-	path, isFile := strings.CutPrefix(arg, "file:")
-	switch {
-	case isFile: // all of it, as mail may have wrapped the line
-		return files.ReadText(path, files.MaxPassword)
-	case arg != "-":
-		secret, _, err := auth.ResolvePassword(arg, auth.PasswordForms{})
-		return secret.Reveal(), err
-	case term.IsTerminal(int(os.Stdin.Fd())):
-		return prompt(c, "Token: ")
-	}
-	data, err := io.ReadAll(io.LimitReader(os.Stdin, files.MaxPassword))
-	if err != nil {
-		return "", err
-	}
-	return files.Decode("standard input", data)
 }
 
 func proxyFlag(c *cli.Context) (*listen.HTTPProxy, error) {

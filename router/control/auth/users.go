@@ -143,13 +143,18 @@ func (u *Users) Reload() (changed bool, err error) {
 		}
 	}
 	if changed || u.users == nil {
-		u.version++
-		u.wrong = NewMemory[[32]byte, struct{}](maxRemembered)
-		u.derived = NewMemory[[32]byte, sasl.ScramKeys](maxRemembered)
+		u.forget()
 	}
 	u.trackRemovals(&now, data, file)
 	u.content = now
 	return changed, nil
+}
+
+// forget drops what was remembered about earlier users.
+func (u *Users) forget() {
+	u.version++
+	u.wrong = NewMemory[[32]byte, struct{}](maxRemembered)
+	u.derived = NewMemory[[32]byte, sasl.ScramKeys](maxRemembered)
 }
 
 // Watch reloads the users when their file changes, until ctx is done.

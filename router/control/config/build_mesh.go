@@ -50,11 +50,23 @@ func (b *builder) checkSites() {
 		if l.AcceptEdges && (l.Role != RoleInterRouter || !b.hasMeshDir(l.SSLProfile)) {
 			b.mistake(l.Pos, "acceptEdges needs role: inter-router and an sslProfile with meshDir; otherwise use a second listener with role: edge")
 		}
+		if l.MeshClients {
+			b.checkMeshClients(&l)
+		}
 	}
 	for _, c := range b.config.Connectors {
 		if c.DiscoverSites && (!c.Role.BetweenRouters() || !b.hasMeshDir(cmp.Or(c.TunnelSSLProfile, c.SSLProfile))) {
 			b.mistake(c.Pos, "discoverSites needs role: inter-router or edge, and an sslProfile with meshDir")
 		}
+	}
+}
+
+func (b *builder) checkMeshClients(l *Listener) {
+	switch {
+	case l.Role != RoleNormal || !l.RequireSSL || !b.hasMeshDir(l.SSLProfile):
+		b.mistake(l.Pos, "meshClients needs role: normal, requireSsl: yes and an sslProfile with meshDir")
+	case l.HTTP || l.SASLPlugin != "":
+		b.mistake(l.Pos, "meshClients cannot be combined with http or saslPlugin; use a second listener for those")
 	}
 }
 

@@ -222,7 +222,7 @@ func (b *builder) checkListenerSecurity(e *entity, l *Listener, isHost bool) {
 	} else if external && noTLS {
 		b.warn(e.posOf("saslMechanisms"), "the listener has no sslProfile, so the router does not offer EXTERNAL")
 	}
-	users := l.UsersFile() != "" || l.SASLPlugin != "" || b.elsewhere
+	users := l.UsersFile() != "" || l.SASLPlugin != "" || l.MeshClients || b.elsewhere
 	token := l.OAuthProvider != "" || l.SASLPlugin != ""
 	if i := slices.IndexFunc(l.SASLMechanisms, func(name string) bool { return slices.Contains(sasl.BearerMechanisms, name) }); i >= 0 && !token && l.takesAMQP() {
 		b.warn(e.posOf("saslMechanisms"), "the listener has no oauthProvider, so the router does not offer %s", l.SASLMechanisms[i])

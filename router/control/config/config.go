@@ -172,6 +172,7 @@ type Listener struct {
 	WebSockets        bool     // with HTTP
 	WebSocketOrigins  []string `attr:",words"`
 	AcceptEdges       bool     // a mesh certificate for an edge router overrides Role
+	MeshClients       bool     // accepts the mesh's client certificates and users, and presents the site's client host names
 	WebSocketTunnel   bool     // without HTTP: TLS may arrive inside a WebSocket
 }
 
@@ -188,7 +189,7 @@ func (l *Listener) Network() string { return network(l.Family, l.Host) }
 // verified if it is given.
 func (l *Listener) ClientAuth() tls.ClientAuthType {
 	external := slices.Contains(l.SASLMechanisms, "EXTERNAL")
-	password := slices.ContainsFunc(l.SASLMechanisms, withPassword) && l.UsersFile() != ""
+	password := slices.ContainsFunc(l.SASLMechanisms, withPassword) && (l.UsersFile() != "" || l.MeshClients)
 	anonymous := slices.Contains(l.SASLMechanisms, "ANONYMOUS") && !l.AuthenticatePeer
 	token := slices.ContainsFunc(l.SASLMechanisms, l.AllowsTokens)
 	switch {

@@ -47,6 +47,7 @@ var minimalEntities = map[string]attributes{
 var meshEntities = map[string]attributes{
 	"meshDir":       {"name": "e"},
 	"acceptEdges":   {"name": "e", "role": "inter-router", "sslProfile": "mesh", "saslMechanisms": "EXTERNAL"},
+	"meshClients":   {"name": "e", "sslProfile": "mesh", "requireSsl": true},
 	"discoverSites": {"name": "e", "role": "inter-router", "sslProfile": "mesh"},
 }
 

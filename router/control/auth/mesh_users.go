@@ -1,0 +1,137 @@
+package auth
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"sluice/router/access"
+)
+
+// A NewUser is a user section of a mesh's configuration.
+type NewUser struct {
+	Name     string
+	Password Secret // empty keeps the current one
+}
+
+// A UserError is what BuildUsers finds wrong with one of its users.
+type UserError struct {
+	Index int
+	Err   error
+}
+
+func (e *UserError) Error() string { return e.Err.Error() }
+func (e *UserError) Unwrap() error { return e.Err }
+
+const meshUsersName = "the mesh's users" // in place of a path
+
+// BuildUsers returns a users file with exactly these users, or nil for none. A user whose password is the one in previous
+// keeps its keys, so the same users give the same bytes. Ask supplies the password of a new user that has none; it may be nil.
+func BuildUsers(previous []byte, users []NewUser, ask func(name string) (string, error)) ([]byte, error) {
+	old, err := parseUsers(meshUsersName, string(previous))
+	if err != nil || len(users) == 0 {
+		return nil, err
+	}
+	proofs := map[string]string{}
+	for i, u := range users { // all names first: nobody should type passwords for a file that is then refused
+		err := checkMeshUser(u.Name)
+		if _, twice := proofs[u.Name]; twice {
+			err = fmt.Errorf("user %q is defined twice; remove one of the sections", u.Name)
+		}
+		if err != nil {
+			return nil, &UserError{i, err}
+		}
+		proofs[u.Name] = ""
+	}
+	for i, u := range users {
+		if proofs[u.Name], err = u.proof(old.users[u.Name], ask); err != nil {
+			return nil, &UserError{i, err}
+		}
+	}
+	f := newUsersFile("")
+	if old.salts != nil {
+		f = newUsersFile(":" + saltsPrefix + string(old.salts))
+	}
+	for _, name := range slices.Sorted(maps.Keys(proofs)) {
+		f.set(name, proofs[name])
+	}
+	return f.text(), nil
+}
+
+func checkMeshUser(name string) error {
+	if strings.EqualFold(name, access.Anonymous) || name == "*" {
+		return fmt.Errorf("user name %q has a meaning of its own in a policy; choose another name", name)
+	}
+	return checkName(name)
+}
+
+// proof returns the user's keys. was is nil for a new user.
+func (u NewUser) proof(was *user, ask func(string) (string, error)) (_ string, err error) {
+	password := u.Password.Reveal()
+	switch {
+	case was != nil && (password == "" || was.check(password)):
+		return was.proof, nil
+	case password != "":
+	case ask == nil:
+		return "", fmt.Errorf("user %q is new and has no password; set password to env:NAME or file:PATH, or run the command in a terminal", u.Name)
+	default:
+		if password, err = ask(u.Name); err == nil && password == "" {
+			err = errors.New("the password is empty")
+		}
+	}
+	if err == nil {
+		password, err = newKeys(password, keyMechanisms)
+	}
+	if err != nil {
+		return "", fmt.Errorf("user %q: %w", u.Name, err)
+	}
+	return password, nil
+}
+
+// ChangedUsers compares two results of BuildUsers. The names are sorted.
+func ChangedUsers(previous, next []byte) (added, changed, removed []string) {
+	before, _ := parseUsers(meshUsersName, string(previous)) // what is damaged has no users
+	after, _ := parseUsers(meshUsersName, string(next))
+	for _, name := range slices.Sorted(maps.Keys(after.users)) {
+		if was := before.users[name]; was == nil {
+			added = append(added, name)
+		} else if was.proof != after.users[name].proof {
+			changed = append(changed, name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(before.users)) {
+		if after.users[name] == nil {
+			removed = append(removed, name)
+		}
+	}
+	return added, changed, removed
+}
+
+// ParseUsers reads a result of BuildUsers. These Users have no file to reload or watch.
+func ParseUsers(data []byte) (*Users, error) {
+	c, err := parseUsers(meshUsersName, string(data))
+	if err != nil {
+		return nil, err
+	}
+	u := &Users{content: c}
+	rand.Read(u.key[:]) // never fails
+	if u.salts == nil {
+		u.salts = u.key[:]
+	}
+	u.forget()
+	return u, nil
+}
+
+// Fingerprint changes with a user's password. It is as secret as the user's keys.
+func (u *Users) Fingerprint(name string) (sum [sha256.Size]byte, exists bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if user := u.users[name]; user != nil {
+		return sha256.Sum256([]byte(user.proof)), true
+	}
+	return sum, false
+}

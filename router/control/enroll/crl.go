@@ -39,6 +39,8 @@ type Site struct {
 // A crl is the CA's signed statement of who belongs to the mesh. It is valid for as long as the CA.
 type crl struct {
 	*x509.RevocationList
+	trust
+	holder  string // the site with the CA
 	sites   []Site // in the order of joining; the first holds the CA
 	serials map[string]bool
 	joined  map[string]int // positions in sites
@@ -52,7 +54,7 @@ func parseCRL(der []byte, ca *x509.Certificate) (*crl, error) {
 	if list.CheckSignatureFrom(ca) != nil {
 		return nil, errors.New("the CRL is not signed by the mesh's CA")
 	}
-	l := &crl{RevocationList: list, serials: map[string]bool{}, joined: map[string]int{}}
+	l := &crl{RevocationList: list, trust: trust{ca: ca}, serials: map[string]bool{}, joined: map[string]int{}}
 	for _, e := range list.RevokedCertificateEntries {
 		l.serials[e.SerialNumber.Text(16)] = true
 	}
@@ -60,6 +62,7 @@ func parseCRL(der []byte, ca *x509.Certificate) (*crl, error) {
 	if _, err := asn1.Unmarshal(l.extension(), &text); err != nil || json.Unmarshal(text, &l.sites) != nil || len(l.sites) == 0 || l.Number == nil {
 		return nil, errors.New("the CRL does not list the sites")
 	}
+	l.holder = l.sites[0].Name
 	for i, s := range l.sites {
 		if err := checkName(s.Name); err != nil {
 			return nil, err
@@ -70,6 +73,9 @@ func parseCRL(der []byte, ca *x509.Certificate) (*crl, error) {
 	}
 	return l, nil
 }
+
+// granted returns what the CA has approved for a site that has joined.
+func (l *crl) granted(string) grants { return grants{} }
 
 func (l *crl) extension() []byte {
 	for _, e := range l.Extensions {

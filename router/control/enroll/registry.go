@@ -21,9 +21,16 @@ type registry struct {
 
 type record struct {
 	Site
+	grants
 	TokenKey    []byte   `json:"tokenKey,omitempty"`
 	Certificate []byte   `json:"certificate,omitempty"` // the latest
 	Serials     []string `json:"serials,omitempty"`     // in hexadecimal: the first, and those that may still be valid
+}
+
+// grants are what the CA has approved for a site besides its role.
+type grants struct {
+	ClientHosts []string `json:"clientHosts,omitempty"`
+	Users       bool     `json:"users,omitempty"` // an edge site gets the password verifiers
 }
 
 func (g *registry) find(name string) *record {

@@ -9,8 +9,6 @@ import (
 	"hash/crc32"
 	"slices"
 	"strings"
-
-	"sluice/router/control/files"
 )
 
 const (
@@ -52,16 +50,8 @@ func proof(key, csr []byte) []byte {
 
 var errDamagedToken = errors.New("the token is incomplete or has been altered; copy it again from the output of \"sluice mesh invite\"")
 
-// ParseToken ignores the white space and quotes that mail and chat add. Its errors do not quote the text.
-func ParseToken(text string) (t Token, err error) {
-	if len(text) > maxToken {
-		return Token{}, errDamagedToken
-	}
-	text = strings.Trim(strings.Join(strings.FieldsFunc(text, func(c rune) bool { return c == '\n' || files.IsSpace(c) }), ""), "\"'`“”‘’")
-	text, ok := strings.CutPrefix(text, tokenPrefix)
-	if !ok {
-		return Token{}, errors.New("this is not a token, or one from a newer sluice; a token begins with \"" + tokenPrefix + "\", and file:PATH reads one from a file")
-	}
+// decodeToken reads exactly what follows tokenPrefix.
+func decodeToken(text string) (t Token, err error) {
 	b, err := base64.RawURLEncoding.Strict().DecodeString(text)
 	end := len(b) - crc32.Size
 	if err != nil || end < len(t.pin)+len(t.secret) || crc32.ChecksumIEEE(b[:end]) != binary.BigEndian.Uint32(b[end:]) {

@@ -1,0 +1,62 @@
+package enroll
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+
+	"sluice/router/control/files"
+)
+
+var (
+	errNoToken = errors.New("this is not a token, or one from a newer sluice; a token begins with \"" + tokenPrefix +
+		"\", and file:PATH reads one from a file")
+	errSeveralTokens = errors.New("the text has several different tokens; pass only the one for this site")
+	errLongText      = errors.New("the text is too long to search for a token; pass only the token")
+
+	// tokenStart allows the capital letter of a sentence.
+	tokenStart = regexp.MustCompile(`(?i)` + regexp.QuoteMeta(tokenPrefix))
+	// autocorrect undoes what word processors make of hyphens.
+	autocorrect = strings.NewReplacer("\u2010", "-", "\u2011", "-", "\u2013", "--", "\u2014", "--")
+)
+
+// ParseToken finds the token in a text, such as a mail, in which it may be wrapped and quoted. The prefix
+// marks its start and the checksum its end. Errors do not quote the text.
+func ParseToken(text string) (Token, error) {
+	if len(text) > files.MaxPassword {
+		return Token{}, errLongText
+	}
+	candidates := tokenStart.Split(strings.Map(tokenRune, autocorrect.Replace(text)), -1)
+	if len(candidates) < 2 {
+		return Token{}, errNoToken
+	}
+	var token Token
+	err := errDamagedToken
+	for _, candidate := range candidates[1:] {
+		switch t, ok := leadingToken(candidate); {
+		case ok && err == nil && t != token:
+			return Token{}, errSeveralTokens
+		case ok:
+			token, err = t, nil
+		}
+	}
+	return token, err
+}
+
+// tokenRune drops what cannot be part of a token, for strings.Map.
+func tokenRune(c rune) rune {
+	if 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '-' || c == '_' || c == '.' {
+		return c
+	}
+	return -1
+}
+
+// leadingToken returns the token that text, which follows a prefix, begins with.
+func leadingToken(text string) (Token, bool) {
+	for end := range min(len(text), maxToken) {
+		if t, err := decodeToken(text[:end+1]); err == nil {
+			return t, true
+		}
+	}
+	return Token{}, false
+}

@@ -49,9 +49,29 @@ func meshSubcommand(command *cli.Command, run func(c *cli.Context, dir enroll.Di
 		if c.String("dir") == "" {
 			return usagef("--dir must name a directory")
 		}
-		return run(c, enroll.Dir(files.Whole(c.String("dir"))), c.Args().First())
+		dir := enroll.Dir(files.Whole(c.String("dir")))
+		if command.Name == "list" || command.Name == "show" { // they only read
+			return run(c, dir, "")
+		}
+		if err := checkClock(time.Now()); err != nil {
+			return err
+		}
+		for _, warning := range dir.Warnings() {
+			notef(c, "warning: %s", warning)
+		}
+		return run(c, dir, c.Args().First())
 	}
 	return command
+}
+
+// A clock outside these years is taken to be wrong. Nothing that it dates would be valid at the other sites.
+const earliestYear, latestYear = 2026, 2075
+
+func checkClock(now time.Time) error {
+	if year := now.Year(); year < earliestYear || year > latestYear {
+		return fmt.Errorf("this machine's clock says %s, which cannot be right; set it, and repeat the command", now.UTC().Format(time.RFC3339))
+	}
+	return nil
 }
 
 func notef(c *cli.Context, format string, args ...any) {

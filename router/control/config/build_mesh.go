@@ -31,6 +31,9 @@ func (b *builder) applyMeshDir(e *entity, p *SSLProfile) bool {
 		b.mistake(e.posOf("meshDir"), "meshDir: %s", files.Reason(err))
 		return false
 	}
+	for _, warning := range dir.Warnings() {
+		b.warn(e.posOf("meshDir"), "meshDir: %s", warning)
+	}
 	return true
 }
 

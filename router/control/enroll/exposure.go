@@ -1,0 +1,60 @@
+//go:build unix
+
+package enroll
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// Warnings says what is wrong with the permissions of d, if it exists, with a remedy for each.
+func (d Dir) Warnings() (warnings []string) {
+	info, err := os.Stat(string(d))
+	if err != nil || !info.IsDir() {
+		return nil // whoever uses it reports that
+	}
+	const othersRead, othersWrite, accessWrite = 0o004, 0o002, 2
+	if err := syscall.Access(string(d), accessWrite); errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
+		warnings = append(warnings, fmt.Sprintf("%s is read-only for this user, so certificates cannot be renewed, and revocations and "+
+			"the mesh's configuration are forgotten at a restart; make it writable, or copy it to a persistent volume", d))
+	}
+	if info.Mode()&othersWrite != 0 {
+		warnings = append(warnings, fmt.Sprintf("every user of this machine can put files into %s; set its mode to 0700", d))
+	}
+	var readable, writable []string
+	entries, _ := os.ReadDir(string(d))
+	for _, e := range entries {
+		file, err := os.Stat(d.Path(e.Name())) // a mounted secret is a symbolic link
+		switch {
+		case err != nil || !file.Mode().IsRegular():
+		case file.Mode()&othersWrite != 0 && slices.Contains(siteFiles, e.Name()):
+			writable = append(writable, e.Name())
+		case file.Mode()&othersRead != 0 && isSecret(e.Name()):
+			readable = append(readable, e.Name())
+		}
+	}
+	if writable != nil {
+		warnings = append(warnings, fmt.Sprintf("every user of this machine can change %s in %s; set the mode to 0600", strings.Join(writable, ", "), d))
+	}
+	if readable != nil {
+		warnings = append(warnings, fmt.Sprintf("%s in %s can be read by others; set the mode to 0600", strings.Join(readable, ", "), d))
+	}
+	return warnings
+}
+
+// isSecret reports whether a file of a Dir has keys, passwords or verifiers.
+func isSecret(name string) bool {
+	switch filepath.Ext(name) {
+	case ".key", ".p12":
+		return true
+	case ".pem", ".conf":
+		return false
+	}
+	return slices.Contains(siteFiles, name)
+}

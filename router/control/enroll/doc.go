@@ -7,10 +7,11 @@
 //
 // sluice-enroll/1 is one request and one response, without a client certificate. The request is a CSR.
 // The CA signs it if the key is that of a site (renewal), or if it comes with an HMAC keyed by an
-// invitation (joining). Other sites relay it to their oldest peer, and so to the CA. A request holds no
+// invitation (joining). Other sites relay it over the overlay. A request holds no
 // secret and is idempotent: relaying or replaying it gains nothing.
 //
-// sluice-crl/1 is a mutual TLS connection beside each connector's. Both ends send their CRL whenever
-// it changes, and keep the one with the highest number. An extension of the CRL lists the sites.
-// Being outside AMQP, this is unaffected by policy, address settings and backpressure.
+// sluice-crl/1 is a mutual TLS connection beside each connector's, and carries package overlay: the CRL and
+// the other signed items, and requests between sites. An extension of the CRL lists the sites.
+//
+// A command makes such a request by leaving a file for its router: see [Dir.Ask].
 package enroll

@@ -12,6 +12,7 @@ import (
 	"sluice/router/control/internal/filewatch"
 	"sluice/router/control/internal/meshdir"
 	"sluice/router/control/tlsprofile"
+	"sluice/router/internal/overlay"
 	"sluice/router/listen"
 )
 
@@ -42,18 +43,19 @@ type Member struct {
 	cache   atomic.Pointer[registryCache] // only at the CA
 	slots   chan struct{}                 // for certificate requests in progress
 	stopped chan struct{}
+	node    *overlay.Node
+	unsaved atomic.Bool // the CRL in force could not be stored
 
 	mu      sync.Mutex // guards the fields below; never held during I/O
 	crl     *crl
 	changed chan struct{}     // closed when crl is replaced
 	routes  map[*Route]string // to the name of the site, while it is connected
-	inbound map[string]int    // accepted CRL connections, by site
 }
 
 // NewMember reads a site's directory, which management cannot use from then on.
 func NewMember(d Dir, o MemberOptions) (m *Member, err error) {
 	m = &Member{
-		opts: o, dir: d, holdsCA: d.Has(registryFile), routes: map[*Route]string{}, inbound: map[string]int{},
+		opts: o, dir: d, holdsCA: d.Has(registryFile), routes: map[*Route]string{},
 		slots: make(chan struct{}, maxConcurrent), stopped: make(chan struct{}), changed: make(chan struct{}),
 	}
 	if m.ca, m.crl, err = d.readTrust(); err != nil {
@@ -61,8 +63,12 @@ func NewMember(d Dir, o MemberOptions) (m *Member, err error) {
 	}
 	meshdir.Protect(string(d))
 	cert, err := d.readCert(CertFile)
+	if err != nil {
+		return nil, err
+	}
 	m.cert.Store(cert)
-	return m, err
+	m.node = m.newNode()
+	return m, nil
 }
 
 // Run renews the certificate and watches the directory until ctx is done.
@@ -74,6 +80,7 @@ func (m *Member) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { m.keepRenewed(ctx) })
+	wg.Go(func() { m.runOverlay(ctx) })
 	filewatch.Run(ctx, []string{m.dir.Path(CRLFile), m.dir.Path(registryFile)}, func() (bool, error) { return false, m.reload() }, func(err error) {
 		m.opts.Log.Error().Err(err).Msg("cannot use the mesh directory; the last CRL stays in force")
 	})

@@ -29,7 +29,8 @@ func TestJoinRefusesARevokedRelay(t *testing.T) {
 	})
 }
 
-func TestRelayStopsAtTheHopLimit(t *testing.T) {
+// The limit is for the search along connectors, which needs no memory of the request.
+func TestOverlayIgnoresTheHopLimit(t *testing.T) {
 	withMesh(t, func(m *mesh) {
 		m.add("rome", enroll.Interior, "paris", false)
 		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -52,9 +53,10 @@ func TestRelayStopsAtTheHopLimit(t *testing.T) {
 			return response.Refusal
 		}
 		const unreachable = "CA cannot be reached"
-		if direct, relayed := ask("paris", 0), ask("rome", 15); relayed != direct || strings.Contains(direct, unreachable) {
-			m.Errorf("the 16th hop is answered with %q, and the CA says %q", relayed, direct)
+		if direct, relayed := ask("paris", 0), ask("rome", 16); relayed != direct || strings.Contains(direct, unreachable) {
+			m.Errorf("the 17th hop is answered with %q, and the CA says %q", relayed, direct)
 		}
-		m.says(ask("rome", 16), unreachable)
+		m.stop("paris")
+		m.says(ask("rome", 0), unreachable)
 	})
 }

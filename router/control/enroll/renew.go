@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"slices"
 	"time"
 )
 
@@ -80,24 +79,5 @@ func (m *Member) renew(ctx context.Context) error {
 		}
 		return install(m.sign(q, "local"))
 	}
-	routes := m.towardsCA(nil)
-	m.mu.Lock()
-	for r := range m.routes { // with an expired certificate, none is connected
-		if !slices.Contains(routes, r) {
-			routes = append(routes, r)
-		}
-	}
-	m.mu.Unlock()
-	if routes == nil {
-		return errors.New("no connector leads to another site")
-	}
-	var errs []error
-	for _, r := range routes {
-		err := install(r.request(ctx, q))
-		if err == nil {
-			return nil
-		}
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
+	return m.requestCertificate(ctx, q, install)
 }

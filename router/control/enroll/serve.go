@@ -12,8 +12,7 @@ import (
 )
 
 const (
-	maxConcurrent = 8  // certificate requests that are processed or relayed at once
-	maxHops       = 16 // of one request, over all paths
+	maxConcurrent = 8 // certificate requests that are processed or relayed at once
 
 	errBusy   refusal = "the router is busy with other certificate requests; try again"
 	errNoCA   refusal = "the router that holds the mesh's CA cannot be reached; try again when it runs"
@@ -48,19 +47,25 @@ func (m *Member) Serve(ctx context.Context, p listen.Peer) bool {
 	case p.TLS == nil || p.TLS.NegotiatedProtocol == "":
 		return false
 	case p.TLS.NegotiatedProtocol == protoCRL:
-		m.serveCRLs(ctx, p)
+		_ = m.serveSite(ctx, p, nil) // the other end reports a failure, and reconnects
 		return true
 	}
 	defer closeWith(ctx, p.Conn)()
 	response, err := m.serveRequest(ctx, p)
 	if err != nil {
-		log := m.opts.Log.Sample(m.opts.Throttle)
-		log.Warn().Stringer("peer", p.Conn.RemoteAddr()).Err(err).Msg("certificate request refused")
-		response = message{Refusal: errBroken, Hops: response.Hops}
-		errors.As(err, &response.Refusal)
+		response = m.refuse(p.Conn.RemoteAddr().String(), response, err)
 	}
 	_ = write(p.Conn, response)
 	return true
+}
+
+// refuse logs why a request has failed, and returns what the requester may know of that.
+func (m *Member) refuse(peer string, partial message, err error) message {
+	log := m.opts.Log.Sample(m.opts.Throttle)
+	log.Warn().Str("peer", peer).Err(err).Msg("certificate request refused")
+	response := message{Refusal: errBroken, Hops: partial.Hops}
+	errors.As(err, &response.Refusal)
+	return response
 }
 
 func (m *Member) serveRequest(ctx context.Context, p listen.Peer) (_ message, err error) {
@@ -84,52 +89,8 @@ func (m *Member) serveRequest(ctx context.Context, p listen.Peer) (_ message, er
 	if q.Guessed {
 		q.Guessed, q.Unreachable = false, q.address.Host != hostOf(p.Conn.RemoteAddr())
 	}
-	if m.holdsCA {
+	if m.isCA() {
 		return m.sign(q, p.Conn.RemoteAddr().String())
 	}
 	return m.relay(ctx, q)
-}
-
-// relay searches depth first for the CA, whose answer is final.
-func (m *Member) relay(ctx context.Context, q *request) (message, error) {
-	name, _ := Identity(m.cert.Load())
-	q.Relays = append(q.Relays, name)
-	var errs []error
-	for _, r := range m.towardsCA(append([]string{q.csr.Subject.CommonName}, q.Relays...)) {
-		if q.Hops >= maxHops || ctx.Err() != nil {
-			break
-		}
-		q.Hops++
-		response, err := r.request(ctx, q)
-		if err == nil || !slices.Contains([]refusal{"", errNoCA, errBusy, errBroken}, response.Refusal) {
-			return response, err
-		}
-		q.Hops = max(q.Hops, response.Hops)
-		if response.Refusal != errNoCA {
-			errs = append(errs, err)
-		}
-	}
-	return message{Hops: q.Hops}, errors.Join(append(errs, errNoCA)...)
-}
-
-// towardsCA returns the routes to the connected sites that a request has not visited, oldest site first.
-func (m *Member) towardsCA(visited []string) (routes []*Route) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for r, site := range m.routes {
-		if m.crl.index(site) >= 0 && !slices.Contains(visited, site) {
-			routes = append(routes, r)
-		}
-	}
-	slices.SortFunc(routes, func(a, b *Route) int { return m.crl.index(m.routes[a]) - m.crl.index(m.routes[b]) })
-	return routes
-}
-
-func (r *Route) request(ctx context.Context, q *request) (message, error) {
-	d, address := r.Dialer()
-	p, err := dial(ctx, d, address, protoEnroll)
-	if err != nil {
-		return message{}, fmt.Errorf("%s: %w", address, err)
-	}
-	return roundTrip(ctx, p.Conn, q)
 }

@@ -2,22 +2,23 @@ package enroll
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
+	"sluice/router/internal/overlay"
 	"sluice/router/listen"
 )
 
 const (
-	heartbeat   = 10 * time.Second // well within the idle timeouts of proxies
-	idleTimeout = 3 * heartbeat
+	storeRetry  = 10 * time.Second
+	stableAfter = 30 * time.Second // a connection that has lasted this long is made again without back-off
 	minPause    = 250 * time.Millisecond
 	maxPause    = 5 * time.Second
 	maxFailures = 4 // in a row, at which an exchange is reported as failing
-	maxInbound  = 4 // CRL connections from one site, each of which can hold maxMessage
 )
 
-// Follow exchanges CRLs over a connector's route, and uses it for certificate requests, until ctx is done.
+// Follow connects the overlay along a connector's route, and uses it for certificate requests, until ctx is done.
 func (m *Member) Follow(ctx context.Context, r *Route) {
 	m.setRoute(r, "")
 	defer func() {
@@ -42,10 +43,10 @@ func (m *Member) Follow(ctx context.Context, r *Route) {
 		if err == nil {
 			name, _, _ := m.Peer(p.TLS)
 			m.setRoute(r, name)
-			err = m.exchangeCRLs(ctx, p, reset)
+			err = m.serveSite(ctx, p, reset)
 			m.setRoute(r, "")
 		}
-		if pause = min(2*pause, maxPause); time.Since(began) > idleTimeout {
+		if pause = min(2*pause, maxPause); time.Since(began) > stableAfter {
 			pause = minPause
 		}
 		if err == nil {
@@ -66,80 +67,71 @@ func (m *Member) setRoute(r *Route, site string) {
 	m.routes[r] = site
 }
 
-// serveCRLs runs an accepted connection. After a failure, the other end reports and reconnects.
-func (m *Member) serveCRLs(ctx context.Context, p listen.Peer) {
-	site, _, _ := m.Peer(p.TLS)
-	defer m.countInbound(site, -1)
-	if m.countInbound(site, 1) > maxInbound {
-		_ = p.Conn.Close()
-		return
-	}
-	_ = m.exchangeCRLs(ctx, p, func() {})
+// Overlay returns the site's end of the control network.
+func (m *Member) Overlay() *overlay.Node { return m.node }
+
+func (m *Member) newNode() *overlay.Node {
+	name, role := Identity(m.cert.Load())
+	n := overlay.New(overlay.Options{
+		Self: overlay.Site{Name: name, Edge: role != Interior}, View: m.view,
+		CRL: overlay.Item{Name: "crl", FromEdges: true, Accept: m.acceptCRL, Current: func() (uint64, []byte) {
+			l, _ := m.current()
+			return l.Number.Uint64(), l.Raw
+		}},
+		Refused: func(item string, from overlay.Site, err error) {
+			log := m.opts.Log.Sample(m.opts.Throttle)
+			log.Warn().Str("item", item).Str("site", from.Name).Err(err).Msg("cannot use an update of the mesh from this site")
+		},
+	})
+	n.Handle(kindCertificate, overlay.Handler{From: overlay.FromAny, Gateway: true, Serve: m.serveRelayed})
+	return n
 }
 
-func (m *Member) countInbound(site string, delta int) int {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.inbound[site] += delta; m.inbound[site] == 0 {
-		delete(m.inbound, site)
-	}
-	return m.inbound[site]
-}
-
-// exchangeCRLs runs either end of protoCRL. Until it returns, it calls received for each valid CRL.
-func (m *Member) exchangeCRLs(ctx context.Context, p listen.Peer, received func()) error {
+// runOverlay tells the overlay of each new CRL, and serves the commands' requests, until ctx is done.
+func (m *Member) runOverlay(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	defer closeWith(ctx, p.Conn)()
-	if _, _, err := m.Peer(p.TLS); err != nil {
-		return err
-	}
-	l, changed := m.current() // before the peer's can replace it, for recoverRevocations
-	failed := make(chan error, 1)
-	wg.Go(func() { failed <- m.receiveCRLs(p, received) })
-	for sent := (*crl)(nil); ; l, changed = m.current() {
-		var update message
-		if l != sent {
-			sent, update.CRL = l, l.Raw
-		}
-		// A revoked peer still gets the CRL that says so, for its log and for the sites behind it.
-		if err := write(p.Conn, update); err != nil || l.revokes(p.TLS.PeerCertificates[0]) {
-			return err
-		}
+	wg.Go(func() { m.serveCommands(ctx) })
+	_, changed := m.current()
+	for m.node.Changed(); ; {
 		select {
-		case err := <-failed:
-			return err
-		case <-m.stopped:
-			return nil
+		case <-ctx.Done():
+			return
 		case <-changed:
-		case <-time.After(heartbeat):
+			_, changed = m.current()
+			m.node.Changed()
+		case <-time.After(storeRetry):
+			if m.unsaved.Load() {
+				m.storeReceived()
+			}
 		}
 	}
 }
 
-func (m *Member) receiveCRLs(p listen.Peer, received func()) error {
-	for unsaved := false; ; {
-		var update message
-		if err := read(p.Conn, &update, maxMessage, idleTimeout); err != nil {
-			return err
-		}
-		if update.CRL != nil {
-			l, err := parseCRL(update.CRL, m.ca)
-			if err != nil {
-				return err
-			}
-			received()
-			m.recoverRevocations(l)
-			if known, _ := m.current(); l.newerThan(known) {
-				m.adopt(l)
-				unsaved = true
-			}
-		}
-		if unsaved { // retried at each heartbeat
-			err := m.store()
-			if unsaved = err != nil; unsaved {
-				m.opts.Log.Error().Err(err).Msg("the mesh's new CRL is in force, but cannot be stored; meshDir must be writable")
-			}
-		}
+// storeReceived stores a CRL from another site. After a failure, runOverlay tries again.
+func (m *Member) storeReceived() {
+	err := m.store()
+	if m.unsaved.Store(err != nil); err != nil {
+		m.opts.Log.Error().Err(err).Msg("the mesh's new CRL is in force, but cannot be stored; meshDir must be writable")
 	}
+}
+
+// serveSite runs either end of protoCRL. It calls working, which is nil for an accepted connection, once the peer has spoken.
+func (m *Member) serveSite(ctx context.Context, p listen.Peer, working func()) error {
+	defer func() { _ = p.Conn.Close() }()
+	name, role, err := m.Peer(p.TLS)
+	dialled := working != nil
+	switch {
+	case err != nil:
+		return err
+	case role != Interior && (role != Edge || dialled):
+		return fmt.Errorf("the certificate of %q is not that of an interior site", name)
+	}
+	return m.node.Serve(ctx, p.Conn, overlay.Peer{
+		Site: overlay.Site{Name: name, Edge: role == Edge}, Dialled: dialled, Working: working, Stop: m.stopped,
+		Check: func() error {
+			_, _, err := m.Peer(p.TLS)
+			return err
+		},
+	})
 }

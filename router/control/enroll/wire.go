@@ -42,7 +42,7 @@ type request struct {
 	address Address
 }
 
-// A message is a response, or an update of the CRL. An empty one is a heartbeat.
+// A message is the response to a request.
 type message struct {
 	Refusal     refusal `json:"refusal,omitempty"`
 	Certificate []byte  `json:"certificate,omitempty"`

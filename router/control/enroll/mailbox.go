@@ -1,0 +1,184 @@
+package enroll
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"regexp"
+	"sync"
+	"time"
+
+	"sluice/router/control/files"
+	"sluice/router/internal/overlay"
+)
+
+// A command reaches its router through files, as it does for everything else. That needs no port and no AMQP rights, and
+// works wherever the directory is visible. The command creates ID.request. The router removes it, and creates ID.reply.
+const (
+	requestSuffix = ".request"
+	replySuffix   = ".reply"
+	// runningFile is locked by the router. Its content means nothing.
+	runningFile = "router.lock"
+
+	requestPoll   = 250 * time.Millisecond // by the router
+	replyPoll     = 20 * time.Millisecond  // by the command
+	pickupTimeout = 10 * time.Second       // also what the router is given to deliver a reply
+	askTimeout    = 10 * time.Second       // without a deadline
+	// mailboxLifetime is the age at which the files of a command that was killed are removed.
+	mailboxLifetime = 2*pickupTimeout + overlay.MaxTimeout
+	maxCommands     = 8 // served at once
+	maxRequestFile  = 2 * overlay.MaxSize
+	maxReplyFile    = 2 * maxSites * overlay.MaxReplyToAll
+)
+
+// mailboxFile also matches the names that they have while they are written.
+var mailboxFile = regexp.MustCompile(`^(\.?[A-Z2-7]{26})(\.request|\.reply)(\.\d+)?$`)
+
+// ErrNotRunning says that no router serves the directory.
+var ErrNotRunning = errors.New("this site's router is not running, or runs an older version of sluice")
+
+// A commandRequest is the content of a request file.
+type commandRequest struct {
+	overlay.Request
+	Timeout time.Duration `json:"timeoutNs"`
+	Created time.Time     `json:"created"` // a file from a backup is not served
+}
+
+// Ask has the router that runs on d make a request: see [overlay.Node.Ask]. The deadline of ctx is the time that the sites
+// get; Ask itself may take a little longer. The caller must not hold d's lock if a handler needs it.
+func (d Dir) Ask(ctx context.Context, q overlay.Request) ([]overlay.Reply, error) {
+	if !mayBeLocked(d.Path(runningFile)) {
+		return nil, d.notRunning()
+	}
+	c := commandRequest{Request: q, Timeout: askTimeout, Created: time.Now()}
+	if deadline, ok := ctx.Deadline(); ok {
+		c.Timeout = min(time.Until(deadline), overlay.MaxTimeout)
+	}
+	if size := len(q.Body) + len(q.Secret); size > overlay.MaxSize {
+		return nil, fmt.Errorf("a request of %d bytes exceeds the limit of %d", size, overlay.MaxSize)
+	}
+	id := rand.Text()
+	request, reply := d.Path(id+requestSuffix), d.Path(id+replySuffix)
+	if err := files.Create(request, encodeJSON(c), fileMode); err != nil {
+		return nil, err
+	}
+	defer func() { _, _ = os.Remove(request), os.Remove(reply) }()
+	for !d.Has(id + replySuffix) {
+		switch waited := time.Since(c.Created); {
+		case errors.Is(ctx.Err(), context.Canceled):
+			return nil, ctx.Err()
+		case !mayBeLocked(d.Path(runningFile)) && !d.Has(id+replySuffix), waited > pickupTimeout && os.Remove(request) == nil:
+			return nil, d.notRunning()
+		case waited > 2*pickupTimeout+c.Timeout:
+			return nil, errors.New("this site's router has not answered; see its log")
+		}
+		time.Sleep(replyPoll)
+	}
+	return readReplies(reply)
+}
+
+func (d Dir) notRunning() error {
+	return fmt.Errorf("%w; start it with \"sluice run -c %s\"", ErrNotRunning, d.Path(ConfigFile))
+}
+
+func readReplies(path string) (replies []overlay.Reply, err error) {
+	data, err := files.Read(path, maxReplyFile)
+	if err != nil {
+		return nil, err
+	}
+	if json.Unmarshal(data, &replies) != nil || len(replies) == 0 {
+		return nil, errors.New("this site's router has not understood the request; see its log, and use the same version of sluice for both")
+	}
+	return replies, nil
+}
+
+// serveCommands answers request files until ctx is done.
+func (m *Member) serveCommands(ctx context.Context) {
+	var wg sync.WaitGroup
+	slots, unlock := make(chan struct{}, maxCommands), m.dir.markRunning()
+	defer func() {
+		wg.Wait()
+		if unlock != nil {
+			unlock()
+		}
+	}()
+	for sleep(ctx, requestPoll) {
+		if unlock == nil { // the directory may have become writable
+			unlock = m.dir.markRunning()
+		}
+		for _, id := range m.dir.pendingRequests() {
+			if len(slots) == cap(slots) {
+				break
+			}
+			data, err := files.Read(m.dir.Path(id+requestSuffix), maxRequestFile)
+			if os.Remove(m.dir.Path(id+requestSuffix)) != nil { // withdrawn
+				continue
+			}
+			slots <- struct{}{}
+			wg.Go(func() {
+				defer func() { <-slots }()
+				m.serveCommand(ctx, id, data, err)
+			})
+		}
+	}
+}
+
+// markRunning returns nil if it has failed.
+func (d Dir) markRunning() (unlock func()) {
+	if d.create(runningFile, nil) != nil {
+		return nil
+	}
+	return lockShared(d.Path(runningFile))
+}
+
+// pendingRequests also removes what killed commands have left.
+func (d Dir) pendingRequests() (ids []string) {
+	entries, _ := os.ReadDir(string(d)) // the command reports that nothing answers
+	for _, e := range entries {
+		match := mailboxFile.FindStringSubmatch(e.Name())
+		switch {
+		case match == nil:
+		case match[2] == requestSuffix && match[3] == "":
+			ids = append(ids, match[1])
+		case abandoned(e):
+			_ = os.Remove(d.Path(e.Name()))
+		}
+	}
+	return ids
+}
+
+func abandoned(e fs.DirEntry) bool {
+	info, err := e.Info()
+	return err == nil && time.Since(info.ModTime()) > mailboxLifetime
+}
+
+// serveCommand is given the result of reading the request file.
+func (m *Member) serveCommand(ctx context.Context, id string, data []byte, err error) {
+	var (
+		c       commandRequest
+		replies []overlay.Reply
+	)
+	if err == nil {
+		err = json.Unmarshal(data, &c)
+	}
+	switch {
+	case err != nil:
+		m.opts.Log.Error().Err(err).Str("file", id+requestSuffix).Msg("cannot read the request of a command")
+	case time.Since(c.Created).Abs() > 2*pickupTimeout: // nobody waits for it
+		return
+	default:
+		ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+		defer cancel()
+		replies = m.node.Ask(ctx, c.Request)
+	}
+	if ctx.Err() != nil { // the command learns that the router has stopped
+		return
+	}
+	if err := files.Create(m.dir.Path(id+replySuffix), encodeJSON(replies), fileMode); err != nil {
+		m.opts.Log.Error().Err(err).Msg("cannot answer a command")
+	}
+}

@@ -1,0 +1,289 @@
+package overlay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"time"
+)
+
+// A Peer is the authenticated site at the other end of a connection.
+type Peer struct {
+	Site
+	Dialled bool // by this site
+	// Check fails once the peer is no longer trusted. It is then sent the CRL that says so, for its log and for the sites
+	// behind it, and nothing else.
+	Check func() error
+	// Working is called when the peer has sent a valid first frame. It may be nil.
+	Working func()
+	// Stop ends the connection when it is closed. It may be nil.
+	Stop <-chan struct{}
+}
+
+// A protocol is what a peer speaks. Its first frame decides that, once.
+type protocol int
+
+const (
+	undecided protocol = iota
+	legacy
+	current
+)
+
+// A link is one connection to a neighbour. It has a reader, a writer, a fetcher, and a goroutine for each call it serves.
+type link struct {
+	Peer
+	node  *Node
+	conn  net.Conn
+	began time.Time
+	tasks sync.WaitGroup
+	done  <-chan struct{}
+
+	out         chan frame // to the writer
+	announceDue chan struct{}
+	fetchDue    chan struct{}
+	serving     chan struct{} // slots for the peer's calls
+	calls       calls
+
+	// Guarded by node.mu.
+	protocol protocol
+	remote   state
+}
+
+var errEnded = errors.New("this site has ended the connection")
+
+// Serve runs a connection until it fails, the peer is no longer trusted, or ctx is done. It closes c.
+func (n *Node) Serve(ctx context.Context, c net.Conn, p Peer) error {
+	defer func() { _ = c.Close() }()
+	if err := p.Check(); err != nil {
+		return err
+	}
+	running, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	slots := maxServing
+	if p.Edge {
+		slots = maxServingEdge
+	}
+	l := &link{
+		Peer: p, node: n, conn: c, began: time.Now(), done: running.Done(), out: make(chan frame),
+		announceDue: make(chan struct{}, 1), fetchDue: make(chan struct{}, 1), serving: make(chan struct{}, slots),
+	}
+	if err := n.add(l); err != nil {
+		return err
+	}
+	number, crl := n.opts.CRL.Current() // before the peer's can replace it
+	l.tasks.Go(func() { stop(l.write(running, &announcer{link: l, crl: crl, crlNumber: number})) })
+	l.tasks.Go(func() { stop(l.read(running)) })
+	l.tasks.Go(func() { l.fetch(running, number, crl) })
+	select {
+	case <-running.Done():
+	case <-p.Stop:
+		stop(errEnded)
+	}
+	n.remove(l)
+	_ = c.Close()
+	l.tasks.Wait()
+	if err := context.Cause(running); ctx.Err() == nil && !errors.Is(err, errEnded) {
+		return err
+	}
+	return nil
+}
+
+func (n *Node) add(l *link) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !l.Dialled {
+		if n.inbound[l.Name] == maxInbound {
+			return fmt.Errorf("site %q has %d connections already", l.Name, maxInbound)
+		}
+		n.inbound[l.Name]++
+	}
+	n.links[l] = struct{}{}
+	return nil
+}
+
+func (n *Node) remove(l *link) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !l.Dialled {
+		if n.inbound[l.Name]--; n.inbound[l.Name] == 0 {
+			delete(n.inbound, l.Name)
+		}
+	}
+	if delete(n.links, l); !l.Edge {
+		n.updateRouteLocked()
+	}
+}
+
+// status returns what the peer has said about itself.
+func (l *link) status() (protocol, state) {
+	l.node.mu.Lock()
+	defer l.node.mu.Unlock()
+	return l.protocol, l.remote
+}
+
+func (l *link) setStatus(p protocol, s state) {
+	l.node.mu.Lock()
+	defer l.node.mu.Unlock()
+	if l.protocol, l.remote = p, s; !l.Edge {
+		l.node.updateRouteLocked()
+	}
+}
+
+// send reports false if the frame was not taken for writing.
+func (l *link) send(ctx context.Context, f frame) bool {
+	select {
+	case l.out <- f:
+		return true
+	case <-ctx.Done():
+	case <-l.done:
+	}
+	return false
+}
+
+// write owns the writing side of the connection.
+func (l *link) write(ctx context.Context, a *announcer) error {
+	idle := time.NewTimer(heartbeat)
+	defer idle.Stop()
+	if err := writeFrame(l.conn, a.greeting()); err != nil {
+		return err
+	}
+	due, pause := l.announceDue, (<-chan time.Time)(nil)
+	for {
+		var frames []frame
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-due:
+			frames, due, pause = a.next(), nil, time.After(announceInterval)
+		case <-pause:
+			due, pause = l.announceDue, nil
+		case f := <-l.out:
+			frames = []frame{f}
+		case <-idle.C:
+			frames = []frame{{}}
+		}
+		if l.Check() != nil {
+			return l.dismiss()
+		}
+		for _, f := range frames {
+			if err := writeFrame(l.conn, f); err != nil {
+				return err
+			}
+			idle.Reset(heartbeat)
+		}
+	}
+}
+
+func (l *link) dismiss() error {
+	_, crl := l.node.opts.CRL.Current()
+	f := frame{CRL: crl}
+	if p, _ := l.status(); p == current {
+		f = frame{Op: opPush, body: crl}
+	}
+	_ = writeFrame(l.conn, f) // the connection ends either way
+	return errEnded
+}
+
+// read owns the reading side of the connection.
+func (l *link) read(ctx context.Context) error {
+	for p := undecided; ; {
+		limit := uint32(MaxSize)
+		if p == current {
+			limit = maxHeader
+		}
+		_ = l.conn.SetReadDeadline(time.Now().Add(idleTimeout))
+		f, size, err := readFrame(l.conn, limit)
+		if err != nil {
+			return err
+		}
+		if !sleep(ctx, l.node.charge(l.Site, size)) {
+			return nil
+		}
+		if l.Check() != nil { // the writer ends the connection
+			wake(l.announceDue)
+			<-ctx.Done()
+			return nil
+		}
+		if f.CRL != nil {
+			if err := l.node.acceptCRL(l.Site, f.CRL); err != nil {
+				return err
+			}
+		}
+		if p == undecided {
+			p = l.greeted(&f)
+		}
+		if p == current {
+			l.dispatch(ctx, f)
+		}
+	}
+}
+
+// greeted handles the peer's first frame.
+func (l *link) greeted(f *frame) protocol {
+	p, s := legacy, state{}
+	if f.State != nil {
+		p, s = current, *f.State
+	}
+	l.setStatus(p, s)
+	wake(l.announceDue)
+	if l.Working != nil {
+		l.Working()
+	}
+	return p
+}
+
+func (l *link) dispatch(ctx context.Context, f frame) {
+	if f.State != nil {
+		l.setStatus(current, *f.State)
+		wake(l.fetchDue)
+	}
+	switch f.Op {
+	case opPush:
+		l.node.refused(l.node.opts.CRL.Name, l.Site, l.node.acceptCRL(l.Site, f.body))
+	case opReply, opDone:
+		l.calls.deliver(f)
+	case opFetch, opOffer, opAsk:
+		l.serve(ctx, f)
+	}
+}
+
+// serve answers a call of the peer, without holding up the reader unless the peer has too many.
+func (l *link) serve(ctx context.Context, f frame) {
+	if !acquire(l.serving) {
+		l.send(ctx, frame{Op: opDone, Call: f.Call, Code: codeOf(ErrBusy)})
+		return
+	}
+	l.tasks.Go(func() {
+		reply := func(r frame) {
+			r.Op, r.Call = opReply, f.Call
+			l.send(ctx, r)
+		}
+		var err error
+		switch f.Op {
+		case opFetch:
+			err = l.serveFetch(f, reply)
+		case opOffer:
+			if !l.Edge && l.node.floods.claim(f.Flood, l) {
+				reply(frame{})
+			}
+		default:
+			err = l.serveAsk(ctx, f, reply)
+		}
+		l.send(ctx, frame{Op: opDone, Call: f.Call, Code: codeOf(err)})
+		<-l.serving
+	})
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	if d <= 0 {
+		return ctx.Err() == nil
+	}
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

@@ -26,4 +26,8 @@
 //
 // A Window sizes flow control to the bandwidth-delay product, and one pool pays for the
 // growth of all of them.
+//
+// A window is four times what its owner has passed on in one minimum round trip, or 2.5 times if the grant is
+// irrevocable, as the session window of a peer other than a sluice router is. Such grants stay charged until they
+// are used, and together get at most two thirds of the pool.
 package buffers

@@ -96,6 +96,24 @@
 //	trip     the time that a letter and its answer take
 //	trust    what a message is sent on that goes to a partner without credit
 //
+// # Older vocabulary
+//
+// Older code throughout the router has words of its own. New code uses the standard terms.
+//
+//	Copy; Outlet            outgoing delivery; egress queue
+//	hold, letGo             pause, resume
+//	Holder; weigh           memory quota; charge memory
+//	notes; envelope         router annotations; sections before the body
+//	trunk; twin; Picture    inter-router connection; fallback address; routing snapshot
+//	ahead; Spread           prefetch; topic exchange
+//	Sure                    pre-settled, but acknowledged between routers
+//	Desk; Book; Keeper      request handler; vhost store; connection limiter
+//	Guest; Visit; Visits    admitted connection; delegated login; vhost counters
+//	Trail; Past; Hoarder    span; totals of closed links; top memory user
+//	news, tell; look        event, notify; poll
+//	patience; most; life    timeout; maximum; incarnation
+//	by                      the connection whose lock the caller holds
+//
 // # Locks
 //
 // A lock is taken only under those above it, on the way from the root. Nobody holds

@@ -67,4 +67,38 @@
 // Credit that a silent router holds does not count after three trips; it is asked
 // back. Messages that were lost on the way are written off. A router that cannot
 // be reached, or has a new life, loses what it was granted.
+//
+// # Wire format
+//
+// A router advertises support by announcing the mobile address _$sluice.1/ID with flood distribution. Letters are
+// pre-settled, have priority 9, and go to _topo/0/ID/$sluice.1. They are accepted only over inter-router links, from
+// routers that advertise support. The body is an AMQP list (record.go):
+//
+//	body  = [sent: ulong, echo: ulong, held: ulong, record...]
+//	NEED  = [key: string, ledger: ulong, serial: uint, granted: uint,
+//	         used: uint, returned: uint, waiting: uint, priority: uint]
+//	GRANT = [key: string, ledger: ulong, serial: uint, granted: uint, back: boolean]
+//
+// Sent, echo and held are the sender's clock, the last clock value that it received, and the time since, in
+// microseconds. The key is an address with its class prefix, such as M0orders. A GRANT echoes the serial of the NEED.
+// Bit 30 of waiting marks a broker's queue. Back with ledger 0 is a StreamingNotice.
+//
+// A data message sets x-opt-qd.to to _topo/0/ID/$sluice.1/, one marker and the address. The marker is "+" with credit
+// and "-" without, or "*" and "=" respectively if the message was pre-settled at ingress. With nothing in flight, one
+// message of up to MostTrusted bytes needs no credit. links/returns.go and links/attempts.go describe the outcomes.
+//
+// # Where this protocol does not apply
+//
+// Credit goes directly from router to router, because hop-by-hop credit would strand messages in rings, and a plain
+// window cannot tell a slow receiver from a long path.
+//
+// Multicast, and receivers at Qpid Dispatch, do have a window for each address and next hop, which outcomes reopen. For
+// multicast it applies only at the first sluice interior router: if copies in transit waited for a second window, the
+// routers of a ring would wait for each other.
+//
+// An edge connection has a link for each address and direction. With the capability sluice.mesh-credit, its flow frames
+// replace the records under the same rule: link-credit is the grant, echo measures the round trip, and links.Report is
+// the need. The property sluice.burst is the part of link-credit that no receiver has given. A message on a stream link
+// takes credit too, by advancing the delivery-count. The interior router adds its edge routers' backlogs to its own
+// need, and passes the credit on.
 package credit

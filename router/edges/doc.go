@@ -24,4 +24,8 @@
 //
 // Nothing here has a goroutine: news for an edge router is collected under the
 // locks of addresses and sent under that of its connection.
+//
+// An edge router that desires the capability sluice.routes on its tracking link is told the patterns of all link routes
+// on which clients send: as tracking messages with the key "E" and the pattern, then "E" alone when the list is
+// complete, and then each change. Until it is complete, the edge router looks up each address of an anonymous sender.
 package edges

@@ -69,4 +69,12 @@
 // behind another, and a broker that refuses a link by ending the session ends no others.
 // A transaction needs all its links in one session, and so does a pair of links (Shared).
 // When a broker runs out of sessions, package pool provides another connection.
+//
+// # Outcomes of auto-links in a transaction
+//
+// A message from a shared auto-link may be accepted in a transaction whose discharge takes another path (tickets.go).
+// The broker's router offers the capability sluice.token:TOKEN on the coordinator link; without it, the client's router
+// fails the transaction. The outcome travels as modified with the annotation x-opt-sluice.retired, which holds the
+// token, the transaction's 8-byte number on that link, and the txn-id. Between routers, a third field of the discharge
+// says how many such outcomes the commit waits for.
 package relay

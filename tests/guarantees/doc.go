@@ -23,4 +23,6 @@
 //
 // Cells in knownFailures are skipped with their reason, and so are the checks in
 // deferredChecks; -known runs them too.
+//
+// A new kind of address belongs in mixed_plan_test.go, and a new event in stir.
 package guarantees

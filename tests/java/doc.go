@@ -6,4 +6,8 @@
 //	go test ./tests/java -v -run 'TestScenarios/txMove-routed-waypoint/mesh'
 //
 // "make test-deps" fetches the libraries of pom.xml into .tools/java.
+//
+// The flags -java.log and -java.timeout help with a failing scenario. With SLUICE_FULL=1, the tests named ExactlyOnce
+// move 10,000 messages while each process is killed, and -bench Send compares throughput with a direct connection.
+// Scenarios need JDK 17 or later, and every javac warning is an error.
 package java

@@ -15,4 +15,22 @@
 // and waits only for its sender, its receivers and lower numbers.
 //
 // The package has no goroutines, locks or clock. Times are nanoseconds, and come from the caller.
+//
+// # Between routers
+//
+// Routers that take part offer the connection capability sluice.turns. The root gives the stream a random id in the
+// annotation x-opt-qd.turn, and sends it on to other routers at once. Each Signal is the flow property sluice.turn on
+// the stream's link: a list of id (ulong), number (ulong), verb (uint) and unordered (boolean). The property
+// sluice.probes of older routers is ignored.
+//
+//   - A turnstile lets the lowest (number, id) pass once that is final. A stream that has not bid is in nobody's way,
+//     and a complete one always passes. Until GO, a stream takes no place in a window, and does not count towards the
+//     marks of a multicast address.
+//   - At a balanced address, a stream enters the turnstile when a worker has credit, and the next one passes when a
+//     worker has begun it. If other routers have workers too, it waits for an idle one.
+//   - A numbered stream that no worker has begun for two sweeps is recalled when a worker elsewhere has credit. It
+//     keeps its number. If the next router bids no higher, or a local worker has no other stream, it is in order again.
+//     Otherwise a later stream may have taken its worker, and the stall timeout applies until a worker begins it.
+//   - Where the stream is complete or aborted, the router dismisses each signal and keeps no state. A next router with
+//     a single destination then treats it as any other stream.
 package totalorder

@@ -10,4 +10,15 @@
 //
 // Package config validates files with it; management answers GET-SCHEMA from
 // it.
+//
+// # Adding a setting
+//
+// Add its row to attributes.tsv, marking a password as hidden, and run "make guide". Then add a field of the same name
+// to the entity's struct, such as config.Listener. Case and the suffixes Seconds and Bytes are ignored;
+// config/fields.go describes the tags for other cases. Files, CREATE, READ, reload and "check --diff" then handle it.
+// Checks beyond type and range go in config/build_*.go. TestEveryAttribute in package management needs a sample only if
+// arbitrary values are not valid.
+//
+// A new entity type needs its rows in both tables, a field and a row in config/types.go, a kind in management/desk.go,
+// and a table in internal/store/types.go, with whose Handle its logic is registered.
 package schema

@@ -7,4 +7,28 @@
 //	Layout ─► Scan ─► Update ─► Replica, or a Pool ─► Compiled
 //	           ▲
 //	        Tracker: the parts that one peer has
+//
+// A message goes to a next hop if a router behind it has a matching summary or none. The receiver's router always
+// filters again, so a summary that is incomplete, unreadable, time-dependent or over budget simply counts as none.
+//
+// # Wire format
+//
+// A part is an AMQP list of filters in the encoding of filter/key.go. It has up to partBytes, or one longer filter.
+//
+// Interior routers announce mobile addresses _$sluice.1/f/ID/CODE/KEY (control/network/summaries.go), which are
+// accepted only from router ID, with flood distribution. A name has at most 4 KiB; a router announces 1 MiB and
+// compiles 64 MiB. CODE is:
+//
+//	BASE64URL    the whole summary, which holds while the router has no other CODE for the address
+//	p.BASE64URL  one part
+//	n.NUMBER     the summary is complete with that many parts
+//
+// On an edge connection, the receiving end of the address's link sends a binary flow property (links/filters.go). It
+// leaves out what only the peer's own receivers want.
+//
+//   - sluice.filter-parts needs the capability sluice.topics. It is a change: a list of complete (boolean), then pairs
+//     of id (ulong) and part (binary). An empty part removes the id. A topic's parts include the filters of its
+//     subscriptions.
+//   - sluice.filter is for peers with only sluice.subscriptions. It is the whole summary, of up to 8 KiB and one frame.
+//     An empty value means none, as for every topic with subscriptions.
 package summary

@@ -28,6 +28,8 @@ func meshCommand() *cli.Command {
 			meshInitCommand(),
 			meshInviteCommand(),
 			meshJoinCommand(),
+			meshRenewCommand(),
+			meshCACommand(),
 			meshListCommand(),
 			meshRevokeCommand(),
 		},
@@ -79,11 +81,15 @@ func notef(c *cli.Context, format string, args ...any) {
 }
 
 func noteStart(c *cli.Context, dir enroll.Dir) {
-	path := dir.Path(enroll.ConfigFile)
-	if !plainValue.MatchString(path) {
-		path = "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+	notef(c, "Start its router with: sluice run -c %s", quotePath(dir.Path(enroll.ConfigFile)))
+}
+
+// quotePath quotes a path for a shell, if it needs that.
+func quotePath(path string) string {
+	if plainValue.MatchString(path) {
+		return path
 	}
-	notef(c, "Start its router with: sluice run -c %s", path)
+	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }
 
 func daysOrDuration(c *cli.Context, flag string) (time.Duration, error) {

@@ -21,6 +21,9 @@ type siteConfig struct {
 	Dir                 enroll.Dir
 	Clients, HTTP, Mesh string // host:port to listen on, or "none"
 
+	ClientHosts  []string // HOST:PORT at which remote clients reach the site
+	ClientListen string   // empty for the port of the first client host
+
 	Peer     string // the site at Via; empty at the first site
 	Via      enroll.Address
 	Proxy    *listen.HTTPProxy
@@ -30,8 +33,8 @@ type siteConfig struct {
 
 // newSiteConfig reads the options. Without --address, Address has only a port.
 func newSiteConfig(c *cli.Context, dir enroll.Dir) (s siteConfig, err error) {
-	s = siteConfig{Dir: dir, Clients: c.String("listen"), HTTP: c.String("http"), Mesh: "none", Discover: !c.Bool("no-discover")}
-	for _, flag := range []string{"listen", "http", "mesh-listen"} {
+	s = siteConfig{Dir: dir, Clients: c.String("listen"), HTTP: c.String("http"), Mesh: "none", Discover: !c.Bool("no-discover"), ClientListen: c.String("client-listen")}
+	for _, flag := range []string{"listen", "http", "mesh-listen", "client-listen"} {
 		if _, port, _ := net.SplitHostPort(c.String(flag)); port == "" && c.IsSet(flag) && (c.String(flag) != "none" || flag == "mesh-listen") {
 			return s, usagef("--%s %q is not valid; use HOST:PORT, or :PORT for all interfaces", flag, c.String(flag))
 		}
@@ -46,6 +49,10 @@ func newSiteConfig(c *cli.Context, dir enroll.Dir) (s siteConfig, err error) {
 		}
 	} else if c.IsSet("mesh-listen") {
 		return s, usagef("--mesh-listen contradicts --address none")
+	}
+	_, port, _ := net.SplitHostPort(s.ClientListen)
+	if s.ClientHosts, err = clientHostsFlag(c, cmp.Or(onlyIf(port != "0", port), enroll.DefaultClientPort)); err != nil {
+		return s, err
 	}
 	if s.Via, err = addressFlag(c, "via"); err != nil {
 		return s, err
@@ -72,6 +79,9 @@ func listenAddress(a enroll.Address) string {
 // check loads a draft, to find mistakes before a token is spent.
 func (s siteConfig) check(c *cli.Context) error {
 	s.Name, s.Role, s.Address.Host, s.Peer, s.Via = "site", enroll.Interior, "site", "peer", enroll.Address{Host: "peer", Port: enroll.DefaultPort}
+	if s.ClientHosts == nil && s.ClientListen != "" { // the invitation may have some
+		s.ClientHosts = []string{"site:" + enroll.DefaultClientPort}
+	}
 	draft, problems := config.LoadAs(enroll.ConfigFile, string(s.text()), config.Options{Elsewhere: true})
 	for _, p := range problems {
 		if !p.Warning {
@@ -99,6 +109,7 @@ func (s siteConfig) text() []byte {
 		w.listener("Other sites, directly or through a WebSocket reverse proxy.", "mesh", s.Mesh, "role", "inter-router", "acceptEdges", "yes",
 			"websocketTunnel", "yes", "sslProfile", "mesh", "requireSsl", "yes", "authenticatePeer", "yes", "saslMechanisms", "EXTERNAL")
 	}
+	w.clientListener(s.clientListenAddress())
 	if s.Peer == "" {
 		return w.Bytes()
 	}

@@ -22,19 +22,37 @@ import (
 func meshJoinCommand() *cli.Command {
 	return meshSubcommand(&cli.Command{
 		Name:      "join",
-		Usage:     "redeem a token at a new site",
+		Usage:     "redeem a token at a new site or client",
 		ArgsUsage: "TOKEN",
-		Description: "Writes DIR/sluice.conf. TOKEN can be env:NAME, file:PATH or - for standard input, and may be\n" +
-			"surrounded by other text.\n" + aboutAddresses + "\n\n" +
+		Description: "For a site, writes DIR/sluice.conf. For a client, writes its key and certificate, and saves a context.\n" +
+			"TOKEN can be env:NAME, file:PATH or - for standard input, and may be surrounded by other text.\n" + aboutAddresses + "\n\n" +
 			"Examples:\n" +
 			"   sluice mesh join file:rome.token\n" +
 			"   sluice mesh join - --proxy http://proxy.example.com:3128",
 		Flags: append(siteFlags(),
-			viaFlag(),
-			&cli.StringFlag{Name: "proxy", Usage: "use the HTTP proxy at `URL`, env:NAME or file:PATH"},
-			&cli.StringFlag{Name: "https-ca", Usage: "trust the CAs in `FILE` for wss, instead of the system's"},
+			viaFlag(), meshProxyFlag(), httpsCAFlag(),
 			&cli.BoolFlag{Name: "no-discover", Usage: "connect to one site only", DisableDefaultText: true}),
 	}, meshJoin)
+}
+
+func meshProxyFlag() cli.Flag {
+	return &cli.StringFlag{Name: "proxy", Usage: "use the HTTP proxy at `URL`, env:NAME or file:PATH"}
+}
+
+func httpsCAFlag() cli.Flag {
+	return &cli.StringFlag{Name: "https-ca", Usage: "trust the CAs in `FILE` for wss, instead of the system's"}
+}
+
+// httpsRoots returns nil without --https-ca.
+func httpsRoots(c *cli.Context) (*x509.CertPool, error) {
+	if c.String("https-ca") == "" {
+		return nil, nil
+	}
+	p, err := tlsprofile.New(tlsprofile.Spec{CACertFile: c.String("https-ca")}, zerolog.Nop())
+	if err != nil {
+		return nil, usagef("--https-ca: %s", strings.TrimPrefix(err.Error(), "caCertFile: "))
+	}
+	return p.Client("", true).RootCAs, nil
 }
 
 func meshJoin(c *cli.Context, dir enroll.Dir, arg string) error {
@@ -45,6 +63,9 @@ func meshJoin(c *cli.Context, dir enroll.Dir, arg string) error {
 	token, err := enroll.ParseToken(text)
 	if err != nil {
 		return err
+	}
+	if token.Role == enroll.Client {
+		return joinClient(c, dir, token)
 	}
 	conf, err := newSiteConfig(c, dir)
 	if err != nil {
@@ -58,12 +79,9 @@ func meshJoin(c *cli.Context, dir enroll.Dir, arg string) error {
 		conf.Site, conf.Peer = self, peer
 		return conf.text()
 	}}
-	if conf.HTTPSCA != "" {
-		p, err := tlsprofile.New(tlsprofile.Spec{CACertFile: conf.HTTPSCA}, zerolog.Nop())
-		if err != nil {
-			return usagef("--https-ca: %s", strings.TrimPrefix(err.Error(), "caCertFile: "))
-		}
-		o.HTTPSRoots = p.Client("", true).RootCAs
+	o.ClientHosts, o.Approved = conf.ClientHosts, func(hosts []string) { conf.approve(c, hosts) }
+	if o.HTTPSRoots, err = httpsRoots(c); err != nil {
+		return err
 	}
 	complete := dir.Has(enroll.ConfigFile)
 	switch site, err := dir.Join(c.Context, token, o); {
@@ -75,6 +93,9 @@ func meshJoin(c *cli.Context, dir enroll.Dir, arg string) error {
 		notef(c, "Joined as the %s router %s, which accepts other sites at %s.", site.Role, site.Name, site.Address)
 	default:
 		notef(c, "Joined as the %s router %s, which makes only outgoing connections.", site.Role, site.Name)
+	}
+	if !complete {
+		conf.noteClients(c)
 	}
 	noteStart(c, dir)
 	return nil

@@ -19,6 +19,11 @@ const (
 
 // Init creates a CA and the first site, whose configuration is conf. It resumes an interrupted Init.
 func (d Dir) Init(name string, at Address, lifetime time.Duration, conf []byte) error {
+	return d.InitWith(name, at, lifetime, nil, conf)
+}
+
+// InitWith is Init for a first site with client hosts.
+func (d Dir) InitWith(name string, at Address, lifetime time.Duration, clientHosts []string, conf []byte) error {
 	seconds := int64(lifetime.Seconds())
 	if err := cmp.Or(checkName(name), checkLifetime(seconds)); err != nil {
 		return err
@@ -33,6 +38,8 @@ func (d Dir) Init(name string, at Address, lifetime time.Duration, conf []byte) 
 		return d.occupied(ConfigFile)
 	case d.Has(KeyFile) && !d.Has(caKeyFile): // of a join
 		return d.occupied(KeyFile)
+	case d.Has(ClientKeyFile):
+		return d.occupied(ClientKeyFile)
 	}
 	if err := d.ensureCA(name); err != nil {
 		return err
@@ -45,9 +52,9 @@ func (d Dir) Init(name string, at Address, lifetime time.Duration, conf []byte) 
 	switch {
 	case err != nil:
 	case a.Sites == nil:
-		a.registry = registry{versioned{formatVersion}, seconds, []*record{{Site: Site{Name: name, Role: Interior, Address: at}}}}
+		a.registry = registry{versioned{formatVersion}, seconds, []*record{{Site: Site{Name: name, Role: Interior, Address: at}, grants: grants{ClientHosts: clientHosts}}}}
 		err = a.issue(a.Sites[0], key.Public(), nil)
-	case a.Sites[0].Name != name || a.Sites[0].Address != at || a.LifetimeSeconds != seconds:
+	case a.Sites[0].Name != name || a.Sites[0].Address != at || a.LifetimeSeconds != seconds || !slices.Equal(a.Sites[0].ClientHosts, clientHosts):
 		err = d.occupied(registryFile)
 	default:
 		err = a.publish()
@@ -56,6 +63,9 @@ func (d Dir) Init(name string, at Address, lifetime time.Duration, conf []byte) 
 		return err
 	}
 	if err := d.create(CertFile, encodePEM(pemCert, a.Sites[0].Certificate)); err != nil {
+		return err
+	}
+	if err := a.initListener(a.Sites[0], key); err != nil {
 		return err
 	}
 	return d.create(ConfigFile, conf)
@@ -76,18 +86,20 @@ func (d Dir) ensureCA(name string) error {
 	return d.create(CAFile, encodePEM(pemCert, der))
 }
 
-// Invite returns a token for a new site, and voids an earlier one for that name. A zero via is the first site's address.
-func (d Dir) Invite(name, role string, via Address, expires time.Time) (t Token, err error) {
-	if err := checkName(name); err != nil {
+// InviteWith returns a token for a new site or client, and voids an earlier one for that name.
+func (d Dir) InviteWith(i Invitation) (t Token, err error) {
+	if err := checkName(i.Name); err != nil {
 		return t, err
 	}
 	err = d.withAuthority(func(a *authority) error {
-		if r := a.find(name); r != nil && r.State == joined {
-			return fmt.Errorf("site %q has joined already; choose another name, or revoke that site first", name)
+		r, err := a.prepare(&i)
+		if err != nil {
+			return err
 		}
-		t = Token{Name: name, Role: role, Via: cmp.Or(via, a.Sites[0].Address), pin: sha256.Sum256(a.ca.Raw)}
+		t = Token{Name: i.Name, Role: i.Role, Via: cmp.Or(i.Via, a.Sites[0].Address), pin: sha256.Sum256(a.ca.Raw)}
 		_, _ = rand.Read(t.secret[:])
-		a.put(&record{Site: Site{Name: name, Role: role, State: invited, Expires: expires.UTC().Truncate(time.Millisecond)}, TokenKey: t.key()})
+		r.TokenKey = t.key()
+		a.put(r)
 		if len(a.Sites) > maxSites {
 			i := slices.IndexFunc(a.Sites, func(r *record) bool { return r.State == revoked })
 			if i < 0 {
@@ -193,6 +205,9 @@ func (d Dir) review(x index, q *request) (decision, error) {
 	r := x.byName[q.csr.Subject.CommonName]
 	v, err := d.decide(r, q)
 	if err != nil || v.current != nil {
+		return v, err
+	}
+	if err := r.checkApproved(q.csr.DNSNames); err != nil {
 		return v, err
 	}
 	if other := x.byAddress[r.addressFor(q)]; other != nil {

@@ -7,10 +7,12 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/asn1"
 	"errors"
 	"fmt"
 	"math/big"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 )
@@ -21,7 +23,30 @@ const (
 	Edge     = "edge"
 )
 
+// Client is the role of an application with a certificate of the mesh. It is no site.
+const Client = "client"
+
 func validRole(role string) bool { return role == Interior || role == Edge }
+
+// validInvitee reports whether an invitation can have a role.
+func validInvitee(role string) bool { return validRole(role) || role == Client }
+
+// IsSite reports whether a certificate of the mesh is that of a router, rather than a client's or a client listener's.
+func IsSite(c *x509.Certificate) bool {
+	_, role := Identity(c)
+	return validRole(role)
+}
+
+// oidClient names an empty, critical extension of a client's certificate. Whatever does not expect clients must refuse
+// such a certificate (RFC 5280 §4.2), as every other listener does, also in routers from before there were clients.
+var oidClient = slices.Concat(oidSites, asn1.ObjectIdentifier{100})
+
+// asClient returns a copy of c that can be verified although it may be a client's.
+func asClient(c *x509.Certificate) *x509.Certificate {
+	accepted := *c
+	accepted.UnhandledCriticalExtensions = slices.DeleteFunc(slices.Clone(c.UnhandledCriticalExtensions), oidClient.Equal)
+	return &accepted
+}
 
 const (
 	year        = 365 * 24 * time.Hour
@@ -79,8 +104,11 @@ func siteTemplate(s Site, serial *big.Int, lifetime time.Duration) *x509.Certifi
 		NotBefore: time.Now().Add(-clockSkew), NotAfter: time.Now().Add(lifetime),
 		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
-	if s.Role == Interior {
+	switch s.Role {
+	case Interior:
 		c.ExtKeyUsage = append(c.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
+	case Client:
+		c.ExtraExtensions = []pkix.Extension{{Id: oidClient, Critical: true, Value: asn1.NullBytes}}
 	}
 	return c
 }
@@ -109,12 +137,12 @@ func parseIssued(der []byte, ca *x509.Certificate, key crypto.Signer, name, role
 	if n, r := Identity(c); n != name || r != role || !certifies(c, key.Public()) {
 		return nil, errors.New("the server sent a certificate for another site")
 	}
-	return c, verify(c, ca, x509.ExtKeyUsageClientAuth)
+	return c, verify(asClient(c), ca, x509.ExtKeyUsageClientAuth)
 }
 
-// newCSR includes the site's address as a URI, so that a relay cannot change it.
-func newCSR(key crypto.Signer, name string, at Address) ([]byte, error) {
-	csr := &x509.CertificateRequest{Subject: pkix.Name{CommonName: name}}
+// newCSR includes the site's address as a URI, and the client hosts that it expects, so that a relay cannot change them.
+func newCSR(key crypto.Signer, name string, at Address, clientHosts ...string) ([]byte, error) {
+	csr := &x509.CertificateRequest{Subject: pkix.Name{CommonName: name}, DNSNames: hostNames(clientHosts)}
 	if at.Host != "" {
 		csr.URIs = []*url.URL{{Scheme: "sluice", Opaque: at.String()}}
 	}

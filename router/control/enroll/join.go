@@ -3,6 +3,7 @@ package enroll
 import (
 	"cmp"
 	"context"
+	"crypto"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -23,6 +24,9 @@ type JoinOptions struct {
 	// Address is announced to the other sites. With only a port, the host is the local end of the
 	// connection to the mesh, unless that passes NAT or a proxy.
 	Address Address
+	// ClientHosts must all be approved, or the token stays unspent. Approved, if not nil, is told before Config which are.
+	ClientHosts []string
+	Approved    func(clientHosts []string)
 	// Config returns the configuration for a site that connects to the site named peer.
 	Config func(self Site, peer string) []byte
 }
@@ -35,6 +39,9 @@ var errOtherCA = errors.New("the server's certificate is not from the CA that th
 // Join redeems a token. The key is stored first, and the CA answers the same key again, so Join can be repeated
 // after an interruption at any point.
 func (d Dir) Join(ctx context.Context, t Token, o JoinOptions) (Site, error) {
+	if t.Role == Client {
+		return Site{}, errors.New("the token is for a client, not a site")
+	}
 	unlock, err := d.claim()
 	if err != nil {
 		return Site{}, err
@@ -48,7 +55,7 @@ func (d Dir) Join(ctx context.Context, t Token, o JoinOptions) (Site, error) {
 		return Site{}, err
 	}
 	o.Via = cmp.Or(o.Via, t.Via)
-	p, err := o.connect(ctx, t)
+	p, err := o.connect(ctx, t.verifyServer)
 	if err != nil {
 		return Site{}, err
 	}
@@ -58,7 +65,7 @@ func (d Dir) Join(ctx context.Context, t Token, o JoinOptions) (Site, error) {
 	if q.Guessed {
 		o.Address = guessAddress(p.Conn, o.Address.Port)
 	}
-	if q.CSR, err = newCSR(key, t.Name, o.Address); err != nil {
+	if q.CSR, err = newCSR(key, t.Name, o.Address, o.ClientHosts...); err != nil {
 		return Site{}, err
 	}
 	q.Proof = proof(t.key(), q.CSR)
@@ -78,6 +85,15 @@ func (d Dir) Join(ctx context.Context, t Token, o JoinOptions) (Site, error) {
 		return Site{}, fmt.Errorf("site %q no longer belongs to the mesh; use --via with the address of another site", peer)
 	}
 	self := l.sites[l.index(t.Name)]
+	hosts := l.granted(t.Name).ClientHosts
+	if o.Approved != nil {
+		o.Approved(hosts)
+	}
+	if hosts != nil && !d.Has(ListenerFile) {
+		if err := d.joinListener(ctx, t, o, key, l.ca); err != nil {
+			return Site{}, fmt.Errorf("cannot get the certificate of the listener for clients: %w; repeat the command", err)
+		}
+	}
 	var password []byte
 	if o.Proxy != nil && o.Proxy.Password != "" {
 		password = []byte(o.Proxy.Password + "\n")
@@ -96,6 +112,22 @@ func (d Dir) Join(ctx context.Context, t Token, o JoinOptions) (Site, error) {
 	return self, err
 }
 
+func (d Dir) joinListener(ctx context.Context, t Token, o JoinOptions, key crypto.Signer, ca *x509.Certificate) error {
+	q, err := newListenerRequest(key, t.Name)
+	if err != nil {
+		return err
+	}
+	p, err := o.connect(ctx, t.verifyServer)
+	if err != nil {
+		return err
+	}
+	m, err := roundTrip(ctx, p.Conn, q)
+	if err == nil {
+		_, err = d.storeListener(m.Certificate, ca, key, t.Name)
+	}
+	return err
+}
+
 // checkResumable ties d to one token before that is spent. Another token may take over only while no certificate has arrived.
 func (d Dir) checkResumable(t Token) error {
 	var m marker
@@ -106,7 +138,7 @@ func (d Dir) checkResumable(t Token) error {
 	if m.TokenDigest == digest {
 		return nil
 	}
-	for _, name := range []string{ConfigFile, CertFile, CAFile, CRLFile, caKeyFile} {
+	for _, name := range []string{ConfigFile, CertFile, CAFile, CRLFile, caKeyFile, ListenerFile, clientFile} {
 		if d.Has(name) {
 			return d.occupied(name)
 		}
@@ -115,18 +147,25 @@ func (d Dir) checkResumable(t Token) error {
 	return d.replace(versionFile, encodeJSON(m))
 }
 
-// connect returns a connection to an interior site, whose chain is its certificate and the pinned CA.
-func (o *JoinOptions) connect(ctx context.Context, t Token) (listen.Peer, error) {
+// verifyServer accepts a chain of a server's certificate and the pinned CA. Only a client may join at a listener for clients.
+func (t Token) verifyServer(chain []*x509.Certificate) error {
+	switch {
+	case len(chain) != 2 || sha256.Sum256(chain[1].Raw) != t.pin || chain[0].CheckSignatureFrom(chain[1]) != nil:
+		return errOtherCA
+	case t.Role != Client && !IsSite(chain[0]):
+		return errors.New("this is a listener for clients, so nothing was sent; use --via with the mesh port of an interior site")
+	}
+	return verify(chain[0], chain[1], x509.ExtKeyUsageServerAuth)
+}
+
+// connect returns a connection for a certificate request, to a server whose chain trust accepts.
+func (o *JoinOptions) connect(ctx context.Context, trust func([]*x509.Certificate) error) (listen.Peer, error) {
 	var untrusted error
 	pinned := &tls.Config{
 		MinVersion: tls.VersionTLS12, ServerName: o.Via.Host,
 		InsecureSkipVerify: true, // the CA is known only by its hash
 		VerifyConnection: func(s tls.ConnectionState) error {
-			if chain := s.PeerCertificates; len(chain) != 2 || sha256.Sum256(chain[1].Raw) != t.pin || chain[0].CheckSignatureFrom(chain[1]) != nil {
-				untrusted = errOtherCA
-			} else {
-				untrusted = verify(chain[0], chain[1], x509.ExtKeyUsageServerAuth)
-			}
+			untrusted = trust(s.PeerCertificates)
 			return untrusted
 		},
 	}

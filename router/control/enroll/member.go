@@ -2,6 +2,7 @@ package enroll
 
 import (
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"sync"
 	"sync/atomic"
@@ -35,16 +36,17 @@ type MemberOptions struct {
 
 // A Member is a running router's part in the mesh's PKI.
 type Member struct {
-	opts    MemberOptions
-	dir     Dir
-	ca      *x509.Certificate
-	holdsCA bool
-	cert    atomic.Pointer[x509.Certificate]
-	cache   atomic.Pointer[registryCache] // only at the CA
-	slots   chan struct{}                 // for certificate requests in progress
-	stopped chan struct{}
-	node    *overlay.Node
-	unsaved atomic.Bool // the CRL in force could not be stored
+	opts     MemberOptions
+	dir      Dir
+	ca       *x509.Certificate
+	holdsCA  bool
+	cert     atomic.Pointer[x509.Certificate]
+	listener atomic.Pointer[tls.Certificate] // for clients; nil without client hosts
+	cache    atomic.Pointer[registryCache]   // only at the CA
+	slots    chan struct{}                   // for certificate requests in progress
+	stopped  chan struct{}
+	node     *overlay.Node
+	unsaved  atomic.Bool // the CRL in force could not be stored
 
 	mu      sync.Mutex // guards the fields below; never held during I/O
 	crl     *crl
@@ -67,6 +69,7 @@ func NewMember(d Dir, o MemberOptions) (m *Member, err error) {
 		return nil, err
 	}
 	m.cert.Store(cert)
+	m.loadListener()
 	m.node = m.newNode()
 	return m, nil
 }
@@ -80,6 +83,7 @@ func (m *Member) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { m.keepRenewed(ctx) })
+	wg.Go(func() { m.keepListenerRenewed(ctx) })
 	wg.Go(func() { m.runOverlay(ctx) })
 	filewatch.Run(ctx, []string{m.dir.Path(CRLFile), m.dir.Path(registryFile)}, func() (bool, error) { return false, m.reload() }, func(err error) {
 		m.opts.Log.Error().Err(err).Msg("cannot use the mesh directory; the last CRL stays in force")

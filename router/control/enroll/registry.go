@@ -73,7 +73,7 @@ func (r *record) valid() bool {
 		}
 	}
 	issued := r.Certificate != nil
-	return checkName(r.Name) == nil && validRole(r.Role) && issued == (len(r.Serials) > 0) &&
+	return checkName(r.Name) == nil && validInvitee(r.Role) && issued == (len(r.Serials) > 0) &&
 		(r.State == invited && !issued || r.State == joined && issued || r.State == revoked)
 }
 

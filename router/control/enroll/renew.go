@@ -73,7 +73,12 @@ func (m *Member) renew(ctx context.Context) error {
 		m.cert.Store(c)
 		return nil
 	}
-	if m.holdsCA {
+	return m.obtain(ctx, q, install)
+}
+
+// obtain gives the CA's response to a request of this site to install.
+func (m *Member) obtain(ctx context.Context, q *request, install func(message, error) error) (err error) {
+	if m.isCA() {
 		if q.csr, _, err = parseCSR(q.CSR); err != nil {
 			return err
 		}

@@ -12,6 +12,9 @@ func (m *Member) sign(q *request, from string) (response message, err error) {
 	if err != nil {
 		return message{}, fmt.Errorf("site %q: %w", name, err)
 	}
+	if q.forListener() {
+		return m.signListener(q)
+	}
 	if !v.issue {
 		return q.grant(v.current.Raw, c.crl), nil
 	}
@@ -31,7 +34,7 @@ func (m *Member) sign(q *request, from string) (response message, err error) {
 
 // grant returns the response with a certificate. A site that joins also needs the CRL.
 func (q *request) grant(certificate []byte, l *crl) message {
-	if q.Proof == nil {
+	if q.Proof == nil && !q.WantCRL {
 		return message{Certificate: certificate}
 	}
 	return message{Certificate: certificate, CRL: l.Raw}

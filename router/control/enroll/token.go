@@ -63,7 +63,7 @@ func decodeToken(text string) (t Token, err error) {
 		return Token{}, errDamagedToken
 	}
 	t.Name, t.Role = fields[0], fields[1]
-	if t.Via, err = ParseAddress(fields[2]); err != nil || checkName(t.Name) != nil || !validRole(t.Role) {
+	if t.Via, err = ParseAddress(fields[2]); err != nil || checkName(t.Name) != nil || !validInvitee(t.Role) {
 		return Token{}, errDamagedToken
 	}
 	return t, nil

@@ -29,6 +29,8 @@ const (
 type request struct {
 	CSR   []byte `json:"csr"`
 	Proof []byte `json:"proof,omitempty"` // absent in a renewal
+	// WantCRL asks for the CRL with a renewal. A client learns of a new CA that way.
+	WantCRL bool `json:"wantCrl,omitempty"`
 	// Relays are the sites that have passed the request on.
 	Relays []string `json:"relays,omitempty"`
 	// Hops counts how often it has been passed on, including into dead ends.
@@ -90,7 +92,7 @@ func dial(ctx context.Context, d listen.Dialer, address, protocol string) (liste
 	p, err := d.Dial(ctx, address)
 	if err == nil && p.TLS.NegotiatedProtocol != protocol {
 		_ = p.Conn.Close()
-		err = fmt.Errorf("%s is not a mesh listener; it needs role: inter-router or edge, and an sslProfile with meshDir", address)
+		err = fmt.Errorf("%s is not a mesh listener; it needs role: inter-router or edge, or meshClients for a client, and an sslProfile with meshDir", address)
 	}
 	return p, err
 }

@@ -117,6 +117,14 @@ var enrolledRights = func() *access.Rights {
 	return &r
 }()
 
+// meshClientRights allow every address, but not to act in the name of others.
+func meshClientRights(user string) *access.Rights {
+	r := *access.Looking()
+	r.User, r.By = user, "management is read-only for the mesh's clients without a policy"
+	r.Proxy, r.LinkRoutes = false, false
+	return &r
+}
+
 // enter decides about a guest, and counts it. It returns why it cannot come in, and whether that is a limit.
 func (k *Keeper) enter(g *Guest) (reason string, crowded bool) {
 	if !k.rules.Enabled() {
@@ -125,6 +133,8 @@ func (k *Keeper) enter(g *Guest) (reason string, crowded bool) {
 		case g.Grant != nil:
 			g.terms.Rights = g.Grant.Rights(g.User)
 			g.terms.Rights.ReadOnly = g.Enrolled
+		case g.MeshClient:
+			g.terms.Rights = meshClientRights(g.User)
 		case g.Enrolled:
 			g.terms.Rights = enrolledRights
 		case g.User == Anonymous && !g.Local:

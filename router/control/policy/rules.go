@@ -174,8 +174,10 @@ type Caller struct {
 
 	// Connector says that this router has connected to him. Group $connector holds for him.
 	Connector bool
-	// Enrolled marks a peer with the certificate of an edge site. Changes by management would let it escape its role.
+	// Enrolled marks an edge site or a MeshClient. Changes by management would let it escape its role.
 	Enrolled bool
+	// MeshClient marks a client whose credentials are the mesh's: a certificate of its CA, or one of its users.
+	MeshClient bool `json:",omitempty"`
 }
 
 // readOnlyByDefault reports whether the caller may change nothing by management, unless a group says so explicitly.
@@ -308,6 +310,9 @@ func (d *Decision) Rights(c *Caller) *access.Rights {
 		NoSharedSubscriptions: !g.AllowSharedSubscriptions, Tap: g.AllowTap,
 
 		ReadOnly: g.ReadOnlyManagement || c.readOnlyByDefault() && !g.ManagementForAll,
+	}
+	if c.MeshClient && r.ReadOnly { // a link route would take over the links of others
+		r.LinkRoutes = false
 	}
 	if c.Alias != c.User {
 		r.Alias = c.Alias

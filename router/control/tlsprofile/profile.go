@@ -4,11 +4,14 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"sluice/router/control/internal/meshdir"
 )
 
 // Profile is a live sslProfile. It is safe for concurrent use.
@@ -141,8 +144,20 @@ func (p *Profile) Server(auth tls.ClientAuthType) *tls.Config {
 // verifyHostname is true. Ask again for each connection: that is what makes a
 // reload take effect.
 func (p *Profile) Client(serverName string, verifyHostname bool) *tls.Config {
-	return p.current.Load().client(serverName, verifyHostname && !p.Enrolled())
+	c := p.current.Load().client(serverName, verifyHostname && !p.Enrolled())
+	if verify := c.VerifyConnection; p.Enrolled() {
+		c.VerifyConnection = func(state tls.ConnectionState) error {
+			if err := verify(state); err != nil || !slices.Contains(state.PeerCertificates[0].Subject.OrganizationalUnit, meshdir.ListenerRole) {
+				return err
+			}
+			return errClientListener
+		}
+	}
+	return c
 }
+
+// errClientListener keeps an edge site, whose only server certificate is that of its client listener, from passing as an interior one.
+var errClientListener = errors.New("the server is a site's listener for clients; connect to the mesh port of an interior site")
 
 // Identity returns the user identity of a peer from its verified certificate,
 // or "" if it has none.

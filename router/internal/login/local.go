@@ -36,30 +36,75 @@ func (c Certificates) offer(l *Login, mechs []sasl.ServerMechanism) []sasl.Serve
 	return mechs
 }
 
-// Passwords checks SCRAM and PLAIN logins against a users file.
+// Passwords checks SCRAM and PLAIN logins against a users file, the users of a mesh, or both.
 type Passwords struct {
-	Users *auth.Users
+	Users *auth.Users       // nil without a file
+	Mesh  func() *MeshUsers // nil without meshClients
 	Queue *auth.Queue
 }
 
+// A passwordCheck is Passwords with the mesh's users of the moment.
+type passwordCheck struct {
+	*Login
+	file *auth.Users
+	mesh *MeshUsers
+}
+
+// usersFor returns the users that decide about a name. The file comes first: it is the site's own.
+func (c passwordCheck) usersFor(name string) *auth.Users {
+	if c.file == nil || c.mesh != nil && has(c.mesh.users, name) && !has(c.file, name) {
+		return c.mesh.users
+	}
+	return c.file
+}
+
+func has(users *auth.Users, name string) bool {
+	_, exists := users.Fingerprint(name)
+	return exists
+}
+
+// offers reports whether to offer a mechanism of SCRAM. Where the mesh's users can fall back on PLAIN, the file decides,
+// because clients prefer SCRAM even if their user has no keys for it.
+func (c passwordCheck) offers(mechanism string) bool {
+	switch {
+	case !c.Listener.Allows(mechanism):
+		return false
+	case c.file != nil && c.file.Offers(mechanism, slices.Contains(c.Listener.SASLMechanisms, mechanism)):
+		return true
+	case c.mesh == nil || mechanism == "SCRAM-SHA-1": // for which nothing makes keys
+		return false
+	}
+	return c.file == nil || !c.Listener.Allows(sasl.MechanismPlain)
+}
+
+func (c passwordCheck) ended(users *auth.Users, name string, ok bool) {
+	switch {
+	case !ok:
+		c.tried, c.Reason = name, c.mesh.explain(name)
+	case users == c.file:
+		c.passwordUser.Store(&name)
+	default:
+		fingerprint, _ := users.Fingerprint(name)
+		c.meshUser.Store(&meshLogin{name, fingerprint})
+	}
+}
+
 func (p Passwords) offer(l *Login, mechs []sasl.ServerMechanism) []sasl.ServerMechanism {
-	ended := func(user string, ok bool) {
-		if ok {
-			l.passwordUser.Store(&user)
-		} else {
-			l.tried = user
-		}
+	c := passwordCheck{Login: l, file: p.Users}
+	if p.Mesh != nil {
+		c.mesh = p.Mesh()
 	}
 	for _, mechanism := range sasl.ScramMechanisms {
-		if !l.Listener.Allows(mechanism) || !p.Users.Offers(mechanism, slices.Contains(l.Listener.SASLMechanisms, mechanism)) {
+		if !c.offers(mechanism) {
 			continue
 		}
 		mechs = append(mechs, &sasl.Scram{Mechanism: mechanism, Lookup: func(user string) sasl.ScramLogin {
-			login := p.Queue.Scram(p.Users, mechanism, l.From, user)
+			users := c.usersFor(user)
+			login := p.Queue.Scram(users, mechanism, l.From, user)
 			verify := login.Verify
 			login.Verify = func(ctx context.Context, response []byte, prove func(sasl.ScramKeys) bool) (string, bool, error) {
 				identity, ok, err := verify(ctx, response, prove)
-				ended(user, ok)
+				c.ended(users, user, ok)
 				return identity, ok, err
 			}
 			return login
@@ -67,8 +112,9 @@ func (p Passwords) offer(l *Login, mechs []sasl.ServerMechanism) []sasl.ServerMe
 	}
 	if l.Listener.Allows(sasl.MechanismPlain) {
 		mechs = append(mechs, &sasl.Plain{Verify: func(ctx context.Context, user, password string) (string, bool, error) {
-			identity, ok, err := p.Queue.Verify(ctx, p.Users, auth.Login{From: l.From, User: user, Password: password})
-			ended(user, ok)
+			users := c.usersFor(user)
+			identity, ok, err := p.Queue.Verify(ctx, users, auth.Login{From: l.From, User: user, Password: password})
+			c.ended(users, user, ok)
 			return identity, ok, err
 		}})
 	}

@@ -29,7 +29,7 @@ type Login struct {
 	TLS      *tls.ConnectionState // nil for none
 	Began    time.Time
 
-	// Reason says why a token was refused.
+	// Reason says why a token or a password was refused, if the log should know more than the client.
 	Reason string
 
 	tried string      // the user of a failed attempt
@@ -37,6 +37,7 @@ type Login struct {
 	visit *auth.Visit // nil unless a service decides
 
 	passwordUser atomic.Pointer[string]
+	meshUser     atomic.Pointer[meshLogin]
 
 	// Guarded by the connection's lock.
 	state      tokenState

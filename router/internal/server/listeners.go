@@ -52,7 +52,12 @@ func (s *Server) newListener(tx *store.Tx, step store.Step[config.Listener]) (_ 
 		if l.users, err = s.loadUsers(tx, file); err != nil {
 			return nil, placed(tx, cfg, fmt.Errorf("the users cannot be loaded: %w", err))
 		}
-		l.methods = append(l.methods, login.Passwords{Users: l.users, Queue: s.logins})
+	}
+	if passwords := (login.Passwords{Users: l.users, Queue: s.logins}); l.users != nil || cfg.MeshClients {
+		if cfg.MeshClients {
+			passwords.Mesh = s.meshUsers.Load
+		}
+		l.methods = append(l.methods, passwords)
 	}
 	if l.methods = append(l.methods, login.Anonymous{}); l.tokens != nil {
 		l.methods = append(l.methods, l.tokens)

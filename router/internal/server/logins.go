@@ -34,6 +34,7 @@ func (c *connection) record(conn *transport.Conn) login.Record {
 	}
 	r.Caller.Grant = nil
 	r.PasswordUser, _ = c.login.PasswordUser()
+	r.MeshUser, _ = c.login.MeshUser()
 	if c.acceptedBy != nil {
 		l := c.acceptedBy.current().cfg
 		r.Listener, r.Socket, r.UsersFile = l.Key(), l.Network()+l.Address(), l.UsersFile()

@@ -51,7 +51,8 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 		s.screenRequests(c)
 	}
 	caller := c.caller(h.User, open)
-	caller.Enrolled = s.isEdgeSite(c)
+	caller.MeshClient = s.isMeshClient(c)
+	caller.Enrolled = caller.MeshClient || s.isEdgeSite(c)
 	if !c.subject() {
 		if caller.Enrolled {
 			h.SetRights(dialledEdgeSite)

@@ -15,6 +15,7 @@ import (
 	"sluice/router/control/logging"
 	"sluice/router/control/policy"
 	"sluice/router/control/web"
+	"sluice/router/internal/login"
 	"sluice/router/internal/store"
 	"sluice/router/internal/tap"
 	"sluice/router/listen"
@@ -53,6 +54,8 @@ type Server struct {
 	members     sync.Map // *tlsprofile.Profile → *enroll.Member
 	connections sync.Map // a set of *connection
 
+	meshUsers atomic.Pointer[login.MeshUsers] // never nil
+
 	users map[string]*usersFile // by path; used only in the store's transactions
 
 	mu           sync.Mutex // guards clientRoutes
@@ -65,6 +68,8 @@ func New(state *live.State, o Options) *Server {
 		Options: o, state: state, cfg: &state.Router, shared: state.Shared, logs: state.Logs, log: state.Logs.Logger(logging.Router),
 		logins: auth.NewQueue(), tokens: auth.NewQueue(), users: map[string]*usersFile{}, clientRoutes: map[uint64]clientRoute{},
 	}
+	none, _ := login.NewMeshUsers("", nil, nil)
+	s.meshUsers.Store(none)
 	state.Revoked, state.Sites, s.taps = s.revoked, s.sites, s.newTaps()
 	o.Store.SSLProfiles.Handle(store.Handler[config.SSLProfile]{Prepare: s.newProfile, Batch: s.reviewProfiles, Stop: stopTask[config.SSLProfile](s)})
 	o.Store.AuthServices.Handle(store.Handler[config.AuthService]{Prepare: s.newAuthService})

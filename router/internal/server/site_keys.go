@@ -43,7 +43,7 @@ func (s *Server) SignAsSite(statement []byte) (certificate, signature []byte, er
 // VerifySite checks that a site of this router's mesh has signed a statement, and is not revoked.
 func (s *Server) VerifySite(statement, certificate, signature []byte) error {
 	cert, err := x509.ParseCertificate(certificate)
-	if err != nil || !s.issuedByMesh(cert) || cert.CheckSignature(x509.ECDSAWithSHA256, statement, signature) != nil {
+	if err != nil || !enroll.IsSite(cert) || !s.issuedByMesh(cert) || cert.CheckSignature(x509.ECDSAWithSHA256, statement, signature) != nil {
 		return errors.New("the client's router is not a site of this mesh")
 	}
 	if refusal := s.checkRevoked(&tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert}}); refusal != nil {
@@ -64,20 +64,24 @@ func (s *Server) issuedByMesh(cert *x509.Certificate) bool {
 	return false
 }
 
-// isEdgeSite reports whether the peer has no other credentials than an edge site's certificate,
-// whatever the role and the profile of the connection.
-func (s *Server) isEdgeSite(c *connection) bool {
+// meshRole returns the role in the peer's certificate, if that is from the mesh's CA and the peer has no other credentials.
+// The role and the profile of the connection do not matter.
+func (s *Server) meshRole(c *connection) string {
 	if c.TLS == nil || len(c.TLS.PeerCertificates) == 0 {
-		return false
+		return ""
 	}
 	byCertificate := slices.Contains([]string{"", sasl.MechanismAnonymous, sasl.MechanismExternal}, c.Handler.Mechanism)
 	if c.In && !c.Role.BetweenRouters() && !byCertificate {
-		return false
+		return ""
 	}
 	cert := c.TLS.PeerCertificates[0]
-	_, role := enroll.Identity(cert)
-	return role == enroll.Edge && (c.Profile.Enrolled() || s.issuedByMesh(cert))
+	if _, role := enroll.Identity(cert); role != "" && (c.Profile.Enrolled() || s.issuedByMesh(cert)) {
+		return role
+	}
+	return ""
 }
+
+func (s *Server) isEdgeSite(c *connection) bool { return s.meshRole(c) == enroll.Edge }
 
 // screenRequests has management see the requests of a client. A login counts only at a listener from the
 // configuration files: an anonymous administrator could create one that accepts any name.

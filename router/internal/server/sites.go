@@ -41,13 +41,19 @@ func (s *Server) member(p *tlsprofile.Profile) *enroll.Member {
 	return m
 }
 
-// serveSites adds enrollment and CRL exchange to a listener for routers.
+// serveSites adds enrollment and CRL exchange to a listener for routers, and enrollment to one with meshClients.
 func (s *Server) serveSites(l *listener) {
 	m := s.member(l.profile)
-	if m == nil || l.cfg.HTTP || !l.cfg.Role.BetweenRouters() {
+	switch {
+	case m == nil || l.cfg.HTTP:
+		return
+	case l.cfg.Role.BetweenRouters():
+		l.TLS = func() *tls.Config { return m.ServerTLS(l.cfg.ClientAuth()) }
+	case l.cfg.MeshClients:
+		l.TLS = func() *tls.Config { return m.ClientListenerTLS(l.cfg.ClientAuth()) }
+	default:
 		return
 	}
-	l.TLS = func() *tls.Config { return m.ServerTLS(l.cfg.ClientAuth()) }
 	l.Serve = func(ctx context.Context, peer listen.Peer) {
 		if !m.Serve(ctx, peer) {
 			l.serve(ctx, peer)

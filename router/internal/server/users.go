@@ -62,8 +62,11 @@ func (s *Server) watchUsers() {
 	}
 }
 
-// checkUser refuses c if it has logged in with a password, and the users file now in force lacks its user.
+// checkUser refuses c if it has logged in with a password, and the users now in force lack its user.
 func (c *connection) checkUser() *amqp.Error {
+	if _, ok := c.login.MeshUser(); ok {
+		return c.checkMeshUser()
+	}
 	name, ok := c.login.PasswordUser()
 	if !ok {
 		return nil

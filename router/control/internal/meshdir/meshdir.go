@@ -17,6 +17,9 @@ const (
 	KeyFile     = "site.key"
 )
 
+// ListenerRole is the organizational unit in the certificate of a site's client listener.
+const ListenerRole = "listener"
+
 const maxAdmitted = 1 << 16
 
 // The errors complete "PATH: ".

@@ -140,7 +140,7 @@ func loaded(t *testing.T, page, text string) (configs []*config.Config) {
 				example += "connector {\n  name: " + broker + "\n  host: broker.example.com\n  role: route-container\n}\n"
 			}
 		}
-		if strings.Contains(example, "role: edge") && !strings.Contains(example, "router {") {
+		if b.language == "conf" && strings.Contains(example, "role: edge") && !strings.Contains(example, "router {") {
 			example = "router {\n  id: A\n  mode: interior\n}\n" + example
 		}
 		c, problems := config.LoadText("example."+b.language, example, config.Options{})

@@ -48,11 +48,14 @@ func guideCommand() *cli.Command {
 	}
 }
 
+// releasedAbbreviations are prefixes that were unique in a release, and that later chapters have made ambiguous.
+var releasedAbbreviations = map[string]string{"d": "delivery", "k": "kubernetes", "mes": "meshes", "mesh": "meshes"}
+
 // chapterNamed returns the chapter with a name, or the only one whose name begins so.
 func chapterNamed(name string) (*deploy.Chapter, error) {
 	name = strings.ToLower(strings.TrimSuffix(name, ".md"))
-	if name == "k" { // a released abbreviation, which known-faults would make ambiguous
-		name = "kubernetes"
+	if full, ok := releasedAbbreviations[name]; ok {
+		name = full
 	}
 	var names []string
 	var found []deploy.Chapter

@@ -51,11 +51,20 @@ func commandReference(app *cli.App) string {
 	for _, c := range all {
 		fmt.Fprintf(&b, "\n## %s\n\n`%s`: %s\n", c.Name, strings.TrimSpace("sluice "+c.Name+" "+c.ArgsUsage), c.Usage)
 		head := "\n| option | meaning |\n| --- | --- |\n"
+		var above []string
 		for _, row := range optionRows(c) {
-			if used[row] < common {
+			switch {
+			case used[row] >= common:
+			case listed[row]:
+				above = append(above, "`"+strings.Split(row, "`")[1]+"`")
+			default:
+				listed[row] = true
 				b.WriteString(head + row)
 				head = ""
 			}
+		}
+		if len(above) > 0 {
+			fmt.Fprintf(&b, "\nAs above: %s.\n", strings.Join(above, ", "))
 		}
 	}
 	return b.String()

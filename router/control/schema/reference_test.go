@@ -2,6 +2,7 @@ package schema
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,7 +46,8 @@ Every section and setting of a [configuration file](configuration.md).
 
 - Names follow Qpid Dispatch 1.19; † marks settings that only sluice has.
 - Every section takes a unique name, by which others can refer to it.
-- Settings of type bytes take a suffix: k, M, G, T (powers of 1000) or Ki, Mi, Gi, Ti (powers of 1024).
+- A setting's value is its default, or else its type. ` + "`sluice explain listener.port`" + ` adds the range and older spellings.
+- Sizes take a suffix: k, M, G, T (powers of 1000) or Ki, Mi, Gi, Ti (powers of 1024).
 `)
 	for _, e := range Entities() {
 		name := e.FileName()
@@ -57,60 +59,60 @@ Every section and setting of a [configuration file](configuration.md).
 		if e.Support != Yes && e.Support != Own {
 			continue
 		}
-		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n| setting | type | default | meaning |\n| --- | --- | --- | --- |\n", name, e.Doc)
-		var shared []string
+		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n| setting | value | meaning |\n| --- | --- | --- |\n", name, e.Doc)
+		var shared, ignored []string
 		for _, a := range e.Attributes {
 			if !a.Settable() || a.Doc == "" || a.Name == "name" && !a.Required {
 				continue
 			}
-			if l := ByName("listener").Attribute(a.Name); e.Name == "connector" && l != nil && settingRow(l) == settingRow(a) {
+			switch l := ByName("listener").Attribute(a.Name); {
+			case a.Support == Never:
+				ignored = append(ignored, "`"+a.Name+"`")
+			case e.Name == "connector" && l != nil && settingRow(l) == settingRow(a):
 				shared = append(shared, "`"+a.Name+"`")
-			} else {
+			default:
 				b.WriteString(settingRow(a))
 			}
 		}
 		if len(shared) > 0 {
 			fmt.Fprintf(&b, "\nAs for a [listener](#listener): %s.\n", strings.Join(shared, ", "))
 		}
+		if len(ignored) > 0 {
+			fmt.Fprintf(&b, "\nAccepted without effect: %s.\n", strings.Join(ignored, ", "))
+		}
 	}
 	return b.String()
 }
 
 func settingRow(a *Attribute) string {
-	return fmt.Sprintf("| `%s` | %s | %s | %s |\n", a.Name, typeCell(a), defaultCell(a), strings.ReplaceAll(docCell(a), "|", `\|`))
+	return fmt.Sprintf("| `%s` | %s | %s |\n", a.Name, valueCell(a), strings.ReplaceAll(docCell(a), "|", `\|`))
 }
 
-func defaultCell(a *Attribute) string {
-	switch {
-	case a.Required && a.Entity != "vhostUserGroupSettings": // groups may leave everything out
-		return "required"
-	case a.Default == "":
-		return "-"
-	}
-	return "`" + a.Default + "`"
-}
-
-func typeCell(a *Attribute) string {
+// valueCell is the default, which shows the type, or else the type. An enumeration lists its values, with the default in code.
+func valueCell(a *Attribute) string {
+	values := []string{string(a.Type)}
 	if a.Type == Enum {
-		return strings.Join(a.Enum, ", ")
+		values = slices.Clone(a.Enum)
 	}
-	return string(a.Type)
+	switch i := slices.Index(values, a.Default); {
+	case a.Required && a.Entity != "vhostUserGroupSettings": // groups may leave everything out
+		return strings.Join(values, ", ") + " (required)"
+	case a.Default != "" && i < 0:
+		return "`" + a.Default + "`"
+	case i >= 0:
+		values[i] = "`" + a.Default + "`"
+	}
+	return strings.Join(values, ", ")
 }
 
 func docCell(a *Attribute) string {
-	doc := a.Doc
 	switch a.Support {
 	case Own:
-		doc = "† " + doc
+		return "† " + a.Doc
 	case Later:
-		doc = "*Not supported yet.* " + doc
-	case Never:
-		doc = "*No effect:* " + doc + "."
+		return "*Not supported yet.* " + a.Doc
 	case Mesh:
-		doc += " Mesh only."
+		return a.Doc + " Mesh only."
 	}
-	if len(a.OldNames) > 0 {
-		doc += " Alias: " + strings.Join(a.OldNames, ", ") + "."
-	}
-	return doc
+	return a.Doc
 }

@@ -7,5 +7,10 @@
 // users of a heavy user's tenant, still find room.
 //
 // A Ledger counts what each connection, user, tenant and router holds. An edge router tells its interior router with
-// each link what the client behind it holds, so the rule reaches that client.
+// each link what the client behind it holds, so the rule reaches that client. An older edge router or
+// Qpid Dispatch does not, and counts as one client.
+//
+// An edge router has accepted its client's link by the time the interior router refuses it. It then ends a
+// subscription with that error, and keeps any other address locally while it retries. Meanwhile it refuses new
+// addresses to clients that have an eighth of its links, and at least 64.
 package quota

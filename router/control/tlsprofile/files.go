@@ -162,20 +162,20 @@ func (l *loader) readPEM(attribute, path string) []byte {
 }
 
 // certificateOf returns the certificate in a block, or nil. OpenSSL's TRUSTED CERTIFICATE can
-// restrict it to certain purposes.
-func certificateOf(b pemBlock) (der []byte, restricted bool) {
+// have trust settings, too.
+func certificateOf(b pemBlock) (der, settings []byte) {
 	switch b.Type {
 	case "CERTIFICATE", "X509 CERTIFICATE":
-		return b.Bytes, false
+		return b.Bytes, nil
 	case "TRUSTED CERTIFICATE":
 		var cert asn1.RawValue
 		settings, err := asn1.Unmarshal(b.Bytes, &cert)
 		if err != nil {
-			return b.Bytes, false
+			return b.Bytes, nil
 		}
-		return cert.FullBytes, len(settings) > 0
+		return cert.FullBytes, settings
 	}
-	return nil, false
+	return nil, nil
 }
 
 // authorities reads caCertFile.
@@ -184,13 +184,14 @@ func (l *loader) authorities(spec Spec) (certs []*x509.Certificate) {
 	for _, path := range l.expand(attribute, spec.CACertFile, hashedCert, certificatesIn) {
 		blocks, _ := l.blocks(attribute, path)
 		for _, b := range blocks {
-			der, restricted := certificateOf(b)
+			der, settings := certificateOf(b)
 			var problem string
 			switch c, err := x509.ParseCertificate(der); {
-			case restricted:
-				problem = "OpenSSL trust settings are not supported; remove them with \"openssl x509\""
 			case err == nil:
 				certs = append(certs, c)
+				if err := l.levels.add(c, settings); err != nil {
+					problem = err.Error()
+				}
 			case der != nil:
 				problem = err.Error()
 			case b.Type == "X509 CRL":

@@ -43,7 +43,7 @@ func load(spec Spec) (*material, []*SpecError) {
 	var authorities []*x509.Certificate
 	if spec.CACertFile != "" {
 		authorities = l.authorities(spec)
-		m.trust = newTrust(authorities)
+		m.trust = newTrust(authorities, l.levels)
 	}
 	m.certificate = l.certificate(spec)
 	if spec.Protocols != "" {
@@ -96,6 +96,8 @@ type loader struct {
 	problems []*SpecError
 	failed   bool   // not all of them are warnings
 	all      []byte // what was read, to tell whether it changed
+
+	levels trustLevels // of caCertFile
 }
 
 func (l *loader) fail(attribute string, err error) {
@@ -197,7 +199,7 @@ func (m *material) base() *tls.Config {
 func (m *material) server(auth tls.ClientAuthType) *tls.Config {
 	c := m.base()
 	c.ClientAuth = auth
-	c.ClientCAs = m.trust.all
+	c.ClientCAs = m.trust.clients.all
 	if c.ClientCAs == nil {
 		// Only caCertFile authenticates clients; a nil pool would trust every public CA.
 		c.ClientCAs = x509.NewCertPool()

@@ -13,29 +13,30 @@ import (
 // trust decides on peer certificates. The zero value trusts the system's CAs.
 //
 // A certificate whose issuer is also in caCertFile is an intermediate, not a trust anchor. Otherwise
-// a chain could end there, and escape its issuer's CRL, expiry and constraints.
+// a chain could end there, and escape its issuer's CRL, expiry and constraints. Only its own trust
+// settings can make it one.
 type trust struct {
-	all           *x509.CertPool      // caCertFile
-	list          []*x509.Certificate // the same, in order
-	anchors       *x509.CertPool
-	intermediates []*x509.Certificate
-	revocation    *revocation // nil without crlFile
+	list             []*x509.Certificate // caCertFile
+	all              *x509.CertPool      // the same, as roots for servers
+	servers, clients verifier
+	revocation       *revocation // nil without crlFile
 }
 
-func newTrust(certs []*x509.Certificate) trust {
-	t := trust{list: certs, all: x509.NewCertPool(), anchors: x509.NewCertPool()}
+func newTrust(certs []*x509.Certificate, levels trustLevels) trust {
 	bySubject := make(map[string][]*x509.Certificate)
 	for _, c := range certs {
 		bySubject[string(c.RawSubject)] = append(bySubject[string(c.RawSubject)], c)
 	}
+	issued := make(map[*x509.Certificate]bool)
 	for _, c := range certs {
-		t.all.AddCert(c)
-		if !selfIssued(c) && slices.ContainsFunc(bySubject[string(c.RawIssuer)], func(ca *x509.Certificate) bool { return c.CheckSignatureFrom(ca) == nil }) {
-			t.intermediates = append(t.intermediates, c)
-		} else {
-			t.anchors.AddCert(c)
-		}
+		issued[c] = !selfIssued(c) && slices.ContainsFunc(bySubject[string(c.RawIssuer)], func(ca *x509.Certificate) bool { return c.CheckSignatureFrom(ca) == nil })
 	}
+	t := trust{
+		list:    certs,
+		servers: newVerifier(x509.ExtKeyUsageServerAuth, certs, issued, levels[x509.ExtKeyUsageServerAuth]),
+		clients: newVerifier(x509.ExtKeyUsageClientAuth, certs, issued, levels[x509.ExtKeyUsageClientAuth]),
+	}
+	t.all = t.servers.roots(certs)
 	return t
 }
 
@@ -52,12 +53,12 @@ func (t *trust) verify(state tls.ConnectionState, usage x509.ExtKeyUsage) (err e
 		return errNoCertificate
 	}
 	leaf, chains := state.PeerCertificates[0], state.VerifiedChains
-	if len(chains) == 0 || len(t.intermediates) > 0 {
-		opts := x509.VerifyOptions{Roots: t.anchors, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{usage}}
-		for _, c := range slices.Concat(t.intermediates, state.PeerCertificates[1:]) {
-			opts.Intermediates.AddCert(c)
-		}
-		if chains, err = leaf.Verify(opts); err != nil {
+	v := t.servers
+	if usage == x509.ExtKeyUsageClientAuth {
+		v = t.clients
+	}
+	if v.usage = usage; len(chains) == 0 || len(v.intermediates) > 0 {
+		if chains, err = v.chains(leaf, state.PeerCertificates[1:]); err != nil {
 			return err
 		}
 	}
@@ -69,6 +70,9 @@ func (t *trust) verify(state tls.ConnectionState, usage x509.ExtKeyUsage) (err e
 		return fmt.Errorf("the certificate of %s is not for TLS; reissue it with the key usage digitalSignature", leaf.Subject)
 	}
 	for _, chain := range chains {
+		if err = v.permits(chain); err != nil {
+			continue
+		}
 		if err = t.revocation.check(chain, time.Now()); err == nil {
 			break
 		}

@@ -156,6 +156,7 @@ func (p *Plan) copyFolder(dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	p.policyDir = filepath.Join(p.dir, "policy")
 	for _, e := range entries {
 		if from := filepath.Join(dir, e.Name()); filepath.Ext(from) == ".json" {
 			if _, err := p.copy(from, filepath.Join("policy", e.Name()), "copied from "+from); err != nil {
@@ -163,7 +164,7 @@ func (p *Plan) copyFolder(dir string) (string, error) {
 			}
 		}
 	}
-	return filepath.Join(p.dir, "policy"), nil
+	return p.policyDir, nil
 }
 
 // takeUsers plans a users file with the users of the sasldb that listeners use.
@@ -236,11 +237,17 @@ func (p *Plan) Write() (err error) {
 	var written []string
 	defer func() {
 		if err != nil {
-			for _, path := range written {
+			for _, path := range slices.Backward(written) {
 				os.Remove(path)
 			}
 		}
 	}()
+	if info, missing := os.Stat(p.policyDir); p.policyDir != "" && (missing != nil || !info.IsDir()) {
+		if err := os.MkdirAll(p.policyDir, 0o755); err != nil {
+			return err
+		}
+		written = append(written, p.policyDir)
+	}
 	for _, f := range p.Files {
 		if err := os.MkdirAll(filepath.Dir(f.Path), 0o755); err != nil {
 			return err

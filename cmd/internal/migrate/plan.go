@@ -36,6 +36,8 @@ type Plan struct {
 	file string // the old configuration
 	text text
 	dir  string
+
+	policyDir string // has to exist, even if no file is copied to it
 }
 
 // A File is one that is to be written.

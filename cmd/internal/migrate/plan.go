@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"sluice/router/control/config"
@@ -124,6 +123,7 @@ func (p *Plan) repair() {
 			problems = c.Warnings
 		}
 		var edits []edit
+		edited := map[int]bool{} // by line
 		for _, q := range problems {
 			r := q.Repair
 			if r == nil || r.Pos.File != p.name() || !alone(p.text[r.Pos.Line-1].text, r.Pos.Column) {
@@ -132,9 +132,10 @@ func (p *Plan) repair() {
 			if q.Differs {
 				p.Notice = append(p.Notice, p.sentence(q))
 			}
-			if slices.ContainsFunc(edits, func(e edit) bool { return e.line == r.Pos.Line }) {
+			if edited[r.Pos.Line] {
 				continue
 			}
+			edited[r.Pos.Line] = true
 			if r.Value != "" {
 				edits = append(edits, edit{r.Pos.Line, q.Text, revalue(attribute.FindStringSubmatch(p.text[r.Pos.Line-1].text)[4], r.Value)})
 				continue

@@ -54,8 +54,12 @@ type edit struct {
 // apply makes edits, from the last line to the first, so that the numbers of lines hold.
 func (t text) apply(edits []edit) text {
 	slices.SortStableFunc(edits, func(a, b edit) int { return b.line - a.line })
+	var rest tail // what follows t
 	for _, e := range edits {
-		at := e.line - 1
+		start := max(e.line-2, 0) // the line above may be a comment to extend
+		rest.prepend(t[start:])
+		t = t[:start]
+		t, at := rest.text(), e.line-1-start
 		until, now := e.change(t, at)
 		if e.comment != "" {
 			comment := mark + e.comment
@@ -65,9 +69,28 @@ func (t text) apply(edits []edit) text {
 			}
 			now = append([]line{{text: indent(now[0].text) + comment}}, now...)
 		}
-		t = slices.Replace(t, at, until, now...)
+		now = slices.Concat(t[:at], now)
+		rest.start += until
+		rest.prepend(now)
 	}
-	return t
+	return slices.Concat(t, rest.text())
+}
+
+// A tail is the end of a text. It grows at the front, so that an edit does not move the lines below it.
+type tail struct {
+	buffer text
+	start  int
+}
+
+func (t *tail) text() text { return t.buffer[t.start:] }
+
+func (t *tail) prepend(lines text) {
+	if len(lines) > t.start {
+		room := len(lines) + len(t.buffer)
+		t.buffer, t.start = slices.Concat(make(text, room), t.text()), room
+	}
+	t.start -= len(lines)
+	copy(t.buffer[t.start:], lines)
 }
 
 func indent(s string) string { return s[:len(s)-len(strings.TrimLeftFunc(s, files.IsSpace))] }

@@ -36,6 +36,12 @@ func TestDialerHandshakes(t *testing.T) {
 		response, want string
 	}{
 		{proxy, "HTTP/1.1 100 Continue\n\nHTTP/1.1 200 OK\nContent-Length: 2\n\nAMQP", "read AMQP"},
+		{proxy, "HTTP/1.1 200 OK\nContent-Length: none\n\nAMQP", "read AMQP"},
+		{proxy, "HTTP/1.1 200 OK\nContent-Length: 1\nContent-Length: 2\n\nAMQP", "read AMQP"},
+		{proxy, "HTTP/1.1 200 OK\nTransfer-Encoding: identity\n\nAMQP", "read AMQP"},
+		{proxy, "HTTP/1.0 200\nTransfer-Encoding: chunked\n\nAMQP", "read AMQP"},
+		{proxy, "HTTP/1.1 407 x\nContent-Length: -1\n\n", "set a username"},
+		{proxy, "HTTP/1.1 2000 OK\n\n", "did not answer in HTTP"},
 		{proxy, "HTTP/1.1 407 x\n\n", "set a username"},
 		{proxy, "HTTP/1.1 403 x\n\n", "CONNECT [::1]:443 with 403 Forbidden; allow"},
 		{proxy, "HTTP/1.1 503 x\n\n", "resolve and reach"},

@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"regexp"
+	"strconv"
 )
 
 // maxProxyResponse bounds the bytes of a proxy's response headers.
@@ -29,15 +31,32 @@ func (p *HTTPProxy) connect(conn io.ReadWriter, address string) error {
 	}
 	in := bufio.NewReader(byteByByte{io.LimitReader(conn, maxProxyResponse)})
 	for {
-		switch r, err := http.ReadResponse(in, request); {
-		case err != nil: // its text may quote the credentials, if the peer echoes them
+		switch status := readStatus(in); {
+		case status == 0:
 			return fmt.Errorf("the proxy %s closed the connection or did not answer in HTTP; check its host and port", p.Address)
-		case r.StatusCode/100 == 2:
+		case status/100 == 2:
 			return nil
-		case r.StatusCode/100 != 1:
-			return fmt.Errorf("the proxy %s answered CONNECT %s with %d %s; %s", p.Address, address, r.StatusCode, http.StatusText(r.StatusCode), p.remedy(r.StatusCode))
+		case status/100 != 1:
+			return fmt.Errorf("the proxy %s answered CONNECT %s with %d %s; %s", p.Address, address, status, http.StatusText(status), p.remedy(status))
 		}
 	}
+}
+
+var statusLine = regexp.MustCompile(`^HTTP/\d\.\d +(\d{3})\s`)
+
+// readStatus reads the head of a response, and returns its status code, or 0 if it is cut short or not HTTP.
+// It skips the header fields: "A client MUST ignore any Content-Length or Transfer-Encoding header fields received
+// in a successful response to CONNECT" (RFC 9110 §9.3.6), but http.ReadResponse validates them.
+func readStatus(in *bufio.Reader) int {
+	line, err := in.ReadString('\n')
+	m := statusLine.FindStringSubmatch(line)
+	for m != nil && err == nil {
+		if line, err = in.ReadString('\n'); line == "\r\n" || line == "\n" {
+			status, _ := strconv.Atoi(m[1])
+			return status
+		}
+	}
+	return 0
 }
 
 func (p *HTTPProxy) remedy(status int) string {

@@ -39,7 +39,11 @@ func (d *Driver) check(now time.Time) {
 			c.Abandon(nil) // all have heard of the close
 			d.lose(errEnded)
 			d.failed = true
-			d.wire.abort()
+			if d.writing {
+				d.wire.abort()
+			} else {
+				d.wire.setReadDeadline(now) // the reader closes in good order, with the close_notify of TLS
+			}
 		}
 		return
 	case !c.Opened():

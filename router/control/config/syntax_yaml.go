@@ -17,7 +17,9 @@ func parseYAML(src *source, r *reporter) (sections []section) {
 		r.mistake(Position{File: src.file, Line: e.Line, Column: e.Column}, "%s", e.Reason)
 		return nil
 	}
+	seen := map[*files.YAMLValue]bool{}
 	for _, doc := range docs {
+		warnOfYAMLEscapes(src, doc, seen, r)
 		sections = append(sections, sectionsOf(yamlValue(src.file, doc), r)...)
 	}
 	return sections

@@ -1,0 +1,38 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestBackslashEscapesAreWarnedOf(t *testing.T) {
+	const conf, yaml = "address {\n  prefix: a\n  name: %s\n}\n", "address: {prefix: é, name: %s}\n"
+	const json = `[["address", {"prefix": "a", "name": %s}]]`
+	for _, c := range []struct {
+		file, format, value, want string
+		warnings                  int
+	}{
+		{"a.conf", conf, `"CORP\tom"`, "CORP\tom", 1},
+		{"a.conf", conf, `CORP\nick\rob`, "CORP\nick\rob", 1},
+		{"a.conf", conf, `"CORP\\tom"`, `CORP\tom`, 0},
+		{"a.conf", conf, `a\\b\u0009`, "a\\b\t", 0},
+		{"a.conf", conf, Quote("a\t\n\"b"), "a\t\n\"b", 0},
+		{"a.json", json, `"CORP\"\bob"`, "CORP\"\bob", 1},
+		{"a.json", json, `"CORP\\bob"`, `CORP\bob`, 0},
+		{"a.yaml", yaml, `"CORP\ann"`, "CORP\ann", 1},
+		{"a.yaml", yaml, `&x "CORP\tom"`, "CORP\tom", 1},
+		{"a.yaml", yaml, `'CORP\tom'`, `CORP\tom`, 0},
+		{"a.yaml", yaml, `CORP\tom`, `CORP\tom`, 0},
+		{"a.yaml", yaml + `# \t`, `"a\u0009"`, "a\t", 0},
+	} {
+		got, problems := LoadAs(c.file, fmt.Sprintf(c.format, c.value), Options{})
+		if got == nil {
+			t.Fatalf("%s in %s: %v", c.value, c.file, problems)
+		}
+		warnings := fmt.Sprint(got.Warnings)
+		if got.Addresses[0].Name != c.want || strings.Count(warnings, "begins an escape") != c.warnings || strings.Contains(warnings, "CORP") {
+			t.Errorf("%s in %s is %q, with the warnings %s", c.value, c.file, got.Addresses[0].Name, warnings)
+		}
+	}
+}

@@ -210,7 +210,7 @@ func (c *Client) attachSender(r *Request) (transport.Link, *frames.Attach, *amqp
 		n := c.anonymous(of)
 		return links.NewReceiver(a, c.budgets, c.peer, &anonymousGuard{guard{c.routing(n, "", of), of, false}, n}, info), reply, nil
 	}
-	addr, key, refusal := c.resolve(target.Address, true, t.Capabilities...)
+	addr, key, refusal := c.resolveTarget(&target, t.Capabilities)
 	if refusal != nil {
 		return nil, nil, refusal
 	}
@@ -334,7 +334,7 @@ func (rt *Router) dynamicTarget(capabilities []amqp.Symbol, of Tenant) string {
 	if slices.ContainsFunc(capabilities, links.IsTemporary) {
 		return rt.dynamicSource()
 	}
-	made, _ := of.long("amqp:/" + temporary("_$temp."))
+	made, _ := of.long("amqp:/" + temporary(dynamicPrefix))
 	return made
 }
 
@@ -386,7 +386,7 @@ func (c *Client) name(text string, sends bool, capabilities []amqp.Symbol) (addr
 	}
 	if name.Class == address.Mobile {
 		t := c.router.Treatment(name)
-		if t.Distribution == forward.Unavailable {
+		if t.Distribution == forward.Unavailable && !c.router.isDynamicTarget(name, t) {
 			return address.Address{}, notFound()
 		}
 		name = name.WithPhase(phase(t, sends, capabilities))

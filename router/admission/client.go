@@ -277,6 +277,9 @@ func (c *Client) attachReceiver(r *Request) (transport.Link, *frames.Attach, *am
 		return nil, nil, refusal
 	}
 	source.Filter = want.Echo
+	if r.filtered(addr) {
+		reply.OfferedCapabilities = append(reply.OfferedCapabilities, filterCapabilities...)
+	}
 	out := addr.NewFilteredSender(a, c.budgets, c.peer, links.Info{
 		Address: source.Address, Key: key, Dynamic: source.Dynamic || own, Capabilities: a.Source.Capabilities, Class: c.class, Past: &c.past.Out,
 		Waypoint: slices.ContainsFunc(a.Source.Capabilities, isWaypoint), Hint: r.hint(want.Mistake),

@@ -10,6 +10,15 @@ import (
 	"sluice/router/internal/filter"
 )
 
+// filterCapabilities are those of AMQP Filter Expressions 1.0. They are offered in the attach and not in the open,
+// because they depend on the address.
+var filterCapabilities = []amqp.Symbol{"AMQP_FILTEX_SQL_V1_0", "AMQP_FILTEX_PROP_V1_0"}
+
+func (r *Request) shared() bool { return r.subscription != nil && r.subscription.shared }
+
+// filtered reports whether filters apply to this receiver of a.
+func (r *Request) filtered(a *forward.Address) bool { return r.shared() || a.AppliesFilters() }
+
 // filters returns what is applied of a receiver's filters, and echoed. The address decides, not the
 // configuration: it keeps its distribution over a reload for as long as it is in use.
 func (c *Client) filters(r *Request, a *forward.Address) (filter.Request, *amqp.Error) {
@@ -17,8 +26,8 @@ func (c *Client) filters(r *Request, a *forward.Address) (filter.Request, *amqp.
 		return filter.Request{}, nil
 	}
 	want, err := c.compile(r)
-	switch shared := r.subscription != nil && r.subscription.shared; {
-	case !shared && !a.AppliesFilters():
+	switch {
+	case !r.filtered(a):
 		if want.Selector != "" && !c.router.IgnoreSelectors {
 			return filter.Request{}, c.selectorRefusal(want.Selector, a)
 		}
@@ -27,7 +36,7 @@ func (c *Client) filters(r *Request, a *forward.Address) (filter.Request, *amqp.
 		return filter.Request{}, err.AMQP()
 	case want.Filter != nil && int64(want.Filter.Size()) > r.Endpoint.Conn().Holder().Room():
 		return filter.Request{}, amqp.Errorf(amqp.CondResourceLimitExceeded, "the connection has too little memory left for this filter; close some of its links, or raise the router's memoryLimit")
-	case shared:
+	case r.shared():
 		return filter.Request{Echo: want.Echo, Mistake: want.Mistake}, nil // applied before a message gets to the address
 	}
 	return want, nil

@@ -107,6 +107,9 @@ func (x *Receiver) begin() {
 // Address is the address of the source, which the peer chose for a dynamic one.
 func (x *Receiver) Address() string { return x.l.attached.Source.Address }
 
+// Attached is the peer's attach.
+func (x *Receiver) Attached() *frames.Attach { return x.l.attached }
+
 func (x *Receiver) topUp() {
 	x.limit = x.deliveryCount + amqp.SequenceNo(x.o.Credit)
 	x.sendFlow(false)

@@ -190,10 +190,8 @@ type clause struct {
 	text   string
 	length int    // counts towards MaxLength
 	review review // has no tokens for a map
-}
 
-func (c clause) quotesNames() bool {
-	return slices.ContainsFunc(c.review.tokens, func(t token) bool { return t.kind == tokenQuotedName })
+	extended bool // it has syntax that the first release with filters refuses
 }
 
 // A compiler collects the clauses of one link, up to the first error.

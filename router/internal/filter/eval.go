@@ -15,12 +15,19 @@ const (
 	opNow           // UTC()
 	opArithmetic    // args from left to right, each joined by its operator
 
+	// Functions of a string.
+	opLower
+	opUpper
+	opLeft
+	opRight
+	opSubstring
+
 	// Conditions.
 	opAnd
 	opOr
 	opNot
 	opIsNull
-	opPresent // the application property exists, even if null
+	opPresent // see Message.exists
 	opLike
 	opIn
 	opEqual
@@ -38,6 +45,7 @@ type node struct {
 	field    field
 	operator byte // + - * / %, in an argument of opArithmetic
 	sql      bool // follow AMQP SQL where it differs from JMS
+	kind     kind // of opArithmetic; see staticKind
 	value    value
 	args     []*node
 	pattern  pattern
@@ -84,8 +92,8 @@ func (m *Message) test(n *node) truth {
 	case opNot:
 		return -m.test(n.args[0])
 	case opPresent:
-		return truthOf(m.property(n.args[0].value.bytes) != span{})
-	case opConstant, opField, opNow, opArithmetic:
+		return truthOf(m.exists(n.args[0]))
+	case opConstant, opField, opNow, opArithmetic, opLower, opUpper, opLeft, opRight, opSubstring:
 		if m.eval(&a, n); a.kind != kindBool {
 			return isUnknown
 		}
@@ -132,12 +140,17 @@ func (m *Message) eval(v *value, n *node) {
 			if m.steps > MaxSteps {
 				return
 			}
-			if m.eval(&b, arg); n.sql {
-				*v = sqlArithmetic(arg.operator, v, &b)
-			} else {
+			switch m.eval(&b, arg); {
+			case !n.sql:
 				*v = javaArithmetic(arg.operator, v, &b)
+			case arg.operator == '+' && v.kind == kindString && b.kind == kindString:
+				*v = m.concatenate(v.bytes, b.bytes)
+			default:
+				*v = sqlArithmetic(arg.operator, v, &b)
 			}
 		}
+	case opLower, opUpper, opLeft, opRight, opSubstring:
+		*v = m.function(n)
 	default:
 		*v = value{}
 		if t := m.test(n); t != isUnknown {

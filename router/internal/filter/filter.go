@@ -10,13 +10,13 @@ import (
 // A Filter is a compiled condition. It is immutable. The nil Filter matches
 // every message, even an unreadable one.
 type Filter struct {
-	root        *node
-	reads       sections
-	usesTime    bool
-	quotesNames bool
-	size        int
-	key         string
-	text        string
+	root     *node
+	reads    sections
+	usesTime bool
+	extended bool
+	size     int
+	key      string
+	text     string
 }
 
 // Result is the result of evaluating a Filter.
@@ -40,9 +40,9 @@ func newFilter(clauses []clause) *Filter {
 		return nil
 	}
 	key, mark := encoding.BeginList(nil)
-	quotesNames := slices.ContainsFunc(clauses, clause.quotesNames)
+	extended := slices.ContainsFunc(clauses, func(c clause) bool { return c.extended })
 	c, n := conjunction(key, clauses)
-	f := &Filter{root: c.root, text: c.text, quotesNames: quotesNames, key: string(encoding.EndList(c.key, mark, 2*n))}
+	f := &Filter{root: c.root, text: c.text, extended: extended, key: string(encoding.EndList(c.key, mark, 2*n))}
 	f.size = setOverhead + len(f.key) + 2*len(f.text)
 	f.survey(f.root)
 	return f
@@ -84,6 +84,7 @@ func (f *Filter) Match(m *Message) Result {
 	if m.steps = 0; m.load(f.reads) {
 		m.steps = MaxSteps - m.left(MaxSteps) // so that one comparison checks both limits
 		began := m.steps
+		m.scratch = m.scratch[:0]
 		t = m.test(f.root)
 		m.spent += m.steps - began
 	}
@@ -119,6 +120,7 @@ func (f *Filter) Size() int {
 func (f *Filter) UsesTime() bool { return f != nil && f.usesTime }
 
 // Portable reports whether every release with filters can Decode the Key of f. The
-// first one refuses names in double quotes. It ignores a summary that has such a
-// filter, which is safe, but it would ignore a shared subscription too.
-func (f *Filter) Portable() bool { return f == nil || !f.quotesNames }
+// first one refuses names in double quotes, most functions, and string constants
+// in sums. It ignores a summary that has such a filter,
+// which is safe, but it would ignore a shared subscription too.
+func (f *Filter) Portable() bool { return f == nil || !f.extended }

@@ -88,6 +88,8 @@ func (p *parser) remedy(s string, afterName bool) string {
 	switch r, _ := utf8.DecodeRuneInString(s); {
 	case strings.HasPrefix(s, "&&"):
 		return "; write AND"
+	case strings.HasPrefix(s, "||") && p.sql:
+		return "; write OR, or + to concatenate strings"
 	case strings.HasPrefix(s, "||"):
 		return "; write OR (strings cannot be concatenated)"
 	case r == '!':

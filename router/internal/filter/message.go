@@ -53,6 +53,8 @@ type Message struct {
 	now    int64     // UTC(); 0 until needed
 	steps  int       // spent by the current filter, which ends above MaxSteps
 
+	scratch []byte // strings that the current filter has computed
+
 	budget
 }
 

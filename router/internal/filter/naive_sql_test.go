@@ -86,6 +86,8 @@ func naiveSQL(a any, operator string, b any) any {
 		return nil
 	case (x.CanInt() || x.CanFloat()) && (y.CanInt() || y.CanFloat()):
 		return naiveSQLNumbers(x, operator, y)
+	case operator == "+" && isText && y.Kind() == reflect.String:
+		return s + y.String()
 	case strings.Contains("+-*/%", operator), operator == "LIKE" && !isText:
 		return nil
 	case x.Kind() != y.Kind():

@@ -19,7 +19,7 @@ import (
 //	                 | [NOT] IN "(" sum {"," sum} ")" | [NOT] LIKE string [ESCAPE string]]
 //	sum       = product {("+" | "-") product}
 //	product   = unary {("*" | "/" | "%") unary}
-//	unary     = ("+" | "-") unary | literal | name | UTC "(" ")" | "(" or ")"
+//	unary     = ("+" | "-") unary | literal | name | name "(" [sum {"," sum}] ")" | "(" or ")"
 //
 // After the first error it sees only the end of the input, and so unwinds.
 type parser struct {
@@ -30,6 +30,8 @@ type parser struct {
 	taken []token // those before it
 	depth int
 	err   *Error
+
+	extended bool // see clause
 }
 
 var comparisons = map[string]op{
@@ -58,7 +60,7 @@ func parseExpression(f form, text string) (clause, *Error) {
 	if p.err != nil {
 		return clause{}, p.err
 	}
-	return clause{root: root, key: encoding.AppendString(f.tag(), compact(p.taken)), text: pretty(p.taken), length: len(text), review: review{f, text, p.taken}}, nil
+	return clause{root: root, key: encoding.AppendString(f.tag(), compact(p.taken)), text: pretty(p.taken), length: len(text), extended: p.extended, review: review{f, text, p.taken}}, nil
 }
 
 func (p *parser) fail(at token, format string, args ...any) {
@@ -131,21 +133,25 @@ func (n *node) staticKind() kind {
 		return n.value.kind
 	case opField:
 		return kindNull
-	case opNow, opArithmetic:
+	case opNow:
 		return kindDouble
+	case opArithmetic:
+		return n.kind
+	case opLower, opUpper, opLeft, opRight, opSubstring:
+		return kindString
 	}
 	return kindBool
 }
 
 func (p *parser) requireCondition(at token, n *node) *node {
-	if k := n.staticKind(); k != kindNull && k != kindBool {
+	if k := n.staticKind(); k != kindNull && k != kindBool || n.op == opArithmetic {
 		p.fail(at, "expected a condition, such as color = 'red'")
 	}
 	return n
 }
 
 func (p *parser) requireNumber(at token, n *node) *node {
-	if k := n.staticKind(); k == kindString {
+	if k := n.staticKind(); k == kindString && !p.sql {
 		p.fail(at, "arithmetic needs numbers; strings cannot be concatenated")
 	} else if k != kindNull && !k.numeric() {
 		p.fail(at, "arithmetic needs numbers")
@@ -288,17 +294,21 @@ func (p *parser) atOperator(operators string) bool {
 }
 
 func (p *parser) arithmetic(operators string, operand func() *node) *node {
-	at := p.tok
+	first := p.tok
 	n := operand()
-	if p.atOperator(operators) {
-		n = p.node(opArithmetic, p.requireNumber(at, n))
+	if !p.atOperator(operators) {
+		return n
 	}
+	n = p.node(opArithmetic, n)
+	at := []token{first}
 	for p.atOperator(operators) {
 		operator := p.take().text[0]
-		arg := p.checked(operand, p.requireNumber)
+		at = append(at, p.tok)
+		arg := operand()
 		arg.operator = operator
 		n.args = append(n.args, arg)
 	}
+	p.checkOperands(n, at)
 	return n
 }
 
@@ -315,7 +325,9 @@ func (p *parser) unary() *node {
 		// Multiplying by an int gives the type, the overflow and the signed zero of Java's unary operators.
 		arg := p.nested(at, func() *node { return p.checked(p.unary, p.requireNumber) })
 		arg.operator = '*'
-		return p.node(opArithmetic, constant(intValue(factor)), arg)
+		n := p.node(opArithmetic, constant(intValue(factor)), arg)
+		n.kind = kindDouble
+		return n
 	case at.kind == tokenNumber:
 		return p.number(false)
 	case at.kind == tokenString:
@@ -355,7 +367,7 @@ func (p *parser) number(negative bool) *node {
 
 func (p *parser) jmsName(t token) *node {
 	if t.kind == tokenQuotedName {
-		t.text = unquote(t.text)
+		t.text, p.extended = unquote(t.text), true
 	}
 	if f, ok := jmsFields[t.text]; ok {
 		return &node{op: opField, field: f}
@@ -377,11 +389,10 @@ var unsupportedSections = []string{"d", "delivery_annotations", "m", "message_an
 
 func (p *parser) sqlName(t token) *node {
 	if p.accept("(") {
-		if !strings.EqualFold(t.text, "UTC") {
-			p.fail(t, "the function %.40q is not supported; the only one is UTC()", t.text)
+		if strings.EqualFold(t.text, "UTC") { // which nests nothing
+			return p.call(t)
 		}
-		p.expect(")")
-		return p.node(opNow)
+		return p.nested(t, func() *node { return p.call(t) })
 	}
 	qualifier, name, qualified := strings.Cut(t.text, ".")
 	if !qualified || t.text[0] == '[' {

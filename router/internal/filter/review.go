@@ -322,7 +322,7 @@ func (r *review) tokenMistake(i int) *Mistake {
 		return r.replace(one, one, "UTC()", "names an application property")
 	case t.text == "-" && !t.sign && strings.HasPrefix(r.text[t.offset:], "--") && i+3 == len(r.tokens) && r.tokens[i+2].kind == tokenName:
 		return r.replace(r.tokens[i-1:], r.tokens[i-1:], r.tokens[i-1].text, "has two minus signs, not a comment")
-	case r.concatenates(i):
+	case r.form == formSelector && r.concatenates(i):
 		return &Mistake{Wrong: strings.Clone(r.source(words(r.tokens[i:], "+"))), Why: "adds numbers, and does not concatenate strings", Certain: true}
 	}
 	return nil

@@ -46,8 +46,8 @@ var likelyMistakes = []struct {
 	{formSQL, `h.priority > '4'`, `h.priority > 4`, true},
 	{formSQL, `p.creation_time > CURRENT_TIMESTAMP - 5`, `UTC()`, false},
 	{formSelector, `first + last = 'ab'`, ``, true},
-	{formSQL, `'ab' = a + b`, ``, true},
-	{formSQL, `(a + b + c) NOT LIKE 'a%'`, ``, true},
+	{formSelector, `'ab' = a + b`, ``, true},
+	{formSQL, `(a + b + c) NOT LIKE 'a%'`, ``, false},
 
 	{formSelector, `"x-tenant" = 'a' AND 'b' = c AND 1 = 1 AND 'a' = 'a'`, ``, false},
 	{formSelector, `high - low > 3 AND n-1 > 3 AND m = n-1 AND (a-b) * 2 > 1 AND low < high AND a = b + 1`, ``, false},
@@ -101,8 +101,15 @@ func TestAdviceIsLegal(t *testing.T) {
 func TestUnsupportedSQLIsRefused(t *testing.T) {
 	for reason, list := range map[string]string{
 		"INF and NAN":  `d < ^INF; d = ^NaN; d > -^inf`,
-		"concatenated": `a + ^'!' = b; a ^|| b = c`,
-		"function":     `^LOWER(a) = 'a'; ^EXISTS(a); ^DATE('2030-01-01') > t; ^SUBSTRING(a, 1, 2) = 'a'`,
+		"concatenate":  `a ^|| b = c`,
+		"a string":     `a + '!' + ^1 = b; LOWER(^1) = a; LEFT(^a * 2, 1) = b; DATE(^a) = b`,
+		"numbers":      `a - ^'!' = b; 2 * ^LOWER(a) = b; -^(a + 'x') = b; LEFT(a, ^UPPER(b)) = c`,
+		"integer":      `LEFT(a, ^-1) = b; SUBSTRING(a, 1, ^1.5) = b`,
+		"condition":    `^a + b; ^LOWER(a)`,
+		"language tag": `LOWER(a^, 'tr') = b`,
+		"needs a name": `EXISTS(^1)`,
+		"2030-01-31":   `t > DATE(^'31.1.2030')`,
+		"function":     `^TRIM(a) = 'a'`,
 		"annotations":  `^m.key = 1; ^message_annotations.[x-opt-k] = 1; ^d.key = 1; ^footer.key = 1`,
 		"elements":     `list^[0] = 1`,
 		"[brackets]":   `^a.map.key = 1; ^sys.Label = 'a'`,
@@ -134,10 +141,14 @@ func TestRefusalsNameTheSpelling(t *testing.T) {
 }
 
 func TestPortable(t *testing.T) {
-	if f := mustParse(t, formSelector, `a = 1 OR "b" = 1`); f.Portable() || roundTrip(t, f).Portable() {
-		t.Errorf("%v is portable", f)
+	for text, in := range map[string]form{
+		`a = 1 OR "b" = 1`: formSelector, `LOWER(a) = b`: formSQL, `EXISTS(a)`: formSQL, `a + '' = b`: formSQL, `a > DATE('2030-01-01')`: formSQL,
+	} {
+		if f := mustParse(t, in, text); f.Portable() || roundTrip(t, f).Portable() {
+			t.Errorf("%v is portable", f)
+		}
 	}
-	for _, f := range []*Filter{nil, mustParse(t, formSelector, `a = '"b"'`), mustParse(t, formSQL, `[a-b] = "b"`)} {
+	for _, f := range []*Filter{nil, mustParse(t, formSQL, `a + b < UTC()`), mustParse(t, formSelector, `a = '"b"'`), mustParse(t, formSQL, `[a-b] = "b"`)} {
 		if !f.Portable() {
 			t.Errorf("%v is not portable", f)
 		}

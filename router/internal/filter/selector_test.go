@@ -139,6 +139,11 @@ var sqlRules = []rule{
 	{"literals", `s = "red"; "a""b" = 'a"b'; bin = 0xCAfe; 014 = 14; ulong = 18446744073709551615; d BETWEEN .5 AND 3.`, `0x10 = 16; ulong = 18446744073709551614`, ``},
 	{"comparison", `i != 8; two <> 2; s < s2; s >= 'red'; i IN (1, 3 + 4); i + U IS NULL`, `two = 2; two > 1; 1 IN (i, l)`, `U != 1; i LIKE '7'; i IN (1, U)`},
 	{"arithmetic", `7 / 2 = 3.5; i % 4 = 3; -7 % 4 = -3; 7 % -4 = 3; ulong % 10 = 5; 2147483647 + i > 0; 9223372036854775807 * 2 > 0; 9223372036854775807 - 1 <> 9223372036854775807`, ``, `i % 0 = 0; d / 0 > 0; d % 2 = 0.5; s + 1 = 1`},
+	{"case", `UPPER(s) = 'RED'; lower('RÄD') = 'räd'; UPPER(größe) LIKE 'Ä€_'; LOWER(UPPER(sym)) = s; UPPER(s) < UPPER(s2); LOWER(empty) = ''`, `UPPER(s) = s`, `LOWER(U) = ''; UPPER(i) = '7'; LOWER(bin) = ''`},
+	{"substrings", `LEFT(s, 2) = 're'; LEFT(s, 0) = ''; LEFT(s, ulong) = s; RIGHT(größe, 2) = '€😀'; RIGHT(s, i) = s; SUBSTRING(größe, 2, 1) = '€'; SUBSTRING(s, 1 + 1, 9) = 'ed'; SUBSTRING(s, 4, 1) = ''`, `LEFT(s, 1) = s`, `LEFT(s, byte) = ''; LEFT(s, d) = ''; RIGHT(s, U) = ''; SUBSTRING(s, 0, 1) = ''`},
+	{"concatenation", `s + s2 = 'redrose'; s + '-' + sym = 'red-red'; UPPER(s) + (UPPER(s2) + s) = 'REDROSEred'; s + s2 LIKE '%dr%'; i + l = 14`, `s + two = s`, `s + U = s; s + i = s; s - s = s; bin + bin = bin`},
+	{"EXISTS", `EXISTS(s); exists(nil); EXISTS(a.[odd [[name]].x]); EXISTS(p.subject); EXISTS(h.priority)`, `EXISTS(U); EXISTS(p.reply_to); EXISTS(h.ttl)`, ``},
+	{"DATE", `time = DATE('1970-01-01T00:00:00.005Z'); DATE('1970-01-02') = 86400000; DATE('1970-01-01T01:00+01:00') = 0; p.creation_time < DATE('1974-01-01T00:00:00')`, ``, ``},
 	{"UTC", `p.creation_time < UTC() - 1000; utc() = UTC()`, ``, `UTC > 0`},
 }
 
@@ -176,7 +181,7 @@ var mistakes = map[form]string{
 		`a = ^NULL; ^and = 1; ^escape = 1; a IS ^1; ^1 IS NULL; a NOT ^NULL; a BETWEEN 1 ^OR 2; a IN (^); a IN (^1); a IN ('a',^); ^'a' IN ('a');` +
 		`a LIKE ^b; ^'a' LIKE 'a'; a LIKE 'a' ESCAPE ^''; a LIKE 'a' ESCAPE ^'ab'; a LIKE ^'a!' ESCAPE '!'; UTC^() > 1; a /^* b */; ^JMSExpiration > 0;` +
 		`a = ^9223372036854775808; a = -^9223372036854775809; a = ^1e309; a = ^1e-400; a = ^1e39f; a = ^08; a = ^0x; a = ^0o7; a = ^1_; a = ^1e; a = ^1.2.3; a = ^1.0L; a = ^1x`,
-	formSQL: `^p.colour = 1; ^h.subject = 1; ^m.x = 1; ^a.b.c = 1; ^a. = 1; ^[a = 1; a = ^0xABC; a = ^1L; a = -^0x01; ^LOWER(a) = 'a'; UTC(^1) > 1; ^UTC(); a > ^TRUE`,
+	formSQL: `^p.colour = 1; ^h.subject = 1; ^m.x = 1; ^a.b.c = 1; ^a. = 1; ^[a = 1; a = ^0xABC; a = ^1L; a = -^0x01; ^TRIM(a) = 'a'; UTC(^1) > 1; ^UTC(); a > ^TRUE`,
 }
 
 func TestErrorPositions(t *testing.T) {

@@ -1,0 +1,18 @@
+package filter
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestComputedStringsAreBounded(t *testing.T) {
+	m := open(t, withProperties("a", strings.Repeat("x", 60_000)))
+	for _, text := range []string{strings.Repeat("a+", 1000) + "a = ''", strings.Repeat("UPPER(a) = '' OR ", 200) + "FALSE"} {
+		if got := mustParse(t, formSQL, text).Match(m); got != TooCostly || len(m.scratch) > MaxSteps {
+			t.Errorf("%.20s: result %d, with %d bytes", text, got, len(m.scratch))
+		}
+	}
+	if _, err := ParseSQL(strings.Repeat("LOWER(", 100) + "a"); err == nil || !err.Limit {
+		t.Errorf("deep calls: %v", err)
+	}
+}

@@ -156,6 +156,18 @@ func (a *agents) trace(ctx context.Context, routers, edges []string, body map[st
 	if err != nil {
 		return nil, err
 	}
+	// A request to a router that does not exist would get no answer.
+	start := append(slices.Concat(routers, edges), here)[0]
+	switch {
+	case start == here:
+	case len(edges) > 0:
+		err = a.directory.Edge(ctx, start)
+	default:
+		err = a.directory.Router(ctx, start)
+	}
+	if err != nil {
+		return nil, err
+	}
 	node := func(id string, edge bool) *management.Node {
 		switch {
 		case id == here:
@@ -165,7 +177,7 @@ func (a *agents) trace(ctx context.Context, routers, edges []string, body map[st
 		}
 		return c.Router(id)
 	}
-	first := node(append(slices.Concat(routers, edges), here)[0], len(edges) > 0)
+	first := node(start, len(edges) > 0)
 	for {
 		reply, err := first.Call(ctx, &management.Request{Operation: "GET-TRACE", Body: body})
 		if statusCode(err) == http.StatusNotImplemented {

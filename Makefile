@@ -4,7 +4,7 @@
 
 GO      ?= go
 PREFIX  ?= /usr/local
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
+VERSION ?= $(shell sh deploy/version.sh 2>/dev/null || echo devel)
 BINARY  := $(CURDIR)/bin/sluice
 RACE    := $(CURDIR)/bin/sluice-race
 SUMMARY := $(CURDIR)/bin/test-summary

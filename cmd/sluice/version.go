@@ -1,9 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
 	"runtime"
 	"runtime/debug"
+	"strconv"
+	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 )
@@ -11,23 +16,51 @@ import (
 // version is set by the linker: -X main.version=1.2.3.
 var version = ""
 
-// versionText returns the version, or what is known of an unreleased build.
+// versionText returns the version in the form of deploy/version.sh, however the program was built.
 func versionText() string {
 	if version != "" {
-		return version
+		return strings.TrimPrefix(version, "v")
 	}
 	if info, ok := debug.ReadBuildInfo(); ok {
-		// The go command derives this from git: a tag, or a pseudo-version.
-		if v := info.Main.Version; v != "" && v != "(devel)" {
-			return v
-		}
-		for _, s := range info.Settings {
-			if s.Key == "vcs.revision" && len(s.Value) >= 12 {
-				return "devel-" + s.Value[:12]
-			}
-		}
+		return versionOf(info)
 	}
 	return "devel"
+}
+
+// pseudoVersion matches what the go command makes for a commit without a tag: v0.0.0-TIME-COMMIT before the first tag,
+// v1.2.4-0.TIME-COMMIT after v1.2.3, and v1.2.3-rc.1.0.TIME-COMMIT after v1.2.3-rc.1.
+var pseudoVersion = regexp.MustCompile(`^(?:0\.0\.0-|(\d+\.\d+\.)(\d+)-0\.|(.+)\.0\.)\d{14}-[0-9a-f]{12}$`)
+
+// versionOf converts what the go command has recorded from git.
+func versionOf(info *debug.BuildInfo) string {
+	tag, known := strings.CutPrefix(info.Main.Version, "v")
+	if !known {
+		return "devel"
+	}
+	tag, changed := strings.CutSuffix(tag, "+dirty")
+	switch m := pseudoVersion.FindStringSubmatch(tag); {
+	case m == nil && !changed:
+		return tag
+	case m == nil:
+	case m[1] != "":
+		next, _ := strconv.Atoi(m[2])
+		tag = m[1] + strconv.Itoa(next-1)
+	default:
+		tag = cmp.Or(m[3], "0.0.0")
+	}
+	vcs := map[string]string{}
+	for _, s := range info.Settings {
+		vcs[s.Key] = s.Value
+	}
+	committed, err := time.Parse(time.RFC3339, vcs["vcs.time"])
+	if err != nil { // it was built from a module, not from a checkout
+		return info.Main.Version[1:]
+	}
+	text := fmt.Sprintf("%s+%s.%.12s", tag, committed.UTC().Format("20060102150405"), vcs["vcs.revision"])
+	if changed {
+		text += ".changed"
+	}
+	return text
 }
 
 func versionCommand() *cli.Command {

@@ -60,27 +60,8 @@ func (r *release) identify() error {
 		r.version = strings.TrimPrefix(r.version, "v")
 		return nil
 	}
-	commit, err := r.run(nil, "git", "rev-parse", "--short=12", "HEAD")
-	if err != nil {
+	if r.version, err = r.run(nil, "sh", "deploy/version.sh"); err != nil {
 		return fmt.Errorf("the version is not known; outside of a git clone, use -version. The cause: %w", err)
-	}
-	changes, err := r.run(nil, "git", "status", "--porcelain")
-	if err != nil {
-		return err
-	}
-	const tags = "--match=v[0-9]*"
-	tag, err := r.run(nil, "git", "describe", "--tags", "--abbrev=0", tags)
-	if err != nil {
-		tag = "v0.0.0"
-	}
-	r.version = tag[1:]
-	if _, err := r.run(nil, "git", "describe", "--tags", "--exact-match", tags); err == nil && changes == "" {
-		return nil
-	}
-	// Later commits have higher versions, up to the next tag.
-	r.version += "+" + r.time.Format("20060102150405") + "." + commit
-	if changes != "" {
-		r.version += ".changed"
 	}
 	return nil
 }

@@ -34,9 +34,9 @@ func TestInstall(t *testing.T) {
 
 	for _, c := range []struct{ name, dir, version string }{
 		{"go install at a commit", "untagged", commit},
-		{"go install at a tag", "tagged", "sluice v1.2.3 "},
-		{"make install from a clone", "staged" + w.path("prefix/bin"), "sluice v1.2.3 "},
-		{"make install from an archive", "my prefix/bin", "sluice v1.2.4 "},
+		{"go install at a tag", "tagged", "sluice 1.2.3 "},
+		{"make install from a clone", "staged" + w.path("prefix/bin"), "sluice 1.2.3 "},
+		{"make install from an archive", "my prefix/bin", "sluice 1.2.4 "},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			sluice, client := w.path(c.dir+"/sluice"), newWorkspace(t)

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"debug/buildinfo"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime/debug"
+	"strings"
+	"testing"
+
+	"sluice/tests/harness"
+)
+
+// make and the packages take the version from a script, and a plain go build from the go command.
+func TestVersionIsTheSameHoweverBuilt(t *testing.T) {
+	git, dir := harness.Tool(t, "git"), t.TempDir()
+	program := filepath.Join(t.TempDir(), "program")
+	run := func(name string, args ...string) string {
+		t.Helper()
+		cmd := exec.Command(name, args...)
+		cmd.Dir = dir
+		cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull, "GOWORK=off", "TZ=Asia/Tokyo", "GIT_COMMITTER_DATE=2030-01-02T03:04:05+02:00")
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s %v: %v\n%s", name, args, err, out)
+		}
+		return strings.TrimSpace(string(out))
+	}
+	write := func(name, text string) {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	commit := func() {
+		run(git, "add", ".")
+		run(git, "-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "--allow-empty", "-m", "Change")
+	}
+	write("go.mod", "module sluice\n\ngo 1.26\n")
+	write("main.go", "package main\n\nfunc main() {}\n")
+	run(git, "init")
+	for _, step := range []struct {
+		change func()
+		want   string
+	}{
+		{commit, "0.0.0+20300102010405.COMMIT"},
+		{func() { run(git, "tag", "v1.2.3-rc.1"); commit() }, "1.2.3-rc.1+20300102010405.COMMIT"},
+		{func() { run(git, "tag", "v1.2.3") }, "1.2.3"},
+		{func() { write("new", "") }, "1.2.3+20300102010405.COMMIT.changed"},
+		{commit, "1.2.3+20300102010405.COMMIT"},
+	} {
+		step.change()
+		want := strings.Replace(step.want, "COMMIT", run(git, "rev-parse", "HEAD")[:12], 1)
+		if got := run("sh", filepath.Join(harness.Root(), "deploy/version.sh")); got != want {
+			t.Errorf("the script prints %s, want %s", got, want)
+		}
+		run("go", "build", "-buildvcs=true", "-o", program)
+		info, err := buildinfo.ReadFile(program)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := versionOf(info); got != want {
+			t.Errorf("go build gives %s, want %s", got, want)
+		}
+	}
+	if got := versionOf(&debug.BuildInfo{Main: debug.Module{Version: "(devel)"}}); got != "devel" {
+		t.Errorf("outside a checkout, the version is %s", got)
+	}
+}

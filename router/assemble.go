@@ -66,7 +66,7 @@ func (r *Router) assemble(o Options) error {
 
 	deps := server.Options{
 		Store: r.store, Tasks: &r.tasks, Sockets: cmp.Or[listen.Sockets](o.Sockets, listen.System{}),
-		Policy: r.vhosts.PolicyKeeper(), Containers: new(containers.Containers), Ready: r.Ready,
+		Policy: r.vhosts.PolicyKeeper(), Containers: new(containers.Containers), Ready: r.Ready, Configurable: configurable{r},
 	}
 	deps.Containers.Follow(shared.Routes)
 	deps.Containers.Follow(r.autoLinks)

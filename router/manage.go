@@ -72,12 +72,18 @@ func (r *Router) Changes() (list []string) {
 
 // overrides returns the configuration that was last loaded, and management's changes to it.
 func (r *Router) overrides() (*config.Config, []config.Change) {
-	of, now := r.store.Configs()
+	of, now := r.configs()
+	return of, config.Changes(of, now)
+}
+
+// configs returns the configuration that was last loaded, and the one that runs.
+func (r *Router) configs() (file, now *config.Config) {
+	file, now = r.store.Configs()
 	now.Logs = nil
 	for module := range logging.ModuleNames() {
 		now.Logs = append(now.Logs, config.Log{Setting: r.state.Logs.Setting(logging.Module(module))})
 	}
-	return of, config.Changes(of, now)
+	return file, now
 }
 
 // SectionDigests identifies the sections that management has overridden, for "check --diff".

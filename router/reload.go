@@ -21,12 +21,13 @@ type Reloaded struct {
 
 // Reload applies a new configuration completely or, with an error, not at all. What management has
 // changed stays, unless its section differs from the last load. Log files are reopened, and
-// certificates and users files read again.
+// certificates and users files read again. The configuration of "sluice mesh apply" stays in force.
 func (r *Router) Reload(c *config.Config) (o Reloaded, err error) {
-	tx, err := r.store.Load(c)
+	tx, err := r.store.LoadNext(func(last *config.Config) (*config.Config, error) { return withMesh(c, last) })
 	if r.state.Reloaded(err); err != nil {
 		return Reloaded{Differs: tx.NotUndone}, err
 	}
+	r.server.RetryDocument()
 	reread, failed := r.server.RereadFiles()
 	if len(failed) > 0 {
 		r.ReloadFailed(errors.New(strings.Join(failed, "; ")))

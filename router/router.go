@@ -87,6 +87,10 @@ func New(o Options) (*Router, error) {
 	if o.Config == nil {
 		o.Config, _ = config.LoadDefault(config.Options{Overrides: config.Overrides{Listen: []string{"127.0.0.1:0"}, HTTP: "none"}})
 	}
+	var err error
+	if o.Config, err = withMesh(o.Config, nil); err != nil {
+		return nil, err
+	}
 	c := &o.Config.Router
 	r := &Router{store: store.New(), ownLogs: o.Logs == nil, done: make(chan struct{})}
 	r.memory.init(o.Embedded)

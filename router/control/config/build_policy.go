@@ -122,7 +122,7 @@ func (b *builder) readPolicyDir() {
 				b.warn(s.pos, "%s has no effect here, because files in policyDir can have only vhost sections", s.name)
 				continue
 			}
-			b.next = Position{}
+			b.next, b.fromPolicyDir = Position{}, append(b.fromPolicyDir, s)
 			if e := checkSection(s, b.reporter); e != nil {
 				b.add(e)
 			}

@@ -35,6 +35,8 @@ type builder struct {
 	vhosts    []*entity   // of config.Vhosts
 	groupsOf  []*entity   // groups of vhosts
 
+	fromPolicyDir []section
+
 	addressAt map[address.Pattern]int // index in config.Addresses
 	vhostAt   map[string]int          // index in config.Vhosts, by hostname and alias
 

@@ -45,6 +45,10 @@ func unknownSection(s section, r *reporter) *schema.Entity {
 			Text: name + " is not supported, because sluice carries only AMQP; use another program for other traffic"})
 		return nil
 	}
+	if s.name == userSection {
+		r.mistake(s.pos, "a user section belongs in the file for \"sluice mesh apply\"; for the users of one router, set saslUsersFile in a listener")
+		return nil
+	}
 	known := schema.FileNames()
 	near := schema.Nearest(s.name, known)
 	if former := formerSections[s.name]; former != "" {

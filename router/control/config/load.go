@@ -153,9 +153,27 @@ func parseText(file, text string, r *reporter) []section {
 	return checkText(parseConf(src, r), r)
 }
 
-// assemble checks the sections one by one and together.
+// assemble builds a configuration. That of a site includes what "sluice mesh apply" has given it.
 func assemble(sections []section, opts Options, r *reporter) (*Config, Problems) {
-	b := &builder{reporter: r, config: &Config{}, names: map[string]Position{}, defaultID: opts.ID, elsewhere: opts.Elsewhere, part: opts.Part, probe: opts.Probe}
+	b := newBuilder(opts, r)
+	c, problems := b.build(sections, opts.Overrides)
+	if c == nil || c.MeshDir() == "" || opts.Part {
+		return c, problems
+	}
+	c.local = &localSections{slices.Concat(sections, b.fromPolicyDir), opts.Overrides, c.Warnings}
+	if opts.Elsewhere {
+		return c, nil
+	}
+	return c.WithStoredMesh()
+}
+
+func newBuilder(opts Options, r *reporter) *builder {
+	return &builder{reporter: r, config: &Config{}, names: map[string]Position{}, defaultID: opts.ID, elsewhere: opts.Elsewhere, part: opts.Part, probe: opts.Probe}
+}
+
+// build checks the sections one by one and together.
+func (b *builder) build(sections []section, overrides Overrides) (*Config, Problems) {
+	r := b.reporter
 	b.files = fileOrder(sections)
 	add := func(router bool) {
 		for i, s := range sections {
@@ -174,7 +192,7 @@ func assemble(sections []section, opts Options, r *reporter) (*Config, Problems)
 	add(true) // it says where the users of listeners are
 	add(false)
 	b.finish()
-	b.override(opts.Overrides)
+	b.override(overrides)
 	b.checkTogether()
 	if len(r.mistakes) > 0 {
 		all := append(r.mistakes, r.warnings...)

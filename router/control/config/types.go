@@ -26,6 +26,10 @@ type Config struct {
 
 	ProxyProfiles []ProxyProfile
 	Cyrus         *CyrusFile // nil if the loader has not looked for it
+
+	// Mesh is the configuration of "sluice mesh apply", whose entities are in the lists above; nil without one.
+	Mesh  *Mesh
+	local *localSections // nil unless a profile has a meshDir
 }
 
 // entityTypes are the sections of a configuration, each after those that it can refer to.

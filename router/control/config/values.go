@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
@@ -62,6 +63,8 @@ func valueOf(x any, pos Position) value {
 		v.kind, v.text = booleanValue, fmt.Sprint(x)
 	case int, int8, int16, int32, int64, uint, uint8, uint16, uint32, uint64, float32:
 		v.kind, v.text = numberValue, fmt.Sprint(x)
+	case json.Number:
+		v.kind, v.text = numberValue, x.String()
 	case float64: // without an exponent, since some clients send integers this way
 		v.kind, v.text = numberValue, strconv.FormatFloat(x, 'f', -1, 64)
 	case []any:

@@ -50,7 +50,7 @@ const (
 
 var (
 	// siteFiles are the files of a Dir besides versionFile.
-	siteFiles = []string{ConfigFile, CAFile, CertFile, KeyFile, CRLFile, PasswordFile, caKeyFile, registryFile,
+	siteFiles = []string{ConfigFile, CAFile, CertFile, KeyFile, CRLFile, PasswordFile, caKeyFile, registryFile, documentFile,
 		ListenerFile, ClientCertFile, ClientKeyFile, KeyStoreFile, TrustStoreFile, clientFile}
 	// temporary matches the name that package files gives a file while writing it.
 	temporary = regexp.MustCompile(`^\.(.+)\.\d+$`)

@@ -30,6 +30,7 @@ type Route struct {
 type MemberOptions struct {
 	Profile  *tlsprofile.Profile // which reads the same directory
 	OnCRL    func()              // called after the CRL has changed
+	Router   Configurable        // nil: documents are only stored and passed on
 	Log      zerolog.Logger
 	Throttle zerolog.Sampler // for lines that strangers can provoke
 }
@@ -47,6 +48,8 @@ type Member struct {
 	stopped  chan struct{}
 	node     *overlay.Node
 	unsaved  atomic.Bool // the CRL in force could not be stored
+
+	documents *documentKeeper
 
 	mu      sync.Mutex // guards the fields below; never held during I/O
 	crl     *crl
@@ -71,6 +74,9 @@ func NewMember(d Dir, o MemberOptions) (m *Member, err error) {
 	m.cert.Store(cert)
 	m.loadListener()
 	m.node = m.newNode()
+	if m.documents, err = newDocumentKeeper(m); err != nil {
+		return nil, err
+	}
 	return m, nil
 }
 
@@ -84,6 +90,7 @@ func (m *Member) Run(ctx context.Context) {
 	defer wg.Wait()
 	wg.Go(func() { m.keepRenewed(ctx) })
 	wg.Go(func() { m.keepListenerRenewed(ctx) })
+	wg.Go(func() { m.documents.run(ctx) })
 	wg.Go(func() { m.runOverlay(ctx) })
 	filewatch.Run(ctx, []string{m.dir.Path(CRLFile), m.dir.Path(registryFile)}, func() (bool, error) { return false, m.reload() }, func(err error) {
 		m.opts.Log.Error().Err(err).Msg("cannot use the mesh directory; the last CRL stays in force")

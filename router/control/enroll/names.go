@@ -61,5 +61,3 @@ func (g *registry) checkUserNames(users []string) error {
 	}
 	return nil
 }
-
-func (a *authority) userNames() ([]string, error) { return nil, nil }

@@ -11,6 +11,7 @@ import (
 	"sluice/router/containers"
 	"sluice/router/control/auth"
 	"sluice/router/control/config"
+	"sluice/router/control/enroll"
 	"sluice/router/control/live"
 	"sluice/router/control/logging"
 	"sluice/router/control/policy"
@@ -33,6 +34,8 @@ type Options struct {
 	Tracer     *links.Tracer  // nil without a collector
 	Web        web.Options    // what all HTTP listeners have in common
 	Ready      func() bool    // false during start-up and shutdown
+
+	Configurable enroll.Configurable // takes the documents of "sluice mesh apply"
 }
 
 // A Server accepts and makes connections.

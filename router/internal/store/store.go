@@ -163,19 +163,46 @@ func (s *Store) Load(c *config.Config, tables ...AnyTable) (*Tx, error) {
 		if s.closed {
 			return ErrClosed
 		}
-		if tables == nil {
-			tables = s.all
-			tx.AfterCommit(func() {
-				s.mu.Lock()
-				defer s.mu.Unlock()
-				s.file = c
-			})
-		}
-		for _, t := range tables {
-			t.mergeFile(tx)
-		}
+		s.mergeFile(tx, tables)
 		return nil
 	})
+}
+
+// LoadNext is Load of a configuration that depends on the last one, with no other load in between. If next
+// returns nil, nothing is loaded.
+func (s *Store) LoadNext(next func(last *config.Config) (*config.Config, error)) (*Tx, error) {
+	return s.change(nil, func(tx *Tx) error {
+		if s.closed {
+			return ErrClosed
+		}
+		c, err := next(s.file)
+		if err == nil && c != nil {
+			tx.File = c
+			s.mergeFile(tx, nil)
+		}
+		return err
+	})
+}
+
+func (s *Store) mergeFile(tx *Tx, tables []AnyTable) {
+	if tables == nil {
+		tables = s.all
+		tx.AfterCommit(func() {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.file = tx.File
+		})
+	}
+	for _, t := range tables {
+		t.mergeFile(tx)
+	}
+}
+
+// File returns the configuration that was last loaded.
+func (s *Store) File() *config.Config {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.file
 }
 
 // Configs returns the configuration that was last loaded, and the one that runs.

@@ -1,0 +1,220 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+	"golang.org/x/term"
+
+	"sluice/router/control/auth"
+	"sluice/router/control/config"
+	"sluice/router/control/enroll"
+)
+
+func meshApplyCommand() *cli.Command {
+	return meshSubcommand(&cli.Command{
+		Name:      "apply",
+		Usage:     "give every site the addresses, policy and users in a file",
+		ArgsUsage: "FILE",
+		Description: "Run it at the CA's site, while its router runs. FILE (.conf, .yaml or .json) replaces the mesh's\n" +
+			"configuration. It can have address, exchange, binding, linkRoute, policy, vhost and user sections.\n\n" +
+			"Every reachable router previews the change first, and nothing changes if one would refuse it.\n" +
+			"In a terminal, the command asks before it disconnects anybody. Offline sites catch up later.\n\n" +
+			"Examples:\n" +
+			"   sluice mesh apply mesh.conf --dry-run\n" +
+			"   sluice mesh apply mesh.conf",
+		Flags: publishFlags(),
+	}, meshApply)
+}
+
+func meshRollbackCommand() *cli.Command {
+	return meshSubcommand(&cli.Command{
+		Name:  "rollback",
+		Usage: "publish the previous configuration again",
+		Description: "Like \"sluice mesh apply\" with the content of the previous version, including its users and their\n" +
+			"passwords. The result is a new version, so a second rollback undoes the first.\n\n" +
+			"Examples:\n" +
+			"   sluice mesh rollback --dry-run\n" +
+			"   sluice mesh rollback",
+		Flags: publishFlags(),
+	}, meshRollback)
+}
+
+func publishFlags() []cli.Flag {
+	return append([]cli.Flag{
+		&cli.BoolFlag{Name: "dry-run", Usage: "only preview the change", DisableDefaultText: true},
+		&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask before disconnecting anybody", DisableDefaultText: true},
+		&cli.BoolFlag{Name: "force", Usage: "publish even if a router refuses; that one keeps its version", DisableDefaultText: true},
+	}, objectFlags()...)
+}
+
+// A publication replaces the mesh's configuration.
+type publication struct {
+	c       *cli.Context
+	dir     enroll.Dir
+	sites   []string // that have joined
+	stored  enroll.Documents
+	current *config.Mesh // with version 0 if there is none
+	report  publishReport
+}
+
+func newPublication(c *cli.Context, dir enroll.Dir) (p *publication, err error) {
+	p = &publication{c: c, dir: dir, current: new(config.Mesh)}
+	if p.sites, p.stored, err = dir.Publishable(); err != nil {
+		return nil, err
+	}
+	if d := p.stored.Newest(); d != nil {
+		p.current, err = config.DecodeMesh(d)
+	}
+	return p, err
+}
+
+func meshApply(c *cli.Context, dir enroll.Dir, path string) error {
+	p, err := newPublication(c, dir)
+	if err != nil {
+		return err
+	}
+	next, users, problems := config.LoadMesh(path, p.sites)
+	if next != nil {
+		if next.Verifiers, err = p.buildUsers(users); err != nil {
+			bad, ok := errors.AsType[*auth.UserError](err)
+			if !ok {
+				return err
+			}
+			next, problems = nil, append(problems, config.Problem{Pos: users[bad.Index].Pos, Text: bad.Error()})
+		}
+	}
+	if p.report.Problems = problems; !structured(c) {
+		printProblems(c.App.ErrWriter, problems)
+	}
+	if next == nil {
+		return p.finish(fmt.Errorf("the file has %s; nothing has changed", plural(problems.Mistakes(), "mistake")))
+	}
+	return p.finish(p.publish(next))
+}
+
+func (p *publication) buildUsers(users []config.MeshUser) ([]byte, error) {
+	var list []auth.NewUser
+	for _, u := range users {
+		list = append(list, auth.NewUser{Name: u.Name, Password: u.Password})
+	}
+	var ask func(string) (string, error)
+	switch {
+	case !p.interactive():
+	case p.c.Bool("dry-run"):
+		ask = func(string) (string, error) { return "not published", nil }
+	default:
+		ask = func(name string) (string, error) { return newPassword(p.c, name) }
+	}
+	return auth.BuildUsers(p.current.Verifiers, list, ask)
+}
+
+func (p *publication) interactive() bool {
+	return term.IsTerminal(int(os.Stdin.Fd())) && onTerminal(p.c.App.ErrWriter) && !structured(p.c)
+}
+
+func meshRollback(c *cli.Context, dir enroll.Dir, _ string) error {
+	p, err := newPublication(c, dir)
+	if err != nil {
+		return err
+	}
+	newest := p.stored.Newest()
+	if newest == nil || newest.Previous == 0 {
+		return errors.New("the mesh has no earlier configuration; to remove the first, apply a file with only a comment")
+	}
+	previous := p.stored.Find(newest.Previous)
+	if previous == nil || previous.LacksVerifiers() {
+		return fmt.Errorf("this site never received the previous version, %d; apply its file again", newest.Previous)
+	}
+	next, err := config.DecodeMesh(previous)
+	if err != nil {
+		return err
+	}
+	for _, site := range next.ExchangeSites() {
+		if !slices.Contains(p.sites, site) {
+			return fmt.Errorf("version %d has an exchange at site %q, which has left the mesh; correct its file, and apply that", previous.Version, site)
+		}
+	}
+	return p.finish(p.publish(next))
+}
+
+// publish previews next, publishes it unless it is in force already, and waits for the routers.
+func (p *publication) publish(next *config.Mesh) error {
+	c, r := p.c, &p.report
+	draft := enroll.Draft{Base: p.current.Version, Content: next.Encode(), Users: next.UserNames(), Verifiers: next.Verifiers}
+	if err := p.dir.CheckDraft(draft); err != nil {
+		return err
+	}
+	answers, err := p.dir.Preview(c.Context, draft)
+	if errors.Is(err, enroll.ErrNotRunning) {
+		return fmt.Errorf("%w; it previews and spreads the change, so nothing has changed", err)
+	} else if err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(answers, func(a enroll.SiteAnswer) bool { return a.Newest > draft.Base }); i >= 0 {
+		return fmt.Errorf("site %q has the newer version %d, which this site is fetching; look at it with \"sluice mesh show\", and repeat the command", answers[i].Site, answers[i].Newest)
+	}
+	r.Version, r.Changed = draft.Base, next.Text() != p.current.Text() || !bytes.Equal(next.Verifiers, p.current.Verifiers)
+	r.addPreview(p.current, next, answers)
+	if !structured(c) {
+		r.printPreview(c)
+	}
+	switch refusing := r.refusing(); {
+	case len(refusing) > 0 && r.Changed && !c.Bool("force"):
+		return fmt.Errorf("%s would refuse this configuration; nothing has changed", sitesText(refusing))
+	case c.Bool("dry-run"):
+		return nil
+	case r.Changed:
+		if r.disconnects() && !c.Bool("yes") && p.interactive() && !confirm(c, os.Stdin, "Apply it, and disconnect them?") {
+			return errors.New("nothing has changed")
+		}
+		if r.Version, err = p.dir.Publish(draft); err != nil {
+			return err
+		}
+		r.Published = true
+	}
+	return p.await()
+}
+
+func (p *publication) await() error {
+	c, r := p.c, &p.report
+	if r.Version == 0 {
+		return nil
+	}
+	answers, err := p.dir.Await(c.Context, r.Version)
+	if err != nil {
+		return fmt.Errorf("version %d is stored, and spreads when this site's router runs; its result is not known: %w", r.Version, err)
+	}
+	if r.addStatus(answers); !structured(c) {
+		r.printStatus(c)
+	}
+	if behind := r.behind(); len(behind) > 0 {
+		return fmt.Errorf("version %d is published, but not in force at %s", r.Version, sitesText(behind))
+	}
+	return nil
+}
+
+// finish prints the report as an object, if that was asked for, and returns failure.
+func (p *publication) finish(failure error) error {
+	r := &p.report
+	r.OK, r.Problems = failure == nil, orNone(r.Problems)
+	r.Changes, r.Sites = append([]meshChange{}, r.Changes...), append([]siteState{}, r.Sites...) // never null
+	if failure != nil {
+		r.Error = failure.Error()
+	}
+	_, err := writeValue(p.c, r)
+	return errors.Join(failure, err)
+}
+
+func confirm(c *cli.Context, in io.Reader, question string) bool {
+	_, _ = fmt.Fprint(c.App.ErrWriter, question+" [y/N] ")
+	line, _ := bufio.NewReader(io.LimitReader(in, 100)).ReadString('\n')
+	return slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(line)))
+}

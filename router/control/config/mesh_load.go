@@ -1,0 +1,141 @@
+package config
+
+import (
+	"path/filepath"
+	"slices"
+
+	"sluice/router/control/auth"
+	"sluice/router/control/files"
+	"sluice/router/control/schema"
+)
+
+// A MeshUser is a user section.
+type MeshUser struct {
+	Pos      Position
+	Name     string
+	Password auth.Secret // resolved; empty: the user keeps the current one
+}
+
+// LoadMesh reads a file for "sluice mesh apply". The Mesh has no verifiers, and is nil if the problems
+// include a mistake. Sites are the names that an exchange may give.
+func LoadMesh(path string, sites []string) (*Mesh, []MeshUser, Problems) {
+	l := &meshLoader{reporter: new(reporter), sites: sites}
+	return l.load(path, readFile(path, l.reporter))
+}
+
+// A meshLoader separates what only a mesh configuration has from the ordinary sections.
+type meshLoader struct {
+	*reporter
+	sites    []string
+	users    []MeshUser
+	ordinary []section
+	sections []meshSection
+}
+
+func (l *meshLoader) load(path string, sections []section) (*Mesh, []MeshUser, Problems) {
+	for _, s := range sections {
+		l.add(s)
+	}
+	if expanded := new(reporter); len(l.mistakes) == 0 { // a variable may have brought in what is not UTF-8
+		checkText(sections, expanded)
+		l.mistakes = expanded.mistakes
+	}
+	c, problems := assemble(l.ordinary, Options{Elsewhere: true, ID: "mesh"}, l.reporter)
+	if c == nil {
+		return nil, nil, problems
+	}
+	// Warnings without a place are about the router that this file does not describe.
+	warnings := slices.DeleteFunc(c.Warnings, func(p Problem) bool { return p.Pos.File == "" })
+	return &Mesh{content: meshContent{filepath.Base(path), l.sections}}, l.users, warnings
+}
+
+func (l *meshLoader) add(s section) {
+	known := schema.ByFileName(schema.CamelCase(s.name))
+	switch {
+	case s.none:
+		return
+	case s.name == userSection:
+		l.addUser(s)
+		return
+	case known == nil: // assemble reports it
+	case known.FileName() == "autoLink":
+		l.mistake(s.pos, "an autoLink belongs to the site that connects to the broker; move it to that site's own file, and keep its address section here")
+		return
+	case !slices.Contains(meshSectionNames, known.FileName()):
+		l.mistake(s.pos, "the section %s stays local; move it to the site's own file. A mesh configuration can have %s", known.FileName(), either(meshSectionNames))
+		return
+	}
+	site := ""
+	if known != nil && known.FileName() == "exchange" {
+		site = l.takeSite(&s)
+	}
+	l.ordinary = append(l.ordinary, s)
+	e := checkSection(s, new(reporter)) // assemble reports its problems
+	if e == nil {
+		return
+	}
+	if g := e.given["policyDir"]; g != nil {
+		l.mistake(g.pos, "policyDir names files, which stay local; write its vhosts as sections of this file")
+	}
+	written := canonical(e)
+	if site != "" {
+		written.Values[siteAttribute] = site
+	}
+	l.sections = append(l.sections, written)
+}
+
+// takeSite removes the attribute site from an exchange, and returns its value.
+func (l *meshLoader) takeSite(s *section) string {
+	i := slices.IndexFunc(s.attrs, func(a attr) bool { return a.name == siteAttribute })
+	if i < 0 {
+		l.mistake(s.pos, "an exchange runs at one site, or each site would make its own copies of every message; add site: NAME to it")
+		return ""
+	}
+	v := s.attrs[i].value
+	s.attrs = slices.Delete(slices.Clone(s.attrs), i, i+1)
+	if !slices.Contains(l.sites, v.text) && !v.unresolved {
+		l.unknown(v.pos, `a name from "sluice mesh list"`, schema.Nearest(v.text, l.sites), "the mesh has no site %s", quoted(v.text))
+	}
+	return v.text
+}
+
+func (l *meshLoader) addUser(s section) {
+	u, seen := MeshUser{Pos: s.pos}, map[string]bool{}
+	for _, a := range s.attrs {
+		switch v := a.value; {
+		case a.name != "name" && a.name != "password":
+			l.unknown(a.pos, "name or password", schema.Nearest(a.name, []string{"name", "password"}), "user has no attribute %s", quoted(a.name))
+		case seen[a.name]:
+			l.mistake(a.pos, "%s is given twice; write one user section for each user", a.name)
+		case v.unresolved:
+		case v.text == "" || v.kind == nullValue:
+			l.mistake(a.pos, "%s must be text that is not empty", a.name)
+		case a.name == "name":
+			u.Name = v.text
+		default:
+			u.Password = l.password(v)
+		}
+		seen[a.name] = true
+	}
+	if !seen["name"] {
+		l.mistake(s.pos, "user needs the attribute name")
+	}
+	if i := slices.IndexFunc(l.users, func(other MeshUser) bool { return other.Name == u.Name }); i >= 0 && u.Name != "" {
+		l.mistake(s.pos, "user %s is already defined %s; remove one of them", quoted(u.Name), refer(s.pos, l.users[i].Pos))
+	}
+	l.users = append(l.users, u)
+	l.sections = append(l.sections, meshSection{userSection, s.pos.Line, map[string]any{"name": u.Name}})
+}
+
+func (l *meshLoader) password(v value) auth.Secret {
+	secret, _, err := auth.ResolvePassword(v.text, auth.PasswordForms{})
+	if err != nil {
+		l.mistake(v.pos, "password: %s", files.Reason(err))
+	} else if secret == "" {
+		l.mistake(v.pos, "the password is empty; give one, or remove the attribute to keep the current one")
+	}
+	if warning := auth.PasswordFileWarning(v.text); warning != "" {
+		l.warn(v.pos, "password: %s", warning)
+	}
+	return secret
+}

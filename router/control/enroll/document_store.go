@@ -1,0 +1,170 @@
+package enroll
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"sluice/router/control/files"
+)
+
+const (
+	documentFile    = "document.json"
+	maxDocumentFile = 16 << 20 // three documents with their verifiers, in base64
+)
+
+// Documents are the versions of the mesh's configuration that a site keeps: the newest, the one before it
+// for a rollback, and the one in force. They share a file, so that each change is one atomic write.
+// Methods return a changed copy.
+type Documents struct {
+	list     []*Document // newest first
+	applied  int64       // the version that the router last had in force
+	entitled bool        // the site may hold verifiers
+}
+
+type storedDocuments struct {
+	versioned
+	Applied   int64            `json:"applied,omitempty"`
+	Documents []storedDocument `json:"documents"`
+}
+
+type storedDocument struct {
+	Signed    json.RawMessage `json:"signed"`
+	Verifiers []byte          `json:"verifiers,omitempty"`
+}
+
+// Newest returns nil if the mesh has no configuration.
+func (s Documents) Newest() *Document {
+	if len(s.list) == 0 {
+		return nil
+	}
+	return s.list[0]
+}
+
+// Find returns a version, or nil if the site does not keep it.
+func (s Documents) Find(version int64) *Document {
+	if i := slices.IndexFunc(s.list, func(d *Document) bool { return d.Version == version }); i >= 0 {
+		return s.list[i]
+	}
+	return nil
+}
+
+// Applied returns the version that the site's router last had in force, or 0.
+func (s Documents) Applied() int64 { return s.applied }
+
+// Candidates returns what the router should try to put in force, best first.
+func (s Documents) Candidates() []*Document {
+	newest, applied := s.Newest(), s.Find(s.applied)
+	switch {
+	case newest == nil:
+		return nil
+	case applied == nil || applied == newest:
+		return []*Document{newest}
+	case s.awaitsVerifiers(): // without them it would disconnect every user
+		return []*Document{applied}
+	}
+	return []*Document{newest, applied}
+}
+
+func (s Documents) awaitsVerifiers() bool {
+	return s.entitled && s.Newest() != nil && s.Newest().LacksVerifiers()
+}
+
+// with adds documents, and drops those that are no longer needed.
+func (s Documents) with(more ...*Document) Documents {
+	all := slices.Concat(s.list, more)
+	slices.SortStableFunc(all, func(a, b *Document) int { return cmp.Compare(b.number(), a.number()) })
+	s.list = nil
+	for _, d := range all {
+		needed := d == all[0] || d.Version == all[0].Previous || d.Version == s.applied
+		if !needed || s.Find(d.Version) != nil {
+			continue
+		}
+		var verifiers []byte
+		if i := slices.IndexFunc(all, func(o *Document) bool { return o.Verifiers != nil && bytes.Equal(o.UsersDigest, d.UsersDigest) }); i >= 0 && s.entitled {
+			verifiers = all[i].Verifiers
+		}
+		s.list = append(s.list, d.withVerifiers(verifiers))
+	}
+	return s
+}
+
+func (s Documents) encode() []byte {
+	stored := storedDocuments{versioned: versioned{formatVersion}, Applied: s.applied}
+	for _, d := range s.list {
+		stored.Documents = append(stored.Documents, storedDocument{d.envelope, d.Verifiers})
+	}
+	return encodeJSON(stored)
+}
+
+func decodeDocuments(text string, verify verifier, entitled bool) (Documents, error) {
+	var stored storedDocuments
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&stored); err != nil {
+		return Documents{}, err
+	}
+	if _, err := decoder.Token(); err == nil || stored.Version != formatVersion || len(stored.Documents) == 0 {
+		return Documents{}, fmt.Errorf("it is not a list of documents in format version %d", formatVersion)
+	}
+	var list []*Document
+	for _, entry := range stored.Documents {
+		d, err := parseDocument(entry.Signed, verify)
+		if err != nil {
+			return Documents{}, err
+		}
+		if entry.Verifiers != nil && !d.names(entry.Verifiers) {
+			return Documents{}, errors.New("its users have been altered")
+		}
+		list = append(list, d.withVerifiers(entry.Verifiers))
+	}
+	return Documents{applied: stored.Applied, entitled: entitled}.with(list...), nil
+}
+
+// Documents reads and verifies the site's documents.
+func (d Dir) Documents() (Documents, error) {
+	if !d.Has(documentFile) {
+		return Documents{}, nil
+	}
+	_, l, err := d.readTrust()
+	if err != nil {
+		return Documents{}, err
+	}
+	cert, err := d.readCert(CertFile)
+	if err != nil {
+		return Documents{}, err
+	}
+	return d.readDocuments(l, l.entitles(Identity(cert)))
+}
+
+// entitles reports whether a site may hold password verifiers.
+func (l *crl) entitles(name, role string) bool { return role == Interior || l.granted(name).Users }
+
+func (d Dir) readDocuments(l *crl, entitled bool) (Documents, error) {
+	text, err := files.ReadText(d.Path(documentFile), maxDocumentFile)
+	if errors.Is(err, fs.ErrNotExist) && !d.Has(documentFile) {
+		return Documents{entitled: entitled}, nil
+	} else if err != nil {
+		return Documents{}, err
+	}
+	s, err := decodeDocuments(text, l.verifyStored, entitled)
+	if err != nil {
+		return s, fmt.Errorf("%s is damaged (%w); copy it from another site, or delete it to run without the mesh's addresses and policy until another site sends them", d.Path(documentFile), err)
+	}
+	return s, nil
+}
+
+// writeDocuments is called under the directory's lock.
+func (d Dir) writeDocuments(s Documents) error {
+	data := s.encode()
+	if old, _ := files.Read(d.Path(documentFile), maxDocumentFile); s.Newest() == nil || bytes.Equal(old, data) {
+		return nil
+	}
+	d.removeTemporaries() // which may hold verifiers that the site must no longer have
+	return d.replace(documentFile, data)
+}

@@ -1,0 +1,24 @@
+package server
+
+import (
+	"sluice/router/control/enroll"
+	"sluice/router/control/tlsprofile"
+)
+
+// configuringMember returns the member of the mesh whose documents the router takes, or nil.
+func (s *Server) configuringMember() *enroll.Member {
+	dir := s.Store.File().MeshDir()
+	for _, e := range s.Store.SSLProfiles.All() {
+		if dir != "" && e.Value.MeshDir == dir {
+			return s.member(e.Live.(*tlsprofile.Profile))
+		}
+	}
+	return nil
+}
+
+// RetryDocument is called after a reload, which may have removed a conflict with the mesh's configuration.
+func (s *Server) RetryDocument() {
+	if m := s.configuringMember(); m != nil {
+		m.RetryDocument()
+	}
+}

@@ -65,6 +65,7 @@ type Router struct {
 	autoLinks  *autolinks.Agent
 	topics     *topics.Topics
 	management *management.Agent
+	reloader   atomic.Pointer[reloader] // see OnReloadRequest
 
 	phase   atomic.Int32
 	closing context.Context // done once Close is called

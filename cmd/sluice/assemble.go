@@ -18,6 +18,8 @@ type process interface {
 	Reload(*config.Config) (router.Reloaded, error)
 	// ReloadFailed reports that a new configuration could not be read.
 	ReloadFailed(error)
+	// OnReloadRequest sets what the management operation RELOAD does.
+	OnReloadRequest(func(fileAccess bool) (router.Reloaded, config.Problems, error))
 	// Readiness says what it waits for before it serves, and nothing when it does.
 	Readiness() string
 }

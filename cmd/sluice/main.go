@@ -56,7 +56,7 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 
 		DisableSliceFlagSeparator: true,
 		Commands: []*cli.Command{
-			runCommand(), checkCommand(), migrateCommand(), sendCommand(), receiveCommand(), tapCommand(), requestCommand(), replyCommand(), benchCommand(),
+			runCommand(), checkCommand(), reloadCommand(), migrateCommand(), sendCommand(), receiveCommand(), tapCommand(), requestCommand(), replyCommand(), benchCommand(),
 			statCommand(), traceCommand(), manageCommand(), meshCommand(), usersCommand(), explainCommand(), contextCommand(), optionsCommand(), guideCommand(), versionCommand(),
 			completionCommand(), completeCommand(), manualCommand(),
 		},

@@ -176,6 +176,8 @@ func (f *fakeRouter) Reload(c *config.Config) (router.Reloaded, error) {
 	return router.Reloaded{Applied: []string{"the taste"}, Failed: []string{"the smell"}, Restart: []string{"the colour"}}, nil
 }
 
+func (f *fakeRouter) OnReloadRequest(func(bool) (router.Reloaded, config.Problems, error)) {}
+
 func (f *fakeRouter) ReloadFailed(error) {}
 func (f *fakeRouter) LogsChanged()       {}
 func (f *fakeRouter) Readiness() string  { return "" }

@@ -2,10 +2,8 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"os/signal"
 	"strings"
@@ -16,7 +14,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"sluice/router/control/config"
-	"sluice/router/control/files"
 	"sluice/router/control/logging"
 	"sluice/router/control/measure"
 )
@@ -31,8 +28,8 @@ func runCommand() *cli.Command {
 			"An invalid configuration prevents startup, and every error is reported. Once all listeners\n" +
 			"are open, the router logs \"router ready\" and /readyz returns 200. With connectors to other\n" +
 			"routers, /readyz first waits up to ten seconds for the mesh.\n\n" +
-			"SIGTERM and SIGINT shut down gracefully; a second signal exits immediately. SIGHUP reloads\n" +
-			"the configuration. Changed certificates are picked up automatically.\n\n" +
+			"SIGTERM and SIGINT shut down gracefully; a second signal exits immediately. SIGHUP and\n" +
+			"\"sluice reload\" reload the configuration. Changed certificates are picked up automatically.\n\n" +
 			"Examples:\n" +
 			"   sluice run\n" +
 			"   sluice run --listen 0.0.0.0:5672 --id gateway\n" +
@@ -78,15 +75,13 @@ func run(c *cli.Context) error {
 	log := logs.Logger(logging.Router)
 	warnAbout(&log, cfg)
 	reporter, lastCrash := startCrashReports(c.String("crash-dir"), cfg, &log)
-	err = serve(c, cfg, logs, lastCrash, func(current *config.Config, router process) *config.Config {
-		return reload(names, current, overrides, router, logs)
-	})
+	err = serve(c, cfg, logs, lastCrash, &reloader{names: names, overrides: overrides, logs: logs, current: cfg})
 	reporter.Stop()
 	return err
 }
 
 // serve runs the router until a signal ends it.
-func serve(c *cli.Context, cfg *config.Config, logs *logging.Logs, lastCrash *measure.Crash, reload func(*config.Config, process) *config.Config) error {
+func serve(c *cli.Context, cfg *config.Config, logs *logging.Logs, lastCrash *measure.Crash, files *reloader) error {
 	log := logs.Logger(logging.Router)
 	ctx, stop := context.WithCancel(c.Context)
 	defer stop()
@@ -102,12 +97,13 @@ func serve(c *cli.Context, cfg *config.Config, logs *logging.Logs, lastCrash *me
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
 	defer signal.Stop(signals)
+	manager := newServiceManager()
+	files.router, files.manager = router, manager
+	router.OnReloadRequest(files.reload)
 	done := make(chan error, 1)
 	go func() { done <- router.Run(ctx) }()
-	manager := newServiceManager()
 	go manager.started(ctx, router.Readiness)
 	var stopping time.Time // zero while the router runs
-	current := cfg
 	for {
 		select {
 		case err := <-done:
@@ -115,10 +111,7 @@ func serve(c *cli.Context, cfg *config.Config, logs *logging.Logs, lastCrash *me
 		case s := <-signals:
 			switch {
 			case s == syscall.SIGHUP:
-				manager.reloading()
-				now := reload(current, router)
-				manager.reloaded(now != current)
-				current = now
+				_, _, _ = files.reload(true) // it logs the result
 			case time.Since(stopping) < again:
 			case !stopping.IsZero():
 				log.Warn().Stringer("signal", s).Msg("second signal: exiting immediately")
@@ -135,61 +128,6 @@ func serve(c *cli.Context, cfg *config.Config, logs *logging.Logs, lastCrash *me
 
 // again is for how long after a signal another one is taken for the same: timeout(1), for one, sends two.
 const again = 100 * time.Millisecond
-
-// reload loads the configuration again, and returns what is in force then. With
-// a mistake in it everything stays as it is.
-func reload(names []string, old *config.Config, overrides config.Overrides, router process, logs *logging.Logs) *config.Config {
-	log := logs.Logger(logging.Router)
-	for _, name := range names {
-		// A pipe that a shell has made has been read already: nothing would come.
-		if err := files.Regular(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			router.ReloadFailed(err)
-			log.Error().Err(err).Msg("configuration not reloaded: the old one stays in use")
-			return old
-		}
-	}
-	cfg, problems := loadConfig(names, old.Router.ID, overrides)
-	if len(problems) > 0 {
-		router.ReloadFailed(problems.Err())
-		for _, p := range problems {
-			if p.Warning {
-				warn(&log, p)
-			} else {
-				log.Error().Msg(p.String())
-			}
-		}
-		log.Error().Int("mistakes", problems.Mistakes()).Msg("configuration not reloaded: the old one stays in use")
-		return old
-	}
-	warnAbout(&log, cfg)
-	done, err := router.Reload(cfg)
-	if len(done.Differs) > 0 {
-		log.Error().Err(err).Msg("configuration not reloaded: the old one is in use again, except for what the next lines name. Correct the cause, and reload again")
-		for _, what := range done.Differs {
-			log.Error().Msg(what)
-		}
-		return old
-	}
-	if err != nil {
-		log.Error().Err(err).Msg("configuration not reloaded: the old one stays in use")
-		return old
-	}
-	for _, what := range done.Failed {
-		log.Error().Msg("not reloaded: " + what)
-	}
-	for _, what := range done.Restart {
-		log.Warn().Msg("restart the router to apply the new " + what)
-	}
-	switch {
-	case done.Applied != nil:
-	case done.Failed != nil || done.Restart != nil:
-		done.Applied = []string{"there was nothing else to change"}
-	default:
-		done.Applied = []string{"nothing has changed"}
-	}
-	logging.Notice(&log).Msg("configuration reloaded: " + strings.Join(done.Applied, "; "))
-	return cfg
-}
 
 func warnAbout(log *zerolog.Logger, cfg *config.Config) {
 	for _, p := range cfg.Warnings {

@@ -89,6 +89,7 @@ var nodeOperations = map[string]func(*Desk, *request) (*reply, error){
 	"GET-LOGINS":      (*Desk).getLogins,
 	"GET-TRACE":       (*Desk).getTrace,
 	"REATTACH":        (*Desk).reattach,
+	"RELOAD":          (*Desk).reload,
 }
 
 // answer does what a request asks for.

@@ -1,6 +1,9 @@
 package treatment
 
 import (
+	"fmt"
+	"sync"
+
 	"sluice/router/control/config"
 	"sluice/router/internal/drift"
 	"sluice/router/internal/store"
@@ -21,8 +24,36 @@ func (r *Rules) publish(file *config.Config, steps []store.Step[config.Address])
 			}
 			if s.New != nil {
 				a := &s.New.Value
-				rules[a.Match.String()] = drift.Rule{Distribution: string(a.Distribution), Ingress: a.IngressPhase, Egress: a.EgressPhase}
+				rules[a.Match.String()] = drift.Rule{Distribution: string(a.Distribution), Ingress: a.IngressPhase, Egress: a.EgressPhase, Options: driftOptions(a)}
 			}
 		}
 	})
+}
+
+var defaultValues = sync.OnceValue(func() map[string]any {
+	a := config.DefaultAddress()
+	return config.Values("address", &a)
+})
+
+func driftOptions(a *config.Address) string {
+	values := config.Values("address", a)
+	return drift.Options(func(attribute string) string { return unlessDefault(values[attribute], defaultValues()[attribute]) })
+}
+
+func unlessDefault[T comparable](value, unset T) string {
+	if value == unset {
+		return ""
+	}
+	return written(value)
+}
+
+// written returns a value as a file would give it.
+func written(value any) string {
+	switch value {
+	case true:
+		return "yes"
+	case false:
+		return "no"
+	}
+	return fmt.Sprint(value)
 }

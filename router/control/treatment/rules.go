@@ -39,6 +39,7 @@ func New(c *config.Config) *Rules {
 // NewIn returns rules that follow the addresses of a router's store.
 func NewIn(s *store.Store) *Rules {
 	r := &Rules{Drift: drift.New(), store: s, topics: make(map[string]struct{})}
+	r.Drift.Sections = (&sectionSource{store: s}).sections
 	s.Addresses.Handle(store.Handler[config.Address]{Batch: func(tx *store.Tx, steps []store.Step[config.Address]) error {
 		tx.OnCommit(func() { r.commit(tx.File, steps) })
 		tx.OnCommit(func() { r.publish(tx.File, steps) })

@@ -1,9 +1,13 @@
-// Package drift finds neighbouring routers that disagree about the distribution or phases of an address.
-// In a connected mesh, every disagreement shows on at least one connection.
+// Package drift finds neighbouring routers that disagree about addresses, link routes or policy. In a connected mesh,
+// every disagreement shows on at least one connection.
 //
-// Each router announces a digest of its rules in the open property sluice.rules. It sends the rules
-// themselves only if the digests differ, or when its own changes: as a JSON string, on a short-lived
-// link with the target $sluice.rules. Peers without the property are not compared.
+// Each router announces a digest of its settings in the open property sluice.settings. It sends the settings
+// themselves only if the digests differ, or when its own changes: as a string, on a short-lived link with the target
+// $sluice.rules. That is a line of JSON with the address rules, and one with the other sections. Earlier versions have
+// only the property sluice.rules, and get only distributions and phases. Peers with neither property are not compared.
+//
+// An edge router is expected to have its interior router's address settings and link routes. It may have more, and has a
+// policy of its own, so policy is sent only between interior routers, with digests in place of names and addresses.
 //
 // The Monitor's lock is a leaf: it may be taken under that of a connection.
 package drift

@@ -1,6 +1,8 @@
 package drift
 
 import (
+	"time"
+
 	"sluice/amqp"
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
@@ -11,8 +13,10 @@ import (
 )
 
 const (
-	// Property is the open property with the digest of a router's rules.
-	Property   = "sluice.rules"
+	// The open properties with the digests of formatRules, and of the format for the connection's role.
+	rulesProperty    = "sluice.rules"
+	settingsProperty = "sluice.settings"
+
 	target     = "$sluice.rules"
 	maxMessage = maxRulesBytes + 1<<10
 )
@@ -20,10 +24,13 @@ const (
 // A Peer is a connection to another router; nil stands for any other connection. Its methods are
 // called under the connection's lock.
 type Peer struct {
-	monitor    *Monitor
-	id         string
-	do         func(func(*transport.Conn))
-	restricted func() bool
+	monitor *Monitor
+	id      string
+	do      func(func(*transport.Conn))
+	PeerOptions
+	relation relation
+	format   format
+	offered  [formats]uint64 // the digests in this router's open
 
 	// Guarded by the connection's lock. One transfer at a time in each direction keeps them in order.
 	in  *links.ControlReceiver
@@ -31,17 +38,33 @@ type Peer struct {
 
 	// Guarded by the Monitor's lock.
 	sent, remote snapshot
-	settled      bool // the transfer on out has an outcome
-	differences  []Difference
+	settled      bool                     // the transfer on out has an outcome
+	differences  map[Difference]time.Time // to when each was found
 
 	compared [2]uint64 // the local and remote digests of differences; Run's
 }
 
-// NewPeer returns a Peer and the value of Property for its connection. A restricted peer is not sent
-// the rules, which name addresses that it may not know of.
-func (m *Monitor) NewPeer(restricted func() bool) (*Peer, uint64) {
-	digest := m.local().digest
-	return &Peer{monitor: m, restricted: restricted, sent: snapshot{digest: digest}}, digest
+// PeerOptions describe a connection to another router.
+type PeerOptions struct {
+	SelfEdge, Edge bool // whether this router, or either, is an edge router
+	// Restricted peers are not sent the settings, which name addresses that they may not know of.
+	Restricted func() bool
+	// Grace is how long a difference must last to be reported, where changes reach all routers by themselves.
+	Grace time.Duration
+}
+
+// NewPeer returns a Peer, and the properties for the open of its connection.
+func (m *Monitor) NewPeer(o PeerOptions) (*Peer, encoding.Map) {
+	p := &Peer{monitor: m, PeerOptions: o}
+	switch {
+	case o.SelfEdge:
+		p.relation = toInterior
+	case o.Edge:
+		p.relation = toEdge
+	}
+	p.format = p.relation.format()
+	p.offered[formatRules], p.offered[p.format] = m.local(formatRules).digest, m.local(p.format).digest
+	return p, encoding.Map{{Key: amqp.Symbol(rulesProperty), Value: p.offered[formatRules]}, {Key: amqp.Symbol(settingsProperty), Value: p.offered[p.format]}}
 }
 
 // Opened starts comparing, if the other router supports that.
@@ -52,10 +75,13 @@ func (p *Peer) Opened(c *transport.Conn, open *frames.Open) {
 	d := encoding.NewDecoder(open.Properties)
 	v, _ := d.Any()
 	properties, _ := v.(encoding.Map)
-	v, _ = properties.Get(Property)
+	if v, _ = properties.Get(settingsProperty); v == nil {
+		p.format = formatRules
+		v, _ = properties.Get(rulesProperty)
+	}
 	if digest, ok := v.(uint64); ok {
 		p.id, p.do = open.ContainerID, c.Owner().(transport.Locker).Do
-		p.monitor.change(func() { p.remote.digest, p.monitor.peers[p] = digest, true })
+		p.monitor.change(func() { p.sent.digest, p.remote.digest, p.monitor.peers[p] = p.offered[p.format], digest, true })
 	}
 }
 
@@ -116,7 +142,7 @@ func (p *Peer) send(c *transport.Conn, rules snapshot) {
 	}
 	p.out = session
 	text := rules.text
-	if p.restricted() {
+	if p.Restricted() {
 		text = withheld // which still makes the peer send its own
 	}
 	message, _ := (&messaging.Message{Body: text}).Append(nil) // a string can be encoded

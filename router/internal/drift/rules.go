@@ -18,7 +18,9 @@ const (
 	maxPattern     = 1 << 10 // bytes of a pattern that is compared
 	maxNewTokens   = 1 << 15 // in a neighbour's patterns that this router lacks; each costs about 300 bytes
 	maxName        = 64      // bytes of a distribution, which every difference may repeat
-	maxDifferences = 100     // per neighbour
+	maxDifferences = 100     // per neighbour, of addresses and of other sections
+
+	maxExtraSections = 4096 // of a neighbour, that this router lacks
 )
 
 // Default is the pattern of the addresses that match no other.
@@ -32,6 +34,37 @@ type Rule struct {
 	Distribution string `json:"d"`
 	Ingress      int    `json:"i,omitempty"`
 	Egress       int    `json:"e,omitempty"`
+	// Options are those of optionNames that differ from their default, as in "priority=1 redeliver=yes".
+	Options string `json:"o,omitempty"`
+}
+
+// optionNames leave out the marks of waiting messages, which follow a router's memory.
+var optionNames = []string{"priority", "enableFallback", "redeliver", "unsettledTimeoutSeconds", "multicastPatienceSeconds", "stallTimeoutSeconds"}
+
+// Options returns Rule.Options, given the value of each attribute that differs from its default.
+func Options(value func(attribute string) string) string {
+	var list []string
+	for _, name := range optionNames {
+		if v := value(name); v != "" {
+			list = append(list, name+"="+v)
+		}
+	}
+	return strings.Join(list, " ")
+}
+
+// attributes ignores those of later versions.
+func (r Rule) attributes() map[string]string {
+	values := map[string]string{}
+	for _, name := range optionNames {
+		_, rest, _ := strings.Cut(" "+r.Options, " "+name+"=")
+		values[name], _, _ = strings.Cut(rest, " ")
+	}
+	return values
+}
+
+func (r Rule) withoutOptions() Rule {
+	r.Options = ""
+	return r
 }
 
 func (r Rule) String() string {
@@ -63,6 +96,11 @@ func encode(rules map[string]Rule) snapshot {
 	return newSnapshot(string(b))
 }
 
+func (s snapshot) sections() string {
+	_, text, _ := strings.Cut(s.text, separator)
+	return text
+}
+
 // A ruleSet is a decoded snapshot.
 type ruleSet struct {
 	rules  map[string]Rule
@@ -81,7 +119,7 @@ func (s snapshot) decode(local *ruleSet) *ruleSet {
 	for d.More() {
 		key, err := d.Token()
 		var rule Rule
-		if err != nil || d.Decode(&rule) != nil || len(rule.Distribution) > maxName {
+		if err != nil || d.Decode(&rule) != nil || len(rule.Distribution) > maxName || len(rule.Options) > maxPattern {
 			return nil
 		}
 		text, _ := key.(string)
@@ -110,18 +148,22 @@ func (s snapshot) decode(local *ruleSet) *ruleSet {
 	return set
 }
 
-// A Difference is a pattern whose addresses two routers treat differently.
+// A Difference is a setting about which two routers disagree.
 type Difference struct {
-	Pattern       string
-	Local, Remote Rule
+	Key
+	// Attribute is empty for the distribution and phases of an address, and for a section that one router lacks.
+	Attribute     string
+	Local, Remote string
 }
+
+func addressKey(pattern string) Key { return Key{Kind: Address, Name: pattern} }
 
 // notCompared stands for the rule of a neighbour whose patterns exceed maxNewTokens.
 var notCompared = Rule{Distribution: "one of too many extra rules to compare"}
 
 // compare looks up examples of each pattern in both sets, so rules that are written differently but
 // have the same effect are equal. When ctx is done, it returns what it has found so far.
-func compare(ctx context.Context, local *ruleSet, neighbour snapshot) (list []Difference) {
+func compare(ctx context.Context, local *ruleSet, neighbour snapshot, r relation) (list []Difference) {
 	if local == nil {
 		return nil
 	}
@@ -131,26 +173,46 @@ func compare(ctx context.Context, local *ruleSet, neighbour snapshot) (list []Di
 	}
 	if remote.excess != "" {
 		here, _ := local.tree.Match(remote.excess)
-		return []Difference{{remote.excess, local.rules[here], notCompared}}
+		return []Difference{{Key: addressKey(remote.excess), Local: local.rules[here].String(), Remote: notCompared.String()}}
 	}
 	patterns := slices.AppendSeq(slices.Collect(maps.Keys(local.rules)), maps.Keys(remote.rules))
 	slices.Sort(patterns)
 	reported := map[[2]string]bool{}
 	for _, pattern := range slices.Compact(patterns) {
-		if ctx.Err() != nil || len(list) == maxDifferences {
+		if ctx.Err() != nil || len(list) >= maxDifferences {
 			break
 		}
 		for _, example := range examples(pattern) {
 			here, _ := local.tree.Match(example)
 			there, _ := remote.tree.Match(example)
 			pair := [2]string{here, there}
-			if example != "" && slices.Contains(pair[:], pattern) && !reported[pair] && local.rules[here] != remote.rules[there] {
-				list, reported[pair] = append(list, Difference{pattern, local.rules[here], remote.rules[there]}), true
+			if example == "" || !slices.Contains(pair[:], pattern) || reported[pair] {
+				continue
+			}
+			if found := compareRules(pattern, local.rules[here], remote.rules[there], r.sharesOptions(pattern, here, there)); found != nil {
+				list, reported[pair] = append(list, found...), true
 				break
 			}
 		}
 	}
 	return list
+}
+
+// sharesOptions reports whether Options count for a pattern, given those that match at both routers. They do not where
+// only an edge router has a section.
+func (r relation) sharesOptions(pattern, here, there string) bool {
+	return pattern != Default && (r != toEdge || here != Default) && (r != toInterior || there != Default)
+}
+
+// compareRules leaves the Options aside while the distribution or phases differ, which usually means a missing section.
+func compareRules(pattern string, local, remote Rule, options bool) []Difference {
+	switch {
+	case local.withoutOptions() != remote.withoutOptions():
+		return []Difference{{Key: addressKey(pattern), Local: local.String(), Remote: remote.String()}}
+	case options && local != remote:
+		return compareAttributes(addressKey(pattern), local.attributes(), remote.attributes())
+	}
+	return nil
 }
 
 // examples returns addresses that match a pattern, with various numbers of tokens for "#". The token

@@ -7,6 +7,14 @@ import (
 	"testing"
 )
 
+func brief(list []Difference) string {
+	var texts []string
+	for _, d := range list {
+		texts = append(texts, fmt.Sprintf("{%s %s %s}", strings.TrimSpace(d.Name+" "+d.Attribute), d.Local, d.Remote))
+	}
+	return fmt.Sprint(texts)
+}
+
 func TestCompare(t *testing.T) {
 	type rules = map[string]Rule
 	b, m, w := Rule{Distribution: "balanced"}, Rule{Distribution: "multicast"}, Rule{Distribution: "balanced", Egress: 1}
@@ -21,10 +29,12 @@ func TestCompare(t *testing.T) {
 		{rules{Default: b, "a/#": w}, rules{Default: b}, "[{a/# a balanced waypoint balanced}]"},
 		{rules{Default: b, "a/#": m}, rules{Default: b, "a": m, "a/*": m}, "[{a/# multicast balanced}]"},
 		{rules{Default: b, "a/#": m}, rules{Default: b, "a/#": m, "a/*/c": {Distribution: "topic"}}, "[{a/*/c multicast topic}]"},
+		{rules{Default: b, "#": {Distribution: "balanced", Options: "future=1 redeliver=yes"}}, rules{Default: b}, "[{# redeliver yes }]"},
+		{rules{Default: b, "a": {Distribution: "closest", Options: "priority=1"}}, rules{Default: b}, "[{a closest balanced}]"},
 		{rules{Default: b}, nil, "[]"},
 		{rules{Default: b}, rules{Default: {Distribution: strings.Repeat("x", maxName+1)}}, "[]"},
 	} {
-		if got := fmt.Sprint(compare(t.Context(), encode(c.local).decode(nil), encode(c.remote))); got != c.want {
+		if got := brief(compare(t.Context(), encode(c.local).decode(nil), encode(c.remote), betweenInteriors)); got != c.want {
 			t.Errorf("%v and %v: got %s, want %s", c.local, c.remote, got, c.want)
 		}
 	}
@@ -48,15 +58,15 @@ func TestCompare_BoundsNewTokens(t *testing.T) {
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		got := compare(t.Context(), local, remote)
+		got := compare(t.Context(), local, remote, betweenInteriors)
 		runtime.ReadMemStats(&after)
-		if len(got) != 1 || got[0].Local.Distribution != "balanced" || got[0].Remote != notCompared {
+		if len(got) != 1 || got[0].Local != "balanced" || got[0].Remote != notCompared.String() {
 			t.Errorf("%s: got %.200v, want one rule that is not compared", name, got)
 		}
 		if n := after.TotalAlloc - before.TotalAlloc; n > 32<<20 {
 			t.Errorf("%s: allocated %d MiB", name, n>>20)
 		}
-		if got := compare(t.Context(), nil, remote); got != nil {
+		if got := compare(t.Context(), nil, remote, betweenInteriors); got != nil {
 			t.Errorf("%s: got %.200v without local rules", name, got)
 		}
 	}
@@ -66,7 +76,7 @@ func TestCompare_LargeSimilarSets(t *testing.T) {
 	rules := manyRules(maxNewTokens/2, "/orders/#")
 	local := encode(rules).decode(nil)
 	rules["7/orders/#"], rules["new"] = Rule{Distribution: "closest"}, Rule{Distribution: "topic"}
-	if got, want := fmt.Sprint(compare(t.Context(), local, encode(rules))), "[{7/orders/# multicast closest} {new balanced topic}]"; got != want {
+	if got, want := brief(compare(t.Context(), local, encode(rules), betweenInteriors)), "[{7/orders/# multicast closest} {new balanced topic}]"; got != want {
 		t.Errorf("got %.200s, want %s", got, want)
 	}
 }
@@ -78,7 +88,7 @@ func FuzzCompare(f *testing.F) {
 			t.Skip("the limit applies in one direction")
 		}
 		count := func(local, remote string) int {
-			return len(compare(t.Context(), newSnapshot(local).decode(nil), newSnapshot(remote)))
+			return len(compare(t.Context(), newSnapshot(local).decode(nil), newSnapshot(remote), betweenInteriors))
 		}
 		if count(x, x) != 0 || count(x, y) != count(y, x) {
 			t.Error("the comparison is not reflexive and symmetric")

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"time"
+
 	"sluice/amqp"
 	"sluice/amqp/clock"
 	"sluice/amqp/encoding"
@@ -72,13 +74,20 @@ func offer(cfg *transport.Config, capabilities ...amqp.Symbol) {
 	cfg.OfferedCapabilities, cfg.DesiredCapabilities = capabilities, capabilities
 }
 
-// offerRules lets another router compare its address rules with this one's. It returns nil for other peers.
+// siteDriftGrace is the time in which the configuration of "sluice mesh" reaches all sites.
+const siteDriftGrace = 5 * time.Second
+
+// offerRules lets another router compare its settings with this one's. It returns nil for other peers.
 func (s *Server) offerRules(c *connection) *drift.Peer {
 	if !c.Role.BetweenRouters() {
 		return nil
 	}
-	p, digest := s.shared.Drift.NewPeer(func() bool { return c.Handler.Rights != nil })
-	c.say(drift.Property, digest)
+	o := drift.PeerOptions{SelfEdge: s.shared.Identity.Edge, Edge: c.Role == config.RoleEdge, Restricted: func() bool { return c.Handler.Rights != nil }}
+	if c.isSite() {
+		o.Grace = siteDriftGrace
+	}
+	p, properties := s.shared.Drift.NewPeer(o)
+	c.properties = append(c.properties, properties...)
 	return p
 }
 

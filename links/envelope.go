@@ -143,7 +143,7 @@ func (d *Delivery) scan(b []byte, p *Peer, through messaging.Section, more bool)
 		switch {
 		case more && len(b) < p.envelope():
 			return b, env, false, nil
-		case more:
+		case more, len(b) >= p.envelope() && int64(len(b)) < d.Size():
 			return b, env, true, amqp.Errorf(amqp.CondDecodeError, "the message has more than %d bytes before its body", p.envelope())
 		case env.Rest != len(b):
 			return b, env, true, asError(err)

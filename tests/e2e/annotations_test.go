@@ -321,3 +321,18 @@ func TestSectionOfRouterAnnotationsDisappears(t *testing.T) {
 		})
 	}
 }
+
+func TestOversizedAnnotationsNameTheLimit(t *testing.T) {
+	for _, body := range []int{10, 50_000} { // complete when it is read, or not
+		synctest.Test(t, func(t *testing.T) {
+			r := bubble.New(t, bubble.Options{})
+			r.Receiver("in", "q", 1)
+			out := r.Sender("out", "q")
+			out.Stream(Transfer(0, 0), encoded(t, &messaging.Message{
+				MessageAnnotations: encoding.Map{{Key: amqp.Symbol("x-opt-mine"), Value: strings.Repeat("m", 65<<10)}},
+				Body:               make([]byte, body),
+			}), 16000)
+			out.Want("the limit is named", "disposition 65536 bytes")
+		})
+	}
+}

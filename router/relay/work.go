@@ -207,6 +207,9 @@ func (s *Sender) checkAcquisition(properties []byte) *amqp.Error {
 	entries, _ := decoded.(encoding.Map)
 	value, _ := entries.Get("txn-id")
 	id, _ := value.([]byte)
+	if text, ok := value.(string); ok {
+		id = []byte(text)
+	}
 	if id == nil {
 		return nil
 	}

@@ -70,10 +70,26 @@ func errNoRequest() *amqp.Error {
 }
 
 // decodeID reads a mandatory txn-id, which is borrowed from the input. It does not enforce maxIDSize: Artemis has longer ones.
-func decodeID(f *encoding.Fields) []byte {
-	id := f.Binary("txn-id")
+// It also takes a string, which a dynamically typed client may send instead of binary.
+func decodeID(f *encoding.Fields) (id []byte) {
+	if d, ok := f.Next(); ok {
+		var err error
+		if isString(*d) {
+			id, err = d.String()
+		} else {
+			id, err = d.Binary()
+		}
+		if err != nil {
+			f.Fail("txn-id", err)
+		}
+	}
 	f.Require("txn-id", id != nil)
 	return id
+}
+
+func isString(d encoding.Decoder) bool {
+	const str8, str32 = 0xa1, 0xb1
+	return d.Peek() == str8 || d.Peek() == str32
 }
 
 // Append appends r as a whole message. It leaves Global out.

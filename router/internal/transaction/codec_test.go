@@ -64,6 +64,11 @@ func TestStatesNameTheirTransaction(t *testing.T) {
 	if id, _, err := ParseState(Declared("id")); err != nil || id != "id" {
 		t.Errorf("declared: got %q, %v", id, err)
 	}
+	asString := State("id", messaging.Accepted)
+	asString.Raw = bytes.Replace(asString.Raw, []byte("\xa0\x02id"), []byte("\xa1\x02id"), 1)
+	if id, _, err := ParseState(asString); err != nil || id != "id" || !bytes.Contains(asString.Raw, []byte{0xa1}) {
+		t.Errorf("a string: got %q, %v", id, err)
+	}
 	if _, _, err := ParseState(messaging.Accepted); err == nil {
 		t.Error("accepted names a transaction")
 	}

@@ -89,7 +89,7 @@ func (r configurable) PreviewDocument(dir enroll.Dir, d *enroll.Document) (p enr
 	for _, e := range effects {
 		p.Changes = append(p.Changes, enroll.Effect(e))
 	}
-	for _, e := range closed {
+	for _, e := range append(closed, lockedOutEdges(dir, running, next, closed)...) {
 		p.Disconnects = append(p.Disconnects, enroll.Effect(e))
 	}
 	p.Warnings, p.Connections = newWarnings(file, next), routeConnections(running, next.Mesh)

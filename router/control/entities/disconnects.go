@@ -15,7 +15,7 @@ import (
 )
 
 // PreviewDisconnects returns whom a reload of next would disconnect or lock out, because of the policy,
-// a users file or peerIds. logins is the router's answer to GET-LOGINS. The other arguments are those of Preview.
+// a users file, the mesh's users or peerIds. logins is the router's answer to GET-LOGINS. The other arguments are those of Preview.
 func PreviewDisconnects(running, next *config.Config, managed []string, digests map[string]string, logins []byte) ([]Effect, error) {
 	var records []login.Record
 	if err := json.Unmarshal(logins, &records); err != nil {
@@ -26,6 +26,9 @@ func PreviewDisconnects(running, next *config.Config, managed []string, digests 
 		return nil, err
 	}
 	p := prediction{next: next, listeners: after.listeners, keeper: after.keeper, users: map[string]*auth.Users{}}
+	if running.Mesh != nil && next.Mesh != nil {
+		_, p.newPasswords, p.removed = auth.ChangedUsers(running.Mesh.Verifiers, next.Mesh.Verifiers)
+	}
 	type group struct{ who, why string }
 	var groups []group
 	counts := map[group]int{}
@@ -61,6 +64,8 @@ type prediction struct {
 	keeper    *policy.Keeper
 	users     map[string]*auth.Users // by path; nil if unreadable
 	unknown   []Effect
+
+	newPasswords, removed []string // users of the mesh; sorted
 }
 
 // refusal returns why a connection would be closed, or "". The policy counts connections, so the oldest must come first.
@@ -75,10 +80,19 @@ func (p *prediction) refusal(r *login.Record) string {
 		if refused := login.CheckID(l.PeerIDs, r.Container, r.Caller.User, r.Role, r.VerifiedID); refused != nil {
 			return refused.Description
 		}
+		if r.MeshUser != "" && !l.MeshClients {
+			return login.ErrNoMeshClients.Description
+		}
 		// A router does not disclose the Cyrus SASL settings of a listener that management has created.
 		if l.UsersFile() != "" || slices.ContainsFunc(p.next.Listeners, func(n config.Listener) bool { return n.Key() == l.Key() }) {
 			usersFile = l.UsersFile()
 		}
+	}
+	if _, found := slices.BinarySearch(p.removed, r.MeshUser); found {
+		return login.ErrMeshUserRemoved.Description
+	}
+	if _, found := slices.BinarySearch(p.newPasswords, r.MeshUser); found {
+		return login.ErrMeshPassword.Description
 	}
 	if r.PasswordUser == "" {
 		return ""

@@ -2,7 +2,9 @@ package server
 
 import (
 	"sluice/amqp"
+	"sluice/router/control/config"
 	"sluice/router/internal/login"
+	"sluice/router/internal/store"
 )
 
 // isMeshClient reports whether a client has logged in as a user of the mesh, or with any certificate of its CA.
@@ -22,4 +24,21 @@ func (c *connection) checkMeshUser() *amqp.Error {
 		return login.ErrNoMeshClients
 	}
 	return c.login.CheckMeshUser(l.server.meshUsers.Load())
+}
+
+// prepareListeners puts the mesh's users in force together with the listeners, before any of those accepts.
+func (s *Server) prepareListeners(tx *store.Tx, steps []store.Step[config.Listener]) error {
+	if tx.File != nil {
+		var verifiers []byte
+		if tx.File.Mesh != nil {
+			verifiers = tx.File.Mesh.Verifiers
+		}
+		users, err := login.NewMeshUsers(s.cfg.ID, tx.File.Mesh.UserNames(), verifiers)
+		if err != nil {
+			return err
+		}
+		tx.OnCommit(func() { s.meshUsers.Store(users) })
+		tx.AfterCommit(s.review)
+	}
+	return s.openPorts(tx, steps)
 }

@@ -79,7 +79,7 @@ func New(state *live.State, o Options) *Server {
 	o.Store.Providers.Handle(store.Handler[config.OAuthProvider]{Prepare: s.newProvider, Stop: s.stopProvider})
 	o.Store.Proxies.Handle(store.Handler[config.ProxyProfile]{Prepare: newProxy})
 	o.Store.LinkRoutes.Handle(store.Handler[config.LinkRoute]{Batch: s.prepareRoutes, View: s.routeView})
-	o.Store.Listeners.Handle(store.Handler[config.Listener]{Prepare: s.newListener, Batch: s.openPorts, Start: s.startListener, Stop: s.stopListener})
+	o.Store.Listeners.Handle(store.Handler[config.Listener]{Prepare: s.newListener, Batch: s.prepareListeners, Start: s.startListener, Stop: s.stopListener})
 	o.Store.Connectors.Handle(store.Handler[config.Connector]{Prepare: s.newConnector, Stop: s.stopConnector, View: connectorView})
 	s.Tasks.Go(s.refreshHosts)
 	return s

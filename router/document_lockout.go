@@ -1,0 +1,44 @@
+package router
+
+import (
+	"cmp"
+	"slices"
+
+	"sluice/router/control/config"
+	"sluice/router/control/enroll"
+	"sluice/router/control/entities"
+	"sluice/router/control/policy"
+)
+
+// lockedOutEdges names the edge sites that could connect here and that next would refuse, except those among closed.
+// They are offline or use another uplink, and nobody would notice until they need this one.
+func lockedOutEdges(dir enroll.Dir, running, next *config.Config, closed []entities.Effect) (effects []entities.Effect) {
+	before, err1 := policy.NewRules(running.Policy, running.Vhosts)
+	after, err2 := policy.NewRules(next.Policy, next.Vhosts)
+	sites, err3 := dir.Sites()
+	listener := slices.IndexFunc(running.Listeners, func(l config.Listener) bool { return l.AcceptEdges })
+	self := slices.IndexFunc(sites, func(s enroll.Site) bool { return s.Name == running.Router.ID })
+	if cmp.Or(err1, err2, err3) != nil || listener < 0 || self < 0 { // the rest of the preview reports errors
+		return nil
+	}
+	vhost := cmp.Or(running.Listeners[listener].PolicyVhost, sites[self].Address.Host)
+	for _, s := range sites {
+		who := "edge router " + s.Name
+		if s.Role != enroll.Edge || s.State != "joined" || slices.ContainsFunc(closed, func(e entities.Effect) bool { return e.What == who }) {
+			continue
+		}
+		caller := policy.Caller{Vhost: vhost, User: s.Name}
+		if why := noGroup(after, caller); why != "" && noGroup(before, caller) == "" {
+			effects = append(effects, entities.Effect{Sign: "-", What: who, Text: "it is not connected here now, and no longer could: " + why})
+		}
+	}
+	return effects
+}
+
+// noGroup says why no group has a caller, or "". It ignores remoteHosts, since the caller's address is not known.
+func noGroup(rules *policy.Rules, c policy.Caller) string {
+	if d := rules.Decide(c); rules.Enabled() && d.Group == "" {
+		return d.Refused
+	}
+	return ""
+}

@@ -332,7 +332,9 @@ func TestOversizedAnnotationsNameTheLimit(t *testing.T) {
 				MessageAnnotations: encoding.Map{{Key: amqp.Symbol("x-opt-mine"), Value: strings.Repeat("m", 65<<10)}},
 				Body:               make([]byte, body),
 			}), 16000)
-			out.Want("the limit is named", "disposition 65536 bytes")
+			if f := out.Want("it is rejected", "disposition"); !strings.Contains(f.Text, "more than 65536 bytes before its body") {
+				t.Error(f.Text)
+			}
 		})
 	}
 }

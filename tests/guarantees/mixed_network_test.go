@@ -47,6 +47,9 @@ func (m *mixed) startNetwork() {
 	} else {
 		m.mesh, m.link = bubble.NewMesh(m.T, bubble.Options{}), &bubble.Link{RTT: m.rtt, Bandwidth: m.bandwidth}
 		m.mesh.SetLink(m.link)
+		if m.sites.rng != nil {
+			m.mesh.Enroll()
+		}
 		ids := strings.FieldsFunc(m.topology, func(r rune) bool { return r == ' ' || r == '-' })
 		for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
 			add := m.mesh.Add

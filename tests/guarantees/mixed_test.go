@@ -20,6 +20,7 @@ var (
 	mixedTime  = flag.Duration("mixed.time", 0, "how long to go on with further seeds")
 
 	mixedSuspends = flag.Bool("mixed.suspends", false, "suspend idle remote addresses in every run of the mixed test")
+	mixedSites    = flag.Bool("mixed.sites", false, "make the routers sites of \"sluice mesh\" in every run of the mixed test")
 )
 
 // TestMixed runs everything at once: each seed draws a topology, kinds of addresses, messages and
@@ -93,6 +94,7 @@ type mixed struct {
 	siblings    siblings
 	defects     defects
 	taps        taps
+	sites       sites
 
 	producers     []*producer
 	consumers     []*consumer
@@ -127,6 +129,9 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 	if p.seed%5 < 2 {
 		m.taps.rng = rand.New(rand.NewPCG(p.seed, 9))
 	}
+	if (p.seed%7 < 2 || *mixedSites) && p.topology != "A" {
+		m.sites.rng = rand.New(rand.NewPCG(p.seed, 10))
+	}
 	m.startTuning()
 	m.startRequests()
 	m.startNetwork()
@@ -150,6 +155,7 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 	m.checkSiblings()
 	m.checkShares()
 	m.checkPolls()
+	m.checkSites()
 	m.checkClients()
 	m.checkIdle()
 }
@@ -208,6 +214,7 @@ func (m *mixed) stir() {
 		m.stallOneSibling()
 		m.breakBetweenRouters()
 		m.tapsComeAndGo()
+		m.administerSites()
 		m.sleep(pick(m.rng, []time.Duration{0, 0, 1, 30, 200, 600}) * time.Millisecond)
 		m.squeezeNeighbours()
 		m.checkMemory()

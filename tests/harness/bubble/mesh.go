@@ -22,7 +22,8 @@ type Mesh struct {
 	T       testing.TB
 	routers []*Router
 	cables  []*Cable
-	base    int64 // chunks held before
+	base    int64  // chunks held before
+	sites   *sites // nil unless the routers are enrolled
 }
 
 // A Cable is a connector of a router, and its connection.
@@ -79,6 +80,9 @@ func (r *Router) connect(c config.Connector) *Cable {
 	r.T.Helper()
 	c.Limits, c.Name = r.o.Limits, cmp.Or(c.Name, fmt.Sprint("cable", len(r.mesh.cables)))
 	c.Port = fmt.Sprintf("%s#%s", c.Role, c.Name)
+	if r.mesh.sites != nil && c.Role.BetweenRouters() {
+		c = over(c, r.mesh.sites.connector)
+	}
 	if err := r.CreateConnector(c); err != nil {
 		r.T.Fatal(err)
 	}

@@ -136,6 +136,9 @@ func (m *Mesh) add(o Options, id string, mode config.Mode) *Router {
 	for _, l := range o.LinkRoutes {
 		c.LinkRoutes = append(c.LinkRoutes, Route(m.T, l))
 	}
+	if m.sites != nil {
+		m.enroll(c)
+	}
 	if o.Configure != nil {
 		o.Configure(c)
 	}

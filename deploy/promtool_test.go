@@ -42,6 +42,7 @@ var alarms = []alarm{
 		`sluice_problem{instance="a",kind="flapping-connection",name="a - b",peer=""}`: "_ 1x10 stale",
 		`sluice_problem{instance="b",kind="flapping-connection",name="a - b",peer=""}`: "_ 1x10 stale",
 	}, []int{1, 11}, []int{0, 13}},
+	{"SluiceMeshConfigOutdated", map[string]string{`sluice_problem{instance="a",kind="outdated-configuration",name="a",peer=""}`: "1x60 stale"}, []int{1, 60}, []int{0, 61}},
 	{"SluiceReloadFailed", map[string]string{`sluice_problem{instance="a",kind="failed-reload",name="a",peer=""}`: "1x60 stale"}, []int{1, 60}, []int{0, 61}},
 	{"SluiceSubscriberSlow", map[string]string{ // the backlog at the publisher's router is no alert of its own
 		`sluice_problem{instance="b",kind="slow-subscriber",name="news/#",peer="archiver"}`: "1x10 stale",

@@ -1529,6 +1529,17 @@ spec:
               It runs with the earlier settings, and a restart may fail.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceReloadFailed'
   
+        - alert: SluiceMeshConfigOutdated
+          expr: sluice_problem{kind="outdated-configuration"} > 0
+          for: 1m
+          labels:
+            severity: warning
+          annotations:
+            summary: 'site {{ $labels.name }} does not have the newest mesh configuration'
+            description: >-
+              Its addresses, policy or users differ from those of the other sites.
+            runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMeshConfigOutdated'
+  
         - alert: SluiceMeshNotJoined
           expr: sluice_mesh_joined == 0 and on (instance, job) sluice_mesh_neighbor_up
           for: 2m

@@ -40,6 +40,8 @@ var headings = map[measure.ProblemKind]string{
 	measure.RefusedTopic:       "Uplink refuses topic %q",
 	measure.WrongSpelling:      "Another product's syntax in %q",
 	measure.FilterMistake:      "Likely mistake in a filter on %q",
+
+	measure.OutdatedConfiguration: "Site %s has an outdated mesh configuration",
 }
 
 // maxHeadingName is the most bytes of a name in a heading.

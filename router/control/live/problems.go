@@ -94,6 +94,7 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	f.crash()
 	f.flapping()
 	f.failedReload()
+	f.outdatedConfigurations()
 	slices.SortStableFunc(f.found, func(a, b measure.Problem) int {
 		return cmp.Or(cmp.Compare(a.Rank(), b.Rank()), a.Since.Compare(b.Since), cmp.Compare(a.Key, b.Key))
 	})

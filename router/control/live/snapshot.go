@@ -117,6 +117,7 @@ func (st *State) measure(details bool) *measuring {
 		Mesh:            st.mesh(),
 		Edge:            st.edge(),
 	}
+	m.s.MeshConfigVersion = st.meshConfigVersion()
 	m.s.SpansSent, m.s.SpansLost = st.Spans()
 
 	m.stats(&st.Shared.Table.Past)

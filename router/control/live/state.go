@@ -17,6 +17,7 @@ import (
 	"sluice/router/admission"
 	"sluice/router/control/config"
 	"sluice/router/control/edge"
+	"sluice/router/control/enroll"
 	"sluice/router/control/logging"
 	"sluice/router/control/management"
 	"sluice/router/control/measure"
@@ -137,6 +138,8 @@ type Options struct {
 	Revoked func(site string) bool
 	// Sites are the names of those that have joined the mesh of "sluice mesh". It may be nil.
 	Sites func() []string
+	// Documents returns how far this router and others are with the mesh's configuration. It may be nil.
+	Documents func() (enroll.DocumentStatus, []enroll.LaggingSite)
 	// Spans are how many a collector of traces has got, and how many have not reached it.
 	Spans func() (sent, lost uint64)
 	// MemoryLimit is how much memory the process may use; 0 if there is no limit.

@@ -4,6 +4,7 @@ import (
 	"os"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -67,6 +68,9 @@ func routerValues(c *config.Router, s *measure.Snapshot, changes []string) map[s
 		"incomingBytes": s.SessionBytes, "messageBytes": s.ContentBytes, "outgoingBytes": s.OutgoingBytes, "bufferBytes": s.ChunkBytes, "memoryShortage": orNil(s.Shortage),
 		"managed": texts(changes), "effectiveMemoryLimit": s.MemoryLimit, "processors": uint32(runtime.GOMAXPROCS(0)),
 	})
+	if s.MeshConfigVersion != 0 {
+		v["meshConfigVersion"] = strconv.FormatInt(s.MeshConfigVersion, 10)
+	}
 	if host, err := os.Hostname(); err == nil {
 		v["hostName"] = host
 	}

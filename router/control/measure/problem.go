@@ -45,13 +45,15 @@ const (
 	FailedReload       ProblemKind = "failed-reload"
 	UnreachableSite    ProblemKind = "unreachable-site"
 	UnmatchedTopic     ProblemKind = "unmatched-topic"
+
+	OutdatedConfiguration ProblemKind = "outdated-configuration"
 )
 
 // ProblemKinds are all kinds, worst first.
 var ProblemKinds = []ProblemKind{
 	LostRouter, UnreachableSite, NoUplink, ShortMemory, ClosedForMemory, FlappingConnection, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit,
 	StuckReceiver, SlowSubscriber, WaitingStream, NoReceivers, UnmatchedTopic, FullAddress,
-	RedeliveryQuota, UnsettledLimit, SlowFilters, SubscriptionLoss, FailedReload, AddressDrift, CertificateEnds, Crashed,
+	RedeliveryQuota, UnsettledLimit, SlowFilters, SubscriptionLoss, FailedReload, OutdatedConfiguration, AddressDrift, CertificateEnds, Crashed,
 	WrongDistribution, NoTopicSupport, RefusedTopic, WrongSpelling, FilterMistake, RefusedLogin,
 }
 

@@ -53,6 +53,8 @@ type Snapshot struct {
 	Unmatched        uint64 // messages that no subscription wanted
 	SubscriptionLost uint64 // once for each subscription that has lost a message
 
+	MeshConfigVersion int64 // of "sluice mesh apply", in force; 0 for none
+
 	PooledBytes int64 // memory of buffers that nobody holds
 	BufferLimit int64 // of the memory in use; 0 for none
 	MemoryLimit int64 // of the process; 0 for none

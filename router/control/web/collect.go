@@ -194,6 +194,7 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 		c.gauge(descMemory, float64(p.Bytes), p.Name)
 	}
 	c.gauge(descMemoryLimit, float64(s.MemoryLimit))
+	c.gauge(descMeshConfig, float64(s.MeshConfigVersion))
 	c.gauge(descMemoryWaits, float64(s.MemoryWaits))
 	c.gauge(descDuration, time.Since(start).Seconds())
 	m.last = c.next

@@ -40,6 +40,7 @@ var (
 	descMemoryWaits = gauge("connections_short_of_memory", "Connections throttled by memory pressure.")
 	descMemoryLimit = gauge("memory_limit_bytes", "Process memory limit; 0 if unlimited.")
 	descBufferLimit = gauge("buffer_limit_bytes", "Buffer memory limit, enforced by throttling senders; 0 if unlimited.")
+	descMeshConfig  = gauge("mesh_config_version", "Version of the mesh configuration in force; 0 if none.")
 	descWebSockets  = gauge("websockets", "Open WebSocket connections.")
 	descInfo        = gauge("info", "Always 1. The labels describe the router.", "version", "id", "mode")
 	descDuration    = gauge("measurement_seconds", "Time taken to collect these metrics.")

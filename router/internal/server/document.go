@@ -7,7 +7,11 @@ import (
 
 // configuringMember returns the member of the mesh whose documents the router takes, or nil.
 func (s *Server) configuringMember() *enroll.Member {
-	dir := s.Store.File().MeshDir()
+	file := s.Store.File()
+	if file == nil { // the first load has not ended
+		return nil
+	}
+	dir := file.MeshDir()
 	for _, e := range s.Store.SSLProfiles.All() {
 		if dir != "" && e.Value.MeshDir == dir {
 			return s.member(e.Live.(*tlsprofile.Profile))
@@ -21,4 +25,11 @@ func (s *Server) RetryDocument() {
 	if m := s.configuringMember(); m != nil {
 		m.RetryDocument()
 	}
+}
+
+func (s *Server) documentStatus() (enroll.DocumentStatus, []enroll.LaggingSite) {
+	if m := s.configuringMember(); m != nil {
+		return m.DocumentStatus()
+	}
+	return enroll.DocumentStatus{}, nil
 }

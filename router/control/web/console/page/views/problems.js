@@ -26,6 +26,7 @@ const sections = {
   "unreachable-site": "sluicesiteunreachable",
   "flapping-connection": "sluiceconnectionflapping",
   "failed-reload": "sluicereloadfailed",
+  "outdated-configuration": "sluicemeshconfigoutdated",
   "slow-subscriber": "sluicesubscriberslow",
   "unmatched-topic": "sluicetopicunmatched",
   "no-uplink": "sluicenouplink",

@@ -103,7 +103,7 @@ func TestDiff_AgreesWithReload(t *testing.T) {
 	b.WaitLog("configuration reloaded: nothing has changed", 2)
 
 	other := strings.Replace(strings.Replace(without, "port: "+fmt.Sprint(port)+"\n", "port: "+fmt.Sprint(port)+"\nmaxFrameSize: 4096\n", 1), "warning+", "error+", 1)
-	if now := diff(t, b, other); !strings.Contains(now, "~ listener two: changes maxFrameSize, linkCapacity; the router stops the listener and starts it again") {
+	if now := diff(t, b, other); !strings.Contains(now, "~ listener two: changes maxFrameSize, linkCapacity; the listener keeps its socket") {
 		t.Errorf("diff says\n%s", now)
 	}
 	reload(other, `listener "two" replaced; log AGENT: enable`)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
 	"strings"
 
@@ -165,6 +166,11 @@ func (d Dir) writeDocuments(s Documents) error {
 	if old, _ := files.Read(d.Path(documentFile), maxDocumentFile); s.Newest() == nil || bytes.Equal(old, data) {
 		return nil
 	}
-	d.removeTemporaries() // which may hold verifiers that the site must no longer have
+	entries, _ := os.ReadDir(string(d))
+	for _, e := range entries { // what a killed writer has left may hold verifiers that the site must no longer have
+		if m := temporary.FindStringSubmatch(e.Name()); m != nil && m[1] == documentFile {
+			_ = os.Remove(d.Path(e.Name()))
+		}
+	}
 	return d.replace(documentFile, data)
 }

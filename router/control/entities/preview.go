@@ -26,6 +26,9 @@ func Preview(running, next *config.Config, managed []string, digests map[string]
 	return effects, err
 }
 
+// socketAttributes are those of a listener that need another socket when they change.
+var socketAttributes = []string{"host", "port", "socketAddressFamily", "http"}
+
 // reloaded is what decides about connections after a reload.
 type reloaded struct {
 	listeners []config.Listener
@@ -90,6 +93,8 @@ func simulate(running, next *config.Config, managed []string, digests map[string
 		case text == "":
 		case c.InPlace:
 			add("~", c.Ref, text)
+		case c.Kind == "listener" && !slices.ContainsFunc(live, func(a string) bool { return slices.Contains(socketAttributes, a) }):
+			add("~", c.Ref, text+"; the listener keeps its socket")
 		default:
 			add("~", c.Ref, text+"; the router stops the "+c.Kind+" and starts it again")
 		}

@@ -55,8 +55,8 @@ func TestMeshApply(t *testing.T) {
 	}
 
 	mesh("shop", "apply "+first, exitFailed, `at site "paris"`)
-	mesh("paris", "apply "+write("bad.yaml", "listener: [{port: 1}]"), exitFailed, "bad.yaml:1:12", "stays local")
-	mesh("paris", "apply "+write("new.yaml", "user: [{name: bob}]"), exitFailed, "new.yaml:1:8", "has no password")
+	mesh("paris", "apply "+write("bad.yaml", "listener: [{port: 1}]"), exitFailed, "bad.yaml:1:13", "stays local")
+	mesh("paris", "apply "+write("new.yaml", "user: [{name: bob}]"), exitFailed, "new.yaml:1:9", "has no password")
 	mesh("paris", "apply --dry-run "+first, exitOK, "+ address news/#", "+ user ann")
 	mesh("paris", "rollback", exitFailed, "no earlier configuration")
 	mesh("paris", "apply "+first, exitOK, "Published version", "current", "offline")

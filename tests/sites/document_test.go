@@ -19,7 +19,7 @@ import (
 
 const (
 	documentJSON = "document.json"
-	onlyAnn      = "policy: {enableVhostPolicy: true}\nvhost: [{hostname: $default, groups: {all: {users: 'ann, shop', remoteHosts: '*'}}}]\n"
+	onlyAnn      = "policy: {enableVhostPolicy: true}\nvhost: [{hostname: $default, groups: {all: {users: 'ann, shop', remoteHosts: '*', sources: '*', targets: '*', allowDynamicSource: true, allowAnonymousSender: true}}}]\n"
 )
 
 // draft reads a mesh configuration at paris.

@@ -33,7 +33,7 @@ func TestLoadMeshRefuses(t *testing.T) {
 	t.Setenv("EMPTY", "")
 	t.Setenv("LATIN1", "caf\xe9")
 	for text, want := range map[string]string{
-		"listener: [{port: 1}]":                                  "m.yaml:1:12: error: the section listener stays local",
+		"listener: [{port: 1}]":                                  "m.yaml:1:13: error: the section listener stays local",
 		"router: {id: a}":                                        "the section router stays local",
 		"sslProfile: [{name: a}]":                                "the section sslProfile stays local",
 		"autoLink: [{address: a, direction: in}]":                "keep its address section here",
@@ -68,7 +68,7 @@ linkRoute: [{prefix: orders, dir: in, connection: broker}]
 exchange: [{name: x, address: x, site: rome}]
 binding: [{exchangeName: x, nextHopAddress: y}]
 policy: {enableVhostPolicy: true}
-vhost: [{hostname: $default, aliases: [a, b], groups: {g: {users: [1.10, ann], remoteHosts: "*", sources: "$${SECOND}/${user}", maxSenders: 3}}}]
+vhost: [{hostname: $default, aliases: "a, b", groups: {g: {users: [1.10, ann], remoteHosts: "*", sources: "$${SECOND}/${user}", maxSenders: 3}}}]
 user: [{name: ann, password: "env:FIRST"}]
 `
 

@@ -155,10 +155,9 @@ func TestDocumentPreview(t *testing.T) {
 
 func TestDocumentIsInForceBeforeListeners(t *testing.T) {
 	withMesh(t, func(m *mesh) {
-		m.add("shop", enroll.Edge, "paris")
 		m.publishYAML(onlyAnn)
+		m.ok(m.join(m.invite("shop", enroll.Edge, "paris"))) // its router has never run
 		m.stop("paris")
-		m.stop("shop")
 		start := func(edits ...string) error {
 			c, problems := m.load("shop", config.Options{}, edits...)
 			if c == nil {

@@ -94,6 +94,10 @@ func (d Dir) Join(ctx context.Context, t Token, o JoinOptions) (Site, error) {
 			return Site{}, fmt.Errorf("cannot get the certificate of the listener for clients: %w; repeat the command", err)
 		}
 	}
+	documents, err := firstDocuments(m.Document, l)
+	if err != nil {
+		return Site{}, err
+	}
 	var password []byte
 	if o.Proxy != nil && o.Proxy.Password != "" {
 		password = []byte(o.Proxy.Password + "\n")
@@ -103,7 +107,7 @@ func (d Dir) Join(ctx context.Context, t Token, o JoinOptions) (Site, error) {
 		data []byte
 	}{
 		{CAFile, encodePEM(pemCert, ca.Raw)}, {CRLFile, encodePEM(pemCRL, m.CRL)}, {CertFile, encodePEM(pemCert, m.Certificate)},
-		{PasswordFile, password}, {ConfigFile, o.Config(self, peer)},
+		{documentFile, documents}, {PasswordFile, password}, {ConfigFile, o.Config(self, peer)},
 	} {
 		if f.data != nil && err == nil {
 			err = d.create(f.name, f.data)

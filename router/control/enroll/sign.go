@@ -16,7 +16,7 @@ func (m *Member) sign(q *request, from string) (response message, err error) {
 		return m.signListener(q)
 	}
 	if !v.issue {
-		return q.grant(v.current.Raw, c.crl), nil
+		return m.withDocument(q, q.grant(v.current.Raw, c.crl)), nil
 	}
 	err = m.dir.withAuthority(func(a *authority) error {
 		der, issued, err := a.enroll(q)
@@ -24,7 +24,7 @@ func (m *Member) sign(q *request, from string) (response message, err error) {
 			return fmt.Errorf("site %q: %w", name, err)
 		}
 		m.adopt(a.crl)
-		if response = q.grant(der, a.crl); issued {
+		if response = m.withDocument(q, q.grant(der, a.crl)); issued {
 			m.opts.Log.Info().Str("site", name).Str("peer", from).Bool("renewal", q.Proof == nil).Msg("certificate issued")
 		}
 		return nil

@@ -49,7 +49,8 @@ type message struct {
 	Refusal     refusal `json:"refusal,omitempty"`
 	Certificate []byte  `json:"certificate,omitempty"`
 	CRL         []byte  `json:"crl,omitempty"`
-	Hops        uint    `json:"hops,omitempty"` // of a refused request
+	Document    []byte  `json:"document,omitempty"` // for a site that joins
+	Hops        uint    `json:"hops,omitempty"`     // of a refused request
 }
 
 func write(c net.Conn, v any) error {

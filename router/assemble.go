@@ -21,6 +21,7 @@ import (
 	"sluice/router/control/treatment"
 	"sluice/router/control/web"
 	"sluice/router/exchange"
+	"sluice/router/internal/meshconfig"
 	"sluice/router/internal/pool"
 	"sluice/router/internal/quota"
 	"sluice/router/internal/reattach"
@@ -67,7 +68,7 @@ func (r *Router) assemble(o Options) error {
 
 	deps := server.Options{
 		Store: r.store, Tasks: &r.tasks, Sockets: cmp.Or[listen.Sockets](o.Sockets, listen.System{}),
-		Policy: r.vhosts.PolicyKeeper(), Containers: new(containers.Containers), Ready: r.Ready, Configurable: configurable{r},
+		Policy: r.vhosts.PolicyKeeper(), Containers: new(containers.Containers), Ready: r.Ready,
 	}
 	deps.Containers.Follow(shared.Routes)
 	deps.Containers.Follow(r.autoLinks)
@@ -98,6 +99,7 @@ func (r *Router) assemble(o Options) error {
 		Name: c.ID, Ready: r.Readiness, Joining: r.state.CheckRollout, Shortage: r.state.Shortage, Alerts: o.Alerts, Guide: o.Guide,
 		Metrics: web.NewMetrics(c.MetricsSeries, escalating(r.state.Snapshot)),
 	}
+	deps.Configurable = &meshconfig.Router{Store: r.store, State: r.state, Managed: managed{Router: r}, Reattach: r.reattach, Log: r.log}
 	r.server = server.New(r.state, deps)
 	r.management = management.NewAgent(managed{r.state, r, r.rules, r.topics, r.vhosts}, r.server.ServeManagement, o.Logs.Logger(logging.Agent))
 	shared.LocalRequest = r.management.TrackLocal()

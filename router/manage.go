@@ -72,16 +72,16 @@ func (r *Router) Changes() (list []string) {
 
 // overrides returns the configuration that was last loaded, and management's changes to it.
 func (r *Router) overrides() (*config.Config, []config.Change) {
-	of, now := r.configs()
+	of, now := managed{Router: r}.Configs()
 	return of, config.Changes(of, now)
 }
 
-// configs returns the configuration that was last loaded, and the one that runs.
-func (r *Router) configs() (file, now *config.Config) {
-	file, now = r.store.Configs()
+// Configs returns the configuration that was last loaded, and the one that runs.
+func (m managed) Configs() (file, now *config.Config) {
+	file, now = m.store.Configs()
 	now.Logs = nil
 	for module := range logging.ModuleNames() {
-		now.Logs = append(now.Logs, config.Log{Setting: r.state.Logs.Setting(logging.Module(module))})
+		now.Logs = append(now.Logs, config.Log{Setting: m.state.Logs.Setting(logging.Module(module))})
 	}
 	return file, now
 }

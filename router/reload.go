@@ -2,12 +2,12 @@ package router
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
+	"sluice/router/internal/meshconfig"
 	"sluice/router/internal/store"
 )
 
@@ -23,7 +23,7 @@ type Reloaded struct {
 // changed stays, unless its section differs from the last load. Log files are reopened, and
 // certificates and users files read again. The configuration of "sluice mesh apply" stays in force.
 func (r *Router) Reload(c *config.Config) (o Reloaded, err error) {
-	tx, err := r.store.LoadNext(func(last *config.Config) (*config.Config, error) { return withMesh(c, last) })
+	tx, err := r.store.LoadNext(func(last *config.Config) (*config.Config, error) { return meshconfig.Complete(c, last) })
 	if r.state.Reloaded(err); err != nil {
 		return Reloaded{Differs: tx.NotUndone}, err
 	}
@@ -32,7 +32,7 @@ func (r *Router) Reload(c *config.Config) (o Reloaded, err error) {
 	if len(failed) > 0 {
 		r.ReloadFailed(errors.New(strings.Join(failed, "; ")))
 	}
-	o.Applied, o.Failed = slices.Concat(summarize(tx.Changes), tx.Notes, reread), failed
+	o.Applied, o.Failed = slices.Concat(tx.Summary(), reread), failed
 	for _, change := range config.Changes(&config.Config{Router: r.state.Router}, &config.Config{Router: c.Router}) {
 		if rest, any := change.Restart(); any {
 			o.Restart = append(o.Restart, strings.Join(rest.Attributes, ", ")+" of the section "+rest.Section)
@@ -81,38 +81,4 @@ func (r *Router) handleSettings(onMemoryLimit func(int64)) {
 		tx.OnCommit(r.LogsChanged)
 		return r.state.Logs.Reload(changed)
 	}})
-}
-
-// counted are the plurals of types that can have many entities. The log only counts their changes.
-var counted = map[string]string{"address": "addresses", "autoLink": "autoLinks", "exchange": "exchanges", "binding": "bindings", "vhost": "vhosts"}
-
-// summarize describes changes for the log: what has stopped, dependents first, then what is new.
-func summarize(changes []store.Change) []string {
-	var stopped, added, totals []string
-	for len(changes) > 0 {
-		section, count, lines := changes[0].Kind, map[store.Op]int{}, []string(nil)
-		for ; len(changes) > 0 && changes[0].Kind == section; changes = changes[1:] {
-			switch c := changes[0]; {
-			case section == "router", section == "log": // in the transaction's notes
-			case section == "policy":
-				totals = append(totals, "policy changed")
-			case counted[section] != "":
-				count[c.Op]++
-			case c.Op == store.Added:
-				added = append(added, fmt.Sprintf("%s %q added", section, c.Key))
-			default:
-				lines = append(lines, fmt.Sprintf("%s %q %s", section, c.Key, c.Op))
-			}
-		}
-		stopped, lines = append(lines, stopped...), nil
-		for i, op := range []store.Op{store.Added, store.Replaced, store.Removed} {
-			if count[op] > 0 {
-				lines = append(lines, fmt.Sprint(count[op], []string{" added", " changed", " removed"}[i]))
-			}
-		}
-		if lines != nil {
-			totals = append(totals, counted[section]+": "+strings.Join(lines, ", "))
-		}
-	}
-	return slices.Concat(stopped, added, totals)
 }

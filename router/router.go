@@ -19,6 +19,7 @@ import (
 	"sluice/router/control/policy"
 	"sluice/router/control/topics"
 	"sluice/router/control/treatment"
+	"sluice/router/internal/meshconfig"
 	"sluice/router/internal/reattach"
 	"sluice/router/internal/server"
 	"sluice/router/internal/store"
@@ -89,7 +90,7 @@ func New(o Options) (*Router, error) {
 		o.Config, _ = config.LoadDefault(config.Options{Overrides: config.Overrides{Listen: []string{"127.0.0.1:0"}, HTTP: "none"}})
 	}
 	var err error
-	if o.Config, err = withMesh(o.Config, nil); err != nil {
+	if o.Config, err = meshconfig.Complete(o.Config, nil); err != nil {
 		return nil, err
 	}
 	c := &o.Config.Router

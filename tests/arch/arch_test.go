@@ -107,7 +107,7 @@ func TestImportDirection(t *testing.T) {
 }
 
 // assembly are the packages that put the data plane and the control plane together.
-var assembly = []string{"router", "router/internal/server", "router/internal/login", "router/internal/store"}
+var assembly = []string{"router", "router/internal/server", "router/internal/login", "router/internal/store", "router/internal/meshconfig"}
 
 func dataPlane(dir string) bool {
 	if under(dir, "router") {

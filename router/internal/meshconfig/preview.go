@@ -1,8 +1,6 @@
-package router
+package meshconfig
 
 import (
-	"bytes"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,67 +9,21 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/enroll"
 	"sluice/router/control/entities"
-	"sluice/router/control/logging"
 )
 
-// configurable is the enroll.Configurable of a router: it takes the documents of "sluice mesh apply".
-type configurable struct{ *Router }
-
-// withMesh returns c with the mesh configuration that it must run with. Last is in force, or nil at start-up.
-// A reload never goes back to an older version, even if c was read before the one in force arrived.
-func withMesh(c, last *config.Config) (*config.Config, error) {
-	var problems config.Problems
-	inForce := last != nil && last.Mesh != nil && last.MeshDir() == c.MeshDir()
-	switch {
-	case inForce && (c.Mesh == nil || c.Mesh.Version <= last.Mesh.Version):
-		c, problems = c.WithMesh(last.Mesh)
-	case c.Mesh == nil:
-		c, problems = c.WithStoredMesh()
-	}
-	return c, problems.Err()
-}
-
-// merge returns the files that were last loaded, with a document.
-func merge(last *config.Config, dir enroll.Dir, d *enroll.Document) (*config.Config, error) {
-	if last.MeshDir() != string(dir) {
-		return nil, fmt.Errorf("a router takes the configuration of one mesh only, that of the first sslProfile with a meshDir in its files, and that is not %s", dir)
-	}
-	m, err := config.DecodeMesh(d)
-	if err != nil {
-		return nil, err
-	}
-	next, problems := last.WithMesh(m)
-	return next, problems.Err()
-}
-
-func (r configurable) ApplyDocument(dir enroll.Dir, d *enroll.Document) error {
-	tx, err := r.store.LoadNext(func(last *config.Config) (*config.Config, error) {
-		if m := last.Mesh; m != nil && last.MeshDir() == string(dir) {
-			if m.Version > d.Version || m.Version == d.Version && bytes.Equal(m.Verifiers, d.Verifiers) {
-				return nil, nil
-			}
-		}
-		return merge(last, dir, d)
-	})
-	if changes := slices.Concat(summarize(tx.Changes), tx.Notes); err == nil && len(changes) > 0 {
-		logging.Notice(&r.log).Int64("version", d.Version).Msg("mesh configuration applied: " + strings.Join(changes, "; "))
-	}
-	return err
-}
-
-func (r configurable) PreviewDocument(dir enroll.Dir, d *enroll.Document) (p enroll.Preview, err error) {
-	file, running := r.configs()
+// PreviewDocument implements enroll.Configurable.
+func (r *Router) PreviewDocument(dir enroll.Dir, d *enroll.Document) (p enroll.Preview, err error) {
+	file, running := r.Managed.Configs()
 	next, err := merge(file, dir, d)
 	if err != nil {
 		return p, err
 	}
-	m := managed{Router: r.Router}
-	overridden, digests := r.Changes(), m.SectionDigests()
+	overridden, digests := r.Managed.Changes(), r.Managed.SectionDigests()
 	effects, err := entities.Preview(running, next, overridden, digests)
 	if err != nil {
 		return p, err
 	}
-	logins, err := m.LoginsJSON()
+	logins, err := r.Managed.LoginsJSON()
 	if err != nil {
 		return p, err
 	}
@@ -96,20 +48,15 @@ func (r configurable) PreviewDocument(dir enroll.Dir, d *enroll.Document) (p enr
 	return p, nil
 }
 
-func (r configurable) StaleAddresses() []string {
-	names, _ := r.reattach.Pending() // which fails only at shutdown
-	return names
-}
-
 // addressesInUse returns the names of the ordinary addresses and the sources of subscriptions, sorted.
-func (r configurable) addressesInUse() []string {
+func (r *Router) addressesInUse() []string {
 	names := map[string]bool{}
-	for _, key := range r.state.Addresses() {
+	for _, key := range r.State.Addresses() {
 		if name, _ := address.ParseKey(key); name.Class == address.Mobile {
 			names[name.Text] = true
 		}
 	}
-	for _, s := range r.state.Subscriptions() {
+	for _, s := range r.State.Subscriptions() {
 		if name, _ := address.ParseKey(s.Key); name.Class == address.Mobile {
 			names[s.Address] = true
 		}

@@ -1,0 +1,42 @@
+package store
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// counted are the plurals of types that can have many entities. The log only counts their changes.
+var counted = map[string]string{"address": "addresses", "autoLink": "autoLinks", "exchange": "exchanges", "binding": "bindings", "vhost": "vhosts"}
+
+// Summary describes a transaction for the log: what has stopped, dependents first, then what is new, then the notes.
+func (tx *Tx) Summary() []string {
+	changes := tx.Changes
+	var stopped, added, totals []string
+	for len(changes) > 0 {
+		section, count, lines := changes[0].Kind, map[Op]int{}, []string(nil)
+		for ; len(changes) > 0 && changes[0].Kind == section; changes = changes[1:] {
+			switch c := changes[0]; {
+			case section == "router", section == "log": // in the transaction's notes
+			case section == "policy":
+				totals = append(totals, "policy changed")
+			case counted[section] != "":
+				count[c.Op]++
+			case c.Op == Added:
+				added = append(added, fmt.Sprintf("%s %q added", section, c.Key))
+			default:
+				lines = append(lines, fmt.Sprintf("%s %q %s", section, c.Key, c.Op))
+			}
+		}
+		stopped, lines = append(lines, stopped...), nil
+		for i, op := range []Op{Added, Replaced, Removed} {
+			if count[op] > 0 {
+				lines = append(lines, fmt.Sprint(count[op], []string{" added", " changed", " removed"}[i]))
+			}
+		}
+		if lines != nil {
+			totals = append(totals, counted[section]+": "+strings.Join(lines, ", "))
+		}
+	}
+	return slices.Concat(stopped, added, totals, tx.Notes)
+}

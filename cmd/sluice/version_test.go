@@ -8,13 +8,17 @@ import (
 	"runtime/debug"
 	"strings"
 	"testing"
-
-	"sluice/tests/harness"
 )
 
 // make and the packages take the version from a script, and a plain go build from the go command.
 func TestVersionIsTheSameHoweverBuilt(t *testing.T) {
-	git, dir := harness.Tool(t, "git"), t.TempDir()
+	git, err := exec.LookPath("git")
+	if err != nil {
+		t.Skip(err)
+	}
+	script, err := filepath.Abs("../../deploy/version.sh")
+	noError(t, err)
+	dir := t.TempDir()
 	program := filepath.Join(t.TempDir(), "program")
 	run := func(name string, args ...string) string {
 		t.Helper()
@@ -51,7 +55,7 @@ func TestVersionIsTheSameHoweverBuilt(t *testing.T) {
 	} {
 		step.change()
 		want := strings.Replace(step.want, "COMMIT", run(git, "rev-parse", "HEAD")[:12], 1)
-		if got := run("sh", filepath.Join(harness.Root(), "deploy/version.sh")); got != want {
+		if got := run("sh", script); got != want {
 			t.Errorf("the script prints %s, want %s", got, want)
 		}
 		run("go", "build", "-buildvcs=true", "-o", program)

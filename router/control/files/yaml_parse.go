@@ -12,6 +12,9 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
+// go.yaml.in/yaml (v4.0.0) needs none of the workarounds in this file, but does not read all stored files as
+// goccy/go-yaml does; TestYAMLOfEarlierReleases has the differences. It would still need prescanYAML.
+
 // parseDocuments returns the syntax tree of every document in a stream.
 //
 // It parses each document separately, because goccy/go-yaml 1.19 silently discards everything after an empty one.

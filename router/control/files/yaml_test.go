@@ -162,3 +162,26 @@ func BenchmarkYAMLLargeMap(b *testing.B) {
 		}
 	}
 }
+
+// Released versions read these, and 85a47b2 wrote the first three to contexts.yaml. go.yaml.in/yaml v4.0.0 refuses
+// them, or silently reads another value.
+func TestYAMLOfEarlierReleases(t *testing.T) {
+	for text, want := range map[string]string{
+		"password: a\x1bb\n":          "[password=<a\x1bb>]",
+		"password: a\u0085b\n":        "[password=<a\u0085b>]",
+		"password: a\u2028b\n":        "[password=<a\u2028b>]",
+		"{password: a\u0085b}\n":      "[password=<a\u0085b>]",
+		"%YAML 1.2\n---\na: b\n":      "[a=<b>]",
+		`{"a": "\ud83d\ude00"}`:       "[a=<😀>]", // JSON, as Python writes it
+		"password: ,a\nusername: }\n": "[password=<,a> username=<}>]",
+		"a: [b:]\n":                   "[a=[<b:>]]",
+		"a: {b: -}\n":                 "[a=[b=<->]]",
+	} {
+		docs, err := ParseYAML(text)
+		if err != nil {
+			t.Errorf("%q: %v", text, err)
+		} else if got := flat(docs[0]); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+}

@@ -21,6 +21,16 @@ type scope struct {
 func (c *Connection) SetRights(r *access.Rights) {
 	c.Rights = r
 	c.scope.Store(&scope{r, c.Tenant})
+	if c.routedTo.Load() {
+		c.router.Routes.Review(c)
+	}
+}
+
+// MayServe reports whether Authorize may allow some address of a link route.
+func (c *Connection) MayServe(peerSends bool, route address.Pattern) bool {
+	c.routedTo.Store(true)
+	s := c.scope.Load()
+	return s == nil || s.rights.MayServe(peerSends, string(s.tenant), route)
 }
 
 // Authorize implements containers.Authorizer: an auto-link or link route gives the peer only what

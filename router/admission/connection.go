@@ -38,6 +38,8 @@ type Connection struct {
 	// Rights are what the peer may do. They are guarded by the lock of the connection.
 	Rights *access.Rights
 	scope  atomic.Pointer[scope]
+	// routedTo is set once a link route leads to the peer, whose announcement then depends on Rights.
+	routedTo atomic.Bool
 	// Tenant is whose addresses the peer means; empty for those that everybody has.
 	Tenant Tenant
 	// Node is what the connection has for its peer alone; nil for nothing.

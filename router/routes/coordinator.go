@@ -21,7 +21,7 @@ func (t *Table) noteCoordinator(p *place) {
 	}
 	if match, ok := t.trees[In].Match(coordinator); ok {
 		here = slices.ContainsFunc(match.routes, func(r *Route) bool { return !r.Edge })
-		idle = here && len(match.here)+len(match.there) == 0
+		idle = here && !match.announced && len(match.there) == 0
 		if len(match.there) > 0 || slices.ContainsFunc(match.routes, func(r *Route) bool { return r.Edge }) {
 			c.elsewhere.Store(true)
 		}

@@ -83,6 +83,8 @@ type place struct {
 	here   []destination
 	there  []destination
 	turn   int
+
+	announced bool // some destination here may serve it
 }
 
 // A Table holds the link routes. It is safe for concurrent use, and implements
@@ -237,9 +239,7 @@ func (t *Table) settle(d Direction, pattern address.Pattern, p *place) (changed 
 		}
 	}
 	has := len(p.here) > 0
-	if has != had && t.Announce != nil {
-		t.Announce(p.key, has)
-	}
+	t.announce(d, pattern, p)
 	if len(p.routes) == 0 && len(p.there) == 0 {
 		t.trees[d].Remove(pattern)
 		t.changed(d, pattern, false)

@@ -1,0 +1,63 @@
+package access
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"sluice/router/address"
+)
+
+func TestMayServe(t *testing.T) {
+	for _, c := range []struct {
+		item          string
+		pattern       bool
+		tenant, route string
+		want          bool
+	}{
+		{"*", false, "", "q/#", true},
+		{"q.a", false, "", "q/#", true},
+		{"queue", false, "", "q/#", false},
+		{"qu*", false, "", "queue/#", true},
+		{"qu*", false, "", "q/#", false},
+		{"q.*.a", true, "", "q.b", true},
+		{"r.#", true, "", "q.#", false},
+		{"r", false, "", "#", true},
+		{"q.${user}", false, "", "q.ann.#", true},
+		{"q.${user}", false, "", "q.bob.#", false},
+		{"${user}.#", true, "", "bob.#", false},
+		{"q", false, "a.com/", "a.com/q/#", true},
+		{"*", false, "a.com/", "b.com/#", false},
+	} {
+		names, _ := NewNames([]string{c.item}, c.pattern)
+		route, _ := address.ParsePattern(c.route)
+		r := &Rights{User: "ann", Sources: names}
+		if r.MayServe(false, c.tenant, route) != c.want || r.MayServe(true, c.tenant, route) {
+			t.Errorf("%+v does not hold", c)
+		}
+	}
+}
+
+// A route that is not announced has no address that the peer may serve.
+func TestMayServeErrsTowardsTrue(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	text := func(parts ...string) (s string) {
+		for range 1 + random.IntN(4) {
+			s += parts[random.IntN(len(parts))]
+		}
+		return s
+	}
+	for range 100_000 {
+		item, user, name := text("a", "b", ".", "/", "*", "#", userName), text("a", "."), text("a", "b", ".", "/", "a.")
+		names, badItem := NewNames([]string{item}, random.IntN(2) == 0)
+		route, badRoute := address.ParsePattern(text("a", "b", "a/", "*", "/#"))
+		if badItem != nil || badRoute != nil {
+			continue
+		}
+		var tree address.Tree[bool]
+		tree.Insert(route, true)
+		r := &Rights{User: user, Sources: names}
+		if routed, _ := tree.Match(address.Trim(name)); routed && r.May(false, name) && !r.MayServe(false, "", route) {
+			t.Fatalf("%q lets %q serve %q, but not %v", item, user, name, route)
+		}
+	}
+}

@@ -26,6 +26,7 @@ const (
 
 	requestPoll   = 250 * time.Millisecond // by the router
 	replyPoll     = 20 * time.Millisecond  // by the command
+	startGrace    = 2 * requestPoll        // for a router that has only just started
 	pickupTimeout = 10 * time.Second       // also what the router is given to deliver a reply
 	askTimeout    = 10 * time.Second       // without a deadline
 	// mailboxLifetime is the age at which the files of a command that was killed are removed.
@@ -51,13 +52,16 @@ type commandRequest struct {
 // Ask has the router that runs on d make a request: see [overlay.Node.Ask]. The deadline of ctx is the time that the sites
 // get; Ask itself may take a little longer. The caller must not hold d's lock if a handler needs it.
 func (d Dir) Ask(ctx context.Context, q overlay.Request) ([]overlay.Reply, error) {
-	if !mayBeLocked(d.Path(runningFile)) {
-		return nil, d.notRunning()
-	}
-	c := commandRequest{Request: q, Timeout: askTimeout, Created: time.Now()}
+	c := commandRequest{Request: q, Timeout: askTimeout}
 	if deadline, ok := ctx.Deadline(); ok {
 		c.Timeout = min(time.Until(deadline), overlay.MaxTimeout)
 	}
+	for began := time.Now(); !mayBeLocked(d.Path(runningFile)); time.Sleep(replyPoll) {
+		if time.Since(began) > startGrace {
+			return nil, d.notRunning()
+		}
+	}
+	c.Created = time.Now()
 	if size := len(q.Body) + len(q.Secret); size > overlay.MaxSize {
 		return nil, fmt.Errorf("a request of %d bytes exceeds the limit of %d", size, overlay.MaxSize)
 	}
@@ -107,6 +111,10 @@ func (m *Member) serveCommands(ctx context.Context) {
 		}
 	}()
 	for sleep(ctx, requestPoll) {
+		if unlock != nil && !m.dir.Has(runningFile) { // somebody has tidied up
+			unlock()
+			unlock = nil
+		}
 		if unlock == nil { // the directory may have become writable
 			unlock = m.dir.markRunning()
 		}

@@ -34,7 +34,11 @@ func meshCommand() *cli.Command {
 			meshApplyCommand(),
 			meshShowCommand(),
 			meshRollbackCommand(),
+			meshUpdateCommand(),
 			meshRevokeCommand(),
+			meshMoveCommand(),
+			meshRestoreCommand(),
+			meshRotateCommand(),
 		},
 		Action: needSubcommand,
 	}

@@ -3,6 +3,8 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -15,8 +17,8 @@ import (
 func meshListCommand() *cli.Command {
 	return meshSubcommand(&cli.Command{
 		Name:  "list",
-		Usage: "list the sites",
-		Description: "The CA's site also lists invitations, and when certificates expire.\n\n" +
+		Usage: "list the sites and clients",
+		Description: "The CA's site also lists invitations, when certificates expire, and who has an old one.\n\n" +
 			"Examples:\n" +
 			"   sluice mesh list --json",
 		Flags: objectFlags(),
@@ -24,7 +26,7 @@ func meshListCommand() *cli.Command {
 }
 
 func meshList(c *cli.Context, dir enroll.Dir, _ string) error {
-	sites, err := dir.Sites()
+	sites, rotating, err := dir.List()
 	if err != nil {
 		return err
 	}
@@ -32,13 +34,26 @@ func meshList(c *cli.Context, dir enroll.Dir, _ string) error {
 		return err
 	}
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(w, "name\trole\tstate\taddress\texpires")
+	_, _ = fmt.Fprintln(w, "name\trole\tstate\taddress\texpires\tnotes")
 	for _, s := range sites {
 		expires := "-"
 		if !s.Expires.IsZero() {
 			expires = s.Expires.Format(time.RFC3339)
 		}
-		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", s.Name, render.Line(s.Role), render.Line(string(s.State)), cmp.Or(s.Address.String(), "-"), expires)
+		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", s.Name, render.Line(s.Role), render.Line(string(s.State)), cmp.Or(s.Address.String(), "-"),
+			expires, render.Line(listingNotes(s)))
 	}
-	return w.Flush()
+	err = w.Flush()
+	if rotating {
+		notef(c, "The CA's key is being rotated. End that with \"sluice mesh rotate --finish\" at the CA's site.")
+	}
+	return err
+}
+
+func listingNotes(s enroll.Listing) string {
+	notes := []string{
+		onlyIf(s.HoldsCA, "holds the CA"), onlyIf(s.OldCertificate, "old certificate"), onlyIf(s.Users, "gets users"),
+		onlyIf(s.ClientHosts != nil, "clients at "+strings.Join(s.ClientHosts, ",")),
+	}
+	return cmp.Or(strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), "; "), "-")
 }

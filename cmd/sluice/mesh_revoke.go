@@ -9,18 +9,29 @@ import (
 func meshRevokeCommand() *cli.Command {
 	return meshSubcommand(&cli.Command{
 		Name:      "revoke",
-		Usage:     "exclude a site, or cancel an invitation",
+		Usage:     "exclude a site or client, or cancel an invitation",
 		ArgsUsage: "NAME",
-		Description: "Run it at the CA's site. Every router disconnects NAME.\n\n" +
+		Description: "Run it at the CA's site. Every router disconnects NAME. To retire the CA's own site, first use\n" +
+			"\"sluice mesh move\". The oldest site is not revoked while others depend on it.\n\n" +
 			"Examples:\n" +
 			"   sluice mesh revoke rome",
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "force", Usage: "revoke the oldest site even if that cuts others off", DisableDefaultText: true}},
 	}, meshRevoke)
 }
 
 func meshRevoke(c *cli.Context, dir enroll.Dir, name string) error {
-	err := dir.Revoke(name)
-	if err == nil {
-		notef(c, "Revoked %s. This site's router tells the others within seconds, or when it next starts.", name)
+	r, err := dir.Exclude(c.Context, name, c.Bool("force"))
+	switch {
+	case err != nil:
+		return err
+	case r.Invitation:
+		notef(c, "Revoked the invitation of %s.", name)
+	case !r.Announced:
+		notef(c, "Revoked %s in this site's CRL. The other sites admit it until this site's router runs, and tells them.", name)
+	case r.Unconfirmed != nil:
+		notef(c, "Revoked %s. These sites have not confirmed, and admit it until they reach another: %s.", name, enroll.Names(r.Unconfirmed))
+	default:
+		notef(c, "Revoked %s.", name)
 	}
-	return err
+	return nil
 }

@@ -76,6 +76,8 @@ type Connector struct {
 	Log   zerolog.Logger
 	// Listeners are the addresses on which the router itself listens.
 	Listeners func() []net.Addr
+	// Unneeded, if not nil, is asked before each attempt. None is made for as long as it returns a reason.
+	Unneeded func() string
 
 	reachedSelf, noSuchHost atomic.Bool // see Status
 
@@ -222,6 +224,10 @@ func (c *Connector) next() (again bool) {
 func (c *Connector) Run(ctx context.Context) {
 	pause, failures := firstPause, 0
 	for ctx.Err() == nil && !c.ended.Load() {
+		if c.rests(ctx) {
+			pause, failures = firstPause, 0
+			continue
+		}
 		c.set("CONNECTING", c.Status().Text)
 		began, at := time.Now(), c.present()
 		opened := false
@@ -245,10 +251,7 @@ func (c *Connector) Run(ctx context.Context) {
 		if c.itself.Swap(false) {
 			c.reachedSelf.Store(true)
 			if err = errItself; c.useless(ctx, at) {
-				c.mu.Lock()
-				c.status = Status{State: "UNNEEDED", Doing: err.Error(), Since: time.Now()}
-				c.mu.Unlock()
-				c.Log.Info().Str("connector", c.Name).Str("address", at.Address).Msg("the router does not use this connector: " + err.Error())
+				c.setUnneeded(at, err.Error())
 				return
 			}
 		}
@@ -291,6 +294,32 @@ func (c *Connector) Run(ctx context.Context) {
 			pause = min(2*pause, lastPause)
 		}
 	}
+}
+
+// rests waits a moment, and returns true, if the connector is not needed at present.
+func (c *Connector) rests(ctx context.Context) bool {
+	if c.Unneeded == nil {
+		return false
+	}
+	reason := c.Unneeded()
+	if reason == "" {
+		return false
+	}
+	if s := c.Status(); s.State != "UNNEEDED" || s.Doing != reason {
+		c.setUnneeded(c.present(), reason)
+	}
+	select {
+	case <-ctx.Done():
+	case <-time.After(lostPause):
+	}
+	return true
+}
+
+func (c *Connector) setUnneeded(at Place, reason string) {
+	c.mu.Lock()
+	c.status = Status{State: "UNNEEDED", Doing: reason, Since: time.Now()}
+	c.mu.Unlock()
+	c.Log.Info().Str("connector", c.Name).Str("address", at.Address).Msg("the router does not use this connector: " + reason)
 }
 
 // refused tells whether a connection has ended with an error other than

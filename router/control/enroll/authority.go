@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"bytes"
 	"cmp"
 	"crypto"
 	"crypto/hmac"
@@ -14,7 +15,7 @@ import (
 
 const (
 	maxSites   = 4096
-	maxSerials = 5 // the first, and more than can be valid at once
+	maxSerials = 8 // the first, and more than can be valid at once
 )
 
 // Init creates a CA and the first site, whose configuration is conf. It resumes an interrupted Init.
@@ -48,12 +49,29 @@ func (d Dir) InitWith(name string, at Address, lifetime time.Duration, clientHos
 	if err != nil {
 		return err
 	}
-	a, err := d.loadAuthority()
+	ca, err := d.readCert(CAFile)
+	if err != nil {
+		return err
+	}
+	l := noList(ca, name)
+	if d.Has(CRLFile) || d.Has(CertFile) {
+		if l, err = d.readCRL(ca); err != nil {
+			return err
+		}
+	}
+	a, err := d.loadAuthority(l)
 	switch {
 	case err != nil:
+	case a.Sites == nil && (l.holder != name || l.sites != nil && l.sites[0].Address != at):
+		err = d.occupied(CRLFile)
 	case a.Sites == nil:
-		a.registry = registry{versioned{formatVersion}, seconds, []*record{{Site: Site{Name: name, Role: Interior, Address: at}, grants: grants{ClientHosts: clientHosts}}}}
-		err = a.issue(a.Sites[0], key.Public(), nil)
+		first := &record{Site: Site{Name: name, Role: Interior, Address: at}}
+		first.ClientHosts = clientHosts
+		if e := l.byName[name]; e != nil {
+			first.Serials = []string{e.Serial}
+		}
+		a.registry = registry{versioned{formatVersion}, seconds, []*record{first}}
+		_, err = a.issue(first, key.Public(), false)
 	case a.Sites[0].Name != name || a.Sites[0].Address != at || a.LifetimeSeconds != seconds || !slices.Equal(a.Sites[0].ClientHosts, clientHosts):
 		err = d.occupied(registryFile)
 	default:
@@ -96,7 +114,7 @@ func (d Dir) InviteWith(i Invitation) (t Token, err error) {
 		if err != nil {
 			return err
 		}
-		t = Token{Name: i.Name, Role: i.Role, Via: cmp.Or(i.Via, a.Sites[0].Address), pin: sha256.Sum256(a.ca.Raw)}
+		t = Token{Name: i.Name, Role: i.Role, Via: cmp.Or(i.Via, a.find(a.holder).Address), pin: sha256.Sum256(a.ca.Raw)}
 		_, _ = rand.Read(t.secret[:])
 		r.TokenKey = t.key()
 		a.put(r)
@@ -110,21 +128,6 @@ func (d Dir) InviteWith(i Invitation) (t Token, err error) {
 		return a.save()
 	})
 	return t, err
-}
-
-// Revoke excludes a site, or cancels its invitation.
-func (d Dir) Revoke(name string) error {
-	return d.withAuthority(func(a *authority) error {
-		r := a.find(name)
-		switch r {
-		case nil:
-			return fmt.Errorf("there is no site %q; see \"sluice mesh list\"", name)
-		case a.Sites[0]:
-			return fmt.Errorf("site %q holds the CA and cannot be revoked; to replace the CA, create a new mesh", name)
-		}
-		r.State, r.Expires = revoked, time.Time{}
-		return a.save()
-	})
 }
 
 // A refusal is an error that the requester may see.
@@ -145,34 +148,40 @@ const (
 
 // A decision is the answer to a request that is not refused.
 type decision struct {
-	current *x509.Certificate // nil for a site that joins
-	issue   bool              // otherwise the site gets its current certificate again
+	current *x509.Certificate // what the site gets again, unless issue is set
+	issue   bool
+	joining bool // for the first time
+	next    bool // the certificate is from the next CA
 }
 
 // decide judges a request by the record with its name, which may be nil. It tells strangers nothing about which names exist.
-func (d Dir) decide(r *record, q *request) (v decision, err error) {
-	if r != nil && r.Certificate != nil {
-		if v.current, err = x509.ParseCertificate(r.Certificate); err != nil {
-			return v, d.damaged(registryFile, err)
-		}
-	}
-	joining, sameKey := q.Proof != nil, v.current != nil && certifies(v.current, q.csr.PublicKey)
-	switch {
+func (d Dir) decide(r *record, t trust, q *request) (v decision, err error) {
+	sameKey := r != nil && bytes.Equal(r.key(), keyDigest(q.csr.PublicKey))
+	switch joining := q.Proof != nil; {
 	case joining && (r == nil || len(r.TokenKey) != sha256.Size || !hmac.Equal(q.Proof, proof(r.TokenKey, q.CSR))):
 		return v, errUnknownToken
 	case !joining && !sameKey:
 		return v, errUnknownSite
 	case r.State == revoked:
 		return v, errRevoked
-	case sameKey && time.Now().Before(renewalTime(v.current)) && !premature(v.current): // the response was lost
-		return v, nil
 	case sameKey:
 	case r.State == joined:
 		return v, errUsedToken
 	case time.Now().After(r.Expires):
 		return v, errExpiredToken
 	}
-	v.issue = true
+	// Only routers verify clients, and trust the next CA at once. A site presents its certificate to others, too.
+	v.joining, v.next = !sameKey, t.next != nil && (q.Next && sameKey || !validRole(r.Role))
+	der, issuer := r.Certificate, t.ca
+	if v.next {
+		der, issuer = r.NextCertificate, t.next
+	}
+	if der != nil {
+		if v.current, err = x509.ParseCertificate(der); err != nil {
+			return v, d.damaged(registryFile, err)
+		}
+	}
+	v.issue = untilDue(v.current, issuer) <= 0 // otherwise the response was lost
 	return v, nil
 }
 
@@ -186,13 +195,14 @@ func (r *record) addressFor(q *request) Address {
 
 // An index finds the records of a registry.
 type index struct {
+	trust
 	byName    map[string]*record
 	byAddress map[Address]*record // of sites that have joined
 }
 
-func (g *registry) index() index {
-	x := index{make(map[string]*record, len(g.Sites)), map[Address]*record{}}
-	for _, r := range g.Sites {
+func (a *authority) index() index {
+	x := index{a.trust, make(map[string]*record, len(a.Sites)), map[Address]*record{}}
+	for _, r := range a.Sites {
 		if x.byName[r.Name] = r; r.State == joined && r.Address.Host != "" {
 			x.byAddress[r.Address] = r
 		}
@@ -203,8 +213,8 @@ func (g *registry) index() index {
 // review decides on a request, and changes nothing.
 func (d Dir) review(x index, q *request) (decision, error) {
 	r := x.byName[q.csr.Subject.CommonName]
-	v, err := d.decide(r, q)
-	if err != nil || v.current != nil {
+	v, err := d.decide(r, x.trust, q)
+	if err != nil || !v.joining {
 		return v, err
 	}
 	if err := r.checkApproved(q.csr.DNSNames); err != nil {
@@ -226,23 +236,39 @@ func (a *authority) enroll(q *request) (der []byte, issued bool, err error) {
 		return v.current.Raw, false, nil
 	}
 	r := a.find(q.csr.Subject.CommonName)
-	if v.current == nil {
+	if v.joining {
 		r.Address = r.addressFor(q)
 		a.put(r)
 	}
-	err = a.issue(r, q.csr.PublicKey, v.current)
-	return r.Certificate, true, err
+	der, err = a.issue(r, q.csr.PublicKey, v.next)
+	return der, true, err
 }
 
-// issue signs and records a certificate.
-func (a *authority) issue(r *record, key crypto.PublicKey, previous *x509.Certificate) (err error) {
-	c := siteTemplate(r.Site, nextSerial(previous), time.Duration(a.LifetimeSeconds)*time.Second)
-	if r.Certificate, err = x509.CreateCertificate(rand.Reader, c, a.ca, key, a.key); err != nil {
-		return err
+// issue signs and records a certificate, with the current key or the next.
+func (a *authority) issue(r *record, key crypto.PublicKey, next bool) ([]byte, error) {
+	var previous *x509.Certificate
+	if serial, ok := parseSerial(r.serial()); ok {
+		previous = &x509.Certificate{SerialNumber: serial}
 	}
-	r.State, r.Expires = joined, c.NotAfter.UTC().Truncate(time.Second)
-	if r.Serials = append(r.Serials, c.SerialNumber.Text(16)); len(r.Serials) > maxSerials {
-		r.Serials = slices.Delete(r.Serials, 1, 2)
+	ca, signer := a.ca, a.key
+	if next {
+		ca, signer = a.next, a.nextKey
 	}
-	return a.save()
+	der, err := x509.CreateCertificate(rand.Reader, siteTemplate(r.Site, nextSerial(previous), time.Duration(a.LifetimeSeconds)*time.Second), ca, key, signer)
+	if err != nil {
+		return nil, err
+	}
+	c, err := x509.ParseCertificate(der)
+	if err != nil {
+		return nil, err
+	}
+	if r.State = joined; !next {
+		r.record(c)
+		return der, a.save()
+	}
+	if r.NextCertificate = der; r.Certificate == nil {
+		r.KeyDigest, r.Expires = keyDigest(key), c.NotAfter.UTC()
+	}
+	r.addSerial(c)
+	return der, a.save()
 }

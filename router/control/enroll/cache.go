@@ -31,7 +31,7 @@ func (d Dir) newCache() *registryCache {
 	if runtime.GOOS != "windows" { // where an open file cannot be replaced
 		c.pinned, _ = os.Open(d.Path(registryFile)) // withAuthority reports a failure
 	}
-	c.stamp = filewatch.NewStamp(d.Path(registryFile), d.Path(CRLFile), d.Path(CAFile), d.Path(caKeyFile), d.Path(versionFile))
+	c.stamp = filewatch.NewStamp(d.Path(registryFile), d.Path(CRLFile), d.Path(CAFile), d.Path(caKeyFile), d.Path(nextKeyFile), d.Path(versionFile))
 	c.err = d.withAuthority(func(a *authority) error {
 		c.sites, c.crl = a.index(), a.crl
 		return nil

@@ -89,10 +89,13 @@ func nextSerial(previous *x509.Certificate) *big.Int {
 	return firstSerial(new(big.Int).SetBytes(b[:]))
 }
 
+// latestCAStart keeps a CA valid that was made while the clock was ahead.
+var latestCAStart = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
+
 func newCA(name string, key crypto.Signer) ([]byte, error) {
 	c := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: "sluice mesh CA " + rand.Text()[:8], Organization: []string{name}},
-		NotBefore: time.Now().Add(-clockSkew), NotAfter: time.Now().Add(caLifetime),
+		NotBefore: slices.MinFunc([]time.Time{time.Now().Add(-clockSkew), latestCAStart}, time.Time.Compare), NotAfter: time.Now().Add(caLifetime),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	return x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
@@ -118,6 +121,9 @@ func verify(c, ca *x509.Certificate, usage x509.ExtKeyUsage) error {
 	roots.AddCert(ca)
 	_, err := c.Verify(x509.VerifyOptions{Roots: roots, KeyUsages: []x509.ExtKeyUsage{usage}})
 	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
+		if invalid.Cert.IsCA {
+			return fmt.Errorf("the mesh's CA is not valid now (%s); check the clocks, or use \"sluice mesh rotate\" if the clock was wrong when it was made", invalid.Detail)
+		}
 		return fmt.Errorf("the certificate of %q is not valid now (%s); check the clocks, and that the router with the CA runs", invalid.Cert.Subject.CommonName, invalid.Detail)
 	}
 	return err

@@ -2,20 +2,25 @@ package enroll
 
 import (
 	"bytes"
-	"crypto/rand"
+	"cmp"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/asn1"
 	"encoding/json"
 	"errors"
-	"math/big"
 	"slices"
+	"strings"
 	"time"
 )
 
-// oidSites names the CRL extension with the sites, as JSON in an OCTET STRING. It is derived from a
-// random GUID, below the arc that Microsoft provides for that.
-var oidSites = asn1.ObjectIdentifier{1, 2, 840, 113556, 1, 8000, 2554, 47448, 31685, 7217, 19797, 39897, 5827381, 3238898}
+// The CRL's extensions. The first is derived from a random GUID, below the arc that Microsoft provides for that.
+var (
+	// oidSites has the sites as JSON in an OCTET STRING. A legacy router reads no other, and a legacy CA writes no other.
+	oidSites = asn1.ObjectIdentifier{1, 2, 840, 113556, 1, 8000, 2554, 47448, 31685, 7217, 19797, 39897, 5827381, 3238898}
+	// oidRoster has a roster, likewise.
+	oidRoster = append(slices.Clone(oidSites), 1)
+	// oidNextCRL has the same revocations, signed by the next CA, for TLS libraries that want a CRL from each CA.
+	oidNextCRL = append(slices.Clone(oidSites), 2)
+)
 
 // A State is a site's stage in its life: invited, then joined or expired, and at any time revoked.
 type State string
@@ -36,70 +41,134 @@ type Site struct {
 	Expires time.Time `json:"expires,omitzero"` // its certificate or invitation; known only at the CA
 }
 
+// A roster is the CA's state, apart from its keys, the invitations and the certificates.
+type roster struct {
+	Entries []entry `json:"entries"` // in the order of joining
+	Holder  string  `json:"holder"`
+	Term    stamp   `json:"term,omitempty"` // when the CA last moved
+	lineage
+}
+
 // A crl is the CA's signed statement of who belongs to the mesh. It is valid for as long as the CA.
 type crl struct {
 	*x509.RevocationList
 	trust
 	holder  string // the site with the CA
-	sites   []Site // in the order of joining; the first holds the CA
+	term    stamp
+	lineage lineage
+	legacy  bool    // it has no roster
+	entries []entry // of sites and clients
+	sites   []Site  // in the order of joining
 	serials map[string]bool
+	byName  map[string]*entry
 	joined  map[string]int // positions in sites
 }
 
+var errNoSites = errors.New("the CRL does not list the sites")
+
+// parseCRL accepts a list from ca, or from a CA that has succeeded it.
 func parseCRL(der []byte, ca *x509.Certificate) (*crl, error) {
 	list, err := x509.ParseRevocationList(der)
 	if err != nil {
 		return nil, err
 	}
-	if list.CheckSignatureFrom(ca) != nil {
+	l := &crl{RevocationList: list, serials: map[string]bool{}, byName: map[string]*entry{}, joined: map[string]int{}}
+	r, malformed := l.readRoster()
+	if l.trust, err = r.follow(ca); err != nil || list.CheckSignatureFrom(l.ca) != nil {
 		return nil, errors.New("the CRL is not signed by the mesh's CA")
 	}
-	l := &crl{RevocationList: list, trust: trust{ca: ca}, serials: map[string]bool{}, joined: map[string]int{}}
+	if malformed != nil {
+		return nil, malformed
+	}
+	l.entries, l.holder, l.term, l.lineage = r.Entries, r.Holder, r.Term, r.lineage
 	for _, e := range list.RevokedCertificateEntries {
 		l.serials[e.SerialNumber.Text(16)] = true
 	}
-	var text []byte
-	if _, err := asn1.Unmarshal(l.extension(), &text); err != nil || json.Unmarshal(text, &l.sites) != nil || len(l.sites) == 0 || l.Number == nil {
-		return nil, errors.New("the CRL does not list the sites")
-	}
-	l.holder = l.sites[0].Name
-	for i, s := range l.sites {
-		if err := checkName(s.Name); err != nil {
+	for i := range l.entries {
+		e := &l.entries[i]
+		if err := e.check(); err != nil {
 			return nil, err
 		}
-		if s.State == joined {
-			l.joined[s.Name] = i
+		if l.byName[e.Name] = e; !validRole(e.Role) {
+			continue
 		}
+		if e.State == joined {
+			l.joined[e.Name] = len(l.sites)
+		}
+		l.sites = append(l.sites, e.Site)
+	}
+	if len(l.byName) != len(l.entries) || l.index(l.holder) < 0 {
+		return nil, errNoSites
 	}
 	return l, nil
 }
 
-// granted returns what the CA has approved for a site that has joined.
-func (l *crl) granted(string) grants { return grants{} }
+// readRoster makes one up for a legacy list, whose number is the time at which it was signed.
+func (l *crl) readRoster() (r roster, err error) {
+	if l.Number == nil || !l.Number.IsInt64() {
+		return r, errNoSites
+	}
+	if text := l.extension(oidRoster); text != nil {
+		if json.Unmarshal(text, &r) != nil {
+			return roster{}, errNoSites
+		}
+		return r, nil
+	}
+	var sites []Site
+	if json.Unmarshal(l.extension(oidSites), &sites) != nil || len(sites) == 0 {
+		return r, errNoSites
+	}
+	l.legacy, r.Holder = true, sites[0].Name
+	for _, s := range sites {
+		e := entry{Site: s}
+		if s.State == joined {
+			e.Since = l.number()
+		}
+		r.Entries = append(r.Entries, e)
+	}
+	return r, nil
+}
 
-func (l *crl) extension() []byte {
+// extension returns the content of an extension's OCTET STRING, or nil.
+func (l *crl) extension(oid asn1.ObjectIdentifier) (content []byte) {
 	for _, e := range l.Extensions {
-		if e.Id.Equal(oidSites) {
-			return e.Value
+		if e.Id.Equal(oid) {
+			_, _ = asn1.Unmarshal(e.Value, &content)
 		}
 	}
-	return nil
+	return content
 }
 
+func (l *crl) number() stamp { return stamp(l.Number.Int64()) }
+
+// encode returns the content of CRLFile.
+func (l *crl) encode() []byte {
+	data := encodePEM(pemCRL, l.Raw)
+	if der := l.extension(oidNextCRL); der != nil {
+		data = append(data, encodePEM(pemCRL, der)...)
+	}
+	return data
+}
+
+// revokes reports whether a certificate is excluded. It may be from any CA.
 func (l *crl) revokes(c *x509.Certificate) bool {
-	return l.serials[firstSerial(c.SerialNumber).Text(16)]
+	if l.serials[serialOf(c)] {
+		return true
+	}
+	e := l.byName[c.Subject.CommonName]
+	if namesIssuer(c, l.retired...) { // connections outlive a rotation, but what the old key has signed counts for nothing
+		name, role := Identity(c)
+		if role == listenerRole {
+			e = l.byName[strings.TrimSuffix(name, listenerName(""))]
+		}
+		return e == nil || e.State != joined || e.Role != role && role != listenerRole || !bytes.Equal(e.Key, keyDigest(c.PublicKey))
+	}
+	return e != nil && namesIssuer(c, l.ca, l.next) && e.supersedes(c)
 }
 
-func (l *crl) newerThan(other *crl) bool { return l.Number.Cmp(other.Number) > 0 }
-
-// missing returns the entries of other that l lacks.
-func (l *crl) missing(other *crl) (entries []x509.RevocationListEntry) {
-	for _, e := range other.RevokedCertificateEntries {
-		if !l.serials[e.SerialNumber.Text(16)] {
-			entries = append(entries, e)
-		}
-	}
-	return entries
+// newerThan lets no list from a retired key, or from a former holder, outrank one from their successors.
+func (l *crl) newerThan(other *crl) bool {
+	return cmp.Or(cmp.Compare(len(l.retired), len(other.retired)), cmp.Compare(l.term, other.term), l.Number.Cmp(other.Number)) > 0
 }
 
 // index returns a joined site's position, or -1.
@@ -110,38 +179,10 @@ func (l *crl) index(name string) int {
 	return -1
 }
 
-// publish writes a new CRL if the registry or extra entries call for one. Entries are never removed.
-func (a *authority) publish(extra ...x509.RevocationListEntry) error {
-	now := time.Now()
-	entries := slices.Concat(a.crl.RevokedCertificateEntries, extra)
-	var sites []Site
-	for _, r := range a.Sites {
-		if r.Certificate == nil {
-			continue
-		}
-		sites = append(sites, Site{Name: r.Name, Role: r.Role, State: r.State, Address: r.Address})
-		for _, s := range r.Serials {
-			if r.State == revoked && !a.crl.serials[s] {
-				serial, _ := new(big.Int).SetString(s, 16) // checked by validate
-				entries = append(entries, x509.RevocationListEntry{SerialNumber: serial, RevocationTime: now})
-			}
-		}
+// granted returns what the CA has approved for a site that has joined.
+func (l *crl) granted(name string) grants {
+	if e := l.byName[name]; e != nil && e.State == joined {
+		return e.grants
 	}
-	text, _ := json.Marshal(sites)
-	extension, _ := asn1.Marshal(text)
-	if len(entries) == len(a.crl.RevokedCertificateEntries) && bytes.Equal(extension, a.crl.extension()) {
-		return nil
-	}
-	der, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
-		Number:     big.NewInt(max(a.crl.Number.Int64()+1, now.UnixMilli())), // grows even after a restore from backup
-		ThisUpdate: now.Add(-clockSkew), NextUpdate: a.ca.NotAfter,
-		RevokedCertificateEntries: entries, ExtraExtensions: []pkix.Extension{{Id: oidSites, Value: extension}},
-	}, a.ca, a.key)
-	if err != nil {
-		return err
-	}
-	if a.crl, err = parseCRL(der, a.ca); err != nil {
-		return err
-	}
-	return a.dir.replace(CRLFile, encodePEM(pemCRL, der))
+	return grants{}
 }

@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -16,6 +17,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"sluice/router/control/files"
 	"sluice/router/control/internal/meshdir"
@@ -35,8 +37,11 @@ const (
 	PasswordFile = "proxy-password" // only with a proxy that needs one
 
 	versionFile  = meshdir.VersionFile // written first
-	caKeyFile    = "ca.key"            // only at the first site
+	caKeyFile    = "ca.key"            // only at the CA's site
 	registryFile = "sites.json"        // the same
+	nextKeyFile  = "ca-next.key"       // the same, during a rotation
+	nextCertFile = "site-next.pem"     // during a rotation
+	stagedFile   = "ca-incoming.json"  // while the CA moves to this site
 )
 
 const (
@@ -50,7 +55,7 @@ const (
 
 var (
 	// siteFiles are the files of a Dir besides versionFile.
-	siteFiles = []string{ConfigFile, CAFile, CertFile, KeyFile, CRLFile, PasswordFile, caKeyFile, registryFile, documentFile,
+	siteFiles = []string{ConfigFile, CAFile, CertFile, KeyFile, CRLFile, PasswordFile, caKeyFile, registryFile, nextKeyFile, nextCertFile, stagedFile, documentFile,
 		ListenerFile, ClientCertFile, ClientKeyFile, KeyStoreFile, TrustStoreFile, clientFile}
 	// temporary matches the name that package files gives a file while writing it.
 	temporary = regexp.MustCompile(`^\.(.+)\.\d+$`)
@@ -132,19 +137,56 @@ func (d Dir) occupied(name string) error {
 	return fmt.Errorf("%s exists already and will not be overwritten; use --dir with another directory", d.Path(name))
 }
 
+// beforeWrite lets tests fail a change of a file, as a kill would.
+var beforeWrite atomic.Pointer[func(d Dir, name string) error]
+
+func (d Dir) write(name string, change func(path string) error) error {
+	if hook := beforeWrite.Load(); hook != nil {
+		if err := (*hook)(d, name); err != nil {
+			return err
+		}
+	}
+	return change(d.Path(name))
+}
+
 // create keeps a file that exists.
 func (d Dir) create(name string, data []byte) error {
 	if d.Has(name) {
 		return nil
 	}
-	return files.Create(d.Path(name), data, fileMode)
+	return d.write(name, func(path string) error { return files.Create(path, data, fileMode) })
 }
 
 func (d Dir) replace(name string, data []byte) error {
 	if !d.Has(name) {
 		return d.create(name, data)
 	}
-	return files.Replace(d.Path(name), data, fileMode)
+	return d.write(name, func(path string) error { return files.Replace(path, data, fileMode) })
+}
+
+// ensure replaces a file of PEM blocks unless it has just these. It does not mind comments or other line ends.
+func (d Dir) ensure(name string, blocks []byte) error {
+	var stored []byte
+	text, _ := files.ReadText(d.Path(name), files.MaxPEM)
+	for b, rest := pem.Decode([]byte(text)); b != nil; b, rest = pem.Decode(rest) {
+		stored = append(stored, encodePEM(b.Type, b.Bytes)...)
+	}
+	if bytes.Equal(stored, blocks) {
+		return nil
+	}
+	return d.replace(name, blocks)
+}
+
+func (d Dir) remove(names ...string) error {
+	for _, name := range names {
+		if !d.Has(name) {
+			continue
+		}
+		if err := d.write(name, os.Remove); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func encodeJSON(v any) []byte {
@@ -221,9 +263,10 @@ func (d Dir) ensureKey(name string) (crypto.Signer, error) {
 	if err != nil {
 		return nil, err
 	}
-	der, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return nil, err
-	}
-	return key, d.create(name, encodePEM(pemKey, der))
+	return key, d.create(name, encodeKey(key))
+}
+
+func encodeKey(key crypto.Signer) []byte {
+	der, _ := x509.MarshalPKCS8PrivateKey(key) // cannot fail for the keys that this package reads and makes
+	return encodePEM(pemKey, der)
 }

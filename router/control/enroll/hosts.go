@@ -86,27 +86,12 @@ func (g *registry) checkHosts(site string, hosts []string) error {
 
 // ClientHosts returns the approved client hosts of the sites that have any. Only the CA's directory knows those of invitations.
 func (d Dir) ClientHosts() (map[string][]string, error) {
+	all, _, err := d.List()
 	hosts := map[string][]string{}
-	if d.Has(registryFile) {
-		a, err := d.loadAuthority()
-		if err != nil {
-			return nil, err
-		}
-		for _, r := range a.Sites {
-			if r.State != revoked && r.ClientHosts != nil {
-				hosts[r.Name] = r.ClientHosts
-			}
-		}
-		return hosts, nil
-	}
-	_, l, err := d.readTrust()
-	if err != nil {
-		return nil, err
-	}
-	for name := range l.joined {
-		if h := l.granted(name).ClientHosts; h != nil {
-			hosts[name] = h
+	for _, s := range all {
+		if s.State != revoked && s.ClientHosts != nil {
+			hosts[s.Name] = s.ClientHosts
 		}
 	}
-	return hosts, nil
+	return hosts, err
 }

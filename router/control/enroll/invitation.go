@@ -24,8 +24,8 @@ func (d Dir) Invite(name, role string, via Address, expires time.Time) (Token, e
 // prepare checks an invitation, and returns its record. It sets a client's Via.
 func (a *authority) prepare(i *Invitation) (r *record, err error) {
 	r = &record{
-		Site:   Site{Name: i.Name, Role: i.Role, State: invited, Expires: i.Expires.UTC().Truncate(time.Millisecond)},
-		grants: grants{ClientHosts: i.ClientHosts, Users: i.Users},
+		Site:     Site{Name: i.Name, Role: i.Role, State: invited, Expires: i.Expires.UTC().Truncate(time.Millisecond)},
+		settings: settings{grants: grants{ClientHosts: i.ClientHosts, Users: i.Users}},
 	}
 	if err := a.checkNewName(r); err != nil {
 		return nil, err

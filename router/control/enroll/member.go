@@ -2,6 +2,7 @@ package enroll
 
 import (
 	"context"
+	"crypto/hpke"
 	"crypto/tls"
 	"crypto/x509"
 	"sync"
@@ -33,14 +34,17 @@ type MemberOptions struct {
 	Router   Configurable        // nil: documents are only stored and passed on
 	Log      zerolog.Logger
 	Throttle zerolog.Sampler // for lines that strangers can provoke
+
+	// Dialer returns the way to a site's address, as a discovered connector would take it. It may be nil.
+	Dialer func(Site) listen.Dialer
+	// Discovers reports whether the router would connect to its Targets if a site were revoked. It needs Dialer.
+	Discovers func(without string) bool
 }
 
 // A Member is a running router's part in the mesh's PKI.
 type Member struct {
 	opts     MemberOptions
 	dir      Dir
-	ca       *x509.Certificate
-	holdsCA  bool
 	cert     atomic.Pointer[x509.Certificate]
 	listener atomic.Pointer[tls.Certificate] // for clients; nil without client hosts
 	cache    atomic.Pointer[registryCache]   // only at the CA
@@ -49,21 +53,26 @@ type Member struct {
 	node     *overlay.Node
 	unsaved  atomic.Bool // the CRL in force could not be stored
 
-	documents *documentKeeper
+	documents    *documentKeeper
+	settled      atomic.Pointer[crl]             // the list that the directory and the profile agree with
+	offered      atomic.Pointer[hpke.PrivateKey] // for the CA's files
+	disagreement atomic.Pointer[string]
+	unlisted     chan *x509.Certificate // to report to the CA
 
 	mu      sync.Mutex // guards the fields below; never held during I/O
 	crl     *crl
-	changed chan struct{}     // closed when crl is replaced
+	rival   *crl              // a list that has forked from crl, until the CA has merged them; its revocations are in force too
+	changed chan struct{}     // closed when either is replaced
 	routes  map[*Route]string // to the name of the site, while it is connected
 }
 
 // NewMember reads a site's directory, which management cannot use from then on.
 func NewMember(d Dir, o MemberOptions) (m *Member, err error) {
 	m = &Member{
-		opts: o, dir: d, holdsCA: d.Has(registryFile), routes: map[*Route]string{},
+		opts: o, dir: d, unlisted: make(chan *x509.Certificate, maxUnlisted), routes: map[*Route]string{},
 		slots: make(chan struct{}, maxConcurrent), stopped: make(chan struct{}), changed: make(chan struct{}),
 	}
-	if m.ca, m.crl, err = d.readTrust(); err != nil {
+	if _, m.crl, err = d.readTrust(); err != nil {
 		return nil, err
 	}
 	meshdir.Protect(string(d))
@@ -77,6 +86,7 @@ func NewMember(d Dir, o MemberOptions) (m *Member, err error) {
 	if m.documents, err = newDocumentKeeper(m); err != nil {
 		return nil, err
 	}
+	m.handleCA()
 	return m, nil
 }
 
@@ -88,9 +98,12 @@ func (m *Member) Run(ctx context.Context) {
 	m.announce(l)
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	_ = m.store() // completes what a kill has interrupted; the watcher reports a failure
 	wg.Go(func() { m.keepRenewed(ctx) })
 	wg.Go(func() { m.keepListenerRenewed(ctx) })
 	wg.Go(func() { m.documents.run(ctx) })
+	wg.Go(func() { m.keepReporting(ctx) })
+	wg.Go(func() { m.keepInTouch(ctx) })
 	wg.Go(func() { m.runOverlay(ctx) })
 	filewatch.Run(ctx, []string{m.dir.Path(CRLFile), m.dir.Path(registryFile)}, func() (bool, error) { return false, m.reload() }, func(err error) {
 		m.opts.Log.Error().Err(err).Msg("cannot use the mesh directory; the last CRL stays in force")

@@ -1,9 +1,11 @@
 package enroll
 
 import (
+	"bytes"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"slices"
 
 	"sluice/router/control/files"
 )
@@ -14,28 +16,76 @@ func (m *Member) current() (*crl, <-chan struct{}) {
 	return m.crl, m.changed
 }
 
-func (m *Member) reload() error {
-	if l, err := m.dir.readCRL(m.ca); err == nil { // store repairs a damaged or older file
-		m.adopt(l)
+// lists returns the list in force, and its rival or nil.
+func (m *Member) lists() (l, rival *crl) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.crl, m.rival
+}
+
+// lead returns the list that says who holds the CA.
+func (m *Member) lead() *crl {
+	l, rival := m.lists()
+	if rival != nil && rival.newerThan(l) {
+		return rival
 	}
-	if err := m.store(); err != nil || !m.holdsCA {
+	return l
+}
+
+func (m *Member) name() string { return m.cert.Load().Subject.CommonName }
+
+func (m *Member) reload() error {
+	if err := m.store(); err != nil || !m.isCA() {
 		return err
 	}
 	return m.loadCache().err
 }
 
-// adopt puts l in force if it is newer.
-func (m *Member) adopt(l *crl) {
-	m.mu.Lock()
-	newer := l.newerThan(m.crl)
-	if newer {
-		close(m.changed)
-		m.crl, m.changed = l, make(chan struct{})
+// adopt puts a list in force if it is newer, and withdraws nothing. If the lists have forked, it becomes the rival.
+func (m *Member) adopt(offered *crl) {
+	for {
+		known, knownRival := m.lists()
+		l, rival := choose(known, knownRival, offered)
+		if l == known && rival == knownRival {
+			return
+		}
+		m.mu.Lock()
+		unchanged := m.crl == known && m.rival == knownRival
+		if unchanged {
+			close(m.changed)
+			m.crl, m.rival, m.changed = l, rival, make(chan struct{})
+		}
+		m.mu.Unlock()
+		if unchanged {
+			m.node.Changed() // before a command's request can overtake it
+			m.announce(l)
+			return
+		}
 	}
-	m.mu.Unlock()
-	if newer {
-		m.announce(l)
+}
+
+// choose returns the list to keep in force, and the one that the CA has to merge with it, if any.
+func choose(l, rival, offered *crl) (_, _ *crl) {
+	switch {
+	case bytes.Equal(offered.Raw, l.Raw) || rival != nil && bytes.Equal(offered.Raw, rival.Raw):
+		return l, rival
+	case offered.newerThan(l) && offered.replaces(l):
+		l = offered
+	case !l.replaces(offered) && (rival == nil || offered.newerThan(rival)):
+		rival = offered
 	}
+	if rival != nil && l.replaces(rival) {
+		rival = nil
+	}
+	return l, rival
+}
+
+// replaces reports whether other can be forgotten. A legacy CA cannot merge, and a retired key has no say.
+func (l *crl) replaces(other *crl) bool {
+	if len(l.retired) != len(other.retired) {
+		return len(l.retired) > len(other.retired)
+	}
+	return !other.newerThan(l) && l.number() >= other.number() && (l.legacy || l.covers(other))
 }
 
 func (m *Member) announce(l *crl) {
@@ -45,21 +95,51 @@ func (m *Member) announce(l *crl) {
 	m.opts.OnCRL()
 }
 
-// store writes the CRL in force, unless the file is as new.
+// store brings the directory and the list in force into agreement. It repairs a damaged or older file.
 func (m *Member) store() error {
 	unlock, err := files.Lock(string(m.dir))
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	if ca, err := m.dir.readCert(CAFile); err != nil || !ca.Equal(m.ca) {
+	l, _ := m.current()
+	stored, err := m.dir.readCRL(l.ca)
+	if err == nil {
+		m.adopt(stored)
+		l, _ = m.current()
+	}
+	if ca, err := m.dir.readCert(CAFile); err != nil || !ca.Equal(l.ca) && !slices.ContainsFunc(l.retired, ca.Equal) {
 		return fmt.Errorf("%s has changed; restart the router", m.dir.Path(CAFile))
 	}
-	l, _ := m.current()
-	if stored, err := m.dir.readCRL(m.ca); err == nil && !l.newerThan(stored) {
-		return nil
+	if stored == nil || !stored.newerThan(l) {
+		if err := m.dir.ensure(CRLFile, l.encode()); err != nil {
+			return err
+		}
 	}
-	return m.dir.replace(CRLFile, encodePEM(pemCRL, l.Raw))
+	held := m.dir.Has(registryFile)
+	if err := errors.Join(m.dir.settleTrust(l), m.dir.settleCA(m.lead(), m.name())); err != nil {
+		return err
+	}
+	if holds := m.dir.Has(registryFile); holds != held {
+		m.opts.Log.Info().Str("site", m.lead().holder).Msg("the mesh's CA has moved")
+	}
+	return m.useFiles(l)
+}
+
+// useFiles puts the files in force at once that a rotation has changed. The profile would take a second to notice.
+func (m *Member) useFiles(l *crl) error {
+	if was := m.settled.Load(); was != l && len(l.lineage.CAs) > 0 {
+		c, err := m.dir.readCert(CertFile)
+		if err != nil {
+			return err
+		}
+		if _, err := m.opts.Profile.Reload(); err != nil {
+			return err
+		}
+		m.cert.Store(c)
+	}
+	m.settled.Store(l)
+	return nil
 }
 
 // Peer identifies the site at the other end of a verified TLS connection, and fails if it has been revoked.
@@ -67,29 +147,12 @@ func (m *Member) Peer(state *tls.ConnectionState) (name, role string, err error)
 	if state == nil || len(state.PeerCertificates) == 0 {
 		return "", "", errors.New("routers of this mesh must present a certificate; set requireSsl: yes and saslMechanisms: EXTERNAL in the listener")
 	}
-	name, role = Identity(state.PeerCertificates[0])
-	if l, _ := m.current(); l.revokes(state.PeerCertificates[0]) {
+	c := state.PeerCertificates[0]
+	name, role = Identity(c)
+	l, rival := m.lists()
+	if l.revokes(c) || rival != nil && rival.revokes(c) {
 		err = fmt.Errorf("site %q has been revoked", name)
 	}
+	m.notice(l, c)
 	return name, role, err
-}
-
-// Limits on the sites that one router connects to.
-var maxTargets = map[string]int{Interior: 8, Edge: 3}
-
-// Targets returns the sites to connect to: the oldest that have an address. If two both have one, the newer connects.
-func (m *Member) Targets() (sites []Site) {
-	l, _ := m.current()
-	cert := m.cert.Load()
-	name, role := Identity(cert)
-	for _, s := range l.sites {
-		if s.State != joined || s.Address.Host == "" {
-			continue
-		}
-		if s.Name == name || len(sites) == maxTargets[role] || l.revokes(cert) {
-			break
-		}
-		sites = append(sites, s)
-	}
-	return sites
 }

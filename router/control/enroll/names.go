@@ -13,7 +13,7 @@ import (
 
 // holdsName reports whether others may not have the record's name. A site keeps it even when revoked, as policies may still list it.
 func (r *record) holdsName() bool {
-	return r.State != revoked || r.Role != Client && r.Certificate != nil
+	return r.State != revoked || r.Role != Client && (r.Certificate != nil || r.serial() != "")
 }
 
 func (r *record) kind() string {

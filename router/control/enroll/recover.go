@@ -1,19 +1,151 @@
 package enroll
 
-// recoverRevocations makes a CA that was restored from a backup sign the entries that it has lost.
-// Its next CRL would otherwise readmit those sites everywhere.
-func (m *Member) recoverRevocations(l *crl) {
-	if known, _ := m.current(); !m.holdsCA || known.missing(l) == nil {
+import (
+	"bytes"
+	"crypto/x509"
+	"fmt"
+	"slices"
+)
+
+// followList brings the registry up to the directory's list. It may be older: after a kill, or if it is from a backup.
+func (a *authority) followList() {
+	records := a.index().byName
+	for _, e := range a.crl.entries {
+		switch r := records[e.Name]; {
+		case r == nil, r.State == invited:
+			a.apply(e)
+		case r.serial() == e.Serial && (e.Serial != "" || r.State == e.State):
+			own := r.entry()
+			own.takeSettings(e) // any other difference is an edit of the file
+			if r.Address, r.settings = own.Address, own.settings; e.State == revoked {
+				r.State = revoked
+			}
+		case !a.isAhead(r, e):
+			a.apply(e)
+		}
+	}
+	for _, r := range a.Sites {
+		if r.State == joined && a.crl.serials[r.serial()] {
+			r.State = revoked
+		}
+		if r.State == revoked {
+			r.Expires = never
+		}
+	}
+}
+
+// isAhead reports whether a record stands although the list's entry has another serial number, or none.
+func (a *authority) isAhead(r *record, e entry) bool {
+	if r.serial() == "" || a.crl.serials[r.serial()] {
+		return r.State == revoked && e.State == revoked && e.Serial == ""
+	}
+	if e.Serial == "" && (e.State == joined || a.crl.legacy) {
+		return true
+	}
+	c, err := x509.ParseCertificate(r.Certificate)
+	return err == nil && issuedAt(c) > e.Since
+}
+
+// apply makes the registry say what e says. An invitation for a revoked name stays.
+func (a *authority) apply(e entry) {
+	r := a.find(e.Name)
+	if r == nil && e.State == revoked && len(a.Sites) >= maxSites {
 		return
 	}
-	err := m.dir.withAuthority(func(a *authority) error {
-		err := a.publish(a.crl.missing(l)...)
-		if err == nil {
-			m.adopt(a.crl)
-		}
-		return err
-	})
-	if err != nil {
-		m.opts.Log.Error().Err(err).Msg("another site knows of revocations that the CA has lost and cannot store; revoke those sites again")
+	if a.listed[e.Name] = e; r != nil && r.State == invited && e.State == revoked {
+		return
 	}
+	if r == nil || r.State != joined && e.State == joined || r.serial() != "" && r.serial() != e.Serial {
+		r = a.replaceRecord(r, e)
+	}
+	if r.serial() == "" && e.Serial != "" {
+		r.Serials, r.KeyDigest = []string{e.Serial}, e.Key
+	}
+	r.Role, r.State, r.Address, r.settings = e.Role, e.State, e.Address, e.settings
+	if r.State == revoked {
+		r.Expires = never
+	}
+}
+
+// replaceRecord returns an empty record for a recovered site, at its place in the order of joining. Old may be nil.
+func (a *authority) replaceRecord(old *record, e entry) *record {
+	r := &record{Site: Site{Name: e.Name}, Recovered: true}
+	if old != nil {
+		if old.State == invited {
+			r.TokenKey = old.TokenKey // the site may still wait for the response
+		}
+		for _, s := range old.Serials {
+			a.lost[s] = true
+		}
+		a.Sites = slices.DeleteFunc(a.Sites, func(other *record) bool { return other == old })
+	}
+	at := len(a.Sites)
+	for e.State == joined && at > 0 && (a.Sites[at-1].State != joined || a.listed[a.Sites[at-1].Name].Since > e.Since) {
+		at--
+	}
+	a.Sites = slices.Insert(a.Sites, at, r)
+	return r
+}
+
+// absorb adds what another list from the same key has, so that the next list outranks and covers it. It returns the
+// entries that have changed. The records must agree with a.crl.
+func (a *authority) absorb(other *crl) ([]entry, error) {
+	news, displaced := a.crl.merge(other)
+	for _, e := range news {
+		if own := a.crl.byName[e.Name]; e.Name == a.holder && (e.State != joined || own.Serial != "" && e.Serial != own.Serial) {
+			return nil, fmt.Errorf("site %q has been revoked, so it cannot hold the CA; run \"sluice mesh restore\" at another site", a.holder)
+		}
+		a.apply(e)
+	}
+	for _, s := range displaced {
+		a.lost[s] = true
+	}
+	for s := range other.serials {
+		a.lost[s] = true
+	}
+	if a.term = max(a.term, other.term); other.number() >= a.crl.number() && !bytes.Equal(other.Raw, a.crl.Raw) {
+		a.outbid = other.number()
+	}
+	if a.next == nil && other.next != nil { // without that key, the rotation is abandoned
+		if key, err := a.dir.keyOf(other.next); err == nil {
+			a.lineage, a.next, a.nextKey = other.lineage, other.next, key
+		}
+	}
+	return news, nil
+}
+
+// unlisted reports whether the CA should learn of a certificate that a peer has presented. That happens if the list that
+// had the site was a legacy one, or has been lost everywhere.
+func (l *crl) unlisted(c *x509.Certificate) bool {
+	name, role := Identity(c)
+	e := l.byName[name]
+	switch {
+	case l.legacy || !validRole(role) || !namesIssuer(c, l.ca) || l.serials[serialOf(c)]:
+		return false
+	case e == nil:
+		return l.next == nil // the key may have leaked
+	case e.supersedes(c):
+		return true
+	}
+	return e.State == joined && e.Serial == "" && e.Role == role || e.State == revoked && l.next == nil
+}
+
+// takeBack records an unlisted certificate: as a site's, or as revoked if its name is. It returns which.
+func (a *authority) takeBack(c *x509.Certificate) (State, error) {
+	if err := c.CheckSignatureFrom(a.ca); err != nil || !a.crl.unlisted(c) {
+		return "", err
+	}
+	name, role := Identity(c)
+	e, listed := a.listed[name]
+	if listed && e.supersedes(c) {
+		a.lost[serialOf(c)], a.lost[c.SerialNumber.Text(16)] = true, true
+		return revoked, a.save()
+	}
+	if e.State != joined {
+		e = entry{Site: Site{Name: name, Role: role, State: joined}, Since: max(issuedAt(c), e.Since+1), Former: e.Former}
+	}
+	e.Serial, e.Key = serialOf(c), keyDigest(c.PublicKey)
+	a.apply(e)
+	a.find(name).record(c)
+	return joined, a.save()
 }

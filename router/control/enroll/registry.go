@@ -12,7 +12,8 @@ import (
 	"sluice/router/control/files"
 )
 
-// registry is the content of registryFile.
+// registry is the content of registryFile. A legacy CA refuses keys that it does not know, so each of the later ones is
+// written only when it is needed.
 type registry struct {
 	versioned
 	LifetimeSeconds int64     `json:"certificateLifetimeSeconds"`
@@ -21,16 +22,53 @@ type registry struct {
 
 type record struct {
 	Site
-	grants
-	TokenKey    []byte   `json:"tokenKey,omitempty"`
-	Certificate []byte   `json:"certificate,omitempty"` // the latest
-	Serials     []string `json:"serials,omitempty"`     // in hexadecimal: the first, and those that may still be valid
+	settings
+	TokenKey        []byte   `json:"tokenKey,omitempty"`
+	Certificate     []byte   `json:"certificate,omitempty"`     // the latest
+	NextCertificate []byte   `json:"nextCertificate,omitempty"` // from the next CA, during a rotation
+	Serials         []string `json:"serials,omitempty"`         // in hexadecimal: the first, and those that may still be valid
+	KeyDigest       []byte   `json:"keyDigest,omitempty"`       // only without Certificate
+	Recovered       bool     `json:"recovered,omitempty"`       // from a list, so it has no Certificate yet
+
+	revokedNow bool // by name, until that is published
 }
 
-// grants are what the CA has approved for a site besides its role.
-type grants struct {
-	ClientHosts []string `json:"clientHosts,omitempty"`
-	Users       bool     `json:"users,omitempty"` // an edge site gets the password verifiers
+// never is the Expires of a record that has nothing to expire.
+var never time.Time
+
+// serial returns the first serial number, or "".
+func (r *record) serial() string {
+	if len(r.Serials) == 0 {
+		return ""
+	}
+	return r.Serials[0]
+}
+
+// key returns the digest of the site's key, or nil.
+func (r *record) key() []byte {
+	if c, err := x509.ParseCertificate(r.Certificate); err == nil {
+		return keyDigest(c.PublicKey)
+	}
+	return r.KeyDigest
+}
+
+func (r *record) entry() entry {
+	return entry{Site: Site{Name: r.Name, Role: r.Role, State: r.State, Address: r.Address}, settings: r.settings, Serial: r.serial(), Key: r.key()}
+}
+
+// record makes c the site's latest certificate.
+func (r *record) record(c *x509.Certificate) {
+	r.Certificate, r.KeyDigest, r.Recovered, r.Expires = c.Raw, nil, false, c.NotAfter.UTC().Truncate(time.Second)
+	r.addSerial(c)
+}
+
+func (r *record) addSerial(c *x509.Certificate) {
+	if s := c.SerialNumber.Text(16); !slices.Contains(r.Serials, s) {
+		r.Serials = append(r.Serials, s)
+	}
+	if len(r.Serials) > maxSerials {
+		r.Serials = slices.Delete(r.Serials, 1, 2)
+	}
 }
 
 func (g *registry) find(name string) *record {
@@ -60,76 +98,109 @@ func (g *registry) validate() error {
 		}
 		seen[r.Name] = true
 	}
-	if len(g.Sites) == 0 || g.Sites[0].State != joined || g.Sites[0].Address.Host == "" {
-		return errors.New("the first site must have joined, and have an address")
+	if len(g.Sites) == 0 {
+		return errors.New("it has no sites")
 	}
 	return checkLifetime(g.LifetimeSeconds)
 }
 
 func (r *record) valid() bool {
 	for _, s := range r.Serials {
-		if n, ok := new(big.Int).SetString(s, 16); !ok || n.Sign() <= 0 || n.Text(16) != s {
+		if _, ok := parseSerial(s); !ok {
 			return false
 		}
 	}
-	issued := r.Certificate != nil
+	issued := r.Certificate != nil || r.KeyDigest != nil
 	return checkName(r.Name) == nil && validInvitee(r.Role) && issued == (len(r.Serials) > 0) &&
-		(r.State == invited && !issued || r.State == joined && issued || r.State == revoked)
+		(r.State == invited && !issued || r.State == joined && (issued || r.Recovered) || r.State == revoked)
 }
 
-// An authority is the CA's state, while its directory is locked.
+// An authority is the CA's state, while its directory is locked. Changes of it take effect with save.
 type authority struct {
 	registry
-	dir Dir
-	ca  *x509.Certificate
-	key crypto.Signer
-	crl *crl
+	trust
+	dir          Dir
+	key, nextKey crypto.Signer // of ca and next
+	holder       string
+	term         stamp
+	lineage      lineage
+
+	crl    *crl             // the last one
+	stored []byte           // the registry as it was read or written
+	listed map[string]entry // what is known of each name besides its record
+	lost   map[string]bool  // serial numbers to revoke that no record has
+	outbid stamp            // the number of another list, which the next one must exceed
 }
 
-// withAuthority calls f under the directory's lock. It first completes a save that was interrupted.
+// withAuthority calls f under the directory's lock. It first completes what a kill has interrupted.
 func (d Dir) withAuthority(f func(*authority) error) error {
-	if !d.Has(registryFile) {
-		sites, err := d.Sites()
-		if err != nil {
-			return err
-		}
-		return fmt.Errorf("%s does not hold the mesh's CA; run this command at site %q", d, sites[0].Name)
+	if err := d.checkVersion(); err != nil {
+		return err
 	}
 	unlock, err := files.Lock(string(d))
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	a, err := d.loadAuthority()
+	_, l, err := d.readTrust()
 	if err != nil {
 		return err
 	}
-	if err := a.publish(); err != nil {
+	own, err := d.siteName()
+	if err != nil {
+		return err
+	}
+	if err := d.settleCA(l, own); err != nil {
+		return err
+	}
+	if l.holder != own || !d.Has(registryFile) {
+		return d.notHolder(l, own)
+	}
+	a, err := d.loadAuthority(l)
+	if err != nil {
+		return err
+	}
+	if err := a.save(); err != nil {
+		return err
+	}
+	if err := a.settleKeys(); err != nil {
 		return err
 	}
 	return f(a)
 }
 
-func (d Dir) loadAuthority() (a *authority, err error) {
-	a = &authority{dir: d, crl: &crl{RevocationList: &x509.RevocationList{Number: new(big.Int)}}}
-	if err := d.checkVersion(); err != nil {
+func (d Dir) siteName() (string, error) {
+	c, err := d.readCert(CertFile)
+	if err != nil {
+		return "", err
+	}
+	return c.Subject.CommonName, nil
+}
+
+func (d Dir) notHolder(l *crl, own string) error {
+	if l.holder == own {
+		return fmt.Errorf("%s lacks the files of the mesh's CA; if no other site has it (see \"sluice mesh list\" there), use \"sluice mesh restore\"", d)
+	}
+	return fmt.Errorf("%s does not hold the mesh's CA; run this command at site %q, or see \"sluice mesh restore --help\" if that is lost", d, l.holder)
+}
+
+// noList stands for the list before the first.
+func noList(ca *x509.Certificate, holder string) *crl {
+	return &crl{RevocationList: &x509.RevocationList{Number: new(big.Int)}, trust: trust{ca: ca}, holder: holder}
+}
+
+// loadAuthority reads the keys and the registry that go with a list. It writes nothing.
+func (d Dir) loadAuthority(l *crl) (a *authority, err error) {
+	a = &authority{dir: d, trust: l.trust, holder: l.holder, term: l.term, lineage: l.lineage}
+	if a.key, err = d.keyOf(l.ca); err != nil {
 		return nil, err
 	}
-	if a.ca, err = d.readCert(CAFile); err != nil {
-		return nil, err
-	}
-	if a.key, err = d.readKey(caKeyFile); err != nil {
-		return nil, err
-	}
-	if !certifies(a.ca, a.key.Public()) {
-		return nil, d.damaged(caKeyFile, errors.New("not the key of "+CAFile))
-	}
-	if d.Has(CRLFile) || d.Has(CertFile) { // only an unfinished init may lack the CRL
-		if a.crl, err = d.readCRL(a.ca); err != nil {
-			return nil, err
+	if l.next != nil {
+		if a.nextKey, err = d.keyOf(l.next); err != nil { // the backup is older than the rotation, which has to start again
+			a.next, a.lineage = nil, lineage{CAs: l.lineage.CAs[:len(l.lineage.CAs)-1]}
 		}
 	}
-	if !d.Has(registryFile) {
+	if a.use(l); !d.Has(registryFile) {
 		return a, nil
 	}
 	if err := d.readJSON(registryFile, &a.registry); err != nil {
@@ -138,49 +209,37 @@ func (d Dir) loadAuthority() (a *authority, err error) {
 	if err := a.validate(); err != nil {
 		return nil, d.damaged(registryFile, err)
 	}
-	for _, r := range a.Sites { // a registry from a backup may be older than the CRL
-		if r.State == joined && a.crl.serials[r.Serials[0]] {
-			r.State = revoked
-		}
+	a.stored = encodeJSON(a.registry)
+	a.followList()
+	a.promoteCertificates()
+	if r := a.find(a.holder); r == nil || r.State != joined || r.Address.Host == "" {
+		return nil, d.damaged(registryFile, fmt.Errorf("site %q holds the CA, so it must have joined, and have an address", a.holder))
 	}
 	return a, nil
 }
 
-func (a *authority) save() error {
-	if err := a.dir.replace(registryFile, encodeJSON(a.registry)); err != nil {
-		return err
+// keyOf returns the key of a CA. The end of a rotation is published before the key's file is renamed.
+func (d Dir) keyOf(ca *x509.Certificate) (crypto.Signer, error) {
+	if key, err := d.readKey(nextKeyFile); err == nil && certifies(ca, key.Public()) {
+		return key, nil
 	}
-	return a.publish()
+	key, err := d.readKey(caKeyFile)
+	if err == nil && !certifies(ca, key.Public()) {
+		return nil, fmt.Errorf("%s is not the key of the mesh's CA; restore it from a backup of this mesh, made since its last rotation began", d.Path(caKeyFile))
+	}
+	return key, err
 }
 
-// Sites lists the sites. Only the CA's directory knows invitations and expiry times.
-func (d Dir) Sites() (sites []Site, err error) {
-	if d.Has(registryFile) {
-		a, err := d.loadAuthority()
-		if err != nil {
-			return nil, err
-		}
-		for _, r := range a.Sites {
-			if r.State == invited && time.Now().After(r.Expires) {
-				r.State = expired
-			}
-			sites = append(sites, r.Site)
-		}
-		return sites, nil
-	}
-	_, l, err := d.readTrust()
-	if err != nil {
-		return nil, err
-	}
-	return l.sites, nil
-}
-
+// readTrust returns the list, and the CA that has signed it. CAFile is written after the list, and may still be older.
 func (d Dir) readTrust() (ca *x509.Certificate, l *crl, err error) {
 	if err := d.checkVersion(); err != nil {
 		return nil, nil, err
 	}
-	if ca, err = d.readCert(CAFile); err == nil {
-		l, err = d.readCRL(ca)
+	if ca, err = d.readCert(CAFile); err != nil {
+		return nil, nil, err
 	}
-	return ca, l, err
+	if l, err = d.readCRL(ca); err != nil {
+		return nil, nil, err
+	}
+	return l.ca, l, nil
 }

@@ -2,9 +2,13 @@ package enroll
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"math/rand/v2"
 	"time"
+
+	"sluice/router/control/files"
+	"sluice/router/internal/overlay"
 )
 
 const (
@@ -12,66 +16,75 @@ const (
 	maxRenewPause = 5 * time.Minute
 )
 
-// Overdue reports whether renewal has been failing for a sixth of the certificate's lifetime.
+var errNotDue = errors.New("the CA does not consider the certificate due yet; check the clocks")
+
+// Overdue reports whether renewal has been failing for a sixth of the certificate's lifetime, or the certificate is of no
+// use: because it or its CA is not valid yet, or that CA is retired.
 func (m *Member) Overdue() bool {
+	l, _ := m.current()
 	c := m.cert.Load()
 	due := renewalTime(c)
-	return time.Since(due) > c.NotAfter.Sub(due)/4
+	return time.Since(due) > c.NotAfter.Sub(due)/4 || premature(c) || premature(l.ca) || m.settled.Load() == l && namesIssuer(c, l.retired...)
+}
+
+// reserve returns the site's certificate from the next CA, or nil.
+func (m *Member) reserve(l *crl) *x509.Certificate {
+	if l.next == nil {
+		return nil
+	}
+	if c, err := m.dir.readCert(nextCertFile); err == nil && namesIssuer(c, l.next) {
+		return c
+	}
+	return nil
+}
+
+// untilDue returns how long a certificate, which may be nil, can do without renewal by ca.
+func untilDue(c, ca *x509.Certificate) time.Duration {
+	if c == nil || premature(c) || !namesIssuer(c, ca) {
+		return 0
+	}
+	return time.Until(renewalTime(c))
 }
 
 func (m *Member) keepRenewed(ctx context.Context) {
-	for pause, failures := time.Duration(0), 0; sleep(ctx, pause); {
-		c := m.cert.Load()
-		if wait := time.Until(renewalTime(c)); wait > 0 && !premature(c) {
-			pause = min(wait, clockCheck)
-			continue
+	for failures := 0; ; {
+		l, changed := m.current()
+		c, next := m.cert.Load(), false
+		wait := untilDue(c, l.ca)
+		if wait > 0 && l.next != nil {
+			wait, next = min(wait, untilDue(m.reserve(l), l.next)), true
 		}
-		err := m.renew(ctx)
-		if err == nil {
-			pause, failures = time.Second, 0
-			m.opts.Log.Info().Time("notAfter", m.cert.Load().NotAfter).Msg("mesh certificate renewed")
-			continue
+		if wait <= 0 {
+			wait, changed = time.Second, nil
+			if err := m.renew(ctx, next); err == nil {
+				failures = 0
+			} else {
+				// The first attempt may come before the connectors have started, or by the CA's clock too early.
+				if failures++; failures > 1 && failures&(failures-1) == 0 && ctx.Err() == nil {
+					m.opts.Log.Warn().Time("notAfter", c.NotAfter).Err(err).Msg("cannot renew the mesh certificate; retrying")
+				}
+				wait = min(minPause<<min(failures, 16), max(time.Until(c.NotAfter)/100, maxPause), maxRenewPause)
+				if wait -= rand.N(wait / 2); next || !namesIssuer(c, l.ca) { // somebody is waiting
+					wait = min(wait, maxPause)
+				}
+			}
+		} else {
+			wait = min(wait, clockCheck)
 		}
-		// The first attempt may come before the connectors have started, or by the CA's clock too early.
-		if failures++; failures > 1 && failures&(failures-1) == 0 && ctx.Err() == nil {
-			m.opts.Log.Warn().Time("notAfter", c.NotAfter).Err(err).Msg("cannot renew the mesh certificate; retrying")
+		select {
+		case <-ctx.Done():
+			return
+		case <-changed:
+		case <-time.After(wait):
 		}
-		pause = min(minPause<<min(failures, 16), max(time.Until(c.NotAfter)/100, maxPause), maxRenewPause)
-		pause -= rand.N(pause / 2)
 	}
 }
 
-// renew keeps the key, so it replaces one file, and works with an expired certificate.
-func (m *Member) renew(ctx context.Context) error {
-	old := m.cert.Load()
-	name, role := Identity(old)
-	key, err := m.dir.readKey(KeyFile)
+// renew fetches the site's certificate, or the one from the next CA.
+func (m *Member) renew(ctx context.Context, next bool) error {
+	q, install, err := m.renewal(next)
 	if err != nil {
 		return err
-	}
-	q := new(request)
-	if q.CSR, err = newCSR(key, name, Address{}); err != nil {
-		return err
-	}
-	install := func(response message, err error) error {
-		if err != nil {
-			return err
-		}
-		c, err := parseIssued(response.Certificate, m.ca, key, name, role)
-		if err != nil {
-			return err
-		}
-		if !c.NotBefore.After(old.NotBefore) && !premature(old) {
-			return errors.New("the CA does not consider the certificate due yet; check the clocks")
-		}
-		if err := m.dir.replace(CertFile, encodePEM(pemCert, c.Raw)); err != nil {
-			return err
-		}
-		if _, err := m.opts.Profile.Reload(); err != nil {
-			return err
-		}
-		m.cert.Store(c)
-		return nil
 	}
 	return m.obtain(ctx, q, install)
 }
@@ -85,4 +98,67 @@ func (m *Member) obtain(ctx context.Context, q *request, install func(message, e
 		return install(m.sign(q, "local"))
 	}
 	return m.requestCertificate(ctx, q, install)
+}
+
+// renewal returns a request, and the function that takes its response. The key stays the same, so that replaces one file,
+// and works with an expired certificate.
+func (m *Member) renewal(next bool) (q *request, install func(message, error) error, err error) {
+	name, role := Identity(m.cert.Load())
+	key, err := m.dir.readKey(KeyFile)
+	if err != nil {
+		return nil, nil, err
+	}
+	q = &request{Next: next}
+	if q.CSR, err = newCSR(key, name, Address{}); err != nil {
+		return nil, nil, err
+	}
+	return q, func(response message, err error) error {
+		if response.CRL != nil { // which also tells a site that it is revoked
+			err = errors.Join(err, m.acceptCRL(overlay.Site{}, response.CRL))
+		}
+		if err != nil {
+			return err
+		}
+		l, _ := m.current()
+		issuer := l.issuer(response.Certificate)
+		c, err := parseIssued(response.Certificate, issuer, key, name, role)
+		switch {
+		case err != nil:
+			return err
+		case next && issuer != l.next:
+			return errors.New("the request has not reached the CA's next key; upgrade the sites on the way to the CA")
+		}
+		return m.install(c, issuer, issuer == l.next)
+	}, nil
+}
+
+func (m *Member) install(c, issuer *x509.Certificate, reserve bool) error {
+	unlock, err := files.Lock(string(m.dir))
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	l, _ := m.current()
+	if !namesIssuer(c, l.ca) && !reserve || !namesIssuer(c, l.next) && reserve {
+		return errors.New("the CA's key has changed meanwhile")
+	}
+	old, file := m.cert.Load(), CertFile
+	if reserve {
+		old, file = m.reserve(l), nextCertFile
+	}
+	if old != nil && namesIssuer(old, issuer) && !premature(old) && !c.NotBefore.After(old.NotBefore) {
+		if untilDue(old, issuer) > 0 { // it has arrived in another way
+			return nil
+		}
+		return errNotDue
+	}
+	if err := m.dir.replace(file, encodePEM(pemCert, c.Raw)); err != nil || reserve {
+		return err
+	}
+	if _, err := m.opts.Profile.Reload(); err != nil {
+		return err
+	}
+	m.cert.Store(c)
+	m.opts.Log.Info().Time("notAfter", c.NotAfter).Msg("mesh certificate renewed")
+	return nil
 }

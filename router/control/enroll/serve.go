@@ -33,8 +33,9 @@ func (m *Member) ServerTLS(auth tls.ClientAuthType) *tls.Config {
 		if err != nil || protocol == "" {
 			return c, err
 		}
+		l, _ := m.current()
 		own := c.Certificates[0]
-		own.Certificate = [][]byte{own.Certificate[0], m.ca.Raw} // a joining site has only the CA's hash
+		own.Certificate = [][]byte{own.Certificate[0], l.ca.Raw} // a joining site has only the CA's hash
 		c = c.Clone()
 		c.Certificates, c.NextProtos, c.SessionTicketsDisabled = []tls.Certificate{own}, []string{protocol}, true
 		return c, nil
@@ -63,7 +64,7 @@ func (m *Member) Serve(ctx context.Context, p listen.Peer) bool {
 func (m *Member) refuse(peer string, partial message, err error) message {
 	log := m.opts.Log.Sample(m.opts.Throttle)
 	log.Warn().Str("peer", peer).Err(err).Msg("certificate request refused")
-	response := message{Refusal: errBroken, Hops: partial.Hops}
+	response := message{Refusal: errBroken, Hops: partial.Hops, CRL: partial.CRL}
 	errors.As(err, &response.Refusal)
 	return response
 }

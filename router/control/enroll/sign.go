@@ -1,6 +1,9 @@
 package enroll
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
 // sign answers a request at the CA. Only one that earns a new certificate locks and reads the directory.
 func (m *Member) sign(q *request, from string) (response message, err error) {
@@ -9,8 +12,11 @@ func (m *Member) sign(q *request, from string) (response message, err error) {
 		return message{}, c.err
 	}
 	v, err := m.dir.review(c.sites, q)
+	if errors.Is(err, errRevoked) && q.WantCRL { // so that a former holder of the CA learns of it
+		response.CRL = c.crl.Raw
+	}
 	if err != nil {
-		return message{}, fmt.Errorf("site %q: %w", name, err)
+		return response, fmt.Errorf("site %q: %w", name, err)
 	}
 	if q.forListener() {
 		return m.signListener(q)

@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/rand"
 	"crypto/x509"
@@ -24,7 +25,11 @@ func statement(kind string, payload []byte) []byte {
 
 // sign signs an item of some kind with the CA's current key.
 func (a *authority) sign(kind string, payload []byte) ([]byte, error) {
-	return crypto.SignMessage(a.key, rand.Reader, statement(kind, payload), crypto.SHA256)
+	return signWith(a.key, kind, payload)
+}
+
+func signWith(key crypto.Signer, kind string, payload []byte) ([]byte, error) {
+	return crypto.SignMessage(key, rand.Reader, statement(kind, payload), crypto.SHA256)
 }
 
 // verify checks the signature of an item that another machine has sent.
@@ -61,4 +66,53 @@ func (t trust) bundle() []byte {
 		data = append(data, encodePEM(pemCert, t.next.Raw)...)
 	}
 	return data
+}
+
+// namesIssuer reports whether c claims to be from one of the CAs, each of which has its own name. It checks no signature.
+func namesIssuer(c *x509.Certificate, cas ...*x509.Certificate) bool {
+	return slices.ContainsFunc(cas, func(ca *x509.Certificate) bool { return ca != nil && bytes.Equal(c.RawIssuer, ca.RawSubject) })
+}
+
+// A lineage is every CA that a mesh has had, oldest first. It is empty until the first rotation. With it, whoever trusts
+// one of them can verify a list from a later one. Cross-certificates would not do: no CA may have another below it.
+type lineage struct {
+	CAs      []successor `json:"cas,omitempty"`
+	Rotating bool        `json:"rotating,omitempty"` // the last has not taken over yet
+}
+
+type successor struct {
+	Certificate []byte `json:"certificate"`
+	Signature   []byte `json:"signature,omitempty"` // by the CA before it
+}
+
+const kindSuccessor = "successor"
+
+// follow returns what to trust for somebody who has trusted ca so far. It never leads back to an earlier CA.
+func (g lineage) follow(ca *x509.Certificate) (t trust, err error) {
+	if len(g.CAs) == 0 {
+		return trust{ca: ca}, nil
+	}
+	var cas []*x509.Certificate
+	known := -1
+	for i, s := range g.CAs {
+		if known >= 0 && signedByAny(kindSuccessor, s.Certificate, s.Signature, cas[i-1]) != nil {
+			return t, errSignature
+		}
+		c, err := x509.ParseCertificate(s.Certificate)
+		if err != nil {
+			return t, err
+		}
+		if cas = append(cas, c); known < 0 && c.Equal(ca) {
+			known = i
+		}
+	}
+	current := len(cas) - 1
+	if g.Rotating {
+		t.next, current = cas[current], current-1
+	}
+	if known < 0 || known > current {
+		return trust{}, errSignature
+	}
+	t.ca, t.retired = cas[current], cas[:current:current]
+	return t, nil
 }

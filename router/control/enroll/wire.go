@@ -39,6 +39,8 @@ type request struct {
 	// sets Unreachable if it sees another one, as behind NAT.
 	Guessed     bool `json:"guessed,omitempty"`
 	Unreachable bool `json:"unreachable,omitempty"`
+	// Next asks for a certificate from the next CA, during a rotation.
+	Next bool `json:"next,omitempty"`
 
 	csr     *x509.CertificateRequest
 	address Address

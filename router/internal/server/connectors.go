@@ -29,6 +29,8 @@ type connector struct {
 	pool       pool.Pool
 	remote     atomic.Value // string: the container-id of the latest peer
 	crlFailure atomic.Value // string: see enroll.Route.Report
+	// disagreement is that of the mesh's member, if the connector leads to a site.
+	disagreement func() string
 }
 
 // connectorView is the connector as management shows it.
@@ -57,7 +59,8 @@ func connectorView(e *store.Entity[config.Connector]) any {
 		v.Status = "INITIALIZING"
 	case "SUCCESS":
 		v.Message = "Connection Opened: dir=out host=" + at
-		if v.CRLFailure, _ = c.crlFailure.Load().(string); v.CRLFailure != "" {
+		failure, _ := c.crlFailure.Load().(string)
+		if v.CRLFailure = cmp.Or(failure, c.disagreement()); v.CRLFailure != "" {
 			v.Message += "; the CRL exchange fails: " + v.CRLFailure
 		}
 	case "FAILED": // and tried again
@@ -106,6 +109,16 @@ func (s *Server) newConnector(tx *store.Tx, step store.Step[config.Connector]) (
 	}
 	if c.FollowRedirects = cfg.FollowRedirects; c.FollowRedirects && c.profile != nil && c.profile.Enrolled() {
 		return nil, errors.New("followRedirects needs an sslProfile that verifies host names, which one with meshDir does not")
+	}
+	c.disagreement = func() string {
+		if m := s.member(c.profile); m != nil && cfg.Role.BetweenRouters() {
+			return m.Disagreement()
+		}
+		return ""
+	}
+	c.Unneeded = func() string {
+		reason, _ := obsolete(s.member(c.profile), cfg)
+		return reason
 	}
 	c.Serve = func(ctx context.Context, at listen.Place, peer listen.Peer) (bool, error) {
 		return s.serveDialled(ctx, c, at, peer)

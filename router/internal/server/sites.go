@@ -20,6 +20,8 @@ func (s *Server) prepareMember(tx *store.Tx, e *store.Entity[config.SSLProfile],
 	m, err := enroll.NewMember(enroll.Dir(e.Value.MeshDir), enroll.MemberOptions{
 		Profile: p, OnCRL: s.closeRevoked, Router: s.Configurable,
 		Log: s.logs.Logger(logging.Server), Throttle: s.logs.Throttle(logging.Server, "certificate request refused"),
+		Dialer:    func(site enroll.Site) listen.Dialer { return s.dialerTo(site, p) },
+		Discovers: func(without string) bool { return s.planConnectors(p.Name(), s.member(p), without).template != nil },
 	})
 	if err != nil {
 		return nil, err

@@ -1,0 +1,80 @@
+package enroll
+
+import "slices"
+
+// Lists fork when a CA is restored from a backup, or when its former site has not heard that it moved. The functions here
+// define what one list may hold that another lacks. The CA merges by them, and a site by them refuses to lose anything.
+
+// covers reports whether l has all that other says about sites and revocations.
+func (l *crl) covers(other *crl) bool {
+	for serial := range other.serials {
+		if !l.serials[serial] {
+			return false
+		}
+	}
+	news, _ := l.merge(other)
+	return !slices.ContainsFunc(news, func(e entry) bool { return e.State == joined || l.byName[e.Name] != nil }) // a full list drops revoked names
+}
+
+// merge returns the entries that other adds to l or changes, and the serial numbers of the sites that they displace.
+func (l *crl) merge(other *crl) (news []entry, displaced []string) {
+	for _, theirs := range other.entries {
+		listed := l.byName[theirs.Name]
+		if listed == nil {
+			news = append(news, theirs.revokedBy(l))
+			continue
+		}
+		ours := listed.identifiedAs(theirs, l)
+		theirs = theirs.identifiedAs(*listed, other)
+		if other.legacy && theirs.Address != ours.Address && theirs.Since > ours.Since {
+			theirs.Changed.Address = theirs.Since // it was edited by hand
+		}
+		merged, loser, changed := mergeEntries(ours.revokedBy(other), theirs.revokedBy(l), other.legacy)
+		if loser != "" && !l.serials[loser] && !other.serials[loser] {
+			displaced, changed = append(displaced, loser), true
+		}
+		if changed || merged.State != listed.State || merged.Serial != listed.Serial {
+			news = append(news, merged)
+		}
+	}
+	return news, displaced
+}
+
+// identifiedAs fills in the unknown certificate of a joined site from another list's entry. If the site's own list
+// revokes that certificate, it is a predecessor's.
+func (e entry) identifiedAs(known entry, own *crl) entry {
+	if e.State == joined && e.Serial == "" && known.Serial != "" && !own.serials[known.Serial] {
+		e.Serial, e.Key = known.Serial, known.Key
+	}
+	return e
+}
+
+func (e entry) revokedBy(l *crl) entry {
+	if l.serials[e.Serial] {
+		e.State = revoked
+	}
+	return e
+}
+
+// mergeEntries combines two entries with one name. If they are for different sites, the later one stays, and loser is
+// the serial number of the other. Changed says that the result is not ours.
+func mergeEntries(ours, theirs entry, legacy bool) (merged entry, loser string, changed bool) {
+	same := ours.Serial == theirs.Serial && (ours.Serial != "" || ours.State == theirs.State)
+	switch {
+	case !same && theirs.Since > ours.Since:
+		theirs.remember(append(slices.Clone(ours.Former), ours.Address)...)
+		return theirs, ours.Serial, true
+	case !same:
+		return ours, theirs.Serial, false
+	case theirs.State == revoked:
+		later := theirs.Since > ours.Since && !legacy
+		if ours.State = revoked; later {
+			ours.Since = theirs.Since
+		}
+		return ours, "", later
+	case ours.State == revoked:
+		return ours, "", false
+	}
+	changed = ours.takeSettings(theirs)
+	return ours, "", changed
+}

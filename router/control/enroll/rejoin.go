@@ -1,0 +1,100 @@
+package enroll
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"time"
+
+	"sluice/router/internal/overlay"
+	"sluice/router/listen"
+)
+
+// A site that has been offline may not be able to connect: its peers have moved or been revoked, or the CA's key has been
+// replaced. The first site has no connector at all. So a site without a way to the CA visits others, to exchange lists.
+const (
+	firstVisit = 2 * time.Second
+	lastVisit  = time.Minute
+	visitTime  = 2 * time.Second // that a connection is kept
+	visitLimit = 15 * time.Second
+	maxVisited = 8 // listed sites in one round, besides the CA's
+)
+
+// keepInTouch runs until ctx is done.
+func (m *Member) keepInTouch(ctx context.Context) {
+	for pause, waited := firstVisit, time.Duration(0); sleep(ctx, firstVisit); {
+		if !m.stranded() {
+			pause, waited = firstVisit, 0
+			continue
+		}
+		if waited += firstVisit; waited < pause {
+			continue
+		}
+		pause, waited = min(2*pause, lastVisit), 0
+		for _, r := range m.waysOut() {
+			if m.visit(ctx, r) == nil {
+				break
+			}
+		}
+	}
+}
+
+func (m *Member) stranded() bool {
+	l, _ := m.current()
+	if _, role := Identity(m.cert.Load()); l.revokes(m.cert.Load()) {
+		return false
+	} else if role == Interior && m.lead().holder != m.name() {
+		return !m.node.ReachesCA()
+	}
+	return !slices.ContainsFunc(m.node.Neighbours(), func(n overlay.Neighbour) bool { return !n.Edge })
+}
+
+// waysOut returns routes to the sites that are not connected, in random order.
+func (m *Member) waysOut() (routes []*Route) {
+	l, neighbours := m.lead(), m.node.Neighbours()
+	for _, s := range l.sites {
+		connected := slices.ContainsFunc(neighbours, func(n overlay.Neighbour) bool { return n.Name == s.Name })
+		if s.State == joined && s.Address.Host != "" && s.Name != m.name() && !connected && m.opts.Dialer != nil && (len(routes) < maxVisited || s.Name == l.holder) {
+			routes = append(routes, &Route{Dialer: func() (listen.Dialer, string) { return m.opts.Dialer(s), s.Address.hostPort() }})
+		}
+	}
+	routes = append(routes, slices.DeleteFunc(m.allRoutes(), func(r *Route) bool { return r.Connected() })...)
+	rand.Shuffle(len(routes), func(i, j int) { routes[i], routes[j] = routes[j], routes[i] })
+	return routes
+}
+
+// visit exchanges lists over mutual TLS. If the certificates are at fault, it asks the CA for a new one and the list.
+func (m *Member) visit(ctx context.Context, r *Route) error {
+	ctx, cancel := context.WithTimeout(ctx, visitLimit)
+	defer cancel()
+	d, address := r.Dialer()
+	p, err := dial(ctx, d, address, protoCRL)
+	if err == nil {
+		brief, cancel := context.WithTimeout(ctx, visitTime)
+		defer cancel()
+		err = m.serveSite(brief, p, func() {})
+	}
+	if err == nil || unreachable(err) {
+		return err
+	}
+	q, install, err := m.renewal(false)
+	if err != nil {
+		return err
+	}
+	// The server may have a certificate from a CA that this site does not know yet. The request holds no secret, and
+	// the response is verified by its signatures.
+	d, address = r.Dialer()
+	endToEnd(d).InsecureSkipVerify, endToEnd(d).VerifyConnection = true, nil
+	if p, err = dial(ctx, d, address, protoEnroll); err != nil {
+		return err
+	}
+	q.WantCRL = true
+	return install(roundTrip(ctx, p.Conn, q))
+}
+
+func unreachable(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial"
+}

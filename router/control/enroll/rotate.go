@@ -1,0 +1,214 @@
+package enroll
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A rotation has two steps. During the overlap every site trusts both CAs, but the old one still signs the list and all
+// that routers present, so whoever knows only the old one keeps working. Each site fetches a certificate from the new one
+// and keeps it in reserve. The list that ends the rotation makes it switch, without the CA's help.
+
+// A Rotation says who has no certificate from the CA's new key.
+type Rotation struct {
+	Sites, Clients []string
+	Invitations    []string // whose tokens pin the old key
+}
+
+// StartRotation creates the CA's next key, unless a rotation is under way, and waits a little for the sites that are online.
+func (d Dir) StartRotation(ctx context.Context) (Rotation, error) {
+	if err := d.withAuthority((*authority).startRotation); err != nil {
+		return Rotation{}, err
+	}
+	s := d.survey(ctx, surveyRequest{WaitForNext: true})
+	var pending Rotation
+	err := d.withAuthority(func(a *authority) error {
+		pending = a.pending(s)
+		return nil
+	})
+	return pending, err
+}
+
+func (a *authority) startRotation() error {
+	if a.next != nil {
+		return nil
+	}
+	key, err := a.dir.ensureKey(nextKeyFile)
+	if err != nil {
+		return err
+	}
+	der, err := newCA(a.holder, key)
+	if err != nil {
+		return err
+	}
+	signature, err := a.sign(kindSuccessor, der)
+	if err != nil {
+		return err
+	}
+	if len(a.lineage.CAs) == 0 {
+		a.lineage.CAs = []successor{{Certificate: a.ca.Raw}}
+	}
+	a.lineage = lineage{CAs: append(slices.Clone(a.lineage.CAs), successor{der, signature}), Rotating: true}
+	if a.next, err = x509.ParseCertificate(der); err != nil {
+		return err
+	}
+	a.nextKey = key
+	if err := a.save(); err != nil {
+		return err
+	}
+	return a.dir.settleTrust(a.crl)
+}
+
+// pending also believes the sites themselves, because a restored registry has lost what they fetched.
+func (a *authority) pending(s survey) (p Rotation) {
+	for _, r := range a.Sites {
+		switch {
+		case r.State == invited:
+			p.Invitations = append(p.Invitations, r.Name)
+		case !a.hasOldCertificate(r) || s.answers[r.Name].HasNext:
+		case !validRole(r.Role):
+			p.Clients = append(p.Clients, r.Name)
+		case r.Name != a.holder: // which needs nobody's help
+			p.Sites = append(p.Sites, r.Name)
+		}
+	}
+	return p
+}
+
+var errNoRotation = errors.New("the CA's key has never been rotated; start with \"sluice mesh rotate\"")
+
+// FinishRotation ends the trust in the old key. Unless forced, it refuses while a site or client has no new certificate.
+// It returns those that are left behind.
+func (d Dir) FinishRotation(ctx context.Context, force bool) (left Rotation, err error) {
+	if err := d.withAuthority(func(*authority) error { return nil }); err != nil {
+		return left, err
+	}
+	s := d.survey(ctx, surveyRequest{WaitForNext: true})
+	err = d.withAuthority(func(a *authority) error {
+		switch left = a.pending(s); {
+		case a.next == nil && len(a.retired) == 0:
+			return errNoRotation
+		case a.next == nil: // finished, perhaps by a command that was killed
+			left.Invitations = nil
+			return a.afterRotation()
+		case !force && len(left.Sites)+len(left.Clients) > 0:
+			return left.refusal(s)
+		}
+		return a.finishRotation()
+	})
+	if err == nil {
+		d.survey(ctx, surveyRequest{}) // so that the old key is refused when the command returns
+	}
+	return left, err
+}
+
+func (p Rotation) refusal(s survey) error {
+	var reasons []string
+	legacy := slices.DeleteFunc(slices.Clone(p.Sites), func(name string) bool { return !slices.Contains(s.legacy, name) })
+	if offline := slices.DeleteFunc(slices.Clone(p.Sites), func(name string) bool { return slices.Contains(legacy, name) }); len(offline) > 0 {
+		reasons = append(reasons, "these sites have not fetched one, which they do when they next reach the CA's router: "+Names(offline))
+	}
+	if len(legacy) > 0 {
+		reasons = append(reasons, "these sites run an older sluice, and would be cut off until they are upgraded: "+Names(legacy))
+	}
+	if p.Clients != nil {
+		reasons = append(reasons, "these clients must run \"sluice mesh renew\": "+Names(p.Clients))
+	}
+	return fmt.Errorf("not all have a certificate from the new key; %s; wait for them, revoke them, or use --force", strings.Join(reasons, "; "))
+}
+
+func (a *authority) finishRotation() error {
+	own := a.find(a.holder)
+	c, err := a.dir.readCert(CertFile)
+	if err != nil {
+		return err
+	}
+	der, err := a.issue(own, c.PublicKey, true) // its router may not have run during the overlap
+	if err != nil {
+		return err
+	}
+	if err := a.dir.replace(nextCertFile, encodePEM(pemCert, der)); err != nil {
+		return err
+	}
+	a.trust, a.key, a.nextKey = trust{ca: a.next, retired: append(slices.Clone(a.retired), a.ca)}, a.nextKey, nil
+	a.lineage.Rotating = false
+	a.Sites = slices.DeleteFunc(a.Sites, func(r *record) bool { return r.State == invited })
+	a.followNames()
+	a.promoteCertificates()
+	if err := a.save(); err != nil {
+		return err
+	}
+	return a.afterRotation()
+}
+
+// followNames restores the revoked names whose invitations have been removed.
+func (a *authority) followNames() {
+	for _, e := range a.crl.entries {
+		if e.State == revoked && a.find(e.Name) == nil {
+			a.apply(e)
+		}
+	}
+}
+
+// afterRotation does what follows from the published end of a rotation.
+func (a *authority) afterRotation() error {
+	if err := a.settleKeys(); err != nil {
+		return err
+	}
+	if err := a.dir.settleTrust(a.crl); err != nil {
+		return err
+	}
+	return a.resignDocument()
+}
+
+// settleKeys destroys the old key after a rotation.
+func (a *authority) settleKeys() error {
+	if key, err := a.dir.readKey(nextKeyFile); err != nil || !certifies(a.ca, key.Public()) {
+		return nil //nolint:nilerr // there is no such key
+	}
+	if err := a.dir.replace(caKeyFile, encodeKey(a.key)); err != nil {
+		return err
+	}
+	return a.dir.remove(nextKeyFile)
+}
+
+// promoteCertificates puts the reserve certificates in place after a rotation, and drops those of an abandoned one.
+func (a *authority) promoteCertificates() {
+	for _, r := range a.Sites {
+		c, err := x509.ParseCertificate(r.NextCertificate)
+		if err == nil && namesIssuer(c, a.next) {
+			continue
+		}
+		if r.NextCertificate = nil; err == nil && namesIssuer(c, a.ca) && r.State == joined {
+			r.record(c)
+		}
+	}
+}
+
+// settleTrust makes the site's certificates agree with a list that has been stored. The directory must be locked.
+func (d Dir) settleTrust(l *crl) error {
+	if c, err := d.readCert(nextCertFile); err == nil && !namesIssuer(c, l.next) {
+		if own, err := d.readCert(CertFile); err == nil && namesIssuer(c, l.ca) && !namesIssuer(own, l.ca) {
+			if err := d.replace(CertFile, encodePEM(pemCert, c.Raw)); err != nil {
+				return err
+			}
+		}
+		if err := d.remove(nextCertFile); err != nil {
+			return err
+		}
+	}
+	return d.ensure(CAFile, l.bundle())
+}
+
+// Names lists names for a message, which stays short.
+func Names(names []string) string {
+	const most = 20
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,130 @@
+package enroll
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"sluice/router/internal/overlay"
+)
+
+const (
+	kindSurvey = "ca-survey"
+
+	surveyWait    = 3 * time.Second // for a list, a certificate or a probe
+	surveyPoll    = 50 * time.Millisecond
+	maxNeighbours = 200 // in a status
+)
+
+// A surveyRequest asks a site what a command at the CA has achieved.
+type surveyRequest struct {
+	Number      stamp  `json:"number"`                // of the list to wait for
+	WaitForNext bool   `json:"waitForNext,omitempty"` // also for the certificate from the next CA
+	Without     string `json:"without,omitempty"`     // probe the sites that it would connect to if this one were revoked
+}
+
+type status struct {
+	Number  stamp  `json:"number"`
+	Holder  string `json:"holder"`
+	HoldsCA bool   `json:"holdsCA,omitempty"`
+	HasNext bool   `json:"hasNext,omitempty"`
+	// Peers are the interior and legacy sites that it is connected to, and those that a probe has reached.
+	Peers []string `json:"peers,omitempty"`
+}
+
+// A survey is the status of every site.
+type survey struct {
+	err            error // why nobody was asked
+	list           *crl
+	answers        map[string]status
+	legacy, silent []string
+}
+
+// survey asks every site, once it has the directory's list. The directory must not be locked.
+func (d Dir) survey(ctx context.Context, q surveyRequest) (s survey) {
+	if _, s.list, s.err = d.readTrust(); s.err != nil {
+		return s
+	}
+	q.Number = s.list.number()
+	var replies []overlay.Reply
+	replies, s.err = d.Ask(ctx, overlay.Request{Kind: kindSurvey, To: overlay.ToAll, Body: encodeJSON(q)})
+	s.answers = map[string]status{}
+	for _, r := range replies {
+		var answer status
+		switch {
+		case s.list.index(r.Site) < 0: // the router did not have the list yet
+		case r.Err == nil && json.Unmarshal(r.Body, &answer) == nil:
+			s.answers[r.Site] = answer
+		case errors.Is(r.Err, overlay.ErrTooOld):
+			s.legacy = append(s.legacy, r.Site)
+		default:
+			s.silent = append(s.silent, r.Site)
+		}
+	}
+	return s
+}
+
+// unconfirmed returns the sites, other than legacy ones, that are not known to have the list.
+func (s survey) unconfirmed() []string {
+	names := slices.Clone(s.silent)
+	for name, answer := range s.answers {
+		if answer.Number < s.list.number() {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (m *Member) serveSurvey(ctx context.Context, r overlay.Request) ([]byte, error) {
+	var q surveyRequest
+	if err := json.Unmarshal(r.Body, &q); err != nil {
+		return nil, err
+	}
+	own := m.name()
+	if r.From.Name == own { // the command was quicker than the watcher, which reports a failure
+		_ = m.reload()
+	}
+	ctx, cancel := context.WithTimeout(ctx, surveyWait)
+	defer cancel()
+	var s status
+	for {
+		l, _ := m.current()
+		s = status{Number: l.number(), Holder: m.lead().holder, HoldsCA: m.isCA(), HasNext: l.next != nil && m.reserve(l) != nil}
+		done := s.Number >= q.Number && m.settled.Load() == l && (s.HasNext || l.next == nil || !q.WaitForNext)
+		if done || !sleep(ctx, surveyPoll) {
+			break
+		}
+	}
+	for _, n := range m.node.Neighbours() {
+		if (!n.Edge || n.Legacy) && len(s.Peers) < maxNeighbours {
+			s.Peers = append(s.Peers, n.Name)
+		}
+	}
+	if q.Without != "" && q.Without != own && m.opts.Discovers != nil && m.opts.Discovers(q.Without) {
+		s.Peers = append(s.Peers, m.probe(ctx, m.targets(q.Without), s.Peers)...)
+	}
+	return json.Marshal(s)
+}
+
+// probe returns the sites, other than the known ones, that answer at their addresses.
+func (m *Member) probe(ctx context.Context, sites []Site, known []string) []string {
+	reached := make([]string, len(sites))
+	var wg sync.WaitGroup
+	for i, s := range sites {
+		if slices.Contains(known, s.Name) {
+			continue
+		}
+		wg.Go(func() {
+			if p, err := dial(ctx, m.opts.Dialer(s), s.Address.hostPort(), protoCRL); err == nil {
+				reached[i], _, _ = m.Peer(p.TLS)
+				_ = p.Conn.Close()
+			}
+		})
+	}
+	wg.Wait()
+	return slices.DeleteFunc(reached, func(name string) bool { return name == "" })
+}

@@ -293,6 +293,7 @@ var goroutines = map[string]string{
 	"router/control/management/agent.go attend Go":           "asks other sites for attestations; waited for by attend",
 	"router/control/enroll/member.go Run Go":                 "renews the mesh certificates, and runs the overlay; waited for by Run",
 	"router/control/enroll/document_keeper.go run Go":        "watches the stored documents, and looks for lagging sites; waited for by run",
+	"router/control/enroll/survey.go probe Go":               "tries the address of one site, of eight at most; waited for by probe",
 	"router/control/enroll/sync.go runOverlay Go":            "serves the requests of commands; waited for by runOverlay",
 	"router/control/enroll/mailbox.go serveCommands Go":      "one request of a command, of eight at most; waited for by serveCommands",
 	"router/internal/overlay/link.go Serve Go":               "the reader, writer and fetcher of a connection between sites; waited for by Serve",

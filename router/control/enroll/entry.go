@@ -43,6 +43,9 @@ type changes struct {
 	Users       stamp `json:"users,omitempty"`
 }
 
+// unknownSettings marks the settings of a site that has been recovered from its certificate. Those in any list are better.
+var unknownSettings = changes{-1, -1, -1}
+
 // A stamp is a time by the CA's clock, in milliseconds. Unlike a counter, it still grows after a restore from a backup.
 type stamp int64
 

@@ -102,7 +102,8 @@ func (m *Member) Run(ctx context.Context) {
 	wg.Go(func() { m.keepRenewed(ctx) })
 	wg.Go(func() { m.keepListenerRenewed(ctx) })
 	wg.Go(func() { m.documents.run(ctx) })
-	wg.Go(func() { m.keepReporting(ctx) })
+	wg.Go(func() { m.keepReportingForks(ctx) })
+	wg.Go(func() { m.keepReportingUnlisted(ctx) })
 	wg.Go(func() { m.keepInTouch(ctx) })
 	wg.Go(func() { m.runOverlay(ctx) })
 	filewatch.Run(ctx, []string{m.dir.Path(CRLFile), m.dir.Path(registryFile)}, func() (bool, error) { return false, m.reload() }, func(err error) {

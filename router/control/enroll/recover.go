@@ -114,6 +114,18 @@ func (a *authority) absorb(other *crl) ([]entry, error) {
 	return news, nil
 }
 
+// succeed continues from a list that has been absorbed, and lacks nothing. Two copies of one CA would otherwise outbid
+// each other without end.
+func (a *authority) succeed(l *crl) error {
+	position := map[string]int{}
+	for i, e := range l.entries {
+		position[e.Name] = i - len(l.entries) // invitations come last
+	}
+	slices.SortStableFunc(a.Sites, func(x, y *record) int { return position[x.Name] - position[y.Name] })
+	a.use(l)
+	return a.dir.replace(CRLFile, l.encode())
+}
+
 // unlisted reports whether the CA should learn of a certificate that a peer has presented. That happens if the list that
 // had the site was a legacy one, or has been lost everywhere.
 func (l *crl) unlisted(c *x509.Certificate) bool {
@@ -143,6 +155,7 @@ func (a *authority) takeBack(c *x509.Certificate) (State, error) {
 	}
 	if e.State != joined {
 		e = entry{Site: Site{Name: name, Role: role, State: joined}, Since: max(issuedAt(c), e.Since+1), Former: e.Former}
+		e.Changed = unknownSettings
 	}
 	e.Serial, e.Key = serialOf(c), keyDigest(c.PublicKey)
 	a.apply(e)

@@ -15,8 +15,9 @@ const (
 	kindMerge    = "ca-merge"
 	kindUnlisted = "ca-unlisted"
 
-	maxUnlisted = 16 // waiting to be reported; the others are noticed again
-	reportPause = time.Second
+	maxUnlisted = 64 // waiting to be reported; the others are noticed again, at their connections' heartbeats
+	// reportDelay lets a list with the site arrive first, which says more than its certificate.
+	reportDelay = 3 * time.Second
 )
 
 // Disagreement says why the site's list and the CA's have not been merged, or returns "".
@@ -37,8 +38,8 @@ func (m *Member) notice(l *crl, c *x509.Certificate) {
 	}
 }
 
-// keepReporting runs until ctx is done.
-func (m *Member) keepReporting(ctx context.Context) {
+// keepReportingForks runs until ctx is done.
+func (m *Member) keepReportingForks(ctx context.Context) {
 	for failures := 0; ; {
 		_, changed := m.current()
 		var retry <-chan time.Time
@@ -55,8 +56,31 @@ func (m *Member) keepReporting(ctx context.Context) {
 			return
 		case <-changed:
 		case <-retry:
+		}
+	}
+}
+
+// keepReportingUnlisted runs until ctx is done.
+func (m *Member) keepReportingUnlisted(ctx context.Context) {
+	waiting, due := map[string]*x509.Certificate{}, (<-chan time.Time)(nil)
+	for {
+		select {
+		case <-ctx.Done():
+			return
 		case c := <-m.unlisted:
-			m.reportUnlisted(ctx, c)
+			if len(waiting) == 0 {
+				due = time.After(reportDelay)
+			}
+			if len(waiting) < maxUnlisted {
+				waiting[serialOf(c)] = c
+			}
+		case <-due:
+			for _, c := range waiting {
+				if l, _ := m.current(); l.unlisted(c) {
+					m.node.Ask(ctx, overlay.Request{Kind: kindUnlisted, To: overlay.ToCA, Body: c.Raw})
+				}
+			}
+			clear(waiting)
 		}
 	}
 }
@@ -73,15 +97,6 @@ func (m *Member) reportFork(ctx context.Context) error {
 		}
 	}
 	return errors.New("the CA's merged list has not arrived")
-}
-
-func (m *Member) reportUnlisted(ctx context.Context, c *x509.Certificate) {
-	if l, _ := m.current(); !l.unlisted(c) {
-		return
-	}
-	if m.node.Ask(ctx, overlay.Request{Kind: kindUnlisted, To: overlay.ToCA, Body: c.Raw})[0].Err != nil {
-		sleep(ctx, reportPause) // the connection's next heartbeat has it noticed again
-	}
 }
 
 func (m *Member) serveMerge(_ context.Context, r overlay.Request) ([]byte, error) {
@@ -108,6 +123,11 @@ func (m *Member) recoverFrom(l *crl) error {
 		news, err := a.absorb(l)
 		if err != nil {
 			return err
+		}
+		if !l.legacy && l.newerThan(a.crl) && l.replaces(a.crl) {
+			if err := a.succeed(l); err != nil {
+				return err
+			}
 		}
 		if l.next != nil && a.next == nil {
 			m.opts.Log.Warn().Msg("the CA's backup is older than the rotation that was under way; run \"sluice mesh rotate\" again")

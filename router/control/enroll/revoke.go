@@ -70,6 +70,9 @@ func (d Dir) Exclude(ctx context.Context, name string, force bool) (result Revoc
 		return result, err
 	}
 	s := d.survey(ctx, surveyRequest{})
+	if s.silent != nil && was.Role == Interior && sleep(ctx, minPause) { // their answers may have been on their way through it
+		s = d.survey(ctx, surveyRequest{})
+	}
 	result = Revocation{Invitation: was.State == invited, Announced: s.err == nil, Unconfirmed: s.unconfirmed()}
 	for site, answer := range s.answers {
 		if answer.Holder != s.list.holder {

@@ -3,7 +3,6 @@ package enroll
 import (
 	"bytes"
 	"crypto/x509"
-	"fmt"
 	"slices"
 )
 
@@ -89,12 +88,9 @@ func (a *authority) replaceRecord(old *record, e entry) *record {
 
 // absorb adds what another list from the same key has, so that the next list outranks and covers it. It returns the
 // entries that have changed. The records must agree with a.crl.
-func (a *authority) absorb(other *crl) ([]entry, error) {
+func (a *authority) absorb(other *crl) []entry {
 	news, displaced := a.crl.merge(other)
 	for _, e := range news {
-		if own := a.crl.byName[e.Name]; e.Name == a.holder && (e.State != joined || own.Serial != "" && e.Serial != own.Serial) {
-			return nil, fmt.Errorf("site %q has been revoked, so it cannot hold the CA; run \"sluice mesh restore\" at another site", a.holder)
-		}
 		a.apply(e)
 	}
 	for _, s := range displaced {
@@ -111,7 +107,7 @@ func (a *authority) absorb(other *crl) ([]entry, error) {
 			a.lineage, a.next, a.nextKey = other.lineage, other.next, key
 		}
 	}
-	return news, nil
+	return news
 }
 
 // succeed continues from a list that has been absorbed, and lacks nothing. Two copies of one CA would otherwise outbid

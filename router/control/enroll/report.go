@@ -120,9 +120,9 @@ func (m *Member) recoverFrom(l *crl) error {
 		if !l.ca.Equal(a.ca) || l.term > a.term && l.holder != a.holder {
 			return errors.New("the CA has changed meanwhile")
 		}
-		news, err := a.absorb(l)
-		if err != nil {
-			return err
+		news := a.absorb(l)
+		if r := a.find(a.holder); r.State != joined || r.serial() != serialOf(m.cert.Load()) {
+			return fmt.Errorf("site %q has been revoked, so it cannot hold the CA; run \"sluice mesh restore\" at another site", a.holder)
 		}
 		if !l.legacy && l.newerThan(a.crl) && l.replaces(a.crl) {
 			if err := a.succeed(l); err != nil {

@@ -38,9 +38,7 @@ func (d Dir) Restore(backup Dir) (former string, err error) {
 		return "", err
 	}
 	a.holder = own
-	if _, err := a.absorb(l); err != nil {
-		return "", err
-	}
+	a.absorb(l)
 	if err := a.canHold(own); err != nil {
 		return "", err
 	}

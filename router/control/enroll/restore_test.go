@@ -104,6 +104,8 @@ func TestSiteKeepsAListThatTheCAHasLost(t *testing.T) {
 		m.start("paris")
 		time.Sleep(20 * time.Second)
 		m.lists("paris* rome oslo shop kiosk", "paris", "rome", "oslo")
+		m.exclude("paris", "shop") // they have never run, which is a problem too
+		m.exclude("paris", "kiosk")
 		m.noProblems("oslo")
 	})
 }

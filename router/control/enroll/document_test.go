@@ -146,7 +146,7 @@ func TestPublishAfterKill(t *testing.T) {
 func FuzzDocumentEnvelope(f *testing.F) {
 	d := newMesh(f)
 	genuine := publishText(d, "text", "ann:x")
-	l := must(d.loadAuthority()).crl
+	l := must(d.readCRL(must(d.readCert(CAFile))))
 	f.Add(genuine.envelope)
 	f.Add(must(os.ReadFile(d.Path(documentFile))))
 	f.Fuzz(func(t *testing.T, data []byte) {

@@ -12,6 +12,7 @@ type Revocation struct {
 	Invitation  bool     // it had not joined
 	Announced   bool     // this site's router runs
 	Unconfirmed []string // sites that have not confirmed the new CRL
+	Legacy      []string // sites with an older sluice, which cannot confirm, and whose connectors to it do not stop
 }
 
 // Revoke excludes a site or client, or cancels its invitation.
@@ -74,6 +75,9 @@ func (d Dir) Exclude(ctx context.Context, name string, force bool) (result Revoc
 		s = d.survey(ctx, surveyRequest{})
 	}
 	result = Revocation{Invitation: was.State == invited, Announced: s.err == nil, Unconfirmed: s.unconfirmed()}
+	if was.Address.Host != "" {
+		result.Legacy = s.legacy
+	}
 	for site, answer := range s.answers {
 		if answer.Holder != s.list.holder {
 			return result, fmt.Errorf("site %q says that the CA is now at site %q; run this command there", site, answer.Holder)

@@ -89,12 +89,14 @@ func nextSerial(previous *x509.Certificate) *big.Int {
 	return firstSerial(new(big.Int).SetBytes(b[:]))
 }
 
+const caNamePrefix = "sluice mesh CA "
+
 // latestCAStart keeps a CA valid that was made while the clock was ahead.
 var latestCAStart = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 func newCA(name string, key crypto.Signer) ([]byte, error) {
 	c := &x509.Certificate{
-		Subject:   pkix.Name{CommonName: "sluice mesh CA " + rand.Text()[:8], Organization: []string{name}},
+		Subject:   pkix.Name{CommonName: caNamePrefix + rand.Text()[:8], Organization: []string{name}},
 		NotBefore: slices.MinFunc([]time.Time{time.Now().Add(-clockSkew), latestCAStart}, time.Time.Compare), NotAfter: time.Now().Add(caLifetime),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}

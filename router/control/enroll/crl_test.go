@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"math/big"
+	"os"
 	"testing"
 	"time"
 )
@@ -27,6 +28,17 @@ func FuzzRoster(f *testing.F) {
 			t.Error("the list does not cover itself")
 		}
 	})
+}
+
+func TestRotationKeepsAddedCAs(t *testing.T) {
+	d := newMesh(t)
+	added := encodePEM(pemCert, must(d.Certificate()).Raw)
+	check(d.replace(CAFile, append(must(os.ReadFile(d.Path(CAFile))), added...)))
+	check(d.withAuthority((*authority).startRotation))
+	check(d.withAuthority((*authority).finishRotation))
+	if _, l, _ := d.readTrust(); string(must(os.ReadFile(d.Path(CAFile)))) != string(l.bundle())+string(added) {
+		t.Errorf("%s does not have just the new CA and the added one", CAFile)
+	}
 }
 
 func TestNothingFromARetiredKeyCounts(t *testing.T) {

@@ -164,11 +164,19 @@ func (d Dir) replace(name string, data []byte) error {
 	return d.write(name, func(path string) error { return files.Replace(path, data, fileMode) })
 }
 
+// readBlocks returns the PEM blocks of a file, as far as they can be read.
+func (d Dir) readBlocks(name string) (blocks []*pem.Block) {
+	text, _ := files.ReadText(d.Path(name), files.MaxPEM)
+	for b, rest := pem.Decode([]byte(text)); b != nil; b, rest = pem.Decode(rest) {
+		blocks = append(blocks, b)
+	}
+	return blocks
+}
+
 // ensure replaces a file of PEM blocks unless it has just these. It does not mind comments or other line ends.
 func (d Dir) ensure(name string, blocks []byte) error {
 	var stored []byte
-	text, _ := files.ReadText(d.Path(name), files.MaxPEM)
-	for b, rest := pem.Decode([]byte(text)); b != nil; b, rest = pem.Decode(rest) {
+	for _, b := range d.readBlocks(name) {
 		stored = append(stored, encodePEM(b.Type, b.Bytes)...)
 	}
 	if bytes.Equal(stored, blocks) {

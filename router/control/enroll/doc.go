@@ -14,4 +14,11 @@
 // the other signed items, and requests between sites. An extension of the CRL lists the sites.
 //
 // A command makes such a request by leaving a file for its router: see [Dir.Ask].
+//
+// # The CA
+//
+// The CRL is the CA's commit point, and holds all of its state but the keys, the invitations and the certificates. So any
+// site can give a restored CA back what it has lost (merge.go, recover.go). The CRL also names the site that holds the CA
+// (custody.go), and the CAs that are trusted (trust.go, rotate.go). Every other file follows from it, so whoever next
+// locks a directory completes a command that was killed. Here "legacy" means a router or CRL from before this roster.
 package enroll

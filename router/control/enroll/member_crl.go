@@ -111,7 +111,7 @@ func (m *Member) store() error {
 	if ca, err := m.dir.readCert(CAFile); err != nil || !ca.Equal(l.ca) && !slices.ContainsFunc(l.retired, ca.Equal) {
 		return fmt.Errorf("%s has changed; restart the router", m.dir.Path(CAFile))
 	}
-	if stored == nil || !stored.newerThan(l) {
+	if stored == nil || l.newerThan(stored) || l.next != nil && !stored.newerThan(l) { // a join stores only the first of two CRLs
 		if err := m.dir.ensure(CRLFile, l.encode()); err != nil {
 			return err
 		}

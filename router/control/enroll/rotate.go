@@ -191,17 +191,29 @@ func (a *authority) promoteCertificates() {
 
 // settleTrust makes the site's certificates agree with a list that has been stored. The directory must be locked.
 func (d Dir) settleTrust(l *crl) error {
-	if c, err := d.readCert(nextCertFile); err == nil && !namesIssuer(c, l.next) {
-		if own, err := d.readCert(CertFile); err == nil && namesIssuer(c, l.ca) && !namesIssuer(own, l.ca) {
-			if err := d.replace(CertFile, encodePEM(pemCert, c.Raw)); err != nil {
-				return err
-			}
-		}
-		if err := d.remove(nextCertFile); err != nil {
+	reserve, err := d.readCert(nextCertFile)
+	if err != nil && len(l.lineage.CAs) == 0 {
+		return nil //nolint:nilerr // there has been no rotation
+	}
+	if own, err := d.readCert(CertFile); err == nil && reserve != nil && namesIssuer(reserve, l.ca) && !namesIssuer(own, l.ca) {
+		if err := d.replace(CertFile, encodePEM(pemCert, reserve.Raw)); err != nil {
 			return err
 		}
 	}
-	return d.ensure(CAFile, l.bundle())
+	if err := d.ensure(CAFile, append(l.bundle(), d.foreignCAs()...)); err != nil || reserve == nil || namesIssuer(reserve, l.next) {
+		return err
+	}
+	return d.remove(nextCertFile)
+}
+
+// foreignCAs returns the blocks of CAFile that an operator has added.
+func (d Dir) foreignCAs() (blocks []byte) {
+	for _, b := range d.readBlocks(CAFile) {
+		if c, err := x509.ParseCertificate(b.Bytes); err != nil || !strings.HasPrefix(c.Subject.CommonName, caNamePrefix) {
+			blocks = append(blocks, encodePEM(b.Type, b.Bytes)...)
+		}
+	}
+	return blocks
 }
 
 // Names lists names for a message, which stays short.

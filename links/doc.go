@@ -159,6 +159,8 @@
 //	store.Store.changing                   a change of the configuration
 //	├─ store.Store.mu, router.budget.mu, oauth.Provider.mu
 //	├─ autolinks.Agent.mu, live.State.looking, as above
+//	├─ overlay.refresher.mu
+//	│  └─ overlay.Node.mu, enroll.Member.mu
 //	├─ auth.Users.reloading, tlsprofile.Profile.reloading
 //	│  ├─ live.State.mu, driver.Driver.mu, store.Store.mu
 //	│  └─ auth.Users.mu
@@ -171,7 +173,7 @@
 //	└─ policy.Keeper.loading, as above
 //	server.Server.mu
 //	└─ live.State.mu, routes.Table.mu
-//	auth.Queue.mu, auth.Service.mu, web.turns.mu
+//	auth.Queue.mu, auth.Service.mu, web.turns.mu, overlay.calls.mu, overlay.floods.mu
 //	logging.Logs.mu
 //	└─ logging.sink.mu
 //	websocket.Conn.mu

@@ -67,9 +67,6 @@ func (m *Member) setRoute(r *Route, site string) {
 	m.routes[r] = site
 }
 
-// Overlay returns the site's end of the control network.
-func (m *Member) Overlay() *overlay.Node { return m.node }
-
 func (m *Member) newNode() *overlay.Node {
 	name, role := Identity(m.cert.Load())
 	n := overlay.New(overlay.Options{

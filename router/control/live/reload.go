@@ -2,6 +2,7 @@ package live
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"sluice/router/control/measure"
@@ -18,7 +19,7 @@ func (st *State) Reloaded(failure error) {
 		st.reload.Store(nil)
 		return
 	}
-	r := &failedReload{time.Now(), measure.Cut(failure.Error(), 2*maxAdvised)}
+	r := &failedReload{time.Now(), measure.Cut(strings.ReplaceAll(failure.Error(), "\n", "; "), 2*maxAdvised)}
 	if last := st.reload.Load(); last != nil {
 		r.since = last.since
 	}

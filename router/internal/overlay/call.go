@@ -2,12 +2,13 @@ package overlay
 
 import (
 	"context"
-	"sync"
+
+	"sluice/router/internal/lock"
 )
 
 // calls are those that wait for the peer's answers.
 type calls struct {
-	mu      sync.Mutex
+	mu      lock.Mutex[calls]
 	last    uint64
 	waiting map[uint64]*call
 }

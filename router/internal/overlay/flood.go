@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+
+	"sluice/router/internal/lock"
 )
 
 // floods remembers the latest flooded requests.
 type floods struct {
-	mu    sync.Mutex
+	mu    lock.Mutex[floods]
 	known map[string]*link // to the link whose offer was taken; nil once the request has arrived
 	order []string
 }

@@ -34,11 +34,11 @@ const (
 // A link is one connection to a neighbour. It has a reader, a writer, a fetcher, and a goroutine for each call it serves.
 type link struct {
 	Peer
-	node  *Node
-	conn  net.Conn
-	began time.Time
-	tasks sync.WaitGroup
-	done  <-chan struct{}
+	node    *Node
+	conn    net.Conn
+	began   time.Time
+	workers sync.WaitGroup
+	done    <-chan struct{}
 
 	out         chan frame // to the writer
 	announceDue chan struct{}
@@ -73,9 +73,9 @@ func (n *Node) Serve(ctx context.Context, c net.Conn, p Peer) error {
 		return err
 	}
 	number, crl := n.opts.CRL.Current() // before the peer's can replace it
-	l.tasks.Go(func() { stop(l.write(running, &announcer{link: l, crl: crl, crlNumber: number})) })
-	l.tasks.Go(func() { stop(l.read(running)) })
-	l.tasks.Go(func() { l.fetch(running, number, crl) })
+	l.workers.Go(func() { stop(l.write(running, &announcer{link: l, crl: crl, crlNumber: number})) })
+	l.workers.Go(func() { stop(l.read(running)) })
+	l.workers.Go(func() { l.fetch(running, number, crl) })
 	select {
 	case <-running.Done():
 	case <-p.Stop:
@@ -83,7 +83,7 @@ func (n *Node) Serve(ctx context.Context, c net.Conn, p Peer) error {
 	}
 	n.remove(l)
 	_ = c.Close()
-	l.tasks.Wait()
+	l.workers.Wait()
 	if err := context.Cause(running); ctx.Err() == nil && !errors.Is(err, errEnded) {
 		return err
 	}
@@ -255,7 +255,7 @@ func (l *link) serve(ctx context.Context, f frame) {
 		l.send(ctx, frame{Op: opDone, Call: f.Call, Code: codeOf(ErrBusy)})
 		return
 	}
-	l.tasks.Go(func() {
+	l.workers.Go(func() {
 		reply := func(r frame) {
 			r.Op, r.Call = opReply, f.Call
 			l.send(ctx, r)

@@ -3,8 +3,9 @@ package overlay
 import (
 	"maps"
 	"slices"
-	"sync"
 	"time"
+
+	"sluice/router/internal/lock"
 )
 
 // A Site is a router of the mesh.
@@ -38,9 +39,9 @@ type Node struct {
 	opts      Options
 	fromEdges chan struct{} // slots for their requests
 	floods    floods
-	refresh   sync.Mutex // orders calls of Changed, so that the last view stays
+	refresh   refresher
 
-	mu       sync.Mutex // guards the fields below; never held during I/O or a callback
+	mu       lock.Mutex[Node] // guards the fields below; never held during I/O or a callback
 	members  *members
 	items    []*item // replaced, never changed
 	handlers map[string]Handler
@@ -49,6 +50,9 @@ type Node struct {
 	inbound  map[string]int       // accepted connections, by site
 	paid     map[string]time.Time // until when each edge site has used its allowance
 }
+
+// A refresher orders the calls of Changed, so that the last view stays.
+type refresher struct{ mu lock.Mutex[refresher] }
 
 // members is an indexed View.
 type members struct {
@@ -70,8 +74,8 @@ func New(o Options) *Node {
 
 // Changed must be called after the View or the number of an item has changed, unless the item's Accept did that.
 func (n *Node) Changed() {
-	n.refresh.Lock()
-	defer n.refresh.Unlock()
+	n.refresh.mu.Lock()
+	defer n.refresh.mu.Unlock()
 	m := &members{View: n.opts.View(), byName: map[string]Site{}, revoked: map[string]bool{}}
 	for _, s := range m.Sites {
 		if m.byName[s.Name] = s; !s.Edge {

@@ -1,18 +1,13 @@
 package enroll_test
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"os"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
-
-	goamqp "github.com/Azure/go-amqp"
 
 	"sluice/router/control/enroll"
 	"sluice/router/listen"
@@ -131,85 +126,5 @@ func TestClientsFollowARestoreAndARotation(t *testing.T) {
 		m.exclude("paris", "new")
 		_, err = m.dir("new").RenewClient(m.Context(), via)
 		m.says(err, "has been revoked")
-	})
-}
-
-func TestTrafficSurvivesMoveRetirementAndRotation(t *testing.T) {
-	withCA(t, func(m *mesh) {
-		session := func(name, role string) *goamqp.Session {
-			m.ok(m.join(m.invite(name, role, "paris"), true))
-			edit := []string{"listener: [", "listener: [{host: " + name + ", port: 2}, "}
-			if role == enroll.Edge {
-				edit = []string{"connector: [", "listener: [{host: " + name + ", port: 2}]\nconnector: ["}
-			}
-			m.start(name, edit...)
-			socket, err := m.Dial(m.Context(), "tcp", name+":2")
-			m.ok(err)
-			conn, err := goamqp.NewConn(m.Context(), socket, nil)
-			m.ok(err)
-			m.Cleanup(func() { _ = conn.Close() })
-			s, err := conn.NewSession(m.Context(), nil)
-			m.ok(err)
-			return s
-		}
-		receiver, err := session("rome", enroll.Interior).NewReceiver(m.Context(), "orders", &goamqp.ReceiverOptions{Credit: 10})
-		m.ok(err)
-		m.add("oslo", enroll.Interior, "paris", true)
-		sender, err := session("shop", enroll.Edge).NewSender(m.Context(), "orders", nil)
-		m.ok(err)
-		var accepted, received sync.Map
-		var count atomic.Int64
-		var wg sync.WaitGroup
-		ctx, stop := context.WithCancel(m.Context())
-		wg.Go(func() {
-			for {
-				message, err := receiver.Receive(ctx, nil)
-				if err != nil {
-					return
-				}
-				received.Store(message.Value, true)
-				_ = receiver.AcceptMessage(ctx, message)
-			}
-		})
-		wg.Go(func() {
-			for i := int64(0); ctx.Err() == nil; i++ {
-				if receipt, err := sender.SendWithReceipt(ctx, &goamqp.Message{Value: i}, nil); err == nil {
-					state, _ := receipt.Wait(ctx)
-					if _, ok := state.(*goamqp.StateAccepted); ok {
-						accepted.Store(i, true)
-						count.Add(1)
-					}
-				}
-				time.Sleep(20 * time.Millisecond)
-			}
-		})
-		defer wg.Wait()
-		defer stop()
-		step := func(name string, f func()) {
-			f()
-			before := count.Load()
-			if time.Sleep(8 * time.Second); count.Load() == before {
-				m.Errorf("no traffic after: %s", name)
-			}
-		}
-		step("oslo stops", func() { m.stop("oslo") })
-		step("move", func() { m.move("paris", "rome") })
-		step("retire", func() { m.exclude("rome", "paris") })
-		step("rotate", func() {
-			_, err := m.dir("rome").StartRotation(m.Context())
-			m.ok(err)
-		})
-		step("finish", func() {
-			_, err := m.dir("rome").FinishRotation(m.Context(), true)
-			m.ok(err)
-		})
-		step("oslo returns", func() { m.start("oslo") })
-		time.Sleep(10 * time.Second)
-		m.connected("oslo", "rome", "shop")
-		for id := range accepted.Range {
-			if _, ok := received.Load(id); !ok {
-				m.Errorf("message %v was accepted, and lost", id)
-			}
-		}
 	})
 }

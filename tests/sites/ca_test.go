@@ -77,7 +77,9 @@ func TestTrafficSurvivesMoveRetirementAndRotation(t *testing.T) {
 		}
 		step("oslo stops", func() { m.stop("oslo") })
 		var version int64
-		step("apply", func() { version = m.publishYAML("address: [{prefix: news, distribution: multicast}]\nuser: [{name: ann, password: secret}]") })
+		step("apply", func() {
+			version = m.publishYAML("address: [{prefix: news, distribution: multicast}]\nuser: [{name: ann, password: secret}]")
+		})
 		step("move", func() {
 			_, err := m.dir("paris").Move(m.Context(), "rome")
 			m.ok(err)

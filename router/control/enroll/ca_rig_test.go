@@ -79,9 +79,9 @@ func (m *mesh) move(from, to string) {
 	}
 }
 
-func (m *mesh) exclude(at, name string) {
+func (m *mesh) exclude(dir, name string) {
 	m.Helper()
-	_, err := m.dir(at).Exclude(m.Context(), name, false)
+	_, err := m.dir(dir).Exclude(m.Context(), name, false)
 	m.ok(err)
 }
 

@@ -89,3 +89,27 @@ func TestCommandsSurviveAKill(t *testing.T) {
 		}
 	}
 }
+
+func TestInitAndInviteSurviveAKill(t *testing.T) {
+	for n, killed := int64(0), true; killed; n++ {
+		d := enroll.Dir(t.TempDir())
+		run := func() (err error) {
+			if !d.Has(enroll.ConfigFile) {
+				err = d.InitWith("paris", at("paris"), time.Hour, []string{"paris.example:5671"}, []byte("#\n"))
+			}
+			if err == nil {
+				_, err = d.Invite("rome", enroll.Edge, enroll.Address{}, time.Now().Add(time.Hour))
+			}
+			return err
+		}
+		revive := enroll.KillAt(d, n)
+		_ = run()
+		killed = revive()
+		if err := run(); err != nil {
+			t.Fatalf("after a kill at write %d: %v", n, err)
+		}
+		if sites, err := d.Sites(); len(sites) != 2 || sites[0].State != "joined" {
+			t.Errorf("after a kill at write %d: %v, %v", n, sites, err)
+		}
+	}
+}

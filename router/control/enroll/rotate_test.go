@@ -128,3 +128,31 @@ func TestClientsFollowARestoreAndARotation(t *testing.T) {
 		m.says(err, "has been revoked")
 	})
 }
+
+func TestRestoreABackupFromTheOverlap(t *testing.T) {
+	for _, site := range []string{"paris", "rome"} {
+		withCA(t, func(m *mesh) {
+			m.add("rome", enroll.Interior, "paris", true)
+			_, err := m.dir("paris").StartRotation(m.Context())
+			m.ok(err)
+			m.copyDir("paris", "backup")
+			_, err = m.dir("paris").FinishRotation(m.Context(), false)
+			m.ok(err)
+			m.add("shop", enroll.Edge, "rome", false)
+			m.stop("paris")
+			m.copyDir("backup", "paris")
+			if site == "paris" {
+				_, err = m.dir(site).FinishRotation(m.Context(), true)
+			} else {
+				_, err = m.dir(site).Restore(m.dir("backup"))
+			}
+			m.ok(err)
+			m.start("paris")
+			time.Sleep(20 * time.Second)
+			m.connected("rome", "paris", "shop")
+			m.hasCA("paris", site == "paris")
+			m.exclude(site, "shop")
+			m.connected("rome", "paris")
+		})
+	}
+}

@@ -232,7 +232,7 @@ func (d Dir) holds(name string, data []byte) bool {
 func (l *crl) clientHosts() (hosts []Address) {
 	for _, s := range l.sites {
 		approved := l.granted(s.Name).ClientHosts
-		if s.State != joined || approved == nil || len(hosts) == maxRenewalHosts {
+		if s.State != joined || len(approved) == 0 || len(hosts) == maxRenewalHosts {
 			continue
 		}
 		if at, err := ParseAddress(approved[0]); err == nil && !slices.Contains(hosts, at) {

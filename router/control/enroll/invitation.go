@@ -37,7 +37,7 @@ func (a *authority) prepare(i *Invitation) (r *record, err error) {
 		return r, nil
 	}
 	for _, site := range a.Sites {
-		if site.State == joined && site.ClientHosts != nil {
+		if site.State == joined && len(site.ClientHosts) > 0 {
 			i.Via, err = ParseAddress(site.ClientHosts[0])
 			return r, err
 		}

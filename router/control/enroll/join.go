@@ -89,7 +89,7 @@ func (d Dir) Join(ctx context.Context, t Token, o JoinOptions) (Site, error) {
 	if o.Approved != nil {
 		o.Approved(hosts)
 	}
-	if hosts != nil && !d.Has(ListenerFile) {
+	if len(hosts) > 0 && !d.Has(ListenerFile) {
 		if err := d.joinListener(ctx, t, o, key, l.ca); err != nil {
 			return Site{}, fmt.Errorf("cannot get the certificate of the listener for clients: %w; repeat the command", err)
 		}

@@ -57,7 +57,7 @@ func subjectAltNames(c *x509.Certificate, hosts []string) *x509.Certificate {
 
 // issueListener signs a certificate for the listener of a site that has joined.
 func (a *authority) issueListener(r *record, key crypto.PublicKey) ([]byte, error) {
-	if r.ClientHosts == nil {
+	if len(r.ClientHosts) == 0 {
 		return nil, refusal(fmt.Sprintf("site %q has no client hosts; run \"sluice mesh update %[1]s --client-hosts HOST\" at the CA's site", r.Name))
 	}
 	site, _ := new(big.Int).SetString(r.Serials[0], 16) // checked by validate
@@ -89,7 +89,7 @@ func (m *Member) signListener(q *request) (response message, err error) {
 
 // initListener gives the first site its listener's certificate.
 func (a *authority) initListener(r *record, key crypto.Signer) error {
-	if r.ClientHosts == nil {
+	if len(r.ClientHosts) == 0 {
 		return nil
 	}
 	der, err := a.issueListener(r, key.Public())
@@ -137,7 +137,7 @@ func (m *Member) keepListenerRenewed(ctx context.Context) {
 		l, changed := m.current()
 		pause := clockCheck
 		switch hosts, c := l.granted(site).ClientHosts, m.listener.Load(); {
-		case hosts == nil:
+		case len(hosts) == 0:
 			m.listener.Store(nil)
 		case listenerIsCurrent(c, l.ca, hosts):
 			pause = min(pause, time.Until(renewalTime(c.Leaf)))

@@ -1,0 +1,334 @@
+package sites
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	goamqp "github.com/Azure/go-amqp"
+
+	"sluice/router/control/enroll"
+)
+
+// clientHost is the host name of a site for clients, and clientAt its listener.
+func clientHost(site string) string { return site + ".example" }
+
+func clientAt(site string) enroll.Address { return enroll.Address{Host: clientHost(site), Port: "2"} }
+
+// forClients is an edit that gives a site its listener for clients.
+func (m *mesh) forClients(site, attributes string) []string {
+	listener := "{host: " + clientHost(site) + ", port: 2, sslProfile: m, meshClients: true, requireSsl: true, authenticatePeer: true," +
+		" saslMechanisms: EXTERNAL SCRAM-SHA-256 PLAIN" + attributes + "}"
+	if conf, _ := os.ReadFile(m.dir(site).Path(enroll.ConfigFile)); bytes.Contains(conf, []byte("listener: [")) {
+		return []string{"listener: [", "listener: [" + listener + ", "}
+	}
+	return []string{"connector: [", "listener: [" + listener + "]\nconnector: ["}
+}
+
+func (m *mesh) inviteWith(i enroll.Invitation) enroll.Token {
+	m.Helper()
+	i.Expires = time.Now().Add(time.Hour)
+	t, err := m.dir("paris").InviteWith(i)
+	m.ok(err)
+	return t
+}
+
+// withClientSites adds rome and the edge sites shop and kiosk, all open to clients. Only shop of the two gets the users.
+func withClientSites(t *testing.T, f func(*mesh)) {
+	withMesh(t, func(m *mesh) {
+		for _, i := range []enroll.Invitation{{Name: "rome", Role: enroll.Interior}, {Name: "shop", Role: enroll.Edge, Users: true}, {Name: "kiosk", Role: enroll.Edge}} {
+			i.ClientHosts = []string{clientAt(i.Name).String()}
+			m.ok(m.join(m.inviteWith(i)))
+			m.start(i.Name, m.forClients(i.Name, "")...)
+		}
+		time.Sleep(3 * time.Second)
+		f(m)
+	})
+}
+
+func (m *mesh) addClient(name, via string) {
+	m.Helper()
+	s, err := m.dir(name).JoinClient(m.Context(), m.inviteWith(enroll.Invitation{Name: name, Role: enroll.Client, Via: clientAt(via)}), enroll.JoinOptions{Sockets: m})
+	if m.ok(err); s.Host != clientAt(via).String() {
+		m.Errorf("the client is to connect to %q", s.Host)
+	}
+}
+
+func (m *mesh) renewClient(name string) (enroll.ClientStatus, error) {
+	return m.dir(name).RenewClient(m.Context(), enroll.JoinOptions{Sockets: m})
+}
+
+// credentials are those of an application: whom it trusts, and how it logs in.
+type credentials struct {
+	tls  *tls.Config
+	sasl goamqp.SASLType
+}
+
+func (m *mesh) trusting(dir string) *tls.Config {
+	ca, err := os.ReadFile(m.dir(dir).Path(enroll.CAFile))
+	m.ok(err)
+	c := &tls.Config{RootCAs: x509.NewCertPool()}
+	c.RootCAs.AppendCertsFromPEM(ca)
+	return c
+}
+
+func (m *mesh) certificate(dir, cert, key string) credentials {
+	pair, err := tls.LoadX509KeyPair(m.dir(dir).Path(cert), m.dir(dir).Path(key))
+	m.ok(err)
+	c := m.trusting(dir)
+	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
+	return credentials{c, goamqp.SASLTypeExternal("")}
+}
+
+func (m *mesh) asClient(name string) credentials {
+	return m.certificate(name, enroll.ClientCertFile, enroll.ClientKeyFile)
+}
+
+func (m *mesh) asUser(name, password string) credentials {
+	return credentials{m.trusting("paris"), goamqp.SASLTypePlain(name, password)}
+}
+
+// connect verifies the server as any client would.
+func (m *mesh) connect(at enroll.Address, c credentials) (*goamqp.Conn, error) {
+	socket, err := m.Dial(m.Context(), "tcp", at.String())
+	m.ok(err)
+	m.Cleanup(func() { _ = socket.Close() })
+	config := c.tls.Clone()
+	config.ServerName = at.Host
+	conn, err := goamqp.NewConn(m.Context(), tls.Client(socket, config), &goamqp.ConnOptions{SASLType: c.sasl})
+	if err != nil {
+		return nil, err
+	}
+	m.Cleanup(func() { _ = conn.Close() })
+	_, err = conn.NewSession(m.Context(), nil) // a refusal follows the open
+	return conn, err
+}
+
+func (m *mesh) login(site string, c credentials) *manager {
+	m.Helper()
+	conn, err := m.connect(clientAt(site), c)
+	m.ok(err)
+	client := &manager{mesh: m, conn: conn}
+	client.session, err = conn.NewSession(m.Context(), nil)
+	m.ok(err)
+	client.replies, err = client.session.NewReceiver(m.Context(), "", &goamqp.ReceiverOptions{DynamicAddress: true, Credit: 100})
+	m.ok(err)
+	return client
+}
+
+func (m *mesh) refused(why string, at enroll.Address, c credentials) {
+	if _, err := m.connect(at, c); err == nil {
+		m.Helper()
+		m.Errorf("%s: %s admits it", why, at)
+	}
+}
+
+func (c *manager) isOpen() bool {
+	select {
+	case <-c.conn.Done():
+		return false
+	default:
+		return true
+	}
+}
+
+func (m *mesh) failsWith(err error, text string) {
+	if m.Helper(); err == nil || !strings.Contains(err.Error(), text) {
+		m.Errorf("got %v; want an error with %q", err, text)
+	}
+}
+
+func TestClientIsRevokedEverywhere(t *testing.T) {
+	withClientSites(t, func(m *mesh) {
+		m.addClient("billing", "kiosk")
+		m.addClient("other", "rome")
+		other := m.login("shop", m.asClient("other"))
+		var clients []*manager
+		for _, site := range []string{"rome", "shop", "kiosk"} {
+			clients = append(clients, m.login(site, m.asClient("billing")))
+		}
+		m.ok(m.dir("paris").Revoke("billing"))
+		time.Sleep(3 * time.Second)
+		if slices.ContainsFunc(clients, (*manager).isOpen) || !other.isOpen() {
+			m.Error("the revocation has closed the wrong connections")
+		}
+		m.refused("a revoked client", clientAt("shop"), m.asClient("billing"))
+		_, err := m.renewClient("billing")
+		m.failsWith(err, "client has been revoked")
+	})
+}
+
+func TestOnlyCredentialsOpenTheClientListener(t *testing.T) {
+	withClientSites(t, func(m *mesh) {
+		m.init("foreign")
+		stranger := m.certificate("foreign", enroll.CertFile, enroll.KeyFile)
+		stranger.tls.RootCAs = m.trusting("paris").RootCAs
+		for why, c := range map[string]credentials{
+			"no SASL":                  {m.trusting("paris"), nil},
+			"ANONYMOUS":                {m.trusting("paris"), goamqp.SASLTypeAnonymous()},
+			"no certificate":           {m.trusting("paris"), goamqp.SASLTypeExternal("")},
+			"an unknown user":          m.asUser("ann", "secret"),
+			"another mesh":             stranger,
+			"a listener's certificate": m.certificate("shop", enroll.ListenerFile, enroll.KeyFile),
+		} {
+			m.refused(why, clientAt("rome"), c)
+		}
+	})
+}
+
+func TestClientsAndListenersAreNoSites(t *testing.T) {
+	withClientSites(t, func(m *mesh) {
+		m.addClient("billing", "rome")
+		for _, protocols := range [][]string{nil, {"sluice-crl/1"}} {
+			socket, err := m.Dial(m.Context(), "tcp", at("paris").String())
+			m.ok(err)
+			config := m.asClient("billing").tls
+			config.InsecureSkipVerify, config.NextProtos = true, protocols
+			_, err = tls.Client(socket, config).Read(make([]byte, 1))
+			m.failsWith(err, "remote error: tls")
+			_ = socket.Close()
+		}
+
+		token := m.inviteWith(enroll.Invitation{Name: "oslo", Role: enroll.Interior, Via: clientAt("shop")})
+		m.failsWith(m.join(token), "listener for clients")
+
+		// An interior site that is pointed at an edge site's listener does not take it for a router.
+		m.add("lyon", enroll.Interior, "paris")
+		m.stop("lyon")
+		m.start("lyon", "host: paris, port: 1, peerIds: paris", "host: shop.example, port: 2")
+		m.connected("lyon")
+	})
+}
+
+func TestClientHostsAreApproved(t *testing.T) {
+	withClientSites(t, func(m *mesh) {
+		token := m.inviteWith(enroll.Invitation{Name: "oslo", Role: enroll.Edge, ClientHosts: []string{"oslo.example:2"}})
+		_, err := m.dir("oslo").Join(m.Context(), token, enroll.JoinOptions{Sockets: m, ClientHosts: []string{"oslo.example:2", "rome.example:2"}})
+		m.failsWith(err, `not approved the client host "rome.example"`)
+		m.ok(m.join(token))
+
+		m.addClient("billing", "rome")
+		shop, _ := m.ports.Load(clientAt("shop").String())
+		m.ports.Store(clientAt("rome").String(), shop)
+		_, err = m.connect(clientAt("rome"), m.asClient("billing"))
+		m.failsWith(err, "valid for shop.example, not rome.example")
+	})
+}
+
+func TestCertificatesForClientsAreRenewed(t *testing.T) {
+	withClientSites(t, func(m *mesh) {
+		m.addClient("billing", "kiosk")
+		if s, err := m.renewClient("billing"); err != nil || s.NewCertificate || s.NewCA {
+			m.Errorf("an early renewal: %+v, %v", s, err)
+		}
+		time.Sleep(lifetime + time.Hour)
+		m.refused("an expired certificate", clientAt("shop"), m.asClient("billing"))
+		m.ports.Delete(clientAt("kiosk").String())
+		if s, err := m.renewClient("billing"); err != nil || !s.NewCertificate {
+			m.Fatalf("a late renewal, at another site: %+v, %v", s, err)
+		}
+		m.login("rome", m.asClient("billing"))
+		m.login("shop", m.asClient("billing"))
+	})
+}
+
+const twoUsers = "user: [{name: ann, password: secret}, {name: bob, password: secret}]\n"
+
+func TestMeshClientsOnlyReadManagement(t *testing.T) {
+	const group = `policy: {enableVhostPolicy: true}
+vhost: [{hostname: $default, groups: {all: {users: "*", remoteHosts: "*", sources: "*", targets: "*", allowDynamicSource: true%s}}}]`
+	for name, c := range map[string]struct {
+		policy string
+		status int
+	}{
+		"no policy":       {"", 403},
+		"policy":          {fmt.Sprintf(group, ""), 403},
+		"changes allowed": {fmt.Sprintf(group, ", allowManagementChanges: true"), 201},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withClientSites(t, func(m *mesh) {
+				m.addClient("billing", "rome")
+				m.publishYAML(twoUsers + c.policy)
+				for who, login := range map[string]credentials{
+					"client": m.asClient("billing"), "user": m.asUser("ann", "secret"), "site": m.certificate("paris", enroll.CertFile, enroll.KeyFile),
+				} {
+					for _, site := range []string{"rome", "shop"} {
+						client := m.login(site, login)
+						for _, to := range []string{"$management", "_topo/0/paris/$management", "_edge/kiosk/$management"} {
+							client.expect(200, to, "GET-TYPES", "org.amqp.management", map[string]any{})
+							client.expect(c.status, to, "CREATE", "router.config.address", map[string]any{"prefix": who + site})
+						}
+						if c.status == 403 {
+							client.expect(403, "$management", "CREATE", "org.apache.qpid.dispatch.router.connection.linkRoute", map[string]any{"pattern": "a", "direction": "in"})
+						}
+					}
+				}
+			})
+		})
+	}
+}
+
+// previewed returns whom the preview says that a configuration disconnects, as "site: who".
+func (m *mesh) previewed(yaml string) (lines []string) {
+	ctx, cancel := context.WithTimeout(m.Context(), time.Minute)
+	defer cancel()
+	answers, err := m.dir("paris").Preview(ctx, m.draft(yaml))
+	m.ok(err)
+	for _, a := range answers {
+		for _, e := range a.Disconnects {
+			lines = append(lines, a.Site+": "+e.What)
+		}
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+func TestMeshUsers(t *testing.T) {
+	withClientSites(t, func(m *mesh) {
+		m.ok(os.WriteFile(m.root+"/users", []byte("local:{plain}secret\n"), 0o600))
+		m.publishYAML("user: [{name: ann, password: secret}, {name: bob, password: secret}, {name: eve, password: secret}]")
+		m.stop("rome")
+		m.start("rome", m.forClients("rome", ", saslUsersFile: "+m.root+"/users")...)
+		time.Sleep(3 * time.Second)
+		local, ann := m.login("rome", m.asUser("local", "secret")), m.login("rome", m.asUser("ann", "secret"))
+		bob, eve := m.login("rome", m.asUser("bob", "secret")), m.login("shop", m.asUser("eve", "secret"))
+		m.refused("a wrong password", clientAt("shop"), m.asUser("ann", "wrong"))
+		m.refused("an edge site without --users", clientAt("kiosk"), m.asUser("ann", "secret"))
+		time.Sleep(2 * time.Second)
+		if problems := fmt.Sprint(m.routers["kiosk"].Inside().Problems()); !strings.Contains(problems, "mesh update kiosk --users=yes") {
+			m.Errorf("kiosk names no remedy: %s", problems)
+		}
+
+		const next = "user: [{name: ann}, {name: bob, password: other}]"
+		if got := strings.Join(m.previewed(next), ", "); got != "rome: user bob, shop: user eve" {
+			m.Errorf("the preview names %q", got)
+		}
+		m.publishYAML(next)
+		if !local.isOpen() || !ann.isOpen() || bob.isOpen() || eve.isOpen() {
+			m.Errorf("open: local %v, ann %v, bob %v, eve %v", local.isOpen(), ann.isOpen(), bob.isOpen(), eve.isOpen())
+		}
+		m.refused("the old password", clientAt("shop"), m.asUser("bob", "secret"))
+		m.login("shop", m.asUser("bob", "other"))
+	})
+}
+
+func TestPreviewNamesAbsentEdgeSites(t *testing.T) {
+	withMesh(t, func(m *mesh) {
+		m.add("shop", enroll.Edge, "paris")
+		m.ok(m.join(m.invite("kiosk", enroll.Edge, "paris")))
+		time.Sleep(2 * time.Second)
+		const only = "policy: {enableVhostPolicy: true}\nvhost: [{hostname: $default, groups: {all: {users: '%s', remoteHosts: '*'}}}]\n"
+		for users, want := range map[string]string{"shop, kiosk": "", "shop": "paris: edge router kiosk", "ann": "paris: edge router kiosk, paris: edge router shop"} {
+			if got := strings.Join(m.previewed(fmt.Sprintf(only, users)), ", "); got != want {
+				m.Errorf("a policy for %s: the preview names %q; want %q", users, got, want)
+			}
+		}
+	})
+}

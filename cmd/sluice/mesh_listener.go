@@ -65,6 +65,18 @@ func (s siteConfig) noteClients(c *cli.Context) {
 	}
 }
 
+// noteClientListener prints the section that an existing site needs. Its configuration file is its own.
+func noteClientListener(c *cli.Context, site string, hosts []string) {
+	if len(hosts) == 0 {
+		notef(c, "Remove the listener \"clients\" from the sluice.conf of %s. Clients accept the certificate that it has until that expires.", site)
+		return
+	}
+	var w confWriter
+	w.clientListener(siteConfig{ClientHosts: hosts}.clientListenAddress())
+	notef(c, "Unless %s has this listener, add it to its sluice.conf, and run \"sluice reload\" there:", site)
+	_, _ = c.App.Writer.Write(w.Bytes())
+}
+
 // noteSharedHosts warns if other sites have a client host of this one. That is right behind a load balancer, and otherwise a slip.
 func noteSharedHosts(c *cli.Context, dir enroll.Dir, site string) {
 	hosts, _ := dir.ClientHosts() // the command has just read the directory

@@ -38,6 +38,7 @@ func meshUpdate(c *cli.Context, dir enroll.Dir, name string) error {
 	}
 	if u.ClientHosts != nil {
 		noteSharedHosts(c, dir, name)
+		noteClientListener(c, name, *u.ClientHosts)
 	}
 	return nil
 }

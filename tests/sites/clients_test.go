@@ -10,10 +10,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	goamqp "github.com/Azure/go-amqp"
 
+	"sluice/router"
 	"sluice/router/control/enroll"
 )
 
@@ -40,9 +42,15 @@ func (m *mesh) inviteWith(i enroll.Invitation) enroll.Token {
 	return t
 }
 
-// withClientSites adds rome and the edge sites shop and kiosk, all open to clients. Only shop of the two gets the users.
+// shortLifetime spares the routers a day of heartbeats.
+const shortLifetime = 10 * time.Minute
+
+// withClientSites starts paris, and adds rome and the edge sites shop and kiosk, all open to clients. Only shop of the two gets the users.
 func withClientSites(t *testing.T, f func(*mesh)) {
-	withMesh(t, func(m *mesh) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &mesh{T: t, root: t.TempDir(), routers: map[string]*router.Router{}}
+		m.ok(m.dir("paris").Init("paris", at("paris"), shortLifetime, m.conf(enroll.Site{Name: "paris", Role: enroll.Interior}, "")))
+		m.start("paris")
 		for _, i := range []enroll.Invitation{{Name: "rome", Role: enroll.Interior}, {Name: "shop", Role: enroll.Edge, Users: true}, {Name: "kiosk", Role: enroll.Edge}} {
 			i.ClientHosts = []string{clientAt(i.Name).String()}
 			m.ok(m.join(m.inviteWith(i)))
@@ -228,7 +236,7 @@ func TestCertificatesForClientsAreRenewed(t *testing.T) {
 		if s, err := m.renewClient("billing"); err != nil || s.NewCertificate || s.NewCA {
 			m.Errorf("an early renewal: %+v, %v", s, err)
 		}
-		time.Sleep(lifetime + time.Hour)
+		time.Sleep(shortLifetime + time.Minute)
 		m.refused("an expired certificate", clientAt("shop"), m.asClient("billing"))
 		m.ports.Delete(clientAt("kiosk").String())
 		if s, err := m.renewClient("billing"); err != nil || !s.NewCertificate {
@@ -329,6 +337,75 @@ func TestPreviewNamesAbsentEdgeSites(t *testing.T) {
 			if got := strings.Join(m.previewed(fmt.Sprintf(only, users)), ", "); got != want {
 				m.Errorf("a policy for %s: the preview names %q; want %q", users, got, want)
 			}
+		}
+	})
+}
+
+func TestExistingSiteGetsClientHosts(t *testing.T) {
+	withClientSites(t, func(m *mesh) {
+		m.addClient("billing", "rome")
+		m.publishYAML(twoUsers)
+		m.stop("paris")
+		m.start("paris", m.forClients("paris", "")...)
+		m.refused("no approved host", clientAt("paris"), m.asClient("billing"))
+		m.ok(m.dir("paris").Update("paris", enroll.Update{ClientHosts: &[]string{clientAt("paris").String()}}))
+		m.ok(m.dir("paris").Update("kiosk", enroll.Update{Users: new(true)}))
+		m.ok(m.dir("paris").Update("shop", enroll.Update{ClientHosts: &[]string{"other.example:2"}}))
+		m.ok(m.dir("paris").Update("rome", enroll.Update{ClientHosts: new([]string)}))
+		time.Sleep(10 * time.Second)
+		m.login("paris", m.asClient("billing"))
+		ann := m.login("kiosk", m.asUser("ann", "secret"))
+		m.refused("a replaced host", clientAt("shop"), m.asClient("billing"))
+		m.refused("a withdrawn host", clientAt("rome"), m.asClient("billing"))
+
+		m.ok(m.dir("paris").Update("kiosk", enroll.Update{Users: new(false)}))
+		if time.Sleep(5 * time.Second); ann.isOpen() {
+			m.Error("a user stays at an edge site that has lost the mark")
+		}
+	})
+}
+
+func TestClientsFollowARotation(t *testing.T) {
+	withClientSites(t, func(m *mesh) {
+		m.addClient("prompt", "kiosk")
+		m.addClient("late", "kiosk")
+		_, err := m.dir("paris").StartRotation(m.Context())
+		m.ok(err)
+		if s, err := m.renewClient("prompt"); err != nil || !s.NewCA || !s.NewCertificate {
+			m.Fatalf("a renewal during the overlap: %+v, %v", s, err)
+		}
+		time.Sleep(5 * time.Second)
+		prompt := m.login("shop", m.asClient("prompt"))
+		m.login("shop", m.asClient("late"))
+
+		_, err = m.dir("paris").FinishRotation(m.Context(), false)
+		m.failsWith(err, "late")
+		_, err = m.dir("paris").FinishRotation(m.Context(), true)
+		m.ok(err)
+		if time.Sleep(10 * time.Second); !prompt.isOpen() {
+			m.Error("the end of the rotation has disconnected a renewed client")
+		}
+		m.login("rome", m.asClient("prompt"))
+		old := m.asClient("late")
+		old.tls.InsecureSkipVerify = true
+		m.refused("a certificate of the old key", clientAt("shop"), old)
+		_, err = m.renewClient("late")
+		m.ok(err)
+		m.login("shop", m.asClient("late"))
+	})
+}
+
+func TestUsersAndClientsKeepTheirNames(t *testing.T) {
+	withClientSites(t, func(m *mesh) {
+		m.addClient("billing", "rome")
+		m.publishYAML(twoUsers)
+		for _, role := range []string{enroll.Client, enroll.Edge} {
+			_, err := m.dir("paris").Invite("Ann", role, at("paris"), time.Now().Add(time.Hour))
+			m.failsWith(err, "is a user")
+		}
+		for _, name := range []string{"billing", "shop"} {
+			_, err := m.dir("paris").Publish(m.draft("user: [{name: " + name + ", password: secret}]"))
+			m.failsWith(err, "has the name of")
 		}
 	})
 }

@@ -235,6 +235,9 @@ func (d Dir) readTrust() (ca *x509.Certificate, l *crl, err error) {
 	if err := d.checkVersion(); err != nil {
 		return nil, nil, err
 	}
+	if d.Has(clientFile) {
+		return nil, nil, fmt.Errorf("%s is the directory of a client, where only \"sluice mesh renew\" applies; use that of a site", d)
+	}
 	if ca, err = d.readCert(CAFile); err != nil {
 		return nil, nil, err
 	}

@@ -1,0 +1,79 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"sluice/router"
+	"sluice/router/control/config"
+)
+
+func TestMeshClientCommands(t *testing.T) {
+	root := t.TempDir()
+	t.Setenv("XDG_CONFIG_HOME", root)
+	t.Setenv("HOME", root)
+	run := func(args []string, status int, want string) string {
+		t.Helper()
+		var stdout, stderr strings.Builder
+		got := sluice(append([]string{"sluice"}, args...), &stdout, &stderr)
+		if all := stdout.String() + stderr.String(); got != status || !strings.Contains(all, want) || want == "" && all != "" {
+			t.Fatalf("%s: status %d, %q; want %d, %q", args, got, all, status, want)
+		}
+		return stdout.String()
+	}
+	mesh := func(dir, args string, status int, want string) string {
+		t.Helper()
+		return run(append([]string{"mesh", "--dir", filepath.Join(root, dir)}, strings.Fields(args)...), status, want)
+	}
+	start := func(site string) *router.Router {
+		t.Helper()
+		c, problems := config.Load([]string{filepath.Join(root, site, "sluice.conf")}, config.Options{})
+		if c == nil || len(c.Warnings) > 0 {
+			t.Fatal(problems, c)
+		}
+		r, err := router.Start(router.Options{Config: c})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = r.Close() })
+		return r
+	}
+	const quiet = " --listen none --http none "
+	mesh("paris", "init paris --client-hosts *.example.com", exitUsage, "without wildcards")
+	mesh("paris", "init paris --client-listen :1", exitUsage, "needs --client-hosts")
+	mesh("paris", "init paris --address 127.0.0.1:1 --mesh-listen 127.0.0.1:0"+quiet, exitOK, "Created a mesh")
+	via := " --via " + start("paris").Addrs()[0].String()
+	mesh("paris", "invite --client billing", exitFailed, "no site has a listener for clients")
+	mesh("paris", "invite --client --edge billing", exitUsage, "are for sites")
+	mesh("paris", "invite rome --users", exitUsage, "needs --edge")
+
+	token := mesh("paris", "invite shop --edge --client-hosts 127.0.0.1"+via, exitOK, "edge router shop")
+	mesh("shop", "join --client-hosts paris.example"+quiet+token, exitFailed, "has not approved")
+	mesh("shop", "join --client-listen 127.0.0.1:0"+quiet+token, exitOK, "accepts clients over TLS")
+	shop := start("shop").Addrs()[0].String()
+
+	token = mesh("paris", "invite --client billing --via "+shop, exitOK, "the client billing")
+	mesh("shop", "join "+token, exitFailed, "exists already")
+	mesh("billing", "join --listen none "+token, exitUsage, "remove --listen")
+	mesh("billing", "join"+via+" "+token, exitOK, "amqps://127.0.0.1:5671") // at the mesh port, which needs no uplink
+	run([]string{"stat", "general", "--context", "billing", "--url", "amqps://" + shop}, exitOK, "shop")
+	mesh("thief", "join"+via+" "+token, exitFailed, "used already")
+	mesh("billing", "renew", exitOK, "")
+	if err := os.Remove(filepath.Join(root, "billing", "keystore.p12")); err != nil {
+		t.Fatal(err)
+	}
+	mesh("billing", "renew", exitOK, "")
+	if _, err := os.Stat(filepath.Join(root, "billing", "keystore.p12")); err != nil {
+		t.Error(err)
+	}
+	mesh("shop", "renew", exitFailed, "directory of a site")
+	mesh("billing", "list", exitFailed, "directory of a client")
+	mesh("billing", "init x"+quiet, exitFailed, "exists already")
+	mesh("shop", "ca", exitOK, "BEGIN CERTIFICATE")
+	mesh("shop", fmt.Sprint("ca ", filepath.Join(root, "shop", "site.key")), exitFailed, "exists")
+	mesh("paris", "list", exitOK, "billing")
+	mesh("paris", "update paris --client-hosts paris.example", exitOK, "meshClients: yes")
+}

@@ -151,7 +151,7 @@ func (m *Member) Peer(state *tls.ConnectionState) (name, role string, err error)
 	name, role = Identity(c)
 	l, rival := m.lists()
 	if l.revokes(c) || rival != nil && rival.revokes(c) {
-		err = fmt.Errorf("site %q has been revoked", name)
+		err = fmt.Errorf("%s %q has been revoked", kindOf(role), name)
 	}
 	m.notice(l, c)
 	return name, role, err

@@ -16,8 +16,10 @@ func (r *record) holdsName() bool {
 	return r.State != revoked || r.Role != Client && (r.Certificate != nil || r.serial() != "")
 }
 
-func (r *record) kind() string {
-	if r.Role == Client {
+func (r *record) kind() string { return kindOf(r.Role) }
+
+func kindOf(role string) string {
+	if role == Client {
 		return "client"
 	}
 	return "site"

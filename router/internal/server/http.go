@@ -48,11 +48,11 @@ func (l *listener) guard(next http.Handler) http.Handler {
 	})
 }
 
-// dropOutdated applies closeOutdated to HTTP keep-alive connections, whose client certificate may have
+// dropOutdated applies closeOutdated and the mesh's CRL to HTTP keep-alive connections, whose client certificate may have
 // been revoked. HTTP clients repeat the request on a new connection.
 func (l *listener) dropOutdated(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.TLS != nil && l.profile != nil && l.profile.Outdated(web.HandshakeStart(r)) {
+		if r.TLS != nil && l.profile != nil && l.profile.Outdated(web.HandshakeStart(r)) || l.server.checkRevoked(r.TLS) != nil {
 			panic(http.ErrAbortHandler)
 		}
 		next.ServeHTTP(w, r)

@@ -75,7 +75,7 @@ func (s *Server) meshRole(c *connection) string {
 		return ""
 	}
 	cert := c.TLS.PeerCertificates[0]
-	if _, role := enroll.Identity(cert); role != "" && (c.Profile.Enrolled() || s.issuedByMesh(cert)) {
+	if _, role := enroll.Identity(cert); (enroll.IsSite(cert) || role == enroll.Client) && (c.Profile.Enrolled() || s.issuedByMesh(cert)) {
 		return role
 	}
 	return ""

@@ -67,7 +67,7 @@ func Compile(filterSet []byte) (Request, *Error) {
 	if err != nil {
 		return r, formUnknown.malformed("%s", amqp.Text(err))
 	}
-	var c compiler
+	c := compiler{fromClient: true}
 	var echo, echoBlank [][]byte
 	for range count / 2 {
 		key, keyErr := body.Raw()
@@ -199,6 +199,8 @@ type compiler struct {
 	clauses []clause
 	length  int
 	err     *Error
+
+	fromClient bool // not from a Key, which must stay as it is
 }
 
 func (c *compiler) add(f form, raw []byte) {
@@ -209,7 +211,9 @@ func (c *compiler) add(f form, raw []byte) {
 	if f == formProperties || f == formApplication {
 		next, c.err = parseMap(f, raw)
 	} else if text, ok := expressionText(raw); ok {
-		next, c.err = parseExpression(f, text)
+		if next, c.err = parseExpression(f, text); c.fromClient && f == formSQL {
+			next = next.markConcatenation()
+		}
 	} else {
 		c.err = f.malformed("its value must be a string")
 	}

@@ -187,3 +187,21 @@ func (p *parser) checkOperands(n *node, at []token) {
 		require(at[i], arg)
 	}
 }
+
+// markConcatenation adds an empty string to a sum of names that is used as a string. The first release with filters
+// would take that sum for numbers and drop the subscriber's messages; now it refuses the filter, and forwards them.
+func (c clause) markConcatenation() clause {
+	r := c.review
+	for i, t := range r.tokens {
+		if c.extended || !r.concatenates(i) {
+			continue
+		}
+		marked, err := parseExpression(formSQL, r.text[:t.offset]+"''+"+r.text[t.offset:])
+		if err == nil {
+			marked.review = r
+			return marked
+		}
+		break
+	}
+	return c
+}

@@ -16,3 +16,13 @@ func TestComputedStringsAreBounded(t *testing.T) {
 		t.Errorf("deep calls: %v", err)
 	}
 }
+
+func TestConcatenationIsNotPortable(t *testing.T) {
+	m := open(t, withProperties("a", "x", "b", "y", "n", int32(1)))
+	for text, portable := range map[string]bool{`a + b = 'xy'`: false, `'xy'=a+b`: false, `(a + b + a) LIKE 'xy%'`: false, `n + n = 2`: true} {
+		r := mustCompile(t, formSQL, text)
+		if f := roundTrip(t, r.Filter); f.Portable() != portable || f.Match(m) != Matched || r.Mistake != nil {
+			t.Errorf("%s: %v, %v", text, f, r.Mistake)
+		}
+	}
+}

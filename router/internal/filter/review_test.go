@@ -47,7 +47,6 @@ var likelyMistakes = []struct {
 	{formSQL, `p.creation_time > CURRENT_TIMESTAMP - 5`, `UTC()`, false},
 	{formSelector, `first + last = 'ab'`, ``, true},
 	{formSelector, `'ab' = a + b`, ``, true},
-	{formSQL, `(a + b + c) NOT LIKE 'a%'`, ``, false},
 
 	{formSelector, `"x-tenant" = 'a' AND 'b' = c AND 1 = 1 AND 'a' = 'a'`, ``, false},
 	{formSelector, `high - low > 3 AND n-1 > 3 AND m = n-1 AND (a-b) * 2 > 1 AND low < high AND a = b + 1`, ``, false},

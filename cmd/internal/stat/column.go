@@ -42,6 +42,7 @@ type Column struct {
 	value     func(*Record) any // string, float64, bool or nil
 	direct    bool              // it shows one attribute as it is
 	hidesZero bool              // see unlessZero
+	optional  bool              // see ifSet
 	wide      bool              // only where there is room without end
 	counter   bool              // only goes up: its rate is of interest
 	any       bool              // needs only one of its attributes
@@ -81,6 +82,9 @@ func (c Column) unlessZero() Column {
 	}
 	return c
 }
+
+// ifSet leaves the column out of a list where it has no value.
+func (c Column) ifSet() Column { c.optional = true; return c }
 
 // cut says how narrow the column may become.
 func (c Column) cut(width int) Column { c.Cut = width; return c }

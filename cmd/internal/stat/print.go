@@ -62,6 +62,9 @@ func newListPrinter(w io.Writer, width int, columns []Column) *listPrinter {
 func (p *listPrinter) row(i *item) error {
 	for at := 0; at < len(p.columns); at++ {
 		c := &p.columns[at]
+		if c.optional && i.cells[at] == nothing {
+			continue
+		}
 		if c.Wrap && i.cells[at] != nothing {
 			p.prose = append(p.prose, "", c.name()+":")
 			p.prose = append(p.prose, indented(i.cells[at], p.width)...)

@@ -14,7 +14,7 @@ var general = &View{
 		of(text, "version", "version").called("Version").cut(8).rank(1),
 		of(text, "host", "hostName").called("Host").onlyWide(),
 		of(text, "metadata", "metadata").called("Metadata").onlyWide(),
-		of(text, "mesh-config", "meshConfigVersion").called("Mesh configuration").onlyWide(),
+		of(text, "mesh-config", "meshConfigVersion").called("Mesh configuration").ifSet(),
 		of(age, "uptime", "uptimeSeconds").called("Uptime").rank(1),
 		of(count, "threads", "workerThreads").displays(preferring("processors", "workerThreads")).called("Worker Threads").onlyWide(),
 		of(size, "virtual", "memoryUsage").called("Virtual memory of the process").rank(9),

@@ -275,3 +275,50 @@ func TestRevokedSiteExchangesNoDocuments(t *testing.T) {
 		m.inForce(second, "paris")
 	})
 }
+
+func TestVerifiersFollowTheMark(t *testing.T) {
+	withMesh(t, func(m *mesh) {
+		m.add("rome", enroll.Interior, "paris")
+		m.add("shop", enroll.Edge, "rome")
+		m.publishYAML("user: [{name: ann, password: first}]")
+		version := m.publishYAML("user: [{name: ann, password: second}]")
+		for _, marked := range []bool{false, true, false, true} {
+			m.ok(m.dir("paris").Update("shop", enroll.Update{Users: &marked}))
+			time.Sleep(5 * time.Second)
+			m.inForce(version, "shop")
+			if has := strings.Contains(string(m.storedDocuments("shop")), "verifiers"); has != marked || m.outdatedSites("shop") != nil {
+				t.Errorf("marked %v: has verifiers %v, problems %q", marked, has, m.outdatedSites("shop"))
+			}
+		}
+	})
+}
+
+func TestDocumentOutlivesRotationAndMove(t *testing.T) {
+	withMesh(t, func(m *mesh) {
+		m.add("rome", enroll.Interior, "paris")
+		m.add("shop", enroll.Edge, "rome")
+		first := m.publishYAML("user: [{name: ann, password: first}]")
+		_, err := m.dir("paris").StartRotation(m.Context())
+		m.ok(err)
+		time.Sleep(time.Minute)
+		m.stop("shop")
+		second := m.publishYAML("user: [{name: ann, password: second}]") // signed with the old key
+		_, err = m.dir("paris").FinishRotation(m.Context(), false)
+		m.ok(err)
+		time.Sleep(time.Minute)
+		m.start("shop")
+		m.add("oslo", enroll.Interior, "paris")
+		time.Sleep(time.Minute)
+		m.inForce(second, "paris", "rome", "oslo", "shop")
+
+		_, err = m.dir("paris").Move(m.Context(), "rome")
+		m.ok(err)
+		_, stored, err := m.dir("rome").Publishable()
+		m.ok(err)
+		previous := stored.Find(first)
+		third, err := m.dir("rome").Publish(enroll.Draft{Base: second, Content: previous.Content, Users: previous.Users, Verifiers: previous.Verifiers})
+		m.ok(err)
+		time.Sleep(5 * time.Second)
+		m.inForce(third, "paris", "rome", "oslo", "shop")
+	})
+}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -161,7 +160,7 @@ func (p *publication) publish(next *config.Mesh) error {
 	if i := slices.IndexFunc(answers, func(a enroll.SiteAnswer) bool { return a.Newest > draft.Base }); i >= 0 {
 		return fmt.Errorf("site %q has the newer version %d, which this site is fetching; look at it with \"sluice mesh show\", and repeat the command", answers[i].Site, answers[i].Newest)
 	}
-	r.Version, r.Changed = draft.Base, next.Text() != p.current.Text() || !bytes.Equal(next.Verifiers, p.current.Verifiers)
+	r.Version, r.Changed = draft.Base, !next.Equal(p.current)
 	r.addPreview(p.current, next, answers)
 	if !structured(c) {
 		r.printPreview(c)

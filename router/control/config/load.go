@@ -160,7 +160,7 @@ func assemble(sections []section, opts Options, r *reporter) (*Config, Problems)
 	if c == nil || c.MeshDir() == "" || opts.Part {
 		return c, problems
 	}
-	c.local = &localSections{slices.Concat(sections, b.fromPolicyDir), opts.Overrides, c.Warnings}
+	c.Local = &localSections{slices.Concat(sections, b.fromPolicyDir), opts.Overrides, c.Warnings}
 	if opts.Elsewhere {
 		return c, nil
 	}

@@ -68,6 +68,14 @@ func (m *Mesh) Encode() []byte {
 	return data
 }
 
+// Equal reports whether two configurations have the same sections and passwords, whatever their versions. Either may be nil.
+func (m *Mesh) Equal(other *Mesh) bool {
+	if m == nil || other == nil {
+		return m == other
+	}
+	return m.Text() == other.Text() && bytes.Equal(m.Verifiers, other.Verifiers)
+}
+
 // UserNames returns the users that the configuration defines. m may be nil.
 func (m *Mesh) UserNames() []string { return m.attributes(userSection, "name") }
 

@@ -18,6 +18,9 @@ type localSections struct {
 	warnings  Problems
 }
 
+// Equal always holds: the entities in a Config say all that these sections do.
+func (*localSections) Equal(*localSections) bool { return true }
+
 // MeshDir returns the directory whose mesh configures the router: the first meshDir, or "".
 func (c *Config) MeshDir() string {
 	for _, p := range c.SSLProfiles {
@@ -65,7 +68,7 @@ func (c *Config) WithStoredMesh() (*Config, Problems) {
 // WithMesh returns a copy of c with the entities of m in place of those of c.Mesh. It reads no files.
 // The problems are conflicts with the local sections, and name both places.
 func (c *Config) WithMesh(m *Mesh) (*Config, Problems) {
-	local := cmp.Or(c.local, &localSections{warnings: c.Warnings})
+	local := cmp.Or(c.Local, &localSections{warnings: c.Warnings})
 	opts, r := Options{ID: c.Router.ID, Elsewhere: true}, new(reporter)
 	shared := withoutRepeats(m.sectionsAt(c.Router.ID), local.sections, r)
 	// Errors are reported at the later section, and the local one is what can be corrected at this site.
@@ -77,7 +80,7 @@ func (c *Config) WithMesh(m *Mesh) (*Config, Problems) {
 		return nil, problems
 	}
 	next, old := *c, c.Mesh
-	next.Mesh, next.local = m, local
+	next.Mesh, next.Local = m, local
 	next.Addresses = replaceShared(c.Addresses, old, both.Addresses, m, func(a Address) Position { return a.Pos })
 	next.Exchanges = replaceShared(c.Exchanges, old, both.Exchanges, m, func(x Exchange) Position { return x.Pos })
 	next.Bindings = replaceShared(c.Bindings, old, both.Bindings, m, func(b Binding) Position { return b.Pos })

@@ -28,8 +28,9 @@ type Config struct {
 	Cyrus         *CyrusFile // nil if the loader has not looked for it
 
 	// Mesh is the configuration of "sluice mesh apply", whose entities are in the lists above; nil without one.
-	Mesh  *Mesh
-	local *localSections // nil unless a profile has a meshDir
+	Mesh *Mesh `json:"-"`
+	// Local is opaque, and nil unless a profile has a meshDir. An unexported field would break programs that compare configurations.
+	Local *localSections `json:"-"`
 }
 
 // entityTypes are the sections of a configuration, each after those that it can refer to.

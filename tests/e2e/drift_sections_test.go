@@ -33,6 +33,7 @@ func TestProblems_DriftOfOtherSettings(t *testing.T) {
 		{"unsettled", "", address("unsettledTimeoutSeconds: 5"), false, `unsettledTimeoutSeconds of address "q/#" is not set at router A, but 5`},
 		{"patience", address("multicastPatienceSeconds: 3"), "", false, "multicastPatienceSeconds of"},
 		{"stall", address("stallTimeoutSeconds: 0"), "", false, `stallTimeoutSeconds of address "q/#" is 0`},
+		{"several", address("priority: 1\nredeliver: yes"), "", false, `address "q/#" differs between router A and router B in priority, redeliver`},
 		{"a default that is written", address("stallTimeoutSeconds: 20"), "", false, ""},
 		{"marks", address("waitingHighCount: 20000"), "", false, ""},
 		{"an edge router's own address", "", address("redeliver: yes"), true, ""},
@@ -46,7 +47,7 @@ func TestProblems_DriftOfOtherSettings(t *testing.T) {
 		{"an edge router's own policy", "", base, true, ""},
 		{"vhosts without effect", vhost("v", "g", ""), "", false, ""},
 		{"vhost", base + vhost("w", "g", ""), base, false, `vhost "w" exists at router A, but not at router B`},
-		{"users", base, enabled + vhost("v", "g", "users: ann"), false, `users of group "g" of vhost "v" differs between router A and router B`},
+		{"users", base, enabled + vhost("v", "g", "users: ann"), false, `group "g" of vhost "v" differs between router A and router B in users`},
 		{"right", base, enabled + vhost("v", "g", "users: bob, ann\nallowTap: yes"), false, `allowTap of group "g" of vhost "v" is no at router A, but yes`},
 		{"size of the router", base, strings.Replace(base, "yes\n", "yes\nmaxConnections: 9\n", 1), false, ""},
 	} {

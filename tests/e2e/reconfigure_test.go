@@ -176,6 +176,7 @@ func TestReconfigure_LimitsReachEveryKindOfAddress(t *testing.T) {
 			t.Errorf("the remote address has %+v", got)
 		}
 		m.wantRules()
+		time.Sleep(time.Second) // until the routers have compared their new settings
 		m.wantNoProblems()
 		for _, p := range receivers {
 			p.WantIdle("limits need no detach")

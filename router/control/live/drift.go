@@ -86,7 +86,7 @@ func driftText(d drift.Difference, section, self, others string) string {
 	case d.Attribute == "":
 		return fmt.Sprintf("%s exists at router %s, but not at router %s", section, others, self)
 	case drift.IsDigest(d.Local):
-		return fmt.Sprintf("%s of %s differs between router %s and router %s", d.Attribute, section, self, others)
+		return fmt.Sprintf("%s differs between router %s and router %s in %s", section, self, others, d.Attribute)
 	}
 	const unset = "not set"
 	return fmt.Sprintf("%s of %s is %s at router %s, but %s at router %s", d.Attribute, section, cmp.Or(d.Local, unset), self, cmp.Or(d.Remote, unset), others)

@@ -152,6 +152,7 @@ func (s snapshot) decode(local *ruleSet) *ruleSet {
 type Difference struct {
 	Key
 	// Attribute is empty for the distribution and phases of an address, and for a section that one router lacks.
+	// It may list several.
 	Attribute     string
 	Local, Remote string
 }

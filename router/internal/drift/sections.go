@@ -137,11 +137,20 @@ func standsAlone(key Key, local, remote sectionSet) bool {
 	return key == vhost || local[vhost].Kind != "" && remote[vhost].Kind != ""
 }
 
-func compareAttributes(key Key, local, remote map[string]string) (list []Difference) {
+// compareAttributes returns at most one difference. It has values only if it is about one attribute.
+func compareAttributes(key Key, local, remote map[string]string) []Difference {
+	var names []string
 	for _, name := range slices.Sorted(maps.Keys(local)) {
 		if value, sent := remote[name]; sent && value != local[name] {
-			list = append(list, Difference{key, name, local[name], value[:min(len(value), maxName)]})
+			names = append(names, name)
 		}
 	}
-	return list
+	switch len(names) {
+	case 0:
+		return nil
+	case 1:
+		value := remote[names[0]]
+		return []Difference{{key, names[0], local[names[0]], value[:min(len(value), maxName)]}}
+	}
+	return []Difference{{key, strings.Join(names, ", "), digestPrefix, digestPrefix}}
 }

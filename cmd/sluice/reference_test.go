@@ -38,7 +38,7 @@ func commandReference(app *cli.App) string {
 	}
 	add("", app.Commands)
 	const common = 5 // an option of so many commands is listed once
-	b.WriteString("\n## Common options\n\nEach command's help shows which of these it takes.\n\n| option | meaning |\n| --- | --- |\n")
+	b.WriteString("\n## Common options\n\nEach command's help shows which of these it takes.\n\n")
 	listed := map[string]bool{}
 	for _, c := range all {
 		for _, row := range optionRows(c) {
@@ -50,7 +50,7 @@ func commandReference(app *cli.App) string {
 	}
 	for _, c := range all {
 		fmt.Fprintf(&b, "\n## %s\n\n`%s`: %s\n", c.Name, strings.TrimSpace("sluice "+c.Name+" "+c.ArgsUsage), c.Usage)
-		head := "\n| option | meaning |\n| --- | --- |\n"
+		head := "\n"
 		var above []string
 		for _, row := range optionRows(c) {
 			switch {
@@ -70,7 +70,7 @@ func commandReference(app *cli.App) string {
 	return b.String()
 }
 
-// optionRows are the rows of a table with the options of a command.
+// optionRows are the items of a list with the options of a command.
 func optionRows(c *cli.Command) (rows []string) {
 	for _, f := range c.Flags {
 		if v, ok := f.(cli.VisibleFlag); ok && !v.IsVisible() {
@@ -82,9 +82,9 @@ func optionRows(c *cli.Command) (rows []string) {
 		}
 		usage := ""
 		if d, ok := f.(cli.DocGenerationFlag); ok {
-			usage = strings.NewReplacer("|", `\|`, "\n", " ", "`", "").Replace(d.GetUsage())
+			usage = strings.NewReplacer("\n", " ", "`", "").Replace(d.GetUsage())
 		}
-		rows = append(rows, fmt.Sprintf("| %s | %s |\n", strings.Join(names, ", "), usage))
+		rows = append(rows, fmt.Sprintf("- %s: %s\n", strings.Join(names, ", "), usage))
 	}
 	return rows
 }

@@ -145,6 +145,7 @@ listener:
   behindProxy: []
   peerIds: []
   acceptEdges: []
+  meshClients: []
   sessionBytes: []
   linkBytes: []
   outgoingHighBytes: []

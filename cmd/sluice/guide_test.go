@@ -73,6 +73,9 @@ func parsed(words []string, whole bool) error {
 	for _, c := range app.Commands {
 		if !whole || reads || c.Name == "run" || c.Name == "check" || c.Name == "migrate" {
 			c.Action = func(*cli.Context) error { return nil }
+			for _, sub := range c.Subcommands {
+				sub.Action = c.Action
+			}
 		}
 	}
 	words, err := modern(app, words)

@@ -70,8 +70,8 @@ func TestGuideCommands(t *testing.T) {
 func parsed(words []string, whole bool) error {
 	app := newApp(new(bytes.Buffer), new(bytes.Buffer))
 	reads := slices.Contains(words, "-") || slices.Contains(words, "--stdin")
-	for _, c := range app.Commands {
-		if !whole || reads || c.Name == "run" || c.Name == "check" || c.Name == "migrate" {
+	for name, c := range allCommands(app) {
+		if !whole || reads || name == "run" || name == "check" || name == "migrate" || name == "mesh ca" || name == "users" {
 			c.Action = func(*cli.Context) error { return nil }
 			for _, sub := range c.Subcommands {
 				sub.Action = c.Action

@@ -65,11 +65,11 @@ func TestGuideCommands(t *testing.T) {
 }
 
 // parsed tells what is wrong with a command line. Commands that would connect do all
-// that comes before; the others, those that read stdin, and those that are not whole,
+// that comes before; the others, those that read stdin or a context, and those that are not whole,
 // only read their options.
 func parsed(words []string, whole bool) error {
 	app := newApp(new(bytes.Buffer), new(bytes.Buffer))
-	reads := slices.Contains(words, "-") || slices.Contains(words, "--stdin")
+	reads := slices.Contains(words, "-") || slices.Contains(words, "--stdin") || slices.Contains(words, "--context")
 	for name, c := range allCommands(app) {
 		if !whole || reads || name == "run" || name == "check" || name == "migrate" || name == "mesh ca" || name == "users" {
 			c.Action = func(*cli.Context) error { return nil }

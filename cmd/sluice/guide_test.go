@@ -18,6 +18,7 @@ import (
 func TestGuideCommands(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir()) // some change contexts
 	t.Setenv("SLUICE_MESH_DIR", t.TempDir())
+	t.Setenv("ALICE_PASSWORD", "secret") // the walk-through exports it
 	pages, err := filepath.Glob("../../deploy/guide/*.md")
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("%d chapters, %v", len(pages), err)

@@ -6,6 +6,7 @@ import (
 	"crypto/x509/pkix"
 	"math/big"
 	"os"
+	"strings"
 	"testing"
 	"time"
 )
@@ -38,6 +39,15 @@ func TestRotationKeepsAddedCAs(t *testing.T) {
 	check(d.withAuthority((*authority).finishRotation))
 	if _, l, _ := d.readTrust(); string(must(os.ReadFile(d.Path(CAFile)))) != string(l.bundle())+string(added) {
 		t.Errorf("%s does not have just the new CA and the added one", CAFile)
+	}
+}
+
+func TestDamagedNextKeyDoesNotEndARotation(t *testing.T) {
+	d := newMesh(t)
+	check(d.withAuthority((*authority).startRotation))
+	check(d.replace(nextKeyFile, nil))
+	if err := d.withAuthority((*authority).startRotation); err == nil || !strings.Contains(err.Error(), nextKeyFile) {
+		t.Errorf("got %v; want an error that names %s", err, nextKeyFile)
 	}
 }
 

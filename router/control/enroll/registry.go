@@ -196,8 +196,10 @@ func (d Dir) loadAuthority(l *crl) (a *authority, err error) {
 		return nil, err
 	}
 	if l.next != nil {
-		if a.nextKey, err = d.keyOf(l.next); err != nil { // the backup is older than the rotation, which has to start again
+		if a.nextKey, err = d.keyOf(l.next); errors.Is(err, errOtherKey) { // the backup is older than the rotation, which has to start again
 			a.next, a.lineage = nil, lineage{CAs: l.lineage.CAs[:len(l.lineage.CAs)-1]}
+		} else if err != nil {
+			return nil, err
 		}
 	}
 	if a.use(l); !d.Has(registryFile) {
@@ -218,14 +220,16 @@ func (d Dir) loadAuthority(l *crl) (a *authority, err error) {
 	return a, nil
 }
 
+var errOtherKey = errors.New("not the key of the mesh's CA; restore it from a backup of this mesh, made since its last rotation began")
+
 // keyOf returns the key of a CA. The end of a rotation is published before the key's file is renamed.
 func (d Dir) keyOf(ca *x509.Certificate) (crypto.Signer, error) {
-	if key, err := d.readKey(nextKeyFile); err == nil && certifies(ca, key.Public()) {
-		return key, nil
+	if key, err := d.readKey(nextKeyFile); err != nil && d.Has(nextKeyFile) || err == nil && certifies(ca, key.Public()) {
+		return key, err
 	}
 	key, err := d.readKey(caKeyFile)
 	if err == nil && !certifies(ca, key.Public()) {
-		return nil, fmt.Errorf("%s is not the key of the mesh's CA; restore it from a backup of this mesh, made since its last rotation began", d.Path(caKeyFile))
+		return nil, fmt.Errorf("%s is %w", d.Path(caKeyFile), errOtherKey)
 	}
 	return key, err
 }

@@ -18,7 +18,6 @@ import (
 func TestGuideCommands(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir()) // some change contexts
 	t.Setenv("SLUICE_MESH_DIR", t.TempDir())
-	t.Setenv("ALICE_PASSWORD", "secret") // the walk-through exports it
 	pages, err := filepath.Glob("../../deploy/guide/*.md")
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("%d chapters, %v", len(pages), err)
@@ -66,17 +65,16 @@ func TestGuideCommands(t *testing.T) {
 }
 
 // parsed tells what is wrong with a command line. Commands that would connect do all
-// that comes before; the others, those that read stdin or a context, and those that are not whole,
+// that comes before; the others, those that use stdin or files, and those that are not whole,
 // only read their options.
 func parsed(words []string, whole bool) error {
 	app := newApp(new(bytes.Buffer), new(bytes.Buffer))
-	reads := slices.Contains(words, "-") || slices.Contains(words, "--stdin") || slices.Contains(words, "--context")
+	reads := slices.ContainsFunc(words, func(w string) bool {
+		return slices.Contains([]string{"-", "--stdin", "--context", "--cacert", "--dir"}, w)
+	})
 	for name, c := range allCommands(app) {
 		if !whole || reads || name == "run" || name == "check" || name == "migrate" || name == "mesh ca" || name == "users" {
 			c.Action = func(*cli.Context) error { return nil }
-			for _, sub := range c.Subcommands {
-				sub.Action = c.Action
-			}
 		}
 	}
 	words, err := modern(app, words)

@@ -184,6 +184,28 @@ func TestDocumentIsInForceBeforeListeners(t *testing.T) {
 	})
 }
 
+func TestDeletedDocumentStopsTheStart(t *testing.T) {
+	withMesh(t, func(m *mesh) {
+		m.add("rome", enroll.Interior, "paris")
+		m.publishYAML(onlyAnn)
+		m.ok(m.join(m.invite("shop", enroll.Edge, "paris")))
+		m.ok(os.Remove(m.dir("rome").Path(documentJSON)))
+		time.Sleep(5 * time.Second)
+		m.stop("rome") // which has repaired it
+		m.stop("paris")
+		for _, site := range []string{"paris", "rome", "shop"} {
+			m.ok(os.Remove(m.dir(site).Path(documentJSON)))
+			if _, problems := m.load(site, config.Options{}); !strings.Contains(problems.Error(), "document.json is missing") {
+				t.Errorf("%s: %v", site, problems)
+			}
+			m.ok(os.Remove(m.dir(site).Path("document.required")))
+			if c, problems := m.load(site, config.Options{}); c == nil {
+				t.Errorf("%s, after the remedy: %v", site, problems)
+			}
+		}
+	})
+}
+
 func TestRefusedDocument(t *testing.T) {
 	withMesh(t, func(m *mesh) {
 		conflicting := localSections("address: [{prefix: own}]")

@@ -56,7 +56,7 @@ const (
 var (
 	// siteFiles are the files of a Dir besides versionFile.
 	siteFiles = []string{ConfigFile, CAFile, CertFile, KeyFile, CRLFile, PasswordFile, caKeyFile, registryFile, nextKeyFile, nextCertFile, stagedFile, documentFile,
-		ListenerFile, ClientCertFile, ClientKeyFile, KeyStoreFile, TrustStoreFile, clientFile}
+		ListenerFile, ClientCertFile, ClientKeyFile, KeyStoreFile, TrustStoreFile, clientFile, requiredFile}
 	// temporary matches the name that package files gives a file while writing it.
 	temporary = regexp.MustCompile(`^\.(.+)\.\d+$`)
 )

@@ -17,6 +17,10 @@ import (
 const (
 	documentFile    = "document.json"
 	maxDocumentFile = 16 << 20 // three documents with their verifiers, in base64
+
+	// requiredFile is written after the first documentFile, whose loss would otherwise pass for a mesh without a policy.
+	requiredFile = "document.required"
+	requiredText = "The router does not start without " + documentFile + " while this file exists.\n"
 )
 
 // Documents are the versions of the mesh's configuration that a site keeps: the newest, the one before it
@@ -130,7 +134,7 @@ func decodeDocuments(text string, verify verifier, entitled bool) (Documents, er
 // Documents reads and verifies the site's documents.
 func (d Dir) Documents() (Documents, error) {
 	if !d.Has(documentFile) {
-		return Documents{}, nil
+		return Documents{}, d.checkNoDocuments()
 	}
 	_, l, err := d.readTrust()
 	if err != nil {
@@ -149,21 +153,42 @@ func (l *crl) entitles(name, role string) bool { return role == Interior || l.gr
 func (d Dir) readDocuments(l *crl, entitled bool) (Documents, error) {
 	text, err := files.ReadText(d.Path(documentFile), maxDocumentFile)
 	if errors.Is(err, fs.ErrNotExist) && !d.Has(documentFile) {
-		return Documents{entitled: entitled}, nil
+		return Documents{entitled: entitled}, d.checkNoDocuments()
 	} else if err != nil {
 		return Documents{}, err
 	}
 	s, err := decodeDocuments(text, l.verifyStored, entitled)
 	if err != nil {
-		return s, fmt.Errorf("%s is damaged (%w); copy it from another site, or delete it to run without the mesh's addresses and policy until another site sends them", d.Path(documentFile), err)
+		return s, d.lostDocuments(fmt.Errorf("is damaged (%w)", err), "it and "+requiredFile)
 	}
 	return s, nil
 }
 
+// checkNoDocuments is called without documentFile, and fails if the site has had one.
+func (d Dir) checkNoDocuments() error {
+	if !d.Has(requiredFile) || d.Has(documentFile) { // the first may just have arrived
+		return nil
+	}
+	return d.lostDocuments(errors.New("is missing"), requiredFile)
+}
+
+func (d Dir) lostDocuments(how error, obstacle string) error {
+	return fmt.Errorf("%s %w; copy it from another site, or delete %s to run without the mesh's addresses and policy until another site sends them", d.Path(documentFile), how, obstacle)
+}
+
 // writeDocuments is called under the directory's lock.
 func (d Dir) writeDocuments(s Documents) error {
-	data := s.encode()
-	if old, _ := files.Read(d.Path(documentFile), maxDocumentFile); s.Newest() == nil || bytes.Equal(old, data) {
+	if s.Newest() == nil {
+		return nil
+	}
+	if err := d.replaceDocuments(s.encode()); err != nil {
+		return err
+	}
+	return d.create(requiredFile, []byte(requiredText))
+}
+
+func (d Dir) replaceDocuments(data []byte) error {
+	if old, _ := files.Read(d.Path(documentFile), maxDocumentFile); bytes.Equal(old, data) {
 		return nil
 	}
 	entries, _ := os.ReadDir(string(d))

@@ -98,7 +98,10 @@ func (d Dir) Join(ctx context.Context, t Token, o JoinOptions) (Site, error) {
 	if err != nil {
 		return Site{}, err
 	}
-	var password []byte
+	var required, password []byte
+	if documents != nil {
+		required = []byte(requiredText)
+	}
 	if o.Proxy != nil && o.Proxy.Password != "" {
 		password = []byte(o.Proxy.Password + "\n")
 	}
@@ -107,7 +110,7 @@ func (d Dir) Join(ctx context.Context, t Token, o JoinOptions) (Site, error) {
 		data []byte
 	}{
 		{CAFile, encodePEM(pemCert, ca.Raw)}, {CRLFile, encodePEM(pemCRL, m.CRL)}, {CertFile, encodePEM(pemCert, m.Certificate)},
-		{documentFile, documents}, {PasswordFile, password}, {ConfigFile, o.Config(self, peer)},
+		{documentFile, documents}, {requiredFile, required}, {PasswordFile, password}, {ConfigFile, o.Config(self, peer)},
 	} {
 		if f.data != nil && err == nil {
 			err = d.create(f.name, f.data)

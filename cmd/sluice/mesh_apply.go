@@ -38,11 +38,12 @@ func meshRollbackCommand() *cli.Command {
 		Name:  "rollback",
 		Usage: "publish the previous configuration again",
 		Description: "Like \"sluice mesh apply\" with the content of the previous version, including its users and their\n" +
-			"passwords. The result is a new version, so a second rollback undoes the first.\n\n" +
+			"passwords. The result is a new version, which a repeated rollback leaves as it is.\n\n" +
 			"Examples:\n" +
 			"   sluice mesh rollback --dry-run\n" +
-			"   sluice mesh rollback",
-		Flags: publishFlags(),
+			"   sluice mesh rollback\n" +
+			"   sluice mesh rollback --undo",
+		Flags: append(publishFlags(), &cli.BoolFlag{Name: "undo", Usage: "publish what the last rollback has replaced", DisableDefaultText: true}),
 	}, meshRollback)
 }
 
@@ -62,6 +63,8 @@ type publication struct {
 	stored  enroll.Documents
 	current *config.Mesh // with version 0 if there is none
 	report  publishReport
+
+	rollback bool // the new version is marked as one
 }
 
 func newPublication(c *cli.Context, dir enroll.Dir) (p *publication, err error) {
@@ -128,6 +131,15 @@ func meshRollback(c *cli.Context, dir enroll.Dir, _ string) error {
 	if newest == nil || newest.Previous == 0 {
 		return errors.New("the mesh has no earlier configuration; to remove the first, apply a file with only a comment")
 	}
+	// A command that was killed after publishing must not be undone by its repetition.
+	if p.rollback = !c.Bool("undo"); p.rollback == newest.Rollback {
+		if p.rollback {
+			notef(c, "Version %d is a rollback already. To go further back, apply an older file; to revert it, add --undo.", newest.Version)
+		} else {
+			notef(c, "Version %d is not a rollback, so there is nothing to undo.", newest.Version)
+		}
+		return p.finish(p.publish(p.current))
+	}
 	previous := p.stored.Find(newest.Previous)
 	if previous == nil || previous.LacksVerifiers() {
 		return fmt.Errorf("this site never received the previous version, %d; apply its file again", newest.Previous)
@@ -147,7 +159,7 @@ func meshRollback(c *cli.Context, dir enroll.Dir, _ string) error {
 // publish previews next, publishes it unless it is in force already, and waits for the routers.
 func (p *publication) publish(next *config.Mesh) error {
 	c, r := p.c, &p.report
-	draft := enroll.Draft{Base: p.current.Version, Content: next.Encode(), Users: next.UserNames(), Verifiers: next.Verifiers}
+	draft := enroll.Draft{Base: p.current.Version, Rollback: p.rollback, Content: next.Encode(), Users: next.UserNames(), Verifiers: next.Verifiers}
 	if err := p.dir.CheckDraft(draft); err != nil {
 		return err
 	}
@@ -157,8 +169,8 @@ func (p *publication) publish(next *config.Mesh) error {
 	} else if err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(answers, func(a enroll.SiteAnswer) bool { return a.Newest > draft.Base }); i >= 0 {
-		return fmt.Errorf("site %q has the newer version %d, which this site is fetching; look at it with \"sluice mesh show\", and repeat the command", answers[i].Site, answers[i].Newest)
+	if i := slices.IndexFunc(answers, func(a enroll.SiteAnswer) bool { return a.Newest > draft.Base }); i >= 0 && !c.Bool("force") {
+		return fmt.Errorf("site %q has the newer version %d, which this site is fetching; look at it with \"sluice mesh show\", and repeat the command, with --force if it never arrives", answers[i].Site, answers[i].Newest)
 	}
 	r.Version, r.Changed = draft.Base, !next.Equal(p.current)
 	r.addPreview(p.current, next, answers)

@@ -71,6 +71,10 @@ func TestMeshApply(t *testing.T) {
 	mesh("paris", "apply "+conflict, exitFailed, "x site paris: ", "own.yaml:1:", "conflict.yaml:2", "nothing has changed")
 	mesh("paris", "apply --force "+conflict, exitFailed, "refused", "not in force at site paris")
 	mesh("paris", "rollback", exitOK, "+ user ann", "Published version")
+	mesh("paris", "rollback", exitOK, "is a rollback already", "has this content already", "current") // as after a kill
+	mesh("paris", "rollback --undo --force", exitFailed, "Published version", "refused")
+	mesh("paris", "rollback --undo", exitFailed, "nothing to undo", "has this content already")
+	mesh("paris", "rollback", exitOK, "Published version")
 	mesh("paris", "apply "+first, exitOK, "has this content already")
 
 	var report publishReport

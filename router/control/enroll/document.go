@@ -37,6 +37,7 @@ type documentPayload struct {
 	Version     int64           `json:"version"`
 	Revision    uint16          `json:"revision,omitempty"` // how often it was signed again with a new key
 	Previous    int64           `json:"previous,omitempty"` // the version that it replaced
+	Rollback    bool            `json:"rollback,omitempty"` // it restores the version before that
 	Content     json.RawMessage `json:"content"`            // see config.Mesh
 	Users       []string        `json:"users,omitempty"`    // their names, which no site or client may take
 	UsersDigest []byte          `json:"usersDigest,omitempty"`

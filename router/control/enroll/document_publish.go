@@ -10,6 +10,7 @@ import (
 // A Draft is what a new version of the mesh's configuration would hold.
 type Draft struct {
 	Base      int64 // the version that it replaces; 0 for the first
+	Rollback  bool  // see Document
 	Content   json.RawMessage
 	Users     []string
 	Verifiers []byte
@@ -45,7 +46,10 @@ func (d Dir) Publish(draft Draft) (version int64, err error) {
 			return err
 		}
 		version = nextVersion(draft.Base, time.Now())
-		payload := documentPayload{Version: version, Previous: draft.Base, Content: draft.Content, Users: draft.Users, UsersDigest: usersDigest(draft.Verifiers)}
+		payload := documentPayload{
+			Version: version, Previous: draft.Base, Rollback: draft.Rollback,
+			Content: draft.Content, Users: draft.Users, UsersDigest: usersDigest(draft.Verifiers),
+		}
 		doc, err := a.signDocument(payload, draft.Verifiers)
 		if err != nil {
 			return err

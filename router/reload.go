@@ -24,9 +24,11 @@ type Reloaded struct {
 // certificates and users files read again. The configuration of "sluice mesh apply" stays in force.
 func (r *Router) Reload(c *config.Config) (o Reloaded, err error) {
 	tx, err := r.store.LoadNext(func(last *config.Config) (*config.Config, error) { return meshconfig.Complete(c, last) })
-	if r.state.Reloaded(err); err != nil {
+	if err != nil {
+		r.ReloadFailed(err)
 		return Reloaded{Differs: tx.NotUndone}, err
 	}
+	r.state.Reloaded(nil)
 	r.server.RetryDocument()
 	reread, failed := r.server.RereadFiles()
 	if len(failed) > 0 {
@@ -43,7 +45,12 @@ func (r *Router) Reload(c *config.Config) (o Reloaded, err error) {
 
 // ReloadFailed reports that a new configuration could not be read. Like a failure of Reload, that is listed as a
 // problem until a reload succeeds.
-func (r *Router) ReloadFailed(why error) { r.state.Reloaded(why) }
+func (r *Router) ReloadFailed(why error) {
+	if f := r.reloader.Load(); f != nil && f.withholding.Load() > 0 {
+		why = config.Withhold(why)
+	}
+	r.state.Reloaded(why)
+}
 
 // handleSettings has the router and log sections take part in loads.
 func (r *Router) handleSettings(onMemoryLimit func(int64)) {

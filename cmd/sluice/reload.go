@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"os/signal"
+	"path/filepath"
 	"strings"
 	"syscall"
 
@@ -15,6 +16,7 @@ import (
 	"sluice/cmd/internal/management"
 	"sluice/cmd/internal/stat"
 	"sluice/router/control/config"
+	"sluice/router/control/files"
 )
 
 func reloadCommand() *cli.Command {
@@ -26,7 +28,8 @@ func reloadCommand() *cli.Command {
 			"restart. With a mistake in its files, a router keeps its old configuration. Several routers\n" +
 			"are reloaded one after another, whether or not one fails.\n\n" +
 			"It needs the right to make management changes. A client that managementFileAccess excludes is\n" +
-			"told the file and line of each mistake, but not its text.\n\n" +
+			"told the file and line of each mistake, but not its text. At a site of \"sluice mesh\", whoever can\n" +
+			"read the site's directory gets the text too.\n\n" +
 			"Exit status 1 if anything has failed, and 4 if a router did not answer.\n\n" +
 			"Examples:\n" +
 			"   sluice reload\n" +
@@ -122,11 +125,38 @@ func reloadRouter(ctx context.Context, router stat.Router) reloadReport {
 }
 
 func (r *reloadReport) decode(body any) error {
+	var withheld struct{ DetailsFile, DetailsID string }
 	data, err := json.Marshal(management.Plain(body))
-	if err != nil || json.Unmarshal(data, r) != nil {
+	if err != nil || json.Unmarshal(data, r) != nil || json.Unmarshal(data, &withheld) != nil {
 		return errors.New("the router has sent an invalid answer to the request RELOAD")
 	}
+	r.addDetails(withheld.DetailsFile, withheld.DetailsID)
 	return nil
+}
+
+const (
+	detailsFile    = "last-reload.json"
+	maxDetailsFile = 16 << 20
+)
+
+// addDetails fills in the withheld texts, if this process can read the file where the router has left them.
+// The id tells that file from one of another machine or reload.
+func (r *reloadReport) addDetails(path, id string) {
+	if filepath.Base(path) != detailsFile {
+		return
+	}
+	var details struct {
+		ID               string
+		Failed, Problems []string
+	}
+	data, err := files.Read(path, maxDetailsFile)
+	if err != nil || json.Unmarshal(data, &details) != nil || details.ID != id || len(details.Problems) != len(r.Problems) {
+		return
+	}
+	r.Failed = append([]string{}, details.Failed...)
+	for i, text := range details.Problems {
+		r.Problems[i].Text = text
+	}
 }
 
 func reloadFailure(err error) string {
@@ -155,10 +185,11 @@ func (r *reloadReport) text() string {
 		line(r.Router, ": reloaded")
 	}
 	for _, p := range r.Problems {
+		var problem error = config.Problems{{Pos: p.Position, Warning: p.Warning, Text: p.Text}}
 		if p.Text == "" {
-			p.Text = withheldText
+			problem = config.Withhold(problem)
 		}
-		line("  ", config.Problem{Pos: p.Position, Warning: p.Warning, Text: p.Text}.String())
+		line("  ", problem.Error())
 	}
 	for _, what := range r.Applied {
 		line("  applied: ", what)

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"io/fs"
+	"slices"
 	"strings"
 	"sync"
 
@@ -13,9 +14,6 @@ import (
 	"sluice/router/control/files"
 	"sluice/router/control/logging"
 )
-
-// withheldText replaces the text of a problem for a client that may not read the router's files.
-const withheldText = `run "sluice check" on the router's machine for the details, which managementFileAccess withholds`
 
 // A reloader reads a running router's files again, for SIGHUP and for "sluice reload".
 type reloader struct {
@@ -29,31 +27,45 @@ type reloader struct {
 	current *config.Config
 }
 
-// reload logs what it returns. With an error, the old configuration stays.
+// reload logs what it returns, but without fileAccess no text that may quote a file, since management shows the log.
+// With an error, the old configuration stays.
 func (r *reloader) reload(fileAccess bool) (done router.Reloaded, warnings config.Problems, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.manager.reloading()
 	defer func() { r.manager.reloaded(err == nil) }()
 	log := r.logs.Logger(logging.Router)
-	cfg, err := r.read(fileAccess)
+	visible := config.Withhold
+	if fileAccess {
+		visible = func(err error) error { return err }
+	}
+	cfg, err := r.read()
 	if err != nil {
 		r.router.ReloadFailed(err)
-		logUnread(&log, err)
+		logUnread(&log, visible(err))
 		return done, nil, err
 	}
-	warnings = visible(cfg.Warnings, fileAccess)
-	for _, p := range warnings {
+	shown, _ := errors.AsType[config.Problems](visible(cfg.Warnings))
+	for _, p := range shown {
 		warn(&log, p)
 	}
 	if done, err = r.router.Reload(cfg); err == nil {
 		r.current = cfg
 	}
-	logReloaded(&log, done, err)
-	return done, warnings, err
+	logged := done
+	logged.Failed, logged.Differs = visibleTexts(done.Failed, visible), visibleTexts(done.Differs, visible)
+	logReloaded(&log, logged, visible(err))
+	return done, cfg.Warnings, err
 }
 
-func (r *reloader) read(fileAccess bool) (*config.Config, error) {
+func visibleTexts(failures []string, visible func(error) error) (texts []string) {
+	for _, text := range failures {
+		texts = append(texts, visible(errors.New(text)).Error())
+	}
+	return slices.Compact(texts)
+}
+
+func (r *reloader) read() (*config.Config, error) {
 	for _, name := range r.names {
 		// A pipe that a shell has made has been read already: nothing would come.
 		if err := files.Regular(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -62,21 +74,9 @@ func (r *reloader) read(fileAccess bool) (*config.Config, error) {
 	}
 	cfg, problems := loadConfig(r.names, r.current.Router.ID, r.overrides)
 	if len(problems) > 0 {
-		return nil, visible(problems, fileAccess)
+		return nil, problems
 	}
 	return cfg, nil
-}
-
-// visible returns the problems as a client may see them, also in the log.
-func visible(problems config.Problems, fileAccess bool) config.Problems {
-	if fileAccess {
-		return problems
-	}
-	places := make(config.Problems, len(problems))
-	for i, p := range problems {
-		places[i] = config.Problem{Pos: p.Pos, Warning: p.Warning, Text: withheldText}
-	}
-	return places
 }
 
 const notReloaded = "configuration not reloaded: the old one stays in use"

@@ -1,11 +1,15 @@
 package management
 
 import (
+	"crypto/rand"
+	"encoding/json"
 	"errors"
+	"path/filepath"
 	"slices"
 
 	"sluice/amqp/encoding"
 	"sluice/router/control/config"
+	"sluice/router/control/files"
 )
 
 // A reloader reads its configuration files again.
@@ -38,19 +42,48 @@ func (d *Desk) reload(q *request) (*reply, error) {
 	if !ok && result.Err != nil {
 		result.Failed = append([]string{result.Err.Error()}, result.Failed...)
 	}
+	problems = slices.Concat(result.Warnings, problems)
+	var details encoding.Map
+	if !fileAccess && len(problems)+len(result.Failed) > 0 { // the texts may quote files
+		details = d.keepDetails(result.Failed, problems)
+		if len(result.Failed) > 0 {
+			result.Failed = []string{config.Withhold(errors.New(result.Failed[0])).Error()}
+		}
+	}
 	list := []any{}
-	for _, p := range slices.Concat(result.Warnings, problems) {
+	for _, p := range problems {
 		entry := encoding.Map{
 			{Key: "file", Value: p.Pos.File}, {Key: "line", Value: int64(p.Pos.Line)}, {Key: "column", Value: int64(p.Pos.Column)},
 			{Key: "warning", Value: p.Warning},
 		}
-		if fileAccess { // the text may quote the file
+		if fileAccess {
 			entry = append(entry, encoding.MapEntry{Key: "text", Value: p.Message()})
 		}
 		list = append(list, entry)
 	}
-	return value(statusOK, encoding.Map{
+	return value(statusOK, append(encoding.Map{
 		{Key: "reloaded", Value: result.Err == nil}, {Key: "applied", Value: texts(result.Applied)}, {Key: "failed", Value: texts(result.Failed)},
 		{Key: "restart", Value: texts(result.Restart)}, {Key: "problems", Value: list},
-	})
+	}, details...))
+}
+
+const detailsFile = "last-reload.json"
+
+// keepDetails writes the withheld texts into a site's directory, so that the file system decides who learns them.
+// It returns the entries by which a client finds them, or nil.
+func (d *Desk) keepDetails(failed []string, problems config.Problems) encoding.Map {
+	profiles := d.router.SSLProfiles()
+	i := slices.IndexFunc(profiles, ofRunningSite)
+	if i < 0 {
+		return nil
+	}
+	id, path, messages := rand.Text(), files.Whole(filepath.Join(profiles[i].MeshDir, detailsFile)), []string{}
+	for _, p := range problems {
+		messages = append(messages, p.Message())
+	}
+	data, _ := json.Marshal(map[string]any{"id": id, "failed": failed, "problems": messages})
+	if files.Replace(path, data, 0o600) != nil { // the reply says how else to get them
+		return nil
+	}
+	return encoding.Map{{Key: "detailsFile", Value: path}, {Key: "detailsId", Value: id}}
 }

@@ -1,0 +1,24 @@
+package config
+
+import "errors"
+
+const withheldText = `managementFileAccess withholds the details; run "sluice check" on the router's machine, or send the router SIGHUP and read its log`
+
+var errWithheld = errors.New(withheldText)
+
+// Withhold returns the error of a reload as a management client without file access may see it. Its text may quote
+// a file, so only the positions of Problems remain.
+func Withhold(err error) error {
+	problems, ok := errors.AsType[Problems](err)
+	switch {
+	case err == nil:
+		return nil
+	case !ok:
+		return errWithheld
+	}
+	places := make(Problems, len(problems))
+	for i, p := range problems {
+		places[i] = Problem{Pos: p.Pos, Warning: p.Warning, Text: withheldText}
+	}
+	return places
+}

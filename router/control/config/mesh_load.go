@@ -2,6 +2,7 @@ package config
 
 import (
 	"path/filepath"
+	"regexp"
 	"slices"
 
 	"sluice/router/control/auth"
@@ -127,7 +128,13 @@ func (l *meshLoader) addUser(s section) {
 	l.sections = append(l.sections, meshSection{userSection, s.pos.Line, map[string]any{"name": u.Name}})
 }
 
+// unexpanded matches what was meant as a variable. As a password, anybody could guess it from the user's name.
+var unexpanded = regexp.MustCompile(`^\$\{\w+\}$|^\$[A-Z][A-Z0-9]*_[A-Z0-9_]+$`)
+
 func (l *meshLoader) password(v value) auth.Secret {
+	if unexpanded.MatchString(v.text) {
+		l.mistake(v.pos, "the password looks like a variable, but only ${UPPER_CASE} is expanded; use env:NAME, or put pass: before it if it is the password")
+	}
 	secret, _, err := auth.ResolvePassword(v.text, auth.PasswordForms{})
 	if err != nil {
 		l.mistake(v.pos, "password: %s", files.Reason(err))

@@ -48,6 +48,8 @@ func TestLoadMeshRefuses(t *testing.T) {
 		"binding: [{exchangeName: x, nextHopAddress: a}]":        `there is no exchange "x"`,
 		"user: [{password: a}]":                                  "needs the attribute name",
 		"user: [{name: a, pasword: b}]":                          "did you mean password?",
+		"user: [{name: a, password: '${a_password}'}]":           "looks like a variable",
+		"user: [{name: a, password: $A_PASSWORD}]":               "looks like a variable",
 		"user: [{name: a}, {name: a}]":                           "already defined",
 		"user: [{name: a, password: 'env:EMPTY'}]":               "the password is empty",
 		"user: [{name: a, password: '${EMPTY}'}]":                "must be text that is not empty",

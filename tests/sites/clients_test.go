@@ -409,3 +409,33 @@ func TestUsersAndClientsKeepTheirNames(t *testing.T) {
 		}
 	})
 }
+
+func TestListenerWithoutCertificateIsAProblem(t *testing.T) {
+	withClientSites(t, func(m *mesh) {
+		reports := func(site, want string) {
+			t.Helper()
+			got := ""
+			for _, p := range m.routers[site].Inside().Problems() {
+				if strings.Contains(p.Text, "listener for clients") {
+					got += p.Text
+				}
+			}
+			if !strings.Contains(got, want) || want == "" && got != "" {
+				t.Errorf("%s reports %q; want %q", site, got, want)
+			}
+		}
+		reports("rome", "")
+		m.stop("paris")
+		m.stop("rome")
+		m.ok(os.Remove(m.dir("rome").Path(enroll.ListenerFile)))
+		m.start("rome", m.forClients("rome", "")...)
+		time.Sleep(2 * time.Minute)
+		reports("rome", "is missing: ")
+		m.start("paris")
+		time.Sleep(10 * time.Minute)
+		reports("rome", "")
+		m.ok(m.dir("paris").Update("rome", enroll.Update{ClientHosts: new([]string{})}))
+		time.Sleep(5 * time.Second)
+		reports("rome", "has no client hosts")
+	})
+}

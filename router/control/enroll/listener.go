@@ -139,13 +139,17 @@ func (m *Member) keepListenerRenewed(ctx context.Context) {
 		switch hosts, c := l.granted(site).ClientHosts, m.listener.Load(); {
 		case len(hosts) == 0:
 			m.listener.Store(nil)
+			m.listenerFailure.Store(nil)
 		case listenerIsCurrent(c, l.ca, hosts):
+			m.listenerFailure.Store(nil)
 			pause = min(pause, time.Until(renewalTime(c.Leaf)))
 		default:
 			if err := m.renewListener(ctx, site); err == nil {
 				failures = 0
+				m.listenerFailure.Store(nil)
 			} else if failures++; failures >= 4 && failures&(failures-1) == 0 && ctx.Err() == nil { // the first may precede the connectors
 				m.opts.Log.Warn().Err(err).Msg("cannot get the certificate of the listener for clients; retrying")
+				m.listenerFailure.Store(new(err.Error()))
 			}
 			pause = min(minPause<<min(failures, 16), clockCheck)
 		}
@@ -154,6 +158,26 @@ func (m *Member) keepListenerRenewed(ctx context.Context) {
 		case <-changed:
 		case <-time.After(pause):
 		}
+	}
+}
+
+// ListenerFailure says what is wrong with the certificate for listeners with meshClients, and what to do, or returns "".
+// Unusable means that no client can connect.
+func (m *Member) ListenerFailure() (text, advice string, unusable bool) {
+	const failing = "Renewal is failing. Start the router that holds the mesh's CA"
+	site, _ := Identity(m.cert.Load())
+	l, _ := m.current()
+	switch c, why := m.listener.Load(), m.listenerFailure.Load(); {
+	case len(l.granted(site).ClientHosts) == 0:
+		return "is missing, because the site has no client hosts", fmt.Sprintf("Run \"sluice mesh update %s --client-hosts HOST\" at the CA's site, or remove the listener", site), true
+	case why == nil:
+		return "", "", false
+	case c == nil:
+		return "is missing: " + *why, failing, true
+	case time.Now().After(c.Leaf.NotAfter):
+		return "has expired: " + *why, failing, true
+	default:
+		return "is due for renewal: " + *why, failing, false
 	}
 }
 

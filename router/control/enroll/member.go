@@ -53,11 +53,12 @@ type Member struct {
 	node     *overlay.Node
 	unsaved  atomic.Bool // the CRL in force could not be stored
 
-	documents    *documentKeeper
-	settled      atomic.Pointer[crl]             // the list that the directory and the profile agree with
-	offered      atomic.Pointer[hpke.PrivateKey] // for the CA's files
-	disagreement atomic.Pointer[string]
-	unlisted     chan *x509.Certificate // to report to the CA
+	documents       *documentKeeper
+	listenerFailure atomic.Pointer[string]          // why the listener's certificate cannot be renewed
+	settled         atomic.Pointer[crl]             // the list that the directory and the profile agree with
+	offered         atomic.Pointer[hpke.PrivateKey] // for the CA's files
+	disagreement    atomic.Pointer[string]
+	unlisted        chan *x509.Certificate // to report to the CA
 
 	mu      sync.Mutex // guards the fields below; never held during I/O
 	crl     *crl

@@ -237,6 +237,9 @@ func (f *finding) revoked(site string) bool { return f.Revoked != nil && f.Revok
 
 // certificates is called with looking held.
 func (f *finding) certificates(list []measure.Certificate) {
+	if f.ListenerFailures != nil && !f.revoked(f.Router.ID) {
+		f.ListenerFailures(f.clientListener)
+	}
 	for _, c := range list {
 		if c.Automatic && f.revoked(f.Router.ID) {
 			f.add(measure.Problem{

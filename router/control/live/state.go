@@ -140,6 +140,8 @@ type Options struct {
 	Sites func() []string
 	// Documents returns how far this router and others are with the mesh's configuration. It may be nil.
 	Documents func() (enroll.DocumentStatus, []enroll.LaggingSite)
+	// ListenerFailures reports the sslProfiles whose listeners with meshClients lack a current certificate. It may be nil.
+	ListenerFailures func(report func(profile, text, advice string, unusable bool))
 	// Spans are how many a collector of traces has got, and how many have not reached it.
 	Spans func() (sent, lost uint64)
 	// MemoryLimit is how much memory the process may use; 0 if there is no limit.

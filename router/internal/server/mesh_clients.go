@@ -42,3 +42,17 @@ func (s *Server) prepareListeners(tx *store.Tx, steps []store.Step[config.Listen
 	}
 	return s.openPorts(tx, steps)
 }
+
+// listenerFailures reports each profile once, however many listeners use it.
+func (s *Server) listenerFailures(report func(profile, text, advice string, unusable bool)) {
+	seen := map[string]bool{}
+	for _, e := range s.Store.Listeners.All() {
+		l := e.Live.(*listener)
+		if m := s.member(l.profile); m != nil && e.Value.MeshClients && !seen[l.profile.Name()] {
+			seen[l.profile.Name()] = true
+			if text, advice, unusable := m.ListenerFailure(); text != "" {
+				report(l.profile.Name(), text, advice, unusable)
+			}
+		}
+	}
+}

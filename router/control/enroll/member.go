@@ -23,6 +23,8 @@ type Route struct {
 	// Dialer returns a new Dialer, and the address for it.
 	Dialer    func() (listen.Dialer, string)
 	Connected func() bool
+	// Unneeded, if not nil, reports whether the connector has stopped dialling.
+	Unneeded func() bool
 	// Report is told why the CRL exchange keeps failing, and "" when it no longer does.
 	Report func(failure string)
 }

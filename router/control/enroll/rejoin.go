@@ -1,7 +1,10 @@
 package enroll
 
 import (
+	"bytes"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"math/rand/v2"
 	"net"
@@ -92,6 +95,45 @@ func (m *Member) visit(ctx context.Context, r *Route) error {
 	}
 	q.WantCRL = true
 	return install(roundTrip(ctx, p.Conn, q))
+}
+
+// tellOfRotation sends the list to a peer that still presents a certificate of a retired CA. Having missed the end of the
+// rotation, that site is refused everywhere, and may be unable to dial anybody. Nothing is read from it.
+func (m *Member) tellOfRotation(ctx context.Context, r *Route) {
+	l, _ := m.current()
+	if len(l.retired) == 0 || r.Unneeded != nil && r.Unneeded() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, visitLimit)
+	defer cancel()
+	d, address := r.Dialer()
+	endToEnd(d).InsecureSkipVerify = true
+	endToEnd(d).VerifyConnection = func(state tls.ConnectionState) error {
+		c := state.PeerCertificates[0]
+		if l.revokes(c) || !slices.ContainsFunc(l.retired, func(ca *x509.Certificate) bool { return c.CheckSignatureFrom(ca) == nil }) {
+			return errSignature
+		}
+		return nil
+	}
+	p, err := dial(ctx, d, address, protoCRL)
+	if err != nil {
+		return
+	}
+	defer closeWith(ctx, p.Conn)()
+	if write(p.Conn, message{CRL: l.Raw}) == nil {
+		sleep(ctx, visitTime) // closing with unread input could discard it
+	}
+}
+
+// listFor returns the list for a site that asks for it with its own key, and otherwise nil. A site that has missed the end
+// of a rotation needs nothing else to connect again, and may itself be the only way to the CA.
+func (m *Member) listFor(q *request) []byte {
+	l, _ := m.current()
+	e := l.byName[q.csr.Subject.CommonName]
+	if !q.WantCRL || e == nil || e.State != joined || !validRole(e.Role) || !bytes.Equal(e.Key, keyDigest(q.csr.PublicKey)) {
+		return nil
+	}
+	return l.Raw
 }
 
 func unreachable(err error) bool {

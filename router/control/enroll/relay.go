@@ -31,7 +31,10 @@ func (m *Member) relay(ctx context.Context, q *request) (message, error) {
 	}
 	q.Hops = max(q.Hops, response.Hops)
 	response, failed := m.search(ctx, q)
-	if final(response, failed) || errors.Is(err, errNoCA) {
+	if final(response, failed) {
+		return response, failed
+	}
+	if response.CRL = m.listFor(q); errors.Is(err, errNoCA) {
 		return response, failed
 	}
 	return response, errors.Join(err, failed)

@@ -31,10 +31,15 @@ func (m *Member) Follow(ctx context.Context, r *Route) {
 		failures = 0
 		r.Report("")
 	}
+	told := time.Now()
 	for pause := minPause; sleep(ctx, pause); {
 		if !r.Connected() { // the connector reports why, and backs off
 			pause = minPause
 			reset()
+			if time.Since(told) >= maxPause {
+				m.tellOfRotation(ctx, r)
+				told = time.Now()
+			}
 			continue
 		}
 		began := time.Now()
@@ -45,6 +50,8 @@ func (m *Member) Follow(ctx context.Context, r *Route) {
 			m.setRoute(r, name)
 			err = m.serveSite(ctx, p, reset)
 			m.setRoute(r, "")
+		} else {
+			m.tellOfRotation(ctx, r) // the connector's own connection may be older than the rotation's end
 		}
 		if pause = min(2*pause, maxPause); time.Since(began) > stableAfter {
 			pause = minPause

@@ -19,20 +19,55 @@ type sites struct {
 	rng       *rand.Rand // nil if they are not
 	published int        // documents
 	version   int64
+	rotating  bool
 }
 
-// administerSites changes the mesh's configuration, whichever routers run and are connected.
+// administerSites runs a command of "sluice mesh", whichever routers run and are connected.
 func (m *mixed) administerSites() {
-	if s := &m.sites; s.rng != nil && s.rng.IntN(5) == 0 {
-		m.unlocked(m.publish)
-		m.logf("version %d of the mesh's configuration is published", s.version)
+	s := &m.sites
+	if s.rng == nil {
+		return
 	}
+	ca, found := m.siteWithCA()
+	if !found {
+		return // it is on its way
+	}
+	var err error
+	switch n := s.rng.IntN(50); {
+	case n < 10:
+		m.unlocked(func() { m.publish(ca) })
+		m.logf("version %d of the mesh's configuration is published", s.version)
+	case n < 13 && !s.rotating:
+		m.unlocked(func() { _, err = ca.StartRotation(m.Context()) })
+		m.logf("a rotation starts: %v", err)
+		s.rotating = err == nil
+	case n < 13:
+		m.unlocked(func() { _, err = ca.FinishRotation(m.Context(), false) }) // it refuses if a site is behind
+		m.logf("the rotation ends: %v", err)
+		s.rotating = err != nil
+	case n == 13:
+		to := pick(s.rng, m.routers).ID
+		m.unlocked(func() { _, err = ca.Move(m.Context(), to) }) // it refuses an edge site, or one that is offline
+		m.logf("the CA moves to %s: %v", to, err)
+	}
+}
+
+// siteWithCA returns the directory of the site that holds the CA, and has the last document.
+func (m *mixed) siteWithCA() (ca enroll.Dir, found bool) {
+	for _, r := range m.routers {
+		dir := m.mesh.Dir(r.ID)
+		_, stored, err := dir.Publishable()
+		if err == nil && (m.sites.version == 0 || stored.Newest() != nil && stored.Newest().Version == m.sites.version) {
+			return dir, true
+		}
+	}
+	return "", false
 }
 
 func pushedPrefix(n int) string { return "pushed" + strconv.Itoa(n) }
 
 // publish replaces a rule that concerns none of the addresses in use.
-func (m *mixed) publish() {
+func (m *mixed) publish(ca enroll.Dir) {
 	s := &m.sites
 	s.published++
 	file := filepath.Join(m.TempDir(), "mesh.conf")
@@ -44,7 +79,7 @@ func (m *mixed) publish() {
 		m.Error(problems)
 		return
 	}
-	version, err := m.mesh.Dir("A").Publish(enroll.Draft{Base: s.version, Content: next.Encode()})
+	version, err := ca.Publish(enroll.Draft{Base: s.version, Content: next.Encode()})
 	if s.version = version; err != nil {
 		m.Error(err)
 	}
@@ -56,6 +91,9 @@ func (m *mixed) checkSites() {
 		return
 	}
 	m.sleep(5 * time.Second)
+	if _, found := m.siteWithCA(); !found {
+		m.violation("all sites agree", "no site holds the CA")
+	}
 	for _, r := range m.live {
 		shared := r.Inside().Shared
 		for n := 1; n <= m.sites.published; n++ {

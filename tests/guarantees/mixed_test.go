@@ -129,7 +129,7 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 	if p.seed%5 < 2 {
 		m.taps.rng = rand.New(rand.NewPCG(p.seed, 9))
 	}
-	if (p.seed%7 < 2 || *mixedSites) && p.topology != "A" {
+	if (p.seed%7 == 0 || p.seed%11 == 2 || *mixedSites) && p.topology != "A" {
 		m.sites.rng = rand.New(rand.NewPCG(p.seed, 10))
 	}
 	m.startTuning()

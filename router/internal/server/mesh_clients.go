@@ -37,6 +37,8 @@ func (s *Server) prepareListeners(tx *store.Tx, steps []store.Step[config.Listen
 		if err != nil {
 			return err
 		}
+		s.nextMeshUsers.Store(users)
+		tx.OnAbort(func() { s.nextMeshUsers.Store(s.meshUsers.Load()) })
 		tx.OnCommit(func() { s.meshUsers.Store(users) })
 		tx.AfterCommit(s.review)
 	}

@@ -61,7 +61,7 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 	}
 	guest, refusal, reason := s.Policy.Open(caller, c.Host, func(rights *access.Rights, err *amqp.Error) {
 		if err != nil {
-			s.state.Expel(&c.Connection, err)
+			s.state.Expel(&c.Connection, cmp.Or(c.login.CheckMeshUser(s.nextMeshUsers.Load()), err)) // a removed user has lost its group too
 			return
 		}
 		c.Driver.Do(func(conn *transport.Conn) {

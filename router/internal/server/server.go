@@ -57,7 +57,8 @@ type Server struct {
 	members     sync.Map // *tlsprofile.Profile → *enroll.Member
 	connections sync.Map // a set of *connection
 
-	meshUsers atomic.Pointer[login.MeshUsers] // never nil
+	meshUsers     atomic.Pointer[login.MeshUsers] // never nil
+	nextMeshUsers atomic.Pointer[login.MeshUsers] // those of the load in progress, whose policy commits first
 
 	users map[string]*usersFile // by path; used only in the store's transactions
 
@@ -73,6 +74,7 @@ func New(state *live.State, o Options) *Server {
 	}
 	none, _ := login.NewMeshUsers("", nil, nil)
 	s.meshUsers.Store(none)
+	s.nextMeshUsers.Store(none)
 	state.Documents, state.ListenerFailures = s.documentStatus, s.listenerFailures
 	state.Revoked, state.Sites, s.taps = s.revoked, s.sites, s.newTaps()
 	o.Store.SSLProfiles.Handle(store.Handler[config.SSLProfile]{Prepare: s.newProfile, Batch: s.reviewProfiles, Stop: stopTask[config.SSLProfile](s)})

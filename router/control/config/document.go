@@ -107,6 +107,8 @@ func (s *source) at(offset int) Position {
 type reporter struct {
 	mistakes Problems
 	warnings Problems
+
+	confByAnyName bool // the .conf syntax is no mistake in a file that is named for another
 }
 
 // maxMistakes bounds the time and memory spent on a file that is no configuration at all.

@@ -148,6 +148,9 @@ func syntaxOf(src *source, named syntax, r *reporter) syntax {
 	if is == "" || is == named || named == yamlSyntax && is == jsonSyntax {
 		return named
 	}
+	if is == confSyntax && r.confByAnyName {
+		return is
+	}
 	what := map[syntax]string{confSyntax: "the syntax of qdrouterd.conf", yamlSyntax: "YAML", jsonSyntax: "JSON"}[is]
 	r.mistake(src.at(at), "the file is written in %s; use a file name that ends in %s", what, is)
 	return is

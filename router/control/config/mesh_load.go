@@ -20,7 +20,7 @@ type MeshUser struct {
 // LoadMesh reads a file for "sluice mesh apply". The Mesh has no verifiers, and is nil if the problems
 // include a mistake. Sites are the names that an exchange may give.
 func LoadMesh(path string, sites []string) (*Mesh, []MeshUser, Problems) {
-	l := &meshLoader{reporter: new(reporter), sites: sites}
+	l := &meshLoader{reporter: &reporter{confByAnyName: true}, sites: sites} // "mesh show" prints that syntax
 	return l.load(path, readFile(path, l.reporter))
 }
 

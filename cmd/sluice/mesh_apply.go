@@ -51,7 +51,7 @@ func publishFlags() []cli.Flag {
 	return append([]cli.Flag{
 		&cli.BoolFlag{Name: "dry-run", Usage: "only preview the change", DisableDefaultText: true},
 		&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask before disconnecting anybody", DisableDefaultText: true},
-		&cli.BoolFlag{Name: "force", Usage: "publish even if a router refuses; that one keeps its version", DisableDefaultText: true},
+		&cli.BoolFlag{Name: "force", Usage: "publish even if a router refuses, which keeps its version, or no other interior site is reachable", DisableDefaultText: true},
 	}, objectFlags()...)
 }
 
@@ -180,6 +180,9 @@ func (p *publication) publish(next *config.Mesh) error {
 	switch refusing := r.refusing(); {
 	case len(refusing) > 0 && r.Changed && !c.Bool("force"):
 		return fmt.Errorf("%s would refuse this configuration; nothing has changed", sitesText(refusing))
+	case r.Changed && !c.Bool("force") && cutOff(p.dir, answers):
+		return errors.New("no other interior site is reachable, so nothing has changed. If this site was restored from a backup, a new version could " +
+			"bring back old passwords and removed users. Wait for another site, or add --force")
 	case c.Bool("dry-run"):
 		return nil
 	case r.Changed:
@@ -192,6 +195,21 @@ func (p *publication) publish(next *config.Mesh) error {
 		r.Published = true
 	}
 	return p.await()
+}
+
+// cutOff reports whether the mesh has other interior sites, all of which are offline. They may have a newer version.
+func cutOff(dir enroll.Dir, answers []enroll.SiteAnswer) (cut bool) {
+	all, _, err := dir.List()
+	for _, s := range all {
+		if s.HoldsCA || s.Role != enroll.Interior || s.State != "joined" {
+			continue
+		}
+		if slices.ContainsFunc(answers, func(a enroll.SiteAnswer) bool { return a.Site == s.Name && a.Reach != enroll.Offline }) {
+			return false
+		}
+		cut = true
+	}
+	return cut || err != nil
 }
 
 func (p *publication) await() error {

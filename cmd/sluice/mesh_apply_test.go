@@ -66,6 +66,7 @@ func TestMeshApply(t *testing.T) {
 	}
 	mesh("paris", "apply "+first, exitOK, "has this content already", "current")
 	mesh("paris", "apply "+write("shown.conf", shown), exitOK, "has this content already")
+	mesh("paris", "apply "+write("shown.yaml", shown), exitOK, "has this content already")
 
 	conflict := write("conflict.yaml", "\naddress: [{prefix: own, waypoint: true}]")
 	mesh("paris", "apply "+conflict, exitFailed, "x site paris: ", "own.yaml:1:", "conflict.yaml:2", "nothing has changed")
@@ -82,6 +83,11 @@ func TestMeshApply(t *testing.T) {
 		!report.Published || len(report.Changes) != 2 || report.Sites[0].Version != report.Version {
 		t.Errorf("%v: %+v", err, report)
 	}
+
+	mesh("rome", "join --address none "+mesh("paris", "invite rome --via "+r.Addrs()[0].String(), exitOK), exitOK)
+	mesh("paris", "apply "+first, exitFailed, "no other interior site is reachable")
+	mesh("paris", "rollback", exitFailed, "no other interior site is reachable")
+	mesh("paris", "apply --force "+first, exitOK, "Published version")
 }
 
 func TestPublishReportStates(t *testing.T) {

@@ -439,3 +439,27 @@ func TestListenerWithoutCertificateIsAProblem(t *testing.T) {
 		reports("rome", "has no client hosts")
 	})
 }
+
+func TestGroupsAndUsers(t *testing.T) {
+	withClientSites(t, func(m *mesh) {
+		const policy = "policy: {enableVhostPolicy: true}\nvhost: [{hostname: $default, groups: {edges: {users: 'shop, kiosk', remoteHosts: '*'%s}, %s}}]\n"
+		m.addClient("billing", "rome")
+		m.publishYAML(fmt.Sprintf(policy, "", "old: {users: ann, remoteHosts: '*'}") + "user: [{name: ann, password: secret}]")
+		ann, err := m.connect(clientAt("rome"), m.asUser("ann", "secret"))
+		m.ok(err)
+		next := fmt.Sprintf(policy, ", sources: a, allowTap: true, allowManagementChanges: true", "new: {users: bbo, remoteHosts: '*'}") + "user: [{name: bob, password: secret}]"
+		answers, err := m.dir("paris").Preview(m.Context(), m.draft(next))
+		m.ok(err)
+		for _, want := range []string{
+			"~ group edges of vhost $default changes allowManagementChanges, allowTap, sources}", "- group old of", "+ group new of",
+			`lists "bbo"`, `user "bob" is in no group`, `client "billing" is in no group`,
+		} {
+			if got := fmt.Sprint(answers[1].Preview); !strings.Contains(got, want) || len(answers[1].Warnings) != 3 {
+				t.Errorf("got %s; want %q", got, want)
+			}
+		}
+		m.publishYAML(next)
+		<-ann.Done()
+		m.failsWith(ann.Err(), "amqp:unauthorized-access")
+	})
+}

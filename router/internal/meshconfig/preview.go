@@ -39,12 +39,12 @@ func (r *Router) PreviewDocument(dir enroll.Dir, d *enroll.Document) (p enroll.P
 		effects = append(effects, entities.PreviewReattaches(running, next, effects, r.addressesInUse())...)
 	}
 	for _, e := range effects {
-		p.Changes = append(p.Changes, enroll.Effect(e))
+		p.Changes = append(append(p.Changes, enroll.Effect(e)), groupEffects(e, running, next)...)
 	}
 	for _, e := range append(closed, lockedOutEdges(dir, running, next, closed)...) {
 		p.Disconnects = append(p.Disconnects, enroll.Effect(e))
 	}
-	p.Warnings, p.Connections = newWarnings(file, next), routeConnections(running, next.Mesh)
+	p.Warnings, p.Connections = append(newWarnings(file, next), userWarnings(dir, next)...), routeConnections(running, next.Mesh)
 	return p, nil
 }
 

@@ -1,0 +1,46 @@
+package config
+
+import (
+	"slices"
+
+	"sluice/router/control/schema"
+)
+
+// GroupChanges compares the groups of two versions of a vhost.
+func GroupChanges(old, now *Vhost) (changes []Change) {
+	find := func(v *Vhost, name string) int {
+		return slices.IndexFunc(v.Groups, func(g Group) bool { return g.Name == name })
+	}
+	for i := range old.Groups {
+		c := Change{Section: "group", Name: old.Groups[i].Name}
+		if at := find(now, c.Name); at >= 0 {
+			if c.Attributes = groupDifferences(&old.Groups[i], &now.Groups[at]); c.Attributes == nil {
+				continue
+			}
+		}
+		changes = append(changes, c)
+	}
+	for i := range now.Groups {
+		if name := now.Groups[i].Name; find(old, name) < 0 {
+			changes = append(changes, Change{Section: "group", Name: name, Added: true})
+		}
+	}
+	return changes
+}
+
+// groupDifferences returns the sorted attributes that differ, including those without a field of their name.
+func groupDifferences(a, b *Group) []string {
+	names := differences(schema.ByName("vhostUserGroupSettings"), a, b)
+	if a.ReadOnlyManagement != b.ReadOnlyManagement || a.ManagementForAll != b.ManagementForAll {
+		names = append(names, "allowManagementChanges")
+	}
+	forPatterns := func(list, patterns string, was, is bool) {
+		if i := slices.Index(names, list); was != is || is && i >= 0 {
+			names = append(slices.DeleteFunc(names, func(name string) bool { return name == list && was && is }), patterns)
+		}
+	}
+	forPatterns("sources", "sourcePattern", a.SourcePatterns, b.SourcePatterns)
+	forPatterns("targets", "targetPattern", a.TargetPatterns, b.TargetPatterns)
+	slices.Sort(names)
+	return names
+}

@@ -218,7 +218,6 @@ func TestAttributesExist(t *testing.T) {
 	}
 	known = append(known, "tcpListener", "tcpConnector") // of other releases of Qpid Dispatch
 	known = append(known, "attributeNames", "orderBy")   // keys in the body of a QUERY
-	known = append(known, "detailsFile", "detailsId")    // keys in the reply to RELOAD
 	name := regexp.MustCompile("`([a-z]+(?:[A-Z][a-z0-9]*)+)[:`]")
 	found := 0
 	for page, text := range pages(t) {

@@ -81,7 +81,13 @@ func readFrame(r io.Reader, headerLimit uint32) (f frame, n int, err error) {
 	if err != nil {
 		return f, 0, err
 	}
-	if err := json.Unmarshal(header, &f); err != nil {
+	var fields any = &f
+	if size > maxHeader { // only a legacy site's CRL is that large; other fields would take many times their size
+		fields = &struct {
+			CRL *[]byte `json:"crl"`
+		}{&f.CRL}
+	}
+	if err := json.Unmarshal(header, fields); err != nil {
 		return f, 0, err
 	}
 	if total := uint64(f.BodySize) + uint64(f.SecretSize); total > MaxSize {

@@ -201,10 +201,10 @@ func (l *link) read(ctx context.Context) error {
 		if !sleep(ctx, l.node.charge(l.Site, size)) {
 			return nil
 		}
-		if l.Check() != nil { // the writer ends the connection
+		if l.Check() != nil { // the writer ends the connection, unless the peer is trusted again by then
 			wake(l.announceDue)
-			<-ctx.Done()
-			return nil
+			sleep(ctx, idleTimeout)
+			return errEnded
 		}
 		if f.CRL != nil {
 			if err := l.node.acceptCRL(l.Site, f.CRL); err != nil {

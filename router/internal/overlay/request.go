@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -129,7 +130,12 @@ func (l *link) serveAsk(ctx context.Context, f frame, reply func(frame)) error {
 		if f.To != ToCA || !acquire(n.fromEdges) {
 			return refusalOfEdge(f.To)
 		}
-		defer func() { <-n.fromEdges }()
+		release, send := sync.OnceFunc(func() { <-n.fromEdges }), reply
+		defer release()
+		reply = func(answer frame) { // an edge site that does not read must not keep the others out
+			release()
+			send(answer)
+		}
 		f.Path, f.Edge = []string{l.Name}, true
 	}
 	if len(f.Path) == 0 || len(f.Path) > maxHops || n.opts.Self.Edge && f.To == ToCA {

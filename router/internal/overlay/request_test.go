@@ -8,7 +8,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"sluice/amqp/amqptest"
 )
 
 func TestAskCA_OverAnyTopology(t *testing.T) {
@@ -161,5 +164,46 @@ func FuzzEdgeFrames(f *testing.F) {
 				}
 			}
 		})
+	})
+}
+
+// Only a legacy site's CRL may make a header large.
+func TestLargeFirstFrameIsNotKept(t *testing.T) {
+	withRig(t, "a e", func(r *rig) {
+		items := map[string]uint64{}
+		for i := range maxHeader / 4 {
+			items[fmt.Sprint(i)] = 1
+		}
+		r.play("e", "a", false, frame{State: &state{Items: items}})
+		for _, l := range r.sites["a"].neighbours() {
+			_, remote := l.status()
+			r.equal(len(remote.Items), 0)
+		}
+	})
+}
+
+func TestLargeLegacyCRL(t *testing.T) {
+	withRig(t, "a b", func(r *rig) {
+		r.play("b", "a", false, frame{CRL: []byte("2 " + strings.Repeat("x", 2*maxHeader))})
+		number, _ := r.sites["a"].crl.current()
+		r.equal(number, 2)
+	})
+}
+
+func TestEdgeThatDoesNotReadKeepsNobodyOut(t *testing.T) {
+	withRig(t, "a e1 e2", func(r *rig) {
+		r.sites["a"].Handle("large", Handler{From: FromAny, Serve: func(context.Context, Request) ([]byte, error) { return make([]byte, 8<<10), nil }})
+		r.connect("e2>a")
+		for range maxInbound {
+			here, there := amqptest.NewPipe(4 << 10)
+			r.serve("a", "e1", there, false)
+			_ = writeFrame(here, hello)
+			for call := range uint64(2 * maxServingEdge) {
+				_ = writeFrame(here, frame{Op: opAsk, Call: call, Name: "large", To: ToCA, Timeout: MaxTimeout.Milliseconds()})
+				synctest.Wait()
+			}
+		}
+		r.equal(len(r.sites["a"].fromEdges), 0)
+		r.equal(r.ask("e2", "any", ToCA), "a:e2")
 	})
 }

@@ -46,7 +46,7 @@ func meshRestoreCommand() *cli.Command {
 }
 
 func meshRestore(c *cli.Context, dir enroll.Dir, backup string) error {
-	former, err := dir.Restore(enroll.Dir(files.Whole(backup)))
+	former, err := dir.Restore(c.Context, enroll.Dir(files.Whole(backup)))
 	if err != nil {
 		return err
 	}

@@ -118,6 +118,7 @@ func (d Dir) InviteWith(i Invitation) (t Token, err error) {
 		_, _ = rand.Read(t.secret[:])
 		r.TokenKey = t.key()
 		a.put(r)
+		a.permit(r)
 		if len(a.Sites) > maxSites {
 			i := slices.IndexFunc(a.Sites, func(r *record) bool { return r.State == revoked })
 			if i < 0 {

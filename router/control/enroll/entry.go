@@ -22,6 +22,8 @@ type entry struct {
 	// Since is when it joined, or when its name was revoked. It orders the sites that have had this name.
 	Since  stamp     `json:"since,omitempty"`
 	Former []Address `json:"former,omitempty"` // addresses under this name, the first and the latest ones
+	// Invitation identifies the one token with which a revoked name can join again. A backup may hold earlier ones.
+	Invitation []byte `json:"invitation,omitempty"`
 }
 
 // settings are the part of an entry that "sluice mesh update" changes, besides the address.

@@ -57,7 +57,7 @@ func TestCommandsSurviveAKill(t *testing.T) {
 		"finish":               {"paris", rotate, finish, rotated},
 		"finish at the others": {"rome", rotate, finish, rotated},
 		"restore": {"rome", nil, func(m *mesh) error {
-			_, err := m.dir("rome").Restore(m.dir("backup"))
+			_, err := m.dir("rome").Restore(m.Context(), m.dir("backup"))
 			return err
 		}, moved},
 	} {

@@ -50,7 +50,7 @@ type commandRequest struct {
 }
 
 // Ask has the router that runs on d make a request: see [overlay.Node.Ask]. The deadline of ctx is the time that the sites
-// get; Ask itself may take a little longer. The caller must not hold d's lock if a handler needs it.
+// get; Ask itself may take a little longer. The caller must not hold d's lock.
 func (d Dir) Ask(ctx context.Context, q overlay.Request) ([]overlay.Reply, error) {
 	c := commandRequest{Request: q, Timeout: askTimeout}
 	if deadline, ok := ctx.Deadline(); ok {
@@ -179,6 +179,7 @@ func (m *Member) serveCommand(ctx context.Context, id string, data []byte, err e
 	case time.Since(c.Created).Abs() > 2*pickupTimeout: // nobody waits for it
 		return
 	default:
+		_ = m.reload() // the command may be quicker than the watcher, which reports a failure
 		ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 		defer cancel()
 		replies = m.node.Ask(ctx, c.Request)

@@ -51,6 +51,8 @@ type Member struct {
 	listener atomic.Pointer[tls.Certificate] // for clients; nil without client hosts
 	cache    atomic.Pointer[registryCache]   // only at the CA
 	slots    chan struct{}                   // for certificate requests in progress
+	granting chan struct{}                   // for large responses that are being written
+	refusing chan struct{}                   // the same for refusals
 	stopped  chan struct{}
 	node     *overlay.Node
 	unsaved  atomic.Bool // the CRL in force could not be stored
@@ -74,6 +76,7 @@ func NewMember(d Dir, o MemberOptions) (m *Member, err error) {
 	m = &Member{
 		opts: o, dir: d, unlisted: make(chan *x509.Certificate, maxUnlisted), routes: map[*Route]string{},
 		slots: make(chan struct{}, maxConcurrent), stopped: make(chan struct{}), changed: make(chan struct{}),
+		granting: make(chan struct{}, maxLargeResponses), refusing: make(chan struct{}, maxConcurrent),
 	}
 	if _, m.crl, err = d.readTrust(); err != nil {
 		return nil, err

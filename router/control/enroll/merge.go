@@ -69,7 +69,7 @@ func mergeEntries(ours, theirs entry, legacy bool) (merged entry, loser string, 
 	case theirs.State == revoked:
 		later := theirs.Since > ours.Since && !legacy
 		if ours.State = revoked; later {
-			ours.Since = theirs.Since
+			ours.Since, ours.Invitation = theirs.Since, theirs.Invitation
 		}
 		return ours, "", later
 	case ours.State == revoked:

@@ -110,6 +110,8 @@ func (a *authority) entries() (entries []entry) {
 			r.Changed = e.Changed
 		case e.State == joined:
 			e.Since = earlier.Since.next()
+		default:
+			e.Invitation = earlier.Invitation
 		}
 		if e.State == joined && e.Address != earlier.Address {
 			e.remember(earlier.Address)

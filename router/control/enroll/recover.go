@@ -45,13 +45,15 @@ func (a *authority) isAhead(r *record, e entry) bool {
 	return err == nil && issuedAt(c) > e.Since
 }
 
-// apply makes the registry say what e says. An invitation for a revoked name stays.
+// apply makes the registry say what e says. An invitation stays only if it is later than the name's revocation.
 func (a *authority) apply(e entry) {
 	r := a.find(e.Name)
 	if r == nil && e.State == revoked && len(a.Sites) >= maxSites {
 		return
 	}
-	if a.listed[e.Name] = e; r != nil && r.State == invited && e.State == revoked {
+	a.listed[e.Name] = e
+	if r != nil && r.State == invited && e.State == revoked && (a.crl.legacy || bytes.Equal(e.Invitation, r.invitation())) {
+		a.permit(r)
 		return
 	}
 	if r == nil || r.State != joined && e.State == joined || r.serial() != "" && r.serial() != e.Serial {
@@ -63,6 +65,14 @@ func (a *authority) apply(e entry) {
 	r.Role, r.State, r.Address, r.settings = e.Role, e.State, e.Address, e.settings
 	if r.State == revoked {
 		r.Expires = never
+	}
+}
+
+// permit has the next list say that an invitation follows the revocation of its name, if there was one.
+func (a *authority) permit(r *record) {
+	if e, ok := a.listed[r.Name]; ok {
+		e.Invitation = r.invitation()
+		a.listed[r.Name] = e
 	}
 }
 

@@ -2,6 +2,7 @@ package enroll
 
 import (
 	"crypto"
+	"crypto/sha256"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -50,6 +51,12 @@ func (r *record) key() []byte {
 		return keyDigest(c.PublicKey)
 	}
 	return r.KeyDigest
+}
+
+// invitation identifies the record's token, and reveals nothing of it.
+func (r *record) invitation() []byte {
+	sum := sha256.Sum256(r.TokenKey)
+	return sum[:]
 }
 
 func (r *record) entry() entry {

@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"context"
 	"fmt"
 
 	"sluice/router/control/files"
@@ -8,7 +9,14 @@ import (
 
 // Restore makes d, an interior site, hold the CA, with the keys and the registry from a copy of the CA's directory. It
 // returns the site that held it before, which gives it up when it hears of this. The backup is only read.
-func (d Dir) Restore(backup Dir) (former string, err error) {
+func (d Dir) Restore(ctx context.Context, backup Dir) (former string, err error) {
+	if former, err = d.restore(backup); err == nil {
+		d.survey(ctx, surveyRequest{}) // so that the sites accept the next command
+	}
+	return former, err
+}
+
+func (d Dir) restore(backup Dir) (former string, err error) {
 	if err := d.checkVersion(); err != nil {
 		return "", err
 	}

@@ -50,13 +50,13 @@ func (a *authority) revocable(name string) (*record, error) {
 	}
 }
 
-// Exclude is Revoke, followed by a check that the sites agree. Unless forced, it refuses to retire the oldest site, which
-// all others connect to, while that would cut some of them off.
+// Exclude is Revoke, followed by a check that the sites agree. Unless forced, it refuses to retire the oldest site with an
+// address, which all others connect to, while that would cut some of them off.
 func (d Dir) Exclude(ctx context.Context, name string, force bool) (result Revocation, err error) {
 	var oldest bool
 	if err := d.withAuthority(func(a *authority) error {
 		r, err := a.revocable(name)
-		oldest = r == a.Sites[slices.IndexFunc(a.Sites, func(r *record) bool { return r.State == joined })]
+		oldest = r == a.Sites[slices.IndexFunc(a.Sites, func(r *record) bool { return r.State == joined && r.Address.Host != "" })]
 		return err
 	}); err != nil {
 		return result, err

@@ -63,13 +63,12 @@ func (a *authority) startRotation() error {
 	return a.dir.settleTrust(a.crl)
 }
 
-// pending also believes the sites themselves, because a restored registry has lost what they fetched.
 func (a *authority) pending(s survey) (p Rotation) {
 	for _, r := range a.Sites {
 		switch {
 		case r.State == invited:
 			p.Invitations = append(p.Invitations, r.Name)
-		case !a.hasOldCertificate(r) || s.answers[r.Name].HasNext:
+		case !a.lagsBehind(r, s):
 		case !validRole(r.Role):
 			p.Clients = append(p.Clients, r.Name)
 		case r.Name != a.holder: // which needs nobody's help
@@ -77,6 +76,14 @@ func (a *authority) pending(s survey) (p Rotation) {
 		}
 	}
 	return p
+}
+
+// lagsBehind prefers the site's own word: it may have failed to store a certificate, and a restored registry has lost it.
+func (a *authority) lagsBehind(r *record, s survey) bool {
+	if answer, ok := s.answers[r.Name]; a.next != nil && r.State == joined && (ok || slices.Contains(s.legacy, r.Name)) {
+		return !answer.HasNext
+	}
+	return a.hasOldCertificate(r)
 }
 
 var errNoRotation = errors.New("the CA's key has never been rotated; start with \"sluice mesh rotate\"")
@@ -110,7 +117,7 @@ func (p Rotation) refusal(s survey) error {
 	var reasons []string
 	legacy := slices.DeleteFunc(slices.Clone(p.Sites), func(name string) bool { return !slices.Contains(s.legacy, name) })
 	if offline := slices.DeleteFunc(slices.Clone(p.Sites), func(name string) bool { return slices.Contains(legacy, name) }); len(offline) > 0 {
-		reasons = append(reasons, "these sites have not fetched one, which they do when they next reach the CA's router: "+Names(offline))
+		reasons = append(reasons, "these sites have not stored one, which needs a writable directory and a way to the CA's router: "+Names(offline))
 	}
 	if len(legacy) > 0 {
 		reasons = append(reasons, "these sites run an older sluice, and would be cut off until they are upgraded: "+Names(legacy))

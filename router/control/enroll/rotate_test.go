@@ -85,7 +85,7 @@ func TestRotation(t *testing.T) {
 		m.start("shop")
 		m.connected("rome", "oslo", "paris", "shop")
 		m.noProblems("paris", "rome", "oslo", "shop")
-		_, err = m.dir("rome").Restore(m.dir("old-paris"))
+		_, err = m.dir("rome").Restore(m.Context(), m.dir("old-paris"))
 		m.says(err, "since its last rotation began")
 	})
 }
@@ -144,7 +144,7 @@ func TestRestoreABackupFromTheOverlap(t *testing.T) {
 			if site == "paris" {
 				_, err = m.dir(site).FinishRotation(m.Context(), true)
 			} else {
-				_, err = m.dir(site).Restore(m.dir("backup"))
+				_, err = m.dir(site).Restore(m.Context(), m.dir("backup"))
 			}
 			m.ok(err)
 			m.start("paris")

@@ -1,10 +1,12 @@
 package enroll
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
@@ -13,6 +15,9 @@ import (
 
 const (
 	maxConcurrent = 8 // certificate requests that are processed or relayed at once
+
+	maxSmallResponse  = 64 << 10 // bytes
+	maxLargeResponses = 32       // that are being written at once
 
 	errBusy   refusal = "the router is busy with other certificate requests; try again"
 	errNoCA   refusal = "the router that holds the mesh's CA cannot be reached; try again when it runs"
@@ -56,8 +61,26 @@ func (m *Member) Serve(ctx context.Context, p listen.Peer) bool {
 	if err != nil {
 		response = m.refuse(p.Conn.RemoteAddr().String(), response, err)
 	}
-	_ = write(p.Conn, response)
+	m.respond(p.Conn, response)
 	return true
+}
+
+// respond limits how many large responses wait for their readers. Refusals have their own limit, so that a revoked site
+// cannot hold up the others.
+func (m *Member) respond(c net.Conn, response message) {
+	if len(response.CRL)+len(response.Document) > maxSmallResponse {
+		slots := m.granting
+		if response.Refusal != "" {
+			slots = m.refusing
+		}
+		select {
+		case slots <- struct{}{}:
+			defer func() { <-slots }()
+		default:
+			response = message{Refusal: cmp.Or(response.Refusal, errBusy)}
+		}
+	}
+	_ = write(c, response)
 }
 
 // refuse logs why a request has failed, and returns what the requester may know of that.

@@ -84,10 +84,6 @@ func (m *Member) serveSurvey(ctx context.Context, r overlay.Request) ([]byte, er
 	if err := json.Unmarshal(r.Body, &q); err != nil {
 		return nil, err
 	}
-	own := m.name()
-	if r.From.Name == own { // the command was quicker than the watcher, which reports a failure
-		_ = m.reload()
-	}
 	ctx, cancel := context.WithTimeout(ctx, surveyWait)
 	defer cancel()
 	var s status
@@ -104,7 +100,7 @@ func (m *Member) serveSurvey(ctx context.Context, r overlay.Request) ([]byte, er
 			s.Peers = append(s.Peers, n.Name)
 		}
 	}
-	if q.Without != "" && q.Without != own && m.opts.Discovers != nil && m.opts.Discovers(q.Without) {
+	if q.Without != "" && q.Without != m.name() && m.opts.Discovers != nil && m.opts.Discovers(q.Without) {
 		s.Peers = append(s.Peers, m.probe(ctx, m.targets(q.Without), s.Peers)...)
 	}
 	return json.Marshal(s)

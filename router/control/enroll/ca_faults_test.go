@@ -1,0 +1,100 @@
+package enroll_test
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"sluice/router/control/enroll"
+)
+
+func TestRestoreDoesNotReviveARevokedToken(t *testing.T) {
+	for _, site := range []string{"paris", "rome"} {
+		withCA(t, func(m *mesh) {
+			paris := m.dir("paris")
+			m.add("rome", enroll.Interior, "paris", true)
+			for _, name := range []string{"again", "open"} {
+				m.ok(m.join(m.invite(name, enroll.Edge, "rome"), false))
+				m.ok(paris.Revoke(name))
+				m.ok(os.RemoveAll(string(m.dir(name))))
+			}
+			tokens := map[string]enroll.Token{}
+			for _, name := range []string{"used", "cancelled", "again", "open"} {
+				tokens[name] = m.invite(name, enroll.Edge, "rome")
+			}
+			m.copyDir("paris", "backup")
+			m.ok(m.join(tokens["used"], false))
+			m.ok(os.RemoveAll(string(m.dir("used"))))
+			for _, name := range []string{"used", "cancelled", "again"} {
+				m.ok(paris.Revoke(name))
+			}
+			time.Sleep(3 * time.Second)
+			if m.stop("paris"); site == "paris" {
+				m.copyDir("backup", "paris")
+				m.start("paris")
+			} else {
+				_, err := m.dir(site).Restore(m.Context(), m.dir("backup"))
+				m.ok(err)
+			}
+			time.Sleep(10 * time.Second)
+			for _, name := range []string{"used", "cancelled", "again"} {
+				m.says(m.join(tokens[name], false), "has been revoked")
+			}
+			m.ok(m.join(tokens["open"], false))
+		})
+	}
+}
+
+// The CA has issued the certificate, but the site could not store it.
+func TestRotationWaitsForASiteThatCannotWrite(t *testing.T) {
+	withCA(t, func(m *mesh) {
+		m.add("rome", enroll.Interior, "paris", true)
+		revive := enroll.KillAt(m.dir("rome"), 0)
+		defer revive()
+		pending, err := m.dir("paris").StartRotation(m.Context())
+		m.ok(err)
+		m.says(pending.Sites, "rome")
+		_, err = m.dir("paris").FinishRotation(m.Context(), false)
+		m.says(err, "rome;")
+		revive()
+		time.Sleep(15 * time.Second)
+		_, err = m.dir("paris").FinishRotation(m.Context(), false)
+		m.ok(err)
+	})
+}
+
+func TestRetirementOfTheSecondHub(t *testing.T) {
+	withCA(t, func(m *mesh) {
+		m.add("shop", enroll.Edge, "paris", false) // the oldest after paris
+		m.add("rome", enroll.Interior, "paris", true)
+		m.add("oslo", enroll.Interior, "paris", true)
+		m.move("paris", "oslo")
+		m.exclude("oslo", "paris")
+		m.stop("paris")
+		port, _ := m.ports.Load("oslo:1")
+		m.ports.Store("oslo:1", os.ErrDeadlineExceeded)
+		m.stop("shop")
+		m.start("shop")
+		time.Sleep(10 * time.Second)
+		m.connected("shop", "rome")
+		_, err := m.dir("oslo").Exclude(m.Context(), "rome", false)
+		m.says(err, "would be cut off: shop;")
+		m.ports.Store("oslo:1", port)
+		m.stop("oslo")
+		m.exclude("oslo", "shop") // nobody depends on it, so that needs no router
+	})
+}
+
+func TestCommandRightAfterARestore(t *testing.T) {
+	withCA(t, func(m *mesh) {
+		m.add("rome", enroll.Interior, "paris", true)
+		m.add("oslo", enroll.Interior, "paris", true)
+		m.copyDir("paris", "backup")
+		time.Sleep(3 * time.Second)
+		m.stop("paris")
+		_, err := m.dir("rome").Restore(m.Context(), m.dir("backup"))
+		m.ok(err)
+		m.lists("paris rome* oslo", "oslo")
+		m.move("rome", "oslo")
+	})
+}

@@ -32,7 +32,7 @@ var headings = map[measure.ProblemKind]string{
 	measure.SubscriptionLoss:   "Subscription %q lost messages",
 	measure.FailedReload:       "Reload of router %s failed",
 	measure.AddressDrift:       "Routers disagree about %q",
-	measure.CertificateEnds:    "Certificate of sslProfile %q needs renewal",
+	measure.CertificateEnds:    "Certificate of sslProfile %q needs attention",
 	measure.Crashed:            "Router %s crashed",
 	measure.RefusedLogin:       "Login refused",
 	measure.WrongDistribution:  "Wrong distribution for %q",

@@ -1,11 +1,14 @@
 package enroll_test
 
 import (
+	"context"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"sluice/router/control/enroll"
+	"sluice/router/internal/overlay"
 )
 
 func TestRestoreDoesNotReviveARevokedToken(t *testing.T) {
@@ -96,5 +99,67 @@ func TestCommandRightAfterARestore(t *testing.T) {
 		m.ok(err)
 		m.lists("paris rome* oslo", "oslo")
 		m.move("rome", "oslo")
+	})
+}
+
+func TestMoveAmongTheOffersOfKilledCommands(t *testing.T) {
+	withCA(t, func(m *mesh) {
+		m.add("rome", enroll.Interior, "paris", true)
+		ctx, cancel := context.WithCancel(m.Context())
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			for ctx.Err() == nil {
+				_, _ = m.dir("paris").Ask(ctx, overlay.Request{Kind: "ca-offer", To: "rome"})
+			}
+		}()
+		defer func() {
+			cancel()
+			<-done
+		}()
+		m.move("paris", "rome")
+	})
+}
+
+func TestKilledMoveLeavesNothingBehind(t *testing.T) {
+	withCA(t, func(m *mesh) {
+		paris, rome := m.dir("paris"), m.dir("rome")
+		m.add("rome", enroll.Interior, "paris", true)
+		revive := enroll.KillAt(paris, 0)
+		_, err := paris.Move(m.Context(), "rome")
+		revive()
+		m.says(err, "killed")
+		reply := paris.Path("AAAAAAAAAAAAAAAAAAAAAAAAAA.reply")
+		m.ok(os.WriteFile(reply, nil, 0o600))
+		m.ok(os.Chtimes(reply, time.Now(), time.Now()))
+		m.stop("paris")
+		if time.Sleep(130 * time.Second); !rome.Has("ca-incoming.json") {
+			m.Error("the staged files are gone although the move may have been committed")
+		}
+		m.start("paris")
+		time.Sleep(70 * time.Second)
+		m.hasCA("rome", false)
+		m.hasCA("paris", true)
+		if paris.Has(filepath.Base(reply)) {
+			m.Error("the reply has not expired")
+		}
+	})
+}
+
+func TestRestoreWithTheListOfAnotherSite(t *testing.T) {
+	withCA(t, func(m *mesh) {
+		m.add("rome", enroll.Interior, "paris", true)
+		m.ok(m.join(m.invite("shop", enroll.Edge, "paris"), false))
+		m.copyDir("paris", "backup")
+		m.exclude("paris", "shop")
+		m.stop("paris")
+		m.stop("rome")
+		m.copyDir("backup", "paris")
+		list, err := os.ReadFile(m.dir("rome").Path(enroll.CRLFile))
+		m.ok(err)
+		m.ok(os.WriteFile(m.dir("paris").Path(enroll.CRLFile), list, 0o600))
+		m.start("paris")
+		m.start("shop")
+		m.connected("paris")
 	})
 }

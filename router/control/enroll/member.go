@@ -58,9 +58,9 @@ type Member struct {
 	unsaved  atomic.Bool // the CRL in force could not be stored
 
 	documents       *documentKeeper
-	listenerFailure atomic.Pointer[string]          // why the listener's certificate cannot be renewed
-	settled         atomic.Pointer[crl]             // the list that the directory and the profile agree with
-	offered         atomic.Pointer[hpke.PrivateKey] // for the CA's files
+	listenerFailure atomic.Pointer[string]            // why the listener's certificate cannot be renewed
+	settled         atomic.Pointer[crl]               // the list that the directory and the profile agree with
+	offered         atomic.Pointer[[]hpke.PrivateKey] // for the CA's files, oldest first; changed under the directory's lock
 	disagreement    atomic.Pointer[string]
 	unlisted        chan *x509.Certificate // to report to the CA
 
@@ -92,6 +92,7 @@ func NewMember(d Dir, o MemberOptions) (m *Member, err error) {
 	if m.documents, err = newDocumentKeeper(m); err != nil {
 		return nil, err
 	}
+	m.offered.Store(new([]hpke.PrivateKey))
 	m.handleCA()
 	return m, nil
 }
@@ -110,6 +111,7 @@ func (m *Member) Run(ctx context.Context) {
 	wg.Go(func() { m.documents.run(ctx) })
 	wg.Go(func() { m.keepReportingForks(ctx) })
 	wg.Go(func() { m.keepReportingUnlisted(ctx) })
+	wg.Go(func() { m.keepExpiringParcels(ctx) })
 	wg.Go(func() { m.keepInTouch(ctx) })
 	wg.Go(func() { m.runOverlay(ctx) })
 	filewatch.Run(ctx, []string{m.dir.Path(CRLFile), m.dir.Path(registryFile)}, func() (bool, error) { return false, m.reload() }, func(err error) {

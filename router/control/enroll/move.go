@@ -10,6 +10,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"sluice/router/control/files"
 	"sluice/router/internal/overlay"
@@ -22,6 +24,7 @@ const (
 	kindStage = "ca-stage"
 
 	moveAttempts = 3
+	maxOffers    = 8 // the requests of a killed command may overtake those of the next
 )
 
 // An offer is a site's key for one transfer.
@@ -37,7 +40,7 @@ var errRegistryChanged = errors.New("the CA was busy with other changes; try aga
 // not, it takes over when it next reaches another.
 func (d Dir) Move(ctx context.Context, to string) (confirmed bool, err error) {
 	for range moveAttempts {
-		if err = d.moveOnce(ctx, to); !errors.Is(err, errRegistryChanged) {
+		if err = d.moveOnce(ctx, to); !errors.Is(err, errRegistryChanged) && !errors.Is(err, overlay.ErrBusy) {
 			break
 		}
 	}
@@ -56,6 +59,7 @@ func (d Dir) moveOnce(ctx context.Context, to string) error {
 			return nil
 		}
 		p = a.pack()
+		p.Made = a.crl.number().next()
 		return a.canHold(to)
 	})
 	if _, l, _ := d.readTrust(); l != nil && l.holder == to && !d.Has(registryFile) || err == nil && sent.holder == to {
@@ -68,7 +72,7 @@ func (d Dir) moveOnce(ctx context.Context, to string) error {
 		return fmt.Errorf("the CA has not moved: %w", err)
 	}
 	return d.withAuthority(func(a *authority) error {
-		if !bytes.Equal(encodeJSON(a.pack()), encodeJSON(p)) {
+		if !bytes.Equal(a.crl.Raw, sent.crl.Raw) || !maps.EqualFunc(a.pack().Files, p.Files, bytes.Equal) {
 			return errRegistryChanged
 		}
 		own := a.holder
@@ -145,7 +149,13 @@ func (m *Member) serveOffer(_ context.Context, r overlay.Request) ([]byte, error
 	if o.Signature, err = signWith(siteKey, kindOffer, append(bytes.Clone(r.Body), o.Key...)); err != nil {
 		return nil, err
 	}
-	m.offered.Store(&key)
+	unlock, err := files.Lock(string(m.dir))
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	keys := append(slices.Clone(*m.offered.Load()), key)
+	m.offered.Store(new(keys[max(0, len(keys)-maxOffers):]))
 	return json.Marshal(o)
 }
 
@@ -159,18 +169,33 @@ func (m *Member) serveStage(_ context.Context, r overlay.Request) ([]byte, error
 	if err := l.verify(kindStage, sealed, signature); err != nil {
 		return nil, err
 	}
-	key := m.offered.Swap(nil)
-	if key == nil {
-		return nil, errors.New("its router has restarted; try again")
-	}
-	data, err := hpke.Open(*key, hpke.HKDFSHA256(), hpke.AES256GCM(), []byte(kindStage), sealed)
-	if err != nil {
-		return nil, err
-	}
 	unlock, err := files.Lock(string(m.dir))
 	if err != nil {
 		return nil, err
 	}
 	defer unlock()
+	data, err := m.unseal(sealed)
+	if err != nil {
+		return nil, err
+	}
+	var p parcel
+	if err := json.Unmarshal(data, &p); err != nil {
+		return nil, err
+	}
+	if p.abandonedBy(m.lead()) { // it would be deleted at once
+		return nil, overlay.ErrBusy
+	}
 	return nil, m.dir.replace(stagedFile, data)
+}
+
+// unseal uses up the parcel's offer and the earlier ones, so that no older parcel can follow.
+func (m *Member) unseal(sealed []byte) ([]byte, error) {
+	keys := *m.offered.Load()
+	for i, key := range keys {
+		if data, err := hpke.Open(key, hpke.HKDFSHA256(), hpke.AES256GCM(), []byte(kindStage), sealed); err == nil {
+			m.offered.Store(new(keys[i+1:]))
+			return data, nil
+		}
+	}
+	return nil, errors.New("its router has restarted; try again")
 }

@@ -41,6 +41,7 @@ func (m *Member) handleCA() {
 	m.node.Handle(kindSurvey, overlay.Handler{From: overlay.FromInterior, Serve: m.serveSurvey})
 	m.node.Handle(kindOffer, overlay.Handler{From: overlay.FromCA, Serve: m.serveOffer})
 	m.node.Handle(kindStage, overlay.Handler{From: overlay.FromCA, Serve: m.serveStage})
+	m.node.Handle(kindAbandon, overlay.Handler{From: overlay.FromInterior, Serve: m.serveAbandon})
 	m.node.Handle(kindMerge, overlay.Handler{From: overlay.FromAny, Serve: m.serveMerge})
 	m.node.Handle(kindUnlisted, overlay.Handler{From: overlay.FromAny, Serve: m.serveUnlisted})
 }

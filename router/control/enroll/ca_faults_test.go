@@ -163,3 +163,20 @@ func TestRestoreWithTheListOfAnotherSite(t *testing.T) {
 		m.connected("paris")
 	})
 }
+
+// The former holder still has the key, and cannot learn that it is revoked.
+func TestStrandedSiteDoesNotAskARevokedOne(t *testing.T) {
+	withCA(t, func(m *mesh) {
+		m.add("rome", enroll.Interior, "paris", true)
+		time.Sleep(2 * time.Second)
+		m.stop("paris")
+		_, err := m.dir("rome").Restore(m.Context(), m.dir("paris"))
+		m.ok(err)
+		m.exclude("rome", "paris")
+		m.ok(m.dir("paris").Update("rome", enroll.Update{Address: new(at("elsewhere"))}))
+		m.ports.Delete("rome:1")
+		m.start("paris")
+		time.Sleep(70 * time.Second)
+		m.says(m.listing("rome", "rome").Address, "rome:1")
+	})
+}

@@ -63,7 +63,7 @@ func (m *Member) waysOut() (routes []*Route) {
 			routes = append(routes, &Route{Dialer: func() (listen.Dialer, string) { return m.opts.Dialer(s), s.Address.hostPort() }})
 		}
 	}
-	routes = append(routes, slices.DeleteFunc(m.allRoutes(), func(r *Route) bool { return r.Connected() })...)
+	routes = append(routes, slices.DeleteFunc(m.allRoutes(), func(r *Route) bool { return r.Connected() || r.Unneeded != nil && r.Unneeded() })...)
 	rand.Shuffle(len(routes), func(i, j int) { routes[i], routes[j] = routes[j], routes[i] })
 	return routes
 }

@@ -71,7 +71,7 @@ func (s *Server) followSite(ctx context.Context, c *connector) {
 	}
 	route := &enroll.Route{
 		Connected: func() bool { return c.Status().State == "SUCCESS" },
-		Unneeded:  func() bool { return c.Status().State == "UNNEEDED" },
+		Unneeded:  func() bool { return c.Status().State == "UNNEEDED" || c.Unneeded() != "" },
 		Report:    func(failure string) { c.crlFailure.Store(failure) },
 		Dialer: func() (listen.Dialer, string) {
 			at := c.Status().Places[0]

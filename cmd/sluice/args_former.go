@@ -66,7 +66,7 @@ func modern(app *cli.App, args []string) ([]string, error) {
 	if command == nil {
 		return args, nil
 	}
-	tools := command.Name == "stat" || command.Name == "manage"
+	tools := command.Name == "stat" || command.Name == "manage" || command.Name == "reload"
 	if !tools && command.Name != "run" {
 		return args, nil
 	}

@@ -31,6 +31,12 @@ func flagsFirst(app *cli.App, args []string) []string {
 			return flagsFirst(app, slices.Concat(head, others, []string{"--help"}))
 		case name == "help" || slices.Contains(words, "--help") || slices.Contains(words, "-h"):
 			return slices.Concat(head, []string{"--help"})
+		case name == "": // cli reports the options that no subcommand has
+			all := subcommandFlags(command)
+			return slices.Concat(head, slices.DeleteFunc(slices.Clone(words), func(word string) bool {
+				option, _, _ := strings.Cut(word, "=")
+				return !strings.HasPrefix(word, "-") || flagNamed(all, option) != nil
+			}))
 		default:
 			return slices.Concat(head, []string{"--", name})
 		}

@@ -124,13 +124,17 @@ func complete(app *cli.App, words []string) (found []word) {
 	}
 	if len(command.Subcommands) > 0 {
 		name, rest := cutSubcommand(command, words[1:len(words)-1])
-		if sub := command.Command(name); sub != nil {
+		all := subcommandFlags(command)
+		switch sub, f := command.Command(name), flagNamed(all, words[len(words)-2]); {
+		case sub != nil:
 			command, words = sub, slices.Concat(words[:1], rest, []string{last})
-		} else {
-			if name == "" && !strings.HasPrefix(words[len(words)-2], "-") {
-				for _, sub := range command.Subcommands {
-					offer(sub.Name, sub.Usage)
-				}
+		case name != "":
+			return nil
+		case f != nil && takesValue(f):
+			command = all
+		default:
+			for _, sub := range command.Subcommands {
+				offer(sub.Name, sub.Usage)
 			}
 			return found
 		}

@@ -16,6 +16,8 @@ func TestSubcommandLines(t *testing.T) {
 		{"mesh", exitUsage, "needs a subcommand: init"},
 		{"mesh --dir DIR", exitUsage, "needs a subcommand"},
 		{"mesh --dir DIR invit x --edge", exitUsage, "did you mean invite"},
+		{"mesh --dir=DIR --colour", exitUsage, "unknown option --colour"},
+		{"complete -- mesh --output j", exitOK, "json\t"},
 		{"mesh --help", exitOK, "SUBCOMMANDS:"},
 		{"mesh help", exitOK, "SUBCOMMANDS:"},
 		{"help mesh", exitOK, "SUBCOMMANDS:"},

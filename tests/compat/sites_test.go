@@ -49,9 +49,12 @@ func checkSites(t *testing.T, before, after version) {
 	want, got := features{}, features{}
 	want.addJSON(t, "sites", before.run(t, home, "mesh list --dir paris -o json"), everyValue)
 	got.addJSON(t, "sites", after.run(t, home, "mesh list --dir paris -o json"), everyValue)
+	if before.binary == harness.Path(t) { // it may list more than the release
+		want, got = got, want
+	}
 	for feature := range want {
 		if !got[feature] {
-			t.Errorf("%s does not list %s", after.name, feature)
+			t.Errorf("only the release lists %s", feature)
 		}
 	}
 

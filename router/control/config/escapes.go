@@ -3,6 +3,7 @@ package config
 import (
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"sluice/router/control/files"
 )
@@ -13,6 +14,12 @@ const (
 	yamlControlEscapes = jsonControlEscapes + "0aevLNP_"
 )
 
+// beginsWord tells a name after a backslash from an escape that is meant, such as one at the end of a line.
+func beginsWord(rest string) bool {
+	c, _ := utf8.DecodeRuneInString(rest)
+	return unicode.IsLetter(c) || unicode.IsDigit(c)
+}
+
 // warnOfEscapes warns if a value is written like CORP\tom or C:\new, where the backslash was probably meant literally.
 // It stops at a closing quote, and quotes nothing, since the value may be a password.
 func (r *reporter) warnOfEscapes(pos Position, written, escapes string, inQuotes bool) {
@@ -20,7 +27,7 @@ func (r *reporter) warnOfEscapes(pos Position, written, escapes string, inQuotes
 		if written[i] != '\\' {
 			continue
 		}
-		if i++; strings.IndexByte(escapes, written[i]) >= 0 {
+		if i++; strings.IndexByte(escapes, written[i]) >= 0 && beginsWord(written[i+1:]) {
 			r.warn(pos, `a backslash in this value begins an escape, as in \t for a tab; write \\ for a backslash, or \u and four hexadecimal digits for a control character`)
 			return
 		}

@@ -51,7 +51,7 @@ func publishFlags() []cli.Flag {
 	return append([]cli.Flag{
 		&cli.BoolFlag{Name: "dry-run", Usage: "only preview the change", DisableDefaultText: true},
 		&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask before disconnecting anybody", DisableDefaultText: true},
-		&cli.BoolFlag{Name: "force", Usage: "publish even if a router refuses, which keeps its version, or no other interior site is reachable", DisableDefaultText: true},
+		&cli.BoolFlag{Name: "force", Usage: "publish even if a router refuses, which keeps its version, or no other site is reachable", DisableDefaultText: true},
 	}, objectFlags()...)
 }
 
@@ -181,7 +181,7 @@ func (p *publication) publish(next *config.Mesh) error {
 	case len(refusing) > 0 && r.Changed && !c.Bool("force"):
 		return fmt.Errorf("%s would refuse this configuration; nothing has changed", sitesText(refusing))
 	case r.Changed && !c.Bool("force") && cutOff(p.dir, answers):
-		return errors.New("no other interior site is reachable, so nothing has changed. If this site was restored from a backup, a new version could " +
+		return errors.New("no other site is reachable, so nothing has changed. If this site was restored from a backup, a new version could " +
 			"bring back old passwords and removed users. Wait for another site, or add --force")
 	case c.Bool("dry-run"):
 		return nil
@@ -197,17 +197,17 @@ func (p *publication) publish(next *config.Mesh) error {
 	return p.await()
 }
 
-// cutOff reports whether the mesh has other interior sites, all of which are offline. They may have a newer version.
+// cutOff reports whether the mesh has other interior sites, and no site but this one has answered. They may have a newer version.
 func cutOff(dir enroll.Dir, answers []enroll.SiteAnswer) (cut bool) {
 	all, _, err := dir.List()
 	for _, s := range all {
-		if s.HoldsCA || s.Role != enroll.Interior || s.State != "joined" {
+		if s.HoldsCA || s.State != "joined" {
 			continue
 		}
 		if slices.ContainsFunc(answers, func(a enroll.SiteAnswer) bool { return a.Site == s.Name && a.Reach != enroll.Offline }) {
 			return false
 		}
-		cut = true
+		cut = cut || s.Role == enroll.Interior
 	}
 	return cut || err != nil
 }

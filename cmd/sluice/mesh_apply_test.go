@@ -85,8 +85,8 @@ func TestMeshApply(t *testing.T) {
 	}
 
 	mesh("rome", "join --address none "+mesh("paris", "invite rome --via "+r.Addrs()[0].String(), exitOK), exitOK)
-	mesh("paris", "apply "+first, exitFailed, "no other interior site is reachable")
-	mesh("paris", "rollback", exitFailed, "no other interior site is reachable")
+	mesh("paris", "apply "+first, exitFailed, "no other site is reachable")
+	mesh("paris", "rollback", exitFailed, "no other site is reachable")
 	mesh("paris", "apply --force "+first, exitOK, "Published version")
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -54,8 +55,14 @@ func meshCA(c *cli.Context, dir enroll.Dir, path string) error {
 	case strings.EqualFold(filepath.Ext(path), ".p12"):
 		data = store
 	}
-	if err := files.Create(path, data, 0o644); err != nil { // a slip must not overwrite a key
-		return fmt.Errorf("%s cannot be created: %s", path, files.Reason(err))
+	write := files.Create
+	if old, err := files.Read(path, files.MaxPEM); err == nil {
+		if write = files.Replace; !enroll.IsExportedCA(old) { // a slip must not overwrite a key
+			return fmt.Errorf("%s exists, and has something other than a mesh's CA; remove it, or choose another name", path)
+		}
+	}
+	if err := write(path, data, 0o644); err != nil {
+		return fmt.Errorf("%s cannot be written: %s", path, files.Reason(err))
 	}
 	return nil
 }
@@ -141,6 +148,7 @@ func meshRenew(c *cli.Context, dir enroll.Dir, _ string) error {
 	if err != nil {
 		return explainJoin(err, o)
 	}
+	followMesh(c, s, dir)
 	if s.NewCA {
 		notef(c, "Updated %s and %s. Applications must read them again.", dir.Path(enroll.CAFile), enroll.TrustStoreFile)
 	}
@@ -148,4 +156,23 @@ func meshRenew(c *cli.Context, dir enroll.Dir, _ string) error {
 		notef(c, "Renewed the certificate of %s, which now expires %s. Applications must read it again.", s.Name, s.Expires.UTC().Format(time.RFC3339))
 	}
 	return nil
+}
+
+// followMesh points the client's context at another site if its own no longer takes clients.
+func followMesh(c *cli.Context, s enroll.ClientStatus, dir enroll.Dir) {
+	if len(s.GoneHosts) == 0 || s.Host == "" {
+		return
+	}
+	notef(c, "The mesh no longer takes clients at %s. Point applications that use it at %s.", strings.Join(s.GoneHosts, ", "), s.Host)
+	all, err := readContexts()
+	if err == nil {
+		old := all.Contexts[s.Name]
+		if old["cert"] != dir.Path(enroll.ClientCertFile) || !slices.Contains(s.GoneHosts, strings.TrimPrefix(old["url"], "amqps://")) {
+			return
+		}
+		err = saveClientContext(s, dir)
+	}
+	if err != nil {
+		notef(c, "warning: the context %s is unchanged: %s", s.Name, files.Reason(err))
+	}
 }

@@ -74,6 +74,14 @@ func TestMeshClientCommands(t *testing.T) {
 	mesh("billing", "init x"+quiet, exitFailed, "exists already")
 	mesh("shop", "ca", exitOK, "BEGIN CERTIFICATE")
 	mesh("shop", fmt.Sprint("ca ", filepath.Join(root, "shop", "site.key")), exitFailed, "exists")
+	for _, name := range []string{"ca.pem", "ca.pem", "ca.p12", "ca.p12"} { // it replaces its own output
+		mesh("shop", "ca "+filepath.Join(root, name), exitOK, "")
+	}
+	mesh("shop", "ca "+filepath.Join(root, "shop", "site.pem"), exitFailed, "exists")
+	mesh("shop", "ca "+filepath.Join(root, "billing", "keystore.p12"), exitFailed, "exists")
 	mesh("paris", "list", exitOK, "billing")
 	mesh("paris", "update paris --client-hosts paris.example", exitOK, "meshClients: yes")
+	mesh("paris", "revoke shop", exitOK, "Revoked")
+	mesh("billing", "renew", exitOK, "no longer takes clients at 127.0.0.1:5671")
+	run([]string{"context", "list"}, exitOK, "amqps://paris.example:5671")
 }

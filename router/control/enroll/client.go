@@ -40,6 +40,8 @@ type ClientStatus struct {
 	Name    string
 	Host    string // HOST:PORT of a listener for clients; empty if the mesh has none
 	Expires time.Time
+	// GoneHosts took clients at the previous renewal, and no longer do.
+	GoneHosts []string
 
 	NewCertificate, NewCA bool
 }
@@ -112,7 +114,9 @@ func (d Dir) RenewClient(ctx context.Context, o JoinOptions) (s ClientStatus, er
 	for _, o.Via = range addresses {
 		der, l, err := r.request(ctx, o)
 		if err == nil {
-			return d.storeClient(r.name, r.key, der, l, o.Via)
+			s, err = d.storeClient(r.name, r.key, der, l, o.Via)
+			s.GoneHosts = r.gone(l, o.Via)
+			return s, err
 		}
 		if first == nil || errors.Is(first, ErrConnect) && !errors.Is(err, ErrConnect) { // an answer says more
 			first = err
@@ -127,6 +131,19 @@ type renewal struct {
 	name string
 	key  crypto.Signer
 	ca   *x509.Certificate
+}
+
+// gone returns the hosts that the client has known, other than the one that has just answered, if no site has them now.
+func (r renewal) gone(l *crl, answered Address) (hosts []string) {
+	for _, at := range append([]Address{r.Via}, r.Others...) {
+		has := func(s Site) bool {
+			return s.State == joined && (s.Address == at || slices.Contains(l.granted(s.Name).ClientHosts, at.hostPort()))
+		}
+		if at != answered && at.Scheme == "" && !slices.ContainsFunc(l.sites, has) {
+			hosts = append(hosts, at.hostPort())
+		}
+	}
+	return hosts
 }
 
 func (d Dir) loadRenewal() (r renewal, err error) {

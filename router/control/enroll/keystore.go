@@ -1,8 +1,12 @@
 package enroll
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/x509"
+	"encoding/pem"
+	"slices"
+	"strings"
 
 	"software.sslmate.com/src/go-pkcs12"
 )
@@ -23,11 +27,28 @@ func (t trust) trustStore() ([]byte, error) {
 }
 
 // ExportCA returns the CA certificates that clients must trust, as PEM and as a PKCS #12 trust store. d is a site's directory.
-func (d Dir) ExportCA() (pem, trustStore []byte, err error) {
+func (d Dir) ExportCA() (bundle, trustStore []byte, err error) {
 	_, l, err := d.readTrust()
 	if err != nil {
 		return nil, nil, err
 	}
 	trustStore, err = l.trustStore()
 	return l.bundle(), trustStore, err
+}
+
+// IsExportedCA reports whether a file has nothing but what ExportCA returns for some mesh.
+func IsExportedCA(data []byte) bool {
+	cas, err := pkcs12.DecodeTrustStore(data, StorePassword)
+	for rest := data; err != nil && len(bytes.TrimSpace(rest)) > 0; {
+		var block *pem.Block
+		if block, rest = pem.Decode(rest); block == nil {
+			return false
+		}
+		ca, err := x509.ParseCertificate(block.Bytes)
+		if err != nil {
+			return false
+		}
+		cas = append(cas, ca)
+	}
+	return !slices.ContainsFunc(cas, func(ca *x509.Certificate) bool { return !strings.HasPrefix(ca.Subject.CommonName, caNamePrefix) })
 }

@@ -40,6 +40,7 @@ connector: [{host: peer, port: 1, %[4]s}]
 `, id, c.Router.Mode, dir, tls), config.Options{})
 	if template == nil {
 		m.T.Fatal(problems)
+		return
 	}
 	c.SSLProfiles = template.SSLProfiles
 	secured, dials := template.Listeners[0], template.Connectors[0]

@@ -63,7 +63,10 @@ func (m *Member) waysOut() (routes []*Route) {
 			routes = append(routes, &Route{Dialer: func() (listen.Dialer, string) { return m.opts.Dialer(s), s.Address.hostPort() }})
 		}
 	}
-	routes = append(routes, slices.DeleteFunc(m.allRoutes(), func(r *Route) bool { return r.Connected() || r.Unneeded != nil && r.Unneeded() })...)
+	working := m.towardsCA(nil) // a connector's own connection says nothing: it may be older than the end of a rotation
+	routes = append(routes, slices.DeleteFunc(m.allRoutes(), func(r *Route) bool {
+		return slices.Contains(working, r) || r.Unneeded != nil && r.Unneeded()
+	})...)
 	rand.Shuffle(len(routes), func(i, j int) { routes[i], routes[j] = routes[j], routes[i] })
 	return routes
 }

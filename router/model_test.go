@@ -240,7 +240,7 @@ func reloadAsPreviewed(t *testing.T, r *Router, next *config.Config) error {
 
 func (u *universe) sequence(t *testing.T, rng *rand.Rand) {
 	file, ports := u.edit(rng, nil), new(fakePorts)
-	logs := logging.New(logging.Options{Stderr: io.Discard})
+	logs := logsFor(t, io.Discard)
 	noError(t, logs.Apply(u.config(file).LogSettings()))
 	r, err := New(Options{Config: u.config(file), Logs: logs, Sockets: ports, Embedded: true})
 	noError(t, err)
@@ -301,7 +301,7 @@ func TestModel(t *testing.T) {
 func TestModelConcurrently(t *testing.T) {
 	u, ports := newUniverse(t), new(fakePorts)
 	file := u.edit(rand.New(rand.NewPCG(0, 0)), nil)
-	logs := logging.New(logging.Options{Stderr: io.Discard})
+	logs := logsFor(t, io.Discard)
 	noError(t, logs.Apply(u.config(file).LogSettings()))
 	r, err := Start(Options{Config: u.config(file), Logs: logs, Sockets: ports})
 	noError(t, err)

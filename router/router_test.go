@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -51,13 +52,20 @@ func startLogged(t *testing.T, text string) (r *Router, end func() string) {
 func startLoggedWith(t *testing.T, c *config.Config) (r *Router, end func() string) {
 	t.Helper()
 	var log bytes.Buffer
-	logs := logging.New(logging.Options{Stderr: &log})
+	logs := logsFor(t, &log)
 	r, stop := startFor(t, Options{Config: c, Logs: logs})
 	return r, func() string {
 		stop()
 		logs.Close() // writes what waits
 		return log.String()
 	}
+}
+
+// logsFor returns logs that are closed when the test ends. Their goroutine reads os.Stdout, which examples replace.
+func logsFor(t *testing.T, w io.Writer) *logging.Logs {
+	logs := logging.New(logging.Options{Stderr: w})
+	t.Cleanup(logs.Close)
+	return logs
 }
 
 // startFor runs a router until stop is called, or the test ends.

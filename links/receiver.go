@@ -44,6 +44,7 @@ type Receiver struct {
 	inTransaction bool // the message that is arriving is part of one (transaction.go)
 
 	summaryDue atomic.Bool // the next flow carries a summary (filters.go)
+	service    atomic.Bool // a client sends to several addresses on it (reply.go)
 
 	forward   Forwarder
 	ep        *transport.Endpoint

@@ -10,6 +10,16 @@ import (
 // is under way to any of them. So that a client which does not read its replies does
 // not use up the credit for the others, its address may count them instead.
 
+// MarkService notes that a client has sent to more than one address on the link.
+func (r *Receiver) MarkService() { r.service.Store(true) }
+
+// IsService reports whether MarkService has been called. Any other link can wait for its
+// receiver without harm to others.
+func (r *Receiver) IsService() bool { return r.service.Load() }
+
+// BlocksService reports whether a complete message counts on the link of a service.
+func (d *Delivery) BlocksService() bool { return d.from.IsService() && !d.OffLink() && d.Complete() }
+
 // TakeOffLink gives back what the delivery takes up on its link. It is called before
 // the delivery is forwarded, under the lock of the link's connection.
 func (d *Delivery) TakeOffLink() {
@@ -50,7 +60,7 @@ func (o *Outlet) Carriers() (list []*Sender) {
 }
 
 // FreeLinks is for a receiver that takes nothing. Its messages count no longer on the links
-// on which they have come. The outlet leads to the receiver, and s is one of its carriers.
+// of services. The outlet leads to the receiver, and s is one of its carriers.
 // What has been sent stays with the receiver. The rest is released; FreeLinks returns how
 // many messages that were.
 func (s *Sender) FreeLinks(o *Outlet) (released int) {
@@ -58,7 +68,7 @@ func (s *Sender) FreeLinks(o *Outlet) (released int) {
 		return 0
 	}
 	s.Session().SentOn(s, func(_ amqp.DeliveryNumber, _ int, u transport.Unsettled) bool {
-		if c := u.(*Copy); c.outlet == o && c.d.n == 1 && !c.d.Settled() {
+		if c := u.(*Copy); c.outlet == o && c.d.from.IsService() && c.d.n == 1 && !c.d.Settled() {
 			from := c.d.from.Conn()
 			c.d.retain(1) // for the post
 			from.Post(transport.Post{To: c.d})
@@ -69,7 +79,7 @@ func (s *Sender) FreeLinks(o *Outlet) (released int) {
 	if o.link == nil {
 		return 0 // routers take what they are sent
 	}
-	for _, it := range s.removeUnsent(func(c *Copy) bool { return !c.d.OffLink() && c.d.Complete() }) {
+	for _, it := range s.removeUnsent(func(c *Copy) bool { return c.d.BlocksService() }) {
 		released += int(it.c.n)
 		s.drop(it.c, messaging.Released)
 	}

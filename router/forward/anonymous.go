@@ -39,8 +39,7 @@ type Anonymous struct {
 	started bool                  // the link has had credit
 	full    map[*Address]struct{} // that it has fed while they were over their high mark
 
-	last    *Address // that a client's message went to
-	several bool     // they go to more than one
+	first *Address // that a client's messages went to, until they go to a second one
 
 	upward    *upward                 // nil until a message has gone to Uplink
 	postponed map[*postponed]struct{} // its messages for paused addresses
@@ -175,16 +174,30 @@ func (n *Anonymous) admit(a *Address, r *links.Receiver, batch []*links.Delivery
 		}
 	}
 	if !r.Peer().Router {
-		n.several = n.several || n.last != nil && n.last != a
-		n.last = a
+		n.detectService(r, a)
 		if a.replies != nil {
-			batch = a.replies.count(links.Singly(batch), n.several, r.Conn())
+			batch = a.replies.count(links.Singly(batch), r.IsService(), r.Conn())
 		}
 	}
 	if p := r.Peer(); p.Side != nil && p.Router && !p.Private && !a.isTopic() { // edge routers count all topics themselves
 		a.countViaEdge(r, batch, n.Stream || !p.MeshCredit)
 	}
 	return batch
+}
+
+// detectService marks the link of a client when it sends to its second address.
+func (n *Anonymous) detectService(r *links.Receiver, a *Address) {
+	switch {
+	case r.IsService(), n.first == a:
+	case n.first == nil:
+		n.first = a
+	default:
+		r.MarkService()
+		if replies := n.first.replies; replies != nil {
+			replies.onLink.Store(true) // earlier ones may be
+		}
+		n.first = nil
+	}
 }
 
 // refuse ends messages for which there is no address.

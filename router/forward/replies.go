@@ -103,6 +103,7 @@ func (r *replies) drop(d *links.Delivery, by *transport.Conn) {
 
 // sweep frees the links of services from what a client does not read. What
 // waits there is released; what the client has, and does not settle, is left to it.
+// The messages of other senders keep waiting.
 func (r *replies) sweep(at int64) {
 	if !r.onLink.Load() {
 		return
@@ -115,12 +116,9 @@ func (r *replies) sweep(at int64) {
 		return
 	}
 	r.onLink.Store(false)
-	onLink := func(d *links.Delivery) bool { // of a service at this router
-		return d.Provenance == links.Provenance{Audience: d.Audience} && !d.OffLink() && d.Complete()
-	}
 	for l := range a.allLanes {
 		if l.Provenance == (links.Provenance{Audience: l.Audience}) {
-			a.dropIf(l, causeUnread, onLink)
+			a.dropIf(l, causeUnread, (*links.Delivery).BlocksService)
 		}
 	}
 	a.watermark(nil)

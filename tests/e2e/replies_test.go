@@ -191,3 +191,79 @@ func TestSlowReceiverSlowsALinkWithoutAnAddress(t *testing.T) {
 		})
 	}
 }
+
+// What frees a service from a client that does not read costs no message of a link that sends to that client only.
+func TestUnreadRepliesOfAServiceCostOtherSendersNothing(t *testing.T) {
+	const others = 20
+	for how, client := range map[string]struct{ credit, window uint32 }{"no credit": {0, DefaultWindow}, "closed window": {1 << 20, 0}} {
+		for _, way := range []string{"target", "anonymous", "other router"} {
+			for _, settled := range []bool{true, false} {
+				t.Run(fmt.Sprintf("%s/%s/settled=%t", how, way, settled), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
+						m := bubble.NewMesh(t, bubble.Options{}, "A", "B").Line()
+						r := m.Router("A")
+						in, to := requester(r, "in", client.credit, client.window)
+						_, second := requester(r, "second", 1, DefaultWindow)
+						wait(1)
+						service := r.Connect("service")
+						service.Attach(Sending("service", 0, ""))
+						reply(t, service, second, 0, true)
+						for id := range uint32(1010) {
+							synctest.Wait()
+							reply(t, service, to, id+1, true)
+						}
+						from, target := r, to
+						switch way {
+						case "anonymous":
+							target = ""
+						case "other router":
+							from = m.Router("B")
+						}
+						other := from.Connect("other")
+						other.Attach(Sending("other", 0, target))
+						synctest.Wait()
+						for id := range uint32(others) {
+							reply(t, other, to, id, settled)
+						}
+						wait(5)
+						if n := r.Address(to).Stats.DroppedUnread.Load(); n != 10 {
+							t.Errorf("%d replies were dropped, want the last 10 of the service", n)
+						}
+						f := Flow(0, 0, 1<<20)
+						f.IncomingWindow = DefaultWindow
+						in.Write(f)
+						wait(1)
+						if n := len(in.All("transfer")); n != 1000+others {
+							t.Errorf("%d messages arrived, want %d", n, 1000+others)
+						}
+					})
+				})
+			}
+		}
+	}
+}
+
+// A service gets its credit back even if it answered nobody else until the replies had piled up.
+func TestServiceIsFreedFromItsFirstClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{Limits: config.Limits{LinkCapacity: 100}})
+		_, bad := requester(r, "bad", 0, DefaultWindow)
+		_, good := requester(r, "good", 1<<20, DefaultWindow)
+		service := r.Connect("service")
+		service.Attach(Sending("service", 0, ""))
+		for id := range uint32(1099) {
+			synctest.Wait()
+			reply(t, service, bad, id, true)
+		}
+		reply(t, service, good, 1099, true)
+		wait(5)
+		for id := range uint32(200) {
+			awaitCredit(t, r, time.Now())
+			reply(t, service, good, 1100+id, true)
+			synctest.Wait()
+		}
+		if n := r.Address(bad).Stats.DroppedUnread.Load(); n != 99 {
+			t.Errorf("%d replies were dropped, want the 99 that counted on the link", n)
+		}
+	})
+}

@@ -21,6 +21,7 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 	if c.to.peer.transactional(&p.State) {
 		return c.disposedInTransaction(p)
 	}
+	failStray(c.to.conn, &p.State)
 	c.to.settling = c.to.settling || p.Settled || p.State.IsTerminal()
 	state := c.to.peer.believed(p.State)
 	if says(&state, keyEdgeOnly) {

@@ -42,10 +42,7 @@ func (r *Receiver) pull(f *waitingFrame) error {
 		return nil
 	}
 	if f.first {
-		if err := r.begin(f); err != nil {
-			f.payload.Release()
-			return err
-		}
+		r.begin(f)
 	}
 	m := &r.current
 	d := m.d
@@ -66,6 +63,10 @@ func (r *Receiver) pull(f *waitingFrame) error {
 		}
 		r.abort()
 		return nil
+	}
+	if f.first && f.state == messaging.StateTransactional && f.posting == nil {
+		f.payload.Release()
+		return r.cutOff(errTransactional(), f.more)
 	}
 	n := int64(f.payload.Len())
 	m.size += n
@@ -114,10 +115,7 @@ func (r *Receiver) pull(f *waitingFrame) error {
 }
 
 // begin starts a delivery with its first frame.
-func (r *Receiver) begin(f *waitingFrame) error {
-	if f.state == messaging.StateTransactional && f.posting == nil {
-		return &transport.LinkError{Wire: errTransactional()}
-	}
+func (r *Receiver) begin(f *waitingFrame) {
 	refs := int32(1) // for whoever forwards it
 	if !f.last() {
 		refs++ // for r.current
@@ -138,11 +136,9 @@ func (r *Receiver) begin(f *waitingFrame) error {
 	if d.presettled != 0 {
 		r.Counters.Presettled++
 	}
-	if f.settled {
-		return nil
+	if !f.settled {
+		r.Session().Received(f.id, d)
 	}
-	r.Session().Received(f.id, d)
-	return nil
 }
 
 // grow is append for bytes that count on the link.

@@ -62,6 +62,9 @@ func (r *Receiver) Transfer(t *frames.Transfer, payload buffers.Slice) error {
 		}
 		return r.postOrHold(t, payload, first, nil)
 	}
+	if first {
+		failStray(r.Conn(), &t.State)
+	}
 	return r.stage(t, payload, first, nil)
 }
 

@@ -43,6 +43,14 @@ func (p *Peer) transactional(s *messaging.DeliveryState) bool {
 	return s.Kind == messaging.StateTransactional && p.Transactions != nil
 }
 
+// failStray fails the transaction, if any, that a state names on a link that cannot take part in it. Qpid Dispatch passes
+// such states on over its shared links, and the commit, which takes a link route, would succeed without that work.
+func failStray(conn *transport.Conn, s *messaging.DeliveryState) {
+	if s.Kind == messaging.StateTransactional && conn.Discarded != nil {
+		conn.Discarded(*s)
+	}
+}
+
 // Gate is what the link's address wants of it.
 func (r *Receiver) Gate() Gate { return r.forward.GateFor(r) }
 

@@ -137,7 +137,7 @@ type Conn struct {
 	peerBegun   int
 
 	// Discarded, if not nil, gets the borrowed state of each transactional transfer or disposition
-	// that reaches no link (discarded.go).
+	// that reaches no link (discarded.go), or one that cannot take part in a transaction.
 	Discarded func(messaging.DeliveryState)
 	// Enlister, if not nil, knows the transactions that the peer has open for others. Only the layers above use it.
 	Enlister Enlister

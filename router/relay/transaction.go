@@ -152,7 +152,7 @@ func (ts *Transactions) join(s messaging.DeliveryState, r *Relay) (*txn, *amqp.E
 
 // Discarded fails the transaction of a transfer or a disposition that has reached no link. See transport.Conn.
 func (ts *Transactions) Discarded(s messaging.DeliveryState) {
-	const reason = "a message was sent or settled on a link that had ended"
+	const reason = "a message was sent or settled on a link that had ended, or that a router on the path cannot use in a transaction"
 	id, _, err := transaction.ParseState(s)
 	if err != nil {
 		return

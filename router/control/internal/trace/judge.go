@@ -10,7 +10,7 @@ type Result struct {
 	Address string `json:"address"`
 	Result  Status `json:"result"`
 	Summary string `json:"summary"`
-	// Receivers counts those that the message can reach, now or after waiting. Brokers are among them.
+	// Receivers counts those that the message can reach, now or after waiting. A broker is among them if the path ends there.
 	Receivers int `json:"receivers"`
 	// Complete is false if a part of the path is unknown. Notes then say why.
 	Complete bool     `json:"complete"`
@@ -70,11 +70,9 @@ func judge(s *Step, router string) Verdict {
 
 func (w *walk) finish() *Result {
 	v := judge(w.Root, "")
-	r := &Result{Address: w.Address, Result: v.Status, Notes: w.Notes, Path: w.Root}
+	ends := pathEnds(w.Root)
+	r := &Result{Address: w.Address, Result: v.Status, Receivers: ends.receivers + ends.brokers, Notes: w.Notes, Path: w.Root}
 	w.Root.walk(func(s *Step) {
-		if r.Receivers += s.Count; (s.Kind == Receiver || s.Kind == Broker) && (s.Status == Delivered || s.Status == Waits) {
-			r.Receivers++
-		}
 		if s.Kind == Omitted && s.Status == Unknown {
 			r.Notes = appendNote(r.Notes, "some branches were not followed; raise the limit, or trace at a router nearer to them")
 		}
@@ -85,10 +83,7 @@ func (w *walk) finish() *Result {
 	}
 	switch r.Result {
 	case Delivered:
-		r.Summary = fmt.Sprintf("The message would be delivered. It can reach %d receivers.", r.Receivers)
-		if r.Receivers == 1 {
-			r.Summary = "The message would be delivered. It can reach 1 receiver."
-		}
+		r.Summary = "The message would be delivered. It can reach " + ends.String() + "."
 	case Waits:
 		r.Summary = "The message would wait: " + v.Reason + "."
 	case Discarded:
@@ -99,6 +94,42 @@ func (w *walk) finish() *Result {
 		r.Summary = fmt.Sprintf("The message would be %s: %s.", r.Result, v.Reason)
 	}
 	return r
+}
+
+// endCount counts where the paths of a message end.
+type endCount struct{ receivers, brokers int }
+
+// pathEnds counts at and below s. A waypoint's broker counts only if nobody behind it gets the message.
+func pathEnds(s *Step) endCount {
+	n := endCount{receivers: s.Count}
+	for _, below := range s.Steps {
+		more := pathEnds(below)
+		n.receivers, n.brokers = n.receivers+more.receivers, n.brokers+more.brokers
+	}
+	switch {
+	case s.Status != Delivered && s.Status != Waits:
+	case s.Kind == Receiver:
+		n.receivers++
+	case s.Kind == Broker && n == endCount{}:
+		n.brokers++
+	}
+	return n
+}
+
+func (n endCount) String() string {
+	plural := func(n int, kind string) string {
+		if n == 1 {
+			return "1 " + kind
+		}
+		return fmt.Sprintf("%d %ss", n, kind)
+	}
+	switch {
+	case n.brokers == 0:
+		return plural(n.receivers, Receiver)
+	case n.receivers == 0:
+		return plural(n.brokers, Broker)
+	}
+	return plural(n.receivers, Receiver) + " and " + plural(n.brokers, Broker)
 }
 
 func appendNote(notes []string, note string) []string {

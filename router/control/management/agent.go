@@ -160,7 +160,7 @@ func (a *Agent) receive(m service.Message) *request {
 		m.Done(messaging.Rejected(amqp.Errorf(amqp.CondInvalidField, "%v", err)))
 		return nil
 	}
-	q.remote = a.local != nil && !a.local.take(m.Bytes)
+	q.remote, q.size = a.local != nil && !a.local.take(m.Bytes), len(m.Bytes)
 	return q
 }
 

@@ -32,6 +32,9 @@ func (d *Desk) checkFileAccess(q *request, k *kind, a attributes, row []any) err
 	return nil
 }
 
+// largeRequest is the size in bytes above which a request may be streamed. Its connection then cannot record it as local.
+const largeRequest = 64 << 10
+
 func (d *Desk) mayNameFiles(q *request, attribute string) error {
 	who, remedy := "a remote client", "connect from the router's own machine, or set managementFileAccess: any"
 	switch setting := d.router.Self().ManagementFileAccess; {
@@ -39,6 +42,9 @@ func (d *Desk) mayNameFiles(q *request, attribute string) error {
 		who, remedy = "management", "or change managementFileAccess"
 	case setting == "any" || !q.remote:
 		return nil
+	case q.size > largeRequest:
+		who = fmt.Sprintf("a request of %d bytes, whose origin is not known to be local,", q.size)
+		remedy = "send a smaller request from the router's own machine, or set managementFileAccess: any"
 	}
 	return &Status{statusForbidden, fmt.Sprintf("%s: %s may not name a file, directory or environment variable in '%s'; use the configuration file, %s in the router section",
 		statusWords[statusForbidden], who, attribute, remedy)}

@@ -60,3 +60,13 @@ func TestFileAccessToLogs(t *testing.T) {
 		}
 	}
 }
+
+// A streamed request is not recorded as local, wherever it comes from.
+func TestLargeRequestIsNotCalledRemote(t *testing.T) {
+	d := &Desk{router: fileRouter{access: "local"}}
+	for size, want := range map[int]string{100: "a remote client", 200_000: "send a smaller request"} {
+		if err := d.mayNameFiles(&request{remote: true, size: size}, "outputFile"); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%d bytes: got %v, want %q", size, err, want)
+		}
+	}
+}

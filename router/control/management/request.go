@@ -17,6 +17,7 @@ type request struct {
 	replyTo     string
 	correlation any  // as in messaging.Properties
 	remote      bool // not known to come from this machine
+	size        int  // in bytes, as encoded
 
 	asked                string // the operation, as the request has it
 	operation            string // in upper case; empty if there is none

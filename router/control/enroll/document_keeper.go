@@ -22,6 +22,7 @@ const (
 // A Configurable is the router that a Member configures. Calls may be concurrent.
 type Configurable interface {
 	// ApplyDocument puts a document in force completely, or not at all. It is cheap if that is in force already.
+	// A router that is shutting down returns an error that wraps context.Canceled.
 	ApplyDocument(Dir, *Document) error
 	// PreviewDocument returns what ApplyDocument would do, or the error that it would fail with.
 	PreviewDocument(Dir, *Document) (Preview, error)
@@ -180,7 +181,7 @@ func (k *documentKeeper) round(ctx context.Context) bool {
 	}
 	k.member.node.Changed()
 	version, refusal := k.apply(docs)
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || errors.Is(refusal, context.Canceled) {
 		return true
 	}
 	k.mu.Lock()

@@ -2,12 +2,16 @@ package enroll
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/rs/zerolog"
 
 	"sluice/router/internal/overlay"
 )
@@ -161,4 +165,26 @@ func FuzzDocumentEnvelope(f *testing.F) {
 		}
 		_, _ = decodeDocuments(string(data), func(string, []byte, []byte) error { return nil }, true)
 	})
+}
+
+type refusingRouter struct {
+	Configurable
+	err error
+}
+
+func (r refusingRouter) ApplyDocument(Dir, *Document) error { return r.err }
+
+// The router stops taking changes before the member's context ends.
+func TestShutdownIsNoRefusal(t *testing.T) {
+	for err, want := range map[error]bool{context.Canceled: false, errors.New("a conflict"): true} {
+		d := newMesh(t)
+		publishText(d, "first", "")
+		var log bytes.Buffer
+		m := newCAMember(t, d)
+		m.opts.Router, m.opts.Log = refusingRouter{err: err}, zerolog.New(&log)
+		m.documents.round(t.Context())
+		if status, _ := m.DocumentStatus(); strings.Contains(log.String(), "cannot use") != want || (status.Failure != "") != want {
+			t.Errorf("%v: status %+v, log %s", err, status, &log)
+		}
+	}
 }

@@ -2,6 +2,8 @@ package meshconfig
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -69,6 +71,9 @@ func (r *Router) ApplyDocument(dir enroll.Dir, d *enroll.Document) error {
 		}
 		return merge(last, dir, d)
 	})
+	if errors.Is(err, store.ErrClosed) {
+		return fmt.Errorf("%w: %w", err, context.Canceled)
+	}
 	if changes := tx.Summary(); err == nil && len(changes) > 0 {
 		logging.Notice(&r.Log).Int64("version", d.Version).Msg("mesh configuration applied: " + strings.Join(changes, "; "))
 	}

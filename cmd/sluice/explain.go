@@ -130,8 +130,34 @@ func attributeNames(e *schema.Entity) (names []string) {
 	return names
 }
 
+// columns aligns tab-separated cells. A row must keep the tabs of its empty cells, or the column ends there.
+type columns struct {
+	*tabwriter.Writer
+	padded strings.Builder
+	out    io.Writer
+}
+
+func newColumns(w io.Writer) *columns {
+	c := &columns{out: w}
+	c.Writer = tabwriter.NewWriter(&c.padded, 0, 0, 2, ' ', 0)
+	return c
+}
+
+// Flush writes the rows without trailing spaces.
+func (c *columns) Flush() error {
+	if err := c.Writer.Flush(); err != nil {
+		return err
+	}
+	for line := range strings.Lines(c.padded.String()) {
+		if _, err := fmt.Fprintln(c.out, strings.TrimRight(line, " \n")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func explainAll(w io.Writer) error {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	t := newColumns(w)
 	fmt.Fprintln(t, "Sections of a configuration:")
 	files := true
 	for _, e := range explained() {
@@ -139,14 +165,14 @@ func explainAll(w io.Writer) error {
 			files = false
 			fmt.Fprintln(t, "\nNot in the configuration, but shown by \"sluice manage\":")
 		}
-		fmt.Fprintln(t, strings.TrimRight("   "+e.FileName()+"\t"+e.Doc, "\t"))
+		fmt.Fprintf(t, "   %s\t%s\n", e.FileName(), e.Doc)
 	}
 	return t.Flush()
 }
 
 func explainSection(w io.Writer, e *schema.Entity) error {
 	fmt.Fprintln(w, strings.TrimRight(e.FileName()+": "+e.Doc, ": ")+"\n")
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	t := newColumns(w)
 	list := func(title string, belongs func(*schema.Attribute) bool) {
 		for _, a := range e.Attributes {
 			if !belongs(a) {
@@ -157,7 +183,7 @@ func explainSection(w io.Writer, e *schema.Entity) error {
 				title = ""
 			}
 			first, _, _ := strings.Cut(a.Doc, ". ")
-			fmt.Fprintln(t, strings.TrimRight(fmt.Sprintf("   %s\t%s\t%s", a.Name, typeWords(a), first), "\t "))
+			fmt.Fprintf(t, "   %s\t%s\t%s\n", a.Name, typeWords(a), first)
 		}
 	}
 	if e.Kind == schema.Operational {
@@ -197,7 +223,7 @@ func explainAttribute(w io.Writer, e *schema.Entity, a *schema.Attribute) error 
 		doc = "Only for reading: \"sluice manage\" and other tools of Qpid Dispatch show it."
 	}
 	fmt.Fprintf(w, "   %s\n\n", strings.TrimSpace(doc))
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	t := newColumns(w)
 	line := func(title, text string) {
 		if text != "" {
 			fmt.Fprintf(t, "   %s\t%s\n", title, text)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
@@ -24,7 +25,9 @@ func parseDocuments(text string) (bodies []ast.Node, err error) {
 			bodies, err = nil, &YAMLError{Reason: "YAML syntax error at an unknown line; check it with another YAML program"}
 		}
 	}()
-	for _, tokens := range splitDocuments(tokenize(text)) {
+	stream := tokenize(text)
+	defer func() { correctColumns(stream, text, err) }() // afterwards, so that every file is parsed as before
+	for _, tokens := range splitDocuments(stream) {
 		if err := checkTokens(tokens); err != nil {
 			return nil, err
 		}
@@ -38,6 +41,31 @@ func parseDocuments(text string) (bodies []ast.Node, err error) {
 		bodies = append(bodies, body)
 	}
 	return bodies, nil
+}
+
+// correctColumns moves each plain scalar that ends a line, and an error at it, to where it begins. The library adds
+// the line's trailing spaces to its column.
+func correctColumns(tokens token.Tokens, text string, err error) {
+	syntax, _ := errors.AsType[*YAMLError](err)
+	number, line := 0, ""
+	for _, t := range tokens {
+		for ; number < t.Position.Line && text != ""; number++ {
+			line, text, _ = strings.Cut(text, "\n")
+			line = strings.TrimRight(line, " \t\r")
+		}
+		if t.Indicator != token.NotIndicator || t.Position.Line != number || t.Next != nil && t.Next.Position.Line == number {
+			continue
+		}
+		before, found := strings.CutSuffix(line, t.Value)
+		if !found {
+			continue
+		}
+		column := min(t.Position.Column, utf8.RuneCountInString(before)+1)
+		if syntax != nil && syntax.Line == number && syntax.Column == t.Position.Column {
+			syntax.Column = column
+		}
+		t.Position.Column = column
+	}
 }
 
 // tokenize stops at the first invalid token, which the parser then reports. The library's lexer would go on, and

@@ -185,3 +185,29 @@ func TestYAMLOfEarlierReleases(t *testing.T) {
 		}
 	}
 }
+
+func TestYAMLColumnsIgnoreTrailingSpaces(t *testing.T) {
+	var columns func(v *YAMLValue) []int
+	columns = func(v *YAMLValue) []int {
+		all := []int{v.Column}
+		for _, item := range v.Values {
+			all = append(all, columns(item)...)
+		}
+		return all
+	}
+	read := func(text string) string {
+		docs, err := ParseYAML(text)
+		if err != nil {
+			position, _, _ := strings.Cut(err.Error(), ":")
+			return position
+		}
+		return fmt.Sprint(columns(docs[0]))
+	}
+	for _, text := range []string{"- a$\n- größe x$\n- 12$\n- 'q'$\n- b # b$\n- true$\r\n- z$", "- [a, a$\n  ]\n", "a: 'b' c$\n", "a: 1\n'b': 2\nc$\n"} {
+		for _, spaces := range []string{" ", "    ", " \t"} {
+			if got, want := read(strings.ReplaceAll(text, "$", spaces)), read(strings.ReplaceAll(text, "$", "")); got != want {
+				t.Errorf("%q with %q: got %s, want %s", text, spaces, got, want)
+			}
+		}
+	}
+}

@@ -89,7 +89,7 @@ func verdict(c *cli.Context, problems config.Problems) error {
 	n := problems.Mistakes()
 	switch warnings := len(problems) - n; {
 	case n > 0:
-		return &statusError{exitFailed, errors.New(plural(n, "mistake"))}
+		return &statusError{exitFailed, errors.New(plural(n, "error"))}
 	case c.Bool("strict") && warnings > 0:
 		return &statusError{exitFailed, errors.New(plural(warnings, "warning"))}
 	}

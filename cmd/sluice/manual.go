@@ -91,7 +91,7 @@ func configurationPage() *page {
 	p := &page{name: "sluice.conf.5", about: "configuration of the AMQP router sluice"}
 	p.section("DESCRIPTION")
 	p.text("A configuration file has sections, and each section has attributes. \"sluice check FILE\" finds\n" +
-		"the mistakes in it. Files in YAML or JSON have the same sections; their names end in .yaml or .json.\n\n" +
+		"the errors in it. Files in YAML or JSON have the same sections; their names end in .yaml or .json.\n\n" +
 		"Numbers of bytes may have a suffix: k, M, G, T (powers of 1000) or Ki, Mi, Gi, Ti (powers of 1024).\n\n" +
 		"Example:\n   listener {\n       host: 127.0.0.1\n       port: amqp\n   }")
 	for _, e := range schema.Entities() {

@@ -97,7 +97,7 @@ func meshApply(c *cli.Context, dir enroll.Dir, path string) error {
 		printProblems(c.App.ErrWriter, problems)
 	}
 	if next == nil {
-		return p.finish(fmt.Errorf("the file has %s; nothing has changed", plural(problems.Mistakes(), "mistake")))
+		return p.finish(fmt.Errorf("the file has %s; nothing has changed", plural(problems.Mistakes(), "error")))
 	}
 	return p.finish(p.publish(next))
 }

@@ -55,7 +55,7 @@ func migrateAction(c *cli.Context) error {
 		}
 		items(w, "Copy the file, correct this in the copy, and run \"sluice migrate\" with the copy", mistakes)
 		fmt.Fprintln(w, "\nIf users or certificates are missing, run \"sluice migrate\" on the machine of the old router, which has them.")
-		return &statusError{exitFailed, fmt.Errorf("sluice cannot take over from Qpid Dispatch yet: first correct the %s above", plural(plan.Mistakes.Mistakes(), "mistake"))}
+		return &statusError{exitFailed, fmt.Errorf("sluice cannot take over from Qpid Dispatch yet: first correct the %s above", plural(plan.Mistakes.Mistakes(), "error"))}
 	}
 	if c.String("to") == "" {
 		fmt.Fprint(c.App.Writer, plan.Text)

@@ -25,10 +25,10 @@ func reloadCommand() *cli.Command {
 		Usage:        "make a running router read its configuration files again",
 		OnUsageError: usageError,
 		Description: "Reloads as SIGHUP does, and prints what was applied, what has failed and what needs a\n" +
-			"restart. With a mistake in its files, a router keeps its old configuration. Several routers\n" +
+			"restart. With an error in its files, a router keeps its old configuration. Several routers\n" +
 			"are reloaded one after another, whether or not one fails.\n\n" +
 			"It needs the right to make management changes. A client that managementFileAccess excludes is\n" +
-			"told the file and line of each mistake, but not its text. At a site of \"sluice mesh\", whoever can\n" +
+			"told the file and line of each error, but not its text. At a site of \"sluice mesh\", whoever can\n" +
 			"read the site's directory gets the text too.\n\n" +
 			"Exit status 1 if anything has failed, and 4 if a router did not answer.\n\n" +
 			"Examples:\n" +

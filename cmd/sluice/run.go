@@ -62,7 +62,7 @@ func run(c *cli.Context) error {
 		for _, p := range problems {
 			fmt.Fprintln(c.App.ErrWriter, p)
 		}
-		return &statusError{exitFailed, fmt.Errorf("the configuration has %s, so the router was not started", plural(problems.Mistakes(), "mistake"))}
+		return &statusError{exitFailed, fmt.Errorf("the configuration has %s, so the router was not started", plural(problems.Mistakes(), "error"))}
 	}
 	logs := logging.New(logging.Options{
 		Format: format, UTC: cfg.Router.TimestampsInUTC, TimeFormat: cfg.Router.TimestampFormat, Color: isTerminal(c.App.ErrWriter),

@@ -305,3 +305,41 @@ func neighbourOf(r *bubble.Router) *buffers.Holder {
 	all := r.Inside().All()
 	return all[slices.IndexFunc(all, func(c *live.Connection) bool { return c.Role.BetweenRouters() })].Driver.Conn().Holder()
 }
+
+// Each throttled sender is listed with the receivers of its own messages.
+func TestMemoryLimit_NamesEachSendersReceiver(t *testing.T) {
+	for _, prefix := range []string{"q", "all/"} {
+		t.Run(prefix, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := limitedNet(t, "A", 40<<20, 0)
+				start := make(chan struct{}) // no link can attach once memory is short
+				for _, id := range []string{"x", "y"} {
+					hung, heavy := n.namedSession(n.last, "hung-"+id), n.namedSession(n.last, "heavy-"+id)
+					for i := range 24 {
+						to := fmt.Sprint(prefix, id, i)
+						countWhole(hung, to, 1)
+						out, message := heavy.MustSender(to, rawclient.SenderOptions{}), rawclient.Numbered(rawclient.To(to), 60_000, 0)
+						go func() {
+							<-start
+							for sent := 0; sent < 100 && out.Send(message, true) == nil; sent++ {
+							}
+						}()
+					}
+				}
+				close(start)
+				for range 5 {
+					wait(2)
+					_, senders := n.last.Inside().Hoarders()
+					if len(senders) != 2 {
+						t.Fatalf("throttled: %v", senders)
+					}
+					for _, s := range senders {
+						if want := strings.Replace(s.Peer, "heavy", "hung", 1); len(s.For) != 1 || !strings.HasPrefix(s.For[0], want) {
+							t.Errorf("%v, want only %s", s, want)
+						}
+					}
+				}
+			})
+		})
+	}
+}

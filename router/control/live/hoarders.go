@@ -12,6 +12,7 @@ import (
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/control/config"
+	"sluice/router/forward"
 )
 
 // A Hoarder is a connection that has to wait because much of what its peer has sent is still
@@ -29,14 +30,19 @@ const maxHoarders = 3
 // Hoarders counts the connections that wait for memory, and names those that have the most.
 func (st *State) Hoarders() (waiting int, most []Hoarder) {
 	list := st.waiting()
-	slowest := sync.OnceValue(func() []string { return st.slowest(list) })
+	slowest := sync.OnceValue(func() []string { return slowestOf(st.stalledReceivers(list)) })
 	for _, c := range list[:min(len(list), maxHoarders)] {
 		h := Hoarder{Peer: cmp.Or(c.name(), c.Host), Bytes: c.Driver.Conn().Holder().Held()}
+		var to *forward.Address
 		if k := st.fullest(c); k != nil {
 			key := k.key()
-			h.Address, h.For = addressText(key), st.whom(k, key, (*Connection).label)
+			to, h.Address, h.For = st.addressOf(key), addressText(key), st.whom(k, key, (*Connection).label)
 		}
-		if len(h.For) == 0 { // a router's links carry many addresses
+		if len(h.For) == 0 && to != nil {
+			h.For = slowestOf(st.stalledReceiversOf(to))
+		}
+		// A router's links carry many addresses, and slow filters delay all that is published.
+		if len(h.For) == 0 && (to == nil || to.Publishes() || c.Role.BetweenRouters()) {
 			h.For = slowest()
 		}
 		if len(h.For) == 0 && st.Agent != nil && c.Peer().Class() == links.Endpoint && h.Address != "" && st.Agent.Status().Usable {

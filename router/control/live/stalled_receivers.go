@@ -21,7 +21,7 @@ type stalledReceiver struct {
 const stalledAfter = time.Second
 
 // stalledReceivers lists them, those first for which the most waits. Senders are the connections that wait for memory.
-func (st *State) stalledReceivers(senders []*Connection) (list []stalledReceiver) {
+func (st *State) stalledReceivers(senders []*Connection) []stalledReceiver {
 	inSessions := map[string]int64{}
 	for _, c := range senders {
 		c.look(nil, func(*transport.Conn) {}, func(link transport.Link) {
@@ -35,6 +35,19 @@ func (st *State) stalledReceivers(senders []*Connection) (list []stalledReceiver
 	blame := func(c *transport.Conn, bytes int64) { waiting[c] += bytes }
 	st.Shared.Table.Active(func(a *forward.Address) { a.StalledReceivers(before, inSessions[a.Key], blame) })
 	st.Shared.Table.Topics.StalledByFilters(before, blame)
+	return st.rankStalled(waiting)
+}
+
+// stalledReceiversOf lists those that get the messages of one address.
+func (st *State) stalledReceiversOf(a *forward.Address) []stalledReceiver {
+	waiting, before := map[*transport.Conn]int64{}, clock.Now()-int64(stalledAfter)
+	for _, to := range append([]*forward.Address{a}, a.FanOut()...) {
+		to.StalledReceivers(before, 0, func(c *transport.Conn, bytes int64) { waiting[c] += bytes })
+	}
+	return st.rankStalled(waiting)
+}
+
+func (st *State) rankStalled(waiting map[*transport.Conn]int64) (list []stalledReceiver) {
 	for _, c := range st.All() {
 		if bytes := waiting[c.Driver.Conn()]; bytes > 0 {
 			list = append(list, stalledReceiver{c, bytes})
@@ -44,9 +57,8 @@ func (st *State) stalledReceivers(senders []*Connection) (list []stalledReceiver
 	return list
 }
 
-// slowest names the stalled receivers for which the most waits.
-func (st *State) slowest(senders []*Connection) (names []string) {
-	list := st.stalledReceivers(senders)
+// slowestOf names the stalled receivers for which the most waits.
+func slowestOf(list []stalledReceiver) (names []string) {
 	for _, r := range list[:min(len(list), maxPeers)] {
 		if r.bytes >= list[0].bytes/minorPart {
 			names = append(names, r.label())

@@ -52,6 +52,9 @@
 // The Sender of an auto-link has a journal (journal.go), with which it survives the end of its link.
 // Transfers and outcomes in a transaction leave this path at its beginning, and enter it again at the commit (transaction.go).
 //
+// A sender's credit is decided in receiver_credit.go: target sizes it from the windows in capacity.go, refill tops it up,
+// and grant applies the limits of the address and of memory. Edge links and auto-links follow their receivers (meter.go).
+//
 // # Three stages
 //
 // Frames of a held link wait in stage one, within the session's incoming-window. Stage

@@ -15,6 +15,10 @@ import (
 //	write in order  Its first message there begins when its earlier ones on the shared link have been written.
 //	read in order   Before a router forwards from a stream link, it forwards what has come on the shared link.
 //
+// The next router forwards a stream while it arrives, and so cannot keep it for redelivery. A small message on a
+// stream link has the batchable flag in its first transfer, and is collected as on the shared link. Older routers
+// ignore the flag.
+//
 // On an edge connection, the link of the address has the role of the shared link. What happens when the stream
 // links run out is in shortage.go.
 
@@ -57,6 +61,8 @@ const (
 	// sharedBytes is the limit for a message that has come on a shared link, with room for the annotations
 	// of routers. It has to leave on one too: its pipeline here is not that of the stream that comes next.
 	sharedBytes = 2 * streamAbove
+	// annotationRoom is what the routers on its way may have added to a small message.
+	annotationRoom = 8 << 10
 )
 
 // needsOwnLink tells whether the message needs a stream link, because it would keep others waiting.
@@ -76,6 +82,25 @@ func (r *Receiver) gatherShared() {
 	if r.shared() {
 		r.budgets.UnboundBytes = max(r.budgets.UnboundBytes, sharedBytes)
 	}
+}
+
+// smallBytes is the size up to which a message is not streamed, with room for the annotations of routers.
+func (b *Budgets) smallBytes() int64 { return max(b.UnboundBytes, streamAbove) + annotationRoom }
+
+// marksSmall reports whether the first transfer of d tells the next router that d is not a stream.
+func (s *Sender) marksSmall(d *Delivery) bool {
+	return s.stream && s.peer.MeshCredit && d.part == nil && d.Complete() && d.Largest() <= s.way.budgets.smallBytes()
+}
+
+// collectBytes is how much of the current message is collected before it is forwarded incomplete.
+func (r *Receiver) collectBytes() int64 {
+	switch {
+	case r.forward.Gathers():
+		return r.budgets.UnboundBytes
+	case r.current.small:
+		return r.budgets.smallBytes()
+	}
+	return 0
 }
 
 // follows tells whether the copy is on a stream link only for the sake of order. It takes the same credit

@@ -16,6 +16,7 @@ type current struct {
 	d                        *Delivery // nil between two messages
 	state                    messageState
 	forks                    bool  // it is gathered, or ordered (gather.go)
+	small                    bool  // it is on a stream link, but not a stream (order.go)
 	size                     int64 // bytes so far
 	nextLook                 int64 // the size from which on its envelope is looked at again
 	progressAt, progressSize int64 // when it has made progress last, and its size then (stall.go)
@@ -129,7 +130,7 @@ func (r *Receiver) begin(f *waitingFrame) {
 	d.Arrived = r.Conn().Now
 	r.Conn().LastDelivery = d.Arrived
 	d.Side = r.peer.Side
-	r.current = current{d: d}
+	r.current = current{d: d, small: f.small}
 	r.newOpen++
 	r.Counters.Deliveries++
 	d.presettled = r.presettled(f)
@@ -211,7 +212,7 @@ func (r *Receiver) submit(d *Delivery, more bool) {
 	if more && m.size < m.nextLook {
 		return
 	}
-	if more && (r.gone || m.size < r.budgets.UnboundBytes && r.forward.Gathers() && r.affordsGathering()) {
+	if more && (r.gone || m.size < r.collectBytes() && r.affordsGathering()) {
 		r.deferBatch() // which sees to the memory
 		return
 	}

@@ -20,6 +20,7 @@ type waitingFrame struct {
 	more    bool
 	aborted bool
 	first   bool // of its delivery
+	small   bool // see current.small
 	payload buffers.Slice
 	posting *posting      // of a first frame; nil for most (posting.go)
 	awaits  *confirmation // of a first frame; nil for most (fence.go)
@@ -78,6 +79,7 @@ func (r *Receiver) stage(t *frames.Transfer, payload buffers.Slice, first bool, 
 		more:    t.More,
 		aborted: t.Aborted,
 		first:   first,
+		small:   t.Batchable && r.pipelined(),
 		payload: payload,
 		posting: posting,
 	}

@@ -44,6 +44,8 @@ var shareScenarios = []struct {
 	{name: "Expiry", run: shareExpiry},
 	{name: "WorkerDiesInStream", run: workerDiesInStream},
 	{name: "WorkerReleasesStream", run: workerReleasesStream},
+	{name: "RefusedBehindStream", run: refusedBehindStream},
+	{name: "WorkerDiesBehindStream", run: func(r *shareRun) { failsBehindStream(r, func(w *worker) { w.conn.abort() }) }},
 	{name: "Batches", run: acknowledgesInBatches},
 	{name: "Skipped", run: shareSkipped, configure: func(o *bubble.Options) {
 		for i := range o.Addresses {
@@ -351,6 +353,33 @@ func workerReleasesStream(r *shareRun) {
 	r.monitor.leave()
 	r.wantOutcomes(r.publish(1), messaging.StateReleased)
 	r.wantLost(2, "")
+}
+
+func refusedBehindStream(r *shareRun) {
+	failsBehindStream(r, func(w *worker) {
+		for _, d := range w.pending {
+			w.answer(d, tryAgain)
+		}
+	})
+}
+
+// Messages of several frames are kept, although they have followed a stream on its link between routers.
+func failsBehindStream(r *shareRun, fail func(*worker)) {
+	sizes := []int{40_000, 100_000, 128<<10 - 200}
+	first := r.holder(r.far, 1+len(sizes))
+	s := r.publish(0)
+	for i, size := range append([]int{2 << 20}, sizes...) {
+		s.size = size
+		s.send(1)
+		r.awaitReceived(timeout, i+1, first)
+	}
+	first.finishJob()
+	second := r.worker(r.far, billing, 10, 0)
+	r.sleep(propagation)
+	fail(first)
+	r.wantOutcomes(s, messaging.StateAccepted)
+	r.awaitEachOnce(len(sizes), second)
+	r.wantLost(0, "")
 }
 
 // A worker may hold more than the high mark of the address.

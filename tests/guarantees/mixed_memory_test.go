@@ -85,6 +85,7 @@ func (m *mixed) floodRouters() {
 		m.send(p, int(m.memoryBound()+32<<20)/size, *to, size)
 		for before := -1; before != p.sent; m.checkMemory() {
 			before = p.sent
+			m.noteLosses()
 			m.sleep(time.Second + m.propagation())
 		}
 		if skipped := m.settings.patience > 0 && to.kind.fansOut(); len(p.backlog) == 0 && !skipped {

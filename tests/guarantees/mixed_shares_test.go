@@ -7,6 +7,7 @@ import (
 
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
+	"sluice/tests/harness/bubble"
 )
 
 // The ledger of shared subscriptions: each processes every accepted message, or counts its loss.
@@ -66,16 +67,29 @@ func (m *mixed) learnKeys() {
 	}
 }
 
+// A lossKey names the loss record of an address at a router.
+type lossKey struct {
+	router  *bubble.Router
+	address string
+}
+
+// noteLosses reads the routers' loss records. They report a loss for ten minutes, and a flood can take longer.
+func (m *mixed) noteLosses() {
+	for _, router := range m.routers {
+		for _, l := range router.Inside().Shared.Table.Topics.RecentLosses() {
+			m.losses[lossKey{router, l.Key}] = l
+		}
+	}
+}
+
 // lostBy adds up what all routers have counted for a subscription. Edge routers do not know who is beyond their
 // uplink, and count what does not get there for its topic.
 func (m *mixed) lostBy(s *subscription) (own, unevaluated, atEdges int) {
-	for _, router := range m.routers {
-		for _, l := range router.Inside().Shared.Table.Topics.RecentLosses() {
-			if l.Key == s.key {
-				own, unevaluated = own+int(l.Count), unevaluated+int(l.Unevaluated)
-			} else if isEdge(router.ID) && slices.Contains(s.kind.targets, strings.TrimPrefix(l.Key, "M0")) {
-				atEdges += int(l.Count)
-			}
+	for at, l := range m.losses {
+		if l.Key == s.key {
+			own, unevaluated = own+int(l.Count), unevaluated+int(l.Unevaluated)
+		} else if isEdge(at.router.ID) && slices.Contains(s.kind.targets, strings.TrimPrefix(l.Key, "M0")) {
+			atEdges += int(l.Count)
 		}
 	}
 	return own, unevaluated, atEdges
@@ -118,6 +132,7 @@ func (m *mixed) hides(s *subscription, msg *message) bool {
 
 func (m *mixed) checkShares() {
 	m.learnKeys()
+	m.noteLosses()
 	for _, s := range m.subscriptions {
 		if s.key != "" {
 			m.checkLedgerOf(s)
@@ -141,7 +156,8 @@ func (m *mixed) checkLedgerOf(s *subscription) {
 		}
 		m.checkKept(s, msg)
 		if m.hides(s, msg) {
-			if hidden = append(hidden, msg); msg.streamed() {
+			expired := m.mayHaveExpired(msg) && len(m.receipts(s, msg)) == 0 // which need only be counted
+			if hidden = append(hidden, msg); msg.streamed() && !expired {
 				m.violation("accepted although a shared subscription lost the stream", "%s, for %s", m.describe(msg), s.members[0].name)
 			}
 		}

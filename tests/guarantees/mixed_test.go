@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sluice/buffers"
+	"sluice/router/forward"
 )
 
 var (
@@ -104,6 +105,7 @@ type mixed struct {
 	offered       map[*kind]load // all that producers have been given to send
 	crossings     int            // calls of filesCross
 	visits        int            // calls of visitorsPass
+	losses        map[lossKey]forward.Loss
 
 	baseMemory int64 // of buffers, before the routers started
 }
@@ -113,7 +115,7 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 		run:  &run{T: t, violations: map[string]*violation{}, quiet: true, start: time.Now()},
 		plan: p, rng: rng, budget: runBudget, baseMemory: buffers.InUse(),
 		producerOf: map[*sender]*producer{}, consumerOf: map[*worker]*consumer{},
-		offered: map[*kind]load{},
+		offered: map[*kind]load{}, losses: map[lossKey]forward.Loss{},
 	}
 	t.Cleanup(func() { // runs after the routers' own checks
 		if t.Failed() {
@@ -320,6 +322,7 @@ func (m *mixed) awaitProgress(rule string, chosen func(*producer) bool) {
 	for before, since := -1, time.Now(); obstacle() != ""; m.sleep(250 * time.Millisecond) {
 		m.squeezeNeighbours()
 		m.checkMemory()
+		m.noteLosses()
 		if now := m.progress(); now != before {
 			before, since = now, time.Now()
 		} else if time.Since(since) > maxVacancy+10*time.Second {

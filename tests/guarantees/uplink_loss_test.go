@@ -3,7 +3,6 @@ package guarantees
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -87,9 +86,9 @@ func TestShareAtEdgeReportsExpiredStreams(t *testing.T) {
 // What expires while it waits for the uplink is counted, although a subscriber at the edge router has accepted it.
 func TestEdgeCountsWhatExpiresOnItsWayUp(t *testing.T) {
 	p := path{name: "edge-up", routers: []string{"E", "A"}, configure: withAddressKinds(0)}
-	for variant := range 8 {
-		anonymous, shareAtEdge, implicit := variant&1 != 0, variant&2 != 0, variant&4 != 0
-		t.Run(fmt.Sprintf("anonymous=%v/shareAtEdge=%v/implicit=%v", anonymous, shareAtEdge, implicit), func(t *testing.T) {
+	for variant := range 16 {
+		anonymous, shareAtEdge, implicit, streamed := variant&1 != 0, variant&2 != 0, variant&4 != 0, variant&8 != 0
+		t.Run(fmt.Sprintf("anonymous=%v/shareAtEdge=%v/implicit=%v/streamed=%v", anonymous, shareAtEdge, implicit, streamed), func(t *testing.T) {
 			executeWithoutLedger(t, cell{path: p, size: small, rtt: 300 * time.Millisecond}, func(r *run) {
 				name := event
 				var options []func(*messaging.Source)
@@ -104,16 +103,26 @@ func TestEdgeCountsWhatExpiresOnItsWayUp(t *testing.T) {
 					f.worker(f.near, "$share/b/"+name, 1000, 0, options...)
 				}
 				f.sleep(propagation + time.Second)
-				f.offer(f.newSender(), 600, 100, traits{ttl: 50 * time.Millisecond})
+				n, bodyBytes := 600, 100
+				if streamed {
+					n, bodyBytes = 6, 160<<10
+				}
+				f.offer(f.newSender(), n, bodyBytes, traits{ttl: 50 * time.Millisecond})
 				f.sleep(time.Minute)
 				missed := uint64(len(f.messages) - len(far.received))
 				if missed == 0 {
 					f.Errorf("no message has expired")
 				}
 				var counted uint64
+				var shareKey string
+				for _, row := range f.far.router.Inside().Subscriptions() {
+					if row.Share == "a" {
+						shareKey = row.Key
+					}
+				}
 				for _, router := range f.routers {
 					for _, loss := range router.Inside().Shared.Table.Topics.RecentLosses() {
-						if loss.Key == "M0"+name || router == f.far.router && strings.Contains(loss.Key, "/a/") {
+						if loss.Key == "M0"+name || loss.Key == shareKey {
 							counted += loss.Count
 						}
 					}

@@ -384,9 +384,12 @@ func (d *Delivery) Moves() uint8 { return d.moves }
 // among them.
 func (d *Delivery) Passed() (count int, again bool) { return d.notes.hops, d.notes.inTrace }
 
-// beginning borrows the first n bytes of a message. Nothing of it has been sent to the
+// beginning borrows the first n bytes of a message, or of the next one of a run. Nothing of it has been sent to the
 // receiver in question.
 func (d *Delivery) beginning(n int) []byte {
+	if d.n > 1 { // the first may have been sent or compacted
+		return d.rest()[0].Bytes()
+	}
 	if s, ok := d.Content.Whole(); ok {
 		return s.Bytes()
 	}

@@ -42,9 +42,12 @@ func (d *Delivery) ClaimsTopic() bool {
 	})
 }
 
-// Topic returns the topic annotation of a single message that is about to be forwarded; "" if it has none.
+// Topic returns the topic annotation of the next message that is to be forwarded; "" if it has none.
 func (d *Delivery) Topic() string {
-	n := &d.notes
+	n := d.notes
+	if d.varies {
+		n.relocate(d.rest()[0].Bytes())
+	}
 	entries := n.mixed
 	if entries == nil && n.items > 0 {
 		entries = n.user.of(d.beginning(n.section.to))

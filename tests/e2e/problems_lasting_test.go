@@ -15,6 +15,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
+	"sluice/router/forward"
 	"sluice/tests/harness/bubble"
 )
 
@@ -291,5 +292,30 @@ func TestLinksBlocked_NotReceiversThatFetch(t *testing.T) {
 		want("between two fetches", 0)
 		out.Write(peer.With(peer.Transfer(0, 1), peer.Text("m")))
 		want("when a message waits for it", 1)
+	})(t)
+}
+
+// The topic is read from a message that still waits, and not from the first of its run, whose memory has been released.
+func TestBacklog_NamesTopicOfWaitingMessage(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		m := bubble.NewMesh(t, topicOptions, "A", "B").Line()
+		far := m.Router("B")
+		in := far.Receiver("in", "t/#", 0)
+		m.Settle()
+		topics := []string{"t/a", "t/second", "t/bb", "t/the/fourth"}
+		publishOn(m.Router("A").Connect("out"), "").send(true, addressedTo(topics...)...)
+		for n, want := range topics {
+			wait(1)
+			var got []string
+			far.Inside().Shared.Table.Active(func(a *forward.Address) {
+				for _, b := range a.Backlogs() {
+					got = append(got, b.Topic)
+				}
+			})
+			if !slices.Equal(got, []string{want}) {
+				t.Errorf("after %d messages the backlog is of %q, want %s", n, got, want)
+			}
+			in.Write(peer.Flow(0, uint32(n), 1))
+		}
 	})(t)
 }

@@ -244,12 +244,21 @@ func (m *mixed) checkReceipts(s *subscription, msg *message) {
 	}
 	if s.source.shared() || s.kind.settler == byBroker {
 		allowed += refused
+	} else if slices.ContainsFunc(receipts, msg.orphanReleasedBy) {
+		allowed++
 	}
 	// While routers disagree on the routes, copies of a multicast can take two paths.
 	repeatsInOutage := s.source.redelivers || !s.source.competing && s.kind.fansOut()
 	if len(receipts) > allowed && (!repeatsInOutage || !m.inOutage(msg)) {
 		m.violation("duplicate", "%s", m.describe(msg))
 	}
+}
+
+// orphanReleasedBy reports whether c has released a message whose sender left without an outcome. An edge router offers
+// that again, since nobody else can.
+func (msg *message) orphanReleasedBy(c *consumer) bool {
+	released := func(v verdict) bool { return v.by == c.worker && v.outcome == messaging.StateReleased }
+	return isEdge(msg.sender.conn.router.ID) && msg.sender.ended && !msg.hasOutcome && slices.ContainsFunc(msg.verdicts, released)
 }
 
 // precedence orders outcomes as a sender with several receivers sees them.
@@ -328,7 +337,7 @@ func (m *mixed) checkOrderAt(c *consumer) {
 		switch before := newest[f]; {
 		case before == nil || before.number <= msg.number:
 			newest[f] = msg
-		case m.inOutage(msg), m.publishedLate(c, msg):
+		case m.inOutage(msg), m.publishedLate(c, msg), msg.orphanReleasedBy(c):
 		default:
 			m.violation("order", "%s got %s after %s", c.name, m.describe(msg), m.describe(before))
 		}

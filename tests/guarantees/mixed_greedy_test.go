@@ -8,7 +8,7 @@ import (
 )
 
 // greedyLimit is how many addresses each interior router may announce in a run with a greedy client.
-const greedyLimit = 768
+const greedyLimit = 2048
 
 // startGreedyClient has one client ask for more addresses than its router may announce. The other clients must not notice.
 func (m *mixed) startGreedyClient() {

@@ -120,6 +120,13 @@ func (m *mixed) floodWithVisitors() {
 		}
 		m.sleep(time.Second + 2*m.propagation()) // for the other senders to fill what they can
 		bound, sentBefore := max(longest(), high)+3*n*size, m.sentBytes()
+		for _, other := range m.live { // what earlier senders have at other routers may still come here
+			other.Inside().Shared.Table.All(func(a *forward.Address) {
+				if v := a.View(); other != router {
+					bound += v.WaitingBytes + v.Retained
+				}
+			})
+		}
 		var visitors []*producer
 		for offered := int64(0); offered < 2*high+1<<20; offered += n * size {
 			p := m.addVisitor(router, to, n, size)

@@ -31,6 +31,9 @@ func (s *Sender) Awaited() (u Upload, ok bool) {
 	return u, false
 }
 
+// SendsStream reports whether the link is in the middle of a stream, which may have arrived completely.
+func (s *Sender) SendsStream() bool { return s.current != nil && s.current.d.Streamed() }
+
 // Active tells whether the message is still arriving. Like AbortIfStalled, it is called under the
 // lock of From's connection.
 func (u Upload) Active() bool {

@@ -47,6 +47,9 @@ func (c *Conn) Unblock(since, now int64) {
 	c.blocked = blockedTime{c.blocked.share(now) + 1 - decay(now-since), now}
 }
 
+// Saturated reports whether a write is blocked, or writes have been blocked for most of the last second or so.
+func (c *Conn) Saturated(now int64) bool { return c.Blocked.Load() || c.blocked.share(now) > 0.5 }
+
 // FlowStatus visits every session and link. Now is the time by clock.Now.
 func (c *Conn) FlowStatus(now int64) FlowStatus {
 	st := c.SessionFlowStatus(now)
@@ -65,7 +68,7 @@ func (st *FlowStatus) AddLink(l Link, now int64) {
 func (c *Conn) SessionFlowStatus(now int64) FlowStatus {
 	st := FlowStatus{RTT: time.Duration(c.RTT())}
 	found := func(b Bottleneck) { st.Bottleneck = max(st.Bottleneck, b) }
-	if c.Blocked.Load() || c.blocked.share(now) > 0.5 {
+	if c.Saturated(now) {
 		found(BottleneckNetwork)
 	}
 	c.Sessions(func(s *Session) {

@@ -163,7 +163,7 @@ func (a *Address) sweepPatience(now int64) {
 	a.mu.Unlock()
 	var streaming []*Destination
 	overdue := slices.DeleteFunc(busy, func(s *Destination) bool {
-		link := s.observe()
+		link := s.observe(now)
 		if link.streaming {
 			streaming = append(streaming, s)
 		}
@@ -196,22 +196,25 @@ type linkState struct {
 	bytes     uint64 // sent
 	streaming bool   // the link has a stream that is still arriving
 	awaits    bool   // and has sent all that is there
+	sends     bool   // it is in the middle of a stream
 	relays    bool   // the peer is a router that skips slow receivers itself, and the network keeps up
 }
 
-func (s *Destination) observe() (st linkState) {
+func (s *Destination) observe(now int64) (st linkState) {
+	keepsUp := func(c *transport.Conn) bool { return !c.Throttled() || !c.Saturated(now) }
 	l := s.Link()
 	if l == nil {
 		st.relays = true
 		if carriers := s.Carriers(); len(carriers) > 0 {
-			locked(carriers[0], func(c *transport.Conn) { st.relays = !c.Throttled() })
+			locked(carriers[0], func(c *transport.Conn) { st.relays = keepsUp(c) })
 		}
 		return st
 	}
 	locked(l, func(c *transport.Conn) {
 		_, st.awaits = l.Awaited()
 		st.awaits = st.awaits && l.Session().RemoteWindow() > 0 && !c.Blocked.Load() // else streams behind it hold its sender
-		st.bytes, st.streaming, st.relays = l.Counters.Bytes, st.awaits || s.Partial(), l.Reports() && !c.Throttled()
+		st.bytes, st.streaming, st.relays = l.Counters.Bytes, st.awaits || s.Partial(), l.Reports() && keepsUp(c)
+		st.sends = l.SendsStream()
 	})
 	return st
 }
@@ -246,14 +249,12 @@ func (s *Destination) overdue(link linkState, now int64) bool {
 func (s *Destination) followsStream(link linkState, moved bool) bool {
 	m := s.address.multicast
 	switch {
-	case m == nil:
-		return link.awaits || link.streaming && moved
+	case s.isClient():
+		return link.awaits || link.sends && moved
 	case link.relays && s.HasStreams(): // which may wait there for their turn, with small messages behind them
 		return true
 	case m.streams.messages.Load() == 0 && s.address.streams == nil:
 		return false
-	case s.isClient():
-		return link.awaits || moved
 	case !link.relays && m.streams.messages.Load() > 1: // they pile up in front of a slow network
 		return false
 	}

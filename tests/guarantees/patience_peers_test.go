@@ -162,3 +162,49 @@ func TestWorkerBusyWithStreamIsNotSkipped(t *testing.T) {
 		}
 	}
 }
+
+// A stream moves at the pace of its slowest subscriber. That is no fault of a thin network, and the router behind it is
+// not skipped.
+func TestSlowStreamDoesNotGetItsRouterSkipped(t *testing.T) {
+	for _, routers := range [][]string{{"A", "B"}, {"A", "E"}, {"E", "A"}} {
+		f, line := fixture{addressKind: addressKind{name: "multicast", target: topic, source: topic}, bottleneck: slowSocket}, patientLine(routers...)
+		line.bandwidth = 50e6
+		t.Run(line.name, func(t *testing.T) {
+			f.execute(t, cell{line, small, false, 20 * time.Millisecond}, func(f *fixture) {
+				healthy := f.worker(site{router: f.far.router}, topic, 1000, 0)
+				f.attachReceivers()
+				f.slow.throttle(100 * time.Millisecond)
+				first, second, third := f.newSender(), f.newSender(), f.newSender()
+				f.send(first, 1, 6<<20, traits{})
+				f.send(second, 1, 6<<20, traits{})
+				offerFor(f, third, 1, 12, func() int { return 0 })
+				f.resume()
+				f.sleep(10 * time.Second)
+				if got := len(healthy.received); got != 122 {
+					t.Errorf("the healthy subscriber got %d of 122 messages", got)
+				}
+			})
+		})
+	}
+}
+
+// Only the stream itself may take any time. A receiver that crawls through the small messages before it is skipped.
+func TestSlowReceiverInFrontOfStreamIsSkipped(t *testing.T) {
+	for _, source := range []string{event, events + "/#", "$share/a/" + event} {
+		for _, routers := range [][]string{{"A"}, {"A", "B"}, {"A", "E"}} {
+			f, c := fixture{addressKind: addressKind{name: "topic", target: event, source: source}, bottleneck: slowWindow}, cell{patientLine(routers...), small, false, 2 * time.Millisecond}
+			t.Run(c.path.name+"/"+source, func(t *testing.T) {
+				f.execute(t, c, func(f *fixture) {
+					healthy := f.worker(site{router: f.far.router}, event, 1000, 0)
+					f.attachReceivers()
+					f.slow.throttle(200 * time.Millisecond)
+					first, second := f.newSender(), f.newSender()
+					before := f.send(first, 200, 100, traits{})
+					file := f.send(second, 1, 6<<20, traits{})
+					f.sleep(6 * time.Second)
+					f.wantReceived(healthy, before, file)
+				})
+			})
+		}
+	}
+}

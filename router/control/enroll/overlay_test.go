@@ -65,8 +65,10 @@ func TestRouterClearsAwayRequestFiles(t *testing.T) {
 	withMesh(t, func(m *mesh) {
 		id, dir := strings.Repeat("A", 26), m.dir("paris")
 		write := func(name, text string) {
-			m.ok(os.WriteFile(dir.Path(name), []byte(text), 0o600))
-			m.ok(os.Chtimes(dir.Path(name), time.Now(), time.Now()))
+			staged := dir.Path("staged") // the router polls at this very moment, and must not see half a file
+			m.ok(os.WriteFile(staged, []byte(text), 0o600))
+			m.ok(os.Chtimes(staged, time.Now(), time.Now()))
+			m.ok(os.Rename(staged, dir.Path(name)))
 			time.Sleep(time.Second)
 		}
 		write(id+".request", `{"kind": "probe", "to": "$all", "created": "1999-01-01T00:00:00Z"}`)

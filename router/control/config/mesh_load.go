@@ -118,7 +118,10 @@ func (l *meshLoader) addUser(s section) {
 		}
 		seen[a.name] = true
 	}
-	if !seen["name"] {
+	switch {
+	case len(s.attrs) == 0:
+		l.mistake(s.pos, "user needs the attribute name; remove this line if there are no users")
+	case !seen["name"]:
 		l.mistake(s.pos, "user needs the attribute name")
 	}
 	if i := slices.IndexFunc(l.users, func(other MeshUser) bool { return other.Name == u.Name }); i >= 0 && u.Name != "" {

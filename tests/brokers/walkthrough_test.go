@@ -35,6 +35,7 @@ func TestWalkthrough(t *testing.T) {
 				line, output, _ := strings.Cut(step, "\n")
 				s.run(line, output)
 			}
+		case strings.HasPrefix(text, "curl "): // declares the queue, which this test has done
 		default:
 			t.Fatalf("this block is neither a file nor commands:\n%s", text)
 		}
@@ -99,6 +100,7 @@ func (s *shell) run(line, output string) {
 		}
 		return
 	}
+	output = regexp.MustCompile(`^\[\S+\] `).ReplaceAllString(output, "") // only a real terminal shows the topic
 	if output = strings.TrimSpace(output); output != "" {
 		s.checked++
 	}

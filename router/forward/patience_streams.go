@@ -15,8 +15,9 @@ type busyWorkers struct {
 	until int64 // when the last notice of another router expires
 }
 
-// noticeLifetime is the interval of sweeps. The patience takes another to run out, so a notice may be that late.
-const noticeLifetime = int64(time.Second)
+// noticeLifetime is the interval of sweeps, with a margin for routers that sweep at the same moment. The patience takes
+// another sweep to run out, so a single notice may be later still.
+const noticeLifetime = int64(1250 * time.Millisecond)
 
 // sweepStreaming reports whether a worker at any router is busy with a stream. Clients are those at this one.
 func (s *subscriber) sweepStreaming(now int64, clients []*Destination) bool {

@@ -78,13 +78,15 @@ test-all: test
 		echo; echo "test-all $$result"; sort -u "$(SUMMARY)" | sed 's/^/  /'; test $$result = passed
 
 # With -short, randomized tests use fewer seeds; test-all and race use them all.
-# Two things take minutes under the race detector and are left to those targets:
-# the routing engine, which has no goroutines or buffers, and two of the three
-# topologies of the flood of unread replies. -cpu 1 avoids a crash of the Go
-# runtime in tests with fake time (tests/harness/bubble/race.go).
+# Some tests take minutes under the race detector, which only the race target gives
+# them: those of the routing engine, which has no goroutines or buffers, and the
+# BULK tests, which repeat the paths of others with far more data. -cpu 1 avoids a
+# crash of the Go runtime in tests with fake time (tests/harness/bubble/race.go).
+BULK := (Edge_ServiceWithA)?ClientThatDoesNotReadReplies|MemoryLimit_(HoldsForManyStreams|SlowsNeighbours|ListsOfAddresses)
+BULK := $(BULK)|Sockets_FanInToSlowReader|FanOut_ChainBehindSlowReceiver
 test-race: binaries
 	@$(BINS) CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -tags poison -short -cpu 1 \
-		-skip '^Test(Edge_ServiceWithA)?ClientThatDoesNotReadReplies' $(filter-out ./router/control/mesh,$(FAST))
+		-skip '^Test($(BULK))' $(filter-out ./router/control/mesh,$(FAST))
 
 test-external: binaries
 	$(BINS) $(GOTEST) -p 3 $(EXTERNAL)

@@ -67,10 +67,14 @@ func (c *Copy) lostWithLink() messaging.DeliveryState {
 	return deliveryFailed
 }
 
+// wasStream is Streamed, and also true of a small message that was forwarded while it arrived: memory was short, or
+// unboundBytes is small.
+func (d *Delivery) wasStream() bool { return d.partial || d.Streamed() }
+
 // markExpired reports a stream as lost that has expired on its way up to the shared subscriptions of an edge router.
 // The interior router has not published it, so they cannot say so themselves.
 func (c *Copy) markExpired(outcome messaging.DeliveryState) messaging.DeliveryState {
-	if !c.delegated() || !c.d.Streamed() || c.d.presettled != 0 || says(&outcome, keyLost) || isUnmatched(&outcome) {
+	if !c.delegated() || !c.d.wasStream() || c.d.presettled != 0 || says(&outcome, keyLost) || isUnmatched(&outcome) {
 		return outcome
 	}
 	if f, err := messaging.ParseModified(outcome); err != nil || !f.UndeliverableHere {
@@ -114,7 +118,7 @@ func isFailure(outcome *messaging.DeliveryState) bool {
 // of a lost stream.
 func (d *Delivery) reportLoss(outcome messaging.DeliveryState) messaging.DeliveryState {
 	outcome, lost := unwrapLost(outcome)
-	lost = lost || d.shared && d.presettled == 0 && isFailure(&outcome) && d.Streamed() && !d.Aborted()
+	lost = lost || d.shared && d.presettled == 0 && isFailure(&outcome) && d.wasStream() && !d.Aborted()
 	if lost && (d.parent != nil || d.from.peer.Losses) {
 		return wrapLost(outcome)
 	}

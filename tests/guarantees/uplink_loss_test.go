@@ -3,10 +3,12 @@ package guarantees
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"sluice/amqp/messaging"
+	"sluice/tests/harness/bubble"
 )
 
 // The shared subscriptions of an edge router get the messages that were waiting for an uplink when that went.
@@ -155,3 +157,30 @@ func TestLeavingSubscriberRepublishesNothing(t *testing.T) {
 
 // maxCrossed is how many messages of these sizes the interior router holds without having published them.
 const maxCrossed = 4
+
+// A small message is streamed if memory is short or, as here, unboundBytes is small. Its loss is reported all the same.
+func TestShareReportsLossOfSmallStream(t *testing.T) {
+	for _, routers := range [][]string{{"A"}, {"A", "B"}, {"A", "E"}, {"E", "A"}} {
+		p := path{name: strings.Join(routers, "-"), routers: routers, configure: func(o *bubble.Options) { o.Limits.UnboundBytes = 4 << 10 }}
+		t.Run(p.name, func(t *testing.T) {
+			executeWithoutLedger(t, cell{path: p, size: small, rtt: 2 * time.Millisecond}, func(r *run) {
+				f := fixture{addressKind: addressKind{target: event}}
+				f.run = r
+				failing := f.worker(f.far, billing, 100, 0)
+				f.worker(f.far, "$share/audit/"+event, 100, 0)
+				f.sleep(propagation)
+				failing.become(stopped)
+				s := f.newSender()
+				s.stallAt = 64 << 10
+				sent := f.send(s, 1, 100<<10, traits{})
+				f.sleep(time.Second)
+				s.stallAt = 0
+				s.conn.wake.Broadcast()
+				f.sleep(time.Second)
+				failing.quit()
+				f.sleep(5 * time.Second)
+				f.wantOutcomes(sent, messaging.StateModified)
+			})
+		})
+	}
+}

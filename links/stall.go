@@ -31,8 +31,14 @@ func (s *Sender) Awaited() (u Upload, ok bool) {
 	return u, false
 }
 
-// SendsStream reports whether the link is in the middle of a stream, which may have arrived completely.
-func (s *Sender) SendsStream() bool { return s.current != nil && s.current.d.Streamed() }
+// longStream is the size above which a message counts as a stream to its end. Otherwise a receiver that has followed
+// it for an hour could be skipped for the last part, which waits in the router.
+const longStream = 1 << 20
+
+// SendsStream reports whether the link is in the middle of a message that is still arriving, or is very large.
+func (s *Sender) SendsStream() bool {
+	return s.current != nil && (!s.current.d.Complete() || s.current.d.Largest() > longStream)
+}
 
 // Active tells whether the message is still arriving. Like AbortIfStalled, it is called under the
 // lock of From's connection.

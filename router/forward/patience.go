@@ -164,7 +164,7 @@ func (a *Address) sweepPatience(now int64) {
 	var streaming []*Destination
 	overdue := slices.DeleteFunc(busy, func(s *Destination) bool {
 		link := s.observe(now)
-		if link.streaming {
+		if link.stream != noStream {
 			streaming = append(streaming, s)
 		}
 		return !s.overdue(link, now)
@@ -193,12 +193,20 @@ func (a *Address) receiversWithPatience(yield func(*Destination) bool) {
 
 // A linkState is what a sweep reads under the lock of a receiver's connection.
 type linkState struct {
-	bytes     uint64 // sent
-	streaming bool   // the link has a stream that is still arriving
-	awaits    bool   // and has sent all that is there
-	sends     bool   // it is in the middle of a stream
-	relays    bool   // the peer is a router that skips slow receivers itself, and the network keeps up
+	bytes  uint64 // sent
+	stream streamProgress
+	relays bool // the peer is a router that skips slow receivers itself, and the network keeps up
 }
+
+// A streamProgress says how far a link has got with a stream.
+type streamProgress uint8
+
+const (
+	noStream      streamProgress = iota
+	streamQueued                 // behind other messages
+	streamSending                // the receiver sets the pace
+	streamAwaited                // all that has arrived has been sent
+)
 
 func (s *Destination) observe(now int64) (st linkState) {
 	keepsUp := func(c *transport.Conn) bool { return !c.Throttled() || !c.Saturated(now) }
@@ -211,10 +219,15 @@ func (s *Destination) observe(now int64) (st linkState) {
 		return st
 	}
 	locked(l, func(c *transport.Conn) {
-		_, st.awaits = l.Awaited()
-		st.awaits = st.awaits && l.Session().RemoteWindow() > 0 && !c.Blocked.Load() // else streams behind it hold its sender
-		st.bytes, st.streaming, st.relays = l.Counters.Bytes, st.awaits || s.Partial(), l.Reports() && keepsUp(c)
-		st.sends = l.SendsStream()
+		st.bytes, st.relays = l.Counters.Bytes, l.Reports() && keepsUp(c)
+		switch _, awaits := l.Awaited(); {
+		case awaits && l.Session().RemoteWindow() > 0 && !c.Blocked.Load(): // else streams behind it hold its sender
+			st.stream = streamAwaited
+		case l.SendsStream():
+			st.stream = streamSending
+		case s.Partial():
+			st.stream = streamQueued
+		}
 	})
 	return st
 }
@@ -250,7 +263,7 @@ func (s *Destination) followsStream(link linkState, moved bool) bool {
 	m := s.address.multicast
 	switch {
 	case s.isClient():
-		return link.awaits || link.sends && moved
+		return link.stream == streamAwaited || link.stream == streamSending && moved
 	case link.relays && s.HasStreams(): // which may wait there for their turn, with small messages behind them
 		return true
 	case m.streams.messages.Load() == 0 && s.address.streams == nil:

@@ -15,8 +15,8 @@ type busyWorkers struct {
 	until int64 // when the last notice of another router expires
 }
 
-// noticeLifetime is the interval of sweeps, with a margin for routers that sweep at the same moment. The patience takes
-// another sweep to run out, so a single notice may be later still.
+// noticeLifetime is the interval of sweeps (sweepInterval in package router), with a margin for routers that sweep at
+// the same moment. The patience takes another sweep to run out, so a single notice may be later still.
 const noticeLifetime = int64(1250 * time.Millisecond)
 
 // sweepStreaming reports whether a worker at any router is busy with a stream. Clients are those at this one.

@@ -208,3 +208,24 @@ func TestSlowReceiverInFrontOfStreamIsSkipped(t *testing.T) {
 		}
 	}
 }
+
+// A message of up to 1 MiB may take any time only while it arrives. A receiver that crawls through such messages is skipped.
+func TestSlowReaderOfLargeMessagesIsSkipped(t *testing.T) {
+	for _, source := range []string{event, events + "/#", "$share/a/" + event} {
+		for _, routers := range [][]string{{"A"}, {"A", "B"}, {"A", "E"}} {
+			f, c := fixture{addressKind: addressKind{name: "topic", target: event, source: source}, bottleneck: slowWindow}, cell{patientLine(routers...), small, false, 2 * time.Millisecond}
+			t.Run(c.path.name+"/"+source, func(t *testing.T) {
+				f.execute(t, c, func(f *fixture) {
+					healthy := f.worker(site{router: f.far.router}, event, 1000, 0)
+					f.attachReceivers()
+					f.slow.throttle(500 * time.Millisecond)
+					f.offer(f.newSender(), 100, 400<<10, traits{})
+					f.sleep(40 * time.Second) // the slow receiver needs five seconds for each
+					if got := len(healthy.received); got != 100 {
+						t.Errorf("the healthy subscriber got %d of 100 messages", got)
+					}
+				})
+			})
+		}
+	}
+}

@@ -100,9 +100,13 @@ func (t *transactions) checkSource(r *Request) *amqp.Error {
 	return nil
 }
 
-func errAtBroker(text string, local bool) *amqp.Error {
+func (t *transactions) errAtBroker(text string, local bool) *amqp.Error {
 	if local {
 		return transaction.ErrAtBroker(text)
+	}
+	rt := t.client.router
+	if rt.Routes.IsWaypoint(text, nil) && rt.Treatment(address.Parse(text, rt.Identity)).Distribution == forward.Multicast {
+		return amqp.Errorf(amqp.CondNotAllowed, "%.256q is a multicast waypoint, which a transaction cannot use; use a session without transactions", text)
 	}
 	return amqp.Errorf(amqp.CondNotAllowed, "%.256q is at a broker, but this link does not lead to the broker connection of the transaction; "+
 		"attach it after the coordinator link, in the same session", text)
@@ -114,7 +118,7 @@ func (t *transactions) CheckSize(bytes int64) error { return t.client.budgets.Ov
 // CheckReceive implements transaction.Addresses.
 func (t *transactions) CheckReceive(link links.Info, local bool) *amqp.Error {
 	if t.client.router.Routes.IsWaypoint(link.Address, link.Capabilities) {
-		return errAtBroker(link.Address, local)
+		return t.errAtBroker(link.Address, local)
 	}
 	return nil
 }
@@ -131,7 +135,7 @@ func (t *transactions) CheckSend(link links.Info, m transaction.Envelope, local 
 		}
 	}
 	if t.client.router.Routes.IsWaypoint(to, link.Capabilities) {
-		return false, errAtBroker(to, local)
+		return false, t.errAtBroker(to, local)
 	}
 	return address.IsReply(to), nil
 }
@@ -149,7 +153,7 @@ func (t *transactions) checkTo(m transaction.Envelope, local bool) (to string, r
 		return "", refusal
 	}
 	if routed, _ := t.client.router.Routes.Lookup(to, true); routed || t.client.router.Routes.IsWaypoint(to, nil) {
-		return "", errAtBroker(to, local)
+		return "", t.errAtBroker(to, local)
 	}
 	a, refusal := t.of.lookup()([]byte(to), address.PhaseDefault)
 	if refusal == nil && !receives(a) && !address.IsReply(to) && !t.publishes(m, to) {

@@ -309,6 +309,19 @@ func TestWaypointInTransaction(t *testing.T) {
 	})
 }
 
+func TestMulticastWaypointRefusesTransaction(t *testing.T) {
+	o := bubble.Options{
+		Addresses: []config.Address{{Prefix: "copies", EgressPhase: 1, Distribution: config.Multicast}},
+		AutoLinks: []config.AutoLink{{Address: "copies", ContainerID: "broker"}},
+	}
+	onEachTxnPath(t, o, func(t *testing.T, n *txnNetwork) {
+		c := n.client().declare()
+		c.sendTo(c.sender("copies"), "copies", "a")
+		wantTxnError(t, c.discharge(false), amqp.CondTransactionRollback, "multicast waypoint")
+		n.broker.has("copies")
+	})
+}
+
 // A second broker has the prefix "other" and the waypoint "stage.other", but no route for $coordinator.
 func TestTransactionDoesNotSpanBrokers(t *testing.T) {
 	o := bubble.Options{

@@ -134,6 +134,14 @@ func (r *reporter) mistake(pos Position, format string, args ...any) {
 	r.add(Problem{Pos: pos, Text: fmt.Sprintf(format, args...)})
 }
 
+// missing reports that a section lacks an attribute. An empty one is often left over when its last entry is removed.
+func (r *reporter) missing(pos Position, section, attribute string, empty bool) {
+	if empty {
+		attribute += "; remove this section if it is not needed"
+	}
+	r.mistake(pos, "%s needs the attribute %s", section, attribute)
+}
+
 // unknown reports a name or a value that there is not. Expected are those that there are, and suggestion is
 // the nearest of them; both may be empty.
 func (r *reporter) unknown(pos Position, expected, suggestion, format string, args ...any) {

@@ -108,7 +108,7 @@ func checkAttributes(ent *entity, e *schema.Entity, attrs []attr, r *reporter) {
 		// The type is required of every entity, but it is the section's name. Groups may leave out users
 		// and remoteHosts, although the schema of Qpid Dispatch requires them.
 		if a.Required && a.Name != "type" && e.Kind != schema.Nested && ent.given[a.Name] == nil {
-			r.mistake(ent.pos, "%s needs the attribute %s%s", e.FileName(), a.Name, choices(a))
+			r.missing(ent.pos, e.FileName(), a.Name+choices(a), len(attrs) == 0)
 		}
 	}
 }

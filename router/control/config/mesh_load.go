@@ -118,11 +118,8 @@ func (l *meshLoader) addUser(s section) {
 		}
 		seen[a.name] = true
 	}
-	switch {
-	case len(s.attrs) == 0:
-		l.mistake(s.pos, "user needs the attribute name; remove this line if there are no users")
-	case !seen["name"]:
-		l.mistake(s.pos, "user needs the attribute name")
+	if !seen["name"] {
+		l.missing(s.pos, "user", "name", len(s.attrs) == 0)
 	}
 	if i := slices.IndexFunc(l.users, func(other MeshUser) bool { return other.Name == u.Name }); i >= 0 && u.Name != "" {
 		l.mistake(s.pos, "user %s is already defined %s; remove one of them", quoted(u.Name), refer(s.pos, l.users[i].Pos))

@@ -85,7 +85,7 @@ func (d *Delivery) branch(p presettled) *Delivery {
 	b.Arrived, b.whole, b.reached, b.presettled = d.Arrived, d.whole, d.reached, p
 	b.n, b.largest, b.varies, b.trail = d.n, d.largest, d.varies, d.trail.branch()
 	to := append(b.to[:0], d.to...)
-	b.envelope = d.envelope
+	b.envelope, b.cutThrough = d.envelope, d.cutThrough
 	b.to = to
 	d.Content.Share(&b.Content)
 	size := b.Content.Size()

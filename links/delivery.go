@@ -59,6 +59,8 @@ type Delivery struct {
 	counted   atomic.Int64
 	uncounted bool
 	own       bool // of a router itself, which no link counts
+	// cutThrough says that it was forwarded before it was complete. It is constant from then on.
+	cutThrough bool
 
 	refs atomic.Int32 // see Release
 
@@ -164,7 +166,7 @@ func (d *Delivery) reset() {
 		d.offLink.Store(false)
 	}
 	d.outcome = messaging.DeliveryState{}
-	d.uncounted, d.own = false, false
+	d.uncounted, d.own, d.cutThrough = false, false, false
 	d.fanout.reset()
 	if d.isParent.Load() {
 		d.isParent.Store(false)

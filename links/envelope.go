@@ -14,7 +14,6 @@ type envelope struct {
 	format    uint32 // message-format
 	Priority  uint8
 	reentered bool             // this router has given it another address (branch.go)
-	partial   bool             // it was forwarded before it was complete
 	shared    bool             // see MarkShared
 	keptThere bool             // see MarkRedeliverable
 	topic     string           // for the topic annotation, if this router adds it

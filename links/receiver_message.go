@@ -256,7 +256,7 @@ func (r *Receiver) gather(d *Delivery, more bool) {
 // dispatch has the message forwarded with its batch.
 func (r *Receiver) dispatch(d *Delivery, more bool) {
 	m := &r.current
-	d.Metered, d.partial = r.metered != nil || d.notes.kept && d.Side != nil, more
+	d.Metered, d.cutThrough = r.metered != nil || d.notes.kept && d.Side != nil, more
 	r.forwardEarlier(d)
 	m.state = messageForwarded
 	r.follow(d)

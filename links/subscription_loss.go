@@ -69,7 +69,7 @@ func (c *Copy) lostWithLink() messaging.DeliveryState {
 
 // wasStream is Streamed, and also true of a small message that was forwarded while it arrived: memory was short, or
 // unboundBytes is small.
-func (d *Delivery) wasStream() bool { return d.partial || d.Streamed() }
+func (d *Delivery) wasStream() bool { return d.cutThrough || d.Streamed() }
 
 // markExpired reports a stream as lost that has expired on its way up to the shared subscriptions of an edge router.
 // The interior router has not published it, so they cannot say so themselves.

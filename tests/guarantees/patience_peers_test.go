@@ -213,19 +213,21 @@ func TestSlowReceiverInFrontOfStreamIsSkipped(t *testing.T) {
 func TestSlowReaderOfLargeMessagesIsSkipped(t *testing.T) {
 	for _, source := range []string{event, events + "/#", "$share/a/" + event} {
 		for _, routers := range [][]string{{"A"}, {"A", "B"}, {"A", "E"}} {
-			f, c := fixture{addressKind: addressKind{name: "topic", target: event, source: source}, bottleneck: slowWindow}, cell{patientLine(routers...), small, false, 2 * time.Millisecond}
-			t.Run(c.path.name+"/"+source, func(t *testing.T) {
-				f.execute(t, c, func(f *fixture) {
-					healthy := f.worker(site{router: f.far.router}, event, 1000, 0)
-					f.attachReceivers()
-					f.slow.throttle(500 * time.Millisecond)
-					f.offer(f.newSender(), 100, 400<<10, traits{})
-					f.sleep(40 * time.Second) // the slow receiver needs five seconds for each
-					if got := len(healthy.received); got != 100 {
-						t.Errorf("the healthy subscriber got %d of 100 messages", got)
-					}
+			for kib, n := range map[int]int{400: 60, 1000: 24} {
+				f, c := fixture{addressKind: addressKind{name: "topic", target: event, source: source}, bottleneck: slowWindow}, cell{patientLine(routers...), small, false, 2 * time.Millisecond}
+				t.Run(fmt.Sprintf("%s/%s/%dKiB", c.path.name, source, kib), func(t *testing.T) {
+					f.execute(t, c, func(f *fixture) {
+						healthy := f.worker(site{router: f.far.router}, event, 1000, 0)
+						f.attachReceivers()
+						f.slow.throttle(500 * time.Millisecond)
+						f.offer(f.newSender(), n, kib<<10, traits{})
+						f.sleep(time.Minute) // the slow receiver needs five minutes for all
+						if got := len(healthy.received); got != n {
+							t.Errorf("the healthy subscriber got %d of %d messages", got, n)
+						}
+					})
 				})
-			})
+			}
 		}
 	}
 }

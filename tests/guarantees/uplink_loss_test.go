@@ -158,28 +158,36 @@ func TestLeavingSubscriberRepublishesNothing(t *testing.T) {
 // maxCrossed is how many messages of these sizes the interior router holds without having published them.
 const maxCrossed = 4
 
-// A small message is streamed if memory is short or, as here, unboundBytes is small. Its loss is reported all the same.
+// withSmallBudgets makes a router stream messages of 100 KiB, as it does when it is short of memory.
+func withSmallBudgets(o *bubble.Options) {
+	withAddressKinds(0)(o)
+	o.Limits.UnboundBytes, o.Limits.LinkBytes = 4<<10, 16<<10
+}
+
+// A small message that was streamed cannot be redelivered. Its loss is reported like that of a large one.
 func TestShareReportsLossOfSmallStream(t *testing.T) {
 	for _, routers := range [][]string{{"A"}, {"A", "B"}, {"A", "E"}, {"E", "A"}} {
-		p := path{name: strings.Join(routers, "-"), routers: routers, configure: func(o *bubble.Options) { o.Limits.UnboundBytes = 4 << 10 }}
+		p := path{name: strings.Join(routers, "-"), routers: routers, configure: withSmallBudgets}
 		t.Run(p.name, func(t *testing.T) {
 			executeWithoutLedger(t, cell{path: p, size: small, rtt: 2 * time.Millisecond}, func(r *run) {
 				f := fixture{addressKind: addressKind{target: event}}
 				f.run = r
 				failing := f.worker(f.far, billing, 100, 0)
-				f.worker(f.far, "$share/audit/"+event, 100, 0)
+				audit := f.worker(f.far, "$share/audit/"+event, 100, 0)
 				f.sleep(propagation)
 				failing.become(stopped)
 				s := f.newSender()
 				s.stallAt = 64 << 10
-				sent := f.send(s, 1, 100<<10, traits{})
+				f.send(s, 1, 100<<10, traits{})
 				f.sleep(time.Second)
 				s.stallAt = 0
 				s.conn.wake.Broadcast()
 				f.sleep(time.Second)
 				failing.quit()
 				f.sleep(5 * time.Second)
-				f.wantOutcomes(sent, messaging.StateModified)
+				if m := f.messages[0]; len(audit.received) != 1 || m.outcome != messaging.StateModified {
+					f.Errorf("%v is %v and the other subscription got %d; want modified and 1", m, m.outcome, len(audit.received))
+				}
 			})
 		})
 	}

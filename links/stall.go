@@ -35,9 +35,13 @@ func (s *Sender) Awaited() (u Upload, ok bool) {
 // it for an hour could be skipped for the last part, which waits in the router.
 const longStream = 1 << 20
 
-// SendsStream reports whether the link is in the middle of a message that is still arriving, or is very large.
-func (s *Sender) SendsStream() bool {
-	return s.current != nil && (!s.current.d.Complete() || s.current.d.Largest() > longStream)
+// SendsStream reports whether the link is in the middle of a message that is very large, and whether that
+// message is still arriving.
+func (s *Sender) SendsStream() (large, arriving bool) {
+	if s.current == nil {
+		return false, false
+	}
+	return s.current.d.Largest() > longStream, !s.current.d.Complete()
 }
 
 // Active tells whether the message is still arriving. Like AbortIfStalled, it is called under the

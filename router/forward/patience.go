@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -202,10 +203,11 @@ type linkState struct {
 type streamProgress uint8
 
 const (
-	noStream      streamProgress = iota
-	streamQueued                 // behind other messages
-	streamSending                // the receiver sets the pace
-	streamAwaited                // all that has arrived has been sent
+	noStream       streamProgress = iota
+	streamQueued                  // behind other messages
+	streamStarting                // the receiver sets the pace, and the message may yet end as a small one
+	streamSending                 // the receiver sets the pace of a very large message
+	streamAwaited                 // all that has arrived has been sent
 )
 
 func (s *Destination) observe(now int64) (st linkState) {
@@ -220,11 +222,14 @@ func (s *Destination) observe(now int64) (st linkState) {
 	}
 	locked(l, func(c *transport.Conn) {
 		st.bytes, st.relays = l.Counters.Bytes, l.Reports() && keepsUp(c)
+		large, arriving := l.SendsStream()
 		switch _, awaits := l.Awaited(); {
 		case awaits && l.Session().RemoteWindow() > 0 && !c.Blocked.Load(): // else streams behind it hold its sender
 			st.stream = streamAwaited
-		case l.SendsStream():
+		case large:
 			st.stream = streamSending
+		case arriving:
+			st.stream = streamStarting
 		case s.Partial():
 			st.stream = streamQueued
 		}
@@ -248,7 +253,11 @@ func (s *Destination) overdue(link linkState, now int64) bool {
 	if g.bytes = link.bytes; s.followsStream(link, moved) {
 		outstanding = 0
 	}
-	if a.Patience == 0 || !g.exceeds(s.patience(), now, s.Done(), outstanding) {
+	limit := s.patience()
+	if s.isClient() && link.stream == streamStarting && moved { // the time counts if the message turns out small
+		limit = math.MaxInt64
+	}
+	if a.Patience == 0 || !g.exceeds(limit, now, s.Done(), outstanding) {
 		return false
 	}
 	s.setPacing(skipped)

@@ -13,10 +13,12 @@ import (
 	"sluice/tests/harness/bubble"
 )
 
-func patientLine(routers ...string) path {
+func patientLine(routers ...string) path { return lineWithPatience(time.Second, routers...) }
+
+func lineWithPatience(patience time.Duration, routers ...string) path {
 	return path{name: strings.Join(routers, "-"), routers: routers, configure: func(o *bubble.Options) {
 		for i := range o.Addresses {
-			o.Addresses[i].MulticastPatience = time.Second
+			o.Addresses[i].MulticastPatience = patience
 		}
 	}}
 }
@@ -209,13 +211,18 @@ func TestSlowReceiverInFrontOfStreamIsSkipped(t *testing.T) {
 	}
 }
 
-// A message of up to 1 MiB may take any time only while it arrives. A receiver that crawls through such messages is skipped.
+// A receiver that crawls through messages of up to 1 MiB is skipped, also if it keeps each from arriving for most of the patience.
 func TestSlowReaderOfLargeMessagesIsSkipped(t *testing.T) {
 	for _, source := range []string{event, events + "/#", "$share/a/" + event} {
 		for _, routers := range [][]string{{"A"}, {"A", "B"}, {"A", "E"}} {
-			for kib, n := range map[int]int{400: 60, 1000: 24} {
-				f, c := fixture{addressKind: addressKind{name: "topic", target: event, source: source}, bottleneck: slowWindow}, cell{patientLine(routers...), small, false, 2 * time.Millisecond}
-				t.Run(fmt.Sprintf("%s/%s/%dKiB", c.path.name, source, kib), func(t *testing.T) {
+			for _, load := range []struct {
+				kib, n   int
+				patience time.Duration
+			}{{400, 60, time.Second}, {1000, 24, time.Second}, {1000, 24, 9 * time.Second}} {
+				kib, n := load.kib, load.n
+				f := fixture{addressKind: addressKind{name: "topic", target: event, source: source}, bottleneck: slowWindow}
+				c := cell{lineWithPatience(load.patience, routers...), small, false, 2 * time.Millisecond}
+				t.Run(fmt.Sprintf("%s/%s/%dKiB/%v", c.path.name, source, kib, load.patience), func(t *testing.T) {
 					f.execute(t, c, func(f *fixture) {
 						healthy := f.worker(site{router: f.far.router}, event, 1000, 0)
 						f.attachReceivers()

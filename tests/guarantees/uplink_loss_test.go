@@ -164,7 +164,7 @@ func withSmallBudgets(o *bubble.Options) {
 	o.Limits.UnboundBytes, o.Limits.LinkBytes = 4<<10, 16<<10
 }
 
-// A small message that was streamed cannot be redelivered. Its loss is reported like that of a large one.
+// The loss of a small message that was streamed to its worker is reported like that of a large one.
 func TestShareReportsLossOfSmallStream(t *testing.T) {
 	for _, routers := range [][]string{{"A"}, {"A", "B"}, {"A", "E"}, {"E", "A"}} {
 		p := path{name: strings.Join(routers, "-"), routers: routers, configure: withSmallBudgets}

@@ -94,19 +94,20 @@ func (t *transactions) checkSource(r *Request) *amqp.Error {
 		return nil
 	}
 	routed, _ := t.client.router.Routes.Lookup(r.Source.Address, false)
-	if routed || t.client.router.Routes.IsWaypoint(r.Source.Address, r.Source.Capabilities) {
-		return transaction.CheckSource(r.Endpoint.Session(), r.Source)
+	atBroker := routed || t.client.router.Routes.IsWaypoint(r.Source.Address, r.Source.Capabilities)
+	if atBroker && transaction.ConsumesLocally(r.Endpoint.Session(), r.Source) {
+		return t.errAtBroker(r.Source.Address, true)
 	}
 	return nil
 }
 
 func (t *transactions) errAtBroker(text string, local bool) *amqp.Error {
-	if local {
-		return transaction.ErrAtBroker(text)
-	}
 	rt := t.client.router
 	if rt.Routes.IsWaypoint(text, nil) && rt.Treatment(address.Parse(text, rt.Identity)).Distribution == forward.Multicast {
 		return amqp.Errorf(amqp.CondNotAllowed, "%.256q is a multicast waypoint, which a transaction cannot use; use a session without transactions", text)
+	}
+	if local {
+		return transaction.ErrAtBroker(text)
 	}
 	return amqp.Errorf(amqp.CondNotAllowed, "%.256q is at a broker, but this link does not lead to the broker connection of the transaction; "+
 		"attach it after the coordinator link, in the same session", text)

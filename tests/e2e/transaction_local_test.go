@@ -417,19 +417,20 @@ func TestLocalCoordinatorRefusesBadRequests(t *testing.T) {
 }
 
 func TestLocalTransactionRefusesBrokers(t *testing.T) {
-	for _, address := range []string{"orders", "stage"} {
+	for address, remedy := range map[string]string{"orders": "prefix: $coordinator", "stage": "prefix: $coordinator", "copies": "without transactions"} {
 		t.Run(address, bubbles(func(t *testing.T) {
 			o := localOptions(config.Limits{})
-			o.LinkRoutes, o.Addresses = orders[:2], []config.Address{{Prefix: "stage", EgressPhase: 1}}
-			o.AutoLinks = []config.AutoLink{{Address: "stage", ContainerID: "broker"}}
+			o.LinkRoutes = orders[:2]
+			o.Addresses = []config.Address{{Prefix: "stage", EgressPhase: 1}, {Prefix: "copies", EgressPhase: 1, Distribution: config.Multicast}}
+			o.AutoLinks = []config.AutoLink{{Address: "stage", ContainerID: "broker"}, {Address: "copies", ContainerID: "broker"}}
 			n := localNetwork(t, o)
 			n.broker = n.addBroker(n.near, "broker") // which fails the test if it sees a txn-id
 			client := n.client().declare()
 			client.post(client.producer(address), "", 1, 10)
-			wantTxnError(t, client.discharge(false), amqp.CondTransactionRollback, "prefix: $coordinator")
+			wantTxnError(t, client.discharge(false), amqp.CondTransactionRollback, remedy)
 			a := Receiving("", 0, address)
 			a.Source.Capabilities = []amqp.Symbol{"queue"}
-			wantTxnError(t, client.attach(a).refusal(), amqp.CondNotAllowed, "prefix: $coordinator")
+			wantTxnError(t, client.attach(a).refusal(), amqp.CondNotAllowed, remedy)
 			n.finish()
 		}))
 	}

@@ -148,16 +148,14 @@ func CoordinatorIn(s *transport.Session) (transacted, local bool) {
 	return transacted, local
 }
 
-// CheckSource refuses a JMS consumer of an address at a broker, in a session with the router's coordinator. Each of its commits
-// would fail, after the application has processed the message, until the broker gives the message up. Other clients may use one
-// session with and without transactions.
-func CheckSource(s *transport.Session, source *messaging.Source) *amqp.Error {
+// ConsumesLocally reports whether source is that of a JMS consumer in a session with the router's coordinator. At an address of
+// a broker, each of its commits would fail, after the application has processed the message, until the broker gives the message up.
+// Other clients may use one session with and without transactions.
+func ConsumesLocally(s *transport.Session, source *messaging.Source) bool {
 	jms := slices.Contains(source.Capabilities, "queue") || slices.Contains(source.Capabilities, "topic")
 	if !jms || source.DistributionMode == "copy" {
-		return nil
+		return false
 	}
-	if _, local := CoordinatorIn(s); local {
-		return ErrAtBroker(source.Address)
-	}
-	return nil
+	_, local := CoordinatorIn(s)
+	return local
 }

@@ -24,7 +24,7 @@ func (b *builder) addAuthService(e *entity) {
 			b.mistake(e.posOf("authService"), "authService must be HOST:PORT with a port from 1 to 65535, but is %s", quoted(old))
 		}
 	case s.Host == "":
-		b.missing(e.pos, "authServicePlugin", "host", len(e.given) == 0)
+		b.missing(e.pos, "authServicePlugin", "host", e.empty)
 	}
 	if e.text("host") != "" {
 		b.checkHost(e)

@@ -45,7 +45,7 @@ func (b *builder) addExchange(e *entity) {
 	b.checkMobile(e, "address")
 	b.checkMobile(e, "alternateAddress")
 	if x.Name == "" {
-		b.missing(e.pos, "exchange", "name", len(e.given) == 0)
+		b.missing(e.pos, "exchange", "name", e.empty)
 	}
 	if first, twice := b.claim("exchange.address", x.Address, e.pos); twice {
 		b.mistake(e.posOf("address"), "the exchange %s already has the address %s; use another address", refer(e.pos, first), quoted(x.Address))

@@ -60,7 +60,7 @@ func (b *builder) add(e *entity) {
 			b.mistake(pos, "%s %s is already defined %s; use another name", section, quoted(name), refer(pos, first))
 		}
 	} else if e.schema.Referential && e.given["name"] == nil && !e.attr("name").Required {
-		b.missing(e.pos, section, "name", len(e.given) == 0)
+		b.missing(e.pos, section, "name", e.empty)
 	}
 	for attribute := range references {
 		if g := e.given[attribute]; g != nil && !g.bad {

@@ -13,6 +13,7 @@ type entity struct {
 	schema *schema.Entity
 	pos    Position
 	given  map[string]*given // by current name
+	empty  bool              // it has no attributes, not even unknown ones
 }
 
 // given is an attribute that the file gives.
@@ -50,7 +51,7 @@ func checkSection(s section, r *reporter) *entity {
 		r.needless(s.pos, "the section %s has no effect; remove it", quoted(e.FileName()))
 		return nil
 	}
-	ent := &entity{schema: e, pos: s.pos, given: map[string]*given{}}
+	ent := &entity{schema: e, pos: s.pos, given: map[string]*given{}, empty: len(s.attrs) == 0}
 	checkAttributes(ent, e, s.attrs, r)
 	if e.Support == schema.Later {
 		r.differs(s.pos, "%s has no effect, because it is not supported yet", e.FileName())

@@ -66,6 +66,15 @@ func TestLoadMeshRefuses(t *testing.T) {
 	}
 }
 
+func TestSectionWithMisspelledAttributeIsNotCalledNeedless(t *testing.T) {
+	for _, section := range []string{"sslProfile", "exchange", "authServicePlugin"} {
+		_, problems := LoadText("local.yaml", section+": [{nmae: x}]", Options{})
+		if text := problems.Error(); !strings.Contains(text, "nmae") || strings.Contains(text, "remove this section") {
+			t.Errorf("%s: %s", section, text)
+		}
+	}
+}
+
 const meshSample = `
 address: [{prefix: "${FIRST}", waypoint: true}, {pattern: "a/#", distribution: multicast}]
 linkRoute: [{prefix: orders, dir: in, connection: broker}]

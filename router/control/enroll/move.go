@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"sluice/router/control/files"
 	"sluice/router/internal/overlay"
@@ -23,6 +24,7 @@ const (
 	kindOffer = "ca-offer"
 	kindStage = "ca-stage"
 
+	connectGrace = 5 * time.Second // for a site whose router has only just started
 	moveAttempts = 3
 	maxOffers    = 8 // the requests of a killed command may overtake those of the next
 )
@@ -99,7 +101,7 @@ func (a *authority) canHold(name string) error {
 // stage leaves the CA's files at another site.
 func (a *authority) stage(ctx context.Context, to string, p parcel) error {
 	nonce := []byte(rand.Text())
-	body, err := a.dir.askSite(ctx, to, kindOffer, nonce)
+	body, err := a.dir.askForOffer(ctx, to, nonce)
 	if err != nil {
 		return err
 	}
@@ -123,6 +125,18 @@ func (a *authority) stage(ctx context.Context, to string, p parcel) error {
 	}
 	_, err = a.dir.askSite(ctx, to, kindStage, append(append([]byte{byte(len(signature))}, signature...), sealed...))
 	return err
+}
+
+func (d Dir) askForOffer(ctx context.Context, site string, nonce []byte) ([]byte, error) {
+	for began := time.Now(); ; time.Sleep(requestPoll) {
+		body, err := d.askSite(ctx, site, kindOffer, nonce)
+		if !errors.Is(err, overlay.ErrNoAnswer) {
+			return body, err
+		}
+		if time.Since(began) > connectGrace {
+			return nil, fmt.Errorf("%w; check that its router runs and is connected, and try again", err)
+		}
+	}
 }
 
 func (d Dir) askSite(ctx context.Context, site, kind string, body []byte) ([]byte, error) {

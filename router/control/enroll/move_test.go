@@ -47,6 +47,23 @@ func TestMoveAndRetire(t *testing.T) {
 	})
 }
 
+func TestMoveWaitsForASiteThatIsConnecting(t *testing.T) {
+	withCA(t, func(m *mesh) {
+		m.ok(m.join(m.invite("rome", enroll.Interior, "paris"), true))
+		_, err := m.dir("paris").Move(m.Context(), "rome")
+		m.says(err, "check that its router runs")
+		moved := make(chan error)
+		go func() {
+			_, err := m.dir("paris").Move(m.Context(), "rome")
+			moved <- err
+		}()
+		time.Sleep(2 * time.Second)
+		m.start("rome")
+		m.ok(<-moved)
+		m.hasCA("rome", true)
+	})
+}
+
 func TestRetirementCutsNobodyOff(t *testing.T) {
 	withCA(t, func(m *mesh) {
 		m.add("rome", enroll.Interior, "paris", true)

@@ -2,7 +2,6 @@ package router
 
 import (
 	"math"
-	"os"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -23,7 +22,6 @@ type memory struct {
 	pool  *buffers.Pool // its own for an embedded router, and else nil
 
 	// These belong to sweep.
-	percent   int       // for debug.SetGCPercent; 0 before the first look
 	collected uint64    // how often, as of the last look
 	warned    time.Time // last
 	exhausted bool      // a second ago
@@ -36,15 +34,6 @@ const (
 	// fastestFill is about how much memory peers can fill in a second. While much is free and
 	// nobody waits, there is less to look for, and a router that does nothing costs nothing.
 	fastestFill = 1 << 30 // bytes
-	// smallHeap is the size up to which the heap may grow to three times of what is in use before it is collected, and not
-	// just to twice: that is a few MiB, and a router that has just started has other things to do.
-	smallHeap        = 16 << 20 // bytes
-	smallHeapPercent = 200
-	// largeHeap is the size from which the heap may grow by half only, if most of it are messages. The collector does
-	// not look into them, so that they cost it little, however often it comes.
-	largeHeap        = 64 << 20 // bytes
-	largeHeapPercent = 50
-	usualHeapPercent = 100
 	// memoryWarning is the least time between two warnings that memory is short.
 	memoryWarning = time.Minute
 )
@@ -104,30 +93,9 @@ func (m *memory) watch() {
 	if heap, collected := measure.Live(); collected != m.collected && !m.embedded() {
 		m.collected = collected
 		messages := buffers.InUse() + buffers.Pooled()
-		m.collect(heapPercent(heap, messages))
 		buffers.SetRest(max(heap-messages-buffers.Charged(), 0))
 	}
 	m.pool.Relieve()
-}
-
-// collect says how often memory is to be collected from now on.
-func (m *memory) collect(percent int) {
-	if percent != m.percent && os.Getenv("GOGC") == "" {
-		m.percent = percent
-		debug.SetGCPercent(percent)
-	}
-}
-
-// heapPercent is by how much the heap may grow until it is collected, while so much is in use, and
-// so much of it by messages.
-func heapPercent(live, messages int64) int {
-	switch {
-	case live < smallHeap:
-		return smallHeapPercent
-	case live > largeHeap && messages > live/2:
-		return largeHeapPercent
-	}
-	return usualHeapPercent
 }
 
 // pause is for how long memory need not be looked at: half of what is free cannot be filled

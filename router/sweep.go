@@ -7,7 +7,9 @@ import (
 	"sluice/amqp/clock"
 	"sluice/buffers"
 	"sluice/links"
+	"sluice/router/control/measure"
 	"sluice/router/forward"
+	"sluice/router/internal/heaptarget"
 	"sluice/router/table"
 )
 
@@ -52,6 +54,9 @@ func (r *Router) sweep(ctx context.Context) {
 	defer t.Stop()
 	memory := time.NewTimer(memoryInterval)
 	defer memory.Stop()
+	if !r.memory.embedded() {
+		defer heaptarget.Tune(measure.Live)()
+	}
 	var after trimmer
 	var trimmed time.Time
 	for {

@@ -45,6 +45,10 @@ func (s *suite) compare(t *testing.T, sc scenario) {
 	if failure := want["failure"]; failure != "" {
 		t.Fatalf("the scenario fails on a direct connection: %s", failure)
 	}
+	// Under load, Artemis may count a delivery twice when a direct client crashes in a transaction. A router must not.
+	if key := "counted at most once"; want[key] != "" {
+		want[key] = "true"
+	}
 	for _, p := range routedPaths {
 		if p.noBroker && sc.needsBroker() {
 			continue

@@ -72,6 +72,9 @@ type notes struct {
 	forked  bool   // see keyForked
 	tapped  uint16 // bytes of the entry keyTap; 0 without one
 
+	// unmetered says that Unmeter has been called, and the previous router still takes "released" for a return.
+	unmetered bool
+
 	// front is where what decides about all this ends: with the first key of an
 	// entry of others, or with the section.
 	front int

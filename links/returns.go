@@ -66,7 +66,7 @@ func (d *Delivery) Declined() messaging.DeliveryState {
 	if d.parent != nil {
 		return messaging.Released // the parent's tally translates the result
 	}
-	if d.returns() || d.from.peer.reportsOn(&d.from.info) { // metered or not: the two ends may be configured differently
+	if d.returns() || d.notes.unmetered || d.from.peer.reportsOn(&d.from.info) { // metered or not: the two ends may be configured differently
 		return releasedByReceiver
 	}
 	return messaging.Released

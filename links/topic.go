@@ -27,6 +27,7 @@ func (d *Delivery) Unmeter() {
 	if d.notes.kept && !d.whole {
 		d.tellStarted(d.from.Conn())
 	}
+	d.notes.unmetered = d.notes.unmetered || d.Metered && d.from.peer.MeshCredit
 	d.Metered, d.notes.kept = false, false
 }
 

@@ -276,11 +276,19 @@ func (p *streamPart) useTicket(by *transport.Conn) {
 // Displace gives up the place that a turnstile has given the message, which may then go to any receiver. It
 // is called by whoever alone has the delivery.
 func (d *Delivery) Displace(by *transport.Conn) {
+	if d.Unpin(); d.part != nil {
+		d.part.useTicket(by)
+	}
+}
+
+// Unpin is Displace, except that later streams stay behind the message at its turnstile until it has a worker or a
+// new place. The worker that it goes to may have begun a later stream, which waits for it at another address. It
+// then comes back, and needs a worker that has not.
+func (d *Delivery) Unpin() {
 	d.Ordered = false
 	if p := d.part; p != nil {
 		p.begun.Store(false)
 		p.displaced.Store(p.placed.Load())
-		p.useTicket(by)
 	}
 }
 
@@ -290,9 +298,13 @@ func (p *streamPart) regainPlace(c *Copy, bid totalorder.Signal) {
 		return
 	}
 	p.d.mu.Lock()
-	defer p.d.mu.Unlock()
-	if slices.Contains(p.d.copies, c) && c.relayed {
+	placed := slices.Contains(p.d.copies, c) && c.relayed
+	if placed {
 		p.displaced.Store(false)
+	}
+	p.d.mu.Unlock()
+	if placed {
+		p.useTicket(p.r.Conn())
 	}
 }
 

@@ -283,9 +283,11 @@ func (w *workerWait) Recall(by *transport.Conn, giveBack bool) {
 	if !found {
 		return
 	}
-	if w.d.Displace(by); giveBack {
+	if giveBack {
+		w.d.Unpin()
 		a.TakeBack(w.d, by)
 	} else {
+		w.d.Displace(by)
 		a.again(w.d, by)
 	}
 }

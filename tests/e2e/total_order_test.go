@@ -389,6 +389,36 @@ func TestTotalOrder_RecallKeepsItsCredit(t *testing.T) {
 	}
 }
 
+// A stream may be recalled for a worker that has just begun a later one, and that waits for it at a common
+// subscriber. Its first worker must not begin a later one too, or it would have none left.
+func TestTotalOrder_RecalledStreamKeepsItsPlace(t *testing.T) {
+	for _, other := range []string{"B", "E"} {
+		t.Run(other, sampledBubbles(func(t *testing.T) {
+			n := newFanOutNet(t, "edges")
+			a := n.Router("A")
+			gate, all := countWhole(n.session(a), "$share/gate/t/big", 0), countWhole(n.session(a), "t/#", 10)
+			near, far := countWhole(n.session(a), "$share/s/t/#", 1), countWhole(n.session(n.Router(other)), "$share/s/t/#", 0)
+			second := &streamSender{Sender: n.session(a).MustSender("t/big/x", rawclient.SenderOptions{KeepStates: true})}
+			third := &streamSender{Sender: n.session(a).MustSender("t/big/x", rawclient.SenderOptions{KeepStates: true})}
+			senders := n.streamFrom("t/big", file, a)
+			wait(3) // it has chosen the near worker, and waits for the gate
+			n.streamFrom("t/b", 100, a)
+			wait(2)
+			far.AddCredit(10)
+			gate.AddCredit(1)
+			time.Sleep(1300 * time.Millisecond) // until just before the sweep that recalls it
+			second.start(file)
+			wait(1)
+			near.AddCredit(10)
+			third.start(file)
+			wait(40)
+			wantAccepted(t, append(senders, second, third))
+			wantWhole(t, 4, all)
+			n.Idle()
+		}))
+	}
+}
+
 // A stream keeps its number if the network stalls just when GO is due, and a worker elsewhere is free.
 func TestTotalOrder_RecallDoesNotReplaceGo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

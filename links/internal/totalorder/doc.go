@@ -31,6 +31,7 @@
 //   - A numbered stream that no worker has begun for two sweeps is recalled when a worker elsewhere has credit. It
 //     keeps its number. If the next router bids no higher, or a local worker has no other stream, it is in order again.
 //     Otherwise a later stream may have taken its worker, and the stall timeout applies until a worker begins it.
+//     Until then it keeps its place at the turnstile of the router that has recalled it, if it had one there.
 //   - Where the stream is complete or aborted, the router dismisses each signal and keeps no state. A next router with
 //     a single destination then treats it as any other stream.
 package totalorder

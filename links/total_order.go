@@ -289,6 +289,9 @@ func (d *Delivery) Unpin() {
 	if p := d.part; p != nil {
 		p.begun.Store(false)
 		p.displaced.Store(p.placed.Load())
+		if k := p.currentTicket(); k != nil && k.at.isDue(k) {
+			k.at.keepPlace(k)
+		}
 	}
 }
 

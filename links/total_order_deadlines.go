@@ -73,11 +73,11 @@ func (u Upload) Stranded(at Address) bool {
 	})
 }
 
-// Recall has a stranded part come back to its address, unless a worker begins it first. It may be called under
-// any lock.
-func (u Upload) Recall(at Address, by *transport.Conn) {
+// Recall has a stranded part come back to its address, unless a worker begins it first. It stays where it is if
+// it would overtake an earlier stream at t, the turnstile of that address. Recall may be called under any lock.
+func (u Upload) Recall(at Address, t *Turnstile, by *transport.Conn) {
 	postCall(u.From.Conn(), by, func() {
-		if u.Stranded(at) {
+		if u.Stranded(at) && !t.keepsPlaceBefore(u.From.current.ordered) {
 			u.From.current.ordered.recall(at)
 		}
 	})

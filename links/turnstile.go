@@ -8,8 +8,9 @@ import (
 // A Turnstile is where ordered streams wait before they are queued for the receivers of one address. They
 // count as unbound there, and so hold their incoming links. The zero value is empty.
 type Turnstile struct {
-	mu      mutex[Turnstile] // guards the field below
-	tickets totalorder.Turnstile[*Receiver]
+	mu       mutex[Turnstile] // guards the fields below
+	tickets  totalorder.Turnstile[*Receiver]
+	unpinned *ticket // of the last stream that has left to look for a worker elsewhere
 }
 
 // A waiter is what an address does with a delivery that it has left at its turnstile. The methods are called
@@ -78,6 +79,21 @@ func (t *Turnstile) isDue(k *ticket) bool {
 	return t.tickets.Due() == &k.Ticket
 }
 
+// keepPlace notes that the stream of k has left, and may come back.
+func (t *Turnstile) keepPlace(k *ticket) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.unpinned = k
+}
+
+// keepsPlaceBefore reports whether a stream that is earlier than o may still come back for a worker here.
+func (t *Turnstile) keepsPlaceBefore(o *orderedStream) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	k := t.unpinned
+	return k != nil && t.tickets.Due() == &k.Ticket && totalorder.Follows(o.Stream, &k.Ticket)
+}
+
 func (t *Turnstile) commit(k *ticket, number uint64, by *transport.Conn) {
 	t.change(by, func() { t.tickets.Commit(&k.Ticket, number) })
 }
@@ -87,7 +103,11 @@ func (t *Turnstile) use(k *ticket, by *transport.Conn) {
 }
 
 func (t *Turnstile) leave(k *ticket, by *transport.Conn) {
-	t.change(by, func() { t.tickets.Leave(&k.Ticket) })
+	t.change(by, func() {
+		if t.tickets.Leave(&k.Ticket); t.unpinned == k {
+			t.unpinned = nil
+		}
+	})
 }
 
 // change tells the stream that becomes due by f.

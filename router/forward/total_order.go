@@ -332,7 +332,7 @@ func (a *Address) recallStranded(by *transport.Conn) {
 		})
 		if i >= 0 {
 			u := x.stranded[i]
-			u.Recall(a, by)
+			u.Recall(a, &x.turnstile, by)
 			u.recalls = min(u.recalls+1, maxRecallDoublings)
 			u.recallAt = now(by) + int64(time.Second)<<u.recalls
 			x.claims = append(x.claims, &workerWait{d: u.d, until: now(by) + answerTimeout(u.via.roundTrip())})

@@ -134,10 +134,29 @@ func (w *Way) credited(s *Sender) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if s == w.spare {
-		// The links that have been used go first, since their windows have grown.
-		w.idle, w.spare = slices.Insert(w.idle, 0, s), nil
+		w.spareAttached()
 	}
 	w.keepSpare(w.Conn)
+}
+
+// spareAttached makes the spare link an idle one. Its begin has measured the path again, and the link ends if
+// only a slow handshake had made that look long. It is called under w.mu.
+func (w *Way) spareAttached() {
+	s := w.spare
+	w.spare = nil
+	if w.Conn.RTT() < buffers.LongRTT {
+		w.endStream(s, w.Conn)
+		return
+	}
+	// The links that have been used go first, since their windows have grown.
+	w.idle = slices.Insert(w.idle, 0, s)
+}
+
+// endStream ends a stream link that carries nothing. It is called under w.mu.
+func (w *Way) endStream(s *Sender, by *transport.Conn) {
+	delete(w.streamLinks, s)
+	s.post(by, postEnd)
+	w.attachPending(by)
 }
 
 // releaseStream is called when n messages of the link have an outcome, or were not begun. After the last
@@ -156,12 +175,8 @@ func (w *Way) releaseStream(s *Sender, n int32, aborted bool, by *transport.Conn
 	keep := known && !u.aborted && len(w.idle) < maxIdleStreams && len(w.pending) == 0
 	if keep {
 		w.idle = append(w.idle, s)
-	} else {
-		delete(w.streamLinks, s)
-	}
-	if known && !keep {
-		s.post(by, postEnd)
-		w.attachPending(by)
+	} else if known {
+		w.endStream(s, by)
 	}
 	w.mu.Unlock()
 }

@@ -79,6 +79,10 @@ func connectionTo(c *cli.Context, url string) (client.Options, error) {
 		return client.Options{}, usagef("--max-frame-size must be from 512 to %d, but is %d", 1<<30, size)
 	}
 	s, err := newChosen(c, url != "")
+	if url == "" && s.redirected() {
+		notef(c, "warning: SLUICE_URL overrides the URL of context %q, so its credentials go to %s; unset SLUICE_URL to use the context's server",
+			c.String("context"), concealed("url", s.text("url")))
+	}
 	return client.Options{
 		// Whoever looks at the router's connections sees what this one is.
 		ContainerID: fmt.Sprintf("sluice-%s-%d", c.Command.Name, os.Getpid()),

@@ -147,6 +147,12 @@ func (s chosen) text(name string) string {
 	return s.String(name)
 }
 
+// redirected reports whether SLUICE_URL, which is easy to forget, replaces the context's server.
+func (s chosen) redirected() bool {
+	own, used := s.stored["url"], s.text("url")
+	return own != "" && used != own && used == os.Getenv("SLUICE_URL")
+}
+
 // given tells whether an option that takes text has any. A variable that is empty gives none.
 func given(c *cli.Context, name string) bool { return c.IsSet(name) && c.String(name) != "" }
 

@@ -34,7 +34,8 @@ type JoinOptions struct {
 // ErrConnect marks a failure to reach the mesh.
 var ErrConnect = errors.New("cannot connect")
 
-var errOtherCA = errors.New("the server's certificate is not from the CA that the token pins, so nothing was sent; check the address, and that no proxy terminates TLS")
+var errOtherCA = errors.New("the server's certificate is not from the CA that the token pins, so nothing was sent; " +
+	"check the address, and that no proxy terminates TLS. If the CA has been rotated, ask for a new token")
 
 // Join redeems a token. The key is stored first, and the CA answers the same key again, so Join can be repeated
 // after an interruption at any point.

@@ -315,6 +315,8 @@ func (p *streamPart) regainPlace(c *Copy, bid totalorder.Signal) {
 func (p *streamPart) cameBack(by *transport.Conn) {
 	if k := p.currentTicket(); k == nil || p.begun.Load() || p.ended.Load() {
 		p.d.Displace(by)
+	} else if !p.d.Ordered { // it was recalled, and loses any place that it has found since
+		p.d.Unpin()
 	}
 	if p.awaits.Load() {
 		p.changed(by)

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"sluice/amqp/messaging"
 	"sluice/tests/harness/bubble"
 )
 
@@ -33,6 +34,37 @@ func TestTotalOrder_RecallDoesNotOvertake(t *testing.T) {
 		wantAccepted(t, []*streamSender{first, second, third})
 		wantWhole(t, 3, all)
 	})
+}
+
+// A stream that has moved loses its new place when its worker leaves. If the only other worker has begun a later
+// stream, which waits for it at a common subscriber, the stall timeout ends the cycle.
+func TestTotalOrder_MovedStreamComesBack(t *testing.T) {
+	for _, other := range []string{"B", "E"} {
+		t.Run(other, bubbles(func(t *testing.T) {
+			n := newFanOutNet(t, "edges")
+			a := n.Router("A")
+			all, near := countWhole(n.session(a), "t/#", 10), countWhole(n.session(a), "$share/s/t/#", 0)
+			slow := countWhole(n.fullSession(n.Router(other)), "$share/s/t/#", 0)
+			first, numberFirst := n.strandAt(near, "t/a", a)
+			second, numberSecond := n.strandAt(near, "t/b", a)
+			numberFirst()
+			slow.AddCredit(1)
+			wait(5)
+			near.AddCredit(10)
+			numberSecond()
+			wait(5)
+			if near.Bytes() == 0 || all.whole.Load() > 0 {
+				t.Fatalf("the near worker has %d bytes, and the subscriber %d messages; want both streams held", near.Bytes(), all.whole.Load())
+			}
+			n.check(slow.Detach())
+			time.Sleep(3 * fanOutStallTimeout)
+			wantAccepted(t, []*streamSender{second})
+			wantWhole(t, 1, all, near)
+			if got := outcomesOf([]*streamSender{first}); got[messaging.StateReleased] != 1 {
+				t.Errorf("the outcomes of the first stream are %v, want released", got)
+			}
+		}))
+	}
 }
 
 // strandAt starts a stream that chooses the worker's router, and then withdraws the worker's credit. The stream gets

@@ -32,6 +32,8 @@
 //     keeps its number. If the next router bids no higher, or a local worker has no other stream, it is in order again.
 //     Otherwise a later stream may have taken its worker, and the stall timeout applies until a worker begins it.
 //     Until then it keeps its place at the turnstile of the router that has recalled it, if it had one there.
+//     A stream that comes back from its new place is out of order again. One that is recalled from another router
+//     keeps no place there, so later streams can take all its workers. Only the stall timeout ends that cycle.
 //   - Where the stream is complete or aborted, the router dismisses each signal and keeps no state. A next router with
 //     a single destination then treats it as any other stream.
 package totalorder

@@ -139,8 +139,8 @@ func (w *Way) credited(s *Sender) {
 	w.keepSpare(w.Conn)
 }
 
-// spareAttached makes the spare link an idle one. Its begin has measured the path again, and the link ends if
-// only a slow handshake had made that look long. It is called under w.mu.
+// spareAttached makes the spare link an idle one. The link ends instead if the path has turned out to be short
+// in the meantime. The method is called under w.mu.
 func (w *Way) spareAttached() {
 	s := w.spare
 	w.spare = nil

@@ -60,7 +60,9 @@ func NewWay(c *transport.Conn, b Budgets, p *Peer, attach func(*Sender) error) *
 	// Both ends begin sessions, and each takes a channel of the other, too.
 	channels := int(min(c.Config().ChannelMax, c.Remote().ChannelMax)) + 1
 	most := min(maxStreams, max((channels-otherSessions)/2, 1))
-	return &Way{Conn: c, budgets: b, peer: p, most: most, attach: attach, streamLinks: make(map[*Sender]int)}
+	w := &Way{Conn: c, budgets: b, peer: p, most: most, attach: attach, streamLinks: make(map[*Sender]int)}
+	c.OnShortRTT(func() { w.trim(0, c) }) // only long paths need a spare link
+	return w
 }
 
 // NewStreams returns the way over a connection for streams only (Peer.StreamHop).
@@ -154,7 +156,9 @@ func (w *Way) StreamLinks() (all, idle int) {
 }
 
 // Trim detaches idle links for streams, but for some to keep.
-func (w *Way) Trim(keep int) {
+func (w *Way) Trim(keep int) { w.trim(keep, nil) }
+
+func (w *Way) trim(keep int, by *transport.Conn) {
 	w.mu.Lock()
 	n := max(len(w.idle)-keep, 0)
 	old := slices.Clone(w.idle[:n])
@@ -164,7 +168,7 @@ func (w *Way) Trim(keep int) {
 	}
 	w.mu.Unlock()
 	for _, s := range old {
-		s.post(nil, postEnd)
+		s.post(by, postEnd)
 	}
 }
 

@@ -1,9 +1,16 @@
 package transport
 
-import "time"
+import (
+	"time"
+
+	"sluice/buffers"
+)
 
 const (
 	pingInterval = int64(3 * time.Second)
+	// The first pings may wait for a peer that is still setting up, so they follow each other at once:
+	// minInitialPings of them, and up to maxInitialPings while the path looks long.
+	minInitialPings, maxInitialPings = 2, 6
 	// A connection that carries less than quietBytes between two answers has no queue to speak of.
 	quietBytes = 16 << 10
 )
@@ -16,6 +23,7 @@ type pinger struct {
 	sent     int64 // 0 while none is under way
 	bytes    int64 // read and written since the last answer
 	answered int64 // when the last one with an answer was sent; the peer has all that went before
+	count    int   // of those sent, up to maxInitialPings
 }
 
 // Ping has the connection measure its RTT on this attached link. The peer must answer an echo at
@@ -41,8 +49,8 @@ func (p *pinger) start(e *Endpoint, now int64) bool {
 	if e != p.link || p.sent != 0 || now < p.due {
 		return false
 	}
-	// The first one may wait for a peer that is still setting up, so the second follows at once.
-	if p.sent = now; p.answered != 0 {
+	p.sent, p.count = now, min(p.count+1, maxInitialPings)
+	if p.count == maxInitialPings || p.count >= minInitialPings && e.Conn().RTT() < buffers.LongRTT {
 		p.due = now + pingInterval
 	}
 	return true

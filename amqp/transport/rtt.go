@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"sync/atomic"
 	"time"
+
+	"sluice/buffers"
 )
 
 // AMQP has no ping that every peer answers, and the kernel knows only the distance to the nearest
@@ -30,6 +32,7 @@ type rttEstimate struct {
 	silence   int64        // before that batch
 	slow      int          // samples in a row that show a longer path
 	slowMin   int64        // the least of them
+	onShort   func()       // see OnShortRTT
 }
 
 func (e *rttEstimate) arrived(now int64) {
@@ -61,9 +64,19 @@ func (e *rttEstimate) add(sample int64, exact, silent bool) {
 		e.slowMin = min(e.slowMin, sample)
 	}
 	if exact && 2*sample < 3*e.minimum || e.confirmed.Load() != 0 {
-		e.confirmed.Store(e.minimum)
+		e.confirm()
 	}
 }
+
+func (e *rttEstimate) confirm() {
+	wasLong := e.confirmed.Swap(e.minimum) >= buffers.LongRTT
+	if wasLong && e.minimum < buffers.LongRTT && e.onShort != nil {
+		e.onShort()
+	}
+}
+
+// OnShortRTT has f called under the connection's lock whenever RTT falls below buffers.LongRTT.
+func (c *Conn) OnShortRTT(f func()) { c.rtt.onShort = f }
 
 // RTT is the minimum round-trip time to the peer in nanoseconds; 0 while it is unknown. It may be
 // called from any goroutine.

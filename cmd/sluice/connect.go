@@ -80,7 +80,7 @@ func connectionTo(c *cli.Context, url string) (client.Options, error) {
 	}
 	s, err := newChosen(c, url != "")
 	if url == "" && s.redirected() {
-		notef(c, "warning: SLUICE_URL overrides the URL of context %q, so its credentials go to %s; unset SLUICE_URL to use the context's server",
+		notef(c, "warning: SLUICE_URL overrides the URL of context %q, so any credentials go to %s; unset SLUICE_URL to use the context's server",
 			c.String("context"), concealed("url", s.text("url")))
 	}
 	return client.Options{

@@ -45,6 +45,11 @@ func newAgents(c *cli.Context) (*agents, error) {
 	if err != nil {
 		return nil, err
 	}
+	return agentsAt(c, options)
+}
+
+// agentsAt is newAgents for a command that has its connection options already.
+func agentsAt(c *cli.Context, options client.Options) (*agents, error) {
 	a := &agents{options: options, timeout: c.Duration("timeout")}
 	if strings.HasPrefix(options.URL, "amqp") { // the path of others is that of a WebSocket
 		a.options.URL, a.address = client.SplitURL(options.URL)

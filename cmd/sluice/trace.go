@@ -74,12 +74,9 @@ func runTrace(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	a, err := newAgents(c)
+	a, err := agentsAt(c, options)
 	if err != nil {
 		return err
-	}
-	if address != cmp.Or(c.String("to"), c.Args().First()) { // it was a URL
-		a.options = options
 	}
 	if err := traceLogin(c, &a.options); err != nil {
 		return err

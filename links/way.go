@@ -61,7 +61,7 @@ func NewWay(c *transport.Conn, b Budgets, p *Peer, attach func(*Sender) error) *
 	channels := int(min(c.Config().ChannelMax, c.Remote().ChannelMax)) + 1
 	most := min(maxStreams, max((channels-otherSessions)/2, 1))
 	w := &Way{Conn: c, budgets: b, peer: p, most: most, attach: attach, streamLinks: make(map[*Sender]int)}
-	c.OnShortRTT(func() { w.trim(0, c) }) // only long paths need a spare link
+	c.OnShortRTT(func() { w.trim(0, c) }) // ends the spare link with the other idle ones, which are now cheap to replace
 	return w
 }
 

@@ -59,7 +59,8 @@ func (p *pinger) start(e *Endpoint, now int64) bool {
 // finish takes a flow that has arrived on e.
 func (p *pinger) finish(e *Endpoint) {
 	if c := e.Conn(); e == p.link && p.sent != 0 {
-		c.rtt.add(c.Now-p.sent, true, p.bytes < quietBytes)
+		initial := p.due == 0 // these come too close together to show that the path has become longer
+		c.rtt.add(c.Now-p.sent, true, !initial && p.bytes < quietBytes)
 		p.sent, p.bytes, p.answered = 0, 0, p.sent
 		c.Sessions((*Session).reviewGrant)
 		p.read(c.Now, 0)

@@ -95,8 +95,9 @@ func (s *Session) sendFlows() {
 			s.flushSettled()
 		}
 		s.conn.send(s.localChannel, f)
+		s.flowDue = false // a link's flow carries the session's state too
 	}
-	if s.flowDue && len(s.linkFlows) == 0 {
+	if s.flowDue {
 		f := &s.conn.outFlow
 		*f = s.flowFrame()
 		s.conn.send(s.localChannel, f)

@@ -188,7 +188,7 @@ func (m *mixed) checkKept(s *subscription, msg *message) {
 }
 
 // unresolvedInShare reports whether a shared subscription may have given a message another outcome than its
-// last worker did: because it has ended before the next attempt, or has lost a stream.
+// last worker did: because it has ended before the next attempt, has lost a stream, or reports an earlier failure.
 func (m *mixed) unresolvedInShare(msg *message) bool {
 	return slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
 		if !s.source.shared() || !s.wants(msg.template) || m.processed(s, msg) {
@@ -198,6 +198,16 @@ func (m *mixed) unresolvedInShare(msg *message) bool {
 		if msg.streamed() {
 			return msg.outcome == messaging.StateModified && (len(verdicts) > 0 || !stays)
 		}
+		if releasedAfterFailure(verdicts) && msg.outcome == messaging.StateModified {
+			return true
+		}
 		return len(verdicts) > 0 && verdicts[len(verdicts)-1].retry && !stays
 	})
+}
+
+// releasedAfterFailure reports whether the last of all rounds ended in a release, and an earlier one in a failure. Released
+// would tell the sender that no worker has acted on the message.
+func releasedAfterFailure(verdicts []verdict) bool {
+	failed := func(v verdict) bool { return v.outcome == messaging.StateModified }
+	return len(verdicts) >= maxRounds && verdicts[len(verdicts)-1].outcome == messaging.StateReleased && slices.ContainsFunc(verdicts, failed)
 }

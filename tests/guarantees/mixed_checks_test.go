@@ -125,10 +125,28 @@ func (m *mixed) mayBeGivenUp(msg *message) bool {
 // chosen has left.
 func (m *mixed) mayBeDisplaced(msg *message) bool {
 	left := func(c *consumer) bool { return c.vanished(msg.sentAt) || c.leftAt.After(msg.sentAt) }
-	return msg.streamed() && msg.hasOutcome && msg.outcomeAt.Sub(msg.sentAt) >= config.DefaultAddress().StallTimeout &&
+	return msg.streamed() && m.mayHaveStalled(msg) &&
 		slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
 			return s.source.shared() && s.wants(msg.template) && slices.ContainsFunc(s.members, left)
 		})
+}
+
+// mayHaveStalled reports whether the stall timeout may have ended a message. A pre-settled one has no outcome, so its
+// sender's router must have counted a drop instead.
+func (m *mixed) mayHaveStalled(msg *message) bool {
+	deadline := msg.sentAt.Add(config.DefaultAddress().StallTimeout)
+	if !msg.sender.presettled {
+		return msg.hasOutcome && !msg.outcomeAt.Before(deadline)
+	}
+	if time.Now().Before(deadline) {
+		return false
+	}
+	for key := range m.drops() {
+		if strings.HasPrefix(key, msg.sender.conn.router.ID+"/") && strings.HasSuffix(key, "/other") {
+			return true
+		}
+	}
+	return false
 }
 
 func (m *mixed) mayHaveExpired(msg *message) bool {

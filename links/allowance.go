@@ -151,7 +151,16 @@ func (o *Outlet) outstanding() int64 {
 	if o.hop != nil {
 		return int64(o.pending.Load() + o.reserved)
 	}
-	return int64(o.Load())
+	transit := o.transit.Load() // first, since it falls after the load: the result is never too high
+	return int64(o.Load()) - int64(transit)
+}
+
+// countTransit keeps a stream that was relayed before it had its order from counting as outstanding. Two such
+// streams could otherwise each hold the allowance that the other needs for its first round.
+func (o *Outlet) countTransit(c *Copy, n int32) {
+	if c.transit && o.link != nil {
+		o.transit.Add(n)
+	}
 }
 
 // awaitAllowance has the address told of whatever may allow more.

@@ -258,7 +258,7 @@ func (c *Copy) leaveOutlet(by *transport.Conn, e copyEvent, was copyState) {
 		if c.concluded {
 			o.concluded.Add(-1)
 		} else {
-			o.countDone(c.n)
+			o.countDone(c)
 		}
 		if o.hop != nil && !c.transit {
 			if e == receiverSettled && o.tuned() && (!c.to.stream || c.follows()) {

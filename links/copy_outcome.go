@@ -78,7 +78,7 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 func (c *Copy) conclude() {
 	if c.concluded = c.to.second; c.concluded {
 		c.outlet.concluded.Add(1)
-		c.outlet.countDone(c.n)
+		c.outlet.countDone(c)
 	}
 }
 

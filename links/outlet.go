@@ -64,6 +64,7 @@ type Outlet struct {
 
 	done      atomic.Uint32 // how many of given have an outcome, or have come back
 	concluded atomic.Int32  // of those, the ones that wait for their sender to settle
+	transit   atomic.Int32  // of the load of a link, the messages that take no place in a window
 	pending   atomic.Int32  // messages that count towards window
 	window    atomic.Int32
 	adaptive  *adaptiveWindow // nil if the window stays as it is
@@ -187,9 +188,10 @@ func (o *Outlet) Load() uint32 { return o.given - o.done.Load() }
 // partial any more.
 func (o *Outlet) WatchLoad() { o.watched.Store(true) }
 
-// countDone counts n deliveries that have an outcome, or have come back.
-func (o *Outlet) countDone(n int32) {
-	o.done.Add(uint32(n))
+// countDone counts the deliveries of c, which have an outcome, or have come back.
+func (o *Outlet) countDone(c *Copy) {
+	o.done.Add(uint32(c.n))
+	o.countTransit(c, -c.n)
 	o.loadFell()
 }
 
@@ -275,6 +277,6 @@ func (o *Outlet) countDown(n int32, by *transport.Conn) {
 // unqueue counts a copy that leaves the queue of its link unsent.
 func (o *Outlet) unqueue(c *Copy) {
 	c.unweigh() // the address looks for room when it hears of the copy
-	o.countDone(c.n)
+	o.countDone(c)
 	o.pending.Add(-c.pending())
 }

@@ -45,11 +45,12 @@ func (r *Receiver) gatherLimit() int64 {
 }
 
 // affordsGathering reports whether the peer has memory for more of the current message. If not, that is streamed:
-// only more input could free its bytes, so the peer would wait for itself. Of a router's links, only those for streams do.
+// only more input could free its bytes, so the peer would wait for itself. A router's small messages are always collected,
+// whichever link they take, since its allowance bounds them.
 func (r *Receiver) affordsGathering() bool {
 	h := r.holder()
 	if h.Router() {
-		return r.forward.Gathers() || !h.Tight()
+		return r.forward.Gathers() || r.current.small || !h.Tight()
 	}
 	return r.current.size < h.Room()/4 && !h.Tight()
 }

@@ -6,6 +6,7 @@ import (
 
 	"sluice/buffers"
 	"sluice/router/forward"
+	"sluice/tests/harness/bubble"
 )
 
 // memoryBound is what the three stages may hold at all routers together. It leaves out
@@ -155,11 +156,13 @@ func (m *mixed) sentBytes(except ...*producer) (bytes int64) {
 // squeezeNeighbours has each router throttle all that are connected to it, as if they had used up their memory
 // there. Clients keep theirs.
 func (m *mixed) squeezeNeighbours() {
-	const limit = 64 << 20
-	if !m.squeezed {
-		return
+	if m.squeezed {
+		squeeze(64<<20, m.live)
 	}
-	for _, r := range m.live {
+}
+
+func squeeze(limit int64, routers []*bubble.Router) {
+	for _, r := range routers {
 		r.Memory().SetLimit(limit)
 		for _, c := range r.Inside().All() {
 			if h := c.Driver.Conn().Holder(); h.Router() && !h.Tight() {

@@ -33,7 +33,7 @@ func TestThrottled_WaitingStreamBlocksNobody(t *testing.T) {
 		for range 4 {
 			held = append(held, f.readySender(f.near, "events/held"))
 		}
-		f.send(held[0], 1, 100, traits{target: "events/held"}) // uses the gate's credit
+		f.send(held[0], 1, 300<<10, traits{target: "events/held"}) // uses the gate's credit, and sets the expected size
 		f.sleep(2 * time.Second)
 		for _, s := range held {
 			f.offer(s, 1, 3<<20, traits{target: "events/held"})

@@ -45,12 +45,12 @@ func (r *Receiver) gatherLimit() int64 {
 }
 
 // affordsGathering reports whether the peer has memory for more of the current message. If not, that is streamed:
-// only more input could free its bytes, so the peer would wait for itself. A router's small messages are always collected,
-// whichever link they take, since its allowance bounds them.
+// only more input could free its bytes, so the peer would wait for itself. A router's small messages are bounded by its
+// allowance. They are streamed only on a stream link while windows are rationed, where many would stay half collected.
 func (r *Receiver) affordsGathering() bool {
 	h := r.holder()
 	if h.Router() {
-		return r.forward.Gathers() || r.current.small || !h.Tight()
+		return r.forward.Gathers() || r.current.small && !r.Conn().Withholding() || !h.Tight()
 	}
 	return r.current.size < h.Room()/4 && !h.Tight()
 }

@@ -151,15 +151,17 @@ func (o *Outlet) outstanding() int64 {
 	if o.hop != nil {
 		return int64(o.pending.Load() + o.reserved)
 	}
-	transit := o.transit.Load() // first, since it falls after the load: the result is never too high
-	return int64(o.Load()) - int64(transit)
+	if o.streamHop != nil {
+		return int64(o.edgeLoad.Load())
+	}
+	return int64(o.Load())
 }
 
-// countTransit keeps a stream that was relayed before it had its order from counting as outstanding. Two such
+// countOutstanding adds n to edgeLoad, unless c is a stream that was relayed before it had its order. Two such
 // streams could otherwise each hold the allowance that the other needs for its first round.
-func (o *Outlet) countTransit(c *Copy, n int32) {
-	if c.transit && o.link != nil {
-		o.transit.Add(n)
+func (o *Outlet) countOutstanding(c *Copy, n int32) {
+	if o.streamHop != nil && !c.transit {
+		o.edgeLoad.Add(n)
 	}
 }
 

@@ -46,7 +46,7 @@ func (o *Outlet) Add(c *Copy) {
 	o.batched += c.n
 	o.reserved += c.windowed()
 	o.given += uint32(c.n)
-	o.countTransit(c, c.n)
+	o.countOutstanding(c, c.n)
 	if c.n > 1 && c.to.stream {
 		c.to.use.messages.Add(c.n - 1) // route has counted one
 	}

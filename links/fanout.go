@@ -184,7 +184,7 @@ func (c *Copy) unbindShare(list []*Delivery, by *transport.Conn) []*Delivery {
 // branches have used up the memory of the sender's connection. Each receiver then gets one message at a
 // time, and the address is told when that has its outcome.
 func (o *Outlet) awaitMemory(d *Delivery) bool {
-	if d == nil || !d.wide() || o.Load() == 0 || o.InTransit(d) {
+	if d == nil || !d.wide() || o.outstanding() == 0 || o.InTransit(d) {
 		return false
 	}
 	if d.from.holder().Held() <= o.memory.Share()/2 && !o.memory.Short() {
@@ -192,7 +192,7 @@ func (o *Outlet) awaitMemory(d *Delivery) bool {
 	}
 	o.starved.Store(true)
 	o.rationed.Store(true)
-	return o.Load() > 0
+	return o.outstanding() > 0
 }
 
 func (f *fanout) reset() {

@@ -64,7 +64,7 @@ type Outlet struct {
 
 	done      atomic.Uint32 // how many of given have an outcome, or have come back
 	concluded atomic.Int32  // of those, the ones that wait for their sender to settle
-	transit   atomic.Int32  // of the load of a link, the messages that take no place in a window
+	edgeLoad  atomic.Int32  // the load of a link with a streamHop, without copies in transit
 	pending   atomic.Int32  // messages that count towards window
 	window    atomic.Int32
 	adaptive  *adaptiveWindow // nil if the window stays as it is
@@ -191,7 +191,7 @@ func (o *Outlet) WatchLoad() { o.watched.Store(true) }
 // countDone counts the deliveries of c, which have an outcome, or have come back.
 func (o *Outlet) countDone(c *Copy) {
 	o.done.Add(uint32(c.n))
-	o.countTransit(c, -c.n)
+	o.countOutstanding(c, -c.n)
 	o.loadFell()
 }
 

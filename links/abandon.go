@@ -23,15 +23,22 @@ func (s *Sender) Abandon(o *Outlet) (aborted int) {
 		aborted = 1
 		s.abortCurrent()
 	}
-	s.Session().SentOn(s, func(id amqp.DeliveryNumber, n int, u transport.Unsettled) bool {
-		if c := u.(*Copy); c.outlet == o && c.awaitsOutcome() {
-			c.abandon(id, n)
-		}
-		return false
-	})
+	s.eachAwaited(o, (*Copy).abandon)
+	// The copy of a run may cover several ranges, so it is marked only after all of them.
+	s.eachAwaited(o, func(c *Copy, _ amqp.DeliveryNumber, _ int) { c.abandoned = true })
 	s.giveBack(unsent)
 	s.flushDeparted()
 	return aborted
+}
+
+// eachAwaited calls f for each range of deliveries that the link has sent for o, and whose senders wait for an outcome.
+func (s *Sender) eachAwaited(o *Outlet, f func(c *Copy, id amqp.DeliveryNumber, n int)) {
+	s.Session().SentOn(s, func(id amqp.DeliveryNumber, n int, u transport.Unsettled) bool {
+		if c := u.(*Copy); c.outlet == o && c.awaitsOutcome() {
+			f(c, id, n)
+		}
+		return false
+	})
 }
 
 // abortCurrent ends the message that is being written. The transfer that says so follows when the
@@ -55,7 +62,7 @@ func (c *Copy) abandon(id amqp.DeliveryNumber, n int) {
 	if to, ok := c.outlet.to.(missCounter); ok && d.shared { // the worker may never say what became of them
 		to.CountMissed(d, n, failed, true)
 	}
-	if d.n > 1 { // the sender's session ignores a second outcome
+	if d.n > 1 {
 		d.resolve(c.to.conn, c.at+int32(id.Sub(c.id)), int32(n), true, failed)
 		return
 	}

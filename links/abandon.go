@@ -67,7 +67,6 @@ func (c *Copy) abandon(id amqp.DeliveryNumber, n int) {
 		return
 	}
 	c.resolveInPlace(&failed)
-	c.abandoned = true
 }
 
 // resolveInPlace gives the sender of a single message an outcome in place of the receiver's.

@@ -50,7 +50,8 @@ func (r *Receiver) gatherLimit() int64 {
 func (r *Receiver) affordsGathering() bool {
 	h := r.holder()
 	if h.Router() {
-		return r.forward.Gathers() || r.current.small && !r.Conn().Withholding() || !h.Tight()
+		withinAllowance := r.forward.Gathers() || r.current.small && !r.Conn().Withholding()
+		return withinAllowance || !h.Tight()
 	}
 	return r.current.size < h.Room()/4 && !h.Tight()
 }

@@ -160,16 +160,12 @@ func (w *Way) Trim(keep int) { w.trim(keep, nil) }
 
 func (w *Way) trim(keep int, by *transport.Conn) {
 	w.mu.Lock()
+	defer w.mu.Unlock()
 	n := max(len(w.idle)-keep, 0)
-	old := slices.Clone(w.idle[:n])
+	for _, s := range w.idle[:n] {
+		w.endStream(s, by)
+	}
 	w.idle = slices.Delete(w.idle, 0, n)
-	for _, s := range old {
-		delete(w.streamLinks, s)
-	}
-	w.mu.Unlock()
-	for _, s := range old {
-		s.post(by, postEnd)
-	}
 }
 
 // Close ends the way because its connection has ended. It is called under the

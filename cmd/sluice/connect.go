@@ -54,7 +54,7 @@ func connectWords(c *cli.Context) string {
 	var b strings.Builder
 	for _, f := range connectFlags() {
 		name := f.Names()[0]
-		if !c.IsSet(name) || name == "url" && os.Getenv("SLUICE_URL") == c.String(name) || name == "context" && os.Getenv("SLUICE_CONTEXT") == c.String(name) {
+		if !c.IsSet(name) || name == "url" && urlFromEnvironment(c) || name == "context" && os.Getenv("SLUICE_CONTEXT") == c.String(name) {
 			continue
 		}
 		value := fmt.Sprint(c.Value(name))

@@ -150,8 +150,11 @@ func (s chosen) text(name string) string {
 // redirected reports whether SLUICE_URL, which is easy to forget, replaces the context's server.
 func (s chosen) redirected() bool {
 	own, used := s.stored["url"], s.text("url")
-	return own != "" && used != own && used == os.Getenv("SLUICE_URL")
+	return own != "" && used != own && urlFromEnvironment(s.Context)
 }
+
+// urlFromEnvironment reports whether --url has the value of SLUICE_URL.
+func urlFromEnvironment(c *cli.Context) bool { return c.String("url") == os.Getenv("SLUICE_URL") }
 
 // given tells whether an option that takes text has any. A variable that is empty gives none.
 func given(c *cli.Context, name string) bool { return c.IsSet(name) && c.String(name) != "" }

@@ -154,8 +154,8 @@ func (c *Copy) pending() int32 {
 // be one.
 func (o *Outlet) Bind(d *Delivery, by *transport.Conn, keep Keep) *Copy {
 	stream := o.leadsToRouter() && d.needsOwnLink()
-	counted := stream && !d.AwaitsOrder() // there is one of these at most for each incoming link
-	if counted && o.awaitStream(d) || o.awaitMemory(d.parent) {
+	counted := stream && !d.NeedsPlace() // there is one of these at most for each incoming link
+	if counted && o.awaitStream(d) || o.awaitMemory(d.parent) || d.overtaken() && o.AwaitComplete() {
 		return nil
 	}
 	s := o.route(d, by)

@@ -237,7 +237,7 @@ func (d *Delivery) DropBy(by *transport.Conn, state messaging.DeliveryState) {
 	if d.posting != nil {
 		state = d.posting.Judge(state)
 	}
-	d.part.begin(by)
+	d.part.dropped(by)
 	n := d.n - d.taken
 	if d.presettled == presettledHere && countedAs(&state) != messaging.StateAccepted {
 		d.from.dropped.Add(uint64(n))

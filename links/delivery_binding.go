@@ -25,7 +25,7 @@ func (d *Delivery) bind(c *Copy, by *transport.Conn) {
 	if !d.whole && c.to == c.outlet.link && !d.Complete() {
 		c.partial = true
 		if alone := c.outlet.partial.Add(1) == 1; alone && d.part != nil && !c.outlet.leadsToRouter() {
-			d.part.displaced.Store(false) // only complete messages are in front of it
+			d.part.step(queuedFirst, by) // only complete messages are in front of it
 		}
 	}
 	d.copies = append(d.copies[:0], c)

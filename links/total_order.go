@@ -26,16 +26,6 @@ type orderedStream struct {
 	displacedAt int64 // since when a part has been known to be displaced; 0 if none is
 }
 
-// A streamPart is the message itself or one of its branches.
-type streamPart struct {
-	*orderedStream
-	d      *Delivery
-	ticket *ticket // nil until it enters a turnstile; guarded by d.mu
-
-	begun     atomic.Bool // a worker has begun it, here or at another router
-	displaced atomic.Bool // it has lost its place in the order since, and has neither a new one nor a worker
-}
-
 // A nextRouter is a copy on its link to a router that takes part.
 type nextRouter struct {
 	copy *Copy
@@ -55,7 +45,7 @@ func newOrderedStream(d *Delivery, id uint64) *streamPart {
 }
 
 func (o *orderedStream) add(d *Delivery) *streamPart {
-	p := &streamPart{orderedStream: o, d: d}
+	p := &streamPart{orderedStream: o, d: d, status: partInOrder}
 	o.parts = append(o.parts, p)
 	return p
 }
@@ -106,7 +96,7 @@ func (s *Sender) relays(d *Delivery) bool {
 // another one may need for its first round.
 func (c *Copy) relay() {
 	c.relayed = c.to.relays(c.d)
-	c.transit = c.transit || c.relayed && c.d.AwaitsOrder()
+	c.transit = c.transit || c.relayed && c.d.NeedsPlace()
 }
 
 // changed has the stream reviewed. It may be called under any lock.
@@ -121,6 +111,7 @@ func (o *orderedStream) review() {
 		return
 	}
 	for _, p := range o.parts {
+		p.commit() // if it has moved here
 		if k := p.currentTicket(); k != nil && !k.passed && k.at.isDue(k) {
 			k.pass(true)
 		}
@@ -136,12 +127,6 @@ func (o *orderedStream) holdsSender() bool {
 	})
 }
 
-func (p *streamPart) currentTicket() *ticket {
-	p.d.mu.Lock()
-	defer p.d.mu.Unlock()
-	return p.ticket
-}
-
 // end is for a message that is complete or aborted, or that needs no order any more. O may be nil.
 func (o *orderedStream) end() {
 	if o == nil || o.ended.Swap(true) {
@@ -150,16 +135,7 @@ func (o *orderedStream) end() {
 	o.End()
 	o.stopAwaiting()
 	for _, p := range o.parts {
-		k := p.currentTicket()
-		if k == nil {
-			continue
-		}
-		if !k.passed {
-			k.pass(false)
-		} else if !p.begun.Load() {
-			k.waiter.Recall(o.r.Conn(), false)
-		}
-		k.at.leave(k, o.r.Conn())
+		p.withdraw(o.r.Conn())
 	}
 }
 
@@ -206,13 +182,11 @@ func (o *orderedStream) Bid() (number uint64) {
 }
 
 // Commit implements totalorder.Router.
-func (o *orderedStream) Commit(number uint64) {
+func (o *orderedStream) Commit(uint64) {
 	o.stopAwaiting()
 	o.r.timeRound(o.RoundTrip())
 	for _, p := range o.parts {
-		if k := p.currentTicket(); k != nil {
-			k.at.commit(k, number, o.r.Conn())
-		}
+		p.commit()
 	}
 }
 
@@ -255,70 +229,5 @@ func (c *Copy) dropOut(by *transport.Conn) {
 	c.d.mu.Unlock()
 	if was && c.d.AwaitsOrder() {
 		c.d.part.changed(by)
-	}
-}
-
-// begin notes that a worker has begun the part, or that it needs none any more. P may be nil.
-func (p *streamPart) begin(by *transport.Conn) {
-	if p != nil {
-		p.begun.Store(true)
-		p.displaced.Store(false)
-		p.useTicket(by)
-	}
-}
-
-func (p *streamPart) useTicket(by *transport.Conn) {
-	if k := p.currentTicket(); k != nil {
-		k.at.use(k, by)
-	}
-}
-
-// Displace gives up the place that a turnstile has given the message, which may then go to any receiver. It
-// is called by whoever alone has the delivery.
-func (d *Delivery) Displace(by *transport.Conn) {
-	if d.Unpin(); d.part != nil {
-		d.part.useTicket(by)
-	}
-}
-
-// Unpin is Displace, except that later streams stay behind the message at its turnstile until it has a worker or a
-// new place. The worker that it goes to may have begun a later stream, which waits for it at another address. It
-// then comes back, and needs a worker that has not.
-func (d *Delivery) Unpin() {
-	d.Ordered = false
-	if p := d.part; p != nil {
-		p.begun.Store(false)
-		p.displaced.Store(p.placed.Load())
-		if k := p.currentTicket(); k != nil && k.at.isDue(k) {
-			k.at.keepPlace(k)
-		}
-	}
-}
-
-// regainPlace ends a displacement if the bid for c allows it, and c has not come back meanwhile.
-func (p *streamPart) regainPlace(c *Copy, bid totalorder.Signal) {
-	if p.ended.Load() || !p.Fits(bid) {
-		return
-	}
-	p.d.mu.Lock()
-	placed := slices.Contains(p.d.copies, c) && c.relayed
-	if placed {
-		p.displaced.Store(false)
-	}
-	p.d.mu.Unlock()
-	if placed {
-		p.useTicket(p.r.Conn())
-	}
-}
-
-// cameBack is for a part whose only copy has been given back.
-func (p *streamPart) cameBack(by *transport.Conn) {
-	if k := p.currentTicket(); k == nil || p.begun.Load() || p.ended.Load() {
-		p.d.Displace(by)
-	} else if !p.d.Ordered { // it was recalled, and loses any place that it has found since
-		p.d.Unpin()
-	}
-	if p.awaits.Load() {
-		p.changed(by)
 	}
 }

@@ -35,7 +35,7 @@ func (u Upload) Expire(now, timeout int64) (aborted bool) {
 
 // mayDeadlock reports whether the stream can be in a cycle, because a part of it is not in the agreed order.
 func (o *orderedStream) mayDeadlock() bool {
-	return o.Unordered() || slices.ContainsFunc(o.parts, func(p *streamPart) bool { return p.displaced.Load() })
+	return o.Unordered() || slices.ContainsFunc(o.parts, func(p *streamPart) bool { return p.locked((*streamPart).outOfOrder) })
 }
 
 // jitter spreads the deadlines of the streams in a cycle, so that one abort frees the others. The root comes
@@ -69,15 +69,15 @@ func (u Upload) Stranded(at Address) bool {
 		p.d.mu.Lock()
 		defer p.d.mu.Unlock()
 		placed := p.ticket != nil && p.ticket.passed || len(p.d.copies) == 1 && p.d.copies[0].relayed
-		return p.d.address == at && placed && !p.begun.Load()
+		return p.d.address == at && placed && p.status.needsWorker()
 	})
 }
 
-// Recall has a stranded part come back to its address, unless a worker begins it first. It stays where it is if
-// it would overtake an earlier stream at t, the turnstile of that address. Recall may be called under any lock.
-func (u Upload) Recall(at Address, t *Turnstile, by *transport.Conn) {
+// Recall has a stranded part come back to its address, unless a worker begins it first. It may be called under
+// any lock.
+func (u Upload) Recall(at Address, by *transport.Conn) {
 	postCall(u.From.Conn(), by, func() {
-		if u.Stranded(at) && !t.keepsPlaceBefore(u.From.current.ordered) {
+		if u.Stranded(at) {
 			u.From.current.ordered.recall(at)
 		}
 	})
@@ -87,7 +87,7 @@ func (u Upload) Recall(at Address, t *Turnstile, by *transport.Conn) {
 func (o *orderedStream) recall(at Address) {
 	by := o.r.Conn()
 	for _, p := range o.parts {
-		if o.State() != totalorder.Numbered || p.begun.Load() || at != nil && p.d.At() != at {
+		if o.State() != totalorder.Numbered || !p.currentStatus().needsWorker() || at != nil && p.d.At() != at {
 			continue
 		}
 		var next *Sender

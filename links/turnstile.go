@@ -8,9 +8,8 @@ import (
 // A Turnstile is where ordered streams wait before they are queued for the receivers of one address. They
 // count as unbound there, and so hold their incoming links. The zero value is empty.
 type Turnstile struct {
-	mu       mutex[Turnstile] // guards the fields below
-	tickets  totalorder.Turnstile[*Receiver]
-	unpinned *ticket // of the last stream that has left to look for a worker elsewhere
+	mu      mutex[Turnstile] // guards tickets
+	tickets totalorder.Turnstile[*Receiver]
 }
 
 // A waiter is what an address does with a delivery that it has left at its turnstile. The methods are called
@@ -32,17 +31,21 @@ type ticket struct {
 	waiter                       waiter
 	toRouter                     bool // it goes on to a router that does not take part
 	passed                       bool // guarded by the lock of the sender's connection
+
+	// Guarded by the lock of the delivery.
+	numbered bool
+	late     bool // a later stream has had its number here first
 }
 
-// Enter takes the caller's reference to d until w.Pass. It returns false, and does not, if d awaits its order
-// no longer. ToRouter says that a router is among its receivers. Enter is called under the lock of the address.
+// Enter takes the caller's reference to d until w.Pass. It returns false, and does not, if d needs no place
+// any more. ToRouter says that a router is among its receivers. Enter is called under the lock of the address.
 func (t *Turnstile) Enter(d *Delivery, w waiter, toRouter bool, by *transport.Conn) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if !d.AwaitsOrder() {
+	p := d.part
+	if !p.needsPlace() {
 		return false
 	}
-	p := d.part
 	p.ticket = &ticket{at: t, part: p, waiter: w, toRouter: toRouter}
 	p.ticket.Holder, p.ticket.ID = d.from, p.ID()
 	t.mu.Lock()
@@ -79,35 +82,24 @@ func (t *Turnstile) isDue(k *ticket) bool {
 	return t.tickets.Due() == &k.Ticket
 }
 
-// keepPlace notes that the stream of k has left, and may come back.
-func (t *Turnstile) keepPlace(k *ticket) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.unpinned = k
+func (t *Turnstile) commit(k *ticket, number uint64, by *transport.Conn) (late bool) {
+	t.change(by, func() {
+		late = t.tickets.Bid(&k.Ticket) > number
+		t.tickets.Commit(&k.Ticket, number)
+	})
+	return late
 }
 
-// keepsPlaceBefore reports whether a stream that is earlier than o may still come back for a worker here.
-func (t *Turnstile) keepsPlaceBefore(o *orderedStream) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	k := t.unpinned
-	return k != nil && t.tickets.Due() == &k.Ticket && totalorder.Follows(o.Stream, &k.Ticket)
-}
-
-func (t *Turnstile) commit(k *ticket, number uint64, by *transport.Conn) {
-	t.change(by, func() { t.tickets.Commit(&k.Ticket, number) })
+func (t *Turnstile) keep(k *ticket, by *transport.Conn) {
+	t.change(by, func() { t.tickets.Keep(&k.Ticket) })
 }
 
 func (t *Turnstile) use(k *ticket, by *transport.Conn) {
 	t.change(by, func() { t.tickets.Use(&k.Ticket) })
 }
 
-func (t *Turnstile) leave(k *ticket, by *transport.Conn) {
-	t.change(by, func() {
-		if t.tickets.Leave(&k.Ticket); t.unpinned == k {
-			t.unpinned = nil
-		}
-	})
+func (k *ticket) release(by *transport.Conn) {
+	k.at.change(by, func() { k.at.tickets.Leave(&k.Ticket) })
 }
 
 // change tells the stream that becomes due by f.

@@ -259,7 +259,7 @@ func (a *Address) choose(l *lane, d *links.Delivery, by *transport.Conn) *Destin
 // bind gives d to s, and takes the caller's reference. If there is no way to s now, it
 // returns false, and does neither.
 func (a *Address) bind(l *lane, d *links.Delivery, s *Destination, by *transport.Conn) bool {
-	if d.AwaitsOrder() && !s.Relays() {
+	if d.NeedsPlace() && !s.Relays() {
 		if dealt, left := a.bindOrdered(l, d, s, by); dealt {
 			return left
 		}
@@ -319,12 +319,18 @@ func (a *Address) keep(s *Destination, d *links.Delivery) links.Keep {
 		return links.KeepForRelease
 	case s.partner != nil, s.far() && d.Settled() && d.Complete():
 		return links.KeepForReturn
-	case s.side != nil && !s.far() && s.Link().Reports() && a.retained.Load() < maxKeptBytes && s.Load() < maxKeptMessages:
+	case s.side != nil && !s.far() && s.Link().Reports() && a.affordsKeeping(s, d):
 		return links.KeepForReturn
 	case d.AwaitsBroker() && d.Complete() && (s.far() || s.side != nil) && a.retained.Load() < maxKeptBytes:
 		return links.KeepForReturn
 	}
 	return links.KeepNot
+}
+
+// affordsKeeping applies the bounds for edge connections. A recalled stream is exempt: it has been kept until now,
+// and may have to come back to its place.
+func (a *Address) affordsKeeping(s *Destination, d *links.Delivery) bool {
+	return a.retained.Load() < maxKeptBytes && s.Load() < maxKeptMessages || d.NeedsPlace() && !d.AwaitsOrder()
 }
 
 // bound notes that n messages have been bound to s, and will leave with its batch.

@@ -164,7 +164,7 @@ type workerWait struct {
 	until  int64        // when the claim ends
 }
 
-// bindOrdered is bind for a stream that awaits its order, if s does not relay it. It reports whether d is dealt
+// bindOrdered is bind for a stream that needs a place in the order, if s does not relay it. It reports whether d is dealt
 // with, and if so whether it has left its lane.
 //
 // Its number will bind the stream to this router. Where workers elsewhere compete, it therefore waits for an idle
@@ -284,7 +284,7 @@ func (w *workerWait) Recall(by *transport.Conn, giveBack bool) {
 		return
 	}
 	if giveBack {
-		w.d.Unpin()
+		w.d.Unpin(by)
 		a.TakeBack(w.d, by)
 	} else {
 		w.d.Displace(by)
@@ -332,7 +332,7 @@ func (a *Address) recallStranded(by *transport.Conn) {
 		})
 		if i >= 0 {
 			u := x.stranded[i]
-			u.Recall(a, &x.turnstile, by)
+			u.Recall(a, by)
 			u.recalls = min(u.recalls+1, maxRecallDoublings)
 			u.recallAt = now(by) + int64(time.Second)<<u.recalls
 			x.claims = append(x.claims, &workerWait{d: u.d, until: now(by) + answerTimeout(u.via.roundTrip())})

@@ -1,11 +1,15 @@
 package e2e
 
 import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"sluice/amqp/messaging"
+	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 )
 
@@ -79,5 +83,104 @@ func (n *filterNet) strandAt(worker *wholeCounter, topic string, from *bubble.Ro
 	return s, func() {
 		gate.AddCredit(1)
 		time.Sleep(200 * time.Millisecond)
+	}
+}
+
+// newRecallNet returns the line E-A-M-B-F, whose ends are edge routers, and the link between its interior routers.
+// No stall timeout hides a deadlock.
+func newRecallNet(t *testing.T) (*filterNet, *bubble.Link) {
+	o := bubble.Options{
+		Limits:    config.Limits{SessionBytes: 256 << 10},
+		Addresses: []config.Address{{Prefix: "t", Distribution: config.Topic, StallTimeout: -1}},
+	}
+	m, link := bubble.NewMesh(t, o, "A", "M", "B"), &bubble.Link{RTT: 20 * time.Millisecond}
+	m.SetLink(link)
+	m.Line()
+	n := &filterNet{m, t, m.AddEdge(o, "E"), m.AddEdge(o, "F")}
+	n.first.Join(m.Router("A"))
+	n.last.Join(m.Router("B"))
+	m.Settle()
+	return n, link
+}
+
+// While a stream is on its way back, a later one takes the worker for which it was recalled. Its first worker must
+// not begin a later one too.
+func TestTotalOrder_RecalledStreamKeepsRemotePlace(t *testing.T) {
+	for _, from := range []string{"M", "B", "F"} {
+		t.Run(from, bubbles(func(t *testing.T) {
+			n, link := newRecallNet(t)
+			a := n.Router("A")
+			all, near := countWhole(n.session(a), "t/#", 10), countWhole(n.session(a), "$share/s/t/#", 0)
+			far := countWhole(n.session(n.Router(from)), "$share/s/t/#", 0)
+			first, numberFirst := n.strandAt(far, "t/a", a)
+			second, numberSecond := n.strandAt(near, "t/b", a)
+			third, numberThird := n.strandAt(far, "t/c", a)
+			numberFirst()
+			wait(3)
+			link.Stall(1500 * time.Millisecond)
+			near.AddCredit(10)
+			time.Sleep(1200 * time.Millisecond)
+			numberSecond()
+			wait(1)
+			numberThird()
+			far.AddCredit(10)
+			wait(20)
+			wantAccepted(t, []*streamSender{first, second, third})
+			wantWhole(t, 3, all)
+			n.Idle()
+		}))
+	}
+}
+
+var recallSeeds = flag.Uint64("recall.seeds", 6, "number of seeds of TestTotalOrder_RandomRecalls")
+
+// Workers give and withdraw credit at random, so that numbered streams move between routers. All streams arrive.
+func TestTotalOrder_RandomRecalls(t *testing.T) {
+	for seed := range *recallSeeds {
+		t.Run(fmt.Sprint("Seed", seed), sampledBubbles(func(t *testing.T) {
+			rng := rand.New(rand.NewPCG(seed, 0))
+			n, link := newRecallNet(t)
+			anywhere := func() *bubble.Router { return n.Router(string("EAMBF"[rng.IntN(5)])) }
+			all := countWhole(n.session(anywhere()), "t/#", 10)
+			workers := make([]*wholeCounter, 2+rng.IntN(2))
+			for i := range workers {
+				workers[i] = countWhole(n.session(anywhere()), "$share/s/t/#", 0)
+			}
+			anyWorker := func() *wholeCounter { return workers[rng.IntN(len(workers))] }
+			var senders []*streamSender
+			var events []func()
+			for i := range 5 {
+				s, number := n.strandAt(anyWorker(), fmt.Sprint("t/", i), anywhere())
+				senders = append(senders, s)
+				events = append(events, number,
+					func() { link.Stall(time.Duration(rng.IntN(1500)) * time.Millisecond) },
+					func() {
+						w := anyWorker()
+						w.AddCredit(5)
+						time.Sleep(time.Duration(20<<rng.IntN(7)) * time.Millisecond)
+						synctest.Wait() // the client would take a transfer that crosses its flow for an error
+						w.SetCredit(0)
+						synctest.Wait()
+					})
+			}
+			for _, i := range rng.Perm(len(events)) {
+				events[i]()
+				time.Sleep([]time.Duration{0, 30, 1200, 3000}[rng.IntN(4)] * time.Millisecond)
+			}
+			for _, w := range workers {
+				w.AddCredit(10)
+			}
+			timeUntil(t, all, len(senders))
+			wait(10)
+			wantAccepted(t, senders)
+			worked := 0
+			for _, w := range workers {
+				worked += int(w.whole.Load())
+			}
+			if worked != len(senders) {
+				t.Errorf("the workers have %d messages, want %d", worked, len(senders))
+			}
+			n.Idle()
+		}))
 	}
 }

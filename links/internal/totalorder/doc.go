@@ -29,11 +29,13 @@
 //   - At a balanced address, a stream enters the turnstile when a worker has credit, and the next one passes when a
 //     worker has begun it. If other routers have workers too, it waits for an idle one.
 //   - A numbered stream that no worker has begun for two sweeps is recalled when a worker elsewhere has credit. It
-//     keeps its number. If the next router bids no higher, or a local worker has no other stream, it is in order again.
-//     Otherwise a later stream may have taken its worker, and the stall timeout applies until a worker begins it.
-//     Until then it keeps its place at the turnstile of the router that has recalled it, if it had one there.
-//     A stream that comes back from its new place is out of order again. One that is recalled from another router
-//     keeps no place there, so later streams can take all its workers. Only the stall timeout ends that cycle.
+//     keeps its number, and its old place: the router that has recalled it delays the abort of the returned transfer,
+//     and until then later streams wait at that turnstile. So it has a worker to come back to.
+//   - A recalled stream enters the turnstile of its new router. If that bids no higher than its number, it is in order
+//     again, and gives up the old place. Otherwise it takes only a worker without another stream, and may be recalled again.
+//   - If the last worker at a stream's place leaves or becomes unreachable, later streams may have begun at all the
+//     others. Only a new worker or an abort ends that cycle, so the stall timeout applies to every stream that has left
+//     its place and has no new one.
 //   - Where the stream is complete or aborted, the router dismisses each signal and keeps no state. A next router with
 //     a single destination then treats it as any other stream.
 package totalorder

@@ -92,10 +92,8 @@ func (s *Stream[K]) State() State { return s.state }
 // Unordered reports whether the stream can still deadlock, through a router that does not take part.
 func (s *Stream[K]) Unordered() bool { return s.unordered }
 
-// Follows reports whether s comes after the stream of k. Both have their numbers.
-func Follows[K comparable, T any](s *Stream[K], k *Ticket[T]) bool {
-	return k.before(&Ticket[T]{ID: s.id, number: s.number})
-}
+// Number is the final number; 0 until there is one.
+func (s *Stream[K]) Number() uint64 { return s.number }
 
 // RoundTrip is how long the second round took; 0 before its end.
 func (s *Stream[K]) RoundTrip() int64 { return s.roundTrip }

@@ -24,18 +24,22 @@ const (
 	unnumbered ticketState = iota // is in nobody's way
 	proposed                      // blocks higher numbers, and its own may rise
 	final                         // blocks higher numbers
+	kept                          // likewise, for a stream that has left and may come back with another ticket
 	used                          // has passed, and only keeps the clock from being reset
 )
 
-func (k *Ticket[T]) blocks() bool { return k.state == proposed || k.state == final }
+func (k *Ticket[T]) blocks() bool { return k.state == proposed || k.state == final || k.state == kept }
 
 func (k *Ticket[T]) before(o *Ticket[T]) bool {
+	if k.number == o.number && k.ID == o.ID {
+		return o.state == kept
+	}
 	return k.number < o.number || k.number == o.number && k.ID < o.ID
 }
 
-// Has reports whether a stream has a ticket that it has not used yet.
+// Has reports whether a stream is here, and has not used its ticket yet.
 func (t *Turnstile[T]) Has(id uint64) bool {
-	return slices.ContainsFunc(t.tickets, func(k *Ticket[T]) bool { return k.ID == id && k.state != used })
+	return slices.ContainsFunc(t.tickets, func(k *Ticket[T]) bool { return k.ID == id && k.state < kept })
 }
 
 // Enter adds a ticket.
@@ -57,7 +61,7 @@ func (t *Turnstile[T]) Commit(k *Ticket[T], number uint64) {
 	}
 }
 
-// Due returns the ticket whose stream may pass; nil if there is none. It stays due until Use or Leave.
+// Due returns the ticket whose stream may pass; nil if there is none. It stays due until Use, Keep or Leave.
 func (t *Turnstile[T]) Due() (first *Ticket[T]) {
 	for _, k := range t.tickets {
 		if k.blocks() && (first == nil || k.before(first)) {
@@ -73,7 +77,10 @@ func (t *Turnstile[T]) Due() (first *Ticket[T]) {
 // Use lets the next stream pass.
 func (t *Turnstile[T]) Use(k *Ticket[T]) { k.state = used }
 
-// Leave removes the ticket of a stream that has ended.
+// Keep has later streams wait until Leave, although the stream of k has left. That one may enter again.
+func (t *Turnstile[T]) Keep(k *Ticket[T]) { k.state = kept }
+
+// Leave removes the ticket of a stream that has ended or moved.
 func (t *Turnstile[T]) Leave(k *Ticket[T]) {
 	k.state = used
 	t.tickets = slices.DeleteFunc(t.tickets, func(o *Ticket[T]) bool { return o == k })

@@ -60,3 +60,26 @@ func TestTurnstile_ClockReset(t *testing.T) {
 	at.Commit(later, MaxNumber) // too late to count
 	wantBid(t, "no numbered stream is left", at, waiting, 1)
 }
+
+// A kept ticket stops later streams, but not its own when that comes back.
+func TestTurnstileKeepsPlace(t *testing.T) {
+	var at Turnstile[string]
+	enter := func(id, number uint64) *Ticket[string] {
+		k := &Ticket[string]{ID: id}
+		at.Enter(k)
+		at.Commit(k, number)
+		return k
+	}
+	old, later := enter(7, 1), enter(8, 2)
+	if at.Keep(old); at.Due() != nil || at.Has(7) {
+		t.Fatalf("%v is due, and the stream that has left is here: %v", at.Due(), at.Has(7))
+	}
+	back := enter(7, 1)
+	if at.Due() != back {
+		t.Fatalf("%v is due, want the stream that has come back", at.Due())
+	}
+	at.Use(back)
+	if at.Leave(old); at.Due() != later {
+		t.Fatalf("%v is due, want the later stream", at.Due())
+	}
+}

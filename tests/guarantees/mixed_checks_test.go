@@ -9,6 +9,7 @@ import (
 
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
+	"sluice/router/control/logging"
 	"sluice/router/forward"
 )
 
@@ -132,21 +133,17 @@ func (m *mixed) mayBeDisplaced(msg *message) bool {
 }
 
 // mayHaveStalled reports whether the stall timeout may have ended a message. A pre-settled one has no outcome, so its
-// sender's router must have counted a drop instead.
+// sender's router must have logged the abort instead.
 func (m *mixed) mayHaveStalled(msg *message) bool {
 	deadline := msg.sentAt.Add(config.DefaultAddress().StallTimeout)
 	if !msg.sender.presettled {
 		return msg.hasOutcome && !msg.outcomeAt.Before(deadline)
 	}
-	if time.Now().Before(deadline) {
-		return false
-	}
-	for key := range m.drops() {
-		if strings.HasPrefix(key, msg.sender.conn.router.ID+"/") && strings.HasSuffix(key, "/other") {
-			return true
-		}
-	}
-	return false
+	from := msg.sender.conn
+	return time.Now().After(deadline) && slices.ContainsFunc(from.router.Inside().Logs.Recent(1000), func(l logging.Line) bool {
+		return !l.Time.Before(deadline) && strings.Contains(l.Text, "aborted a half-sent message") &&
+			strings.Contains(l.Text, " container="+from.name+" ")
+	})
 }
 
 func (m *mixed) mayHaveExpired(msg *message) bool {

@@ -273,4 +273,5 @@ func (m *mixed) filesCross() {
 			m.send(p, 1, t, size)
 		}
 	}
+	m.after(m.rtt, m.workerPauses)
 }

@@ -211,3 +211,25 @@ func releasedAfterFailure(verdicts []verdict) bool {
 	failed := func(v verdict) bool { return v.outcome == messaging.StateModified }
 	return len(verdicts) >= maxRounds && verdicts[len(verdicts)-1].outcome == messaging.StateReleased && slices.ContainsFunc(verdicts, failed)
 }
+
+// workerPauses has a worker of a shared subscription drain its credit, and grant none for a while. A file that has
+// just chosen its router is recalled from there.
+func (m *mixed) workerPauses() {
+	workers := slices.DeleteFunc(slices.Clone(m.consumers), func(c *consumer) bool {
+		return !c.subscription.source.shared() || !c.stays() || !c.attached || c.throttled || c.credit == 0
+	})
+	if len(workers) < 2 {
+		return
+	}
+	c := workers[m.crossings%len(workers)]
+	m.logf("%s drains its credit and pauses", c.name)
+	c.bottleneck = slowCredit
+	c.throttle(0)
+	c.grant(c.link.credit(), true)
+	current := c.throttles
+	m.after(4*time.Second, func() {
+		if c.throttles == current {
+			c.resume()
+		}
+	})
+}

@@ -6,6 +6,7 @@ import (
 
 	"sluice/router/address"
 	"sluice/router/control/config"
+	"sluice/router/control/logging"
 	"sluice/tests/harness/bubble"
 )
 
@@ -52,6 +53,7 @@ func (m *mixed) startTuning() {
 // tunedOptions gives a router the settings of the time at which it starts or restarts.
 func (m *mixed) tunedOptions(id string) bubble.Options {
 	o := m.options(id)
+	o.LogLevels = logging.AtLeast(logging.Warning)
 	o.Configure = func(c *config.Config) {
 		m.settings.apply(c.Addresses)
 		m.configs[c.Router.ID] = c

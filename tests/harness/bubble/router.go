@@ -3,6 +3,7 @@ package bubble
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
 	"reflect"
@@ -51,6 +52,8 @@ type Options struct {
 	ShutdownDelay time.Duration
 	// PipeBytes is the size of the buffers of connections with peers.
 	PipeBytes int
+	// LogLevels are kept among the recent lines of the log; 0 for none.
+	LogLevels logging.Mask
 	// Configure, if set, makes final changes to the configuration.
 	Configure func(*config.Config)
 }
@@ -142,7 +145,9 @@ func (m *Mesh) add(o Options, id string, mode config.Mode) *Router {
 	if o.Configure != nil {
 		o.Configure(c)
 	}
-	made, err := router.New(router.Options{Config: c, Logs: logging.Discard(), Sockets: &host{m.network, id}, Embedded: true})
+	levels := o.LogLevels
+	logs := logging.New(logging.Options{Stderr: io.Discard, Stdout: io.Discard, Levels: &levels})
+	made, err := router.New(router.Options{Config: c, Logs: logs, Sockets: &host{m.network, id}, Embedded: true})
 	if err != nil {
 		m.T.Fatal(err)
 	}

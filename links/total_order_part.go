@@ -14,8 +14,8 @@ type streamPart struct {
 
 	// Guarded by d.mu.
 	status partState
-	ticket *ticket // nil unless it has entered a turnstile
-	kept   place   // that it has left, and may come back to; nil for none
+	ticket *ticket   // nil unless it has entered a turnstile
+	kept   keptPlace // that it has left, and may come back to; nil for none
 }
 
 // A partState says whether a part has a place in the agreed order.

@@ -8,15 +8,15 @@ import (
 // A recalled stream has begun at its other addresses, where later streams wait for it. If those could take all
 // its workers, that would be a deadlock. So it keeps its old place while it looks for a new one.
 
-// A place keeps later streams from the workers of one router. It is a ticket here, or a remotePlace.
-type place interface {
+// A keptPlace keeps later streams from the workers of one router. It is a ticket here, or a remotePlace.
+type keptPlace interface {
 	// release may be called under any lock but that of the turnstile.
 	release(by *transport.Conn)
 }
 
 // keep reports whether the part keeps the place that it is about to leave. A displaced part does not: later
 // streams are ahead of it there. The method is called under d.mu.
-func (p *streamPart) keep(old place) bool {
+func (p *streamPart) keep(old keptPlace) bool {
 	if p.status != partInOrder || p.awaits.Load() || p.ended.Load() || p.kept != nil {
 		return false
 	}

@@ -43,14 +43,13 @@ type Sender struct {
 
 	// outlet is what the address binds messages to. A link to another router has none:
 	// it carries messages of many addresses, and their outlets lead to a Hop.
-	outlet      *Outlet
-	account     *account // that of outlet, or the link's own for the bytes of a stream
-	begun       int32    // messages of outlet begun and not counted down yet
-	gone        bool
-	reports     bool // see Reports
-	retired     bool // the peer has detached the link without an error
-	aborts      bool // a delivery that has been begun must be aborted before the next one
-	delaysAbort bool // see remotePlace
+	outlet  *Outlet
+	account *account // that of outlet, or the link's own for the bytes of a stream
+	begun   int32    // messages of outlet begun and not counted down yet
+	gone    bool
+	reports bool // see Reports
+	retired bool // the peer has detached the link without an error
+	aborts  bool // a delivery that has been begun must be aborted before the next one
 
 	settledFor Address // of the last message that went to another router settled
 

@@ -11,7 +11,7 @@ import (
 // WriteTransfers implements transport.Sending. The messages of a link are
 // written one after the other (§2.6.14), as many bytes of each as are there.
 func (s *Sender) WriteTransfers(o *transport.Output, room int) (again bool) {
-	if s.gone || s.delaysAbort {
+	if s.gone || s.stream && s.use.delaysAbort {
 		return false
 	}
 	for room > 0 && !o.Full() && s.Session().RemoteWindow() > 0 {

@@ -26,6 +26,8 @@ type streamUse struct {
 	aborted   bool         // one of them was, so the link ends with the last
 	opening   atomic.Bool  // the first one may have to wait for the shared link (Sender.behind)
 	shortage
+
+	delaysAbort bool // see remotePlace; guarded by the connection's lock
 }
 
 // pipelined tells whether the link is a stream link that may carry a pipeline.

@@ -48,7 +48,7 @@ func (c *Copy) keepRemotePlace(outcome *messaging.DeliveryState) bool {
 		return false
 	}
 	s.use.messages.Add(1) // so that no other stream gets the link
-	s.delaysAbort = true
+	s.use.delaysAbort = true
 	return true
 }
 
@@ -63,7 +63,7 @@ func (c *Copy) passBack(outcome *messaging.DeliveryState) {
 func (r remotePlace) release(by *transport.Conn) {
 	s := r.link
 	postCall(s.conn, by, func() {
-		if s.delaysAbort = false; !s.gone {
+		if s.use.delaysAbort = false; !s.gone {
 			s.Session().Ready(s.ep)
 		}
 		s.way.releaseStream(s, 1, false, s.conn)

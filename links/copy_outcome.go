@@ -42,9 +42,12 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 		c.disposedAlone(p)
 		return false
 	}
-	if c.d.part != nil && p.Settled && c.keepRemotePlace(&state) && !c.keptForPeer() {
-		c.passBack(&state)
-		return true
+	if c.d.part != nil && p.Settled {
+		kept := c.keepRemotePlace(&state)
+		if kept && !c.keptForPeer() {
+			c.passBack(&state)
+			return true
+		}
 	}
 	if c.keep != KeepNot && c.comesBack(state) {
 		c.part(p.ID, p.N, func(c *Copy) { c.comeBack(state) })

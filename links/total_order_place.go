@@ -36,7 +36,7 @@ func (p *streamPart) releaseKept(by *transport.Conn) {
 // the transfer is aborted or the link is lost, so the abort is delayed.
 type remotePlace struct{ link *Sender }
 
-// keepRemotePlace reports whether the outcome returns an ordered stream that keeps its place at the next router.
+// keepRemotePlace keeps the place of an ordered stream at the router that returns it, and reports whether it has.
 func (c *Copy) keepRemotePlace(outcome *messaging.DeliveryState) bool {
 	d, s := c.d, c.to
 	if outcome.Kind != messaging.StateReleased || c.state != copyBegun || c.multi || !c.saysKept() {

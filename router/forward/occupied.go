@@ -17,7 +17,7 @@ func (s *Destination) occupied() bool { return s.midStream >= occupiedSweeps }
 
 // sweepOccupied is called under the lock of the address. It reports whether a worker has become free or occupied.
 func (a *Address) sweepOccupied() (changed bool) {
-	if a.multicast != nil || a.Distribution == Closest || !a.senders.streamed {
+	if a.multicast != nil || !a.senders.streamed {
 		return false
 	}
 	contested := a.contested(nil)

@@ -45,7 +45,7 @@ func (a *Address) TakeBack(d *links.Delivery, by *transport.Conn) {
 	if d.Returnable() && !d.Aborted() {
 		a.mu.Lock()
 		from := a.laneOf(d).source
-		further := d.Here && a.dests.elsewhereToo() || from != nil && from.Shared
+		further := a.returnsFurther(d.Provenance, from)
 		if further && from != nil {
 			from.returned = true
 			from.changed()
@@ -57,6 +57,11 @@ func (a *Address) TakeBack(d *links.Delivery, by *transport.Conn) {
 		}
 	}
 	a.again(d, by)
+}
+
+// returnsFurther reports whether the router that a message has come from has other receivers for it.
+func (a *Address) returnsFurther(p links.Provenance, from *source) bool {
+	return p.Here && a.dests.elsewhereToo() || from != nil && from.Shared
 }
 
 // again has d, which comes back, wait for another destination.

@@ -283,11 +283,7 @@ func (a *Address) travelling() (n int, priority uint8, reach uint32) {
 		if count == 0 || !l.travels() || l.Ordered && !slices.ContainsFunc(a.dests.routers, l.may) {
 			return
 		}
-		far := uint32(math.MaxUint32)
-		if a.Distribution == Closest {
-			far = a.dests.nearest(l)
-		}
-		n, priority, reach = n+count, max(priority, l.urgency()), max(reach, far)
+		n, priority, reach = n+count, max(priority, l.urgency()), max(reach, a.reachOf(l))
 	}
 	for l := range a.waits.listed {
 		add(l, int(l.count))
@@ -295,13 +291,25 @@ func (a *Address) travelling() (n int, priority uint8, reach uint32) {
 	if edges := a.edgeBacklog(); edges.Messages > 0 {
 		n, priority, reach = n+edges.Messages, max(priority, edges.Priority()), max(reach, a.edgeReach())
 	}
-	if stranded := a.streams.wanted(); stranded > 0 {
-		n, reach = n+stranded, math.MaxUint32
+	if a.streams != nil {
+		for _, u := range a.streams.stranded {
+			if u.lane.travels() {
+				n, reach = n+1, max(reach, a.reachOf(&u.lane))
+			}
+		}
 	}
 	if a.subscriber().behind() { // other routers grant credit only when asked, and credit ends the skipping
 		n, reach = n+1, math.MaxUint32
 	}
 	return n, priority, reach
+}
+
+// reachOf is the cost of the farthest routers that what is in l may go to.
+func (a *Address) reachOf(l *lane) uint32 {
+	if a.Distribution == Closest {
+		return a.dests.nearest(l)
+	}
+	return math.MaxUint32
 }
 
 // edgeReach is the cost of the farthest routers that the messages of edgeBacklog may go to.

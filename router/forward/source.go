@@ -91,6 +91,14 @@ func (a *Address) addSource(r *links.Receiver) {
 	}
 }
 
+// sourceOf returns the source that a message has come from; nil for none.
+func (a *Address) sourceOf(from links.Provenance) *source {
+	if p := a.metering.peer(from.Side); p != nil && from.Metered {
+		return p.source
+	}
+	return nil
+}
+
 func (m *metering) removeSource(r *links.Receiver) {
 	p := m.peer(r.Peer().Side)
 	if p == nil || p.source == nil || p.source.link != r {

@@ -94,7 +94,6 @@ func (a *Address) reportAbort(u links.Upload) {
 func (a *Address) sweepStreams(x *streams, now int64) {
 	a.mu.Lock()
 	list, blocks, timeout := slices.Collect(maps.Values(x.uploads)), a.blocksOthers(), a.StallTimeout
-	recalls := a.multicast == nil && a.Distribution != Closest // a nearer worker would keep it from coming back to its place
 	a.mu.Unlock()
 	var ended, stranded []*upload
 	for _, u := range list {
@@ -108,7 +107,7 @@ func (a *Address) sweepStreams(x *streams, now int64) {
 			}
 			// Usually a worker begins it within a round trip, so it counts from the second sweep on.
 			before := u.wasStranded
-			if u.wasStranded = recalls && u.Stranded(a); u.wasStranded && before {
+			if u.wasStranded = a.multicast == nil && u.Stranded(a); u.wasStranded && before {
 				stranded = append(stranded, u)
 			}
 		})

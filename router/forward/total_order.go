@@ -303,16 +303,17 @@ func (x *streams) relayedTo(s *Destination, d *links.Delivery) {
 	}
 }
 
-// wanted is the number of stranded streams that ask other routers for credit. X may be nil.
-func (x *streams) wanted() (n int) {
-	if x != nil {
-		for _, u := range x.stranded {
-			if u.lane.travels() {
-				n++
-			}
-		}
+// mayMove reports whether s is an alternative for a stranded stream. At a closest address both s and its present
+// place must be among the nearest, or it could not come back there. This router cannot know that for an earlier one.
+func (a *Address) mayMove(u *upload, s *Destination) bool {
+	if !u.lane.may(s) || s == u.via || u.via == nil && s.isClient() {
+		return false
 	}
-	return n
+	if a.Distribution != Closest {
+		return true
+	}
+	from := u.lane.Provenance
+	return !a.returnsFurther(from, a.sourceOf(from)) && s.cost == a.dests.nearest(&u.lane) && (u.via == nil || u.via.cost == s.cost)
 }
 
 const maxRecallDoublings = 5
@@ -327,9 +328,7 @@ func (a *Address) recallStranded(by *transport.Conn) {
 		if s.credit() <= 0 || s.Partial() || s.lag.isSkipped() || s.far() && s.partner == nil {
 			continue
 		}
-		i := slices.IndexFunc(x.stranded, func(u *upload) bool {
-			return now(by) >= u.recallAt && u.lane.may(s) && s != u.via && (u.via != nil || s.isRouter())
-		})
+		i := slices.IndexFunc(x.stranded, func(u *upload) bool { return now(by) >= u.recallAt && a.mayMove(u, s) })
 		if i >= 0 {
 			u := x.stranded[i]
 			u.Recall(a, by)

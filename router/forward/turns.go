@@ -18,11 +18,7 @@ func (a *Address) laneOf(d *links.Delivery) *lane {
 	if x := a.hooks.Exchange; x != nil && d.Origin != 0 {
 		entry = x.Router(d.Origin)
 	}
-	var from *source
-	if p := a.metering.peer(d.Side); p != nil && d.Metered {
-		from = p.source
-	}
-	want := lane{Provenance: d.Provenance, source: from, round: d.Round()}
+	want := lane{Provenance: d.Provenance, source: a.sourceOf(d.Provenance), round: d.Round()}
 	if want.Here {
 		want.router = entry
 	} else if entry != nil {

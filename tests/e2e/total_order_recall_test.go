@@ -74,9 +74,14 @@ func TestTotalOrder_MovedStreamComesBack(t *testing.T) {
 // strandAt starts a stream that chooses the worker's router, and then withdraws the worker's credit. The stream gets
 // its number when the returned function is called.
 func (n *filterNet) strandAt(worker *wholeCounter, topic string, from *bubble.Router) (_ *streamSender, number func()) {
+	return n.strandThrough(topic, worker, topic, from)
+}
+
+// strandThrough is strandAt for a stream that reaches the topic through the target.
+func (n *filterNet) strandThrough(target string, worker *wholeCounter, topic string, from *bubble.Router) (_ *streamSender, number func()) {
 	gate := countWhole(n.session(from), "$share/gate/"+topic, 0)
 	worker.AddCredit(1)
-	s := n.streamFrom(topic, file, from)[0]
+	s := n.streamFrom(target, file, from)[0]
 	wait(3)
 	worker.SetCredit(0)
 	wait(1)
@@ -86,14 +91,30 @@ func (n *filterNet) strandAt(worker *wholeCounter, topic string, from *bubble.Ro
 	}
 }
 
+const recallStreams = 5
+
 // newRecallNet returns the line E-A-M-B-F, whose ends are edge routers, and the link between its interior routers.
-// No stall timeout hides a deadlock.
+// No stall timeout hides a deadlock. M has exchanges that copy x/N to the topic t/N and the closest address near.
 func newRecallNet(t *testing.T) (*filterNet, *bubble.Link) {
 	o := bubble.Options{
-		Limits:    config.Limits{SessionBytes: 256 << 10},
-		Addresses: []config.Address{{Prefix: "t", Distribution: config.Topic, StallTimeout: -1}},
+		Limits: config.Limits{SessionBytes: 256 << 10},
+		Addresses: []config.Address{
+			{Prefix: "t", Distribution: config.Topic, StallTimeout: -1},
+			{Prefix: "x", Distribution: config.Balanced, StallTimeout: -1},
+			{Prefix: "near", Distribution: config.Closest, StallTimeout: -1},
+		},
 	}
-	m, link := bubble.NewMesh(t, o, "A", "M", "B"), &bubble.Link{RTT: 20 * time.Millisecond}
+	middle := o
+	for i := range recallStreams {
+		x := fmt.Sprint("x/", i)
+		middle.Exchanges = append(middle.Exchanges, config.Exchange{Name: x, Address: x})
+		for _, to := range []string{fmt.Sprint("t/", i), "near"} {
+			middle.Bindings = append(middle.Bindings, config.Binding{Exchange: x, Key: "#", NextHop: to})
+		}
+	}
+	m, link := bubble.NewMesh(t, o, "A"), &bubble.Link{RTT: 20 * time.Millisecond}
+	m.Add(middle, "M")
+	m.Add(o, "B")
 	m.SetLink(link)
 	m.Line()
 	n := &filterNet{m, t, m.AddEdge(o, "E"), m.AddEdge(o, "F")}
@@ -132,6 +153,49 @@ func TestTotalOrder_RecalledStreamKeepsRemotePlace(t *testing.T) {
 	}
 }
 
+// At a closest address, a stranded stream moves only to an equally near worker.
+func TestTotalOrder_RecallAtClosestAddress(t *testing.T) {
+	for _, c := range []struct {
+		from, to string
+		moved    int
+	}{{"A", "B", 1}, {"E", "F", 1}, {"A", "E", 1}, {"M", "B", 0}} {
+		t.Run(c.from+c.to, bubbles(func(t *testing.T) {
+			n, _ := newRecallNet(t)
+			paused, free := countWhole(n.session(n.Router(c.from)), "near", 0), countWhole(n.session(n.Router(c.to)), "near", 0)
+			s, number := n.strandThrough("x/0", paused, "t/0", n.Router("M"))
+			number()
+			free.AddCredit(10)
+			wait(10)
+			wantWhole(t, c.moved, free)
+			paused.AddCredit(10)
+			wait(10)
+			wantWhole(t, 1-c.moved, paused)
+			wantAccepted(t, []*streamSender{s})
+			n.Idle()
+		}))
+	}
+}
+
+// A nearer worker has attached since, and begun a later stream. A recalled stream could go nowhere else.
+func TestTotalOrder_NoRecallPastNearerWorker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := newRecallNet(t)
+		m := n.Router("M")
+		all, paused := countWhole(n.session(m), "t/#", 10), countWhole(n.session(n.Router("A")), "near", 0)
+		_, number := n.strandThrough("x/0", paused, "t/0", m)
+		number()
+		countWhole(n.session(m), "near", 10)
+		n.streamFrom("x/1", file, m)
+		wait(5)
+		countWhole(n.session(n.first), "near", 10)
+		wait(10)
+		paused.AddCredit(10)
+		wait(10)
+		wantWhole(t, 2, all)
+		n.Idle()
+	})
+}
+
 var recallSeeds = flag.Uint64("recall.seeds", 6, "number of seeds of TestTotalOrder_RandomRecalls")
 
 // Workers give and withdraw credit at random, so that numbered streams move between routers. All streams arrive.
@@ -142,15 +206,19 @@ func TestTotalOrder_RandomRecalls(t *testing.T) {
 			n, link := newRecallNet(t)
 			anywhere := func() *bubble.Router { return n.Router(string("EAMBF"[rng.IntN(5)])) }
 			all := countWhole(n.session(anywhere()), "t/#", 10)
+			source, prefix := "$share/s/t/#", "t/"
+			if seed%2 == 1 {
+				source, prefix = "near", "x/"
+			}
 			workers := make([]*wholeCounter, 2+rng.IntN(2))
 			for i := range workers {
-				workers[i] = countWhole(n.session(anywhere()), "$share/s/t/#", 0)
+				workers[i] = countWhole(n.session(anywhere()), source, 0)
 			}
 			anyWorker := func() *wholeCounter { return workers[rng.IntN(len(workers))] }
 			var senders []*streamSender
 			var events []func()
-			for i := range 5 {
-				s, number := n.strandAt(anyWorker(), fmt.Sprint("t/", i), anywhere())
+			for i := range recallStreams {
+				s, number := n.strandThrough(fmt.Sprint(prefix, i), anyWorker(), fmt.Sprint("t/", i), anywhere())
 				senders = append(senders, s)
 				events = append(events, number,
 					func() { link.Stall(time.Duration(rng.IntN(1500)) * time.Millisecond) },

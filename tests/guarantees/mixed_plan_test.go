@@ -127,6 +127,8 @@ type plan struct {
 	squeezed bool // see squeezeNeighbours
 	suspends bool // see suspendAddresses
 
+	closestBinding bool // the exchange feeds a closest address instead of a balanced one
+
 	topology  string
 	rtt       time.Duration // of each connection between routers
 	bandwidth int64
@@ -203,7 +205,7 @@ func (p plan) String() string {
 		{"slow", p.slow}, {"grant-once", p.grantOnce}, {"refusals", p.refusals}, {"departures", p.departures}, {"kills", p.kills},
 		{"cuts", p.cuts}, {"stalls", p.stalls}, {"crashes", p.crashes}, {"shutdowns", p.shutdowns}, {"reloads", p.reloads},
 		{"artemis", p.artemis}, {"visitors", p.visitors}, {"patience", p.patience}, {"retunes", p.retunes},
-		{"suspends", p.suspends},
+		{"suspends", p.suspends}, {"closest-binding", p.closestBinding},
 	} {
 		if feature.on {
 			words = append(words, feature.name)
@@ -226,7 +228,11 @@ func (p *plan) options(id string) bubble.Options {
 	rule("alarms", func(a *config.Address) { a.Distribution, a.Fallback = config.Multicast, true })
 	rule("sensors", func(a *config.Address) { a.Distribution = config.Topic })
 	rule("answers", func(a *config.Address) { a.Distribution = config.Topic })
-	rule("bound", func(*config.Address) {})
+	rule("bound", func(a *config.Address) {
+		if p.closestBinding {
+			a.Distribution = config.Closest
+		}
+	})
 	rule("x", func(*config.Address) {})
 	rule("stored", func(a *config.Address) { a.Waypoint, a.EgressPhase = true, 1 })
 	if p.tight {

@@ -46,6 +46,7 @@ func TestMixed(t *testing.T) {
 			p.greedy, p.greedyAt = seed%8 == 3, seed/8
 			p.artemis = slices.Contains(p.kinds, waypointKind) && seed%2 == 0
 			p.squeezed = seed%4 == 1
+			p.closestBinding = seed%3 == 1
 			p.suspends = seed%5 == 2 || *mixedSuspends
 			p.anonymous = p.anonymous || p.suspends // a sender with a target keeps its address awake
 			p.seed = uint64(seed)

@@ -33,9 +33,9 @@
 //     and until then later streams wait at that turnstile. So it has a worker to come back to.
 //   - A recalled stream enters the turnstile of its new router. If that bids no higher than its number, it is in order
 //     again, and gives up the old place. Otherwise it takes only a worker without another stream, and may be recalled again.
-//   - If the last worker at a stream's place leaves or becomes unreachable, later streams may have begun at all the
-//     others. Only a new worker or an abort ends that cycle, so the stall timeout applies to every stream that has left
-//     its place and has no new one.
+//   - If the last worker at a stream's place leaves or is no longer routed to, later streams may have begun at all
+//     the others. Only a new worker or an abort ends that cycle, so the stall timeout applies to every stream that has
+//     left its place and has no new one.
 //   - Where the stream is complete or aborted, the router dismisses each signal and keeps no state. A next router with
 //     a single destination then treats it as any other stream.
 package totalorder

@@ -3,6 +3,7 @@ package guarantees
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -133,16 +134,19 @@ func (m *mixed) mayBeDisplaced(msg *message) bool {
 }
 
 // mayHaveStalled reports whether the stall timeout may have ended a message. A pre-settled one has no outcome, so its
-// sender's router must have logged the abort instead.
+// sender's router must have logged the abort and counted a drop instead.
 func (m *mixed) mayHaveStalled(msg *message) bool {
 	deadline := msg.sentAt.Add(config.DefaultAddress().StallTimeout)
 	if !msg.sender.presettled {
 		return msg.hasOutcome && !msg.outcomeAt.Before(deadline)
 	}
 	from := msg.sender.conn
-	return time.Now().After(deadline) && slices.ContainsFunc(from.router.Inside().Logs.Recent(1000), func(l logging.Line) bool {
+	logged := time.Now().After(deadline) && slices.ContainsFunc(from.router.Inside().Logs.Recent(1000), func(l logging.Line) bool {
 		return !l.Time.Before(deadline) && strings.Contains(l.Text, "aborted a half-sent message") &&
 			strings.Contains(l.Text, " container="+from.name+" ")
+	})
+	return logged && slices.ContainsFunc(slices.Collect(maps.Keys(m.drops())), func(key string) bool {
+		return strings.HasPrefix(key, from.router.ID+"/") && strings.HasSuffix(key, "/other")
 	})
 }
 

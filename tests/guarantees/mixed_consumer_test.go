@@ -277,13 +277,19 @@ func (m *mixed) consumerSlowsDown() {
 	duration := pick(m.rng, []time.Duration{300, 1500, 4000, 0}) * time.Millisecond
 	m.logf("%s is slow in its %s: every %v, for %v", c.name, c.bottleneck.name, interval, duration)
 	c.throttle(interval)
-	if current := c.throttles; duration > 0 {
-		m.after(duration, func() {
-			if c.throttles == current {
-				c.resume()
-			}
-		})
+	if duration > 0 {
+		m.resumeAfter(duration, c)
 	}
+}
+
+// resumeAfter ends the present throttling of c, but not a later one.
+func (m *mixed) resumeAfter(d time.Duration, c *consumer) {
+	current := c.throttles
+	m.after(d, func() {
+		if c.throttles == current {
+			c.resume()
+		}
+	})
 }
 
 // consumerLeaves has one drain and finish its work, or just close its link.

@@ -226,10 +226,5 @@ func (m *mixed) workerPauses() {
 	c.bottleneck = slowCredit
 	c.throttle(0)
 	c.grant(c.link.credit(), true)
-	current := c.throttles
-	m.after(4*time.Second, func() {
-		if c.throttles == current {
-			c.resume()
-		}
-	})
+	m.resumeAfter(4*time.Second, c)
 }

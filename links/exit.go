@@ -19,6 +19,7 @@ import (
 //	exitSilent  leaves without ever having given an outcome    the oldest has failed; then exitClean
 //	exitClean   leaves otherwise                               are released
 //	exitFinal   leaves, and its default outcome refuses them   get that outcome
+//	exitBlames  ends the link over its only message            is rejected with the link's error
 //
 // A silent one may process messages and never settle them. Each of its visits therefore costs one attempt.
 type exit uint8
@@ -28,6 +29,7 @@ const (
 	exitSilent
 	exitClean
 	exitFinal
+	exitBlames
 )
 
 func (s *Sender) exitFor(why transport.CloseCause) exit {
@@ -47,6 +49,28 @@ func (s *Sender) exitFor(why transport.CloseCause) exit {
 	return exitSilent
 }
 
+// RejectCulprit is for Watch.Leaving of a link to a broker, which may refuse a message by ending the link. If only
+// one message can have caused that, it is rejected with the link's error.
+func (s *Sender) RejectCulprit() {
+	why := s.watch.cause
+	if !why.Remote || !refuses(why.Err) {
+		return
+	}
+	brokerFault := why.Err.Condition == amqp.CondInternalError || why.Err.Condition == amqp.CondResourceLimitExceeded
+	refusedEarlier := s.Counters.Rejected+s.Counters.Released > 0 // the broker may end the link after the outcome
+	if brokerFault || refusedEarlier {
+		return
+	}
+	unsettled := 0
+	s.Session().SentOn(s, func(_ amqp.DeliveryNumber, n int, _ transport.Unsettled) bool {
+		unsettled += n
+		return false
+	})
+	if unsettled == 1 {
+		s.exit = exitBlames
+	}
+}
+
 func refusesForGood(outcome messaging.DeliveryState) bool {
 	if outcome.Kind != messaging.StateModified {
 		return outcome.Kind == messaging.StateRejected
@@ -59,7 +83,7 @@ func refusesForGood(outcome messaging.DeliveryState) bool {
 // with it.
 func (c *Copy) leftBehind(id amqp.DeliveryNumber, n int) bool {
 	s := c.to
-	if s.exit == exitLost || c.multi || c.told != 0 || c.abandoned || c.state != copySent {
+	if s.exit == exitLost || s.exit == exitBlames || c.multi || c.told != 0 || c.abandoned || c.state != copySent {
 		return false
 	}
 	if s.exit == exitSilent {

@@ -55,6 +55,9 @@ type relay interface{ PassesThrough(d *Delivery) bool }
 
 // lostWithLink is the outcome of a copy whose link has gone before its outcome.
 func (c *Copy) lostWithLink() messaging.DeliveryState {
+	if c.to.exit == exitBlames {
+		return messaging.Rejected(c.to.watch.cause.Err)
+	}
 	if c.delegated() {
 		return wrapLost(deliveryFailed)
 	}

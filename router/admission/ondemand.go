@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/links"
 	"sluice/router/internal/ondemand"
@@ -15,11 +16,20 @@ func (c *Client) routing(plain links.Forwarder, waypoint string, of *Connection)
 	if c.onDemand == nil {
 		c.onDemand = ondemand.New(ondemand.Options{
 			Routes: c.router.Routes, Client: &c.routed, Table: c.router.Table, Treatment: c.router.Treatment, Budgets: c.budgets,
-			User: c.router.leftovers.Account(of.User), Refused: of.refused, Lost: of.lost, Timeout: c.transactions.timeout(),
+			User: c.router.leftovers.Account(of.User), Refused: of.refused, Failed: of.onDemandFailed, Lost: of.lost, Timeout: c.transactions.timeout(),
 			Hold: func(r *links.Receiver, state messaging.DeliveryState, message []byte) messaging.DeliveryState {
 				return c.transactions.plain.Hold(r, state, message)
 			},
 		})
 	}
 	return c.onDemand.Before(plain, waypoint)
+}
+
+func (c *Connection) onDemandFailed(to string, why *amqp.Error) {
+	log := c.log
+	if t := c.router.LossLines; t != nil {
+		log = log.Sample(t)
+	}
+	c.who(log.Warn()).Str("address", to).Str("condition", string(why.Condition)).
+		Msg("the broker closed the link of an anonymous sender: " + why.Description)
 }

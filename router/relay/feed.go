@@ -37,20 +37,23 @@ func NewFeed(q Request, s *links.Sender) *Feed {
 			}
 		},
 	}
-	if q.Client.IsJMS() {
-		w.Leaving = func() { f.reportLoss(w.Cause().Err) }
-	}
+	jms := q.Client.IsJMS()
+	w.Leaving = func() { f.leaving(w.Cause().Err, jms) }
 	s.Watch(w)
 	return f
 }
 
-// reportLoss has a JMS client disconnected if the link has lost its broker. That comes before the outcomes of the link's
-// messages, for which a send would throw: after a lost connection, the library sends them again.
-func (f *Feed) reportLoss(cause *amqp.Error) {
+// leaving comes before the outcomes of the link's messages. If the link has lost its broker, a JMS client is disconnected:
+// a send would throw for these outcomes, but after a lost connection the library sends the messages again.
+func (f *Feed) leaving(cause *amqp.Error, jms bool) {
 	far := f.relay.far
 	lost := !far.conn.Opened() || hasCondition(cause, amqp.CondConnectionForced) || hasCondition(cause, CondLost)
-	if lost && far.state == joined {
+	switch {
+	case far.state != joined:
+	case lost && jms:
 		far.tell(postLost)
+	case !lost && f.relay.request.Shared == nil: // another link may have ended a shared session
+		f.sender.RejectCulprit()
 	}
 }
 

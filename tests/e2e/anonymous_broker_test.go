@@ -26,7 +26,7 @@ import (
 
 // A storingBroker stores messages by the target of their link. It refuses a queue whose name ends in "missing", never
 // answers for one that ends in "mute", takes one message for one that ends in "blocked" until unblock is called, and
-// rejects the body "bad".
+// rejects the body "bad". It leaves "hold" unsettled, and ends the link for "detach" and "crash", and the session for "end".
 type storingBroker struct {
 	mu      sync.Mutex
 	conns   []*driver.Driver
@@ -77,14 +77,27 @@ func (b *storingBroker) Attach(e *transport.Endpoint, a *frames.Attach) {
 		credit = 1
 	}
 	e.Accept(links.NewControlReceiver(a, links.ControlReceiverOptions{
-		Credit: credit, MaxMessageSize: 8 << 20, Deliver: func(m links.ControlMessage) { b.with(func() { b.store(queue, m) }) },
+		Credit: credit, MaxMessageSize: 8 << 20, Deliver: func(m links.ControlMessage) { b.with(func() { b.store(e, queue, m) }) },
 	}), answerTo(a))
 }
 
-func (b *storingBroker) store(queue string, m links.ControlMessage) {
+func (b *storingBroker) store(e *transport.Endpoint, queue string, m links.ControlMessage) {
 	decoded, err := messaging.DecodeMessage(m.Bytes)
 	if err != nil || decoded.Body == "bad" {
 		m.Done(messaging.Rejected(amqp.Errorf(amqp.CondNotAllowed, "bad message")))
+		return
+	}
+	switch refusal := amqp.Errorf(amqp.CondNotAllowed, "wrong user"); decoded.Body {
+	case "hold":
+		return
+	case "detach":
+		e.Detach(true, refusal)
+		return
+	case "crash":
+		e.Detach(true, amqp.Errorf(amqp.CondInternalError, "the queue has crashed"))
+		return
+	case "end":
+		e.Session().End(refusal)
 		return
 	}
 	b.stored[queue] = append(b.stored[queue], decoded.Body.(string))

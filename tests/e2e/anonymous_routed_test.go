@@ -96,6 +96,27 @@ func TestAnonymousRouted_Refused(t *testing.T) {
 	})
 }
 
+// RabbitMQ refuses a message by ending its link or session. The sender gets that error, unless another message may
+// have caused it.
+func TestAnonymousRouted_MessageEndsLink(t *testing.T) {
+	overAnonymousPaths(t, orders, func(t *testing.T, first, last *bubble.Router) {
+		newStoringBroker(last, false)
+		for _, refused := range []string{"detach", "end"} {
+			p := newRelayClient(first)
+			for i, step := range []struct{ body, want string }{
+				{"hold", ""}, {refused, "modified"},
+				{"good", "accepted"}, {refused, "wrong user"},
+				{"bad", "bad message"}, {refused, "modified"},
+				{refused, "wrong user"}, {"crash", "modified"}, {"good", "accepted"},
+			} {
+				p.send("orders.a", step.body)
+				p.wantOutcome(uint32(i), uint32(i), step.want)
+			}
+			p.wantOutcome(0, 0, "modified")
+		}
+	})
+}
+
 // When the broker goes, every message gets an outcome, and the next one opens a new link.
 func TestAnonymousRouted_BrokerLost(t *testing.T) {
 	overAnonymousPaths(t, orders, func(t *testing.T, first, last *bubble.Router) {

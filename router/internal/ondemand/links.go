@@ -47,6 +47,8 @@ type Options struct {
 	User      leftover.Account
 	// Refused logs a link that could not be opened.
 	Refused func(*frames.Attach, *amqp.Error)
+	// Failed logs a link that the broker has ended with an error.
+	Failed func(to string, why *amqp.Error)
 	// Lost logs messages that are dropped without their sender's knowledge.
 	Lost func(to string, n int, why string)
 	// Timeout is how long a discharge waits for the rest of a message.

@@ -231,6 +231,9 @@ func (t *target) answer(_ transport.Link, _ *frames.Attach, why *amqp.Error) {
 	case t.state == attaching:
 		t.refuse(why)
 	default:
+		if !temporary(why) { // no outcome tells the reason if several messages were on the link
+			t.of.Failed(t.key.to, why)
+		}
 		t.end()
 	}
 	t.of.review()

@@ -55,7 +55,7 @@ type Class struct {
 const Generated = "generated"
 
 var (
-	ownTool = regexp.MustCompile(`^(sluice-(?:stat|manage|check|send|receive|request|reply|bench))-[0-9]+$`)
+	ownTool = regexp.MustCompile(`^(sluice-(?:stat|manage|check|send|receive|request|reply|bench|tap|trace|reload))-[0-9]+$`)
 	// madeUp are a UUID, or 20 letters and digits in a row that are no word: with two
 	// digits at least.
 	madeUp = regexp.MustCompile(`(?i)[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}|[0-9a-z_]{20,}`)

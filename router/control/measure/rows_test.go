@@ -7,6 +7,9 @@ func TestContainerLabel(t *testing.T) {
 	for id, want := range map[string]string{
 		"orders":                                    "orders",
 		"sluice-stat-10063":                         "sluice-stat",
+		"sluice-tap-7":                              "sluice-tap",
+		"sluice-trace-7":                            "sluice-trace",
+		"sluice-reload-7":                           "sluice-reload",
 		"sluice-statistic-1":                        "sluice-statistic-1",
 		"orders-consumer-1":                         "orders-consumer-1",
 		"f81d4fae-7dec-11d0-a765-00a0c91e6bf6":      Generated,

@@ -119,7 +119,7 @@ func (p *tapPrinter) printStatuses(list []tapStatus) error {
 				return err
 			}
 		case s.State != "tapped":
-			p.note("router %s is not tapped, nor any that is reached only through it: %s", s.Router, s.Reason)
+			p.note("router %s is not tapped, and routers behind it may be missing: %s", s.Router, s.Reason)
 		case s.LinkRoutes && !p.warned:
 			p.warned = true
 			p.note("a link route may apply to %q, and link-routed messages are not shown; watch them at the broker", p.source)

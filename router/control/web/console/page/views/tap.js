@@ -51,7 +51,7 @@ export default {
         tapped.length > 0 && h("p", { class: "quiet" },
           `${t.running ? "Tapping" : "Tapped"} ${t.address} at ${tapped.length > 8 ? many(tapped.length, "router") : tapped.map((r) => r.router).sort().join(", ")}. `,
           `${number(t.shown)} shown, ${number(t.skipped)} skipped.`),
-        routers.filter((r) => r.state !== "tapped").map((r) => h("p", { class: "mild" }, `Router ${r.router} is not tapped, nor any that is reached only through it: ${r.reason}.`)),
+        routers.filter((r) => r.state !== "tapped").map((r) => h("p", { class: "mild" }, `Router ${r.router} is not tapped, and routers behind it may be missing: ${r.reason}.`)),
         routers.some((r) => r.link_routes) && h("p", { class: "mild" }, "A link route may apply here, and link-routed messages are not shown."),
         t.running && !t.messages.length && h("p", { class: "card empty" }, "Waiting for messages…")),
       h("ol", { class: "tap" }, t.messages.map(item)),

@@ -22,7 +22,7 @@ const mostColumns = 100
 func guideCommand() *cli.Command {
 	return &cli.Command{
 		Name:         "guide",
-		Usage:        "show the guide, or one chapter of it",
+		Usage:        "list the guide's chapters, or show one",
 		ArgsUsage:    "[CHAPTER]",
 		OnUsageError: usageError,
 		Description: "Without CHAPTER, lists the chapters. A unique prefix of a name is enough. Output to a file\n" +

@@ -39,7 +39,7 @@ func runCommand() *cli.Command {
 			repeatedFlag("config", "read the configuration from `FILE` (.conf, .yaml or .json; repeatable)", "c"),
 			&cli.StringFlag{Name: "log-format", Value: "console", Usage: "write logs in `FORMAT`: console or json"},
 			&cli.StringFlag{Name: "crash-dir", EnvVars: []string{"SLUICE_CRASH_DIR"}, Usage: "keep crash reports in `DIR`, or none (default: the state directory of the service or user)"},
-			&cli.StringFlag{Name: "pprof", Usage: "serve Go profiles on `HOST:PORT`; HOST must be 127.0.0.1 or localhost"},
+			&cli.StringFlag{Name: "pprof", Usage: "serve Go profiles on `HOST:PORT`; HOST must be a loopback address"},
 		}, overrideFlags()...),
 		Action: run,
 	}

@@ -46,7 +46,7 @@ Every section and setting of a [configuration file](configuration.md).
 
 - Names follow Qpid Dispatch 1.19; † marks settings that only sluice has.
 - Every section takes a unique name, by which others can refer to it.
-- A setting's value is its default, or else its type. ` + "`sluice explain listener.port`" + ` adds the range and older spellings.
+- A setting's value is its default, or else its type. ` + "`sluice explain listener.cost`" + ` adds any range and older spellings.
 - Sizes take a suffix: k, M, G, T (powers of 1000) or Ki, Mi, Gi, Ti (powers of 1024).
 `)
 	for _, e := range Entities() {

@@ -118,9 +118,10 @@ func OldestSent(s *transport.Session) int64 {
 // and their slots back. It returns how many there were. Where the receiver has
 // said an outcome, and neither end has settled, both are told that it is.
 //
-// It also drops the unsent messages that have expired or were aborted. With a limit of 0 it does only that.
+// It also drops the unsent messages that have expired or were aborted. With a limit of 0 it does only that, and also
+// towards a sluice router: a message may still wait for a receiver there, and that router has its own timeout.
 func (s *Sender) TimeOut(limit int64) (n int) {
-	if s.dropUseless(); limit == 0 {
+	if s.dropUseless(); limit == 0 || s.peer.MeshCredit {
 		return 0
 	}
 	s.Session().SentOn(s, func(id amqp.DeliveryNumber, k int, u transport.Unsettled) bool {

@@ -14,9 +14,14 @@ import (
 // discoveryTimeout ends that wait if the interior router does not answer.
 const discoveryTimeout = int64(2 * time.Second)
 
-// discover begins the wait, for the first sender.
+// discover begins the wait, for the first sender. Without MeshCredit, an interior router says nothing if there are
+// no receivers. That makes the wait longer, so it is only for messages that would miss a receiver.
 func (a *Address) discover() {
-	if beyond := a.hooks.Beyond; beyond != nil && beyond.MeshCredit() && !a.senders.discovered && a.known != address.Management {
+	beyond := a.hooks.Beyond
+	if beyond == nil || a.senders.discovered || a.known == address.Management {
+		return
+	}
+	if beyond.MeshCredit() || len(beyond.Ways()) > 0 && (a.multicast != nil || a.Fallback || a.resolves()) {
 		a.discoverBy.Store(now(nil) + discoveryTimeout)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
@@ -11,6 +12,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
+	"sluice/router/internal/deadline"
 	"sluice/router/internal/quota"
 	"sluice/router/internal/reattach"
 	"sluice/router/internal/subscription"
@@ -42,7 +44,13 @@ type proxy struct {
 	answered bool
 	joined   bool // the sender is a destination, or will be when it is attached
 	dropped  bool // by this end
+
+	silence deadline.Timer // see trackingDelay
 }
+
+// trackingDelay is how long, beyond a round trip, a tracking message may take to follow the answer to an attach.
+// Qpid Dispatch and sluice routers without MeshCredit send none for an address without receivers.
+const trackingDelay = 200 * time.Millisecond
 
 // Add attaches a proxy. One that is there is left alone.
 func (u *Uplink) Add(id Proxy) error {
@@ -74,6 +82,8 @@ func (u *Uplink) Add(id Proxy) error {
 			if p.joined {
 				p.out.Join()
 				p.a.SetDiscovered(true, u.Conn)
+			} else if p.out != nil && !u.peer.MeshCredit {
+				p.silence.Set(u.Conn, trackingDelay+time.Duration(u.Conn.RTT()), func() { p.a.SetDiscovered(true, u.Conn) })
 			}
 			u.Control.Answered(u, id)
 		},
@@ -83,6 +93,7 @@ func (u *Uplink) Add(id Proxy) error {
 				delete(u.proxies, id)
 			}
 			if p.out != nil {
+				p.silence.Stop()
 				p.a.SetDiscovered(false, u.Conn)
 			}
 			switch {

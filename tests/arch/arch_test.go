@@ -306,7 +306,7 @@ var goroutines = map[string]string{
 	"router/control/web/server.go Serve AfterFunc":           "closes the HTTP server when the router shuts down",
 	"router/edges/edge.go end go":                            "closes a connection from a place that may not take its lock; ends at once",
 	"router/forward/topics.go schedule AfterFunc":            "tells topics that subscriptions have changed; one at a time, and ends after one pass",
-	"router/internal/deadline/deadline.go Set AfterFunc":     "ends a wait of a transaction, an on-demand link or a JMS client under the lock of a connection; stopped by its owner",
+	"router/internal/deadline/deadline.go Set AfterFunc":     "ends a wait of a transaction, an on-demand link, an uplink or a JMS client under the lock of a connection; stopped by its owner",
 	"router/internal/tether/client.go Local AfterFunc":       "disconnects a client whose dedicated broker connection is lost; ends at once",
 	"router/internal/tether/client.go Tie AfterFunc":         "cancels one context with another; ends at once",
 	"router/internal/tether/link.go Bind AfterFunc":          "ends the session of a tether; ends at once",

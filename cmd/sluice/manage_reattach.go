@@ -156,7 +156,7 @@ func (r *reattachment) drain(ctx context.Context, names []string) error {
 			return nil
 		default:
 			return messagesf("the settings have not changed, because messages or senders are left after %v: %s; see \"sluice stat links --stuck --all\". "+
-				"Raise --wait, or use --force, which returns unsettled messages to their senders and drops pre-settled ones", r.wait, abridged(left))
+				"Raise --wait, or use --force, which leaves unsettled messages for their senders to resend and drops pre-settled ones", r.wait, abridged(left))
 		}
 		if err := sleep(ctx, drainInterval); err != nil {
 			return err

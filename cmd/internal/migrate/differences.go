@@ -148,7 +148,7 @@ var differences = []difference{
 		"The policy also applies to connecting edge routers.",
 		"To leave them unrestricted, set policyVhost in the listener to a vhost that allows them everything."},
 	{when(func(c *config.Config) bool { return hasPolicy(c) && len(c.LinkRoutes) > 0 }),
-		"On link routes, checking user-id is left to the broker, and a dynamic node needs a rule for its address.",
+		"On link routes, a dynamic node needs a rule for its address.",
 		"Add that address to the group's sources or targets."},
 	{both(when(limitsMessages), meshed),
 		"An oversized message from an edge router is rejected; Qpid Dispatch closed the edge connection.",

@@ -56,7 +56,7 @@ func TestDifferences(t *testing.T) {
 		{"maxSenders: 0", group, "maxReceivers: 0", ""},
 		{"created a dynamic address", group, "allowDynamicSource: yes", ""},
 		{"connecting edge routers", "router: {id: A, mode: interior}\nlistener: {role: edge}\n%", policy, ""},
-		{"user-id", route + "%", policy, ""},
+		{"a dynamic node needs", route + "%", policy, ""},
 		{"oversized", group + "router: {id: A, mode: interior}", "maxMessageSize: 1000", ""},
 		{"links that the router opens", "listener: {role: route-container}\n%", policy, ""},
 		{"_edge/ID", "router: {id: A, mode: interior}\nlistener: {role: edge}\n%", policy, ""},

@@ -358,6 +358,8 @@ func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits
 		why := "the router is shutting down"
 		if c.Connector != nil && s.Ready() {
 			why = "the connector was deleted by management"
+		} else if s.Ready() {
+			why = "the listener was changed or deleted"
 		}
 		c.Driver.Close(amqp.Errorf(amqp.CondConnectionForced, "%s", why))
 	})

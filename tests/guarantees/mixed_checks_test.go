@@ -356,7 +356,7 @@ func (m *mixed) checkOrderAt(c *consumer) {
 		switch before := newest[f]; {
 		case before == nil || before.number <= msg.number:
 			newest[f] = msg
-		case m.inOutage(msg), m.publishedLate(c, msg), msg.orphanReleasedBy(c):
+		case m.inOutage(msg), m.publishedLate(c, msg), m.beforeDelegation(c, msg), msg.orphanReleasedBy(c):
 		default:
 			m.violation("order", "%s got %s after %s", c.name, m.describe(msg), m.describe(before))
 		}

@@ -27,6 +27,13 @@ func (m *mixed) publishedLate(c *consumer, msg *message) bool {
 	return c.subscription.source.jms && isEdge(msg.sender.conn.router.ID) && !m.knownAt(c, msg.sentAt) && m.everHad(implicitKind, plain)
 }
 
+// beforeDelegation reports whether a message may have met the route change of a new shared subscription: its edge
+// router serves it until the interior router knows of it.
+func (m *mixed) beforeDelegation(c *consumer, msg *message) bool {
+	s, at := c.subscription, c.conn.router
+	return s.source.jms && s.source.shared() && isEdge(at.ID) && msg.sender.conn.router == at && !m.knownAt(s.members[0], msg.sentAt)
+}
+
 // addImplicitTopic draws nothing, so that plans without the kind stay what their seeds have been.
 func (p *plan) addImplicitTopic(seed int) {
 	switch {

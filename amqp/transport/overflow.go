@@ -83,7 +83,18 @@ func (s *Session) Overflow() (bytes int64, needsMemory bool) {
 func (c *Conn) spillAgain() {
 	if c.spillDue {
 		c.spillDue = false
-		c.Sessions((*Session).spill)
+		c.Sessions(func(s *Session) {
+			s.spill()
+			s.awaitOverflow()
+		})
+	}
+}
+
+// awaitOverflow has the holder wait for memory if only that keeps a full window from spilling. Such a session
+// asks for neither window nor credit, so nothing else would show that the peer is throttled.
+func (s *Session) awaitOverflow() {
+	if _, needsMemory := s.Overflow(); needsMemory && s.incomingLinks > 1 && s.Full() {
+		s.holder.Wait()
 	}
 }
 

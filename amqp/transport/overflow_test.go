@@ -3,7 +3,33 @@ package transport
 import (
 	"testing"
 	"time"
+
+	"sluice/buffers"
 )
+
+func TestFullWindowWaitsForMemory(t *testing.T) {
+	for name, x := range map[string]struct {
+		links          int
+		held, overflow int64
+		waits          bool
+	}{
+		"over its share":    {2, 20 << 20, 0, true},
+		"within its share":  {2, 1 << 20, 0, false},
+		"has no overflow":   {1, 20 << 20, 0, false},
+		"overflow at limit": {2, 20 << 20, maxOverflow, false},
+	} {
+		var pool buffers.Pool
+		pool.SetLimit(40 << 20)
+		s := &Session{conn: &Conn{overflow: x.overflow}}
+		s.holder, s.incomingLinks, s.window, s.waiting = pool.NewHolder(buffers.Client, func() {}), x.links, 8, 8
+		s.holder.Charge(x.held)
+		if s.awaitOverflow(); s.holder.Waits() != x.waits {
+			t.Errorf("%s: waits is %v", name, !x.waits)
+		}
+		s.holder.Charge(-x.held)
+		s.holder.Close()
+	}
+}
 
 func TestOverflowOfAllSessionsIsBounded(t *testing.T) {
 	c := new(Conn)

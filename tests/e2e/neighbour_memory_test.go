@@ -315,16 +315,21 @@ func TestMemoryLimit_NamesEachSendersReceiver(t *testing.T) {
 				start := make(chan struct{}) // no link can attach once memory is short
 				for _, id := range []string{"x", "y"} {
 					hung, heavy := n.namedSession(n.last, "hung-"+id), n.namedSession(n.last, "heavy-"+id)
+					var out []*rawclient.Sender
+					var messages [][]byte
 					for i := range 24 {
 						to := fmt.Sprint(prefix, id, i)
 						countWhole(hung, to, 1)
-						out, message := heavy.MustSender(to, rawclient.SenderOptions{}), rawclient.Numbered(rawclient.To(to), 60_000, 0)
-						go func() {
-							<-start
-							for sent := 0; sent < 100 && out.Send(message, true) == nil; sent++ {
-							}
-						}()
+						out = append(out, heavy.MustSender(to, rawclient.SenderOptions{}))
+						messages = append(messages, rawclient.Numbered(rawclient.To(to), 60_000, 0))
 					}
+					// The links take turns. One that ran ahead could fill the session's window, and so stop
+					// the client before it has enough memory to be throttled.
+					go func() {
+						<-start
+						for i := 0; i < 100*len(out) && out[i%len(out)].Send(messages[i%len(out)], true) == nil; i++ {
+						}
+					}()
 				}
 				close(start)
 				for range 5 {

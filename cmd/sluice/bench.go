@@ -288,7 +288,7 @@ func (p *pair) settle(ctx context.Context, outstanding <-chan goamqp.SendReceipt
 		if failure != nil {
 			continue
 		}
-		state, err := r.Wait(ctx)
+		state, err := client.Outcome(ctx, &r)
 		if err != nil {
 			failure = err
 			continue

@@ -218,7 +218,7 @@ func (r *replying) send(ctx context.Context, m *goamqp.Message) error {
 	if err != nil {
 		return err
 	}
-	state, err := receipt.Wait(ctx)
+	state, err := client.Outcome(ctx, &receipt)
 	if err != nil {
 		return err
 	}

@@ -148,7 +148,7 @@ func (r *requesting) ask(ctx context.Context, m *goamqp.Message) error {
 	defer stop()
 	go func() {
 		defer close(settled)
-		state, err := receipt.Wait(receiving)
+		state, err := client.Outcome(receiving, &receipt)
 		if err != nil {
 			return
 		}

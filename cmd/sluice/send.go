@@ -193,7 +193,7 @@ func (s *sending) send(ctx context.Context, conn *goamqp.Conn, sender *goamqp.Se
 			return err
 		}
 		s.writing.Store(s.meter.Out.Load())
-		s.add(n, func() (goamqp.DeliveryState, error) { return r.Wait(ctx) }, func() { s.reporter.count(1, size) })
+		s.add(n, func() (goamqp.DeliveryState, error) { return client.Outcome(ctx, &r) }, func() { s.reporter.count(1, size) })
 	}
 	return nil
 }

@@ -228,7 +228,7 @@ func (c *Client) exchange(ctx context.Context, n *Node, r *Request) (*goamqp.Mes
 	receipt, err := to.SendWithReceipt(ctx, r.message(c.replies.Address(), id), nil)
 	sent := err == nil
 	if sent {
-		state, err = receipt.Wait(ctx)
+		state, err = client.Outcome(ctx, &receipt)
 	}
 	if err != nil {
 		if !sent && errors.Is(ctx.Err(), context.DeadlineExceeded) && n.Address == Local {

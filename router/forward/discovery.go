@@ -34,6 +34,13 @@ func (a *Address) endDiscovery(by *transport.Conn) {
 	}
 }
 
+// CancelDiscovery ends the present wait, because no answer will come. A later first sender waits again.
+func (a *Address) CancelDiscovery() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.endDiscovery(nil)
+}
+
 // SetDiscovered tells an edge router's address whether it knows of the receivers beyond its uplink.
 func (a *Address) SetDiscovered(known bool, by *transport.Conn) {
 	a.mu.Lock()

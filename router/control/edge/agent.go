@@ -159,8 +159,12 @@ func (a *Agent) Lost(u *uplink.Uplink, p uplink.Proxy, why transport.CloseCause)
 	if why.Remote {
 		n.refusal = why.Err
 	}
-	if n.refusal != nil && n.refusal.Condition == amqp.CondResourceLimitExceeded {
+	switch {
+	case n.refusal == nil:
+	case n.refusal.Condition == amqp.CondResourceLimitExceeded:
 		n.event = noRoom{Lost{u.ID, p}}
+	case n.refusal.Condition == amqp.CondUnauthorizedAccess:
+		n.event = denied{Lost{u.ID, p}}
 	}
 	a.tell(n)
 }
@@ -349,6 +353,12 @@ func (a *Agent) actHere(o Action) {
 	switch o := o.(type) {
 	case Release:
 		a.shared.Release(o.Key)
+	case endDiscovery:
+		if name, ok := address.ParseKey(o.key); ok {
+			if at := a.shared.Table.Find(name); at != nil {
+				at.CancelDiscovery()
+			}
+		}
 	case Open:
 		if a.beyond == nil {
 			a.beyond = a.shared.Table.Acquire(address.Uplink)

@@ -50,7 +50,7 @@ type state struct {
 	joined  bool         // the proxy sender is a destination
 	bridged bool         // messages wait for what the active uplink says
 	queued  bool         // in work
-	refused bool         // a proxy was refused or lost, and none has been attached since
+	backoff [2]*backoff  // by direction; nil once the proxy is attached
 	room    [2]roomState // by direction
 	at      time.Time
 	wait    time.Duration // the last time between two looks
@@ -87,7 +87,7 @@ func (e *Engine) Step(now time.Time, ev Event) {
 	case Answered:
 		if s := e.proxy(ev.Uplink, ev.Proxy); s != nil {
 			e.answered(s, ev.Proxy.Direction)
-			s.refused, s.wait = false, 0
+			s.backoff[ev.Proxy.Direction], s.wait = nil, 0
 			e.foundRoom(s, ev.Proxy.Direction)
 			e.queue(ev.Proxy.Key, s)
 		}
@@ -98,15 +98,9 @@ func (e *Engine) Step(now time.Time, ev Event) {
 			e.awaitRoom(ev.Proxy, s)
 		}
 	case Lost:
-		if s := e.proxy(ev.Uplink, ev.Proxy); s != nil {
-			e.answered(s, ev.Proxy.Direction)
-			e.gone(s, ev.Proxy.Direction)
-			e.setRoom(s, ev.Proxy.Direction, needsNone)
-			if !s.refused {
-				s.refused, s.wait = true, 0
-			}
-			e.later(ev.Proxy.Key, s, lostTime, lostMost)
-		}
+		e.lost(ev, false)
+	case denied:
+		e.lost(ev.Lost, true)
 	case Removed:
 		if s := e.proxy(ev.Uplink, ev.Proxy); s != nil {
 			e.answered(s, ev.Proxy.Direction)
@@ -116,7 +110,7 @@ func (e *Engine) Step(now time.Time, ev Event) {
 	case Busy:
 		if s := e.proxy(ev.Uplink, ev.Proxy); s != nil {
 			s.leaving[ev.Proxy.Direction] = false
-			e.later(ev.Proxy.Key, s, busyTime, busyMost)
+			e.later(ev.Proxy.Key, s)
 		}
 	}
 }
@@ -222,14 +216,8 @@ func (e *Engine) local(ev Local) {
 		e.again[ev.Proxy.Key] = struct{}{}
 		return
 	}
-	if ev.Has && e.away(s) {
-		return // a proxy that was refused is not asked for more often because of this
-	}
 	e.queue(ev.Proxy.Key, s)
 }
-
-// away tells whether a proxy of the address was refused or lost not long ago.
-func (e *Engine) away(s *state) bool { return s.refused && e.now.Before(s.at) }
 
 // track takes what the active uplink says about an address.
 func (e *Engine) track(key string, has bool) {
@@ -269,9 +257,9 @@ func (e *Engine) queue(key string, s *state) {
 	}
 }
 
-// later has an address looked at again, after first, then twice that and so on.
-func (e *Engine) later(key string, s *state, first, most time.Duration) {
-	s.wait = min(max(2*s.wait, first), most)
+// later has an address looked at again, after busyTime, then twice that and so on.
+func (e *Engine) later(key string, s *state) {
+	s.wait = min(max(2*s.wait, busyTime), busyMost)
 	s.at = e.now.Add(s.wait)
 	e.again[key] = struct{}{}
 }
@@ -389,7 +377,7 @@ func (e *Engine) adjust(key string, s *state) {
 		}
 		switch {
 		case s.room[d] == waitsForRoom:
-		case s.want[d] && !s.have[d] && !e.away(s):
+		case s.want[d] && !s.have[d] && !e.backsOff(s, d):
 			set(&s.have[d], true, &e.proxies[d])
 			s.pending[d] = true
 			e.pending++
@@ -400,6 +388,7 @@ func (e *Engine) adjust(key string, s *state) {
 		}
 	}
 	e.rejoin(key, s)
+	e.awaitBackoffs(key, s)
 	if s.want == [2]bool{} && s.have == [2]bool{} && !s.bridged {
 		if _, waits := e.again[key]; !waits {
 			delete(e.addresses, key)

@@ -31,8 +31,11 @@ func (a *Agent) trackRefusal(n news) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	event := n.event
-	if ev, ok := event.(noRoom); ok {
+	switch ev := event.(type) {
+	case noRoom:
 		event, a.noRoom = ev.Lost, reason(n.refusal)
+	case denied:
+		event = ev.Lost
 	}
 	switch ev := event.(type) {
 	case Lost:

@@ -1,0 +1,63 @@
+package edge
+
+import (
+	"time"
+
+	"sluice/router/uplink"
+)
+
+// A backoff delays the next attach of a proxy that was refused or lost. Each direction has its own, since a policy
+// may allow sending to an address and forbid receiving from it.
+type backoff struct {
+	until  time.Time
+	delay  time.Duration
+	denied bool // by the interior router's policy
+}
+
+// denied is Lost for a proxy that the interior router's policy forbids.
+type denied struct{ Lost }
+
+// endDiscovery tells an address that no receivers beyond the uplink will be reported, so its senders need not wait.
+type endDiscovery struct{ key string }
+
+func (endDiscovery) action() {}
+
+func (e *Engine) lost(ev Lost, isDenied bool) {
+	s, d := e.proxy(ev.Uplink, ev.Proxy), ev.Proxy.Direction
+	if s == nil {
+		return
+	}
+	e.answered(s, d)
+	e.gone(s, d)
+	e.setRoom(s, d, needsNone)
+	delay := lostTime
+	if last := s.backoff[d]; last != nil {
+		delay = min(2*last.delay, lostMost)
+	}
+	s.backoff[d] = &backoff{e.now.Add(delay), delay, isDenied}
+	e.awaitBackoffs(ev.Proxy.Key, s)
+}
+
+// backsOff reports whether a proxy was refused or lost not long ago.
+func (e *Engine) backsOff(s *state, d uplink.Direction) bool {
+	return s.backoff[d] != nil && e.now.Before(s.backoff[d].until)
+}
+
+// awaitBackoffs has an address looked at when its next backoff ends. Senders do not wait for a denied proxy meanwhile.
+func (e *Engine) awaitBackoffs(key string, s *state) {
+	for _, d := range [...]uplink.Direction{uplink.In, uplink.Out} {
+		if !e.backsOff(s, d) {
+			if !s.want[d] {
+				s.backoff[d] = nil // the next client starts with the shortest delay
+			}
+			continue
+		}
+		b := s.backoff[d]
+		if _, due := e.again[key]; !due || b.until.Before(s.at) {
+			s.at, e.again[key] = b.until, struct{}{}
+		}
+		if d == uplink.Out && b.denied && s.want[d] {
+			e.do(endDiscovery{key})
+		}
+	}
+}

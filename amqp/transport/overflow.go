@@ -90,8 +90,8 @@ func (c *Conn) spillAgain() {
 	}
 }
 
-// awaitOverflow has the holder wait for memory if only that keeps a full window from spilling. Such a session
-// asks for neither window nor credit, so nothing else would show that the peer is throttled.
+// awaitOverflow has a Tight holder wait for memory if a full window cannot spill. Such a session asks for
+// neither window nor credit, so nothing else would show that the peer is throttled.
 func (s *Session) awaitOverflow() {
 	if _, needsMemory := s.Overflow(); needsMemory && s.incomingLinks > 1 && s.Full() {
 		s.holder.Wait()

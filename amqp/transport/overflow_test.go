@@ -10,18 +10,20 @@ import (
 func TestFullWindowWaitsForMemory(t *testing.T) {
 	for name, x := range map[string]struct {
 		links          int
+		waiting        uint32
 		held, overflow int64
 		waits          bool
 	}{
-		"over its share":    {2, 20 << 20, 0, true},
-		"within its share":  {2, 1 << 20, 0, false},
-		"has no overflow":   {1, 20 << 20, 0, false},
-		"overflow at limit": {2, 20 << 20, maxOverflow, false},
+		"over its share":    {2, 8, 20 << 20, 0, true},
+		"within its share":  {2, 8, 1 << 20, 0, false},
+		"window has room":   {2, 7, 20 << 20, 0, false},
+		"has no overflow":   {1, 8, 20 << 20, 0, false},
+		"overflow at limit": {2, 8, 20 << 20, maxOverflow, false},
 	} {
 		var pool buffers.Pool
 		pool.SetLimit(40 << 20)
 		s := &Session{conn: &Conn{overflow: x.overflow}}
-		s.holder, s.incomingLinks, s.window, s.waiting = pool.NewHolder(buffers.Client, func() {}), x.links, 8, 8
+		s.holder, s.incomingLinks, s.window, s.waiting = pool.NewHolder(buffers.Client, func() {}), x.links, 8, x.waiting
 		s.holder.Charge(x.held)
 		if s.awaitOverflow(); s.holder.Waits() != x.waits {
 			t.Errorf("%s: waits is %v", name, !x.waits)

@@ -44,7 +44,7 @@ func permit(user, source string, policy bool, rights *access.Rights, mayChange b
 	case policy && (rights == nil || !rights.Tap):
 		return denied("user %.128q may not tap; set allowTap: yes in the user's group", user)
 	case !policy && !mayChange:
-		return denied("user %.128q may not tap: without a policy, only those who may change the router can; connect as such a user, or set allowTap in a policy", user)
+		return denied("user %.128q may not tap: without a policy, only those who may change the router can; connect as a user who may, for example from the router's machine, or set allowTap in a policy", user)
 	case rights == nil:
 		return nil
 	case subscription.IsPattern(source) && rights.Subscribe(source, false) != nil:

@@ -25,7 +25,8 @@ func TestFullWindowWaitsForMemory(t *testing.T) {
 		s := &Session{conn: &Conn{overflow: x.overflow}}
 		s.holder, s.incomingLinks, s.window, s.waiting = pool.NewHolder(buffers.Client, func() {}), x.links, 8, x.waiting
 		s.holder.Charge(x.held)
-		if s.awaitOverflow(); s.holder.Waits() != x.waits {
+		s.conn.byLocal, s.conn.spillDue = []*Session{s}, true
+		if s.conn.Tick(time.Time{}); s.holder.Waits() != x.waits {
 			t.Errorf("%s: waits is %v", name, !x.waits)
 		}
 		s.holder.Charge(-x.held)

@@ -34,12 +34,15 @@ func (s *Sender) Abandon(o *Outlet) (aborted int) {
 // eachAwaited calls f for each range of deliveries that the link has sent for o, and whose senders wait for an outcome.
 func (s *Sender) eachAwaited(o *Outlet, f func(c *Copy, id amqp.DeliveryNumber, n int)) {
 	s.Session().SentOn(s, func(id amqp.DeliveryNumber, n int, u transport.Unsettled) bool {
-		if c := u.(*Copy); c.outlet == o && c.awaitsOutcome() {
+		if c := u.(*Copy); c.outlet == o && c.awaitsOutcome() && !c.awaitsSender() {
 			f(c, id, n)
 		}
 		return false
 	})
 }
+
+// awaitsSender reports whether the receiver has given its outcome, and may be waiting for the sender to settle first.
+func (c *Copy) awaitsSender() bool { return c.told != 0 && (c.to.second || c.to.peer.Router) }
 
 // abortCurrent ends the message that is being written. The transfer that says so follows when the
 // receiver's window allows.

@@ -162,7 +162,7 @@ func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 	if c.keptForPeer() && c.told == 0 {
 		return // the message may wait at the other router, and come back
 	}
-	if c.keptForRefusal() || c.delegated() || c.keptForRelease() {
+	if c.keptForRefusal() || c.delegated() && c.told == 0 || c.keptForRelease() {
 		return // the address needs the outcome
 	}
 	if c.to.Client() != nil && c.told == 0 {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"sluice/amqp"
 	. "sluice/amqp/amqptest"
@@ -153,5 +154,53 @@ func TestOutcomeThatNobodySettles(t *testing.T) {
 			t.Errorf("%d counted as timed out", n)
 		}
 		r.Idle()
+	})
+}
+
+func receiverSettlingSecond(r *bubble.Router, source string) *Peer {
+	in, a := r.Connect(source), Receiving("in", 0, source)
+	a.ReceiverSettleMode = amqp.ReceiverSettleSecond
+	in.Attach(a)
+	in.Write(Flow(0, 0, 10))
+	return in
+}
+
+// An edge router sends the messages of its own shared subscriptions through its interior router.
+func TestEdge_SharedSubscriberSettlesSecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := bubble.Options{Addresses: []config.Address{{Prefix: "t", Distribution: config.Topic}}}
+		m := bubble.NewMesh(t, o, "A")
+		edge := m.AddEdge(o, "E")
+		edge.Join(m.Router("A"))
+		m.Settle()
+		in := receiverSettlingSecond(edge, "$share/s/t/a")
+		m.Settle()
+		out := edge.Sender("out", "t/a")
+		out.Write(With(Transfer(0, 0), Text("m")))
+		in.Until("", "transfer delivery-id=0 settled=false")
+		in.Write(Disposition(amqp.RoleReceiver, 0, 0, false, messaging.Accepted))
+		out.Until("", "disposition role=receiver first=0 state=accepted")
+		out.Write(Disposition(amqp.RoleSender, 0, 0, true, messaging.DeliveryState{}))
+		in.Until("the sender has settled", "disposition role=sender first=0 settled")
+		m.Idle()
+	})
+}
+
+func TestMesh_SkippedReceiverSettlesSecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := bubble.Options{Addresses: []config.Address{{Distribution: config.Multicast, MulticastPatience: 2 * time.Second}}}
+		m := bubble.NewMesh(t, o, "A", "B").Line()
+		in := receiverSettlingSecond(m.Router("B"), "q")
+		m.Soon()
+		remote, local := m.Router("A").Sender("remote", "q"), m.Router("B").Sender("local", "q")
+		remote.Write(With(Transfer(0, 0), Text("answered")))
+		in.Until("", "transfer delivery-id=0")
+		in.Write(Disposition(amqp.RoleReceiver, 0, 0, false, messaging.Accepted))
+		remote.Until("", "disposition first=0 !settled state=accepted")
+		local.Write(With(Transfer(0, 0), Text("not answered")))
+		wait(20)
+		local.Until("the receiver is skipped", "disposition first=0 settled ~state=modified")
+		remote.Write(Disposition(amqp.RoleSender, 0, 0, true, messaging.DeliveryState{}))
+		in.Until("the sender has settled", "disposition role=sender first=0 settled")
 	})
 }

@@ -80,11 +80,12 @@ func (p *Parking) takeOne(by *transport.Conn) *links.Delivery {
 	return nil
 }
 
-// expire drops the messages whose time has run out.
-func (p *Parking) expire(by *transport.Conn) {
+// Expire drops the messages whose ttl has run out, and returns how many are left.
+func (p *Parking) Expire(by *transport.Conn) int {
 	p.at.mu.Lock()
 	p.at.expire(now(by))
 	p.at.unlock(by)
+	return p.len()
 }
 
 // len is the number of messages.

@@ -199,7 +199,7 @@ func (b *publishBacklog) sweep(now int64) {
 	}
 	b.sweptAt = now
 	for _, p := range b.parts {
-		p.expire(b.conn)
+		p.Expire(b.conn)
 		p.recount()
 	}
 }

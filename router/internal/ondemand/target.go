@@ -356,6 +356,7 @@ func (t *target) end() {
 
 // expire ends what has lasted too long.
 func (t *target) expire(now int64) {
+	t.expireParked()
 	if now-t.delayed.since >= int64(withdrawalTime) {
 		t.passDelayed()
 	}
@@ -370,5 +371,16 @@ func (t *target) expire(now int64) {
 	case unusedFor < int64(IdleTime):
 	case t.state == plain, t.state == open && t.idle(), t.state == shared && t.parking == nil:
 		t.end()
+	}
+}
+
+// expireParked applies the ttl of the parked messages. Those of a transaction stay, or they would fail its commit.
+func (t *target) expireParked() {
+	if t.parking == nil || t.key.coordinator != nil || t.parking.Expire(t.of.conn) > 0 {
+		return
+	}
+	t.empty(func(*forward.Parking, []*forwarder) {})
+	if t.state == shared {
+		t.outage.End() // the next message begins its own wait
 	}
 }

@@ -18,6 +18,9 @@ func (rt *Router) edgeClient(text string) *forward.Address {
 	if !ok || !isEdgeClient(name) {
 		return nil
 	}
+	if a := rt.Table.Find(name); a != nil {
+		a.Visit() // first, so that it does not end between here and its use
+	}
 	return rt.follow(name, rt.edgeHop(name))
 }
 
@@ -39,7 +42,6 @@ func (rt *Router) follow(name address.Address, hop *links.Hop) (led *forward.Add
 	var old *links.Hop
 	a := rt.Table.Find(name)
 	if a != nil {
-		a.Visit() // first, so that it does not end between here and its use
 		old = a.NextHop()
 	}
 	if hop != nil {

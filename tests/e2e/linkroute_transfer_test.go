@@ -369,6 +369,7 @@ func TestRouteHolds(t *testing.T) {
 	t.Run("the client settles", bubbles(func(t *testing.T) {
 		l := held(t)
 		l.client.Write(Disposition(amqp.RoleSender, 9, 9, true, messaging.DeliveryState{}))
+		synctest.Wait() // or the broker's flow, on another connection, may come first
 		l.says(taking(100, 1))
 		for range 8 {
 			l.broker.Want("", "transfer !settled")

@@ -110,6 +110,12 @@ func (o *Outlet) allowance() *allowance {
 	return nil
 }
 
+// Throttled reports whether the next router is short of memory for this one.
+func (o *Outlet) Throttled() bool {
+	a := o.allowance()
+	return a != nil && a.address.Load() != 0
+}
+
 // allowed is how many more messages the next router has memory for. It is called under the lock of the address.
 func (o *Outlet) allowed() int32 {
 	a := o.allowance()

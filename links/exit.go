@@ -32,9 +32,11 @@ const (
 	exitBlames
 )
 
+// isClean reports whether the peer has ended a link, or its session or connection, without an error.
+func isClean(why transport.CloseCause) bool { return why.Remote && !why.Lost && why.Err == nil }
+
 func (s *Sender) exitFor(why transport.CloseCause) exit {
-	orderly := why.Remote && !why.Lost && why.Err == nil
-	if !orderly || s.peer.Router || s.peer.Private || s.journal != nil {
+	if !isClean(why) || s.peer.Router || s.peer.Private || s.journal != nil {
 		return exitLost
 	}
 	outcome := s.peer.believed(s.outcome())

@@ -53,7 +53,9 @@ type Receiver struct {
 	mode      amqp.ReceiverSettleMode
 	overdraws bool // the peer may send more than it has credit for
 	gone      bool
-	boundAt   int64 // clock.Now
+
+	closedCleanly bool
+	boundAt       int64 // clock.Now
 
 	// Stage one (receiver_stage.go).
 	holds   int32          // accounts over their high mark that hold this link

@@ -19,6 +19,8 @@ const (
 	GateFull
 	// GateClosed means that there is no destination: credit is reclaimed.
 	GateClosed
+	// GateLimited grants little credit at a time, so that the gate is asked again soon.
+	GateLimited
 )
 
 // Credit for a sender is bounded three times: no more than the link's capacity
@@ -183,6 +185,9 @@ func (r *Receiver) grantCapacity() {
 	if target < r.most && r.flows(target) {
 		r.holder().Earn(r.Conn().Now)
 	}
+	if gate == GateLimited {
+		target = min(target, r.limitedCredit())
+	}
 	room := min(target, r.most-r.open.Load()-r.queued, r.byteRoom()) - outstanding
 	// A small top-up waits for more room, unless the sender has run dry: a stopped receiver may hold
 	// the rest for ever.
@@ -198,6 +203,23 @@ func (r *Receiver) grantCapacity() {
 		r.wants.Store(false)
 	}
 	r.raise(room)
+}
+
+// The most that GateLimited grants.
+const (
+	limitedMessages = 16
+	limitedBytes    = 64 << 10
+)
+
+// limitedCredit is the target under GateLimited.
+func (r *Receiver) limitedCredit() int64 {
+	switch {
+	case r.current.d != nil, r.queued > 0: // the gate has not seen where these go
+		return 0
+	case r.size.last == 0:
+		return 1
+	}
+	return max(1, min(limitedMessages, limitedBytes/r.size.last))
 }
 
 // flows reports whether the link has turned this much credit over, and has no more than that under way.

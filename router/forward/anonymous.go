@@ -36,8 +36,8 @@ type Anonymous struct {
 	// Treatment, if not nil, returns the rule for an address that a message names.
 	Treatment func(to string) Treatment
 
-	started bool                  // the link has had credit
-	full    map[*Address]struct{} // that it has fed while they were over their high mark
+	credit anonymousCredit
+	full   map[*Address]struct{} // that it has fed while they were over their high mark
 
 	first *Address // that a client's messages went to, until they go to a second one
 
@@ -238,6 +238,7 @@ func (n *Anonymous) Join(r *links.Receiver) {}
 // Leave implements links.Forwarder.
 func (n *Anonymous) Leave(r *links.Receiver) {
 	n.User.Forget(r)
+	n.credit.retry.Stop()
 	n.gone = true
 	n.leaveBehind(r)
 	n.Stats.inherit(r)
@@ -258,16 +259,6 @@ func (n *Anonymous) leaveBehind(r *links.Receiver) {
 	}
 	n.full = nil
 	n.leaveUplink(r)
-}
-
-// GateFor implements links.Forwarder: credit is granted whatever single addresses
-// can take; a message for one without a destination is released.
-func (n *Anonymous) GateFor(r *links.Receiver) links.Gate {
-	if n.started = n.started || !n.User.Wait(r); !n.started {
-		n.User.Recount()
-		return links.GateFull
-	}
-	return links.GateOpen
 }
 
 // NeedsTo implements links.Forwarder.

@@ -14,8 +14,8 @@ import (
 //
 //   - A link with a target gets no credit while an address that it feeds is full.
 //   - An anonymous link keeps its credit for other addresses. Its own budget bounds it.
-//   - A link that leaves is bounded no more, so what it leaves behind above the high mark is given up if it
-//     is unsettled. Otherwise the user's next anonymous links wait (package leftover).
+//   - A link that leaves is bounded no more. If it has failed, its unsettled messages above the high mark are given up.
+//     The rest is kept, and the user's next anonymous links get little credit (anonymous_credit.go).
 
 // A waiter hears once that a full address has room again, or no destination any more.
 type waiter interface{ GateChanged(by *transport.Conn) }
@@ -227,7 +227,7 @@ func (a *Address) await(w waiter) bool {
 	return full
 }
 
-// charge has the new anonymous links of a user wait while the address is full.
+// charge limits the new anonymous links of a user while the address is full.
 func (a *Address) charge(user leftover.Account) {
 	if user == (leftover.Account{}) {
 		return
@@ -267,13 +267,17 @@ func (a *Address) senderLeft(r *links.Receiver) (over bool) {
 	return messages > 0 || bytes > 0
 }
 
-// expendable returns a test for the messages that r, which leaves, may lose. Pre-settled ones cannot be sent
-// again. Other links than anonymous ones meet the gate.
+// expendable returns a test for the messages that r, which leaves, may lose: those that it will send again, and
+// all of an anonymous link if memory has run out. Other links meet the gate before that.
 func (a *Address) expendable(r *links.Receiver) func(*links.Delivery) bool {
 	memory := a.memory()
 	outOfMemory := r.Anonymous() && memory.Limit() > 0 && memory.Free() < 0
 	return func(d *links.Delivery) bool {
-		return d.From() == r && (outOfMemory || !d.Presettled() && !d.Settled())
+		if d.From() != r {
+			return false
+		}
+		resent := !r.ClosedCleanly() && !d.Presettled() && !d.Settled()
+		return resent || outOfMemory
 	}
 }
 

@@ -39,7 +39,7 @@ func (q *Postponed) Resume(forget func()) {
 	})
 }
 
-// postponedHighBytes is how much the departed links of one user may have postponed, before new ones wait.
+// postponedHighBytes is how much the departed links of one user may have postponed, before new ones are limited.
 const postponedHighBytes = 16 << 20
 
 // postponed are those of them that have come on one link in a row.

@@ -122,3 +122,41 @@ func TestAnonymousJMS_BrokerLost(t *testing.T) {
 		bystander.WantIdle("it has no routed link")
 	})
 }
+
+// overAbsentBrokers runs a test for each way to a broker that has not connected yet.
+func overAbsentBrokers(t *testing.T, test func(t *testing.T, first, last *bubble.Router, queue string)) {
+	t.Run("link route", func(t *testing.T) {
+		overRoutedPaths(t, func(t *testing.T, first, last *bubble.Router) { test(t, first, last, "orders") })
+	})
+	overQueues(t, func(t *testing.T, first, last *bubble.Router) { test(t, first, last, "q") })
+}
+
+func TestAnonymousJMS_TTLRunsOutWhileBrokerIsAway(t *testing.T) {
+	overAbsentBrokers(t, func(t *testing.T, first, last *bubble.Router, queue string) {
+		p := newJMSProducer(first)
+		for _, durable := range []bool{false, true} {
+			header := (&messaging.Header{Durable: durable, TTL: 300, HasTTL: true}).Append(nil)
+			p.Write(With(Transfer(0, p.sent), append(header, messageFor(t, queue, "expires")...)))
+			p.sent++
+		}
+		wait(2)
+		p.wantOutcome(0, 1, "modified")
+		wait(15)
+		p.sendPersistent(queue, "has its own wait")
+		wait(2)
+		newStoringBroker(last, false).wantStored(t, queue, "has its own wait")
+		p.wantOutcome(2, 2, "accepted")
+	})
+}
+
+// With jms.forceAsyncSend, a client does not wait for persistent messages either.
+func TestAnonymousJMS_CleanCloseKeepsPersistentMessages(t *testing.T) {
+	overAbsentBrokers(t, func(t *testing.T, first, last *bubble.Router, queue string) {
+		p := newJMSProducer(first)
+		p.sendPersistent(queue, "persistent")
+		shortly()
+		p.Goodbye()
+		wait(30)
+		newStoringBroker(last, false).wantStored(t, queue, "persistent")
+	})
+}

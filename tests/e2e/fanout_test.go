@@ -181,8 +181,8 @@ func TestFullAddress_WaitingLinksAreShown(t *testing.T) {
 		in, out := r.Receiver("in", "t/#", 0), publishOn(r.Connect("out"), "")
 		out.send(true, addressedTo("t/a", "t/a", "t/a")...)
 		out.Goodbye()
-		anonymous, named := r.Connect("anonymous"), r.Connect("named")
-		anonymous.Attach(Sending("out", 0, ""))
+		anonymous, named := publishOn(r.Connect("anonymous"), ""), r.Connect("named")
+		anonymous.send(true, addressedTo("t/a")...) // its one credit
 		named.Attach(Sending("out", 0, "t/b"))
 		wait(60)
 		waiting := 0

@@ -95,12 +95,17 @@ func TestFilterBacklog_SenderLeaves(t *testing.T) {
 		o := bubble.Options{Addresses: []config.Address{{Prefix: "all", Distribution: config.Multicast, WaitingHighCount: mark, WaitingLowCount: mark / 2}}}
 		n := newCostlyNet(t, o, "one")
 		logs := n.subscribeCostly(n.session(n.last), costlyCases["multicast"], 0, 10)
-		out := n.sender("")
+		socket, err := n.first.DialConn(config.RoleNormal, 0)
+		n.check(err)
+		conn, err := rawclient.Client(socket, rawclient.Options{Container: "client", MaxFrame: 16384, Window: 2048})
+		n.check(err)
+		out := conn.MustSession().MustSender("", rawclient.SenderOptions{})
+		n.Soon()
 		for i := range count {
 			n.check(out.Send(costlyMessage("all", 2*i+1, 10), false))
 		}
 		time.Sleep(time.Millisecond)
-		n.check(out.Detach())
+		conn.Abort() // a clean close would keep them all
 		synctest.Wait()
 		waiting := n.last.Address("all").Measure().Waiting
 		if waiting >= mark || waiting < mark/4 { // a run goes as a whole

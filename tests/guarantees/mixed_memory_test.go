@@ -135,6 +135,9 @@ func (m *mixed) floodWithVisitors() {
 			p.close()
 			longest()
 			visitors = append(visitors, p)
+			if p.to == nil {
+				bound += size // a limited link still gets its first credit
+			}
 		}
 		bound += away + m.sentBytes(visitors...) - sentBefore
 		if got := longest(); got > bound {

@@ -230,7 +230,8 @@ func rulePatienceStream(f *fixture) {
 	f.wantOutcomes(late, messaging.StateAccepted)
 }
 
-// What departed senders leave behind stays near the high mark, and no pre-settled message is dropped for that.
+// What departed senders leave behind stays near the high mark, but for one message of each anonymous one. Nothing is
+// dropped for that.
 func ruleHighMark(f *fixture) {
 	const senders, each, size = 20, 4, 15_000
 	f.attachReceivers()
@@ -242,7 +243,11 @@ func ruleHighMark(f *fixture) {
 		s.close()
 		f.sleep(tick)
 	}
-	if n, bound := f.total(waitingBytes), highMark+2*each*size; n > bound {
+	bound := highMark + 2*each*size
+	if f.anonymous {
+		bound += (senders - bound/(each*size)) * size
+	}
+	if n := f.total(waitingBytes); n > bound {
 		f.Errorf("%d KiB wait, want at most %d KiB", n>>10, bound>>10)
 	}
 	var kept int64 // for a worker that has it unsettled
@@ -252,16 +257,14 @@ func ruleHighMark(f *fixture) {
 	f.wantMemoryBelow(4*highMark + kept)
 	sent := f.messages
 
-	// An anonymous link that was there before keeps serving other addresses.
-	elsewhere := batch{traits{target: other.source.Address}.template(100, true), 300}
-	resident.enqueue(elsewhere.count, elsewhere.template)
-	f.sleep(tick)
-	f.wantReceived(other, elsewhere)
+	// Anonymous links keep serving other addresses, new ones too.
+	f.wantServed(resident, other)
+	f.wantServed(f.readySender(f.near, ""), other)
 
 	f.resume()
 	for _, m := range sent {
-		if acknowledged := f.presettled || m.outcome == messaging.StateAccepted; acknowledged && !slices.Contains(m.receivers, f.slow.worker) {
-			f.Fatalf("%v is lost, and its sender cannot know: %s", m, f.status())
+		if !slices.Contains(m.receivers, f.slow.worker) {
+			f.Fatalf("%v is lost, although its sender has closed cleanly: %s", m, f.status())
 		}
 	}
 	last := f.send(f.newSender(), 1, 100, traits{})

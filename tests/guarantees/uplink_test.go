@@ -90,7 +90,8 @@ func TestAnonymousAtEdgeIsHeldBack(t *testing.T) {
 	}
 }
 
-// What anonymous senders leave behind at an edge router and its interior router stays near the high mark.
+// What anonymous senders leave behind at an edge router and its interior router stays near the high mark, but for
+// one message of each.
 func TestAnonymousAtEdgeLeaves(t *testing.T) {
 	for _, name := range []string{"balanced", "topics"} {
 		for _, bytes := range []int{50_000, 200_000} {
@@ -107,15 +108,17 @@ func TestAnonymousAtEdgeLeaves(t *testing.T) {
 							r.sleep(tick)
 						}
 						sent := len(r.messages)
-						if sent*bytes < upMark/2 || sent*bytes > upMark+200_000 {
-							r.Errorf("senders have left %d KiB behind, want about %d KiB", sent*bytes>>10, upMark>>10)
+						const unlimited = upMark/200_000 + 1 // senders
+						if bound := unlimited*200_000/bytes + 30 - unlimited; sent < 30 || sent > bound {
+							r.Errorf("senders have left %d messages behind, want 30 to %d", sent, bound)
 						}
 						late := r.sender(r.near, "")
+						r.wantServed(late, healthy)
 						r.wantServed(resident, healthy)
 						slow.resume()
 						r.sleep(sweepInterval + tick)
 						r.wantServed(late, healthy)
-						if presettled && len(slow.received) != sent {
+						if len(slow.received) != sent {
 							r.Errorf("%d of %d messages have arrived", len(slow.received), sent)
 						}
 					})

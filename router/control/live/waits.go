@@ -60,8 +60,8 @@ func (st *State) senderWaitsFor(k *knownLink, l *links.Status) string {
 		return forReceiver // the credit that it may still have is of no use
 	case l.Credit > 0:
 		return ""
-	case l.Key == "" && k.unexplained(l):
-		return forAddress // that its user's earlier links have filled
+	case l.Key == "" && (k.unexplained(l) || k.hasUndelivered()):
+		return forAddress // that it, or its user's earlier links, have filled
 	case a == nil || l.Key == "":
 		return ""
 	case a.Gate() == links.GateClosed && !welcomed(a, k.link):
@@ -102,6 +102,12 @@ func onlyPublishers(a *forward.Address) (only bool) {
 func (k *knownLink) unexplained(l *links.Status) bool {
 	idle := l.Unsettled == 0 && !l.Stopped && !k.conn.Driver.Conn().Holder().Waits()
 	return idle && k.conn.Peer().Class() == links.Endpoint && k.conn.Role == config.RoleNormal
+}
+
+// hasUndelivered reports whether messages of a client's sender wait in this router.
+func (k *knownLink) hasUndelivered() bool {
+	r, ok := k.link.(*links.Receiver)
+	return ok && k.conn.Role == config.RoleNormal && r.Undelivered() > 0
 }
 
 // pendingFor says what the messages of a sender wait for that have no outcome. Those

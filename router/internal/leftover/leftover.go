@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"sluice/amqp/transport"
+	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/internal/lock"
 )
@@ -102,7 +103,7 @@ func (a Account) update(by *transport.Conn, change func(*user)) {
 	}
 }
 
-// Wait reports whether a new link has to wait. If so, it is woken when it need not any more.
+// Wait reports whether a new link has to be limited. If so, it is woken when the limit ends.
 func (a Account) Wait(r *links.Receiver) (waits bool) {
 	a.with(func(u *user) {
 		if waits = u.blocked(); waits {
@@ -110,6 +111,23 @@ func (a Account) Wait(r *links.Receiver) (waits bool) {
 		}
 	})
 	return waits
+}
+
+const (
+	// maxBacklogs is the most that one user may have, since each is swept every second.
+	maxBacklogs = 4096
+	// defaultMemory is how many bytes of messages a router without a memory limit holds before users are Exhausted.
+	defaultMemory = 256 << 20
+)
+
+// Exhausted reports whether the limited links of a user must stop entirely. They do when half of the memory is in use, so
+// that other clients keep their quotas.
+func Exhausted(a Account, memory *buffers.Pool) (exhausted bool) {
+	a.with(func(u *user) { exhausted = len(u.backlogs) >= maxBacklogs })
+	if memory.Limit() == 0 {
+		return exhausted || memory.InUse() >= defaultMemory
+	}
+	return exhausted || memory.Free() < memory.Limit()/2
 }
 
 // Forget is for a link that leaves, and may have waited.

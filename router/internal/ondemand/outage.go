@@ -91,8 +91,10 @@ func (t *target) discardResent() (found bool) {
 	return found
 }
 
-// resent reports whether the client waits for the outcome of d.
-func resent(d *links.Delivery) bool { return d.Durable() && !d.Presettled() }
+// resent reports whether the client waits for the outcome of d, or did until its connection failed.
+func resent(d *links.Delivery) bool {
+	return d.Durable() && !d.Presettled() && !d.From().ClosedCleanly()
+}
 
 // giveUp drops the messages of a client that has gone. They are lost, since nobody hears their outcomes.
 func (t *target) giveUp(why string) {

@@ -14,7 +14,7 @@ type remainder struct {
 }
 
 const (
-	// highBytes is how much the departed links of one user may leave, before new ones wait.
+	// highBytes is how much the departed links of one user may leave, before new ones are limited.
 	highBytes = 16 << 20
 	// minHighBytes is the least that is allowed when memory is short.
 	minHighBytes = 1 << 20

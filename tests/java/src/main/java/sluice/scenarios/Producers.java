@@ -39,7 +39,34 @@ final class Producers {
             all.add(received("cached", run -> template(run, Factories.cached(run, run.url()), false), kind));
         }
         all.add(Scenario.of("withoutConsumer", Producers::withoutConsumer, PLAIN));
+        all.add(Scenario.of("closeAtOnce", Producers::closeAtOnce, PLAIN));
         return all;
+    }
+
+    /** Producers send 27 MB of non-persistent messages within their credit, and close before the consumer takes any. */
+    private static void closeAtOnce(Run run) throws Exception {
+        int producers = 30;
+        int each = 60;
+        var consumer = run.connect(run.farUrl() + "?jms.prefetchPolicy.all=0").createSession().createConsumer(run.queue(0));
+        var bursts = new ArrayList<Run.Action>();
+        for (int p = 0; p < producers; p++) {
+            int first = p * each;
+            var connection = run.connect();
+            Session session = connection.createSession();
+            MessageProducer producer = session.createProducer(run.queue(0));
+            producer.setDeliveryMode(NON_PERSISTENT);
+            producer.send(Messages.create(session, first)); // waits for the credit
+            bursts.add(() -> {
+                for (int id = first + 1; id < first + each; id++) {
+                    producer.send(Messages.create(session, id, 15_000));
+                }
+                connection.close();
+            });
+        }
+        for (Run.Action burst : bursts) {
+            burst.run();
+        }
+        run.inbox("received").receive(consumer, producers * each);
     }
 
     /** Adds a consumer to a sending program. */

@@ -1,0 +1,75 @@
+package forward
+
+import (
+	"slices"
+	"time"
+
+	"sluice/links"
+	"sluice/router/internal/deadline"
+	"sluice/router/internal/leftover"
+)
+
+// An anonymous link has credit whatever single addresses can take, unless it attaches while its user has left too much
+// behind (package leftover). Such a link is limited until the leftovers have drained. It gets little credit, and more
+// only while its messages get through, so it reaches healthy addresses and adds little to a blocked one.
+
+// anonymousCredit is the state of that limit.
+type anonymousCredit struct {
+	recounted bool // the user's account was brought up to date for this link
+	unlimited bool
+
+	// A limited link can wait for several addresses, a broker or memory, so it polls.
+	retry   deadline.Timer
+	backoff time.Duration
+}
+
+const (
+	// limitedBacklog is how many bytes a limited link may have undelivered and still get credit. It stands in for the
+	// marks where this router has none: beyond an uplink, and before a message is routed.
+	limitedBacklog = 32 << 10
+
+	minCreditRetry = time.Millisecond
+	maxCreditRetry = time.Second
+)
+
+// GateFor implements links.Forwarder.
+func (n *Anonymous) GateFor(r *links.Receiver) links.Gate {
+	c := &n.credit
+	if !c.recounted {
+		c.recounted = true
+		n.User.Recount()
+	}
+	c.unlimited = c.unlimited || !n.User.Wait(r)
+	if c.unlimited {
+		return links.GateOpen
+	}
+	if !n.backedUp(r) && !leftover.Exhausted(n.User, r.Conn().Holder().Pool()) {
+		c.retry.Stop()
+		c.backoff = 0
+		return links.GateLimited
+	}
+	if !c.retry.Running() {
+		c.backoff = min(max(c.backoff*5/4, minCreditRetry), maxCreditRetry)
+		c.retry.Set(r.Conn(), c.backoff, r.Relieve)
+	}
+	return links.GateFull
+}
+
+// backedUp reports whether more messages of a limited link would probably wait.
+func (n *Anonymous) backedUp(r *links.Receiver) bool {
+	for a := range n.full {
+		if a.full() {
+			return true
+		}
+	}
+	if r.Undelivered() >= limitedBacklog {
+		return true
+	}
+	if n.Uplink == nil {
+		return false
+	}
+	own := n.Uplink.Address()
+	return own != nil && slices.ContainsFunc(own.destinations(), func(s *Destination) bool {
+		return s.Throttled() || s.Streams() > 0 || s.Outgoing() >= limitedBacklog
+	})
+}

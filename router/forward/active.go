@@ -98,13 +98,14 @@ func (a *Address) idle(now int64) bool {
 		return false
 	}
 	return !a.holdsBack() && !a.discovering() && !a.Visited() && !a.senders.streamed && !a.skipsAny() && a.vacancy() == nil &&
-		a.backlog() == nil && !slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return !d.Idle() })
+		a.indirect == 0 && a.backlog() == nil && !slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return !d.Idle() })
 }
 
 // Retire ends the sweeps of an address that has left its table.
 func (a *Address) Retire() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.endIndirectSender()
 	switch {
 	case !a.suspended:
 		a.deactivate()

@@ -37,7 +37,8 @@ type Address struct {
 
 	active      bool  // it is in hooks.Active
 	suspended   bool  // see dormant.go
-	activeIndex int32 // there; guarded by the lock of the set
+	indirect    uint8 // sweeps for which it still has an indirect sender (indirect.go)
+	activeIndex int32 // in hooks.Active; guarded by the lock of the set
 
 	came    uint64         // messages so far
 	dests   destinations   // who is there, and whose turn it is

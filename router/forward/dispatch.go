@@ -223,9 +223,14 @@ func (p *dispatcher) enqueue(a *Address, batch []*links.Delivery) {
 	if len(batch) == 0 {
 		return
 	}
-	if batch = p.origin.sendUp(p, a, batch); len(batch) > 0 {
-		p.note(a.enqueue(batch, p.r.Conn()))
+	batch = p.origin.sendUp(p, a, batch)
+	if len(batch) == 0 {
+		return
 	}
+	if p.unattached(a) && !p.r.Peer().Router {
+		a.noteIndirectSender()
+	}
+	p.note(a.enqueue(batch, p.r.Conn()))
 }
 
 // note takes the result of enqueue.

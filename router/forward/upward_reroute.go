@@ -6,8 +6,8 @@ import (
 	"sluice/router/address"
 )
 
-// Anonymous links give an edge router no link to its interior router for an address. When the last receiver here leaves,
-// their waiting messages therefore go up as later ones do, by the address of their link.
+// The last receiver at an edge router may leave before the router has heard of remote ones (indirect.go). The waiting
+// messages of anonymous links then go up as later ones do, by the address of their link.
 
 // terminusUp returns the terminus that sends d up, now that the address has no destination for it; nil if none does. Multicasts and
 // the results of resolvers have had their share sent up, and a message for a broker goes back to its link.

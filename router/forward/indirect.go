@@ -1,0 +1,45 @@
+package forward
+
+// An edge router hears of remote receivers only while an address has a sender. Anonymous links and exchanges are not
+// attached to the addresses that they feed, so together they count as one sender wherever a local worker would otherwise
+// get all their messages.
+
+// indirectSweeps is for how many sweeps they count after their last message has left.
+const indirectSweeps = 30
+
+// noteIndirectSender is called, under no lock, before such messages are enqueued.
+func (a *Address) noteIndirectSender() {
+	if a.hooks.Beyond == nil || a.multicast != nil {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.dests.public == 0 {
+		return
+	}
+	if a.indirect == 0 {
+		a.senders.public++
+		a.hooks.tell(a.hooks.Senders, a, a.senders.public > 1, true)
+		a.activate()
+	}
+	a.indirect = indirectSweeps
+}
+
+// sweepIndirectSender is called under the lock of the address, like endIndirectSender.
+func (a *Address) sweepIndirectSender() {
+	switch {
+	case a.waits.count > 0:
+	case a.indirect > 1 && a.dests.public > 0:
+		a.indirect--
+	default:
+		a.endIndirectSender()
+	}
+}
+
+func (a *Address) endIndirectSender() {
+	if a.indirect > 0 {
+		a.indirect = 0
+		a.senders.public--
+		a.hooks.tell(a.hooks.Senders, a, true, a.senders.public > 0)
+	}
+}

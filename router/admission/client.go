@@ -17,6 +17,7 @@ import (
 	"sluice/router/internal/ondemand"
 	"sluice/router/internal/quota"
 	"sluice/router/internal/reserved"
+	"sluice/router/internal/temporary"
 	"sluice/router/internal/tether"
 	"sluice/router/internal/transaction"
 	"sluice/router/qd"
@@ -41,6 +42,8 @@ type Client struct {
 	transactions *transactions // nil unless it may have some
 	jms          bool          // see tether.IsJMS
 	commits      bool          // it stands for the client while a commit forwards messages, none of which is for a broker
+
+	replyDeadline int64 // by clock.Now; see remoteReply
 }
 
 // NewClient returns a client whose links are of this class.
@@ -222,6 +225,9 @@ func (c *Client) attachSender(r *Request) (transport.Link, *frames.Attach, *amqp
 		target.Capabilities = common(t.Capabilities, capTopic)
 	}
 	var to links.Forwarder = addr
+	if !c.peer.Private && c.router.isRemoteReply(target.Address) {
+		to = &remoteReply{Forwarder: addr, client: c}
+	}
 	// The address may turn out to be a queue later: a JMS client reconnects before a new router has heard of auto-links.
 	awaitsBroker := c.jms && c.router.Routes.MayBeQueue(target.Address, t.Capabilities)
 	if awaitsBroker || c.transactions != nil && c.router.Routes.IsWaypoint(target.Address, t.Capabilities) {
@@ -261,7 +267,7 @@ func (c *Client) attachReceiver(r *Request) (transport.Link, *frames.Attach, *am
 		source.Address, source.HasAddress = c.router.dynamicSource(), true
 	case source.Address == "":
 		return nil, nil, amqp.Errorf(amqp.CondInvalidField, "the source must have an address, or be dynamic")
-	case !own && generated(address.Parse(source.Address, c.router.Identity)):
+	case !own && temporary.IsReply(address.Parse(source.Address, c.router.Identity)):
 		return nil, nil, notOwner(source.Address)
 	}
 	addr, key, refusal := c.resolveSource(r, reply)
@@ -337,7 +343,7 @@ func (rt *Router) dynamicTarget(capabilities []amqp.Symbol, of Tenant) string {
 	if slices.ContainsFunc(capabilities, links.IsTemporary) {
 		return rt.dynamicSource()
 	}
-	made, _ := of.long("amqp:/" + temporary(dynamicPrefix))
+	made, _ := of.long("amqp:/" + temporary.Name(dynamicPrefix))
 	return made
 }
 
@@ -345,9 +351,9 @@ func (rt *Router) dynamicTarget(capabilities []amqp.Symbol, of Tenant) string {
 // has, as Qpid Dispatch forms it.
 func (rt *Router) dynamicSource() string {
 	if rt.Identity.Edge {
-		return "amqp:/_edge/" + rt.Identity.ID + "/" + temporary(address.Replies)
+		return "amqp:/_edge/" + rt.Identity.ID + "/" + temporary.Name(address.Replies)
 	}
-	return "amqp:/_topo/0/" + rt.Identity.ID + "/" + temporary(address.Replies)
+	return "amqp:/_topo/0/" + rt.Identity.ID + "/" + temporary.Name(address.Replies)
 }
 
 // outside refuses a receiver of what is inside another router.

@@ -3,8 +3,6 @@ package admission
 import (
 	"bytes"
 	"cmp"
-	"crypto/rand"
-	"encoding/base32"
 	"fmt"
 	"sync/atomic"
 
@@ -231,13 +229,30 @@ func (rt *Router) place(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 			}
 		}
 	}
-	if !rt.Identity.Edge || refusal != nil || a != nil && a.Takes() {
+	if !rt.Identity.Edge || refusal != nil || a != nil && rt.routesAtEdge(a, phase) {
 		return a, refusal
 	}
 	if up := rt.find(address.Uplink); up != nil && !reserved.Service(address.Trim(string(to))) {
 		return up, nil
 	}
 	return a, nil
+}
+
+// routesAtEdge reports whether an edge router can choose the destination of a message for a. A remote fallback is not
+// enough, since the address itself may have remote receivers that only the interior router knows.
+func (rt *Router) routesAtEdge(a *forward.Address, phase byte) bool {
+	found, _ := address.ParseKey(a.Key)
+	switch {
+	case found.Phase == address.PhaseFallback && phase != address.PhaseFallback: // the address itself is not in the table
+		return a.Receivers() > 0
+	case a.Gate() != links.GateClosed:
+		return true
+	case !a.HasFallback():
+		return false
+	}
+	name, _ := address.ParseKey(a.Twin())
+	fallback := rt.find(name)
+	return fallback != nil && fallback.Receivers() > 0
 }
 
 // ingress is the phase in which clients send to the address a, or if that is nil to the one
@@ -247,17 +262,4 @@ func (rt *Router) ingress(a *forward.Address, to []byte) uint8 {
 		return a.Ingress
 	}
 	return rt.Treatment(address.Parse(string(to), rt.Identity)).Ingress
-}
-
-// The random part of a temporary name.
-const (
-	temporaryLength   = 15
-	temporaryAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567" // of base32.StdEncoding
-)
-
-// temporary returns a name that nobody else has.
-func temporary(prefix string) string {
-	var b [10]byte
-	rand.Read(b[:])
-	return prefix + base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(b[:])[:temporaryLength]
 }

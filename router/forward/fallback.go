@@ -110,7 +110,11 @@ func (a *Address) reroute(batch []*links.Delivery, by *transport.Conn) (full *Ad
 	var twin *Address
 	moved := batch[:0]
 	for _, d := range batch {
-		switch to, up := a.otherwise(d), a.terminusUp(d); {
+		to, up := a.otherwise(d), a.terminusUp(d)
+		if to != nil && up != nil && to.onlyRouters() {
+			to = nil // the interior router knows whether the address itself has a receiver
+		}
+		switch {
 		case d.Ordered: // its last receiver here has left
 			d.Displace(by)
 			a.again(d, by)

@@ -149,10 +149,15 @@ func (p *publication) prepareOwn(d *links.Delivery) {
 // unless it has an auto-link.
 func acceptsUnwanted(t *Treatment) bool { return t.Default && t.Distribution != Unavailable }
 
-// Welcomes reports whether a link is that of a JMS publisher, which gets credit without a receiver. It is called
-// under no lock of the address.
+// Welcomes reports whether a link gets credit without a receiver: that of a JMS publisher, or any to a reply address
+// that can never have one again. It is called under no lock of the address.
 func (a *Address) Welcomes(sender links.Info) bool {
-	return slices.Contains(sender.Capabilities, links.CapTopic) && a.needsNoReceiver()
+	if slices.Contains(sender.Capabilities, links.CapTopic) && a.needsNoReceiver() {
+		return true
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.closedToReceivers()
 }
 
 func (a *Address) needsNoReceiver() bool {

@@ -152,6 +152,9 @@ func (a *Address) Leave(r *links.Receiver) {
 		a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
 	}
 	a.unlock(nil)
+	if r.Info().Dynamic {
+		a.creatorLeft()
+	}
 	if f := a.fallsBack(r); f != nil {
 		f.abandon(r)
 	}

@@ -49,6 +49,8 @@ func (a *Address) allowsVacancy(s *Destination) bool {
 	switch {
 	case a.multicast != nil, a.topic != nil, a.HasFallback(), a.twin.primary.Load() != nil, a.memory().Short():
 		return false
+	case a.closedToReceivers():
+		return false
 	case a.Distribution == Balanced, a.replies != nil:
 		return true
 	}

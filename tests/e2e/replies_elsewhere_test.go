@@ -91,11 +91,12 @@ func TestMesh_SenderToAnAddressInsideARouterThatComesBack(t *testing.T) {
 		service.Attach(Sending("service", 0, address))
 		m.Soon()
 		cable.Cut()
-		wait(10)
+		wait(4)
 		giveUpCredit(service)
 		if c := a.Credit(0); c != 0 {
-			t.Errorf("a credit of %d without a way", c)
+			t.Errorf("a credit of %d while the router may come back", c)
 		}
+		wait(6)
 		m.Join("A", "B", 1)
 		m.Settle()
 		if a.Credit(0) == 0 {

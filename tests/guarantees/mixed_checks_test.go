@@ -116,13 +116,6 @@ func (m *mixed) mayTimeOut(msg *message) bool {
 	})
 }
 
-// mayBeGivenUp reports whether a message is unsettled, its sender has left, and its address may have been full.
-func (m *mixed) mayBeGivenUp(msg *message) bool {
-	s, offered := msg.sender, m.offered[msg.kind]
-	full := offered.count >= m.lowestMark.count || offered.bytes >= m.lowestMark.bytes
-	return full && !s.presettled && !msg.hasOutcome && !s.open()
-}
-
 // mayBeDisplaced reports whether a stream has waited for the stall timeout, after a worker that it may have
 // chosen has left.
 func (m *mixed) mayBeDisplaced(msg *message) bool {
@@ -163,7 +156,7 @@ func (m *mixed) endangered(msg *message) bool {
 	switch {
 	case !msg.complete, p.killed() && !msg.hasOutcome, m.inOutage(msg), m.mayHaveExpired(msg):
 		return true
-	case m.mayTimeOut(msg), m.mayBeGivenUp(msg), m.mayBeDisplaced(msg):
+	case m.mayTimeOut(msg), m.mayBeDisplaced(msg):
 		return true
 	case msg.kind == replyKind && p.to == nil:
 		return msg.replyTo.throttles > 0 // unread replies are released
@@ -373,7 +366,7 @@ func (m *mixed) checkClients() {
 		}
 	}
 	for _, p := range m.producers {
-		if p.open() && p.credit() == 0 && (p.to == nil || p.to.kind != replyKind || p.to.replyTo.stays()) {
+		if p.open() && p.credit() == 0 {
 			m.violation("no credit", "%s", p.name)
 		}
 	}

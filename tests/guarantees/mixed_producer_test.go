@@ -128,7 +128,6 @@ func (m *mixed) send(p *producer, n int, t traits, bodyBytes int) {
 		p.afterSmall += n * template.length()
 	}
 	p.queued += n * template.length()
-	m.offered[t.kind] = load{m.offered[t.kind].count + n, m.offered[t.kind].bytes + int64(n*template.length())}
 	p.enqueue(n, template)
 }
 

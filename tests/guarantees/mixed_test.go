@@ -103,9 +103,8 @@ type mixed struct {
 	subscriptions []*subscription
 	producerOf    map[*sender]*producer
 	consumerOf    map[*worker]*consumer
-	offered       map[*kind]load // all that producers have been given to send
-	crossings     int            // calls of filesCross
-	visits        int            // calls of visitorsPass
+	crossings     int // calls of filesCross
+	visits        int // calls of visitorsPass
 	losses        map[lossKey]forward.Loss
 
 	baseMemory int64 // of buffers, before the routers started
@@ -116,7 +115,7 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 		run:  &run{T: t, violations: map[string]*violation{}, quiet: true, start: time.Now()},
 		plan: p, rng: rng, budget: runBudget, baseMemory: buffers.InUse(),
 		producerOf: map[*sender]*producer{}, consumerOf: map[*worker]*consumer{},
-		offered: map[*kind]load{}, losses: map[lossKey]forward.Loss{},
+		losses: map[lossKey]forward.Loss{},
 	}
 	t.Cleanup(func() { // runs after the routers' own checks
 		if t.Failed() {

@@ -34,7 +34,6 @@ type tuning struct {
 	settings settings
 	configs  map[string]*config.Config // with which each router started
 
-	lowestMark          load
 	hadUnsettledTimeout bool
 }
 
@@ -47,7 +46,6 @@ func (m *mixed) startTuning() {
 	if m.patience {
 		m.settings.patience = pick(m.rng, []time.Duration{1, 2}) * time.Second
 	}
-	m.lowestMark = m.settings.high
 }
 
 // tunedOptions gives a router the settings of the time at which it starts or restarts.
@@ -110,9 +108,6 @@ func (m *mixed) retune() {
 		s.patience = pick(m.rng, []time.Duration{0, 1, 2}) * time.Second
 	}
 	m.settings, m.hadUnsettledTimeout = s, m.hadUnsettledTimeout || s.unsettledTimeout > 0
-	if s.high.count < m.lowestMark.count {
-		m.lowestMark = s.high
-	}
 	m.logf("all routers reload: high mark %v, patience %v, unsettled timeout %v, stall timeout %v", s.high, s.patience, s.unsettledTimeout, s.stallTimeout)
 	for _, r := range m.live {
 		m.reload(r)

@@ -129,23 +129,73 @@ func TestSites_AnonymousMessagesOutlastLocalWorker(t *testing.T) {
 			f := fixture{addressKind: addressKinds[0], anonymous: true}
 			line := path{name: "edge-up", routers: []string{"E", "A", "B"}}
 			f.execute(t, cell{line, small, c.presettled, 2 * time.Millisecond}, func(f *fixture) {
-				local, distant := f.worker(f.near, jobs, 0, 0), f.worker(f.far, jobs, 10, 0)
+				local, distant := f.worker(f.near, jobs, 0, 0), f.worker(f.far, jobs, 0, 0)
 				f.sleep(propagation)
 				s := f.newSender()
 				waiting := f.send(s, 100, 100, traits{})
 				large := f.send(s, 1, 200_000, traits{})
 				if n := f.total(waitingCount); n != 101 {
-					f.Fatalf("%d of 101 messages wait for the local worker", n)
+					f.Fatalf("%d of 101 messages wait for a worker", n)
 				}
 				if c.senderLeaves {
 					s.conn.close()
 					f.sleep(tick)
 				}
 				local.leave()
+				distant.prefetch = 10
+				distant.step()
 				f.sleep(propagation)
 				f.wantReceived(distant, waiting, large)
 				f.wantOutcomes(waiting, messaging.StateAccepted)
 			})
 		})
 	}
+}
+
+// A busy worker at the sender's edge router does not keep jobs from an idle one elsewhere.
+func TestSites_IndirectSendersReachRemoteWorkers(t *testing.T) {
+	for _, f := range fixtures([]addressKind{{name: "balanced", target: jobs}, {name: "exchange", target: "to-jobs"}}, bottlenecks[:1]) {
+		for _, routers := range [][]string{{"E", "A"}, {"E1", "A", "B", "E2"}} {
+			c := cell{path: path{routers: routers, configure: withAddressKinds(0), exchangeAt: routers[0]}, rtt: 2 * time.Millisecond}
+			t.Run(fmt.Sprint(f.cellName(c), routers), func(t *testing.T) {
+				f.execute(t, c, func(f *fixture) {
+					f.worker(f.near, jobs, 0, 0)
+					idle := f.worker(f.far, jobs, 100, 0)
+					f.sleep(propagation)
+					s := f.newSender()
+					for round := 1; round <= 2; round++ {
+						f.send(s, 100, 100, traits{})
+						f.awaitReceived(propagation, 100*round, idle)
+						f.sleep(time.Minute)
+						if n := f.near.router.Address(jobs).Senders(); n > 0 && f.senderTarget() != jobs {
+							f.Errorf("the idle address has %d senders", n)
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+// A fallback receiver gets nothing while a worker is there, however those at the sender's edge router come and go.
+func TestSites_FallbackBesideRemoteWorker(t *testing.T) {
+	execute(t, cell{path: path{routers: []string{"E", "A"}}, rtt: 5 * tick}, func(r *run) {
+		r.worker(r.far, orders, 100, 0)
+		fallback, s := r.worker(r.far, orders, 100, 0, asFallback), r.readySender(r.near, "")
+		for _, stay := range []time.Duration{tick, propagation} {
+			local := r.worker(r.near, orders, 0, 0)
+			r.sleep(propagation)
+			sendTo(s, 5, 100, orders)
+			r.sleep(stay)
+			local.close()
+			for range 20 {
+				r.sleep(150 * time.Millisecond)
+				sendTo(s, 1, 100, orders)
+			}
+			r.sleep(3 * sweepInterval)
+		}
+		if n := len(fallback.received); n > 0 {
+			r.Errorf("the fallback receiver got %d messages", n)
+		}
+	})
 }

@@ -158,6 +158,9 @@ func (m *Mesh) Router(id string) *Router {
 	return nil
 }
 
+// Routers returns all routers, including those that have stopped.
+func (m *Mesh) Routers() []*Router { return m.routers }
+
 // Settle lets the routers agree.
 func (m *Mesh) Settle() {
 	synctest.Wait()

@@ -4,7 +4,10 @@ import static sluice.runner.Kind.PLAIN;
 import static sluice.runner.Kind.ROUTED;
 import static sluice.runner.Kind.WAYPOINT;
 
+import jakarta.jms.DeliveryMode;
 import jakarta.jms.Message;
+import jakarta.jms.Session;
+import jakarta.jms.TemporaryQueue;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
@@ -25,7 +28,9 @@ final class Spring {
     private Spring() {}
 
     static List<Scenario> all() {
-        return Stream.of(ROUTED, WAYPOINT, PLAIN).map(kind -> Scenario.of("boot", Spring::forwardAndReply, kind, kind)).toList();
+        return Stream.of(ROUTED, WAYPOINT, PLAIN).flatMap(kind -> Stream.of(
+            Scenario.of("boot", Spring::forwardAndReply, kind, kind),
+            Scenario.of("lateReply", Spring::replyLate, kind, PLAIN))).toList();
     }
 
     /** Applications share the JVM's logging system, so they start one at a time. */
@@ -47,6 +52,22 @@ final class Spring {
             });
         }
         forwarded.await(COUNT);
+        request(run, template);
+    }
+
+    /** The listener gets a request whose sender has deleted its temporary queue, and still answers later ones. */
+    private static void replyLate(Run run) throws Exception {
+        JmsTemplate template = run.closeLater(start(run)).getBean(JmsTemplate.class);
+        Session session = run.session();
+        TemporaryQueue replyTo = session.createTemporaryQueue();
+        Message late = Messages.create(session, COUNT);
+        late.setJMSReplyTo(replyTo);
+        replyTo.delete();
+        session.createProducer(run.queue(0)).send(late, DeliveryMode.NON_PERSISTENT, Message.DEFAULT_PRIORITY, 0);
+        request(run, template);
+    }
+
+    private static void request(Run run, JmsTemplate template) {
         template.setReceiveTimeout(Wait.TIMEOUT_MILLIS);
         Inbox replies = run.inbox("replies");
         for (int i = 0; i < 5; i++) {

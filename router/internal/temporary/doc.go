@@ -1,0 +1,2 @@
+// Package temporary makes and recognises the names of dynamic addresses.
+package temporary

@@ -1,0 +1,136 @@
+package e2e
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+
+	"sluice/amqp"
+	. "sluice/amqp/amqptest"
+	"sluice/amqp/frames"
+	"sluice/tests/harness/bubble"
+)
+
+// Spring and Camel open a sender for each reply, and block until it has credit and an outcome.
+
+// createTemporary has a JMS client create a temporary destination on handle 0, and returns its address.
+func createTemporary(p *Peer, kind amqp.Symbol) string {
+	a := Sending("creator", 0, "")
+	a.Target.Target.Dynamic, a.Target.Target.Capabilities = true, []amqp.Symbol{kind}
+	return p.Attach(a).Target.Target.Address
+}
+
+func consumeTemporary(p *Peer, address string, kind amqp.Symbol) {
+	a := Receiving("consumer", 1, address)
+	a.Source.Capabilities = []amqp.Symbol{kind}
+	p.Write(a, Flow(1, 0, 10))
+	synctest.Wait()
+}
+
+// wantReplyReleased sends the n-th reply of a service on the link with that handle.
+func wantReplyReleased(service *Peer, n uint32) {
+	service.T.Helper()
+	service.Until("credit for the reply", fmt.Sprintf("flow handle=%d link-credit=250", n))
+	service.Write(With(Transfer(n, n), Text("late")))
+	service.Until("", fmt.Sprintf("disposition first=%d settled state=released", n))
+}
+
+func TestLateReply_IsReleased(t *testing.T) {
+	for name, leave := range map[string]func(*Peer){
+		"deletes its queue": func(p *Peer) { p.Write(Detach(1, true), Detach(0, true)) },
+		"closes":            func(p *Peer) { p.Write(&frames.Close{}) },
+		"crashes":           (*Peer).Drop,
+	} {
+		for _, kind := range []amqp.Symbol{"temporary-queue", "temporary-topic"} {
+			t.Run(name+"/"+string(kind), func(t *testing.T) {
+				ways(t, bubble.Options{}, func(n *network, from, to *bubble.Router) {
+					client := jmsClient(to, "client")
+					address := createTemporary(client, kind)
+					consumeTemporary(client, address, kind)
+					first := to.Sender("first", address) // after one message, the client looks like a polling consumer
+					first.Write(With(Transfer(0, 0), Text("in time")))
+					client.Until("", "transfer")
+					client.Write(Accept(0))
+					leave(client)
+					for _, r := range []*bubble.Router{from, to} {
+						service := r.Connect("service")
+						service.Attach(Sending("reply", 0, address))
+						wantReplyReleased(service, 0)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestLateReply_WaitsWhileTemporaryQueueExists(t *testing.T) {
+	for _, consumes := range []bool{true, false} {
+		t.Run(fmt.Sprint("consumes=", consumes), bubbles(func(t *testing.T) {
+			r := bubble.New(t, bubble.Options{})
+			client, service := jmsClient(r, "client"), r.Connect("service")
+			address := createTemporary(client, "temporary-queue")
+			service.Attach(Sending("reply", 0, address))
+			wait(120)
+			service.WantIdle("the consumer may yet come")
+			if !consumes {
+				client.Write(Detach(0, true))
+				wantReplyReleased(service, 0)
+				return
+			}
+			consumeTemporary(client, address, "temporary-queue")
+			service.Until("", "flow link-credit=250")
+			service.Write(With(Transfer(0, 0), Text("early")))
+			client.Until("", "transfer")
+		}))
+	}
+}
+
+func TestLateReply_RouterIsGone(t *testing.T) {
+	for _, c := range []struct{ client, service string }{{"B", "A"}, {"E", "A"}, {"A", "E"}} {
+		t.Run(c.service+" to "+c.client, bubbles(func(t *testing.T) {
+			m := bubble.NewMesh(t, bubble.Options{}, "A", "B")
+			trunk, uplink := m.Join("A", "B", 1), m.AddEdge(bubble.Options{}, "E").Join(m.Router("A"))
+			m.Settle()
+			_, address := requester(m.Router(c.client), "client", 10, DefaultWindow)
+			trunk.Cut()
+			uplink.Cut()
+			wait(10)
+			service := m.Router(c.service).Connect("service")
+			service.Attach(Sending("first", 0, address))
+			wait(4)
+			service.WantIdle("the router may come back")
+			wait(1)
+			wantReplyReleased(service, 0)
+			service.Write(Sending("second", 1, address))
+			wantReplyReleased(service, 1)
+		}))
+	}
+}
+
+func TestReplyAddressesEndWithTheirClients(t *testing.T) {
+	ways(t, bubble.Options{}, func(n *network, from, to *bubble.Router) {
+		addresses := func() (sum int) {
+			wait(5)
+			for _, r := range n.Routers() {
+				sum += r.Inside().Shared.Table.Len()
+			}
+			return sum
+		}
+		before := addresses()
+		for _, anonymous := range []bool{false, true} {
+			client, address := requester(to, "client", 10, DefaultWindow)
+			target := address
+			if anonymous {
+				target = ""
+			}
+			service := publishOn(from.Connect("service"), target)
+			service.send(true, addressedTo(address)...)
+			client.Until("", "transfer")
+			client.Drop()
+			service.Drop()
+		}
+		if after := addresses(); after != before {
+			n.T.Errorf("the routers have %d addresses, want the %d from before", after, before)
+		}
+	})
+}

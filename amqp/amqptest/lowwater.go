@@ -32,5 +32,5 @@ func (e *End) AwaitDrained() {
 }
 
 func (h *half) drained() bool {
-	return h.lowWater == 0 || 2*len(h.buf) < h.lowWater || h.ended || h.broken
+	return h.lowWater == 0 || 2*h.buf.Len() < h.lowWater || h.ended || h.broken
 }

@@ -103,7 +103,7 @@ func (h *half) room() int {
 	if h.broken || h.ended {
 		return 1 << 30 // the write will tell
 	}
-	return h.limit - len(h.buf)
+	return h.limit - h.buf.Len()
 }
 
 func (p *Peer) append(b []byte, f Frame) []byte {

@@ -1,6 +1,7 @@
 package amqptest
 
 import (
+	"bytes"
 	"io"
 	"net"
 	"os"
@@ -32,7 +33,8 @@ type End struct {
 type half struct {
 	mu     sync.Mutex // guards the fields below
 	cond   sync.Cond
-	buf    []byte
+	buf    bytes.Buffer
+	number uint64 // see traceWrite
 	limit  int
 	ended  bool // nothing more will be written
 	broken bool // nothing more will be read
@@ -44,6 +46,9 @@ type half struct {
 	sendQueue bool // see SimulateSendQueue
 	lowWater  int
 }
+
+// traceWrite sees every write, with a place for the number of its direction. tests/replay replaces it.
+var traceWrite = func(*uint64, []byte) {}
 
 type deadline struct {
 	at    time.Time
@@ -87,7 +92,7 @@ func (e *End) Read(b []byte) (int, error) {
 			return 0, net.ErrClosed
 		case h.read.passed():
 			return 0, os.ErrDeadlineExceeded
-		case len(h.buf) > 0:
+		case h.buf.Len() > 0:
 			return h.take(b), nil
 		case h.ended:
 			return 0, io.EOF
@@ -97,8 +102,7 @@ func (e *End) Read(b []byte) (int, error) {
 }
 
 func (h *half) take(b []byte) int {
-	n := copy(b, h.buf)
-	h.buf = h.buf[n:]
+	n, _ := h.buf.Read(b)
 	h.cond.Broadcast()
 	return n
 }
@@ -112,7 +116,7 @@ func (e *End) TryRead(b []byte) (int, error) {
 	switch {
 	case h.broken:
 		return 0, net.ErrClosed
-	case len(h.buf) == 0 && h.ended:
+	case h.buf.Len() == 0 && h.ended:
 		return 0, io.EOF
 	}
 	return h.take(b), nil
@@ -136,8 +140,9 @@ func (e *End) Write(b []byte) (n int, err error) {
 		case h.mute:
 			return n + len(b), nil
 		}
-		if room := min(h.limit-len(h.buf), len(b)); room > 0 {
-			h.buf = append(h.buf, b[:room]...)
+		if room := min(h.limit-h.buf.Len(), len(b)); room > 0 {
+			h.buf.Write(b[:room])
+			traceWrite(&h.number, b[:room])
 			b = b[room:]
 			n += room
 			h.cond.Broadcast()
@@ -168,7 +173,7 @@ func (e *End) Unread() int {
 	h := e.out
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return len(h.buf)
+	return h.buf.Len()
 }
 
 // CloseWrite tells the other end that nothing more comes.
@@ -191,7 +196,7 @@ func (e *End) AwaitCloseWrite() { <-e.out.done }
 func (e *End) CloseRead() {
 	h := e.in
 	h.mu.Lock()
-	h.broken, h.buf = true, nil
+	h.broken, h.buf = true, bytes.Buffer{}
 	h.cond.Broadcast()
 	h.mu.Unlock()
 }

@@ -1,0 +1,18 @@
+// Replay is "go test" with a seeded scheduler, so that tests in fake time replay exactly:
+//
+//	SEED=7 go run ./tests/replay ./tests/e2e -run TestQuota
+//
+// Inside a bubble of testing/synctest, the seed and the test's name decide which goroutine runs next, where one yields
+// before a lock, the order of select cases, simultaneous timers and maps, and all random numbers. A test that fails prints
+// the command that replays it. A seed holds for one commit, Go version, architecture and set of build flags.
+//
+//	SEED               any text; 1 by default. If it is empty, Go schedules as usual, on all cores.
+//	SEED_TRACE=1       prints a hash of each bubble's writes to in-memory connections (with -v)
+//	SEED_TRACE=writes  prints every write, so that diff shows where two runs part
+//
+// The scheduler is an overlay of edited copies of the installed Go's sources, made in a temporary directory for each run.
+// It makes crypto/rand predictable, so nothing but tests may be built with it. Where it cannot be applied, replay says so
+// and runs the tests without it.
+//
+// Seeded tests run on one core, and never yield between atomic operations. Real sockets do not replay.
+package main

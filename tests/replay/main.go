@@ -1,0 +1,101 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"go/version"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+func main() {
+	signal.Notify(make(chan os.Signal, 1), os.Interrupt) // go test ends, and then the overlay is removed
+	err := run(os.Args[1:])
+	if err == nil {
+		return
+	}
+	if _, reported := errors.AsType[*exec.ExitError](err); !reported {
+		fmt.Fprintln(os.Stderr, "replay:", err)
+	}
+	os.Exit(1)
+}
+
+func run(args []string) error {
+	tc, err := findToolchain()
+	if err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp("", "sluice-replay")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+
+	cmd := exec.Command("go", "test", "-trimpath", "-vet=off")
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	cgo := "CGO_ENABLED=0"
+	if slices.Contains(args, "-race") {
+		cgo = "CGO_ENABLED=1"
+	}
+	cmd.Env = slices.Concat([]string{"SEED=1"}, os.Environ(), []string{cgo}) // the last value counts
+	index, err := tc.writeOverlay(dir)
+	if err == nil {
+		cmd.Args = append(cmd.Args, "-gcflags=all=-dwarf=false", "-overlay", index)
+		cmd.Env = append(cmd.Env, "SEED_ROOT="+filepath.Dir(tc.GOMOD), "SEED_FLAGS="+buildFlags(args))
+	} else {
+		fmt.Fprintln(os.Stderr, "replay: tests run with Go's own scheduler and will not replay exactly:", err)
+	}
+	cmd.Args = append(cmd.Args, args...)
+	return cmd.Run()
+}
+
+// buildFlags returns the arguments that change a schedule, each after a space.
+func buildFlags(args []string) (flags string) {
+	for i, arg := range args {
+		isTags := strings.HasPrefix(arg, "-tags") || i > 0 && args[i-1] == "-tags"
+		if isTags || arg == "-race" {
+			flags += " " + arg
+		}
+	}
+	return flags
+}
+
+// A toolchain is what "go env" says.
+type toolchain struct{ GOVERSION, GOOS, GOROOT, GOMOD, GOMODCACHE string }
+
+func findToolchain() (tc toolchain, err error) {
+	cmd := exec.Command("go", "env", "-json", "GOVERSION", "GOOS", "GOROOT", "GOMOD", "GOMODCACHE")
+	cmd.Stderr = os.Stderr
+	out, err := cmd.Output()
+	if err == nil {
+		err = json.Unmarshal(out, &tc)
+	}
+	return tc, err
+}
+
+// check returns why the toolchain cannot take the overlay, or nil.
+func (tc toolchain) check() error {
+	switch {
+	case version.Lang(tc.GOVERSION) != goRelease, tc.GOOS != "linux":
+		return fmt.Errorf("the seeded one needs %s on linux, not %s on %s", goRelease, tc.GOVERSION, tc.GOOS)
+	case strings.HasPrefix(tc.GOROOT, tc.GOMODCACHE+"/"):
+		return fmt.Errorf("a downloaded toolchain takes no overlay; install %s", goRelease)
+	}
+	return nil
+}
+
+// writeOverlay writes the overlay to dir, and returns the argument for -overlay.
+func (tc toolchain) writeOverlay(dir string) (index string, err error) {
+	if err := tc.check(); err != nil {
+		return "", err
+	}
+	o := &overlay{files: map[string]string{}}
+	editGo(tree{o, filepath.Join(tc.GOROOT, "src")})
+	editProject(tree{o, filepath.Dir(tc.GOMOD)})
+	return o.write(dir)
+}

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestUnsuitableToolchains(t *testing.T) {
+	for want, tc := range map[string]toolchain{
+		"not go1.27.1":     {GOVERSION: "go1.27.1", GOOS: "linux", GOROOT: "/go", GOMODCACHE: "/mod"},
+		"on darwin":        {GOVERSION: "go1.26.2", GOOS: "darwin", GOROOT: "/go", GOMODCACHE: "/mod"},
+		"downloaded":       {GOVERSION: "go1.26.2", GOOS: "linux", GOROOT: "/mod/toolchain", GOMODCACHE: "/mod"},
+		"does not contain": {GOVERSION: "go1.26.2", GOOS: "linux", GOROOT: t.TempDir(), GOMODCACHE: "/mod"},
+	} {
+		_, err := tc.writeOverlay(t.TempDir())
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
+			t.Errorf("%+v: got %v, want one line with %q", tc, err, want)
+		}
+	}
+}
+
+// The tests in testdata report all that a schedule decides, and then fail.
+func TestFailurePrintsItsReplay(t *testing.T) {
+	if os.Getenv("SEED_ROOT") == "" {
+		t.Skip("needs the seeded scheduler: go run ./tests/replay ./tests/replay")
+	}
+	run := func(command string) (schedule, replay string) {
+		cmd := exec.Command("sh", "-c", command)
+		cmd.Dir = "../.."
+		out, err := cmd.CombinedOutput()
+		found := regexp.MustCompile(`schedule: (.*)(?s:.*?)replay: (.*)`).FindStringSubmatch(string(out))
+		if err == nil || found == nil {
+			t.Fatalf("%s: %v\n%s", command, err, out)
+		}
+		return found[1], found[2]
+	}
+	for _, name := range []string{"TestFails", "TestPanics"} {
+		schedule, replay := run("SEED=5 go run ./tests/replay ./tests/replay/testdata -run " + name)
+		if again, _ := run(replay); again != schedule {
+			t.Errorf("%s\n gives %s,\n not %s", replay, again, schedule)
+		}
+		if name != "TestFails" {
+			continue
+		}
+		if other, _ := run(strings.Replace(replay, "SEED=5", "SEED=6", 1)); other == schedule {
+			t.Errorf("another seed gives the same schedule: %s", schedule)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
@@ -43,7 +44,7 @@ type Client struct {
 	jms          bool          // see tether.IsJMS
 	commits      bool          // it stands for the client while a commit forwards messages, none of which is for a broker
 
-	replyDeadline int64 // by clock.Now; see remoteReply
+	unreachable map[string]time.Time // see remoteReply
 }
 
 // NewClient returns a client whose links are of this class.
@@ -224,10 +225,7 @@ func (c *Client) attachSender(r *Request) (transport.Link, *frames.Attach, *amqp
 	if addr.Topic || slices.Contains(t.Capabilities, capTopic) && c.router.treatmentOf(target.Address).Default {
 		target.Capabilities = common(t.Capabilities, capTopic)
 	}
-	var to links.Forwarder = addr
-	if !c.peer.Private && c.router.isRemoteReply(target.Address) {
-		to = &remoteReply{Forwarder: addr, client: c}
-	}
+	to := c.withReplyWait(addr, target.Address)
 	// The address may turn out to be a queue later: a JMS client reconnects before a new router has heard of auto-links.
 	awaitsBroker := c.jms && c.router.Routes.MayBeQueue(target.Address, t.Capabilities)
 	if awaitsBroker || c.transactions != nil && c.router.Routes.IsWaypoint(target.Address, t.Capabilities) {

@@ -107,6 +107,23 @@ func TestLateReply_RouterIsGone(t *testing.T) {
 	}
 }
 
+func TestLateReply_GoneRouterDoesNotShortenAnotherWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := bubble.NewMesh(t, bubble.Options{}, "A", "B")
+		client, address := requester(m.Router("B"), "client", 10, DefaultWindow)
+		service := m.Router("A").Connect("service")
+		service.Attach(Sending("gone", 0, "_topo/0/C/temp.AAAAAAAAAAAAAAA"))
+		wait(5)
+		wantReplyReleased(service, 0)
+		service.Attach(Sending("living", 1, address))
+		service.WantIdle("B may yet connect")
+		m.Line()
+		service.Until("", "flow handle=1 link-credit=250")
+		service.Write(With(Transfer(1, 1), Text("reply")))
+		client.Until("", "transfer")
+	})
+}
+
 func TestReplyAddressesEndWithTheirClients(t *testing.T) {
 	ways(t, bubble.Options{}, func(n *network, from, to *bubble.Router) {
 		addresses := func() (sum int) {

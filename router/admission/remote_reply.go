@@ -1,0 +1,76 @@
+package admission
+
+import (
+	"strings"
+	"time"
+
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/internal/deadline"
+)
+
+// A requester's router may be unreachable for a moment, or gone for good with all its clients. A service's connection
+// waits for it for replyWait, and then not again within replyWaitPeriod, so many late replies cost it one wait.
+const (
+	replyWait       = 5 * time.Second
+	replyWaitPeriod = time.Minute
+	// maxUnreachable is how many such routers a connection remembers.
+	maxUnreachable = 64
+)
+
+// A remoteReply forwards a client's link to a reply address at another router.
+type remoteReply struct {
+	links.Forwarder
+	client *Client
+	router string    // the address without its last part
+	since  time.Time // when the router was found unreachable; zero if it is not
+	timer  deadline.Timer
+}
+
+// withReplyWait returns to, or a remoteReply before it if text is such an address.
+func (c *Client) withReplyWait(to links.Forwarder, text string) links.Forwarder {
+	name := address.Parse(text, c.router.Identity)
+	remote := name.Class == address.Router || name.Class == address.Edge || name == address.Uplink
+	if !remote || c.peer.Private || !address.IsReply(text) {
+		return to
+	}
+	router, _, _ := strings.Cut(address.Trim(text), "/"+address.Replies)
+	return &remoteReply{Forwarder: to, client: c, router: router}
+}
+
+// GateFor implements links.Forwarder. After the wait it grants credit without a destination, so replies are released.
+func (f *remoteReply) GateFor(r *links.Receiver) links.Gate {
+	if gate := f.Forwarder.GateFor(r); gate != links.GateClosed {
+		f.since = time.Time{}
+		f.timer.Stop()
+		delete(f.client.unreachable, f.router)
+		return gate
+	}
+	if f.since.IsZero() {
+		f.since = f.client.unreachableSince(f.router)
+	}
+	left := replyWait - time.Since(f.since)
+	if left <= 0 {
+		return links.GateOpen
+	}
+	f.timer.Set(r.Conn(), left, r.Relieve)
+	return links.GateClosed
+}
+
+// Leave implements links.Forwarder.
+func (f *remoteReply) Leave(r *links.Receiver) {
+	f.timer.Stop()
+	f.Forwarder.Leave(r)
+}
+
+// unreachableSince returns when the connection began to wait for a router, which may be now.
+func (c *Client) unreachableSince(router string) time.Time {
+	if since, known := c.unreachable[router]; known && time.Since(since) < replyWaitPeriod {
+		return since
+	}
+	if c.unreachable == nil || len(c.unreachable) >= maxUnreachable {
+		c.unreachable = make(map[string]time.Time)
+	}
+	c.unreachable[router] = time.Now()
+	return c.unreachable[router]
+}

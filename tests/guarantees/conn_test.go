@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"time"
 
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
@@ -50,6 +51,8 @@ type session struct {
 	windowEnd    amqp.TransferNumber
 	nextDelivery amqp.DeliveryNumber
 	links        map[uint32]*link // by the router's handle, once it has attached
+	// settledHere are the outgoing deliveries that this end has settled or aborted. The router's settlement may cross that.
+	settledHere map[amqp.DeliveryNumber]bool
 
 	window      uint32              // the incoming-window that is kept open
 	incomingEnd amqp.TransferNumber // the first transfer that has not been granted
@@ -64,7 +67,7 @@ func (r *run) dial(name string, at site, role config.Role, desired ...amqp.Symbo
 	}
 	c := &conn{run: r, name: name, router: at.router, socket: socket, wake: sync.NewCond(&r.mu), sessions: map[uint16]*session{}}
 	c.out = amqptest.Header(frames.ProtoAMQP)
-	open := &frames.Open{ContainerID: name, MaxFrameSize: maxFrame, ChannelMax: frames.DefaultChannelMax, DesiredCapabilities: desired}
+	open := &frames.Open{ContainerID: name, Hostname: at.hostname, MaxFrameSize: maxFrame, ChannelMax: frames.DefaultChannelMax, DesiredCapabilities: desired}
 	if at.jms {
 		open.DesiredCapabilities = []amqp.Symbol{"sole-connection-for-container"}
 	}
@@ -78,7 +81,19 @@ func (r *run) dial(name string, at site, role config.Role, desired ...amqp.Symbo
 	r.conns = append(r.conns, c)
 	go c.read()
 	go c.write()
+	if r.sendsHeartbeats {
+		c.heartbeat()
+	}
 	return c
+}
+
+// heartbeat sends empty frames until the connection closes.
+func (c *conn) heartbeat() {
+	if !c.closing {
+		c.out = append(c.out, 0, 0, 0, frames.HeaderSize, 2, 0, 0, 0)
+		c.wake.Broadcast()
+		c.run.after(5*time.Second, c.heartbeat)
+	}
 }
 
 // attach opens a client connection with a single link.
@@ -88,6 +103,7 @@ func (r *run) attach(at site, a *frames.Attach) *link {
 
 func (c *conn) begin(channel uint16, answer bool, window uint32) *session {
 	s := &session{conn: c, channel: channel, links: map[uint32]*link{}, window: window, incomingEnd: amqp.TransferNumber(window)}
+	s.settledHere = map[amqp.DeliveryNumber]bool{}
 	c.sessions[channel] = s
 	c.send(channel, &frames.Begin{
 		RemoteChannel: channel, HasRemoteChannel: answer,
@@ -278,6 +294,9 @@ func (s *session) attach(a *frames.Attach) *link {
 		run: s.conn.run, conn: s.conn, session: s, name: a.Name, handle: a.Handle, presettled: s.conn.run.presettled,
 		sending: a.Role == amqp.RoleSender, unsettled: map[amqp.DeliveryNumber]*message{},
 	}
+	if !l.sending && a.ReceiverSettleMode == amqp.ReceiverSettleSecond {
+		l.awaitsRouter = map[amqp.DeliveryNumber]bool{}
+	}
 	s.conn.links = append(s.conn.links, l)
 	s.conn.send(s.channel, a)
 	return l
@@ -307,11 +326,21 @@ func (s *session) attached(f *frames.Attach, _ []byte) {
 }
 
 func (s *session) disposed(f *frames.Disposition, _ []byte) {
-	if f.Role != amqp.RoleReceiver || !f.Settled {
+	if f.Role == amqp.RoleSender {
+		for _, l := range s.links {
+			l.settledByRouter(f)
+		}
 		return
 	}
+	if !f.Settled {
+		if !f.State.IsTerminal() {
+			return
+		}
+		s.conn.send(s.channel, &frames.Disposition{Role: amqp.RoleSender, First: f.First, Last: f.Last, HasLast: true, Settled: true})
+	}
 	for id := f.First; id <= f.Last && id < s.nextDelivery; id++ {
-		known := false
+		known := s.settledHere[id]
+		s.settledHere[id] = !f.Settled
 		for _, l := range s.conn.links {
 			if m := l.unsettled[id]; m != nil && l.session == s {
 				delete(l.unsettled, id)

@@ -2,7 +2,6 @@ package guarantees
 
 import (
 	"encoding/binary"
-	"maps"
 	"slices"
 	"time"
 
@@ -37,6 +36,7 @@ type link struct {
 	answersDrain func() bool // optional: reports whether it is time for that
 	current      *message
 	stallAt      int // if not 0, the offset at which transmission stops
+	abortAt      int // if not 0, the offset at which the next message that gets there is aborted
 	unsettled    map[amqp.DeliveryNumber]*message
 
 	// For receiving.
@@ -44,6 +44,8 @@ type link struct {
 	onBytes    func(delivery, []byte) // optional: replaces onDelivery for what is not in the ledger
 	incoming   *delivery
 	payload    []byte // of the incoming delivery
+	// awaitsRouter is nil unless the link settles second. It has the deliveries that the router has not settled.
+	awaitsRouter map[amqp.DeliveryNumber]bool
 }
 
 type delivery struct {
@@ -121,6 +123,11 @@ func (l *link) transmit() {
 		if l.current == nil && !l.startDelivery(&t) || l.stallAt > 0 && l.offset >= l.stallAt {
 			return
 		}
+		if l.abortAt > 0 && l.offset >= l.abortAt {
+			l.abortAt = 0
+			l.abortDelivery()
+			continue
+		}
 		m := l.current
 		t.More = true
 		n := min(m.length()-l.offset, c.frame-frames.TransferOverhead(&t))
@@ -165,7 +172,13 @@ func (l *link) startDelivery(t *frames.Transfer) bool {
 func (l *link) abortDelivery() {
 	l.conn.send(l.session.channel, &frames.Transfer{Handle: l.handle, Aborted: true})
 	l.session.nextOutgoing++
-	maps.DeleteFunc(l.unsettled, func(_ amqp.DeliveryNumber, m *message) bool { return m == l.current })
+	for id, m := range l.unsettled {
+		if m == l.current {
+			delete(l.unsettled, id)
+			l.session.settledHere[id] = true
+		}
+	}
+	l.current.aborted = true
 	l.current, l.offset = nil, 0
 }
 
@@ -176,9 +189,15 @@ func (l *link) handleTransfer(t *frames.Transfer, payload []byte) {
 		}
 		l.count++
 		l.incoming, l.payload = &delivery{id: t.DeliveryID, state: t.State.Clone()}, l.payload[:0]
+		if l.awaitsRouter != nil {
+			l.awaitsRouter[t.DeliveryID] = true
+		}
 	}
 	d := l.incoming
 	d.settled = d.settled || t.Settled
+	if d.settled || t.Aborted {
+		delete(l.awaitsRouter, d.id)
+	}
 	if len(l.payload)+len(payload) > cap(l.payload) {
 		l.payload = slices.Grow(l.payload, len(l.payload)+len(payload)) // append would copy more often
 	}
@@ -204,6 +223,13 @@ func (l *link) settle(d delivery, outcome messaging.DeliveryState) bool {
 	if d.settled || !l.open() {
 		return false
 	}
-	l.conn.send(l.session.channel, &frames.Disposition{Role: amqp.RoleReceiver, First: d.id, Last: d.id, Settled: true, State: outcome})
+	waits := l.awaitsRouter[d.id]
+	l.conn.send(l.session.channel, &frames.Disposition{Role: amqp.RoleReceiver, First: d.id, Last: d.id, Settled: !waits, State: outcome})
 	return true
+}
+
+func (l *link) settledByRouter(f *frames.Disposition) {
+	for id := f.First; f.Settled && id <= f.Last; id++ {
+		delete(l.awaitsRouter, id)
+	}
 }

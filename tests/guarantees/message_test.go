@@ -57,6 +57,10 @@ type message struct {
 	sender *sender
 	sentAt time.Time // of the first frame
 
+	receivedAt time.Time // last
+	quietAt    time.Time // see noteQuiet
+
+	aborted    bool
 	complete   bool // the sender wrote the last frame
 	hasOutcome bool
 	outcome    messaging.StateKind

@@ -3,14 +3,11 @@ package guarantees
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"sluice/amqp/messaging"
-	"sluice/router/control/config"
-	"sluice/router/control/logging"
 	"sluice/router/forward"
 )
 
@@ -82,98 +79,13 @@ func (m *mixed) receipts(s *subscription, msg *message) (list []*consumer) {
 	return list
 }
 
-// underWayUntil is the last time at which a message may have been in a router.
-func (msg *message) underWayUntil() time.Time {
-	if settler := msg.kind.settler; msg.hasOutcome && settler != byRouter && settler != byBroker {
-		return msg.outcomeAt
-	}
-	return time.Now()
-}
-
-// inOutage reports whether a message may have been between routers while their routes were broken.
-func (m *mixed) inOutage(msg *message) bool { return m.disrupted(msg.sentAt, msg.underWayUntil()) }
-
-// slowFor reports whether a receiver of the subscription was throttled while a message was under way,
-// or so shortly before that it may not have caught up.
-func (m *mixed) slowFor(s *subscription, msg *message) bool {
-	begin := msg.sentAt.Add(-m.propagation() - sweepInterval)
-	return slices.ContainsFunc(s.members, func(c *consumer) bool { return c.slowBetween(begin, msg.underWayUntil()) })
-}
-
-// maySkip reports whether the patience may have cost a subscription a message.
-func (m *mixed) maySkip(s *subscription, msg *message) bool {
-	if !m.patience || !s.source.skippable() || !s.wants(msg.template) {
-		return false
-	}
-	distantWorkers := s.source.shared() && m.mesh != nil && m.rtt > 2*time.Millisecond // their credit takes round trips
-	return distantWorkers || m.slowFor(s, msg)
-}
-
-// mayTimeOut reports whether a receiver may have kept a message for longer than the unsettled timeout.
-func (m *mixed) mayTimeOut(msg *message) bool {
-	return m.hadUnsettledTimeout && slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
-		return s.wants(msg.template) && m.slowFor(s, msg)
-	})
-}
-
-// mayBeDisplaced reports whether a stream has waited for the stall timeout, after a worker that it may have
-// chosen has left.
-func (m *mixed) mayBeDisplaced(msg *message) bool {
-	left := func(c *consumer) bool { return c.vanished(msg.sentAt) || c.leftAt.After(msg.sentAt) }
-	return msg.streamed() && m.mayHaveStalled(msg) &&
-		slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
-			return s.source.shared() && s.wants(msg.template) && slices.ContainsFunc(s.members, left)
-		})
-}
-
-// mayHaveStalled reports whether the stall timeout may have ended a message. A pre-settled one has no outcome, so its
-// sender's router must have logged the abort and counted a drop instead.
-func (m *mixed) mayHaveStalled(msg *message) bool {
-	deadline := msg.sentAt.Add(config.DefaultAddress().StallTimeout)
-	if !msg.sender.presettled {
-		return msg.hasOutcome && !msg.outcomeAt.Before(deadline)
-	}
-	from := msg.sender.conn
-	logged := time.Now().After(deadline) && slices.ContainsFunc(from.router.Inside().Logs.Recent(1000), func(l logging.Line) bool {
-		return !l.Time.Before(deadline) && strings.Contains(l.Text, "aborted a half-sent message") &&
-			strings.Contains(l.Text, " container="+from.name+" ")
-	})
-	return logged && slices.ContainsFunc(slices.Collect(maps.Keys(m.drops())), func(key string) bool {
-		return strings.HasPrefix(key, from.router.ID+"/") && strings.HasSuffix(key, "/other")
-	})
-}
-
-func (m *mixed) mayHaveExpired(msg *message) bool {
-	if settler := msg.kind.settler; msg.hasOutcome && settler != byRouter && settler != byBroker {
-		return msg.ttl > 0 && msg.outcomeAt.Sub(msg.sentAt) >= msg.ttl
-	}
-	return msg.ttl > 0
-}
-
-// endangered reports whether something has happened that may cost a message, whoever its receivers are.
-func (m *mixed) endangered(msg *message) bool {
-	p := m.producerOf[msg.sender]
-	switch {
-	case !msg.complete, p.killed() && !msg.hasOutcome, m.inOutage(msg), m.mayHaveExpired(msg):
-		return true
-	case m.mayTimeOut(msg), m.mayBeDisplaced(msg):
-		return true
-	case msg.kind == replyKind && p.to == nil:
-		return msg.replyTo.throttles > 0 // unread replies are released
-	}
-	return msg.streamed() && len(p.conn.links) > 1 // another link may have filled its session
-}
-
 func (s *subscription) lostMember(since time.Time) bool {
 	return slices.ContainsFunc(s.members, func(c *consumer) bool { return c.vanished(since) })
 }
 
 // owed reports whether a subscription must get a message.
 func (m *mixed) owed(s *subscription, msg *message) bool {
-	if !m.covers(s, msg.template, msg.sentAt) || m.endangered(msg) || m.maySkip(s, msg) {
-		return false
-	}
-	return !s.lostMember(msg.sentAt) || s.redelivers(msg)
+	return m.covers(s, msg.template, msg.sentAt) && m.exceptionAt(s, msg) == ""
 }
 
 // redelivers reports whether a message survives the loss of its receiver.
@@ -187,6 +99,8 @@ func (s *subscription) redelivers(msg *message) bool {
 // lacks says what is still due to a message; nothing if it is done with.
 func (m *mixed) lacks(msg *message) string {
 	switch s := msg.sender; {
+	case msg.aborted:
+		return ""
 	case s.open() && !msg.complete:
 		return "is half sent"
 	case s.open() && !s.presettled && !msg.hasOutcome:
@@ -203,6 +117,7 @@ func (m *mixed) lacks(msg *message) string {
 func (m *mixed) checkMessages() {
 	var dropped []*message
 	for _, msg := range m.messages {
+		m.countCoverage(msg)
 		if lack := m.lacks(msg); lack != "" {
 			m.violation("loss", "%s %s", m.describe(msg), lack)
 		}
@@ -361,6 +276,9 @@ func (m *mixed) checkClients() {
 		if !m.handsOver(c.subscription) {
 			m.checkOrderAt(c)
 		}
+		if c.open() && len(c.awaitsRouter) > 0 {
+			m.violation("no second settlement", "%d messages of %s", len(c.awaitsRouter), c.name)
+		}
 		if !c.leftAt.IsZero() && !c.ended {
 			m.violation("drain without end", "%s, credit %d", c.name, c.link.credit())
 		}
@@ -372,7 +290,7 @@ func (m *mixed) checkClients() {
 	}
 	for _, c := range m.conns {
 		for _, l := range c.links {
-			excused := l.expelled && (m.disrupted(m.lastRead(l), l.endedAt) || m.orphaned(l) || m.recovery.depot.excuses(l))
+			excused := l.expelled && (m.disrupted(m.lastRead(l), l.endedAt) || m.recovery.depot.excuses(l))
 			if l.expelled && c.accept == nil && !excused {
 				m.violation("link ended without a fault", "%s", l.name)
 			}
@@ -390,19 +308,12 @@ func (m *mixed) lastRead(l *link) time.Time {
 	return l.endedAt
 }
 
-// orphaned reports whether a link sends to the dynamic address of a receiver that has left.
-func (m *mixed) orphaned(l *link) bool {
-	return slices.ContainsFunc(m.producers, func(p *producer) bool {
-		return p.link == l && p.to != nil && p.to.replyTo != nil && !p.to.replyTo.stays()
-	})
-}
-
 // checkExpiry finds messages that still wait for credit long after their ttl.
 func (m *mixed) checkExpiry() {
 	for _, msg := range m.messages {
 		p := m.producerOf[msg.sender]
 		switch {
-		case msg.ttl == 0, time.Since(msg.sentAt) < 3*time.Second, msg.hasOutcome, p.presettled, !p.open():
+		case msg.ttl == 0, time.Since(msg.sentAt) < 3*time.Second, msg.hasOutcome, msg.aborted, p.presettled, !p.open():
 		case !p.isolated() || p.queued > 128<<10: // it may not have entered the router
 		case m.everHad(msg.kind, func(c *consumer) bool { return c.throttled && c.bottleneck != slowCredit }): // it may have left it
 		case msg.kind.settler == byBroker:

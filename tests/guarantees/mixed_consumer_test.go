@@ -137,6 +137,7 @@ func (m *mixed) addConsumer(router *bubble.Router, k *kind, src *source, plain b
 			colour = "blue" // one receiver without a selector ends the filtering
 		}
 	}
+	at.settlesSecond = m.secondSettlement && m.rng.IntN(2) == 0
 	if c.bottleneck == slowWindow {
 		at.window = pick(m.rng, []uint32{1, 8, 100})
 	}

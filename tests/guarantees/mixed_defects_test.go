@@ -68,7 +68,7 @@ func (m *mixed) breakBetweenRouters() {
 	if list := slices.DeleteFunc(at.Inside().All(), func(c *live.Connection) bool { return !c.Role.BetweenRouters() }); len(list) > 0 {
 		c := pick(rng, list)
 		m.logf("router %s has an internal error on its connection %d to another router", at.ID, c.ID)
-		m.outages = append(m.outages, &period{time.Now(), time.Now().Add(redial + convergence)})
+		m.endOutage(m.beginOutage(at.ID), redial)
 		m.injectDefect(at, c)
 	}
 }

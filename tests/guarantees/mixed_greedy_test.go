@@ -21,7 +21,7 @@ func (m *mixed) startGreedyClient() {
 			r.Inside().Shared.Quota.SetLimit(totalAddresses, greedyLimit)
 		}
 	}
-	router := m.routers[m.greedyAt%len(m.routers)]
+	router := pick(m.random("greedy"), m.routers)
 	m.logf("a greedy client attaches %d receivers at %s", greedyLimit, router.ID)
 	c := m.dial("greedy", site{router: router}, config.RoleNormal)
 	c.accept = func(*link) {} // so that its refusals are not logged

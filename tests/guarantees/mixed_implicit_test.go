@@ -1,13 +1,9 @@
 package guarantees
 
 import (
-	"flag"
-
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 )
-
-var mixedImplicit = flag.Bool("mixed.implicit", false, "have only an implicit topic in every run of the mixed test")
 
 // bulletin has no section. JMS subscribers make it an implicit topic, whose plain receivers compete.
 const bulletin = "bulletin"
@@ -32,14 +28,4 @@ func (m *mixed) publishedLate(c *consumer, msg *message) bool {
 func (m *mixed) beforeDelegation(c *consumer, msg *message) bool {
 	s, at := c.subscription, c.conn.router
 	return s.source.jms && s.source.shared() && isEdge(at.ID) && msg.sender.conn.router == at && !m.knownAt(s.members[0], msg.sentAt)
-}
-
-// addImplicitTopic draws nothing, so that plans without the kind stay what their seeds have been.
-func (p *plan) addImplicitTopic(seed int) {
-	switch {
-	case *mixedImplicit:
-		p.kinds, p.longSelectors = []*kind{implicitKind}, false
-	case seed%5 == 4:
-		p.kinds = append(p.kinds, implicitKind)
-	}
 }

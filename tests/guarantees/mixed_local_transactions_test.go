@@ -2,7 +2,6 @@ package guarantees
 
 import (
 	"fmt"
-	"hash/crc32"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -64,7 +63,7 @@ func transactional(id string, outcome messaging.DeliveryState) messaging.Deliver
 func (m *mixed) transferInTransactions() {
 	all := &m.transfers
 	if all.rng == nil {
-		all.rng = rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(m.String()))), 3))
+		all.rng = m.random("local transactions")
 	}
 	rng := all.rng
 	if len(m.live) == 0 || rng.IntN(16) != 0 {

@@ -1,10 +1,12 @@
 package guarantees
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"sluice/buffers"
+	"sluice/router/control/live"
 	"sluice/router/forward"
 	"sluice/tests/harness/bubble"
 )
@@ -52,10 +54,26 @@ func (m *mixed) memoryBound() (bytes int64) {
 	return bytes + pool
 }
 
+// smallMemory is a memoryLimit at which the clients of a run reach their quotas.
+const smallMemory = 24 << 20
+
 func (m *mixed) checkMemory() {
+	for _, r := range m.live {
+		if used := r.Memory().InUse(); m.memoryLimit && used > smallMemory {
+			m.violation("memoryLimit", "%d KiB of buffers at %s", used>>10, r.ID)
+		}
+		if m.memoryLimit && slices.ContainsFunc(r.Inside().All(), reachesQuota) {
+			m.coverage["runs in which a client reached its memory quota"] = 1
+		}
+	}
 	if used, bound := buffers.InUse()-m.baseMemory, m.memoryBound(); used > bound {
 		m.violation("memory", "%d KiB of buffers, bound %d KiB\n%s", used>>10, bound>>10, m.routerStatus())
 	}
+}
+
+func reachesQuota(c *live.Connection) bool {
+	h := c.Driver.Conn().Holder()
+	return !h.Router() && h.Tight()
 }
 
 // whileDeaf calls f with an address whose receivers have stopped reading their sockets.
@@ -160,7 +178,9 @@ func (m *mixed) sentBytes(except ...*producer) (bytes int64) {
 // there. Clients keep theirs.
 func (m *mixed) squeezeNeighbours() {
 	if m.squeezed {
-		squeeze(64<<20, m.live)
+		for _, r := range m.live {
+			squeeze(cmp.Or(r.Memory().Limit(), 64<<20), []*bubble.Router{r})
+		}
 	}
 }
 

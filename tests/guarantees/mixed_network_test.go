@@ -16,7 +16,7 @@ type network struct {
 	cables []*cable
 	repair func() // ends the present cut or outage; nil without one
 
-	outages []*period // in which a connection between routers was broken, until the routes had settled again
+	outages []*routeOutage
 	stalls  []*period
 }
 
@@ -33,8 +33,10 @@ func (p *period) overlaps(begin, end time.Time) bool {
 }
 
 const (
-	// convergence is how long routers may take to reconnect and to agree on routes.
-	convergence = 15 * time.Second
+	// convergence is how long routers may take to agree on routes, beyond the propagation of news.
+	convergence = 3 * time.Second
+	// maxBackoff is the longest wait between a connector's attempts.
+	maxBackoff = 10 * time.Second
 	// maxHarmlessStall is shorter than the time after which routers avoid a silent neighbour.
 	maxHarmlessStall = 1200 * time.Millisecond
 )
@@ -45,7 +47,10 @@ func (m *mixed) startNetwork() {
 	if m.topology == "A" {
 		m.routers = append(m.routers, bubble.New(m.T, m.tunedOptions("A")))
 	} else {
-		m.mesh, m.link = bubble.NewMesh(m.T, bubble.Options{}), &bubble.Link{RTT: m.rtt, Bandwidth: m.bandwidth}
+		m.mesh, m.link = bubble.NewMesh(m.T, bubble.Options{}), &bubble.Link{RTT: m.rtt}
+		if m.thin {
+			m.link.Bandwidth = 100e6
+		}
 		m.mesh.SetLink(m.link)
 		if m.sites.rng != nil {
 			m.mesh.Enroll()
@@ -87,7 +92,7 @@ func (m *mixed) join(c *cable) {
 func (m *mixed) connectBroker(first *bubble.Router) {
 	if m.hasBroker() {
 		// A link route fits a broker's credit to the size of the messages.
-		m.startBroker(site{router: first, artemis: m.artemis}).yieldsCredit = slices.Contains(m.kinds, linkRouteKind)
+		m.startBroker(site{router: first, artemis: m.artemis && slices.Contains(m.kinds, waypointKind)}).yieldsCredit = slices.Contains(m.kinds, linkRouteKind)
 	}
 	if slices.Contains(m.kinds, linkRouteKind) {
 		m.connectBank(first)
@@ -99,19 +104,72 @@ func (m *mixed) propagation() time.Duration {
 	return propagation + time.Duration(len(m.cables))*(2*m.rtt+100*time.Millisecond)
 }
 
-// disrupted reports whether routes may have been broken or changing in a span of time.
+// A routeOutage lasts from a fault until the routes have settled again.
+type routeOutage struct {
+	period
+	routers []string // the one that has failed, or the ends of a connection; none for the whole network
+}
+
+// disrupted reports whether any routes may have been broken or changing in a span of time.
 func (n *network) disrupted(begin, end time.Time) bool {
-	return slices.ContainsFunc(n.outages, func(p *period) bool { return p.overlaps(begin, end) })
+	return slices.ContainsFunc(n.outages, func(o *routeOutage) bool { return o.overlaps(begin, end) })
+}
+
+// disruptedBetween is disrupted for the routes between some routers.
+func (n *network) disruptedBetween(begin, end time.Time, ends ...string) bool {
+	onPath := n.between(ends)
+	return slices.ContainsFunc(n.outages, func(o *routeOutage) bool {
+		return o.overlaps(begin, end) && !slices.ContainsFunc(o.routers, func(id string) bool { return !onPath[id] })
+	})
+}
+
+// between returns the routers on all paths between some, and the interior routers of those at the edge.
+func (n *network) between(ends []string) map[string]bool {
+	onPath := map[string]bool{}
+	var walk func(path []string)
+	walk = func(path []string) {
+		last := path[len(path)-1]
+		if slices.Contains(ends, last) || len(path) == 2 && isEdge(path[0]) {
+			for _, id := range path {
+				onPath[id] = true
+			}
+		}
+		if len(path) > 1 && isEdge(last) {
+			return
+		}
+		for _, c := range n.cables {
+			if c.from == last && !slices.Contains(path, c.to) {
+				walk(append(path, c.to))
+			} else if c.to == last && !slices.Contains(path, c.from) {
+				walk(append(path, c.from))
+			}
+		}
+	}
+	for _, id := range ends {
+		walk([]string{id})
+	}
+	return onPath
+}
+
+// beginOutage returns one that lasts until endOutage.
+func (n *network) beginOutage(routers ...string) *routeOutage {
+	o := &routeOutage{period{begin: time.Now()}, routers}
+	n.outages = append(n.outages, o)
+	return o
+}
+
+// endOutage takes the time from now until the routers are connected again.
+func (m *mixed) endOutage(o *routeOutage, reconnect time.Duration) {
+	o.end = time.Now().Add(reconnect + convergence + m.propagation())
 }
 
 // breakUntilRepaired begins an outage. There is one at a time.
-func (m *mixed) breakUntilRepaired(repair func()) {
-	outage := &period{begin: time.Now()}
-	m.outages = append(m.outages, outage)
+func (m *mixed) breakUntilRepaired(routers []string, repair func()) {
+	outage := m.beginOutage(routers...)
 	m.repair = func() {
 		m.repair = nil
 		repair()
-		outage.end = time.Now().Add(convergence)
+		m.endOutage(outage, min(time.Since(outage.begin), maxBackoff)) // a connector's backoff doubles
 	}
 }
 
@@ -121,7 +179,7 @@ func (m *mixed) cut() {
 	}
 	c := pick(m.rng, m.cables)
 	m.logf("the connection %s-%s is cut", c.from, c.to)
-	m.breakUntilRepaired(func() {
+	m.breakUntilRepaired([]string{c.from, c.to}, func() {
 		m.logf("the connection %s-%s is restored", c.from, c.to)
 		m.unlocked(func() { m.join(c) })
 	})
@@ -138,21 +196,32 @@ func (m *mixed) stall() {
 		d *= 5
 	}
 	if d > maxHarmlessStall {
-		m.outages = append(m.outages, &period{now, now.Add(d + convergence)})
+		m.endOutage(m.beginOutage(), d)
 	}
 	m.logf("the network stalls for %v", d)
 	m.network.stalls = append(m.network.stalls, &period{now, now.Add(d)})
 	m.link.Stall(d)
 }
 
-func (m *mixed) crash() {
-	m.stopRouter("crashes", func(r *bubble.Router) {
-		for _, c := range m.conns {
-			if c.router == r {
-				c.abort()
-			}
+func (m *mixed) crash() { m.stopRouter("crashes", m.crashRouter) }
+
+func (m *mixed) crashRouter(r *bubble.Router) {
+	for _, c := range m.conns {
+		if c.router == r {
+			c.abort()
 		}
-		m.unlocked(r.Crash)
+	}
+	m.unlocked(r.Crash)
+}
+
+// freeze has a router fall silent with its connections open, sometimes beyond the idle timeout. It is then killed.
+func (m *mixed) freeze() {
+	m.stopRouter("freezes", func(r *bubble.Router) {
+		m.unlocked(func() { r.Mesh().Freeze(r.ID) })
+		m.producerSends()
+		m.sleep(pick(m.rng, []time.Duration{1, 5, 20}) * time.Second)
+		m.logf("router %s is killed", r.ID)
+		m.crashRouter(r)
 	})
 }
 
@@ -166,7 +235,7 @@ func (m *mixed) stopRouter(how string, stop func(*bubble.Router)) {
 	old := m.live[i]
 	m.live = slices.Delete(m.live, i, i+1)
 	m.logf("router %s %s", old.ID, how)
-	m.breakUntilRepaired(func() {
+	m.breakUntilRepaired([]string{old.ID}, func() {
 		var next *bubble.Router
 		m.unlocked(func() { next = old.Restart() })
 		m.logf("router %s starts again", old.ID)

@@ -1,8 +1,6 @@
 package guarantees
 
 import (
-	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -123,24 +121,23 @@ type plan struct {
 	seed uint64
 
 	greedy   bool // see startGreedyClient
-	greedyAt int  // chooses its router
 	squeezed bool // see squeezeNeighbours
 	suspends bool // see suspendAddresses
 
 	closestBinding bool // the exchange feeds a closest address instead of a balanced one
 
-	topology  string
-	rtt       time.Duration // of each connection between routers
-	bandwidth int64
-	tight     bool // small buffers and marks
-	kinds     []*kind
-	sizes     []int
-	crowd     bool // every router has a receiver, and senders that begin at the same moment
-	files     bool // large messages cross on their way to several receivers
-	flood     bool // before the end, one sender tries to fill the routers
-	visitors  bool // many senders come, send and go
-	patience  bool // slow subscribers are skipped, at least for part of the run
-	retunes   bool // reloads change the limits and timeouts of the addresses in use
+	topology string
+	rtt      time.Duration // of each connection between routers
+	thin     bool          // those connections carry 100 Mbit/s
+	tight    bool          // small buffers and marks
+	kinds    []*kind
+	sizes    []int
+	crowd    bool // every router has a receiver, and senders that begin at the same moment
+	files    bool // large messages cross on their way to several receivers
+	flood    bool // before the end, one sender tries to fill the routers
+	visitors bool // many senders come, send and go
+	patience bool // slow subscribers are skipped, at least for part of the run
+	retunes  bool // reloads change the limits and timeouts of the addresses in use
 
 	artemis bool // the broker of the waypoint is that product, and drains like it
 
@@ -149,69 +146,15 @@ type plan struct {
 
 	presettled, anonymous, sharedSessions, priorities, ttl, selectors bool
 	slow, grantOnce, refusals, departures, kills                      bool
-	cuts, stalls, crashes, shutdowns, reloads                         bool
-}
+	cuts, stalls, crashes, shutdowns, reloads, freezes                bool
 
-func drawPlan(rng *rand.Rand) (p plan) {
-	oneIn := func(n int) bool { return rng.IntN(n) == 0 }
-	p.topology, p.sizes = pick(rng, topologies), pick(rng, sizeMixes)
-	p.rtt = pick(rng, []time.Duration{0, 2, 20, 100, 300}) * time.Millisecond
-	if oneIn(8) {
-		p.bandwidth = 100e6
-	}
-	for range pick(rng, []int{1, 1, 2, 3, 8}) {
-		k := pick(rng, kinds)
-		if !slices.Contains(p.kinds, k) && (k.settler != byBroker || !p.hasBroker()) {
-			p.kinds = append(p.kinds, k)
-		}
-	}
-	p.tight, p.crowd, p.flood = oneIn(2), oneIn(8), oneIn(10)
-	p.presettled, p.anonymous, p.sharedSessions = oneIn(2), oneIn(3), oneIn(4)
-	p.priorities, p.ttl, p.selectors = oneIn(2), oneIn(3), oneIn(2)
-	p.slow, p.grantOnce, p.refusals, p.departures, p.kills = !oneIn(4), !oneIn(3), oneIn(3), !oneIn(3), oneIn(4)
-	if oneIn(2) {
-		p.cuts, p.stalls, p.crashes, p.shutdowns, p.reloads = oneIn(3), oneIn(3), oneIn(4), oneIn(3), oneIn(3)
-	}
-	p.visitors, p.patience, p.retunes = oneIn(4), oneIn(3), oneIn(4)
-	if p.files = oneIn(6) || *mixedFiles; p.files {
-		k := pick(rng, []*kind{multicastKind, topicKind, topicKind, topicKind, exchangeKind, alarmKind})
-		p.kinds = append([]*kind{k}, slices.DeleteFunc(p.kinds, func(o *kind) bool { return o == k })...)
-		p.tight = p.tight || !oneIn(3)
-	}
-	if p.longSelectors = p.selectors && p.topology != "A" && oneIn(3); p.longSelectors && !slices.Contains(p.kinds, topicKind) {
-		p.kinds = append(p.kinds, topicKind)
-	}
-	return p
+	implicitTopic, stalledSibling, internalErrors, tapped, enrolled     bool
+	policy, tenants, memoryLimit, heartbeats                            bool
+	aborts, secondSettlement, lateReplies, ignoredOutcomes, busyWorkers bool
 }
 
 func (p *plan) hasBroker() bool {
 	return slices.ContainsFunc(p.kinds, func(k *kind) bool { return k.settler == byBroker })
-}
-
-func (p plan) String() string {
-	var words []string
-	for _, k := range p.kinds {
-		words = append(words, k.name)
-	}
-	words = append(words, fmt.Sprintf("on %q, rtt %v, sizes %v:", p.topology, p.rtt, p.sizes))
-	for _, feature := range []struct {
-		name string
-		on   bool
-	}{
-		{"thin", p.bandwidth > 0}, {"tight", p.tight}, {"crowd", p.crowd}, {"files", p.files}, {"flood", p.flood},
-		{"presettled", p.presettled}, {"anonymous", p.anonymous}, {"shared-sessions", p.sharedSessions},
-		{"priorities", p.priorities}, {"ttl", p.ttl}, {"selectors", p.selectors}, {"long-selectors", p.longSelectors},
-		{"costly-selectors", p.costlySelectors},
-		{"slow", p.slow}, {"grant-once", p.grantOnce}, {"refusals", p.refusals}, {"departures", p.departures}, {"kills", p.kills},
-		{"cuts", p.cuts}, {"stalls", p.stalls}, {"crashes", p.crashes}, {"shutdowns", p.shutdowns}, {"reloads", p.reloads},
-		{"artemis", p.artemis}, {"visitors", p.visitors}, {"patience", p.patience}, {"retunes", p.retunes},
-		{"suspends", p.suspends}, {"closest-binding", p.closestBinding},
-	} {
-		if feature.on {
-			words = append(words, feature.name)
-		}
-	}
-	return strings.Join(words, " ")
 }
 
 // options configures a router. The exchange and the broker are at A.
@@ -238,6 +181,15 @@ func (p *plan) options(id string) bubble.Options {
 	if p.tight {
 		l := &o.Limits
 		l.SessionBytes, l.LinkBytes, l.OutgoingHigh, l.OutgoingLow = 512<<10, 256<<10, 64<<10, 32<<10
+	}
+	if p.heartbeats {
+		o.Limits.IdleTimeout = defaultLimits.IdleTimeout
+	}
+	if p.memoryLimit {
+		o.MemoryLimit = smallMemory
+	}
+	if p.policy {
+		o.Vhosts = mixedVhosts
 	}
 	if id == "A" {
 		o.Exchanges = []config.Exchange{{Name: "x", Address: "x"}}

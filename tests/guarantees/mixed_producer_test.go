@@ -1,6 +1,7 @@
 package guarantees
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -212,6 +213,39 @@ func (m *mixed) producerDies() {
 		m.logf("%s stops at byte %d of a message, and is killed in %v", p.name, p.stallAt, d)
 		m.after(d, func() { m.kill(p.conn) })
 	}
+}
+
+// producerAborts has one give up a message in the middle, and go on with others.
+func (m *mixed) producerAborts() {
+	p := m.anyProducer()
+	if p == nil {
+		return
+	}
+	if to := cmp.Or(p.to, m.drawTarget(pick(m.rng, m.kinds))); to != nil {
+		t := *to
+		t.colour, p.abortAt = "red", pick(m.rng, []int{1, 20_000, 200 << 10})
+		m.logf("%s aborts a message to %s at byte %d", p.name, t.target, p.abortAt)
+		m.send(p, 1, t, p.abortAt+2*maxFrame)
+		m.sendBatch(p)
+	}
+}
+
+// burstAndClose has producers spend their credit at once, above a tight high mark, and close without looking at outcomes.
+func (m *mixed) burstAndClose() {
+	m.whileDeaf(func(to *traits) {
+		router, t := pick(m.rng, m.live), *to
+		t.colour = "red"
+		var producers []*producer
+		for range 10 {
+			producers = append(producers, m.addProducer(router, pick(m.rng, []*traits{to, nil}), nil))
+		}
+		m.sleep(m.propagation())
+		for _, p := range producers {
+			p.autoClose = true
+			m.send(p, 15, t, 15_000)
+		}
+		m.sleep(m.propagation())
+	})
 }
 
 // startCrowd fills the windows between all routers at the same moment.

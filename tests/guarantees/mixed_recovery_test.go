@@ -3,7 +3,6 @@ package guarantees
 import (
 	"bytes"
 	"fmt"
-	"hash/crc32"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -63,7 +62,7 @@ func (m *mixed) connectJMS(name string, at *bubble.Router, target string) *link 
 func (m *mixed) sendWithFailover() {
 	r := &m.recovery
 	if r.rng == nil {
-		r.rng = rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(m.String()))), 5))
+		r.rng = m.random("recovery")
 		r.stored = map[string]int{}
 	}
 	if !m.hasBroker() || len(m.live) == 0 || r.rng.IntN(12) != 0 {

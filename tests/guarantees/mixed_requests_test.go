@@ -2,7 +2,6 @@ package guarantees
 
 import (
 	"fmt"
-	"hash/crc32"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -42,7 +41,7 @@ var replyPlaces = [][2]string{
 
 func (m *mixed) startRequests() {
 	m.requests.ledger = &run{T: m.T, violations: m.violations, start: m.start, quiet: true}
-	m.requests.rng = rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(m.String()))), 1))
+	m.requests.rng = m.random("requests")
 }
 
 // subscribeThenSend sometimes sets up a service and its client, which asks when all routers know the service.

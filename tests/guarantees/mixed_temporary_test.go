@@ -2,7 +2,6 @@ package guarantees
 
 import (
 	"fmt"
-	"hash/crc32"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -38,7 +37,7 @@ type temporaryQueue struct {
 func (m *mixed) replyToTemporaryQueue() {
 	all := &m.temporaries
 	if all.rng == nil {
-		all.rng = rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(m.String()))), 6))
+		all.rng = m.random("temporary")
 	}
 	rng, n := all.rng, len(all.all)
 	if len(m.live) == 0 || rng.IntN(30) != 0 {

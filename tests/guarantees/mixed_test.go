@@ -1,75 +1,16 @@
 package guarantees
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"sluice/buffers"
 	"sluice/router/forward"
 )
-
-var (
-	mixedFirst = flag.Int("mixed.first", -1, "first seed of the mixed test; by default 0, or a random one with -mixed.time")
-	mixedSeeds = flag.Int("mixed.seeds", 0, "number of seeds; by default 40, or unlimited with -mixed.time")
-	mixedFiles = flag.Bool("mixed.files", false, "have large messages cross in every run of the mixed test")
-	mixedTime  = flag.Duration("mixed.time", 0, "how long to go on with further seeds")
-
-	mixedSuspends = flag.Bool("mixed.suspends", false, "suspend idle remote addresses in every run of the mixed test")
-	mixedSites    = flag.Bool("mixed.sites", false, "make the routers sites of \"sluice mesh\" in every run of the mixed test")
-)
-
-// TestMixed runs everything at once: each seed draws a topology, kinds of addresses, messages and
-// clients, and faults. A seed fixes the events, but not the scheduling of goroutines.
-func TestMixed(t *testing.T) {
-	first, n, began := max(*mixedFirst, 0), *mixedSeeds, time.Now()
-	if *mixedFirst < 0 && *mixedTime > 0 {
-		first = rand.IntN(1e9)
-	}
-	if n == 0 && *mixedTime == 0 {
-		n = 40
-	}
-	var failed []int
-	seed := first
-	for ; (n == 0 || seed < first+n) && (*mixedTime == 0 || time.Since(began) < *mixedTime); seed++ {
-		passed := t.Run(fmt.Sprint("Seed", seed), func(t *testing.T) {
-			sampleIfShort(t)
-			rng := rand.New(rand.NewPCG(uint64(seed), 0))
-			p := drawPlan(rng)
-			p.addImplicitTopic(seed)
-			p.costlySelectors = p.selectors && seed%2 == 0
-			p.greedy, p.greedyAt = seed%8 == 3, seed/8
-			p.artemis = slices.Contains(p.kinds, waypointKind) && seed%2 == 0
-			p.squeezed = seed%4 == 1
-			p.closestBinding = seed%3 == 1
-			p.suspends = seed%5 == 2 || *mixedSuspends
-			p.anonymous = p.anonymous || p.suspends // a sender with a target keeps its address awake
-			p.seed = uint64(seed)
-			if *mixedTime > 0 {
-				fmt.Printf("seed %d: %v\n", seed, p) // a panic in a router does not name the test
-			}
-			synctest.Test(t, func(t *testing.T) { runMixed(t, p, rng) })
-		})
-		if !passed {
-			failed = append(failed, seed)
-		}
-		if !passed && flag.Lookup("test.failfast").Value.String() == "true" {
-			n = seed - first + 1
-		}
-	}
-	if len(failed) > 0 {
-		t.Cleanup(func() {
-			t.Errorf("%d of the seeds %d to %d failed: %v; repeat one with -mixed.first=SEED -mixed.seeds=1", len(failed), first, seed-1, failed)
-		})
-	} else if *mixedTime > 0 {
-		fmt.Printf("the seeds %d to %d passed\n", first, seed-1)
-	}
-}
 
 // The budget keeps a run short. It counts body bytes, and messageCost for each message.
 const (
@@ -87,6 +28,8 @@ type mixed struct {
 	rng    *rand.Rand
 	budget int
 
+	coverage coverage
+	probes   []*probe
 	requests requests
 	bank     bank
 
@@ -110,30 +53,20 @@ type mixed struct {
 	baseMemory int64 // of buffers, before the routers started
 }
 
-func runMixed(t *testing.T, p plan, rng *rand.Rand) {
+func runMixed(t *testing.T, p plan) coverage {
 	m := &mixed{
-		run:  &run{T: t, violations: map[string]*violation{}, quiet: true, start: time.Now()},
-		plan: p, rng: rng, budget: runBudget, baseMemory: buffers.InUse(),
+		run:  &run{T: t, violations: map[string]*violation{}, quiet: true, start: time.Now(), sendsHeartbeats: p.heartbeats},
+		plan: p, rng: p.random("events"), budget: runBudget, baseMemory: buffers.InUse(),
 		producerOf: map[*sender]*producer{}, consumerOf: map[*worker]*consumer{},
-		losses: map[lossKey]forward.Loss{},
+		losses: map[lossKey]forward.Loss{}, coverage: coverage{},
 	}
 	t.Cleanup(func() { // runs after the routers' own checks
 		if t.Failed() {
 			t.Logf("%v\n%s", p, strings.Join(m.history, "\n"))
 		}
 	})
-	if p.seed%8 == 7 {
-		m.siblings.rng = rand.New(rand.NewPCG(p.seed, 7))
-	}
-	if p.seed%3 == 1 {
-		m.defects.rng = rand.New(rand.NewPCG(p.seed, 8))
-	}
-	if p.seed%5 < 2 {
-		m.taps.rng = rand.New(rand.NewPCG(p.seed, 9))
-	}
-	if (p.seed%7 == 0 || p.seed%11 == 2 || *mixedSites) && p.topology != "A" {
-		m.sites.rng = rand.New(rand.NewPCG(p.seed, 10))
-	}
+	m.siblings.rng, m.defects.rng = p.randomIf(p.stalledSibling, "siblings"), p.randomIf(p.internalErrors, "defects")
+	m.taps.rng, m.sites.rng = p.randomIf(p.tapped, "taps"), p.randomIf(p.enrolled && p.topology != "A", "sites")
 	m.startTuning()
 	m.startRequests()
 	m.startNetwork()
@@ -141,6 +74,8 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 	defer m.mu.Unlock()
 	defer m.disconnect()
 	defer m.reportViolations()
+	m.sleep(2*time.Second + 2*m.propagation())
+	initial := m.census()
 	m.connectBroker(m.live[0])
 	m.startGreedyClient()
 	m.sleep(2*time.Second + 2*m.propagation())
@@ -158,8 +93,12 @@ func runMixed(t *testing.T, p plan, rng *rand.Rand) {
 	m.checkShares()
 	m.checkPolls()
 	m.checkSites()
+	m.checkProbes()
 	m.checkClients()
 	m.checkIdle()
+	m.checkProblems()
+	m.checkCensus(initial)
+	return m.coverage
 }
 
 func (m *mixed) upTo(d time.Duration) time.Duration {
@@ -194,6 +133,12 @@ func (m *mixed) stir() {
 	add(m.retunes, 2, m.retune)
 	add(m.visitors, 1, m.visitorsPass)
 	add(m.files, 3, m.filesCross)
+	add(m.freezes, 1, m.freeze)
+	add(m.aborts, 2, m.producerAborts)
+	add(m.lateReplies, 1, m.requesterLeaves)
+	add(m.busyWorkers, 1, m.workerIsBusy)
+	add(m.tenants, 1, m.tenantsShareNames)
+	add(m.policy, 1, m.senderIsDenied)
 
 	for range m.rng.IntN(2 * len(m.kinds)) {
 		m.consumerJoins()
@@ -221,6 +166,7 @@ func (m *mixed) stir() {
 		m.squeezeNeighbours()
 		m.checkMemory()
 		m.learnKeys()
+		m.noteQuiet()
 		if m.repair != nil && m.rng.IntN(4) == 0 {
 			m.repair()
 		}
@@ -244,6 +190,9 @@ func (m *mixed) heal() {
 	}
 	if m.visitors {
 		m.floodWithVisitors()
+	}
+	if m.ignoredOutcomes {
+		m.burstAndClose()
 	}
 	for _, k := range m.kinds {
 		ofKind := func(p *producer) bool { return p.isolated() && p.to.kind == k }

@@ -3,7 +3,6 @@ package guarantees
 import (
 	"bytes"
 	"fmt"
-	"hash/crc32"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -69,7 +68,7 @@ const (
 func (m *mixed) connectBank(at *bubble.Router) {
 	b := &m.bank
 	if b.rng == nil {
-		b.rng, b.stored = rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(m.String()))), 2)), map[string]int{}
+		b.rng, b.stored = m.random("transactions"), map[string]int{}
 	}
 	b.conn, b.open = m.dial(bankID, site{router: at}, config.RoleRouteContainer), map[string][]string{}
 	b.recovery = &m.recovery

@@ -54,6 +54,9 @@ func (m *mixed) tunedOptions(id string) bubble.Options {
 	o.LogLevels = logging.AtLeast(logging.Warning)
 	o.Configure = func(c *config.Config) {
 		m.settings.apply(c.Addresses)
+		tenants := c.Listeners[0]
+		tenants.Port, tenants.MultiTenant = tenantPort, true
+		c.Listeners = append(c.Listeners, tenants)
 		m.configs[c.Router.ID] = c
 	}
 	return o

@@ -65,8 +65,10 @@ type site struct {
 	window      uint32 // the client's incoming-window in frames; 0 for unlimited
 	socketBytes int    // 0 for the default
 
-	jms, qpidJMS bool // the client opens as one of the JMS mapping, or names that product
-	artemis      bool // the peer is that broker
+	jms, qpidJMS  bool   // the client opens as one of the JMS mapping, or names that product
+	hostname      string // of its open frame
+	settlesSecond bool   // as a receiver
+	artemis       bool   // the peer is that broker
 }
 
 var defaultLimits = config.Default("test").Listeners[0].Limits

@@ -26,6 +26,8 @@ type run struct {
 	routers   []*bubble.Router
 	start     time.Time
 
+	sendsHeartbeats bool
+
 	sources, targets map[string]string // addresses that replace those of the scenario
 
 	// mu guards the fields below and all clients. The scenario holds it except while it

@@ -40,12 +40,20 @@ func (r *run) worker(at site, address string, prefetch int, jobTime time.Duratio
 	for _, option := range options {
 		option(a.Source)
 	}
-	w := &worker{link: r.attach(site{router: at.router, window: at.window, socketBytes: at.socketBytes, jms: at.jms}, a), prefetch: prefetch, jobTime: jobTime}
+	if at.settlesSecond {
+		a.ReceiverSettleMode = amqp.ReceiverSettleSecond
+	}
+	return r.workerOn(r.attach(site{router: at.router, window: at.window, socketBytes: at.socketBytes, jms: at.jms}, a), prefetch, jobTime)
+}
+
+func (r *run) workerOn(l *link, prefetch int, jobTime time.Duration) *worker {
+	w := &worker{link: l, prefetch: prefetch, jobTime: jobTime}
 	w.onChange = w.step
 	w.onDelivery = func(d delivery) {
 		if d.receivers = append(d.receivers, w); d.settled {
 			d.settledFor = append(d.settledFor, w)
 		}
+		d.receivedAt = time.Now()
 		w.pending, w.received = append(w.pending, d), append(w.received, d.message)
 	}
 	r.workers = append(r.workers, w)

@@ -96,6 +96,13 @@ func (n *network) freeze(id string) {
 	n.muteLocked()
 }
 
+// thaw undoes freeze for new connections.
+func (n *network) thaw(id string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	delete(n.frozen, id)
+}
+
 func (n *network) muteLocked() {
 	for _, w := range n.wires {
 		for id, end := range w.ends {

@@ -25,6 +25,7 @@ func (r *Router) Crash() {
 func (r *Router) Restart() *Router {
 	r.T.Helper()
 	r.Ended()
+	r.mesh.thaw(r.ID)
 	next := r.mesh.add(r.o, r.ID, r.config.Router.Mode)
 	for _, c := range r.mesh.cables {
 		if c.from != r || c.removed {

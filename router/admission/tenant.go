@@ -12,7 +12,7 @@ import (
 
 // A Tenant is a vhost with addresses of its own: the queue q of vhost v is v/q for everybody else.
 // This is the only place that knows both names. What comes in gets the long one, and what goes
-// out the short one. Addresses inside of routers are the same for all.
+// out the short one. Addresses inside of routers are the same for all, but services are refused.
 type Tenant string
 
 // NewTenant returns the tenant of a vhost. It refuses names that would lead out of their space.
@@ -33,7 +33,7 @@ func (t Tenant) long(text string) (string, *amqp.Error) {
 		return text, nil
 	}
 	switch name := address.Parse(text, address.Identity{}); {
-	case name.Class != address.Mobile:
+	case name.Class != address.Mobile && !routerService(text):
 		return text, nil
 	case !reserved.Routable(name): // under its long name, anybody could pose as the service
 		return "", amqp.Errorf(amqp.CondNotAllowed, "%q is not available at a multiTenant listener; connect to another listener", text)
@@ -44,6 +44,13 @@ func (t Tenant) long(text string) (string, *amqp.Error) {
 		return "", t.ambiguous(text)
 	}
 	return long, nil
+}
+
+// routerService reports whether an address below _local, _topo or _edge names a service, at any router.
+// Services act on the whole router and reply to any address, so they would lead out of the tenant.
+func routerService(text string) bool {
+	text = strings.TrimRight(text, "./")
+	return reserved.Service(text[strings.LastIndexByte(text, '/')+1:])
 }
 
 // ambiguous refuses an address whose long name other routers would take for another one.

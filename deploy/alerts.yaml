@@ -219,12 +219,12 @@ groups:
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceAddressFull'
 
       - alert: SluiceNoReceiver
-        expr: max by (name) (sluice_problem{kind="no-receivers"}) > 0
+        expr: sluice_problem{kind="no-receivers"} > 0
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: 'nobody receives from "{{ $labels.name }}", and its senders wait'
+          summary: 'nobody receives from "{{ $labels.name }}", and its senders at {{ $labels.instance }} wait'
           description: >-
             They continue as soon as a receiver attaches. Check the spelling of the address.
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceNoReceiver'

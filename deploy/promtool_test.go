@@ -161,6 +161,25 @@ tests:
 `, "RULES", rules))
 }
 
+// Routes and silences match this alert by instance.
+func TestNoReceiverAlertKeepsInstance(t *testing.T) {
+	rules, err := filepath.Abs("alerts.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	runPromtool(t, harness.Tool(t, "promtool"), strings.ReplaceAll(`
+rule_files: [RULES]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_problem{job="sluice",instance="rome",kind="no-receivers",name="mails"}', values: 1x10}
+    promql_expr_test:
+      - expr: count by (job, instance, name) (ALERTS{alertname="SluiceNoReceiver"})
+        eval_time: 5m
+        exp_samples: [{labels: '{job="sluice",instance="rome",name="mails"}', value: 1}]
+`, "RULES", rules))
+}
+
 func runPromtool(t *testing.T, tool, file string) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "tests.yaml")

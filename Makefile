@@ -52,7 +52,7 @@ lint: check
 	.ci/deps lint
 	.ci/lint
 
-# compat compares this tree with the releases.
+# compat compares this tree with the releases; with SLUICE_COMPAT=newest, only with the last one.
 compat: build
 	SLUICE_BIN="$(BINARY)" $(GO) test -count=1 ./tests/compat
 

@@ -10,7 +10,7 @@ import (
 	"sluice/tests/harness"
 )
 
-// Joins and the CRL pass a released site in the middle of a line, and the CA's site names it as too old.
+// Joins and the CRL pass a released site in the middle of a line, and the CA's site names it if it is too old for a document.
 func TestReleasedSiteInBetween(t *testing.T) {
 	eachRelease(t, withSites, func(t *testing.T, old, current version) {
 		home, addresses := t.TempDir(), map[string]string{}
@@ -46,7 +46,13 @@ func TestReleasedSiteInBetween(t *testing.T) {
 		}
 
 		writeFile(t, home, "mesh.conf", "address {\nprefix: news\n}\n")
-		eventually("too old", func() (string, error) { return current.try(t, home, "mesh apply mesh.conf --dry-run --dir paris") })
+		if old.documents {
+			current.await(t, home, "mesh apply mesh.conf --dir paris", "")
+			old.await(t, home, "mesh show --dir oslo", "prefix: news")
+			current.await(t, home, "mesh show --dir kyiv", "prefix: news")
+		} else {
+			eventually("too old", func() (string, error) { return current.try(t, home, "mesh apply mesh.conf --dry-run --dir paris") })
+		}
 
 		current.run(t, home, "mesh revoke kyiv --dir paris")
 		eventually("revoked", func() (string, error) { return current.try(t, home, "mesh list --dir riga") })
@@ -65,17 +71,24 @@ func TestDriftWithReleases(t *testing.T) {
 		a := harness.Start(t, mesh.Config("A"), harness.Executable(current.binary))
 		b := harness.Start(t, mesh.Config("B"), harness.Executable(old.binary))
 		carry(t, "x", false, 1, a, b)
+		want := 0
+		switch {
+		case old.documents:
+			want = 3
+		case old.sites:
+			want = 1
+		}
 		for _, r := range []*harness.Binary{a, b} {
 			var out string
 			found := harness.Eventually(harness.Patience, func() bool {
 				out, _ = current.try(t, home, "stat problems --json -u "+r.URL()) // it fails when there are any
 				return !old.sites || strings.Contains(out, "differs/#")
 			})
-			if n := strings.Count(out, `"kind":"address-drift"`); !found || old.sites != (n == 1) || n > 1 {
+			if n := strings.Count(out, `"kind":"address-drift"`); !found || n != want {
 				t.Errorf("problems: %s", out)
 			}
 		}
-		if out, _ := current.try(t, home, "reload -u "+b.URL()); !strings.Contains(out, "too old") {
+		if out, _ := current.try(t, home, "reload -u "+b.URL()); strings.Contains(out, "too old") == old.documents {
 			t.Errorf("reload: %s", out)
 		}
 	})

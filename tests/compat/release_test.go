@@ -22,12 +22,19 @@ import (
 var releases = []*release{
 	{commit: "85a47b2be783e2f5378b55560995fe685d279a1c", earlyOutcomes: true},
 	{commit: "c14badb8e58cd8070d09ad78280523575a4be2ef", topics: true, sites: true},
+	{commit: "f7196abefe3c21f846a9cdce72d8206cdca41b84", topics: true, sites: true, documents: true, fixedColumns: true, fixedMembers: true},
 }
 
 type release struct {
 	commit string
 	topics bool // has selectors, wildcards and shared subscriptions
 	sites  bool // has "sluice mesh"
+	// documents marks a release with "mesh apply", clients, a movable CA, "sluice reload" and drift of all shared sections.
+	documents bool
+	// fixedColumns marks a release whose CSV columns keep their positions.
+	fixedColumns bool
+	// fixedMembers marks a release whose reachable internal types keep their members. Those of c14badb8 changed in f7196abe.
+	fixedMembers bool
 	// earlyOutcomes marks a release that settles a stream before its last transfer. go-amqp misses that outcome.
 	earlyOutcomes bool
 
@@ -39,6 +46,14 @@ type release struct {
 var scratch string
 
 func TestMain(m *testing.M) {
+	switch which := os.Getenv("SLUICE_COMPAT"); which {
+	case "", "all":
+	case "newest":
+		releases = releases[len(releases)-1:]
+	default:
+		fmt.Fprintf(os.Stderr, "SLUICE_COMPAT must be all or newest, but is %q\n", which)
+		os.Exit(2)
+	}
 	var err error
 	if scratch, err = os.MkdirTemp("", "sluice-compat-"); err != nil {
 		fmt.Fprintln(os.Stderr, err)

@@ -1,0 +1,125 @@
+package compat
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"sluice/tests/harness"
+)
+
+const meshDocument = `
+user: [{name: alice, password: secret}]
+policy: {enableVhostPolicy: true}
+vhost:
+  - hostname: $default
+    groups:
+      all: {users: "*", remoteHosts: "*", sources: "orders*", targets: "orders*, $management", allowDynamicSource: true}
+`
+
+// One version applies a document, enrolls and revokes clients, and moves and rotates the CA. The other carries on.
+func TestMeshState(t *testing.T) {
+	eachRelease(t, func(r *release) bool { return r.documents }, func(t *testing.T, old, current version) {
+		t.Run("upgrade", func(t *testing.T) { checkMeshState(t, old, current) })
+		t.Run("rollback", func(t *testing.T) { checkMeshState(t, current, old) })
+	})
+}
+
+// await repeats a command until it succeeds and prints want, since sites learn of changes asynchronously.
+func (v version) await(t *testing.T, home, line, want string) {
+	t.Helper()
+	var out string
+	var err error
+	done := harness.Eventually(harness.Patience, func() bool {
+		out, err = v.try(t, home, line)
+		return err == nil && strings.Contains(out, want)
+	})
+	if !done {
+		t.Fatalf("%s: %q does not succeed with %q: %s %v", v.name, line, want, out, err)
+	}
+}
+
+func checkMeshState(t *testing.T, before, after version) {
+	home := t.TempDir()
+	address := func() string { return fmt.Sprintf("127.0.0.1:%d", harness.FreePort(t)) }
+	start := func(v version, site string) *harness.Binary {
+		text, err := os.ReadFile(filepath.Join(home, site, "sluice.conf"))
+		must(t, err)
+		return harness.Start(t, string(text), harness.Executable(v.binary))
+	}
+	invite := func(v version, args string) { writeFile(t, home, "token", v.run(t, home, "mesh invite "+args)) }
+	rotate := func(v version, ca string, clients ...string) {
+		v.run(t, home, "mesh rotate --dir "+ca)
+		for _, client := range clients {
+			v.await(t, home, "mesh renew --dir "+client, "")
+		}
+		v.await(t, home, "mesh rotate --finish --dir "+ca, "")
+	}
+	refused := func(line, want string) {
+		t.Helper()
+		if _, err := after.try(t, home, line); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %q is not refused with %q: %v", after.name, line, want, err)
+		}
+	}
+	const listeners = " --listen 127.0.0.1:0 --http none --address "
+	clientHost := address()
+
+	before.run(t, home, "mesh init paris --dir paris --client-hosts "+clientHost+listeners+address())
+	paris := start(before, "paris")
+	invite(before, "rome --dir paris")
+	before.run(t, home, "mesh join file:token --dir rome"+listeners+address())
+	rome := start(before, "rome")
+	for _, client := range []string{"billing", "gone"} {
+		invite(before, "--client "+client+" --dir paris")
+		before.run(t, home, "mesh join file:token --dir "+client)
+	}
+	writeFile(t, home, "mesh.yaml", meshDocument)
+	before.await(t, home, "mesh apply mesh.yaml --dir paris", "")
+	writeFile(t, home, "mesh.yaml", meshDocument+"address: [{prefix: news, distribution: topic}]")
+	before.run(t, home, "mesh apply mesh.yaml --dir paris")
+	before.run(t, home, "mesh move rome --dir paris")
+	rotate(before, "rome", "billing", "gone")
+	before.await(t, home, "stat general --context gone", "paris")
+	before.run(t, home, "mesh revoke gone --dir rome")
+	invite(before, "--client late --dir rome")
+	paris.Stop()
+	rome.Stop()
+
+	old, current := before, after
+	if old.release == nil {
+		old, current = current, old
+	}
+	compare(t, old, current, 30, func(v version, f features) {
+		for _, site := range []string{"paris", "rome"} { // paris has only the roster in the CRL
+			f.addJSON(t, "list at "+site, v.run(t, home, "mesh list -o json --dir "+site), everyValue)
+			f.addJSON(t, "show at "+site, v.run(t, home, "mesh show -o json --dir "+site), everyValue)
+		}
+	})
+
+	// Alone, a site has only what it has stored.
+	paris = start(after, "paris")
+	after.run(t, home, "stat general --context billing")
+	after.run(t, home, "stat general --url amqps://"+clientHost+" --cacert billing/ca.pem --user alice --password pass:secret")
+	refused("send payroll text --timeout 10s --context billing", "policy")
+	refused("stat general --context gone", "certificate")
+	refused("mesh invite oslo --dir paris", "rome")
+
+	// The CA's site still runs the other version.
+	rome = start(before, "rome")
+	carry(t, "orders.mixed", false, 10, paris, rome)
+	after.await(t, home, "mesh renew --dir billing", "")
+	writeFile(t, home, "mesh.yaml", meshDocument)
+	before.await(t, home, "mesh apply mesh.yaml --dir rome", "")
+	rome.Stop()
+
+	rome = start(after, "rome")
+	after.await(t, home, "mesh rollback --dir rome", "")
+	after.await(t, home, "mesh show --dir paris", "prefix: news")
+	after.run(t, home, "mesh join file:token --dir late")
+	after.run(t, home, "mesh move paris --dir rome")
+	rotate(after, "paris", "billing", "late")
+	before.await(t, home, "stat general --context late", "paris")
+	carry(t, "orders.rotated", false, 10, paris, rome)
+}

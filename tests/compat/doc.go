@@ -1,6 +1,7 @@
 // Package compat fails if the working tree breaks anything that a release offered: Go API, command line,
-// attributes, JSON keys, metrics, HTTP routes, stored files or the protocol between routers.
+// attributes, JSON keys, CSV columns, metrics, alerts' labels, HTTP routes, stored files or the protocol between routers.
 //
 // The tests build each release from git history and observe both versions in the same way, so there are no
 // recorded expectations to update. Additions pass. SLUICE_BIN names the binary under test.
+// SLUICE_COMPAT=newest checks only the newest release.
 package compat

@@ -26,6 +26,8 @@ type redirector struct {
 	port  int
 	info  atomic.Pointer[[]byte] // of the redirect; nil to accept
 	opens atomic.Int32
+
+	hostname atomic.Value // of the last open
 }
 
 func newRedirector(t *testing.T, secure *tls.Config) *redirector {
@@ -56,7 +58,8 @@ func (b *redirector) redirect(to *redirector, more ...string) {
 	b.info.Store(&info)
 }
 
-func (b *redirector) Opened(*transport.Conn, *frames.Open) *amqp.Error {
+func (b *redirector) Opened(_ *transport.Conn, open *frames.Open) *amqp.Error {
+	b.hostname.Store(open.Hostname)
 	b.opens.Add(1)
 	if info := b.info.Load(); info != nil {
 		return &amqp.Error{Condition: amqp.CondConnectionRedirect, Info: *info}

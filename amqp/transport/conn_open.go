@@ -50,6 +50,10 @@ func (c *Conn) handleOpen(b []byte) error {
 	if err := c.guardLogin(func() error { return c.decodeOpen(b) }); err != nil {
 		return err
 	}
+	if c.cfg.Client && c.remote.MaxFrameSize == 0 {
+		// Qpid Broker-J refuses a connection with such an open. The close that follows has the reason.
+		c.remote.MaxFrameSize = MinMaxFrameSize
+	}
 	if c.remote.MaxFrameSize < MinMaxFrameSize {
 		return invalidFrame(amqp.Errorf(amqp.CondInvalidField, "open.max-frame-size must be at least %d, but is %d", MinMaxFrameSize, c.remote.MaxFrameSize))
 	}

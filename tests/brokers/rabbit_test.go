@@ -68,15 +68,18 @@ func newRabbit(t testing.TB, version, plugins string, queues ...string) *rabbit 
 	r.write("rabbitmq.conf", fmt.Sprintf("listeners.tcp.1 = 127.0.0.1:%d\nload_definitions = %s\nlog.console = true\nlog.console.level = warning\nlog.file = false\n",
 		r.port, r.path("definitions.json")))
 	type object = map[string]any
-	list := []object{}
+	list := []object{{"name": "billing", "vhost": "prod", "durable": true, "auto_delete": false, "arguments": object{}}}
 	for _, q := range queues {
 		list = append(list, object{"name": q, "vhost": "/", "durable": true, "auto_delete": false, "arguments": object{"x-queue-type": "quorum"}})
 	}
 	definitions, err := json.Marshal(object{
-		"vhosts":      []object{{"name": "/"}},
-		"users":       []object{{"name": "guest", "password": "guest", "tags": "administrator"}},
-		"permissions": []object{{"user": "guest", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"}},
-		"queues":      list,
+		"vhosts": []object{{"name": "/"}, {"name": "prod"}},
+		"users":  []object{{"name": "guest", "password": "guest", "tags": "administrator"}},
+		"permissions": []object{
+			{"user": "guest", "vhost": "/", "configure": ".*", "write": ".*", "read": ".*"},
+			{"user": "guest", "vhost": "prod", "configure": ".*", "write": ".*", "read": ".*"},
+		},
+		"queues": list,
 	})
 	must(t, err)
 	r.write("definitions.json", string(definitions))

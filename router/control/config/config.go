@@ -263,6 +263,8 @@ type Connector struct {
 	OpenProperties map[string]any
 	PolicyVhost    string // whose group $connector says what the other end may do; empty: it may do all
 	AllowInsecure  bool
+	// Hostname is sent in the open frame instead of the host that is dialled. It has no effect on TLS.
+	Hostname string
 	// ConnectionPerClient gives each client of a link route its own connection to the broker.
 	ConnectionPerClient bool
 	// FollowRedirects lets the peer send the connection to another host.

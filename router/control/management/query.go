@@ -126,18 +126,31 @@ func (d *Desk) queryKinds(q *request, s *selection, base *schema.Entity, names [
 		}
 	}
 	if len(names) == 0 {
-		seen := make(map[string]bool)
-		for _, k := range kinds {
-			for _, c := range k.columns {
-				if !seen[c] {
-					seen[c] = true
-					names = append(names, c)
-				}
-			}
-		}
+		names = allColumns(kinds)
 	}
 	what := fmt.Sprintf("%q %q %q", q.entityType, q.typ, names) // the columns decide which rows there are
 	return d.page(q, s, what, names, func() *list { return joined(kinds, names) })
+}
+
+// appendedColumns are the attributes added since CSV columns have fixed positions, oldest first.
+// In a query of several types they follow all others, or they would move the columns of later types.
+var appendedColumns = []string{"connector.hostname"}
+
+// allColumns returns the columns of several types, each name once.
+func allColumns(kinds []*kind) (names []string) {
+	groups := make([][]string, 1+len(appendedColumns))
+	for _, k := range kinds {
+		for _, c := range k.columns {
+			i := 1 + slices.Index(appendedColumns, k.name()+"."+c)
+			groups[i] = append(groups[i], c)
+		}
+	}
+	for _, c := range slices.Concat(groups...) {
+		if !slices.Contains(names, c) {
+			names = append(names, c)
+		}
+	}
+	return names
 }
 
 // qualify gives a row an identity that says its type too, as in lists of several

@@ -164,7 +164,7 @@ func (s *Server) serveOutgoing(ctx context.Context, cn *connector, c *connection
 		}
 	}
 	cfg := s.transportConfig(&cc.Limits)
-	cfg.Client, cfg.Hostname, cfg.ContainerID = true, at.Host, id
+	cfg.Client, cfg.Hostname, cfg.ContainerID = true, cmp.Or(cc.Hostname, at.Host), id
 	cfg.SASLClient = sasl.NewClient(sasl.Credentials{
 		User:     cc.SASLUsername,
 		Password: cc.SASLPassword.Reveal(),
@@ -177,7 +177,12 @@ func (s *Server) serveOutgoing(ctx context.Context, cn *connector, c *connection
 	c.Profile, c.peerIDs = cn.profile, cc.PeerIDs
 	c.Host, c.Connector, c.Role = at.Address, &cn.Connector, cc.Role
 	conclude := s.begin(ctx, c, &cc.Limits, cfg, peer, driver.Options{}, onOpen)
-	return explain(c, conclude(c.Driver.Run()))
+	err = explain(c, conclude(c.Driver.Run()))
+	unanswered := c.Handler.Mechanism != "" && !c.Opened
+	if err != nil && unanswered && cc.Hostname != "" { // RabbitMQ refuses a virtual host by closing the socket
+		return fmt.Errorf("%w; the login succeeded, so check that the peer has the virtual host %q and lets this user access it", err, cc.Hostname)
+	}
+	return err
 }
 
 // idTaken tells whether a peer has closed a connection because it knows another one with the

@@ -212,6 +212,7 @@ connector:
   websocketPath: []
   tunnelSslProfile: []
   tunnelHostname: []
+  hostname: []
 log:
   module: ["ROUTER", "ROUTER_CORE", "ROUTER_HELLO", "ROUTER_LS", "ROUTER_MA", "MESSAGE", "SERVER", "AGENT", "AUTHSERVICE", "CONTAINER", "ERROR", "POLICY", "HTTP", "CONN_MGR", "PYTHON", "PROTOCOL", "DEFAULT"]
   enable: []

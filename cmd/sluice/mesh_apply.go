@@ -25,6 +25,7 @@ func meshApplyCommand() *cli.Command {
 		Description: "Run it at the CA's site, while its router runs. FILE (.conf, .yaml or .json) replaces the mesh's\n" +
 			"configuration. It can have address, exchange, binding, linkRoute, policy, vhost and user sections.\n\n" +
 			"Every reachable router previews the change first, and nothing changes if one would refuse it.\n" +
+			"To turn authorization off, FILE must say enableVhostPolicy: false; leaving it out is refused.\n" +
 			"In a terminal, the command asks before it disconnects anybody. Offline sites catch up later.\n\n" +
 			"Examples:\n" +
 			"   sluice mesh apply mesh.conf --dry-run\n" +
@@ -51,7 +52,7 @@ func publishFlags() []cli.Flag {
 	return append([]cli.Flag{
 		&cli.BoolFlag{Name: "dry-run", Usage: "only preview the change", DisableDefaultText: true},
 		&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask before disconnecting anybody", DisableDefaultText: true},
-		&cli.BoolFlag{Name: "force", Usage: "publish even if a router refuses, which keeps its version, or no other site is reachable", DisableDefaultText: true},
+		&cli.BoolFlag{Name: "force", Usage: "publish even if a router refuses, which keeps its version, no other site is reachable, or access rules are omitted", DisableDefaultText: true},
 	}, objectFlags()...)
 }
 
@@ -177,9 +178,12 @@ func (p *publication) publish(next *config.Mesh) error {
 	if !structured(c) {
 		r.printPreview(c)
 	}
+	omission := next.CheckOmissions(p.current)
 	switch refusing := r.refusing(); {
 	case len(refusing) > 0 && r.Changed && !c.Bool("force"):
 		return fmt.Errorf("%s would refuse this configuration; nothing has changed", sitesText(refusing))
+	case omission != nil && !c.Bool("force"):
+		return fmt.Errorf("nothing has changed, because %w, or add --force", omission)
 	case r.Changed && !c.Bool("force") && cutOff(p.dir, answers):
 		return errors.New("no other site is reachable, so nothing has changed. If this site was restored from a backup, a new version could " +
 			"bring back old passwords and removed users. Wait for another site, or add --force")

@@ -1,0 +1,70 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// CheckOmissions returns an error if replacing current by m would widen access because m leaves out a policy
+// setting, a vhost or an unavailable address. It does not judge what m states, such as the groups of a vhost.
+func (m *Mesh) CheckOmissions(current *Mesh) error {
+	before, problems := new(Config).WithMesh(current)
+	if before == nil {
+		return fmt.Errorf("the current version cannot be compared with the new one (%w). Compare them yourself", problems.Err())
+	}
+	after, problems := new(Config).WithMesh(m)
+	if after == nil {
+		return problems.Err()
+	}
+	if before.Policy.Enabled {
+		if err := checkPolicyOmissions(before, after); err != nil {
+			return err
+		}
+	}
+	for _, old := range before.Addresses {
+		if old.Distribution != Unavailable {
+			continue
+		}
+		stated := func(a Address) bool { return a.Match.String() == old.Match.String() }
+		if !slices.ContainsFunc(after.Addresses, stated) {
+			return fmt.Errorf("the new version omits the unavailable address %q, which would open it to clients. Keep its section", old.Match)
+		}
+	}
+	return nil
+}
+
+func checkPolicyOmissions(before, after *Config) error {
+	omits := func(attribute string) bool {
+		return !slices.ContainsFunc(after.Mesh.content.Sections, func(s meshSection) bool {
+			return s.Name == "policy" && s.Values[attribute] != nil
+		})
+	}
+	if omits("enableVhostPolicy") {
+		return errors.New("the new version omits enableVhostPolicy, which would turn authorization off at every site. " +
+			`It replaces the whole configuration, so start from "sluice mesh show". To turn authorization off, apply enableVhostPolicy: false`)
+	}
+	names := map[string]bool{}
+	for _, v := range after.Vhosts {
+		for _, name := range v.names() {
+			names[name] = true
+		}
+	}
+	hasFallback := after.Policy.HostPatterns || names[Hostname(after.Policy.DefaultVhost)]
+	if !after.Policy.Enabled || !hasFallback {
+		return nil
+	}
+	const moved = "the new version omits %s, which would give clients the rights of another vhost. %s"
+	if before.Policy.HostPatterns && omits("enableVhostNamePatterns") {
+		return fmt.Errorf(moved, "enableVhostNamePatterns", "Set it")
+	}
+	if before.Policy.DefaultVhost != after.Policy.DefaultVhost && omits("defaultVhost") {
+		return fmt.Errorf(moved, "defaultVhost", "Set it")
+	}
+	for _, v := range before.Vhosts {
+		if !names[Hostname(v.Hostname)] {
+			return fmt.Errorf(moved, "vhost "+quoted(v.Hostname), "Keep it, without groups if it should refuse them")
+		}
+	}
+	return nil
+}

@@ -564,3 +564,29 @@ func TestImplicitTopic_IdleSubscriber(t *testing.T) {
 		}))
 	}
 }
+
+// The upgrade notes advise a balanced section where a JMS topic feeds a plain worker.
+func TestImplicitTopic_LateWorker(t *testing.T) {
+	for name, o := range map[string]bubble.Options{
+		"section": {Addresses: []config.Address{{Prefix: "jobs", Distribution: config.Balanced}}},
+		"default": {Configure: func(c *config.Config) { c.Router.DefaultDistribution = config.Balanced }},
+	} {
+		t.Run(name, bubbles(func(t *testing.T) {
+			n := newImplicitNet(t, o, o)
+			out := jmsPublisher.attach(n.at("E"), "jobs")
+			go func() {
+				for i := range 10 {
+					if err := out.Send(keyed(i, 10), false); err != nil {
+						t.Error(err)
+					}
+				}
+			}()
+			wait(3)
+			worker := logNumbers(n.at("B"), "jobs", plainReceiver)
+			wait(3)
+			if want := map[string]int{"section": 10, "default": 0}[name]; worker.Messages() != want {
+				t.Errorf("the worker got %d messages, want %d", worker.Messages(), want)
+			}
+		}))
+	}
+}

@@ -149,6 +149,8 @@ func (c *Copy) end(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryS
 		}
 		if outcome != nil && outcome.Kind != messaging.StateAccepted {
 			c.countMissed(e, outcome)
+		} else if e == senderSettled && c.told != 0 { // the receiver settles second
+			c.countMissed(receiverSettled, &messaging.DeliveryState{Kind: c.told})
 		}
 		if outcome != nil && c.awaitsOutcome() {
 			c.resolve(by, outcome)

@@ -600,3 +600,18 @@ func TestSubscriberCountsItsLosses(t *testing.T) {
 		}
 	})
 }
+
+// Another subscriber's accepted hides the refusal from the sender, so it has to be counted.
+func TestShare_LossIsCountedIfWorkerSettlesSecond(t *testing.T) {
+	executeWithoutLedger(t, cell{path: path{routers: []string{"A", "B"}}, size: small}, func(r *run) {
+		r.worker(r.near, event, 10, 0)
+		w := r.worker(site{router: r.far.router, settlesSecond: true}, "$share/a/"+event, 10, 0)
+		w.decide = func() messaging.DeliveryState { return messaging.Modified(true, true, nil) }
+		r.sleep(propagation)
+		r.readySender(r.near, event).send(3)
+		r.sleep(propagation)
+		if n := r.near.router.Inside().Shared.Table.Topics.TotalLost(); n != 3 {
+			r.Errorf("%d of 3 messages are counted as lost: %s", n, r.status())
+		}
+	})
+}

@@ -55,6 +55,9 @@ func (d *Delivery) NextBranch(by *transport.Conn) *Delivery {
 // until the branch has ended. It is called under the lock of the sender's connection, before the message
 // is forwarded.
 func (d *Delivery) Branch(to string, phase byte) *Delivery {
+	if d.notes.kept && !d.whole && !d.branched { // it cannot be returned any more
+		d.tellStarted(d.from.Conn())
+	}
 	d.branched = true
 	b := d.branch(presettledHere)
 	b.reenter(to, phase)

@@ -218,3 +218,20 @@ func TestAnonymousAtEdgeFillsLongLink(t *testing.T) {
 		})
 	}
 }
+
+// The sender's router keeps a stream in case it comes back, but not once an exchange has it: that would use up the sender's quota.
+func TestStreamToRemoteExchangeUnderMemoryLimit(t *testing.T) {
+	for _, routers := range [][]string{{"E", "A"}, {"A", "B"}, {"A", "E"}} {
+		t.Run(fmt.Sprint(routers), func(t *testing.T) {
+			p := path{routers: routers, exchangeAt: routers[1], configure: func(o *bubble.Options) {
+				withAddressKinds(0)(o)
+				o.MemoryLimit = 64 << 20
+			}}
+			executeWithoutLedger(t, cell{path: p}, func(r *run) {
+				w := r.worker(r.far, jobs, 10, 0)
+				sendTo(r.readySender(r.near, "to-jobs"), 1, 12<<20, "to-jobs")
+				r.awaitReceived(timeout, 1, w)
+			})
+		})
+	}
+}

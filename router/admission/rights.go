@@ -18,7 +18,8 @@ import (
 // managed tells whether an address leads to management: to that of any router.
 func managed(text string) bool {
 	text = address.Trim(text)
-	return text == address.Management || strings.HasPrefix(text, "_") && strings.HasSuffix(text, "/"+address.Management)
+	inside := strings.HasSuffix(text, "/"+address.Management) || strings.HasSuffix(text, "/"+address.ManagementDenied)
+	return text == address.Management || strings.HasPrefix(text, "_") && inside
 }
 
 // A guard looks at what a client sends, on its way to an address, as far as the rights of the client

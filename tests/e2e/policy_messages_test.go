@@ -67,7 +67,7 @@ func TestPolicy_UserIDAnywhere(t *testing.T) {
 func TestPolicy_AnswersOfManagement(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := policed(t, func(g *config.Group) {
-			g.Sources, g.Targets = []string{"answers", "secret"}, []string{"$management", "open"}
+			g.Sources, g.Targets = []string{"answers", "secret"}, []string{"$management", "open", "_local/*"}
 		})
 		secret, open := r.Receiver("secret", "secret", 10), r.Receiver("open", "answers", 10)
 		p := r.Sender("client", "$management")
@@ -78,6 +78,9 @@ func TestPolicy_AnswersOfManagement(t *testing.T) {
 			})))
 			p.Until(c.to, "disposition settled ~state="+c.state)
 		}
+		refusals := r.Sender("other", "_local/$management.denied")
+		refusals.Write(With(Transfer(0, 0), encoded(t, &messaging.Message{Properties: &messaging.Properties{ReplyTo: "secret"}})))
+		refusals.Until("a refusal is an answer too", "disposition settled ~state=rejected ~unauthorized-access")
 		open.Until("", "transfer")
 		secret.WantIdle("nobody may send there")
 	})

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net"
 	"net/netip"
@@ -180,6 +181,9 @@ func (s *Server) serveOutgoing(ctx context.Context, cn *connector, c *connection
 	err = explain(c, conclude(c.Driver.Run()))
 	unanswered := c.Handler.Mechanism != "" && !c.Opened
 	if err != nil && unanswered && cc.Hostname != "" { // RabbitMQ refuses a virtual host by closing the socket
+		if errors.Is(err, io.EOF) { // for which the connector would advise another port
+			err = errors.New(amqp.SocketClosed)
+		}
 		return fmt.Errorf("%w; the login succeeded, so check that the peer has the virtual host %q and lets this user access it", err, cc.Hostname)
 	}
 	return err

@@ -23,7 +23,7 @@ func TestMeshBackup_SystemdLayout(t *testing.T) {
 	}
 	backup, restore := strings.TrimPrefix(blocks[1], "sh"), strings.TrimPrefix(blocks[3], "sh")
 	const layout = "mkdir -p /var/lib/private/sluice /etc/sluice; ln -s private/sluice /var/lib/sluice"
-	for name, replacement := range map[string]string{"the service has run": layout, "new machine": ""} {
+	for name, replacement := range map[string]string{"the service has run": layout, "new machine": "", "dangling link": layout + "; rmdir /var/lib/private/sluice"} {
 		t.Run(name, func(t *testing.T) {
 			root := t.TempDir()
 			shell := func(script string) {

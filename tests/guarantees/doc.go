@@ -12,17 +12,20 @@
 // TestRules checks each rule for waiting messages at every kind of address. Its cells are named
 // Rule/kind/sender/settlement/bottleneck.
 //
-// TestRandom runs seeded sequences of the same events; -seeds sets how many. A seed fixes
-// the events, but not the scheduling of goroutines.
+// TestRandom runs seeded sequences of the same events; -seeds sets how many.
 //
-// TestMixed combines all features. Each seed draws a plan (mixed_plan_test.go): a topology,
-// kinds of addresses, messages, slow clients and faults. A phase without faults ends the run,
-// and every message is then checked (mixed_checks_test.go). To repeat a seed:
+// TestMixed combines all features. Each seed draws a plan (mixed_features_test.go): a topology,
+// kinds of addresses, messages, slow clients and faults. A phase without faults ends the run.
+// Every message is then checked (mixed_checks_test.go), and the routers must be as they were at
+// the start (mixed_census_test.go). With -v, the test counts the messages that each exception has
+// excused (mixed_exceptions_test.go). To run 200 seeds with two features, and to replay one:
 //
-//	go test ./tests/guarantees -tags poison -run TestMixed -mixed.first=17 -mixed.seeds=1 -count=20
+//	go run ./tests/replay ./tests/guarantees -v -run 'TestMixed$' -mixed.seeds=200 -mixed.with=files,memory-limit
+//	go run ./tests/replay ./tests/guarantees -run 'TestMixed$' -mixed.first=17 -mixed.seeds=1
 //
 // Cells in knownFailures are skipped with their reason, and so are the checks in
 // deferredChecks; -known runs them too.
 //
-// A new kind of address belongs in mixed_plan_test.go, and a new event in stir.
+// A new kind of address belongs in mixed_plan_test.go, a new feature in plan.features and stir, and a short
+// scenario with clients of its own in mixed_probes_test.go.
 package guarantees

@@ -3,6 +3,7 @@ package guarantees
 import (
 	"encoding/binary"
 	"slices"
+	"strings"
 	"time"
 
 	"sluice/amqp"
@@ -23,6 +24,7 @@ type link struct {
 	attached, ended bool
 	endedAt         time.Time
 	expelled        bool            // the router ended it
+	overQuota       bool            // by refusing it, because its connection had used half its memory quota
 	count, limit    amqp.SequenceNo // delivery-count, and the count at which credit runs out
 	drain           bool
 	onChange        func() // optional: the link attached or ended, or its credit changed
@@ -76,6 +78,7 @@ func (l *link) end(cause *amqp.Error) {
 	if l.ended {
 		return
 	}
+	l.overQuota = cause != nil && strings.Contains(cause.Description, "accepts no more links on this connection")
 	l.ended, l.endedAt, l.expelled = true, time.Now(), !l.conn.closing
 	if l.expelled && l.conn.accept == nil {
 		l.run.logf("the router ended the link of %s: %v", l.name, cause)

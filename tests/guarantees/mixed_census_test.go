@@ -70,11 +70,18 @@ func (m *mixed) checkProblems() {
 	if slow || faults || m.greedy || m.squeezed {
 		return
 	}
+	caused := map[string]bool{
+		"address-drift":       m.reloads || m.hasBroker(), // which give rules and link routes to only some routers
+		"flapping-connection": m.hasBroker(),              // the depot restarts
+		"subscription-loss":   m.refusals || m.ttl || m.departures || m.coverage[excusedMessages+": patience"] > 0,
+	}
 	m.coverage["runs checked for false alarms"]++
 	m.sleep(time.Minute) // longer than the grace period of any problem
 	for _, r := range m.live {
 		for _, p := range r.Inside().Problems() {
-			m.violation("problem in a healthy run", "%s at %s: %s", p.Kind, r.ID, p.Text)
+			if !caused[string(p.Kind)] {
+				m.violation("problem in a healthy run", "%s at %s: %s", p.Kind, r.ID, p.Text)
+			}
 		}
 	}
 }

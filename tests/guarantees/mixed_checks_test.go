@@ -26,7 +26,7 @@ func (m *mixed) describe(msg *message) string {
 	return b.String() + ")"
 }
 
-// routerStatus lists the addresses at which something is under way.
+// routerStatus lists the addresses at which something is under way, and the problems.
 func (m *mixed) routerStatus() string {
 	var b strings.Builder
 	for _, r := range m.live {
@@ -35,6 +35,9 @@ func (m *mixed) routerStatus() string {
 				fmt.Fprintf(&b, "%s %.40s: %+v %+v\n", r.ID, a.Key, v, a.Far())
 			}
 		})
+		for _, p := range r.Inside().Problems() {
+			fmt.Fprintf(&b, "%s has the problem %s: %s\n", r.ID, p.Kind, p.Text)
+		}
 	}
 	return b.String()
 }
@@ -291,7 +294,7 @@ func (m *mixed) checkClients() {
 	for _, c := range m.conns {
 		for _, l := range c.links {
 			excused := l.expelled && (m.disrupted(m.lastRead(l), l.endedAt) || m.recovery.depot.excuses(l))
-			if l.expelled && c.accept == nil && !excused {
+			if l.expelled && c.accept == nil && !excused && !l.overQuota {
 				m.violation("link ended without a fault", "%s", l.name)
 			}
 		}
@@ -327,7 +330,7 @@ func (m *mixed) checkExpiry() {
 // does so again when they have gone, and checks buffers and addresses too.
 func (m *mixed) checkIdle() {
 	var busy []string
-	idle := m.eventually(timeout, func() bool { // the routers may still be telling each other about credit
+	idle := m.eventually(maxVacancy, func() bool { // what a crashed router has sent to a polling consumer waits so long
 		busy = nil
 		m.unlocked(func() {
 			for _, r := range m.live {

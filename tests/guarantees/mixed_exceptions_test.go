@@ -151,7 +151,8 @@ func (m *mixed) maySkip(s *subscription, msg *message) bool {
 
 // mayTimeOut reports whether a receiver may have kept a message for longer than the unsettled timeout.
 func (m *mixed) mayTimeOut(msg *message) bool {
-	return m.hadUnsettledTimeout && slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
+	lasted := m.hadUnsettledTimeout && m.underWayUntil(msg).Sub(msg.sentAt) >= mixedUnsettledTimeout
+	return lasted && slices.ContainsFunc(m.subscriptions, func(s *subscription) bool {
 		return s.wants(msg.template) && m.slowFor(s, msg)
 	})
 }

@@ -88,6 +88,9 @@ func drawPlan(seed uint64, with, without string) (p plan, err error) {
 	for _, f := range p.features() {
 		*f.on, byName[f.name] = p.random("has "+f.name).IntN(100) < f.percent, f.on
 	}
+	if p.random("calm").IntN(10) == 0 { // for checkProblems
+		without += ",slow,departures,kills,cuts,stalls,crashes,shutdowns,freezes,flood,ignored-outcomes,greedy,squeezed"
+	}
 	for i, names := range []string{without, with} {
 		for name := range strings.SplitSeq(names, ",") {
 			if byName[name] == nil {

@@ -54,8 +54,8 @@ func (m *mixed) memoryBound() (bytes int64) {
 	return bytes + pool
 }
 
-// smallMemory is a memoryLimit at which the clients of a run reach their quotas.
-const smallMemory = 24 << 20
+// smallMemory leaves an embedded router about what the smallest supported memoryLimit, 64 MB, leaves a process.
+const smallMemory = 56 << 20
 
 func (m *mixed) checkMemory() {
 	for _, r := range m.live {

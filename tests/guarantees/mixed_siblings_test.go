@@ -28,6 +28,7 @@ type siblings struct {
 	sender      *transactor
 	large       int // messages
 	accepted    int
+	overQuota   bool // the stalled frames may not fit into the memory quota, and then hold the session
 
 	stalled, flowing *numberedReceiver
 	passed           int // small messages, when the stall ended
@@ -69,6 +70,7 @@ func (m *mixed) stallOneSibling() {
 	s.enqueue(s.sender.attach(amqptest.Sending("flowing", 1, "flowing")), siblingMessages, 100)
 	s.sender.poll(m.run)
 	m.after(siblingStall, func() {
+		s.overQuota = int64(s.large*size) > from.Memory().Share()/4
 		s.passed = len(s.flowing.numbers)
 		s.stalled.grant(s.large, false)
 	})
@@ -93,7 +95,7 @@ func (m *mixed) checkSiblings() {
 	m.eventually(transactionPatience, func() bool { return s.accepted == all || s.sender.session.conn.closing })
 	switch got := s.stalled.numbers; {
 	case m.disrupted(s.began, s.began.Add(transactionPatience)):
-	case s.passed != siblingMessages:
+	case s.passed != siblingMessages && !s.overQuota:
 		m.violation("sibling of a stalled link", "%d messages have arrived: %s", s.passed, s.description)
 	case s.accepted != all || len(got) != s.large || !slices.IsSorted(got):
 		m.violation("end of a stall", "%d accepted, %v received: %s", s.accepted, got, s.description)

@@ -23,6 +23,8 @@ var (
 	tinyMark    = load{40, 64 << 10}
 )
 
+const mixedUnsettledTimeout = 3 * time.Second
+
 // settings are the limits and timeouts of all addresses at all routers.
 type settings struct {
 	high                                     load
@@ -104,7 +106,7 @@ func (m *mixed) reloadUnrelated() {
 func (m *mixed) retune() {
 	s := settings{
 		high:             pick(m.rng, []load{defaultMark, tightMark, tinyMark}),
-		unsettledTimeout: pick(m.rng, []time.Duration{0, 0, 0, 3}) * time.Second,
+		unsettledTimeout: pick(m.rng, []time.Duration{0, 0, 0, mixedUnsettledTimeout}),
 		stallTimeout:     pick(m.rng, []time.Duration{20, 30}) * time.Second,
 	}
 	if m.patience {

@@ -2,21 +2,17 @@ package e2e
 
 import (
 	"fmt"
-	"net"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"sluice/amqp"
 	. "sluice/amqp/amqptest"
-	"sluice/amqp/driver"
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
-	"sluice/amqp/sasl"
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/control/config"
@@ -28,8 +24,7 @@ import (
 // answers for one that ends in "mute", takes one message for one that ends in "blocked" until unblock is called, and
 // rejects the body "bad". It leaves "hold" unsettled, and ends the link for "detach" and "crash", and the session for "end".
 type storingBroker struct {
-	mu      sync.Mutex
-	conns   []*driver.Driver
+	*limitedBroker
 	asked   []string // target and capabilities of each attach
 	stored  map[string][]string
 	blocked []links.ControlMessage
@@ -38,19 +33,9 @@ type storingBroker struct {
 
 func newStoringBroker(r *bubble.Router, perClient bool) *storingBroker {
 	b := &storingBroker{stored: map[string][]string{}}
-	r.Serve(config.Connector{Name: "b", Role: config.RoleRouteContainer, ConnectionPerClient: perClient}, b.serve)
-	time.Sleep(5 * time.Second) // for the routes to spread
+	b.limitedBroker = &limitedBroker{sessions: 1000, links: 1000, attach: b.attachQueue}
+	b.connect(r, perClient)
 	return b
-}
-
-func (b *storingBroker) serve(c net.Conn) {
-	d := driver.New(c, nil, driver.Options{}, transport.Config{
-		ContainerID: "broker", MaxFrameSize: 1 << 14, ChannelMax: 1000, HandleMax: 1000, SessionBytes: 1 << 20,
-		SASLServer: func() *sasl.Server { return sasl.NewServer(&sasl.Anonymous{}) },
-	}, b)
-	b.with(func() { b.conns = append(b.conns, d) })
-	_ = d.Run()
-	b.with(func() { b.conns = slices.DeleteFunc(b.conns, func(o *driver.Driver) bool { return o == d }) })
 }
 
 func (b *storingBroker) with(f func()) {
@@ -59,12 +44,7 @@ func (b *storingBroker) with(f func()) {
 	f()
 }
 
-func (*storingBroker) Authenticated(*transport.Conn, string, string)    {}
-func (*storingBroker) Opened(*transport.Conn, *frames.Open) *amqp.Error { return nil }
-func (*storingBroker) Closed(*transport.Conn, *transport.CloseCause)    {}
-func (*storingBroker) Attached(l transport.Link)                        { l.(*links.ControlReceiver).Begin() }
-
-func (b *storingBroker) Attach(e *transport.Endpoint, a *frames.Attach) {
+func (b *storingBroker) attachQueue(e *transport.Endpoint, a *frames.Attach) {
 	queue, credit := a.Target.Target.Address, uint32(100)
 	b.with(func() { b.asked = append(b.asked, fmt.Sprint(queue, a.Target.Target.Capabilities)) })
 	switch {
@@ -141,24 +121,6 @@ func (b *storingBroker) wantAsked(t *testing.T, want ...string) {
 			t.Errorf("the broker was asked for %q, want %q", b.asked, want)
 		}
 	})
-}
-
-// linkCounts returns the number of links on each connection.
-func (b *storingBroker) linkCounts() (counts []int) {
-	shortly()
-	var conns []*driver.Driver
-	b.with(func() { conns = slices.Clone(b.conns) })
-	for _, d := range conns {
-		d.Do(func(c *transport.Conn) { counts = append(counts, c.LinkCount()) })
-	}
-	return counts
-}
-
-func (b *storingBroker) wantLinks(t *testing.T, why string, want ...int) {
-	t.Helper()
-	if got := b.linkCounts(); !slices.Equal(got, want) {
-		t.Errorf("%s: links per connection are %v, want %v", why, got, want)
-	}
 }
 
 // A relayClient has an anonymous link on handle 0.

@@ -92,7 +92,7 @@ func TestAnonymousRouted_Refused(t *testing.T) {
 		}
 		time.Sleep(40 * time.Second)
 		p.wantOutcome(3, 3, "re") // released, or rejected by a router on the way
-		b.wantLinks(t, "none is left", 0)
+		b.want(t, "none is left", 0)
 	})
 }
 
@@ -201,11 +201,11 @@ func TestAnonymousRouted_ClientLeaves(t *testing.T) {
 				p.Drop()
 				time.Sleep(2 * onDemandIdleTime)
 				if perClient {
-					b.wantLinks(t, "the link waits on the client's connection", 0, 1)
+					b.want(t, "the link waits on the client's connection", 0, 1)
 				}
 				b.unblock()
 				b.wantStored(t, "orders.blocked", "0", "1", "2")
-				b.wantLinks(t, "all has ended behind the last message", 0)
+				b.want(t, "all has ended behind the last message", 0)
 				wantFrames(plain, "transfer", 1)
 			})
 		})
@@ -238,7 +238,7 @@ func TestAnonymousRouted_ManyAddresses(t *testing.T) {
 			}
 		})
 		time.Sleep(onDemandIdleTime + 2*time.Second)
-		b.wantLinks(t, "idle links end", 1)
+		b.want(t, "idle links end", 1)
 		b.unblock()
 		p.wantOutcome(0, 0, "accepted")
 	})

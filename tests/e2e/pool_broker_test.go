@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"net"
 	"slices"
 	"sync"
@@ -20,13 +21,16 @@ import (
 	"sluice/tests/harness/bubble"
 )
 
-// A limitedBroker takes sending links, two per session. Like RabbitMQ, it ends the session of a
+// A limitedBroker serves a connector, and takes sending links. Like RabbitMQ, it ends the session of a
 // link to a missing queue.
 type limitedBroker struct {
 	sessions    int           // per connection
+	links       int           // per session; 0 for two
 	connections int           // 0 for no limit
 	delay       time.Duration // before it serves a connection other than the first
 	sole        bool          // it takes each container-id once, as ActiveMQ Classic does
+
+	attach func(*transport.Endpoint, *frames.Attach) // if not nil, answers in its place
 
 	redirects atomic.Int32 // how many of the next connections it redirects
 
@@ -50,7 +54,7 @@ func (b *limitedBroker) serve(c net.Conn) {
 		return
 	}
 	d := driver.New(c, nil, driver.Options{}, transport.Config{
-		ContainerID: "broker", MaxFrameSize: 1 << 14, ChannelMax: uint16(b.sessions - 1), HandleMax: 1, SessionBytes: 1 << 20,
+		ContainerID: "broker", MaxFrameSize: 1 << 14, ChannelMax: uint16(b.sessions - 1), HandleMax: uint32(cmp.Or(b.links, 2) - 1), SessionBytes: 1 << 20,
 		SASLServer: func() *sasl.Server { return sasl.NewServer(&sasl.Anonymous{}) },
 	}, b)
 	b.conns = append(b.conns, d)
@@ -81,6 +85,10 @@ func (b *limitedBroker) Opened(c *transport.Conn, open *frames.Open) *amqp.Error
 }
 
 func (b *limitedBroker) Attach(e *transport.Endpoint, a *frames.Attach) {
+	if b.attach != nil {
+		b.attach(e, a)
+		return
+	}
 	if t := a.Target.Target; t != nil && t.Address == "orders.missing" || len(a.DesiredCapabilities) > 0 {
 		e.Session().End(notFound)
 		return
@@ -116,13 +124,16 @@ func (b *limitedBroker) open() []*driver.Driver {
 // want checks the number of links on each connection.
 func (b *limitedBroker) want(t *testing.T, why string, want ...int) {
 	t.Helper()
-	var got []int
-	for _, d := range b.open() {
-		d.Do(func(c *transport.Conn) { got = append(got, c.LinkCount()) })
-	}
-	if !slices.Equal(got, want) {
+	if got := b.linkCounts(); !slices.Equal(got, want) {
 		t.Fatalf("%s: links per connection are %v, want %v", why, got, want)
 	}
+}
+
+func (b *limitedBroker) linkCounts() (counts []int) {
+	for _, d := range b.open() {
+		d.Do(func(c *transport.Conn) { counts = append(counts, c.LinkCount()) })
+	}
+	return counts
 }
 
 // overRoutedPaths runs a test for clients at the first router of a path and a broker at the last.

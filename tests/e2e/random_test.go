@@ -371,12 +371,14 @@ func (r *randomReceiver) detached() bool {
 // they were sent and once, each sender hears one outcome for each delivery, and
 // nothing is left.
 func TestRandomTraffic(t *testing.T) {
-	randomly(t, 60, randomTraffic)
+	t.Run("router", func(t *testing.T) { randomly(t, 60, (*world).oneRouter) })
+	t.Run("mesh", func(t *testing.T) { randomly(t, 25, (*world).interiorRouters) })
+	t.Run("edges", func(t *testing.T) { randomly(t, 25, (*world).edgeRouters) })
 }
 
-// randomly runs f with every distribution, with and without redelivery, for a
+// randomly runs a topology with every distribution, with and without redelivery, for a
 // number of seeds; a sixth of them with -short.
-func randomly(t *testing.T, seeds int, f func(t *testing.T, d config.Distribution, redeliver bool, seed int64)) {
+func randomly(t *testing.T, seeds int, topology func(*world, bubble.Options) (*bubble.Mesh, []*randomCable)) {
 	if testing.Short() {
 		seeds = max(seeds/6, 5)
 	}
@@ -387,7 +389,10 @@ func randomly(t *testing.T, seeds int, f func(t *testing.T, d config.Distributio
 					continue
 				}
 				t.Run(fmt.Sprintf("%v/redeliver=%v/%d", d, redeliver, seed), func(t *testing.T) {
-					synctest.Test(t, func(t *testing.T) { f(t, d, redeliver, int64(seed)) })
+					synctest.Test(t, func(t *testing.T) {
+						w, o := newWorld(t, d, redeliver, int64(seed))
+						w.play(topology(w, o))
+					})
 				})
 			}
 		}
@@ -406,40 +411,6 @@ func newWorld(t *testing.T, d config.Distribution, redeliver bool, seed int64) (
 			Distribution: d, Redeliver: redeliver, WaitingHighCount: 6, WaitingLowCount: 2, UnsettledTimeout: time.Minute,
 			MulticastPatience: []time.Duration{20 * time.Second, 0, 0}[seed%3],
 		}},
-	}
-}
-
-func randomTraffic(t *testing.T, d config.Distribution, redeliver bool, seed int64) {
-	w, o := newWorld(t, d, redeliver, seed)
-	w.r = bubble.New(t, o)
-	var senders []*randomSender
-	var receivers []*randomReceiver
-	for i := range 3 {
-		receivers = append(receivers, &randomReceiver{world: w, r: w.r, name: fmt.Sprint("in", i)})
-		receivers[i].connect()
-	}
-	for i := range 3 {
-		senders = append(senders, &randomSender{world: w, r: w.r, name: fmt.Sprint("out", i)})
-		senders[i].connect()
-	}
-	for range 300 {
-		switch w.rnd.Intn(12) {
-		case 0:
-			wait(w.rnd.Intn(3))
-		default:
-			if w.rnd.Intn(2) == 0 {
-				senders[w.rnd.Intn(3)].step()
-			} else {
-				receivers[w.rnd.Intn(3)].step()
-			}
-		}
-	}
-	w.finish(senders, receivers)
-	wait(10)                     // links that were detached and not closed, with deliveries of senders that have gone …
-	w.finish(senders, receivers) // … which are sent again
-	w.r.Idle()
-	if t.Failed() {
-		w.fatal(senders[0].p, "not idle")
 	}
 }
 

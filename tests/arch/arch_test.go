@@ -76,13 +76,13 @@ func layer(dir string) int {
 }
 
 // wholeRouterTests run a router with a defect in an unexported table, so they cannot be under tests. Nothing can import them.
-var wholeRouterTests = []string{"router/internal/ondemand/forbidden_test.go", "router/internal/transaction/forbidden_test.go"}
+const wholeRouterTests = "router/internal/containment"
 
 // Imports run one way through the top-level folders; tests may import anything,
 // and nothing imports tests, except that debug builds use the checked mutexes.
 func TestImportDirection(t *testing.T) {
 	for _, f := range load(t) {
-		if under(f.dir, "tests") || under(f.dir, "deploy") || slices.Contains(wholeRouterTests, f.path) {
+		if under(f.dir, "tests") || under(f.dir, "deploy") || f.dir == wholeRouterTests {
 			continue
 		}
 		mine := layer(f.dir)
@@ -120,7 +120,7 @@ func dataPlane(dir string) bool {
 func TestDataPlaneDoesNotImportControl(t *testing.T) {
 	for _, f := range load(t) {
 		for _, i := range f.imports {
-			if dataPlane(f.dir) && under(strings.TrimPrefix(i, module), "router/control") && !slices.Contains(wholeRouterTests, f.path) {
+			if dataPlane(f.dir) && under(strings.TrimPrefix(i, module), "router/control") && f.dir != wholeRouterTests {
 				t.Errorf("%s imports %s", f.path, i)
 			}
 		}

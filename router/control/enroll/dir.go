@@ -17,8 +17,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync/atomic"
 
+	"sluice/router/control/enroll/internal/testhook"
 	"sluice/router/control/files"
 	"sluice/router/control/internal/meshdir"
 	"sluice/router/control/tlsprofile"
@@ -137,12 +137,9 @@ func (d Dir) occupied(name string) error {
 	return fmt.Errorf("%s exists already and will not be overwritten; use --dir with another directory", d.Path(name))
 }
 
-// beforeWrite lets tests fail a change of a file, as a kill would.
-var beforeWrite atomic.Pointer[func(d Dir, name string) error]
-
 func (d Dir) write(name string, change func(path string) error) error {
-	if hook := beforeWrite.Load(); hook != nil {
-		if err := (*hook)(d, name); err != nil {
+	if hook := testhook.BeforeWrite.Load(); hook != nil {
+		if err := (*hook)(string(d)); err != nil {
 			return err
 		}
 	}

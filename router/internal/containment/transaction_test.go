@@ -1,4 +1,4 @@
-package transaction_test
+package containment
 
 import (
 	"slices"
@@ -15,10 +15,10 @@ import (
 )
 
 // Each transition is forbidden in turn, for a client that sends and acknowledges in local transactions.
-func TestForbiddenEventCostsOneConnection(t *testing.T) {
-	missed := transaction.ForbidEach(t, func(t *testing.T) (provoked bool) {
+func TestTransaction_ForbiddenEventCostsOneConnection(t *testing.T) {
+	missed := forbidEach(t, transaction.ForbidEach, func(t *testing.T) (provoked bool) {
 		for _, ending := range []string{"commit", "rollback", "failed commit", "close"} {
-			synctest.Test(t, func(t *testing.T) { provoked = provoke(t, ending) || provoked })
+			synctest.Test(t, func(t *testing.T) { provoked = provokeTransaction(t, ending) || provoked })
 		}
 		return provoked
 	})
@@ -34,7 +34,7 @@ func TestForbiddenEventCostsOneConnection(t *testing.T) {
 
 const coordinatorLink, sendingLink, receivingLink = 0, 1, 2
 
-func provoke(t *testing.T, ending string) bool {
+func provokeTransaction(t *testing.T, ending string) bool {
 	r := bubble.New(t, bubble.Options{Limits: config.Limits{LocalTransactions: true, MaxTransactionBytes: 50_000}})
 	victim, consumer := r.Connect("victim"), r.Receiver("consumer", "out", 10)
 	coordinator := amqptest.Sending("coordinator", coordinatorLink, "")

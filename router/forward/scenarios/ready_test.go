@@ -1,4 +1,4 @@
-package forward_test
+package scenarios
 
 import (
 	"math/bits"
@@ -112,7 +112,7 @@ func TestTheLeastLoadedReceiverWithCreditIsNext(t *testing.T) {
 		pick := func() *worker { return c.workers[rapid.IntRange(0, len(c.workers)-1).Draw(rt, "worker")] }
 		rt.Repeat(map[string]func(*rapid.T){
 			"": func(rt *rapid.T) {
-				if counted, sum := c.address().Credit(); counted != sum {
+				if counted, sum := creditOf(c.address()); counted != sum {
 					rt.Fatalf("the credit of all receivers is counted as %d, and is %d", counted, sum)
 				}
 			},
@@ -199,20 +199,20 @@ func TestAMessageDoesNotLookAtAllReceivers(t *testing.T) {
 					c.hire(t).grant(1000)
 				}
 				c.send()
-				before, sent := c.address().Steps(), 100
+				before, sent := stepsOf(c.address()), 100
 				for range sent {
 					to := c.send()
 					to.accept(1)
 				}
-				if n := (c.address().Steps() - before) / sent; n > test.most {
+				if n := (stepsOf(c.address()) - before) / sent; n > test.most {
 					t.Errorf("%d steps for a message, want at most %d", n, test.most)
 				}
 				// Nor does one that leaves.
-				before = c.address().Steps()
+				before = stepsOf(c.address())
 				for _, w := range c.workers {
 					w.conn.Lost(nil)
 				}
-				if n := (c.address().Steps() - before) / len(c.workers); n > test.most {
+				if n := (stepsOf(c.address()) - before) / len(c.workers); n > test.most {
 					t.Errorf("%d steps when a receiver leaves, want at most %d", n, test.most)
 				}
 			})

@@ -1,4 +1,4 @@
-package forward_test
+package scenarios
 
 import (
 	"slices"
@@ -100,11 +100,11 @@ func TestEventsDoNotVisitAllSites(t *testing.T) {
 				}
 				c.from.move()
 				event(0)
-				before := c.address().Visits()
+				before := visitsOf(c.address())
 				for i := range events {
 					event(i + 1)
 				}
-				return c.address().Visits() - before
+				return visitsOf(c.address()) - before
 			}
 			if few, many := visits(30), visits(300); few == 0 || 2*many > 3*few {
 				t.Errorf("%d visits with 30 sites, and %d with 300", few, many)
@@ -170,7 +170,7 @@ func TestReopenedGateLeavesIdleSendersAlone(t *testing.T) {
 func TestClosedGateWakesSendersOnce(t *testing.T) {
 	c := newCompany(t, forward.Balanced)
 	w := c.hire(t)
-	d := c.address().FirstDestination()
+	d := destinationsOf(c.address())[0]
 	wakes := 0
 	w.onTouch = func(e *end) {
 		if e == c.from {

@@ -1,4 +1,4 @@
-package ondemand_test
+package containment
 
 import (
 	"slices"
@@ -18,10 +18,10 @@ import (
 )
 
 // Each transition is forbidden in turn, for a JMS client that sends to link routes and a waypoint.
-func TestForbiddenEventCostsOneConnection(t *testing.T) {
-	missed := ondemand.ForbidEach(t, func(t *testing.T) (provoked bool) {
+func TestOnDemand_ForbiddenEventCostsOneConnection(t *testing.T) {
+	missed := forbidEach(t, ondemand.ForbidEach, func(t *testing.T) (provoked bool) {
 		for _, atEdge := range []bool{false, true} {
-			synctest.Test(t, func(t *testing.T) { provoked = provoke(t, atEdge) || provoked })
+			synctest.Test(t, func(t *testing.T) { provoked = provokeOnDemand(t, atEdge) || provoked })
 		}
 		return provoked
 	})
@@ -31,7 +31,7 @@ func TestForbiddenEventCostsOneConnection(t *testing.T) {
 	}
 }
 
-func provoke(t *testing.T, atEdge bool) bool {
+func provokeOnDemand(t *testing.T, atEdge bool) bool {
 	waypoint := config.Address{Prefix: "stored", Waypoint: true, EgressPhase: 1}
 	o := bubble.Options{Addresses: []config.Address{waypoint}}
 	var loaded *config.Config

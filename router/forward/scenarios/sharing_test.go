@@ -1,4 +1,4 @@
-package forward_test
+package scenarios
 
 import (
 	"testing"
@@ -61,7 +61,7 @@ func (p *partner) last() credit.Record {
 
 func (p *partner) wantShares(when string, want bool) {
 	p.tb.Helper()
-	if got := p.a.Shares(); got != want {
+	if got := isShared(p.a); got != want {
 		p.tb.Errorf("%s: the address knows of other routers: %v", when, got)
 	}
 }

@@ -1,4 +1,4 @@
-package enroll_test
+package scenarios
 
 import (
 	"errors"
@@ -75,7 +75,7 @@ func TestCommandsSurviveAKill(t *testing.T) {
 					} else if c.prepare != nil {
 						m.ok(c.prepare(m))
 					}
-					revive := enroll.KillAt(m.dir(c.killed), n)
+					revive := killAt(m.dir(c.killed), n)
 					_ = run(m)
 					m.stop(c.killed)
 					killed = revive() && n < 30
@@ -102,7 +102,7 @@ func TestInitAndInviteSurviveAKill(t *testing.T) {
 			}
 			return err
 		}
-		revive := enroll.KillAt(d, n)
+		revive := killAt(d, n)
 		_ = run()
 		killed = revive()
 		if err := run(); err != nil {

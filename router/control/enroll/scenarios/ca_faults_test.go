@@ -1,4 +1,4 @@
-package enroll_test
+package scenarios
 
 import (
 	"context"
@@ -52,7 +52,7 @@ func TestRestoreDoesNotReviveARevokedToken(t *testing.T) {
 func TestRotationWaitsForASiteThatCannotWrite(t *testing.T) {
 	withCA(t, func(m *mesh) {
 		m.add("rome", enroll.Interior, "paris", true)
-		revive := enroll.KillAt(m.dir("rome"), 0)
+		revive := killAt(m.dir("rome"), 0)
 		defer revive()
 		pending, err := m.dir("paris").StartRotation(m.Context())
 		m.ok(err)
@@ -125,7 +125,7 @@ func TestKilledMoveLeavesNothingBehind(t *testing.T) {
 	withCA(t, func(m *mesh) {
 		paris, rome := m.dir("paris"), m.dir("rome")
 		m.add("rome", enroll.Interior, "paris", true)
-		revive := enroll.KillAt(paris, 0)
+		revive := killAt(paris, 0)
 		_, err := paris.Move(m.Context(), "rome")
 		revive()
 		m.says(err, "killed")

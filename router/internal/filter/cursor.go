@@ -2,7 +2,7 @@ package filter
 
 // A Cursor is Set.Match for one message, one filter at a time. The zero Cursor is done.
 type Cursor[T comparable] struct {
-	groups []*group[T]
+	groups []*group
 	next   int
 }
 
@@ -13,7 +13,7 @@ func (c *Cursor[T]) Add(s *Set[T], m *Message, matched []T) []T {
 		return matched
 	}
 	var reads sections
-	s.candidates(m, func(g *group[T]) bool {
+	s.candidates(m, func(g *group) bool {
 		c.groups, reads = append(c.groups, g), reads|g.filter.reads
 		return true
 	})
@@ -36,7 +36,7 @@ func (c *Cursor[T]) Next(m *Message, members []T) ([]T, Result) {
 	c.next++
 	result := g.filter.Match(m)
 	if result != NoMatch {
-		members = g.members.appendTo(members)
+		members = membersOf[T](g).appendTo(members)
 	}
 	return members, result
 }
@@ -50,9 +50,9 @@ func (s *Set[T]) TakeSteps(report func(member T, steps float64)) {
 	if s == nil {
 		return
 	}
-	s.byKey.each(func(g *group[T]) bool {
-		steps := float64(g.steps.Swap(0)) / float64(g.members.len)
-		return steps == 0 || g.members.each(func(member T) bool {
+	s.groups.each(func(g *group) bool {
+		steps := float64(g.steps.Swap(0)) / float64(membersOf[T](g).len)
+		return steps == 0 || membersOf[T](g).each(func(member T) bool {
 			report(member, steps)
 			return true
 		})

@@ -9,18 +9,18 @@ import (
 
 // An index finds the groups whose requirement is on one field. It is immutable,
 // and nil is empty.
-type index[T comparable] struct {
+type index struct {
 	field   *node
-	byValue *trie[*group[T]] // those with hashes
-	byRange *intervalTree[T] // the others
+	byValue *trie[*group] // those with hashes
+	byRange *intervalTree // the others
 }
 
 func fieldHash(f field, name []byte) uint64 { return maphash.Bytes(seed, name) + uint64(f) }
 
 // replace returns x with next in place of old, which has the same requirement. Either may be nil.
-func (x *index[T]) replace(old, next *group[T]) *index[T] {
+func (x *index) replace(old, next *group) *index {
 	r := cmp.Or(old, next).requirement
-	changed := index[T]{field: r.field}
+	changed := index{field: r.field}
 	if x != nil {
 		changed = *x
 	}
@@ -41,14 +41,14 @@ const maxOverlaps = 256
 
 // cost estimates how many groups are evaluated along with one that is indexed by r.
 // A range that is open at one end is the last resort: it may admit most messages.
-func (x *index[T]) cost(r *requirement) (groups int) {
+func (x *index) cost(r *requirement) (groups int) {
 	if x != nil && r.hashes != nil {
 		for _, h := range r.hashes {
 			groups += x.byValue.get(h).len
 		}
 	} else if x != nil {
 		for i := 0; i < len(r.intervals) && groups < maxOverlaps; i++ {
-			x.byRange.overlapping(&r.intervals[i], func(*group[T]) bool { groups++; return groups < maxOverlaps })
+			x.byRange.overlapping(&r.intervals[i], func(*group) bool { groups++; return groups < maxOverlaps })
 		}
 	}
 	switch {
@@ -62,7 +62,7 @@ func (x *index[T]) cost(r *requirement) (groups int) {
 
 // candidates calls yield once for each group whose requirement m may meet, until
 // it returns false, and reports whether it never did.
-func (x *index[T]) candidates(m *Message, yield func(*group[T]) bool) bool {
+func (x *index) candidates(m *Message, yield func(*group) bool) bool {
 	if !m.load(x.field.field.section()) {
 		return true
 	}
@@ -82,7 +82,7 @@ func (x *index[T]) candidates(m *Message, yield func(*group[T]) bool) bool {
 		groups := x.byValue.get(h)
 		return groups.each(yield)
 	}
-	return x.byValue.leaves(func(leaf *trie[*group[T]]) bool {
-		return leaf.values.each(func(g *group[T]) bool { return leaf.hash != g.hashes[0] || yield(g) })
+	return x.byValue.leaves(func(leaf *trie[*group]) bool {
+		return leaf.values.each(func(g *group) bool { return leaf.hash != g.hashes[0] || yield(g) })
 	})
 }

@@ -9,23 +9,23 @@ import (
 // An intervalTree finds the groups whose intervals overlap a given one. It is a
 // persistent treap, ordered by the low end and then by the key of the filter: a
 // change copies one path. nil is empty.
-type intervalTree[T comparable] struct {
-	left, right *intervalTree[T]
+type intervalTree struct {
+	left, right *intervalTree
 	maxHigh     *point // of the subtree
 	priority    uint64 // random, and no lower than those of the children
 
 	*interval // group.intervals[at]
-	group     *group[T]
+	group     *group
 	at        int
 }
 
-func newIntervalTree[T comparable](g *group[T], at int) intervalTree[T] {
+func newIntervalTree(g *group, at int) intervalTree {
 	i := &g.intervals[at]
-	return intervalTree[T]{priority: maphash.Comparable(seed, i), interval: i, group: g, at: at}
+	return intervalTree{priority: maphash.Comparable(seed, i), interval: i, group: g, at: at}
 }
 
 // replace returns t with the intervals of next in place of those of old. Either may be nil.
-func (t *intervalTree[T]) replace(old, next *group[T]) *intervalTree[T] {
+func (t *intervalTree) replace(old, next *group) *intervalTree {
 	for at := range cmp.Or(old, next).intervals {
 		if old != nil {
 			entry := newIntervalTree(old, at)
@@ -39,7 +39,7 @@ func (t *intervalTree[T]) replace(old, next *group[T]) *intervalTree[T] {
 	return t
 }
 
-func (t *intervalTree[T]) before(u *intervalTree[T]) bool {
+func (t *intervalTree) before(u *intervalTree) bool {
 	if order := t.low.compare(&u.low); order != 0 {
 		return order < 0
 	}
@@ -47,10 +47,10 @@ func (t *intervalTree[T]) before(u *intervalTree[T]) bool {
 }
 
 // withChildren returns a copy of the root of t.
-func (t *intervalTree[T]) withChildren(left, right *intervalTree[T]) *intervalTree[T] {
+func (t *intervalTree) withChildren(left, right *intervalTree) *intervalTree {
 	next := *t
 	next.left, next.right, next.maxHigh = left, right, &t.high
-	for _, child := range [...]*intervalTree[T]{left, right} {
+	for _, child := range [...]*intervalTree{left, right} {
 		if child != nil && child.maxHigh.compare(next.maxHigh) > 0 {
 			next.maxHigh = child.maxHigh
 		}
@@ -58,7 +58,7 @@ func (t *intervalTree[T]) withChildren(left, right *intervalTree[T]) *intervalTr
 	return &next
 }
 
-func (t *intervalTree[T]) insert(entry *intervalTree[T]) *intervalTree[T] {
+func (t *intervalTree) insert(entry *intervalTree) *intervalTree {
 	switch {
 	case t == nil || entry.priority > t.priority:
 		return entry.withChildren(t.split(entry))
@@ -69,7 +69,7 @@ func (t *intervalTree[T]) insert(entry *intervalTree[T]) *intervalTree[T] {
 }
 
 // split returns what is before entry, and the rest.
-func (t *intervalTree[T]) split(entry *intervalTree[T]) (left, right *intervalTree[T]) {
+func (t *intervalTree) split(entry *intervalTree) (left, right *intervalTree) {
 	switch {
 	case t == nil:
 		return nil, nil
@@ -82,7 +82,7 @@ func (t *intervalTree[T]) split(entry *intervalTree[T]) (left, right *intervalTr
 }
 
 // remove requires that t has the entry.
-func (t *intervalTree[T]) remove(entry *intervalTree[T]) *intervalTree[T] {
+func (t *intervalTree) remove(entry *intervalTree) *intervalTree {
 	switch {
 	case t.interval == entry.interval:
 		return t.left.join(t.right)
@@ -93,7 +93,7 @@ func (t *intervalTree[T]) remove(entry *intervalTree[T]) *intervalTree[T] {
 }
 
 // join requires that all of t is before all of right.
-func (t *intervalTree[T]) join(right *intervalTree[T]) *intervalTree[T] {
+func (t *intervalTree) join(right *intervalTree) *intervalTree {
 	switch {
 	case t == nil || right == nil:
 		return cmp.Or(t, right)
@@ -105,7 +105,7 @@ func (t *intervalTree[T]) join(right *intervalTree[T]) *intervalTree[T] {
 
 // overlapping calls yield once for each group that overlaps i, until it returns
 // false, and reports whether it never did.
-func (t *intervalTree[T]) overlapping(i *interval, yield func(*group[T]) bool) bool {
+func (t *intervalTree) overlapping(i *interval, yield func(*group) bool) bool {
 	for ; t != nil && t.maxHigh.compare(&i.low) >= 0; t = t.right {
 		if !t.left.overlapping(i, yield) {
 			return false
@@ -121,6 +121,6 @@ func (t *intervalTree[T]) overlapping(i *interval, yield func(*group[T]) bool) b
 }
 
 // firstToReach reports whether the root of t is the first interval of its group that does not end before p.
-func (t *intervalTree[T]) firstToReach(p *point) bool {
+func (t *intervalTree) firstToReach(p *point) bool {
 	return t.high.compare(p) >= 0 && (t.at == 0 || t.group.intervals[t.at-1].high.compare(p) < 0)
 }

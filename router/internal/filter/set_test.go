@@ -72,7 +72,7 @@ func TestSetEvaluatesFewFilters(t *testing.T) {
 		"id < -1 OR id = 'x' OR id BETWEEN %[1]d AND %[1]d.5", "type = 'order' AND id = %[1]d OR type = 'order' AND id = -1%[1]d", "name LIKE 'n%02d%%'"} {
 		s := numberedSet(t, format, 100).With(mustParse(t, formSelector, fmt.Sprintf(format, 17)), -17)
 		evaluated := 0
-		s.candidates(m, func(*group[int]) bool { evaluated++; return true })
+		s.candidates(m, func(*group) bool { evaluated++; return true })
 		if got, _ := s.Match(m, nil, nil); !slices.Equal(got, []int{17, -17}) || evaluated > 2 {
 			t.Errorf("%s: %v after evaluating %d filters", format, got, evaluated)
 		}

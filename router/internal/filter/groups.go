@@ -1,0 +1,137 @@
+package filter
+
+import (
+	"bytes"
+	"cmp"
+	"hash/maphash"
+	"math"
+	"slices"
+	"sync/atomic"
+)
+
+// A group is the members of a Set with equal filters.
+type group struct {
+	filter  *Filter
+	members any // see membersOf
+	serial  uint64
+	steps   *atomic.Int64 // that Cursors have spent on the filter; the same in all versions of the group
+	requirement
+}
+
+// A groupSet is the immutable part of a Set that does not depend on the type of its members. The zero value is empty.
+//
+// Go compiles a generic type again in every package that can reach it through fields or inlined calls, and most
+// of the router can reach a Set. So the tables are behind an interface value, and the methods are not inlined.
+type groupSet struct{ opaque any }
+
+type groupTables struct {
+	byKey      *trie[*group] // all groups
+	indexes    bag[*index]   // the groups with a requirement
+	byField    *trie[*index] // the same indexes
+	unindexed  *trie[*group] // the other groups, byAge
+	groupsMade uint64
+}
+
+var noGroups groupTables
+
+func tablesOf(gs groupSet) *groupTables {
+	if gs.opaque == nil {
+		return &noGroups
+	}
+	return gs.opaque.(*groupTables)
+}
+
+// find returns the group whose filter equals f, or nil.
+//
+//go:noinline
+func (gs groupSet) find(f *Filter) *group {
+	return tablesOf(gs).byKey.find(maphash.String(seed, f.key), func(g *group) bool { return g.filter.key == f.key })
+}
+
+// each calls yield until it returns false, and reports whether it never did.
+//
+//go:noinline
+func (gs groupSet) each(yield func(*group) bool) bool { return tablesOf(gs).byKey.each(yield) }
+
+// candidates is each for the groups that may match m.
+//
+//go:noinline
+func (gs groupSet) candidates(m *Message, yield func(*group) bool) bool {
+	s := tablesOf(gs)
+	return s.indexesFor(m, func(x *index) bool { return x.candidates(m, yield) }) && s.unindexed.each(yield)
+}
+
+// replace returns gs with next in place of old. Either may be nil. It initializes a new group from its filter.
+//
+//go:noinline
+func (gs groupSet) replace(old, next *group) groupSet {
+	s := new(*tablesOf(gs))
+	if old == nil {
+		s.groupsMade++
+		next.steps = new(atomic.Int64)
+		next.serial, next.requirement = s.groupsMade, s.mostSelective(requirements(next.filter.root))
+	}
+	g := cmp.Or(old, next)
+	s.byKey = s.byKey.replace(maphash.String(seed, g.filter.key), old, next)
+	if g.field == nil {
+		s.unindexed = s.unindexed.replace(byAge(g.serial), old, next)
+		return groupSet{s}
+	}
+	oldIndex := s.indexOf(g.field.field, g.field.value.bytes)
+	nextIndex := oldIndex.replace(old, next)
+	s.indexes = s.indexes.replace(oldIndex, nextIndex)
+	s.byField = s.byField.replace(fieldHash(g.field.field, g.field.value.bytes), oldIndex, nextIndex)
+	return groupSet{s}
+}
+
+// byAge is a hash that keeps groups of similar age together in a trie. They are
+// close in memory too, which makes evaluating them in turn faster.
+func byAge(serial uint64) uint64 { return serial / maxLeaf }
+
+func (s *groupTables) indexOf(f field, name []byte) *index {
+	return s.byField.find(fieldHash(f, name), func(x *index) bool {
+		return x.field.field == f && bytes.Equal(x.field.value.bytes, name)
+	})
+}
+
+// mostSelective chooses the requirement that the fewest groups share, so that
+// filters like "type = 'order' AND customer = 17" are indexed by customer.
+func (s *groupTables) mostSelective(options []requirement) (best requirement) {
+	lowest := math.MaxInt
+	for _, r := range options {
+		if len(options) == 1 {
+			best = r
+		} else if cost := s.indexOf(r.field.field, r.field.value.bytes).cost(&r); cost < lowest {
+			best, lowest = r, cost
+		}
+	}
+	if best.hashes != nil {
+		best.intervals = nil
+	}
+	best.intervals = slices.Clone(best.intervals) // without spare capacity
+	return best
+}
+
+// indexesFor yields at least the indexes of the fields that m has. It goes through
+// the indexes or through the fields, whichever are fewer.
+func (s *groupTables) indexesFor(m *Message, yield func(*index) bool) bool {
+	const fixed = 2 * int(standardFields) // each also asJMS
+	if s.indexes.len <= fixed || !m.load(inApplication) || s.indexes.len <= fixed+len(m.props) {
+		return s.indexes.each(yield)
+	}
+	visit := func(f field, name []byte) bool {
+		x := s.indexOf(f, name)
+		return x == nil || yield(x)
+	}
+	for f := range standardFields {
+		if !visit(f, nil) || !visit(f|asJMS, nil) {
+			return false
+		}
+	}
+	for _, p := range m.props {
+		if name := m.bytes(p.key); m.property(name) == p.value && !visit(fieldApplication, name) { // not a duplicate
+			return false
+		}
+	}
+	return true
+}

@@ -1,6 +1,9 @@
 package harness
 
-import "testing"
+import (
+	"os"
+	"testing"
+)
 
 // CheckBuffers fails a test if the router counts more than limit bytes in message buffers.
 func (b *Binary) CheckBuffers(t testing.TB, limit int64) {
@@ -20,8 +23,12 @@ func (b *Binary) LiveHeap() int64 {
 
 // WaitHeap fails a test unless the live heap comes down to limit bytes. A single
 // sample would include whatever the router is working on at that moment.
+// Like all checks of real memory, it applies only in "make pressure".
 func (b *Binary) WaitHeap(t testing.TB, limit int64) {
 	t.Helper()
+	if os.Getenv("SLUICE_FULL") == "" {
+		return
+	}
 	var heap int64
 	if !Eventually(Patience, func() bool { heap = b.LiveHeap(); return heap <= limit }) {
 		t.Errorf("the router at %s keeps %d bytes on its heap, want at most %d", b.Addr(), heap, limit)

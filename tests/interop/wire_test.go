@@ -20,6 +20,7 @@ import (
 	"sluice/amqp/amqptest"
 	"sluice/amqp/frames"
 	"sluice/tests/harness"
+	"sluice/tests/harness/rig"
 	"sluice/tests/raw"
 )
 
@@ -281,7 +282,7 @@ func TestIdlePeer_IsClosed(t *testing.T) {
 	if e := c.Condition(); e == nil || e.Condition != amqp.CondResourceLimitExceeded && e.Condition != amqp.CondConnectionForced {
 		t.Errorf("closed with %v (%v)", e, c.Err())
 	}
-	if d := time.Since(start); d < 900*time.Millisecond || d > 10*time.Second {
+	if d := time.Since(start); d < 900*time.Millisecond || rig.Full && d > 10*time.Second {
 		t.Errorf("closed after %v", d)
 	}
 }

@@ -30,7 +30,7 @@ func TestMemoryLimit_ListsOfAddresses(t *testing.T) {
 	peak := m.Router("M").Sample().Peak
 	report(t, "peak RSS %d MB", peak/1_000_000)
 	// Beside other tests, the garbage collector may get no CPU for a while.
-	if peak > limit*int64(sized(100, 125))/100 {
+	if rig.Full && peak > limit {
 		t.Errorf("M had an RSS of %s, and a limit of %s", mib(peak), mib(limit))
 	}
 }

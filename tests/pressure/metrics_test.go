@@ -43,7 +43,7 @@ func TestMemoryIsExplained(t *testing.T) {
 			return sum > 0.9*rss && sum < 1.1*rss
 		})
 		report(t, "%s: %s explained of %s resident (%.0f %%):%s", when, mib(int64(sum)), mib(int64(rss)), 100*sum/rss, parts)
-		if sum < rss/2 || sum > 2*rss {
+		if rig.Full && (sum < rss/2 || sum > 2*rss) {
 			t.Errorf("%s: the gauges are implausible for %s resident:%s", when, mib(int64(rss)), parts)
 		}
 		rig.Record(t, "RSS explained, "+when, 100*sum/rss, "%")

@@ -60,7 +60,7 @@ func (st *State) senderWaitsFor(k *knownLink, l *links.Status) string {
 		return forReceiver // the credit that it may still have is of no use
 	case l.Credit > 0:
 		return ""
-	case l.Key == "" && (k.unexplained(l) || k.hasUndelivered()):
+	case l.Key == "" && (k.unexplained(l) || k.hasUndelivered(l)):
 		return forAddress // that it, or its user's earlier links, have filled
 	case a == nil || l.Key == "":
 		return ""
@@ -105,9 +105,8 @@ func (k *knownLink) unexplained(l *links.Status) bool {
 }
 
 // hasUndelivered reports whether messages of a client's sender wait in this router.
-func (k *knownLink) hasUndelivered() bool {
-	r, ok := k.link.(*links.Receiver)
-	return ok && k.conn.Role == config.RoleNormal && r.Undelivered() > 0
+func (k *knownLink) hasUndelivered(l *links.Status) bool {
+	return k.conn.Role == config.RoleNormal && l.MessageBytes > 0
 }
 
 // pendingFor says what the messages of a sender wait for that have no outcome. Those

@@ -42,7 +42,8 @@ func run(args []string) error {
 	if slices.Contains(args, "-race") {
 		cgo = "CGO_ENABLED=1"
 	}
-	cmd.Env = slices.Concat([]string{"SEED=1"}, os.Environ(), []string{cgo}) // the last value counts
+	// GOGC trades memory for time, in the compiler and in the tests.
+	cmd.Env = slices.Concat([]string{"SEED=1", "GOGC=400"}, os.Environ(), []string{cgo}) // the last value counts
 	index, err := tc.writeOverlay(dir)
 	if err == nil {
 		cmd.Args = append(cmd.Args, "-gcflags=all=-dwarf=false", "-overlay", index)

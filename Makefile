@@ -1,5 +1,5 @@
 # Build:    build, run, install, packages, manifests, guide, clean
-# Test:     test, test-all, test-deps, check, lint, compat, race, fuzz, soak
+# Test:     test, lint, schedules, soak, release-check; deploy/guide/contributing.md lists the stages
 # Measure:  pressure, pressure-baseline, bench, bench-compare, micro
 
 GO      ?= go
@@ -11,8 +11,8 @@ SUMMARY := $(CURDIR)/bin/test-summary
 FIGURES := $(CURDIR)/bin/figures.tsv
 BINS     = SLUICE_BIN="$(BINARY)" SLUICE_RACE_BIN="$(RACE)"
 
-# The binary, the tests and the linters use the same settings, so that each
-# package is compiled once. Only the race detector needs a C compiler.
+# The binary, the linters and the second tier use the same settings, so that they share
+# compiled packages. Only the race detector needs a C compiler.
 export CGO_ENABLED := 0
 export GOFLAGS     := $(shell $(GO) env GOFLAGS) -trimpath
 
@@ -20,16 +20,24 @@ export GOFLAGS     := $(shell $(GO) env GOFLAGS) -trimpath
 # clients run without the race detector.
 LOADED   := ./tests/mesh ./tests/pressure ./tests/manage
 EXTERNAL := ./tests/java ./tests/brokers ./tests/incidents ./tests/packages ./tests/kubernetes ./tests/interop ./tests/console ./tests/tooling ./tests/identity ./tests/traces ./tests/access
-# The first tier is every other package with tests; the end-to-end ones start first.
-TESTED    = $(patsubst sluice/%,./%,$(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./tests/... ./...))
-FAST      = $(filter-out ./tests/compat $(LOADED) $(EXTERNAL),$(TESTED))
-GOTEST    = $(GO) test -vet=off -shuffle=on -timeout 50m
+TOOLS    := ./tests/bench ./tests/harness
+# The first tier is every other package with tests. The longest start first.
+TESTED    = $(patsubst sluice/%,./%,$(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./tests/... ./cmd/... ./...))
+FAST      = $(filter-out ./tests/compat $(LOADED) $(EXTERNAL) $(TOOLS),$(TESTED))
 
-.PHONY: build run install check lint compat test test-deps clients binaries test-all test-race test-external test-load
+# GOGC makes the compiler faster. It is not exported, because it would turn off a router's own heap tuning.
+GOBUILD = GOGC=400 $(GO) build
+# Go's test cache does not notice a change of bin/sluice, hence -count=1.
+GOTEST  = $(GO) test -vet=off -count=1 -timeout 50m
+# REPLAY is "go test" with the seeded scheduler.
+REPLAY  = $(GO) run ./tests/replay -timeout 50m
+
+.PHONY: build run install check lint lint-all compat test test-deps clients binaries test-all test-race test-external test-load
+.PHONY: ci-deps ci-cores ci-race ci-load ci-clients release-check test-plain test-full schedules soak-mixed soak-schedules
 .PHONY: race fuzz soak pressure pressure-baseline bench bench-compare micro guide packages manifests clean
 
 build:
-	$(GO) build -ldflags "-s -w -X main.version=$(VERSION)" -o "$(BINARY)" ./cmd/sluice
+	$(GOBUILD) -ldflags "-s -w -X main.version=$(VERSION)" -o "$(BINARY)" ./cmd/sluice
 
 run: build
 	@echo 'The first message, in two other terminals:'
@@ -41,35 +49,85 @@ install: build
 	mkdir -p "$(DESTDIR)$(PREFIX)/bin"
 	install -m 755 "$(BINARY)" "$(DESTDIR)$(PREFIX)/bin/sluice"
 
+GOFMT = files=$$(gofmt -l */); test -z "$$files" || { echo "gofmt: $$files"; exit 1; }
 check:
-	@files=$$(gofmt -l */); test -z "$$files" || { echo "gofmt: $$files"; exit 1; }
+	@$(GOFMT)
 	$(GO) vet ./...
 	$(GO) vet -tags poison ./buffers ./links
 	$(GO) test ./tests/arch
 
-# lint downloads pinned linters into the checkout and runs them on new files.
-lint: check
+# lint downloads pinned linters into the checkout and runs them, vet included, on new files.
+lint:
+	@$(GOFMT)
 	.ci/deps lint
 	.ci/lint
+
+# lint-all also vets the older files, and lints those of the debug build.
+lint-all: check
+	.ci/deps lint
+	.ci/lint poison
 
 # compat compares this tree with the releases; with SLUICE_COMPAT=newest, only with the last one.
 compat: build
 	SLUICE_BIN="$(BINARY)" $(GO) test -count=1 ./tests/compat
 
-# test needs only Go, so a missing tool never fails it. test-race repeats these
-# packages and does require their tools. Randomized tests use fewer seeds,
-# except in CI and for test-all.
-SHORT = $(if $(CI),,-short)
+# test needs only Go, so a missing tool never fails it; test-plain does require the tools.
+# Except in CI, it uses fewer seeds and leaves out the SLOW tests.
+SLOW := CommandsSurviveAKill|StuckDeliveries|Guards|HundredChangesUnderFaults|FailurePrintsItsReplay
+SLOW := $(SLOW)|MeshApply.*|.*ClientThatDoesNotReadReplies.*|PublishBacklog_PatienceCountsTheSum|ImplicitTopic_Matrix
+SLOW := $(SLOW)|MemoryLimit_(SlowsNeighbours|ListsOfAddresses)|Random(Edges|Mesh|MeshRuns|Runs|Brokers)
+SHORT = $(if $(CI),,-short -skip '^Test($(SLOW))$$')
 test-all: SHORT =
-test: build
-	@CI= SLUICE_BIN="$(BINARY)" $(GOTEST) $(SHORT) $(FAST)
+test:
+	@CI= $(REPLAY) $(SHORT) $(FAST)
+
+ci-deps:
+	GO="$(GO)" .ci/deps ci
+
+# ci-cores repeats the tests of sockets and lock-free code on all cores, because a seed means one.
+SOCKETS := Sockets_|WebSocket
+ci-cores: build
+	SEED= $(REPLAY) -count=1 -short ./router ./amqp/driver ./buffers ./links ./router/listen/... ./router/table
+	SEED= $(BINS) $(REPLAY) -count=1 -run '^Test($(SOCKETS)|MemoryLimitAllowsForTheExecutable)' ./tests/e2e ./cmd/sluice
+
+# ci-race runs the race detector, poisoned buffers and the lock-order check on the tests with most concurrency.
+# RACE_SLOW are those that fill limits or repeat a path many times; test-race has them.
+RACE_SLOW := FanOut_|Fallback$$|Random|Runs_|Memory|(Implicit)?Topic_|Filter|PublishBacklog_|Quota_|Overflow_|Problems_|AddressLimit_
+RACE_SLOW := $(RACE_SLOW)|Route(Bounds|Forgets)|IdleAddress|SubscribeThenSend_|.*(Bounded|DoesNotRead|TakesBrokenConversations)
+ci-race: export GORACE := atexit_sleep_ms=0
+ci-race:
+	$(REPLAY) -race -tags poison -short -skip '^Test($(BULK)|$(SLOW)|$(RACE_SLOW))' ./tests/e2e ./tests/sites ./amqp/driver
+	$(REPLAY) -race -tags poison -short -run '^TestMixed$$' ./tests/guarantees -mixed.twice=0
+	SEED= $(REPLAY) -race -tags poison -count=1 -short ./router ./buffers
+
+# ci-load is test-load without the race build of the binary, which only four of its tests use.
+ci-load: RACE := $(BINARY)
+ci-load: build
+	$(BINS) $(GOTEST) -p 1 -parallel 4 $(LOADED) ./tests/harness
+
+# ci-clients runs a short case with each real client and broker. ExactlyOnce has Spring, Qpid JMS and Artemis.
+CLIENTS := ^Test(Proton|Rhea|GoAMQP|Rabbit4|ExactlyOnce)$$|^TestScenarios$$/^txMove-routed-waypoint$$/^mesh$$
+ci-clients: build
+	$(BINS) $(GOTEST) -run '$(CLIENTS)' ./tests/java ./tests/brokers ./tests/interop
+
+# release-check runs what .ci/run leaves out. Each stage is a target of its own.
+release-check:
+	@.ci/stages -k test-deps lint-all compat test-plain test-race test-load test-external test-full pressure fuzz soak
+
+# test-plain runs the first tier with Go's own runtime on all cores, and tests the benchmark and the harness.
+test-plain: build
+	@$(BINS) $(GOTEST) $(TOOLS) $(FAST)
+
+# test-full runs the suites that have larger or additional cases at full size. For the load tests, see pressure.
+test-full: build
+	$(BINS) SLUICE_FULL=1 $(GOTEST) -p 1 $(addprefix ./tests/,e2e guarantees java brokers interop access console)
 
 # test-deps lists and installs what test-all needs. clients is its former name.
 test-deps clients:
 	GO="$(GO)" .ci/deps test
 
 binaries: build
-	CGO_ENABLED=1 $(GO) build -race -tags poison -o "$(RACE)" ./cmd/sluice
+	CGO_ENABLED=1 $(GOBUILD) -race -tags poison -o "$(RACE)" ./cmd/sluice
 
 # test-all runs both tiers. Its summary names missing tools and known failures.
 test-all: test
@@ -86,7 +144,7 @@ BULK := (Edge_ServiceWithA)?ClientThatDoesNotReadReplies|MemoryLimit_(HoldsForMa
 BULK := $(BULK)|Sockets_FanInToSlowReader|FanOut_ChainBehindSlowReceiver
 test-race: binaries
 	@$(BINS) CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -tags poison -short -cpu 1 \
-		-skip '^Test($(BULK))' $(filter-out ./router/control/mesh,$(FAST))
+		-skip '^Test($(BULK))' $(filter-out ./router/control/mesh,$(FAST)) $(TOOLS)
 
 test-external: binaries
 	$(BINS) $(GOTEST) -p 3 $(EXTERNAL)
@@ -106,14 +164,30 @@ fuzz:
 		done; \
 	done
 
-# soak runs the mixed random test for SOAK_TIME and prints the seeds that fail. SOAK holds flags, such as -mixed.first=1.
-SOAK_TIME ?= 10m
-SOAK      ?=
-soak:
-	$(GO) -C tests/guarantees test -timeout 0 -tags poison -run '^TestMixed$$' -mixed.time=$(SOAK_TIME) $(SOAK)
+# schedules runs the tests in fake time under N seeds, counted from SEED. ARGS holds flags, such as -short or -run.
+N        = 20
+ARGS     =
+PACKAGES = $(filter $(shell grep -rl --include='*_test.go' '"testing/synctest"' ./*/ | sed 's|/[^/]*$$||'),$(FAST))
+schedules:
+	$(GO) build -o bin/schedules ./tests/replay/schedules
+	@CI= $(REPLAY) -count=1 -timeout 0 -exec '"$(CURDIR)/bin/schedules" -n $(N)' $(PACKAGES) $(ARGS)
 
-# pressure runs the load tests at full size. Counters decide the result, as does RSS
-# against a memoryLimit. Times, rates and other RSS figures are listed beside the baseline.
+# soak runs the mixed test for SOAK_TIME, and the other tests in fake time under SOAK_SCHEDULES seeds.
+# SEED is random unless it is set. SOAK holds flags of the mixed test, such as -mixed.first=1.
+SOAK_TIME      ?= 10m
+SOAK_SCHEDULES ?= 4
+SOAK           ?=
+SOAK_SEED       = $(or $(SEED),$(strip $(shell od -An -N3 -tu4 /dev/urandom)))
+soak: soak-mixed soak-schedules
+
+soak-mixed:
+	SEED=$(SOAK_SEED) $(REPLAY) -count=1 -timeout 0 -v -tags poison -run '^TestMixed$$' ./tests/guarantees -mixed.time=$(SOAK_TIME) $(SOAK)
+
+soak-schedules:
+	$(MAKE) --no-print-directory schedules SEED=$(SOAK_SEED) N=$(SOAK_SCHEDULES) ARGS="-skip '^TestMixed\b'"
+
+# pressure runs the load tests at full size. Counters decide the result, as do the live heap and RSS
+# against their limits. Times, rates and other RSS figures are listed beside the baseline.
 BASELINE := tests/pressure/baseline.tsv
 pressure: binaries
 	@echo "# $(VERSION), $$($(GO) env GOVERSION), $$(getconf _NPROCESSORS_ONLN) cores, $$(uptime | sed 's/.*load/load/')" >"$(FIGURES)"

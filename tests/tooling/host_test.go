@@ -93,6 +93,14 @@ func TestDepsAnnouncesAndInstallsOnlyWhatIsMissing(t *testing.T) {
 	}
 }
 
+func TestDepsForCILeavesOutReleaseTools(t *testing.T) {
+	out := fakeHost(t, "").run("make", "ci-deps")
+	wantOutput(t, out, "rabbitmq-server=4.2", "rhea", "python3-qpid-proton", "tests/java/pom.xml", "gcc")
+	if found := regexp.MustCompile(`chromium|helm|prometheus|rabbitmq3`).FindString(out); found != "" {
+		t.Errorf("CI installs %s:\n%s", found, out)
+	}
+}
+
 func TestDepsRefusesToChangeInstalledPackages(t *testing.T) {
 	for name, plan := range map[string]string{
 		"upgrade":   "Inst libnss3 [3.87] (3.88 Debian [amd64])",

@@ -79,9 +79,13 @@ func (c *Conn) overruns() bool {
 // minStreamWindow is the smallest window of a stream's session, in frames.
 const minStreamWindow = 2
 
-// leastFrames is the smallest window. Streams get fewer frames than other sessions while their router is short of memory.
+// leastFrames is the smallest window. Streams get fewer frames than other sessions while their router is short of memory,
+// or would be if they all used their windows at once.
 func (in *incoming) leastFrames() int64 {
-	if in.carriesStreams() && !in.streaming.active && in.holder.Pool().Short() {
+	if !in.carriesStreams() || in.streaming.active {
+		return minWindow
+	}
+	if pool := in.holder.Pool(); pool.Short() || in.holder.Overcommitted(pool.Limit()/2) {
 		return minStreamWindow
 	}
 	return minWindow

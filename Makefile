@@ -75,7 +75,7 @@ compat: build
 # Except in CI, it uses fewer seeds and leaves out the SLOW tests.
 SLOW := CommandsSurviveAKill|StuckDeliveries|Guards|HundredChangesUnderFaults|FailurePrintsItsReplay
 SLOW := $(SLOW)|MeshApply.*|.*ClientThatDoesNotReadReplies.*|PublishBacklog_PatienceCountsTheSum|ImplicitTopic_Matrix
-SLOW := $(SLOW)|MemoryLimit_(SlowsNeighbours|ListsOfAddresses)|Random(Edges|Mesh|MeshRuns|Runs|Brokers)
+SLOW := $(SLOW)|MemoryLimit_(SlowsNeighbours|ListsOfAddresses)|Random(MeshRuns|Runs|Brokers)
 SHORT = $(if $(CI),,-short -skip '^Test($(SLOW))$$')
 test-all: SHORT =
 test:

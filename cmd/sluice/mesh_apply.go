@@ -130,7 +130,7 @@ func meshRollback(c *cli.Context, dir enroll.Dir, _ string) error {
 	}
 	newest := p.stored.Newest()
 	if newest == nil || newest.Previous == 0 {
-		return errors.New("the mesh has no earlier configuration; to remove the first, apply a file with only a comment")
+		return errors.New("the mesh has no earlier configuration; to remove the first, apply a file with only a comment, and with --force if the first has access rules")
 	}
 	// A command that was killed after publishing must not be undone by its repetition.
 	if p.rollback = !c.Bool("undo"); p.rollback == newest.Rollback {

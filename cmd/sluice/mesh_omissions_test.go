@@ -63,7 +63,7 @@ func TestMeshApply_Omissions(t *testing.T) {
 	}
 	const (
 		closed = "address: [{prefix: closed, distribution: unavailable}]\n"
-		vhosts = "vhost: [{hostname: $default}, {hostname: guests}, {hostname: acme}]\n"
+		vhosts = "vhost: [{hostname: $default}, {hostname: guests, aliases: visitors}, {hostname: acme}]\n"
 		policy = "policy: {enableVhostPolicy: true, enableVhostNamePatterns: true, defaultVhost: guests}\n"
 		full   = closed + vhosts + policy
 		off    = "turn authorization off"
@@ -87,6 +87,8 @@ func TestMeshApply_Omissions(t *testing.T) {
 		{"yaml", without(", enableVhostNamePatterns: true"), "omits enableVhostNamePatterns"},
 		{"yaml", without(", defaultVhost: guests"), "omits defaultVhost"},
 		{"yaml", without(", {hostname: acme}"), `omits vhost "acme"`},
+		{"yaml", without(", aliases: visitors"), `omits the alias "visitors"`},
+		{"yaml", without(", distribution: unavailable"), `unavailable address "closed/#"`},
 		{"yaml", without(closed), `unavailable address "closed/#"`},
 	} {
 		t.Logf("%s: %q", c.format, c.text)

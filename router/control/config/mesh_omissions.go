@@ -26,12 +26,19 @@ func (m *Mesh) CheckOmissions(current *Mesh) error {
 		if old.Distribution != Unavailable {
 			continue
 		}
-		stated := func(a Address) bool { return a.Match.String() == old.Match.String() }
+		stated := func(a Address) bool { return a.Match.String() == old.Match.String() && m.statesDistribution(a) }
 		if !slices.ContainsFunc(after.Addresses, stated) {
-			return fmt.Errorf("the new version omits the unavailable address %q, which would open it to clients. Keep its section", old.Match)
+			return fmt.Errorf("the new version omits the unavailable address %q, which would open it to clients. Keep its section, with a distribution", old.Match)
 		}
 	}
 	return nil
+}
+
+func (m *Mesh) statesDistribution(a Address) bool {
+	return slices.ContainsFunc(m.content.Sections, func(s meshSection) bool {
+		same := s.get("prefix") == a.Prefix && s.get("pattern") == a.Pattern
+		return s.Name == "address" && same && s.Values["distribution"] != nil
+	})
 }
 
 func checkPolicyOmissions(before, after *Config) error {
@@ -64,6 +71,11 @@ func checkPolicyOmissions(before, after *Config) error {
 	for _, v := range before.Vhosts {
 		if !names[Hostname(v.Hostname)] {
 			return fmt.Errorf(moved, "vhost "+quoted(v.Hostname), "Keep it, without groups if it should refuse them")
+		}
+		for _, name := range v.names() {
+			if !names[name] {
+				return fmt.Errorf(moved, "the alias "+quoted(name), "Keep it")
+			}
 		}
 	}
 	return nil

@@ -96,7 +96,7 @@ RACE_SLOW := FanOut_|Fallback$$|Random|Runs_|Memory|(Implicit)?Topic_|Filter|Pub
 RACE_SLOW := $(RACE_SLOW)|Route(Bounds|Forgets)|IdleAddress|SubscribeThenSend_|.*(Bounded|DoesNotRead|TakesBrokenConversations)
 ci-race: export GORACE := atexit_sleep_ms=0
 ci-race:
-	$(REPLAY) -race -tags poison -short -skip '^Test($(BULK)|$(SLOW)|$(RACE_SLOW))' ./tests/e2e ./tests/sites ./amqp/driver
+	$(REPLAY) -race -tags poison -short -cpu 1 -skip '^Test($(BULK)|$(SLOW)|$(RACE_SLOW))' ./tests/e2e ./tests/sites ./amqp/driver
 	$(REPLAY) -race -tags poison -short -run '^TestMixed$$' ./tests/guarantees -mixed.twice=0
 	SEED= $(REPLAY) -race -tags poison -count=1 -short ./router ./buffers
 

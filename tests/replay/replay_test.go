@@ -22,6 +22,20 @@ func TestUnsuitableToolchains(t *testing.T) {
 	}
 }
 
+// Replay falls back with only a notice, which would hide an edit that a patch release has broken.
+func TestEditsFitTheInstalledGo(t *testing.T) {
+	tc, err := findToolchain()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := tc.check(); err != nil {
+		t.Skip(err)
+	}
+	if _, err := tc.writeOverlay(t.TempDir()); err != nil {
+		t.Error(err)
+	}
+}
+
 // The tests in testdata report all that a schedule decides, and then fail.
 func TestFailurePrintsItsReplay(t *testing.T) {
 	if os.Getenv("SEED_ROOT") == "" {

@@ -11,8 +11,8 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/buffers"
 	"sluice/router/control/config"
-	"sluice/tests/harness/rig"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/rig"
 )
 
 // Once the patience has run out, healthy subscribers keep their rate beside a hung one. They miss

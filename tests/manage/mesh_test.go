@@ -222,7 +222,7 @@ func TestProblemsOfAllRouters(t *testing.T) {
 	out := rig.Sender(t, rig.Session(t, m.Addr("edge-1")), "orders", raw.SenderOptions{})
 	must(t, out.Send(raw.Numbered(nil, 100, 0), false))
 	sluice := func(at, command string) string {
-		cmd := exec.Command("sh", "-c", strings.Replace(command, "sluice", harness.Path(t), 1))
+		cmd := exec.Command("sh", "-c", strings.Replace(command, "sluice", `"$0"`, 1), harness.Path(t))
 		cmd.Env = append(os.Environ(), "SLUICE_URL=amqp://"+m.Addr(at))
 		out, _ := cmd.Output() // the status says that there are problems
 		return string(out)

@@ -29,7 +29,7 @@ func TestMemoryLimit_ListsOfAddresses(t *testing.T) {
 	}
 	peak := m.Router("M").Sample().Peak
 	report(t, "peak RSS %d MB", peak/1_000_000)
-	// Beside other tests, the garbage collector may get no CPU for a while.
+	// Only the full run has the CPU to itself, which the garbage collector needs.
 	if rig.Full && peak > limit {
 		t.Errorf("M had an RSS of %s, and a limit of %s", mib(peak), mib(limit))
 	}

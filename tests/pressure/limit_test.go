@@ -103,7 +103,7 @@ func runMix(t *testing.T, seed, megabytes int, rtt time.Duration) {
 		peak, limit := m.Router(name).Sample().Peak, int64(megabytes)*1_000_000
 		report(t, "%s: peak RSS %d MB, %d MB of buffers", name, peak/1_000_000, int(m.Router(name).Metric("sluice_buffer_bytes"))/1_000_000)
 		rig.RecordMemory(t, "peak RSS of "+name, peak)
-		// Beside other tests, the garbage collector may get no CPU for a while.
+		// Only the full run has the CPU to itself, which the garbage collector needs.
 		if rig.Full && peak > limit {
 			t.Errorf("%s had an RSS of %s, and a limit of %s", name, mib(peak), mib(limit))
 		}

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"sluice/router/control/config"
-	"sluice/router/internal/store"
+	"sluice/router/internal/assembly/store"
 )
 
 // manySections returns n sections of a type, which all refer to the same entity.

@@ -9,7 +9,7 @@ import (
 	"sluice/links"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
-	"sluice/router/internal/heaptarget"
+	"sluice/router/internal/assembly/heaptarget"
 	"sluice/router/table"
 )
 

@@ -28,7 +28,7 @@ const (
 )
 
 // A reattachment takes all routers through the steps of the operation REATTACH, which
-// router/internal/reattach describes.
+// router/internal/forwarding/reattach describes.
 type reattachment struct {
 	*managing
 	nodes []*management.Node

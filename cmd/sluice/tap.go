@@ -16,7 +16,7 @@ import (
 	"sluice/router/address"
 )
 
-// The protocol is that of router/internal/tap.
+// The protocol is that of router/internal/forwarding/tap.
 const (
 	tapSource     = "_local/" + address.Protocol + "/tap"
 	tapCapability = "sluice.tap"

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"sluice/amqp"
-	"sluice/router/internal/subscription"
+	"sluice/router/internal/addressing/subscription"
 )
 
 // anyWord stands for what a wildcard matches. No rule and no user has this word.

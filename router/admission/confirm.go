@@ -9,7 +9,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/subscription"
+	"sluice/router/internal/addressing/subscription"
 	"sluice/router/routes"
 )
 

@@ -10,8 +10,8 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/access"
-	"sluice/router/internal/drift"
-	"sluice/router/internal/tether"
+	"sluice/router/internal/broker/tether"
+	"sluice/router/internal/forwarding/drift"
 	"sluice/router/qd"
 	"sluice/router/relay"
 )

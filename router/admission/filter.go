@@ -7,7 +7,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/filter"
+	"sluice/router/internal/addressing/filter"
 )
 
 // filterCapabilities are those of AMQP Filter Expressions 1.0. They are offered in the attach and not in the open,

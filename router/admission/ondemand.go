@@ -4,7 +4,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/links"
-	"sluice/router/internal/ondemand"
+	"sluice/router/internal/broker/ondemand"
 )
 
 // routing puts the link routes in front of the forwarder of a client's anonymous link, or of its link to a waypoint.

@@ -4,7 +4,7 @@ import (
 	"sluice/amqp"
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/quota"
+	"sluice/router/internal/base/quota"
 )
 
 // announcedKeyBytes is what an announcement takes besides the key.

@@ -6,7 +6,7 @@ import (
 
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/internal/deadline"
+	"sluice/router/internal/base/deadline"
 )
 
 // A requester's router may be unreachable for a moment, or gone for good with all its clients. A service's connection

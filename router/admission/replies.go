@@ -5,7 +5,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/internal/temporary"
+	"sluice/router/internal/addressing/temporary"
 )
 
 // A reply address belongs to the connection that made it, with a dynamic source or as a JMS temporary

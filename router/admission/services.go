@@ -6,7 +6,7 @@ import (
 	"sluice/amqp"
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/reserved"
+	"sluice/router/internal/addressing/reserved"
 )
 
 // mayUse refuses a link to one of the router's services, unless it is for requests that the peer may send.

@@ -12,9 +12,9 @@ import (
 	"sluice/router/access"
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/filter"
-	"sluice/router/internal/subscription"
-	"sluice/router/internal/tether"
+	"sluice/router/internal/addressing/filter"
+	"sluice/router/internal/addressing/subscription"
+	"sluice/router/internal/broker/tether"
 	"sluice/router/qd"
 )
 

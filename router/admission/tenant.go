@@ -7,7 +7,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/router/address"
-	"sluice/router/internal/reserved"
+	"sluice/router/internal/addressing/reserved"
 )
 
 // A Tenant is a vhost with addresses of its own: the queue q of vhost v is v/q for everybody else.

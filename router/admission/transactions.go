@@ -11,8 +11,8 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/leftover"
-	"sluice/router/internal/transaction"
+	"sluice/router/internal/broker/transaction"
+	"sluice/router/internal/forwarding/leftover"
 	"sluice/router/routes"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/lock"
+	"sluice/router/internal/base/lock"
 )
 
 // A Container is a peer that link routes and auto-links may lead to.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"sluice/buffers"
-	"sluice/router/internal/indexed"
+	"sluice/router/internal/base/indexed"
 )
 
 // What Supply does when a router says nothing, or has nothing to say for long.

@@ -3,7 +3,7 @@ package credit
 import (
 	"slices"
 
-	"sluice/router/internal/indexed"
+	"sluice/router/internal/base/indexed"
 )
 
 // A roster has the ledgers of a Demand. An event looks only at the engaged ones, whose number follows what is asked

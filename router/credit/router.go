@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"sluice/router/internal/lock"
+	"sluice/router/internal/base/lock"
 )
 
 // A Router is another router that speaks this protocol, as all addresses of this

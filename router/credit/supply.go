@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"sluice/buffers"
-	"sluice/router/internal/indexed"
+	"sluice/router/internal/base/indexed"
 )
 
 // Supply shares the credit that the receivers of an address give at this router

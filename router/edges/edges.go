@@ -7,7 +7,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/admission"
-	"sluice/router/internal/lock"
+	"sluice/router/internal/base/lock"
 	"sluice/router/qd"
 )
 

@@ -8,8 +8,8 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/internal/lock"
-	"sluice/router/internal/subscription"
+	"sluice/router/internal/addressing/subscription"
+	"sluice/router/internal/base/lock"
 	"sluice/router/qd"
 )
 

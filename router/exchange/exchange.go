@@ -15,7 +15,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/credit"
 	"sluice/router/forward"
-	"sluice/router/internal/lock"
+	"sluice/router/internal/base/lock"
 	"sluice/router/table"
 )
 

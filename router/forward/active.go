@@ -5,7 +5,7 @@ import (
 
 	"sluice/buffers"
 	"sluice/links"
-	"sluice/router/internal/lock"
+	"sluice/router/internal/base/lock"
 )
 
 // An ActiveSet lists the addresses that have a deadline, or senders that wait. Periodic work visits

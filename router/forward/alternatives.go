@@ -3,8 +3,8 @@ package forward
 import (
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/filter"
-	"sluice/router/internal/summary"
+	"sluice/router/internal/addressing/filter"
+	"sluice/router/internal/addressing/summary"
 )
 
 // alternatives are the filters of a destination behind which other routers have receivers. A message

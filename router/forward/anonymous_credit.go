@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"sluice/links"
-	"sluice/router/internal/deadline"
-	"sluice/router/internal/leftover"
+	"sluice/router/internal/base/deadline"
+	"sluice/router/internal/forwarding/leftover"
 )
 
 // An anonymous link has credit whatever single addresses can take, unless it attaches while its user has left too much

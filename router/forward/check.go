@@ -3,7 +3,7 @@ package forward
 import (
 	"fmt"
 
-	"sluice/router/internal/indexed"
+	"sluice/router/internal/base/indexed"
 )
 
 // Debug builds compare the sums and indexes of an address with a full recount at each event.

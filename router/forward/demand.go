@@ -2,8 +2,8 @@ package forward
 
 import (
 	"sluice/links"
-	"sluice/router/internal/filter"
-	"sluice/router/internal/summary"
+	"sluice/router/internal/addressing/filter"
+	"sluice/router/internal/addressing/summary"
 )
 
 // A filterDemand counts who wants which filter, and divides the distinct ones into the parts of a summary.

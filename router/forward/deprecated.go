@@ -4,8 +4,8 @@ import (
 	"math"
 
 	"sluice/links"
-	"sluice/router/internal/filter"
-	"sluice/router/internal/summary"
+	"sluice/router/internal/addressing/filter"
+	"sluice/router/internal/addressing/summary"
 )
 
 // AddSource is the former name of Address.Join.

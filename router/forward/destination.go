@@ -9,7 +9,7 @@ import (
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/credit"
-	"sluice/router/internal/traffic"
+	"sluice/router/internal/base/traffic"
 )
 
 // A Destination is what an address knows of a place that its messages go to: a

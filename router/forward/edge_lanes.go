@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"sluice/links"
-	"sluice/router/internal/indexed"
+	"sluice/router/internal/base/indexed"
 )
 
 // edgeLanes has the ordinary lanes of edge connections and the requests of sources, ranked as in before. There may

@@ -7,7 +7,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/buffers"
 	"sluice/links"
-	"sluice/router/internal/filter"
+	"sluice/router/internal/addressing/filter"
 )
 
 // Filters cost the connection that brings a message only so many steps. The rest is left to the Evaluator.

@@ -8,7 +8,7 @@ import (
 	"sluice/amqp/clock"
 	"sluice/amqp/transport"
 	"sluice/buffers"
-	"sluice/router/internal/lock"
+	"sluice/router/internal/base/lock"
 )
 
 // An Evaluator runs the costly filters of a router, in short turns and on at most half of the CPUs.

@@ -6,7 +6,7 @@ import (
 	"sluice/amqp/clock"
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/filter"
+	"sluice/router/internal/addressing/filter"
 )
 
 // A filterBacklog has the messages of an address whose filters cost more than their connection could spend, and all

@@ -7,9 +7,9 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/filter"
-	"sluice/router/internal/subscription"
-	"sluice/router/internal/summary"
+	"sluice/router/internal/addressing/filter"
+	"sluice/router/internal/addressing/subscription"
+	"sluice/router/internal/addressing/summary"
 )
 
 // A group is the subscriptions to one topic or pattern that have receivers. It is guarded by Topics.mu.

@@ -3,7 +3,7 @@ package forward
 import (
 	"sluice/links"
 	"sluice/router/credit"
-	"sluice/router/internal/queue"
+	"sluice/router/internal/base/queue"
 )
 
 // A lane is a queue of messages that may go the same ways. A multicast address has one for each

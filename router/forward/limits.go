@@ -7,7 +7,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/buffers"
 	"sluice/links"
-	"sluice/router/internal/leftover"
+	"sluice/router/internal/forwarding/leftover"
 )
 
 // The marks of an address bound what waits there, by whichever way it comes.

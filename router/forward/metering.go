@@ -6,7 +6,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/indexed"
+	"sluice/router/internal/base/indexed"
 )
 
 // Mesh credit over edge connections. Such a connection has a link for each address and direction, so

@@ -7,7 +7,7 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/traffic"
+	"sluice/router/internal/base/traffic"
 )
 
 // Patience. A receiver can be slow in four ways: it grants no credit, its session window is shut, it does

@@ -3,7 +3,7 @@ package forward
 import (
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/leftover"
+	"sluice/router/internal/forwarding/leftover"
 )
 
 // While the settings of an address change, its receivers are away. Links with a target are stopped then.

@@ -2,7 +2,7 @@ package forward
 
 import (
 	"sluice/links"
-	"sluice/router/internal/preview"
+	"sluice/router/internal/forwarding/preview"
 )
 
 // A previewer says where a message would go. It asks the questions that forwarding asks (lane.reaches,

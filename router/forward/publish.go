@@ -6,8 +6,8 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/internal/filter"
-	"sluice/router/internal/lock"
+	"sluice/router/internal/addressing/filter"
+	"sluice/router/internal/base/lock"
 )
 
 // A message is published at its first interior or standalone router: it goes to the receivers of its

@@ -8,7 +8,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/internal/temporary"
+	"sluice/router/internal/addressing/temporary"
 )
 
 // Replies. A service answers its clients over one link without an address, and each

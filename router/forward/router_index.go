@@ -2,7 +2,7 @@ package forward
 
 import (
 	"sluice/links"
-	"sluice/router/internal/indexed"
+	"sluice/router/internal/base/indexed"
 )
 
 // A routerIndex finds the few of many destinations at other routers that a message may go to: a partner needs

@@ -4,7 +4,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/filter"
+	"sluice/router/internal/addressing/filter"
 )
 
 // A selection indexes the destinations of an address by their filters. It exists while one of them

@@ -5,8 +5,8 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/filter"
-	"sluice/router/internal/summary"
+	"sluice/router/internal/addressing/filter"
+	"sluice/router/internal/addressing/summary"
 )
 
 // The filter of a shared subscription runs where a message is published. A router that cannot decide sends

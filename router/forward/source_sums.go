@@ -1,6 +1,6 @@
 package forward
 
-import "sluice/router/internal/indexed"
+import "sluice/router/internal/base/indexed"
 
 // sourceSums are the totals of the active sources of an address.
 type sourceSums struct {

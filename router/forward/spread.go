@@ -10,7 +10,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/internal/lock"
+	"sluice/router/internal/base/lock"
 	"sluice/router/topic"
 )
 

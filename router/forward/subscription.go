@@ -7,9 +7,9 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/filter"
-	"sluice/router/internal/subscription"
-	"sluice/router/internal/summary"
+	"sluice/router/internal/addressing/filter"
+	"sluice/router/internal/addressing/subscription"
+	"sluice/router/internal/addressing/summary"
 )
 
 // A subscriber is the hidden address of a subscription: balanced for a shared one, and otherwise

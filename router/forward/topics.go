@@ -10,8 +10,8 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/internal/lock"
-	"sluice/router/internal/subscription"
+	"sluice/router/internal/addressing/subscription"
+	"sluice/router/internal/base/lock"
 )
 
 // A topic is a multicast address whose messages also go to the subscriptions that match its name

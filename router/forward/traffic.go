@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"sluice/links"
-	"sluice/router/internal/traffic"
+	"sluice/router/internal/base/traffic"
 )
 
 // parties splits an address's messages by the kind of peer. Ingress from clients is what remains

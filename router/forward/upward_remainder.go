@@ -3,7 +3,7 @@ package forward
 import (
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/leftover"
+	"sluice/router/internal/forwarding/leftover"
 )
 
 // A remainder is what a link has left behind at its own address and beyond. It implements leftover.Backlog.

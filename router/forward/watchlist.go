@@ -5,7 +5,7 @@ import (
 
 	"sluice/buffers"
 	"sluice/links"
-	"sluice/router/internal/indexed"
+	"sluice/router/internal/base/indexed"
 )
 
 // A watchlist finds the peers of a metering that an event concerns, however many there are.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"sluice/router/internal/lock"
+	"sluice/router/internal/base/lock"
 )
 
 // minDialTimeout is the least share of dialTimeout that one of many addresses gets.

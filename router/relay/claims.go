@@ -6,8 +6,8 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/lock"
-	"sluice/router/internal/tether"
+	"sluice/router/internal/base/lock"
+	"sluice/router/internal/broker/tether"
 )
 
 // A Conflict says what a link does when another one uses its name at the next hop. With all but

@@ -10,8 +10,8 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/buffers"
-	"sluice/router/internal/deadline"
-	"sluice/router/internal/transaction"
+	"sluice/router/internal/base/deadline"
+	"sluice/router/internal/broker/transaction"
 	"sluice/router/qd"
 )
 

@@ -3,7 +3,7 @@ package relay
 import (
 	"time"
 
-	"sluice/router/internal/deadline"
+	"sluice/router/internal/base/deadline"
 )
 
 // A client such as Qpid JMS writes each message of a transaction by itself. Passed on like that, each costs a write and a

@@ -5,7 +5,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
-	"sluice/router/internal/transaction"
+	"sluice/router/internal/broker/transaction"
 )
 
 // A move gives a client's coordinator link to a relay to another broker. Qpid JMS declares before it attaches the links that

@@ -3,8 +3,8 @@ package relay
 import (
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/pool"
-	"sluice/router/internal/tether"
+	"sluice/router/internal/broker/pool"
+	"sluice/router/internal/broker/tether"
 )
 
 // place finds the connection for the far end, which may have to be dialed first. Like placed, it

@@ -10,10 +10,10 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/lock"
-	"sluice/router/internal/pool"
-	"sluice/router/internal/tether"
-	"sluice/router/internal/traffic"
+	"sluice/router/internal/base/lock"
+	"sluice/router/internal/base/traffic"
+	"sluice/router/internal/broker/pool"
+	"sluice/router/internal/broker/tether"
 )
 
 // CondLost says that the connection to the other end of a routed link was lost.

@@ -8,7 +8,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/deadline"
+	"sluice/router/internal/base/deadline"
 )
 
 // A Sender is the end of a relay on which this router sends.

@@ -3,7 +3,7 @@ package relay
 import (
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/traffic"
+	"sluice/router/internal/base/traffic"
 )
 
 // Status implements links.Link.

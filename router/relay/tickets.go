@@ -10,8 +10,8 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
-	"sluice/router/internal/deadline"
-	"sluice/router/internal/transaction"
+	"sluice/router/internal/base/deadline"
+	"sluice/router/internal/broker/transaction"
 )
 
 // Outcomes of an auto-link's messages reach the router at the broker by another way than their discharge, with tickets

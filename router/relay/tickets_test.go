@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"sluice/router/internal/transaction"
+	"sluice/router/internal/broker/transaction"
 )
 
 // A rollback may overtake an outcome, and the broker may give the next transaction the same id.

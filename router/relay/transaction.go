@@ -8,7 +8,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
-	"sluice/router/internal/transaction"
+	"sluice/router/internal/broker/transaction"
 )
 
 // txnBytes is about what an open transaction takes.

@@ -7,7 +7,7 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
-	"sluice/router/internal/transaction"
+	"sluice/router/internal/broker/transaction"
 )
 
 // A posting is a message that the client sends in a transaction (§4.4.1). The discharge waits for it from its

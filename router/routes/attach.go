@@ -9,9 +9,9 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/internal/reserved"
-	"sluice/router/internal/tether"
-	"sluice/router/internal/transaction"
+	"sluice/router/internal/addressing/reserved"
+	"sluice/router/internal/broker/tether"
+	"sluice/router/internal/broker/transaction"
 	"sluice/router/qd"
 	"sluice/router/relay"
 )

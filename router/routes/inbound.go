@@ -2,7 +2,7 @@ package routes
 
 import (
 	"sluice/router/address"
-	"sluice/router/internal/reserved"
+	"sluice/router/internal/addressing/reserved"
 )
 
 // Each message of an anonymous link may be for a link route, so that question has to be cheap. It is answered from an

@@ -5,8 +5,8 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 	"sluice/router/address"
-	"sluice/router/internal/preview"
-	"sluice/router/internal/reserved"
+	"sluice/router/internal/addressing/reserved"
+	"sluice/router/internal/forwarding/preview"
 )
 
 // Preview returns the destinations among which choose would decide for a sender that comes on the connection from, which

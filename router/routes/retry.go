@@ -6,8 +6,8 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
-	"sluice/router/internal/outage"
-	"sluice/router/internal/tether"
+	"sluice/router/internal/broker/outage"
+	"sluice/router/internal/broker/tether"
 	"sluice/router/qd"
 	"sluice/router/relay"
 )

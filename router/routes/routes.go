@@ -13,9 +13,9 @@ import (
 	"sluice/router/address"
 	"sluice/router/containers"
 	"sluice/router/forward"
-	"sluice/router/internal/lock"
-	"sluice/router/internal/pool"
-	"sluice/router/internal/traffic"
+	"sluice/router/internal/base/lock"
+	"sluice/router/internal/base/traffic"
+	"sluice/router/internal/broker/pool"
 	"sluice/router/relay"
 )
 

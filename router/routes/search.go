@@ -9,7 +9,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 	"sluice/router/address"
-	"sluice/router/internal/tether"
+	"sluice/router/internal/broker/tether"
 	"sluice/router/qd"
 	"sluice/router/relay"
 )

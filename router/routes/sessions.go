@@ -7,7 +7,7 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
-	"sluice/router/internal/pool"
+	"sluice/router/internal/broker/pool"
 	"sluice/router/relay"
 )
 

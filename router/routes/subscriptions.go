@@ -9,7 +9,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
-	"sluice/router/internal/filter"
+	"sluice/router/internal/addressing/filter"
 	"sluice/router/relay"
 )
 

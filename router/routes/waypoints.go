@@ -11,7 +11,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/reserved"
+	"sluice/router/internal/addressing/reserved"
 	"sluice/router/qd"
 	"sluice/router/relay"
 )

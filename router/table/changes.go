@@ -7,7 +7,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/subscription"
+	"sluice/router/internal/addressing/subscription"
 )
 
 // changes applies new rules to the addresses in use.

@@ -6,7 +6,7 @@ import (
 
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/subscription"
+	"sluice/router/internal/addressing/subscription"
 	"sluice/router/shrink"
 )
 

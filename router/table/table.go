@@ -7,9 +7,9 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/lock"
-	"sluice/router/internal/subscription"
-	"sluice/router/internal/traffic"
+	"sluice/router/internal/addressing/subscription"
+	"sluice/router/internal/base/lock"
+	"sluice/router/internal/base/traffic"
 	"sluice/router/shrink"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/subscription"
+	"sluice/router/internal/addressing/subscription"
 )
 
 // What an uplink does for implicit topics (forward/implicit.go).

@@ -12,10 +12,10 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/deadline"
-	"sluice/router/internal/quota"
-	"sluice/router/internal/reattach"
-	"sluice/router/internal/subscription"
+	"sluice/router/internal/addressing/subscription"
+	"sluice/router/internal/base/deadline"
+	"sluice/router/internal/base/quota"
+	"sluice/router/internal/forwarding/reattach"
 	"sluice/router/qd"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/internal/lock"
+	"sluice/router/internal/base/lock"
 	"sluice/router/qd"
 	"sluice/router/routes"
 )

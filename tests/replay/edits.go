@@ -73,7 +73,7 @@ func editProject(t tree) {
 	atInit("amqp/amqptest", "traceWrite = synctest.Wrote")
 
 	// All routers of a process share these counters, so a test would depend on those before it.
-	for dir, counter := range map[string]string{"buffers": "lastStripe", "router/internal/ondemand": "serial", "router/internal/summary": "lastID"} {
+	for dir, counter := range map[string]string{"buffers": "lastStripe", "router/internal/broker/ondemand": "serial", "router/internal/addressing/summary": "lastID"} {
 		atInit(dir, "synctest.Resets = append(synctest.Resets, func() { "+counter+".Store(0) })")
 	}
 }

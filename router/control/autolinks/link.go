@@ -12,9 +12,9 @@ import (
 	"sluice/router/containers"
 	"sluice/router/control/config"
 	"sluice/router/forward"
-	"sluice/router/internal/deadline"
-	"sluice/router/internal/pool"
-	"sluice/router/internal/reserved"
+	"sluice/router/internal/addressing/reserved"
+	"sluice/router/internal/base/deadline"
+	"sluice/router/internal/broker/pool"
 )
 
 // A carrier is the link of a Pair. It is guarded by the lock of its connection.

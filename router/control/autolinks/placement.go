@@ -3,7 +3,7 @@ package autolinks
 import (
 	"slices"
 
-	"sluice/router/internal/pool"
+	"sluice/router/internal/broker/pool"
 )
 
 // place gives each job the connection that it runs on, and returns those that can run now. An

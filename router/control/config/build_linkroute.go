@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"sluice/router/address"
-	"sluice/router/internal/reserved"
+	"sluice/router/internal/addressing/reserved"
 )
 
 // LinkRoute is a linkRoute entity.

@@ -13,10 +13,10 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/logging"
 	"sluice/router/forward"
-	"sluice/router/internal/lock"
-	"sluice/router/internal/quota"
-	"sluice/router/internal/reattach"
-	"sluice/router/internal/subscription"
+	"sluice/router/internal/addressing/subscription"
+	"sluice/router/internal/base/lock"
+	"sluice/router/internal/base/quota"
+	"sluice/router/internal/forwarding/reattach"
 	"sluice/router/uplink"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"sluice/router/internal/overlay"
+	"sluice/router/control/internal/overlay"
 )
 
 // The CA changes sites in three steps. Its files are staged at the new site. A list that names that site, with a later

@@ -9,8 +9,8 @@ import (
 
 	"sluice/router/control/files"
 	"sluice/router/control/internal/filewatch"
+	"sluice/router/control/internal/overlay"
 	"sluice/router/control/logging"
-	"sluice/router/internal/overlay"
 )
 
 const (

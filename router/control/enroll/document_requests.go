@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"sluice/router/control/internal/overlay"
 	"sluice/router/control/measure"
-	"sluice/router/internal/overlay"
 )
 
 // Kinds of requests, which only the CA's site may make.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"sluice/router/internal/overlay"
+	"sluice/router/control/internal/overlay"
 )
 
 func publishText(d Dir, text, verifiers string) *Document {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"sluice/router/control/files"
-	"sluice/router/internal/overlay"
+	"sluice/router/control/internal/overlay"
 )
 
 // A command reaches its router through files, as it does for everything else. That needs no port and no AMQP rights, and

@@ -13,8 +13,8 @@ import (
 
 	"sluice/router/control/internal/filewatch"
 	"sluice/router/control/internal/meshdir"
+	"sluice/router/control/internal/overlay"
 	"sluice/router/control/tlsprofile"
-	"sluice/router/internal/overlay"
 	"sluice/router/listen"
 )
 

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"sluice/router/control/files"
-	"sluice/router/internal/overlay"
+	"sluice/router/control/internal/overlay"
 )
 
 // The sites that relay a move can neither read nor replace the CA's files. The new site offers a key for this one

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"sluice/router/internal/overlay"
+	"sluice/router/control/internal/overlay"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"sluice/router/control/files"
-	"sluice/router/internal/overlay"
+	"sluice/router/control/internal/overlay"
 )
 
 const (

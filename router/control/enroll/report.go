@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"sluice/router/internal/overlay"
+	"sluice/router/control/internal/overlay"
 )
 
 // Sites tell the CA what it has lost: a list that its own does not cover, and certificates that no list has.

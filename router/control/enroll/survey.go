@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"sluice/router/internal/overlay"
+	"sluice/router/control/internal/overlay"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"sluice/router/control/auth"
 	"sluice/router/control/config"
 	"sluice/router/control/policy"
-	"sluice/router/internal/login"
+	"sluice/router/internal/assembly/login"
 )
 
 // PreviewDisconnects returns whom a reload of next would disconnect or lock out, because of the policy,

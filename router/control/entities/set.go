@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"sluice/router/control/config"
-	"sluice/router/internal/store"
+	"sluice/router/internal/assembly/store"
 )
 
 // An Entity is one of a Set. Its number does not change.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"sluice/router/control/measure"
-	"sluice/router/internal/drift"
+	"sluice/router/internal/forwarding/drift"
 )
 
 // maxDriftPeers is how many neighbours one problem names.

@@ -10,7 +10,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
-	"sluice/router/internal/subscription"
+	"sluice/router/internal/addressing/subscription"
 )
 
 // A filterOwner is a connection whose filters do not keep up, with the first of its addresses.

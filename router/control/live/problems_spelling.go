@@ -13,8 +13,8 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
-	"sluice/router/internal/spelling"
-	"sluice/router/internal/subscription"
+	"sluice/router/internal/addressing/spelling"
+	"sluice/router/internal/addressing/subscription"
 )
 
 // maxAdvised is the most bytes of an address or filter that advice spells out. A part of one would be wrong.

@@ -13,7 +13,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
-	"sluice/router/internal/subscription"
+	"sluice/router/internal/addressing/subscription"
 	"sluice/router/qd"
 	"sluice/router/uplink"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"sluice/router/control/measure"
-	"sluice/router/internal/quota"
+	"sluice/router/internal/base/quota"
 )
 
 // shortages reports the totals for which links are refused, here or at the interior router. It is called with looking held.

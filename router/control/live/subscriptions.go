@@ -11,8 +11,8 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
-	"sluice/router/internal/filter"
-	"sluice/router/internal/subscription"
+	"sluice/router/internal/addressing/filter"
+	"sluice/router/internal/addressing/subscription"
 )
 
 // Subscriptions lists the shared subscriptions that the router knows of, and the

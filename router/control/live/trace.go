@@ -14,10 +14,10 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/internal/trace"
 	"sluice/router/forward"
-	"sluice/router/internal/filter"
-	"sluice/router/internal/preview"
-	"sluice/router/internal/reserved"
-	"sluice/router/internal/subscription"
+	"sluice/router/internal/addressing/filter"
+	"sluice/router/internal/addressing/reserved"
+	"sluice/router/internal/addressing/subscription"
+	"sluice/router/internal/forwarding/preview"
 )
 
 // traceFilterSteps bounds the work of all filters for one question, to some hundred milliseconds.

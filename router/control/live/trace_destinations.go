@@ -14,8 +14,8 @@ import (
 	"sluice/router/control/management"
 	"sluice/router/control/mesh"
 	"sluice/router/forward"
-	"sluice/router/internal/filter"
-	"sluice/router/internal/preview"
+	"sluice/router/internal/addressing/filter"
+	"sluice/router/internal/forwarding/preview"
 )
 
 // uplink returns the interior router of an edge router and the connection to it, if there is one.

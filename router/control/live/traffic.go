@@ -12,8 +12,8 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/router/forward"
-	"sluice/router/internal/subscription"
-	"sluice/router/internal/traffic"
+	"sluice/router/internal/addressing/subscription"
+	"sluice/router/internal/base/traffic"
 )
 
 // unlinkedTopics is the row for anonymous senders' topics, of which a router keeps no state.

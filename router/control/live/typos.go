@@ -10,9 +10,9 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
-	"sluice/router/internal/quota"
-	"sluice/router/internal/spelling"
-	"sluice/router/internal/subscription"
+	"sluice/router/internal/addressing/spelling"
+	"sluice/router/internal/addressing/subscription"
+	"sluice/router/internal/base/quota"
 	"sluice/router/table"
 )
 

@@ -1,6 +1,6 @@
 package management
 
-import "sluice/router/internal/traffic"
+import "sluice/router/internal/base/traffic"
 
 func (d *Desk) trafficKind() *kind {
 	r, ok := d.router.(interface{ Traffic() []traffic.Address })

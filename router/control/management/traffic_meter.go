@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"sluice/amqp/encoding"
-	"sluice/router/internal/traffic"
+	"sluice/router/internal/base/traffic"
 )
 
 // readingsLifetime is longer than the console's slowest poll.

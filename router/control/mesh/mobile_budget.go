@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"sluice/router/internal/quota"
+	"sluice/router/internal/base/quota"
 )
 
 // SetBudget bounds the addresses of other routers by their memory too. It is called before the first event. Use

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"sluice/router/internal/quota"
+	"sluice/router/internal/base/quota"
 )
 
 // A key that lacks memory may take the place of others, which are then left out like any that did not fit. It frees

@@ -8,7 +8,7 @@ import (
 
 	"sluice/buffers"
 	"sluice/router/control/internal/omitted"
-	"sluice/router/internal/quota"
+	"sluice/router/internal/base/quota"
 )
 
 // A crowdedLine is a limitedLine whose router B has memory for some hundred addresses.

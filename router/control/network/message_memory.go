@@ -8,7 +8,7 @@ import (
 
 	"sluice/router/control/internal/omitted"
 	"sluice/router/control/mesh"
-	"sluice/router/internal/quota"
+	"sluice/router/internal/base/quota"
 )
 
 // Large routing messages count in quota.Routing by the capacity of their bytes, from their first frames until they have

@@ -5,7 +5,7 @@ import (
 
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/quota"
+	"sluice/router/internal/base/quota"
 	"sluice/router/table"
 )
 

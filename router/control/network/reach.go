@@ -8,7 +8,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/mesh"
 	"sluice/router/forward"
-	"sluice/router/internal/reserved"
+	"sluice/router/internal/addressing/reserved"
 )
 
 // reach is a remote address: which routers have it, and what the address here has

@@ -12,9 +12,9 @@ import (
 	"sluice/router/control/internal/omitted"
 	"sluice/router/control/mesh"
 	"sluice/router/forward"
-	"sluice/router/internal/quota"
-	"sluice/router/internal/subscription"
-	"sluice/router/internal/summary"
+	"sluice/router/internal/addressing/subscription"
+	"sluice/router/internal/addressing/summary"
+	"sluice/router/internal/base/quota"
 )
 
 // While all its receivers of a multicast address have filters, a router announces their summary as mobile

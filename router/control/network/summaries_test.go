@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"sluice/router/control/mesh"
-	"sluice/router/internal/filter"
+	"sluice/router/internal/addressing/filter"
 )
 
 func summaryKeyOf(t testing.TB, selector string) string {

@@ -22,5 +22,5 @@
 // So that no CSV column moves, make the row the last of its entity, and add it to appendedColumns in management/query.go.
 //
 // A new entity type needs its rows in both tables, a field and a row in config/types.go, a kind in management/desk.go,
-// and a table in internal/store/types.go, with whose Handle its logic is registered.
+// and a table in internal/assembly/store/types.go, with whose Handle its logic is registered.
 package schema

@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"sluice/router/control/config"
-	"sluice/router/internal/drift"
-	"sluice/router/internal/store"
+	"sluice/router/internal/assembly/store"
+	"sluice/router/internal/forwarding/drift"
 )
 
 // publish passes on the changes that other routers must agree with.

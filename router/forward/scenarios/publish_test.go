@@ -11,7 +11,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/admission"
 	"sluice/router/forward"
-	"sluice/router/internal/subscription"
+	"sluice/router/internal/addressing/subscription"
 	"sluice/router/table"
 )
 

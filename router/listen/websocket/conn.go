@@ -8,7 +8,7 @@ import (
 	"github.com/coder/websocket"
 
 	"sluice/buffers"
-	"sluice/router/internal/lock"
+	"sluice/router/internal/base/lock"
 )
 
 // A Conn is the byte stream of a WebSocket. Like those of any net.Conn, its

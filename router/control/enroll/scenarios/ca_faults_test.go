@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"sluice/router/control/enroll"
-	"sluice/router/internal/overlay"
+	"sluice/router/control/internal/overlay"
 )
 
 func TestRestoreDoesNotReviveARevokedToken(t *testing.T) {

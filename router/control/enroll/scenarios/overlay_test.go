@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"sluice/router/control/enroll"
-	"sluice/router/internal/overlay"
+	"sluice/router/control/internal/overlay"
 )
 
 func TestJoinAndRenewalAgainstTheDiallingDirection(t *testing.T) {

@@ -1,0 +1,158 @@
+package overlay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"sluice/router/internal/base/lock"
+)
+
+// floods remembers the latest flooded requests.
+type floods struct {
+	mu    lock.Mutex[floods]
+	known map[string]*link // to the link whose offer was taken; nil once the request has arrived
+	order []string
+}
+
+const maxFloodID = 64
+
+// claim reports whether a request is new, and reserves it for the link that offers it.
+func (fs *floods) claim(id string, l *link) bool {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	return fs.addLocked(id, l)
+}
+
+// begin reports whether a request that has arrived over l is to be served.
+func (fs *floods) begin(id string, l *link) bool {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	if l != nil && fs.known[id] == l {
+		fs.known[id] = nil
+		return true
+	}
+	return fs.addLocked(id, nil)
+}
+
+func (fs *floods) addLocked(id string, l *link) bool {
+	if _, ok := fs.known[id]; ok || len(id) > maxFloodID {
+		return false
+	}
+	if fs.known == nil {
+		fs.known = map[string]*link{}
+	}
+	if len(fs.order) == maxFloods {
+		delete(fs.known, fs.order[0])
+		fs.order = fs.order[1:]
+	}
+	fs.known[id], fs.order = l, append(fs.order, id)
+	return true
+}
+
+// errBehindLegacy replaces ErrNoAnswer in a mesh with interior legacy sites.
+var errBehindLegacy = fmt.Errorf("%w; it is offline, or connected only through sites that are too old for this", ErrNoAnswer)
+
+// collect floods a request from its origin, until the sites have all answered.
+func (n *Node) collect(ctx context.Context, f frame, sites []string) []Reply {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	replies, position := make([]Reply, len(sites)), make(map[string]int, len(sites))
+	for i, site := range sites {
+		replies[i], position[site] = Reply{Site: site, Err: ErrNoAnswer}, i
+	}
+	m, missing, obstacle := n.view(), len(sites), false
+	var mu sync.Mutex
+	n.flood(ctx, f, func(answer frame) {
+		mu.Lock()
+		defer mu.Unlock()
+		i, ok := position[answer.Name]
+		if !ok {
+			return
+		}
+		replies[i] = answer.reply()
+		obstacle = obstacle || errors.Is(replies[i].Err, ErrTooOld) && !m.byName[answer.Name].Edge
+		if answer.provisional() {
+			return
+		}
+		delete(position, answer.Name)
+		if missing--; missing == 0 {
+			cancel()
+		}
+	})
+	for i := range replies {
+		if obstacle && errors.Is(replies[i].Err, ErrNoAnswer) {
+			replies[i].Err = errBehindLegacy
+		}
+	}
+	return replies
+}
+
+// provisional reports whether a site may yet serve the request when it arrives over another link.
+func (f *frame) provisional() bool { return errors.Is(f.err(), ErrBusy) }
+
+// flood serves a request and passes it on. It calls reply, concurrently, once for each site in this branch of the tree.
+func (n *Node) flood(ctx context.Context, f frame, reply func(frame)) {
+	var (
+		wg       sync.WaitGroup
+		answered sync.Map // several neighbours answer for one legacy site
+	)
+	once := func(answer frame) {
+		if _, seen := answered.LoadOrStore([2]string{answer.Name, answer.Code}, true); !seen {
+			reply(answer)
+		}
+	}
+	for _, l := range n.branches(&f) {
+		wg.Go(func() { l.floodTo(ctx, f, once) })
+	}
+	if f.addresses(n.opts.Self.Name) {
+		once(n.serveHere(ctx, f))
+	}
+	wg.Wait()
+}
+
+func (f *frame) addresses(site string) bool { return f.To == ToAll || f.To == site }
+
+// branches returns the links that a flooded request takes from here.
+func (n *Node) branches(f *frame) []*link {
+	if n.opts.Self.Edge || f.To == n.opts.Self.Name {
+		return nil
+	}
+	links := slices.DeleteFunc(n.neighbours(), func(l *link) bool {
+		return slices.Contains(f.Path, l.Name) || l.Edge && !f.addresses(l.Name)
+	})
+	if i := slices.IndexFunc(links, func(l *link) bool { return l.Name == f.To }); i >= 0 {
+		return links[i : i+1]
+	}
+	return links
+}
+
+func (l *link) floodTo(ctx context.Context, f frame, reply func(frame)) {
+	if err := l.pass(ctx, f, reply); err != nil && !errors.Is(err, ErrNoAnswer) && f.addresses(l.Name) {
+		reply(replyFrame(l.Name, nil, err))
+	}
+}
+
+// pass returns why the neighbour has not taken the request.
+func (l *link) pass(ctx context.Context, f frame, reply func(frame)) error {
+	if l.isLegacy() {
+		return ErrTooOld
+	}
+	if f.size() > maxInline {
+		if _, err := l.callOnce(ctx, frame{Op: opOffer, Flood: f.Flood}, 0); err != nil {
+			return err
+		}
+	}
+	count := maxReplies
+	if l.Edge || f.To != ToAll {
+		count = 1
+	}
+	return l.call(ctx, l.outgoing(ctx, f), count, f.replyLimit(), func(answer frame) {
+		if l.Edge {
+			answer.Name = l.Name
+		}
+		reply(answer)
+	})
+}

@@ -1,0 +1,87 @@
+package meshconfig
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/rs/zerolog"
+
+	"sluice/router/control/config"
+	"sluice/router/control/enroll"
+	"sluice/router/control/live"
+	"sluice/router/control/logging"
+	"sluice/router/internal/assembly/store"
+	"sluice/router/internal/forwarding/reattach"
+)
+
+// A Router is the parts of a router that a document concerns. It implements enroll.Configurable.
+type Router struct {
+	Store    *store.Store
+	State    *live.State
+	Managed  Managed
+	Reattach *reattach.Manager
+	Log      zerolog.Logger
+}
+
+// Managed tells what "sluice check --diff" asks management for.
+type Managed interface {
+	Configs() (file, running *config.Config)
+	Changes() []string
+	SectionDigests() map[string]string
+	LoginsJSON() ([]byte, error)
+}
+
+// Complete returns c with the mesh configuration that it must run with. Last is in force, or nil at start-up.
+// A reload never goes back to an older version, even if c was read before the one in force arrived.
+func Complete(c, last *config.Config) (*config.Config, error) {
+	var problems config.Problems
+	inForce := last != nil && last.Mesh != nil && last.MeshDir() == c.MeshDir()
+	switch {
+	case inForce && (c.Mesh == nil || c.Mesh.Version <= last.Mesh.Version):
+		c, problems = c.WithMesh(last.Mesh)
+	case c.Mesh == nil:
+		c, problems = c.WithStoredMesh()
+	}
+	return c, problems.Err()
+}
+
+// merge returns the files that were last loaded, with a document.
+func merge(last *config.Config, dir enroll.Dir, d *enroll.Document) (*config.Config, error) {
+	if last.MeshDir() != string(dir) {
+		return nil, fmt.Errorf("a router takes the configuration of one mesh only, that of the first sslProfile with a meshDir in its files, and that is not %s", dir)
+	}
+	m, err := config.DecodeMesh(d)
+	if err != nil {
+		return nil, err
+	}
+	next, problems := last.WithMesh(m)
+	return next, problems.Err()
+}
+
+// ApplyDocument implements enroll.Configurable.
+func (r *Router) ApplyDocument(dir enroll.Dir, d *enroll.Document) error {
+	tx, err := r.Store.LoadNext(func(last *config.Config) (*config.Config, error) {
+		if m := last.Mesh; m != nil && last.MeshDir() == string(dir) {
+			if m.Version > d.Version || m.Version == d.Version && bytes.Equal(m.Verifiers, d.Verifiers) {
+				return nil, nil
+			}
+		}
+		return merge(last, dir, d)
+	})
+	if errors.Is(err, store.ErrClosed) {
+		return fmt.Errorf("%w: %w", err, context.Canceled)
+	}
+	if changes := tx.Summary(); err == nil && len(changes) > 0 {
+		logging.Notice(&r.Log).Int64("version", d.Version).Msg("mesh configuration applied: " + strings.Join(changes, "; "))
+	}
+	return err
+}
+
+// StaleAddresses implements enroll.Configurable.
+func (r *Router) StaleAddresses() []string {
+	names, _ := r.Reattach.Pending() // which fails only at shutdown
+	return names
+}

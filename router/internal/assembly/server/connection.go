@@ -1,0 +1,400 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"sluice/amqp"
+	"sluice/amqp/driver"
+	"sluice/amqp/encoding"
+	"sluice/amqp/frames"
+	"sluice/amqp/sasl"
+	"sluice/amqp/transport"
+	"sluice/buffers"
+	"sluice/router/access"
+	"sluice/router/admission"
+	"sluice/router/containers"
+	"sluice/router/control/auth"
+	"sluice/router/control/config"
+	"sluice/router/control/live"
+	"sluice/router/control/logging"
+	"sluice/router/control/measure"
+	"sluice/router/control/policy"
+	"sluice/router/internal/assembly/login"
+	"sluice/router/internal/broker/pool"
+	"sluice/router/listen"
+	"sluice/router/listen/websocket"
+	"sluice/router/qd"
+	"sluice/router/relay"
+)
+
+// A connection is one that the router serves: what others know of it, and what
+// only its open needs.
+type connection struct {
+	live.Connection
+
+	via        string         // name of the listener or connector; may be empty
+	listener   string         // the same for logs, where it has an address at least; empty for a connector
+	cost       int            // of role inter-router or edge
+	properties encoding.Map   // of open, besides those that all connections have
+	extra      map[string]any // openProperties of the configuration
+	others     []string       // failoverUrls of the listener
+	login      login.Login
+	tokens     *login.Tokens // nil where clients have none
+	regrouping sync.Mutex    // orders changes of token; taken before the locks of policy and connection
+
+	onContainer func(*containers.Container) // called at the open of a route container
+	pooled      bool                        // an additional connection of a connector
+
+	policyVhost string         // of the listener or connector
+	from        netip.Addr     // of the peer; not valid for a connector
+	nearby      bool           // the peer is on this machine
+	tenants     bool           // each vhost has addresses of its own
+	acceptedBy  *listener      // nil for a connector
+	peerIDs     access.PeerIDs // when it was made
+	guest       *policy.Guest
+	looks       bool // it only asks management; guarded by the connection's lock
+
+	denied bool // refused after authentication, for its ID or role
+}
+
+// onlooker is the container of "sluice stat". While such a connection only asks management, it is not worth a line: whoever
+// looks at the log would fill it. What management is asked to change has lines of its own.
+const onlooker = "sluice-stat"
+
+// loginPutOff is the kind of the lines about logins for which there was no time.
+const loginPutOff = "login postponed"
+
+// maxLate is how many clients may connect while there is no memory: somebody has to look what is wrong.
+const maxLate = 32
+
+// serveAccepted runs a connection that a listener has accepted, and calls done when it has ended. It may return before that.
+func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Peer, done func()) {
+	if !s.Policy.Accept() {
+		_ = peer.Conn.Close()
+		log := s.log.Sample(s.logs.Throttle(logging.Router, "the router refused a connection (policy)"))
+		log.Warn().Str("peer", peer.Conn.RemoteAddr().String()).Msg("the router refused a connection: maxConnections of the policy is reached")
+		done()
+		return
+	}
+	late, served := false, false
+	ended := sync.OnceFunc(func() {
+		if late {
+			s.late.Add(-1)
+		}
+		s.Policy.Left()
+		done()
+	})
+	defer func() {
+		if !served { // it was refused, or a panic will be contained
+			ended()
+		}
+	}()
+	cfg := s.transportConfig(&l.cfg.Limits)
+	c := &connection{via: l.cfg.Name, listener: l.Name, cost: l.cfg.Cost, extra: l.cfg.OpenProperties, others: l.cfg.FailoverURLs, tokens: l.tokens}
+	c.login = login.Login{Listener: l.cfg, Methods: l.methods, From: auth.Source(peer.Conn.RemoteAddr().String()), TLS: peer.TLS, Began: time.Now()}
+	cfg.SASLServer, cfg.RequireSASL = c.login.SASL, l.cfg.AuthenticatePeer
+	if l.tokens != nil {
+		cfg.MaxSASLFrame = maxTokenFrame
+	}
+	c.Host, c.In, c.Role, c.policyVhost = peer.Conn.RemoteAddr().String(), true, l.roleFor(peer.TLS), l.cfg.PolicyVhost
+	c.tenants, c.peerIDs = l.cfg.MultiTenant, l.cfg.PeerIDs
+	c.Profile, c.acceptedBy = l.profile, l
+	c.onContainer = func(b *containers.Container) { s.brokerUp(new(pool.Pool), b, nil) }
+	c.whereabouts(peer.Conn, peer.Proxied || l.cfg.BehindProxy)
+	if c.Role == config.RoleNormal && s.state.Memory().Full() {
+		if late = true; s.late.Add(1) > maxLate {
+			_ = peer.Conn.Close()
+			log := s.log.Sample(s.logs.Throttle(logging.Router, "the router refused a connection: the memory limit is reached"))
+			log.Warn().Str("peer", c.Host).Int("connections", len(s.state.All())).
+				Msg("the router refused a connection: the memory limit is reached")
+			return
+		}
+	}
+	if l.cfg.RequireEncrypted && peer.TLS == nil {
+		_ = peer.Conn.Close()
+		log := s.log.Sample(s.logs.Throttle(logging.Router, "Client connection unencrypted"))
+		log.Warn().Str("peer", c.Host).Str("listener", l.cfg.Address()).Msg("Client connection unencrypted - forbidden")
+		return
+	}
+	conclude := s.begin(ctx, c, &l.cfg.Limits, cfg, peer, driver.Options{HandshakeTimeout: l.cfg.HandshakeTimeout}, nil)
+	c.Driver.Serve(func(err error) {
+		_ = conclude(err) // it is in the log
+		ended()
+	})
+	served = true
+}
+
+// serveDialled runs a connection that a connector has made.
+func (s *Server) serveDialled(ctx context.Context, cn *connector, at listen.Place, peer listen.Peer) (bool, error) {
+	id := s.cfg.ID
+	if cn.ownID.Load() {
+		id += "/" + cn.Name
+	}
+	c := &connection{onContainer: func(b *containers.Container) { s.brokerUp(&cn.pool, b, s.dialPooled(ctx, cn, at, id)) }}
+	err := s.serveOutgoing(ctx, cn, c, id, at, peer, func() {
+		cn.remote.Store(c.Handler.Container)
+		cn.Opened(c.Driver.Conn().Remote().Properties)
+	})
+	if cn.cfg.Role == config.RoleRouteContainer && idTaken(err) {
+		cn.ownID.Store(!cn.ownID.Load())
+	}
+	return c.Opened, err
+}
+
+// serveOutgoing runs c with the settings of a connector, and with id as its container-id.
+func (s *Server) serveOutgoing(ctx context.Context, cn *connector, c *connection, id string, at listen.Place, peer listen.Peer, onOpen func()) error {
+	cc := cn.cfg
+	token, err := auth.Secret(""), error(nil)
+	if cc.SASLTokenFile != "" {
+		if token, err = auth.ReadToken(cc.SASLTokenFile); err != nil {
+			_ = peer.Conn.Close()
+			return fmt.Errorf("saslTokenFile cannot be read: %w", err)
+		}
+	}
+	cfg := s.transportConfig(&cc.Limits)
+	cfg.Client, cfg.Hostname, cfg.ContainerID = true, cmp.Or(cc.Hostname, at.Host), id
+	cfg.SASLClient = sasl.NewClient(sasl.Credentials{
+		User:     cc.SASLUsername,
+		Password: cc.SASLPassword.Reveal(),
+		Token:    token.Reveal(),
+		External: peer.TLS != nil && len(cn.innerTLS(at).Certificates) > 0,
+		TLS:      peer.TLS != nil,
+		Allowed:  cc.SASLMechanisms,
+	})
+	c.via, c.cost, c.extra, c.policyVhost = cc.Name, cc.Cost, cc.OpenProperties, cc.PolicyVhost
+	c.Profile, c.peerIDs = cn.profile, cc.PeerIDs
+	c.Host, c.Connector, c.Role = at.Address, &cn.Connector, cc.Role
+	conclude := s.begin(ctx, c, &cc.Limits, cfg, peer, driver.Options{}, onOpen)
+	err = explain(c, conclude(c.Driver.Run()))
+	unanswered := c.Handler.Mechanism != "" && !c.Opened
+	if err != nil && unanswered && cc.Hostname != "" { // RabbitMQ refuses a virtual host by closing the socket
+		if errors.Is(err, io.EOF) { // for which the connector would advise another port
+			err = errors.New(amqp.SocketClosed)
+		}
+		return fmt.Errorf("%w; the login succeeded, so check that the peer has the virtual host %q and lets this user access it", err, cc.Hostname)
+	}
+	return err
+}
+
+// idTaken tells whether a peer has closed a connection because it knows another one with the
+// same container-id. ActiveMQ does so (§2.7.1 says nothing of it).
+func idTaken(err error) bool {
+	var e *amqp.Error
+	if !errors.As(err, &e) || e.Condition != amqp.CondInvalidField || e.Info == nil {
+		return false
+	}
+	d := encoding.NewDecoder(e.Info)
+	v, err := d.Any()
+	if err != nil {
+		return false
+	}
+	m, _ := v.(encoding.Map)
+	field, _ := m.Get("invalid-field")
+	return fmt.Sprint(field) == "container-id"
+}
+
+func (s *Server) transportConfig(l *config.Limits) transport.Config {
+	return transport.Config{
+		ContainerID:         s.cfg.ID,
+		MaxFrameSize:        l.MaxFrameSize,
+		ChannelMax:          uint16(l.MaxSessions - 1),
+		HandleMax:           l.MaxLinks - 1,
+		IdleTimeout:         l.IdleTimeout,
+		OfferedCapabilities: []amqp.Symbol{qd.CapRelay},
+		SessionBytes:        int(l.SessionBytes),
+		MaxSessionFrames:    l.MaxSessionFrames,
+		Faults:              s.shared.Faults,
+		TuneWindows:         !l.FixedWindows().SessionBytes,
+	}
+}
+
+// openProperties encodes the properties of open: who this is, the number of the
+// connection, where else clients may go, and what the configuration adds.
+func (s *Server) openProperties(c *connection) []byte {
+	m := encoding.Map{
+		{Key: amqp.Symbol("product"), Value: qd.Product},
+		{Key: amqp.Symbol("version"), Value: s.state.Version},
+		{Key: qd.PropConnection, Value: int32(c.ID)},
+	}
+	if c.cost > 1 {
+		m = append(m, encoding.MapEntry{Key: qd.PropCost, Value: int32(c.cost)})
+	}
+	m = append(m, c.properties...)
+	own := len(m)
+	if len(c.others) > 0 {
+		m = append(m, encoding.MapEntry{Key: amqp.Symbol("failover-server-list"), Value: failoverList(c.others)})
+	}
+	for _, k := range slices.Sorted(maps.Keys(c.extra)) {
+		m = append(m, encoding.MapEntry{Key: amqp.Symbol(k), Value: config.AMQPValue(c.extra[k])})
+	}
+	b, err := encoding.AppendAny(nil, m)
+	if err != nil {
+		of := fmt.Sprintf("listener %q", c.listener)
+		if c.Connector != nil {
+			of = fmt.Sprintf("connector %q", c.Connector.Name)
+		}
+		s.log.Error().Msgf("the router does not send the openProperties of %s: %s", of, amqp.Text(err))
+		b, _ = encoding.AppendAny(nil, m[:own])
+	}
+	return b
+}
+
+// failoverList is the form in which clients of Qpid Dispatch expect other
+// servers: a list of maps.
+func failoverList(urls []string) []any {
+	var list []any
+	for _, u := range urls {
+		scheme, rest, ok := strings.Cut(u, "://")
+		if !ok {
+			scheme, rest = "", u
+		}
+		host, port, err := net.SplitHostPort(rest)
+		if err != nil {
+			host, port = strings.Trim(rest, "[]"), "5672"
+		}
+		entry := encoding.Map{
+			{Key: amqp.Symbol("network-host"), Value: host},
+			{Key: amqp.Symbol("port"), Value: port},
+		}
+		if scheme != "" {
+			entry = append(entry, encoding.MapEntry{Key: amqp.Symbol("scheme"), Value: scheme})
+		}
+		list = append(list, entry)
+	}
+	return list
+}
+
+// begin makes the Driver of a connection, which the caller runs. The result of that goes to conclude, which says why it ended.
+func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits, cfg transport.Config, peer listen.Peer, o driver.Options, onOpen func()) (conclude func(error) error) {
+	if t, ok := peer.Conn.(*net.TCPConn); ok {
+		_ = t.SetNoDelay(true)
+	}
+	c.WebSocket = websocket.Carries(peer.Conn)
+	c.ID, c.TLS, c.Greeted, c.Started = s.state.NextID(), peer.TLS, peer.Began, time.Now()
+	c.Log = s.logs.Logger(logging.Server).With().Str("conn", c.name()).Str("peer", c.Host).Logger()
+	if c.Connector != nil {
+		c.Log = c.Log.Sample(s.logs.Unless(logging.Server, c.Connector.Quiet))
+	}
+	o.Pool, o.Kind = s.state.Memory(), holderKind(c)
+	to := peers[c.Role](s, c, &cfg, limits)
+	rules := s.offerRules(c)
+	cfg.Properties = s.openProperties(c)
+	c.Traced, c.LogMessages = limits.Trace, limits.LogMessages
+	cfg.Trace = s.state.Tracer(&c.Connection)
+	var cause *transport.CloseCause
+	c.Handler = admission.NewConnection(s.shared, to, c.Log, func(h *admission.Connection, conn *transport.Conn, open *frames.Open) *amqp.Error {
+		if s.outdated(c) {
+			return errOutdated
+		}
+		if refusal := c.checkUser(); refusal != nil {
+			return refusal
+		}
+		c.login.Opened(h.Mechanism, func() { s.tokenDeadline(c) })
+		if c.login.NeedsToken() && slices.Contains(open.DesiredCapabilities, qd.CapAuthz) {
+			conn.Abandon(errDelegatedAnonymous) // the asking router would take any open for approval, even before a close
+			return errDelegatedAnonymous
+		}
+		if refusal := s.ask(c, to, h, conn, open); refusal != nil {
+			return refusal
+		}
+		if slices.Contains(open.DesiredCapabilities, qd.CapAuthz) && h.User != policy.Anonymous {
+			// It asks for a client of its own: this router is its authServicePlugin.
+			c.say("authenticated-identity", encoding.Map{{Key: "sub", Value: h.User}})
+			conn.Config().Properties = s.openProperties(c)
+		}
+		if c.Opened = true; c.In && !c.login.NeedsToken() {
+			s.state.Taken(h.User, c.Host)
+		}
+		opened := func(e *zerolog.Event) {
+			e.Str("dir", c.Dir()).Str("container", h.Container).Str("user", h.User).
+				Str("sasl", cmp.Or(h.Mechanism, "none")).Bool("tls", c.TLS != nil).Str("role", string(c.Role))
+			if c.WebSocket {
+				e.Bool("ws", true)
+			}
+			if h.Rights != nil {
+				e.Str("rule", h.Rights.By)
+			}
+			e.Msg("Connection Opened")
+		}
+		if c.looks = c.In && c.Role == config.RoleNormal && measure.ContainerLabel(h.Container) == onlooker; c.looks {
+			opened(c.Log.Debug())
+			h.OnUse = func() {
+				c.looks = false
+				log := c.lines(s, "Connection Opened")
+				opened(log.Info())
+			}
+		} else {
+			log := c.lines(s, "Connection Opened")
+			opened(log.Info())
+		}
+		if p, is := to.(*admission.Client); is && c.Role == config.RoleRouteContainer && !announcesClose(open) {
+			relay.Meet(conn, open)
+			c.onContainer(&containers.Container{Connection: c.ID, ID: h.Container, Name: c.via, Conn: c.Driver.Conn(), Do: c.Driver.Do, Terms: p.Terms(), Access: h})
+		}
+		if onOpen != nil {
+			onOpen()
+		}
+		return nil
+	}, func(cc *transport.CloseCause) {
+		cause = cc
+		c.login.Closed()
+		s.Containers.Down(c.ID)
+		s.shared.Routes.Pools.Down(c.Driver.Conn())
+		s.leave(c, cc)
+	})
+	c.Handler.Node, c.Handler.Drift = s.tokenNode(c), rules
+	c.Driver = driver.New(peer.Conn, peer.First, o, cfg, s.tapPeer(c))
+	s.state.Begin(&c.Connection)
+	s.connections.Store(c, nil)
+	stop := context.AfterFunc(ctx, func() {
+		if c.pooled { // no longer needed, which is not an error
+			c.Driver.Close(nil)
+			return
+		}
+		why := "the router is shutting down"
+		if c.Connector != nil && s.Ready() {
+			why = "the connector was deleted by management"
+		} else if s.Ready() {
+			why = "the listener was changed or deleted"
+		}
+		c.Driver.Close(amqp.Errorf(amqp.CondConnectionForced, "%s", why))
+	})
+	return func(err error) error {
+		stop()
+		c.login.End()
+		s.connections.Delete(c)
+		s.state.End(&c.Connection)
+		if s.Ready() {
+			s.state.Closed(&c.Connection, cause)
+		}
+		s.dropClientRoutes(func(r clientRoute) bool { return r.Client == c.ID })
+		return s.logEnd(c, cause, err)
+	}
+}
+
+// name is that of the connection in logs.
+func (c *connection) name() string { return logging.Conn(c.ID) }
+
+// holderKind says how the peer is kept within its share of memory.
+func holderKind(c *connection) buffers.Kind {
+	switch {
+	case c.Role == config.RoleEdge && c.In:
+		return buffers.Edge
+	case c.Role.BetweenRouters():
+		return buffers.Interior
+	}
+	return buffers.Client
+}

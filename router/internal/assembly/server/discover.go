@@ -1,0 +1,160 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"sluice/router/control/config"
+	"sluice/router/control/enroll"
+	"sluice/router/control/tlsprofile"
+	"sluice/router/internal/assembly/store"
+	"sluice/router/listen"
+)
+
+const (
+	discoverInterval = time.Second
+	discoveredPrefix = "discovered/" // and the site's name
+)
+
+// discover keeps a connector to each of the member's targets, as a management client could.
+func (s *Server) discover(ctx context.Context, profile string, m *enroll.Member) {
+	for reported := ""; ; {
+		if err := s.reconcile(profile, m); err != nil && err.Error() != reported && !errors.Is(err, store.ErrClosed) {
+			reported = err.Error()
+			s.log.Error().Err(err).Msg("cannot create the connector to another site")
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(discoverInterval):
+		}
+	}
+}
+
+// A connectorPlan is what the connectors of a mesh's profile call for.
+type connectorPlan struct {
+	template   *config.Connector           // for the member's targets; nil without discovery
+	covered    []string                    // the sites that a configured connector leads to
+	redirected map[string]config.Connector // for the sites that have left the address of a configured connector
+	discovered map[string]*store.Entity[config.Connector]
+}
+
+// planConnectors treats one more site as revoked. A router that has lost all its peers in that way discovers others.
+func (s *Server) planConnectors(profile string, m *enroll.Member, without string) connectorPlan {
+	p := connectorPlan{redirected: map[string]config.Connector{}, discovered: map[string]*store.Entity[config.Connector]{}}
+	var orphan *config.Connector
+	inUse := false
+	for _, e := range s.Store.Connectors.All() {
+		c := &e.Value
+		if cmp.Or(c.TunnelSSLProfile, c.SSLProfile) != profile {
+			continue
+		}
+		if site, ok := strings.CutPrefix(c.Name, discoveredPrefix); ok {
+			p.discovered[site] = e
+			continue
+		}
+		if c.DiscoverSites {
+			p.template = cmp.Or(p.template, c)
+		}
+		switch reason, site := obsolete(m, c); {
+		case reason != "" && m.Revoked(site.Name), without != "" && site.Name == without:
+			orphan = cmp.Or(orphan, c)
+			continue
+		case reason != "" && !isConnected(e):
+			p.redirected[site.Name] = connectorTo(site, *c, profile)
+		default:
+			p.covered = append(p.covered, c.PeerIDs...)
+		}
+		inUse = inUse || c.Role.BetweenRouters()
+	}
+	if !inUse {
+		p.template = cmp.Or(p.template, orphan)
+	}
+	return p
+}
+
+// obsolete says why a connector that names one site is of no more use, or returns "". The member may be nil.
+func obsolete(m *enroll.Member, c *config.Connector) (reason string, site enroll.Site) {
+	if m == nil || len(c.PeerIDs) != 1 || !c.Role.BetweenRouters() {
+		return "", site
+	}
+	return m.Obsolete(c.PeerIDs[0], c.Host, c.Port)
+}
+
+func isConnected(e *store.Entity[config.Connector]) bool {
+	return e.Live.(*connector).Status().State == "SUCCESS"
+}
+
+func (s *Server) reconcile(profile string, m *enroll.Member) (err error) {
+	p := s.planConnectors(profile, m, "")
+	wanted := p.redirected
+	for _, t := range m.Targets() {
+		if _, ok := wanted[t.Name]; !ok && p.template != nil {
+			wanted[t.Name] = connectorTo(t, *p.template, profile)
+		}
+	}
+	for _, site := range slices.Sorted(maps.Keys(wanted)) {
+		if slices.Contains(p.covered, site) {
+			continue
+		}
+		if c, e := wanted[site], p.discovered[site]; e == nil || !serves(e, c) {
+			_, failed := s.Store.Connectors.Set(c)
+			err = cmp.Or(err, failed)
+		}
+		delete(p.discovered, site)
+	}
+	for _, e := range p.discovered {
+		err = cmp.Or(err, s.Store.Connectors.Delete(e.ID, nil))
+	}
+	return err
+}
+
+// serves reports whether a connector can stand for c. A connection to a site's former address is kept while it lasts.
+func serves(e *store.Entity[config.Connector], c config.Connector) bool {
+	if old := &e.Value; isConnected(e) {
+		c.Host, c.Port, c.WebSocket, c.WebSocketPath = old.Host, old.Port, old.WebSocket, old.WebSocketPath
+		c.SSLProfile, c.TunnelSSLProfile = old.SSLProfile, old.TunnelSSLProfile
+	}
+	return reflect.DeepEqual(e.Value, c)
+}
+
+// dialerTo returns the layers of a connection to a site, through the proxy of the mesh's connectors if they have one.
+func (s *Server) dialerTo(site enroll.Site, mesh *tlsprofile.Profile) listen.Dialer {
+	at := site.Address
+	d := listen.Dialer{Sockets: s.Sockets, WebSocket: at.Path}
+	for _, e := range s.Store.Connectors.All() {
+		if c := e.Live.(*connector); c.profile == mesh && c.cfg.Role.BetweenRouters() {
+			d.Proxy = cmp.Or(d.Proxy, c.Proxy)
+		}
+	}
+	outer, tunnel := at.Profiles(mesh.Name())
+	if tunnel == "" {
+		d.TLS = mesh.Client(at.Host, false)
+		return d
+	}
+	if d.TunnelTLS = mesh.Client(at.Host, false); outer != "" {
+		d.TLS = &tls.Config{MinVersion: tls.VersionTLS12, ServerName: at.Host}
+	}
+	for _, e := range s.Store.SSLProfiles.All() {
+		if p, ok := e.Live.(*tlsprofile.Profile); ok && e.Value.Name == outer {
+			d.TLS = p.Client(at.Host, true)
+		}
+	}
+	return d
+}
+
+// connectorTo redirects c to a site. Its role, proxy, cost and limits stay.
+func connectorTo(site enroll.Site, c config.Connector, profile string) config.Connector {
+	at := site.Address
+	c.Pos, c.Name, c.DiscoverSites, c.PeerIDs = config.Position{}, discoveredPrefix+site.Name, false, []string{site.Name}
+	c.Host, c.Port, c.WebSocket, c.WebSocketPath, c.TunnelHostname, c.VerifyHostname = at.Host, at.Port, at.Scheme != "", at.Path, "", true
+	c.SSLProfile, c.TunnelSSLProfile = at.Profiles(profile)
+	return c
+}

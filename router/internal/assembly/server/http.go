@@ -1,0 +1,151 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"sluice/amqp/transport"
+	"sluice/router/address"
+	"sluice/router/control/auth"
+	"sluice/router/control/policy"
+	"sluice/router/control/web"
+	"sluice/router/internal/assembly/login"
+	"sluice/router/listen"
+	"sluice/router/listen/websocket"
+)
+
+// serveHTTP serves health, metrics, files and WebSockets, until ctx is done and those have ended.
+func (l *listener) serveHTTP(ctx context.Context) {
+	o := l.server.Web
+	o.Healthz, o.Root, o.RequireTLS = l.cfg.Healthz, l.cfg.HTTPRootDir, l.cfg.RequireSSL || l.cfg.RequireEncrypted
+	o.Auth, o.MayMeasure = l.auth(), l.mayMeasure
+	if !l.cfg.AuthenticatePeer {
+		o.MayReadFiles = func(r *http.Request) error { return websocket.CheckHost(r, l.cfg.WebSocketOrigins) }
+	}
+	if !l.cfg.Metrics || l.cfg.MultiTenant { // they name the addresses of all tenants
+		o.Metrics = nil
+	}
+	if l.cfg.WebSockets {
+		o.AMQP = func(w http.ResponseWriter, r *http.Request) { l.webSocket(ctx, w, r) }
+	}
+	log := l.Log.Sample(l.Throttle("HTTP connection failed"))
+	_ = web.Serve(ctx, l.queue, l.dropOutdated(l.guard(web.Handler(o))), log)
+	l.webSockets.Wait()
+}
+
+// guard takes the place of net/http's recovery, which would also swallow a panic under a lock of the router.
+func (l *listener) guard(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !l.Faults.Guard(transport.FaultScopes.HTTP, func() { next.ServeHTTP(w, r) }) {
+			panic(http.ErrAbortHandler)
+		}
+	})
+}
+
+// dropOutdated applies closeOutdated and the mesh's CRL to HTTP keep-alive connections, whose client certificate may have
+// been revoked. HTTP clients repeat the request on a new connection.
+func (l *listener) dropOutdated(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.TLS != nil && l.profile != nil && l.profile.Outdated(web.HandshakeStart(r)) || l.server.checkRevoked(r.TLS) != nil {
+			panic(http.ErrAbortHandler)
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// auth says who may ask for the resources.
+func (l *listener) auth() *web.Auth {
+	if !l.cfg.AuthenticatePeer {
+		return nil
+	}
+	a := new(web.Auth)
+	if l.cfg.TakesPasswords() {
+		a.Verify = func(ctx context.Context, from, user, password string) (bool, error) {
+			ctx, cancel := context.WithTimeout(ctx, l.Handshake)
+			defer cancel()
+			_, ok, err := l.server.logins.Verify(ctx, l.users, auth.Login{From: auth.Source(from), User: user, Password: password})
+			if errors.Is(err, context.DeadlineExceeded) {
+				err = auth.ErrBusy
+			}
+			if errors.Is(err, auth.ErrBusy) { // or else the client has gone
+				log := l.Log.Sample(l.Throttle(loginPutOff))
+				log.Warn().Str("peer", from).Str("listener", l.Name).Str("tried", login.ForLog(user)).
+					Msg("HTTP request refused: " + err.Error())
+			}
+			return ok, err
+		}
+	}
+	return a
+}
+
+// mayMeasure tells why somebody may not see the metrics, which name all clients and addresses: whoever has logged in needs the right
+// to ask management for them.
+func (l *listener) mayMeasure(r *http.Request) error {
+	if !l.cfg.AuthenticatePeer {
+		return websocket.CheckHost(r, l.cfg.WebSocketOrigins)
+	}
+	rules := l.server.Policy.Rules()
+	if !rules.Enabled() {
+		return nil
+	}
+	user, _, _ := r.BasicAuth()
+	alias := ""
+	if l.profile != nil && r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
+		user, alias = l.profile.Identity(*r.TLS), l.profile.LegacyIdentity(*r.TLS)
+	}
+	host := r.Host
+	if name, _, err := net.SplitHostPort(host); err == nil {
+		host = name
+	}
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	caller := policy.Caller{Vhost: cmp.Or(l.cfg.PolicyVhost, host), User: user, Alias: alias, Host: from.Addr().Unmap()}
+	d := rules.Decide(caller)
+	if d.Refused != "" {
+		return errors.New(d.Refused)
+	}
+	if rights := d.Rights(&caller); !rights.May(true, address.Management) {
+		return fmt.Errorf("user %q may not see metrics; to allow it, add %s to the targets of %s", user, address.Management, rights.By)
+	}
+	return nil
+}
+
+// webSocket serves the AMQP connection that a request becomes.
+func (l *listener) webSocket(ctx context.Context, w http.ResponseWriter, r *http.Request) {
+	if !l.server.Ready() {
+		http.Error(w, "the router is starting or shutting down", http.StatusServiceUnavailable)
+		return
+	}
+	c, err := websocket.Accept(w, r, websocket.Options{Origins: l.cfg.WebSocketOrigins})
+	if err != nil {
+		e := l.Log.Debug()
+		var origin *websocket.OriginError
+		if errors.As(err, &origin) {
+			log := l.Log.Sample(l.Throttle("WebSocket refused"))
+			e = log.Warn()
+		}
+		e.Str("peer", r.RemoteAddr).Str("listener", l.Name).
+			Str("subprotocols", r.Header.Get("Sec-WebSocket-Protocol")).Msg("WebSocket refused: " + err.Error())
+		return
+	}
+	l.webSockets.Add(1)
+	l.server.serveAccepted(ctx, l, listen.Peer{Conn: c, TLS: r.TLS, Began: web.HandshakeStart(r), Proxied: proxied(r)}, func() {
+		c.Finish()
+		l.webSockets.Done()
+	})
+}
+
+// proxied reports whether a request has the headers of a reverse proxy.
+func proxied(r *http.Request) bool {
+	for name := range r.Header {
+		if name == "Forwarded" || name == "Via" || name == "X-Real-Ip" || strings.HasPrefix(name, "X-Forwarded-") {
+			return true
+		}
+	}
+	return false
+}

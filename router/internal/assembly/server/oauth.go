@@ -1,0 +1,61 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+
+	"sluice/amqp/driver"
+	"sluice/amqp/messaging"
+	"sluice/router/address"
+	"sluice/router/control/config"
+	"sluice/router/control/logging"
+	"sluice/router/control/oauth"
+	"sluice/router/control/service"
+	"sluice/router/internal/assembly/login"
+	"sluice/router/internal/assembly/store"
+)
+
+func (s *Server) newProvider(tx *store.Tx, step store.Step[config.OAuthProvider]) (any, error) {
+	n := oauth.Network{Dial: s.Sockets.Dial}
+	if p := profile(tx, step.New.Value.SSLProfile); p != nil {
+		n.TLS = func(host string) *tls.Config { return p.Client(host, true) }
+	}
+	p, tokens := oauth.New(step.New.Value.Spec, n, s.tokens, s.logs.Logger(logging.Server)), new(login.Tokens)
+	if step.Old != nil {
+		tokens = step.Old.Live.(*login.Tokens)
+		p.Inherit(tokens.Load()) // the issuer may be unreachable now
+	}
+	tx.OnCommit(func() {
+		tokens.Store(p)
+		s.Tasks.start(step.New, p.Run)
+	})
+	return tokens, nil
+}
+
+func (s *Server) stopProvider(e *store.Entity[config.OAuthProvider]) {
+	if s.Tasks.cancel(e); s.Store.Providers.Get(e.ID) == nil {
+		e.Live.(*login.Tokens).Store(nil)
+	}
+}
+
+// tell sends a message to an address that a client receives from, as an ordinary client would.
+func (s *Server) tell(ctx context.Context, to string, message []byte) {
+	ctx, cancel := context.WithTimeout(ctx, driver.DefaultHandshakeTimeout)
+	defer cancel()
+	client, err := service.Dial(ctx, address.CBS, s.ServeManagement)
+	if err != nil {
+		return
+	}
+	defer client.Close()
+	sender, err := client.Sender(ctx, to, int64(2*len(message)+1024))
+	if err != nil {
+		return
+	}
+	sent := make(chan struct{})
+	if sender.Send(message, true, func(messaging.DeliveryState) { close(sent) }) == nil {
+		select {
+		case <-sent:
+		case <-ctx.Done(): // the client gives no credit
+		}
+	}
+}

@@ -1,0 +1,118 @@
+package server
+
+import (
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/clock"
+	"sluice/amqp/encoding"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/admission"
+	"sluice/router/control/config"
+	"sluice/router/edges"
+	"sluice/router/internal/broker/tether"
+	"sluice/router/internal/broker/transaction"
+	"sluice/router/internal/forwarding/drift"
+	"sluice/router/qd"
+	"sluice/router/trunk"
+	"sluice/router/uplink"
+)
+
+// peers says for each role what is at the other end of a connection, and completes
+// what this router says of itself in open.
+var peers = map[config.Role]func(*Server, *connection, *transport.Config, *config.Limits) admission.Peer{
+	config.RoleNormal:         (*Server).client,
+	config.RoleRouteContainer: (*Server).client,
+	config.RoleInterRouter:    (*Server).trunk,
+	config.RoleEdge:           (*Server).edge,
+}
+
+// client is a peer that sends to addresses and receives from them.
+func (s *Server) client(c *connection, _ *transport.Config, l *config.Limits) admission.Peer {
+	believe, annotate := links.BelieveTo, links.AnnotateAll
+	if l.StripAnnotations.In() {
+		believe = links.BelieveNone
+	}
+	if l.StripAnnotations.Out() {
+		annotate = links.AnnotateNone
+	}
+	peer := links.ClientPeer(s.cfg.ID, believe, annotate)
+	peer.Broker = c.Role == config.RoleRouteContainer
+	client := admission.NewClient(s.shared, s.budgets(l), peer, links.Endpoint)
+	client.AllowTransactions(l.LocalTransactions, transaction.Limits{Timeout: l.TransactionTimeout, Bytes: l.MaxTransactionBytes})
+	return client
+}
+
+// trunk is another interior router.
+func (s *Server) trunk(c *connection, cfg *transport.Config, l *config.Limits) admission.Peer {
+	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit, qd.CapFilters, qd.CapTurns, tether.Capability)
+	c.say(qd.PropAnnotations, int32(1))
+	return &trunk.Trunk{
+		Router: s.shared, ID: c.ID, Cost: c.cost, Network: s.state.Network, Picture: s.state.Network.Picture(), Exchange: s.state.Exchange,
+		Budgets: s.budgets(l), Connects: cfg.Client, VerifiedID: c.verifiesID(),
+	}
+}
+
+// edge is an interior router for an edge router, and the other way round.
+func (s *Server) edge(c *connection, cfg *transport.Config, l *config.Limits) admission.Peer {
+	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit, qd.CapFilters, qd.CapTopics, qd.CapTurns, tether.Capability)
+	c.say(qd.PropAnnotations, int32(1))
+	if s.Uplinks != nil {
+		c.say(qd.PropInstance, uint64(clock.At(s.state.Started)))
+		if s.cfg.Transient {
+			c.say(qd.PropTransient, true)
+		}
+		return &uplink.Uplink{Shared: s.Uplinks, ID: c.ID, Budgets: s.budgets(l)}
+	}
+	return &edges.Edge{Address: c.Host, Edges: s.state.Edges, Budgets: s.budgets(l)}
+}
+
+// offer sets the capabilities of a connection between routers, which each wants of
+// the other.
+func offer(cfg *transport.Config, capabilities ...amqp.Symbol) {
+	cfg.OfferedCapabilities, cfg.DesiredCapabilities = capabilities, capabilities
+}
+
+// siteDriftGrace is the time in which the configuration of "sluice mesh" reaches all sites.
+const siteDriftGrace = 5 * time.Second
+
+// offerRules lets another router compare its settings with this one's. It returns nil for other peers.
+func (s *Server) offerRules(c *connection) *drift.Peer {
+	if !c.Role.BetweenRouters() {
+		return nil
+	}
+	o := drift.PeerOptions{SelfEdge: s.shared.Identity.Edge, Edge: c.Role == config.RoleEdge, Restricted: func() bool { return c.Handler.Rights != nil }}
+	if c.isSite() {
+		o.Grace = siteDriftGrace
+	}
+	p, properties := s.shared.Drift.NewPeer(o)
+	c.properties = append(c.properties, properties...)
+	return p
+}
+
+// say adds a property to this router's open.
+func (c *connection) say(key amqp.Symbol, value any) {
+	c.properties = append(c.properties, encoding.MapEntry{Key: key, Value: value})
+}
+
+// budgets are the budgets of links, from the limits of a listener or connector.
+func (s *Server) budgets(l *config.Limits) links.Budgets {
+	most := uint32(0)
+	if !l.FixedWindows().LinkCapacity {
+		most = config.MostLinkCapacity
+	}
+	return links.Budgets{
+		Trace:          s.Tracer,
+		Tap:            &s.taps.Switch,
+		Capacity:       uint32(l.LinkCapacity),
+		MostCapacity:   most,
+		InitialCredit:  uint32(l.InitialCredit),
+		LinkBytes:      l.LinkBytes,
+		TuneBytes:      !l.FixedWindows().LinkBytes,
+		UnboundBytes:   l.UnboundBytes,
+		OutgoingHigh:   l.OutgoingHigh,
+		OutgoingLow:    l.OutgoingLow,
+		MaxMessageSize: l.MaxMessageSize,
+	}
+}

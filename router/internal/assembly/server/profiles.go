@@ -1,0 +1,82 @@
+package server
+
+import (
+	"fmt"
+
+	"sluice/router/control/auth"
+	"sluice/router/control/config"
+	"sluice/router/control/logging"
+	"sluice/router/control/measure"
+	"sluice/router/control/tlsprofile"
+	"sluice/router/internal/assembly/login"
+	"sluice/router/internal/assembly/store"
+)
+
+func (s *Server) newProfile(tx *store.Tx, step store.Step[config.SSLProfile]) (any, error) {
+	p, err := tlsprofile.New(step.New.Value.Spec, s.logs.Logger(logging.Server))
+	if err != nil {
+		return nil, fmt.Errorf("sslProfile %q: %w", step.New.Key, err)
+	}
+	p.Renewed = s.review
+	run := p.Watch
+	if p.Enrolled() {
+		if run, err = s.prepareMember(tx, step.New, p); err != nil {
+			return nil, fmt.Errorf("sslProfile %q: %w", step.New.Key, err)
+		}
+	}
+	tx.OnCommit(func() { s.Tasks.start(step.New, run) })
+	return p, nil
+}
+
+// profile resolves the name of an sslProfile; nil if it is empty.
+func profile(tx *store.Tx, name string) *tlsprofile.Profile {
+	return store.Resolve[*tlsprofile.Profile](tx, "sslProfile", name)
+}
+
+func (s *Server) newAuthService(tx *store.Tx, step store.Step[config.AuthService]) (any, error) {
+	return login.NewService(step.New.Value, profile(tx, step.New.Value.SSLProfile), s.Sockets, s.cfg.ID, s.state.Version), nil
+}
+
+// Certificates returns those of the profiles, for metrics.
+func (s *Server) Certificates() (list []measure.Certificate) {
+	for _, e := range s.Store.SSLProfiles.All() {
+		p := e.Live.(*tlsprofile.Profile)
+		if end, has := p.NotAfter(); has {
+			m := s.member(p)
+			list = append(list, measure.Certificate{
+				Profile: e.Key, File: e.Value.CertFile, NotAfter: end, Generation: p.Generation(), Automatic: m != nil, Overdue: m != nil && m.Overdue(),
+			})
+		}
+	}
+	return list
+}
+
+// LoadedCertificates returns all certificates of all profiles.
+func (s *Server) LoadedCertificates() (list []tlsprofile.Loaded) {
+	for _, e := range s.Store.SSLProfiles.All() {
+		list = append(list, e.Live.(*tlsprofile.Profile).Inventory()...)
+	}
+	return list
+}
+
+// RereadFiles reads the certificates and users files in use again, and reports the results.
+func (s *Server) RereadFiles() (applied, failed []string) {
+	reread := func(reload func() (bool, error), content, success string) {
+		if changed, err := reload(); err != nil {
+			failed = append(failed, fmt.Sprintf("the old %s stay in use, because %v", content, err))
+		} else if changed {
+			applied = append(applied, success)
+		}
+	}
+	for _, e := range s.Store.SSLProfiles.All() {
+		reread(e.Live.(*tlsprofile.Profile).Reload, "certificates", fmt.Sprintf("certificates of sslProfile %q reloaded", e.Key))
+	}
+	seen := map[*auth.Users]bool{nil: true}
+	for _, e := range s.Store.Listeners.All() {
+		if u := e.Live.(*listener).users; !seen[u] {
+			seen[u] = true
+			reread(u.Reload, "users", "users of "+e.Value.UsersFile())
+		}
+	}
+	return applied, failed
+}

@@ -1,0 +1,106 @@
+package ondemand
+
+import (
+	"sluice/links"
+	"sluice/router/internal/broker/tether"
+)
+
+// A forwarder sorts the messages of one anonymous link, or of a link to a waypoint or auto-link. It implements links.Forwarder.
+type forwarder struct {
+	links.Forwarder // takes those for which there is no route
+	of              *Links
+	link            *links.Receiver
+	waypoint        string // the link's address, if it has one; then only postings are routed
+
+	jms     bool // its messages wait for the broker of a waypoint or auto-link
+	routed  bool // a message has gone to a target
+	waiting int  // targets at which it has parked messages
+	left    bool
+	done    bool // the plain forwarder has heard of that
+}
+
+// Before returns the forwarder for a link that passes to plain what is not routed. Waypoint is empty for an anonymous link.
+func (c *Links) Before(plain links.Forwarder, waypoint string) links.Forwarder {
+	return &forwarder{Forwarder: plain, of: c, waypoint: waypoint}
+}
+
+// Join implements links.Forwarder.
+func (f *forwarder) Join(r *links.Receiver) {
+	f.link, f.of.conn = r, r.Conn()
+	f.of.senders[f] = struct{}{}
+	if f.jms = tether.IsJMS(r.Conn()); f.jms {
+		r.Watch(&links.Watch{Returned: f.returned, Withholds: f.withholds})
+	}
+	f.Forwarder.Join(r)
+}
+
+// Forward implements links.Forwarder.
+func (f *forwarder) Forward(_ *links.Receiver, batch []*links.Delivery) {
+	if f.of.unsorted > 0 || f.waypoint == "" && (f.of.finding > 0 || f.of.Routes.AnyInbound()) {
+		batch = f.route(batch)
+	}
+	f.forwardPlain(batch)
+}
+
+// route takes the messages that may be for link routes, and returns the others in the memory of batch.
+func (f *forwarder) route(batch []*links.Delivery) (plain []*links.Delivery) {
+	plain = batch[:0]
+	for i, d := range batch {
+		if d.Posting() == nil && (f.waypoint != "" || !f.of.mayTake(d)) {
+			plain = append(plain, d)
+			continue
+		}
+		capability, mixed := d.JMSDestination()
+		if mixed {
+			rest := append(links.Singly(batch[i:i+1]), batch[i+1:]...)
+			return append(plain, f.route(rest)...)
+		}
+		if !f.of.take(f, d, capability) {
+			plain = f.appendPlain(plain, d)
+		}
+	}
+	return plain
+}
+
+// appendPlain appends a message for which there is no route to those for the plain forwarder, unless its transaction holds it.
+func (f *forwarder) appendPlain(plain []*links.Delivery, d *links.Delivery) []*links.Delivery {
+	if p := postingOf(d); p != nil {
+		f.hold(d, p)
+		return plain
+	}
+	return append(plain, d)
+}
+
+// Forks passes on the question of a link whether a message may get several destinations.
+func (f *forwarder) Forks(to []byte, phase byte) bool {
+	plain, ok := f.Forwarder.(interface{ Forks([]byte, byte) bool })
+	return ok && plain.Forks(to, phase)
+}
+
+// Leave implements links.Forwarder. The plain forwarder hears of it behind the last message that may be for it.
+func (f *forwarder) Leave(r *links.Receiver) {
+	if f.link == nil { // it was never begun
+		f.Forwarder.Leave(r)
+		return
+	}
+	f.left = true
+	if f.routed {
+		f.of.leaveBehind(r)
+	}
+	f.leaveIfDone()
+	delete(f.of.senders, f)
+	f.of.review()
+}
+
+// unpark notes that a target has no more parked messages of the link.
+func (f *forwarder) unpark() {
+	f.waiting--
+	f.leaveIfDone()
+}
+
+func (f *forwarder) leaveIfDone() {
+	if f.left && f.waiting == 0 && !f.done {
+		f.done = true
+		f.Forwarder.Leave(f.link)
+	}
+}

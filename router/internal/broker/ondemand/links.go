@@ -1,0 +1,240 @@
+package ondemand
+
+import (
+	"cmp"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/clock"
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/forward"
+	"sluice/router/internal/base/deadline"
+	"sluice/router/internal/broker/transaction"
+	"sluice/router/internal/forwarding/leftover"
+	"sluice/router/routes"
+	"sluice/router/table"
+)
+
+const (
+	// MaxLinks is the most links that are open for one connection. More addresses take turns.
+	MaxLinks = 128
+	// IdleTime is how long a link stays without a message.
+	IdleTime = 30 * time.Second
+
+	// attachTimeout is how long the next hop may take to answer. It is longer than a router waits for its own next hop.
+	attachTimeout = 35 * time.Second
+	// maxPlain is for how many addresses a connection remembers that the network has no route.
+	maxPlain = 4096
+	// recheckTime is after how long that is asked again. Messages do not wait for this answer.
+	recheckTime = 2 * time.Second
+
+	sweepInterval = time.Second
+)
+
+// Options are what the links of a connection need of the router.
+type Options struct {
+	Routes    *routes.Table
+	Client    *routes.Client
+	Table     *table.Table
+	Treatment func(address.Address) forward.Treatment
+	Budgets   links.Budgets
+	User      leftover.Account
+	// Refused logs a link that could not be opened.
+	Refused func(*frames.Attach, *amqp.Error)
+	// Failed logs a link that the broker has ended with an error.
+	Failed func(to string, why *amqp.Error)
+	// Lost logs messages that are dropped without their sender's knowledge.
+	Lost func(to string, n int, why string)
+	// Timeout is how long a discharge waits for the rest of a message.
+	Timeout time.Duration
+	// Hold is transaction.Plain.Hold.
+	Hold func(r *links.Receiver, state messaging.DeliveryState, message []byte) messaging.DeliveryState
+}
+
+// Links are the on-demand links of one client connection.
+type Links struct {
+	Options
+	conn    *transport.Conn         // nil before the first forwarder has a link
+	senders map[*forwarder]struct{} // those that have one
+
+	targets map[key]*target
+	finding int       // targets whose messages wait to hear whether there is a route
+	plain   int       // targets that have none
+	shared  int       // targets of waypoints and auto-links
+	linked  []*target // those that count towards MaxLinks
+	queue   []*target // those that wait to be among them
+
+	parts    map[*transaction.Transaction]*part
+	postings int                     // that have not ended
+	unsorted int                     // postings that have not reached their target
+	ended    atomic.Pointer[posting] // a stack of those of which their transactions have not heard
+
+	remainders []*remainder
+	timer      deadline.Timer // runs while there are targets, postings or remainders
+	posted     atomic.Bool    // review is due
+	reviewing  bool
+	lost       *amqp.Error // closes the connection, since an outcome is withheld; nil before
+	closed     func()      // nil until the connection has closed
+	closedAt   int64       // by clock.Now
+}
+
+// A key names a target. A broker may have a queue and a topic of one name.
+type key struct {
+	to          string
+	topic       bool
+	shared      bool                // the messages have no route (shared.go)
+	coordinator *transport.Endpoint // the client's link to that of the messages' transactions; nil outside of them
+}
+
+// New returns the links of a connection, which has none yet.
+func New(o Options) *Links { return &Links{Options: o, senders: make(map[*forwarder]struct{})} }
+
+// Close tells that the connection has ended. Done is called when its last message has left. C may be nil.
+func (c *Links) Close(done func()) {
+	if c == nil {
+		done()
+		return
+	}
+	if c.closed, c.closedAt = done, clock.Now(); len(c.targets) > 0 {
+		c.User.Adopt(c, c.conn)
+	}
+	c.review()
+}
+
+// mayTake reports whether take has to look at a message that is no posting. It is cheap.
+func (c *Links) mayTake(d *links.Delivery) bool {
+	return d.Phase() == address.PhaseDefault && (c.finding > 0 || c.Routes.MayRoute(string(d.To())))
+}
+
+// take gives a message to its target, and reports whether it has. If not, there is no route for it.
+func (c *Links) take(from *forwarder, d *links.Delivery, capability string) bool {
+	k, p := key{to: cmp.Or(from.waypoint, string(d.To())), topic: capability == links.CapTopic || capability == links.CapTemporaryTopic}, postingOf(d)
+	if p != nil {
+		p.sort()
+		k.coordinator = p.txn.Link()
+	}
+	t := c.targets[k]
+	if p == nil && (t == nil || t.state != finding) && !c.Routes.MayRoute(k.to) {
+		return false
+	}
+	if t == nil {
+		t = c.newTarget(k)
+	}
+	return t.take(from, d, capability)
+}
+
+func (c *Links) newTarget(k key) *target {
+	t := &target{of: c, key: k, state: unused}
+	if c.targets == nil {
+		c.targets = make(map[key]*target)
+	}
+	c.targets[k] = t
+	c.startTimer()
+	return t
+}
+
+// wake has review called. It may be called under any locks.
+func (c *Links) wake() {
+	if !c.posted.Swap(true) {
+		c.conn.Post(transport.Post{To: c})
+		links.Kick(c.conn)
+	}
+}
+
+// HandlePost implements transport.PostHandler.
+func (c *Links) HandlePost(*transport.Post) {
+	c.posted.Store(false)
+	if c.lost != nil && c.conn.Opened() {
+		c.conn.Close(c.lost)
+	}
+	c.reportEnded()
+	c.review()
+}
+
+// review ends the links that are done, and opens those whose turn it is.
+func (c *Links) review() {
+	if c.reviewing {
+		c.wake()
+		return
+	}
+	c.reviewing = true
+	leaving := c.closed != nil && len(c.senders) == 0
+	if leaving && c.shared > 0 || c.shared > maxPlain {
+		c.endShared()
+	}
+	for _, t := range slices.Clone(c.linked) {
+		if leaving && t.state == open {
+			t.step(retired)
+		}
+		if t.state == draining && t.idle() {
+			t.end()
+		}
+	}
+	for len(c.queue) > 0 && (len(c.linked) < MaxLinks || c.makeRoom()) {
+		t := c.queue[0]
+		c.queue = slices.Delete(c.queue, 0, 1)
+		t.attach()
+	}
+	c.reviewing = false
+	if leaving && len(c.targets) == c.plain {
+		clear(c.targets)
+		c.plain = 0
+		c.User.Disown(c)
+		c.closed()
+	}
+	c.stopTimerIfIdle()
+}
+
+// makeRoom closes the idle link that was used least recently. If all are busy, it returns false, and they end as they
+// become idle: one whose broker gives no credit must not keep the next address waiting.
+func (c *Links) makeRoom() bool {
+	var oldest *target
+	for _, t := range c.linked {
+		if t.state == open && (oldest == nil || t.usedAt < oldest.usedAt) && t.idle() {
+			oldest = t
+		}
+	}
+	if oldest != nil {
+		oldest.end()
+		return true
+	}
+	for _, t := range slices.Clone(c.linked) {
+		if t.state == open {
+			t.step(retired)
+		}
+	}
+	return false
+}
+
+func (c *Links) startTimer() {
+	if !c.timer.Running() {
+		c.timer.Set(c.conn, sweepInterval, c.sweep)
+	}
+}
+
+func (c *Links) stopTimerIfIdle() {
+	if len(c.targets)+c.postings+len(c.remainders) == 0 {
+		c.timer.Stop()
+		c.targets = nil
+	}
+}
+
+// sweep ends what has lasted too long.
+func (c *Links) sweep() {
+	c.startTimer()
+	for f := range c.senders {
+		f.endOverdue(c.conn.Now)
+	}
+	for _, t := range c.targets {
+		t.recallVoid()
+		t.expire(c.conn.Now)
+	}
+	c.remainders = slices.DeleteFunc(c.remainders, func(m *remainder) bool { return !m.count() })
+	c.review()
+}

@@ -1,0 +1,122 @@
+package ondemand
+
+import (
+	"slices"
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/messaging"
+	"sluice/links"
+	"sluice/router/forward"
+	"sluice/router/internal/broker/tether"
+	"sluice/router/qd"
+	"sluice/router/relay"
+)
+
+// While a broker is away, the messages of a JMS client stay parked, and their link is retried (package outage).
+//
+// The client is blocked in the send of a persistent message, and resends that after a reconnect. So such a message ends the
+// connection when the wait has expired, and is discarded with it. The client has forgotten a non-persistent one, which
+// therefore goes on waiting, and holds its sender by credit.
+
+// orphanTimeout is how long messages wait for a broker after their client has gone.
+const orphanTimeout = 10 * time.Minute
+
+// temporary reports whether a later attempt may succeed where a link was refused with err.
+func temporary(err *amqp.Error) bool {
+	switch err.Condition {
+	case qd.CondNoRoute, relay.CondLost, amqp.CondDetachForced, amqp.CondConnectionForced:
+		return true
+	}
+	return false
+}
+
+// awaitsBroker reports whether the parked messages stay after a refusal. Those of a transaction fail its commit instead.
+func (t *target) awaitsBroker(why *amqp.Error) bool {
+	return temporary(why) && t.parking != nil && t.key.coordinator == nil && tether.IsJMS(t.of.conn)
+}
+
+// retryLater keeps the messages parked until the next attempt.
+func (t *target) retryLater(why *amqp.Error) {
+	if !t.outage.Begun() {
+		t.of.Refused(t.wanted, why)
+	}
+	t.unlink()
+	if t.step(postponed) {
+		t.outage.Retry(t.of.conn, why, t.attempt)
+	}
+}
+
+// attempt makes the next attempt.
+func (t *target) attempt() {
+	c := t.of
+	if t.outage.Expired() && c.conn.Opened() && t.discardResent() {
+		t.outage.Disconnect(c.conn)
+	}
+	if c.targets[t.key] != t { // it has been abandoned, or has ended with the connection
+		return
+	}
+	if !c.conn.Opened() {
+		t.discardResent()
+		if time.Duration(c.conn.Now-c.closedAt) >= orphanTimeout {
+			t.giveUp("no broker has connected within " + orphanTimeout.String() + " after their sender left")
+		}
+	}
+	switch {
+	case t.state == shared:
+		if !t.resume() {
+			t.retryShared()
+		}
+	case t.parking == nil:
+		t.end()
+	default:
+		t.ask()
+	}
+	c.review()
+}
+
+// discardResent discards the parked messages that the client sends again on its next connection, and reports whether there were any.
+// Their outcomes are posted, and so come too late for a connection that is closed now.
+func (t *target) discardResent() (found bool) {
+	t.unpark(func(f *forwarder, batch []*links.Delivery) {
+		for _, d := range links.Singly(slices.Clone(batch)) {
+			if !resent(d) {
+				t.park(f, d)
+				continue
+			}
+			found = true
+			f.link.Drop(d, messaging.Released)
+		}
+	})
+	return found
+}
+
+// resent reports whether the client waits for the outcome of d, or did until its connection failed.
+func resent(d *links.Delivery) bool {
+	return d.Durable() && !d.Presettled() && !d.From().ClosedCleanly()
+}
+
+// giveUp drops the messages of a client that has gone. They are lost, since nobody hears their outcomes.
+func (t *target) giveUp(why string) {
+	t.empty(func(p *forward.Parking, _ []*forwarder) {
+		n := 0
+		for _, d := range p.Take() {
+			n += d.Len()
+			d.From().Drop(d, messaging.Released)
+		}
+		t.of.Table.Past.DroppedNoDestination.Add(uint64(n))
+		t.of.Lost(t.key.to, n, why)
+	})
+}
+
+// Abandon implements leftover.Orphan.
+func (c *Links) Abandon() {
+	for _, t := range c.targets {
+		if t.state == finding && t.outage.Begun() || t.state == shared {
+			t.discardResent()
+			t.giveUp("the router has stopped before their broker connected")
+			t.end()
+		}
+	}
+	c.review()
+}

@@ -1,0 +1,57 @@
+package outage
+
+import (
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/transport"
+	"sluice/router/internal/base/deadline"
+)
+
+const (
+	retryInterval = 250 * time.Millisecond
+	// timeout is how long a client waits for a broker. It exceeds a connector's longest backoff.
+	timeout = 10 * time.Second
+)
+
+// A Wait is the attempts to attach one link. The zero value has not begun. It is guarded by the lock of the client's connection.
+type Wait struct {
+	began time.Time
+	last  *amqp.Error
+	timer deadline.Timer
+}
+
+// Retry notes a refusal, and calls next when another attempt is due.
+func (w *Wait) Retry(conn *transport.Conn, refusal *amqp.Error, next func()) {
+	if !w.Begun() {
+		w.began = time.Now()
+	}
+	w.last = refusal
+	w.timer.Set(conn, retryInterval, next)
+}
+
+// Pending reports whether that call is yet to come.
+func (w *Wait) Pending() bool { return w.timer.Running() }
+
+// End cancels it, and forgets the refusals.
+func (w *Wait) End() {
+	w.timer.Stop()
+	w.last = nil
+}
+
+// Begun reports whether an attempt has been refused.
+func (w *Wait) Begun() bool { return w.last != nil }
+
+// Refusal is the latest one.
+func (w *Wait) Refusal() *amqp.Error { return w.last }
+
+// Exceeds reports whether the first refusal was at least d ago.
+func (w *Wait) Exceeds(d time.Duration) bool { return w.Begun() && time.Since(w.began) >= d }
+
+// Expired reports whether it is time to Disconnect.
+func (w *Wait) Expired() bool { return w.Exceeds(timeout) }
+
+// Disconnect closes the client's connection, so that its library reconnects and tries again.
+func (w *Wait) Disconnect(conn *transport.Conn) {
+	conn.Close(amqp.Errorf(amqp.CondConnectionForced, "the link has waited %v for its broker: %s", timeout, w.last.Description))
+}

@@ -1,0 +1,182 @@
+package pool
+
+import (
+	"slices"
+
+	"sluice/amqp"
+	"sluice/amqp/transport"
+	"sluice/router/containers"
+	"sluice/router/internal/broker/tether"
+)
+
+// A Request describes a link that needs a connection.
+type Request struct {
+	Client  *tether.Client // nil for an auto-link
+	Name    string         // of a routed link
+	Durable bool           // the link's terminus outlives it
+	Group   any            // links of one group share a session; nil for none
+	// Notify is called when a lease that had to wait has its Result. It must not block or call
+	// the pool.
+	Notify func()
+}
+
+// A Lease is a link's place on a connection. Begin, Release, Explain and NameTaken also take nil,
+// for a link on a connection without a pool.
+type Lease struct {
+	pool     *Pool
+	request  Request
+	member   *member // nil if refused or released
+	reserved bool
+	err      *amqp.Error
+}
+
+// Acquire returns a lease, and whether it has its Result already. It does not block.
+func (p *Pool) Acquire(q Request) (l *Lease, ready bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	l = &Lease{pool: p, request: q}
+	return l, l.placeLocked()
+}
+
+func (l *Lease) placeLocked() (ready bool) {
+	if l.member, l.err = l.pool.chooseLocked(&l.request); l.err != nil {
+		return true
+	}
+	m := l.member
+	if l.reserved = m.holds[l.request.Group] == 0; l.reserved {
+		m.reserved++
+	}
+	l.countLocked(1)
+	if m.state == dialing {
+		m.waiting = append(m.waiting, l)
+	}
+	return m.state != dialing
+}
+
+func (l *Lease) countLocked(n int) {
+	m, q := l.member, &l.request
+	count := func(key any) {
+		if m.holds[key] += n; m.holds[key] == 0 {
+			delete(m.holds, key)
+		}
+	}
+	m.leases += n
+	if q.Client != nil {
+		count(clientName(q.Client.Name))
+		count(linkName(q.Name))
+	}
+	if q.Group != nil {
+		l.pool.groups[q.Group] = m
+		if count(q.Group); m.holds[q.Group] == 0 {
+			delete(l.pool.groups, q.Group)
+		}
+	}
+}
+
+func (l *Lease) unreserveLocked() {
+	if l.reserved {
+		l.reserved = false
+		l.member.reserved--
+	}
+}
+
+func (l *Lease) leaveLocked() {
+	l.unreserveLocked()
+	l.countLocked(-1)
+	l.member.waiting = slices.DeleteFunc(l.member.waiting, func(o *Lease) bool { return o == l })
+	l.member = nil
+}
+
+// Result returns the connection, or why there is none. Both are nil while the lease waits.
+func (l *Lease) Result() (*containers.Container, *amqp.Error) {
+	l.pool.mu.Lock()
+	defer l.pool.mu.Unlock()
+	if l.member == nil {
+		return nil, l.err
+	}
+	return l.member.container, nil
+}
+
+// Tie reports whether the connection is dedicated, and ties it to the client's if no other link
+// has. It is called under the lock of the connection that the link came from.
+func (l *Lease) Tie() bool {
+	l.pool.mu.Lock()
+	m := l.member
+	first := m.owner != "" && m.state == open
+	if first {
+		m.state = tied
+	}
+	l.pool.mu.Unlock()
+	if first {
+		l.request.Client.Tie(m.life, m.end)
+	}
+	return m.owner != ""
+}
+
+// Begin returns the session for the link, under the lock of its connection c. A dedicated
+// connection cannot overflow, so at its limit the client's links share sessions, as they would
+// on a direct connection.
+func (l *Lease) Begin(c *transport.Conn, o transport.SessionOptions) (*transport.Session, error) {
+	if l == nil {
+		return c.BeginWith(o)
+	}
+	l.pool.mu.Lock() // so that the session is never counted twice, or not at all
+	s, err := c.BeginWith(o)
+	l.unreserveLocked()
+	dedicated := l.member.owner != ""
+	l.pool.mu.Unlock()
+	if err != nil && dedicated {
+		if s := leastUsed(c); s != nil {
+			return s, nil
+		}
+	}
+	return s, err
+}
+
+func leastUsed(c *transport.Conn) (best *transport.Session) {
+	fewest := 0
+	c.Sessions(func(s *transport.Session) {
+		n := 0
+		s.Links(func(transport.Link) { n++ })
+		if !s.Ended() && (best == nil || n < fewest) {
+			best, fewest = s, n
+		}
+	})
+	return best
+}
+
+// NameTaken reports whether another shared connection has a link of this name. They have one
+// container-id, so the broker might take the new link for a replacement (§2.6.1).
+func (l *Lease) NameTaken() bool {
+	if l == nil {
+		return false
+	}
+	l.pool.mu.Lock()
+	defer l.pool.mu.Unlock()
+	return l.member.owner == "" && slices.ContainsFunc(l.pool.shared, func(m *member) bool {
+		return m != l.member && m.holds[linkName(l.request.Name)] > 0
+	})
+}
+
+// Explain names the broker in an error about a limit, and records the refusal. It returns other
+// errors unchanged.
+func (l *Lease) Explain(err *amqp.Error) *amqp.Error {
+	if l == nil || err == nil || err.Condition != amqp.CondResourceLimitExceeded {
+		return err
+	}
+	l.pool.mu.Lock()
+	defer l.pool.mu.Unlock()
+	return l.pool.refuseLocked("%.400s", err.Description)
+}
+
+// Release ends the lease. It is idempotent.
+func (l *Lease) Release() {
+	if l == nil {
+		return
+	}
+	l.pool.mu.Lock()
+	defer l.pool.mu.Unlock()
+	if l.member != nil {
+		l.leaveLocked()
+	}
+}

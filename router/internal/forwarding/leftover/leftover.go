@@ -1,0 +1,147 @@
+package leftover
+
+import (
+	"maps"
+	"slices"
+
+	"sluice/amqp/transport"
+	"sluice/buffers"
+	"sluice/links"
+	"sluice/router/internal/base/lock"
+)
+
+// A Ledger has the users of a router who have left too much behind. The zero value is empty.
+type Ledger struct {
+	mu      lock.Mutex[Ledger]
+	users   map[string]*user
+	orphans map[Orphan]*transport.Conn
+}
+
+type user struct {
+	addresses int // that are full
+	waiting   map[*links.Receiver]struct{}
+
+	backlogs map[Backlog]float64 // see SetBacklog
+	shares   float64             // their sum
+	over     bool
+}
+
+func (u *user) blocked() bool { return u.addresses > 0 || u.over }
+
+// An Account is one user in a Ledger. Equal accounts stand for the same user. The zero value never waits.
+type Account struct {
+	ledger *Ledger
+	name   string
+}
+
+// Account returns that of a user.
+func (l *Ledger) Account(name string) Account { return Account{l, name} }
+
+// A Backlog is what a link has left behind at the address by which it sent to another router.
+type Backlog interface {
+	// Recount calls SetBacklog.
+	Recount()
+}
+
+// Charge counts one more full address. It calls GateChanged when it has room again.
+func (a Account) Charge() { a.update(nil, func(u *user) { u.addresses++ }) }
+
+// GateChanged undoes one Charge.
+func (a Account) GateChanged(by *transport.Conn) { a.update(by, func(u *user) { u.addresses-- }) }
+
+// SetBacklog records which share of a high mark b takes; 0 when it is gone. The backlogs of a user count as
+// a full address from when their shares add up to 1 until they are down to half. It reports whether they do.
+func (a Account) SetBacklog(b Backlog, share float64, by *transport.Conn) (over bool) {
+	a.update(by, func(u *user) {
+		u.shares += share - u.backlogs[b]
+		if u.backlogs[b] = share; share == 0 {
+			delete(u.backlogs, b)
+		}
+		u.over = u.shares >= 1 || u.over && u.shares > 0.5
+		over = u.over
+	})
+	return over
+}
+
+// Recount brings the backlogs up to date, if they keep links waiting. It is called under no lock of an address.
+func (a Account) Recount() {
+	var list []Backlog
+	a.with(func(u *user) {
+		if u.over {
+			list = slices.Collect(maps.Keys(u.backlogs))
+		}
+	})
+	for _, b := range list {
+		b.Recount()
+	}
+}
+
+// update changes the user, and wakes the links that need not wait any more.
+func (a Account) update(by *transport.Conn, change func(*user)) {
+	l := a.ledger
+	if l == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	u := l.users[a.name]
+	if u == nil {
+		if l.users == nil {
+			l.users = make(map[string]*user)
+		}
+		u = &user{waiting: make(map[*links.Receiver]struct{}), backlogs: make(map[Backlog]float64)}
+		l.users[a.name] = u
+	}
+	if change(u); u.blocked() {
+		return
+	}
+	for r := range u.waiting {
+		r.GateChanged(by)
+	}
+	if clear(u.waiting); len(u.backlogs) == 0 {
+		delete(l.users, a.name)
+	}
+}
+
+// Wait reports whether a new link has to be limited. If so, it is woken when the limit ends.
+func (a Account) Wait(r *links.Receiver) (waits bool) {
+	a.with(func(u *user) {
+		if waits = u.blocked(); waits {
+			u.waiting[r] = struct{}{}
+		}
+	})
+	return waits
+}
+
+const (
+	// maxBacklogs is the most that one user may have, since each is swept every second.
+	maxBacklogs = 4096
+	// defaultMemory is how many bytes of messages a router without a memory limit holds before users are Exhausted.
+	defaultMemory = 256 << 20
+)
+
+// Exhausted reports whether the limited links of a user must stop entirely. They do when half of the memory is in use, so
+// that other clients keep their quotas.
+func Exhausted(a Account, memory *buffers.Pool) (exhausted bool) {
+	a.with(func(u *user) { exhausted = len(u.backlogs) >= maxBacklogs })
+	if memory.Limit() == 0 {
+		return exhausted || memory.InUse() >= defaultMemory
+	}
+	return exhausted || memory.Free() < memory.Limit()/2
+}
+
+// Forget is for a link that leaves, and may have waited.
+func (a Account) Forget(r *links.Receiver) {
+	a.with(func(u *user) { delete(u.waiting, r) })
+}
+
+// with calls f if the user has left something behind.
+func (a Account) with(f func(*user)) {
+	if l := a.ledger; l != nil {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if u := l.users[a.name]; u != nil {
+			f(u)
+		}
+	}
+}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"sluice/router/control/measure"
+	"sluice/router/control/internal/problems"
 )
 
 // throttled reports whether the connection gets no more memory for now. Exhausted says that the router has none left.
@@ -46,7 +46,7 @@ func (st *State) ClosingForMemory(list []*Connection) {
 	}
 	stalled, large := st.measureStalled(), st.Memory().Limit()/much
 	for _, c := range list {
-		name, used, waiting := told(c.name()), c.Driver.Conn().Holder().Held(), stalled.bytes[c.ID]
+		name, used, waiting := problems.Short(c.name()), c.Driver.Conn().Holder().Held(), stalled.bytes[c.ID]
 		why := "it was among the newest of too many connections"
 		switch {
 		case waiting >= max(used, large):
@@ -59,25 +59,5 @@ func (st *State) ClosingForMemory(list []*Connection) {
 			c.closedForMemory, st.closed = true, withRefusal(st.closed, name, c.Host, why, false)
 		}
 		st.mu.Unlock()
-	}
-}
-
-// closures reports the connections that were closed for lack of memory.
-func (f *finding) closures() {
-	f.mu.Lock()
-	list := recentRefusals(f.closed, f.now)
-	f.mu.Unlock()
-	for _, r := range list {
-		who, peers := fmt.Sprintf("%q", r.user), []string{r.user, r.host}
-		if r.user == manyUsers {
-			who, peers = "other clients", peers[1:]
-		}
-		f.add(measure.Problem{
-			Kind: measure.ClosedForMemory, Type: "router", Entity: f.Router.ID, Name: peers[0], Key: r.user + "@" + r.host, Peers: peers, Since: r.first,
-			Text: fmt.Sprintf("router %s ran out of memory and closed %s of %s from %s, the last one because %s",
-				f.Router.ID, number(r.times, "connection"), who, r.host, r.why),
-			Advice:  "Fix that client, or raise memoryLimit; this clears ten minutes after the last one. See who uses the memory now",
-			Command: "sluice stat memory",
-		})
 	}
 }

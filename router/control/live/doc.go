@@ -6,9 +6,10 @@
 //	snapshot.go  all that is measured, at one moment (package measure)
 //	network.go   the mesh, and the connections of edge routers
 //	links.go     every few seconds, what each link does and waits for
-//	problems.go  what is wrong now, and what to do
+//	problems.go, problems_links.go, suspects.go
+//	             the snapshot in which package problems finds what is wrong
 //	slow_subscribers.go, interruptions.go, sites.go, reload.go, typos.go
-//	             problems that need a history, each with its own
+//	             the parts of it that need a history
 //	lost.go      edge routers that have vanished
 //	refusals.go  logins that were refused
 //	messages.go  what messages say of themselves, for the log

@@ -12,6 +12,7 @@ import (
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/control/config"
+	"sluice/router/control/internal/problems"
 	"sluice/router/forward"
 )
 
@@ -36,7 +37,7 @@ func (st *State) Hoarders() (waiting int, most []Hoarder) {
 		var to *forward.Address
 		if k := st.fullest(c); k != nil {
 			key := k.key()
-			to, h.Address, h.For = st.addressOf(key), addressText(key), st.whom(k, key, (*Connection).label)
+			to, h.Address, h.For = st.addressOf(key), problems.AddressText(key), st.whom(k, key, (*Connection).label)
 		}
 		if len(h.For) == 0 && to != nil {
 			h.For = slowestOf(st.stalledReceiversOf(to))
@@ -155,7 +156,7 @@ func (st *State) shortageNow() string {
 		names[i] = h.String()
 	}
 	return fmt.Sprintf("the router is short of memory, so it is throttling %s. Most memory is used by %s",
-		number(waiting, "connection"), strings.Join(names, ", "))
+		problems.Count(waiting, "connection"), strings.Join(names, ", "))
 }
 
 // Memory is where the memory of the router counts.

@@ -9,6 +9,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/control/internal/problems"
 	"sluice/router/forward"
 )
 
@@ -68,14 +69,14 @@ type seen struct {
 	count       int          // of all links, also those without a record
 	active      []*knownLink // that it has updated; the others are idle
 
-	suspects map[*knownLink]*suspect
+	suspects map[*knownLink]*problems.Suspect
 
 	topology string // of the mesh, as of changed
 	changed  time.Time
 }
 
 func newSeen() seen {
-	return seen{links: make(map[transport.Link]*knownLink), byNumber: make(map[uint64]*knownLink), suspects: make(map[*knownLink]*suspect)}
+	return seen{links: make(map[transport.Link]*knownLink), byNumber: make(map[uint64]*knownLink), suspects: make(map[*knownLink]*problems.Suspect)}
 }
 
 // Watch looks at the links every few seconds, so that management can say for how

@@ -4,6 +4,8 @@ import (
 	"net"
 	"slices"
 	"time"
+
+	"sluice/router/control/internal/problems"
 )
 
 const (
@@ -13,13 +15,9 @@ const (
 	mostRefused = 64
 	// mostTried is how many users of one host are told apart. Somebody who guesses names must not drive the others off the list.
 	mostTried = 8
-	// manyUsers are the others of such a host.
-	manyUsers = "other users"
 	// mistyped is how many times somebody may be refused who logs in then, and has just mistyped a password. Who was refused more often
 	// may have guessed it.
 	mistyped = 5
-	// minUnanswered is how often a host must leave before choosing a login mechanism to be a problem. A broken connection looks the same.
-	minUnanswered = 3
 )
 
 // A refusal is a user whose logins from a host are refused.
@@ -68,7 +66,7 @@ func withRefusal(list []refusal, user, host, why string, denied bool) []refusal 
 		}
 	}
 	if !known && tried >= mostTried {
-		user = manyUsers
+		user = problems.ManyUsers
 	}
 	i := slices.IndexFunc(list, func(r refusal) bool { return r.user == user && r.host == host })
 	r := refusal{user: user, host: host, first: now}
@@ -110,4 +108,14 @@ func (st *State) refusals(now time.Time) []refusal {
 
 func recentRefusals(list []refusal, now time.Time) []refusal {
 	return slices.DeleteFunc(slices.Clone(list), func(r refusal) bool { return now.Sub(r.last) >= refusedFor })
+}
+
+// snapshotRefusals converts a list for problems.Snapshot.
+func snapshotRefusals(list []refusal) (all []problems.Refusal) {
+	for _, r := range list {
+		all = append(all, problems.Refusal{
+			User: r.user, Host: r.host, Why: r.why, Times: r.times, Unanswered: r.onlyUnanswered(), Since: r.first,
+		})
+	}
+	return all
 }

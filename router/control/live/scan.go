@@ -105,8 +105,9 @@ func (s *scan) link(c *Connection, e *transport.Endpoint, tally map[transport.Li
 		if idle && !record && suspect == nil && fresh.moved == 0 && fresh.answers == 0 && fresh.noCredit.IsZero() && fresh.other == nil {
 			return
 		}
-		if k = s.seen.add(fresh); suspect != nil {
-			suspect.link, s.seen.suspects[k] = k, suspect
+		k = s.seen.add(fresh)
+		if suspect != nil {
+			s.seen.suspects[k] = suspect
 		}
 	} else {
 		if k.seen.Before(s.last) { // nothing was settled while it was skipped

@@ -2,14 +2,12 @@ package live
 
 import (
 	"cmp"
-	"fmt"
-	"maps"
-	"math"
 	"slices"
 	"time"
 
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/control/internal/problems"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
 )
@@ -77,82 +75,20 @@ func (st *State) alone(a *forward.Address) bool {
 	return !hidden && a.View().Destinations == 1 && len(a.FanOut()) == 0
 }
 
-// slowSubscribers reports one problem for each subscription or address whose slowest receivers set the pace. Stuck are
-// the connections that are a problem already. It is called with looking held.
-func (f *finding) slowSubscribers(stuck map[uint64]*receiver) {
-	age := time.Duration(f.stuck.age.Load())
-	groups := make(map[*forward.Address][]slowSubscriber)
-	for _, p := range f.paces {
-		if age == 0 || p.sampled.Sub(p.since) < age || f.now.Sub(p.moved) > age {
+// slowSubscribers is called with looking held.
+func (v *survey) slowSubscribers() {
+	age := v.s.StuckAfter
+	for _, p := range v.paces {
+		if age == 0 || p.sampled.Sub(p.since) < age || v.s.Now.Sub(p.moved) > age {
 			continue
 		}
-		if c := f.connectionOf(p.backlog.Link); c != nil && stuck[c.ID] == nil {
-			groups[p.address] = append(groups[p.address], slowSubscriber{c, p})
+		if c := v.connectionOf(p.backlog.Link); c != nil && !v.alone(p.address) {
+			v.s.SlowSubscribers = append(v.s.SlowSubscribers, problems.SlowSubscriber{
+				Key: p.address.Key, Peer: v.peer(c), Topic: p.topic, Shared: p.address.Distribution != forward.Multicast,
+				Since: p.since, Rate: p.rate, Behind: p.backlog.Waiting + p.backlog.Unsettled,
+			})
 		}
 	}
-	list := slices.DeleteFunc(slices.Collect(maps.Keys(groups)), f.alone)
-	slices.SortFunc(list, func(a, b *forward.Address) int { return cmp.Compare(a.Key, b.Key) })
-	for _, a := range list[:min(len(list), mostProblems)] {
-		f.slowSubscriber(a, groups[a])
-	}
-	if n := len(list) - mostProblems; n > 0 {
-		f.others(measure.SlowSubscriber, n, f.began(measure.SlowSubscriber, "", 0),
-			"other subscriptions at router "+f.Router.ID+" slow down their publishers", seeLinks)
-	}
-}
-
-type slowSubscriber struct {
-	conn *Connection
-	*pace
-}
-
-func (f *finding) slowSubscriber(a *forward.Address, all []slowSubscriber) {
-	slices.SortFunc(all, func(a, b slowSubscriber) int {
-		return cmp.Or(a.since.Compare(b.since), cmp.Compare(a.conn.ID, b.conn.ID))
-	})
-	first, name := all[0], addressText(a.Key)
-	p := measure.Problem{
-		Kind: measure.SlowSubscriber, Type: "connection", Entity: fmt.Sprint(first.conn.ID), Name: name, Key: a.Key, Since: first.since,
-		Explains: []string{backlogCause(name)},
-		Advice:   "Speed it up, or set multicastPatienceSeconds on the address so that it is skipped. To close its connection",
-		Command:  fmt.Sprintf("sluice manage close %d", first.conn.ID),
-	}
-	for _, s := range all[:min(len(all), maxPeers)] {
-		p.Peers = append(p.Peers, cmp.Or(s.conn.container(), s.conn.Host))
-	}
-	if first.topic != "" { // a publisher's edge router has its backlog under that name
-		p.Explains = append(p.Explains, backlogCause(first.topic))
-	}
-	p.Text = fmt.Sprintf("%s%s at router %s takes %s from %q and is %s behind, so it sets the pace for publishers and other subscribers",
-		told(p.Peers[0]), first.conn.origin(), f.Router.ID, rateText(first.rate), told(name), number(first.backlog.Waiting+first.backlog.Unsettled, "message"))
-	if len(all) > 1 {
-		p.Text += fmt.Sprintf(", with %s there", number(len(all)-1, "other slow receiver"))
-	}
-	if a.Distribution != forward.Multicast { // a shared subscription, whose workers may be at several routers
-		p.Cause = "workers/" + digest(a.Key)
-		p.Advice, p.Command = "Add workers, or set multicastPatienceSeconds on the address so that they are skipped. See the workers", "sluice stat subscriptions --all"
-		f.addForMesh(p)
-		return
-	}
-	f.add(p)
-}
-
-func rateText(rate float64) string {
-	if rate < 1 {
-		return "less than 1 message a second"
-	}
-	return number(int(math.Round(rate)), "message") + " a second"
-}
-
-// backlogCause is the measure.Problem.Cause of messages that wait for the receivers of an address.
-func backlogCause(name string) string { return causeOf("backlog", name) }
-
-// causeOf keeps a cause short, whatever name a client has chosen.
-func causeOf(what, name string) string {
-	if len(name) > maxTold {
-		name = digest(name)
-	}
-	return what + "/" + name
 }
 
 // slowestSubscribers names the receivers and routers with the largest backlogs, among all that get the messages of an address.

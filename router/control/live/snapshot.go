@@ -12,6 +12,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/admission"
 	"sluice/router/control/config"
+	"sluice/router/control/internal/problems"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
 )
@@ -230,7 +231,7 @@ func (m *measuring) address(a *forward.Address) {
 	}
 	name, ok := address.ParseKey(a.Key)
 	s.ByAddress = append(s.ByAddress, measure.Address{
-		Name: addressText(a.Key), Temporary: !ok || name.Class != address.Mobile,
+		Name: problems.AddressText(a.Key), Temporary: !ok || name.Class != address.Mobile,
 		In: a.Stats.Ingress.Load(), Out: a.Stats.Shown(), Dropped: a.Stats.Dropped(),
 		Waiting: v.Waiting, WaitingBytes: v.WaitingBytes, Gate: int(v.Gate),
 		Consumers: v.Consumers, Producers: v.Producers, NextHops: v.NextHops,

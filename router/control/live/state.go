@@ -18,6 +18,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/edge"
 	"sluice/router/control/enroll"
+	"sluice/router/control/internal/problems"
 	"sluice/router/control/logging"
 	"sluice/router/control/management"
 	"sluice/router/control/measure"
@@ -171,14 +172,15 @@ type State struct {
 	shortage  atomic.Pointer[string] // see Shortage
 	rationing rationing              // belongs to the sweep
 	stalled   atomic.Pointer[stalledBytes]
-	reload    atomic.Pointer[failedReload] // nil unless the last one failed
+	reload    atomic.Pointer[problems.FailedReload] // nil unless the last one failed
 
 	looking    sync.Mutex // guards the fields below; connections' locks are taken under it
 	seen       seen
-	begun      map[problemID]beginning // of problems
+	tracker    problems.Tracker
+	skips      map[*knownLink]time.Time // since when receivers are skipped
 	stuck      stuck
 	paces      map[transport.Link]*pace // of subscribers that are behind
-	sites      map[string]presence
+	sites      map[string]problems.Site
 	unheard    map[string]uint64 // topics without subscribers, by key, with the connection of a publisher
 	dictionary *dictionary       // nil until needed
 
@@ -188,7 +190,7 @@ type State struct {
 // New returns the state of a router without connections.
 func New(o Options) *State {
 	return &State{
-		Options: o, conns: make(map[uint64]*Connection), throughput: make(map[*Connection]*byteHistory), seen: newSeen(), begun: make(map[problemID]beginning),
+		Options: o, conns: make(map[uint64]*Connection), throughput: make(map[*Connection]*byteHistory), seen: newSeen(),
 		unheard: make(map[string]uint64), interruptions: interruptions{byPeer: make(map[string]*interrupted), stopped: make(map[string]time.Time)},
 	}
 }

@@ -5,9 +5,8 @@ import (
 	"time"
 
 	"sluice/links"
-	"sluice/router/address"
+	"sluice/router/control/internal/problems"
 	"sluice/router/control/logging"
-	"sluice/router/control/measure"
 )
 
 // stuck is what has waited for too long, as of the last look at the links. What
@@ -89,18 +88,7 @@ func (st *State) warnOfStuck() {
 func (st *State) warn(k *knownLink, waits string, age time.Duration) {
 	log := k.conn.Log.Sample(st.Logs.Throttle(logging.Server, "deliveries stuck"))
 	log.Warn().Str("container", k.conn.Handler.Container).Str("user", k.conn.Handler.UserName()).
-		Str("link", k.link.(links.Link).Endpoint().Name()).Str("address", addressText(k.key())).
+		Str("link", k.link.(links.Link).Endpoint().Name()).Str("address", problems.AddressText(k.key())).
 		Str("age", age.Round(time.Second).String()).Int("unsettled", k.tally.Deliveries).Int64("unsent", k.unsent).
 		Msg("a message is stuck: " + reasons[waits])
-}
-
-// addressText is the address of which there is a key.
-func addressText(key string) string {
-	if source, ok := measure.SubscriptionSource(key); ok {
-		return source
-	}
-	if name, ok := address.ParseKey(key); ok {
-		return name.Text
-	}
-	return key
 }

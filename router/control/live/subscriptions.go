@@ -2,13 +2,13 @@ package live
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"fmt"
 	"slices"
 
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/control/internal/problems"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
 	"sluice/router/internal/addressing/filter"
@@ -37,9 +37,6 @@ type subscriber struct {
 	link *links.Sender
 }
 
-// digest shortens a name that a client chose.
-func digest(name string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(name))) }
-
 func (l *subscriptionList) address(a *forward.Address) {
 	spec, hidden := subscription.ParseKey(a.Key)
 	if !hidden && !a.AppliesFilters() {
@@ -52,14 +49,14 @@ func (l *subscriptionList) address(a *forward.Address) {
 	case hidden:
 		row.Kind, row.Address = "wildcard", spec.Source()
 	default:
-		row.Address, row.Temporary = addressText(a.Key), a.Key[0] != byte(address.Mobile)
+		row.Address, row.Temporary = problems.AddressText(a.Key), a.Key[0] != byte(address.Mobile)
 	}
 	if spec.Share != "" {
 		f := a.SharedFilter()
 		if f == nil { // the name has a placeholder; or an invalid filter, and the subscription gets no messages
 			f, _ = filter.Decode(spec.Filter)
 		}
-		row.ID, row.Kind, row.Share, row.Container, row.Filter = "shared/"+digest(a.Key), "shared", spec.Share, spec.Container, f.String()
+		row.ID, row.Kind, row.Share, row.Container, row.Filter = "shared/"+problems.Digest(a.Key), "shared", spec.Share, spec.Container, f.String()
 		row.Receivers, row.Waiting = 0, a.Measure().Waiting
 		row.Matched, row.Unmatched = a.Published()
 		row.Lost = a.Lost()
@@ -108,7 +105,7 @@ func (l *subscriptionList) finish() []measure.Subscription {
 					if !s.link.Endpoint().Attached() {
 						continue
 					}
-					s.ID = fmt.Sprintf("C%d/%s", c.ID, digest(s.Key+"\x00"+s.link.Endpoint().Name()))
+					s.ID = fmt.Sprintf("C%d/%s", c.ID, problems.Digest(s.Key+"\x00"+s.link.Endpoint().Name()))
 					s.Connection, s.Container = c.ID, tc.Remote().ContainerID
 					if s.Filter == "" && !s.NoLocal {
 						s.Matched = s.link.Counters.Deliveries

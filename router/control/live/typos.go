@@ -1,18 +1,15 @@
 package live
 
 import (
-	"fmt"
 	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"sluice/router/address"
-	"sluice/router/control/measure"
+	"sluice/router/control/internal/problems"
 	"sluice/router/forward"
 	"sluice/router/internal/addressing/spelling"
 	"sluice/router/internal/addressing/subscription"
-	"sluice/router/internal/base/quota"
 	"sluice/router/table"
 )
 
@@ -46,7 +43,7 @@ func (st *State) newDictionary(now time.Time) *dictionary {
 		if !hidden {
 			spec.Address = publicName(key)
 		}
-		if len(spec.Address) <= maxTold {
+		if len(spec.Address) <= problems.MaxName {
 			for _, word := range words(spec.Address) {
 				d.byWord[word] = append(d.byWord[word], spec)
 			}
@@ -91,18 +88,18 @@ func (d *dictionary) lookUp(name string) (found string) {
 	return found
 }
 
-// similar is dictionary.lookUp. It is called with looking held.
-func (f *finding) similar(name string) string {
-	if len(name) > maxTold {
+// Similar implements problems.Directory. It is called with looking held.
+func (v *survey) Similar(name string) string {
+	if len(name) > problems.MaxName {
 		return ""
 	}
-	if f.dictionary == nil {
-		f.dictionary = f.newDictionary(f.now)
+	if v.dictionary == nil {
+		v.dictionary = v.newDictionary(v.s.Now)
 	}
-	found, known := f.dictionary.similar[name]
+	found, known := v.dictionary.similar[name]
 	if !known {
-		found = f.dictionary.lookUp(name)
-		f.dictionary.similar[name] = found
+		found = v.dictionary.lookUp(name)
+		v.dictionary.similar[name] = found
 	}
 	return found
 }
@@ -123,65 +120,14 @@ func (st *State) notePublisher(k *knownLink) {
 	}
 }
 
-// unmatchedTopics reports the topics that miss a subscription by a typo. Others without subscribers are normal. It is
-// called with looking held.
-func (f *finding) unmatchedTopics() {
-	if f.dictionary != nil && f.now.Sub(f.dictionary.built) >= dictionaryAge {
-		f.dictionary = nil
+// unmatchedTopics is called with looking held.
+func (v *survey) unmatchedTopics() {
+	if v.dictionary != nil && v.s.Now.Sub(v.dictionary.built) >= dictionaryAge {
+		v.dictionary = nil
 	}
-	maps.DeleteFunc(f.unheard, func(key string, _ uint64) bool { return !unheard(f.addressOf(key)) })
-	for _, key := range slices.Sorted(maps.Keys(f.unheard)) {
-		name, since := addressText(key), f.began(measure.UnmatchedTopic, key, 0)
-		if f.now.Sub(since) < stuckAfter || f.similar(name) == "" {
-			continue
-		}
-		p := measure.Problem{
-			Kind: measure.UnmatchedTopic, Type: "router.address", Entity: key, Name: name, Key: key, Since: since, Cause: causeOf("unmatched", name),
-			Advice: "Correct the publisher or the subscriber. See the subscriptions", Command: "sluice stat subscriptions --all",
-		}
-		publisher := "a publisher"
-		if c := f.Find(f.unheard[key]); c != nil {
-			publisher, p.Peers = told(c.name()), []string{c.name()}
-		}
-		p.Text = fmt.Sprintf("%s sends to %q at router %s, which matches no subscription, so its messages are discarded; %q has a subscriber and differs by one letter",
-			publisher, name, f.Router.ID, f.similar(name))
-		f.addForMesh(p)
+	maps.DeleteFunc(v.unheard, func(key string, _ uint64) bool { return !unheard(v.addressOf(key)) })
+	for key, conn := range v.unheard {
+		topic := problems.UnmatchedTopic{Key: key, Publisher: v.peer(v.Find(conn))}
+		v.s.UnmatchedTopics = append(v.s.UnmatchedTopics, topic)
 	}
-}
-
-// explainNoReceivers completes the problem of an address that has no receiver as far as this router knows.
-func (f *finding) explainNoReceivers(p *measure.Problem, a *idle) {
-	senders := number(a.senders, "sender") + " " + verb(a.senders, "wait")
-	unknown := fmt.Sprintf("router %s knows no receiver of %q, and %s", f.Router.ID, told(a.name), senders)
-	p.Cause = causeOf("no-receivers", a.name)
-	p.Text = fmt.Sprintf("nobody receives from %q, and %s at router %s", told(a.name), senders, f.Router.ID)
-	p.Advice, p.Command = "Start a receiver, or compare the spelling with other addresses", "sluice stat addresses"
-	meshed := f.Network != nil || f.Agent != nil
-	if meshed {
-		p.Command += " --all"
-	}
-	switch advice := f.spellingAdvice(a.name); {
-	case advice != "":
-		p.Advice = advice + ". See the addresses"
-	case meshed && len(a.key) > quota.MaxKey:
-		p.Text = unknown + "; the address is too long to be announced between routers"
-		p.Advice = fmt.Sprintf("Use an address of at most %d bytes, or attach a receiver to this router. See the addresses", quota.MaxKey-len("M0"))
-	case f.omitsAddresses():
-		p.Text = unknown + "; receivers at other routers may have been left out at an address limit"
-		p.Advice, p.Command = "Resolve the address-limit problem first", seeProblems+" --all"
-	case f.Agent != nil && !f.Agent.Status().Usable:
-		p.Text, p.Cause = unknown+"; it has no uplink", uplinkCause(f.Router.ID)
-		p.Advice, p.Command = "See why its connectors fail", "sluice stat connectors"+f.at()
-	case f.similar(a.name) != "":
-		p.Advice = fmt.Sprintf("Did you mean %q, which has a receiver? Otherwise start one. See the addresses", f.similar(a.name))
-	}
-}
-
-func uplinkCause(id string) string { return causeOf("uplink", id) }
-
-func verb(subjects int, plural string) string {
-	if subjects == 1 {
-		return plural + "s"
-	}
-	return plural
 }

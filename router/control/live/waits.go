@@ -2,29 +2,28 @@ package live
 
 import (
 	"fmt"
-	"net"
 	"slices"
 
 	"sluice/amqp/clock"
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/control/config"
-	"sluice/router/control/policy"
+	"sluice/router/control/internal/problems"
 	"sluice/router/forward"
 )
 
 // What a link waits for, as management says it.
 const (
-	forReceiver  = "receiver"  // somebody who receives from the address
-	forReceivers = "receivers" // room on the way to the receivers, who are slow
-	forAddress   = "address"   // fewer messages that wait at the address
-	forCredit    = "credit"    // credit of the receivers, which is used up or was never given
-	forOutcome   = "outcome"   // a receiver that has a message to settle it
-	forRouter    = "router"    // another router that has a message to tell an outcome
-	forWindow    = "window"    // room in the window of the receiver's session
-	forSocket    = "socket"    // the receiver to read
-	forMemory    = "memory"    // the messages that its connection has sent before to be taken
-	forStream    = "stream"    // what its incomplete message waits for (streams.go)
+	forReceiver  = "receiver"          // somebody who receives from the address
+	forReceivers = "receivers"         // room on the way to the receivers, who are slow
+	forAddress   = "address"           // fewer messages that wait at the address
+	forCredit    = problems.ForCredit  // credit of the receivers, which is used up or was never given
+	forOutcome   = problems.ForOutcome // a receiver that has a message to settle it
+	forRouter    = "router"            // another router that has a message to tell an outcome
+	forWindow    = problems.ForWindow  // room in the window of the receiver's session
+	forSocket    = problems.ForSocket  // the receiver to read
+	forMemory    = "memory"            // the messages that its connection has sent before to be taken
+	forStream    = "stream"            // what its incomplete message waits for (streams.go)
 )
 
 // waitsFor says what keeps a link from going on, under the lock of its
@@ -82,20 +81,6 @@ func (st *State) senderWaitsFor(k *knownLink, l *links.Status) string {
 func welcomed(a *forward.Address, l transport.Link) bool {
 	described, ok := l.(interface{ Info() links.Info })
 	return ok && a.Welcomes(described.Info())
-}
-
-// onlyPublishers reports whether all clients that send to an address are such.
-func onlyPublishers(a *forward.Address) (only bool) {
-	in, _ := a.WaitingLinks()
-	for _, r := range in {
-		if r.Peer().Router {
-			continue
-		}
-		if only = a.Welcomes(r.Info()); !only {
-			return false
-		}
-	}
-	return only
 }
 
 // unexplained reports whether a client's link lacks credit for no reason of its own.
@@ -226,23 +211,12 @@ func (st *State) cause(key string, name func(*Connection) string, here func(*kno
 	return names
 }
 
-// origin is where a client comes from, for people: its user and its host. The ids of many clients say nothing.
-func (c *Connection) origin() string {
-	user := ""
-	c.Driver.Do(func(*transport.Conn) { user = c.Handler.User })
-	host, _, _ := net.SplitHostPort(c.Host)
-	if user != policy.Anonymous {
-		host = user + " from " + host
-	}
-	return " (" + host + ")"
-}
-
 // label is name with the number of a client's connection, since clients may share a container-id.
 func (c *Connection) label() string {
 	if c.Peer().Class() != links.Endpoint {
 		return c.name()
 	}
-	return fmt.Sprintf("%s (connection %d)", told(c.name()), c.ID)
+	return fmt.Sprintf("%s (connection %d)", problems.Short(c.name()), c.ID)
 }
 
 // name is the peer's container-id, behind a word for a router.

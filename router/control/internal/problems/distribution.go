@@ -1,0 +1,87 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"sluice/router/address"
+	"sluice/router/control/config"
+	"sluice/router/control/measure"
+)
+
+// A Mismatch is a receiver's expectation that the distribution of its address does not meet.
+type Mismatch struct {
+	Address      string
+	Expects      string              // empty if there is no mismatch
+	Distribution config.Distribution // that would meet it
+	Wildcard     bool                // only the name suggests it, and ordinary addresses may have such names
+}
+
+// wrongDistributions has at most one finding for each address.
+func wrongDistributions(s *Snapshot) (list []finding) {
+	seen := make(map[string]bool)
+	add := func(key string, describe func() measure.Problem) {
+		if !seen[key] {
+			seen[key] = true
+			list = append(list, finding{key: key, describe: describe})
+		}
+	}
+	byName := func(a, b PendingChange) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Key, b.Key)) }
+	for _, c := range slices.SortedFunc(slices.Values(s.PendingChanges), byName) {
+		add("M0"+c.Name, c.problem)
+	}
+	for i := range s.Suspects {
+		l := &s.Suspects[i]
+		if l.Mismatch.Expects == "" || l.Mismatch.Wildcard && !s.HasTopics {
+			continue
+		}
+		if misspelled, _ := s.misspelled(l); !misspelled {
+			add(l.Key, func() measure.Problem { return s.mismatch(l) })
+		}
+	}
+	return list
+}
+
+// problem names no router: all that know the address report it, and one command completes it at all.
+func (c PendingChange) problem() measure.Problem {
+	return measure.Problem{
+		Type: "router.address", Entity: c.Key, Name: c.Name, Cause: causeOf("pending", c.Name),
+		Text:    fmt.Sprintf("address %q is in use, so its change of %s is pending", Short(c.Name), c.Differences),
+		Advice:  "Its links must attach again. Once all routers have the new settings, complete all pending changes",
+		Command: "sluice manage reattach",
+	}
+}
+
+func (s *Snapshot) mismatch(l *Suspect) measure.Problem {
+	m, remedy := l.Mismatch, "Give"
+	if m.Wildcard {
+		remedy = "Use a pattern within one topic section. Or give"
+	}
+	return measure.Problem{
+		Type: "router.address", Entity: l.Key, Name: m.Address, Peers: []string{l.Peer.Name},
+		Text: fmt.Sprintf("%s expects %s at %q, but the address has another distribution at router %s",
+			Short(l.Peer.Name), m.Expects, Short(m.Address), s.ID),
+		Advice: fmt.Sprintf("%s every router %s, and reconnect its clients. See the present sections",
+			remedy, addressSection(m.Address, m.Distribution)),
+		Command: s.here(seeSections),
+	}
+}
+
+// addressSection describes the configuration that gives an address or pattern a distribution. A name
+// that is long, or no valid pattern, is covered by its leading words.
+func addressSection(name string, d config.Distribution) string {
+	attribute, caution := "pattern", ""
+	if d == config.Topic {
+		caution = " (it must cover no queue, since a topic discards what has no receiver)"
+	}
+	for text := name; text != ""; attribute = "prefix" {
+		if _, err := address.ParsePattern(text); err == nil && len(text) <= MaxName && utf8.ValidString(text) {
+			return fmt.Sprintf("an address section with %s: %s and distribution: %v%s", attribute, config.Quote(text), d, caution)
+		}
+		text = text[:max(strings.LastIndexAny(text[:min(len(text), MaxName+1)], "./"), 0)]
+	}
+	return fmt.Sprintf("an address section for it with distribution: %v%s", d, caution)
+}

@@ -1,0 +1,154 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"time"
+
+	"sluice/router/control/measure"
+)
+
+const (
+	day = 24 * time.Hour
+	// crashListed is how long a crash is a problem after it was found.
+	crashListed = day
+	// certificateSoon is how long before its end a certificate is a problem.
+	certificateSoon = 30 * day
+	// minUnanswered is how often a host must leave before choosing a login mechanism to be a problem. A broken
+	// connection looks the same.
+	minUnanswered = 3
+)
+
+// aboutRouter returns a finding whose subject is this router.
+func (s *Snapshot) aboutRouter(p measure.Problem) []finding {
+	p.Type, p.Entity, p.Name = "router", s.ID, s.ID
+	p.Command = s.here(p.Command)
+	return []finding{found(p)}
+}
+
+func crash(s *Snapshot) []finding {
+	c := s.Crash
+	if c == nil || s.Now.Sub(c.Found) >= crashListed {
+		return nil
+	}
+	return s.aboutRouter(measure.Problem{
+		Since:   c.Time,
+		Text:    fmt.Sprintf("router %s crashed on %s: %s", s.ID, c.Time.UTC().Format(dateLayout), c.Cause),
+		Advice:  "Report the bug with the file " + c.File + ", and delete that. See the log",
+		Command: "sluice stat log ROUTER",
+	})
+}
+
+func failedReload(s *Snapshot) []finding {
+	if s.FailedReload == nil {
+		return nil
+	}
+	why := errorText(s.FailedReload.Why)
+	return s.aboutRouter(measure.Problem{
+		Since: s.FailedReload.Since,
+		Cause: causeOf("reload", why), // routers that share a file
+		Text: fmt.Sprintf("router %s runs with earlier settings, and a restart may fail, "+
+			"because its last reload failed (%s)", s.ID, why),
+		Advice:  "Correct the files, test them with sluice check, and reload again. See all errors",
+		Command: "sluice stat log ROUTER",
+	})
+}
+
+func shortMemory(s *Snapshot) []finding {
+	if s.Memory.Throttled == 0 {
+		return nil
+	}
+	return s.aboutRouter(measure.Problem{
+		Peers: s.Memory.Peers,
+		Text: fmt.Sprintf("router %s is short of memory, so it is throttling %s. Most is used by %s",
+			s.ID, Count(s.Memory.Throttled, "connection"), s.Memory.Heaviest),
+		Advice: "See which clients use the most, and which receivers they wait for", Command: "sluice stat memory",
+	})
+}
+
+func closedForMemory(s *Snapshot) (list []finding) {
+	for _, r := range s.ClosedForMemory {
+		who, peers := strconv.Quote(r.User), []string{r.User, r.Host}
+		if r.User == ManyUsers {
+			who, peers = "other clients", peers[1:]
+		}
+		list = append(list, found(measure.Problem{
+			Type: "router", Entity: s.ID, Name: peers[0], Key: r.User + "@" + r.Host, Peers: peers, Since: r.Since,
+			Text: fmt.Sprintf("router %s ran out of memory and closed %s of %s from %s, the last one because %s",
+				s.ID, Count(r.Times, "connection"), who, r.Host, r.Why),
+			Advice: "Fix that client, or raise memoryLimit; this clears ten minutes after the last one. " +
+				"See who uses the memory now",
+			Command: s.here("sluice stat memory"),
+		}))
+	}
+	return list
+}
+
+func refusedLogins(s *Snapshot) (list []finding) {
+	for _, r := range s.RefusedLogins {
+		if r.Unanswered && r.Times < minUnanswered {
+			continue
+		}
+		list = append(list, found(measure.Problem{
+			Type: "listener", Name: r.User, Key: r.User + "@" + r.Host, Peers: []string{r.Host}, Since: r.Since,
+			Text: fmt.Sprintf("router %s has refused %s of %s from %s: %s",
+				s.ID, Count(r.Times, "login"), cmp.Or(r.User, "a client"), r.Host, r.Why),
+			Advice: "See the attempts", Command: s.here("sluice stat log SERVER"),
+		}))
+	}
+	return list
+}
+
+func certificates(s *Snapshot) (list []finding) {
+	add := func(profile string, p measure.Problem) {
+		p.Type, p.Entity, p.Name = "sslProfile", profile, profile
+		list = append(list, found(p))
+	}
+	for _, l := range s.Listeners {
+		add(l.Profile, measure.Problem{
+			Critical: l.Unusable, Key: l.Profile + " for clients",
+			Text:   "the certificate of the listener for clients at site " + s.ID + " " + measure.Cut(l.Text, maxError),
+			Advice: l.Advice + ". See the log", Command: s.here("sluice stat log SERVER"),
+		})
+	}
+	for _, c := range s.Certificates {
+		switch {
+		case c.Automatic && s.Revoked:
+			add(c.Profile, measure.Problem{
+				Critical: true,
+				Text:     "site " + s.ID + " has been revoked, so the other routers refuse its certificate",
+				Advice: "Stop this router, or invite the site again and join in an empty directory. " +
+					"See the certificate",
+				Command: s.here("sluice stat certificates"),
+			})
+		case c.Overdue, !c.Automatic && c.NotAfter.Sub(s.Now) < certificateSoon:
+			add(c.Profile, s.expiring(c))
+		}
+	}
+	return list
+}
+
+func (s *Snapshot) expiring(c measure.Certificate) measure.Problem {
+	left := c.NotAfter.Sub(s.Now)
+	when := "expires in " + Count(int(left/day), "day")
+	switch {
+	case left <= 0:
+		when = "has expired"
+	case left < day:
+		when = "expires in " + Count(int(left/time.Hour), "hour")
+	}
+	p := measure.Problem{
+		Critical: left <= 0,
+		Text: fmt.Sprintf("the certificate of sslProfile %q at router %s %s, on %s",
+			c.Profile, s.ID, when, c.NotAfter.UTC().Format(dateLayout)),
+		Command: s.here(withPattern("sluice stat ssl-profiles", c.Profile)),
+	}
+	if c.Overdue {
+		p.Advice = "Renewal is failing. Start the router that holds the mesh's CA, or see this router's log"
+	} else {
+		p.Since = c.NotAfter.Add(-certificateSoon)
+		p.Advice = "Replace the file " + c.File + ", and check that the router uses the new one"
+	}
+	return p
+}

@@ -1,0 +1,135 @@
+package problems
+
+import (
+	"time"
+
+	"sluice/router/control/measure"
+)
+
+// A rule finds problems of one kind.
+type rule struct {
+	kind    measure.ProblemKind
+	grace   func(*Snapshot) time.Duration // how long a finding must last; nil for not at all
+	find    func(*Snapshot) []finding
+	heading string // the problem's name replaces %s or %q
+
+	// others follows the number of problems beyond maxListed; the router's ID replaces %s. The command seeAll shows
+	// them. Without others, all are listed.
+	others, seeAll string
+	oldestFirst    bool // the oldest are listed, rather than the first that find returns
+}
+
+func shortGrace(*Snapshot) time.Duration { return 10 * time.Second }
+
+// stuckGrace is for what happens now and then wherever senders are faster than receivers.
+func stuckGrace(s *Snapshot) time.Duration { return max(s.StuckAfter, shortGrace(s)) }
+
+var rules = []rule{
+	// router.go
+	{kind: measure.Crashed, find: crash, heading: "Router %s crashed"},
+	{kind: measure.FailedReload, find: failedReload, heading: "Reload of router %s failed"},
+	{kind: measure.ShortMemory, find: shortMemory, heading: "Router %s is short of memory"},
+	{kind: measure.ClosedForMemory, find: closedForMemory, heading: "Client closed for lack of memory"},
+	{kind: measure.RefusedLogin, find: refusedLogins, heading: "Login refused"},
+	{kind: measure.CertificateEnds, find: certificates, heading: "Certificate of sslProfile %q needs attention"},
+
+	// neighbours.go
+	{kind: measure.LostRouter, find: lostRouters, heading: "Router %s is lost"},
+	{kind: measure.NoUplink, grace: shortGrace, find: noUplink, heading: "Edge router %s has no uplink"},
+	{kind: measure.FailingConnector, find: failingConnectors, heading: "Connector %s is failing"},
+	{kind: measure.FailingAutoLink, find: failingAutoLinks, heading: "Auto-link for %q is refused"},
+	{kind: measure.BrokerLimit, find: brokerLimits, heading: "Broker %s is at a limit"},
+	{
+		kind: measure.FlappingConnection, find: flappingConnections, heading: "Flapping connection %s",
+		others: "other connections of router %s are flapping", seeAll: "sluice stat log",
+	},
+
+	// sites.go
+	{
+		kind: measure.UnreachableSite, find: unreachableSites, heading: "Site %s is unreachable",
+		others: "other sites cannot be reached from router %s", seeAll: "sluice stat network",
+	},
+	{
+		kind: measure.OutdatedConfiguration, find: outdatedSites, heading: "Site %s has an outdated mesh configuration",
+		others: "more sites do not have the newest mesh configuration", seeAll: "sluice stat general --all",
+	},
+
+	// drift.go
+	{
+		kind: measure.AddressDrift, find: driftedSettings, heading: "Routers disagree about %q",
+		others: "more settings differ between this router and its neighbours", seeAll: seeSections,
+	},
+
+	// limits.go
+	{kind: measure.AddressLimit, find: addressLimits, heading: "Router %s is at an address limit"},
+
+	// senders.go
+	{
+		kind: measure.NoReceivers, grace: shortGrace, find: noReceivers, heading: "No receiver for %q",
+		others: "other addresses have no receiver, and their senders wait at router %s",
+		seeAll: seeAddresses, oldestFirst: true,
+	},
+	{
+		kind: measure.FullAddress, grace: stuckGrace, find: fullAddresses, heading: "Senders to %q are blocked",
+		others: "other addresses are full at router %s", seeAll: seeAddresses, oldestFirst: true,
+	},
+	{kind: measure.FullAddress, find: fullSessions, heading: "Senders to %q are blocked"},
+	{
+		kind: measure.UnsettledLimit, find: unsettledLimits, heading: "Too many unsettled messages",
+		others: "other links at router %s have reached their limit of unsettled messages", seeAll: seeLinks,
+	},
+
+	// receivers.go
+	{
+		kind: measure.StuckReceiver, find: stuckReceivers, heading: "Stuck receiver on %q",
+		others: "other clients keep messages waiting at router %s", seeAll: seeStuckLinks, oldestFirst: true,
+	},
+	{
+		kind: measure.SlowSubscriber, find: slowSubscribers, heading: "Slow subscriber on %q",
+		others: "other subscriptions at router %s slow down their publishers", seeAll: seeStuckLinks,
+	},
+	{
+		kind: measure.RedeliveryQuota, find: fullQuotas, heading: "Redelivery quota of %q is full",
+		others: "other addresses at router %s wait for receivers to settle", seeAll: seeAddresses,
+	},
+
+	// streams.go
+	{
+		kind: measure.WaitingStream, find: stalledStreams, heading: "Large message is stalled",
+		others: "other large messages wait at router %s", seeAll: seeStuckLinks, oldestFirst: true,
+	},
+
+	// topics.go
+	{kind: measure.UnmatchedTopic, grace: shortGrace, find: unmatchedTopics, heading: "Topic %q may be misspelt"},
+	{kind: measure.NoTopicSupport, find: routersWithoutTopics, heading: "Router %s does not support topics"},
+	{
+		kind: measure.RefusedTopic, find: refusedTopics, heading: "Uplink refuses topic %q",
+		others: "other topic links of edge router %s are refused", seeAll: "sluice stat log edge:",
+	},
+	{
+		kind: measure.SlowFilters, find: slowFilters, heading: "Slow filters on %q",
+		others: "other connections at router %s have filters that do not keep up", seeAll: seeSubscriptions,
+	},
+	{
+		kind: measure.SubscriptionLoss, find: subscriptionLosses, heading: "Subscription %q lost messages",
+		others: "other subscriptions have lost messages at router %s", seeAll: seeSubscriptions,
+	},
+
+	// spelling.go
+	{
+		kind: measure.FilterMistake, find: filterMistakes, heading: "Likely mistake in a filter on %q",
+		others: "other filters have a likely mistake at router %s", seeAll: seeLinks,
+	},
+	{
+		kind: measure.WrongSpelling, find: wrongSpellings, heading: "Another product's syntax in %q",
+		others: "other addresses are spelled as for another product at router %s", seeAll: seeLinks,
+	},
+
+	// distribution.go
+	{
+		kind: measure.WrongDistribution, find: wrongDistributions, heading: "Wrong distribution for %q",
+		others: "other addresses at router %s have a pending change, " +
+			"or not the distribution that their receivers expect",
+		seeAll: seeAddresses,
+	},
+}

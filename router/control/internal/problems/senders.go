@@ -1,0 +1,215 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sync"
+
+	"sluice/router/control/config"
+	"sluice/router/control/measure"
+	"sluice/router/internal/base/quota"
+)
+
+// aboutAddress begins a problem of the address with this key, and names its first few peers.
+func aboutAddress(key string, peers ...*Peer) measure.Problem {
+	p := measure.Problem{Type: "router.address", Entity: key, Name: AddressText(key)}
+	for _, peer := range peers {
+		if peer != nil && len(p.Peers) < maxPeers && !slices.Contains(p.Peers, peer.Name) {
+			p.Peers = append(p.Peers, peer.Name)
+		}
+	}
+	slices.Sort(p.Peers)
+	return p
+}
+
+// waitingSenders leaves out the queues of brokers, which keep their messages, and edge routers that report their
+// clients themselves.
+func (a *BlockedAddress) waitingSenders() int {
+	n := a.Senders
+	for _, p := range a.Peers {
+		if p.Broker || p.ReportsClients {
+			n--
+		}
+	}
+	return n
+}
+
+func sendersWait(n int) string {
+	if n == 1 {
+		return "1 sender waits"
+	}
+	return Count(n, "sender") + " wait"
+}
+
+func noReceivers(s *Snapshot) (list []finding) {
+	wildcards := sync.OnceValue(s.unmatchedWildcards)
+	for i := range s.Blocked {
+		if a := &s.Blocked[i]; !a.Full {
+			list = append(list, finding{
+				key:      a.Key,
+				confirm:  func() bool { return a.waitingSenders() > 0 },
+				describe: func() measure.Problem { return s.noReceiver(a, wildcards()) },
+			})
+		}
+	}
+	return sortedByKey(list)
+}
+
+// noReceiver describes an address that has no receiver as far as this router knows.
+func (s *Snapshot) noReceiver(a *BlockedAddress, wildcards []unmatchedWildcard) measure.Problem {
+	p := aboutAddress(a.Key, a.Peers...)
+	name, senders := Short(p.Name), sendersWait(a.waitingSenders())
+	for i := range s.AutoLinks {
+		if l := &s.AutoLinks[i]; !l.In && l.Address == p.Name && l.Oper != "active" {
+			p.Text = fmt.Sprintf("address %q has no link to its queue, and %s at router %s", name, senders, s.ID)
+			p.Advice, p.Command = "See whether its broker is connected", s.here(seeAutoLinks)
+			return p
+		}
+	}
+	p.Cause = noReceiversCause(p.Name)
+	p.Text = fmt.Sprintf("nobody receives from %q, and %s at router %s", name, senders, s.ID)
+	p.Advice, p.Command = "Start a receiver, or compare the spelling with other addresses", seeAddresses
+	meshed := s.Mode == config.Interior || s.Mode == config.EdgeMode
+	if meshed {
+		p.Command += " --all"
+	}
+	unknown := fmt.Sprintf("router %s knows no receiver of %q, and %s", s.ID, name, senders)
+	switch advice := s.spellingAdvice(p.Name, wildcards); {
+	case advice != "":
+		p.Advice = advice + ". See the addresses"
+	case meshed && len(a.Key) > quota.MaxKey:
+		p.Text = unknown + "; the address is too long to be announced between routers"
+		p.Advice = fmt.Sprintf("Use an address of at most %d bytes, or attach a receiver to this router. "+
+			"See the addresses", quota.MaxKey-len("M0"))
+	case s.omitsAddresses():
+		p.Text = unknown + "; receivers at other routers may have been left out at an address limit"
+		p.Advice, p.Command = "Resolve the address-limit problem first", seeMeshProblems
+	case s.NoUplink:
+		p.Text, p.Cause = unknown+"; it has no uplink", uplinkCause(s.ID)
+		p.Advice, p.Command = "See why its connectors fail", s.here(seeConnectors)
+	case s.Directory.Similar(p.Name) != "":
+		p.Advice = fmt.Sprintf("Did you mean %q, which has a receiver? Otherwise start one. See the addresses",
+			s.Directory.Similar(p.Name))
+	}
+	return p
+}
+
+func fullAddresses(s *Snapshot) []finding {
+	list := fullQueues(s)
+	for i := range s.Blocked {
+		if a := &s.Blocked[i]; a.Full {
+			describe := func() measure.Problem { return s.fullAddress(a) }
+			list = append(list, finding{key: a.Key, episode: a.FullTimes, describe: describe})
+		}
+	}
+	return slices.CompactFunc(sortedByKey(list), func(a, b finding) bool { return a.key == b.key })
+}
+
+func (s *Snapshot) fullAddress(a *BlockedAddress) measure.Problem {
+	p := aboutAddress(a.Key, a.Peers...)
+	p.Cause = backlogCause(p.Name)
+	p.Text = fmt.Sprintf("address %q is full: %s wait at router %s, and senders get no credit",
+		Short(p.Name), Count(a.Waiting, "message"), s.ID)
+	if a.waitingSenders() == 0 {
+		p.Text += ". That includes those to its topic or exchange, " +
+			"and new anonymous links of users who have left messages there"
+	}
+	p.Advice, p.Command = "See which receivers are slow", s.here(withPattern(seeStuckLinks, p.Name))
+	return p
+}
+
+// blockedBy reports whether l is an incoming link that has waited long for this.
+func (s *Snapshot) blockedBy(what string, l *Link) bool {
+	return l.In && l.WaitsFor == what && s.Now.Sub(l.Since) >= stuckGrace(s)
+}
+
+// fullQueues finds the addresses of brokers that give no credit to routed links.
+func fullQueues(s *Snapshot) (list []finding) {
+	for _, group := range groupBy(s.Links, func(l *Link) (string, bool) { return l.Key, l.In && l.Routed }) {
+		var peers []*Peer
+		var blocked []*Link
+		for _, l := range group {
+			peers = append(peers, l.Peer)
+			if s.blockedBy(ForCredit, l) && !l.Peer.Router {
+				blocked = append(blocked, l)
+			}
+		}
+		if len(blocked) == 0 {
+			continue
+		}
+		oldest := slices.MinFunc(blocked, func(a, b *Link) int { return a.Since.Compare(b.Since) })
+		list = append(list, finding{key: oldest.Key, since: oldest.Since, describe: func() measure.Problem {
+			p := aboutAddress(oldest.Key, peers...)
+			p.Text = fmt.Sprintf("%s takes no more messages for %q, and %s at router %s",
+				Short(brokerText(blocked[0].RoutedTo)), Short(p.Name), sendersWait(len(blocked)), s.ID)
+			p.Advice = "Check whether the queue is full. See the links that wait"
+			p.Command = s.here(withPattern(seeStuckLinks, p.Name))
+			return p
+		}})
+	}
+	return list
+}
+
+func brokerText(p *Peer) string {
+	switch {
+	case p == nil:
+		return "the broker"
+	case p.Broker:
+		return "broker " + p.Name
+	}
+	return p.Name
+}
+
+// fullSessions finds senders that wait only because another link has filled the window of their session.
+func fullSessions(s *Snapshot) (list []finding) {
+	groups := groupBy(s.Links, func(l *Link) (*Peer, bool) {
+		inStream := l.Stream != nil && l.Stream.Cause == "session" // see stalledStreams
+		return l.Peer, s.blockedBy(ForWindow, l) && !inStream
+	})
+	for _, group := range groups[:min(len(groups), maxListed)] { // the summary of this kind counts addresses
+		l := slices.MinFunc(group, func(a, b *Link) int { return cmp.Compare(a.Key, b.Key) })
+		peer, name := l.Peer, AddressText(l.Key)
+		limit, remedy := "the most for such messages", "Give"
+		if peer.OverflowAtQuota {
+			limit, remedy = "all that its memory quota allows", "Raise memoryLimit, give"
+		}
+		list = append(list, found(measure.Problem{
+			Type: "connection", Entity: fmt.Sprint(peer.ID), Name: name, Key: peer.key(),
+			Peers: []string{peer.Name}, Since: l.Since,
+			Text: fmt.Sprintf("%s cannot send to %q, because messages for a slow receiver have filled the session "+
+				"that its links share, and an overflow of %d MiB, which is %s",
+				Short(peer.Name), Short(name), peer.Overflow>>20, limit),
+			Advice: remedy + " each link its own session, or set initialCredit: 1 on the listener. " +
+				"See the links that wait",
+			Command: s.here(seeStuckLinks),
+		}))
+	}
+	return list
+}
+
+// unsettledLimits finds the links that get no credit because receivers have left too many messages unsettled.
+func unsettledLimits(s *Snapshot) (list []finding) {
+	var limited []*Link
+	for i := range s.Links {
+		if l := &s.Links[i]; l.UnsettledLimit > 0 {
+			limited = append(limited, l)
+		}
+	}
+	slices.SortFunc(limited, func(a, b *Link) int { return cmp.Compare(a.ID, b.ID) })
+	for _, l := range limited {
+		list = append(list, finding{key: fmt.Sprint("L", l.ID), describe: func() measure.Problem {
+			name := AddressText(l.Key)
+			return measure.Problem{
+				Type: "connection", Entity: fmt.Sprint(l.Peer.ID), Name: name, Peers: []string{l.Peer.Name},
+				Text: fmt.Sprintf("%s gets no credit for %q at router %s, because receivers have not settled "+
+					"%d of its messages, which is the limit of a link",
+					Short(l.Peer.Name), Short(name), s.ID, l.UnsettledLimit),
+				Advice: "Have the receivers acknowledge in smaller batches, or raise or remove linkCapacity " +
+					"if the sender's listener or connector sets it. See the links",
+				Command: s.here(seeLinks),
+			}
+		}})
+	}
+	return list
+}

@@ -1,0 +1,97 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sluice/router/control/enroll"
+	"sluice/router/control/measure"
+)
+
+// siteGrace is how long a site may take to appear after this router has started, or has learnt of it.
+const siteGrace = 20 * time.Second
+
+// overdue is for a site that is not reachable. One that this router has seen leave is either lost, which is another
+// problem, or has shut down cleanly.
+func (s *Snapshot) overdue(site Site) bool {
+	switch {
+	case slices.ContainsFunc(s.Lost, func(l LostRouter) bool { return l.ID == site.ID }):
+		return false
+	case site.Seen:
+		return s.Now.Sub(site.Since) >= MaintenanceTime
+	}
+	return s.Now.Sub(site.Since) >= siteGrace
+}
+
+func unreachableSites(s *Snapshot) (list []finding) {
+	reachesAny := false
+	for _, site := range s.Sites {
+		reachesAny = reachesAny || site.Reachable
+		if site.Reachable || !s.overdue(site) {
+			continue
+		}
+		list = append(list, found(measure.Problem{
+			Critical: true, Type: "router.node", Entity: "router.node/" + site.ID, Name: site.ID,
+			Since: site.Since, Cause: routerCause(site.ID),
+			Text: fmt.Sprintf("site %s has joined the mesh, but router %s has no route to it", site.ID, s.ID),
+			Advice: "Start its router, or retire it with sluice mesh revoke " + measure.Argument(site.ID) +
+				". If it runs, see on its machine why it cannot connect",
+			Command: seeConnectors,
+		}))
+	}
+	if !reachesAny && len(list) > 1 {
+		return s.isolated(list)
+	}
+	return list
+}
+
+// isolated replaces the findings about all other sites by one about this site.
+func (s *Snapshot) isolated(missing []finding) []finding {
+	var sites, causes []string
+	for _, f := range missing[:min(len(missing), maxRouters)] {
+		sites = append(sites, f.key)
+		causes = append(causes, routerCause(f.key))
+	}
+	return s.aboutRouter(measure.Problem{
+		Critical: true, Peers: sites, Explains: causes, Since: missing[0].since,
+		Heading: "Site " + s.ID + " is isolated",
+		Text: fmt.Sprintf("site %s reaches no other site; %d are missing, including %s",
+			s.ID, len(missing), strings.Join(sites, ", ")),
+		Advice:  "Check that they run, and that firewalls let them and this site connect. See its log",
+		Command: "sluice stat log",
+	})
+}
+
+// outdatedSites finds this router if it cannot use the newest version of "sluice mesh apply". The CA's site also
+// finds the others, which may be too old to know of it.
+func outdatedSites(s *Snapshot) (list []finding) {
+	if own := s.Document; own.Failure != "" && !s.Now.Before(own.Since) {
+		list = append(list, found(outdated(s.ID, own, own.Newest, own.Since)))
+	}
+	for _, l := range s.Lagging {
+		p := outdated(l.Site, l.DocumentStatus, l.Expected, l.Since)
+		if l.Reach == enroll.TooOld {
+			p.Text = "site " + l.Site + " runs a version of sluice that is too old for the mesh configuration, " +
+				"so its addresses, policy and users do not apply there"
+			p.Advice, p.Command = "Upgrade sluice at that site. See the versions", "sluice stat general --all"
+		}
+		list = append(list, found(p))
+	}
+	return list
+}
+
+func outdated(site string, d enroll.DocumentStatus, newest int64, since time.Time) measure.Problem {
+	why := cmp.Or(errorText(d.Failure), "it has not received it")
+	text := fmt.Sprintf("site %s runs without version %d of the mesh configuration (%s)", site, newest, why)
+	if d.Version == newest {
+		text = fmt.Sprintf("site %s has version %d of the mesh configuration, but %s", site, newest, why)
+	}
+	return measure.Problem{
+		Type: "router", Entity: site, Name: site, Since: since, Cause: causeOf("configuration", site), Text: text,
+		Advice:  "Correct that site's own files and reload it, or change the mesh configuration. See its log",
+		Command: "sluice stat log --router " + measure.Argument(site),
+	}
+}

@@ -1,0 +1,269 @@
+package problems
+
+import (
+	"time"
+
+	"sluice/router/control/config"
+	"sluice/router/control/enroll"
+	"sluice/router/control/internal/omitted"
+	"sluice/router/control/management"
+	"sluice/router/control/measure"
+	"sluice/router/internal/base/quota"
+	"sluice/router/internal/forwarding/drift"
+)
+
+// A Snapshot is what the rules know of a router. It leaves out links and addresses that are idle and healthy.
+// Rules do not change it.
+type Snapshot struct {
+	Now        time.Time
+	ID         string // of the router
+	Mode       config.Mode
+	StuckAfter time.Duration // the age at which a delivery is stuck; 0 for never
+	Directory  Directory
+
+	// The router itself.
+	Crash           *measure.Crash // nil if there was none, or its report has been deleted
+	FailedReload    *FailedReload
+	Memory          Memory
+	ClosedForMemory []Refusal
+	RefusedLogins   []Refusal
+	Certificates    []measure.Certificate
+	Listeners       []ListenerFailure
+
+	// Other routers, and brokers.
+	Revoked       bool // this site, by the mesh's CA
+	NoUplink      bool // it is an edge router without one
+	Lost          []LostRouter
+	Sites         []Site // the others
+	Connectors    []management.Connector
+	Stopped       map[string]bool // the connectors whose routers have shut down cleanly within MaintenanceTime
+	Interruptions []Interruptions // sorted by peer
+	AutoLinks     []management.AutoLink
+	BrokerLimits  []BrokerLimit
+	Document      enroll.DocumentStatus
+	Lagging       []enroll.LaggingSite
+	Drift         map[drift.Difference][]string // with the neighbours that differ
+	WithoutTopics []string                      // neighbours that do not publish to the subscriptions here
+	RefusedTopics []RefusedTopic
+
+	// Limits on addresses.
+	Omitted        []omitted.Group
+	Shortages      []quota.Shortage
+	UplinkShortage UplinkShortage
+
+	// Links and addresses.
+	HasTopics       bool // the configuration has some
+	Links           []Link
+	Suspects        []Suspect // sorted by link
+	Blocked         []BlockedAddress
+	FullQuotas      []FullQuota
+	SlowSubscribers []SlowSubscriber
+	FilterBacklogs  []FilterBacklog
+	Losses          []Loss
+	UnmatchedTopics []UnmatchedTopic
+	PendingChanges  []PendingChange
+}
+
+// A Directory answers for arbitrary address names, which no snapshot can list.
+type Directory interface {
+	// Section reports whether name is a topic, and whether an address section covers it.
+	Section(name string) (topic, configured bool)
+	HasReceivers(name string) bool
+	// Similar returns a receiver's address or pattern that name misses by one typo, if any. It is costly.
+	Similar(name string) string
+}
+
+// A Peer is the other end of a connection. A snapshot has at most one for each.
+type Peer struct {
+	ID        uint64 // of the connection
+	Container string
+	Name      string // Container, after a word for a router
+	Host      string // with the port
+	User      string // empty if it is anonymous
+
+	Router, Broker bool
+	ReportsClients bool // it is an edge router that reports its own waiting senders
+
+	// Of a session whose window is filled by paused links.
+	Overflow        int64
+	OverflowAtQuota bool
+}
+
+// The values of the management attribute waitsFor that rules tell apart.
+const (
+	ForCredit  = "credit"
+	ForOutcome = "outcome"
+	ForWindow  = "window"
+	ForSocket  = "socket"
+)
+
+// A Link is one that waits, or is routed and in use.
+type Link struct {
+	ID       uint64
+	Peer     *Peer
+	In       bool   // the peer sends
+	Key      string // of its address, or of its oldest message
+	Routed   bool
+	RoutedTo *Peer // nil if that is not known
+
+	WaitsFor string
+	Since    time.Time
+	// UnsettledLimit is not 0 if the link is at that limit and outcomes have stopped coming.
+	UnsettledLimit int64
+	Stream         *Stream // nil unless a message is incomplete
+	Stuck          *Stuck  // nil unless its receiver is stuck or skipped
+}
+
+// Stuck describes an outgoing link whose receiver has kept messages waiting for StuckAfter, or is skipped.
+type Stuck struct {
+	WaitsFor  string
+	Since     time.Time
+	Unsettled int
+	Settles   bool   // other messages
+	Skipped   bool   // it has exceeded the patience of its address
+	Missed    uint64 // messages
+	Topic     string // of its backlog, if known
+}
+
+// A Stream is the incomplete message of an incoming link.
+type Stream struct {
+	StreamWait
+	StalledSince time.Time // zero if it has made progress lately
+}
+
+// A StreamWait is what a stream waits for.
+type StreamWait struct {
+	Cause string // a value of the management attribute streamWaitsFor
+	Key   string // of the address
+	Peer  *Peer  // nil if there is no single one
+}
+
+// A BlockedAddress is full, or has senders and no receiver.
+type BlockedAddress struct {
+	Key              string
+	Full             bool
+	FullTimes        uint64
+	Senders, Waiting int
+	Peers            []*Peer // of each sending link
+}
+
+// A FullQuota is an address whose messages wait because too many are kept for redelivery.
+type FullQuota struct {
+	Key   string
+	Peer  *Peer // that has the most; nil for another interior router
+	Bytes int64
+}
+
+// A SlowSubscriber takes messages, but has been behind for StuckAfter, and may not be the only subscriber.
+type SlowSubscriber struct {
+	Key    string
+	Peer   *Peer
+	Topic  string // of its backlog, if known
+	Shared bool
+	Since  time.Time
+	Rate   float64 // messages a second
+	Behind int     // messages
+}
+
+// A FilterBacklog is an address whose filters do not keep up.
+type FilterBacklog struct {
+	Key    string
+	Owner  *Peer // of the costliest filters
+	Remote bool  // their receivers are behind Owner
+	Others int   // connections with filters there
+	// Skipped says that messages bypass the filters. Receivers miss them, but the router of a Summary gets all.
+	Skipped, Summary bool
+}
+
+// A Loss is what a subscription has lost lately. It mirrors forward.Loss.
+type Loss struct {
+	Key                           string
+	Count, Unevaluated, Receivers uint64
+	Cause                         string
+}
+
+// An UnmatchedTopic has publishers and no subscriber.
+type UnmatchedTopic struct {
+	Key       string
+	Publisher *Peer // nil if it has gone
+}
+
+// A PendingChange is an address that was in use before its section changed, and keeps old settings.
+type PendingChange struct{ Name, Key, Differences string }
+
+// A RefusedTopic is a topic or subscription whose link the interior router refuses to this edge router.
+type RefusedTopic struct {
+	Key, Reason string
+	Out         bool // the edge router sends
+}
+
+// Memory describes a shortage.
+type Memory struct {
+	Throttled int      // connections
+	Peers     []string // that use the most
+	Heaviest  string   // describes the first of them
+}
+
+// A Refusal counts the refused logins or closed connections of one user at one host.
+type Refusal struct {
+	User, Host string
+	Why        string // the last time
+	Times      int
+	Unanswered bool // each time, the client left before it chose a login mechanism
+	Since      time.Time
+}
+
+// ManyUsers is the Refusal.User for those of a host that are not told apart.
+const ManyUsers = "other users"
+
+// A FailedReload lasts until a reload succeeds.
+type FailedReload struct {
+	Since time.Time
+	Why   string
+}
+
+// A ListenerFailure is about the certificate that a site shows to the mesh's clients.
+type ListenerFailure struct {
+	Profile, Text, Advice string
+	Unusable              bool
+}
+
+// A LostRouter has vanished without a clean shutdown.
+type LostRouter struct {
+	ID    string
+	Edge  bool
+	Since time.Time
+}
+
+// A Site has joined the mesh of "sluice mesh".
+type Site struct {
+	ID        string
+	Reachable bool
+	Seen      bool      // it has been reachable
+	Since     time.Time // when it was last reachable, or became known
+}
+
+// Interruptions are those of the connections to one router or broker within FlapWindow.
+type Interruptions struct {
+	Peer   string
+	Router bool
+	Count  int
+	Since  time.Time
+	Why    string // the last time
+}
+
+// A BrokerLimit has kept links from being attached.
+type BrokerLimit struct {
+	Broker     string
+	Connection uint64
+	Links      int
+	Reason     string
+	Since      time.Time
+}
+
+// An UplinkShortage counts the links of an edge router for which its interior router has no room.
+type UplinkShortage struct {
+	Links   int
+	Reason  string
+	Culprit quota.Culprit
+}

@@ -1,0 +1,197 @@
+package problems
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sluice/router/address"
+	"sluice/router/control/config"
+	"sluice/router/control/measure"
+	"sluice/router/internal/addressing/spelling"
+	"sluice/router/internal/addressing/subscription"
+)
+
+// A Suspect is a client's receiver whose attach may not say what was meant. Whether that is a problem is decided each
+// time, because it depends on the configuration and on the messages that the link has got.
+type Suspect struct {
+	Link     uint64
+	Peer     *Peer
+	Key      string // of its address
+	Tenant   string
+	Written  string // the address, as the client knows it
+	Served   bool   // it has got a message
+	Mismatch Mismatch
+	Filter   FilterHint
+}
+
+// A FilterHint is a likely mistake in a filter.
+type FilterHint struct {
+	// Wrong is a part of the filter, Why says how it is read, and Right is what to write instead.
+	Wrong, Why, Right string
+	Certain           bool // the result of Wrong is the same for all messages
+}
+
+// Harmless reports whether the link is no problem under any configuration.
+func (l *Suspect) Harmless() bool {
+	if l.Mismatch.Expects != "" || l.Filter.Wrong != "" {
+		return false
+	}
+	return spelling.Translate(l.Written, func(string) bool { return true }).Why == ""
+}
+
+func (s *Snapshot) isTopic(name string) bool {
+	topic, _ := s.Directory.Section(name)
+	return topic
+}
+
+func (s *Snapshot) translate(l *Suspect) spelling.Translation {
+	return spelling.Translate(l.Written, func(name string) bool { return s.isTopic(l.Tenant + name) })
+}
+
+// A mistakeTest returns the key of a suspect's mistake, or nothing if it has none. Certain says that getting messages
+// does not disprove it.
+type mistakeTest func(*Suspect) (key string, certain bool)
+
+// mistakes has a finding for the first suspect with each mistake, unless a receiver has disproved it.
+func (s *Snapshot) mistakes(test mistakeTest, describe func(*Suspect) measure.Problem) (list []finding) {
+	disproved := make(map[string]bool)
+	for i := range s.Suspects {
+		l := &s.Suspects[i]
+		key, certain := test(l)
+		if _, seen := disproved[key]; key != "" && !seen {
+			list = append(list, finding{key: key, describe: func() measure.Problem { return describe(l) }})
+		}
+		disproved[key] = disproved[key] || l.Served && !certain
+	}
+	return slices.DeleteFunc(list, func(f finding) bool { return disproved[f.key] })
+}
+
+func filterMistakes(s *Snapshot) []finding {
+	test := func(l *Suspect) (string, bool) {
+		if l.Filter.Wrong == "" {
+			return "", false
+		}
+		return l.Key + "/" + Digest(l.Filter.Wrong), l.Filter.Certain
+	}
+	return s.mistakes(test, func(l *Suspect) measure.Problem {
+		p := aboutAddress(l.Key, l.Peer)
+		p.Name = topicText(l.Key)
+		p.Text = fmt.Sprintf("the filter of %s for %q at router %s has a likely mistake: %s %s",
+			Short(l.Peer.Name), Short(p.Name), s.ID, Short(l.Filter.Wrong), l.Filter.Why)
+		p.Advice, p.Command = "Correct the filter. See the subscriptions", s.here(seeSubscriptions)
+		right := l.Filter.Right
+		printable := !strings.ContainsFunc(right, func(c rune) bool { return !strconv.IsPrint(c) })
+		if right != "" && len(right) <= maxAdvised && printable {
+			p.Advice = "Write " + right + " instead. See the subscriptions"
+		}
+		return p
+	})
+}
+
+// misspelled reports whether the translation of a link's address is worth a problem. Certain says that the link gets
+// the wrong messages, rather than none.
+func (s *Snapshot) misspelled(l *Suspect) (is, certain bool) {
+	t := s.translate(l)
+	if t.Why == "" {
+		return false, false
+	}
+	topic, configured := s.Directory.Section(l.Tenant + l.Written)
+	plain := t.Share == "" && !t.Wildcard && !subscription.IsPattern(t.Address)
+	switch {
+	case t.LosesWord:
+		return true, true
+	case plain && t.Scheme && configured, plain && topic && strings.HasSuffix(l.Written, t.Address):
+		return false, false // a section is for this spelling
+	case t.Topic:
+		return true, t.Scheme && plain // its receivers compete
+	case t.Wildcard:
+		return s.HasTopics, false
+	}
+	return s.isTopic(l.Tenant + t.Address), false
+}
+
+// wrongSpellings finds the addresses that are written as for another product.
+func wrongSpellings(s *Snapshot) []finding {
+	test := func(l *Suspect) (string, bool) {
+		if is, certain := s.misspelled(l); is {
+			return l.Tenant + l.Written, certain
+		}
+		return "", false
+	}
+	return s.mistakes(test, func(l *Suspect) measure.Problem {
+		t := s.translate(l)
+		p := aboutAddress(l.Key, l.Peer)
+		p.Name = l.Tenant + l.Written
+		p.Text = fmt.Sprintf("%s uses another product's spelling in %q at router %s: %s",
+			Short(l.Peer.Name), Short(l.Written), s.ID, t.Why)
+		p.Advice, p.Command = s.respell(l.Tenant, &t)+". See the address sections", s.here(seeSections)
+		return p
+	})
+}
+
+// respell is the advice for a translation.
+func (s *Snapshot) respell(tenant string, t *spelling.Translation) string {
+	advice := `Use a spelling from "sluice guide subscriptions"`
+	if right := t.String(); len(right) <= maxAdvised {
+		advice = fmt.Sprintf("Write %q instead", right)
+	}
+	switch {
+	case t.List:
+		advice += ", with another link for each other topic"
+	case t.Scheme && subscription.IsPattern(t.Address):
+		advice += ", and remove the scheme in senders too"
+	case t.Scheme:
+		advice += ", in senders and receivers"
+	}
+	if (t.Topic || t.Wildcard) && !s.isTopic(tenant+t.Address) {
+		advice += ", and give every router " + addressSection(tenant+t.Address, config.Topic)
+	}
+	return advice
+}
+
+// spellingAdvice is for an address without receivers. It is empty unless the spelling of the address, or that of a
+// receiver, explains it.
+func (s *Snapshot) spellingAdvice(name string, wildcards []unmatchedWildcard) string {
+	if t := spelling.TranslateTarget(name, s.isTopic); t.Why != "" {
+		if t.Topic || s.Directory.HasReceivers(t.Address) || s.isTopic(t.Address) {
+			return "The address has another product's spelling: " + t.Why + ". " + s.respell("", &t)
+		}
+	}
+	for _, scheme := range spelling.Schemes {
+		if s.Directory.HasReceivers(scheme + name) {
+			return fmt.Sprintf("The receivers of %q are at another address, because %s is part of its name. Remove that",
+				Short(scheme+name), scheme)
+		}
+	}
+	for _, w := range wildcards {
+		if spec := (subscription.Spec{Tenant: w.Tenant, Address: w.Address}); !spec.Matches(name) {
+			continue
+		}
+		if w.Why != "" {
+			return fmt.Sprintf("The receiver at %q has another product's spelling: %s. %s",
+				Short(w.Written), w.Why, s.respell(w.Tenant, &w.Translation))
+		}
+		return fmt.Sprintf("Start a receiver. The one at %q needs %s for its wildcard",
+			Short(w.Written), addressSection(w.Tenant+w.Address, config.Topic))
+	}
+	return ""
+}
+
+// An unmatchedWildcard is a local receiver whose pattern is taken as plain text.
+type unmatchedWildcard struct {
+	*Suspect
+	spelling.Translation
+}
+
+func (s *Snapshot) unmatchedWildcards() (list []unmatchedWildcard) {
+	for i := range s.Suspects {
+		l := &s.Suspects[i]
+		if t := s.translate(l); l.Mismatch.Wildcard || t.Wildcard {
+			t.Address = address.Trim(t.Address)
+			list = append(list, unmatchedWildcard{l, t})
+		}
+	}
+	return list
+}

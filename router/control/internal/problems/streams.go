@@ -1,0 +1,96 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"sluice/router/control/measure"
+)
+
+// streamProblems has the words for each cause. A stream with another cause is in nobody's way, or waits for
+// something that is a problem of its own.
+var streamProblems = map[string]struct {
+	text, peer      string // peer stands for the %s in text if none is known
+	advice, command string
+}{
+	"sender": {"%s to send the rest", "its sender",
+		"Check the sender, which keeps the receivers from other messages meanwhile. See its link", seeStuckLinks},
+	"session": {"room in the session of %s, which its other links have filled", "its sender",
+		"Send large messages on separate sessions. See the links that wait", seeStuckLinks},
+	"credit": {"credit from %s", "a receiver",
+		"Have a receiver grant credit, or start another one. See the receivers", seeLinks},
+	"slow-receiver": {"%s to read more", "a receiver",
+		"Fix or disconnect that receiver. See its connection", seeStuckLinks},
+	"earlier-message": {"an earlier large message to reach %s", "the receivers",
+		"See what that message waits for", seeStuckLinks},
+	"stream-link": {"a free stream link to %s", "the next router",
+		"Send fewer large messages at once. See what the others wait for", seeStuckLinks},
+	"slow-router": {"%s to take more", "the next router",
+		"The cause is among the problems of that router, unless it has stopped answering", seeMeshProblems},
+	"next-routers": {"%s to find receivers that are ready", "the next routers",
+		"The cause is among the problems of that router, unless it has stopped answering", seeMeshProblems},
+	"order": {"%s to agree on its order", "the other routers",
+		"See whether a router has stopped answering", seeMeshProblems},
+}
+
+// reportsStream tells whether this router reports the link's stream. An earlier router reports causes upstream.
+func (l *Link) reportsStream() bool {
+	w := l.Stream
+	if w == nil || w.StalledSince.IsZero() {
+		return false
+	}
+	_, known := streamProblems[w.Cause]
+	upstream := w.Cause == "sender" || w.Cause == "order" && w.Peer == nil
+	return known && (!upstream || !l.Peer.Router)
+}
+
+// stalledStreams finds large messages that make no progress, grouped by what they wait for.
+func stalledStreams(s *Snapshot) (list []finding) {
+	groups := groupBy(s.Links, func(l *Link) (StreamWait, bool) {
+		if !l.reportsStream() {
+			return StreamWait{}, false
+		}
+		return l.Stream.StreamWait, true
+	})
+	for _, group := range groups {
+		oldest := slices.MinFunc(group, func(a, b *Link) int {
+			return a.Stream.StalledSince.Compare(b.Stream.StalledSince)
+		})
+		w := oldest.Stream
+		key := w.Cause + "/" + w.Key
+		if w.Peer != nil {
+			key = w.Peer.key() + "/" + key
+		}
+		describe := func() measure.Problem { return s.stalledStream(oldest, len(group)) }
+		list = append(list, finding{key: key, since: w.StalledSince, describe: describe})
+	}
+	return sortedByKey(list)
+}
+
+func (s *Snapshot) stalledStream(oldest *Link, count int) measure.Problem {
+	w := oldest.Stream
+	words, name := streamProblems[w.Cause], AddressText(w.Key)
+	p := measure.Problem{
+		Type: "router.link", Entity: fmt.Sprint(oldest.ID), Name: name, Advice: words.advice, Command: words.command,
+	}
+	peer := words.peer
+	if w.Peer != nil {
+		peer = Short(cmp.Or(w.Peer.Name, w.Peer.Host))
+		p.Peers = []string{peer}
+	}
+	subject, verb := "a large message from "+Short(cmp.Or(oldest.Peer.Name, oldest.Peer.Host)), "waits"
+	if count > 1 {
+		subject, verb = Count(count, "large message"), "wait"
+	}
+	if name != "" {
+		subject += fmt.Sprintf(" to %q", Short(name))
+	}
+	p.Text = fmt.Sprintf("%s %s at router %s for %s", subject, verb, s.ID, fmt.Sprintf(words.text, peer))
+	if p.Command != seeMeshProblems {
+		p.Command = s.here(p.Command)
+	} else if name != "" { // another router knows the cause
+		p.Cause = backlogCause(name)
+	}
+	return p
+}

@@ -1,0 +1,150 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"sluice/router/control/measure"
+)
+
+// unmatchedTopics finds the topics that miss a subscription by a typo. Others without subscribers are normal.
+func unmatchedTopics(s *Snapshot) (list []finding) {
+	for _, t := range s.UnmatchedTopics {
+		list = append(list, finding{
+			key:      t.Key,
+			confirm:  func() bool { return s.Directory.Similar(AddressText(t.Key)) != "" },
+			describe: func() measure.Problem { return s.unmatchedTopic(t) },
+		})
+	}
+	return sortedByKey(list)
+}
+
+func (s *Snapshot) unmatchedTopic(t UnmatchedTopic) measure.Problem {
+	publisher := "a publisher"
+	if t.Publisher != nil {
+		publisher = Short(t.Publisher.Name)
+	}
+	p := aboutAddress(t.Key, t.Publisher)
+	p.Cause = causeOf("unmatched", p.Name)
+	p.Text = fmt.Sprintf("%s sends to %q at router %s, which matches no subscription, so its messages are discarded; "+
+		"%q has a subscriber and differs by one letter", publisher, p.Name, s.ID, s.Directory.Similar(p.Name))
+	p.Advice, p.Command = "Correct the publisher or the subscriber. See the subscriptions", seeSubscriptions+" --all"
+	return p
+}
+
+func routersWithoutTopics(s *Snapshot) (list []finding) {
+	for _, id := range s.WithoutTopics {
+		list = append(list, found(measure.Problem{
+			Type: "router.node", Entity: "router.node/" + id, Name: id, Cause: causeOf("no-topics", id),
+			Text: "router " + Short(id) + " does not support topics, " +
+				"so its senders reach no wildcard or shared subscription",
+			Advice:  "Upgrade it and any older routers behind it, or move their senders. See the subscriptions",
+			Command: s.here(seeSubscriptions),
+		}))
+	}
+	return list
+}
+
+// refusedTopics finds those that an edge router cannot extend over its uplink. Their clients notice nothing.
+func refusedTopics(s *Snapshot) (list []finding) {
+	for _, r := range s.RefusedTopics {
+		effect, attribute := "get no messages from", "sources"
+		if r.Out {
+			effect, attribute = "reach no receivers at", "targets"
+		}
+		list = append(list, finding{key: attribute + "/" + r.Key, describe: func() measure.Problem {
+			name := topicText(r.Key)
+			return measure.Problem{
+				Critical: true, Type: "router.address", Entity: r.Key, Name: name,
+				Text: fmt.Sprintf("clients of %q at edge router %s %s other routers, "+
+					"because the interior router refuses the link: %s", Short(name), s.ID, effect, r.Reason),
+				Advice: "Check the " + attribute + " and limits of the edge router's user group " +
+					"at the interior routers; the link is retried within a minute. See the attempts",
+				Command: s.here("sluice stat log edge:"),
+			}
+		}})
+	}
+	return list
+}
+
+// slowFilters finds each connection whose filters do not keep up.
+func slowFilters(s *Snapshot) (list []finding) {
+	groups := groupBy(s.FilterBacklogs, func(b *FilterBacklog) (*Peer, bool) { return b.Owner, true })
+	slices.SortFunc(groups, func(a, b []*FilterBacklog) int { return cmp.Compare(a[0].Owner.ID, b[0].Owner.ID) })
+	for _, group := range groups {
+		describe := func() measure.Problem { return s.slowFiltersOf(group) }
+		list = append(list, finding{key: group[0].Owner.key(), describe: describe})
+	}
+	return list
+}
+
+func (s *Snapshot) slowFiltersOf(backlogs []*FilterBacklog) measure.Problem {
+	byKey := make(map[string]*FilterBacklog)
+	for _, b := range backlogs {
+		byKey[b.Key] = b
+	}
+	b := byKey[slices.Min(slices.Collect(maps.Keys(byKey)))]
+	name := topicText(b.Key)
+	owner, command := Short(b.Owner.Name), s.here(seeSubscriptions)
+	if b.Remote {
+		owner, command = "receivers behind "+owner, seeSubscriptions+" --all"
+	}
+	where := strconv.Quote(Short(name))
+	if len(byKey) > 1 {
+		where += fmt.Sprintf(" (and %d more)", len(byKey)-1)
+	}
+	text := fmt.Sprintf("the filters of %s on %s take too much CPU time at router %s, so ", owner, where, s.ID)
+	advice := "Use fewer or simpler filters"
+	switch {
+	case b.Skipped && b.Summary:
+		text += "messages are sent there unfiltered"
+	case b.Skipped:
+		text += "those receivers are skipped and miss messages"
+	default:
+		text += "messages wait for them"
+		advice += ", or set multicastPatienceSeconds to protect the other receivers"
+	}
+	if b.Others > 0 {
+		text += fmt.Sprintf("; they are the costliest among %d connections", b.Others+1)
+	}
+	return measure.Problem{
+		Type: "connection", Entity: fmt.Sprint(b.Owner.ID), Name: name, Peers: []string{b.Owner.Name},
+		Text: text, Advice: advice + ". See the filters", Command: command,
+	}
+}
+
+// subscriptionLosses finds the subscriptions that have lost messages lately, those with the most first.
+func subscriptionLosses(s *Snapshot) (list []finding) {
+	worstFirst := func(a, b Loss) int {
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(b.Unevaluated, a.Unevaluated), cmp.Compare(a.Key, b.Key))
+	}
+	for _, l := range slices.SortedFunc(slices.Values(s.Losses), worstFirst) {
+		list = append(list, finding{key: l.Key, describe: func() measure.Problem {
+			p := aboutAddress(l.Key)
+			p.Text = fmt.Sprintf("subscription %q %s at router %s; the last one %s", Short(p.Name), l.text(), s.ID, l.Cause)
+			p.Advice = "Senders may have seen accepted from other subscriptions. Check its receivers and " +
+				"the routers on their way; this clears ten minutes after the last loss. See the counts"
+			p.Command = s.here(seeSubscriptions)
+			return p
+		}})
+	}
+	return list
+}
+
+// text says how many messages a subscription has lost.
+func (l Loss) text() string {
+	lost, unevaluated := Count(l.Count, "message"), Count(l.Unevaluated, "message")
+	if l.Receivers > 1 {
+		lost = fmt.Sprintf("%d copies of messages for %d receivers", l.Count, l.Receivers)
+	}
+	switch {
+	case l.Unevaluated == 0:
+		return "has lost " + lost
+	case l.Count == 0:
+		return fmt.Sprintf("may have lost up to %s, dropped before its filter was applied,", unevaluated)
+	}
+	return fmt.Sprintf("has lost %s, and up to %s dropped before its filter was applied,", lost, unevaluated)
+}

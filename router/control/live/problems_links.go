@@ -1,0 +1,197 @@
+package live
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+
+	"sluice/amqp/clock"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/control/config"
+	"sluice/router/control/internal/problems"
+	"sluice/router/control/policy"
+	"sluice/router/forward"
+)
+
+// The links and addresses of a problems.Snapshot. Only active ones are visited, so idle ones cost nothing.
+// All of this runs with looking held.
+
+// peer describes a connection, once for each snapshot. It returns nil for nil.
+func (v *survey) peer(c *Connection) *problems.Peer {
+	if p := v.peers[c]; p != nil || c == nil {
+		return p
+	}
+	p := &problems.Peer{
+		ID: c.ID, Name: c.name(), Host: c.Host,
+		Router: c.Peer().Class() != links.Endpoint, Broker: c.Role == config.RoleRouteContainer,
+	}
+	if e, ok := c.Peer().(interface{ Tells() bool }); ok && c.Role == config.RoleEdge {
+		p.ReportsClients = e.Tells()
+	}
+	c.Driver.Do(func(tc *transport.Conn) {
+		p.Container = tc.Remote().ContainerID
+		if c.Handler.User != policy.Anonymous {
+			p.User = c.Handler.User
+		}
+		tc.Sessions(func(s *transport.Session) {
+			if s.Crowded() {
+				p.Overflow, p.OverflowAtQuota = s.Overflow()
+			}
+		})
+	})
+	v.peers[c] = p
+	return p
+}
+
+func (v *survey) addresses() {
+	s, table, now := &v.s, v.Shared.Table, clock.At(v.s.Now)
+	byConn := sync.OnceValue(v.connectionsByConn)
+	addBacklog := func(key string, b forward.FilterBacklog) {
+		if c := byConn()[b.Owner]; c != nil {
+			s.FilterBacklogs = append(s.FilterBacklogs, problems.FilterBacklog{
+				Key: key, Owner: v.peer(c), Remote: b.Remote, Others: b.Others, Skipped: b.Skipped, Summary: b.Summary,
+			})
+		}
+	}
+	table.Topics.FilterBacklogs(now, addBacklog)
+	table.Active(func(a *forward.Address) {
+		v.addIfBlocked(a)
+		v.addIfAtQuota(a)
+		if b, has := a.FilterBacklog(now); has {
+			addBacklog(a.Key, b)
+		}
+	})
+	for _, l := range table.Topics.RecentLosses() {
+		s.Losses = append(s.Losses, problems.Loss(l))
+	}
+	table.Changes().Stale(func(a *forward.Address, name, differences string, _ bool) {
+		change := problems.PendingChange{Name: name, Key: a.Key, Differences: differences}
+		s.PendingChanges = append(s.PendingChanges, change)
+	})
+}
+
+func (st *State) connectionsByConn() map[*transport.Conn]*Connection {
+	byConn := make(map[*transport.Conn]*Connection)
+	for _, c := range st.All() {
+		byConn[c.Driver.Conn()] = c
+	}
+	return byConn
+}
+
+func (v *survey) addIfBlocked(a *forward.Address) {
+	gate := a.Gate()
+	if gate == links.GateOpen {
+		return
+	}
+	name, ok := address.ParseKey(a.Key)
+	m := a.Measure()
+	switch {
+	case !ok || name.Class != address.Mobile || m.Service:
+		return
+	case gate == links.GateFull:
+	case m.Producers == 0 || onlyPublishers(a):
+		return
+	case a.Takes() || name.Phase == address.PhaseFallback:
+		return // senders wait only if neither an address nor its fallback has a receiver
+	}
+	v.s.Blocked = append(v.s.Blocked, problems.BlockedAddress{
+		Key: a.Key, Senders: m.Producers, Waiting: m.Waiting,
+		Full: gate == links.GateFull, FullTimes: a.Stats.GateClosed.Load(),
+	})
+}
+
+// onlyPublishers reports whether all clients that send to an address are JMS publishers, which need no receiver.
+func onlyPublishers(a *forward.Address) bool {
+	in, _ := a.WaitingLinks()
+	clients := slices.DeleteFunc(in, func(r *links.Receiver) bool { return r.Peer().Router })
+	needsReceiver := func(r *links.Receiver) bool { return !a.Welcomes(r.Info()) }
+	return len(clients) > 0 && !slices.ContainsFunc(clients, needsReceiver)
+}
+
+func (v *survey) addIfAtQuota(a *forward.Address) {
+	full := a.FullReceivers()
+	if len(full) == 0 {
+		return
+	}
+	r := slices.MaxFunc(full, func(a, b forward.FullReceiver) int { return cmp.Compare(a.Bytes, b.Bytes) })
+	q := problems.FullQuota{Key: a.Key, Bytes: r.Bytes}
+	if r.Link != nil {
+		q.Peer = v.peer(v.connectionOf(r.Link))
+	}
+	v.s.FullQuotas = append(v.s.FullQuotas, q)
+}
+
+// links adds the links that wait, and the senders of the blocked addresses.
+func (v *survey) links() {
+	blocked := make(map[string]*problems.BlockedAddress, len(v.s.Blocked))
+	for i := range v.s.Blocked {
+		blocked[v.s.Blocked[i].Key] = &v.s.Blocked[i]
+	}
+	lastSkips := v.skips
+	v.skips = make(map[*knownLink]time.Time)
+	for _, k := range v.seen.active {
+		l := problems.Link{ID: k.id, In: k.in, Key: k.key(), Routed: k.other != nil, WaitsFor: k.waits, Since: k.since}
+		if a := blocked[k.address]; a != nil && l.In && !l.Routed {
+			a.Peers = append(a.Peers, v.peer(k.conn))
+		}
+		if k.tally.Old > 0 && k.rate == 0 { // a link at its limit is normal while outcomes keep coming
+			l.UnsettledLimit = k.unsettledLimit
+		}
+		l.Stream = v.streamOf(k)
+		l.Stuck = v.stuckOf(k, lastSkips[k])
+		if !notable(&l) {
+			continue
+		}
+		l.Peer = v.peer(k.conn)
+		if other := v.seen.links[k.other]; other != nil {
+			l.RoutedTo = v.peer(other.conn)
+		}
+		v.s.Links = append(v.s.Links, l)
+	}
+}
+
+// notable reports whether a link belongs in the snapshot. A sender without a receiver is listed at its address.
+func notable(l *problems.Link) bool {
+	if l.Stuck != nil || l.Stream != nil || l.UnsettledLimit > 0 {
+		return true
+	}
+	return l.Routed || l.WaitsFor != "" && l.WaitsFor != forReceiver
+}
+
+func (v *survey) streamOf(k *knownLink) *problems.Stream {
+	if !k.in || k.stream.Cause == "" {
+		return nil
+	}
+	s := new(problems.Stream)
+	s.Cause = k.stream.Cause
+	if k.streamStalled(v.seen.looked) {
+		w := v.streamWaitOf(k)
+		s.StreamWait = problems.StreamWait{Cause: w.cause, Key: w.key, Peer: v.peer(w.peer)}
+		s.StalledSince = clock.Time(k.stream.Since)
+	}
+	return s
+}
+
+// stuckOf also notes since when the receiver is skipped. The last snapshot has noted skippedSince.
+func (v *survey) stuckOf(k *knownLink, skippedSince time.Time) *problems.Stuck {
+	stuck, waits, since := k.stuck(v.s.StuckAfter, v.s.Now)
+	missed, skipped := v.skipped(k)
+	if !stuck && !skipped {
+		return nil
+	}
+	if !stuck {
+		since = cmp.Or(skippedSince, v.s.Now)
+		v.skips[k] = since
+	}
+	s := &problems.Stuck{
+		WaitsFor: waits, Since: since, Skipped: skipped, Missed: missed,
+		Unsettled: k.tally.Deliveries, Settles: v.s.Now.Sub(k.answered) < v.s.StuckAfter,
+	}
+	if p := v.paces[k.link]; p != nil {
+		s.Topic = p.topic
+	}
+	return s
+}

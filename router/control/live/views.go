@@ -14,6 +14,8 @@ import (
 	"sluice/router/address"
 	"sluice/router/admission"
 	"sluice/router/control/config"
+	"sluice/router/control/internal/pathfinder"
+	"sluice/router/control/internal/trace"
 	"sluice/router/control/management"
 	"sluice/router/forward"
 	"sluice/router/table"
@@ -190,3 +192,12 @@ func (st *State) uplinksOf(a *forward.Address) (n int) {
 }
 
 var gateNames = [...]string{"open", "full", "closed"}
+
+// Trace implements trace.Tracer.
+func (st *State) Trace(q *trace.Query, at *trace.Arrival, s *trace.Step, room int) {
+	r := pathfinder.Router{Shared: st.Shared, Network: st.Network, Agent: st.Agent, AutoLinkList: st.AutoLinkList}
+	for _, c := range st.All() {
+		r.Connections = append(r.Connections, pathfinder.Connection{ID: c.ID, Driver: c.Driver, Handler: c.Handler})
+	}
+	r.Trace(q, at, s, room)
+}

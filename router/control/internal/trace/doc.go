@@ -10,5 +10,5 @@
 // carries opaque strings. So no router keeps state or waits for another one, each question is subject to the client's
 // own rights at management, and the command and the console share all logic and wording.
 //
-// Package live fills in the steps of one router.
+// Package pathfinder fills in the steps of one router.
 package trace

@@ -1,4 +1,4 @@
-package live
+package pathfinder
 
 import (
 	"cmp"
@@ -24,9 +24,9 @@ import (
 const traceFilterSteps = 20_000_000
 
 // A pathFinder finds this router's steps of a trace, in the order of forwarding: link routes, lookup, exchange,
-// subscriptions, destinations (trace_destinations.go), fallback. The decisions are those of the data plane's previews.
+// subscriptions, destinations (destinations.go), fallback. The decisions are those of the data plane's previews.
 type pathFinder struct {
-	*State
+	*Router
 	limit   int
 	room    int // bytes left for steps
 	subject string
@@ -43,8 +43,8 @@ type passage struct {
 }
 
 // Trace implements trace.Tracer.
-func (st *State) Trace(q *trace.Query, at *trace.Arrival, s *trace.Step, room int) {
-	t := &pathFinder{State: st, limit: q.Limit, room: room, reached: map[string]bool{}}
+func (r *Router) Trace(q *trace.Query, at *trace.Arrival, s *trace.Step, room int) {
+	t := &pathFinder{Router: r, limit: q.Limit, room: room, reached: map[string]bool{}}
 	message := q.Message
 	if len(message) == 0 {
 		message, _ = (&messaging.Message{Body: ""}).Append(nil)

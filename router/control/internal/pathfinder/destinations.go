@@ -1,4 +1,4 @@
-package live
+package pathfinder
 
 import (
 	"cmp"
@@ -24,7 +24,7 @@ func (t *pathFinder) uplink() (string, *transport.Conn) {
 		return "", nil
 	}
 	status := t.Agent.Status()
-	if c := t.Find(status.Active); c != nil && status.Usable {
+	if c := t.find(status.Active); c != nil && status.Usable {
 		return status.Interior, c.Driver.Conn()
 	}
 	return "", nil
@@ -69,8 +69,8 @@ func (t *pathFinder) connectionTo(id string) *transport.Conn {
 func (t *pathFinder) connection(conn *transport.Conn) *Connection {
 	if t.byConn == nil {
 		t.byConn = map[*transport.Conn]*Connection{}
-		for _, c := range t.All() {
-			t.byConn[c.Driver.Conn()] = c
+		for i, c := range t.Connections {
+			t.byConn[c.Driver.Conn()] = &t.Connections[i]
 		}
 	}
 	return t.byConn[conn]

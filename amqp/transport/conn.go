@@ -202,6 +202,8 @@ type Conn struct {
 	Now int64
 	// Steps counts the work that the batch has caused, for those who bound it. EndBatch resets it.
 	Steps int
+	// Unrouted is the router's record of the messages that it cannot route yet; nil while there are none.
+	Unrouted any
 
 	lingers []*linger
 

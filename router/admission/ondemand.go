@@ -9,7 +9,7 @@ import (
 
 // routing puts the link routes in front of the forwarder of a client's anonymous link, or of its link to a waypoint.
 // The links of routers carry what the client's router has found no route for.
-func (c *Client) routing(plain links.Forwarder, waypoint string, of *Connection) links.Forwarder {
+func (c *Client) routing(plain ondemand.Forwarder, waypoint string, of *Connection) links.Forwarder {
 	if c.router.Routes == nil || c.peer.Private || c.peer.Router || c.commits {
 		return plain
 	}

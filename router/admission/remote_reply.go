@@ -6,6 +6,7 @@ import (
 
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/forward"
 	"sluice/router/internal/base/deadline"
 )
 
@@ -20,7 +21,7 @@ const (
 
 // A remoteReply forwards a client's link to a reply address at another router.
 type remoteReply struct {
-	links.Forwarder
+	*forward.Address
 	client *Client
 	router string    // the address without its last part
 	since  time.Time // when the router was found unreachable; zero if it is not
@@ -28,39 +29,47 @@ type remoteReply struct {
 }
 
 // withReplyWait returns to, or a remoteReply before it if text is such an address.
-func (c *Client) withReplyWait(to links.Forwarder, text string) links.Forwarder {
+func (c *Client) withReplyWait(to *forward.Address, text string) links.Forwarder {
 	name := address.Parse(text, c.router.Identity)
 	remote := name.Class == address.Router || name.Class == address.Edge || name == address.Uplink
 	if !remote || c.peer.Private || !address.IsReply(text) {
 		return to
 	}
 	router, _, _ := strings.Cut(address.Trim(text), "/"+address.Replies)
-	return &remoteReply{Forwarder: to, client: c, router: router}
+	return &remoteReply{Address: to, client: c, router: router}
 }
 
-// GateFor implements links.Forwarder. After the wait it grants credit without a destination, so replies are released.
+// GateFor implements links.Forwarder.
 func (f *remoteReply) GateFor(r *links.Receiver) links.Gate {
-	if gate := f.Forwarder.GateFor(r); gate != links.GateClosed {
+	gate, _ := f.ExplainGate(r)
+	return gate
+}
+
+// ExplainGate implements links.GateExplainer. After the wait it grants credit without a destination, so replies
+// are released.
+func (f *remoteReply) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason) {
+	gate, reason := f.Address.ExplainGate(r)
+	if gate != links.GateClosed {
 		f.since = time.Time{}
 		f.timer.Stop()
 		delete(f.client.unreachable, f.router)
-		return gate
+		return gate, reason
 	}
 	if f.since.IsZero() {
 		f.since = f.client.unreachableSince(f.router)
 	}
 	left := replyWait - time.Since(f.since)
 	if left <= 0 {
-		return links.GateOpen
+		return links.GateOpen, ""
 	}
 	f.timer.Set(r.Conn(), left, r.Relieve)
-	return links.GateClosed
+	return gate, reason
 }
 
 // Leave implements links.Forwarder.
 func (f *remoteReply) Leave(r *links.Receiver) {
 	f.timer.Stop()
-	f.Forwarder.Leave(r)
+	f.Address.Leave(r)
 }
 
 // unreachableSince returns when the connection began to wait for a router, which may be now.

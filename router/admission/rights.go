@@ -61,6 +61,14 @@ func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
 	}
 }
 
+// ExplainGate implements links.GateExplainer.
+func (g *guard) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason) {
+	if f, ok := g.Forwarder.(links.GateExplainer); ok {
+		return f.ExplainGate(r)
+	}
+	return g.GateFor(r), ""
+}
+
 // Forks passes on the question of a link whether a message may get several destinations.
 func (g *guard) Forks(to []byte, phase byte) bool {
 	f, ok := g.Forwarder.(interface{ Forks([]byte, byte) bool })

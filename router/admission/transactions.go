@@ -186,11 +186,11 @@ func (t *transactions) Lost(to string, n int, cause transaction.Loss, why string
 	totals := &t.client.router.Table.Past
 	switch cause {
 	case transaction.LostNoReceiver:
-		totals.DroppedNoDestination.Add(uint64(n))
+		totals.CountDropped(forward.DropNoDestination, n)
 	case transaction.LostExpired:
-		totals.DroppedExpired.Add(uint64(n))
+		totals.CountDropped(forward.DropExpired, n)
 	case transaction.LostFailed:
-		totals.DroppedFailed.Add(uint64(n))
+		totals.CountDropped(forward.DropFailed, n)
 	}
 	t.of.lost(to, n, why)
 }

@@ -36,6 +36,7 @@ type Address struct {
 	progress progressCheck
 
 	active      bool  // it is in hooks.Active
+	hasFallback bool  // constant
 	suspended   bool  // see dormant.go
 	indirect    uint8 // sweeps for which it still has an indirect sender (indirect.go)
 	activeIndex int32 // in hooks.Active; guarded by the lock of the set
@@ -50,15 +51,15 @@ type Address struct {
 	discoverBy atomic.Int64 // until when senders wait to hear of receivers beyond the uplink; 0 if they do not
 
 	// Each is nil for an address that does without it.
-	multicast *multicast        // messages for all destinations
-	selection *selection        // filters of the destinations
-	streams   *streams          // incomplete messages that fork
-	replies   *replies          // of services, to a client
-	share     *sharing          // credit between sluice routers
-	metering  *metering         // credit over edge connections
-	topic     *topicState       // of a topic, or of the hidden address of a subscription
-	twin      twin              // the fallback, or the address that this one is for
-	resolvers optionalResolvers // bindings to other addresses, and implicit subscriptions
+	multicast *multicast              // messages for all destinations
+	selection *selection              // filters of the destinations
+	streams   *streams                // incomplete messages that fork
+	replies   *replies                // of services, to a client
+	share     *sharing                // credit between sluice routers
+	metering  *metering               // credit over edge connections
+	topic     *topicState             // of a topic, or of the hidden address of a subscription
+	twin      atomic.Pointer[Address] // the fallback, or the address that this one is for
+	resolvers optionalResolvers       // bindings to other addresses, and implicit subscriptions
 }
 
 // NewAddress returns an address without links.
@@ -478,7 +479,7 @@ func (a *Address) Kept(n int64) { a.retained.Add(n) }
 
 // Expired implements links.Address.
 func (a *Address) Expired(d *links.Delivery, n int) {
-	a.Stats.undelivered(d, n, &a.Stats.DroppedExpired)
+	a.Stats.undelivered(d, n, DropExpired)
 }
 
 // now is the time of what is being handled on by's connection.

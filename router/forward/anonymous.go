@@ -41,11 +41,9 @@ type Anonymous struct {
 
 	first *Address // that a client's messages went to, until they go to a second one
 
-	upward    *upward                 // nil until a message has gone to Uplink
-	postponed map[*postponed]struct{} // its messages for paused addresses
-	resuming  bool                    // some of those are being forwarded
-	topics    *Topics                 // nil until its messages have waited to be published
-	gone      bool                    // the link has left
+	upward    *upward          // nil until a message has gone to Uplink
+	remainder *uplinkRemainder // nil until the link has left messages there
+	gone      bool             // the link has left
 }
 
 // A Verdict is what becomes of a message that has come from another router.
@@ -71,11 +69,11 @@ func (n *Anonymous) Forward(r *links.Receiver, batch []*links.Delivery) {
 			}
 		}
 	}
-	n.dispatch(r, batch)
+	n.dispatch(r, batch, n.Pauses)
 }
 
-// dispatch gives messages to their addresses.
-func (n *Anonymous) dispatch(r *links.Receiver, batch []*links.Delivery) {
+// dispatch gives messages to their addresses, except those that are paused.
+func (n *Anonymous) dispatch(r *links.Receiver, batch []*links.Delivery, paused pauses) {
 	p := newDispatcher(r, n)
 	sorts := len(batch) >= minSorted && !r.Peer().Router // routers send their messages sorted already
 	for len(batch) > 0 {
@@ -83,7 +81,7 @@ func (n *Anonymous) dispatch(r *links.Receiver, batch []*links.Delivery) {
 		for k < len(batch) && sameTarget(batch[k], batch[0]) {
 			k++
 		}
-		if !n.postpones(r, batch[:k]) {
+		if !n.postpone(r, batch[:k], paused) {
 			n.resolve(p, batch[:k], sorts)
 		}
 		batch = batch[k:]
@@ -215,7 +213,7 @@ func (n *Anonymous) refuse(r *links.Receiver, batch []*links.Delivery, refusal *
 		if refusal == nil && d.HandBack(r.Conn()) { // its address has just been replaced
 			continue
 		}
-		n.Stats.undelivered(d, d.Len(), &n.Stats.DroppedNoDestination)
+		n.Stats.undelivered(d, d.Len(), DropNoDestination)
 		r.Drop(d, state)
 	}
 }
@@ -224,7 +222,7 @@ func (n *Anonymous) refuse(r *links.Receiver, batch []*links.Delivery, refusal *
 func (n *Anonymous) carryOut(v Verdict, r *links.Receiver, d *links.Delivery) (goesOn bool) {
 	switch v {
 	case Astray:
-		n.Stats.undelivered(d, d.Len(), &n.Stats.DroppedAstray)
+		n.Stats.undelivered(d, d.Len(), dropLooping)
 		r.Drop(d, messaging.Released)
 	case Taken:
 		r.Drop(d, messaging.Accepted)
@@ -234,32 +232,6 @@ func (n *Anonymous) carryOut(v Verdict, r *links.Receiver, d *links.Delivery) (g
 
 // Join implements links.Forwarder.
 func (n *Anonymous) Join(r *links.Receiver) {}
-
-// Leave implements links.Forwarder.
-func (n *Anonymous) Leave(r *links.Receiver) {
-	n.User.Forget(r)
-	n.credit.retry.Stop()
-	n.gone = true
-	n.leaveBehind(r)
-	n.Stats.inherit(r)
-}
-
-// leaveBehind bounds the messages of a link that has left.
-func (n *Anonymous) leaveBehind(r *links.Receiver) {
-	for p := range n.postponed {
-		p.charge()
-	}
-	if n.topics.postponesLeave(r, n.leaveBehind) {
-		return
-	}
-	for a := range n.full {
-		if a.senderLeft(r) && r.Undelivered() > 0 {
-			a.charge(n.User)
-		}
-	}
-	n.full = nil
-	n.leaveUplink(r)
-}
 
 // NeedsTo implements links.Forwarder.
 func (n *Anonymous) NeedsTo() bool { return true }

@@ -34,6 +34,12 @@ const (
 
 // GateFor implements links.Forwarder.
 func (n *Anonymous) GateFor(r *links.Receiver) links.Gate {
+	gate, _ := n.ExplainGate(r)
+	return gate
+}
+
+// ExplainGate implements links.GateExplainer.
+func (n *Anonymous) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason) {
 	c := &n.credit
 	if !c.recounted {
 		c.recounted = true
@@ -41,18 +47,18 @@ func (n *Anonymous) GateFor(r *links.Receiver) links.Gate {
 	}
 	c.unlimited = c.unlimited || !n.User.Wait(r)
 	if c.unlimited {
-		return links.GateOpen
+		return links.GateOpen, ""
 	}
 	if !n.backedUp(r) && !leftover.Exhausted(n.User, r.Conn().Holder().Pool()) {
 		c.retry.Stop()
 		c.backoff = 0
-		return links.GateLimited
+		return links.GateLimited, waitDepartedSenders
 	}
 	if !c.retry.Running() {
 		c.backoff = min(max(c.backoff*5/4, minCreditRetry), maxCreditRetry)
 		c.retry.Set(r.Conn(), c.backoff, r.Relieve)
 	}
-	return links.GateFull
+	return links.GateFull, waitDepartedSenders
 }
 
 // backedUp reports whether more messages of a limited link would probably wait.

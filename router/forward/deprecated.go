@@ -3,9 +3,12 @@ package forward
 import (
 	"math"
 
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/internal/addressing/filter"
 	"sluice/router/internal/addressing/summary"
+	"sluice/router/internal/forwarding/pending"
 )
 
 // AddSource is the former name of Address.Join.
@@ -88,3 +91,36 @@ func (a *Address) SetFarFilters(hop *links.Hop, filters []*filter.Filter) {
 	parts, complete := whole.Parts()
 	a.SetFarSummary(hop, parts, complete)
 }
+
+// A Parking keeps messages of one connection until it is known where they go. Its methods are called under the lock
+// of the connection.
+//
+// Deprecated: The router no longer uses it.
+type Parking struct {
+	queue    *pending.Queue[struct{}]
+	priority int
+}
+
+// NewParking returns a Parking whose messages get the priority, unless that is -1. Totals counts those that are dropped.
+//
+// Deprecated: See [Parking].
+func NewParking(name string, priority int, totals *Stats) *Parking {
+	return &Parking{&pending.Queue[struct{}]{Address: name, Drops: totals}, priority}
+}
+
+// Add takes messages.
+func (p *Parking) Add(batch []*links.Delivery, _ *transport.Conn) {
+	for _, d := range batch {
+		d.AssignTo(p.queue, 0, p.priority)
+	}
+	p.queue.Add(struct{}{}, batch...)
+}
+
+// Take returns all messages, which belong to no address then.
+func (p *Parking) Take() (all []*links.Delivery) {
+	p.queue.Resume(func(_ struct{}, batch []*links.Delivery) { all = append(all, batch...) })
+	return all
+}
+
+// Refuse gives all messages the outcome, and counts the pre-settled ones as dropped.
+func (p *Parking) Refuse(outcome messaging.DeliveryState, _ *transport.Conn) { p.queue.Refuse(outcome) }

@@ -50,8 +50,7 @@ type Destination struct {
 	wants       *condition      // nil for every message
 	drainAt     int64           // since when it drains
 
-	where     *Far       // of receivers at other routers; nil for others
-	remainder *remainder // nil unless it was the way up for an anonymous link that has left
+	where *Far // of receivers at other routers; nil for others
 
 	// Of receivers at another sluice router, to which messages go by name.
 	partner *Partner

@@ -21,7 +21,7 @@ import (
 //	fallback.go   the twin of an address without receivers
 type dispatcher struct {
 	r      *links.Receiver
-	origin origin
+	origin origin // nil for messages that are republished
 	// resumes is set while messages come out of a publishBacklog.
 	resumes *publishBacklog
 
@@ -82,7 +82,7 @@ type resolverSet struct {
 	spread   *Spread
 	implicit *implicitTopic
 	// Messages wait to be published, and later ones must not overtake them (publish_backlog.go).
-	parked *parkedLoad
+	backlogs *publishBacklogs
 }
 
 func (r *optionalResolvers) load() resolverSet {
@@ -104,9 +104,9 @@ func (r *optionalResolvers) setImplicit(x *implicitTopic) {
 	r.store(set)
 }
 
-func (r *optionalResolvers) setParked(x *parkedLoad) {
+func (r *optionalResolvers) setBacklogs(x *publishBacklogs) {
 	set := r.load()
-	set.parked = x
+	set.backlogs = x
 	r.store(set)
 }
 
@@ -220,10 +220,9 @@ func (p *dispatcher) deliver(a *Address, batch []*links.Delivery) {
 }
 
 func (p *dispatcher) enqueue(a *Address, batch []*links.Delivery) {
-	if len(batch) == 0 {
-		return
+	if len(batch) > 0 && p.origin != nil {
+		batch = p.origin.sendUp(p, a, batch)
 	}
-	batch = p.origin.sendUp(p, a, batch)
 	if len(batch) == 0 {
 		return
 	}
@@ -235,7 +234,7 @@ func (p *dispatcher) enqueue(a *Address, batch []*links.Delivery) {
 
 // note takes the result of enqueue.
 func (p *dispatcher) note(full *Address) {
-	if full != nil {
+	if full != nil && p.origin != nil {
 		p.origin.fed(p.r, full)
 	}
 }

@@ -122,22 +122,22 @@ func (a *Address) countDrop(e *entry, why cause) messaging.DeliveryState {
 	case causeAborted:
 		outcome := d.GivenUp()
 		if outcome.IsTerminal() && !e.isStream() { // else its sender has counted it, or its copy will
-			s.undelivered(d, n, &s.DroppedFailed)
+			s.undelivered(d, n, DropFailed)
 		}
 		return outcome
 	case causeSlow:
-		s.count(&s.DroppedSlow, n)
+		s.CountDropped(dropSlow, n)
 		return messaging.Modified(true, false, nil)
 	case causeSenderLeft:
-		s.undelivered(d, n, &s.DroppedFailed)
+		s.undelivered(d, n, DropFailed)
 		return messaging.Modified(true, false, nil)
 	case causeUnread:
-		s.undelivered(d, n, &s.DroppedUnread)
+		s.undelivered(d, n, dropUnread)
 	case causeReturned:
 		s.GivenBack.Add(uint64(n))
 		return d.Returning()
 	case causeRefused:
-		s.undelivered(d, n, &s.DroppedFailed)
+		s.undelivered(d, n, DropFailed)
 		return d.Returning()
 	}
 	return messaging.Released

@@ -296,11 +296,11 @@ func (a *Address) forwardOne(d *links.Delivery, e *evaluation, routable bool, by
 	}
 	unwanted := len(targets) == 0 && routable && !missed
 	if e.skipped > 0 && unwanted {
-		a.Stats.count(&a.Stats.DroppedSlow, e.skipped-1)
+		a.Stats.CountDropped(dropSlow, e.skipped-1)
 		a.dropLocked(newEntry(d), causeSlow, by)
 		return
 	} else if e.skipped > 0 {
-		a.Stats.count(&a.Stats.DroppedSlow, e.skipped)
+		a.Stats.CountDropped(dropSlow, e.skipped)
 	}
 	switch {
 	case m == nil:

@@ -88,7 +88,6 @@ func (s *Destination) dismiss(reachable bool) {
 		s.address.share.demand.Remove(now(nil), s.ledger, reachable)
 	}
 	s.address.remove(s)
-	s.remainder.count(nil)
 }
 
 // leave ends a destination behind another router; nil is none.

@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"iter"
 	"slices"
 
 	"sluice/amqp/transport"
@@ -20,9 +19,6 @@ import (
 // A waiter hears once that a full address has room again, or no destination any more.
 type waiter interface{ GateChanged(by *transport.Conn) }
 
-// littleBytes may always wait at an address.
-const littleBytes = 1 << 20
-
 // load is what counts towards the marks.
 func (a *Address) load() (messages int, bytes int64) {
 	messages, bytes = int(a.waits.messages), a.waits.bytes
@@ -36,16 +32,11 @@ func (a *Address) load() (messages int, bytes int64) {
 // left behind counts at no connection: without this, one that comes, sends and goes again and
 // again could fill the memory.
 func (a *Address) byteMarks(waiting int64) (low, high int64) {
-	if waiting > littleBytes {
-		high = affordable(a.memory(), a.HighBytes)
+	if waiting > leftover.MinHighBytes {
+		high = leftover.Affordable(a.memory(), a.HighBytes)
 		return min(a.LowBytes, high/2), high
 	}
 	return a.LowBytes, a.HighBytes
-}
-
-// affordable lowers a high mark while memory is short.
-func affordable(memory *buffers.Pool, high int64) int64 {
-	return min(high, max(memory.Share(), littleBytes))
 }
 
 // memory is that of the address's router.
@@ -93,30 +84,6 @@ func (a *Address) congested(waiting int) bool {
 		}
 	}
 	return false
-}
-
-// GateFor implements links.Forwarder.
-func (a *Address) GateFor(r *links.Receiver) links.Gate {
-	g := a.Gate()
-	for g == links.GateFull && !a.await(r) {
-		g = a.Gate()
-	}
-	switch {
-	case g == links.GateFull && a.isWildcard():
-		return links.GateClosed // see congested; its messages only come down
-	case !r.Peer().Router && a.multicast == nil && a.onlyVacancy():
-		return links.GateClosed
-	case g == links.GateFull && (!r.Peer().Router || a.multicast.holdsUp(r)):
-		return links.GateFull
-	case a.discovering() && !r.Peer().Router, a.feedsFull(r), a.resolvers.load().parked.isFull():
-		return links.GateFull
-	case g != links.GateClosed, a.Welcomes(r.Info()):
-		return links.GateOpen
-	}
-	if f := a.fallsBack(r); f != nil {
-		return f.GateFor(r)
-	}
-	return links.GateClosed
 }
 
 // holdsUp reports whether a full address refuses credit to the link of an edge connection. A multicast
@@ -171,8 +138,8 @@ func (a *Address) feeds(name string) (all []*Address) {
 		for _, s := range from.subscriptions(from.name) {
 			all = append(all, s.a)
 		}
-		if from.twin.fallback != nil && from.Gate() == links.GateClosed {
-			all = append(all, from.twin.fallback)
+		if from.hasFallback && from.Gate() == links.GateClosed {
+			all = append(all, from.fallback())
 		}
 	}
 	return all
@@ -226,93 +193,3 @@ func (a *Address) await(w waiter) bool {
 	full, _ := a.senders.await(w)
 	return full
 }
-
-// charge limits the new anonymous links of a user while the address is full.
-func (a *Address) charge(user leftover.Account) {
-	if user == (leftover.Account{}) {
-		return
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if _, added := a.senders.await(user); added {
-		user.Charge()
-	}
-}
-
-// senderLeft applies the high mark to what r has left behind. It reports whether the address is still
-// above the mark. It is called under the lock of r's connection.
-func (a *Address) senderLeft(r *links.Receiver) (over bool) {
-	if !a.full() {
-		return false
-	}
-	a.mu.Lock()
-	delete(a.senders.waiters, r)
-	messages, bytes := a.excess(r)
-	if over = messages > 0 || bytes > 0; over {
-		expendable := a.expendable(r)
-		for l := range a.allLanes {
-			messages, bytes = a.excess(r)
-			a.dropIf(l, causeSenderLeft, newest(l.deliveries, messages, bytes, expendable))
-		}
-		a.watermark(r.Conn())
-	}
-	dropped := a.waits.dropping != nil
-	a.unlock(r.Conn()) // which drops streams, and only then do they count no more
-	if !dropped {
-		return over
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	messages, bytes = a.excess(r)
-	return messages > 0 || bytes > 0
-}
-
-// expendable returns a test for the messages that r, which leaves, may lose: those that it will send again, and
-// all of an anonymous link if memory has run out. Other links meet the gate before that.
-func (a *Address) expendable(r *links.Receiver) func(*links.Delivery) bool {
-	memory := a.memory()
-	outOfMemory := r.Anonymous() && memory.Limit() > 0 && memory.Free() < 0
-	return func(d *links.Delivery) bool {
-		if d.From() != r {
-			return false
-		}
-		resent := !r.ClosedCleanly() && !d.Presettled() && !d.Settled()
-		return resent || outOfMemory
-	}
-}
-
-// deliveryBytes is about what a message takes besides its bytes.
-const deliveryBytes = 1 << 10
-
-// excess is how much of what r has left behind has to go for the address to be below its high mark. A link
-// with a target had its credit from the address, so its messages are given up only for their memory.
-func (a *Address) excess(r *links.Receiver) (messages int, bytes int64) {
-	messages, bytes = a.load()
-	_, high := a.byteMarks(bytes)
-	most := a.HighCount
-	if !r.Anonymous() {
-		most = max(most, int(high/deliveryBytes))
-	}
-	return messages - most + 1, bytes - high + 1
-}
-
-// newest returns a test for one pass over a queue. It selects so many messages and bytes from the end, of those that
-// are expendable.
-func newest(queue iter.Seq[*links.Delivery], messages int, bytes int64, expendable func(*links.Delivery) bool) func(*links.Delivery) bool {
-	keepMessages, keepBytes := -messages, -bytes
-	for d := range queue {
-		if expendable(d) {
-			keepMessages, keepBytes = keepMessages+d.Left(), keepBytes+restBytes(d)
-		}
-	}
-	return func(d *links.Delivery) bool {
-		if !expendable(d) {
-			return false
-		}
-		keepMessages, keepBytes = keepMessages-d.Left(), keepBytes-restBytes(d)
-		return keepMessages < 0 || keepBytes < 0
-	}
-}
-
-// restBytes is about the size of the messages of d that have not been bound.
-func restBytes(d *links.Delivery) int64 { return d.Size() * int64(d.Left()) / int64(d.Len()) }

@@ -78,8 +78,10 @@ func (a *Address) View() View {
 // waitingMessages includes those that wait for filters. It is called under the lock of the address.
 func (a *Address) waitingMessages() int {
 	n := int(a.waits.count) + a.backlog().len()
-	if parked := a.resolvers.load().parked; parked != nil {
-		n += parked.messages
+	if backlogs := a.resolvers.load().backlogs; backlogs != nil {
+		for b := range backlogs.set {
+			n += b.queue.Len()
+		}
 	}
 	return n
 }

@@ -95,7 +95,7 @@ func (m *multicast) share(targets []*Destination, d *links.Delivery, by *transpo
 }
 
 func (m *multicast) fork(targets []*Destination, d *links.Delivery, by *transport.Conn) {
-	d.Fork(len(targets), false)
+	fork(d, len(targets), asItIs)
 	e := newEntry(d)
 	e.siblings = len(targets) > 1
 	for _, s := range targets {
@@ -119,15 +119,15 @@ func (m *multicast) fanOutStream(targets []*Destination, d *links.Delivery, by *
 	}
 	switch {
 	case made == 0 && skipped > 0:
-		a.Stats.DroppedSlow.Add(uint64(skipped - 1))
+		a.Stats.CountDropped(dropSlow, skipped-1)
 		a.drop(newEntry(d), causeSlow, by)
 		return
 	case made == 0:
 		a.dropLater(newEntry(d), causeNoReceiver)
 		return
 	}
-	a.Stats.DroppedSlow.Add(uint64(skipped))
-	a.Stats.DroppedNoDestination.Add(uint64(len(targets) - made - skipped)) // there is no way to them now
+	a.Stats.CountDropped(dropSlow, skipped)
+	a.Stats.CountDropped(DropNoDestination, len(targets)-made-skipped) // there is no way to them now
 	if d.Compact(); cutOff && a.delegates(d) {
 		a.missedUplink(d, by)
 	}
@@ -311,8 +311,7 @@ func (s *Destination) isClient() bool { return !s.far() && s.side == nil }
 // prepare returns d in the form in which it can be bound to s alone.
 func (s *Destination) prepare(d *links.Delivery) *links.Delivery {
 	if d.Shares() == 0 && !s.isClient() {
-		d.Compact()
-		d.Fork(1, false)
+		fork(d, 1, mayWait)
 	}
 	return d
 }

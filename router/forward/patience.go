@@ -293,7 +293,7 @@ func (s *Destination) abandon() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	s.lag.missed += uint64(aborted)
-	a.Stats.count(&a.Stats.DroppedSlow, aborted)
+	a.Stats.CountDropped(dropSlow, aborted)
 }
 
 // sweepPatience skips a shared subscription whose messages wait too long for a worker, or whose workers

@@ -3,7 +3,7 @@ package forward
 import (
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/forwarding/leftover"
+	"sluice/router/internal/forwarding/pending"
 )
 
 // While the settings of an address change, its receivers are away. Links with a target are stopped then.
@@ -24,75 +24,34 @@ type pauses interface {
 // router brings those of one sender on several links. They are guarded by the lock of the connection.
 type Postponed struct {
 	Conn  *transport.Conn
-	parts []*postponed
+	queue pending.Queue[*Anonymous]
 }
 
 // Resume forwards the messages, also those whose link has left. It calls forget first, under the same hold of
 // the connection's lock, so that later messages neither join them nor overtake them.
 func (q *Postponed) Resume(forget func()) {
-	q.Conn.Owner().(transport.Locker).Do(func(by *transport.Conn) {
+	q.Conn.Owner().(transport.Locker).Do(func(*transport.Conn) {
 		forget()
-		for _, p := range q.parts {
-			p.resume(by)
-		}
-		q.parts = nil
+		q.queue.Resume(func(n *Anonymous, batch []*links.Delivery) { n.dispatch(batch[0].From(), batch, nil) })
 	})
 }
 
-// postponedHighBytes is how much the departed links of one user may have postponed, before new ones are limited.
-const postponedHighBytes = 16 << 20
-
-// postponed are those of them that have come on one link in a row.
-type postponed struct {
-	at *Parking
-	n  *Anonymous
-	r  *links.Receiver
-}
-
-// postpones takes messages for one address, if that is paused or earlier ones still wait.
-func (n *Anonymous) postpones(r *links.Receiver, batch []*links.Delivery) bool {
-	if n.Pauses == nil || !n.Pauses.Any() || n.resuming {
+// postpone takes messages for one address if that is paused, or if earlier ones still wait. Paused may be nil.
+func (n *Anonymous) postpone(r *links.Receiver, batch []*links.Delivery, paused pauses) bool {
+	if paused == nil || !paused.Any() {
 		return false
 	}
-	name := n.Pauses.Name(batch[0].To())
+	name := paused.Name(batch[0].To())
 	if name == "" {
 		return false
 	}
-	q := n.Pauses.Await(name, r)
+	q := paused.Await(name, r)
 	if q == nil {
 		return false
 	}
-	if len(q.parts) == 0 || q.parts[len(q.parts)-1].r != r {
-		if n.postponed == nil {
-			n.postponed = make(map[*postponed]struct{})
-		}
-		p := &postponed{NewParking(name, -1, n.Stats), n, r}
-		q.parts, n.postponed[p] = append(q.parts, p), struct{}{}
+	if q.queue.Drops == nil {
+		q.queue.Address, q.queue.Reason, q.queue.Drops = name, pending.Reconfiguration, n.Stats
 	}
-	q.parts[len(q.parts)-1].at.Add(batch, r.Conn())
+	q.queue.Add(n, batch...)
 	return true
 }
-
-func (p *postponed) resume(by *transport.Conn) {
-	n := p.n
-	delete(n.postponed, p)
-	n.User.SetBacklog(p, 0, by)
-	n.resuming = true
-	n.dispatch(p.r, p.at.Take())
-	if n.resuming = false; n.gone {
-		n.leaveBehind(p.r)
-	}
-}
-
-// charge has the user answer for the messages of a link that has left.
-func (p *postponed) charge() {
-	p.n.chargeParked(p, p.at.load(), p.r.Conn())
-}
-
-// chargeParked records how many bytes b, which the link has left behind, has now.
-func (n *Anonymous) chargeParked(b leftover.Backlog, bytes int64, by *transport.Conn) {
-	n.User.SetBacklog(b, float64(bytes)/float64(affordable(by.Holder().Pool(), postponedHighBytes)), by)
-}
-
-// Recount implements leftover.Backlog. Nothing leaves before the pause ends.
-func (*postponed) Recount() {}

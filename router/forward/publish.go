@@ -276,11 +276,10 @@ func (p *dispatcher) candidates(g groupIndex, m *filter.Message, found []*subscr
 // fork leaves the caller with a share of d for each subscription. The receivers of the topic itself get a
 // branch, which keeps its address.
 func (p *dispatcher) fork(d *links.Delivery, to []*subscriber) {
-	d.Compact() // which cannot be done once it is shared
 	if p.own == nil {
-		d.Fork(len(to), false)
+		fork(d, len(to), mayWait)
 	} else {
-		d.Fork(len(to)+1, false)
+		fork(d, len(to)+1, mayWait)
 		b := d.NextBranch(p.r.Conn())
 		if p.ownSide != nil {
 			b.Side = p.ownSide

@@ -4,11 +4,11 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/internal/forwarding/pending"
 )
 
 // A costly filter of a shared subscription is left to its address. That does not help against thousands of cheap
@@ -21,32 +21,31 @@ const publishSteps = 2 * batchSteps
 // A publishBacklog holds the messages of one connection for one topic, which may have come on several links. They
 // count on these. It is guarded by the lock of the connection.
 type publishBacklog struct {
-	topics *Topics
-	conn   *transport.Conn
-	name   string
-	parts  []*publishPart // none once it has ended
-	since  int64
+	topics   *Topics
+	conn     *transport.Conn
+	name     string
+	queue    pending.Queue[publishRoute]
+	listedAt *Address // the topic, as of the latest message
+	since    int64
 
-	sweptAt    int64
 	measuredAt int64
 	heaviest   atomic.Pointer[Destination] // of the connection whose filters had the most steps then
-	bytes      atomic.Int64                // that the messages took then
 
 	lag          lag
 	done         uint32 // messages that have been published, as a serial number
 	measuredDone uint32 // done at measuredAt
 }
 
-// A publishPart is messages that have come on one link in a row.
-type publishPart struct {
-	*Parking
-	r      *links.Receiver
+// A publishRoute is where a message of a backlog was when it began to wait.
+type publishRoute struct {
 	origin origin
 	to     *Address
+}
 
-	counted   int        // messages, in the parkedLoad of to
-	departure *departure // nil unless the link has left
-	leftBytes int64      // what it took then
+// publishBacklogs are those of one address. The set is guarded by the lock of the address.
+type publishBacklogs struct {
+	topics *Topics
+	set    map[*publishBacklog]struct{}
 }
 
 // mayWait reports whether messages like d can be parked. The link must answer for them when it leaves, which one to an
@@ -72,8 +71,8 @@ func (p *dispatcher) topicsOf(a *Address) *Topics {
 // joinsBacklog parks messages if earlier ones of their connection wait for the same topic.
 func (p *dispatcher) joinsBacklog(a *Address, batch []*links.Delivery) bool {
 	t := a.topics()
-	if t == nil {
-		t = a.resolvers.load().parked.heldBy()
+	if backlogs := a.resolvers.load().backlogs; backlogs != nil {
+		t = backlogs.topics
 	}
 	if t == nil || !t.hasBacklogs.Load() || len(batch) == 0 || !p.mayWait(a, batch[0]) {
 		return false
@@ -102,7 +101,8 @@ func (p *dispatcher) newBacklog(a *Address) *publishBacklog {
 		t.mu.Unlock()
 		return b
 	}
-	b = &publishBacklog{topics: t, conn: conn, name: p.name, since: now(conn), sweptAt: now(conn)}
+	b = &publishBacklog{topics: t, conn: conn, name: p.name, since: now(conn)}
+	b.queue.Address, b.queue.Reason, b.queue.Drops = b.name, pending.FilterBacklog, t.totals
 	if t.backlogs == nil {
 		t.backlogs = make(map[*transport.Conn]map[string]*publishBacklog)
 	}
@@ -117,16 +117,38 @@ func (p *dispatcher) newBacklog(a *Address) *publishBacklog {
 }
 
 func (b *publishBacklog) add(p *dispatcher, a *Address, batch []*links.Delivery) {
-	if n := len(b.parts); n == 0 || b.parts[n-1].r != p.r || b.parts[n-1].to != a {
-		b.parts = append(b.parts, &publishPart{Parking: NewParking(b.name, -1, b.topics.totals), r: p.r, origin: p.origin, to: a})
-		a.countParts(b.topics, 1)
-		if link, anonymous := p.origin.(*Anonymous); anonymous {
-			link.topics = b.topics
-		}
+	if b.listedAt != a {
+		b.unlist()
+		b.list(a)
 	}
-	last := b.parts[len(b.parts)-1]
-	last.Add(batch, b.conn)
-	last.recount()
+	b.queue.Add(publishRoute{p.origin, a}, batch...)
+}
+
+// list has the messages count as waiting at a, and keeps later ones behind them even if a loses its subscriptions.
+func (b *publishBacklog) list(a *Address) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	backlogs := a.resolvers.load().backlogs
+	if backlogs == nil {
+		backlogs = &publishBacklogs{b.topics, make(map[*publishBacklog]struct{})}
+		a.resolvers.setBacklogs(backlogs)
+	}
+	backlogs.set[b] = struct{}{}
+	b.listedAt = a
+}
+
+func (b *publishBacklog) unlist() {
+	a := b.listedAt
+	if a == nil {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	set := a.resolvers.load().backlogs.set
+	delete(set, b)
+	if len(set) == 0 {
+		a.resolvers.setBacklogs(nil)
+	}
 }
 
 // payer is the connection whose filters are the costliest, or the sender's until that is known.
@@ -146,43 +168,35 @@ func (b *publishBacklog) turn() (steps int) {
 	return 0
 }
 
-// HandlePost implements transport.PostHandler.
+// HandlePost implements transport.PostHandler. It publishes as many messages as one turn allows.
 func (b *publishBacklog) HandlePost(*transport.Post) {
-	if len(b.parts) == 0 {
-		return
-	}
 	began, before := now(b.conn), b.conn.Steps
-	b.sweep(began)
-	for n := 0; len(b.parts) > 0 && (n == 0 || b.conn.Steps < publishSteps && n < turnMessages); n++ {
-		b.publishNext()
+	for n := 0; n < turnMessages && b.queue.Len() > 0; n++ {
+		b.queue.ResumeOne(b.publish)
+		if b.conn.Steps >= publishSteps {
+			break
+		}
 	}
 	b.topics.Evaluator.charge(b.payer().Holder(), b.conn.Steps-before, began)
-	if len(b.parts) > 0 {
-		b.parts[0].recount()
-		b.measure(began)
-		b.schedule()
-	}
-}
-
-// publishNext publishes one message, or ends a part that has none left.
-func (b *publishBacklog) publishNext() {
-	part := b.parts[0]
-	if d := part.takeOne(b.conn); d != nil {
-		p := newDispatcher(part.r, part.origin)
-		p.resumes = b
-		b.done++
-		p.publishOrAdd(part.to, []*links.Delivery{d})
-		p.close()
+	if b.queue.Len() == 0 {
+		b.end()
 		return
 	}
-	if b.parts[0], b.parts = nil, b.parts[1:]; len(b.parts) == 0 {
-		b.end()
-	}
-	part.end()
+	b.measure(began)
+	b.schedule()
 }
 
-// end takes a backlog without parts out of its Topics.
+func (b *publishBacklog) publish(route publishRoute, d *links.Delivery) {
+	p := newDispatcher(d.From(), route.origin)
+	p.resumes = b
+	b.done++
+	p.publishOrAdd(route.to, []*links.Delivery{d})
+	p.close()
+}
+
+// end takes an empty backlog out of its Topics.
 func (b *publishBacklog) end() {
+	b.unlist()
 	t := b.topics
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -190,18 +204,6 @@ func (b *publishBacklog) end() {
 		delete(t.backlogs, b.conn)
 	}
 	t.hasBacklogs.Store(len(t.backlogs) > 0)
-}
-
-// sweep drops what has expired, about once a second.
-func (b *publishBacklog) sweep(now int64) {
-	if now-b.sweptAt < int64(time.Second) {
-		return
-	}
-	b.sweptAt = now
-	for _, p := range b.parts {
-		p.Expire(b.conn)
-		p.recount()
-	}
 }
 
 // A sharedFilterUse is the steps that the filter of a shared subscription has taken.
@@ -217,12 +219,8 @@ func (b *publishBacklog) measure(now int64) {
 	if took < backlogPatience/2 {
 		return
 	}
-	published, waiting, bytes := int(b.done-b.measuredDone), 0, int64(0)
-	for _, part := range b.parts {
-		waiting, bytes = waiting+part.len(), bytes+part.load()
-	}
+	published, waiting := int(b.done-b.measuredDone), b.queue.Len()
 	b.measuredAt, b.measuredDone = now, b.done
-	b.bytes.Store(bytes)
 	uses, hasSlow := b.takeSteps()
 	var all filterUsers
 	for _, use := range uses {

@@ -3,6 +3,7 @@ package forward
 import (
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/internal/forwarding/leftover"
 )
 
 // Receivers whose unsettled messages have reached their quota (links/kept.go).
@@ -15,7 +16,7 @@ func (a *Address) sweepQuotas() (found bool) {
 	}
 	for _, s := range a.dests.list {
 		found = s.checkQuota(nil) || found
-		if bytes, full := s.Kept(); a.waits.count > 0 && bytes >= littleBytes && !full && s.credit() > 0 {
+		if bytes, full := s.Kept(); a.waits.count > 0 && bytes >= leftover.MinHighBytes && !full && s.credit() > 0 {
 			a.dests.offer(s)
 			found = true
 		}

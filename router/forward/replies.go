@@ -150,7 +150,7 @@ func (r *replies) sweep(at int64) {
 	a.unlock(nil)
 	for _, s := range a.destinations() {
 		for _, l := range s.Carriers() {
-			locked(l, func(*transport.Conn) { a.Stats.DroppedUnread.Add(uint64(l.FreeLinks(s.Outlet))) })
+			locked(l, func(*transport.Conn) { a.Stats.CountDropped(dropUnread, l.FreeLinks(s.Outlet)) })
 		}
 	}
 	a.mu.Lock()

@@ -9,24 +9,14 @@ import (
 // An edge router leaves its shared subscriptions to the interior router (publish.go). If the uplink goes while
 // a message waits for it, the edge router serves them itself after all.
 
-// A republication is such a message. It is published under the lock of its sender's connection.
-type republication struct {
-	at *Address // the topic, or an address that leads up
-	entry
-	topics *Topics
-}
-
 // republish takes an entry that was for the uplink, and reports whether it did. It is called under no lock of
 // the address.
 func (a *Address) republish(e entry, by *transport.Conn) bool {
-	if e.d.Audience != links.Delegated || a.topics() == nil || a.subscriber() != nil {
+	t := a.topics()
+	if e.d.Audience != links.Delegated || t == nil || a.subscriber() != nil {
 		return false
 	}
-	sender := e.d.From().Conn()
-	sender.Post(transport.Post{To: &republication{a, e, a.topics()}})
-	if by != sender {
-		links.Kick(sender)
-	}
+	a.routeAgain(e, by, func() { t.publishLocally(a, e) })
 	return true
 }
 
@@ -38,37 +28,31 @@ func (a *Address) delegates(d *links.Delivery) bool {
 // missedUplink has a branch of d republished, because d goes only to receivers here after all. It leaves the
 // caller with a share of d, which must be forkable, and is called under the lock of the address.
 func (a *Address) missedUplink(d *links.Delivery, by *transport.Conn) {
-	if d.Shares() == 0 {
-		d.Compact()
-	}
-	d.Fork(2, false)
+	fork(d, 2, mayWait)
 	a.dropLater(newEntry(d.NextBranch(by)), causeNoReceiver)
 }
 
-// HandlePost implements transport.PostHandler.
-func (r *republication) HandlePost(*transport.Post) {
-	a, d, from := r.at, r.d, r.d.From()
-	if why, is := useless(d, from.Conn()); is {
-		a.drop(r.entry, why, from.Conn())
-		return
-	}
-	name := a.topicOf(d)
-	if r.kind != ownedEntry {
-		d.Fork(2, false)
-		if d = d.NextBranch(from.Conn()); r.kind == shareEntry && r.next() > 0 { // these have gone up
-			d.SkipUnmatched(r.next(), from.Conn())
+// publishLocally gives a message to the shared subscriptions here. It has waited at a, which is its topic or leads up.
+func (t *Topics) publishLocally(a *Address, e entry) {
+	d, from, name := e.d, e.d.From(), a.topicOf(e.d)
+	if e.kind != ownedEntry {
+		fork(d, 2, mayWait)
+		d = d.NextBranch(from.Conn())
+		if e.kind == shareEntry && e.next() > 0 { // these have gone up
+			d.SkipUnmatched(e.next(), from.Conn())
 		}
-		a.drop(r.entry, causeReceiverLeft, from.Conn())
+		a.drop(e, causeReceiverLeft, from.Conn())
 	}
 	d.Displace(from.Conn())
 	d.Audience = nil
-	p := newDispatcher(from, r)
-	if p.matchShared(r.topics, name); !r.topics.isConfigured(name) { // its receivers have not had their copy either
-		own := r.topics.Acquire(topicAddress(name))
+	p := newDispatcher(from, nil)
+	p.matchShared(t, name)
+	if !t.isConfigured(name) { // its receivers have not had their copy either
+		own := t.Acquire(topicAddress(name))
 		defer own.Forsake()
-		p.own, p.ownSide = own, r.topics.beyond.Side()
+		p.own, p.ownSide = own, t.beyond.Side()
 	}
-	p.publishMatched(r.topics.unlinked, []*links.Delivery{d})
+	p.publishMatched(t.unlinked, []*links.Delivery{d})
 	p.close()
 }
 
@@ -121,14 +105,6 @@ func (a *Address) countLostUpward(d *links.Delivery, n int, why lossCause) {
 		return
 	}
 	(&topicState{Topics: t}).countLoss(topicAddress(name).Key(), n, why)
-}
-
-// fed implements origin. The link has given credit for the message already.
-func (*republication) fed(*links.Receiver, *Address) {}
-
-// sendUp implements origin.
-func (*republication) sendUp(_ *dispatcher, _ *Address, batch []*links.Delivery) []*links.Delivery {
-	return batch
 }
 
 // matchShared is match for the shared subscriptions alone.

@@ -5,6 +5,7 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/internal/forwarding/pending"
 )
 
 // senders are the links that send to an address, and the gate that keeps new messages
@@ -16,6 +17,8 @@ type senders struct {
 	gate   atomic.Uint32            // a links.Gate; changed under the lock of the address
 
 	waiters map[waiter]struct{} // have met the full gate, also through a resolver; nil unless it is full, or an Interest waits
+	// unrouted is the memory of the pending messages of links that have ended.
+	unrouted atomic.Int64
 	// suspended counts the links that may feed another address which is full. They get credit only after
 	// a look at those addresses.
 	suspended atomic.Int32
@@ -133,9 +136,10 @@ func (a *Address) Join(r *links.Receiver) {
 	}
 }
 
-// Leave implements links.Forwarder. A link counts as a sender until its last message has been published.
+// Leave implements links.Forwarder. A link counts as a sender until its last message has been routed.
 func (a *Address) Leave(r *links.Receiver) {
-	if a.resolvers.load().parked.heldBy().postponesLeave(r, a.Leave) {
+	if pending.Holds(r) {
+		a.leaveLater(r)
 		return
 	}
 	if a.senderLeft(r); a.resolves() {

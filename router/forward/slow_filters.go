@@ -320,7 +320,7 @@ func (s *subscriber) countSkipped() bool {
 	}
 	t.mu.Unlock()
 	s.lag.missed += n
-	s.a.Stats.count(&s.a.Stats.DroppedSlow, int(n))
+	s.a.Stats.CountDropped(dropSlow, int(n))
 	s.a.countUnevaluated(int(n), lossSkipped)
 	return n > 0
 }

@@ -196,7 +196,7 @@ func (s *spreader) spread(d *links.Delivery) *links.Delivery {
 			s.p.add(a, d) // and from there to the twin
 			return nil
 		}
-		a.Stats.undelivered(d, 1, &a.Stats.DroppedNoDestination)
+		a.Stats.undelivered(d, 1, DropNoDestination)
 		d.DropBy(by, d.Declined())
 		return nil
 	}
@@ -205,8 +205,7 @@ func (s *spreader) spread(d *links.Delivery) *links.Delivery {
 		d.Order()
 	}
 	if slices.ContainsFunc(nextHops, func(h nextHop) bool { return h.backedUp }) {
-		d.Compact()
-		d.Fork(len(nextHops)+1, false)
+		fork(d, len(nextHops)+1, mayWait)
 	}
 	for _, h := range nextHops {
 		phase := h.Phase

@@ -1,6 +1,9 @@
 package forward
 
-import "sluice/amqp/transport"
+import (
+	"sluice/amqp/transport"
+	"sluice/router/internal/forwarding/leftover"
+)
 
 // StalledReceivers calls f for each receiver's link here that has stopped taking messages, with the bytes that wait for
 // it. A link has stopped if its socket is full, or if a message that arrived before the given time still waits for it.
@@ -50,7 +53,7 @@ func (b *filterBacklog) stalledBy(before int64) (c *transport.Conn, bytes int64)
 func (t *Topics) StalledByFilters(before int64, f func(c *transport.Conn, bytes int64)) {
 	for _, b := range t.allBacklogs() {
 		if s := b.heaviest.Load(); s != nil && s.owner() != nil && b.since < before {
-			f(s.owner(), b.bytes.Load())
+			f(s.owner(), b.queue.Bytes()+int64(b.queue.Len())*leftover.DeliveryBytes)
 		}
 	}
 }
@@ -63,7 +66,7 @@ func (l *lane) backlog(before int64) (bytes int64, old bool) {
 	for entries := range l.queue.Levels() {
 		for i := range entries {
 			d := entries[i].d
-			bytes += d.Content.Held() + int64(entries[i].left)*deliveryBytes
+			bytes += d.Content.Held() + int64(entries[i].left)*leftover.DeliveryBytes
 			old = old || d.Arrived < before
 		}
 	}

@@ -54,19 +54,6 @@ func (s *Stats) Add(o *Stats) {
 	}
 }
 
-// count adds n to one of the counters of s, or to its total once the address has been removed.
-func (s *Stats) count(counter *atomic.Uint64, n int) {
-	if totals := s.totals.Load(); totals != nil {
-		for _, c := range totals.beside(s) {
-			if c.from == counter {
-				c.to.Add(uint64(n))
-				return
-			}
-		}
-	}
-	counter.Add(uint64(n))
-}
-
 type counterPair struct{ to, from *atomic.Uint64 }
 
 // beside pairs each counter of s with that of o.
@@ -79,31 +66,6 @@ func (s *Stats) beside(o *Stats) []counterPair {
 		{&s.Accepted, &o.Accepted}, {&s.Rejected, &o.Rejected}, {&s.Released, &o.Released}, {&s.Unmatched, &o.Unmatched},
 		{&s.Modified, &o.Modified}, {&s.Presettled, &o.Presettled}, {&s.TimedOut, &o.TimedOut},
 		{&s.Delayed, &o.Delayed}, {&s.VeryDelayed, &o.VeryDelayed}, {&s.DroppedPresettled, &o.DroppedPresettled},
-	}
-}
-
-// undelivered counts n messages of d that no receiver gets here: as dropped for a cause, if they were sent settled or are
-// unchecked, and as sent back otherwise. What goes back to another router is for that one to count.
-func (s *Stats) undelivered(d *links.Delivery, n int, cause *atomic.Uint64) {
-	switch _, letter := Addressee(d.To()); {
-	case letter: // about credit, and repeated if it matters
-		return
-	case d.From().Peer().Private && !d.From().Peer().Router: // a reply of management, whose client has given up
-		return
-	case cause != &s.DroppedExpired && (d.SettledUpstream() || d.Returnable()):
-		cause = &s.GivenBack
-	case !d.Presettled() && !d.Unchecked():
-		cause = &s.SentBack
-	}
-	s.count(cause, n)
-}
-
-// CountLost counts n pre-settled or unchecked messages that were bound, and then failed or found no receiver.
-func (a *Address) CountLost(n int, failed bool) {
-	if s := &a.Stats; failed {
-		s.count(&s.DroppedFailed, n)
-	} else {
-		s.count(&s.DroppedNoDestination, n)
 	}
 }
 

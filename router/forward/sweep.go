@@ -109,7 +109,6 @@ func (a *Address) sweepRouters(now int64) {
 			s.NoteBottleneck(now, transport.BottleneckLinkCredit)
 		}
 		s.ExpireGrowth(now)
-		s.remainder.count(nil)
 		if s.ledger != nil {
 			s.ledger.ChargeBurst(0, s.underWay())
 		}

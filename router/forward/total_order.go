@@ -78,7 +78,7 @@ func (a *Address) track(d *links.Delivery) bool {
 
 // dropDuplicate is for a stream that has reached the address twice.
 func (a *Address) dropDuplicate(d *links.Delivery, by *transport.Conn) {
-	a.Stats.count(&a.Stats.DroppedAstray, 1)
+	a.Stats.CountDropped(dropLooping, 1)
 	d.DropUnmatched(by)
 }
 
@@ -106,7 +106,7 @@ func (m *multicast) orderStream(targets []*Destination, d *links.Delivery, by *t
 		}
 	}
 	if w.relayed = len(relays) > 0; w.relayed {
-		d.Fork(2, false)
+		fork(d, 2, asItIs)
 		w.d = d.NextBranch(by)
 		w.d.AssignTo(a, a.came, -1)
 		m.fanOutStream(relays, d, by)

@@ -142,18 +142,17 @@ func forkUp(a *Address, batch []*links.Delivery, by *transport.Conn) (up, here [
 	a.mu.Lock()
 	side := a.hooks.Beyond.Side()
 	a.mu.Unlock()
-	fork := func(d *links.Delivery) {
+	both := func(d *links.Delivery) {
 		a.markForked(d)
 		d.Order()
-		d.Compact() // which cannot be done once it is shared
-		d.Fork(2, false)
+		fork(d, 2, mayWait)
 		b := d.NextBranch(by)
 		b.Side, b.Audience = side, nil
 		here, up = append(here, b), append(up, d.NextBranch(by))
 	}
 	for _, d := range batch {
 		for part := range split(d, d.Forkable(), by) {
-			fork(part)
+			both(part)
 		}
 	}
 	return up, here

@@ -47,7 +47,7 @@ func (a *Address) keepsPlace(s *Destination) bool {
 // allowsVacancy reports whether one would keep no messages from other receivers than s.
 func (a *Address) allowsVacancy(s *Destination) bool {
 	switch {
-	case a.multicast != nil, a.topic != nil, a.HasFallback(), a.twin.primary.Load() != nil, a.memory().Short():
+	case a.multicast != nil, a.topic != nil, a.twin.Load() != nil, a.memory().Short():
 		return false
 	case a.closedToReceivers():
 		return false

@@ -320,6 +320,8 @@ var goroutines = map[string]string{
 	"router/router.go Start go":                                       "an embedded router; waited for by Close",
 	"router/internal/assembly/server/tasks.go launch Go":              "the control goroutines, listeners, connectors, TLS profiles and identity providers, also those that management makes; waited for by Router.Run",
 	"router/internal/assembly/login/renewal.go setDeadline AfterFunc": "ends a connection when its token expires; stopped when it ends before",
+
+	"router/internal/forwarding/leftover/leftover.go scheduleSweep AfterFunc": "recounts what departed links have left, once a second; stopped by Ledger.Close",
 }
 
 // isTasks recognizes the router's server.Tasks, which it waits for.

@@ -7,7 +7,7 @@
 // sends to is a target, with a hidden address of its own whose only destination is the link to the broker. So credit,
 // the three stages, streams, ttl and outcomes are those of any address, and a queue that is blocked delays no other until
 // its messages have used up the credit of the anonymous link. Package routes decides where the link goes, as if the
-// client had attached it, and a relay.Feed attaches it. Until then the messages are in a forward.Parking.
+// client had attached it, and a relay.Feed attaches it. Until then the messages are in a pending.Queue.
 //
 // A link ends only when all its messages have their outcomes, and pre-settled ones are sent unsettled for that. So
 // the next link to the address cannot overtake it, and a loss is counted.
@@ -24,7 +24,6 @@
 //	shared.go     the same for waypoints and auto-links, whose targets have no link
 //	withheld.go   outcomes of their messages for which a send would throw
 //	posting.go    messages in transactions
-//	remainder.go  what the user answers for when an anonymous link leaves
 //
 // Everything is guarded by the lock of the client's connection, also after that has closed.
 package ondemand

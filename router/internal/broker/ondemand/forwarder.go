@@ -3,24 +3,29 @@ package ondemand
 import (
 	"sluice/links"
 	"sluice/router/internal/broker/tether"
+	"sluice/router/internal/forwarding/leftover"
 )
+
+// A Forwarder is an address, or the anonymous terminus.
+type Forwarder interface {
+	links.Forwarder
+	links.GateExplainer
+}
 
 // A forwarder sorts the messages of one anonymous link, or of a link to a waypoint or auto-link. It implements links.Forwarder.
 type forwarder struct {
-	links.Forwarder // takes those for which there is no route
-	of              *Links
-	link            *links.Receiver
-	waypoint        string // the link's address, if it has one; then only postings are routed
+	Forwarder // takes those for which there is no route
+	of        *Links
+	link      *links.Receiver
+	waypoint  string // the link's address, if it has one; then only postings are routed
 
-	jms     bool // its messages wait for the broker of a waypoint or auto-link
-	routed  bool // a message has gone to a target
-	waiting int  // targets at which it has parked messages
-	left    bool
-	done    bool // the plain forwarder has heard of that
+	jms    bool // its messages wait for the broker of a waypoint or auto-link
+	routed bool // a message has gone to a target
+	left   bool
 }
 
 // Before returns the forwarder for a link that passes to plain what is not routed. Waypoint is empty for an anonymous link.
-func (c *Links) Before(plain links.Forwarder, waypoint string) links.Forwarder {
+func (c *Links) Before(plain Forwarder, waypoint string) links.Forwarder {
 	return &forwarder{Forwarder: plain, of: c, waypoint: waypoint}
 }
 
@@ -77,7 +82,7 @@ func (f *forwarder) Forks(to []byte, phase byte) bool {
 	return ok && plain.Forks(to, phase)
 }
 
-// Leave implements links.Forwarder. The plain forwarder hears of it behind the last message that may be for it.
+// Leave implements links.Forwarder.
 func (f *forwarder) Leave(r *links.Receiver) {
 	if f.link == nil { // it was never begun
 		f.Forwarder.Leave(r)
@@ -85,22 +90,9 @@ func (f *forwarder) Leave(r *links.Receiver) {
 	}
 	f.left = true
 	if f.routed {
-		f.of.leaveBehind(r)
+		leftover.ChargeLink(f.of.User, r)
 	}
-	f.leaveIfDone()
+	f.Forwarder.Leave(r)
 	delete(f.of.senders, f)
 	f.of.review()
-}
-
-// unpark notes that a target has no more parked messages of the link.
-func (f *forwarder) unpark() {
-	f.waiting--
-	f.leaveIfDone()
-}
-
-func (f *forwarder) leaveIfDone() {
-	if f.left && f.waiting == 0 && !f.done {
-		f.done = true
-		f.Forwarder.Leave(f.link)
-	}
 }

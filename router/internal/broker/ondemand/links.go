@@ -17,6 +17,7 @@ import (
 	"sluice/router/internal/base/deadline"
 	"sluice/router/internal/broker/transaction"
 	"sluice/router/internal/forwarding/leftover"
+	"sluice/router/internal/forwarding/pending"
 	"sluice/router/routes"
 	"sluice/router/table"
 )
@@ -75,13 +76,12 @@ type Links struct {
 	unsorted int                     // postings that have not reached their target
 	ended    atomic.Pointer[posting] // a stack of those of which their transactions have not heard
 
-	remainders []*remainder
-	timer      deadline.Timer // runs while there are targets, postings or remainders
-	posted     atomic.Bool    // review is due
-	reviewing  bool
-	lost       *amqp.Error // closes the connection, since an outcome is withheld; nil before
-	closed     func()      // nil until the connection has closed
-	closedAt   int64       // by clock.Now
+	timer     deadline.Timer // runs while there are targets or postings
+	posted    atomic.Bool    // review is due
+	reviewing bool
+	lost      *amqp.Error // closes the connection, since an outcome is withheld; nil before
+	closed    func()      // nil until the connection has closed
+	closedAt  int64       // by clock.Now
 }
 
 // A key names a target. A broker may have a queue and a topic of one name.
@@ -131,6 +131,9 @@ func (c *Links) take(from *forwarder, d *links.Delivery, capability string) bool
 
 func (c *Links) newTarget(k key) *target {
 	t := &target{of: c, key: k, state: unused}
+	t.parked = pending.Queue[*forwarder]{
+		Address: k.to, Reason: pending.BrokerAway, Drops: &c.Table.Past, IgnorePriority: true,
+	}
 	if c.targets == nil {
 		c.targets = make(map[key]*target)
 	}
@@ -219,7 +222,7 @@ func (c *Links) startTimer() {
 }
 
 func (c *Links) stopTimerIfIdle() {
-	if len(c.targets)+c.postings+len(c.remainders) == 0 {
+	if len(c.targets)+c.postings == 0 {
 		c.timer.Stop()
 		c.targets = nil
 	}
@@ -235,6 +238,5 @@ func (c *Links) sweep() {
 		t.recallVoid()
 		t.expire(c.conn.Now)
 	}
-	c.remainders = slices.DeleteFunc(c.remainders, func(m *remainder) bool { return !m.count() })
 	c.review()
 }

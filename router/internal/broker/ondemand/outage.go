@@ -33,7 +33,7 @@ func temporary(err *amqp.Error) bool {
 
 // awaitsBroker reports whether the parked messages stay after a refusal. Those of a transaction fail its commit instead.
 func (t *target) awaitsBroker(why *amqp.Error) bool {
-	return temporary(why) && t.parking != nil && t.key.coordinator == nil && tether.IsJMS(t.of.conn)
+	return temporary(why) && t.parked.Len() > 0 && t.key.coordinator == nil && tether.IsJMS(t.of.conn)
 }
 
 // retryLater keeps the messages parked until the next attempt.
@@ -67,7 +67,7 @@ func (t *target) attempt() {
 		if !t.resume() {
 			t.retryShared()
 		}
-	case t.parking == nil:
+	case t.parked.Len() == 0:
 		t.end()
 	default:
 		t.ask()
@@ -78,10 +78,10 @@ func (t *target) attempt() {
 // discardResent discards the parked messages that the client sends again on its next connection, and reports whether there were any.
 // Their outcomes are posted, and so come too late for a connection that is closed now.
 func (t *target) discardResent() (found bool) {
-	t.unpark(func(f *forwarder, batch []*links.Delivery) {
+	t.parked.Resume(func(f *forwarder, batch []*links.Delivery) {
 		for _, d := range links.Singly(slices.Clone(batch)) {
 			if !resent(d) {
-				t.park(f, d)
+				t.parked.Add(f, d)
 				continue
 			}
 			found = true
@@ -98,15 +98,17 @@ func resent(d *links.Delivery) bool {
 
 // giveUp drops the messages of a client that has gone. They are lost, since nobody hears their outcomes.
 func (t *target) giveUp(why string) {
-	t.empty(func(p *forward.Parking, _ []*forwarder) {
-		n := 0
-		for _, d := range p.Take() {
-			n += d.Len()
-			d.From().Drop(d, messaging.Released)
+	n := t.parked.Len()
+	if n == 0 {
+		return
+	}
+	t.parked.Resume(func(f *forwarder, batch []*links.Delivery) {
+		for _, d := range batch {
+			f.link.Drop(d, messaging.Released)
 		}
-		t.of.Table.Past.DroppedNoDestination.Add(uint64(n))
-		t.of.Lost(t.key.to, n, why)
 	})
+	t.of.Table.Past.CountDropped(forward.DropNoDestination, n)
+	t.of.Lost(t.key.to, n, why)
 }
 
 // Abandon implements leftover.Orphan.

@@ -235,9 +235,9 @@ func (t *target) recallVoid() {
 	if !slices.ContainsFunc(t.parts, func(p *part) bool { return p.open > 0 && p.void.Load() }) {
 		return
 	}
-	t.unpark(func(f *forwarder, batch []*links.Delivery) {
+	t.parked.Resume(func(f *forwarder, batch []*links.Delivery) {
 		for _, d := range f.discardVoid(batch) {
-			t.park(f, d)
+			t.parked.Add(f, d)
 		}
 	})
 	if (t.state == open || t.state == draining) && t.address.Measure().Waiting > 0 {

@@ -3,13 +3,13 @@ package ondemand
 import (
 	"bytes"
 	"cmp"
-	"slices"
 
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
+	"sluice/router/internal/forwarding/leftover"
 	"sluice/router/qd"
 )
 
@@ -43,9 +43,9 @@ func (f *forwarder) parkShared(batch []*links.Delivery) (rest []*links.Delivery)
 			d.AwaitBroker()
 		}
 		switch {
-		case t == nil, t.parking == nil && t.interest.Address.Takes():
+		case t == nil, t.parked.Len() == 0 && t.interest.Address.Takes():
 			rest = append(rest, d)
-		case t.parking != nil:
+		case t.parked.Len() > 0:
 			t.await(f, d)
 		default:
 			if t.await(f, d); t.interest.Address.Takes() { // just before the wait began
@@ -100,8 +100,10 @@ func (t *target) refresh() bool {
 // await parks a message until the address has a destination.
 func (t *target) await(from *forwarder, d *links.Delivery) {
 	from.routed = true
-	first := t.parking == nil
-	if t.park(from, d); first {
+	first := t.parked.Len() == 0
+	t.parked.Add(from, d)
+	if first {
+		t.outage.End() // of earlier messages, which have expired
 		t.interest.Await()
 		t.retryShared()
 	}
@@ -116,7 +118,7 @@ func (t *target) retryShared() {
 
 // resume forwards the parked messages if the address has a destination, and reports whether none is left.
 func (t *target) resume() bool {
-	if t.parking == nil {
+	if t.parked.Len() == 0 {
 		return true
 	}
 	isQueue := t.refresh()
@@ -127,7 +129,7 @@ func (t *target) resume() bool {
 		t.discardResent()
 	}
 	t.outage.End()
-	t.unpark(func(f *forwarder, batch []*links.Delivery) {
+	t.parked.Resume(func(f *forwarder, batch []*links.Delivery) {
 		if f.waypoint == "" {
 			f.Forwarder.Forward(f.link, batch)
 		} else { // the link may have left its address
@@ -161,13 +163,11 @@ func (g *gateChange) HandlePost(*transport.Post) {
 func (f *forwarder) returned(d *links.Delivery) {
 	c, t := f.of, f.sharedTarget(d)
 	if t == nil {
-		p := forward.NewParking(f.waypoint, -1, &c.Table.Past) // which counts it by what its sender hears
-		p.Add([]*links.Delivery{d}, c.conn)
-		p.Refuse(messaging.Released, c.conn)
+		c.Table.Past.Drop(d, messaging.Released)
 		return
 	}
 	if t.await(f, d); f.left {
-		c.leaveBehind(f.link)
+		leftover.ChargeLink(c.User, f.link)
 	}
 	if c.closed != nil {
 		c.User.Adopt(c, c.conn)
@@ -184,17 +184,8 @@ func (c *Links) endShared() {
 		if !c.conn.Opened() {
 			t.discardResent()
 		}
-		if t.parking == nil && (len(t.delayed.posts) == 0 || !c.conn.Opened()) {
+		if t.parked.Len() == 0 && (len(t.delayed.posts) == 0 || !c.conn.Opened()) {
 			t.end()
 		}
 	}
-}
-
-// takeParked returns the messages of p in the order of their arrival, which those that have come back may have lost.
-func (t *target) takeParked(p *forward.Parking) []*links.Delivery {
-	batch := p.Take()
-	if t.key.shared {
-		slices.SortStableFunc(batch, links.CompareArrival)
-	}
-	return batch
 }

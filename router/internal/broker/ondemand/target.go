@@ -14,6 +14,7 @@ import (
 	"sluice/router/forward"
 	"sluice/router/internal/broker/outage"
 	"sluice/router/internal/broker/transaction"
+	"sluice/router/internal/forwarding/pending"
 	"sluice/router/qd"
 	"sluice/router/relay"
 	"sluice/router/routes"
@@ -38,9 +39,8 @@ type target struct {
 	asking     bool                // the routes have not answered
 	outage     outage.Wait         // begun while the messages wait for a broker
 
-	parking *forward.Parking // nil while nothing is parked
-	senders []*forwarder     // of the parked messages
-	parts   []*part          // of its postings; some may have ended
+	parked pending.Queue[*forwarder]
+	parts  []*part // of its postings; some may have ended
 
 	interest *forward.Interest // nil unless the state is shared
 	delayed  delayedOutcomes
@@ -75,7 +75,7 @@ func (t *target) discard() {
 	if c.targets[t.key] == t {
 		delete(c.targets, t.key)
 	}
-	t.empty(func(p *forward.Parking, _ []*forwarder) { p.Refuse(messaging.Released, c.conn) })
+	t.parked.Refuse(messaging.Released)
 }
 
 // become changes the state, and keeps the counts of the connection.
@@ -118,7 +118,7 @@ func (t *target) take(from *forwarder, d *links.Delivery, capability string) boo
 		t.forward(from, []*links.Delivery{d})
 		return true
 	}
-	t.park(from, d)
+	t.parked.Add(from, d)
 	if t.state == unused && t.step(needed) {
 		t.ask()
 	}
@@ -144,48 +144,6 @@ func (t *target) forward(from *forwarder, batch []*links.Delivery) {
 	}
 	if len(batch) > 0 {
 		t.address.Forward(from.link, batch)
-	}
-}
-
-func (t *target) park(from *forwarder, d *links.Delivery) {
-	if t.parking == nil {
-		p := priority
-		if t.key.shared {
-			p = -1 // the address decides
-		}
-		t.parking = forward.NewParking(t.key.to, p, &t.of.Table.Past)
-	}
-	if !slices.Contains(t.senders, from) {
-		t.senders = append(t.senders, from)
-		from.waiting++
-	}
-	t.parking.Add([]*links.Delivery{d}, t.of.conn)
-}
-
-// unpark passes the parked messages on in their order, with the forwarders of their links.
-func (t *target) unpark(to func(*forwarder, []*links.Delivery)) {
-	t.empty(func(p *forward.Parking, senders []*forwarder) {
-		for batch := t.takeParked(p); len(batch) > 0; {
-			r, n := batch[0].From(), 1
-			for n < len(batch) && batch[n].From() == r {
-				n++
-			}
-			to(senders[slices.IndexFunc(senders, func(f *forwarder) bool { return f.link == r })], batch[:n])
-			batch = batch[n:]
-		}
-	})
-}
-
-// empty has f take what is parked.
-func (t *target) empty(f func(*forward.Parking, []*forwarder)) {
-	parking, senders := t.parking, t.senders
-	if parking == nil {
-		return
-	}
-	t.parking, t.senders = nil, nil
-	f(parking, senders)
-	for _, s := range senders {
-		s.unpark()
 	}
 }
 
@@ -227,7 +185,7 @@ func (t *target) answer(_ transport.Link, _ *frames.Attach, why *amqp.Error) {
 			t.discardResent()
 		}
 		t.outage.End()
-		t.unpark(t.forward)
+		t.parked.Resume(t.forward)
 	case t.state == attaching:
 		t.refuse(why)
 	default:
@@ -256,7 +214,7 @@ func (t *target) notRouted() {
 	if !t.step(noRoute) {
 		return
 	}
-	t.unpark(func(f *forwarder, batch []*links.Delivery) {
+	t.parked.Resume(func(f *forwarder, batch []*links.Delivery) {
 		plain := batch[:0]
 		for _, d := range batch {
 			plain = f.appendPlain(plain, d)
@@ -312,7 +270,7 @@ func (t *target) refuse(why *amqp.Error) {
 	if temporary(why) && t.key.coordinator == nil { // a commit fails with the reason
 		outcome = messaging.Released
 	}
-	t.empty(func(p *forward.Parking, _ []*forwarder) { p.Refuse(outcome, t.of.conn) })
+	t.parked.Refuse(outcome)
 	t.end()
 }
 
@@ -345,7 +303,7 @@ func (t *target) end() {
 	if !t.step(ended) {
 		return
 	}
-	if t.parking == nil {
+	if t.parked.Len() == 0 {
 		delete(t.of.targets, t.key)
 		return
 	}
@@ -356,7 +314,6 @@ func (t *target) end() {
 
 // expire ends what has lasted too long.
 func (t *target) expire(now int64) {
-	t.expireParked()
 	if now-t.delayed.since >= int64(withdrawalTime) {
 		t.passDelayed()
 	}
@@ -366,21 +323,10 @@ func (t *target) expire(now int64) {
 		t.refuse(amqp.Errorf(amqp.CondDetachForced, "the broker did not answer the attach within %v", attachTimeout))
 	case t.overdue():
 		t.end()
-	case t.state == shared && t.parking == nil && !t.refresh():
+	case t.state == shared && t.parked.Len() == 0 && !t.refresh():
 		t.end()
 	case unusedFor < int64(IdleTime):
-	case t.state == plain, t.state == open && t.idle(), t.state == shared && t.parking == nil:
+	case t.state == plain, t.state == open && t.idle(), t.state == shared && t.parked.Len() == 0:
 		t.end()
-	}
-}
-
-// expireParked applies the ttl of the parked messages. Those of a transaction stay, or they would fail its commit.
-func (t *target) expireParked() {
-	if t.parking == nil || t.key.coordinator != nil || t.parking.Expire(t.of.conn) > 0 {
-		return
-	}
-	t.empty(func(*forward.Parking, []*forwarder) {})
-	if t.state == shared {
-		t.outage.End() // the next message begins its own wait
 	}
 }

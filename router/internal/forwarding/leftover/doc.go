@@ -1,12 +1,13 @@
-// Package leftover makes users answer for the messages that their anonymous links have left
-// behind at a full address.
+// Package leftover is the account of what departed senders have left behind. It decides who has to wait for that,
+// and which messages may be dropped.
 //
 // An anonymous link has credit before its addresses are known, so no address can keep it out. A user who
 // attaches, sends and leaves again and again would fill the memory. Therefore the new anonymous links of
-// such a user get little credit until those addresses have room, and none if memory is scarce.
+// such a user get little credit until the messages have drained, and none if memory is scarce. A user is charged with:
 //
-// An edge router does not know which addresses are full at its interior router. It adds up what the
-// user's links have left there without an outcome.
+//   - each address that a link has left above its high mark (Account.Charge);
+//   - all that a link has undelivered, if some of it is pending or on its way to a broker (ChargeLink);
+//   - what is unsettled beyond an uplink, or held for a transaction (Account.SetBacklog).
 //
 // The router also keeps some messages of departed clients to try them again. Those end when it stops (orphans.go).
 package leftover

@@ -3,6 +3,7 @@ package leftover
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"sluice/amqp/transport"
 	"sluice/buffers"
@@ -15,6 +16,8 @@ type Ledger struct {
 	mu      lock.Mutex[Ledger]
 	users   map[string]*user
 	orphans map[Orphan]*transport.Conn
+	sweep   *time.Timer // nil unless there are backlogs
+	closed  bool
 }
 
 type user struct {
@@ -37,9 +40,9 @@ type Account struct {
 // Account returns that of a user.
 func (l *Ledger) Account(name string) Account { return Account{l, name} }
 
-// A Backlog is what a link has left behind at the address by which it sent to another router.
+// A Backlog is something that a departed client has left where no address of this router has a mark for it.
 type Backlog interface {
-	// Recount calls SetBacklog.
+	// Recount calls SetBacklog. It is called under no lock of an address, at least once a second.
 	Recount()
 }
 
@@ -54,8 +57,11 @@ func (a Account) GateChanged(by *transport.Conn) { a.update(by, func(u *user) { 
 func (a Account) SetBacklog(b Backlog, share float64, by *transport.Conn) (over bool) {
 	a.update(by, func(u *user) {
 		u.shares += share - u.backlogs[b]
-		if u.backlogs[b] = share; share == 0 {
+		if share == 0 {
 			delete(u.backlogs, b)
+		} else {
+			u.backlogs[b] = share
+			a.ledger.scheduleSweep()
 		}
 		u.over = u.shares >= 1 || u.over && u.shares > 0.5
 		over = u.over
@@ -71,6 +77,27 @@ func (a Account) Recount() {
 			list = slices.Collect(maps.Keys(u.backlogs))
 		}
 	})
+	for _, b := range list {
+		b.Recount()
+	}
+}
+
+// scheduleSweep is called under l.mu.
+func (l *Ledger) scheduleSweep() {
+	if l.sweep == nil && !l.closed {
+		l.sweep = time.AfterFunc(time.Second, l.recountAll)
+	}
+}
+
+// recountAll brings all backlogs up to date. Those that remain schedule the next sweep.
+func (l *Ledger) recountAll() {
+	var list []Backlog
+	l.mu.Lock()
+	l.sweep = nil
+	for _, u := range l.users {
+		list = slices.AppendSeq(list, maps.Keys(u.backlogs))
+	}
+	l.mu.Unlock()
 	for _, b := range list {
 		b.Recount()
 	}

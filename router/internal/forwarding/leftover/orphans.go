@@ -33,7 +33,10 @@ func (a Account) Disown(o Orphan) {
 func (l *Ledger) Close() {
 	l.mu.Lock()
 	orphans := l.orphans
-	l.orphans = nil
+	l.orphans, l.closed = nil, true
+	if l.sweep != nil {
+		l.sweep.Stop()
+	}
 	l.mu.Unlock()
 	for o, conn := range orphans {
 		conn.Owner().(transport.Locker).Do(func(*transport.Conn) { o.Abandon() })

@@ -1,0 +1,55 @@
+package forward
+
+import "sluice/links"
+
+// The reasons for which a forwarder withholds credit. A link can also run out of credit behind an open gate, because
+// its messages cannot be routed yet. For that, pending.ReasonOf has the reason, such as "broker-away",
+// "reconfiguration" or "filter-backlog".
+const (
+	waitNoReceiver       links.WaitReason = "no-receiver"
+	waitPollGap          links.WaitReason = "poll-gap" // the only receiver is between two polls
+	waitAddressFull      links.WaitReason = "address-full"
+	waitMulticastFull    links.WaitReason = "multicast-full"
+	waitSubscriptionFull links.WaitReason = "subscription-full" // see congested
+	waitDownstreamFull   links.WaitReason = "downstream-full"   // a subscription, or the target of a binding
+	waitDiscovery        links.WaitReason = "discovery"         // of the receivers beyond an uplink
+	waitDepartedSenders  links.WaitReason = "departed-senders"  // they have left too much behind
+)
+
+// GateFor implements links.Forwarder.
+func (a *Address) GateFor(r *links.Receiver) links.Gate {
+	gate, _ := a.ExplainGate(r)
+	return gate
+}
+
+// ExplainGate implements links.GateExplainer. It decides whether a link to the address gets credit. A link that gets
+// none is woken when it should ask again.
+func (a *Address) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason) {
+	gate := a.Gate()
+	for gate == links.GateFull && !a.await(r) {
+		gate = a.Gate()
+	}
+	full, client := gate == links.GateFull, !r.Peer().Router
+	switch {
+	case full && a.isWildcard():
+		return links.GateClosed, waitSubscriptionFull
+	case client && a.multicast == nil && a.onlyVacancy():
+		return links.GateClosed, waitPollGap
+	case full && a.multicast == nil:
+		return links.GateFull, waitAddressFull
+	case full && (client || a.multicast.holdsUp(r)):
+		return links.GateFull, waitMulticastFull
+	case client && a.discovering():
+		return links.GateFull, waitDiscovery
+	case a.feedsFull(r):
+		return links.GateFull, waitDownstreamFull
+	case gate != links.GateClosed && a.unroutedFull():
+		return links.GateFull, waitDepartedSenders
+	case gate != links.GateClosed, a.Welcomes(r.Info()):
+		return links.GateOpen, ""
+	}
+	if fallback := a.fallsBack(r); fallback != nil {
+		return fallback.ExplainGate(r)
+	}
+	return links.GateClosed, waitNoReceiver
+}

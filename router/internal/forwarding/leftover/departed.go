@@ -1,0 +1,87 @@
+package leftover
+
+import (
+	"iter"
+
+	"sluice/buffers"
+	"sluice/links"
+)
+
+const (
+	// DeliveryBytes is about what a message takes besides its bytes.
+	DeliveryBytes = 1 << 10
+	// MinHighBytes is the lowest that a high mark gets when memory is short.
+	MinHighBytes = 1 << 20
+	// highBytes is how much the departed links of one user may leave where no address has a mark for it.
+	highBytes = 16 << 20
+	// minLinkBytes is the least that such a link counts, since it may keep a link to a broker open.
+	minLinkBytes = 64 << 10
+)
+
+// Affordable lowers a high mark while memory is short.
+func Affordable(memory *buffers.Pool, high int64) int64 {
+	return min(high, max(memory.Share(), MinHighBytes))
+}
+
+// Undelivered estimates the memory of the messages that a link has left behind, wherever in this router they wait.
+func Undelivered(r *links.Receiver) int64 {
+	bytes := r.Undelivered()
+	meanSize := max(int64(r.Counters.Bytes/max(r.Counters.Deliveries, 1)), 1)
+	return bytes + bytes/meanSize*DeliveryBytes
+}
+
+// ChargeLink charges a user with the undelivered messages of a link that has ended, until they have left.
+// Charging the link again only brings that up to date.
+func ChargeLink(a Account, r *links.Receiver) { departedLink{a, r}.Recount() }
+
+// A departedLink implements Backlog.
+type departedLink struct {
+	user Account
+	link *links.Receiver
+}
+
+func (l departedLink) Recount() {
+	var share float64
+	if bytes := Undelivered(l.link); bytes > 0 {
+		share = float64(max(bytes, minLinkBytes)) / float64(Affordable(l.link.Conn().Holder().Pool(), highBytes))
+	}
+	l.user.SetBacklog(l, share, nil)
+}
+
+// A Selector picks messages.
+type Selector = func(*links.Delivery) bool
+
+// Expendable selects the messages that r, which has ended, may lose above a high mark: those that its client will send
+// again, and all of an anonymous link if memory has run out. Other links are stopped by their address before that.
+func Expendable(r *links.Receiver, memory *buffers.Pool) Selector {
+	outOfMemory := r.Anonymous() && memory.Limit() > 0 && memory.Free() < 0
+	return func(d *links.Delivery) bool {
+		if d.From() != r {
+			return false
+		}
+		resent := !r.ClosedCleanly() && !d.Presettled() && !d.Settled()
+		return resent || outOfMemory
+	}
+}
+
+// Newest returns a Selector for one pass over a queue. It picks so many expendable messages and bytes from the end.
+func Newest(queue iter.Seq[*links.Delivery], messages int, bytes int64, expendable Selector) Selector {
+	keepMessages, keepBytes := -messages, -bytes
+	for d := range queue {
+		if expendable(d) {
+			keepMessages += d.Left()
+			keepBytes += unboundBytes(d)
+		}
+	}
+	return func(d *links.Delivery) bool {
+		if !expendable(d) {
+			return false
+		}
+		keepMessages -= d.Left()
+		keepBytes -= unboundBytes(d)
+		return keepMessages < 0 || keepBytes < 0
+	}
+}
+
+// unboundBytes is about the size of the messages of d that have no receiver yet.
+func unboundBytes(d *links.Delivery) int64 { return d.Size() * int64(d.Left()) / int64(d.Len()) }

@@ -1,0 +1,194 @@
+package pending
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"sluice/amqp/clock"
+	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/internal/base/deadline"
+	"sluice/router/internal/base/queue"
+)
+
+// sweepInterval is how often a queue looks for expired messages, while it has any with a ttl.
+const sweepInterval = time.Second
+
+// A Dropper counts a message that is never routed, and gives it its outcome.
+type Dropper interface {
+	Drop(d *links.Delivery, outcome messaging.DeliveryState)
+}
+
+// A Queue holds messages of one connection for one address. Each has a T, which is what the queue's owner needs to
+// route it later. The exported fields are set before the first Add.
+type Queue[T comparable] struct {
+	Address string
+	Reason  links.WaitReason
+	Drops   Dropper
+	// IgnorePriority makes Resume keep the order in which the messages were sent, also if some have come back late.
+	IgnorePriority bool
+
+	unbound
+	entries  queue.Queue[entry[T]]
+	messages atomic.Int64
+	bytes    atomic.Int64
+	sweep    deadline.Timer
+}
+
+type entry[T comparable] struct {
+	d     *links.Delivery
+	route T
+}
+
+// Len is the number of messages. It may be called from anywhere.
+func (q *Queue[T]) Len() int { return int(q.messages.Load()) }
+
+// Bytes is their size, as far as they have arrived. It may be called from anywhere.
+func (q *Queue[T]) Bytes() int64 { return q.bytes.Load() }
+
+// AddressOf returns the address of the messages that wait at a place, if that is a Queue.
+func AddressOf(place links.Address) (name string, isQueue bool) {
+	q, isQueue := place.(interface{ address() string })
+	if !isQueue {
+		return "", false
+	}
+	return q.address(), true
+}
+
+func (q *Queue[T]) address() string { return q.Address }
+
+// Add takes messages that have not been forked.
+func (q *Queue[T]) Add(route T, batch ...*links.Delivery) {
+	for _, d := range batch {
+		if d.Aborted() {
+			q.Drops.Drop(d, d.GivenUp())
+			continue
+		}
+		d.MoveTo(nil)
+		d.AssignTo(q, 0, -1)
+		d.Compact()
+		q.entries.Push(d.Priority, entry[T]{d, route})
+		q.messages.Add(int64(d.Left()))
+		q.bytes.Add(d.Wait())
+		hold(d.From(), q.Reason)
+		q.watchDeadline(d)
+	}
+}
+
+// Resume empties the queue, and passes the messages to forward in batches of one link. Forward may add them again.
+func (q *Queue[T]) Resume(forward func(route T, batch []*links.Delivery)) {
+	all := q.remove(func(*links.Delivery) bool { return true })
+	if q.IgnorePriority {
+		slices.SortStableFunc(all, func(a, b entry[T]) int { return links.CompareArrival(a.d, b.d) })
+	}
+	for len(all) > 0 {
+		from, route := all[0].d.From(), all[0].route
+		var batch []*links.Delivery
+		for len(all) > 0 && all[0].d.From() == from && all[0].route == route {
+			all[0].d.MoveTo(nil)
+			batch = append(batch, all[0].d)
+			all = all[1:]
+		}
+		forward(route, batch)
+		release(from, q.Reason, len(batch))
+	}
+}
+
+// ResumeOne passes the next message to forward, or drops it if it has expired. The queue must not be empty.
+func (q *Queue[T]) ResumeOne(forward func(route T, d *links.Delivery)) {
+	e := *q.entries.Peek()
+	from, d := e.d.From(), e.d
+	if d.Len() > 1 {
+		d = e.d.Next(from.Conn())
+		e.d.Shrink(d.Size())
+		q.messages.Add(-1)
+		q.bytes.Add(-d.Size())
+	}
+	if d == e.d || e.d.Left() == 0 {
+		q.uncount(q.entries.Pop().d)
+		defer release(from, q.Reason, 1)
+	}
+	if e.d.Left() == 0 {
+		e.d.Release()
+	}
+	d.MoveTo(nil)
+	if expired(d) {
+		q.Drops.Drop(d, d.Expired())
+		return
+	}
+	forward(e.route, d)
+}
+
+// Refuse drops all messages with an outcome.
+func (q *Queue[T]) Refuse(outcome messaging.DeliveryState) {
+	q.dropIf(func(*links.Delivery) bool { return true }, func(*links.Delivery) messaging.DeliveryState { return outcome })
+}
+
+// Grew implements links.Address.
+func (q *Queue[T]) Grew(d *links.Delivery, n int64, _ *transport.Conn) {
+	if d.Grow(n) {
+		q.bytes.Add(n)
+	}
+}
+
+// Withdraw implements links.Address.
+func (q *Queue[T]) Withdraw(aborted *links.Delivery, _ *transport.Conn) {
+	q.dropIf(func(d *links.Delivery) bool { return d == aborted }, (*links.Delivery).GivenUp)
+}
+
+// expired reports whether the ttl of d has run out. A message of a transaction stays, or it would fail the commit.
+func expired(d *links.Delivery) bool { return d.Posting() == nil && d.Expires(clock.Now()) }
+
+func (q *Queue[T]) watchDeadline(d *links.Delivery) {
+	if d.Deadline != 0 && !q.sweep.Running() {
+		q.sweep.Set(d.From().Conn(), sweepInterval, q.expire)
+	}
+}
+
+func (q *Queue[T]) expire() {
+	q.dropIf(expired, (*links.Delivery).Expired)
+	for entries := range q.entries.Levels() {
+		for _, e := range entries {
+			q.watchDeadline(e.d)
+		}
+	}
+}
+
+func (q *Queue[T]) dropIf(matches func(*links.Delivery) bool, outcome func(*links.Delivery) messaging.DeliveryState) {
+	for _, e := range q.remove(matches) {
+		from := e.d.From()
+		q.Drops.Drop(e.d, outcome(e.d))
+		release(from, q.Reason, 1)
+	}
+}
+
+// remove takes entries out of the queue, in order. The caller calls release for them.
+func (q *Queue[T]) remove(matches func(*links.Delivery) bool) (removed []entry[T]) {
+	q.entries.Remove(func(e *entry[T]) bool {
+		if !matches(e.d) {
+			return false
+		}
+		q.uncount(e.d)
+		removed = append(removed, *e)
+		return true
+	})
+	return removed
+}
+
+func (q *Queue[T]) uncount(d *links.Delivery) {
+	q.bytes.Add(-d.Resume())
+	if q.messages.Add(-int64(d.Left())) == 0 {
+		q.sweep.Stop()
+	}
+}
+
+// unbound has the methods of links.Address that concern messages with a receiver. They are never called for a pending one.
+type unbound struct{}
+
+func (unbound) Retry(*links.Delivery, *transport.Conn)    {}
+func (unbound) TakeBack(*links.Delivery, *transport.Conn) {}
+func (unbound) Spread(int64, *transport.Conn)             {}
+func (unbound) Kept(int64)                                {}
+func (unbound) Expired(*links.Delivery, int)              {}

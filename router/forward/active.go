@@ -67,7 +67,7 @@ func (a *Address) deactivate() {
 
 // activateIfWaiting is for changes other than the arrival of a message.
 func (a *Address) activateIfWaiting() {
-	if !a.active && (a.share != nil || a.discovering() || a.holdsBack()) {
+	if !a.active && (a.remote.isInUse() || a.discovering() || a.holdsBack()) {
 		a.activate()
 	}
 }
@@ -78,27 +78,18 @@ func (a *Address) holdsBack() bool {
 		return true
 	}
 	gate := a.Gate()
-	return gate == links.GateFull || gate == links.GateClosed && len(a.senders.all) > 0 || a.wanted() > 0
-}
-
-// wanted is the number of messages that wait at other routers for the receivers here.
-func (a *Address) wanted() (n int) {
-	if a.share.supplies() {
-		n = a.share.supply.Wanted()
-	}
-	if a.metering != nil {
-		n += a.metering.sums.wanted
-	}
-	return n
+	return gate == links.GateFull || gate == links.GateClosed && len(a.senders.all) > 0 || a.remote.wanted() > 0
 }
 
 // idle tells whether Sweep will find nothing to do until something else happens.
 func (a *Address) idle(now int64) bool {
-	if x := a.share; x != nil && (x.demand != nil || x.supply == nil || !x.supply.Idle(now) || x.listed || len(x.draining) > 0) {
+	switch {
+	case !a.remote.idle(now), a.holdsBack(), a.discovering(), a.Visited(), a.indirect > 0:
+		return false
+	case a.senders.streamed, a.skipsAny(), a.vacancy() != nil, a.backlog() != nil:
 		return false
 	}
-	return !a.holdsBack() && !a.discovering() && !a.Visited() && !a.senders.streamed && !a.skipsAny() && a.vacancy() == nil &&
-		a.indirect == 0 && a.backlog() == nil && !slices.ContainsFunc(a.dests.list, func(d *Destination) bool { return !d.Idle() })
+	return !slices.ContainsFunc(a.dests.list, func(s *Destination) bool { return !s.Idle() })
 }
 
 // Retire ends the sweeps of an address that has left its table.

@@ -11,16 +11,14 @@ import (
 	"sluice/router/internal/base/lock"
 )
 
-// An Address matches deliveries with destinations. This file is the path of a message,
-// from top to bottom:
+// An Address matches deliveries with destinations. This file is the path of a message:
 //
-//	Forward ─► resolvers ─► enqueue ─► forward ─► choose ─► bind ─► flush
-//	                                      │          ▲
-//	                                      ▼          │
-//	                                     wait ─► match, step
+//	Forward ─► resolvers ─► enqueue ─► distributor ─► bound ─► flush
+//	                                      │    ▲
+//	                                      ▼    │
+//	                                   wait ─► match
 //
-// What the path needs to know is in parts that look after themselves. The lock guards
-// them, too.
+// The address owns the lock, and passes events between its parts, which own the state.
 type Address struct {
 	Key   string
 	known string // what other routers call it
@@ -46,17 +44,14 @@ type Address struct {
 	touched []*Destination // of them, those with bindings that are not in their queues yet
 	senders senders        // who sends to the address, and the gate that keeps them from it
 	waits   waiting        // what waits
-	sides   sides          // of edge connections
 
 	discoverBy atomic.Int64 // until when senders wait to hear of receivers beyond the uplink; 0 if they do not
 
 	// Each is nil for an address that does without it.
 	multicast *multicast              // messages for all destinations
-	selection *selection              // filters of the destinations
 	streams   *streams                // incomplete messages that fork
 	replies   *replies                // of services, to a client
-	share     *sharing                // credit between sluice routers
-	metering  *metering               // credit over edge connections
+	remote    *remoteCredit           // credit between routers, and for brokers
 	topic     *topicState             // of a topic, or of the hidden address of a subscription
 	twin      atomic.Pointer[Address] // the fallback, or the address that this one is for
 	resolvers optionalResolvers       // bindings to other addresses, and implicit subscriptions
@@ -66,11 +61,13 @@ type Address struct {
 func NewAddress(key string, t Treatment, h Hooks) *Address {
 	name, _ := address.ParseKey(key)
 	a := &Address{Key: key, known: name.Known(), Treatment: t, hooks: h}
+	a.dests.distribution = t.Distribution
 	switch {
 	case t.Distribution == Multicast:
-		a.multicast = &multicast{a: a}
+		a.multicast = new(multicast)
+		a.waits.fanOut = &a.multicast.load
 	case forReplies(key):
-		a.replies = &replies{a: a}
+		a.replies = new(replies)
 	}
 	a.senders.gate.Store(uint32(links.GateClosed))
 	return a
@@ -100,118 +97,66 @@ func (a *Address) Forward(r *links.Receiver, batch []*links.Delivery) {
 func (a *Address) enqueue(batch []*links.Delivery, by *transport.Conn) (full *Address) {
 	a.mu.Lock()
 	if a.suspended {
+		a.mu.Unlock()
 		return a.enqueueAtSuccessor(batch, by)
 	}
-	if a.selection != nil || a.subscriber().screens() || a.backlog().len() > 0 {
-		return a.enqueueFiltered(batch, by)
+	var filters *evaluation
+	decided := !a.backlog().takesAll()
+	if decided && (a.dests.selection != nil || a.subscriber().screens()) {
+		filters = a.newEvaluation()
+		evaluator := a.evaluator()
+		a.mu.Unlock()
+		decided = filters.runInline(batch, evaluator != nil, by)
+		a.mu.Lock()
+		if !decided {
+			a.ensureBacklog(evaluator)
+		}
 	}
-	return a.admit(batch, nil, by)
+	var unrouted []*links.Delivery
+	if decided {
+		unrouted = a.admit(batch, filters, by)
+	} else {
+		a.backlog().push(batch, filters, by)
+	}
+	if a.full() {
+		full = a
+	}
+	a.unlock(by)
+	if decided && filters != nil {
+		filters.release()
+	}
+	if len(unrouted) > 0 {
+		return a.reroute(unrouted, by)
+	}
+	return full
 }
 
-// admit is the rest of enqueue, once the filters have been evaluated, if there are any. It unlocks the address.
-func (a *Address) admit(batch []*links.Delivery, filters *evaluation, by *transport.Conn) (full *Address) {
+// admit distributes messages whose filters have been evaluated, if there are any.
+// If the address has no destination, it returns the messages.
+func (a *Address) admit(batch []*links.Delivery, filters *evaluation, by *transport.Conn) (unrouted []*links.Delivery) {
 	freed := false // reserved credit, which others take if the message does not
 	if filters != nil {
 		batch, freed = filters.apply(a, batch, by)
 	}
 	if len(a.dests.list) == 0 {
-		a.mu.Unlock()
-		return a.reroute(batch, by)
+		return batch
 	}
 	a.activate()
 	a.dests.run = run{rest: int32(links.Messages(batch))}
 	for _, d := range batch {
-		if d.Metered && a.arrivedMetered(d, by) {
+		if d.Metered && a.remote.arrivedMetered(d, by) {
 			freed = true
 		}
 		if filters != nil {
 			a.forwardFiltered(d, filters, by)
 		} else {
-			a.forward(d, by)
+			a.distributor().forward(a, d, by)
 		}
 	}
-	if !a.flush(by) || freed || a.share.supplies() && a.share.supply.Renews() {
+	if !a.flush(by) || freed || a.remote.renews() {
 		a.match(by)
 	}
-	if a.Gate() == links.GateFull {
-		full = a
-	}
-	a.unlock(by)
-	return full
-}
-
-// arrivedMetered accounts for d, which has come on the credit of a link with a meter. It reports whether that
-// has freed credit of a receiver.
-func (a *Address) arrivedMetered(d *links.Delivery, by *transport.Conn) (freed bool) {
-	if a.metering == nil {
-		return false
-	}
-	from := a.laneOf(d).source
-	return from != nil && from.arrived(d.Len(), by)
-}
-
-// arrivedByName accounts for d, which a partner has sent to this router.
-func (a *Address) arrivedByName(l *lane, d *links.Delivery, by *transport.Conn) {
-	a.shares().lend(by).Arrived(now(by), l.router, d.Len(), d.OnCredit(), creditSize(d))
-	if a.share.supply.Starved(now(by)) {
-		d.From().NoteStarved(by)
-	}
-}
-
-// forward brings a message to its destinations, or lets it wait. Messages that have come together
-// are shared out.
-func (a *Address) forward(d *links.Delivery, by *transport.Conn) {
-	a.enter(d)
-	if a.multicast != nil {
-		a.multicast.forward(d, by)
-		return
-	}
-	if d.AwaitsOrder() && !a.track(d) && a.Key[0] == byte(address.Mobile) {
-		a.dropDuplicate(d, by)
-		return
-	}
-	l := a.laneOf(d)
-	if l.router != nil {
-		a.arrivedByName(l, d, by)
-	}
-	if s := a.subscriber(); s.behind() {
-		s.skip(l, d, by)
-		return
-	}
-	if l.ahead(a.priorityOf(d)) {
-		a.wait(l, newEntry(d), by)
-		return
-	}
-	for {
-		s := a.choose(l, d, by)
-		if s == nil {
-			a.stay(l, d, by)
-			return
-		}
-		if d.Shares() > 0 {
-			d = a.branch(d, by)
-		}
-		goes := true
-		if a.takesRun(s, d) {
-			goes = a.bindRun(l, d, s, by) != nil
-		} else {
-			one := d.Next(by)
-			if goes = a.bind(l, one, s, by); !goes {
-				a.wait(l, newEntry(one), by)
-			}
-			if one == d {
-				return
-			}
-		}
-		switch {
-		case d.Left() == 0:
-			d.Release()
-			return
-		case !goes:
-			a.wait(l, newEntry(d), by)
-			return
-		}
-	}
+	return nil
 }
 
 // enter makes d a delivery of the address, unless it is a share of one that others have too.
@@ -230,119 +175,20 @@ func (a *Address) branch(share *links.Delivery, by *transport.Conn) *links.Deliv
 	return d
 }
 
-// stay is for a message that nobody can take now.
-func (a *Address) stay(l *lane, d *links.Delivery, by *transport.Conn) {
-	switch e := newEntry(d); {
-	case a.dests.nowhere(l):
-		a.dropLater(e, causeNoReceiver)
-	case a.share.misplaced(l, d, by), a.share.followsReturn(l, d, by):
-		a.share.gaveBack(l, d.Left())
-		a.drop(e, causeReturned, by)
-	default:
-		a.wait(l, e, by)
-	}
-}
-
-// choose returns the destination for d, which is in l; nil if there is none now.
-func (a *Address) choose(l *lane, d *links.Delivery, by *transport.Conn) *Destination {
-	if a.dests.partners > 0 {
-		a.shares().ask()
-	}
-	if a.share.awaitsReturn(l, by) || a.streams.recalls() && !l.Ordered {
-		return nil
-	}
-	a.share.reserve(l, by)
-	if a.Distribution == Closest && (len(a.dests.list) != 1 || a.metering == nil) { // a sole edge router takes bursts
-		return a.dests.closest(l, d, a.share)
-	}
-	return a.dests.balanced(l, d, a.share)
-}
-
-// bind gives d to s, and takes the caller's reference. If there is no way to s now, it
-// returns false, and does neither.
-func (a *Address) bind(l *lane, d *links.Delivery, s *Destination, by *transport.Conn) bool {
-	if d.NeedsPlace() && !s.Relays() {
-		if dealt, left := a.bindOrdered(l, d, s, by); dealt {
-			return left
-		}
-	}
-	if a.streams.relayedTo(s, d); s.Slow() {
-		d.Compact()
-	}
-	if s.partner != nil {
-		return a.sendTo(s, l, d, by)
-	}
-	c := s.Bind(d, by, a.keep(s, d))
-	if c == nil {
-		return false
-	}
-	a.bound(s, 1, c.Apart(), by)
-	a.took(s, l, 1, by)
-	return true
-}
-
-// takesRun tells whether s can take several messages of d together.
-func (a *Address) takesRun(s *Destination, d *links.Delivery) bool {
-	return d.Len() > 1 && s.credit() > 0 && s.TakesRun(d)
-}
-
-// bindRun gives the next messages of d to s: as many in a row as it is due, and has room for. It returns
-// their copy; nil if there is no way to s now.
-func (a *Address) bindRun(l *lane, d *links.Delivery, s *Destination, by *transport.Conn) *links.Copy {
-	c := s.BindSome(d, a.share.free(s, l, a.dests.inARow(s, d.Left())), by, a.keep(s, d))
-	if c == nil {
-		return nil
-	}
-	n := c.Len()
-	a.dests.gave(n - 1)
-	if s.partner != nil {
-		a.address(s, c, s.ledger.Use(n), by)
-	}
-	a.bound(s, n, c.Apart(), by)
-	a.took(s, l, n, by)
-	return c
-}
-
-// Bounds of what an address keeps for edge connections whose outcomes do not come.
-const (
-	maxKeptBytes    = 64 << 20
-	maxKeptMessages = 1 << 15 // for each connection
-)
-
-// keep tells for which case d is kept once it has been sent to s. What is kept for the loss of a receiver
-// needs no bound here: a destination that has reached its quota has no room.
-func (a *Address) keep(s *Destination, d *links.Delivery) links.Keep {
-	switch {
-	case a.Redeliver && a.topic != nil && !d.Presettled() && d.Complete(): // a shared subscription
-		return links.KeepForRefusal
-	case a.Redeliver && !d.Settled() && d.Complete(), s.KeepsForRollback(d):
-		return links.KeepForLoss
-	case s.Prefetches(d) && s.Load() < maxKeptMessages:
-		return links.KeepForRelease
-	case s.partner != nil, s.far() && d.Settled() && d.Complete():
-		return links.KeepForReturn
-	case s.side != nil && !s.far() && s.Link().Reports() && a.affordsKeeping(s, d):
-		return links.KeepForReturn
-	case d.AwaitsBroker() && d.Complete() && (s.far() || s.side != nil) && a.retained.Load() < maxKeptBytes:
-		return links.KeepForReturn
-	}
-	return links.KeepNot
-}
-
-// affordsKeeping applies the bounds for edge connections. A recalled stream is exempt: it has been kept until now,
-// and may have to come back to its place.
-func (a *Address) affordsKeeping(s *Destination, d *links.Delivery) bool {
-	return a.retained.Load() < maxKeptBytes && s.Load() < maxKeptMessages || d.NeedsPlace() && !d.AwaitsOrder()
-}
-
 // bound notes that n messages have been bound to s, and will leave with its batch.
 func (a *Address) bound(s *Destination, n int, apart bool, by *transport.Conn) {
 	if s.Batched() == n {
 		a.touched = append(a.touched, s)
 	}
-	a.metering.touchSide(s.side)
-	if !apart {
-		s.takeCredit(n, by)
+	a.remote.touchSide(s.side)
+	if apart { // a stream on a link of its own takes no credit
+		return
+	}
+	if a.remote != nil {
+		a.remote.measurePace(s, n, by)
+	}
+	if !s.far() {
+		s.takeCredit(n)
 	}
 }
 
@@ -369,12 +215,18 @@ func (a *Address) match(by *transport.Conn) {
 		a.dests.run = run{rest: a.waits.count}
 		a.waits.unstick()
 		for {
-			l := a.waits.first(a.share, a.metering)
-			a.share.grant(l, by)
+			l := a.waits.first(a.remote)
+			switch {
+			case !a.remote.supplies():
+			case a.implicit().lends():
+				a.remote.grantFixed(standInCredit, by)
+			case !a.streams.recalls():
+				a.remote.grant(l, by)
+			}
 			if l == nil {
 				break
 			}
-			if !a.step(l, by) {
+			if !(anycast{}).step(a, l, by) {
 				a.waits.pass(l)
 			}
 		}
@@ -384,62 +236,9 @@ func (a *Address) match(by *transport.Conn) {
 	}
 	a.recallStranded(by)
 	if a.waits.sweep(fewLanes); buffers.Poisoned {
-		a.checkEdgeLanes()
+		a.remote.checkEdgeLanes()
 	}
 	a.watermark(by)
-}
-
-// step gives the next delivery of a lane away, if it can.
-func (a *Address) step(l *lane, by *transport.Conn) bool {
-	d := l.head()
-	s := a.choose(l, d, by)
-	if s == nil {
-		a.refuse(l)
-		return false
-	}
-	if l.isRequest() {
-		l.source.reserve(s, by)
-		return true
-	}
-	if why, is := useless(d, by); is {
-		e := a.pop(l)
-		a.share.gaveBack(l, int(e.left))
-		a.dropLocked(e, why, by)
-		return true
-	}
-	if d.Shares() > 0 {
-		d = a.branch(d, by)
-		a.exchangeHead(l, d)
-	}
-	if a.takesRun(s, d) {
-		c := a.bindRun(l, d, s, by)
-		if c != nil {
-			a.gave(l, c.Len(), c.Size())
-		}
-		return c != nil
-	}
-	d = a.popOne(l, by)
-	if a.bind(l, d, s, by) {
-		return true
-	}
-	a.putBack(l, []entry{newEntry(d)})
-	return false
-}
-
-// fill gives what waits to s, which can take more.
-func (a *Address) fill(s *Destination, by *transport.Conn) {
-	if a.multicast != nil {
-		a.multicast.fill(s, by)
-		return
-	}
-	// Where messages take no credit, matching also has s tell of room again.
-	if a.waits.count > 0 && (s.credit() > 0 || s.partner == nil && !s.takesCredit) || a.share.supplies() {
-		if s.drains {
-			a.dests.drains = s
-		}
-		a.match(by)
-		a.dests.drains = nil
-	}
 }
 
 // unlock unlocks the address, and then does what must not be done under its lock. Other
@@ -449,8 +248,14 @@ func (a *Address) unlock(by *transport.Conn) {
 	if dropping != nil {
 		a.waits.dropping = nil
 	}
-	a.metering.update(by)
-	speaks := a.share.speaks(by)
+	var news bool
+	if a.remote != nil {
+		var wakeAt int64
+		news, wakeAt = a.remote.update(a.streams.nextExpiry(), by)
+		if wakeAt != 0 {
+			a.hooks.Exchange.Wake(a, wakeAt)
+		}
+	}
 	a.activateIfWaiting()
 	a.mu.Unlock()
 	if dropping != nil {
@@ -458,14 +263,19 @@ func (a *Address) unlock(by *transport.Conn) {
 			a.drop(each.entry, each.cause, by)
 		}
 	}
-	if speaks {
+	if news {
 		a.hooks.Exchange.Speaks(a, by)
 	}
 }
 
+func (a *Address) class() address.Class { return address.Class(a.Key[0]) }
+
+// name is that of a mobile address, without its class and phase.
+func (a *Address) name() string { return a.Key[2:] }
+
 // phase is that of the address, as in its key; '0' for one without.
 func (a *Address) phase() byte {
-	if a.Key[0] == byte(address.Mobile) {
+	if a.class() == address.Mobile {
 		return a.Key[1]
 	}
 	return address.PhaseDefault

@@ -104,13 +104,13 @@ func (s *Destination) setAlternatives(c *condition, parts []*summary.Compiled, c
 		c.summary.set(parts, complete, func(*filter.Filter, int) {})
 	case indexed && len(parts) > 0:
 		changed := false
-		c.summary.set(parts, complete, func(f *filter.Filter, n int) { changed = a.selection.count(s, f, n) || changed })
+		c.summary.set(parts, complete, func(f *filter.Filter, n int) { changed = a.dests.selection.count(s, f, n) || changed })
 		a.filtersChanged(changed, by)
 	default:
-		a.unindexFilters(s)
+		a.dests.unindexFilters(s)
 		s.wants = c
 		c.summary.set(parts, complete, func(*filter.Filter, int) {})
-		a.indexFilters(s)
+		a.dests.indexFilters(s)
 		a.filtersChanged(true, by)
 	}
 }

@@ -41,9 +41,10 @@ type Anonymous struct {
 
 	first *Address // that a client's messages went to, until they go to a second one
 
-	upward    *upward          // nil until a message has gone to Uplink
-	remainder *uplinkRemainder // nil until the link has left messages there
-	gone      bool             // the link has left
+	route        defaultRoute
+	routeAddress *Address         // the one of Uplink; nil until a message has gone there
+	remainder    *uplinkRemainder // nil until the link has left messages there
+	gone         bool             // the link has left
 }
 
 // A Verdict is what becomes of a message that has come from another router.
@@ -159,7 +160,7 @@ func (n *Anonymous) admit(a *Address, r *links.Receiver, batch []*links.Delivery
 		})
 	}
 	// What passes by on its way to another router keeps its phase for that.
-	if a.Key[0] == byte(address.Mobile) {
+	if a.class() == address.Mobile {
 		for _, d := range batch {
 			if p := a.phase(); p != d.Phase() {
 				d.Readdress(p)
@@ -174,7 +175,7 @@ func (n *Anonymous) admit(a *Address, r *links.Receiver, batch []*links.Delivery
 	if !r.Peer().Router {
 		n.detectService(r, a)
 		if a.replies != nil {
-			batch = a.replies.count(links.Singly(batch), r.IsService(), r.Conn())
+			batch = a.admitReplies(links.Singly(batch), r.IsService(), r.Conn())
 		}
 	}
 	if p := r.Peer(); p.Side != nil && p.Router && !p.Private && !a.isTopic() { // edge routers count all topics themselves

@@ -46,7 +46,7 @@ func (s *Destination) backlog() Backlog {
 	case s.far():
 		b.Routers = []string{s.Hop().ID}
 	case s.credit() <= 0:
-		b.Waiting += a.wanted()
+		b.Waiting += a.remote.wanted()
 	}
 	if next.len() > 0 && a.subscriber() != nil && next.head().Complete() {
 		b.Topic = next.head().Topic()

@@ -24,18 +24,18 @@ type run struct {
 // without an outcome, plus the cost of the way there. Equals take turns. A destination that
 // waits for the rest of a message is the last choice. If many messages are given out at
 // once, each destination gets a few in a row: as many as bring it level with the others.
-func (p *destinations) balanced(l *lane, d *links.Delivery, x *sharing) *Destination {
+func (p *destinations) balanced(l *lane, d *links.Delivery, c *remoteCredit) *Destination {
 	if len(p.list) == 1 {
-		if s := p.list[0]; p.may(l, s) && !s.spent(l, d) && !s.AwaitRoom() {
+		if s := p.list[0]; p.may(l, s) && !s.spent(l, d, c) && !s.AwaitRoom() {
 			return s
 		}
 		return nil
 	}
-	if s := p.again(l, d); s != nil {
+	if s := p.again(l, d, c); s != nil {
 		return s
 	}
 	many := p.run.rest > 1
-	best, able := p.choose(l, x), 0
+	best, able := p.choose(l, c), 0
 	least, second := uint32(mostLoad), uint32(mostLoad)
 	if best != nil {
 		least, able = best.currentLoad(), len(p.ready.heap)
@@ -43,8 +43,8 @@ func (p *destinations) balanced(l *lane, d *links.Delivery, x *sharing) *Destina
 			second = p.ready.next()
 		}
 	}
-	for _, s := range p.candidates(l, d, x) {
-		if s.spent(l, d) || !p.may(l, s) {
+	for _, s := range p.candidates(l, d, c) {
+		if s.spent(l, d, c) || !p.may(l, s) {
 			continue
 		}
 		load := s.currentLoad()
@@ -67,13 +67,13 @@ func (p *destinations) balanced(l *lane, d *links.Delivery, x *sharing) *Destina
 		}
 		p.begin(l, best, level+(rest-level+able-1)/able)
 	}
-	return p.chose(best)
+	return p.chose(best, c)
 }
 
 // again returns the destination that got the last message if it gets this one, too.
-func (p *destinations) again(l *lane, d *links.Delivery) *Destination {
+func (p *destinations) again(l *lane, d *links.Delivery, c *remoteCredit) *Destination {
 	r := &p.run
-	if r.left > 0 && r.lane == l && !r.to.spent(l, d) && !r.to.Partial() && !r.to.AwaitRoom() {
+	if r.left > 0 && r.lane == l && !r.to.spent(l, d, c) && !r.to.Partial() && !r.to.AwaitRoom() {
 		r.left--
 		r.rest--
 		return r.to

@@ -10,17 +10,17 @@ import (
 // them has capacity the delivery waits for one: it does not go to a farther one. Equals take
 // turns, with a few messages in a row if many are given out at once. A destination that waits for
 // the rest of a message is the last choice.
-func (p *destinations) closest(l *lane, d *links.Delivery, x *sharing) (best *Destination) {
-	if s := p.again(l, d); s != nil {
+func (p *destinations) closest(l *lane, d *links.Delivery, c *remoteCredit) (best *Destination) {
+	if s := p.again(l, d, c); s != nil {
 		return s
 	}
 	able := 0
 	if p.here(l) {
-		best, able = p.choose(l, x), len(p.ready.heap)
+		best, able = p.choose(l, c), len(p.ready.heap)
 	} else {
-		cost := p.nearest(l)
-		for _, s := range p.candidates(l, d, x) {
-			if s.cost != cost || !p.may(l, s) || s.spent(l, d) || s.AwaitRoom() {
+		cost := p.nearest(l, c)
+		for _, s := range p.candidates(l, d, c) {
+			if s.cost != cost || !p.may(l, s) || s.spent(l, d, c) || s.AwaitRoom() {
 				continue
 			}
 			if able++; best == nil || s.earlier(best) {
@@ -37,7 +37,7 @@ func (p *destinations) closest(l *lane, d *links.Delivery, x *sharing) (best *De
 		}
 		p.begin(l, best, int(r.row))
 	}
-	return p.chose(best)
+	return p.chose(best, c)
 }
 
 // evenRow is how many of n messages each of so many destinations gets in a row, if all get as many
@@ -56,12 +56,12 @@ func (s *Destination) earlier(o *Destination) bool {
 }
 
 // nearest is the lowest cost of a destination that what is in l may go to.
-func (p *destinations) nearest(l *lane) uint32 {
+func (p *destinations) nearest(l *lane, c *remoteCredit) uint32 {
 	if p.here(l) {
 		return 0
 	}
 	cost := uint32(math.MaxUint32)
-	for _, s := range p.nearestCandidates(l) {
+	for _, s := range p.nearestCandidates(l, c) {
 		if p.may(l, s) {
 			cost = min(cost, s.cost)
 		}

@@ -102,7 +102,7 @@ func (a *Address) senderLeft(r *links.Receiver) (over bool) {
 // excess is how much of what r has left behind has to go for the address to be below its high mark. A link
 // with a target had its credit from the address, so its messages are given up only for their memory.
 func (a *Address) excess(r *links.Receiver) (messages int, bytes int64) {
-	messages, bytes = a.load()
+	messages, bytes = a.waits.load()
 	_, high := a.byteMarks(bytes)
 	limit := a.HighCount
 	if !r.Anonymous() {
@@ -130,19 +130,19 @@ const (
 
 // chargeUplink charges the user with what r has sent up. Above the mark, it drops what is expendable.
 func (n *Anonymous) chargeUplink(r *links.Receiver) {
-	if n.upward == nil {
+	a := n.routeAddress
+	if a == nil {
 		return
 	}
-	a := n.upward.own
 	if n.remainder == nil || n.remainder.route != a {
-		rule := n.Uplink.Treatment(string(n.upward.to))
+		rule := n.Uplink.Treatment(string(n.route.last))
 		meanSize := int64(r.Counters.Bytes / max(r.Counters.Deliveries, 1))
 		n.remainder = &uplinkRemainder{
 			route: a, user: n.User, highBytes: rule.HighBytes, highCount: int64(rule.HighCount),
 			streamBytes: min(max(meanSize, burstStreamBytes), maxStreamBytes),
 		}
 	}
-	n.upward = nil
+	n.route, n.routeAddress = defaultRoute{}, nil
 	a.mu.Lock()
 	defer a.unlock(r.Conn())
 	if over := n.remainder.count(r.Conn()); over {

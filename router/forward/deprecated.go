@@ -124,3 +124,15 @@ func (p *Parking) Take() (all []*links.Delivery) {
 
 // Refuse gives all messages the outcome, and counts the pre-settled ones as dropped.
 func (p *Parking) Refuse(outcome messaging.DeliveryState, _ *transport.Conn) { p.queue.Refuse(outcome) }
+
+// Need implements links.Forwarder: the window of a metered link, and no limit for others.
+//
+// Deprecated: links ask their links.Meter.
+func (a *Address) Need(r *links.Receiver) int64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if s := a.remote.sourceOf(links.Provenance{Side: r.Peer().Side, Metered: true}); s != nil && s.exact {
+		return int64(s.window(now(nil)))
+	}
+	return 1 << 31
+}

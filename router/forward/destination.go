@@ -5,7 +5,6 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
-	"sluice/amqp/transport"
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/credit"
@@ -22,8 +21,9 @@ import (
 type Destination struct {
 	*links.Outlet
 	address *Address
-	side    *links.Side // what lies behind; messages from there do not go back
-	private bool        // a service of this router, which others do not hear of
+	set     *destinations // of the address
+	side    *links.Side   // what lies behind; messages from there do not go back
+	private bool          // a service of this router, which others do not hear of
 	party   traffic.Party
 
 	succeeded bool // a vacancy has its reference to the address; guarded by the lock of its connection
@@ -66,13 +66,13 @@ func (a *Address) NewSender(attach *frames.Attach, b links.Budgets, p *links.Pee
 }
 
 func (a *Address) newLink(attach *frames.Attach, b links.Budgets, p *links.Peer, info links.Info) *Destination {
-	s := &Destination{address: a, side: p.Side, private: p.Private, party: partyOf(p, info.Waypoint), cost: p.Cost, takesCredit: true}
+	s := &Destination{address: a, set: &a.dests, side: p.Side, private: p.Private, party: partyOf(p, info.Waypoint), cost: p.Cost, takesCredit: true}
 	l := links.NewSender(attach, b, p, addressed{s}, info)
 	s.Outlet = l.Outlet()
 	if l.Reports() {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		l.Report(links.Report{Stored: a.metering.fromBrokers()}, nil)
+		l.Report(links.Report{Stored: a.remote.fromBrokers()}, nil)
 	}
 	return s
 }
@@ -80,7 +80,7 @@ func (a *Address) newLink(attach *frames.Attach, b links.Budgets, p *links.Peer,
 // NewWatchedSender is NewSender for a link whose owner waits for it to be idle. After each call of
 // Outlet.WatchLoad, fell is called when the load falls, under any locks. The owner calls Forsake in the end.
 func (a *Address) NewWatchedSender(attach *frames.Attach, b links.Budgets, p *links.Peer, info links.Info, fell func()) *links.Sender {
-	s := &Destination{address: a, party: partyOf(p, false), takesCredit: true}
+	s := &Destination{address: a, set: &a.dests, party: partyOf(p, false), takesCredit: true}
 	l := links.NewSender(attach, b, p, ownedDestination{addressed{s}, fell}, info)
 	s.Outlet = l.Outlet()
 	return l
@@ -103,7 +103,7 @@ func (w ownedDestination) LoadFell() {
 
 // newFar returns the destination of the address that is reached through hop.
 func (a *Address) newFar(hop *links.Hop, nth uint32) *Destination {
-	s := &Destination{address: a, side: hop.Side()}
+	s := &Destination{address: a, set: &a.dests, side: hop.Side()}
 	s.Outlet = links.NewHopOutlet(addressed{s}, hop, nth)
 	return s
 }
@@ -141,18 +141,18 @@ func (s *Destination) credit() int32 {
 
 // spent tells whether there is no credit left for d, which is in l. Where
 // messages take no credit it is never spent, and only AwaitRoom counts.
-func (s *Destination) spent(l *lane, d *links.Delivery) bool {
+func (s *Destination) spent(l *lane, d *links.Delivery, c *remoteCredit) bool {
 	switch {
 	case s.lag.isSkipped() && s.behind(), s.occupied(), l.avoids(s):
 		return true
 	case s.partner != nil:
-		return s.ledger.Credit() <= 0 && !s.address.share.trusts(l, d) && !s.bursts(l, d)
+		return s.ledger.Credit() <= 0 && !c.trusts(l, d) && !c.bursts(s, l, d)
 	case !s.takesCredit:
 		return false
 	case s.limit.Sub(s.bound) <= 0:
-		return s.side == nil || !s.bursts(l, d)
+		return s.side == nil || !c.bursts(s, l, d)
 	}
-	return s.address.share.withholds(l) && !s.drains
+	return c.withholds(l) && !s.drains
 }
 
 // left is the credit of a receiver that is not used up. That of one which is skipped, occupied or at its
@@ -167,22 +167,9 @@ func (s *Destination) left() int32 {
 // uses has n messages more, or fewer, take credit of a receiver.
 func (s *Destination) uses(n int) { s.setCredit(s.limit, s.bound+amqp.SequenceNo(n)) }
 
-// takeCredit has n messages take credit of a receiver, for which other routers may ask, too.
-func (s *Destination) takeCredit(n int, by *transport.Conn) {
-	if s.far() {
-		if s.partner != nil && s.address.metering.isActive() {
-			// A partner grants only while it is asked: at other times its pace says nothing.
-			if backlog, _, _ := s.address.travelling(); backlog > n {
-				s.pace.Sent(now(by), s.bound)
-			}
-			s.bound += amqp.SequenceNo(n)
-		}
-		return
-	}
-	if s.address.share.supplies() {
-		s.pace.Sent(now(by), s.bound)
-	}
-	s.address.dests.credit -= min(n, int(s.left()))
+// takeCredit has n messages take credit of a local receiver.
+func (s *Destination) takeCredit(n int) {
+	s.set.credit -= min(n, int(s.left()))
 	s.bound += amqp.SequenceNo(n)
 }
 
@@ -195,96 +182,15 @@ func (s *Destination) setCredit(limit, bound amqp.SequenceNo) {
 
 // recount tells the address that left has changed.
 func (s *Destination) recount(before int32) {
-	if p := &s.address.dests; !s.far() && p.has(s) {
-		s.address.metering.touchSide(s.side)
+	if p := s.set; !s.far() && p.has(s) {
+		if s.side != nil {
+			s.address.remote.touchSide(s.side)
+		}
 		n := s.left() - before
 		if p.credit += int(n); n > 0 {
 			p.offer(s)
 		}
 	}
-}
-
-// Join implements links.Destination.
-func (s *Destination) Join(by *transport.Conn) {
-	a := s.address
-	a.mu.Lock()
-	a.add(s, by)
-	a.fill(s, by)
-	a.unlock(by)
-}
-
-// Leave implements links.Destination.
-func (s *Destination) Leave(by *transport.Conn) {
-	a := s.address
-	a.mu.Lock()
-	if a.keepsPlace(s) {
-		a.keepPlace(s, by)
-	}
-	a.remove(s)
-	a.unlock(by)
-}
-
-// Gone implements links.Destination.
-func (s *Destination) Gone() {
-	if l := s.Link(); l != nil {
-		s.address.Stats.TimedOut.Add(l.Counters.TimedOut)
-		s.charge(-s.replicaBytes())
-	}
-	if !s.succeeded {
-		s.address.hooks.left(s.address)
-	}
-}
-
-// Grant implements links.Destination.
-func (s *Destination) Grant(by *transport.Conn, limit amqp.SequenceNo) {
-	a := s.address
-	a.mu.Lock()
-	n := limit.Sub(s.limit)
-	if n < 0 {
-		a.metering.creditFell()
-	}
-	s.setCredit(limit, s.bound)
-	s.drains = false
-	s.behind() // it may have caught up
-	a.share.credited(s, n, by)
-	a.fill(s, by)
-	a.unlock(by)
-}
-
-// Room implements links.Destination.
-func (s *Destination) Room(by *transport.Conn) {
-	a := s.address
-	a.mu.Lock()
-	s.checkOccupied(by)
-	if s.atQuota {
-		s.checkQuota(by)
-	}
-	a.dests.offer(s)
-	a.fill(s, by)
-	s.askAgain(by)
-	a.unlock(by)
-}
-
-// Return implements links.Destination: what was not sent goes back to the front.
-func (s *Destination) Return(by *transport.Conn, unsent links.Unsent) {
-	a := s.address
-	a.mu.Lock()
-	a.takeBack(s, unsent, by)
-	s.askAgain(by)
-	a.rematchUnlock(by)
-}
-
-// Dropped implements links.Destination.
-func (s *Destination) Dropped(by *transport.Conn, n int, credit bool) {
-	a := s.address
-	a.mu.Lock()
-	if credit {
-		s.uses(-n)
-	}
-	a.Stats.bound(s, -n)
-	a.fill(s, by)
-	s.askAgain(by)
-	a.unlock(by)
 }
 
 // Memory tells package links where the address's memory counts.

@@ -3,13 +3,14 @@ package forward
 import (
 	"slices"
 
-	"sluice/amqp/transport"
 	"sluice/links"
 )
 
 // destinations are the places that messages of an address go to. They choose one for
 // each message: see balanced.go and closest.go.
 type destinations struct {
+	distribution Distribution
+
 	list      []*Destination
 	ready     ready          // receivers here that can take a message
 	routers   []*Destination // the way to receivers elsewhere; see routerIndex
@@ -19,10 +20,15 @@ type destinations struct {
 	public    int32          // receivers here that other routers may send to
 	credit    int            // that receivers here have left
 
+	sides     sides      // which of them are behind edge connections
+	selection *selection // their filters; nil if they have none
+
 	turn   uint64 // of the last one that was chosen
 	run    run
 	drains *Destination // a receiver that gets what it can, also credit that is left to other routers
 }
+
+func (p *destinations) multicasts() bool { return p.distribution == Multicast }
 
 func (p *destinations) has(s *Destination) bool { return s.index < len(p.list) && p.list[s.index] == s }
 
@@ -55,7 +61,7 @@ func (p *destinations) remove(s *Destination) {
 // offer has s considered for the next message. It is called whenever s may have got credit
 // or room.
 func (p *destinations) offer(s *Destination) {
-	if s.address.multicast == nil && !s.elsewhere() && p.has(s) && s.left() > 0 {
+	if !p.multicasts() && !s.elsewhere() && p.has(s) && s.left() > 0 {
 		p.ready.put(s)
 	}
 }
@@ -65,7 +71,7 @@ func (p *destinations) count(s *Destination, n int) {
 		p.local += int32(n)
 		p.credit += n * int(s.left())
 	}
-	if s.far() || s.side != nil || s.wants != nil && s.address.multicast == nil {
+	if s.far() || s.side != nil || s.wants != nil && !p.multicasts() {
 		p.selective += int32(n)
 	}
 	if s.partner != nil {
@@ -104,11 +110,11 @@ func (p *destinations) nowhere(l *lane) bool {
 // here tells whether what is in l may go to a receiver of this router. It passes over those
 // on the side where the messages have come from.
 func (p *destinations) here(l *lane) bool {
-	unfiltered := l.Audience == nil && (len(p.list) == 0 || p.list[0].address.selection == nil)
+	unfiltered := l.Audience == nil && p.selection == nil
 	switch local := len(p.list) - len(p.routers); {
 	case local == 0:
 		return false
-	case !l.Ordered && unfiltered && (l.Side == nil || local > p.list[0].address.sides.on[l.Side]):
+	case !l.Ordered && unfiltered && (l.Side == nil || local > p.sides.on[l.Side]):
 		return true
 	}
 	return slices.ContainsFunc(p.list, func(s *Destination) bool { return !s.elsewhere() && l.may(s) })
@@ -138,8 +144,8 @@ func (p *destinations) soleLocalSide() *links.Side {
 
 // choose returns the receiver of this router whose turn it is; nil if none can take what is
 // in l now.
-func (p *destinations) choose(l *lane, x *sharing) *Destination {
-	if !x.withholds(l) {
+func (p *destinations) choose(l *lane, c *remoteCredit) *Destination {
+	if !c.withholds(l) {
 		return p.ready.first(l)
 	}
 	if s := p.drains; s != nil && s.place != 0 && s.left() > 0 && p.may(l, s) && !l.avoids(s) && !s.AwaitRoom() {
@@ -149,10 +155,10 @@ func (p *destinations) choose(l *lane, x *sharing) *Destination {
 }
 
 // chose notes that it was the turn of s.
-func (p *destinations) chose(s *Destination) *Destination {
+func (p *destinations) chose(s *Destination, c *remoteCredit) *Destination {
 	p.turn++
 	if s.turn = p.turn; s.partner != nil {
-		s.address.share.index().put(s)
+		c.index().put(s)
 	}
 	return s
 }
@@ -195,109 +201,10 @@ func (p *destinations) widen() (wider bool) {
 	return wider
 }
 
-// add makes s one of the address's destinations.
-func (a *Address) add(s *Destination, by *transport.Conn) {
-	had := a.dests.public > 0
-	a.dests.add(s)
-	a.share.index().put(s)
-	a.filtersChanged(a.indexFilters(s), by)
-	a.implicit().countDestination(s, 1)
-	a.sides.count(s, 1)
-	s.charge(a.subscriber().size())
-	a.subscriber().destinationsChanged()
-	a.vacancy().destinationsChanged(a, by)
-	a.addProxy(s)
-	a.metering.destinationsChanged()
-	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
-	if len(a.dests.list) == 1 {
-		a.senders.set(links.GateOpen, by)
+// withOwnLanes returns the destinations if each may have a lane of its own, and otherwise none.
+func (p *destinations) withOwnLanes() []*Destination {
+	if p.multicasts() {
+		return p.list
 	}
-	if !had && a.dests.public > 0 {
-		a.expectBroker(by)
-	}
-}
-
-// remove ends that.
-func (a *Address) remove(s *Destination) {
-	if !a.dests.has(s) {
-		return
-	}
-	had := a.dests.public > 0
-	a.dests.remove(s)
-	a.share.index().drop(s)
-	a.multicast.dropLane(s, causeNoReceiver)
-	a.filtersChanged(a.unindexFilters(s), nil)
-	a.implicit().countDestination(s, -1)
-	a.sides.count(s, -1)
-	s.charge(-a.subscriber().size())
-	a.subscriber().destinationsChanged()
-	a.vacancy().destinationsChanged(a, nil)
-	a.metering.removeProxy(s)
-	a.metering.destinationsChanged()
-	for from := range a.metering.sources(reserving).All {
-		if slices.ContainsFunc(from.reserved, func(r reservation) bool { return r.dest == s }) {
-			from.release(len(from.reserved), nil)
-		}
-	}
-	if a.dests.local == 0 && a.share.supplies() {
-		a.share.supply.ResetWindow()
-	}
-	a.metering.creditFell()
-	a.activate() // senders may have lost their last receiver
-	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
-}
-
-// Hide has other routers hear that nobody receives from the address here, and nothing more.
-// Those who do still get what comes.
-func (a *Address) Hide() {
-	a.mu.Lock()
-	a.hooks.tell(a.hooks.Receivers, a, a.dests.public > 0, false)
-	a.hooks.Receivers = nil
-	a.mu.Unlock()
-}
-
-// Receivers is the number of destinations that other routers may send to by this one.
-func (a *Address) Receivers() int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	n := int(a.dests.public)
-	if a.Spreads() {
-		n--
-	}
-	if a.implicit().isStandIn() {
-		n--
-	}
-	return n
-}
-
-// Load is the number of deliveries that are bound to s, one of the address's destinations, and
-// have no outcome.
-func (a *Address) Load(s *links.Sender) uint32 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return s.Load()
-}
-
-// Destinations calls f for each destination that is a link of this router.
-func (a *Address) Destinations(f func(*links.Sender)) {
-	for _, d := range a.destinations() {
-		if s := d.Link(); s != nil {
-			f(s)
-		}
-	}
-}
-
-// Outlets returns those of all destinations.
-func (a *Address) Outlets() (all []*links.Outlet) {
-	for _, d := range a.destinations() {
-		all = append(all, d.Outlet)
-	}
-	return all
-}
-
-// destinations returns a copy of the list.
-func (a *Address) destinations() []*Destination {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return slices.Clone(a.dests.list)
+	return nil
 }

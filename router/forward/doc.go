@@ -39,13 +39,13 @@
 //	                messages that wait for the filters of very many shared subscriptions;
 //	                publish_parked.go counts them, and bounds those whose link has left
 //	summary.go      tells other routers the filters (demand.go); alternatives.go takes theirs
-//	sharing.go      credit that other sluice routers have here, and this one has there
+//	credit_mesh.go      credit that other sluice routers have here, and this one has there
 //	side.go         receivers and senders at either end of an edge connection
-//	router_index.go the routers that a message may go to, of many
-//	metering.go     credit over edge connections; source.go is one incoming link of those, and
-//	                source_sums.go their totals
-//	watchlist.go    the edge connections that an event concerns; edge_lanes.go ranks their lanes
-//	broker.go       auto-links from brokers, which are metered likewise
+//	credit_router_index.go the routers that a message may go to, of many
+//	credit_edge.go     credit over edge connections; credit_source.go is one incoming link of those, and
+//	                credit_source_sums.go their totals
+//	credit_watchlist.go    the edge connections that an event concerns; edge_lanes.go ranks their lanes
+//	credit_broker.go       auto-links from brokers, which are metered likewise
 //	topics.go       topics and their subscriptions (subscription.go), indexed in group.go
 //	implicit.go     an address without a section that has JMS subscribers; publish_implicit.go
 //	                is its resolver
@@ -61,7 +61,7 @@
 //	exchange.go     what the address hears from partners of credit, and tells them
 //	sweep.go        what is done once a second
 //	progress_on.go  debug builds check there that nothing waits for a receiver that could take it,
-//	                and in check.go that sums and thresholds are right
+//	                and in credit_check.go that sums and thresholds are right
 //	drain.go        when a drain ends
 //	discovery.go    senders at an edge router wait until it knows of receivers elsewhere
 //	republish.go    messages for its shared subscriptions that an edge router could not send up

@@ -22,10 +22,10 @@ func (c control) Suspend(urgent bool) bool {
 	if a.active && !urgent || a.holdsMessages() {
 		return false
 	}
-	if !a.share.over(clock.Now() + int64(time.Hour)) { // as if there had been no traffic for long
+	if !a.expireRemote(clock.Now() + int64(time.Hour)) { // as if there had been no traffic for long
 		return false
 	}
-	a.share, a.suspended = nil, true
+	a.suspended = true
 	return true
 }
 
@@ -33,17 +33,15 @@ func (a *Address) holdsMessages() bool {
 	if a.waits.count > 0 || a.retained.Load() > 0 || a.backlog() != nil {
 		return true
 	}
-	if streams, _ := a.load(); streams > 0 || a.resolvers.current.Load() != nil {
+	if streams, _ := a.waits.load(); streams > 0 || a.resolvers.current.Load() != nil {
 		return true
 	}
 	return slices.ContainsFunc(a.dests.list, func(s *Destination) bool { return s.Load() > 0 || s.Outgoing() > 0 })
 }
 
-// enqueueAtSuccessor is enqueue for a suspended address. It unlocks the address.
+// enqueueAtSuccessor is enqueue for a suspended address.
 func (a *Address) enqueueAtSuccessor(batch []*links.Delivery, by *transport.Conn) (full *Address) {
-	find := a.hooks.Active.Find
-	a.mu.Unlock()
-	if next := find(a.Key); next != nil {
+	if next := a.hooks.Active.Find(a.Key); next != nil {
 		return next.enqueue(batch, by)
 	}
 	return a.reroute(batch, by)

@@ -133,7 +133,7 @@ func emptied[T any](list []T) []T {
 }
 
 // leaders yields the lanes of which one goes first.
-func (e *edgeLanes) leaders(m *metering, yield func(*lane)) {
+func (e *edgeLanes) leaders(c *remoteCredit, yield func(*lane)) {
 	if e == nil {
 		return
 	}
@@ -141,8 +141,8 @@ func (e *edgeLanes) leaders(m *metering, yield func(*lane)) {
 		for _, l := range e.of(e.exception) {
 			yield(l)
 		}
-		if p := m.peer(e.exception); p != nil && p.source != nil {
-			yield(&p.source.request)
+		if s := c.sourceOf(links.Provenance{Side: e.exception, Metered: true}); s != nil {
+			yield(&s.request)
 		}
 		return
 	}
@@ -165,14 +165,14 @@ func (e *edgeLanes) pass(l *lane) {
 // refuse notes that no destination takes the next message of l. When that has happened to two sides, no
 // destination has capacity, wherever it is. With Closest, the side that has all receivers here may still send
 // to other routers.
-func (e *edgeLanes) refuse(a *Address, l *lane) {
+func (e *edgeLanes) refuse(dests *destinations, l *lane) {
 	switch {
 	case e == nil || l.rank == nil || e.exhausted:
 	case e.refused == nil:
 		e.refused = l.Side
 	case e.refused != l.Side:
-		if e.exhausted = true; a.Distribution == Closest {
-			e.exception = a.dests.soleLocalSide()
+		if e.exhausted = true; dests.distribution == Closest {
+			e.exception = dests.soleLocalSide()
 		}
 	}
 }

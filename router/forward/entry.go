@@ -146,17 +146,18 @@ func (a *Address) countDrop(e *entry, why cause) messaging.DeliveryState {
 // dropLocked is drop under the lock of the address.
 func (a *Address) dropLocked(e entry, why cause, by *transport.Conn) {
 	if e.isStream() || why == causeNoReceiver || a.takesUp(e.d) {
-		a.dropLater(e, why)
+		a.waits.dropLater(e, why)
 	} else {
 		a.drop(e, why, by)
 	}
 }
 
-func (a *Address) dropLater(e entry, why cause) {
-	if a.waits.dropping == nil {
-		a.waits.dropping = new([]dropping)
+// dropLater has an entry that is in no lane dropped when the address is unlocked.
+func (w *waiting) dropLater(e entry, why cause) {
+	if w.dropping == nil {
+		w.dropping = new([]dropping)
 	}
-	*a.waits.dropping = append(*a.waits.dropping, dropping{e, why})
+	*w.dropping = append(*w.dropping, dropping{e, why})
 }
 
 // useless returns why a delivery need not be sent any more, if that is so.

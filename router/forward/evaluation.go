@@ -69,8 +69,8 @@ func newEvaluation() *evaluation { return evaluationPool.Get().(*evaluation) }
 // newEvaluation takes the snapshot, under the lock of the address.
 func (a *Address) newEvaluation() *evaluation {
 	e := newEvaluation()
-	if a.selection != nil {
-		e.filterIndex = a.selection.filterIndex
+	if a.dests.selection != nil {
+		e.filterIndex = a.dests.selection.filterIndex
 	} else if a.subscriber().screens() {
 		e.subscriber = a.subscriber()
 	}
@@ -122,25 +122,16 @@ func (e *evaluation) read(d *links.Delivery, i int) *filter.Message {
 	return m
 }
 
-// enqueueFiltered is enqueue with filters. It is called under the lock of the address, and unlocks it.
-func (a *Address) enqueueFiltered(batch []*links.Delivery, by *transport.Conn) (full *Address) {
-	if b := a.backlog(); b.len() > 0 || b.hasSlow() {
-		return b.push(batch, nil, by)
-	}
-	e, evaluator := a.newEvaluation(), a.evaluator()
-	a.mu.Unlock()
+// runInline evaluates a batch at the expense of its connection, under no lock of the address. If it is limited, it
+// stops when the connection has no steps left. It reports whether all messages are decided.
+func (e *evaluation) runInline(batch []*links.Delivery, limited bool, by *transport.Conn) bool {
 	before, free := e.message.Spent(), freeSteps*links.Messages(batch)
-	if evaluator != nil {
+	if limited {
 		e.message.Limit(stepsLeft(by) + free)
 	}
 	complete := e.run(batch)
 	spendSteps(by, e.message.Spent()-before-free)
-	a.mu.Lock()
-	if !complete {
-		return a.ensureBacklog(evaluator).push(batch, e, by)
-	}
-	defer e.release()
-	return a.admit(batch, e, by)
+	return complete
 }
 
 // run evaluates a batch, and reports whether the limit of steps has allowed all of it.
@@ -198,8 +189,8 @@ func (e *evaluation) apply(a *Address, batch []*links.Delivery, by *transport.Co
 		}
 		return e.subscriber.screen(batch, e.audiences, by)
 	}
-	if a.selection != nil {
-		a.selection.evaluated += uint64(len(e.counts))
+	if a.dests.selection != nil {
+		a.dests.selection.evaluated += uint64(len(e.counts))
 	}
 	if e.always = e.plain.AppendUnfiltered(e.always); e.skipsSlow {
 		e.skipSlow(a)
@@ -262,7 +253,7 @@ func (a *Address) forwardFiltered(d *links.Delivery, e *evaluation, by *transpor
 		a.discard(d, causeAborted, by)
 		return
 	case !e.selects():
-		a.forward(d, by)
+		a.distributor().forward(a, d, by)
 		return
 	}
 	// A message that could reach no receiver whatever its properties is undeliverable, not unmatched.
@@ -308,12 +299,12 @@ func (a *Address) forwardOne(d *links.Delivery, e *evaluation, routable bool, by
 		if d.Audience = nobody; !unwanted {
 			d.Audience = a.audience(targets)
 		}
-		a.forward(d, by)
+		a.distributor().forward(a, d, by)
 	case unwanted:
 		a.dropUnmatched(d, by)
 	default:
 		a.enter(d)
-		m.fanOut(targets, d, by)
+		m.fanOut(a, targets, d, by)
 	}
 }
 
@@ -345,11 +336,11 @@ func (l *lane) selected(s *Destination) bool {
 	case undecided:
 		return !s.isClient()
 	case links.Delegated:
-		if s.isClient() && s.address.multicast == nil && s.address.implicit().delegates() {
+		if s.isClient() && !s.set.multicasts() && s.address.implicit().delegates() {
 			return false
 		}
 	}
-	return s.wants == nil || s.address.multicast != nil || l.Audience != nil && slices.Contains(l.Audience.Outlets, s.Outlet)
+	return s.wants == nil || s.set.multicasts() || l.Audience != nil && slices.Contains(l.Audience.Outlets, s.Outlet)
 }
 
 // dropUnmatched ends a delivery that nobody wants. Its sender sees it accepted.

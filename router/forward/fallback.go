@@ -52,7 +52,7 @@ func (a *Address) Twin() string {
 	case a.hasFallback:
 		return a.fallback().Key
 	case a.phase() == address.PhaseFallback:
-		return string([]byte{a.Key[0], address.PhaseDefault}) + a.Key[2:]
+		return string([]byte{a.Key[0], address.PhaseDefault}) + a.name()
 	}
 	return ""
 }
@@ -99,7 +99,7 @@ func (a *Address) goesBack(d *links.Delivery) bool {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return d.From().Peer().ByNeed || a.sides.on[d.Side] > 0
+	return d.From().Peer().ByNeed || a.dests.sides.on[d.Side] > 0
 }
 
 // moved counts n messages that go on to another address.

@@ -45,8 +45,8 @@ func (a *Address) SetFar(f Far) (added bool) {
 	if added = s == nil; added {
 		s = a.newFar(f.Hop, wayOf(a.Key))
 		if s.partner = f.Partner; s.partner != nil {
-			a.share.welcome(s)
-		} else if a.Distribution != Multicast && a.Key[0] == byte(address.Mobile) {
+			a.remote.welcome(s)
+		} else if a.Distribution != Multicast && a.class() == address.Mobile {
 			s.AdaptWindow()
 		}
 	}
@@ -57,9 +57,10 @@ func (a *Address) SetFar(f Far) (added bool) {
 	if added {
 		a.add(s, nil)
 	} else {
-		a.share.index().put(s)
+		a.remote.index().put(s)
 	}
-	a.rematchUnlock(nil) // some may go now, others nowhere any more
+	a.rematch(nil) // some may go now, others nowhere any more
+	a.unlock(nil)
 	return added
 }
 
@@ -85,7 +86,7 @@ func (a *Address) dropFar(hop *links.Hop, reachable bool) {
 // afterwards.
 func (s *Destination) dismiss(reachable bool) {
 	if s.ledger != nil {
-		s.address.share.demand.Remove(now(nil), s.ledger, reachable)
+		s.address.remote.demand.Remove(now(nil), s.ledger, reachable)
 	}
 	s.address.remove(s)
 }

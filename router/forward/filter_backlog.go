@@ -95,9 +95,11 @@ func (b *filterBacklog) len() int {
 // head is the next message; nil if there is none.
 func (b *filterBacklog) head() *links.Delivery { return cmp.Or(b.claimed.head(), b.lane.head()) }
 
-// push takes a batch, and what has been evaluated of it, which may be nil. It unlocks the address, and returns
-// what enqueue does.
-func (b *filterBacklog) push(batch []*links.Delivery, begun *evaluation, by *transport.Conn) (full *Address) {
+// takesAll reports whether new messages have to join the backlog. B may be nil.
+func (b *filterBacklog) takesAll() bool { return b != nil && (b.len() > 0 || b.hasSlow()) }
+
+// push takes a batch, and what has been evaluated of it, which may be nil.
+func (b *filterBacklog) push(batch []*links.Delivery, begun *evaluation, by *transport.Conn) {
 	a, decided := b.a, 0
 	if begun != nil && !b.scheduled {
 		decided = begun.decided()
@@ -124,11 +126,7 @@ func (b *filterBacklog) push(batch []*links.Delivery, begun *evaluation, by *tra
 	if !b.scheduled {
 		b.schedule()
 	}
-	if a.activate(); a.full() {
-		full = a
-	}
-	a.unlock(by)
-	return full
+	a.activate()
 }
 
 // schedule asks for the next turn, if there is anything to do.
@@ -219,7 +217,7 @@ func (b *filterBacklog) claim() bool {
 	if b.dropUseless(&b.lane); b.lane.len() == 0 || !b.mayClaim(b.lane.head()) {
 		return false
 	}
-	b.a.wait(&b.claimed, b.a.pop(&b.lane), nil)
+	b.a.wait(&b.claimed, b.a.waits.pop(&b.lane, b.a.remote), nil)
 	return true
 }
 
@@ -235,7 +233,7 @@ func (b *filterBacklog) dropUseless(l *lane) (dropped bool) {
 		if !is {
 			break
 		}
-		b.drop(b.a.pop(l), why, nil)
+		b.drop(b.a.waits.pop(l, b.a.remote), why, nil)
 		dropped = true
 	}
 	if dropped {
@@ -246,7 +244,7 @@ func (b *filterBacklog) dropUseless(l *lane) (dropped bool) {
 
 // needsFilters reports whether anybody is there whose filters apply.
 func (b *filterBacklog) needsFilters() bool {
-	return b.a.selection != nil || b.a.subscriber().screens() && len(b.a.dests.list) > 0
+	return b.a.dests.selection != nil || b.a.subscriber().screens() && len(b.a.dests.list) > 0
 }
 
 // resume goes on with a message until the steps reach a limit, and reports whether it is decided.
@@ -281,41 +279,45 @@ func (e *evaluation) resume(d *links.Delivery, limit int) bool {
 
 // HandlePost implements transport.PostHandler. It forwards the messages that are decided.
 func (b *filterBacklog) HandlePost(*transport.Post) {
-	a := b.a
-	a.mu.Lock()
-	by, e := b.head().From().Conn(), b.evaluation
+	b.a.mu.Lock()
+	by := b.head().From().Conn()
+	unrouted := b.admitDecided(by)
+	b.a.unlock(by)
+	b.a.reroute(unrouted, by)
+}
+
+// admitDecided returns what Address.admit does.
+func (b *filterBacklog) admitDecided(by *transport.Conn) (unrouted []*links.Delivery) {
+	a, e := b.a, b.evaluation
 	b.evaluation = nil
 	defer e.release()
 	if !e.hasFilters() && b.needsFilters() { // a receiver has come since the claim
 		b.schedule()
-		a.mu.Unlock()
-		return
+		return nil
 	}
 	b.done += uint32(e.decided())
 	b.usage.decided(e, now(by))
 	if e.subscriber != nil && e.skipsSlow {
 		b.skip(e.decided(), by)
 		b.schedule()
-		a.rematchUnlock(by)
-		return
+		a.rematch(by)
+		return nil
 	}
 	batch := make([]*links.Delivery, e.decided())
 	for i := range batch {
-		if batch[i] = a.pop(&b.claimed).d; !e.hasFilters() { // if it is a shared subscription, it has no workers
+		if batch[i] = a.waits.pop(&b.claimed, a.remote).d; !e.hasFilters() { // if it is a shared subscription, it has no workers
 			batch[i] = a.markUnevaluated(batch[i], by)
 		}
 	}
 	b.schedule()
 	a.watermark(by)
-	a.admit(batch, e, by)
+	return a.admit(batch, e, by)
 }
 
 // drop has a message that has left its lane dropped when the address is unlocked, and is followed by afterDrops. It does
 // not count as done, or messages that expire sooner than the patience would keep costly filters from being skipped.
 func (b *filterBacklog) drop(e entry, why cause, by *transport.Conn) {
-	if e.d.Metered {
-		b.a.arrivedMetered(e.d, by)
-	}
+	b.a.remote.arrivedMetered(e.d, by)
 	if why == causeExpired {
 		b.expired++
 	}
@@ -325,8 +327,8 @@ func (b *filterBacklog) drop(e entry, why cause, by *transport.Conn) {
 // afterDrops gives the credit that was reserved for the dropped messages to others.
 func (b *filterBacklog) afterDrops(by *transport.Conn) {
 	a := b.a
-	a.multicast.countExpiredUnevaluated(b.expired)
-	if b.expired = 0; a.metering != nil || a.share.supplies() {
+	a.multicast.countExpiredUnevaluated(a, b.expired)
+	if b.expired = 0; a.remote.hasEdges() || a.remote.supplies() {
 		a.match(by)
 	}
 	a.watermark(by)
@@ -350,9 +352,9 @@ func (a *Address) discard(d *links.Delivery, why cause, by *transport.Conn) {
 	if a.multicast == nil {
 		l := a.laneOf(d)
 		if l.router != nil {
-			a.arrivedByName(l, d, by)
+			a.useRemote().arrivedByName(l, d, by)
 		}
-		a.share.gaveBack(l, d.Left())
+		a.remote.gaveBack(l, d.Left())
 	}
-	a.dropLater(newEntry(a.markUnevaluated(d, by)), why)
+	a.waits.dropLater(newEntry(a.markUnevaluated(d, by)), why)
 }

@@ -33,12 +33,14 @@ func (a *Address) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason) 
 	switch {
 	case full && a.isWildcard():
 		return links.GateClosed, waitSubscriptionFull
-	case client && a.multicast == nil && a.onlyVacancy():
+	case client && a.onlyVacancy():
 		return links.GateClosed, waitPollGap
-	case full && a.multicast == nil:
-		return links.GateFull, waitAddressFull
-	case full && (client || a.multicast.holdsUp(r)):
-		return links.GateFull, waitMulticastFull
+	case full:
+		if reason := a.distributor().whenFull(a, r); reason != "" {
+			return links.GateFull, reason
+		}
+	}
+	switch {
 	case client && a.discovering():
 		return links.GateFull, waitDiscovery
 	case a.feedsFull(r):
@@ -53,3 +55,6 @@ func (a *Address) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason) 
 	}
 	return links.GateClosed, waitNoReceiver
 }
+
+// Gate is what the address wants of its senders.
+func (a *Address) Gate() links.Gate { return links.Gate(a.senders.gate.Load()) }

@@ -127,7 +127,7 @@ func (t *Topics) implicitOf(a *Address) *implicitTopic {
 	return x
 }
 
-func (x *implicitTopic) name() string { return x.a.Key[2:] }
+func (x *implicitTopic) name() string { return x.a.name() }
 
 func (x *implicitTopic) count(s *subscriber, n int) {
 	if delete(x.subscribers, s); n > 0 {
@@ -211,7 +211,7 @@ func (x *implicitTopic) refresh(by *transport.Conn) {
 	default:
 		a.senders.set(a.Gate(), by) // metered links ask for their windows again
 	}
-	if a.waits.count > 0 || a.share.supplies() { // see delegates and lends
+	if a.waits.count > 0 || a.remote.supplies() { // see delegates and lends
 		a.match(by)
 	}
 }
@@ -225,8 +225,8 @@ func (x *implicitTopic) setAudience(audience extent) (changed bool) {
 	for side := range x.edges { // first, so that their senders get no credit without knowing
 		x.countLink(side, 0)
 	}
-	x.a.sides.countExtent(audience, 1)
-	x.a.sides.countExtent(before, -1)
+	x.a.dests.sides.countExtent(audience, 1)
+	x.a.dests.sides.countExtent(before, -1)
 	return true
 }
 

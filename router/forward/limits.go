@@ -19,15 +19,6 @@ import (
 // A waiter hears once that a full address has room again, or no destination any more.
 type waiter interface{ GateChanged(by *transport.Conn) }
 
-// load is what counts towards the marks.
-func (a *Address) load() (messages int, bytes int64) {
-	messages, bytes = int(a.waits.messages), a.waits.bytes
-	if m := a.multicast; m != nil {
-		messages, bytes = messages+int(m.streams.messages.Load()), bytes+m.streams.bytes.Load()
-	}
-	return messages, bytes
-}
-
 // byteMarks are the configured marks, or lower ones when memory is short. What senders have
 // left behind counts at no connection: without this, one that comes, sends and goes again and
 // again could fill the memory.
@@ -49,7 +40,7 @@ func (a *Address) memory() *buffers.Pool {
 
 // watermark opens and closes the gate with hysteresis.
 func (a *Address) watermark(by *transport.Conn) {
-	count, bytes := a.load()
+	count, bytes := a.waits.load()
 	low, high := a.byteMarks(bytes)
 	switch full := a.full(); {
 	case len(a.dests.list) == 0:
@@ -58,11 +49,8 @@ func (a *Address) watermark(by *transport.Conn) {
 			a.senders.set(links.GateFull, by)
 		}
 	case full && bytes <= low && count <= a.LowCount:
-		if a.senders.reopen(by); a.multicast != nil {
-			for s := range a.metering.sources(storing).All {
-				s.wake(by) // see multicast.demand
-			}
-		}
+		a.senders.reopen(by)
+		a.distributor().reopened(a, by)
 	case !full && (bytes >= high || count >= a.HighCount):
 		a.Stats.GateClosed.Add(1)
 		a.senders.gate.Store(uint32(links.GateFull)) // they see it when they send
@@ -84,37 +72,6 @@ func (a *Address) congested(waiting int) bool {
 		}
 	}
 	return false
-}
-
-// holdsUp reports whether a full address refuses credit to the link of an edge connection. A multicast
-// address does so only while messages wait for destinations on other sides. Otherwise both ends might be full
-// of messages for each other, and wait for ever. M may be nil.
-func (m *multicast) holdsUp(r *links.Receiver) bool {
-	if m == nil {
-		return true
-	}
-	m.a.mu.Lock()
-	defer m.a.mu.Unlock()
-	for s := range m.destinations {
-		if s.lane.len() > 0 && s.side != r.Peer().Side {
-			m.gatesRouters = true
-			return true
-		}
-	}
-	return false
-}
-
-// laneEmptied has the links that holdsUp has refused ask again. M may be nil.
-func (m *multicast) laneEmptied() {
-	if m == nil || !m.gatesRouters {
-		return
-	}
-	m.gatesRouters = false
-	for w := range m.a.senders.waiters {
-		if r, ok := w.(*links.Receiver); ok && r.Peer().Router {
-			r.GateChanged(nil)
-		}
-	}
 }
 
 // feeds returns the other addresses to which messages for a may go. Name is that of a topic without

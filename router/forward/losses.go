@@ -246,8 +246,8 @@ func (a *Address) LostBy() map[*links.Sender]uint64 {
 }
 
 // countExpired counts what is about to be dropped from the lanes of the destinations. M may be nil.
-func (m *multicast) countExpired(now int64) {
-	for s := range m.destinations {
+func (m *multicast) countExpired(a *Address, now int64) {
+	for _, s := range a.dests.withOwnLanes() {
 		if s.lane.len() == 0 {
 			continue
 		}
@@ -260,12 +260,12 @@ func (m *multicast) countExpired(now int64) {
 }
 
 // countExpiredUnevaluated counts n messages that have expired in the filter backlog. M may be nil.
-func (m *multicast) countExpiredUnevaluated(n int) {
+func (m *multicast) countExpiredUnevaluated(a *Address, n int) {
 	if n == 0 {
 		return
 	}
 	filtered := false
-	for s := range m.destinations {
+	for _, s := range a.dests.withOwnLanes() {
 		if s.plain() && s.isClient() {
 			s.miss(n, lossExpired)
 		} else {
@@ -273,6 +273,6 @@ func (m *multicast) countExpiredUnevaluated(n int) {
 		}
 	}
 	if filtered {
-		m.a.countUnevaluated(n, lossExpired)
+		a.countUnevaluated(n, lossExpired)
 	}
 }

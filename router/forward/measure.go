@@ -18,7 +18,7 @@ type Measure struct {
 func (a *Address) Measure() Measure {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	_, bytes := a.load()
+	_, bytes := a.waits.load()
 	m := Measure{
 		Producers: len(a.senders.all), Waiting: a.waitingMessages(), WaitingBytes: bytes,
 		Retained: a.retained.Load(), Gate: a.Gate(),
@@ -63,15 +63,13 @@ type View struct {
 func (a *Address) View() View {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	_, bytes := a.load()
+	_, bytes := a.waits.load()
 	v := View{
 		Key: a.Key, Distribution: a.Distribution, Destinations: len(a.dests.list), Senders: len(a.senders.all),
 		Waiting: a.waitingMessages(), WaitingBytes: bytes, Retained: a.retained.Load(), Gate: a.Gate(),
 	}
-	if a.share.supplies() {
-		v.Granted, v.Guests = a.share.supply.Granted()
-	}
-	v.Wanted = a.wanted()
+	v.Granted, v.Guests = a.remote.granted()
+	v.Wanted = a.remote.wanted()
 	return v
 }
 

@@ -2,45 +2,26 @@ package forward
 
 import (
 	"slices"
-	"sync/atomic"
 
 	"sluice/amqp/transport"
 	"sluice/links"
 )
 
-// multicast is the part of an address that gives each message to all destinations.
+// multicast is the distributor that gives each message to all destinations.
 //
 // A message is forked into a share for each of them. A share is bound when its destination has credit
 // and room, and waits in that destination's lane until then. The others go ahead, until the sender has no
 // credit left: a message counts there until its last share has left.
 type multicast struct {
-	a       *Address
-	streams streamLoad
-	shared  map[*links.Delivery]sharedWeight
+	load    fanOutLoad // see waiting.fanOut
 	backlog *filterBacklog
-
-	gatesRouters bool           // an edge connection waits for a lane to empty (holdsUp)
-	targets      []*Destination // scratch
-}
-
-// A streamLoad counts the streams of an address towards its marks, until their copies are done with.
-type streamLoad struct{ messages, bytes atomic.Int64 }
-
-// destinations goes through all that may have a lane. M may be nil.
-func (m *multicast) destinations(yield func(*Destination) bool) {
-	if m == nil {
-		return
-	}
-	for _, s := range m.a.dests.list {
-		if !yield(s) {
-			return
-		}
-	}
+	targets []*Destination // scratch
 }
 
 // forward gives d to the destinations that it may reach.
-func (m *multicast) forward(d *links.Delivery, by *transport.Conn) {
-	a, targets := m.a, m.a.dests.list
+func (m *multicast) forward(a *Address, d *links.Delivery, by *transport.Conn) {
+	a.enter(d)
+	targets := a.dests.list
 	if a.dests.selective > 0 {
 		l := lane{Provenance: d.Provenance}
 		targets = m.targets[:0]
@@ -51,61 +32,60 @@ func (m *multicast) forward(d *links.Delivery, by *transport.Conn) {
 		}
 		m.targets = targets
 	}
-	m.fanOut(targets, d, by)
+	m.fanOut(a, targets, d, by)
 	clear(m.targets)
 }
 
 // fanOut gives d, which may be a share already, to each target.
-func (m *multicast) fanOut(targets []*Destination, d *links.Delivery, by *transport.Conn) {
+func (m *multicast) fanOut(a *Address, targets []*Destination, d *links.Delivery, by *transport.Conn) {
 	if len(targets) > 1 {
-		m.a.markForked(d)
+		a.markForked(d)
 	}
-	if m.a.delegates(d) && len(targets) > 0 && !slices.ContainsFunc(targets, (*Destination).isRouter) {
+	if a.delegates(d) && len(targets) > 0 && !slices.ContainsFunc(targets, (*Destination).isRouter) {
 		if !d.Forkable() {
 			for one := range split(d, false, by) {
-				m.fanOut(targets, one, by)
+				m.fanOut(a, targets, one, by)
 			}
 			return
 		}
-		m.a.missedUplink(d, by)
+		a.missedUplink(d, by)
 	}
 	switch {
-	case len(targets) == 0 && m.edgeOnly(d):
+	case len(targets) == 0 && m.edgeOnly(a, d):
 		d.DropEdgeOnly(by)
 	case len(targets) == 0:
-		m.a.dropLater(newEntry(d), causeNoReceiver)
+		a.waits.dropLater(newEntry(d), causeNoReceiver)
 	case d.Streamed():
-		m.orderStream(targets, d, by)
+		m.orderStream(a, targets, d, by)
 	case len(targets) == 1 && targets[0].isClient():
-		m.place(targets[0], newEntry(d), by)
+		m.place(a, targets[0], newEntry(d), by)
 	default:
-		m.share(targets, d, by)
+		m.share(a, targets, d, by)
 	}
 }
 
 // share gives each target a share of d. Outcomes are tallied for single messages, so only a pre-settled run
 // stays whole.
-func (m *multicast) share(targets []*Destination, d *links.Delivery, by *transport.Conn) {
+func (m *multicast) share(a *Address, targets []*Destination, d *links.Delivery, by *transport.Conn) {
 	if n := int32(d.Left()); d.Shares() == 0 && slices.ContainsFunc(targets, func(s *Destination) bool { return s.delays(n) }) {
 		d.Compact() // which cannot be done once it is shared
 	}
 	for part := range split(d, d.Forkable(), by) {
-		m.fork(targets, part, by)
+		m.fork(a, targets, part, by)
 	}
 }
 
-func (m *multicast) fork(targets []*Destination, d *links.Delivery, by *transport.Conn) {
+func (m *multicast) fork(a *Address, targets []*Destination, d *links.Delivery, by *transport.Conn) {
 	fork(d, len(targets), asItIs)
 	e := newEntry(d)
 	e.siblings = len(targets) > 1
 	for _, s := range targets {
-		m.place(s, e, by)
+		m.place(a, s, e, by)
 	}
 }
 
 // fanOutStream makes the copies of a stream. It is called under the lock of the sender's connection.
-func (m *multicast) fanOutStream(targets []*Destination, d *links.Delivery, by *transport.Conn) {
-	a := m.a
+func (m *multicast) fanOutStream(a *Address, targets []*Destination, d *links.Delivery, by *transport.Conn) {
 	copies, made, skipped := make([]*links.Copy, len(targets)), 0, 0
 	cutOff := false // there is no way to a router now
 	for i, s := range targets {
@@ -123,7 +103,7 @@ func (m *multicast) fanOutStream(targets []*Destination, d *links.Delivery, by *
 		a.drop(newEntry(d), causeSlow, by)
 		return
 	case made == 0:
-		a.dropLater(newEntry(d), causeNoReceiver)
+		a.waits.dropLater(newEntry(d), causeNoReceiver)
 		return
 	}
 	a.Stats.CountDropped(dropSlow, skipped)
@@ -135,24 +115,23 @@ func (m *multicast) fanOutStream(targets []*Destination, d *links.Delivery, by *
 	a.watermark(nil)
 	for i, c := range copies {
 		if c != nil {
-			m.place(targets[i], newStreamEntry(c), by)
+			m.place(a, targets[i], newStreamEntry(c), by)
 		}
 	}
 }
 
 // place binds as much of a new entry as s takes now. The rest waits.
-func (m *multicast) place(s *Destination, e entry, by *transport.Conn) {
-	a := m.a
+func (m *multicast) place(a *Address, s *Destination, e entry, by *transport.Conn) {
 	if s.lag != nil && s.skips(int(e.left)) {
 		a.dropLocked(e, causeSlow, by)
 		return
 	}
 	if s.lane.len() == 0 || s.InTransit(e.d) || !s.lane.ahead(a.priorityOf(e.d)) && !e.isStream() {
-		if (a.Priority >= 0 || s.KeepsForRollback(e.d)) && m.needsBranch(s, &e) && s.takes(&e) {
-			e = newEntry(m.branch(s, e.d, by))
+		if (a.Priority >= 0 || s.KeepsForRollback(e.d)) && m.needsBranch(a, s, &e) && s.takes(&e) {
+			e = newEntry(m.branch(a, s, e.d, by))
 		}
 		for e.left > 0 && s.takes(&e) {
-			n, _ := m.bind(s, &e, by)
+			n, _ := m.bind(a, s, &e, by)
 			if n == 0 {
 				break
 			}
@@ -164,43 +143,43 @@ func (m *multicast) place(s *Destination, e entry, by *transport.Conn) {
 		e.finish()
 	case s.cutOff(&e):
 		s.miss(int(e.left), lossCutOff)
-		a.dropLater(e, causeNoReceiver)
+		a.waits.dropLater(e, causeNoReceiver)
 	default:
 		a.wait(s.ownLane(), e, by)
 		if e.isStream() {
-			m.serve(s, by) // its bytes may keep the link from reaching its low mark
+			m.serve(a, s, by) // its bytes may keep the link from reaching its low mark
 		}
 	}
 }
 
 // fill gives s what waits for it.
-func (m *multicast) fill(s *Destination, by *transport.Conn) {
+func (m *multicast) fill(a *Address, s *Destination, by *transport.Conn) {
 	if s.lane.len() > 0 {
-		m.serve(s, by)
-		m.a.watermark(by)
+		m.serve(a, s, by)
+		a.watermark(by)
 	}
-	m.a.flush(by)
+	a.flush(by)
 }
 
 // serve binds the entries of the lane of s, as far as it takes them.
-func (m *multicast) serve(s *Destination, by *transport.Conn) {
-	a, l := m.a, s.lane
+func (m *multicast) serve(a *Address, s *Destination, by *transport.Conn) {
+	l := s.lane
 	for l.len() > 0 && s.takes(l.queue.Peek()) {
 		e := l.queue.Peek()
 		if why, is := useless(e.d, by); is {
 			s.missIfExpired(e, now(by))
-			a.dropLocked(a.pop(l), why, by)
+			a.dropLocked(a.waits.pop(l, a.remote), why, by)
 			continue
 		}
-		if m.needsBranch(s, e) {
-			a.exchangeHead(l, m.branch(s, e.d, by))
+		if m.needsBranch(a, s, e) {
+			a.waits.exchangeHead(l, m.branch(a, s, e.d, by))
 		}
-		switch n, bytes := m.bind(s, e, by); {
+		switch n, bytes := m.bind(a, s, e, by); {
 		case n > 0:
-			a.gave(l, n, bytes)
+			a.waits.gave(l, n, bytes, a.remote)
 		case s.cutOff(e):
 			s.miss(int(e.left), lossCutOff)
-			a.dropLater(a.pop(l), causeNoReceiver)
+			a.waits.dropLater(a.waits.pop(l, a.remote), causeNoReceiver)
 		default:
 			return
 		}
@@ -209,7 +188,7 @@ func (m *multicast) serve(s *Destination, by *transport.Conn) {
 
 // bind binds the next messages of e to s, and returns their number. For an owned entry it also returns
 // their size.
-func (m *multicast) bind(s *Destination, e *entry, by *transport.Conn) (n int, bytes int64) {
+func (m *multicast) bind(a *Address, s *Destination, e *entry, by *transport.Conn) (n int, bytes int64) {
 	c, d := e.copy, e.d
 	switch {
 	case e.isStream():
@@ -231,35 +210,26 @@ func (m *multicast) bind(s *Destination, e *entry, by *transport.Conn) (n int, b
 	if c == nil {
 		return 0, 0
 	}
-	m.a.bound(s, c.Len(), c.Apart(), by)
+	a.bound(s, c.Len(), c.Apart(), by)
 	if e.kind == ownedEntry {
 		bytes = c.Size()
 	}
 	return c.Len(), bytes
 }
 
-// keep tells for which case d, which only s gets, is kept once it has been sent.
-func (m *multicast) keep(s *Destination, d *links.Delivery) links.Keep {
-	if s.KeepsForRollback(d) {
-		return links.KeepForRollback
-	}
-	return links.KeepNot
-}
-
 // needsBranch reports whether a share cannot be sent to s as it is, because the address gives it another
 // priority, or because it is kept.
-func (m *multicast) needsBranch(s *Destination, e *entry) bool {
-	return e.kind == shareEntry && e.next() == 0 && (m.a.priorityOf(e.d) != e.d.Priority || s.KeepsForRollback(e.d))
+func (m *multicast) needsBranch(a *Address, s *Destination, e *entry) bool {
+	return e.kind == shareEntry && e.next() == 0 && (a.priorityOf(e.d) != e.d.Priority || s.KeepsForRollback(e.d))
 }
 
 // branch turns a share into a delivery of the address, for s.
-func (m *multicast) branch(s *Destination, share *links.Delivery, by *transport.Conn) *links.Delivery {
-	return s.prepare(m.a.branch(share, by))
+func (m *multicast) branch(a *Address, s *Destination, share *links.Delivery, by *transport.Conn) *links.Delivery {
+	return s.prepare(a.branch(share, by))
 }
 
 // takeBack takes what was bound to s and not begun. It waits in front of the rest, unless s has gone.
-func (m *multicast) takeBack(s *Destination, unsent links.Unsent, by *transport.Conn) {
-	a := m.a
+func (m *multicast) takeBack(a *Address, s *Destination, unsent links.Unsent, by *transport.Conn) {
 	back := make([]entry, 0, unsent.Len())
 	for _, d := range unsent.Deliveries {
 		a.enter(d)
@@ -272,7 +242,7 @@ func (m *multicast) takeBack(s *Destination, unsent links.Unsent, by *transport.
 		e := newStreamEntry(c)
 		if a.dests.has(s) && (s.far() || c.Apart()) { // its link has gone
 			if e.copy = s.Replace(c, by); e.copy == nil {
-				a.dropLater(newStreamEntry(c), causeNoReceiver)
+				a.waits.dropLater(newStreamEntry(c), causeNoReceiver)
 				continue
 			}
 		}
@@ -285,22 +255,48 @@ func (m *multicast) takeBack(s *Destination, unsent links.Unsent, by *transport.
 	a.requeue(back, func(*links.Delivery) *lane { return s.ownLane() }, by)
 	switch {
 	case !a.dests.has(s):
-		m.dropLane(s, causeNoReceiver)
+		m.dropLane(a, s, causeNoReceiver)
 	case s.skips(s.lane.len()):
-		m.dropLane(s, causeSlow)
+		m.dropLane(a, s, causeSlow)
 	default:
-		m.serve(s, by)
+		m.serve(a, s, by)
 	}
 }
 
+// hasWaiting implements distributor.
+func (*multicast) hasWaiting(_ *Address, s *Destination) bool { return s.lane.len() > 0 }
+
+// whenFull implements distributor. An edge connection waits only while messages wait for destinations on other sides.
+// Otherwise both ends might be full of messages for each other, and wait for ever.
+func (m *multicast) whenFull(a *Address, r *links.Receiver) links.WaitReason {
+	if !r.Peer().Router {
+		return waitMulticastFull
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, s := range a.dests.list {
+		if s.lane.len() > 0 && s.side != r.Peer().Side {
+			track(&m.load.blocked, r, struct{}{})
+			return waitMulticastFull
+		}
+	}
+	return ""
+}
+
+// reopened implements distributor.
+func (*multicast) reopened(a *Address, by *transport.Conn) { a.remote.wakeBrokers(by) }
+
+// sweepStreams implements distributor. Every receiver gets every stream, so no message can go around one.
+func (*multicast) sweepStreams(*Address) (changed bool, blocked []*links.Sender) { return false, nil }
+
 // dropLane drops all that waits for s. M may be nil.
-func (m *multicast) dropLane(s *Destination, why cause) {
+func (m *multicast) dropLane(a *Address, s *Destination, why cause) {
 	if s.lane.len() > 0 {
 		if why == causeNoReceiver && s.isClient() {
 			why = causeReceiverLeft
 		}
-		m.a.dropIf(s.lane, why, everyDelivery)
-		m.a.watermark(nil)
+		a.dropIf(s.lane, why, everyDelivery)
+		a.watermark(nil)
 	}
 }
 
@@ -342,15 +338,15 @@ func (s *Destination) cutOff(e *entry) bool { return s.far() && !e.isStream() &&
 
 // CountStream counts a stream towards the marks, until Address.Spread.
 func (s addressed) CountStream(bytes int64) {
-	load := &s.address.multicast.streams
+	load := &s.address.waits.fanOut.streams
 	load.messages.Add(1)
 	load.bytes.Add(bytes)
 }
 
 // Spread implements links.Address.
 func (a *Address) Spread(bytes int64, by *transport.Conn) {
-	a.multicast.streams.messages.Add(-1)
-	a.multicast.streams.bytes.Add(-bytes)
+	a.waits.fanOut.streams.messages.Add(-1)
+	a.waits.fanOut.streams.bytes.Add(-bytes)
 	if a.Gate() == links.GateFull {
 		a.mu.Lock()
 		a.watermark(by)
@@ -360,8 +356,8 @@ func (a *Address) Spread(bytes int64, by *transport.Conn) {
 
 // edgeOnly reports whether d, which has no destination here, has come up the anonymous link of an edge
 // router with receivers.
-func (m *multicast) edgeOnly(d *links.Delivery) bool {
-	a, from := m.a, d.From()
+func (m *multicast) edgeOnly(a *Address, d *links.Delivery) bool {
+	from := d.From()
 	fromEdge := a.hooks.Beyond == nil && from.Anonymous() && from.Peer().Filters
-	return fromEdge && a.sides.on[d.Side] > 0 && (d.Forked() || !a.HasFallback())
+	return fromEdge && a.dests.sides.on[d.Side] > 0 && (d.Forked() || !a.HasFallback())
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"sluice/amqp/transport"
+	"sluice/links"
 )
 
 // A worker that is in the middle of a slow stream can take nothing else, whatever its credit. Where workers at
@@ -15,10 +16,10 @@ const occupiedSweeps = 2
 
 func (s *Destination) occupied() bool { return s.midStream >= occupiedSweeps }
 
-// sweepOccupied is called under the lock of the address. It reports whether a worker has become free or occupied.
-func (a *Address) sweepOccupied() (changed bool) {
-	if a.multicast != nil || !a.senders.streamed {
-		return false
+// sweepStreams implements distributor.
+func (anycast) sweepStreams(a *Address) (changed bool, blocked []*links.Sender) {
+	if !a.senders.streamed {
+		return false, nil
 	}
 	contested := a.contested(nil)
 	for _, s := range a.dests.list {
@@ -29,7 +30,7 @@ func (a *Address) sweepOccupied() (changed bool) {
 		s.setMidStream(sweeps)
 		changed = changed || was != s.occupied()
 	}
-	return changed
+	return changed, a.dests.partial()
 }
 
 // checkOccupied is for a worker whose link has room.
@@ -39,7 +40,7 @@ func (s *Destination) checkOccupied(by *transport.Conn) {
 	}
 	was := s.occupied()
 	if s.setMidStream(0); was {
-		s.address.share.credited(s, s.left(), by)
+		s.address.remote.credited(s, s.left(), by)
 	}
 }
 
@@ -50,13 +51,13 @@ func (s *Destination) setMidStream(sweeps uint8) {
 	before := s.left()
 	s.midStream = sweeps
 	if s.recount(before); s.left() < before {
-		s.address.metering.creditFell()
+		s.address.remote.creditFell()
 	}
 }
 
 // contested reports whether workers at other routers may take what is in l; with nil, any messages.
 func (a *Address) contested(l *lane) bool {
-	shared := a.metering != nil && a.metering.sums.shared > 0
+	shared := a.remote.sourcesHaveOthers()
 	if l != nil {
 		shared = l.source != nil && l.source.counted.shared
 	}

@@ -85,9 +85,9 @@ func NewPartner(id string, number uint32, hop *links.Hop) *Partner {
 
 // sendTo gives d to a router, on credit if there is any. It returns false if there
 // is no way to it now.
-func (a *Address) sendTo(s *Destination, l *lane, d *links.Delivery, by *transport.Conn) bool {
+func (x anycast) sendTo(a *Address, s *Destination, l *lane, d *links.Delivery, by *transport.Conn) bool {
 	paid := s.ledger.Use(1)
-	c := s.Bind(d, by, a.keep(s, d))
+	c := s.Bind(d, by, x.keep(a, s, d))
 	if c == nil {
 		if paid {
 			s.ledger.Unuse(1)
@@ -97,14 +97,14 @@ func (a *Address) sendTo(s *Destination, l *lane, d *links.Delivery, by *transpo
 	if !paid {
 		s.ledger.ChargeBurst(burstSize(d), s.underWay())
 	}
-	a.address(s, c, paid, by)
+	x.address(a, s, c, paid, by)
 	a.bound(s, 1, c.Apart(), by)
-	a.took(s, l, 1, by)
+	a.remote.took(s, l, 1, by)
 	return true
 }
 
 // address has c go to s, a router, by name. Paid tells whether it has taken credit.
-func (a *Address) address(s *Destination, c *links.Copy, paid bool, by *transport.Conn) {
+func (x anycast) address(a *Address, s *Destination, c *links.Copy, paid bool, by *transport.Conn) {
 	p := s.partner
 	prefix := p.onTrust
 	switch settled := c.Delivery().Presettled(); {
@@ -116,7 +116,7 @@ func (a *Address) address(s *Destination, c *links.Copy, paid bool, by *transpor
 		prefix = p.settledOnTrust
 	}
 	c.SendTo(prefix, a.known, paid)
-	a.share.demand.Sends(now(by), c.Len())
+	a.remote.demand.Sends(now(by), c.Len())
 }
 
 // stays is how long an address stays that is there only while it is used.

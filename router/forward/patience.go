@@ -82,7 +82,7 @@ func (s *Destination) setPacing(state pacing) {
 	before := s.left()
 	s.lag.state, s.lag.since = state, 0
 	s.recount(before)
-	s.address.dests.offer(s)
+	s.set.offer(s)
 }
 
 // caughtUp reports whether s has finished all its messages, and can take another.
@@ -98,7 +98,7 @@ func (s *subscriber) behind() bool {
 		return false
 	}
 	if s.a.dests.partners > 0 {
-		s.a.shares().ask()
+		s.a.useRemote().ask()
 	}
 	ready := func(w *Destination) bool { return !w.behind() && w.credit() > 0 && !w.AwaitRoom() }
 	if slices.ContainsFunc(s.a.dests.list, ready) || s.a.Patience == 0 {
@@ -123,7 +123,7 @@ func (s *subscriber) skip(l *lane, d *links.Delivery, by *transport.Conn) {
 	if why == causeSlow {
 		s.lag.missed += uint64(d.Left())
 	}
-	s.a.share.gaveBack(l, d.Left())
+	s.a.remote.gaveBack(l, d.Left())
 	s.a.drop(newEntry(d), why, by)
 }
 
@@ -181,12 +181,9 @@ func (a *Address) sweepPatience(now int64) {
 // receiversWithPatience goes through the destinations whose lag is measured. Workers at other routers
 // are measured there.
 func (a *Address) receiversWithPatience(yield func(*Destination) bool) {
-	if a.multicast != nil {
-		a.multicast.destinations(yield)
-		return
-	}
 	for _, s := range a.dests.list {
-		if a.subscriber() != nil && s.isClient() && !yield(s) {
+		measured := a.dests.multicasts() || a.subscriber() != nil && s.isClient()
+		if measured && !yield(s) {
 			return
 		}
 	}
@@ -263,13 +260,13 @@ func (s *Destination) overdue(link linkState, now int64) bool {
 	s.setPacing(skipped)
 	g.missed += uint64(s.lane.len())
 	s.miss(s.lane.len(), lossSkipped)
-	a.multicast.dropLane(s, causeSlow)
+	a.multicast.dropLane(a, s, causeSlow)
 	return true
 }
 
 // followsStream reports whether s is kept busy by a stream, which may take any time.
 func (s *Destination) followsStream(link linkState, moved bool) bool {
-	m := s.address.multicast
+	m := s.address.waits.fanOut
 	switch {
 	case s.isClient():
 		return link.stream == streamAwaited || link.stream == streamSending && moved

@@ -27,7 +27,7 @@ func PlacesOf(name string, phases []*Address) (p Places) {
 					p.Routers = append(p.Routers, s.where.Routers...)
 				}
 			}
-			for side := range a.sides.on {
+			for side := range a.dests.sides.on {
 				if _, known := sides[side]; !known {
 					sides[side], p.Sides = struct{}{}, append(p.Sides, side)
 				}

@@ -18,7 +18,7 @@ func (v previewer) SetFar(far []Far) {
 		s := v.a.newFar(f.Hop, 0)
 		s.where, s.cost, s.partner = &f, f.Cost, f.Partner
 		v.a.dests.add(s)
-		v.a.sides.count(s, 1)
+		v.a.dests.sides.count(s.side, 1)
 		v.a.senders.set(links.GateOpen, nil)
 	}
 }
@@ -32,9 +32,9 @@ func (v previewer) State(from links.Provenance) preview.Address {
 	if x := a.hooks.Exchange; x != nil && from.Origin != 0 && !from.Here && x.Router(from.Origin) != nil {
 		l.flags = laneRelayed
 	}
-	state := preview.Address{Waiting: a.waitingMessages(), Full: a.Gate() == links.GateFull, Reaches: a.sides.reaches(from.Side)}
+	state := preview.Address{Waiting: a.waitingMessages(), Full: a.Gate() == links.GateFull, Reaches: a.dests.sides.reaches(from.Side)}
 	state.Delegates = a.implicit().delegates()
-	nearest := a.dests.nearest(l)
+	nearest := a.dests.nearest(l, a.remote)
 	for _, s := range a.dests.list {
 		if l.reaches(s) && !s.vacant() {
 			d := previewDestination(s)

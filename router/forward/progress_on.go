@@ -58,7 +58,7 @@ func (a *Address) overlooked() *Destination {
 			continue
 		}
 		for l := range a.waits.lanes {
-			if l.count > 0 && l.may(s) && !l.avoids(s) && !a.share.withholds(l) {
+			if l.count > 0 && l.may(s) && !l.avoids(s) && !a.remote.withholds(l) {
 				return s
 			}
 		}

@@ -109,9 +109,10 @@ func (p *dispatcher) match(a *Address, batch []*links.Delivery) {
 		if a.dests.nowhere(&lane{Provenance: first.Provenance}) {
 			p.own = nil
 		}
-		goesUp = t.beyond != nil && a.sides.on[t.beyond.Side()] > 0
-		summarized = a.selection != nil
+		goesUp = t.beyond != nil && a.dests.sides.on[t.beyond.Side()] > 0
+		summarized = a.dests.selection != nil
 		p.unmeter(a, batch)
+		a.unlock(p.r.Conn())
 	} else {
 		for _, d := range batch {
 			d.Unmeter()
@@ -176,15 +177,12 @@ func (a *Address) withUplink(targets []*Destination) []*Destination {
 	return targets
 }
 
-// unmeter accounts for messages that have come on the credit of a, and unlocks it.
+// unmeter accounts for messages that have come on the credit of a. It is called under its lock.
 func (p *dispatcher) unmeter(a *Address, batch []*links.Delivery) {
 	for _, d := range batch {
-		if d.Metered {
-			a.arrivedMetered(d, p.r.Conn())
-		}
+		a.remote.arrivedMetered(d, p.r.Conn())
 		d.Unmeter()
 	}
-	a.unlock(p.r.Conn())
 }
 
 // forks reports whether a message for these subscriptions has several ways to go.

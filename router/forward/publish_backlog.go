@@ -77,7 +77,7 @@ func (p *dispatcher) joinsBacklog(a *Address, batch []*links.Delivery) bool {
 	if t == nil || !t.hasBacklogs.Load() || len(batch) == 0 || !p.mayWait(a, batch[0]) {
 		return false
 	}
-	name := a.Key[2:]
+	name := a.name()
 	if a.unlinked() {
 		name = address.Trim(string(batch[0].To()))
 	}
@@ -87,6 +87,7 @@ func (p *dispatcher) joinsBacklog(a *Address, batch []*links.Delivery) bool {
 	if b != nil {
 		a.mu.Lock()
 		p.unmeter(a, batch)
+		a.unlock(p.r.Conn())
 		b.add(p, a, batch)
 	}
 	return b != nil

@@ -73,6 +73,7 @@ func (p *dispatcher) publishAll(x *implicitTopic, batch []*links.Delivery, stand
 		a.arrivedForStandIn(first, p.r)
 	}
 	p.unmeter(a, batch)
+	a.unlock(p.r.Conn())
 	if viaUplink {
 		p.own = x.uplink()
 	}
@@ -94,7 +95,7 @@ func (p *dispatcher) chooseWayUp(x *implicitTopic) (viaUplink bool) {
 	if a.multicast != nil { // by a section of this router alone; it sends everything up anyway
 		return false
 	}
-	linked := a.sides.on[x.beyond.Side()] > 0
+	linked := a.dests.sides.on[x.beyond.Side()] > 0
 	viaUplink = !linked && p.unattached(a) && x.beyond.Ready() && (p.own == nil || x.delegates())
 	p.upAlways = x.delegates() && (linked || viaUplink)
 	if x.delegates() && !p.upAlways { // shared subscriptions are served here, and must not be again
@@ -124,7 +125,7 @@ func (p *publication) matchImplicit(x *implicitTopic, side *links.Side) {
 func (a *Address) arrivedForStandIn(d *links.Delivery, r *links.Receiver) {
 	if from := a.laneOf(d).router; from != nil {
 		by := r.Conn()
-		supply := a.shares().lend(by)
+		supply := a.useRemote().lend(by)
 		supply.Arrived(now(by), from, d.Len(), d.OnCredit(), creditSize(d))
 		supply.Took(now(by), from, d.Len())
 		a.match(by)

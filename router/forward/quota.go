@@ -34,9 +34,9 @@ func (s *Destination) checkQuota(by *transport.Conn) (changed bool) {
 	before := s.left()
 	s.atQuota = full
 	if s.recount(before); full {
-		s.address.metering.creditFell()
+		s.address.remote.creditFell()
 	} else {
-		s.address.share.credited(s, s.left(), by)
+		s.address.remote.credited(s, s.left(), by)
 	}
 	return true
 }
@@ -54,7 +54,7 @@ func (a *Address) FullReceivers() (list []FullReceiver) {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.waits.count == 0 && a.wanted() == 0 {
+	if a.waits.count == 0 && a.remote.wanted() == 0 {
 		return nil
 	}
 	for _, s := range a.dests.list {

@@ -118,7 +118,7 @@ func (s *Destination) LoadFell() {
 	if s.fell.Swap(true) {
 		return
 	}
-	h := &s.address.dests.ready
+	h := &s.set.ready
 	for {
 		s.fallen = h.fallen.Load()
 		if h.fallen.CompareAndSwap(s.fallen, s) {
@@ -183,7 +183,7 @@ const mostLoad = 1 << 31
 // the cost of the way there, and much more while the destination waits for the rest of a
 // message. Where the closest is chosen, only that counts.
 func (s *Destination) currentLoad() (load uint32) {
-	if s.address.Distribution != Closest {
+	if s.set.distribution != Closest {
 		load = s.Load() + s.cost
 	}
 	if s.Partial() {

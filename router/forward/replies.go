@@ -30,7 +30,6 @@ const (
 
 // replies is what an address for the replies of one client knows of them.
 type replies struct {
-	a            *Address
 	onLink       atomic.Bool  // some of a service with other clients count on its link
 	blockedUntil atomic.Int64 // see releaseBlocked
 
@@ -70,30 +69,31 @@ func (a *Address) creatorLeft() {
 	a.senders.set(a.Gate(), nil)
 }
 
-// count decides where messages count that have come for the client. It returns
+// admitReplies decides where messages count that have come for the client. It returns
 // those that are to be forwarded. Several says that the link is there for others, too.
 // It is called under the lock of the link's connection.
-func (r *replies) count(batch []*links.Delivery, several bool, by *transport.Conn) []*links.Delivery {
-	r.a.mu.Lock()
-	n, bytes := r.underWay()
-	unread := several && r.unread(n, now(by))
-	blocked := several && now(by) < r.blockedUntil.Load() && (r.a.dests.credit == 0 || n > 0)
-	if last := batch[len(batch)-1]; several && r.a.StallTimeout > 0 && !last.Complete() {
+func (a *Address) admitReplies(batch []*links.Delivery, several bool, by *transport.Conn) []*links.Delivery {
+	r := a.replies
+	a.mu.Lock()
+	n, bytes := r.underWay(&a.dests, &a.waits)
+	unread := several && r.unread(n, a.dests.done(), now(by))
+	blocked := several && now(by) < r.blockedUntil.Load() && (a.dests.credit == 0 || n > 0)
+	if last := batch[len(batch)-1]; several && a.StallTimeout > 0 && !last.Complete() {
 		track(&r.uploads, last.From(), last.Upload())
 	}
-	r.a.mu.Unlock()
+	a.mu.Unlock()
 	kept := batch[:0]
 	for _, d := range batch {
 		size := d.Size()
 		switch {
 		case !d.Complete() && blocked:
-			r.drop(d, by)
+			a.drop(newEntry(d), causeUnread, by)
 			continue
 		case !d.Complete():
 		case n < maxReplies && bytes < maxReplyBytes:
 			d.TakeOffLink()
 		case unread:
-			r.drop(d, by)
+			a.drop(newEntry(d), causeUnread, by)
 			continue
 		case several:
 			r.onLink.Store(true)
@@ -107,36 +107,31 @@ func (r *replies) count(batch []*links.Delivery, several bool, by *transport.Con
 
 // underWay is how many messages wait or have no outcome, and how many bytes have not
 // left.
-func (r *replies) underWay() (n int, bytes int64) {
-	n, bytes = r.a.dests.underWay()
-	return n + int(r.a.waits.count) + r.backlog.len(), bytes + r.a.waits.bytes
+func (r *replies) underWay(dests *destinations, waits *waiting) (n int, bytes int64) {
+	n, bytes = dests.underWay()
+	return n + int(waits.count) + r.backlog.len(), bytes + waits.bytes
 }
 
 // unread tells whether the client has taken nothing for too long, of n messages that
-// are under way to it.
-func (r *replies) unread(n int, at int64) bool {
-	done := r.a.dests.done()
+// are under way to it. Done counts those that it has finished.
+func (r *replies) unread(n int, done uint32, at int64) bool {
 	if done != r.done || n == 0 || r.since == 0 {
 		r.done, r.since = done, at
 	}
 	return at-r.since >= unreadPatience
 }
 
-func (r *replies) drop(d *links.Delivery, by *transport.Conn) {
-	r.a.drop(newEntry(d), causeUnread, by)
-}
-
-// sweep frees the links of services from what a client does not read. What
+// releaseUnreadReplies frees the links of services from what a client does not read. What
 // waits there is released; what the client has, and does not settle, is left to it.
 // The messages of other senders keep waiting.
-func (r *replies) sweep(at int64) {
+func (a *Address) releaseUnreadReplies(at int64) {
+	r := a.replies
 	if !r.onLink.Load() {
 		return
 	}
-	a := r.a
 	a.mu.Lock()
-	n, _ := r.underWay()
-	if !r.unread(n, at) {
+	n, _ := r.underWay(&a.dests, &a.waits)
+	if !r.unread(n, a.dests.done(), at) {
 		a.mu.Unlock()
 		return
 	}

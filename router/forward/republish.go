@@ -29,7 +29,7 @@ func (a *Address) delegates(d *links.Delivery) bool {
 // caller with a share of d, which must be forkable, and is called under the lock of the address.
 func (a *Address) missedUplink(d *links.Delivery, by *transport.Conn) {
 	fork(d, 2, mayWait)
-	a.dropLater(newEntry(d.NextBranch(by)), causeNoReceiver)
+	a.waits.dropLater(newEntry(d.NextBranch(by)), causeNoReceiver)
 }
 
 // publishLocally gives a message to the shared subscriptions here. It has waited at a, which is its topic or leads up.
@@ -74,15 +74,15 @@ func (t *Topics) isConfigured(name string) bool {
 
 // topicOf returns the topic of a delegated message.
 func (a *Address) topicOf(d *links.Delivery) string {
-	if a.Key[0] == byte(address.Mobile) {
-		return a.Key[2:]
+	if a.class() == address.Mobile {
+		return a.name()
 	}
 	return address.Trim(string(d.To()))
 }
 
 // takesUp reports whether d waits at the address only for the uplink. A multicast address has a lane for that.
 func (a *Address) takesUp(d *links.Delivery) bool {
-	if a.Key[0] != byte(address.Mobile) {
+	if a.class() != address.Mobile {
 		return a.topic != nil
 	}
 	return d.Audience == links.Delegated && a.multicast == nil && a.subscriber() == nil

@@ -3,7 +3,6 @@ package forward
 import (
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/address"
 )
 
 // Messages that have reached an address, and have no destination there.
@@ -85,39 +84,5 @@ func (a *Address) lose(d *links.Delivery, by *transport.Conn) {
 		a.countDropped(d, d.Left(), causeNoReceiver)
 		a.Stats.undelivered(d, d.Left(), DropNoDestination)
 		d.DropBy(by, d.Undelivered())
-	}
-}
-
-// terminusUp returns the terminus that sends d up, now that the address has no destination for it; nil if none does. Multicasts and
-// the results of resolvers have had their share sent up, and a message for a broker goes back to its link.
-func (a *Address) terminusUp(d *links.Delivery) *Anonymous {
-	if a.hooks.Beyond == nil || a.multicast != nil || a.resolves() || a.phase() == address.PhaseFallback {
-		return nil
-	}
-	if d.Shares() > 0 || d.IsBranch() || d.Forked() || d.Audience != nil || d.Side != nil || d.AwaitsBroker() {
-		return nil
-	}
-	if f, ok := d.From().Forwarder().(interface{ Terminus() *Anonymous }); ok && f.Terminus().Uplink != nil {
-		return f.Terminus()
-	}
-	return nil
-}
-
-// sendUpInstead sends up a message whose last receiver at this edge router has left before the router has heard of
-// remote ones (indirect.go). It takes the same way as the link's later messages.
-func (n *Anonymous) sendUpInstead(a *Address, d *links.Delivery) {
-	r, own := d.From(), n.Uplink.Address()
-	if own == nil {
-		a.lose(d, r.Conn())
-		return
-	}
-	a.mu.Lock()
-	d.MoveTo(nil)
-	a.mu.Unlock()
-	p := newDispatcher(r, n)
-	n.passUp(p, a, own, []*links.Delivery{d}, false)
-	p.close()
-	if n.gone {
-		n.chargeUser(r)
 	}
 }

@@ -17,19 +17,7 @@ func (a *Address) takeBack(s *Destination, unsent links.Unsent, by *transport.Co
 	}
 	a.dests.offer(s)
 	a.Stats.bound(s, -unsent.Len())
-	if a.multicast != nil {
-		a.multicast.takeBack(s, unsent, by)
-		return
-	}
-	back := make([]entry, len(unsent.Deliveries))
-	for i, d := range unsent.Deliveries {
-		if back[i] = newEntry(d); a.share != nil && !s.far() {
-			a.share.untook(a.laneOf(d))
-		}
-	}
-	if a.requeue(back, a.laneOf, by); len(back) > 0 {
-		a.subscriber().dropIfSkipped()
-	}
+	a.distributor().takeBack(a, s, unsent, by)
 }
 
 // Retry implements links.Address.
@@ -69,12 +57,12 @@ func (a *Address) again(d *links.Delivery, by *transport.Conn) {
 	a.mu.Lock()
 	a.streams.cameBack(d)
 	a.review(d, false, by)
-	a.rematchUnlock(by)
+	a.rematch(by)
+	a.unlock(by)
 }
 
-// rematchUnlock gives what has come back to other destinations, drops what can go to none of them any
-// more, and unlocks the address.
-func (a *Address) rematchUnlock(by *transport.Conn) {
+// rematch gives what has come back to other destinations, and drops what can go to none of them any more.
+func (a *Address) rematch(by *transport.Conn) {
 	if len(a.dests.list) > 0 {
 		a.match(by)
 	} else {
@@ -82,7 +70,7 @@ func (a *Address) rematchUnlock(by *transport.Conn) {
 		if a.Gate() != links.GateClosed || a.desertedGate() != links.GateClosed {
 			a.deserted(by)
 		}
-		a.share.deserted()
+		a.refuseNeeds()
 	}
 	dropIfNowhere := func(l *lane) {
 		if l.count > 0 && a.dests.nowhere(l) {
@@ -98,5 +86,4 @@ func (a *Address) rematchUnlock(by *transport.Conn) {
 		a.waits.from(a.dests.soleSide(a.waits.plain.may), dropIfNowhere)
 	}
 	a.waits.sweep(fewLanes)
-	a.unlock(by)
 }

@@ -27,9 +27,9 @@ func (a *Address) review(d *links.Delivery, sweep bool, by *transport.Conn) {
 	case d.Review(workers, sweep) != links.RoundFinal:
 		a.requeue([]entry{newEntry(d)}, a.laneOf, by)
 	case d.FromInterior():
-		a.dropLater(newEntry(d), causeReturned)
+		a.waits.dropLater(newEntry(d), causeReturned)
 	default:
-		a.dropLater(newEntry(d), causeRefused)
+		a.waits.dropLater(newEntry(d), causeRefused)
 	}
 }
 
@@ -38,7 +38,7 @@ func (a *Address) sweepRounds() bool {
 	var refused []*links.Delivery
 	for _, l := range a.waits.others {
 		for l.round != links.RoundNone && l.count > 0 {
-			refused = append(refused, a.pop(l).d)
+			refused = append(refused, a.waits.pop(l, a.remote).d)
 		}
 	}
 	for i := len(refused) - 1; i >= 0; i-- { // each goes to the front

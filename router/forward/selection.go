@@ -51,33 +51,33 @@ func (a *Address) NewFilteredSender(attach *frames.Attach, b links.Budgets, p *l
 
 // indexFilters enters s, which is among the destinations. Like unindexFilters, it reports whether a
 // summary may have changed, and is followed by filtersChanged.
-func (a *Address) indexFilters(s *Destination) (changed bool) {
+func (p *destinations) indexFilters(s *Destination) (changed bool) {
 	switch {
-	case a.selection != nil:
-		return a.selection.add(s)
+	case p.selection != nil:
+		return p.selection.add(s)
 	case s.plain():
 		return false
 	}
-	a.selection = new(selection)
-	for _, each := range a.dests.list {
-		a.selection.add(each)
+	p.selection = new(selection)
+	for _, each := range p.list {
+		p.selection.add(each)
 	}
 	return true
 }
 
-func (a *Address) unindexFilters(s *Destination) (changed bool) {
-	return a.selection != nil && a.selection.remove(s)
+func (p *destinations) unindexFilters(s *Destination) (changed bool) {
+	return p.selection != nil && p.selection.remove(s)
 }
 
 func (a *Address) filtersChanged(summary bool, by *transport.Conn) {
-	if summary || a.selection == nil && len(a.dests.list) <= plainForAll {
+	if summary || a.dests.selection == nil && len(a.dests.list) <= plainForAll {
 		a.summaryChanged(by)
 	}
-	if a.selection != nil && a.selection.filtered.Len()+a.selection.slow.Len() == 0 {
-		a.selection = nil
+	if a.dests.selection != nil && a.dests.selection.filtered.Len()+a.dests.selection.slow.Len() == 0 {
+		a.dests.selection = nil
 	}
 	if s := a.subscriber(); s != nil {
-		s.selects.Store(a.selection != nil)
+		s.selects.Store(a.dests.selection != nil)
 	}
 }
 
@@ -158,12 +158,12 @@ type FilteredReceiver struct {
 func (a *Address) FilteredReceivers() (list []FilteredReceiver) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.selection == nil {
+	if a.dests.selection == nil {
 		return nil
 	}
 	for _, s := range a.dests.list {
 		if c := s.wants; c != nil && c.summary == nil {
-			list = append(list, FilteredReceiver{s.Link(), c.filter, c.noLocal, c.matched, a.selection.evaluated - c.since - c.matched})
+			list = append(list, FilteredReceiver{s.Link(), c.filter, c.noLocal, c.matched, a.dests.selection.evaluated - c.since - c.matched})
 		}
 	}
 	return list

@@ -5,7 +5,6 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/forwarding/pending"
 )
 
 // senders are the links that send to an address, and the gate that keeps new messages
@@ -111,66 +110,6 @@ func (s *senders) leave(r *links.Receiver) (was bool) {
 		}
 	}
 	return was
-}
-
-// Gate is what the address wants of its senders.
-func (a *Address) Gate() links.Gate { return links.Gate(a.senders.gate.Load()) }
-
-// Join implements links.Forwarder.
-func (a *Address) Join(r *links.Receiver) {
-	a.mu.Lock()
-	had := a.senders.public > 0
-	a.senders.join(r, a.resolves())
-	a.follow(r, 1)
-	a.sides.join(r)
-	a.addSource(r)
-	a.sendSummary(r, nil)
-	if !had && a.senders.public > 0 {
-		a.discover()
-	}
-	a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
-	a.activateIfWaiting()
-	a.mu.Unlock()
-	if f := a.fallsBack(r); f != nil {
-		f.adopt(r)
-	}
-}
-
-// Leave implements links.Forwarder. A link counts as a sender until its last message has been routed.
-func (a *Address) Leave(r *links.Receiver) {
-	if pending.Holds(r) {
-		a.leaveLater(r)
-		return
-	}
-	if a.senderLeft(r); a.resolves() {
-		for _, to := range a.feeds("") {
-			to.senderLeft(r)
-		}
-	}
-	a.mu.Lock()
-	had := a.senders.public > 0
-	if a.senders.leave(r) {
-		a.sides.leave(r)
-		a.follow(r, -1)
-		a.metering.removeSource(r)
-		a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
-	}
-	a.unlock(nil)
-	if r.Info().Dynamic {
-		a.creatorLeft()
-	}
-	if f := a.fallsBack(r); f != nil {
-		f.abandon(r)
-	}
-	a.Stats.inherit(r)
-	a.hooks.left(a)
-}
-
-// Senders is the number of links that send to the address and are not private.
-func (a *Address) Senders() int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return int(a.senders.public)
 }
 
 // track puts r into a map that is made for the first.

@@ -32,18 +32,18 @@ func (s *sides) extent() extent {
 	return extent{}
 }
 
-// count counts a destination that comes (n = 1) or goes (-1) where it is. Links are
+// count counts a destination that comes (n = 1) or goes (-1) on a side, or on none. Links are
 // looked at only if that makes a difference to one of them.
-func (s *sides) count(d *Destination, n int) {
+func (s *sides) count(side *links.Side, n int) {
 	before := s.extent()
-	if d.side == nil {
+	if side == nil {
 		s.elsewhere += n
 	} else {
 		if s.on == nil {
 			s.on = make(map[*links.Side]int)
 		}
-		if s.on[d.side] += n; s.on[d.side] == 0 {
-			delete(s.on, d.side)
+		if s.on[side] += n; s.on[side] == 0 {
+			delete(s.on, side)
 		}
 	}
 	if len(s.tracked) == 0 || s.extent() == before {
@@ -71,16 +71,4 @@ func (s *sides) join(r *links.Receiver) {
 // leave tells that it does not any more.
 func (s *sides) leave(r *links.Receiver) {
 	delete(s.tracked, r)
-}
-
-// Need implements links.Forwarder: the window of a metered link, and no limit for others.
-//
-// Deprecated: links ask their links.Meter.
-func (a *Address) Need(r *links.Receiver) int64 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if p := a.metering.peer(r.Peer().Side); p != nil && p.source != nil && p.source.exact {
-		return int64(p.source.window(now(nil)))
-	}
-	return 1 << 31
 }

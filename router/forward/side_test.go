@@ -25,7 +25,7 @@ func newWatched(n int) *watched {
 		}
 		w.sides = append(w.sides, side)
 		// Without a connection, to which news of the gate would be posted.
-		w.a.sides.join(links.NewReceiver(&frames.Attach{}, links.Budgets{}, links.EdgePeer("A", true, side, nil, nil), w.a, links.Info{}))
+		w.a.dests.sides.join(links.NewReceiver(&frames.Attach{}, links.Budgets{}, links.EdgePeer("A", true, side, nil, nil), w.a, links.Info{}))
 	}
 	return w
 }

@@ -45,7 +45,7 @@ func (u *filterUsage) decided(e *evaluation, now int64) {
 
 // hasSlow reports whether any filter of the address is slow. B may be nil.
 func (b *filterBacklog) hasSlow() bool {
-	return b != nil && (b.a.subscriber().isSlow() || b.a.selection != nil && b.a.selection.slowDests != nil)
+	return b != nil && (b.a.subscriber().isSlow() || b.a.dests.selection != nil && b.a.dests.selection.slowDests != nil)
 }
 
 // owner is the connection that pays for the filters of s: that of the receiver, or one to the next router. It may be nil.
@@ -181,7 +181,7 @@ func heavyUsers(users []filterUser, decided, waiting int, took, patience int64) 
 
 // measure returns the users whose filters are not slow, the heaviest first.
 func (b *filterBacklog) measure() []filterUser {
-	x := b.a.selection
+	x := b.a.dests.selection
 	if x == nil {
 		return nil
 	}
@@ -207,7 +207,7 @@ func (b *filterBacklog) slowDown(users []filterUser, patience int64) {
 	heavy := heavyUsers(users, u.messages, b.len(), int64(time.Second), patience)
 	for _, s := range a.dests.list {
 		if _, is := heavy[s.owner()]; is && !s.plain() && s.maySkipFilters() {
-			a.selection.setSlow(s, true)
+			a.dests.selection.setSlow(s, true)
 		}
 	}
 	if len(heavy) > 0 && (u.heaviest == nil || !a.dests.has(u.heaviest)) {
@@ -223,12 +223,12 @@ func (b *filterBacklog) restore(all bool) {
 	if a.subscriber().isSlow() && (all || a.Patience == 0) {
 		a.subscriber().setSlow(false)
 	}
-	if a.selection == nil {
+	if a.dests.selection == nil {
 		return
 	}
-	for _, s := range a.selection.slowDests.AppendUnfiltered(nil) {
+	for _, s := range a.dests.selection.slowDests.AppendUnfiltered(nil) {
 		if all || !s.maySkipFilters() {
-			a.selection.setSlow(s, false)
+			a.dests.selection.setSlow(s, false)
 		}
 	}
 }
@@ -277,7 +277,7 @@ func (e *evaluation) skipSlow(a *Address) {
 func (b *filterBacklog) skip(n int, by *transport.Conn) {
 	a, s := b.a, b.a.subscriber()
 	for range n {
-		e := a.pop(&b.claimed)
+		e := a.waits.pop(&b.claimed, a.remote)
 		why := s.skipCause(a.laneOf(e.d), e.d)
 		if why == causeSlow {
 			s.lag.missed++

@@ -114,7 +114,7 @@ func (a *Address) SetSpread(x *Spread) {
 	a.resolvers.setSpread(x)
 	a.dests.public += int32(n)
 	a.summaryChanged(nil)
-	a.sides.count(&Destination{address: a}, n)
+	a.dests.sides.count(nil, n)
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
 	if len(a.dests.list) == 0 {
 		a.deserted(nil)
@@ -209,7 +209,7 @@ func (s *spreader) spread(d *links.Delivery) *links.Delivery {
 	}
 	for _, h := range nextHops {
 		phase := h.Phase
-		if h.to.Key[0] == byte(address.Mobile) {
+		if h.to.class() == address.Mobile {
 			phase = h.to.phase()
 		}
 		branch := []*links.Delivery{d.Branch(h.Text, phase)}

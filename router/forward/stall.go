@@ -40,7 +40,7 @@ func (a *Address) abortStalled(now int64) {
 		return // see sweepStreams
 	}
 	if a.replies != nil {
-		a.replies.releaseBlocked(now)
+		a.releaseBlockedReplies(now)
 	}
 	a.mu.Lock()
 	waiting := a.awaited()
@@ -63,7 +63,7 @@ func (a *Address) abortStalled(now int64) {
 
 // awaited tells whether messages wait for any of the destinations, here or at other routers.
 func (a *Address) awaited() bool {
-	return a.waits.count > 0 || a.waits.edges.pending() > 0 || a.share.expects()
+	return a.waits.count > 0 || a.waits.edges.pending() > 0 || a.remote.expects()
 }
 
 // stallTimeout is called under no lock of the address.
@@ -123,7 +123,7 @@ func (a *Address) sweepStreams(x *streams, now int64) {
 		a.streams = nil
 	}
 	if len(stranded) > 0 && a.dests.partners > 0 {
-		a.shares().ask()
+		a.useRemote().ask()
 	}
 	a.recallStranded(nil)
 }
@@ -134,15 +134,16 @@ func (a *Address) blocksOthers() bool {
 	if a.dests.selective > 0 || a.multicast == nil {
 		return a.dests.selective > 0
 	}
-	messages, _ := a.load()
+	messages, _ := a.waits.load()
 	return messages > 1 || slices.ContainsFunc(a.dests.list, func(s *Destination) bool { return s.Pending() > 0 })
 }
 
-// releaseBlocked frees the links of services from large replies that the client does not take. Its
+// releaseBlockedReplies frees the links of services from large replies that the client does not take. Its
 // next ones are released at once for a while, or each would block the service as long.
-func (r *replies) releaseBlocked(now int64) {
-	timeout := r.a.stallTimeout()
-	r.a.eachUpload(&r.uploads, func(u links.Upload) {
+func (a *Address) releaseBlockedReplies(now int64) {
+	r := a.replies
+	timeout := a.stallTimeout()
+	a.eachUpload(&r.uploads, func(u links.Upload) {
 		if u.Blocked(now, timeout) {
 			r.blockedUntil.Store(now + timeout)
 			u.Release()

@@ -15,7 +15,6 @@ type Stats struct {
 	// comes back unsent is not counted any more. ToRouters are those of them that
 	// go to other routers.
 	Egress, ToRouters atomic.Uint64
-	shown             atomic.Uint64
 
 	// What is dropped is lost. Messages that went back to their senders are only in SentBack.
 	DroppedNoDestination, DroppedExpired, DroppedSlow atomic.Uint64
@@ -85,12 +84,16 @@ func (s *Stats) bound(d *Destination, n int) {
 // Shown is Egress as something that never falls: the most that there has been at
 // any call.
 func (s *Stats) Shown() uint64 {
+	if s.Egress.Load() == 0 && s.byParty.Load() == nil {
+		return 0
+	}
+	shown := &s.parties().shown
 	for {
-		now, before := s.Egress.Load(), s.shown.Load()
+		now, before := s.Egress.Load(), shown.Load()
 		if now <= before {
 			return before
 		}
-		if s.shown.CompareAndSwap(before, now) {
+		if shown.CompareAndSwap(before, now) {
 			return now
 		}
 	}

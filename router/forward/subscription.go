@@ -114,7 +114,7 @@ func (s *subscriber) destinationsChanged() {
 		return
 	}
 	s.countSkipped() // while it has its group
-	audience := s.a.sides.extent()
+	audience := s.a.dests.sides.extent()
 	if s.shared() && audience.sides > 0 {
 		audience = extent{sides: 2} // its messages may go back to their edge router
 	}

@@ -23,10 +23,10 @@ func (a *Address) ScanSummary(scan *summary.Scan) {
 	switch {
 	case a.subscriber().tellsFilter():
 		scan.Include(a.subscriber().told, nil)
-	case a.selection == nil || a.multicast == nil || a.wantsAll():
+	case a.dests.selection == nil || a.multicast == nil || a.wantsAll():
 		scan.Everything()
 	default:
-		a.selection.demand.scanPublic(scan)
+		a.dests.selection.demand.scanPublic(scan)
 	}
 }
 
@@ -79,8 +79,8 @@ func (a *Address) scanFor(scan *summary.Scan, side *links.Side) {
 		scan.Include(a.subscriber().told, nil)
 	case a.multicast == nil || a.wantsAll():
 		scan.Everything()
-	case a.selection != nil:
-		a.selection.demand.scanFor(scan, side)
+	case a.dests.selection != nil:
+		a.dests.selection.demand.scanFor(scan, side)
 	case len(list) >= plainForAll, len(list) == 1 && list[0].side != side:
 		scan.Everything()
 	}
@@ -91,7 +91,7 @@ const plainForAll = 2
 
 // hasSummary reports whether edge links may have heard of filters for the address.
 func (a *Address) hasSummary() bool {
-	return a.multicast != nil && a.selection != nil || a.isTopic() && a.topic.summarized || a.subscriber().tellsFilter()
+	return a.multicast != nil && a.dests.selection != nil || a.isTopic() && a.topic.summarized || a.subscriber().tellsFilter()
 }
 
 // summaryChanged notifies the edge links and the mesh, which ask for their summaries later.

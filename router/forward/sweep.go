@@ -27,13 +27,9 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	a.backlog().sweep(now)
 	a.watermark(nil) // the marks follow the free memory
 	a.senders.recheck()
-	workersChanged := a.sweepOccupied()
+	workersChanged, partial := a.distributor().sweepStreams(a)
 	workersChanged = a.sweepQuotas() || workersChanged
 	workersChanged = a.sweepRounds() || workersChanged
-	var partial []*links.Sender
-	if a.multicast == nil && a.senders.streamed {
-		partial = a.dests.partial()
-	}
 	if a.discovering() && now >= a.discoverBy.Load() {
 		a.endDiscovery(nil)
 	}
@@ -42,9 +38,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	uploading, streams := a.uploading() && a.watchesStalls(), a.streams
 	unsettledTimeout, timed := a.UnsettledTimeout, a.timedLinks()
 	patient := a.Patience > 0 || a.skipsAny()
-	if a.share.over(now) {
-		a.share = nil
-	}
+	a.expireRemote(now)
 	alone := a.abandoned(now)
 	if alone != nil {
 		alone.dismiss(false)
@@ -63,7 +57,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	}
 	alone.leave()
 	if a.replies != nil {
-		a.replies.sweep(now)
+		a.releaseUnreadReplies(now)
 	}
 	for _, s := range partial {
 		locked(s, func(*transport.Conn) { s.GiveWay() })
@@ -105,7 +99,7 @@ func (a *Address) timedLinks() (list []*links.Sender) {
 // hold messages back.
 func (a *Address) sweepRouters(now int64) {
 	for _, s := range a.dests.routers {
-		if s.far() && a.waitsFor(s) && s.credit() <= 0 {
+		if s.far() && a.distributor().hasWaiting(a, s) && s.credit() <= 0 {
 			s.NoteBottleneck(now, transport.BottleneckLinkCredit)
 		}
 		s.ExpireGrowth(now)

@@ -120,14 +120,14 @@ func SubscriptionBytes(key string) int64 {
 
 // Adopt completes a new address if it is a topic or a hidden address, or leads up from an edge router.
 func (t *Topics) Adopt(a *Address) {
-	if a.Key[0] != byte(address.Mobile) {
+	if a.class() != address.Mobile {
 		if strings.HasPrefix(a.Key, uplinkKey) { // see republish
 			a.topic = &topicState{Topics: t}
 		}
 		return
 	}
 	if a.Topic {
-		a.topic = &topicState{Topics: t, name: a.Key[2:]}
+		a.topic = &topicState{Topics: t, name: a.name()}
 		a.deserted(nil)
 	} else if s := newSubscriber(a); s != nil {
 		a.topic, a.hooks.Beyond = &topicState{Topics: t, subscriber: s}, nil
@@ -247,8 +247,8 @@ func (a *Address) refreshTopic() {
 		}
 	}
 	if audience != before {
-		a.sides.countExtent(audience, 1)
-		a.sides.countExtent(before, -1)
+		a.dests.sides.countExtent(audience, 1)
+		a.dests.sides.countExtent(before, -1)
 		a.senders.set(a.Gate(), nil) // auto-links ask for their windows again
 	}
 }
@@ -274,6 +274,6 @@ func (e extent) union(o extent) extent {
 // countExtent is count for all destinations of other addresses.
 func (s *sides) countExtent(e extent, n int) {
 	if e.sides > 0 {
-		s.count(&Destination{side: e.only}, n)
+		s.count(e.only, n)
 	}
 }

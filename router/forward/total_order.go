@@ -83,8 +83,7 @@ func (a *Address) dropDuplicate(d *links.Delivery, by *transport.Conn) {
 }
 
 // orderStream is fanOut for a streamed message. It is called under the lock of the sender's connection.
-func (m *multicast) orderStream(targets []*Destination, d *links.Delivery, by *transport.Conn) {
-	a := m.a
+func (m *multicast) orderStream(a *Address, targets []*Destination, d *links.Delivery, by *transport.Conn) {
 	if len(targets) > 1 {
 		d.Order()
 	}
@@ -93,10 +92,10 @@ func (m *multicast) orderStream(targets []*Destination, d *links.Delivery, by *t
 		return
 	}
 	if !d.AwaitsOrder() || !slices.ContainsFunc(targets, func(s *Destination) bool { return !s.Relays() }) {
-		m.fanOutStream(targets, d, by)
+		m.fanOutStream(a, targets, d, by)
 		return
 	}
-	w := &multicastWait{m: m, d: d}
+	w := &multicastWait{a: a, d: d}
 	var relays []*Destination
 	for _, s := range targets {
 		if s.Relays() {
@@ -109,7 +108,7 @@ func (m *multicast) orderStream(targets []*Destination, d *links.Delivery, by *t
 		fork(d, 2, asItIs)
 		w.d = d.NextBranch(by)
 		w.d.AssignTo(a, a.came, -1)
-		m.fanOutStream(relays, d, by)
+		m.fanOutStream(a, relays, d, by)
 	}
 	if a.streams.turnstile.Has(w.d) {
 		a.dropDuplicate(w.d, by)
@@ -122,7 +121,7 @@ func (m *multicast) orderStream(targets []*Destination, d *links.Delivery, by *t
 
 // A multicastWait is a stream at the turnstile of a multicast address.
 type multicastWait struct {
-	m       *multicast
+	a       *Address
 	d       *links.Delivery
 	targets []*Destination
 	relayed bool // other routers have got it already
@@ -130,7 +129,7 @@ type multicastWait struct {
 
 // Pass makes the copies, for the receivers that have been there since the message came.
 func (w *multicastWait) Pass(by *transport.Conn, _ bool) (done bool) {
-	m, a := w.m, w.m.a
+	a := w.a
 	a.mu.Lock()
 	defer a.unlock(by)
 	a.streams.waiting--
@@ -143,12 +142,12 @@ func (w *multicastWait) Pass(by *transport.Conn, _ bool) (done bool) {
 			a.missedUplink(w.d, by)
 		}
 		a.activate()
-		m.fanOutStream(targets, w.d, by)
+		a.multicast.fanOutStream(a, targets, w.d, by)
 		a.flush(by)
 	case w.relayed:
 		w.d.DropUnmatched(by)
 	default:
-		a.dropLater(newEntry(w.d), causeNoReceiver)
+		a.waits.dropLater(newEntry(w.d), causeNoReceiver)
 	}
 	return true
 }
@@ -169,28 +168,28 @@ type workerWait struct {
 //
 // Its number will bind the stream to this router. Where workers elsewhere compete, it therefore waits for an idle
 // one, and claims a credit of it. A claim is short, because two streams may each need what the other claims.
-func (a *Address) bindOrdered(l *lane, d *links.Delivery, s *Destination, by *transport.Conn) (dealt, left bool) {
+func (x anycast) bindOrdered(a *Address, l *lane, d *links.Delivery, s *Destination, by *transport.Conn) (dealt, left bool) {
 	a.track(d)
-	x, claims := a.streams, s.isClient() && a.contested(l)
+	ordered, claims := a.streams, s.isClient() && a.contested(l)
 	switch {
-	case !s.far() && x.turnstile.Has(d):
-		a.share.gaveBack(l, 1)
+	case !s.far() && ordered.turnstile.Has(d):
+		a.remote.gaveBack(l, 1)
 		a.dropDuplicate(d, by)
 		return true, true
-	case claims && (x.claimed(s) || s.AwaitComplete()):
+	case claims && (ordered.claimed(s) || s.AwaitComplete()):
 		return true, false
 	}
 	w := &workerWait{a: a, d: d}
-	if !x.turnstile.Enter(d, w, !s.isClient(), by) {
+	if !ordered.turnstile.Enter(d, w, !s.isClient(), by) {
 		return false, false
 	}
-	x.waiting++
-	x.relayedTo(s, d)
+	ordered.waiting++
+	ordered.relayedTo(s, d)
 	if claims {
 		w.worker, w.until = s, now(by)+answerTimeout(l.roundTrip())
-		x.claims = append(x.claims, w)
+		ordered.claims = append(ordered.claims, w)
 		s.uses(1)
-		a.shares() // which has the claim expire
+		a.useRemote() // which has the claim expire
 	}
 	return true, true
 }
@@ -266,7 +265,8 @@ func (w *workerWait) Pass(by *transport.Conn, ordered bool) (done bool) {
 	a.streams.waiting--
 	w.d.Ordered = ordered
 	a.requeue([]entry{newEntry(w.d)}, a.laneOf, by)
-	a.rematchUnlock(by)
+	a.rematch(by)
+	a.unlock(by)
 	return false
 }
 
@@ -276,7 +276,7 @@ func (w *workerWait) Recall(by *transport.Conn, giveBack bool) {
 	a.mu.Lock()
 	for _, l := range a.waits.others {
 		if l.Ordered {
-			found = a.takeOut(l, w.d) || found
+			found = a.waits.takeOut(l, w.d, a.remote) || found
 		}
 	}
 	a.unlock(by)
@@ -313,7 +313,7 @@ func (a *Address) mayMove(u *upload, s *Destination) bool {
 		return true
 	}
 	from := u.lane.Provenance
-	return !a.returnsFurther(from, a.sourceOf(from)) && s.cost == a.dests.nearest(&u.lane) && (u.via == nil || u.via.cost == s.cost)
+	return !a.returnsFurther(from, a.remote.sourceOf(from)) && s.cost == a.dests.nearest(&u.lane, a.remote) && (u.via == nil || u.via.cost == s.cost)
 }
 
 const maxRecallDoublings = 5
@@ -335,7 +335,7 @@ func (a *Address) recallStranded(by *transport.Conn) {
 			u.recalls = min(u.recalls+1, maxRecallDoublings)
 			u.recallAt = now(by) + int64(time.Second)<<u.recalls
 			x.claims = append(x.claims, &workerWait{d: u.d, until: now(by) + answerTimeout(u.via.roundTrip())})
-			a.shares() // which has the claim expire
+			a.useRemote() // which has the claim expire
 			x.stranded = slices.Delete(x.stranded, i, i+1)
 		}
 	}

@@ -15,6 +15,7 @@ type parties struct {
 	relayed     atomic.Uint64 // from edge connections, services and exchanges
 	viaEdge     atomic.Uint64 // of relayed, those that the edge router had no address to count at
 	passedUp    atomic.Uint64 // at an edge router, those that count in viaEdge of its interior router
+	shown       atomic.Uint64 // see Stats.Shown
 
 	toClients, toBrokers uint64 // guarded by the lock of the address
 }
@@ -65,7 +66,7 @@ func (a *Address) countViaEdge(r *links.Receiver, batch []*links.Delivery, mayBe
 func (a *Address) hasLinkFrom(side *links.Side) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for r := range a.sides.tracked {
+	for r := range a.dests.sides.tracked {
 		if r.Peer().Side == side {
 			return true
 		}

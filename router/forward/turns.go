@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/credit"
 )
@@ -18,7 +17,7 @@ func (a *Address) laneOf(d *links.Delivery) *lane {
 	if x := a.hooks.Exchange; x != nil && d.Origin != 0 {
 		entry = x.Router(d.Origin)
 	}
-	want := lane{Provenance: d.Provenance, source: a.sourceOf(d.Provenance), round: d.Round()}
+	want := lane{Provenance: d.Provenance, source: a.remote.sourceOf(d.Provenance), round: d.Round()}
 	if want.Here {
 		want.router = entry
 	} else if entry != nil {
@@ -68,14 +67,14 @@ func (w *waiting) pass(l *lane) {
 }
 
 // refuse notes that no destination takes the next message of l, and passes over the lanes that would fare alike.
-func (a *Address) refuse(l *lane) {
-	a.waits.edges.refuse(a, l)
-	if l.router == nil || a.dests.credit > 0 || l.Audience != nil || l.round != links.RoundNone {
+func (w *waiting) refuse(dests *destinations, l *lane) {
+	w.edges.refuse(dests, l)
+	if l.router == nil || dests.credit > 0 || l.Audience != nil || l.round != links.RoundNone {
 		return
 	}
-	for _, o := range a.waits.others {
+	for _, o := range w.others {
 		if o.router != nil { // it can go only to the receivers here
-			a.waits.pass(o)
+			w.pass(o)
 		}
 	}
 }
@@ -83,71 +82,33 @@ func (a *Address) refuse(l *lane) {
 // first returns the lane whose turn it is, of those that are not stuck: that with
 // the most urgent delivery, and among equals that of the router which has had least,
 // or else that with the oldest.
-func (w *waiting) first(x *sharing, m *metering) (first *lane) {
+func (w *waiting) first(c *remoteCredit) (first *lane) {
 	if w.count == 0 && w.edges.pending() == 0 {
 		return nil
 	}
 	consider := func(l *lane) {
-		if l.competes() && !l.stuck() && (first == nil || before(l, first, x, m)) {
+		if l.competes() && !l.stuck() && (first == nil || before(l, first, c)) {
 			first = l
 		}
 	}
 	for l := range w.listed {
 		consider(l)
 	}
-	w.edges.leaders(m, consider)
+	w.edges.leaders(c, consider)
 	return first
 }
 
-func before(l, o *lane, x *sharing, m *metering) bool {
+func before(l, o *lane, c *remoteCredit) bool {
 	if l.Ordered != o.Ordered {
 		return l.Ordered
 	}
 	if p, q := l.urgency(), o.urgency(); p != q {
 		return p > q
 	}
-	if x.supplies() && l.router != o.router {
-		return x.supply.Turn(l.router) < x.supply.Turn(o.router)
-	}
-	if l.source != o.source || l.isRequest() || o.isRequest() {
-		return *m.turn(l) < *m.turn(o)
+	if first, differ := c.turns(l, o); differ {
+		return first
 	}
 	return l.head().Before(o.head())
-}
-
-// turn counts the messages that whoever feeds l has had taken.
-func (m *metering) turn(l *lane) *int64 {
-	if l.source != nil {
-		return &l.source.served
-	}
-	return &m.served
-}
-
-// resume has a lane that competes again, after a pause, begin level with the others.
-func (a *Address) resume(l *lane) {
-	if m := a.metering; m != nil {
-		turn := m.turn(l)
-		if *turn = max(*turn, m.clock); l.source != nil {
-			l.source.changed()
-		}
-	}
-	if a.share.supplies() {
-		a.share.supply.Resume()
-	}
-}
-
-// took notes that s takes n messages of l.
-func (a *Address) took(s *Destination, l *lane, n int, by *transport.Conn) {
-	a.share.took(s, l, n, by)
-	if a.metering == nil || l.router != nil {
-		return
-	}
-	turn := a.metering.turn(l)
-	a.metering.clock = max(a.metering.clock, *turn)
-	*turn += int64(n)
-	if l.source != nil {
-		l.source.took(n, by)
-	}
 }
 
 // impatience is when the first message of another router has waited for too long, of which

@@ -29,10 +29,10 @@ const (
 
 // vacancy is nil unless a polling consumer has just left.
 func (a *Address) vacancy() *vacancy {
-	if a.share == nil {
+	if a.remote == nil {
 		return nil
 	}
-	return a.share.vacancy
+	return a.remote.vacancy
 }
 
 // keepsPlace reports whether s, which leaves, looks like a polling consumer whose place can be kept.
@@ -41,7 +41,7 @@ func (a *Address) keepsPlace(s *Destination) bool {
 	if l == nil || !a.dests.has(s) || !l.MayReturn() || !a.allowsVacancy(s) {
 		return false
 	}
-	return a.vacancy() != nil || l.Counters.Deliveries == 1 || s.Load() > 0 || a.hasBacklog() || a.fedByBroker()
+	return a.vacancy() != nil || l.Counters.Deliveries == 1 || s.Load() > 0 || a.hasBacklog() || a.remote.fedByBroker()
 }
 
 // allowsVacancy reports whether one would keep no messages from other receivers than s.
@@ -59,12 +59,7 @@ func (a *Address) allowsVacancy(s *Destination) bool {
 }
 
 func (a *Address) hasBacklog() bool {
-	return a.waits.count > 0 || a.wanted() > 0 || a.retained.Load() > 0
-}
-
-// fedByBroker reports whether messages come from an auto-link, here or at another router.
-func (a *Address) fedByBroker() bool {
-	return a.share.supplies() && a.share.supply.Stored() || a.metering != nil && a.metering.sums.stored > 0
+	return a.waits.count > 0 || a.remote.wanted() > 0 || a.retained.Load() > 0
 }
 
 func (s *Destination) vacant() bool { return s.Link() == nil && !s.far() }
@@ -78,10 +73,10 @@ func (a *Address) keepPlace(s *Destination, by *transport.Conn) {
 		}
 		return
 	}
-	v := &vacancy{dest: &Destination{Outlet: new(links.Outlet), address: a, takesCredit: true}, since: now(by)}
+	v := &vacancy{dest: &Destination{Outlet: new(links.Outlet), address: a, set: &a.dests, takesCredit: true}, since: now(by)}
 	s.succeeded = true
 	a.add(v.dest, by)
-	a.shares().vacancy = v
+	a.useRemote().vacancy = v
 }
 
 // destinationsChanged has the senders ask again when the vacancy becomes the only destination, or no longer is. V may be nil.
@@ -108,7 +103,7 @@ func (a *Address) sweepVacancy(at int64) {
 			return true
 		case age < minVacancy:
 			return false
-		case a.fedByBroker(), !a.hasBacklog(), a.allPublished():
+		case a.remote.fedByBroker(), !a.hasBacklog(), a.allPublished():
 			return true
 		default:
 			return age >= maxVacancy && !v.prolong(a)
@@ -173,9 +168,10 @@ func (a *Address) endVacancy(due func(*vacancy) bool) bool {
 	if v.overdue {
 		a.dests.public++ // which remove counts down
 	}
-	a.share.vacancy = nil
+	a.remote.vacancy = nil
 	a.remove(v.dest)
-	a.rematchUnlock(nil)
+	a.rematch(nil)
+	a.unlock(nil)
 	a.hooks.left(a)
 	return true
 }

@@ -8,8 +8,8 @@ import (
 	"sluice/links"
 )
 
-// waiting is what waits at an address. Every change of a lane goes through this file, which keeps the
-// totals.
+// waiting is the part of an address that has its lanes. Every change of one goes through this file, which keeps the totals,
+// and tells the remoteCredit.
 type waiting struct {
 	plain  lane       // what entered the network here and may go to all destinations
 	others []*lane    // by provenance; those of a multicast address are at its destinations
@@ -20,14 +20,10 @@ type waiting struct {
 	messages int32
 	bytes    int64
 
+	fanOut *fanOutLoad // nil unless the address is a multicast one
+
 	pinned   *buffers.Chunk // what deliveries that wait may be in without a copy
 	dropping *[]dropping    // for unlock; nil if there are none
-}
-
-// A sharedWeight is what a delivery counts that has entries in several lanes.
-type sharedWeight struct {
-	entries int32
-	bytes   uint32
 }
 
 // fewLanes is how many lanes are kept for the next deliveries.
@@ -74,31 +70,6 @@ func (w *waiting) listed(yield func(*lane) bool) {
 	}
 }
 
-// allLanes goes through the lanes whose messages may be dropped: the one in which the latest wait for filters, and
-// then those of lanes.
-func (a *Address) allLanes(yield func(*lane) bool) {
-	if b := a.backlog(); b == nil || b.lane.len() == 0 || yield(&b.lane) {
-		a.lanes(yield)
-	}
-}
-
-// lanes goes through the lanes in which something waits for a destination.
-func (a *Address) lanes(yield func(*lane) bool) {
-	if a.waits.count == 0 {
-		return
-	}
-	for l := range a.waits.lanes {
-		if l.count > 0 && !yield(l) {
-			return
-		}
-	}
-	for s := range a.multicast.destinations {
-		if s.lane.len() > 0 && !yield(s.lane) {
-			return
-		}
-	}
-}
-
 // sweep forgets lanes in which nothing waits, if there are more than a few.
 func (w *waiting) sweep(few int) {
 	if len(w.others) > few {
@@ -106,125 +77,76 @@ func (w *waiting) sweep(few int) {
 	}
 }
 
-// priorityOf is the priority with which d waits. A published message keeps its own, since its shares
-// may be at addresses with different rules.
-func (a *Address) priorityOf(d *links.Delivery) uint8 {
-	if a.Priority >= 0 && d.Shares() > 0 && a.subscriber() != nil {
-		return uint8(a.Priority)
-	}
-	return d.Priority
-}
-
-// wait puts an entry behind the others of its priority.
-func (a *Address) wait(l *lane, e entry, by *transport.Conn) {
-	if e.d.Aborted() && !l.awaitsFilters() { // on its way from the twin, where Withdraw did not find it
-		a.share.gaveBack(l, 1)
-		a.dropLocked(e, causeAborted, by)
-		return
-	}
-	priority := a.priorityOf(e.d)
+// push puts an entry behind the others of its priority.
+func (w *waiting) push(l *lane, e entry, priority uint8, memory *buffers.Pool, c *remoteCredit) {
 	switch {
-	case a.multicast == nil && !l.awaitsFilters():
-		a.pin(e.d)
+	case w.fanOut == nil && !l.awaitsFilters():
+		w.pin(e.d, memory)
 		if l.count == 0 && l.router == nil {
-			a.resume(l)
+			c.resume(l)
 		}
 	case e.kind == ownedEntry:
 		e.d.Compact()
 	}
-	if a.multicast != nil && e.growing() && !l.awaitsFilters() {
+	if w.fanOut != nil && e.growing() && !l.awaitsFilters() {
 		// Two streams would wait for each other if two receivers began them in different orders.
 		l.queue.Promote(priority, (*entry).growing)
 	}
 	if r := l.rank; r != nil && !r.unparked {
-		r.unparked, a.waits.edges.unparked = true, append(a.waits.edges.unparked, l)
+		r.unparked = true
+		w.edges.unparked = append(w.edges.unparked, l)
 	}
 	l.queue.Push(priority, e)
-	a.entered(l, &e)
-	a.watermark(nil)
+	w.entered(l, &e, c)
 }
 
-// putBack returns entries of one priority that were bound and not sent, in their order.
-func (a *Address) putBack(l *lane, back []entry) {
+// putBack puts entries of one priority, which are in order, in front of the newer ones.
+func (w *waiting) putBack(l *lane, back []entry, priority uint8, c *remoteCredit) {
 	for i := range back {
-		e := &back[i]
-		if e.kind == ownedEntry {
-			e.d.AssignTo(a, a.came, a.Priority)
-			e.d.Compact()
-		}
-		a.senders.streamed = a.senders.streamed || !e.d.Complete()
-		a.entered(l, e)
+		w.entered(l, &back[i], c)
 	}
-	a.activate()
-	priority := a.priorityOf(back[0].d)
-	if a.multicast != nil && l.streams > 0 { // see wait
+	if l.streams > 0 { // see push
 		priority = max(priority, l.priority())
 	}
 	l.queue.PutBack(priority, back, func(e, other *entry) bool {
-		if a.multicast != nil { // in front, but behind what a rollback has returned earlier
-			return other.kind != ownedEntry || !other.d.Redelivered() || e.kind == ownedEntry && e.d.Before(other.d)
+		if w.fanOut == nil {
+			return other.kind == shareEntry || e.d.Before(other.d)
 		}
-		return other.kind == shareEntry || e.d.Before(other.d)
+		rolledBack := other.kind == ownedEntry && other.d.Redelivered()
+		return !rolledBack || e.kind == ownedEntry && e.d.Before(other.d)
 	})
 }
 
-// requeue puts entries back into their lanes, unless they have become useless. Withdraw has not been called
-// for one that was aborted while it was bound.
-func (a *Address) requeue(back []entry, laneOf func(*links.Delivery) *lane, by *transport.Conn) {
-	back = slices.DeleteFunc(back, func(e entry) bool { return a.dropUseless(e, by) })
-	for len(back) > 0 { // from the end, in runs of one lane and priority
-		i := len(back) - 1
-		l, p := laneOf(back[i].d), a.priorityOf(back[i].d)
-		for i > 0 && a.priorityOf(back[i-1].d) == p && laneOf(back[i-1].d) == l {
-			i--
-		}
-		if l.router != nil {
-			a.shares().lend(by) // it may have been forgotten meanwhile
-		}
-		a.putBack(l, back[i:])
-		back = back[:i]
-	}
-}
-
-// dropUseless drops an entry that is in no queue if it was aborted, or if its time has run out.
-func (a *Address) dropUseless(e entry, by *transport.Conn) bool {
-	why, is := useless(e.d, by)
-	if is {
-		a.dropLocked(e, why, by)
-	}
-	return is
-}
-
 // pop takes the first entry out of l.
-func (a *Address) pop(l *lane) entry {
+func (w *waiting) pop(l *lane, c *remoteCredit) entry {
 	e := l.queue.Pop()
-	a.left(l, &e)
+	w.left(l, &e, c)
 	return e
 }
 
 // popOne takes the first message out of l. Its entry is an owned one.
-func (a *Address) popOne(l *lane, by *transport.Conn) *links.Delivery {
+func (w *waiting) popOne(l *lane, by *transport.Conn, c *remoteCredit) *links.Delivery {
 	d := l.head()
 	if d.Len() == 1 {
-		return a.pop(l).d
+		return w.pop(l, c).d
 	}
 	one := d.Next(by)
-	a.gave(l, 1, one.Size())
+	w.gave(l, 1, one.Size(), c)
 	return one
 }
 
 // gave counts n messages with so many bytes that have been bound from the first entry of l.
-func (a *Address) gave(l *lane, n int, bytes int64) {
+func (w *waiting) gave(l *lane, n int, bytes int64, c *remoteCredit) {
 	e := l.queue.Peek()
 	e.left -= uint8(n)
-	a.counts(l, -n)
+	w.add(l, -n, c)
 	if e.kind == ownedEntry {
-		a.waits.messages -= int32(n)
-		a.waits.bytes -= bytes
+		w.messages -= int32(n)
+		w.bytes -= bytes
 		e.d.Shrink(bytes)
 	}
 	if e.left == 0 {
-		a.pop(l).finish()
+		w.pop(l, c).finish()
 	}
 }
 
@@ -237,39 +159,18 @@ func (e entry) finish() {
 }
 
 // exchangeHead replaces the share at the front of l by d, its branch.
-func (a *Address) exchangeHead(l *lane, d *links.Delivery) {
+func (w *waiting) exchangeHead(l *lane, d *links.Delivery) {
 	e := l.queue.Peek()
-	a.weigh(e, -1)
+	w.charge(e, -1)
 	*e = newEntry(d)
-	a.weigh(e, 1)
-}
-
-// dropIf takes the entries out of l that are meant, and has them dropped when the address is unlocked. It
-// returns the number of their messages.
-func (a *Address) dropIf(l *lane, why cause, meant func(*links.Delivery) bool) (n int) {
-	l.queue.Remove(func(e *entry) bool {
-		if !meant(e.d) {
-			return false
-		}
-		if a.left(l, e); l.awaitsFilters() {
-			a.backlog().drop(*e, why, nil)
-		} else {
-			a.dropLater(*e, why)
-		}
-		n += int(e.left)
-		return true
-	})
-	if a.share.gaveBack(l, n); n > 0 && l.awaitsFilters() {
-		a.backlog().afterDrops(nil)
-	}
-	return n
+	w.charge(e, 1)
 }
 
 // takeOut takes d out of l, and reports whether it was there.
-func (a *Address) takeOut(l *lane, d *links.Delivery) (found bool) {
+func (w *waiting) takeOut(l *lane, d *links.Delivery, c *remoteCredit) (found bool) {
 	l.queue.Remove(func(e *entry) bool {
 		if e.d == d {
-			a.left(l, e)
+			w.left(l, e, c)
 			found = true
 		}
 		return e.d == d
@@ -277,89 +178,86 @@ func (a *Address) takeOut(l *lane, d *links.Delivery) (found bool) {
 	return found
 }
 
-func everyDelivery(*links.Delivery) bool { return true }
-
-// entered counts an entry that begins to wait in l, and left one that has waited there.
-func (a *Address) entered(l *lane, e *entry) {
-	if a.counts(l, int(e.left)); e.isStream() {
+// entered counts an entry that begins to wait in l.
+func (w *waiting) entered(l *lane, e *entry, c *remoteCredit) {
+	w.add(l, int(e.left), c)
+	w.charge(e, 1)
+	if e.isStream() {
 		l.streams++
 	}
-	a.weigh(e, 1)
 }
 
-func (a *Address) left(l *lane, e *entry) {
-	if a.counts(l, -int(e.left)); e.isStream() {
+// left counts an entry that has been taken out of l.
+func (w *waiting) left(l *lane, e *entry, c *remoteCredit) {
+	w.add(l, -int(e.left), c)
+	w.charge(e, -1)
+	if e.isStream() {
 		l.streams--
 	}
-	a.weigh(e, -1)
-	if l.count == 0 {
-		a.multicast.laneEmptied()
+	if l.count == 0 && w.fanOut != nil {
+		w.fanOut.laneEmptied()
 	}
 }
 
-// counts counts n messages more, or fewer, in l.
-func (a *Address) counts(l *lane, n int) {
-	if l.count += int32(n); l.awaitsFilters() {
+// add counts n more messages in l, or fewer.
+func (w *waiting) add(l *lane, n int, c *remoteCredit) {
+	l.count += int32(n)
+	if l.awaitsFilters() {
 		return
 	}
-	a.waits.count += int32(n)
-	a.waits.edges.touch(l)
-	if l.source != nil {
-		l.source.waiting += n
-		l.source.recount()
-	}
-	a.metering.touchSide(l.Side)
-	if l.router != nil && a.share.supplies() && n != 0 {
-		a.share.supply.Waits(l.router, n)
+	w.count += int32(n)
+	w.edges.touch(l)
+	if c != nil {
+		c.queued(l, n)
 	}
 }
 
-// weigh adds an entry to what counts towards the marks (sign = 1), or takes it off (-1). Streams count
-// by themselves (streamLoad).
-func (a *Address) weigh(e *entry, sign int) {
-	switch w := &a.waits; {
+// charge adds an entry to the load (sign = 1), or takes it off (-1). Streams count in fanOutLoad instead.
+func (w *waiting) charge(e *entry, sign int) {
+	switch {
 	case e.kind == ownedEntry && sign > 0:
-		w.messages, w.bytes = w.messages+int32(e.left), w.bytes+e.d.Wait()
+		w.messages += int32(e.left)
+		w.bytes += e.d.Wait()
 	case e.kind == ownedEntry:
-		w.messages, w.bytes = w.messages-int32(e.left), w.bytes-e.d.Resume()
+		w.messages -= int32(e.left)
+		w.bytes -= e.d.Resume()
 	case e.kind == shareEntry:
-		if bytes, counts := a.multicast.weighShare(e, sign); counts {
-			w.messages, w.bytes = w.messages+int32(sign)*int32(e.total), w.bytes+int64(sign)*int64(bytes)
+		if bytes, counts := w.fanOut.weighShare(e, sign); counts {
+			w.messages += int32(sign) * int32(e.total)
+			w.bytes += int64(sign) * int64(bytes)
 		}
 	}
 }
 
-// weighShare reports whether e is the first share of its delivery to come, or the last to go. M is nil if
-// e can have no siblings.
-func (m *multicast) weighShare(e *entry, sign int) (bytes uint32, counts bool) {
-	if !e.siblings {
-		return e.bytes, true
+// load is what counts towards the marks.
+func (w *waiting) load() (messages int, bytes int64) {
+	messages, bytes = int(w.messages), w.bytes
+	if f := w.fanOut; f != nil {
+		messages += int(f.streams.messages.Load())
+		bytes += f.streams.bytes.Load()
 	}
-	if m.shared == nil {
-		m.shared = make(map[*links.Delivery]sharedWeight)
+	return messages, bytes
+}
+
+// shrink gives up the memory that the waiting messages do not need.
+func (w *waiting) shrink() {
+	if w.count > 0 {
+		w.park()
+	} else if w.fanOut != nil {
+		w.fanOut.shared = nil // a map does not shrink
 	}
-	weight, known := m.shared[e.d]
-	if !known {
-		weight.bytes = e.bytes
-	}
-	if weight.entries += int32(sign); weight.entries == 0 {
-		delete(m.shared, e.d)
-	} else {
-		m.shared[e.d] = weight
-	}
-	return weight.bytes, !known || weight.entries == 0
 }
 
 // pin notes that d is about to wait. Most deliveries wait for a moment only. So they stay in
 // the memory that they were read into until one from another read waits, too.
-func (a *Address) pin(d *links.Delivery) {
+func (w *waiting) pin(d *links.Delivery, memory *buffers.Pool) {
 	var pin *buffers.Chunk
 	if d.Shares() == 0 { // else it is compact already
 		pin = d.Content.Pin()
 	}
-	if pin != a.waits.pinned || a.memory().Short() {
-		a.waits.park()
-		a.waits.pinned = pin
+	if pin != w.pinned || memory.Short() {
+		w.park()
+		w.pinned = pin
 	}
 }
 
@@ -376,59 +274,4 @@ func (w *waiting) park() {
 		}
 		e.unparked = emptied(e.unparked)
 	}
-}
-
-// expire drops what has run out of time.
-func (a *Address) expire(now int64) {
-	if a.waits.count > 0 {
-		a.waits.park()
-		a.multicast.countExpired(now)
-	} else if a.multicast != nil {
-		a.multicast.shared = nil // a map does not shrink
-	}
-	for l := range a.allLanes {
-		a.dropIf(l, causeExpired, func(d *links.Delivery) bool { return d.Expires(now) })
-	}
-}
-
-// waitsFor reports whether messages wait here that s may get.
-func (a *Address) waitsFor(s *Destination) bool {
-	if a.multicast != nil {
-		return s.lane.len() > 0
-	}
-	return a.waits.count > 0
-}
-
-// Grew implements links.Address: what waits counts as far as it has arrived.
-func (a *Address) Grew(d *links.Delivery, n int64, by *transport.Conn) {
-	a.mu.Lock()
-	if to := d.At(); to != links.Address(a) { // it has moved meanwhile
-		a.mu.Unlock()
-		to.Grew(d, n, by)
-		return
-	}
-	if d.Grow(n) {
-		a.waits.bytes += n
-	} else if d.Shares() > 0 {
-		a.multicast.streams.bytes.Add(n)
-	}
-	a.watermark(by)
-	a.mu.Unlock()
-}
-
-// Withdraw implements links.Address: an aborted delivery does not wait.
-func (a *Address) Withdraw(d *links.Delivery, by *transport.Conn) {
-	a.mu.Lock()
-	if to := d.At(); to != links.Address(a) {
-		a.mu.Unlock()
-		to.Withdraw(d, by)
-		return
-	}
-	for l := range a.allLanes {
-		if l.streams > 0 || d.Waits() && (l.Origin == d.Origin || l.awaitsFilters()) {
-			a.dropIf(l, causeAborted, func(other *links.Delivery) bool { return other == d })
-		}
-	}
-	a.watermark(by)
-	a.unlock(by)
 }

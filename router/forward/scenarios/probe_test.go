@@ -26,14 +26,16 @@ func field(of any, path ...string) reflect.Value {
 }
 
 // isShared reports whether the address knows anything of other sluice routers.
-func isShared(a *forward.Address) bool { return !field(a, "share").IsNil() }
+func isShared(a *forward.Address) bool {
+	return !field(a, "remote").IsNil() && field(a, "remote", "inUse").Bool()
+}
 
 // stepsOf is how many receivers have been looked at or moved to choose among them.
 func stepsOf(a *forward.Address) int { return int(field(a, "dests", "ready", "steps").Int()) }
 
 // visitsOf is how many edge peers and lanes have been looked at.
 func visitsOf(a *forward.Address) (n int) {
-	for _, v := range []reflect.Value{field(a, "waits", "edges", "visits"), field(a, "metering", "watch", "visits")} {
+	for _, v := range []reflect.Value{field(a, "waits", "edges", "visits"), field(a, "remote", "edges", "watch", "visits")} {
 		if v.IsValid() {
 			n += int(v.Int())
 		}

@@ -8,12 +8,12 @@ import (
 	"sluice/router/internal/base/indexed"
 )
 
-// A watchlist finds the peers of a metering that an event concerns, however many there are.
+// A watchlist finds the peers of a edgeCredit that an event concerns, however many there are.
 //
 // What a peer has to be told depends on its own state, and on a few levels that all peers have in common, such as
 // the free credit of the receivers. A change of its own state touches the peer. For each level it has a threshold, in
 // a heap, and is touched when the level reaches that. Touched peers are visited when the address is unlocked, and get
-// new thresholds. One that is too low costs a visit; one that is too high would lose a wake-up (check.go).
+// new thresholds. One that is too low costs a visit; one that is too high would lose a wake-up (credit_check.go).
 //
 // Besides, each event visits a few peers in turn. They learn in that way what can wait: that the receivers have
 // become faster, or the backlog less urgent.
@@ -65,7 +65,7 @@ const (
 )
 
 // startWatching makes the watchlist. A single peer needs none.
-func (m *metering) startWatching() {
+func (m *edgeCredit) startWatching() {
 	m.watch = new(watchlist)
 	m.destinationsChanged()
 	for p := range m.all.All {
@@ -76,23 +76,23 @@ func (m *metering) startWatching() {
 }
 
 // touch has a peer visited when the address is unlocked.
-func (m *metering) touch(p *edgePeer) {
+func (m *edgeCredit) touch(p *edgePeer) {
 	if m.watch != nil && p != nil {
 		m.watch.touched.Put(p, &p.touchedAt, true)
 	}
 }
 
-// touchSide is touch for the peer on a side, if there is one. M may be nil.
-func (m *metering) touchSide(side *links.Side) {
-	if m != nil && m.watch != nil && side != nil {
+// touchSide is touch for the peer on a side, if there is one.
+func (c *remoteCredit) touchSide(side *links.Side) {
+	if m := c.edgeCredit(); m != nil && m.watch != nil && side != nil {
 		m.touch(m.peers[side])
 	}
 }
 
 // destinationsChanged is called when one has come or gone. M may be nil.
-func (m *metering) destinationsChanged() {
-	if m != nil && m.watch != nil && m.a.Distribution == Closest {
-		m.watch.sole = m.a.dests.soleLocalSide()
+func (m *edgeCredit) destinationsChanged() {
+	if m != nil && m.watch != nil && m.remote.dests.distribution == Closest {
+		m.watch.sole = m.remote.dests.soleLocalSide()
 	}
 }
 
@@ -109,21 +109,21 @@ func (w *watchlist) forget(p *edgePeer) {
 }
 
 // touchConcerned touches the peers whose thresholds have been reached, and those whose turn it is.
-func (m *metering) touchConcerned(b *backlog, now int64) {
-	a, w := m.a, m.watch
-	if s := (shape{min(len(a.dests.list), 2), a.reachesPartner(&a.waits.plain)}); s != w.shape {
+func (m *edgeCredit) touchConcerned(b *backlog, now int64) {
+	c, w := m.remote, m.watch
+	if s := (shape{min(len(c.dests.list), 2), c.reachesPartner(&c.waits.plain)}); s != w.shape {
 		w.shape = s
 		for p := range m.all.All {
 			m.touch(p)
 		}
 	}
-	m.touchSide(w.sole) // the levels do not apply to it
+	c.touchSide(w.sole) // the levels do not apply to it
 
 	remote := 0
 	if m.isActive() {
-		remote = a.remoteCredit(&a.waits.plain)
+		remote = c.partnerCredit(&c.waits.plain)
 	}
-	m.touchUpTo(&w.thresholds[byCredit], a.localCredit(now)+remote)
+	m.touchUpTo(&w.thresholds[byCredit], c.localCredit(now)+remote)
 	m.touchUpTo(&w.thresholds[byRemoteCredit], remote)
 	m.touchUpTo(&w.thresholds[byBacklog], b.Messages)
 	m.touchUpTo(&w.thresholds[byShortfall], -b.Messages)
@@ -143,7 +143,7 @@ func (m *metering) touchConcerned(b *backlog, now int64) {
 	}
 }
 
-func (m *metering) touchUpTo(h *indexed.Heap[*edgePeer], level int) {
+func (m *edgeCredit) touchUpTo(h *indexed.Heap[*edgePeer], level int) {
 	for p := range h.UpTo(int64(level)) {
 		m.touch(p)
 	}
@@ -183,7 +183,7 @@ func (t *thresholds) ofSource(s *source, now int64) {
 	}
 	switch {
 	case s.notified:
-	case s.a.multicast != nil, s.awaitsOtherBrokers():
+	case s.remote.dests.multicasts(), s.awaitsOtherBrokers():
 		t.of[byCredit] = always
 	case s.exact:
 		free := s.creditForAFlow()

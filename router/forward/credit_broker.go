@@ -3,6 +3,7 @@ package forward
 import (
 	"time"
 
+	"sluice/amqp/transport"
 	"sluice/links"
 )
 
@@ -50,7 +51,8 @@ func (s *source) idleAt() int64 {
 }
 
 // creditFell tells the sources that stand for brokers that a receiver has left, or has given up credit.
-func (m *metering) creditFell() {
+func (c *remoteCredit) creditFell() {
+	m := c.edgeCredit()
 	for s := range m.sources(storing).All {
 		if s.surplus = s.Stored; s.surplus {
 			m.touch(s.peer)
@@ -60,16 +62,29 @@ func (m *metering) creditFell() {
 
 // fromBrokers tells whether all that waits for the address's destinations, here and at its sources,
 // comes from brokers.
-func (m *metering) fromBrokers() bool {
-	return m != nil && m.sums.stored > 0 && m.sums.wanted == 0 && m.sums.storedWaiting == int(m.a.waits.count)
+func (c *remoteCredit) fromBrokers() bool {
+	m := c.edgeCredit()
+	return m != nil && m.sums.stored > 0 && m.sums.wanted == 0 && m.sums.storedWaiting == int(c.waits.count)
 }
 
-// demand is how many messages more the fastest destination takes.
-func (m *multicast) demand() (n int) {
-	if m.a.Gate() == links.GateOpen {
-		for _, s := range m.a.dests.list {
+// multicastDemand is how many messages more the fastest destination takes.
+func (c *remoteCredit) multicastDemand() (n int) {
+	if c.host.Gate() == links.GateOpen {
+		for _, s := range c.dests.list {
 			n = max(n, int(s.credit())-s.lane.len())
 		}
 	}
 	return n
+}
+
+// fedByBroker reports whether messages come from an auto-link, here or at another router.
+func (c *remoteCredit) fedByBroker() bool {
+	return c.supplies() && c.supply.Stored() || c.edgeCredit() != nil && c.edges.sums.stored > 0
+}
+
+// wakeBrokers has the links from brokers ask for credit again, because multicastDemand has grown.
+func (c *remoteCredit) wakeBrokers(by *transport.Conn) {
+	for s := range c.edgeCredit().sources(storing).All {
+		s.wake(by)
+	}
 }

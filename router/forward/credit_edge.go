@@ -20,9 +20,9 @@ import (
 // An interior router joins both kinds: it adds what waits at its edge routers to what it asks other
 // routers for, and passes their credit on.
 
-// metering is what an address has that such links lead to or from.
-type metering struct {
-	a      *Address
+// edgeCredit is what an address has that such links lead to or from.
+type edgeCredit struct {
+	remote *remoteCredit
 	peers  map[*links.Side]*edgePeer
 	all    indexed.Set[*edgePeer]
 	active indexed.Set[*source] // those that are metered exactly, or have a request or a reservation
@@ -65,11 +65,11 @@ func (p *edgePeer) isProxy() bool { return p.dest != nil && p.dest.Link().Report
 func (p *edgePeer) known() int { return int(p.reported.Until.Sub(p.dest.bound)) }
 
 // peerOf returns what is behind side, which is known from the first call until forget.
-func (a *Address) peerOf(side *links.Side) *edgePeer {
-	if a.metering == nil {
-		a.metering = &metering{a: a, peers: make(map[*links.Side]*edgePeer, 1)}
+func (c *remoteCredit) peerOf(side *links.Side) *edgePeer {
+	if c.edges == nil {
+		c.edges = &edgeCredit{remote: c, peers: make(map[*links.Side]*edgePeer, 1)}
 	}
-	m := a.metering
+	m := c.edges
 	p := m.peers[side]
 	if p == nil {
 		p = &edgePeer{side: side}
@@ -82,14 +82,14 @@ func (a *Address) peerOf(side *links.Side) *edgePeer {
 	return p
 }
 
-func (m *metering) peer(side *links.Side) *edgePeer {
+func (m *edgeCredit) peer(side *links.Side) *edgePeer {
 	if m == nil || side == nil {
 		return nil
 	}
 	return m.peers[side]
 }
 
-func (m *metering) forget(p *edgePeer) {
+func (m *edgeCredit) forget(p *edgePeer) {
 	if p.source != nil || p.dest != nil {
 		return
 	}
@@ -100,23 +100,20 @@ func (m *metering) forget(p *edgePeer) {
 }
 
 // addProxy notes a destination that is a link over an edge connection.
-func (a *Address) addProxy(s *Destination) {
-	if s.side == nil || s.far() || a.multicast != nil {
-		return
-	}
-	if p := a.peerOf(s.side); p.dest == nil {
+func (c *remoteCredit) addProxy(s *Destination) {
+	if p := c.peerOf(s.side); p.dest == nil {
 		p.dest, p.reported = s, s.Link().Reported()
 		p.reported.Until = s.bound
 	}
 }
 
-func (m *metering) removeProxy(s *Destination) {
+func (m *edgeCredit) removeProxy(s *Destination) {
 	p := m.peer(s.side)
 	if p == nil || p.dest != s {
 		return
 	}
 	if s.Link().Reports() {
-		s.Link().Report(links.Report{Until: s.bound - amqp.SequenceNo(s.Load()), Stored: m.fromBrokers()}, nil)
+		s.Link().Report(links.Report{Until: s.bound - amqp.SequenceNo(s.Load()), Stored: m.remote.fromBrokers()}, nil)
 	}
 	p.dest = nil
 	m.touch(p)
@@ -124,10 +121,10 @@ func (m *metering) removeProxy(s *Destination) {
 }
 
 // isActive reports whether any source is. M may be nil.
-func (m *metering) isActive() bool { return m != nil && m.active.Len() > 0 }
+func (m *edgeCredit) isActive() bool { return m != nil && m.active.Len() > 0 }
 
 // update tells the links what has changed under this hold of the address's lock.
-func (m *metering) update(by *transport.Conn) {
+func (m *edgeCredit) update(by *transport.Conn) {
 	if m == nil || m.all.Len() == 0 {
 		return
 	}
@@ -158,7 +155,7 @@ func (m *metering) update(by *transport.Conn) {
 }
 
 // visit tells a peer what it has to know. For a proxy it returns how many messages of b come from there.
-func (m *metering) visit(p *edgePeer, b *backlog, by *transport.Conn) (own int) {
+func (m *edgeCredit) visit(p *edgePeer, b *backlog, by *transport.Conn) (own int) {
 	if s := p.source; s != nil && s.isActive() {
 		s.notify(by)
 	}
@@ -174,7 +171,7 @@ func (m *metering) visit(p *edgePeer, b *backlog, by *transport.Conn) (own int) 
 }
 
 // nextDeadline is when tick has something to do; 0 for never. It follows update. M may be nil.
-func (m *metering) nextDeadline(by *transport.Conn) int64 {
+func (m *edgeCredit) nextDeadline(by *transport.Conn) int64 {
 	switch {
 	case !m.isActive():
 		return 0
@@ -186,7 +183,7 @@ func (m *metering) nextDeadline(by *transport.Conn) int64 {
 }
 
 // tick has the sources do what is due. M may be nil.
-func (m *metering) tick(now int64) {
+func (m *edgeCredit) tick(now int64) {
 	switch {
 	case !m.isActive():
 	case m.watch == nil:
@@ -206,16 +203,16 @@ type backlog struct {
 	stored bool // it is all at brokers
 }
 
-func (m *metering) backlog() backlog {
-	a := m.a
-	b := backlog{a.edgeBacklog(), m.fromBrokers()}
-	for l := range a.waits.listed {
+func (m *edgeCredit) backlog() backlog {
+	c := m.remote
+	b := backlog{c.edgeBacklog(), m.remote.fromBrokers()}
+	for l := range c.waits.listed {
 		b.Count(int(l.count), l.priority(), 1)
 	}
-	if a.share.supplies() {
-		n, priority := a.share.supply.Backlog()
-		if remote := a.share.supply.Stored(); n > 0 || remote {
-			_, guests := a.share.supply.Granted()
+	if c.supplies() {
+		n, priority := c.supply.Backlog()
+		if remote := c.supply.Stored(); n > 0 || remote {
+			_, guests := c.supply.Granted()
 			b.stored = remote && (b.stored || b.Messages == guests)
 		}
 		b.Count(n, priority, 1)
@@ -224,11 +221,11 @@ func (m *metering) backlog() backlog {
 }
 
 // edgeBacklog is what waits in edgeLanes and at sources.
-func (a *Address) edgeBacklog() (b indexed.Backlog) {
-	if a.metering != nil {
-		b = a.metering.sums.backlog
+func (c *remoteCredit) edgeBacklog() (b indexed.Backlog) {
+	if c.edges != nil {
+		b = c.edges.sums.backlog
 	}
-	if e := a.waits.edges; e != nil {
+	if e := c.waits.edges; e != nil {
 		e.update()
 		b.Add(&e.backlog)
 	}
@@ -236,30 +233,30 @@ func (a *Address) edgeBacklog() (b indexed.Backlog) {
 }
 
 // without takes a side's part of edgeBacklog off b.
-func (a *Address) without(b indexed.Backlog, side *links.Side) indexed.Backlog {
-	for _, l := range a.waits.edges.of(side) {
+func (c *remoteCredit) without(b indexed.Backlog, side *links.Side) indexed.Backlog {
+	for _, l := range c.waits.edges.of(side) {
 		b.Count(int(l.count), l.priority(), -1)
 	}
-	if p := a.metering.peer(side); p != nil && p.source != nil {
+	if p := c.edges.peer(side); p != nil && p.source != nil {
 		b.Count(p.source.counted.available, p.source.counted.priority, -1)
 	}
 	return b
 }
 
 // reportFor returns what waits for a proxy, and how many messages of b do not since they come from there.
-func (m *metering) reportFor(p *edgePeer, b *backlog) (r links.Report, own int) {
-	a, s := m.a, p.dest
-	others := a.without(b.Backlog, p.side)
-	for _, l := range a.waits.others {
+func (m *edgeCredit) reportFor(p *edgePeer, b *backlog) (r links.Report, own int) {
+	c, s := m.remote, p.dest
+	others := c.without(b.Backlog, p.side)
+	for _, l := range c.waits.others {
 		if l.Side == p.side {
 			others.Count(int(l.count), l.priority(), -1)
 		}
 	}
 	n := min(others.Messages, maxReported)
-	if s.cost > 0 && a.staysHere(&a.waits.plain) {
+	if s.cost > 0 && c.staysHere(&c.waits.plain) {
 		n = 0
 	}
-	r = links.Report{Until: s.bound + amqp.SequenceNo(n), Priority: others.Priority(), Shared: len(a.dests.list) > 1, Stored: b.stored}
+	r = links.Report{Until: s.bound + amqp.SequenceNo(n), Priority: others.Priority(), Shared: len(c.dests.list) > 1, Stored: b.stored}
 	return r, b.Messages - others.Messages
 }
 
@@ -294,8 +291,8 @@ const ratesPerUse = 8
 
 // capacity is how many messages per nanosecond the destinations could take. With many of them it is
 // summed up only now and then.
-func (m *metering) capacity(now int64) float64 {
-	list := m.a.dests.list
+func (m *edgeCredit) capacity(now int64) float64 {
+	list := m.remote.dests.list
 	m.rateUses++
 	stale := m.rateUses*ratesPerUse >= len(list) && now-m.ratedAt >= int64(len(list))*int64(10*time.Microsecond)
 	if stale || len(list) <= ratesPerUse {

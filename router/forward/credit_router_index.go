@@ -17,19 +17,19 @@ type routerIndex struct {
 const fewRouters = 2
 
 // index is nil unless the address asks more than fewRouters for credit, or has done so.
-func (x *sharing) index() *routerIndex {
-	if x == nil {
+func (c *remoteCredit) index() *routerIndex {
+	if c == nil {
 		return nil
 	}
-	return x.routers
+	return c.routers
 }
 
 // indexRouters makes the index when it is needed.
-func (x *sharing) indexRouters() {
-	if x.routers == nil && len(x.a.dests.routers) > fewRouters {
-		x.routers = new(routerIndex)
-		for _, s := range x.a.dests.routers {
-			x.routers.put(s)
+func (c *remoteCredit) indexRouters() {
+	if c.routers == nil && len(c.dests.routers) > fewRouters {
+		c.routers = new(routerIndex)
+		for _, s := range c.dests.routers {
+			c.routers.put(s)
 		}
 	}
 }
@@ -66,15 +66,15 @@ func (r *routerIndex) begin() {
 
 // candidates returns destinations at other routers, among them the best that can take d, which is in l. Without d they
 // include all that have credit. The result is valid until the next call.
-func (p *destinations) candidates(l *lane, d *links.Delivery, x *sharing) []*Destination {
-	r := x.index()
-	if r == nil || x.demand == nil || len(p.routers) <= fewRouters {
+func (p *destinations) candidates(l *lane, d *links.Delivery, c *remoteCredit) []*Destination {
+	r := c.index()
+	if r == nil || c.demand == nil || len(p.routers) <= fewRouters {
 		return p.routers
 	}
 	if r.begin(); !l.travels() {
 		return r.found
 	}
-	if s, _, ok := r.partners.First(); ok && x.trusts(l, d) {
+	if s, _, ok := r.partners.First(); ok && c.trusts(l, d) {
 		if !p.may(l, s) || l.avoids(s) || s.AwaitRoom() {
 			return p.routers
 		}
@@ -82,18 +82,18 @@ func (p *destinations) candidates(l *lane, d *links.Delivery, x *sharing) []*Des
 			r.found = append(r.found, s)
 		}
 	}
-	for load := range x.demand.Credited {
+	for load := range c.demand.Credited {
 		r.found = append(r.found, load.(*Destination))
 	}
 	return r.found
 }
 
 // nearestCandidates is the same for the nearest that what is in l may go to, with or without capacity.
-func (p *destinations) nearestCandidates(l *lane) []*Destination {
+func (p *destinations) nearestCandidates(l *lane, c *remoteCredit) []*Destination {
 	if len(p.routers) <= fewRouters {
 		return p.routers
 	}
-	r := p.routers[0].address.share.index()
+	r := c.index()
 	if r == nil {
 		return p.routers
 	}

@@ -19,41 +19,41 @@ type sourceCount struct {
 	shared, stored                     bool
 }
 
-func (s *source) count() (c sourceCount) {
+func (s *source) count() (n sourceCount) {
 	if !s.isActive() {
-		return c
+		return n
 	}
-	c = sourceCount{available: s.Available, priority: s.Priority, shared: s.Shared, stored: s.Stored}
+	n = sourceCount{available: s.Available, priority: s.Priority, shared: s.Shared, stored: s.Stored}
 	if s.Stored {
-		if c.storedWaiting = s.waiting; s.Available > 0 {
-			c.fetching = max(s.Credit-len(s.reserved), 0)
+		if n.storedWaiting = s.waiting; s.Available > 0 {
+			n.fetching = max(s.Credit-len(s.reserved), 0)
 		}
 	}
-	return c
+	return n
 }
 
 // add counts a source (sign = 1), or takes it off (-1).
-func (t *sourceSums) add(c sourceCount, sign int) {
-	t.backlog.Count(c.available, c.priority, sign)
-	t.storedWaiting += sign * c.storedWaiting
-	t.fetching += sign * c.fetching
-	if c.shared {
+func (t *sourceSums) add(n sourceCount, sign int) {
+	t.backlog.Count(n.available, n.priority, sign)
+	t.storedWaiting += sign * n.storedWaiting
+	t.fetching += sign * n.fetching
+	if n.shared {
 		t.shared += sign
 	}
-	if c.stored {
+	if n.stored {
 		t.stored += sign
 	} else {
-		t.wanted += sign * c.available
+		t.wanted += sign * n.available
 	}
 }
 
 // recount brings the source's part of the sums up to date.
 func (s *source) recount() {
-	if c := s.count(); c != s.counted {
-		sums := &s.a.metering.sums
+	if n := s.count(); n != s.counted {
+		sums := &s.remote.edges.sums
 		sums.add(s.counted, -1)
-		sums.add(c, 1)
-		s.counted = c
+		sums.add(n, 1)
+		s.counted = n
 	}
 }
 
@@ -61,13 +61,13 @@ func (s *source) recount() {
 // peer visited when the address is unlocked.
 func (s *source) changed() {
 	s.recount()
-	if e := s.a.waits.edges; e != nil {
+	if e := s.remote.waits.edges; e != nil {
 		for _, l := range e.of(s.request.Side) {
 			e.touch(l)
 		}
 		e.touch(&s.request)
 	}
-	if m := s.a.metering; m.watch != nil && s.peer.source == s {
+	if m := s.remote.edges; m.watch != nil && s.peer.source == s {
 		m.watch.classify(s)
 		m.touch(s.peer)
 	}
@@ -103,7 +103,7 @@ func (s *source) isIn(set subset) bool {
 var noSources indexed.Set[*source]
 
 // sources returns active sources, among them all of a subset; all for subsets. M may be nil.
-func (m *metering) sources(set subset) *indexed.Set[*source] {
+func (m *edgeCredit) sources(set subset) *indexed.Set[*source] {
 	switch {
 	case m == nil:
 		return &noSources

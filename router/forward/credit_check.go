@@ -9,52 +9,52 @@ import (
 // Debug builds compare the sums and indexes of an address with a full recount at each event.
 
 // check panics if a sum is wrong, or if a peer that is not touched should be.
-func (m *metering) check(b *backlog, now int64) {
+func (m *edgeCredit) check(b *backlog, now int64) {
 	var sums sourceSums
 	for p := range m.all.All {
 		if s := p.source; s != nil {
 			sums.add(s.count(), 1)
 			for set := range subsets {
-				m.a.assert(s.isIn(set) == (p.subsetAt[set] != 0), "a source is in the wrong subsets", s)
+				assert(s.isIn(set) == (p.subsetAt[set] != 0), "a source is in the wrong subsets", s)
 			}
 		}
 		if p.touchedAt == 0 {
 			m.checkThresholds(p, b, now)
 		}
 	}
-	m.a.assert(sums == m.sums, "the sums of the sources are wrong", m)
-	m.a.checkEdgeLanes()
+	assert(sums == m.sums, "the sums of the sources are wrong", m)
+	m.remote.checkEdgeLanes()
 }
 
-func (m *metering) checkThresholds(p *edgePeer, b *backlog, now int64) {
+func (m *edgeCredit) checkThresholds(p *edgePeer, b *backlog, now int64) {
 	armedBy := func(l level, limit int64) bool {
 		return p.thresholdAt[l] != 0 && m.watch.thresholds[l].Key(p.thresholdAt[l])[0] <= limit
 	}
 	if p.isProxy() {
 		r, _ := m.reportFor(p, b)
-		m.a.assert(!p.misled(r), "a proxy is not told of the backlog", p)
+		assert(!p.misled(r), "a proxy is not told of the backlog", p)
 	}
 	s := p.source
 	if s == nil || !s.isActive() {
 		return
 	}
 	if at := s.next(now); at != 0 {
-		m.a.assert(armedBy(byDeadline, at), "a source would miss its deadline", s)
+		assert(armedBy(byDeadline, at), "a source would miss its deadline", s)
 	}
 	if !s.notified {
 		free := int64(s.creditForAFlow())
 		hearsOfCredit := armedBy(byCredit, free+int64(p.ownCredit())) && armedBy(byRemoteCredit, free)
-		m.a.assert(!s.exact || hearsOfCredit, "a source would not hear of credit", s)
-		m.a.assert(!s.surplus && !s.awaitsOtherBrokers(), "a broker is overlooked", s)
+		assert(!s.exact || hearsOfCredit, "a source would not hear of credit", s)
+		assert(!s.surplus && !s.awaitsOtherBrokers(), "a broker is overlooked", s)
 	}
 }
 
 // checkEdgeLanes panics if a lane or a request has not got its rank.
-func (a *Address) checkEdgeLanes() {
-	e := a.waits.edges
-	if e == nil {
+func (c *remoteCredit) checkEdgeLanes() {
+	if c == nil || c.waits.edges == nil {
 		return
 	}
+	e := c.waits.edges
 	e.update()
 	var backlog indexed.Backlog
 	ranked, requests := 0, 0
@@ -63,7 +63,7 @@ func (a *Address) checkEdgeLanes() {
 			return
 		}
 		ranked++
-		a.assert(l.rank.heapAt != 0 && e.heapOf(l).Key(l.rank.heapAt) == l.key(), "a lane has the wrong rank", l)
+		assert(l.rank.heapAt != 0 && e.heapOf(l).Key(l.rank.heapAt) == l.key(), "a lane has the wrong rank", l)
 	}
 	for _, lanes := range e.bySide {
 		for _, l := range lanes {
@@ -71,17 +71,17 @@ func (a *Address) checkEdgeLanes() {
 			check(l)
 		}
 	}
-	for s := range a.metering.sources(subsets).All {
+	for s := range c.edges.sources(subsets).All {
 		if s.requesting {
 			requests++
 			check(&s.request)
 		}
 	}
-	a.assert(backlog == e.backlog && requests == e.requests && ranked == e.byAge.Len()+e.byTurn.Len(), "the sums of the lanes are wrong", e)
+	assert(backlog == e.backlog && requests == e.requests && ranked == e.byAge.Len()+e.byTurn.Len(), "the sums of the lanes are wrong", e)
 }
 
-func (a *Address) assert(holds bool, otherwise string, subject any) {
+func assert(holds bool, otherwise string, subject any) {
 	if !holds {
-		panic(fmt.Sprintf("BUG: at %q %s: %+v", a.Key, otherwise, subject))
+		panic(fmt.Sprintf("BUG: %s: %+v", otherwise, subject))
 	}
 }

@@ -9,8 +9,7 @@ import (
 	"sluice/router/credit"
 )
 
-// A source is an incoming link whose credit follows that of the address's destinations. It implements
-// links.Meter.
+// A source is an incoming link whose credit follows that of the address's destinations.
 //
 // Its window is F + A - H, as between interior routers. That credit is not exclusive: the messages
 // take turns with all others when they arrive. So an idle link can keep it, and a burst needs no round
@@ -18,13 +17,13 @@ import (
 // turns like waiting messages and reserves credit.
 type source struct {
 	links.Offer
-	a     *Address
-	link  *links.Receiver
-	peer  *edgePeer
-	queue *broker // nil for a router
+	remote *remoteCredit
+	link   *links.Receiver
+	peer   *edgePeer
+	queue  *broker // nil for a router
 
-	counted  sourceCount // its part of metering.sums
-	activeAt int32       // among metering.active; 0 if it is not active
+	counted  sourceCount // its part of edgeCredit.sums
+	activeAt int32       // among edgeCredit.active; 0 if it is not active
 
 	exact    bool // the window is a limit, and not just a minimum
 	notified bool // the link is about to ask for its window
@@ -38,7 +37,7 @@ type source struct {
 	expiry     int64 // of the reservations
 
 	waiting  int   // H: its messages that wait here
-	served   int64 // its turn (metering.turn)
+	served   int64 // its turn (edgeCredit.turn)
 	takenAt  int64 // when one of its messages was taken, or began to wait behind no other
 	checkAt  int64 // when to look for messages to return; 0 for never
 	emptyAt  int64 // the drains that began until then have got all that the peer had (drain.go)
@@ -72,37 +71,37 @@ const (
 	maxRTT = int64(time.Second)
 )
 
-// addSource meters a link that has joined the address, if its peer is of that kind.
-func (a *Address) addSource(r *links.Receiver) {
-	p := r.Peer()
-	if p.Side == nil || !p.Broker && (!p.ByNeed && !p.MeshCredit || a.multicast != nil) {
-		return
+// addSource begins to meter a link. It returns nil if another link of its edge connection is metered.
+func (c *remoteCredit) addSource(r *links.Receiver) *source {
+	peer := c.peerOf(r.Peer().Side)
+	if peer.source != nil {
+		return nil
 	}
-	if peer := a.peerOf(p.Side); peer.source == nil {
-		s := &source{a: a, link: r, peer: peer}
-		s.request = lane{Provenance: links.Provenance{Side: p.Side}, source: s}
-		if p.Broker {
-			// An uplink's proxy may be attached before the first Window, and has to report a broker.
-			s.queue, s.Stored, s.exact = new(broker), true, true
-		}
-		peer.source = s
-		s.setRequesting(false, nil)
-		r.SetMeter(s)
+	s := &source{remote: c, link: r, peer: peer}
+	s.request = lane{Provenance: links.Provenance{Side: peer.side}, source: s}
+	if r.Peer().Broker {
+		// An uplink's proxy may be attached before the first update, and has to report a broker.
+		s.queue, s.Stored, s.exact = new(broker), true, true
 	}
+	peer.source = s
+	s.setRequesting(false, nil)
+	return s
 }
 
 // sourceOf returns the source that a message has come from; nil for none.
-func (a *Address) sourceOf(from links.Provenance) *source {
-	if p := a.metering.peer(from.Side); p != nil && from.Metered {
+func (c *remoteCredit) sourceOf(from links.Provenance) *source {
+	if p := c.edgeCredit().peer(from.Side); p != nil && from.Metered {
 		return p.source
 	}
 	return nil
 }
 
-func (m *metering) removeSource(r *links.Receiver) {
+// removeSource reports whether r was a source. Its reservations are free then.
+func (c *remoteCredit) removeSource(r *links.Receiver) bool {
+	m := c.edgeCredit()
 	p := m.peer(r.Peer().Side)
 	if p == nil || p.source == nil || p.source.link != r {
-		return
+		return false
 	}
 	s := p.source
 	s.exact = false
@@ -111,24 +110,22 @@ func (m *metering) removeSource(r *links.Receiver) {
 	p.source = nil
 	m.touch(p)
 	m.forget(p)
-	if m.a.waits.count > 0 || m.a.share.supplies() {
-		m.a.match(nil)
-	}
+	return true
 }
 
 // setRequesting makes or withdraws the request, and keeps the source among the active ones as long as
 // it needs attention. It reports whether the request is new.
 func (s *source) setRequesting(on bool, by *transport.Conn) (made bool) {
-	a := s.a
+	c := s.remote
 	active := s.exact || on || len(s.reserved) > 0
 	if active && !s.isActive() {
-		a.shares().lend(by) // which has the receivers' pace measured
+		c.use().lend(by) // which has the receivers' pace measured
 	}
-	a.metering.active.Put(s, &s.activeAt, active)
+	c.edges.active.Put(s, &s.activeAt, active)
 	if on != s.requesting {
 		s.requesting, made = on, on
-		if a.waits.edgeLanes().request(&s.request, on); on {
-			a.resume(&s.request)
+		if c.waits.edgeLanes().request(&s.request, on); on {
+			c.resume(&s.request)
 		}
 	}
 	s.changed()
@@ -140,12 +137,12 @@ func (s *source) isActive() bool { return s.activeAt != 0 }
 // reserve sets one credit of d aside, which counts as a turn. The request goes on only while others
 // compete: credit that nobody takes is in the window anyway.
 func (s *source) reserve(d *Destination, by *transport.Conn) {
-	a, r := s.a, reservation{d, d.ledger}
+	c, r := s.remote, reservation{d, d.ledger}
 	r.use(1)
 	s.reserved, s.expiry = append(s.reserved, r), now(by)+answerTimeout(s.RTT)
 	s.served++
-	a.share.took(d, &s.request, 1, by)
-	contested := a.waits.count > 0 || a.waits.edges.pending() > 1 || a.share.expects()
+	c.tookMeshCredit(d, &s.request, 1, by)
+	contested := c.waits.count > 0 || c.waits.edges.pending() > 1 || c.expects()
 	s.setRequesting(contested && len(s.reserved) < min(s.Available, maxReserved), by)
 }
 
@@ -156,7 +153,7 @@ func (s *source) release(n int, by *transport.Conn) bool {
 		r.use(-1)
 		r.dest.askAgain(by)
 		if s.served--; !r.dest.far() {
-			s.a.share.untook(&s.request)
+			s.remote.untook(&s.request)
 		}
 	}
 	if s.reserved = slices.Delete(s.reserved, 0, n); n > 0 {
@@ -165,11 +162,10 @@ func (s *source) release(n int, by *transport.Conn) bool {
 	return n > 0
 }
 
-// Window implements links.Meter.
-func (s *source) Window(o links.Offer) links.Window {
-	a, by := s.a, s.link.Conn()
-	a.mu.Lock()
-	defer a.unlock(by)
+// update takes what the link reports. FeedsOthers says that its messages are also wanted at other addresses, whose credit
+// is not known, and fallback that a fallback has receivers. Update reports whether messages have to be matched again.
+func (s *source) update(o links.Offer, feedsOthers, fallback bool) (rematch bool) {
+	by := s.link.Conn()
 	if s.queue != nil {
 		s.queue.complete(&o, now(by))
 	}
@@ -178,36 +174,34 @@ func (s *source) Window(o links.Offer) links.Window {
 	s.Offer, s.notified = o, false
 	s.RTT = min(s.RTT, maxRTT)
 	// What an edge router cannot deliver itself may as well wait here, like a client's messages.
-	s.exact = (s.link.Peer().ByNeed || o.Shared || o.Stored || s.peer.dest != nil) && !s.feedsOthers()
-	if s.queue != nil && len(a.dests.list) == 0 {
-		f := a.fallsBack(s.link)
-		s.exact, s.Available = s.exact && (f == nil || f.Gate() == links.GateClosed), 0
+	hasAlternatives := o.Shared || o.Stored || s.peer.dest != nil
+	s.exact = (s.link.Peer().ByNeed || hasAlternatives) && !feedsOthers
+	if s.queue != nil && len(s.remote.dests.list) == 0 {
+		s.exact, s.Available = s.exact && !fallback, 0
 	}
 	s.changed()
 	freed := s.release(len(s.reserved)-s.Available, by)
-	if s.setRequesting(s.starved(now(by)), by) || freed {
-		a.match(by)
-	}
-	w := links.Window{Credit: s.window(now(by)), Exact: s.exact, Drain: s.lastDrain() != 0}
-	w.Reclaim, s.surplus = s.surplus && s.exact && o.Credit > w.Credit, false
+	return s.setRequesting(s.starved(now(by)), by) || freed
+}
+
+// grant returns the window of the link, which has so much credit now.
+func (s *source) grant(current int) links.Window {
+	w := links.Window{Credit: s.window(now(s.link.Conn())), Exact: s.exact, Drain: s.lastDrain() != 0}
+	w.Reclaim = s.surplus && s.exact && current > w.Credit
+	s.surplus = false
 	s.Credit = max(s.Credit, w.Credit)
 	s.changed()
 	return w
 }
 
-// feedsOthers reports whether messages of the source are wanted at other addresses too, whose credit is not known.
-func (s *source) feedsOthers() bool {
-	return s.a.Spreads() || s.a.topic.subscribed(s.request.Side) || s.a.implicit().takesAll(s.link.Peer())
-}
-
 // starved tells whether the source needs a request to get its turn.
 func (s *source) starved(now int64) bool {
-	a := s.a
-	if s.Available <= len(s.reserved) || a.multicast != nil || s.waitsWith(s.Priority) || s.fetching() > 0 {
+	c := s.remote
+	if s.Available <= len(s.reserved) || c.dests.multicasts() || s.waitsWith(s.Priority) || s.fetching() > 0 {
 		return false
 	}
 	// Urgent messages hold the receivers' credit even while they are on their way.
-	urgent := !s.overdue && !s.Stored && a.waits.plain.count > 0 && s.Priority > a.waits.plain.priority()
+	urgent := !s.overdue && !s.Stored && c.waits.plain.count > 0 && s.Priority > c.waits.plain.priority()
 	return urgent || s.Credit == 0 && s.window(now) == 0
 }
 
@@ -217,13 +211,13 @@ func (s *source) fetching() (n int) {
 	if !s.Stored {
 		return 0
 	}
-	return s.a.metering.sums.fetching - s.counted.fetching
+	return s.remote.edges.sums.fetching - s.counted.fetching
 }
 
 // waitsWith tells whether a message of the source with at least this priority waits here.
 func (s *source) waitsWith(priority uint8) (waits bool) {
 	if s.waiting > 0 {
-		s.a.waits.from(s.request.Side, func(l *lane) { waits = waits || l.source == s && l.ahead(priority) })
+		s.remote.waits.from(s.request.Side, func(l *lane) { waits = waits || l.source == s && l.ahead(priority) })
 	}
 	return waits
 }
@@ -240,22 +234,22 @@ func (s *source) window(now int64) (n int) {
 // demand is F and A: the free credit of the destinations that the source's messages may go to, and what
 // they will probably take while a message is on its way.
 func (s *source) demand(now int64) (free, ahead int) {
-	a, l := s.a, &s.request
-	if a.multicast != nil {
-		return a.multicast.demand(), 0
+	c, l := s.remote, &s.request
+	if c.dests.multicasts() {
+		return c.multicastDemand(), 0
 	}
-	if a.dests.nowhere(l) {
+	if c.dests.nowhere(l) {
 		return 0, 0 // whatever came would go back at once
 	}
-	free = max(a.localCredit(now)-s.peer.ownCredit(), 0) + a.remoteCredit(l)
+	free = max(c.localCredit(now)-s.peer.ownCredit(), 0) + c.partnerCredit(l)
 	if !s.link.Peer().MeshCredit || s.Stored {
 		return max(free-s.fetching()-s.drainedCredit(now), 0), 0 // nothing can be returned for free
 	}
-	if free == 0 && (s.returned && a.share.returnsStreams(now) || a.subscriber().isSkipped()) {
+	if free == 0 && (s.returned && c.returnsStreams(now) || c.host.subscriber().isSkipped()) {
 		return 0, 0
 	}
 	ahead = s.ahead(now, free)
-	if idle := !s.returned && s.Available == 0 && s.waiting == 0; idle && free+ahead == 0 && a.reachesPartner(l) {
+	if idle := !s.returned && s.Available == 0 && s.waiting == 0; idle && free+ahead == 0 && c.reachesPartner(l) {
 		ahead = 1 // partners grant only when asked, so the first message goes unasked
 	}
 	return free, ahead
@@ -263,7 +257,7 @@ func (s *source) demand(now int64) (free, ahead int) {
 
 // ahead is A, if the destinations have so much free credit.
 func (s *source) ahead(now int64, free int) int {
-	rate := s.a.metering.capacity(now)
+	rate := s.remote.edges.capacity(now)
 	if own := s.peer.dest; own != nil {
 		rate -= own.pace.Rate(now)
 	}
@@ -271,22 +265,24 @@ func (s *source) ahead(now int64, free int) int {
 }
 
 // localCredit is the free credit of the receivers here, less what is left to other interior routers.
-func (a *Address) localCredit(now int64) int {
-	if a.share.supplies() {
-		return a.dests.credit - a.share.supply.Reserved(now, a.dests.credit)
+func (c *remoteCredit) localCredit(now int64) int {
+	if c.supplies() {
+		return c.dests.credit - c.supply.Reserved(now, c.dests.credit)
 	}
-	return a.dests.credit
+	return c.dests.credit
 }
 
 // staysHere reports whether what is in l goes to no other router, since receivers here are closer.
-func (a *Address) staysHere(l *lane) bool { return a.Distribution == Closest && a.dests.here(l) }
+func (c *remoteCredit) staysHere(l *lane) bool {
+	return c.dests.distribution == Closest && c.dests.here(l)
+}
 
-// remoteCredit is the credit at other routers for what is in l.
-func (a *Address) remoteCredit(l *lane) (n int) {
-	if len(a.dests.routers) == 0 || a.staysHere(l) {
+// partnerCredit is the credit at other routers for what is in l.
+func (c *remoteCredit) partnerCredit(l *lane) (n int) {
+	if len(c.dests.routers) == 0 || c.staysHere(l) {
 		return 0
 	}
-	for _, d := range a.dests.candidates(l, nil, a.share) {
+	for _, d := range c.dests.candidates(l, nil, c) {
 		if d.far() && l.may(d) && d.Hop().Ready() {
 			n += int(max(d.credit(), 0))
 		}
@@ -295,9 +291,9 @@ func (a *Address) remoteCredit(l *lane) (n int) {
 }
 
 // reachesPartner reports whether what is in l may go to a partner.
-func (a *Address) reachesPartner(l *lane) bool {
-	return a.dests.partners > 0 && !a.staysHere(l) &&
-		slices.ContainsFunc(a.dests.routers, func(d *Destination) bool { return d.partner != nil && l.may(d) && d.Hop().Ready() })
+func (c *remoteCredit) reachesPartner(l *lane) bool {
+	return c.dests.partners > 0 && !c.staysHere(l) &&
+		slices.ContainsFunc(c.dests.routers, func(d *Destination) bool { return d.partner != nil && l.may(d) && d.Hop().Ready() })
 }
 
 // notify has the link ask again if its window has grown enough for a flow.
@@ -381,7 +377,7 @@ func (s *source) tick(now int64) {
 	if s.checkAt == 0 || now < s.checkAt {
 		return
 	}
-	if s.checkAt = 0; s.queue != nil && s.a.vacancy() != nil {
+	if s.checkAt = 0; s.queue != nil && s.remote.vacancy != nil {
 		return // the next poll takes them, and a release may cost an attempt
 	}
 	keep, ahead := s.demand(now)
@@ -391,12 +387,12 @@ func (s *source) tick(now int64) {
 	case idle < starvedDelays*s.returnDelay():
 		keep += ahead
 	}
-	a, excess := s.a, s.waiting-keep
-	a.waits.from(s.request.Side, func(l *lane) {
+	c, excess := s.remote, s.waiting-keep
+	c.waits.from(s.request.Side, func(l *lane) {
 		if l.source != s || excess <= 0 {
 			return
 		}
-		a.dropIf(l, causeReturned, func(d *links.Delivery) bool {
+		c.host.dropIf(l, causeReturned, func(d *links.Delivery) bool {
 			if excess <= 0 || !d.Returnable() && (s.queue == nil || d.Settled()) {
 				return false
 			}

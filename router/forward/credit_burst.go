@@ -35,10 +35,13 @@ func creditSize(d *links.Delivery) int64 {
 func (s *Destination) underWay() int64 { return s.Outgoing() + int64(s.Streams())*burstStreamBytes }
 
 // bursts tells whether d, which is in l, may go to s as part of a burst, beyond the receivers' credit.
-func (s *Destination) bursts(l *lane, d *links.Delivery) bool {
-	a := s.address
-	if d == nil || len(a.dests.list) != 1 || a.waits.count > 0 || d.Returned() || a.waits.edges.pending() > 0 ||
-		l.source != nil && (l.source.Stored || l.source.returned) {
+func (c *remoteCredit) bursts(s *Destination, l *lane, d *links.Delivery) bool {
+	if c == nil || d == nil || len(c.dests.list) != 1 {
+		return false
+	}
+	othersWait := c.waits.count > 0 || c.waits.edges.pending() > 0
+	mayComeBack := l.source != nil && (l.source.Stored || l.source.returned)
+	if othersWait || mayComeBack || d.Returned() {
 		return false
 	}
 	if s.partner != nil {
@@ -53,24 +56,24 @@ func (s *Destination) bursts(l *lane, d *links.Delivery) bool {
 	}
 	// Over an edge connection the receivers' credit is known, so a burst has to begin on it.
 	if s.credit()+s.Link().BurstCredit() <= 0 || s.Load() == 0 ||
-		a.share.supplies() && (a.share.supply.Contested(l.router) || a.share.supply.Stored()) {
+		c.supplies() && (c.supply.Contested(l.router) || c.supply.Stored()) {
 		return false
 	}
-	return credit.FitsBurst(s.Load()+1, max(a.retained.Load(), s.underWay())+burstSize(d))
+	return credit.FitsBurst(s.Load()+1, max(c.host.keptBytes(), s.underWay())+burstSize(d))
 }
 
 // returnsStreams tells whether streams that find no credit go back at once. Nothing may be granted
 // ahead of the receivers' credit meanwhile, or they would travel to and fro.
-func (x *sharing) returnsStreams(now int64) bool { return x != nil && now < x.returnUntil }
+func (c *remoteCredit) returnsStreams(now int64) bool { return c != nil && now < c.returnUntil }
 
 // followsReturn tells whether d is a stream that has waited behind one which has just gone back.
-func (x *sharing) followsReturn(l *lane, d *links.Delivery, by *transport.Conn) bool {
-	if !x.returnsStreams(now(by)) || !d.Streamed() || !d.Returnable() {
+func (c *remoteCredit) followsReturn(l *lane, d *links.Delivery, by *transport.Conn) bool {
+	if !c.returnsStreams(now(by)) || !d.Streamed() || !d.Returnable() {
 		return false
 	}
 	if s := l.source; s != nil {
 		free, _ := s.demand(now(by))
 		return free == 0 && s.Shared && s.returned
 	}
-	return l.router != nil && x.a.dests.credit == 0 && x.a.dests.elsewhereToo()
+	return l.router != nil && c.dests.credit == 0 && c.dests.elsewhereToo()
 }

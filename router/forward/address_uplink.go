@@ -1,9 +1,6 @@
 package forward
 
 import (
-	"bytes"
-	"hash/maphash"
-
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
@@ -24,19 +21,6 @@ type ownUplink interface {
 
 var uplinkKey = address.Uplink.Key()
 
-// upward is what an anonymous link has sent up.
-type upward struct {
-	own *Address
-	to  []byte // the address of the last message
-
-	// Hashes of the addresses whose messages may not have reached the interior router. The older generation
-	// is forgotten when the newer one has more addresses than there are messages under way.
-	newer, older map[uint64]struct{}
-}
-
-// minUpwardAddresses is the smallest generation.
-const minUpwardAddresses = 1024
-
 // sendUp implements origin.
 func (a *Address) sendUp(p *dispatcher, to *Address, batch []*links.Delivery) []*links.Delivery {
 	if to == a {
@@ -50,7 +34,7 @@ func (n *Anonymous) sendUp(p *dispatcher, a *Address, batch []*links.Delivery) (
 	if n.Uplink == nil {
 		return p.sendBranchesUp(a, batch)
 	}
-	up, here := a.ways(batch[0], n.upward.underWay)
+	up, here := a.ways(batch[0], func() bool { return n.route.carries(batch[0].To(), n.routeAddress.underWay) })
 	if !up {
 		return batch
 	}
@@ -63,10 +47,11 @@ func (n *Anonymous) sendUp(p *dispatcher, a *Address, batch []*links.Delivery) (
 
 // passUp is that of the dispatcher for the link's own address, which remembers what has gone there.
 func (n *Anonymous) passUp(p *dispatcher, a, own *Address, batch []*links.Delivery, here bool) (rest []*links.Delivery) {
-	if n.upward == nil {
-		n.upward = new(upward)
+	n.routeAddress = own
+	inFlight := func() int64 { return own.underWay() + int64(len(batch)) }
+	for _, d := range batch {
+		n.route.sent(d.To(), inFlight)
 	}
-	n.upward.note(own, batch)
 	return p.passUp(a, own, batch, here)
 }
 
@@ -90,7 +75,7 @@ func (p *dispatcher) sendBranchesUp(a *Address, batch []*links.Delivery) (rest [
 		return rest
 	}
 	// All topics share their way, so its load says nothing about one of them.
-	if up, here := a.ways(branches[0], func(*links.Delivery) bool { return !a.isTopic() && way.underWay() > 0 }); up {
+	if up, here := a.ways(branches[0], func() bool { return !a.isTopic() && way.underWay() > 0 }); up {
 		branches = p.passUp(a, way, branches, here)
 	}
 	return append(rest, branches...)
@@ -117,31 +102,24 @@ func (p *dispatcher) passUp(a, way *Address, batch []*links.Delivery, here bool)
 	return rest
 }
 
-// ways reports whether a message for a goes up the anonymous link, and if so whether it goes to receivers
-// here too. An edge router hears of receivers elsewhere only while it has a link for the address.
-func (a *Address) ways(d *links.Delivery, followsOthers func(*links.Delivery) bool) (up, here bool) {
-	if a.Key == uplinkKey {
+// ways is edgeView.ways for a message to a.
+func (a *Address) ways(d *links.Delivery, follows func() bool) (up, here bool) {
+	switch {
+	case a.Key == uplinkKey:
 		return true, false
+	case a.hooks.Beyond == nil, d.Side != nil:
+		return false, false
 	}
 	a.mu.Lock()
-	beyond, here := a.hooks.Beyond, len(a.dests.list) > len(a.dests.routers)
-	here = here && (a.multicast != nil || d.Audience != links.Delegated)
-	linked := beyond != nil && a.sides.on[beyond.Side()] > 0
+	v := edgeView{multicast: a.dests.multicasts(), linked: a.dests.sides.on[a.hooks.Beyond.Side()] > 0}
+	v.local = len(a.dests.list) > len(a.dests.routers) && (v.multicast || d.Audience != links.Delegated)
 	a.mu.Unlock()
-	switch {
-	case beyond == nil, d.Side != nil, here && a.multicast == nil:
-		return false, false
-	case linked: // on that link it would overtake the earlier ones
-		return followsOthers(d), here
-	}
-	return here, here
+	return v.ways(follows)
 }
 
 // forkUp splits each message into a branch that goes up, and one that stays at this router.
 func forkUp(a *Address, batch []*links.Delivery, by *transport.Conn) (up, here []*links.Delivery) {
-	a.mu.Lock()
 	side := a.hooks.Beyond.Side()
-	a.mu.Unlock()
 	both := func(d *links.Delivery) {
 		a.markForked(d)
 		d.Order()
@@ -156,36 +134,6 @@ func forkUp(a *Address, batch []*links.Delivery, by *transport.Conn) (up, here [
 		}
 	}
 	return up, here
-}
-
-// note remembers the addresses of a batch that goes to own.
-func (u *upward) note(own *Address, batch []*links.Delivery) {
-	u.own = own
-	for _, d := range batch {
-		if u.newer != nil && bytes.Equal(u.to, d.To()) {
-			continue
-		}
-		if size := len(u.newer); size == 0 || size >= minUpwardAddresses && int64(size) > own.underWay()+int64(len(batch)) {
-			u.older, u.newer = u.newer, make(map[uint64]struct{})
-		}
-		u.to = append(u.to[:0], d.To()...)
-		u.newer[maphash.Bytes(dispatcherSeed, u.to)] = struct{}{}
-	}
-}
-
-// underWay reports whether earlier messages to the address of d may be on their way up. U may be nil.
-func (u *upward) underWay(d *links.Delivery) bool {
-	if u == nil || u.newer == nil {
-		return false
-	}
-	if u.own.underWay() == 0 {
-		u.older, u.newer = nil, nil
-		return false
-	}
-	hash := maphash.Bytes(dispatcherSeed, d.To())
-	_, newer := u.newer[hash]
-	_, older := u.older[hash]
-	return newer || older
 }
 
 // underWay is the number of messages that wait at the address, or have no outcome yet.
@@ -204,7 +152,7 @@ func (x *Spread) follow(t *Target, to *Address) *Address {
 	switch {
 	case to == earlier || to == nil:
 		return to
-	case to.Key[0] == byte(address.Local) && to.NextHop() != nil:
+	case to.class() == address.Local && to.NextHop() != nil:
 		up = to
 	case earlier == nil:
 		return to
@@ -224,4 +172,38 @@ func (a *Address) onlyRouters() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return len(a.dests.list) > 0 && len(a.dests.list) == len(a.dests.routers)
+}
+
+// terminusUp returns the terminus that sends d up, now that the address has no destination for it; nil if none does. Multicasts and
+// the results of resolvers have had their share sent up, and a message for a broker goes back to its link.
+func (a *Address) terminusUp(d *links.Delivery) *Anonymous {
+	if a.hooks.Beyond == nil || a.multicast != nil || a.resolves() || a.phase() == address.PhaseFallback {
+		return nil
+	}
+	if d.Shares() > 0 || d.IsBranch() || d.Forked() || d.Audience != nil || d.Side != nil || d.AwaitsBroker() {
+		return nil
+	}
+	if f, ok := d.From().Forwarder().(interface{ Terminus() *Anonymous }); ok && f.Terminus().Uplink != nil {
+		return f.Terminus()
+	}
+	return nil
+}
+
+// sendUpInstead sends up a message whose last receiver at this edge router has left before the router has heard of
+// remote ones (indirect.go). It takes the same way as the link's later messages.
+func (n *Anonymous) sendUpInstead(a *Address, d *links.Delivery) {
+	r, own := d.From(), n.Uplink.Address()
+	if own == nil {
+		a.lose(d, r.Conn())
+		return
+	}
+	a.mu.Lock()
+	d.MoveTo(nil)
+	a.mu.Unlock()
+	p := newDispatcher(r, n)
+	n.passUp(p, a, own, []*links.Delivery{d}, false)
+	p.close()
+	if n.gone {
+		n.chargeUser(r)
+	}
 }

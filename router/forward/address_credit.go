@@ -1,0 +1,166 @@
+package forward
+
+import (
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/credit"
+)
+
+// The calls by which other routers and metered links reach the remoteCredit of an address.
+
+// An Exchange brings what addresses have to say to other routers there.
+type Exchange interface {
+	// Router is the sluice router with this number; nil if there is none.
+	Router(number uint32) *credit.Router
+	// Speaks tells that the address has something to say: Tell is called soon.
+	Speaks(a *Address, by *transport.Conn)
+	// Wake has Tick called at the time at, by clock.Now.
+	Wake(a *Address, at int64)
+}
+
+// ensureRemote returns the remoteCredit, which is made by the first call.
+func (a *Address) ensureRemote() *remoteCredit {
+	if a.remote == nil {
+		a.remote = &remoteCredit{host: a, dests: &a.dests, waits: &a.waits}
+	}
+	return a.remote
+}
+
+// useRemote is ensureRemote for a caller that changes its state, which sweeps then have to look after.
+func (a *Address) useRemote() *remoteCredit {
+	a.activate()
+	return a.ensureRemote().use()
+}
+
+// expireRemote forgets that state if it has not been used for long, and reports whether there is none.
+func (a *Address) expireRemote(now int64) bool {
+	if a.remote.isInUse() && (a.streams != nil || !a.remote.expire(now)) {
+		return false
+	}
+	if !a.remote.hasEdges() {
+		a.remote = nil
+	}
+	return true
+}
+
+func (a *Address) keptBytes() int64 { return a.retained.Load() }
+
+func (a *Address) strandedStreams() []*upload {
+	if a.streams == nil {
+		return nil
+	}
+	return a.streams.stranded
+}
+
+// HearNeed handles what another router says of the messages that wait there.
+func (a *Address) HearNeed(r *credit.Router, n credit.Need, by *transport.Conn) {
+	a.mu.Lock()
+	defer a.unlock(by)
+	a.useRemote().lend(by).Need(now(by), r, n)
+	a.refuseNeeds()
+	a.match(by)
+}
+
+// refuseNeeds tells other routers if a local address has no receiver, which the routing protocol does not say.
+func (a *Address) refuseNeeds() {
+	if a.remote.supplies() && len(a.dests.list) == 0 && a.class() == address.Local {
+		a.remote.supply.Deserted()
+	}
+}
+
+// HearGrant handles what another router says of its credit. If nobody receives from the
+// address there, and there is no other place for it, what waits is lost.
+func (a *Address) HearGrant(r *credit.Router, g credit.Grant, by *transport.Conn) {
+	a.mu.Lock()
+	defer a.unlock(by)
+	switch {
+	case !a.remote.asks():
+		return
+	case g == credit.StreamingNotice():
+		a.subscriber().hearStreaming(now(by))
+	case g.Ledger != 0:
+		a.remote.handleGrant(r, g, by)
+	case a.Visited() && a.remote.demand.Refused(r, g.Serial):
+		for l := range a.waits.lanes {
+			a.dropIf(l, causeNoReceiver, everyDelivery)
+		}
+	}
+	a.match(by)
+}
+
+// Tell hands over what other routers have to be told. It follows Exchange.Speaks.
+func (a *Address) Tell(by *transport.Conn, f func(*credit.Router, credit.Record)) {
+	a.mu.Lock()
+	defer a.unlock(by)
+	a.remote.report(a.Key, by, f)
+}
+
+// Tick does what is due. If the receivers here take nothing for long, messages that other
+// routers have sent here go back there: receivers elsewhere may take them.
+func (a *Address) Tick() {
+	at := now(nil)
+	a.mu.Lock()
+	if !a.remote.isInUse() {
+		a.mu.Unlock()
+		return
+	}
+	a.streams.endClaims(func(w *workerWait) bool { return at >= w.until }, nil)
+	a.remote.tick(at)
+	a.match(nil)
+	a.unlock(nil)
+}
+
+// Rerouted repeats the credit messages that have had no answer, because paths have changed.
+func (a *Address) Rerouted() {
+	a.mu.Lock()
+	a.remote.pathsChanged(now(nil))
+	a.mu.Unlock()
+	a.Tick()
+}
+
+// Forget takes back what a router was granted that cannot be reached any more.
+func (a *Address) Forget(p *Partner) {
+	if a.Visited() {
+		a.DropPartner(p, false)
+	}
+	a.mu.Lock()
+	if !a.remote.supplies() {
+		a.mu.Unlock()
+		return
+	}
+	a.remote.supply.Gone(&p.Router)
+	a.match(nil)
+	a.unlock(nil)
+}
+
+// meter makes the credit of a new link follow that of the receivers, if its peer is of that kind.
+func (a *Address) meter(r *links.Receiver) {
+	p := r.Peer()
+	router := (p.ByNeed || p.MeshCredit) && !a.dests.multicasts()
+	if p.Side == nil || !p.Broker && !router {
+		return
+	}
+	if s := a.ensureRemote().addSource(r); s != nil {
+		r.SetMeter(linkMeter{a, s})
+	}
+}
+
+// A linkMeter implements links.Meter.
+type linkMeter struct {
+	a      *Address
+	source *source
+}
+
+// Window implements links.Meter.
+func (m linkMeter) Window(o links.Offer) links.Window {
+	a, r := m.a, m.source.link
+	a.mu.Lock()
+	defer a.unlock(r.Conn())
+	feedsOthers := a.Spreads() || a.topic.subscribed(r.Peer().Side) || a.implicit().takesAll(r.Peer())
+	fallback := a.fallsBack(r)
+	if m.source.update(o, feedsOthers, fallback != nil && fallback.Gate() != links.GateClosed) {
+		a.match(r.Conn())
+	}
+	return m.source.grant(o.Credit)
+}

@@ -1,0 +1,68 @@
+package forward
+
+import (
+	"sluice/links"
+	"sluice/router/internal/forwarding/pending"
+)
+
+// Links that begin and cease to send to an address.
+
+// Join implements links.Forwarder.
+func (a *Address) Join(r *links.Receiver) {
+	a.mu.Lock()
+	had := a.senders.public > 0
+	a.senders.join(r, a.resolves())
+	a.follow(r, 1)
+	a.dests.sides.join(r)
+	a.meter(r)
+	a.sendSummary(r, nil)
+	if !had && a.senders.public > 0 {
+		a.discover()
+	}
+	a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
+	a.activateIfWaiting()
+	a.mu.Unlock()
+	if f := a.fallsBack(r); f != nil {
+		f.adopt(r)
+	}
+}
+
+// Leave implements links.Forwarder. A link counts as a sender until its last message has been routed.
+func (a *Address) Leave(r *links.Receiver) {
+	if pending.Holds(r) {
+		a.leaveLater(r)
+		return
+	}
+	if a.senderLeft(r); a.resolves() {
+		for _, to := range a.feeds("") {
+			to.senderLeft(r)
+		}
+	}
+	a.mu.Lock()
+	had := a.senders.public > 0
+	if a.senders.leave(r) {
+		a.dests.sides.leave(r)
+		a.follow(r, -1)
+		a.waits.fanOut.forget(r)
+		if a.remote.removeSource(r) && (a.waits.count > 0 || a.remote.supplies()) {
+			a.match(nil)
+		}
+		a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
+	}
+	a.unlock(nil)
+	if r.Info().Dynamic {
+		a.creatorLeft()
+	}
+	if f := a.fallsBack(r); f != nil {
+		f.abandon(r)
+	}
+	a.Stats.inherit(r)
+	a.hooks.left(a)
+}
+
+// Senders is the number of links that send to the address and are not private.
+func (a *Address) Senders() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return int(a.senders.public)
+}

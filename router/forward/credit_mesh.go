@@ -1,0 +1,247 @@
+package forward
+
+import (
+	"math"
+	"slices"
+
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/credit"
+)
+
+// supplies tells whether others ask for credit of the receivers here.
+func (c *remoteCredit) supplies() bool { return c != nil && c.supply != nil }
+
+// expects tells whether other interior routers have messages for the receivers here.
+func (c *remoteCredit) expects() bool {
+	if !c.supplies() {
+		return false
+	}
+	n, _ := c.supply.Backlog()
+	return n > 0
+}
+
+// ask begins to ask other routers for credit, if the address does not do so yet: it gets
+// a ledger at each partner with receivers.
+func (c *remoteCredit) ask() {
+	if c.indexRouters(); c.demand != nil {
+		return
+	}
+	c.demand = new(credit.Demand)
+	for _, s := range c.dests.routers {
+		if s.partner != nil {
+			c.welcome(s)
+		}
+	}
+}
+
+// welcome opens a ledger for s, receivers at a partner, if the address asks for credit.
+func (c *remoteCredit) welcome(s *Destination) {
+	if c.asks() {
+		s.ledger = c.demand.Add(now(nil), &s.partner.Router, s.cost, s)
+	}
+}
+
+// lend returns what shares the credit of the receivers here with other routers, from the
+// first call on.
+func (c *remoteCredit) lend(by *transport.Conn) *credit.Supply {
+	if c.supply == nil {
+		c.supply = &credit.Supply{Memory: c.host.memory()}
+		for _, s := range c.dests.list {
+			if !s.far() {
+				s.pace = credit.Pace{}
+				s.pace.Credited(now(by), s.limit, s.left())
+			}
+		}
+	}
+	return c.supply
+}
+
+// reserve finds out how much of the free credit a message of l leaves to other routers.
+func (c *remoteCredit) reserve(l *lane, by *transport.Conn) {
+	if c.supplies() && l.router == nil {
+		c.reserved = c.supply.Reserved(now(by), c.dests.credit)
+	}
+}
+
+// withholds tells whether a message of l may not have the credit that there is, since that is
+// left to other routers.
+func (c *remoteCredit) withholds(l *lane) bool {
+	return c.supplies() && l.router == nil && !l.Ordered && c.dests.credit <= c.reserved
+}
+
+// awaitsReturn tells whether what is in l may go nowhere now: older messages are about to come
+// back.
+func (c *remoteCredit) awaitsReturn(l *lane, by *transport.Conn) bool {
+	return c.asks() && l.travels() && !l.Ordered && c.demand.AwaitsReturn(now(by))
+}
+
+// trusts tells whether d may go to another router without credit.
+func (c *remoteCredit) trusts(l *lane, d *links.Delivery) bool {
+	if s := l.source; s != nil && s.Stored && s.Credit == 0 {
+		return false // the credit that it should have taken would fetch another message
+	}
+	if l.source != nil && l.source.returned {
+		return false // this may be the same message again
+	}
+	if !c.asks() || d == nil {
+		return false
+	}
+	small := d.Complete() && d.Largest() <= credit.MostTrusted
+	return small && !d.Returned() && c.demand.Trusts()
+}
+
+// free is how many of n messages of l may take the credit of s, a receiver here, of which some may be
+// left to other routers.
+func (c *remoteCredit) free(s *Destination, l *lane, n int) int {
+	if c.supplies() && l.router == nil && !s.far() && !s.drains {
+		return max(min(n, c.dests.credit-c.reserved), 1)
+	}
+	return n
+}
+
+// tookMeshCredit is the part of took that concerns interior routers.
+func (c *remoteCredit) tookMeshCredit(s *Destination, l *lane, n int, by *transport.Conn) {
+	if c.asks() && s.partner == nil && l.travels() {
+		c.demand.Stays(now(by))
+	}
+	if c.supplies() && !s.far() {
+		c.returnUntil = 0
+		c.supply.Took(now(by), l.router, n)
+	}
+}
+
+// untook notes that a receiver has left before it was sent a message of l.
+func (c *remoteCredit) untook(l *lane) {
+	if c.supplies() {
+		c.supply.Untook(l.router)
+	}
+}
+
+// gaveBack notes that n messages of l go back to where they came from.
+func (c *remoteCredit) gaveBack(l *lane, n int) {
+	if l.router != nil && c.supplies() {
+		for range n {
+			c.supply.GaveBack(l.router)
+		}
+	}
+}
+
+// credited notes that s, a receiver here, has given credit for n messages more.
+func (c *remoteCredit) credited(s *Destination, n int32, by *transport.Conn) {
+	if !c.supplies() {
+		return
+	}
+	at := now(by)
+	if n > 0 {
+		c.supply.Credited(at, n)
+	}
+	s.pace.Credited(at, s.limit, s.left())
+}
+
+// prefetches reports whether other routers may get credit ahead of the receivers'. Those of a subscription
+// that is being skipped would take it for a sign that a worker has caught up.
+func (c *remoteCredit) prefetches(now int64) bool {
+	return !c.returnsStreams(now) && !c.host.subscriber().isSkipped()
+}
+
+// grant gives credit to other routers until it is the turn of a message of l; l is nil
+// if nothing waits that a receiver here could take.
+func (c *remoteCredit) grant(l *lane, by *transport.Conn) {
+	if c.dests.local == 0 || c.dests.credit == 0 && !c.prefetches(now(by)) {
+		return
+	}
+	s, p, at := c.supply, c.dests, now(by)
+	if s.Stale(at, len(p.list)) {
+		could := 0.0
+		for _, d := range p.list {
+			if !d.far() {
+				could += d.pace.Rate(at)
+			}
+		}
+		s.Refresh(at, could)
+	}
+	claim := credit.Claim{}
+	if l != nil && c.creditFor(l, at) > 0 {
+		claim = credit.Claim{Waits: true, Priority: l.urgency(), Turn: s.Turn(l.router)}
+	}
+	s.Grant(at, c.dests.credit, claim)
+}
+
+// creditFor is the free credit of the local receivers that the messages of l may take.
+func (c *remoteCredit) creditFor(l *lane, now int64) int {
+	if l.router != nil {
+		return c.dests.credit
+	}
+	return c.localCredit(now)
+}
+
+// grantFixed gives other routers credit that no receiver stands behind.
+func (c *remoteCredit) grantFixed(n int, by *transport.Conn) {
+	c.supply.Grant(now(by), n, credit.Claim{})
+}
+
+// misplaced tells whether a message that another router has sent here without credit
+// would wait for long, while somebody else may take it.
+func (c *remoteCredit) misplaced(l *lane, d *links.Delivery, by *transport.Conn) bool {
+	if l.router == nil || !c.supplies() || d.OnCredit() {
+		return false
+	}
+	return d.Complete() && c.dests.elsewhereToo() && c.supply.Full(now(by), c.dests.credit)
+}
+
+// travelling is how many messages wait here that receivers at other routers may get, the
+// highest of their priorities, and the cost of the farthest routers that they may go to.
+func (c *remoteCredit) travelling() (n int, priority uint8, reach uint32) {
+	if c.dests.distribution != Closest && c.dests.local > 0 {
+		// The receivers here would take all that is expected, if those elsewhere were asked only
+		// when messages wait.
+		reach = math.MaxUint32
+	}
+	add := func(l *lane, count int) {
+		if l.round == links.RoundPaused {
+			return
+		}
+		if count == 0 || !l.travels() || l.Ordered && !slices.ContainsFunc(c.dests.routers, l.may) {
+			return
+		}
+		n, priority, reach = n+count, max(priority, l.urgency()), max(reach, c.reachOf(l))
+	}
+	for l := range c.waits.listed {
+		add(l, int(l.count))
+	}
+	if edges := c.edgeBacklog(); edges.Messages > 0 {
+		n, priority, reach = n+edges.Messages, max(priority, edges.Priority()), max(reach, c.edgeReach())
+	}
+	for _, u := range c.host.strandedStreams() {
+		if u.lane.travels() {
+			n, reach = n+1, max(reach, c.reachOf(&u.lane))
+		}
+	}
+	if c.host.subscriber().behind() { // other routers grant credit only when asked, and credit ends the skipping
+		n, reach = n+1, math.MaxUint32
+	}
+	return n, priority, reach
+}
+
+// reachOf is the cost of the farthest routers that what is in l may go to.
+func (c *remoteCredit) reachOf(l *lane) uint32 {
+	if c.dests.distribution == Closest {
+		return c.dests.nearest(l, c)
+	}
+	return math.MaxUint32
+}
+
+// edgeReach is the cost of the farthest routers that the messages of edgeBacklog may go to.
+func (c *remoteCredit) edgeReach() uint32 {
+	if c.dests.distribution != Closest {
+		return math.MaxUint32
+	}
+	if side := c.dests.soleLocalSide(); side != nil {
+		all := c.edgeBacklog()
+		if others := c.without(all, side); others.Messages < all.Messages {
+			return c.dests.nearest(&lane{Provenance: links.Provenance{Side: side}}, c)
+		}
+	}
+	return c.dests.nearest(&c.waits.plain, c)
+}

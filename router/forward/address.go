@@ -187,7 +187,7 @@ func (a *Address) bound(s *Destination, n int, apart bool, by *transport.Conn) {
 	if a.remote != nil {
 		a.remote.measurePace(s, n, by)
 	}
-	if !s.far() {
+	if !s.isRemote() {
 		s.takeCredit(n)
 	}
 }
@@ -215,19 +215,19 @@ func (a *Address) match(by *transport.Conn) {
 		a.dests.run = run{rest: a.waits.count}
 		a.waits.unstick()
 		for {
-			l := a.waits.first(a.remote)
+			q := a.waits.first(a.remote)
 			switch {
 			case !a.remote.supplies():
 			case a.implicit().lends():
 				a.remote.grantFixed(standInCredit, by)
 			case !a.streams.recalls():
-				a.remote.grant(l, by)
+				a.remote.grant(q, by)
 			}
-			if l == nil {
+			if q == nil {
 				break
 			}
-			if !(anycast{}).step(a, l, by) {
-				a.waits.pass(l)
+			if !(anycast{}).step(a, q, by) {
+				a.waits.pass(q)
 			}
 		}
 		if a.flush(by) {
@@ -235,8 +235,9 @@ func (a *Address) match(by *transport.Conn) {
 		}
 	}
 	a.recallStranded(by)
-	if a.waits.sweep(fewLanes); buffers.Poisoned {
-		a.remote.checkEdgeLanes()
+	a.waits.sweep(fewQueues)
+	if buffers.Poisoned {
+		a.remote.checkEdgeQueues()
 	}
 	a.watermark(by)
 }

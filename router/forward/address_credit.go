@@ -57,7 +57,7 @@ func (a *Address) strandedStreams() []*upload {
 func (a *Address) HearNeed(r *credit.Router, n credit.Need, by *transport.Conn) {
 	a.mu.Lock()
 	defer a.unlock(by)
-	a.useRemote().lend(by).Need(now(by), r, n)
+	a.useRemote().ensureSupply(by).Need(now(by), r, n)
 	a.refuseNeeds()
 	a.match(by)
 }
@@ -82,8 +82,8 @@ func (a *Address) HearGrant(r *credit.Router, g credit.Grant, by *transport.Conn
 	case g.Ledger != 0:
 		a.remote.handleGrant(r, g, by)
 	case a.Visited() && a.remote.demand.Refused(r, g.Serial):
-		for l := range a.waits.lanes {
-			a.dropIf(l, causeNoReceiver, everyDelivery)
+		for q := range a.waits.queues {
+			a.dropIf(q, causeNoReceiver, everyDelivery)
 		}
 	}
 	a.match(by)

@@ -20,7 +20,7 @@ func (a *Address) add(s *Destination, by *transport.Conn) {
 	s.charge(a.subscriber().size())
 	a.subscriber().destinationsChanged()
 	a.vacancy().destinationsChanged(a, by)
-	if s.side != nil && !s.far() && !a.dests.multicasts() {
+	if s.side != nil && !s.isRemote() && !a.dests.multicasts() {
 		a.ensureRemote().addProxy(s)
 	}
 	a.remote.added(s)
@@ -40,7 +40,7 @@ func (a *Address) remove(s *Destination) {
 	}
 	had := a.dests.public > 0
 	a.dests.remove(s)
-	a.multicast.dropLane(a, s, causeNoReceiver)
+	a.multicast.dropQueue(a, s, causeNoReceiver)
 	a.filtersChanged(a.dests.unindexFilters(s), nil)
 	a.implicit().countDestination(s, -1)
 	a.dests.sides.count(s.side, -1)

@@ -33,7 +33,8 @@ func (a *Address) Leave(r *links.Receiver) {
 		a.leaveLater(r)
 		return
 	}
-	if a.senderLeft(r); a.resolves() {
+	a.senderLeft(r)
+	if a.resolves() {
 		for _, to := range a.feeds("") {
 			to.senderLeft(r)
 		}

@@ -161,7 +161,8 @@ func (x *Spread) follow(t *Target, to *Address) *Address {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if delete(x.upward, t); up != nil && (x.bound[t] > 0 || t == x.Alternate) {
+	delete(x.upward, t)
+	if up != nil && (x.bound[t] > 0 || t == x.Alternate) {
 		x.upward[t] = up
 	}
 	return to

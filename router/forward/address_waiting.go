@@ -9,26 +9,26 @@ import (
 
 // The rules for messages that wait at an address: priority, ttl and abort.
 
-// allLanes goes through the lanes whose messages may be dropped: the one in which the latest wait for filters, and
-// then those of lanes.
-func (a *Address) allLanes(yield func(*lane) bool) {
-	if b := a.backlog(); b == nil || b.lane.len() == 0 || yield(&b.lane) {
-		a.lanes(yield)
+// allQueues goes through the queues whose messages may be dropped: the one in which the latest wait for filters, and
+// then those of queues.
+func (a *Address) allQueues(yield func(*queue) bool) {
+	if b := a.backlog(); b == nil || b.queue.len() == 0 || yield(&b.queue) {
+		a.queues(yield)
 	}
 }
 
-// lanes goes through the lanes in which something waits for a destination.
-func (a *Address) lanes(yield func(*lane) bool) {
+// queues goes through the queues in which something waits for a destination.
+func (a *Address) queues(yield func(*queue) bool) {
 	if a.waits.count == 0 {
 		return
 	}
-	for l := range a.waits.lanes {
-		if l.count > 0 && !yield(l) {
+	for q := range a.waits.queues {
+		if q.count > 0 && !yield(q) {
 			return
 		}
 	}
-	for _, s := range a.dests.withOwnLanes() {
-		if s.lane.len() > 0 && !yield(s.lane) {
+	for _, s := range a.dests.withOwnQueues() {
+		if s.queue.len() > 0 && !yield(s.queue) {
 			return
 		}
 	}
@@ -44,18 +44,18 @@ func (a *Address) priorityOf(d *links.Delivery) uint8 {
 }
 
 // wait puts an entry behind the others of its priority.
-func (a *Address) wait(l *lane, e entry, by *transport.Conn) {
-	if e.d.Aborted() && !l.awaitsFilters() { // on its way from the twin, where Withdraw did not find it
-		a.remote.gaveBack(l, 1)
+func (a *Address) wait(q *queue, e entry, by *transport.Conn) {
+	if e.d.Aborted() && !q.awaitsFilters() { // on its way from the twin, where Withdraw did not find it
+		a.remote.gaveBack(q, 1)
 		a.dropLocked(e, causeAborted, by)
 		return
 	}
-	a.waits.push(l, e, a.priorityOf(e.d), a.memory(), a.remote)
+	a.waits.push(q, e, a.priorityOf(e.d), a.memory(), a.remote)
 	a.watermark(nil)
 }
 
 // putBack returns entries of one priority that were bound and not sent, in their order.
-func (a *Address) putBack(l *lane, back []entry) {
+func (a *Address) putBack(q *queue, back []entry) {
 	for _, e := range back {
 		if e.kind == ownedEntry {
 			e.d.AssignTo(a, a.came, a.Priority)
@@ -64,44 +64,45 @@ func (a *Address) putBack(l *lane, back []entry) {
 		a.senders.streamed = a.senders.streamed || !e.d.Complete()
 	}
 	a.activate()
-	a.waits.putBack(l, back, a.priorityOf(back[0].d), a.remote)
+	a.waits.putBack(q, back, a.priorityOf(back[0].d), a.remote)
 }
 
-// requeue puts entries back into their lanes, unless they have become useless. Withdraw has not been called
+// requeue puts entries back into their queues, unless they have expired or been aborted. Withdraw has not been called
 // for one that was aborted while it was bound.
-func (a *Address) requeue(back []entry, laneOf func(*links.Delivery) *lane, by *transport.Conn) {
-	back = slices.DeleteFunc(back, func(e entry) bool { return a.dropUseless(e, by) })
-	for len(back) > 0 { // from the end, in runs of one lane and priority
+func (a *Address) requeue(back []entry, queueOf func(*links.Delivery) *queue, by *transport.Conn) {
+	back = slices.DeleteFunc(back, func(e entry) bool { return a.dropExpiredOrAborted(e, by) })
+	for len(back) > 0 { // from the end, in runs of one queue and priority
 		i := len(back) - 1
-		l, p := laneOf(back[i].d), a.priorityOf(back[i].d)
-		for i > 0 && a.priorityOf(back[i-1].d) == p && laneOf(back[i-1].d) == l {
+		q, p := queueOf(back[i].d), a.priorityOf(back[i].d)
+		for i > 0 && a.priorityOf(back[i-1].d) == p && queueOf(back[i-1].d) == q {
 			i--
 		}
-		if l.router != nil {
-			a.useRemote().lend(by) // it may have been forgotten meanwhile
+		if q.router != nil {
+			a.useRemote().ensureSupply(by) // it may have been forgotten meanwhile
 		}
-		a.putBack(l, back[i:])
+		a.putBack(q, back[i:])
 		back = back[:i]
 	}
 }
 
-// dropUseless drops an entry that is in no queue if it was aborted, or if its time has run out.
-func (a *Address) dropUseless(e entry, by *transport.Conn) bool {
-	why, is := useless(e.d, by)
+// dropExpiredOrAborted drops an entry that is in no queue if it was aborted, or if its time has run out.
+func (a *Address) dropExpiredOrAborted(e entry, by *transport.Conn) bool {
+	why, is := expiredOrAborted(e.d, by)
 	if is {
 		a.dropLocked(e, why, by)
 	}
 	return is
 }
 
-// dropIf takes the entries out of l that are meant, and has them dropped when the address is unlocked. It
+// dropIf takes the entries out of q that are meant, and has them dropped when the address is unlocked. It
 // returns the number of their messages.
-func (a *Address) dropIf(l *lane, why cause, meant func(*links.Delivery) bool) (n int) {
-	l.queue.Remove(func(e *entry) bool {
+func (a *Address) dropIf(q *queue, why cause, meant func(*links.Delivery) bool) (n int) {
+	q.entries.Remove(func(e *entry) bool {
 		if !meant(e.d) {
 			return false
 		}
-		if a.waits.left(l, e, a.remote); l.awaitsFilters() {
+		a.waits.left(q, e, a.remote)
+		if q.awaitsFilters() {
 			a.backlog().drop(*e, why, nil)
 		} else {
 			a.waits.dropLater(*e, why)
@@ -109,7 +110,8 @@ func (a *Address) dropIf(l *lane, why cause, meant func(*links.Delivery) bool) (
 		n += int(e.left)
 		return true
 	})
-	if a.remote.gaveBack(l, n); n > 0 && l.awaitsFilters() {
+	a.remote.gaveBack(q, n)
+	if n > 0 && q.awaitsFilters() {
 		a.backlog().afterDrops(nil)
 	}
 	return n
@@ -123,8 +125,8 @@ func (a *Address) expire(now int64) {
 	if a.waits.count > 0 {
 		a.multicast.countExpired(a, now)
 	}
-	for l := range a.allLanes {
-		a.dropIf(l, causeExpired, func(d *links.Delivery) bool { return d.Expires(now) })
+	for q := range a.allQueues {
+		a.dropIf(q, causeExpired, func(d *links.Delivery) bool { return d.Expires(now) })
 	}
 }
 
@@ -153,9 +155,9 @@ func (a *Address) Withdraw(d *links.Delivery, by *transport.Conn) {
 		to.Withdraw(d, by)
 		return
 	}
-	for l := range a.allLanes {
-		if l.streams > 0 || d.Waits() && (l.Origin == d.Origin || l.awaitsFilters()) {
-			a.dropIf(l, causeAborted, func(other *links.Delivery) bool { return other == d })
+	for q := range a.allQueues {
+		if q.streams > 0 || d.Waits() && (q.Origin == d.Origin || q.awaitsFilters()) {
+			a.dropIf(q, causeAborted, func(other *links.Delivery) bool { return other == d })
 		}
 	}
 	a.watermark(by)

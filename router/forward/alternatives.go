@@ -154,7 +154,8 @@ func (x *alternatives) count(f *filter.Filter, n int, report func(*filter.Filter
 		report(f, 1)
 	}
 	u.parts += n
-	if x.uses[u.filter.Key()] = u; u.parts == 0 {
+	x.uses[u.filter.Key()] = u
+	if u.parts == 0 {
 		delete(x.uses, f.Key())
 		report(u.filter, -1)
 	}

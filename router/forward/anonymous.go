@@ -102,12 +102,14 @@ func (n *Anonymous) resolve(p *dispatcher, batch []*links.Delivery, sorts bool) 
 	}
 	if a == nil {
 		var refusal *amqp.Error
-		if a, refusal = n.Lookup(name, phase); a == nil {
+		a, refusal = n.Lookup(name, phase)
+		if a == nil {
 			n.refuse(p.r, batch, refusal)
 			return
 		}
 	}
-	if batch = n.admit(a, p.r, batch); len(batch) == 0 {
+	batch = n.admit(a, p.r, batch)
+	if len(batch) == 0 {
 		return
 	}
 	if n.Stream {

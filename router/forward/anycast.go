@@ -16,22 +16,22 @@ func (x anycast) forward(a *Address, d *links.Delivery, by *transport.Conn) {
 		a.dropDuplicate(d, by)
 		return
 	}
-	l := a.laneOf(d)
-	if l.router != nil {
-		a.useRemote().arrivedByName(l, d, by)
+	q := a.queueOf(d)
+	if q.router != nil {
+		a.useRemote().arrivedByName(q, d, by)
 	}
 	if s := a.subscriber(); s.behind() {
-		s.skip(l, d, by)
+		s.skip(q, d, by)
 		return
 	}
-	if l.ahead(a.priorityOf(d)) {
-		a.wait(l, newEntry(d), by)
+	if q.ahead(a.priorityOf(d)) {
+		a.wait(q, newEntry(d), by)
 		return
 	}
 	for {
-		s := x.choose(a, l, d, by)
+		s := x.choose(a, q, d, by)
 		if s == nil {
-			x.stay(a, l, d, by)
+			x.stay(a, q, d, by)
 			return
 		}
 		if d.Shares() > 0 {
@@ -39,11 +39,12 @@ func (x anycast) forward(a *Address, d *links.Delivery, by *transport.Conn) {
 		}
 		goes := true
 		if s.takesSeveral(d) {
-			goes = x.bindRun(a, l, d, s, by) != nil
+			goes = x.bindRun(a, q, d, s, by) != nil
 		} else {
 			one := d.Next(by)
-			if goes = x.bind(a, l, one, s, by); !goes {
-				a.wait(l, newEntry(one), by)
+			goes = x.bind(a, q, one, s, by)
+			if !goes {
+				a.wait(q, newEntry(one), by)
 			}
 			if one == d {
 				return
@@ -54,60 +55,61 @@ func (x anycast) forward(a *Address, d *links.Delivery, by *transport.Conn) {
 			d.Release()
 			return
 		case !goes:
-			a.wait(l, newEntry(d), by)
+			a.wait(q, newEntry(d), by)
 			return
 		}
 	}
 }
 
 // stay is for a message that nobody can take now.
-func (x anycast) stay(a *Address, l *lane, d *links.Delivery, by *transport.Conn) {
+func (x anycast) stay(a *Address, q *queue, d *links.Delivery, by *transport.Conn) {
 	switch e := newEntry(d); {
-	case a.dests.nowhere(l):
+	case a.dests.nowhere(q):
 		a.waits.dropLater(e, causeNoReceiver)
-	case a.remote.misplaced(l, d, by), a.remote.followsReturn(l, d, by):
-		a.remote.gaveBack(l, d.Left())
+	case a.remote.misplaced(q, d, by), a.remote.followsReturn(q, d, by):
+		a.remote.gaveBack(q, d.Left())
 		a.drop(e, causeReturned, by)
 	default:
-		a.wait(l, e, by)
+		a.wait(q, e, by)
 	}
 }
 
-// choose returns the destination for d, which is in l; nil if there is none now.
-func (x anycast) choose(a *Address, l *lane, d *links.Delivery, by *transport.Conn) *Destination {
+// choose returns the destination for d, which is in q; nil if there is none now.
+func (x anycast) choose(a *Address, q *queue, d *links.Delivery, by *transport.Conn) *Destination {
 	if a.dests.partners > 0 {
-		a.useRemote().ask()
+		a.useRemote().ensureDemand()
 	}
-	if a.remote.awaitsReturn(l, by) || a.streams.recalls() && !l.Ordered {
+	if a.remote.awaitsReturn(q, by) || a.streams.recalls() && !q.Ordered {
 		return nil
 	}
-	a.remote.reserve(l, by)
+	a.remote.reserve(q, by)
 	if a.Distribution == Closest && (len(a.dests.list) != 1 || !a.remote.hasEdges()) { // a sole edge router takes bursts
-		return a.dests.closest(l, d, a.remote)
+		return a.dests.closest(q, d, a.remote)
 	}
-	return a.dests.balanced(l, d, a.remote)
+	return a.dests.balanced(q, d, a.remote)
 }
 
 // bind gives d to s, and takes the caller's reference. If there is no way to s now, it
 // returns false, and does neither.
-func (x anycast) bind(a *Address, l *lane, d *links.Delivery, s *Destination, by *transport.Conn) bool {
+func (x anycast) bind(a *Address, q *queue, d *links.Delivery, s *Destination, by *transport.Conn) bool {
 	if d.NeedsPlace() && !s.Relays() {
-		if dealt, left := x.bindOrdered(a, l, d, s, by); dealt {
+		if dealt, left := x.bindOrdered(a, q, d, s, by); dealt {
 			return left
 		}
 	}
-	if a.streams.relayedTo(s, d); s.Slow() {
+	a.streams.relayedTo(s, d)
+	if s.Slow() {
 		d.Compact()
 	}
 	if s.partner != nil {
-		return x.sendTo(a, s, l, d, by)
+		return x.sendTo(a, s, q, d, by)
 	}
 	c := s.Bind(d, by, x.keep(a, s, d))
 	if c == nil {
 		return false
 	}
 	a.bound(s, 1, c.Apart(), by)
-	a.remote.took(s, l, 1, by)
+	a.remote.took(s, q, 1, by)
 	return true
 }
 
@@ -118,8 +120,8 @@ func (s *Destination) takesSeveral(d *links.Delivery) bool {
 
 // bindRun gives the next messages of d to s: as many in a row as it is due, and has room for. It returns
 // their copy; nil if there is no way to s now.
-func (x anycast) bindRun(a *Address, l *lane, d *links.Delivery, s *Destination, by *transport.Conn) *links.Copy {
-	c := s.BindSome(d, a.remote.free(s, l, a.dests.inARow(s, d.Left())), by, x.keep(a, s, d))
+func (x anycast) bindRun(a *Address, q *queue, d *links.Delivery, s *Destination, by *transport.Conn) *links.Copy {
+	c := s.BindSome(d, a.remote.free(s, q, a.dests.inARow(s, d.Left())), by, x.keep(a, s, d))
 	if c == nil {
 		return nil
 	}
@@ -129,44 +131,44 @@ func (x anycast) bindRun(a *Address, l *lane, d *links.Delivery, s *Destination,
 		x.address(a, s, c, s.ledger.Use(n), by)
 	}
 	a.bound(s, n, c.Apart(), by)
-	a.remote.took(s, l, n, by)
+	a.remote.took(s, q, n, by)
 	return c
 }
 
-// step gives the next delivery of a lane away, if it can.
-func (x anycast) step(a *Address, l *lane, by *transport.Conn) bool {
-	d := l.head()
-	s := x.choose(a, l, d, by)
+// step gives the next delivery of a queue away, if it can.
+func (x anycast) step(a *Address, q *queue, by *transport.Conn) bool {
+	d := q.head()
+	s := x.choose(a, q, d, by)
 	if s == nil {
-		a.waits.refuse(&a.dests, l)
+		a.waits.refuse(&a.dests, q)
 		return false
 	}
-	if l.isRequest() {
-		l.source.reserve(s, by)
+	if q.isRequest() {
+		q.source.reserve(s, by)
 		return true
 	}
-	if why, is := useless(d, by); is {
-		e := a.waits.pop(l, a.remote)
-		a.remote.gaveBack(l, int(e.left))
+	if why, is := expiredOrAborted(d, by); is {
+		e := a.waits.pop(q, a.remote)
+		a.remote.gaveBack(q, int(e.left))
 		a.dropLocked(e, why, by)
 		return true
 	}
 	if d.Shares() > 0 {
 		d = a.branch(d, by)
-		a.waits.exchangeHead(l, d)
+		a.waits.exchangeHead(q, d)
 	}
 	if s.takesSeveral(d) {
-		c := x.bindRun(a, l, d, s, by)
+		c := x.bindRun(a, q, d, s, by)
 		if c != nil {
-			a.waits.gave(l, c.Len(), c.Size(), a.remote)
+			a.waits.gave(q, c.Len(), c.Size(), a.remote)
 		}
 		return c != nil
 	}
-	d = a.waits.popOne(l, by, a.remote)
-	if x.bind(a, l, d, s, by) {
+	d = a.waits.popOne(q, by, a.remote)
+	if x.bind(a, q, d, s, by) {
 		return true
 	}
-	a.putBack(l, []entry{newEntry(d)})
+	a.putBack(q, []entry{newEntry(d)})
 	return false
 }
 
@@ -187,11 +189,13 @@ func (anycast) fill(a *Address, s *Destination, by *transport.Conn) {
 func (anycast) takeBack(a *Address, s *Destination, unsent links.Unsent, by *transport.Conn) {
 	back := make([]entry, len(unsent.Deliveries))
 	for i, d := range unsent.Deliveries {
-		if back[i] = newEntry(d); a.remote.supplies() && !s.far() {
-			a.remote.untook(a.laneOf(d))
+		back[i] = newEntry(d)
+		if a.remote.supplies() && !s.isRemote() {
+			a.remote.untook(a.queueOf(d))
 		}
 	}
-	if a.requeue(back, a.laneOf, by); len(back) > 0 {
+	a.requeue(back, a.queueOf, by)
+	if len(back) > 0 {
 		a.subscriber().dropIfSkipped()
 	}
 }

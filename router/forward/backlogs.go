@@ -32,18 +32,18 @@ func (a *Address) Backlogs() (list []Backlog) {
 }
 
 func (s *Destination) backlog() Backlog {
-	a, next := s.address, s.lane
-	b := Backlog{Link: s.Link(), Waiting: s.lane.len(), Unsettled: int(int32(s.Load())), Done: s.Done()}
+	a, next := s.address, s.queue
+	b := Backlog{Link: s.Link(), Waiting: s.queue.len(), Unsettled: int(int32(s.Load())), Done: s.Done()}
 	if a.multicast == nil { // workers share one backlog
 		b.Waiting = int(a.waits.count)
-		for next = range a.lanes {
+		for next = range a.queues {
 			break
 		}
 	}
 	switch {
-	case s.far() && len(s.where.Routers) > 0:
+	case s.isRemote() && len(s.where.Routers) > 0:
 		b.Routers = s.where.Routers
-	case s.far():
+	case s.isRemote():
 		b.Routers = []string{s.Hop().ID}
 	case s.credit() <= 0:
 		b.Waiting += a.remote.wanted()

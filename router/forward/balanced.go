@@ -13,29 +13,29 @@ const partialLoad = 1 << 30
 // A run is how many of the messages that are given out under one hold of the lock
 // still go to the same destination.
 type run struct {
-	to   *Destination
-	lane *lane
-	rest int32 // messages to be given out in all
-	left int16
-	row  int16 // how many each gets in a row, where all get as many
+	to    *Destination
+	queue *queue
+	rest  int32 // messages to be given out in all
+	left  int16
+	row   int16 // how many each gets in a row, where all get as many
 }
 
 // balanced returns the destination with capacity that has the lowest load: deliveries
 // without an outcome, plus the cost of the way there. Equals take turns. A destination that
 // waits for the rest of a message is the last choice. If many messages are given out at
 // once, each destination gets a few in a row: as many as bring it level with the others.
-func (p *destinations) balanced(l *lane, d *links.Delivery, c *remoteCredit) *Destination {
+func (p *destinations) balanced(q *queue, d *links.Delivery, c *remoteCredit) *Destination {
 	if len(p.list) == 1 {
-		if s := p.list[0]; p.may(l, s) && !s.spent(l, d, c) && !s.AwaitRoom() {
+		if s := p.list[0]; p.may(q, s) && !s.spent(q, d, c) && !s.AwaitRoom() {
 			return s
 		}
 		return nil
 	}
-	if s := p.again(l, d, c); s != nil {
+	if s := p.again(q, d, c); s != nil {
 		return s
 	}
 	many := p.run.rest > 1
-	best, able := p.choose(l, c), 0
+	best, able := p.choose(q, c), 0
 	least, second := uint32(mostLoad), uint32(mostLoad)
 	if best != nil {
 		least, able = best.currentLoad(), len(p.ready.heap)
@@ -43,8 +43,8 @@ func (p *destinations) balanced(l *lane, d *links.Delivery, c *remoteCredit) *De
 			second = p.ready.next()
 		}
 	}
-	for _, s := range p.candidates(l, d, c) {
-		if s.spent(l, d, c) || !p.may(l, s) {
+	for _, s := range p.candidates(q, d, c) {
+		if s.spent(q, d, c) || !p.may(q, s) {
 			continue
 		}
 		load := s.currentLoad()
@@ -52,7 +52,8 @@ func (p *destinations) balanced(l *lane, d *links.Delivery, c *remoteCredit) *De
 		if !better && !many || s.AwaitRoom() {
 			continue
 		}
-		if able++; better {
+		able++
+		if better {
 			best, least, load = s, load, least
 		}
 		second = min(second, load)
@@ -65,15 +66,15 @@ func (p *destinations) balanced(l *lane, d *links.Delivery, c *remoteCredit) *De
 		if able == 1 {
 			level = rest
 		}
-		p.begin(l, best, level+(rest-level+able-1)/able)
+		p.begin(q, best, level+(rest-level+able-1)/able)
 	}
 	return p.chose(best, c)
 }
 
 // again returns the destination that got the last message if it gets this one, too.
-func (p *destinations) again(l *lane, d *links.Delivery, c *remoteCredit) *Destination {
+func (p *destinations) again(q *queue, d *links.Delivery, c *remoteCredit) *Destination {
 	r := &p.run
-	if r.left > 0 && r.lane == l && !r.to.spent(l, d, c) && !r.to.Partial() && !r.to.AwaitRoom() {
+	if r.left > 0 && r.queue == q && !r.to.spent(q, d, c) && !r.to.Partial() && !r.to.AwaitRoom() {
 		r.left--
 		r.rest--
 		return r.to
@@ -83,9 +84,9 @@ func (p *destinations) again(l *lane, d *links.Delivery, c *remoteCredit) *Desti
 }
 
 // begin notes that s gets n messages in a row, of which this is the first.
-func (p *destinations) begin(l *lane, s *Destination, n int) {
+func (p *destinations) begin(q *queue, s *Destination, n int) {
 	r := &p.run
-	r.to, r.lane, r.left = s, l, int16(min(n, maxRun)-1)
+	r.to, r.queue, r.left = s, q, int16(min(n, maxRun)-1)
 	r.rest--
 }
 

@@ -10,20 +10,21 @@ import (
 // them has capacity the delivery waits for one: it does not go to a farther one. Equals take
 // turns, with a few messages in a row if many are given out at once. A destination that waits for
 // the rest of a message is the last choice.
-func (p *destinations) closest(l *lane, d *links.Delivery, c *remoteCredit) (best *Destination) {
-	if s := p.again(l, d, c); s != nil {
+func (p *destinations) closest(q *queue, d *links.Delivery, c *remoteCredit) (best *Destination) {
+	if s := p.again(q, d, c); s != nil {
 		return s
 	}
 	able := 0
-	if p.here(l) {
-		best, able = p.choose(l, c), len(p.ready.heap)
+	if p.here(q) {
+		best, able = p.choose(q, c), len(p.ready.heap)
 	} else {
-		cost := p.nearest(l, c)
-		for _, s := range p.candidates(l, d, c) {
-			if s.cost != cost || !p.may(l, s) || s.spent(l, d, c) || s.AwaitRoom() {
+		cost := p.nearest(q, c)
+		for _, s := range p.candidates(q, d, c) {
+			if s.cost != cost || !p.may(q, s) || s.spent(q, d, c) || s.AwaitRoom() {
 				continue
 			}
-			if able++; best == nil || s.earlier(best) {
+			able++
+			if best == nil || s.earlier(best) {
 				best = s
 			}
 		}
@@ -35,7 +36,7 @@ func (p *destinations) closest(l *lane, d *links.Delivery, c *remoteCredit) (bes
 		if r.row == 0 {
 			r.row = int16(evenRow(int(r.rest), max(able, 1)))
 		}
-		p.begin(l, best, int(r.row))
+		p.begin(q, best, int(r.row))
 	}
 	return p.chose(best, c)
 }
@@ -55,14 +56,14 @@ func (s *Destination) earlier(o *Destination) bool {
 	return s.turn < o.turn
 }
 
-// nearest is the lowest cost of a destination that what is in l may go to.
-func (p *destinations) nearest(l *lane, c *remoteCredit) uint32 {
-	if p.here(l) {
+// nearest is the lowest cost of a destination that what is in q may go to.
+func (p *destinations) nearest(q *queue, c *remoteCredit) uint32 {
+	if p.here(q) {
 		return 0
 	}
 	cost := uint32(math.MaxUint32)
-	for _, s := range p.nearestCandidates(l, c) {
-		if p.may(l, s) {
+	for _, s := range p.nearestCandidates(q, c) {
+		if p.may(q, s) {
 			cost = min(cost, s.cost)
 		}
 	}

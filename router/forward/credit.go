@@ -35,7 +35,7 @@ type creditHost interface {
 	behindWaypoint() bool
 	strandedStreams() []*upload
 	subscriber() *subscriber
-	dropIf(l *lane, why cause, matches func(*links.Delivery) bool) int
+	dropIf(q *queue, why cause, matches func(*links.Delivery) bool) int
 }
 
 // A creditState begins with the first message, and is forgotten some time after the last.
@@ -140,8 +140,8 @@ func (c *remoteCredit) arrivedMetered(d *links.Delivery, by *transport.Conn) (fr
 }
 
 // arrivedByName accounts for d, which another interior router has sent to this one.
-func (c *remoteCredit) arrivedByName(l *lane, d *links.Delivery, by *transport.Conn) {
-	c.lend(by).Arrived(now(by), l.router, d.Len(), d.OnCredit(), creditSize(d))
+func (c *remoteCredit) arrivedByName(q *queue, d *links.Delivery, by *transport.Conn) {
+	c.ensureSupply(by).Arrived(now(by), q.router, d.Len(), d.OnCredit(), creditSize(d))
 	if c.supply.Starved(now(by)) {
 		d.From().NoteStarved(by)
 	}
@@ -150,26 +150,26 @@ func (c *remoteCredit) arrivedByName(l *lane, d *links.Delivery, by *transport.C
 // renews reports whether messages that have arrived allow a new grant.
 func (c *remoteCredit) renews() bool { return c.supplies() && c.supply.Renews() }
 
-// queued counts n more messages in l, or fewer.
-func (c *remoteCredit) queued(l *lane, n int) {
-	if l.source != nil {
-		l.source.waiting += n
-		l.source.recount()
+// queued counts n more messages in q, or fewer.
+func (c *remoteCredit) queued(q *queue, n int) {
+	if q.source != nil {
+		q.source.waiting += n
+		q.source.recount()
 	}
-	c.touchSide(l.Side)
-	if l.router != nil && c.supplies() && n != 0 {
-		c.supply.Waits(l.router, n)
+	c.touchSide(q.Side)
+	if q.router != nil && c.supplies() && n != 0 {
+		c.supply.Waits(q.router, n)
 	}
 }
 
 // measurePace is called before n messages take credit of s.
 func (c *remoteCredit) measurePace(s *Destination, n int, by *transport.Conn) {
 	switch {
-	case !s.far() && c.supplies():
+	case !s.isRemote() && c.supplies():
 		s.pace.Sent(now(by), s.bound)
 	case s.partner != nil && c.edges.isActive():
 		// A partner grants only while it is asked: at other times its pace says nothing.
-		if backlog, _, _ := c.travelling(); backlog > n {
+		if backlog, _, _ := c.remoteBacklog(); backlog > n {
 			s.pace.Sent(now(by), s.bound)
 		}
 		s.bound += amqp.SequenceNo(n)
@@ -198,31 +198,32 @@ func (c *remoteCredit) granted() (granted, waiting int) {
 // sourcesHaveOthers reports whether the peer of a metered link has other destinations.
 func (c *remoteCredit) sourcesHaveOthers() bool { return c.hasEdges() && c.edges.sums.shared > 0 }
 
-// turns reports whether l goes before o because its router or link has had less, and whether they are fed by different ones.
-func (c *remoteCredit) turns(l, o *lane) (first, differ bool) {
+// turns reports whether q goes before o because its router or link has had less, and whether they are fed by different ones.
+func (c *remoteCredit) turns(q, o *queue) (first, differ bool) {
 	switch {
-	case c.supplies() && l.router != o.router:
-		return c.supply.Turn(l.router) < c.supply.Turn(o.router), true
-	case l.source != o.source, l.isRequest(), o.isRequest():
-		return *c.edges.turn(l) < *c.edges.turn(o), true
+	case c.supplies() && q.router != o.router:
+		return c.supply.Turn(q.router) < c.supply.Turn(o.router), true
+	case q.source != o.source, q.isRequest(), o.isRequest():
+		return *c.edges.turn(q) < *c.edges.turn(o), true
 	}
 	return false, false
 }
 
-// turn counts the messages that whoever feeds l has had taken.
-func (m *edgeCredit) turn(l *lane) *int64 {
-	if l.source != nil {
-		return &l.source.served
+// turn counts the messages that whoever feeds q has had taken.
+func (m *edgeCredit) turn(q *queue) *int64 {
+	if q.source != nil {
+		return &q.source.served
 	}
 	return &m.served
 }
 
-// resume has a lane that competes again, after a pause, begin level with the others.
-func (c *remoteCredit) resume(l *lane) {
+// resume has a queue that competes again, after a pause, begin level with the others.
+func (c *remoteCredit) resume(q *queue) {
 	if m := c.edgeCredit(); m != nil {
-		turn := m.turn(l)
-		if *turn = max(*turn, m.clock); l.source != nil {
-			l.source.changed()
+		turn := m.turn(q)
+		*turn = max(*turn, m.clock)
+		if q.source != nil {
+			q.source.changed()
 		}
 	}
 	if c.supplies() {
@@ -230,16 +231,16 @@ func (c *remoteCredit) resume(l *lane) {
 	}
 }
 
-// took notes that s takes n messages of l.
-func (c *remoteCredit) took(s *Destination, l *lane, n int, by *transport.Conn) {
-	c.tookMeshCredit(s, l, n, by)
-	if c.edgeCredit() == nil || l.router != nil {
+// took notes that s takes n messages of q.
+func (c *remoteCredit) took(s *Destination, q *queue, n int, by *transport.Conn) {
+	c.tookMeshCredit(s, q, n, by)
+	if c.edgeCredit() == nil || q.router != nil {
 		return
 	}
-	turn := c.edges.turn(l)
+	turn := c.edges.turn(q)
 	c.edges.clock = max(c.edges.clock, *turn)
 	*turn += int64(n)
-	if l.source != nil {
-		l.source.took(n, by)
+	if q.source != nil {
+		q.source.took(n, by)
 	}
 }

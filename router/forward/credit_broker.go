@@ -44,17 +44,18 @@ func (q *broker) expect(now, rtt int64) { q.busyUntil = now + queueDelay + rtt }
 
 // idleAt is when the source will count as empty; 0 for never.
 func (s *source) idleAt() int64 {
-	if s.queue == nil || s.Available == 0 || s.Credit == 0 {
+	if s.broker == nil || s.Available == 0 || s.Credit == 0 {
 		return 0
 	}
-	return s.queue.busyUntil
+	return s.broker.busyUntil
 }
 
 // creditFell tells the sources that stand for brokers that a receiver has left, or has given up credit.
 func (c *remoteCredit) creditFell() {
 	m := c.edgeCredit()
 	for s := range m.sources(storing).All {
-		if s.surplus = s.Stored; s.surplus {
+		s.surplus = s.Stored
+		if s.surplus {
 			m.touch(s.peer)
 		}
 	}
@@ -71,7 +72,7 @@ func (c *remoteCredit) fromBrokers() bool {
 func (c *remoteCredit) multicastDemand() (n int) {
 	if c.host.Gate() == links.GateOpen {
 		for _, s := range c.dests.list {
-			n = max(n, int(s.credit())-s.lane.len())
+			n = max(n, int(s.credit())-s.queue.len())
 		}
 	}
 	return n

@@ -34,13 +34,13 @@ func creditSize(d *links.Delivery) int64 {
 // underWay is the bytes without an outcome at a partner.
 func (s *Destination) underWay() int64 { return s.Outgoing() + int64(s.Streams())*burstStreamBytes }
 
-// bursts tells whether d, which is in l, may go to s as part of a burst, beyond the receivers' credit.
-func (c *remoteCredit) bursts(s *Destination, l *lane, d *links.Delivery) bool {
+// bursts tells whether d, which is in q, may go to s as part of a burst, beyond the receivers' credit.
+func (c *remoteCredit) bursts(s *Destination, q *queue, d *links.Delivery) bool {
 	if c == nil || d == nil || len(c.dests.list) != 1 {
 		return false
 	}
 	othersWait := c.waits.count > 0 || c.waits.edges.pending() > 0
-	mayComeBack := l.source != nil && (l.source.Stored || l.source.returned)
+	mayComeBack := q.source != nil && (q.source.Stored || q.source.returned)
 	if othersWait || mayComeBack || d.Returned() {
 		return false
 	}
@@ -56,7 +56,7 @@ func (c *remoteCredit) bursts(s *Destination, l *lane, d *links.Delivery) bool {
 	}
 	// Over an edge connection the receivers' credit is known, so a burst has to begin on it.
 	if s.credit()+s.Link().BurstCredit() <= 0 || s.Load() == 0 ||
-		c.supplies() && (c.supply.Contested(l.router) || c.supply.Stored()) {
+		c.supplies() && (c.supply.Contested(q.router) || c.supply.Stored()) {
 		return false
 	}
 	return credit.FitsBurst(s.Load()+1, max(c.host.keptBytes(), s.underWay())+burstSize(d))
@@ -67,13 +67,13 @@ func (c *remoteCredit) bursts(s *Destination, l *lane, d *links.Delivery) bool {
 func (c *remoteCredit) returnsStreams(now int64) bool { return c != nil && now < c.returnUntil }
 
 // followsReturn tells whether d is a stream that has waited behind one which has just gone back.
-func (c *remoteCredit) followsReturn(l *lane, d *links.Delivery, by *transport.Conn) bool {
+func (c *remoteCredit) followsReturn(q *queue, d *links.Delivery, by *transport.Conn) bool {
 	if !c.returnsStreams(now(by)) || !d.Streamed() || !d.Returnable() {
 		return false
 	}
-	if s := l.source; s != nil {
+	if s := q.source; s != nil {
 		free, _ := s.demand(now(by))
 		return free == 0 && s.Shared && s.returned
 	}
-	return l.router != nil && c.dests.credit == 0 && c.dests.elsewhereToo()
+	return q.router != nil && c.dests.credit == 0 && c.dests.elsewhereToo()
 }

@@ -23,7 +23,7 @@ func (m *edgeCredit) check(b *backlog, now int64) {
 		}
 	}
 	assert(sums == m.sums, "the sums of the sources are wrong", m)
-	m.remote.checkEdgeLanes()
+	m.remote.checkEdgeQueues()
 }
 
 func (m *edgeCredit) checkThresholds(p *edgePeer, b *backlog, now int64) {
@@ -32,7 +32,7 @@ func (m *edgeCredit) checkThresholds(p *edgePeer, b *backlog, now int64) {
 	}
 	if p.isProxy() {
 		r, _ := m.reportFor(p, b)
-		assert(!p.misled(r), "a proxy is not told of the backlog", p)
+		assert(!p.needsReport(r), "a proxy is not told of the backlog", p)
 	}
 	s := p.source
 	if s == nil || !s.isActive() {
@@ -49,8 +49,8 @@ func (m *edgeCredit) checkThresholds(p *edgePeer, b *backlog, now int64) {
 	}
 }
 
-// checkEdgeLanes panics if a lane or a request has not got its rank.
-func (c *remoteCredit) checkEdgeLanes() {
+// checkEdgeQueues panics if a queue or a request has not got its rank.
+func (c *remoteCredit) checkEdgeQueues() {
 	if c == nil || c.waits.edges == nil {
 		return
 	}
@@ -58,17 +58,17 @@ func (c *remoteCredit) checkEdgeLanes() {
 	e.update()
 	var backlog indexed.Backlog
 	ranked, requests := 0, 0
-	check := func(l *lane) {
-		if !l.competes() || l.stuck() {
+	check := func(q *queue) {
+		if !q.competes() || q.stuck() {
 			return
 		}
 		ranked++
-		assert(l.rank.heapAt != 0 && e.heapOf(l).Key(l.rank.heapAt) == l.key(), "a lane has the wrong rank", l)
+		assert(q.rank.heapAt != 0 && e.heapOf(q).Key(q.rank.heapAt) == q.key(), "a queue has the wrong rank", q)
 	}
-	for _, lanes := range e.bySide {
-		for _, l := range lanes {
-			backlog.Count(int(l.count), l.priority(), 1)
-			check(l)
+	for _, queues := range e.bySide {
+		for _, q := range queues {
+			backlog.Count(int(q.count), q.priority(), 1)
+			check(q)
 		}
 	}
 	for s := range c.edges.sources(subsets).All {
@@ -77,7 +77,7 @@ func (c *remoteCredit) checkEdgeLanes() {
 			check(&s.request)
 		}
 	}
-	assert(backlog == e.backlog && requests == e.requests && ranked == e.byAge.Len()+e.byTurn.Len(), "the sums of the lanes are wrong", e)
+	assert(backlog == e.backlog && requests == e.requests && ranked == e.byAge.Len()+e.byTurn.Len(), "the sums of the queues are wrong", e)
 }
 
 func assert(holds bool, otherwise string, subject any) {

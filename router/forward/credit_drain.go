@@ -44,7 +44,7 @@ func (c *remoteCredit) passDrainOn(by *transport.Conn) {
 
 // takesDrains reports whether the source is a broker that can be drained, or a router that leads to one.
 func (s *source) takesDrains() bool {
-	if s.queue != nil {
+	if s.broker != nil {
 		return !s.link.Conn().BreaksOnDrain
 	}
 	return s.link.Peer().MeshCredit && (s.Stored || s.link.Peer().ByNeed && s.remote.host.behindWaypoint())
@@ -75,8 +75,9 @@ func (s *source) noteDrained(o *links.Offer) {
 	if !o.Drained || s.lastDrain() == 0 {
 		return
 	}
-	if s.emptyAt, o.Available = s.lastDrain(), 0; s.queue != nil {
-		s.queue.busyUntil = 0
+	s.emptyAt, o.Available = s.lastDrain(), 0
+	if s.broker != nil {
+		s.broker.busyUntil = 0
 	}
 	s.remote.edges.emptyAt = max(s.remote.edges.emptyAt, s.emptyAt)
 }
@@ -119,7 +120,7 @@ func (c *remoteCredit) drainDeadline(s *Destination) (deadline int64) {
 		case s.awaits(from):
 			deadline = max(deadline, s.drainAt+answerTimeout(from.RTT))
 		case from.takesDrains(): // and has answered
-		case from.queue == nil && !from.link.Peer().MeshCredit:
+		case from.broker == nil && !from.link.Peer().MeshCredit:
 			deadline = max(deadline, s.drainAt+silentTimeout(from.RTT))
 		case from.Available > 0:
 			deadline = max(deadline, s.drainAt+answerTimeout(from.RTT))

@@ -74,7 +74,8 @@ func (c *remoteCredit) peerOf(side *links.Side) *edgePeer {
 	if p == nil {
 		p = &edgePeer{side: side}
 		m.peers[side] = p
-		if m.all.Put(p, &p.allAt, true); m.watch == nil && m.all.Len() > 1 {
+		m.all.Put(p, &p.allAt, true)
+		if m.watch == nil && m.all.Len() > 1 {
 			m.startWatching()
 		}
 	}
@@ -94,7 +95,8 @@ func (m *edgeCredit) forget(p *edgePeer) {
 		return
 	}
 	delete(m.peers, p.side)
-	if m.all.Put(p, &p.allAt, false); m.watch != nil {
+	m.all.Put(p, &p.allAt, false)
+	if m.watch != nil {
 		m.watch.forget(p)
 	}
 }
@@ -163,7 +165,7 @@ func (m *edgeCredit) visit(p *edgePeer, b *backlog, by *transport.Conn) (own int
 		return 0
 	}
 	r, own := m.reportFor(p, b)
-	if p.misled(r) || p.overestimates(r) {
+	if p.needsReport(r) || p.overestimates(r) {
 		p.reported = r
 		p.dest.Link().Report(r, by)
 	}
@@ -190,7 +192,8 @@ func (m *edgeCredit) tick(now int64) {
 		m.active.At(0).tick(now)
 	default:
 		for p := range m.watch.thresholds[byDeadline].UpTo(now) {
-			if m.touch(p); p.source != nil && p.source.isActive() {
+			m.touch(p)
+			if p.source != nil && p.source.isActive() {
 				p.source.tick(now)
 			}
 		}
@@ -206,8 +209,8 @@ type backlog struct {
 func (m *edgeCredit) backlog() backlog {
 	c := m.remote
 	b := backlog{c.edgeBacklog(), m.remote.fromBrokers()}
-	for l := range c.waits.listed {
-		b.Count(int(l.count), l.priority(), 1)
+	for q := range c.waits.listed {
+		b.Count(int(q.count), q.priority(), 1)
 	}
 	if c.supplies() {
 		n, priority := c.supply.Backlog()
@@ -220,7 +223,7 @@ func (m *edgeCredit) backlog() backlog {
 	return b
 }
 
-// edgeBacklog is what waits in edgeLanes and at sources.
+// edgeBacklog is what waits in edgeQueues and at sources.
 func (c *remoteCredit) edgeBacklog() (b indexed.Backlog) {
 	if c.edges != nil {
 		b = c.edges.sums.backlog
@@ -234,8 +237,8 @@ func (c *remoteCredit) edgeBacklog() (b indexed.Backlog) {
 
 // without takes a side's part of edgeBacklog off b.
 func (c *remoteCredit) without(b indexed.Backlog, side *links.Side) indexed.Backlog {
-	for _, l := range c.waits.edges.of(side) {
-		b.Count(int(l.count), l.priority(), -1)
+	for _, q := range c.waits.edges.of(side) {
+		b.Count(int(q.count), q.priority(), -1)
 	}
 	if p := c.edges.peer(side); p != nil && p.source != nil {
 		b.Count(p.source.counted.available, p.source.counted.priority, -1)
@@ -247,9 +250,9 @@ func (c *remoteCredit) without(b indexed.Backlog, side *links.Side) indexed.Back
 func (m *edgeCredit) reportFor(p *edgePeer, b *backlog) (r links.Report, own int) {
 	c, s := m.remote, p.dest
 	others := c.without(b.Backlog, p.side)
-	for _, l := range c.waits.others {
-		if l.Side == p.side {
-			others.Count(int(l.count), l.priority(), -1)
+	for _, q := range c.waits.others {
+		if q.Side == p.side {
+			others.Count(int(q.count), q.priority(), -1)
 		}
 	}
 	n := min(others.Messages, maxReported)
@@ -263,9 +266,9 @@ func (m *edgeCredit) reportFor(p *edgePeer, b *backlog) (r links.Report, own int
 // maxReported keeps the sum of very many backlogs within the range of serial numbers.
 const maxReported = 1 << 30
 
-// misled reports whether a proxy has to be told r at once. One without credit is not told that the backlog has gone
+// needsReport reports whether a proxy has to be told r at once. One without credit is not told that the backlog has gone
 // until it grants some: that keeps the reports in proportion to the grants, however many peers there are.
-func (p *edgePeer) misled(r links.Report) bool {
+func (p *edgePeer) needsReport(r links.Report) bool {
 	s, told := p.dest, &p.reported
 	n, known, left := int(r.Until.Sub(s.bound)), p.known(), int(s.left())
 	switch {

@@ -21,34 +21,35 @@ func (c *remoteCredit) expects() bool {
 	return n > 0
 }
 
-// ask begins to ask other routers for credit, if the address does not do so yet: it gets
+// ensureDemand begins to ask other routers for credit, if the address does not do so yet: it gets
 // a ledger at each partner with receivers.
-func (c *remoteCredit) ask() {
-	if c.indexRouters(); c.demand != nil {
+func (c *remoteCredit) ensureDemand() {
+	c.indexRouters()
+	if c.demand != nil {
 		return
 	}
 	c.demand = new(credit.Demand)
 	for _, s := range c.dests.routers {
 		if s.partner != nil {
-			c.welcome(s)
+			c.openLedger(s)
 		}
 	}
 }
 
-// welcome opens a ledger for s, receivers at a partner, if the address asks for credit.
-func (c *remoteCredit) welcome(s *Destination) {
+// openLedger opens a ledger for s, receivers at a partner, if the address asks for credit.
+func (c *remoteCredit) openLedger(s *Destination) {
 	if c.asks() {
 		s.ledger = c.demand.Add(now(nil), &s.partner.Router, s.cost, s)
 	}
 }
 
-// lend returns what shares the credit of the receivers here with other routers, from the
+// ensureSupply returns what shares the credit of the receivers here with other routers, from the
 // first call on.
-func (c *remoteCredit) lend(by *transport.Conn) *credit.Supply {
+func (c *remoteCredit) ensureSupply(by *transport.Conn) *credit.Supply {
 	if c.supply == nil {
 		c.supply = &credit.Supply{Memory: c.host.memory()}
 		for _, s := range c.dests.list {
-			if !s.far() {
+			if !s.isRemote() {
 				s.pace = credit.Pace{}
 				s.pace.Credited(now(by), s.limit, s.left())
 			}
@@ -57,31 +58,31 @@ func (c *remoteCredit) lend(by *transport.Conn) *credit.Supply {
 	return c.supply
 }
 
-// reserve finds out how much of the free credit a message of l leaves to other routers.
-func (c *remoteCredit) reserve(l *lane, by *transport.Conn) {
-	if c.supplies() && l.router == nil {
+// reserve finds out how much of the free credit a message of q leaves to other routers.
+func (c *remoteCredit) reserve(q *queue, by *transport.Conn) {
+	if c.supplies() && q.router == nil {
 		c.reserved = c.supply.Reserved(now(by), c.dests.credit)
 	}
 }
 
-// withholds tells whether a message of l may not have the credit that there is, since that is
+// withholds tells whether a message of q may not have the credit that there is, since that is
 // left to other routers.
-func (c *remoteCredit) withholds(l *lane) bool {
-	return c.supplies() && l.router == nil && !l.Ordered && c.dests.credit <= c.reserved
+func (c *remoteCredit) withholds(q *queue) bool {
+	return c.supplies() && q.router == nil && !q.Ordered && c.dests.credit <= c.reserved
 }
 
-// awaitsReturn tells whether what is in l may go nowhere now: older messages are about to come
+// awaitsReturn tells whether what is in q may go nowhere now: older messages are about to come
 // back.
-func (c *remoteCredit) awaitsReturn(l *lane, by *transport.Conn) bool {
-	return c.asks() && l.travels() && !l.Ordered && c.demand.AwaitsReturn(now(by))
+func (c *remoteCredit) awaitsReturn(q *queue, by *transport.Conn) bool {
+	return c.asks() && q.mayGoRemote() && !q.Ordered && c.demand.AwaitsReturn(now(by))
 }
 
-// trusts tells whether d may go to another router without credit.
-func (c *remoteCredit) trusts(l *lane, d *links.Delivery) bool {
-	if s := l.source; s != nil && s.Stored && s.Credit == 0 {
+// sendsWithoutCredit tells whether d may go to another router without credit.
+func (c *remoteCredit) sendsWithoutCredit(q *queue, d *links.Delivery) bool {
+	if s := q.source; s != nil && s.Stored && s.Credit == 0 {
 		return false // the credit that it should have taken would fetch another message
 	}
-	if l.source != nil && l.source.returned {
+	if q.source != nil && q.source.returned {
 		return false // this may be the same message again
 	}
 	if !c.asks() || d == nil {
@@ -91,38 +92,38 @@ func (c *remoteCredit) trusts(l *lane, d *links.Delivery) bool {
 	return small && !d.Returned() && c.demand.Trusts()
 }
 
-// free is how many of n messages of l may take the credit of s, a receiver here, of which some may be
+// free is how many of n messages of q may take the credit of s, a receiver here, of which some may be
 // left to other routers.
-func (c *remoteCredit) free(s *Destination, l *lane, n int) int {
-	if c.supplies() && l.router == nil && !s.far() && !s.drains {
+func (c *remoteCredit) free(s *Destination, q *queue, n int) int {
+	if c.supplies() && q.router == nil && !s.isRemote() && !s.drains {
 		return max(min(n, c.dests.credit-c.reserved), 1)
 	}
 	return n
 }
 
 // tookMeshCredit is the part of took that concerns interior routers.
-func (c *remoteCredit) tookMeshCredit(s *Destination, l *lane, n int, by *transport.Conn) {
-	if c.asks() && s.partner == nil && l.travels() {
+func (c *remoteCredit) tookMeshCredit(s *Destination, q *queue, n int, by *transport.Conn) {
+	if c.asks() && s.partner == nil && q.mayGoRemote() {
 		c.demand.Stays(now(by))
 	}
-	if c.supplies() && !s.far() {
+	if c.supplies() && !s.isRemote() {
 		c.returnUntil = 0
-		c.supply.Took(now(by), l.router, n)
+		c.supply.Took(now(by), q.router, n)
 	}
 }
 
-// untook notes that a receiver has left before it was sent a message of l.
-func (c *remoteCredit) untook(l *lane) {
+// untook notes that a receiver has left before it was sent a message of q.
+func (c *remoteCredit) untook(q *queue) {
 	if c.supplies() {
-		c.supply.Untook(l.router)
+		c.supply.Untook(q.router)
 	}
 }
 
-// gaveBack notes that n messages of l go back to where they came from.
-func (c *remoteCredit) gaveBack(l *lane, n int) {
-	if l.router != nil && c.supplies() {
+// gaveBack notes that n messages of q go back to where they came from.
+func (c *remoteCredit) gaveBack(q *queue, n int) {
+	if q.router != nil && c.supplies() {
 		for range n {
-			c.supply.GaveBack(l.router)
+			c.supply.GaveBack(q.router)
 		}
 	}
 }
@@ -145,9 +146,9 @@ func (c *remoteCredit) prefetches(now int64) bool {
 	return !c.returnsStreams(now) && !c.host.subscriber().isSkipped()
 }
 
-// grant gives credit to other routers until it is the turn of a message of l; l is nil
+// grant gives credit to other routers until it is the turn of a message of q; q is nil
 // if nothing waits that a receiver here could take.
-func (c *remoteCredit) grant(l *lane, by *transport.Conn) {
+func (c *remoteCredit) grant(q *queue, by *transport.Conn) {
 	if c.dests.local == 0 || c.dests.credit == 0 && !c.prefetches(now(by)) {
 		return
 	}
@@ -155,22 +156,22 @@ func (c *remoteCredit) grant(l *lane, by *transport.Conn) {
 	if s.Stale(at, len(p.list)) {
 		could := 0.0
 		for _, d := range p.list {
-			if !d.far() {
+			if !d.isRemote() {
 				could += d.pace.Rate(at)
 			}
 		}
 		s.Refresh(at, could)
 	}
 	claim := credit.Claim{}
-	if l != nil && c.creditFor(l, at) > 0 {
-		claim = credit.Claim{Waits: true, Priority: l.urgency(), Turn: s.Turn(l.router)}
+	if q != nil && c.creditFor(q, at) > 0 {
+		claim = credit.Claim{Waits: true, Priority: q.urgency(), Turn: s.Turn(q.router)}
 	}
 	s.Grant(at, c.dests.credit, claim)
 }
 
-// creditFor is the free credit of the local receivers that the messages of l may take.
-func (c *remoteCredit) creditFor(l *lane, now int64) int {
-	if l.router != nil {
+// creditFor is the free credit of the local receivers that the messages of q may take.
+func (c *remoteCredit) creditFor(q *queue, now int64) int {
+	if q.router != nil {
 		return c.dests.credit
 	}
 	return c.localCredit(now)
@@ -183,39 +184,39 @@ func (c *remoteCredit) grantFixed(n int, by *transport.Conn) {
 
 // misplaced tells whether a message that another router has sent here without credit
 // would wait for long, while somebody else may take it.
-func (c *remoteCredit) misplaced(l *lane, d *links.Delivery, by *transport.Conn) bool {
-	if l.router == nil || !c.supplies() || d.OnCredit() {
+func (c *remoteCredit) misplaced(q *queue, d *links.Delivery, by *transport.Conn) bool {
+	if q.router == nil || !c.supplies() || d.OnCredit() {
 		return false
 	}
 	return d.Complete() && c.dests.elsewhereToo() && c.supply.Full(now(by), c.dests.credit)
 }
 
-// travelling is how many messages wait here that receivers at other routers may get, the
+// remoteBacklog is how many messages wait here that receivers at other routers may get, the
 // highest of their priorities, and the cost of the farthest routers that they may go to.
-func (c *remoteCredit) travelling() (n int, priority uint8, reach uint32) {
+func (c *remoteCredit) remoteBacklog() (n int, priority uint8, reach uint32) {
 	if c.dests.distribution != Closest && c.dests.local > 0 {
 		// The receivers here would take all that is expected, if those elsewhere were asked only
 		// when messages wait.
 		reach = math.MaxUint32
 	}
-	add := func(l *lane, count int) {
-		if l.round == links.RoundPaused {
+	add := func(q *queue, count int) {
+		if q.round == links.RoundPaused {
 			return
 		}
-		if count == 0 || !l.travels() || l.Ordered && !slices.ContainsFunc(c.dests.routers, l.may) {
+		if count == 0 || !q.mayGoRemote() || q.Ordered && !slices.ContainsFunc(c.dests.routers, q.may) {
 			return
 		}
-		n, priority, reach = n+count, max(priority, l.urgency()), max(reach, c.reachOf(l))
+		n, priority, reach = n+count, max(priority, q.urgency()), max(reach, c.reachOf(q))
 	}
-	for l := range c.waits.listed {
-		add(l, int(l.count))
+	for q := range c.waits.listed {
+		add(q, int(q.count))
 	}
 	if edges := c.edgeBacklog(); edges.Messages > 0 {
 		n, priority, reach = n+edges.Messages, max(priority, edges.Priority()), max(reach, c.edgeReach())
 	}
 	for _, u := range c.host.strandedStreams() {
-		if u.lane.travels() {
-			n, reach = n+1, max(reach, c.reachOf(&u.lane))
+		if u.queue.mayGoRemote() {
+			n, reach = n+1, max(reach, c.reachOf(&u.queue))
 		}
 	}
 	if c.host.subscriber().behind() { // other routers grant credit only when asked, and credit ends the skipping
@@ -224,10 +225,10 @@ func (c *remoteCredit) travelling() (n int, priority uint8, reach uint32) {
 	return n, priority, reach
 }
 
-// reachOf is the cost of the farthest routers that what is in l may go to.
-func (c *remoteCredit) reachOf(l *lane) uint32 {
+// reachOf is the cost of the farthest routers that what is in q may go to.
+func (c *remoteCredit) reachOf(q *queue) uint32 {
 	if c.dests.distribution == Closest {
-		return c.dests.nearest(l, c)
+		return c.dests.nearest(q, c)
 	}
 	return math.MaxUint32
 }
@@ -240,7 +241,7 @@ func (c *remoteCredit) edgeReach() uint32 {
 	if side := c.dests.soleLocalSide(); side != nil {
 		all := c.edgeBacklog()
 		if others := c.without(all, side); others.Messages < all.Messages {
-			return c.dests.nearest(&lane{Provenance: links.Provenance{Side: side}}, c)
+			return c.dests.nearest(&queue{Provenance: links.Provenance{Side: side}}, c)
 		}
 	}
 	return c.dests.nearest(&c.waits.plain, c)

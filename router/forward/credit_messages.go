@@ -21,7 +21,7 @@ func (c *remoteCredit) update(deadline int64, by *transport.Conn) (news bool, wa
 	next := credit.Sooner(c.endDrains(by), deadline)
 	next = credit.Sooner(next, c.edges.nextDeadline(by))
 	if d := c.demand; d != nil {
-		n, priority, reach := c.travelling()
+		n, priority, reach := c.remoteBacklog()
 		d.Stored = c.fromBrokers()
 		d.Waits(now(by), n, priority, reach)
 		news = d.Speaks()
@@ -31,7 +31,7 @@ func (c *remoteCredit) update(deadline int64, by *transport.Conn) (news bool, wa
 		news = news || s.Speaks()
 		next = credit.Sooner(next, s.Next())
 		if c.dests.elsewhereToo() {
-			next = credit.Sooner(next, c.waits.impatience(s.Taken(), now(by)))
+			next = credit.Sooner(next, c.waits.returnDeadline(s.Taken(), now(by)))
 		}
 	}
 	if next != 0 && (c.wake == 0 || next < c.wake) {
@@ -93,9 +93,9 @@ func (c *remoteCredit) tick(now int64) {
 	}
 	if c.supplies() {
 		c.supply.Tick(now)
-		for _, l := range c.waits.others {
-			if l.router != nil && c.dests.elsewhereToo() {
-				c.returnOverdue(l, now)
+		for _, q := range c.waits.others {
+			if q.router != nil && c.dests.elsewhereToo() {
+				c.returnOverdue(q, now)
 			}
 		}
 	}
@@ -106,11 +106,11 @@ func (c *remoteCredit) tick(now int64) {
 }
 
 // returnOverdue sends messages back to their router if the local receivers do not take them, since others may.
-func (c *remoteCredit) returnOverdue(l *lane, now int64) {
-	timeout := credit.Patience(l.router)
+func (c *remoteCredit) returnOverdue(q *queue, now int64) {
+	timeout := credit.Patience(q.router)
 	overdue := func(d *links.Delivery) bool { return d.Arrived <= now-timeout && d.Returnable() }
 	if now-c.supply.Taken() >= timeout {
-		c.host.dropIf(l, causeReturned, func(d *links.Delivery) bool {
+		c.host.dropIf(q, causeReturned, func(d *links.Delivery) bool {
 			// A stream that waits only for room would be asked for again at once.
 			return overdue(d) && (!d.Streamed() || c.dests.credit == 0)
 		})
@@ -118,7 +118,7 @@ func (c *remoteCredit) returnOverdue(l *lane, now int64) {
 	}
 	// The rest of a burst, from when no other router had receivers.
 	if excess := c.supply.Excess(now, c.dests.credit); excess > 0 {
-		c.host.dropIf(l, causeReturned, func(d *links.Delivery) bool {
+		c.host.dropIf(q, causeReturned, func(d *links.Delivery) bool {
 			if excess <= 0 || d.OnCredit() || !overdue(d) {
 				return false
 			}

@@ -49,7 +49,8 @@ func (r *routerIndex) drop(s *Destination) {
 	if r == nil {
 		return
 	}
-	if clear(r.found[:cap(r.found)]); s.partner != nil {
+	clear(r.found[:cap(r.found)])
+	if s.partner != nil {
 		r.partners.Remove(&s.indexAt)
 	} else {
 		r.others.Put(s, &s.indexAt, false)
@@ -64,18 +65,19 @@ func (r *routerIndex) begin() {
 	}
 }
 
-// candidates returns destinations at other routers, among them the best that can take d, which is in l. Without d they
+// candidates returns destinations at other routers, among them the best that can take d, which is in q. Without d they
 // include all that have credit. The result is valid until the next call.
-func (p *destinations) candidates(l *lane, d *links.Delivery, c *remoteCredit) []*Destination {
+func (p *destinations) candidates(q *queue, d *links.Delivery, c *remoteCredit) []*Destination {
 	r := c.index()
 	if r == nil || c.demand == nil || len(p.routers) <= fewRouters {
 		return p.routers
 	}
-	if r.begin(); !l.travels() {
+	r.begin()
+	if !q.mayGoRemote() {
 		return r.found
 	}
-	if s, _, ok := r.partners.First(); ok && c.trusts(l, d) {
-		if !p.may(l, s) || l.avoids(s) || s.AwaitRoom() {
+	if s, _, ok := r.partners.First(); ok && c.sendsWithoutCredit(q, d) {
+		if !p.may(q, s) || q.avoids(s) || s.AwaitRoom() {
 			return p.routers
 		}
 		if s.credit() <= 0 {
@@ -88,8 +90,8 @@ func (p *destinations) candidates(l *lane, d *links.Delivery, c *remoteCredit) [
 	return r.found
 }
 
-// nearestCandidates is the same for the nearest that what is in l may go to, with or without capacity.
-func (p *destinations) nearestCandidates(l *lane, c *remoteCredit) []*Destination {
+// nearestCandidates is the same for the nearest that what is in q may go to, with or without capacity.
+func (p *destinations) nearestCandidates(q *queue, c *remoteCredit) []*Destination {
 	if len(p.routers) <= fewRouters {
 		return p.routers
 	}
@@ -98,8 +100,8 @@ func (p *destinations) nearestCandidates(l *lane, c *remoteCredit) []*Destinatio
 		return p.routers
 	}
 	r.begin()
-	if s, _, ok := r.partners.First(); ok && l.travels() {
-		if !p.may(l, s) {
+	if s, _, ok := r.partners.First(); ok && q.mayGoRemote() {
+		if !p.may(q, s) {
 			return p.routers
 		}
 		r.found = append(r.found, s)

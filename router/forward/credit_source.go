@@ -20,7 +20,7 @@ type source struct {
 	remote *remoteCredit
 	link   *links.Receiver
 	peer   *edgePeer
-	queue  *broker // nil for a router
+	broker *broker // nil for a router
 
 	counted  sourceCount // its part of edgeCredit.sums
 	activeAt int32       // among edgeCredit.active; 0 if it is not active
@@ -30,9 +30,9 @@ type source struct {
 	returned bool // a message has gone back, and no partner has given credit since
 	surplus  bool // it stands for a broker, and may have credit that no receiver has given
 
-	requesting bool // request waits for its turn
-	overdue    bool // reservations have expired, and nothing has arrived since
-	request    lane // stands for the backlog, and holds nothing
+	requesting bool  // request waits for its turn
+	overdue    bool  // reservations have expired, and nothing has arrived since
+	request    queue // stands for the backlog, and holds nothing
 	reserved   []reservation
 	expiry     int64 // of the reservations
 
@@ -78,10 +78,10 @@ func (c *remoteCredit) addSource(r *links.Receiver) *source {
 		return nil
 	}
 	s := &source{remote: c, link: r, peer: peer}
-	s.request = lane{Provenance: links.Provenance{Side: peer.side}, source: s}
+	s.request = queue{Provenance: links.Provenance{Side: peer.side}, source: s}
 	if r.Peer().Broker {
 		// An uplink's proxy may be attached before the first update, and has to report a broker.
-		s.queue, s.Stored, s.exact = new(broker), true, true
+		s.broker, s.Stored, s.exact = new(broker), true, true
 	}
 	peer.source = s
 	s.setRequesting(false, nil)
@@ -119,12 +119,13 @@ func (s *source) setRequesting(on bool, by *transport.Conn) (made bool) {
 	c := s.remote
 	active := s.exact || on || len(s.reserved) > 0
 	if active && !s.isActive() {
-		c.use().lend(by) // which has the receivers' pace measured
+		c.use().ensureSupply(by) // which has the receivers' pace measured
 	}
 	c.edges.active.Put(s, &s.activeAt, active)
 	if on != s.requesting {
 		s.requesting, made = on, on
-		if c.waits.edgeLanes().request(&s.request, on); on {
+		c.waits.edgeQueues().request(&s.request, on)
+		if on {
 			c.resume(&s.request)
 		}
 	}
@@ -152,11 +153,13 @@ func (s *source) release(n int, by *transport.Conn) bool {
 	for _, r := range s.reserved[:n] {
 		r.use(-1)
 		r.dest.askAgain(by)
-		if s.served--; !r.dest.far() {
+		s.served--
+		if !r.dest.isRemote() {
 			s.remote.untook(&s.request)
 		}
 	}
-	if s.reserved = slices.Delete(s.reserved, 0, n); n > 0 {
+	s.reserved = slices.Delete(s.reserved, 0, n)
+	if n > 0 {
 		s.changed()
 	}
 	return n > 0
@@ -166,8 +169,8 @@ func (s *source) release(n int, by *transport.Conn) bool {
 // is not known, and fallback that a fallback has receivers. Update reports whether messages have to be matched again.
 func (s *source) update(o links.Offer, feedsOthers, fallback bool) (rematch bool) {
 	by := s.link.Conn()
-	if s.queue != nil {
-		s.queue.complete(&o, now(by))
+	if s.broker != nil {
+		s.broker.complete(&o, now(by))
 	}
 	s.noteDrained(&o)
 	s.surplus = s.surplus || o.Stored && !s.exact
@@ -176,7 +179,7 @@ func (s *source) update(o links.Offer, feedsOthers, fallback bool) (rematch bool
 	// What an edge router cannot deliver itself may as well wait here, like a client's messages.
 	hasAlternatives := o.Shared || o.Stored || s.peer.dest != nil
 	s.exact = (s.link.Peer().ByNeed || hasAlternatives) && !feedsOthers
-	if s.queue != nil && len(s.remote.dests.list) == 0 {
+	if s.broker != nil && len(s.remote.dests.list) == 0 {
 		s.exact, s.Available = s.exact && !fallback, 0
 	}
 	s.changed()
@@ -217,7 +220,7 @@ func (s *source) fetching() (n int) {
 // waitsWith tells whether a message of the source with at least this priority waits here.
 func (s *source) waitsWith(priority uint8) (waits bool) {
 	if s.waiting > 0 {
-		s.remote.waits.from(s.request.Side, func(l *lane) { waits = waits || l.source == s && l.ahead(priority) })
+		s.remote.waits.from(s.request.Side, func(q *queue) { waits = waits || q.source == s && q.ahead(priority) })
 	}
 	return waits
 }
@@ -234,14 +237,14 @@ func (s *source) window(now int64) (n int) {
 // demand is F and A: the free credit of the destinations that the source's messages may go to, and what
 // they will probably take while a message is on its way.
 func (s *source) demand(now int64) (free, ahead int) {
-	c, l := s.remote, &s.request
+	c, q := s.remote, &s.request
 	if c.dests.multicasts() {
 		return c.multicastDemand(), 0
 	}
-	if c.dests.nowhere(l) {
+	if c.dests.nowhere(q) {
 		return 0, 0 // whatever came would go back at once
 	}
-	free = max(c.localCredit(now)-s.peer.ownCredit(), 0) + c.partnerCredit(l)
+	free = max(c.localCredit(now)-s.peer.ownCredit(), 0) + c.partnerCredit(q)
 	if !s.link.Peer().MeshCredit || s.Stored {
 		return max(free-s.fetching()-s.drainedCredit(now), 0), 0 // nothing can be returned for free
 	}
@@ -249,7 +252,7 @@ func (s *source) demand(now int64) (free, ahead int) {
 		return 0, 0
 	}
 	ahead = s.ahead(now, free)
-	if idle := !s.returned && s.Available == 0 && s.waiting == 0; idle && free+ahead == 0 && c.reachesPartner(l) {
+	if idle := !s.returned && s.Available == 0 && s.waiting == 0; idle && free+ahead == 0 && c.reachesPartner(q) {
 		ahead = 1 // partners grant only when asked, so the first message goes unasked
 	}
 	return free, ahead
@@ -272,28 +275,28 @@ func (c *remoteCredit) localCredit(now int64) int {
 	return c.dests.credit
 }
 
-// staysHere reports whether what is in l goes to no other router, since receivers here are closer.
-func (c *remoteCredit) staysHere(l *lane) bool {
-	return c.dests.distribution == Closest && c.dests.here(l)
+// staysHere reports whether what is in q goes to no other router, since receivers here are closer.
+func (c *remoteCredit) staysHere(q *queue) bool {
+	return c.dests.distribution == Closest && c.dests.here(q)
 }
 
-// partnerCredit is the credit at other routers for what is in l.
-func (c *remoteCredit) partnerCredit(l *lane) (n int) {
-	if len(c.dests.routers) == 0 || c.staysHere(l) {
+// partnerCredit is the credit at other routers for what is in q.
+func (c *remoteCredit) partnerCredit(q *queue) (n int) {
+	if len(c.dests.routers) == 0 || c.staysHere(q) {
 		return 0
 	}
-	for _, d := range c.dests.candidates(l, nil, c) {
-		if d.far() && l.may(d) && d.Hop().Ready() {
+	for _, d := range c.dests.candidates(q, nil, c) {
+		if d.isRemote() && q.may(d) && d.Hop().Ready() {
 			n += int(max(d.credit(), 0))
 		}
 	}
 	return n
 }
 
-// reachesPartner reports whether what is in l may go to a partner.
-func (c *remoteCredit) reachesPartner(l *lane) bool {
-	return c.dests.partners > 0 && !c.staysHere(l) &&
-		slices.ContainsFunc(c.dests.routers, func(d *Destination) bool { return d.partner != nil && l.may(d) && d.Hop().Ready() })
+// reachesPartner reports whether what is in q may go to a partner.
+func (c *remoteCredit) reachesPartner(q *queue) bool {
+	return c.dests.partners > 0 && !c.staysHere(q) &&
+		slices.ContainsFunc(c.dests.routers, func(d *Destination) bool { return d.partner != nil && q.may(d) && d.Hop().Ready() })
 }
 
 // notify has the link ask again if its window has grown enough for a flow.
@@ -322,8 +325,8 @@ func (s *source) arrived(n int, by *transport.Conn) bool {
 	if s.waiting == 0 {
 		s.takenAt = now(by)
 	}
-	if s.queue != nil {
-		s.queue.expect(now(by), s.RTT)
+	if s.broker != nil {
+		s.broker.expect(now(by), s.RTT)
 	}
 	s.overdue = false
 	freed := s.release(n, by)
@@ -342,7 +345,7 @@ func (s *source) took(n int, by *transport.Conn) {
 }
 
 func (s *source) returnDelay() int64 {
-	if s.queue != nil {
+	if s.broker != nil {
 		return queueReturnDelay
 	}
 	return max(2*s.RTT, minReturnDelay)
@@ -377,7 +380,8 @@ func (s *source) tick(now int64) {
 	if s.checkAt == 0 || now < s.checkAt {
 		return
 	}
-	if s.checkAt = 0; s.queue != nil && s.remote.vacancy != nil {
+	s.checkAt = 0
+	if s.broker != nil && s.remote.vacancy != nil {
 		return // the next poll takes them, and a release may cost an attempt
 	}
 	keep, ahead := s.demand(now)
@@ -388,12 +392,12 @@ func (s *source) tick(now int64) {
 		keep += ahead
 	}
 	c, excess := s.remote, s.waiting-keep
-	c.waits.from(s.request.Side, func(l *lane) {
-		if l.source != s || excess <= 0 {
+	c.waits.from(s.request.Side, func(q *queue) {
+		if q.source != s || excess <= 0 {
 			return
 		}
-		c.host.dropIf(l, causeReturned, func(d *links.Delivery) bool {
-			if excess <= 0 || !d.Returnable() && (s.queue == nil || d.Settled()) {
+		c.host.dropIf(q, causeReturned, func(d *links.Delivery) bool {
+			if excess <= 0 || !d.Returnable() && (s.broker == nil || d.Settled()) {
 				return false
 			}
 			excess -= d.Left()

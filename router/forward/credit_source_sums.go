@@ -25,7 +25,8 @@ func (s *source) count() (n sourceCount) {
 	}
 	n = sourceCount{available: s.Available, priority: s.Priority, shared: s.Shared, stored: s.Stored}
 	if s.Stored {
-		if n.storedWaiting = s.waiting; s.Available > 0 {
+		n.storedWaiting = s.waiting
+		if s.Available > 0 {
 			n.fetching = max(s.Credit-len(s.reserved), 0)
 		}
 	}
@@ -57,13 +58,13 @@ func (s *source) recount() {
 	}
 }
 
-// changed follows each change of a source. It updates the sums, the subsets and the ranks of its lanes, and has its
+// changed follows each change of a source. It updates the sums, the subsets and the ranks of its queues, and has its
 // peer visited when the address is unlocked.
 func (s *source) changed() {
 	s.recount()
 	if e := s.remote.waits.edges; e != nil {
-		for _, l := range e.of(s.request.Side) {
-			e.touch(l)
+		for _, q := range e.of(s.request.Side) {
+			e.touch(q)
 		}
 		e.touch(&s.request)
 	}

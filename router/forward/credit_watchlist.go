@@ -69,7 +69,8 @@ func (m *edgeCredit) startWatching() {
 	m.watch = new(watchlist)
 	m.destinationsChanged()
 	for p := range m.all.All {
-		if m.touch(p); p.source != nil {
+		m.touch(p)
+		if p.source != nil {
 			m.watch.classify(p.source)
 		}
 	}
@@ -202,7 +203,7 @@ func (s *source) awaitsOtherBrokers() bool {
 	return s.Stored && !s.requesting && s.Credit == 0 && s.Available > len(s.reserved) && !s.waitsWith(s.Priority)
 }
 
-// ofProxy sets the thresholds at which edgePeer.misled may become true. Own is how many messages come from the peer.
+// ofProxy sets the thresholds at which edgePeer.needsReport may become true. Own is how many messages come from the peer.
 func (t *thresholds) ofProxy(p *edgePeer, own int) {
 	if p.dest.cost > 0 { // an uplink, of which there is one
 		t.of[byBacklog] = always

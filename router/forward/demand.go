@@ -75,7 +75,7 @@ func place(l *summary.Layout, p *summary.Part, key string, uses int) *summary.Pa
 
 // track notes a destination that comes (n = 1) or goes (-1).
 func (x *filterDemand) track(s *Destination, n int) {
-	if n > 0 && s.side != nil && !s.far() {
+	if n > 0 && s.side != nil && !s.isRemote() {
 		if x.bySide == nil {
 			x.bySide = map[*links.Side]*Destination{}
 		}

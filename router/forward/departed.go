@@ -80,11 +80,12 @@ func (a *Address) senderLeft(r *links.Receiver) (over bool) {
 	a.mu.Lock()
 	delete(a.senders.waiters, r)
 	messages, bytes := a.excess(r)
-	if over = messages > 0 || bytes > 0; over {
+	over = messages > 0 || bytes > 0
+	if over {
 		expendable := leftover.Expendable(r, a.memory())
-		for l := range a.allLanes {
+		for q := range a.allQueues {
 			messages, bytes = a.excess(r)
-			a.dropIf(l, causeSenderLeft, leftover.Newest(l.deliveries, messages, bytes, expendable))
+			a.dropIf(q, causeSenderLeft, leftover.Newest(q.deliveries, messages, bytes, expendable))
 		}
 		a.watermark(r.Conn())
 	}

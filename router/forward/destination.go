@@ -45,7 +45,7 @@ type Destination struct {
 	atQuota     bool            // see checkQuota
 	limit       amqp.SequenceNo // where the credit ends, as of the last flow
 	bound       amqp.SequenceNo // delivery-count when all that is bound has been sent
-	lane        *lane           // what waits for it at a multicast address; nil until something does
+	queue       *queue          // what waits for it at a multicast address; nil until something does
 	lag         *lag            // nil until the patience is applied
 	wants       *condition      // nil for every message
 	drainAt     int64           // since when it drains
@@ -120,12 +120,12 @@ func (s addressed) Address() (a links.Address, name, tenant string) {
 	return s.address, name, tenant
 }
 
-// far tells whether the destination is behind another router.
-func (s *Destination) far() bool { return s.Hop() != nil }
+// isRemote tells whether the destination is behind another router.
+func (s *Destination) isRemote() bool { return s.Hop() != nil }
 
 // elsewhere tells whether the destination leads to receivers at other routers. That is the
 // case for links to an interior router, too.
-func (s *Destination) elsewhere() bool { return s.far() || s.cost > 0 }
+func (s *Destination) elsewhere() bool { return s.isRemote() || s.cost > 0 }
 
 // credit is how many deliveries may still be bound. Without a receiver whose credit
 // is known that is what the outlet takes.
@@ -139,20 +139,20 @@ func (s *Destination) credit() int32 {
 	return s.limit.Sub(s.bound)
 }
 
-// spent tells whether there is no credit left for d, which is in l. Where
+// spent tells whether there is no credit left for d, which is in q. Where
 // messages take no credit it is never spent, and only AwaitRoom counts.
-func (s *Destination) spent(l *lane, d *links.Delivery, c *remoteCredit) bool {
+func (s *Destination) spent(q *queue, d *links.Delivery, c *remoteCredit) bool {
 	switch {
-	case s.lag.isSkipped() && s.behind(), s.occupied(), l.avoids(s):
+	case s.lag.isSkipped() && s.behind(), s.occupied(), q.avoids(s):
 		return true
 	case s.partner != nil:
-		return s.ledger.Credit() <= 0 && !c.trusts(l, d) && !c.bursts(s, l, d)
+		return s.ledger.Credit() <= 0 && !c.sendsWithoutCredit(q, d) && !c.bursts(s, q, d)
 	case !s.takesCredit:
 		return false
 	case s.limit.Sub(s.bound) <= 0:
-		return s.side == nil || !c.bursts(s, l, d)
+		return s.side == nil || !c.bursts(s, q, d)
 	}
-	return c.withholds(l) && !s.drains
+	return c.withholds(q) && !s.drains
 }
 
 // left is the credit of a receiver that is not used up. That of one which is skipped, occupied or at its
@@ -182,12 +182,13 @@ func (s *Destination) setCredit(limit, bound amqp.SequenceNo) {
 
 // recount tells the address that left has changed.
 func (s *Destination) recount(before int32) {
-	if p := s.set; !s.far() && p.has(s) {
+	if p := s.set; !s.isRemote() && p.has(s) {
 		if s.side != nil {
 			s.address.remote.touchSide(s.side)
 		}
 		n := s.left() - before
-		if p.credit += int(n); n > 0 {
+		p.credit += int(n)
+		if n > 0 {
 			p.offer(s)
 		}
 	}

@@ -67,17 +67,17 @@ func (p *destinations) offer(s *Destination) {
 }
 
 func (p *destinations) count(s *Destination, n int) {
-	if !s.far() {
+	if !s.isRemote() {
 		p.local += int32(n)
 		p.credit += n * int(s.left())
 	}
-	if s.far() || s.side != nil || s.wants != nil && !p.multicasts() {
+	if s.isRemote() || s.side != nil || s.wants != nil && !p.multicasts() {
 		p.selective += int32(n)
 	}
 	if s.partner != nil {
 		p.partners += int32(n)
 	}
-	if !s.far() && !s.private {
+	if !s.isRemote() && !s.private {
 		p.public += int32(n)
 	}
 }
@@ -96,28 +96,28 @@ func (p *destinations) behind(hop *links.Hop) *Destination {
 // waits here stays, in its order.
 func (p *destinations) elsewhereToo() bool { return len(p.list) > int(p.local) }
 
-// may tells whether what is in l may go to s.
-func (p *destinations) may(l *lane, s *Destination) bool {
-	return p.selective == 0 && l.Audience == nil || l.may(s)
+// may tells whether what is in q may go to s.
+func (p *destinations) may(q *queue, s *Destination) bool {
+	return p.selective == 0 && q.Audience == nil || q.may(s)
 }
 
-// nowhere tells whether nothing in l can ever go to one of the destinations
+// nowhere tells whether nothing in q can ever go to one of the destinations
 // that are there.
-func (p *destinations) nowhere(l *lane) bool {
-	return !p.here(l) && !slices.ContainsFunc(p.routers, func(s *Destination) bool { return l.may(s) })
+func (p *destinations) nowhere(q *queue) bool {
+	return !p.here(q) && !slices.ContainsFunc(p.routers, func(s *Destination) bool { return q.may(s) })
 }
 
-// here tells whether what is in l may go to a receiver of this router. It passes over those
+// here tells whether what is in q may go to a receiver of this router. It passes over those
 // on the side where the messages have come from.
-func (p *destinations) here(l *lane) bool {
-	unfiltered := l.Audience == nil && p.selection == nil
+func (p *destinations) here(q *queue) bool {
+	unfiltered := q.Audience == nil && p.selection == nil
 	switch local := len(p.list) - len(p.routers); {
 	case local == 0:
 		return false
-	case !l.Ordered && unfiltered && (l.Side == nil || local > p.sides.on[l.Side]):
+	case !q.Ordered && unfiltered && (q.Side == nil || local > p.sides.on[q.Side]):
 		return true
 	}
-	return slices.ContainsFunc(p.list, func(s *Destination) bool { return !s.elsewhere() && l.may(s) })
+	return slices.ContainsFunc(p.list, func(s *Destination) bool { return !s.elsewhere() && q.may(s) })
 }
 
 // soleSide returns the side that has all the destinations that are meant; nil if there is none.
@@ -143,12 +143,12 @@ func (p *destinations) soleLocalSide() *links.Side {
 }
 
 // choose returns the receiver of this router whose turn it is; nil if none can take what is
-// in l now.
-func (p *destinations) choose(l *lane, c *remoteCredit) *Destination {
-	if !c.withholds(l) {
-		return p.ready.first(l)
+// in q now.
+func (p *destinations) choose(q *queue, c *remoteCredit) *Destination {
+	if !c.withholds(q) {
+		return p.ready.first(q)
 	}
-	if s := p.drains; s != nil && s.place != 0 && s.left() > 0 && p.may(l, s) && !l.avoids(s) && !s.AwaitRoom() {
+	if s := p.drains; s != nil && s.place != 0 && s.left() > 0 && p.may(q, s) && !q.avoids(s) && !s.AwaitRoom() {
 		return s
 	}
 	return nil
@@ -157,7 +157,8 @@ func (p *destinations) choose(l *lane, c *remoteCredit) *Destination {
 // chose notes that it was the turn of s.
 func (p *destinations) chose(s *Destination, c *remoteCredit) *Destination {
 	p.turn++
-	if s.turn = p.turn; s.partner != nil {
+	s.turn = p.turn
+	if s.partner != nil {
 		c.index().put(s)
 	}
 	return s
@@ -201,8 +202,8 @@ func (p *destinations) widen() (wider bool) {
 	return wider
 }
 
-// withOwnLanes returns the destinations if each may have a lane of its own, and otherwise none.
-func (p *destinations) withOwnLanes() []*Destination {
+// withOwnQueues returns the destinations if each may have a queue of its own, and otherwise none.
+func (p *destinations) withOwnQueues() []*Destination {
 	if p.multicasts() {
 		return p.list
 	}

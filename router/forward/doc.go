@@ -9,13 +9,13 @@
 //	Receiver ─► resolvers ─► enqueue ─► destination with capacity? ─► its link
 //	                            │ none                  ▲
 //	                            ▼                       │ Grant, Room, Join
-//	                         lanes, by priority ────────┘
+//	                         queues, by priority ────────┘
 //
 //	address.go      the path of a message, from top to bottom
 //	dispatch.go     sorts a batch by address, with the resolvers in anonymous.go, spread.go
 //	                (exchanges), publish.go (topics) and fallback.go
 //	entry.go        what waits, and how it is dropped
-//	waiting.go      the lanes (lane.go) and their totals; turns.go chooses among them
+//	waiting.go      the queues (queue.go) and their totals; turns.go chooses among them
 //	limits.go       the marks, and the senders that they stop
 //	patience.go     receivers that are skipped; patience_streams.go workers that a stream keeps busy
 //	returns.go      what comes back after it was bound; rounds.go what workers have refused
@@ -44,7 +44,7 @@
 //	credit_router_index.go the routers that a message may go to, of many
 //	credit_edge.go     credit over edge connections; credit_source.go is one incoming link of those, and
 //	                credit_source_sums.go their totals
-//	credit_watchlist.go    the edge connections that an event concerns; edge_lanes.go ranks their lanes
+//	credit_watchlist.go    the edge connections that an event concerns; edge_queues.go ranks their queues
 //	credit_broker.go       auto-links from brokers, which are metered likewise
 //	topics.go       topics and their subscriptions (subscription.go), indexed in group.go
 //	implicit.go     an address without a section that has JMS subscribers; publish_implicit.go

@@ -44,7 +44,8 @@ func (s *Destination) Drain(deliveryCount amqp.SequenceNo) (done bool) {
 	if a.remote.delaysDrain(s, by) {
 		return false
 	}
-	if s.drains = false; s.credit() > 0 {
+	s.drains = false
+	if s.credit() > 0 {
 		a.remote.creditFell()
 	}
 	s.setCredit(s.limit, s.limit)

@@ -88,7 +88,8 @@ type dropping struct {
 // address if the entry is a stream or on its way up, or the cause is causeNoReceiver.
 func (a *Address) drop(e entry, why cause, by *transport.Conn) {
 	if why == causeReceiverLeft {
-		if why = causeNoReceiver; e.kind == ownedEntry && e.d.Audience == links.Delegated {
+		why = causeNoReceiver
+		if e.kind == ownedEntry && e.d.Audience == links.Delegated {
 			e.d.Audience = nil // the uplink has its own share, so this is not to be republished
 		}
 	} else if why == causeNoReceiver && e.kind != ownedEntry && a.republish(e, by) {
@@ -152,7 +153,7 @@ func (a *Address) dropLocked(e entry, why cause, by *transport.Conn) {
 	}
 }
 
-// dropLater has an entry that is in no lane dropped when the address is unlocked.
+// dropLater has an entry that is in no queue dropped when the address is unlocked.
 func (w *waiting) dropLater(e entry, why cause) {
 	if w.dropping == nil {
 		w.dropping = new([]dropping)
@@ -160,8 +161,8 @@ func (w *waiting) dropLater(e entry, why cause) {
 	*w.dropping = append(*w.dropping, dropping{e, why})
 }
 
-// useless returns why a delivery need not be sent any more, if that is so.
-func useless(d *links.Delivery, by *transport.Conn) (why cause, is bool) {
+// expiredOrAborted returns why a delivery need not be sent any more, if that is so.
+func expiredOrAborted(d *links.Delivery, by *transport.Conn) (why cause, is bool) {
 	if d.Aborted() {
 		return causeAborted, true
 	}

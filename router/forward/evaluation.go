@@ -192,7 +192,8 @@ func (e *evaluation) apply(a *Address, batch []*links.Delivery, by *transport.Co
 	if a.dests.selection != nil {
 		a.dests.selection.evaluated += uint64(len(e.counts))
 	}
-	if e.always = e.plain.AppendUnfiltered(e.always); e.skipsSlow {
+	e.always = e.plain.AppendUnfiltered(e.always)
+	if e.skipsSlow {
 		e.skipSlow(a)
 	}
 	for _, s := range e.failed {
@@ -220,17 +221,17 @@ func (e *evaluation) targets(p *destinations, d *links.Delivery) (targets []*Des
 	e.at += len(matches)
 	e.next++
 	p.turn++
-	l := lane{Provenance: d.Provenance}
+	q := queue{Provenance: d.Provenance}
 	targets = e.scratch[:0]
 	for _, list := range [...][]*Destination{e.always, matches} {
 		for _, s := range list {
 			switch c := s.wants; {
-			case s.turn == p.turn, !l.reaches(s), c != nil && c.noLocal && s.Link().Conn() == d.From().Conn():
+			case s.turn == p.turn, !q.reaches(s), c != nil && c.noLocal && s.Link().Conn() == d.From().Conn():
 			case !p.has(s), c != nil && c.failed:
 				missed = true
 			default:
 				targets = append(targets, s)
-				if s.far() || s.side != nil {
+				if s.isRemote() || s.side != nil {
 					s.turn = p.turn // once, however many filters of its summary match
 				} else if c != nil {
 					c.matched++
@@ -257,7 +258,7 @@ func (a *Address) forwardFiltered(d *links.Delivery, e *evaluation, by *transpor
 		return
 	}
 	// A message that could reach no receiver whatever its properties is undeliverable, not unmatched.
-	routable := a.multicast == nil || !a.dests.nowhere(&lane{Provenance: d.Provenance})
+	routable := a.multicast == nil || !a.dests.nowhere(&queue{Provenance: d.Provenance})
 	if d.Len() == 1 {
 		a.forwardOne(d, e, routable, by)
 		return
@@ -296,7 +297,8 @@ func (a *Address) forwardOne(d *links.Delivery, e *evaluation, routable bool, by
 	switch {
 	case m == nil:
 		// An unwanted reply takes the usual path too, which accounts for its mesh credit.
-		if d.Audience = nobody; !unwanted {
+		d.Audience = nobody
+		if !unwanted {
 			d.Audience = a.audience(targets)
 		}
 		a.distributor().forward(a, d, by)
@@ -311,26 +313,26 @@ func (a *Address) forwardOne(d *links.Delivery, e *evaluation, routable bool, by
 // nobody is the audience of a reply, or a message of a shared subscription, that no filter matches.
 var nobody = new(links.Audience)
 
-// audience returns that of a reply for these receivers. Replies with the same one wait in one lane, so
+// audience returns that of a reply for these receivers. Replies with the same one wait in one queue, so
 // that a receiver without credit holds back only what it has selected.
 func (a *Address) audience(targets []*Destination) *links.Audience {
 	var outlets []*links.Outlet
 	for _, s := range targets {
 		outlets = append(outlets, s.Outlet)
 	}
-	for _, l := range a.waits.others {
-		if l.Audience != nil && l.Audience != nobody && slices.Equal(l.Audience.Outlets, outlets) {
-			return l.Audience
+	for _, q := range a.waits.others {
+		if q.Audience != nil && q.Audience != nobody && slices.Equal(q.Audience.Outlets, outlets) {
+			return q.Audience
 		}
 	}
-	a.waits.sweep(fewLanes)
+	a.waits.sweep(fewQueues)
 	return &links.Audience{Outlets: outlets}
 }
 
-// selected reports whether the filter of s, if it has one, admits what is in the lane. Multicast
+// selected reports whether the filter of s, if it has one, admits what is in the queue. Multicast
 // messages have been selected before they wait.
-func (l *lane) selected(s *Destination) bool {
-	switch l.Audience {
+func (q *queue) selected(s *Destination) bool {
+	switch q.Audience {
 	case nobody:
 		return false
 	case undecided:
@@ -340,7 +342,7 @@ func (l *lane) selected(s *Destination) bool {
 			return false
 		}
 	}
-	return s.wants == nil || s.set.multicasts() || l.Audience != nil && slices.Contains(l.Audience.Outlets, s.Outlet)
+	return s.wants == nil || s.set.multicasts() || q.Audience != nil && slices.Contains(q.Audience.Outlets, s.Outlet)
 }
 
 // dropUnmatched ends a delivery that nobody wants. Its sender sees it accepted.

@@ -42,10 +42,12 @@ func (f *Far) takes(origin uint32) bool {
 func (a *Address) SetFar(f Far) (added bool) {
 	a.mu.Lock()
 	s := a.dests.behind(f.Hop)
-	if added = s == nil; added {
+	added = s == nil
+	if added {
 		s = a.newFar(f.Hop, wayOf(a.Key))
-		if s.partner = f.Partner; s.partner != nil {
-			a.remote.welcome(s)
+		s.partner = f.Partner
+		if s.partner != nil {
+			a.remote.openLedger(s)
 		} else if a.Distribution != Multicast && a.class() == address.Mobile {
 			s.AdaptWindow()
 		}
@@ -109,7 +111,7 @@ func (a *Address) NextHop() (hop *links.Hop) {
 	cost := uint32(math.MaxUint32)
 	for _, s := range a.dests.list {
 		switch {
-		case !s.far():
+		case !s.isRemote():
 			return s.Link().Hop()
 		case s.where.takes(0) && s.cost < cost:
 			hop, cost = s.Hop(), s.cost
@@ -140,7 +142,7 @@ func (a *Address) Far() (views []FarView) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, s := range a.dests.routers {
-		if s.far() && s.where.For != PassingBy {
+		if s.isRemote() && s.where.For != PassingBy {
 			views = append(views, FarView{s.Hop().ID, s.where.Routers, s.cost, s.partner != nil && s.ledger.Credit() <= 0, s.Pending(), s.Outgoing()})
 		}
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // A filterBacklog has the messages of an address whose filters cost more than their connection could spend, and all
-// that come after them. They wait in a lane, one by one, so the rules of waiting.go and limits.go apply to them. For
+// that come after them. They wait in a queue, one by one, so the rules of waiting.go and limits.go apply to them. For
 // receivers and their credit they are still on their way.
 //
 //	push ─► Evaluator ─► turn ─► the sender's inbox ─► HandlePost ─► admit
@@ -21,23 +21,23 @@ import (
 type filterBacklog struct {
 	a         *Address
 	evaluator *Evaluator
-	lane      lane
+	queue     queue
 	done      uint32 // messages that have been decided, as a serial number
 	expired   int    // messages that countExpired has not seen yet
 	scheduled bool
 
 	// The messages that the evaluation has decided, and the one that it is busy with. They are of one connection and
 	// one priority, and nobody but the turn drops them.
-	claimed    lane
+	claimed    queue
 	evaluation *evaluation // nil before the first of them
 
 	usage filterUsage
 }
 
-// unevaluated is the audience of the lanes of a backlog, and of what a shared subscription drops from them.
+// unevaluated is the audience of the queues of a backlog, and of what a shared subscription drops from them.
 var unevaluated = new(links.Audience)
 
-func (l *lane) awaitsFilters() bool { return l.Audience == unevaluated }
+func (q *queue) awaitsFilters() bool { return q.Audience == unevaluated }
 
 const (
 	// turnSteps is how many steps a turn takes, and one filter more.
@@ -70,8 +70,8 @@ func (a *Address) backlog() *filterBacklog {
 func (a *Address) ensureBacklog(x *Evaluator) *filterBacklog {
 	field := a.backlogField()
 	if *field == nil {
-		l := lane{Provenance: links.Provenance{Audience: unevaluated}}
-		*field = &filterBacklog{a: a, evaluator: x, lane: l, claimed: l}
+		q := queue{Provenance: links.Provenance{Audience: unevaluated}}
+		*field = &filterBacklog{a: a, evaluator: x, queue: q, claimed: q}
 	}
 	return *field
 }
@@ -89,11 +89,11 @@ func (b *filterBacklog) len() int {
 	if b == nil {
 		return 0
 	}
-	return b.lane.len() + b.claimed.len()
+	return b.queue.len() + b.claimed.len()
 }
 
 // head is the next message; nil if there is none.
-func (b *filterBacklog) head() *links.Delivery { return cmp.Or(b.claimed.head(), b.lane.head()) }
+func (b *filterBacklog) head() *links.Delivery { return cmp.Or(b.claimed.head(), b.queue.head()) }
 
 // takesAll reports whether new messages have to join the backlog. B may be nil.
 func (b *filterBacklog) takesAll() bool { return b != nil && (b.len() > 0 || b.hasSlow()) }
@@ -109,11 +109,12 @@ func (b *filterBacklog) push(batch []*links.Delivery, begun *evaluation, by *tra
 			d = a.branch(d, by)
 		}
 		for one := range split(d, d.Len() == 1, by) {
-			l := &b.lane
-			if a.enter(one); l.len() == 0 && b.claimed.len() < decided && b.mayClaim(one) {
-				l = &b.claimed
+			q := &b.queue
+			a.enter(one)
+			if q.len() == 0 && b.claimed.len() < decided && b.mayClaim(one) {
+				q = &b.claimed
 			}
-			a.wait(l, newEntry(one), by)
+			a.wait(q, newEntry(one), by)
 		}
 	}
 	if decided > 0 && b.claimed.len() == decided {
@@ -131,7 +132,8 @@ func (b *filterBacklog) push(batch []*links.Delivery, begun *evaluation, by *tra
 
 // schedule asks for the next turn, if there is anything to do.
 func (b *filterBacklog) schedule() {
-	if b.scheduled = b.len() > 0; b.scheduled {
+	b.scheduled = b.len() > 0
+	if b.scheduled {
 		b.evaluator.schedule(b, b.payer())
 	} else {
 		b.usage.busySince = 0
@@ -170,7 +172,7 @@ func (b *filterBacklog) begin() *evaluation {
 	a := b.a
 	a.mu.Lock()
 	defer a.unlock(nil)
-	if b.dropUseless(&b.claimed) {
+	if b.dropExpiredOrAborted(&b.claimed) {
 		b.endEvaluation()
 	}
 	if b.claimed.len() == 0 && !b.claim() {
@@ -205,7 +207,7 @@ func (b *filterBacklog) message(i int) *links.Delivery {
 	b.a.mu.Lock()
 	defer b.a.unlock(nil)
 	if i < b.claimed.len() || i < turnMessages && b.claim() {
-		for entries := range b.claimed.queue.Levels() {
+		for entries := range b.claimed.entries.Levels() {
 			return entries[i].d
 		}
 	}
@@ -214,10 +216,11 @@ func (b *filterBacklog) message(i int) *links.Delivery {
 
 // claim adds the next message to the claimed ones, and reports whether that was possible.
 func (b *filterBacklog) claim() bool {
-	if b.dropUseless(&b.lane); b.lane.len() == 0 || !b.mayClaim(b.lane.head()) {
+	b.dropExpiredOrAborted(&b.queue)
+	if b.queue.len() == 0 || !b.mayClaim(b.queue.head()) {
 		return false
 	}
-	b.a.wait(&b.claimed, b.a.waits.pop(&b.lane, b.a.remote), nil)
+	b.a.wait(&b.claimed, b.a.waits.pop(&b.queue, b.a.remote), nil)
 	return true
 }
 
@@ -226,14 +229,14 @@ func (b *filterBacklog) mayClaim(d *links.Delivery) bool {
 	return first == nil || first.From().Conn() == d.From().Conn() && b.claimed.priority() == b.a.priorityOf(d)
 }
 
-// dropUseless drops the first messages of l while they need no steps any more, and reports whether there were any.
-func (b *filterBacklog) dropUseless(l *lane) (dropped bool) {
-	for l.len() > 0 {
-		why, is := useless(l.head(), nil)
+// dropExpiredOrAborted drops the first messages of q while they need no steps any more, and reports whether there were any.
+func (b *filterBacklog) dropExpiredOrAborted(q *queue) (dropped bool) {
+	for q.len() > 0 {
+		why, is := expiredOrAborted(q.head(), nil)
 		if !is {
 			break
 		}
-		b.drop(b.a.waits.pop(l, b.a.remote), why, nil)
+		b.drop(b.a.waits.pop(q, b.a.remote), why, nil)
 		dropped = true
 	}
 	if dropped {
@@ -259,17 +262,20 @@ func (e *evaluation) resume(d *links.Delivery, limit int) bool {
 	case e.cursor.Done():
 		e.cursor.Reset()
 		e.begun = len(e.matches)
-		if e.matches = e.cursor.Add(e.filtered, e.read(d, 0), e.matches); !e.skipsSlow {
+		e.matches = e.cursor.Add(e.filtered, e.read(d, 0), e.matches)
+		if !e.skipsSlow {
 			e.matches = e.cursor.Add(e.slow, m, e.matches)
 		}
 	}
 	for !e.cursor.Done() {
 		before, found := m.Spent(), len(e.matches)
 		var result filter.Result
-		if e.matches, result = e.cursor.Next(m, e.matches); result == filter.TooCostly {
+		e.matches, result = e.cursor.Next(m, e.matches)
+		if result == filter.TooCostly {
 			e.fail(e.matches[found:])
 		}
-		if e.cursor.Charge(m.Spent() - before); m.Spent() >= limit && !e.cursor.Done() {
+		e.cursor.Charge(m.Spent() - before)
+		if m.Spent() >= limit && !e.cursor.Done() {
 			return false
 		}
 	}
@@ -305,7 +311,8 @@ func (b *filterBacklog) admitDecided(by *transport.Conn) (unrouted []*links.Deli
 	}
 	batch := make([]*links.Delivery, e.decided())
 	for i := range batch {
-		if batch[i] = a.waits.pop(&b.claimed, a.remote).d; !e.hasFilters() { // if it is a shared subscription, it has no workers
+		batch[i] = a.waits.pop(&b.claimed, a.remote).d
+		if !e.hasFilters() { // if it is a shared subscription, it has no workers
 			batch[i] = a.markUnevaluated(batch[i], by)
 		}
 	}
@@ -314,7 +321,7 @@ func (b *filterBacklog) admitDecided(by *transport.Conn) (unrouted []*links.Deli
 	return a.admit(batch, e, by)
 }
 
-// drop has a message that has left its lane dropped when the address is unlocked, and is followed by afterDrops. It does
+// drop has a message that has left its queue dropped when the address is unlocked, and is followed by afterDrops. It does
 // not count as done, or messages that expire sooner than the patience would keep costly filters from being skipped.
 func (b *filterBacklog) drop(e entry, why cause, by *transport.Conn) {
 	b.a.remote.arrivedMetered(e.d, by)
@@ -328,7 +335,8 @@ func (b *filterBacklog) drop(e entry, why cause, by *transport.Conn) {
 func (b *filterBacklog) afterDrops(by *transport.Conn) {
 	a := b.a
 	a.multicast.countExpiredUnevaluated(a, b.expired)
-	if b.expired = 0; a.remote.hasEdges() || a.remote.supplies() {
+	b.expired = 0
+	if a.remote.hasEdges() || a.remote.supplies() {
 		a.match(by)
 	}
 	a.watermark(by)
@@ -350,11 +358,11 @@ func (a *Address) markUnevaluated(d *links.Delivery, by *transport.Conn) *links.
 // discard drops a message from the backlog in place of forwarding it.
 func (a *Address) discard(d *links.Delivery, why cause, by *transport.Conn) {
 	if a.multicast == nil {
-		l := a.laneOf(d)
-		if l.router != nil {
-			a.useRemote().arrivedByName(l, d, by)
+		q := a.queueOf(d)
+		if q.router != nil {
+			a.useRemote().arrivedByName(q, d, by)
 		}
-		a.remote.gaveBack(l, d.Left())
+		a.remote.gaveBack(q, d.Left())
 	}
 	a.waits.dropLater(newEntry(a.markUnevaluated(d, by)), why)
 }

@@ -105,7 +105,8 @@ func (t *Topics) rebind(s *subscriber, to *Address) {
 		x.refresh(nil)
 	}
 	to.unlock(nil)
-	if from.release(s); unused {
+	from.release(s)
+	if unused {
 		to.Forsake()
 	}
 }
@@ -130,7 +131,8 @@ func (t *Topics) implicitOf(a *Address) *implicitTopic {
 func (x *implicitTopic) name() string { return x.a.name() }
 
 func (x *implicitTopic) count(s *subscriber, n int) {
-	if delete(x.subscribers, s); n > 0 {
+	delete(x.subscribers, s)
+	if n > 0 {
 		x.subscribers[s] = struct{}{}
 	}
 	if s.shared() {
@@ -206,7 +208,7 @@ func (x *implicitTopic) refresh(by *transport.Conn) {
 	switch {
 	case !changed:
 	case len(a.dests.list) == 0:
-		a.deserted(by)
+		a.receiversGone(by)
 		a.activate()
 	default:
 		a.senders.set(a.Gate(), by) // metered links ask for their windows again
@@ -298,7 +300,8 @@ func (t *Topics) SetRefused(hidden *Address, refused bool, by *transport.Conn) {
 func (t *Topics) SetPublishes(router string, does bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if delete(t.publishers, router); does {
+	delete(t.publishers, router)
+	if does {
 		t.publishers[router] = struct{}{}
 	}
 }

@@ -18,11 +18,11 @@ func (x anycast) keep(a *Address, s *Destination, d *links.Delivery) links.Keep 
 		return links.KeepForLoss
 	case s.Prefetches(d) && s.Load() < maxKeptMessages:
 		return links.KeepForRelease
-	case s.partner != nil, s.far() && d.Settled() && d.Complete():
+	case s.partner != nil, s.isRemote() && d.Settled() && d.Complete():
 		return links.KeepForReturn
-	case s.side != nil && !s.far() && s.Link().Reports() && x.affordsKeeping(a, s, d):
+	case s.side != nil && !s.isRemote() && s.Link().Reports() && x.affordsKeeping(a, s, d):
 		return links.KeepForReturn
-	case d.AwaitsBroker() && d.Complete() && (s.far() || s.side != nil) && a.retained.Load() < maxKeptBytes:
+	case d.AwaitsBroker() && d.Complete() && (s.isRemote() || s.side != nil) && a.retained.Load() < maxKeptBytes:
 		return links.KeepForReturn
 	}
 	return links.KeepNot

@@ -134,7 +134,8 @@ func (a *Address) feedsFull(r *links.Receiver) bool {
 	full := slices.ContainsFunc(a.feeds(""), func(to *Address) bool { return to.await(r) })
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.senders.suspend(r, full); full {
+	a.senders.suspend(r, full)
+	if full {
 		a.activate()
 	}
 	return full

@@ -94,7 +94,8 @@ func (t *topicState) listLoss(key string) *lossRecord {
 	defer t.mu.Unlock()
 	r := t.losses[key]
 	if r == nil {
-		if r = t.lost.Load(); r == nil {
+		r = t.lost.Load()
+		if r == nil {
 			r = &lossRecord{key: key}
 		}
 		if t.losses == nil {
@@ -192,7 +193,8 @@ func (s *Destination) miss(n int, why lossCause) {
 		return
 	}
 	first := s.lost.Add(uint64(n)) == uint64(n)
-	if a.countLoss(n, why); first && a.topic != nil {
+	a.countLoss(n, why)
+	if first && a.topic != nil {
 		a.topic.lost.Load().receivers.Add(1)
 	}
 }
@@ -237,7 +239,7 @@ func (addressed) PassesThrough(d *links.Delivery) bool {
 // LostBy returns how many messages each receiver at this router has missed, released or modified.
 func (a *Address) LostBy() map[*links.Sender]uint64 {
 	lost := make(map[*links.Sender]uint64)
-	for _, s := range slices.DeleteFunc(a.destinations(), (*Destination).far) {
+	for _, s := range slices.DeleteFunc(a.destinations(), (*Destination).isRemote) {
 		if n := s.lost.Load(); n > 0 {
 			lost[s.Link()] = n
 		}
@@ -245,13 +247,13 @@ func (a *Address) LostBy() map[*links.Sender]uint64 {
 	return lost
 }
 
-// countExpired counts what is about to be dropped from the lanes of the destinations. M may be nil.
+// countExpired counts what is about to be dropped from the queues of the destinations. M may be nil.
 func (m *multicast) countExpired(a *Address, now int64) {
-	for _, s := range a.dests.withOwnLanes() {
-		if s.lane.len() == 0 {
+	for _, s := range a.dests.withOwnQueues() {
+		if s.queue.len() == 0 {
 			continue
 		}
-		for entries := range s.lane.queue.Levels() {
+		for entries := range s.queue.entries.Levels() {
 			for i := range entries {
 				s.missIfExpired(&entries[i], now)
 			}
@@ -265,7 +267,7 @@ func (m *multicast) countExpiredUnevaluated(a *Address, n int) {
 		return
 	}
 	filtered := false
-	for _, s := range a.dests.withOwnLanes() {
+	for _, s := range a.dests.withOwnQueues() {
 		if s.plain() && s.isClient() {
 			s.miss(n, lossExpired)
 		} else {

@@ -28,7 +28,7 @@ func (a *Address) Measure() Measure {
 	}
 	for _, d := range a.dests.list {
 		m.Outstanding += int64(int32(d.Load()))
-		if d.far() {
+		if d.isRemote() {
 			m.NextHops++
 			continue
 		}

@@ -10,7 +10,7 @@ import (
 // multicast is the distributor that gives each message to all destinations.
 //
 // A message is forked into a share for each of them. A share is bound when its destination has credit
-// and room, and waits in that destination's lane until then. The others go ahead, until the sender has no
+// and room, and waits in that destination's queue until then. The others go ahead, until the sender has no
 // credit left: a message counts there until its last share has left.
 type multicast struct {
 	load    fanOutLoad // see waiting.fanOut
@@ -23,10 +23,10 @@ func (m *multicast) forward(a *Address, d *links.Delivery, by *transport.Conn) {
 	a.enter(d)
 	targets := a.dests.list
 	if a.dests.selective > 0 {
-		l := lane{Provenance: d.Provenance}
+		q := queue{Provenance: d.Provenance}
 		targets = m.targets[:0]
 		for _, s := range a.dests.list {
-			if l.reaches(s) {
+			if q.reaches(s) {
 				targets = append(targets, s)
 			}
 		}
@@ -108,7 +108,8 @@ func (m *multicast) fanOutStream(a *Address, targets []*Destination, d *links.De
 	}
 	a.Stats.CountDropped(dropSlow, skipped)
 	a.Stats.CountDropped(DropNoDestination, len(targets)-made-skipped) // there is no way to them now
-	if d.Compact(); cutOff && a.delegates(d) {
+	d.Compact()
+	if cutOff && a.delegates(d) {
 		a.missedUplink(d, by)
 	}
 	d.BindAll(copies, made, by)
@@ -126,7 +127,7 @@ func (m *multicast) place(a *Address, s *Destination, e entry, by *transport.Con
 		a.dropLocked(e, causeSlow, by)
 		return
 	}
-	if s.lane.len() == 0 || s.InTransit(e.d) || !s.lane.ahead(a.priorityOf(e.d)) && !e.isStream() {
+	if s.queue.len() == 0 || s.InTransit(e.d) || !s.queue.ahead(a.priorityOf(e.d)) && !e.isStream() {
 		if (a.Priority >= 0 || s.KeepsForRollback(e.d)) && m.needsBranch(a, s, &e) && s.takes(&e) {
 			e = newEntry(m.branch(a, s, e.d, by))
 		}
@@ -145,7 +146,7 @@ func (m *multicast) place(a *Address, s *Destination, e entry, by *transport.Con
 		s.miss(int(e.left), lossCutOff)
 		a.waits.dropLater(e, causeNoReceiver)
 	default:
-		a.wait(s.ownLane(), e, by)
+		a.wait(s.ownQueue(), e, by)
 		if e.isStream() {
 			m.serve(a, s, by) // its bytes may keep the link from reaching its low mark
 		}
@@ -154,32 +155,32 @@ func (m *multicast) place(a *Address, s *Destination, e entry, by *transport.Con
 
 // fill gives s what waits for it.
 func (m *multicast) fill(a *Address, s *Destination, by *transport.Conn) {
-	if s.lane.len() > 0 {
+	if s.queue.len() > 0 {
 		m.serve(a, s, by)
 		a.watermark(by)
 	}
 	a.flush(by)
 }
 
-// serve binds the entries of the lane of s, as far as it takes them.
+// serve binds the entries of the queue of s, as far as it takes them.
 func (m *multicast) serve(a *Address, s *Destination, by *transport.Conn) {
-	l := s.lane
-	for l.len() > 0 && s.takes(l.queue.Peek()) {
-		e := l.queue.Peek()
-		if why, is := useless(e.d, by); is {
+	q := s.queue
+	for q.len() > 0 && s.takes(q.entries.Peek()) {
+		e := q.entries.Peek()
+		if why, is := expiredOrAborted(e.d, by); is {
 			s.missIfExpired(e, now(by))
-			a.dropLocked(a.waits.pop(l, a.remote), why, by)
+			a.dropLocked(a.waits.pop(q, a.remote), why, by)
 			continue
 		}
 		if m.needsBranch(a, s, e) {
-			a.waits.exchangeHead(l, m.branch(a, s, e.d, by))
+			a.waits.exchangeHead(q, m.branch(a, s, e.d, by))
 		}
 		switch n, bytes := m.bind(a, s, e, by); {
 		case n > 0:
-			a.waits.gave(l, n, bytes, a.remote)
+			a.waits.gave(q, n, bytes, a.remote)
 		case s.cutOff(e):
 			s.miss(int(e.left), lossCutOff)
-			a.waits.dropLater(a.waits.pop(l, a.remote), causeNoReceiver)
+			a.waits.dropLater(a.waits.pop(q, a.remote), causeNoReceiver)
 		default:
 			return
 		}
@@ -202,7 +203,8 @@ func (m *multicast) bind(a *Address, s *Destination, e *entry, by *transport.Con
 	case d.Len() > 1 && s.TakesRun(d):
 		c = s.BindSome(d, int(s.credit()), by, m.keep(s, d))
 	default:
-		if d = d.Next(by); s.Slow() {
+		d = d.Next(by)
+		if s.Slow() {
 			d.Compact()
 		}
 		c = s.Bind(d, by, m.keep(s, d)) // which refuses no message of a run
@@ -240,8 +242,9 @@ func (m *multicast) takeBack(a *Address, s *Destination, unsent links.Unsent, by
 	}
 	for _, c := range unsent.Copies {
 		e := newStreamEntry(c)
-		if a.dests.has(s) && (s.far() || c.Apart()) { // its link has gone
-			if e.copy = s.Replace(c, by); e.copy == nil {
+		if a.dests.has(s) && (s.isRemote() || c.Apart()) { // its link has gone
+			e.copy = s.Replace(c, by)
+			if e.copy == nil {
 				a.waits.dropLater(newStreamEntry(c), causeNoReceiver)
 				continue
 			}
@@ -252,19 +255,19 @@ func (m *multicast) takeBack(a *Address, s *Destination, unsent links.Unsent, by
 		}
 		back = slices.Insert(back, at, e)
 	}
-	a.requeue(back, func(*links.Delivery) *lane { return s.ownLane() }, by)
+	a.requeue(back, func(*links.Delivery) *queue { return s.ownQueue() }, by)
 	switch {
 	case !a.dests.has(s):
-		m.dropLane(a, s, causeNoReceiver)
-	case s.skips(s.lane.len()):
-		m.dropLane(a, s, causeSlow)
+		m.dropQueue(a, s, causeNoReceiver)
+	case s.skips(s.queue.len()):
+		m.dropQueue(a, s, causeSlow)
 	default:
 		m.serve(a, s, by)
 	}
 }
 
 // hasWaiting implements distributor.
-func (*multicast) hasWaiting(_ *Address, s *Destination) bool { return s.lane.len() > 0 }
+func (*multicast) hasWaiting(_ *Address, s *Destination) bool { return s.queue.len() > 0 }
 
 // whenFull implements distributor. An edge connection waits only while messages wait for destinations on other sides.
 // Otherwise both ends might be full of messages for each other, and wait for ever.
@@ -275,7 +278,7 @@ func (m *multicast) whenFull(a *Address, r *links.Receiver) links.WaitReason {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, s := range a.dests.list {
-		if s.lane.len() > 0 && s.side != r.Peer().Side {
+		if s.queue.len() > 0 && s.side != r.Peer().Side {
 			track(&m.load.blocked, r, struct{}{})
 			return waitMulticastFull
 		}
@@ -289,20 +292,20 @@ func (*multicast) reopened(a *Address, by *transport.Conn) { a.remote.wakeBroker
 // sweepStreams implements distributor. Every receiver gets every stream, so no message can go around one.
 func (*multicast) sweepStreams(*Address) (changed bool, blocked []*links.Sender) { return false, nil }
 
-// dropLane drops all that waits for s. M may be nil.
-func (m *multicast) dropLane(a *Address, s *Destination, why cause) {
-	if s.lane.len() > 0 {
+// dropQueue drops all that waits for s. M may be nil.
+func (m *multicast) dropQueue(a *Address, s *Destination, why cause) {
+	if s.queue.len() > 0 {
 		if why == causeNoReceiver && s.isClient() {
 			why = causeReceiverLeft
 		}
-		a.dropIf(s.lane, why, everyDelivery)
+		a.dropIf(s.queue, why, everyDelivery)
 		a.watermark(nil)
 	}
 }
 
 // isClient reports whether s is a receiver at this router, rather than another router. It needs no
 // shares to get a message that nobody else gets.
-func (s *Destination) isClient() bool { return !s.far() && s.side == nil }
+func (s *Destination) isClient() bool { return !s.isRemote() && s.side == nil }
 
 // prepare returns d in the form in which it can be bound to s alone.
 func (s *Destination) prepare(d *links.Delivery) *links.Delivery {
@@ -312,21 +315,21 @@ func (s *Destination) prepare(d *links.Delivery) *links.Delivery {
 	return d
 }
 
-func (s *Destination) ownLane() *lane {
-	if s.lane == nil {
-		s.lane = new(lane)
+func (s *Destination) ownQueue() *queue {
+	if s.queue == nil {
+		s.queue = new(queue)
 	}
-	return s.lane
+	return s.queue
 }
 
 // delays reports whether n more messages for s will probably wait.
 func (s *Destination) delays(n int32) bool {
-	return (s.lane.len() > 0 || s.credit() < n || s.Slow()) && !s.lag.isSkipped()
+	return (s.queue.len() > 0 || s.credit() < n || s.Slow()) && !s.lag.isSkipped()
 }
 
 // takes reports whether s has credit and room for the next message of e. If not, Grant or Room will be called.
 func (s *Destination) takes(e *entry) bool {
-	if s.far() { // only the window counts
+	if s.isRemote() { // only the window counts
 		return s.InTransit(e.d) || s.credit() > 0 || !s.AwaitRoom()
 	}
 	return s.credit() > 0 && !s.AwaitRoom()
@@ -334,7 +337,7 @@ func (s *Destination) takes(e *entry) bool {
 
 // cutOff reports whether there is no way to s for e, which is then dropped: the other receivers do not
 // wait for a router that cannot be reached.
-func (s *Destination) cutOff(e *entry) bool { return s.far() && !e.isStream() && !s.Hop().Ready() }
+func (s *Destination) cutOff(e *entry) bool { return s.isRemote() && !e.isStream() && !s.Hop().Ready() }
 
 // CountStream counts a stream towards the marks, until Address.Spread.
 func (s addressed) CountStream(bytes int64) {

@@ -39,7 +39,8 @@ func (s *Destination) checkOccupied(by *transport.Conn) {
 		return
 	}
 	was := s.occupied()
-	if s.setMidStream(0); was {
+	s.setMidStream(0)
+	if was {
 		s.address.remote.credited(s, s.left(), by)
 	}
 }
@@ -50,16 +51,17 @@ func (s *Destination) setMidStream(sweeps uint8) {
 	}
 	before := s.left()
 	s.midStream = sweeps
-	if s.recount(before); s.left() < before {
+	s.recount(before)
+	if s.left() < before {
 		s.address.remote.creditFell()
 	}
 }
 
-// contested reports whether workers at other routers may take what is in l; with nil, any messages.
-func (a *Address) contested(l *lane) bool {
+// contested reports whether workers at other routers may take what is in q; with nil, any messages.
+func (a *Address) contested(q *queue) bool {
 	shared := a.remote.sourcesHaveOthers()
-	if l != nil {
-		shared = l.source != nil && l.source.counted.shared
+	if q != nil {
+		shared = q.source != nil && q.source.counted.shared
 	}
 	return shared ||
 		len(a.dests.list) > 1 && slices.ContainsFunc(a.dests.list, (*Destination).isRouter)

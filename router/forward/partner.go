@@ -33,7 +33,8 @@ func Prefix(id string) string { return beforeID + id + afterID }
 
 // Addressee is the id of the router whose Prefix to is.
 func Addressee(to []byte) (id []byte, ok bool) {
-	if id, ok = bytes.CutSuffix(to, []byte(afterID)); !ok {
+	id, ok = bytes.CutSuffix(to, []byte(afterID))
+	if !ok {
 		return nil, false
 	}
 	return bytes.CutPrefix(id, []byte(beforeID))
@@ -85,7 +86,7 @@ func NewPartner(id string, number uint32, hop *links.Hop) *Partner {
 
 // sendTo gives d to a router, on credit if there is any. It returns false if there
 // is no way to it now.
-func (x anycast) sendTo(a *Address, s *Destination, l *lane, d *links.Delivery, by *transport.Conn) bool {
+func (x anycast) sendTo(a *Address, s *Destination, q *queue, d *links.Delivery, by *transport.Conn) bool {
 	paid := s.ledger.Use(1)
 	c := s.Bind(d, by, x.keep(a, s, d))
 	if c == nil {
@@ -99,7 +100,7 @@ func (x anycast) sendTo(a *Address, s *Destination, l *lane, d *links.Delivery, 
 	}
 	x.address(a, s, c, paid, by)
 	a.bound(s, 1, c.Apart(), by)
-	a.remote.took(s, l, 1, by)
+	a.remote.took(s, q, 1, by)
 	return true
 }
 

@@ -98,7 +98,7 @@ func (s *subscriber) behind() bool {
 		return false
 	}
 	if s.a.dests.partners > 0 {
-		s.a.useRemote().ask()
+		s.a.useRemote().ensureDemand()
 	}
 	ready := func(w *Destination) bool { return !w.behind() && w.credit() > 0 && !w.AwaitRoom() }
 	if slices.ContainsFunc(s.a.dests.list, ready) || s.a.Patience == 0 {
@@ -107,23 +107,23 @@ func (s *subscriber) behind() bool {
 	return s.isSkipped()
 }
 
-// skipCause is what becomes of a message in l while the subscription is being skipped. It goes back if it has
+// skipCause is what becomes of a message in q while the subscription is being skipped. It goes back if it has
 // come from a router with other workers.
-func (s *subscriber) skipCause(l *lane, d *links.Delivery) cause {
-	otherWorkers := l.source != nil && l.source.Shared || l.router != nil && s.a.dests.elsewhereToo()
+func (s *subscriber) skipCause(q *queue, d *links.Delivery) cause {
+	otherWorkers := q.source != nil && q.source.Shared || q.router != nil && s.a.dests.elsewhereToo()
 	if otherWorkers && (d.Returnable() || d.Round() == links.RoundOpen) {
 		return causeReturned
 	}
 	return causeSlow
 }
 
-// skip ends a message that has come for l while the subscription is being skipped.
-func (s *subscriber) skip(l *lane, d *links.Delivery, by *transport.Conn) {
-	why := s.skipCause(l, d)
+// skip ends a message that has come for q while the subscription is being skipped.
+func (s *subscriber) skip(q *queue, d *links.Delivery, by *transport.Conn) {
+	why := s.skipCause(q, d)
 	if why == causeSlow {
 		s.lag.missed += uint64(d.Left())
 	}
-	s.a.remote.gaveBack(l, d.Left())
+	s.a.remote.gaveBack(q, d.Left())
 	s.a.drop(newEntry(d), why, by)
 }
 
@@ -155,7 +155,8 @@ func (a *Address) sweepPatience(now int64) {
 	a.mu.Lock()
 	var busy []*Destination
 	for s := range a.receiversWithPatience {
-		if s.behind(); s.Load() > 0 || s.lane.len() > 0 {
+		s.behind()
+		if s.Load() > 0 || s.queue.len() > 0 {
 			busy = append(busy, s)
 		} else if s.lag != nil {
 			s.lag.since = 0
@@ -242,12 +243,13 @@ func (s *Destination) overdue(link linkState, now int64) bool {
 	if s.lag == nil {
 		s.lag = new(lag)
 	}
-	g, outstanding := s.lag, int(int32(s.Load()))+s.lane.len()
+	g, outstanding := s.lag, int(int32(s.Load()))+s.queue.len()
 	if link.relays { // its messages are old only because of those before them, while it finishes any
 		outstanding = min(outstanding, 1)
 	}
 	moved := link.bytes != g.bytes
-	if g.bytes = link.bytes; s.followsStream(link, moved) {
+	g.bytes = link.bytes
+	if s.followsStream(link, moved) {
 		outstanding = 0
 	}
 	limit := s.patience()
@@ -258,9 +260,9 @@ func (s *Destination) overdue(link linkState, now int64) bool {
 		return false
 	}
 	s.setPacing(skipped)
-	g.missed += uint64(s.lane.len())
-	s.miss(s.lane.len(), lossSkipped)
-	a.multicast.dropLane(a, s, causeSlow)
+	g.missed += uint64(s.queue.len())
+	s.miss(s.queue.len(), lossSkipped)
+	a.multicast.dropQueue(a, s, causeSlow)
 	return true
 }
 
@@ -277,7 +279,7 @@ func (s *Destination) followsStream(link linkState, moved bool) bool {
 	case !link.relays && m.streams.messages.Load() > 1: // they pile up in front of a slow network
 		return false
 	}
-	return s.lane.len() == 0 || s.lane.streams == 0 // it has the stream on another link
+	return s.queue.len() == 0 || s.queue.streams == 0 // it has the stream on another link
 }
 
 // abandon frees the senders from what is bound to s. It is called under no lock.
@@ -311,7 +313,8 @@ func (s *subscriber) sweepPatience(now int64, streaming []*Destination) {
 		return
 	}
 	s.lag.state = skipped
-	if s.dropIfSkipped(); a.waits.count > 0 {
+	s.dropIfSkipped()
+	if a.waits.count > 0 {
 		a.match(nil)
 	}
 }
@@ -321,9 +324,9 @@ func (s *subscriber) dropIfSkipped() {
 	if !s.behind() {
 		return
 	}
-	for l := range s.a.lanes {
-		s.a.dropIf(l, causeReturned, func(d *links.Delivery) bool { return s.skipCause(l, d) == causeReturned })
-		s.lag.missed += uint64(s.a.dropIf(l, causeSlow, everyDelivery))
+	for q := range s.a.queues {
+		s.a.dropIf(q, causeReturned, func(d *links.Delivery) bool { return s.skipCause(q, d) == causeReturned })
+		s.lag.missed += uint64(s.a.dropIf(q, causeSlow, everyDelivery))
 	}
 	s.a.watermark(nil)
 }

@@ -23,7 +23,7 @@ func PlacesOf(name string, phases []*Address) (p Places) {
 		for _, a := range append(from.feeds(name), from) {
 			a.mu.Lock()
 			for _, s := range a.dests.routers {
-				if s.far() {
+				if s.isRemote() {
 					p.Routers = append(p.Routers, s.where.Routers...)
 				}
 			}

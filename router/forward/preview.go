@@ -5,7 +5,7 @@ import (
 	"sluice/router/internal/forwarding/preview"
 )
 
-// A previewer says where a message would go. It asks the questions that forwarding asks (lane.reaches,
+// A previewer says where a message would go. It asks the questions that forwarding asks (queue.reaches,
 // destinations.nearest, publication.matchGroups), but binds, counts and wakes nothing.
 type previewer struct{ a *Address }
 
@@ -28,15 +28,15 @@ func (v previewer) State(from links.Provenance) preview.Address {
 	a := v.a
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	l := &lane{Provenance: from}
+	q := &queue{Provenance: from}
 	if x := a.hooks.Exchange; x != nil && from.Origin != 0 && !from.Here && x.Router(from.Origin) != nil {
-		l.flags = laneRelayed
+		q.flags = queueRelayed
 	}
 	state := preview.Address{Waiting: a.waitingMessages(), Full: a.Gate() == links.GateFull, Reaches: a.dests.sides.reaches(from.Side)}
 	state.Delegates = a.implicit().delegates()
-	nearest := a.dests.nearest(l, a.remote)
+	nearest := a.dests.nearest(q, a.remote)
 	for _, s := range a.dests.list {
-		if l.reaches(s) && !s.vacant() {
+		if q.reaches(s) && !s.vacant() {
 			d := previewDestination(s)
 			d.Farther = a.Distribution == Closest && s.cost > nearest
 			state.Destinations = append(state.Destinations, d)
@@ -48,10 +48,10 @@ func (v previewer) State(from links.Provenance) preview.Address {
 func previewDestination(s *Destination) preview.Destination {
 	d := preview.Destination{
 		Link: s.Link(), Hop: s.Hop(), Side: s.side, Cost: s.cost, ByName: s.partner != nil,
-		Credit: int(max(s.credit(), 0)), Unsettled: int(int32(s.Load())), Waiting: s.lane.len(),
-		Skipped: s.lag.isSkipped(), Occupied: s.occupied(), AtQuota: s.atQuota, Full: s.Window() <= 0 || !s.far() && s.Pending() > 0 && s.Slow(),
+		Credit: int(max(s.credit(), 0)), Unsettled: int(int32(s.Load())), Waiting: s.queue.len(),
+		Skipped: s.lag.isSkipped(), Occupied: s.occupied(), AtQuota: s.atQuota, Full: s.Window() <= 0 || !s.isRemote() && s.Pending() > 0 && s.Slow(),
 	}
-	if s.far() {
+	if s.isRemote() {
 		d.Routers = s.where.Routers
 	}
 	if s.wants != nil {

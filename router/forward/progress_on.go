@@ -28,7 +28,8 @@ func (p *progressCheck) sweep(a *Address) {
 		return
 	}
 	p.bound = s.bound
-	if p.sweeps++; p.sweeps >= maxIdleSweeps {
+	p.sweeps++
+	if p.sweeps >= maxIdleSweeps {
 		panic(fmt.Sprintf("BUG: %d messages wait at %q, although a receiver has %d credit and room", a.waits.count, a.Key, s.credit()))
 	}
 }
@@ -36,13 +37,13 @@ func (p *progressCheck) sweep(a *Address) {
 // overlooked returns a receiver of this router that could take a waiting message, or nil.
 func (a *Address) overlooked() *Destination {
 	for _, s := range a.dests.list {
-		if s.far() || s.credit() <= 0 || s.lag.isSkipped() || s.occupied() || a.streams.recalls() {
+		if s.isRemote() || s.credit() <= 0 || s.lag.isSkipped() || s.occupied() || a.streams.recalls() {
 			continue
 		}
 		if s.Window() <= 0 && s.Load() > 0 { // which holds streams back too
 			continue
 		}
-		if s.lane.len() > 0 && s.lane.streams > 0 && s.Pending() == 0 { // whatever their bytes
+		if s.queue.len() > 0 && s.queue.streams > 0 && s.Pending() == 0 { // whatever their bytes
 			return s
 		}
 		if _, full := s.Kept(); full {
@@ -51,14 +52,14 @@ func (a *Address) overlooked() *Destination {
 		if s.Outgoing() > 0 || s.Load() > 0 && s.address.memory().Limit() > 0 { // see Outlet.BindShare
 			continue
 		}
-		if s.lane.len() > 0 {
+		if s.queue.len() > 0 {
 			return s
 		}
 		if s.side != nil || a.streams != nil && (s.Partial() || a.streams.claimed(s)) { // see bindOrdered
 			continue
 		}
-		for l := range a.waits.lanes {
-			if l.count > 0 && l.may(s) && !l.avoids(s) && !a.remote.withholds(l) {
+		for q := range a.waits.queues {
+			if q.count > 0 && q.may(s) && !q.avoids(s) && !a.remote.withholds(q) {
 				return s
 			}
 		}

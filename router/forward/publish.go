@@ -106,7 +106,7 @@ func (p *dispatcher) match(a *Address, batch []*links.Delivery) {
 	goesUp, summarized := false, false
 	if p.own != nil {
 		a.mu.Lock()
-		if a.dests.nowhere(&lane{Provenance: first.Provenance}) {
+		if a.dests.nowhere(&queue{Provenance: first.Provenance}) {
 			p.own = nil
 		}
 		goesUp = t.beyond != nil && a.dests.sides.on[t.beyond.Side()] > 0
@@ -153,7 +153,8 @@ func (p *publication) matchGroups(t *Topics, side *links.Side, sharedBeyond, sum
 
 // take adds the shared subscriptions of a group.
 func (p *publication) take(g *group) {
-	if p.plain = append(p.plain, g.unfiltered...); len(g.filtered) > 0 {
+	p.plain = append(p.plain, g.unfiltered...)
+	if len(g.filtered) > 0 {
 		p.filtered = append(p.filtered, groupIndex{g, g.index, g.slow})
 	}
 }
@@ -235,14 +236,16 @@ func (p *dispatcher) choose(d *links.Delivery) (to []*subscriber, up, skipped bo
 	message := e.read(d, 0)
 	late := p.resumes != nil && now(p.r.Conn())-d.Arrived >= slowFilterDelay
 	for _, g := range p.upIf {
-		if up = up || late && g.slow != nil; !up {
+		up = up || late && g.slow != nil
+		if !up {
 			p.chosen = p.candidates(g, message, p.chosen[:0])
 			up = len(p.chosen) > 0
 		}
 	}
 	p.chosen = append(p.chosen[:0], p.plain...)
 	for _, g := range p.filtered {
-		if g.group.evaluated.Add(1); late && g.slow != nil {
+		g.group.evaluated.Add(1)
+		if late && g.slow != nil {
 			g.group.skipped.Add(1)
 			g.slow, skipped = nil, true
 		}
@@ -262,7 +265,8 @@ func (p *dispatcher) candidates(g groupIndex, m *filter.Message, found []*subscr
 	for !p.cursor.Done() {
 		spent := m.Spent()
 		m.Limit(max(inline-(spent-before), freeSteps))
-		if found, _ = p.cursor.Next(m, found); p.resumes != nil {
+		found, _ = p.cursor.Next(m, found)
+		if p.resumes != nil {
 			p.cursor.Charge(m.Spent() - spent)
 		}
 	}

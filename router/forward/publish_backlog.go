@@ -201,7 +201,8 @@ func (b *publishBacklog) end() {
 	t := b.topics
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if delete(t.backlogs[b.conn], b.name); len(t.backlogs[b.conn]) == 0 {
+	delete(t.backlogs[b.conn], b.name)
+	if len(t.backlogs[b.conn]) == 0 {
 		delete(t.backlogs, b.conn)
 	}
 	t.hasBacklogs.Store(len(t.backlogs) > 0)

@@ -51,7 +51,7 @@ func (p *dispatcher) publishAll(x *implicitTopic, batch []*links.Delivery, stand
 	p.begin(x.name(), a)
 	p.standIn, p.implicit = standIn, x
 	atEdge, delegated := x.beyond != nil && !standIn, !standIn && first.Forked()
-	from := lane{Provenance: first.Provenance}
+	from := queue{Provenance: first.Provenance}
 	if delegated {
 		from.Side = nil
 	}
@@ -123,9 +123,9 @@ func (p *publication) matchImplicit(x *implicitTopic, side *links.Side) {
 
 // arrivedForStandIn accounts for the credit of a message that a partner has sent, under the lock of the address.
 func (a *Address) arrivedForStandIn(d *links.Delivery, r *links.Receiver) {
-	if from := a.laneOf(d).router; from != nil {
+	if from := a.queueOf(d).router; from != nil {
 		by := r.Conn()
-		supply := a.useRemote().lend(by)
+		supply := a.useRemote().ensureSupply(by)
 		supply.Arrived(now(by), from, d.Len(), d.OnCredit(), creditSize(d))
 		supply.Took(now(by), from, d.Len())
 		a.match(by)

@@ -28,12 +28,14 @@ func (a *Address) sweepQuotas() (found bool) {
 // Other routers would otherwise send messages for it that their own receivers could take.
 func (s *Destination) checkQuota(by *transport.Conn) (changed bool) {
 	_, full := s.Kept()
-	if full = full && !s.far() && s.AwaitRoom(); full == s.atQuota {
+	full = full && !s.isRemote() && s.AwaitRoom()
+	if full == s.atQuota {
 		return false
 	}
 	before := s.left()
 	s.atQuota = full
-	if s.recount(before); full {
+	s.recount(before)
+	if full {
 		s.address.remote.creditFell()
 	} else {
 		s.address.remote.credited(s, s.left(), by)
@@ -58,7 +60,7 @@ func (a *Address) FullReceivers() (list []FullReceiver) {
 		return nil
 	}
 	for _, s := range a.dests.list {
-		if bytes, full := s.Kept(); full && (s.far() || s.credit() > 0) {
+		if bytes, full := s.Kept(); full && (s.isRemote() || s.credit() > 0) {
 			list = append(list, FullReceiver{s.Link(), bytes})
 		}
 	}

@@ -146,12 +146,12 @@ func (h *ready) settle(i int) *rated {
 	return nil
 }
 
-// first returns the receiver whose turn it is of those that may take what is in l.
-func (h *ready) first(l *lane) (s *Destination) {
+// first returns the receiver whose turn it is of those that may take what is in q.
+func (h *ready) first(q *queue) (s *Destination) {
 	h.hear()
 	var passed []*Destination
 	e := h.settle(0)
-	for e != nil && (!l.may(e.Destination) || l.avoids(e.Destination)) { // such as those on the side where it has come from
+	for e != nil && (!q.may(e.Destination) || q.avoids(e.Destination)) { // such as those on the side where it has come from
 		passed = append(passed, e.Destination)
 		h.drop(e.Destination)
 		e = h.settle(0)

@@ -136,7 +136,7 @@ func (a *Address) releaseUnreadReplies(at int64) {
 		return
 	}
 	r.onLink.Store(false)
-	for l := range a.allLanes {
+	for l := range a.allQueues {
 		if l.Provenance == (links.Provenance{Audience: l.Audience}) {
 			a.dropIf(l, causeUnread, (*links.Delivery).BlocksService)
 		}

@@ -80,7 +80,7 @@ func (a *Address) topicOf(d *links.Delivery) string {
 	return address.Trim(string(d.To()))
 }
 
-// takesUp reports whether d waits at the address only for the uplink. A multicast address has a lane for that.
+// takesUp reports whether d waits at the address only for the uplink. A multicast address has a queue for that.
 func (a *Address) takesUp(d *links.Delivery) bool {
 	if a.class() != address.Mobile {
 		return a.topic != nil
@@ -97,7 +97,8 @@ func (a *Address) countLostUpward(d *links.Delivery, n int, why lossCause) {
 	}
 	name := a.topicOf(d)
 	var p publication
-	if p.matchShared(t, name); d.Audience == links.Delegated {
+	p.matchShared(t, name)
+	if d.Audience == links.Delegated {
 		for _, s := range p.plain {
 			s.a.countLoss(n, why)
 		}

@@ -55,7 +55,7 @@ func (a *Address) reroute(batch []*links.Delivery, by *transport.Conn) (full *Ad
 func (a *Address) routeAgain(e entry, by *transport.Conn, route func()) {
 	sender := e.d.From().Conn()
 	sender.Post(transport.Post{To: postFunc(func() {
-		if why, is := useless(e.d, sender); is {
+		if why, is := expiredOrAborted(e.d, sender); is {
 			a.drop(e, why, sender)
 		} else {
 			route()

@@ -32,7 +32,7 @@ func (a *Address) TakeBack(d *links.Delivery, by *transport.Conn) {
 	a.Stats.TakenBack.Add(1)
 	if d.Returnable() && !d.Aborted() {
 		a.mu.Lock()
-		from := a.laneOf(d).source
+		from := a.queueOf(d).source
 		further := a.returnsFurther(d.Provenance, from)
 		if further && from != nil {
 			from.returned = true
@@ -67,23 +67,23 @@ func (a *Address) rematch(by *transport.Conn) {
 		a.match(by)
 	} else {
 		// Of many receivers that have left together, each comes here. The senders need to hear of it once.
-		if a.Gate() != links.GateClosed || a.desertedGate() != links.GateClosed {
-			a.deserted(by)
+		if a.Gate() != links.GateClosed || a.gateWithoutReceivers() != links.GateClosed {
+			a.receiversGone(by)
 		}
 		a.refuseNeeds()
 	}
-	dropIfNowhere := func(l *lane) {
-		if l.count > 0 && a.dests.nowhere(l) {
-			a.dropIf(l, causeNoReceiver, everyDelivery)
+	dropIfNowhere := func(q *queue) {
+		if q.count > 0 && a.dests.nowhere(q) {
+			a.dropIf(q, causeNoReceiver, everyDelivery)
 			a.watermark(by) // the others have room
 		}
 	}
 	if a.waits.edges == nil || a.dests.nowhere(&a.waits.plain) {
-		for l := range a.waits.lanes {
-			dropIfNowhere(l)
+		for q := range a.waits.queues {
+			dropIfNowhere(q)
 		}
 	} else {
 		a.waits.from(a.dests.soleSide(a.waits.plain.may), dropIfNowhere)
 	}
-	a.waits.sweep(fewLanes)
+	a.waits.sweep(fewQueues)
 }

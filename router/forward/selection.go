@@ -136,7 +136,7 @@ func changeSet[T comparable](set *filter.Set[T], f *filter.Filter, s T, n int) *
 }
 
 // announced reports whether the mesh hears of s from this router.
-func (s *Destination) announced() bool { return !s.far() && !s.private }
+func (s *Destination) announced() bool { return !s.isRemote() && !s.private }
 
 // charge counts the filters or the subscription of a link as memory of its connection.
 func (s *Destination) charge(bytes int64) {

@@ -71,7 +71,8 @@ func (s *senders) suspend(r *links.Receiver, on bool) {
 	if was, joined := s.all[r]; !joined || was == on {
 		return
 	}
-	if s.all[r] = on; on {
+	s.all[r] = on
+	if on {
 		s.suspended.Add(1)
 	} else {
 		s.suspended.Add(-1)
@@ -101,7 +102,8 @@ func (s *senders) join(r *links.Receiver, suspended bool) {
 
 // leave returns false for a link that was refused.
 func (s *senders) leave(r *links.Receiver) (was bool) {
-	if _, was = s.all[r]; was {
+	_, was = s.all[r]
+	if was {
 		s.suspend(r, false)
 		delete(s.all, r)
 		delete(s.waiters, r)

@@ -42,7 +42,8 @@ func (s *sides) count(side *links.Side, n int) {
 		if s.on == nil {
 			s.on = make(map[*links.Side]int)
 		}
-		if s.on[side] += n; s.on[side] == 0 {
+		s.on[side] += n
+		if s.on[side] == 0 {
 			delete(s.on, side)
 		}
 	}

@@ -15,7 +15,7 @@ func TestSizeClasses(t *testing.T) {
 		"Destination":    {unsafe.Sizeof(Destination{}), 176},
 		"multicast":      {unsafe.Sizeof(multicast{}), 128},
 		"Far":            {unsafe.Sizeof(Far{}), 80},
-		"lane":           {unsafe.Sizeof(lane{}), 64},
+		"queue":          {unsafe.Sizeof(queue{}), 64},
 		"links.Receiver": {unsafe.Sizeof(links.Receiver{}), 704 - 8},
 		"links.Sender":   {unsafe.Sizeof(links.Sender{}), 576 - 8},
 		"links.Delivery": {unsafe.Sizeof(links.Delivery{}), 1024 - 8},

@@ -38,7 +38,8 @@ type filterUsage struct {
 
 // decided counts messages that leave the backlog.
 func (u *filterUsage) decided(e *evaluation, now int64) {
-	if u.messages += e.decided(); e.skipsSlow {
+	u.messages += e.decided()
+	if e.skipsSlow {
 		u.skippedAt = now
 	}
 }
@@ -53,7 +54,7 @@ func (s *Destination) owner() *transport.Conn {
 	if l := s.Link(); l != nil {
 		return l.Conn()
 	}
-	if s.far() {
+	if s.isRemote() {
 		if ways := s.Hop().Ways(); len(ways) > 0 {
 			return ways[0].Conn
 		}
@@ -88,7 +89,8 @@ func (b *filterBacklog) measuredCulprit() *Destination {
 func (a *Address) nearestWithFilters() (found *Destination) {
 	for _, s := range a.dests.list {
 		if !s.plain() || a.subscriber().screens() {
-			if found = s; !s.far() {
+			found = s
+			if !s.isRemote() {
 				break
 			}
 		}
@@ -125,7 +127,8 @@ func (b *filterBacklog) sweep(now int64) {
 	if b.hasSlow() {
 		b.restore(now-u.skippedAt > patience)
 	}
-	if u.messages = 0; !b.scheduled && !b.hasSlow() {
+	u.messages = 0
+	if !b.scheduled && !b.hasSlow() {
 		*a.backlogField() = nil
 	}
 }
@@ -278,7 +281,7 @@ func (b *filterBacklog) skip(n int, by *transport.Conn) {
 	a, s := b.a, b.a.subscriber()
 	for range n {
 		e := a.waits.pop(&b.claimed, a.remote)
-		why := s.skipCause(a.laneOf(e.d), e.d)
+		why := s.skipCause(a.queueOf(e.d), e.d)
 		if why == causeSlow {
 			s.lag.missed++
 		}
@@ -301,7 +304,8 @@ func (s *subscriber) setSlow(slow bool) {
 	if indexed {
 		s.group.indexFilter(s, -1)
 	}
-	if s.slow.Store(slow); indexed {
+	s.slow.Store(slow)
+	if indexed {
 		s.group.indexFilter(s, 1)
 	}
 }

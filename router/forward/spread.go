@@ -73,7 +73,8 @@ func (x *Spread) Unbind(key string, b *Binding) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.bindings.Remove(key, b)
-	if x.bound[b.Target]--; x.bound[b.Target] <= 0 {
+	x.bound[b.Target]--
+	if x.bound[b.Target] <= 0 {
 		delete(x.bound, b.Target)
 		delete(x.upward, b.Target)
 	}
@@ -117,15 +118,15 @@ func (a *Address) SetSpread(x *Spread) {
 	a.dests.sides.count(nil, n)
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
 	if len(a.dests.list) == 0 {
-		a.deserted(nil)
+		a.receiversGone(nil)
 	}
 	a.mu.Unlock()
 }
 
-// deserted moves the gate of an address without destinations. Bindings and topics still take what comes.
-func (a *Address) deserted(by *transport.Conn) { a.senders.set(a.desertedGate(), by) }
+// receiversGone moves the gate of an address without destinations. Bindings and topics still take what comes.
+func (a *Address) receiversGone(by *transport.Conn) { a.senders.set(a.gateWithoutReceivers(), by) }
 
-func (a *Address) desertedGate() links.Gate {
+func (a *Address) gateWithoutReceivers() links.Gate {
 	if a.resolvers.load().spread != nil || a.isTopic() || a.implicit().hasAudience() {
 		return links.GateOpen
 	}
@@ -164,7 +165,8 @@ func (p *dispatcher) spread(a *Address, x *Spread, batch []*links.Delivery) (res
 		if i == 0 || d.Provenance != from {
 			from, s.own = d.Provenance, a.receives(d.Provenance)
 		}
-		if d = s.spread(d); d != nil {
+		d = s.spread(d)
+		if d != nil {
 			rest = append(rest, d)
 		}
 	}
@@ -175,7 +177,7 @@ func (p *dispatcher) spread(a *Address, x *Spread, batch []*links.Delivery) (res
 // router's exchange is none for what has come from there.
 func (a *Address) receives(from links.Provenance) bool {
 	a.mu.Lock()
-	own := !a.dests.nowhere(&lane{Provenance: from})
+	own := !a.dests.nowhere(&queue{Provenance: from})
 	a.mu.Unlock()
 	return own || len(a.subscriptions("")) > 0
 }
@@ -186,7 +188,8 @@ func (s *spreader) spread(d *links.Delivery) *links.Delivery {
 	s.matched = s.targets(s.matched[:0], string(d.Subject()))
 	nextHops, taken := s.nextHops(d, s.matched)
 	if !taken && !s.own && s.Alternate != nil {
-		if nextHops, taken = s.nextHops(d, []*Target{s.Alternate}); taken {
+		nextHops, taken = s.nextHops(d, []*Target{s.Alternate})
+		if taken {
 			s.Diverted.Add(1)
 		}
 	}
@@ -243,7 +246,8 @@ func (s *spreader) nextHops(d *links.Delivery, targets []*Target) (nextHops []ne
 		if h.to.unlinked() {
 			key += t.Text
 		}
-		if taken = true; !d.Reached() || d.Reach(key) {
+		taken = true
+		if !d.Reached() || d.Reach(key) {
 			nextHops = append(nextHops, h)
 		}
 	}

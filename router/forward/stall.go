@@ -107,7 +107,8 @@ func (a *Address) sweepStreams(x *streams, now int64) {
 			}
 			// Usually a worker begins it within a round trip, so it counts from the second sweep on.
 			before := u.wasStranded
-			if u.wasStranded = a.multicast == nil && u.Stranded(a); u.wasStranded && before {
+			u.wasStranded = a.multicast == nil && u.Stranded(a)
+			if u.wasStranded && before {
 				stranded = append(stranded, u)
 			}
 		})
@@ -119,11 +120,12 @@ func (a *Address) sweepStreams(x *streams, now int64) {
 			delete(x.uploads, u.From)
 		}
 	}
-	if x.stranded = stranded; len(x.uploads) == 0 && len(x.claims) == 0 && x.waiting == 0 && a.streams == x {
+	x.stranded = stranded
+	if len(x.uploads) == 0 && len(x.claims) == 0 && x.waiting == 0 && a.streams == x {
 		a.streams = nil
 	}
 	if len(stranded) > 0 && a.dests.partners > 0 {
-		a.useRemote().ask()
+		a.useRemote().ensureDemand()
 	}
 	a.recallStranded(nil)
 }

@@ -17,8 +17,8 @@ func (a *Address) StalledReceivers(before, upstream int64, f func(c *transport.C
 		upstream = 0
 	}
 	common, commonOld := upstream, false
-	for l := range a.waits.lanes {
-		bytes, old := l.backlog(before)
+	for q := range a.waits.queues {
+		bytes, old := q.backlog(before)
 		common, commonOld = common+bytes, commonOld || old
 	}
 	for _, s := range a.dests.list {
@@ -26,7 +26,7 @@ func (a *Address) StalledReceivers(before, upstream int64, f func(c *transport.C
 		if link == nil {
 			continue
 		}
-		bytes, old := s.lane.backlog(before)
+		bytes, old := s.queue.backlog(before)
 		if old || commonOld || link.Conn().Blocked.Load() {
 			kept, _ := s.Kept()
 			f(link.Conn(), bytes+common/int64(len(a.dests.list))+s.Outgoing()+kept)
@@ -40,7 +40,7 @@ func (b *filterBacklog) stalledBy(before int64) (c *transport.Conn, bytes int64)
 	if b.len() == 0 {
 		return nil, 0
 	}
-	bytes, old := b.lane.backlog(before)
+	bytes, old := b.queue.backlog(before)
 	claimedBytes, claimedOld := b.claimed.backlog(before)
 	if s := b.measuredCulprit(); s != nil && (old || claimedOld) {
 		return s.owner(), bytes + claimedBytes
@@ -58,12 +58,12 @@ func (t *Topics) StalledByFilters(before int64, f func(c *transport.Conn, bytes 
 	}
 }
 
-// backlog returns the memory of what waits in l, which may be nil, and whether some of that arrived before the given time.
-func (l *lane) backlog(before int64) (bytes int64, old bool) {
-	if l.len() == 0 {
+// backlog returns the memory of what waits in q, which may be nil, and whether some of that arrived before the given time.
+func (q *queue) backlog(before int64) (bytes int64, old bool) {
+	if q.len() == 0 {
 		return 0, false
 	}
-	for entries := range l.queue.Levels() {
+	for entries := range q.entries.Levels() {
 		for i := range entries {
 			d := entries[i].d
 			bytes += d.Content.Held() + int64(entries[i].left)*leftover.DeliveryBytes

@@ -76,7 +76,7 @@ func (s *Stats) bound(d *Destination, n int) {
 		s.parties().toClients += uint64(n)
 	case d.party == traffic.Broker:
 		s.parties().toBrokers += uint64(n)
-	case d.far():
+	case d.isRemote():
 		s.ToRouters.Add(uint64(n))
 	}
 }

@@ -133,7 +133,8 @@ func (s *subscriber) destinationsChanged() {
 		t.enter(s)
 	}
 	g := s.group
-	if s.audience = audience; audience.sides == 0 {
+	s.audience = audience
+	if audience.sides == 0 {
 		t.leave(s)
 	}
 	t.notify(g, nil)

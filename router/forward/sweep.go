@@ -88,7 +88,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 // timedLinks returns the links that have messages which may expire or time out.
 func (a *Address) timedLinks() (list []*links.Sender) {
 	for _, s := range a.dests.list {
-		if !s.far() && (s.Pending() > 0 || a.UnsettledTimeout > 0 && !s.Idle()) {
+		if !s.isRemote() && (s.Pending() > 0 || a.UnsettledTimeout > 0 && !s.Idle()) {
 			list = append(list, s.Link())
 		}
 	}
@@ -99,7 +99,7 @@ func (a *Address) timedLinks() (list []*links.Sender) {
 // hold messages back.
 func (a *Address) sweepRouters(now int64) {
 	for _, s := range a.dests.routers {
-		if s.far() && a.distributor().hasWaiting(a, s) && s.credit() <= 0 {
+		if s.isRemote() && a.distributor().hasWaiting(a, s) && s.credit() <= 0 {
 			s.NoteBottleneck(now, transport.BottleneckLinkCredit)
 		}
 		s.ExpireGrowth(now)

@@ -128,7 +128,7 @@ func (t *Topics) Adopt(a *Address) {
 	}
 	if a.Topic {
 		a.topic = &topicState{Topics: t, name: a.name()}
-		a.deserted(nil)
+		a.receiversGone(nil)
 	} else if s := newSubscriber(a); s != nil {
 		a.topic, a.hooks.Beyond = &topicState{Topics: t, subscriber: s}, nil
 	}
@@ -143,7 +143,7 @@ func (a *Address) unlinked() bool { return a.topic != nil && a == a.topic.unlink
 func (a *Address) strands(d *links.Delivery) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.dests.nowhere(&lane{Provenance: d.Provenance})
+	return a.dests.nowhere(&queue{Provenance: d.Provenance})
 }
 
 // counters are where the messages of the address count.
@@ -236,12 +236,16 @@ func (a *Address) refreshTopic() {
 			audience, changedAt = audience.union(g.audience()), changedAt+g.changedAt
 		}
 		t.watch(a)
-	} else if delete(t.watched, a); len(t.watched) == 0 {
+	} else {
+		delete(t.watched, a)
+	}
+	if len(t.watched) == 0 {
 		t.watched = nil
 	}
 	t.mu.Unlock()
 	before, changed := t.audience, changedAt != t.changedAt
-	if t.audience, t.changedAt = audience, changedAt; changed || audience != before {
+	t.audience, t.changedAt = audience, changedAt
+	if changed || audience != before {
 		for r := range a.senders.all {
 			a.sendSummary(r, nil)
 		}

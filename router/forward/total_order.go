@@ -26,9 +26,9 @@ type streams struct {
 // An upload is an incomplete message at the address.
 type upload struct {
 	links.Upload
-	d    *links.Delivery // only to be compared
-	lane lane            // only its provenance
-	via  *Destination    // that it was relayed to; nil for none
+	d     *links.Delivery // only to be compared
+	queue queue           // only its provenance
+	via   *Destination    // that it was relayed to; nil for none
 
 	// A recall pauses the address, and fails if the stream is bound to a worker that does not read. So it is
 	// repeated with exponential back-off.
@@ -72,7 +72,7 @@ func (a *Address) track(d *links.Delivery) bool {
 	if known := a.streams.uploads[d.From()]; known != nil && known.Upload == d.Upload() {
 		return known.d == d
 	}
-	a.streams.uploads[d.From()] = &upload{Upload: d.Upload(), d: d, lane: lane{Provenance: d.Provenance}}
+	a.streams.uploads[d.From()] = &upload{Upload: d.Upload(), d: d, queue: queue{Provenance: d.Provenance}}
 	return true
 }
 
@@ -104,7 +104,8 @@ func (m *multicast) orderStream(a *Address, targets []*Destination, d *links.Del
 			w.targets = append(w.targets, s)
 		}
 	}
-	if w.relayed = len(relays) > 0; w.relayed {
+	w.relayed = len(relays) > 0
+	if w.relayed {
 		fork(d, 2, asItIs)
 		w.d = d.NextBranch(by)
 		w.d.AssignTo(a, a.came, -1)
@@ -136,7 +137,7 @@ func (w *multicastWait) Pass(by *transport.Conn, _ bool) (done bool) {
 	routerLeft := slices.ContainsFunc(w.targets, func(s *Destination) bool { return s.isRouter() && !a.dests.has(s) })
 	targets := slices.DeleteFunc(w.targets, func(s *Destination) bool { return !a.dests.has(s) })
 	switch {
-	case a.dropUseless(newEntry(w.d), by):
+	case a.dropExpiredOrAborted(newEntry(w.d), by):
 	case len(targets) > 0:
 		if routerLeft && a.delegates(w.d) {
 			a.missedUplink(w.d, by)
@@ -164,16 +165,16 @@ type workerWait struct {
 }
 
 // bindOrdered is bind for a stream that needs a place in the order, if s does not relay it. It reports whether d is dealt
-// with, and if so whether it has left its lane.
+// with, and if so whether it has left its queue.
 //
 // Its number will bind the stream to this router. Where workers elsewhere compete, it therefore waits for an idle
 // one, and claims a credit of it. A claim is short, because two streams may each need what the other claims.
-func (x anycast) bindOrdered(a *Address, l *lane, d *links.Delivery, s *Destination, by *transport.Conn) (dealt, left bool) {
+func (x anycast) bindOrdered(a *Address, q *queue, d *links.Delivery, s *Destination, by *transport.Conn) (dealt, left bool) {
 	a.track(d)
-	ordered, claims := a.streams, s.isClient() && a.contested(l)
+	ordered, claims := a.streams, s.isClient() && a.contested(q)
 	switch {
-	case !s.far() && ordered.turnstile.Has(d):
-		a.remote.gaveBack(l, 1)
+	case !s.isRemote() && ordered.turnstile.Has(d):
+		a.remote.gaveBack(q, 1)
 		a.dropDuplicate(d, by)
 		return true, true
 	case claims && (ordered.claimed(s) || s.AwaitComplete()):
@@ -186,7 +187,7 @@ func (x anycast) bindOrdered(a *Address, l *lane, d *links.Delivery, s *Destinat
 	ordered.waiting++
 	ordered.relayedTo(s, d)
 	if claims {
-		w.worker, w.until = s, now(by)+answerTimeout(l.roundTrip())
+		w.worker, w.until = s, now(by)+answerTimeout(q.roundTrip())
 		ordered.claims = append(ordered.claims, w)
 		s.uses(1)
 		a.useRemote() // which has the claim expire
@@ -194,13 +195,13 @@ func (x anycast) bindOrdered(a *Address, l *lane, d *links.Delivery, s *Destinat
 	return true, true
 }
 
-// roundTrip is that to the router where the messages of the lane come from; 0 for this one.
-func (l *lane) roundTrip() int64 {
+// roundTrip is that to the router where the messages of the queue come from; 0 for this one.
+func (q *queue) roundTrip() int64 {
 	switch {
-	case l.router != nil:
-		return l.router.Trip()
-	case l.source != nil:
-		return l.source.RTT
+	case q.router != nil:
+		return q.router.Trip()
+	case q.source != nil:
+		return q.source.RTT
 	}
 	return 0
 }
@@ -212,7 +213,7 @@ func (s *Destination) roundTrip() int64 {
 		return 0
 	case s.partner != nil:
 		return s.partner.Trip()
-	case s.far():
+	case s.isRemote():
 		return s.Hop().RTT()
 	}
 	return s.Link().Conn().RTT()
@@ -264,19 +265,19 @@ func (w *workerWait) Pass(by *transport.Conn, ordered bool) (done bool) {
 	a.streams.endClaims(func(o *workerWait) bool { return o == w }, by)
 	a.streams.waiting--
 	w.d.Ordered = ordered
-	a.requeue([]entry{newEntry(w.d)}, a.laneOf, by)
+	a.requeue([]entry{newEntry(w.d)}, a.queueOf, by)
 	a.rematch(by)
 	a.unlock(by)
 	return false
 }
 
-// Recall takes the stream out of the lane that Pass has put it into, if it is still there.
+// Recall takes the stream out of the queue that Pass has put it into, if it is still there.
 func (w *workerWait) Recall(by *transport.Conn, giveBack bool) {
 	a, found := w.a, false
 	a.mu.Lock()
-	for _, l := range a.waits.others {
-		if l.Ordered {
-			found = a.waits.takeOut(l, w.d, a.remote) || found
+	for _, q := range a.waits.others {
+		if q.Ordered {
+			found = a.waits.takeOut(q, w.d, a.remote) || found
 		}
 	}
 	a.unlock(by)
@@ -296,7 +297,8 @@ func (w *workerWait) Recall(by *transport.Conn, giveBack bool) {
 func (x *streams) relayedTo(s *Destination, d *links.Delivery) {
 	if x != nil {
 		if u := x.uploads[d.From()]; u != nil && u.d == d {
-			if u.via = s; s.isClient() {
+			u.via = s
+			if s.isClient() {
 				u.via = nil
 			}
 		}
@@ -306,14 +308,14 @@ func (x *streams) relayedTo(s *Destination, d *links.Delivery) {
 // mayMove reports whether s is an alternative for a stranded stream. At a closest address both s and its present
 // place must be among the nearest, or it could not come back there. This router cannot know that for an earlier one.
 func (a *Address) mayMove(u *upload, s *Destination) bool {
-	if !u.lane.may(s) || s == u.via || u.via == nil && s.isClient() {
+	if !u.queue.may(s) || s == u.via || u.via == nil && s.isClient() {
 		return false
 	}
 	if a.Distribution != Closest {
 		return true
 	}
-	from := u.lane.Provenance
-	return !a.returnsFurther(from, a.remote.sourceOf(from)) && s.cost == a.dests.nearest(&u.lane, a.remote) && (u.via == nil || u.via.cost == s.cost)
+	from := u.queue.Provenance
+	return !a.returnsFurther(from, a.remote.sourceOf(from)) && s.cost == a.dests.nearest(&u.queue, a.remote) && (u.via == nil || u.via.cost == s.cost)
 }
 
 const maxRecallDoublings = 5
@@ -325,7 +327,7 @@ func (a *Address) recallStranded(by *transport.Conn) {
 		return
 	}
 	for _, s := range a.dests.list {
-		if s.credit() <= 0 || s.Partial() || s.lag.isSkipped() || s.far() && s.partner == nil {
+		if s.credit() <= 0 || s.Partial() || s.lag.isSkipped() || s.isRemote() && s.partner == nil {
 			continue
 		}
 		i := slices.IndexFunc(x.stranded, func(u *upload) bool { return now(by) >= u.recallAt && a.mayMove(u, s) })

@@ -5,11 +5,11 @@ import (
 	"sluice/router/credit"
 )
 
-// Which lane a message of a balanced or closest address waits in, and which lane goes next.
+// Which queue a message of a balanced or closest address waits in, and which queue goes next.
 
-// laneOf returns the lane of d, which is made for the first. A router that is back after it
-// was lost is another one, and its messages have another lane.
-func (a *Address) laneOf(d *links.Delivery) *lane {
+// queueOf returns the queue of d, which is made for the first. A router that is back after it
+// was lost is another one, and its messages have another queue.
+func (a *Address) queueOf(d *links.Delivery) *queue {
 	if d.Provenance == (links.Provenance{}) && d.Round() == links.RoundNone || d.Shares() > 0 { // a shared subscription takes messages back to their side
 		return &a.waits.plain
 	}
@@ -17,59 +17,59 @@ func (a *Address) laneOf(d *links.Delivery) *lane {
 	if x := a.hooks.Exchange; x != nil && d.Origin != 0 {
 		entry = x.Router(d.Origin)
 	}
-	want := lane{Provenance: d.Provenance, source: a.remote.sourceOf(d.Provenance), round: d.Round()}
+	want := queue{Provenance: d.Provenance, source: a.remote.sourceOf(d.Provenance), round: d.Round()}
 	if want.Here {
 		want.router = entry
 	} else if entry != nil {
-		want.flags = laneRelayed
+		want.flags = queueRelayed
 	}
-	return a.waits.lane(&want)
+	return a.waits.queue(&want)
 }
 
-// lane returns the lane that is like want, which is made for the first delivery.
-func (w *waiting) lane(want *lane) *lane {
-	alike := func(l *lane) bool {
-		return l.Provenance == want.Provenance && l.source == want.source && l.round == want.round &&
-			l.router == want.router && l.relayed() == want.relayed()
+// queue returns the queue that is like want, which is made for the first delivery.
+func (w *waiting) queue(want *queue) *queue {
+	alike := func(q *queue) bool {
+		return q.Provenance == want.Provenance && q.source == want.source && q.round == want.round &&
+			q.router == want.router && q.relayed() == want.relayed()
 	}
-	for _, l := range w.edges.of(want.Side) {
-		if alike(l) {
-			return l
+	for _, q := range w.edges.of(want.Side) {
+		if alike(q) {
+			return q
 		}
 	}
-	for _, l := range w.others {
-		if alike(l) {
-			return l
+	for _, q := range w.others {
+		if alike(q) {
+			return q
 		}
 	}
-	l := new(lane)
-	*l = *want
-	if l.Side != nil && l.isOrdinary() && len(w.others) > 0 { // a single edge connection needs no index
-		w.edgeLanes().add(l)
+	q := new(queue)
+	*q = *want
+	if q.Side != nil && q.isOrdinary() && len(w.others) > 0 { // a single edge connection needs no index
+		w.edgeQueues().add(q)
 	} else {
-		w.others = append(w.others, l)
+		w.others = append(w.others, q)
 	}
-	return l
+	return q
 }
 
-// unstick has each lane tried again.
+// unstick has each queue tried again.
 func (w *waiting) unstick() {
-	for l := range w.listed {
-		l.flags &^= laneStuck
+	for q := range w.listed {
+		q.flags &^= queueStuck
 	}
 	w.edges.unstick()
 }
 
-// pass takes a lane that cannot go on out of this round of matching.
-func (w *waiting) pass(l *lane) {
-	l.flags |= laneStuck
-	w.edges.pass(l)
+// pass takes a queue that cannot go on out of this round of matching.
+func (w *waiting) pass(q *queue) {
+	q.flags |= queueStuck
+	w.edges.pass(q)
 }
 
-// refuse notes that no destination takes the next message of l, and passes over the lanes that would fare alike.
-func (w *waiting) refuse(dests *destinations, l *lane) {
-	w.edges.refuse(dests, l)
-	if l.router == nil || dests.credit > 0 || l.Audience != nil || l.round != links.RoundNone {
+// refuse notes that no destination takes the next message of q, and passes over the queues that would fare alike.
+func (w *waiting) refuse(dests *destinations, q *queue) {
+	w.edges.refuse(dests, q)
+	if q.router == nil || dests.credit > 0 || q.Audience != nil || q.round != links.RoundNone {
 		return
 	}
 	for _, o := range w.others {
@@ -79,42 +79,42 @@ func (w *waiting) refuse(dests *destinations, l *lane) {
 	}
 }
 
-// first returns the lane whose turn it is, of those that are not stuck: that with
+// first returns the queue whose turn it is, of those that are not stuck: that with
 // the most urgent delivery, and among equals that of the router which has had least,
 // or else that with the oldest.
-func (w *waiting) first(c *remoteCredit) (first *lane) {
+func (w *waiting) first(c *remoteCredit) (first *queue) {
 	if w.count == 0 && w.edges.pending() == 0 {
 		return nil
 	}
-	consider := func(l *lane) {
-		if l.competes() && !l.stuck() && (first == nil || before(l, first, c)) {
-			first = l
+	consider := func(q *queue) {
+		if q.competes() && !q.stuck() && (first == nil || before(q, first, c)) {
+			first = q
 		}
 	}
-	for l := range w.listed {
-		consider(l)
+	for q := range w.listed {
+		consider(q)
 	}
 	w.edges.leaders(c, consider)
 	return first
 }
 
-func before(l, o *lane, c *remoteCredit) bool {
-	if l.Ordered != o.Ordered {
-		return l.Ordered
+func before(q, o *queue, c *remoteCredit) bool {
+	if q.Ordered != o.Ordered {
+		return q.Ordered
 	}
-	if p, q := l.urgency(), o.urgency(); p != q {
-		return p > q
+	if own, other := q.urgency(), o.urgency(); own != other {
+		return own > other
 	}
-	if first, differ := c.turns(l, o); differ {
+	if first, differ := c.turns(q, o); differ {
 		return first
 	}
-	return l.head().Before(o.head())
+	return q.head().Before(o.head())
 }
 
-// impatience is when the first message of another router has waited for too long, of which
+// returnDeadline is when the first message of another router has waited for too long, of which
 // receivers here have taken one last at taken; 0 for never. One that cannot go back at any time is
 // looked at again later.
-func (w *waiting) impatience(taken, now int64) (at int64) {
+func (w *waiting) returnDeadline(taken, now int64) (at int64) {
 	for _, l := range w.others {
 		if l.router == nil || l.count == 0 {
 			continue

@@ -62,12 +62,13 @@ func (a *Address) hasBacklog() bool {
 	return a.waits.count > 0 || a.remote.wanted() > 0 || a.retained.Load() > 0
 }
 
-func (s *Destination) vacant() bool { return s.Link() == nil && !s.far() }
+func (s *Destination) vacant() bool { return s.Link() == nil && !s.isRemote() }
 
 // keepPlace begins a vacancy for s, or renews it. It is called before s is removed.
 func (a *Address) keepPlace(s *Destination, by *transport.Conn) {
 	if v := a.vacancy(); v != nil {
-		if v.since = now(by); v.overdue {
+		v.since = now(by)
+		if v.overdue {
 			v.overdue = false
 			control{a}.announce(true)
 		}
@@ -113,8 +114,8 @@ func (a *Address) sweepVacancy(at int64) {
 
 // anyWaiting reports whether a message that waits at the address meets a condition.
 func (a *Address) anyWaiting(meets func(*links.Delivery) bool) bool {
-	for l := range a.lanes {
-		for entries := range l.queue.Levels() {
+	for q := range a.queues {
+		for entries := range q.entries.Levels() {
 			if slices.ContainsFunc(entries, func(e entry) bool { return meets(e.d) }) {
 				return true
 			}
@@ -145,8 +146,8 @@ func (v *vacancy) prolong(a *Address) bool {
 	if !v.alone || a.implicit().hasSubscribers() || !a.anyWaiting(stays) {
 		return false
 	}
-	for l := range a.lanes {
-		a.dropIf(l, causeReceiverLeft, func(d *links.Delivery) bool { return !stays(d) })
+	for q := range a.queues {
+		a.dropIf(q, causeReceiverLeft, func(d *links.Delivery) bool { return !stays(d) })
 	}
 	if !v.overdue {
 		v.overdue = true

@@ -8,15 +8,15 @@ import (
 	"sluice/links"
 )
 
-// waiting is the part of an address that has its lanes. Every change of one goes through this file, which keeps the totals,
+// waiting is the part of an address that has its queues. Every change of one goes through this file, which keeps the totals,
 // and tells the remoteCredit.
 type waiting struct {
-	plain  lane       // what entered the network here and may go to all destinations
-	others []*lane    // by provenance; those of a multicast address are at its destinations
-	edges  *edgeLanes // more of them; nil unless several edge connections send, or one has a request
-	count  int32      // messages in all lanes but those of the filter backlog
+	plain  queue       // what entered the network here and may go to all destinations
+	others []*queue    // by provenance; those of a multicast address are at its destinations
+	edges  *edgeQueues // more of them; nil unless several edge connections send, or one has a request
+	count  int32       // messages in all queues but those of the filter backlog
 
-	// What counts towards the marks. A delivery counts once, however many lanes have a share of it.
+	// What counts towards the marks. A delivery counts once, however many queues have a share of it.
 	messages int32
 	bytes    int64
 
@@ -26,89 +26,89 @@ type waiting struct {
 	dropping *[]dropping    // for unlock; nil if there are none
 }
 
-// fewLanes is how many lanes are kept for the next deliveries.
-const fewLanes = 2
+// fewQueues is how many queues are kept for the next deliveries.
+const fewQueues = 2
 
-// lanes goes through the lanes by provenance.
-func (w *waiting) lanes(yield func(*lane) bool) {
-	for l := range w.listed {
-		if !yield(l) {
+// queues goes through the queues by provenance.
+func (w *waiting) queues(yield func(*queue) bool) {
+	for q := range w.listed {
+		if !yield(q) {
 			return
 		}
 	}
 	if w.edges == nil {
 		return
 	}
-	for _, lanes := range w.edges.bySide {
-		for _, l := range lanes {
-			if !yield(l) {
+	for _, queues := range w.edges.bySide {
+		for _, q := range queues {
+			if !yield(q) {
 				return
 			}
 		}
 	}
 }
 
-// from goes through the lanes of a side, and through all that are listed: the caller picks.
-func (w *waiting) from(side *links.Side, yield func(*lane)) {
-	for l := range w.listed {
-		yield(l)
+// from goes through the queues of a side, and through all that are listed: the caller picks.
+func (w *waiting) from(side *links.Side, yield func(*queue)) {
+	for q := range w.listed {
+		yield(q)
 	}
-	for _, l := range w.edges.of(side) {
-		yield(l)
+	for _, q := range w.edges.of(side) {
+		yield(q)
 	}
 }
 
-// listed goes through the lanes that are not among edgeLanes.
-func (w *waiting) listed(yield func(*lane) bool) {
+// listed goes through the queues that are not among edgeQueues.
+func (w *waiting) listed(yield func(*queue) bool) {
 	if !yield(&w.plain) {
 		return
 	}
-	for _, l := range w.others {
-		if !yield(l) {
+	for _, q := range w.others {
+		if !yield(q) {
 			return
 		}
 	}
 }
 
-// sweep forgets lanes in which nothing waits, if there are more than a few.
+// sweep forgets queues in which nothing waits, if there are more than a few.
 func (w *waiting) sweep(few int) {
 	if len(w.others) > few {
-		w.others = slices.DeleteFunc(w.others, func(l *lane) bool { return l.count == 0 })
+		w.others = slices.DeleteFunc(w.others, func(q *queue) bool { return q.count == 0 })
 	}
 }
 
 // push puts an entry behind the others of its priority.
-func (w *waiting) push(l *lane, e entry, priority uint8, memory *buffers.Pool, c *remoteCredit) {
+func (w *waiting) push(q *queue, e entry, priority uint8, memory *buffers.Pool, c *remoteCredit) {
 	switch {
-	case w.fanOut == nil && !l.awaitsFilters():
+	case w.fanOut == nil && !q.awaitsFilters():
 		w.pin(e.d, memory)
-		if l.count == 0 && l.router == nil {
-			c.resume(l)
+		if q.count == 0 && q.router == nil {
+			c.resume(q)
 		}
 	case e.kind == ownedEntry:
 		e.d.Compact()
 	}
-	if w.fanOut != nil && e.growing() && !l.awaitsFilters() {
+	if w.fanOut != nil && e.growing() && !q.awaitsFilters() {
 		// Two streams would wait for each other if two receivers began them in different orders.
-		l.queue.Promote(priority, (*entry).growing)
+		q.entries.Promote(priority, (*entry).growing)
 	}
-	if r := l.rank; r != nil && !r.unparked {
+	if r := q.rank; r != nil && !r.unparked {
 		r.unparked = true
-		w.edges.unparked = append(w.edges.unparked, l)
+		w.edges.unparked = append(w.edges.unparked, q)
 	}
-	l.queue.Push(priority, e)
-	w.entered(l, &e, c)
+	q.entries.Push(priority, e)
+	w.entered(q, &e, c)
 }
 
 // putBack puts entries of one priority, which are in order, in front of the newer ones.
-func (w *waiting) putBack(l *lane, back []entry, priority uint8, c *remoteCredit) {
+func (w *waiting) putBack(q *queue, back []entry, priority uint8, c *remoteCredit) {
 	for i := range back {
-		w.entered(l, &back[i], c)
+		w.entered(q, &back[i], c)
 	}
-	if l.streams > 0 { // see push
-		priority = max(priority, l.priority())
+	if q.streams > 0 { // see push
+		priority = max(priority, q.priority())
 	}
-	l.queue.PutBack(priority, back, func(e, other *entry) bool {
+	q.entries.PutBack(priority, back, func(e, other *entry) bool {
 		if w.fanOut == nil {
 			return other.kind == shareEntry || e.d.Before(other.d)
 		}
@@ -117,36 +117,36 @@ func (w *waiting) putBack(l *lane, back []entry, priority uint8, c *remoteCredit
 	})
 }
 
-// pop takes the first entry out of l.
-func (w *waiting) pop(l *lane, c *remoteCredit) entry {
-	e := l.queue.Pop()
-	w.left(l, &e, c)
+// pop takes the first entry out of q.
+func (w *waiting) pop(q *queue, c *remoteCredit) entry {
+	e := q.entries.Pop()
+	w.left(q, &e, c)
 	return e
 }
 
-// popOne takes the first message out of l. Its entry is an owned one.
-func (w *waiting) popOne(l *lane, by *transport.Conn, c *remoteCredit) *links.Delivery {
-	d := l.head()
+// popOne takes the first message out of q. Its entry is an owned one.
+func (w *waiting) popOne(q *queue, by *transport.Conn, c *remoteCredit) *links.Delivery {
+	d := q.head()
 	if d.Len() == 1 {
-		return w.pop(l, c).d
+		return w.pop(q, c).d
 	}
 	one := d.Next(by)
-	w.gave(l, 1, one.Size(), c)
+	w.gave(q, 1, one.Size(), c)
 	return one
 }
 
-// gave counts n messages with so many bytes that have been bound from the first entry of l.
-func (w *waiting) gave(l *lane, n int, bytes int64, c *remoteCredit) {
-	e := l.queue.Peek()
+// gave counts n messages with so many bytes that have been bound from the first entry of q.
+func (w *waiting) gave(q *queue, n int, bytes int64, c *remoteCredit) {
+	e := q.entries.Peek()
 	e.left -= uint8(n)
-	w.add(l, -n, c)
+	w.add(q, -n, c)
 	if e.kind == ownedEntry {
 		w.messages -= int32(n)
 		w.bytes -= bytes
 		e.d.Shrink(bytes)
 	}
 	if e.left == 0 {
-		w.pop(l, c).finish()
+		w.pop(q, c).finish()
 	}
 }
 
@@ -158,19 +158,19 @@ func (e entry) finish() {
 	}
 }
 
-// exchangeHead replaces the share at the front of l by d, its branch.
-func (w *waiting) exchangeHead(l *lane, d *links.Delivery) {
-	e := l.queue.Peek()
+// exchangeHead replaces the share at the front of q by d, its branch.
+func (w *waiting) exchangeHead(q *queue, d *links.Delivery) {
+	e := q.entries.Peek()
 	w.charge(e, -1)
 	*e = newEntry(d)
 	w.charge(e, 1)
 }
 
-// takeOut takes d out of l, and reports whether it was there.
-func (w *waiting) takeOut(l *lane, d *links.Delivery, c *remoteCredit) (found bool) {
-	l.queue.Remove(func(e *entry) bool {
+// takeOut takes d out of q, and reports whether it was there.
+func (w *waiting) takeOut(q *queue, d *links.Delivery, c *remoteCredit) (found bool) {
+	q.entries.Remove(func(e *entry) bool {
 		if e.d == d {
-			w.left(l, e, c)
+			w.left(q, e, c)
 			found = true
 		}
 		return e.d == d
@@ -178,37 +178,37 @@ func (w *waiting) takeOut(l *lane, d *links.Delivery, c *remoteCredit) (found bo
 	return found
 }
 
-// entered counts an entry that begins to wait in l.
-func (w *waiting) entered(l *lane, e *entry, c *remoteCredit) {
-	w.add(l, int(e.left), c)
+// entered counts an entry that begins to wait in q.
+func (w *waiting) entered(q *queue, e *entry, c *remoteCredit) {
+	w.add(q, int(e.left), c)
 	w.charge(e, 1)
 	if e.isStream() {
-		l.streams++
+		q.streams++
 	}
 }
 
-// left counts an entry that has been taken out of l.
-func (w *waiting) left(l *lane, e *entry, c *remoteCredit) {
-	w.add(l, -int(e.left), c)
+// left counts an entry that has been taken out of q.
+func (w *waiting) left(q *queue, e *entry, c *remoteCredit) {
+	w.add(q, -int(e.left), c)
 	w.charge(e, -1)
 	if e.isStream() {
-		l.streams--
+		q.streams--
 	}
-	if l.count == 0 && w.fanOut != nil {
-		w.fanOut.laneEmptied()
+	if q.count == 0 && w.fanOut != nil {
+		w.fanOut.queueEmptied()
 	}
 }
 
-// add counts n more messages in l, or fewer.
-func (w *waiting) add(l *lane, n int, c *remoteCredit) {
-	l.count += int32(n)
-	if l.awaitsFilters() {
+// add counts n more messages in q, or fewer.
+func (w *waiting) add(q *queue, n int, c *remoteCredit) {
+	q.count += int32(n)
+	if q.awaitsFilters() {
 		return
 	}
 	w.count += int32(n)
-	w.edges.touch(l)
+	w.edges.touch(q)
 	if c != nil {
-		c.queued(l, n)
+		c.queued(q, n)
 	}
 }
 
@@ -222,7 +222,7 @@ func (w *waiting) charge(e *entry, sign int) {
 		w.messages -= int32(e.left)
 		w.bytes -= e.d.Resume()
 	case e.kind == shareEntry:
-		if bytes, counts := w.fanOut.weighShare(e, sign); counts {
+		if bytes, counts := w.fanOut.chargeShare(e, sign); counts {
 			w.messages += int32(sign) * int32(e.total)
 			w.bytes += int64(sign) * int64(bytes)
 		}
@@ -264,13 +264,13 @@ func (w *waiting) pin(d *links.Delivery, memory *buffers.Pool) {
 // park copies what waits out of the memory that it was read into.
 func (w *waiting) park() {
 	w.pinned = nil
-	for l := range w.listed {
-		l.park()
+	for q := range w.listed {
+		q.park()
 	}
 	if e := w.edges; e != nil {
-		for _, l := range e.unparked {
-			l.park()
-			l.rank.unparked = false
+		for _, q := range e.unparked {
+			q.park()
+			q.rank.unparked = false
 		}
 		e.unparked = emptied(e.unparked)
 	}

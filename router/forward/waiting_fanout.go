@@ -6,25 +6,25 @@ import (
 	"sluice/links"
 )
 
-// A fanOutLoad counts the messages of a multicast address, which wait in several lanes at once.
+// A fanOutLoad counts the messages of a multicast address, which wait in several queues at once.
 type fanOutLoad struct {
 	streams streamLoad
 	shared  map[*links.Delivery]sharedWeight
-	blocked map[*links.Receiver]struct{} // of edge connections, which wait for a lane to empty
+	blocked map[*links.Receiver]struct{} // of edge connections, which wait for a queue to empty
 }
 
 // A streamLoad counts the streams of an address towards its marks, until their copies are done with.
 type streamLoad struct{ messages, bytes atomic.Int64 }
 
-// A sharedWeight is what a delivery counts that has entries in several lanes.
+// A sharedWeight is what a delivery counts that has entries in several queues.
 type sharedWeight struct {
 	entries int32
 	bytes   uint32
 }
 
-// weighShare reports whether e is the first share of its delivery to come, or the last to go. F is nil if
+// chargeShare reports whether e is the first share of its delivery to come, or the last to go. F is nil if
 // e can have no siblings.
-func (f *fanOutLoad) weighShare(e *entry, sign int) (bytes uint32, counts bool) {
+func (f *fanOutLoad) chargeShare(e *entry, sign int) (bytes uint32, counts bool) {
 	if !e.siblings {
 		return e.bytes, true
 	}
@@ -35,7 +35,8 @@ func (f *fanOutLoad) weighShare(e *entry, sign int) (bytes uint32, counts bool) 
 	if !known {
 		weight.bytes = e.bytes
 	}
-	if weight.entries += int32(sign); weight.entries == 0 {
+	weight.entries += int32(sign)
+	if weight.entries == 0 {
 		delete(f.shared, e.d)
 	} else {
 		f.shared[e.d] = weight
@@ -43,8 +44,8 @@ func (f *fanOutLoad) weighShare(e *entry, sign int) (bytes uint32, counts bool) 
 	return weight.bytes, !known || weight.entries == 0
 }
 
-// laneEmptied has the blocked links ask for credit again.
-func (f *fanOutLoad) laneEmptied() {
+// queueEmptied has the blocked links ask for credit again.
+func (f *fanOutLoad) queueEmptied() {
 	for r := range f.blocked {
 		r.GateChanged(nil)
 	}

@@ -33,7 +33,8 @@ func (c *Links) Before(plain Forwarder, waypoint string) links.Forwarder {
 func (f *forwarder) Join(r *links.Receiver) {
 	f.link, f.of.conn = r, r.Conn()
 	f.of.senders[f] = struct{}{}
-	if f.jms = tether.IsJMS(r.Conn()); f.jms {
+	f.jms = tether.IsJMS(r.Conn())
+	if f.jms {
 		r.Watch(&links.Watch{Returned: f.returned, Withholds: f.withholds})
 	}
 	f.Forwarder.Join(r)

@@ -101,7 +101,8 @@ func (c *Links) Close(done func()) {
 		done()
 		return
 	}
-	if c.closed, c.closedAt = done, clock.Now(); len(c.targets) > 0 {
+	c.closed, c.closedAt = done, clock.Now()
+	if len(c.targets) > 0 {
 		c.User.Adopt(c, c.conn)
 	}
 	c.review()

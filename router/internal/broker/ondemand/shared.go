@@ -35,11 +35,13 @@ func (f *forwarder) parkShared(batch []*links.Delivery) (rest []*links.Delivery)
 	var previous *links.Delivery
 	for _, d := range batch {
 		if previous == nil || f.waypoint == "" && (!bytes.Equal(d.To(), previous.To()) || d.Phase() != previous.Phase()) {
-			if t = nil; f.waypoint != "" || d.Phase() == address.PhaseDefault {
+			t = nil
+			if f.waypoint != "" || d.Phase() == address.PhaseDefault {
 				t = f.sharedTarget(d)
 			}
 		}
-		if previous = d; t != nil {
+		previous = d
+		if t != nil {
 			d.AwaitBroker()
 		}
 		switch {
@@ -48,7 +50,8 @@ func (f *forwarder) parkShared(batch []*links.Delivery) (rest []*links.Delivery)
 		case t.parked.Len() > 0:
 			t.await(f, d)
 		default:
-			if t.await(f, d); t.interest.Address.Takes() { // just before the wait began
+			t.await(f, d)
+			if t.interest.Address.Takes() { // just before the wait began
 				t.interest.GateChanged(nil)
 			}
 		}
@@ -122,7 +125,8 @@ func (t *target) resume() bool {
 		return true
 	}
 	isQueue := t.refresh()
-	if t.interest.Await(); isQueue && !t.interest.Address.Takes() {
+	t.interest.Await()
+	if isQueue && !t.interest.Address.Takes() {
 		return false
 	}
 	if !t.of.conn.Opened() {
@@ -166,7 +170,8 @@ func (f *forwarder) returned(d *links.Delivery) {
 		c.Table.Past.Drop(d, messaging.Released)
 		return
 	}
-	if t.await(f, d); f.left {
+	t.await(f, d)
+	if f.left {
 		leftover.ChargeLink(c.User, f.link)
 	}
 	if c.closed != nil {

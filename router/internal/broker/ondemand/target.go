@@ -199,7 +199,8 @@ func (t *target) answer(_ transport.Link, _ *frames.Attach, why *amqp.Error) {
 
 // routesAnswered acts on the answer, unless the target has been forgotten meanwhile.
 func (t *target) routesAnswered(act func()) {
-	if t.asking = false; t.of.targets[t.key] == t {
+	t.asking = false
+	if t.of.targets[t.key] == t {
 		act()
 		t.of.review()
 	}

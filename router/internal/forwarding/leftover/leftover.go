@@ -119,13 +119,15 @@ func (a Account) update(by *transport.Conn, change func(*user)) {
 		u = &user{waiting: make(map[*links.Receiver]struct{}), backlogs: make(map[Backlog]float64)}
 		l.users[a.name] = u
 	}
-	if change(u); u.blocked() {
+	change(u)
+	if u.blocked() {
 		return
 	}
 	for r := range u.waiting {
 		r.GateChanged(by)
 	}
-	if clear(u.waiting); len(u.backlogs) == 0 {
+	clear(u.waiting)
+	if len(u.backlogs) == 0 {
 		delete(l.users, a.name)
 	}
 }
@@ -133,7 +135,8 @@ func (a Account) update(by *transport.Conn, change func(*user)) {
 // Wait reports whether a new link has to be limited. If so, it is woken when the limit ends.
 func (a Account) Wait(r *links.Receiver) (waits bool) {
 	a.with(func(u *user) {
-		if waits = u.blocked(); waits {
+		waits = u.blocked()
+		if waits {
 			u.waiting[r] = struct{}{}
 		}
 	})

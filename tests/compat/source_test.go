@@ -50,10 +50,14 @@ func TestGoAPI(t *testing.T) {
 			_, err := tool(v.source, apidiff, "-m", "-w", filepath.Join(dir, v.name), "sluice")
 			must(t, err)
 		}
-		breaks, err := tool(".", apidiff, "-m", "-incompatible", filepath.Join(dir, old.name), filepath.Join(dir, current.name))
+		report, err := tool(".", apidiff, "-m", "-incompatible", filepath.Join(dir, old.name), filepath.Join(dir, current.name))
 		must(t, err)
-		if breaks != "" {
-			t.Errorf("incompatible changes since %s; keep the old declarations in deprecated.go:\n%s", old.name, breaks)
+		// No program can name an internal type, so it may move. TestReachableMembers compares its members.
+		d := diffTypes(old.publicPackages(t), current.publicPackages(t))
+		for line := range strings.Lines(report) {
+			if !d.onlyMoves(strings.TrimSpace(line)) {
+				t.Errorf("incompatible change since %s; keep the old declaration in deprecated.go:\n%s", old.name, line)
+			}
 		}
 	})
 }

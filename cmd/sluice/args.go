@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"sluice/cmd/internal/command"
 )
 
 // flagsFirst moves the flags of a command before its other arguments, because
@@ -17,31 +19,31 @@ func flagsFirst(app *cli.App, args []string) []string {
 	if len(args) < 3 {
 		return args
 	}
-	command := app.Command(args[1])
-	if command == nil {
+	cmd := app.Command(args[1])
+	if cmd == nil {
 		return args
 	}
 	head, words := args[:2], args[2:]
-	if len(command.Subcommands) > 0 {
-		name, others := cutSubcommand(command, words)
-		switch sub := command.Command(name); {
+	if len(cmd.Subcommands) > 0 {
+		name, others := cutSubcommand(cmd, words)
+		switch sub := cmd.Command(name); {
 		case sub != nil:
-			command, head, words = sub, slices.Concat(head, []string{name}), others
+			cmd, head, words = sub, slices.Concat(head, []string{name}), others
 		case name == "help" && len(others) > 0:
 			return flagsFirst(app, slices.Concat(head, others, []string{"--help"}))
 		case name == "help" || slices.Contains(words, "--help") || slices.Contains(words, "-h"):
 			return slices.Concat(head, []string{"--help"})
 		case name == "": // cli reports the options that no subcommand has
-			all := subcommandFlags(command)
+			all := subcommandFlags(cmd)
 			return slices.Concat(head, slices.DeleteFunc(slices.Clone(words), func(word string) bool {
 				option, _, _ := strings.Cut(word, "=")
-				return !strings.HasPrefix(word, "-") || flagNamed(all, option) != nil
+				return !strings.HasPrefix(word, "-") || command.FlagNamed(all, option) != nil
 			}))
 		default:
 			return slices.Concat(head, []string{"--", name})
 		}
 	}
-	return slices.Concat(head, sortWords(command, words))
+	return slices.Concat(head, sortWords(cmd, words))
 }
 
 // sortWords returns the options of a command, and then its arguments.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"sluice/cmd/internal/command"
 	"sluice/router/control/auth"
 )
 
@@ -62,12 +63,12 @@ func modern(app *cli.App, args []string) ([]string, error) {
 	if len(args) < 3 {
 		return args, nil
 	}
-	command := app.Command(args[1])
-	if command == nil {
+	cmd := app.Command(args[1])
+	if cmd == nil {
 		return args, nil
 	}
-	tools := command.Name == "stat" || command.Name == "manage" || command.Name == "reload"
-	if !tools && command.Name != "run" {
+	tools := cmd.Name == "stat" || cmd.Name == "manage" || cmd.Name == "reload"
+	if !tools && cmd.Name != "run" {
 		return args, nil
 	}
 	out, secure := slices.Clone(args[:2]), false
@@ -78,24 +79,24 @@ func modern(app *cli.App, args []string) ([]string, error) {
 			break
 		}
 		name, value, given := strings.Cut(arg, "=")
-		if text := notHere[command.Name][name]; text != "" {
-			return nil, usagef("%s is not supported; %s", name, text)
+		if text := notHere[cmd.Name][name]; text != "" {
+			return nil, command.Usagef("%s is not supported; %s", name, text)
 		}
 		now, is := former[name]
-		switch takes := tools && valued(command, name); {
-		case !is || !tools || has(command, name):
+		switch takes := tools && valued(cmd, name); {
+		case !is || !tools || has(cmd, name):
 			out = append(out, arg)
 			if takes && !given && i+1 < len(args) { // a value that may look like an option
 				i++
-				out = append(out, seconds(command, name, args[i]))
+				out = append(out, seconds(cmd, name, args[i]))
 			} else if takes && given {
-				out[len(out)-1] = name + "=" + seconds(command, name, value)
+				out[len(out)-1] = name + "=" + seconds(cmd, name, value)
 			}
 			continue
-		case !valued(command, now.name):
+		case !valued(cmd, now.name):
 			out = append(out, now.name)
 		case !given && i+1 == len(args):
-			return nil, usagef("%s needs a value", name)
+			return nil, command.Usagef("%s needs a value", name)
 		default:
 			if !given {
 				i++

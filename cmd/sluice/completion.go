@@ -8,6 +8,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"sluice/cmd/internal/admincmd"
+	"sluice/cmd/internal/command"
+	"sluice/cmd/internal/configcmd"
 	"sluice/cmd/internal/stat"
 	"sluice/router/control/schema"
 )
@@ -60,10 +63,9 @@ complete -c sluice -f -a '(__sluice_complete)'
 
 func completionCommand() *cli.Command {
 	return &cli.Command{
-		Name:         "completion",
-		Usage:        "print a shell completion script",
-		ArgsUsage:    "bash | zsh | fish",
-		OnUsageError: usageError,
+		Name:      "completion",
+		Usage:     "print a shell completion script",
+		ArgsUsage: "bash | zsh | fish",
 		Description: "Packages install these scripts. If you have built sluice yourself, save the script where\n" +
 			"your shell looks for it.\n\n" +
 			"Examples:\n" +
@@ -73,7 +75,7 @@ func completionCommand() *cli.Command {
 		Action: func(c *cli.Context) error {
 			script := completions[c.Args().First()]
 			if script == "" || c.NArg() != 1 {
-				return usagef("completion needs the name of a shell: bash, zsh or fish")
+				return command.Usagef("completion needs the name of a shell: bash, zsh or fish")
 			}
 			fmt.Fprint(c.App.Writer, script)
 			return nil
@@ -85,9 +87,8 @@ func completionCommand() *cli.Command {
 // to that which is to be completed.
 func completeCommand() *cli.Command {
 	return &cli.Command{
-		Name:         "complete",
-		Hidden:       true,
-		OnUsageError: usageError,
+		Name:   "complete",
+		Hidden: true,
 		Action: func(c *cli.Context) error {
 			for _, w := range complete(c.App, c.Args().Slice()) {
 				fmt.Fprintf(c.App.Writer, "%s\t%s\n", w.text, w.about)
@@ -118,35 +119,35 @@ func complete(app *cli.App, words []string) (found []word) {
 		}
 		return found
 	}
-	command := app.Command(words[0])
-	if command == nil {
+	cmd := app.Command(words[0])
+	if cmd == nil {
 		return nil
 	}
-	if len(command.Subcommands) > 0 {
-		name, rest := cutSubcommand(command, words[1:len(words)-1])
-		all := subcommandFlags(command)
-		switch sub, f := command.Command(name), flagNamed(all, words[len(words)-2]); {
+	if len(cmd.Subcommands) > 0 {
+		name, rest := cutSubcommand(cmd, words[1:len(words)-1])
+		all := subcommandFlags(cmd)
+		switch sub, f := cmd.Command(name), command.FlagNamed(all, words[len(words)-2]); {
 		case sub != nil:
-			command, words = sub, slices.Concat(words[:1], rest, []string{last})
+			cmd, words = sub, slices.Concat(words[:1], rest, []string{last})
 		case name != "":
 			return nil
 		case f != nil && takesValue(f):
-			command = all
+			cmd = all
 		default:
-			for _, sub := range command.Subcommands {
+			for _, sub := range cmd.Subcommands {
 				offer(sub.Name, sub.Usage)
 			}
 			return found
 		}
 	}
-	if f := flagNamed(command, words[len(words)-2]); f != nil && takesValue(f) {
-		for _, v := range valuesOf(command, f.Names()[0]) {
+	if f := command.FlagNamed(cmd, words[len(words)-2]); f != nil && takesValue(f) {
+		for _, v := range valuesOf(cmd, f.Names()[0]) {
 			offer(v, "")
 		}
 		return found
 	}
 	if strings.HasPrefix(last, "-") {
-		for _, f := range command.Flags {
+		for _, f := range cmd.Flags {
 			if v, ok := f.(cli.VisibleFlag); ok && !v.IsVisible() {
 				continue
 			}
@@ -156,26 +157,26 @@ func complete(app *cli.App, words []string) (found []word) {
 		offer("--help", "show help")
 		return found
 	}
-	switch before := argumentsOf(command, words[1:len(words)-1]); {
-	case len(before) == 1 && command.Name == "context" && before[0] != "add" && before[0] != "list":
-		for _, name := range contextNames() {
+	switch before := argumentsOf(cmd, words[1:len(words)-1]); {
+	case len(before) == 1 && cmd.Name == "context" && before[0] != "add" && before[0] != "list":
+		for _, name := range command.ContextNames() {
 			offer(name, "")
 		}
 		return found
 	case len(before) > 0:
 		return nil
 	}
-	switch command.Name {
+	switch cmd.Name {
 	case "stat":
 		for _, v := range stat.Views {
 			offer(v.Name, v.About)
 		}
 	case "manage":
-		for _, o := range operations {
+		for _, o := range admincmd.Operations {
 			offer(o, "")
 		}
 	case "explain":
-		for _, e := range explained() {
+		for _, e := range configcmd.Explained() {
 			offer(e.FileName(), e.Doc)
 			if strings.HasPrefix(last, e.FileName()+".") {
 				for _, a := range e.Attributes {
@@ -184,11 +185,11 @@ func complete(app *cli.App, words []string) (found []word) {
 			}
 		}
 	case "context":
-		for _, verb := range contextVerbs {
+		for _, verb := range configcmd.ContextVerbs {
 			offer(verb, "")
 		}
 	case "users":
-		for _, verb := range slices.Sorted(maps.Keys(usersVerbs)) {
+		for _, verb := range slices.Sorted(maps.Keys(configcmd.UsersVerbs)) {
 			offer(verb, "")
 		}
 	case "completion":
@@ -202,17 +203,6 @@ func complete(app *cli.App, words []string) (found []word) {
 // shown are the commands that people type.
 func shown(app *cli.App) []*cli.Command {
 	return slices.DeleteFunc(slices.Clone(app.Commands), func(c *cli.Command) bool { return c.Hidden })
-}
-
-// flagNamed returns the flag that a word such as --count names, or nil.
-func flagNamed(c *cli.Command, word string) cli.Flag {
-	name := strings.TrimLeft(word, "-")
-	for _, f := range c.Flags {
-		if name != word && slices.Contains(f.Names(), name) {
-			return f
-		}
-	}
-	return nil
 }
 
 // takesValue tells whether the word behind a flag belongs to it.
@@ -229,7 +219,7 @@ func argumentsOf(c *cli.Command, words []string) (rest []string) {
 	for i := 0; i < len(words); i++ {
 		if !strings.HasPrefix(words[i], "-") {
 			rest = append(rest, words[i])
-		} else if f := flagNamed(c, words[i]); f != nil && takesValue(f) {
+		} else if f := command.FlagNamed(c, words[i]); f != nil && takesValue(f) {
 			i++
 		}
 	}
@@ -240,9 +230,9 @@ func argumentsOf(c *cli.Command, words []string) (rest []string) {
 func valuesOf(c *cli.Command, flag string) (values []string) {
 	switch flag {
 	case "output":
-		return outputFormats(c)
+		return command.OutputFormats(c)
 	case "context":
-		return contextNames()
+		return command.ContextNames()
 	case "log-format":
 		return []string{"console", "json"}
 	case "sasl":

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
+	"sluice/cmd/internal/command"
 	"sluice/cmd/internal/markdown"
 	"sluice/deploy"
 	"sluice/router/control/schema"
@@ -21,16 +22,15 @@ const mostColumns = 100
 
 func guideCommand() *cli.Command {
 	return &cli.Command{
-		Name:         "guide",
-		Usage:        "list the guide's chapters, or show one",
-		ArgsUsage:    "[CHAPTER]",
-		OnUsageError: usageError,
+		Name:      "guide",
+		Usage:     "list the guide's chapters, or show one",
+		ArgsUsage: "[CHAPTER]",
 		Description: "Without CHAPTER, lists the chapters. A unique prefix of a name is enough. Output to a file\n" +
 			"or pipe is Markdown.\n\n" +
 			"Examples:\n   sluice guide\n   sluice guide clients\n   sluice guide trouble",
 		Action: func(c *cli.Context) error {
 			if c.NArg() > 1 {
-				return usagef("guide takes only one CHAPTER; remove %q", c.Args().Get(1))
+				return command.Usagef("guide takes only one CHAPTER; remove %q", c.Args().Get(1))
 			}
 			if c.NArg() == 0 {
 				for _, ch := range deploy.Chapters() {
@@ -72,11 +72,11 @@ func chapterNamed(name string) (*deploy.Chapter, error) {
 	case len(found) == 1:
 		return &found[0], nil
 	case len(found) > 1:
-		return nil, usagef("several chapters begin with %q, such as %s and %s; type more of the name", name, found[0].Name, found[1].Name)
+		return nil, command.Usagef("several chapters begin with %q, such as %s and %s; type more of the name", name, found[0].Name, found[1].Name)
 	case near != "":
-		return nil, usagef("there is no chapter %q; did you mean %s?", name, near)
+		return nil, command.Usagef("there is no chapter %q; did you mean %s?", name, near)
 	}
-	return nil, usagef("there is no chapter %q; \"sluice guide\" lists the chapters", name)
+	return nil, command.Usagef("there is no chapter %q; \"sluice guide\" lists the chapters", name)
 }
 
 // show writes Markdown. On a terminal it is easy to read, with a pager if there is one.

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	"sluice/cmd/internal/command"
 )
 
 // The README and the guide name only commands, options, views and make targets that
@@ -83,7 +85,7 @@ func parsed(words []string, whole bool) error {
 		cancel()
 		err = app.RunContext(ctx, flagsFirst(app, words))
 	}
-	if err != nil && statusOf(err) == exitUsage {
+	if err != nil && command.StatusOf(err) == command.ExitUsage {
 		return err
 	}
 	return nil

@@ -5,18 +5,15 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
-)
 
-// connecting is the category of the options that all commands share that connect. They are
-// explained once, by "sluice options".
-const connecting = "connecting"
+	"sluice/cmd/internal/command"
+)
 
 // optionsCommand explains the options that many commands have.
 func optionsCommand() *cli.Command {
 	return &cli.Command{
-		Name:         "options",
-		Usage:        "describe the connection, authentication and TLS options",
-		OnUsageError: usageError,
+		Name:  "options",
+		Usage: "describe the connection, authentication and TLS options",
 		Description: "send, receive, tap, request, reply, bench, stat, trace, manage and context have these options.\n" +
 			"\"sluice context\" saves their values under a name.\n\n" +
 			"Examples:\n" +
@@ -24,10 +21,10 @@ func optionsCommand() *cli.Command {
 			"   sluice stat --url wss://router.example.com               # over a WebSocket\n" +
 			"   sluice stat --url amqps://router.example.com --user alice --password env:PASSWORD\n" +
 			"   sluice stat --url amqps://router.example.com --cacert ca.pem --cert me.pem --key me.key",
-		Flags: connectFlags(),
+		Flags: command.ConnectFlags(),
 		Action: func(c *cli.Context) error {
 			if c.NArg() > 0 {
-				return usagef("the command \"options\" takes no arguments; remove %q", c.Args().First())
+				return command.Usagef("the command \"options\" takes no arguments; remove %q", c.Args().First())
 			}
 			return cli.ShowSubcommandHelp(c)
 		},
@@ -55,7 +52,7 @@ func visibleOptions(c *cli.Command) (own []cli.Flag, common bool) {
 		if v, ok := f.(cli.VisibleFlag); ok && !v.IsVisible() {
 			continue
 		}
-		if g, ok := f.(cli.CategorizableFlag); ok && g.GetCategory() == connecting && c.Name != "options" {
+		if g, ok := f.(cli.CategorizableFlag); ok && g.GetCategory() == command.ConnectCategory && c.Name != "options" {
 			common = true
 			continue
 		}

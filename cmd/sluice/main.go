@@ -11,7 +11,13 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"sluice/cmd/internal/admincmd"
+	"sluice/cmd/internal/command"
+	"sluice/cmd/internal/configcmd"
+	"sluice/cmd/internal/meshcmd"
+	"sluice/cmd/internal/messagecmd"
 	"sluice/cmd/internal/render"
+	"sluice/cmd/internal/runcmd"
 	"sluice/cmd/internal/stat"
 	"sluice/router/control/schema"
 )
@@ -26,14 +32,16 @@ func sluice(args []string, stdout, stderr io.Writer) int {
 		err = app.RunContext(context.Background(), flagsFirst(app, args))
 	}
 	if err == nil {
-		return exitOK
+		return command.ExitOK
 	}
 	if text := err.Error(); text != "" {
 		fmt.Fprintf(stderr, "sluice: %s\n", render.Text(text))
 	}
-	return statusOf(err)
+	return command.StatusOf(err)
 }
 
+// newApp lists the commands. This package has only those about the program itself, such as its help; the others
+// are in cmd/internal/*cmd.
 func newApp(stdout, stderr io.Writer) *cli.App {
 	app := &cli.App{
 		Name:      "sluice",
@@ -56,9 +64,29 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 
 		DisableSliceFlagSeparator: true,
 		Commands: []*cli.Command{
-			runCommand(), checkCommand(), reloadCommand(), migrateCommand(), sendCommand(), receiveCommand(), tapCommand(), requestCommand(), replyCommand(), benchCommand(),
-			statCommand(), traceCommand(), manageCommand(), meshCommand(), usersCommand(), explainCommand(), contextCommand(), optionsCommand(), guideCommand(), versionCommand(),
-			completionCommand(), completeCommand(), manualCommand(),
+			runcmd.Run(assemble),
+			configcmd.Check(),
+			admincmd.Reload(),
+			configcmd.Migrate(),
+			messagecmd.Send(),
+			messagecmd.Receive(),
+			messagecmd.Tap(),
+			messagecmd.Request(),
+			messagecmd.Reply(),
+			messagecmd.Bench(),
+			admincmd.Stat(),
+			messagecmd.Trace(),
+			admincmd.Manage(),
+			meshcmd.Mesh(),
+			configcmd.Users(),
+			configcmd.Explain(),
+			configcmd.Context(),
+			optionsCommand(),
+			guideCommand(),
+			versionCommand(),
+			completionCommand(),
+			completeCommand(),
+			manualCommand(),
 		},
 		Action: func(c *cli.Context) error {
 			if c.NArg() > 0 {
@@ -71,14 +99,19 @@ func newApp(stdout, stderr io.Writer) *cli.App {
 		},
 	}
 	for _, c := range app.Commands {
-		c.HideHelpCommand = true // help and h may be addresses
-		c.CustomHelpTemplate = helpOf(c.Name, c)
+		applyDefaults(c.Name, c)
 		for _, sub := range c.Subcommands {
-			sub.HideHelpCommand = true
-			sub.CustomHelpTemplate = helpOf(c.Name+" "+sub.Name, sub)
+			applyDefaults(c.Name+" "+sub.Name, sub)
 		}
 	}
 	return app
+}
+
+// applyDefaults gives a command the help and the usage errors that all have in common.
+func applyDefaults(name string, c *cli.Command) {
+	c.HideHelpCommand = true // help and h may be addresses
+	c.CustomHelpTemplate = helpOf(name, c)
+	c.OnUsageError = usageError
 }
 
 func unknownCommand(app *cli.App, name string) error {
@@ -87,9 +120,9 @@ func unknownCommand(app *cli.App, name string) error {
 		names = append(names, c.Name)
 	}
 	if near := schema.Nearest(name, names); near != "" {
-		return usagef("unknown command %q; did you mean %s?", name, near)
+		return command.Usagef("unknown command %q; did you mean %s?", name, near)
 	}
-	return usagef("unknown command %q; use one of %s", name, strings.Join(names, ", "))
+	return command.Usagef("unknown command %q; use one of %s", name, strings.Join(names, ", "))
 }
 
 // usageError replaces the default, which prints the whole help after every
@@ -99,24 +132,24 @@ func usageError(c *cli.Context, err error, _ bool) error {
 	if name, ok := strings.CutPrefix(text, "flag provided but not defined: -"); ok {
 		name = strings.TrimLeft(name, "-")
 		if parent := parentOf(c); parent != nil && has(subcommandFlags(parent), dashes(name)) {
-			return usagef("%s does not apply to %q", dashes(name), commandLine(c))
+			return command.Usagef("%s does not apply to %q", dashes(name), commandLine(c))
 		}
 		var known []string
 		for _, f := range flagsOf(c) {
 			known = append(known, f.Names()...)
 		}
 		if near := schema.Nearest(name, known); near != "" {
-			return usagef("unknown option %s; did you mean %s?", dashes(name), dashes(near))
+			return command.Usagef("unknown option %s; did you mean %s?", dashes(name), dashes(near))
 		}
-		return usagef("unknown option %s; see \"%s --help\"", dashes(name), commandLine(c))
+		return command.Usagef("unknown option %s; see \"%s --help\"", dashes(name), commandLine(c))
 	}
 	if name, ok := strings.CutPrefix(text, "flag needs an argument: -"); ok {
-		return usagef("%s needs a value; use %s", dashes(strings.TrimLeft(name, "-")), valueWords(c, strings.TrimLeft(name, "-")))
+		return command.Usagef("%s needs a value; use %s", dashes(strings.TrimLeft(name, "-")), valueWords(c, strings.TrimLeft(name, "-")))
 	}
 	if m := invalidValue.FindStringSubmatch(text); m != nil {
-		return usagef("%s %q is not valid; use %s", dashes(m[2]), m[1], valueWords(c, m[2]))
+		return command.Usagef("%s %q is not valid; use %s", dashes(m[2]), m[1], valueWords(c, m[2]))
 	}
-	return usagef("%s", text)
+	return command.Usagef("%s", text)
 }
 
 // invalidValue is what package flag says of a value that it cannot parse.

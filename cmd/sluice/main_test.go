@@ -5,16 +5,16 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
+	"sluice/cmd/internal/command"
+	"sluice/cmd/internal/runcmd"
 	"sluice/router"
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
@@ -96,72 +96,13 @@ func TestFormerCommandLines(t *testing.T) {
 	}
 }
 
-// Percentiles are within the width of a bucket of the exact ones.
-func TestHistogramIsLikeASortedList(t *testing.T) {
-	var a, b histogram
-	var all []time.Duration
-	for i := range 20000 {
-		d := time.Duration(rand.Int64N(1 << rand.IntN(40)))
-		all = append(all, d)
-		if i%2 == 0 {
-			a.add(d)
-		} else {
-			b.add(d)
-		}
-	}
-	a.merge(&b)
-	slices.Sort(all)
-	for _, p := range []float64{.001, .5, .9, .99, .999, 1} {
-		exact := all[max(0, int(p*float64(len(all))+.999999)-1)]
-		got := a.percentile(p)
-		if diff := (got - exact).Abs(); diff > exact/subBuckets+1 {
-			t.Errorf("p%v: %v, want %v", p*100, got, exact)
-		}
-	}
-	if a.max != all[len(all)-1] || a.n != uint64(len(all)) {
-		t.Errorf("max %v, n %d", a.max, a.n)
-	}
-	if new(histogram).percentile(.5) != 0 {
-		t.Error("an empty histogram has a median")
-	}
-	a.add(1<<63 - 1) // does not panic
-	a.add(-1)
-}
-
-func TestSequence(t *testing.T) {
-	var s sequence
-	for _, n := range []uint64{0, 1, 3, 2, 3, 200, 1 << 40} {
-		s.see(n)
-	}
-	if s.distinct != 5 || s.duplicates != 1 || s.disorder != 2 || s.next != 201 {
-		t.Errorf("%+v", s)
-	}
-}
-
-func TestLimit(t *testing.T) {
-	now := time.Unix(1000, 0)
-	l := newLimit(10)
-	for i := range 5 {
-		if got, want := l.wait(now), time.Duration(i)*100*time.Millisecond; got != want {
-			t.Errorf("event %d: wait %v, want %v", i, got, want)
-		}
-	}
-	// Who is late catches up.
-	if got := l.wait(now.Add(time.Second)); got != -500*time.Millisecond {
-		t.Errorf("late: %v", got)
-	}
-	none := newLimit(0)
-	if none.wait(now) != 0 {
-		t.Error("no limit waits")
-	}
-}
-
 // fakeRouter is a process that ends only when told.
 type fakeRouter struct {
-	started  chan struct{}
-	stopping chan struct{}
-	end      chan error
-	reloads  chan *config.Config
+	started   chan struct{}
+	stopping  chan struct{}
+	end       chan error
+	reloads   chan *config.Config
+	readiness func() string
 }
 
 func (f *fakeRouter) Run(ctx context.Context) error {
@@ -180,7 +121,7 @@ func (f *fakeRouter) OnReloadRequest(func(bool) (router.Reloaded, config.Problem
 
 func (f *fakeRouter) ReloadFailed(error) {}
 func (f *fakeRouter) LogsChanged()       {}
-func (f *fakeRouter) Readiness() string  { return "" }
+func (f *fakeRouter) Readiness() string  { return f.readiness() }
 
 // syncBuffer is a buffer that may be read while it is written.
 type syncBuffer struct {
@@ -204,10 +145,16 @@ func (s *syncBuffer) String() string {
 // are for the whole process.
 func runFake(t *testing.T, args ...string) (f *fakeRouter, log *syncBuffer, status chan int) {
 	t.Helper()
-	f = &fakeRouter{make(chan struct{}), make(chan struct{}), make(chan error, 1), make(chan *config.Config, 1)}
+	return runFakeWith(t, func() string { return "" }, args...)
+}
+
+// runFakeWith is runFake for a router that may not be ready at once.
+func runFakeWith(t *testing.T, readiness func() string, args ...string) (f *fakeRouter, log *syncBuffer, status chan int) {
+	t.Helper()
+	f = &fakeRouter{make(chan struct{}), make(chan struct{}), make(chan error, 1), make(chan *config.Config, 1), readiness}
 	old := assemble
 	t.Cleanup(func() { assemble = old })
-	assemble = func(*config.Config, *logging.Logs, *measure.Crash) (process, error) { return f, nil }
+	assemble = func(*config.Config, *logging.Logs, *measure.Crash) (runcmd.Process, error) { return f, nil }
 	log, status = new(syncBuffer), make(chan int, 1)
 	go func() { status <- sluice(append([]string{"sluice", "run"}, args...), log, log) }()
 	<-f.started
@@ -226,7 +173,7 @@ func TestFirstSignalEndsInOrder(t *testing.T) {
 	kill(t, syscall.SIGTERM)
 	<-f.stopping
 	f.end <- nil
-	if got := <-status; got != exitOK {
+	if got := <-status; got != command.ExitOK {
 		t.Errorf("exit status %d", got)
 	}
 }
@@ -240,7 +187,7 @@ func TestSecondSignalEndsAtOnce(t *testing.T) {
 	for got < 0 {
 		select {
 		case got = <-status:
-		case <-time.After(again):
+		case <-time.After(100 * time.Millisecond):
 			kill(t, syscall.SIGINT)
 		}
 	}
@@ -258,7 +205,7 @@ func TestARouterThatFails(t *testing.T) {
 	kill(t, syscall.SIGTERM)
 	<-f.stopping
 	f.end <- errors.New("the deadline passed")
-	if got := <-status; got != exitFailed || !strings.Contains(log.String(), "sluice: the deadline passed") {
+	if got := <-status; got != command.ExitFailed || !strings.Contains(log.String(), "sluice: the deadline passed") {
 		t.Errorf("exit status %d, log:\n%s", got, log)
 	}
 }
@@ -311,7 +258,7 @@ func TestProfilesAreForThisMachineOnly(t *testing.T) {
 	<-status
 	for _, addr := range []string{"0.0.0.0:0", ":6060", "192.0.2.1:1", "x"} {
 		out := new(syncBuffer)
-		if got := sluice([]string{"sluice", "run", "--pprof", addr}, out, out); got != exitUsage {
+		if got := sluice([]string{"sluice", "run", "--pprof", addr}, out, out); got != command.ExitUsage {
 			t.Errorf("%s: exit status %d, %s", addr, got, out)
 		}
 	}

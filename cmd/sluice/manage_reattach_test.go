@@ -8,10 +8,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	goamqp "github.com/Azure/go-amqp"
 
 	"sluice/cmd/internal/client"
+	"sluice/cmd/internal/command"
 	"sluice/router"
 )
 
@@ -101,7 +103,8 @@ func TestReattach_UnderTraffic(t *testing.T) {
 			}
 			if _, ok := state.(*goamqp.StateAccepted); ok {
 				l.do(func() { l.accepted = append(l.accepted, next) })
-				err = sleep(ctx, drainInterval/20)
+				time.Sleep(5 * time.Millisecond) // many messages between two polls of the command
+				err = ctx.Err()
 			}
 		}
 		return err
@@ -147,9 +150,9 @@ func TestReattach_StuckReceiver(t *testing.T) {
 		waiting int
 	}{
 		{"other", 0, "no change is pending", 1},
-		{"q --wait 10ms", exitMessages, `the settings have not changed, because messages or senders are left after 10ms: 1 for "q" at the router`, 1},
+		{"q --wait 10ms", command.ExitMessages, `the settings have not changed, because messages or senders are left after 10ms: 1 for "q" at the router`, 1},
 		{"--wait 10ms --force", 0, "the new settings apply to 1 address at 1 router: q", 0},
-		{"--router B", exitUsage, "reattach applies to all routers", 0},
+		{"--router B", command.ExitUsage, "reattach applies to all routers", 0},
 	} {
 		stdout, stderr, status := typed(strings.Fields(fmt.Sprintf("manage reattach --url %s %s", r.URL(), c.args))...)
 		if v, _ := r.Inside().Address("M0q"); status != c.status || !strings.Contains(stdout+stderr, c.output) || v.Waiting != c.waiting {

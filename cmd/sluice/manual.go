@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"sluice/cmd/internal/command"
 	"sluice/router/control/schema"
 )
 
@@ -14,11 +15,10 @@ import (
 // of them: sluice(1), one for each command such as sluice-run(1), and sluice.conf(5).
 func manualCommand() *cli.Command {
 	return &cli.Command{
-		Name:         "manual",
-		Hidden:       true,
-		ArgsUsage:    "[PAGE]",
-		OnUsageError: usageError,
-		Description:  "Without PAGE, it lists the names of all pages.",
+		Name:        "manual",
+		Hidden:      true,
+		ArgsUsage:   "[PAGE]",
+		Description: "Without PAGE, it lists the names of all pages.",
 		Action: func(c *cli.Context) error {
 			pages := manual(c.App)
 			if c.NArg() == 0 {
@@ -33,7 +33,7 @@ func manualCommand() *cli.Command {
 					return nil
 				}
 			}
-			return usagef("there is no manual page %q; \"sluice manual\" lists the pages", c.Args().First())
+			return command.Usagef("there is no manual page %q; \"sluice manual\" lists the pages", c.Args().First())
 		},
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"sluice/cmd/internal/command"
 )
 
 // The guide's commands work where systemd's DynamicUser has made /var/lib/sluice a symbolic link.
@@ -38,7 +40,7 @@ func TestMeshBackup_SystemdLayout(t *testing.T) {
 			shell(layout)
 			initSite(t, dir)
 			shell("cp /var/lib/sluice/sluice.conf /etc/sluice")
-			token := strings.TrimSpace(meshAt(t, dir, exitOK, "", "invite", "shop", "--edge"))
+			token := strings.TrimSpace(meshAt(t, dir, command.ExitOK, "", "invite", "shop", "--edge"))
 
 			shell(backup)
 			if info, err := os.Stat(filepath.Join(root, "sluice-mesh.tar")); err != nil || info.Mode().Perm() != 0o600 {
@@ -49,7 +51,7 @@ func TestMeshBackup_SystemdLayout(t *testing.T) {
 			shell(restore)
 
 			r := runSite(t, filepath.Join(root, "etc/sluice"))
-			meshAt(t, filepath.Join(root, "shop"), exitOK, "", "join", token, "--via", r.Addrs()[0].String())
+			meshAt(t, filepath.Join(root, "shop"), command.ExitOK, "", "join", token, "--via", r.Addrs()[0].String())
 		})
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"sluice/cmd/internal/command"
 )
 
 // The commands that need running routers are tested in package enroll.
@@ -19,26 +21,26 @@ func TestMeshCACommands(t *testing.T) {
 			t.Errorf("mesh %v: status %d, %q; want %d, %q", args, got, out.String(), status, want)
 		}
 	}
-	mesh(exitOK, "Created", "init", "paris", "--address", "127.0.0.1:1")
-	mesh(exitUsage, "nothing to change", "update", "paris")
-	mesh(exitUsage, "revoke it", "update", "paris", "--address", "none")
-	mesh(exitUsage, "yes or no", "update", "paris", "--users", "maybe")
-	mesh(exitFailed, "interior site", "update", "paris", "--users", "no")
-	mesh(exitFailed, "no site", "update", "rome", "--address", "rome")
-	mesh(exitOK, "paris.example:55671", "update", "paris", "--address", "paris.example", "--client-hosts", "mq.example")
-	mesh(exitOK, "holds the CA; clients at mq.example:5671", "list")
-	mesh(exitOK, "via paris.example:55671", "invite", "rome")
-	mesh(exitFailed, "has joined", "move", "rome")
-	mesh(exitOK, "invitation of rome", "revoke", "rome")
-	mesh(exitFailed, "mesh move", "revoke", "paris")
+	mesh(command.ExitOK, "Created", "init", "paris", "--address", "127.0.0.1:1")
+	mesh(command.ExitUsage, "nothing to change", "update", "paris")
+	mesh(command.ExitUsage, "revoke it", "update", "paris", "--address", "none")
+	mesh(command.ExitUsage, "yes or no", "update", "paris", "--users", "maybe")
+	mesh(command.ExitFailed, "interior site", "update", "paris", "--users", "no")
+	mesh(command.ExitFailed, "no site", "update", "rome", "--address", "rome")
+	mesh(command.ExitOK, "paris.example:55671", "update", "paris", "--address", "paris.example", "--client-hosts", "mq.example")
+	mesh(command.ExitOK, "holds the CA; clients at mq.example:5671", "list")
+	mesh(command.ExitOK, "via paris.example:55671", "invite", "rome")
+	mesh(command.ExitFailed, "has joined", "move", "rome")
+	mesh(command.ExitOK, "invitation of rome", "revoke", "rome")
+	mesh(command.ExitFailed, "mesh move", "revoke", "paris")
 
-	mesh(exitUsage, "needs --finish", "rotate", "--force")
-	mesh(exitFailed, "never been rotated", "rotate", "--finish")
-	mesh(exitOK, "old and new key", "rotate")
-	mesh(exitOK, "being rotated", "list")
-	mesh(exitOK, "", "invite", "oslo")
-	mesh(exitOK, "void: oslo", "rotate", "--finish")
-	mesh(exitOK, "old key is deleted", "rotate", "--finish")
+	mesh(command.ExitUsage, "needs --finish", "rotate", "--force")
+	mesh(command.ExitFailed, "never been rotated", "rotate", "--finish")
+	mesh(command.ExitOK, "old and new key", "rotate")
+	mesh(command.ExitOK, "being rotated", "list")
+	mesh(command.ExitOK, "", "invite", "oslo")
+	mesh(command.ExitOK, "void: oslo", "rotate", "--finish")
+	mesh(command.ExitOK, "old key is deleted", "rotate", "--finish")
 
 	if err := os.CopyFS(backup, os.DirFS(dir)); err != nil {
 		t.Fatal(err)
@@ -46,7 +48,7 @@ func TestMeshCACommands(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, "ca.key")); err != nil {
 		t.Fatal(err)
 	}
-	mesh(exitFailed, "has no ca.key", "restore", root)
-	mesh(exitOK, "holds the CA", "restore", backup)
-	mesh(exitOK, "", "invite", "oslo")
+	mesh(command.ExitFailed, "has no ca.key", "restore", root)
+	mesh(command.ExitOK, "holds the CA", "restore", backup)
+	mesh(command.ExitOK, "", "invite", "oslo")
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/cmd/internal/command"
 	"sluice/router"
 	"sluice/router/control/config"
 )
@@ -42,46 +43,46 @@ func TestMeshClientCommands(t *testing.T) {
 		return r
 	}
 	const quiet = " --listen none --http none "
-	mesh("paris", "init paris --client-hosts *.example.com", exitUsage, "without wildcards")
-	mesh("paris", "init paris --client-listen :1", exitUsage, "needs --client-hosts")
-	mesh("paris", "init paris --address 127.0.0.1:1 --mesh-listen 127.0.0.1:0"+quiet, exitOK, "Created a mesh")
+	mesh("paris", "init paris --client-hosts *.example.com", command.ExitUsage, "without wildcards")
+	mesh("paris", "init paris --client-listen :1", command.ExitUsage, "needs --client-hosts")
+	mesh("paris", "init paris --address 127.0.0.1:1 --mesh-listen 127.0.0.1:0"+quiet, command.ExitOK, "Created a mesh")
 	via := " --via " + start("paris").Addrs()[0].String()
-	mesh("paris", "invite --client billing", exitFailed, "no site has a listener for clients")
-	mesh("paris", "invite --client --edge billing", exitUsage, "are for sites")
-	mesh("paris", "invite rome --users", exitUsage, "needs --edge")
+	mesh("paris", "invite --client billing", command.ExitFailed, "no site has a listener for clients")
+	mesh("paris", "invite --client --edge billing", command.ExitUsage, "are for sites")
+	mesh("paris", "invite rome --users", command.ExitUsage, "needs --edge")
 
-	token := mesh("paris", "invite shop --edge --client-hosts 127.0.0.1"+via, exitOK, "edge router shop")
-	mesh("shop", "join --client-hosts paris.example"+quiet+token, exitFailed, "has not approved")
-	mesh("shop", "join --client-listen 127.0.0.1:0"+quiet+token, exitOK, "accepts clients over TLS")
+	token := mesh("paris", "invite shop --edge --client-hosts 127.0.0.1"+via, command.ExitOK, "edge router shop")
+	mesh("shop", "join --client-hosts paris.example"+quiet+token, command.ExitFailed, "has not approved")
+	mesh("shop", "join --client-listen 127.0.0.1:0"+quiet+token, command.ExitOK, "accepts clients over TLS")
 	shop := start("shop").Addrs()[0].String()
 
-	token = mesh("paris", "invite --client billing --via "+shop, exitOK, "the client billing")
-	mesh("shop", "join "+token, exitFailed, "exists already")
-	mesh("billing", "join --listen none "+token, exitUsage, "remove --listen")
-	mesh("billing", "join"+via+" "+token, exitOK, "amqps://127.0.0.1:5671") // at the mesh port, which needs no uplink
-	run([]string{"stat", "general", "--context", "billing", "--url", "amqps://" + shop}, exitOK, "shop")
-	mesh("thief", "join"+via+" "+token, exitFailed, "used already")
-	mesh("billing", "renew", exitOK, "")
+	token = mesh("paris", "invite --client billing --via "+shop, command.ExitOK, "the client billing")
+	mesh("shop", "join "+token, command.ExitFailed, "exists already")
+	mesh("billing", "join --listen none "+token, command.ExitUsage, "remove --listen")
+	mesh("billing", "join"+via+" "+token, command.ExitOK, "amqps://127.0.0.1:5671") // at the mesh port, which needs no uplink
+	run([]string{"stat", "general", "--context", "billing", "--url", "amqps://" + shop}, command.ExitOK, "shop")
+	mesh("thief", "join"+via+" "+token, command.ExitFailed, "used already")
+	mesh("billing", "renew", command.ExitOK, "")
 	if err := os.Remove(filepath.Join(root, "billing", "keystore.p12")); err != nil {
 		t.Fatal(err)
 	}
-	mesh("billing", "renew", exitOK, "")
+	mesh("billing", "renew", command.ExitOK, "")
 	if _, err := os.Stat(filepath.Join(root, "billing", "keystore.p12")); err != nil {
 		t.Error(err)
 	}
-	mesh("shop", "renew", exitFailed, "directory of a site")
-	mesh("billing", "list", exitFailed, "directory of a client")
-	mesh("billing", "init x"+quiet, exitFailed, "exists already")
-	mesh("shop", "ca", exitOK, "BEGIN CERTIFICATE")
-	mesh("shop", fmt.Sprint("ca ", filepath.Join(root, "shop", "site.key")), exitFailed, "exists")
+	mesh("shop", "renew", command.ExitFailed, "directory of a site")
+	mesh("billing", "list", command.ExitFailed, "directory of a client")
+	mesh("billing", "init x"+quiet, command.ExitFailed, "exists already")
+	mesh("shop", "ca", command.ExitOK, "BEGIN CERTIFICATE")
+	mesh("shop", fmt.Sprint("ca ", filepath.Join(root, "shop", "site.key")), command.ExitFailed, "exists")
 	for _, name := range []string{"ca.pem", "ca.pem", "ca.p12", "ca.p12"} { // it replaces its own output
-		mesh("shop", "ca "+filepath.Join(root, name), exitOK, "")
+		mesh("shop", "ca "+filepath.Join(root, name), command.ExitOK, "")
 	}
-	mesh("shop", "ca "+filepath.Join(root, "shop", "site.pem"), exitFailed, "exists")
-	mesh("shop", "ca "+filepath.Join(root, "billing", "keystore.p12"), exitFailed, "exists")
-	mesh("paris", "list", exitOK, "billing")
-	mesh("paris", "update paris --client-hosts paris.example", exitOK, "meshClients: yes")
-	mesh("paris", "revoke shop", exitOK, "Revoked")
-	mesh("billing", "renew", exitOK, "no longer takes clients at 127.0.0.1:5671")
-	run([]string{"context", "list"}, exitOK, "amqps://paris.example:5671")
+	mesh("shop", "ca "+filepath.Join(root, "shop", "site.pem"), command.ExitFailed, "exists")
+	mesh("shop", "ca "+filepath.Join(root, "billing", "keystore.p12"), command.ExitFailed, "exists")
+	mesh("paris", "list", command.ExitOK, "billing")
+	mesh("paris", "update paris --client-hosts paris.example", command.ExitOK, "meshClients: yes")
+	mesh("paris", "revoke shop", command.ExitOK, "Revoked")
+	mesh("billing", "renew", command.ExitOK, "no longer takes clients at 127.0.0.1:5671")
+	run([]string{"context", "list"}, command.ExitOK, "amqps://paris.example:5671")
 }

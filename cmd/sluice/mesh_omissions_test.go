@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/cmd/internal/command"
 	"sluice/router"
 	"sluice/router/control/config"
 	"sluice/router/control/enroll"
@@ -26,7 +27,7 @@ func meshAt(t *testing.T, dir string, status int, want string, args ...string) s
 
 func initSite(t *testing.T, dir string) {
 	t.Helper()
-	meshAt(t, dir, exitOK, "Created", strings.Fields("init paris --address 127.0.0.1:1 --mesh-listen 127.0.0.1:0 --listen none --http none")...)
+	meshAt(t, dir, command.ExitOK, "Created", strings.Fields("init paris --address 127.0.0.1:1 --mesh-listen 127.0.0.1:0 --listen none --http none")...)
 }
 
 // runSite starts the router of the sluice.conf in dir, and waits until commands can reach it.
@@ -69,9 +70,9 @@ func TestMeshApply_Omissions(t *testing.T) {
 		off    = "turn authorization off"
 	)
 	without := func(text string) string { return strings.Replace(full, text, "", 1) }
-	apply("yaml", closed, exitOK, "Published")
-	apply("yaml", full, exitOK, "Published")
-	shown := meshAt(t, dir, exitOK, "enableVhostPolicy: yes", "show")
+	apply("yaml", closed, command.ExitOK, "Published")
+	apply("yaml", full, command.ExitOK, "Published")
+	shown := meshAt(t, dir, command.ExitOK, "enableVhostPolicy: yes", "show")
 
 	for _, c := range []struct{ format, text, want string }{
 		{"conf", "", ""}, {"yaml", "", ""}, {"json", "", ""},
@@ -92,15 +93,15 @@ func TestMeshApply_Omissions(t *testing.T) {
 		{"yaml", without(closed), `unavailable address "closed/#"`},
 	} {
 		t.Logf("%s: %q", c.format, c.text)
-		apply(c.format, c.text, exitFailed, c.want, "--yes")
+		apply(c.format, c.text, command.ExitFailed, c.want, "--yes")
 	}
-	apply("yaml", closed, exitFailed, off, "--dry-run")
-	meshAt(t, dir, exitFailed, off, "rollback")
-	meshAt(t, dir, exitOK, shown, "show")
+	apply("yaml", closed, command.ExitFailed, off, "--dry-run")
+	meshAt(t, dir, command.ExitFailed, off, "rollback")
+	meshAt(t, dir, command.ExitOK, shown, "show")
 
-	apply("yaml", vhosts+policy+"address: [{prefix: closed, distribution: balanced}]", exitOK, "", "--dry-run")
-	apply("yaml", closed+"policy: {enableVhostPolicy: true}\nvhost: [{hostname: acme}]", exitOK, "", "--dry-run") // the others' clients are refused
-	apply("yaml", closed+"policy: {enableVhostPolicy: false}", exitOK, "Published")
-	meshAt(t, dir, exitOK, "Published", "rollback")
-	apply("json", "{}", exitOK, "Published", "--force")
+	apply("yaml", vhosts+policy+"address: [{prefix: closed, distribution: balanced}]", command.ExitOK, "", "--dry-run")
+	apply("yaml", closed+"policy: {enableVhostPolicy: true}\nvhost: [{hostname: acme}]", command.ExitOK, "", "--dry-run") // the others' clients are refused
+	apply("yaml", closed+"policy: {enableVhostPolicy: false}", command.ExitOK, "Published")
+	meshAt(t, dir, command.ExitOK, "Published", "rollback")
+	apply("json", "{}", command.ExitOK, "Published", "--force")
 }

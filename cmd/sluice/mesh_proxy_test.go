@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/cmd/internal/command"
 	"sluice/router"
 	"sluice/router/control/config"
 )
@@ -81,7 +82,7 @@ func TestMeshJoin_Proxies(t *testing.T) {
 		t.Cleanup(func() { _ = r.Close() })
 		return r
 	}
-	mesh("paris", exitOK, "", strings.Fields("init paris --address 127.0.0.1:1 --mesh-listen 127.0.0.1:0 --listen none --http none")...)
+	mesh("paris", command.ExitOK, "", strings.Fields("init paris --address 127.0.0.1:1 --mesh-listen 127.0.0.1:0 --listen none --http none")...)
 	paris := start("paris").Addrs()[0].String()
 	https, ca := httpsInFrontOf(t, paris)
 	proxy, wss := tunnelTo(t, paris), "wss://"+https+"/mesh"
@@ -96,9 +97,9 @@ func TestMeshJoin_Proxies(t *testing.T) {
 			[]string{"--via", "wss://127.0.0.1:1/mesh", "--proxy", "u:secret@" + tunnelTo(t, https), "--https-ca", ca},
 		},
 	} {
-		join := []string{"join", mesh("paris", exitOK, "", "invite", c.site), "--listen", "127.0.0.1:0", "--http", "none"}
-		mesh(c.site, exitConnection, c.refusal, append(join, c.wrong...)...)
-		mesh(c.site, exitOK, "only outgoing", append(join, c.right...)...)
+		join := []string{"join", mesh("paris", command.ExitOK, "", "invite", c.site), "--listen", "127.0.0.1:0", "--http", "none"}
+		mesh(c.site, command.ExitConnection, c.refusal, append(join, c.wrong...)...)
+		mesh(c.site, command.ExitOK, "only outgoing", append(join, c.right...)...)
 		if text, _ := os.ReadFile(filepath.Join(root, c.site, "sluice.conf")); strings.Contains(string(text), "secret") {
 			t.Errorf("%s: the configuration holds the proxy's password", c.site)
 		}

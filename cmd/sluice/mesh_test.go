@@ -4,9 +4,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
+	"sluice/cmd/internal/command"
 	"sluice/router"
 	"sluice/router/control/config"
+	"sluice/router/control/enroll"
 )
 
 func TestMeshCommands(t *testing.T) {
@@ -31,9 +34,9 @@ func TestMeshCommands(t *testing.T) {
 		}
 		return c
 	}
-	mesh("paris", "init paris --listen :99999", exitUsage, "port must be")
-	mesh("paris", "init paris --edge", exitUsage, "does not apply")
-	mesh("paris", "init paris --address 127.0.0.1:1 --mesh-listen 127.0.0.1:0 --listen none --http none", exitOK, "Created a mesh")
+	mesh("paris", "init paris --listen :99999", command.ExitUsage, "port must be")
+	mesh("paris", "init paris --edge", command.ExitUsage, "does not apply")
+	mesh("paris", "init paris --address 127.0.0.1:1 --mesh-listen 127.0.0.1:0 --listen none --http none", command.ExitOK, "Created a mesh")
 	r, err := router.Start(router.Options{Config: load("paris")})
 	if err != nil {
 		t.Fatal(err)
@@ -41,24 +44,35 @@ func TestMeshCommands(t *testing.T) {
 	defer func() { _ = r.Close() }()
 	address := r.Addrs()[0].String()
 
-	token := mesh("paris", "invite rome --via "+address, exitOK, "interior router rome")
-	mesh("rome", "join --address 127.0.0.1:1 "+token, exitFailed, `"paris" has the address`)
-	mesh("rome", "join "+token, exitOK, "accepts other sites at 127.0.0.1:55671")
-	mesh("rome", "join "+token, exitOK, "unchanged")
-	mesh("thief", "join "+token, exitFailed, "used already")
+	token := mesh("paris", "invite rome --via "+address, command.ExitOK, "interior router rome")
+	mesh("rome", "join --address 127.0.0.1:1 "+token, command.ExitFailed, `"paris" has the address`)
+	mesh("rome", "join "+token, command.ExitOK, "accepts other sites at 127.0.0.1:55671")
+	mesh("rome", "join "+token, command.ExitOK, "unchanged")
+	mesh("thief", "join "+token, command.ExitFailed, "used already")
 	if c := load("rome"); len(c.Listeners) != 3 || !c.Connectors[0].DiscoverSites {
 		t.Errorf("rome: %+v", c)
 	}
-	mesh("shop", "join --via ws://"+address+"/mesh "+mesh("paris", "invite shop --edge", exitOK, ""), exitOK, "only outgoing")
+	mesh("shop", "join --via ws://"+address+"/mesh "+mesh("paris", "invite shop --edge", command.ExitOK, ""), command.ExitOK, "only outgoing")
 	if c := load("shop"); c.Router.Mode != config.EdgeMode || len(c.Listeners) != 2 || c.Connectors[0].TunnelSSLProfile != "mesh" {
 		t.Errorf("shop: %+v", c)
 	}
-	mesh("twin", "join --mesh-listen "+address+" "+mesh("paris", "invite twin --via "+address, exitOK, ""), exitOK, "only outgoing")
-	mesh("shop", "list", exitOK, "rome   interior  joined  127.0.0.1:55671")
-	mesh("shop", "invite x", exitFailed, `at site "paris"`)
-	mesh("paris", "invite rome", exitFailed, "joined already")
-	mesh("paris", "invite a/b", exitFailed, "cannot be the name")
-	mesh("paris", "revoke paris", exitFailed, "holds the CA")
-	mesh("paris", "revoke rome", exitOK, "Revoked")
-	mesh("paris", "list --json", exitOK, `"revoked"`)
+	mesh("twin", "join --mesh-listen "+address+" "+mesh("paris", "invite twin --via "+address, command.ExitOK, ""), command.ExitOK, "only outgoing")
+	mesh("shop", "list", command.ExitOK, "rome   interior  joined  127.0.0.1:55671")
+	mesh("shop", "invite x", command.ExitFailed, `at site "paris"`)
+	mesh("paris", "invite rome", command.ExitFailed, "joined already")
+	mesh("paris", "invite a/b", command.ExitFailed, "cannot be the name")
+	mesh("paris", "revoke paris", command.ExitFailed, "holds the CA")
+	mesh("paris", "revoke rome", command.ExitOK, "Revoked")
+	mesh("paris", "list --json", command.ExitOK, `"revoked"`)
+}
+
+func TestMeshRefusesImplausibleClock(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) { // whose clock starts in 2000
+		var out strings.Builder
+		status := sluice([]string{"sluice", "mesh", "init", "paris", "--dir", dir}, &out, &out)
+		if status != command.ExitFailed || !strings.Contains(out.String(), "clock says 2000-01-01") || enroll.Dir(dir).Has(enroll.CAFile) {
+			t.Errorf("status %d: %s", status, out.String())
+		}
+	})
 }

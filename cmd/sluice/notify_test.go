@@ -34,12 +34,15 @@ func listenAsManager(t *testing.T) (want func(news string)) {
 func TestServiceManagerHearsWhatARouterWaitsFor(t *testing.T) {
 	want := listenAsManager(t)
 	states := []string{"no other router has answered", "no other router has answered", ""}
-	newServiceManager().started(t.Context(), func() (why string) {
+	f, _, status := runFakeWith(t, func() (why string) {
 		why, states = states[0], states[1:]
 		return why
 	})
 	want("STATUS=Not ready: no other router has answered")
 	want("READY=1 STATUS=Ready")
+	kill(t, syscall.SIGTERM)
+	f.end <- nil
+	<-status
 }
 
 // systemd hears when the router serves, how a reload has ended, and how long the end may take.

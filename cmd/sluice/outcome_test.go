@@ -27,8 +27,8 @@ func TestOutcomeSurvivesTheClose(t *testing.T) {
 	noError(t, sender.Close(ctx))
 	for i := range receipts {
 		state, err := client.Outcome(ctx, &receipts[i])
-		if outcome, _ := outcomeOf(state); outcome != outcomeReleased {
-			t.Errorf("message %d is %s: %v", i, outcome, err)
+		if _, released := state.(*goamqp.StateReleased); !released {
+			t.Errorf("message %d is %T: %v", i, state, err)
 		}
 	}
 }

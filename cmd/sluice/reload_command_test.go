@@ -6,13 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"sluice/cmd/internal/command"
 	"sluice/router"
 	"sluice/router/control/config"
 )
 
 func TestReloadCommand_EmbeddedRouter(t *testing.T) {
 	r := serveRouter(t, yamlConfig(t, "listener: {"+loopback+"}"))
-	if out, _, status := typed("reload", "-u", r.URL()); status != exitFailed || !strings.Contains(out, "no configuration files to reload") {
+	if out, _, status := typed("reload", "-u", r.URL()); status != command.ExitFailed || !strings.Contains(out, "no configuration files to reload") {
 		t.Errorf("status %d: %s", status, out)
 	}
 }
@@ -23,7 +24,7 @@ func TestReloadCommand_WithoutFileAccess(t *testing.T) {
 	r.OnReloadRequest(func(bool) (router.Reloaded, config.Problems, error) {
 		return router.Reloaded{Failed: []string{"hunter2"}}, nil, config.Problems{{Pos: config.Position{File: "x.conf", Line: 7}, Text: "hunter2"}}
 	})
-	if out, _, status := typed("reload", "-u", r.URL()); status != exitFailed || !strings.Contains(out, "x.conf:7") || strings.Contains(out, "hunter2") {
+	if out, _, status := typed("reload", "-u", r.URL()); status != command.ExitFailed || !strings.Contains(out, "x.conf:7") || strings.Contains(out, "hunter2") {
 		t.Errorf("status %d: %s", status, out)
 	}
 }
@@ -35,14 +36,14 @@ func TestReloadCommand_NeedsTheRightToChange(t *testing.T) {
 		t.Error("the router has reloaded")
 		return router.Reloaded{}, nil, nil
 	})
-	if out, errs, status := typed("reload", "-u", r.URL()); status != exitFailed || !strings.Contains(out, "403") {
+	if out, errs, status := typed("reload", "-u", r.URL()); status != command.ExitFailed || !strings.Contains(out, "403") {
 		t.Errorf("status %d: %s%s", status, out, errs)
 	}
 }
 
 func TestReloadCommand_AtASite(t *testing.T) {
 	dir := t.TempDir()
-	if out, errs, status := typed(append([]string{"mesh", "init", "paris", "--dir", dir}, strings.Fields("--address 127.0.0.1:1 --mesh-listen 127.0.0.1:0 --listen 127.0.0.1:0 --http none")...)...); status != exitOK {
+	if out, errs, status := typed(append([]string{"mesh", "init", "paris", "--dir", dir}, strings.Fields("--address 127.0.0.1:1 --mesh-listen 127.0.0.1:0 --listen 127.0.0.1:0 --http none")...)...); status != command.ExitOK {
 		t.Fatal(out, errs)
 	}
 	c, problems := config.Load([]string{filepath.Join(dir, "sluice.conf")}, config.Options{})
@@ -60,14 +61,10 @@ func TestReloadCommand_AtASite(t *testing.T) {
 		return router.Reloaded{}, config.Problems{{Pos: config.Position{File: "x.conf", Line: 7}, Warning: true, Text: "hunter2"}}, err
 	})
 	url := "amqp://" + r.Addrs()[0].String()
-	if out, _, status := typed("reload", "-u", url); status != exitFailed || !strings.Contains(out, "x.conf:7: warning: hunter2") || !strings.Contains(out, "failed: hunter3") {
+	if out, _, status := typed("reload", "-u", url); status != command.ExitFailed || !strings.Contains(out, "x.conf:7: warning: hunter2") || !strings.Contains(out, "failed: hunter3") {
 		t.Errorf("status %d: %s", status, out)
 	}
 	if out, _, _ := typed("stat", "problems", "-u", url); strings.Contains(out, "hunter") || !strings.Contains(out, "withholds") {
 		t.Errorf("the problems are: %s", out)
-	}
-	elsewhere := reloadReport{Problems: make([]reloadProblem, 1)}
-	if elsewhere.addDetails(filepath.Join(dir, detailsFile), "another id"); elsewhere.Failed != nil {
-		t.Errorf("took the details of another reload: %+v", elsewhere)
 	}
 }

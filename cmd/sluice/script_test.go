@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"sluice/cmd/internal/command"
 )
 
 // The commands are tested by scripts under testdata: what people type, what
@@ -100,7 +102,7 @@ func TestUnknownCommandIsUsage(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer null.Close()
-	if got := sluice([]string{"sluice", "nonsense"}, null, null); got != exitUsage {
+	if got := sluice([]string{"sluice", "nonsense"}, null, null); got != command.ExitUsage {
 		t.Errorf("exit status %d", got)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"sluice/cmd/internal/command"
 )
 
 // allCommands yields every command that people type, with its full name such as "mesh init".
@@ -61,21 +63,9 @@ func cutSubcommand(c *cli.Command, words []string) (name string, rest []string) 
 		if !strings.HasPrefix(words[i], "-") {
 			return words[i], slices.Concat(words[:i], words[i+1:])
 		}
-		if f := flagNamed(all, words[i]); f != nil && takesValue(f) {
+		if f := command.FlagNamed(all, words[i]); f != nil && takesValue(f) {
 			i++
 		}
 	}
 	return "", words
-}
-
-// needSubcommand is the action of a command that has only subcommands.
-func needSubcommand(c *cli.Context) error {
-	var names []string
-	for _, sub := range c.Command.Subcommands {
-		names = append(names, sub.Name)
-	}
-	if name := c.Args().First(); name != "" {
-		return usagef("%s has no subcommand %.20q%s", c.Command.Name, name, known(name, names))
-	}
-	return usagef("%s needs a subcommand: %s", c.Command.Name, orList(names))
 }

@@ -4,6 +4,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"sluice/cmd/internal/command"
 )
 
 func TestSubcommandLines(t *testing.T) {
@@ -13,33 +15,33 @@ func TestSubcommandLines(t *testing.T) {
 		status int
 		want   string
 	}{
-		{"mesh", exitUsage, "needs a subcommand: init"},
-		{"mesh --dir DIR", exitUsage, "needs a subcommand"},
-		{"mesh --dir DIR invit x --edge", exitUsage, "did you mean invite"},
-		{"mesh --dir=DIR --colour", exitUsage, "unknown option --colour"},
-		{"complete -- mesh --output j", exitOK, "json\t"},
-		{"mesh --help", exitOK, "SUBCOMMANDS:"},
-		{"mesh help", exitOK, "SUBCOMMANDS:"},
-		{"help mesh", exitOK, "SUBCOMMANDS:"},
-		{"mesh invite --help", exitOK, "sluice mesh invite [OPTION]... NAME"},
-		{"mesh --dir DIR -h invite", exitOK, "--expires"},
-		{"mesh help invite", exitOK, "--expires"},
-		{"help mesh invite", exitOK, "--expires"},
-		{"mesh invite", exitUsage, `use "sluice mesh invite NAME"`},
-		{"mesh list x", exitUsage, "wrong number"},
-		{"mesh list --edge", exitUsage, `--edge does not apply to "sluice mesh list"`},
-		{"mesh list --colour", exitUsage, `see "sluice mesh list --help"`},
-		{"mesh invite x --expire 1h", exitUsage, "did you mean --expires"},
-		{"mesh invite x --expires", exitUsage, "needs a value"},
+		{"mesh", command.ExitUsage, "needs a subcommand: init"},
+		{"mesh --dir DIR", command.ExitUsage, "needs a subcommand"},
+		{"mesh --dir DIR invit x --edge", command.ExitUsage, "did you mean invite"},
+		{"mesh --dir=DIR --colour", command.ExitUsage, "unknown option --colour"},
+		{"complete -- mesh --output j", command.ExitOK, "json\t"},
+		{"mesh --help", command.ExitOK, "SUBCOMMANDS:"},
+		{"mesh help", command.ExitOK, "SUBCOMMANDS:"},
+		{"help mesh", command.ExitOK, "SUBCOMMANDS:"},
+		{"mesh invite --help", command.ExitOK, "sluice mesh invite [OPTION]... NAME"},
+		{"mesh --dir DIR -h invite", command.ExitOK, "--expires"},
+		{"mesh help invite", command.ExitOK, "--expires"},
+		{"help mesh invite", command.ExitOK, "--expires"},
+		{"mesh invite", command.ExitUsage, `use "sluice mesh invite NAME"`},
+		{"mesh list x", command.ExitUsage, "wrong number"},
+		{"mesh list --edge", command.ExitUsage, `--edge does not apply to "sluice mesh list"`},
+		{"mesh list --colour", command.ExitUsage, `see "sluice mesh list --help"`},
+		{"mesh invite x --expire 1h", command.ExitUsage, "did you mean --expires"},
+		{"mesh invite x --expires", command.ExitUsage, "needs a value"},
 		// Options may stand before the subcommand, and their values may look like one.
-		{"mesh --address list --dir DIR init help", exitOK, "Site help holds its CA, and accepts other sites at list:55671"},
-		{"mesh --edge --dir=DIR invite init", exitOK, "edge router init"},
-		{"mesh -ojson -dir DIR -- list", exitOK, `"name":"init"`},
-		{"complete -- mesh inv", exitOK, "invite\t"},
-		{"complete -- mesh --dir DIR inv", exitOK, "invite\t"},
-		{"complete -- mesh invite x --ex", exitOK, "--expires\t"},
-		{"manual sluice-mesh.1", exitOK, `sluice\-mesh\-join(1)`},
-		{"manual sluice-mesh-join.1", exitOK, `\-\-proxy`},
+		{"mesh --address list --dir DIR init help", command.ExitOK, "Site help holds its CA, and accepts other sites at list:55671"},
+		{"mesh --edge --dir=DIR invite init", command.ExitOK, "edge router init"},
+		{"mesh -ojson -dir DIR -- list", command.ExitOK, `"name":"init"`},
+		{"complete -- mesh inv", command.ExitOK, "invite\t"},
+		{"complete -- mesh --dir DIR inv", command.ExitOK, "invite\t"},
+		{"complete -- mesh invite x --ex", command.ExitOK, "--expires\t"},
+		{"manual sluice-mesh.1", command.ExitOK, `sluice\-mesh\-join(1)`},
+		{"manual sluice-mesh-join.1", command.ExitOK, `\-\-proxy`},
 	} {
 		args := []string{"sluice"}
 		for word := range strings.FieldsSeq(c.line) {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/urfave/cli/v2"
+
+	"sluice/cmd/internal/command"
 )
 
 // version is set by the linker: -X main.version=1.2.3.
@@ -65,16 +67,15 @@ func versionOf(info *debug.BuildInfo) string {
 
 func versionCommand() *cli.Command {
 	return &cli.Command{
-		Name:         "version",
-		Usage:        "print the version",
-		OnUsageError: usageError,
-		Description:  "Examples:\n   sluice version\n   sluice version -o json",
-		Flags:        objectFlags(),
+		Name:        "version",
+		Usage:       "print the version",
+		Description: "Examples:\n   sluice version\n   sluice version -o json",
+		Flags:       command.ObjectFlags(),
 		Action: func(c *cli.Context) error {
 			if c.NArg() > 0 {
-				return usagef("version takes no arguments; remove %q", c.Args().First())
+				return command.Usagef("version takes no arguments; remove %q", c.Args().First())
 			}
-			if done, err := writeValue(c, map[string]string{
+			if done, err := command.WriteValue(c, map[string]string{
 				"version": versionText(), "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH,
 			}); done {
 				return err

@@ -197,7 +197,7 @@ func TestDeadlinesDoNotFollowTheClock(t *testing.T) {
 func TestLibrariesInTheirPlaces(t *testing.T) {
 	places := map[string][]string{
 		"github.com/Azure/go-amqp":      {"cmd", "tests"},
-		"github.com/urfave/cli":         {"cmd/sluice", "tests"},
+		"github.com/urfave/cli":         {"cmd", "tests"}, // see TestCommandGroupsAreApart
 		"github.com/goccy/go-yaml":      {"router/control", "cmd", "tests", "deploy"},
 		"github.com/prometheus/":        {"router", "cmd", "tests"},
 		"github.com/coder/websocket":    {"router/listen/websocket", "cmd/internal/client", "tests"},

@@ -1,0 +1,48 @@
+package command
+
+import (
+	"fmt"
+	"io"
+
+	"sluice/cmd/internal/render"
+	"sluice/router/control/config"
+)
+
+// PrintProblems prints problems in groups, the gravest first.
+func PrintProblems(w io.Writer, problems config.Problems) {
+	problems.ByClass(func(class config.Class, list config.Problems) {
+		_, _ = fmt.Fprintf(w, "%v:\n", class)
+		for _, p := range list {
+			_, _ = fmt.Fprintln(w, p)
+		}
+	})
+}
+
+// OrNone returns an empty list for none, which JSON shows as one.
+func OrNone(problems config.Problems) config.Problems {
+	if problems == nil {
+		return config.Problems{}
+	}
+	return problems
+}
+
+// A PlanLine is one thing that a reload would do.
+type PlanLine struct {
+	Sign string `json:"sign"` // + comes, - goes, ~ changes, x fails, ! needs a restart or reattach, = stays as management has it, ? not compared
+	What string `json:"what"` // such as listener extra
+	Text string `json:"text,omitempty"`
+}
+
+// PrintPlan prints what a reload would do.
+func PrintPlan(w io.Writer, lines []PlanLine) {
+	if len(lines) == 0 {
+		_, _ = fmt.Fprintln(w, "nothing would change")
+	}
+	for _, l := range lines {
+		text := l.What
+		if l.Text != "" {
+			text += ": " + l.Text
+		}
+		_, _ = fmt.Fprintln(w, l.Sign, render.Line(text))
+	}
+}

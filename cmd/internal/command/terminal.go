@@ -1,0 +1,97 @@
+package command
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+	"golang.org/x/term"
+
+	"sluice/router/control/auth"
+	"sluice/router/control/files"
+)
+
+// IsTerminal reports whether w is a terminal that shows colours.
+func IsTerminal(w io.Writer) bool {
+	return os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" && OnTerminal(w)
+}
+
+// OnTerminal reports whether w is a terminal.
+func OnTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice != 0
+}
+
+// NewPassword takes the password from the option, a person or a pipe.
+func NewPassword(c *cli.Context, name string) (string, error) {
+	if c.IsSet("password") {
+		secret, _, err := auth.ResolvePassword(c.String("password"), auth.PasswordForms{})
+		if err != nil {
+			return "", Usagef("--password: %w", err)
+		}
+		return secret.Reveal(), nil
+	}
+	if !term.IsTerminal(int(os.Stdin.Fd())) {
+		return firstLine(os.Stdin)
+	}
+	first, err := prompt(c, "Password of "+name+": ")
+	if err != nil {
+		return "", err
+	}
+	again, err := prompt(c, "Again: ")
+	if err == nil && again != first {
+		err = errors.New("the passwords differ; nothing has changed")
+	}
+	return first, err
+}
+
+// firstLine returns a piped password without waiting for the pipe to close.
+func firstLine(in io.Reader) (string, error) {
+	r := bufio.NewReader(io.LimitReader(in, files.MaxPassword))
+	data, err := r.ReadBytes('\n')
+	if bytes.IndexByte(data, 0) >= 0 || bytes.HasPrefix(data, []byte("\xff\xfe")) { // in UTF-16, that byte ends no line
+		data, err = io.ReadAll(io.MultiReader(bytes.NewReader(data), r))
+	}
+	if len(data) == 0 || err != nil && !errors.Is(err, io.EOF) {
+		return "", errors.New("there is no password on standard input")
+	}
+	text, err := files.Decode("standard input", data)
+	line, _, _ := strings.Cut(text, "\n")
+	return line, err
+}
+
+// prompt asks a person for a password, which is not shown.
+func prompt(c *cli.Context, text string) (string, error) {
+	fd := int(os.Stdin.Fd())
+	state, err := term.GetState(fd)
+	if err != nil {
+		return "", err
+	}
+	interrupted, done := make(chan os.Signal, 1), make(chan struct{})
+	signal.Notify(interrupted, os.Interrupt)
+	defer signal.Stop(interrupted)
+	defer close(done)
+	go func() {
+		select {
+		case <-interrupted: // or else the terminal would go on hiding what is typed
+			_ = term.Restore(fd, state)
+			_, _ = fmt.Fprintln(c.App.ErrWriter)
+			os.Exit(ExitFailed)
+		case <-done:
+		}
+	}()
+	_, _ = fmt.Fprint(c.App.ErrWriter, text)
+	b, err := term.ReadPassword(fd)
+	_, _ = fmt.Fprintln(c.App.ErrWriter)
+	return string(b), err
+}

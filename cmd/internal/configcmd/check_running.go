@@ -1,0 +1,111 @@
+package configcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"sluice/cmd/internal/command"
+	"sluice/cmd/internal/management"
+	"sluice/router/control/config"
+	"sluice/router/control/schema"
+)
+
+// runningConfig returns the configuration of the router, to compare with cfg, and
+// what management has made (+), changed (~) and removed (-) of it, with the digests of those sections.
+func runningConfig(ctx context.Context, a *command.Agents, cfg *config.Config) (running *config.Config, managed []string, digests map[string]string, err error) {
+	client, err := a.Connect(ctx)
+	if err != nil {
+		return nil, nil, nil, command.NotAnswered(ctx, err)
+	}
+	var sections []config.Section
+	for _, section := range schema.FileNames() {
+		entity := schema.ByFileName(section)
+		q := management.Query{Type: entity.FullName()}
+		for page, err := range q.Run(ctx, a.Here(client)) {
+			if err != nil && entity.Support == schema.Own && ctx.Err() == nil {
+				break // an older router does not know the type
+			}
+			if err != nil {
+				return nil, nil, nil, command.NotAnswered(ctx, err)
+			}
+			for _, row := range page.Rows {
+				if at := page.Column("managed"); section == "router" && at >= 0 {
+					list, _ := row[at].([]any)
+					for _, e := range list {
+						managed = append(managed, fmt.Sprint(e))
+					}
+				}
+				if at := page.Column("sectionDigests"); at >= 0 {
+					all, _ := management.Plain(row[at]).(map[string]any)
+					digests = map[string]string{}
+					for what, digest := range all {
+						digests[what] = fmt.Sprint(digest)
+					}
+				}
+				sections = append(sections, config.Section{Name: section, Values: settings(entity, page.Attributes, row)})
+			}
+		}
+	}
+	running, problems := config.LoadValues(sections, config.Options{ID: cfg.Router.ID, Elsewhere: true})
+	if running == nil {
+		return nil, nil, nil, fmt.Errorf("the running router has a configuration that this version of sluice cannot read: %w", problems)
+	}
+	return running, managed, digests, nil
+}
+
+// implicit are the values that management shows for unset attributes, where setting them would mean something else.
+var implicit = map[string]any{"priority": int32(-1), "linkCapacity": int32(config.DefaultLinkCapacity), "sessionBytes": int32(4 << 20), "linkBytes": int32(1 << 20)}
+
+// settings returns the attributes in a row that a file would give.
+func settings(e *schema.Entity, names []string, row []any) map[string]any {
+	given, fixed := map[string]any{}, ""
+	if i := slices.Index(names, "fixedLimits"); i >= 0 && i < len(row) {
+		fixed, _ = row[i].(string)
+	}
+	for i, name := range names[:min(len(names), len(row))] {
+		v := management.Plain(row[i])
+		generated := name == "name" && strings.HasPrefix(fmt.Sprint(v), e.FileName()+"/")
+		unset := implicit[name] != nil && v == implicit[name] && !strings.Contains(fixed, name)
+		if a := e.Attribute(name); a != nil && a.Name == name && a.Settable() && !generated && !unset {
+			given[name] = v
+		}
+	}
+	return given
+}
+
+// uncompared names the passwords, which a router does not disclose, and copies them from cfg to running
+// so that they do not count as changes. That of a key gets only a note, since it is known to decrypt the key.
+func uncompared(running, cfg *config.Config, notes io.Writer) (lines []command.PlanLine) {
+	inCommon(running.Connectors, cfg.Connectors, (*config.Connector).Key, func(old, now *config.Connector) {
+		if old.SASLPassword = now.SASLPassword; now.SASLPassword != "" || old.SASLUsername != "" {
+			lines = append(lines, command.PlanLine{Sign: "?", What: "connector " + now.Key(), Text: "saslPassword cannot be compared; if it has changed, the router reconnects"})
+		}
+	})
+	inCommon(running.ProxyProfiles, cfg.ProxyProfiles, func(p *config.ProxyProfile) string { return p.Name }, func(old, now *config.ProxyProfile) {
+		if old.Password = now.Password; now.Password != "" || old.Username != "" {
+			lines = append(lines, command.PlanLine{Sign: "?", What: "proxyProfile " + now.Name, Text: "password cannot be compared; if it has changed, its connectors reconnect"})
+		}
+	})
+	inCommon(running.SSLProfiles, cfg.SSLProfiles, func(p *config.SSLProfile) string { return p.Name }, func(old, now *config.SSLProfile) {
+		if old.Password = now.Password; now.Password != "" {
+			_, _ = fmt.Fprintf(notes, "note: the password of sslProfile %q cannot be compared; if it has changed, the router replaces the profile\n", now.Name)
+		}
+	})
+	return lines
+}
+
+// inCommon calls f for each entity that is in both lists.
+func inCommon[T any](old, now []T, key func(*T) string, f func(old, now *T)) {
+	byKey := make(map[string]*T, len(old))
+	for i := range old {
+		byKey[key(&old[i])] = &old[i]
+	}
+	for i := range now {
+		if o := byKey[key(&now[i])]; o != nil {
+			f(o, &now[i])
+		}
+	}
+}

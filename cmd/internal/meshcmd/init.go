@@ -1,0 +1,73 @@
+package meshcmd
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"sluice/cmd/internal/command"
+	"sluice/router/control/enroll"
+)
+
+func meshInitCommand() *cli.Command {
+	return meshSubcommand(&cli.Command{
+		Name:      "init",
+		Usage:     "create a CA and the first site",
+		ArgsUsage: "[NAME]",
+		Description: "Writes DIR/sluice.conf for a router called NAME, by default like this machine.\n" + aboutAddresses + "\n\n" +
+			"Examples:\n" +
+			"   sluice mesh init paris --address paris.example.com\n" +
+			"   sluice mesh init paris --address paris.example.com --client-hosts paris.example.com,192.0.2.7",
+		Flags: append(siteFlags(),
+			&cli.StringFlag{Name: "cert-lifetime", Value: "365d", Usage: "certificates are valid for `DURATION`"}),
+	}, meshInit)
+}
+
+const aboutAddresses = "An ADDRESS is HOST[:PORT], or the ws:// or wss:// URL of a reverse proxy."
+
+// siteFlags are the options that newSiteConfig reads for both init and join.
+func siteFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "address", Usage: "other sites connect to `ADDRESS`; \"none\" opens no port"},
+		&cli.StringFlag{Name: "mesh-listen", Usage: "accept other sites on `HOST:PORT`, if not the port of --address"},
+		&cli.StringFlag{Name: "listen", Value: "127.0.0.1:5672", Usage: "accept local clients on `HOST:PORT`"},
+		&cli.StringFlag{Name: "client-hosts", Usage: "accept remote clients over TLS, which connect to `HOSTS`: HOST[:PORT],..."},
+		&cli.StringFlag{Name: "client-listen", Usage: "accept those on `HOST:PORT`, if not the port of the first client host (5671), or \"none\""},
+		&cli.StringFlag{Name: "http", Value: "127.0.0.1:8672", Usage: "accept HTTP on `HOST:PORT`, or \"none\""},
+	}
+}
+
+func meshInit(c *cli.Context, dir enroll.Dir, name string) error {
+	lifetime, err := daysOrDuration(c, "cert-lifetime")
+	if err != nil {
+		return err
+	}
+	if c.String("address") == "none" {
+		return command.Usagef("the first site needs an address, at which others join")
+	}
+	conf, err := newSiteConfig(c, dir)
+	if err != nil {
+		return err
+	}
+	if conf.ClientHosts == nil && conf.ClientListen != "" {
+		return command.Usagef("--client-listen needs --client-hosts")
+	}
+	host, _ := os.Hostname()
+	if conf.Address.Host == "" {
+		if conf.Address, err = enroll.ParseAddress(host + ":" + conf.Address.Port); err != nil {
+			return errors.New("this machine has no usable host name; use --address")
+		}
+	}
+	short, _, _ := strings.Cut(host, ".")
+	conf.Name, conf.Role = cmp.Or(name, short), enroll.Interior
+	if err := dir.InitWith(conf.Name, conf.Address, lifetime, conf.ClientHosts, conf.text()); err != nil {
+		return err
+	}
+	command.Notef(c, "Created a mesh. Site %s holds its CA, and accepts other sites at %s.", conf.Name, conf.Address)
+	conf.noteClients(c)
+	noteStart(c, dir)
+	return nil
+}

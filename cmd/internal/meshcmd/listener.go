@@ -1,0 +1,96 @@
+package meshcmd
+
+import (
+	"cmp"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"sluice/cmd/internal/command"
+	"sluice/router/control/enroll"
+)
+
+// clientHostsFlag returns nil without --client-hosts. Hosts without a port get port.
+func clientHostsFlag(c *cli.Context, port string) ([]string, error) {
+	if !c.IsSet("client-hosts") {
+		return nil, nil
+	}
+	hosts, err := enroll.ParseClientHosts(c.String("client-hosts"), port)
+	if err != nil {
+		return nil, command.Usagef("--client-hosts: %w", err)
+	}
+	return hosts, nil
+}
+
+// clientListenAddress is where a site accepts remote clients, or "none".
+func (s siteConfig) clientListenAddress() string {
+	if s.ClientHosts == nil {
+		return "none"
+	}
+	first, _ := enroll.ParseAddress(s.ClientHosts[0])
+	for _, host := range s.ClientHosts[1:] { // loopback only if all are
+		if at, _ := enroll.ParseAddress(host); at.Host != first.Host {
+			return cmp.Or(s.ClientListen, ":"+first.Port)
+		}
+	}
+	return cmp.Or(s.ClientListen, listenAddress(first))
+}
+
+func (w *confWriter) clientListener(address string) {
+	w.listener("Remote clients, with a certificate of the mesh or as one of its users.", "clients", address, "sslProfile", "mesh", "meshClients", "yes",
+		"requireSsl", "yes", "authenticatePeer", "yes", "saslMechanisms", "EXTERNAL SCRAM-SHA-512 SCRAM-SHA-256 PLAIN", "maxFrameSize", "65536")
+}
+
+// approve replaces the hosts that a joining site has asked for with those that the CA has approved, which include them.
+func (s *siteConfig) approve(c *cli.Context, hosts []string) {
+	asked := s.ClientHosts
+	s.ClientHosts = hosts
+	if hosts == nil {
+		if asked != nil || s.ClientListen != "" && s.ClientListen != "none" {
+			command.Notef(c, "warning: the site gets no listener for clients, because the CA has approved no client hosts; run \"sluice mesh update NAME --client-hosts HOSTS\" at the CA's site")
+		}
+		return
+	}
+	if asked != nil && s.ClientListen == "" && !slices.Contains(hosts, asked[0]) && !strings.HasSuffix(asked[0], ":"+enroll.DefaultClientPort) {
+		_, port, _ := net.SplitHostPort(asked[0]) // one that --client-hosts names, and the invitation does not
+		s.ClientListen = ":" + port
+	}
+}
+
+func (s siteConfig) noteClients(c *cli.Context) {
+	if at := s.clientListenAddress(); at != "none" {
+		command.Notef(c, "It accepts clients over TLS on %s, as %s.", at, strings.Join(s.ClientHosts, ", "))
+	}
+}
+
+// noteClientListener prints the section that an existing site needs. Its configuration file is its own.
+func noteClientListener(c *cli.Context, site string, hosts []string) {
+	if len(hosts) == 0 {
+		command.Notef(c, "Remove the listener \"clients\" from the sluice.conf of %s. Clients accept the certificate that it has until that expires.", site)
+		return
+	}
+	var w confWriter
+	w.clientListener(siteConfig{ClientHosts: hosts}.clientListenAddress())
+	command.Notef(c, "Unless %s has this listener, add it to its sluice.conf, and run \"sluice reload\" there:", site)
+	_, _ = c.App.Writer.Write(w.Bytes())
+}
+
+// noteSharedHosts warns if other sites have a client host of this one. That is right behind a load balancer, and otherwise a slip.
+func noteSharedHosts(c *cli.Context, dir enroll.Dir, site string) {
+	hosts, _ := dir.ClientHosts() // the command has just read the directory
+	name := func(hostPort string) string {
+		host, _, _ := net.SplitHostPort(hostPort)
+		return host
+	}
+	for _, own := range hosts[site] {
+		for _, other := range slices.Sorted(maps.Keys(hosts)) {
+			if other != site && slices.ContainsFunc(hosts[other], func(h string) bool { return name(h) == name(own) }) {
+				command.Notef(c, "warning: site %s has the client host %s too, so clients cannot tell the two apart", other, name(own))
+				break
+			}
+		}
+	}
+}

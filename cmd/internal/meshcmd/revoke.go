@@ -1,0 +1,39 @@
+package meshcmd
+
+import (
+	"github.com/urfave/cli/v2"
+
+	"sluice/cmd/internal/command"
+	"sluice/router/control/enroll"
+)
+
+func meshRevokeCommand() *cli.Command {
+	return meshSubcommand(&cli.Command{
+		Name:      "revoke",
+		Usage:     "exclude a site or client, or cancel an invitation",
+		ArgsUsage: "NAME",
+		Description: "Run it at the CA's site. Every router disconnects NAME. To retire the CA's own site, first use\n" +
+			"\"sluice mesh move\". The oldest site is not revoked while others depend on it.\n\n" +
+			"Examples:\n" +
+			"   sluice mesh revoke rome",
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "force", Usage: "revoke the oldest site even if that cuts others off", DisableDefaultText: true}},
+	}, meshRevoke)
+}
+
+func meshRevoke(c *cli.Context, dir enroll.Dir, name string) error {
+	r, err := dir.Exclude(c.Context, name, c.Bool("force"))
+	switch {
+	case err != nil:
+		return err
+	case r.Invitation:
+		command.Notef(c, "Revoked the invitation of %s.", name)
+	case !r.Announced:
+		command.Notef(c, "Revoked %s in this site's CRL. The other sites admit it until this site's router runs, and tells them.", name)
+	case r.Unconfirmed != nil:
+		command.Notef(c, "Revoked %s. These sites have not confirmed, and admit it until they reach another: %s.", name, enroll.Names(r.Unconfirmed))
+	default:
+		command.Notef(c, "Revoked %s.", name)
+	}
+	noteNames(c, "These sites run an older sluice. Upgrade them, or change their connectors that name the revoked site: %s.", r.Legacy)
+	return nil
+}

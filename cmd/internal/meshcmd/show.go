@@ -1,0 +1,58 @@
+package meshcmd
+
+import (
+	"fmt"
+
+	"github.com/urfave/cli/v2"
+
+	"sluice/cmd/internal/command"
+	"sluice/router/control/config"
+	"sluice/router/control/enroll"
+)
+
+func meshShowCommand() *cli.Command {
+	return meshSubcommand(&cli.Command{
+		Name:  "show",
+		Usage: "print the mesh's configuration",
+		Description: "Prints the newest version that this site has, without passwords. The router need not run.\n" +
+			"\"sluice mesh apply\" accepts the output, and its users then keep their passwords.\n\n" +
+			"Examples:\n" +
+			"   sluice mesh show > mesh.conf",
+		Flags: command.ObjectFlags(),
+	}, meshShow)
+}
+
+// showReport is what "mesh show" prints as an object.
+type showReport struct {
+	Version  int64  `json:"version"` // 0: the mesh has no configuration
+	Previous int64  `json:"previous,omitempty"`
+	Applied  int64  `json:"applied"` // what this site's router last had in force
+	Text     string `json:"text"`
+}
+
+func meshShow(c *cli.Context, dir enroll.Dir, _ string) error {
+	if _, err := dir.Certificate(); err != nil {
+		return err
+	}
+	stored, err := dir.Documents()
+	if err != nil {
+		return err
+	}
+	r, heading := showReport{Applied: stored.Applied()}, "# This site has no mesh configuration. Create one with \"sluice mesh apply FILE\".\n"
+	if d := stored.Newest(); d != nil {
+		m, err := config.DecodeMesh(d)
+		if err != nil {
+			return err
+		}
+		r.Version, r.Previous, r.Text = d.Version, d.Previous, m.Text()
+		heading = fmt.Sprintf("# Version %d of the mesh configuration.\n", d.Version) + onlyIf(r.Text != "", "\n")
+	}
+	if done, err := command.WriteValue(c, r); done {
+		return err
+	}
+	if r.Applied != r.Version {
+		command.Notef(c, "This site's router has not put this version in force; if it runs, see \"sluice stat problems\".")
+	}
+	_, err = fmt.Fprint(c.App.Writer, heading+r.Text)
+	return err
+}

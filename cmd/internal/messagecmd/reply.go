@@ -1,0 +1,240 @@
+package messagecmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	goamqp "github.com/Azure/go-amqp"
+	"github.com/urfave/cli/v2"
+
+	"sluice/cmd/internal/client"
+	"sluice/cmd/internal/command"
+	"sluice/cmd/internal/render"
+)
+
+// Reply returns the command "sluice reply".
+func Reply() *cli.Command {
+	return &cli.Command{
+		Name:      "reply",
+		Usage:     "answer requests",
+		ArgsUsage: "ADDRESS [TEXT]",
+		Description: "Receives requests and prints them. The reply to each is TEXT, the output of the command in\n" +
+			"--exec, or else the request itself. If the command fails, the request is rejected. Requests\n" +
+			"are answered one after the other; start \"sluice reply\" several times to share the work.\n\n" +
+			"Examples:\n" +
+			"   sluice reply echo\n" +
+			"   sluice reply status \"all is well\"\n" +
+			"   sluice reply upper --exec 'tr a-z A-Z'          # the request is its standard input\n" +
+			"   sluice reply upper --exec 'tr a-z A-Z' --count 1 --timeout 1m",
+		Flags: slices.Concat([]cli.Flag{
+			&cli.StringFlag{Name: "exec", Usage: "reply with the output of the shell command `COMMAND`"},
+			&cli.IntFlag{Name: "count", Aliases: []string{"n"}, Usage: "exit after `N` requests"},
+			&cli.DurationFlag{Name: "timeout", Usage: "exit when no request has arrived for `TIME`"},
+			&cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: "do not print the requests"},
+		}, command.ObjectFlags(), command.ConnectFlags()),
+		Action: reply,
+	}
+}
+
+func reply(c *cli.Context) error {
+	if c.NArg() < 1 || c.NArg() > 2 {
+		return command.Usagef("reply needs an ADDRESS and at most one TEXT, but got %d arguments", c.NArg())
+	}
+	r := &replying{command: c.String("exec"), count: c.Int("count"), timeout: c.Duration("timeout"), reporter: newReporter(c, "")}
+	if c.NArg() == 2 {
+		text := c.Args().Get(1)
+		r.text = &text
+	}
+	switch {
+	case r.text != nil && r.command != "":
+		return command.Usagef("TEXT and --exec cannot be used together")
+	case r.count < 0:
+		return command.Usagef("--count must not be negative, but is %d", r.count)
+	case r.timeout < 0:
+		return command.Usagef("--timeout must not be negative, but is %v", r.timeout)
+	}
+	opts, address, err := withAddress(c, c.Args().First())
+	if err != nil {
+		return err
+	}
+	r.address, opts.Inbox = address, &r.inbox
+	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	if r.conn, err = client.Dial(ctx, opts); err != nil {
+		return err
+	}
+	defer r.conn.Close()
+	return r.run(ctx)
+}
+
+// replying is one run of reply.
+type replying struct {
+	address  string
+	text     *string // the answer to everything
+	command  string
+	count    int           // 0: no end
+	timeout  time.Duration // 0: none
+	reporter *reporter
+
+	inbox     client.Inbox
+	conn      *goamqp.Conn
+	anonymous *goamqp.Sender // nil if the peer takes no link without an address
+}
+
+func (r *replying) run(ctx context.Context) error {
+	session, err := r.conn.NewSession(ctx, nil)
+	if err != nil {
+		return notAttached(ctx, err, r.address)
+	}
+	// Without credit of its own, a service that is busy leaves requests to others.
+	receiver, err := session.NewReceiver(ctx, r.address, &goamqp.ReceiverOptions{Credit: -1})
+	if err != nil {
+		return notAttached(ctx, err, r.address)
+	}
+	defer detach(r.conn, receiver)
+	if r.anonymous, err = r.sender(ctx, ""); err != nil && client.ExplainAttach(err, "").Kind != client.Refused {
+		return notAttached(ctx, err, "")
+	}
+	for n := 0; r.count == 0 || n < r.count; n++ {
+		request, err := r.next(ctx, receiver)
+		switch {
+		case ctx.Err() != nil && n < r.count:
+			return command.Messagesf("interrupted after %d of %s", n, command.Plural(r.count, "request"))
+		case ctx.Err() != nil:
+			return nil
+		case errors.Is(err, context.DeadlineExceeded) && n < r.count:
+			return command.Messagesf("received only %d of %s: nothing arrived for %v", n, command.Plural(r.count, "request"), r.timeout)
+		case errors.Is(err, context.DeadlineExceeded):
+			return nil
+		case err != nil:
+			return command.Failed(client.Explain(err, r.address))
+		}
+		if err := r.handle(ctx, receiver, request); err != nil && ctx.Err() == nil {
+			return command.Failed(client.Explain(err, r.address))
+		}
+	}
+	return nil
+}
+
+// next waits for a request.
+func (r *replying) next(ctx context.Context, receiver *goamqp.Receiver) (*goamqp.Message, error) {
+	if err := receiver.IssueCredit(1); err != nil {
+		return nil, err
+	}
+	if r.timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, r.timeout)
+		defer cancel()
+	}
+	return r.inbox.Receive(ctx, receiver)
+}
+
+// handle answers a request and settles it.
+func (r *replying) handle(ctx context.Context, receiver *goamqp.Receiver, request *goamqp.Message) error {
+	if !r.reporter.quiet {
+		if err := r.reporter.printOrRelease(ctx, receiver, request); err != nil {
+			return err
+		}
+	}
+	if request.Properties == nil || request.Properties.ReplyTo == nil {
+		r.note("a request gets no reply, because it has no reply-to address")
+		return receiver.AcceptMessage(ctx, request)
+	}
+	answer, err := r.answer(ctx, request)
+	if err != nil {
+		if ctx.Err() != nil { // another service may do it
+			return receiver.ReleaseMessage(context.WithoutCancel(ctx), request)
+		}
+		r.note("%v", err)
+		return receiver.RejectMessage(ctx, request, &goamqp.Error{Condition: goamqp.ErrCondInternalError, Description: err.Error()})
+	}
+	if err := r.send(ctx, answer); err != nil {
+		r.note("a reply to %q was not delivered, but %v", *answer.Properties.To, err)
+	}
+	return receiver.AcceptMessage(ctx, request)
+}
+
+func (r *replying) note(format string, args ...any) {
+	fmt.Fprintf(r.reporter.stderr, "sluice: %s\n", render.Line(fmt.Sprintf(format, args...)))
+}
+
+// answer makes the reply to a request.
+func (r *replying) answer(ctx context.Context, request *goamqp.Message) (*goamqp.Message, error) {
+	now, p := time.Now(), request.Properties
+	m := &goamqp.Message{Properties: &goamqp.MessageProperties{To: p.ReplyTo, CorrelationID: p.CorrelationID, CreationTime: &now}}
+	if p.CorrelationID == nil {
+		m.Properties.CorrelationID = p.MessageID
+	}
+	switch {
+	case r.text != nil:
+		m.Value = *r.text
+	case r.command != "":
+		text, err := r.execute(ctx, bodyText(request))
+		if err != nil {
+			return nil, err
+		}
+		m.Value = text
+	default:
+		m.Value, m.Data, m.Sequence = request.Value, request.Data, request.Sequence
+	}
+	return m, nil
+}
+
+// execute returns what the command makes of a request, without the last end of a line.
+func (r *replying) execute(ctx context.Context, request string) (string, error) {
+	var out, problems bytes.Buffer
+	c := exec.CommandContext(ctx, "sh", "-c", r.command)
+	c.Stdin, c.Stdout, c.Stderr = strings.NewReader(request), &out, &problems
+	if err := c.Run(); err != nil {
+		first, _, _ := strings.Cut(strings.TrimSpace(problems.String()), "\n")
+		return "", fmt.Errorf("the command for replies failed (%w) and printed: %s", err, first)
+	}
+	return strings.TrimSuffix(out.String(), "\n"), nil
+}
+
+// replyTimeout is how long a client may take to receive its reply.
+const replyTimeout = 10 * time.Second
+
+// send sends a reply.
+func (r *replying) send(ctx context.Context, m *goamqp.Message) error {
+	ctx, cancel := context.WithTimeout(ctx, replyTimeout)
+	defer cancel()
+	sender := r.anonymous
+	if sender == nil {
+		var err error
+		if sender, err = r.sender(ctx, *m.Properties.To); err != nil {
+			return client.ExplainAttach(err, *m.Properties.To)
+		}
+		defer detach(r.conn, sender)
+	}
+	receipt, err := sender.SendWithReceipt(ctx, m, nil)
+	if err != nil {
+		return err
+	}
+	state, err := client.Outcome(ctx, &receipt)
+	if err != nil {
+		return err
+	}
+	if name, why := outcomeOf(state); name != outcomeAccepted {
+		return errors.New(why)
+	}
+	return nil
+}
+
+// sender makes a link to an address, in a session of its own: RabbitMQ refuses a link by the end
+// of its session.
+func (r *replying) sender(ctx context.Context, address string) (*goamqp.Sender, error) {
+	session, err := r.conn.NewSession(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	return session.NewSender(ctx, address, nil)
+}

@@ -1,0 +1,307 @@
+package messagecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/signal"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	goamqp "github.com/Azure/go-amqp"
+	"github.com/urfave/cli/v2"
+
+	"sluice/cmd/internal/client"
+	"sluice/cmd/internal/command"
+)
+
+// Send returns the command "sluice send".
+func Send() *cli.Command {
+	return &cli.Command{
+		Name:      "send",
+		Usage:     "send messages",
+		ArgsUsage: "ADDRESS [TEXT...]",
+		Description: "Sends each TEXT as a message, or the content of --file, or messages of --size, and waits\n" +
+			"until all are accepted. ADDRESS may be a URL with a path: amqp://host/queue. Exit status 4\n" +
+			"if a message was not accepted.\n\n" +
+			"Examples:\n" +
+			"   sluice send queue \"hello\"\n" +
+			"   sluice send --to queue \"hello\"              # over an anonymous link\n" +
+			"   sluice send queue --size 1Ki --count 100000 --presettled\n" +
+			"   sluice send queue --file order.xml --property type=order --ttl 30s --durable\n" +
+			"   seq 1000 | sluice send queue --file - --lines      # each line is a message\n" +
+			"   tail -f app.log | sluice send log --file - --lines\n" +
+			"   sluice send amqps://broker.example.com/queue hi --user alice --password env:PW --cacert ca.pem",
+		Flags: slices.Concat([]cli.Flag{
+			&cli.IntFlag{Name: "count", Aliases: []string{"n"}, Usage: "send `N` messages (default: each TEXT once)"},
+			&cli.Float64Flag{Name: "rate", Usage: "send at most `N` messages per second"},
+			&cli.BoolFlag{Name: "presettled", Usage: "send pre-settled (at most once, unacknowledged)"},
+			&cli.IntFlag{Name: "window", Value: 1000, Usage: "allow at most `N` unsettled messages"},
+			&cli.DurationFlag{Name: "timeout", Usage: "give up when no message was sent or settled for `TIME`"},
+			&cli.StringFlag{Name: "to", Usage: "send to `ADDRESS` over an anonymous link: the address is in each message, not in the link"},
+		}, messageFlags(), reportFlags(), command.ConnectFlags()),
+		Action: send,
+	}
+}
+
+func send(c *cli.Context) error {
+	texts, address := c.Args().Slice(), ""
+	if c.String("to") == "" {
+		if len(texts) == 0 {
+			return command.Usagef("send needs an ADDRESS, or --to ADDRESS")
+		}
+		address, texts = texts[0], texts[1:]
+	}
+	opts, address, err := withAddress(c, address)
+	if err != nil {
+		return err
+	}
+	t, err := newTemplate(c, texts)
+	if err != nil {
+		return err
+	}
+	count := t.count()
+	if c.IsSet("count") {
+		count = c.Int("count")
+	}
+	if n := c.Int("count"); n < 0 {
+		return command.Usagef("--count must not be negative, but is %d", n)
+	}
+	if n := c.Int("window"); n < 1 {
+		return command.Usagef("--window must be at least 1, but is %d", n)
+	}
+	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	s := &sending{template: t, count: count, limit: newLimit(c.Float64("rate")), outstanding: newOutstanding(c.Int("window")),
+		presettled: c.Bool("presettled"), timeout: c.Duration("timeout"), reporter: newReporter(c, "sent")}
+	opts.Meter = &s.meter
+	conn, err := client.Dial(ctx, opts)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return s.run(ctx, conn, address)
+}
+
+// presettled marks a message as settled. Links are attached with the settle mode mixed, which
+// every peer takes, and each message says what it is.
+var presettled = &goamqp.SendOptions{Settled: true}
+
+// sending is one run of send.
+type sending struct {
+	template   *template
+	count      int // of messages; unknown until the last one has been read
+	limit      limit
+	presettled bool
+	timeout    time.Duration // 0: none
+	reporter   *reporter
+	address    string
+	*outstanding
+
+	meter    client.Meter
+	writing  atomic.Uint64 // bytes that had left when the message began that is sent now
+	noCredit bool          // sending ended while it waited for credit
+	idled    uint64        // how often moved has found it idle
+}
+
+func (s *sending) run(ctx context.Context, conn *goamqp.Conn, address string) error {
+	session, err := conn.NewSession(ctx, nil)
+	if err != nil {
+		return notAttached(ctx, err, address)
+	}
+	sender, err := session.NewSender(ctx, address, nil)
+	if err != nil {
+		return notAttached(ctx, err, address)
+	}
+	s.reporter.start, s.reporter.total = time.Now(), uint64(max(s.count, 0))
+	s.address = orTo(address, s.template.to)
+	stopProgress := s.reporter.follow(ctx, s.waiting)
+	defer stopProgress()
+
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	if s.timeout > 0 {
+		go s.watchdog(ctx, cancel)
+	}
+	sendErr := s.send(ctx, conn, sender)
+	s.outstanding.waiting.Wait()
+	stopProgress()
+
+	sum := s.reporter.summary(&s.latency)
+	if sendErr == nil && s.failure == nil {
+		sendErr = detach(conn, sender)
+	}
+	sum.Outcomes = s.outcomes
+	if well := s.refusal == "" && sendErr == nil && s.failure == nil; well || s.reporter.objects() || s.count > 1 && sum.Messages > 0 { // or else the error says it all
+		s.reporter.finish(sum)
+	}
+	return s.verdict(ctx, errors.Join(sendErr, s.failure))
+}
+
+func orTo(address string, to *string) string {
+	if address == "" && to != nil {
+		return *to
+	}
+	return address
+}
+
+var errTimeout = errors.New("timeout")
+
+// watchdog cancels when nothing was sent or settled for the timeout.
+func (s *sending) watchdog(ctx context.Context, cancel context.CancelCauseFunc) {
+	watch(ctx, s.timeout, s.moved, func() { cancel(errTimeout) })
+}
+
+func (s *sending) send(ctx context.Context, conn *goamqp.Conn, sender *goamqp.Sender) error {
+	for n := 0; n != s.count; n++ {
+		m, size, err := s.template.message(ctx, conn, n)
+		if err == io.EOF {
+			s.count = n
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if d := s.limit.wait(time.Now()); d > 0 {
+			select {
+			case <-time.After(d):
+			case <-ctx.Done():
+				return ctx.Err()
+			}
+			*m.Properties.CreationTime = time.Now() // or the pause would look like latency
+		}
+		if !s.presettled {
+			if err := s.acquire(ctx); err != nil {
+				return err
+			}
+		}
+		s.writing.Store(s.meter.Out.Load())
+		if s.presettled {
+			if err := sender.Send(ctx, m, presettled); err != nil {
+				s.noCredit = true
+				return err
+			}
+			s.reporter.count(1, size)
+			s.outcomes[outcomePresettled]++
+			continue
+		}
+		r, err := sender.SendWithReceipt(ctx, m, nil)
+		if err != nil {
+			s.noCredit = true
+			return err
+		}
+		s.writing.Store(s.meter.Out.Load())
+		s.add(n, func() (goamqp.DeliveryState, error) { return client.Outcome(ctx, &r) }, func() { s.reporter.count(1, size) })
+	}
+	return nil
+}
+
+// outcomeOf returns the name of an outcome, and what it says.
+func outcomeOf(state goamqp.DeliveryState) (name, why string) {
+	switch o := state.(type) {
+	case *goamqp.StateAccepted:
+		return outcomeAccepted, ""
+	case *goamqp.StateRejected:
+		return outcomeRejected, "rejected: " + client.Reason(o.Error)
+	case *goamqp.StateReleased:
+		return outcomeReleased, "released, because the address has no receiver, or the receiver gave it back"
+	case *goamqp.StateModified:
+		why = "not accepted, but returned (modified)"
+		if o.DeliveryFailed {
+			why += "; a receiver may already have processed it (delivery-failed)"
+		}
+		if o.UndeliverableHere {
+			why += "; the receiver does not want it again (undeliverable-here)"
+		}
+		return outcomeModified, why
+	}
+	return outcomeUnknown, "settled without an outcome; nobody knows whether it was processed"
+}
+
+// under returns how many bytes of the message that is being sent have left; 0 if
+// none is, or waits for credit.
+func (s *sending) under() uint64 {
+	if n := s.meter.Out.Load() - s.writing.Load(); n > frameBytes {
+		return n
+	}
+	return 0
+}
+
+// moved grows with messages, and with large ones that are being sent. It also grows while everything is sent and
+// settled, and the next line is not there yet: a slow input is no standstill.
+func (s *sending) moved() uint64 {
+	if s.idle() {
+		s.idled++
+	}
+	return s.reporter.messages.Load() + s.meter.Out.Load()/frameBytes + s.idled
+}
+
+// idle tells whether there is nothing to do before the next line is there.
+func (s *sending) idle() bool {
+	open, _ := s.oldest()
+	return open == 0 && s.template.lines != nil && s.template.lines.await.Load()
+}
+
+// waiting says what is waited for; nothing if that is the next line.
+func (s *sending) waiting() string {
+	if s.idle() {
+		return ""
+	}
+	open, since := s.oldest()
+	switch n := s.under(); {
+	case n > 0:
+		return fmt.Sprintf("a message is being sent: %s so far", humanBytes(float64(n)))
+	case open > 0:
+		return fmt.Sprintf("the receivers of %q have not settled %s for %v",
+			s.address, command.Plural(open, "message"), time.Since(since).Round(time.Second))
+	}
+	return fmt.Sprintf("no receiver takes messages from %q now", s.address)
+}
+
+// progress says how far a run came that did not come to its end.
+func (s *sending) progress() string {
+	n := s.reporter.messages.Load()
+	text := s.of(n) + " settled"
+	if s.presettled {
+		text = s.of(n) + " sent"
+	}
+	switch under := s.under(); {
+	case under > 0:
+		text += fmt.Sprintf("; the next one is only partly sent (%s)", humanBytes(float64(under)))
+	case s.outcomes[outcomeUnknown] > 0:
+		text += fmt.Sprintf("; %d more were sent, and may have been processed", s.outcomes[outcomeUnknown])
+	case s.noCredit && n == 0:
+		return fmt.Sprintf("%s sent; no receiver takes messages from %q", s.of(0), s.address)
+	case s.noCredit:
+		text += fmt.Sprintf("; no receiver takes more messages from %q", s.address)
+	}
+	return text
+}
+
+// of says "3 of 5 messages", or "3 messages" while nobody knows how many there will be.
+func (s *sending) of(n uint64) string {
+	if s.count == unknown {
+		return command.Plural(n, "message")
+	}
+	return fmt.Sprintf("%d of %s", n, command.Plural(s.count, "message"))
+}
+
+// verdict turns what happened into the exit status.
+func (s *sending) verdict(ctx context.Context, err error) error {
+	switch {
+	case context.Cause(ctx) == errTimeout:
+		return command.Messagesf("no progress for %v: %s", s.timeout, s.progress())
+	case ctx.Err() != nil && err != nil:
+		return command.Messagesf("interrupted: %s", s.progress())
+	case err != nil:
+		return command.Failure(err, s.address)
+	case s.refusal != "" && s.count == 1:
+		return command.Messagesf("the message was %s", s.refusal)
+	case s.refusal != "":
+		return command.Messagesf("%d of %d messages were not accepted; the first of these was %s", uint64(s.count)-s.outcomes[outcomeAccepted], s.count, s.refusal)
+	}
+	return nil
+}

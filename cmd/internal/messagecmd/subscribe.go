@@ -1,0 +1,62 @@
+package messagecmd
+
+import (
+	"slices"
+	"strings"
+
+	goamqp "github.com/Azure/go-amqp"
+	"github.com/urfave/cli/v2"
+
+	"sluice/amqp/frames"
+	"sluice/cmd/internal/command"
+)
+
+// A subscription is what receive asks of its source besides the address.
+type subscription struct{ selector, sql, share string }
+
+const sqlFilterCode = 0x120
+
+func newSubscription(c *cli.Context) (subscription, error) {
+	s := subscription{selector: c.String("selector"), sql: c.String("sql"), share: c.String("share")}
+	if strings.TrimSpace(s.selector) == "" {
+		s.selector = ""
+	}
+	if strings.TrimSpace(s.sql) == "" {
+		s.sql = ""
+	}
+	if c.IsSet("share") && (s.share == "" || strings.Contains(s.share, "|")) {
+		return s, command.Usagef("--share %q is not valid; use a name without |", s.share)
+	}
+	return s, nil
+}
+
+// request follows the AMQP JMS mapping, which brokers understand too.
+func (s subscription) request(o *goamqp.ReceiverOptions) *goamqp.ReceiverOptions {
+	if s.selector != "" {
+		o.Filters = []goamqp.LinkFilter{goamqp.NewSelectorFilter(s.selector)}
+	}
+	if s.sql != "" {
+		o.Filters = append(o.Filters, goamqp.NewLinkFilter("sql-filter", sqlFilterCode, s.sql))
+	}
+	if s.share != "" {
+		o.Name = s.share + "|global-volatile1"
+		o.SourceCapabilities = []string{"topic", "shared", "global"}
+		o.DesiredCapabilities = []string{"SHARED-SUBS"}
+	}
+	return o
+}
+
+// confirm fails if the peer has ignored a part of the request. Receiving would
+// then consume messages that are meant for others.
+func (s subscription) confirm(reply *frames.Attach, address string) error {
+	source := reply.Source
+	switch {
+	case s.share != "" && !slices.Contains(reply.OfferedCapabilities, "SHARED-SUBS") && (source == nil || !slices.Contains(source.Capabilities, "shared")):
+		return command.Messagesf("%q has no shared subscriptions; give the address distribution: topic, or omit --share", address)
+	case s.selector != "" && (source == nil || !strings.Contains(string(source.Filter), s.selector)):
+		return command.Messagesf("selectors are not applied on %q; give the address distribution: multicast or topic, or omit --selector", address)
+	case s.sql != "" && (source == nil || !strings.Contains(string(source.Filter), s.sql)):
+		return command.Messagesf("SQL filters are not applied on %q; give the address distribution: multicast or topic, or omit --sql", address)
+	}
+	return nil
+}

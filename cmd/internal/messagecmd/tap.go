@@ -1,0 +1,143 @@
+package messagecmd
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"os/signal"
+	"slices"
+	"syscall"
+	"time"
+
+	goamqp "github.com/Azure/go-amqp"
+	"github.com/urfave/cli/v2"
+
+	"sluice/cmd/internal/client"
+	"sluice/cmd/internal/command"
+	"sluice/router/address"
+)
+
+// The protocol is that of router/internal/forwarding/tap.
+const (
+	tapSource     = "_local/" + address.Protocol + "/tap"
+	tapCapability = "sluice.tap"
+	tapCredit     = 256
+	maxTapRecord  = 64 << 10
+	maxTapRate    = 1000
+)
+
+// Tap returns the command "sluice tap".
+func Tap() *cli.Command {
+	return &cli.Command{
+		Name:      "tap",
+		Usage:     "watch the messages of an address without taking them",
+		ArgsUsage: "ADDRESS",
+		Description: "Shows the messages that are sent to an address or pattern anywhere in the mesh: headers, the first\n" +
+			"KiB of the body, sender, receivers, outcome and latency. It never slows a sender, but skips and\n" +
+			"counts what exceeds --rate. With a policy, the user's group needs allowTap: yes.\n" +
+			"Exit status 4 if the tap is refused, or fewer than --count messages came.\n\n" +
+			"Examples:\n" +
+			"   sluice tap orders\n" +
+			"   sluice tap 'sensors/#' --rate 10 --no-body\n" +
+			"   sluice tap orders --count 1 --timeout 30s\n" +
+			"   sluice tap orders --json | jq 'select(.outcome == \"rejected\")'",
+		Flags: slices.Concat([]cli.Flag{
+			&cli.IntFlag{Name: "count", Aliases: []string{"n"}, Usage: "exit after `N` messages"},
+			&cli.DurationFlag{Name: "timeout", Usage: "exit when no message has been shown for `TIME`"},
+			&cli.IntFlag{Name: "rate", Value: 100, Usage: "show about `N` messages a second at most, up to 1000"},
+			&cli.DurationFlag{Name: "wait", Value: 5 * time.Second, Usage: "show a message without its outcome after `TIME`, up to 1m"},
+			&cli.BoolFlag{Name: "no-body", Usage: "do not print the bodies of messages"},
+		}, reportFlags(), command.ConnectFlags()),
+		Action: tap,
+	}
+}
+
+func tap(c *cli.Context) error {
+	if c.NArg() != 1 {
+		return command.Usagef("tap needs one ADDRESS, but got %d arguments", c.NArg())
+	}
+	opts, source, err := withAddress(c, c.Args().First())
+	count, rate, wait, timeout := c.Int("count"), c.Int("rate"), c.Duration("wait"), c.Duration("timeout")
+	switch {
+	case err != nil:
+		return err
+	case count < 0:
+		return command.Usagef("--count must not be negative, but is %d", count)
+	case timeout < 0:
+		return command.Usagef("--timeout must not be negative, but is %v", timeout)
+	case rate < 1 || rate > maxTapRate:
+		return command.Usagef("--rate must be from 1 to %d, but is %d", maxTapRate, rate)
+	case wait < time.Millisecond || wait > time.Minute:
+		return command.Usagef("--wait must be from 1ms to 1m, but is %v", wait)
+	}
+	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
+	defer stop()
+	opts.Inbox = &client.Inbox{MaxMessageSize: maxTapRecord}
+	conn, err := client.Dial(ctx, opts)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }() // which ends the tap in any case
+	receiver, err := attachTap(ctx, conn, opts.Inbox, map[string]any{"address": source, "rate": rate, "wait_ms": wait.Milliseconds()})
+	if err != nil {
+		return err
+	}
+	p := &tapPrinter{reporter: newReporter(c, "shown"), source: source, bodies: !c.Bool("no-body"), missing: map[string]bool{}}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	if timeout > 0 {
+		go watch(ctx, timeout, p.messages.Load, func() { cancel(errTimeout) })
+	}
+	for err == nil && (count == 0 || p.messages.Load() < uint64(count)) {
+		var m *goamqp.Message
+		if m, err = opts.Inbox.Receive(ctx, receiver); err == nil {
+			err = p.print(m)
+		}
+	}
+	if refusal := tapRefusal(err); refusal != nil && !p.started {
+		return command.Messagesf("the router refuses the tap: %s", refusal.Description)
+	}
+	p.finish()
+	switch shown := int(p.messages.Load()); {
+	case err == nil || errors.Is(err, errOutput):
+		return err
+	case ctx.Err() != nil && shown < count:
+		return command.Messagesf("saw only %d of %s", shown, command.Plural(count, "message"))
+	case ctx.Err() != nil:
+		return nil
+	case tapRefusal(err) != nil:
+		return command.Messagesf("the router has ended the tap: %s", tapRefusal(err).Description)
+	}
+	return command.Failed(client.Explain(err, source))
+}
+
+// attachTap asks for a tap. A router that knows taps offers the capability, also before it refuses one.
+func attachTap(ctx context.Context, conn *goamqp.Conn, inbox *client.Inbox, request map[string]any) (*goamqp.Receiver, error) {
+	unsupported := command.Messagesf("the server does not support taps; connect to a newer sluice router")
+	if command.BrokerOf(conn) != "" { // it would make a queue of the source
+		return nil, unsupported
+	}
+	text, _ := json.Marshal(request) // of strings and numbers
+	session, err := conn.NewSession(ctx, nil)
+	if err != nil {
+		return nil, notAttached(ctx, err, tapSource)
+	}
+	receiver, err := session.NewReceiver(ctx, tapSource, &goamqp.ReceiverOptions{
+		Credit: tapCredit, Properties: map[string]any{tapCapability: string(text)}, RequestedSenderSettleMode: goamqp.SenderSettleModeSettled.Ptr(),
+	})
+	if a := inbox.Attach(); a != nil && !slices.Contains(a.OfferedCapabilities, tapCapability) {
+		return nil, unsupported
+	}
+	if err != nil {
+		return nil, notAttached(ctx, err, tapSource)
+	}
+	return receiver, nil
+}
+
+// tapRefusal returns the error with which the router has detached the link; nil for other errors.
+func tapRefusal(err error) *goamqp.Error {
+	if link, ok := errors.AsType[*goamqp.LinkError](err); ok {
+		return link.RemoteErr
+	}
+	return nil
+}

@@ -1,0 +1,2 @@
+// Package runcmd has the command run, with its signals, reloads, crash reports and notices to systemd.
+package runcmd

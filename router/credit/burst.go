@@ -18,7 +18,7 @@ func FitsBurst(messages uint32, bytes int64) bool {
 
 // Contested tells whether a router other than r waits for credit.
 func (s *Supply) Contested(r *Router) bool {
-	return len(s.heap) > 1 || len(s.heap) == 1 && s.heap.first().router != r
+	return s.heap.Len() > 1 || s.heap.Len() == 1 && s.heap.first().router != r
 }
 
 // AllowsBurst tells whether a message may go without credit, if that brings what is under way

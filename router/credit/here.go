@@ -13,7 +13,7 @@ type ledgerHere struct {
 	want     uint32 // messages that wait there beyond what it has been granted
 	idle     uint32 // credit that it does not need
 	guests   int32  // messages that wait here
-	at       int32  // in the heap, -1 if it is not there
+	at       int32  // in the heap, 0 if it is not there
 	priority uint8
 	stored   bool // see Need
 	burst    bool // several of its messages have come without credit since none waited

@@ -143,7 +143,7 @@ func (s *Supply) Idle(now int64) bool {
 
 func (s *Supply) forget(a *ledgerHere) {
 	s.counts(a, -1)
-	s.heap.remove(a)
+	s.heap.Remove(&a.at)
 	s.timers.Remove(&a.timerAt)
 	s.replies.Put(a, &a.replyAt, false)
 	s.idlers.Put(a, &a.idleAt, false)

@@ -134,7 +134,7 @@ func (s *Supply) add(a *ledgerHere) {
 func (s *Supply) hear(now int64, r *Router, e hereEvent) *ledgerHere {
 	a := s.find(r)
 	if a == nil {
-		a = &ledgerHere{router: r, turn: s.clock, at: -1, presence: present, reply: noReply}
+		a = &ledgerHere{router: r, turn: s.clock, presence: present, reply: noReply}
 		s.add(a)
 	}
 	a.heard = now
@@ -366,7 +366,7 @@ func (s *Supply) Grant(now int64, free int, claim Claim) {
 				break
 			}
 		}
-		if len(s.heap) > 1 || claim.Waits {
+		if s.heap.Len() > 1 || claim.Waits {
 			n = 1
 		}
 		room, fits = room-n, fits-n
@@ -436,7 +436,7 @@ func (s *Supply) Starved(now int64) bool { return s.window.Starved(now) }
 
 // Renews tells whether Grant should follow arrivals, which make room in the window. A distant router
 // cannot wait for the receivers' next flow.
-func (s *Supply) Renews() bool { return s.minRTT >= buffers.LocalRTT && len(s.heap) > 0 }
+func (s *Supply) Renews() bool { return s.minRTT >= buffers.LocalRTT && s.heap.Len() > 0 }
 
 // ResetWindow returns the window's growth to the pool.
 func (s *Supply) ResetWindow() { s.window.Close() }

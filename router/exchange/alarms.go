@@ -1,46 +1,38 @@
 package exchange
 
 import (
-	"container/heap"
 	"math"
 
 	"sluice/router/forward"
+	"sluice/router/internal/base/indexed"
 )
 
-// An alarm is when an address has something to do.
+// An alarm says that an address has something to do. An address may have several.
 type alarm struct {
-	at int64 // clock.Now
-	a  *forward.Address
+	address *forward.Address
+	pos     int32 // in the heap
 }
 
-// alarms are in the order of a heap, the first one first.
-type alarms []alarm
-
-func (l alarms) Len() int           { return len(l) }
-func (l alarms) Less(i, j int) bool { return l[i].at < l[j].at }
-func (l alarms) Swap(i, j int)      { l[i], l[j] = l[j], l[i] }
-func (l *alarms) Push(x any)        { *l = append(*l, x.(alarm)) }
-func (l *alarms) Pop() any {
-	n := len(*l) - 1
-	x := (*l)[n]
-	(*l)[n] = alarm{}
-	*l = (*l)[:n]
-	return x
-}
+// alarms are ordered by when they are due, as a time of clock.Now.
+type alarms struct{ heap indexed.Heap[*alarm] }
 
 // add tells whether the new alarm is the first one.
 func (l *alarms) add(a *forward.Address, at int64) (first bool) {
-	heap.Push(l, alarm{at, a})
-	return (*l)[0].at == at
+	added := &alarm{address: a}
+	l.heap.Put(added, &added.pos, indexed.Key{at})
+	_, earliest, _ := l.heap.First()
+	return earliest[0] == at
 }
 
 // next takes out an address that is due; if none is, it returns when that will be.
 func (l *alarms) next(now int64) (*forward.Address, int64) {
-	if len(*l) == 0 {
+	first, due, ok := l.heap.First()
+	if !ok {
 		return nil, math.MaxInt64
 	}
-	if at := (*l)[0].at; at > now {
-		return nil, at
+	if due[0] > now {
+		return nil, due[0]
 	}
-	return heap.Pop(l).(alarm).a, 0
+	l.heap.Remove(&first.pos)
+	return first.address, 0
 }

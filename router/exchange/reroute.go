@@ -1,6 +1,10 @@
 package exchange
 
-import "sluice/router/forward"
+import (
+	"math"
+
+	"sluice/router/forward"
+)
 
 // Rerouted tells that paths have changed. Run then repeats what is unanswered, without backoff.
 func (x *Exchange) Rerouted() {
@@ -15,8 +19,8 @@ func (x *Exchange) Rerouted() {
 func (x *Exchange) repeatUnanswered() {
 	waiting := map[*forward.Address]struct{}{}
 	x.mu.Lock()
-	for _, alarm := range x.alarms {
-		waiting[alarm.a] = struct{}{}
+	for alarm := range x.alarms.heap.UpTo(math.MaxInt64) {
+		waiting[alarm.address] = struct{}{}
 	}
 	x.mu.Unlock()
 	for a := range waiting {

@@ -8,7 +8,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/confirm"
+	"sluice/router/internal/base/wire"
 	"sluice/router/qd"
 )
 
@@ -30,7 +30,7 @@ func (e *Edge) confirmRequests(a *frames.Attach) transport.Link {
 		Credit: confirmCredit, MaxMessageSize: confirmMessage,
 		Deliver: func(m links.ControlMessage) {
 			done := func() { m.Done(messaging.Accepted) }
-			if ask := e.Edges.Confirm; ask == nil || !ask(confirm.Address(m.Bytes), e.peer.Side, done) {
+			if ask := e.Edges.Confirm; ask == nil || !ask(wire.DecodeConfirm(m.Bytes), e.peer.Side, done) {
 				done()
 			}
 		},
@@ -94,7 +94,7 @@ func (t *tracking) mark() {
 		}
 		t.resume()
 	}
-	switch err := t.sender.Send(qd.AppendTracked(nil, confirm.Marker, false), false, outcome); {
+	switch err := t.sender.Send(qd.AppendTracked(nil, wire.KeyConfirm, false), false, outcome); {
 	case errors.Is(err, links.ErrQueueFull):
 	case err != nil:
 		t.markers.unsent = nil

@@ -13,7 +13,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/admission"
-	"sluice/router/internal/confirm"
+	"sluice/router/internal/base/wire"
 	"sluice/router/qd"
 )
 
@@ -61,18 +61,14 @@ func (e *Edge) LimitMessages(most uint64) {
 func (e *Edge) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	e.conn, e.instance, e.transient = c, qd.Instance(peer), qd.Transient(peer)
 	e.tracking, e.autoLinks = &tracking{conn: c}, new(autoLinks)
+	offered := wire.ParseCapabilities(peer, wire.Edge)
 	side := &links.Side{Reach: e.tracking.reach}
-	if slices.Contains(peer.OfferedCapabilities, qd.CapTopics) {
+	if offered.Topics {
 		side.Confirm, side.Subscribed = e.tracking.confirm, e.tracking.subscribed
 	}
 	e.hop = links.NewHop(peer.ContainerID, e.Budgets, side)
-	e.peer = links.EdgePeer(e.Edges.Identity.ID, slices.Contains(peer.OfferedCapabilities, qd.CapSure), side, e.hop, qd.Dispatch(c, peer))
-	e.peer.MeshCredit = slices.Contains(peer.OfferedCapabilities, qd.CapCredit)
-	e.peer.Filters = slices.Contains(peer.OfferedCapabilities, qd.CapFilters)
-	e.peer.FilterParts = slices.Contains(peer.OfferedCapabilities, qd.CapTopics)
-	e.peer.Turns = slices.Contains(peer.OfferedCapabilities, qd.CapTurns)
-	e.peer.Redelivers = slices.Contains(peer.OfferedCapabilities, qd.CapTopics)
-	e.peer.Losses = slices.Contains(peer.OfferedCapabilities, qd.CapTopics)
+	e.peer = links.EdgePeer(e.Edges.Identity.ID, offered.Sure, side, e.hop, qd.Dispatch(c, peer))
+	offered.Apply(e.peer)
 	e.clients = admission.NewClient(e.Edges.Router, e.Budgets, e.peer, links.EdgeUplink)
 	e.clients.ForRouter()
 	e.way = links.NewStreams(c, e.Budgets, e.peer, func(s *links.Sender) error { return qd.Stream(c, s) })
@@ -120,9 +116,9 @@ func (e *Edge) own(r *admission.Request) (transport.Link, *amqp.Error) {
 			return qd.NewMixed(a, e.Budgets, e.peer, e.Edges.Anonymous(), r.Guard, links.Info{Class: links.EdgeUplink, Past: &e.past.In}, whole), nil
 		case qd.Heartbeat:
 			return e.heartbeat(a), nil
-		case confirm.Target:
+		case wire.ConfirmTarget:
 			return e.confirmRequests(a), nil
-		case confirm.AutoLinks:
+		case wire.AutoLinksTarget:
 			return e.learnAutoLinks(r), nil
 		}
 	}

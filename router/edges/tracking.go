@@ -8,8 +8,8 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/internal/addressing/subscription"
 	"sluice/router/internal/base/lock"
+	"sluice/router/internal/base/wire"
 	"sluice/router/qd"
 )
 
@@ -39,7 +39,7 @@ func (t *tracking) reach(r *links.Receiver, has bool) {
 }
 
 // subscribed is links.Side.Subscribed.
-func (t *tracking) subscribed(key string, has bool) { t.note(subscription.TrackingPrefix+key, has) }
+func (t *tracking) subscribed(key string, has bool) { t.note(wire.KeySubscribed+key, has) }
 
 // note has the edge router told of an address, or of the pattern of a link route.
 func (t *tracking) note(key string, has bool) {
@@ -88,7 +88,7 @@ func (t *tracking) attach(a *frames.Attach, tenant string) transport.Link {
 
 // keyAtEdge returns the key by which the edge router knows an address. That of a tenant uses the short names.
 func (t *tracking) keyAtEdge(key string) string {
-	plain := strings.TrimPrefix(key, subscription.TrackingPrefix)
+	plain := strings.TrimPrefix(key, wire.KeySubscribed)
 	a, _ := address.ParseKey(plain)
 	if t.tenant == "" || a.Class != address.Mobile {
 		return key

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"sluice/amqp"
+	"sluice/router/internal/base/wire"
 )
 
 // Capabilities of connections.
@@ -18,16 +19,16 @@ const (
 	CapStreaming amqp.Symbol = "qd.streaming-links"
 	// CapSure is of sluice: an unsettled transfer with the state accepted is a
 	// message whose sender wants no outcome.
-	CapSure amqp.Symbol = "sluice.sure"
+	CapSure = wire.CapSure
 	// CapCredit is of sluice: see links.Peer.MeshCredit.
-	CapCredit amqp.Symbol = "sluice.mesh-credit"
+	CapCredit = wire.CapCredit
 	// CapFilters is of sluice: see links.Peer.Filters.
-	CapFilters amqp.Symbol = "sluice.subscriptions"
-	// CapTopics is of sluice: see FilterParts, Redelivers and Losses of links.Peer, and package confirm. They
+	CapFilters = wire.CapFilters
+	// CapTopics is of sluice: see FilterParts, Redelivers and Losses of links.Peer, and package wire. They
 	// share one short name, because an open frame may have to fit into 512 bytes.
-	CapTopics amqp.Symbol = "sluice.topics"
+	CapTopics = wire.CapTopics
 	// CapTurns is of sluice: see links.Peer.Turns.
-	CapTurns amqp.Symbol = "sluice.turns"
+	CapTurns = wire.CapTurns
 )
 
 // Capabilities of termini.
@@ -41,7 +42,7 @@ const (
 
 // CapRoutes is of sluice, and for the attach of the tracking link: the edge router wants to be told the patterns of
 // link routes on which clients send (routes.Table.Watch).
-const CapRoutes amqp.Symbol = "sluice.routes"
+const CapRoutes = wire.CapRoutes
 
 // Conditions with which links are refused.
 const (
@@ -71,9 +72,9 @@ const (
 	// PropInstance is of sluice: a ulong that says which of its lives an edge router
 	// is in. An interior router that still has a connection of the same life gives
 	// that up, since the edge router has.
-	PropInstance amqp.Symbol = "sluice.instance"
+	PropInstance = wire.PropInstance
 	// PropTransient is of sluice: true if another edge router takes the place of this one, under another name, when it has gone.
-	PropTransient amqp.Symbol = "sluice.transient"
+	PropTransient = wire.PropTransient
 )
 
 // IsWaypoint tells whether a capability is that of a waypoint, whatever its phase.

@@ -4,6 +4,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"sluice/router/internal/base/wire"
 )
 
 // An address with an out auto-link is a queue even without a section, so JMS publishers have to wait for its broker, at every
@@ -14,7 +16,7 @@ import (
 //	C$autolink-          any address may
 //
 // An interior router announces its own and those of its edge routers, and tells those of all that it knows (claims.go).
-const keyAutoLink = "C$autolink-"
+const keyAutoLink = wire.KeyAutoLink
 
 // anyAddress is the text of the last key.
 const anyAddress = ""

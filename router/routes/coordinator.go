@@ -1,11 +1,15 @@
 package routes
 
-import "slices"
+import (
+	"slices"
+
+	"sluice/router/internal/base/wire"
+)
 
 // The router coordinates transactions itself only where no broker is meant to. Routers announce a route only while it
 // leads to a broker, so one whose route for $coordinator leads nowhere announces the route idleCoordinator instead. Older routers
 // pass that on like any other.
-const idleCoordinator = "C$coordinator-unavailable"
+const idleCoordinator = wire.KeyIdleCoordinator
 
 // Coordinated reports whether transactions belong to a broker, even if none is available now. A route of another router is
 // remembered until this one restarts, since a router that is down cannot be told from a route that was deleted. T may be nil.

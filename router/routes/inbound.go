@@ -3,6 +3,7 @@ package routes
 import (
 	"sluice/router/address"
 	"sluice/router/internal/addressing/reserved"
+	"sluice/router/internal/base/wire"
 )
 
 // Each message of an anonymous link may be for a link route, so that question has to be cheap. It is answered from an
@@ -21,7 +22,7 @@ type watcher struct {
 }
 
 // keyInbound followed by a pattern is the key by which an edge router is told of it. Alone, it says that all have been told.
-const keyInbound = "E"
+const keyInbound = wire.KeyInbound
 
 // AnyInbound reports whether MayRoute can be true.
 func (t *Table) AnyInbound() bool {

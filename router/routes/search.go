@@ -9,6 +9,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 	"sluice/router/address"
+	"sluice/router/internal/base/wire"
 	"sluice/router/internal/broker/tether"
 	"sluice/router/qd"
 	"sluice/router/relay"
@@ -19,7 +20,7 @@ import (
 // router leaves those beyond its uplink to the interior router, which sends the link to each router
 // that has some, with that router's ID in a capability.
 
-const capSearchAt = "sluice.search:"
+const capSearchAt = wire.CapSearchAt
 
 // A search is a link without a source on its way from broker to broker.
 type search struct {

@@ -12,6 +12,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/internal/addressing/reserved"
+	"sluice/router/internal/base/wire"
 	"sluice/router/qd"
 	"sluice/router/relay"
 )
@@ -20,7 +21,7 @@ import (
 // broker's coordinator, a link to a waypoint is therefore routed to the auto-link's queue. It follows the coordinator from router to
 // router with the desired capability capWaypoint and its phase, and the router at the broker looks the auto-link up. That
 // router's answer offers capWaypoint: an older one may take the link for an ordinary one.
-const capWaypoint = "sluice.waypoint:"
+const capWaypoint = wire.CapWaypointPhase
 
 // A queue is where a link to a waypoint leads.
 type queue struct {

@@ -1,7 +1,6 @@
 package trunk
 
 import (
-	"slices"
 	"sync/atomic"
 
 	"sluice/amqp"
@@ -12,6 +11,7 @@ import (
 	"sluice/router/admission"
 	"sluice/router/exchange"
 	"sluice/router/forward"
+	"sluice/router/internal/base/wire"
 	"sluice/router/qd"
 	"sluice/router/routes"
 )
@@ -90,10 +90,9 @@ func (t *Trunk) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	}
 	t.routed = routes.Client{Router: true, Container: peer.ContainerID}
 	t.Conn, t.Cost = c, max(t.Cost, qd.Cost(peer))
-	t.peer = links.RouterPeer(t.Router.Identity.ID, slices.Contains(peer.OfferedCapabilities, qd.CapSure), qd.Dispatch(c, peer))
-	t.peer.MeshCredit = slices.Contains(peer.OfferedCapabilities, qd.CapCredit)
-	t.peer.Filters = slices.Contains(peer.OfferedCapabilities, qd.CapFilters)
-	t.peer.Turns = slices.Contains(peer.OfferedCapabilities, qd.CapTurns)
+	offered := wire.ParseCapabilities(peer, wire.Trunk)
+	t.peer = links.RouterPeer(t.Router.Identity.ID, offered.Sure, qd.Dispatch(c, peer))
+	offered.Apply(t.peer)
 	t.way = links.NewWay(c, t.Budgets, t.peer, func(s *links.Sender) error { return qd.Stream(c, s, qd.CapData) })
 	t.past.Way = t.way
 	if t.peer.Sluice {

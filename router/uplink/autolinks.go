@@ -4,7 +4,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/confirm"
+	"sluice/router/internal/base/wire"
 	"sluice/router/qd"
 )
 
@@ -19,7 +19,7 @@ func (u *Uplink) tellAutoLinks(core *transport.Session) error {
 		return nil
 	}
 	s := links.NewControlSender(nil, links.ControlSenderOptions{QueueBytes: autoLinkQueue})
-	a := qd.Attach(amqp.RoleSender, "", confirm.AutoLinks)
+	a := qd.Attach(amqp.RoleSender, "", wire.AutoLinksTarget)
 	a.Source = nil
 	if _, err := core.Attach(s, a); err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/internal/confirm"
+	"sluice/router/internal/base/wire"
 	"sluice/router/qd"
 )
 
@@ -24,7 +24,7 @@ func (u *Uplink) attachConfirm(core *transport.Session) error {
 		return nil
 	}
 	u.confirm = links.NewControlSender(nil, links.ControlSenderOptions{QueueBytes: askQueue})
-	a := qd.Attach(amqp.RoleSender, "", confirm.Target)
+	a := qd.Attach(amqp.RoleSender, "", wire.ConfirmTarget)
 	a.Source = nil
 	_, err := core.Attach(u.confirm, a)
 	return err
@@ -71,7 +71,7 @@ func (r *confirmRequest) HandlePost(*transport.Post) {
 		u.awaited = time.Time{}
 		done()
 	}
-	if u.confirm == nil || errors.Is(u.confirm.Send(confirm.AppendRequest(nil, r.to), false, outcome), links.ErrLinkGone) {
+	if u.confirm == nil || errors.Is(u.confirm.Send(wire.AppendConfirm(nil, r.to), false, outcome), links.ErrLinkGone) {
 		done()
 	}
 }

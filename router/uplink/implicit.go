@@ -5,7 +5,7 @@ import (
 
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/addressing/subscription"
+	"sluice/router/internal/base/wire"
 )
 
 // What an uplink does for implicit topics (forward/implicit.go).
@@ -19,7 +19,7 @@ func (u *Uplink) standIn(id Proxy, hidden *forward.Address) {
 
 // trackSubscriptions reports whether a tracking message is about subscriptions, and applies it if so.
 func (u *Uplink) trackSubscriptions(tracked string, has bool) bool {
-	key, is := strings.CutPrefix(tracked, subscription.TrackingPrefix)
+	key, is := strings.CutPrefix(tracked, wire.KeySubscribed)
 	if is {
 		u.setSubscribed(key, has)
 	}

@@ -12,7 +12,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/admission"
-	"sluice/router/internal/confirm"
+	"sluice/router/internal/base/wire"
 	"sluice/router/qd"
 	"sluice/router/relay"
 	"sluice/router/routes"
@@ -112,13 +112,10 @@ type Uplink struct {
 // Opened implements admission.Peer. It attaches nothing.
 func (u *Uplink) Opened(c *transport.Conn, peer *frames.Open) *amqp.Error {
 	u.Conn, u.routed = c, routes.Client{Router: true}
-	u.peer = links.InteriorPeer(u.Identity.ID, slices.Contains(peer.OfferedCapabilities, qd.CapSure), u.Side, u.Hop, qd.Dispatch(c, peer))
-	u.peer.MeshCredit = slices.Contains(peer.OfferedCapabilities, qd.CapCredit)
-	u.peer.Filters = slices.Contains(peer.OfferedCapabilities, qd.CapFilters)
-	u.peer.FilterParts = slices.Contains(peer.OfferedCapabilities, qd.CapTopics)
-	u.peer.Turns = slices.Contains(peer.OfferedCapabilities, qd.CapTurns)
-	u.peer.Redelivers = slices.Contains(peer.OfferedCapabilities, qd.CapTopics)
-	u.confirms = slices.Contains(peer.OfferedCapabilities, qd.CapTopics)
+	offered := wire.ParseCapabilities(peer, wire.Uplink)
+	u.peer = links.InteriorPeer(u.Identity.ID, offered.Sure, u.Side, u.Hop, qd.Dispatch(c, peer))
+	offered.Apply(u.peer)
+	u.confirms = offered.Topics
 	u.way = links.NewWay(c, u.Budgets, u.peer, func(s *links.Sender) error { return qd.Stream(c, s) })
 	u.past.Way = u.way
 	if !slices.Contains(peer.OfferedCapabilities, qd.CapStreaming) {
@@ -221,7 +218,7 @@ func (u *Uplink) track(m links.ControlMessage) {
 		m.Done(messaging.Rejected(amqp.Errorf(amqp.CondDecodeError, "%v", err)))
 		return
 	}
-	if key == confirm.Marker && u.confirms {
+	if key == wire.KeyConfirm && u.confirms {
 		u.CatchUp(func() { m.Done(messaging.Accepted) })
 		return
 	}

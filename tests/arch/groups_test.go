@@ -24,6 +24,9 @@ var upwardImports = map[string]string{
 func TestRouterGroupsAreLayered(t *testing.T) {
 	imports := importGraph{}
 	for _, f := range load(t) {
+		if under(f.dir, "router/internal") && routerGroup(f.dir) < 0 {
+			t.Errorf("%s is in none of the groups %v", f.path, routerGroups)
+		}
 		if !f.test {
 			imports.add(f)
 		}

@@ -10,13 +10,14 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/mesh"
 	"sluice/router/forward"
+	"sluice/router/internal/base/wire"
 )
 
 // A client's messages wait until its new subscriptions are in force wherever they arrive (links/fence.go). The
 // interior routers there are asked through the engine, and each of them asks its edge routers there.
 
 // A router says that it answers by the key confirmsPrefix + "ROUTER", which is like announcement.
-const confirmsPrefix = announcement + "c/"
+const confirmsPrefix = wire.KeyConfirmer
 
 // inquiries are those who wait for other interior routers, by the address that they send to.
 type inquiries map[string][]func()

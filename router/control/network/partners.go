@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"sluice/links"
-	"sluice/router/address"
 	"sluice/router/control/mesh"
+	"sluice/router/internal/base/wire"
 )
 
 // Sluice routers give each other credit for each address (package credit). A router
@@ -13,7 +13,7 @@ import (
 // Nothing is ever sent there. It is announced with a treatment that no address of
 // clients can have: one of them may receive from such an address at a router of
 // another product, which then announces it, too.
-const announcement = "M0_" + address.Protocol + "/"
+const announcement = wire.KeyCredit
 
 // partnerBudgets are those of what is under way to a sluice router for one address.
 // Its credit bounds the messages; this only keeps one address with very large ones

@@ -15,6 +15,7 @@ import (
 	"sluice/router/internal/addressing/subscription"
 	"sluice/router/internal/addressing/summary"
 	"sluice/router/internal/base/quota"
+	"sluice/router/internal/base/wire"
 )
 
 // While all its receivers of a multicast address have filters, a router announces their summary as mobile
@@ -27,7 +28,7 @@ import (
 // Keys are removed before others are added, here and by the engine. So another router has a subset of the keys
 // of one version at any time, and can tell by their number whether that is all of it.
 const (
-	summaryPrefix = announcement + "f/"
+	summaryPrefix = wire.KeySummary
 	codePart      = "p."
 	codeCount     = "n."
 )

@@ -8,14 +8,11 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/encoding"
 	"sluice/router/address"
+	"sluice/router/internal/base/wire"
 )
 
 // Prefix begins the name of every hidden address.
-const Prefix = "_" + address.Protocol + "/s/"
-
-// TrackingPrefix, in front of the key in a tracking message, asks an edge router for all messages of that address:
-// it has implicit subscriptions. No key begins like this.
-const TrackingPrefix = "subscribed:"
+const Prefix = wire.SubscriptionPrefix
 
 // MaxName bounds the name of a hidden address, which each message carries between routers.
 const MaxName = 2 << 10

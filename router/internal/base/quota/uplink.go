@@ -3,6 +3,7 @@ package quota
 import (
 	"sluice/amqp"
 	"sluice/amqp/encoding"
+	"sluice/router/internal/base/wire"
 )
 
 // What the ledger of an edge router does for the totals of its interior router.
@@ -10,9 +11,6 @@ import (
 // A Report is what the client behind a link of an edge router holds there. The interior router believes it: an edge router
 // that lies gets no further than its own tier.
 type Report struct{ Connection, User Usage }
-
-// ReportProperty is the link property with a Report: a list of longs, two for each total. Other routers ignore it.
-const ReportProperty amqp.Symbol = "sluice.held"
 
 // Report returns that for the lightest client of an item. Links that no client has caused, such as auto-links, count as light.
 func (l *Ledger) Report(of Item) (r Report) {
@@ -30,7 +28,7 @@ func (r *Report) Properties() []byte {
 	for t := range totals {
 		values = append(values, r.Connection[t], r.User[t])
 	}
-	b, _ := encoding.AppendAny(nil, encoding.Map{{Key: ReportProperty, Value: values}}) // which knows these types
+	b, _ := encoding.AppendAny(nil, encoding.Map{{Key: wire.PropHeld, Value: values}}) // which knows these types
 	return b
 }
 
@@ -46,7 +44,7 @@ func ParseReport(properties []byte) *Report {
 		if key, err = body.Symbol(); err != nil {
 			break
 		}
-		if string(key) == string(ReportProperty) {
+		if string(key) == string(wire.PropHeld) {
 			return parseValues(&body)
 		}
 		err = body.Skip()

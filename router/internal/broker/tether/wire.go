@@ -8,16 +8,17 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
+	"sluice/router/internal/base/wire"
 )
 
 // Capability is offered by routers that speak this protocol.
-const Capability amqp.Symbol = "sluice.tether"
+const Capability = wire.CapTethers
 
 const (
-	capClient    = "sluice.client:"
-	capTenant    = "sluice.tenant:"
-	capTether    = "sluice.tether:"
-	capDedicated = "sluice.dedicated"
+	capClient    = wire.CapClient
+	capTenant    = wire.CapTenant
+	capTether    = wire.CapTether
+	capDedicated = wire.CapDedicated
 )
 
 // Negotiated reports whether both ends offer Capability. This end does so only to routers.

@@ -9,15 +9,16 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/internal/base/wire"
 	"sluice/router/qd"
 )
 
 const (
 	// The open properties with the digests of formatRules, and of the format for the connection's role.
-	rulesProperty    = "sluice.rules"
-	settingsProperty = "sluice.settings"
+	rulesProperty    = wire.PropRules
+	settingsProperty = wire.PropSettings
 
-	target     = "$sluice.rules"
+	target     = wire.RulesTarget
 	maxMessage = maxRulesBytes + 1<<10
 )
 

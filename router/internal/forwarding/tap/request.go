@@ -15,15 +15,16 @@ import (
 	"sluice/router/address"
 	"sluice/router/internal/addressing/reserved"
 	"sluice/router/internal/addressing/subscription"
+	"sluice/router/internal/base/wire"
 	"sluice/router/qd"
 )
 
 const (
 	// Source is the address of a tap's link. Older routers refuse it as reserved.
-	Source = "_local/" + address.Protocol + "/tap"
+	Source = wire.TapSource
 	// Capability is offered in the answer to the attach, even if a refusal follows. It is also the
 	// link property that has the request, as JSON.
-	Capability amqp.Symbol = "sluice.tap"
+	Capability = wire.CapTap
 
 	defaultRate, maxRate = 100, 1000 // messages a second
 	defaultWait, maxWait = 5 * time.Second, time.Minute

@@ -9,8 +9,13 @@
 // told, or it is counted as dropped exactly once. The clients also fail a run in which a
 // router lowers their credit limit or exceeds the credit that they granted.
 //
-// TestRules checks each rule for waiting messages at every kind of address. Its cells are named
-// Rule/kind/sender/settlement/bottleneck.
+// TestRules checks that a mesh behaves like one router: each rule for waiting messages holds wherever the clients are,
+// and whatever the messages wait for. Its cells are named Rule/placement/kind/sender/settlement/wait. It runs a sample
+// of them, unless SLUICE_FULL is set or the pattern has a slash:
+//
+//	go run ./tests/replay ./tests/guarantees -run 'TestRules/TTL/////broker-away'
+//
+// A new reason for messages to wait belongs in places (rules_places_test.go).
 //
 // TestRandom runs seeded sequences of the same events; -seeds sets how many.
 //

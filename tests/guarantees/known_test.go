@@ -20,7 +20,21 @@ func deferred(check string) bool { return deferredChecks[check] != "" && !*runKn
 var knownFailures = []struct {
 	reason string
 	cells  []string
-}{}
+}{
+	{"a ttl does not run out while an address is paused", []string{
+		"TTL/*/*/*/*/reattach",
+		"TTL/one-*/*/*/*settled/handover", "TTL/edge-up/*/*/*settled/handover", "TTL/edge-up/*/direct/jms/handover",
+	}},
+	{"a ttl runs out in a publish backlog only when that gets a turn", []string{"TTL/*/*/*/*/publish"}},
+	{"a non-persistent JMS message that expires at another router is not counted", []string{
+		"TTL/interiors/topic/*/jms/address", "TTL/edge-down/topic/*/jms/address", "TTL/one-edge/topic/anonymous/jms/address",
+		"TTL/edge-up/*/*/jms/address", "TTL/two-edges/*/*/jms/address", "TTL/two-edges/*/*/jms/handover",
+		"TTL/*-edge*/*/anonymous/jms/filters", "TTL/edge-up/*/anonymous/jms/filters",
+	}},
+	{"a multicast waits for the filters of the edge router that has sent it, and is counted twice", []string{
+		"TTL/one-edge/multicast/anonymous/presettled/filters",
+	}},
+}
 
 func skipKnownFailure(t *testing.T) {
 	_, name, _ := strings.Cut(t.Name(), "/")

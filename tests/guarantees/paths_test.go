@@ -32,6 +32,16 @@ type path struct {
 	artemis bool
 	// ring also connects the two ends.
 	ring bool
+	// together puts the far end at the first router too.
+	together bool
+}
+
+// hops is the number of connections between the two ends.
+func (p path) hops() int {
+	if p.together {
+		return 0
+	}
+	return len(p.routers) - 1
 }
 
 var paths = []path{
@@ -126,7 +136,7 @@ func (r *run) startRouters() {
 	if r.path.ring {
 		mesh.Join(ids[0], ids[len(ids)-1], 1)
 	}
-	r.near, r.far = site{router: r.routers[0]}, site{router: r.routers[len(ids)-1]}
+	r.near, r.far = site{router: r.routers[0]}, site{router: r.routers[r.path.hops()]}
 	if r.path.broker != nil {
 		r.locked(func() { r.startBroker(site{router: r.routers[1], artemis: r.path.artemis}) })
 	}

@@ -67,16 +67,23 @@ func withAddressKinds(patience time.Duration) func(*bubble.Options) {
 	}
 }
 
-// A fixture is a run with one kind of address, one kind of sender and one way of being slow.
+// A fixture is a run with one kind of address, one kind of sender and one reason for messages to wait.
 type fixture struct {
 	*run
 	addressKind
 	anonymous  bool
+	jms        bool // the senders are Qpid JMS, which ignores the outcomes of their non-persistent messages
 	bottleneck *bottleneck
+	place      *place // instead of a bottleneck
 
 	slow       *consumer
 	healthy    *worker // nil if the kind has no sibling
 	baseMemory int64
+
+	// With a place.
+	receiver *worker
+	broker   *broker // instead of a receiver
+	release  func()
 }
 
 // attachReceivers attaches the sibling, and the slow receiver, which hangs from the start.
@@ -145,6 +152,16 @@ func (f *fixture) send(s *sender, n, bodyBytes int, t traits) batch {
 	return b
 }
 
+// halfSend sends the first bytes of a large message.
+func (f *fixture) halfSend(s *sender, bytes int) {
+	f.Helper()
+	s.stallAt = bytes
+	f.send(s, 1, 1<<20, traits{})
+	if s.offset < bytes {
+		f.Fatalf("the sender is blocked at byte %d: %s", s.offset, f.status())
+	}
+}
+
 // block fills the slow receiver's session window or socket, and leaves room in the router's outgoing link.
 func (f *fixture) block(s *sender) batch {
 	switch f.bottleneck {
@@ -173,22 +190,25 @@ func (b batch) in(list []*message) []*message {
 // wantReceived checks that a receiver has got these batches in this order, and nothing else.
 func (f *fixture) wantReceived(w *worker, batches ...batch) {
 	f.Helper()
-	if w == nil {
-		return
+	if w != nil {
+		f.wantBatches(w.name, w.received, batches)
 	}
-	rest := w.received
+}
+
+func (f *fixture) wantBatches(receiver string, rest []*message, batches []batch) {
+	f.Helper()
 	for i, b := range batches {
 		got := rest[:min(b.count, len(rest))]
 		if n := len(b.in(got)); n != b.count {
-			f.Fatalf("%s has %d of the %d messages of batch %d in their place: %s", w.name, n, b.count, i, f.status())
+			f.Fatalf("%s has %d of the %d messages of batch %d in their place: %s", receiver, n, b.count, i, f.status())
 		}
 		if !slices.IsSortedFunc(got, func(a, b *message) int { return a.number - b.number }) {
-			f.Errorf("%s got batch %d out of order", w.name, i)
+			f.Errorf("%s got batch %d out of order", receiver, i)
 		}
 		rest = rest[b.count:]
 	}
 	if len(rest) > 0 {
-		f.Errorf("%s got %d messages too many, from %v on", w.name, len(rest), rest[0])
+		f.Errorf("%s got %d messages too many, from %v on", receiver, len(rest), rest[0])
 	}
 }
 
@@ -241,4 +261,13 @@ func (f *fixture) wantMemoryBelow(bound int64) {
 	if used := buffers.InUse() - f.baseMemory; used > bound {
 		f.Errorf("the routers hold %d KiB of buffers, want at most %d KiB", used>>10, bound>>10)
 	}
+}
+
+// multicastWindow is how many bytes an interior router may send ahead to a stalled subscriber at another
+// (flow-control.md#sizing).
+func (f *fixture) multicastWindow() int {
+	if f.path.name == "interiors" && (f.fansOut || f.name == "multicast-fallback") {
+		return 9728 << 10
+	}
+	return 0
 }

@@ -1,13 +1,18 @@
 package guarantees
 
 import (
+	"flag"
 	"fmt"
+	"hash/crc32"
+	"iter"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"sluice/amqp/messaging"
+	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/rig"
 )
 
 const patience = 2 * time.Second
@@ -15,12 +20,30 @@ const patience = 2 * time.Second
 // beforeTransfer are the bottlenecks that keep a message in the router.
 var beforeTransfer = []*bottleneck{slowCredit, slowWindow, slowSocket}
 
-var rules = []struct {
+// placements say where the senders (first) and the receivers (last) are.
+var placements = []path{
+	{name: "one-router", routers: []string{"A"}},
+	{name: "interiors", routers: []string{"A", "B"}},
+	{name: "one-edge", routers: []string{"E", "A"}, together: true},
+	{name: "edge-up", routers: []string{"E", "A"}},
+	{name: "edge-down", routers: []string{"A", "E"}},
+	{name: "two-edges", routers: []string{"E1", "A", "E2"}},
+}
+
+type rule struct {
 	name        string
 	run         func(*fixture)
-	bottlenecks []*bottleneck
+	bottlenecks []*bottleneck // nil for a rule that runs at each of the places
 	patience    time.Duration // if not 0, the rule is only for kinds that fan out
-}{
+}
+
+var rules = []rule{
+	{"TTL", waitingTTL, nil, 0},
+	{"Abort", waitingAbort, nil, 0},
+	{"Order", waitingOrder, nil, 0},
+	{"Departed", waitingDeparted, nil, 0},
+	{"Charged", waitingCharged, nil, 0},
+
 	{"TTL", ruleTTL, bottlenecks, 0},
 	{"Priority", rulePriority, beforeTransfer, 0},
 	{"Abort", ruleAbort, beforeTransfer, 0},
@@ -33,21 +56,78 @@ var rules = []struct {
 	{"Successors", ruleSuccessors, []*bottleneck{slowCredit}, 0},
 }
 
-// TestRules checks that each rule for waiting messages holds at every kind of address, for every
-// kind of sender, however the receiver is slow.
+// TestRules checks that a mesh behaves like one router. Each rule for waiting messages holds for every placement of the
+// clients, kind of address and kind of sender, whatever the messages wait for.
 func TestRules(t *testing.T) {
+	all := rig.Full || strings.Contains(flag.Lookup("test.run").Value.String(), "/")
 	for _, rule := range rules {
-		p := path{routers: []string{"A"}, configure: withAddressKinds(rule.patience)}
-		for _, f := range fixtures(addressKinds, rule.bottlenecks) {
-			if rule.patience > 0 && !f.fansOut {
-				continue
-			}
-			for _, presettled := range []bool{false, true} {
-				c := cell{path: p, size: small, presettled: presettled}
-				t.Run(rule.name+"/"+f.cellName(c), func(t *testing.T) { f.execute(t, c, rule.run) })
+		for i, p := range placements {
+			for f, c := range rule.cells(p) {
+				if f.place == nil && i > 0 {
+					continue
+				}
+				if all || rule.samples(f, c, i) {
+					t.Run(rule.name+"/"+p.name+"/"+f.cellName(c), func(t *testing.T) { f.execute(t, c, rule.run) })
+				}
 			}
 		}
 	}
+}
+
+// samples reports whether a cell runs by default. A case with a place runs at one router and in one of the meshes.
+// Those with a bottleneck are many more, so only a fifth of them run in a mesh, or with JMS at one router.
+func (r rule) samples(f fixture, c cell, placement int) bool {
+	draw, meshes := int(crc32.ChecksumIEEE([]byte(r.name+f.cellName(c)))>>1), len(placements)-1
+	chosen := f.place != nil || draw/meshes%5 == 0
+	if placement == 0 {
+		return chosen || !f.jms
+	}
+	return chosen && placement == 1+draw%meshes
+}
+
+// cells combines the rule's fixtures with the ways of settling.
+func (r rule) cells(p path) iter.Seq2[fixture, cell] {
+	return func(yield func(fixture, cell) bool) {
+		for _, f := range r.fixtures() {
+			for _, mode := range []struct{ presettled, jms bool }{{}, {presettled: true}, {jms: true}} {
+				f.jms = mode.jms
+				c := cell{path: r.configured(p, f.place), size: small, presettled: mode.presettled}
+				if r.applies(&f, c) && !yield(f, c) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (r rule) fixtures() (all []fixture) {
+	if r.bottlenecks != nil {
+		return fixtures(addressKinds, r.bottlenecks)
+	}
+	for _, p := range places {
+		for _, k := range p.kinds {
+			all = append(all, fixture{addressKind: k, place: p}, fixture{addressKind: k, place: p, anonymous: true})
+		}
+	}
+	return all
+}
+
+func (r rule) applies(f *fixture, c cell) bool {
+	if f.place != nil {
+		return f.place.takes == nil || f.place.takes(f, c)
+	}
+	return r.patience == 0 || f.fansOut
+}
+
+func (r rule) configured(p path, at *place) path {
+	p.exchangeAt = p.routers[0]
+	p.configure = func(o *bubble.Options) {
+		withAddressKinds(r.patience)(o)
+		if at != nil && at.configure != nil {
+			at.configure(o)
+		}
+	}
+	return p
 }
 
 func fixtures(kinds []addressKind, bottlenecks []*bottleneck) (all []fixture) {
@@ -67,12 +147,23 @@ func (f fixture) cellName(c cell) string {
 	if c.presettled {
 		settlement = "presettled"
 	}
-	return fmt.Sprintf("%s/%s/%s/%s", f.name, sender, settlement, strings.TrimPrefix(f.bottleneck.name, "session "))
+	if f.jms {
+		settlement = "jms"
+	}
+	return fmt.Sprintf("%s/%s/%s/%s", f.name, sender, settlement, f.waitName())
+}
+
+func (f fixture) waitName() string {
+	if f.place != nil {
+		return f.place.name
+	}
+	return strings.TrimPrefix(f.bottleneck.name, "session ")
 }
 
 func (f fixture) execute(t *testing.T, c cell, rule func(*fixture)) {
 	executeWithoutLedger(t, c, func(r *run) {
 		f.run, r.near.socketBytes, r.far.socketBytes = r, 32<<10, 32<<10
+		r.near.jms, r.near.qpidJMS = f.jms, f.jms
 		rule(&f)
 	})
 }
@@ -121,17 +212,10 @@ func ruleAbort(f *fixture) {
 	s, others := f.newSender(), []*sender{f.newSender(), f.newSender(), f.newSender(), f.newSender()}
 	filler := f.fill(s)
 	waiting, bytes := f.total(waitingCount), f.total(waitingBytes)
-	halfSend := func(s *sender, bytes int) {
-		s.stallAt = bytes
-		f.send(s, 1, 1<<20, traits{})
-		if s.offset < bytes {
-			f.Fatalf("the sender is blocked at byte %d: %s", s.offset, f.status())
-		}
-	}
-	halfSend(s, 1)
+	f.halfSend(s, 1)
 	s.abortDelivery()
 	for _, departing := range others { // an abort frame would wait behind the paused stream
-		halfSend(departing, 140<<10)
+		f.halfSend(departing, 140<<10)
 		departing.close()
 		f.sleep(tick)
 	}
@@ -140,7 +224,7 @@ func ruleAbort(f *fixture) {
 		f.Errorf("%d messages and %d bytes wait, want at most the %d and %d from before the aborted ones", n, b, waiting, bytes)
 	}
 	f.wantMemoryBelow(2 * highMark)
-	halfSend(s, 140<<10)
+	f.halfSend(s, 140<<10)
 	s.abortDelivery()
 	s.stallAt = 0
 	last := f.send(s, 1, 100, traits{})

@@ -136,7 +136,7 @@
 //	      │  │  ├─ links.Turnstile.mu
 //	      │  │  │  └─ transport.Conn.inboxMu
 //	      │  │  └─ transport.Conn.inboxMu
-//	      │  ├─ forward.ActiveSet.mu, forward.Evaluator.mu
+//	      │  ├─ forward.ActiveSet.mu, fairwork.Scheduler.mu
 //	      │  ├─ leftover.Ledger.mu, forward.Topics.mu
 //	      │  │  └─ transport.Conn.inboxMu
 //	      │  ├─ links.Way.mu

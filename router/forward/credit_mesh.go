@@ -43,6 +43,16 @@ func (c *remoteCredit) openLedger(s *Destination) {
 	}
 }
 
+// closeLedger undoes that. Reachable says that the router is still there.
+func (c *remoteCredit) closeLedger(s *Destination, reachable bool) {
+	if s.ledger != nil {
+		c.demand.Remove(now(nil), s.ledger, reachable)
+	}
+}
+
+// sentByName counts n messages that go to another interior router.
+func (c *remoteCredit) sentByName(n int, by *transport.Conn) { c.demand.Sends(now(by), n) }
+
 // ensureSupply returns what shares the credit of the receivers here with other routers, from the
 // first call on.
 func (c *remoteCredit) ensureSupply(by *transport.Conn) *credit.Supply {

@@ -84,6 +84,13 @@ func (c *remoteCredit) pathsChanged(now int64) {
 	}
 }
 
+// repeatGrants has all routers that ask for credit hear from this one again.
+func (c *remoteCredit) repeatGrants() {
+	if c.supplies() {
+		c.supply.RepeatGrants()
+	}
+}
+
 // tick does what is due.
 func (c *remoteCredit) tick(now int64) {
 	c.wake = 0

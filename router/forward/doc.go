@@ -6,76 +6,59 @@
 // and outgoing bytes below the high mark, so nothing is bound to a receiver
 // that cannot take it, and a slow one holds no more than it asked for.
 //
-//	Receiver ─► resolvers ─► enqueue ─► destination with capacity? ─► its link
-//	                            │ none                  ▲
-//	                            ▼                       │ Grant, Room, Join
-//	                         queues, by priority ────────┘
+//	Receiver ─► resolve ─► enqueue ─► distribute ─► destination with capacity ─► its link
+//	             ▲  │ not yet            │ none          ▲
+//	             │  ▼                    ▼               │ Grant, Room, Join
+//	            pending               waiting ───────────┘
 //
-//	address.go      the path of a message, from top to bottom
-//	dispatch.go     sorts a batch by address, with the resolvers in anonymous.go, spread.go
-//	                (exchanges), publish.go (topics) and fallback.go
-//	entry.go        what waits, and how it is dropped
-//	waiting.go      the queues (queue.go) and their totals; turns.go chooses among them
-//	limits.go       the marks, and the senders that they stop
-//	patience.go     receivers that are skipped; patience_streams.go workers that a stream keeps busy
-//	returns.go      what comes back after it was bound; rounds.go what workers have refused
-//	quota.go        receivers for which no more can be kept
-//	vacancy.go      the place of a polling consumer between two polls
-//	losses.go       what subscriptions lose
-//	treatment.go    how an address is configured, and whom it tells what
+// # Resolving
 //
-// Parts of an address, each with fields of its own:
+// A dispatcher (dispatch.go) sorts a batch by address, under the lock of the sender's connection.
 //
-//	destinations.go who is there, and whose turn it is; balanced.go and closest.go choose
-//	ready.go        receivers here with credit and room: no others are looked at
-//	senders.go      who sends, and the gate that keeps them from a full address
-//	split.go        a run as single messages
-//	multicast.go    a share of each message for all destinations
-//	selection.go    their filters; evaluation.go applies them
-//	filter_backlog.go
-//	                messages that wait for costly filters, which evaluator.go runs outside the
-//	                connections; slow_filters.go finds whose they are, and skips them
-//	publish_backlog.go
-//	                messages that wait for the filters of very many shared subscriptions;
-//	                publish_parked.go counts them, and bounds those whose link has left
-//	summary.go      tells other routers the filters (demand.go); alternatives.go takes theirs
-//	credit_mesh.go      credit that other sluice routers have here, and this one has there
-//	side.go         receivers and senders at either end of an edge connection
-//	credit_router_index.go the routers that a message may go to, of many
-//	credit_edge.go     credit over edge connections; credit_source.go is one incoming link of those, and
-//	                credit_source_sums.go their totals
-//	credit_watchlist.go    the edge connections that an event concerns; edge_queues.go ranks their queues
-//	credit_broker.go       auto-links from brokers, which are metered likewise
-//	topics.go       topics and their subscriptions (subscription.go), indexed in group.go
-//	implicit.go     an address without a section that has JMS subscribers; publish_implicit.go
-//	                is its resolver
-//	shared_filter.go
-//	                the filter of a shared subscription, at its address
-//	replies.go      replies of services, so that no client holds up the others
+//	anonymous.go        the address that a message names; paused.go while that is being reconfigured
+//	spread.go           the bindings of an exchange
+//	publish*.go         the subscriptions to a topic; topics.go, group.go, subscription.go and implicit.go index them
+//	address_uplink.go   from an edge router to its interior router, as default_route.go decides
+//	reroute.go          messages that have no destination: to the fallback (fallback.go), up, or dropped;
+//	                    republish.go those that could not go up
+//	fork.go             where one message becomes several
 //
-// Around it:
+// # The address
 //
-//	destination.go  what the address knows of a destination; links.Outlet leads there
-//	far.go          receivers at other routers: behind a next hop, or at a partner
-//	partner.go      another sluice router, and messages that are sent to it by name
-//	exchange.go     what the address hears from partners of credit, and tells them
-//	sweep.go        what is done once a second
-//	progress_on.go  debug builds check there that nothing waits for a receiver that could take it,
-//	                and in credit_check.go that sums and thresholds are right
-//	drain.go        when a drain ends
-//	discovery.go    senders at an edge router wait until it knows of receivers elsewhere
-//	republish.go    messages for its shared subscriptions that an edge router could not send up
-//	interest.go     anonymous links that count as senders of an address
-//	paused.go       messages of anonymous links that wait for a change of their address
-//	upward.go       the address by which one anonymous link sends up from an edge router, and
-//	                what its user answers for when it leaves (upward_remainder.go);
-//	                upward_reroute.go sends up what has lost its last receiver here
-//	total_order.go  streams that wait for their turn among others
-//	occupied.go     workers in the middle of a slow stream
-//	stall.go        half-sent messages that block others
-//	preview.go      where a message would go, for "sluice trace"
-//	measure.go, stats.go, backlogs.go
-//	                what management and metrics show
+// An Address owns a lock, and passes events to its parts. Its files are named after those who call it.
+//
+//	address.go            the path of a message
+//	address_senders.go    links that send to it
+//	address_receivers.go  links that receive from it; far.go and partner.go receivers at other routers
+//	address_credit.go     credit messages of other routers
+//	sweep.go              what is done once a second, while the address is active (active.go)
+//	reconfigure.go        changes of its settings (treatment.go)
+//	measure.go            management, with stats.go, traffic.go, backlogs.go and preview.go
+//
+// # Its parts
+//
+// A part has its own state and tests. It takes no lock, and has no pointer to the address.
+//
+//	waiting       waiting.go       the queues (queue.go) and their totals; turns.go chooses the next one
+//	destinations  destinations.go  who receives, and whose turn it is (balanced.go, closest.go, ready.go)
+//	selection     selection.go     their filters, which evaluation.go applies and summary.go announces
+//	senders       senders.go       who sends, and who waits for the gate
+//	remoteCredit  credit*.go       credit between routers, and for brokers
+//	replies       replies.go       whether a client reads the replies of a service
+//
+// A distributor (distributor.go) moves messages between these: anycast.go or multicast.go.
+//
+// # Who decides
+//
+//	gate.go             whether a sender gets credit, and why not; limits.go has the marks
+//	address_waiting.go  ttl and abort of a waiting message
+//	keep.go             whether a message is kept for another attempt; returns.go and rounds.go take it back
+//	entry.go            the outcome of a dropped message; drops.go counts it, and losses.go for subscriptions
+//	departed.go         who answers for the messages of a link that has ended
+//	drain.go            when a drain ends; vacancy.go keeps the place of a polling consumer
+//	patience.go         when a slow receiver is skipped; quota.go and occupied.go set its credit aside
+//	filter_backlog.go   when costly filters run; slow_filters.go when they are left out
+//	total_order.go      the order of streams; stall.go when one is aborted
 //
 // The most urgent delivery goes first, then that of the router which has had least, then
 // the oldest. An Address over its high mark closes its gate: senders get no new credit

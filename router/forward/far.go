@@ -87,9 +87,7 @@ func (a *Address) dropFar(hop *links.Hop, reachable bool) {
 // dismiss is the part of dropFar under the lock. Whoever calls it calls leave
 // afterwards.
 func (s *Destination) dismiss(reachable bool) {
-	if s.ledger != nil {
-		s.address.remote.demand.Remove(now(nil), s.ledger, reachable)
-	}
+	s.address.remote.closeLedger(s, reachable)
 	s.address.remove(s)
 }
 

@@ -7,6 +7,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/internal/addressing/filter"
+	"sluice/router/internal/base/fairwork"
 )
 
 // A filterBacklog has the messages of an address whose filters cost more than their connection could spend, and all
@@ -41,7 +42,7 @@ func (q *queue) awaitsFilters() bool { return q.Audience == unevaluated }
 
 const (
 	// turnSteps is how many steps a turn takes, and one filter more.
-	turnSteps = 100_000
+	turnSteps = fairwork.TurnSteps
 	// turnMessages is how many messages it claims.
 	turnMessages = 256
 )
@@ -134,7 +135,7 @@ func (b *filterBacklog) push(batch []*links.Delivery, begun *evaluation, by *tra
 func (b *filterBacklog) schedule() {
 	b.scheduled = b.len() > 0
 	if b.scheduled {
-		b.evaluator.schedule(b, b.payer())
+		b.evaluator.work.Schedule(b.payer(), b.turn)
 	} else {
 		b.usage.busySince = 0
 	}

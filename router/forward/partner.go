@@ -117,7 +117,7 @@ func (x anycast) address(a *Address, s *Destination, c *links.Copy, paid bool, b
 		prefix = p.settledOnTrust
 	}
 	c.SendTo(prefix, a.known, paid)
-	a.remote.demand.Sends(now(by), c.Len())
+	a.remote.sentByName(c.Len(), by)
 }
 
 // stays is how long an address stays that is there only while it is used.

@@ -28,8 +28,8 @@ func (s *subscriber) sweepStreaming(now int64, clients []*Destination) bool {
 			relayed, s.busy.here = true, s.busy.here || !w.elsewhere()
 		}
 	}
-	if s.announcesStreaming() && a.remote.supplies() {
-		a.remote.supply.RepeatGrants()
+	if s.announcesStreaming() {
+		a.remote.repeatGrants()
 	}
 	return s.busy.here || relayed || now < s.busy.until
 }

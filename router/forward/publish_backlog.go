@@ -160,9 +160,9 @@ func (b *publishBacklog) payer() *transport.Conn {
 	return b.conn
 }
 
-func (b *publishBacklog) schedule() { b.topics.Evaluator.schedule(b, b.payer().Holder()) }
+func (b *publishBacklog) schedule() { b.topics.Evaluator.work.Schedule(b.payer().Holder(), b.turn) }
 
-// turn implements job.
+// turn goes on under the lock of the connection, in HandlePost.
 func (b *publishBacklog) turn() (steps int) {
 	b.conn.Post(transport.Post{To: b})
 	b.conn.Owner().Kick()
@@ -178,7 +178,7 @@ func (b *publishBacklog) HandlePost(*transport.Post) {
 			break
 		}
 	}
-	b.topics.Evaluator.charge(b.payer().Holder(), b.conn.Steps-before, began)
+	b.topics.Evaluator.work.Charge(b.payer().Holder(), b.conn.Steps-before, began)
 	if b.queue.Len() == 0 {
 		b.end()
 		return

@@ -281,8 +281,8 @@ var goroutines = map[string]string{
 	"amqp/transport/internal_error.go InternalError go":               "closes a connection from a place that may not take its lock; ends at once",
 	"amqp/internal/fault/fault.go crash go":                           "ends the process",
 	"buffers/holder.go add go":                                        "has a connection go on that has waited for memory; ends at once",
-	"router/forward/evaluator.go schedule go":                         "evaluates costly filters, on at most half of the CPUs; ends when no message waits for that",
-	"router/forward/evaluator.go work AfterFunc":                      "goes on with that after a pause of about a millisecond",
+	"router/internal/base/fairwork/scheduler.go Schedule go":          "evaluates costly filters, on at most half of the CPUs; ends when no message waits for that",
+	"router/internal/base/fairwork/scheduler.go work AfterFunc":       "goes on with that after a pause of about a millisecond",
 	"router/internal/base/quota/routing.go Release go":                "collects the garbage of a large routing message under a small memory limit; one at a time, and ends after that",
 	"links/kick.go kick go":                                           "news for a connection from a place that may not take its lock; ends at once",
 	"router/internal/assembly/server/connection.go begin AfterFunc":   "closes a connection when the router shuts down",
@@ -396,7 +396,7 @@ var panicsAndRecovers = map[string]string{
 	"amqp/messaging/state.go panic":              "half of a frame is written",
 	"router/address/tree.go panic":               "a mistake of the control plane",
 	"router/forward/progress_on.go panic":        "only with the tag poison",
-	"router/forward/check.go panic":              "likewise",
+	"router/forward/credit_check.go panic":       "likewise",
 	"router/credit/check.go panic":               "likewise",
 }
 

@@ -63,7 +63,10 @@ func (f *fixture) message(letter, priority byte, ttl time.Duration, more bool) a
 	if ttl > 0 {
 		header = []byte{0, 0x53, 0x70, 0xc0, 9, 3, 0x42, 0x50, priority, 0x70, 0, 0, byte(ms >> 8), byte(ms)}
 	}
-	transfer := &frames.Transfer{HasDeliveryID: true, DeliveryID: f.sent, DeliveryTag: []byte{letter}, Settled: true, More: more}
+	transfer := &frames.Transfer{
+		HasDeliveryID: true, DeliveryID: f.sent, HasDeliveryTag: true, DeliveryTag: []byte{letter},
+		HasMessageFormat: true, HasSettled: true, Settled: true, More: more,
+	}
 	f.sent++
 	return amqptest.Frame{Body: transfer, Payload: slices.Concat(header, []byte{0, 0x53, 0x75, 0xa0, 50}, bytes.Repeat([]byte{letter}, 50))}
 }

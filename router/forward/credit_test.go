@@ -1,0 +1,57 @@
+package forward
+
+import (
+	"testing"
+	"time"
+
+	"sluice/amqp/frames"
+	"sluice/buffers"
+	"sluice/links"
+)
+
+// A plainHost is an address without subscriptions, streams or a memory limit.
+type plainHost struct{ creditHost }
+
+func (plainHost) memory() *buffers.Pool   { return nil }
+func (plainHost) subscriber() *subscriber { return nil }
+
+func newRemoteCredit() *remoteCredit {
+	return &remoteCredit{host: plainHost{}, dests: new(destinations), waits: new(waiting)}
+}
+
+// A broker gets only the credit that receivers have given, less its messages that wait.
+func TestRemoteCredit_BrokerWindow(t *testing.T) {
+	c := newRemoteCredit()
+	broker := c.addSource(links.NewReceiver(new(frames.Attach), links.Budgets{}, links.ClientPeer("A", 0, 0).Queue(), new(Anonymous), links.Info{}))
+	want := func(why string, n int) {
+		t.Helper()
+		if got := broker.window(now(nil)); got != n {
+			t.Errorf("%s: the window is %d, want %d", why, got, n)
+		}
+	}
+	want("without receivers", 0)
+	addReceiver(c.dests, 3, 0)
+	second := addReceiver(c.dests, 4, 0)
+	want("with two", 7)
+	c.waits.push(c.waits.queue(&queue{source: broker}), arrival(1), 4, nil, c)
+	want("while a message waits", 6)
+	c.dests.remove(second)
+	c.removed(second)
+	want("after one has left", 2)
+	if !broker.surplus {
+		t.Error("its credit is not taken back")
+	}
+}
+
+func TestRemoteCredit_EndsWhenIdle(t *testing.T) {
+	c, later := newRemoteCredit(), now(nil)+int64(time.Hour)
+	c.use().ensureSupply(nil)
+	c.waits.push(&c.waits.plain, arrival(1), 4, nil, c)
+	if c.expire(later) {
+		t.Error("it has ended while a message waits")
+	}
+	c.waits.pop(&c.waits.plain, c)
+	if !c.expire(later) || c.isInUse() || c.supplies() {
+		t.Error("it has not ended")
+	}
+}

@@ -40,7 +40,7 @@ func (a *Address) remove(s *Destination) {
 	}
 	had := a.dests.public > 0
 	a.dests.remove(s)
-	a.multicast.dropQueue(a, s, causeNoReceiver)
+	a.dropQueue(s, causeNoReceiver)
 	a.filtersChanged(a.dests.unindexFilters(s), nil)
 	a.implicit().countDestination(s, -1)
 	a.dests.sides.count(s.side, -1)

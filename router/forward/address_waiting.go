@@ -123,7 +123,7 @@ func everyDelivery(*links.Delivery) bool { return true }
 func (a *Address) expire(now int64) {
 	a.waits.shrink()
 	if a.waits.count > 0 {
-		a.multicast.countExpired(a, now)
+		a.countExpiredCopies(now)
 	}
 	for q := range a.allQueues {
 		a.dropIf(q, causeExpired, func(d *links.Delivery) bool { return d.Expires(now) })

@@ -41,10 +41,11 @@ type Anonymous struct {
 
 	first *Address // that a client's messages went to, until they go to a second one
 
-	route        defaultRoute
-	routeAddress *Address         // the one of Uplink; nil until a message has gone there
-	remainder    *uplinkRemainder // nil until the link has left messages there
-	gone         bool             // the link has left
+	route          defaultRoute
+	routeAddress   *Address         // the one of Uplink; nil until a message has gone there
+	remainder      *uplinkRemainder // nil until the link has left messages there
+	inheritedDrops uint64           // of the link, which Stats has taken over
+	gone           bool             // the link has left
 }
 
 // A Verdict is what becomes of a message that has come from another router.

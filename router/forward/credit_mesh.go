@@ -9,6 +9,9 @@ import (
 	"sluice/router/credit"
 )
 
+// Credit between interior routers. The demand asks other routers for credit for the messages here, and the supply shares
+// the credit of the local receivers with them.
+
 // supplies tells whether others ask for credit of the receivers here.
 func (c *remoteCredit) supplies() bool { return c != nil && c.supply != nil }
 

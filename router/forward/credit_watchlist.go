@@ -8,7 +8,7 @@ import (
 	"sluice/router/internal/base/indexed"
 )
 
-// A watchlist finds the peers of a edgeCredit that an event concerns, however many there are.
+// A watchlist finds the peers of an edgeCredit that an event concerns, however many there are.
 //
 // What a peer has to be told depends on its own state, and on a few levels that all peers have in common, such as
 // the free credit of the receivers. A change of its own state touches the peer. For each level it has a threshold, in

@@ -17,15 +17,17 @@ func (n *Anonymous) Leave(r *links.Receiver) {
 	n.gone = true
 	n.chargeUser(r)
 	n.Stats.inherit(r)
+	n.inheritedDrops = r.Dropped()
 }
 
 // chargeUser charges the user with the messages of a link that has ended.
 func (n *Anonymous) chargeUser(r *links.Receiver) {
 	if pending.Holds(r) {
 		leftover.ChargeLink(n.User, r)
-		counted := r.Dropped()
 		pending.AfterLast(r, func() {
-			n.Stats.DroppedPresettled.Add(r.Dropped() - counted)
+			dropped := r.Dropped()
+			n.Stats.DroppedPresettled.Add(dropped - n.inheritedDrops)
+			n.inheritedDrops = dropped
 			n.chargeUser(r)
 		})
 		return
@@ -44,10 +46,9 @@ func (a *Address) leaveLater(r *links.Receiver) {
 	bytes := leftover.Undelivered(r)
 	a.senders.unrouted.Add(bytes)
 	pending.AfterLast(r, func() {
+		a.senders.unrouted.Add(-bytes)
 		a.mu.Lock()
-		if a.senders.unrouted.Add(-bytes)+bytes >= min(a.HighBytes, leftover.MinHighBytes) { // they may have waited
-			a.senders.set(a.Gate(), r.Conn())
-		}
+		a.senders.set(a.Gate(), r.Conn())
 		a.mu.Unlock()
 		a.Leave(r)
 	})

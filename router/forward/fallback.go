@@ -123,6 +123,7 @@ func (a *Address) adopt(r *links.Receiver) {
 func (a *Address) abandon(r *links.Receiver) {
 	a.senderLeft(r)
 	a.mu.Lock()
+	a.waits.fanOut.forget(r)
 	had := a.senders.public > 0
 	if a.senders.leave(r) {
 		a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)

@@ -335,7 +335,7 @@ func (b *filterBacklog) drop(e entry, why cause, by *transport.Conn) {
 // afterDrops gives the credit that was reserved for the dropped messages to others.
 func (b *filterBacklog) afterDrops(by *transport.Conn) {
 	a := b.a
-	a.multicast.countExpiredUnevaluated(a, b.expired)
+	a.countExpiredUnevaluated(b.expired)
 	b.expired = 0
 	if a.remote.hasEdges() || a.remote.supplies() {
 		a.match(by)

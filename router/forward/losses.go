@@ -247,8 +247,8 @@ func (a *Address) LostBy() map[*links.Sender]uint64 {
 	return lost
 }
 
-// countExpired counts what is about to be dropped from the queues of the destinations. M may be nil.
-func (m *multicast) countExpired(a *Address, now int64) {
+// countExpiredCopies counts what is about to be dropped from the queues of the destinations.
+func (a *Address) countExpiredCopies(now int64) {
 	for _, s := range a.dests.withOwnQueues() {
 		if s.queue.len() == 0 {
 			continue
@@ -261,8 +261,8 @@ func (m *multicast) countExpired(a *Address, now int64) {
 	}
 }
 
-// countExpiredUnevaluated counts n messages that have expired in the filter backlog. M may be nil.
-func (m *multicast) countExpiredUnevaluated(a *Address, n int) {
+// countExpiredUnevaluated counts n messages that have expired in the filter backlog.
+func (a *Address) countExpiredUnevaluated(n int) {
 	if n == 0 {
 		return
 	}

@@ -258,9 +258,9 @@ func (m *multicast) takeBack(a *Address, s *Destination, unsent links.Unsent, by
 	a.requeue(back, func(*links.Delivery) *queue { return s.ownQueue() }, by)
 	switch {
 	case !a.dests.has(s):
-		m.dropQueue(a, s, causeNoReceiver)
+		a.dropQueue(s, causeNoReceiver)
 	case s.skips(s.queue.len()):
-		m.dropQueue(a, s, causeSlow)
+		a.dropQueue(s, causeSlow)
 	default:
 		m.serve(a, s, by)
 	}
@@ -292,8 +292,8 @@ func (*multicast) reopened(a *Address, by *transport.Conn) { a.remote.wakeBroker
 // sweepStreams implements distributor. Every receiver gets every stream, so no message can go around one.
 func (*multicast) sweepStreams(*Address) (changed bool, blocked []*links.Sender) { return false, nil }
 
-// dropQueue drops all that waits for s. M may be nil.
-func (m *multicast) dropQueue(a *Address, s *Destination, why cause) {
+// dropQueue drops all that waits for s.
+func (a *Address) dropQueue(s *Destination, why cause) {
 	if s.queue.len() > 0 {
 		if why == causeNoReceiver && s.isClient() {
 			why = causeReceiverLeft

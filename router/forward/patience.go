@@ -262,7 +262,7 @@ func (s *Destination) overdue(link linkState, now int64) bool {
 	s.setPacing(skipped)
 	g.missed += uint64(s.queue.len())
 	s.miss(s.queue.len(), lossSkipped)
-	a.multicast.dropQueue(a, s, causeSlow)
+	a.dropQueue(s, causeSlow)
 	return true
 }
 

@@ -31,7 +31,7 @@ const (
 // replies is what an address for the replies of one client knows of them.
 type replies struct {
 	onLink       atomic.Bool  // some of a service with other clients count on its link
-	blockedUntil atomic.Int64 // see releaseBlocked
+	blockedUntil atomic.Int64 // see releaseBlockedReplies
 
 	// Guarded by the lock of the address.
 	done    uint32  // deliveries that the client was done with at the last look

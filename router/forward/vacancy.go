@@ -90,6 +90,9 @@ func (v *vacancy) destinationsChanged(a *Address, by *transport.Conn) {
 
 // onlyVacancy reports whether the address has a vacancy, and neither another destination nor subscribers. It is called under no lock.
 func (a *Address) onlyVacancy() bool {
+	if a.dests.multicasts() { // it has none, and its lock is busy
+		return false
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	v := a.vacancy()

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"sluice/amqp"
-	. "sluice/amqp/amqptest"
 	"sluice/links"
 	"sluice/router/forward"
 )
@@ -40,7 +39,7 @@ func (s *site) report(n uint32) {
 	s.write(Wire(f))
 }
 
-// An event visits as many peers and lanes with many sites as with few.
+// An event visits as many peers and queues with many sites as with few.
 func TestEventsDoNotVisitAllSites(t *testing.T) {
 	const events = 20
 	for name, prepare := range map[string]func(*company, []*site) (event func(i int)){

@@ -33,7 +33,7 @@ func isShared(a *forward.Address) bool {
 // stepsOf is how many receivers have been looked at or moved to choose among them.
 func stepsOf(a *forward.Address) int { return int(field(a, "dests", "ready", "steps").Int()) }
 
-// visitsOf is how many edge peers and lanes have been looked at.
+// visitsOf is how many edge peers and queues have been looked at.
 func visitsOf(a *forward.Address) (n int) {
 	for _, v := range []reflect.Value{field(a, "waits", "edges", "visits"), field(a, "remote", "edges", "watch", "visits")} {
 		if v.IsValid() {

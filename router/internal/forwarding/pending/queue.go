@@ -179,9 +179,7 @@ func (q *Queue[T]) remove(matches func(*links.Delivery) bool) (removed []entry[T
 
 func (q *Queue[T]) uncount(d *links.Delivery) {
 	q.bytes.Add(-d.Resume())
-	if q.messages.Add(-int64(d.Left())) == 0 {
-		q.sweep.Stop()
-	}
+	q.messages.Add(-int64(d.Left()))
 }
 
 // unbound has the methods of links.Address that concern messages with a receiver. They are never called for a pending one.

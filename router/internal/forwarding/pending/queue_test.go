@@ -153,6 +153,20 @@ func TestTTL(t *testing.T) {
 	})
 }
 
+// The owner of a queue may look through it more often than the queue is swept.
+func TestTTLOfMessagesThatAreAddedAgain(t *testing.T) {
+	run(t, func(t *testing.T, f *fixture) {
+		f.write(f.message('a', 4, time.Second, false))
+		for range 10 {
+			f.sleep(300 * time.Millisecond)
+			f.queue.Resume(func(_ int, batch []*links.Delivery) { f.queue.Add(0, batch...) })
+		}
+		if len(f.outcomes) != 1 {
+			t.Errorf("dropped %v", f.outcomes)
+		}
+	})
+}
+
 func TestAbort(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		f.write(f.message('a', 4, 0, true))

@@ -10,16 +10,15 @@ import (
 // Join implements links.Forwarder.
 func (a *Address) Join(r *links.Receiver) {
 	a.mu.Lock()
-	had := a.senders.public > 0
 	a.senders.join(r, a.resolves())
 	a.follow(r, 1)
 	a.dests.sides.join(r)
 	a.meter(r)
 	a.sendSummary(r, nil)
-	if !had && a.senders.public > 0 {
+	if a.senders.public == 0 && announced(r) > 0 {
 		a.discover()
 	}
-	a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
+	a.announceSenders(announced(r))
 	a.activateIfWaiting()
 	a.mu.Unlock()
 	if f := a.fallsBack(r); f != nil {
@@ -40,7 +39,6 @@ func (a *Address) Leave(r *links.Receiver) {
 		}
 	}
 	a.mu.Lock()
-	had := a.senders.public > 0
 	if a.senders.leave(r) {
 		a.dests.sides.leave(r)
 		a.follow(r, -1)
@@ -48,7 +46,7 @@ func (a *Address) Leave(r *links.Receiver) {
 		if a.remote.removeSource(r) && (a.waits.count > 0 || a.remote.supplies()) {
 			a.match(nil)
 		}
-		a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
+		a.announceSenders(-announced(r))
 	}
 	a.unlock(nil)
 	if r.Info().Dynamic {
@@ -59,6 +57,21 @@ func (a *Address) Leave(r *links.Receiver) {
 	}
 	a.Stats.inherit(r)
 	a.hooks.left(a)
+}
+
+// announceSenders counts n more senders, or fewer, and reports the first one and the end of the last.
+func (a *Address) announceSenders(n int32) {
+	had := a.senders.public > 0
+	a.senders.public += n
+	a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
+}
+
+// announced is what a link counts for that.
+func announced(r *links.Receiver) int32 {
+	if r.Peer().Private {
+		return 0
+	}
+	return 1
 }
 
 // Senders is the number of links that send to the address and are not private.

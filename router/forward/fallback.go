@@ -113,9 +113,8 @@ func (s *Stats) moved(to *Address, n int) {
 // abandon ends that.
 func (a *Address) adopt(r *links.Receiver) {
 	a.mu.Lock()
-	had := a.senders.public > 0
 	a.senders.join(r, false)
-	a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
+	a.announceSenders(announced(r))
 	a.activateIfWaiting()
 	a.mu.Unlock()
 }
@@ -124,9 +123,8 @@ func (a *Address) abandon(r *links.Receiver) {
 	a.senderLeft(r)
 	a.mu.Lock()
 	a.waits.fanOut.forget(r)
-	had := a.senders.public > 0
 	if a.senders.leave(r) {
-		a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
+		a.announceSenders(-announced(r))
 	}
 	a.mu.Unlock()
 }

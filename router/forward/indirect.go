@@ -18,8 +18,7 @@ func (a *Address) noteIndirectSender() {
 		return
 	}
 	if a.indirect == 0 {
-		a.senders.public++
-		a.hooks.tell(a.hooks.Senders, a, a.senders.public > 1, true)
+		a.announceSenders(1)
 		a.activate()
 	}
 	a.indirect = indirectSweeps
@@ -39,7 +38,6 @@ func (a *Address) sweepIndirectSender() {
 func (a *Address) endIndirectSender() {
 	if a.indirect > 0 {
 		a.indirect = 0
-		a.senders.public--
-		a.hooks.tell(a.hooks.Senders, a, true, a.senders.public > 0)
+		a.announceSenders(-1)
 	}
 }

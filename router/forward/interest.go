@@ -20,10 +20,8 @@ func (i *Interest) count(n int32) {
 	a := i.Address
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	had := a.senders.public > 0
-	a.senders.public += n
 	delete(a.senders.waiters, i)
-	a.hooks.tell(a.hooks.Senders, a, had, a.senders.public > 0)
+	a.announceSenders(n)
 }
 
 // Await has the next change of the address's gate reported.

@@ -95,9 +95,6 @@ func (s *senders) recheck() {
 func (s *senders) join(r *links.Receiver, suspended bool) {
 	track(&s.all, r, false)
 	s.suspend(r, suspended)
-	if !r.Peer().Private {
-		s.public++
-	}
 }
 
 // leave returns false for a link that was refused.
@@ -107,9 +104,6 @@ func (s *senders) leave(r *links.Receiver) (was bool) {
 		s.suspend(r, false)
 		delete(s.all, r)
 		delete(s.waiters, r)
-		if !r.Peer().Private {
-			s.public--
-		}
 	}
 	return was
 }

@@ -1,8 +1,6 @@
 package links
 
 import (
-	"strings"
-
 	"sluice/amqp"
 	"sluice/amqp/transport"
 )
@@ -12,9 +10,7 @@ import (
 // outcomes wait for the answer to the drain, which Artemis always gives.
 
 // IsArtemis reports whether the peer is that broker.
-func IsArtemis(c *transport.Conn) bool {
-	return strings.Contains(strings.ToLower(c.Product()), "artemis")
-}
+func IsArtemis(c *transport.Conn) bool { return c.Quirks().Artemis }
 
 // drainPending reports whether the peer has been asked to drain, and still has credit.
 func (r *Receiver) drainPending() bool { return r.draining && r.credit.Left() > 0 }

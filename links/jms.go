@@ -9,7 +9,7 @@ import (
 )
 
 // IsQpidJMS reports whether the peer is that library, for what it does beyond the AMQP JMS mapping.
-func IsQpidJMS(c *transport.Conn) bool { return c.Product() == "QpidJMS" }
+func IsQpidJMS(c *transport.Conn) bool { return c.Quirks().QpidJMS }
 
 // The terminus capabilities of the AMQP JMS mapping. A client makes a temporary destination with a dynamic target, and only
 // its connection may receive from that.

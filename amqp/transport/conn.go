@@ -128,6 +128,7 @@ type Conn struct {
 	pending       func(context.Context) sasl.Step // to be called by the owner
 
 	remote       frames.Open
+	quirks       Quirks
 	maxFrameSize int // the peer's: what we may send
 
 	// PeerSession, if not nil, gives the budget of stage one of the nth session

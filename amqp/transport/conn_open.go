@@ -43,6 +43,7 @@ func (c *Conn) decodeOpen(b []byte) error {
 	if _, err := c.remote.Decode(b); err != nil {
 		return invalidFrame(err)
 	}
+	c.quirks = QuirksOf(&c.remote)
 	return nil
 }
 

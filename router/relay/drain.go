@@ -1,9 +1,6 @@
 package relay
 
 import (
-	"slices"
-
-	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 )
@@ -16,22 +13,10 @@ import (
 // hears behind all that it has sent, and asks once more, which the session answers behind all that
 // the queue had sent. Each flow of a link is answered with one.
 
-// breaksOnDrain are the versions of RabbitMQ that do so.
-var breaksOnDrain = []string{"3.10.8", "3.11.0"}
-
 // Meet notes what is special about a broker, as it says in its open.
 func Meet(c *transport.Conn, broker *frames.Open) {
-	d := encoding.NewDecoder(broker.Properties)
-	v, err := d.Any()
-	if err != nil {
-		return
-	}
-	about, _ := v.(encoding.Map)
-	product, _ := about.Get("product")
-	version, _ := about.Get("version")
-	text, _ := version.(string)
-	c.IgnoresAbort = product == "RabbitMQ"
-	c.BreaksOnDrain = product == "RabbitMQ" && slices.Contains(breaksOnDrain, text)
+	q := transport.QuirksOf(broker)
+	c.IgnoresAbort, c.BreaksOnDrain = q.IgnoresAbort, q.BreaksOnDrain
 }
 
 // A drainStep is how far a drain is that the peer is not asked for.

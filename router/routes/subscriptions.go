@@ -32,7 +32,7 @@ func sharesSubscriptions(broker *transport.Conn) bool {
 // keepsSubscriptions reports whether a broker is known to follow the JMS mapping. Others may take
 // a link without a source for a protocol error, at the cost of all clients.
 func keepsSubscriptions(broker *transport.Conn) bool {
-	return sharesSubscriptions(broker) || broker.Product() == "ActiveMQ"
+	return sharesSubscriptions(broker) || broker.Quirks().ActiveMQ
 }
 
 // resumes reports whether a link asks for a durable subscription by name alone.

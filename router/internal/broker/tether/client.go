@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -29,11 +28,8 @@ type Client struct {
 // jmsPrefix begins the ID of a JMS client.
 const jmsPrefix = "jms-"
 
-// IsJMS reports whether the peer follows the AMQP JMS mapping, which has it ask to be the sole
-// connection of its container. Such a client recovers from a lost connection, but never from a detach.
-func IsJMS(conn *transport.Conn) bool {
-	return slices.Contains(conn.Remote().DesiredCapabilities, "sole-connection-for-container")
-}
+// IsJMS reports whether the peer follows the AMQP JMS mapping.
+func IsJMS(conn *transport.Conn) bool { return conn.Quirks().JMS }
 
 // IsJMS is the function IsJMS for the client's own connection. It is false for nil.
 func (c *Client) IsJMS() bool { return c != nil && strings.HasPrefix(c.ID, jmsPrefix) }

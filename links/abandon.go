@@ -62,7 +62,7 @@ func (c *Copy) awaitsOutcome() bool { return !c.abandoned && !c.accepted && !c.d
 // abandon gives the sender an outcome for n messages that have been sent, from id on.
 func (c *Copy) abandon(id amqp.DeliveryNumber, n int) {
 	d, failed := c.d, deliveryFailed
-	if to, ok := c.outlet.to.(missCounter); ok && d.shared { // the worker may never say what became of them
+	if to, ok := c.outlet.to.(RoutedDestination); ok && d.shared { // the worker may never say what became of them
 		to.CountMissed(d, n, failed, true)
 	}
 	if d.n > 1 {

@@ -69,9 +69,6 @@ func (d *Delivery) BindAll(copies []*Copy, n int, by *transport.Conn) {
 	d.tellBound(by)
 }
 
-// A streamCounter is a Destination whose address counts streams until Address.Spread. It takes no lock.
-type streamCounter interface{ CountStream(bytes int64) }
-
 // countStream has the address count a stream that has its copies. It does not while the stream awaits its order,
 // or it could withhold the credit that another one needs for its first round.
 func (d *Delivery) countStream() {
@@ -79,7 +76,7 @@ func (d *Delivery) countStream() {
 	defer d.mu.Unlock()
 	if st := &d.stream; st.made && !st.counts && st.bytes >= 0 {
 		st.bytes, st.counts = d.Content.Size(), true
-		if to, ok := d.copies[0].outlet.to.(streamCounter); ok {
+		if to, ok := d.copies[0].outlet.to.(RoutedDestination); ok {
 			to.CountStream(st.bytes)
 		}
 	}

@@ -71,11 +71,6 @@ type Summarizer interface {
 // another follows. Told is the size of what the peer then has, which budget bounds.
 type SummaryFeed func(maxBytes, budget int) (update []byte, told int, more bool)
 
-// A feeder is a Summarizer that also tells its summary in parts.
-type feeder interface {
-	SummaryFeed(r *Receiver) SummaryFeed
-}
-
 // summaryFeeds are those of a connection, and are guarded by its lock.
 type summaryFeeds struct {
 	byLink map[*Receiver]linkFeed
@@ -87,7 +82,7 @@ type linkFeed struct {
 	told int
 }
 
-func (x *summaryFeeds) next(r *Receiver, from feeder, maxBytes int) (update []byte, more bool) {
+func (x *summaryFeeds) next(r *Receiver, from SummaryFeeder, maxBytes int) (update []byte, more bool) {
 	feed, ok := x.byLink[r]
 	if !ok {
 		if feed.next = from.SummaryFeed(r); feed.next == nil {
@@ -108,12 +103,6 @@ func (x *summaryFeeds) remove(r *Receiver) {
 	}
 }
 
-// A summarized Destination takes what the Summarizer at the other end has said. The bytes are borrowed.
-type summarized interface {
-	SetSummary(summary []byte, by *transport.Conn)
-	UpdateSummary(update []byte, by *transport.Conn)
-}
-
 // TakesSummary reports whether the peer filters what it sends on the link.
 func (r *Receiver) TakesSummary() bool { return r.peer.Filters && r.peer.reportsOn(&r.info) }
 
@@ -128,7 +117,7 @@ func (r *Receiver) SummaryChanged(by *transport.Conn) {
 func (r *Receiver) encodeSummary(f *frames.Flow) {
 	r.summaryDue.Store(false)
 	p, maxBytes := r.peer, int(min(r.Conn().Remote().MaxFrameSize, 1<<20))-flowOverhead
-	if from, ok := r.forward.(feeder); ok && p.FilterParts {
+	if from, ok := r.forward.(SummaryFeeder); ok && p.FilterParts {
 		if p.feeds == nil {
 			p.feeds = &summaryFeeds{byLink: map[*Receiver]linkFeed{}}
 		}
@@ -156,7 +145,7 @@ func addFlowProperty(f *frames.Flow, name string, value []byte) {
 
 // decodeSummary passes on the summary in f, if there is one. A value of another type asks for all messages.
 func (s *Sender) decodeSummary(f *frames.Flow) {
-	to, ok := s.outlet.to.(summarized)
+	to, ok := s.outlet.to.(RoutedDestination)
 	if !ok {
 		return
 	}

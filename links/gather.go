@@ -6,12 +6,6 @@ import "sluice/buffers"
 // which costs two round trips. So the link collects such a message up to a limit, and as much again may wait
 // for its number. On a long path the limit grows with the bandwidth-delay product, paid by the window pool.
 
-// A forker is a Forwarder that may give a message several destinations at several routers.
-type forker interface {
-	// Forks reports whether it may do so with a message that names this address, or none.
-	Forks(to []byte, phase byte) bool
-}
-
 // gathering is what a link has learned from its messages that fork.
 type gathering struct {
 	window    buffers.Window
@@ -31,7 +25,7 @@ func (r *Receiver) gatheringState() *gathering {
 }
 
 func (r *Receiver) forks(d *Delivery) bool {
-	f, ok := r.forward.(forker)
+	f, ok := r.forward.(Forker)
 	return ok && f.Forks(d.To(), d.Phase())
 }
 

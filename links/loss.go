@@ -11,11 +11,6 @@ import (
 // expired message and a multicast copy for a slow receiver or a lost router, which count where they
 // are dropped.
 
-// A lossCounter is an Address that counts pre-settled and Unchecked messages which were bound and did not arrive.
-type lossCounter interface {
-	CountLost(n int, failed bool)
-}
-
 // SettledUpstream tells whether the message was sent settled to another router, which counts its
 // loss. Routers without MeshCredit do not count that of a stream.
 func (d *Delivery) SettledUpstream() bool {
@@ -53,7 +48,7 @@ func (c *Copy) countLoss(e copyEvent, outcome *messaging.DeliveryState) {
 	if left := released || e == receiverLost && !c.to.peer.Router; c.multi && left {
 		n = c.d.miss(c.at, c.n)
 	}
-	if a, ok := c.home().(lossCounter); ok && n > 0 {
+	if a, ok := c.home().(RoutedAddress); ok && n > 0 {
 		a.CountLost(n, !released)
 	}
 }
@@ -77,7 +72,7 @@ func (d *Delivery) miss(at, n int32) (lost int) {
 // countBranchLoss counts a multicast copy in transit whose link to the next router has ended. The
 // ingress router cannot tell that from the combined outcome.
 func (c *Copy) countBranchLoss() {
-	if a, ok := c.home().(lossCounter); ok && c.multi && c.to.peer.Router && c.d.presettled == presettledBefore {
+	if a, ok := c.home().(RoutedAddress); ok && c.multi && c.to.peer.Router && c.d.presettled == presettledBefore {
 		a.CountLost(int(c.n), true)
 	}
 }
@@ -86,7 +81,7 @@ func (c *Copy) countBranchLoss() {
 // multicast on edge connections, and those for Qpid Dispatch. On a link that addresses share, all
 // count at the last one.
 func (s *Sender) countUnconfirmed() {
-	if a, ok := s.settledFor.(lossCounter); ok {
+	if a, ok := s.settledFor.(RoutedAddress); ok {
 		a.CountLost(s.credit.LostWith(s.conn), true)
 	}
 }

@@ -50,7 +50,7 @@ type Outlet struct {
 	hop       *Hop    // nil for a link
 	streamHop *Hop    // takes the streams for a link; nil if the link itself does
 
-	address      Address       // see addressed
+	address      Address       // see RoutedDestination
 	memory       *buffers.Pool // of its router
 	subscription *subscription // nil unless that is the hidden address of one
 
@@ -118,15 +118,8 @@ func NewHopOutlet(to Destination, hop *Hop, nth uint32) *Outlet {
 	return o
 }
 
-// An addressed Destination knows which address it belongs to. For the hidden address of a subscription,
-// name is what other routers call that, and tenant the prefix of topics that its receivers do not see.
-type addressed interface {
-	Address() (a Address, name, tenant string)
-	Memory() *buffers.Pool
-}
-
 func (o *Outlet) learnAddress() {
-	to, ok := o.to.(addressed)
+	to, ok := o.to.(RoutedDestination)
 	if !ok {
 		return
 	}

@@ -29,13 +29,6 @@ type Posting interface {
 	End()
 }
 
-// A poster is a Forwarder that takes postings.
-type poster interface {
-	// Posting returns nil if a message with this state and address is to be held. It borrows both. The address is nil
-	// unless the link is anonymous.
-	Posting(state messaging.DeliveryState, to []byte) Posting
-}
-
 // Posting is nil unless the message belongs to a transaction.
 func (d *Delivery) Posting() Posting {
 	if d.posting == nil {
@@ -124,7 +117,7 @@ func (r *Receiver) sortTransactional(t *frames.Transfer, payload buffers.Slice, 
 // postOrHold takes a frame of a transaction whose address is known. To is nil unless the link is anonymous.
 func (r *Receiver) postOrHold(t *frames.Transfer, payload buffers.Slice, first bool, to []byte) error {
 	addressed := !r.anonymous || len(to) > 0
-	if f, ok := r.forward.(poster); ok && first && addressed && !t.Aborted {
+	if f, ok := r.forward.(Poster); ok && first && addressed && !t.Aborted {
 		if p := f.Posting(t.State, to); p != nil {
 			r.run = nil
 			return r.stage(t, payload, true, &posting{p})

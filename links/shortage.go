@@ -112,10 +112,6 @@ func (w *Way) makeRoom(by *transport.Conn) []*Sender {
 
 func (u *streamUse) onlySmall() bool { return u.followers > 0 && u.streams.Load() == 0 }
 
-// A stallTimer is a Destination that knows how long a message may make no progress; 0 for no limit. Topic is
-// empty unless this router has published the message.
-type stallTimer interface{ StallTimeout(topic string) int64 }
-
 // lacksLink tells whether the first stream of the pending link has waited for its timeout.
 func (s *Sender) lacksLink(now int64) (timeout int64, overdue bool) {
 	if s.take(); s.next == len(s.taken) {
@@ -129,7 +125,7 @@ func (s *Sender) lacksLink(now int64) (timeout int64, overdue bool) {
 		return 0, true // small messages need no link
 	}
 	c := s.taken[s.next+i].c
-	if t, ok := c.outlet.to.(stallTimer); ok {
+	if t, ok := c.outlet.to.(RoutedDestination); ok {
 		timeout = t.StallTimeout(c.d.topic)
 	}
 	return timeout, timeout > 0 && now-s.use.pendingSince >= timeout
@@ -159,7 +155,7 @@ func (w *Way) giveUp(s *Sender, timeout int64) {
 		if c := it.c; c.follows() {
 			small = append(small, it)
 		} else if s.usable(c) {
-			if a, ok := c.home().(lossCounter); ok && c.d.presettled != 0 {
+			if a, ok := c.home().(RoutedAddress); ok && c.d.presettled != 0 {
 				a.CountLost(1, true)
 			}
 			if u := c.d.Upload(); !c.d.Complete() { // for all of its receivers

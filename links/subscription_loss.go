@@ -9,12 +9,6 @@ import (
 // subscription counts what it loses. And a shared subscription's loss of a stream, which it cannot keep,
 // outweighs the accepted of others.
 
-// A missCounter is a Destination that counts the messages which its subscription does not process. Final
-// says that the receiver has given the outcome, or a router beyond the outlet.
-type missCounter interface {
-	CountMissed(d *Delivery, n int, outcome messaging.DeliveryState, final bool)
-}
-
 // countMissed counts a copy that ends for good, and not as accepted.
 func (c *Copy) countMissed(e copyEvent, outcome *messaging.DeliveryState) {
 	kind := countedAs(outcome)
@@ -33,7 +27,7 @@ func (c *Copy) countMissed(e copyEvent, outcome *messaging.DeliveryState) {
 	case kind != messaging.StateReleased && kind != messaging.StateModified:
 		return
 	}
-	if to, ok := c.outlet.to.(missCounter); ok {
+	if to, ok := c.outlet.to.(RoutedDestination); ok {
 		to.CountMissed(c.d, int(c.n), *outcome, e == receiverSettled && !c.accepted)
 	}
 }
@@ -50,9 +44,6 @@ var Delegated = new(Audience)
 // settled, so that its loss is counted.
 func (c *Copy) delegated() bool { return c.d.Audience == Delegated && c.to.peer.Router }
 
-// A relay is a Destination that knows whether a message only passes through, from a router that may have kept it.
-type relay interface{ PassesThrough(d *Delivery) bool }
-
 // lostWithLink is the outcome of a copy whose link has gone before its outcome.
 func (c *Copy) lostWithLink() messaging.DeliveryState {
 	if c.to.exit == exitBlames {
@@ -61,7 +52,7 @@ func (c *Copy) lostWithLink() messaging.DeliveryState {
 	if c.delegated() {
 		return wrapLost(deliveryFailed)
 	}
-	if to, ok := c.outlet.to.(relay); ok && c.to.peer.Router && to.PassesThrough(c.d) {
+	if to, ok := c.outlet.to.(RoutedDestination); ok && c.to.peer.Router && to.PassesThrough(c.d) {
 		return returnedAfterLoss // its first router then acts as if it had lost the link itself
 	}
 	if c.to.mayLeadToBroker() && c.marksLoss() {

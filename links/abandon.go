@@ -4,6 +4,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
+	"sluice/links/internal/settle"
 )
 
 // Abandon has no sender wait any longer for what the link carries for o, whose receiver is too slow.
@@ -47,7 +48,7 @@ func (c *Copy) awaitsSender() bool { return c.told != 0 && (c.to.second || c.to.
 // abortCurrent ends the message that is being written. The transfer that says so follows when the
 // receiver's window allows.
 func (s *Sender) abortCurrent() {
-	c, failed := s.current, deliveryFailed
+	c, failed := s.current, settle.Failed
 	if c.state == copyBegun {
 		s.Session().Settled(c.id) // §2.7.5: an aborted delivery is settled
 	}
@@ -61,9 +62,9 @@ func (c *Copy) awaitsOutcome() bool { return !c.abandoned && !c.accepted && !c.d
 
 // abandon gives the sender an outcome for n messages that have been sent, from id on.
 func (c *Copy) abandon(id amqp.DeliveryNumber, n int) {
-	d, failed := c.d, deliveryFailed
-	if to, ok := c.outlet.to.(RoutedDestination); ok && d.shared { // the worker may never say what became of them
-		to.CountMissed(d, n, failed, true)
+	d, failed := c.d, settle.Failed
+	if d.shared { // the worker may never say what became of them
+		c.countMissed(n, failed, true)
 	}
 	if d.n > 1 {
 		d.resolve(c.to.conn, c.at+int32(id.Sub(c.id)), int32(n), true, failed)

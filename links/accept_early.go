@@ -14,9 +14,6 @@ const maxAcceptedEarly = 1 << 13
 // AcceptWhenSent has senders not wait for the receiver's outcomes. It is called before the link is attached.
 func (s *Sender) AcceptWhenSent() { s.acceptsSent = true }
 
-// acceptedForQueue reports whether the sender has heard accepted, and no subscription counts the message if it is lost.
-func (c *Copy) acceptedForQueue() bool { return c.accepted && c.to.queueConsumer }
-
 // acceptEarly is for a single message that has been sent unsettled.
 func (c *Copy) acceptEarly() {
 	s := c.to

@@ -2,7 +2,6 @@ package links
 
 import (
 	"bytes"
-	"encoding/binary"
 	"unicode/utf8"
 
 	"sluice/amqp"
@@ -106,8 +105,8 @@ func (n *notes) read(d *Delivery, b []byte, p *Peer) error {
 	n.user.to, n.items = at, 0
 	end := at // of the last piece of entries of others
 	for range items / 2 {
-		value := after(b, at, n.section.to)
-		next := after(b, value, n.section.to)
+		value := encoding.ValueEnd(b, at, n.section.to)
+		next := encoding.ValueEnd(b, value, n.section.to)
 		if next < 0 {
 			return amqp.Errorf(amqp.CondDecodeError, "the message-annotations are incomplete, or have a value of an unknown type")
 		}
@@ -161,14 +160,14 @@ func mayHaveRouterKeys(b []byte) bool {
 func (n *notes) readFront(d *Delivery, b []byte, p *Peer) error {
 	n.front = n.section.to
 	for n.items > 0 {
-		value := after(b, n.user.from, n.user.to)
+		value := encoding.ValueEnd(b, n.user.from, n.user.to)
 		if value < 0 || !isRouterKey(b[n.user.from:value]) {
 			if value > 0 {
 				n.front = value
 			}
 			return nil
 		}
-		next := after(b, value, n.user.to)
+		next := encoding.ValueEnd(b, value, n.user.to)
 		if next < 0 {
 			return amqp.Errorf(amqp.CondDecodeError, "the message-annotations are incomplete, or have a value of an unknown type")
 		}
@@ -180,51 +179,6 @@ func (n *notes) readFront(d *Delivery, b []byte, p *Peer) error {
 		n.items -= 2
 	}
 	return nil
-}
-
-// after returns where the value at b[at:end] ends, -1 if that is beyond end or
-// cannot be told. It looks at no more than the size (§1.6).
-func after(b []byte, at, end int) int {
-	if at < 0 || at >= end {
-		return -1
-	}
-	switch code := b[at]; code >> 4 {
-	case 0x4:
-		at++
-	case 0x5:
-		at += 2
-	case 0x6:
-		at += 3
-	case 0x7:
-		at += 5
-	case 0x8:
-		at += 9
-	case 0x9:
-		at += 17
-	case 0xa, 0xc, 0xe:
-		if at+1 >= end {
-			return -1
-		}
-		at += 2 + int(b[at+1])
-	case 0xb, 0xd, 0xf:
-		if at+4 >= end {
-			return -1
-		}
-		n := binary.BigEndian.Uint32(b[at+1:])
-		if uint64(n) > uint64(end-at-5) {
-			return -1
-		}
-		at += 5 + int(n)
-	default: // described: descriptor, then value
-		if code != 0 {
-			return -1
-		}
-		return after(b, after(b, at+1, end), end)
-	}
-	if at > end {
-		return -1
-	}
-	return at
 }
 
 // take believes an entry as far as its peer is believed.

@@ -4,9 +4,8 @@ import (
 	"hash/maphash"
 	"iter"
 
-	"sluice/amqp"
 	"sluice/amqp/messaging"
-	"sluice/amqp/transport"
+	"sluice/links/internal/settle"
 )
 
 // A shared subscription keeps a message until a worker has dealt with it (KeepForRefusal). A worker refuses a
@@ -28,19 +27,6 @@ const (
 	// firstTimeout is how many sweeps a round waits for workers that have no credit. Each such wait doubles it.
 	firstTimeout = 3
 	maxDoublings = 5
-)
-
-// Message-annotations of modified outcomes, with a ulong. Older routers do not get them.
-const (
-	keyWorkers    = "x-opt-sluice.workers"    // identifies the workers that have refused the message
-	keyCrashes    = "x-opt-sluice.crashes"    // how many have died with it
-	keyDeliveries = "x-opt-sluice.deliveries" // how often workers have had it
-)
-
-// Values of keyWorkers that identify nobody.
-const (
-	someWorkers    = 0 // others at that router have not been offered the message
-	unnamedWorkers = 1 // all of an older router
 )
 
 var workerSeed = maphash.MakeSeed()
@@ -78,17 +64,7 @@ type attempts struct {
 	complete bool                    // this round is
 	sweeps   int                     // that it has waited for in this round
 	timeouts int                     // rounds that have ended by waiting
-	history
-}
-
-// A history counts the attempts that have come to nothing. It goes back with the message to its first router.
-type history struct{ crashes, deliveries uint64 }
-
-// cutHistory returns a router's outcome without the annotations of withHistory, and what they say.
-func cutHistory(outcome messaging.DeliveryState) (rest messaging.DeliveryState, h history) {
-	rest, h.crashes, _ = cutNumber(outcome, keyCrashes)
-	rest, h.deliveries, _ = cutNumber(rest, keyDeliveries)
-	return rest, h
+	settle.History
 }
 
 func (d *Delivery) attempted() *attempts {
@@ -122,7 +98,7 @@ func (d *Delivery) Review(outlets iter.Seq[*Outlet], sweep bool) Round {
 	switch {
 	case t == nil:
 		return RoundNone
-	case t.crashes >= maxCrashes, t.deliveries >= maxDeliveries:
+	case t.Crashes >= maxCrashes, t.Deliveries >= maxDeliveries:
 		t.round, t.refusals = RoundFinal, nil
 	case t.round == RoundPaused && sweep:
 		t.nextRound()
@@ -163,7 +139,7 @@ func (t *attempts) endRound(returns bool) {
 	var sum uint64
 	t.complete = true
 	for _, workers := range t.refusals {
-		sum, t.complete = sum+workers, t.complete && workers != someWorkers
+		sum, t.complete = sum+workers, t.complete && workers != settle.SomeWorkers
 	}
 	if t.complete && sum != t.workers {
 		t.workers, t.rounds = sum, 0
@@ -187,21 +163,21 @@ func (d *Delivery) Returning() messaging.DeliveryState {
 	case t == nil || len(t.refusals) == 0:
 		return d.Undelivered()
 	case d.returns() && !d.reportsAttempts() && t.outcome.Kind == messaging.StateReleased:
-		return modified(d.failures > 0, keyReleased)
+		return settle.Modified(d.failures > 0, settle.KeyReleased)
 	case d.returns() && !d.reportsAttempts():
 		return t.outcome
 	case !d.returns() && t.outcome.Kind == messaging.StateReleased && d.failures == 0:
 		return d.Declined()
 	case !d.returns() && t.outcome.Kind == messaging.StateReleased:
-		return deliveryFailed
+		return settle.Failed
 	case !d.returns():
 		return t.outcome
 	case !t.complete:
-		return d.withHistory(withNumber(modified(d.failures > 0, keyReturned), keyWorkers, someWorkers))
+		return d.withHistory(settle.WithWorkers(settle.Modified(d.failures > 0, settle.KeyReturned), settle.SomeWorkers))
 	case t.outcome.Kind == messaging.StateReleased:
-		return d.withHistory(withNumber(modified(d.failures > 0, keyReleased), keyWorkers, t.workers))
+		return d.withHistory(settle.WithWorkers(settle.Modified(d.failures > 0, settle.KeyReleased), t.workers))
 	}
-	return d.withHistory(withNumber(t.outcome, keyWorkers, t.workers))
+	return d.withHistory(settle.WithWorkers(t.outcome, t.workers))
 }
 
 // MarkRedeliverable notes that the router which has sent the message by name has Hop.Redelivers. It is called
@@ -218,90 +194,40 @@ func (d *Delivery) withHistory(outcome messaging.DeliveryState) messaging.Delive
 	if t == nil || !d.reportsAttempts() {
 		return outcome
 	}
-	if t.crashes > 0 {
-		outcome = withNumber(outcome, keyCrashes, t.crashes)
-	}
-	return withNumber(outcome, keyDeliveries, t.deliveries)
+	return settle.WithHistory(outcome, t.History)
 }
 
-func (d *Delivery) addHistory(h history) {
-	if h != (history{}) {
+func (d *Delivery) addHistory(h settle.History) {
+	if h != (settle.History{}) {
 		t := d.attempted()
-		t.crashes += min(h.crashes, maxCrashes)
-		t.deliveries += min(h.deliveries, maxDeliveries)
+		t.Crashes += min(h.Crashes, maxCrashes)
+		t.Deliveries += min(h.Deliveries, maxDeliveries)
 	}
 }
 
-// A workerRefusal is an outcome after which a message is offered to other workers.
-type workerRefusal struct {
-	outcome messaging.DeliveryState // as the worker has given it
-	workers uint64
-	history history
-	failed  bool // it counts in the delivery-count
-}
-
-// keptForRefusal reports whether the address still looks for a worker that deals with the message.
-func (c *Copy) keptForRefusal() bool { return c.keep == KeepForRefusal && c.told == 0 && !c.abandoned }
-
-// refusalIn reports whether an outcome of the copy is a refusal.
-func (c *Copy) refusalIn(outcome messaging.DeliveryState) (r workerRefusal, is bool) {
-	switch outcome.Kind {
-	case messaging.StateReleased:
-		is = !c.returns()
-	case messaging.StateModified:
-		f, err := messaging.ParseModified(outcome)
-		is, r.failed = err == nil && !f.UndeliverableHere, f.DeliveryFailed
-	}
-	if !is {
-		return r, false
-	}
-	if !c.returns() {
-		r.outcome, r.workers = outcome.Clone(), maphash.Comparable(workerSeed, c.outlet)
-		r.history.deliveries = 1
-		return r, true
-	}
-	outcome, r.history = cutHistory(outcome)
-	r.history.deliveries = max(r.history.deliveries, 1) // an older router does not count
-	if outcome, r.workers, is = cutNumber(outcome, keyWorkers); !is {
-		r.workers, is = unnamedWorkers, says(&outcome, keyReleased)
-	}
-	if r.outcome = outcome.Clone(); says(&outcome, keyReleased) || says(&outcome, keyReturned) {
-		r.outcome = messaging.Released
-	}
-	return r, is
-}
-
-// refused gives the messages of a disposition to their address again, if it is a refusal.
-func (c *Copy) refused(p *transport.Disposition, outcome messaging.DeliveryState) bool {
-	if outcome.Kind == messaging.StateAccepted || !c.keptForRefusal() || says(&outcome, keyRetired) {
-		return false
-	}
-	r, is := c.refusalIn(outcome)
-	if !is {
-		return false
-	}
+// retryOthers gives the messages of a copy that a worker has refused to their address again.
+func (c *Copy) retryOthers(outcome messaging.DeliveryState) {
 	s, o := c.to, c.outlet
-	if !p.Settled {
-		s.Session().Dispose(amqp.RoleSender, p.ID, p.N, true, messaging.DeliveryState{})
+	r, _ := settle.ParseRefusal(outcome, c.returns())
+	r.Outcome = r.Outcome.Clone()
+	if !c.returns() {
+		r.Workers = maphash.Comparable(workerSeed, o)
 	}
-	c.part(p.ID, p.N, func(c *Copy) {
-		s.count(c, r.outcome.Kind)
-		for _, d := range c.takeBack(r.failed) {
-			d.addHistory(r.history)
-			d.attempted().refusedBy(o, &r)
-			d.address.Retry(d, s.conn)
-		}
-	})
-	return true
+	s.count(c, r.Outcome.Kind)
+	for _, d := range c.takeBack(r.Failed) {
+		d.addHistory(r.History)
+		d.attempted().refusedBy(o, &r)
+		d.address.Retry(d, s.conn)
+	}
 }
 
-func (t *attempts) refusedBy(o *Outlet, r *workerRefusal) {
+func (t *attempts) refusedBy(o *Outlet, r *settle.Refusal) {
 	if t.refusals == nil {
 		t.refusals = make(map[*Outlet]uint64)
 	}
-	t.round, t.refusals[o], t.outcome = RoundOpen, r.workers, r.outcome
-	if len(r.outcome.Raw) > maxKeptOutcome {
-		t.outcome = messaging.Modified(r.failed, false, nil)
+	t.round, t.refusals[o], t.outcome = RoundOpen, r.Workers, r.Outcome
+	if len(r.Outcome.Raw) > maxKeptOutcome {
+		t.outcome = messaging.Modified(r.Failed, false, nil)
 	}
 }
 

@@ -1,6 +1,9 @@
 package links
 
-import "sluice/amqp/transport"
+import (
+	"sluice/amqp/transport"
+	"sluice/links/internal/settle"
+)
 
 // Binding. An address that has chosen an Outlet for a message binds the message
 // to it, and flushes the outlet when a batch of messages has been bound. All of
@@ -24,17 +27,17 @@ func (c *Copy) Apart() bool {
 type Keep uint8
 
 const (
-	KeepNot Keep = iota
+	KeepNot = Keep(settle.KeepNot)
 	// KeepForReturn is in case another router returns the message.
-	KeepForReturn
+	KeepForReturn = Keep(settle.KeepForReturn)
 	// KeepForLoss is for that, and in case the receiver is lost.
-	KeepForLoss
+	KeepForLoss = Keep(settle.KeepForLoss)
 	// KeepForRefusal is for both, and in case the receiver releases or modifies it (attempts.go).
-	KeepForRefusal
+	KeepForRefusal = Keep(settle.KeepForRefusal)
 	// KeepForRollback is only in case a subscriber rolls it back, and then for that subscriber (transaction.go).
-	KeepForRollback
+	KeepForRollback = Keep(settle.KeepForRollback)
 	// KeepForRelease is in case the receiver leaves in good order without having processed it (exit.go).
-	KeepForRelease
+	KeepForRelease = Keep(settle.KeepForRelease)
 )
 
 // Add puts a copy into the batch.

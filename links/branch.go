@@ -6,6 +6,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/transport"
+	"sluice/links/internal/settle"
 )
 
 // A branch is a Delivery that stands for a message at another address. It shares the bytes of the
@@ -142,7 +143,7 @@ func (d *Delivery) leaveParent() {
 	p.branches[n], p.branches = nil, p.branches[:n]
 	p.mu.Unlock()
 	if d.presettled == presettledHere && !p.Settled() {
-		p.resolveOne(nil, true, false, unmatched) // the weakest outcome, since the branch has none
+		p.resolveOne(nil, true, false, settle.Unmatched) // the weakest outcome, since the branch has none
 	}
 	d.parent = nil
 	d.tallied.Store(false)

@@ -144,19 +144,8 @@ func (c *Copy) end(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryS
 		if outcome != nil && c.d.posting != nil {
 			c.d.posting.Judge(*outcome)
 		}
-		if e == receiverLost {
-			c.countBranchLoss()
-		}
-		if outcome != nil && outcome.Kind != messaging.StateAccepted {
-			c.countMissed(e, outcome)
-		} else if e == senderSettled && c.told != 0 { // the receiver settles second
-			c.countMissed(receiverSettled, &messaging.DeliveryState{Kind: c.told})
-		}
-		if outcome != nil && c.awaitsOutcome() {
-			c.resolve(by, outcome)
-		}
-		if outcome != nil && outcome.Kind != messaging.StateAccepted && c.lossGoesUnnoticed() {
-			c.countLoss(e, outcome)
+		if e < returned {
+			c.report(by, e, outcome)
 		}
 	}
 	if c.state == copyOver {

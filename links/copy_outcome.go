@@ -4,6 +4,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
+	"sluice/links/internal/settle"
 )
 
 // What the receiver says of a Copy, and the sender. A Copy is in the session's
@@ -24,9 +25,10 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 	failStray(c.to.conn, &p.State)
 	c.to.settling = c.to.settling || p.Settled || p.State.IsTerminal()
 	state := c.to.peer.believed(p.State)
-	if says(&state, keyEdgeOnly) {
-		if state = messaging.Released; c.multi || c.d.parent != nil {
-			state = unmatched
+	if settle.Has(&state, settle.KeyEdgeOnly) {
+		state = messaging.Released
+		if c.multi || c.d.parent != nil {
+			state = settle.Unmatched
 		}
 	}
 	if j := c.to.journal; j != nil {
@@ -35,7 +37,16 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 	if p.Settled && !state.IsTerminal() && state.Kind != messaging.StateOther { // which may be an outcome (§3.4)
 		state = c.to.peer.believed(c.to.outcome())
 	}
-	if (c.keptForRollback() || c.returnsPrefetch(state)) && c.redeliver(p, state) || c.refused(p, state) {
+	action := settle.Report
+	if state.Kind != messaging.StateAccepted && c.keep != KeepNot {
+		action = settle.OnDisposition(c.disposition(), state)
+	}
+	switch action {
+	case settle.Retry, settle.RetrySame, settle.RetryOthers:
+		if !p.Settled {
+			c.to.Session().Dispose(amqp.RoleSender, p.ID, p.N, true, messaging.DeliveryState{})
+		}
+		c.part(p.ID, p.N, func(c *Copy) { c.retryAfter(state, action) })
 		return true
 	}
 	if c.d.n > 1 && !p.Settled && state.IsTerminal() && c.defers() {
@@ -44,12 +55,12 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 	}
 	if c.d.part != nil && p.Settled {
 		kept := c.keepRemotePlace(&state)
-		if kept && !c.keptForPeer() {
+		if kept && !c.retries().Any(settle.AfterReturn) {
 			c.passBack(&state)
 			return true
 		}
 	}
-	if c.keep != KeepNot && c.comesBack(state) {
+	if action == settle.GiveBack {
 		c.part(p.ID, p.N, func(c *Copy) { c.comeBack(state) })
 		return true
 	}
@@ -106,7 +117,7 @@ func (c *Copy) disposedAlone(p *transport.Disposition) {
 // the session's table.
 func (c *Copy) settle(outcome *messaging.DeliveryState) {
 	s, early := c.to, c.state == copyBegun
-	s.count(c, countedAs(outcome))
+	s.count(c, settle.CountedAs(outcome))
 	c.end(s.Conn(), receiverSettled, outcome)
 	if early {
 		s.Session().Ready(s.ep) // to abort it
@@ -156,13 +167,10 @@ func (c *Copy) HandlePost(p *transport.Post) {
 // settleForSender ends the waiting for outcomes that nobody wants any more: those of the messages
 // that have ids from first to last at their sender.
 func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
-	if c.keptForRollback() {
-		return // the receiver may roll it back
+	if c.keep != KeepNot && settle.NeedsOutcome(c.outgoing()) {
+		return // the message may come back
 	}
-	if c.keptForPeer() && c.told == 0 {
-		return // the message may wait at the other router, and come back
-	}
-	if c.keptForRefusal() || c.delegated() && c.told == 0 || c.keptForRelease() {
+	if c.delegated() && c.told == 0 {
 		return // the address needs the outcome
 	}
 	if c.to.Client() != nil && c.told == 0 {
@@ -177,9 +185,6 @@ func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 		c.step(senderSettled) // the remaining transfers say so
 		s.Settled(c.id)
 	case copySent:
-		if c.keep != KeepNot && c.outlet.hop != nil && c.told == 0 {
-			return // likewise
-		}
 		there := c.d.id + amqp.DeliveryNumber(c.at) // of c.id
 		s.SentIn(c.id+first-there, c.id+last-there, func(id amqp.DeliveryNumber, n int, u transport.Unsettled) bool {
 			if u != transport.Unsettled(c) {
@@ -200,48 +205,79 @@ func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 // Lost implements transport.Unsettled: the receiver's link or session has ended.
 // What it was sent has failed, unless it has left in good order.
 func (c *Copy) Lost(id amqp.DeliveryNumber, n int) {
-	// An edge router detaches a link only when it has settled all that it took from it.
-	if s := c.to; s.retired && s.reports && s.ep.Asked() && c.keptForPeer() && c.told == 0 {
-		c.part(id, n, func(c *Copy) { c.comeBack(messaging.Released) })
+	action := settle.OnLinkEnd(c.linkEnd(c.to.exit))
+	if action != settle.FailOldest {
+		c.part(id, n, func(c *Copy) { c.endWithLink(action) })
 		return
 	}
-	if !c.leftBehind(id, n) {
-		c.lose(id, n)
+	c.to.exit = settle.ExitClean
+	action = settle.OnLinkEnd(c.linkEnd(settle.ExitLost))
+	c.part(id, 1, func(c *Copy) { c.endWithLink(action) })
+	if n > 1 {
+		c.Lost(id+1, n-1)
 	}
 }
 
-// lose has n messages fail with their receiver, from id on. The address may keep them for another attempt.
-func (c *Copy) lose(id amqp.DeliveryNumber, n int) {
-	by := c.to.Conn()
-	if !c.keptForLoss() {
-		failed := c.lostWithLink()
-		c.part(id, n, func(c *Copy) {
-			c.to.count(c, failed.Kind)
-			c.end(by, receiverLost, &failed)
-		})
+// endWithLink does what settle.OnLinkEnd has decided.
+func (c *Copy) endWithLink(action settle.Action) {
+	s := c.to
+	report := func(outcome messaging.DeliveryState) {
+		s.count(c, outcome.Kind)
+		c.end(s.conn, receiverLost, &outcome)
+	}
+	switch action {
+	case settle.GiveBack:
+		c.comeBack(messaging.Released)
+	case settle.Retry:
+		c.retryAtAddress(false)
+	case settle.RetryFailed:
+		c.retryFailed()
+	case settle.ReportReleased:
+		report(messaging.Released)
+	case settle.ReportFailed:
+		report(c.lostWithLink())
+	default:
+		report(s.peer.believed(s.outcome()))
+	}
+}
+
+// retryAfter begins the retry that settle.OnDisposition has decided.
+func (c *Copy) retryAfter(outcome messaging.DeliveryState, action settle.Action) {
+	if action == settle.RetryOthers {
+		c.retryOthers(outcome)
 		return
 	}
+	s, o, failed := c.to, c.outlet, settle.CountsAsAttempt(outcome)
+	s.count(c, outcome.Kind)
+	if action == settle.RetrySame {
+		o.to.Return(s.conn, Unsent{Deliveries: c.takeBack(failed)})
+		return
+	}
+	c.retryAtAddress(failed)
+}
+
+// retryAtAddress gives the messages that a receiver has handed back to their address again.
+func (c *Copy) retryAtAddress(failed bool) {
+	by := c.to.conn
+	for _, d := range c.takeBack(failed) {
+		d.address.Retry(d, by)
+	}
+}
+
+// retryFailed gives the messages of a lost receiver to their address again.
+func (c *Copy) retryFailed() {
 	s, shared := c.to, c.keep == KeepForRefusal
-	c.part(id, n, func(c *Copy) {
-		for _, d := range c.retry(by) {
-			if d.failures++; shared {
-				d.addHistory(history{deliveries: 1})
-			}
-			if shared && s.crashed {
-				s.crashed = false // the later ones have only waited behind this one
-				d.addHistory(history{crashes: 1})
-			}
-			d.address.Retry(d, by)
+	for _, d := range c.retry(s.conn) {
+		d.failures++
+		if shared {
+			d.addHistory(settle.History{Deliveries: 1})
 		}
-	})
-}
-
-// keptForLoss reports whether the message goes to another receiver if this one is lost.
-func (c *Copy) keptForLoss() bool {
-	if c.keep == KeepForLoss && c.keptForRollback() {
-		return c.d.Complete()
+		if shared && s.crashed {
+			s.crashed = false // the later ones have only waited behind this one
+			d.addHistory(settle.History{Crashes: 1})
+		}
+		d.address.Retry(d, s.conn)
 	}
-	return c.keptForRefusal() || c.keep == KeepForLoss && c.told == 0 && c.awaitsOutcome()
 }
 
 // retry ends a copy whose messages go somewhere else, and returns them one by one.

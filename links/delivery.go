@@ -8,6 +8,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/buffers"
+	"sluice/links/internal/settle"
 )
 
 // A Delivery is one message on its way through the router, or several that are treated
@@ -239,9 +240,8 @@ func (d *Delivery) DropBy(by *transport.Conn, state messaging.DeliveryState) {
 	}
 	d.part.dropped(by)
 	n := d.n - d.taken
-	if d.presettled == presettledHere && countedAs(&state) != messaging.StateAccepted {
-		d.from.dropped.Add(uint64(n))
-	}
+	v := settle.OnDrop(d.sender(), false, &state)
+	d.countEnd(nil, d.taken, n, &state, &v)
 	var size int64
 	if d.n > 1 {
 		size = buffers.Bytes(d.rest())
@@ -267,13 +267,13 @@ func (d *Delivery) Undelivered() messaging.DeliveryState {
 	case d.failures == 0 && d.branched:
 		return d.Declined()
 	case d.failures == 0 && d.attempts != nil && d.returns() && d.reportsAttempts():
-		return d.withHistory(modified(false, keyReturned))
+		return d.withHistory(settle.Modified(false, settle.KeyReturned))
 	case d.failures == 0:
 		return messaging.Released
 	case d.returns():
-		return d.withHistory(returnedAfterLoss)
+		return d.withHistory(settle.ReturnedAfterLoss)
 	case d.AwaitsBroker():
-		return returnedAfterLoss
+		return settle.ReturnedAfterLoss
 	}
 	return messaging.Modified(true, false, nil)
 }

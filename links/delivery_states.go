@@ -6,6 +6,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
+	"sluice/links/internal/settle"
 )
 
 // A deliveryState says how far a Delivery is settled with its sender. But for the
@@ -148,17 +149,17 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 		return false
 	}
 	r := d.from
-	unwanted := isUnmatched(&p.State) && !r.peer.Filters
+	unwanted := settle.IsUnmatched(&p.State) && !r.peer.Filters
 	if unwanted {
 		p.State = messaging.Accepted // for the rest of the range too, which has the same peer
 	}
 	if deliveryState(d.state.Load()) == deliveryUnsettled && !d.own && d.presettled == 0 {
-		r.Counters.Outcome(p.N, countedAs(&p.State))
+		r.Counters.Outcome(p.N, settle.CountedAs(&p.State))
 	}
 	if d.trail != nil {
 		d.trail.resolved(&p.State)
 	}
-	if says(&p.State, keyRetired) && !r.peer.Router {
+	if settle.Has(&p.State, settle.KeyRetired) && !r.peer.Router {
 		p = r.redeem(*p)
 	}
 	// Azure/go-amqp misses a disposition that comes before it has sent the last transfer, and then

@@ -3,6 +3,7 @@ package links
 import (
 	"sluice/amqp"
 	"sluice/amqp/transport"
+	"sluice/links/internal/settle"
 )
 
 // If a message is handed back to Artemis while it drains the link, it can assign that message to the link again, and then
@@ -31,7 +32,7 @@ func (d *Delivery) sendOutcome(p transport.Disposition) {
 
 // mustDefer reports whether p has to wait. Artemis acts on an outcome whether or not it is settled.
 func (r *Receiver) mustDefer(p *transport.Disposition) bool {
-	return r.metered.deferAll || r.drainPending() && isFailure(&p.State) && IsArtemis(r.Conn())
+	return r.metered.deferAll || r.drainPending() && settle.IsFailure(&p.State) && IsArtemis(r.Conn())
 }
 
 // writeDeferred writes those outcomes if the drain is over. If the link ends first, the broker takes the messages back itself.

@@ -6,6 +6,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/buffers"
+	"sluice/links/internal/settle"
 )
 
 // A fanout is the state of a delivery that goes to several places. The delivery is split into shares,
@@ -99,15 +100,9 @@ func (d *Delivery) endShare(n int32, by *transport.Conn) {
 // pre-settled or Unchecked messages are lost by that, because all their receivers have left.
 func (d *Delivery) DropShare(by *transport.Conn, at int, outcome messaging.DeliveryState) (lost int) {
 	n := d.n - int32(at)
-	settled, released := d.presettled == presettledHere, outcome.Kind == messaging.StateReleased
-	if (released || isUnmatched(&outcome)) && (settled || d.Unchecked()) {
-		if missed := d.miss(int32(at), n); released {
-			lost = missed
-		}
-	}
-	if settled {
-		d.from.dropped.Add(uint64(lost))
-	} else {
+	v := settle.OnDrop(d.sender(), true, &outcome)
+	lost = d.countEnd(nil, int32(at), n, &outcome, &v)
+	if v.Report {
 		d.resolveOne(by, true, false, outcome)
 	}
 	d.endShare(n, by)

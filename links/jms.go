@@ -77,8 +77,8 @@ func jmsDestinationIn(b []byte, m annotationMap) string {
 		return ""
 	}
 	for range m.items / 2 {
-		value := after(b, at, end)
-		next := after(b, value, end)
+		value := encoding.ValueEnd(b, at, end)
+		next := encoding.ValueEnd(b, value, end)
 		if next < 0 {
 			break
 		}

@@ -1,15 +1,10 @@
 package links
 
 import (
-	"bytes"
-
 	"sluice/amqp/messaging"
+	"sluice/amqp/transport"
+	"sluice/links/internal/settle"
 )
-
-// A pre-settled message crosses between sluice routers unsettled. The router that received it
-// settled hears its outcome, and is the only one that counts it as lost. The exceptions are an
-// expired message and a multicast copy for a slow receiver or a lost router, which count where they
-// are dropped.
 
 // SettledUpstream tells whether the message was sent settled to another router, which counts its
 // loss. Routers without MeshCredit do not count that of a stream.
@@ -17,39 +12,72 @@ func (d *Delivery) SettledUpstream() bool {
 	return d.presettled == presettledBefore && (d.from.peer.MeshCredit || !d.Streamed())
 }
 
-// Unchecked reports whether the message is unsettled, but its sender does not act on the outcome, as Qpid JMS does not for a
-// non-persistent one. Its loss counts like that of a message that was sent settled to this router.
-func (d *Delivery) Unchecked() bool {
-	original := d.parent == nil && d.posting == nil && !d.own
-	return d.presettled == 0 && !d.header.Durable && original && !d.from.peer.Router && IsQpidJMS(d.from.Conn())
+// Unchecked reports whether the message is unsettled, but its sender does not act on the outcome, as Qpid JMS does not
+// for a non-persistent one. Its loss counts like that of a message that was sent settled to this router.
+func (d *Delivery) Unchecked() bool { return d.sender() == settle.IgnoresOutcome }
+
+// SenderResends reports whether the sender can be expected to send the message again after a failure, or after the loss
+// of its connection. If not, dropping d loses it. It may be called under any lock.
+func (d *Delivery) SenderResends() bool {
+	return d.sender() == settle.Resends && !d.from.ClosedCleanly()
 }
 
-// lossGoesUnnoticed reports whether only a counter can tell that the copy has not arrived.
-func (c *Copy) lossGoesUnnoticed() bool {
-	if c.d.presettled == presettledHere && !c.d.own && c.d.from.peer.Private && !c.d.from.peer.Router {
-		return false // a reply of management, whose client has given up
+// report counts a copy that is not tried again, and tells its sender the outcome. That is nil if there is none.
+func (c *Copy) report(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryState) {
+	var v settle.Verdict
+	if outcome != nil && outcome.Kind == messaging.StateAccepted {
+		v.Report = c.awaitsOutcome()
+	} else {
+		v = settle.OnEnd(c.ending(e), outcome)
 	}
-	answered := c.accepted || c.abandoned // and counted by its subscription
-	return c.d.presettled == presettledHere && !c.d.own || c.acceptedForQueue() || !answered && c.d.Unchecked()
+	if outcome == nil {
+		outcome = &messaging.DeliveryState{Kind: c.told}
+	}
+	c.d.countEnd(c, c.at, c.n, outcome, &v)
+	if v.Report {
+		c.resolve(by, outcome)
+	}
 }
 
-// countLoss counts such a copy, if it ends undelivered.
-func (c *Copy) countLoss(e copyEvent, outcome *messaging.DeliveryState) {
-	released := outcome.Kind == messaging.StateReleased || says(outcome, keyReleased)
+// countEnd counts n messages of d, from the one at on, and returns how many are lost. Every copy that is not tried
+// again ends here, whatever its outcome. So does every message or share that is dropped without a copy; c is nil then.
+func (d *Delivery) countEnd(c *Copy, at, n int32, outcome *messaging.DeliveryState, v *settle.Verdict) (lost int) {
+	if v.Missed {
+		c.countMissed(int(n), *outcome, v.Final)
+	}
+	if v.Loss == settle.NotLost {
+		return 0
+	}
+	lost = int(n)
+	if v.IfLast {
+		lost = d.miss(at, n)
+	}
 	switch {
-	case e == receiverLost, outcome.Kind == messaging.StateRejected:
-	case released && (e != dropped || c.d.Aborted()):
-	case e == receiverSettled && !c.multi && (bytes.Equal(outcome.Raw, deliveryFailed.Raw) || says(outcome, keyReturned)):
-	default:
-		return
+	case v.Loss == settle.Unwanted:
+		return 0
+	case c != nil:
+		countLost(c.home(), nil, lost, v.Loss)
+	case d.presettled == presettledHere:
+		countLost(nil, d.from, lost, v.Loss)
 	}
-	// A multicast message owes nothing to a receiver that has left, unless that was the last one.
-	n := int(c.n)
-	if left := released || e == receiverLost && !c.to.peer.Router; c.multi && left {
-		n = c.d.miss(c.at, c.n)
+	return lost
+}
+
+// countLost is the only function that increments drop counters: those of an address for messages that were bound, and
+// that of the incoming link for others. The other argument is nil.
+func countLost(at Address, from *Receiver, n int, loss settle.Loss) {
+	if a, ok := at.(RoutedAddress); ok && n > 0 {
+		a.CountLost(n, loss == settle.LostFailed)
 	}
-	if a, ok := c.home().(RoutedAddress); ok && n > 0 {
-		a.CountLost(n, !released)
+	if from != nil {
+		from.dropped.Add(uint64(n))
+	}
+}
+
+// countMissed counts n messages of the copy that its subscription does not process.
+func (c *Copy) countMissed(n int, outcome messaging.DeliveryState, final bool) {
+	if to, ok := c.outlet.to.(RoutedDestination); ok {
+		to.CountMissed(c.d, n, outcome, final)
 	}
 }
 
@@ -62,26 +90,19 @@ func (d *Delivery) miss(at, n int32) (lost int) {
 		d.missed = new([longestRun]int32)
 	}
 	for i := at; i < at+n; i++ {
-		if d.missed[i]++; d.missed[i] == d.shares.Load() {
+		d.missed[i]++
+		if d.missed[i] == d.shares.Load() {
 			lost++
 		}
 	}
 	return lost
 }
 
-// countBranchLoss counts a multicast copy in transit whose link to the next router has ended. The
-// ingress router cannot tell that from the combined outcome.
-func (c *Copy) countBranchLoss() {
-	if a, ok := c.home().(RoutedAddress); ok && c.multi && c.to.peer.Router && c.d.presettled == presettledBefore {
-		a.CountLost(int(c.n), true)
-	}
-}
-
 // countUnconfirmed counts what a broken connection may have taken of the messages that cross settled:
 // multicast on edge connections, and those for Qpid Dispatch. On a link that addresses share, all
 // count at the last one.
 func (s *Sender) countUnconfirmed() {
-	if a, ok := s.settledFor.(RoutedAddress); ok {
-		a.CountLost(s.credit.LostWith(s.conn), true)
+	if s.settledFor != nil {
+		countLost(s.settledFor, nil, s.credit.LostWith(s.conn), settle.LostFailed)
 	}
 }

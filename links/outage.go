@@ -3,8 +3,8 @@ package links
 import (
 	"cmp"
 
-	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
+	"sluice/links/internal/settle"
 )
 
 // Some senders cannot act on a release, so their messages for a broker outlast its outage. One that no receiver has had goes back
@@ -55,23 +55,14 @@ func (h *handedBack) HandlePost(*transport.Post) {
 // withheldByWatch reports whether the sender is not to hear of an outcome. It takes the mark of a loss off one for a client.
 func (d *Delivery) withheldByWatch(p *transport.Disposition) bool {
 	outcome := &p.State
-	lost := says(outcome, keyReturned) && !d.from.peer.Router
+	lost := settle.Has(outcome, settle.KeyReturned) && !d.from.peer.Router
 	if lost {
-		*outcome = deliveryFailed
+		*outcome = settle.Failed
 	}
-	return isFailure(outcome) && d.AwaitsBroker() && mayMeanLoss(outcome) && d.from.watch.Withholds(d, p, lost)
+	return settle.IsFailure(outcome) && d.AwaitsBroker() && settle.MayMeanLoss(outcome) && d.from.watch.Withholds(d, p, lost)
 }
 
-// mayMeanLoss reports whether a router gives such a failure for a lost receiver. Qpid Dispatch has its own encoding.
-func mayMeanLoss(failure *messaging.DeliveryState) bool {
-	if failure.Kind != messaging.StateModified {
-		return failure.Kind == messaging.StateReleased
-	}
-	f, _, annotations := annotationsOf(*failure)
-	return f.DeliveryFailed && !f.UndeliverableHere && annotations == 0
-}
-
-// marksLoss reports whether the sender's side can tell returnedAfterLoss from a receiver's own delivery-failed. The previous router
+// marksLoss reports whether the sender's side can tell settle.ReturnedAfterLoss from a receiver's own delivery-failed. The previous router
 // cannot say whether the message awaits a broker, so it hears that of any.
 func (c *Copy) marksLoss() bool {
 	d := c.d

@@ -1,5 +1,10 @@
 package links
 
+import (
+	"sluice/amqp/messaging"
+	"sluice/links/internal/settle"
+)
+
 // A Peer says what is at the other end of a connection, as far as its links
 // behave differently because of that. There is one constructor for each kind of
 // peer; what it returns is shared by the links of the connection, and its exported
@@ -154,4 +159,12 @@ func (p *Peer) envelope() int {
 		return 2 * maxEnvelope
 	}
 	return maxEnvelope
+}
+
+// believed returns an outcome of the peer without what only routers may say.
+func (p *Peer) believed(outcome messaging.DeliveryState) messaging.DeliveryState {
+	if outcome.Kind != messaging.StateModified || p.Router {
+		return outcome
+	}
+	return settle.WithoutKeys(outcome)
 }

@@ -54,7 +54,7 @@ type Receiver struct {
 	overdraws bool // the peer may send more than it has credit for
 	gone      bool
 
-	closedCleanly bool
+	closedCleanly atomic.Bool
 	boundAt       int64 // clock.Now
 
 	// Stage one (receiver_stage.go).

@@ -1,12 +1,10 @@
 package links
 
 import (
-	"bytes"
-
-	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/buffers"
+	"sluice/links/internal/settle"
 )
 
 // Returns. A router that sends a message on mesh credit, to an interior router or over an edge
@@ -17,33 +15,10 @@ import (
 // annotation keyKept, and the state "received" comes back then. Until that moment the session windows
 // on its way bound what is kept.
 
-// Message-annotations of modified outcomes.
-const (
-	keyReleased = "x-opt-sluice.released" // a receiver has released the message
-	keyReturned = "x-opt-sluice.returned" // a receiver that had it was lost, and no other one takes it
-)
-
 // maxKeptStream bounds the bytes kept of a stream whose next router takes it and says nothing.
 const maxKeptStream = 32 << 20
 
-var (
-	releasedByReceiver = modified(false, keyReleased)
-	returnedAfterLoss  = modified(true, keyReturned)
-	deliveryFailed     = messaging.Modified(true, false, nil)
-	streamStarted      = messaging.Received(0, 0)
-)
-
-func modified(failed bool, key string) messaging.DeliveryState {
-	b, mark := encoding.BeginMap(nil)
-	b = encoding.AppendSymbol(b, key)
-	b = encoding.AppendBool(b, true)
-	return messaging.Modified(failed, false, encoding.EndMap(b, mark, 2))
-}
-
-// says tells whether an outcome is the one with this key.
-func says(outcome *messaging.DeliveryState, key string) bool {
-	return outcome.Kind == messaging.StateModified && bytes.Contains(outcome.Raw, []byte(key))
-}
+var streamStarted = messaging.Received(0, 0)
 
 // returns tells whether the previous router takes "released" for a return.
 func (d *Delivery) returns() bool { return d.Here || d.Metered && d.from.peer.MeshCredit }
@@ -67,7 +42,7 @@ func (d *Delivery) Declined() messaging.DeliveryState {
 		return messaging.Released // the parent's tally translates the result
 	}
 	if d.returns() || d.notes.unmetered || d.from.peer.reportsOn(&d.from.info) { // metered or not: the two ends may be configured differently
-		return releasedByReceiver
+		return settle.ReleasedByReceiver
 	}
 	return messaging.Released
 }
@@ -75,14 +50,15 @@ func (d *Delivery) Declined() messaging.DeliveryState {
 // returns tells whether the next router means "released" as a return.
 func (c *Copy) returns() bool { return c.prefix != "" || c.outlet.link != nil && c.outlet.link.reports }
 
-// keptForPeer tells whether the next router can return the message.
-func (c *Copy) keptForPeer() bool { return c.keep != KeepNot && c.returns() }
-
 // saysKept tells whether the copy carries keyKept: this router keeps it, or passes it on between two
 // interior routers of which the first does.
 func (c *Copy) saysKept() bool {
 	s, d := c.to, c.d
-	return s.stream && s.peer.MeshCredit && (c.keptForPeer() || d.notes.kept && !d.returns() && s.peer.Side == nil)
+	if !s.stream || !s.peer.MeshCredit {
+		return false
+	}
+	passesOn := d.notes.kept && !d.returns() && s.peer.Side == nil
+	return passesOn || c.retries().Any(settle.AfterReturn)
 }
 
 // tellStarted tells the router that keeps a stream that it will not come back.
@@ -113,30 +89,14 @@ func (c *Copy) keepWritten() {
 	c.limitKept()
 }
 
-// comesBack tells whether the address sends a kept message elsewhere after this outcome. A plain
-// next hop does not say whether a receiver has had the message, so its outcomes are for the sender.
-// Only if the sender has settled or awaits a broker, the message comes back from there too: it would be lost otherwise.
-func (c *Copy) comesBack(outcome messaging.DeliveryState) bool {
-	unheard := c.outlet.hop != nil && c.d.Settled() || c.to.peer.Router && c.d.AwaitsBroker()
-	if !c.returns() && (c.state != copySent || !unheard) {
-		return false
-	}
-	return outcome.Kind == messaging.StateReleased || c.keep >= KeepForLoss && says(&outcome, keyReturned)
-}
-
 // comeBack gives the messages of the copy to their address again.
 func (c *Copy) comeBack(outcome messaging.DeliveryState) {
 	by, hop := c.to.conn, !c.returns()
-	var past history
-	failed := false
-	if outcome.Kind == messaging.StateModified {
-		f, _, _ := annotationsOf(outcome)
-		_, past = cutHistory(outcome)
-		if failed = f.DeliveryFailed; c.keep == KeepForRefusal {
-			past.deliveries = max(past.deliveries, 1) // an older router does not count
-		}
+	_, past := settle.CutHistory(outcome)
+	if outcome.Kind == messaging.StateModified && c.keep == KeepForRefusal {
+		past.Deliveries = max(past.Deliveries, 1) // an older router does not count
 	}
-	for _, d := range c.takeBack(failed) {
+	for _, d := range c.takeBack(settle.CountsAsAttempt(outcome)) {
 		d.addHistory(past)
 		d.HopReturned = d.HopReturned || hop
 		if hop && d.AwaitsBroker() {
@@ -155,7 +115,8 @@ func (c *Copy) takeBack(failed bool) []*Delivery {
 	}
 	list := c.retry(s.conn)
 	for _, d := range list {
-		if d.returned = true; failed {
+		d.returned = true
+		if failed {
 			d.failures++
 		}
 	}
@@ -165,29 +126,28 @@ func (c *Copy) takeBack(failed bool) []*Delivery {
 // crossing translates an outcome from what the copy's receiver means by it to what the sender of
 // the message understands. A copy that gets here is not tried again.
 func (c *Copy) crossing(state messaging.DeliveryState) messaging.DeliveryState {
-	state, lost := unwrapLost(state)
+	state, lost := settle.UnwrapLost(state)
 	if state = c.translate(state); lost {
-		return wrapLost(state)
+		return settle.WrapLost(state)
 	}
 	return state
 }
 
-// translate is crossing for an outcome without keyLost.
+// translate is crossing for an outcome without settle.KeyLost.
 func (c *Copy) translate(state messaging.DeliveryState) messaging.DeliveryState {
 	if c.returns() {
-		state, _ = cutEntry(state, keyWorkers)
-		state, _ = cutHistory(state)
+		state = settle.WithoutAttempts(state)
 	}
 	switch {
-	case state.Kind == messaging.StateReleased, says(&state, keyReleased) && c.returns():
+	case state.Kind == messaging.StateReleased, settle.Has(&state, settle.KeyReleased) && c.returns():
 		if c.multi {
 			return messaging.Released // the tally translates the result
 		}
 		return c.d.Declined()
-	case says(&state, keyReturned) && c.returns() && c.marksLoss():
-		return returnedAfterLoss
-	case says(&state, keyReturned) && c.returns():
-		return deliveryFailed
+	case settle.Has(&state, settle.KeyReturned) && c.returns() && c.marksLoss():
+		return settle.ReturnedAfterLoss
+	case settle.Has(&state, settle.KeyReturned) && c.returns():
+		return settle.Failed
 	}
 	return state
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
+	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 )
 
@@ -115,7 +116,7 @@ func (n *notes) sameRouterEntries(first, b []byte, m annotationMap, p *Peer) boo
 		return true
 	}
 	for range own.items {
-		at = after(b, at, end)
+		at = encoding.ValueEnd(b, at, end)
 	}
 	return at == end
 }
@@ -126,7 +127,7 @@ func addressIn(bare []byte) []byte {
 	if sectionOf(bare) != messaging.SectionProperties || len(bare) < 4 || bare[3]&^0x10 != 0xc0 {
 		return nil
 	}
-	end := after(bare, 3, len(bare))
+	end := encoding.ValueEnd(bare, 3, len(bare))
 	if end < 0 {
 		return nil
 	}

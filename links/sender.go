@@ -7,6 +7,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
+	"sluice/links/internal/settle"
 )
 
 // A Sender is a link on which the router sends: stage three.
@@ -20,9 +21,9 @@ type Sender struct {
 	terms
 	capacity  uint32 // see Budgets
 	tuneBytes bool
-	crashed   bool // the client has gone without closing, or with an error; guarded by the connection's lock
-	settling  bool // the receiver has given an outcome; likewise
-	exit      exit // likewise
+	crashed   bool        // the client has gone without closing, or with an error; guarded by the connection's lock
+	settling  bool        // the receiver has given an outcome; likewise
+	exit      settle.Exit // likewise
 
 	// Guarded by the connection's lock.
 	credit  transport.OutgoingCredit

@@ -6,6 +6,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/buffers"
+	"sluice/links/internal/settle"
 )
 
 // WriteTransfers implements transport.Sending. The messages of a link are
@@ -256,11 +257,12 @@ func (s *Sender) settlement(t *frames.Transfer, c *Copy) {
 		return
 	}
 	confirmed := s.peer.Sure && (s.way != nil || c.delegated())
-	if c.keptForRelease() {
+	retries := c.retries()
+	if retries.Any(settle.AfterRelease) {
 		return // and so does the address
 	}
-	if s.outlet != nil && !c.keptForPeer() && !confirmed {
-		t.Settled = d.presettled != 0 || s.settles == amqp.SenderSettleSettled || d.Settled() && !c.keptForRefusal() && !c.keptForRollback()
+	if s.outlet != nil && !retries.Any(settle.AfterReturn) && !confirmed {
+		t.Settled = d.presettled != 0 || s.settles == amqp.SenderSettleSettled || d.Settled() && retries == 0
 		return
 	}
 	t.Settled = s.peer.Dispatch != nil && c.prefix == "" && (d.presettled != 0 || d.Settled())
@@ -415,7 +417,7 @@ func (s *Sender) begin(c *Copy, id amqp.DeliveryNumber, settled bool) {
 	if c.d.part != nil && !c.multi && !s.relays(c.d) {
 		c.d.part.begin(s.conn)
 	}
-	if c.d.notes.kept && !c.d.whole && !c.keptForPeer() && !c.saysKept() {
+	if c.d.notes.kept && !c.d.whole && !c.retries().Any(settle.AfterReturn) && !c.saysKept() {
 		c.d.tellStarted(s.conn)
 	}
 	if settled {

@@ -7,6 +7,7 @@ import (
 
 	"sluice/amqp/clock"
 	"sluice/amqp/transport"
+	"sluice/links/internal/settle"
 )
 
 // When all stream links of a way are taken, further streams queue on pending links. Pipelines with only small
@@ -155,8 +156,8 @@ func (w *Way) giveUp(s *Sender, timeout int64) {
 		if c := it.c; c.follows() {
 			small = append(small, it)
 		} else if s.usable(c) {
-			if a, ok := c.home().(RoutedAddress); ok && c.d.presettled != 0 {
-				a.CountLost(1, true)
+			if c.d.presettled != 0 {
+				countLost(c.home(), nil, 1, settle.LostFailed)
 			}
 			if u := c.d.Upload(); !c.d.Complete() { // for all of its receivers
 				postCall(u.From.Conn(), w.Conn, func() {

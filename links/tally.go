@@ -4,6 +4,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/buffers"
+	"sluice/links/internal/settle"
 )
 
 // tally combines the outcomes of the copies of one delivery into the outcome
@@ -49,7 +50,7 @@ func (t *tally) yieldsTo(state *messaging.DeliveryState) bool {
 }
 
 func strength(state *messaging.DeliveryState) int {
-	if isUnmatched(state) {
+	if settle.IsUnmatched(state) {
 		return 1
 	}
 	switch state.Kind {
@@ -78,7 +79,7 @@ func (t *tally) told() bool {
 // resolveOne adds the outcome of one copy, unless told says that it is there, and
 // reports the combined outcome with the last: settled if all copies are.
 func (d *Delivery) resolveOne(by *transport.Conn, settled, told bool, state messaging.DeliveryState) {
-	state, lost := unwrapLost(state)
+	state, lost := settle.UnwrapLost(state)
 	d.mu.Lock()
 	t := &d.tally
 	if !told {
@@ -100,10 +101,10 @@ func (d *Delivery) resolveOne(by *transport.Conn, settled, told bool, state mess
 	case final.Kind == messaging.StateReleased:
 		final = d.Declined()
 	case final.Kind == messaging.StateAccepted && lost:
-		final = deliveryFailed
+		final = settle.Failed
 	}
 	if lost && final.Kind != messaging.StateRejected {
-		final = wrapLost(final)
+		final = settle.WrapLost(final)
 	}
 	d.Resolve(by, settled, final)
 }

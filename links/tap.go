@@ -9,6 +9,7 @@ import (
 	"sluice/amqp/clock"
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
+	"sluice/links/internal/settle"
 )
 
 // A Tapper chooses the messages that are observed. It is called under the lock of the sender's connection,
@@ -118,8 +119,8 @@ func tapIDsIn(section []byte) []byte {
 	}
 	_, entries, err := dec.Map()
 	for b := entries.Rest(); err == nil; {
-		value := after(b, 0, len(b))
-		next := after(b, value, len(b))
+		value := encoding.ValueEnd(b, 0, len(b))
+		next := encoding.ValueEnd(b, value, len(b))
 		if next < 0 {
 			break
 		}
@@ -204,7 +205,7 @@ func (t *Trail) grew(b []byte, end bool) {
 
 // resolved notes the outcome that the sender is told.
 func (t *Trail) resolved(state *messaging.DeliveryState) {
-	t.Outcome = countedAs(state)
+	t.Outcome = settle.CountedAs(state)
 	t.note(func(s *Observed) {
 		if s.Outcome.Kind != messaging.StateNone {
 			return

@@ -54,8 +54,8 @@ func (d *Delivery) Topic() string {
 		entries = n.user.of(d.beginning(n.section.to))
 	}
 	for len(entries) > 0 {
-		value := after(entries, 0, len(entries))
-		next := after(entries, value, len(entries))
+		value := encoding.ValueEnd(entries, 0, len(entries))
+		next := encoding.ValueEnd(entries, value, len(entries))
 		if next < 0 {
 			break
 		}
@@ -78,8 +78,8 @@ func (d *Delivery) DropTopicClaim() {
 	}
 	n.mixed, n.items, n.routers = []byte{}, 0, true
 	for {
-		value := after(entries, 0, len(entries))
-		next := after(entries, value, len(entries))
+		value := encoding.ValueEnd(entries, 0, len(entries))
+		next := encoding.ValueEnd(entries, value, len(entries))
 		if next < 0 {
 			return
 		}

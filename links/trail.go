@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 
 	"sluice/amqp/clock"
+	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 )
 
@@ -70,7 +71,7 @@ func traceparent(b []byte) []byte {
 		if section == 0 || section > messaging.SectionApplicationProperties {
 			return nil
 		}
-		end := after(b, at+3, len(b))
+		end := encoding.ValueEnd(b, at+3, len(b))
 		if end < 0 {
 			return nil
 		}
@@ -220,8 +221,8 @@ func (t *Trail) replaceParent(user []byte, items int, p *Peer) ([]byte, int) {
 	var out []byte
 	reserved := false
 	for len(user) > 0 {
-		value := after(user, 0, len(user))
-		next := after(user, value, len(user))
+		value := encoding.ValueEnd(user, 0, len(user))
+		next := encoding.ValueEnd(user, value, len(user))
 		if next < 0 {
 			break
 		}

@@ -6,6 +6,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/buffers"
+	"sluice/links/internal/settle"
 )
 
 // Transactions holds what a client does in transactions (§4.4) until they are discharged. Its methods are called under the
@@ -82,7 +83,7 @@ func (c *Copy) disposedInTransaction(p *transport.Disposition) (settled bool) {
 		return false
 	}
 	s.peer.Transactions.Fail(p.State, "the client settled a message before it had received all of it")
-	return c.Disposed(&transport.Disposition{ID: p.ID, N: p.N, Settled: true, State: deliveryFailed})
+	return c.Disposed(&transport.Disposition{ID: p.ID, N: p.N, Settled: true, State: settle.Failed})
 }
 
 // MarkTransacted says that the receiver uses transactions. Messages that are bound to the link from now on are kept, so that a
@@ -94,14 +95,10 @@ func (o *Outlet) KeepsForRollback(d *Delivery) bool {
 	return o.link != nil && o.link.transacted.Load() && d.presettled == 0 && d.part == nil
 }
 
-// keptForRollback reports whether the messages of the copy can be delivered again, even if their sender has gone.
-func (c *Copy) keptForRollback() bool {
-	return c.keep >= KeepForLoss && c.to.transacted.Load() && c.told == 0 && !c.abandoned
-}
-
 // limitKept lets go of a stream that is too large to keep: its sender would run out of memory before the end.
 func (c *Copy) limitKept() {
-	if kept := c.keptForRollback() || c.keptForRelease(); kept && c.kept > min(maxKeptStream, c.outlet.keptQuota()/2) && !c.d.Complete() {
+	kept := c.retries().Any(settle.AfterRollback | settle.AfterRelease)
+	if kept && c.kept > min(maxKeptStream, c.outlet.keptQuota()/2) && !c.d.Complete() {
 		c.d.Content.Detach(new(buffers.Cursor), false)
 		c.countKept(-c.kept)
 		c.keep = KeepNot
@@ -112,42 +109,6 @@ func (c *Copy) limitKept() {
 // maxRollbacks is how many failed deliveries to transacted receivers a message gets, as with the defaults of Artemis. Then its
 // sender hears that it has failed.
 const maxRollbacks = 10
-
-// redeliver gives messages to their address again that a receiver has rolled back, or has released unseen.
-func (c *Copy) redeliver(p *transport.Disposition, outcome messaging.DeliveryState) bool {
-	again, failed := asksAgain(outcome)
-	if !again || c.state != copySent || failed && c.d.failures+1 >= maxRollbacks {
-		return false
-	}
-	s, o, toSubscriber := c.to, c.outlet, c.keep == KeepForRollback
-	if toSubscriber && s.gone {
-		return false
-	}
-	if !p.Settled {
-		s.Session().Dispose(amqp.RoleSender, p.ID, p.N, true, messaging.DeliveryState{})
-	}
-	c.part(p.ID, p.N, func(c *Copy) {
-		s.count(c, outcome.Kind)
-		back := c.takeBack(failed)
-		if toSubscriber {
-			o.to.Return(s.conn, Unsent{Deliveries: back})
-			return
-		}
-		for _, d := range back {
-			d.address.Retry(d, s.conn)
-		}
-	})
-	return true
-}
-
-// asksAgain reports whether an outcome asks for nothing but another delivery, and whether this one counts as failed.
-func asksAgain(outcome messaging.DeliveryState) (again, failed bool) {
-	if outcome.Kind != messaging.StateModified {
-		return outcome.Kind == messaging.StateReleased, false
-	}
-	f, err := messaging.ParseModified(outcome)
-	return err == nil && !f.UndeliverableHere && f.MessageAnnotations == nil, f.DeliveryFailed
-}
 
 // Redelivered reports whether the message has come back from a receiver or a router.
 func (d *Delivery) Redelivered() bool { return d.returned }

@@ -1,4 +1,4 @@
-package links
+package settle
 
 import (
 	"bytes"
@@ -8,30 +8,56 @@ import (
 	"sluice/amqp/messaging"
 )
 
-// Routers tell each other more than the standard outcomes can, in the message-annotations of modified.
+// Routers tell each other more than the standard outcomes can, in these message-annotations of modified.
+const (
+	// With the value true.
+	KeyReleased  = "x-opt-sluice.released"  // a receiver has released the message
+	KeyReturned  = "x-opt-sluice.returned"  // a receiver that had it was lost, and no other one takes it
+	KeyEdgeOnly  = "x-opt-sluice.edge-only" // see EdgeOnly
+	keyUnmatched = "x-opt-sluice.unmatched" // see Unmatched
 
-// outcomeKeys are those annotations.
-var outcomeKeys = [...]string{keyReleased, keyReturned, keyWorkers, keyCrashes, keyDeliveries, keyLost, keyUnmatched, keyEdgeOnly, keyRetired}
+	// With a ulong. Older routers do not get them.
+	keyWorkers    = "x-opt-sluice.workers"    // identifies the workers that have refused the message
+	keyCrashes    = "x-opt-sluice.crashes"    // how many have died with it
+	keyDeliveries = "x-opt-sluice.deliveries" // how often workers have had it
+
+	// With a binary.
+	KeyLost    = "x-opt-sluice.lost"    // see WrapLost
+	KeyRetired = "x-opt-sluice.retired" // see Retired
+)
+
+var outcomeKeys = [...]string{
+	KeyReleased, KeyReturned, KeyEdgeOnly, keyUnmatched, keyWorkers, keyCrashes, keyDeliveries, KeyLost, KeyRetired,
+}
+
+// Modified returns a modified outcome in which key is true.
+func Modified(failed bool, key string) messaging.DeliveryState {
+	b, mark := encoding.BeginMap(nil)
+	b = encoding.AppendSymbol(b, key)
+	b = encoding.AppendBool(b, true)
+	return messaging.Modified(failed, false, encoding.EndMap(b, mark, 2))
+}
+
+// Has reports whether an outcome is modified, and contains key.
+func Has(outcome *messaging.DeliveryState, key string) bool {
+	return outcome.Kind == messaging.StateModified && bytes.Contains(outcome.Raw, []byte(key))
+}
 
 func hasOutcomeKey(encoded []byte) bool {
 	return slices.ContainsFunc(outcomeKeys[:], func(key string) bool { return bytes.Contains(encoded, []byte(key)) })
 }
 
-// believed returns an outcome of the peer without what only routers may say.
-func (p *Peer) believed(outcome messaging.DeliveryState) messaging.DeliveryState {
-	if outcome.Kind != messaging.StateModified || p.Router || !hasOutcomeKey(outcome.Raw) {
+// WithoutKeys returns a client's modified outcome without the annotations of routers. It drops every entry that has
+// such a key anywhere in it, since Has looks no closer.
+func WithoutKeys(outcome messaging.DeliveryState) messaging.DeliveryState {
+	if !hasOutcomeKey(outcome.Raw) {
 		return outcome
 	}
-	return withoutOutcomeKeys(outcome)
-}
-
-// withoutOutcomeKeys drops the annotations that have such a key anywhere in them, since says looks no closer.
-func withoutOutcomeKeys(outcome messaging.DeliveryState) messaging.DeliveryState {
 	f, entries, _ := annotationsOf(outcome)
 	b, mark := encoding.BeginMap(nil)
 	items := 0
 	for at := 0; at < len(entries); {
-		end := after(entries, after(entries, at, len(entries)), len(entries))
+		end := encoding.ValueEnd(entries, encoding.ValueEnd(entries, at, len(entries)), len(entries))
 		if end < 0 {
 			break
 		}
@@ -40,7 +66,8 @@ func withoutOutcomeKeys(outcome messaging.DeliveryState) messaging.DeliveryState
 		}
 		at = end
 	}
-	if b = encoding.EndMap(b, mark, items); items == 0 || hasOutcomeKey(b) {
+	b = encoding.EndMap(b, mark, items)
+	if items == 0 || hasOutcomeKey(b) {
 		b = nil
 	}
 	return messaging.Modified(f.DeliveryFailed, f.UndeliverableHere, b)
@@ -57,14 +84,14 @@ func withEntry(outcome messaging.DeliveryState, key string, value []byte) messag
 // cutEntry returns a modified outcome without an annotation that withEntry has added, and its encoded value.
 // That is nil if there is none.
 func cutEntry(outcome messaging.DeliveryState, key string) (rest messaging.DeliveryState, value []byte) {
-	if !says(&outcome, key) {
+	if !Has(&outcome, key) {
 		return outcome, nil
 	}
 	f, entries, items := annotationsOf(outcome)
 	symbol := encoding.AppendSymbol(nil, key)
 	for at := 0; at < len(entries); {
-		middle := after(entries, at, len(entries))
-		end := after(entries, middle, len(entries))
+		middle := encoding.ValueEnd(entries, at, len(entries))
+		end := encoding.ValueEnd(entries, middle, len(entries))
 		if end < 0 {
 			break
 		}

@@ -1,4 +1,4 @@
-package links
+package settle
 
 import (
 	"bytes"
@@ -11,8 +11,8 @@ import (
 // Whatever a peer has put into an outcome, an entry that is added comes out again, and nothing panics.
 func FuzzOutcomeAnnotations(f *testing.F) {
 	for _, s := range []messaging.DeliveryState{
-		deliveryFailed, releasedByReceiver, withNumber(returnedAfterLoss, keyCrashes, 3), wrapLost(messaging.Released), wrapLost(unmatched),
-		wrapLost(wrapLost(deliveryFailed)), edgeOnly, unmatched,
+		Failed, ReleasedByReceiver, withNumber(ReturnedAfterLoss, keyCrashes, 3), WrapLost(messaging.Released), WrapLost(Unmatched),
+		WrapLost(WrapLost(Failed)), EdgeOnly, Unmatched,
 	} {
 		f.Add(s.Raw, uint64(1)<<40)
 	}
@@ -22,16 +22,16 @@ func FuzzOutcomeAnnotations(f *testing.F) {
 		if err != nil || outcome.Kind != messaging.StateModified {
 			return
 		}
-		if inner, lost := unwrapLost(outcome); lost && (inner.Kind == messaging.StateAccepted || says(&inner, keyLost)) {
+		if inner, lost := UnwrapLost(outcome); lost && (inner.Kind == messaging.StateAccepted || Has(&inner, KeyLost)) {
 			t.Errorf("%x turns a loss into %x", raw, inner.Raw)
 		}
-		if got := new(Peer).believed(outcome); hasOutcomeKey(got.Raw) {
+		if got := WithoutKeys(outcome); hasOutcomeKey(got.Raw) {
 			t.Errorf("%x of a client is believed as %x", raw, got.Raw)
 		}
 		cutNumber(outcome, keyCrashes)
 		before, entries, _ := annotationsOf(outcome)
 		rest, got, found := cutNumber(withNumber(outcome, keyWorkers, n), keyWorkers)
-		if !found || says(&outcome, keyWorkers) { // the peer's entries may be malformed
+		if !found || Has(&outcome, keyWorkers) { // the peer's entries may be malformed
 			return
 		}
 		after, kept, _ := annotationsOf(rest)

@@ -1,0 +1,95 @@
+package links
+
+import "sluice/links/internal/settle"
+
+// This file collects the inputs of the settlement table (package settle). It decides nothing.
+
+// sender says what the sender of d does with its outcome.
+func (d *Delivery) sender() settle.Sender {
+	switch {
+	case d.presettled == presettledHere:
+		return settle.Presettled
+	case d.presettled == presettledBefore:
+		return settle.PresettledUpstream
+	case d.parent != nil, d.posting != nil, d.own, d.from.peer.Router: // the outcome goes to a router first
+		return settle.Resends
+	case !d.header.Durable && d.from.Conn().Quirks().QpidJMS:
+		return settle.IgnoresOutcome
+	}
+	return settle.Resends
+}
+
+// retries returns the events after which the messages of the copy can be sent again.
+func (c *Copy) retries() settle.Retries {
+	if c.keep == KeepNot {
+		return 0
+	}
+	return c.outgoing().Retries()
+}
+
+func (c *Copy) outgoing() settle.Outgoing {
+	return settle.Outgoing{
+		Keep:        settle.Keep(c.keep),
+		Sent:        c.state == copySent,
+		Told:        c.told != 0,
+		Abandoned:   c.abandoned,
+		ToHop:       c.outlet.hop != nil,
+		PeerReturns: c.returns(),
+		Transacted:  c.to.transacted.Load(),
+		Queue:       c.to.queueConsumer,
+	}
+}
+
+func (c *Copy) disposition() settle.Disposition {
+	d, s := c.d, c.to
+	return settle.Disposition{
+		Outgoing:      c.outgoing(),
+		SenderSettled: d.Settled(),
+		AwaitsBroker:  s.peer.Router && d.AwaitsBroker(),
+		LastRollback:  d.failures+1 >= maxRollbacks,
+		LinkGone:      s.gone,
+		Closing:       s.conn.Quirks().QpidJMS && s.credit.Left() == 0,
+	}
+}
+
+func (c *Copy) linkEnd(exit settle.Exit) settle.LinkEnd {
+	s := c.to
+	return settle.LinkEnd{
+		Outgoing:     c.outgoing(),
+		Exit:         exit,
+		Fanout:       c.multi,
+		Complete:     c.d.Complete(),
+		SenderWaits:  c.awaitsOutcome(),
+		EdgeDetached: s.retired && s.reports && s.ep.Asked(),
+	}
+}
+
+// endCauses has settle.ByTransfer for all other events.
+var endCauses = [copyEventCount]settle.Cause{
+	receiverSettled: settle.ByReceiver,
+	senderSettled:   settle.BySender,
+	receiverLost:    settle.ByLinkEnd,
+	dropped:         settle.ByLink,
+	forgotten:       settle.ByAddress,
+}
+
+// ending may be called without the lock of the link's connection, for a copy that has not been sent.
+func (c *Copy) ending(e copyEvent) settle.End {
+	d, s := c.d, c.to
+	return settle.End{
+		Cause:         endCauses[e],
+		Told:          c.told,
+		Sender:        d.sender(),
+		SenderWaits:   c.awaitsOutcome(),
+		FromRouter:    d.own,
+		FromService:   !d.own && d.from.peer.Private && !d.from.peer.Router,
+		Aborted:       d.Aborted(),
+		Fanout:        c.multi,
+		Shared:        d.shared,
+		Abandoned:     c.abandoned,
+		AcceptedEarly: c.accepted,
+		Queue:         c.accepted && s.queueConsumer,
+		ToRouter:      s.peer.Router,
+		Detached:      e == receiverLost && s.retired,
+	}
+}

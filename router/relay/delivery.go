@@ -126,3 +126,6 @@ func (d *sent) HandlePost(p *transport.Post) {
 		}
 	}
 }
+
+// countLost counts n settled messages that do not reach the receiver. Nothing else here increments a drop counter.
+func (r *Relay) countLost(n int) { r.request.Past.DroppedFailed.Add(uint64(n)) }

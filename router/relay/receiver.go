@@ -146,7 +146,7 @@ func (r *Receiver) admit(f *frame) {
 		r.arrived++
 		r.length = 0
 	case f.Settled:
-		r.relay.request.Past.DroppedFailed.Add(1)
+		r.relay.countLost(1)
 	default:
 		r.Session().Dispose(amqp.RoleReceiver, f.DeliveryID, 1, true, messaging.Rejected(refusal))
 	}

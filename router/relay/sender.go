@@ -313,7 +313,7 @@ func (s *Sender) drop() {
 	n := int64(0)
 	for f := s.peek(); f != nil; f = s.peek() {
 		if f.first && !s.cut && (f.d == nil || f.d.settledEarly()) {
-			s.relay.request.Past.DroppedFailed.Add(1)
+			s.relay.countLost(1)
 		}
 		n += f.size() - int64(s.at)
 		f.posting.fail(&s.end, "was not delivered before the link ended", s.cause.Err)
@@ -330,7 +330,7 @@ func (s *Sender) Gone(closed bool) {
 		return
 	}
 	if s.Far() || s.relay.request.FromRouter { // clients often leave without a close
-		s.relay.request.Past.DroppedFailed.Add(uint64(s.credit.LostWith(s.conn)))
+		s.relay.countLost(s.credit.LostWith(s.conn))
 	}
 	if s.deadline.Stop(); s.relay.coordinator != nil {
 		s.relay.coordinator.tickets.withdraw(s.conn)

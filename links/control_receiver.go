@@ -282,7 +282,7 @@ func (m ControlMessage) Done(state messaging.DeliveryState) {
 	if first {
 		c := r.ep.Conn()
 		c.Post(transport.Post{To: r})
-		kick(nil, c)
+		c.Wake(nil)
 	}
 }
 

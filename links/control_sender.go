@@ -140,7 +140,7 @@ func (s *ControlSender) enqueue(list []*controlCopy, urgent bool) (accepted int,
 	s.mu.Unlock()
 	if first {
 		conn.Post(transport.Post{To: s})
-		kick(nil, conn)
+		conn.Wake(nil)
 	}
 	return accepted, err
 }

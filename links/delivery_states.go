@@ -223,7 +223,7 @@ func (d *Delivery) settleCopies(id amqp.DeliveryNumber, n int) {
 		}
 		d.retain(1) // for the post
 		c.to.conn.Post(transport.Post{To: c, First: id, Last: id + amqp.DeliveryNumber(n-1)})
-		kick(d.from.Conn(), c.to.conn)
+		c.to.conn.Wake(d.from.Conn())
 	}
 }
 
@@ -251,6 +251,6 @@ func (d *Delivery) resolve(by *transport.Conn, at, n int32, settled bool, state 
 	default:
 		c := d.session.Conn()
 		c.Post(transport.Post{To: d.session, Settled: settled, First: first, Last: first + amqp.DeliveryNumber(n-1), State: state})
-		kick(nil, c)
+		c.Wake(nil)
 	}
 }

@@ -96,7 +96,7 @@ func (f *fence) await(conn *transport.Conn, key fenceKey, w fenced) *confirmatio
 // lock of whoever has answered.
 func (f *fence) ask(conn *transport.Conn, key fenceKey) *confirmation {
 	c := new(confirmation)
-	timer := time.AfterFunc(time.Duration(f.until-conn.Now), func() { conn.Owner().(transport.Locker).Do(c.end) })
+	timer := conn.After(time.Duration(f.until-conn.Now), c.end)
 	if !f.confirmer.Confirm(key.to, key.anonymous, func() { timer.Reset(0) }) {
 		timer.Stop()
 		c.ended = true

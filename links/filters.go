@@ -30,20 +30,11 @@ func (d *Delivery) awaitsProperties() bool {
 
 // Fail closes the link with an error. It may be called under the lock of any connection or address.
 func (s *Sender) Fail(err *amqp.Error, by *transport.Conn) {
-	s.conn.Post(transport.Post{To: &linkFailure{s, err}})
-	kick(by, s.conn)
-}
-
-type linkFailure struct {
-	link *Sender
-	err  *amqp.Error
-}
-
-// HandlePost implements transport.PostHandler.
-func (f *linkFailure) HandlePost(*transport.Post) {
-	if !f.link.gone {
-		f.link.ep.Contain(&transport.LinkError{Wire: f.err})
-	}
+	s.conn.PostFunc(by, func() {
+		if !s.gone {
+			s.ep.Contain(&transport.LinkError{Wire: err})
+		}
+	})
 }
 
 // The receiving end of an edge link says which messages it wants in one of these flow properties. Both are binary.

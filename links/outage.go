@@ -39,7 +39,7 @@ func (d *Delivery) postBack(by *transport.Conn) {
 	d.returnsLeft--
 	c := d.from.Conn()
 	c.Post(transport.Post{To: (*handedBack)(d)})
-	kick(by, c)
+	c.Wake(by)
 }
 
 // handedBack is a Delivery on its way to the connection of its sender.

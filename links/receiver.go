@@ -192,7 +192,7 @@ func (r *Receiver) HandlePost(p *transport.Post) {
 func (r *Receiver) post(by *transport.Conn, kind uint8) {
 	c := r.Conn()
 	c.Post(transport.Post{To: r, Kind: kind})
-	kick(by, c)
+	c.Wake(by)
 }
 
 // Gone implements transport.Link. The end of the link takes its place behind the

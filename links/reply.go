@@ -72,7 +72,7 @@ func (s *Sender) FreeLinks(o *Outlet) (released int) {
 			from := c.d.from.Conn()
 			c.d.retain(1) // for the post
 			from.Post(transport.Post{To: c.d})
-			kick(s.conn, from)
+			from.Wake(s.conn)
 		}
 		return false
 	})

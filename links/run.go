@@ -264,7 +264,7 @@ func (d *Delivery) cutOut(at int32, left bool, by *transport.Conn) *Delivery {
 		(*newcomer)(e).HandlePost(&p)
 	case nil:
 		c.Post(p)
-		kick(nil, c)
+		c.Wake(nil)
 	default:
 		by.Tell(c, p)
 	}

@@ -236,7 +236,7 @@ func (s *Sender) Wake(by *transport.Conn) {
 // post sends news to the link.
 func (s *Sender) post(by *transport.Conn, kind uint8) {
 	s.conn.Post(transport.Post{To: s, Kind: kind})
-	kick(by, s.conn)
+	s.conn.Wake(by)
 }
 
 // News for a Sender from other connections.

@@ -46,7 +46,7 @@ func (w *Way) pause(s *Sender, by *transport.Conn) bool {
 	}
 	p := &pause{r: r}
 	u.paused = p
-	postCall(r.Conn(), by, func() { r.holds++ })
+	r.Conn().PostFunc(by, func() { r.holds++ })
 	p.timer = time.AfterFunc(maxPause, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -71,26 +71,20 @@ func (u *shortage) endPause(by *transport.Conn) {
 func (w *Way) watchShortage() {
 	if !w.watching {
 		w.watching = true
-		time.AfterFunc(0, w.relieveShortage)
+		w.Conn.After(0, w.relieveShortage)
 	}
 }
 
-func (w *Way) relieveShortage() {
-	l, ok := w.Conn.Owner().(transport.Locker)
-	if !ok {
-		return
+func (w *Way) relieveShortage(by *transport.Conn) {
+	pending, now := w.makeRoom(by), clock.Now()
+	for _, s := range pending {
+		if timeout, overdue := s.lacksLink(now); overdue {
+			w.giveUp(s, timeout)
+		}
 	}
-	l.Do(func(by *transport.Conn) {
-		pending, now := w.makeRoom(by), clock.Now()
-		for _, s := range pending {
-			if timeout, overdue := s.lacksLink(now); overdue {
-				w.giveUp(s, timeout)
-			}
-		}
-		if len(pending) > 0 {
-			time.AfterFunc(shortageInterval, w.relieveShortage)
-		}
-	})
+	if len(pending) > 0 {
+		w.Conn.After(shortageInterval, w.relieveShortage)
+	}
 }
 
 // makeRoom pauses a pipeline with only small messages for each pending link, and returns those links.
@@ -160,7 +154,7 @@ func (w *Way) giveUp(s *Sender, timeout int64) {
 				countLost(c.home(), nil, 1, settle.LostFailed)
 			}
 			if u := c.d.Upload(); !c.d.Complete() { // for all of its receivers
-				postCall(u.From.Conn(), w.Conn, func() {
+				u.From.Conn().PostFunc(w.Conn, func() {
 					if u.Active() {
 						u.From.refuse(rejected)
 					}

@@ -207,7 +207,7 @@ func (o *orderedStream) Cut(to nextRouter) {
 	s, d := to.link, to.copy.d
 	to.copy.dropOut(o.r.Conn())
 	d.retain(1) // and with it the copy
-	postCall(s.conn, o.r.Conn(), func() {
+	s.conn.PostFunc(o.r.Conn(), func() {
 		if s.current == to.copy {
 			s.abortCurrent()
 			s.flushDeparted()

@@ -76,7 +76,7 @@ func (u Upload) Stranded(at Address) bool {
 // Recall has a stranded part come back to its address, unless a worker begins it first. It may be called under
 // any lock.
 func (u Upload) Recall(at Address, by *transport.Conn) {
-	postCall(u.From.Conn(), by, func() {
+	u.From.Conn().PostFunc(by, func() {
 		if u.Stranded(at) {
 			u.From.current.ordered.recall(at)
 		}

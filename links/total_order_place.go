@@ -62,7 +62,7 @@ func (c *Copy) passBack(outcome *messaging.DeliveryState) {
 
 func (r remotePlace) release(by *transport.Conn) {
 	s := r.link
-	postCall(s.conn, by, func() {
+	s.conn.PostFunc(by, func() {
 		if s.use.delaysAbort = false; !s.gone {
 			s.Session().Ready(s.ep)
 		}

@@ -72,7 +72,7 @@ func (r *Receiver) hearSignal(f *frames.Flow) {
 // signal sends g to the next router, unless that has gone on to another stream. It may be called under
 // any lock.
 func (s *Sender) signal(g totalorder.Signal, by *transport.Conn) {
-	postCall(s.conn, by, func() {
+	s.conn.PostFunc(by, func() {
 		if s.gone || s.signals == nil || s.signals.heard != g.ID {
 			return
 		}
@@ -100,21 +100,9 @@ func (s *Sender) hearSignal(f *frames.Flow) {
 		return
 	}
 	o := c.d.part
-	postCall(o.r.Conn(), s.conn, func() {
+	o.r.Conn().PostFunc(s.conn, func() {
 		o.regainPlace(c, g)
 		o.FromNext(nextRouter{c, s}, g, clock.Now())
 		o.r.current.ordered.review()
 	})
-}
-
-// A call is a post that runs a function.
-type call func()
-
-// HandlePost implements transport.PostHandler.
-func (f call) HandlePost(*transport.Post) { f() }
-
-// postCall has f called under the lock of c.
-func postCall(c, by *transport.Conn, f call) {
-	c.Post(transport.Post{To: f})
-	kick(by, c)
 }

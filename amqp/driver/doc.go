@@ -29,5 +29,5 @@
 //
 // A goroutine that has served others for long (maxRounds) leaves the rest of that work to a
 // new one, and reads again. Another short one serves a connection that gets work from a
-// place without a Driver's lock (links.Kick).
+// place without a Driver's lock (transport.Conn.Wake).
 package driver

@@ -5,7 +5,6 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/transport"
-	"sluice/links"
 	"sluice/router/internal/base/lock"
 	"sluice/router/internal/broker/tether"
 )
@@ -93,7 +92,7 @@ func (e *end) claimName() bool {
 	}
 	rival := q.Claims.acquire(key, e)
 	if rival != nil {
-		e.conn.Tell(rival.conn, transport.Post{To: &contest{rival, e}})
+		rival.conn.PostFunc(e.conn, func() { rival.contest(e) })
 	}
 	return rival == nil
 }
@@ -112,18 +111,15 @@ type namesake interface {
 	tenant() string
 }
 
-// A contest is posted to the holder of a name that another end waits for.
-type contest struct{ holder, newcomer *end }
-
-// HandlePost implements transport.PostHandler.
-func (c *contest) HandlePost(*transport.Post) {
-	switch q := &c.newcomer.relay.request; {
-	case c.holder.state == ended: // it has released the name, or will
+// contest tells the holder of a name that another end waits for it.
+func (e *end) contest(newcomer *end) {
+	switch q := &newcomer.relay.request; {
+	case e.state == ended: // it has released the name, or will
 	case q.Conflict == Replace:
-		c.holder.giveWay()
+		e.giveWay()
 	default:
-		q.Claims.dismiss(c.holder.claim, c.newcomer)
-		c.holder.conn.Tell(c.newcomer.conn, transport.Post{To: c.newcomer.post, Kind: postNameInUse})
+		q.Claims.dismiss(e.claim, newcomer)
+		e.conn.Tell(newcomer.conn, transport.Post{To: newcomer.post, Kind: postNameInUse})
 	}
 }
 
@@ -157,7 +153,7 @@ func (e *end) releaseName() {
 	}
 	for _, next := range e.relay.request.Claims.release(e.claim) {
 		next.conn.Post(transport.Post{To: next.post, Kind: postAttach})
-		links.Kick(next.conn)
+		next.conn.Wake(nil)
 	}
 	e.claim = nil
 }

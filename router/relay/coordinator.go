@@ -10,7 +10,6 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/buffers"
-	"sluice/router/internal/base/deadline"
 	"sluice/router/internal/broker/transaction"
 	"sluice/router/qd"
 )
@@ -31,9 +30,9 @@ type coordinator struct {
 	head       frames.Transfer   // of a request that comes in several frames
 	partial    []byte            // what has come of it
 	phase      coordinatorPhase
-	postponed  []frame        // requests that wait for a possible move
-	move       *move          // while it waits to take the link over from another coordinator
-	deadline   deadline.Timer // while it is abandoned
+	postponed  []frame         // requests that wait for a possible move
+	move       *move           // while it waits to take the link over from another coordinator
+	deadline   transport.Timer // while it is abandoned
 
 	// Guarded by the lock of the far connection.
 	ordered  bool // the next hop is a router that offers capOrdered
@@ -169,7 +168,9 @@ func (c *coordinator) discharge(t *txn, rollback bool) {
 		if t.doomed() {
 			t.wakeSenders()
 		}
-		near.conn.Tell(near.other.conn, transport.Post{To: t})
+		// This releases the discharge. The far connection first handles the dispositions and detaches that came before
+		// it, since they were posted earlier.
+		near.other.conn.PostFunc(near.conn, func() { t.done(t.coordinator.relay.out.conn) })
 	})
 }
 

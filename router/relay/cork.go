@@ -3,7 +3,7 @@ package relay
 import (
 	"time"
 
-	"sluice/router/internal/base/deadline"
+	"sluice/amqp/transport"
 )
 
 // A client such as Qpid JMS writes each message of a transaction by itself. Passed on like that, each costs a write and a
@@ -27,7 +27,7 @@ type cork struct {
 
 	frames   int // that the Sender has not been told of
 	bytes    int64
-	deadline deadline.Timer // runs while there are some
+	deadline transport.Timer // runs while there are some
 }
 
 // holds counts a batch that is being queued, and reports whether the Sender need not hear of it yet.

@@ -2,7 +2,6 @@ package relay
 
 import (
 	"sluice/amqp/transport"
-	"sluice/links"
 	"sluice/router/internal/broker/pool"
 	"sluice/router/internal/broker/tether"
 )
@@ -18,7 +17,7 @@ func (r *Relay) place() {
 	}
 	want := pool.Request{Client: q.Client, Name: q.Forward.Name, Durable: q.Conflict != Rename, Notify: func() {
 		near.conn.Post(transport.Post{To: near.post, Kind: postPlaced})
-		links.Kick(near.conn)
+		near.conn.Wake(nil)
 	}}
 	if q.Shared != nil {
 		want.Group = q.Shared

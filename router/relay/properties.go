@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	"sluice/amqp"
-	"sluice/amqp/transport"
 )
 
 // The relay sends flows on its own schedule, so it cannot copy their properties one to one.
@@ -15,29 +14,23 @@ import (
 // flowOverhead is the largest size of a flow frame without properties, in bytes.
 const flowOverhead = 64
 
-// flowProperties are on their way to the other end of a relay.
-type flowProperties struct {
-	to      *end
-	encoded []byte
-}
-
 // passProperties posts a copy of the properties of a flow.
 func (e *end) passProperties(encoded []byte) {
-	e.conn.Tell(e.other.conn, transport.Post{To: &flowProperties{e.other, bytes.Clone(encoded)}})
+	owned, to := bytes.Clone(encoded), e.other
+	to.conn.PostFunc(e.conn, func() { to.takeProperties(owned) })
 }
 
-// HandlePost implements transport.PostHandler.
-func (p *flowProperties) HandlePost(*transport.Post) {
-	e := p.to
+// takeProperties takes those that the other end has passed.
+func (e *end) takeProperties(encoded []byte) {
 	if e.state != joined {
 		return
 	}
-	if limit := e.conn.Remote().MaxFrameSize; uint32(len(p.encoded)+flowOverhead) > limit {
+	if limit := e.conn.Remote().MaxFrameSize; uint32(len(encoded)+flowOverhead) > limit {
 		e.cause.Err = amqp.Errorf(amqp.CondFrameSizeTooSmall, "the properties of a flow do not fit into the max-frame-size of %d bytes", limit)
 		e.ep.Detach(true, e.cause.Err)
 		return
 	}
-	e.properties = p.encoded
+	e.properties = encoded
 	if r := e.relay; e == &r.in.end {
 		r.in.propertiesDue = true // with the credit, which is posted next
 	} else {

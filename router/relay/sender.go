@@ -8,7 +8,6 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/base/deadline"
 )
 
 // A Sender is the end of a relay on which this router sends.
@@ -22,9 +21,9 @@ type Sender struct {
 	cut   bool                // a part of it has been written
 	id    amqp.DeliveryNumber // of the delivery that is being written
 
-	unsettled int64          // deliveries
-	postings  postings       // work.go
-	deadline  deadline.Timer // while it is finishing
+	unsettled int64           // deliveries
+	postings  postings        // work.go
+	deadline  transport.Timer // while it is finishing
 
 	transfer frames.Transfer // reused
 	Counters links.Counters

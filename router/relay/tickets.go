@@ -10,7 +10,6 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
-	"sluice/router/internal/base/deadline"
 	"sluice/router/internal/broker/transaction"
 )
 
@@ -30,7 +29,7 @@ type tickets struct {
 	declared uint64                          // transactions so far
 	redeemed map[transaction.Ticket]redeemed // by open transaction; nil unless the next hop is the broker
 	awaited  *txn                            // whose commit waits for some
-	deadline deadline.Timer
+	deadline transport.Timer
 }
 
 // redeemed is the outcomes that have joined one transaction.

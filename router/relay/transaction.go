@@ -55,10 +55,6 @@ func (t *txn) done(conn *transport.Conn) {
 	}
 }
 
-// HandlePost implements transport.PostHandler: the near end releases the discharge. The far connection has handled
-// the dispositions and detaches that came before it, since they were posted earlier.
-func (t *txn) HandlePost(*transport.Post) { t.done(t.coordinator.relay.out.conn) }
-
 // addSender notes a relay that carries messages of the transaction.
 func (t *txn) addSender(r *Relay) {
 	if !slices.Contains(t.senders, r) {

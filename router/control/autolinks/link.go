@@ -13,7 +13,6 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/forward"
 	"sluice/router/internal/addressing/reserved"
-	"sluice/router/internal/base/deadline"
 	"sluice/router/internal/broker/pool"
 )
 
@@ -33,7 +32,7 @@ type carrier struct {
 	replaced uint // how often the link has been reattached
 	durable  bool // closing the link would delete its subscription at the broker
 
-	stranded deadline.Timer // see stranded.go
+	stranded transport.Timer // see stranded.go
 }
 
 // attach attaches the link of an auto-link to a container.

@@ -289,7 +289,7 @@ func (a *Agent) act(now time.Time, actions []Action) {
 			n++
 		}
 		if u := a.uplinks[id]; u != nil {
-			locked(u, func(*transport.Conn) {
+			u.Conn.Do(func(*transport.Conn) {
 				for _, o := range actions[:n] {
 					a.actOn(now, u, o)
 				}

@@ -43,7 +43,7 @@ func (a *Agent) watchUplink(now time.Time) time.Time {
 	if !a.probed.After(heard) {
 		a.probed, a.failoverAt = now, now.Add(half)
 		for _, u := range a.uplinks {
-			locked(u, probe)
+			u.Conn.Do(probe)
 		}
 	}
 	if a.failoverAt.IsZero() {
@@ -58,7 +58,7 @@ func (a *Agent) watchUplink(now time.Time) time.Time {
 	}
 	if a.failoverAt = (time.Time{}); a.standbyAnswered(active) {
 		err := amqp.Errorf(amqp.CondConnectionForced, "the interior router has not responded for %v, so this edge router uses another uplink", a.maxSilence)
-		locked(active, func(c *transport.Conn) { c.Close(err) })
+		active.Conn.Do(func(c *transport.Conn) { c.Close(err) })
 	}
 	return now.Add(half)
 }
@@ -82,5 +82,3 @@ func probe(c *transport.Conn) {
 		s.End(nil)
 	}
 }
-
-func locked(u *uplink.Uplink, f func(*transport.Conn)) { u.Conn.Owner().(transport.Locker).Do(f) }

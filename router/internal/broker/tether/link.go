@@ -47,7 +47,7 @@ func Accept(e *transport.Endpoint, a *frames.Attach) bool {
 	l := new(link)
 	l.life, l.end = context.WithCancel(context.Background())
 	e.Accept(l, qd.Reply(a))
-	e.Conn().Tell(c.conn, transport.Post{To: &extension{c, l}})
+	c.conn.PostFunc(e.Conn(), func() { c.Tie(l.life, l.end) }) // continues the tether toward the client
 	return true
 }
 
@@ -73,18 +73,10 @@ func clientOf(l transport.Link) (c *Client) {
 	return c
 }
 
-// An extension continues a tether on the next connection toward the client.
-type extension struct {
-	client *Client
-	from   *link
-}
-
-func (x *extension) HandlePost(*transport.Post) { x.client.Tie(x.from.life, x.from.end) }
-
 func (l *link) Bind(e *transport.Endpoint) {
 	s := e.Session()
 	context.AfterFunc(l.life, func() {
-		s.Conn().Owner().(transport.Locker).Do(func(*transport.Conn) { s.End(nil) })
+		s.Conn().Do(func(*transport.Conn) { s.End(nil) })
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/base/deadline"
 )
 
 // A holding is the Work of one transaction on plain links: messages that the client has sent, and outcomes that it has given.
@@ -28,7 +27,7 @@ type holding struct {
 	byTarget map[target]*outbox
 	outcomes []heldOutcome
 
-	timer    deadline.Timer
+	timer    transport.Timer
 	deadline int64               // by clock.Now
 	done     func(reason string) // while the phase is committing
 	problem  string              // the first message that has failed for good

@@ -1,0 +1,67 @@
+package arch
+
+import (
+	"go/ast"
+	"go/types"
+	"regexp"
+	"slices"
+	"testing"
+)
+
+// callSites returns "file function" for each call below top that matches. Match gets the call as text.
+func callSites(t *testing.T, top string, match func(call string) bool) (found []string) {
+	for _, f := range load(t) {
+		if f.test || !under(f.dir, top) {
+			continue
+		}
+		var in string
+		for n := range ast.Preorder(f.ast) {
+			switch n := n.(type) {
+			case *ast.FuncDecl:
+				in = n.Name.Name
+			case *ast.CallExpr:
+				if match(types.ExprString(n)) {
+					found = append(found, f.path+" "+in)
+				}
+			}
+		}
+	}
+	return slices.Compact(found)
+}
+
+// A peer's quirks are decided once, at open.
+func TestOneFileReadsTheProduct(t *testing.T) {
+	reads := regexp.MustCompile(`\.Product\(\)$|[( ]"product"[,)]`).MatchString
+	var got []string
+	for _, top := range []string{"amqp", "links", "router"} {
+		got = append(got, callSites(t, top, reads)...)
+	}
+	want := []string{"amqp/transport/product.go QuirksOf", "amqp/transport/product.go Product"}
+	if !slices.Equal(got, want) {
+		t.Errorf("the product name is read by %q, want only %q; use transport.Quirks", got, want)
+	}
+}
+
+func TestLinksAndRelayCountDropsOnce(t *testing.T) {
+	counts := regexp.MustCompile(`\.([dD]ropped\w*\.Add|CountLost)\(`).MatchString
+	for top, want := range map[string]string{
+		"links":        "links/loss.go countLost",
+		"router/relay": "router/relay/delivery.go countLost",
+	} {
+		if got := callSites(t, top, counts); !slices.Equal(got, []string{want}) {
+			t.Errorf("drops are counted by %q, want only %q", got, want)
+		}
+	}
+}
+
+// The settlement table stays pure because it cannot see a connection or a clock.
+func TestSettlementTableImportsOnlyCodecs(t *testing.T) {
+	allowed := []string{"bytes", "cmp", "slices", module + "amqp/encoding", module + "amqp/messaging"}
+	for _, f := range load(t) {
+		for _, i := range f.imports {
+			if f.dir == "links/internal/settle" && !f.test && !slices.Contains(allowed, i) {
+				t.Errorf("%s imports %s", f.path, i)
+			}
+		}
+	}
+}

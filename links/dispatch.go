@@ -46,9 +46,9 @@ func (r *Receiver) makeWay() {
 	r.siblings(func(o *Receiver) {
 		switch {
 		case o.current.d == nil || o.current.state != messageForwarded:
-		case len(o.backlog) == 0 && !o.Held():
+		case o.backlog.Len() == 0 && !o.Held():
 			stopped = true
-		case (most == nil || o.waiting > most.waiting) && !o.current.d.begun():
+		case (most == nil || o.backlog.Bytes() > most.backlog.Bytes()) && !o.current.d.begun():
 			most = o
 		}
 	})

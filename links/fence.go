@@ -155,12 +155,12 @@ type departure struct {
 // withhold keeps the messages of a link that ends from being forwarded, if they still have to wait.
 func (r *Receiver) withhold() {
 	f := r.peer.fence
-	if f == nil || f.withheld+r.waiting > maxWithheldBytes || r.holder().Pool().Short() {
+	if f == nil || f.withheld+r.backlog.Bytes() > maxWithheldBytes || r.holder().Pool().Short() {
 		return
 	}
-	d := &departure{r: r, bytes: r.waiting}
-	for i := range r.backlog {
-		if c := r.backlog[i].awaits; c.pending() {
+	d := &departure{r: r, bytes: r.backlog.Bytes()}
+	for i := range r.backlog.Frames() {
+		if c := r.backlog.Frames()[i].awaits; c.pending() {
 			if at := slices.Index(c.waiters, fenced(r)); at >= 0 {
 				c.waiters[at] = d
 				d.pending++

@@ -282,14 +282,14 @@ func (r *Receiver) MergeWithLink(key string, batch []*Delivery) {
 			l.size.Add(d.Largest())
 		}
 	}
-	if len(l.backlog) > 0 {
+	if l.backlog.Len() > 0 {
 		l.forwardBacklog()
 	}
 }
 
 // forwardBacklog empties stage one, although the link is over its byte budget. Its credit bounds the excess.
 func (r *Receiver) forwardBacklog() {
-	for len(r.backlog) > 0 && !r.Held() {
+	for r.backlog.Len() > 0 && !r.Held() {
 		f := r.nextWaiting()
 		if err := r.pull(&f); err != nil {
 			r.dropWaiting()

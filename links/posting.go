@@ -39,7 +39,7 @@ func (d *Delivery) Posting() Posting {
 
 // ArrivingPosting returns that of the message whose last frame has not come; nil if there is none.
 func (r *Receiver) ArrivingPosting() Posting {
-	for _, f := range slices.Backward(r.backlog) {
+	for _, f := range slices.Backward(r.backlog.Frames()) {
 		switch {
 		case f.last(), f.first && f.posting == nil:
 			return nil

@@ -58,11 +58,10 @@ type Receiver struct {
 	boundAt       int64 // clock.Now
 
 	// Stage one (receiver_stage.go).
-	holds   int32          // accounts over their high mark that hold this link
-	unbound bool           // the current message has no destination, and may not grow until it has one
-	backlog []waitingFrame // what has not been pulled
-	waiting int64          // bytes in backlog
-	queued  int64          // messages that begin in backlog
+	holds   int32 // accounts over their high mark that hold this link
+	unbound bool  // the current message has no destination, and may not grow until it has one
+	backlog transport.Backlog[waitingFrame]
+	queued  int64 // messages that begin in backlog
 
 	// Messages (receiver_message.go).
 	current  current
@@ -181,7 +180,7 @@ func (r *Receiver) HandlePost(p *transport.Post) {
 			r.ep.WantFlow()
 		}
 	case postCredit, postGate:
-		if len(r.backlog) > 0 {
+		if r.backlog.Len() > 0 {
 			r.resume()
 		}
 		r.Relieve()
@@ -269,7 +268,7 @@ func (r *Receiver) Capacity() uint32 { return uint32(r.most) }
 func (r *Receiver) Unsettled() int64 { return r.open.Load() }
 
 // Waiting is the number of bytes of the link in stage one.
-func (r *Receiver) Waiting() int64 { return r.waiting }
+func (r *Receiver) Waiting() int64 { return r.backlog.Bytes() }
 
 // Undelivered is the number of bytes that have arrived on the link and not left.
 func (r *Receiver) Undelivered() int64 { return r.bytes.Load() }

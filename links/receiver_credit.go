@@ -104,12 +104,12 @@ func (r *Receiver) topUpDue() bool {
 // paused reports whether the link takes no frames now, and so grants nothing. A window that has grown
 // is renewed while frames wait, or the path would run empty after each short pause.
 func (r *Receiver) paused() bool {
-	return r.Held() && r.growth == 0 || r.waiting > r.growth || r.holder().Wait()
+	return r.Held() && r.growth == 0 || r.backlog.Bytes() > r.growth || r.holder().Wait()
 }
 
 // byteRoom is how many messages of the typical size fit beside those that have not left.
 func (r *Receiver) byteRoom() int64 {
-	if budget, used := r.linkBytes(), r.bytes.Load()+r.waiting; used > budget/2 || r.waiting > 0 {
+	if budget, used := r.linkBytes(), r.bytes.Load()+r.backlog.Bytes(); used > budget/2 || r.backlog.Bytes() > 0 {
 		return (budget - used) / max(r.size.bytes, 1)
 	}
 	return math.MaxInt32
@@ -199,7 +199,7 @@ func (r *Receiver) grantCapacity() {
 		return
 	}
 	// Waiting frames and the pool still have to hear when messages leave.
-	if len(r.backlog) == 0 && r.pooled(r.open.Load())+r.gatheredExcess() == 0 {
+	if r.backlog.Len() == 0 && r.pooled(r.open.Load())+r.gatheredExcess() == 0 {
 		r.wants.Store(false)
 	}
 	r.raise(room)

@@ -8,8 +8,7 @@ import (
 	"sluice/buffers"
 )
 
-// Stage one. A frame is pulled at once unless the link is held. Then it waits here,
-// keeps its place in the session's incoming-window, and so stops the peer in the end.
+// Stage one. A frame is pulled at once unless the link is held. Then it waits in a transport.Backlog.
 
 // waitingFrame is a transfer frame in stage one.
 type waitingFrame struct {
@@ -25,6 +24,9 @@ type waitingFrame struct {
 	posting *posting      // of a first frame; nil for most (posting.go)
 	awaits  *confirmation // of a first frame; nil for most (fence.go)
 }
+
+// PayloadLen is for transport.Backlog.
+func (f waitingFrame) PayloadLen() int { return f.payload.Len() }
 
 // last tells whether the delivery ends with the frame.
 func (f *waitingFrame) last() bool { return !f.more || f.aborted }
@@ -86,17 +88,12 @@ func (r *Receiver) stage(t *frames.Transfer, payload buffers.Slice, first bool, 
 	if first && r.peer.fence.active() {
 		r.awaitConfirmation(&f)
 	}
-	if r.Held() || len(r.backlog) > 0 || first && r.defers(&f) {
+	if r.Held() || r.backlog.Len() > 0 || first && r.defers(&f) {
 		f.payload = f.payload.Compact()
-		r.waiting += int64(f.payload.Len())
-		if len(r.backlog) == 0 {
-			r.ep.SetBacklog(true)
-		}
-		r.backlog = append(r.backlog, f)
 		if first {
 			r.queued++
 		}
-		r.Session().Backlog(1, int64(f.payload.Len()))
+		r.backlog.Push(r.ep, f)
 		r.makeWay()
 		return nil
 	}
@@ -109,8 +106,8 @@ func (r *Receiver) stage(t *frames.Transfer, payload buffers.Slice, first bool, 
 
 // SettledWaiting implements transport.Waiting.
 func (r *Receiver) SettledWaiting(first, last amqp.DeliveryNumber) {
-	for i := range r.backlog {
-		if f := &r.backlog[i]; !f.id.Less(first) && !last.Less(f.id) {
+	for i := range r.backlog.Frames() {
+		if f := &r.backlog.Frames()[i]; !f.id.Less(first) && !last.Less(f.id) {
 			f.settled = true
 		}
 	}
@@ -146,8 +143,8 @@ func (r *Receiver) resume() {
 	if r.Held() {
 		return
 	}
-	for len(r.backlog) > 0 && !r.Held() && !r.gone {
-		if r.backlog[0].first && r.defers(&r.backlog[0]) {
+	for r.backlog.Len() > 0 && !r.Held() && !r.gone {
+		if r.backlog.Frames()[0].first && r.defers(&r.backlog.Frames()[0]) {
 			break
 		}
 		f := r.nextWaiting()
@@ -157,9 +154,7 @@ func (r *Receiver) resume() {
 			return
 		}
 	}
-	if len(r.backlog) == 0 {
-		r.backlog = nil
-		r.ep.SetBacklog(false)
+	if r.backlog.Len() == 0 {
 		r.makeWay()
 	}
 	r.EndBatch()
@@ -169,8 +164,8 @@ func (r *Receiver) resume() {
 // if the link is held. It is for a link that ends. Its messages go on, and their bytes count
 // at the address or at an outlet.
 func (r *Receiver) takeWaiting() {
-	n := len(r.backlog)
-	for n > 0 && !r.backlog[n-1].last() {
+	n := r.backlog.Len()
+	for n > 0 && !r.backlog.Frames()[n-1].last() {
 		n--
 	}
 	for ; n > 0; n-- {
@@ -184,26 +179,20 @@ func (r *Receiver) takeWaiting() {
 
 // nextWaiting takes the first frame out of the backlog.
 func (r *Receiver) nextWaiting() waitingFrame {
-	f := r.backlog[0]
-	r.backlog[0] = waitingFrame{}
-	r.backlog = r.backlog[1:]
+	f := r.backlog.Pop(r.ep)
 	if f.first {
 		r.queued--
 	}
-	r.waiting -= int64(f.payload.Len())
-	r.Session().Backlog(-1, -int64(f.payload.Len()))
 	return f
 }
 
 // dropWaiting gives up the frames in stage one.
 func (r *Receiver) dropWaiting() {
-	for len(r.backlog) > 0 {
-		f := r.nextWaiting()
-		if f.payload.Release(); f.posting != nil {
+	r.queued = 0
+	r.backlog.Drop(r.ep, func(f waitingFrame) {
+		f.payload.Release()
+		if f.posting != nil {
 			f.posting.End()
 		}
-		r.Session().Pulled(1)
-	}
-	r.backlog = nil
-	r.ep.SetBacklog(false)
+	})
 }

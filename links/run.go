@@ -76,7 +76,7 @@ func (r *Receiver) joins(f *waitingFrame) bool {
 
 // Room implements transport.Joining.
 func (r *Receiver) Room() (messages int, bytes int64) {
-	if r.run == nil || r.Held() || len(r.backlog) > 0 {
+	if r.run == nil || r.Held() || r.backlog.Len() > 0 {
 		return 0, 0
 	}
 	if bytes = r.budgets.LinkBytes - r.bytes.Load() - r.newBytes; r.transit {

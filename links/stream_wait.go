@@ -62,7 +62,7 @@ func (s *Sender) streamWait() StreamWait {
 // streamWait is for Status.
 func (r *Receiver) streamWait() StreamWait {
 	m := &r.current
-	if m.d == nil && len(r.backlog) > 0 && r.backlog[0].more {
+	if m.d == nil && r.backlog.Len() > 0 && r.backlog.Frames()[0].more {
 		return StreamWait{Cause: streamCauseNames[waitsForBacklog]}
 	}
 	if m.d == nil || m.state == messageDiscarded {

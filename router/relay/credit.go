@@ -108,7 +108,7 @@ func (r *Receiver) refill() {
 	// More than ever before is granted at once, and otherwise when enough has been used.
 	// A sender that is to use its credit up is left alone until it has.
 	if target <= max(left, 0) || !r.conn.TopUpDue(left, target) && target <= r.window || r.draining && left > 0 ||
-		len(r.backlog) > 0 && r.waiting >= r.growth || r.Conn().Holder().Wait() {
+		r.backlog.Len() > 0 && r.backlog.Bytes() >= r.growth || r.Conn().Holder().Wait() {
 		return
 	}
 	r.window = target
@@ -144,7 +144,7 @@ func (r *Receiver) room() int64 {
 		return int64(initial)
 	}
 	size = max(size, guessedBytes)
-	growth := max(r.growth-r.waiting, 0)
+	growth := max(r.growth-r.backlog.Bytes(), 0)
 	n := min(mostGranted+growth/size, (r.relay.request.Budgets.LinkBytes+growth)/size, r.conn.GrownLinkRoom(growth)/(size+frameBytes+deliveryBytes))
 	return min(max(n, 1), max(mostUnsettled-r.unsettled, 0))
 }

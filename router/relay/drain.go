@@ -66,7 +66,7 @@ func (r *Receiver) empty() {
 		switch r.step {
 		case toGrant:
 			n := min(wanted, r.room())
-			if n <= 0 || len(r.backlog) > 0 || r.Conn().Holder().Wait() {
+			if n <= 0 || r.backlog.Len() > 0 || r.Conn().Holder().Wait() {
 				return // the receiver hears that its credit is used up, or there will be room
 			}
 			r.step, r.emptying.arrived = granted, r.arrived
@@ -84,7 +84,7 @@ func (r *Receiver) empty() {
 			r.askFlow()
 		case proved:
 			if r.shut { // what waits there comes when there is room here
-				if len(r.backlog) == 0 {
+				if r.backlog.Len() == 0 {
 					r.askFlow()
 				}
 				return

@@ -14,8 +14,8 @@ type Receiver struct {
 	end
 	incoming // credit.go
 
-	backlog  []frame   // in stage one, in order
-	waiting  int64     // bytes in it
+	backlog transport.Backlog[frame] // stage one
+
 	batch    []frame   // taken out of stage one, and not queued yet
 	deferred bool      // EndBatch will be called
 	current  *delivery // to which the next frame belongs; nil if that is settled
@@ -114,14 +114,9 @@ func (r *Receiver) take(f frame) error {
 	if f.posting = r.posting; f.last() {
 		r.posting = nil
 	}
-	if len(r.backlog) > 0 || r.full() {
+	if r.backlog.Len() > 0 || r.full() {
 		f.compacted()
-		if len(r.backlog) == 0 {
-			r.ep.SetBacklog(true)
-		}
-		r.backlog = append(r.backlog, f)
-		r.waiting += int64(f.payload.Len())
-		r.Session().Backlog(1, int64(f.payload.Len()))
+		r.backlog.Push(r.ep, f)
 		return nil
 	}
 	r.pull(f)
@@ -175,44 +170,24 @@ func (r *Receiver) resume() {
 	if r.state == ended {
 		return
 	}
-	for len(r.backlog) > 0 && !r.full() {
-		r.pullFirst()
-	}
-	if len(r.backlog) == 0 {
-		r.backlog = nil
-		r.ep.SetBacklog(false)
+	for r.backlog.Len() > 0 && !r.full() {
+		r.pull(r.backlog.Pop(r.ep))
 	}
 	r.EndBatch()
 }
 
-func (r *Receiver) pullFirst() {
-	f := r.backlog[0]
-	r.backlog[0] = frame{}
-	r.backlog = r.backlog[1:]
-	r.waiting -= int64(f.payload.Len())
-	r.Session().Backlog(-1, -int64(f.payload.Len()))
-	r.pull(f)
-}
-
 // dropWaiting gives up what waits in stage one.
 func (r *Receiver) dropWaiting() {
-	if len(r.backlog) == 0 {
-		return
-	}
-	for i := range r.backlog {
-		r.backlog[i].payload.Release()
-		r.backlog[i].posting.fail(&r.end, "was lost with the link", r.other.err)
-	}
-	r.Session().Backlog(-len(r.backlog), -r.waiting)
-	r.Session().Pulled(uint32(len(r.backlog)))
-	r.backlog, r.waiting = nil, 0
-	r.ep.SetBacklog(false)
+	r.backlog.Drop(r.ep, func(f frame) {
+		f.payload.Release()
+		f.posting.fail(&r.end, "was lost with the link", r.other.err)
+	})
 }
 
 // SettledWaiting implements transport.Waiting.
 func (r *Receiver) SettledWaiting(first, last amqp.DeliveryNumber) {
-	for i := range r.backlog {
-		if f := &r.backlog[i]; f.request == nil && !f.DeliveryID.Less(first) && !last.Less(f.DeliveryID) {
+	for i := range r.backlog.Frames() {
+		if f := &r.backlog.Frames()[i]; f.request == nil && !f.DeliveryID.Less(first) && !last.Less(f.DeliveryID) {
 			f.Settled, f.HasSettled = true, true
 		}
 	}
@@ -307,10 +282,9 @@ func (r *Receiver) Gone(closed bool) {
 		r.end.gone(closed)
 		return
 	}
-	for len(r.backlog) > 0 {
-		r.pullFirst()
+	for r.backlog.Len() > 0 {
+		r.pull(r.backlog.Pop(r.ep))
 	}
-	r.ep.SetBacklog(false)
 	if r.inside {
 		r.inside = false
 		r.queue(frame{Transfer: frames.Transfer{Aborted: true}, d: r.current, posting: incomplete})
@@ -347,7 +321,7 @@ func (r *Receiver) Conn() *transport.Conn { return r.conn }
 func (r *Receiver) Unsettled() int64 { return r.unsettled }
 
 // Waiting is the number of bytes in stage one.
-func (r *Receiver) Waiting() int64 { return r.waiting }
+func (r *Receiver) Waiting() int64 { return r.backlog.Bytes() }
 
 // Held tells whether frames wait in stage one.
-func (r *Receiver) Held() bool { return len(r.backlog) > 0 }
+func (r *Receiver) Held() bool { return r.backlog.Len() > 0 }

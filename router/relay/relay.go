@@ -410,6 +410,9 @@ type frame struct {
 // empty.
 const frameBytes = 128
 
+// PayloadLen is for transport.Backlog.
+func (f frame) PayloadLen() int { return f.payload.Len() }
+
 // size is what the frame counts in the queue.
 func (f *frame) size() int64 { return int64(f.payload.Len()) + frameBytes }
 

@@ -1,0 +1,53 @@
+package transport
+
+// A Backlog is stage one of a link: the frames that it has received and not pulled, in order. They keep their places in
+// the session's incoming-window, and so stop the peer in the end. F is the link's record of a frame.
+//
+// The methods take the endpoint of that link, which has to implement Waiting. The zero value is empty.
+type Backlog[F interface{ PayloadLen() int }] struct {
+	frames []F
+	bytes  int64
+}
+
+// Len is the number of frames.
+func (b *Backlog[F]) Len() int { return len(b.frames) }
+
+// Bytes is the size of their payloads.
+func (b *Backlog[F]) Bytes() int64 { return b.bytes }
+
+// Frames borrows them, the oldest first. The caller may change all but their payloads.
+func (b *Backlog[F]) Frames() []F { return b.frames }
+
+// Push adds a frame, which should no longer pin the buffer that it was read into.
+func (b *Backlog[F]) Push(e *Endpoint, f F) {
+	if len(b.frames) == 0 {
+		e.SetBacklog(true)
+	}
+	size := int64(f.PayloadLen())
+	b.frames = append(b.frames, f)
+	b.bytes += size
+	e.session.Backlog(1, size)
+}
+
+// Pop removes the oldest frame. The link calls Session.Pulled for it, as for one that has not waited.
+func (b *Backlog[F]) Pop(e *Endpoint) F {
+	f := b.frames[0]
+	clear(b.frames[:1])
+	b.frames = b.frames[1:]
+	if len(b.frames) == 0 {
+		b.frames = nil
+		e.SetBacklog(false)
+	}
+	size := int64(f.PayloadLen())
+	b.bytes -= size
+	e.session.Backlog(-1, -size)
+	return f
+}
+
+// Drop passes each frame to release, and frees its place in the window.
+func (b *Backlog[F]) Drop(e *Endpoint, release func(F)) {
+	for len(b.frames) > 0 {
+		release(b.Pop(e))
+		e.session.Pulled(1)
+	}
+}

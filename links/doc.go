@@ -14,7 +14,7 @@
 //	amqp/driver/driver.go              readLoop       the bytes of one read, under the connection's lock
 //	amqp/transport/conn_input.go       Consume        frames
 //	amqp/transport/session_window.go   handleTransfer incoming-window, delivery-id, the link of the handle
-//	links/receiver_stage.go            Transfer       credit; the frame waits here while the link is held
+//	links/receiver_stage.go            Transfer       credit; the frame waits in a Backlog while the link is held
 //	links/receiver_message.go          pull           the message, and what is in front of its body (envelope.go)
 //	links/run.go                       joins          … or one more of a run, if it is like the last one
 //	amqp/transport/conn_run.go         join           the frames behind it that are like it, in one loop
@@ -45,9 +45,18 @@
 // the lock of its own connection (driver.worklist).
 //
 // Bytes that have left for the socket come back through Sender.Written to the account
-// in which they counted, whose low mark lets held links go on. The outcome takes the
-// way back: Copy.Disposed, Copy.end, Delivery.Resolved. What can happen to a Copy and to
-// a Delivery is in two tables, copy_states.go and delivery_states.go.
+// in which they counted, whose low mark lets held links go on. The outcome takes the way back:
+//
+//	links/copy_outcome.go              Disposed, Lost the receiver's state, or the end of its link
+//	links/internal/settle/retry.go     OnDisposition  retry, give back or report; accepted skips the table
+//	                                   OnLinkEnd      … likewise without an outcome
+//	links/copy.go                      end            the copy frees what it has taken
+//	links/internal/settle/verdict.go   OnEnd          whom to tell, and what counts as lost
+//	links/loss.go                      countEnd       the counters
+//	links/delivery_states.go           Resolved       the disposition for the sender
+//
+// The states of a Copy and of a Delivery are in copy_states.go and delivery_states.go. What links asks of the router
+// beyond Address, Destination and Forwarder is in routed.go. How products differ is in transport.Quirks.
 //
 // The Sender of an auto-link has a journal (journal.go), with which it survives the end of its link.
 // Transfers and outcomes in a transaction leave this path at its beginning, and enter it again at the commit (transaction.go).
@@ -193,4 +202,5 @@
 // taken (tests/lockorder). After changing it, run go test ./tests/arch -run Locks -update.
 //
 // What has to happen on another connection is posted to its inbox, or is atomic.
+// amqp/transport/call.go has the ways to run a function under the lock of a connection.
 package links

@@ -37,19 +37,10 @@ func (d *Delivery) HandBack(by *transport.Conn) bool {
 
 func (d *Delivery) postBack(by *transport.Conn) {
 	d.returnsLeft--
-	c := d.from.Conn()
-	c.Post(transport.Post{To: (*handedBack)(d)})
-	c.Wake(by)
-}
-
-// handedBack is a Delivery on its way to the connection of its sender.
-type handedBack Delivery
-
-// HandlePost implements transport.PostHandler.
-func (h *handedBack) HandlePost(*transport.Post) {
-	d := (*Delivery)(h)
-	d.HopReturned = false
-	d.from.watch.Returned(d)
+	d.from.Conn().PostFunc(by, func() {
+		d.HopReturned = false
+		d.from.watch.Returned(d)
+	})
 }
 
 // withheldByWatch reports whether the sender is not to hear of an outcome. It takes the mark of a loss off one for a client.

@@ -150,12 +150,9 @@ func (w *Way) isPending(s *Sender) bool {
 	return slices.Contains(w.pending, s)
 }
 
-// An outletLister is an Address that tells where its messages can go.
-type outletLister interface{ Outlets() []*Outlet }
-
 // unboundCause says why an address has not chosen a receiver for a stream.
 func unboundCause(at Address) streamCause {
-	if a, ok := at.(outletLister); ok {
+	if a, ok := at.(RoutedAddress); ok {
 		switch outlets := a.Outlets(); {
 		case slices.ContainsFunc(outlets, (*Outlet).Partial):
 			return waitsForEarlier

@@ -15,18 +15,12 @@ import (
 // has taken on more messages for a routed link than there is credit for, it does not go on when
 // there is more.
 func Dispatch(c *transport.Conn, peer *frames.Open) *links.Dispatch {
-	if !isDispatch(peer) {
+	if !transport.QuirksOf(peer).Dispatch {
 		return nil
 	}
 	d := links.NewDispatch(c.Config().SessionBytes)
 	c.CreditStands, c.MaxOverflow = true, d.Overflow()
 	return d
-}
-
-func isDispatch(peer *frames.Open) bool {
-	product, _ := property(peer, "product")
-	name, err := product.String()
-	return err == nil && string(name) == "qpid-dispatch-router"
 }
 
 // Cost is what the connection costs in the eyes of the peer: 1 unless it says so
@@ -43,12 +37,7 @@ func Cost(peer *frames.Open) int {
 // OtherRole tells that the peer is a sluice router whose connector has a role for clients
 // and brokers.
 func OtherRole(peer *frames.Open) bool {
-	v, ok := property(peer, "product")
-	if !ok || slices.Contains(peer.OfferedCapabilities, CapStreaming) {
-		return false
-	}
-	name, err := v.String()
-	return err == nil && string(name) == Product
+	return transport.QuirksOf(peer).Sluice && !slices.Contains(peer.OfferedCapabilities, CapStreaming)
 }
 
 // Instance is which of its lives an edge router is in; 0 if it does not say.

@@ -50,11 +50,14 @@ func (d *Delivery) withheldByWatch(p *transport.Disposition) bool {
 	if lost {
 		*outcome = settle.Failed
 	}
-	return settle.IsFailure(outcome) && d.AwaitsBroker() && settle.MayMeanLoss(outcome) && d.from.watch.Withholds(d, p, lost)
+	if !settle.IsFailure(outcome) || !d.AwaitsBroker() {
+		return false
+	}
+	return settle.MayMeanLoss(outcome) && d.from.watch.Withholds(d, p, lost)
 }
 
-// marksLoss reports whether the sender's side can tell settle.ReturnedAfterLoss from a receiver's own delivery-failed. The previous router
-// cannot say whether the message awaits a broker, so it hears that of any.
+// marksLoss reports whether the sender's side can tell settle.ReturnedAfterLoss from a receiver's own delivery-failed.
+// The previous router cannot say whether the message awaits a broker, so it hears that of any.
 func (c *Copy) marksLoss() bool {
 	d := c.d
 	single := !c.multi && d.parent == nil && d.presettled == 0

@@ -11,7 +11,6 @@ import (
 
 // A RoutedAddress is an Address that has destinations, as opposed to a place where messages only wait.
 type RoutedAddress interface {
-	Address
 	// CountLost counts n messages that were bound and did not arrive, and whose sender will not notice. They have
 	// either failed or found no receiver.
 	CountLost(n int, failed bool)
@@ -21,7 +20,6 @@ type RoutedAddress interface {
 
 // A RoutedDestination is a Destination of a RoutedAddress.
 type RoutedDestination interface {
-	Destination
 	// Address returns that address. For the hidden address of a subscription, name is what other routers call it, and
 	// tenant is the prefix of topics that its receivers do not see.
 	Address() (a Address, name, tenant string)

@@ -45,7 +45,10 @@ func (d *Delivery) wasStream() bool { return d.cutThrough || d.Streamed() }
 // markExpired reports a stream as lost that has expired on its way up to the shared subscriptions of an edge router.
 // The interior router has not published it, so they cannot say so themselves.
 func (c *Copy) markExpired(outcome messaging.DeliveryState) messaging.DeliveryState {
-	if !c.delegated() || !c.d.wasStream() || c.d.presettled != 0 || settle.Has(&outcome, settle.KeyLost) || settle.IsUnmatched(&outcome) {
+	if !c.delegated() || !c.d.wasStream() || c.d.presettled != 0 {
+		return outcome
+	}
+	if settle.Has(&outcome, settle.KeyLost) || settle.IsUnmatched(&outcome) {
 		return outcome
 	}
 	if f, err := messaging.ParseModified(outcome); err != nil || !f.UndeliverableHere {

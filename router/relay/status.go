@@ -11,7 +11,8 @@ func (r *Receiver) Status() links.Status {
 	return links.Status{
 		In: true, Key: r.relay.key, Other: r.Other(), Onward: r.Far(), Counters: r.Counters, Priority: -1,
 		Credit: r.Credit(), Granted: r.Granted(), Window: r.Session().Window(),
-		Unsettled: r.unsettled, Available: r.Available(), SessionBytes: r.backlog.Bytes(), Paused: r.Held(), Crowded: !r.Held() && r.Session().Crowded(),
+		Unsettled: r.unsettled, Available: r.Available(), SessionBytes: r.backlog.Bytes(),
+		Paused: r.Held(), Crowded: !r.Held() && r.Session().Crowded(),
 		Stopped: r.stopping && r.Credit() == 0 && !r.inside && !r.conn.BreaksOnDrain, LastDelivery: r.lastTransfer,
 		Coordinator: r.Wanted().Target.Coordinator != nil,
 	}

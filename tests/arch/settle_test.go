@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+
+	"sluice/amqp"
 )
 
 // callSites returns "file function" for each call below top that matches. Match gets the call as text.
@@ -31,7 +33,10 @@ func callSites(t *testing.T, top string, match func(call string) bool) (found []
 
 // A peer's quirks are decided once, at open.
 func TestOneFileReadsTheProduct(t *testing.T) {
-	reads := regexp.MustCompile(`\.Product\(\)$|[( ]"product"[,)]`).MatchString
+	names := regexp.MustCompile(`\.Product\(\)$|[( ]"product"[,)]`)
+	reads := func(call string) bool { // the conversion alone is how the router writes its own name
+		return names.MatchString(call) && call != `amqp.Symbol("product")`
+	}
 	var got []string
 	for _, top := range []string{"amqp", "links", "router"} {
 		got = append(got, callSites(t, top, reads)...)

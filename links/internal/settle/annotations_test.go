@@ -11,8 +11,8 @@ import (
 // Whatever a peer has put into an outcome, an entry that is added comes out again, and nothing panics.
 func FuzzOutcomeAnnotations(f *testing.F) {
 	for _, s := range []messaging.DeliveryState{
-		Failed, ReleasedByReceiver, withNumber(ReturnedAfterLoss, keyCrashes, 3), WrapLost(messaging.Released), WrapLost(Unmatched),
-		WrapLost(WrapLost(Failed)), EdgeOnly, Unmatched,
+		Failed, ReleasedByReceiver, withNumber(ReturnedAfterLoss, keyCrashes, 3), WrapLost(messaging.Released),
+		WrapLost(Unmatched), WrapLost(WrapLost(Failed)), EdgeOnly, Unmatched,
 	} {
 		f.Add(s.Raw, uint64(1)<<40)
 	}

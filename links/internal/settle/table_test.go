@@ -213,12 +213,11 @@ func wantLoss(e End, s *sample) (loss Loss, ifLast bool) {
 }
 
 func TestOnEnd(t *testing.T) {
-	for _, s := range samples {
-		kind := CountedAs(&s.state)
-		every(func(e End) {
+	every(func(e End) {
+		for _, s := range samples {
 			want := Verdict{Report: e.SenderWaits} // which is all that the fast path does
 			if s.state.Kind != messaging.StateAccepted {
-				want.Missed, want.Final = wantMissed(e, kind)
+				want.Missed, want.Final = wantMissed(e, CountedAs(&s.state))
 				want.Loss, want.IfLast = wantLoss(e, &s)
 			}
 			switch got := OnEnd(e, &s.state); {
@@ -227,8 +226,8 @@ func TestOnEnd(t *testing.T) {
 			case got.Loss != NotLost && e.Sender == Resends && !e.AcceptedEarly:
 				t.Fatalf("%+v, %+v: lost, although the sender resends", e, s)
 			}
-		})
-	}
+		}
+	})
 }
 
 func TestOnEndWithoutOutcome(t *testing.T) {

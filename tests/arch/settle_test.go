@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"testing"
-
-	"sluice/amqp"
 )
 
 // callSites returns "file function" for each call below top that matches. Match gets the call as text.

@@ -6,6 +6,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
+	"sluice/amqp/transport"
 )
 
 func properties(t *testing.T, m encoding.Map) []byte {
@@ -55,3 +56,5 @@ func FuzzOpenProperties(f *testing.F) {
 		Cost(&frames.Open{Properties: b})
 	})
 }
+
+func isDispatch(peer *frames.Open) bool { return Dispatch(new(transport.Conn), peer) != nil }

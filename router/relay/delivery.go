@@ -4,6 +4,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
+	"sluice/router/forward"
 )
 
 // A delivery is one that has not been settled. It stands in the tables of two sessions: as
@@ -128,4 +129,4 @@ func (d *sent) HandlePost(p *transport.Post) {
 }
 
 // countLost counts n settled messages that do not reach the receiver. Nothing else here increments a drop counter.
-func (r *Relay) countLost(n int) { r.request.Past.DroppedFailed.Add(uint64(n)) }
+func (r *Relay) countLost(n int) { r.request.Past.CountDropped(forward.DropFailed, n) }

@@ -46,7 +46,7 @@ func TestOneFileReadsTheProduct(t *testing.T) {
 }
 
 func TestLinksAndRelayCountDropsOnce(t *testing.T) {
-	counts := regexp.MustCompile(`\.([dD]ropped\w*\.Add|CountLost)\(`).MatchString
+	counts := regexp.MustCompile(`\.([dD]ropped\w*\.Add|CountLost|CountDropped)\(`).MatchString
 	for top, want := range map[string]string{
 		"links":        "links/loss.go countLost",
 		"router/relay": "router/relay/delivery.go countLost",

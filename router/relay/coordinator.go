@@ -10,13 +10,14 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/buffers"
+	"sluice/router/internal/base/wire"
 	"sluice/router/internal/broker/transaction"
 	"sluice/router/qd"
 )
 
 // capOrdered, followed by its container-id, is offered by a router that keeps a discharge behind its messages, in
 // the answer to a coordinator link. Older routers pass it on, hence the id.
-const capOrdered = "sluice.ordered:"
+const capOrdered = wire.CapOrdered
 
 // A coordinator reads the declares and discharges on a relay to a broker's transaction coordinator. It outlives the
 // client's link until it has rolled back what that has left open.

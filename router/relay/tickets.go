@@ -10,6 +10,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
+	"sluice/router/internal/base/wire"
 	"sluice/router/internal/broker/transaction"
 )
 
@@ -18,7 +19,7 @@ import (
 
 // capToken, followed by the token, is offered in the answer to a coordinator link by the router at the broker. The
 // routers in between pass it on.
-const capToken = "sluice.token:"
+const capToken = wire.CapToken
 
 // ticketTimeout is how long a commit waits for those outcomes.
 const ticketTimeout = 10 * time.Second

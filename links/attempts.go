@@ -91,7 +91,7 @@ func (d *Delivery) RefusedBy(o *Outlet) bool {
 	return refused
 }
 
-// Review brings the round up to date with the outlets that the message may go to, while it is in no lane.
+// Review brings the round up to date with the outlets that the message may go to, while it is in no queue.
 // With sweep, it has waited for one more of those.
 func (d *Delivery) Review(outlets iter.Seq[*Outlet], sweep bool) Round {
 	t := d.attempts

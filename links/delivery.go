@@ -71,7 +71,7 @@ type Delivery struct {
 }
 
 // A Provenance is where a message has come from, as far as that decides where it may
-// go. Messages that have it in common wait in one lane.
+// go. Messages that have it in common wait in one queue.
 type Provenance struct {
 	// Side is the one that the message comes from, if it must not go back there.
 	Side *Side

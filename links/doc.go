@@ -20,7 +20,8 @@
 //	amqp/transport/conn_run.go         join           the frames behind it that are like it, in one loop
 //	                                   EndBatch       … which is forwarded when the read has been handled
 //	router/forward/dispatch.go         route          the addresses, unless the link's own is the only one
-//	router/forward/address.go          enqueue        the destination, or an entry in a queue
+//	router/forward/address.go          enqueue        the filters, if there are any
+//	router/forward/anycast.go          forward        the destination, or an entry in a queue
 //	links/bind.go                      Bind, Flush    the copy, which is bound to an outlet
 //	links/sender.go                    enqueue        … and in the queue of the receiver's link
 //	                                   HandlePost     whose connection is served, and looks there
@@ -81,7 +82,6 @@
 //	way      one connection to a hop
 //	far      behind another router
 //	side     what lies behind an edge connection: messages from there do not go back
-//	lane     a queue of messages that may go to the same destinations
 //	whole    arrived in one frame
 //	stream   a message that is forwarded before it is complete, or that is so large that
 //	         it would keep others waiting; routers have separate links for them

@@ -19,7 +19,7 @@ func (d *Delivery) Unchecked() bool { return d.sender() == settle.IgnoresOutcome
 // SenderResends reports whether the sender can be expected to send the message again after a failure, or after the loss
 // of its connection. If not, dropping d loses it. It may be called under any lock.
 func (d *Delivery) SenderResends() bool {
-	return d.sender() == settle.Resends && !d.from.ClosedCleanly()
+	return d.sender() == settle.Resends && !d.from.closedCleanly.Load()
 }
 
 // report counts a copy that is not tried again, and tells its sender the outcome. That is nil if there is none.
@@ -55,6 +55,8 @@ func (d *Delivery) countEnd(c *Copy, at, n int32, outcome *messaging.DeliverySta
 	switch {
 	case v.Loss == settle.Unwanted:
 		return 0
+	case v.Loss == settle.LostExpired:
+		c.home().Expired(d, lost)
 	case c != nil:
 		countLost(c.home(), nil, lost, v.Loss)
 	case d.presettled == presettledHere:

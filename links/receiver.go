@@ -54,8 +54,8 @@ type Receiver struct {
 	overdraws bool // the peer may send more than it has credit for
 	gone      bool
 
-	closedCleanly atomic.Bool
-	boundAt       int64 // clock.Now
+	closedCleanly atomic.Bool // the peer has ended the link, its session or its connection without an error
+	boundAt       int64       // clock.Now
 
 	// Stage one (receiver_stage.go).
 	holds   int32 // accounts over their high mark that hold this link

@@ -1,6 +1,11 @@
 package links
 
-import "sluice/links/internal/settle"
+import (
+	"time"
+
+	"sluice/amqp/clock"
+	"sluice/links/internal/settle"
+)
 
 // This file collects the inputs of the settlement table (package settle). It decides nothing.
 
@@ -11,7 +16,7 @@ func (d *Delivery) sender() settle.Sender {
 		return settle.Presettled
 	case d.presettled == presettledBefore:
 		return settle.PresettledUpstream
-	case d.parent != nil, d.posting != nil, d.own, d.from.peer.Router: // the outcome goes to a router first
+	case d.posting != nil, d.own, d.from.peer.Router: // the outcome goes to a router first
 		return settle.Resends
 	case !d.header.Durable && d.from.Conn().Quirks().QpidJMS:
 		return settle.IgnoresOutcome
@@ -73,6 +78,9 @@ var endCauses = [copyEventCount]settle.Cause{
 	forgotten:       settle.ByAddress,
 }
 
+// ttlRounding is how much earlier a message may expire at later routers, which get its ttl in milliseconds.
+const ttlRounding = int64(10 * time.Millisecond)
+
 // ending may be called without the lock of the link's connection, for a copy that has not been sent.
 func (c *Copy) ending(e copyEvent) settle.End {
 	d, s := c.d, c.to
@@ -84,6 +92,7 @@ func (c *Copy) ending(e copyEvent) settle.End {
 		FromRouter:    d.own,
 		FromService:   !d.own && d.from.peer.Private && !d.from.peer.Router,
 		Aborted:       d.Aborted(),
+		Expired:       d.Deadline != 0 && d.Expires(clock.Now()+ttlRounding),
 		Fanout:        c.multi,
 		Shared:        d.shared,
 		Abandoned:     c.abandoned,

@@ -83,10 +83,6 @@ func (r *Receiver) Detached(why transport.CloseCause) {
 	r.watch.because(why)
 }
 
-// ClosedCleanly reports whether the peer has ended the link, or its session or connection, without an error. Such a
-// sender cannot be expected to resend its unsettled messages.
-func (r *Receiver) ClosedCleanly() bool { return r.closedCleanly.Load() }
-
 // Watch has w told of the link, which must not be bound yet.
 func (s *Sender) Watch(w *Watch) { s.watch = w }
 

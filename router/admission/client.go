@@ -16,7 +16,6 @@ import (
 	"sluice/router/containers"
 	"sluice/router/forward"
 	"sluice/router/internal/addressing/reserved"
-	"sluice/router/internal/addressing/temporary"
 	"sluice/router/internal/base/quota"
 	"sluice/router/internal/broker/ondemand"
 	"sluice/router/internal/broker/tether"
@@ -265,7 +264,7 @@ func (c *Client) attachReceiver(r *Request) (transport.Link, *frames.Attach, *am
 		source.Address, source.HasAddress = c.router.dynamicSource(), true
 	case source.Address == "":
 		return nil, nil, amqp.Errorf(amqp.CondInvalidField, "the source must have an address, or be dynamic")
-	case !own && temporary.IsReply(address.Parse(source.Address, c.router.Identity)):
+	case !own && reserved.IsReply(address.Parse(source.Address, c.router.Identity)):
 		return nil, nil, notOwner(source.Address)
 	}
 	addr, key, refusal := c.resolveSource(r, reply)
@@ -341,7 +340,7 @@ func (rt *Router) dynamicTarget(capabilities []amqp.Symbol, of Tenant) string {
 	if slices.ContainsFunc(capabilities, links.IsTemporary) {
 		return rt.dynamicSource()
 	}
-	made, _ := of.long("amqp:/" + temporary.Name(dynamicPrefix))
+	made, _ := of.long("amqp:/" + reserved.TemporaryName(dynamicPrefix))
 	return made
 }
 
@@ -349,9 +348,9 @@ func (rt *Router) dynamicTarget(capabilities []amqp.Symbol, of Tenant) string {
 // has, as Qpid Dispatch forms it.
 func (rt *Router) dynamicSource() string {
 	if rt.Identity.Edge {
-		return "amqp:/_edge/" + rt.Identity.ID + "/" + temporary.Name(address.Replies)
+		return "amqp:/_edge/" + rt.Identity.ID + "/" + reserved.TemporaryName(address.Replies)
 	}
-	return "amqp:/_topo/0/" + rt.Identity.ID + "/" + temporary.Name(address.Replies)
+	return "amqp:/_topo/0/" + rt.Identity.ID + "/" + reserved.TemporaryName(address.Replies)
 }
 
 // outside refuses a receiver of what is inside another router.

@@ -14,8 +14,8 @@ var errPaused = amqp.Errorf(amqp.CondDetachForced, "the settings of the address 
 // its settings, and reports whether it has.
 func (c *Client) awaitsResume(r *Request) bool {
 	name := address.Parse(wanted(r.Attach), c.router.Identity)
-	conn, ok := r.Endpoint.Conn().Owner().(transport.Locker)
-	if !ok || c.class != links.Endpoint || name.Class != address.Mobile {
+	conn := r.Endpoint.Conn()
+	if c.class != links.Endpoint || name.Class != address.Mobile {
 		return false
 	}
 	withdrawn := false

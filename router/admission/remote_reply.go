@@ -4,10 +4,10 @@ import (
 	"strings"
 	"time"
 
+	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/base/deadline"
 )
 
 // A requester's router may be unreachable for a moment, or gone for good with all its clients. A service's connection
@@ -25,7 +25,7 @@ type remoteReply struct {
 	client *Client
 	router string    // the address without its last part
 	since  time.Time // when the router was found unreachable; zero if it is not
-	timer  deadline.Timer
+	timer  transport.Timer
 }
 
 // withReplyWait returns to, or a remoteReply before it if text is such an address.

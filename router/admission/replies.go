@@ -5,7 +5,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/internal/addressing/temporary"
+	"sluice/router/internal/addressing/reserved"
 )
 
 // A reply address belongs to the connection that made it, with a dynamic source or as a JMS temporary
@@ -15,7 +15,7 @@ import (
 // under the lock of conn.
 func (c *Connection) ownsReplyAddress(conn *transport.Conn, text string) (owns bool) {
 	name := address.Parse(text, c.router.Identity)
-	if !temporary.IsReply(name) {
+	if !reserved.IsReply(name) {
 		return false
 	}
 	key := name.Key()

@@ -32,6 +32,12 @@ type guard struct {
 	manages bool // the address is that of management
 }
 
+var _ interface {
+	links.GateExplainer
+	links.Forker
+	links.Poster
+} = (*guard)(nil)
+
 // Guard has what the peer sends on an anonymous link pass a guard on its way to f.
 func (r *Request) Guard(f links.Forwarder) links.Forwarder { return &guard{f, r.conn, false} }
 
@@ -71,7 +77,7 @@ func (g *guard) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason) {
 
 // Forks passes on the question of a link whether a message may get several destinations.
 func (g *guard) Forks(to []byte, phase byte) bool {
-	f, ok := g.Forwarder.(interface{ Forks([]byte, byte) bool })
+	f, ok := g.Forwarder.(links.Forker)
 	if ok && g.NeedsTo() && g.of.Tenant != "" {
 		long, refusal := g.of.Tenant.long(string(to))
 		to, ok = []byte(long), refusal == nil
@@ -81,9 +87,7 @@ func (g *guard) Forks(to []byte, phase byte) bool {
 
 // Posting passes on the question of a link whether a message of a transaction is for a broker.
 func (g *guard) Posting(state messaging.DeliveryState, to []byte) links.Posting {
-	f, ok := g.Forwarder.(interface {
-		Posting(messaging.DeliveryState, []byte) links.Posting
-	})
+	f, ok := g.Forwarder.(links.Poster)
 	if ok && g.NeedsTo() && g.of.Tenant != "" {
 		long, refusal := g.of.Tenant.long(string(to))
 		to, ok = []byte(long), refusal == nil

@@ -63,7 +63,7 @@ func (r *markerRequest) HandlePost(*transport.Post) {
 		r.done()
 		return
 	}
-	r.timer = time.AfterFunc(markerTime, func() { t.conn.Owner().(transport.Locker).Do(r.expire) })
+	r.timer = t.conn.After(markerTime, r.expire)
 	t.markers.unsent = append(t.markers.unsent, r)
 	t.flush()
 }

@@ -57,6 +57,11 @@ type Address struct {
 	resolvers optionalResolvers       // bindings to other addresses, and implicit subscriptions
 }
 
+var _ interface {
+	links.RoutedAddress
+	links.SummaryFeeder
+} = (*Address)(nil)
+
 // NewAddress returns an address without links.
 func NewAddress(key string, t Treatment, h Hooks) *Address {
 	name, _ := address.ParseKey(key)
@@ -101,8 +106,9 @@ func (a *Address) enqueue(batch []*links.Delivery, by *transport.Conn) (full *Ad
 		return a.enqueueAtSuccessor(batch, by)
 	}
 	var filters *evaluation
-	decided := !a.backlog().takesAll()
-	if decided && (a.dests.selection != nil || a.subscriber().screens()) {
+	filtered := a.filters(batch)
+	decided := !filtered || !a.backlog().takesAll()
+	if filtered && decided {
 		filters = a.newEvaluation()
 		evaluator := a.evaluator()
 		a.mu.Unlock()

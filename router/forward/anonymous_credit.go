@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/base/deadline"
 	"sluice/router/internal/forwarding/leftover"
 )
 
@@ -19,7 +19,7 @@ type anonymousCredit struct {
 	unlimited bool
 
 	// A limited link can wait for several addresses, a broker or memory, so it polls.
-	retry   deadline.Timer
+	retry   transport.Timer
 	backoff time.Duration
 }
 

@@ -112,6 +112,8 @@ func (a *Address) newFar(hop *links.Hop, nth uint32) *Destination {
 // from there.
 type addressed struct{ *Destination }
 
+var _ links.RoutedDestination = addressed{}
+
 // Address returns the address, and the name and tenant of its subscription if it has one.
 func (s addressed) Address() (a links.Address, name, tenant string) {
 	if sub := s.address.subscriber(); sub != nil {

@@ -122,6 +122,17 @@ func (e *evaluation) read(d *links.Delivery, i int) *filter.Message {
 	return m
 }
 
+// filters reports whether a batch has to pass the filters of the address, or to wait behind messages that do. Multicasts
+// need not if all receivers are behind the edge connection that has brought them.
+func (a *Address) filters(batch []*links.Delivery) bool {
+	if a.dests.selection == nil && !a.subscriber().screens() && a.backlog().len() == 0 {
+		return false
+	}
+	return !a.dests.multicasts() || slices.ContainsFunc(batch, func(d *links.Delivery) bool {
+		return d.Side == nil || a.dests.sides.reaches(d.Side)
+	})
+}
+
 // runInline evaluates a batch at the expense of its connection, under no lock of the address. If it is limited, it
 // stops when the connection has no steps left. It reports whether all messages are decided.
 func (e *evaluation) runInline(batch []*links.Delivery, limited bool, by *transport.Conn) bool {

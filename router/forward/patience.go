@@ -214,11 +214,11 @@ func (s *Destination) observe(now int64) (st linkState) {
 	if l == nil {
 		st.relays = true
 		if carriers := s.Carriers(); len(carriers) > 0 {
-			locked(carriers[0], func(c *transport.Conn) { st.relays = keepsUp(c) })
+			carriers[0].Conn().Do(func(c *transport.Conn) { st.relays = keepsUp(c) })
 		}
 		return st
 	}
-	locked(l, func(c *transport.Conn) {
+	l.Conn().Do(func(c *transport.Conn) {
 		st.bytes, st.relays = l.Counters.Bytes, l.Reports() && keepsUp(c)
 		large, arriving := l.SendsStream()
 		switch _, awaits := l.Awaited(); {
@@ -286,7 +286,7 @@ func (s *Destination) followsStream(link linkState, moved bool) bool {
 func (s *Destination) abandon() {
 	aborted := 0
 	for _, l := range s.Carriers() {
-		locked(l, func(*transport.Conn) { aborted += l.Abandon(s.Outlet) })
+		l.Conn().Do(func(*transport.Conn) { aborted += l.Abandon(s.Outlet) })
 	}
 	a := s.address
 	a.mu.Lock()

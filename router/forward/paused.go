@@ -30,7 +30,7 @@ type Postponed struct {
 // Resume forwards the messages, also those whose link has left. It calls forget first, under the same hold of
 // the connection's lock, so that later messages neither join them nor overtake them.
 func (q *Postponed) Resume(forget func()) {
-	q.Conn.Owner().(transport.Locker).Do(func(*transport.Conn) {
+	q.Conn.Do(func(*transport.Conn) {
 		forget()
 		q.queue.Resume(func(n *Anonymous, batch []*links.Delivery) { n.dispatch(batch[0].From(), batch, nil) })
 	})

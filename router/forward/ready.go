@@ -1,10 +1,6 @@
 package forward
 
-import (
-	"sync/atomic"
-
-	"sluice/links"
-)
+import "sync/atomic"
 
 // ready are the receivers of this router that can take a message, in a heap: the one with
 // the lowest load is first, and among equals the one whose last turn is longest ago. So the
@@ -201,5 +197,3 @@ func (s *Destination) watchedLoad() uint32 {
 	}
 	return load
 }
-
-var _ links.Destination = (*Destination)(nil)

@@ -8,7 +8,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
-	"sluice/router/internal/addressing/temporary"
+	"sluice/router/internal/addressing/reserved"
 )
 
 // Replies. A service answers its clients over one link without an address, and each
@@ -50,7 +50,7 @@ func forReplies(key string) bool {
 // outlasts that, while the link that created it is attached. It is called under the lock of the address.
 func (a *Address) closedToReceivers() bool {
 	name, _ := address.ParseKey(a.Key)
-	if !temporary.IsReply(name) {
+	if !reserved.IsReply(name) {
 		return false
 	}
 	for r := range a.senders.all {
@@ -145,7 +145,7 @@ func (a *Address) releaseUnreadReplies(at int64) {
 	a.unlock(nil)
 	for _, s := range a.destinations() {
 		for _, l := range s.Carriers() {
-			locked(l, func(*transport.Conn) { a.Stats.CountDropped(dropUnread, l.FreeLinks(s.Outlet)) })
+			l.Conn().Do(func(*transport.Conn) { a.Stats.CountDropped(dropUnread, l.FreeLinks(s.Outlet)) })
 		}
 	}
 	a.mu.Lock()

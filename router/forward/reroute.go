@@ -54,22 +54,14 @@ func (a *Address) reroute(batch []*links.Delivery, by *transport.Conn) (full *Ad
 // expired or been aborted by then is dropped instead.
 func (a *Address) routeAgain(e entry, by *transport.Conn, route func()) {
 	sender := e.d.From().Conn()
-	sender.Post(transport.Post{To: postFunc(func() {
+	sender.PostFunc(by, func() {
 		if why, is := expiredOrAborted(e.d, sender); is {
 			a.drop(e, why, sender)
 		} else {
 			route()
 		}
-	})})
-	if by != sender {
-		links.Kick(sender)
-	}
+	})
 }
-
-type postFunc func()
-
-// HandlePost implements transport.PostHandler.
-func (f postFunc) HandlePost(*transport.Post) { f() }
 
 // lose drops a delivery, or a share, for which there is no destination anywhere.
 func (a *Address) lose(d *links.Delivery, by *transport.Conn) {

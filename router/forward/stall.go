@@ -54,9 +54,9 @@ func (a *Address) abortStalled(now int64) {
 	for _, s := range blocked {
 		var u links.Upload
 		var awaited bool
-		locked(s, func(*transport.Conn) { u, awaited = s.Awaited() })
+		s.Conn().Do(func(*transport.Conn) { u, awaited = s.Awaited() })
 		if awaited {
-			locked(u.From, func(*transport.Conn) { a.abortIfStalled(u, now) })
+			u.From.Conn().Do(func(*transport.Conn) { a.abortIfStalled(u, now) })
 		}
 	}
 }
@@ -97,7 +97,7 @@ func (a *Address) sweepStreams(x *streams, now int64) {
 	a.mu.Unlock()
 	var ended, stranded []*upload
 	for _, u := range list {
-		locked(u.From, func(*transport.Conn) {
+		u.From.Conn().Do(func(*transport.Conn) {
 			if timeout := u.StallTimeout(timeout); timeout > 0 && (u.Expire(now, timeout) || blocks && u.AbortIfStalled(now, timeout)) {
 				a.reportAbort(u.Upload)
 			}
@@ -162,7 +162,7 @@ func (a *Address) eachUpload(all *uploads, f func(links.Upload)) {
 	list := slices.Collect(maps.Values(*all))
 	a.mu.Unlock()
 	for _, u := range list {
-		locked(u.From, func(*transport.Conn) {
+		u.From.Conn().Do(func(*transport.Conn) {
 			f(u)
 			a.mu.Lock()
 			defer a.mu.Unlock()

@@ -60,7 +60,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 		a.releaseUnreadReplies(now)
 	}
 	for _, s := range partial {
-		locked(s, func(*transport.Conn) { s.GiveWay() })
+		s.Conn().Do(func(*transport.Conn) { s.GiveWay() })
 	}
 	if streams != nil {
 		a.sweepStreams(streams, now)
@@ -73,7 +73,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 		limit = now - unsettledTimeout
 	}
 	for _, s := range timed {
-		locked(s, func(c *transport.Conn) {
+		s.Conn().Do(func(c *transport.Conn) {
 			c.Now = max(c.Now, now)
 			if n := s.TimeOut(limit); n > 0 {
 				stuck(s, n)
@@ -106,12 +106,5 @@ func (a *Address) sweepRouters(now int64) {
 		if s.ledger != nil {
 			s.ledger.ChargeBurst(0, s.underWay())
 		}
-	}
-}
-
-// locked calls f under the lock of the link's connection.
-func locked(s interface{ Conn() *transport.Conn }, f func(*transport.Conn)) {
-	if l, ok := s.Conn().Owner().(transport.Locker); ok {
-		l.Do(f)
 	}
 }

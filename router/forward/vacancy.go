@@ -136,15 +136,15 @@ func (a *Address) allPublished() bool {
 // and does nothing, if there are none to keep. Only a client's link to this address may wait so long: its credit
 // bounds the messages, and it has nowhere else to send.
 func (v *vacancy) prolong(a *Address) bool {
-	ignoresOutcomes := make(map[*links.Receiver]bool) // as Qpid JMS does for non-persistent messages
+	cannotRelease := make(map[*links.Receiver]bool) // Qpid JMS ignores a release, or fails the send of a persistent message
 	for r := range a.senders.all {
 		if !r.Peer().Router {
-			ignoresOutcomes[r] = links.IsQpidJMS(r.Conn())
+			cannotRelease[r] = r.Conn().Quirks().QpidJMS
 		}
 	}
 	stays := func(d *links.Delivery) bool {
-		ignores, attached := ignoresOutcomes[d.From()]
-		return ignores || attached && d.Presettled()
+		jms, attached := cannotRelease[d.From()]
+		return jms || attached && d.Presettled()
 	}
 	if !v.alone || a.implicit().hasSubscribers() || !a.anyWaiting(stays) {
 		return false

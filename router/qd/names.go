@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"sluice/amqp"
+	"sluice/router/internal/addressing/reserved"
 	"sluice/router/internal/base/wire"
 )
 
@@ -53,9 +54,9 @@ const (
 
 // Addresses of the services that an interior router has for edge routers.
 const (
-	Tracking  = "_$qd.edge_addr_tracking"
-	Lookup    = "_$qd.addr_lookup"
-	Heartbeat = "_$qd.edge_heartbeat"
+	Tracking  = reserved.Tracking
+	Lookup    = reserved.Lookup
+	Heartbeat = reserved.Heartbeat
 )
 
 // PropAddress is the first of the properties of a dynamic node, if a link route leads to that.

@@ -147,18 +147,9 @@ func (t *Trunk) AcceptID(id string) bool {
 		return true
 	}
 	err := amqp.Errorf(amqp.CondUnauthorizedAccess, "with peerIds, the router's ID %.128q must be its container-id %.128q", id, t.routed.Container)
-	t.Conn.Post(transport.Post{To: &closeRequest{t.Conn, err}})
-	links.Kick(t.Conn)
+	t.Conn.PostFunc(nil, func() { t.Conn.Close(err) })
 	return false
 }
-
-// A closeRequest closes a connection under its own lock.
-type closeRequest struct {
-	conn *transport.Conn
-	err  *amqp.Error
-}
-
-func (r *closeRequest) HandlePost(*transport.Post) { r.conn.Close(r.err) }
 
 // Foreign tells that the other router is one of another kind, once the trunk has
 // started.

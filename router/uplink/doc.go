@@ -19,13 +19,13 @@
 // be; this package does it, under the lock of the connection.
 //
 // To the addresses here a proxy is an ordinary link. A proxy receiver is metered by the
-// credit of the consumers here (forward/metering.go). A proxy sender is a destination while somebody is
+// credit of the consumers here (forward/credit_edge.go). A proxy sender is a destination while somebody is
 // there beyond, at a cost of 1, so that consumers here are closer. Neither is
 // told to the network, and what came down does not go up again.
 //
 // The interior router gives no credit per address on the anonymous link. So whatever shares it has an
 // address of its own here, with a window that outcomes reopen: each client beyond that gets replies
-// (clients.go), each target of an exchange, and each anonymous link of a client (forward/upward.go).
+// (clients.go), each target of an exchange, and each anonymous link of a client (forward/address_uplink.go).
 //
 // A client that attaches a link waits until the interior router has said whether its address
 // is a link route, for askPatience at most.

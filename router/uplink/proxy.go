@@ -13,7 +13,6 @@ import (
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/internal/addressing/subscription"
-	"sluice/router/internal/base/deadline"
 	"sluice/router/internal/base/quota"
 	"sluice/router/internal/forwarding/reattach"
 	"sluice/router/qd"
@@ -45,7 +44,7 @@ type proxy struct {
 	joined   bool // the sender is a destination, or will be when it is attached
 	dropped  bool // by this end
 
-	silence deadline.Timer // see trackingDelay
+	silence transport.Timer // see trackingDelay
 }
 
 // trackingDelay is how long, beyond a round trip, a tracking message may take to follow the answer to an attach.

@@ -14,11 +14,7 @@ func (s *Shared) replaced(old []*forward.Address) {
 	if u == nil {
 		return
 	}
-	conn, ok := u.Conn.Owner().(transport.Locker)
-	if !ok {
-		return
-	}
-	conn.Do(func(*transport.Conn) {
+	u.Conn.Do(func(*transport.Conn) {
 		for _, a := range old {
 			for _, d := range [...]Direction{In, Out} {
 				id := Proxy{a.Key, d}

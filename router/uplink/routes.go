@@ -55,13 +55,9 @@ type question struct {
 	routed bool
 }
 
-// HandlePost implements transport.PostHandler.
-func (q *question) HandlePost(*transport.Post) { q.answer(q.to, q.routed) }
-
 // end posts the answer to the client's connection.
 func (q *question) end() {
-	q.client.Post(transport.Post{To: q})
-	links.Kick(q.client)
+	q.client.PostFunc(nil, func() { q.answer(q.to, q.routed) })
 }
 
 // Ask implements routes.Beyond.

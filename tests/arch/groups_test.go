@@ -16,7 +16,6 @@ func routerGroup(dir string) int {
 
 // upwardImports are the imports of public packages through which a package depends on a higher group.
 var upwardImports = map[string]string{
-	"router/internal/addressing/reserved router/qd":   "qd names the services, and also builds links with forward",
 	"router/internal/forwarding/tap router/admission": "a tap wraps the handler of a connection",
 }
 

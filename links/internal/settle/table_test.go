@@ -58,6 +58,8 @@ type sample struct {
 	relayed  bool // it is a refusal if a router that returns messages gives it
 	released bool
 	returned bool
+
+	undeliverable bool
 }
 
 // samples has each form of state that the table can tell apart.
@@ -71,8 +73,8 @@ var samples = []sample{
 	{state: messaging.Released, again: true, refusal: true, released: true},
 	{state: messaging.Modified(false, false, nil), again: true, refusal: true},
 	{state: Failed, again: true, failed: true, refusal: true},
-	{state: messaging.Modified(false, true, nil)},
-	{state: messaging.Modified(true, true, nil), failed: true},
+	{state: messaging.Modified(false, true, nil), undeliverable: true},
+	{state: messaging.Modified(true, true, nil), failed: true, undeliverable: true},
 	{state: Modified(true, "x-opt-other"), failed: true, refusal: true},
 	{state: ReleasedByReceiver, refusal: true, relayed: true, released: true},
 	{state: ReturnedAfterLoss, failed: true, refusal: true, returned: true},
@@ -204,6 +206,8 @@ func wantLoss(e End, s *sample) (loss Loss, ifLast bool) {
 	switch {
 	case e.Cause == ByLinkEnd && e.Fanout && e.ToRouter && e.Sender == PresettledUpstream:
 		return LostFailed, false
+	case ignored && s.undeliverable && e.Expired && e.ToRouter && e.Cause == ByReceiver:
+		return LostExpired, false
 	case presettled && e.FromService, !unnoticed, !undelivered:
 		return NotLost, false
 	case s.released:

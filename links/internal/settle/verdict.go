@@ -29,6 +29,7 @@ const (
 	Unwanted             // no filter has selected it, which is no loss
 	LostNoReceiver
 	LostFailed
+	LostExpired
 )
 
 // A Verdict says who learns of the end of a message.
@@ -62,6 +63,7 @@ type End struct {
 	FromRouter    bool // the message is a router's own
 	FromService   bool // it is a reply of management
 	Aborted       bool
+	Expired       bool // its ttl has run out
 	Fanout        bool // it is one of several copies
 	Shared        bool // it is for a shared subscription
 	Abandoned     bool // see Outgoing
@@ -123,12 +125,25 @@ func (e End) loss(outcome *messaging.DeliveryState) Loss {
 		return LostNoReceiver
 	case e.Cause == ByLinkEnd, outcome.Kind == messaging.StateRejected:
 		return LostFailed
+	case e.expiredDownstream(outcome):
+		return LostExpired
 	case e.Cause != ByReceiver, e.Fanout:
 		return NotLost
 	case bytes.Equal(outcome.Raw, Failed.Raw), Has(outcome, KeyReturned):
 		return LostFailed
 	}
 	return NotLost
+}
+
+// expiredDownstream reports whether a later router has dropped the message for its ttl. That router does not know that
+// the sender ignores the outcome, so it has not counted a loss.
+func (e End) expiredDownstream(outcome *messaging.DeliveryState) bool {
+	byRouter := e.Cause == ByReceiver && e.ToRouter && !e.AcceptedEarly
+	if !byRouter || !e.Expired || e.Sender != IgnoresOutcome {
+		return false
+	}
+	modified, err := messaging.ParseModified(*outcome)
+	return err == nil && modified.UndeliverableHere
 }
 
 // unnoticed reports whether only a counter can tell that the message has not arrived.

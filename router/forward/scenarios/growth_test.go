@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"sluice/amqp"
+	. "sluice/amqp/amqptest"
 	"sluice/links"
 	"sluice/router/forward"
 )

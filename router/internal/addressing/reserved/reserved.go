@@ -1,14 +1,18 @@
 package reserved
 
-import (
-	"sluice/router/address"
-	"sluice/router/qd"
+import "sluice/router/address"
+
+// The services of edge connections, as Qpid Dispatch names them.
+const (
+	Tracking  = "_$qd.edge_addr_tracking"
+	Lookup    = "_$qd.addr_lookup"
+	Heartbeat = "_$qd.edge_heartbeat"
 )
 
 // Service reports whether text is the name of a service that each router provides itself.
 func Service(text string) bool {
 	switch text {
-	case address.Management, address.ManagementDenied, address.CBS, qd.Lookup, qd.Tracking, qd.Heartbeat:
+	case address.Management, address.ManagementDenied, address.CBS, Lookup, Tracking, Heartbeat:
 		return true
 	}
 	return false

@@ -10,7 +10,10 @@ import (
 type Forwarder interface {
 	links.Forwarder
 	links.GateExplainer
+	links.Forker
 }
+
+var _ links.Poster = (*forwarder)(nil)
 
 // A forwarder sorts the messages of one anonymous link, or of a link to a waypoint or auto-link. It implements links.Forwarder.
 type forwarder struct {
@@ -75,12 +78,6 @@ func (f *forwarder) appendPlain(plain []*links.Delivery, d *links.Delivery) []*l
 		return plain
 	}
 	return append(plain, d)
-}
-
-// Forks passes on the question of a link whether a message may get several destinations.
-func (f *forwarder) Forks(to []byte, phase byte) bool {
-	plain, ok := f.Forwarder.(interface{ Forks([]byte, byte) bool })
-	return ok && plain.Forks(to, phase)
 }
 
 // Leave implements links.Forwarder.

@@ -14,7 +14,6 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
-	"sluice/router/internal/base/deadline"
 	"sluice/router/internal/broker/transaction"
 	"sluice/router/internal/forwarding/leftover"
 	"sluice/router/internal/forwarding/pending"
@@ -76,8 +75,8 @@ type Links struct {
 	unsorted int                     // postings that have not reached their target
 	ended    atomic.Pointer[posting] // a stack of those of which their transactions have not heard
 
-	timer     deadline.Timer // runs while there are targets or postings
-	posted    atomic.Bool    // review is due
+	timer     transport.Timer // runs while there are targets or postings
+	posted    atomic.Bool     // review is due
 	reviewing bool
 	lost      *amqp.Error // closes the connection, since an outcome is withheld; nil before
 	closed    func()      // nil until the connection has closed

@@ -93,7 +93,7 @@ func (t *target) discardResent() (found bool) {
 
 // resent reports whether the client waits for the outcome of d, or did until its connection failed.
 func resent(d *links.Delivery) bool {
-	return d.Durable() && !d.Presettled() && !d.From().ClosedCleanly()
+	return d.Durable() && d.SenderResends()
 }
 
 // giveUp drops the messages of a client that has gone. They are lost, since nobody hears their outcomes.

@@ -5,7 +5,6 @@ import (
 	"cmp"
 
 	"sluice/amqp/messaging"
-	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
@@ -86,8 +85,7 @@ func (t *target) ingress() address.Address {
 func (t *target) acquire() {
 	c := t.of
 	t.interest = forward.NewInterest(c.Table.AcquireAs(t.ingress(), c.Treatment), func() {
-		c.conn.Post(transport.Post{To: (*gateChange)(t)})
-		links.Kick(c.conn)
+		c.conn.PostFunc(nil, t.gateChanged)
 	})
 }
 
@@ -146,12 +144,8 @@ func (t *target) resume() bool {
 	return true
 }
 
-// A gateChange is a target whose address may have got or lost its destinations.
-type gateChange target
-
-// HandlePost implements transport.PostHandler.
-func (g *gateChange) HandlePost(*transport.Post) {
-	t := (*target)(g)
+// gateChanged is called when the address may have got or lost its destinations.
+func (t *target) gateChanged() {
 	if t.state != shared {
 		return
 	}

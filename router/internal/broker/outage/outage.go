@@ -5,7 +5,6 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/transport"
-	"sluice/router/internal/base/deadline"
 )
 
 const (
@@ -18,7 +17,7 @@ const (
 type Wait struct {
 	began time.Time
 	last  *amqp.Error
-	timer deadline.Timer
+	timer transport.Timer
 }
 
 // Retry notes a refusal, and calls next when another attempt is due.

@@ -81,7 +81,7 @@ func (p *Peer) Opened(c *transport.Conn, open *frames.Open) {
 		v, _ = properties.Get(rulesProperty)
 	}
 	if digest, ok := v.(uint64); ok {
-		p.id, p.do = open.ContainerID, c.Owner().(transport.Locker).Do
+		p.id, p.do = open.ContainerID, c.Do
 		p.monitor.change(func() { p.sent.digest, p.remote.digest, p.monitor.peers[p] = p.offered[p.format], digest, true })
 	}
 }

@@ -59,7 +59,7 @@ func Expendable(r *links.Receiver, memory *buffers.Pool) Selector {
 		if d.From() != r {
 			return false
 		}
-		resent := !r.ClosedCleanly() && !d.Presettled() && !d.Settled()
+		resent := d.SenderResends() && !d.Settled()
 		return resent || outOfMemory
 	}
 }

@@ -39,6 +39,6 @@ func (l *Ledger) Close() {
 	}
 	l.mu.Unlock()
 	for o, conn := range orphans {
-		conn.Owner().(transport.Locker).Do(func(*transport.Conn) { o.Abandon() })
+		conn.Do(func(*transport.Conn) { o.Abandon() })
 	}
 }

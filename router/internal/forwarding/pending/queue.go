@@ -9,7 +9,6 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/internal/base/deadline"
 	"sluice/router/internal/base/queue"
 )
 
@@ -34,7 +33,7 @@ type Queue[T comparable] struct {
 	entries  queue.Queue[entry[T]]
 	messages atomic.Int64
 	bytes    atomic.Int64
-	sweep    deadline.Timer
+	sweep    transport.Timer
 }
 
 type entry[T comparable] struct {

@@ -141,8 +141,4 @@ func detach(l link) {
 	})
 }
 
-func locked(l link, f func()) {
-	if c, ok := l.Conn().Owner().(transport.Locker); ok {
-		c.Do(func(*transport.Conn) { f() })
-	}
-}
+func locked(l link, f func()) { l.Conn().Do(func(*transport.Conn) { f() }) }

@@ -153,5 +153,5 @@ func (ts *Taps) publish(list active) {
 
 // do runs f under the lock of a connection.
 func do(c *transport.Conn, f func()) {
-	c.Owner().(transport.Locker).Do(func(*transport.Conn) { f() })
+	c.Do(func(*transport.Conn) { f() })
 }

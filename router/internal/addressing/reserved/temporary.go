@@ -1,4 +1,4 @@
-package temporary
+package reserved
 
 import (
 	"crypto/rand"
@@ -13,8 +13,8 @@ const (
 	alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567" // of rand.Text
 )
 
-// Name returns a name that nobody else has.
-func Name(prefix string) string { return prefix + rand.Text()[:length] }
+// TemporaryName returns a name that nobody else has.
+func TemporaryName(prefix string) string { return prefix + rand.Text()[:length] }
 
 // IsReply reports whether a name has the form of this router's reply addresses. One that is no
 // longer in use counts too, because late replies may still arrive.

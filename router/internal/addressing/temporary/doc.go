@@ -1,2 +1,0 @@
-// Package temporary makes and recognises the names of dynamic addresses.
-package temporary

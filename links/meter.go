@@ -1,6 +1,7 @@
 package links
 
 import (
+	"cmp"
 	"time"
 
 	"sluice/amqp"
@@ -107,13 +108,15 @@ func (m *metered) received(f *frames.Flow) {
 	}
 }
 
-// grantMetered brings the credit to what the Meter says, within the link's byte budget.
-func (r *Receiver) grantMetered() {
+// grantMetered brings the credit to what the Meter says, within the link's byte budget. It returns why the peer
+// has to wait, if it does.
+func (r *Receiver) grantMetered() WaitReason {
 	m := r.metered
 	r.writeDeferred()
 	defer r.writeDeferred() // if the drain is called off
 	r.wants.Store(true)     // before the counters are read
-	paused := r.stop != mayGoOn || r.paused() || r.bytes.Load() >= r.linkBytes()
+	reason := r.meteredPause()
+	paused := reason != ""
 	arriving := Messages(r.batch)
 	if r.current.d != nil && r.current.state == messageOpen {
 		arriving++
@@ -131,16 +134,18 @@ func (r *Receiver) grantMetered() {
 	w := m.Window(offer)
 	m.bursts = r.peer.MeshCredit && w.Exact && !offer.Shared && !offer.Stored && r.Conn().RTT() >= buffers.LongRTT
 	if r.stop != mayGoOn {
-		return
+		return waitStopped
 	}
 	if !w.Exact && (r.topUpDue() || r.draining || r.forward.GateFor(r) == GateClosed) {
-		r.grantCapacity()
+		reason = r.grantCapacity()
 		r.wants.Store(true)
 	}
 	limit := max(r.most, int64(r.budgets.MostCapacity))
-	window := min(int64(w.Credit-arriving), r.fit(limit), r.byteRoom())
+	window, bound := r.withinBytes(min(int64(w.Credit-arriving), r.fit(limit)), waitReceiverDemand)
 	if !r.peer.MeshCredit {
-		window = min(window, max(limit, r.unsettledLimit())-r.open.Load())
+		if room := max(limit, r.unsettledLimit()) - r.open.Load(); room < window {
+			window, bound = room, waitUnsettledLimit
+		}
 	}
 	switch left := r.credit.Left(); {
 	case w.Reclaim && left > 0:
@@ -161,4 +166,30 @@ func (r *Receiver) grantMetered() {
 	case left > 2*r.fit(limit)+1, offer.Shared && left > 2*int64(w.Credit)+spareCredit:
 		r.reduce(max(window, 0))
 	}
+	return r.meteredWait(cmp.Or(reason, bound))
+}
+
+// meteredPause says why a metered link cannot grant now, whatever receivers ask for.
+func (r *Receiver) meteredPause() WaitReason {
+	if r.stop != mayGoOn {
+		return waitStopped
+	}
+	reason := r.pauseReason()
+	if reason == "" && r.bytes.Load() >= r.linkBytes() {
+		return waitLinkBytes
+	}
+	return reason
+}
+
+// meteredWait returns the bound that has left the peer without credit, unless the gate explains the lack of demand.
+func (r *Receiver) meteredWait(bound WaitReason) WaitReason {
+	hasCredit := r.credit.Left() > 0
+	if hasCredit && !r.draining && r.peer.Dispatch == nil { // Qpid Dispatch keeps its credit at a closed gate
+		return ""
+	}
+	gate, reason := r.explainGate()
+	if hasCredit && gate != GateClosed {
+		return ""
+	}
+	return cmp.Or(reason, bound)
 }

@@ -92,6 +92,8 @@ type Receiver struct {
 	// What has arrived in the batch at hand. It is added to them when the batch ends.
 	newOpen, newBytes int64
 
+	creditWait WaitReason // why the last grant left the peer without usable credit
+
 	Counters Counters
 	dropped  atomic.Uint64 // deliveries that were sent settled and found no destination
 }

@@ -101,10 +101,23 @@ func (r *Receiver) topUpDue() bool {
 	return r.Conn().TopUpDue(outstanding, target)
 }
 
-// paused reports whether the link takes no frames now, and so grants nothing. A window that has grown
-// is renewed while frames wait, or the path would run empty after each short pause.
-func (r *Receiver) paused() bool {
-	return r.Held() && r.growth == 0 || r.backlog.Bytes() > r.growth || r.holder().Wait()
+// paused reports whether the link takes no frames now, and so grants nothing.
+func (r *Receiver) paused() bool { return r.pauseReason() != "" }
+
+// pauseReason says why. A window that has grown is renewed while frames wait, or the path would run empty after each
+// short pause.
+func (r *Receiver) pauseReason() WaitReason {
+	switch {
+	case r.Held() && r.growth == 0:
+		return r.holdReason()
+	case r.backlog.Bytes() > r.growth:
+		return waitLinkBytes
+	case r.holder().Wait():
+		// A router is not paused for memory (allowance.go): if two of them were full of messages
+		// for each other, and neither took any, both would wait for ever.
+		return waitMemoryQuota
+	}
+	return ""
 }
 
 // byteRoom is how many messages of the typical size fit beside those that have not left.
@@ -147,36 +160,54 @@ func (r *Receiver) pooled(n int64) int64 {
 // memory is short.
 func (r *Receiver) linkBytes() int64 { return min(r.budgets.LinkBytes+r.growth, r.holder().Room()/2) }
 
-// grant gives as much credit as the bounds allow.
+// grant gives as much credit as the bounds allow, and notes the reason if the peer has to wait.
 func (r *Receiver) grant() {
-	if r.weigh(); r.metered != nil {
-		r.grantMetered()
+	r.weigh()
+	if r.metered != nil {
+		r.creditWait = r.grantMetered()
 	} else if r.stop == mayGoOn {
-		r.grantCapacity()
+		r.creditWait = r.grantCapacity()
 	}
 }
 
-// grantCapacity tops the credit up to the link's capacity.
-func (r *Receiver) grantCapacity() {
-	gate := r.forward.GateFor(r)
-	outstanding := r.credit.Left()
+// grantCapacity tops the credit up to the link's capacity. It returns why the peer has to wait, if it does.
+func (r *Receiver) grantCapacity() WaitReason {
+	gate, gateReason := r.explainGate()
 	if gate == GateClosed && r.peer.Dispatch == nil {
-		if outstanding > 0 {
+		if r.credit.Left() > 0 {
 			r.reclaim()
 		}
-		return
+		return gateReason
 	}
 	r.setDraining(false)
-	// A router is not paused for memory (allowance.go): if two of them were full of messages
-	// for each other, and neither took any, both would wait for ever.
-	if gate == GateFull || r.paused() {
-		return
+	room, reason := r.creditRoom(gate, gateReason)
+	if room > 0 {
+		r.raise(room)
 	}
+	switch {
+	case gate == GateClosed:
+		return gateReason // its credit is of no use
+	case r.credit.Left() > 0:
+		return ""
+	}
+	return reason
+}
+
+// creditRoom decides how much credit to add. If that is none, it returns the reason, and the link is told when to
+// decide again.
+func (r *Receiver) creditRoom(gate Gate, gateReason WaitReason) (int64, WaitReason) {
+	if gate == GateFull {
+		return 0, gateReason
+	}
+	if reason := r.pauseReason(); reason != "" {
+		return 0, reason
+	}
+	outstanding := r.credit.Left()
 	if r.transit {
-		if r.Conn().TopUpDue(outstanding, r.most) {
-			r.raise(r.most - outstanding)
+		if !r.Conn().TopUpDue(outstanding, r.most) {
+			return 0, waitLinkCapacity
 		}
-		return
+		return r.most - outstanding, ""
 	}
 	// Set before the counters are read: whoever counts them down afterwards
 	// sees it and posts.
@@ -187,22 +218,35 @@ func (r *Receiver) grantCapacity() {
 	}
 	if gate == GateLimited {
 		target = min(target, r.limitedCredit())
+		if target == 0 {
+			return 0, gateReason
+		}
 	}
-	room := min(target, r.most-r.open.Load()-r.queued, r.byteRoom()) - outstanding
+	limit, reason := r.withinBytes(r.most-r.open.Load()-r.queued, waitLinkCapacity)
+	dry := outstanding == 0 && r.bytes.Load() == 0
+	if dry && limit <= 0 { // receivers have taken all that is open (unsettled_limit.go)
+		limit, reason = r.withinBytes(r.unsettledLimit()-r.open.Load()-r.queued, waitUnsettledLimit)
+	}
+	room := min(target, limit) - outstanding
 	// A small top-up waits for more room, unless the sender has run dry: a stopped receiver may hold
 	// the rest for ever.
-	dry := outstanding == 0 && r.bytes.Load() == 0
-	if dry && room <= 0 { // receivers have taken all that is open (unsettled_limit.go)
-		room = min(target, r.unsettledLimit()-r.open.Load()-r.queued, r.byteRoom())
-	}
-	if room <= 0 || !dry && 2*room < target-outstanding && room < target/4 {
-		return
+	small := 2*room < target-outstanding && room < target/4
+	if room <= 0 || small && !dry {
+		return 0, reason
 	}
 	// Waiting frames and the pool still have to hear when messages leave.
 	if r.backlog.Len() == 0 && r.pooled(r.open.Load())+r.gatheredExcess() == 0 {
 		r.wants.Store(false)
 	}
-	r.raise(room)
+	return room, ""
+}
+
+// withinBytes returns the lower of a limit on messages and byteRoom, with its reason.
+func (r *Receiver) withinBytes(limit int64, reason WaitReason) (int64, WaitReason) {
+	if room := r.byteRoom(); room < limit {
+		return room, waitLinkBytes
+	}
+	return limit, reason
 }
 
 // The most that GateLimited grants.

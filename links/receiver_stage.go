@@ -88,7 +88,7 @@ func (r *Receiver) stage(t *frames.Transfer, payload buffers.Slice, first bool, 
 	if first && r.peer.fence.active() {
 		r.awaitConfirmation(&f)
 	}
-	if r.Held() || r.backlog.Len() > 0 || first && r.defers(&f) {
+	if r.backlog.Len() > 0 || r.frameWait(&f) != "" {
 		f.payload = f.payload.Compact()
 		if first {
 			r.queued++
@@ -118,9 +118,27 @@ func (r *Receiver) Held() bool {
 	return (r.holds > 0 || r.unbound) && r.current.state != messageDiscarded
 }
 
-// defers tells whether the message that begins with this frame has to wait. If so, the link is told when to go on.
-func (r *Receiver) defers(first *waitingFrame) bool {
-	return first.awaits.pending() || r.awaitBytes(first)
+// frameWait decides whether the next frame has to wait, and returns the reason. If so, the link is told when to go on.
+func (r *Receiver) frameWait(next *waitingFrame) WaitReason {
+	switch {
+	case r.Held():
+		return r.holdReason()
+	case !next.first:
+		return ""
+	case next.awaits.pending():
+		return waitBarrier
+	case r.awaitBytes(next):
+		return waitLinkBytes
+	}
+	return ""
+}
+
+// holdReason is for a link that is Held.
+func (r *Receiver) holdReason() WaitReason {
+	if r.unbound {
+		return waitUnbound
+	}
+	return waitOutgoingBytes
 }
 
 // awaitBytes tells whether the next message has to wait because too many bytes of the link
@@ -143,10 +161,7 @@ func (r *Receiver) resume() {
 	if r.Held() {
 		return
 	}
-	for r.backlog.Len() > 0 && !r.Held() && !r.gone {
-		if r.backlog.Frames()[0].first && r.defers(&r.backlog.Frames()[0]) {
-			break
-		}
+	for r.backlog.Len() > 0 && !r.gone && r.frameWait(&r.backlog.Frames()[0]) == "" {
 		f := r.nextWaiting()
 		if err := r.pull(&f); err != nil {
 			r.dropWaiting() // §2.6.5: what comes after a detach is discarded

@@ -33,6 +33,8 @@ type Status struct {
 	Priority int             // of a link between routers that carries only one; otherwise -1
 	Stream   StreamWait
 
+	WaitReason WaitReason
+
 	// Incoming links only.
 	Unsettled    int64  // deliveries
 	Dropped      uint64 // pre-settled deliveries
@@ -58,13 +60,15 @@ func (s *Status) Routed() bool { return s.Other != nil }
 
 // Status implements Link.
 func (r *Receiver) Status() Status {
-	return Status{
+	status := Status{
 		In: true, Key: r.Info().Key, Class: r.Info().Class, Counters: r.Counters, Priority: -1,
 		Capacity: r.Capacity(), Credit: r.Credit(), Granted: r.Granted(), Window: r.Session().Window(),
 		Unsettled: r.Unsettled(), Dropped: r.Dropped(), SessionBytes: r.Waiting(), MessageBytes: r.Undelivered(),
 		Paused: r.Held(), Crowded: r.Waiting() == 0 && r.Session().Crowded(), Stopped: r.Stopped(), LastDelivery: r.Conn().LastDelivery,
 		Stream: r.streamWait(), UnsettledLimit: r.reachedUnsettledLimit(),
 	}
+	status.WaitReason = r.waitReason(&status)
+	return status
 }
 
 // Status implements Link.
@@ -73,11 +77,13 @@ func (s *Sender) Status() Status {
 	if !ok {
 		priority = -1
 	}
-	return Status{
+	status := Status{
 		Key: s.Info().Key, Class: s.Info().Class, Counters: s.Counters, Priority: priority,
 		Capacity: s.Capacity(), Credit: s.Credit(), Granted: s.Granted(), Window: s.Session().RemoteWindow(),
 		Unsent: int64(s.Pending()), OutgoingBytes: s.Outgoing(), Info: &s.info, Stream: s.streamWait(),
 	}
+	status.WaitReason = status.outgoingWait(s.Conn())
+	return status
 }
 
 // Stop implements Link.

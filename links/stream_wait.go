@@ -38,6 +38,17 @@ var streamCauseNames = [...]string{
 	waitsForPlacement: "next-routers", waitsForStreamLink: "stream-link", waitsForCredit: "credit",
 }
 
+// reason is not empty if the stream knows better than frameWait why its link is held.
+func (w StreamWait) reason() WaitReason {
+	switch w.Cause {
+	case streamCauseNames[waitsForOrder], streamCauseNames[waitsForPlacement]:
+		return waitStreamOrder
+	case streamCauseNames[waitsForStreamLink]:
+		return waitStreamLink
+	}
+	return ""
+}
+
 // An obstacle keeps a part of a stream from going on.
 type obstacle struct {
 	cause streamCause

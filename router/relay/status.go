@@ -8,14 +8,14 @@ import (
 
 // Status implements links.Link.
 func (r *Receiver) Status() links.Status {
-	return links.Status{
+	return links.ExplainRouted(r.conn, links.Status{
 		In: true, Key: r.relay.key, Other: r.Other(), Onward: r.Far(), Counters: r.Counters, Priority: -1,
 		Credit: r.Credit(), Granted: r.Granted(), Window: r.Session().Window(),
 		Unsettled: r.unsettled, Available: r.Available(), SessionBytes: r.backlog.Bytes(),
 		Paused: r.Held(), Crowded: !r.Held() && r.Session().Crowded(),
 		Stopped: r.stopping && r.Credit() == 0 && !r.inside && !r.conn.BreaksOnDrain, LastDelivery: r.lastTransfer,
 		Coordinator: r.Wanted().Target.Coordinator != nil,
-	}
+	})
 }
 
 // Stop implements links.Link. The sender gets no more credit and is asked to drain what it has;
@@ -37,11 +37,11 @@ func (r *Receiver) Stop() {
 
 // Status implements links.Link.
 func (s *Sender) Status() links.Status {
-	return links.Status{
+	return links.ExplainRouted(s.conn, links.Status{
 		Key: s.relay.key, Other: s.Other(), Onward: s.Far(), Counters: s.Counters, Priority: -1,
 		Credit: s.Credit(), Granted: s.Granted(), Window: s.Session().RemoteWindow(),
 		Unsent: s.Undelivered(), OutgoingBytes: s.Outgoing(),
-	}
+	})
 }
 
 // Stop implements links.Link.

@@ -44,6 +44,12 @@ func TestReasons(t *testing.T) {
 		c.trace(to("nobody")).want(t, "waits", "there is no receiver", true)
 		c.trace(map[string]any{"address": "nobody", "anonymous": true}).want(t, "released", "there is no receiver", true)
 		c.trace(to("$cbs")).want(t, "refused", "takes no tokens", true)
+		dial(t, m.Router("A"), "blocked").MustSession().MustSender("nobody", raw.SenderOptions{})
+		for _, want := range []string{`"waitReasons":["no-receiver"]`, "senders wait: no-receiver"} {
+			if got := c.trace(to("nobody")).JSON; !strings.Contains(got, want) {
+				t.Errorf("want %s in %s", want, got)
+			}
+		}
 	})
 }
 

@@ -20,3 +20,15 @@ func TestStreamColumn(t *testing.T) {
 		}
 	}
 }
+
+func TestReasonColumn(t *testing.T) {
+	a := sluice()
+	l := stages(link9, 2048, 0, 2<<20, 0, "address", nil, uint32(12))
+	a.Tables["router.link"] = rows(like(l, "waitReason", "downstream-full"))
+	a.Tables["router.address"] = rows(map[string]any{"identity": "M0q", "key": "M0q", "waitReason": "attach-paused"})
+	for view, want := range map[*View]string{links: "downstream-full", Stuck: "downstream-full", addresses: "attach-paused"} {
+		if got := shownBy(t, Options{View: view}, a); !strings.HasSuffix(strings.TrimSpace(got), want) {
+			t.Errorf("want %s in the last column of\n%s", want, got)
+		}
+	}
+}

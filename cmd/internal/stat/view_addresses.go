@@ -8,7 +8,7 @@ var addresses = &View{
 	names:  []string{"key", "name"},
 	topics: true,
 	order:  []string{"address", "class"},
-	few:    []string{"class", "address", "distribution", "senders", "local", "remote", "in", "out", "waiting", "state"},
+	few:    []string{"class", "address", "distribution", "senders", "local", "remote", "in", "out", "waiting", "state", "reason"},
 	columns: slices.Concat(keyColumns("key"), []Column{
 		of(text, "distribution", "distribution").rank(2).formerly("distrib"),
 		made(count, "priority", priority, "priority").onlyWide().formerly("pri"),
@@ -37,6 +37,7 @@ var addresses = &View{
 		of(count, "expired", "droppedExpired").onlyWide(),
 		of(count, "slow", "droppedSlow").onlyWide(),
 		of(text, "at", "remoteHostRouters").onlyWide(),
+		of(text, "reason", "waitReason"),
 	}),
 }
 

@@ -13,7 +13,7 @@ var links = &View{
 	typ:   "router.link",
 	names: []string{"linkName", "owningAddr", peerContainer},
 	order: []string{"conn", "id"},
-	few:   []string{"conn", "peer", "dir", "address", "credit", "unsettled", "deliveries", "stuck", "waits-for", "stream"},
+	few:   []string{"conn", "peer", "dir", "address", "credit", "unsettled", "deliveries", "stuck", "waits-for", "stream", "reason"},
 	idle:  betweenRouters, idlers: "idle links between routers",
 	neverIdle: management.Condition{Attributes: []string{"linkType"}, In: []string{"endpoint", "edge-downlink"}},
 	columns: slices.Concat([]Column{
@@ -46,6 +46,7 @@ var links = &View{
 		of(text, "admin", "adminStatus").onlyWide(),
 		of(text, "oper", "operStatus").onlyWide(),
 		of(text, "stream", "streamWaitsFor"),
+		of(text, "reason", "waitReason").rank(5),
 	}),
 	complete: peers,
 }

@@ -14,7 +14,7 @@ var Stuck = &View{
 	Name: "links", typ: "router.link",
 	names: []string{"linkName", "owningAddr", waitsForAddress, peerContainer, "waitsForPeer"},
 	order: []string{"waited"},
-	few:   []string{"conn", "peer", "dir", "address", "unsettled", "stuck", "similar", "waits-for", "waited", "blocked-by", "stream"},
+	few:   []string{"conn", "peer", "dir", "address", "unsettled", "stuck", "similar", "waits-for", "waited", "blocked-by", "stream", "reason"},
 	keep:  waits,
 	columns: slices.Concat([]Column{
 		of(text, "id", "identity"),
@@ -43,6 +43,7 @@ var Stuck = &View{
 		of(age, "waited", "waitsSeconds").formerly("for"),
 		of(text, "blocked-by", "waitsForPeer").cut(10).formerly("whom"),
 		of(text, "stream", "streamWaitsFor").marks(some),
+		of(text, "reason", "waitReason").marks(some),
 	}),
 	complete: together,
 	empty:    saying("has no stuck links; a message counts as stuck after ten seconds"),

@@ -19,6 +19,7 @@ func (st *State) Link(id uint64) (v management.Link, ok bool) {
 	}
 	now := time.Now()
 	v = management.Link{ID: id, Connection: k.conn.ID, Stuck: k.tally.Old, Rate: k.rate, WaitsFor: k.waits, Priority: -1}
+	v.WaitReason = string(k.reason)
 	if !k.noCredit.IsZero() {
 		v.NoCredit = now.Sub(k.noCredit)
 	}

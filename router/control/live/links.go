@@ -47,6 +47,7 @@ type knownLink struct {
 	answered time.Time // when they were last seen to grow
 	noCredit time.Time // since when it has got no credit and has none; zero if it has
 	granted  amqp.SequenceNo
+	reason   links.WaitReason
 	waits    string    // what it waits for
 	since    time.Time // since when it does
 
@@ -138,7 +139,8 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 		k.noCredit = now
 	}
 	// Who is slow, and goes on, does not wait for anything since long ago.
-	w := st.waitsFor(k, &l)
+	reason, w := st.waitOf(k, &l)
+	k.reason = reason
 	if w == "" && k.streamStalled(now) {
 		w = forStream
 	}

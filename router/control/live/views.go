@@ -158,6 +158,9 @@ func (st *State) Address(key string) (v management.Address, ok bool) {
 		DroppedSlow: a.Stats.DroppedSlow.Load() + a.Stats.DroppedUnread.Load(), Redelivered: a.Stats.Redelivered.Load(), FullTimes: a.Stats.GateClosed.Load(),
 		Granted: state.Granted, Guests: state.Guests, GivenBack: a.Stats.GivenBack.Load(), TakenBack: a.Stats.TakenBack.Load(), ToFallback: a.Stats.ToFallback.Load(),
 	}
+	if name.Class == address.Mobile && st.Shared.Table.Changes().Paused(name.Text) {
+		v.WaitReason = trace.AttachPaused
+	}
 	v.Unmatched = a.Stats.Unmatched.Load()
 	// What came from other interior routers entered the network there.
 	v.Ingress -= min(a.Stats.FromRouters.Load(), v.Ingress)

@@ -1,18 +1,19 @@
 package live
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"sluice/amqp/clock"
-	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/control/config"
 	"sluice/router/control/internal/problems"
 	"sluice/router/forward"
+	"sluice/router/internal/forwarding/pending"
 )
 
-// What a link waits for, as management says it.
+// The values of the management attribute waitsFor, which is coarser than waitReason.
 const (
 	forReceiver  = "receiver"          // somebody who receives from the address
 	forReceivers = "receivers"         // room on the way to the receivers, who are slow
@@ -26,72 +27,99 @@ const (
 	forStream    = "stream"            // what its incomplete message waits for (streams.go)
 )
 
-// waitsFor says what keeps a link from going on, under the lock of its
-// connection; nothing if it could, or has nothing to do.
-func (st *State) waitsFor(k *knownLink, l *links.Status) string {
-	switch {
-	case !l.In:
-		return st.receiverWaitsFor(k, l)
-	case l.Paused:
-		return forReceivers
-	case !l.Routed():
-		return st.senderWaitsFor(k, l)
-	case l.Crowded:
-		return forWindow
-	case l.Credit == 0 && (!l.Onward || l.Available > 0):
-		return forCredit
-	}
-	if other := st.seen.links[l.Other]; other != nil && k.tally.Old > 0 {
-		return other.unsettledFor()
-	}
-	return ""
+// The reasons that a link does not know itself.
+const (
+	readsPausedForMemory  links.WaitReason = "read-paused-memory"
+	readsPausedForFilters links.WaitReason = "read-paused-filters"
+)
+
+// A waitClass translates a reason to waitsFor.
+type waitClass struct {
+	waitsFor string
+	// backlog says that the sender's earlier messages are the cause, if it has any. It then waits for what they wait for.
+	backlog bool
 }
 
-// senderWaitsFor is waitsFor for a link on which a peer sends.
-func (st *State) senderWaitsFor(k *knownLink, l *links.Status) string {
-	a := st.addressOf(k.key())
+// waitClasses has all reasons but those of forwarders that mean forAddress.
+var waitClasses = map[links.WaitReason]waitClass{
+	"":                     {},
+	"no-receiver":          {waitsFor: forReceiver},
+	"poll-gap":             {backlog: true},
+	"link-capacity":        {backlog: true},
+	"link-bytes":           {backlog: true},
+	"unsettled-limit":      {backlog: true},
+	"receiver-demand":      {backlog: true},
+	"stopped":              {backlog: true},
+	"subscription-barrier": {backlog: true},
+	"memory-quota":         {backlog: true, waitsFor: forMemory},
+	"outgoing-bytes":       {waitsFor: forReceivers},
+	"unbound-message":      {waitsFor: forReceivers},
+	"stream-order":         {waitsFor: forReceivers},
+	"stream-link":          {waitsFor: forReceivers},
+	"session-window":       {waitsFor: forWindow},
+	"no-credit":            {waitsFor: forCredit},
+	"socket":               {waitsFor: forSocket},
+}
+
+func waitClassOf(reason links.WaitReason) waitClass {
+	if class, known := waitClasses[reason]; known {
+		return class
+	}
+	return waitClass{waitsFor: forAddress}
+}
+
+// waitOf returns the attributes waitReason and waitsFor of a link, under the lock of its connection.
+func (st *State) waitOf(k *knownLink, l *links.Status) (links.WaitReason, string) {
+	if l.In {
+		return k.senderReason(l), st.senderWaitsFor(k, l)
+	}
+	return st.receiverWait(k, l)
+}
+
+// senderReason is the reason of an incoming link, unless its connection or its pending messages have a deeper one.
+func (k *knownLink) senderReason(l *links.Status) links.WaitReason {
+	conn := k.conn.Driver.Conn()
 	switch {
-	case k.conn.Peer().Class() == links.Endpoint && k.tally.Old > 0:
-		return st.pendingFor(k, a) // links between routers wait for what the next one waits for
-	case l.Crowded:
-		return forWindow
-	case a != nil && !a.Takes() && !welcomed(a, k.link):
-		return forReceiver // the credit that it may still have is of no use
-	case l.Credit > 0:
+	case k.conn.Driver.Paused():
+		return readsPausedForMemory
+	case conn.Holder().Suspended():
+		return readsPausedForFilters
+	}
+	return cmp.Or(pending.ReasonOf(conn, k.link), l.WaitReason)
+}
+
+// senderWaitsFor translates the reason of an incoming link. A sender also waits for outcomes that are overdue.
+func (st *State) senderWaitsFor(k *knownLink, l *links.Status) string {
+	class, overdue := waitClassOf(l.WaitReason), k.tally.Old > 0
+	switch {
+	case l.Paused:
+	case l.Routed():
+		if other := st.seen.links[l.Other]; other != nil && overdue {
+			return cmp.Or(class.waitsFor, other.unsettledFor())
+		}
+	case overdue && k.conn.Peer().Class() == links.Endpoint: // a router waits for what the next link waits for
+		return st.pendingFor(k, st.addressOf(k.key()))
+	case class.backlog && l.Credit > 0:
 		return ""
-	case l.Key == "" && (k.unexplained(l) || k.hasUndelivered(l)):
-		return forAddress // that it, or its user's earlier links, have filled
-	case a == nil || l.Key == "":
-		return ""
-	case a.Gate() == links.GateClosed && !welcomed(a, k.link):
-		return forReceiver
+	case class.backlog:
+		return cmp.Or(st.backlogWaitsFor(k, l), class.waitsFor)
+	}
+	return class.waitsFor
+}
+
+// backlogWaitsFor says what the earlier messages of a sender wait for, if it has any.
+func (st *State) backlogWaitsFor(k *knownLink, l *links.Status) string {
+	switch a := st.addressOf(l.Key); {
+	case a == nil: // an anonymous link
+		if k.conn.Role == config.RoleNormal && l.MessageBytes > 0 {
+			return forAddress
+		}
 	case a.Gate() == links.GateFull:
 		return forAddress
 	case l.Unsettled > 0:
 		return st.pendingFor(k, a)
-	case k.conn.Driver.Conn().Holder().Waits():
-		return forMemory
-	case (a.Publishes() || a.Spreads()) && k.unexplained(l):
-		return forAddress // that it feeds
 	}
 	return ""
-}
-
-// welcomed reports whether a link is a JMS publisher that needs no receiver.
-func welcomed(a *forward.Address, l transport.Link) bool {
-	described, ok := l.(interface{ Info() links.Info })
-	return ok && a.Welcomes(described.Info())
-}
-
-// unexplained reports whether a client's link lacks credit for no reason of its own.
-func (k *knownLink) unexplained(l *links.Status) bool {
-	idle := l.Unsettled == 0 && !l.Stopped && !k.conn.Driver.Conn().Holder().Waits()
-	return idle && k.conn.Peer().Class() == links.Endpoint && k.conn.Role == config.RoleNormal
-}
-
-// hasUndelivered reports whether messages of a client's sender wait in this router.
-func (k *knownLink) hasUndelivered(l *links.Status) bool {
-	return k.conn.Role == config.RoleNormal && l.MessageBytes > 0
 }
 
 // pendingFor says what the messages of a sender wait for that have no outcome. Those
@@ -113,32 +141,34 @@ func (st *State) pendingFor(k *knownLink, a *forward.Address) string {
 	return forOutcome
 }
 
-// receiverWaitsFor is waitsFor for a link on which a peer receives.
-func (st *State) receiverWaitsFor(k *knownLink, l *links.Status) string {
+// receiverWait is waitOf for an outgoing link.
+func (st *State) receiverWait(k *knownLink, l *links.Status) (links.WaitReason, string) {
 	if k.conn.Driver.Paused() {
-		return forMemory // it may have given credit that has not been read
+		return readsPausedForMemory, forMemory // it may have given credit that has not been read
 	}
-	has := l.Unsent > 0
-	if a := st.addressOf(l.Key); a != nil && !l.Routed() && !has && l.Credit == 0 {
-		v := a.View()
-		has = v.Waiting > 0 || v.Wanted > 0
+	reason, waits := l.WaitReason, waitClassOf(l.WaitReason).waitsFor
+	if waits == forCredit && !st.hasMessagesFor(l) {
+		reason, waits = "", ""
 	}
-	late := k.tally.Oldest != 0 && st.seen.looked.Sub(k.next) >= stuckAfter
+	overdue := k.tally.Oldest != 0 && st.seen.looked.Sub(k.next) >= stuckAfter
 	switch {
-	case k.conn.Driver.Conn().Blocked.Load() && l.OutgoingBytes > 0:
-		return forSocket
-	case l.Stream.Cause != "" && !late:
-		return "" // it cannot take another message before the rest of this one has come
-	case l.Window == 0 && l.Unsent == 0 && l.OutgoingBytes > 0: // in the middle of a message
-		return forWindow
-	case has && l.Credit == 0 && !late:
-		return forCredit
-	case has && l.Window == 0:
-		return forWindow
-	case late:
-		return k.unsettledFor()
+	case !overdue:
+	case waits == forCredit && l.Window == 0:
+		waits = forWindow
+	case waits == forCredit || waits == "":
+		waits = k.unsettledFor()
 	}
-	return ""
+	return reason, waits
+}
+
+// hasMessagesFor reports whether messages wait for an outgoing link. It cannot see those at its address.
+func (st *State) hasMessagesFor(l *links.Status) bool {
+	a := st.addressOf(l.Key)
+	if l.Unsent > 0 || l.Routed() || a == nil {
+		return l.Unsent > 0
+	}
+	v := a.View()
+	return v.Waiting > 0 || v.Wanted > 0
 }
 
 // unsettledFor says what a link waits for on which messages were sent that are not

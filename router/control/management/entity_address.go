@@ -25,5 +25,6 @@ func addressValues(a *Address) map[string]any {
 		"retainedBytes": a.RetainedBytes, "droppedNoDestination": a.DroppedNoDestination, "droppedExpired": a.DroppedExpired,
 		"droppedSlow": a.DroppedSlow, "redelivered": a.Redelivered, "fullCount": a.FullTimes, "unmatchedCount": a.Unmatched,
 		"creditGranted": uint32(a.Granted), "waitingForOthers": uint32(a.Guests), "givenBack": a.GivenBack, "takenBack": a.TakenBack,
+		"waitReason": orNil(a.WaitReason),
 	}
 }

@@ -218,6 +218,7 @@ type Link struct {
 	// bound to the link and not written.
 	IncomingBytes, MessageBytes, OutgoingBytes int64
 
+	WaitReason   string   // a links.WaitReason
 	WaitsFor     string   // what the link waits for; empty if it does not
 	WaitsForPeer []string // containers, and routers by that word and their ids, that it waits for
 	// WaitsForAddress is the key of the address of what it waits with; empty if it
@@ -247,6 +248,8 @@ type Address struct {
 	Unmatched                            uint64
 	Granted, Guests                      int // credit of other routers, and messages of theirs that wait
 	GivenBack, TakenBack, ToFallback     uint64
+
+	WaitReason string // why senders wait that have no link yet
 }
 
 // A Node is an interior router of the network.

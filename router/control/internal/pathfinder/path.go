@@ -137,6 +137,7 @@ func (t *pathFinder) enter(s *trace.Step, p passage) {
 	}
 	if t.Shared.Table.Changes().Paused(t.name(p).Text) {
 		step.Set(trace.Waits, "its settings are being changed")
+		step.WaitReasons = append(step.WaitReasons, trace.AttachPaused)
 	}
 }
 
@@ -263,7 +264,8 @@ func (t *pathFinder) address(s *trace.Step, a *forward.Address, p passage) {
 	if p.Via != trace.ViaInterior {
 		subscriptions = v.Subscriptions(p.from.Side, goesUp && t.Shared.Table.Beyond.Topics())
 	}
-	if s.Waiting = state.Waiting; state.Full {
+	s.Waiting, s.WaitReasons = state.Waiting, t.waitReasons(a)
+	if state.Full {
 		s.Set(trace.Waits, "the backlog is at its limit, so senders get no credit")
 	}
 	if a.Topic {
@@ -287,6 +289,28 @@ func (t *pathFinder) address(s *trace.Step, a *forward.Address, p passage) {
 		p.Phase = address.PhaseFallback
 		t.addressStep(s, trace.Fallback, t.Shared.Table.Preview(t.name(p), true), p)
 	}
+}
+
+// maxAskedSenders bounds the links of an address that are asked why they wait.
+const maxAskedSenders = 64
+
+// waitReasons returns those of the clients that an address holds back, sorted.
+func (t *pathFinder) waitReasons(a *forward.Address) (reasons []string) {
+	senders, _ := a.WaitingLinks()
+	senders = slices.DeleteFunc(senders, func(r *links.Receiver) bool { return r.Peer().Router })
+	for _, r := range senders[:min(len(senders), maxAskedSenders)] {
+		c := t.connection(r.Conn())
+		if c == nil {
+			continue
+		}
+		c.Driver.Do(func(*transport.Conn) {
+			if reason := r.Status().WaitReason; reason != "" {
+				reasons = append(reasons, string(reason))
+			}
+		})
+	}
+	slices.Sort(reasons)
+	return slices.Compact(reasons)
 }
 
 // reenter returns the message as it enters the mesh again at this router, for another address.

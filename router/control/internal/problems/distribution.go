@@ -79,7 +79,8 @@ func addressSection(name string, d config.Distribution) string {
 	}
 	for text := name; text != ""; attribute = "prefix" {
 		if _, err := address.ParsePattern(text); err == nil && len(text) <= MaxName && utf8.ValidString(text) {
-			return fmt.Sprintf("an address section with %s: %s and distribution: %v%s", attribute, config.Quote(text), d, caution)
+			return fmt.Sprintf("an address section with %s: %s and distribution: %v%s",
+				attribute, config.Quote(text), d, caution)
 		}
 		text = text[:max(strings.LastIndexAny(text[:min(len(text), MaxName+1)], "./"), 0)]
 	}

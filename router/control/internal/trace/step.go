@@ -78,6 +78,9 @@ const (
 // TooSlow is the reason for a Skipped step whose receiver has exceeded its patience.
 const TooSlow = "it is skipped as too slow"
 
+// AttachPaused is the wait reason of senders whose attach is not answered while their address is being changed.
+const AttachPaused = "attach-paused"
+
 // The choices among the steps below a step.
 const (
 	All = "all"
@@ -118,6 +121,9 @@ type Step struct {
 	Unsettled  int     `json:"unsettled,omitempty"`
 	Waiting    int     `json:"waiting,omitempty"`
 	Count      int     `json:"count,omitempty"` // of the receivers that an omitted step stands for, and that would get the message
+
+	// WaitReasons say why the present senders of an address wait, as the management attribute waitReason does.
+	WaitReasons []string `json:"waitReasons,omitempty"`
 
 	Steps []*Step `json:"steps,omitempty"`
 
@@ -165,6 +171,7 @@ func (s *Step) describe() {
 	}
 	add(s.Unsettled > 0, "%d unsettled", s.Unsettled)
 	add(s.Waiting > 0, "%d waiting", s.Waiting)
+	add(len(s.WaitReasons) > 0, "senders wait: %s", strings.Join(s.WaitReasons, " and "))
 	ways := 0
 	for _, below := range s.Steps {
 		if below.Status == Delivered || below.Status == Waits || below.Status == Unknown {

@@ -163,6 +163,7 @@ func encode(v any) string {
 // merge completes a step with what its router has answered.
 func (s *Step) merge(answer *Step) {
 	s.Next, s.Steps, s.Choice, s.Waiting = answer.Next, answer.Steps, answer.Choice, s.Waiting+answer.Waiting
+	s.WaitReasons = answer.WaitReasons
 	if answer.Otherwise != nil {
 		s.Otherwise = answer.Otherwise
 	}

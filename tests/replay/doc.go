@@ -7,6 +7,7 @@
 // the command that replays it. A seed holds for one commit, Go version, architecture and set of build flags.
 //
 //	SEED               any text; 1 by default. If it is empty, Go schedules as usual, on all cores.
+//	GO                 the go command, as in "make test GO=/path/to/go"
 //	SEED_TRACE=1       prints a hash of each bubble's writes to in-memory connections (with -v)
 //	SEED_TRACE=writes  prints every write, so that diff shows where two runs part
 //

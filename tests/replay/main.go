@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,7 +27,8 @@ func main() {
 }
 
 func run(args []string) error {
-	tc, err := findToolchain()
+	goCommand := cmp.Or(os.Getenv("GO"), "go")
+	tc, err := findToolchain(goCommand)
 	if err != nil {
 		return err
 	}
@@ -36,7 +38,7 @@ func run(args []string) error {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 
-	cmd := exec.Command("go", "test", "-trimpath", "-vet=off")
+	cmd := exec.Command(goCommand, "test", "-trimpath", "-vet=off")
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	cgo := "CGO_ENABLED=0"
 	if slices.Contains(args, "-race") {
@@ -69,8 +71,8 @@ func buildFlags(args []string) (flags string) {
 // A toolchain is what "go env" says.
 type toolchain struct{ GOVERSION, GOOS, GOROOT, GOMOD, GOMODCACHE string }
 
-func findToolchain() (tc toolchain, err error) {
-	cmd := exec.Command("go", "env", "-json", "GOVERSION", "GOOS", "GOROOT", "GOMOD", "GOMODCACHE")
+func findToolchain(goCommand string) (tc toolchain, err error) {
+	cmd := exec.Command(goCommand, "env", "-json", "GOVERSION", "GOOS", "GOROOT", "GOMOD", "GOMODCACHE")
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err == nil {

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -22,9 +23,23 @@ func TestUnsuitableToolchains(t *testing.T) {
 	}
 }
 
+func TestUsesTheGivenGoCommand(t *testing.T) {
+	wrapper := filepath.Join(t.TempDir(), "go")
+	if err := os.WriteFile(wrapper, []byte("#!/bin/sh\necho $1 >>\"$0.calls\"; echo {}\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("GO", wrapper)
+	if err := run([]string{"./missing"}); err != nil {
+		t.Fatal(err)
+	}
+	if calls, _ := os.ReadFile(wrapper + ".calls"); string(calls) != "env\ntest\n" {
+		t.Errorf("the command was called for %q, want env and test", calls)
+	}
+}
+
 // Replay falls back with only a notice, which would hide an edit that a patch release has broken.
 func TestEditsFitTheInstalledGo(t *testing.T) {
-	tc, err := findToolchain()
+	tc, err := findToolchain("go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,6 +31,11 @@ var knownFailures = []struct {
 		"TTL/edge-up/*/*/jms/address", "TTL/two-edges/*/*/jms/address", "TTL/two-edges/*/*/jms/handover",
 		"TTL/*-edge*/*/anonymous/jms/filters", "TTL/edge-up/*/anonymous/jms/filters",
 	}},
+	{"other routers go on skipping a shared subscription whose worker has caught up without granting credit", []string{
+		"Patience*/interiors/shared/*/*/window", "Patience*/interiors/shared/*/*/socket",
+		"Patience*/edge-down/shared/*/*/window", "Patience*/edge-down/shared/*/*/socket",
+		"Patience*/*-edge*/shared/*/*/window", "Patience*/*-edge*/shared/*/*/socket",
+	}},
 	{"a multicast waits for the filters of the edge router that has sent it, and is counted twice", []string{
 		"TTL/one-edge/multicast/anonymous/presettled/filters",
 	}},

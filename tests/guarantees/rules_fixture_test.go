@@ -174,7 +174,14 @@ func (f *fixture) block(s *sender) batch {
 }
 
 // fill fills the outgoing link too, so that further messages wait at the address.
-func (f *fixture) fill(s *sender) batch { return f.send(s, 12, 15_000, traits{}) }
+func (f *fixture) fill(s *sender) batch {
+	if f.inMesh() { // near the high mark, an edge router holds messages back from the sibling too
+		return f.send(s, 8, 15_000, traits{})
+	}
+	return f.send(s, 12, 15_000, traits{})
+}
+
+func (f *fixture) inMesh() bool { return len(f.routers) > 1 }
 
 // resume lets the slow receiver catch up.
 func (f *fixture) resume() {

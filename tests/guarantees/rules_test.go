@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"sluice/amqp/messaging"
+	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 	"sluice/tests/harness/rig"
 )
@@ -63,9 +64,6 @@ func TestRules(t *testing.T) {
 	for _, rule := range rules {
 		for i, p := range placements {
 			for f, c := range rule.cells(p) {
-				if f.place == nil && i > 0 {
-					continue
-				}
 				if all || rule.samples(f, c, i) {
 					t.Run(rule.name+"/"+p.name+"/"+f.cellName(c), func(t *testing.T) { f.execute(t, c, rule.run) })
 				}
@@ -75,10 +73,10 @@ func TestRules(t *testing.T) {
 }
 
 // samples reports whether a cell runs by default. A case with a place runs at one router and in one of the meshes.
-// Those with a bottleneck are many more, so only a fifth of them run in a mesh, or with JMS at one router.
+// Those with a bottleneck are many more, so only a tenth of them run in a mesh, or with JMS at one router.
 func (r rule) samples(f fixture, c cell, placement int) bool {
 	draw, meshes := int(crc32.ChecksumIEEE([]byte(r.name+f.cellName(c)))>>1), len(placements)-1
-	chosen := f.place != nil || draw/meshes%5 == 0
+	chosen := f.place != nil || draw/meshes%10 == 0
 	if placement == 0 {
 		return chosen || !f.jms
 	}
@@ -120,8 +118,11 @@ func (r rule) applies(f *fixture, c cell) bool {
 }
 
 func (r rule) configured(p path, at *place) path {
-	p.exchangeAt = p.routers[0]
+	p.exchangeAt = "A"
 	p.configure = func(o *bubble.Options) {
+		if len(p.routers) > 1 { // messages wait on their way to an exchange too, so its address gets the low marks
+			o.Addresses = append(o.Addresses, config.Address{Prefix: "to-jobs"}, config.Address{Prefix: "to-topic"})
+		}
 		withAddressKinds(r.patience)(o)
 		if at != nil && at.configure != nil {
 			at.configure(o)
@@ -202,6 +203,9 @@ func rulePriority(f *fixture) {
 	filler := f.offer(s, 12, 15_000, traits{priority: 9})
 	low, high := f.send(s, 5, 100, traits{priority: 1}), f.send(s, 5, 100, traits{priority: 8})
 	normal, lowAgain := f.send(s, 5, 100, traits{}), f.send(s, 5, 100, traits{priority: 1})
+	if f.inMesh() { // delivery.md#order: messages of different priorities that have credit together may pass each other
+		f.slow.credit = 1
+	}
 	f.resume()
 	f.wantReceived(f.slow.worker, filler, high, normal, low, lowAgain)
 }
@@ -223,7 +227,7 @@ func ruleAbort(f *fixture) {
 	if n, b := f.total(waitingCount), f.total(waitingBytes); n > waiting || b > bytes {
 		f.Errorf("%d messages and %d bytes wait, want at most the %d and %d from before the aborted ones", n, b, waiting, bytes)
 	}
-	f.wantMemoryBelow(2 * highMark)
+	f.wantMemoryBelow(int64(len(f.routers)) * 2 * highMark)
 	f.halfSend(s, 140<<10)
 	s.abortDelivery()
 	s.stallAt = 0
@@ -246,6 +250,9 @@ func ruleSelector(f *fixture) {
 	s := f.newSender()
 	red := f.fill(s)
 	blue := f.send(s, 300, 100, traits{colour: "blue"})
+	if f.inMesh() { // after large messages, another router grants credit for small ones in several rounds
+		f.sleep(propagation)
+	}
 	f.wantOutcomes(blue, messaging.StateAccepted)
 	f.wantReceived(f.healthy, red, blue)
 	f.resume()
@@ -257,7 +264,13 @@ func ruleSelector(f *fixture) {
 func ruleWait(f *fixture) {
 	f.attachReceivers()
 	s := f.newSender()
-	all := f.send(s, 700, 1500, traits{})
+	// flow-control.md#acknowledging-in-batches: 1,000 messages may be on their way to each further router,
+	// or 8 MiB of an anonymous sender at an edge router.
+	count, size := 700+1000*(len(f.routers)-1), 1500
+	if f.anonymous && f.path.routers[0] != "A" {
+		size = 12 << 20 / count
+	}
+	all := f.send(s, count, size, traits{})
 	f.sleep(3 * (patience + sweepInterval))
 	if len(s.backlog) == 0 {
 		f.Errorf("the sender is not held back: %s", f.status())
@@ -317,9 +330,16 @@ func rulePatienceStream(f *fixture) {
 // What departed senders leave behind stays near the high mark, but for one message of each anonymous one. Nothing is
 // dropped for that.
 func ruleHighMark(f *fixture) {
-	const senders, each, size = 20, 4, 15_000
+	const each = 4
+	senders, size, ahead := 20, 15_000, 0
+	if f.inMesh() {
+		// flow-control.md#senders-that-leave: at an edge router, it takes 32 KiB to stop a limited sender.
+		senders, size = 30, 33_000
+		// flow-control.md#self-tuning-windows: a receiver with credit also fills the first window between routers.
+		ahead = max(2<<20, f.multicastWindow())
+	}
 	f.attachReceivers()
-	other := f.worker(f.far, jobs+"/other", 1000, 0)
+	other, another := f.worker(f.far, jobs+"/other", 1000, 0), f.worker(f.far, jobs+"/another", 1000, 0)
 	resident := f.readySender(f.near, "")
 	for range senders {
 		s := f.sender(f.near, f.senderTarget())
@@ -327,23 +347,23 @@ func ruleHighMark(f *fixture) {
 		s.close()
 		f.sleep(tick)
 	}
-	bound := highMark + 2*each*size
+	bound := len(f.routers)*(highMark+2*each*size) + ahead
 	if f.anonymous {
-		bound += (senders - bound/(each*size)) * size
+		bound += max(senders-bound/(each*size), 0) * size
 	}
 	if n := f.total(waitingBytes); n > bound {
 		f.Errorf("%d KiB wait, want at most %d KiB", n>>10, bound>>10)
 	}
 	var kept int64 // for a worker that has it unsettled
-	if f.name == "shared" {
-		kept = int64(len(f.slow.pending) * size)
+	if f.name == "shared" || f.inMesh() {
+		kept = int64(len(f.routers) * len(f.slow.pending) * size)
 	}
-	f.wantMemoryBelow(4*highMark + kept)
+	f.wantMemoryBelow(4*int64(len(f.routers)*highMark+ahead) + kept)
 	sent := f.messages
 
 	// Anonymous links keep serving other addresses, new ones too.
 	f.wantServed(resident, other)
-	f.wantServed(f.readySender(f.near, ""), other)
+	f.wantServed(f.readySender(f.near, ""), another)
 
 	f.resume()
 	for _, m := range sent {

@@ -56,9 +56,7 @@ func (b *strictBroker) serve(d time.Duration) {
 func (b *strictBroker) handle(f amqptest.Frame) {
 	switch strings.Fields(f.Text + " -")[1] {
 	case "begin":
-		begin := amqptest.Begin()
-		begin.HasRemoteChannel, begin.RemoteChannel = true, f.Channel
-		b.Write(amqptest.On(f.Channel, begin))
+		b.Write(beginAnswer(f.Channel))
 	case "attach":
 		var a frames.Attach
 		f.Decode(&a)

@@ -46,15 +46,11 @@ func answer(p *Peer) (list []Frame) {
 	for _, f := range p.All("") {
 		switch _, what, _ := strings.Cut(f.Text, " "); {
 		case strings.HasPrefix(what, "begin"):
-			b := Begin()
-			b.HasRemoteChannel, b.RemoteChannel = true, f.Channel
-			p.Write(On(f.Channel, b))
+			p.Write(beginAnswer(f.Channel))
 		case strings.HasPrefix(what, "attach"):
 			var a frames.Attach
 			f.Decode(&a)
-			a.Role = !a.Role
-			a.HasInitialDeliveryCount = a.Role == amqp.RoleSender
-			p.Write(On(f.Channel, &a))
+			p.Write(On(f.Channel, answerTo(&a)))
 			list = append(list, f)
 		}
 	}
@@ -147,9 +143,7 @@ func TestAutoLink_Refused(t *testing.T) {
 		p := broker(r)
 		p.WantAnything()
 		for channel := range uint16(2) {
-			b := Begin()
-			b.HasRemoteChannel, b.RemoteChannel = true, channel
-			p.Write(On(channel, b))
+			p.Write(beginAnswer(channel))
 		}
 		a := Receiving(r.Outgoing(0).Endpoint().Name(), 0, "")
 		a.Target.Target = &messaging.Target{Address: "there"}
@@ -178,9 +172,7 @@ func TestAutoLink_Unused(t *testing.T) {
 		}})
 		p := broker(r)
 		for i, a := range []*frames.Attach{Receiving(r.Outgoing(0).Endpoint().Name(), 0, ""), Sending(r.Incoming(0).Endpoint().Name(), 0, "")} {
-			b := Begin()
-			b.HasRemoteChannel, b.RemoteChannel = true, uint16(i)
-			p.Write(On(uint16(i), b), On(uint16(i), a))
+			p.Write(beginAnswer(uint16(i)), On(uint16(i), a))
 		}
 		p.WantAnything()
 		p.Write(On(0, Flow(0, 0, 10)))

@@ -135,9 +135,7 @@ func answerLinks(p *Peer) {
 	for _, f := range p.All("") {
 		switch {
 		case strings.Contains(f.Text, "] begin"):
-			b := Begin()
-			b.HasRemoteChannel, b.RemoteChannel = true, f.Channel
-			p.Write(On(f.Channel, b))
+			p.Write(beginAnswer(f.Channel))
 		case strings.Contains(f.Text, "] attach"):
 			a := new(frames.Attach)
 			f.Decode(a)

@@ -156,9 +156,7 @@ func uplinkedWith(t *testing.T, o bubble.Options, offered ...amqp.Symbol) *uplin
 		like(t, l.name, a, capturedAt(t, "E-to-A", l.at))
 		if i == 0 {
 			for ch := range uint16(2) {
-				b := Begin()
-				b.HasRemoteChannel, b.RemoteChannel = true, ch
-				u.p.Write(On(ch, b))
+				u.p.Write(beginAnswer(ch))
 			}
 		}
 		u.answer(l.channel, a, capturedAt(t, "A-to-E", l.answer))
@@ -284,9 +282,7 @@ func TestUplink_Streams(t *testing.T) {
 			u.p.Until("a session", "[2] begin")
 			a := u.attach("a link with plain termini", 2)
 			like(t, "stream", a, capturedAt(t, "E-to-A", 353))
-			b := Begin()
-			b.HasRemoteChannel, b.RemoteChannel = true, 2
-			u.p.Write(On(2, b))
+			u.p.Write(beginAnswer(2))
 			u.answer(2, a, capturedAt(t, "A-to-E", 352))
 			u.p.Write(Frame{Channel: 2, Body: Flow(0, 0, 10)})
 			f := u.p.Until("the message", "[2] transfer handle=0 more")
@@ -314,9 +310,7 @@ func TestUplink_Streams(t *testing.T) {
 			large(out)
 			u.p.Until("a session", "[2] begin")
 			a := u.attach("a link with plain termini", 2)
-			b := Begin()
-			b.HasRemoteChannel, b.RemoteChannel = true, 2
-			u.p.Write(On(2, b), On(2, &frames.Attach{Name: a.Name, Handle: 0, Role: amqp.RoleReceiver, Source: a.Source}),
+			u.p.Write(beginAnswer(2), On(2, &frames.Attach{Name: a.Name, Handle: 0, Role: amqp.RoleReceiver, Source: a.Source}),
 				On(2, &frames.Detach{Handle: 0, Closed: true, Error: amqp.Errorf(amqp.CondNotImplemented, "no")}))
 			u.p.Until("the message goes on the proxy instead", fmt.Sprintf("[0] transfer handle=%d more", h))
 			out.Write(Abort(0))

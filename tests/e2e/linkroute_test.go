@@ -39,9 +39,7 @@ type routed struct {
 func began(broker *Peer) uint16 {
 	broker.T.Helper()
 	f := broker.Want("a routed link has a session of its own", "begin")
-	b := Begin()
-	b.HasRemoteChannel, b.RemoteChannel = true, f.Channel
-	broker.Write(On(f.Channel, b))
+	broker.Write(beginAnswer(f.Channel))
 	return f.Channel
 }
 
@@ -51,6 +49,13 @@ func answerTo(a *frames.Attach) *frames.Attach {
 	r.Role = !a.Role
 	r.HasInitialDeliveryCount = r.Role == amqp.RoleSender
 	return &r
+}
+
+// beginAnswer accepts the session that a router has begun on a channel.
+func beginAnswer(channel uint16) Frame {
+	b := Begin()
+	b.HasRemoteChannel, b.RemoteChannel = true, channel
+	return On(channel, b)
 }
 
 // asks has a client attach a link, of which the broker hears.

@@ -33,9 +33,7 @@ func TestRouteTakesTurns(t *testing.T) {
 		other.Write(Sending("other", 0, "orders"))
 		broker.WantIdle("it has not begun any")
 		answer := func(f Frame) {
-			b := Begin()
-			b.HasRemoteChannel, b.RemoteChannel = true, f.Channel
-			broker.Write(On(f.Channel, b))
+			broker.Write(beginAnswer(f.Channel))
 		}
 		names := func() (list []string) {
 			for _, f := range broker.All("attach") {

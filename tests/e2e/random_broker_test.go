@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
@@ -54,14 +53,8 @@ func (w *trade) fatal(p *Peer, format string, args ...any) {
 
 // key tells which message this is, and checks that it is whole.
 func (w *trade) key(p *Peer, b []byte) string {
-	if i := bytes.Index(b, []byte("\x00\x53\x77")); i > 0 {
-		b = b[i:]
-	}
-	parts := bytes.SplitN(decoded(w.t, b).Body.([]byte), []byte(":"), 3)
-	var size int
-	fmt.Sscan(string(parts[1]), &size)
-	key := string(parts[0])
-	if !w.sent[key] || !bytes.Equal(b, numbered(key, size)) {
+	key, whole := numberedKey(w.t, b)
+	if !w.sent[key] || !whole {
 		w.fatal(p, "message %q of %d bytes is not what was sent", key, len(b))
 	}
 	return key
@@ -150,10 +143,8 @@ func (b *queueBroker) heard(f Frame) {
 	code, _, _ := frames.PeekPerformative(f.Raw)
 	switch code {
 	case frames.PerformativeBegin:
-		a := Begin()
-		a.HasRemoteChannel, a.RemoteChannel = true, f.Channel
 		b.next[f.Channel] = 0
-		b.p.Write(On(f.Channel, a))
+		b.p.Write(beginAnswer(f.Channel))
 	case frames.PerformativeEnd:
 		for _, l := range b.all() {
 			if l.channel == f.Channel {

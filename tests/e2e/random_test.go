@@ -22,6 +22,18 @@ func numbered(key string, size int) []byte {
 	return Message(fmt.Appendf(nil, "%s:%d:%s", key, size, bytes.Repeat([]byte{byte(size)}, size)))
 }
 
+// numberedKey returns the key of such a message, and whether the rest is unchanged.
+func numberedKey(t *testing.T, b []byte) (key string, whole bool) {
+	if i := bytes.Index(b, []byte(amqpValue)); i > 0 {
+		b = b[i:] // a header that counts failures
+	}
+	parts := bytes.SplitN(decoded(t, b).Body.([]byte), []byte(":"), 3)
+	var size int
+	fmt.Sscan(string(parts[1]), &size)
+	key = string(parts[0])
+	return key, bytes.Equal(b, numbered(key, size))
+}
+
 // randomSender sends what it has credit for, and knows what it is owed.
 type randomSender struct {
 	*world
@@ -275,18 +287,10 @@ func (r *randomReceiver) read() {
 }
 
 func (r *randomReceiver) complete(f Frame) {
-	b := r.current
-	if i := bytes.Index(b, []byte("\x00\x53\x77")); i > 0 {
-		b = b[i:] // a header that counts failures
-	}
-	m := decoded(r.t, b)
-	parts := bytes.SplitN(m.Body.([]byte), []byte(":"), 3)
-	var size int
-	fmt.Sscan(string(parts[1]), &size)
-	key := string(parts[0])
+	key, whole := numberedKey(r.t, r.current)
 	r.note("%s has %s as %d, settled %v", r.name, key, r.id, r.settled)
-	if !r.sent[key] || !bytes.Equal(b, numbered(key, size)) {
-		r.fatal(r.p, "%s: message %q of %d bytes is not what was sent", r.name, key, len(b))
+	if !r.sent[key] || !whole {
+		r.fatal(r.p, "%s: message %q of %d bytes is not what was sent", r.name, key, len(r.current))
 	}
 	if r.seen[key]++; !r.multi && !r.redo && r.seen[key] > 1 {
 		r.fatal(r.p, "%s: %s arrived twice", r.name, key)

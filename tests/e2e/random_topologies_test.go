@@ -13,13 +13,13 @@ type randomCable struct {
 	cable *bubble.Cable // nil while it is broken
 }
 
-func (w *world) toggle(c *randomCable) {
+func (c *randomCable) toggle(note func(string, ...any)) {
 	if c.cable == nil {
-		w.note("%s connects", c.name)
+		note("%s connects", c.name)
 		c.cable = c.join()
 		return
 	}
-	w.note("%s breaks", c.name)
+	note("%s breaks", c.name)
 	c.cable.Cut()
 	c.cable = nil
 }
@@ -69,7 +69,7 @@ func (w *world) play(m *bubble.Mesh, cables []*randomCable) {
 	connectAll := func() {
 		for _, c := range cables {
 			if c.cable == nil {
-				w.toggle(c)
+				c.toggle(w.note)
 			}
 		}
 		m.Settle()
@@ -93,7 +93,7 @@ func (w *world) play(m *bubble.Mesh, cables []*randomCable) {
 		case n < 2:
 			wait(w.rnd.Intn(3))
 		case n == 2 && len(cables) > 0:
-			w.toggle(cables[w.rnd.Intn(len(cables))])
+			cables[w.rnd.Intn(len(cables))].toggle(w.note)
 		case w.rnd.Intn(2) == 0:
 			senders[w.rnd.Intn(3)].step()
 		default:

@@ -13,24 +13,10 @@ import (
 	"sluice/tests/harness/bubble"
 )
 
-// A span is where two routers are connected, most of the time.
-type span struct {
-	name  string
-	join  func() *bubble.Cable
-	cable *bubble.Cable // nil while they are not
-}
-
-// turn breaks the connection, or makes it again.
-func (s *span) turn(w *crowd) {
+// toggle breaks a connection between routers, or makes it again.
+func (w *crowd) toggle(c *randomCable) {
 	w.shake()
-	if s.cable == nil {
-		w.note("%s connect again", s.name)
-		s.cable = s.join()
-	} else {
-		w.note("%s lose their connection", s.name)
-		s.cable.Cut()
-		s.cable = nil
-	}
+	c.toggle(w.note)
 }
 
 // shake notes which messages are on their way while connections between routers change.
@@ -56,35 +42,35 @@ func (m *parcel) over() bool {
 }
 
 // A mesh is a line or a ring of two or three interior routers, and up to two edge routers.
-func (w *crowd) build(m *bubble.Mesh, o bubble.Options) (spans []*span, routers []*bubble.Router) {
+func (w *crowd) build(m *bubble.Mesh, o bubble.Options) (cables []*randomCable, routers []*bubble.Router) {
 	ids := []string{"A", "B", "C"}[:2+w.rnd.Intn(2)]
 	for i, id := range ids {
 		routers = append(routers, m.Add(o, id))
 		if i > 0 {
-			spans = append(spans, &span{name: ids[i-1] + " and " + id, join: func() *bubble.Cable { return m.Join(ids[i-1], id, 1) }})
+			cables = append(cables, &randomCable{name: ids[i-1] + " and " + id, join: func() *bubble.Cable { return m.Join(ids[i-1], id, 1) }})
 		}
 	}
 	if len(ids) == 3 && w.rnd.Intn(2) == 0 {
-		spans = append(spans, &span{name: "C and A", join: func() *bubble.Cable { return m.Join("C", "A", 1) }})
+		cables = append(cables, &randomCable{name: "C and A", join: func() *bubble.Cable { return m.Join("C", "A", 1) }})
 	}
 	for _, id := range []string{"E", "F"}[:w.rnd.Intn(3)] {
 		e, to := m.AddEdge(o, id), routers[w.rnd.Intn(len(ids))]
 		routers = append(routers, e)
-		spans = append(spans, &span{name: id + " and " + to.ID, join: func() *bubble.Cable { return e.Join(to) }})
+		cables = append(cables, &randomCable{name: id + " and " + to.ID, join: func() *bubble.Cable { return e.Join(to) }})
 	}
-	for _, s := range spans {
+	for _, s := range cables {
 		w.note("%s connect", s.name)
 		s.cable = s.join()
 	}
 	m.Settle()
-	return spans, routers
+	return cables, routers
 }
 
 func randomMeshRuns(t *testing.T, c config.Address, seed int64) {
 	w, o := newCrowd(t, c, seed)
 	w.mesh = true
 	m := bubble.NewMesh(t, o)
-	spans, routers := w.build(m, o)
+	cables, routers := w.build(m, o)
 	lossy := w.rnd.Intn(3) == 0
 	w.gather(c, func() *bubble.Router {
 		r := routers[w.rnd.Intn(len(routers))]
@@ -107,9 +93,9 @@ func randomMeshRuns(t *testing.T, c config.Address, seed int64) {
 			if !lossy {
 				continue
 			}
-			spans[w.rnd.Intn(len(spans))].turn(w)
+			w.toggle(cables[w.rnd.Intn(len(cables))])
 			w.calm = time.Now().Add(time.Hour)
-			if !slices.ContainsFunc(spans, func(s *span) bool { return s.cable == nil }) {
+			if !slices.ContainsFunc(cables, func(s *randomCable) bool { return s.cable == nil }) {
 				w.calm = time.Now().Add(3 * time.Second)
 			}
 		case 3:
@@ -120,9 +106,9 @@ func randomMeshRuns(t *testing.T, c config.Address, seed int64) {
 			w.step()
 		}
 	}
-	for _, s := range spans {
+	for _, s := range cables {
 		if s.cable == nil {
-			s.turn(w)
+			w.toggle(s)
 		}
 	}
 	m.Settle()

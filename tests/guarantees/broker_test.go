@@ -44,11 +44,7 @@ func (b *broker) addProducer(l *link) {
 		b.wake.Broadcast()
 		l.settle(d, messaging.Accepted)
 	}
-	l.onChange = func() {
-		if l.credit() <= b.credit/2 {
-			l.grant(b.credit, false)
-		}
-	}
+	l.onChange = func() { l.topUp(b.credit) }
 }
 
 func (b *broker) addConsumer(l *link) {

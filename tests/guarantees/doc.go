@@ -17,7 +17,7 @@
 //
 // A new reason for messages to wait belongs in places (rules_places_test.go).
 //
-// TestRandom runs seeded sequences of the same events; -seeds sets how many.
+// TestRandom runs seeded sequences of the matrix's events, on each path and at many sites; -seeds sets how many.
 //
 // TestMixed combines all features. Each seed draws a plan (mixed_features_test.go): a topology,
 // kinds of addresses, messages, slow clients and faults. A phase without faults ends the run.

@@ -92,6 +92,13 @@ func (l *link) grant(credit int, drain bool) {
 	l.sendFlow()
 }
 
+// topUp restores the credit of a receiving link once half of it is used.
+func (l *link) topUp(credit int) {
+	if l.credit() <= credit/2 {
+		l.grant(credit, false)
+	}
+}
+
 func (l *link) sendFlow() {
 	if !l.open() {
 		return

@@ -78,11 +78,7 @@ func (m *mixed) connectBank(at *bubble.Router) {
 			return
 		}
 		l.onBytes = func(d delivery, payload []byte) { l.settle(d, b.handle(m.run, d.state, payload)) }
-		l.onChange = func() {
-			if l.credit() <= brokerCredit/2 {
-				l.grant(brokerCredit, false)
-			}
-		}
+		l.onChange = func() { l.topUp(brokerCredit) }
 	}
 }
 

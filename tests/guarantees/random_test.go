@@ -4,8 +4,12 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
+
+	"sluice/router/control/config"
+	"sluice/tests/raw"
 )
 
 var seeds = flag.Int("seeds", 2, "number of random sequences for each cell")
@@ -14,15 +18,21 @@ func TestRandom(t *testing.T) {
 	for seed := range *seeds {
 		for i, c := range cells(small, streamed) {
 			t.Run(fmt.Sprintf("Seed%d/%s", seed, c.name()), func(t *testing.T) {
-				execute(t, c, func(r *run) { randomEvents(r, rand.New(rand.NewPCG(uint64(seed), uint64(i)))) })
+				execute(t, c, func(r *run) { randomOnPath(r, rand.New(rand.NewPCG(uint64(seed), uint64(i)))) })
+			})
+		}
+		for i, d := range []config.Distribution{config.Balanced, config.Closest} {
+			t.Run(fmt.Sprintf("Seed%d/sites/%v", seed, d), func(t *testing.T) {
+				executeAtSites(t, 4, 8, d, func(r *run, hubs, sites []site) {
+					randomAtSites(r, rand.New(rand.NewPCG(uint64(seed), uint64(i))), append(sites, hubs...))
+				})
 			})
 		}
 	}
 }
 
-// randomEvents has clients come and go cleanly at both ends. One receiver stays
-// throughout, so the ledger must show every message as delivered.
-func randomEvents(r *run, rng *rand.Rand) {
+// randomOnPath has clients at both ends of a path, and may shut one end down.
+func randomOnPath(r *run, rng *rand.Rand) {
 	ends := []site{r.near, r.far}
 	home := rng.IntN(2)
 	address := jobs
@@ -32,14 +42,50 @@ func randomEvents(r *run, rng *rand.Rand) {
 	} else {
 		r.logf("%s stays", r.worker(ends[home], address, 1, r.jobTime()).conn.name)
 	}
-	senders := []*sender{r.readySender(r.near, address), r.readySender(r.far, address)}
+	randomEvents(r, rng, 25, address, ends, []string{address, address})
+	if len(r.routers) > 1 && r.path.broker == nil && rng.IntN(3) == 0 {
+		// No worker may hold up the shutdown until its timeout.
+		for _, w := range r.workers {
+			w.jobTime /= 10
+		}
+		r.logf("router %s shuts down", ends[1-home].router.ID)
+		r.shutDown(ends[1-home])
+	}
+}
+
+// randomAtSites has clients at many routers, some of them anonymous. Debug builds also check the sums and
+// thresholds of the routers at each event.
+func randomAtSites(r *run, rng *rand.Rand, sites []site) {
+	r.worker(pick(rng, sites), jobs, pick(rng, []int{1, 3, 50}), pick(rng, []time.Duration{0, time.Millisecond, r.jobTime()}))
+	r.sleep(propagation)
+	var targets []string
+	for range sites {
+		targets = append(targets, pick(rng, []string{"", jobs, jobs, jobs}))
+	}
+	randomEvents(r, rng, 130, jobs, sites, targets)
+	r.await(timeout, "all outcomes", func() bool {
+		return !slices.ContainsFunc(r.senders, func(s *sender) bool { return s.waiting() || len(s.backlog) > 0 })
+	})
+}
+
+// randomEvents has clients of an address come and go cleanly, beside a lasting sender at each end, whose links have the
+// targets. The caller's receiver stays throughout, so the ledger must show every message as delivered.
+func randomEvents(r *run, rng *rand.Rand, events int, address string, ends []site, targets []string) {
+	var senders []*sender
+	for i, at := range ends {
+		senders = append(senders, r.readySender(at, targets[i]))
+	}
 	var visitors []*worker
-	for range 25 {
-		end, burst := rng.IntN(2), 1+rng.IntN(bySize(r, 50, 3))
+	for range events {
+		end, burst := rng.IntN(len(ends)), 1+rng.IntN(bySize(r, 50, 3))
 		switch event := rng.IntN(12); {
 		case event < 3:
 			priority := pick(rng, []uint8{4, 4, 9})
-			senders[end].sendWith(burst, withPriority(priority))
+			m := withPriority(priority)
+			if targets[end] == "" {
+				m.Properties = raw.To(address).Properties
+			}
+			senders[end].sendWith(burst, m)
 			r.logf("%s sends %d with priority %d", senders[end].conn.name, burst, priority)
 		case event == 3:
 			s := r.sender(ends[end], address)
@@ -69,14 +115,6 @@ func randomEvents(r *run, rng *rand.Rand) {
 			r.sleep(time.Second)
 		}
 		r.sleep(pick(rng, []time.Duration{0, 1, 30, 200}) * time.Millisecond)
-	}
-	if len(r.routers) > 1 && r.path.broker == nil && rng.IntN(3) == 0 {
-		// No worker may hold up the shutdown until its timeout.
-		for _, w := range r.workers {
-			w.jobTime /= 10
-		}
-		r.logf("router %s shuts down", ends[1-home].router.ID)
-		r.shutDown(ends[1-home])
 	}
 }
 

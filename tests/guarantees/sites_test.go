@@ -2,7 +2,6 @@ package guarantees
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
-	"sluice/tests/raw"
 )
 
 // executeAtSites runs a scenario at a line of interior routers, with edge routers at the first.
@@ -61,62 +59,6 @@ func TestSites_TakeTurns(t *testing.T) {
 						r.Errorf("%s has had %d of 400 messages, want 50", s.name, n)
 					}
 				}
-			})
-		})
-	}
-}
-
-// Whatever many sites send and serve, and whichever workers come and go, every message is delivered. Debug builds
-// also check the sums and thresholds of the routers at each event.
-func TestSites_Random(t *testing.T) {
-	for seed := max(*mixedFirst, 0); seed < max(*mixedFirst, 0)+max(*mixedSeeds, 4); seed++ {
-		t.Run(fmt.Sprint("Seed", seed), func(t *testing.T) {
-			rng := rand.New(rand.NewPCG(uint64(seed), 0))
-			d := []config.Distribution{config.Balanced, config.Closest}[seed%2]
-			executeAtSites(t, 4, 8, d, func(r *run, hubs, sites []site) {
-				all := append(sites, hubs...)
-				hire := func() *worker {
-					jobTime := []time.Duration{0, time.Millisecond, 20 * time.Millisecond}[rng.IntN(3)]
-					return r.worker(all[rng.IntN(len(all))], jobs, []int{1, 3, 50}[rng.IntN(3)], jobTime)
-				}
-				hire()
-				r.sleep(propagation)
-				var visitors []*worker
-				anonymous := map[*sender]bool{}
-				for _, at := range all {
-					if rng.IntN(4) == 0 {
-						anonymous[r.readySender(at, "")] = true
-					} else {
-						r.readySender(at, jobs)
-					}
-				}
-				for range 60 {
-					switch s := r.senders[rng.IntN(len(r.senders))]; rng.IntN(8) {
-					case 0:
-						visitors = append(visitors, hire())
-					case 1:
-						if len(visitors) > 0 {
-							visitors[0].become(leaving)
-							visitors = visitors[1:]
-						}
-					default:
-						m := new(messaging.Message)
-						if anonymous[s] {
-							m = raw.To(jobs)
-						}
-						m.Header = withPriority([]uint8{4, 4, 4, 9}[rng.IntN(4)]).Header
-						s.sendWith(1+rng.IntN(20), m)
-					}
-					r.sleep(time.Duration(rng.IntN(3)*rng.IntN(30)) * time.Millisecond)
-				}
-				r.await(timeout, "all outcomes", func() bool {
-					for _, s := range r.senders {
-						if s.waiting() || len(s.backlog) > 0 {
-							return false
-						}
-					}
-					return true
-				})
 			})
 		})
 	}

@@ -21,15 +21,11 @@ var knownFailures = []struct {
 	reason string
 	cells  []string
 }{
-	{"a ttl does not run out while an address is paused", []string{
-		"TTL/*/*/*/*/reattach",
-		"TTL/one-*/*/*/*settled/handover", "TTL/edge-up/*/*/*settled/handover", "TTL/edge-up/*/direct/jms/handover",
-	}},
-	{"a ttl runs out in a publish backlog only when that gets a turn", []string{"TTL/*/*/*/*/publish"}},
 	{"a non-persistent JMS message that expires at another router is not counted", []string{
 		"TTL/interiors/topic/*/jms/address", "TTL/edge-down/topic/*/jms/address", "TTL/one-edge/topic/anonymous/jms/address",
 		"TTL/edge-up/*/*/jms/address", "TTL/two-edges/*/*/jms/address", "TTL/two-edges/*/*/jms/handover",
 		"TTL/*-edge*/*/anonymous/jms/filters", "TTL/edge-up/*/anonymous/jms/filters",
+		"TTL/edge-up/*/*/jms/publish", "TTL/two-edges/*/*/jms/publish", "TTL/interiors/multicast/*/jms/handover",
 	}},
 	{"other routers go on skipping a shared subscription whose worker has caught up without granting credit", []string{
 		"Patience*/interiors/shared/*/*/window", "Patience*/interiors/shared/*/*/socket",

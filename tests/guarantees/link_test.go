@@ -2,6 +2,7 @@ package guarantees
 
 import (
 	"encoding/binary"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -72,6 +73,13 @@ func (l *link) close() {
 		l.conn.send(l.session.channel, &frames.Detach{Handle: l.handle, Closed: true})
 	}
 	l.conn.close()
+}
+
+// detach ends a client's link, and leaves its connection open.
+func (l *link) detach() {
+	l.conn.send(l.session.channel, &frames.Detach{Handle: l.handle, Closed: true})
+	maps.DeleteFunc(l.session.links, func(_ uint32, other *link) bool { return other == l })
+	l.ended, l.endedAt = true, time.Now()
 }
 
 func (l *link) end(cause *amqp.Error) {

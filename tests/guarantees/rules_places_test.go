@@ -30,12 +30,16 @@ type place struct {
 // holdTime is below the timeouts of an attach, a handover and an outage.
 const holdTime = 6 * time.Second
 
-const brokerQueue = "queue"
+const (
+	brokerQueue = "queue"
+	brokerTopic = topic + "/queue"
+)
 
 var (
-	linkRouted = []addressKind{{name: "link-route", target: brokerQueue}}
-	waypoint   = []addressKind{{name: "waypoint", target: brokerQueue}}
-	autoLinked = []addressKind{{name: "auto-link", target: brokerQueue}}
+	linkRouted      = []addressKind{{name: "link-route", target: brokerQueue}}
+	waypoint        = []addressKind{{name: "waypoint", target: brokerQueue}}
+	autoLinked      = []addressKind{{name: "auto-link", target: brokerQueue}}
+	multicastLinked = []addressKind{{name: "multicast", target: brokerTopic, fansOut: true}}
 )
 
 var places = []*place{
@@ -59,10 +63,17 @@ var places = []*place{
 		name: "reattach", kinds: kindsNamed("balanced", "topic"), attach: attachWorker, hold: pauseAddress,
 		takes: anonymousOnly,
 	},
-	// The same section: an address changes by itself unless a client of that router is attached to it.
+	// The same section: an address changes by itself unless a client is attached at that router or its edge routers.
 	{
 		name: "handover", kinds: autoLinked, configure: withAutoLink, attach: attachBroker, hold: beginHandover,
-		takes: func(f *fixture, c cell) bool { return f.anonymous || c.path.hops() > 0 },
+		takes: func(f *fixture, c cell) bool {
+			return f.anonymous || c.path.hops() > 0 && c.path.name != "edge-up"
+		},
+	},
+	// A multicast needs no credit from another interior router, so it waits there and not at the sender's.
+	{
+		name: "handover", kinds: multicastLinked, configure: withAutoLink, attach: attachBroker, hold: beginHandover,
+		takes: func(_ *fixture, c cell) bool { return c.path.name == "interiors" },
 	},
 	// subscriptions.md#slow-filters
 	{
@@ -90,7 +101,10 @@ func withLinkRoute(o *bubble.Options) {
 }
 
 func withAutoLink(o *bubble.Options) {
-	o.AutoLinks = []config.AutoLink{{Address: brokerQueue, ContainerID: brokerID}}
+	o.AutoLinks = []config.AutoLink{
+		{Address: brokerQueue, ContainerID: brokerID},
+		{Address: brokerTopic, ContainerID: brokerID},
+	}
 }
 
 func withWaypoint(o *bubble.Options) {
@@ -155,12 +169,14 @@ func pauseAddress(f *fixture) (release func()) {
 // beginHandover changes the address at the broker's router, which then waits for its auto-link to attach again.
 func beginHandover(f *fixture) (release func()) {
 	release = freezeBroker(f)
-	f.unlocked(func() { f.far.router.ReloadWith(config.Address{Prefix: brokerQueue, Distribution: config.Closest}) })
+	changed := config.Address{Prefix: f.addressKind.target, Distribution: config.Closest}
+	f.unlocked(func() { f.far.router.ReloadWith(changed) })
 	f.sleep(tick)
 	return release
 }
 
-// occupyEvaluators books holdTime of filter work for another client of each router. Real filters would take as much CPU.
+// occupyEvaluators books holdTime of filter work for another client of each router, which real filters would
+// have to spend in CPU time.
 func occupyEvaluators(f *fixture) (release func()) {
 	const name, stepTime = "busy", 4 * time.Nanosecond
 	for _, r := range f.routers {

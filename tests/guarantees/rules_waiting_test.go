@@ -32,12 +32,24 @@ func waitingAbort(f *fixture) {
 	s := senders[0]
 	first := f.send(s, 5, 100, traits{})
 	f.baseMemory = buffers.InUse()
-	for _, departing := range senders[1:] { // an abort frame would wait behind the paused stream
+	before := f.undelivered()
+	for _, departing := range senders[1:] {
 		f.halfSend(departing, part)
-		departing.close()
 	}
-	f.sleep(sweepInterval + tick)
-	f.wantMemoryBelow(part)
+	// These end their links, since an abort frame would wait behind the paused stream.
+	senders[1].close()
+	for _, departing := range senders[2:] {
+		departing.detach()
+	}
+	f.sleep(tick)
+	if left := f.undelivered() - before; left > 0 {
+		f.Errorf("%d bytes of aborted messages still wait", left)
+	}
+	for _, departing := range senders[2:] {
+		departing.close() // which frees the read buffer
+	}
+	f.sleep(sweepInterval)
+	f.wantMemoryBelow(int64(len(f.routers)) * part) // the read buffers between routers have grown
 	f.halfSend(s, part)
 	s.abortDelivery()
 	s.stallAt = 0
@@ -45,6 +57,16 @@ func waitingAbort(f *fixture) {
 	f.endWait()
 	f.wantArrived(first, last)
 	f.wantOutcomes(last, messaging.StateAccepted)
+}
+
+// undelivered is how many bytes the senders' links have waiting in their router, also after they have ended.
+func (f *fixture) undelivered() (bytes int64) {
+	f.unlocked(func() {
+		for i := range f.near.router.Incomings() {
+			bytes += f.near.router.Incoming(i).Undelivered()
+		}
+	})
+	return bytes
 }
 
 // Messages keep their order whatever their sizes, and later ones do not overtake those that wait (delivery.md#order).

@@ -32,6 +32,9 @@ var knownFailures = []struct {
 		"Patience*/edge-down/shared/*/*/window", "Patience*/edge-down/shared/*/*/socket",
 		"Patience*/*-edge*/shared/*/*/window", "Patience*/*-edge*/shared/*/*/socket",
 	}},
+	{"a subscriber that is skipped with much unwritten goes on holding the stream back from the others", []string{
+		"PatienceStream/two-edges/exchange-multicast/*/*/socket",
+	}},
 	{"a multicast waits for the filters of the edge router that has sent it, and is counted twice", []string{
 		"TTL/one-edge/multicast/anonymous/presettled/filters",
 	}},

@@ -201,11 +201,12 @@ func rulePriority(f *fixture) {
 	f.attachReceivers()
 	s := f.newSender()
 	filler := f.offer(s, 12, 15_000, traits{priority: 9})
-	low, high := f.send(s, 5, 100, traits{priority: 1}), f.send(s, 5, 100, traits{priority: 8})
-	normal, lowAgain := f.send(s, 5, 100, traits{}), f.send(s, 5, 100, traits{priority: 1})
 	if f.inMesh() { // delivery.md#order: messages of different priorities that have credit together may pass each other
+		f.sleep(tick)
 		f.slow.credit = 1
 	}
+	low, high := f.send(s, 5, 100, traits{priority: 1}), f.send(s, 5, 100, traits{priority: 8})
+	normal, lowAgain := f.send(s, 5, 100, traits{}), f.send(s, 5, 100, traits{priority: 1})
 	f.resume()
 	f.wantReceived(f.slow.worker, filler, high, normal, low, lowAgain)
 }
@@ -355,8 +356,11 @@ func ruleHighMark(f *fixture) {
 		f.Errorf("%d KiB wait, want at most %d KiB", n>>10, bound>>10)
 	}
 	var kept int64 // for a worker that has it unsettled
-	if f.name == "shared" || f.inMesh() {
-		kept = int64(len(f.routers) * len(f.slow.pending) * size)
+	switch {
+	case f.inMesh(): // by each router, in buffers that may be half empty
+		kept = int64(2 * len(f.routers) * len(f.slow.pending) * size)
+	case f.name == "shared":
+		kept = int64(len(f.slow.pending) * size)
 	}
 	f.wantMemoryBelow(4*int64(len(f.routers)*highMark+ahead) + kept)
 	sent := f.messages

@@ -58,37 +58,37 @@ type Receiver struct {
 	boundAt       int64       // clock.Now
 
 	// Stage one (receiver_stage.go).
-	holds   int32 // accounts over their high mark that hold this link
-	unbound bool  // the current message has no destination, and may not grow until it has one
 	backlog transport.Backlog[waitingFrame]
 	queued  int64 // messages that begin in backlog
+	holds   int32 // accounts over their high mark that hold this link
+	unbound bool  // the current message has no destination, and may not grow until it has one
 
 	// Messages (receiver_message.go).
+	chosen   bool // the next one begins a trace
+	deferred bool // EndBatch will be called
+	withheld bool // the link has ended, and its batch waits (fence.go)
 	current  current
 	fronts   *fronts     // how whole messages from a sluice router have begun
 	batch    []*Delivery // what has arrived, and will be forwarded when the batch ends
 	run      *Delivery   // the last of them, if the next message may join it
 	untraced uint64      // messages until one begins a trace (trail.go); 0 if that is not known yet
-	chosen   bool        // the next one does
-	deferred bool        // EndBatch will be called
-	withheld bool        // the link has ended, and its batch waits (fence.go)
 
 	signals *signals // nil until the link has brought an ordered stream
 
 	// Credit (receiver_credit.go).
 	credit   transport.IncomingCredit
 	stop     stopState
-	draining bool    // the peer has been asked to give its credit up
-	most     int64   // the link's capacity now
-	growth   int64   // bytes by which its window exceeds LinkBytes now
-	tuning   *tuning // of both (capacity.go)
+	draining bool        // the peer has been asked to give its credit up
+	wants    atomic.Bool // credit could not be granted, and is asked for again when open or bytes fall
+	most     int64       // the link's capacity now
+	growth   int64       // bytes by which its window exceeds LinkBytes now
+	tuning   *tuning     // of both (capacity.go)
 	size     SizeEstimate
 	metered  *metered // nil unless the address decides the credit (meter.go)
 	// What has arrived and is under way. Other connections count it down.
 	open    atomic.Int64 // deliveries undelivered or unsettled
 	bytes   atomic.Int64 // of deliveries that have not left
 	weighed int64        // of open, those that count as memory of the connection
-	wants   atomic.Bool  // credit could not be granted, and is asked for again when they fall
 	// What has arrived in the batch at hand. It is added to them when the batch ends.
 	newOpen, newBytes int64
 

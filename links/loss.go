@@ -25,9 +25,11 @@ func (d *Delivery) SenderResends() bool {
 // report counts a copy that is not tried again, and tells its sender the outcome. That is nil if there is none.
 func (c *Copy) report(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryState) {
 	var v settle.Verdict
-	if outcome != nil && outcome.Kind == messaging.StateAccepted {
+	switch {
+	case outcome == nil && c.told == messaging.StateNone: // as for every message that is sent settled
+	case outcome != nil && outcome.Kind == messaging.StateAccepted:
 		v.Report = c.awaitsOutcome()
-	} else {
+	default:
 		v = settle.OnEnd(c.ending(e), outcome)
 	}
 	if outcome == nil {

@@ -37,7 +37,7 @@ func (x anycast) forward(a *Address, d *links.Delivery, by *transport.Conn) {
 		if d.Shares() > 0 {
 			d = a.branch(d, by)
 		}
-		goes := true
+		var goes bool
 		if s.takesSeveral(d) {
 			goes = x.bindRun(a, q, d, s, by) != nil
 		} else {

@@ -304,3 +304,21 @@ func TestWaitReasons(t *testing.T) {
 		}))
 	}
 }
+
+// An anonymous link has no address of its own, so management shows that of its pending message.
+func TestPendingMessageNamesItsAddress(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{AutoLinks: []config.AutoLink{{Address: "q", Connection: "b"}}})
+		newJMSProducer(r).send("q", "0")
+		time.Sleep(12 * time.Second) // until the message is overdue
+		var got []string
+		for _, id := range r.Inside().Links() {
+			l, _ := r.Inside().Link(id)
+			got = append(got, l.WaitsForAddress)
+		}
+		if !slices.Contains(got, "M0q") {
+			t.Errorf("links wait for %q", got)
+		}
+		newStoringBroker(r, false).wantStored(t, "q", "0")
+	})(t)
+}

@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/internal/problems"
 	"sluice/router/forward"
+	"sluice/router/internal/forwarding/pending"
 )
 
 const (
@@ -190,11 +192,17 @@ func (st *State) addressOf(key string) *forward.Address {
 
 // key returns the key of the address of a link, or of what it holds: a link between
 // routers has no address of its own.
-func (k *knownLink) key() string {
-	if a, is := k.tally.Of.(*forward.Address); is && k.address == "" {
+func (k *knownLink) key() string { return cmp.Or(k.address, keyAt(k.tally.Of)) }
+
+// keyAt returns the key of the address for which a message waits at a place. It is empty for nil.
+func keyAt(place links.Address) string {
+	if a, ok := place.(*forward.Address); ok {
 		return a.Key
 	}
-	return k.address
+	if name, ok := pending.AddressOf(place); ok {
+		return "M0" + name
+	}
+	return ""
 }
 
 // Links are the numbers of the links of connections with peers.

@@ -1,11 +1,11 @@
 package live
 
 import (
+	"cmp"
 	"time"
 
 	"sluice/amqp/clock"
 	"sluice/links"
-	"sluice/router/forward"
 )
 
 // The values of links.StreamWait.Cause that are told apart here.
@@ -33,10 +33,7 @@ func (k *knownLink) streamStalled(now time.Time) bool {
 
 // streamWaitOf is called with looking held.
 func (st *State) streamWaitOf(k *knownLink) streamWait {
-	w := streamWait{cause: k.stream.Cause, key: k.key()}
-	if a, ok := k.stream.At.(*forward.Address); ok {
-		w.key = a.Key
-	}
+	w := streamWait{cause: k.stream.Cause, key: cmp.Or(keyAt(k.stream.At), k.key())}
 	if out := k.stream.Link; out != nil {
 		w.peer = st.connectionOf(out)
 	}

@@ -184,10 +184,10 @@ func (c *Copy) stopReading(by *transport.Conn, e copyEvent) {
 			d.from.countDeparted(by, n, bytes)
 		}
 	}
-	c.account.letGo(d.from, by)
 	if c.countsWritten() {
-		c.uncharge(by)
+		c.uncharge(by) // first, or the sender's next frame could have it held again
 	}
+	c.account.letGo(d.from, by)
 }
 
 // streamEnded tells those who wait for a message of several frames that its copy is written no further.

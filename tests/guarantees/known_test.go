@@ -21,22 +21,10 @@ var knownFailures = []struct {
 	reason string
 	cells  []string
 }{
-	{"a non-persistent JMS message that expires at another router is not counted", []string{
-		"TTL/interiors/topic/*/jms/address", "TTL/edge-down/topic/*/jms/address", "TTL/one-edge/topic/anonymous/jms/address",
-		"TTL/edge-up/*/*/jms/address", "TTL/two-edges/*/*/jms/address", "TTL/two-edges/*/*/jms/handover",
-		"TTL/*-edge*/*/anonymous/jms/filters", "TTL/edge-up/*/anonymous/jms/filters",
-		"TTL/edge-up/*/*/jms/publish", "TTL/two-edges/*/*/jms/publish", "TTL/interiors/multicast/*/jms/handover",
-	}},
 	{"other routers go on skipping a shared subscription whose worker has caught up without granting credit", []string{
 		"Patience*/interiors/shared/*/*/window", "Patience*/interiors/shared/*/*/socket",
 		"Patience*/edge-down/shared/*/*/window", "Patience*/edge-down/shared/*/*/socket",
 		"Patience*/*-edge*/shared/*/*/window", "Patience*/*-edge*/shared/*/*/socket",
-	}},
-	{"a subscriber that is skipped with much unwritten goes on holding the stream back from the others", []string{
-		"PatienceStream/two-edges/exchange-multicast/*/*/socket",
-	}},
-	{"a multicast waits for the filters of the edge router that has sent it, and is counted twice", []string{
-		"TTL/one-edge/multicast/anonymous/presettled/filters",
 	}},
 }
 

@@ -42,7 +42,10 @@ func newBusyService(t *testing.T) *busyService {
 			there.Write(header[:])
 			c.write(frames.TypeSASL, &frames.SASLMechanisms{Mechanisms: []amqp.Symbol{"PLAIN"}})
 			var b [512]byte
-			n, _ := there.Read(b[:])
+			n, err := there.Read(b[:])
+			if err != nil { // the login has ended meanwhile
+				return
+			}
 			var init frames.SASLInit
 			if _, err := init.Decode(b[frames.HeaderSize:n]); err != nil {
 				t.Error(err)

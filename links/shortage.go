@@ -150,7 +150,8 @@ func (w *Way) giveUp(s *Sender, timeout int64) {
 		if c := it.c; c.follows() {
 			small = append(small, it)
 		} else if s.usable(c) {
-			if c.d.presettled != 0 {
+			// The first router counts a rejected message, unless it is too old for that.
+			if c.d.presettled == presettledBefore && !c.d.SettledUpstream() {
 				countLost(c.home(), nil, 1, settle.LostFailed)
 			}
 			if u := c.d.Upload(); !c.d.Complete() { // for all of its receivers

@@ -259,13 +259,7 @@ func TestStreamWithoutLinkIsRejected(t *testing.T) {
 			t.Run(fmt.Sprint(address, "/", bytes), func(t *testing.T) {
 				executeWithoutLedger(t, withStreamLinks(links, stallTimeout), func(r *run) {
 					w := r.worker(r.far, address, 100, 0)
-					for i := range links { // their messages get no outcomes
-						to := fmt.Sprint(jobs, "/", i)
-						idle := r.worker(r.far, to, 1, time.Hour)
-						r.sleep(propagation)
-						r.readySender(r.near, to).enqueue(1, newTemplate(nil, streamed.bytes))
-						r.awaitReceived(timeout, 1, idle)
-					}
+					r.occupyStreamLinks(links)
 					s, large := r.readySender(r.near, address), batch{newTemplate(nil, bytes), 1}
 					s.send(2)
 					s.enqueue(1, large.template)
@@ -281,6 +275,44 @@ func TestStreamWithoutLinkIsRejected(t *testing.T) {
 					}
 				})
 			})
+		}
+	}
+}
+
+// occupyStreamLinks sends n large messages over the last hop, which get no outcomes.
+func (r *run) occupyStreamLinks(n int) {
+	from := site{router: r.routers[len(r.routers)-2]}
+	for i := range n {
+		to := fmt.Sprint(jobs, "/", i)
+		idle := r.worker(r.far, to, 1, time.Hour)
+		r.sleep(propagation)
+		r.readySender(from, to).enqueue(1, newTemplate(nil, streamed.bytes))
+		r.awaitReceived(timeout, 1, idle)
+	}
+}
+
+// A pre-settled message that gets no stream link counts as one loss, at whichever router that happens.
+func TestStreamWithoutLinkIsCountedOnce(t *testing.T) {
+	const links, stallTimeout = 4, 5 * time.Second
+	first := withStreamLinks(links, stallTimeout)
+	transit := first
+	transit.path.routers = []string{"A", "B", "C"}
+	for name, c := range map[string]cell{"first": first, "transit": transit} {
+		for _, bytes := range []int{streamed.bytes, 4 << 20} {
+			for _, address := range []string{orders, topic} {
+				t.Run(fmt.Sprint(name, "/", address, "/", bytes), func(t *testing.T) {
+					executeWithoutLedger(t, c, func(r *run) {
+						r.worker(r.far, address, 100, 0)
+						r.occupyStreamLinks(links)
+						r.presettled = true
+						r.readySender(r.near, address).enqueue(1, newTemplate(nil, bytes))
+						r.sleep(30 * time.Second) // in transit, the default stall timeout may apply
+						if r.tally().dropped != 1 {
+							r.Errorf("dropped %v, want one message", r.drops())
+						}
+					})
+				})
+			}
 		}
 	}
 }

@@ -58,7 +58,7 @@ const (
 
 // hearLimits takes the limits from a flow, if it has any.
 func (s *Sender) hearLimits(f *frames.Flow) {
-	value, found := flowProperty(f, propMemory)
+	value, found := encoding.Lookup(f.Properties, propMemory)
 	if !found {
 		return
 	}

@@ -10,7 +10,7 @@ import (
 func FuzzDecodeLimits(f *testing.F) {
 	var flow frames.Flow
 	memoryLimits{queue: 1 << 20, address: minLimit}.encode(&flow)
-	value, _ := flowProperty(&flow, propMemory)
+	value, _ := encoding.Lookup(flow.Properties, propMemory)
 	f.Add(value.Rest())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		d := encoding.NewDecoder(b)
@@ -20,7 +20,7 @@ func FuzzDecodeLimits(f *testing.F) {
 		}
 		var flow frames.Flow
 		l.encode(&flow)
-		if value, found := flowProperty(&flow, propMemory); !found || decodeLimits(&value) != l {
+		if value, found := encoding.Lookup(flow.Properties, propMemory); !found || decodeLimits(&value) != l {
 			t.Fatalf("%+v does not survive encoding", l)
 		}
 	})

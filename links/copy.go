@@ -114,7 +114,8 @@ func (c *Copy) arrived() {
 }
 
 // countsWritten tells whether the bytes of the copy count until they have been written.
-// Those of whole messages to other routers count until the outcome is known.
+// Those of whole messages to other routers count until the outcome is known. It is true
+// for every copy that was bound incomplete (accountOf), and only those can hold their sender.
 func (c *Copy) countsWritten() bool { return c.accountLink() != nil }
 
 // accountLink is the link whose Written takes the bytes of the copy off their account; nil if none does.

@@ -82,3 +82,8 @@ func (s *Sender) Stopped(int64) (u Upload, ok bool) { return s.Awaited() }
 //
 // Deprecated: Use [Upload.Expire].
 func (u Upload) AbortDeadlocked() { u.From.breakCycle() }
+
+// Kick has c served from a place that may not take its lock.
+//
+// Deprecated: Use [transport.Conn.Wake].
+func Kick(c *transport.Conn) { c.Wake(nil) }

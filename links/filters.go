@@ -140,28 +140,11 @@ func (s *Sender) decodeSummary(f *frames.Flow) {
 	if !ok {
 		return
 	}
-	if value, found := flowProperty(f, propFilterParts); found && s.peer.FilterParts {
+	if value, found := encoding.Lookup(f.Properties, propFilterParts); found && s.peer.FilterParts {
 		update, _ := value.Binary()
 		to.UpdateSummary(update, s.conn)
-	} else if value, found := flowProperty(f, propFilter); found {
+	} else if value, found := encoding.Lookup(f.Properties, propFilter); found {
 		summary, _ := value.Binary()
 		to.SetSummary(summary, s.conn)
 	}
-}
-
-// flowProperty returns a decoder at the value of a property. It gives up at a malformed one.
-func flowProperty(f *frames.Flow, name string) (value encoding.Decoder, found bool) {
-	d := encoding.NewDecoder(f.Properties)
-	n, body, err := d.Map()
-	for ; err == nil && n >= 2; n -= 2 {
-		var key []byte
-		if key, err = body.Symbol(); err != nil {
-			break
-		}
-		if string(key) == name {
-			return body, true
-		}
-		err = body.Skip()
-	}
-	return value, false
 }

@@ -41,8 +41,8 @@ func (c *Copy) report(by *transport.Conn, e copyEvent, outcome *messaging.Delive
 	}
 }
 
-// countEnd counts n messages of d, from the one at on, and returns how many are lost. Every copy that is not tried
-// again ends here, whatever its outcome. So does every message or share that is dropped without a copy; c is nil then.
+// countEnd counts n messages of d as v says, from the one at on, and returns how many are lost. C is nil for a message
+// or share that is dropped without a copy.
 func (d *Delivery) countEnd(c *Copy, at, n int32, outcome *messaging.DeliveryState, v *settle.Verdict) (lost int) {
 	if v.Missed {
 		c.countMissed(int(n), *outcome, v.Final)

@@ -34,7 +34,7 @@ func (s *signals) encode(f *frames.Flow) {
 }
 
 func decodeSignal(f *frames.Flow) (totalorder.Signal, bool) {
-	value, found := flowProperty(f, propTurn)
+	value, found := encoding.Lookup(f.Properties, propTurn)
 	if !found {
 		return totalorder.Signal{}, false
 	}

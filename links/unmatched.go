@@ -14,7 +14,6 @@ func (d *Delivery) DropUnmatched(by *transport.Conn) { d.DropBy(by, settle.Unmat
 
 // SkipUnmatched drops the next n messages of a run likewise. The caller keeps its reference.
 func (d *Delivery) SkipUnmatched(n int, by *transport.Conn) {
-	d.countEnd(nil, d.taken, int32(n), &settle.Unmatched, &settle.Verdict{Loss: settle.Unwanted})
 	size := buffers.Bytes(d.rest()[:n])
 	d.counted.Add(-size)
 	d.Content.Drop(int(d.taken), n)

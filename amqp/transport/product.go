@@ -58,17 +58,7 @@ func (c *Conn) Product() string { return c.Property("product") }
 func (c *Conn) Property(name string) string { return property(&c.remote, name) }
 
 func property(open *frames.Open, name string) string {
-	d := encoding.NewDecoder(open.Properties)
-	n, body, err := d.Map()
-	for ; err == nil && n >= 2; n -= 2 {
-		var key []byte
-		if key, err = body.Symbol(); err == nil && string(key) == name {
-			value, _ := body.String()
-			return string(value)
-		}
-		if err == nil {
-			err = body.Skip()
-		}
-	}
-	return ""
+	value, _ := encoding.Lookup(open.Properties, name)
+	text, _ := value.String()
+	return string(text)
 }

@@ -18,7 +18,6 @@ import (
 	"sluice/router/internal/addressing/reserved"
 	"sluice/router/internal/base/quota"
 	"sluice/router/internal/broker/ondemand"
-	"sluice/router/internal/broker/tether"
 	"sluice/router/internal/broker/transaction"
 	"sluice/router/qd"
 	"sluice/router/relay"
@@ -40,7 +39,7 @@ type Client struct {
 	account      *quota.Account  // nil before the first link that takes from a total
 	confirmer    confirmer
 	transactions *transactions // nil unless it may have some
-	jms          bool          // see tether.IsJMS
+	jms          bool          // see transport.Quirks
 	commits      bool          // it stands for the client while a commit forwards messages, none of which is for a broker
 
 	unreachable map[string]time.Time // see remoteReply
@@ -98,7 +97,7 @@ func (c *Client) Attach(r *Request) {
 		r.Answer(nil, nil, refusal)
 		return
 	}
-	c.jms = tether.IsJMS(r.Endpoint.Conn())
+	c.jms = r.Endpoint.Conn().Quirks().JMS
 	links := r.Endpoint.Alike
 	if n := r.conn.Node; n != nil {
 		if n.Attach(r) {

@@ -14,7 +14,6 @@ import (
 	"sluice/router/forward"
 	"sluice/router/internal/addressing/filter"
 	"sluice/router/internal/addressing/subscription"
-	"sluice/router/internal/broker/tether"
 	"sluice/router/qd"
 )
 
@@ -105,7 +104,7 @@ func isVolatile(r *Request, at *forward.Address) bool {
 	ofTopic := at.Topic || r.subscription != nil && !r.subscription.shared
 	subscribes := ofTopic && isJMSSubscriber(source) && source.Durable == 0
 	temporary := (r.own || source.Dynamic) && slices.ContainsFunc(source.Capabilities, links.IsTemporary)
-	return (subscribes || temporary) && tether.IsJMS(r.Endpoint.Conn())
+	return (subscribes || temporary) && r.Endpoint.Conn().Quirks().JMS
 }
 
 // allowsImplicitTopic reports whether JMS subscribers of an address get subscriptions. They need none if other routers

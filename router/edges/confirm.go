@@ -53,7 +53,7 @@ type markerRequest struct {
 // confirm is links.Side.Confirm.
 func (t *tracking) confirm(done func()) {
 	t.conn.Post(transport.Post{To: &markerRequest{t: t, done: done}})
-	links.Kick(t.conn)
+	t.conn.Wake(nil)
 }
 
 // HandlePost implements transport.PostHandler.
@@ -108,6 +108,6 @@ func (t *tracking) mark() {
 func (t *tracking) resume() {
 	if t.wake(); len(t.markers.unsent) > 0 {
 		t.conn.Post(transport.Post{To: t})
-		links.Kick(t.conn)
+		t.conn.Wake(nil)
 	}
 }

@@ -67,7 +67,7 @@ func (t *tracking) wake() {
 	t.mu.Unlock()
 	if post {
 		t.conn.Post(transport.Post{To: t})
-		links.Kick(t.conn)
+		t.conn.Wake(nil)
 	}
 }
 

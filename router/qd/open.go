@@ -3,7 +3,6 @@ package qd
 import (
 	"slices"
 
-	"sluice/amqp"
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
@@ -26,7 +25,7 @@ func Dispatch(c *transport.Conn, peer *frames.Open) *links.Dispatch {
 // Cost is what the connection costs in the eyes of the peer: 1 unless it says so
 // as an int.
 func Cost(peer *frames.Open) int {
-	if v, ok := property(peer, PropCost); ok {
+	if v, ok := encoding.Lookup(peer.Properties, string(PropCost)); ok {
 		if cost, err := v.Int(); err == nil {
 			return int(cost)
 		}
@@ -42,7 +41,7 @@ func OtherRole(peer *frames.Open) bool {
 
 // Instance is which of its lives an edge router is in; 0 if it does not say.
 func Instance(peer *frames.Open) uint64 {
-	if v, ok := property(peer, PropInstance); ok {
+	if v, ok := encoding.Lookup(peer.Properties, string(PropInstance)); ok {
 		if n, err := v.Ulong(); err == nil {
 			return n
 		}
@@ -52,30 +51,7 @@ func Instance(peer *frames.Open) uint64 {
 
 // Transient tells whether an edge router is replaced by one with another name when it has gone.
 func Transient(peer *frames.Open) bool {
-	v, ok := property(peer, PropTransient)
+	v, ok := encoding.Lookup(peer.Properties, string(PropTransient))
 	is, err := v.Bool()
 	return ok && err == nil && is
-}
-
-// property finds the value of a key in the properties of open, up to the first
-// key that is no symbol.
-func property(peer *frames.Open, name amqp.Symbol) (v encoding.Decoder, ok bool) {
-	if peer.Properties == nil {
-		return v, false
-	}
-	d := encoding.NewDecoder(peer.Properties)
-	n, body, err := d.Map()
-	for i := 0; err == nil && i+1 < n; i += 2 {
-		key, err := body.Symbol()
-		if err != nil {
-			break
-		}
-		if string(key) == string(name) {
-			return body, true
-		}
-		if body.Skip() != nil {
-			break
-		}
-	}
-	return v, false
 }

@@ -15,10 +15,6 @@ import (
 	"sluice/router/qd"
 )
 
-// capOrdered, followed by its container-id, is offered by a router that keeps a discharge behind its messages, in
-// the answer to a coordinator link. Older routers pass it on, hence the id.
-const capOrdered = wire.CapOrdered
-
 // A coordinator reads the declares and discharges on a relay to a broker's transaction coordinator. It outlives the
 // client's link until it has rolled back what that has left open.
 type coordinator struct {
@@ -36,7 +32,7 @@ type coordinator struct {
 	deadline   transport.Timer // while it is abandoned
 
 	// Guarded by the lock of the far connection.
-	ordered  bool // the next hop is a router that offers capOrdered
+	ordered  bool // the next hop is a router that offers wire.CapOrdered
 	used     bool // a request has been written
 	refusing bool // the broker has refused a message, and may refuse more
 	finished bool // nothing more will be queued
@@ -65,10 +61,13 @@ type request struct {
 // meet reads the answer of the next hop, and makes it that of this router.
 func (c *coordinator) meet(a *frames.Attach) {
 	r := c.relay
-	c.ordered = slices.Contains(a.OfferedCapabilities, amqp.Symbol(capOrdered+r.far.conn.Remote().ContainerID))
-	a.OfferedCapabilities = slices.DeleteFunc(a.OfferedCapabilities, func(s amqp.Symbol) bool { return strings.HasPrefix(string(s), capOrdered) })
+	c.ordered = slices.Contains(a.OfferedCapabilities, amqp.Symbol(wire.CapOrdered+r.far.conn.Remote().ContainerID))
+	a.OfferedCapabilities = slices.DeleteFunc(a.OfferedCapabilities, func(s amqp.Symbol) bool {
+		return strings.HasPrefix(string(s), wire.CapOrdered)
+	})
 	if a.OfferedCapabilities = c.exchangeToken(a.OfferedCapabilities); r.request.FromRouter {
-		a.OfferedCapabilities = append(a.OfferedCapabilities, amqp.Symbol(capOrdered+r.near.conn.Config().ContainerID))
+		ordered := amqp.Symbol(wire.CapOrdered + r.near.conn.Config().ContainerID)
+		a.OfferedCapabilities = append(a.OfferedCapabilities, ordered)
 	}
 }
 

@@ -17,10 +17,6 @@ import (
 // Outcomes of an auto-link's messages reach the router at the broker by another way than their discharge, with tickets
 // (see package transaction). That router counts them, and holds the commit back until it has as many as the commit names.
 
-// capToken, followed by the token, is offered in the answer to a coordinator link by the router at the broker. The
-// routers in between pass it on.
-const capToken = wire.CapToken
-
 // ticketTimeout is how long a commit waits for those outcomes.
 const ticketTimeout = 10 * time.Second
 
@@ -67,11 +63,11 @@ func (e enlister) Enlist(ticket []byte, link *transport.Endpoint, n int) (messag
 // returns those that the near end offers.
 func (c *coordinator) exchangeToken(offered []amqp.Symbol) []amqp.Symbol {
 	r, k := c.relay, &c.tickets
-	isToken := func(s amqp.Symbol) bool { return strings.HasPrefix(string(s), capToken) }
+	isToken := func(s amqp.Symbol) bool { return strings.HasPrefix(string(s), wire.CapToken) }
 	switch i := slices.IndexFunc(offered, isToken); {
 	case r.far.toRouter():
-		if i >= 0 && len(offered[i]) == len(capToken)+transaction.TokenSize {
-			k.token = string(offered[i][len(capToken):])
+		if i >= 0 && len(offered[i]) == len(wire.CapToken)+transaction.TokenSize {
+			k.token = string(offered[i][len(wire.CapToken):])
 		}
 	case !r.dedicated: // a client's own connection has no auto-links
 		k.token, k.redeemed = rand.Text()[:transaction.TokenSize], make(map[transaction.Ticket]redeemed)
@@ -81,7 +77,7 @@ func (c *coordinator) exchangeToken(offered []amqp.Symbol) []amqp.Symbol {
 		r.far.conn.Enlister.(enlister)[k.token] = c
 	}
 	if offered = slices.DeleteFunc(offered, isToken); k.token != "" && r.request.FromRouter {
-		offered = append(offered, amqp.Symbol(capToken+k.token))
+		offered = append(offered, amqp.Symbol(wire.CapToken+k.token))
 	}
 	return offered
 }

@@ -16,7 +16,6 @@ import (
 //	C$autolink-          any address may
 //
 // An interior router announces its own and those of its edge routers, and tells those of all that it knows (claims.go).
-const keyAutoLink = wire.KeyAutoLink
 
 // anyAddress is the text of the last key.
 const anyAddress = ""
@@ -26,11 +25,11 @@ const announceTimeout = 3 * time.Second
 
 // autoLinkKey escapes separators and wildcards.
 func autoLinkKey(text string) string {
-	return keyAutoLink + strings.ReplaceAll(url.QueryEscape(text), ".", "%2E")
+	return wire.KeyAutoLink + strings.ReplaceAll(url.QueryEscape(text), ".", "%2E")
 }
 
 func parseAutoLinkKey(key string) (text string, is bool) {
-	token, is := strings.CutPrefix(key, keyAutoLink)
+	token, is := strings.CutPrefix(key, wire.KeyAutoLink)
 	text, err := url.QueryUnescape(token)
 	return text, is && err == nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sluice/amqp/transport"
+	"sluice/router/internal/base/wire"
 )
 
 func anySource(string) bool { return true }
@@ -57,7 +58,7 @@ func TestClaims_EdgeIsBounded(t *testing.T) {
 }
 
 func FuzzAutoLinkKey(f *testing.F) {
-	for _, seed := range []string{"", "news.eu/*", "a#%zz", keyAutoLink + "%"} {
+	for _, seed := range []string{"", "news.eu/*", "a#%zz", wire.KeyAutoLink + "%"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -7,9 +7,8 @@ import (
 )
 
 // The router coordinates transactions itself only where no broker is meant to. Routers announce a route only while it
-// leads to a broker, so one whose route for $coordinator leads nowhere announces the route idleCoordinator instead. Older routers
-// pass that on like any other.
-const idleCoordinator = wire.KeyIdleCoordinator
+// leads to a broker, so one whose route for $coordinator leads nowhere announces the route wire.KeyIdleCoordinator
+// instead. Older routers pass that on like any other.
 
 // Coordinated reports whether transactions belong to a broker, even if none is available now. A route of another router is
 // remembered until this one restarts, since a router that is down cannot be told from a route that was deleted. T may be nil.
@@ -20,7 +19,7 @@ func (t *Table) Coordinated() bool {
 // noteCoordinator brings Coordinated up to date after a change of p. It is called under the lock.
 func (t *Table) noteCoordinator(p *place) {
 	c, here, idle := &t.coordinator, false, false
-	if p.key == idleCoordinator {
+	if p.key == wire.KeyIdleCoordinator {
 		c.elsewhere.Store(true)
 	}
 	if match, ok := t.trees[In].Match(coordinator); ok {
@@ -32,6 +31,6 @@ func (t *Table) noteCoordinator(p *place) {
 	}
 	if c.here.Store(here); idle != c.announced && t.Announce != nil {
 		c.announced = idle
-		t.Announce(idleCoordinator, idle)
+		t.Announce(wire.KeyIdleCoordinator, idle)
 	}
 }

@@ -21,9 +21,6 @@ type watcher struct {
 	notify func(key string, has bool)
 }
 
-// keyInbound followed by a pattern is the key by which an edge router is told of it. Alone, it says that all have been told.
-const keyInbound = wire.KeyInbound
-
 // AnyInbound reports whether MayRoute can be true.
 func (t *Table) AnyInbound() bool {
 	in := t.snapshot()
@@ -69,7 +66,7 @@ func (t *Table) changed(d Direction, p address.Pattern, has bool) {
 	}
 	t.inbound.Store(nil)
 	for w := range t.watchers {
-		w.notify(keyInbound+p.String(), has)
+		w.notify(wire.KeyInbound+p.String(), has)
 	}
 }
 
@@ -79,10 +76,10 @@ func (t *Table) Watch(notify func(key string, has bool)) (cancel func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.trees[In].All(func(p address.Pattern, _ *place) bool {
-		notify(keyInbound+p.String(), true)
+		notify(wire.KeyInbound+p.String(), true)
 		return true
 	})
-	notify(keyInbound, true)
+	notify(wire.KeyInbound, true)
 	if t.watchers == nil {
 		t.watchers = make(map[*watcher]struct{})
 	}
@@ -113,7 +110,7 @@ func (t *Table) ResetBeyond(connected bool) {
 // LearnBeyond notes what the interior router has told of its patterns and auto-links. It returns false if the key is about something else.
 func (t *Table) LearnBeyond(key string, has bool) bool {
 	d, p, ok := ParseKey(key)
-	if t == nil || key != keyInbound && (!ok || d != In) {
+	if t == nil || key != wire.KeyInbound && (!ok || d != In) {
 		return false
 	}
 	t.mu.Lock()
@@ -123,7 +120,7 @@ func (t *Table) LearnBeyond(key string, has bool) bool {
 		return true
 	}
 	switch {
-	case key == keyInbound:
+	case key == wire.KeyInbound:
 		t.beyond.partial = false
 	case has:
 		t.beyond.patterns.Insert(p, nil)

@@ -3,6 +3,8 @@ package routes
 import (
 	"fmt"
 	"testing"
+
+	"sluice/router/internal/base/wire"
 )
 
 // tableWithPrefixes returns the table of an edge router that has been told of n prefixes.
@@ -12,7 +14,7 @@ func tableWithPrefixes(n int) *Table {
 	for i := range n {
 		t.LearnBeyond(fmt.Sprintf("Eorders%d/#", i), true)
 	}
-	t.LearnBeyond(keyInbound, true)
+	t.LearnBeyond(wire.KeyInbound, true)
 	return t
 }
 

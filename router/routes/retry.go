@@ -7,7 +7,6 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 	"sluice/router/internal/broker/outage"
-	"sluice/router/internal/broker/tether"
 	"sluice/router/qd"
 	"sluice/router/relay"
 )
@@ -28,7 +27,7 @@ type retry struct {
 
 // withRetry returns a with an Answer that retries, if it is the first attempt for a JMS client's own link.
 func (t *Table) withRetry(c *Client, a Attach) Attach {
-	if first := !a.retried && a.Open == nil; c.Router || !first || !tether.IsJMS(a.Endpoint.Conn()) {
+	if first := !a.retried && a.Open == nil; c.Router || !first || !a.Endpoint.Conn().Quirks().JMS {
 		return a
 	}
 	r := &retry{table: t, client: c, answer: a.Answer}

@@ -20,8 +20,6 @@ import (
 // router leaves those beyond its uplink to the interior router, which sends the link to each router
 // that has some, with that router's ID in a capability.
 
-const capSearchAt = wire.CapSearchAt
-
 // A search is a link without a source on its way from broker to broker.
 type search struct {
 	table   *Table
@@ -48,7 +46,7 @@ func (t *Table) search(c *Client, a Attach) bool {
 	}
 	attach, at := *a.Attach, ""
 	attach.DesiredCapabilities = slices.DeleteFunc(slices.Clone(attach.DesiredCapabilities), func(s amqp.Symbol) bool {
-		id, is := strings.CutPrefix(string(s), capSearchAt)
+		id, is := strings.CutPrefix(string(s), wire.CapSearchAt)
 		if is && c.Router {
 			at = id
 		}
@@ -130,7 +128,8 @@ func (s *search) next() {
 	s.pending = s.pending[1:]
 	a, attach := s.attach, *s.attach.Attach
 	if to.conn == nil { // another interior router
-		attach.DesiredCapabilities = append(slices.Clip(attach.DesiredCapabilities), amqp.Symbol(capSearchAt+to.router))
+		searchAt := amqp.Symbol(wire.CapSearchAt + to.router)
+		attach.DesiredCapabilities = append(slices.Clip(attach.DesiredCapabilities), searchAt)
 	}
 	a.Attach, a.Answer = &attach, s.answered
 	a.LookupOnly = a.LookupOnly || to.access != nil && to.access.Authorize(true, address.AnyTokens) != nil

@@ -17,11 +17,11 @@ import (
 	"sluice/router/relay"
 )
 
-// An auto-link is shared by all clients, and may be at another broker connection than a transaction. In a session with a
-// broker's coordinator, a link to a waypoint is therefore routed to the auto-link's queue. It follows the coordinator from router to
-// router with the desired capability capWaypoint and its phase, and the router at the broker looks the auto-link up. That
-// router's answer offers capWaypoint: an older one may take the link for an ordinary one.
-const capWaypoint = wire.CapWaypointPhase
+// An auto-link is shared by all clients, and may be at another broker connection than a transaction. In a session with
+// a broker's coordinator, a link to a waypoint is therefore routed to the auto-link's queue. It follows the coordinator
+// from router to router with the desired capability wire.CapWaypointPhase and its phase, and the router at the broker
+// looks the auto-link up. That router's answer offers wire.CapWaypointPhase: an older one may take the link for an
+// ordinary one.
 
 // A queue is where a link to a waypoint leads.
 type queue struct {
@@ -134,18 +134,18 @@ func prefixed(prefix string) func(amqp.Symbol) bool {
 
 // markedPhase returns the phase of a link that another router has sent after its coordinator.
 func markedPhase(c *Client, a *frames.Attach) (phase byte, marked bool) {
-	i := slices.IndexFunc(a.DesiredCapabilities, prefixed(capWaypoint))
-	if !c.Router || i < 0 || len(a.DesiredCapabilities[i]) != len(capWaypoint)+1 {
+	i := slices.IndexFunc(a.DesiredCapabilities, prefixed(wire.CapWaypointPhase))
+	if !c.Router || i < 0 || len(a.DesiredCapabilities[i]) != len(wire.CapWaypointPhase)+1 {
 		return 0, false
 	}
-	return a.DesiredCapabilities[i][len(capWaypoint)], true
+	return a.DesiredCapabilities[i][len(wire.CapWaypointPhase)], true
 }
 
 func unmarked(capabilities []amqp.Symbol) []amqp.Symbol {
-	if !slices.ContainsFunc(capabilities, prefixed(capWaypoint)) {
+	if !slices.ContainsFunc(capabilities, prefixed(wire.CapWaypointPhase)) {
 		return capabilities
 	}
-	return slices.DeleteFunc(slices.Clone(capabilities), prefixed(capWaypoint))
+	return slices.DeleteFunc(slices.Clone(capabilities), prefixed(wire.CapWaypointPhase))
 }
 
 // adapt makes q lead to the queue. For a link that is not for a waypoint, w is nil.
@@ -155,12 +155,13 @@ func (w *queue) adapt(q *relay.Request, d Direction, text string) {
 		return
 	}
 	if w.autoLink == nil {
-		q.Forward.DesiredCapabilities = append(slices.Clip(q.Forward.DesiredCapabilities), amqp.Symbol(capWaypoint+string(w.phase)))
+		phase := amqp.Symbol(wire.CapWaypointPhase + string(w.phase))
+		q.Forward.DesiredCapabilities = append(slices.Clip(q.Forward.DesiredCapabilities), phase)
 	} else {
 		w.setTerminus(&q.Forward, d)
 		q.Reverse = func(answer *frames.Attach) {
 			readdress(answer, d, text)
-			answer.OfferedCapabilities = append(answer.OfferedCapabilities, capWaypoint)
+			answer.OfferedCapabilities = append(answer.OfferedCapabilities, wire.CapWaypointPhase)
 		}
 	}
 	if !q.FromRouter {
@@ -194,7 +195,7 @@ func requireQueue(ep *transport.Endpoint, answer answerFunc, text string) answer
 		switch {
 		case refusal != nil:
 			answer(nil, nil, explainNoRoute(refusal, text))
-		case slices.Contains(reply.OfferedCapabilities, capWaypoint):
+		case slices.Contains(reply.OfferedCapabilities, wire.CapWaypointPhase):
 			reply.OfferedCapabilities = unmarked(reply.OfferedCapabilities)
 			answer(l, reply, nil)
 		default:

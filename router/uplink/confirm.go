@@ -44,23 +44,14 @@ func (s *Shared) confirmBeyond(to string, _ *links.Side, done func()) (waits boo
 			done()
 			return
 		}
-		u.Conn.Post(transport.Post{To: &confirmRequest{u, to, done}})
-		links.Kick(u.Conn)
+		u.Conn.PostFunc(nil, func() { u.requestConfirm(to, done) }) // behind the summaries that were posted
 	})
 	return true
 }
 
-// A confirmRequest is posted, so that it comes behind the summaries that were.
-type confirmRequest struct {
-	u    *Uplink
-	to   string
-	done func()
-}
-
-// HandlePost implements transport.PostHandler. An interior router that cannot be asked gets the subscriptions ahead
-// of the messages, at least. A request for which the link has no room is left to its time limit.
-func (r *confirmRequest) HandlePost(*transport.Post) {
-	u, done := r.u, r.done
+// requestConfirm asks the interior router. One that cannot be asked gets the subscriptions ahead of the messages, at
+// least. A request for which the link has no room is left to its time limit.
+func (u *Uplink) requestConfirm(to string, done func()) {
 	if u.awaited.IsZero() {
 		u.awaited = time.Now()
 	} else if time.Since(u.awaited) >= confirmTime { // it is still asked, but not waited for until it answers
@@ -71,7 +62,7 @@ func (r *confirmRequest) HandlePost(*transport.Post) {
 		u.awaited = time.Time{}
 		done()
 	}
-	if u.confirm == nil || errors.Is(u.confirm.Send(wire.AppendConfirm(nil, r.to), false, outcome), links.ErrLinkGone) {
+	if u.confirm == nil || errors.Is(u.confirm.Send(wire.AppendConfirm(nil, to), false, outcome), links.ErrLinkGone) {
 		done()
 	}
 }

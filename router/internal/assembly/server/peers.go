@@ -11,7 +11,7 @@ import (
 	"sluice/router/admission"
 	"sluice/router/control/config"
 	"sluice/router/edges"
-	"sluice/router/internal/broker/tether"
+	"sluice/router/internal/base/wire"
 	"sluice/router/internal/broker/transaction"
 	"sluice/router/internal/forwarding/drift"
 	"sluice/router/qd"
@@ -46,7 +46,7 @@ func (s *Server) client(c *connection, _ *transport.Config, l *config.Limits) ad
 
 // trunk is another interior router.
 func (s *Server) trunk(c *connection, cfg *transport.Config, l *config.Limits) admission.Peer {
-	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit, qd.CapFilters, qd.CapTurns, tether.Capability)
+	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit, qd.CapFilters, qd.CapTurns, wire.CapTethers)
 	c.say(qd.PropAnnotations, int32(1))
 	return &trunk.Trunk{
 		Router: s.shared, ID: c.ID, Cost: c.cost, Network: s.state.Network, Picture: s.state.Network.Picture(), Exchange: s.state.Exchange,
@@ -56,7 +56,8 @@ func (s *Server) trunk(c *connection, cfg *transport.Config, l *config.Limits) a
 
 // edge is an interior router for an edge router, and the other way round.
 func (s *Server) edge(c *connection, cfg *transport.Config, l *config.Limits) admission.Peer {
-	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit, qd.CapFilters, qd.CapTopics, qd.CapTurns, tether.Capability)
+	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit, qd.CapFilters, qd.CapTopics, qd.CapTurns,
+		wire.CapTethers)
 	c.say(qd.PropAnnotations, int32(1))
 	if s.Uplinks != nil {
 		c.say(qd.PropInstance, uint64(clock.At(s.state.Started)))

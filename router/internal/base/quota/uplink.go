@@ -37,19 +37,11 @@ const maxReported = 1 << 50
 
 // ParseReport is the inverse of Properties. It returns nil if they have no valid Report.
 func ParseReport(properties []byte) *Report {
-	d := encoding.NewDecoder(properties)
-	n, body, err := d.Map()
-	for ; err == nil && n >= 2; n -= 2 {
-		var key []byte
-		if key, err = body.Symbol(); err != nil {
-			break
-		}
-		if string(key) == string(wire.PropHeld) {
-			return parseValues(&body)
-		}
-		err = body.Skip()
+	value, found := encoding.Lookup(properties, string(wire.PropHeld))
+	if !found {
+		return nil
 	}
-	return nil
+	return parseValues(&value)
 }
 
 func parseValues(d *encoding.Decoder) *Report {

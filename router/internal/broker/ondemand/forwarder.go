@@ -2,7 +2,6 @@ package ondemand
 
 import (
 	"sluice/links"
-	"sluice/router/internal/broker/tether"
 	"sluice/router/internal/forwarding/leftover"
 )
 
@@ -36,7 +35,7 @@ func (c *Links) Before(plain Forwarder, waypoint string) links.Forwarder {
 func (f *forwarder) Join(r *links.Receiver) {
 	f.link, f.of.conn = r, r.Conn()
 	f.of.senders[f] = struct{}{}
-	f.jms = tether.IsJMS(r.Conn())
+	f.jms = r.Conn().Quirks().JMS
 	if f.jms {
 		r.Watch(&links.Watch{Returned: f.returned, Withholds: f.withholds})
 	}

@@ -146,7 +146,7 @@ func (c *Links) newTarget(k key) *target {
 func (c *Links) wake() {
 	if !c.posted.Swap(true) {
 		c.conn.Post(transport.Post{To: c})
-		links.Kick(c.conn)
+		c.conn.Wake(nil)
 	}
 }
 

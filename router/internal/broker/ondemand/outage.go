@@ -8,7 +8,6 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/links"
 	"sluice/router/forward"
-	"sluice/router/internal/broker/tether"
 	"sluice/router/qd"
 	"sluice/router/relay"
 )
@@ -33,7 +32,7 @@ func temporary(err *amqp.Error) bool {
 
 // awaitsBroker reports whether the parked messages stay after a refusal. Those of a transaction fail its commit instead.
 func (t *target) awaitsBroker(why *amqp.Error) bool {
-	return temporary(why) && t.parked.Len() > 0 && t.key.coordinator == nil && tether.IsJMS(t.of.conn)
+	return temporary(why) && t.parked.Len() > 0 && t.key.coordinator == nil && t.of.conn.Quirks().JMS
 }
 
 // retryLater keeps the messages parked until the next attempt.

@@ -69,5 +69,5 @@ func (t *target) passDelayed() {
 		conn.Post(p)
 	}
 	r.posts, r.passTill = nil, conn.Now+int64(withdrawalTime)
-	links.Kick(conn)
+	conn.Wake(nil)
 }

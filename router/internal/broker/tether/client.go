@@ -10,6 +10,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
+	"sluice/router/internal/base/wire"
 )
 
 // A Client is the client connection that a routed link comes from. It is immutable.
@@ -28,16 +29,13 @@ type Client struct {
 // jmsPrefix begins the ID of a JMS client.
 const jmsPrefix = "jms-"
 
-// IsJMS reports whether the peer follows the AMQP JMS mapping.
-func IsJMS(conn *transport.Conn) bool { return conn.Quirks().JMS }
-
-// IsJMS is the function IsJMS for the client's own connection. It is false for nil.
+// IsJMS reports whether the client follows the AMQP JMS mapping. It is false for nil.
 func (c *Client) IsJMS() bool { return c != nil && strings.HasPrefix(c.ID, jmsPrefix) }
 
 // Local returns the client of a connection to this router. Call Close when that has ended.
 func Local(conn *transport.Conn, name, tenant string) *Client {
 	c := &Client{ID: rand.Text() + ":" + strconv.Itoa(len(name)), Name: name, Tenant: tenant, conn: conn}
-	if IsJMS(conn) {
+	if conn.Quirks().JMS {
 		c.ID = jmsPrefix + c.ID
 	}
 	c.life, c.end = context.WithCancel(context.Background())
@@ -56,12 +54,12 @@ func Local(conn *transport.Conn, name, tenant string) *Client {
 // which its clients cannot leave.
 func Remote(s *transport.Session, a *frames.Attach, name, tenant string) *Client {
 	conn := s.Conn()
-	id, _ := get(conn, a.DesiredCapabilities, capClient)
+	id, _ := get(conn, a.DesiredCapabilities, wire.CapClient)
 	_, length, _ := strings.Cut(id, ":")
 	if n, err := strconv.Atoi(length); err == nil && n >= 0 && n < len(name) {
 		name = name[:n]
 	}
-	claimed, _ := get(conn, a.DesiredCapabilities, capTenant)
+	claimed, _ := get(conn, a.DesiredCapabilities, wire.CapTenant)
 	if unescaped, err := url.QueryUnescape(claimed); err == nil {
 		claimed = unescaped
 	}

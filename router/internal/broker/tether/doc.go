@@ -1,7 +1,7 @@
 // Package tether ties a client's connection to its dedicated broker connection, so that either
 // ends with the other, across any number of routers.
 //
-// Routers that offer Capability in their open add this to link routing:
+// Routers that offer wire.CapTethers in their open add this to link routing:
 //
 //  1. The attach of a routed link has the desired capability "sluice.client:ID". The ID is random
 //     and stands for the client's connection. It ends in ":N", the length of the client's name:

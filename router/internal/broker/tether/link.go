@@ -8,6 +8,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/buffers"
 	"sluice/links"
+	"sluice/router/internal/base/wire"
 	"sluice/router/qd"
 )
 
@@ -25,7 +26,7 @@ func (c *Client) attach(l *link) {
 		s = c.session
 	}
 	a := qd.Attach(amqp.RoleSender, "", "")
-	a.DesiredCapabilities = []amqp.Symbol{amqp.Symbol(capTether + c.ID)}
+	a.DesiredCapabilities = []amqp.Symbol{amqp.Symbol(wire.CapTether + c.ID)}
 	if _, err := s.Attach(l, a); err != nil {
 		s.End(nil)
 		l.end()
@@ -35,7 +36,7 @@ func (c *Client) attach(l *link) {
 // Accept answers an attach if it is that of a tether, and reports whether it was. A router can
 // tether only clients that have a link routed to it.
 func Accept(e *transport.Endpoint, a *frames.Attach) bool {
-	id, ok := get(e.Conn(), a.DesiredCapabilities, capTether)
+	id, ok := get(e.Conn(), a.DesiredCapabilities, wire.CapTether)
 	if !ok {
 		return false
 	}

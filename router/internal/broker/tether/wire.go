@@ -11,19 +11,10 @@ import (
 	"sluice/router/internal/base/wire"
 )
 
-// Capability is offered by routers that speak this protocol.
-const Capability = wire.CapTethers
-
-const (
-	capClient    = wire.CapClient
-	capTenant    = wire.CapTenant
-	capTether    = wire.CapTether
-	capDedicated = wire.CapDedicated
-)
-
-// Negotiated reports whether both ends offer Capability. This end does so only to routers.
+// Negotiated reports whether both ends offer wire.CapTethers. This end does so only to routers.
 func Negotiated(c *transport.Conn) bool {
-	return slices.Contains(c.Config().OfferedCapabilities, Capability) && slices.Contains(c.Remote().OfferedCapabilities, Capability)
+	return slices.Contains(c.Config().OfferedCapabilities, wire.CapTethers) &&
+		slices.Contains(c.Remote().OfferedCapabilities, wire.CapTethers)
 }
 
 // get returns the rest of the capability with a prefix, from a list received on c.
@@ -40,7 +31,8 @@ func get(c *transport.Conn, list []amqp.Symbol, prefix string) (string, bool) {
 func without(list []amqp.Symbol) (rest []amqp.Symbol) {
 	for _, s := range list {
 		name, _, _ := strings.Cut(string(s), ":")
-		if !slices.Contains([]string{capClient, capTenant, capTether}, name+":") && s != capDedicated {
+		hasValue := slices.Contains([]string{wire.CapClient, wire.CapTenant, wire.CapTether}, name+":")
+		if !hasValue && s != wire.CapDedicated {
 			rest = append(rest, s)
 		}
 	}
@@ -54,10 +46,10 @@ func MarkRequest(next *transport.Conn, a *frames.Attach, c *Client) {
 		return
 	}
 	if c.ID != "" {
-		a.DesiredCapabilities = append(a.DesiredCapabilities, amqp.Symbol(capClient+c.ID))
+		a.DesiredCapabilities = append(a.DesiredCapabilities, amqp.Symbol(wire.CapClient+c.ID))
 	}
 	if c.Tenant != "" {
-		a.DesiredCapabilities = append(a.DesiredCapabilities, amqp.Symbol(capTenant+url.QueryEscape(c.Tenant)))
+		a.DesiredCapabilities = append(a.DesiredCapabilities, amqp.Symbol(wire.CapTenant+url.QueryEscape(c.Tenant)))
 	}
 }
 
@@ -65,12 +57,12 @@ func MarkRequest(next *transport.Conn, a *frames.Attach, c *Client) {
 func MarkAnswer(to *transport.Conn, a *frames.Attach, dedicated bool) {
 	a.OfferedCapabilities = without(a.OfferedCapabilities)
 	if dedicated && Negotiated(to) {
-		a.OfferedCapabilities = append(a.OfferedCapabilities, capDedicated)
+		a.OfferedCapabilities = append(a.OfferedCapabilities, wire.CapDedicated)
 	}
 }
 
 // Dedicated reports whether a router's answer says that the link is on a dedicated connection.
 func Dedicated(from *transport.Conn, a *frames.Attach) bool {
-	_, ok := get(from, a.OfferedCapabilities, capDedicated)
+	_, ok := get(from, a.OfferedCapabilities, wire.CapDedicated)
 	return ok
 }

@@ -20,28 +20,22 @@ import (
 // All of this runs with looking held.
 
 // peer describes a connection, once for each snapshot. It returns nil for nil.
+// It does not wait for the connection's lock. The container ID is set before the first link attaches, and stays.
 func (v *survey) peer(c *Connection) *problems.Peer {
 	if p := v.peers[c]; p != nil || c == nil {
 		return p
 	}
 	p := &problems.Peer{
-		ID: c.ID, Name: c.name(), Host: c.Host,
+		ID: c.ID, Container: c.Handler.Container, Name: c.qualify(c.Handler.Container), Host: c.Host,
 		Router: c.Peer().Class() != links.Endpoint, Broker: c.Role == config.RoleRouteContainer,
+		Overflow: c.overflow, OverflowAtQuota: c.overflowAtQuota,
 	}
 	if e, ok := c.Peer().(interface{ Tells() bool }); ok && c.Role == config.RoleEdge {
 		p.ReportsClients = e.Tells()
 	}
-	c.Driver.Do(func(tc *transport.Conn) {
-		p.Container = tc.Remote().ContainerID
-		if c.Handler.User != policy.Anonymous {
-			p.User = c.Handler.User
-		}
-		tc.Sessions(func(s *transport.Session) {
-			if s.Crowded() {
-				p.Overflow, p.OverflowAtQuota = s.Overflow()
-			}
-		})
-	})
+	if user := c.Handler.UserName(); user != policy.Anonymous {
+		p.User = user
+	}
 	v.peers[c] = p
 	return p
 }

@@ -75,7 +75,11 @@ func (s *scan) connection(c *Connection, tc *transport.Conn) {
 	}
 	all := s.all || tc.Blocked.Load() || c.Driver.Paused() || tc.Holder().Waits()
 	tc.Sessions(func(session *transport.Session) {
-		if all || session.Crowded() {
+		crowded := session.Crowded()
+		if crowded {
+			c.overflow, c.overflowAtQuota = session.Overflow()
+		}
+		if all || crowded {
 			session.TouchAll()
 		}
 	})

@@ -58,6 +58,9 @@ type Connection struct {
 	// Guarded by State.looking.
 	records []*knownLink
 	scanned uint64 // the last scan that has seen it
+	// From the last scan that found a crowded session; see transport.Session.Overflow.
+	overflow        int64
+	overflowAtQuota bool
 }
 
 // Dir is the direction in which the connection was made: in or out.

@@ -250,8 +250,10 @@ func (c *Connection) label() string {
 }
 
 // name is the peer's container-id, behind a word for a router.
-func (c *Connection) name() string {
-	switch id := c.container(); {
+func (c *Connection) name() string { return c.qualify(c.container()) }
+
+func (c *Connection) qualify(id string) string {
+	switch {
 	case c.Peer().Class() == links.Endpoint:
 		return id
 	case c.Role == config.RoleEdge && c.In:

@@ -24,40 +24,39 @@ const (
 
 // interruptions remembers how connections to routers and brokers have ended. It is guarded by State.mu.
 type interruptions struct {
-	byPeer  map[string]*interrupted
+	byPeer  map[string]problems.Interruptions
 	stopped map[string]time.Time // by connector, when its router shut down cleanly
 
 	routed    map[string]bool // the routers of the last sample
 	departure time.Time       // when one last left cleanly
 }
 
-type interrupted struct {
-	times  []time.Time
-	why    string // the last time
-	router bool
-}
-
 // note counts an interruption, unless the peer was last known to be up before the previous one: several connections
 // break together, and a stalled one is closed later.
 func (h *interruptions) note(peer string, router bool, why string, up, now time.Time) {
-	e := h.byPeer[peer]
+	e, known := h.byPeer[peer]
 	switch {
-	case e == nil && len(h.byPeer) >= maxInterrupted:
+	case !known && len(h.byPeer) >= maxInterrupted:
 		return
-	case e == nil:
-		e = &interrupted{router: router}
-		h.byPeer[peer] = e
-	case !up.After(e.times[len(e.times)-1]):
+	case !known:
+		e.Router = router
+	case !up.After(e.Times[len(e.Times)-1]):
 		return
 	}
-	e.times, e.why = append(e.times[max(len(e.times)+1-maxInterruptions, 0):], now), why
+	e.Times, e.Why = append(e.Times[max(len(e.Times)+1-maxInterruptions, 0):], now), why
+	h.byPeer[peer] = e
 }
 
 func (h *interruptions) expire(now time.Time) {
-	maps.DeleteFunc(h.byPeer, func(_ string, e *interrupted) bool {
-		e.times = slices.DeleteFunc(e.times, func(t time.Time) bool { return now.Sub(t) >= problems.FlapWindow })
-		return len(e.times) == 0
-	})
+	for peer, e := range h.byPeer {
+		recent := slices.IndexFunc(e.Times, func(t time.Time) bool { return now.Sub(t) < problems.FlapWindow })
+		if recent < 0 {
+			delete(h.byPeer, peer)
+			continue
+		}
+		e.Times = e.Times[recent:]
+		h.byPeer[peer] = e
+	}
 	maps.DeleteFunc(h.stopped, func(_ string, t time.Time) bool { return now.Sub(t) >= problems.MaintenanceTime })
 }
 
@@ -126,18 +125,4 @@ func (st *State) behindRestart(l mesh.Lost, now time.Time) bool {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	return now.Sub(l.Since) < restartTime && l.Since.Sub(st.interruptions.departure).Abs() < 2*time.Second
-}
-
-// copyTo adds the interruptions to a snapshot.
-func (h *interruptions) copyTo(s *problems.Snapshot) {
-	for _, peer := range slices.Sorted(maps.Keys(h.byPeer)) {
-		e := h.byPeer[peer]
-		s.Interruptions = append(s.Interruptions, problems.Interruptions{
-			Peer: peer, Router: e.router, Count: len(e.times), Since: e.times[0], Why: e.why,
-		})
-	}
-	s.Stopped = make(map[string]bool)
-	for connector := range h.stopped {
-		s.Stopped[connector] = true
-	}
 }

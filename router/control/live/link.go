@@ -56,11 +56,10 @@ func (st *State) Link(id uint64) (v management.Link, ok bool) {
 // it is being skipped now.
 func (st *State) skipped(k *knownLink) (missed uint64, now bool) {
 	s, counted := k.link.(links.Link)
-	name, named := address.ParseKey(k.address)
-	if !counted || !named || k.in {
+	if !counted || k.in {
 		return 0, false
 	}
-	if a := st.Shared.Table.Find(name); a != nil {
+	if a := st.addressOf(k.address); a != nil {
 		return a.Skipped(s)
 	}
 	return 0, false

@@ -103,10 +103,10 @@ func (v *survey) router() {
 			s.Listeners = append(s.Listeners, l)
 		})
 	}
-	s.RefusedLogins = snapshotRefusals(v.refusals(s.Now))
+	s.RefusedLogins = v.refusals(s.Now)
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	s.ClosedForMemory = snapshotRefusals(recentRefusals(v.closed, s.Now))
+	s.ClosedForMemory = recentRefusals(v.closed, s.Now)
 }
 
 func (v *survey) neighbours() {
@@ -123,7 +123,7 @@ func (v *survey) neighbours() {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.interruptions.copyTo(s)
+	s.Interruptions, s.Stopped = maps.Clone(v.interruptions.byPeer), maps.Clone(v.interruptions.stopped)
 }
 
 func (v *survey) refusedTopics() {

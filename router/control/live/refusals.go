@@ -20,24 +20,12 @@ const (
 	mistyped = 5
 )
 
-// A refusal is a user whose logins from a host are refused.
-type refusal struct {
-	user, host  string
-	why         string // the last time
-	times       int
-	denied      int // of those, by the policy after authentication
-	unanswered  int // of those, the client left before it chose a mechanism
-	first, last time.Time
-}
-
-func (r *refusal) onlyUnanswered() bool { return r.unanswered == r.times }
-
 // Unanswered notes that a client left before it chose a login mechanism. Any login from its host clears that.
 func (st *State) Unanswered(host, why string) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.refused = withRefusal(st.refused, "", host, why, false)
-	st.refused[len(st.refused)-1].unanswered++
+	st.refused[len(st.refused)-1].Unanswered++
 }
 
 // Refused notes that a login was refused. The user may not be known.
@@ -53,23 +41,23 @@ func (st *State) refuse(user, host, why string, denied bool) {
 }
 
 // withRefusal adds one to a list, and keeps that within its bounds.
-func withRefusal(list []refusal, user, host, why string, denied bool) []refusal {
+func withRefusal(list []problems.Refusal, user, host, why string, denied bool) []problems.Refusal {
 	now := time.Now()
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
-	list = slices.DeleteFunc(list, func(r refusal) bool { return now.Sub(r.last) >= refusedFor })
+	list = slices.DeleteFunc(list, func(r problems.Refusal) bool { return now.Sub(r.Last) >= refusedFor })
 	known, tried := false, 0
 	for _, r := range list {
-		if r.host == host {
-			known, tried = known || r.user == user, tried+1
+		if r.Host == host {
+			known, tried = known || r.User == user, tried+1
 		}
 	}
 	if !known && tried >= mostTried {
 		user = problems.ManyUsers
 	}
-	i := slices.IndexFunc(list, func(r refusal) bool { return r.user == user && r.host == host })
-	r := refusal{user: user, host: host, first: now}
+	i := slices.IndexFunc(list, func(r problems.Refusal) bool { return r.User == user && r.Host == host })
+	r := problems.Refusal{User: user, Host: host, Since: now}
 	switch {
 	case i >= 0:
 		r = list[i]
@@ -77,10 +65,10 @@ func withRefusal(list []refusal, user, host, why string, denied bool) []refusal 
 	case len(list) >= mostRefused:
 		list = slices.Delete(list, 0, 1)
 	}
-	r.why, r.last = why, now
-	r.times++
+	r.Why, r.Last = why, now
+	r.Times++
 	if denied {
-		r.denied++
+		r.Denied++
 	}
 	return append(list, r) // the last is the latest
 }
@@ -93,29 +81,19 @@ func (st *State) Taken(user, host string) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	if len(st.refused) > 0 {
-		st.refused = slices.DeleteFunc(st.refused, func(r refusal) bool {
-			return r.host == host && (r.onlyUnanswered() || r.user == user && r.times-r.denied <= mistyped)
+		st.refused = slices.DeleteFunc(st.refused, func(r problems.Refusal) bool {
+			return r.Host == host && (r.OnlyUnanswered() || r.User == user && r.Times-r.Denied <= mistyped)
 		})
 	}
 }
 
 // refusals are those that still count.
-func (st *State) refusals(now time.Time) []refusal {
+func (st *State) refusals(now time.Time) []problems.Refusal {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	return recentRefusals(st.refused, now)
 }
 
-func recentRefusals(list []refusal, now time.Time) []refusal {
-	return slices.DeleteFunc(slices.Clone(list), func(r refusal) bool { return now.Sub(r.last) >= refusedFor })
-}
-
-// snapshotRefusals converts a list for problems.Snapshot.
-func snapshotRefusals(list []refusal) (all []problems.Refusal) {
-	for _, r := range list {
-		all = append(all, problems.Refusal{
-			User: r.user, Host: r.host, Why: r.why, Times: r.times, Unanswered: r.onlyUnanswered(), Since: r.first,
-		})
-	}
-	return all
+func recentRefusals(list []problems.Refusal, now time.Time) []problems.Refusal {
+	return slices.DeleteFunc(slices.Clone(list), func(r problems.Refusal) bool { return now.Sub(r.Last) >= refusedFor })
 }

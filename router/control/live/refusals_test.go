@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sluice/router/control/internal/problems"
 )
 
 // Refused logins are counted for each user and host, for ten minutes after the last one. There is a bound on them.
@@ -19,7 +21,7 @@ func TestRefused(t *testing.T) {
 		st.Refused("alice", "10.0.0.3:1002", "too many logins wait")
 		time.Sleep(2 * time.Minute)
 		list := st.refusals(time.Now())
-		want := refusal{user: "alice", host: "10.0.0.3", why: "too many logins wait", times: 2, first: start, last: start.Add(9 * time.Minute)}
+		want := problems.Refusal{User: "alice", Host: "10.0.0.3", Why: "too many logins wait", Times: 2, Since: start, Last: start.Add(9 * time.Minute)}
 		if len(list) != 1 || list[0] != want {
 			t.Errorf("%+v, want %+v", list, want)
 		}
@@ -44,7 +46,7 @@ func TestRefused_GuessedNames(t *testing.T) {
 		st.Refused(fmt.Sprint("user", i), "10.0.0.4:1", "wrong password")
 	}
 	list := st.refusals(time.Now())
-	if last := list[len(list)-1]; len(list) != mostTried+2 || list[0].user != "alice" || last.user != "other users" || last.times != 1000-mostTried {
+	if last := list[len(list)-1]; len(list) != mostTried+2 || list[0].User != "alice" || last.User != "other users" || last.Times != 1000-mostTried {
 		t.Errorf("%+v", list)
 	}
 }
@@ -61,7 +63,7 @@ func TestTaken(t *testing.T) {
 	st.Taken("bob", "10.0.0.3:1001")
 	var left []string
 	for _, r := range st.refusals(time.Now()) {
-		left = append(left, r.user+" "+r.host)
+		left = append(left, r.User+" "+r.Host)
 	}
 	if want := []string{"alice 10.0.0.4", "bob 10.0.0.3"}; !slices.Equal(left, want) {
 		t.Errorf("%q are left, want %q", left, want)

@@ -165,10 +165,10 @@ type State struct {
 	conns      map[uint64]*Connection
 	throughput map[*Connection]*byteHistory
 	past       past
-	lastID     uint64      // the number of connections that there have ever been
-	edges      []mesh.Lost // edge routers that have vanished, as far as is known
-	refused    []refusal   // logins, the latest last
-	closed     []refusal   // connections that were closed for lack of memory, by container
+	lastID     uint64             // the number of connections that there have ever been
+	edges      []mesh.Lost        // edge routers that have vanished, as far as is known
+	refused    []problems.Refusal // logins, the latest last
+	closed     []problems.Refusal // connections that were closed for lack of memory, by container
 
 	interruptions interruptions
 
@@ -194,7 +194,7 @@ type State struct {
 func New(o Options) *State {
 	return &State{
 		Options: o, conns: make(map[uint64]*Connection), throughput: make(map[*Connection]*byteHistory), seen: newSeen(),
-		unheard: make(map[string]uint64), interruptions: interruptions{byPeer: make(map[string]*interrupted), stopped: make(map[string]time.Time)},
+		unheard: make(map[string]uint64), interruptions: interruptions{byPeer: make(map[string]problems.Interruptions), stopped: make(map[string]time.Time)},
 	}
 }
 

@@ -24,8 +24,10 @@ func (t *pathFinder) uplink() (string, *transport.Conn) {
 		return "", nil
 	}
 	status := t.Agent.Status()
-	if c := t.find(status.Active); c != nil && status.Usable {
-		return status.Interior, c.Driver.Conn()
+	for _, c := range t.Connections {
+		if c.ID == status.Active && status.Usable {
+			return status.Interior, c.Driver.Conn()
+		}
 	}
 	return "", nil
 }

@@ -1,9 +1,6 @@
 package pathfinder
 
 import (
-	"cmp"
-	"slices"
-
 	"sluice/amqp/driver"
 	"sluice/router/admission"
 	"sluice/router/control/edge"
@@ -17,7 +14,7 @@ type Router struct {
 	Network      *network.Network // nil unless it is an interior router
 	Agent        *edge.Agent      // nil unless it is an edge router
 	AutoLinkList func() []management.AutoLink
-	Connections  []Connection // sorted by ID
+	Connections  []Connection
 }
 
 // A Connection is one with a peer.
@@ -25,13 +22,4 @@ type Connection struct {
 	ID      uint64
 	Driver  *driver.Driver
 	Handler *admission.Connection
-}
-
-// find returns nil if the connection has ended.
-func (r *Router) find(id uint64) *Connection {
-	i, ok := slices.BinarySearchFunc(r.Connections, id, func(c Connection, id uint64) int { return cmp.Compare(c.ID, id) })
-	if !ok {
-		return nil
-	}
-	return &r.Connections[i]
 }

@@ -70,7 +70,7 @@ func failingConnectors(s *Snapshot) (list []finding) {
 		cause := ""
 		switch {
 		case !routerAbsent(c):
-		case s.Stopped[entity]:
+		case !s.Stopped[entity].IsZero():
 			continue
 		case c.RemoteContainer != "":
 			cause = routerCause(c.RemoteContainer)
@@ -102,26 +102,26 @@ func routerAbsent(c *management.Connector) bool {
 }
 
 func flappingConnections(s *Snapshot) (list []finding) {
-	for _, e := range s.Interruptions {
-		if e.Count < flapCount {
+	for peer, e := range s.Interruptions {
+		if len(e.Times) < flapCount {
 			continue
 		}
-		ends := min(Short(s.ID), e.Peer) + " - " + max(Short(s.ID), e.Peer) // the same at both
+		ends := min(Short(s.ID), peer) + " - " + max(Short(s.ID), peer) // the same at both
 		other := "broker"
 		if e.Router {
 			other = "router"
 		}
 		list = append(list, found(measure.Problem{
-			Type: "router", Entity: s.ID, Name: ends, Key: e.Peer, Peers: []string{e.Peer},
-			Since: e.Since, Cause: "flapping/" + ends,
+			Type: "router", Entity: s.ID, Name: ends, Key: peer, Peers: []string{peer},
+			Since: e.Times[0], Cause: "flapping/" + ends,
 			Text: fmt.Sprintf("the connection between router %s and %s %s broke or stalled %d times "+
 				"in the last five minutes (last: %s), which delays, releases or loses messages in flight",
-				s.ID, other, e.Peer, e.Count, e.Why),
+				s.ID, other, peer, len(e.Times), e.Why),
 			Advice:  "Check the network, proxies and CPU load between them. See each interruption",
-			Command: s.here(withPattern("sluice stat log", e.Peer)),
+			Command: s.here(withPattern("sluice stat log", peer)),
 		}))
 	}
-	return list
+	return sortedByKey(list)
 }
 
 func failingAutoLinks(s *Snapshot) (list []finding) {

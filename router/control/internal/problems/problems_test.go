@@ -130,6 +130,9 @@ func TestRules(t *testing.T) {
 	hinted := func(served bool) []Suspect {
 		return []Suspect{{Peer: client, Key: "M0q", Served: served, Filter: FilterHint{Wrong: "w", Why: "is odd"}}}
 	}
+	interrupted := func(n int) map[string]Interruptions {
+		return map[string]Interruptions{"B": {Times: slices.Repeat([]time.Time{start}, n)}}
+	}
 	slow := []SlowSubscriber{{Key: "M0q", Peer: client, Since: start, Rate: 2, Behind: 40}}
 	routed := Link{Peer: client, In: true, Key: "M0q", Routed: true, RoutedTo: broker, WaitsFor: ForCredit, Since: start}
 	for name, c := range map[string]struct {
@@ -153,10 +156,10 @@ func TestRules(t *testing.T) {
 		"missing site":       {Snapshot{Sites: []Site{{ID: "B", Since: start}}}, "site B has joined the mesh, but"},
 		"stopped site":       {Snapshot{Sites: []Site{{ID: "B", Since: start, Seen: true}}}, ""},
 		"isolated":           {Snapshot{Sites: []Site{{ID: "B"}, {ID: "C"}}}, "2 are missing, including B, C"},
-		"flapping":           {Snapshot{Interruptions: []Interruptions{{Peer: "B", Count: 3}}}, "stalled 3 times"},
-		"interrupted":        {Snapshot{Interruptions: []Interruptions{{Peer: "B", Count: 2}}}, ""},
+		"flapping":           {Snapshot{Interruptions: interrupted(3)}, "stalled 3 times"},
+		"interrupted":        {Snapshot{Interruptions: interrupted(2)}, ""},
 		"refused login":      {Snapshot{RefusedLogins: []Refusal{{Times: 1}}}, "refused 1 login of a client"},
-		"broken handshake":   {Snapshot{RefusedLogins: []Refusal{{Times: 2, Unanswered: true}}}, ""},
+		"broken handshake":   {Snapshot{RefusedLogins: []Refusal{{Times: 2, Unanswered: 2}}}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var tracker Tracker

@@ -87,7 +87,7 @@ func closedForMemory(s *Snapshot) (list []finding) {
 
 func refusedLogins(s *Snapshot) (list []finding) {
 	for _, r := range s.RefusedLogins {
-		if r.Unanswered && r.Times < minUnanswered {
+		if r.OnlyUnanswered() && r.Times < minUnanswered {
 			continue
 		}
 		list = append(list, found(measure.Problem{

@@ -36,8 +36,8 @@ type Snapshot struct {
 	Lost          []LostRouter
 	Sites         []Site // the others
 	Connectors    []management.Connector
-	Stopped       map[string]bool // the connectors whose routers have shut down cleanly within MaintenanceTime
-	Interruptions []Interruptions // sorted by peer
+	Stopped       map[string]time.Time     // by connector, its router's clean shutdown within MaintenanceTime
+	Interruptions map[string]Interruptions // by peer
 	AutoLinks     []management.AutoLink
 	BrokerLimits  []BrokerLimit
 	Document      enroll.DocumentStatus
@@ -206,12 +206,16 @@ type Memory struct {
 
 // A Refusal counts the refused logins or closed connections of one user at one host.
 type Refusal struct {
-	User, Host string
-	Why        string // the last time
-	Times      int
-	Unanswered bool // each time, the client left before it chose a login mechanism
-	Since      time.Time
+	User, Host  string
+	Why         string // the last time
+	Times       int
+	Denied      int // of those, by the policy after authentication
+	Unanswered  int // of those, the client left before it chose a login mechanism
+	Since, Last time.Time
 }
+
+// OnlyUnanswered reports whether the client has never tried to log in.
+func (r *Refusal) OnlyUnanswered() bool { return r.Unanswered == r.Times }
 
 // ManyUsers is the Refusal.User for those of a host that are not told apart.
 const ManyUsers = "other users"
@@ -245,11 +249,9 @@ type Site struct {
 
 // Interruptions are those of the connections to one router or broker within FlapWindow.
 type Interruptions struct {
-	Peer   string
 	Router bool
-	Count  int
-	Since  time.Time
-	Why    string // the last time
+	Times  []time.Time // oldest first; snapshots share the elements, which never change
+	Why    string      // the last time
 }
 
 // A BrokerLimit has kept links from being attached.

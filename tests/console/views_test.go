@@ -67,3 +67,13 @@ func TestTopicsRulesAndPermissions(t *testing.T) {
 	b.WaitFor("CPU cores", "Memory limit")
 	atBothWidths(t, b, "router")
 }
+
+func TestWaitReason(t *testing.T) {
+	r := harness.Start(t, harness.Listeners("authenticatePeer: no"))
+	rig.Sender(t, rig.Session(t, r.Addr()), "orders", raw.SenderOptions{})
+	b := browser.Open(t, page(r)+"console/#/addresses/orders")
+	const state = "waits: nobody receives from this address (reason: no-receiver)"
+	b.WaitFor(state)
+	b.Click("Links")
+	b.WaitFor("A client has one link", state)
+}

@@ -6,7 +6,8 @@ import { oneOf } from "./selection.js";
 import { addressOf, duration, many } from "./words.js";
 
 const LINK = ["identity", "linkName", "linkType", "linkDir", "owningAddr", "connectionId", "peer", "trafficAddress", "deliveryCount", "creditAvailable", "capacity", "undeliveredCount", "unsettledCount",
-  "oldestUnsettledSeconds", "zeroCreditSeconds", "waitsFor", "waitsForPeer", "waitsSeconds", "streamWaitsFor"];
+  "oldestUnsettledSeconds", "zeroCreditSeconds", "waitsFor", "waitsForPeer", "waitsSeconds", "streamWaitsFor",
+  "waitReason"];
 const CONNECTION = ["identity", "container", "host", "user", "role"];
 
 /**
@@ -42,10 +43,10 @@ export async function loadLinks(page, rates, only = {}) {
       if (only.connection ? only.connection !== connection : betweenRouters(c) || (address == null && l.owningAddr)) continue;
       const subscribes = l.linkDir === "out" && only.patterns?.includes(address);
       if (only.address ? only.address !== address && !subscribes : !only.connection && peerKind(c) === "monitor") continue;
-      const key = `${router.id}/${l.identity}`;
+      const key = `${router.id}/${l.identity}`, { bad, words } = condition(l);
       all.push({
         ...l, key, router, address, connection, broker: c.role === "route-container", client: c.container, host: c.host, user: c.user, sends: l.linkDir === "in",
-        rate: rates.of(key, l.deliveryCount), ...condition(l),
+        rate: rates.of(key, l.deliveryCount), bad, words: l.waitReason ? `${words} (reason: ${l.waitReason})` : words,
       });
     }
   }

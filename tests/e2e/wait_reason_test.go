@@ -11,6 +11,7 @@ import (
 
 	"sluice/amqp"
 	peer "sluice/amqp/amqptest"
+	"sluice/amqp/clock"
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/buffers"
@@ -320,5 +321,45 @@ func TestPendingMessageNamesItsAddress(t *testing.T) {
 			t.Errorf("links wait for %q", got)
 		}
 		newStoringBroker(r, false).wantStored(t, "q", "0")
+	})(t)
+}
+
+// A trace names the same reason as the link's attribute, also one that the link does not know itself.
+func TestTraceAgreesOnWaitReason(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := overQuota(func(h *buffers.Holder) bool { return h.Room() < 0 })(t)
+		p, replyTo := requester(r, "tracer", 10, 100)
+		p.Write(peer.Sending("requests", 1, "$management"))
+		p.Until("management takes requests", "flow handle=1")
+		p.Write(peer.With(peer.Settled(1, 0), encoded(t, &messaging.Message{
+			Properties:            &messaging.Properties{ReplyTo: replyTo},
+			ApplicationProperties: encoding.Map{{Key: "operation", Value: "GET-TRACE"}},
+			Body:                  encoding.Map{{Key: "address", Value: "q"}},
+		})))
+		got := string(p.Until("management answers", "transfer").Payload)
+		if !strings.Contains(got, `"waitReasons":["read-paused-memory"]`) {
+			t.Errorf("the trace is %q", got)
+		}
+	})(t)
+}
+
+// Between two scans, asking for problems does not wait for the connections that they name.
+func TestProblems_LockNoClient(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, tightOptions)
+		r.Receiver("misspelt", "t/+/temp", 1)
+		r.Connect("blocked").Attach(peer.Sending("out", 0, "nobody"))
+		time.Sleep(20 * time.Second)
+		r.Inside().Links() // which scans
+		time.Sleep(time.Millisecond)
+		if list := r.Inside().Problems(); len(list) != 2 {
+			t.Fatalf("the problems are %+v", list)
+		}
+		synctest.Wait()
+		for _, c := range r.Inside().All() {
+			if c.Driver.Conn().Now == clock.Now() { // whoever takes the lock sets it
+				t.Errorf("%s was locked", c.Handler.Container)
+			}
+		}
 	})(t)
 }

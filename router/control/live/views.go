@@ -198,7 +198,10 @@ var gateNames = [...]string{"open", "full", "closed"}
 
 // Trace implements trace.Tracer.
 func (st *State) Trace(q *trace.Query, at *trace.Arrival, s *trace.Step, room int) {
-	r := pathfinder.Router{Shared: st.Shared, Network: st.Network, Agent: st.Agent, AutoLinkList: st.AutoLinkList}
+	r := pathfinder.Router{
+		Shared: st.Shared, Network: st.Network, Agent: st.Agent,
+		AutoLinkList: st.AutoLinkList, SenderReason: senderReason,
+	}
 	for _, c := range st.All() {
 		r.Connections = append(r.Connections, pathfinder.Connection{ID: c.ID, Driver: c.Driver, Handler: c.Handler})
 	}

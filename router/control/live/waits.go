@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"sluice/amqp/clock"
+	"sluice/amqp/driver"
+	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/control/config"
 	"sluice/router/control/internal/problems"
@@ -40,10 +42,15 @@ type waitClass struct {
 	backlog bool
 }
 
-// waitClasses has all reasons but those of forwarders that mean forAddress.
+// waitClasses has each reason that a links.Status can have. A test in tests/arch compares it with their declarations.
 var waitClasses = map[links.WaitReason]waitClass{
-	"":                     {},
 	"no-receiver":          {waitsFor: forReceiver},
+	"address-full":         {waitsFor: forAddress},
+	"multicast-full":       {waitsFor: forAddress},
+	"subscription-full":    {waitsFor: forAddress},
+	"downstream-full":      {waitsFor: forAddress},
+	"discovery":            {waitsFor: forAddress},
+	"departed-senders":     {waitsFor: forAddress},
 	"poll-gap":             {backlog: true},
 	"link-capacity":        {backlog: true},
 	"link-bytes":           {backlog: true},
@@ -61,36 +68,29 @@ var waitClasses = map[links.WaitReason]waitClass{
 	"socket":               {waitsFor: forSocket},
 }
 
-func waitClassOf(reason links.WaitReason) waitClass {
-	if class, known := waitClasses[reason]; known {
-		return class
-	}
-	return waitClass{waitsFor: forAddress}
-}
-
 // waitOf returns the attributes waitReason and waitsFor of a link, under the lock of its connection.
 func (st *State) waitOf(k *knownLink, l *links.Status) (links.WaitReason, string) {
 	if l.In {
-		return k.senderReason(l), st.senderWaitsFor(k, l)
+		return senderReason(k.conn.Driver, k.link, l), st.senderWaitsFor(k, l)
 	}
 	return st.receiverWait(k, l)
 }
 
 // senderReason is the reason of an incoming link, unless its connection or its pending messages have a deeper one.
-func (k *knownLink) senderReason(l *links.Status) links.WaitReason {
-	conn := k.conn.Driver.Conn()
+func senderReason(d *driver.Driver, link transport.Link, l *links.Status) links.WaitReason {
+	conn := d.Conn()
 	switch {
-	case k.conn.Driver.Paused():
+	case d.Paused():
 		return readsPausedForMemory
 	case conn.Holder().Suspended():
 		return readsPausedForFilters
 	}
-	return cmp.Or(pending.ReasonOf(conn, k.link), l.WaitReason)
+	return cmp.Or(pending.ReasonOf(conn, link), l.WaitReason)
 }
 
 // senderWaitsFor translates the reason of an incoming link. A sender also waits for outcomes that are overdue.
 func (st *State) senderWaitsFor(k *knownLink, l *links.Status) string {
-	class, overdue := waitClassOf(l.WaitReason), k.tally.Old > 0
+	class, overdue := waitClasses[l.WaitReason], k.tally.Old > 0
 	switch {
 	case l.Paused:
 	case l.Routed():
@@ -146,7 +146,7 @@ func (st *State) receiverWait(k *knownLink, l *links.Status) (links.WaitReason, 
 	if k.conn.Driver.Paused() {
 		return readsPausedForMemory, forMemory // it may have given credit that has not been read
 	}
-	reason, waits := l.WaitReason, waitClassOf(l.WaitReason).waitsFor
+	reason, waits := l.WaitReason, waitClasses[l.WaitReason].waitsFor
 	if waits == forCredit && !st.hasMessagesFor(l) {
 		reason, waits = "", ""
 	}

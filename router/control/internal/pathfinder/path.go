@@ -304,7 +304,10 @@ func (t *pathFinder) waitReasons(a *forward.Address) (reasons []string) {
 			continue
 		}
 		c.Driver.Do(func(*transport.Conn) {
-			if reason := r.Status().WaitReason; reason != "" {
+			if !r.Endpoint().Attached() { // it stays at the address while it has pending messages
+				return
+			}
+			if reason := t.SenderReason(c.Driver, r, new(r.Status())); reason != "" {
 				reasons = append(reasons, string(reason))
 			}
 		})

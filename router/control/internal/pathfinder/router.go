@@ -2,6 +2,8 @@ package pathfinder
 
 import (
 	"sluice/amqp/driver"
+	"sluice/amqp/transport"
+	"sluice/links"
 	"sluice/router/admission"
 	"sluice/router/control/edge"
 	"sluice/router/control/management"
@@ -15,6 +17,8 @@ type Router struct {
 	Agent        *edge.Agent      // nil unless it is an edge router
 	AutoLinkList func() []management.AutoLink
 	Connections  []Connection
+	// SenderReason returns the attribute waitReason of an incoming link, under the lock of its connection.
+	SenderReason func(*driver.Driver, transport.Link, *links.Status) links.WaitReason
 }
 
 // A Connection is one with a peer.

@@ -21,7 +21,10 @@ func TestRefused(t *testing.T) {
 		st.Refused("alice", "10.0.0.3:1002", "too many logins wait")
 		time.Sleep(2 * time.Minute)
 		list := st.refusals(time.Now())
-		want := problems.Refusal{User: "alice", Host: "10.0.0.3", Why: "too many logins wait", Times: 2, Since: start, Last: start.Add(9 * time.Minute)}
+		want := problems.Refusal{
+			User: "alice", Host: "10.0.0.3", Why: "too many logins wait", Times: 2,
+			Since: start, Last: start.Add(9 * time.Minute),
+		}
 		if len(list) != 1 || list[0] != want {
 			t.Errorf("%+v, want %+v", list, want)
 		}
@@ -46,7 +49,8 @@ func TestRefused_GuessedNames(t *testing.T) {
 		st.Refused(fmt.Sprint("user", i), "10.0.0.4:1", "wrong password")
 	}
 	list := st.refusals(time.Now())
-	if last := list[len(list)-1]; len(list) != mostTried+2 || list[0].User != "alice" || last.User != "other users" || last.Times != 1000-mostTried {
+	last := list[len(list)-1]
+	if len(list) != mostTried+2 || list[0].User != "alice" || last.User != "other users" || last.Times != 1000-mostTried {
 		t.Errorf("%+v", list)
 	}
 }

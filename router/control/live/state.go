@@ -194,7 +194,10 @@ type State struct {
 func New(o Options) *State {
 	return &State{
 		Options: o, conns: make(map[uint64]*Connection), throughput: make(map[*Connection]*byteHistory), seen: newSeen(),
-		unheard: make(map[string]uint64), interruptions: interruptions{byPeer: make(map[string]problems.Interruptions), stopped: make(map[string]time.Time)},
+		unheard: make(map[string]uint64),
+		interruptions: interruptions{
+			byPeer: make(map[string]problems.Interruptions), stopped: make(map[string]time.Time),
+		},
 	}
 }
 

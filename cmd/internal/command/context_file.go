@@ -27,16 +27,18 @@ func (s *Contexts) decode(text string) error {
 			s.Current, err = scalarOf(value)
 			return err
 		case "contexts":
-			return eachEntry(value, s.decodeContext)
+			flags := ContextFlags()
+			return eachEntry(value, func(name, body *files.YAMLValue) error {
+				return s.decodeContext(name, body, flags)
+			})
 		}
 		return mistakeAt(key, "the top level can have only current and contexts")
 	})
 }
 
-func (s *Contexts) decodeContext(name, body *files.YAMLValue) error {
+func (s *Contexts) decodeContext(name, body *files.YAMLValue, flags []cli.Flag) error {
 	options := map[string]string{}
 	s.Contexts[name.Text] = options
-	flags := ContextFlags()
 	return eachEntry(body, func(key, value *files.YAMLValue) error {
 		text, err := scalarOf(value)
 		i := slices.IndexFunc(flags, func(f cli.Flag) bool { return f.Names()[0] == key.Text })

@@ -177,7 +177,7 @@ func (b *builder) build(sections []section, overrides Overrides) (*Config, Probl
 	b.files = fileOrder(sections)
 	add := func(router bool) {
 		for i, s := range sections {
-			if isRouter(s) != router {
+			if isRouter(s) != router || r.full() {
 				continue
 			}
 			b.next = Position{}

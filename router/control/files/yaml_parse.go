@@ -27,12 +27,14 @@ func parseDocuments(text string) (bodies []ast.Node, err error) {
 	}()
 	stream := tokenize(text)
 	defer func() { correctColumns(stream, text, err) }() // afterwards, so that every file is parsed as before
+	extraPathBytes := 0
 	for _, tokens := range splitDocuments(stream) {
-		if err := checkTokens(tokens); err != nil {
+		if err := checkTokens(tokens, &extraPathBytes); err != nil {
 			return nil, err
 		}
-		if len(tokens) > batchTokens && tokens[0].Type == token.DocumentHeaderType {
-			tokens = tokens[1:]
+		if len(tokens) > batchTokens { // batches cannot have directives or a "---"
+			header := slices.IndexFunc(tokens, func(t *token.Token) bool { return t.Type == token.DocumentHeaderType })
+			tokens = tokens[header+1:]
 		}
 		body, err := parseInBatches(tokens, batchTokens)
 		if err != nil {
@@ -105,6 +107,9 @@ func splitDocuments(stream token.Tokens) (docs []token.Tokens) {
 
 // parseTokens parses one value. It returns nil if there is none.
 func parseTokens(tokens token.Tokens) (body ast.Node, err error) {
+	if err := checkBatch(tokens); err != nil {
+		return nil, err
+	}
 	file, err := parser.Parse(fillFlowValues(tokens), 0, parser.AllowDuplicateMapKey())
 	if syntax, ok := errors.AsType[yaml.Error](err); ok {
 		return nil, errorAt(syntax.GetToken(), yamlMistake(syntax.GetMessage()))

@@ -12,15 +12,19 @@ import (
 func prescanYAML(text string) (string, error) {
 	s := prescanner{rest: text, line: 1, col: 1}
 	s.out.Grow(len(text))
+	shortfall := 0
 	for tokens := 1; s.err == nil; tokens++ {
 		if s.spaces(); s.rest == "" {
 			return s.out.String(), nil
 		}
-		line, col := s.line, s.col
+		line, col, before := s.line, s.col, len(s.rest)
 		s.token()
+		shortfall = max(0, shortfall+minTokenBytes-(before-len(s.rest)))
 		switch {
 		case s.depth()+s.properties > MaxDepth:
 			s.err = &YAMLError{line, col, tooDeep}
+		case shortfall > maxShortfall:
+			s.err = &YAMLError{line, col, tooManyTiny}
 		case tokens > maxYAMLTokens:
 			s.err = &YAMLError{line, col, fmt.Sprintf("the file has more than %d names, values and punctuation marks; split it", maxYAMLTokens)}
 		}

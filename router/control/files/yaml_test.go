@@ -85,8 +85,59 @@ func TestYAMLLimitsComeBeforeTheLexer(t *testing.T) {
 			t.Errorf("%q: %v", level, err)
 		}
 	}
-	if _, err := prescanYAML("[" + strings.Repeat("a,", maxYAMLTokens)); err == nil {
+	if _, err := prescanYAML("[" + strings.Repeat("abcd,", maxYAMLTokens)); err == nil {
 		t.Error("too many tokens were accepted")
+	}
+}
+
+func TestYAMLOfTinyItems(t *testing.T) {
+	megabyte := func(item string) string { return strings.Repeat(item, 1<<20/len(item)) }
+	for _, text := range []string{
+		"[" + megabyte("a,"), "[" + megabyte("ab, "), "[" + megabyte("{},"), "{" + megabyte("a,"),
+		megabyte("- 1\n"), megabyte("-\n"), megabyte("a: b\n"), megabyte("? a\n"), megabyte("#\n"),
+		megabyte("#") + "\n" + megabyte("- a\n"),
+	} {
+		if _, err := prescanYAML(text); err == nil || !strings.Contains(err.Error(), tooManyTiny) {
+			t.Errorf("%.20q: %v", text, err)
+		}
+	}
+	for _, text := range []string{
+		"[" + megabyte("{prefix: a1},"), "[" + megabyte("u12,"), megabyte("g123: {<<: *d, users: u123}\n"),
+	} {
+		if _, err := prescanYAML(text); err != nil {
+			t.Errorf("%.20q: %v", text, err)
+		}
+	}
+}
+
+func TestYAMLOfManyItemsUnderLongNames(t *testing.T) {
+	key, list := strings.Repeat("k", maxKeyBytes), "["+strings.Repeat("a,", 1000)+"]"
+	for _, text := range []string{
+		strings.Repeat("{"+key+": ", 50) + list + strings.Repeat("}", 50),
+		"? " + strings.Repeat(key, 50) + "\n: " + list,
+	} {
+		if _, err := ParseYAML(text); err == nil || !strings.Contains(err.Error(), tooManyDeep) {
+			t.Errorf("%.20q: %v", text, err)
+		}
+	}
+}
+
+func TestLongYAMLIsBatchedOrRefused(t *testing.T) {
+	for _, entry := range []string{"? name\n", "&a name: 1\n", "!!str name:\n"} {
+		_, err := ParseYAML(strings.Repeat(entry, maxBatchEntries+1))
+		if err == nil || !strings.Contains(err.Error(), tooManyOdd) {
+			t.Errorf("%q: %v", entry, err)
+		}
+	}
+	for head, entry := range map[string]string{
+		"%YAML 1.2\n---\na:\n":       "- name: 1\n",
+		"---\nb: 1\n'a': &a\n":       "  - &b {name: 1}\n",
+		"a:\n- b: &b {c: 1}\n  d:\n": "    name:\n      <<: *b\n",
+		"- - a\n  - b: !!map\n":      "      name: |\n        text\n",
+	} {
+		if _, err := ParseYAML(head + strings.Repeat(entry, maxBatchEntries+1)); err != nil {
+			t.Errorf("%q: %v", head, err)
+		}
 	}
 }
 

@@ -13,6 +13,6 @@ import (
 var assemble = func(cfg *config.Config, logs *logging.Logs, lastCrash *measure.Crash) (runcmd.Process, error) {
 	return router.New(router.Options{
 		Config: cfg, Logs: logs, Version: versionText(), Alerts: deploy.Alert, Guide: deploy.Guide, LastCrash: lastCrash,
-		OnMemoryLimit: func(bytes int64) { limitMemory(logs.Logger(logging.Router), bytes) },
+		OnMemoryLimit: func(bytes int64) { limitMemory(logs.Logger(logging.Router), bytes, readHostMemory()) },
 	})
 }

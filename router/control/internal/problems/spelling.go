@@ -106,6 +106,8 @@ func (s *Snapshot) misspelled(l *Suspect) (is, certain bool) {
 		return false, false // a section is for this spelling
 	case t.Topic:
 		return true, t.Scheme && plain // its receivers compete
+	case t.Options:
+		return true, false
 	case t.Wildcard:
 		return s.HasTopics, false
 	}
@@ -140,6 +142,8 @@ func (s *Snapshot) respell(tenant string, t *spelling.Translation) string {
 	switch {
 	case t.List:
 		advice += ", with another link for each other topic"
+	case t.Options:
+		advice += ", or use a link route to a broker that knows these options"
 	case t.Scheme && subscription.IsPattern(t.Address):
 		advice += ", and remove the scheme in senders too"
 	case t.Scheme:

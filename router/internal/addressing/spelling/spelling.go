@@ -20,6 +20,7 @@ type Translation struct {
 	Scheme    bool // it has topic:// or queue://
 	LosesWord bool // the word after the scheme is taken for a host
 	List      bool // Address is the first of several
+	Options   bool // it ends in ?NAME=VALUE
 }
 
 // String returns the source or target to write.
@@ -55,11 +56,13 @@ var topicForms = []struct {
 	why    string
 }{
 	{"topic", form(`/?(?:topic/|exchanges?/amq\.topic/|jms\.topic\.)(?P<address>.+)`), "its prefix is part of the name"},
-	{"?", form(`(?P<address>[^?]+)\?[\w.]+=.*`), "its options are part of the name"},
 	{"::", form(`(?P<address>.+?)::(?P<share>[^/]+)`), notShared},
 	{"VirtualTopic", form(`Consumer\.(?P<share>[^/.]+)\.(?P<address>VirtualTopic\..+)`), notShared},
 	{"/Subscriptions/", form(`(?P<address>.+)/Subscriptions/(?P<share>[^/]+)`), notShared},
 }
+
+// optionsForm is how ActiveMQ and Artemis take the settings of a link, for queues as for topics.
+var optionsForm = form(`(?P<address>[^?]+)\?[\w.-]+=.*`)
 
 const notShared = "it is not a shared subscription"
 
@@ -70,6 +73,7 @@ func Translate(source string, isTopic func(string) bool) Translation {
 	t := Translation{Address: source}
 	t.share(isTopic)
 	t.scheme()
+	t.options()
 	t.topicForms(isTopic)
 	t.wildcards(isTopic)
 	return t
@@ -79,6 +83,7 @@ func Translate(source string, isTopic func(string) bool) Translation {
 func TranslateTarget(target string, isTopic func(string) bool) Translation {
 	t := Translation{Address: target}
 	t.scheme()
+	t.options()
 	if t.topicForms(isTopic); t.Share != "" {
 		return Translation{Address: target}
 	}
@@ -137,6 +142,16 @@ func (t *Translation) scheme() {
 		}
 		t.because(scheme + " is part of the name")
 		t.Address, t.Scheme, t.Topic = rest, true, t.Topic || i == 0
+	}
+}
+
+func (t *Translation) options() {
+	if !strings.Contains(t.Address, "?") {
+		return
+	}
+	if _, name, ok := cut(optionsForm, t.Address); ok {
+		t.Address, t.Options = name, true
+		t.because("its options are part of the name")
 	}
 }
 

@@ -20,6 +20,7 @@ var translations = map[string]string{
 	"$share:g:t/a": "$share/g/t/a", "$share.g.t.a": "$share/g/t.a", "$queue/t/a": "$share/queue/t/a",
 	"t.a::g": "$share/g/t.a", "Consumer.g.VirtualTopic.a": "$share/g/VirtualTopic.a", "t/Subscriptions/g": "$share/g/t",
 	"/topic/t.a": "t.a", "/exchange/amq.topic/t.*": "t.*", "jms.topic.t": "t", "t.a?consumer.prefetchSize=1": "t.a", "t.a, t.b": "t.a",
+	"q?consumer-priority=10": "q", "queue://q?consumer.exclusive=true&a=b": "q", "t?consumer-priority=1": "t", "q?": "",
 
 	"t/*/temp": "", "t/#": "", "$share/g/t/#": "", "$share/g/q": "", "t/c++": "", "t/a>b": "", "t/>/a": "", "q*": "", "topic/q": "", "q::g": "",
 	"t/1,2": "", "amqp://host/t/a": "", "topic:///t": "", "topic://": "", "$management": "", "t/subscriptions/new": "", "": "",

@@ -44,3 +44,23 @@ func TestAutoLink_WithoutWaypoint(t *testing.T) {
 		}
 	}
 }
+
+func TestAutoLink_FeedsMulticastInAMesh(t *testing.T) {
+	for _, c := range []struct {
+		router, section, direction string
+		warned                     bool
+	}{
+		{"mode: interior", "prefix: q, distribution: multicast", "in", true},
+		{"mode: edge", "pattern: '*.a', distribution: topic", "in", true},
+		{"mode: interior, defaultDistribution: multicast", "prefix: other", "in", true},
+		{"mode: interior, defaultDistribution: multicast", "prefix: q, distribution: balanced", "in", false},
+		{"mode: interior", "prefix: q, distribution: multicast", "out", false},
+		{"mode: standalone", "prefix: q, distribution: multicast", "in", false},
+	} {
+		got := warningsOf("x.yaml", "router: {"+c.router+"}\naddress: {"+c.section+"}\n"+
+			"autoLink: {address: q.a, phase: 0, containerId: b, direction: "+c.direction+"}")
+		if strings.Contains(got, "RabbitMQ delete messages") != c.warned {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}

@@ -85,9 +85,8 @@ func (b *builder) checkMobile(e *entity, name string) {
 	}
 }
 
-// checkPhases warns of auto-links whose messages nobody gets, or that get none, because the
-// address has no waypoint. If a phase is given, that is intended.
-func (b *builder) checkPhases() {
+// checkAutoLinks compares auto-links with the sections of their addresses.
+func (b *builder) checkAutoLinks() {
 	if b.part {
 		return
 	}
@@ -95,6 +94,32 @@ func (b *builder) checkPhases() {
 	for i := range b.config.Addresses {
 		tree.Insert(b.config.Addresses[i].Match, &b.config.Addresses[i])
 	}
+	b.checkPhases(&tree)
+	if mode := b.config.Router.Mode; mode == Interior || mode == EdgeMode {
+		b.checkMulticastFeeds(&tree)
+	}
+}
+
+// checkMulticastFeeds warns of auto-links that take more from a queue than receivers ask for: a multicast address
+// does not know the credit of receivers at other routers.
+func (b *builder) checkMulticastFeeds(tree *address.Tree[*Address]) {
+	for _, l := range b.config.AutoLinks {
+		distribution := b.config.Router.DefaultDistribution
+		if a, ok := tree.Match(address.Parse(l.Address, address.Identity{}).Text); ok {
+			distribution = a.Distribution
+		}
+		if l.In && (distribution == Multicast || distribution == Topic) {
+			b.warn(l.Pos, "this autoLink feeds the %s address %s in a mesh, which can make RabbitMQ delete messages: "+
+				"what receivers at other routers do not take is released, and counts towards the delivery limit. "+
+				"Use distribution: balanced or a linkRoute, or remove the queue's delivery limit",
+				distribution, quoted(l.Address))
+		}
+	}
+}
+
+// checkPhases warns of auto-links whose messages nobody gets, or that get none, because the
+// address has no waypoint. If a phase is given, that is intended.
+func (b *builder) checkPhases(tree *address.Tree[*Address]) {
 	type flow struct {
 		address string
 		in      bool

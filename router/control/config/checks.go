@@ -20,7 +20,7 @@ func (b *builder) checkTogether() {
 	b.checkOwnDoors(b.checkListenAddresses())
 	b.checkGeneratedID()
 	b.checkRoutes()
-	b.checkPhases()
+	b.checkAutoLinks()
 	b.checkBindings()
 	if len(b.config.Listeners) == 0 && len(b.config.Connectors) == 0 && len(b.mistakes) == 0 {
 		b.warn(b.config.Router.Pos, "there is neither a listener nor a connector, so nobody can connect")

@@ -63,12 +63,14 @@ func merge(last *config.Config, dir enroll.Dir, d *enroll.Document) (*config.Con
 
 // ApplyDocument implements enroll.Configurable.
 func (r *Router) ApplyDocument(dir enroll.Dir, d *enroll.Document) error {
+	var known config.Problems
 	tx, err := r.Store.LoadNext(func(last *config.Config) (*config.Config, error) {
 		if m := last.Mesh; m != nil && last.MeshDir() == string(dir) {
 			if m.Version > d.Version || m.Version == d.Version && bytes.Equal(m.Verifiers, d.Verifiers) {
 				return nil, nil
 			}
 		}
+		known = last.Warnings
 		return merge(last, dir, d)
 	})
 	if errors.Is(err, store.ErrClosed) {
@@ -76,8 +78,22 @@ func (r *Router) ApplyDocument(dir enroll.Dir, d *enroll.Document) error {
 	}
 	if changes := tx.Summary(); err == nil && len(changes) > 0 {
 		logging.Notice(&r.Log).Int64("version", d.Version).Msg("mesh configuration applied: " + strings.Join(changes, "; "))
+		r.logNewWarnings(tx.File.Warnings, known)
 	}
 	return err
+}
+
+// logNewWarnings logs what a document has made doubtful in the site's own files.
+func (r *Router) logNewWarnings(warnings, known config.Problems) {
+	logged := make(map[string]bool, len(known))
+	for _, p := range known {
+		logged[p.String()] = true
+	}
+	for _, p := range warnings {
+		if !logged[p.String()] {
+			r.Log.Warn().Msg(p.Pos.String() + ": " + p.Message())
+		}
+	}
 }
 
 // StaleAddresses implements enroll.Configurable.

@@ -77,7 +77,30 @@ func (r *Rights) Attach(a *frames.Attach, links func() int) *amqp.Error {
 	case a.Role == amqp.RoleSender && r.mayTarget(&a.Target), a.Role == amqp.RoleReceiver && r.maySource(a.Source):
 		return nil
 	}
+	if need := r.missing(a); need != "" {
+		return amqp.Errorf(amqp.CondUnauthorizedAccess,
+			"link disallowed by local policy: the user's group needs %s", need)
+	}
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, "link disallowed by local policy")
+}
+
+// missing names the setting that a refused link without an address needs. Libraries attach such links by themselves.
+func (r *Rights) missing(a *frames.Attach) string {
+	sends, target := a.Role == amqp.RoleSender, a.Target.Target
+	dynamic, anonymous := a.Source != nil && a.Source.Dynamic, false
+	if sends {
+		dynamic = target != nil && target.Dynamic
+		anonymous = target != nil && !dynamic && target.Address == ""
+	}
+	switch {
+	case sends && a.Target.Coordinator != nil:
+		return coordinator + " in targets or targetPattern for transactions"
+	case dynamic && !r.DynamicSource:
+		return "allowDynamicSource for a temporary address"
+	case anonymous && !r.Anonymous:
+		return "allowAnonymousSender for a sender without an address"
+	}
+	return ""
 }
 
 // asUser applies a rule with each spelling of the user's name.

@@ -24,7 +24,8 @@ func (r *Rights) Subscribe(pattern string, shared bool) *amqp.Error {
 	}
 	for _, sample := range subscription.Samples(pattern, anyWord, r.Sources.depth) {
 		if !r.asUser(r.Sources.MayReceive, sample) {
-			return amqp.Errorf(amqp.CondUnauthorizedAccess, "link disallowed by local policy: %.256q also matches %.256q, which the user may not receive from; use a narrower pattern",
+			return amqp.Errorf(amqp.CondUnauthorizedAccess, "link disallowed by local policy: %.256q also matches %.256q, which the user may not receive from; "+
+				"use a narrower pattern, or add that to the group's sources",
 				pattern, strings.ReplaceAll(sample, anyWord, "*"))
 		}
 	}

@@ -39,6 +39,9 @@ func NewPassword(c *cli.Context, name string) (string, error) {
 		if err != nil {
 			return "", Usagef("--password: %w", err)
 		}
+		if strings.ContainsAny(secret.Reveal(), "\r\n") {
+			return "", Usagef("--password: the password has a line break, perhaps at its end; remove that")
+		}
 		return secret.Reveal(), nil
 	}
 	if !term.IsTerminal(int(os.Stdin.Fd())) {

@@ -87,6 +87,11 @@ func meshApply(c *cli.Context, dir enroll.Dir, path string) error {
 	}
 	next, users, problems := config.LoadMesh(path, p.sites)
 	if next != nil {
+		// Hashing is slow, so first check all that does not depend on it.
+		if err := dir.CheckDraft(p.draft(next)); err != nil {
+			p.report.Problems = problems
+			return p.finish(err)
+		}
 		if next.Verifiers, err = p.buildUsers(users); err != nil {
 			bad, ok := errors.AsType[*auth.UserError](err)
 			if !ok {
@@ -158,10 +163,17 @@ func meshRollback(c *cli.Context, dir enroll.Dir, _ string) error {
 	return p.finish(p.publish(next))
 }
 
+func (p *publication) draft(next *config.Mesh) enroll.Draft {
+	return enroll.Draft{
+		Base: p.current.Version, Rollback: p.rollback,
+		Content: next.Encode(), Users: next.UserNames(), Verifiers: next.Verifiers,
+	}
+}
+
 // publish previews next, publishes it unless it is in force already, and waits for the routers.
 func (p *publication) publish(next *config.Mesh) error {
 	c, r := p.c, &p.report
-	draft := enroll.Draft{Base: p.current.Version, Rollback: p.rollback, Content: next.Encode(), Users: next.UserNames(), Verifiers: next.Verifiers}
+	draft := p.draft(next)
 	if err := p.dir.CheckDraft(draft); err != nil {
 		return err
 	}

@@ -87,8 +87,14 @@ func passwordFile(path string) (Secret, error) {
 }
 
 // PasswordFileWarning describes what a "file:" password ignores in its file, or probably includes by
-// mistake. It is empty for other forms, and if ResolvePassword fails.
+// mistake; the latter also for "env:". It is empty for other forms, and if ResolvePassword fails.
 func PasswordFileWarning(attribute string) string {
+	if name, ok := strings.CutPrefix(attribute, "env:"); ok {
+		name = strings.TrimSpace(name)
+		if doubt := passwordDoubt(os.Getenv(name)); doubt != "" {
+			return fmt.Sprintf("in the environment variable %s, %s", name, doubt)
+		}
+	}
 	path, ok := strings.CutPrefix(attribute, "file:")
 	if !ok {
 		return ""

@@ -187,8 +187,8 @@ func (b *builder) group(a attr) Group {
 	checkAttributes(e, e.schema, b.ownAttributes(a), b.reporter)
 	b.groupsOf = append(b.groupsOf, e)
 	g := decode(e, Group{Pos: a.pos, Name: a.name, PerUser: -1, PerHost: -1})
-	g.Sources, g.SourcePatterns = b.namesOf(e, "sources", "sourcePattern")
-	g.Targets, g.TargetPatterns = b.namesOf(e, "targets", "targetPattern")
+	g.Sources, g.SourcePatterns = b.namesOf(e, "sources")
+	g.Targets, g.TargetPatterns = b.namesOf(e, "targets")
 	g.ReadOnlyManagement = !e.yes("allowManagementChanges")
 	g.ManagementForAll = e.get("allowManagementChanges") != nil && !g.ReadOnlyManagement
 	for _, user := range g.Users {
@@ -301,7 +301,7 @@ func (b *builder) checkRules() {
 // checkPatterns reports patterns that have an empty word.
 func (b *builder) checkPatterns(e *entity, attribute string, patterns []string) {
 	for _, p := range patterns {
-		if _, err := access.NewNames([]string{p}, true); err != nil {
+		if _, err := access.NewNames([]string{p}, true); err != nil && !misplacedUser(p) { // namesOf reports that
 			b.mistake(e.posOf(attribute), "%s", emptyWord(attribute, p))
 		}
 	}
@@ -369,7 +369,8 @@ func (b *builder) checkMembers() {
 }
 
 // namesOf returns the addresses that a group may use: names or patterns.
-func (b *builder) namesOf(e *entity, names, patterns string) (list []string, arePatterns bool) {
+func (b *builder) namesOf(e *entity, names string) (list []string, arePatterns bool) {
+	patterns := patternAttributes[names]
 	n, p := e.list(names), e.list(patterns)
 	if e.get(names) != nil && e.get(patterns) != nil {
 		b.mistake(e.posOf(patterns), "both %s and %s are given; use one of them", names, patterns)
@@ -378,8 +379,10 @@ func (b *builder) namesOf(e *entity, names, patterns string) (list []string, are
 		n = p
 	}
 	for _, item := range n {
-		if star := strings.IndexByte(item, '*'); p == nil && star >= 0 && star < len(item)-1 {
-			b.warn(e.posOf(names), "the * in %s is an ordinary character, because it is not at the end; use %s for patterns", quoted(item), patterns)
+		if p == nil {
+			b.checkNameWildcards(e.posOf(names), names, item)
+		} else {
+			b.checkPatternWildcards(e.posOf(patterns), names, item)
 		}
 		if strings.Contains(item, " ") {
 			b.warn(e.posOf(names), "%s is one address with a space in it; separate addresses with commas", quoted(item))
@@ -387,8 +390,9 @@ func (b *builder) namesOf(e *entity, names, patterns string) (list []string, are
 		switch user := strings.Count(item, "${user}"); {
 		case user > 1:
 			b.mistake(e.posOf(names), "%s must not have ${user} more than once", quoted(item))
-		case p != nil && user > 0 && !userToken(item):
-			b.mistake(e.posOf(patterns), "the pattern %s must have ${user} as its first or last word", quoted(item))
+		case p != nil && misplacedUser(item):
+			b.mistake(e.posOf(patterns), "the pattern %s must have ${user} as its first or last word; %s",
+				quoted(item), wildcardAdvice(names, item))
 		}
 	}
 	return n, p != nil

@@ -4,9 +4,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
+	"unicode"
 
 	"sluice/router/control/auth"
 	"sluice/router/control/files"
+	"sluice/router/control/internal/meshdir"
 	"sluice/router/control/schema"
 )
 
@@ -31,12 +34,17 @@ type meshLoader struct {
 	users    []MeshUser
 	ordinary []section
 	sections []meshSection
+
+	passwordAt map[Position]bool
 }
 
 func (l *meshLoader) load(path string, sections []section) (*Mesh, []MeshUser, Problems) {
+	l.passwordAt = map[Position]bool{}
 	for _, s := range sections {
 		l.add(s)
 	}
+	l.checkUsers()
+	l.refuseDoubtfulPasswords()
 	if expanded := new(reporter); len(l.mistakes) == 0 { // a variable may have brought in what is not UTF-8
 		checkText(sections, expanded)
 		l.mistakes = expanded.mistakes
@@ -114,24 +122,62 @@ func (l *meshLoader) addUser(s section) {
 		case a.name == "name":
 			u.Name = v.text
 		default:
-			u.Password = l.password(v)
+			u.Password = l.password(a)
 		}
 		seen[a.name] = true
 	}
 	if !seen["name"] {
 		l.missing(s.pos, "user", "name", len(s.attrs) == 0)
 	}
-	if i := slices.IndexFunc(l.users, func(other MeshUser) bool { return other.Name == u.Name }); i >= 0 && u.Name != "" {
-		l.mistake(s.pos, "user %s is already defined %s; remove one of them", quoted(u.Name), refer(s.pos, l.users[i].Pos))
-	}
 	l.users = append(l.users, u)
 	l.sections = append(l.sections, meshSection{userSection, s.pos.Line, map[string]any{"name": u.Name}})
+}
+
+// The sizes of the parts of a result of auth.BuildUsers.
+const (
+	usersHeaderBytes = 35
+	userBytes        = 359 // a line, without the name
+)
+
+// checkUsers reports duplicates, and more users than a mesh can hold. Hashing their passwords would take minutes.
+func (l *meshLoader) checkUsers() {
+	definedAt, size := map[string]Position{}, usersHeaderBytes
+	for i, u := range l.users {
+		size += len(u.Name) + userBytes
+		if size > meshdir.MaxVerifiers {
+			l.mistake(u.Pos, "the file has %d users, but only the first %d fit the limit of %s; "+
+				"use a saslUsersFile or an oauthProvider for so many",
+				len(l.users), i, schema.FormatBytes(meshdir.MaxVerifiers))
+			return
+		}
+		if first, twice := definedAt[u.Name]; twice {
+			l.mistake(u.Pos, "user %s is already defined %s; remove one of them", quoted(u.Name), refer(u.Pos, first))
+		} else if u.Name != "" {
+			definedAt[u.Name] = u.Pos
+		}
+	}
+}
+
+// refuseDoubtfulPasswords turns the warnings about how a password is written into mistakes. Nobody can look up later
+// which password was published.
+func (l *meshLoader) refuseDoubtfulPasswords() {
+	all := l.warnings
+	l.warnings = nil
+	for _, p := range all {
+		if l.passwordAt[p.Pos] {
+			p.Warning = false
+			p.Text += ". With env:NAME or file:PATH, a password needs no quoting"
+		}
+		l.reporter.add(p)
+	}
 }
 
 // unexpanded matches what was meant as a variable. As a password, anybody could guess it from the user's name.
 var unexpanded = regexp.MustCompile(`^\$\{\w+\}$|^\$[A-Z][A-Z0-9]*_[A-Z0-9_]+$`)
 
-func (l *meshLoader) password(v value) auth.Secret {
+func (l *meshLoader) password(a attr) auth.Secret {
+	v := a.value
+	l.passwordAt[v.pos] = true
 	if unexpanded.MatchString(v.text) {
 		l.mistake(v.pos, "the password looks like a variable, but only ${UPPER_CASE} is expanded; use env:NAME, or put pass: before it if it is the password")
 	}
@@ -140,9 +186,10 @@ func (l *meshLoader) password(v value) auth.Secret {
 		l.mistake(v.pos, "password: %s", files.Reason(err))
 	} else if secret == "" {
 		l.mistake(v.pos, "the password is empty; give one, or remove the attribute to keep the current one")
-	}
-	if warning := auth.PasswordFileWarning(v.text); warning != "" {
-		l.warn(v.pos, "password: %s", warning)
+	} else if strings.ContainsFunc(secret.Reveal(), func(c rune) bool { return unicode.IsControl(c) && c != '\t' }) {
+		l.mistake(v.pos, "the password has a line break or another control character, perhaps at its end; remove that")
+	} else if warning := auth.PasswordFileWarning(v.text); warning != "" {
+		l.warn(a.pos, "password: %s", warning)
 	}
 	return secret
 }

@@ -174,14 +174,33 @@ func (p *confParser) unquotedValue(name, text string, start int) string {
 	before, comment, commented := strings.Cut(text, "#")
 	text = trimRight(before)
 	secret := files.IsSecret(name)
-	if commented && text == before && text != "" && !strings.HasPrefix(text, "{") && (secret || trimLeft(comment) == comment) {
-		p.report.warn(p.src.at(start+len(text)), "this # begins a comment and ends the value of %s; put double quotes around the value, or a space before the comment", name)
+	if commented && text == before && text != "" && !strings.HasPrefix(text, "{") {
+		p.checkAdjacentComment(name, text, comment, start+len(text))
 	}
 	if whole := strings.TrimRight(before, asciiSpace); secret && whole != trimLeft(text) {
 		p.report.warn(p.src.at(start), "the value of %s begins or ends with a no-break or invisible space; remove it, or put double quotes around the value", name)
 		return whole
 	}
 	return text
+}
+
+// checkAdjacentComment reports the # at an offset, which follows a value without a space.
+func (p *confParser) checkAdjacentComment(name, text, comment string, offset int) {
+	const (
+		cut   = "this # begins a comment and ends the value of %s; %s"
+		quote = "put double quotes around the value, or a space before the comment"
+	)
+	pos := p.src.at(offset)
+	switch {
+	case patternAttributes[name] != "" && isSeparator(rune(text[len(text)-1])):
+		begin := trimLeft(text[strings.LastIndexByte(text, ',')+1:])
+		end := comment[:strings.IndexAny(comment+",", ", \t")]
+		p.report.warn(pos, cut, name, wildcardAdvice(name, begin+"#"+end))
+	case files.IsSecret(name) && p.open != nil && p.open.name == userSection:
+		p.report.mistake(pos, cut, name, quote) // the beginning of the password would log in
+	case files.IsSecret(name), trimLeft(comment) == comment:
+		p.report.warn(pos, cut, name, quote)
+	}
 }
 
 // quotedValue parses a value in double quotes, which end on the same line.

@@ -8,13 +8,15 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	"sluice/router/control/internal/meshdir"
 )
 
 const (
 	documentKind = "document" // of its signature, and its name in the overlay
 
 	maxContent   = 1 << 20
-	maxVerifiers = 1 << 20 // about 6,000 users
+	maxVerifiers = meshdir.MaxVerifiers
 	maxEnvelope  = 3 << 20 // the content and the names of its users, in base64
 
 	versionLayout = "20060102150405"

@@ -1,0 +1,66 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"sluice/router/address"
+	foreign "sluice/router/internal/addressing/spelling"
+)
+
+// patternAttributes maps a group's lists of names to its lists of patterns.
+var patternAttributes = map[string]string{"sources": "sourcePattern", "targets": "targetPattern"}
+
+func isSeparator(c rune) bool { return c == '.' || c == '/' }
+
+// nativePattern replaces other products' wildcards. Why is empty if there are none.
+func nativePattern(item string) (pattern, why string) {
+	if t := foreign.Translate(item, func(string) bool { return false }); t.Wildcard {
+		return t.String(), t.Why
+	}
+	return item, ""
+}
+
+// checkNameWildcards warns of an item of sources or targets that is written as a pattern. Reading it as one would
+// widen existing policies.
+func (b *builder) checkNameWildcards(pos Position, names, item string) {
+	pattern, why := nativePattern(item)
+	switch {
+	case why != "", slices.Contains(strings.FieldsFunc(item, isSeparator), address.AnyTokens):
+		b.warn(pos, "%s is not a pattern, because the only wildcard in %s is a * at the end; %s",
+			quoted(item), names, wildcardAdvice(names, pattern))
+	case strings.Contains(strings.TrimSuffix(item, "*"), "*"):
+		b.warn(pos, "the * in %s is an ordinary character, because it is not at the end; use %s for patterns",
+			quoted(item), patternAttributes[names])
+	}
+}
+
+// checkPatternWildcards warns of what only looks like a wildcard in sourcePattern or targetPattern.
+func (b *builder) checkPatternWildcards(pos Position, names, item string) {
+	partial := func(word string) bool { return word != address.AnyToken && strings.Contains(word, address.AnyToken) }
+	switch pattern, why := nativePattern(item); {
+	case why != "":
+		b.warn(pos, "in %s, %s; write %q", quoted(item), why, pattern)
+	case slices.ContainsFunc(strings.FieldsFunc(item, isSeparator), partial):
+		b.warn(pos, "in %s, * is a wildcard only as a whole word; use %s for names that end in *", quoted(item), names)
+	}
+}
+
+// wildcardAdvice says how to allow what a pattern matches. Names is sources or targets.
+func wildcardAdvice(names, pattern string) string {
+	prefix, anyRest := strings.CutSuffix(pattern, address.AnyTokens)
+	switch {
+	case pattern == address.AnyTokens:
+		return fmt.Sprintf(`write "*" in %s for all addresses, including $management`, names)
+	case anyRest && !strings.ContainsAny(prefix, "*#"):
+		return fmt.Sprintf("write %q in %s", strings.TrimRightFunc(prefix, isSeparator)+", "+prefix+"*", names)
+	case misplacedUser(pattern):
+		return fmt.Sprintf("for ${user} in the middle, list names in %s, which can end in *", names)
+	}
+	return fmt.Sprintf("write %s: %q instead of %s", patternAttributes[names], pattern, names)
+}
+
+func misplacedUser(pattern string) bool {
+	return strings.Contains(pattern, "${user}") && !userToken(pattern)
+}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/tls"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -56,6 +57,12 @@ func TestMeshClientCommands(t *testing.T) {
 	mesh("shop", "join --client-listen 127.0.0.1:0"+quiet+token, command.ExitOK, "accepts clients over TLS")
 	shop := start("shop").Addrs()[0].String()
 
+	older, err := tls.Dial("tcp", shop, &tls.Config{MaxVersion: tls.VersionTLS12, InsecureSkipVerify: true})
+	if err != nil {
+		t.Fatalf("TLS 1.2: %v", err)
+	}
+	_ = older.Close()
+
 	token = mesh("paris", "invite --client billing --via "+shop, command.ExitOK, "the client billing")
 	mesh("shop", "join "+token, command.ExitFailed, "exists already")
 	mesh("billing", "join --listen none "+token, command.ExitUsage, "remove --listen")
@@ -85,4 +92,16 @@ func TestMeshClientCommands(t *testing.T) {
 	mesh("paris", "revoke shop", command.ExitOK, "Revoked")
 	mesh("billing", "renew", command.ExitOK, "no longer takes clients at 127.0.0.1:5671")
 	run([]string{"context", "list"}, command.ExitOK, "amqps://paris.example:5671")
+
+	users := filepath.Join(root, "users.yaml")
+	if err := os.WriteFile(users, []byte("user: {name: ann, password: secret}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("LINE", "secret\n")
+	run([]string{"users", "add", "--password", "env:LINE", filepath.Join(root, "users"), "ann"},
+		command.ExitUsage, "line break")
+	mesh("paris", "apply "+users, command.ExitOK, "Published")
+	mesh("paris", "rotate", command.ExitOK, `show"): ann.`)
+	mesh("billing", "renew", command.ExitOK, "read them again")
+	mesh("paris", "rotate --finish", command.ExitOK, `list"): billing.`)
 }

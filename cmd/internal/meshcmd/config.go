@@ -103,7 +103,7 @@ func (s siteConfig) text() []byte {
 	w.section(`Created by "sluice mesh". It is yours to edit, but the certificate fixes mode and id.`, "router", "mode", s.Role, "id", s.Name,
 		"managementFileAccess", "none")
 	w.section("The router updates the certificate and CRL in meshDir, so it must be writable.",
-		"sslProfile", "name", "mesh", "meshDir", string(s.Dir), "protocols", "TLSv1.3", "uidFormat", "n")
+		"sslProfile", "name", "mesh", "meshDir", string(s.Dir), "uidFormat", "n")
 	w.listener("Clients, without authentication.", "amqp", s.Clients, "maxFrameSize", "65536")
 	w.listener("Console, health and metrics.", "http", s.HTTP, "http", "yes")
 	if s.Address.Host != "" {

@@ -52,9 +52,11 @@ func meshList(c *cli.Context, dir enroll.Dir, _ string) error {
 }
 
 func listingNotes(s enroll.Listing) string {
+	expired := s.State == "joined" && !s.Expires.IsZero() && time.Now().After(s.Expires)
 	notes := []string{
 		onlyIf(s.HoldsCA, "holds the CA"), onlyIf(s.OldCertificate, "old certificate"), onlyIf(s.Users, "gets users"),
 		onlyIf(s.ClientHosts != nil, "clients at "+strings.Join(s.ClientHosts, ",")),
+		onlyIf(expired, "certificate expired"),
 	}
 	return cmp.Or(strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), "; "), "-")
 }

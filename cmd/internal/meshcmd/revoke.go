@@ -30,7 +30,9 @@ func meshRevoke(c *cli.Context, dir enroll.Dir, name string) error {
 	case !r.Announced:
 		command.Notef(c, "Revoked %s in this site's CRL. The other sites admit it until this site's router runs, and tells them.", name)
 	case r.Unconfirmed != nil:
-		command.Notef(c, "Revoked %s. These sites have not confirmed, and admit it until they reach another: %s.", name, enroll.Names(r.Unconfirmed))
+		command.Notef(c, "Revoked %s. These sites have not confirmed: %s. One that is offline admits it until it "+
+			"reaches another. One that cannot write its directory forgets the revocation when it restarts.",
+			name, enroll.Names(r.Unconfirmed))
 	default:
 		command.Notef(c, "Revoked %s.", name)
 	}

@@ -20,9 +20,10 @@ type registryCache struct {
 	pinned *os.File
 	loaded time.Time
 
-	err   error // why the fields below are missing
-	sites index
-	crl   *crl
+	err      error // why the fields below are missing
+	sites    index
+	crl      *crl
+	lifetime time.Duration // of certificates
 }
 
 // newCache stamps the files before it reads them, so a change in between only causes another load.
@@ -34,6 +35,7 @@ func (d Dir) newCache() *registryCache {
 	c.stamp = filewatch.NewStamp(d.Path(registryFile), d.Path(CRLFile), d.Path(CAFile), d.Path(caKeyFile), d.Path(nextKeyFile), d.Path(versionFile))
 	c.err = d.withAuthority(func(a *authority) error {
 		c.sites, c.crl = a.index(), a.crl
+		c.lifetime = time.Duration(a.LifetimeSeconds) * time.Second
 		return nil
 	})
 	return c

@@ -46,7 +46,7 @@ func (d Dir) List() (all []Listing, rotating bool, err error) {
 		if r.State == invited && time.Now().After(r.Expires) {
 			r.State = expired
 		}
-		all = append(all, Listing{Site: r.Site, HoldsCA: r.Name == l.holder, ClientHosts: r.ClientHosts, Users: r.Users, OldCertificate: a.hasOldCertificate(r)})
+		all = append(all, Listing{Site: r.listed(), HoldsCA: r.Name == l.holder, ClientHosts: r.ClientHosts, Users: r.Users, OldCertificate: a.hasOldCertificate(r)})
 	}
 	return all, a.next != nil, nil
 }

@@ -63,6 +63,17 @@ func (r *record) entry() entry {
 	return entry{Site: Site{Name: r.Name, Role: r.Role, State: r.State, Address: r.Address}, settings: r.settings, Serial: r.serial(), Key: r.key()}
 }
 
+// listed returns the site with the expiry of the certificate in use. A client uses one from the next CA at once.
+func (r *record) listed() Site {
+	s := r.Site
+	if r.Role == Client && r.State == joined && r.NextCertificate != nil {
+		if c, err := x509.ParseCertificate(r.NextCertificate); err == nil {
+			s.Expires = c.NotAfter.UTC()
+		}
+	}
+	return s
+}
+
 // record makes c the site's latest certificate.
 func (r *record) record(c *x509.Certificate) {
 	r.Certificate, r.KeyDigest, r.Recovered, r.Expires = c.Raw, nil, false, c.NotAfter.UTC().Truncate(time.Second)

@@ -27,6 +27,25 @@ func (m *Member) Overdue() bool {
 	return time.Since(due) > c.NotAfter.Sub(due)/4 || premature(c) || premature(l.ca) || m.settled.Load() == l && namesIssuer(c, l.retired...)
 }
 
+// OverdueClients returns the clients whose certificates are past half of their lifetime, which is when a site is
+// Overdue. Only the CA's site knows them. They are in no order.
+func (m *Member) OverdueClients() (clients []Site) {
+	c := m.cache.Load() // the watcher keeps it current; loading it here could wait for the directory's lock
+	if c == nil || !m.isCA() {
+		return nil
+	}
+	limit := time.Now().Add(c.lifetime / 2)
+	for _, r := range c.sites.byName {
+		if r.Role != Client || r.State != joined {
+			continue
+		}
+		if s := r.listed(); !s.Expires.IsZero() && s.Expires.Before(limit) {
+			clients = append(clients, s)
+		}
+	}
+	return clients
+}
+
 // reserve returns the site's certificate from the next CA, or nil.
 func (m *Member) reserve(l *crl) *x509.Certificate {
 	if l.next == nil {

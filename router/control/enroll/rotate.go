@@ -108,7 +108,12 @@ func (d Dir) FinishRotation(ctx context.Context, force bool) (left Rotation, err
 		return a.finishRotation()
 	})
 	if err == nil {
-		d.survey(ctx, surveyRequest{}) // so that the old key is refused when the command returns
+		s = d.survey(ctx, surveyRequest{}) // so that the old key is refused when the command returns
+		for _, name := range s.unconfirmed() {
+			if !slices.Contains(left.Sites, name) {
+				left.Sites = append(left.Sites, name)
+			}
+		}
 	}
 	return left, err
 }

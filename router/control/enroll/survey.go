@@ -27,7 +27,7 @@ type surveyRequest struct {
 }
 
 type status struct {
-	Number  stamp  `json:"number"`
+	Number  stamp  `json:"number"` // of the list that it has stored
 	Holder  string `json:"holder"`
 	HoldsCA bool   `json:"holdsCA,omitempty"`
 	HasNext bool   `json:"hasNext,omitempty"`
@@ -67,7 +67,7 @@ func (d Dir) survey(ctx context.Context, q surveyRequest) (s survey) {
 	return s
 }
 
-// unconfirmed returns the sites, other than legacy ones, that are not known to have the list.
+// unconfirmed returns the sites, other than legacy ones, that are not known to have stored the list.
 func (s survey) unconfirmed() []string {
 	names := slices.Clone(s.silent)
 	for name, answer := range s.answers {
@@ -89,8 +89,12 @@ func (m *Member) serveSurvey(ctx context.Context, r overlay.Request) ([]byte, er
 	var s status
 	for {
 		l, _ := m.current()
-		s = status{Number: l.number(), Holder: m.lead().holder, HoldsCA: m.isCA(), HasNext: l.next != nil && m.reserve(l) != nil}
-		done := s.Number >= q.Number && m.settled.Load() == l && (s.HasNext || l.next == nil || !q.WaitForNext)
+		s = status{Holder: m.lead().holder, HoldsCA: m.isCA(), HasNext: l.next != nil && m.reserve(l) != nil}
+		stored := m.settled.Load()
+		if stored != nil {
+			s.Number = stored.number()
+		}
+		done := s.Number >= q.Number && stored == l && (s.HasNext || l.next == nil || !q.WaitForNext)
 		if done || !sleep(ctx, surveyPoll) {
 			break
 		}

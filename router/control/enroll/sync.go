@@ -112,6 +112,9 @@ func (m *Member) runOverlay(ctx context.Context) {
 	}
 }
 
+// UnsavedCRL reports whether the CRL in force could not be stored, so that a restart would lose it.
+func (m *Member) UnsavedCRL() bool { return m.unsaved.Load() }
+
 // storeReceived stores a CRL from another site. After a failure, runOverlay tries again.
 func (m *Member) storeReceived() {
 	err := m.store()

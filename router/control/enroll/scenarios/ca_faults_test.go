@@ -48,6 +48,27 @@ func TestRestoreDoesNotReviveARevokedToken(t *testing.T) {
 	}
 }
 
+func TestSiteThatCannotWriteDoesNotConfirm(t *testing.T) {
+	withCA(t, func(m *mesh) {
+		m.add("rome", enroll.Interior, "paris", true)
+		m.add("oslo", enroll.Interior, "paris", true)
+		_, err := m.dir("paris").StartRotation(m.Context())
+		m.ok(err)
+		revive := killAt(m.dir("rome"), 0)
+		defer revive()
+		revocation, err := m.dir("paris").Exclude(m.Context(), "oslo", false)
+		m.ok(err)
+		m.says(revocation.Unconfirmed, "[rome]")
+		left, err := m.dir("paris").FinishRotation(m.Context(), false)
+		m.ok(err)
+		m.says(left.Sites, "[rome]")
+		m.says(m.routers["rome"].Inside().Problems(), "cannot store")
+		revive()
+		time.Sleep(time.Minute)
+		m.noProblems("rome")
+	})
+}
+
 // The CA has issued the certificate, but the site could not store it.
 func TestRotationWaitsForASiteThatCannotWrite(t *testing.T) {
 	withCA(t, func(m *mesh) {

@@ -62,6 +62,9 @@ func checkSection(s section, r *reporter) *entity {
 func checkAttributes(ent *entity, e *schema.Entity, attrs []attr, r *reporter) {
 	spelled := map[string]attr{} // by current name, as the file spells it
 	for _, a := range attrs {
+		if r.full() {
+			break
+		}
 		sa := e.Attribute(a.name)
 		if sa == nil {
 			sa = e.Attribute(schema.CamelCase(a.name))

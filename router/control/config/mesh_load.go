@@ -61,12 +61,14 @@ func (l *meshLoader) load(path string, sections []section) (*Mesh, []MeshUser, P
 func (l *meshLoader) add(s section) {
 	known := schema.ByFileName(schema.CamelCase(s.name))
 	switch {
-	case s.none:
+	case s.none, l.full():
 		return
 	case s.name == userSection:
 		l.addUser(s)
 		return
-	case known == nil: // assemble reports it
+	case known == nil:
+		l.ordinary = append(l.ordinary, s) // assemble reports it
+		return
 	case known.FileName() == "autoLink":
 		l.mistake(s.pos, "an autoLink belongs to the site that connects to the broker; move it to that site's own file, and keep its address section here")
 		return
@@ -75,7 +77,7 @@ func (l *meshLoader) add(s section) {
 		return
 	}
 	site := ""
-	if known != nil && known.FileName() == "exchange" {
+	if known.FileName() == "exchange" {
 		site = l.takeSite(&s)
 	}
 	l.ordinary = append(l.ordinary, s)

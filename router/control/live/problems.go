@@ -97,6 +97,12 @@ func (v *survey) router() {
 		}
 	}
 	s.Certificates = v.Certificates()
+	if v.Members != nil {
+		for _, m := range v.Members() {
+			s.UnsavedCRL = s.UnsavedCRL || m.UnsavedCRL()
+			s.OverdueClients = append(s.OverdueClients, m.OverdueClients()...)
+		}
+	}
 	if v.ListenerFailures != nil && !s.Revoked {
 		v.ListenerFailures(func(profile, text, advice string, unusable bool) {
 			l := problems.ListenerFailure{Profile: profile, Text: text, Advice: advice, Unusable: unusable}

@@ -142,6 +142,8 @@ type Options struct {
 	Revoked func(site string) bool
 	// Sites are the names of those that have joined the mesh of "sluice mesh". It may be nil.
 	Sites func() []string
+	// Members are the router's parts in such meshes. It may be nil.
+	Members func() []*enroll.Member
 	// Documents returns how far this router and others are with the mesh's configuration. It may be nil.
 	Documents func() (enroll.DocumentStatus, []enroll.LaggingSite)
 	// ListenerFailures reports the sslProfiles whose listeners with meshClients lack a current certificate. It may be nil.

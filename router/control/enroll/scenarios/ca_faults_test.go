@@ -54,6 +54,7 @@ func TestSiteThatCannotWriteDoesNotConfirm(t *testing.T) {
 		m.add("oslo", enroll.Interior, "paris", true)
 		_, err := m.dir("paris").StartRotation(m.Context())
 		m.ok(err)
+		m.stop("oslo")
 		revive := killAt(m.dir("rome"), 0)
 		defer revive()
 		revocation, err := m.dir("paris").Exclude(m.Context(), "oslo", false)

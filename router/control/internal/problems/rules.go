@@ -45,6 +45,11 @@ var rules = []rule{
 	},
 
 	// sites.go
+	{kind: measure.CertificateEnds, find: unsavedCRL, heading: "Site %s cannot store revocations"},
+	{
+		kind: measure.CertificateEnds, find: overdueClients, heading: "Client %s has not renewed its certificate",
+		others: "other clients have not renewed their certificates at site %s", seeAll: seeMesh,
+	},
 	{
 		kind: measure.UnreachableSite, find: unreachableSites, heading: "Site %s is unreachable",
 		others: "other sites cannot be reached from router %s", seeAll: "sluice stat network",

@@ -11,6 +11,9 @@ import (
 	"sluice/router/control/measure"
 )
 
+// seeMesh reads a site's directory, so it cannot be directed at a router.
+const seeMesh = "sluice mesh list"
+
 // siteGrace is how long a site may take to appear after this router has started, or has learnt of it.
 const siteGrace = 20 * time.Second
 
@@ -93,5 +96,44 @@ func outdated(site string, d enroll.DocumentStatus, newest int64, since time.Tim
 		Type: "router", Entity: site, Name: site, Since: since, Cause: causeOf("configuration", site), Text: text,
 		Advice:  "Correct that site's own files and reload it, or change the mesh configuration. See its log",
 		Command: "sluice stat log --router " + measure.Argument(site),
+	}
+}
+
+func unsavedCRL(s *Snapshot) []finding {
+	if !s.UnsavedCRL {
+		return nil
+	}
+	return []finding{found(measure.Problem{
+		Type: "router", Entity: s.ID, Name: s.ID, Key: "CRL of " + s.ID,
+		Text:    "site " + s.ID + " cannot store the mesh's CRL, so a restart would forget the latest revocations",
+		Advice:  "Free disk space, or make its meshDir writable. See the log",
+		Command: s.here("sluice stat log"),
+	})}
+}
+
+// overdueClients finds the clients of the mesh that nobody renews, those that expire soonest first.
+func overdueClients(s *Snapshot) (list []finding) {
+	slices.SortFunc(s.OverdueClients, func(a, b enroll.Site) int {
+		return cmp.Or(a.Expires.Compare(b.Expires), cmp.Compare(a.Name, b.Name))
+	})
+	for _, c := range s.OverdueClients {
+		describe := func() measure.Problem { return s.overdueClient(c) }
+		list = append(list, finding{key: "client " + c.Name, describe: describe})
+	}
+	return list
+}
+
+func (s *Snapshot) overdueClient(c enroll.Site) measure.Problem {
+	expired, verb := s.Now.After(c.Expires), "expires"
+	if expired {
+		verb = "expired"
+	}
+	return measure.Problem{
+		Critical: expired, Type: "router", Entity: s.ID, Name: c.Name,
+		Text: fmt.Sprintf("the certificate of client %s has not been renewed, and %s on %s",
+			c.Name, verb, c.Expires.UTC().Format(dateLayout)),
+		Advice: "Run sluice mesh renew at the client, daily, and have the application read the new files; " +
+			"or revoke the client. At site " + s.ID + ", see all dates",
+		Command: seeMesh,
 	}
 }

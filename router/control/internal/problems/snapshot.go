@@ -29,6 +29,8 @@ type Snapshot struct {
 	RefusedLogins   []Refusal
 	Certificates    []measure.Certificate
 	Listeners       []ListenerFailure
+	OverdueClients  []enroll.Site // only at the CA's site
+	UnsavedCRL      bool
 
 	// Other routers, and brokers.
 	Revoked       bool // this site, by the mesh's CA

@@ -39,6 +39,9 @@ const (
 
 // here makes a command ask this router, whichever it connects to.
 func (s *Snapshot) here(command string) string {
+	if command == seeMesh {
+		return command
+	}
 	switch s.Mode {
 	case config.Interior:
 		return command + " --router " + measure.Argument(s.ID)

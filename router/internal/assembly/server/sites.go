@@ -160,6 +160,13 @@ func (s *Server) revoked(site string) bool {
 	return false
 }
 
+func (s *Server) allMembers() (list []*enroll.Member) {
+	for _, m := range s.members.Range {
+		list = append(list, m.(*enroll.Member))
+	}
+	return list
+}
+
 // sites are those that have joined a mesh that this router belongs to.
 func (s *Server) sites() (names []string) {
 	for _, m := range s.members.Range {

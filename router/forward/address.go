@@ -208,7 +208,7 @@ func (a *Address) flush(by *transport.Conn) (all bool) {
 		a.Stats.bound(s, s.Batched())
 		if lost := s.Flush(by); lost.Len() > 0 {
 			a.takeBack(s, lost, by)
-			all = all && a.multicast != nil
+			all = all && a.multicasts()
 		}
 	}
 	a.touched = a.touched[:0]

@@ -137,7 +137,7 @@ func (a *Address) Forget(p *Partner) {
 // meter makes the credit of a new link follow that of the receivers, if its peer is of that kind.
 func (a *Address) meter(r *links.Receiver) {
 	p := r.Peer()
-	router := (p.ByNeed || p.MeshCredit) && !a.dests.multicasts()
+	router := (p.ByNeed || p.MeshCredit) && !a.multicasts()
 	if p.Side == nil || !p.Broker && !router {
 		return
 	}

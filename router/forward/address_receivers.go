@@ -20,7 +20,7 @@ func (a *Address) add(s *Destination, by *transport.Conn) {
 	s.charge(a.subscriber().size())
 	a.subscriber().destinationsChanged()
 	a.vacancy().destinationsChanged(a, by)
-	if s.side != nil && !s.isRemote() && !a.dests.multicasts() {
+	if s.side != nil && !s.isRemote() && !a.multicasts() {
 		a.ensureRemote().addProxy(s)
 	}
 	a.remote.added(s)

@@ -111,7 +111,7 @@ func (a *Address) ways(d *links.Delivery, follows func() bool) (up, here bool) {
 		return false, false
 	}
 	a.mu.Lock()
-	v := edgeView{multicast: a.dests.multicasts(), linked: a.dests.sides.on[a.hooks.Beyond.Side()] > 0}
+	v := edgeView{multicast: a.multicasts(), linked: a.dests.sides.on[a.hooks.Beyond.Side()] > 0}
 	v.local = len(a.dests.list) > len(a.dests.routers) && (v.multicast || d.Audience != links.Delegated)
 	a.mu.Unlock()
 	return v.ways(follows)
@@ -178,7 +178,7 @@ func (a *Address) onlyRouters() bool {
 // terminusUp returns the terminus that sends d up, now that the address has no destination for it; nil if none does. Multicasts and
 // the results of resolvers have had their share sent up, and a message for a broker goes back to its link.
 func (a *Address) terminusUp(d *links.Delivery) *Anonymous {
-	if a.hooks.Beyond == nil || a.multicast != nil || a.resolves() || a.phase() == address.PhaseFallback {
+	if a.hooks.Beyond == nil || a.multicasts() || a.resolves() || a.phase() == address.PhaseFallback {
 		return nil
 	}
 	if d.Shares() > 0 || d.IsBranch() || d.Forked() || d.Audience != nil || d.Side != nil || d.AwaitsBroker() {

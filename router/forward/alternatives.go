@@ -90,7 +90,7 @@ func (s *Destination) summaryCondition() *condition {
 // setAlternatives makes c the condition of s, and indexes only the filters that come or go.
 func (s *Destination) setAlternatives(c *condition, parts []*summary.Compiled, complete bool, by *transport.Conn) {
 	a := s.address
-	if a.multicast == nil {
+	if !a.multicasts() {
 		a.subscriber().learnFrom(parts, by)
 		return
 	}

@@ -150,7 +150,7 @@ func sameTarget(d, e *links.Delivery) bool {
 
 // admit prepares messages for their address, and returns those that go there.
 func (n *Anonymous) admit(a *Address, r *links.Receiver, batch []*links.Delivery) []*links.Delivery {
-	if n.Again != nil && a.Distribution == Multicast {
+	if n.Again != nil && a.multicasts() {
 		batch = slices.DeleteFunc(batch, func(d *links.Delivery) bool { return n.Again(d) && !n.carryOut(Astray, r, d) })
 	}
 	if a.phase() == address.PhaseFallback { // the address itself is gone

@@ -15,7 +15,7 @@ type Backlog struct {
 // Backlogs returns those that are not empty, of a multicast address or a subscription. Receivers that are being
 // skipped hold up nobody, and are left out.
 func (a *Address) Backlogs() (list []Backlog) {
-	if a.multicast == nil && a.subscriber() == nil {
+	if !a.multicasts() && a.subscriber() == nil {
 		return nil
 	}
 	a.mu.Lock()
@@ -34,7 +34,7 @@ func (a *Address) Backlogs() (list []Backlog) {
 func (s *Destination) backlog() Backlog {
 	a, next := s.address, s.queue
 	b := Backlog{Link: s.Link(), Waiting: s.queue.len(), Unsettled: int(int32(s.Load())), Done: s.Done()}
-	if a.multicast == nil { // workers share one backlog
+	if !a.multicasts() { // workers share one backlog
 		b.Waiting = int(a.waits.count)
 		for next = range a.queues {
 			break

@@ -21,7 +21,7 @@ func (a *Address) discover() {
 	if beyond == nil || a.senders.discovered || a.known == address.Management {
 		return
 	}
-	if beyond.MeshCredit() || len(beyond.Ways()) > 0 && (a.multicast != nil || a.Fallback || a.resolves()) {
+	if beyond.MeshCredit() || len(beyond.Ways()) > 0 && (a.multicasts() || a.Fallback || a.resolves()) {
 		a.discoverBy.Store(now(nil) + discoveryTimeout)
 	}
 }

@@ -25,8 +25,11 @@ type distributor interface {
 	sweepStreams(a *Address) (changed bool, blocked []*links.Sender)
 }
 
+// multicasts reports whether each destination gets every message. It needs no lock.
+func (a *Address) multicasts() bool { return a.multicast != nil }
+
 func (a *Address) distributor() distributor {
-	if a.multicast != nil {
+	if a.multicasts() {
 		return a.multicast
 	}
 	return anycast{}

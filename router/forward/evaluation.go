@@ -128,7 +128,7 @@ func (a *Address) filters(batch []*links.Delivery) bool {
 	if a.dests.selection == nil && !a.subscriber().screens() && a.backlog().len() == 0 {
 		return false
 	}
-	return !a.dests.multicasts() || slices.ContainsFunc(batch, func(d *links.Delivery) bool {
+	return !a.multicasts() || slices.ContainsFunc(batch, func(d *links.Delivery) bool {
 		return d.Side == nil || a.dests.sides.reaches(d.Side)
 	})
 }
@@ -213,7 +213,7 @@ func (e *evaluation) apply(a *Address, batch []*links.Delivery, by *transport.Co
 			s.Link().Fail(filter.ErrSteps, by)
 		}
 	}
-	return batch, a.multicast == nil // no flow of a receiver follows an unmatched reply
+	return batch, !a.multicasts() // no flow of a receiver follows an unmatched reply
 }
 
 // skip passes over the next messages that nobody wants, up to limit, and returns their number.
@@ -269,7 +269,7 @@ func (a *Address) forwardFiltered(d *links.Delivery, e *evaluation, by *transpor
 		return
 	}
 	// A message that could reach no receiver whatever its properties is undeliverable, not unmatched.
-	routable := a.multicast == nil || !a.dests.nowhere(&queue{Provenance: d.Provenance})
+	routable := !a.multicasts() || !a.dests.nowhere(&queue{Provenance: d.Provenance})
 	if d.Len() == 1 {
 		a.forwardOne(d, e, routable, by)
 		return
@@ -277,7 +277,7 @@ func (a *Address) forwardFiltered(d *links.Delivery, e *evaluation, by *transpor
 	if d.Shares() > 0 { // a share cannot be taken apart
 		d = a.branch(d, by)
 	}
-	skips := routable && a.multicast != nil && d.Audience != links.Delegated
+	skips := routable && a.multicasts() && d.Audience != links.Delegated
 	for d.Left() > 0 {
 		if skips {
 			if n := e.skip(d.Left()); n > 0 {

@@ -48,7 +48,7 @@ func (a *Address) SetFar(f Far) (added bool) {
 		s.partner = f.Partner
 		if s.partner != nil {
 			a.remote.openLedger(s)
-		} else if a.Distribution != Multicast && a.class() == address.Mobile {
+		} else if !a.multicasts() && a.class() == address.Mobile {
 			s.AdaptWindow()
 		}
 	}

@@ -50,7 +50,7 @@ const (
 // backlogField returns nil for an address that cannot have filters.
 func (a *Address) backlogField() **filterBacklog {
 	switch {
-	case a.multicast != nil:
+	case a.multicasts():
 		return &a.multicast.backlog
 	case a.replies != nil:
 		return &a.replies.backlog
@@ -358,7 +358,7 @@ func (a *Address) markUnevaluated(d *links.Delivery, by *transport.Conn) *links.
 
 // discard drops a message from the backlog in place of forwarding it.
 func (a *Address) discard(d *links.Delivery, why cause, by *transport.Conn) {
-	if a.multicast == nil {
+	if !a.multicasts() {
 		q := a.queueOf(d)
 		if q.router != nil {
 			a.useRemote().arrivedByName(q, d, by)

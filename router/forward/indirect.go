@@ -9,7 +9,7 @@ const indirectSweeps = 30
 
 // noteIndirectSender is called, under no lock, before such messages are enqueued.
 func (a *Address) noteIndirectSender() {
-	if a.hooks.Beyond == nil || a.multicast != nil {
+	if a.hooks.Beyond == nil || a.multicasts() {
 		return
 	}
 	a.mu.Lock()

@@ -189,7 +189,7 @@ func (a *Address) countDropped(d *links.Delivery, n int, why cause) {
 // miss counts n messages that a destination of a multicast address does not get.
 func (s *Destination) miss(n int, why lossCause) {
 	a := s.address
-	if a.multicast == nil || n <= 0 {
+	if !a.multicasts() || n <= 0 {
 		return
 	}
 	first := s.lost.Add(uint64(n)) == uint64(n)

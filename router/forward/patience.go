@@ -183,7 +183,7 @@ func (a *Address) sweepPatience(now int64) {
 // are measured there.
 func (a *Address) receiversWithPatience(yield func(*Destination) bool) {
 	for _, s := range a.dests.list {
-		measured := a.dests.multicasts() || a.subscriber() != nil && s.isClient()
+		measured := a.multicasts() || a.subscriber() != nil && s.isClient()
 		if measured && !yield(s) {
 			return
 		}

@@ -92,7 +92,7 @@ func (p *dispatcher) publishAll(x *implicitTopic, batch []*links.Delivery, stand
 // because the address has no link up.
 func (p *dispatcher) chooseWayUp(x *implicitTopic) (viaUplink bool) {
 	a := x.a
-	if a.multicast != nil { // by a section of this router alone; it sends everything up anyway
+	if a.multicasts() { // by a section of this router alone; it sends everything up anyway
 		return false
 	}
 	linked := a.dests.sides.on[x.beyond.Side()] > 0

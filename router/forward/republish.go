@@ -85,7 +85,7 @@ func (a *Address) takesUp(d *links.Delivery) bool {
 	if a.class() != address.Mobile {
 		return a.topic != nil
 	}
-	return d.Audience == links.Delegated && a.multicast == nil && a.subscriber() == nil
+	return d.Audience == links.Delegated && !a.multicasts() && a.subscriber() == nil
 }
 
 // countLostUpward counts n messages that were lost on their way up. For the subscriptions at other routers they

@@ -30,7 +30,7 @@ func (a *Address) reroute(batch []*links.Delivery, by *transport.Conn) (full *Ad
 			d.Release()
 		case to == nil:
 			a.routeAgain(newEntry(d), by, func() { up.sendUpInstead(a, d) })
-		case to.multicast != nil && by != d.From().Conn():
+		case to.multicasts() && by != d.From().Conn():
 			// The copies of a stream are made under the sender's lock. Other messages go the same way, to keep their order.
 			a.routeAgain(newEntry(d), by, func() { a.reroute([]*links.Delivery{d}, d.From().Conn()) })
 		default:

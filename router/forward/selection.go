@@ -38,7 +38,7 @@ type condition struct {
 const indexBytes = 512
 
 // AppliesFilters reports whether receivers of the address may have filters.
-func (a *Address) AppliesFilters() bool { return a.multicast != nil || a.replies != nil }
+func (a *Address) AppliesFilters() bool { return a.multicasts() || a.replies != nil }
 
 // NewFilteredSender is NewSender for a receiver that wants only some messages.
 func (a *Address) NewFilteredSender(attach *frames.Attach, b links.Budgets, p *links.Peer, info links.Info, want filter.Request) *links.Sender {

@@ -204,7 +204,7 @@ func (b *filterBacklog) slowDown(users []filterUser, patience int64) {
 		a.subscriber().setSlow(a.Patience > 0)
 		return
 	}
-	if a.multicast == nil {
+	if !a.multicasts() {
 		return
 	}
 	heavy := heavyUsers(users, u.messages, b.len(), int64(time.Second), patience)
@@ -354,6 +354,6 @@ func (a *Address) FilterBacklog(now int64) (f FilterBacklog, is bool) {
 	}
 	return FilterBacklog{
 		Owner: s.owner(), Remote: !s.isClient(), Others: max(b.usage.owners-1, 0),
-		Skipped: a.subscriber().isSlow() || s.wants != nil && s.wants.slow, Summary: a.multicast != nil && !s.isClient(),
+		Skipped: a.subscriber().isSlow() || s.wants != nil && s.wants.slow, Summary: a.multicasts() && !s.isClient(),
 	}, true
 }

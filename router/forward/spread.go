@@ -260,7 +260,7 @@ func (s *spreader) find(t *Target) nextHop {
 	}
 	to, _ := s.Find([]byte(t.Text), t.Phase)
 	h := nextHop{Target: t, to: s.follow(t, to)}
-	if s.Upward != nil && h.to != nil && h.to.Distribution == Multicast && !h.to.isTopic() {
+	if s.Upward != nil && h.to != nil && h.to.multicasts() && !h.to.isTopic() {
 		s.p.waysUp[h.to] = s.Upward(t)
 	}
 	if h.to != nil && s.p.r.Anonymous() && s.p.r.Peer().Router {

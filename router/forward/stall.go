@@ -36,7 +36,7 @@ func (t *Topics) stallTimeout(topic string) int64 {
 // abortStalled aborts half-sent messages that have made no progress for StallTimeout while others wait
 // for their receivers. It is called under no lock.
 func (a *Address) abortStalled(now int64) {
-	if a.multicast != nil {
+	if a.multicasts() {
 		return // see sweepStreams
 	}
 	if a.replies != nil {
@@ -107,7 +107,7 @@ func (a *Address) sweepStreams(x *streams, now int64) {
 			}
 			// Usually a worker begins it within a round trip, so it counts from the second sweep on.
 			before := u.wasStranded
-			u.wasStranded = a.multicast == nil && u.Stranded(a)
+			u.wasStranded = !a.multicasts() && u.Stranded(a)
 			if u.wasStranded && before {
 				stranded = append(stranded, u)
 			}
@@ -133,7 +133,7 @@ func (a *Address) sweepStreams(x *streams, now int64) {
 // blocksOthers reports whether messages may wait behind a stream that forks. This router cannot tell whether
 // they do at others, and assumes so. At a receiver of a balanced address, abortStalled knows.
 func (a *Address) blocksOthers() bool {
-	if a.dests.selective > 0 || a.multicast == nil {
+	if a.dests.selective > 0 || !a.multicasts() {
 		return a.dests.selective > 0
 	}
 	messages, _ := a.waits.load()

@@ -23,7 +23,7 @@ func (a *Address) ScanSummary(scan *summary.Scan) {
 	switch {
 	case a.subscriber().tellsFilter():
 		scan.Include(a.subscriber().told, nil)
-	case a.dests.selection == nil || a.multicast == nil || a.wantsAll():
+	case a.dests.selection == nil || !a.multicasts() || a.wantsAll():
 		scan.Everything()
 	default:
 		a.dests.selection.demand.scanPublic(scan)
@@ -77,7 +77,7 @@ func (a *Address) scanFor(scan *summary.Scan, side *links.Side) {
 	switch list := a.dests.list; {
 	case a.subscriber().tellsFilter():
 		scan.Include(a.subscriber().told, nil)
-	case a.multicast == nil || a.wantsAll():
+	case !a.multicasts() || a.wantsAll():
 		scan.Everything()
 	case a.dests.selection != nil:
 		a.dests.selection.demand.scanFor(scan, side)
@@ -91,7 +91,7 @@ const plainForAll = 2
 
 // hasSummary reports whether edge links may have heard of filters for the address.
 func (a *Address) hasSummary() bool {
-	return a.multicast != nil && a.dests.selection != nil || a.isTopic() && a.topic.summarized || a.subscriber().tellsFilter()
+	return a.multicasts() && a.dests.selection != nil || a.isTopic() && a.topic.summarized || a.subscriber().tellsFilter()
 }
 
 // summaryChanged notifies the edge links and the mesh, which ask for their summaries later.

@@ -40,7 +40,7 @@ type upload struct {
 
 // Forks reports whether a message may get several destinations at several routers.
 func (a *Address) Forks([]byte, byte) bool {
-	return (a.multicast != nil || a.resolves()) && a.meshed()
+	return (a.multicasts() || a.resolves()) && a.meshed()
 }
 
 // meshed is called under no lock of the address.

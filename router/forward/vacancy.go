@@ -47,7 +47,7 @@ func (a *Address) keepsPlace(s *Destination) bool {
 // allowsVacancy reports whether one would keep no messages from other receivers than s.
 func (a *Address) allowsVacancy(s *Destination) bool {
 	switch {
-	case a.multicast != nil, a.topic != nil, a.twin.Load() != nil, a.memory().Short():
+	case a.multicasts(), a.topic != nil, a.twin.Load() != nil, a.memory().Short():
 		return false
 	case a.closedToReceivers():
 		return false
@@ -90,7 +90,7 @@ func (v *vacancy) destinationsChanged(a *Address, by *transport.Conn) {
 
 // onlyVacancy reports whether the address has a vacancy, and neither another destination nor subscribers. It is called under no lock.
 func (a *Address) onlyVacancy() bool {
-	if a.dests.multicasts() { // it has none, and its lock is busy
+	if a.multicasts() { // it has none, and its lock is busy
 		return false
 	}
 	a.mu.Lock()

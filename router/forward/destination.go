@@ -33,8 +33,10 @@ type Destination struct {
 
 	lost atomic.Uint64 // see LostBy
 
+	catchesUp atomic.Bool // it is a skipped worker, so LoadFell has it looked at again
+
 	// Guarded by the lock of the address.
-	index       int             // among the address's destinations
+	index       int32           // among the address's destinations
 	place       int32           // among those that are ready, from 1 on; 0 for others
 	indexAt     int32           // likewise, in the routerIndex
 	turn        uint64          // when it was chosen last

@@ -30,10 +30,12 @@ type destinations struct {
 
 func (p *destinations) multicasts() bool { return p.distribution == Multicast }
 
-func (p *destinations) has(s *Destination) bool { return s.index < len(p.list) && p.list[s.index] == s }
+func (p *destinations) has(s *Destination) bool {
+	return int(s.index) < len(p.list) && p.list[s.index] == s
+}
 
 func (p *destinations) add(s *Destination) {
-	s.index = len(p.list)
+	s.index = int32(len(p.list))
 	p.list = append(p.list, s)
 	if s.elsewhere() {
 		p.routers = append(p.routers, s)

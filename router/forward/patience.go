@@ -77,6 +77,30 @@ func (s *Destination) behind() bool {
 	return s.lag.isSkipped()
 }
 
+// watchSkipped has a skipped worker get messages again as soon as it has caught up. Other routers send none for it
+// until it grants them credit, so no message would find that out.
+func (s *Destination) watchSkipped(by *transport.Conn) {
+	a := s.address
+	if !s.lag.isSkipped() || !a.dests.has(s) {
+		return
+	}
+	if !a.multicasts() {
+		s.catchesUp.Store(true)
+		s.WatchLoad()
+	}
+	if !s.behind() {
+		a.distributor().fill(a, s, by)
+	}
+}
+
+// checkCaughtUp is watchSkipped under the lock of the worker's connection.
+func (s *Destination) checkCaughtUp() {
+	a, by := s.address, s.Link().Conn()
+	a.mu.Lock()
+	defer a.unlock(by)
+	s.watchSkipped(by)
+}
+
 // setPacing also keeps the credit of a skipped worker from other routers, so that their workers get its part.
 func (s *Destination) setPacing(state pacing) {
 	before := s.left()
@@ -153,16 +177,21 @@ func (s *Destination) patience() int64 {
 // sweepPatience skips the receivers that have exceeded the patience. It is called under no lock.
 func (a *Address) sweepPatience(now int64) {
 	a.mu.Lock()
+	skipping := a.skipsAny()
 	var busy []*Destination
 	for s := range a.receiversWithPatience {
-		s.behind()
+		s.watchSkipped(nil)
 		if s.Load() > 0 || s.queue.len() > 0 {
 			busy = append(busy, s)
 		} else if s.lag != nil {
 			s.lag.since = 0
 		}
 	}
-	a.mu.Unlock()
+	if skipping {
+		a.unlock(nil)
+	} else {
+		a.mu.Unlock() // which leaves an idle address out of the active set
+	}
 	var streaming []*Destination
 	overdue := slices.DeleteFunc(busy, func(s *Destination) bool {
 		link := s.observe(now)
@@ -290,9 +319,10 @@ func (s *Destination) abandon() {
 	}
 	a := s.address
 	a.mu.Lock()
-	defer a.mu.Unlock()
+	defer a.unlock(nil)
 	s.lag.missed += uint64(aborted)
 	a.Stats.CountDropped(dropSlow, aborted)
+	s.watchSkipped(nil)
 }
 
 // sweepPatience skips a shared subscription whose messages wait too long for a worker, or whose workers

@@ -111,6 +111,9 @@ func (h *ready) hear() {
 
 // LoadFell implements links.Destination.
 func (s *Destination) LoadFell() {
+	if s.catchesUp.Load() && s.catchesUp.Swap(false) {
+		s.Link().Conn().PostFunc(nil, s.checkCaughtUp)
+	}
 	if s.fell.Swap(true) {
 		return
 	}

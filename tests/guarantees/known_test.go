@@ -20,13 +20,7 @@ func deferred(check string) bool { return deferredChecks[check] != "" && !*runKn
 var knownFailures = []struct {
 	reason string
 	cells  []string
-}{
-	{"other routers go on skipping a shared subscription whose worker has caught up without granting credit", []string{
-		"Patience*/interiors/shared/*/*/window", "Patience*/interiors/shared/*/*/socket",
-		"Patience*/edge-down/shared/*/*/window", "Patience*/edge-down/shared/*/*/socket",
-		"Patience*/*-edge*/shared/*/*/window", "Patience*/*-edge*/shared/*/*/socket",
-	}},
-}
+}{}
 
 func skipKnownFailure(t *testing.T) {
 	_, name, _ := strings.Cut(t.Name(), "/")

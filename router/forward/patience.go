@@ -38,20 +38,47 @@ type lag struct {
 	since  int64  // 0 while it has none
 	bytes  uint64 // that its link had sent at the last sweep
 	missed uint64 // messages
+
+	done      uint32 // the count of finished messages at the last sweep
+	doneAt    int64  // when that last rose
+	slow      bool   // it was still finishing messages when it was skipped, rather than hung
+	resumedAt int64  // when it last caught up
 }
 
 func (g *lag) isSkipped() bool { return g != nil && g.state == skipped }
 
+func (g *lag) set(state pacing) {
+	g.state, g.since = state, 0
+	if state == waited {
+		g.resumedAt = now(nil)
+	}
+}
+
+// relapsePatience runs out at the next sweep.
+const relapsePatience = int64(500 * time.Millisecond)
+
+// limit is how long messages may wait for the receiver. One that is steadily too slow catches up each time that it
+// is skipped, and must not then hold the others up for a whole patience again.
+func (g *lag) limit(patience, now int64) int64 {
+	if g.slow && now-g.resumedAt < patience {
+		return relapsePatience
+	}
+	return patience
+}
+
 // exceeds is called by each sweep. Done is a serial number that counts finished messages.
 func (g *lag) exceeds(limit, now int64, done uint32, outstanding int) bool {
 	all := done + uint32(outstanding)
+	if done != g.done {
+		g.done, g.doneAt = done, now
+	}
 	switch {
 	case outstanding == 0:
 		g.since = 0
 	case g.since == 0 || int32(done-g.target) >= 0:
 		g.since, g.target = now, all
 	case now-g.since >= limit:
-		g.since = 0
+		g.since, g.slow = 0, now-g.doneAt <= max(limit/2, int64(time.Second))
 		return true
 	case int32(all-g.target) < 0: // some have expired
 		g.target = all
@@ -104,7 +131,7 @@ func (s *Destination) checkCaughtUp() {
 // setPacing also keeps the credit of a skipped worker from other routers, so that their workers get its part.
 func (s *Destination) setPacing(state pacing) {
 	before := s.left()
-	s.lag.state, s.lag.since = state, 0
+	s.lag.set(state)
 	s.recount(before)
 	s.set.offer(s)
 }
@@ -126,7 +153,7 @@ func (s *subscriber) behind() bool {
 	}
 	ready := func(w *Destination) bool { return !w.behind() && w.credit() > 0 && !w.AwaitRoom() }
 	if slices.ContainsFunc(s.a.dests.list, ready) || s.a.Patience == 0 {
-		s.lag.state, s.lag.since = waited, 0
+		s.lag.set(waited)
 	}
 	return s.isSkipped()
 }
@@ -282,6 +309,9 @@ func (s *Destination) overdue(link linkState, now int64) bool {
 		outstanding = 0
 	}
 	limit := s.patience()
+	if s.isClient() && s.queue.len() > 0 {
+		limit = g.limit(limit, now)
+	}
 	if s.isClient() && link.stream == streamStarting && moved { // the time counts if the message turns out small
 		limit = math.MaxInt64
 	}
@@ -335,7 +365,7 @@ func (s *subscriber) sweepPatience(now int64, streaming []*Destination) {
 	if s.sweepStreaming(now, streaming) {
 		waiting = 0
 	}
-	overdue := s.lag.exceeds(a.Patience, now, uint32(a.Stats.Egress.Load()), waiting)
+	overdue := s.lag.exceeds(s.lag.limit(a.Patience, now), now, uint32(a.Stats.Egress.Load()), waiting)
 	if behind := s.workersBehind(); a.Patience == 0 || !overdue && !behind {
 		if a.waits.count > 0 {
 			a.match(nil) // a worker may have caught up by settling

@@ -226,6 +226,8 @@ func (a *Address) match(by *transport.Conn) {
 			case !a.remote.supplies():
 			case a.implicit().lends():
 				a.remote.grantFixed(standInCredit, by)
+			case a.acceptsEarly():
+				a.remote.grantFixed(int(a.waits.count)+earlyReplyCredit, by)
 			case !a.streams.recalls():
 				a.remote.grant(q, by)
 			}
@@ -296,7 +298,7 @@ func (a *Address) Kept(n int64) { a.retained.Add(n) }
 
 // Expired implements links.Address.
 func (a *Address) Expired(d *links.Delivery, n int) {
-	a.Stats.undelivered(d, n, DropExpired)
+	a.undelivered(d, n, DropExpired)
 }
 
 // now is the time of what is being handled on by's connection.

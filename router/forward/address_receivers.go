@@ -57,6 +57,9 @@ func (s *Destination) Join(by *transport.Conn) {
 	a := s.address
 	a.mu.Lock()
 	a.add(s, by)
+	if a.awaitsConsumer() {
+		a.consumerCame(s)
+	}
 	a.distributor().fill(a, s, by)
 	a.unlock(by)
 }
@@ -65,8 +68,11 @@ func (s *Destination) Join(by *transport.Conn) {
 func (s *Destination) Leave(by *transport.Conn) {
 	a := s.address
 	a.mu.Lock()
-	if a.keepsPlace(s) {
+	switch {
+	case a.keepsPlace(s):
 		a.keepPlace(s, by)
+	case a.replies != nil && a.dests.only(s) && a.hasCreator():
+		a.addVacancy(by)
 	}
 	a.remove(s)
 	a.unlock(by)

@@ -11,6 +11,9 @@ import (
 func (a *Address) Join(r *links.Receiver) {
 	a.mu.Lock()
 	a.senders.join(r, a.resolves())
+	if a.replies != nil && r.Info().Dynamic {
+		a.addVacancy(nil)
+	}
 	a.follow(r, 1)
 	a.dests.sides.join(r)
 	a.meter(r)

@@ -51,6 +51,9 @@ func (a *Address) wait(q *queue, e entry, by *transport.Conn) {
 		return
 	}
 	a.waits.push(q, e, a.priorityOf(e.d), a.memory(), a.remote)
+	if a.acceptsEarly() {
+		acceptEarly(e.d, by)
+	}
 	a.watermark(nil)
 }
 

@@ -54,6 +54,17 @@ func (s *Stats) undelivered(d *links.Delivery, n int, why DropCause) {
 	}
 }
 
+// undelivered is that of Stats, except that a reply may have been accepted already (temporary_queue.go).
+func (a *Address) undelivered(d *links.Delivery, n int, why DropCause) {
+	from := d.From().Peer()
+	management := from.Private && !from.Router
+	if a.replies != nil && d.Settled() && !management {
+		a.Stats.CountDropped(why, n)
+		return
+	}
+	a.Stats.undelivered(d, n, why)
+}
+
 // Drop ends a message that has reached no address, and counts it by its outcome. It is called under the lock of the
 // sender's connection.
 func (s *Stats) Drop(d *links.Delivery, outcome messaging.DeliveryState) {

@@ -76,6 +76,7 @@ const (
 	causeUnread     // see replies
 	causeReturned   // to the router that has sent it here
 	causeRefused    // by all workers, too often
+	causeNewFilter  // it enters the address again, to be evaluated
 )
 
 // A dropping is an entry that has left its queue, and is dropped when the address is unlocked.
@@ -87,6 +88,10 @@ type dropping struct {
 // drop counts an entry that is in no queue, and gives it its outcome. It is called under no lock of the
 // address if the entry is a stream or on its way up, or the cause is causeNoReceiver.
 func (a *Address) drop(e entry, why cause, by *transport.Conn) {
+	if why == causeNewFilter {
+		a.routeAgain(e, by, func() { a.enqueue([]*links.Delivery{e.d}, e.d.From().Conn()) })
+		return
+	}
 	if why == causeReceiverLeft {
 		why = causeNoReceiver
 		if e.kind == ownedEntry && e.d.Audience == links.Delegated {
@@ -133,7 +138,7 @@ func (a *Address) countDrop(e *entry, why cause) messaging.DeliveryState {
 		s.undelivered(d, n, DropFailed)
 		return messaging.Modified(true, false, nil)
 	case causeUnread:
-		s.undelivered(d, n, dropUnread)
+		a.undelivered(d, n, dropUnread)
 	case causeReturned:
 		s.GivenBack.Add(uint64(n))
 		return d.Returning()

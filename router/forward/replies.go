@@ -7,8 +7,6 @@ import (
 
 	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/address"
-	"sluice/router/internal/addressing/reserved"
 )
 
 // Replies. A service answers its clients over one link without an address, and each
@@ -44,29 +42,6 @@ type replies struct {
 // here or at another router.
 func forReplies(key string) bool {
 	return strings.HasPrefix(key, "Ltemp.") || (strings.HasPrefix(key, "R") || strings.HasPrefix(key, "H")) && strings.Contains(key, "/temp.")
-}
-
-// closedToReceivers reports whether a is a reply address that ends with its last receiver. Only a temporary destination
-// outlasts that, while the link that created it is attached. It is called under the lock of the address.
-func (a *Address) closedToReceivers() bool {
-	name, _ := address.ParseKey(a.Key)
-	if !reserved.IsReply(name) {
-		return false
-	}
-	for r := range a.senders.all {
-		if r.Info().Dynamic {
-			return false
-		}
-	}
-	return true
-}
-
-// creatorLeft ends all waiting for the consumer of a temporary destination. It is called under no lock.
-func (a *Address) creatorLeft() {
-	a.endVacancy(func(*vacancy) bool { return a.closedToReceivers() })
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.senders.set(a.Gate(), nil)
 }
 
 // admitReplies decides where messages count that have come for the client. It returns

@@ -74,7 +74,7 @@ func (a *Address) lose(d *links.Delivery, by *transport.Conn) {
 	case d.HandBack(by):
 	default:
 		a.countDropped(d, d.Left(), causeNoReceiver)
-		a.Stats.undelivered(d, d.Left(), DropNoDestination)
+		a.undelivered(d, d.Left(), DropNoDestination)
 		d.DropBy(by, d.Undelivered())
 	}
 }

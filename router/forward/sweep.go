@@ -22,6 +22,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	a.sweepVacancy(now)
 	a.mu.Lock()
 	a.expire(now)
+	a.acceptWaitingReplies()
 	a.sweepIndirectSender()
 	a.waits.sweepEdges()
 	a.backlog().sweep(now)

@@ -49,9 +49,9 @@ func (a *Address) allowsVacancy(s *Destination) bool {
 	switch {
 	case a.multicasts(), a.topic != nil, a.twin.Load() != nil, a.memory().Short():
 		return false
-	case a.closedToReceivers():
+	case a.replies != nil: // see temporary_queue.go
 		return false
-	case a.Distribution == Balanced, a.replies != nil:
+	case a.Distribution == Balanced:
 		return true
 	}
 	// The closest destination gets everything, and an edge router does not know of the others.
@@ -74,8 +74,12 @@ func (a *Address) keepPlace(s *Destination, by *transport.Conn) {
 		}
 		return
 	}
-	v := &vacancy{dest: &Destination{Outlet: new(links.Outlet), address: a, set: &a.dests, takesCredit: true}, since: now(by)}
 	s.succeeded = true
+	a.addVacancy(by)
+}
+
+func (a *Address) addVacancy(by *transport.Conn) {
+	v := &vacancy{dest: &Destination{Outlet: new(links.Outlet), address: a, set: &a.dests, takesCredit: true}, since: now(by)}
 	a.add(v.dest, by)
 	a.useRemote().vacancy = v
 }
@@ -90,7 +94,7 @@ func (v *vacancy) destinationsChanged(a *Address, by *transport.Conn) {
 
 // onlyVacancy reports whether the address has a vacancy, and neither another destination nor subscribers. It is called under no lock.
 func (a *Address) onlyVacancy() bool {
-	if a.multicasts() { // it has none, and its lock is busy
+	if a.multicasts() || a.replies != nil { // they have no polling consumers
 		return false
 	}
 	a.mu.Lock()
@@ -103,6 +107,8 @@ func (a *Address) onlyVacancy() bool {
 func (a *Address) sweepVacancy(at int64) {
 	a.endVacancy(func(v *vacancy) bool {
 		switch age := at - v.since; {
+		case a.awaitsConsumer():
+			return false
 		case !a.allowsVacancy(v.dest):
 			return true
 		case age < minVacancy:
@@ -169,13 +175,20 @@ func (a *Address) endVacancy(due func(*vacancy) bool) bool {
 		a.mu.Unlock() // the sweep goes on, and ends what has been dropped
 		return false
 	}
+	a.removeVacancy()
+	a.rematch(nil)
+	a.unlock(nil)
+	if a.replies == nil { // a temporary queue has the reference of its creator
+		a.hooks.left(a)
+	}
+	return true
+}
+
+func (a *Address) removeVacancy() {
+	v := a.vacancy()
 	if v.overdue {
 		a.dests.public++ // which remove counts down
 	}
 	a.remote.vacancy = nil
 	a.remove(v.dest)
-	a.rematch(nil)
-	a.unlock(nil)
-	a.hooks.left(a)
-	return true
 }

@@ -63,28 +63,6 @@ func TestLateReply_IsReleased(t *testing.T) {
 	}
 }
 
-func TestLateReply_WaitsWhileTemporaryQueueExists(t *testing.T) {
-	for _, consumes := range []bool{true, false} {
-		t.Run(fmt.Sprint("consumes=", consumes), bubbles(func(t *testing.T) {
-			r := bubble.New(t, bubble.Options{})
-			client, service := jmsClient(r, "client"), r.Connect("service")
-			address := createTemporary(client, "temporary-queue")
-			service.Attach(Sending("reply", 0, address))
-			wait(120)
-			service.WantIdle("the consumer may yet come")
-			if !consumes {
-				client.Write(Detach(0, true))
-				wantReplyReleased(service, 0)
-				return
-			}
-			consumeTemporary(client, address, "temporary-queue")
-			service.Until("", "flow link-credit=250")
-			service.Write(With(Transfer(0, 0), Text("early")))
-			client.Until("", "transfer")
-		}))
-	}
-}
-
 func TestLateReply_RouterIsGone(t *testing.T) {
 	for _, c := range []struct{ client, service string }{{"B", "A"}, {"E", "A"}, {"A", "E"}} {
 		t.Run(c.service+" to "+c.client, bubbles(func(t *testing.T) {

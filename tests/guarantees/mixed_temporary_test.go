@@ -29,7 +29,8 @@ type temporaryQueue struct {
 	received    []uint64
 	accepted    int
 	service     *transactor
-	in          *link
+	early       int // replies before the consumer attaches
+	creator, in *link
 	unsettled   []delivery
 }
 
@@ -43,7 +44,7 @@ func (m *mixed) replyToTemporaryQueue() {
 	if len(m.live) == 0 || rng.IntN(30) != 0 {
 		return
 	}
-	q := &temporaryQueue{began: time.Now()}
+	q := &temporaryQueue{began: time.Now(), early: rng.IntN(3)}
 	for range 4 {
 		q.sizes = append(q.sizes, pick(rng, []int{8, 100, 100, 15_000, 40_000, 300 << 10}))
 	}
@@ -52,40 +53,50 @@ func (m *mixed) replyToTemporaryQueue() {
 	all.all = append(all.all, q)
 	m.logf("%s", q.description)
 
-	a := amqptest.Receiving("replies", 0, "")
-	a.Source.Dynamic, a.Source.HasAddress, a.Source.Capabilities = true, false, []amqp.Symbol{"temporary-queue"}
-	in := m.dial(fmt.Sprint("requester", n), site{router: clientAt, jms: true, qpidJMS: true}, config.RoleNormal).begin(0, false, sessionWindow).attach(a)
-	q.in, in.onBytes = in, func(d delivery, payload []byte) {
-		q.received, q.unsettled = append(q.received, raw.Number(payload)), append(q.unsettled, d)
-	}
-	in.onChange = func() {
-		in.onChange = nil
-		in.grant(1000, false)
-	}
+	a := amqptest.Sending("creator", 0, "")
+	a.Target.Target.Dynamic, a.Target.Target.Capabilities = true, []amqp.Symbol{"temporary-queue"}
+	client := m.dial(fmt.Sprint("requester", n), site{router: clientAt, jms: true, qpidJMS: true}, config.RoleNormal)
+	q.creator = client.begin(0, false, sessionWindow).attach(a)
 	m.after(2*m.propagation(), func() {
-		if in.source == nil || !slices.Contains(m.live, serviceAt) {
-			in.conn.close()
+		if q.creator.target == nil || !slices.Contains(m.live, serviceAt) {
+			client.close()
 			return
 		}
-		target := in.source.Address
+		target := q.creator.target.Address
 		if anonymous {
 			target = ""
 		}
 		q.service = &transactor{began: time.Now(), session: m.dial(fmt.Sprint("replier", n), site{router: serviceAt}, config.RoleNormal).begin(0, false, sessionWindow)}
-		q.reply(q.service.attach(amqptest.Sending("replies", 0, target)), in)
+		q.reply(q.service.attach(amqptest.Sending("replies", 0, target)))
 		q.service.poll(m.run)
 	})
 }
 
+func (q *temporaryQueue) consume() {
+	a := amqptest.Receiving("replies", 0, q.creator.target.Address)
+	a.Source.Capabilities = []amqp.Symbol{"temporary-queue"}
+	q.in = q.creator.session.attach(a)
+	q.in.onBytes = func(d delivery, payload []byte) {
+		q.received, q.unsettled = append(q.received, raw.Number(payload)), append(q.unsettled, d)
+	}
+	q.in.onChange = func() {
+		q.in.onChange = nil
+		q.in.grant(1000, false)
+	}
+}
+
 // reply sends the next reply when the last has its outcome, as a JMS service does.
-func (q *temporaryQueue) reply(out, in *link) {
-	payload := raw.Numbered(raw.To(in.source.Address), q.sizes[q.accepted], uint64(q.accepted+1))
+func (q *temporaryQueue) reply(out *link) {
+	if q.accepted == q.early {
+		q.consume()
+	}
+	payload := raw.Numbered(raw.To(q.creator.target.Address), q.sizes[q.accepted], uint64(q.accepted+1))
 	q.service.queue = append(q.service.queue, outgoing{link: out, payload: payload, onOutcome: func(s messaging.DeliveryState) {
 		if s.Kind == messaging.StateAccepted {
 			q.accepted++
 		}
 		if s.Kind == messaging.StateAccepted && q.accepted < len(q.sizes) {
-			q.reply(out, in)
+			q.reply(out)
 		} else {
 			out.conn.close()
 		}
@@ -94,7 +105,7 @@ func (q *temporaryQueue) reply(out, in *link) {
 
 func (m *mixed) checkTemporaryQueues() {
 	for _, q := range m.temporaries.all {
-		m.eventually(transactionPatience, func() bool { return q.service != nil && q.service.session.conn.closing || q.in.conn.closing })
+		m.eventually(transactionPatience, func() bool { return q.service != nil && q.service.session.conn.closing || q.creator.conn.closing })
 		m.eventually(timeout, func() bool { return len(q.received) >= q.accepted })
 		complete := q.accepted == len(q.sizes) && slices.Equal(q.received, []uint64{1, 2, 3, 4})
 		if !complete && !m.disrupted(q.began, q.began.Add(transactionPatience)) {
@@ -103,6 +114,6 @@ func (m *mixed) checkTemporaryQueues() {
 		for _, d := range q.unsettled {
 			q.in.settle(d, messaging.Accepted)
 		}
-		q.in.close()
+		q.creator.conn.close()
 	}
 }

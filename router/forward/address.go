@@ -149,6 +149,7 @@ func (a *Address) admit(batch []*links.Delivery, filters *evaluation, by *transp
 	}
 	a.activate()
 	a.dests.run = run{rest: int32(links.Messages(batch))}
+	distributor := a.distributor()
 	for _, d := range batch {
 		if d.Metered && a.remote.arrivedMetered(d, by) {
 			freed = true
@@ -156,7 +157,7 @@ func (a *Address) admit(batch []*links.Delivery, filters *evaluation, by *transp
 		if filters != nil {
 			a.forwardFiltered(d, filters, by)
 		} else {
-			a.distributor().forward(a, d, by)
+			distributor.forward(a, d, by)
 		}
 	}
 	if !a.flush(by) || freed || a.remote.renews() {

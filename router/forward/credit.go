@@ -233,6 +233,9 @@ func (c *remoteCredit) resume(q *queue) {
 
 // took notes that s takes n messages of q.
 func (c *remoteCredit) took(s *Destination, q *queue, n int, by *transport.Conn) {
+	if c == nil {
+		return
+	}
 	c.tookMeshCredit(s, q, n, by)
 	if c.edgeCredit() == nil || q.router != nil {
 		return

@@ -23,11 +23,14 @@ func (n *Anonymous) Leave(r *links.Receiver) {
 // chargeUser charges the user with the messages of a link that has ended.
 func (n *Anonymous) chargeUser(r *links.Receiver) {
 	if pending.Holds(r) {
-		leftover.ChargeLink(n.User, r)
+		if pending.ReasonOf(r.Conn(), r) != pending.BrokerAway { // which package ondemand charges until delivery
+			leftover.ChargePending(n.User, r, pendingBytes(r))
+		}
 		pending.AfterLast(r, func() {
 			dropped := r.Dropped()
 			n.Stats.DroppedPresettled.Add(dropped - n.inheritedDrops)
 			n.inheritedDrops = dropped
+			leftover.ChargePending(n.User, r, 0)
 			n.chargeUser(r)
 		})
 		return
@@ -41,15 +44,23 @@ func (n *Anonymous) chargeUser(r *links.Receiver) {
 	n.chargeUplink(r)
 }
 
+// pendingBytes is about the memory of what a link with pending messages has left.
+func pendingBytes(r *links.Receiver) int64 {
+	return r.Undelivered() + int64(pending.Count(r))*leftover.DeliveryBytes
+}
+
 // leaveLater keeps a link that has ended among the senders of the address, until its pending messages have been routed.
 func (a *Address) leaveLater(r *links.Receiver) {
-	bytes := leftover.Undelivered(r)
+	bytes := pendingBytes(r)
 	a.senders.unrouted.Add(bytes)
 	pending.AfterLast(r, func() {
-		a.senders.unrouted.Add(-bytes)
-		a.mu.Lock()
-		a.senders.set(a.Gate(), r.Conn())
-		a.mu.Unlock()
+		wasFull := a.unroutedFull()
+		last := a.senders.unrouted.Add(-bytes) == 0 // the mark may have moved since a sender met it
+		if last || wasFull && !a.unroutedFull() {
+			a.mu.Lock()
+			a.senders.set(a.Gate(), r.Conn())
+			a.mu.Unlock()
+		}
 		a.Leave(r)
 	})
 }

@@ -46,10 +46,13 @@ func (f *fanOutLoad) chargeShare(e *entry, sign int) (bytes uint32, counts bool)
 
 // queueEmptied has the blocked links ask for credit again.
 func (f *fanOutLoad) queueEmptied() {
+	if len(f.blocked) == 0 {
+		return
+	}
 	for r := range f.blocked {
 		r.GateChanged(nil)
 	}
-	f.blocked = nil
+	clear(f.blocked)
 }
 
 // forget is for a link that has ended. F may be nil.

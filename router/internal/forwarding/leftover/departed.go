@@ -23,14 +23,7 @@ func Affordable(memory *buffers.Pool, high int64) int64 {
 	return min(high, max(memory.Share(), MinHighBytes))
 }
 
-// Undelivered estimates the memory of the messages that a link has left behind, wherever in this router they wait.
-func Undelivered(r *links.Receiver) int64 {
-	bytes := r.Undelivered()
-	meanSize := max(int64(r.Counters.Bytes/max(r.Counters.Deliveries, 1)), 1)
-	return bytes + bytes/meanSize*DeliveryBytes
-}
-
-// ChargeLink charges a user with the undelivered messages of a link that has ended, until they have left.
+// ChargeLink charges a user with the undelivered messages that a link has left for a broker, until they have left.
 // Charging the link again only brings that up to date.
 func ChargeLink(a Account, r *links.Receiver) { departedLink{a, r}.Recount() }
 
@@ -41,12 +34,27 @@ type departedLink struct {
 }
 
 func (l departedLink) Recount() {
-	var share float64
-	if bytes := Undelivered(l.link); bytes > 0 {
-		share = float64(max(bytes, minLinkBytes)) / float64(Affordable(l.link.Conn().Holder().Pool(), highBytes))
+	bytes := l.link.Undelivered()
+	if bytes > 0 {
+		bytes = max(bytes, minLinkBytes)
 	}
-	l.user.SetBacklog(l, share, nil)
+	l.charge(l, bytes)
 }
+
+func (l departedLink) charge(b Backlog, bytes int64) {
+	l.user.SetBacklog(b, float64(bytes)/float64(Affordable(l.link.Conn().Holder().Pool(), highBytes)), nil)
+}
+
+// ChargePending charges a user with the memory of the pending messages of a link that has ended, until it is called
+// with 0. Their addresses answer for them once they are routed.
+func ChargePending(a Account, r *links.Receiver, bytes int64) {
+	departedLink{a, r}.charge(pendingLink{r}, bytes)
+}
+
+// A pendingLink implements Backlog.
+type pendingLink struct{ link *links.Receiver }
+
+func (pendingLink) Recount() {}
 
 // A Selector picks messages.
 type Selector = func(*links.Delivery) bool

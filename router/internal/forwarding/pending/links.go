@@ -36,6 +36,14 @@ func ReasonOf(conn *transport.Conn, l transport.Link) (reason links.WaitReason) 
 // Holds reports whether r has pending messages.
 func Holds(r *links.Receiver) bool { return r.Endpoint() != nil && tableOf(r.Conn())[r] != nil }
 
+// Count is the number of pending deliveries of r. Holds(r) must be true.
+func Count(r *links.Receiver) (n int) {
+	for _, deliveries := range tableOf(r.Conn())[r].deliveries {
+		n += deliveries
+	}
+	return n
+}
+
 // AfterLast has f called when the last pending message of r has been routed or dropped. It replaces an earlier
 // function. Holds(r) must be true.
 func AfterLast(r *links.Receiver, f func()) { tableOf(r.Conn())[r].after = f }

@@ -16,7 +16,7 @@ const (
 	waitDepartedSenders  links.WaitReason = "departed-senders"  // they have left too much behind
 )
 
-// GateFor implements links.Forwarder.
+// GateFor implements links.Forwarder. Links call ExplainGate instead, so a wrapper has to override both.
 func (a *Address) GateFor(r *links.Receiver) links.Gate {
 	gate, _ := a.ExplainGate(r)
 	return gate
@@ -56,5 +56,6 @@ func (a *Address) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason) 
 	return links.GateClosed, waitNoReceiver
 }
 
-// Gate is what the address wants of its senders.
+// Gate is only the stored state: whether the address has a destination, and is below its marks. ExplainGate decides
+// for a link.
 func (a *Address) Gate() links.Gate { return links.Gate(a.senders.gate.Load()) }

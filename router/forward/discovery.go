@@ -21,7 +21,8 @@ func (a *Address) discover() {
 	if beyond == nil || a.senders.discovered || a.known == address.Management {
 		return
 	}
-	if beyond.MeshCredit() || len(beyond.Ways()) > 0 && (a.multicasts() || a.Fallback || a.resolves()) {
+	wouldMiss := a.multicasts() || a.Fallback || a.Release || a.resolves()
+	if beyond.MeshCredit() || len(beyond.Ways()) > 0 && wouldMiss {
 		a.discoverBy.Store(now(nil) + discoveryTimeout)
 	}
 }

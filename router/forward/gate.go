@@ -50,10 +50,21 @@ func (a *Address) ExplainGate(r *links.Receiver) (links.Gate, links.WaitReason) 
 	case gate != links.GateClosed, a.Welcomes(r.Info()):
 		return links.GateOpen, ""
 	}
+	reason := waitNoReceiver
 	if fallback := a.fallsBack(r); fallback != nil {
-		return fallback.ExplainGate(r)
+		gate, reason = fallback.ExplainGate(r)
 	}
-	return links.GateClosed, waitNoReceiver
+	if reason == waitNoReceiver && a.failsFast(r) {
+		return links.GateOpen, ""
+	}
+	return gate, reason
+}
+
+// failsFast reports whether r gets credit without a receiver. Another router decides for its own clients, and a broker
+// would only send the released messages again.
+func (a *Address) failsFast(r *links.Receiver) bool {
+	p := r.Peer()
+	return !p.Router && !p.Broker && a.Control().Treatment().Release
 }
 
 // Gate is only the stored state: whether the address has a destination, and is below its marks. ExplainGate decides

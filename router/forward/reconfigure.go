@@ -22,9 +22,9 @@ func (c control) SetLimits(t Treatment) {
 	a.Priority, a.Redeliver = t.Priority, t.Redeliver
 	a.HighBytes, a.LowBytes, a.HighCount, a.LowCount = t.HighBytes, t.LowBytes, t.HighCount, t.LowCount
 	a.UnsettledTimeout, a.Patience, a.StallTimeout = t.UnsettledTimeout, t.Patience, t.StallTimeout
-	if a.Default != t.Default {
-		a.Default = t.Default
-		a.senders.set(a.Gate(), nil) // see Welcomes
+	if a.Default != t.Default || a.Release != t.Release {
+		a.Default, a.Release = t.Default, t.Release
+		a.senders.set(a.Gate(), nil) // see ExplainGate
 	}
 	a.activate()
 	a.watermark(nil)

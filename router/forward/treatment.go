@@ -38,6 +38,8 @@ type Treatment struct {
 	Redeliver bool
 	// Default says that no address section matches, so that JMS clients may use the address as a topic.
 	Default bool
+	// Release gives clients credit although there is no receiver, so that their messages are released at once.
+	Release bool
 
 	Priority int // overrides that of messages; -1 for none
 

@@ -49,7 +49,7 @@ func (a *Address) allowsVacancy(s *Destination) bool {
 	switch {
 	case a.multicasts(), a.topic != nil, a.twin.Load() != nil, a.memory().Short():
 		return false
-	case a.replies != nil: // see temporary_queue.go
+	case a.Release, a.replies != nil: // for replies, see temporary_queue.go
 		return false
 	case a.Distribution == Balanced:
 		return true

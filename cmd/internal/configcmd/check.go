@@ -229,6 +229,9 @@ func addressLine(a *config.Address) string {
 	if a.Redeliver {
 		what = append(what, "redeliver")
 	}
+	if a.WithoutReceiver == "release" {
+		what = append(what, "messages are released without a receiver")
+	}
 	if a.UnsettledTimeout > 0 {
 		what = append(what, "receivers must settle within "+a.UnsettledTimeout.String())
 	}

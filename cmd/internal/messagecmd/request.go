@@ -153,7 +153,11 @@ func (r *requesting) ask(ctx context.Context, m *goamqp.Message) error {
 		if err != nil {
 			return
 		}
-		if name, why := outcomeOf(state); name != outcomeAccepted {
+		name, why := outcomeOf(state)
+		if name == outcomeReleased {
+			why = fmt.Sprintf("released: nobody serves %q, or its service gave the request back", r.address)
+		}
+		if name != outcomeAccepted {
 			refused <- why
 			stop()
 		}

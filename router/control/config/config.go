@@ -329,6 +329,7 @@ type Address struct {
 	Redeliver         bool          // requeue what a lost receiver had not settled
 	MulticastPatience time.Duration // a slow copy is dropped after; 0: never
 	StallTimeout      time.Duration // a half-sent message that blocks others is aborted after; 0: never
+	WithoutReceiver   string        // "release", or else senders wait
 }
 
 // DefaultAddress returns the treatment of addresses that match no entity.
@@ -337,7 +338,7 @@ func DefaultAddress() Address {
 		Distribution: Balanced, Priority: -1,
 		WaitingHighBytes: 16 << 20, WaitingLowBytes: 8 << 20,
 		WaitingHighCount: 10000, WaitingLowCount: 5000,
-		StallTimeout: 20 * time.Second,
+		StallTimeout: 20 * time.Second, WithoutReceiver: "wait",
 	}
 }
 

@@ -4,9 +4,9 @@ package config
 // meaningless.
 func (b *builder) warnMeaningless(e *entity, d Distribution) {
 	for _, name := range map[Distribution][]string{
-		Unavailable: {"redeliver", "unsettledTimeoutSeconds", "multicastPatienceSeconds"},
+		Unavailable: {"redeliver", "unsettledTimeoutSeconds", "multicastPatienceSeconds", "withoutReceiver"},
 		Multicast:   {"redeliver"},
-		Topic:       {"redeliver"},
+		Topic:       {"redeliver", "withoutReceiver"},
 		Balanced:    {"multicastPatienceSeconds"},
 		Closest:     {"multicastPatienceSeconds"},
 	}[d] {

@@ -134,7 +134,9 @@ func (d *Desk) queryKinds(q *request, s *selection, base *schema.Entity, names [
 
 // appendedColumns are the attributes added since CSV columns have fixed positions, oldest first.
 // In a query of several types they follow all others, or they would move the columns of later types.
-var appendedColumns = []string{"connector.hostname", "router.link.waitReason", "router.address.waitReason"}
+var appendedColumns = []string{
+	"connector.hostname", "router.link.waitReason", "router.address.waitReason", "router.config.address.withoutReceiver",
+}
 
 // allColumns returns the columns of several types, each name once.
 func allColumns(kinds []*kind) (names []string) {

@@ -246,6 +246,7 @@ address:
   redeliver: []
   multicastPatienceSeconds: []
   stallTimeoutSeconds: []
+  withoutReceiver: [wait, release]
 linkRoute:
   prefix: []
   pattern: []

@@ -39,7 +39,10 @@ type Rule struct {
 }
 
 // optionNames leave out the marks of waiting messages, which follow a router's memory.
-var optionNames = []string{"priority", "enableFallback", "redeliver", "unsettledTimeoutSeconds", "multicastPatienceSeconds", "stallTimeoutSeconds"}
+var optionNames = []string{
+	"priority", "enableFallback", "redeliver", "unsettledTimeoutSeconds", "multicastPatienceSeconds", "stallTimeoutSeconds",
+	"withoutReceiver",
+}
 
 // Options returns Rule.Options, given the value of each attribute that differs from its default.
 func Options(value func(attribute string) string) string {

@@ -24,6 +24,7 @@ func temporaryQueue(p *Peer) (address string) {
 	made.Target.Target.ExpiryPolicy = "link-detach"
 	made.Target.Target.Capabilities = []amqp.Symbol{"temporary-queue"}
 	address = p.Attach(made).Target.Target.Address
+	p.Want("the queue takes replies", "flow handle=0 link-credit=250")
 	p.Attach(jmsConsumer(1, address, "temporary-queue"))
 	p.Write(Flow(1, 0, 1000))
 	return address
@@ -56,7 +57,6 @@ func TestJMS_TemporaryQueueNeedsNoRuleOfItsOwn(t *testing.T) {
 		r := policed(t, func(g *config.Group) { g.AllowDynamicSource = true })
 		client := r.Connect("client")
 		address := temporaryQueue(client)
-		client.Want("the queue has a receiver", "flow handle=0 link-credit=250")
 		client.WantIdle("the client may receive there")
 		other := r.Connect("other")
 		other.Write(jmsConsumer(0, address, "temporary-queue"))

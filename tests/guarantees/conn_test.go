@@ -318,7 +318,7 @@ func (s *session) attached(f *frames.Attach, _ []byte) {
 		l = s.attach(answer)
 		s.conn.accept(l)
 	}
-	s.links[f.Handle], l.attached, l.source = l, true, f.Source
+	s.links[f.Handle], l.attached, l.source, l.target = l, true, f.Source, f.Target.Target
 	if !l.sending {
 		l.count, l.limit = f.InitialDeliveryCount, f.InitialDeliveryCount
 	}

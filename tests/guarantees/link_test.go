@@ -21,6 +21,7 @@ type link struct {
 	handle  uint32
 	sending bool
 	source  *messaging.Source // from the router's attach
+	target  *messaging.Target // likewise
 
 	attached, ended bool
 	endedAt         time.Time

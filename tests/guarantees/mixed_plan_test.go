@@ -166,6 +166,7 @@ func (p *plan) options(id string) bubble.Options {
 		set(&a)
 		o.Addresses = append(o.Addresses, a)
 	}
+	rule(failFast, func(a *config.Address) { a.WithoutReceiver = "release" })
 	rule("near", func(a *config.Address) { a.Distribution = config.Closest })
 	rule("again", func(a *config.Address) { a.Redeliver = true })
 	rule("alarms", func(a *config.Address) { a.Distribution, a.Fallback = config.Multicast, true })

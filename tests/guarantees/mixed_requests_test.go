@@ -30,6 +30,9 @@ type request struct {
 	answered      bool
 }
 
+// failFast is a prefix with withoutReceiver: release.
+const failFast = jobs + "/fast"
+
 // replyPlaces are the target of a reply, and a source that gets it.
 var replyPlaces = [][2]string{
 	{topic + "/replies", topic + "/replies"},
@@ -53,6 +56,9 @@ func (m *mixed) subscribeThenSend() {
 	}
 	n := len(m.requests.all) + 1
 	service, place := fmt.Sprint(jobs, "/service", n), pick(rng, replyPlaces)
+	if n%2 == 0 {
+		service = fmt.Sprint(failFast, "/service", n)
+	}
 	replyTo, source := place[0], place[1]
 	clientAt, serviceAt := pick(rng, m.live), pick(rng, m.live)
 	target, replyTarget := pick(rng, []string{service, ""}), pick(rng, []string{replyTo, ""})

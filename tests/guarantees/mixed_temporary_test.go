@@ -73,7 +73,7 @@ func (m *mixed) replyToTemporaryQueue() {
 }
 
 func (q *temporaryQueue) consume() {
-	a := amqptest.Receiving("replies", 0, q.creator.target.Address)
+	a := amqptest.Receiving("replies", 1, q.creator.target.Address)
 	a.Source.Capabilities = []amqp.Symbol{"temporary-queue"}
 	q.in = q.creator.session.attach(a)
 	q.in.onBytes = func(d delivery, payload []byte) {

@@ -62,6 +62,31 @@ func TestHungWorkerLeavesItsPartToOthers(t *testing.T) {
 	}
 }
 
+// A subscriber that is steadily too slow catches up each time that it is skipped. It holds the others up only once.
+func TestSlowSubscriberGetsOnePatience(t *testing.T) {
+	for name, source := range map[string]string{"topic": event, "shared": "$share/a/" + event} {
+		for _, routers := range [][]string{{"A"}, {"A", "B"}, {"E", "A"}, {"A", "E"}} {
+			f := fixture{addressKind: addressKind{name: name, target: event, source: source}}
+			c := cell{lineWithPatience(5*time.Second, routers...), small, false, 2 * time.Millisecond}
+			t.Run(c.path.name+"/"+name, func(t *testing.T) {
+				f.execute(t, c, func(f *fixture) {
+					healthy := f.worker(f.far, event, 2000, 0)
+					f.worker(f.far, source, 10, 50*time.Millisecond)
+					f.sleep(propagation)
+					rates := offerFor(f, f.newSender(), 20, 30, func() int { return len(healthy.received) })
+					behind := 0
+					for second, rate := range rates {
+						behind += 200 - rate
+						if second >= 14 && behind > 200 {
+							t.Fatalf("the healthy subscriber got %v of 200 messages a second", rates)
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
 // A receiver that settles second waits for the sender, who waits for the hung one. That is not its own lag.
 func TestReceiverThatSettlesSecondIsNotSkipped(t *testing.T) {
 	for _, routers := range [][]string{{"A"}, {"A", "B"}, {"E", "A"}} {

@@ -246,7 +246,7 @@ address:
   redeliver: []
   multicastPatienceSeconds: []
   stallTimeoutSeconds: []
-  withoutReceiver: [wait, release]
+  withoutReceiver: ["wait", "release"]
 linkRoute:
   prefix: []
   pattern: []

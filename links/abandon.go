@@ -29,6 +29,7 @@ func (s *Sender) Abandon(o *Outlet) (aborted int) {
 	s.eachAwaited(o, func(c *Copy, _ amqp.DeliveryNumber, _ int) { c.abandoned = true })
 	s.giveBack(unsent)
 	s.flushDeparted()
+	s.Session().Ready(s.ep) // so that the address hears when its window and its socket have room again
 	return aborted
 }
 

@@ -177,8 +177,8 @@ func (o *Outlet) AwaitComplete() bool {
 // Load is the number of deliveries bound and without an outcome.
 func (o *Outlet) Load() uint32 { return o.given - o.done.Load() }
 
-// WatchLoad has Destination.LoadFell called once, when the load falls, or when no message is
-// partial any more.
+// WatchLoad has Destination.LoadFell called once, when the load falls, when no message is
+// partial any more, or when an abandoned link can be written to again.
 func (o *Outlet) WatchLoad() { o.watched.Store(true) }
 
 // countDone counts the deliveries of c, which have an outcome, or have come back.

@@ -15,6 +15,7 @@ func (s *Sender) WriteTransfers(o *transport.Output, room int) (again bool) {
 	if s.gone || s.stream && s.use.delaysAbort {
 		return false
 	}
+	quantum := room
 	for room > 0 && !o.Full() && s.Session().RemoteWindow() > 0 {
 		if s.journal != nil {
 			n, wait := s.journal.catchUp(o)
@@ -45,6 +46,9 @@ func (s *Sender) WriteTransfers(o *transport.Output, room int) (again bool) {
 			if c == nil {
 				s.flushDeparted()
 				s.tryDrain()
+				if room == quantum && s.outlet != nil {
+					s.outlet.loadFell() // see Abandon
+				}
 				return false
 			}
 			if s.current = c; c.d.whole && c.d.Largest() <= int64(s.fits) && s.journal == nil && c.d.posting == nil {

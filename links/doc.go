@@ -4,21 +4,24 @@
 //	          ▲            │                      │
 //	          └── credit ◄─┴────── outcome ◄──────┘
 //
-// A Receiver is a link into the router, a Sender a link out of it. A Delivery is one
-// message on its way, or a run of small ones, and a Copy its way to one Sender. An address (package forward)
-// brings them together: it binds a delivery to an Outlet, which is a Sender or leads
-// to another router.
+// A Receiver is a link into the router, a Sender a link out of it. They are named after the router's end, so a client that
+// sends has a Receiver here. In comments, a lower-case sender or receiver is the peer.
+//
+// A Delivery is one message on its way, or a run of small ones, and a Copy its way to one Sender. An address
+// (package forward) brings them together: it binds a delivery to an Outlet, which is a Sender or leads to another router.
 //
 // # One transfer, from socket to socket
 //
-//	amqp/driver/driver.go              readLoop       the bytes of one read, under the connection's lock
+//	amqp/driver/reader.go              readLoop       the bytes of one read, under the connection's lock
+//	amqp/driver/round_linux.go         turn           … or the same in an event loop
 //	amqp/transport/conn_input.go       Consume        frames
 //	amqp/transport/session_window.go   handleTransfer incoming-window, delivery-id, the link of the handle
 //	links/receiver_stage.go            Transfer       credit; the frame waits in a Backlog while the link is held
 //	links/receiver_message.go          pull           the message, and what is in front of its body (envelope.go)
 //	links/run.go                       joins          … or one more of a run, if it is like the last one
 //	amqp/transport/conn_run.go         join           the frames behind it that are like it, in one loop
-//	                                   EndBatch       … which is forwarded when the read has been handled
+//	links/receiver_message.go          EndBatch       what has come is forwarded when the read has been handled
+//	router/forward/address.go          Forward        the link's address; anonymous.go for a link without one
 //	router/forward/dispatch.go         route          the addresses, unless the link's own is the only one
 //	router/forward/address.go          enqueue        the filters, if there are any
 //	router/forward/anycast.go          forward        the destination, or an entry in a queue
@@ -89,7 +92,7 @@
 //	         order on shared and stream links (order.go)
 //	apart    over such a link, and not over that to the receiver
 //	round    one offer of a message to each worker of a shared subscription (attempts.go)
-//	gate     whether an address wants messages of its senders: open, full or closed
+//	gate     whether an address wants messages of its senders: open, limited, full or closed
 //	place    one of the linkCapacity messages that a sender may have here without an outcome
 //	share    one of the parts of a delivery that goes to several places
 //	branch   a Delivery that stands for a message at another address

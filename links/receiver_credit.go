@@ -17,7 +17,7 @@ const (
 	GateOpen Gate = iota
 	// GateFull grants nothing new; what has been granted stands.
 	GateFull
-	// GateClosed means that there is no destination: credit is reclaimed.
+	// GateClosed also reclaims credit, usually because there is no destination. Qpid Dispatch still gets some.
 	GateClosed
 	// GateLimited grants little credit at a time, so that the gate is asked again soon.
 	GateLimited

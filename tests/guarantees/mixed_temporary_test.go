@@ -56,7 +56,7 @@ func (m *mixed) replyToTemporaryQueue() {
 	a := amqptest.Sending("creator", 0, "")
 	a.Target.Target.Dynamic, a.Target.Target.Capabilities = true, []amqp.Symbol{"temporary-queue"}
 	client := m.dial(fmt.Sprint("requester", n), site{router: clientAt, jms: true, qpidJMS: true}, config.RoleNormal)
-	q.creator = client.begin(0, false, sessionWindow).attach(a)
+	q.creator = (&transactor{session: client.begin(0, false, sessionWindow)}).attach(a)
 	m.after(2*m.propagation(), func() {
 		if q.creator.target == nil || !slices.Contains(m.live, serviceAt) {
 			client.close()

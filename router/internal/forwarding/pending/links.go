@@ -10,8 +10,8 @@ type linkTable map[transport.Link]*linkState
 
 // A linkState is what one link has in all queues.
 type linkState struct {
-	deliveries map[links.WaitReason]int
-	after      func() // see AfterLast
+	messages map[links.WaitReason]int
+	after    func() // see AfterLast
 }
 
 func tableOf(conn *transport.Conn) linkTable {
@@ -25,8 +25,8 @@ func ReasonOf(conn *transport.Conn, l transport.Link) (reason links.WaitReason) 
 	if state == nil {
 		return ""
 	}
-	for other, n := range state.deliveries {
-		if most := state.deliveries[reason]; n > most || n == most && other < reason {
+	for other, n := range state.messages {
+		if most := state.messages[reason]; n > most || n == most && other < reason {
 			reason = other
 		}
 	}
@@ -36,10 +36,10 @@ func ReasonOf(conn *transport.Conn, l transport.Link) (reason links.WaitReason) 
 // Holds reports whether r has pending messages.
 func Holds(r *links.Receiver) bool { return r.Endpoint() != nil && tableOf(r.Conn())[r] != nil }
 
-// Count is the number of pending deliveries of r. Holds(r) must be true.
+// Count is the number of pending messages of r. Holds(r) must be true.
 func Count(r *links.Receiver) (n int) {
-	for _, deliveries := range tableOf(r.Conn())[r].deliveries {
-		n += deliveries
+	for _, count := range tableOf(r.Conn())[r].messages {
+		n += count
 	}
 	return n
 }
@@ -48,28 +48,28 @@ func Count(r *links.Receiver) (n int) {
 // function. Holds(r) must be true.
 func AfterLast(r *links.Receiver, f func()) { tableOf(r.Conn())[r].after = f }
 
-// hold counts one more pending delivery of r.
-func hold(r *links.Receiver, reason links.WaitReason) {
+// hold counts n more pending messages of r.
+func hold(r *links.Receiver, reason links.WaitReason, n int) {
 	table := tableOf(r.Conn())
 	if table == nil {
 		table = make(linkTable)
 		r.Conn().Unrouted = table
 	}
 	if table[r] == nil {
-		table[r] = &linkState{deliveries: make(map[links.WaitReason]int)}
+		table[r] = &linkState{messages: make(map[links.WaitReason]int)}
 	}
-	table[r].deliveries[reason]++
+	table[r].messages[reason] += n
 }
 
-// release undoes n calls of hold. It is called after the deliveries have been passed on, perhaps to another queue.
+// release undoes hold. It is called after the messages have been passed on, perhaps to another queue.
 func release(r *links.Receiver, reason links.WaitReason, n int) {
 	table := tableOf(r.Conn())
 	state := table[r]
-	state.deliveries[reason] -= n
-	if state.deliveries[reason] == 0 {
-		delete(state.deliveries, reason)
+	state.messages[reason] -= n
+	if state.messages[reason] == 0 {
+		delete(state.messages, reason)
 	}
-	if len(state.deliveries) > 0 {
+	if len(state.messages) > 0 {
 		return
 	}
 	delete(table, r)

@@ -71,7 +71,7 @@ func (q *Queue[T]) Add(route T, batch ...*links.Delivery) {
 		q.entries.Push(d.Priority, entry[T]{d, route})
 		q.messages.Add(int64(d.Left()))
 		q.bytes.Add(d.Wait())
-		hold(d.From(), q.Reason)
+		hold(d.From(), q.Reason, d.Left())
 		q.watchDeadline(d)
 	}
 }
@@ -85,13 +85,15 @@ func (q *Queue[T]) Resume(forward func(route T, batch []*links.Delivery)) {
 	for len(all) > 0 {
 		from, route := all[0].d.From(), all[0].route
 		var batch []*links.Delivery
+		messages := 0
 		for len(all) > 0 && all[0].d.From() == from && all[0].route == route {
 			all[0].d.MoveTo(nil)
 			batch = append(batch, all[0].d)
+			messages += all[0].d.Left()
 			all = all[1:]
 		}
 		forward(route, batch)
-		release(from, q.Reason, len(batch))
+		release(from, q.Reason, messages)
 	}
 }
 
@@ -99,6 +101,7 @@ func (q *Queue[T]) Resume(forward func(route T, batch []*links.Delivery)) {
 func (q *Queue[T]) ResumeOne(forward func(route T, d *links.Delivery)) {
 	e := *q.entries.Peek()
 	from, d := e.d.From(), e.d
+	defer release(from, q.Reason, 1)
 	if d.Len() > 1 {
 		d = e.d.Next(from.Conn())
 		e.d.Shrink(d.Size())
@@ -107,7 +110,6 @@ func (q *Queue[T]) ResumeOne(forward func(route T, d *links.Delivery)) {
 	}
 	if d == e.d || e.d.Left() == 0 {
 		q.uncount(q.entries.Pop().d)
-		defer release(from, q.Reason, 1)
 	}
 	if e.d.Left() == 0 {
 		e.d.Release()
@@ -157,9 +159,9 @@ func (q *Queue[T]) expire() {
 
 func (q *Queue[T]) dropIf(matches func(*links.Delivery) bool, outcome func(*links.Delivery) messaging.DeliveryState) {
 	for _, e := range q.remove(matches) {
-		from := e.d.From()
+		from, messages := e.d.From(), e.d.Left()
 		q.Drops.Drop(e.d, outcome(e.d))
-		release(from, q.Reason, 1)
+		release(from, q.Reason, messages)
 	}
 }
 

@@ -227,8 +227,8 @@ func (a *Address) match(by *transport.Conn) {
 			case !a.remote.supplies():
 			case a.implicit().lends():
 				a.remote.grantFixed(standInCredit, by)
-			case a.acceptsEarly():
-				a.remote.grantFixed(int(a.waits.count)+earlyReplyCredit, by)
+			case a.awaitsConsumer():
+				a.remote.grantFixed(min(int(a.waits.count), maxReplies)+earlyReplyCredit, by)
 			case !a.streams.recalls():
 				a.remote.grant(q, by)
 			}

@@ -59,6 +59,7 @@ func (a *Address) HearNeed(r *credit.Router, n credit.Need, by *transport.Conn) 
 	defer a.unlock(by)
 	a.useRemote().ensureSupply(by).Need(now(by), r, n)
 	a.refuseNeeds()
+	a.subscriber().behind() // it may have caught up
 	a.match(by)
 }
 

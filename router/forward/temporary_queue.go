@@ -1,6 +1,8 @@
 package forward
 
 import (
+	"time"
+
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
@@ -12,8 +14,12 @@ import (
 // has no consumer, a vacancy stands in for one, so replies wait at the address. They are accepted at once, within the
 // bounds of replies.go, because the requester's send returns only after the service has replied.
 
-// earlyReplyCredit is what other routers get for such replies, beyond those that wait.
-const earlyReplyCredit = 16
+const (
+	// earlyReplyCredit is what other routers get for such replies, beyond those that wait.
+	earlyReplyCredit = 16
+	// consumerWait is how long a service waits for the outcome of a reply that exceeds the bounds.
+	consumerWait = int64(5 * time.Second)
+)
 
 // hasCreator reports whether the link that created the address is attached.
 func (a *Address) hasCreator() bool {
@@ -37,22 +43,27 @@ func (a *Address) acceptsEarly() bool {
 }
 
 // acceptEarly accepts a waiting reply, unless it is still arriving, or other addresses have a say in its outcome.
-func acceptEarly(d *links.Delivery, by *transport.Conn) {
+func acceptEarly(d *links.Delivery, by *transport.Conn) (accepted bool) {
 	shared := d.Shares() > 0 || d.IsBranch()
-	if !shared && d.Complete() && d.Left() == d.Len() {
-		d.Resolve(by, true, messaging.Accepted)
+	if shared || !d.Complete() || d.Left() < d.Len() {
+		return false
 	}
+	d.Resolve(by, true, messaging.Accepted)
+	return true
 }
 
-// acceptWaitingReplies is for those that were still arriving when they began to wait.
-func (a *Address) acceptWaitingReplies() {
-	if !a.acceptsEarly() {
+// sweepEarlyReplies accepts those that were still arriving when they began to wait, and releases those that cannot
+// be accepted.
+func (a *Address) sweepEarlyReplies(now int64) {
+	if !a.awaitsConsumer() {
 		return
 	}
+	accepts := a.acceptsEarly()
 	for q := range a.queues {
-		for d := range q.deliveries {
-			acceptEarly(d, nil)
-		}
+		a.dropIf(q, causeUnread, func(d *links.Delivery) bool {
+			kept := d.Settled() && d.Complete() || accepts && acceptEarly(d, nil)
+			return !kept && now-d.Arrived >= consumerWait
+		})
 	}
 }
 

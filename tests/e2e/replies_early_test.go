@@ -93,14 +93,17 @@ func TestEarlyReply_IsBoundedAndCountedIfUncollected(t *testing.T) {
 	withTemporaryQueue(t, func(n *network, at *bubble.Router, client *Peer, service *topicSender, address string) {
 		const fit = 69 // into 1 MiB
 		sendAcceptedReplies(service, address, fit, 15_000)
-		sendReply(service, address, 15_000)
-		wait(3)
-		if outcomes := service.All("disposition"); len(outcomes) > 0 {
-			n.T.Fatalf("a reply beyond the bound got %v", outcomes)
+		for range 3 {
+			sendReply(service, address, 15_000)
+			wait(3)
+			if outcomes := service.All("disposition"); len(outcomes) > 0 {
+				n.T.Fatalf("a reply beyond the bound got %v", outcomes)
+			}
+			wait(4)
+			service.Until("", fmt.Sprintf("disposition first=%d settled state=released", service.sent-1))
 		}
 		client.Write(Detach(0, true))
 		wait(3)
-		service.Until("", fmt.Sprintf("disposition first=%d settled state=released", fit))
 		wantDrops(n, at, fit, 0)
 	})
 }

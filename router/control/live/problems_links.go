@@ -86,7 +86,7 @@ func (v *survey) addIfBlocked(a *forward.Address) {
 	case !ok || name.Class != address.Mobile || m.Service:
 		return
 	case gate == links.GateFull:
-	case m.Producers == 0 || onlyPublishers(a):
+	case m.Producers == 0, onlyPublishers(a), a.Control().Treatment().Release:
 		return
 	case a.Takes() || name.Phase == address.PhaseFallback:
 		return // senders wait only if neither an address nor its fallback has a receiver

@@ -74,6 +74,7 @@ const (
 	causeSlow       // its receiver has exceeded the patience
 	causeSenderLeft // and the address is over its high mark
 	causeUnread     // see replies
+	causeNoConsumer // at a temporary queue, in time
 	causeReturned   // to the router that has sent it here
 	causeRefused    // by all workers, too often
 	causeNewFilter  // it enters the address again, to be evaluated
@@ -134,7 +135,7 @@ func (a *Address) countDrop(e *entry, why cause) messaging.DeliveryState {
 	case causeSlow:
 		s.CountDropped(dropSlow, n)
 		return messaging.Modified(true, false, nil)
-	case causeSenderLeft:
+	case causeSenderLeft, causeNoConsumer:
 		s.undelivered(d, n, DropFailed)
 		return messaging.Modified(true, false, nil)
 	case causeUnread:

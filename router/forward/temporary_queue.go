@@ -52,15 +52,15 @@ func acceptEarly(d *links.Delivery, by *transport.Conn) (accepted bool) {
 	return true
 }
 
-// sweepEarlyReplies accepts those that were still arriving when they began to wait, and releases those that cannot
-// be accepted.
+// sweepEarlyReplies accepts those that were still arriving when they began to wait, and fails those that cannot
+// be accepted. Another router would only send a released one again.
 func (a *Address) sweepEarlyReplies(now int64) {
 	if !a.awaitsConsumer() {
 		return
 	}
 	accepts := a.acceptsEarly()
 	for q := range a.queues {
-		a.dropIf(q, causeUnread, func(d *links.Delivery) bool {
+		a.dropIf(q, causeNoConsumer, func(d *links.Delivery) bool {
 			kept := d.Settled() && d.Complete() || accepts && acceptEarly(d, nil)
 			return !kept && now-d.Arrived >= consumerWait
 		})

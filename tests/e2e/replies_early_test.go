@@ -100,7 +100,7 @@ func TestEarlyReply_IsBoundedAndCountedIfUncollected(t *testing.T) {
 				n.T.Fatalf("a reply beyond the bound got %v", outcomes)
 			}
 			wait(4)
-			service.Until("", fmt.Sprintf("disposition first=%d settled state=released", service.sent-1))
+			service.Until("", fmt.Sprintf("disposition first=%d settled ~modified", service.sent-1))
 		}
 		client.Write(Detach(0, true))
 		wait(3)

@@ -49,7 +49,7 @@ func (m *mixed) replyToTemporaryQueue() {
 		q.sizes = append(q.sizes, pick(rng, []int{8, 100, 100, 15_000, 40_000, 300 << 10}))
 	}
 	for i := range q.early {
-		q.sizes[i] = min(q.sizes[i], 200_000) // clients.md#requests-and-replies
+		q.sizes[i] = min(q.sizes[i], 15_000) // below unboundBytes; see clients.md#requests-and-replies
 	}
 	clientAt, serviceAt, anonymous := pick(rng, m.live), pick(rng, m.live), rng.IntN(2) == 0
 	q.description = fmt.Sprintf("replies of %v bytes from %s (anonymous %v) to a temporary queue at %s", q.sizes, serviceAt.ID, anonymous, clientAt.ID)

@@ -57,7 +57,8 @@ type Driver struct {
 	cause   error     // why
 
 	started   time.Time
-	lastRead  atomic.Int64 // nanoseconds after started: the clock of the system may be set meanwhile
+	lastRead  atomic.Int64  // nanoseconds after started: the clock of the system may be set meanwhile
+	extended  time.Duration // likewise; the idle time-out does not expire before
 	lastWrite time.Time
 	closeBy   time.Time // when a peer that was sent close must have answered
 	timer     *time.Timer

@@ -300,3 +300,34 @@ func TestPolled_DeadlinesAndCloseEndCalls(t *testing.T) {
 		t.Errorf("the second Close: %v", err)
 	}
 }
+
+// The time in which the process did not run or read is not the peer's silence.
+func TestIdleTimeout_AfterPause(t *testing.T) {
+	const idle = time.Hour
+	plainAndTLS(t, func(t *testing.T, secure bool) {
+		s := serve(t, secure, transport.Config{IdleTimeout: idle}, openOnly{})
+		closes := func(late time.Duration) (closed bool) {
+			s.Do(func(c *transport.Conn) {
+				s.check(s.idleDeadline(idle).Add(late))
+				closed = !c.Opened()
+			})
+			return closed
+		}
+		s.settle(t)
+		if closes(time.Second) {
+			t.Fatal("a late timer closes the connection")
+		}
+		s.socket.notify(syscall.EPOLLIN) // the test takes the place of the loop
+		s.send(heartbeat)
+		eventually(t, "the heartbeat arrives", s.wire.readable)
+		closed := closes(0)
+		go s.readLoop()
+		if closed {
+			t.Fatal("the connection is closed with a heartbeat in its socket")
+		}
+		s.settle(t)
+		if !closes(0) {
+			t.Error("a silent peer stays")
+		}
+	})
+}

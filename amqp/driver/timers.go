@@ -62,7 +62,7 @@ func (d *Driver) check(now time.Time) {
 	}
 	c.Tick(now)
 	d.pause.check(d.wire, now)
-	if idle := c.Config().IdleTimeout; idle > 0 && now.Sub(d.readAt()) >= idle {
+	if idle := c.Config().IdleTimeout; idle > 0 && d.timedOut(now, idle) {
 		c.Close(amqp.Errorf(amqp.CondResourceLimitExceeded, "the router received nothing for %v, which is the idle time-out", idle))
 		return
 	}
@@ -70,6 +70,27 @@ func (d *Driver) check(now time.Time) {
 		c.Heartbeat()
 		d.lastWrite = now // arm runs before the write, and would set the timer for this one again
 	}
+}
+
+// timedOut reports whether the peer has been silent for too long. If this process has not been listening, as after a
+// pause of its container, it extends the deadline by a heartbeat interval instead.
+func (d *Driver) timedOut(now time.Time, idle time.Duration) bool {
+	late := now.Sub(d.idleDeadline(idle))
+	switch {
+	case late < 0:
+		return false
+	case d.writing && d.conn.Congested(): // its input stays unread because it does not read
+		return true
+	case late <= timerGrid && !d.wire.readable():
+		return true
+	}
+	d.extended = now.Add(idle / 2).Sub(d.started)
+	return false
+}
+
+// idleDeadline is when the idle time-out expires if nothing more is read.
+func (d *Driver) idleDeadline(idle time.Duration) time.Time {
+	return d.started.Add(max(d.readAt().Sub(d.started)+idle, d.extended))
 }
 
 // arm sets the timer to the next moment at which check has something to do.
@@ -96,7 +117,7 @@ func (d *Driver) arm(now time.Time) {
 			sooner(d.pause.turn.Sub(now))
 		}
 		if idle := c.Config().IdleTimeout; idle > 0 {
-			sooner(aligned(now, idle-now.Sub(d.readAt())).Sub(now))
+			sooner(aligned(now, d.idleDeadline(idle).Sub(now)).Sub(now))
 		}
 		if every := c.RemoteIdle() / 2; every > 0 {
 			if d.writing {

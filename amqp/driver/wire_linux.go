@@ -184,20 +184,24 @@ func advance(vec [][]byte, n int) [][]byte {
 
 func (w *rawWire) closeWrite() { _ = closeWrite(w.conn) }
 
-func (w *rawWire) hungUp() bool { return hungUp(w.conn) }
+func (w *rawWire) hungUp() bool   { return hungUp(w.conn) }
+func (w *rawWire) readable() bool { return readable(w.conn) }
 
-// hungUp asks the system about the socket below c.
-func hungUp(c net.Conn) (gone bool) {
+func hungUp(c net.Conn) bool   { return hasEvent(c, unix.POLLRDHUP) }
+func readable(c net.Conn) bool { return hasEvent(c, unix.POLLIN) }
+
+// hasEvent asks the system about the socket below c.
+func hasEvent(c net.Conn, event int16) (has bool) {
 	if sc, ok := layer[syscall.Conn](c); ok {
 		if raw, err := sc.SyscallConn(); err == nil {
 			_ = raw.Control(func(fd uintptr) {
-				p := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
+				p := []unix.PollFd{{Fd: int32(fd), Events: event}}
 				n, _ := unix.Poll(p, 0)
-				gone = n > 0
+				has = n > 0
 			})
 		}
 	}
-	return gone
+	return has
 }
 
 func (w *rawWire) setReadDeadline(t time.Time) { w.conn.SetReadDeadline(t) }

@@ -14,3 +14,6 @@ func kernelQueue(net.Conn) sendQueue { return nil }
 
 // hungUp is not known here. A peer from which little is read is believed to be there.
 func hungUp(net.Conn) bool { return false }
+
+// readable is not known either.
+func readable(net.Conn) bool { return false }

@@ -24,6 +24,8 @@ type Holder struct {
 	earnedIn  atomic.Int64 // the period of the last Earn
 	mark      atomic.Int64 // of held: waiting ends when it has fallen to this; -1 if nobody waits
 
+	footprint atomic.Int64 // see AddFootprint
+
 	pool      *Pool
 	kind      Kind
 	stripe    stripe
@@ -63,7 +65,16 @@ func (p *Pool) NewHolder(kind Kind, wake func()) *Holder {
 	h := &Holder{pool: p.orProcess(), kind: kind, stripe: nextStripe(), wake: wake}
 	h.mark.Store(noMark)
 	h.pool.holders.Add(1)
+	h.AddFootprint(holderBytes)
 	return h
+}
+
+// AddFootprint says that the peer may need n bytes more while it does nothing. Until Close, they count for Pool.Full.
+func (h *Holder) AddFootprint(n int64) {
+	if h != nil {
+		h.footprint.Add(n)
+		h.pool.orProcess().footprint.Add(n)
+	}
 }
 
 // Pool is where the holder's bytes count.
@@ -81,6 +92,7 @@ func (h *Holder) Router() bool { return h != nil && (h.kind == Edge || h.kind ==
 func (h *Holder) Close() {
 	if h != nil {
 		h.pool.orProcess().holders.Add(-1)
+		h.AddFootprint(-h.footprint.Load())
 		h.endWait()
 	}
 }

@@ -149,3 +149,21 @@ func TestFull_ManyHolders(t *testing.T) {
 		t.Errorf("there is no room after %d", n)
 	}
 }
+
+func TestFootprintFillsPool(t *testing.T) {
+	p := new(Pool)
+	p.SetLimit(1 << 20)
+	h := p.NewHolder(Client, nil)
+	h.AddFootprint(768<<10 - holderBytes)
+	if p.Full() || h.Held() != 0 {
+		t.Errorf("at three quarters, full is %v and %d bytes are held", p.Full(), h.Held())
+	}
+	defer p.NewHolder(Client, nil).Close()
+	if !p.Full() {
+		t.Error("there is room beyond three quarters")
+	}
+	h.Close()
+	if p.Full() {
+		t.Error("the footprint outlasts its holder")
+	}
+}

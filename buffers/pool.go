@@ -11,9 +11,10 @@ import (
 // The nil Pool is that of the process. It counts the bytes of all other Pools too, since its limit is that of the
 // process. The functions of this package that are named like methods of Pool apply to it.
 type Pool struct {
-	limit   atomic.Int64 // bytes; 0 for none
-	rest    atomic.Int64 // what the process needs for everything else
-	holders atomic.Int64 // how many there are
+	limit     atomic.Int64 // bytes; 0 for none
+	rest      atomic.Int64 // what the process needs for everything else
+	holders   atomic.Int64 // how many there are
+	footprint atomic.Int64 // bytes that they need for being there
 
 	inUse   counter // bytes in Chunks
 	charged counter // what holders are charged with, besides Chunks
@@ -123,7 +124,7 @@ const holderBytes = 14 << 10
 // that those who work go on.
 func (p *Pool) Full() bool {
 	n := p.Limit()
-	return n != 0 && p.orProcess().holders.Load() > n/4*3/holderBytes || p.Exhausted()
+	return n != 0 && p.orProcess().footprint.Load() > n/4*3 || p.Exhausted()
 }
 
 // Exhausted tells whether too much is in use beyond the limit.

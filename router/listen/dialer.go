@@ -122,10 +122,12 @@ func (d Dialer) handshakes(address string) (list []handshake) {
 }
 
 func (p *Peer) startTLS(cfg *tls.Config, explain func(error) error) error {
-	t := tls.Client(driver.WrapSocket(p.Conn), cfg)
+	records := &recordConn{prefixed: prefixed{Conn: driver.WrapSocket(p.Conn)}}
+	t := tls.Client(records, cfg)
 	if err := t.Handshake(); err != nil {
 		return explained{explain(err), err}
 	}
+	records.established = true
 	p.Conn, p.TLS = t, new(t.ConnectionState())
 	return nil
 }

@@ -240,7 +240,8 @@ func (l *Listener) negotiate(ctx context.Context, c net.Conn) (Peer, error) {
 		return Peer{Conn: c, First: first}, nil
 	}
 	began := time.Now()
-	t := tls.Server(&prefixed{Conn: inner, first: first, began: began}, l.TLS())
+	records := &recordConn{prefixed: prefixed{Conn: inner, first: first, began: began}}
+	t := tls.Server(records, l.TLS())
 	hctx, cancel := context.WithTimeout(ctx, l.Handshake)
 	defer cancel()
 	if err := t.HandshakeContext(hctx); err != nil {
@@ -248,6 +249,7 @@ func (l *Listener) negotiate(ctx context.Context, c net.Conn) (Peer, error) {
 		return Peer{}, err
 	}
 	c.SetReadDeadline(time.Time{})
+	records.established = true
 	state := t.ConnectionState()
 	return Peer{Conn: t, TLS: &state, Began: began, Proxied: tunneled}, nil
 }

@@ -67,7 +67,8 @@ type connection struct {
 	guest       *policy.Guest
 	looks       bool // it only asks management; guarded by the connection's lock
 
-	denied bool // refused after authentication, for its ID or role
+	denied    bool // refused after authentication, for its ID or role
+	onReserve bool // it is a client with a reserved file descriptor
 }
 
 // onlooker is the container of "sluice stat". While such a connection only asks management, it is not worth a line: whoever
@@ -77,8 +78,12 @@ const onlooker = "sluice-stat"
 // loginPutOff is the kind of the lines about logins for which there was no time.
 const loginPutOff = "login postponed"
 
-// maxLate is how many clients may connect while there is no memory: somebody has to look what is wrong.
+// maxLate is how many clients may connect while memory or file descriptors are short: somebody has to look what is
+// wrong.
 const maxLate = 32
+
+// tlsFootprint is about what crypto/tls keeps for a connection that has received a full record.
+const tlsFootprint = 32 << 10
 
 // serveAccepted runs a connection that a listener has accepted, and calls done when it has ended. It may return before that.
 func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Peer, done func()) {
@@ -114,14 +119,14 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 	c.Profile, c.acceptedBy = l.profile, l
 	c.onContainer = func(b *containers.Container) { s.brokerUp(new(pool.Pool), b, nil) }
 	c.whereabouts(peer.Conn, peer.Proxied || l.cfg.BehindProxy)
-	if c.Role == config.RoleNormal && s.state.Memory().Full() {
-		if late = true; s.late.Add(1) > maxLate {
-			_ = peer.Conn.Close()
-			log := s.log.Sample(s.logs.Throttle(logging.Router, "the router refused a connection: the memory limit is reached"))
-			log.Warn().Str("peer", c.Host).Int("connections", len(s.state.All())).
-				Msg("the router refused a connection: the memory limit is reached")
-			return
-		}
+	if c.Role == config.RoleNormal {
+		c.onReserve = usesReservedDescriptor(peer.Conn)
+		late = c.onReserve || s.state.Memory().Full()
+	}
+	if late && s.late.Add(1) > maxLate {
+		_ = peer.Conn.Close()
+		s.logNoRoom(c)
+		return
 	}
 	if l.cfg.RequireEncrypted && peer.TLS == nil {
 		_ = peer.Conn.Close()
@@ -135,6 +140,17 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 		ended()
 	})
 	served = true
+}
+
+// logNoRoom logs a client that is refused for lack of memory or file descriptors.
+func (s *Server) logNoRoom(c *connection) {
+	text := "the router refused a connection: the memory limit is reached"
+	if c.onReserve {
+		text = "the router refused a connection: it has too many open files; " +
+			"raise LimitNOFILE in the systemd unit, or ulimit -n"
+	}
+	log := s.log.Sample(s.logs.Throttle(logging.Router, text))
+	log.Warn().Str("peer", c.Host).Int("connections", len(s.state.All())).Msg(text)
 }
 
 // serveDialled runs a connection that a connector has made.
@@ -299,6 +315,10 @@ func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits
 		if s.outdated(c) {
 			return errOutdated
 		}
+		if c.onReserve && !administers(open.ContainerID) {
+			s.logNoRoom(c)
+			return errNoDescriptors
+		}
 		if refusal := c.checkUser(); refusal != nil {
 			return refusal
 		}
@@ -357,6 +377,9 @@ func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits
 	})
 	c.Handler.Node, c.Handler.Drift = s.tokenNode(c), rules
 	c.Driver = driver.New(peer.Conn, peer.First, o, cfg, s.tapPeer(c))
+	if peer.TLS != nil {
+		c.Driver.Conn().Holder().AddFootprint(tlsFootprint)
+	}
 	s.state.Begin(&c.Connection)
 	s.connections.Store(c, nil)
 	stop := context.AfterFunc(ctx, func() {

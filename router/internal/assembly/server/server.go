@@ -52,7 +52,7 @@ type Server struct {
 	logins *auth.Queue // for passwords
 	tokens *auth.Queue // for signatures, which take a hundredth of the time
 	taps   *tap.Taps
-	late   atomic.Int32 // clients that have connected while there was no memory
+	late   atomic.Int32 // clients that have connected while memory or file descriptors were short
 
 	members     sync.Map // *tlsprofile.Profile → *enroll.Member
 	connections sync.Map // a set of *connection

@@ -154,6 +154,8 @@ type Conn struct {
 	// message. Aborts then say that more follows, so that the message is discarded with the link, which
 	// is of no further use.
 	IgnoresAbort bool
+	// MayOverrun lets the peer finish a message beyond the incoming-window, as Qpid Broker-J does.
+	MayOverrun bool
 	// MaxOverflow is how many bytes of paused links may wait outside the windows of their sessions;
 	// 0 for the default (overflow.go).
 	MaxOverflow int64

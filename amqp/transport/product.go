@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,8 +12,12 @@ import (
 // Quirks say how a peer needs special treatment. This is the only file of the router that looks at a product name.
 type Quirks struct {
 	// JMS marks any client that follows the AMQP JMS mapping, which has it ask to be the sole connection of its
-	// container. It recovers from a lost connection, but never from a detach.
+	// container.
 	JMS bool
+	// NeedsReconnect marks a client that restores its links after a lost connection, but never after a detach.
+	NeedsReconnect bool
+	// Command marks the sluice commands, which do not reconnect, and show the error that ends a link or connection.
+	Command bool
 	// QpidJMS marks that library, for what it does beyond the mapping. It ignores the outcomes of non-durable messages,
 	// settles every message that its application has seen, and releases the others when a consumer closes.
 	QpidJMS bool
@@ -26,12 +31,19 @@ type Quirks struct {
 	IgnoresAbort, BreaksOnDrain bool
 }
 
+// commandContainer matches the container IDs of the sluice commands, which end with a process ID.
+var commandContainer = regexp.MustCompile(`^sluice-(send|receive|request|reply|bench|stat|manage|trace|tap)-\d+$`)
+
 // QuirksOf returns the quirks of the peer that has sent open.
 func QuirksOf(open *frames.Open) Quirks {
 	q := Quirks{JMS: slices.Contains(open.DesiredCapabilities, "sole-connection-for-container")}
+	q.NeedsReconnect = q.JMS
+	q.Command = commandContainer.MatchString(open.ContainerID)
 	switch product := property(open, "product"); product {
 	case "QpidJMS":
 		q.QpidJMS = true
+	case "vertx-amqp-client": // Quarkus
+		q.NeedsReconnect = true
 	case "ActiveMQ":
 		q.ActiveMQ = true
 	case "qpid-dispatch-router":

@@ -16,8 +16,9 @@ func TestQuirksOf(t *testing.T) {
 	}{
 		{nil, nil, "", Quirks{}},
 		{int32(1), "3.10.8", "", Quirks{}},
-		{"QpidJMS", "2.10.0", "sole-connection-for-container", Quirks{JMS: true, QpidJMS: true}},
-		{"other", "1", "sole-connection-for-container", Quirks{JMS: true}},
+		{"QpidJMS", "2.10.0", "sole-connection-for-container", Quirks{JMS: true, NeedsReconnect: true, QpidJMS: true}},
+		{"other", "1", "sole-connection-for-container", Quirks{JMS: true, NeedsReconnect: true}},
+		{"vertx-amqp-client", nil, "", Quirks{NeedsReconnect: true}},
 		{"apache-activemq-artemis", "2", "", Quirks{Artemis: true}},
 		{"Apache Artemis", "2", "", Quirks{Artemis: true}},
 		{"ActiveMQ", "5", "", Quirks{ActiveMQ: true}},

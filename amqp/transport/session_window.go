@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bytes"
+	"cmp"
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
@@ -169,7 +170,7 @@ func (s *Session) handleTransfer(t *frames.Transfer, chunk *buffers.Chunk, from,
 		s.conn.discarded(t.State)
 		return nil
 	}
-	if s.nextIncomingID == s.limit && !s.useRevoked() {
+	if s.nextIncomingID == s.limit && !s.useRevoked() && !s.admitOverrun(t) {
 		return sessionErrorf(amqp.CondWindowViolation, "the router received more transfers than its incoming-window allows")
 	}
 	s.nextIncomingID++
@@ -205,6 +206,24 @@ func (s *Session) handleTransfer(t *frames.Transfer, chunk *buffers.Chunk, from,
 		s.reopen() // there may be room, and no other frame comes before it is granted
 	}
 	return e.contain(err)
+}
+
+// overrunSlack is by how many bytes an overrun may exceed the peer's share of memory. The driver all but stops reading
+// at the share, so only a receiver that has stalled lets it come to that.
+const overrunSlack = 4 * buffers.MaxChunk
+
+// admitOverrun admits a frame beyond the limit, if it continues a delivery and the connection has memory left.
+func (s *Session) admitOverrun(t *frames.Transfer) bool {
+	e := s.byRemote.get(t.Handle)
+	if !s.conn.MayOverrun || e == nil || !e.inDelivery {
+		return false
+	}
+	held := max(s.holder.Held(), s.backlog) // the backlog also counts empty frames
+	if held >= cmp.Or(s.conn.MaxOverflow, maxOverflow) || s.holder.Room() < -overrunSlack {
+		return false
+	}
+	s.limit++
+	return true
 }
 
 // number checks and completes the delivery-id of a transfer (§2.7.5): ids follow

@@ -17,6 +17,7 @@ import (
 func Meet(c *transport.Conn, broker *frames.Open) {
 	q := transport.QuirksOf(broker)
 	c.IgnoresAbort, c.BreaksOnDrain = q.IgnoresAbort, q.BreaksOnDrain
+	c.MayOverrun = true
 }
 
 // A drainStep is how far a drain is that the peer is not asked for.

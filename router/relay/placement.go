@@ -59,5 +59,5 @@ func (e *end) disconnects() bool {
 	}
 	q := &e.relay.request
 	retries := e.state == waiting && q.Shared == nil // see package routes
-	return (e.relay.dedicated || q.Client.IsJMS() && !retries) && q.Client.Close()
+	return (e.relay.dedicated || e.conn.Quirks().NeedsReconnect && !retries) && q.Client.Close()
 }

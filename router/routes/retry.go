@@ -15,7 +15,7 @@ import (
 // the connection that had it at another router.
 const lockedTimeout = time.Second
 
-// A retry is an attach of a JMS client, which waits for its broker. It is guarded by the lock of the client's connection.
+// A retry is an attach that waits for its broker. It is guarded by the lock of the client's connection.
 type retry struct {
 	table     *Table
 	client    *Client
@@ -25,9 +25,10 @@ type retry struct {
 	withdrawn bool
 }
 
-// withRetry returns a with an Answer that retries, if it is the first attempt for a JMS client's own link.
+// withRetry returns a with an Answer that retries, if it is the first attempt for the own link of a client that
+// would not try again.
 func (t *Table) withRetry(c *Client, a Attach) Attach {
-	if first := !a.retried && a.Open == nil; c.Router || !first || !a.Endpoint.Conn().Quirks().JMS {
+	if first := !a.retried && a.Open == nil; c.Router || !first || !a.Endpoint.Conn().Quirks().NeedsReconnect {
 		return a
 	}
 	r := &retry{table: t, client: c, answer: a.Answer}

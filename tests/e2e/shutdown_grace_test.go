@@ -179,3 +179,32 @@ func TestShutdown_KeepsSenderThatStallsNobody(t *testing.T) {
 		r.Ended()
 	})(t)
 }
+
+// A sender that ignores even the detach is still served, but keeps no edge router from its standby.
+func TestShutdown_DeafSenderKeepsNoEdgeRouter(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		m := bubble.NewMesh(t, bubble.Options{}, "A", "B").Line()
+		a, b, e := m.Router("A"), m.Router("B"), m.AddEdge(bubble.Options{}, "E")
+		e.Join(a)
+		m.Settle()
+		e.Join(b)
+		till, office := e.Receiver("till", "prices", 10), b.Receiver("office", "readings", 100)
+		m.Settle()
+		sensor, prices := a.Sender("sensor", "readings"), b.Sender("prices", "prices")
+		const readings = 25
+		for i := range uint32(readings) {
+			sensor.Write(amqptest.With(amqptest.Settled(0, i), amqptest.Text("x")))
+			if i == 0 {
+				a.Stop()
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+		prices.Write(amqptest.With(amqptest.Settled(0, 0), amqptest.Text("x")))
+		shortly()
+		till.Until("the edge router uses its standby", "transfer")
+		if n := acceptTransfers(office); n != readings {
+			t.Errorf("%d of %d readings arrived", n, readings)
+		}
+		a.Ended()
+	})(t)
+}

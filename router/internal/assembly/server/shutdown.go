@@ -1,7 +1,6 @@
 package server
 
 import (
-	"regexp"
 	"slices"
 	"time"
 
@@ -50,6 +49,7 @@ func (s *Server) Shutdown() {
 	d := &shutdown{
 		state: s.state, table: s.shared.Table, began: time.Now(), since: time.Now(),
 		parted: make(map[uint64]bool), busyAt: make(map[uint64]time.Time), fed: make(map[uint64]lastDelivery),
+		detachedAt: make(map[links.Link]time.Time),
 	}
 	deadline := d.since.Add(s.cfg.ShutdownTimeout)
 	finished := deadline.Add(-min(parting, s.cfg.ShutdownTimeout/4))
@@ -93,6 +93,8 @@ type shutdown struct {
 	parted map[uint64]bool      // connections that have been ended, by their numbers
 	busyAt map[uint64]time.Time // when each last waited for an outcome or a message
 	fed    map[uint64]lastDelivery
+	// detachedAt is when cutOff has detached each sender.
+	detachedAt map[links.Link]time.Time
 	// stalled says that a connection which is no longer served waits for the senders of others.
 	stalled bool
 }
@@ -232,11 +234,8 @@ func (s *shutdown) part(c *live.Connection) {
 	}
 }
 
-// commandContainer matches the container IDs of the sluice commands, which end with a process ID.
-var commandContainer = regexp.MustCompile(`^sluice-(send|receive|request|reply|bench|stat|manage|trace|tap)-\d+$`)
-
 func isCommand(c *live.Connection) (is bool) {
-	c.Driver.Do(func(tc *transport.Conn) { is = tc.Opened() && commandContainer.MatchString(tc.Remote().ContainerID) })
+	c.Driver.Do(func(tc *transport.Conn) { is = tc.Opened() && tc.Quirks().Command })
 	return is
 }
 
@@ -310,9 +309,13 @@ func (s *shutdown) lookAtLink(v *underWay, link links.Link) {
 	active := !link.Status().Stopped && silent < patience(&l)
 	v.sends = true
 	v.sending = v.sending || sent > 0 || active
-	overdue := time.Since(s.began) >= grace+graceRoundTrips*time.Duration(link.Endpoint().Conn().RTT())
+	roundTrips := graceRoundTrips * time.Duration(link.Endpoint().Conn().RTT())
+	overdue := time.Since(s.began) >= grace+roundTrips
 	if overdue && active {
 		s.cutOff(v, link, &l)
+	}
+	if at, detached := s.detachedAt[link]; detached && time.Since(at) >= settlingSettled+roundTrips {
+		active = false // it ignores the detach too, so no receiver stays for its next message
 	}
 	unforwarded := active || l.SessionBytes > 0 || link.Endpoint().Receiving()
 	switch {
@@ -328,6 +331,7 @@ func (s *shutdown) lookAtLink(v *underWay, link links.Link) {
 // cutOff stops a sender that has ignored the drain. Its earlier messages are still delivered and settled.
 func (s *shutdown) cutOff(v *underWay, link links.Link, l *links.Status) {
 	switch {
+	case !s.detachedAt[link].IsZero():
 	case l.Coordinator: // open transactions may commit
 	case !l.Routed() && v.Role == config.RoleEdge: // a router's credit is revoked
 	case l.Paused || l.Crowded || l.SessionBytes > 0: // what arrives may have been sent before the drain
@@ -338,6 +342,7 @@ func (s *shutdown) cutOff(v *underWay, link links.Link, l *links.Status) {
 		// Only a detach stops pre-settled messages without loss. It is the last resort, since few
 		// libraries recover from it.
 		link.Endpoint().DetachGracefully(errShuttingDown(amqp.CondDetachForced))
+		s.detachedAt[link] = time.Now()
 	}
 }
 

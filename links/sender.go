@@ -465,3 +465,6 @@ func (s *Sender) Gone(closed bool) {
 		s.outlet.to.Gone()
 	}
 }
+
+// Peer is what is at the other end of the link's connection.
+func (s *Sender) Peer() *Peer { return s.peer }

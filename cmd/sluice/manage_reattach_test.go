@@ -36,14 +36,17 @@ func (l *ledger) lastHas(n int) (ok bool) {
 	return ok
 }
 
-// reattaching repeats use, which attaches a link and uses it, for as long as the router asks for that.
+// reattaching repeats use, which attaches a link and uses it, whenever the router hangs up.
 func reattaching(t *testing.T, wg *sync.WaitGroup, r *router.Router, use func(*goamqp.Session) error) {
 	_, session, err := openSession(t, client.Options{URL: r.URL()})
 	noError(t, err)
 	wg.Go(func() {
 		for {
 			err := use(session)
-			if detached, ok := errors.AsType[*goamqp.LinkError](err); !ok || detached.RemoteErr == nil || detached.RemoteErr.Condition != goamqp.ErrCondDetachForced {
+			if _, lost := errors.AsType[*goamqp.ConnError](err); lost {
+				_, session, err = openSession(t, client.Options{URL: r.URL()})
+			}
+			if err != nil {
 				if !errors.Is(err, context.Canceled) {
 					t.Error(err)
 				}

@@ -25,6 +25,8 @@ func (c *Client) awaitsResume(r *Request) bool {
 			case withdrawn:
 			case resumed:
 				c.attach(r)
+			case conn.Quirks().NeedsReconnect:
+				conn.Close(amqp.Errorf(amqp.CondConnectionForced, "%s", errPaused.Description))
 			default:
 				r.Answer(nil, nil, errPaused)
 			}

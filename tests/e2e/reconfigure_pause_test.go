@@ -236,7 +236,7 @@ func TestReconfigure_CommandPostponesAnonymous(t *testing.T) {
 				if got := bodies(other); !slices.Equal(got, []string{"2"}) {
 					t.Errorf("another address got the messages %v", got)
 				}
-				receiveAgain(in, "q")
+				in = receiveAgain(m.at("F"), in, "q")
 				wait(2)
 				m.step("resume", names...)
 				out.send("q")

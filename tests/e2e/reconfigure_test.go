@@ -133,13 +133,20 @@ func (m *changingMesh) wantRules() {
 	}
 }
 
-// receiveAgain expects the detach of a receiver, and attaches it again.
-func receiveAgain(p *Peer, source string) {
+// wantHangUp expects the end of a connection, without a detach or close that would keep a library from recovering.
+func wantHangUp(p *Peer) {
 	p.T.Helper()
-	p.Until("the address has changed", detachedForChange)
-	p.Write(Detach(0, true))
-	p.Attach(Receiving("again", 0, source))
-	p.Write(Flow(0, 0, 100))
+	if got := fmt.Sprint(p.All("")); strings.Contains(got, "detach") || strings.Contains(got, "close") {
+		p.T.Errorf("the client got %s", got)
+	}
+	p.WantEnd("the address has changed")
+}
+
+// receiveAgain expects that a receiver is disconnected, and returns its next connection.
+func receiveAgain(r *bubble.Router, p *Peer, source string) *Peer {
+	p.T.Helper()
+	wantHangUp(p)
+	return r.Receiver("again", source, 100)
 }
 
 // acceptTransfers returns how many messages have arrived, and accepts them.
@@ -257,15 +264,18 @@ func TestReconfigure_CommandChangesDistribution(t *testing.T) {
 				if n := acceptTransfers(receivers...); n != 10*c.before {
 					t.Errorf("%d of the waiting messages' %d copies have arrived", n, 10*c.before)
 				}
+				old := out
+				out = m.at(from).Connect("again")
 				out.Write(Sending("again", 0, "q"))
 				m.step("switch", names...)
-				for _, p := range receivers {
-					receiveAgain(p, "q")
+				for i, at := range []string{"B", "F", "F"} {
+					receivers[i] = receiveAgain(m.at(at), receivers[i], "q")
 				}
 				wait(1)
 				out.WantIdle("senders attach last")
 				m.step("resume", names...)
 				out.Until("the change is complete", "flow handle=0")
+				wantHangUp(old)
 
 				for id := range uint32(10) {
 					out.Write(With(Transfer(0, 10+id), Text("new")))
@@ -295,8 +305,8 @@ func TestReconfigure_CommandMakesWaypoint(t *testing.T) {
 			names := m.listed("pending")
 			m.drain(names)
 			m.step("switch", names...)
-			receiveAgain(in, "q")
-			second.Until("the address has changed", detachedForChange)
+			in = receiveAgain(m.at("F"), in, "q")
+			wantHangUp(second)
 			m.step("resume", names...)
 			attaches := answer(queue)
 			if len(attaches) != 2 {
@@ -340,7 +350,7 @@ func TestReconfigure_WildcardFollowsTopicSection(t *testing.T) {
 			names := m.listed("pending")
 			m.drain(names)
 			m.step("switch", names...)
-			receiveAgain(in, "t/#")
+			in = receiveAgain(m.at("F"), in, "t/#")
 			m.step("resume", names...)
 			out := m.at("A").Connect(fmt.Sprint("out", i))
 			out.Attach(Sending("out", 0, ""))
@@ -427,7 +437,7 @@ func TestReconfigure_ListsFeedingExchanges(t *testing.T) {
 	})
 }
 
-// A sender's messages get their outcome before it is detached. If the command then falls silent, the
+// A sender's messages get their outcome before it is disconnected. If the command then falls silent, the
 // address goes on as before.
 func TestReconfigure_AbandonedCommand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -450,14 +460,17 @@ func TestReconfigure_AbandonedCommand(t *testing.T) {
 		}
 		m.Soon()
 		out.Until("", "disposition first=0 settled state=accepted")
-		m.drain([]any{"q"}, out)
+		m.drain([]any{"q"})
 
+		stopped := out
+		out = m.at("A").Connect("again")
 		out.Write(Sending("again", 0, "q"))
 		impatient.Write(Sending("impatient", 0, "q"), Detach(0, true))
 		wait(10)
 		out.WantIdle("the address is paused")
 		wait(7)
 		out.Until("the pause has ended", "flow handle=0")
+		wantHangUp(stopped)
 		if in.All("detach") != nil || m.at("A").Address("q").Senders() != 1 {
 			t.Errorf("the receiver is detached, or there are %d senders", m.at("A").Address("q").Senders())
 		}
@@ -471,11 +484,14 @@ func TestReconfigure_LongPauseRefusesRetryably(t *testing.T) {
 		out := m.at("E").Connect("out")
 		m.step("stop", "q")
 		out.Write(Sending("out", 0, "q"))
+		jms := jmsClient(m.at("E"), "jms")
+		jms.Write(Sending("out", 0, "q"))
 		for range 3 {
 			wait(10)
 			m.step("stop", "q")
 		}
 		out.Until("the pause lasts too long", detachedForChange)
+		jms.Until("it would not attach again", "close ~amqp:connection:forced")
 	})
 }
 
@@ -507,4 +523,32 @@ func TestReconfigure_EdgeWithoutClients(t *testing.T) {
 		m.wantNoProblems()
 		m.at("A").Sender("out", "q") // which gets credit only if the broker is reachable
 	})
+}
+
+// A client that sends and receives on one connection keeps it until the switch, and so works off what waits.
+func TestReconfigure_DisconnectsOnlyAtTheSwitch(t *testing.T) {
+	for _, at := range []string{"A", "F"} {
+		t.Run(at, bubbles(func(t *testing.T) {
+			m := newChangingMesh(t, bubble.Options{})
+			both, bystander := m.at(at).Receiver("both", "q", 0), m.at(at).Receiver("bystander", "other", 1)
+			both.Attach(Sending("out", 1, "q"))
+			m.Soon()
+			out := m.at("B").Sender("out", "q")
+			out.Write(With(Transfer(0, 0), Text("m")))
+			m.reload(config.Address{Prefix: "q", Distribution: config.Topic})
+			for range 20 {
+				m.step("stop", "q")
+			}
+			both.Write(Flow(0, 0, 1))
+			m.Soon()
+			acceptTransfers(both)
+			m.drain([]any{"q"})
+			out.Until("", "disposition settled state=accepted")
+			m.step("switch", "q")
+			wantHangUp(both)
+			wantHangUp(out)
+			m.step("resume", "q")
+			bystander.WantIdle("it does not use the address")
+		}))
+	}
 }

@@ -37,7 +37,7 @@ func Manage() *cli.Command {
 			"   delete                   delete the entity with --name or --identity\n" +
 			"   close NUMBER             close the connection with this number\n" +
 			"   forget ROUTER            have all routers stop reporting that ROUTER is lost\n" +
-			"   reattach [ADDRESS...]    complete pending changes of address settings at all routers, by detaching the links\n" +
+			"   reattach [ADDRESS...]    complete pending changes of address settings at all routers, by disconnecting clients\n" +
 			"   get-log [limit=N]        print the latest lines of the log\n" +
 			"   get-mgmt-nodes           print the management addresses of the routers of the mesh\n" +
 			"   get-types [TYPE]         print the types and their parents\n" +

@@ -318,8 +318,12 @@ func (m *Manager) resume(name string) {
 	if p == nil {
 		return
 	}
-	for l := range p.senders { // a stopped link never gets credit again
-		detach(l)
+	for l, s := range p.senders { // a stopped link never gets credit again
+		if s.state == detaching && ofApplication(l) {
+			hangUp(l)
+		} else {
+			detach(l)
+		}
 	}
 	delete(m.paused, name)
 	m.table.Changes().Resume(name)

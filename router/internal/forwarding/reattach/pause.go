@@ -28,12 +28,13 @@ const (
 //	state      ends when                                    next
 //	draining   it has no credit left, or after the grace    settling
 //	settling   all its messages have an outcome             settled
-//	settled    at the next step; an auto-link stays here    detaching
+//	settled    it could still send pre-settled messages     detaching
 //	detaching  it answers, or after the grace               gone
 //
 // Unsettled messages that begin after draining are ignored, so their sender remains responsible for
-// them. The detach comes a step after the last outcome, because some libraries discard an outcome that
-// arrives together with it.
+// them. Only a detach stops pre-settled ones without loss; all other senders stay until the switch.
+// A link ends at least a step after its last outcome, because some libraries discard an outcome that
+// arrives together with the end.
 type senderState uint8
 
 const (
@@ -106,6 +107,9 @@ func (p *pause) step(l *links.Receiver, now time.Time) (finished bool) {
 		if !e.Asked() {
 			return true
 		}
+		if l.Stopped() || l.Counters.Presettled == 0 {
+			return !arriving
+		}
 		e.DetachGracefully(Err)
 		*s = sender{detaching, now}
 	case detaching:
@@ -122,6 +126,7 @@ func (p *pause) keeps(l *links.Receiver) bool { return p.senders[l] != nil && !a
 type link interface {
 	Conn() *transport.Conn
 	Endpoint() *transport.Endpoint
+	Peer() *links.Peer
 }
 
 // attachedByPeer distinguishes the links of clients and edge routers from auto-links and those of an uplink.
@@ -131,14 +136,37 @@ func attachedByPeer[L link](l L) (asked bool) {
 }
 
 // detach ends a link. Those that this router has attached are not closed, which would delete a durable subscription.
+// An application is disconnected instead, since few libraries restore a link after a detach.
 func detach(l link) {
+	disconnect := false
 	locked(l, func() {
-		if e := l.Endpoint(); e.Asked() {
-			e.Detach(true, Err)
-		} else {
+		switch e := l.Endpoint(); {
+		case !e.Asked():
 			e.Detach(false, nil)
+		case ofApplication(l):
+			disconnect = e.Attached()
+		default:
+			e.Detach(true, Err)
 		}
 	})
+	if disconnect {
+		hangUp(l)
+	}
+}
+
+// ofApplication reports whether the peer is neither a part of the network nor a sluice command.
+func ofApplication(l link) bool {
+	p := l.Peer()
+	if p.Router || p.Broker || p.Private {
+		return false
+	}
+	return !l.Conn().Quirks().Command
+}
+
+// hangUp ends the connection of l without a close frame, after which libraries reconnect soonest.
+func hangUp(l link) {
+	l.Conn().Owner().(interface{ HangUp(*amqp.Error) }).HangUp(
+		amqp.Errorf(amqp.CondConnectionForced, "the settings of an address have changed, so its clients must reconnect"))
 }
 
 func locked(l link, f func()) { l.Conn().Do(func(*transport.Conn) { f() }) }

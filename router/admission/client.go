@@ -132,7 +132,7 @@ func (c *Client) Attach(r *Request) {
 	}
 	c.routed.Tenant = string(r.conn.Tenant)
 	q := routes.Attach{Attach: r.Attach, Endpoint: r.Endpoint, Answer: r.Answer, Budgets: c.budgets, Otherwise: func() { c.attach(r) }}
-	q.LookupOnly = lookup
+	q.LookupOnly, q.Guard = lookup, routedGuard{r.conn}
 	c.subscribing(r, &q)
 	// The former name of a subscription has no tenant, so only its user keeps a lookup out of the others.
 	leavesTenant := lookup && r.conn.Tenant != "" && (c.routed.User == "" || c.routed.Router)
@@ -210,7 +210,9 @@ func (c *Client) attachSender(r *Request) (transport.Link, *frames.Attach, *amqp
 	} else if t.Address == "" {
 		info := links.Info{Class: c.class, Past: &c.past.In}
 		n := c.anonymous(of)
-		return links.NewReceiver(a, c.budgets, c.peer, &anonymousGuard{guard{c.routing(n, "", of), of, false}, n}, info), reply, nil
+		to := &anonymousGuard{guard{c.routing(n, "", of), of, false}, n}
+		reply.OfferedCapabilities = c.onDemand.Offer(a.DesiredCapabilities)
+		return links.NewReceiver(a, c.budgets, c.peer, to, info), reply, nil
 	}
 	addr, key, refusal := c.resolveTarget(&target, t.Capabilities)
 	if refusal != nil {

@@ -48,7 +48,7 @@ func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
 	if named && restricted {
 		batch = slices.DeleteFunc(batch, func(d *links.Delivery) bool { return g.astray(r, d) })
 	}
-	if rights != nil && !rights.Proxy {
+	if g.of.checksUserID() {
 		if slices.ContainsFunc(batch, g.impersonates) {
 			batch = slices.DeleteFunc(links.Singly(batch), func(d *links.Delivery) bool { return g.impersonates(d) && g.unmasks(r, d) })
 		}
@@ -131,6 +131,34 @@ func (g *guard) unmasks(r *links.Receiver, d *links.Delivery) bool {
 	g.of.forbade(r.Info().Address, "its user-id names another user")
 	r.Drop(d, messaging.Rejected(errProxy))
 	return true
+}
+
+// checksUserID reports whether the peer's messages must not name other users.
+func (c *Connection) checksUserID() bool { return c.Rights != nil && !c.Rights.Proxy }
+
+// mayName reports whether the peer may send a message with this user-id.
+func (c *Connection) mayName(id []byte) bool {
+	if len(id) == 0 || !c.checksUserID() {
+		return true
+	}
+	return string(id) == c.User || string(id) == c.Rights.Alias
+}
+
+// A routedGuard is the relay.Guard of a connection.
+type routedGuard struct{ of *Connection }
+
+func (g routedGuard) ChecksUserID() bool { return g.of.checksUserID() }
+
+func (g routedGuard) CheckUserID(to string, id []byte, unreadable error) *amqp.Error {
+	switch {
+	case unreadable != nil:
+		g.of.forbade(to, "its user-id cannot be checked: "+amqp.Text(unreadable))
+	case !g.of.mayName(id):
+		g.of.forbade(to, "its user-id names another user")
+	default:
+		return nil
+	}
+	return errProxy
 }
 
 // requests tells whether a message is for management.

@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"slices"
 	"time"
 
 	"sluice/amqp"
@@ -126,7 +125,7 @@ func (t *transactions) CheckReceive(link links.Info, local bool) *amqp.Error {
 
 // CheckSend implements transaction.Addresses. The guard applies the same rights when the message is forwarded.
 func (t *transactions) CheckSend(link links.Info, m transaction.Envelope, local bool) (reply bool, refusal *amqp.Error) {
-	if r, user := t.of.Rights, string(m.UserID); r != nil && !r.Proxy && !slices.Contains([]string{"", t.of.User, r.Alias}, user) {
+	if !t.of.mayName(m.UserID) {
 		return false, errProxy
 	}
 	to := link.Address
@@ -155,6 +154,9 @@ func (t *transactions) checkTo(m transaction.Envelope, local bool) (to string, r
 	}
 	if routed, _ := t.client.router.Routes.Lookup(to, true); routed || t.client.router.Routes.IsWaypoint(to, nil) {
 		return "", t.errAtBroker(to, local)
+	}
+	if refusal = t.client.onDemand.CheckDelay(m.Annotations); refusal != nil {
+		return "", refusal
 	}
 	a, refusal := t.of.lookup()([]byte(to), address.PhaseDefault)
 	if refusal == nil && !receives(a) && !address.IsReply(to) && !t.publishes(m, to) {

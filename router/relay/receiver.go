@@ -24,6 +24,7 @@ type Receiver struct {
 	posting  *posting  // to which the next frame that arrives belongs; nil for none
 	length   int64     // bytes of the delivery that have come
 	cork     cork
+	check    userCheck
 
 	lastTransfer int64 // by clock.Now
 	unsettled    int64 // deliveries
@@ -97,6 +98,11 @@ func (r *Receiver) take(f frame) error {
 	if !f.first && r.changesTransaction(r.posting, f.State) {
 		return r.reject(&f, amqp.Errorf(amqp.CondIllegalState, "delivery %d names a transaction that its first transfer did not name", f.DeliveryID))
 	}
+	if !f.first {
+		if refusal := r.checkUser(&f); refusal != nil { // the end of the link aborts what has gone on
+			return r.reject(&f, refusal)
+		}
+	}
 	if r.posting != nil {
 		f.State = r.posting.txn.toBroker(f.State)
 	}
@@ -134,7 +140,13 @@ func (r *Receiver) admit(f *frame) {
 	case c != nil:
 		refusal = c.admit(f)
 	default:
-		refusal = r.enlist(f)
+		r.beginUserCheck()
+		refusal = r.checkUser(f)
+		if refusal == nil {
+			refusal = r.enlist(f)
+		} else {
+			r.failTransaction(f, refusal)
+		}
 	}
 	switch r.refusing = refusal != nil; {
 	case !r.refusing:
@@ -271,6 +283,7 @@ func (r *Receiver) EndBatch() {
 func (r *Receiver) Gone(closed bool) {
 	defer r.retire()
 	defer r.uncork()
+	r.keepHead(nil)
 	incomplete := r.posting
 	r.posting = nil
 	incomplete.fail(&r.end, "was incomplete when the link ended", r.cause.Err)

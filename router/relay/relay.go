@@ -45,6 +45,8 @@ type Request struct {
 	Lookup *Lookup
 	// LookupOnly says that the client may find and delete a subscription, but not receive from it.
 	LookupOnly bool
+	// Guard, if not nil, checks the messages that the peer sends.
+	Guard Guard
 	// Shared is the session there that the link is attached to; nil for one of its own.
 	Shared *Shared
 	// Reverse, if not nil, changes the answer of the next hop back where Forward was changed.

@@ -69,6 +69,8 @@ type Attach struct {
 	Transacted bool
 	// LookupOnly says that a link without a source must get no messages, because no address could be authorized.
 	LookupOnly bool
+	// Guard, if not nil, checks the messages that the client sends.
+	Guard relay.Guard
 
 	retried bool // Answer is that of a retry
 	moved   bool // the link has tried to move the coordinator of its session
@@ -182,7 +184,7 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 		Shared: c.sharedFor(a, to), Info: relay.Info{Address: text, Route: pattern.String()}, Past: t.Past, Closed: t.Closed, FromRouter: c.Router,
 		Client: c.origin(a), Pool: t.Pools.Of(conn), Transactions: c.transactions(),
 	}
-	q.LookupOnly = a.LookupOnly
+	q.LookupOnly, q.Guard = a.LookupOnly, a.Guard
 	if changed := to.external(conn, a.Attach, d, text); changed != text {
 		readdress(&q.Forward, d, changed)
 		q.Reverse = func(answer *frames.Attach) {

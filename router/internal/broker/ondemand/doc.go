@@ -24,6 +24,7 @@
 //	shared.go     the same for waypoints and auto-links, whose targets have no link
 //	withheld.go   outcomes of their messages for which a send would throw
 //	posting.go    messages in transactions
+//	delay.go      messages with a delivery delay
 //
 // Everything is guarded by the lock of the client's connection, also after that has closed.
 package ondemand

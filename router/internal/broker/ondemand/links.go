@@ -63,6 +63,8 @@ type Links struct {
 	conn    *transport.Conn         // nil before the first forwarder has a link
 	senders map[*forwarder]struct{} // those that have one
 
+	offersDelay bool // an anonymous link has offered delayed delivery
+
 	targets map[key]*target
 	finding int       // targets whose messages wait to hear whether there is a route
 	plain   int       // targets that have none

@@ -19,6 +19,7 @@ import (
 
 // forwardPlain passes on messages for which there is no route, unless they have to wait for a broker.
 func (f *forwarder) forwardPlain(batch []*links.Delivery) {
+	batch = f.rejectScheduled(batch)
 	if f.jms {
 		batch = f.parkShared(batch)
 	}

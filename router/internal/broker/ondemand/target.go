@@ -50,6 +50,8 @@ type target struct {
 	address *forward.Address // like the fields below, nil unless the state is linked
 	sender  *links.Sender
 	feed    *relay.Feed
+
+	brokerDelays bool // the latest link offers delayed delivery
 }
 
 // step lets e happen. A forbidden event costs the connection, and discards the target.
@@ -136,6 +138,9 @@ func (t *target) staysPlain() bool {
 // forward gives messages to the link.
 func (t *target) forward(from *forwarder, batch []*links.Delivery) {
 	batch = from.discardVoid(batch)
+	if !t.brokerDelays {
+		batch = from.rejectScheduled(batch)
+	}
 	for _, d := range batch {
 		d.Deadline = 0 // the broker decides what becomes of an expired message
 		if p := postingOf(d); p != nil {
@@ -153,6 +158,7 @@ func (t *target) ask() {
 	a := qd.Attach(amqp.RoleSender, "", t.key.to)
 	a.Name = "anonymous-" + strconv.FormatUint(serial.Add(1), 10)
 	a.Source.Outcomes = []amqp.Symbol{"amqp:accepted:list", "amqp:rejected:list", "amqp:released:list", "amqp:modified:list"}
+	a.DesiredCapabilities = []amqp.Symbol{capDelayedDelivery}
 	if t.capability != "" {
 		a.Target.Target.Capabilities = []amqp.Symbol{amqp.Symbol(t.capability)}
 	}
@@ -172,7 +178,7 @@ func (t *target) ask() {
 }
 
 // answer hears the refusal of the routes, or that the link has been attached, was refused or has ended.
-func (t *target) answer(_ transport.Link, _ *frames.Attach, why *amqp.Error) {
+func (t *target) answer(_ transport.Link, reply *frames.Attach, why *amqp.Error) {
 	switch {
 	case t.asking:
 		t.routesAnswered(func() { t.refuse(why) })
@@ -185,6 +191,7 @@ func (t *target) answer(_ transport.Link, _ *frames.Attach, why *amqp.Error) {
 			t.discardResent()
 		}
 		t.outage.End()
+		t.brokerDelays = slices.Contains(reply.OfferedCapabilities, capDelayedDelivery)
 		t.parked.Resume(t.forward)
 	case t.state == attaching:
 		t.refuse(why)

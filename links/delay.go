@@ -1,0 +1,58 @@
+package links
+
+import (
+	"bytes"
+	"time"
+
+	"sluice/amqp/encoding"
+)
+
+// The message annotations that ask a broker to deliver later, in milliseconds.
+const (
+	keyDeliveryPrefix = "x-opt-delivery-"
+	keyDeliveryTime   = keyDeliveryPrefix + "time"
+	keyDeliveryDelay  = keyDeliveryPrefix + "delay"
+)
+
+// Scheduled reports whether the message, or any of a run, must not be delivered yet. It is called before d is
+// forwarded.
+func (d *Delivery) Scheduled() bool {
+	section := d.notes.section
+	if d.format != 0 {
+		return false
+	}
+	if d.n == 1 || !d.varies {
+		return ScheduledIn(section.of(d.beginning(section.to)))
+	}
+	for _, m := range d.rest() {
+		annotations, _ := annotationsAt(m.Bytes(), section.from)
+		if ScheduledIn(m.Bytes()[section.from:annotations.entries.to]) {
+			return true
+		}
+	}
+	return false
+}
+
+// ScheduledIn is Scheduled for a section of message annotations, which may be empty.
+func ScheduledIn(section []byte) bool {
+	if !bytes.Contains(section, []byte(keyDeliveryPrefix)) {
+		return false
+	}
+	dec := encoding.NewDecoder(section)
+	if _, err := dec.Descriptor(); err != nil {
+		return false
+	}
+	entries := section[dec.Offset():]
+	return millisIn(entries, keyDeliveryDelay) > 0 || millisIn(entries, keyDeliveryTime) > time.Now().UnixMilli()
+}
+
+// millisIn returns an integer or timestamp of an encoded map; 0 if there is none.
+func millisIn(entries []byte, key string) int64 {
+	dec, _ := encoding.Lookup(entries, key)
+	v, _ := dec.Any()
+	if t, ok := v.(encoding.Timestamp); ok {
+		return int64(t)
+	}
+	n, _ := encoding.Integer(v)
+	return n
+}

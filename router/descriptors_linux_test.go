@@ -1,12 +1,16 @@
 package router
 
 import (
+	"fmt"
+	"io"
+	"net"
 	"os"
 	"strings"
 	"syscall"
 	"testing"
 
-	goamqp "github.com/Azure/go-amqp"
+	"sluice/amqp/amqptest"
+	"sluice/amqp/frames"
 )
 
 func TestClientsLeaveDescriptors(t *testing.T) {
@@ -18,13 +22,18 @@ func TestClientsLeaveDescriptors(t *testing.T) {
 	}
 	r, end := startLoggedWith(t, load(t, "listener {\nhost: 127.0.0.1\nport: 0\n}\n"))
 	connect := func(container string) error {
-		c, err := goamqp.Dial(t.Context(), r.URL(), &goamqp.ConnOptions{ContainerID: container})
-		if err != nil {
-			return err
-		}
+		c, err := net.Dial("tcp", r.Addrs()[0].String())
+		check(err)
 		defer func() { _ = c.Close() }()
-		_, err = c.NewSession(t.Context(), nil)
-		return err
+		hello := frames.AppendFrame(amqptest.Header(frames.ProtoAMQP), frames.TypeAMQP, 0, amqptest.Open(container))
+		_, err = c.Write(frames.AppendFrame(hello, frames.TypeAMQP, 0, &frames.Close{}))
+		check(err)
+		answer, err := io.ReadAll(c)
+		check(err)
+		if len(answer) == 0 || strings.Contains(string(answer), "amqp:resource-limit-exceeded") {
+			return fmt.Errorf("refused with %q", answer)
+		}
+		return nil
 	}
 	var limit syscall.Rlimit
 	check(syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
@@ -318,15 +319,35 @@ func (m *Manager) resume(name string) {
 	if p == nil {
 		return
 	}
+	awaited := awaitedReceivers(m.table.Changes().Phases(name))
 	for l, s := range p.senders { // a stopped link never gets credit again
-		if s.state == detaching && ofApplication(l) {
+		switch {
+		case awaited[l.Conn()] && attachedByPeer(l): // an abandoned change must not cost those messages
+			locked(l, func() { l.Endpoint().Detach(true, Err) })
+		case awaited[l.Conn()] && s.state == detaching:
+		case s.state == detaching && ofApplication(l):
 			hangUp(l)
-		} else {
+		default:
 			detach(l)
 		}
 	}
 	delete(m.paused, name)
 	m.table.Changes().Resume(name)
+}
+
+// awaitedReceivers returns the connections that receive from addresses at which messages wait.
+func awaitedReceivers(list []*forward.Address) map[*transport.Conn]bool {
+	conns := make(map[*transport.Conn]bool)
+	for _, a := range list {
+		if a.Measure().Waiting == 0 {
+			continue
+		}
+		_, out := a.Control().Links()
+		for _, l := range out {
+			conns[l.Conn()] = true
+		}
+	}
+	return conns
 }
 
 // resumeAll lets go of the messages that wait, when the router ends.

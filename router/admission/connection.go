@@ -170,7 +170,11 @@ func (c *Connection) refused(a *frames.Attach, why *amqp.Error) {
 	if a.Role == amqp.RoleSender {
 		dir = "in"
 	}
-	c.who(log.Info()).Str("dir", dir).Str("address", wanted(a)).Str("link", a.Name).Str("condition", string(why.Condition)).
+	text := wanted(a)
+	if a.Target.Coordinator != nil {
+		text = "$coordinator"
+	}
+	c.who(log.Info()).Str("dir", dir).Str("address", text).Str("link", a.Name).Str("condition", string(why.Condition)).
 		Msg("attach refused: " + why.Description)
 }
 

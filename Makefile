@@ -155,12 +155,13 @@ test-load: binaries
 race: binaries
 	$(BINS) CGO_ENABLED=1 $(GOTEST) -race -tags poison ./...
 
-# fuzz gives every target a minute. Minimizing one large input could take all of it.
+# fuzz gives each of about a hundred targets FUZZ_TIME. Minimizing one large input could take all of it.
+FUZZ_TIME ?= 1m
 fuzz:
 	@grep -rlE '^func Fuzz' --include='*_test.go' . | while read f; do \
 		for t in $$(sed -nE 's/^func (Fuzz[A-Za-z0-9_]*)\(.*/\1/p' $$f); do \
 			echo "$$t in $$(dirname $$f)"; \
-			$(GO) test -run '^$$' -fuzz "^$$t\$$" -fuzztime 1m -fuzzminimizetime 20x -parallel 2 ./$$(dirname $$f) </dev/null || exit 1; \
+			$(GO) test -run '^$$' -fuzz "^$$t\$$" -fuzztime $(FUZZ_TIME) -fuzzminimizetime 20x -parallel 2 ./$$(dirname $$f) </dev/null || exit 1; \
 		done; \
 	done
 

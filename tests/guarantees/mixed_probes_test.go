@@ -184,7 +184,7 @@ func allowTargets(hostname, targets string) config.Vhost {
 	return config.Vhost{Hostname: hostname, MaxConnections: many, PerUser: many, PerHost: many, AllowUnknownUser: true, Groups: []config.Group{{
 		Name: config.DefaultGroup, RemoteHosts: []string{"*"}, PerUser: -1, PerHost: -1, MaxSenders: many, MaxReceivers: many,
 		AllowDynamicSource: true, AllowAnonymousSender: true, AllowWaypointLinks: true, AllowFallbackLinks: true,
-		AllowSharedSubscriptions: true, AllowTap: true, AllowUserIDProxy: true, Sources: []string{"*"}, Targets: []string{targets},
+		AllowSharedSubscriptions: true, AllowTap: true, Sources: []string{"*"}, Targets: []string{targets},
 	}}}
 }
 

@@ -51,8 +51,8 @@ func (a *Address) wait(q *queue, e entry, by *transport.Conn) {
 		return
 	}
 	a.waits.push(q, e, a.priorityOf(e.d), a.memory(), a.remote)
-	if a.acceptsEarly() {
-		acceptEarly(e.d, by)
+	if a.awaitsConsumer() {
+		a.acceptEarly(e.d, by)
 	}
 	a.watermark(nil)
 }

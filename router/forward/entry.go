@@ -136,7 +136,7 @@ func (a *Address) countDrop(e *entry, why cause) messaging.DeliveryState {
 		s.CountDropped(dropSlow, n)
 		return messaging.Modified(true, false, nil)
 	case causeSenderLeft, causeNoConsumer:
-		s.undelivered(d, n, DropFailed)
+		a.undelivered(d, n, DropFailed)
 		return messaging.Modified(true, false, nil)
 	case causeUnread:
 		a.undelivered(d, n, dropUnread)

@@ -22,7 +22,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	a.sweepVacancy(now)
 	a.mu.Lock()
 	a.expire(now)
-	a.sweepEarlyReplies(now)
+	repliesFailed := a.sweepEarlyReplies(now)
 	a.sweepIndirectSender()
 	a.waits.sweepEdges()
 	a.backlog().sweep(now)
@@ -47,7 +47,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	if a.idle(now) {
 		a.deactivate()
 	}
-	rematch := a.waits.count > 0 && a.dests.widen() || workersChanged || a.awaitsConsumer()
+	rematch := a.waits.count > 0 && a.dests.widen() || workersChanged || repliesFailed
 	if rematch {
 		a.match(nil)
 	}

@@ -34,37 +34,44 @@ func (a *Address) hasCreator() bool {
 // awaitsConsumer reports whether the address is a temporary queue without a consumer.
 func (a *Address) awaitsConsumer() bool { return a.replies != nil && a.vacancy() != nil }
 
-// acceptsEarly reports whether it is, and is within its bounds.
-func (a *Address) acceptsEarly() bool {
-	if !a.awaitsConsumer() || a.memory().Short() {
-		return false
+// acceptEarly accepts a reply that has begun to wait for a consumer, if the queue can keep it.
+func (a *Address) acceptEarly(d *links.Delivery, by *transport.Conn) {
+	terminus, _ := d.From().Forwarder().(*Anonymous)
+	switch {
+	case a.waits.count > maxReplies, a.waits.bytes > maxReplyBytes, a.burdensSender(d):
+	case !d.Complete(), terminus != nil && terminus.Stream: // it would keep its stream link from others
+	case d.Shares() > 0, d.IsBranch(), d.Left() < d.Len(): // others have a say in its outcome
+	default:
+		d.Resolve(by, true, messaging.Accepted)
 	}
-	return a.waits.count <= maxReplies && a.waits.bytes <= maxReplyBytes
 }
 
-// acceptEarly accepts a waiting reply, unless it is still arriving, or other addresses have a say in its outcome.
-func acceptEarly(d *links.Delivery, by *transport.Conn) (accepted bool) {
-	shared := d.Shares() > 0 || d.IsBranch()
-	if shared || !d.Complete() || d.Left() < d.Len() {
-		return false
-	}
-	d.Resolve(by, true, messaging.Accepted)
-	return true
+// burdensSender reports whether the connection of d, to which it stays charged, needs its quota for other messages.
+func (a *Address) burdensSender(d *links.Delivery) bool {
+	return a.memory().Short() || d.Holder().Held() > a.memory().Share()/4
 }
 
-// sweepEarlyReplies accepts those that were still arriving when they began to wait, and fails those that cannot
-// be accepted. Another router would only send a released one again.
-func (a *Address) sweepEarlyReplies(now int64) {
+// sweepEarlyReplies fails the replies that have waited too long for a consumer, and reports whether there were any.
+// Another router would only send a released one again.
+func (a *Address) sweepEarlyReplies(now int64) (dropped bool) {
 	if !a.awaitsConsumer() {
-		return
+		return false
 	}
-	accepts := a.acceptsEarly()
+	overdue := func(d *links.Delivery) bool {
+		waited := now - max(d.Arrived, a.vacancy().since)
+		switch {
+		case !d.Complete():
+		case d.Settled():
+			return waited >= maxVacancy && a.burdensSender(d)
+		case d.Unchecked(), d.Presettled(): // no service waits for its outcome
+			return waited >= maxVacancy
+		}
+		return waited >= consumerWait
+	}
 	for q := range a.queues {
-		a.dropIf(q, causeNoConsumer, func(d *links.Delivery) bool {
-			kept := d.Settled() && d.Complete() || accepts && acceptEarly(d, nil)
-			return !kept && now-d.Arrived >= consumerWait
-		})
+		dropped = a.dropIf(q, causeNoConsumer, overdue) > 0 || dropped
 	}
+	return dropped
 }
 
 // consumerCame ends the vacancy of a temporary queue, to which s has just been added.

@@ -10,6 +10,7 @@ import (
 	. "sluice/amqp/amqptest"
 	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
+	"sluice/router/forward"
 	"sluice/tests/harness/bubble"
 )
 
@@ -79,13 +80,18 @@ func TestEarlyReply_WaitsForEachConsumer(t *testing.T) {
 }
 
 func TestEarlyReply_MeetsTheSelector(t *testing.T) {
-	withTemporaryQueue(t, func(_ *network, _ *bubble.Router, client *Peer, service *topicSender, address string) {
+	withTemporaryQueue(t, func(_ *network, at *bubble.Router, client *Peer, service *topicSender, address string) {
 		sendAcceptedReplies(service, address, 3, 10)
 		a := Receiving("consumer", 1, address)
 		a.Source.Capabilities, a.Source.Filter = []amqp.Symbol{"temporary-queue"}, filterSetOf(jmsSelectorCode, "k > 0")
 		client.Write(a, Flow(1, 0, 10))
 		synctest.Wait()
 		wantReplies(client, "[1 2]")
+		var lost uint64
+		at.Inside().Shared.Table.All(func(a *forward.Address) { lost += a.Stats.Dropped() })
+		if lost != 1 {
+			client.T.Errorf("%d replies count as lost, want the one that does not match", lost)
+		}
 	})
 }
 
@@ -105,5 +111,18 @@ func TestEarlyReply_IsBoundedAndCountedIfUncollected(t *testing.T) {
 		client.Write(Detach(0, true))
 		wait(3)
 		wantDrops(n, at, fit, 0)
+	})
+}
+
+func TestEarlyReply_BacklogOutlastsAGapBetweenConsumers(t *testing.T) {
+	withTemporaryQueue(t, func(_ *network, _ *bubble.Router, client *Peer, service *topicSender, address string) {
+		client.Write(jmsConsumer(1, address, "temporary-queue"))
+		wait(1)
+		sendReply(service, address, 10)
+		wait(10)
+		client.Write(Detach(1, true))
+		wait(3)
+		consumeTemporary(client, address, "temporary-queue")
+		wantReplies(client, "[0]")
 	})
 }

@@ -54,6 +54,14 @@ func (g *lag) set(state pacing) {
 	}
 }
 
+// idle is for a sweep that finds no message for the receiver. One that has time to spare is not steadily slow.
+func (g *lag) idle(now int64) {
+	g.since = 0
+	if g.state == waited && g.resumedAt < now {
+		g.slow = false
+	}
+}
+
 // relapsePatience runs out at the next sweep.
 const relapsePatience = int64(500 * time.Millisecond)
 
@@ -74,7 +82,7 @@ func (g *lag) exceeds(limit, now int64, done uint32, outstanding int) bool {
 	}
 	switch {
 	case outstanding == 0:
-		g.since = 0
+		g.idle(now)
 	case g.since == 0 || int32(done-g.target) >= 0:
 		g.since, g.target = now, all
 	case now-g.since >= limit:
@@ -211,7 +219,7 @@ func (a *Address) sweepPatience(now int64) {
 		if s.Load() > 0 || s.queue.len() > 0 {
 			busy = append(busy, s)
 		} else if s.lag != nil {
-			s.lag.since = 0
+			s.lag.idle(now)
 		}
 	}
 	if skipping {

@@ -87,6 +87,20 @@ func TestSlowSubscriberGetsOnePatience(t *testing.T) {
 	}
 }
 
+func TestSubscriberRegainsItsPatienceAfterAnOverload(t *testing.T) {
+	f := fixture{addressKind: addressKind{name: "topic", target: event, source: event}}
+	f.execute(t, cell{lineWithPatience(10*time.Second, "A"), small, false, 0}, func(f *fixture) {
+		w, s := f.worker(f.far, event, 10, 50*time.Millisecond), f.newSender()
+		f.send(s, 1000, 100, traits{})
+		f.sleep(16 * time.Second)
+		burst := f.send(s, 100, 100, traits{})
+		f.sleep(6 * time.Second)
+		if got := len(burst.in(w.received)); got != burst.count || f.total(droppedSlow) == 0 {
+			t.Errorf("the subscriber got %d of a burst of %d after an overload: %s", got, burst.count, f.status())
+		}
+	})
+}
+
 // A receiver that settles second waits for the sender, who waits for the hung one. That is not its own lag.
 func TestReceiverThatSettlesSecondIsNotSkipped(t *testing.T) {
 	for _, routers := range [][]string{{"A"}, {"A", "B"}, {"E", "A"}} {

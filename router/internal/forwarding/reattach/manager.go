@@ -319,7 +319,7 @@ func (m *Manager) resume(name string) {
 	if p == nil {
 		return
 	}
-	awaited := awaitedReceivers(m.table.Changes().Phases(name))
+	awaited := m.awaitedReceivers()
 	for l, s := range p.senders { // a stopped link never gets credit again
 		switch {
 		case awaited[l.Conn()] && attachedByPeer(l): // an abandoned change must not cost those messages
@@ -335,18 +335,18 @@ func (m *Manager) resume(name string) {
 	m.table.Changes().Resume(name)
 }
 
-// awaitedReceivers returns the connections that receive from addresses at which messages wait.
-func awaitedReceivers(list []*forward.Address) map[*transport.Conn]bool {
+// awaitedReceivers returns the connections that receive from any address at which messages wait.
+func (m *Manager) awaitedReceivers() map[*transport.Conn]bool {
 	conns := make(map[*transport.Conn]bool)
-	for _, a := range list {
+	m.table.Active(func(a *forward.Address) {
 		if a.Measure().Waiting == 0 {
-			continue
+			return
 		}
 		_, out := a.Control().Links()
 		for _, l := range out {
 			conns[l.Conn()] = true
 		}
-	}
+	})
 	return conns
 }
 

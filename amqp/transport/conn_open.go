@@ -104,6 +104,7 @@ func (c *Conn) Close(err *amqp.Error) {
 		c.finish(&CloseCause{Err: err})
 		return
 	}
+	c.answerBeforeEnd()
 	c.sendClose(err)
 	c.state = stateCloseSent
 	c.teardown(&CloseCause{Err: err})
@@ -122,8 +123,11 @@ func (c *Conn) fail(err error) {
 // Lost ends everything because the peer has gone.
 func (c *Conn) Lost(err *amqp.Error) { c.finish(&CloseCause{Err: err, Lost: true}) }
 
-// Abandon ends everything without a word to the peer.
-func (c *Conn) Abandon(err *amqp.Error) { c.finish(&CloseCause{Err: err}) }
+// Abandon ends everything without sending a close.
+func (c *Conn) Abandon(err *amqp.Error) {
+	c.answerBeforeEnd()
+	c.finish(&CloseCause{Err: err})
+}
 
 // finish enters the last state.
 func (c *Conn) finish(cause *CloseCause) {

@@ -125,15 +125,11 @@ func (e *Endpoint) refuse(detach *frames.Detach) {
 	if e.state != attachReceived {
 		return
 	}
-	s, a := e.session, e.request.attach
+	s, reply := e.session, e.emptyAnswer()
 	s.conn.answer(e)
 	s.forget(e)
 	e.state = detachSent
-	reply := frames.Attach{
-		Name: e.name, Handle: uint32(e.localHandle), Role: e.role, SenderSettleMode: a.SenderSettleMode,
-		HasInitialDeliveryCount: e.role == amqp.RoleSender,
-	}
-	if !s.conn.put(s.localChannel, &reply) {
+	if !s.conn.put(s.localChannel, reply) {
 		s.End(amqp.Errorf(amqp.CondFrameSizeTooSmall, "the link name is too long for the client's max-frame-size of %d bytes",
 			s.conn.maxFrameSize))
 		return
@@ -144,6 +140,25 @@ func (e *Endpoint) refuse(detach *frames.Detach) {
 	s.conn.refused++
 	s.charge(refusedCost - e.bytes)
 	e.name, e.bytes = "", refusedCost // until the peer has answered
+}
+
+// emptyAnswer returns an answer to the peer's attach that has no terminus.
+func (e *Endpoint) emptyAnswer() *frames.Attach {
+	return &frames.Attach{
+		Name: e.name, Handle: uint32(e.localHandle), Role: e.role, SenderSettleMode: e.request.attach.SenderSettleMode,
+		HasInitialDeliveryCount: e.role == amqp.RoleSender,
+	}
+}
+
+// answerBeforeEnd answers the waiting attaches of a peer that needs that, just before its connection ends. No detach
+// follows, so that the peer restores those links when it reconnects.
+func (c *Conn) answerBeforeEnd() {
+	if !c.quirks.needsAnswers || c.gone {
+		return
+	}
+	for _, e := range c.requests {
+		c.put(e.session.localChannel, e.emptyAnswer())
+	}
 }
 
 // withdraw refuses a link, not on behalf of the layer above, which is told.

@@ -29,6 +29,9 @@ type Quirks struct {
 	Dispatch, Sluice bool
 	// IgnoresAbort and BreaksOnDrain are the values for the fields of a Conn to a route container.
 	IgnoresAbort, BreaksOnDrain bool
+
+	// needsAnswers marks a client that waits forever for a link whose attach was unanswered when its connection ended.
+	needsAnswers bool
 }
 
 // commandContainer matches the container IDs of the sluice commands, which end with a process ID.
@@ -43,7 +46,7 @@ func QuirksOf(open *frames.Open) Quirks {
 	case "QpidJMS":
 		q.QpidJMS = true
 	case "vertx-amqp-client": // Quarkus
-		q.NeedsReconnect = true
+		q.NeedsReconnect, q.needsAnswers = true, true
 	case "ActiveMQ":
 		q.ActiveMQ = true
 	case "qpid-dispatch-router":

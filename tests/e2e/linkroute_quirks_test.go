@@ -28,10 +28,23 @@ func TestLinkRoute_QuarkusRecovers(t *testing.T) {
 
 		app = connect()
 		app.Write(amqptest.Receiving("in", 0, "orders"))
+		time.Sleep(11 * time.Second)
+		app.Want("it would never retry an unanswered attach", "attach")
+		app.Want("no detach follows", "close")
+
+		app = connect()
+		app.Write(amqptest.Receiving("in", 0, "orders"))
 		time.Sleep(4 * time.Second)
 		app.WantIdle("the attach waits for the broker")
-		nextLink(jmsBroker(last, "broker")).accept()
+		broker = jmsBroker(last, "broker")
+		nextLink(broker).accept()
 		app.Want("the broker is back", "attach ~orders")
+
+		app.Write(amqptest.Receiving("second", 1, "orders"))
+		nextLink(broker)
+		broker.Drop()
+		app.Want("a hang-up answers it too", "attach ~second")
+		app.WantEnd("no detach follows")
 	})
 }
 

@@ -33,7 +33,7 @@ GOTEST  = $(GO) test -vet=off -count=1 -timeout 50m
 REPLAY  = $(GO) run ./tests/replay -timeout 50m
 
 .PHONY: build run install check lint lint-all compat test test-deps clients binaries test-all test-race test-external test-load
-.PHONY: ci-deps ci-cores ci-race ci-load ci-clients release-check test-plain test-full schedules soak-mixed soak-schedules
+.PHONY: ci-deps ci-cores ci-race ci-load ci-clients release-check test-plain test-applications test-full schedules soak-mixed soak-schedules
 .PHONY: race fuzz soak pressure pressure-baseline bench bench-compare micro guide packages manifests clean
 
 build:
@@ -112,11 +112,16 @@ ci-clients: build
 
 # release-check runs what .ci/run leaves out. Each stage is a target of its own.
 release-check:
-	@.ci/stages -k test-deps lint-all compat test-plain test-race test-load test-external test-full pressure fuzz soak
+	@.ci/stages -k test-deps lint-all compat test-plain test-race test-load test-external test-applications test-full pressure fuzz soak
 
 # test-plain runs the first tier with Go's own runtime on all cores, and tests the benchmark and the harness.
 test-plain: build
 	@$(BINS) $(GOTEST) $(TOOLS) $(FAST)
+
+# test-applications takes real client libraries through restarts and other ordinary events. It mostly waits.
+test-applications: build
+	.ci/deps applications
+	$(BINS) $(GOTEST) -v -parallel 6 ./tests/java -run '^TestApplications$$' -applications $(ARGS)
 
 # test-full runs the suites that have larger or additional cases at full size. For the load tests, see pressure.
 test-full: build

@@ -7,6 +7,11 @@
 //
 // "make test-deps" fetches the libraries of pom.xml into .tools/java.
 //
+// TestApplications takes Spring JMS, Camel, Quarkus, Proton, rhea and go-amqp through restarts and other ordinary
+// events. The last three applications are in tests/interop. It runs only as a make target, which also builds Quarkus:
+//
+//	make test-applications ARGS='-run TestApplications/mesh-linkRoute/broker'
+//
 // The flags -java.log and -java.timeout help with a failing scenario. With SLUICE_FULL=1, the tests named ExactlyOnce
 // move 10,000 messages while each process is killed, and -bench Send compares throughput with a direct connection.
 // Scenarios need JDK 17 or later, and every javac warning is an error.

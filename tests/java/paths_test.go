@@ -15,6 +15,7 @@ type path struct {
 	name      string
 	routers   []string // from the client's to the broker's
 	connector string   // an attribute of the connector to the broker
+	listener  string   // an attribute of the listeners for clients
 	noBroker  bool
 }
 
@@ -71,7 +72,7 @@ func (p path) connect(t testing.TB, brokerPort, config string) *deployment {
 	if len(p.routers) == 0 {
 		return d
 	}
-	plan := harness.Plan{Nodes: []harness.Node{{Name: "B", Entities: config}}}
+	plan := harness.Plan{Nodes: []harness.Node{{Name: "B", Entities: config}}, Listener: p.listener}
 	if len(p.routers) > 1 {
 		elsewhere := onOtherRouters(config)
 		plan.Nodes = append(plan.Nodes, harness.Node{Name: "A", Entities: elsewhere}, harness.Node{Name: "E", Edge: true, Entities: elsewhere})

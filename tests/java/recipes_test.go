@@ -13,11 +13,16 @@ import (
 // section returns the text under a heading of the guide's page.
 func section(t testing.TB, heading string) string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(harness.Root(), "deploy/guide/java.md"))
+	return pageSection(t, "java.md", heading)
+}
+
+func pageSection(t testing.TB, name, heading string) string {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(harness.Root(), "deploy/guide", name))
 	must(t, err)
 	_, text, found := strings.Cut(string(page), "\n## "+heading+"\n")
 	if !found {
-		t.Fatalf("java.md has no heading %q", heading)
+		t.Fatalf("%s has no heading %q", name, heading)
 	}
 	text, _, _ = strings.Cut(text, "\n## ")
 	return text

@@ -1,0 +1,2 @@
+// Command goamqp is the go-amqp application of TestApplications in tests/java, and the partner of all the others.
+package main

@@ -33,7 +33,7 @@ func TestDestinations_Choice(t *testing.T) {
 		for range 10 {
 			if s := choose(new(queue), nil, nil); s != nil {
 				s.takeCredit(1)
-				got = append(got, s.index)
+				got = append(got, int(s.index))
 			}
 		}
 		if !slices.Equal(got, want) || p.credit != 5-len(want) {

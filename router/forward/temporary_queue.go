@@ -17,6 +17,8 @@ import (
 const (
 	// earlyReplyCredit is what other routers get for such replies, beyond those that wait.
 	earlyReplyCredit = 16
+	// maxEarlyReply is the largest that is accepted. A larger one comes on a stream link, and would keep it from others.
+	maxEarlyReply = 128 << 10
 	// consumerWait is how long a service waits for the outcome of a reply that exceeds the bounds.
 	consumerWait = int64(5 * time.Second)
 )
@@ -36,10 +38,9 @@ func (a *Address) awaitsConsumer() bool { return a.replies != nil && a.vacancy()
 
 // acceptEarly accepts a reply that has begun to wait for a consumer, if the queue can keep it.
 func (a *Address) acceptEarly(d *links.Delivery, by *transport.Conn) {
-	terminus, _ := d.From().Forwarder().(*Anonymous)
 	switch {
 	case a.waits.count > maxReplies, a.waits.bytes > maxReplyBytes, a.burdensSender(d):
-	case !d.Complete(), terminus != nil && terminus.Stream: // it would keep its stream link from others
+	case !d.Complete(), d.Largest() > maxEarlyReply:
 	case d.Shares() > 0, d.IsBranch(), d.Left() < d.Len(): // others have a say in its outcome
 	default:
 		d.Resolve(by, true, messaging.Accepted)

@@ -39,7 +39,8 @@ func (a *Address) awaitsConsumer() bool { return a.replies != nil && a.vacancy()
 // acceptEarly accepts a reply that has begun to wait for a consumer, if the queue can keep it.
 func (a *Address) acceptEarly(d *links.Delivery, by *transport.Conn) {
 	switch {
-	case a.waits.count > maxReplies, a.waits.bytes > maxReplyBytes, a.burdensSender(d):
+	case a.waits.count > maxReplies, a.waits.bytes > maxReplyBytes, a.memory().Short():
+	case a.burdensSender(d) && !d.From().Peer().Router: // whose connection may be busy for others
 	case !d.Complete(), d.Largest() > maxEarlyReply:
 	case d.Shares() > 0, d.IsBranch(), d.Left() < d.Len(): // others have a say in its outcome
 	default:

@@ -16,6 +16,8 @@ type Quirks struct {
 	JMS bool
 	// NeedsReconnect marks a client that restores its links after a lost connection, but never after a detach.
 	NeedsReconnect bool
+	// InsistsOnDelivery marks a client that repeats a failed message, and stops all its messaging if that never succeeds.
+	InsistsOnDelivery bool
 	// Command marks the sluice commands, which do not reconnect, and show the error that ends a link or connection.
 	Command bool
 	// QpidJMS marks that library, for what it does beyond the mapping. It ignores the outcomes of non-durable messages,
@@ -46,7 +48,7 @@ func QuirksOf(open *frames.Open) Quirks {
 	case "QpidJMS":
 		q.QpidJMS = true
 	case "vertx-amqp-client": // Quarkus
-		q.NeedsReconnect, q.needsAnswers = true, true
+		q.NeedsReconnect, q.needsAnswers, q.InsistsOnDelivery = true, true, true
 	case "ActiveMQ":
 		q.ActiveMQ = true
 	case "qpid-dispatch-router":

@@ -11,28 +11,29 @@ import (
 	"sluice/tests/harness/bubble"
 )
 
+func quarkusClient(r *bubble.Router) *amqptest.Peer {
+	p, open := r.Dial(), amqptest.Open("quarkus")
+	product := encoding.Map{{Key: amqp.Symbol("product"), Value: "vertx-amqp-client"}}
+	open.Properties = orPanic(encoding.AppendAny(nil, product))
+	p.Handshake(open)
+	p.BeginSession(0, amqptest.Begin())
+	return p
+}
+
 func TestLinkRoute_QuarkusRecovers(t *testing.T) {
 	overRoutedPaths(t, func(t *testing.T, first, last *bubble.Router) {
-		connect := func() *amqptest.Peer {
-			p, open := first.Dial(), amqptest.Open("quarkus")
-			product := encoding.Map{{Key: amqp.Symbol("product"), Value: "vertx-amqp-client"}}
-			open.Properties = orPanic(encoding.AppendAny(nil, product))
-			p.Handshake(open)
-			p.BeginSession(0, amqptest.Begin())
-			return p
-		}
-		broker, app := jmsBroker(last, "broker"), connect()
+		broker, app := jmsBroker(last, "broker"), quarkusClient(first)
 		subscribeAt(app, broker, amqptest.Receiving("in", 0, "orders"))
 		broker.Drop()
 		app.WantEnd("no detach comes first")
 
-		app = connect()
+		app = quarkusClient(first)
 		app.Write(amqptest.Receiving("in", 0, "orders"))
 		time.Sleep(11 * time.Second)
 		app.Want("it would never retry an unanswered attach", "attach")
 		app.Want("no detach follows", "close")
 
-		app = connect()
+		app = quarkusClient(first)
 		app.Write(amqptest.Receiving("in", 0, "orders"))
 		time.Sleep(4 * time.Second)
 		app.WantIdle("the attach waits for the broker")

@@ -63,6 +63,23 @@ func TestLateReply_IsReleased(t *testing.T) {
 	}
 }
 
+func TestLateReply_OfQuarkusIsAcceptedAndCounted(t *testing.T) {
+	ways(t, bubble.Options{}, func(n *network, from, to *bubble.Router) {
+		client, address := requester(to, "client", 10, DefaultWindow)
+		client.Drop()
+		for _, target := range []string{address, ""} {
+			service := publishOn(quarkusClient(from), target)
+			service.send(false, addressedTo(address)...)
+			service.Until("", "disposition first=0 settled state=accepted")
+			if target == "" {
+				service.send(false, addressedTo("nobody")...)
+				service.Until("its receiver may return", "disposition first=1 settled state=released")
+			}
+		}
+		wantDrops(n, from, 2, 0)
+	})
+}
+
 func TestLateReply_RouterIsGone(t *testing.T) {
 	for _, c := range []struct{ client, service string }{{"B", "A"}, {"E", "A"}, {"A", "E"}} {
 		t.Run(c.service+" to "+c.client, bubbles(func(t *testing.T) {

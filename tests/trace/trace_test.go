@@ -53,6 +53,18 @@ func TestReasons(t *testing.T) {
 	})
 }
 
+func TestWithoutReceiver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := bubble.Options{Addresses: []config.Address{{Prefix: "rpc", WithoutReceiver: "release"}}}
+		m := bubble.NewMesh(t, o, "A")
+		m.AddEdge(o, "E").Join(m.Router("A"))
+		m.Settle()
+		for _, id := range []string{"A", "E"} {
+			newCourier(t, m.Router(id)).trace(to("rpc")).want(t, "released", "there is no receiver", true)
+		}
+	})
+}
+
 func TestTraceLeavesNoState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := bubble.NewMesh(t, rules, "A", "B", "C").Line()

@@ -114,13 +114,17 @@ func (t *pathFinder) enter(s *trace.Step, p passage) {
 	var a *forward.Address
 	var refusal *amqp.Error
 	otherwise := trace.Verdict{Status: trace.Waits, Reason: "there is no receiver, so senders get no credit"}
+	released := trace.Verdict{Status: trace.Released, Reason: "there is no receiver"}
 	switch name := t.name(p); p.Via {
 	case trace.ViaAnonymous:
 		a, refusal = t.place(p)
-		otherwise = trace.Verdict{Status: trace.Released, Reason: "there is no receiver"}
+		otherwise = released
 	case trace.ViaSender:
 		if name, refusal = t.Shared.Preview().Target(p.To); refusal == nil {
 			a = t.Shared.Table.Preview(name, true)
+		}
+		if a != nil && a.Control().Treatment().Release {
+			otherwise = released
 		}
 	default:
 		a = t.Shared.Table.Preview(name, true)

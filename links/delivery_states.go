@@ -159,7 +159,10 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 	if d.trail != nil {
 		d.trail.resolved(&p.State)
 	}
-	if p.State.Kind != messaging.StateAccepted && settle.IsFailure(&p.State) && d.hidesFailure() {
+	if r.Conn().Quirks().InsistsOnDelivery {
+		r.peer.noteReplyOutcome(d, settle.IsFailure(&p.State))
+	}
+	if d.lastAttempt && settle.IsFailure(&p.State) {
 		p = &transport.Disposition{ID: p.ID, N: p.N, Settled: p.Settled, State: messaging.Accepted}
 	}
 	if settle.Has(&p.State, settle.KeyRetired) && !r.peer.Router {

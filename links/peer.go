@@ -68,6 +68,8 @@ type Peer struct {
 	feeds    *summaryFeeds // likewise
 	heads    *heads        // nil until one is kept
 	fence    *fence        // of a client; nil before its first subscription
+
+	failedReplies *failedReplies // nil unless the client insists on delivery
 }
 
 // ClientPeer is a client or a broker. ID is the id of this router.

@@ -174,7 +174,7 @@ func (d *Delivery) inherit(from *Delivery, message buffers.Slice, to []byte, var
 		d.notes.relocate(message.Bytes())
 	}
 	d.presettled, d.Arrived, d.Provenance = from.presettled, from.Arrived, from.Provenance
-	d.returnsLeft = from.returnsLeft
+	d.returnsLeft, d.lastAttempt = from.returnsLeft, from.lastAttempt
 	d.whole, d.largest = true, message.Len()
 	d.Content.SetWhole(message)
 }

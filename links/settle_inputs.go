@@ -1,7 +1,6 @@
 package links
 
 import (
-	"regexp"
 	"time"
 
 	"sluice/amqp/clock"
@@ -19,23 +18,11 @@ func (d *Delivery) sender() settle.Sender {
 		return settle.PresettledUpstream
 	case d.posting != nil, d.own, d.from.peer.Router: // the outcome goes to a router first
 		return settle.Resends
-	case !d.header.Durable && d.from.Conn().Quirks().QpidJMS, d.hidesFailure():
+	case !d.header.Durable && d.from.Conn().Quirks().QpidJMS, d.lastAttempt:
 		return settle.IgnoresOutcome
 	}
 	return settle.Resends
 }
-
-// hidesFailure reports whether d is a reply whose sender is told accepted instead of released or modified. A requester
-// that has left never returns, so the truth would stop the service for good. The reply counts as lost.
-func (d *Delivery) hidesFailure() bool {
-	if !d.from.Conn().Quirks().InsistsOnDelivery {
-		return false
-	}
-	return replyAddress.Match(d.to) || replyAddress.MatchString(d.from.Info().Address)
-}
-
-// replyAddress matches the addresses that routers make for requesters.
-var replyAddress = regexp.MustCompile(`^amqp:/_(topo/0|edge)/[^/]+/temp\.`)
 
 // retries returns the events after which the messages of the copy can be sent again.
 func (c *Copy) retries() settle.Retries {

@@ -8,6 +8,7 @@ import (
 	"sluice/amqp"
 	. "sluice/amqp/amqptest"
 	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
 	"sluice/tests/harness/bubble"
 )
 
@@ -63,20 +64,56 @@ func TestLateReply_IsReleased(t *testing.T) {
 	}
 }
 
-func TestLateReply_OfQuarkusIsAcceptedAndCounted(t *testing.T) {
+// wantOutcomeFor sends one message to an address.
+func wantOutcomeFor(service *topicSender, address, outcome string) {
+	service.T.Helper()
+	service.send(false, addressedTo(address)...)
+	service.Until("", fmt.Sprintf("disposition first=%d settled state=%s", service.sent-1, outcome))
+}
+
+func TestLateReply_OfQuarkusIsRetriedAndThenCounted(t *testing.T) {
 	ways(t, bubble.Options{}, func(n *network, from, to *bubble.Router) {
 		client, address := requester(to, "client", 10, DefaultWindow)
 		client.Drop()
 		for _, target := range []string{address, ""} {
 			service := publishOn(quarkusClient(from), target)
-			service.send(false, addressedTo(address)...)
-			service.Until("", "disposition first=0 settled state=accepted")
-			if target == "" {
-				service.send(false, addressedTo("nobody")...)
-				service.Until("its receiver may return", "disposition first=1 settled state=released")
+			for _, outcome := range []string{"released", "released", "accepted"} {
+				wantOutcomeFor(service, address, outcome)
+				if target == "" {
+					wantOutcomeFor(service, "nobody", "released") // its receiver may return
+				}
+				wait(3)
 			}
 		}
 		wantDrops(n, from, 2, 0)
+	})
+}
+
+func TestLateReply_QuarkusHearsALivingRequester(t *testing.T) {
+	ways(t, bubble.Options{}, func(_ *network, from, to *bubble.Router) {
+		client, address := requester(to, "client", 10, DefaultWindow)
+		service := publishOn(quarkusClient(from), "")
+		for i, outcome := range []messaging.DeliveryState{messaging.Released, messaging.Accepted, messaging.Released} {
+			service.send(false, addressedTo(address)...)
+			client.Until("", "transfer")
+			client.Write(Settle(uint32(i), outcome))
+			service.Until("", fmt.Sprintf("disposition first=%d settled state=%v", i, outcome.Kind))
+			wait(6)
+		}
+	})
+}
+
+func TestLateReply_QuarkusRetriesOnlySoMany(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const gone = "amqp:/_topo/0/gone/temp."
+		service := publishOn(quarkusClient(bubble.New(t, bubble.Options{})), "")
+		for i := range 128 {
+			wantOutcomeFor(service, fmt.Sprint(gone, i), "released")
+		}
+		wantOutcomeFor(service, gone+"more", "accepted")
+		wantOutcomeFor(service, "nobody", "released")
+		wait(61)
+		wantOutcomeFor(service, gone+"later", "released")
 	})
 }
 

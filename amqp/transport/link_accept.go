@@ -18,6 +18,7 @@ type request struct {
 	withdrawn func(CloseCause) // nil for none
 	bytes     int              // that it counts, 0 while Handler.Attach runs
 	until     time.Time
+	early     bool // the peer has an answer already (early_answer.go)
 }
 
 // handleAttach passes an attach of the peer on to the handler, or completes one
@@ -88,7 +89,7 @@ func (e *Endpoint) Accept(l Link, reply *frames.Attach) {
 	}
 	c := e.session.conn
 	reply.Name, reply.Handle, reply.Role = e.name, uint32(e.localHandle), e.role
-	if !c.put(e.session.localChannel, reply) {
+	if !e.request.early && !c.put(e.session.localChannel, reply) {
 		e.Refuse(amqp.Errorf(amqp.CondFrameSizeTooSmall,
 			"the router's answer to the attach does not fit into the client's max-frame-size of %d bytes", c.maxFrameSize))
 		l.Gone(true)
@@ -125,11 +126,11 @@ func (e *Endpoint) refuse(detach *frames.Detach) {
 	if e.state != attachReceived {
 		return
 	}
-	s, reply := e.session, e.emptyAnswer()
+	s, reply, early := e.session, e.emptyAnswer(), e.request.early
 	s.conn.answer(e)
 	s.forget(e)
 	e.state = detachSent
-	if !s.conn.put(s.localChannel, reply) {
+	if !early && !s.conn.put(s.localChannel, reply) {
 		s.End(amqp.Errorf(amqp.CondFrameSizeTooSmall, "the link name is too long for the client's max-frame-size of %d bytes",
 			s.conn.maxFrameSize))
 		return
@@ -147,17 +148,6 @@ func (e *Endpoint) emptyAnswer() *frames.Attach {
 	return &frames.Attach{
 		Name: e.name, Handle: uint32(e.localHandle), Role: e.role, SenderSettleMode: e.request.attach.SenderSettleMode,
 		HasInitialDeliveryCount: e.role == amqp.RoleSender,
-	}
-}
-
-// answerBeforeEnd answers the waiting attaches of a peer that needs that, just before its connection ends. No detach
-// follows, so that the peer restores those links when it reconnects.
-func (c *Conn) answerBeforeEnd() {
-	if !c.quirks.needsAnswers || c.gone {
-		return
-	}
-	for _, e := range c.requests {
-		c.put(e.session.localChannel, e.emptyAnswer())
 	}
 }
 

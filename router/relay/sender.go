@@ -40,7 +40,7 @@ func (s *Sender) Answered(a *frames.Attach) {
 // Bind implements transport.Link.
 func (s *Sender) Bind(e *transport.Endpoint) {
 	s.end.Bind(e)
-	if !s.Far() { // the other end has been answered, and the peer is told so
+	if !s.Far() && !e.AnsweredEarly() { // the other end has been answered, and the peer is told so
 		s.credit.Begin(s.relay.reply.InitialDeliveryCount)
 	}
 }

@@ -50,6 +50,7 @@ func (r *retry) answered(l transport.Link, reply *frames.Attach, err *amqp.Error
 		return
 	}
 	r.watch() // a relay has replaced the callback
+	r.attach.Endpoint.AnswerEarly()
 	r.wait.Retry(r.attach.Endpoint.Conn(), err, r.attempt)
 }
 

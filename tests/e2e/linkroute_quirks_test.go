@@ -29,23 +29,39 @@ func TestLinkRoute_QuarkusRecovers(t *testing.T) {
 
 		app = quarkusClient(first)
 		app.Write(amqptest.Receiving("in", 0, "orders"))
-		time.Sleep(11 * time.Second)
-		app.Want("it would never retry an unanswered attach", "attach")
+		time.Sleep(time.Second)
+		app.Want("it would never retry an attach that a crash left unanswered", "attach ~orders")
+		time.Sleep(10 * time.Second)
 		app.Want("no detach follows", "close")
 
 		app = quarkusClient(first)
-		app.Write(amqptest.Receiving("in", 0, "orders"))
+		app.Write(amqptest.Receiving("in", 0, "orders"), amqptest.Flow(0, 0, 7))
 		time.Sleep(4 * time.Second)
-		app.WantIdle("the attach waits for the broker")
+		app.Want("", "attach ~orders")
 		broker = jmsBroker(last, "broker")
-		nextLink(broker).accept()
-		app.Want("the broker is back", "attach ~orders")
+		l := nextLink(broker)
+		reply := answerTo(&l.asked)
+		reply.InitialDeliveryCount = 1000
+		l.says(reply)
+		broker.Until("the credit has waited", "flow link-credit=7")
+		app.WantIdle("the link has had its answer")
 
 		app.Write(amqptest.Receiving("second", 1, "orders"))
 		nextLink(broker)
 		broker.Drop()
 		app.Want("a hang-up answers it too", "attach ~second")
 		app.WantEnd("no detach follows")
+	})
+}
+
+func TestLinkRoute_QuarkusHearsALateRefusal(t *testing.T) {
+	overRoutedPaths(t, func(_ *testing.T, first, last *bubble.Router) {
+		app := quarkusClient(first)
+		app.Write(amqptest.Receiving("in", 0, "orders"))
+		time.Sleep(time.Second)
+		app.Want("", "attach")
+		nextLink(jmsBroker(last, "broker")).refuse(amqp.Errorf(amqp.CondNotFound, "no such queue"))
+		app.Want("no second attach comes first", "detach ~amqp:not-found")
 	})
 }
 

@@ -57,7 +57,8 @@ var events = []struct {
 	{"consumer is away", nil, (*system).restartPartners},
 	{"certificate is renewed", nil, (*system).renewCertificate},
 	{"broker restarts", layout.hasBroker, (*system).restartBroker},
-	{"broker and router restart", layout.hasBroker, (*system).restartBrokerAndRouter},
+	{"broker and router restart", layout.hasBroker, func(s *system) { s.withoutBroker(s.restart) }},
+	{"router crashes without broker", layout.hasBroker, func(s *system) { s.withoutBroker(s.restartRouter) }},
 	{"own router restarts", nil, func(s *system) { s.restart(0) }},
 	{"own router crashes", nil, func(s *system) { s.restartRouter(0) }},
 	{"uplink router restarts", layout.isMesh, func(s *system) { s.restart(1) }},
@@ -154,11 +155,11 @@ func (s *system) restartBroker() {
 	s.broker.start()
 }
 
-// restartBrokerAndRouter stops the applications' router while their links wait for the broker.
-func (s *system) restartBrokerAndRouter() {
+// withoutBroker restarts the applications' router while their links wait for the broker.
+func (s *system) withoutBroker(restart func(hops int)) {
 	s.broker.kill()
 	time.Sleep(8 * time.Second)
-	s.restart(0)
+	restart(0)
 	s.broker.start()
 }
 

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -124,5 +125,55 @@ func TestEarlyReply_BacklogOutlastsAGapBetweenConsumers(t *testing.T) {
 		wait(3)
 		consumeTemporary(client, address, "temporary-queue")
 		wantReplies(client, "[0]")
+	})
+}
+
+func TestEarlyReply_LargeOneWaitsForTheConsumer(t *testing.T) {
+	withTemporaryQueue(t, func(n *network, _ *bubble.Router, client *Peer, service *topicSender, address string) {
+		sendInFrames(service, address, 130<<10)
+		wait(3)
+		if outcomes := service.All("disposition"); len(outcomes) > 0 {
+			n.T.Fatalf("the reply got %v", outcomes)
+		}
+		consumeTemporary(client, address, "temporary-queue")
+		client.Until("", "transfer")
+		service.Until("", "disposition first=0 settled state=accepted")
+	})
+}
+
+func sendInFrames(service *topicSender, address string, size int) {
+	m := &messaging.Message{Properties: &messaging.Properties{To: address}, Body: strings.Repeat("x", size)}
+	var all []any
+	f := Transfer(0, 0)
+	for part := range slices.Chunk(orPanic(m.Append(nil)), 16_000) {
+		all, f = append(all, With(More(f), part)), Next(0)
+	}
+	service.Write(append(all, f)...)
+}
+
+// Many requesters that never collect their replies leave the service most of its memory quota.
+func TestEarlyReply_SparesTheServicesQuota(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{MemoryLimit: 64 << 20})
+		service := publishOn(r.Connect("service"), "")
+		acceptsAll := func(address string) bool {
+			for range 60 { // fewer than one queue keeps
+				sendReply(service, address, 15_000)
+				if len(service.All("disposition")) == 0 {
+					return false
+				}
+			}
+			return true
+		}
+		queues := 0
+		for queues < 5 && acceptsAll(createTemporary(jmsClient(r, fmt.Sprint("client", queues)), "temporary-queue")) {
+			queues++
+		}
+		if queues == 0 || queues == 5 {
+			t.Errorf("%d queues were filled, want a sixteenth of the memory at most", queues)
+		}
+		living, address := requester(r, "living", 10, DefaultWindow)
+		sendReply(service, address, 15_000)
+		living.Until("the service goes on", "transfer")
 	})
 }

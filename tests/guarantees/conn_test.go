@@ -37,7 +37,8 @@ type conn struct {
 	accept   func(*link) // sets up a link that the router attaches; nil for clients
 	closing  bool        // our close is sent
 
-	yieldsCredit bool // the router may lower its credit
+	yieldsCredit  bool // the router may lower its credit
+	expectsHangUp bool // the router is told to disconnect it
 
 	throttled bool // the reader takes only as many frames from the socket as allowance says
 	allowance int
@@ -73,6 +74,9 @@ func (r *run) dial(name string, at site, role config.Role, desired ...amqp.Symbo
 	}
 	if at.qpidJMS {
 		open.Properties, _ = encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("product"), Value: "QpidJMS"}})
+	}
+	if at.quarkus {
+		open.Properties, _ = encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("product"), Value: "vertx-amqp-client"}})
 	}
 	if at.artemis {
 		open.Properties, _ = encoding.AppendAny(nil, encoding.Map{{Key: amqp.Symbol("product"), Value: "apache-activemq-artemis"}})

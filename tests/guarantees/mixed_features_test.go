@@ -65,6 +65,8 @@ func (p *plan) features() []feature {
 		{"late-replies", &p.lateReplies, 25},
 		{"ignored-outcomes", &p.ignoredOutcomes, 25},
 		{"busy-workers", &p.busyWorkers, 33},
+		{"frameworks", &p.frameworks, 25},
+		{"reattaches", &p.reattaches, 16},
 	}
 }
 

@@ -151,6 +151,7 @@ type plan struct {
 	implicitTopic, stalledSibling, internalErrors, tapped, enrolled     bool
 	policy, tenants, memoryLimit, heartbeats                            bool
 	aborts, secondSettlement, lateReplies, ignoredOutcomes, busyWorkers bool
+	frameworks, reattaches                                              bool // see mixed_applications_test.go
 }
 
 func (p *plan) hasBroker() bool {

@@ -70,9 +70,13 @@ func (p *probe) attach(s *session, a *frames.Attach) *link {
 
 // receive attaches a worker, with a dynamic source if the address is empty.
 func (p *probe) receive(at site, address string, prefetch int) *worker {
+	return p.receiveOn(p.connect(at), address, prefetch)
+}
+
+func (p *probe) receiveOn(s *session, address string, prefetch int) *worker {
 	a := amqptest.Receiving("", 0, address)
 	a.Source.Dynamic = address == ""
-	return p.ledger.workerOn(p.attach(p.connect(at), a), prefetch, 0)
+	return p.ledger.workerOn(p.attach(s, a), prefetch, 0)
 }
 
 // send sends n messages on a new link.

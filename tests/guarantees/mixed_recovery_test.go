@@ -52,7 +52,8 @@ type jmsSender struct {
 
 // connectJMS connects a JMS client with one sending link.
 func (m *mixed) connectJMS(name string, at *bubble.Router, target string) *link {
-	c := m.dial(name, site{router: at}, config.RoleNormal, "sole-connection-for-container")
+	quarkus := m.frameworks && target == ledger // whose attach is answered before the broker is back
+	c := m.dial(name, site{router: at, quarkus: quarkus}, config.RoleNormal, "sole-connection-for-container")
 	l := c.begin(0, false, sessionWindow).attach(amqptest.Sending(name, 0, target))
 	l.presettled, l.next = false, func() *message { return nil }
 	return l

@@ -79,6 +79,7 @@ type site struct {
 	hostname      string // of its open frame
 	settlesSecond bool   // as a receiver
 	artemis       bool   // the peer is that broker
+	quarkus       bool   // or that client
 }
 
 var defaultLimits = config.Default("test").Listeners[0].Limits

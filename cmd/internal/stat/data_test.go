@@ -100,7 +100,7 @@ func sluice() *agenttest.Agent {
 	a.Tables["connector"] = rows(map[string]any{"name": "to-b", "identity": "connector/b:5671:to-b", "host": "b.example.com", "port": "5671", "role": "inter-router", "connectionStatus": "CONNECTING",
 		"connectionMsg": "dial tcp 192.0.2.1:5671: connect: connection refused", "sslProfile": "mesh", "saslUsername": nil, "cost": int32(10)})
 	a.Tables["router.config.address"] = rows(map[string]any{"name": "o", "identity": "1", "prefix": "orders", "pattern": nil, "distribution": "balanced", "waypoint": false,
-		"ingressPhase": int32(0), "egressPhase": int32(0), "priority": int32(-1), "redeliver": true, "unsettledTimeoutSeconds": int32(30), "waitingHighBytes": int32(16 << 20)})
+		"ingressPhase": int32(0), "egressPhase": int32(0), "priority": int32(-1), "redeliver": true, "withoutReceiver": "release", "unsettledTimeoutSeconds": int32(30), "waitingHighBytes": int32(16 << 20)})
 	a.Tables["router.config.linkRoute"] = rows(map[string]any{"name": nil, "identity": "2", "prefix": "orders", "pattern": nil, "direction": "in", "operStatus": "active",
 		"containerId": "broker", "connection": nil, "addExternalPrefix": "/", "delExternalPrefix": nil})
 	a.Tables["router.config.autoLink"] = rows(

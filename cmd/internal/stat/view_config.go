@@ -69,7 +69,7 @@ func connectorTLS() Column {
 var configAddresses = &View{
 	Name: "config-addresses", Also: []string{"config-address"}, About: "settings of addresses, such as their distribution",
 	title: "Addresses", typ: "router.config.address", names: []string{"name", "prefix", "pattern"}, order: []string{"match"},
-	few: []string{"match", "distribution", "waypoint", "redeliver", "high", "high-count"},
+	few: []string{"match", "distribution", "waypoint", "redeliver", "high", "high-count", "without-receiver"},
 	columns: []Column{
 		made(text, "match", func(r *Record) any {
 			if p := r.text("pattern"); p != "" {
@@ -94,6 +94,7 @@ var configAddresses = &View{
 		of(count, "high-count", "waitingHighCount").rank(3),
 		of(count, "low-count", "waitingLowCount").onlyWide(),
 		of(text, "name", "name").cut(10).rank(7),
+		of(text, "without-receiver", "withoutReceiver").rank(2),
 	},
 }
 

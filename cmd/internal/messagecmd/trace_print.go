@@ -51,7 +51,11 @@ func (r *traceResult) text() string {
 	var b strings.Builder
 	r.Path.write(&b, "", "")
 	b.WriteByte('\n')
-	writeWrapped(&b, "", "", r.Summary)
+	summary := r.Summary
+	if ends, older := strings.CutPrefix(summary, "The message would be delivered. It can reach "); older { // more than that router knows
+		summary = "The message can reach " + strings.TrimSuffix(ends, ".") + ", which may still reject or release it."
+	}
+	writeWrapped(&b, "", "", summary)
 	for _, note := range r.Notes {
 		writeWrapped(&b, "", "  ", "Incomplete: "+note+".")
 	}

@@ -119,6 +119,9 @@ func (d *Desk) beginTrace(body members, r tracer) (trace.Round, error) {
 	if self.Mode == config.EdgeMode {
 		root.Kind = trace.EdgeRouter
 	}
+	if access == nil && d.router.PolicyKeeper().Rules().Enabled() {
+		root.Detail = "access rules not checked, since no user is given"
+	}
 	return trace.Begin(q, root, access, r.Trace), nil
 }
 

@@ -72,7 +72,9 @@ func (w *walk) finish() *Result {
 	v := judge(w.Root, "")
 	ends := pathEnds(w.Root)
 	r := &Result{Address: w.Address, Result: v.Status, Receivers: ends.receivers + ends.brokers, Notes: w.Notes, Path: w.Root}
+	uncertain := false
 	w.Root.walk(func(s *Step) {
+		uncertain = uncertain || s.Status == Unknown
 		if s.Kind == Omitted && s.Status == Unknown {
 			r.Notes = appendNote(r.Notes, "some branches were not followed; raise the limit, or trace at a router nearer to them")
 		}
@@ -81,19 +83,54 @@ func (w *walk) finish() *Result {
 	if v.Status == None { // a receiver has left between two rounds
 		r.Result, v.Reason = Released, "there is no receiver"
 	}
+	subject := "The message"
+	if uncertain || !r.Complete {
+		subject = "As far as its path is known, the message"
+	}
 	switch r.Result {
 	case Delivered:
-		r.Summary = "The message would be delivered. It can reach " + ends.String() + "."
+		r.Summary = subject + " " + handover(w.Root)
 	case Waits:
-		r.Summary = "The message would wait: " + v.Reason + "."
+		r.Summary = subject + " would wait: " + v.Reason + "."
 	case Discarded:
-		r.Summary = "The message would be accepted and discarded: " + v.Reason + "."
+		r.Summary = subject + " would be accepted and discarded: " + v.Reason + "."
 	case Unknown:
 		r.Summary = "It is not known where the message would go: " + v.Reason + "."
 	default:
-		r.Summary = fmt.Sprintf("The message would be %s: %s.", r.Result, v.Reason)
+		r.Summary = fmt.Sprintf("%s would be %s: %s.", subject, r.Result, v.Reason)
 	}
 	return r
+}
+
+// handover says to whom the routers would pass the message. They cannot know its outcome, or what a broker does with it.
+func handover(root *Step) string {
+	first := firstEnds(root)
+	text := "can reach " + first.String() + ", which may still reject or release it."
+	if first == (endCount{brokers: 1}) {
+		text = "would be passed to the broker, which may still refuse it, for example if the queue does not exist."
+	}
+	if behind := pathEnds(root).receivers - first.receivers; behind > 0 {
+		text += " If the broker forwards it, it can reach " + endCount{receivers: behind}.String() + " from there."
+	}
+	return text
+}
+
+// firstEnds counts where the message first leaves the routers, at and below s.
+func firstEnds(s *Step) endCount {
+	switch reached := s.Status == Delivered || s.Status == Waits; {
+	case reached && s.Kind == Receiver:
+		return endCount{receivers: 1}
+	case reached && s.Kind == Broker:
+		return endCount{brokers: 1}
+	case s.Kind == Broker:
+		return endCount{}
+	}
+	n := endCount{receivers: s.Count}
+	for _, below := range s.Steps {
+		more := firstEnds(below)
+		n.receivers, n.brokers = n.receivers+more.receivers, n.brokers+more.brokers
+	}
+	return n
 }
 
 // endCount counts where the paths of a message end.

@@ -188,6 +188,7 @@ func (p *publication) publish(next *config.Mesh) error {
 	}
 	r.Version, r.Changed = draft.Base, !next.Equal(p.current)
 	r.addPreview(p.current, next, answers)
+	r.addValues(p.current, next)
 	if !command.Structured(c) {
 		r.printPreview(c)
 	}

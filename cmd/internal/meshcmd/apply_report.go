@@ -39,6 +39,8 @@ type meshChange struct {
 	command.PlanLine
 	Sites       []string `json:"sites,omitempty"` // none: the whole mesh
 	Disconnects bool     `json:"disconnects,omitempty"`
+
+	Values []valueChange `json:"values,omitempty"`
 }
 
 type siteState struct {
@@ -157,6 +159,9 @@ func (r *publishReport) printPreview(c *cli.Context) {
 			change.What += " (at " + someOf(change.Sites) + ")"
 		}
 		lines = append(lines, change.PlanLine)
+		for _, v := range change.Values {
+			lines = append(lines, command.PlanLine{Sign: "   ", What: v.text(change.Sign)})
+		}
 	}
 	for _, s := range r.Sites {
 		switch s.State {

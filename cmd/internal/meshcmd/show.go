@@ -1,6 +1,7 @@
 package meshcmd
 
 import (
+	"encoding/json"
 	"fmt"
 
 	"github.com/urfave/cli/v2"
@@ -15,9 +16,10 @@ func meshShowCommand() *cli.Command {
 		Name:  "show",
 		Usage: "print the mesh's configuration",
 		Description: "Prints the newest version that this site has, without passwords. The router need not run.\n" +
-			"\"sluice mesh apply\" accepts the output, and its users then keep their passwords.\n\n" +
+			"\"sluice mesh apply\" accepts the output in every format, and its users then keep their passwords.\n\n" +
 			"Examples:\n" +
-			"   sluice mesh show > mesh.conf",
+			"   sluice mesh show > mesh.conf\n" +
+			"   sluice mesh show -o yaml > mesh.yaml      # the sections are under \"configuration\"",
 		Flags: command.ObjectFlags(),
 	}, meshShow)
 }
@@ -27,7 +29,9 @@ type showReport struct {
 	Version  int64  `json:"version"` // 0: the mesh has no configuration
 	Previous int64  `json:"previous,omitempty"`
 	Applied  int64  `json:"applied"` // what this site's router last had in force
-	Text     string `json:"text"`
+	Text     string `json:"text"`    // in the .conf syntax
+
+	Configuration json.RawMessage `json:"configuration"` // the same, as a list of sections
 }
 
 func meshShow(c *cli.Context, dir enroll.Dir, _ string) error {
@@ -39,12 +43,14 @@ func meshShow(c *cli.Context, dir enroll.Dir, _ string) error {
 		return err
 	}
 	r, heading := showReport{Applied: stored.Applied()}, "# This site has no mesh configuration. Create one with \"sluice mesh apply FILE\".\n"
+	r.Configuration = new(config.Mesh).JSON()
 	if d := stored.Newest(); d != nil {
 		m, err := config.DecodeMesh(d)
 		if err != nil {
 			return err
 		}
 		r.Version, r.Previous, r.Text = d.Version, d.Previous, m.Text()
+		r.Configuration = m.JSON()
 		heading = fmt.Sprintf("# Version %d of the mesh configuration.\n", d.Version) + onlyIf(r.Text != "", "\n")
 	}
 	if done, err := command.WriteValue(c, r); done {

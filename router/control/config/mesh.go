@@ -125,7 +125,8 @@ func (m *Mesh) Text() string {
 // leadingAttributes identify a section, and are written first.
 var leadingAttributes = []string{"name", "hostname", "prefix", "pattern", "exchangeName", "address"}
 
-func (s meshSection) text() string {
+// names returns the attributes in the order in which they are written.
+func (s meshSection) names() []string {
 	rank := func(name string) int {
 		if name == "groups" {
 			return len(leadingAttributes) + 1
@@ -137,9 +138,13 @@ func (s meshSection) text() string {
 	}
 	names := slices.Sorted(maps.Keys(s.Values))
 	slices.SortStableFunc(names, func(a, b string) int { return rank(a) - rank(b) })
+	return names
+}
+
+func (s meshSection) text() string {
 	var b strings.Builder
 	b.WriteString(s.Name + " {\n")
-	for _, name := range names {
+	for _, name := range s.names() {
 		text, isText := s.Values[name].(string)
 		if isText {
 			text = example(text)

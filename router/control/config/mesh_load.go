@@ -27,6 +27,48 @@ func LoadMesh(path string, sites []string) (*Mesh, []MeshUser, Problems) {
 	return l.load(path, readFile(path, l.reporter))
 }
 
+// LoadWithMesh is Load for examining rules. One of the files may be for "sluice mesh apply", and then replaces
+// the site's stored mesh configuration. Its passwords are not read, so its users cannot log in.
+func LoadWithMesh(paths []string, opts Options) (*Config, Problems) {
+	var mesh *Mesh
+	var local []section
+	r := new(reporter)
+	for _, path := range paths {
+		l := &meshLoader{reporter: &reporter{confByAnyName: true}, rulesOnly: true}
+		sections := readFile(path, l.reporter)
+		if mesh != nil || !onlyForMesh(sections) {
+			local = append(local, sections...)
+			r.mistakes, r.warnings = append(r.mistakes, l.mistakes...), append(r.warnings, l.warnings...)
+			continue
+		}
+		m, _, problems := l.load(path, sections)
+		if m == nil {
+			return nil, problems
+		}
+		mesh = m
+	}
+	c, problems := assemble(local, opts, r)
+	if c == nil || mesh == nil {
+		return c, problems
+	}
+	if c.Local == nil {
+		c.Local = &localSections{local, opts.Overrides, c.Warnings}
+	}
+	return c.WithMesh(mesh)
+}
+
+// onlyForMesh reports whether a file has what only a mesh configuration can have, and nothing that stays local.
+func onlyForMesh(sections []section) (found bool) {
+	for _, s := range sections {
+		if known := schema.ByFileName(s.name); known != nil && !InMesh(known.FileName()) {
+			return false
+		}
+		hasSite := slices.ContainsFunc(s.attrs, func(a attr) bool { return a.name == siteAttribute })
+		found = found || s.name == userSection || hasSite
+	}
+	return found
+}
+
 // A meshLoader separates what only a mesh configuration has from the ordinary sections.
 type meshLoader struct {
 	*reporter
@@ -36,6 +78,7 @@ type meshLoader struct {
 	sections []meshSection
 
 	passwordAt map[Position]bool
+	rulesOnly  bool // it is not to be published, so passwords are not resolved, and sites not checked
 }
 
 func (l *meshLoader) load(path string, sections []section) (*Mesh, []MeshUser, Problems) {
@@ -104,7 +147,7 @@ func (l *meshLoader) takeSite(s *section) string {
 	}
 	v := s.attrs[i].value
 	s.attrs = slices.Delete(slices.Clone(s.attrs), i, i+1)
-	if !slices.Contains(l.sites, v.text) && !v.unresolved {
+	if !slices.Contains(l.sites, v.text) && !v.unresolved && !l.rulesOnly {
 		l.unknown(v.pos, `a name from "sluice mesh list"`, schema.Nearest(v.text, l.sites), "the mesh has no site %s", quoted(v.text))
 	}
 	return v.text
@@ -123,7 +166,7 @@ func (l *meshLoader) addUser(s section) {
 			l.mistake(a.pos, "%s must be text that is not empty", a.name)
 		case a.name == "name":
 			u.Name = v.text
-		default:
+		case !l.rulesOnly:
 			u.Password = l.password(a)
 		}
 		seen[a.name] = true

@@ -35,6 +35,9 @@ func sectionsOf(v value, r *reporter) []section {
 	var sections []section
 	switch v.kind {
 	case mapValue:
+		if r.confByAnyName { // a mesh configuration
+			sections, v.attrs = shownSections(v.attrs, r)
+		}
 		for _, a := range v.attrs {
 			sections = namedSections(sections, a.name, a.pos, a.value, r)
 		}

@@ -1,0 +1,98 @@
+package meshcmd
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sluice/router/control/config"
+)
+
+// A valueChange is an attribute that two versions state differently. A value is empty if it is not set.
+type valueChange struct {
+	Attribute string `json:"attribute"`
+	Old       string `json:"old,omitempty"`
+	New       string `json:"new,omitempty"`
+}
+
+// addValues completes the routers' preview. The values come from the two versions, which hold no passwords or
+// keys, so nothing of a site's own files is shown, and older routers need not report them.
+func (r *publishReport) addValues(current, next *config.Mesh) {
+	lines := map[string]*meshChange{} // the first for each entity
+	for i, c := range slices.Backward(r.Changes) {
+		if strings.ContainsAny(c.Sign, "+-~") {
+			lines[c.What] = &r.Changes[i]
+		}
+		r.Changes[i].What, r.Changes[i].Text = redactURLs(c.What), redactURLs(c.Text)
+	}
+	before, after := current.Settings(), next.Settings()
+	for what := range lines {
+		for _, v := range changedValues(before[what], after[what]) {
+			line := lines[what]
+			if m := groupAttribute.FindStringSubmatch(v.Attribute); m != nil {
+				if group := lines["group "+m[1]+" of "+what]; group != nil {
+					line, v.Attribute = group, m[2]
+				}
+			}
+			line.Values = append(line.Values, v)
+		}
+	}
+}
+
+var groupAttribute = regexp.MustCompile(`^groups\.(.*)\.(\w+)$`)
+
+func changedValues(before, after map[string]string) (changes []valueChange) {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		if before[name] != after[name] {
+			changes = append(changes, valueChange{name, redactURLs(before[name]), redactURLs(after[name])})
+		}
+	}
+	return changes
+}
+
+// An address or a container ID can be a URL.
+var (
+	urlUser  = regexp.MustCompile(`(\w://)\S*@`)
+	urlQuery = regexp.MustCompile(`(\w://[^\s?]*\?)[^\s,]+`)
+)
+
+// redactURLs hides the parts of URLs that can hold a password or a token.
+func redactURLs(text string) string {
+	return urlQuery.ReplaceAllString(urlUser.ReplaceAllString(text, "${1}xxxxx@"), "${1}xxxxx")
+}
+
+// text describes the change below a line with the given sign.
+func (v valueChange) text(sign string) string {
+	if sign == "+" && v.Old == "" || sign == "-" && v.New == "" {
+		return v.Attribute + ": " + v.Old + v.New
+	}
+	old, now := withoutCommonItems(v.Old, v.New), withoutCommonItems(v.New, v.Old)
+	return v.Attribute + ": " + cmp.Or(old, "(not set)") + " -> " + cmp.Or(now, "(not set)")
+}
+
+// withoutCommonItems shortens a list that shares many items with another one, so that the difference stands out.
+func withoutCommonItems(list, other string) string {
+	inOther := map[string]bool{}
+	for item := range strings.SplitSeq(other, ",") {
+		inOther[strings.TrimSpace(item)] = true
+	}
+	var own []string
+	common := 0
+	for item := range strings.SplitSeq(list, ",") {
+		item = strings.TrimSpace(item)
+		if inOther[item] {
+			common++
+		} else {
+			own = append(own, item)
+		}
+	}
+	if common <= maxNamed {
+		return list
+	}
+	return strings.Join(append(own, fmt.Sprintf("(%d unchanged)", common)), ", ")
+}

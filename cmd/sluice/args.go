@@ -81,17 +81,29 @@ func sortWords(command *cli.Command, args []string) []string {
 			}
 		case takesValue[name] && i+1 < len(args):
 			i++
-			flags = append(flags, args[i])
+			flags = append(flags, withUnit(command, name, args[i]))
 		case takesValue[name]: // and has none, which cli must see
 			return flags
 		case !strings.HasPrefix(arg, "--") && len(name) > 1 && name[1] != '=' && takesValue[short] && !isFlag(takesValue, name): // -n3
-			flags = append(flags[:len(flags)-1], "-"+short, name[1:])
+			flags = append(flags[:len(flags)-1], "-"+short, withUnit(command, short, name[1:]))
+		case strings.Contains(name, "="):
+			option, value, _ := strings.Cut(name, "=")
+			flags[len(flags)-1] = strings.TrimSuffix(arg, value) + withUnit(command, option, value)
 		}
 	}
 	if len(rest) > 0 {
 		flags = append(append(flags, "--"), rest...)
 	}
 	return flags
+}
+
+// withUnit turns plain seconds into what cli can parse, if the option takes a duration.
+func withUnit(cmd *cli.Command, option, value string) string {
+	_, isDuration := flagOf(cmd, dashes(option)).(*cli.DurationFlag)
+	if d, err := command.ParseTime(value); isDuration && err == nil {
+		return d.String()
+	}
+	return value
 }
 
 // isFlag reports whether name, which may have a value after "=", is a flag.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -88,9 +87,7 @@ func modern(app *cli.App, args []string) ([]string, error) {
 			out = append(out, arg)
 			if takes && !given && i+1 < len(args) { // a value that may look like an option
 				i++
-				out = append(out, seconds(cmd, name, args[i]))
-			} else if takes && given {
-				out[len(out)-1] = name + "=" + seconds(cmd, name, value)
+				out = append(out, args[i])
 			}
 			continue
 		case !valued(cmd, now.name):
@@ -141,16 +138,6 @@ func valued(c *cli.Command, name string) bool {
 		return false
 	}
 	return true
-}
-
-// seconds gives a number without a unit, where a duration is wanted, that of seconds.
-func seconds(c *cli.Command, name, value string) string {
-	if _, is := flagOf(c, name).(*cli.DurationFlag); is {
-		if _, err := strconv.ParseFloat(value, 64); err == nil {
-			return value + "s"
-		}
-	}
-	return value
 }
 
 // mechanism chooses from a list of SASL mechanisms the strongest that there is here.

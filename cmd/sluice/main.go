@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -114,12 +115,20 @@ func applyDefaults(name string, c *cli.Command) {
 	c.OnUsageError = usageError
 }
 
+// synonyms are what other programs call the commands. The nearest spelling would mislead: start is not stat.
+var synonyms = map[string]string{
+	"start": "run", "serve": "run", "server": "run",
+	"pub": "send", "publish": "send", "produce": "send",
+	"sub": "receive", "subscribe": "receive", "consume": "receive", "recv": "receive",
+	"status": "stat", "validate": "check",
+}
+
 func unknownCommand(app *cli.App, name string) error {
 	var names []string
 	for _, c := range shown(app) {
 		names = append(names, c.Name)
 	}
-	if near := schema.Nearest(name, names); near != "" {
+	if near := cmp.Or(synonyms[name], schema.Nearest(name, names)); near != "" {
 		return command.Usagef("unknown command %q; did you mean %s?", name, near)
 	}
 	return command.Usagef("unknown command %q; use one of %s", name, strings.Join(names, ", "))
@@ -171,7 +180,7 @@ func valueWords(c *cli.Context, name string) string {
 		}
 		switch f.(type) {
 		case *cli.DurationFlag:
-			return "a duration such as 5s or 1m30s"
+			return "seconds or a duration such as 500ms or 1m30s"
 		case *cli.IntFlag:
 			return "an integer"
 		case *cli.Float64Flag:

@@ -18,7 +18,7 @@ func TestCommandReference(t *testing.T) {
 
 func commandReference(app *cli.App) string {
 	var b strings.Builder
-	b.WriteString("# Command reference\n\nSee [Commands](commands.md) for examples.\n")
+	b.WriteString("# Command reference\n\nSee [Commands](commands.md) for examples. TIME is a number of seconds, or a duration such as `500ms` or `1m30s`.\n")
 	used := map[string]int{} // in how many commands an option is, by its row
 	var all []*cli.Command
 	var add func(prefix string, list []*cli.Command)
@@ -37,6 +37,11 @@ func commandReference(app *cli.App) string {
 		}
 	}
 	add("", app.Commands)
+	nameOf := func(row string) string { return strings.Split(row, "`")[1] }
+	texts := map[string][]string{} // "as above" is ambiguous for an option with several
+	for row := range used {
+		texts[nameOf(row)] = append(texts[nameOf(row)], row)
+	}
 	const common = 5 // an option of so many commands is listed once
 	b.WriteString("\n## Common options\n\nEach command's help shows which of these it takes.\n\n")
 	listed := map[string]bool{}
@@ -55,8 +60,8 @@ func commandReference(app *cli.App) string {
 		for _, row := range optionRows(c) {
 			switch {
 			case used[row] >= common:
-			case listed[row]:
-				above = append(above, "`"+strings.Split(row, "`")[1]+"`")
+			case len(texts[nameOf(row)]) == 1 && listed[row]:
+				above = append(above, "`"+nameOf(row)+"`")
 			default:
 				listed[row] = true
 				b.WriteString(head + row)

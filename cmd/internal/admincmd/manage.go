@@ -68,6 +68,7 @@ func Manage() *cli.Command {
 			&cli.DurationFlag{Name: "wait", Value: defaultDrainTime, Usage: "with reattach, wait at most `TIME` for messages to be delivered"},
 			&cli.BoolFlag{Name: "force", Usage: "with reattach, continue although messages are left or routers do not answer"},
 			command.OutputFlag("json", "yaml", "csv"),
+			command.JSONFlag(),
 			&cli.IntFlag{Name: "indent", Value: 2, Usage: "indent JSON by `N` spaces; -1 prints it on one line"},
 		}, command.RouterFlags()...), command.ConnectFlags()...),
 		Action: manageAction,

@@ -25,7 +25,7 @@ func Reload() *cli.Command {
 	return &cli.Command{
 		Name:  "reload",
 		Usage: "make a running router read its configuration files again",
-		Description: "Reloads as SIGHUP does, and prints what was applied, what has failed and what needs a\n" +
+		Description: "Reloads as SIGHUP does, and prints what was applied, is pending, has failed or needs a\n" +
 			"restart. With an error in its files, a router keeps its old configuration. Several routers\n" +
 			"are reloaded one after another, whether or not one fails.\n\n" +
 			"It needs the right to make management changes. A client that managementFileAccess excludes is\n" +
@@ -37,9 +37,9 @@ func Reload() *cli.Command {
 			"   sluice reload --router rome\n" +
 			"   sluice reload --all --json",
 		Flags: append(append([]cli.Flag{
-			&cli.BoolFlag{Name: "all", Usage: "reload all routers of the mesh, including edge routers"},
+			command.AllFlag(),
 			command.OutputFlag("text", "json", "yaml"),
-			&cli.BoolFlag{Name: "json", Usage: "the same as -o json"},
+			command.JSONFlag(),
 		}, command.RouterFlags()...), command.ConnectFlags()...),
 		Action: runReload,
 	}
@@ -54,6 +54,10 @@ type reloadReport struct {
 	Restart  []string        `json:"restart"`
 	Problems []reloadProblem `json:"problems"`
 	Error    string          `json:"error,omitempty"` // why there is no result
+
+	// Addresses in use that keep their old settings. Older routers do not report them.
+	Pending      []string `json:"pending,omitempty"` // the first few
+	PendingCount int      `json:"pendingCount,omitempty"`
 
 	status int
 }
@@ -180,6 +184,8 @@ func (r *reloadReport) text() string {
 		line(r.Router, ": not reloaded; the old configuration stays in use")
 	case len(r.Failed) > 0:
 		line(r.Router, ": reloaded, with failures")
+	case r.PendingCount > 0:
+		line(r.Router, ": reloaded, with pending changes")
 	case len(r.Applied)+len(r.Restart) == 0:
 		line(r.Router, ": reloaded; nothing has changed")
 	default:
@@ -193,7 +199,18 @@ func (r *reloadReport) text() string {
 		line("  ", problem.Error())
 	}
 	for _, what := range r.Applied {
-		line("  applied: ", what)
+		if r.PendingCount > 0 && (strings.HasPrefix(what, "address") || strings.HasPrefix(what, "defaultDistribution")) {
+			line("  loaded: ", what)
+		} else {
+			line("  applied: ", what)
+		}
+	}
+	if r.PendingCount > 0 {
+		names := strings.Join(r.Pending, ", ")
+		if more := r.PendingCount - len(r.Pending); more > 0 {
+			names += fmt.Sprintf(" and %d more", more)
+		}
+		line("  pending: the links of ", names, ` keep the old settings until they attach again; run "sluice manage reattach"`)
 	}
 	for _, what := range r.Failed {
 		line("  failed: ", what)

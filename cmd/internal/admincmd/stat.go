@@ -7,7 +7,6 @@ import (
 	"io"
 	"os/signal"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -57,10 +56,10 @@ func Stat() *cli.Command {
 			&cli.BoolFlag{Name: "reverse", Usage: "reverse the order of the rows"},
 			&cli.StringFlag{Name: "filter", Usage: "show only rows whose name matches `PATTERN`"},
 			&cli.IntFlag{Name: "limit", Usage: "show at most `N` rows"},
-			&cli.BoolFlag{Name: "json", Usage: "print a JSON object on each line, with all attributes (the same as -o json)"},
+			command.JSONFlag(),
 			&cli.BoolFlag{Name: "csv", Hidden: true}, // of qdstat
 			&cli.GenericFlag{Name: "watch", Value: &interval{}, Usage: "update the table every 2 seconds, or every `SECONDS`"},
-			&cli.BoolFlag{Name: "all", Usage: "query all routers of the mesh, including edge routers"},
+			command.AllFlag(),
 		}, statAliases()...), append(command.RouterFlags(), command.ConnectFlags()...)...),
 		Action: statAction,
 	}
@@ -99,10 +98,7 @@ func (i *interval) Set(s string) error {
 }
 
 func parseInterval(s string) (time.Duration, error) {
-	d, err := time.ParseDuration(s)
-	if n, numErr := strconv.ParseFloat(s, 64); numErr == nil {
-		d, err = time.Duration(n*float64(time.Second)), nil
-	}
+	d, err := command.ParseTime(s)
 	switch {
 	case s == "true": // there was no value
 		return stat.DefaultInterval, nil

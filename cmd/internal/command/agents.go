@@ -21,7 +21,7 @@ func RouterFlags() []cli.Flag {
 	return []cli.Flag{
 		RepeatedFlag("router", "target the router `ID`, anywhere in the mesh", "r"),
 		RepeatedFlag("edge", "target the edge router `ID`", "d"),
-		&cli.DurationFlag{Name: "timeout", Aliases: []string{"t"}, Value: management.DefaultTimeout, Usage: "wait at most `TIME` for each response"},
+		TimeoutFlag(management.DefaultTimeout, "wait at most `TIME` for each response"),
 	}
 }
 
@@ -53,9 +53,6 @@ func AgentsAt(c *cli.Context, options client.Options) (*Agents, error) {
 	a := &Agents{Options: options, Timeout: c.Duration("timeout")}
 	if strings.HasPrefix(options.URL, "amqp") { // the path of others is that of a WebSocket
 		a.Options.URL, a.address = client.SplitURL(options.URL)
-	}
-	if a.Timeout <= 0 {
-		return nil, Usagef("--timeout must be positive, but is %v", a.Timeout)
 	}
 	return a, nil
 }

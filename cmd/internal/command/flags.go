@@ -2,10 +2,55 @@ package command
 
 import (
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 )
+
+// TimeoutFlag is -t: how long a command waits for its next message or response. If the default is 0, that means no limit.
+func TimeoutFlag(value time.Duration, usage string) cli.Flag {
+	check := func(_ *cli.Context, d time.Duration) error {
+		switch {
+		case d <= 0 && value > 0:
+			return Usagef("--timeout must be positive, but is %v", d)
+		case d < 0:
+			return Usagef("--timeout must not be negative, but is %v", d)
+		}
+		return nil
+	}
+	return &cli.DurationFlag{Name: "timeout", Aliases: []string{"t"}, Value: value, Usage: usage, Action: check}
+}
+
+// CountFlag is -n: the number of messages after which a command ends.
+func CountFlag(value int, usage string) cli.Flag {
+	check := func(_ *cli.Context, n int) error {
+		if n < 0 {
+			return Usagef("--count must not be negative, but is %d", n)
+		}
+		return nil
+	}
+	return &cli.IntFlag{Name: "count", Aliases: []string{"n"}, Value: value, Usage: usage, Action: check}
+}
+
+// QuietFlag is -q: a command prints its results and errors, but not its progress.
+func QuietFlag(usage string) cli.Flag {
+	return &cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: usage}
+}
+
+// AllFlag is --all, the alternative to the --router of RouterFlags.
+func AllFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "all", Usage: "target all routers of the mesh, including edge routers"}
+}
+
+// ParseTime reads the TIME of an option: a number of seconds, or a duration with units.
+func ParseTime(text string) (time.Duration, error) {
+	if seconds, err := strconv.ParseFloat(text, 64); err == nil {
+		text = strconv.FormatFloat(seconds, 'f', -1, 64) + "s"
+	}
+	return time.ParseDuration(text)
+}
 
 // RepeatedFlag is an option that may be given several times. Each value arrives as it was typed, because
 // the application has DisableSliceFlagSeparator.

@@ -22,6 +22,9 @@ func OutputFlag(formats ...string) cli.Flag {
 		}}
 }
 
+// JSONFlag accompanies every OutputFlag.
+func JSONFlag() cli.Flag { return &cli.BoolFlag{Name: "json", Usage: "the same as -o json"} }
+
 // OutputFormats are the formats of a command, as its option -o names them.
 func OutputFormats(c *cli.Command) []string {
 	f, is := FlagNamed(c, "--output").(*cli.StringFlag)
@@ -77,7 +80,7 @@ func YAMLOf(v any) ([]byte, error) {
 func ObjectFlags() []cli.Flag {
 	return []cli.Flag{
 		OutputFlag("text", "json", "yaml"),
-		&cli.BoolFlag{Name: "json", Usage: "the same as -o json"},
+		JSONFlag(),
 	}
 }
 

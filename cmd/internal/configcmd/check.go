@@ -32,10 +32,11 @@ func Check() *cli.Command {
 			"   sluice check base.conf site.yaml        # like: sluice run -c base.conf -c site.yaml\n" +
 			"   sluice check -o json router.conf | jq .problems\n" +
 			"   sluice check --explain-access alice --from 10.0.0.1 router.conf\n" +
+			"   sluice check --explain-access alice --send orders mesh.yaml   # before \"sluice mesh apply\"\n" +
 			"   sluice check --diff amqp://127.0.0.1:5672 router.conf   # what a reload would change",
 		Flags: append([]cli.Flag{
 			command.OutputFlag("text", "json", "yaml"),
-			&cli.BoolFlag{Name: "json", Usage: "the same as -o json"},
+			command.JSONFlag(),
 			&cli.BoolFlag{Name: "strict", Usage: "treat warnings as errors"},
 			&cli.StringFlag{Name: "diff", Usage: "preview a reload of the router at `URL`: + added, - removed, ~ changed, x unreadable file, ! needs a restart, = kept as management changed it, ? cannot be compared"},
 		}, append(accessFlags(), diffFlags()...)...),
@@ -47,7 +48,11 @@ func check(c *cli.Context) error {
 	if c.NArg() == 0 {
 		return command.Usagef("check needs the name of a configuration file")
 	}
-	cfg, problems := config.Load(c.Args().Slice(), config.Options{Probe: c.String("diff") == ""})
+	load := config.Load
+	if c.String("explain-access") != "" {
+		load = config.LoadWithMesh
+	}
+	cfg, problems := load(c.Args().Slice(), config.Options{Probe: c.String("diff") == ""})
 	var rules *policy.Rules
 	if cfg != nil {
 		problems = cfg.Warnings
@@ -62,7 +67,7 @@ func check(c *cli.Context) error {
 		}
 	}
 	if c.String("explain-access") != "" && cfg != nil {
-		return explainAccess(c, cfg, rules)
+		return reportAccess(c, cfg, rules)
 	}
 	if c.String("diff") != "" && cfg != nil {
 		if !command.Structured(c) {

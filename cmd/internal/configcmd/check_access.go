@@ -32,19 +32,51 @@ func accessFlags() []cli.Flag {
 	}
 }
 
+// accessReport is what check --explain-access prints as an object.
+type accessReport struct {
+	User        string   `json:"user"`
+	Allowed     bool     `json:"allowed"` // to connect, and to use the addresses of --send and --receive
+	Explanation []string `json:"explanation"`
+}
+
+// reportAccess is explainAccess in the format that was asked for.
+func reportAccess(c *cli.Context, cfg *config.Config, rules *policy.Rules) error {
+	if !command.Structured(c) {
+		return explainAccess(c, c.App.Writer, cfg, rules)
+	}
+	var text strings.Builder
+	refusal := explainAccess(c, &text, cfg, rules)
+	if command.StatusOf(refusal) == command.ExitUsage {
+		return refusal
+	}
+	if refusal != nil {
+		text.WriteString(refusal.Error())
+	}
+	r := accessReport{User: c.String("explain-access"), Allowed: refusal == nil}
+	for line := range strings.Lines(text.String()) {
+		r.Explanation = append(r.Explanation, strings.TrimSpace(line))
+	}
+	_, err := command.WriteValue(c, r)
+	return cmp.Or(err, refusal)
+}
+
 // explainAccess prints what a user may do by the rules of a configuration.
-func explainAccess(c *cli.Context, cfg *config.Config, rules *policy.Rules) error {
+func explainAccess(c *cli.Context, w io.Writer, cfg *config.Config, rules *policy.Rules) error {
 	from, err := netip.ParseAddr(c.String("from"))
 	if err != nil {
 		return command.Usagef("--from %q is not valid; use an IP address, such as 10.0.0.1", c.String("from"))
 	}
 	caller := policy.Caller{Vhost: c.String("vhost"), User: c.String("explain-access"), Host: from, Local: from.IsLoopback()}
 	caller.Groups = strings.FieldsFunc(c.String("groups"), func(r rune) bool { return r == ',' || r == ' ' })
-	w := c.App.Writer
+	caller.MeshClient = slices.Contains(cfg.Mesh.UserNames(), caller.User)
+	caller.Enrolled = caller.MeshClient
 	if !rules.Enabled() {
 		fmt.Fprintf(w, "%s may send to and receive from every address, because enableVhostPolicy is off in the policy section\n", caller.User)
 		if caller.User == policy.Anonymous && !caller.Local {
 			fmt.Fprintln(w, "  management: read only, because the user has not logged in")
+		}
+		if caller.MeshClient {
+			fmt.Fprintln(w, "  management: read only, as for every client of the mesh")
 		}
 		return nil
 	}
@@ -53,7 +85,7 @@ func explainAccess(c *cli.Context, cfg *config.Config, rules *policy.Rules) erro
 		return command.WithStatus(command.ExitMessages, fmt.Errorf("%s may not connect: %s", caller.User, d.Refused))
 	}
 	rights := d.Rights(&caller)
-	if one, err := explainAddress(c, cfg, tenantsOf(cfg, cmp.Or(d.Vhost, caller.Vhost)), rights); one {
+	if one, err := explainAddress(c, w, cfg, tenantsOf(cfg, cmp.Or(d.Vhost, caller.Vhost)), rights); one {
 		return err
 	}
 	for _, v := range cfg.Vhosts {
@@ -81,7 +113,7 @@ func tenantsOf(cfg *config.Config, vhost string) []admission.Tenant {
 
 // explainAddress answers whether a user may use one address, if that is asked. Where that depends on
 // the listener, it gives both answers and fails.
-func explainAddress(c *cli.Context, cfg *config.Config, tenants []admission.Tenant, r *access.Rights) (asked bool, err error) {
+func explainAddress(c *cli.Context, w io.Writer, cfg *config.Config, tenants []admission.Tenant, r *access.Rights) (asked bool, err error) {
 	for _, flag := range []string{"send", "receive"} {
 		if !c.IsSet(flag) {
 			continue
@@ -101,7 +133,7 @@ func explainAddress(c *cli.Context, cfg *config.Config, tenants []admission.Tena
 			}
 		}
 		if len(allowed) > 0 {
-			fmt.Fprintln(c.App.Writer, allowed[0])
+			fmt.Fprintln(w, allowed[0])
 		}
 		if len(refused) > 0 {
 			return true, command.WithStatus(command.ExitMessages, errors.New(refused[0]))
@@ -168,7 +200,7 @@ func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Gr
 		{g.AllowDynamicSource, "temporary addresses for replies"}, {g.AllowAnonymousSender, "senders without an address"}, {g.AllowUserIDProxy, "messages with the user-id of others"},
 		{g.AllowWaypointLinks, "waypoint links (they take messages from an address, and send them on)"}, {g.AllowFallbackLinks, "fallback links (they get messages that have no other receiver)"},
 		{g.AllowSharedSubscriptions, "shared subscriptions"}, {g.AllowTap, "taps"},
-		{manages && g.AllowDynamicLinkRoutes, "link routes to this client"}, {manages && g.AllowAdminStatusUpdate, "closing the connections of others"},
+		{manages && r.LinkRoutes, "link routes to this client"}, {manages && g.AllowAdminStatusUpdate, "closing the connections of others"},
 	} {
 		if p.may {
 			may = append(may, p.what)

@@ -24,7 +24,7 @@ func checkDiff(c *cli.Context, cfg *config.Config) error {
 		return err
 	}
 	options.URL = c.String("diff")
-	a := &command.Agents{Options: options, Timeout: management.DefaultTimeout}
+	a := &command.Agents{Options: options, Timeout: c.Duration("timeout")}
 	defer a.Close()
 	running, managed, digests, err := runningConfig(c.Context, a, cfg)
 	if err != nil {
@@ -116,5 +116,6 @@ func unreadable(running *config.Config, managed []string) (lines []command.PlanL
 
 // diffFlags are those that say how to reach the running router. Others of check are url and vhost.
 func diffFlags() []cli.Flag {
-	return slices.DeleteFunc(command.ConnectFlags(), func(f cli.Flag) bool { return slices.Contains([]string{"url", "vhost"}, f.Names()[0]) })
+	flags := append(command.ConnectFlags(), command.TimeoutFlag(management.DefaultTimeout, "with --diff: wait at most `TIME` for each response"))
+	return slices.DeleteFunc(flags, func(f cli.Flag) bool { return slices.Contains([]string{"url", "vhost"}, f.Names()[0]) })
 }

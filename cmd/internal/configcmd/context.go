@@ -36,6 +36,7 @@ func Context() *cli.Command {
 		Flags: append([]cli.Flag{
 			&cli.BoolFlag{Name: "clear-text", Usage: "with add: save a password in clear text"},
 			command.OutputFlag("text", "json", "yaml"),
+			command.JSONFlag(),
 		}, command.ContextFlags()...),
 		Action: contextAction,
 	}

@@ -39,15 +39,15 @@ func Bench() *cli.Command {
 		Flags: append(append([]cli.Flag{
 			&cli.IntFlag{Name: "pairs", Value: 1, Usage: "use `N` pairs of sender and receiver"},
 			&cli.StringFlag{Name: "size", Value: "100", Usage: "send messages with a body of `BYTES`, such as 64Ki"},
-			&cli.IntFlag{Name: "count", Aliases: []string{"n"}, Value: 100000, Usage: "send `N` messages per pair"},
+			command.CountFlag(100000, "send `N` messages per pair"),
 			&cli.DurationFlag{Name: "duration", Usage: "send for `TIME`, such as 30s, instead of --count messages"},
 			&cli.Float64Flag{Name: "rate", Usage: "limit the total rate to `N` messages per second (default: unlimited)"},
-			&cli.BoolFlag{Name: "presettled", Usage: "send pre-settled (at most once, unacknowledged)"},
+			presettledFlag(),
 			&cli.IntFlag{Name: "credit", Value: 1000, Usage: "grant `N` credits per receiver"},
-			&cli.IntFlag{Name: "window", Value: 1000, Usage: "allow `N` unsettled messages per sender"},
+			windowFlag(),
 			&cli.StringFlag{Name: "address", Value: "bench", Usage: "the pairs use the addresses `ADDRESS`.0, ADDRESS.1 and so on"},
 			&cli.StringFlag{Name: "receive-url", DefaultText: "the same as --url", Usage: "receivers connect to `URL`"},
-			&cli.DurationFlag{Name: "timeout", Value: 10 * time.Second, Usage: "exit when no message has arrived for `TIME`; the missing ones count as lost"},
+			command.TimeoutFlag(10*time.Second, "exit when no message has arrived for `TIME`; the missing ones count as lost"),
 		}, reportFlags()...), command.ConnectFlags()...),
 		Action: bench,
 	}
@@ -80,9 +80,6 @@ func bench(c *cli.Context) error {
 		if n < 1 {
 			return command.Usagef("--%s must be at least 1, but is %d", name, n)
 		}
-	}
-	if b.timeout <= 0 {
-		return command.Usagef("--timeout must be positive, but is %v", b.timeout)
 	}
 	if b.duration < 0 {
 		return command.Usagef("--duration must not be negative, but is %v", b.duration)

@@ -29,24 +29,23 @@ type template struct {
 	bodies []any  // text (string) or bytes ([]byte), used in turn
 	lines  *lines // instead of bodies: a body for each line
 	header *goamqp.MessageHeader
-	to     *string
 	props  map[string]any
-	subj   *string
+
+	standard goamqp.MessageProperties
 }
 
 // messageFlags are the options that say what a message has.
 func messageFlags() []cli.Flag {
-	return []cli.Flag{
+	return append([]cli.Flag{
 		&cli.StringFlag{Name: "file", Aliases: []string{"f"}, Usage: "send the content of `FILE`; - is standard input"},
 		&cli.BoolFlag{Name: "lines", Usage: "send each line of --file as a separate message, as it arrives"},
 		&cli.StringFlag{Name: "size", Usage: "send messages with a body of `BYTES`, such as 64Ki"},
-		&cli.StringFlag{Name: "subject", Usage: "set the message subject to `SUBJECT`"},
 		command.RepeatedFlag("property", "add the application property `NAME=VALUE` to the messages (repeatable)"),
 		command.RepeatedFlag("typed-property", "add `NAME:TYPE=VALUE`, where TYPE is "+propertyTypes+" (repeatable)"),
-		&cli.DurationFlag{Name: "ttl", Usage: "set the time to live to `TIME`, such as 30s"},
+		&cli.DurationFlag{Name: "ttl", Usage: "set the time to live to `TIME`: seconds, or a duration such as 500ms"},
 		&cli.IntFlag{Name: "priority", Value: -1, DefaultText: "none", Usage: "set the message priority to `N`, from 0 to 255"},
 		&cli.BoolFlag{Name: "durable", Usage: "mark the messages as durable"},
-	}
+	}, standardPropertyFlags()...)
 }
 
 // newTemplate reads what the flags and the texts of a command line say.
@@ -109,12 +108,11 @@ func (t *template) envelope(c *cli.Context) error {
 			t.header.Priority = uint8(priority)
 		}
 	}
-	if to := c.String("to"); to != "" {
-		t.to = &to
+	standard, err := standardProperties(c)
+	if err != nil {
+		return err
 	}
-	if s := c.String("subject"); s != "" {
-		t.subj = &s
-	}
+	t.standard = standard
 	for _, p := range c.StringSlice("property") {
 		name, value, ok := strings.Cut(p, "=")
 		if !ok || name == "" {
@@ -161,10 +159,13 @@ func (t *template) message(ctx context.Context, conn *goamqp.Conn, n int) (*goam
 	} else {
 		body = line
 	}
-	now := time.Now()
+	standard := t.standard
+	if standard.CreationTime == nil {
+		standard.CreationTime = new(time.Now())
+	}
 	m := &goamqp.Message{
 		Header: t.header, ApplicationProperties: t.props,
-		Properties: &goamqp.MessageProperties{To: t.to, Subject: t.subj, CreationTime: &now},
+		Properties: &standard,
 	}
 	switch body := body.(type) {
 	case string:
@@ -311,6 +312,14 @@ type jsonMessage struct {
 
 	Annotations         map[string]any `json:"annotations,omitempty"`
 	DeliveryAnnotations map[string]any `json:"delivery_annotations,omitempty"`
+
+	ContentType     *string `json:"content_type,omitempty"`
+	ContentEncoding *string `json:"content_encoding,omitempty"`
+	GroupID         *string `json:"group_id,omitempty"`
+	GroupSequence   *uint32 `json:"group_sequence,omitempty"`
+	ReplyToGroupID  *string `json:"reply_to_group_id,omitempty"`
+	UserID          string  `json:"user_id,omitempty"`
+	ExpiryTime      string  `json:"absolute_expiry_time,omitempty"`
 }
 
 func toJSON(m *goamqp.Message) jsonMessage {
@@ -324,6 +333,11 @@ func toJSON(m *goamqp.Message) jsonMessage {
 	}
 	if p := m.Properties; p != nil {
 		j.To, j.Subject, j.ReplyTo = p.To, p.Subject, p.ReplyTo
+		j.ContentType, j.ContentEncoding, j.UserID = p.ContentType, p.ContentEncoding, string(p.UserID)
+		j.GroupID, j.GroupSequence, j.ReplyToGroupID = p.GroupID, p.GroupSequence, p.ReplyToGroupID
+		if p.AbsoluteExpiryTime != nil {
+			j.ExpiryTime = p.AbsoluteExpiryTime.UTC().Format(time.RFC3339Nano)
+		}
 		if p.MessageID != nil {
 			j.ID = plainText(p.MessageID)
 		}

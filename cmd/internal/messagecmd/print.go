@@ -77,7 +77,14 @@ func headerLines(m *goamqp.Message) string {
 	field("correlation-id", &j.RequestID)
 	if p := m.Properties; p != nil {
 		field("content-type", p.ContentType)
+		field("content-encoding", p.ContentEncoding)
 		field("group-id", p.GroupID)
+		if p.GroupSequence != nil {
+			line("group-sequence", *p.GroupSequence)
+		}
+		field("reply-to-group-id", p.ReplyToGroupID)
+		field("user-id", &j.UserID)
+		field("absolute-expiry-time", &j.ExpiryTime)
 		if p.CreationTime != nil {
 			line("creation-time", p.CreationTime.UTC().Format(time.RFC3339Nano))
 		}

@@ -36,12 +36,12 @@ func Receive() *cli.Command {
 			"   sluice receive queue --json | jq -r 'select(.type == \"message\").body'\n" +
 			"   sluice receive queue --count 100000 --credit 1000 --no-body",
 		Flags: append(append([]cli.Flag{
-			&cli.IntFlag{Name: "count", Aliases: []string{"n"}, Usage: "exit after `N` messages"},
+			command.CountFlag(0, "exit after `N` messages"),
 			&cli.StringFlag{Name: "selector", Usage: "receive only messages that match the JMS selector `CONDITION`"},
 			&cli.StringFlag{Name: "sql", Usage: "receive only messages that match the AMQP SQL filter `CONDITION`"},
 			&cli.StringFlag{Name: "share", Usage: "join the shared subscription `NAME` of a topic"},
 			&cli.IntFlag{Name: "credit", Value: 100, Usage: "grant credit for `N` messages (prefetch)"},
-			&cli.DurationFlag{Name: "timeout", Usage: "exit when no message has arrived for `TIME`"},
+			command.TimeoutFlag(0, "exit when no message has arrived for `TIME`"),
 			&cli.BoolFlag{Name: "drain", Usage: "exit once idle (the same as --timeout 1s)"},
 			&cli.BoolFlag{Name: "accept", Usage: "accept messages (the default)"},
 			&cli.BoolFlag{Name: "reject", Usage: "reject messages"},
@@ -50,7 +50,7 @@ func Receive() *cli.Command {
 			&cli.BoolFlag{Name: "undeliverable-here", Usage: "with --modify: ask that the messages do not come back to this receiver"},
 			&cli.BoolFlag{Name: "hold", Usage: "simulate a stuck receiver: hold up to --credit messages unsettled until exit"},
 			&cli.BoolFlag{Name: "headers", Usage: "print each message's topic, headers, properties and annotations above its body"},
-			&cli.BoolFlag{Name: "no-body", Usage: "do not print the bodies of messages"},
+			noBodyFlag(),
 		}, reportFlags()...), command.ConnectFlags()...),
 		Action: receive,
 	}
@@ -87,8 +87,6 @@ func receive(c *cli.Context) error {
 		return command.Usagef("--accept, --reject, --release, --modify and --hold cannot be used together")
 	case r.here && r.outcome != outcomeModified:
 		return command.Usagef("--undeliverable-here needs --modify")
-	case r.count < 0:
-		return command.Usagef("--count must not be negative, but is %d", r.count)
 	case r.credit < 1:
 		return command.Usagef("--credit must be at least 1, but is %d", r.credit)
 	}

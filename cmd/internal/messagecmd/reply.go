@@ -36,9 +36,9 @@ func Reply() *cli.Command {
 			"   sluice reply upper --exec 'tr a-z A-Z' --count 1 --timeout 1m",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "exec", Usage: "reply with the output of the shell command `COMMAND`"},
-			&cli.IntFlag{Name: "count", Aliases: []string{"n"}, Usage: "exit after `N` requests"},
-			&cli.DurationFlag{Name: "timeout", Usage: "exit when no request has arrived for `TIME`"},
-			&cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: "do not print the requests"},
+			command.CountFlag(0, "exit after `N` requests"),
+			command.TimeoutFlag(0, "exit when no request has arrived for `TIME`"),
+			command.QuietFlag("do not print the requests"),
 		}, command.ObjectFlags(), command.ConnectFlags()),
 		Action: reply,
 	}
@@ -56,10 +56,6 @@ func reply(c *cli.Context) error {
 	switch {
 	case r.text != nil && r.command != "":
 		return command.Usagef("TEXT and --exec cannot be used together")
-	case r.count < 0:
-		return command.Usagef("--count must not be negative, but is %d", r.count)
-	case r.timeout < 0:
-		return command.Usagef("--timeout must not be negative, but is %v", r.timeout)
 	}
 	opts, address, err := withAddress(c, c.Args().First())
 	if err != nil {

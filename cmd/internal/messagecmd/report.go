@@ -60,7 +60,7 @@ func newReporter(c *cli.Context, verb string) *reporter {
 func (r *reporter) objects() bool { return r.format == "json" || r.format == "yaml" }
 
 func reportFlags() []cli.Flag {
-	return append(command.ObjectFlags(), &cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: "suppress progress output"})
+	return append(command.ObjectFlags(), command.QuietFlag("suppress progress output"))
 }
 
 func (r *reporter) count(messages, bytes int) {

@@ -1,6 +1,7 @@
 package messagecmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -25,7 +26,7 @@ func Request() *cli.Command {
 		Usage:     "send requests and print the replies",
 		ArgsUsage: "ADDRESS [TEXT...]",
 		Description: "Sends each TEXT as a request, or the content of --file. It prints the reply to one request\n" +
-			"before it sends the next. The router creates a temporary address for the replies. Exit\n" +
+			"before it sends the next. Replies come to a temporary address, or to --reply-to. Exit\n" +
 			"status 4 if a reply does not arrive in time, or if a request was not accepted.\n\n" +
 			"Examples:\n" +
 			"   sluice request upper \"hello\"\n" +
@@ -33,10 +34,10 @@ func Request() *cli.Command {
 			"   sluice request news \"who is there?\" --replies 3     # from three receivers of a multicast address\n" +
 			"   sluice request amqp://rabbit/work hi --reply-to answers     # RabbitMQ 3 needs a queue for replies",
 		Flags: slices.Concat([]cli.Flag{
+			command.CountFlag(0, "send `N` requests (default: each TEXT once)"),
 			&cli.IntFlag{Name: "replies", Value: 1, Usage: "wait for `N` replies to each request"},
-			&cli.DurationFlag{Name: "timeout", Value: 10 * time.Second, Usage: "wait at most `TIME` for the replies to a request"},
-			&cli.StringFlag{Name: "reply-to", Usage: "receive the replies from `ADDRESS` (default: a dynamic address)"},
-		}, messageFlags(), command.ObjectFlags(), command.ConnectFlags()),
+			command.TimeoutFlag(10*time.Second, "wait at most `TIME` for the replies to a request"),
+		}, messageFlags(), reportFlags(), command.ConnectFlags()),
 		Action: request,
 	}
 }
@@ -48,9 +49,6 @@ func request(c *cli.Context) error {
 	r := &requesting{replies: c.Int("replies"), timeout: c.Duration("timeout"), replyTo: c.String("reply-to"), reporter: newReporter(c, "")}
 	if r.replies < 1 {
 		return command.Usagef("--replies must be at least 1, but is %d", r.replies)
-	}
-	if r.timeout <= 0 {
-		return command.Usagef("--timeout must be positive, but is %v", r.timeout)
 	}
 	opts, address, err := withAddress(c, c.Args().First())
 	if err != nil {
@@ -72,7 +70,11 @@ func request(c *cli.Context) error {
 		return err
 	}
 	defer detach(conn, r.receiver) // flushes the outcome of the last reply
-	for n := 0; n != t.count(); n++ {
+	count := t.count()
+	if c.IsSet("count") {
+		count = c.Int("count")
+	}
+	for n := 0; n != count; n++ {
 		m, _, err := t.message(ctx, conn, n)
 		switch {
 		case err == io.EOF:
@@ -137,8 +139,16 @@ func (r *requesting) ask(ctx context.Context, m *goamqp.Message) error {
 	interrupted := ctx
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
-	id := strconv.FormatUint(rand.Uint64(), 36)
-	m.Properties.ReplyTo, m.Properties.MessageID, m.Properties.CorrelationID = &r.replyTo, id, id
+	if !r.reporter.quiet && !r.reporter.objects() && r.timeout > stallTime {
+		hint := time.AfterFunc(stallTime, func() {
+			_, _ = fmt.Fprintf(r.reporter.stderr, "waiting for a reply from %q, for at most %v\n", r.address, r.timeout)
+		})
+		defer hint.Stop()
+	}
+	p := m.Properties
+	p.ReplyTo = &r.replyTo
+	p.MessageID = cmp.Or[any](p.MessageID, strconv.FormatUint(rand.Uint64(), 36))
+	p.CorrelationID = cmp.Or[any](p.CorrelationID, p.MessageID)
 	receipt, err := r.sender.SendWithReceipt(ctx, m, nil)
 	if err != nil {
 		return r.ended(interrupted, ctx, err, "no service took the request to %q", r.address)
@@ -174,7 +184,7 @@ func (r *requesting) ask(ctx context.Context, m *goamqp.Message) error {
 			}
 			return r.ended(interrupted, ctx, err, "received only %d of %s", n, command.PluralOf(r.replies, "reply", "replies"))
 		}
-		if r.named && !answers(reply, id) {
+		if r.named && !answers(reply, p) {
 			if err := r.receiver.ReleaseMessage(ctx, reply); err != nil {
 				return command.Failed(client.Explain(err, r.replyTo))
 			}
@@ -203,7 +213,7 @@ func (r *requesting) ended(interrupted, limited context.Context, err error, form
 	return command.Failure(err, r.address)
 }
 
-// answers tells whether a message is the reply to the request with an id.
-func answers(m *goamqp.Message, id string) bool {
-	return m.Properties != nil && m.Properties.CorrelationID == id
+// answers tells whether a message is the reply to a request. Services return either of its IDs.
+func answers(m *goamqp.Message, request *goamqp.MessageProperties) bool {
+	return m.Properties != nil && (m.Properties.CorrelationID == request.CorrelationID || m.Properties.CorrelationID == request.MessageID)
 }

@@ -32,15 +32,16 @@ func Send() *cli.Command {
 			"   sluice send --to queue \"hello\"              # over an anonymous link\n" +
 			"   sluice send queue --size 1Ki --count 100000 --presettled\n" +
 			"   sluice send queue --file order.xml --property type=order --ttl 30s --durable\n" +
+			"   sluice send queue --file order.json --content-type application/json --message-id order-17\n" +
 			"   seq 1000 | sluice send queue --file - --lines      # each line is a message\n" +
 			"   tail -f app.log | sluice send log --file - --lines\n" +
 			"   sluice send amqps://broker.example.com/queue hi --user alice --password env:PW --cacert ca.pem",
 		Flags: slices.Concat([]cli.Flag{
-			&cli.IntFlag{Name: "count", Aliases: []string{"n"}, Usage: "send `N` messages (default: each TEXT once)"},
+			command.CountFlag(0, "send `N` messages (default: each TEXT once)"),
 			&cli.Float64Flag{Name: "rate", Usage: "send at most `N` messages per second"},
-			&cli.BoolFlag{Name: "presettled", Usage: "send pre-settled (at most once, unacknowledged)"},
-			&cli.IntFlag{Name: "window", Value: 1000, Usage: "allow at most `N` unsettled messages"},
-			&cli.DurationFlag{Name: "timeout", Usage: "give up when no message was sent or settled for `TIME`"},
+			presettledFlag(),
+			windowFlag(),
+			command.TimeoutFlag(0, "give up when no message was sent or settled for `TIME`"),
 			&cli.StringFlag{Name: "to", Usage: "send to `ADDRESS` over an anonymous link: the address is in each message, not in the link"},
 		}, messageFlags(), reportFlags(), command.ConnectFlags()),
 		Action: send,
@@ -66,9 +67,6 @@ func send(c *cli.Context) error {
 	count := t.count()
 	if c.IsSet("count") {
 		count = c.Int("count")
-	}
-	if n := c.Int("count"); n < 0 {
-		return command.Usagef("--count must not be negative, but is %d", n)
 	}
 	if n := c.Int("window"); n < 1 {
 		return command.Usagef("--window must be at least 1, but is %d", n)
@@ -117,7 +115,7 @@ func (s *sending) run(ctx context.Context, conn *goamqp.Conn, address string) er
 		return notAttached(ctx, err, address)
 	}
 	s.reporter.start, s.reporter.total = time.Now(), uint64(max(s.count, 0))
-	s.address = orTo(address, s.template.to)
+	s.address = orTo(address, s.template.standard.To)
 	stopProgress := s.reporter.follow(ctx, s.waiting)
 	defer stopProgress()
 

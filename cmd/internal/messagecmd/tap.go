@@ -42,11 +42,11 @@ func Tap() *cli.Command {
 			"   sluice tap orders --count 1 --timeout 30s\n" +
 			"   sluice tap orders --json | jq 'select(.outcome == \"rejected\")'",
 		Flags: slices.Concat([]cli.Flag{
-			&cli.IntFlag{Name: "count", Aliases: []string{"n"}, Usage: "exit after `N` messages"},
-			&cli.DurationFlag{Name: "timeout", Usage: "exit when no message has been shown for `TIME`"},
+			command.CountFlag(0, "exit after `N` messages"),
+			command.TimeoutFlag(0, "exit when no message has been shown for `TIME`"),
 			&cli.IntFlag{Name: "rate", Value: 100, Usage: "show about `N` messages a second at most, up to 1000"},
 			&cli.DurationFlag{Name: "wait", Value: 5 * time.Second, Usage: "show a message without its outcome after `TIME`, up to 1m"},
-			&cli.BoolFlag{Name: "no-body", Usage: "do not print the bodies of messages"},
+			noBodyFlag(),
 		}, reportFlags(), command.ConnectFlags()),
 		Action: tap,
 	}
@@ -61,10 +61,6 @@ func tap(c *cli.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case count < 0:
-		return command.Usagef("--count must not be negative, but is %d", count)
-	case timeout < 0:
-		return command.Usagef("--timeout must not be negative, but is %v", timeout)
 	case rate < 1 || rate > maxTapRate:
 		return command.Usagef("--rate must be from 1 to %d, but is %d", maxTapRate, rate)
 	case wait < time.Millisecond || wait > time.Minute:

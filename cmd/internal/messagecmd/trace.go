@@ -25,14 +25,16 @@ const maxTraceLimit = 1000
 
 // Trace returns the command "sluice trace".
 func Trace() *cli.Command {
-	envelope := slices.DeleteFunc(messageFlags(), func(f cli.Flag) bool { return slices.Contains([]string{"file", "lines", "size"}, f.Names()[0]) })
+	unchecked := []string{"file", "lines", "size", "user-id", "absolute-expiry-time"} // a trace cannot tell their effect
+	envelope := slices.DeleteFunc(messageFlags(), func(f cli.Flag) bool { return slices.Contains(unchecked, f.Names()[0]) })
 	return &cli.Command{
 		Name:      "trace",
 		Usage:     "show where a message would go, without sending it",
 		ArgsUsage: "ADDRESS",
 		Description: "Shows the routers, link routes, waypoints, exchanges, subscriptions and receivers that a\n" +
 			"message would reach, and the first reason why it would wait. Exit status 4 unless it would\n" +
-			"be delivered and all routers on its path have answered.\n\n" +
+			"reach a receiver or broker, and all routers on its path have answered. A trace cannot tell\n" +
+			"whether that receiver or broker accepts the message.\n\n" +
 			"--user NAME applies the access rules to that sender. It logs in as NAME only together with\n" +
 			"--password; otherwise the login is that of --login or of the context.\n\n" +
 			"Examples:\n" +
@@ -49,7 +51,7 @@ func Trace() *cli.Command {
 			&cli.StringFlag{Name: "groups", Usage: "with --user: comma-separated `GROUPS` in the sender's token"},
 			&cli.IntFlag{Name: "limit", Value: 100, Usage: "list at most `N` receivers, subscriptions or routers at each step"},
 			command.OutputFlag("text", "json", "yaml"),
-			&cli.BoolFlag{Name: "json", Usage: "the same as -o json"},
+			command.JSONFlag(),
 		}, command.RouterFlags(), command.ConnectFlags()),
 		Action: runTrace,
 	}
@@ -139,7 +141,7 @@ func traceQuery(c *cli.Context, address string, o client.Options) (map[string]an
 		vhost = cmp.Or(vhost, u.Hostname())
 	}
 	return map[string]any{
-		"address": address, "anonymous": t.to != nil, "message": message, "limit": int32(c.Int("limit")),
+		"address": address, "anonymous": t.standard.To != nil, "message": message, "limit": int32(c.Int("limit")),
 		"user": c.String("user"), "vhost": vhost, "host": c.String("from"), "groups": c.String("groups"),
 	}, nil
 }

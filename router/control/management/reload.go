@@ -25,6 +25,9 @@ type ReloadResult struct {
 	Err                      error // why the old configuration stays; config.Problems for mistakes in files
 }
 
+// maxPendingNames is how many of the addresses that keep their old settings a reply names.
+const maxPendingNames = 20
+
 var errNoFiles = badRequest("this router is embedded in a program that gives it no configuration files to reload; change it through that program")
 
 // reload answers RELOAD. A configuration that is refused is a result like any other, so its status is 200.
@@ -61,9 +64,14 @@ func (d *Desk) reload(q *request) (*reply, error) {
 		}
 		list = append(list, entry)
 	}
+	var pending []string
+	if r, ok := d.router.(reattacher); ok {
+		pending, _, _ = r.PendingAddresses(nil) // which fails only at shutdown
+	}
 	return value(statusOK, append(encoding.Map{
 		{Key: "reloaded", Value: result.Err == nil}, {Key: "applied", Value: texts(result.Applied)}, {Key: "failed", Value: texts(result.Failed)},
 		{Key: "restart", Value: texts(result.Restart)}, {Key: "problems", Value: list},
+		{Key: "pending", Value: texts(pending[:min(len(pending), maxPendingNames)])}, {Key: "pendingCount", Value: int64(len(pending))},
 	}, details...))
 }
 

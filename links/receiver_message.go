@@ -369,7 +369,21 @@ func (r *Receiver) cutOff(why *amqp.Error, more bool) error {
 // Drop resolves a delivery that goes nowhere, without harm to its link. It is
 // called under the lock of the link's own connection, and takes a reference.
 func (r *Receiver) Drop(d *Delivery, state messaging.DeliveryState) {
+	r.reportRejection(d, state)
 	d.DropBy(r.Conn(), state)
+}
+
+// reportRejection tells the connection's owner if the router itself rejects d.
+func (r *Receiver) reportRejection(d *Delivery, state messaging.DeliveryState) {
+	if state.Kind != messaging.StateRejected {
+		return
+	}
+	refusal := transport.Refusal{Link: r, Messages: d.Len()}
+	refusal.Err, _ = messaging.ParseRejected(state) // which the router has encoded
+	if r.anonymous {
+		refusal.To = string(d.To())
+	}
+	r.Conn().ReportRefusal(refusal)
 }
 
 // deferBatch has EndBatch called when all frames of the present read have been

@@ -119,6 +119,7 @@ func overLimit(why string) messaging.DeliveryState {
 // refuse ends the current message with an outcome. The rest of it is thrown away.
 func (r *Receiver) refuse(outcome messaging.DeliveryState) {
 	m := &r.current
+	r.reportRejection(m.d, outcome)
 	m.d.refusal, m.state = &outcome, messageDiscarded
 	for _, b := range m.branches {
 		b.refusal = &outcome

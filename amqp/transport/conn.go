@@ -42,6 +42,9 @@ type Config struct {
 	// Faults records the internal errors that cost only the connection. If it is nil, they panic.
 	Faults *fault.Recorder
 
+	// OnRefusal, if not nil, is called under the lock of the connection.
+	OnRefusal func(Refusal)
+
 	// Client makes this end speak first.
 	Client bool
 	// SASLServer starts the server side of an exchange; nil offers no SASL.

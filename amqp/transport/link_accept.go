@@ -127,6 +127,7 @@ func (e *Endpoint) refuse(detach *frames.Detach) {
 		return
 	}
 	s, reply, early := e.session, e.emptyAnswer(), e.request.early
+	s.conn.ReportRefusal(Refusal{Err: detach.Error, Attach: e.request.attach})
 	s.conn.answer(e)
 	s.forget(e)
 	e.state = detachSent

@@ -188,9 +188,13 @@ func (e *Endpoint) Contain(err error) {
 
 // contain answers a link error with a detach.
 func (e *Endpoint) contain(err error) error {
-	if le, ok := err.(*LinkError); ok {
-		e.Detach(true, le.Wire)
+	switch err := err.(type) {
+	case *LinkError:
+		e.session.conn.ReportRefusal(Refusal{Err: err.Wire, Link: e.link})
+		e.Detach(true, err.Wire)
 		return nil
+	case *ConnError:
+		e.session.conn.ReportRefusal(Refusal{Err: err.Wire, Link: e.link})
 	}
 	return err
 }

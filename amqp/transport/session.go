@@ -257,6 +257,7 @@ func (s *Session) contain(err error) error {
 	}
 	var se *SessionError
 	if errors.As(err, &se) {
+		s.conn.ReportRefusal(Refusal{Err: se.Wire})
 		s.End(se.Wire)
 		return nil
 	}

@@ -23,6 +23,7 @@ type Connection struct {
 	router *Router
 	peer   Peer
 	log    zerolog.Logger
+	conn   *transport.Conn // nil until the open
 
 	// User is who the peer has proved to be, or who this router has logged in as; "anonymous"
 	// if neither is known.
@@ -94,7 +95,7 @@ func (c *Connection) UserName() string {
 
 // Opened implements transport.Handler.
 func (c *Connection) Opened(conn *transport.Conn, open *frames.Open) *amqp.Error {
-	c.Container = open.ContainerID
+	c.conn, c.Container = conn, open.ContainerID
 	if c.onOpen != nil {
 		if refusal := c.onOpen(c, conn, open); refusal != nil {
 			return refusal
@@ -187,8 +188,15 @@ func (c *Connection) who(e *zerolog.Event) *zerolog.Event {
 	return e
 }
 
-// forbade logs that a message may not go where it should.
+// forbade reports and logs that a message may not go where it should.
 func (c *Connection) forbade(to, why string) {
+	err := amqp.Errorf(amqp.CondUnauthorizedAccess, "%s", why)
+	c.conn.ReportRefusal(transport.Refusal{Err: err, Messages: 1, To: to})
+	c.logForbidden(to, why)
+}
+
+// logForbidden is forbade for a message that links.Receiver.Drop reports.
+func (c *Connection) logForbidden(to, why string) {
 	log := c.log
 	if t := c.router.ForbiddenLines; t != nil {
 		log = log.Sample(t)

@@ -112,7 +112,7 @@ func (g *guard) astray(r *links.Receiver, d *links.Delivery) bool {
 		}
 	}
 	if refusal != nil {
-		g.of.forbade(string(d.To()), refusal.Description)
+		g.of.logForbidden(string(d.To()), refusal.Description)
 		r.Drop(d, messaging.Rejected(refusal))
 	}
 	return refusal != nil
@@ -128,7 +128,7 @@ var errProxy = amqp.Errorf(amqp.CondUnauthorizedAccess, "user_id proxy violation
 
 // unmasks refuses a message that does.
 func (g *guard) unmasks(r *links.Receiver, d *links.Delivery) bool {
-	g.of.forbade(r.Info().Address, "its user-id names another user")
+	g.of.logForbidden(r.Info().Address, "its user-id names another user")
 	r.Drop(d, messaging.Rejected(errProxy))
 	return true
 }
@@ -177,7 +177,7 @@ func (g *guard) diverts(r *links.Receiver, d *links.Delivery) bool {
 	if err != nil {
 		why = "the properties of the request are malformed, so the router cannot check the reply-to"
 	}
-	g.of.forbade(to, why)
+	g.of.logForbidden(to, why)
 	r.Drop(d, messaging.Rejected(amqp.Errorf(amqp.CondUnauthorizedAccess, "%s", why)))
 	return true
 }
@@ -295,6 +295,7 @@ func (c *Connection) Review(conn *transport.Conn, r *access.Rights) {
 			if refusal != nil {
 				end = append(end, func() {
 					c.denied(a.Role)
+					conn.ReportRefusal(transport.Refusal{Err: refusal, Attach: a})
 					e.Detach(true, refusal)
 				})
 			} else {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -72,6 +73,8 @@ type Listener struct {
 	Throttle func(kind string) zerolog.Sampler
 	// Faults records a panic during a handshake, which then costs only that connection. It may be nil.
 	Faults *transport.FaultRecorder
+	// OnRefusal, if not nil, hears of the peers that are refused before Serve.
+	OnRefusal func(host, rule, reason string)
 	// Delegate, if not nil, returns the Listener whose settings apply to the next connection.
 	Delegate func() *Listener
 
@@ -163,6 +166,7 @@ func (l *Listener) serve(ctx context.Context, c net.Conn) {
 		}
 		var wrong proxyError
 		if errors.As(err, &wrong) {
+			l.refused(c, "proxyProtocolFrom", err.Error())
 			log := l.throttled("the router refused a connection (PROXY protocol)")
 			at(log.Warn()).Msg("the router refused a connection: " + err.Error())
 			return
@@ -226,6 +230,7 @@ func (l *Listener) negotiate(ctx context.Context, c net.Conn) (Peer, error) {
 	inner, tunneled := driver.WrapSocket(c), l.Tunnel && first[0] == http.MethodGet[0]
 	if tunneled {
 		if inner, err = websocket.AcceptTunnel(&prefixed{Conn: inner, first: first}); err != nil {
+			l.refused(c, "WebSocket", err.Error())
 			log := l.throttled("WebSocket refused")
 			log.Warn().Str("listener", l.Name).Str("peer", c.RemoteAddr().String()).Msg("WebSocket refused: " + err.Error())
 			return Peer{}, err
@@ -262,8 +267,26 @@ func (l *Listener) handshakeFailed(c net.Conn, err error) {
 	} else if why := err.Error(); strings.HasPrefix(why, "remote error") && strings.Contains(why, "certificate") {
 		text += ": the client does not trust this router's certificate"
 	}
+	if !interrupted(err) {
+		l.refused(c, "TLS", text+": "+err.Error())
+	}
 	line.Str("listener", l.Name).Str("peer", c.RemoteAddr().String()).
 		Str("clientCertificate", l.ClientCert).Err(err).Msg(text)
+}
+
+// interrupted reports whether a handshake has failed because the peer left or stalled, or the listener closed.
+func interrupted(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		return op.Op == "read" || op.Op == "write" // the others are TLS alerts
+	}
+	causes := []error{io.EOF, io.ErrUnexpectedEOF, context.DeadlineExceeded, context.Canceled}
+	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
+}
+
+func (l *Listener) refused(c net.Conn, rule, reason string) {
+	if l.OnRefusal != nil {
+		l.OnRefusal(c.RemoteAddr().String(), rule, reason)
+	}
 }
 
 // prefixed gives back bytes that were read too early.

@@ -319,3 +319,15 @@ func TestBacklog_NamesTopicOfWaitingMessage(t *testing.T) {
 		}
 	})(t)
 }
+
+func TestProblems_WildcardInMeshWithoutTopics(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		n := edgeNetwork(t, bubble.Options{})
+		n.f.Receiver("pattern", "orders.*.created", 1)
+		n.f.Receiver("literal", "a.*", 1)
+		n.Soon()
+		n.e.Sender("out", "a.*").Write(peer.With(peer.Settled(0, 0), peer.Text("m")))
+		wait(25)
+		wantProblems(t, "only one has got nothing", n.f, "wrong-distribution orders.*.created")
+	})(t)
+}

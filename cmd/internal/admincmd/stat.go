@@ -204,9 +204,9 @@ func statAction(c *cli.Context) error {
 	case len(look.Failed) > 0, s.incomplete:
 		return command.Quietly(command.ExitMessages)
 	case o.View == stat.Problems:
-		text := "no router has problems."
+		text := "no problems found at any router."
 		if !s.all {
-			text = "this router has no problems. To ask all routers, add --all."
+			text = "no problems found at this router. To ask all routers, add --all."
 		}
 		s.note(text + " Stuck receivers appear here after 30 seconds; \"sluice stat links --stuck --all\" shows them sooner")
 	}

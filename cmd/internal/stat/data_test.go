@@ -127,6 +127,10 @@ func sluice() *agenttest.Agent {
 	a.Tables["certificate"] = rows(map[string]any{"sslProfile": "mesh", "usage": "own", "subject": "CN=A", "issuer": "CN=CA", "notAfter": int64(1_800_000_000), "hosts": []any{"a.example.com"}})
 	a.Tables["subscription"] = rows(map[string]any{"name": "subscription/1", "address": "sensors/#", "share": "alarms", "filter": "celsius > 30", "noLocal": false,
 		"receiverCount": uint32(3), "matchedCount": uint64(12), "unmatchedCount": uint64(988), "waitingCount": uint32(2)})
+	a.Tables["refusal"] = rows(
+		map[string]any{"kind": "link", "user": "dev\x1b[1m", "host": "10.0.0.3", "address": "telemetry", "count": uint64(12), "last": int64(1_700_000_000), "rule": "group devices", "reason": "link disallowed", "others": false},
+		map[string]any{"kind": "link", "count": uint64(900), "last": int64(1_700_000_000), "rule": "group devices", "reason": "link disallowed", "others": true},
+	)
 	a.Tables["problem"] = rows(
 		map[string]any{"name": "lost-router/B", "kind": "lost-router", "subject": "B", "since": int64(1_700_000_000), "text": "router B is lost", "advice": "Take it off the list", "command": "sluice manage forget B"},
 		map[string]any{"name": "certificate/tls", "kind": "certificate", "subject": "tls", "since": int64(1_700_000_000), "text": "the certificate ends in 2 days", "advice": "Put a new one in its place", "command": "sluice stat ssl-profiles tls"},

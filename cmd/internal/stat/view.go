@@ -68,7 +68,7 @@ func saying(text string) func(context.Context, Router) string {
 
 // Views are all that can be looked at, in the order of the help.
 var Views = []*View{
-	general, Problems, connections, links, addresses, traffic, subscriptions, nodes, edges, network, memory, logLines,
+	general, Problems, refusals, connections, links, addresses, traffic, subscriptions, nodes, edges, network, memory, logLines,
 	config, listeners, connectors, configAddresses, linkRoutes, autoLinks, exchanges, bindings, sslProfiles, certificates, logModules,
 	policy, vhosts, vhostGroups, vhostStats,
 }

@@ -41,6 +41,8 @@ type MemberOptions struct {
 	Dialer func(Site) listen.Dialer
 	// Discovers reports whether the router would connect to its Targets if a site were revoked. It needs Dialer.
 	Discovers func(without string) bool
+	// OnRefusal, if not nil, hears of each request that is refused, with what the requester is told.
+	OnRefusal func(peer, reason string)
 }
 
 // A Member is a running router's part in the mesh's PKI.

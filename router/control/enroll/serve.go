@@ -89,6 +89,9 @@ func (m *Member) refuse(peer string, partial message, err error) message {
 	log.Warn().Str("peer", peer).Err(err).Msg("certificate request refused")
 	response := message{Refusal: errBroken, Hops: partial.Hops, CRL: partial.CRL}
 	errors.As(err, &response.Refusal)
+	if m.opts.OnRefusal != nil {
+		m.opts.OnRefusal(peer, response.Refusal.Error())
+	}
 	return response
 }
 

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"sluice/router/control/internal/problems"
+	"sluice/router/control/internal/refusals"
+	"sluice/router/control/measure"
 )
 
 // throttled reports whether the connection gets no more memory for now. Exhausted says that the router has none left.
@@ -56,7 +58,10 @@ func (st *State) ClosingForMemory(list []*Connection) {
 		}
 		st.mu.Lock()
 		if !c.closedForMemory { // it may take a while to end
-			c.closedForMemory, st.closed = true, withRefusal(st.closed, name, c.Host, why, false)
+			c.closedForMemory = true
+			st.RecordRefusal(measure.Refusal{
+				Kind: measure.ConnectionRefusal, User: name, Host: c.Host, Rule: refusals.Eviction, Reason: why,
+			})
 		}
 		st.mu.Unlock()
 	}

@@ -109,10 +109,7 @@ func (v *survey) router() {
 			s.Listeners = append(s.Listeners, l)
 		})
 	}
-	s.RefusedLogins = v.refusals(s.Now)
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	s.ClosedForMemory = recentRefusals(v.closed, s.Now)
+	s.Refusals = v.refusals.Rows(s.Now)
 }
 
 func (v *survey) neighbours() {

@@ -28,6 +28,7 @@ func (st *State) Snapshot() measure.Snapshot {
 		s.ByPeer = append(s.ByPeer, *p)
 	}
 	s.PeersAll = m.all
+	s.RefusalsByKind = st.refusals.Totals()
 	slices.SortFunc(s.Flows, func(a, b measure.Flow) int { return cmp.Compare(a.ID, b.ID) })
 	s.Subscriptions = st.Subscriptions()
 	s.WindowPoolUsed, s.WindowPoolSize = st.Memory().WindowPool(clock.Now())

@@ -19,6 +19,7 @@ import (
 	"sluice/router/control/edge"
 	"sluice/router/control/enroll"
 	"sluice/router/control/internal/problems"
+	"sluice/router/control/internal/refusals"
 	"sluice/router/control/logging"
 	"sluice/router/control/management"
 	"sluice/router/control/measure"
@@ -167,13 +168,12 @@ type State struct {
 	conns      map[uint64]*Connection
 	throughput map[*Connection]*byteHistory
 	past       past
-	lastID     uint64             // the number of connections that there have ever been
-	edges      []mesh.Lost        // edge routers that have vanished, as far as is known
-	refused    []problems.Refusal // logins, the latest last
-	closed     []problems.Refusal // connections that were closed for lack of memory, by container
+	lastID     uint64      // the number of connections that there have ever been
+	edges      []mesh.Lost // edge routers that have vanished, as far as is known
 
 	interruptions interruptions
 
+	refusals  refusals.Record
 	shortage  atomic.Pointer[string] // see Shortage
 	rationing rationing              // belongs to the sweep
 	stalled   atomic.Pointer[stalledBytes]

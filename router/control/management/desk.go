@@ -38,7 +38,7 @@ func NewDesk(r Router) *Desk {
 	}
 	made := map[string]*kind{}
 	for _, k := range []*kind{
-		d.trafficKind(), d.subscriptionKind(), d.certificateKind(),
+		d.trafficKind(), d.subscriptionKind(), d.certificateKind(), d.refusalKind(),
 		d.routerKind(), d.connectionKind(), d.linkKind(), d.addressKind(), d.nodeKind(), d.configAddressKind(), d.autoLinkKind(), d.exchangeKind(), d.bindingKind(), d.linkRouteKind(), d.connectionRouteKind(),
 		d.listenerKind(), d.connectorKind(), d.sslProfileKind(), d.proxyProfileKind(), d.authServiceKind(), d.providerKind(), d.poolKind(), d.policyKind(), d.vhostKind(), d.vhostStatsKind(), d.logKind(), d.logStatsKind(), d.managementKind(), d.dummyKind(), d.problemKind(),
 	} {

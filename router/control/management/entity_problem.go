@@ -26,9 +26,14 @@ func (d *Desk) problemKind() *kind {
 }
 
 func problemValues(p *measure.Problem) map[string]any {
+	var connection any
+	if p.Connection != 0 {
+		connection = p.Connection
+	}
 	return map[string]any{
 		"name": p.ID(), "kind": string(p.Kind), "affectedType": schema.Prefix + p.Type, "affected": orNil(p.Entity), "subject": orNil(p.Name), "peers": texts(p.Peers),
 		"since": small(p.Since.Unix()), "text": p.Text, "critical": p.Critical, "advice": p.Advice, "command": p.Command,
 		"heading": p.Heading, "rank": small(int64(p.Rank())), "cause": orNil(p.Cause), "explains": texts(p.Explains),
+		"address": orNil(p.Address), "connectionId": connection,
 	}
 }

@@ -136,6 +136,9 @@ func (d *Desk) queryKinds(q *request, s *selection, base *schema.Entity, names [
 // In a query of several types they follow all others, or they would move the columns of later types.
 var appendedColumns = []string{
 	"connector.hostname", "router.link.waitReason", "router.address.waitReason", "router.config.address.withoutReceiver",
+	"problem.address", "problem.connectionId",
+	"refusal.kind", "refusal.user", "refusal.host", "refusal.container", "refusal.vhost", "refusal.address",
+	"refusal.rule", "refusal.reason", "refusal.count", "refusal.since", "refusal.last", "refusal.others",
 }
 
 // allColumns returns the columns of several types, each name once.

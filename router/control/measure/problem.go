@@ -47,6 +47,7 @@ const (
 	UnmatchedTopic     ProblemKind = "unmatched-topic"
 
 	OutdatedConfiguration ProblemKind = "outdated-configuration"
+	PersistentRefusal     ProblemKind = "persistent-refusal"
 )
 
 // ProblemKinds are all kinds, worst first.
@@ -54,7 +55,7 @@ var ProblemKinds = []ProblemKind{
 	LostRouter, UnreachableSite, NoUplink, ShortMemory, ClosedForMemory, FlappingConnection, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit,
 	StuckReceiver, SlowSubscriber, WaitingStream, NoReceivers, UnmatchedTopic, FullAddress,
 	RedeliveryQuota, UnsettledLimit, SlowFilters, SubscriptionLoss, FailedReload, OutdatedConfiguration, AddressDrift, CertificateEnds, Crashed,
-	WrongDistribution, NoTopicSupport, RefusedTopic, WrongSpelling, FilterMistake, RefusedLogin,
+	WrongDistribution, NoTopicSupport, RefusedTopic, WrongSpelling, FilterMistake, PersistentRefusal, RefusedLogin,
 }
 
 // A Problem is something that is wrong now and that somebody has to look at.
@@ -81,6 +82,9 @@ type Problem struct {
 	// problem of each cause, and none whose cause another problem Explains.
 	Cause    string
 	Explains []string
+	// Address and Connection are those that it is about, if any.
+	Address    string
+	Connection uint64
 }
 
 // Rank is lower for worse kinds.

@@ -13,6 +13,7 @@ type Snapshot struct {
 	Services                      int // addresses that only services of the router use
 	ConnectionsTotal              uint64
 	AttachesTotal, RefusalsTotal  uint64
+	RefusalsByKind                map[string]uint64
 	LogLinesDropped               uint64
 	InternalErrors                uint64 // that were contained
 	LastCrash                     *Crash // nil if none is known

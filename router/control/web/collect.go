@@ -141,6 +141,9 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 	c.problems(s.Problems)
 	c.count(descAttaches, s.AttachesTotal)
 	c.count(descRefusals, s.RefusalsTotal)
+	for kind, n := range s.RefusalsByKind {
+		c.count(descRefused, n, kind)
+	}
 	c.gauge(descStage, float64(s.SessionBytes), "session")
 	c.gauge(descStage, float64(s.ContentBytes), "content")
 	c.gauge(descStage, float64(s.OutgoingBytes), "outgoing")

@@ -15,6 +15,7 @@ var (
 	descAddresses   = gauge("addresses", "Addresses in use.")
 	descAttaches    = gauge("attaches_total", "Link attaches requested, including refused ones.")
 	descRefusals    = gauge("attaches_refused_total", "Link attaches refused.")
+	descRefused     = gauge("refusals_total", "Refusals by kind: connection, login, link, message or site.", "kind")
 	descStage       = gauge("stage_bytes", "Buffered message bytes: session (not yet routed), content (at an address) or outgoing (awaiting a socket).", "stage")
 	descChunks      = gauge("buffer_bytes", "Memory used by message buffers.")
 	descHeld        = gauge("links_held", "Incoming links paused by backpressure.")

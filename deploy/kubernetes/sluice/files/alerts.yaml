@@ -285,6 +285,17 @@ groups:
             A client has a wrong password, or somebody is guessing passwords.
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceLoginsRefused'
 
+      - alert: SluiceRefusalsPersist
+        expr: sluice_problem{kind="persistent-refusal"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} keeps refusing peers ({{ $labels.name }})"
+          description: >-
+            Connections, links, messages or sites are refused again and again. "sluice stat refusals" shows whose, and why.
+          runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceRefusalsPersist'
+
       - alert: SluiceLinksRefused
         expr: rate(sluice_attaches_refused_total[5m]) > 1
         for: 10m

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"sluice/router/address"
@@ -45,6 +46,24 @@ func wrongDistributions(s *Snapshot) (list []finding) {
 	return list
 }
 
+// literalGrace lets a sender show that the * or # in a name is meant literally.
+func literalGrace(*Snapshot) time.Duration { return 15 * time.Second }
+
+// wildcardsWithoutTopics finds the patterns that get nothing in a mesh without topic sections. A standalone router
+// sees their senders too, and gives its advice there.
+func wildcardsWithoutTopics(s *Snapshot) []finding {
+	if s.HasTopics || !s.meshed() || len(s.PendingChanges) > 0 {
+		return nil
+	}
+	test := func(l *Suspect) (key string, certain bool) {
+		if misspelled, _ := s.misspelled(l); l.Mismatch.Wildcard && !misspelled {
+			key = l.Key
+		}
+		return key, false
+	}
+	return s.mistakes(test, s.mismatch)
+}
+
 // problem names no router: all that know the address report it, and one command completes it at all.
 func (c PendingChange) problem() measure.Problem {
 	return measure.Problem{
@@ -57,7 +76,7 @@ func (c PendingChange) problem() measure.Problem {
 
 func (s *Snapshot) mismatch(l *Suspect) measure.Problem {
 	m, remedy := l.Mismatch, "Give"
-	if m.Wildcard {
+	if m.Wildcard && s.HasTopics {
 		remedy = "Use a pattern within one topic section. Or give"
 	}
 	return measure.Problem{

@@ -145,7 +145,7 @@ func brokerLimits(s *Snapshot) (list []finding) {
 	for _, l := range s.BrokerLimits {
 		id := fmt.Sprint(l.Connection)
 		list = append(list, found(measure.Problem{
-			Type: "connection", Entity: id, Name: Short(l.Broker), Key: "C" + id,
+			Type: "connection", Connection: l.Connection, Name: Short(l.Broker), Key: "C" + id,
 			Peers: []string{l.Broker}, Since: l.Since,
 			Text:   fmt.Sprintf("router %s could not attach %s to %s", s.ID, Count(l.Links, "link"), l.Reason),
 			Advice: "Raise the limit. See the connections to the broker", Command: s.here("sluice stat connections"),

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"sluice/router/control/config"
+	"sluice/router/control/internal/refusals"
 	"sluice/router/control/measure"
 )
 
@@ -133,6 +134,9 @@ func TestRules(t *testing.T) {
 	interrupted := func(n int) map[string]Interruptions {
 		return map[string]Interruptions{"B": {Times: slices.Repeat([]time.Time{start}, n)}}
 	}
+	logins := func(rule string, n uint64) []refusals.Row {
+		return []refusals.Row{{Refusal: measure.Refusal{AtLogin: true, Rule: rule, Count: n}, Unresolved: n}}
+	}
 	slow := []SlowSubscriber{{Key: "M0q", Peer: client, Since: start, Rate: 2, Behind: 40}}
 	routed := Link{Peer: client, In: true, Key: "M0q", Routed: true, RoutedTo: broker, WaitsFor: ForCredit, Since: start}
 	for name, c := range map[string]struct {
@@ -158,8 +162,8 @@ func TestRules(t *testing.T) {
 		"isolated":           {Snapshot{Sites: []Site{{ID: "B"}, {ID: "C"}}}, "2 are missing, including B, C"},
 		"flapping":           {Snapshot{Interruptions: interrupted(3)}, "stalled 3 times"},
 		"interrupted":        {Snapshot{Interruptions: interrupted(2)}, ""},
-		"refused login":      {Snapshot{RefusedLogins: []Refusal{{Times: 1}}}, "refused 1 login of a client"},
-		"broken handshake":   {Snapshot{RefusedLogins: []Refusal{{Times: 2, Unanswered: 2}}}, ""},
+		"refused login":      {Snapshot{Refusals: logins(refusals.Authentication, 1)}, "refused 1 login of a client"},
+		"broken handshake":   {Snapshot{Refusals: logins(refusals.Mechanisms, 2)}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var tracker Tracker

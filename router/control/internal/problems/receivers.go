@@ -31,7 +31,8 @@ func (s *Snapshot) stuckReceiver(oldest *Link, all []*Link) measure.Problem {
 	peer := oldest.Peer
 	id := cmp.Or(peer.Container, peer.Host)
 	p := measure.Problem{
-		Type: "connection", Entity: fmt.Sprint(peer.ID), Name: AddressText(oldest.Key), Peers: []string{id},
+		Type: "connection", Connection: peer.ID, Name: AddressText(oldest.Key), Address: AddressText(oldest.Key),
+		Peers:  []string{id},
 		Advice: "Close its connection", Command: s.here(fmt.Sprint("sluice manage close ", peer.ID)),
 	}
 	total := Stuck{WaitsFor: oldest.Stuck.WaitsFor}
@@ -105,7 +106,8 @@ func (s *Snapshot) slowSubscriber(all []*SlowSubscriber) measure.Problem {
 	first := all[0]
 	name := AddressText(first.Key)
 	p := measure.Problem{
-		Type: "connection", Entity: fmt.Sprint(first.Peer.ID), Name: name, Explains: []string{backlogCause(name)},
+		Type: "connection", Connection: first.Peer.ID, Name: name, Address: name,
+		Explains: []string{backlogCause(name)},
 		Advice: "Speed it up, or set multicastPatienceSeconds on the address so that it is skipped. " +
 			"To close its connection",
 		Command: s.here(fmt.Sprint("sluice manage close ", first.Peer.ID)),

@@ -1,9 +1,7 @@
 package problems
 
 import (
-	"cmp"
 	"fmt"
-	"strconv"
 	"time"
 
 	"sluice/router/control/measure"
@@ -15,9 +13,6 @@ const (
 	crashListed = day
 	// certificateSoon is how long before its end a certificate is a problem.
 	certificateSoon = 30 * day
-	// minUnanswered is how often a host must leave before choosing a login mechanism to be a problem. A broken
-	// connection looks the same.
-	minUnanswered = 3
 )
 
 // aboutRouter returns a finding whose subject is this router.
@@ -65,39 +60,6 @@ func shortMemory(s *Snapshot) []finding {
 			s.ID, Count(s.Memory.Throttled, "connection"), s.Memory.Heaviest),
 		Advice: "See which clients use the most, and which receivers they wait for", Command: "sluice stat memory",
 	})
-}
-
-func closedForMemory(s *Snapshot) (list []finding) {
-	for _, r := range s.ClosedForMemory {
-		who, peers := strconv.Quote(r.User), []string{r.User, r.Host}
-		if r.User == ManyUsers {
-			who, peers = "other clients", peers[1:]
-		}
-		list = append(list, found(measure.Problem{
-			Type: "router", Entity: s.ID, Name: peers[0], Key: r.User + "@" + r.Host, Peers: peers, Since: r.Since,
-			Text: fmt.Sprintf("router %s ran out of memory and closed %s of %s from %s, the last one because %s",
-				s.ID, Count(r.Times, "connection"), who, r.Host, r.Why),
-			Advice: "Fix that client, or raise memoryLimit; this clears ten minutes after the last one. " +
-				"See who uses the memory now",
-			Command: s.here("sluice stat memory"),
-		}))
-	}
-	return list
-}
-
-func refusedLogins(s *Snapshot) (list []finding) {
-	for _, r := range s.RefusedLogins {
-		if r.OnlyUnanswered() && r.Times < minUnanswered {
-			continue
-		}
-		list = append(list, found(measure.Problem{
-			Type: "listener", Name: r.User, Key: r.User + "@" + r.Host, Peers: []string{r.Host}, Since: r.Since,
-			Text: fmt.Sprintf("router %s has refused %s of %s from %s: %s",
-				s.ID, Count(r.Times, "login"), cmp.Or(r.User, "a client"), r.Host, r.Why),
-			Advice: "See the attempts", Command: s.here("sluice stat log SERVER"),
-		}))
-	}
-	return list
 }
 
 func certificates(s *Snapshot) (list []finding) {

@@ -16,6 +16,7 @@ type rule struct {
 	// others follows the number of problems beyond maxListed; the router's ID replaces %s. The command seeAll shows
 	// them. Without others, all are listed.
 	others, seeAll string
+	offline        bool // seeAll reads files, so it cannot be directed at a router
 	oldestFirst    bool // the oldest are listed, rather than the first that find returns
 }
 
@@ -29,9 +30,21 @@ var rules = []rule{
 	{kind: measure.Crashed, find: crash, heading: "Router %s crashed"},
 	{kind: measure.FailedReload, find: failedReload, heading: "Reload of router %s failed"},
 	{kind: measure.ShortMemory, find: shortMemory, heading: "Router %s is short of memory"},
-	{kind: measure.ClosedForMemory, find: closedForMemory, heading: "Client closed for lack of memory"},
-	{kind: measure.RefusedLogin, find: refusedLogins, heading: "Login refused"},
 	{kind: measure.CertificateEnds, find: certificates, heading: "Certificate of sslProfile %q needs attention"},
+
+	// refusals.go
+	{
+		kind: measure.ClosedForMemory, find: closedForMemory, heading: "Client closed for lack of memory",
+		others: "other clients were closed for lack of memory at router %s", seeAll: seeRefusals,
+	},
+	{
+		kind: measure.RefusedLogin, find: refusedLogins, heading: "Login refused",
+		others: "other users and hosts cannot log in at router %s", seeAll: seeRefusals,
+	},
+	{
+		kind: measure.PersistentRefusal, find: persistentRefusals, heading: "Refusals persist",
+		others: "other rules keep refusing peers at router %s", seeAll: seeRefusals,
+	},
 
 	// neighbours.go
 	{kind: measure.LostRouter, find: lostRouters, heading: "Router %s is lost"},
@@ -48,7 +61,7 @@ var rules = []rule{
 	{kind: measure.CertificateEnds, find: unsavedCRL, heading: "Site %s cannot store revocations"},
 	{
 		kind: measure.CertificateEnds, find: overdueClients, heading: "Client %s has not renewed its certificate",
-		others: "other clients have not renewed their certificates at site %s", seeAll: seeMesh,
+		others: "other clients have not renewed their certificates at site %s", seeAll: seeMesh, offline: true,
 	},
 	{
 		kind: measure.UnreachableSite, find: unreachableSites, heading: "Site %s is unreachable",
@@ -131,6 +144,11 @@ var rules = []rule{
 	},
 
 	// distribution.go
+	{
+		kind: measure.WrongDistribution, grace: literalGrace, find: wildcardsWithoutTopics,
+		heading: "Wildcard %q needs a topic",
+		others:  "other wildcards at router %s need a topic", seeAll: seeAddresses,
+	},
 	{
 		kind: measure.WrongDistribution, find: wrongDistributions, heading: "Wrong distribution for %q",
 		others: "other addresses at router %s have a pending change, " +

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 
-	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/router/internal/base/quota"
 )
@@ -70,15 +69,14 @@ func (s *Snapshot) noReceiver(a *BlockedAddress, wildcards []unmatchedWildcard) 
 	p.Cause = noReceiversCause(p.Name)
 	p.Text = fmt.Sprintf("nobody receives from %q, and %s at router %s", name, senders, s.ID)
 	p.Advice, p.Command = "Start a receiver, or compare the spelling with other addresses", seeAddresses
-	meshed := s.Mode == config.Interior || s.Mode == config.EdgeMode
-	if meshed {
+	if s.meshed() {
 		p.Command += " --all"
 	}
 	unknown := fmt.Sprintf("router %s knows no receiver of %q, and %s", s.ID, name, senders)
 	switch advice := s.spellingAdvice(p.Name, wildcards); {
 	case advice != "":
 		p.Advice = advice + ". See the addresses"
-	case meshed && len(a.Key) > quota.MaxKey:
+	case s.meshed() && len(a.Key) > quota.MaxKey:
 		p.Text = unknown + "; the address is too long to be announced between routers"
 		p.Advice = fmt.Sprintf("Use an address of at most %d bytes, or attach a receiver to this router. "+
 			"See the addresses", quota.MaxKey-len("M0"))
@@ -175,7 +173,8 @@ func fullSessions(s *Snapshot) (list []finding) {
 			limit, remedy = "all that its memory quota allows", "Raise memoryLimit, give"
 		}
 		list = append(list, found(measure.Problem{
-			Type: "connection", Entity: fmt.Sprint(peer.ID), Name: name, Key: peer.key(),
+			Type: "connection", Connection: peer.ID, Name: name, Address: name,
+			Key:   peer.key(),
 			Peers: []string{peer.Name}, Since: l.Since,
 			Text: fmt.Sprintf("%s cannot send to %q, because messages for a slow receiver have filled the session "+
 				"that its links share, and an overflow of %d MiB, which is %s",
@@ -201,7 +200,8 @@ func unsettledLimits(s *Snapshot) (list []finding) {
 		list = append(list, finding{key: fmt.Sprint("L", l.ID), describe: func() measure.Problem {
 			name := AddressText(l.Key)
 			return measure.Problem{
-				Type: "connection", Entity: fmt.Sprint(l.Peer.ID), Name: name, Peers: []string{l.Peer.Name},
+				Type: "connection", Connection: l.Peer.ID, Name: name, Address: name,
+				Peers: []string{l.Peer.Name},
 				Text: fmt.Sprintf("%s gets no credit for %q at router %s, because receivers have not settled "+
 					"%d of its messages, which is the limit of a link",
 					Short(l.Peer.Name), Short(name), s.ID, l.UnsettledLimit),

@@ -11,9 +11,6 @@ import (
 	"sluice/router/control/measure"
 )
 
-// seeMesh reads a site's directory, so it cannot be directed at a router.
-const seeMesh = "sluice mesh list"
-
 // siteGrace is how long a site may take to appear after this router has started, or has learnt of it.
 const siteGrace = 20 * time.Second
 
@@ -30,22 +27,29 @@ func (s *Snapshot) overdue(site Site) bool {
 }
 
 func unreachableSites(s *Snapshot) (list []finding) {
-	reachesAny := false
+	inContact := false
 	for _, site := range s.Sites {
-		reachesAny = reachesAny || site.Reachable
+		inContact = inContact || site.Reachable
 		if site.Reachable || !s.overdue(site) {
 			continue
 		}
-		list = append(list, found(measure.Problem{
+		p := measure.Problem{
 			Critical: true, Type: "router.node", Entity: "router.node/" + site.ID, Name: site.ID,
 			Since: site.Since, Cause: routerCause(site.ID),
 			Text: fmt.Sprintf("site %s has joined the mesh, but router %s has no route to it", site.ID, s.ID),
 			Advice: "Start its router, or retire it with sluice mesh revoke " + measure.Argument(site.ID) +
 				". If it runs, see on its machine why it cannot connect",
 			Command: seeConnectors,
-		}))
+		}
+		if r := s.refusalOfSite(site.ID); r != nil {
+			inContact = true
+			p.Text = fmt.Sprintf("site %s has joined the mesh, but router %s refuses it%s", site.ID, s.ID, refusalCause(r))
+			p.Advice, p.Command = "Correct the site or the rule. See the refusals", s.here(seeRefusals)
+			p.Cause, p.Explains = refusedCause(site.ID), []string{routerCause(site.ID)}
+		}
+		list = append(list, found(p))
 	}
-	if !reachesAny && len(list) > 1 {
+	if !inContact && len(list) > 1 {
 		return s.isolated(list)
 	}
 	return list

@@ -6,6 +6,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/enroll"
 	"sluice/router/control/internal/omitted"
+	"sluice/router/control/internal/refusals"
 	"sluice/router/control/management"
 	"sluice/router/control/measure"
 	"sluice/router/internal/base/quota"
@@ -22,15 +23,14 @@ type Snapshot struct {
 	Directory  Directory
 
 	// The router itself.
-	Crash           *measure.Crash // nil if there was none, or its report has been deleted
-	FailedReload    *FailedReload
-	Memory          Memory
-	ClosedForMemory []Refusal
-	RefusedLogins   []Refusal
-	Certificates    []measure.Certificate
-	Listeners       []ListenerFailure
-	OverdueClients  []enroll.Site // only at the CA's site
-	UnsavedCRL      bool
+	Crash          *measure.Crash // nil if there was none, or its report has been deleted
+	FailedReload   *FailedReload
+	Memory         Memory
+	Refusals       []refusals.Row // the most frequent first
+	Certificates   []measure.Certificate
+	Listeners      []ListenerFailure
+	OverdueClients []enroll.Site // only at the CA's site
+	UnsavedCRL     bool
 
 	// Other routers, and brokers.
 	Revoked       bool // this site, by the mesh's CA
@@ -65,6 +65,8 @@ type Snapshot struct {
 	UnmatchedTopics []UnmatchedTopic
 	PendingChanges  []PendingChange
 }
+
+func (s *Snapshot) meshed() bool { return s.Mode == config.Interior || s.Mode == config.EdgeMode }
 
 // A Directory answers for arbitrary address names, which no snapshot can list.
 type Directory interface {
@@ -205,22 +207,6 @@ type Memory struct {
 	Peers     []string // that use the most
 	Heaviest  string   // describes the first of them
 }
-
-// A Refusal counts the refused logins or closed connections of one user at one host.
-type Refusal struct {
-	User, Host  string
-	Why         string // the last time
-	Times       int
-	Denied      int // of those, by the policy after authentication
-	Unanswered  int // of those, the client left before it chose a login mechanism
-	Since, Last time.Time
-}
-
-// OnlyUnanswered reports whether the client has never tried to log in.
-func (r *Refusal) OnlyUnanswered() bool { return r.Unanswered == r.Times }
-
-// ManyUsers is the Refusal.User for those of a host that are not told apart.
-const ManyUsers = "other users"
 
 // A FailedReload lasts until a reload succeeds.
 type FailedReload struct {

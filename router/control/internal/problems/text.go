@@ -31,7 +31,9 @@ const (
 	seeAutoLinks     = "sluice stat auto-links"
 	seeConnectors    = "sluice stat connectors"
 	seeLinks         = "sluice stat links"
+	seeMesh          = "sluice mesh list"
 	seeMeshProblems  = "sluice stat problems --all"
+	seeRefusals      = "sluice stat refusals"
 	seeSections      = "sluice stat config-addresses"
 	seeStuckLinks    = "sluice stat links --stuck"
 	seeSubscriptions = "sluice stat subscriptions"
@@ -39,9 +41,6 @@ const (
 
 // here makes a command ask this router, whichever it connects to.
 func (s *Snapshot) here(command string) string {
-	if command == seeMesh {
-		return command
-	}
 	switch s.Mode {
 	case config.Interior:
 		return command + " --router " + measure.Argument(s.ID)
@@ -110,6 +109,7 @@ func causeOf(what, name string) string {
 // Causes that several rules share.
 func routerCause(id string) string        { return causeOf("router", id) }
 func uplinkCause(id string) string        { return causeOf("uplink", id) }
+func refusedCause(id string) string       { return causeOf("refused", id) }
 func backlogCause(name string) string     { return causeOf("backlog", name) }
 func noReceiversCause(name string) string { return causeOf("no-receivers", name) }
 

@@ -111,8 +111,9 @@ func (s *Snapshot) slowFiltersOf(backlogs []*FilterBacklog) measure.Problem {
 		text += fmt.Sprintf("; they are the costliest among %d connections", b.Others+1)
 	}
 	return measure.Problem{
-		Type: "connection", Entity: fmt.Sprint(b.Owner.ID), Name: name, Peers: []string{b.Owner.Name},
-		Text: text, Advice: advice + ". See the filters", Command: command,
+		Type: "connection", Connection: b.Owner.ID, Name: name, Address: name,
+		Peers: []string{b.Owner.Name},
+		Text:  text, Advice: advice + ". See the filters", Command: command,
 	}
 }
 

@@ -140,6 +140,12 @@ func (r *rule) problem(f finding) measure.Problem {
 	if len(p.Key) > MaxName {
 		p.Key = fmt.Sprintf("%s%x", Short(p.Key), sha256.Sum256([]byte(p.Key)))
 	}
+	switch p.Type {
+	case "router.address", "router.link", "router.config.autoLink":
+		p.Address = p.Name
+	case "connection":
+		p.Entity = fmt.Sprint(p.Connection)
+	}
 	p.Peers = slices.Clone(p.Peers)
 	for i := range p.Peers {
 		p.Peers[i] = Short(p.Peers[i])
@@ -153,10 +159,14 @@ func (r *rule) problem(f finding) measure.Problem {
 
 // summary is the problem that stands for those that are not listed.
 func (r *rule) summary(s *Snapshot, rest []finding) measure.Problem {
+	command := r.seeAll
+	if !r.offline {
+		command = s.here(command)
+	}
 	return measure.Problem{
 		Kind: r.kind, Others: len(rest), Type: "router", Entity: s.ID, Key: "others", Since: rest[0].since,
 		Heading: fmt.Sprintf("%d more of kind %s", len(rest), r.kind),
 		Text:    fmt.Sprintf("%d %s", len(rest), strings.Replace(r.others, "%s", s.ID, 1)),
-		Advice:  "See all", Command: s.here(r.seeAll),
+		Advice:  "See all", Command: command,
 	}
 }

@@ -67,8 +67,11 @@ type connection struct {
 	guest       *policy.Guest
 	looks       bool // it only asks management; guarded by the connection's lock
 
-	denied    bool // refused after authentication, for its ID or role
 	onReserve bool // it is a client with a reserved file descriptor
+
+	// Guarded by the connection's lock.
+	linkDenied  bool // the policy is refusing a link, which recordRefusal hears of next
+	endRecorded bool // the refusal that ends the connection is in the record already
 }
 
 // onlooker is the container of "sluice stat". While such a connection only asks management, it is not worth a line: whoever
@@ -91,6 +94,7 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 		_ = peer.Conn.Close()
 		log := s.log.Sample(s.logs.Throttle(logging.Router, "the router refused a connection (policy)"))
 		log.Warn().Str("peer", peer.Conn.RemoteAddr().String()).Msg("the router refused a connection: maxConnections of the policy is reached")
+		l.recordSocket(peer.Conn.RemoteAddr().String(), "maxConnections", "maxConnections of the policy is reached")
 		done()
 		return
 	}
@@ -132,6 +136,7 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 		_ = peer.Conn.Close()
 		log := s.log.Sample(s.logs.Throttle(logging.Router, "Client connection unencrypted"))
 		log.Warn().Str("peer", c.Host).Str("listener", l.cfg.Address()).Msg("Client connection unencrypted - forbidden")
+		l.recordSocket(c.Host, "requireEncryption", "the client did not use TLS, which this listener requires")
 		return
 	}
 	conclude := s.begin(ctx, c, &l.cfg.Limits, cfg, peer, driver.Options{HandshakeTimeout: l.cfg.HandshakeTimeout}, nil)
@@ -142,13 +147,14 @@ func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Pee
 	served = true
 }
 
-// logNoRoom logs a client that is refused for lack of memory or file descriptors.
+// logNoRoom logs and records a client that is refused for lack of memory or file descriptors.
 func (s *Server) logNoRoom(c *connection) {
-	text := "the router refused a connection: the memory limit is reached"
+	rule, reason := "memoryLimit", "the memory limit is reached"
 	if c.onReserve {
-		text = "the router refused a connection: it has too many open files; " +
-			"raise LimitNOFILE in the systemd unit, or ulimit -n"
+		rule, reason = "open files", "it has too many open files; raise LimitNOFILE in the systemd unit, or ulimit -n"
 	}
+	c.acceptedBy.recordSocket(c.Host, rule, reason)
+	text := "the router refused a connection: " + reason
 	log := s.log.Sample(s.logs.Throttle(logging.Router, text))
 	log.Warn().Str("peer", c.Host).Int("connections", len(s.state.All())).Msg(text)
 }
@@ -310,6 +316,7 @@ func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits
 	cfg.Properties = s.openProperties(c)
 	c.Traced, c.LogMessages = limits.Trace, limits.LogMessages
 	cfg.Trace = s.state.Tracer(&c.Connection)
+	cfg.OnRefusal = func(r transport.Refusal) { s.recordRefusal(c, r) }
 	var cause *transport.CloseCause
 	c.Handler = admission.NewConnection(s.shared, to, c.Log, func(h *admission.Connection, conn *transport.Conn, open *frames.Open) *amqp.Error {
 		if s.outdated(c) {
@@ -317,6 +324,7 @@ func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits
 		}
 		if c.onReserve && !administers(open.ContainerID) {
 			s.logNoRoom(c)
+			c.endRecorded = true
 			return errNoDescriptors
 		}
 		if refusal := c.checkUser(); refusal != nil {
@@ -404,6 +412,7 @@ func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits
 			s.state.Closed(&c.Connection, cause)
 		}
 		s.dropClientRoutes(func(r clientRoute) bool { return r.Client == c.ID })
+		s.recordEnd(c, cause, err)
 		return s.logEnd(c, cause, err)
 	}
 }

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"errors"
 	"io"
 	"time"
@@ -30,7 +29,6 @@ func (s *Server) logEnd(c *connection, cause *transport.CloseCause, err error) e
 	case errors.Is(err, io.EOF) && !c.Opened && c.login.Reason != "": // the client knows already
 		log := c.Log.Sample(s.logs.Throttle(logging.Server, "authentication failed"))
 		c.account(log.Warn()).Str("tried", c.login.Tried()).Str("because", c.login.Reason).Msg("Connection Closed: authentication failed")
-		s.state.Refused(c.login.Tried(), c.Host, c.login.Reason)
 		return err
 	case errors.Is(err, io.EOF) && c.WebSocket && c.Driver.Conn().Unanswered() != "":
 		c.account(c.Log.Debug()).Msg("Connection Closed: a web page asked for the login mechanisms, and did not log in")
@@ -38,7 +36,6 @@ func (s *Server) logEnd(c *connection, cause *transport.CloseCause, err error) e
 	case errors.Is(err, io.EOF) && c.In && c.Driver.Conn().Unanswered() != "":
 		log := c.Log.Sample(s.logs.Throttle(logging.Server, "authentication failed"))
 		c.account(log.Warn()).Msg("Connection Closed: " + c.Driver.Conn().Unanswered())
-		s.state.Unanswered(c.Host, c.Driver.Conn().Unanswered())
 		return err
 	case c.In && stranger(c.Driver.Conn(), cause) != "":
 		log := c.Log.Sample(s.logs.Throttle(logging.Server, "Connection Closed (not AMQP 1.0)"))
@@ -52,17 +49,8 @@ func (s *Server) logEnd(c *connection, cause *transport.CloseCause, err error) e
 		switch {
 		case cause.Err.Condition == amqp.CondUnauthorizedAccess:
 			kind = "authentication failed"
-			switch {
-			case !c.In || c.Opened || cause.Remote:
-			case c.denied:
-				s.state.Denied(c.Handler.User, c.Host, cause.Err.Description)
-			default:
-				s.state.Refused(cmp.Or(c.login.Tried(), c.Handler.User), c.Host, cmp.Or(c.login.Reason, cause.Err.Description))
-			}
 		case cause.Err.Condition == amqp.CondInternalError && !c.Opened: // as transport ends a login that could not be checked
 			kind = loginPutOff
-		case cause.Err.Condition == amqp.CondNotAllowed && c.In && c.Role.BetweenRouters() && !cause.Remote: // its id is taken
-			s.state.Refused("router "+c.Handler.Container, c.Host, cause.Err.Description)
 		}
 		log := c.Log
 		if c.Connector == nil || c.pooled { // which have pauses, and times when they are quiet

@@ -13,6 +13,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/router/address"
 	"sluice/router/control/auth"
+	"sluice/router/control/measure"
 	"sluice/router/control/policy"
 	"sluice/router/control/web"
 	"sluice/router/internal/assembly/login"
@@ -78,6 +79,12 @@ func (l *listener) auth() *web.Auth {
 				log.Warn().Str("peer", from).Str("listener", l.Name).Str("tried", login.ForLog(user)).
 					Msg("HTTP request refused: " + err.Error())
 			}
+			if !ok && err == nil {
+				l.server.state.RecordRefusal(measure.Refusal{
+					Kind: measure.LoginRefusal, User: login.ForLog(user), Host: from,
+					Rule: "HTTP authentication", Reason: "the user or the password is wrong",
+				})
+			}
 			return ok, err
 		}
 	}
@@ -128,6 +135,7 @@ func (l *listener) webSocket(ctx context.Context, w http.ResponseWriter, r *http
 		if errors.As(err, &origin) {
 			log := l.Log.Sample(l.Throttle("WebSocket refused"))
 			e = log.Warn()
+			l.recordSocket(r.RemoteAddr, "WebSocket", err.Error())
 		}
 		e.Str("peer", r.RemoteAddr).Str("listener", l.Name).
 			Str("subprotocols", r.Header.Get("Sec-WebSocket-Protocol")).Msg("WebSocket refused: " + err.Error())

@@ -81,6 +81,7 @@ func (s *Server) newListener(tx *store.Tx, step store.Step[config.Listener]) (_ 
 	l.Name, l.Log, l.Serve = cfg.Key(), s.logs.Logger(module), l.serve
 	l.Throttle = func(kind string) zerolog.Sampler { return s.logs.Throttle(module, kind) }
 	l.Faults = s.shared.Faults
+	l.OnRefusal = l.recordSocket
 	l.Tunnel = cfg.WebSocketTunnel
 	l.RequireTLS = cfg.RequireSSL && !cfg.HTTP // HTTP refuses with an explanation
 	l.ClientCert, l.Handshake = asksFor(cfg.ClientAuth()), cmp.Or(cfg.HandshakeTimeout, driver.DefaultHandshakeTimeout)

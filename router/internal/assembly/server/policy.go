@@ -33,16 +33,14 @@ var dialledEdgeSite = func() *access.Rights {
 // ask has policy decide about the open of a peer: whether it may connect, and what it may do.
 func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, conn *transport.Conn, open *frames.Open) *amqp.Error {
 	if refusal := s.checkSite(c, open); refusal != nil {
-		c.denied = true
-		return refusal
+		return s.deny(c, "mesh certificate", refusal.Description, refusal)
 	}
 	if c.login.NeedsToken() { // the policy decides when the token has come
 		h.SetRights(noRights)
 		return nil
 	}
 	if refusal := c.checkID(open.ContainerID, h.User); refusal != nil {
-		c.denied = true
-		return refusal
+		return s.deny(c, "peerIds", refusal.Description, refusal)
 	}
 	h.VerifiedID = c.verifiesID()
 	// A router relays the requests of others, even at a client listener: a remote manager could point a connector there.
@@ -73,10 +71,7 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 	if refusal != nil {
 		log := s.logs.Logger(logging.Policy).Sample(s.logs.Throttle(logging.Policy, "DENY AMQP Open"))
 		log.Info().Str("conn", c.name()).Str("peer", c.Host).Str("user", h.User).Msgf("DENY AMQP Open for user '%s', rhost '%s', vhost '%s': %s", h.User, c.from, caller.Vhost, reason)
-		if refusal.Condition != amqp.CondUnauthorizedAccess { // those are counted with the logins, at the end of the connection
-			s.state.Denied(h.User, c.Host, reason)
-		}
-		return refusal
+		return s.deny(c, "policy", reason, refusal)
 	}
 	terms := guest.Terms()
 	if c.tenants {
@@ -85,7 +80,11 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 			return refusal
 		}
 	}
-	c.guest, h.OnDenied = guest, guest.Refused
+	c.guest = guest
+	h.OnDenied = func(role amqp.Role) {
+		guest.Refused(role)
+		c.linkDenied = true
+	}
 	h.SetRights(terms.Rights)
 	if c.Opened { // the other limits were announced in the open
 		terms.Limits = policy.Limits{MaxMessageSize: terms.Limits.MaxMessageSize}

@@ -18,7 +18,7 @@ import (
 // prepareMember starts renewal, revocation and discovery for a profile with meshDir.
 func (s *Server) prepareMember(tx *store.Tx, e *store.Entity[config.SSLProfile], p *tlsprofile.Profile) (run func(context.Context), err error) {
 	m, err := enroll.NewMember(enroll.Dir(e.Value.MeshDir), enroll.MemberOptions{
-		Profile: p, OnCRL: s.closeRevoked, Router: s.Configurable,
+		Profile: p, OnCRL: s.closeRevoked, Router: s.Configurable, OnRefusal: s.recordEnrolment,
 		Log: s.logs.Logger(logging.Server), Throttle: s.logs.Throttle(logging.Server, "certificate request refused"),
 		Dialer:    func(site enroll.Site) listen.Dialer { return s.dialerTo(site, p) },
 		Discovers: func(without string) bool { return s.planConnectors(p.Name(), s.member(p), without).template != nil },

@@ -11,6 +11,7 @@ import (
 	"sluice/router/admission"
 	"sluice/router/control/cbs"
 	"sluice/router/control/logging"
+	"sluice/router/control/measure"
 	"sluice/router/control/oauth"
 	"sluice/router/internal/assembly/login"
 )
@@ -70,6 +71,9 @@ func (s *Server) putToken(ctx context.Context, c *connection, token string) cbs.
 	}
 	log := c.Log.Sample(s.logs.Throttle(logging.Server, "authentication failed"))
 	log.Warn().Str("user", c.Handler.UserName()).Str("because", err.Error()).Msg("a new token for the connection was refused")
+	s.state.RecordRefusal(measure.Refusal{
+		Kind: measure.LoginRefusal, User: c.Handler.UserName(), Host: c.Host, Rule: "oauthProvider", Reason: err.Error(),
+	})
 	if _, is := errors.AsType[*oauth.Refusal](err); is {
 		return cbs.Status{Code: cbs.Unauthorized, Text: err.Error()}
 	}

@@ -1,0 +1,172 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"sluice/router/control/internal/refusals"
+	"sluice/router/control/measure"
+)
+
+const (
+	// minUnanswered is how often a host must leave before choosing a login mechanism to be a problem. A broken
+	// connection looks the same.
+	minUnanswered = 3
+	// A rule's refusals persist if one peer was refused minRetries times over the short grace period, or if there are
+	// minRefusals in all.
+	minRetries  = 3
+	minRefusals = 10
+	// refusalsEnd is the pause after which a refusal no longer persists. Clients often back off for a minute.
+	refusalsEnd = 2 * time.Minute
+)
+
+// sumRefusals returns the latest row of a group, with the unresolved refusals of all.
+func sumRefusals(group []*refusals.Row) measure.Refusal {
+	sum := slices.MaxFunc(group, func(a, b *refusals.Row) int { return a.Last.Compare(b.Last) }).Refusal
+	sum.Count, sum.Since = 0, sum.Last
+	for _, r := range group {
+		sum.Count += r.Unresolved
+		if r.UnresolvedSince.Before(sum.Since) {
+			sum.Since = r.UnresolvedSince
+		}
+	}
+	return sum
+}
+
+// userAndHost also names those that a sum stands for.
+func userAndHost(r *measure.Refusal) (user, host string) {
+	if r.Others {
+		return cmp.Or(r.User, "other users"), cmp.Or(r.Host, "other hosts")
+	}
+	return r.User, r.Host
+}
+
+func closedForMemory(s *Snapshot) (list []finding) {
+	for _, r := range s.Refusals {
+		if r.Rule != refusals.Eviction || r.Kind != measure.ConnectionRefusal {
+			continue
+		}
+		name, host := userAndHost(&r.Refusal)
+		who, peers := strconv.Quote(name), []string{name, host}
+		if r.Others {
+			who, peers = "other clients", peers[1:]
+		}
+		list = append(list, found(measure.Problem{
+			Type: "router", Entity: s.ID, Name: peers[0], Key: name + "@" + host, Peers: peers, Since: r.Since,
+			Text: fmt.Sprintf("router %s ran out of memory and closed %s of %s from %s, the last one because %s",
+				s.ID, Count(r.Count, "connection"), who, host, r.Reason),
+			Advice: "Fix that client, or raise memoryLimit; this clears ten minutes after the last one. " +
+				"See who uses the memory now",
+			Command: s.here("sluice stat memory"),
+		}))
+	}
+	return list
+}
+
+// refusedLogins finds each user and host, from the first refusal on.
+func refusedLogins(s *Snapshot) (list []finding) {
+	groups := groupBy(s.Refusals, func(r *refusals.Row) (string, bool) {
+		user, host := userAndHost(&r.Refusal)
+		return user + "@" + host, r.AtLogin && r.Unresolved > 0
+	})
+	for _, group := range groups {
+		r := sumRefusals(group)
+		if len(group) == 1 && r.Rule == refusals.Mechanisms && r.Count < minUnanswered {
+			continue
+		}
+		user, host := userAndHost(&r)
+		list = append(list, found(measure.Problem{
+			Type: "listener", Name: user, Key: user + "@" + host, Peers: []string{host}, Since: r.Since,
+			Text: fmt.Sprintf("router %s has refused %s of %s from %s: %s",
+				s.ID, Count(r.Count, "login"), cmp.Or(user, "a client"), host, r.Reason),
+			Advice: "See the attempts", Command: s.here("sluice stat log SERVER"),
+		}))
+	}
+	return list
+}
+
+func (s *Snapshot) stillRefused(r *refusals.Row) bool {
+	return r.Unresolved > 0 && s.Now.Sub(r.Last) < refusalsEnd
+}
+
+// persistentRefusals finds each rule that keeps refusing something, except for the two kinds of problem above.
+func persistentRefusals(s *Snapshot) (list []finding) {
+	key := func(r *refusals.Row) (string, bool) {
+		return r.Kind + "/" + r.Vhost + "/" + r.Rule, !r.AtLogin && r.Rule != refusals.Eviction && s.stillRefused(r)
+	}
+	retried := func(r *refusals.Row) bool { return r.Count >= minRetries && r.Last.Sub(r.Since) >= shortGrace(s) }
+	for _, group := range groupBy(s.Refusals, key) {
+		sum := sumRefusals(group)
+		if sum.Count < minRefusals && !slices.ContainsFunc(group, retried) {
+			continue
+		}
+		id, _ := key(group[0])
+		describe := func() measure.Problem { return s.persistentRefusal(group, sum.Count) }
+		list = append(list, finding{key: id, since: sum.Since, describe: describe})
+	}
+	return list
+}
+
+// persistentRefusal describes the refusals of one rule, with the most frequent one as the example.
+func (s *Snapshot) persistentRefusal(group []*refusals.Row, count uint64) measure.Problem {
+	r := group[max(0, slices.IndexFunc(group, func(r *refusals.Row) bool { return !r.Others }))]
+	thing := r.Kind
+	if r.Kind == measure.SiteRefusal {
+		thing = "request"
+	}
+	var peers []string
+	for _, row := range group {
+		if who := refusedPeer(row); !slices.Contains(peers, who) {
+			peers = append(peers, who)
+		}
+	}
+	named := peers[:min(len(peers), maxPeers)]
+	text := fmt.Sprintf("router %s has refused %s of %s", s.ID, Count(count, thing), strings.Join(named, ", "))
+	if len(peers) > len(named) {
+		text += fmt.Sprintf(" and %d more", len(peers)-len(named))
+	}
+	switch {
+	case r.Address == "":
+	case slices.ContainsFunc(group, func(other *refusals.Row) bool { return other.Address != r.Address }):
+		text += fmt.Sprintf(" for addresses such as %q", Short(r.Address))
+	default:
+		text += fmt.Sprintf(" for %q", Short(r.Address))
+	}
+	p := measure.Problem{
+		Type: "refusal", Name: r.Rule, Peers: named, Address: r.Address,
+		Heading: strings.ToUpper(r.Kind[:1]) + r.Kind[1:] + "s keep being refused",
+		Text:    text + refusalCause(r),
+		Advice:  "Correct the peer or the rule; this clears two minutes after the last refusal. See who is refused",
+		Command: s.here(seeRefusals),
+	}
+	if r.Kind == measure.SiteRefusal && r.Container != "" && len(peers) == 1 {
+		p.Cause = refusedCause(r.Container)
+	}
+	return p
+}
+
+func refusedPeer(r *refusals.Row) string {
+	user, host := userAndHost(&r.Refusal)
+	if r.Kind == measure.SiteRefusal && r.Container != "" {
+		user = "router " + r.Container
+	}
+	return Short(cmp.Or(user, "a peer")) + " from " + host
+}
+
+func refusalCause(r *refusals.Row) string {
+	return fmt.Sprintf(": %s (%s)", cmp.Or(errorText(r.Reason), "no reason was given"), Short(r.Rule))
+}
+
+// refusalOfSite returns nil unless this router turns the site away.
+func (s *Snapshot) refusalOfSite(id string) *refusals.Row {
+	for i := range s.Refusals {
+		if r := &s.Refusals[i]; r.Kind == measure.SiteRefusal && r.Container == id && s.stillRefused(r) {
+			return r
+		}
+	}
+	return nil
+}

@@ -1,0 +1,30 @@
+package measure
+
+import "time"
+
+// The values of Refusal.Kind.
+const (
+	ConnectionRefusal = "connection"
+	LoginRefusal      = "login"
+	LinkRefusal       = "link"
+	MessageRefusal    = "message"
+	SiteRefusal       = "site" // the connection or enrolment of another router
+)
+
+// A Refusal counts how often one rule has refused the same thing to one peer.
+type Refusal struct {
+	Kind    string
+	User    string // empty if it is not known
+	Host    string
+	Vhost   string // of a tenant
+	Address string // of a link or message
+	Rule    string // a setting, a group of the policy or an error condition
+	// AtLogin says that the peer was not admitted because of who it is. That is a problem of the kind RefusedLogin.
+	AtLogin bool
+	// Others says that this is the sum of refusals that are no longer told apart by the fields that are empty.
+	Others bool
+
+	Container, Reason string // the last time
+	Count             uint64
+	Since, Last       time.Time
+}

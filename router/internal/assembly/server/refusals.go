@@ -1,0 +1,171 @@
+package server
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/transport"
+	"sluice/links"
+	"sluice/router/control/measure"
+	"sluice/router/internal/addressing/reserved"
+	"sluice/router/qd"
+	"sluice/router/relay"
+)
+
+// Refusals reach the record in three ways: recordSocket before AMQP begins, recordRefusal while a connection is open,
+// and recordEnd when it has ended.
+
+// recordSocket records a connection of which only the host is known.
+func (l *listener) recordSocket(host, rule, reason string) {
+	kind := measure.ConnectionRefusal
+	if l.cfg.Role.BetweenRouters() {
+		kind = measure.SiteRefusal
+	}
+	l.server.state.RecordRefusal(measure.Refusal{Kind: kind, Host: host, Rule: rule, Reason: reason})
+}
+
+// recordEnrolment is enroll.MemberOptions.OnRefusal.
+func (s *Server) recordEnrolment(host, reason string) {
+	s.state.RecordRefusal(measure.Refusal{Kind: measure.SiteRefusal, Host: host, Rule: "enrolment", Reason: reason})
+}
+
+// refusal describes a refusal of the connection itself. It is called under the connection's lock, or after its end.
+func (c *connection) refusal(rule, reason string) measure.Refusal {
+	h := c.Handler
+	r := measure.Refusal{
+		Kind: measure.ConnectionRefusal, User: h.User, Host: c.Host, Container: h.Container,
+		Vhost: strings.TrimSuffix(string(h.Tenant), "/"), Rule: rule, Reason: reason,
+	}
+	if c.Role.BetweenRouters() {
+		r.Kind = measure.SiteRefusal
+	}
+	return r
+}
+
+// deny records that a rule does not admit an authenticated peer, and returns err, which is what the peer is told.
+func (s *Server) deny(c *connection, rule, reason string, err *amqp.Error) *amqp.Error {
+	r := c.refusal(rule, reason)
+	r.AtLogin = c.In
+	s.state.RecordRefusal(r)
+	c.endRecorded = true
+	return err
+}
+
+// recordRefusal is transport.Config.OnRefusal.
+func (s *Server) recordRefusal(c *connection, refused transport.Refusal) {
+	err, rights := refused.Err, c.Handler.Rights
+	unauthorized := err.Condition == amqp.CondUnauthorizedAccess
+	byPolicy := rights != nil && (c.linkDenied || refused.Messages > 0 && unauthorized)
+	c.linkDenied = false
+
+	r := c.refusal(string(err.Condition), err.Description)
+	r.Kind, r.Count = measure.LinkRefusal, uint64(refused.Messages)
+	if refused.Messages > 0 {
+		r.Kind = measure.MessageRefusal
+	}
+	switch {
+	case byPolicy && c.Role.BetweenRouters() && forUplink(refused.Attach):
+		r.Kind, r.Rule = measure.SiteRefusal, rights.By
+	case byPolicy:
+		r.Rule = rights.By
+	case err == links.ErrOversize, err.Condition == amqp.CondMessageSizeExceeded:
+		r.Kind, r.Rule = measure.MessageRefusal, "maxMessageSize"
+	case c.Role.BetweenRouters(): // routers negotiate with refusals, and pass those of routed links on to the client
+		return
+	}
+	to := cmp.Or(refused.To, requestedAddress(refused.Attach), linkAddress(refused.Link))
+	if to != "" && r.Kind != measure.SiteRefusal {
+		tenant := string(c.Handler.Tenant)
+		r.Address = tenant + strings.TrimPrefix(to, tenant)
+	}
+	s.state.RecordRefusal(r)
+	if r.Kind == measure.SiteRefusal || err == links.ErrOversize {
+		c.endRecorded = true
+	}
+}
+
+// forUplink reports whether an edge router asks for a link for itself, rather than for its clients.
+func forUplink(a *frames.Attach) bool {
+	if a == nil {
+		return false
+	}
+	to := requestedAddress(a)
+	downlink := a.Source != nil && slices.Contains(a.Source.Capabilities, qd.CapDownlink)
+	return downlink || to == "" || reserved.Service(to)
+}
+
+func requestedAddress(a *frames.Attach) string {
+	switch {
+	case a == nil:
+	case a.Role == amqp.RoleReceiver && a.Source != nil:
+		return a.Source.Address
+	case a.Role == amqp.RoleSender && a.Target.Target != nil:
+		return a.Target.Target.Address
+	case a.Target.Coordinator != nil:
+		return "$coordinator"
+	}
+	return ""
+}
+
+func linkAddress(l transport.Link) string {
+	switch l := l.(type) {
+	case interface{ Info() links.Info }:
+		return l.Info().Address
+	case interface{ Info() relay.Info }:
+		return l.Info().Address
+	}
+	return ""
+}
+
+// recordEnd records an accepted connection that has ended, if the router has refused it.
+func (s *Server) recordEnd(c *connection, cause *transport.CloseCause, err error) {
+	conn, left := c.Driver.Conn(), errors.Is(err, io.EOF)
+	switch {
+	case !c.In:
+	case left && !c.Opened && c.login.Reason != "":
+		s.state.Refused(c.login.Tried(), c.Host, c.login.Reason)
+	case left && conn.Unanswered() != "":
+		if !c.WebSocket { // a web page asks for the mechanisms before it shows its login form
+			s.state.Unanswered(c.Host, conn.Unanswered())
+		}
+	case stranger(conn, cause) != "":
+		r := c.refusal("protocol", stranger(conn, cause))
+		r.User = ""
+		s.state.RecordRefusal(r)
+	case closedFor(cause) && !cause.Lost && !c.endRecorded:
+		s.recordClose(c, cause.Err)
+	}
+}
+
+// recordClose records the error with which the router has closed a connection, unless that is a timeout.
+func (s *Server) recordClose(c *connection, err *amqp.Error) {
+	r := c.refusal(string(err.Condition), err.Description)
+	switch err.Condition {
+	case amqp.CondUnauthorizedAccess:
+		if err == errTokenExpired {
+			return
+		}
+		if !c.Opened {
+			s.state.Refused(cmp.Or(c.login.Tried(), r.User), c.Host, cmp.Or(c.login.Reason, r.Reason))
+			return
+		}
+	case amqp.CondNotAllowed:
+		if !c.Opened && c.acceptedBy != nil && time.Since(c.Started) >= c.acceptedBy.Handshake {
+			return
+		}
+		if c.Opened && c.Role.BetweenRouters() { // its ID is taken
+			r.User, r.AtLogin = "router "+r.Container, true
+		}
+	case amqp.CondResourceLimitExceeded:
+		if c.Opened { // the idle timeout, or a lack of memory, which live.State records
+			return
+		}
+	}
+	s.state.RecordRefusal(r)
+}

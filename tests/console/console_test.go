@@ -60,16 +60,18 @@ func TestStuckReceiver(t *testing.T) {
 		b.WaitFor("billing-worker-3")
 		b.Picture(strings.ToLower(view))
 	}
-	b.Click("Problems")
+	b.Click("Overview")
+	b.Click("Show the connection")
+	b.WaitFor("Container ID\nbilling-worker-3")
 	b.Click("What to do") // the section of the guide about such problems
 	b.WaitFor("SluiceReceiverStuck", "A client has not settled or read its messages")
 	if at := browser.Evaluate[float64](b, "document.getElementById('sluicereceiverstuck').getBoundingClientRect().top"); at < -10 || at > 600 {
 		t.Errorf("the section is %v pixels below the top of the window", at)
 	}
-	b.Click("Problems")
+	b.Click("Overview")
 	b.Click("Close the connection")
 	b.Click("Close it")
-	b.WaitFor("The connection is closed.", "Nothing is wrong")
+	b.WaitFor("The connection is closed.", "No problems found")
 }
 
 // A router that was killed is shown as lost, on the map, too, until somebody takes it off the list.
@@ -77,17 +79,17 @@ func TestLostRouter(t *testing.T) {
 	m := harness.StartMesh(t, harness.Triangle())
 	m.WaitTrunks()
 	b := browser.Open(t, page(m.Router("A")))
-	b.WaitFor("Nothing is wrong", "3 routers")
+	b.WaitFor("No problems found", "3 routers")
 	b.Click("Mesh")
 	b.WaitFor("Mesh", "cost 1")
 	m.Router("C").Kill()
 	b.WaitFor("lost since")
 	b.Picture("mesh")
-	b.Click("Problems")
+	b.Click("Overview")
 	b.WaitFor("router C is lost")
 	b.Click("Forget the router")
 	b.Click("Forget the router") // in the question, too
-	b.WaitFor("Nothing is wrong")
+	b.WaitFor("No problems found")
 }
 
 // The guide can be read in the page: its tables, lists and examples, and links between chapters.
@@ -121,7 +123,7 @@ func TestLoginWithoutRights(t *testing.T) {
 	r := harness.Start(t, "router {\n id: test\n}\nlistener {\n host: 127.0.0.1\n port: 0\n http: yes\n authenticatePeer: yes\n saslUsersFile: "+users+"\n allowInsecure: yes\n}\n"+
 		"policy {\n enableVhostPolicy: yes\n}\nvhost {\n hostname: $default\n groups: {\n "+fmt.Sprintf(group, "clients", "tom", "orders")+fmt.Sprintf(group, "operators", "ops", "$management")+"}\n}\n")
 	b := browser.Open(t, page(r)+"console/")
-	for _, test := range []struct{ user, want string }{{"tom", "tom may not use management."}, {"ops", "Nothing is wrong"}} {
+	for _, test := range []struct{ user, want string }{{"tom", "tom may not use management."}, {"ops", "No problems found"}} {
 		b.WaitFor("Password")
 		b.Do(chromedp.SetValue("input[name=user]", test.user), chromedp.SetValue("input[name=password]", "secret"))
 		b.Click("Log in")
@@ -138,7 +140,7 @@ func TestLinksThatLeadNowhere(t *testing.T) {
 	r := harness.Start(t, harness.Listeners("authenticatePeer: no"))
 	b := browser.Open(t, page(r)+"console/#/addresses/%zz")
 	b.WaitFor("Clients send messages to an address")
-	for hash, want := range map[string]string{"#/constructor": "Nothing is wrong", "#/guide/..": "The sluice guide", "#/addresses/%": "Clients send messages to an address"} {
+	for hash, want := range map[string]string{"#/constructor": "No problems found", "#/guide/..": "The sluice guide", "#/addresses/%": "Clients send messages to an address"} {
 		browser.Evaluate[string](b, fmt.Sprintf("location.hash = %q", hash))
 		b.WaitFor(want)
 	}
@@ -154,7 +156,7 @@ func TestNamesAreText(t *testing.T) {
 	rig.Must(t, out.Send(raw.Numbered(nil, 100, 0), false))
 	b := browser.Open(t, page(r))
 	b.WaitFor(fmt.Sprintf("%s (127.0.0.1) has 1 message from %q", name, name))
-	for _, view := range []string{"Addresses", "Connections", "Links", "Log", "Problems", "Look at"} {
+	for _, view := range []string{"Addresses", "Connections", "Links", "Log", "Overview", "Look at"} {
 		b.Click(view)
 		b.WaitFor(name)
 		if n := browser.Evaluate[float64](b, "document.querySelectorAll('main img, main script').length + (document.body.id === 'run')"); n != 0 {
@@ -237,17 +239,25 @@ func TestPhoneKeyboardAndDark(t *testing.T) {
 	s := rig.Session(t, r.Addr())
 	rig.Receiver(t, s, "an.address.with.a.rather.long.name.that.has.no.place.to.break", raw.ReceiverOptions{Credit: 10})
 	b := browser.Open(t, page(r))
-	b.WaitFor("Nothing is wrong")
+	b.WaitFor("No problems found")
 	b.Do(chromedp.EmulateViewport(360, 740))
 	b.Prefers("dark")
-	for _, view := range []string{"Addresses", "Mesh", "Connections", "Links", "Log", "Guide", "Problems"} {
-		for range 60 { // the Tab key leads to the link
+	press := func(text string) {
+		for range 60 { // the Tab key leads to it
 			b.Do(chromedp.KeyEvent("\t"))
-			if browser.Evaluate[string](b, "document.activeElement.innerText ?? ''") == view {
+			if browser.Evaluate[string](b, "document.activeElement.innerText ?? ''") == text {
 				break
 			}
 		}
 		b.Do(chromedp.KeyEvent("\r"))
+	}
+	for _, view := range []string{"Addresses", "Mesh", "Connections", "Links", "Refusals", "Configuration", "Log", "Guide", "Overview"} {
+		press("Menu")
+		const inSight = "[...document.querySelectorAll('header a')].map((a) => a.getBoundingClientRect()).filter((r) => r.width && r.right <= 360).length"
+		if n := browser.Evaluate[int](b, inSight); n != 12 {
+			t.Errorf("the open menu shows %d of 12 entries", n)
+		}
+		press(view)
 		if !harness.Eventually(browser.Patience, func() bool {
 			return browser.Evaluate[string](b, "document.querySelector('nav [aria-current]').innerText") == view && browser.Evaluate[bool](b, "Boolean(document.querySelector('main h1'))")
 		}) {
@@ -261,6 +271,7 @@ func TestPhoneKeyboardAndDark(t *testing.T) {
 	if dark := browser.Evaluate[string](b, "getComputedStyle(document.body).backgroundColor"); dark != "rgb(18, 24, 26)" {
 		t.Errorf("the background is %s for those who prefer dark pages", dark)
 	}
+	b.Click("Menu")
 	b.Click("Links")
 	b.WaitFor("receives from")
 	b.Do(chromedp.KeyEvent("/"))

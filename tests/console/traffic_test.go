@@ -20,6 +20,33 @@ import (
 	"sluice/tests/raw"
 )
 
+// runScript runs a file of testdata in the page, and waits for it to set window.result.
+func runScript(t *testing.T, b *browser.Page, name string) (result string) {
+	t.Helper()
+	script, err := os.ReadFile(filepath.Join("testdata", name))
+	rig.Must(t, err)
+	browser.Evaluate[bool](b, string(script))
+	harness.Eventually(browser.Patience, func() bool {
+		result = browser.Evaluate[string](b, "window.result ?? ''")
+		return result != ""
+	})
+	return result
+}
+
+// openWithStoppedClock opens a page whose time is window.clock, in milliseconds.
+func openWithStoppedClock(t *testing.T, url string) *browser.Page {
+	t.Helper()
+	b := browser.Open(t, "about:blank")
+	b.Do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		_, err := chromedp.Call(ctx, cdppage.AddScriptToEvaluateOnNewDocument, cdppage.AddScriptToEvaluateOnNewDocumentParams{
+			Source: "window.clock = 0; performance.now = () => window.clock;",
+		})
+		return err
+	}))
+	b.Visit(url)
+	return b
+}
+
 // The console of an edge router shows the whole mesh, with each client and router once.
 func TestMeshFromAnEdge(t *testing.T) {
 	plan := harness.Pair().WithEdge("E", "B")
@@ -33,6 +60,7 @@ func TestMeshFromAnEdge(t *testing.T) {
 	b.WaitFor("3 routers", "Clients\n3\n")
 	for _, step := range [][2]string{
 		{"Addresses", "orders\tStuck\tbalanced\t2\t1\t"},
+		{"Configuration", "No address rules"},
 		{"Link routes", "<b>routed\tprefix\tNo broker"},
 		{"Auto-links", "<b>queued\tNo broker"},
 		{"Users", "\t3\t3\tA, E"},
@@ -46,17 +74,13 @@ func TestMeshFromAnEdge(t *testing.T) {
 	}
 	m.Router("A").Kill()
 	b.WaitFor("lost since")
-	const drawn = "`${document.querySelectorAll('.node').length} nodes, ${document.querySelectorAll('.failing line').length} failing`"
+	const drawn = "`${document.querySelectorAll('.node').length} nodes, ${document.querySelectorAll('.line.failing').length} failing`"
 	if !harness.Eventually(browser.Patience, func() bool { return browser.Evaluate[string](b, drawn) == "3 nodes, 1 failing" }) {
 		t.Errorf("the map has %s", browser.Evaluate[string](b, drawn))
 	}
 
 	t.Run("arithmetic", func(t *testing.T) {
-		script, err := os.ReadFile("testdata/arithmetic.js")
-		rig.Must(t, err)
-		browser.Evaluate[bool](b, string(script))
-		var got string
-		harness.Eventually(browser.Patience, func() bool { got = browser.Evaluate[string](b, "window.result ?? ''"); return got != "" })
+		got := runScript(t, b, "arithmetic.js")
 		if want := "deltas=0,10,0,10,0,0,5 rates=,40,40, senders=1 receivers=1 fromClients=47 toClients=20 toBrokers=5"; got != want {
 			t.Errorf("\n got %s\nwant %s", got, want)
 		}
@@ -84,15 +108,11 @@ func TestRateThroughAWaypoint(t *testing.T) {
 	}
 	transfer(1) // from before the page was opened, so not part of the rate
 
-	b := browser.Open(t, "about:blank")
-	b.Do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
-		_, err := chromedp.Call(ctx, cdppage.AddScriptToEvaluateOnNewDocument, cdppage.AddScriptToEvaluateOnNewDocumentParams{
-			Source: "window.clock = 0; performance.now = () => window.clock;",
-		})
-		return err
-	}))
-	b.Visit(page(m.Router("A")))
+	b := openWithStoppedClock(t, page(m.Router("A")))
 	b.WaitFor("4 routers", "Clients\n2\n")
+	b.Click("Addresses")
+	b.WaitFor("orders\tMeasuring")
+	b.Click("Overview")
 	transfer(400)
 	browser.Evaluate[float64](b, "window.clock += 10_000")
 	b.WaitFor("Sent\n40/s\nDelivered\n40/s\n")
@@ -122,6 +142,7 @@ func TestMutualTLS(t *testing.T) {
 	b := browser.Open(t, page(harness.Start(t, strings.Replace(m.Config("B"), "connector {", "connector {\n sslProfile: mesh", 1))))
 	b.Click("Connections")
 	b.WaitFor("A\tinterior router\t" + m.Between("A") + "\tO=Acme Co\tyes")
+	b.Click("Configuration")
 	b.Click("Certificates")
 	b.WaitFor("days left\trouter\tO=Acme Co\texample.com", "trusted CA")
 }

@@ -51,7 +51,7 @@ func TestTopicsRulesAndPermissions(t *testing.T) {
 	}
 	atBothWidths(t, b, "topic")
 
-	b.Click("Address rules")
+	b.Click("Configuration")
 	b.WaitFor("sensors\tprefix\ttopic", "messages\tall", "jobs\tprefix\tbalanced\tredeliver", "messages\tB")
 	atBothWidths(t, b, "rules")
 

@@ -195,7 +195,7 @@ func (w *watch) well(when string) {
 	}) {
 		w.t.Fatalf("%s, there still are\n%s\nand %v", when, strings.Join(lines, "\n"), on)
 	}
-	w.console.WaitFor("Nothing is wrong")
+	w.console.WaitFor("No problems found")
 }
 
 // next runs the command at the end of a line.

@@ -3,10 +3,10 @@
 import { LoginNeeded } from "./amqp.js";
 import { breath, h, show, visible } from "./dom.js";
 import { Management } from "./management.js";
+import { showMenu, tabs } from "./menu.js";
 import { findProblems } from "./problems.js";
 import { Traffic } from "./traffic.js";
-import { many } from "./words.js";
-import problems from "./views/problems.js";
+import problems from "./views/overview.js";
 import addresses from "./views/addresses.js";
 import mesh from "./views/mesh.js";
 import connections from "./views/connections.js";
@@ -24,8 +24,9 @@ import trace from "./views/trace.js";
 import users from "./views/users.js";
 import certificates from "./views/certificates.js";
 import tap from "./views/tap.js";
+import refusals from "./views/refusals.js";
 
-const views = { problems, addresses, subscriptions, trace, tap, mesh, router, connections, connection, links, rules, linkroutes, autolinks, users, permissions, certificates, log, guide };
+const views = { problems, addresses, subscriptions, trace, tap, mesh, router, connections, connection, links, refusals, rules, linkroutes, autolinks, users, permissions, certificates, log, guide };
 const main = document.getElementById("main"), state = document.getElementById("state"), who = document.getElementById("who");
 const sleep = (seconds) => new Promise((resolve) => { setTimeout(resolve, 1000 * seconds); });
 
@@ -45,7 +46,7 @@ const page = {
   argument: "",
   /** Shows what the view has now, for instance after somebody has typed. */
   draw() {
-    if (page.view?.data) show(main, page.view.render(page.view.data, page));
+    if (page.view?.data) show(main, tabs(views, viewName()), page.view.render(page.view.data, page));
   },
   /** Loads the view again at once. */
   refresh() { page.stale = true; page.wake?.(); },
@@ -100,27 +101,20 @@ function navigate() {
     scrollTo(0, 0);
     view.data = null;
     view.looks = 0;
-    show(main, h("p", { class: "empty" }, "Loading…"));
+    show(main, tabs(views, viewName(view)), h("p", { class: "empty" }, "Loading…"));
   }
   page.view = view;
   page.argument = argument;
   page.draw();
   menu();
-  revealCurrent();
   page.refresh();
 }
 
-/** On a phone the menu is one row that scrolls. */
-function revealCurrent() {
-  const nav = document.querySelector("nav"), current = nav.querySelector("[aria-current]");
-  if (current) nav.scrollLeft = current.offsetLeft - (nav.clientWidth - current.offsetWidth) / 2;
-}
+const viewName = (view = page.view) => Object.keys(views).find((name) => views[name] === view);
 
 function menu() {
   const count = page.problems.length;
-  show(document.querySelector("nav"), Object.entries(views).map(([name, view]) => !view.parent &&
-    h("a", { href: `#/${name}`, "aria-current": view === page.view || name === page.view?.parent ? "page" : null }, view.title,
-      view === problems && count > 0 && h("span", { class: "badge", "aria-label": many(count, "problem") }, `${count}`))));
+  showMenu(views, viewName(), count);
   document.title = visible(`${count ? `(${count}) ` : ""}${page.view?.title} – sluice ${page.management?.self ?? ""}`);
 }
 
@@ -152,7 +146,8 @@ async function run() {
         known = begun;
       }
       const { view } = page;
-      await Promise.all([findProblems(page), page.traffic.poll(page, view.focus?.(page)), load(view)]);
+      page.polled = Promise.all([findProblems(page), page.traffic.poll(page, view.focus?.(page))]);
+      await Promise.all([page.polled, load(view)]);
       await breath();
       menu();
       if (view === page.view) page.draw();
@@ -227,7 +222,6 @@ window.addEventListener("hashchange", () => page.management && navigate());
 document.addEventListener("visibilitychange", () => page.refresh());
 window.addEventListener("resize", () => {
   if (page.management) page.draw();
-  revealCurrent();
 });
 document.addEventListener("keydown", (e) => {
   if (e.key !== "/" || e.target.matches("input, textarea")) return;

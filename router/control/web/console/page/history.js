@@ -97,12 +97,22 @@ export class History {
    * @param {string} name
    */
   rate(subject, name, window = RATE_WINDOW, last = this.#polls.length - 1) {
+    const { sum, time } = this.increase(subject, name, window, last);
+    return time ? (1000 * Math.max(0, sum)) / time : null;
+  }
+
+  /**
+   * How much a counter has risen, and in what time.
+   * @param {string} subject
+   * @param {string} name
+   */
+  increase(subject, name, window = RATE_WINDOW, last = this.#polls.length - 1) {
     let sum = 0, time = 0;
     for (let i = last; time < window && this.#polls[i]?.interval && this.#covers(i, subject); i--) {
       sum += this.#polls[i].values.get(subject)?.[name] ?? 0;
       time += this.#polls[i].interval;
     }
-    return time ? (1000 * Math.max(0, sum)) / time : null;
+    return { sum, time };
   }
 
   /**

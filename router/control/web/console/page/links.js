@@ -1,13 +1,14 @@
 // The links of clients at all routers, with who is behind them and how they are in words.
 
+import { failureText } from "./balance.js";
 import { breath } from "./dom.js";
 import { betweenRouters, peerKind } from "./peers.js";
 import { oneOf } from "./selection.js";
-import { addressOf, duration, many } from "./words.js";
+import { addressOf, duration, many, number } from "./words.js";
 
 const LINK = ["identity", "linkName", "linkType", "linkDir", "owningAddr", "connectionId", "peer", "trafficAddress", "deliveryCount", "creditAvailable", "capacity", "undeliveredCount", "unsettledCount",
   "oldestUnsettledSeconds", "zeroCreditSeconds", "waitsFor", "waitsForPeer", "waitsSeconds", "streamWaitsFor",
-  "waitReason"];
+  "waitReason", "rejectedCount", "releasedCount", "modifiedCount"];
 const CONNECTION = ["identity", "container", "host", "user", "role"];
 
 /**
@@ -45,7 +46,8 @@ export async function loadLinks(page, rates, only = {}) {
       if (only.address ? only.address !== address && !subscribes : !only.connection && peerKind(c) === "monitor") continue;
       const key = `${router.id}/${l.identity}`, { bad, words } = condition(l);
       all.push({
-        ...l, key, router, address, connection, broker: c.role === "route-container", client: c.container, host: c.host, user: c.user, sends: l.linkDir === "in",
+        ...l, key, router, address, connection, broker: c.role === "route-container", client: c, sends: l.linkDir === "in",
+        failures: failureText({ rejected: l.rejectedCount, released: l.releasedCount, modified: l.modifiedCount }, number),
         rate: rates.of(key, l.deliveryCount), bad, words: l.waitReason ? `${words} (reason: ${l.waitReason})` : words,
       });
     }

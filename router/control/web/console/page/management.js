@@ -11,6 +11,10 @@ const SCHEMA_TTL = 300_000; // a router may be upgraded while the page is open
 
 export class Management {
   sizes = new ListSizes();
+  /** The ID of the router that the page is connected to. */
+  self = "";
+  /** @type {Map<string, number>} How many requests each router has answered. */
+  answered = new Map();
   container = `sluice-console-${Math.random().toString(36).slice(2, 8)}`;
 
   /** Logs in. */
@@ -55,6 +59,7 @@ export class Management {
       }, done(reject));
     });
     this.silent.delete(router.id);
+    this.answered.set(router.id, (this.answered.get(router.id) ?? 0) + 1);
     const { statusCode, statusDescription } = reply.application;
     if (statusCode >= 300) throw Object.assign(new Error(statusDescription), { status: statusCode });
     return reply.body;
@@ -114,6 +119,7 @@ export class Management {
     const rows = [], known = await this.supports(router, type);
     if (!known) return rows;
     const body = { attributeNames: names.filter((name) => known.includes(name)), where: this.sizes.long(type) ? [...where, ...search] : where, limit, ...rest };
+    body.orderBy &&= body.orderBy.filter((name) => known.includes(name.replace(/^-/, "")));
     while (rows.length < MAX_READ) {
       const { attributeNames, results, listed, matched, totals } = await this.request(router,
         { operation: "QUERY", type: "org.amqp.management", entityType: TYPE + type, offset: rows.length, count: PAGE }, body);

@@ -1,6 +1,7 @@
 // Building blocks of the views.
 
 import { h } from "./dom.js";
+import { peerName } from "./peers.js";
 import { Table } from "./table.js";
 import { bytes, number, rate } from "./words.js";
 
@@ -9,12 +10,25 @@ import { bytes, number, rate } from "./words.js";
 /** @typedef {import("./types.js").Entity} Entity */
 /** @typedef {import("./types.js").Page} Page */
 
+/** @type {(view: string, argument: string) => string} */
+export const viewURL = (view, argument) => `#/${view}/${encodeURIComponent(argument)}`;
+
 /**
  * @param {string} view
  * @param {string} argument
  * @param {Content} text
  */
-export const linkTo = (view, argument, text = argument) => h("a", { href: `#/${view}/${encodeURIComponent(argument)}` }, text);
+export const linkTo = (view, argument, text = argument) => h("a", { href: viewURL(view, argument) }, text);
+
+/**
+ * Links to a connection by its peer's name. The container ID follows a user name, to tell that user's clients apart.
+ * @param {string} key ROUTER/IDENTITY
+ * @param {Entity} c the connection
+ */
+export const peerLink = (key, c) => [
+  linkTo("connection", key, peerName(c)),
+  c.container && c.container !== peerName(c) && [" ", h("span", { class: "container", title: c.container }, c.container.replace(/(-[\da-f]{4}){3}-[\da-f]{12}/i, "…"))],
+];
 
 /** @param {Entity} row with a level, a state and perhaps a reason */
 export const pill = ({ level, state, reason }) => h("span", { class: `pill ${level}`, title: reason }, state);

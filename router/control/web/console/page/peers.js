@@ -24,3 +24,19 @@ export const betweenRouters = (c) => c.role === "inter-router" || c.role === "ed
  * @returns {string}
  */
 export const userOf = (c) => (c.sasl === "EXTERNAL" && (c.user ?? "anonymous") === "anonymous" ? "(certificate)" : c.user ?? "anonymous");
+
+/**
+ * A client is named by its user, because most libraries choose a random container ID.
+ * @param {Entity} c
+ * @returns {string}
+ */
+export function peerName(c) {
+  const authenticated = c.role === "normal" && c.user && c.user !== "anonymous";
+  return authenticated ? c.user : c.container || c.host;
+}
+
+/**
+ * The name together with the container ID, for searching and for questions about one connection.
+ * @param {Entity} c
+ */
+export const fullName = (c) => (c.container && c.container !== peerName(c) ? `${peerName(c)} (${c.container})` : peerName(c));

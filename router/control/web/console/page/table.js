@@ -13,12 +13,12 @@ export class Table {
    * Columns have a title, a value to sort and search by, and maybe show, which makes what is shown, and numeric.
    * @param {string} sort the title of the column to sort by at first; with "-" before it, the largest first
    */
-  constructor(columns, sort) {
+  constructor(columns, sort, first = FIRST) {
     this.columns = columns;
     this.descending = sort.startsWith("-");
     this.by = sort.replace("-", "");
     this.text = "";
-    this.most = FIRST;
+    this.most = first;
   }
 
   /**
@@ -65,8 +65,7 @@ export class Table {
         h("thead", {}, h("tr", {}, this.columns.map((c) => h("th", { scope: "col", class: c.numeric ? "number" : null,
           "aria-sort": c.title === this.by ? (this.descending ? "descending" : "ascending") : null },
         h("button", { onclick: () => this.sort(c, page) }, c.title))))),
-        h("tbody", {}, shown.map(([, r]) => h("tr", { key: r.key, class: r.class }, this.columns.map((c) =>
-          h("td", { class: c.numeric ? "number" : null, "data-title": c.title }, c.show ? c.show(r) : text(c.value(r))))))))),
+        h("tbody", {}, shown.map(([, r]) => h("tr", { key: r.key, class: r.class }, this.columns.map((c) => cell(c, r))))))),
       h("p", { class: "quiet" }, found.length + omitted > shown.length
         ? [`${number(shown.length)} of ${number(found.length + omitted)} rows are shown. `, found.length > shown.length
           ? h("button", { class: "small", onclick: () => { this.most *= 4; page.draw(); } }, "Show more") : "Search or sort to see others."]
@@ -79,6 +78,17 @@ export class Table {
     this.by = column.title;
     this.changed(page);
   }
+}
+
+/**
+ * A phone leaves out the cells that are blank or zero.
+ * @param {import("./types.js").Column} column
+ * @param {import("./types.js").Entity} row
+ */
+function cell(column, row) {
+  const td = h("td", { class: column.numeric ? "number" : null, "data-title": column.title }, column.show ? column.show(row) : text(column.value(row)));
+  if (["", "–"].includes(td.textContent) || (column.numeric && column.value(row) === 0)) td.classList.add("blank");
+  return td;
 }
 
 const text = (v) => (v == null ? "–" : typeof v === "number" ? number(v) : `${v}`);

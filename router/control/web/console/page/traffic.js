@@ -1,10 +1,11 @@
 // Polls all routers for clients and messages, whichever view is shown, and keeps their history.
 
+import { BALANCE, FAILURES, OUTCOMES, lastFailure } from "./balance.js";
 import { Deltas, History, MAX_INTERVAL } from "./history.js";
 import { ADDRESS, LINK, deriveTraffic } from "./legacy.js";
 import { peerKind } from "./peers.js";
 import { MAX_ROWS, oneOf } from "./selection.js";
-import { addressOf, many } from "./words.js";
+import { addressOf } from "./words.js";
 
 /** @typedef {import("./types.js").Entity} Entity */
 /** @typedef {import("./types.js").Page} Page */
@@ -13,16 +14,17 @@ import { addressOf, many } from "./words.js";
 /** @typedef {import("./selection.js").Selection} Selection */
 /** @typedef {{router: Router, connections: Rows, addresses: Rows, links?: Rows}} Answer Only routers without the traffic entity give links. */
 
-const COUNTERS = ["fromClients", "toClients", "fromBrokers", "toBrokers"];
+const COUNTERS = ["fromClients", "toClients", "fromBrokers", "toBrokers", ...OUTCOMES, "failedAttempts"];
 const BACKLOG = ["waiting", "unsettled"];
 const SUMMED = [...COUNTERS, ...BACKLOG, "senders", "receivers", "brokerSenders", "brokerReceivers", "stuckReceivers"];
 const FLAGS = ["distribution", "dynamic", "linkRouted", "full"];
-const TRAFFIC = ["address", ...SUMMED, ...FLAGS];
-const CONNECTION = ["identity", "container", "role", "dir", "bytesIn", "bytesOut"];
+const TRAFFIC = ["address", ...SUMMED, ...FLAGS, "underWay", "lastFailure", "lastError", "lastFailureUser", "lastFailureContainer"];
+const CONNECTION = ["identity", "container", "role", "dir", "active", "bytesIn", "bytesOut"];
 /** An address is stuck when its backlog has not moved for this long. */
 const STUCK_AFTER = 10_000;
-/** The addresses that need attention come first, then the most used. */
-export const BY_STATE = ["-stuckReceivers", "full", "-waiting", "-unsettled", "-fromClients", "-toClients"];
+export const BY_FAILURES = [...FAILURES, "failedAttempts"].map((name) => `-${name}`);
+/** The addresses that need attention come first, then the most used. Routers accept eight sort keys. */
+export const BY_STATE = ["-stuckReceivers", "full", "-waiting", "-failedAttempts", "-discarded", "-unsettled", "-fromClients", "-toClients"];
 const OTHER_ROLES = ["inter-router", "edge", "route-container"];
 /** Characters of the names in one request, which may have 256 KiB. */
 const MAX_NAMES = 64_000;
@@ -41,6 +43,10 @@ export class Traffic {
   history = new History();
   /** @type {Map<string, Entity>} Sums over the mesh, by name. */
   addresses = new Map();
+  /** @type {Map<string, Entity>} The routers' counts of outcomes, by the subjects of the history. */
+  balances = new Map();
+  /** @type {string[]} Routers that do not count outcomes. */
+  withoutBalance = [];
   /** Matching addresses that routers have left out, at least. */
   omitted = 0;
   /** The number of addresses; in a mesh with long lists a lower bound. */
@@ -77,11 +83,14 @@ export class Traffic {
     const before = this.addresses, partial = answers.some((a) => isPartial(a.addresses));
     this.history.next(at, [...partial ? ["address/"] : [], ...answers.filter((a) => isPartial(a.connections)).map((a) => `connection/${a.router.id}/`)]);
     this.addresses = new Map();
+    this.balances = new Map();
+    this.withoutBalance = answers.filter((a) => a.addresses.totals?.accepted == null).map((a) => a.router.id);
     this.#deltas = new Map(answers.map(({ router: { id } }) => [id, this.#deltas.get(id) ?? { addresses: new Deltas(), connections: new Deltas() }]));
     this.#unlisted = new Map(answers.map(({ router, connections: c }) => [router.id, c.listed == null ? 0 : c.listed - c.length]));
     this.connections = answers.flatMap((a) => a.connections);
     for (const answer of answers) {
       this.#addConnections(answer);
+      this.#addBalances(answer); // before the counters become increases
       this.#addAddresses(answer, complete);
     }
     const value = Math.max(this.addresses.size, ...answers.map((a) => a.addresses.listed ?? 0));
@@ -90,6 +99,7 @@ export class Traffic {
     for (const a of this.addresses.values()) {
       if (a.waiting && !a.toClients && !a.toBrokers) a.stalledSince = before.get(a.name)?.stalledSince ?? at;
       a.stalled = at - a.stalledSince >= STUCK_AFTER;
+      if (!a.failedAttempts && a.lastFailure) a.lastFailure = before.get(a.name)?.lastFailure ?? a.lastFailure;
     }
   }
 
@@ -108,6 +118,19 @@ export class Traffic {
       : [m.query(router, "router.address", ADDRESS), m.query(router, "router.link", LINK)])]);
     for (const c of connections) Object.assign(c, { router, key: `${router.id}/${c.identity}` });
     return { router, connections, addresses, links };
+  }
+
+  /** @param {Answer} answer */
+  #addBalances({ router, addresses }) {
+    if (addresses.totals?.accepted == null) return;
+    const add = (/** @type {string} */ subject, /** @type {Entity} */ row) => {
+      const sum = this.balances.get(subject) ?? {};
+      for (const name of BALANCE) sum[name] = (sum[name] ?? 0) + (row[name] ?? 0);
+      this.balances.set(subject, sum);
+    };
+    add("mesh", addresses.totals);
+    add(`router/${router.id}`, addresses.totals);
+    for (const row of addresses) add(`address/${row.address}`, row);
   }
 
   /** @param {Answer} answer */
@@ -137,6 +160,8 @@ export class Traffic {
       this.addresses.set(row.address, sum);
       for (const name of SUMMED) sum[name] += row[name] ?? 0;
       for (const name of FLAGS) sum[name] ||= row[name];
+      // Each router has its own last failure. One whose count has just risen has the newest.
+      if (row.lastFailure && (row.failedAttempts || !sum.lastFailure)) sum.lastFailure = lastFailure(row);
       if (deltas.knows(`fromClients ${row.address}`)) this.history.observe(`address/${row.address}`);
       this.#record([`address/${row.address}`], row);
     }
@@ -211,36 +236,4 @@ async function completeSums({ management: m }, answers) {
     }
   });
   return names;
-}
-
-/**
- * Adds rates and a state to an address.
- * @param {Entity} a
- * @param {Page} page
- * @returns {Entity}
- */
-export function describeAddress(a, { traffic: { history }, reports }) {
-  const [sent, delivered] = COUNTERS.slice(0, 2).map((name) => history.rate(`address/${a.name}`, name));
-  const [level, state, reason] = addressState(a, Boolean(sent || delivered), reports.filter((p) => p.subject === a.name).map((p) => p.kind));
-  return { ...a, sent, delivered, level, state, reason, class: `row-${level}` };
-}
-
-/**
- * @param {Entity} a
- * @param {boolean} flowing
- * @param {string[]} problems the kinds that routers report for the address
- * @returns {[import("./types.js").Level, string, string]}
- */
-function addressState(a, flowing, problems) {
-  const stuck = a.stuckReceivers || Number(problems.includes("stuck-receiver"));
-  if (stuck) return ["severe", "Stuck", `${many(stuck, "receiver is", "receivers are")} not taking or settling messages`];
-  if (a.stalled) return ["severe", "Stuck", "Messages are waiting, and none is being delivered"];
-  if (a.full || problems.includes("full-address")) return ["mild", "Full", "The receivers are too slow, so senders get no credit"];
-  if (!flowing && (problems.includes("no-receivers") || (a.senders && !a.receivers && !a.brokerReceivers && a.distribution !== "topic"))) {
-    return ["mild", "No receiver", "Senders wait, because nobody receives"];
-  }
-  if (flowing) return ["good", "Flowing", "Messages are flowing"];
-  if (a.waiting) return ["mild", "Waiting", "Messages are waiting for a receiver's credit"];
-  if (a.senders) return ["quiet", "Idle", "Senders are attached, but not sending"];
-  return ["quiet", "Idle", a.receivers ? "Receivers wait for messages" : "Nobody sends or receives"];
 }

@@ -13,6 +13,7 @@
  * @property {Entity[]} problems one for each cause
  * @property {Entity[]} reports the problems of all routers
  * @property {string} argument What follows the view's name in the URL.
+ * @property {Promise<unknown>} polled Resolves when problems and traffic are up to date.
  * @property {() => void} draw
  * @property {(router: Router, identity: string, client: string, done: string) => Promise<void>} close
  */

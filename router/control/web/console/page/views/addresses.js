@@ -1,12 +1,14 @@
 import { encodeMessage } from "../amqp.js";
+import { balanceBar, balanceCard, failureText } from "../balance.js";
 import { trafficCharts } from "../chart.js";
 import { h } from "../dom.js";
 import { loadLinks } from "../links.js";
-import { linkTo, missingNote, pill, stateColumn, tiles, trafficFigures } from "../parts.js";
+import { linkTo, missingNote, peerLink, pill, stateColumn, tiles, trafficFigures } from "../parts.js";
 import { oneOf } from "../selection.js";
+import { describeAddress } from "../states.js";
 import { Table } from "../table.js";
-import { BY_STATE, describeAddress, unusedAddress } from "../traffic.js";
-import { Rates, rate } from "../words.js";
+import { BY_STATE, unusedAddress } from "../traffic.js";
+import { Rates, many, rate } from "../words.js";
 import { problemList } from "./problems.js";
 import { subscriptionColumns, subscriptionsOf } from "./subscriptions.js";
 
@@ -24,6 +26,7 @@ const table = new Table([
   { title: "Delivered", order: ["toClients"], value: (a) => a.delivered, show: (a) => rate(a.delivered), numeric: true },
   { title: "Waiting", order: ["waiting"], value: (a) => a.waiting, numeric: true },
   { title: "Unsettled", order: ["unsettled"], value: (a) => a.unsettled, numeric: true },
+  { title: "Outcomes", order: ["failedAttempts"], value: (a) => a.failed, show: outcomes, numeric: true },
 ], "State");
 
 const subscriptionTable = new Table(subscriptionColumns, "-Waiting");
@@ -67,8 +70,9 @@ export default {
       h("p", { class: "back" }, h("a", { href: "#/addresses" }, "← All addresses")),
       h("div", { class: "heading" }, h("h1", {}, name), pill(a)),
       h("p", { class: "quiet" }, h("span", { class: a.level }, `${a.reason}. `), explain[routing(a)]),
-      problemList(page.problems.filter((p) => p.subject === name || (topic && patterns.includes(p.subject))), page),
+      problemList(page.problems.filter((p) => p.address === name || p.subject === name || (topic && patterns.includes(p.subject))), page),
       tiles({ ...trafficFigures(history, `address/${name}`), ...!ownDeliveries && { Delivered: null }, Subscriptions: topic && subscriptions.rows.length + subscriptions.omitted }),
+      a.linkRouted ? attempts(a) : balanceCard(page.traffic, `address/${name}`, attempts(a)),
       trafficCharts(history, `address/${name}`, ownDeliveries),
       h("div", { class: "flow pair" },
         column("Senders", side(true), a.sent ? "Messages come from anonymous or short-lived senders." : "Nobody sends to this address."),
@@ -83,6 +87,17 @@ export default {
   leave: () => stop(),
 };
 
+/** @param {import("../types.js").Entity} a */
+function outcomes(a) {
+  const failures = a.failed > 0 && h("small", { class: a.level }, failureText(a.rates, rate));
+  return a.counts && !a.linkRouted ? [balanceBar(a.counts), failures] : failures || "–";
+}
+
+/** @param {import("../types.js").Entity} a */
+function attempts({ counts, lastFailure }) {
+  return lastFailure && h("p", { class: "attempts" }, counts.failedAttempts > 0 && `${many(counts.failedAttempts, "failed attempt")}. `, `Last failure: ${lastFailure}`);
+}
+
 /** A topic is in the state of its worst subscription. */
 function describeTopic(known, { rows, missing }, patterns, page) {
   const topic = describeAddress({ ...known, distribution: "topic", receivers: known.receivers + rows.length }, page);
@@ -90,7 +105,7 @@ function describeTopic(known, { rows, missing }, patterns, page) {
   if (topic.level === "severe") return topic;
   if (reported("stuck-receiver")) return { ...topic, level: "severe", state: "Stuck", reason: "A subscriber is not taking or settling messages" };
   if (reported("slow-subscriber")) return { ...topic, level: "mild", state: "Slow subscriber", reason: "A subscriber sets the pace for the others" };
-  if (topic.sent && !topic.receivers && !missing.length) return { ...topic, level: "mild", state: "No subscriber", reason: "Messages are sent, but no subscription matches" };
+  if (topic.state === "Flowing" && !topic.receivers && !missing.length) return { ...topic, level: "mild", state: "No subscriber", reason: "Messages are sent, but no subscription matches" };
   return topic;
 }
 
@@ -114,7 +129,8 @@ function routing(a) {
 function column(title, links, none, address) {
   return h("section", {}, h("h2", {}, `${title} (${links.length})`),
     links.length ? h("ul", {}, links.slice(0, 100).map((l) => h("li", { key: l.key, class: ["", "mild", "severe"][l.bad] },
-      h("strong", {}, linkTo("connection", l.connection, l.client || l.host)), ` ${l.words}`, h("span", { class: "quiet" }, address && l.address !== address && ` · via ${l.address}`, ` · ${rate(l.rate)} · ${l.router.id}`)))) : h("p", { class: "quiet" }, none),
+      h("strong", {}, peerLink(l.connection, l.client)), ` ${l.words}`, l.failures && h("span", { class: "mild" }, ` · ${l.failures}`),
+      h("span", { class: "quiet" }, address && l.address !== address && ` · via ${l.address}`, ` · ${rate(l.rate)} · ${l.router.id}`)))) : h("p", { class: "quiet" }, none),
     links.length > 100 && h("p", { class: "quiet" }, "Only the first 100 are shown."));
 }
 

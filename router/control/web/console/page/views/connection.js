@@ -4,7 +4,7 @@ import { chart } from "../chart.js";
 import { h } from "../dom.js";
 import { loadLinks } from "../links.js";
 import { byteRate, date, facts, linkTo, tiles } from "../parts.js";
-import { betweenRouters, peerKind, userOf } from "../peers.js";
+import { betweenRouters, peerKind, peerName, userOf } from "../peers.js";
 import { oneOf } from "../selection.js";
 import { Table } from "../table.js";
 import { Rates, bytes, duration } from "../words.js";
@@ -36,14 +36,15 @@ export default {
     const [c] = connectionRows([found], page), { history } = page.traffic, subject = `connection/${c.key}`;
     return [
       back,
-      h("div", { class: "heading" }, h("h1", {}, c.container || c.host), c.role === "normal" && h("button", { onclick: c.close }, "Close")),
+      h("div", { class: "heading" }, h("h1", {}, peerName(c)), c.role === "normal" && h("button", { onclick: c.close }, "Close")),
       tiles({ Links: c.linkCount, "From peer": byteRate(c.in), "To peer": byteRate(c.out), RTT: rtt(c), "Connected for": duration(c.uptimeSeconds) }),
-      problemList(page.problems.filter((p) => p.affectedType?.endsWith(".connection") && `${p.router.id}/${p.affected}` === c.key), page),
+      problemList(page.problems.filter((p) => p.connection === c.key), page),
       c.bytesIn != null && chart("Throughput", byteRate, { "From peer": history.rates(subject, "bytesIn"), "To peer": history.rates(subject, "bytesOut") }),
       h("div", { class: "pair" },
         facts("Connection", {
           Peer: betweenRouters(c) ? linkTo("router", c.container, peerKind(c)) : peerKind(c), Router: linkTo("router", c.router.id),
           [c.dir === "in" ? "Accepted from" : "Connected to"]: c.host, Product: [c.properties?.product, c.properties?.version].filter(Boolean).join(" "),
+          "Container ID": c.container,
           Transferred: c.bytesIn != null && `${bytes(c.bytesIn)} in, ${bytes(c.bytesOut)} out`, Bottleneck: c.bottleneck,
         }),
         facts("Security", {

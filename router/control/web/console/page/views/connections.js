@@ -1,6 +1,6 @@
 import { h } from "../dom.js";
-import { byteRate, linkTo, missingNote, routerColumn } from "../parts.js";
-import { peerKind, userOf } from "../peers.js";
+import { byteRate, missingNote, peerLink, routerColumn } from "../parts.js";
+import { fullName, peerKind, userOf } from "../peers.js";
 import { oneOf } from "../selection.js";
 import { Table } from "../table.js";
 import { duration } from "../words.js";
@@ -10,7 +10,7 @@ export const rtt = (c) => (c.rttMicroseconds == null ? "–" : `${(c.rttMicrosec
 
 /** @type {import("../types.js").Column[]} */
 export const connectionColumns = [
-  { title: "Peer", order: ["container"], value: (c) => c.container, show: (c) => linkTo("connection", c.key, c.container || c.host) },
+  { title: "Peer", order: ["user", "container"], value: fullName, show: (c) => peerLink(c.key, c) },
   { title: "Kind", order: ["role"], value: peerKind },
   { title: "Host", order: ["host"], value: (c) => c.host },
   { title: "User", order: ["user"], value: userOf },
@@ -35,7 +35,7 @@ export function connectionRows(connections, page) {
   const speed = (c, name) => (c[name] == null ? null : page.traffic.history.rate(`connection/${c.key}`, name));
   return connections.map((c) => ({
     ...c, in: speed(c, "bytesIn"), out: speed(c, "bytesOut"), class: c.blocked ? "row-mild" : null,
-    close: () => page.close(c.router, c.identity, c.container, `The connection of ${c.container} is closed.`),
+    close: () => page.close(c.router, c.identity, fullName(c), `The connection of ${fullName(c)} is closed.`),
   }));
 }
 

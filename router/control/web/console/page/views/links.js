@@ -1,16 +1,17 @@
 import { h } from "../dom.js";
 import { loadLinks } from "../links.js";
-import { linkTo, routerColumn } from "../parts.js";
+import { linkTo, peerLink, routerColumn } from "../parts.js";
+import { fullName } from "../peers.js";
 import { Table } from "../table.js";
 import { Rates, rate } from "../words.js";
 
 const rates = new Rates();
 /** @type {import("../types.js").Column[]} */
 export const linkColumns = [
-  { title: "Client", order: ["connectionContainer"], value: (l) => l.client, show: (l) => linkTo("connection", l.connection, l.client || l.host) },
+  { title: "Client", order: ["connectionContainer"], value: (l) => fullName(l.client), show: (l) => peerLink(l.connection, l.client) },
   { title: "Direction", order: ["linkDir"], value: (l) => (l.sends ? "sends to" : "receives from") },
   { title: "Address", order: ["trafficAddress"], value: (l) => l.address, show: (l) => (l.address == null ? h("span", { class: "quiet" }, l.owningAddr ? "internal" : "any address") : linkTo("addresses", l.address)) },
-  { title: "State", value: (l) => l.words, show: (l) => h("span", { class: ["", "mild", "severe"][l.bad] }, l.words) },
+  { title: "State", value: (l) => l.words, show: (l) => [h("span", { class: ["", "mild", "severe"][l.bad] }, l.words), l.failures && h("small", {}, l.failures)] },
   { title: "Messages", order: ["deliveryCount"], value: (l) => l.rate, show: (l) => rate(l.rate), numeric: true },
   { title: "Unsettled", order: ["unsettledCount"], value: (l) => l.unsettledCount, numeric: true },
   routerColumn,

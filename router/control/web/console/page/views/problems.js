@@ -1,8 +1,6 @@
-import { trafficCharts } from "../chart.js";
 import { h } from "../dom.js";
-import { missingNote, tiles, trafficFigures } from "../parts.js";
-import { betweenRouters } from "../peers.js";
-import { clock, duration, many, number } from "../words.js";
+import { linkTo } from "../parts.js";
+import { clock, duration } from "../words.js";
 
 /** What can be done about a problem from here, by its kind. */
 const remedies = {
@@ -53,27 +51,30 @@ const sections = {
   "address-limit": "address-limits",
   "address-drift": "configuration-drift",
   "refused-login": "sluiceloginsrefused",
+  "persistent-refusal": "sluicerefusalspersist",
+  "failing-messages": "sluicemessagesfailing",
 };
 
-const hasAddress = ["stuck-receiver", "no-receivers", "full-address"];
-
-export default {
-  title: "Problems",
-
-  load: async () => ({}), // problems and traffic are polled for every view
-
-  render(_, page) {
-    const { traffic } = page, connections = traffic.connections.filter((c) => !betweenRouters(c) || c.dir === "out").length + traffic.unlisted();
-    const { value, exact } = traffic.addressCount;
-    return [
-      h("h1", {}, page.problems.length ? "Problems now" : "Nothing is wrong"),
-      h("p", { class: "quiet" }, `${many(page.routers.length, "router")}, ${many(connections, "connection")}`),
-      problemList(page.problems, page),
-      tiles({ Clients: traffic.clients(), Addresses: exact ? value : `${number(value)}+`, ...trafficFigures(traffic.history, "mesh") }),
-      trafficCharts(traffic.history, "mesh"),
-      missingNote(traffic.incomplete),
-    ];
-  },
+/** The view that shows the same as a command, by the command's first words. */
+const commandViews = {
+  "stat addresses": "addresses",
+  "stat auto-links": "autolinks",
+  "stat certificates": "certificates",
+  "stat config-addresses": "rules",
+  "stat connections": "connections",
+  "stat connectors": "router",
+  "stat linkroutes": "linkroutes",
+  "stat links": "links",
+  "stat log": "log",
+  "stat network": "mesh",
+  "stat policy": "permissions",
+  "stat problems": "problems",
+  "stat refusals": "refusals",
+  "stat ssl-profiles": "certificates",
+  "stat subscriptions": "subscriptions",
+  "stat traffic": "addresses",
+  "manage query --type vhost": "permissions",
+  "tap": "tap",
 };
 
 /**
@@ -88,13 +89,28 @@ function card(p, page) {
   return h("li", { key: `${p.router.id}/${p.identity}`, class: p.critical ? "severe" : "mild" },
     h("h2", {}, h("span", { class: `pill ${p.critical ? "severe" : "mild"}` }, p.critical ? "Critical" : "Warning"), " ", p.heading ?? kindName(p.kind)),
     p.text && h("p", {}, `${p.text}.`),
-    h("p", { class: "quiet" }, p.kind !== "certificate" && p.since && `Since ${clock(p.since)}, for ${duration(Date.now() / 1000 - p.since)}. `,
-      p.kind !== "silent-router" && `Router ${p.router.id} reports it.`, p.peers?.length > 1 && ` Affected: ${p.peers.join(", ")}.`),
-    p.command && [h("p", {}, `${p.advice}:`), h("p", { class: "command" }, h("code", { tabindex: 0 }, p.command),
-      h("button", { class: "small", onclick: (e) => copy(p.command, e.target) }, "Copy"))],
+    p.command && advice(p),
     h("p", { class: "remedies" }, p.subject != null && remedies[p.kind]?.(p, page),
-      p.subject != null && hasAddress.includes(p.kind) && h("a", { href: `#/addresses/${encodeURIComponent(p.subject)}` }, `Look at ${p.subject}`),
-      sections[p.kind] && h("a", { href: `#/guide/monitoring/${sections[p.kind]}` }, "What to do")));
+      p.address != null && p.address !== page.argument && linkTo("addresses", p.address, `Look at ${p.address}`),
+      p.connection && p.connection !== page.argument && linkTo("connection", p.connection, "Show the connection"),
+      (p.kind === "silent-router" || /\.(node|connector)$/.test(p.affectedType)) && linkTo("mesh", "", "Show the map"),
+      sections[p.kind] && h("a", { href: `#/guide/monitoring/${sections[p.kind]}` }, "What to do"),
+      h("span", { class: "quiet" }, p.kind !== "certificate" && p.since && `Since ${clock(p.since)}, for ${duration(Date.now() / 1000 - p.since)}. `,
+        p.kind !== "silent-router" && [linkTo("router", p.router.id, `Router ${p.router.id}`), " reports it."], p.peers?.length > 1 && ` Affected: ${p.peers.join(", ")}.`)));
+}
+
+/**
+ * The last sentence of the advice introduces the command. If a view shows the same, that sentence links to it instead.
+ * @param {import("../types.js").Entity} p
+ */
+function advice(p) {
+  const [, view] = Object.entries(commandViews).find(([words]) => `${p.command} `.startsWith(`sluice ${words} `)) ?? [];
+  if (!view) {
+    return [h("p", {}, `${p.advice}:`), h("p", { class: "command" }, h("code", { tabindex: 0 }, p.command),
+      h("button", { class: "small", onclick: (e) => copy(p.command, e.target) }, "Copy"))];
+  }
+  const [, before, last] = /^(.*\. )?(.*)$/s.exec(p.advice);
+  return h("p", { title: p.command }, before, linkTo(view, { router: p.router.id, tap: p.address }[view] ?? "", last), ".");
 }
 
 async function copy(text, button) {

@@ -1,8 +1,9 @@
 // The page of one router: #/router/ID.
 
+import { balanceCard } from "../balance.js";
 import { trafficCharts } from "../chart.js";
 import { h } from "../dom.js";
-import { facts, linkTo, missingNote, stateColumn, tiles, trafficFigures } from "../parts.js";
+import { facts, linkTo, missingNote, pill, stateColumn, tiles, trafficFigures } from "../parts.js";
 import { Table } from "../table.js";
 import { bytes, duration } from "../words.js";
 import { connectionColumns, connectionRows } from "./connections.js";
@@ -13,7 +14,7 @@ import { problemList } from "./problems.js";
 /** @type {import("../types.js").Column[]} */
 const endpointColumns = [
   { title: "Name", value: (e) => e.name },
-  stateColumn,
+  { ...stateColumn, show: (e) => [pill(e), e.level === "severe" && h("small", { class: e.level }, e.reason)] },
   { title: "Address", value: (e) => `${e.host?.includes(":") ? `[${e.host}]` : e.host || "*"}:${e.port}` },
   { title: "Role", value: (e) => (e.http ? `${e.role}, HTTP` : e.role) },
   { title: "TLS profile", value: (e) => e.sslProfile },
@@ -56,6 +57,7 @@ export default {
     return [
       head,
       tiles({ Clients: page.traffic.clients(id), ...trafficFigures(history, `router/${id}`), Memory: size(self.residentMemory) }),
+      balanceCard(page.traffic, `router/${id}`),
       trafficCharts(history, `router/${id}`),
       missingNote(page.traffic.incomplete.filter((other) => other === id)),
       problems,

@@ -1,5 +1,6 @@
 import { h } from "../dom.js";
-import { linkTo, listView } from "../parts.js";
+import { linkTo, listView, peerLink } from "../parts.js";
+import { fullName } from "../peers.js";
 import { MAX_ROWS, oneOf } from "../selection.js";
 
 /** @typedef {import("../types.js").Entity} Entity */
@@ -24,6 +25,24 @@ function mergeShared(subscriptions) {
 }
 
 /**
+ * Adds each subscriber's connection, which knows its user.
+ * @param {import("../management.js").Management} m
+ * @param {Entity[]} subscriptions
+ */
+async function withClients(m, subscriptions) {
+  const own = subscriptions.filter((s) => s.connectionId != null);
+  const answers = await Promise.all([...new Set(own.map((s) => s.router))].map((router) => {
+    const ids = new Set(own.filter((s) => s.router === router).map((s) => `${s.connectionId}`));
+    return m.everywhere([router], "connection", ["identity", "container", "host", "user", "role"], { where: [oneOf("identity", ids)] });
+  }));
+  const clients = new Map(answers.flatMap((a) => a.entities).map((c) => [c.key, c]));
+  return subscriptions.map((s) => {
+    const connection = `${s.router.id}/${s.connectionId}`;
+    return { ...s, connection, client: clients.get(connection) ?? { container: s.container } };
+  });
+}
+
+/**
  * Returns the subscriptions of a topic, and the routers that can name only those to its exact address.
  * @param {import("../types.js").Page} page
  * @param {string} topic
@@ -37,8 +56,9 @@ export async function subscriptionsOf({ management: m, routers }, topic) {
     const exact = matching ?? await m.query(router, "subscription", [], { where: [oneOf("address", [topic])], limit: MAX_ROWS });
     return { rows: exact.filter((s) => s.address === topic), omitted: 0, complete: false };
   });
+  const rows = answers.flatMap(({ router, result }) => (result?.rows ?? []).map((s) => ({ ...s, router, addressKey: s.key, key: `${router.id}/${s.identity}` })));
   return {
-    rows: mergeShared(answers.flatMap(({ router, result }) => (result?.rows ?? []).map((s) => ({ ...s, router, addressKey: s.key, key: `${router.id}/${s.identity}` })))),
+    rows: await withClients(m, mergeShared(rows)),
     omitted: answers.reduce((sum, { result }) => sum + (result?.omitted ?? 0), 0),
     missing: answers.filter(({ result }) => !result?.complete).map(({ router }) => router.id),
   };
@@ -48,7 +68,7 @@ export async function subscriptionsOf({ management: m, routers }, topic) {
 export const subscriptionColumns = [
   { title: "Address", order: ["address"], value: (s) => s.address, show: (s) => linkTo("addresses", s.address) },
   { title: "Kind", order: ["kind"], value: (s) => s.kind },
-  { title: "Subscriber", order: ["share", "container"], value: (s) => s.share ?? s.container, show: (s) => s.share ?? linkTo("connection", `${s.router.id}/${s.connectionId}`, s.container) },
+  { title: "Subscriber", order: ["share", "container"], value: (s) => s.share ?? fullName(s.client), show: (s) => s.share ?? peerLink(s.connection, s.client) },
   { title: "Filter", order: ["filter"], value: (s) => s.filter, show: (s) => [s.filter && h("code", {}, s.filter), s.noLocal ? " no-local" : !s.filter && "–"] },
   { title: "Receivers", order: ["receiverCount"], value: (s) => s.receiverCount, numeric: true },
   { title: "Matched", order: ["matchedCount"], value: (s) => s.matchedCount, numeric: true },
@@ -67,5 +87,5 @@ export default listView({
   sort: "Address",
   searched: ["address", "kind", "share", "container", "filter"],
   columns: subscriptionColumns,
-  rows: mergeShared,
+  rows: (subscriptions, page) => withClients(page.management, mergeShared(subscriptions)),
 });

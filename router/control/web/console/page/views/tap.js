@@ -3,6 +3,7 @@
 import { Reader, symbol } from "../amqp.js";
 import { h } from "../dom.js";
 import { linkTo } from "../parts.js";
+import { fullName } from "../peers.js";
 import { bytes, many, number } from "../words.js";
 
 const SOURCE = "_local/$sluice.1/tap";
@@ -62,7 +63,7 @@ export default {
 };
 
 /** @param {Entity} p */
-const party = (p) => (p.container || p.link ? `${p.container ?? ""}${p.user ? ` (user ${p.user})` : ""} at ${p.router}` : `a client behind ${p.router}`);
+const party = (p) => (p.container || p.link ? `${fullName({ host: "", ...p, role: "normal" })} at ${p.router}` : `a client behind ${p.router}`);
 
 /** @param {Entity} m */
 function item(m) {

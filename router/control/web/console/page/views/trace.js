@@ -2,11 +2,13 @@
 
 import { binary, double, encodeMessage, long } from "../amqp.js";
 import { h } from "../dom.js";
+import { drawMap } from "../map/draw.js";
+import { Graph, loadMesh } from "../map/graph.js";
 import { linkTo } from "../parts.js";
-import mesh, { buildGraph, drawMap } from "./mesh.js";
 
 /** @typedef {import("../types.js").Entity} Entity */
 /** @typedef {import("../types.js").Page} Page */
+/** @typedef {import("../map/graph.js").Answer} Answer */
 
 /** @type {Record<string, string>} */
 const levels = { delivered: "good", waits: "mild", unknown: "mild", discarded: "mild", released: "severe", refused: "severe", none: "quiet", skipped: "quiet" };
@@ -92,21 +94,22 @@ function markPath(graph, step, previous) {
     const mark = step.status === "delivered" ? "on-path" : "on-path mild";
     const edge = [...graph.edges.values()].find((e) => (e.a.id === previous && e.b.id === step.name) || (e.b.id === previous && e.a.id === step.name));
     for (const part of [graph.nodes.get(step.name), edge]) if (part && !part.mark.endsWith("mild")) part.mark = mark;
+    if (edge) edge[edge.a.id === previous ? "forward" : "backward"] = 1;
     if (edge && step.rttMs) edge.label = `${step.rttMs} ms`;
   }
   for (const below of step.steps ?? []) markPath(graph, below, isRouter ? step.name : previous);
 }
 
 /**
- * @param {Entity[]} answers
+ * @param {Answer[]} answers
  * @param {Entity} path
  * @param {Page} page
  */
 function map(answers, path, page) {
-  const graph = buildGraph(answers, page);
-  for (const part of [...graph.nodes.values(), ...graph.edges.values()]) Object.assign(part, { mark: "off-path", cost: 0, speed: 0 });
+  const graph = new Graph(answers, page);
+  for (const part of [...graph.nodes.values(), ...graph.edges.values()]) Object.assign(part, { mark: "off-path", label: "", forward: 0, backward: 0 });
   markPath(graph, path);
-  return graph.nodes.size > 1 && drawMap(graph, page);
+  return graph.nodes.size > 1 && drawMap(graph);
 }
 
 /**
@@ -124,7 +127,7 @@ function item({ kind, name, detail, status, reason, steps = [] }) {
     steps.length > 0 && h("ul", {}, steps.map(item)));
 }
 
-/** @type {import("../types.js").View<Entity[]>} */
+/** @type {import("../types.js").View<Answer[]>} */
 export default {
   title: "Trace",
   every: 5,
@@ -135,7 +138,7 @@ export default {
       fields.address = page.argument;
       if (page.argument) start(page);
     }
-    return mesh.load(page);
+    return loadMesh(page);
   },
 
   render(answers, page) {

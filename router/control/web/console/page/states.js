@@ -1,0 +1,68 @@
+// The state of an address, in a word and a sentence.
+
+import { FAILURES, OUTCOMES, failureText, outcomeRates, sumOf } from "./balance.js";
+import { many, rate } from "./words.js";
+
+/** @typedef {import("./types.js").Entity} Entity */
+/** @typedef {[import("./types.js").Level, string, string]} State */
+
+/**
+ * Adds rates, the balance and a state to an address.
+ * @param {Entity} address
+ * @param {import("./types.js").Page} page
+ * @returns {Entity}
+ */
+export function describeAddress(address, { traffic: { addresses, balances, history }, reports }) {
+  const subject = `address/${address.name}`, rates = outcomeRates(history, subject), counts = balances.get(subject);
+  const [sent, delivered] = ["fromClients", "toClients"].map((name) => history.rate(subject, name));
+  const failed = counts && sent != null ? Math.max(sumOf(rates, FAILURES), rates.failedAttempts) : null;
+  const a = { ...address, sent, delivered, rates, counts, failed, measuring: sent == null && addresses.has(address.name) };
+  const problems = reports.filter((p) => p.address === address.name).map((p) => p.kind);
+  const [level, state, reason] = blocked(a, problems) ?? failing(a, problems) ?? ordinary(a, problems);
+  return { ...a, level, state, reason, class: `row-${level}` };
+}
+
+/** @param {Entity} a */
+const lacksReceiver = (a) => !a.receivers && !a.brokerReceivers && a.distribution !== "topic";
+
+/**
+ * @param {Entity} a
+ * @param {string[]} problems the kinds that routers report for the address
+ * @returns {State | undefined}
+ */
+function blocked(a, problems) {
+  const stuck = a.stuckReceivers || Number(problems.includes("stuck-receiver"));
+  if (stuck) return ["severe", "Stuck", `${many(stuck, "receiver is", "receivers are")} not taking or settling messages`];
+  if (a.stalled) return ["severe", "Stuck", "Messages are waiting, and none is being delivered"];
+  if (a.full || problems.includes("full-address")) return ["mild", "Full", "The receivers are too slow, so senders get no credit"];
+  return undefined;
+}
+
+/**
+ * @param {Entity} a
+ * @param {string[]} problems
+ * @returns {State | undefined}
+ */
+function failing(a, problems) {
+  const reported = problems.includes("failing-messages");
+  if (!a.failed) return reported ? ["mild", "Failing", "Messages have kept failing"] : undefined;
+  const figures = failureText(a.rates, rate);
+  if (a.failed === a.rates.discarded) return ["mild", "Discarding", `No subscriber or filter wants these messages: ${figures}`];
+  if (lacksReceiver(a) && !a.delivered && !a.rates.rejected) return ["mild", "No receiver", `Nobody receives from this address: ${figures}`];
+  const mostly = 2 * a.failed >= Math.max(sumOf(a.rates, OUTCOMES), a.sent, a.delivered);
+  return reported || mostly ? ["severe", "Failing", `Messages keep failing: ${figures}`] : ["mild", "Some fail", `Some messages fail: ${figures}`];
+}
+
+/**
+ * @param {Entity} a
+ * @param {string[]} problems
+ * @returns {State}
+ */
+function ordinary(a, problems) {
+  if (a.sent || a.delivered || sumOf(a.rates, OUTCOMES)) return ["good", "Flowing", "Messages are flowing"];
+  if (problems.includes("no-receivers") || (a.senders && lacksReceiver(a))) return ["mild", "No receiver", "Senders wait, because nobody receives"];
+  if (a.measuring) return ["quiet", "Measuring", "Rates appear with the next sample"];
+  if (a.waiting) return ["mild", "Waiting", "Messages are waiting for a receiver's credit"];
+  if (a.senders) return ["quiet", "Idle", "Senders are attached, but not sending"];
+  return ["quiet", "Idle", a.receivers ? "Receivers wait for messages" : "Nobody sends or receives"];
+}

@@ -1,0 +1,61 @@
+// The first page: what is wrong, where messages went, and who was refused.
+
+import { FAILURES, balanceCard, failureText, sumOf } from "../balance.js";
+import { trafficCharts } from "../chart.js";
+import { h } from "../dom.js";
+import { linkTo, missingNote, stateColumn, tiles, trafficFigures } from "../parts.js";
+import { betweenRouters } from "../peers.js";
+import { describeAddress } from "../states.js";
+import { Table } from "../table.js";
+import { BY_FAILURES } from "../traffic.js";
+import { many, number, rate } from "../words.js";
+import { problemList } from "./problems.js";
+import { refusalColumns } from "./refusals.js";
+
+/** @typedef {import("../types.js").Entity} Entity */
+
+/** Rows of each table. */
+const SHOWN = 5;
+
+/** @param {Entity} [counts] */
+const failures = (counts) => (counts ? Math.max(sumOf(counts, FAILURES), counts.failedAttempts) : 0);
+
+/** @type {import("../types.js").Column[]} */
+const failureColumns = [
+  { title: "Address", value: (a) => a.name, show: (a) => linkTo("addresses", a.name) },
+  stateColumn,
+  { title: "Now", value: (a) => a.failed, show: (a) => rate(a.failed), numeric: true },
+  { title: "Total", value: (a) => failures(a.counts), show: (a) => failureText(a.counts, number) },
+  { title: "Last failure", value: (a) => a.lastFailure },
+];
+const failureTable = new Table(failureColumns, "-Now", SHOWN);
+const refusalTable = new Table(refusalColumns, "-Count");
+
+/** @type {import("../types.js").View<Entity[]>} */
+export default {
+  title: "Overview",
+
+  focus: () => ({ orderBy: BY_FAILURES }),
+
+  async load(page) { // problems and traffic are polled for every view
+    const { entities } = await page.management.everywhere(page.routers, "refusal", [], { orderBy: ["-count"], limit: SHOWN });
+    return entities.sort((a, b) => b.count - a.count).slice(0, SHOWN);
+  },
+
+  render(refusals, page) {
+    const { traffic } = page, { value, exact } = traffic.addressCount;
+    const connections = traffic.connections.filter((c) => !betweenRouters(c) || c.dir === "out").length + traffic.unlisted();
+    const failing = [...traffic.addresses.values()].filter((a) => failures(traffic.balances.get(`address/${a.name}`)))
+      .map((a) => describeAddress(a, page)).sort((a, b) => failures(b.counts) - failures(a.counts));
+    return [
+      h("h1", {}, page.problems.length ? many(page.problems.length, "problem") : "No problems found"),
+      h("p", { class: "quiet" }, `${many(page.routers.length, "router")}, ${many(connections, "connection")}`),
+      problemList(page.problems, page),
+      balanceCard(traffic, "mesh", failing.length > 0 && [h("h3", {}, "Failed and discarded messages"), failureTable.render(failing, page)]),
+      tiles({ Clients: traffic.clients(), Addresses: exact ? value : `${number(value)}+`, ...trafficFigures(traffic.history, "mesh") }),
+      trafficCharts(traffic.history, "mesh"),
+      refusals.length > 0 && [h("h2", {}, "Most frequent refusals"), refusalTable.render(refusals, page), linkTo("refusals", "", "All refusals")],
+      missingNote(traffic.incomplete),
+    ];
+  },
+};

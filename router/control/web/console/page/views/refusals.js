@@ -1,0 +1,32 @@
+import { h } from "../dom.js";
+import { date, listView, routerColumn } from "../parts.js";
+import { duration } from "../words.js";
+
+/** @typedef {import("../types.js").Entity} Entity */
+
+/** @param {Entity} r */
+const who = (r) => (r.others ? "(others)" : r.user ?? r.container ?? r.host);
+
+/** @type {import("../types.js").Column[]} */
+export const refusalColumns = [
+  { title: "Who", value: who, show: (r) => [h("span", { title: r.container }, who(r)), r.vhost && h("small", { class: "quiet" }, `vhost ${r.vhost}`)] },
+  { title: "Host", value: (r) => r.host },
+  { title: "Kind", value: (r) => r.kind },
+  { title: "Address", value: (r) => r.address },
+  { title: "Rule", value: (r) => r.rule },
+  { title: "Reason", value: (r) => r.reason },
+  { title: "Count", value: (r) => r.count, numeric: true },
+  { title: "Last", value: (r) => r.last, show: (r) => h("span", { title: `First: ${date(r.since)}` }, `${duration(Date.now() / 1000 - r.last)} ago`), numeric: true },
+  routerColumn,
+];
+
+export default listView({
+  title: "Refusals",
+  about: "The connections, logins, links, messages and sites that routers have refused. A row stays for ten minutes after its last refusal.",
+  type: "refusal",
+  empty: "Nothing was refused in the last ten minutes.",
+  guide: "monitoring/sluicerefusalspersist",
+  sort: "-Count",
+  columns: refusalColumns,
+  rows: (refusals) => refusals,
+});

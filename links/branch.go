@@ -47,6 +47,8 @@ func (d *Delivery) Reached() bool { return d.reached != nil }
 func (d *Delivery) NextBranch(by *transport.Conn) *Delivery {
 	b := d.branch(d.presettled)
 	b.Provenance, b.branched, b.onCredit, b.moves = d.Provenance, d.branched, d.onCredit, d.moves
+	b.booking = d.booking
+	b.isCopy = true
 	d.adopt(b, by)
 	return b
 }
@@ -66,6 +68,7 @@ func (d *Delivery) Branch(to string, phase byte) *Delivery {
 		(*t).Branched(d, b)
 	}
 	if d.Shares() > 0 {
+		d.countDrop(0, 1, &settle.Unmatched) // the share is no copy: the branch counts at its own address
 		d.adopt(b, d.from.Conn())
 	}
 	return b
@@ -113,7 +116,7 @@ func (d *Delivery) branchAt(at int32) *Delivery {
 	message.Retain(1)
 	b := newDelivery(r, d.id+amqp.DeliveryNumber(at), true, 1)
 	b.inherit(d, message, d.to, d.varies)
-	b.branched = d.branched
+	b.branched, b.isCopy = d.branched, true
 	r.open.Add(1)
 	r.bytes.Add(b.Size())
 	return b

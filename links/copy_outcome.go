@@ -46,6 +46,7 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 		if !p.Settled {
 			c.to.Session().Dispose(amqp.RoleSender, p.ID, p.N, true, messaging.DeliveryState{})
 		}
+		c.noteFailure(p.N, &state)
 		c.part(p.ID, p.N, func(c *Copy) { c.retryAfter(state, action) })
 		return true
 	}
@@ -76,6 +77,7 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 			// The sender sees the outcome, once, however often the receiver says
 			// it, and settles or waits until the receiver does.
 			if c.told == 0 {
+				c.noteFailure(p.N, &state)
 				c.told = state.Kind
 				c.conclude()
 				c.tell(state)
@@ -118,6 +120,9 @@ func (c *Copy) disposedAlone(p *transport.Disposition) {
 func (c *Copy) settle(outcome *messaging.DeliveryState) {
 	s, early := c.to, c.state == copyBegun
 	s.count(c, settle.CountedAs(outcome))
+	if outcome.Kind != messaging.StateAccepted {
+		c.noteFailure(int(c.n), outcome)
+	}
 	c.end(s.Conn(), receiverSettled, outcome)
 	if early {
 		s.Session().Ready(s.ep) // to abort it
@@ -231,10 +236,12 @@ func (c *Copy) endWithLink(action settle.Action) {
 	case settle.Retry:
 		c.retryAtAddress(false)
 	case settle.RetryFailed:
+		c.noteFailure(int(c.n), nil)
 		c.retryFailed()
 	case settle.ReportReleased:
 		report(messaging.Released)
 	case settle.ReportFailed:
+		c.noteFailure(int(c.n), nil)
 		report(c.lostWithLink())
 	default:
 		report(s.peer.believed(s.outcome()))

@@ -50,6 +50,7 @@ type Delivery struct {
 
 	part *streamPart // nil unless it is ordered; set before anybody else has the delivery
 
+	booking
 	fanout
 	family
 	stay       // at the address
@@ -160,7 +161,7 @@ func (d *Delivery) reset() {
 	d.from, d.session, d.address = nil, nil, nil
 	d.Arrived, d.before = 0, 0
 	d.envelope = envelope{to: d.to[:0]}
-	d.Provenance = Provenance{}
+	d.Provenance, d.booking = Provenance{}, booking{}
 	d.whole, d.presettled, d.onCredit, d.refusal, d.returned = false, 0, false, nil, false
 	d.failures, d.moves, d.reached, d.branched = 0, 0, nil, false
 	d.stay, d.part, d.attempts, d.returnsLeft = stay{}, nil, nil, 0
@@ -242,6 +243,7 @@ func (d *Delivery) DropBy(by *transport.Conn, state messaging.DeliveryState) {
 	d.part.dropped(by)
 	n := d.n - d.taken
 	v := settle.OnDrop(d.sender(), false, &state)
+	d.countDrop(d.taken, n, &state)
 	d.countEnd(nil, d.taken, n, &state, &v)
 	var size int64
 	if d.n > 1 {

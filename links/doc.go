@@ -56,7 +56,8 @@
 //	                                   OnLinkEnd      … likewise without an outcome
 //	links/copy.go                      end            the copy frees what it has taken
 //	links/internal/settle/verdict.go   OnEnd          whom to tell, and what counts as lost
-//	links/loss.go                      countEnd       the counters
+//	links/loss.go                      countEnd       the drop counters
+//	links/delivery_balance.go          countFate      the balance of the address (ledger.go)
 //	links/delivery_states.go           Resolved       the disposition for the sender
 //
 // The states of a Copy and of a Delivery are in copy_states.go and delivery_states.go. What links asks of the router
@@ -195,10 +196,10 @@
 //	any other lock
 //	├─ logging.Throttle.mu, logging.recent.mu, logging.sink.mu
 //	├─ buffers.waiters.mu, buffers.windowPool.mu
-//	├─ tracing.Exporter.mu, links.Observation.mu
+//	├─ tracing.Exporter.mu, links.Observation.mu, links.ledgerShard.mu
 //	└─ driver.loopSet.mu, driver.polled.mu, driver.loop.mu, driver.executor.mu
 //
-// The last four lines are for logging, counting memory, ending a trace and using a socket. Nothing else is
+// The last four lines are for logging, counting, ending a trace and using a socket. Nothing else is
 // locked under or above websocket.Conn.mu.
 //
 // Builds with the tag "poison" check the locks of the data plane against this tree as they are

@@ -23,9 +23,11 @@ type fanout struct {
 	unsent atomic.Int32 // messages that have not left, summed over the shares
 
 	// Guarded by Delivery.mu.
-	overhead int64              // memory of the shares, charged to the sender's connection
-	missed   *[longestRun]int32 // for each message, the shares whose receivers have left (loss.go)
-	posted   bool               // a post may refer to one of the copies, so they stay until the delivery ends
+	overhead  int64                     // memory of the shares, charged to the sender's connection
+	missed    *[longestRun]missedShares // for each message (loss.go)
+	unwanted  int32                     // shares of a single message that no filter has selected
+	strongest Fate                      // one more than the fate that countAllButStrongest holds back; 0 for none
+	posted    bool                      // a post may refer to one of the copies, so they stay until the delivery ends
 
 	stock  *copyStock
 	stream streamCopies
@@ -60,6 +62,9 @@ func (d *Delivery) Fork(n int, _ bool) {
 		overhead = int64(more) * shareBytes
 	}
 	d.retain(int32(n) - 1)
+	if d.balance != nil {
+		d.balance.entered.Add(uint64(n-1) * uint64(d.n))
+	}
 	d.unsent.Add(more * d.n)
 	if !d.whole {
 		d.Content.Attach(more)
@@ -101,6 +106,7 @@ func (d *Delivery) endShare(n int32, by *transport.Conn) {
 func (d *Delivery) DropShare(by *transport.Conn, at int, outcome messaging.DeliveryState) (lost int) {
 	n := d.n - int32(at)
 	v := settle.OnDrop(d.sender(), true, &outcome)
+	d.countDrop(int32(at), n, &outcome)
 	lost = d.countEnd(nil, int32(at), n, &outcome, &v)
 	if v.Report {
 		d.resolveOne(by, true, false, outcome)
@@ -193,6 +199,7 @@ func (o *Outlet) awaitMemory(d *Delivery) bool {
 func (f *fanout) reset() {
 	if f.shares.Load() != 0 {
 		f.shares.Store(0)
+		f.unwanted, f.strongest = 0, 0
 		f.overhead, f.missed, f.stream = 0, nil, streamCopies{}
 	}
 	f.posted = false

@@ -12,10 +12,10 @@ import (
 // the message towards its marks until the last copy is done with (Address.Spread).
 type streamCopies struct {
 	open   atomic.Int32 // copies for which the address counts the message
-	bytes  int64        // that it counts; -1 when it does so no more. Guarded by Delivery.mu.
-	counts bool         // it has begun to; likewise
+	counts bool         // it has begun to; guarded by Delivery.mu
 	made   bool         // BindAll has been called
 	away   bool         // one of the copies goes to another router (Copy.streamsAway)
+	bytes  int64        // that it counts; -1 when it does so no more. Guarded by Delivery.mu.
 }
 
 // Copy makes one of the copies of a stream, for BindAll. It returns nil if there is no way now.

@@ -1,6 +1,8 @@
 package links
 
 import (
+	"cmp"
+
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links/internal/settle"
@@ -24,6 +26,7 @@ func (d *Delivery) SenderResends() bool {
 
 // report counts a copy that is not tried again, and tells its sender the outcome. That is nil if there is none.
 func (c *Copy) report(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryState) {
+	c.countFate(e, outcome)
 	var v settle.Verdict
 	switch {
 	case outcome == nil && c.told == messaging.StateNone: // as for every message that is sent settled
@@ -85,17 +88,26 @@ func (c *Copy) countMissed(n int, outcome messaging.DeliveryState, final bool) {
 	}
 }
 
+// missedShares are those of one message that have found no receiver, and those that no filter has selected.
+type missedShares struct{ undelivered, unwanted int32 }
+
+// missedShares is called under d.mu.
+func (d *Delivery) missedShares() *[longestRun]missedShares {
+	if d.missed == nil {
+		d.missed = new([longestRun]missedShares)
+	}
+	return d.missed
+}
+
 // miss notes that n messages of a share, from the one at on, find no receiver. It returns how many of
 // them have found none by any share.
 func (d *Delivery) miss(at, n int32) (lost int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.missed == nil {
-		d.missed = new([longestRun]int32)
-	}
+	missed := d.missedShares()
 	for i := at; i < at+n; i++ {
-		d.missed[i]++
-		if d.missed[i] == d.shares.Load() {
+		missed[i].undelivered++
+		if missed[i].undelivered == d.shares.Load() {
 			lost++
 		}
 	}
@@ -106,7 +118,12 @@ func (d *Delivery) miss(at, n int32) (lost int) {
 // multicast on edge connections, and those for Qpid Dispatch. On a link that addresses share, all
 // count at the last one.
 func (s *Sender) countUnconfirmed() {
-	if s.settledFor != nil {
-		countLost(s.settledFor, nil, s.credit.LostWith(s.conn), settle.LostFailed)
+	if s.settledFor == nil {
+		return
+	}
+	n := s.credit.LostWith(s.conn)
+	countLost(s.settledFor, nil, n, settle.LostFailed)
+	if l := LedgerOf(s.conn); l != nil && n > 0 {
+		l.AddDropped(cmp.Or(s.info.accountedAddress(), otherAddresses), n)
 	}
 }

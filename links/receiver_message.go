@@ -349,6 +349,9 @@ func (r *Receiver) giveUp(d *Delivery) {
 func (r *Receiver) cutOff(why *amqp.Error, more bool) error {
 	d, size := r.current.d, r.current.size
 	r.Counters.Rejected++
+	if r.current.state == messageOpen { // otherwise its address drops it
+		d.countDrop(0, 1, &messaging.DeliveryState{Kind: messaging.StateRejected})
+	}
 	if !d.Settled() {
 		r.Session().Dispose(amqp.RoleReceiver, d.id, 1, true, messaging.Rejected(why))
 	}

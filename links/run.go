@@ -29,8 +29,8 @@ type run struct {
 	n       int32 // messages
 	taken   int32 // of them, those that have been bound or cut out; guarded by the lock of the address
 	owed    int32 // of them, those in the table of the sender's session; guarded by the lock of its connection
-	largest int   // bytes of the largest one, if they are whole
 	varies  bool  // their annotations differ (run_envelope.go)
+	largest int   // bytes of the largest one, if they are whole
 }
 
 // runBelow is the size in bytes below which messages are in runs. Larger ones cost so much
@@ -175,6 +175,7 @@ func (d *Delivery) inherit(from *Delivery, message buffers.Slice, to []byte, var
 	}
 	d.presettled, d.Arrived, d.Provenance = from.presettled, from.Arrived, from.Provenance
 	d.returnsLeft, d.lastAttempt = from.returnsLeft, from.lastAttempt
+	d.booking = from.booking
 	d.whole, d.largest = true, message.Len()
 	d.Content.SetWhole(message)
 }
@@ -185,6 +186,9 @@ func (d *Delivery) inherit(from *Delivery, message buffers.Slice, to []byte, var
 func (d *Delivery) Merge(e *Delivery) bool {
 	if d.presettled != presettledHere || e.presettled != presettledHere || e.n > 1 || d.n == longestRun ||
 		!d.batchable() || !e.batchable() || d.format != e.format || d.Arrived != e.Arrived || !bytes.Equal(d.to, e.to) {
+		return false
+	}
+	if d.booking != e.booking {
 		return false
 	}
 	message, _ := e.Content.Whole()

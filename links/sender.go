@@ -60,10 +60,10 @@ type Sender struct {
 	credited bool            // a flow has come
 	fresh    bool            // was made for the latest stream; belongs to whoever has taken the link
 	awaited  bool            // stream links are behind this one (order.go)
+	carried  amqp.SequenceNo // deliveries of other outlets on a link with a hop; with a journal, resent ones less those of earlier links
 	use      *streamUse      // of a link for streams
-	priority int             // of the messages, unless it is for streams
 	hop      *Hop            // of a link that has an outlet and is shared too (Share); nil for others
-	carried  amqp.SequenceNo // deliveries of other outlets on such a link; with a journal, resent ones less those of earlier links
+	priority int32           // of the messages, unless it is for streams
 
 	mu     mutex[Sender] // guards the fields below
 	closed bool
@@ -77,6 +77,7 @@ type Sender struct {
 	transacted atomic.Bool // see MarkTransacted
 
 	Counters Counters
+	failures Failures
 }
 
 // NewSender returns the link to a receiver, which is the destination to.
@@ -192,7 +193,7 @@ func (s *Sender) Capacity() uint32 { return s.capacity }
 // Priority is the priority of the messages that the link carries to another
 // router; false if it carries those of any.
 func (s *Sender) Priority() (int, bool) {
-	return s.priority, s.way != nil && !s.stream && s.outlet == nil
+	return int(s.priority), s.way != nil && !s.stream && s.outlet == nil
 }
 
 // Load is the number of deliveries bound to the link and without an outcome. It is called under

@@ -53,6 +53,9 @@ type Status struct {
 	Unsent        int64 // messages; frames on a routed link
 	OutgoingBytes int64 // in stage three
 	Info          *Info // what the peer attached to, read-only; nil on a routed link
+	// FailedAttempts and LastFailure are the result of Failures.Seen.
+	FailedAttempts uint64
+	LastFailure    *Failure
 }
 
 // Routed reports whether the link belongs to a link route.
@@ -82,6 +85,7 @@ func (s *Sender) Status() Status {
 		Capacity: s.Capacity(), Credit: s.Credit(), Granted: s.Granted(), Window: s.Session().RemoteWindow(),
 		Unsent: int64(s.Pending()), OutgoingBytes: s.Outgoing(), Info: &s.info, Stream: s.streamWait(),
 	}
+	status.FailedAttempts, status.LastFailure = s.failures.Seen()
 	status.WaitReason = status.outgoingWait(s.Conn())
 	return status
 }

@@ -57,6 +57,9 @@ type Observed struct {
 	// Outcome is what the sender was told, at Settled. Without one, Settled is when the message left the router.
 	Outcome messaging.DeliveryState
 	Settled int64 // clock.Now
+	// Fate is the strongest among the copies that have ended, if HasFate.
+	Fate    Fate
+	HasFate bool
 	// Receivers are the first of Copies. NextRouters has an ID for each of the first copies that went to a router.
 	Receivers   []Leg
 	Copies      int
@@ -215,6 +218,13 @@ func (t *Trail) resolved(state *messaging.DeliveryState) {
 			s.Outcome = state.Clone()
 		}
 	})
+}
+
+// ended notes the fate of the message, or of one copy. T may be nil.
+func (t *Trail) ended(f Fate) {
+	if t != nil {
+		t.note(func(s *Observed) { s.Fate, s.HasFate = max(s.Fate, f), true })
+	}
 }
 
 // sent notes that the message or a branch begins to leave on s.

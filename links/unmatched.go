@@ -14,6 +14,7 @@ func (d *Delivery) DropUnmatched(by *transport.Conn) { d.DropBy(by, settle.Unmat
 
 // SkipUnmatched drops the next n messages of a run likewise. The caller keeps its reference.
 func (d *Delivery) SkipUnmatched(n int, by *transport.Conn) {
+	d.countDrop(d.taken, int32(n), &settle.Unmatched)
 	size := buffers.Bytes(d.rest()[:n])
 	d.counted.Add(-size)
 	d.Content.Drop(int(d.taken), n)

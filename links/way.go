@@ -80,7 +80,7 @@ func (w *Way) NoStreams() { w.noStreams.Store(true) }
 // attached.
 func (w *Way) NewWhole(priority int) *Sender {
 	s := newRouterSender(w, false)
-	s.priority = priority
+	s.priority = int32(priority)
 	if priority == 0 {
 		w.sharedAt = w.Conn.Now
 	}

@@ -93,6 +93,9 @@ func (c *Connection) UserName() string {
 	return access.Anonymous
 }
 
+// Ledger is where the messages of the connection count.
+func (c *Connection) Ledger() *links.Ledger { return c.router.Table.Ledger }
+
 // Opened implements transport.Handler.
 func (c *Connection) Opened(conn *transport.Conn, open *frames.Open) *amqp.Error {
 	c.conn, c.Container = conn, open.ContainerID

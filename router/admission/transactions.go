@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"strings"
 	"time"
 
 	"sluice/amqp"
@@ -195,6 +196,10 @@ func (t *transactions) Lost(to string, n int, cause transaction.Loss, why string
 		totals.CountDropped(forward.DropFailed, n)
 	}
 	t.of.lost(to, n, why)
+	if !strings.HasPrefix(to, string(t.of.Tenant)) { // as an anonymous message has named it
+		to, _ = t.of.Tenant.long(to) // CheckSend has accepted it
+	}
+	t.of.Ledger().AddDropped(to, n)
 }
 
 // Leftovers implements transaction.Addresses.

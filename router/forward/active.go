@@ -96,6 +96,7 @@ func (a *Address) idle(now int64) bool {
 func (a *Address) Retire() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.releaseBalance()
 	a.endIndirectSender()
 	switch {
 	case !a.suspended:

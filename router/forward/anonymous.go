@@ -209,6 +209,7 @@ func (n *Anonymous) refuse(r *links.Receiver, batch []*links.Delivery, refusal *
 		state = messaging.Rejected(refusal)
 	}
 	for _, d := range batch {
+		d.EnterByName(true)
 		if refusal == nil && n.unwanted(d) {
 			n.Stats.Unmatched.Add(uint64(d.Len()))
 			d.DropUnmatched(r.Conn())

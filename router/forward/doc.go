@@ -33,7 +33,7 @@
 //	address_credit.go     credit messages of other routers
 //	sweep.go              what is done once a second, while the address is active (active.go)
 //	reconfigure.go        changes of its settings (treatment.go)
-//	measure.go            management, with stats.go, traffic.go, backlogs.go and preview.go
+//	measure.go            management, with stats.go, traffic.go, balance.go, backlogs.go and preview.go
 //
 // # Its parts
 //

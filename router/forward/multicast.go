@@ -100,6 +100,7 @@ func (m *multicast) fanOutStream(a *Address, targets []*Destination, d *links.De
 	switch {
 	case made == 0 && skipped > 0:
 		a.Stats.CountDropped(dropSlow, skipped-1)
+		d.CountSkipped(skipped - 1)
 		a.drop(newEntry(d), causeSlow, by)
 		return
 	case made == 0:
@@ -108,6 +109,7 @@ func (m *multicast) fanOutStream(a *Address, targets []*Destination, d *links.De
 	}
 	a.Stats.CountDropped(dropSlow, skipped)
 	a.Stats.CountDropped(DropNoDestination, len(targets)-made-skipped) // there is no way to them now
+	d.CountSkipped(len(targets) - made)
 	d.Compact()
 	if cutOff && a.delegates(d) {
 		a.missedUplink(d, by)

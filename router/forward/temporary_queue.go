@@ -3,7 +3,6 @@ package forward
 import (
 	"time"
 
-	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
@@ -44,7 +43,7 @@ func (a *Address) acceptEarly(d *links.Delivery, by *transport.Conn) {
 	case !d.Complete(), d.Largest() > maxEarlyReply:
 	case d.Shares() > 0, d.IsBranch(), d.Left() < d.Len(): // others have a say in its outcome
 	default:
-		d.Resolve(by, true, messaging.Accepted)
+		d.AcceptEarly(by)
 	}
 }
 

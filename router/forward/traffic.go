@@ -17,6 +17,8 @@ type parties struct {
 	passedUp    atomic.Uint64 // at an edge router, those that count in viaEdge of its interior router
 	shown       atomic.Uint64 // see Stats.Shown
 
+	balance atomic.Pointer[links.Balance] // nil before the first message
+
 	toClients, toBrokers uint64 // guarded by the lock of the address
 }
 
@@ -39,6 +41,7 @@ func partyOf(p *links.Peer, waypoint bool) traffic.Party {
 
 // countIngress counts a batch that r has brought, or copies that an exchange has made of one.
 func (a *Address) countIngress(r *links.Receiver, batch []*links.Delivery, copies bool) {
+	a.enterBalance(r, batch)
 	n := uint64(links.Messages(batch))
 	a.counters().Ingress.Add(n)
 	switch party := partyOf(r.Peer(), r.Info().Waypoint); {

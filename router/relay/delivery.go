@@ -26,6 +26,7 @@ type delivery struct {
 	begun     bool                // it has one
 	early     *transport.Post     // what its sender has said before it had one; nil for nothing
 	retiredIn *txn                // in which the client has given its outcome; nil for none
+	answered  bool                // its receiver has given an outcome
 	over      bool                // settled there
 }
 
@@ -85,6 +86,9 @@ func (d *sent) Disposed(p *transport.Disposition) bool {
 	if d.request != nil {
 		return d.request.answered((*delivery)(d), p)
 	}
+	if p.State.IsTerminal() {
+		d.noteOutcome(&p.State)
+	}
 	state := p.State
 	if d.posting != nil {
 		s.judge(d.posting, p)
@@ -106,7 +110,12 @@ func (d *sent) Disposed(p *transport.Disposition) bool {
 func (d *sent) Resolved(*transport.Disposition) bool { return false }
 
 // Lost implements transport.Unsettled.
-func (d *sent) Lost(amqp.DeliveryNumber, int) { d.relay.out.settled((*delivery)(d)) }
+func (d *sent) Lost(amqp.DeliveryNumber, int) {
+	if s := &d.relay.out; s.cause.Lost || s.cause.Err != nil && s.cause.Remote {
+		d.noteOutcome(nil)
+	}
+	d.relay.out.settled((*delivery)(d))
+}
 
 // HandlePost implements transport.PostHandler: the sender has said something.
 func (d *sent) HandlePost(p *transport.Post) {

@@ -27,6 +27,7 @@ type Sender struct {
 
 	transfer frames.Transfer // reused
 	Counters links.Counters
+	failures links.Failures
 }
 
 // Answered implements transport.Initiated.

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/internal/base/traffic"
@@ -37,10 +38,11 @@ func (r *Receiver) Stop() {
 
 // Status implements links.Link.
 func (s *Sender) Status() links.Status {
+	failed, last := s.failures.Seen()
 	return links.ExplainRouted(s.conn, links.Status{
 		Key: s.relay.key, Other: s.Other(), Onward: s.Far(), Counters: s.Counters, Priority: -1,
 		Credit: s.Credit(), Granted: s.Granted(), Window: s.Session().RemoteWindow(),
-		Unsent: s.Undelivered(), OutgoingBytes: s.Outgoing(),
+		Unsent: s.Undelivered(), OutgoingBytes: s.Outgoing(), FailedAttempts: failed, LastFailure: last,
 	})
 }
 
@@ -72,4 +74,12 @@ func (e *end) retain(in, out uint64) {
 		party = traffic.Broker
 	}
 	closed.Add(e.relay.key, party.Counts(in, out))
+}
+
+// noteOutcome counts the first outcome of a client or a broker, if it is a failure. Nil stands for the loss of the receiver.
+func (d *sent) noteOutcome(outcome *messaging.DeliveryState) {
+	if s := &d.relay.out; !d.answered && !s.toRouter() {
+		s.failures.Note(s.conn, d.relay.request.Info.Address, 1, outcome)
+	}
+	d.answered = true
 }

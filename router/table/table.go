@@ -43,6 +43,8 @@ type Table struct {
 	Past forward.Stats
 	// Closed has the same by address, for a short time.
 	Closed traffic.Closed
+	// Ledger has the balances of the addresses.
+	Ledger *links.Ledger
 }
 
 type shard struct {
@@ -77,7 +79,7 @@ type entry struct {
 // New returns an empty table. Treatment tells how an address is configured; it
 // is asked when the address comes into being. Changes applies later rules.
 func New(treatment func(address.Address) forward.Treatment) *Table {
-	t := &Table{seed: maphash.MakeSeed(), treatment: treatment}
+	t := &Table{seed: maphash.MakeSeed(), treatment: treatment, Ledger: links.NewLedger(accountedName)}
 	t.Topics = forward.NewTopics(&t.Past)
 	t.Topics.Treatment, t.Topics.Acquire = treatment, t.acquireTopic
 	t.changes.t, t.changes.wake = t, make(chan struct{}, 1)

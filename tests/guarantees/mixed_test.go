@@ -84,6 +84,7 @@ func runMixed(t *testing.T, p plan) coverage {
 	m.heal()
 	m.finish()
 	m.checkMessages()
+	m.checkBalanceAgainstClients()
 	m.checkRequests()
 	m.checkTransfers()
 	m.checkTransactions()
@@ -98,6 +99,7 @@ func runMixed(t *testing.T, p plan) coverage {
 	m.checkIdle()
 	m.checkProblems()
 	m.checkCensus(initial)
+	m.checkBalanceAtRest()
 	return m.coverage
 }
 
@@ -169,6 +171,7 @@ func (m *mixed) stir() {
 		m.sleep(pick(m.rng, []time.Duration{0, 0, 1, 30, 200, 600}) * time.Millisecond)
 		m.squeezeNeighbours()
 		m.checkMemory()
+		m.checkBalance()
 		m.learnKeys()
 		m.noteQuiet()
 		if m.repair != nil && m.rng.IntN(4) == 0 {

@@ -88,6 +88,7 @@ func (st *State) Watch(now time.Time) {
 	st.sampleThroughput(now)
 	st.sampleMesh(now)
 	st.Shared.Table.Closed.Expire(now)
+	st.Shared.Table.Ledger.Expire(now)
 	if st.watch(now) {
 		st.problems(2 * watchInterval) // which notes when each has begun, whether somebody asks or not
 	}

@@ -43,11 +43,32 @@ func (st *State) Traffic() []traffic.Address {
 	for key, counts := range retained {
 		t.row(key).Add(counts)
 	}
+	st.Shared.Table.Ledger.Each(func(name string, c links.BalanceCounts, last *links.Failure) {
+		row := t.named(name)
+		row.Balance.Add(c)
+		row.LastFailure = last
+		row.Dynamic = row.Dynamic || address.IsReply(name)
+	})
 	list := slices.DeleteFunc(t.rows, func(row traffic.Address) bool {
 		return row.Name == "" || row == traffic.Address{Name: row.Name, Distribution: row.Distribution}
 	})
 	sort.Slice(list, func(i, j int) bool { return list[i].Name < list[j].Name }) // SortFunc would copy the rows to compare them
 	return list
+}
+
+// Failing returns the name, balance and last failure of the addresses that have had a failure. It visits no link.
+func (st *State) Failing() (list []traffic.Address) {
+	st.Shared.Table.Ledger.Each(func(name string, c links.BalanceCounts, last *links.Failure) {
+		if c.Failed() > 0 || c.FailedAttempts > 0 {
+			list = append(list, traffic.Address{Name: name, Balance: c, LastFailure: last})
+		}
+	})
+	return list
+}
+
+// Balance returns the sum over all addresses that the router has ever had.
+func (st *State) Balance() links.BalanceCounts {
+	return st.Shared.Table.Ledger.Each(func(string, links.BalanceCounts, *links.Failure) {})
 }
 
 type trafficTable struct {

@@ -1,6 +1,9 @@
 package management
 
-import "sluice/router/internal/base/traffic"
+import (
+	"sluice/links"
+	"sluice/router/internal/base/traffic"
+)
 
 func (d *Desk) trafficKind() *kind {
 	r, ok := d.router.(interface{ Traffic() []traffic.Address })
@@ -42,4 +45,32 @@ var trafficGetters = getters[traffic.Address]{
 	"waiting":         func(a *traffic.Address) any { return uint32(a.Waiting) },
 	"unsettled":       func(a *traffic.Address) any { return uint32(a.Unsettled) },
 	"stuckReceivers":  func(a *traffic.Address) any { return uint32(a.StuckReceivers) },
+
+	"received":   func(a *traffic.Address) any { return a.Balance.Received },
+	"accepted":   endedAs(links.FateAccepted),
+	"rejected":   endedAs(links.FateRejected),
+	"released":   endedAs(links.FateReleased),
+	"modified":   endedAs(links.FateModified),
+	"presettled": endedAs(links.FatePresettled),
+	"expired":    endedAs(links.FateExpired),
+	"discarded":  endedAs(links.FateDiscarded),
+	"dropped":    endedAs(links.FateDropped),
+	"underWay":   func(a *traffic.Address) any { return uint64(a.Balance.UnderWay()) },
+
+	"failedAttempts":       func(a *traffic.Address) any { return a.Balance.FailedAttempts },
+	"lastFailure":          func(a *traffic.Address) any { return orNil(lastFailure(a).Outcome) },
+	"lastError":            func(a *traffic.Address) any { return orNil(lastFailure(a).Error) },
+	"lastFailureUser":      func(a *traffic.Address) any { return orNil(lastFailure(a).User) },
+	"lastFailureContainer": func(a *traffic.Address) any { return orNil(lastFailure(a).Container) },
+}
+
+func endedAs(f links.Fate) func(*traffic.Address) any {
+	return func(a *traffic.Address) any { return a.Balance.Ended[f] }
+}
+
+func lastFailure(a *traffic.Address) links.Failure {
+	if a.LastFailure == nil {
+		return links.Failure{}
+	}
+	return *a.LastFailure
 }

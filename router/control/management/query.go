@@ -139,6 +139,9 @@ var appendedColumns = []string{
 	"problem.address", "problem.connectionId",
 	"refusal.kind", "refusal.user", "refusal.host", "refusal.container", "refusal.vhost", "refusal.address",
 	"refusal.rule", "refusal.reason", "refusal.count", "refusal.since", "refusal.last", "refusal.others",
+	"traffic.received", "traffic.accepted", "traffic.rejected", "traffic.released", "traffic.modified",
+	"traffic.presettled", "traffic.expired", "traffic.discarded", "traffic.dropped", "traffic.underWay",
+	"traffic.failedAttempts", "traffic.lastFailure", "traffic.lastError", "traffic.lastFailureUser", "traffic.lastFailureContainer",
 }
 
 // allColumns returns the columns of several types, each name once.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"sluice/amqp/encoding"
+	"sluice/links"
 	"sluice/router/internal/base/traffic"
 )
 
@@ -43,11 +44,26 @@ func (m *trafficMeter) totals(rows []traffic.Address) func() encoding.Map {
 			{Key: "fromBrokers", Value: m.sum.FromBrokers}, {Key: "toBrokers", Value: m.sum.ToBrokers},
 			{Key: "waiting", Value: waiting}, {Key: "unsettled", Value: unsettled},
 		}
+		totals = append(totals, m.balance()...)
 		if lost {
 			totals = append(totals, encoding.Map{{Key: "incomplete", Value: true}}...)
 		}
 		return totals
 	}
+}
+
+// balance returns the router's own totals, which need no readings.
+func (m *trafficMeter) balance() encoding.Map {
+	r, ok := m.desk.router.(interface{ Balance() links.BalanceCounts })
+	if !ok {
+		return nil
+	}
+	sum := r.Balance()
+	totals := encoding.Map{{Key: "underWay", Value: uint64(sum.UnderWay())}}
+	for f := range links.Fates {
+		totals = append(totals, encoding.Map{{Key: f.String(), Value: sum.Ended[f]}}...)
+	}
+	return totals
 }
 
 // advance reports whether the previous readings were dropped early, so that the increases since then are not counted.

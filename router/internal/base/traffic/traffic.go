@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"sluice/links"
 	"sluice/router/internal/base/lock"
 )
 
@@ -46,6 +47,9 @@ type Address struct {
 	Senders, Receivers                 int
 	BrokerSenders, BrokerReceivers     int
 	Waiting, Unsettled, StuckReceivers int
+
+	Balance     links.BalanceCounts
+	LastFailure *links.Failure // of a receiver here; nil for none
 }
 
 const (

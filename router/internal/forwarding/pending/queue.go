@@ -61,6 +61,7 @@ func (q *Queue[T]) address() string { return q.Address }
 // Add takes messages that have not been forked.
 func (q *Queue[T]) Add(route T, batch ...*links.Delivery) {
 	for _, d := range batch {
+		d.EnterByName(false)
 		if d.Aborted() {
 			q.Drops.Drop(d, d.GivenUp())
 			continue

@@ -221,10 +221,13 @@ func (t *tap) recordOf(o *observed, seen *links.Observed) record {
 	return record{Message: m}
 }
 
-// outcomeOf returns the outcome that the sender was told, or why there is none.
+// outcomeOf returns what the balance of the address has counted. Until then it is the outcome that the sender was told,
+// or why there is none.
 func outcomeOf(seen *links.Observed, presettled bool) string {
 	left := seen.Copies > 0 || len(seen.NextRouters) > 0
 	switch {
+	case seen.Ended && seen.HasFate && !seen.Aborted:
+		return seen.Fate.String()
 	case seen.Outcome.Kind != messaging.StateNone:
 		return seen.Outcome.Kind.String()
 	case seen.Aborted:

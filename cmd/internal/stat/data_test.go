@@ -123,6 +123,9 @@ func sluice() *agenttest.Agent {
 		"sessionDenied": uint64(0), "senderDenied": uint64(4), "receiverDenied": uint64(0), "maxMessageSizeDenied": uint64(0)})
 	a.Tables["sslProfile"] = &agenttest.Table{Attributes: []string{"name", "identity", "certFile"}}
 	a.Tables["traffic"] = rows(map[string]any{"address": "orders", "senders": uint32(1), "receivers": uint32(2), "fromClients": uint64(190), "toClients": uint64(40),
+		"accepted": uint64(30), "rejected": uint64(7), "released": uint64(0), "modified": uint64(0), "presettled": uint64(0), "expired": uint64(0),
+		"discarded": uint64(0), "dropped": uint64(0), "received": uint64(190), "underWay": uint64(153), "failedAttempts": uint64(7),
+		"lastFailure": "rejected", "lastFailureUser": "billing", "lastError": "amqp:decode-error: no amount",
 		"fromBrokers": uint64(0), "toBrokers": uint64(0), "waiting": uint32(150), "unsettled": uint32(3), "stuckReceivers": uint32(1)})
 	a.Tables["certificate"] = rows(map[string]any{"sslProfile": "mesh", "usage": "own", "subject": "CN=A", "issuer": "CN=CA", "notAfter": int64(1_800_000_000), "hosts": []any{"a.example.com"}})
 	a.Tables["subscription"] = rows(map[string]any{"name": "subscription/1", "address": "sensors/#", "share": "alarms", "filter": "celsius > 30", "noLocal": false,

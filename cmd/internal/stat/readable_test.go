@@ -36,7 +36,7 @@ func TestCulpritsFit100Columns(t *testing.T) {
 	a.Log = [][]any{{"SERVER", "error", strings.Repeat(long+" ", 3) + "@cause", nil, nil, int32(1796045000)}}
 	culprits := map[*View][]string{
 		Stuck: {"conn ", "dir ", "waits-for", "@co", "@ad", "@wa"}, links: {"conn ", "waits-for", "@co", "@ad"}, memory: {"3.0 GiB", "@cause", "@co", "throttled"},
-		connections: {"@co", "@ho", "blocked"}, addresses: {"@ad", "full"}, traffic: {"@ad", "stuck"}, subscriptions: {"@ad", "@sh", "waiting"},
+		connections: {"@co", "@ho", "blocked"}, addresses: {"@ad", "full"}, traffic: {"@ad", "stuck", "rejected"}, subscriptions: {"@ad", "@sh", "waiting"},
 		connectors: {"@cause", "@ho"}, autoLinks: {"@cause", "@ad"}, logLines: {"@cause"}, network: {"@co", "bottleneck"}, certificates: {"@su", "expires"},
 	}
 	for _, v := range append(slices.Clone(Views), Stuck) {

@@ -1,9 +1,14 @@
 package stat
 
+import "strings"
+
+// outcomes are the attributes that say how the messages of an address have ended.
+var outcomes = []string{"accepted", "rejected", "released", "modified", "presettled", "expired", "discarded", "dropped"}
+
 var traffic = &View{
-	Name: "traffic", About: "clients and messages by address, each counted at one router only",
+	Name: "traffic", About: "clients, messages and outcomes by address, each counted at one router only",
 	typ: "traffic", names: []string{"address"}, order: []string{"address"},
-	few: []string{"address", "senders", "receivers", "sent", "delivered", "waiting", "unsettled", "stuck"},
+	few: []string{"address", "senders", "receivers", "sent", "delivered", "waiting", "unsettled", "stuck", "outcomes"},
 	columns: []Column{
 		of(text, "address", "address").cut(16),
 		of(count, "senders", "senders"),
@@ -15,5 +20,39 @@ var traffic = &View{
 		of(count, "waiting", "waiting").rank(1),
 		of(count, "unsettled", "unsettled").rank(2),
 		of(count, "stuck", "stuckReceivers").marks(some),
+		of(count, "received", "received").rank(3),
+		of(count, "accepted", "accepted").rank(3).counting(),
+		of(count, "rejected", "rejected").rank(3).counting(),
+		of(count, "released", "released").rank(3).counting(),
+		of(count, "modified", "modified").rank(3).counting(),
+		of(count, "presettled", "presettled").rank(3).counting(),
+		of(count, "expired", "expired").rank(3).counting(),
+		of(count, "discarded", "discarded").rank(3).counting(),
+		of(count, "dropped", "dropped").rank(3).counting(),
+		of(count, "under-way", "underWay").rank(3),
+		of(count, "failed-attempts", "failedAttempts").rank(3).counting(),
+		of(text, "last-failure", "lastFailure").rank(4),
+		of(text, "last-user", "lastFailureUser").rank(4).cut(8),
+		of(text, "last-error", "lastError").rank(4).cut(16),
+		made(text, "outcomes", outcomeSummary, append([]string{"underWay", "failedAttempts"}, outcomes...)...).wrap(18),
 	},
+}
+
+// outcomeSummary lists the parts of the balance that are not zero, and then the failures of receivers.
+func outcomeSummary(r *Record) any {
+	var parts []string
+	add := func(attribute, before, after string) {
+		if v := words(r.get(attribute)); some(v) {
+			parts = append(parts, before+shown(v)+after)
+		}
+	}
+	for _, name := range outcomes {
+		add(name, "", " "+name)
+	}
+	add("underWay", "", " under way")
+	add("failedAttempts", "failed attempts: ", "")
+	if parts == nil {
+		return nil
+	}
+	return strings.Join(parts, ", ")
 }

@@ -11,6 +11,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/control/config"
+	"sluice/router/control/measure"
 	"sluice/router/forward"
 	"sluice/router/internal/addressing/subscription"
 	"sluice/router/internal/base/traffic"
@@ -56,14 +57,14 @@ func (st *State) Traffic() []traffic.Address {
 	return list
 }
 
-// Failing returns the name, balance and last failure of the addresses that have had a failure. It visits no link.
-func (st *State) Failing() (list []traffic.Address) {
-	st.Shared.Table.Ledger.Each(func(name string, c links.BalanceCounts, last *links.Failure) {
-		if c.Failed() > 0 || c.FailedAttempts > 0 {
-			list = append(list, traffic.Address{Name: name, Balance: c, LastFailure: last})
+// measureBalances leaves out reply addresses, whose names never recur.
+func (st *State) measureBalances(s *measure.Snapshot) {
+	s.Balances = make(map[string]links.BalanceCounts)
+	s.Balance = st.Shared.Table.Ledger.Each(func(name string, c links.BalanceCounts, _ *links.Failure) {
+		if !address.IsReply(name) {
+			s.Balances[name] = c
 		}
 	})
-	return list
 }
 
 // Balance returns the sum over all addresses that the router has ever had.

@@ -1,6 +1,10 @@
 package measure
 
-import "time"
+import (
+	"time"
+
+	"sluice/links"
+)
 
 // A Snapshot is what a router measures, at one moment.
 type Snapshot struct {
@@ -49,6 +53,9 @@ type Snapshot struct {
 	LinksStuck int // links with such deliveries, or that wait for something for long
 
 	Problems []Problem
+
+	Balance  links.BalanceCounts            // of all addresses that there have been
+	Balances map[string]links.BalanceCounts // by address
 
 	Subscriptions    []Subscription
 	Unmatched        uint64 // messages that no subscription wanted

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
 
+	"sluice/links"
 	"sluice/router/control/measure"
 )
 
@@ -23,6 +24,7 @@ type Metrics struct {
 	last      map[series]uint64
 	addresses *folder
 	peers     *folder
+	balances  *folder
 
 	subscriptions subscriptionSeries
 }
@@ -84,6 +86,7 @@ func NewMetrics(most int, snapshot func() measure.Snapshot) *Metrics {
 	m := &Metrics{
 		turns: &turns{Gatherer: registry, measuring: make(chan struct{}, 1)}, snapshot: snapshot, last: make(map[series]uint64),
 		addresses: newFolder(most, 3), peers: newFolder(most, 4), subscriptions: subscriptionSeries{folder: newFolder(most, len(matchCounts{}))},
+		balances: newFolder(most, int(links.Fates)),
 	}
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), m)
 	return m
@@ -186,6 +189,7 @@ func (m *Metrics) Collect(ch chan<- prometheus.Metric) {
 		c.totals(s.Totals)
 	}
 	c.flows(&s)
+	c.balances(&s, m.balances, start)
 	c.subscriptions(&s, &m.subscriptions, start)
 	if s.Mesh != nil {
 		c.mesh(s.Mesh)

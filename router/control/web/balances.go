@@ -1,0 +1,38 @@
+package web
+
+import (
+	"time"
+
+	"sluice/links"
+	"sluice/router/control/measure"
+)
+
+var (
+	descMessages        = gauge("messages_total", "Messages and their copies, by how they ended. Each counts at one router only.", "outcome")
+	descUnderWay        = gauge("messages_under_way", "Messages and copies that have not ended. Each counts at one router only.")
+	descFailedAttempts  = gauge("failed_attempts_total", "Deliveries that local receivers rejected, released, modified or were lost with, even if redelivered.")
+	descAddressMessages = gauge("address_messages_total", "Messages and their copies, by how they ended. Each counts at one router only.", "address", "outcome")
+)
+
+// balances reports what has become of all messages, and of those for the busiest addresses.
+func (c *collection) balances(s *measure.Snapshot, f *folder, now time.Time) {
+	for fate := range links.Fates {
+		c.count(descMessages, s.Balance.Ended[fate], fate.String())
+	}
+	c.gauge(descUnderWay, float64(s.Balance.UnderWay()))
+	c.count(descFailedAttempts, s.Balance.FailedAttempts)
+
+	rows := make([]Row, 0, len(s.Balances))
+	for name, b := range s.Balances {
+		if ended := sum(b.Ended[:]); ended > 0 {
+			rows = append(rows, Row{Labels: []string{label(name)}, Counters: b.Ended[:], Activity: ended, Folded: name == other})
+		}
+	}
+	shown, rest, _ := f.fold(merge(rows), s.Balance.Ended[:], now)
+	rest.Labels = []string{other}
+	for _, r := range append(shown, rest) {
+		for fate := range links.Fates {
+			c.count(descAddressMessages, r.Counters[fate], r.Labels[0], fate.String())
+		}
+	}
+}

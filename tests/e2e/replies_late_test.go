@@ -86,6 +86,7 @@ func TestLateReply_OfQuarkusIsRetriedAndThenCounted(t *testing.T) {
 			}
 		}
 		wantDrops(n, from, 2, 0)
+		wantBalance(n, address, "received=6 dropped=2 released=4")
 	})
 }
 

@@ -59,15 +59,16 @@ func TestTraffic_CountsOnce(t *testing.T) {
 			for senders, target := range []string{"", address} {
 				t.Run(fmt.Sprintf("%s/%s/target=%s", path, address, target), bubbles(func(t *testing.T) {
 					n, receivers := edgeNetwork(t, o), 1
+					var in *amqptest.Peer
 					switch to := n.at(path[1:]); address {
 					case "spare":
-						fallback(to, address, 10)
+						in = fallback(to, address, 10)
 					case "news.a":
-						to.Receiver("wildcard", "news.#", 10)
+						in = to.Receiver("wildcard", "news.#", 10)
 						to.Receiver("shared", "$share/s/news.a", 10)
 						receivers++
 					default:
-						to.Receiver("in", address, 10)
+						in = to.Receiver("in", address, 10)
 					}
 					if address == "all" {
 						n.at("B").Receiver("second", address, 10)
@@ -76,6 +77,8 @@ func TestTraffic_CountsOnce(t *testing.T) {
 					out := sendTwo(t, n, path[:1], target, address)
 					const want = "senders=%d receivers=%d sent=2 delivered=%d brokers=0/0"
 					wantTraffic(n, fmt.Sprintf(want, senders, receivers, 2*receivers))
+					in.All("transfer") // until then the stream is under way
+					wantBalance(n, "", fmt.Sprintf("received=%d presettled=%[1]d", 2*receivers))
 					out.Drop()
 					wantTraffic(n, fmt.Sprintf(want, 0, receivers, 2*receivers))
 				}))
@@ -116,6 +119,7 @@ func TestTraffic_Intermediaries(t *testing.T) {
 		wantTraffic(n, "senders=1 receivers=1 sent=1 delivered=0 brokers=1/0")
 		p.Write(message.On(1))
 		wantTraffic(n, "senders=1 receivers=1 sent=1 delivered=1 brokers=1/1")
+		wantBalance(n, "q", "received=2 presettled=1") // the broker has not settled the first
 	}))
 	t.Run("waypoint capability", bubbles(func(t *testing.T) {
 		n := edgeNetwork(t, bubble.Options{Addresses: waypoint})
@@ -156,5 +160,7 @@ func TestTraffic_Intermediaries(t *testing.T) {
 		n.f.Receiver("in", "q", 10)
 		sendTwo(t, n, "E", "x", "x")
 		wantTraffic(n, "senders=1 receivers=1 sent=2 delivered=2 brokers=0/0")
+		wantBalance(n, "x", "received=2 presettled=2")
+		wantBalance(n, "q", "received=2 presettled=2")
 	}))
 }

@@ -1,0 +1,161 @@
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"sluice/amqp"
+	"sluice/amqp/amqptest"
+	"sluice/amqp/messaging"
+	"sluice/links"
+	"sluice/router/control/config"
+	"sluice/tests/harness/bubble"
+)
+
+// wantBalance compares the sum over all routers: of one address, or of all if that is empty.
+func wantBalance(n *network, address, want string) {
+	n.T.Helper()
+	n.Soon()
+	var sum links.BalanceCounts
+	for _, id := range []string{"A", "B", "E", "F"} {
+		for _, a := range n.at(id).Inside().Traffic() {
+			if address == "" || a.Name == address {
+				sum.Add(a.Balance)
+			}
+		}
+	}
+	got := fmt.Sprint("received=", sum.Received)
+	for f := range links.Fates {
+		if sum.Ended[f] > 0 {
+			got += fmt.Sprintf(" %v=%d", f, sum.Ended[f])
+		}
+	}
+	if sum.FailedAttempts > 0 {
+		got += fmt.Sprint(" failedAttempts=", sum.FailedAttempts)
+	}
+	if got != want {
+		n.T.Errorf("balance of %q:\n got %s\nwant %s", address, got, want)
+	}
+}
+
+// balanceWays is ways for a sender that is attached to the address, and for an anonymous one.
+func balanceWays(t *testing.T, address string, test func(n *network, to *bubble.Router, sender func() *topicSender)) {
+	o := bubble.Options{Addresses: []config.Address{{Prefix: "news", Distribution: "topic"}, {Prefix: "again", Redeliver: true}}}
+	for _, target := range []string{address, ""} {
+		t.Run("target="+target, func(t *testing.T) {
+			ways(t, o, func(n *network, from, to *bubble.Router) {
+				test(n, to, func() *topicSender { return publishOn(from.Connect("out"), target) })
+			})
+		})
+	}
+}
+
+func TestBalance_OutcomesOutlastTheClients(t *testing.T) {
+	balanceWays(t, "q", func(n *network, to *bubble.Router, sender func() *topicSender) {
+		in := to.Receiver("in", "q", 5)
+		out := sender()
+		out.send(false, addressedTo("q", "q", "q", "q")...)
+		out.send(true, addressedTo("q")...)
+		wantBalance(n, "q", "received=5 presettled=1")
+		for i, outcome := range []messaging.DeliveryState{messaging.Accepted, messaging.Rejected(nil), messaging.Released, messaging.Modified(true, true, nil)} {
+			in.Write(amqptest.Settle(uint32(i), outcome))
+		}
+		late := addressedTo("q")[0]
+		late.Header = &messaging.Header{TTL: 500, HasTTL: true}
+		out.send(false, late)
+		wait(3)
+		out.Drop()
+		in.Drop()
+		wait(70)
+		wantBalance(n, "q", "received=6 released=1 expired=1 modified=1 presettled=1 accepted=1 rejected=1 failedAttempts=3")
+	})
+}
+
+func TestBalance_CountsEachSubscription(t *testing.T) {
+	balanceWays(t, "news.a", func(n *network, to *bubble.Router, sender func() *topicSender) {
+		rejecting := to.Receiver("rejecting", "news.a", 5)
+		accepting := []*amqptest.Peer{to.Receiver("exact", "news.a", 5), to.Receiver("wildcard", "news.#", 5), n.at("B").Receiver("shared", "$share/s/news.a", 5)}
+		out := sender()
+		out.send(false, addressedTo("news.a")...)
+		out.send(true, addressedTo("news.a", "news.a")...)
+		n.Soon()
+		rejecting.Write(amqptest.Settle(0, messaging.Rejected(nil)))
+		for _, p := range accepting {
+			p.Write(amqptest.Accept(0))
+		}
+		wantBalance(n, "", "received=12 presettled=8 accepted=3 rejected=1 failedAttempts=1")
+	})
+}
+
+func TestBalance_NamesTopicsWithoutSubscribers(t *testing.T) {
+	balanceWays(t, "news.a", func(n *network, _ *bubble.Router, sender func() *topicSender) {
+		out := sender()
+		out.send(false, addressedTo("news.a")...)
+		out.send(true, addressedTo("news.a", "news.a")...)
+		wantBalance(n, "news.a", "received=3 discarded=3")
+		wantBalance(n, "", "received=3 discarded=3")
+	})
+}
+
+func TestBalance_NamesAddressesThatDoNotExist(t *testing.T) {
+	for name, o := range map[string]bubble.Options{"nobody": {}, "acme/nobody": acmeListener} {
+		t.Run(name, bubbles(func(t *testing.T) {
+			n := edgeNetwork(t, o)
+			for _, id := range []string{"A", "E"} {
+				out := publishOn(n.at(id).Connect("out"), "")
+				out.send(false, addressedTo("nobody")...)
+				out.send(true, addressedTo("nobody")...)
+			}
+			wantBalance(n, name, "received=4 dropped=2 released=2")
+		}))
+	}
+}
+
+func TestBalance_ShowsRedeliveredAttempts(t *testing.T) {
+	balanceWays(t, "again", func(n *network, to *bubble.Router, sender func() *topicSender) {
+		crashing, patient := to.Receiver("crashing", "again", 1), to.Receiver("patient", "again", 0)
+		sender().send(false, addressedTo("again")...)
+		crashing.Until("", "transfer")
+		crashing.Drop()
+		patient.Write(amqptest.Flow(0, 0, 1))
+		wantBalance(n, "again", "received=1 failedAttempts=1")
+		patient.Write(amqptest.Accept(0))
+		wantBalance(n, "again", "received=1 accepted=1 failedAttempts=1")
+	})
+}
+
+func TestBalance_UncollectedReplyIsDropped(t *testing.T) {
+	withTemporaryQueue(t, func(n *network, at *bubble.Router, client *amqptest.Peer, service *topicSender, address string) {
+		sendAcceptedReplies(service, address, 1, 10)
+		want := "received=2 dropped=1 accepted=1" // the service's router has counted what it was told
+		if at.Inside().Balance().Received > 0 {
+			want = "received=1 dropped=1"
+		}
+		client.Drop()
+		wait(3)
+		wantBalance(n, address, want)
+	})
+}
+
+func TestBalance_LinkRouteHasOnlyFailedAttempts(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		n := edgeNetwork(t, bubble.Options{LinkRoutes: []config.LinkRoute{{Prefix: "q", Direction: "out", ContainerID: "broker"}}})
+		p := n.at("B").Broker("broker")
+		n.Settle()
+		l := route(n.e, p, amqptest.Receiving("in", 0, "q"))
+		l.client.Write(amqptest.Flow(0, 0, 2))
+		p.Want("credit", "flow")
+		l.sends(amqptest.Transfer(0, 0), amqptest.Text("poison"))
+		l.sends(amqptest.Transfer(0, 1), amqptest.Text("poison"))
+		n.Soon()
+		l.client.Write(amqptest.Settle(0, messaging.Rejected(&amqp.Error{Condition: "test:no", Description: strings.Repeat("x", 1000)})))
+		wantBalance(n, "q", "received=0 failedAttempts=1")
+		got := n.e.Inside().Traffic()[0].LastFailure
+		if got.Outcome != "rejected" || got.User != "anonymous" || len(got.Error) != 256 || !strings.HasPrefix(got.Error, "test:no") {
+			t.Errorf("the last failure is %+v", got)
+		}
+		l.client.Drop()
+		wantBalance(n, "q", "received=0 failedAttempts=2")
+	})(t)
+}

@@ -29,6 +29,7 @@ var meanings = map[string]string{
 	"match":          "Addresses to which the entry applies.",
 	"module":         "Part of the router that has written the line.",
 	"next-hop":       "Next router on the path; direct if there is none in between.",
+	"outcomes":       "What became of the messages that entered the mesh here, and of further copies. Failed attempts are those of this router's receivers.",
 	"peer":           "Container id: the name that the client has given itself.",
 	"phases":         "Phase of the address for senders, and phase for receivers. They differ if messages pass through a queue of a broker: 0 is before the queue, 1 is behind it.",
 	"phase":          "Phase of the address: 0, or 1 for messages that have passed through a queue of a broker.",

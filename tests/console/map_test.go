@@ -65,7 +65,7 @@ func TestMapShowsBlockedBrokers(t *testing.T) {
 	rig.Must(t, out.Send(raw.Numbered(nil, 100, 0), false))
 	b := browser.Open(t, page(r))
 	b.Click("See the links to it") // in place of "sluice stat auto-links"
-	b.WaitFor("An auto-link connects")
+	b.WaitFor("full\tBlocked", "healthy\tActive")
 	b.Click("Mesh")
 	b.WaitFor("stuck\tblocked", "full\tblocked", "gives no credit for full", "healthy\tconnected")
 	const red = "[...document.querySelectorAll('.node.severe .name')].map((e) => e.textContent).sort().join()"

@@ -20,12 +20,12 @@ func TestTrace(t *testing.T) {
 	rig.Receiver(t, rig.Dial(t, m.Addr("A"), raw.Options{Container: "dashboard"}).MustSession(), "sensors/*", raw.ReceiverOptions{Credit: 10})
 	rig.Receiver(t, rig.Dial(t, m.Addr("B"), raw.Options{Container: "<b>archiver"}).MustSession(), "$share/archive/sensors/#", raw.ReceiverOptions{})
 	b := browser.Open(t, page(m.Router("A"))+"#/trace/sensors%2Fhall")
-	b.WaitFor("The message would")
+	b.WaitFor("The message ")
 	harness.Eventually(browser.Patience, func() bool { // until A has heard of the subscription at B
 		known := strings.Contains(b.Text(), "archiver")
 		if !known {
 			b.Click("Show path")
-			b.WaitFor("The message would")
+			b.WaitFor("The message ")
 		}
 		return known
 	})

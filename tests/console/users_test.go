@@ -42,3 +42,15 @@ func TestClientsAreNamedByUser(t *testing.T) {
 	b.Click("billing")
 	b.WaitFor("billing\nClose", "Container ID\nsluice-receive-")
 }
+
+func TestRefusals(t *testing.T) {
+	r := startWithUser(t)
+	b := browser.Open(t, page(r)+"#/refusals")
+	b.WaitFor("Nothing was refused")
+	runClient(t, r, "%3Cb%3Etom:wrong", "receive", "orders")
+	const row = "<b>tom\tlogin\t127.0.0.1\t–\tauthentication\t"
+	b.WaitFor(row)
+	atBothWidths(t, b, "refusals")
+	b.Click("Overview")
+	b.WaitFor("Most frequent refusals", row)
+}

@@ -37,7 +37,7 @@ export const outcomeRates = (history, subject) => Object.fromEntries([...OUTCOME
  */
 export function failureText(figures, format) {
   const parts = FAILURES.filter((name) => figures[name]).sort((a, b) => figures[b] - figures[a]).map((name) => `${format(figures[name])} ${name}`);
-  if (figures.failedAttempts >= 2 * sumOf(figures, FAILURES) && figures.failedAttempts) parts.push(`${format(figures.failedAttempts)} failed attempts`);
+  if (figures.failedAttempts > 2 * sumOf(figures, FAILURES)) parts.push(`failed attempts: ${format(figures.failedAttempts)}`);
   return parts.join(", ");
 }
 
@@ -68,7 +68,7 @@ export function balanceCard({ balances, history, withoutBalance }, subject, more
     h("h2", {}, "Where messages went"),
     h("div", { class: "bars" },
       h("span", {}, "Now"), balanceBar(rates), h("span", { class: "number" }, rate(rates.accepted == null ? null : sumOf(rates, OUTCOMES))),
-      h("span", {}, "Received"), balanceBar(counts), h("span", { class: "number" }, number(sumOf(counts, Object.keys(PARTS))))),
+      h("span", {}, "Total"), balanceBar(counts), h("span", { class: "number" }, number(sumOf(counts, Object.keys(PARTS))))),
     h("dl", {}, Object.entries(PARTS).map(([name, { label, meaning }]) => h("div", { class: counts[name] ? name : "quiet", title: meaning },
       h("dt", {}, label), h("dd", {}, number(counts[name]), rates[name] > 0 && [" ", h("small", {}, rate(rates[name]))])))),
     more,

@@ -40,3 +40,9 @@ export function peerName(c) {
  * @param {Entity} c
  */
 export const fullName = (c) => (c.container && c.container !== peerName(c) ? `${peerName(c)} (${c.container})` : peerName(c));
+
+/** Seconds without credit after which a broker counts as blocked. */
+const BLOCKED_AFTER = 10;
+
+/** @param {Entity} link of a broker's connection */
+export const withholdsCredit = (link) => link.linkDir === "out" && link.zeroCreditSeconds >= BLOCKED_AFTER;

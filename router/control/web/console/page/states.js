@@ -6,6 +6,9 @@ import { many, rate } from "./words.js";
 /** @typedef {import("./types.js").Entity} Entity */
 /** @typedef {[import("./types.js").Level, string, string]} State */
 
+/** From this share of failures on, an address is failing. One bad worker among a few is well above it. */
+const FAILING_SHARE = 0.15;
+
 /**
  * Adds rates, the balance and a state to an address.
  * @param {Entity} address
@@ -47,10 +50,11 @@ function failing(a, problems) {
   const reported = problems.includes("failing-messages");
   if (!a.failed) return reported ? ["mild", "Failing", "Messages have kept failing"] : undefined;
   const figures = failureText(a.rates, rate);
-  if (a.failed === a.rates.discarded) return ["mild", "Discarding", `No subscriber or filter wants these messages: ${figures}`];
+  const errors = Math.max(sumOf({ ...a.rates, discarded: 0 }, FAILURES), a.rates.failedAttempts);
+  if (!errors) return ["mild", "Discarding", `No subscriber or filter wants these messages: ${figures}`];
   if (lacksReceiver(a) && !a.delivered && !a.rates.rejected) return ["mild", "No receiver", `Nobody receives from this address: ${figures}`];
-  const mostly = 2 * a.failed >= Math.max(sumOf(a.rates, OUTCOMES), a.sent, a.delivered);
-  return reported || mostly ? ["severe", "Failing", `Messages keep failing: ${figures}`] : ["mild", "Some fail", `Some messages fail: ${figures}`];
+  const frequent = errors >= FAILING_SHARE * Math.max(sumOf(a.rates, OUTCOMES), a.sent, a.delivered);
+  return reported || frequent ? ["severe", "Failing", `Messages keep failing: ${figures}`] : ["mild", "Some fail", `Some messages fail: ${figures}`];
 }
 
 /**

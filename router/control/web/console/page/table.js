@@ -87,7 +87,8 @@ export class Table {
  */
 function cell(column, row) {
   const td = h("td", { class: column.numeric ? "number" : null, "data-title": column.title }, column.show ? column.show(row) : text(column.value(row)));
-  if (["", "–"].includes(td.textContent) || (column.numeric && column.value(row) === 0)) td.classList.add("blank");
+  const zero = column.numeric && column.value(row) === 0 && !td.querySelector("small");
+  if (zero || ["", "–"].includes(td.textContent)) td.classList.add("blank");
   return td;
 }
 

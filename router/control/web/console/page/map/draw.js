@@ -76,8 +76,8 @@ function drawEdge(e, line, busiest) {
   const total = e.forward + e.backward, middle = SEGMENTS / 2;
   const angle = (180 / Math.PI) * Math.atan2(line[middle + 1].y - line[middle - 1].y, line[middle + 1].x - line[middle - 1].x);
   const arrow = (/** @type {number} */ turn) => h("path", {
-    class: "arrow", d: "M-6 -7L7 0L-6 7z",
-    transform: `translate(${line[middle].x} ${line[middle].y}) rotate(${angle + turn}) translate(${e.forward && e.backward ? 8 : 0})`,
+    class: "arrow", d: "M-8 -7L9 0L-8 7L-4 0z",
+    transform: `translate(${line[middle].x} ${line[middle].y}) rotate(${angle + turn}) translate(${e.forward && e.backward ? 10 : 0})`,
   });
   const classes = ["line", total && "busy", e.standby && "standby", e.blocked && "blocked", e.failing && "failing", e.mark];
   return h("g", { key: JSON.stringify([e.a.id, e.b.id]), class: classes.filter(Boolean).join(" ") },

@@ -1,6 +1,7 @@
 // The routers and brokers of the mesh, their connections and their states.
 
 import { viewURL } from "../parts.js";
+import { withholdsCredit } from "../peers.js";
 import { MAX_ROWS, oneOf } from "../selection.js";
 import { clock } from "../words.js";
 import { Flows } from "./flows.js";
@@ -12,8 +13,6 @@ import { Flows } from "./flows.js";
 /** @typedef {Entity & {a: Node, b: Node, forward: number, backward: number}} Edge Forward is the message rate from a to b. */
 
 const LINK = ["identity", "connectionId", "linkType", "linkDir", "trafficAddress", "deliveryCount", "zeroCreditSeconds"];
-/** A broker is blocked when a link to it has had no credit for this many seconds. */
-const BLOCKED_AFTER = 10;
 
 const flows = new Flows();
 
@@ -118,7 +117,7 @@ export class Graph {
     for (const l of links) {
       const { role, container } = l.connection;
       if (role !== "route-container" || l.linkDir !== "out") continue;
-      const reason = stuck.get(container) ?? (l.zeroCreditSeconds >= BLOCKED_AFTER && `gives no credit for ${l.trafficAddress ?? "a link"}`);
+      const reason = stuck.get(container) ?? (withholdsCredit(l) && `gives no credit for ${l.trafficAddress ?? "a link"}`);
       if (!reason) continue;
       flag(this.#node(container, "broker"), "severe", "blocked", reason);
       this.#edge(id, container, { blocked: true });

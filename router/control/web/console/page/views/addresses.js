@@ -65,7 +65,7 @@ export default {
     const topic = known.distribution ? known.distribution === "topic" : subscriptions.rows.length > 0;
     const a = topic ? describeTopic(known, subscriptions, patterns, page) : describeAddress(known, page);
     const ownDeliveries = !topic || !patterns.length; // a wildcard counts what it gets under its own name
-    const side = (sends, broker = false) => links.filter((l) => l.sends === sends && l.broker === broker).sort((x, y) => y.bad - x.bad);
+    const side = (sends, broker = false) => links.filter((l) => l.sends === sends && l.broker === broker).sort((x, y) => y.bad - x.bad || Boolean(y.failures) - Boolean(x.failures));
     return [
       h("p", { class: "back" }, h("a", { href: "#/addresses" }, "← All addresses")),
       h("div", { class: "heading" }, h("h1", {}, name), pill(a)),
@@ -75,7 +75,7 @@ export default {
       a.linkRouted ? attempts(a) : balanceCard(page.traffic, `address/${name}`, attempts(a)),
       trafficCharts(history, `address/${name}`, ownDeliveries),
       h("div", { class: "flow pair" },
-        column("Senders", side(true), a.sent ? "Messages come from anonymous or short-lived senders." : "Nobody sends to this address."),
+        column("Senders", side(true), a.sent || a.failed ? "Messages come from anonymous or short-lived senders." : "Nobody sends to this address."),
         column("Receivers", side(false), topic ? "No receiver is connected to a matching subscription." : "Nobody receives from this address.", name),
         links.some((l) => l.broker) && [column("To brokers", side(false, true), "No links."), column("From brokers", side(true, true), "No links.")]),
       topic && subscriptions.rows.length > 0 && [h("h2", {}, "Matching subscriptions"), subscriptionTable.render(subscriptions.rows, page, subscriptions.omitted)],

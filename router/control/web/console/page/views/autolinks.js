@@ -1,4 +1,5 @@
 import { linkTo, listView, routerColumn, stateColumn } from "../parts.js";
+import { withholdsCredit } from "../peers.js";
 import { oneOf } from "../selection.js";
 import { Rates, duration, rate } from "../words.js";
 
@@ -25,13 +26,14 @@ export default listView({
   ],
   async rows(autoLinks, page) {
     const routers = [...new Set(autoLinks.map((l) => l.router))];
-    const { entities } = await page.management.everywhere(routers, "router.link", ["identity", "deliveryCount"],
+    const { entities } = await page.management.everywhere(routers, "router.link", ["identity", "linkDir", "deliveryCount", "zeroCreditSeconds"],
       { where: [oneOf("identity", new Set(autoLinks.map((l) => `${l.linkRef}`)))] });
-    const counts = new Map(entities.map((l) => [l.key, l.deliveryCount]));
+    const links = new Map(entities.map((l) => [l.key, l]));
     rates.look();
     return autoLinks.map((l) => {
-      const [level, state] = STATES[l.operStatus] ?? ["quiet", l.operStatus], link = `${l.router.id}/${l.linkRef}`;
-      return { ...l, level, state, rate: counts.has(link) ? rates.of(link, counts.get(link)) : null };
+      const link = links.get(`${l.router.id}/${l.linkRef}`);
+      const [level, state] = link && withholdsCredit(link) ? ["severe", "Blocked"] : STATES[l.operStatus] ?? ["quiet", l.operStatus];
+      return { ...l, level, state, rate: link ? rates.of(link.key, link.deliveryCount) : null };
     });
   },
 });

@@ -51,7 +51,10 @@ export default {
       h("h1", {}, page.problems.length ? many(page.problems.length, "problem") : "No problems found"),
       h("p", { class: "quiet" }, `${many(page.routers.length, "router")}, ${many(connections, "connection")}`),
       problemList(page.problems, page),
-      balanceCard(traffic, "mesh", failing.length > 0 && [h("h3", {}, "Failed and discarded messages"), failureTable.render(failing, page)]),
+      balanceCard(traffic, "mesh", [
+        [...traffic.addresses.values()].some((a) => a.linkRouted) && h("p", { class: "quiet" }, "Link-routed messages are not in these figures."),
+        failing.length > 0 && [h("h3", {}, "Failed and discarded messages"), failureTable.render(failing, page)],
+      ]),
       tiles({ Clients: traffic.clients(), Addresses: exact ? value : `${number(value)}+`, ...trafficFigures(traffic.history, "mesh") }),
       trafficCharts(traffic.history, "mesh"),
       refusals.length > 0 && [h("h2", {}, "Most frequent refusals"), refusalTable.render(refusals, page), linkTo("refusals", "", "All refusals")],

@@ -94,6 +94,7 @@ function card(p, page) {
       p.address != null && p.address !== page.argument && linkTo("addresses", p.address, `Look at ${p.address}`),
       p.connection && p.connection !== page.argument && linkTo("connection", p.connection, "Show the connection"),
       (p.kind === "silent-router" || /\.(node|connector)$/.test(p.affectedType)) && linkTo("mesh", "", "Show the map"),
+      p.kind === "refused-login" && linkTo("refusals", "", "Show refusals"),
       sections[p.kind] && h("a", { href: `#/guide/monitoring/${sections[p.kind]}` }, "What to do"),
       h("span", { class: "quiet" }, p.kind !== "certificate" && p.since && `Since ${clock(p.since)}, for ${duration(Date.now() / 1000 - p.since)}. `,
         p.kind !== "silent-router" && [linkTo("router", p.router.id, `Router ${p.router.id}`), " reports it."], p.peers?.length > 1 && ` Affected: ${p.peers.join(", ")}.`)));

@@ -1,17 +1,18 @@
 import { h } from "../dom.js";
 import { date, listView, routerColumn } from "../parts.js";
+import { peerName } from "../peers.js";
 import { duration } from "../words.js";
 
 /** @typedef {import("../types.js").Entity} Entity */
 
 /** @param {Entity} r */
-const who = (r) => (r.others ? "(others)" : r.user ?? r.container ?? r.host);
+const who = (r) => (r.others ? "(others)" : peerName({ ...r, role: "normal" }));
 
 /** @type {import("../types.js").Column[]} */
 export const refusalColumns = [
   { title: "Who", value: who, show: (r) => [h("span", { title: r.container }, who(r)), r.vhost && h("small", { class: "quiet" }, `vhost ${r.vhost}`)] },
-  { title: "Host", value: (r) => r.host },
   { title: "Kind", value: (r) => r.kind },
+  { title: "Host", value: (r) => r.host },
   { title: "Address", value: (r) => r.address },
   { title: "Rule", value: (r) => r.rule },
   { title: "Reason", value: (r) => r.reason },

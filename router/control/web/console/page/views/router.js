@@ -57,7 +57,7 @@ export default {
     return [
       head,
       tiles({ Clients: page.traffic.clients(id), ...trafficFigures(history, `router/${id}`), Memory: size(self.residentMemory) }),
-      balanceCard(page.traffic, `router/${id}`),
+      balanceCard(page.traffic, `router/${id}`, h("p", { class: "quiet" }, "A message counts at its sender's router.")),
       trafficCharts(history, `router/${id}`),
       missingNote(page.traffic.incomplete.filter((other) => other === id)),
       problems,

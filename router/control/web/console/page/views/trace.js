@@ -12,6 +12,8 @@ import { linkTo } from "../parts.js";
 
 /** @type {Record<string, string>} */
 const levels = { delivered: "good", waits: "mild", unknown: "mild", discarded: "mild", released: "severe", refused: "severe", none: "quiet", skipped: "quiet" };
+/** @type {Record<string, string>} A trace cannot know whether the message would be accepted. */
+const words = { none: "no receiver", delivered: "reachable" };
 
 /** @type {Record<string, string>} What the form has. */
 const fields = { address: "", router: "", subject: "", user: "", properties: "" };
@@ -122,7 +124,7 @@ function item({ kind, name, detail, status, reason, steps = [] }) {
     h("div", { class: status === "skipped" ? "quiet" : null },
       kind !== "omitted" && `${kind} `, h("strong", {}, kind.endsWith("router") ? linkTo("router", name) : name), " ",
       detail && h("span", { class: "quiet" }, `${detail} `),
-      end && h("span", { class: `pill ${levels[status]}` }, status === "none" ? "no receiver" : status),
+      end && h("span", { class: `pill ${levels[status]}` }, words[status] ?? status),
       reason && h("span", { class: levels[status] }, ` ${reason}`)),
     steps.length > 0 && h("ul", {}, steps.map(item)));
 }

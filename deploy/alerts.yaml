@@ -296,6 +296,17 @@ groups:
             Connections, links, messages or sites are refused again and again. "sluice stat refusals" shows whose, and why.
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceRefusalsPersist'
 
+      - alert: SluiceMessagesFailing
+        expr: sluice_problem{kind="failing-messages"} > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'messages to "{{ $labels.name }}" keep failing at {{ $labels.instance }}'
+          description: >-
+            They are rejected, released, modified, expired or dropped. "sluice stat problems --all" names the client and its last error.
+          runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMessagesFailing'
+
       - alert: SluiceLinksRefused
         expr: rate(sluice_attaches_refused_total[5m]) > 1
         for: 10m

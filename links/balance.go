@@ -29,6 +29,7 @@ type Balance struct {
 	countedUpstream atomic.Int64
 	failedAttempts  atomic.Uint64
 	lastFailure     atomic.Pointer[Failure]
+	details         failureDetails
 
 	name  string // empty if it stands for many
 	shard *ledgerShard

@@ -144,7 +144,9 @@ func (d *Delivery) countDrop(at, n int32, outcome *messaging.DeliveryState) {
 		d.EnterByName(true)
 	}
 	if d.balance != nil {
-		d.countFate(at, n, settle.FateOf(d.result(), outcome), d.acceptedEarly)
+		fate := settle.FateOf(d.result(), outcome)
+		d.noteSender(fate, outcome)
+		d.countFate(at, n, fate, d.acceptedEarly)
 	}
 }
 
@@ -168,7 +170,9 @@ func (c *Copy) countFate(e copyEvent, outcome *messaging.DeliveryState) {
 	r.Heard = r.Heard || (told || c.abandoned) && d.sender() == settle.Resends
 	r.ByPeer = told || e == receiverSettled
 	r.ByClient = r.ByPeer && !c.to.peer.Router
-	d.countFate(c.at, c.n, settle.FateOf(r, outcome), early)
+	fate := settle.FateOf(r, outcome)
+	d.noteSender(fate, outcome)
+	d.countFate(c.at, c.n, fate, early)
 }
 
 // countFate is the only place where messages end in a balance: n of d or of one share, from the one at on.

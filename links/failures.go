@@ -28,8 +28,8 @@ type failureRecord struct {
 }
 
 // Note counts n deliveries for the link and its address, if their outcome is a failure. Nil stands for the loss of the
-// receiver.
-func (f *Failures) Note(conn *transport.Conn, address string, n int, outcome *messaging.DeliveryState) {
+// receiver. The delivery-count is that of the messages' header.
+func (f *Failures) Note(conn *transport.Conn, address string, n int, outcome *messaging.DeliveryState, deliveryCount uint32) {
 	failure, failed := failureOf(outcome)
 	if !failed {
 		return
@@ -50,6 +50,7 @@ func (f *Failures) Note(conn *transport.Conn, address string, n int, outcome *me
 	if b := h.Ledger().find(address, true); b != nil {
 		b.lastFailure.Store(r.last)
 		b.failedAttempts.Add(uint64(n))
+		b.details.countAttempts(n, outcome, deliveryCount)
 	}
 }
 
@@ -88,6 +89,6 @@ func clip(text string) string {
 // noteFailure is Failures.Note for n messages of a copy. Other routers know their own receivers.
 func (c *Copy) noteFailure(n int, outcome *messaging.DeliveryState) {
 	if s := c.to; !s.peer.Router && !s.peer.Private && c.told == messaging.StateNone && !c.d.fromService() {
-		s.failures.Note(s.conn, s.info.accountedAddress(), n, outcome)
+		s.failures.Note(s.conn, s.info.accountedAddress(), n, outcome, c.d.header.DeliveryCount+c.d.failures)
 	}
 }

@@ -12,6 +12,7 @@ import (
 type delivery struct {
 	relay *Relay
 	in    amqp.DeliveryNumber // its id where it has come
+	count uint32              // its delivery-count, if it comes from a broker
 
 	posting *posting // as in its frames
 	request *request

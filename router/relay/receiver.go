@@ -216,6 +216,9 @@ func (r *Receiver) pull(f frame) {
 			r.Counters.Presettled++
 		} else if !f.Aborted {
 			r.current = &delivery{relay: r.relay, in: f.DeliveryID, arrived: r.Conn().Now, posting: f.posting, request: f.request}
+			if r.Far() {
+				r.current.count = deliveryCount(f.payload.Bytes())
+			}
 			if f.request != nil {
 				f.request.d = r.current
 			}

@@ -1,6 +1,9 @@
 package relay
 
 import (
+	"bytes"
+
+	"sluice/amqp/encoding"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/links"
@@ -79,7 +82,18 @@ func (e *end) retain(in, out uint64) {
 // noteOutcome counts the first outcome of a client or a broker, if it is a failure. Nil stands for the loss of the receiver.
 func (d *sent) noteOutcome(outcome *messaging.DeliveryState) {
 	if s := &d.relay.out; !d.answered && !s.toRouter() {
-		s.failures.Note(s.conn, d.relay.request.Info.Address, 1, outcome)
+		s.failures.Note(s.conn, d.relay.request.Info.Address, 1, outcome, d.count)
 	}
 	d.answered = true
+}
+
+// deliveryCount returns that of a message's header, if the first frame has it in the usual encoding.
+func deliveryCount(payload []byte) uint32 {
+	const headerDescriptor = "\x00\x53\x70"
+	if !bytes.HasPrefix(payload, []byte(headerDescriptor)) {
+		return 0
+	}
+	d := encoding.NewDecoder(payload)
+	h, _ := messaging.DecodeHeader(&d) // a malformed one is the receiver's business
+	return h.DeliveryCount
 }

@@ -95,6 +95,7 @@ func runMixed(t *testing.T, p plan) coverage {
 	m.checkPolls()
 	m.checkSites()
 	m.checkProbes()
+	m.checkRefusals()
 	m.checkClients()
 	m.checkIdle()
 	m.checkProblems()

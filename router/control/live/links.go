@@ -73,13 +73,17 @@ type seen struct {
 	active      []*knownLink // that it has updated; the others are idle
 
 	suspects map[*knownLink]*problems.Suspect
+	failed   map[transport.Link]failedReceiver
 
 	topology string // of the mesh, as of changed
 	changed  time.Time
 }
 
 func newSeen() seen {
-	return seen{links: make(map[transport.Link]*knownLink), byNumber: make(map[uint64]*knownLink), suspects: make(map[*knownLink]*problems.Suspect)}
+	return seen{
+		links: make(map[transport.Link]*knownLink), byNumber: make(map[uint64]*knownLink), suspects: make(map[*knownLink]*problems.Suspect),
+		failed: make(map[transport.Link]failedReceiver),
+	}
 }
 
 // Watch looks at the links every few seconds, so that management can say for how
@@ -89,7 +93,9 @@ func (st *State) Watch(now time.Time) {
 	st.sampleMesh(now)
 	st.Shared.Table.Closed.Expire(now)
 	st.Shared.Table.Ledger.Expire(now)
-	if st.watch(now) {
+	looked := st.watch(now)
+	sampled := st.sampleFailures(now)
+	if looked || sampled {
 		st.problems(2 * watchInterval) // which notes when each has begun, whether somebody asks or not
 	}
 }
@@ -117,6 +123,9 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 	l, last := link.Status(), k.tally
 	k.in, k.address, k.other, k.unsent, k.tally = l.In, l.Key, l.Other, l.Unsent, tallies[k.link]
 	k.stream, k.unsettledLimit = l.Stream, l.UnsettledLimit
+	if l.FailedAttempts > 0 {
+		st.seen.failed[k.link] = failedReceiver{endedDeliveries(l.Counters.Deliveries, k.tally.Deliveries), l.FailedAttempts, l.LastFailure}
+	}
 	credit, granted, settled, moved := l.Credit, l.Granted, concluded(&l.Counters), k.moved
 	if !l.In {
 		moved = settled + l.Counters.Deliveries + l.Counters.Bytes

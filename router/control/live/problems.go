@@ -57,6 +57,7 @@ func (st *State) problems(age time.Duration) []measure.Problem {
 	v.suspects()
 	v.slowSubscribers()
 	v.unmatchedTopics()
+	v.s.Failing = st.failing
 	return st.tracker.Update(&v.s)
 }
 

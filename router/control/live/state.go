@@ -18,6 +18,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/edge"
 	"sluice/router/control/enroll"
+	"sluice/router/control/internal/failures"
 	"sluice/router/control/internal/problems"
 	"sluice/router/control/internal/refusals"
 	"sluice/router/control/logging"
@@ -179,9 +180,12 @@ type State struct {
 	stalled   atomic.Pointer[stalledBytes]
 	reload    atomic.Pointer[problems.FailedReload] // nil unless the last one failed
 
+	failureSampler failureSampler
+
 	looking    sync.Mutex // guards the fields below; connections' locks are taken under it
 	seen       seen
 	tracker    problems.Tracker
+	failing    []failures.Report        // as of the last sample
 	skips      map[*knownLink]time.Time // since when receivers are skipped
 	stuck      stuck
 	paces      map[transport.Link]*pace // of subscribers that are behind

@@ -48,12 +48,13 @@ const (
 
 	OutdatedConfiguration ProblemKind = "outdated-configuration"
 	PersistentRefusal     ProblemKind = "persistent-refusal"
+	FailingMessages       ProblemKind = "failing-messages"
 )
 
 // ProblemKinds are all kinds, worst first.
 var ProblemKinds = []ProblemKind{
 	LostRouter, UnreachableSite, NoUplink, ShortMemory, ClosedForMemory, FlappingConnection, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit,
-	StuckReceiver, SlowSubscriber, WaitingStream, NoReceivers, UnmatchedTopic, FullAddress,
+	StuckReceiver, SlowSubscriber, WaitingStream, NoReceivers, UnmatchedTopic, FullAddress, FailingMessages,
 	RedeliveryQuota, UnsettledLimit, SlowFilters, SubscriptionLoss, FailedReload, OutdatedConfiguration, AddressDrift, CertificateEnds, Crashed,
 	WrongDistribution, NoTopicSupport, RefusedTopic, WrongSpelling, FilterMistake, PersistentRefusal, RefusedLogin,
 }

@@ -137,6 +137,9 @@ func TestRules(t *testing.T) {
 	logins := func(rule string, n uint64) []refusals.Row {
 		return []refusals.Row{{Refusal: measure.Refusal{AtLogin: true, Rule: rule, Count: n}, Unresolved: n}}
 	}
+	refusedSite := []refusals.Row{{Unresolved: 1, Refusal: measure.Refusal{
+		Kind: measure.SiteRefusal, Container: "B", Rule: "group g", Reason: "no rights", Last: start,
+	}}}
 	slow := []SlowSubscriber{{Key: "M0q", Peer: client, Since: start, Rate: 2, Behind: 40}}
 	routed := Link{Peer: client, In: true, Key: "M0q", Routed: true, RoutedTo: broker, WaitsFor: ForCredit, Since: start}
 	for name, c := range map[string]struct {
@@ -158,6 +161,7 @@ func TestRules(t *testing.T) {
 		"filter mistake":     {Snapshot{Suspects: hinted(false)}, "w is odd"},
 		"filter has matched": {Snapshot{Suspects: hinted(true)}, ""},
 		"missing site":       {Snapshot{Sites: []Site{{ID: "B", Since: start}}}, "site B has joined the mesh, but"},
+		"refused site":       {Snapshot{Sites: []Site{{ID: "B"}}, Refusals: refusedSite}, "refuses it: no rights (group g)"},
 		"stopped site":       {Snapshot{Sites: []Site{{ID: "B", Since: start, Seen: true}}}, ""},
 		"isolated":           {Snapshot{Sites: []Site{{ID: "B"}, {ID: "C"}}}, "2 are missing, including B, C"},
 		"flapping":           {Snapshot{Interruptions: interrupted(3)}, "stalled 3 times"},

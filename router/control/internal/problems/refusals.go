@@ -101,7 +101,9 @@ func persistentRefusals(s *Snapshot) (list []finding) {
 	retried := func(r *refusals.Row) bool { return r.Count >= minRetries && r.Last.Sub(r.Since) >= shortGrace(s) }
 	for _, group := range groupBy(s.Refusals, key) {
 		sum := sumRefusals(group)
-		if sum.Count < minRefusals && !slices.ContainsFunc(group, retried) {
+		oneBurst := sum.Last.Sub(sum.Since) < shortGrace(s) && oneAttempt(group)
+		many := sum.Count >= minRefusals && !oneBurst
+		if !many && !slices.ContainsFunc(group, retried) {
 			continue
 		}
 		id, _ := key(group[0])
@@ -109,6 +111,14 @@ func persistentRefusals(s *Snapshot) (list []finding) {
 		list = append(list, finding{key: id, since: sum.Since, describe: describe})
 	}
 	return list
+}
+
+// oneAttempt reports whether a single client has asked for several things, each of them once.
+func oneAttempt(group []*refusals.Row) bool {
+	named := slices.DeleteFunc(slices.Clone(group), func(r *refusals.Row) bool { return r.Others })
+	return !slices.ContainsFunc(named, func(r *refusals.Row) bool {
+		return r.Count > 1 || r.Container != named[0].Container || refusedPeer(r) != refusedPeer(named[0])
+	})
 }
 
 // persistentRefusal describes the refusals of one rule, with the most frequent one as the example.
@@ -145,6 +155,9 @@ func (s *Snapshot) persistentRefusal(group []*refusals.Row, count uint64) measur
 	}
 	if r.Kind == measure.SiteRefusal && r.Container != "" && len(peers) == 1 {
 		p.Cause = refusedCause(r.Container)
+	}
+	if r.Kind == measure.MessageRefusal { // those of anonymous links do not count under the name that they give
+		p.Explains = []string{failingCause(r.Address), failingCause("(other addresses)")}
 	}
 	return p
 }

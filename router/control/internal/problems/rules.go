@@ -111,6 +111,12 @@ var rules = []rule{
 		others: "other addresses at router %s wait for receivers to settle", seeAll: seeAddresses,
 	},
 
+	// failures.go
+	{
+		kind: measure.FailingMessages, find: failingMessages, heading: "Messages to %q keep failing",
+		others: "other addresses at router %s have messages that keep failing", seeAll: seeTraffic, oldestFirst: true,
+	},
+
 	// streams.go
 	{
 		kind: measure.WaitingStream, find: stalledStreams, heading: "Large message is stalled",

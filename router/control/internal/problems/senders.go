@@ -87,10 +87,13 @@ func (s *Snapshot) noReceiver(a *BlockedAddress, wildcards []unmatchedWildcard) 
 		p.Text, p.Cause = unknown+"; it has no uplink", uplinkCause(s.ID)
 		p.Advice, p.Command = "See why its connectors fail", s.here(seeConnectors)
 	case s.Directory.Similar(p.Name) != "":
-		p.Advice = fmt.Sprintf("Did you mean %q, which has a receiver? Otherwise start one. See the addresses",
-			s.Directory.Similar(p.Name))
+		p.Advice = didYouMean(s.Directory.Similar(p.Name)) + ". See the addresses"
 	}
 	return p
+}
+
+func didYouMean(similar string) string {
+	return fmt.Sprintf("Did you mean %q, which has a receiver? Otherwise start one", similar)
 }
 
 func fullAddresses(s *Snapshot) []finding {

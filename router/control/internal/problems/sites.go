@@ -44,7 +44,7 @@ func unreachableSites(s *Snapshot) (list []finding) {
 		if r := s.refusalOfSite(site.ID); r != nil {
 			inContact = true
 			p.Text = fmt.Sprintf("site %s has joined the mesh, but router %s refuses it%s", site.ID, s.ID, refusalCause(r))
-			p.Advice, p.Command = "Correct the site or the rule. See the refusals", s.here(seeRefusals)
+			p.Advice, p.Command = "Correct the site or the rule. See all that it is refused", s.here(seeRefusals)
 			p.Cause, p.Explains = refusedCause(site.ID), []string{routerCause(site.ID)}
 		}
 		list = append(list, found(p))

@@ -5,6 +5,7 @@ import (
 
 	"sluice/router/control/config"
 	"sluice/router/control/enroll"
+	"sluice/router/control/internal/failures"
 	"sluice/router/control/internal/omitted"
 	"sluice/router/control/internal/refusals"
 	"sluice/router/control/management"
@@ -58,6 +59,7 @@ type Snapshot struct {
 	Links           []Link
 	Suspects        []Suspect // sorted by link
 	Blocked         []BlockedAddress
+	Failing         []failures.Report
 	FullQuotas      []FullQuota
 	SlowSubscribers []SlowSubscriber
 	FilterBacklogs  []FilterBacklog

@@ -37,6 +37,7 @@ const (
 	seeSections      = "sluice stat config-addresses"
 	seeStuckLinks    = "sluice stat links --stuck"
 	seeSubscriptions = "sluice stat subscriptions"
+	seeTraffic       = "sluice stat traffic"
 )
 
 // here makes a command ask this router, whichever it connects to.
@@ -110,6 +111,7 @@ func causeOf(what, name string) string {
 func routerCause(id string) string        { return causeOf("router", id) }
 func uplinkCause(id string) string        { return causeOf("uplink", id) }
 func refusedCause(id string) string       { return causeOf("refused", id) }
+func failingCause(name string) string     { return causeOf("failing", name) }
 func backlogCause(name string) string     { return causeOf("backlog", name) }
 func noReceiversCause(name string) string { return causeOf("no-receivers", name) }
 

@@ -142,7 +142,7 @@ func (r *rule) problem(f finding) measure.Problem {
 	}
 	switch p.Type {
 	case "router.address", "router.link", "router.config.autoLink":
-		p.Address = p.Name
+		p.Address = cmp.Or(p.Address, p.Name)
 	case "connection":
 		p.Entity = fmt.Sprint(p.Connection)
 	}

@@ -29,6 +29,8 @@ const (
 	maxReason = 600
 	// maxMistyped is how many wrong passwords a login excuses. Who needed more attempts may have guessed it.
 	maxMistyped = 5
+	// maxResolved is how often logins resolve a row. At a connection limit, some clients get in and others do not.
+	maxResolved = 3
 )
 
 var kinds = [...]string{
@@ -41,6 +43,7 @@ type Row struct {
 	// Unresolved is the part of Count that no later login has resolved. It began at UnresolvedSince.
 	Unresolved      uint64
 	UnresolvedSince time.Time
+	resolved        int // times
 }
 
 // A Record is safe for concurrent use. The zero value is ready.
@@ -78,7 +81,8 @@ func (rec *Record) Admitted(user, host string) {
 		k := &rec.byKind[i]
 		k.Lock()
 		for _, r := range k.bySource[from] {
-			if r.AtLogin && r.resolvedBy(user) {
+			if r.AtLogin && r.Unresolved > 0 && r.resolvedBy(user) {
+				r.resolved++
 				r.Unresolved = 0
 			}
 		}
@@ -90,7 +94,7 @@ func (r *Row) resolvedBy(user string) bool {
 	switch {
 	case r.Rule == Mechanisms:
 		return true
-	case r.Rule == Authentication && r.Unresolved > maxMistyped:
+	case r.Rule == Authentication && r.Unresolved > maxMistyped, r.resolved >= maxResolved:
 		return false
 	}
 	return r.User == bounded(user, maxName)

@@ -76,6 +76,17 @@ func TestAdmitted(t *testing.T) {
 	}
 }
 
+func TestAdmittedOnlySometimes(t *testing.T) {
+	var rec Record
+	for range maxResolved + 1 {
+		rec.Add(login("alice", "10.0.0.3:1000", ""), start)
+		rec.Admitted("alice", "10.0.0.3:1001")
+	}
+	if r := rec.Rows(start)[0]; r.Unresolved != 1 {
+		t.Errorf("%+v", r)
+	}
+}
+
 func heapInUse() int64 {
 	var m runtime.MemStats
 	runtime.GC()

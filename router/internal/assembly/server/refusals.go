@@ -80,7 +80,7 @@ func (s *Server) recordRefusal(c *connection, refused transport.Refusal) {
 		return
 	}
 	to := cmp.Or(refused.To, requestedAddress(refused.Attach), linkAddress(refused.Link))
-	if to != "" && r.Kind != measure.SiteRefusal {
+	if to != "" {
 		tenant := string(c.Handler.Tenant)
 		r.Address = tenant + strings.TrimPrefix(to, tenant)
 	}

@@ -1,0 +1,68 @@
+package links
+
+import (
+	"sync/atomic"
+
+	"sluice/amqp/messaging"
+)
+
+// repeatedAfter is the delivery-count from which a message that fails again is taken for a poison message.
+const repeatedAfter = 5
+
+// FailureDetails tell the failures of an address apart.
+type FailureDetails struct {
+	// Of the failed attempts: the rejections, those whose receiver left, and those of poison messages.
+	Rejected, Lost, Repeated uint64
+	// Sender has the user and container that sent the last failed message, and its error; nil for none.
+	Sender *Failure
+}
+
+type failureDetails struct {
+	rejected, lost, repeated atomic.Uint64
+	sender                   atomic.Pointer[Failure]
+}
+
+// countAttempts takes the arguments of Failures.Note.
+func (f *failureDetails) countAttempts(n int, outcome *messaging.DeliveryState, deliveryCount uint32) {
+	switch {
+	case outcome == nil:
+		f.lost.Add(uint64(n))
+	case outcome.Kind == messaging.StateRejected:
+		f.rejected.Add(uint64(n))
+	}
+	if deliveryCount >= repeatedAfter {
+		f.repeated.Add(uint64(n))
+	}
+}
+
+// noteSender keeps the sender of a message in its balance, if the message has failed. It needs no lock: the container ID
+// is set before the first link attaches.
+func (d *Delivery) noteSender(fate Fate, outcome *messaging.DeliveryState) {
+	if fate.Delivered() || fate == FateDiscarded || d.from.peer.Router {
+		return
+	}
+	conn := d.from.Conn()
+	h, ok := conn.Handler().(accountedHandler)
+	if !ok {
+		return
+	}
+	failure, _ := failureOf(outcome)
+	failure.User, failure.Container = clip(h.UserName()), clip(conn.Remote().ContainerID)
+	sender := &d.balance.details.sender
+	if last := sender.Load(); last == nil || *last != failure {
+		sender.Store(new(failure))
+	}
+}
+
+// FailureDetails returns those of a name that Each has given.
+func (l *Ledger) FailureDetails(name string) FailureDetails {
+	s := l.shard(name)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	b := s.balances[name]
+	if b == nil {
+		return FailureDetails{}
+	}
+	f := &b.details
+	return FailureDetails{f.rejected.Load(), f.lost.Load(), f.repeated.Load(), f.sender.Load()}
+}

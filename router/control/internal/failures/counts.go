@@ -1,0 +1,111 @@
+package failures
+
+// The indexes of Counts.
+const (
+	// How the messages have ended that entered the mesh at this router. Discarded ones are left out, since a topic
+	// needs no subscriber.
+	Delivered = iota
+	Rejected
+	Released
+	Modified
+	Expired
+	Dropped
+
+	// The deliveries to this router's receivers that have ended.
+	Attempts
+	FailedAttempts
+	RejectedAttempts // of the failed ones
+	LostAttempts     // of the failed ones, those whose receiver left
+	RepeatedAttempts // of the failed ones, those of messages that had often failed before
+
+	counters
+)
+
+// minFailures is how many failures may be chance, however few messages there are.
+const minFailures = 3
+
+// Counts are the counters of an address or a receiver.
+type Counts [counters]uint64
+
+func (c *Counts) add(other Counts) {
+	for i, n := range other {
+		c[i] += n
+	}
+}
+
+// since returns the growth of the counters. They start again when the router has forgotten an address.
+func (c Counts) since(earlier Counts) Counts {
+	for i, n := range earlier {
+		c[i] -= min(n, c[i])
+	}
+	if c[Attempts]*2 < c[FailedAttempts] { // it is not known, so no share can be calculated
+		c[Attempts], c[FailedAttempts], c[RejectedAttempts], c[LostAttempts] = 0, 0, 0, 0
+	}
+	c[Attempts] = max(c[Attempts], c[FailedAttempts]) // they are not read at the same moment
+	return c
+}
+
+// Failed is the number of messages that have ended in a failure.
+func (c Counts) Failed() uint64 { return c.lost() + c[Released] + c[Modified] }
+
+// Ended is the number of messages that have ended.
+func (c Counts) Ended() uint64 { return c.Failed() + c[Delivered] }
+
+// lost is the number of failed messages that their senders do not send again.
+func (c Counts) lost() uint64 { return c[Rejected] + c[Expired] + c[Dropped] }
+
+// unreceived reports whether the messages look as if their address had never had a receiver.
+func (c Counts) unreceived() bool {
+	return c[FailedAttempts] == 0 && c[Released]+c[Dropped] == c.Ended()
+}
+
+// A Symptom is the way in which messages fail.
+type Symptom uint8
+
+const (
+	// Poison is a message that fails again and again.
+	Poison Symptom = iota + 1
+	// AtReceivers is a failure of this router's receivers.
+	AtReceivers
+	// AtSenders is a failure that this router's senders see, wherever its cause is.
+	AtSenders
+)
+
+// A threshold is the share of messages that must not keep failing in some way.
+type threshold struct {
+	symptom Symptom
+	percent uint64
+	measure func(Counts) (failed, of uint64)
+}
+
+// reached reports whether the share is reached, even without some of the failures.
+func (t *threshold) reached(c Counts, without uint64) bool {
+	failed, of := t.measure(c)
+	return failed >= max(without, 1) && (failed-without)*100 >= t.percent*(max(of, failed)-without)
+}
+
+func failedMessages(c Counts) (failed, of uint64)   { return c.Failed(), c.Ended() }
+func failedAttempts(c Counts) (failed, of uint64)   { return c[FailedAttempts], c[Attempts] }
+func lostMessages(c Counts) (failed, of uint64)     { return c.lost(), c.Ended() }
+func rejectedAttempts(c Counts) (failed, of uint64) { return c[RejectedAttempts], c[Attempts] }
+func repeatedAttempts(c Counts) (failed, of uint64) { return c[RepeatedAttempts], c[Attempts] }
+
+// declinedAttempts are those to which a receiver has given an outcome other than accepted.
+func declinedAttempts(c Counts) (failed, of uint64) {
+	return c[FailedAttempts] - min(c[LostAttempts], c[FailedAttempts]), c[Attempts]
+}
+
+// The first threshold that is reached gives the symptom.
+var (
+	// Healthy receivers that come and go return what they have prefetched, so such failures have high thresholds.
+	addressThresholds = []threshold{
+		{Poison, 0, repeatedAttempts},
+		{AtReceivers, 10, rejectedAttempts},
+		{AtReceivers, 40, declinedAttempts},
+		{AtReceivers, 90, failedAttempts},
+		{AtSenders, 10, lostMessages},
+		{AtSenders, 90, failedMessages},
+	}
+	receiverThresholds = []threshold{{AtReceivers, 10, failedAttempts}}
+	groupThresholds    = []threshold{{AtSenders, 10, failedMessages}}
+)

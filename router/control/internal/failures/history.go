@@ -1,0 +1,129 @@
+package failures
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"sluice/router/address"
+)
+
+// Names that are each used only briefly are judged together, under these names.
+const (
+	Replies    = "(reply addresses)"
+	Unreceived = "(addresses without receivers)"
+)
+
+// A Subject is an address, or one receiver of it.
+type Subject struct {
+	Address          string
+	Link, Connection uint64 // 0 for the whole address
+}
+
+// A Party is the sender or receiver of a failed message. It is the zero value if that is not known.
+type Party struct {
+	User, Container string
+	Outcome, Error  string // that a receiver has given
+}
+
+// An Observation has the counters of a subject, and the parties of its last failure.
+type Observation struct {
+	Subject
+	Counts           Counts
+	Sender, Receiver Party
+}
+
+// A Report is about a subject whose messages keep failing. Its counts are the recent ones.
+type Report struct {
+	Observation
+	Example string // for Replies and Unreceived, one of those addresses
+	Symptom Symptom
+	Since   time.Time
+}
+
+// A History is not safe for concurrent use. The zero value is ready. Its size follows that of the last samples.
+type History struct {
+	counts map[Subject]Counts // of the last sample
+	trends map[Subject]*trend
+}
+
+// Sample takes the counters of all reply addresses, and of every subject that has ever had a failure. It returns the
+// subjects that have kept failing for grace, sorted by address and link.
+func (h *History) Sample(observations []Observation, now time.Time, grace time.Duration) (reports []Report) {
+	before := h.counts
+	h.counts = make(map[Subject]Counts, len(observations))
+	var replies Observation
+	for _, o := range observations {
+		h.counts[o.Subject] = o.Counts
+		earlier, known := before[o.Subject]
+		o.Counts = o.Counts.since(earlier)
+		switch {
+		case o.Link == 0 && address.IsReply(o.Address):
+			replies.merge(o)
+		case !known && o.Counts.unreceived():
+			h.add(Subject{Address: Unreceived}, o, now)
+			h.add(o.Subject, o, now)
+		default:
+			h.add(o.Subject, o, now)
+		}
+	}
+	h.add(Subject{Address: Replies}, replies, now)
+
+	for subject, t := range h.trends {
+		if now.Sub(t.failedAt) >= maxPause {
+			delete(h.trends, subject)
+			continue
+		}
+		t.judge(subject.thresholds(), grace)
+		if t.reached != nil {
+			r := Report{Observation: t.latest, Example: t.latest.Address, Symptom: t.reached.symptom, Since: t.since}
+			r.Subject, r.Counts = subject, t.sum()
+			reports = append(reports, r)
+		}
+	}
+	slices.SortFunc(reports, func(a, b Report) int {
+		return cmp.Or(cmp.Compare(a.Address, b.Address), cmp.Compare(a.Link, b.Link))
+	})
+	return reports
+}
+
+// merge adds the counts of another observation, which becomes the example if it has failures.
+func (o *Observation) merge(other Observation) {
+	sum := o.Counts
+	sum.add(other.Counts)
+	if other.Counts.Failed() > 0 {
+		*o = other
+	}
+	o.Counts = sum
+}
+
+// add takes an observation whose counts are those of one interval.
+func (h *History) add(subject Subject, o Observation, now time.Time) {
+	t := h.trends[subject]
+	if o.Counts.Failed()+o.Counts[FailedAttempts]+o.Counts[RepeatedAttempts] > 0 {
+		if h.trends == nil {
+			h.trends = make(map[Subject]*trend)
+		}
+		if t == nil {
+			t = new(trend)
+			h.trends[subject] = t
+		}
+		t.latest, t.failedAt = o, now
+	}
+	if t != nil && o.Counts != (Counts{}) {
+		t.add(o.Counts, now)
+	}
+}
+
+// IsGroup reports whether the subject stands for many addresses.
+func (s Subject) IsGroup() bool { return s.Address == Replies || s.Address == Unreceived }
+
+func (s Subject) thresholds() []threshold {
+	switch {
+	case s.Link != 0:
+		return receiverThresholds
+	case s.IsGroup():
+		return groupThresholds
+	}
+	return addressThresholds
+}

@@ -1,0 +1,130 @@
+package live
+
+import (
+	"time"
+
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/control/internal/failures"
+	"sluice/router/control/internal/problems"
+)
+
+const (
+	// failingAfter is how long messages must fail to be a problem, unless stuckDeliverySeconds is shorter. Receivers
+	// that reconnect after a restart take less.
+	failingAfter = 20 * time.Second
+	// maxSurveyed is the most links and addresses of a router that counts the deliveries of each address for this
+	// purpose, which visits them all. A larger one judges by the senders' outcomes and by single receivers.
+	maxSurveyed = 20_000
+)
+
+// A failureSampler belongs to the sweep.
+type failureSampler struct {
+	history        failures.History
+	sampled        time.Time
+	failedAttempts uint64    // of all receivers
+	attemptFailed  time.Time // when that was last seen to grow
+}
+
+// A failedReceiver is what the last scan has seen of an outgoing link that has had a failure.
+type failedReceiver struct {
+	attempts, failed uint64
+	last             *links.Failure
+}
+
+// sampleFailures updates st.failing every watchInterval, and reports whether it has.
+func (st *State) sampleFailures(now time.Time) bool {
+	f := &st.failureSampler
+	if now.Sub(f.sampled).Round(time.Second) < watchInterval {
+		return false
+	}
+	f.sampled = now
+	grace := failingAfter
+	if stuck := time.Duration(st.stuck.age.Load()); stuck > 0 {
+		grace = min(grace, stuck)
+	}
+	receivers, linkCount := st.observeReceivers(now)
+	addresses, failedAttempts := st.observeAddresses()
+	if failedAttempts != f.failedAttempts {
+		f.failedAttempts, f.attemptFailed = failedAttempts, now
+	}
+	if now.Sub(f.attemptFailed) <= time.Minute && linkCount+st.Shared.Table.Len() <= maxSurveyed {
+		st.countAttempts(addresses)
+	}
+	reports := f.history.Sample(append(addresses, receivers...), now, grace)
+
+	st.looking.Lock()
+	defer st.looking.Unlock()
+	st.failing = reports
+	return true
+}
+
+func (st *State) observeReceivers(now time.Time) (list []failures.Observation, linkCount int) {
+	st.looking.Lock()
+	defer st.looking.Unlock()
+	if len(st.seen.failed) > 0 && now.Sub(st.seen.looked) >= fresh {
+		st.look(now)
+	}
+	for link, r := range st.seen.failed {
+		k := st.seen.links[link]
+		if k == nil {
+			delete(st.seen.failed, link)
+			continue
+		}
+		list = append(list, failures.Observation{
+			Subject:  failures.Subject{Address: problems.AddressText(k.address), Link: k.id, Connection: k.conn.ID},
+			Counts:   failures.Counts{failures.Attempts: r.attempts, failures.FailedAttempts: r.failed},
+			Receiver: partyOf(r.last),
+		})
+	}
+	return list, st.seen.count
+}
+
+func (st *State) observeAddresses() (list []failures.Observation, failedAttempts uint64) {
+	ledger := st.Shared.Table.Ledger
+	total := ledger.Each(func(name string, c links.BalanceCounts, last *links.Failure) {
+		counts := failures.Counts{
+			failures.Delivered:      c.Ended[links.FateAccepted] + c.Ended[links.FatePresettled],
+			failures.Rejected:       c.Ended[links.FateRejected],
+			failures.Released:       c.Ended[links.FateReleased],
+			failures.Modified:       c.Ended[links.FateModified],
+			failures.Expired:        c.Ended[links.FateExpired],
+			failures.Dropped:        c.Ended[links.FateDropped],
+			failures.FailedAttempts: c.FailedAttempts,
+		}
+		o := failures.Observation{Subject: failures.Subject{Address: name}, Counts: counts, Receiver: partyOf(last)}
+		if counts.Failed()+c.FailedAttempts > 0 {
+			details := ledger.FailureDetails(name)
+			o.Sender = partyOf(details.Sender)
+			o.Counts[failures.RejectedAttempts] = details.Rejected
+			o.Counts[failures.LostAttempts] = details.Lost
+			o.Counts[failures.RepeatedAttempts] = details.Repeated
+		} else if !address.IsReply(name) {
+			return
+		}
+		list = append(list, o)
+	})
+	return list, total.FailedAttempts
+}
+
+// countAttempts fills in the deliveries to all receivers of the addresses, including those that have left.
+func (st *State) countAttempts(addresses []failures.Observation) {
+	attempts := make(map[string]uint64)
+	for _, row := range st.Traffic() {
+		if row.Balance.FailedAttempts > 0 {
+			attempts[row.Name] = endedDeliveries(row.ToClients+row.ToBrokers, row.Unsettled)
+		}
+	}
+	for i := range addresses {
+		addresses[i].Counts[failures.Attempts] = attempts[addresses[i].Address]
+	}
+}
+
+func endedDeliveries(sent uint64, unsettled int) uint64 { return sent - min(sent, uint64(unsettled)) }
+
+func partyOf(f *links.Failure) failures.Party {
+	if f == nil {
+		return failures.Party{}
+	}
+	return failures.Party{User: f.User, Container: f.Container, Outcome: f.Outcome, Error: f.Error}
+}

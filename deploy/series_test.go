@@ -44,7 +44,7 @@ func exposition(t *testing.T) string {
 		{ // a router that is alone
 			ByClass: []measure.Class{{Name: "endpoint"}}, ByAddress: []measure.Address{{Name: "a"}}, ByPeer: []measure.Peer{{Container: "c", Role: "normal"}},
 			Subscriptions: []measure.Subscription{{Address: "a"}}, RefusalsByKind: map[string]uint64{measure.LinkRefusal: 1},
-			Certificates:  []measure.Certificate{{Profile: "p"}}, Problems: problems, Flows: []measure.Flow{{RTT: 1}},
+			Certificates: []measure.Certificate{{Profile: "p"}}, Problems: problems, Flows: []measure.Flow{{RTT: 1}},
 		},
 		{Mesh: &measure.Mesh{Routers: make([]measure.MeshRouter, 1), Neighbors: make([]measure.Neighbor, 1)}, Edge: &measure.Edge{}},
 		{Edge: &measure.Edge{Uplink: true}},

@@ -28,7 +28,7 @@ const failureColumns = [
   { title: "Total", value: (a) => failures(a.counts), show: (a) => failureText(a.counts, number) },
   { title: "Last failure", value: (a) => a.lastFailure },
 ];
-const failureTable = new Table(failureColumns, "-Now", SHOWN);
+const failureTable = new Table(failureColumns, "State", SHOWN);
 const refusalTable = new Table(refusalColumns, "-Count");
 
 /** @type {import("../types.js").View<Entity[]>} */

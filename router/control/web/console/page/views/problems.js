@@ -1,5 +1,5 @@
 import { h } from "../dom.js";
-import { linkTo } from "../parts.js";
+import { linkTo, viewURL } from "../parts.js";
 import { clock, duration } from "../words.js";
 
 /** What can be done about a problem from here, by its kind. */
@@ -74,7 +74,6 @@ const commandViews = {
   "stat subscriptions": "subscriptions",
   "stat traffic": "addresses",
   "manage query --type vhost": "permissions",
-  "tap": "tap",
 };
 
 /**
@@ -111,7 +110,9 @@ function advice(p) {
       h("button", { class: "small", onclick: (e) => copy(p.command, e.target) }, "Copy"))];
   }
   const [, before, last] = /^(.*\. )?(.*)$/s.exec(p.advice);
-  return h("p", { title: p.command }, before, linkTo(view, { router: p.router.id, tap: p.address }[view] ?? "", last), ".");
+  const argument = { router: p.router.id, addresses: p.command.startsWith("sluice stat traffic") ? p.address : "" }[view] ?? "";
+  const here = location.hash === viewURL(view, argument);
+  return h("p", { title: p.command }, before, !here && [linkTo(view, argument, last), "."]);
 }
 
 async function copy(text, button) {

@@ -26,7 +26,7 @@ export default listView({
   about: "The connections, logins, links, messages and sites that routers have refused. A row stays for ten minutes after its last refusal.",
   type: "refusal",
   empty: "Nothing was refused in the last ten minutes.",
-  guide: "monitoring/sluicerefusalspersist",
+  guide: "stat/refusals",
   sort: "-Count",
   columns: refusalColumns,
   rows: (refusals) => refusals,

@@ -36,6 +36,7 @@ type tapFacts struct {
 	Receivers []tapParty `json:"receivers"`
 	Copies    int        `json:"copies"`
 	Outcome   string     `json:"outcome"`
+	CountedAs string     `json:"counted_as,omitempty"` // in the balance, once the message has ended
 	Error     string     `json:"error,omitempty"`
 	LatencyUS *int64     `json:"latency_us,omitempty"`
 	Truncated bool       `json:"truncated,omitempty"`
@@ -158,7 +159,7 @@ func (p *tapPrinter) printMessage(f tapFacts, size int64, m *goamqp.Message) err
 			MessageSize int64 `json:"message_size"`
 		}{j, f, size})
 	}
-	heading := fmt.Sprintf("%s  %s  %s", f.Time.Local().Format("15:04:05.000"), f.Address, f.Outcome)
+	heading := fmt.Sprintf("%s  %s  %s", f.Time.Local().Format("15:04:05.000"), f.Address, cmp.Or(f.CountedAs, f.Outcome))
 	if f.LatencyUS != nil {
 		heading += " after " + shortTime(time.Duration(*f.LatencyUS)*time.Microsecond)
 	}

@@ -42,6 +42,7 @@ type message struct {
 	Sender    party     `json:"sender"`
 	Exchange  bool      `json:"exchange,omitempty"` // it was sent to an exchange, which has copied it to Address
 	Outcome   string    `json:"outcome"`
+	CountedAs string    `json:"counted_as,omitempty"` // in the balance, once the message has ended
 	Error     string    `json:"error,omitempty"`
 	LatencyUS *int64    `json:"latency_us,omitempty"`
 	Size      int64     `json:"size"`

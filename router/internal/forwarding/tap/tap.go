@@ -210,6 +210,9 @@ func (t *tap) recordOf(o *observed, seen *links.Observed) record {
 	}
 	m.report, m.Size, m.Outcome = r, seen.Size, outcomeOf(seen, o.presettled)
 	m.Excerpt, m.Truncated, m.Undecoded = excerpt(seen.Head, seen.Complete && int64(len(seen.Head)) == seen.Size)
+	if seen.Ended && seen.HasFate && !seen.Aborted {
+		m.CountedAs = seen.Fate.String()
+	}
 	if seen.Settled != 0 {
 		m.LatencyUS = new(time.Duration(seen.Settled - o.arrived).Microseconds())
 	}
@@ -221,13 +224,10 @@ func (t *tap) recordOf(o *observed, seen *links.Observed) record {
 	return record{Message: m}
 }
 
-// outcomeOf returns what the balance of the address has counted. Until then it is the outcome that the sender was told,
-// or why there is none.
+// outcomeOf returns the outcome that the sender was told, or why there is none.
 func outcomeOf(seen *links.Observed, presettled bool) string {
 	left := seen.Copies > 0 || len(seen.NextRouters) > 0
 	switch {
-	case seen.Ended && seen.HasFate && !seen.Aborted:
-		return seen.Fate.String()
 	case seen.Outcome.Kind != messaging.StateNone:
 		return seen.Outcome.Kind.String()
 	case seen.Aborted:

@@ -76,8 +76,9 @@ function item(m) {
   ];
   /** @param {string[][]} list */
   const rows = (list) => h("dl", {}, list.map(([name, value]) => [h("dt", {}, name), h("dd", {}, value)]));
+  const outcome = m.counted_as ?? m.outcome;
   return h("li", { key: m.key, class: "card" },
-    h("p", {}, h("strong", {}, m.address), h("span", { class: `pill ${LEVELS[m.outcome] ?? "mild"}` }, m.outcome),
+    h("p", {}, h("strong", {}, m.address), h("span", { class: `pill ${LEVELS[outcome] ?? "mild"}` }, outcome),
       h("span", { class: "quiet" }, `${new Date(m.time).toLocaleTimeString("en-GB")}${latency} · ${bytes(m.size)}`)),
     h("div", {}, rows(facts), m.headers.length > 0 && rows(m.headers)),
     h("pre", {}, m.undecoded && h("span", { class: "quiet" }, "[AMQP encoding] "), m.body, m.truncated && h("span", { class: "quiet" }, " [truncated]")));

@@ -147,6 +147,8 @@ func (c *Copy) end(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryS
 		}
 		if e < returned {
 			c.report(by, e, outcome)
+		} else if c.accepted && c.d.Shares() == 0 {
+			c.d.acceptedEarly = true
 		}
 	}
 	if c.state == copyOver {

@@ -22,6 +22,7 @@ type booking struct {
 	balance       *Balance // nil if it does not count, or not yet
 	isCopy        bool     // it stands for a share of another delivery
 	acceptedEarly bool
+	cutOff        bool // the router has rejected it while it arrived; read only once it is aborted
 	upstream      upstreamCount
 }
 
@@ -132,6 +133,7 @@ func (d *Delivery) result() settle.Result {
 		Heard:         d.sender() == settle.Resends && !d.Settled(),
 		Fanout:        d.isCopy || d.Shares() > 0,
 		Aborted:       d.Aborted(),
+		CutOff:        d.Aborted() && d.cutOff,
 		Expired:       d.Deadline != 0 && d.Expires(clock.Now()+ttlRounding),
 	}
 }

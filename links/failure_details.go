@@ -15,11 +15,14 @@ type FailureDetails struct {
 	Rejected, Lost, Repeated uint64
 	// Sender has the user and container that sent the last failed message, and its error; nil for none.
 	Sender *Failure
+	// Routed says that the failed messages are those of a link route.
+	Routed bool
 }
 
 type failureDetails struct {
 	rejected, lost, repeated atomic.Uint64
 	sender                   atomic.Pointer[Failure]
+	routed                   atomic.Bool
 }
 
 // countAttempts takes the arguments of Failures.Note.
@@ -64,5 +67,6 @@ func (l *Ledger) FailureDetails(name string) FailureDetails {
 		return FailureDetails{}
 	}
 	f := &b.details
-	return FailureDetails{f.rejected.Load(), f.lost.Load(), f.repeated.Load(), f.sender.Load()}
+	sender := f.sender.Load()
+	return FailureDetails{f.rejected.Load(), f.lost.Load(), f.repeated.Load(), sender, sender == nil && f.routed.Load()}
 }

@@ -349,8 +349,14 @@ func (r *Receiver) giveUp(d *Delivery) {
 func (r *Receiver) cutOff(why *amqp.Error, more bool) error {
 	d, size := r.current.d, r.current.size
 	r.Counters.Rejected++
-	if r.current.state == messageOpen { // otherwise its address drops it
+	switch r.current.state {
+	case messageOpen:
 		d.countDrop(0, 1, &messaging.DeliveryState{Kind: messaging.StateRejected})
+	case messageForwarded: // its address drops it
+		d.cutOff = true
+		for _, b := range r.current.branches {
+			b.cutOff = true
+		}
 	}
 	if !d.Settled() {
 		r.Session().Dispose(amqp.RoleReceiver, d.id, 1, true, messaging.Rejected(why))

@@ -193,7 +193,7 @@ func (p *publication) forks(to []*subscriber) bool {
 
 // publishOne takes one message, or a run whose messages all go the same ways.
 func (p *dispatcher) publishOne(a *Address, d *links.Delivery, forged, filtered bool) {
-	to, up, skipped := p.plain, false, false
+	to, up, skipped := p.plain, false, 0
 	if filtered {
 		to, up, skipped = p.choose(d)
 	}
@@ -205,6 +205,9 @@ func (p *dispatcher) publishOne(a *Address, d *links.Delivery, forged, filtered 
 	}
 	for _, s := range to {
 		s.matched.Add(uint64(d.Len()))
+	}
+	if len(to) > 0 || p.own != nil {
+		d.CountSkipped(skipped)
 	}
 	switch {
 	case p.forks(to) && d.Streamed():
@@ -220,7 +223,8 @@ func (p *dispatcher) publishOne(a *Address, d *links.Delivery, forged, filtered 
 	case p.own != nil:
 		p.prepareOwn(d)
 		p.add(p.own, d)
-	case skipped: // the subscriptions count it
+	case skipped > 0: // the subscriptions count it
+		d.CountSkipped(skipped - 1)
 		d.DropBy(p.r.Conn(), messaging.Modified(true, false, nil))
 	default:
 		a.dropUnmatched(d, p.r.Conn())
@@ -229,8 +233,8 @@ func (p *dispatcher) publishOne(a *Address, d *links.Delivery, forged, filtered 
 
 // choose applies the filters of shared subscriptions. One that is too costly, or for which the connection has
 // no steps left, gets the message, and decides at its address. Up says that a delegated one may want the message.
-// Skipped says that slow filters have been left out.
-func (p *dispatcher) choose(d *links.Delivery) (to []*subscriber, up, skipped bool) {
+// Skipped is the number of slow filters that have been left out.
+func (p *dispatcher) choose(d *links.Delivery) (to []*subscriber, up bool, skipped int) {
 	e := newEvaluation()
 	defer e.release()
 	message := e.read(d, 0)
@@ -247,7 +251,8 @@ func (p *dispatcher) choose(d *links.Delivery) (to []*subscriber, up, skipped bo
 		g.group.evaluated.Add(1)
 		if late && g.slow != nil {
 			g.group.skipped.Add(1)
-			g.slow, skipped = nil, true
+			skipped += g.slow.Len()
+			g.slow = nil
 		}
 		p.chosen = p.candidates(g, message, p.chosen)
 	}

@@ -4,6 +4,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
+	"sluice/links"
 	"sluice/router/forward"
 )
 
@@ -19,7 +20,8 @@ type delivery struct {
 
 	// Guarded by the lock of the Receiver's connection.
 	arrived int64
-	done    bool // settled there
+	done    bool       // settled there
+	fate    links.Fate // FatePresettled while it has no outcome
 
 	// Guarded by the lock of the Sender's connection.
 	sentAt    int64
@@ -63,6 +65,7 @@ func (d *received) Disposed(p *transport.Disposition) bool {
 func (d *received) Resolved(p *transport.Disposition) bool {
 	r := &d.relay.in
 	r.Session().Dispose(amqp.RoleReceiver, d.in, 1, p.Settled, p.State)
+	d.noteFate(p.State)
 	if p.Settled {
 		r.settled((*delivery)(d))
 		r.Counters.Outcome(1, p.State.Kind)
@@ -139,4 +142,9 @@ func (d *sent) HandlePost(p *transport.Post) {
 }
 
 // countLost counts n settled messages that do not reach the receiver. Nothing else here increments a drop counter.
-func (r *Relay) countLost(n int) { r.request.Past.CountDropped(forward.DropFailed, n) }
+func (r *Relay) countLost(n int) {
+	r.request.Past.CountDropped(forward.DropFailed, n)
+	if l := links.LedgerOf(r.near.conn); l != nil && n > 0 {
+		l.AddDropped(r.request.Info.Address, n)
+	}
+}

@@ -23,6 +23,7 @@
 //	properties.go the properties of flows
 //	drain.go     drains that a broker must not be asked for
 //	delivery.go  outcomes, which go both ways
+//	balance.go   how they count for the address
 //	coordinator.go declares and discharges, which the router reads
 //	transaction.go a broker's transaction, and those of one connection
 //	work.go      messages and outcomes in a transaction

@@ -30,6 +30,8 @@ type Receiver struct {
 	unsettled    int64 // deliveries
 	weighed      int64 // of them, those that count as memory of the connection
 	Counters     links.Counters
+	balance      links.RoutedBalance
+	used         bool // a message has come
 }
 
 // Begin has the link grant what the receiver wants. It is called when both ends are attached.
@@ -155,6 +157,8 @@ func (r *Receiver) admit(f *frame) {
 	case f.Settled:
 		r.relay.countLost(1)
 	default:
+		r.enterBalance()
+		r.balance.End(links.FateRejected)
 		r.Session().Dispose(amqp.RoleReceiver, f.DeliveryID, 1, true, messaging.Rejected(refusal))
 	}
 }
@@ -210,12 +214,14 @@ func (r *Receiver) pull(f frame) {
 	r.Session().Pulled(1)
 	if f.first {
 		r.Counters.Deliveries++
+		r.enterBalance()
 		r.Conn().LastDelivery = r.Conn().Now
 		r.current = nil
 		if f.Settled {
 			r.Counters.Presettled++
 		} else if !f.Aborted {
 			r.current = &delivery{relay: r.relay, in: f.DeliveryID, arrived: r.Conn().Now, posting: f.posting, request: f.request}
+			r.current.fate = links.FatePresettled
 			if r.Far() {
 				r.current.count = deliveryCount(f.payload.Bytes())
 			}
@@ -227,7 +233,12 @@ func (r *Receiver) pull(f frame) {
 		}
 	}
 	f.d = r.current
-	if f.d != nil && (f.Settled || f.Aborted) {
+	if f.d == nil {
+		r.countSettled(&f)
+	} else if f.Settled || f.Aborted {
+		if f.Aborted {
+			f.d.fate = links.FateDropped
+		}
 		r.Session().Unsettle(f.DeliveryID)
 		r.settled(f.d)
 	}
@@ -249,6 +260,7 @@ func (r *Receiver) queue(f frame) {
 func (r *Receiver) settled(d *delivery) {
 	if !d.done {
 		d.done = true
+		r.balance.End(d.fate)
 		r.unsettled--
 		if r.state == joined {
 			r.deferBatch() // which grants more, if that was what was missing
@@ -311,6 +323,7 @@ func (r *Receiver) Gone(closed bool) {
 
 // retire keeps what the link has counted.
 func (r *Receiver) retire() {
+	r.balance.Close()
 	r.weigh()
 	c, past := &r.Counters, r.relay.request.Past
 	r.conn.RoutedIn.Deliveries += c.Deliveries

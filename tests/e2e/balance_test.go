@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
@@ -25,6 +26,12 @@ func wantBalance(n *network, address, want string) {
 			}
 		}
 	}
+	if got := balanceText(sum); got != want {
+		n.T.Errorf("balance of %q:\n got %s\nwant %s", address, got, want)
+	}
+}
+
+func balanceText(sum links.BalanceCounts) string {
 	got := fmt.Sprint("received=", sum.Received)
 	for f := range links.Fates {
 		if sum.Ended[f] > 0 {
@@ -34,9 +41,7 @@ func wantBalance(n *network, address, want string) {
 	if sum.FailedAttempts > 0 {
 		got += fmt.Sprint(" failedAttempts=", sum.FailedAttempts)
 	}
-	if got != want {
-		n.T.Errorf("balance of %q:\n got %s\nwant %s", address, got, want)
-	}
+	return got
 }
 
 // balanceWays is ways for a sender that is attached to the address, and for an anonymous one.
@@ -127,10 +132,10 @@ func TestBalance_ShowsRedeliveredAttempts(t *testing.T) {
 
 func TestBalance_UncollectedReplyIsDropped(t *testing.T) {
 	withTemporaryQueue(t, func(n *network, at *bubble.Router, client *amqptest.Peer, service *topicSender, address string) {
-		sendAcceptedReplies(service, address, 1, 10)
-		want := "received=2 dropped=1 accepted=1" // the service's router has counted what it was told
+		sendAcceptedReplies(service, address, 2, 10)
+		want := "received=4 dropped=2 accepted=2" // the service's router has counted what it was told
 		if at.Inside().Balance().Received > 0 {
-			want = "received=1 dropped=1"
+			want = "received=2 dropped=2"
 		}
 		client.Drop()
 		wait(3)
@@ -138,7 +143,7 @@ func TestBalance_UncollectedReplyIsDropped(t *testing.T) {
 	})
 }
 
-func TestBalance_LinkRouteHasOnlyFailedAttempts(t *testing.T) {
+func TestBalance_LinkRouteFromABroker(t *testing.T) {
 	bubbles(func(t *testing.T) {
 		n := edgeNetwork(t, bubble.Options{LinkRoutes: []config.LinkRoute{{Prefix: "q", Direction: "out", ContainerID: "broker"}}})
 		p := n.at("B").Broker("broker")
@@ -150,12 +155,95 @@ func TestBalance_LinkRouteHasOnlyFailedAttempts(t *testing.T) {
 		l.sends(amqptest.Transfer(0, 1), amqptest.Text("poison"))
 		n.Soon()
 		l.client.Write(amqptest.Settle(0, messaging.Rejected(&amqp.Error{Condition: "test:no", Description: strings.Repeat("x", 1000)})))
-		wantBalance(n, "q", "received=0 failedAttempts=1")
+		wantBalance(n, "q", "received=2 rejected=1 failedAttempts=1")
 		got := n.e.Inside().Traffic()[0].LastFailure
 		if got.Outcome != "rejected" || got.User != "anonymous" || len(got.Error) != 256 || !strings.HasPrefix(got.Error, "test:no") {
 			t.Errorf("the last failure is %+v", got)
 		}
 		l.client.Drop()
-		wantBalance(n, "q", "received=0 failedAttempts=2")
+		wantBalance(n, "q", "received=2 modified=1 rejected=1 failedAttempts=2")
+	})(t)
+}
+
+func TestBalance_LinkRouteToABroker(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		n := edgeNetwork(t, bubble.Options{LinkRoutes: orders})
+		p := n.at("B").Broker("broker")
+		n.Settle()
+		l := route(n.e, p, amqptest.Sending("out", 0, "orders.new"))
+		l.says(amqptest.Flow(0, 0, 10))
+		l.client.Until("credit", "flow")
+		out := &topicSender{Peer: l.client}
+		out.send(false, addressedTo("", "", "")...)
+		out.send(true, addressedTo("")...)
+		wantBalance(n, "orders.new", "received=4 presettled=1")
+		l.says(amqptest.Accept(0))
+		l.says(amqptest.Settle(1, messaging.Released))
+		n.Soon()
+		out.Drop()
+		wantBalance(n, "orders.new", "received=4 released=1 modified=1 presettled=1 accepted=1 failedAttempts=1")
+		wait(620)
+		wantBalance(n, "orders.new", "received=0")
+	})(t)
+}
+
+func TestBalance_ReleasedReplyIsStillDropped(t *testing.T) {
+	withTemporaryQueue(t, func(n *network, at *bubble.Router, client *amqptest.Peer, service *topicSender, address string) {
+		a := jmsConsumer(1, address, "temporary-queue")
+		client.Write(a, amqptest.Flow(1, 0, 1))
+		n.Soon()
+		sendAcceptedReplies(service, address, 1, 10)
+		client.Write(amqptest.Settle(0, messaging.Released))
+		n.Soon()
+		client.Drop()
+		wait(3)
+		if b := at.Inside().Balance(); b.Ended[links.FateDropped] != 1 || b.UnderWay() != 0 {
+			n.T.Errorf("balance: %s", balanceText(b))
+		}
+	})
+}
+
+func TestBalance_FinishedReplyIsNotListed(t *testing.T) {
+	withTemporaryQueue(t, func(n *network, _ *bubble.Router, client *amqptest.Peer, service *topicSender, address string) {
+		consumeTemporary(client, address, "temporary-queue")
+		sendAcceptedReplies(service, address, 1, 10)
+		client.Write(amqptest.Accept(0))
+		n.Soon()
+		client.Drop()
+		service.Drop()
+		wantBalance(n, "", "received=0")
+	})
+}
+
+func TestBalance_CountsTransactionsFromTheCommit(t *testing.T) {
+	onEachCoordinator(t, config.Limits{}, func(t *testing.T, n *txnNetwork) {
+		worker, c := n.farClient(), n.client()
+		in := worker.consumer("work")
+		out := c.producer("work")
+		c.declare()
+		c.post(out, "", 0, 10)
+		if err := c.discharge(true); err != nil {
+			t.Fatal(err)
+		}
+		c.declare()
+		c.post(out, "", 1, 10)
+		c.post(out, "", 2, 10)
+		commit := c.ask(dischargeBody(c.txn, false))
+		wantNumbers(t, worker.settleAll(in, messaging.Accepted), 2)
+		c.outcome(commit)
+		if got := balanceText(n.near.Inside().Balance()); got != "received=2 accepted=2" {
+			t.Errorf("balance: %s", got)
+		}
+	})
+}
+
+func TestBalance_TapKeepsTheSendersOutcome(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, topicOptions)
+		tap := tapAt(t, r, "t/a")
+		publishOn(r.Connect("out"), "t/a").send(false, addressedTo("t/a")...)
+		if got := tap.read(time.Second).messages; len(got) != 1 || got[0].Outcome != "accepted" || got[0].CountedAs != "discarded" {
+			t.Errorf("the tap shows %#v", got)
+		}
 	})(t)
 }

@@ -158,6 +158,9 @@ func TestMaxMessageSizeOfAListener(t *testing.T) {
 							t.Errorf("the copy was not aborted:\n%s", in.Trace())
 						}
 					}
+					if b := r.Inside().Balance(); balanceText(b) != "received=1 rejected=1" {
+						t.Errorf("balance: %s", balanceText(b))
+					}
 					out.WantIdle("the session lives")
 					r.Idle()
 				})

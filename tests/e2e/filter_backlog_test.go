@@ -366,6 +366,10 @@ func TestPublishBacklog_PatienceCountsTheSum(t *testing.T) {
 		if lost, unevaluated := losses(n.last); lost != 0 || unevaluated < filters*count/4 {
 			t.Errorf("%d messages count as lost, and %d as unevaluated", lost, unevaluated)
 		}
+		_, skipped := losses(n.last)
+		if got, want := balanceText(n.last.Inside().Balance()), fmt.Sprintf("received=%d dropped=%d accepted=%d", count+skipped, skipped, count); got != want {
+			t.Errorf("balance: %s, want %s", got, want)
+		}
 		if found := slowFilters(n.last); len(found) > 0 {
 			t.Errorf("without messages: %+v", found)
 		}

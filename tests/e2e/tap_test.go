@@ -34,6 +34,7 @@ type tappedMessage struct {
 	Size                    int
 	LatencyUS               int64 `json:"latency_us"`
 	Excerpt                 []byte
+	CountedAs               string `json:"counted_as"`
 }
 
 func (m tappedMessage) String() string {

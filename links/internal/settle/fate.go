@@ -38,6 +38,7 @@ type Result struct {
 	ByClient bool // from a receiver
 	Fanout   bool // the outcome of another copy may hide this one
 	Aborted  bool
+	CutOff   bool // by the router, which has told the sender rejected
 	Expired  bool // its ttl has run out
 }
 
@@ -51,7 +52,7 @@ func FateOf(r Result, outcome *messaging.DeliveryState) Fate {
 		return FateDiscarded
 	case kind == messaging.StateAccepted:
 		return r.Success()
-	case kind == messaging.StateRejected:
+	case kind == messaging.StateRejected, r.CutOff:
 		return FateRejected
 	case r.Aborted:
 		return FateDropped

@@ -95,6 +95,9 @@ func (st *State) observeAddresses() (list []failures.Observation, failedAttempts
 		o := failures.Observation{Subject: failures.Subject{Address: name}, Counts: counts, Receiver: partyOf(last)}
 		if counts.Failed()+c.FailedAttempts > 0 {
 			details := ledger.FailureDetails(name)
+			if details.Routed { // only the receiver's router can tell a failure from a prefetch that is given back
+				clear(o.Counts[:failures.Attempts])
+			}
 			o.Sender = partyOf(details.Sender)
 			o.Counts[failures.RejectedAttempts] = details.Rejected
 			o.Counts[failures.LostAttempts] = details.Lost

@@ -45,6 +45,9 @@ func (st *State) Traffic() []traffic.Address {
 		t.row(key).Add(counts)
 	}
 	st.Shared.Table.Ledger.Each(func(name string, c links.BalanceCounts, last *links.Failure) {
+		if _, listed := t.index[name]; !listed && isFinishedReply(name, &c) {
+			return
+		}
 		row := t.named(name)
 		row.Balance.Add(c)
 		row.LastFailure = last
@@ -55,6 +58,12 @@ func (st *State) Traffic() []traffic.Address {
 	})
 	sort.Slice(list, func(i, j int) bool { return list[i].Name < list[j].Name }) // SortFunc would copy the rows to compare them
 	return list
+}
+
+// isFinishedReply reports whether a reply address has had one message, which was delivered. Clients that make an address
+// for each request would fill the list with those.
+func isFinishedReply(name string, c *links.BalanceCounts) bool {
+	return c.Received == 1 && c.UnderWay() == 0 && c.Failed()+c.FailedAttempts == 0 && address.IsReply(name)
 }
 
 // measureBalances leaves out reply addresses, whose names never recur.

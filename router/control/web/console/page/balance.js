@@ -31,7 +31,7 @@ export const outcomeRates = (history, subject) => Object.fromEntries([...OUTCOME
 
 /**
  * Lists failures, most frequent first: "1,148 rejected, 3 expired". Attempts are named when the outcomes do not
- * account for them, as with redelivery or a link route.
+ * account for them, as with redelivery.
  * @param {Entity} figures counts or rates
  * @param {(n: number) => string} format
  */

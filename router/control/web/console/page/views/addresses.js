@@ -72,7 +72,7 @@ export default {
       h("p", { class: "quiet" }, h("span", { class: a.level }, `${a.reason}. `), explain[routing(a)]),
       problemList(page.problems.filter((p) => p.address === name || p.subject === name || (topic && patterns.includes(p.subject))), page),
       tiles({ ...trafficFigures(history, `address/${name}`), ...!ownDeliveries && { Delivered: null }, Subscriptions: topic && subscriptions.rows.length + subscriptions.omitted }),
-      a.linkRouted ? attempts(a) : balanceCard(page.traffic, `address/${name}`, attempts(a)),
+      balanceCard(page.traffic, `address/${name}`, attempts(a)),
       trafficCharts(history, `address/${name}`, ownDeliveries),
       h("div", { class: "flow pair" },
         column("Senders", side(true), a.sent || a.failed ? "Messages come from anonymous or short-lived senders." : "Nobody sends to this address."),
@@ -90,7 +90,7 @@ export default {
 /** @param {import("../types.js").Entity} a */
 function outcomes(a) {
   const failures = a.failed > 0 && h("small", { class: a.level }, failureText(a.rates, rate));
-  return a.counts && !a.linkRouted ? [balanceBar(a.counts), failures] : failures || "–";
+  return a.counts ? [balanceBar(a.counts), failures] : failures || "–";
 }
 
 /** @param {import("../types.js").Entity} a */

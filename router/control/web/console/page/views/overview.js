@@ -52,7 +52,6 @@ export default {
       h("p", { class: "quiet" }, `${many(page.routers.length, "router")}, ${many(connections, "connection")}`),
       problemList(page.problems, page),
       balanceCard(traffic, "mesh", [
-        [...traffic.addresses.values()].some((a) => a.linkRouted) && h("p", { class: "quiet" }, "Link-routed messages are not in these figures."),
         failing.length > 0 && [h("h3", {}, "Failed and discarded messages"), failureTable.render(failing, page)],
       ]),
       tiles({ Clients: traffic.clients(), Addresses: exact ? value : `${number(value)}+`, ...trafficFigures(traffic.history, "mesh") }),

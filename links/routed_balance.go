@@ -1,0 +1,45 @@
+package links
+
+import "sluice/amqp/transport"
+
+// A RoutedBalance counts the messages of one link of a link route, which are no Delivery. It is guarded by the lock of
+// the link's connection. The zero value counts nothing.
+type RoutedBalance struct {
+	balance  *Balance
+	underWay uint64
+}
+
+// Open begins to count under an address.
+func (r *RoutedBalance) Open(conn *transport.Conn, address string) {
+	if l := LedgerOf(conn); l != nil {
+		r.balance = l.Acquire(address)
+	}
+	if r.balance != nil {
+		r.balance.details.routed.Store(true)
+	}
+}
+
+// Enter counts a message that comes in.
+func (r *RoutedBalance) Enter() {
+	if r.balance != nil {
+		r.underWay++
+		r.balance.entered.Add(1)
+	}
+}
+
+// End counts the fate of a message that has come in.
+func (r *RoutedBalance) End(f Fate) {
+	if r.underWay > 0 {
+		r.underWay--
+		r.balance.ended[f].Add(1)
+	}
+}
+
+// Close is called when the link has ended. Messages without a fate count as modified: they may have been delivered.
+func (r *RoutedBalance) Close() {
+	if r.balance != nil {
+		r.balance.ended[FateModified].Add(r.underWay)
+		r.balance.Release()
+		*r = RoutedBalance{}
+	}
+}

@@ -258,6 +258,7 @@ func TestOriginsThatAreRefusedAreLogged(t *testing.T) {
 	if answer.StatusCode != http.StatusForbidden || !strings.Contains(string(text), "add their origin to websocketOrigins of the listener") {
 		t.Errorf("%s: %s", answer.Status, text)
 	}
+	await(t, "the refusal", func() bool { return strings.Contains(fmt.Sprint(r.Inside().Refusals()), "app.example") })
 	if log := r.end(); !strings.Contains(log, `HTTP (warning) WebSocket refused: web pages from "https://app.example"`) || !strings.Contains(log, "listener=web") {
 		t.Errorf("log:\n%s", log)
 	}

@@ -47,7 +47,8 @@ func TestMeshClientCommands(t *testing.T) {
 	mesh("paris", "init paris --client-hosts *.example.com", command.ExitUsage, "without wildcards")
 	mesh("paris", "init paris --client-listen :1", command.ExitUsage, "needs --client-hosts")
 	mesh("paris", "init paris --address 127.0.0.1:1 --mesh-listen 127.0.0.1:0"+quiet, command.ExitOK, "Created a mesh")
-	via := " --via " + start("paris").Addrs()[0].String()
+	paris := start("paris")
+	via := " --via " + paris.Addrs()[0].String()
 	mesh("paris", "invite --client billing", command.ExitFailed, "no site has a listener for clients")
 	mesh("paris", "invite --client --edge billing", command.ExitUsage, "are for sites")
 	mesh("paris", "invite rome --users", command.ExitUsage, "needs --edge")
@@ -69,6 +70,9 @@ func TestMeshClientCommands(t *testing.T) {
 	mesh("billing", "join"+via+" "+token, command.ExitOK, "amqps://127.0.0.1:5671") // at the mesh port, which needs no uplink
 	run([]string{"stat", "general", "--context", "billing", "--url", "amqps://" + shop}, command.ExitOK, "shop")
 	mesh("thief", "join"+via+" "+token, command.ExitFailed, "used already")
+	if rows := fmt.Sprint(paris.Inside().Refusals()); !strings.Contains(rows, "used already") || strings.Contains(rows, strings.TrimSpace(token)) {
+		t.Errorf("want the refused enrolment without its token: %s", rows)
+	}
 	mesh("billing", "renew", command.ExitOK, "")
 	if err := os.Remove(filepath.Join(root, "billing", "keystore.p12")); err != nil {
 		t.Fatal(err)

@@ -350,6 +350,7 @@ func (q *request) reply(answer messaging.DeliveryState) {
 		return
 	}
 	if err := rejection(answer); err != nil {
+		r.reportRejection(err)
 		answer = messaging.Rejected(transaction.ForClient(r.conn, err))
 	}
 	r.Session().HandlePost(&transport.Post{First: q.d.in, Last: q.d.in, Settled: true, State: answer})

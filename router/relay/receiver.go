@@ -138,14 +138,17 @@ func (r *Receiver) admit(f *frame) {
 	switch c := r.relay.coordinator; {
 	case f.CutDeliveryTag:
 		refusal = amqp.Errorf(amqp.CondInvalidField, "the delivery-tag must have at most %d bytes", frames.MaxDeliveryTag)
+		r.reportRejection(refusal)
 		r.failTransaction(f, refusal)
 	case c != nil:
 		refusal = c.admit(f)
+		r.reportRejection(refusal)
 	default:
 		r.beginUserCheck()
 		refusal = r.checkUser(f)
 		if refusal == nil {
 			refusal = r.enlist(f)
+			r.reportRejection(refusal)
 		} else {
 			r.failTransaction(f, refusal)
 		}
@@ -161,6 +164,18 @@ func (r *Receiver) admit(f *frame) {
 		r.balance.End(links.FateRejected)
 		r.Session().Dispose(amqp.RoleReceiver, f.DeliveryID, 1, true, messaging.Rejected(refusal))
 	}
+}
+
+// reportRejection tells the connection's owner of a rejected message, unless err is nil. The Guard reports its own.
+func (r *Receiver) reportRejection(err *amqp.Error) {
+	if err == nil {
+		return
+	}
+	refusal := transport.Refusal{Err: err, Messages: 1, Link: r}
+	if r.relay.coordinator != nil {
+		refusal.To = "$coordinator"
+	}
+	r.conn.ReportRefusal(refusal)
 }
 
 // reject drops a frame that ends the link, and returns the error for that.

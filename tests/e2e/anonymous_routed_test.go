@@ -85,6 +85,7 @@ func TestAnonymousRouted_Refused(t *testing.T) {
 		p.Write(p.frame(false, "orders.missing", "0"), p.frame(false, "orders.missing", "1"), p.frame(true, "orders.missing", "2"))
 		p.Write(p.frame(false, "orders.mute", "3"), p.frame(false, "orders.a", "4"), p.frame(true, "orders.a", "bad"))
 		p.wantOutcome(0, 1, string(amqp.CondNotFound))
+		wantRefusal(t, first, "message", "orders.missing", string(amqp.CondNotFound))
 		p.wantOutcome(3, 3, "")
 		p.wantOutcome(4, 4, "accepted")
 		if n := droppedAt(first); n != 2 {

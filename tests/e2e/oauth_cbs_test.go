@@ -72,6 +72,7 @@ func TestOAuth_AnonymousThenPutToken(t *testing.T) {
 			p := dialAnonymous(r).Connect("c")
 			putToken := attachCBS(t, p)
 			putToken(issuer.Token("ada", map[string]any{"aud": "other"}), "401")
+			wantRefusals(t, r, `1 login "": oauthProvider`)
 			p.Write(amqptest.Receiving("early", 2, "orders"))
 			p.Until("", "detach handle=2 ~unauthorized-access")
 			putToken(issuer.Token("ada", map[string]any{"groups": "readers"}), "202")

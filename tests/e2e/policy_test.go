@@ -485,6 +485,9 @@ func TestProxyProtocol(t *testing.T) {
 				p.WantHeader(why, frames.ProtoAMQP)
 			}
 			p.WantEnd(c.gets)
+			if c.gets == "nothing" {
+				wantRefusals(t, r, `1 connection "": proxyProtocolFrom`)
+			}
 		})
 	}
 }

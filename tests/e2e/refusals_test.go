@@ -29,6 +29,16 @@ func wantRefusals(t *testing.T, r *bubble.Router, want ...string) {
 	}
 }
 
+// wantRefusal looks for one row among others.
+func wantRefusal(t *testing.T, r *bubble.Router, kind, address, rule string) {
+	t.Helper()
+	synctest.Wait()
+	rows := r.Inside().Refusals()
+	if !slices.ContainsFunc(rows, func(r measure.Refusal) bool { return r.Kind == kind && r.Address == address && r.Rule == rule }) {
+		t.Errorf("router %s has recorded %+v, want a %s for %q refused by %s", r.ID, rows, kind, address, rule)
+	}
+}
+
 // wantProblem returns the only problem of a kind, whose text must have all parts.
 func wantProblem(t *testing.T, r *bubble.Router, kind measure.ProblemKind, parts ...string) measure.Problem {
 	t.Helper()

@@ -190,6 +190,8 @@ func TestUnknownTransactionStaysAtTheRouter(t *testing.T) {
 			c.take(in) // the message is released, and comes again
 		}
 		wantTxnError(t, c.rejection(c.ask([]byte("no request"))), amqp.CondDecodeError, "")
+		wantRefusal(t, n.near, "message", "$coordinator", string(amqp.CondTransactionUnknownID))
+		wantRefusal(t, n.near, "message", "orders.out", string(amqp.CondTransactionUnknownID))
 		owner.commit()
 		n.finish()
 		n.broker.has("orders.in", "request")

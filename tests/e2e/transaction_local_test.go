@@ -412,6 +412,7 @@ func TestLocalCoordinatorRefusesBadRequests(t *testing.T) {
 		wantTxnError(t, thief.discharge(true), amqp.CondTransactionUnknownID, "this connection")
 		client.commit()
 		wantTxnError(t, client.discharge(false), amqp.CondTransactionUnknownID, "discharged")
+		wantRefusal(t, n.near, "message", "$coordinator", string(amqp.CondTransactionUnknownID))
 		n.finish()
 	})(t)
 }

@@ -438,6 +438,8 @@ targets: $management
 		{0, "evil.example:8672", "", 403, "websocketOrigins"},
 		{1, "evil.example:8672", "ops", 200, "sluice_links 0"}, // a page cannot know the password
 		{1, "localhost", "", 401, "password"},
+		{1, "localhost", "nobody", 401, "password"},
+		{0, "localhost", "", 200, `sluice_refusals_total{kind="login"} 1`},
 		{1, "localhost", "alice", 403, `add $management to the targets of vhost "$default", group "clients"`},
 		{1, "localhost", "far", 403, `users in group "elsewhere" of vhost "$default" may not connect from 127.0.0.1`},
 		{2, "localhost", "", 404, "there is no page /metrics"},

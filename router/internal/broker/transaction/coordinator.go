@@ -100,6 +100,7 @@ func (c *Coordinator) answer(m links.ControlMessage, err *amqp.Error) {
 		m.Done(messaging.Accepted)
 		return
 	}
+	c.Endpoint().Conn().ReportRefusal(transport.Refusal{Err: err, Messages: 1, To: "$coordinator"})
 	if m.Done(messaging.Rejected(ForClient(c.Endpoint().Conn(), err))); m.Settled {
 		c.Endpoint().Conn().Defer(closing{c, err})
 	}

@@ -11,8 +11,8 @@ const repeatedAfter = 5
 
 // FailureDetails tell the failures of an address apart.
 type FailureDetails struct {
-	// Of the failed attempts: the rejections, those whose receiver left, and those of poison messages.
-	Rejected, Lost, Repeated uint64
+	// Of the failed attempts: the rejections, the releases, those whose receiver left, and those of poison messages.
+	Rejected, Released, Lost, Repeated uint64
 	// Sender has the user and container that sent the last failed message, and its error; nil for none.
 	Sender *Failure
 	// Routed says that the failed messages are those of a link route.
@@ -20,9 +20,9 @@ type FailureDetails struct {
 }
 
 type failureDetails struct {
-	rejected, lost, repeated atomic.Uint64
-	sender                   atomic.Pointer[Failure]
-	routed                   atomic.Bool
+	rejected, released, lost, repeated atomic.Uint64
+	sender                             atomic.Pointer[Failure]
+	routed                             atomic.Bool
 }
 
 // countAttempts takes the arguments of Failures.Note.
@@ -32,6 +32,9 @@ func (f *failureDetails) countAttempts(n int, outcome *messaging.DeliveryState, 
 		f.lost.Add(uint64(n))
 	case outcome.Kind == messaging.StateRejected:
 		f.rejected.Add(uint64(n))
+	case outcome.Kind == messaging.StateReleased:
+		f.released.Add(uint64(n))
+		return // it was not processed, so it says nothing about the message
 	}
 	if deliveryCount >= repeatedAfter {
 		f.repeated.Add(uint64(n))
@@ -68,5 +71,8 @@ func (l *Ledger) FailureDetails(name string) FailureDetails {
 	}
 	f := &b.details
 	sender := f.sender.Load()
-	return FailureDetails{f.rejected.Load(), f.lost.Load(), f.repeated.Load(), sender, sender == nil && f.routed.Load()}
+	return FailureDetails{
+		Rejected: f.rejected.Load(), Released: f.released.Load(), Lost: f.lost.Load(), Repeated: f.repeated.Load(),
+		Sender: sender, Routed: sender == nil && f.routed.Load(),
+	}
 }

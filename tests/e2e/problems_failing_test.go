@@ -173,6 +173,29 @@ func TestProblems_PoisonMessageOnLinkRoute(t *testing.T) {
 	})(t)
 }
 
+// A polling consumer takes one message of a backlog, releases the rest of its prefetch, and leaves.
+func TestProblems_NoneForPollingConsumers(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		const prefetch = 20
+		r := bubble.New(t, bubble.Options{})
+		queue := newAnonymousClient(t, r)
+		for count := range uint32(2 * incidentSeconds) {
+			in := r.Receiver("poller", "q", prefetch)
+			for range prefetch {
+				queue.send("q", messaging.Header{DeliveryCount: count}) // some brokers count releases
+			}
+			next := messaging.Accepted
+			settleArrived(in, func() (outcome messaging.DeliveryState) {
+				outcome, next = next, messaging.Released
+				return outcome
+			})
+			in.Drop()
+			wait(1)
+			wantProblems(t, "each poll gets its message", r)
+		}
+	})(t)
+}
+
 // Ten minutes with clients that come and go, 1 % of rejections and a rolling restart.
 func TestProblems_NoneWhileHealthy(t *testing.T) {
 	bubbles(func(t *testing.T) {

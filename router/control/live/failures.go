@@ -1,6 +1,7 @@
 package live
 
 import (
+	"slices"
 	"time"
 
 	"sluice/links"
@@ -22,8 +23,8 @@ const (
 type failureSampler struct {
 	history        failures.History
 	sampled        time.Time
-	failedAttempts uint64    // of all receivers
-	attemptFailed  time.Time // when that was last seen to grow
+	failedAttempts uint64 // of all receivers
+	receiversFail  bool   // according to the last sample
 }
 
 // A failedReceiver is what the last scan has seen of an outgoing link that has had a failure.
@@ -45,13 +46,12 @@ func (st *State) sampleFailures(now time.Time) bool {
 	}
 	receivers, linkCount := st.observeReceivers(now)
 	addresses, failedAttempts := st.observeAddresses()
-	if failedAttempts != f.failedAttempts {
-		f.failedAttempts, f.attemptFailed = failedAttempts, now
-	}
-	if now.Sub(f.attemptFailed) <= time.Minute && linkCount+st.Shared.Table.Len() <= maxSurveyed {
+	if (failedAttempts != f.failedAttempts || f.receiversFail) && linkCount+st.Shared.Table.Len() <= maxSurveyed {
 		st.countAttempts(addresses)
 	}
 	reports := f.history.Sample(append(addresses, receivers...), now, grace)
+	f.failedAttempts = failedAttempts
+	f.receiversFail = slices.ContainsFunc(reports, func(r failures.Report) bool { return r.Symptom != failures.AtSenders })
 
 	st.looking.Lock()
 	defer st.looking.Unlock()
@@ -100,9 +100,10 @@ func (st *State) observeAddresses() (list []failures.Observation, failedAttempts
 			}
 			o.Sender = partyOf(details.Sender)
 			o.Counts[failures.RejectedAttempts] = details.Rejected
+			o.Counts[failures.ReleasedAttempts] = details.Released
 			o.Counts[failures.LostAttempts] = details.Lost
 			o.Counts[failures.RepeatedAttempts] = details.Repeated
-		} else if !address.IsReply(name) {
+		} else if !address.IsReply(name) && name != failures.Overflow {
 			return
 		}
 		list = append(list, o)

@@ -15,6 +15,7 @@ const (
 	Attempts
 	FailedAttempts
 	RejectedAttempts // of the failed ones
+	ReleasedAttempts // of the failed ones
 	LostAttempts     // of the failed ones, those whose receiver left
 	RepeatedAttempts // of the failed ones, those of messages that had often failed before
 
@@ -39,7 +40,7 @@ func (c Counts) since(earlier Counts) Counts {
 		c[i] -= min(n, c[i])
 	}
 	if c[Attempts]*2 < c[FailedAttempts] { // it is not known, so no share can be calculated
-		c[Attempts], c[FailedAttempts], c[RejectedAttempts], c[LostAttempts] = 0, 0, 0, 0
+		clear(c[Attempts:RepeatedAttempts])
 	}
 	c[Attempts] = max(c[Attempts], c[FailedAttempts]) // they are not read at the same moment
 	return c
@@ -75,8 +76,10 @@ const (
 type threshold struct {
 	symptom Symptom
 	percent uint64
-	measure func(Counts) (failed, of uint64)
+	measure share
 }
+
+type share func(Counts) (failed, of uint64)
 
 // reached reports whether the share is reached, even without some of the failures.
 func (t *threshold) reached(c Counts, without uint64) bool {
@@ -90,9 +93,30 @@ func lostMessages(c Counts) (failed, of uint64)     { return c.lost(), c.Ended()
 func rejectedAttempts(c Counts) (failed, of uint64) { return c[RejectedAttempts], c[Attempts] }
 func repeatedAttempts(c Counts) (failed, of uint64) { return c[RepeatedAttempts], c[Attempts] }
 
-// declinedAttempts are those to which a receiver has given an outcome other than accepted.
+// declinedAttempts are those that a receiver has rejected or modified.
 func declinedAttempts(c Counts) (failed, of uint64) {
-	return c[FailedAttempts] - min(c[LostAttempts], c[FailedAttempts]), c[Attempts]
+	return c[FailedAttempts] - min(c[LostAttempts]+c[ReleasedAttempts], c[FailedAttempts]), c[Attempts]
+}
+
+// exceptReleases leaves a counter of releases out of a share, unless nothing succeeds. A polling consumer takes one
+// message, and releases all others that it has prefetched.
+func exceptReleases(counter int, measure share) share {
+	return func(c Counts) (failed, of uint64) {
+		failed, of = measure(c)
+		if failed >= of {
+			return failed, of
+		}
+		released := min(c[counter], failed)
+		return failed - released, of - released
+	}
+}
+
+// frequentFailures is for messages whose successful counterparts are not known. It ignores occasional failures.
+func frequentFailures(c Counts) (failed, of uint64) {
+	if c.Failed() < minFailures {
+		return 0, 0
+	}
+	return failedMessages(c)
 }
 
 // The first threshold that is reached gives the symptom.
@@ -102,10 +126,11 @@ var (
 		{Poison, 0, repeatedAttempts},
 		{AtReceivers, 10, rejectedAttempts},
 		{AtReceivers, 40, declinedAttempts},
-		{AtReceivers, 90, failedAttempts},
+		{AtReceivers, 90, exceptReleases(ReleasedAttempts, failedAttempts)},
 		{AtSenders, 10, lostMessages},
-		{AtSenders, 90, failedMessages},
+		{AtSenders, 90, exceptReleases(Released, failedMessages)},
 	}
-	receiverThresholds = []threshold{{AtReceivers, 10, failedAttempts}}
-	groupThresholds    = []threshold{{AtSenders, 10, failedMessages}}
+	receiverThresholds   = []threshold{{AtReceivers, 10, failedAttempts}}
+	replyThresholds      = []threshold{{AtSenders, 10, failedMessages}}
+	unreceivedThresholds = []threshold{{AtSenders, 0, frequentFailures}}
 )

@@ -14,6 +14,9 @@ const (
 	Unreceived = "(addresses without receivers)"
 )
 
+// Overflow is the ledger's name for the addresses that it has no room for.
+const Overflow = "(other addresses)"
+
 // A Subject is an address, or one receiver of it.
 type Subject struct {
 	Address          string
@@ -48,18 +51,23 @@ type History struct {
 }
 
 // Sample takes the counters of all reply addresses, and of every subject that has ever had a failure. It returns the
-// subjects that have kept failing for grace, sorted by address and link.
+// subjects that have kept failing for grace, sorted by address and link. Attempts that a sample leaves at 0 count in
+// the next one that has them.
 func (h *History) Sample(observations []Observation, now time.Time, grace time.Duration) (reports []Report) {
 	before := h.counts
 	h.counts = make(map[Subject]Counts, len(observations))
 	var replies Observation
 	for _, o := range observations {
-		h.counts[o.Subject] = o.Counts
 		earlier, known := before[o.Subject]
+		o.Counts[Attempts] = cmp.Or(o.Counts[Attempts], earlier[Attempts])
+		h.counts[o.Subject] = o.Counts
 		o.Counts = o.Counts.since(earlier)
 		switch {
 		case o.Link == 0 && address.IsReply(o.Address):
 			replies.merge(o)
+		case o.Address == Overflow: // a full ledger keeps the names of failed replies, but not those of the others
+			replies.Counts[Delivered] += o.Counts[Delivered]
+			h.add(o.Subject, o, now)
 		case !known && o.Counts.unreceived():
 			h.add(Subject{Address: Unreceived}, o, now)
 			h.add(o.Subject, o, now)
@@ -122,8 +130,10 @@ func (s Subject) thresholds() []threshold {
 	switch {
 	case s.Link != 0:
 		return receiverThresholds
-	case s.IsGroup():
-		return groupThresholds
+	case s.Address == Replies:
+		return replyThresholds
+	case s.Address == Unreceived:
+		return unreceivedThresholds
 	}
 	return addressThresholds
 }

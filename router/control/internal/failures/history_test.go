@@ -23,6 +23,7 @@ func TestSymptoms(t *testing.T) {
 		"expired":            {growth: Counts{Delivered: 80, Expired: 20}, want: AtSenders},
 		"one at a time":      {growth: Counts{Released: 1}, want: AtSenders},
 		"prefetch of churn":  {growth: Counts{Delivered: 40, Modified: 60, Attempts: 100, FailedAttempts: 60, LostAttempts: 60}},
+		"only releases":      {growth: Counts{Attempts: 9, FailedAttempts: 9, ReleasedAttempts: 9}, want: AtReceivers},
 		"crash loop":         {growth: Counts{Attempts: 2, FailedAttempts: 2, LostAttempts: 2}, want: AtReceivers},
 		"rejecting visitors": {growth: Counts{Attempts: 5, FailedAttempts: 2, RejectedAttempts: 2}, want: AtReceivers},
 		"unknown attempts":   {growth: Counts{FailedAttempts: 2, RejectedAttempts: 2}},
@@ -61,6 +62,46 @@ func TestTiming(t *testing.T) {
 		if got != c[1] {
 			t.Errorf("%q is reported as %q, want %q", c[0], got, c[1])
 		}
+	}
+}
+
+func TestOccasionalFailuresAreNotReported(t *testing.T) {
+	observe := func(c Counts, name ...any) Observation {
+		return Observation{Subject: Subject{Address: fmt.Sprint(name...)}, Counts: c}
+	}
+	for name, sample := range map[string]func(n uint64) []Observation{
+		"requesters with named addresses": func(n uint64) []Observation {
+			return []Observation{observe(Counts{Released: 1}, "replies/", n)}
+		},
+		"replies in a full ledger": func(n uint64) []Observation {
+			return []Observation{observe(Counts{Released: 1}, "amqp:/_topo/0/A/temp.", n), observe(Counts{Delivered: 100 * n}, Overflow)}
+		},
+	} {
+		var h History
+		for i := range 20 {
+			if reports := h.Sample(sample(uint64(i+1)), at(i), grace); len(reports) > 0 {
+				t.Fatalf("%s: %+v", name, reports)
+			}
+		}
+	}
+}
+
+// Attempts are counted only in samples with new failures.
+func TestSamplesWithoutAttempts(t *testing.T) {
+	var h History
+	var reports []Report
+	total := Counts{Attempts: 1000}
+	for i := range 10 {
+		o := Observation{Subject: Subject{Address: "q"}, Counts: total}
+		o.Counts[Attempts] = 0
+		if i%3 == 0 {
+			total.add(Counts{Attempts: 2, FailedAttempts: 2, RejectedAttempts: 2})
+			o.Counts = total
+		}
+		reports = h.Sample([]Observation{o}, at(i), grace)
+	}
+	if len(reports) != 1 {
+		t.Errorf("got %+v, want one report", reports)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/router/control/internal/failures"
 	"sluice/router/control/internal/refusals"
 	"sluice/router/control/measure"
 )
@@ -157,7 +158,7 @@ func (s *Snapshot) persistentRefusal(group []*refusals.Row, count uint64) measur
 		p.Cause = refusedCause(r.Container)
 	}
 	if r.Kind == measure.MessageRefusal { // those of anonymous links do not count under the name that they give
-		p.Explains = []string{failingCause(r.Address), failingCause("(other addresses)")}
+		p.Explains = []string{failingCause(r.Address), failingCause(failures.Overflow)}
 	}
 	return p
 }

@@ -13,6 +13,8 @@ const repeatedAfter = 5
 type FailureDetails struct {
 	// Of the failed attempts: the rejections, the releases, those whose receiver left, and those of poison messages.
 	Rejected, Released, Lost, Repeated uint64
+	// LostAtOnce are those of Lost whose receiver had accepted nothing, as in a crash loop.
+	LostAtOnce uint64
 	// Sender has the user and container that sent the last failed message, and its error; nil for none.
 	Sender *Failure
 	// Routed says that the failed messages are those of a link route.
@@ -21,6 +23,7 @@ type FailureDetails struct {
 
 type failureDetails struct {
 	rejected, released, lost, repeated atomic.Uint64
+	lostAtOnce                         atomic.Uint64
 	sender                             atomic.Pointer[Failure]
 	routed                             atomic.Bool
 }
@@ -72,7 +75,8 @@ func (l *Ledger) FailureDetails(name string) FailureDetails {
 	f := &b.details
 	sender := f.sender.Load()
 	return FailureDetails{
-		Rejected: f.rejected.Load(), Released: f.released.Load(), Lost: f.lost.Load(), Repeated: f.repeated.Load(),
+		Rejected: f.rejected.Load(), Released: f.released.Load(), Repeated: f.repeated.Load(),
+		Lost: f.lost.Load(), LostAtOnce: f.lostAtOnce.Load(),
 		Sender: sender, Routed: sender == nil && f.routed.Load(),
 	}
 }

@@ -88,7 +88,16 @@ func clip(text string) string {
 
 // noteFailure is Failures.Note for n messages of a copy. Other routers know their own receivers.
 func (c *Copy) noteFailure(n int, outcome *messaging.DeliveryState) {
-	if s := c.to; !s.peer.Router && !s.peer.Private && c.told == messaging.StateNone && !c.d.fromService() {
-		s.failures.Note(s.conn, s.info.accountedAddress(), n, outcome, c.d.header.DeliveryCount+c.d.failures)
+	s := c.to
+	if s.peer.Router || s.peer.Private || c.told != messaging.StateNone || c.d.fromService() {
+		return
+	}
+	address, ledger := s.info.accountedAddress(), LedgerOf(s.conn)
+	s.failures.Note(s.conn, address, n, outcome, c.d.header.DeliveryCount+c.d.failures)
+	if outcome != nil || s.Counters.Accepted > 0 || c.accepted || ledger == nil {
+		return
+	}
+	if b := ledger.find(address, true); b != nil {
+		b.details.lostAtOnce.Add(uint64(n))
 	}
 }

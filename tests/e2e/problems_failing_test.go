@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -97,6 +98,50 @@ func TestProblems_FailingShortLivedClients(t *testing.T) {
 			out.Drop()
 		}
 		wantProblem(t, m.Router("B"), measure.FailingMessages, "job (user anonymous) rejected", "no database")
+	})(t)
+}
+
+func TestProblems_CrashLoopBesideAHealthyWorker(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{})
+		healthy, out := r.Receiver("healthy", "q", 1000), newAnonymousClient(t, r)
+		for range incidentSeconds / 2 {
+			crashing := r.Receiver("crashing", "q", 1)
+			for range 20 {
+				out.send("q", messaging.Header{})
+			}
+			settleArrivedAs(healthy, messaging.Accepted)
+			crashing.Drop()
+			wait(2)
+		}
+		wantProblem(t, r, measure.FailingMessages, "crashing (user anonymous) left without settling")
+	})(t)
+}
+
+func TestProblems_NameTheBroker(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{LinkRoutes: orders})
+		l := route(r, jmsBroker(r, "broker"), peer.Sending("out", 0, "orders"))
+		l.broker.Write(peer.On(l.channel, peer.Flow(0, 0, 100)))
+		wait(1)
+		for id := range uint32(incidentSeconds) {
+			l.client.Write(peer.With(peer.Transfer(0, id), peer.Text("m")))
+			l.broker.Until("", "transfer")
+			l.broker.Write(peer.On(l.channel, peer.Settle(id, messaging.Rejected(nil))))
+			wait(1)
+		}
+		wantProblem(t, r, measure.FailingMessages, "a broker has failed")
+
+		wait(120)
+		for range 3 {
+			l.broker.WantAnything()
+			r.Connect("client").Write(peer.Receiving("in", 0, "orders"))
+			nextLink(l.broker).refuse(amqp.Errorf(amqp.CondNotFound, "no such queue"))
+			wait(6)
+		}
+		if p := wantProblem(t, r, measure.PersistentRefusal, "no such queue"); !strings.Contains(p.Advice, "at the broker") {
+			t.Errorf("the advice is %q", p.Advice)
+		}
 	})(t)
 }
 

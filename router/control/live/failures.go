@@ -6,6 +6,7 @@ import (
 
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/control/config"
 	"sluice/router/control/internal/failures"
 	"sluice/router/control/internal/problems"
 )
@@ -75,6 +76,7 @@ func (st *State) observeReceivers(now time.Time) (list []failures.Observation, l
 			Subject:  failures.Subject{Address: problems.AddressText(k.address), Link: k.id, Connection: k.conn.ID},
 			Counts:   failures.Counts{failures.Attempts: r.attempts, failures.FailedAttempts: r.failed},
 			Receiver: partyOf(r.last),
+			Broker:   k.conn.Role == config.RoleRouteContainer,
 		})
 	}
 	return list, st.seen.count
@@ -102,6 +104,7 @@ func (st *State) observeAddresses() (list []failures.Observation, failedAttempts
 			o.Counts[failures.RejectedAttempts] = details.Rejected
 			o.Counts[failures.ReleasedAttempts] = details.Released
 			o.Counts[failures.LostAttempts] = details.Lost
+			o.Counts[failures.LostAtOnce] = details.LostAtOnce
 			o.Counts[failures.RepeatedAttempts] = details.Repeated
 		} else if !address.IsReply(name) && name != failures.Overflow {
 			return

@@ -93,3 +93,9 @@ func (v *survey) HasReceivers(name string) bool {
 	a := v.addressOf("M0" + name)
 	return a != nil && a.Gate() != links.GateClosed
 }
+
+func (v *survey) LinkRouted(name string) bool {
+	in, _ := v.Shared.Routes.Lookup(name, true)
+	out, _ := v.Shared.Routes.Lookup(name, false)
+	return in || out
+}

@@ -17,6 +17,7 @@ const (
 	RejectedAttempts // of the failed ones
 	ReleasedAttempts // of the failed ones
 	LostAttempts     // of the failed ones, those whose receiver left
+	LostAtOnce       // of those, the ones whose receiver had accepted nothing
 	RepeatedAttempts // of the failed ones, those of messages that had often failed before
 
 	counters
@@ -91,6 +92,7 @@ func failedMessages(c Counts) (failed, of uint64)   { return c.Failed(), c.Ended
 func failedAttempts(c Counts) (failed, of uint64)   { return c[FailedAttempts], c[Attempts] }
 func lostMessages(c Counts) (failed, of uint64)     { return c.lost(), c.Ended() }
 func rejectedAttempts(c Counts) (failed, of uint64) { return c[RejectedAttempts], c[Attempts] }
+func lostAtOnce(c Counts) (failed, of uint64)       { return c[LostAtOnce], c[Attempts] }
 func repeatedAttempts(c Counts) (failed, of uint64) { return c[RepeatedAttempts], c[Attempts] }
 
 // declinedAttempts are those that a receiver has rejected or modified.
@@ -124,6 +126,7 @@ var (
 	// Healthy receivers that come and go return what they have prefetched, so such failures have high thresholds.
 	addressThresholds = []threshold{
 		{Poison, 0, repeatedAttempts},
+		{AtReceivers, 1, lostAtOnce},
 		{AtReceivers, 10, rejectedAttempts},
 		{AtReceivers, 40, declinedAttempts},
 		{AtReceivers, 90, exceptReleases(ReleasedAttempts, failedAttempts)},

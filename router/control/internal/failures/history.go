@@ -34,6 +34,7 @@ type Observation struct {
 	Subject
 	Counts           Counts
 	Sender, Receiver Party
+	Broker           bool // the subject is a link to one
 }
 
 // A Report is about a subject whose messages keep failing. Its counts are the recent ones.

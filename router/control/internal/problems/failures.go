@@ -36,6 +36,9 @@ func aboutFailures(r *failures.Report, party failures.Party) measure.Problem {
 }
 
 func partyText(p failures.Party) string {
+	if p.User != "" && p.User != "anonymous" && p.Container != "" {
+		return fmt.Sprintf("user %s (%s)", Short(p.User), Short(p.Container))
+	}
 	return fmt.Sprintf("%s (user %s)", Short(cmp.Or(p.Container, "a client")), Short(p.User))
 }
 
@@ -64,6 +67,9 @@ func (s *Snapshot) failingAtReceivers(group []*failures.Report) measure.Problem 
 		})
 		who = "a receiver has"
 	}
+	if r.Broker {
+		who = "a broker has"
+	}
 	p := aboutFailures(r, r.Receiver)
 	p.Connection, p.Explains = r.Connection, []string{failingCause(r.Address)}
 	p.Text = fmt.Sprintf("%s failed %d of the last %d deliveries from %q at router %s",
@@ -77,6 +83,10 @@ func (s *Snapshot) failingAtReceivers(group []*failures.Report) measure.Problem 
 		p.Text = fmt.Sprintf("a poison message keeps returning to %q at router %s, and has failed %s lately",
 			Short(r.Address), s.ID, Count(group[0].Counts[failures.RepeatedAttempts], "more time"))
 		p.Advice = "Have the receiver reject it, or give its queue a delivery limit"
+	case r.Broker:
+		p.Advice = "Check whether the broker's queue is full, and read the broker's log"
+	case r.Receiver.Outcome == "lost":
+		p.Advice = "Find out why that receiver crashes or disconnects before it settles"
 	case r.Receiver.Outcome == "rejected":
 		p.Advice = "Fix or stop that receiver, or correct the messages"
 	}

@@ -21,6 +21,8 @@ func (*directory) Section(name string) (topic, configured bool) {
 	return strings.HasPrefix(name, "t/"), strings.HasPrefix(name, "t/")
 }
 
+func (*directory) LinkRouted(string) bool { return false }
+
 func (*directory) HasReceivers(string) bool { return false }
 
 func (d *directory) Similar(name string) string {

@@ -84,7 +84,8 @@ func refusedLogins(s *Snapshot) (list []finding) {
 			Type: "listener", Name: user, Key: user + "@" + host, Peers: []string{host}, Since: r.Since,
 			Text: fmt.Sprintf("router %s has refused %s of %s from %s: %s",
 				s.ID, Count(r.Count, "login"), cmp.Or(user, "a client"), host, r.Reason),
-			Advice: "See the attempts", Command: s.here("sluice stat log SERVER"),
+			Advice:  "Correct the client's credentials or rights, or block its host. See the attempts",
+			Command: s.here("sluice stat log SERVER"),
 		}))
 	}
 	return list
@@ -153,6 +154,9 @@ func (s *Snapshot) persistentRefusal(group []*refusals.Row, count uint64) measur
 		Text:    text + refusalCause(r),
 		Advice:  "Correct the peer or the rule; this clears two minutes after the last refusal. See who is refused",
 		Command: s.here(seeRefusals),
+	}
+	if r.Kind == measure.LinkRefusal && strings.HasPrefix(r.Rule, "amqp:") && s.Directory.LinkRouted(r.Address) {
+		p.Advice = "The address has a link route, so check the queue and its permissions at the broker. See who is refused"
 	}
 	if r.Kind == measure.SiteRefusal && r.Container != "" && len(peers) == 1 {
 		p.Cause = refusedCause(r.Container)

@@ -75,6 +75,7 @@ type Directory interface {
 	// Section reports whether name is a topic, and whether an address section covers it.
 	Section(name string) (topic, configured bool)
 	HasReceivers(name string) bool
+	LinkRouted(name string) bool
 	// Similar returns a receiver's address or pattern that name misses by one typo, if any. It is costly.
 	Similar(name string) string
 }

@@ -99,6 +99,7 @@ func (d *sent) Disposed(p *transport.Disposition) bool {
 		state = d.posting.txn.toClient(state)
 	}
 	if p.State.Kind == messaging.StateTransactional && !s.Far() {
+		d.noteRollbacks()
 		s.passRetirement((*delivery)(d), p)
 	} else {
 		s.conn.Settle(d.relay.in.Session(), d.in, 1, p.Settled, state.Clone())

@@ -87,6 +87,14 @@ func (d *sent) noteOutcome(outcome *messaging.DeliveryState) {
 	d.answered = true
 }
 
+// noteRollbacks is for a message that a client acknowledges in a transaction. A rollback gives it no outcome, so a poison
+// message shows only by coming back again and again.
+func (d *sent) noteRollbacks() {
+	if d.count > 1 {
+		d.noteOutcome(&messaging.DeliveryState{Kind: messaging.StateModified})
+	}
+}
+
 // deliveryCount returns that of a message's header, if the first frame has it in the usual encoding.
 func deliveryCount(payload []byte) uint32 {
 	const headerDescriptor = "\x00\x53\x70"

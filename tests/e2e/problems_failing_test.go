@@ -203,6 +203,12 @@ func TestProblems_PoisonMessage(t *testing.T) {
 }
 
 func TestProblems_PoisonMessageOnLinkRoute(t *testing.T) {
+	for _, outcome := range []messaging.DeliveryState{messaging.Modified(true, false, nil), inTxn("t", messaging.Accepted)} {
+		poisonMessageOnLinkRoute(t, outcome)
+	}
+}
+
+func poisonMessageOnLinkRoute(t *testing.T, outcome messaging.DeliveryState) {
 	bubbles(func(t *testing.T) {
 		r := bubble.New(t, bubble.Options{LinkRoutes: orders})
 		l := route(r, r.Broker("broker"), peer.Receiving("in", 0, "orders"))
@@ -211,7 +217,7 @@ func TestProblems_PoisonMessageOnLinkRoute(t *testing.T) {
 			l.broker.WantAnything()
 			m := &messaging.Message{Header: &messaging.Header{DeliveryCount: count}, Body: "m"}
 			l.broker.Write(peer.With(peer.Transfer(0, count), encoded(t, m)).On(l.channel))
-			settleArrivedAs(l.client, messaging.Modified(true, false, nil))
+			settleArrivedAs(l.client, outcome)
 			wait(1)
 		}
 		wantProblem(t, r, measure.FailingMessages, `poison message keeps returning to "orders"`, "client (user anonymous)")

@@ -49,7 +49,7 @@ func TestWhereMessagesWent(t *testing.T) {
 
 	const culprit = "rejected by payments-worker: app:failed: <b>no database"
 	b.WaitFor("Total\n100\n", "Accepted\n44 4.4/s", "Rejected\n16 1.6/s", "Released\n20 2/s", "Discarded\n20 2/s", "Under way\n0",
-		"payments\tFailing\t1.5/s\t15 rejected\t"+culprit, "sensors/hall\tDiscarding\t2/s\t20 discarded",
+		"payments\tFailing\t1.5/s\t15 rejected\t"+culprit, "sensors/hall\tDiscarding\t2/s\t20 discarded\tno subscriber",
 		"ordres\tNo receiver\t2/s\t20 released")
 	atBothWidths(t, b, "balance")
 	b.Click("Addresses")

@@ -53,7 +53,8 @@ function failing(a, problems) {
   const errors = Math.max(sumOf({ ...a.rates, discarded: 0 }, FAILURES), a.rates.failedAttempts);
   if (!errors) return ["mild", "Discarding", `No subscriber or filter wants these messages: ${figures}`];
   if (lacksReceiver(a) && !a.delivered && !a.rates.rejected) return ["mild", "No receiver", `Nobody receives from this address: ${figures}`];
-  const frequent = errors >= FAILING_SHARE * Math.max(sumOf(a.rates, OUTCOMES), a.sent, a.delivered);
+  // Polling consumers release their prefetch, so only a router can tell whether releases are a fault.
+  const frequent = errors - a.rates.released >= FAILING_SHARE * Math.max(sumOf(a.rates, OUTCOMES), a.sent, a.delivered);
   return reported || frequent ? ["severe", "Failing", `Messages keep failing: ${figures}`] : ["mild", "Some fail", `Some messages fail: ${figures}`];
 }
 

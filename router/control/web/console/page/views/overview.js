@@ -15,10 +15,16 @@ import { refusalColumns } from "./refusals.js";
 /** @typedef {import("../types.js").Entity} Entity */
 
 /** Rows of each table. */
-const SHOWN = 5;
+const SHOWN = 8;
 
 /** @param {Entity} [counts] */
 const failures = (counts) => (counts ? Math.max(sumOf(counts, FAILURES), counts.failedAttempts) : 0);
+
+/** @param {Entity} a */
+function discardCause(a) {
+  if (!a.counts?.discarded) return undefined;
+  return a.receivers && a.rates.discarded ? "no subscriber's selector matches" : "no subscriber or selector wanted them";
+}
 
 /** @type {import("../types.js").Column[]} */
 const failureColumns = [
@@ -26,7 +32,7 @@ const failureColumns = [
   stateColumn,
   { title: "Now", value: (a) => a.failed, show: (a) => rate(a.failed), numeric: true },
   { title: "Total", value: (a) => failures(a.counts), show: (a) => failureText(a.counts, number) },
-  { title: "Last failure", value: (a) => a.lastFailure },
+  { title: "Last failure", value: (a) => a.lastFailure || discardCause(a) },
 ];
 const failureTable = new Table(failureColumns, "State", SHOWN);
 const refusalTable = new Table(refusalColumns, "-Count");

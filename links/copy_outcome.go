@@ -79,6 +79,9 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 			if c.told == 0 {
 				c.noteFailure(p.N, &state)
 				c.told = state.Kind
+				if settle.Has(&state, settle.KeyReleased) {
+					c.told = messaging.StateReleased
+				}
 				c.conclude()
 				c.tell(state)
 			}

@@ -8,6 +8,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
+	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/links"
 	"sluice/router/control/config"
@@ -74,6 +75,22 @@ func TestBalance_OutcomesOutlastTheClients(t *testing.T) {
 		in.Drop()
 		wait(70)
 		wantBalance(n, "q", "received=6 released=1 expired=1 modified=1 presettled=1 accepted=1 rejected=1 failedAttempts=3")
+	})
+}
+
+func TestBalance_ReceiverSettlesSecond(t *testing.T) {
+	balanceWays(t, "q", func(n *network, to *bubble.Router, sender func() *topicSender) {
+		in, a := to.Connect("in"), amqptest.Receiving("in", 0, "q")
+		a.ReceiverSettleMode = amqp.ReceiverSettleSecond
+		in.Attach(a)
+		in.Write(amqptest.Flow(0, 0, 1))
+		out := sender()
+		out.send(false, addressedTo("q")...)
+		in.Until("", "transfer")
+		in.Write(&frames.Disposition{Role: amqp.RoleReceiver, State: messaging.Released})
+		out.Until("", "disposition state=released")
+		out.Write(&frames.Disposition{Role: amqp.RoleSender, Settled: true})
+		wantBalance(n, "q", "received=1 released=1 failedAttempts=1")
 	})
 }
 

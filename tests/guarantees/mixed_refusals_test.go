@@ -35,6 +35,7 @@ func (m *mixed) checkRefusals() {
 			switch {
 			case restricted && row.Kind == measure.MessageRefusal && strings.HasSuffix(row.Address, "forbidden"):
 				recorded += row.Count
+			case row.Rule == "saslMechanisms" && m.disrupted(row.Last, row.Last): // a router has left during its login
 			case restricted, row.Kind == measure.LoginRefusal:
 				m.violation("refusal without a cause", "at %s: %+v", r.ID, row)
 			}

@@ -7,19 +7,24 @@ import (
 )
 
 // A Fate is how a message, or one copy of it, has ended. Its String is the name in management, metrics and tap.
-type Fate = settle.Fate
+type Fate settle.Fate
+
+func (f Fate) String() string { return settle.Fate(f).String() }
+
+// Delivered reports whether the fate is a success.
+func (f Fate) Delivered() bool { return settle.Fate(f).Delivered() }
 
 // The fates, which package settle defines. Fates is their number.
 const (
-	FateAccepted   = settle.FateAccepted
-	FateRejected   = settle.FateRejected
-	FateReleased   = settle.FateReleased
-	FateModified   = settle.FateModified
-	FatePresettled = settle.FatePresettled
-	FateExpired    = settle.FateExpired
-	FateDiscarded  = settle.FateDiscarded
-	FateDropped    = settle.FateDropped
-	Fates          = settle.Fates
+	FateAccepted   = Fate(settle.FateAccepted)
+	FateRejected   = Fate(settle.FateRejected)
+	FateReleased   = Fate(settle.FateReleased)
+	FateModified   = Fate(settle.FateModified)
+	FatePresettled = Fate(settle.FatePresettled)
+	FateExpired    = Fate(settle.FateExpired)
+	FateDiscarded  = Fate(settle.FateDiscarded)
+	FateDropped    = Fate(settle.FateDropped)
+	Fates          = Fate(settle.Fates)
 )
 
 // A Balance counts what has come in for one address, and what has become of it. It takes no lock.

@@ -146,7 +146,7 @@ func (d *Delivery) countDrop(at, n int32, outcome *messaging.DeliveryState) {
 		d.EnterByName(true)
 	}
 	if d.balance != nil {
-		fate := settle.FateOf(d.result(), outcome)
+		fate := Fate(settle.FateOf(d.result(), outcome))
 		d.noteSender(fate, outcome)
 		d.countFate(at, n, fate, d.acceptedEarly)
 	}
@@ -164,7 +164,7 @@ func (c *Copy) countFate(e copyEvent, outcome *messaging.DeliveryState) {
 		outcome = &messaging.DeliveryState{Kind: c.told}
 	case outcome.Kind == messaging.StateAccepted:
 		r := settle.Result{Presettled: d.presettled != 0, AcceptedEarly: early, Unconfirmed: e == wroteLast && d.Settled()}
-		d.countFate(c.at, c.n, r.Success(), early)
+		d.countFate(c.at, c.n, Fate(r.Success()), early)
 		return
 	}
 	r, told := d.result(), c.told != messaging.StateNone
@@ -172,7 +172,7 @@ func (c *Copy) countFate(e copyEvent, outcome *messaging.DeliveryState) {
 	r.Heard = r.Heard || (told || c.abandoned) && d.sender() == settle.Resends
 	r.ByPeer = told || e == receiverSettled
 	r.ByClient = r.ByPeer && !c.to.peer.Router
-	fate := settle.FateOf(r, outcome)
+	fate := Fate(settle.FateOf(r, outcome))
 	d.noteSender(fate, outcome)
 	d.countFate(c.at, c.n, fate, early)
 }

@@ -2,6 +2,7 @@ package guarantees
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"sluice/amqp/messaging"
@@ -107,6 +108,9 @@ func (m *mixed) compareBalances(k *kind, got links.BalanceCounts, want clientBal
 	delivered := got.Ended[links.FateAccepted] + got.Ended[links.FatePresettled]
 	if m.hadUnsettledTimeout || m.patience && k.fansOut() { // a receiver may still accept what its router has given up
 		want.accepted -= min(want.accepted, got.Ended[links.FateModified]+got.Ended[links.FateDropped])
+	}
+	if m.presettled && k.fansOut() && strings.Contains(m.topology, "U") { // stat.md: "Loss at a later router"
+		want.receipts += got.Ended[links.FateExpired] + got.Ended[links.FateDropped]
 	}
 	if !m.departures { // a receiver that leaves does not read all that it was sent
 		within("delivered", delivered, want.accepted, want.receipts)

@@ -27,6 +27,7 @@ type link struct {
 	endedAt         time.Time
 	expelled        bool            // the router ended it
 	overQuota       bool            // by refusing it, because its connection had used half its memory quota
+	mayBeUnrouted   bool            // a router that did not know its link route yet ends it at the next declare
 	count, limit    amqp.SequenceNo // delivery-count, and the count at which credit runs out
 	drain           bool
 	onChange        func() // optional: the link attached or ended, or its credit changed

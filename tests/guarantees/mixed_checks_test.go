@@ -294,7 +294,7 @@ func (m *mixed) checkClients() {
 	for _, c := range m.conns {
 		for _, l := range c.links {
 			excused := l.expelled && (m.disrupted(m.lastRead(l), l.endedAt) || m.recovery.depot.excuses(l))
-			if l.expelled && c.accept == nil && !excused && !l.overQuota && !c.expectsHangUp {
+			if l.expelled && c.accept == nil && !excused && !l.overQuota && !c.expectsHangUp && !l.mayBeUnrouted {
 				m.violation("link ended without a fault", "%s", l.name)
 			}
 		}

@@ -39,7 +39,9 @@ type transfer struct {
 func (m *mixed) newTransactor(name string, at *bubble.Router, a *frames.Attach) (x *transactor, coordinator, other *link) {
 	x = &transactor{name: name, began: time.Now()}
 	x.session = m.dial(name, site{router: at}, config.RoleNormal).begin(0, false, sessionWindow)
-	return x, x.attach(coordinatorAttach()), x.attach(a)
+	coordinator = x.attach(coordinatorAttach())
+	coordinator.mayBeUnrouted = m.bank.conn != nil && m.disruptedBetween(x.began, x.began, at.ID, "A")
+	return x, coordinator, x.attach(a)
 }
 
 // declare has then called with the id of a new transaction.

@@ -15,6 +15,7 @@ type Chapter struct {
 	Title string
 	About string // what it is for
 	Text  string // in Markdown
+	Part  string // the heading above it in the index: Develop
 }
 
 // row is a row of the tables in guide/README.md. It can have links to several chapters.
@@ -23,9 +24,12 @@ var link = regexp.MustCompile("\\[`?([^\\]`]*)`?\\]\\(([\\w-]+)\\.md\\)")
 
 // Chapters returns the chapters in the order in which guide/README.md lists them.
 func Chapters() (list []Chapter) {
-	for _, r := range row.FindAllStringSubmatch(Guide("README"), -1) {
-		for _, l := range link.FindAllStringSubmatch(r[1], -1) {
-			list = append(list, Chapter{Name: l[2], Title: l[1], About: r[2], Text: Guide(l[2])})
+	for section := range strings.SplitSeq(Guide("README"), "\n## ") {
+		part, table, _ := strings.Cut(section, "\n")
+		for _, r := range row.FindAllStringSubmatch(table, -1) {
+			for _, l := range link.FindAllStringSubmatch(r[1], -1) {
+				list = append(list, Chapter{Name: l[2], Title: l[1], About: r[2], Text: Guide(l[2]), Part: part})
+			}
 		}
 	}
 	return list

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -25,18 +26,15 @@ func guideCommand() *cli.Command {
 		Name:      "guide",
 		Usage:     "list the guide's chapters, or show one",
 		ArgsUsage: "[CHAPTER]",
-		Description: "Without CHAPTER, lists the chapters. A unique prefix of a name is enough. Output to a file\n" +
-			"or pipe is Markdown.\n\n" +
-			"Examples:\n   sluice guide\n   sluice guide clients\n   sluice guide trouble",
+		Description: "Without CHAPTER, lists the chapters. CHAPTER is a name or a word of a title, and a unique\n" +
+			"prefix is enough. Output to a file or pipe is Markdown.\n\n" +
+			"Examples:\n   sluice guide\n   sluice guide topics\n   sluice guide trouble",
 		Action: func(c *cli.Context) error {
 			if c.NArg() > 1 {
 				return command.Usagef("guide takes only one CHAPTER; remove %q", c.Args().Get(1))
 			}
 			if c.NArg() == 0 {
-				for _, ch := range deploy.Chapters() {
-					fmt.Fprintf(c.App.Writer, "%-24s %s\n", ch.Name, ch.Title)
-				}
-				fmt.Fprintln(c.App.Writer, "\nShow a chapter with \"sluice guide NAME\".")
+				listChapters(c.App.Writer)
 				return nil
 			}
 			chapter, err := chapterNamed(c.Args().First())
@@ -48,35 +46,69 @@ func guideCommand() *cli.Command {
 	}
 }
 
+// listChapters prints the chapters under the headings of their parts.
+func listChapters(w io.Writer) {
+	fmt.Fprintln(w, `Show a chapter with "sluice guide NAME", or with a word of its title.`)
+	part := ""
+	for _, c := range deploy.Chapters() {
+		if c.Part != part {
+			part = c.Part
+			fmt.Fprintf(w, "\n%s\n", strings.ToUpper(part))
+		}
+		fmt.Fprintf(w, "%-24s %s\n", c.Name, c.Title)
+	}
+}
+
 // releasedAbbreviations are prefixes that were unique in a release, and that later chapters have made ambiguous.
 var releasedAbbreviations = map[string]string{"d": "delivery", "k": "kubernetes", "mes": "meshes", "mesh": "meshes"}
 
-// chapterNamed returns the chapter with a name, or the only one whose name begins so.
-func chapterNamed(name string) (*deploy.Chapter, error) {
-	name = strings.ToLower(strings.TrimSuffix(name, ".md"))
-	if full, ok := releasedAbbreviations[name]; ok {
-		name = full
-	}
-	var names []string
+// releasedChapters are those of version 0.3. A prefix that is unique among them keeps its meaning when chapters are added.
+var releasedChapters = strings.Fields(`access amqp architecture brokers certificates choosing clients command-reference commands
+	concepts configuration configuration-reference contributing day-two delivery flow-control java known-faults kubernetes logs
+	management management-reference mesh-ca mesh-clients mesh-configuration meshes metrics monitoring operating proxies
+	qpid-dispatch security sites speed stat subscriptions troubleshooting upgrades walkthrough`)
+
+// chapterMatchers are the ways in which a query can match a chapter, best first. The last one includes all others.
+var chapterMatchers = []func(c deploy.Chapter, query string) bool{
+	func(c deploy.Chapter, query string) bool { return c.Name == query },
+	func(c deploy.Chapter, query string) bool {
+		return strings.HasPrefix(c.Name, query) && slices.Contains(releasedChapters, c.Name)
+	},
+	func(c deploy.Chapter, query string) bool { return strings.Contains(searchText(c), " "+query+" ") },
+	func(c deploy.Chapter, query string) bool { return strings.Contains(searchText(c), " "+query) },
+}
+
+// searchText returns the name and title of a chapter in lower case, with a space on both sides of every word.
+func searchText(c deploy.Chapter) string {
+	return " " + c.Name + " " + strings.ToLower(strings.ReplaceAll(c.Title, ",", "")) + " "
+}
+
+// chapterNamed returns the chapter that a name, words of a title, or a prefix of either identifies.
+func chapterNamed(query string) (*deploy.Chapter, error) {
+	query = strings.ToLower(strings.ReplaceAll(strings.TrimSuffix(query, ".md"), ",", ""))
+	query = cmp.Or(releasedAbbreviations[query], query)
+	all := deploy.Chapters()
 	var found []deploy.Chapter
-	for _, c := range deploy.Chapters() {
-		if c.Name == name {
-			return &c, nil
+	for _, matches := range chapterMatchers {
+		found = slices.DeleteFunc(slices.Clone(all), func(c deploy.Chapter) bool { return !matches(c, query) })
+		if len(found) == 1 {
+			return &found[0], nil
 		}
-		if strings.HasPrefix(c.Name, name) {
-			found = append(found, c)
-		}
+	}
+	if len(found) > 1 {
+		return nil, command.Usagef("several chapters match %q; choose one of %s", query, strings.Join(chapterNames(found), ", "))
+	}
+	if near := schema.Nearest(query, chapterNames(all)); near != "" {
+		return nil, command.Usagef("there is no chapter %q; did you mean %s?", query, near)
+	}
+	return nil, command.Usagef("there is no chapter %q; \"sluice guide\" lists the chapters", query)
+}
+
+func chapterNames(chapters []deploy.Chapter) (names []string) {
+	for _, c := range chapters {
 		names = append(names, c.Name)
 	}
-	switch near := schema.Nearest(name, names); {
-	case len(found) == 1:
-		return &found[0], nil
-	case len(found) > 1:
-		return nil, command.Usagef("several chapters begin with %q, such as %s and %s; type more of the name", name, found[0].Name, found[1].Name)
-	case near != "":
-		return nil, command.Usagef("there is no chapter %q; did you mean %s?", name, near)
-	}
-	return nil, command.Usagef("there is no chapter %q; \"sluice guide\" lists the chapters", name)
+	return names
 }
 
 // show writes Markdown. On a terminal it is easy to read, with a pager if there is one.

@@ -15,6 +15,27 @@ import (
 	"sluice/cmd/internal/command"
 )
 
+func TestGuideFindsChapters(t *testing.T) {
+	wants := map[string]string{
+		"topics": "subscriptions", "topic": "subscriptions", "Authorization": "access", "users": "access",
+		"performance": "speed", "operations": "operating", "migrating": "qpid-dispatch", "ca": "mesh-ca",
+		"flow control": "flow-control", "logs.md": "logs",
+		// These prefixes were unique in a release.
+		"d": "delivery", "de": "delivery", "f": "flow-control", "l": "logs", "mesh": "meshes", "p": "proxies",
+		"sp": "speed", "t": "troubleshooting", "w": "walkthrough",
+	}
+	for _, name := range releasedChapters {
+		wants[name] = name
+	}
+	for query, want := range wants {
+		if c, err := chapterNamed(query); err != nil {
+			t.Errorf("%s: %v", query, err)
+		} else if c.Name != want {
+			t.Errorf("%s opens %s, want %s", query, c.Name, want)
+		}
+	}
+}
+
 // The README and the guide name only commands, options, views and make targets that
 // there are. Whole examples are complete, too; what stands in a sentence need not be.
 func TestGuideCommands(t *testing.T) {

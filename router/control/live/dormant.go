@@ -42,7 +42,6 @@ func (m *measuring) dormant(t *table.Table) {
 		return
 	}
 	routes := make(map[*table.Dormant][]forward.Far)
-	m.s.ByAddress = slices.Grow(m.s.ByAddress, m.s.Dormant)
 	t.AllDormant(func(name address.Address, d *table.Dormant) {
 		far, known := routes[d]
 		if !known {

@@ -125,6 +125,9 @@ func (st *State) measure(details bool) *measuring {
 
 	m.stats(&st.Shared.Table.Past)
 	m.s.SubscriptionLost = st.Shared.Table.Topics.TotalLost()
+	if details {
+		m.s.ByAddress = make([]measure.Address, 0, st.Shared.Table.Len()+st.Shared.Table.DormantLen())
+	}
 	st.Shared.Table.All(m.address)
 	m.dormant(st.Shared.Table)
 	for _, c := range m.begin(st) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"sluice/router/shrink"
@@ -38,7 +39,7 @@ type folder struct {
 // A memo is what was known of a row when it was last there.
 type memo struct {
 	counters []uint64 // as they were counted
-	base     []uint64 // of earlier lives
+	base     []uint64 // of earlier lives; nil in the first
 	activity uint64
 	score    float64 // recent activity
 	shown    bool
@@ -77,7 +78,7 @@ func (f *folder) fold(rows []Row, totals []uint64, now time.Time) (shown []Row, 
 		key := keyOf(r.Labels)
 		m := f.memory[key]
 		if m == nil {
-			m = &memo{counters: make([]uint64, len(r.Counters)), base: make([]uint64, len(r.Counters))}
+			m = &memo{counters: make([]uint64, len(r.Counters))}
 			f.memory[key] = m
 		}
 		if r.Activity < m.activity {
@@ -105,12 +106,12 @@ func (f *folder) fold(rows []Row, totals []uint64, now time.Time) (shown []Row, 
 	for _, k := range kept {
 		keep[k.row] = true
 	}
-	other.Gauges = nil
+	grown := make([]uint64, len(totals))
 	for i := range rows {
 		r := &rows[i]
 		m := f.memory[keyOf(r.Labels)]
 		m.shown = keep[r]
-		grown := m.advance(r.Counters)
+		m.advance(r.Counters, grown)
 		if !m.shown {
 			folded++
 			if other.Gauges == nil {
@@ -122,8 +123,9 @@ func (f *folder) fold(rows []Row, totals []uint64, now time.Time) (shown []Row, 
 			continue
 		}
 		counters := make([]uint64, len(r.Counters))
+		copy(counters, m.base)
 		for j := range counters {
-			counters[j] = m.base[j] + m.counters[j]
+			counters[j] += m.counters[j]
 			growth[j] -= min(grown[j], growth[j])
 		}
 		shown = append(shown, Row{Labels: r.Labels, Counters: counters, Gauges: r.Gauges})
@@ -149,19 +151,20 @@ func (k ranking) rank() float64 {
 	return k.memo.score
 }
 
-// advance takes the counters of a row as of now, and returns by how much they
+// advance takes the counters of a row as of now, and stores by how much they
 // have grown. Where they are lower than before the row has gone and come back.
-func (m *memo) advance(counters []uint64) []uint64 {
-	grown := make([]uint64, len(counters))
+func (m *memo) advance(counters, grown []uint64) {
 	for i, c := range counters {
 		if c < m.counters[i] {
+			if m.base == nil {
+				m.base = make([]uint64, len(counters))
+			}
 			m.base[i] += m.counters[i]
 			m.counters[i] = 0
 		}
 		grown[i] = c - m.counters[i]
 		m.counters[i] = c
 	}
-	return grown
 }
 
 // forget drops what is known of rows that have gone.
@@ -183,10 +186,4 @@ func (f *folder) forget(now time.Time) {
 }
 
 // keyOf is a name for labels.
-func keyOf(labels []string) string {
-	key := ""
-	for _, l := range labels {
-		key += l + "\xff" // in no label
-	}
-	return key
-}
+func keyOf(labels []string) string { return strings.Join(labels, "\xff") } // which is in no label

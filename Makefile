@@ -1,4 +1,4 @@
-# Build:    build, run, install, packages, manifests, guide, clean
+# Build:    build, demo, run, install, packages, manifests, guide, clean
 # Test:     test, lint, schedules, soak, release-check; deploy/guide/contributing.md lists the stages
 # Measure:  pressure, pressure-baseline, bench, bench-compare, micro
 
@@ -32,12 +32,16 @@ GOTEST  = $(GO) test -vet=off -count=1 -timeout 50m
 # REPLAY is "go test" with the seeded scheduler.
 REPLAY  = $(GO) run ./tests/replay -timeout 50m
 
-.PHONY: build run install check lint lint-all compat test test-deps clients binaries test-all test-race test-external test-load
+.PHONY: build demo run install check lint lint-all compat test test-deps clients binaries test-all test-race test-external test-load
 .PHONY: ci-deps ci-cores ci-race ci-load ci-clients release-check test-plain test-applications test-full schedules soak-mixed soak-schedules
 .PHONY: race fuzz soak pressure pressure-baseline bench bench-compare micro guide packages manifests clean
 
 build:
 	$(GOBUILD) -ldflags "-s -w -X main.version=$(VERSION)" -o "$(BINARY)" ./cmd/sluice
+
+# demo shows backpressure and failover in a mesh on loopback. ARGS=-step=30s slows it down.
+demo:
+	@$(GO) run ./deploy/examples/demo $(ARGS)
 
 run: build
 	@echo 'The first message, in two other terminals:'
@@ -219,8 +223,9 @@ micro:
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
 # guide writes the tables of the guide that are made of the code: configuration, management, metrics, commands.
+# It also copies the recipes' files into their pages.
 guide:
-	$(GO) test -count=1 -run 'Reference|GuideMetrics' ./router/control/schema ./router/control/management ./deploy ./cmd/sluice -update
+	$(GO) test -count=1 -run 'Reference|GuideMetrics|RecipeListings' ./router/control/schema ./router/control/management ./deploy ./cmd/sluice -update
 
 # packages makes what people install, in the folder dist: .deb, .rpm, archives, container images.
 packages:

@@ -9,6 +9,7 @@ import (
 	"math/big"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,7 +21,8 @@ import (
 func TestExamples(t *testing.T) {
 	etc := t.TempDir()
 	install(t, etc)
-	files, err := filepath.Glob("examples/*")
+	files, err := filepath.Glob("examples/*.*") // the recipes in its directories have their own tests
+	files = slices.DeleteFunc(files, func(file string) bool { return filepath.Ext(file) == ".md" })
 	files = append(files, "packages/sluice.conf")
 	if err != nil || len(files) < 6 {
 		t.Fatalf("%d examples, %v", len(files), err)

@@ -196,7 +196,7 @@ func TestDeadlinesDoNotFollowTheClock(t *testing.T) {
 // Where a library may be used.
 func TestLibrariesInTheirPlaces(t *testing.T) {
 	places := map[string][]string{
-		"github.com/Azure/go-amqp":      {"cmd", "tests"},
+		"github.com/Azure/go-amqp":      {"cmd", "tests", "deploy/examples"},
 		"github.com/urfave/cli":         {"cmd", "tests"}, // see TestCommandGroupsAreApart
 		"github.com/goccy/go-yaml":      {"router/control", "cmd", "tests", "deploy"},
 		"github.com/prometheus/":        {"router", "cmd", "tests"},

@@ -41,6 +41,10 @@ func TestGuideFindsChapters(t *testing.T) {
 func TestGuideCommands(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir()) // some change contexts
 	t.Setenv("SLUICE_MESH_DIR", t.TempDir())
+	// A recipe removes the context that its "mesh join", which does not run here, has saved.
+	if err := parsed(strings.Fields("sluice context add pump-1 --url amqp://127.0.0.1"), true); err != nil {
+		t.Fatal(err)
+	}
 	pages, err := filepath.Glob("../../deploy/guide/*.md")
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("%d chapters, %v", len(pages), err)

@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -11,6 +14,7 @@ import (
 	goamqp "github.com/Azure/go-amqp"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/terminal"
 )
 
 // recipe returns the first configuration under a heading of the guide.
@@ -69,4 +73,16 @@ func TestRecipe_ExchangeAndStream(t *testing.T) {
 	m.Router("B").Config(strings.NewReplacer(`"first"`, "7", "address: "+stream, "address: later").Replace(m.Config("B")))
 	m.Router("B").Signal(syscall.SIGHUP)
 	read("later", 7)
+}
+
+func TestRecipe_RabbitMQBehindARouter(t *testing.T) {
+	s := terminal.New(t)
+	s.InstallProton()
+	r := newRabbit(t, "4.2", "") // the recipe stops it
+	t.Cleanup(r.close)
+	r.use(t)
+	settings := r.env()[len(os.Environ()):]
+	s.Install("rabbitmqctl", slices.Concat([]string{"env"}, settings, []string{filepath.Join(r.sbin, "rabbitmqctl")})...)
+	s.Repeated = regexp.MustCompile(`list_queues`)
+	s.Recipe("rabbitmq", "5672", strconv.Itoa(r.port))
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/terminal"
 )
 
 // section returns the text under a heading of the guide's page.
@@ -83,6 +84,20 @@ func TestSpringRecipe(t *testing.T) {
 	for line := range strings.Lines(recipe(t, "Spring Boot", "java")) {
 		if !strings.Contains(string(source), strings.TrimSpace(line)) {
 			t.Errorf("the tested application lacks this line of java.md: %s", line)
+		}
+	}
+}
+
+// The recipe's pom.xml resolves offline, so its versions must be those of this suite.
+func TestRecipe_SpringWithArtemis(t *testing.T) {
+	broker := startBrokerProcess(t, cheap...)
+	s := terminal.New(t)
+	s.Install("mvn", harness.Tool(t, "mvn"), "--offline", "--batch-mode", "-Dmaven.repo.local="+filepath.Join(toolsDir, "repository"))
+	s.Install("java", append([]string{harness.Tool(t, "java")}, cheap...)...)
+	s.Recipe("spring-artemis", "61616", broker.port)
+	for _, queue := range []string{"shop.orders", "shop.invoices"} {
+		if !harness.Eventually(harness.Patience, func() bool { return broker.depth(queue) == 0 }) {
+			t.Errorf("%s still has %v", queue, broker.take(queue))
 		}
 	}
 }

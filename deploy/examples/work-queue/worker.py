@@ -1,0 +1,17 @@
+"""Takes one job at a time. Usage: worker.py NAME SECONDS_PER_JOB"""
+import sys
+import time
+
+from proton.utils import BlockingConnection
+
+name, seconds = sys.argv[1:]
+connection = BlockingConnection("amqp://127.0.0.1:5672")
+receiver = connection.create_receiver("thumbnails", credit=0)  # no prefetch: receive() asks for one job
+while True:
+    job = receiver.receive(timeout=None)
+    print(f"{name} takes {job.body}, attempt {job.delivery_count + 1}", flush=True)
+    if job.body.endswith(".png"):
+        time.sleep(float(seconds))  # the work
+        receiver.accept()
+    else:
+        receiver.reject()

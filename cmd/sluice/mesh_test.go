@@ -64,6 +64,12 @@ func TestMeshCommands(t *testing.T) {
 	mesh("paris", "revoke paris", command.ExitFailed, "holds the CA")
 	mesh("paris", "revoke rome", command.ExitOK, "Revoked")
 	mesh("paris", "list --json", command.ExitOK, `"revoked"`)
+
+	token = mesh("paris", "invite oslo --via "+address, command.ExitOK, "")
+	mesh("oslo", "join --address none "+token, command.ExitOK, "Joined")
+	noError(t, r.Close())
+	mesh("oslo", "join --address none "+token, command.ExitOK, "unchanged")
+	mesh("shop", "join "+token, command.ExitFailed, "exists already")
 }
 
 func TestMeshRefusesImplausibleClock(t *testing.T) {

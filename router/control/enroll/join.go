@@ -38,7 +38,7 @@ var errOtherCA = errors.New("the server's certificate is not from the CA that th
 	"check the address, and that no proxy terminates TLS. If the CA has been rotated, ask for a new token")
 
 // Join redeems a token. The key is stored first, and the CA answers the same key again, so Join can be repeated
-// after an interruption at any point.
+// after an interruption at any point. Once it has succeeded, repeating it needs no connection, so it can precede every start.
 func (d Dir) Join(ctx context.Context, t Token, o JoinOptions) (Site, error) {
 	if t.Role == Client {
 		return Site{}, errors.New("the token is for a client, not a site")
@@ -50,6 +50,9 @@ func (d Dir) Join(ctx context.Context, t Token, o JoinOptions) (Site, error) {
 	defer unlock()
 	if err := d.checkResumable(t); err != nil {
 		return Site{}, err
+	}
+	if self, ok := d.joinedAs(t.Name); ok {
+		return self, nil
 	}
 	key, err := d.ensureKey(KeyFile)
 	if err != nil {
@@ -118,6 +121,22 @@ func (d Dir) Join(ctx context.Context, t Token, o JoinOptions) (Site, error) {
 		}
 	}
 	return self, err
+}
+
+// joinedAs returns the site if d has the files that a router needs to start, and knows of no revocation.
+func (d Dir) joinedAs(name string) (Site, bool) {
+	if !d.Has(ConfigFile) || !d.Has(CertFile) || !d.Has(KeyFile) {
+		return Site{}, false
+	}
+	if _, err := d.Documents(); err != nil {
+		return Site{}, false
+	}
+	_, l, err := d.readTrust()
+	if err != nil || l.index(name) < 0 {
+		return Site{}, false
+	}
+	self := l.sites[l.index(name)]
+	return self, self.State == joined
 }
 
 func (d Dir) joinListener(ctx context.Context, t Token, o JoinOptions, key crypto.Signer, ca *x509.Certificate) error {

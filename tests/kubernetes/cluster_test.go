@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -21,6 +22,7 @@ type cluster struct {
 	objects objects
 	network string // the first three parts of all addresses
 	secrets map[string]*secret
+	claims  map[string]string // the directories of persistent volumes
 
 	mu   sync.Mutex // guards the fields below
 	pods map[string]*harness.Binary
@@ -29,7 +31,7 @@ type cluster struct {
 
 func newCluster(t testing.TB, values string) *cluster {
 	t.Helper()
-	c := &cluster{t: t, objects: render(t, values), secrets: map[string]*secret{}, pods: map[string]*harness.Binary{}}
+	c := &cluster{t: t, objects: render(t, values), secrets: map[string]*secret{}, claims: map[string]string{}, pods: map[string]*harness.Binary{}}
 	c.network = fmt.Sprintf("127.%d.%d.", 1+rand.IntN(250), rand.IntN(250))
 	l, err := net.Listen("tcp", c.network+"10:0")
 	if err != nil {
@@ -78,6 +80,8 @@ func (c *cluster) host(own, line string) string {
 	switch {
 	case name == `""` || name == "127.0.0.1":
 		return "host: " + own
+	case strings.HasPrefix(name, c.network): // a machine outside the cluster
+		return line
 	case c.objects["Service "+service] != nil:
 		return "host: " + c.address(pod[strings.LastIndex(pod, "-")+1:])
 	case c.objects["Service "+name] != nil:
@@ -87,13 +91,22 @@ func (c *cluster) host(own, line string) string {
 	return line
 }
 
-// start starts a pod of a StatefulSet or Deployment, with the arguments, variables and files that it has.
-func (c *cluster) start(owner, name, address string) *harness.Binary {
+// mount returns what replaces the mount paths of a pod's container with directories.
+func (c *cluster) mount(owner, name string, box container) *strings.Replacer {
 	c.t.Helper()
 	pod := c.objects[owner].Spec.Template.Spec
-	box := pod.Containers[0]
 	paths := []string{}
 	for _, m := range box.VolumeMounts {
+		for _, template := range c.objects[owner].Spec.Claims {
+			if template.Metadata.Name != m.Name {
+				continue
+			}
+			claim := m.Name + "-" + name
+			if c.claims[claim] == "" {
+				c.claims[claim] = c.t.TempDir()
+			}
+			paths = append(paths, m.MountPath+"/", c.claims[claim]+"/")
+		}
 		for _, v := range pod.Volumes {
 			if v.Name != m.Name {
 				continue
@@ -108,16 +121,34 @@ func (c *cluster) start(owner, name, address string) *harness.Binary {
 			paths = append(paths, m.MountPath+"/", dir+"/")
 		}
 	}
-	mounted := strings.NewReplacer(paths...)
-	expanded := strings.NewReplacer("$(POD_NAME)", name)
+	return strings.NewReplacer(paths...)
+}
+
+// arguments returns those of a container in a pod.
+func arguments(box container, pod string, mounted *strings.Replacer) (args []string) {
+	for _, a := range box.Args {
+		args = append(args, mounted.Replace(strings.ReplaceAll(a, "$(POD_NAME)", pod)))
+	}
+	return args
+}
+
+// start starts a pod of a StatefulSet or Deployment, with the arguments, variables and files that it has.
+func (c *cluster) start(owner, name, address string) *harness.Binary {
+	c.t.Helper()
+	pod := c.objects[owner].Spec.Template.Spec
+	for _, box := range pod.Init {
+		args := arguments(box, name, c.mount(owner, name, box))
+		if out, err := exec.Command(harness.Path(c.t), args...).CombinedOutput(); err != nil {
+			c.t.Fatalf("the init container of %s: %v\n%s", name, err, out)
+		}
+	}
+	box := pod.Containers[0]
+	mounted := c.mount(owner, name, box)
 	for file, text := range c.objects["ConfigMap "+pod.Volumes[0].ConfigMap.Name].Data {
 		text = hosts.ReplaceAllStringFunc(mounted.Replace(text), func(line string) string { return c.host(address, line) })
 		must(c.t, os.WriteFile(mounted.Replace("/etc/sluice/config/"+file), []byte(text), 0o600))
 	}
-	var args []string
-	for _, a := range box.Args[1:] {
-		args = append(args, mounted.Replace(expanded.Replace(a)))
-	}
+	args := arguments(box, name, mounted)[1:]
 	p := harness.Start(c.t, "# All is in the files of the pod.\n", harness.Args(args...), harness.Env("POD_NAME="+name))
 	c.mu.Lock()
 	c.pods[name] = p

@@ -46,7 +46,8 @@ type spec struct {
 	Ports []struct {
 		TargetPort string `yaml:"targetPort"`
 	}
-	DNSNames []string `yaml:"dnsNames"`
+	Claims   []struct{ Metadata struct{ Name string } } `yaml:"volumeClaimTemplates"`
+	DNSNames []string                                   `yaml:"dnsNames"`
 }
 
 type container struct {
@@ -66,7 +67,11 @@ type container struct {
 }
 
 type podSpec struct {
-	Grace      int `yaml:"terminationGracePeriodSeconds"`
+	Grace    int `yaml:"terminationGracePeriodSeconds"`
+	Security struct {
+		FSGroup int `yaml:"fsGroup"`
+	} `yaml:"securityContext"`
+	Init       []container `yaml:"initContainers"`
 	Containers []container
 	Volumes    []struct {
 		Name      string

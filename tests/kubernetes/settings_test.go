@@ -23,6 +23,7 @@ func TestCustomValuesTakeEffect(t *testing.T) {
 }
 
 func TestRefusedValues(t *testing.T) {
+	const join = "mesh:\n  join: {secretName: s, clients: true}\n  peers: {paris: {host: h}}\n"
 	file := filepath.Join(t.TempDir(), "values.yaml")
 	for values, want := range map[string]string{
 		`config: "adress {\n}"`:                           `config, line 1: there is no section "adress"`,
@@ -35,6 +36,13 @@ func TestRefusedValues(t *testing.T) {
 		`router: {id: a}`:                                 "mesh.site",
 		`mesh: {service: {enabled: true}}`:                "would let anyone join",
 		`mesh: {peers: {east: {host: h}}}`:                "set mesh.site",
+
+		`mesh: {join: {secretName: s}}`:     "set mesh.peers",
+		`mesh: {join: {clients: true}}`:     "needs mesh.join.secretName",
+		join + `  tls: true`:                "remove mesh.tls",
+		join + `  service: {enabled: true}`: "remove mesh.service",
+		join + `edge: {replicas: 1}`:        "cannot be sites",
+		join + `tls: {secretName: t}`:       "remove the values under tls",
 	} {
 		must(t, os.WriteFile(file, []byte(values), 0o600))
 		if out, err := run(t, chart, file); err == nil || !strings.Contains(out, want) {

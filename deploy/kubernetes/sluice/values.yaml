@@ -77,7 +77,20 @@ mesh:
   service:
     enabled: false
     type: LoadBalancer
-  # Connectors to other clusters by name, with any connector attributes.
+  # Makes each pod a site of a mesh that "sluice mesh init" has created. peers must name one of its sites.
+  join:
+    # A Secret with a token of "sluice mesh invite" for each pod. Its keys are the router IDs: sluice-0, or SITE-sluice-0 with site.
+    secretName: ""
+    # Clients connect over TLS, as users of the mesh or with its certificates. Invite the pods with --client-hosts.
+    clients: false
+    # More arguments of "sluice mesh join", such as --via or --proxy.
+    extraArgs: []
+    # The volume of each pod, for its key, its certificates and the mesh's configuration.
+    storage:
+      # Empty: the cluster's default.
+      className: ""
+      size: 1Gi
+  # Connectors to other clusters or sites by name, with any connector attributes.
   #   east: {host: mesh.east.example.com, cost: 10}
   peers: {}
   # Attributes for all connectors between routers.
@@ -144,7 +157,8 @@ initContainers: []
 extraContainers: []
 extraVolumes: []
 extraVolumeMounts: []
-# These override single fields. The defaults meet the restricted Pod Security Standard, and fix no user or group ID.
+# These override single fields. The defaults meet the restricted Pod Security Standard, and fix no user or group ID,
+# except for fsGroup with mesh.join. null removes a field.
 podSecurityContext: {}
 securityContext: {}
 readinessProbe: {}

@@ -45,10 +45,11 @@ value. Whatever follows a nested map in its section is left to the router.
 {{- $v := .Values -}}
 {{- include "sluice.check" (dict "root" . "text" $v.config "where" "config") -}}
 {{- include "sluice.check" (dict "root" . "text" $v.edge.config "where" "edge.config") -}}
+{{- include "sluice.validateJoin" . -}}
 {{- if and ($v.mesh.service).enabled (not (include "sluice.meshSecret" .)) -}}
 {{- fail "mesh.service would let anyone join the mesh: set mesh.secretName, mesh.issuer.name or mesh.tls" -}}
 {{- end -}}
-{{- if and $v.mesh.peers (not $v.mesh.site) -}}
+{{- if and $v.mesh.peers (not $v.mesh.site) (not (include "sluice.tokens" .)) -}}
 {{- fail "mesh.peers needs router IDs that differ between clusters: set mesh.site to a name for this one" -}}
 {{- end -}}
 {{- if and $v.mesh.secretName $v.edge.replicas (not $v.mesh.edgeUsers) (not (has (include "sluice.vhostPolicy" $v.config) (list "" "no"))) -}}

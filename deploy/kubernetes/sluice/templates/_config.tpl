@@ -40,7 +40,8 @@
 {{- range $key, $_ := $fixed -}}
 {{- if hasKey $given $key }}{{ fail (printf "router.%s is set by the chart: see the values mesh.site, edge and shutdown" $key) }}{{ end -}}
 {{- end -}}
-{{ include "sluice.section" (dict "root" .root "type" "router" "layers" (list $given $fixed) "where" "router") }}
+{{- $site := and (include "sluice.tokens" .root) (dict "managementFileAccess" "none") -}}
+{{ include "sluice.section" (dict "root" .root "type" "router" "layers" (list $site $given $fixed) "where" "router") }}
 {{- if include "sluice.tls" .root }}
 
 sslProfile {
@@ -62,6 +63,20 @@ sslProfile {
     caCertFile: /etc/sluice/mesh/ca.crt
     uidFormat: n
 }
+{{- else if $site }}
+
+sslProfile {
+    name: mesh
+    meshDir: {{ include "sluice.siteDir" .root }}
+    uidFormat: n
+}
+{{- if not (regexMatch `name"?\s*:\s*"?mesh-https` (include "sluice.sections" (dict "text" $v.config "types" (list "sslProfile")))) }}
+
+# Verifies the HTTPS servers in front of sites with a wss:// address.
+sslProfile {
+    name: mesh-https
+}
+{{- end }}
 {{- end }}
 {{- $listeners := include "sluice.listeners" . | fromJson }}
 {{- range $name := concat (list "clients" "health" "operators" "console") (keys $listeners | sortAlpha) | uniq }}
@@ -70,6 +85,9 @@ sslProfile {
 {{- end }}
 {{- if not $edge }}
 {{- range $name, $peer := $v.mesh.peers }}
+{{- if $site }}
+{{- $peer = include "sluice.attributes" (list (dict "port" 55671 "peerIds" $name "discoverSites" true) $peer) | fromYaml }}
+{{- end }}
 
 {{ include "sluice.connector" (dict "root" $.root "name" $name "role" "inter-router" "port" 55672 "peer" $peer) }}
 {{- end }}
@@ -107,7 +125,7 @@ vhost {
 
 {{/* A connector. It takes root, name, role, port, and either host or peer, an entry of mesh.peers. */}}
 {{- define "sluice.connector" -}}
-{{- $tls := and (include "sluice.meshSecret" .root) (dict "sslProfile" "mesh" "saslMechanisms" "EXTERNAL") -}}
+{{- $tls := and (include "sluice.meshTLS" .root) (dict "sslProfile" "mesh" "saslMechanisms" "EXTERNAL") -}}
 {{- $layers := list $tls .root.Values.mesh.connector (pick . "name" "role" "host" "port") .peer -}}
 {{- include "sluice.section" (dict "root" .root "type" "connector" "layers" $layers "where" "mesh.connector or mesh.peers") -}}
 {{- end }}

@@ -50,8 +50,13 @@ clients:
   {{- if include "sluice.tls" .root }}
   sslProfile: clients
   requireSsl: true
+  {{- else if ($v.mesh.join).clients }}
+  sslProfile: mesh
+  requireSsl: true
+  meshClients: true
+  saslMechanisms: EXTERNAL SCRAM-SHA-512 SCRAM-SHA-256 PLAIN
   {{- end }}
-  {{- if or $v.users.secretName $v.tls.clientCertificates }}
+  {{- if or $v.users.secretName $v.tls.clientCertificates ($v.mesh.join).clients }}
   authenticatePeer: true
   {{- end }}
   {{- if $v.users.secretName }}
@@ -70,12 +75,12 @@ console: {host: 127.0.0.1, port: 8673, http: true{{ if $rules }}, policyVhost: o
   host: ""
   port: {{ $port }}
   role: {{ ternary "inter-router" "edge" (eq $name "routers") }}
-  {{- if include "sluice.meshSecret" $.root }}
+  {{- if include "sluice.meshTLS" $.root }}
   sslProfile: mesh
   saslMechanisms: EXTERNAL
   requireSsl: true
   authenticatePeer: true
-  {{- if and $rules (eq $name "edge-routers") }}
+  {{- if and $rules (eq $name "edge-routers") (include "sluice.meshSecret" $.root) }}
   policyVhost: edge-routers
   {{- end }}
   {{- else if $v.networkPolicy }}

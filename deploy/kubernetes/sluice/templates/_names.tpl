@@ -26,9 +26,14 @@ helm.sh/chart: {{ print .Chart.Name "-" .Chart.Version | replace "+" "_" | trunc
 {{- end }}
 {{- end }}
 
-{{/* The Secret with the certificate for clients; empty without TLS. */}}
+{{/* The Secret with the certificate for clients; empty if there is none. */}}
 {{- define "sluice.tls" -}}
 {{- if .Values.tls.secretName }}{{ .Values.tls.secretName }}{{ else if .Values.tls.issuer.name }}{{ include "sluice.name" . }}-tls{{ end }}
+{{- end }}
+
+{{/* Not empty if clients connect over TLS. */}}
+{{- define "sluice.clientTLS" -}}
+{{ if or (include "sluice.tls" .) (.Values.mesh.join).clients }}yes{{ end }}
 {{- end }}
 
 {{- define "sluice.image" -}}
@@ -37,17 +42,22 @@ helm.sh/chart: {{ print .Chart.Name "-" .Chart.Version | replace "+" "_" | trunc
 
 {{/* The name of the port for clients. */}}
 {{- define "sluice.port" -}}
-{{ if include "sluice.tls" . }}amqps{{ else }}amqp{{ end }}
+{{ if include "sluice.clientTLS" . }}amqps{{ else }}amqp{{ end }}
 {{- end }}
 
 {{- define "sluice.portNumber" -}}
-{{ if include "sluice.tls" . }}5671{{ else }}5672{{ end }}
+{{ if include "sluice.clientTLS" . }}5671{{ else }}5672{{ end }}
 {{- end }}
 
-{{/* The Secret with the certificate for other routers; empty without TLS. */}}
+{{/* The Secret with the certificate for other routers; empty if there is none. */}}
 {{- define "sluice.meshSecret" -}}
 {{- $mesh := .Values.mesh -}}
 {{- if $mesh.secretName }}{{ $mesh.secretName }}{{ else if or $mesh.tls ($mesh.issuer).name }}{{ include "sluice.name" . }}-mesh{{ end }}
+{{- end }}
+
+{{/* Not empty if routers authenticate each other, with the sslProfile mesh. */}}
+{{- define "sluice.meshTLS" -}}
+{{ if or (include "sluice.meshSecret" .) (include "sluice.tokens" .) }}yes{{ end }}
 {{- end }}
 
 {{/* What precedes the name of its pod in a router's ID. */}}

@@ -5,6 +5,7 @@ the text whose changes restart the pod; and resources.
 {{- define "sluice.pod" -}}
 {{- $v := .root.Values -}}
 {{- $name := include "sluice.name" .root -}}
+{{- $tokens := include "sluice.tokens" .root -}}
 metadata:
   labels:
     {{- include "sluice.selector" .root | nindent 4 }}
@@ -28,9 +29,14 @@ spec:
     - {{ include "sluice.override" (list (dict "labelSelector" (dict "matchLabels" $labels)) .) | indent 6 | trim }}
     {{- end }}
   {{- end }}
-  {{- with $v.initContainers }}
+  {{- if or $v.initContainers $tokens }}
   initContainers:
+    {{- with $v.initContainers }}
     {{- toYaml . | nindent 4 }}
+    {{- end }}
+    {{- if $tokens }}
+    - {{ include "sluice.joinContainer" .root | indent 6 | trim }}
+    {{- end }}
   {{- end }}
   affinity:
     {{- if $v.affinity }}
@@ -75,6 +81,10 @@ spec:
         # The pod's /dev/shm outlasts a restart of the container. Unlike an emptyDir, it does not hold up "kubectl drain".
         - name: SLUICE_CRASH_DIR
           value: /dev/shm/sluice-crashes
+        {{- if $tokens }}
+        - name: SLUICE_MESH_DIR
+          value: {{ include "sluice.siteDir" .root }}
+        {{- end }}
         {{- with $v.env }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -122,6 +132,10 @@ spec:
         - name: mesh
           mountPath: /etc/sluice/mesh
         {{- end }}
+        {{- if $tokens }}
+        - name: site
+          mountPath: {{ include "sluice.siteDir" .root | dir }}
+        {{- end }}
         {{- range $v.secrets }}
         - name: {{ include "sluice.secretVolume" . }}
           mountPath: /etc/sluice/secrets/{{ . }}
@@ -151,6 +165,11 @@ spec:
       secret:
         secretName: {{ . }}
     {{- end }}
+    {{- with $tokens }}
+    - name: mesh-tokens
+      secret:
+        secretName: {{ . }}
+    {{- end }}
     {{- range $v.secrets }}
     - name: {{ include "sluice.secretVolume" . }}
       secret:
@@ -169,7 +188,9 @@ serviceAccountName: {{ . }}
 {{- end }}
 enableServiceLinks: false
 securityContext:
-  {{- include "sluice.override" (list (dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault")) .Values.podSecurityContext) | nindent 2 }}
+  {{- /* Without fsGroup, only root could write to a site's new volume. */}}
+  {{- $volume := and (include "sluice.tokens" .) (dict "fsGroup" 65532 "fsGroupChangePolicy" "OnRootMismatch") }}
+  {{- include "sluice.override" (list $volume (dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault")) .Values.podSecurityContext) | nindent 2 }}
 {{- range $key := list "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" }}
 {{- with index $.Values $key }}
 {{ toYaml (dict $key .) }}

@@ -53,6 +53,10 @@ spec:
       app.kubernetes.io/component: router
   template:
     {{- include "sluice.pod" (dict "root" . "kind" "router" "files" $files "config" (print $config .Values.config) "resources" .Values.resources) | nindent 4 }}
+  {{- if include "sluice.tokens" . }}
+  volumeClaimTemplates:
+    - {{ include "sluice.siteClaim" . | indent 6 | trim }}
+  {{- end }}
 ---
 # The names by which routers find each other, also while they start and stop.
 {{ include "sluice.service" (dict "root" . "name" (print $name "-routers") "kind" "router" "service" (dict "clusterIP" "None" "publishNotReadyAddresses" true)) }}

@@ -24,7 +24,7 @@ spec:
         - --count=100
         - --address={{ $name }}-test
         - --url={{ $url }}{{ with .Values.service.port }}:{{ . }}{{ end }}
-        {{- if include "sluice.tls" . }}
+        {{- if include "sluice.clientTLS" . }}
         # This is a test of messages, not of who has signed the certificate.
         - --insecure
         {{- end }}

@@ -11,7 +11,7 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-# Without a VERSION, the go command takes it from git.
+# Without a VERSION, the binary reports that of the source.
 ARG VERSION=
 RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /sluice ./cmd/sluice
 RUN mkdir -p /writable/crash && chmod 1777 /writable/crash

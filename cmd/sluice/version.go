@@ -1,11 +1,11 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +14,9 @@ import (
 
 	"sluice/cmd/internal/command"
 )
+
+// release is the version of this source, unless a git tag names a later one. deploy/version.sh reads this line.
+const release = "0.4.0"
 
 // version is set by the linker: -X main.version=1.2.3.
 var version = ""
@@ -26,7 +29,7 @@ func versionText() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		return versionOf(info)
 	}
-	return "devel"
+	return release
 }
 
 // pseudoVersion matches what the go command makes for a commit without a tag: v0.0.0-TIME-COMMIT before the first tag,
@@ -37,18 +40,21 @@ var pseudoVersion = regexp.MustCompile(`^(?:0\.0\.0-|(\d+\.\d+\.)(\d+)-0\.|(.+)\
 func versionOf(info *debug.BuildInfo) string {
 	tag, known := strings.CutPrefix(info.Main.Version, "v")
 	if !known {
-		return "devel"
+		return release
 	}
 	tag, changed := strings.CutSuffix(tag, "+dirty")
 	switch m := pseudoVersion.FindStringSubmatch(tag); {
-	case m == nil && !changed:
+	case m == nil && !changed && !beforeRelease(tag):
 		return tag
 	case m == nil:
 	case m[1] != "":
 		next, _ := strconv.Atoi(m[2])
 		tag = m[1] + strconv.Itoa(next-1)
 	default:
-		tag = cmp.Or(m[3], "0.0.0")
+		tag = m[3]
+	}
+	if beforeRelease(tag) {
+		tag = release
 	}
 	vcs := map[string]string{}
 	for _, s := range info.Settings {
@@ -56,13 +62,23 @@ func versionOf(info *debug.BuildInfo) string {
 	}
 	committed, err := time.Parse(time.RFC3339, vcs["vcs.time"])
 	if err != nil { // it was built from a module, not from a checkout
-		return info.Main.Version[1:]
+		return tag
 	}
 	text := fmt.Sprintf("%s+%s.%.12s", tag, committed.UTC().Format("20060102150405"), vcs["vcs.revision"])
 	if changed {
 		text += ".changed"
 	}
 	return text
+}
+
+// beforeRelease reports whether a tag is empty or has a lower number than release. A suffix such as -rc.1 does not count.
+func beforeRelease(tag string) bool {
+	numbers := func(text string) []int {
+		n := make([]int, 3)
+		_, _ = fmt.Sscanf(text, "%d.%d.%d", &n[0], &n[1], &n[2]) // what is missing stays 0
+		return n
+	}
+	return slices.Compare(numbers(tag), numbers(release)) < 0
 }
 
 func versionCommand() *cli.Command {

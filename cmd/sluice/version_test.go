@@ -12,6 +12,7 @@ import (
 
 // make and the packages take the version from a script, and a plain go build from the go command.
 func TestVersionIsTheSameHoweverBuilt(t *testing.T) {
+	needUnix(t, "sh")
 	git, err := exec.LookPath("git")
 	if err != nil {
 		t.Skip(err)
@@ -42,12 +43,17 @@ func TestVersionIsTheSameHoweverBuilt(t *testing.T) {
 	}
 	write("go.mod", "module sluice\n\ngo 1.26\n")
 	write("main.go", "package main\n\nfunc main() {}\n")
+	if got := run("sh", script); got != release {
+		t.Errorf("outside a checkout, the script prints %s", got)
+	}
 	run(git, "init")
 	for _, step := range []struct {
 		change func()
 		want   string
 	}{
-		{commit, "0.0.0+20300102010405.COMMIT"},
+		{commit, release + "+20300102010405.COMMIT"},
+		{func() { run(git, "tag", "v0.3.0") }, release + "+20300102010405.COMMIT"},
+		{func() { run(git, "tag", "v"+release) }, release},
 		{func() { run(git, "tag", "v1.2.3-rc.1"); commit() }, "1.2.3-rc.1+20300102010405.COMMIT"},
 		{func() { run(git, "tag", "v1.2.3") }, "1.2.3"},
 		{func() { write("new", "") }, "1.2.3+20300102010405.COMMIT.changed"},
@@ -67,7 +73,31 @@ func TestVersionIsTheSameHoweverBuilt(t *testing.T) {
 			t.Errorf("go build gives %s, want %s", got, want)
 		}
 	}
-	if got := versionOf(&debug.BuildInfo{Main: debug.Module{Version: "(devel)"}}); got != "devel" {
-		t.Errorf("outside a checkout, the version is %s", got)
+}
+
+func TestVersionWithoutACheckout(t *testing.T) {
+	for module, want := range map[string]string{
+		"(devel)":                              release,
+		"v0.0.0-20300102010405-0123456789ab":   release,
+		"v0.3.1-0.20300102010405-0123456789ab": release,
+		"v" + release + "-rc.1":                release + "-rc.1",
+		"v0.100.0":                             "0.100.0",
+	} {
+		if got := versionOf(&debug.BuildInfo{Main: debug.Module{Version: module}}); got != want {
+			t.Errorf("module version %s gives %s, want %s", module, got, want)
+		}
+	}
+}
+
+func TestChartAndGuideNameTheRelease(t *testing.T) {
+	for file, want := range map[string]string{
+		"kubernetes/sluice/Chart.yaml": "\nversion: " + release,
+		"guide/upgrades.md":            "\n| " + strings.TrimSuffix(release, ".0") + " |",
+	} {
+		text, err := os.ReadFile("../../deploy/" + file)
+		noError(t, err)
+		if !strings.Contains(string(text), want) {
+			t.Errorf("deploy/%s lacks %q", file, want)
+		}
 	}
 }

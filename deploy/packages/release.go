@@ -61,7 +61,7 @@ func (r *release) identify() error {
 		return nil
 	}
 	if r.version, err = r.run(nil, "sh", "deploy/version.sh"); err != nil {
-		return fmt.Errorf("the version is not known; outside of a git clone, use -version. The cause: %w", err)
+		return fmt.Errorf("the version is not known; use -version. The cause: %w", err)
 	}
 	return nil
 }

@@ -20,12 +20,13 @@ import (
 // releases are those that the working tree must stay compatible with, oldest first. After adding one, run
 // "go test ./tests/compat -run ReleasedNames -update" and remove the names from tests/api/additions.txt.
 var releases = []*release{
-	{commit: "85a47b2be783e2f5378b55560995fe685d279a1c", earlyOutcomes: true},
-	{commit: "c14badb8e58cd8070d09ad78280523575a4be2ef", topics: true, sites: true},
-	{commit: "f7196abefe3c21f846a9cdce72d8206cdca41b84", topics: true, sites: true, documents: true, fixedColumns: true, fixedMembers: true},
+	{number: "0.1", commit: "85a47b2be783e2f5378b55560995fe685d279a1c", earlyOutcomes: true},
+	{number: "0.2", commit: "c14badb8e58cd8070d09ad78280523575a4be2ef", topics: true, sites: true},
+	{number: "0.3", commit: "f7196abefe3c21f846a9cdce72d8206cdca41b84", topics: true, sites: true, documents: true, fixedColumns: true, fixedMembers: true},
 }
 
 type release struct {
+	number string
 	commit string
 	topics bool // has selectors, wildcards and shared subscriptions
 	sites  bool // has "sluice mesh"
@@ -33,7 +34,7 @@ type release struct {
 	documents bool
 	// fixedColumns marks a release whose CSV columns keep their positions.
 	fixedColumns bool
-	// fixedMembers marks a release whose reachable internal types keep their members. Those of c14badb8 changed in f7196abe.
+	// fixedMembers marks a release whose reachable internal types keep their members. Those of 0.2 changed in 0.3.
 	fixedMembers bool
 	// earlyOutcomes marks a release that settles a stream before its last transfer. go-amqp misses that outcome.
 	earlyOutcomes bool
@@ -106,7 +107,7 @@ func (r *release) version(t *testing.T) version {
 	return r.built
 }
 
-func (r *release) name() string { return r.commit[:7] }
+func (r *release) name() string { return r.number }
 
 func (r *release) build() (version, error) {
 	source := filepath.Join(scratch, r.name())

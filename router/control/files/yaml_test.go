@@ -214,7 +214,7 @@ func BenchmarkYAMLLargeMap(b *testing.B) {
 	}
 }
 
-// Released versions read these, and 85a47b2 wrote the first three to contexts.yaml. go.yaml.in/yaml v4.0.0 refuses
+// Released versions read these, and 0.1 wrote the first three to contexts.yaml. go.yaml.in/yaml v4.0.0 refuses
 // them, or silently reads another value.
 func TestYAMLOfEarlierReleases(t *testing.T) {
 	for text, want := range map[string]string{

@@ -1,6 +1,6 @@
 // Package wire names what sluice routers say to each other beyond the protocol of Qpid Dispatch, whose names are in
 // package qd. The annotations and flow properties that only package links reads are declared there.
 //
-// Each name is followed by the first release that knows it: 85a47b2, c14badb or f7196ab, oldest first. A mesh may mix
-// releases, so a name never changes its value or its meaning.
+// Each name is followed by the first release that knows it. A mesh may mix releases, so a name never changes
+// its value or its meaning.
 package wire

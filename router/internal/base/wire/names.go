@@ -8,101 +8,101 @@ import (
 // Capabilities of connections. An open frame may have to fit into 512 bytes, so the features of a release share one.
 const (
 	// CapSure says that an unsettled transfer with the state accepted is a message whose sender wants no outcome.
-	CapSure amqp.Symbol = "sluice.sure" // 85a47b2
+	CapSure amqp.Symbol = "sluice.sure" // 0.1
 	// CapCredit stands for links.Peer.MeshCredit.
-	CapCredit amqp.Symbol = "sluice.mesh-credit" // c14badb
+	CapCredit amqp.Symbol = "sluice.mesh-credit" // 0.2
 	// CapFilters stands for links.Peer.Filters.
-	CapFilters amqp.Symbol = "sluice.subscriptions" // c14badb
+	CapFilters amqp.Symbol = "sluice.subscriptions" // 0.2
 	// CapTethers stands for the protocol of package tether.
-	CapTethers amqp.Symbol = "sluice.tether" // c14badb
+	CapTethers amqp.Symbol = "sluice.tether" // 0.2
 	// CapTopics stands for confirmations, and for FilterParts, Redelivers and Losses of links.Peer.
-	CapTopics amqp.Symbol = "sluice.topics" // f7196ab
+	CapTopics amqp.Symbol = "sluice.topics" // 0.3
 	// CapTurns stands for links.Peer.Turns.
-	CapTurns amqp.Symbol = "sluice.turns" // f7196ab
+	CapTurns amqp.Symbol = "sluice.turns" // 0.3
 )
 
 // Capabilities of links. A value follows those that end in a colon.
 const (
 	// CapClient has the ID of the client whose link is routed; see package tether.
-	CapClient = "sluice.client:" // c14badb
+	CapClient = "sluice.client:" // 0.2
 	// CapTether marks the tether of the client with that ID.
-	CapTether = "sluice.tether:" // c14badb
+	CapTether = "sluice.tether:" // 0.2
 	// CapDedicated answers a link that is routed to a dedicated connection.
-	CapDedicated = "sluice.dedicated" // c14badb
+	CapDedicated = "sluice.dedicated" // 0.2
 	// CapTenant has the tenant of the client whose link is routed.
-	CapTenant = "sluice.tenant:" // f7196ab
+	CapTenant = "sluice.tenant:" // 0.3
 	// CapOrdered answers a coordinator link, with the container-id of a router that keeps a discharge behind its
 	// messages. Older routers pass it on, hence the id.
-	CapOrdered = "sluice.ordered:" // f7196ab
+	CapOrdered = "sluice.ordered:" // 0.3
 	// CapToken answers a coordinator link, with the token of the router at the broker. The routers in between pass it
 	// on.
-	CapToken = "sluice.token:" // f7196ab
+	CapToken = "sluice.token:" // 0.3
 	// CapSearchAt has the ID of the router whose brokers are to be searched; see routes/search.go.
-	CapSearchAt = "sluice.search:" // f7196ab
+	CapSearchAt = "sluice.search:" // 0.3
 	// CapWaypointPhase has the phase of a link that follows a coordinator to a waypoint; see routes/waypoints.go.
-	CapWaypointPhase = "sluice.waypoint:" // f7196ab
+	CapWaypointPhase = "sluice.waypoint:" // 0.3
 	// CapRoutes asks for KeyInbound on the tracking link.
-	CapRoutes amqp.Symbol = "sluice.routes" // f7196ab
+	CapRoutes amqp.Symbol = "sluice.routes" // 0.3
 	// CapTap answers the attach of a tap, even if a refusal follows. It is also the link property that has the request,
 	// as JSON.
-	CapTap amqp.Symbol = "sluice.tap" // f7196ab
+	CapTap amqp.Symbol = "sluice.tap" // 0.3
 )
 
 // Properties of connections.
 const (
 	// PropInstance is a ulong that changes when an edge router restarts.
-	PropInstance amqp.Symbol = "sluice.instance" // 85a47b2
+	PropInstance amqp.Symbol = "sluice.instance" // 0.1
 	// PropTransient is true for an edge router whose replacement will have another name.
-	PropTransient amqp.Symbol = "sluice.transient" // 85a47b2
+	PropTransient amqp.Symbol = "sluice.transient" // 0.1
 	// PropRules is the digest of a router's address rules; see package drift.
-	PropRules = "sluice.rules" // c14badb
+	PropRules = "sluice.rules" // 0.2
 	// PropSettings is the digest of the settings that matter to the connection's role.
-	PropSettings = "sluice.settings" // f7196ab
+	PropSettings = "sluice.settings" // 0.3
 )
 
 // Properties of links.
 const (
 	// PropHeld has a quota.Report: a list of longs, two for each total. Other routers ignore it.
-	PropHeld amqp.Symbol = "sluice.held" // f7196ab
+	PropHeld amqp.Symbol = "sluice.held" // 0.3
 )
 
 // Hidden addresses.
 const (
 	// protocol is the address, inside a router, of credit messages.
-	protocol = address.Protocol // 85a47b2
+	protocol = address.Protocol // 0.1
 	// SubscriptionPrefix begins the address of a wildcard or shared subscription.
-	SubscriptionPrefix = "_" + protocol + "/s/" // c14badb
+	SubscriptionPrefix = "_" + protocol + "/s/" // 0.2
 	// RulesTarget takes a neighbour's settings when the digests differ.
-	RulesTarget = "$sluice.rules" // c14badb
+	RulesTarget = "$sluice.rules" // 0.2
 	// ConfirmTarget takes an edge router's requests for confirmation.
-	ConfirmTarget = "_" + protocol + "/confirm" // f7196ab
+	ConfirmTarget = "_" + protocol + "/confirm" // 0.3
 	// AutoLinksTarget takes the tracking messages in which an edge router lists its auto-links.
-	AutoLinksTarget = "_" + protocol + "/auto-links" // f7196ab
+	AutoLinksTarget = "_" + protocol + "/auto-links" // 0.3
 	// TapSource is the source of a tap. Older routers refuse it as reserved.
-	TapSource = "_local/" + protocol + "/tap" // f7196ab
+	TapSource = "_local/" + protocol + "/tap" // 0.3
 )
 
 // Keys that interior routers announce like those of addresses and link routes. Older routers pass them on.
 const (
 	// KeyCredit precedes the ID of a router that gives credit to other routers.
-	KeyCredit = "M0_" + protocol + "/" // 85a47b2
+	KeyCredit = "M0_" + protocol + "/" // 0.1
 	// KeySummary precedes a filter summary; see network/summaries.go.
-	KeySummary = KeyCredit + "f/" // c14badb
+	KeySummary = KeyCredit + "f/" // 0.2
 	// KeyConfirmer precedes the ID of a router that confirms subscriptions.
-	KeyConfirmer = KeyCredit + "c/" // f7196ab
+	KeyConfirmer = KeyCredit + "c/" // 0.3
 	// KeyAutoLink precedes an address that has an out auto-link, also in tracking messages; see routes/autolinked.go.
-	KeyAutoLink = "C$autolink-" // f7196ab
+	KeyAutoLink = "C$autolink-" // 0.3
 	// KeyIdleCoordinator stands for a route for $coordinator that has no broker now.
-	KeyIdleCoordinator = "C$coordinator-unavailable" // f7196ab
+	KeyIdleCoordinator = "C$coordinator-unavailable" // 0.3
 )
 
 // Keys of tracking messages, besides those of addresses.
 const (
 	// KeyConfirm asks an edge router for confirmation.
-	KeyConfirm = "" // f7196ab
+	KeyConfirm = "" // 0.3
 	// KeySubscribed precedes the key of an address that has implicit subscriptions, and asks an edge router for all its
 	// messages. No other key begins like this.
-	KeySubscribed = "subscribed:" // f7196ab
+	KeySubscribed = "subscribed:" // 0.3
 	// KeyInbound precedes the pattern of a link route on which clients send. Alone, it ends the list.
-	KeyInbound = "E" // f7196ab
+	KeyInbound = "E" // 0.3
 )

@@ -4,7 +4,7 @@
 
 GO      ?= go
 PREFIX  ?= /usr/local
-VERSION ?= $(shell sh deploy/version.sh 2>/dev/null || echo devel)
+VERSION ?= $(shell sh deploy/version.sh 2>/dev/null)
 BINARY  := $(CURDIR)/bin/sluice
 RACE    := $(CURDIR)/bin/sluice-race
 SUMMARY := $(CURDIR)/bin/test-summary
@@ -32,7 +32,7 @@ GOTEST  = $(GO) test -vet=off -count=1 -timeout 50m
 # REPLAY is "go test" with the seeded scheduler.
 REPLAY  = $(GO) run ./tests/replay -timeout 50m
 
-.PHONY: build demo run install check lint lint-all compat test test-deps clients binaries test-all test-race test-external test-load
+.PHONY: build demo run install check lint lint-all cross-vet compat test test-deps clients binaries test-all test-race test-external test-load
 .PHONY: ci-deps ci-cores ci-race ci-load ci-clients release-check test-plain test-applications test-full schedules soak-mixed soak-schedules
 .PHONY: race fuzz soak pressure pressure-baseline bench bench-compare micro guide packages manifests clean
 
@@ -70,6 +70,11 @@ lint:
 lint-all: check
 	.ci/deps lint
 	.ci/lint poison
+
+# cross-vet compiles and vets the source and the tests for the systems that no stage runs on.
+cross-vet:
+	GOOS=darwin GOARCH=arm64 GOGC=400 $(GO) vet ./...
+	GOOS=windows GOARCH=amd64 GOGC=400 $(GO) vet ./...
 
 # compat compares this tree with the releases; with SLUICE_COMPAT=newest, only with the last one.
 compat: build
@@ -115,8 +120,9 @@ ci-clients: build
 	$(BINS) $(GOTEST) -run '$(CLIENTS)' ./tests/java ./tests/brokers ./tests/interop
 
 # release-check runs what .ci/run leaves out. Each stage is a target of its own.
+# Fuzzing is shorter than in "make fuzz", where it takes over an hour and a half.
 release-check:
-	@.ci/stages -k test-deps lint-all compat test-plain test-race test-load test-external test-applications test-full pressure fuzz soak
+	@FUZZ_TIME=$(or $(FUZZ_TIME),10s) .ci/stages -k test-deps lint-all cross-vet compat test-plain test-race test-load test-external test-applications test-full pressure fuzz soak
 
 # test-plain runs the first tier with Go's own runtime on all cores, and tests the benchmark and the harness.
 test-plain: build
@@ -164,13 +170,12 @@ test-load: binaries
 race: binaries
 	$(BINS) CGO_ENABLED=1 $(GOTEST) -race -tags poison ./...
 
-# fuzz gives each of about a hundred targets FUZZ_TIME. Minimizing one large input could take all of it.
-FUZZ_TIME ?= 1m
+# fuzz gives each of about a hundred targets FUZZ_TIME, or a minute. Minimizing one large input could take all of it.
 fuzz:
 	@grep -rlE '^func Fuzz' --include='*_test.go' . | while read f; do \
 		for t in $$(sed -nE 's/^func (Fuzz[A-Za-z0-9_]*)\(.*/\1/p' $$f); do \
 			echo "$$t in $$(dirname $$f)"; \
-			$(GO) test -run '^$$' -fuzz "^$$t\$$" -fuzztime $(FUZZ_TIME) -fuzzminimizetime 20x -parallel 2 ./$$(dirname $$f) </dev/null || exit 1; \
+			$(GO) test -run '^$$' -fuzz "^$$t\$$" -fuzztime $(or $(FUZZ_TIME),1m) -fuzzminimizetime 20x -parallel 2 ./$$(dirname $$f) </dev/null || exit 1; \
 		done; \
 	done
 

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -70,6 +71,9 @@ func TestReloadTakesOverWhatManagementHasMade(t *testing.T) {
 // What management has made instead of what files said, elsewhere, gives way once they
 // say something else, or nothing any more.
 func TestReloadReplacesWhatManagementHasMadeInstead(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs Linux for several loopback addresses")
+	}
 	base := "listener {\nname: l\nhost: 127.0.0.1\nport: 0\n}\n"
 	two := "listener {\nname: two\nhost: HOST\nport: 0\n}\n"
 	r := start(t, base+strings.ReplaceAll(two, "HOST", "127.0.0.1"))

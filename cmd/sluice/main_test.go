@@ -151,6 +151,7 @@ func runFake(t *testing.T, args ...string) (f *fakeRouter, log *syncBuffer, stat
 // runFakeWith is runFake for a router that may not be ready at once.
 func runFakeWith(t *testing.T, readiness func() string, args ...string) (f *fakeRouter, log *syncBuffer, status chan int) {
 	t.Helper()
+	needUnix(t, "signals")
 	f = &fakeRouter{make(chan struct{}), make(chan struct{}), make(chan error, 1), make(chan *config.Config, 1), readiness}
 	old := assemble
 	t.Cleanup(func() { assemble = old })
@@ -163,7 +164,9 @@ func runFakeWith(t *testing.T, readiness func() string, args ...string) (f *fake
 
 func kill(t *testing.T, s syscall.Signal) {
 	t.Helper()
-	if err := syscall.Kill(os.Getpid(), s); err != nil {
+	self, err := os.FindProcess(os.Getpid())
+	noError(t, err)
+	if err := self.Signal(s); err != nil {
 		t.Fatal(err)
 	}
 }

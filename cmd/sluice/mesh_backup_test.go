@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -14,6 +15,9 @@ import (
 
 // The guide's commands work where systemd's DynamicUser has made /var/lib/sluice a symbolic link.
 func TestMeshBackup_SystemdLayout(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs Linux for readlink -m")
+	}
 	page, err := os.ReadFile("../../deploy/guide/mesh-ca.md")
 	if err != nil {
 		t.Fatal(err)

@@ -3,6 +3,7 @@ package main
 import (
 	"net"
 	"os"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -12,6 +13,9 @@ import (
 // listenAsManager makes this test the service manager. What it returns waits for news.
 func listenAsManager(t *testing.T) (want func(news string)) {
 	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("needs Linux for the notification socket of systemd")
+	}
 	name := t.TempDir() + "/notify"
 	socket, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: name, Net: "unixgram"})
 	if err != nil {

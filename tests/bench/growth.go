@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 )
 
@@ -101,11 +100,7 @@ func sleep(ctx context.Context, d time.Duration) {
 
 // connectionCount is size, within the limit on descriptors.
 func (g *growth) connectionCount(full, least int) int {
-	var limit syscall.Rlimit
-	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) == nil && limit.Max < uint64(full+spareFDs) {
-		full = int(limit.Max) - spareFDs
-	}
-	return g.size(full, least)
+	return g.size(min(full, descriptorLimit()-spareFDs), least)
 }
 
 // deploy starts nodes, each connected to up to three of those before it. Call stop even if it fails.

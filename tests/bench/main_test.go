@@ -23,6 +23,7 @@ func TestMain(m *testing.M) {
 
 // smoke are options with which all that is measured takes a few seconds.
 func smoke(t *testing.T) options {
+	harness.NeedLinux(t, "/proc")
 	return options{binary: harness.Path(t), repeats: 1, scale: true, timeout: 2 * time.Minute, divide: 1000}
 }
 

@@ -6,7 +6,6 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"sluice/amqp"
@@ -197,10 +196,9 @@ func closeAll(peers []*peer) {
 func (s *scale) idle() error {
 	n := 10_000 / s.b.divide
 	note := ""
-	var limit syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err == nil && limit.Max < uint64(n+spareFDs) {
-		note = fmt.Sprintf(" (fewer than %s: %d descriptors are allowed)", thousands(int64(n)), limit.Max)
-		n = int(limit.Max) - spareFDs
+	if limit := descriptorLimit(); limit < n+spareFDs {
+		note = fmt.Sprintf(" (fewer than %s: %d descriptors are allowed)", thousands(int64(n)), limit)
+		n = limit - spareFDs
 	}
 	p, _, err := s.b.start(s.ctx, false)
 	if err != nil {

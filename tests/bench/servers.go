@@ -13,8 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"sluice/tests/harness"
 )
 
@@ -271,10 +269,7 @@ func (d *deployment) stop() {
 // clocks because the ticks of cpuOf are too coarse for short or idle rounds.
 func (d *deployment) usage() (cpu time.Duration, peakRSS int64) {
 	for _, pid := range d.pids {
-		var ts unix.Timespec
-		if unix.ClockGettime(int32(^pid<<3|2), &ts) == nil { // Linux's clock_getcpuclockid(3)
-			cpu += time.Duration(ts.Nano())
-		}
+		cpu += cpuClock(pid)
 		_, rss := memoryOf(pid)
 		peakRSS += rss
 	}

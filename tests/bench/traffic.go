@@ -10,8 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // stepTimeout bounds connecting, and the overrun of a round.
@@ -247,8 +245,7 @@ func (t *traffic) pace() {
 		due += int64(rand.ExpFloat64() / t.rate * float64(time.Second))
 		if wait := due - t.now(); wait > 0 {
 			// time.Sleep would group the messages of each millisecond into a burst.
-			timeout := unix.NsecToTimeval(wait)
-			_, _ = unix.Select(0, nil, nil, nil, &timeout)
+			sleepPrecisely(time.Duration(wait))
 		}
 		if !t.running.Load() {
 			return

@@ -134,7 +134,7 @@ func (r *rabbit) start() {
 	defer log.Close()
 	r.cmd = exec.Command(filepath.Join(r.sbin, "rabbitmq-server"))
 	r.cmd.Env, r.cmd.Stdout, r.cmd.Stderr = r.env(), log, log
-	r.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	harness.NewProcessGroup(r.t, r.cmd)
 	must(r.t, r.cmd.Start())
 	if !harness.Eventually(2*harness.Patience, func() bool {
 		c, err := net.Dial("tcp", r.addr())
@@ -153,13 +153,13 @@ func (r *rabbit) stop() {
 	if r.cmd == nil {
 		return
 	}
-	syscall.Kill(-r.cmd.Process.Pid, syscall.SIGTERM)
+	harness.SignalGroup(r.cmd, syscall.SIGTERM)
 	done := make(chan struct{})
 	go func() { r.cmd.Wait(); close(done) }()
 	select {
 	case <-done:
 	case <-time.After(harness.Patience):
-		syscall.Kill(-r.cmd.Process.Pid, syscall.SIGKILL)
+		harness.SignalGroup(r.cmd, syscall.SIGKILL)
 		<-done
 	}
 	r.cmd = nil

@@ -132,7 +132,7 @@ func TestSockets_FanInToSlowReader(t *testing.T) {
 
 func TestSockets_IdleConnectionsHoldNoBuffer(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("reads block with a buffer here")
+		t.Skip("needs Linux: elsewhere, reads block with a buffer")
 	}
 	eachStack(t, func(t *testing.T, s stack) {
 		const n = 20

@@ -177,7 +177,7 @@ var guards = []struct {
 
 func TestGuards(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("needs several loopback addresses")
+		t.Skip("needs Linux for several loopback addresses")
 	}
 	credentials := newCredentials(t)
 	for _, g := range guards {

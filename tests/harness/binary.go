@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -199,6 +200,9 @@ func Fail(t testing.TB, config string, options ...Option) (status int, output st
 }
 
 func start(t testing.TB, config string, options ...Option) (*Binary, error) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs Unix to stop a router with SIGTERM")
+	}
 	s := starting{}
 	for _, o := range options {
 		o(&s)

@@ -58,6 +58,7 @@ func (b *Binary) ResetPeak() {
 }
 
 func (b *Binary) resident() (rss, peak int64) {
+	NeedLinux(b.t, "/proc")
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", b.cmd.Process.Pid))
 	if err != nil {
 		b.t.Fatal(err)
@@ -82,6 +83,7 @@ func (b *Binary) resident() (rss, peak int64) {
 const ticks = 10 * time.Millisecond
 
 func (b *Binary) cpu() time.Duration {
+	NeedLinux(b.t, "/proc")
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", b.cmd.Process.Pid))
 	if err != nil {
 		b.t.Fatal(err)

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -46,7 +45,7 @@ func startApplication(t *testing.T, command, env []string) *application {
 func (a *application) start(t *testing.T) {
 	cmd := exec.Command(a.command[0], a.command[1:]...)
 	cmd.Env = append(os.Environ(), a.env...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	harness.DieWithTest(cmd)
 	input, err := cmd.StdinPipe()
 	must(t, err)
 	output, err := cmd.StdoutPipe()

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -30,7 +29,7 @@ func startJVM(t testing.TB, options []string, args ...string) *jvm {
 	cmd := exec.Command(harness.Tool(t, "java"), "-cp", classPath(t),
 		fmt.Sprint("-Dsluice.timeout=", timeout.Milliseconds()), fmt.Sprint("-Dsluice.full=", full))
 	cmd.Args = append(append(cmd.Args, options...), args...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	harness.DieWithTest(cmd)
 	log := io.Discard
 	if *showLog {
 		log, cmd.Stderr = os.Stderr, os.Stderr

@@ -3,7 +3,6 @@ package mesh
 import (
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -30,8 +29,8 @@ func TestLoss_TrafficGoesOn(t *testing.T) {
 			func(m *harness.Mesh) { m.Router("B").Kill() },
 			func(m *harness.Mesh) { m.Start("B") }},
 		{"router stopped",
-			func(m *harness.Mesh) { m.Router("B").Signal(syscall.SIGSTOP) },
-			func(m *harness.Mesh) { m.Router("B").Signal(syscall.SIGCONT) }},
+			func(m *harness.Mesh) { m.Router("B").Pause() },
+			func(m *harness.Mesh) { m.Router("B").Resume() }},
 	}
 	for _, loss := range losses {
 		t.Run(loss.name, func(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -242,9 +241,9 @@ func TestCredit_SurvivesRouters(t *testing.T) {
 				m.Router(c.router).Kill()
 				m.Start(c.router)
 			} else {
-				m.Router(c.router).Signal(syscall.SIGSTOP)
+				m.Router(c.router).Pause()
 				time.Sleep(300 * time.Millisecond) // more than the patience of the others
-				m.Router(c.router).Signal(syscall.SIGCONT)
+				m.Router(c.router).Resume()
 			}
 			settled(t, m)
 			if c.router != "C" || !c.killed { // else its receiver has gone

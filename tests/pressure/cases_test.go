@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -258,11 +257,7 @@ func TestRefusalsLeaveNothing(t *testing.T) {
 // gone after the idle time.
 func TestSilentSubscribersAreGivenUp(t *testing.T) {
 	rig.Parallel(t)
-	n := sized(10_000, 500)
-	var limit syscall.Rlimit
-	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) == nil {
-		n = min(n, int(limit.Cur)/2)
-	}
+	n := min(sized(10_000, 500), harness.DescriptorLimit(t)/2)
 	b := harness.Start(t, harness.Listeners("idleTimeoutSeconds: 4", "address {\n prefix: news\n distribution: multicast\n multicastPatienceSeconds: 1\n}"))
 	for range n {
 		c := dial(t, b.Addr(), raw.Options{ReadBuffer: 4 << 10, Silent: true})

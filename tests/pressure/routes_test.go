@@ -3,7 +3,6 @@ package pressure
 import (
 	"fmt"
 	"net"
-	"syscall"
 	"testing"
 	"time"
 
@@ -87,8 +86,8 @@ func TestBrokerThatStopsReading(t *testing.T) {
 	must(t, up.WaitCredit(1))
 	must(t, few.WaitCredit(1))
 
-	stuck.Signal(syscall.SIGSTOP)
-	defer stuck.Signal(syscall.SIGCONT)
+	stuck.Pause()
+	defer stuck.Resume()
 	sent := make(chan error, 1)
 	go func() { sent <- up.Stream(large, raw.NewNoise(1), false) }()
 	b.WaitMetric(`sluice_stage_bytes{stage="session"}`, "something waits", func(v float64) bool { return v > 0 })
@@ -110,7 +109,7 @@ func TestBrokerThatStopsReading(t *testing.T) {
 	rss := b.RSS()
 	report(t, "%d messages each to another broker and an address, beside a broker that does not read: RSS %s", n, mib(rss))
 	rig.RecordMemory(t, "RSS", rss)
-	stuck.Signal(syscall.SIGCONT)
+	stuck.Resume()
 	must(t, <-sent)
 	must(t, lost.WaitMessages(1+given))
 	must(t, up.WaitSettled(1))

@@ -3,6 +3,7 @@ package migrate
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -93,6 +94,9 @@ func TestRepairsFilesAsSaved(t *testing.T) {
 }
 
 func TestCopiesCADirectory(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs Unix for symbolic links")
+	}
 	dir := filepath.Join(t.TempDir(), "ca")
 	write(t, filepath.Join(dir, "root.pem"), "root")
 	if err := os.Symlink("root.pem", filepath.Join(dir, "0a1b2c3d.0")); err != nil {

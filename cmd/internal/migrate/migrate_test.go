@@ -3,6 +3,7 @@ package migrate
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -23,6 +24,9 @@ func write(t *testing.T, path, text string) {
 
 // The users of a sasldb come along, and can use the mechanisms that they could before.
 func TestUsers(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs Unix for file modes")
+	}
 	dir := t.TempDir()
 	db, err := filepath.Abs(sasldb)
 	if err != nil {
@@ -98,6 +102,9 @@ func TestFiles(t *testing.T) {
 
 // Files that the systemd unit shows to the router stay where they are. A link there to somewhere else does not help.
 func TestVisibleFiles(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs Unix for symbolic links")
+	}
 	dir := t.TempDir()
 	system := filepath.Join(dir, "certs")
 	defer func(was []string) { visible = was }(visible)

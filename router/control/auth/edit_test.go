@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -19,6 +20,9 @@ func edit(t *testing.T, path string, change func(*UsersFile) error) {
 // What somebody else has written stays as it is, and so do the mode of the file and the link
 // that leads to it.
 func TestEditKeepsTheRest(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs Unix for symbolic links")
+	}
 	for _, eol := range []string{"\n", "\r\n"} {
 		real := write(t, "", strings.Join([]string{"# ours", "", "a:{plain}x", "b:" + hash(t, "y"), "# the end", ""}, eol))
 		os.Chmod(real, 0o640)

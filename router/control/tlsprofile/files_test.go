@@ -12,6 +12,7 @@ import (
 	"maps"
 	"math/big"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -115,6 +116,9 @@ func TestNothingIsSkippedSilently(t *testing.T) {
 }
 
 func TestCADirectory(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs Unix for symbolic links")
+	}
 	a, b, dir := newAuthority(t, "a"), newAuthority(t, "b"), newAuthority(t, "not hashed")
 	spec := Spec{CACertFile: dir.dir}
 	if got := Check(spec); len(got) != 1 || got[0].Warning || !strings.Contains(got[0].Error(), "openssl rehash") {

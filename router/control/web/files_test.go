@@ -4,9 +4,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
-	"syscall"
 	"testing"
 )
 
@@ -20,6 +21,9 @@ func get(h http.Handler, method, target string) *httptest.ResponseRecorder {
 
 // What is below the directory is served, and nothing else.
 func TestFiles(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs Unix for symbolic links and a named pipe")
+	}
 	top := t.TempDir()
 	root := filepath.Join(top, "root")
 	for name, text := range map[string]string{
@@ -35,7 +39,9 @@ func TestFiles(t *testing.T) {
 	os.Symlink("../secret", filepath.Join(root, "escape"))
 	os.Symlink("/etc/hostname", filepath.Join(root, "outside"))
 	os.Symlink("a.json", filepath.Join(root, "inside"))
-	syscall.Mkfifo(filepath.Join(root, "fifo"), 0o644)
+	if out, err := exec.Command("mkfifo", filepath.Join(root, "fifo")).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
 	h := Handler(Options{Root: root, Healthz: true})
 	for _, test := range []struct {
 		path   string

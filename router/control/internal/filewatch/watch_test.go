@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -20,6 +21,9 @@ func link(target, path string) error {
 }
 
 func TestEveryWayToReplaceAFile(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs Unix for symbolic links")
+	}
 	const path = "live/cert"
 	for name, install := range map[string]func(v string) error{
 		"in place": func(v string) error { return write(path, v) },

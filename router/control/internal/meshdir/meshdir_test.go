@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -34,6 +35,9 @@ func sites(t *testing.T) {
 }
 
 func TestAdmit(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs Unix for symbolic links")
+	}
 	sites(t)
 	must(t, os.Link("own/mesh/ca.key", "www/hard"), os.Mkdir("own/mesh2", 0o700))
 	for link, target := range map[string]string{
@@ -61,6 +65,9 @@ func TestAdmit(t *testing.T) {
 }
 
 func TestLinksChangedAfterAdmission(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs Unix for symbolic links")
+	}
 	sites(t)
 	for _, path := range []string{"root", "file", "log", "www", "other"} {
 		must(t, meshdir.Admit(path))

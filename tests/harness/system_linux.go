@@ -1,0 +1,39 @@
+package harness
+
+import (
+	"os/exec"
+	"syscall"
+	"testing"
+)
+
+// NeedLinux skips a test on other systems, and says what it needs Linux for.
+func NeedLinux(testing.TB, string) {}
+
+// Pause freezes the process until Resume.
+func (b *Binary) Pause() { b.Signal(syscall.SIGSTOP) }
+
+// Resume undoes Pause.
+func (b *Binary) Resume() { b.Signal(syscall.SIGCONT) }
+
+// DescriptorLimit returns the number of files that this process may open.
+func DescriptorLimit(t testing.TB) int {
+	t.Helper()
+	var limit syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+		t.Fatal(err)
+	}
+	return int(limit.Cur)
+}
+
+// DieWithTest has the process of cmd killed if the test binary ends without cleaning up.
+func DieWithTest(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL} }
+
+// NewProcessGroup prepares cmd for SignalGroup.
+func NewProcessGroup(_ testing.TB, cmd *exec.Cmd) {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+}
+
+// SignalGroup signals the process of cmd and its descendants.
+func SignalGroup(cmd *exec.Cmd, s syscall.Signal) {
+	_ = syscall.Kill(-cmd.Process.Pid, s) // they may have ended
+}

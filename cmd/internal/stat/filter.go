@@ -37,6 +37,13 @@ var literal = strings.NewReplacer("/", "\x00", "[", `\[`, `\`, `\\`)
 // subscribes reports whether a record is a subscription to the topic that the pattern names.
 func (f filter) subscribes(r *Record) bool { return measure.Subscribes(r.text("key"), f.pattern) }
 
+// matchAddress also tries the spelling with a leading slash, which clients may use and routers remove.
+func (f filter) matchAddress(address string) bool {
+	return f.match(address) || hasLeadingSlash(f.pattern) && f.match("/"+address)
+}
+
+func hasLeadingSlash(pattern string) bool { return len(pattern) > 1 && pattern[0] == '/' }
+
 // keeps tells whether one of the names of a record is looked for. Keys of the
 // address table count without their first letters, too. Names of links are
 // chance: they count only as a whole.
@@ -51,7 +58,11 @@ func (f filter) keeps(r *Record, names []string) bool {
 				return true
 			}
 		case "key", "owningAddr":
-			if s != "" && (f.match(s) || f.match(split(s).address)) {
+			if s != "" && (f.match(s) || f.matchAddress(split(s).address)) {
+				return true
+			}
+		case "address", waitsForAddress:
+			if s != "" && f.matchAddress(s) {
 				return true
 			}
 		default:

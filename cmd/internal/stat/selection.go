@@ -60,6 +60,10 @@ func (v *View) conditions(pattern string) (where []management.Condition, exact b
 	if slices.ContainsFunc(v.names, func(name string) bool { return !v.selectable(name) }) {
 		return nil, false
 	}
+	if hasLeadingSlash(pattern) {
+		where, _ = v.conditions(pattern[1:])
+		return where, false
+	}
 	keyed := slices.Contains(v.names, "key") || slices.Contains(v.names, "owningAddr")
 	parts := strings.FieldsFunc(pattern, func(r rune) bool { return r == '*' || r == '?' })
 	for _, part := range parts[:min(len(parts), maxConditions)] {

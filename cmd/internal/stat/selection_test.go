@@ -38,6 +38,27 @@ func TestLimitShowsTheStartOfTheList(t *testing.T) {
 	}
 }
 
+// Routers list /queues/x as queues/x.
+func TestPatternWithLeadingSlash(t *testing.T) {
+	var entities []map[string]any
+	for _, name := range []string{"myqueues/x", "queues/x", "tenant/queues/x"} {
+		entities = append(entities, map[string]any{"name": name, "identity": name, "address": name, "key": "M0" + name})
+	}
+	a := sluice()
+	a.Tables["traffic"], a.Tables["router.address"] = rows(entities...), rows(entities...)
+	for _, v := range []*View{traffic, addresses} {
+		for pattern, want := range map[string]int{"/queues/x": 2, "/queues/*": 1} {
+			got := shownBy(t, Options{View: v, Filter: pattern, Wide: true, Format: CSV}, a)
+			if strings.Count(got, "\n") != 1+want || strings.Contains(got, "myqueues") {
+				t.Errorf("%s %s: want %d rows in\n%s", v.Name, pattern, want, got)
+			}
+			if where, exact := v.conditions(pattern); exact || !strings.HasPrefix(where[0].Contains[0], "queues/") {
+				t.Errorf("%s %s: the router is asked for %+v, exact %v", v.Name, pattern, where, exact)
+			}
+		}
+	}
+}
+
 func TestWatchReadsRowsThatMayRise(t *testing.T) {
 	l := Look{Options: Options{Sort: "sent", Limit: 2}, tally: newTally()}
 	if s := l.selection(traffic); s.Top != 2+runnersUp || l.collector(traffic).limit != 2 {

@@ -46,7 +46,8 @@ func unknownSection(s section, r *reporter) *schema.Entity {
 		return nil
 	}
 	if s.name == userSection {
-		r.mistake(s.pos, "a user section belongs in the file for \"sluice mesh apply\"; for the users of one router, set saslUsersFile in a listener")
+		r.mistake(s.pos, "a user section belongs in the file for \"sluice mesh apply\"; for the users of one router, set saslUsersFile in a listener. "+
+			"To check a mesh's file, run \"sluice mesh apply FILE --dry-run\"")
 		return nil
 	}
 	known := schema.FileNames()

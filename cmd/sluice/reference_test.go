@@ -18,7 +18,8 @@ func TestCommandReference(t *testing.T) {
 
 func commandReference(app *cli.App) string {
 	var b strings.Builder
-	b.WriteString("# Command reference\n\nSee [Commands](commands.md) for examples. TIME is a number of seconds, or a duration such as `500ms` or `1m30s`.\n")
+	b.WriteString("# Command reference\n\nThis is the help of every command. [Commands](commands.md) is an introduction.\n" +
+		"TIME is a number of seconds, or a duration such as `500ms` or `1m30s`.\n")
 	used := map[string]int{} // in how many commands an option is, by its row
 	var all []*cli.Command
 	var add func(prefix string, list []*cli.Command)
@@ -37,11 +38,6 @@ func commandReference(app *cli.App) string {
 		}
 	}
 	add("", app.Commands)
-	nameOf := func(row string) string { return strings.Split(row, "`")[1] }
-	texts := map[string][]string{} // "as above" is ambiguous for an option with several
-	for row := range used {
-		texts[nameOf(row)] = append(texts[nameOf(row)], row)
-	}
 	const common = 5 // an option of so many commands is listed once
 	b.WriteString("\n## Common options\n\nEach command's help shows which of these it takes.\n\n")
 	listed := map[string]bool{}
@@ -55,21 +51,15 @@ func commandReference(app *cli.App) string {
 	}
 	for _, c := range all {
 		fmt.Fprintf(&b, "\n## %s\n\n`%s`: %s\n", c.Name, strings.TrimSpace("sluice "+c.Name+" "+c.ArgsUsage), c.Usage)
+		if c.Description != "" {
+			fmt.Fprintf(&b, "\n```text\n%s\n```\n", strings.TrimSpace(c.Description))
+		}
 		head := "\n"
-		var above []string
 		for _, row := range optionRows(c) {
-			switch {
-			case used[row] >= common:
-			case len(texts[nameOf(row)]) == 1 && listed[row]:
-				above = append(above, "`"+nameOf(row)+"`")
-			default:
-				listed[row] = true
+			if used[row] < common {
 				b.WriteString(head + row)
 				head = ""
 			}
-		}
-		if len(above) > 0 {
-			fmt.Fprintf(&b, "\nAs above: %s.\n", strings.Join(above, ", "))
 		}
 	}
 	return b.String()
@@ -81,15 +71,8 @@ func optionRows(c *cli.Command) (rows []string) {
 		if v, ok := f.(cli.VisibleFlag); ok && !v.IsVisible() {
 			continue
 		}
-		var names []string
-		for _, n := range f.Names() {
-			names = append(names, "`"+dashes(n)+"`")
-		}
-		usage := ""
-		if d, ok := f.(cli.DocGenerationFlag); ok {
-			usage = strings.NewReplacer("\n", " ", "`", "").Replace(d.GetUsage())
-		}
-		rows = append(rows, fmt.Sprintf("- %s: %s\n", strings.Join(names, ", "), usage))
+		names, usage := optionText(f)
+		rows = append(rows, fmt.Sprintf("- `%s`: %s\n", names, strings.NewReplacer("\n", " ", "`", "").Replace(usage)))
 	}
 	return rows
 }

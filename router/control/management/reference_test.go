@@ -1,6 +1,7 @@
 package management
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -17,26 +18,28 @@ func TestReference(t *testing.T) {
 func reference(d *Desk) string {
 	var b strings.Builder
 	b.WriteString("# Management reference\n\n" +
-		"Every [management](management.md) entity has a `type` and an `identity`, and supports query and read. These are the\n" +
-		"run-time attributes; the [configuration reference](configuration-reference.md) has the settings. To see what one means, run\n" +
-		"`sluice explain router.link.capacity`. Attributes that sluice does not measure are null or absent.\n\n" +
-		"| type | other operations | attributes |\n| --- | --- | --- |\n")
+		"Every [management](management.md) entity has a `type` and an `identity`. This page lists the attributes that describe\n" +
+		"a running router; the [configuration reference](configuration-reference.md) has the settings. To look one up in a terminal,\n" +
+		"run `sluice explain router.link.capacity`. Attributes that sluice does not measure are null or absent.\n")
 	for _, k := range d.kinds {
 		if k.schema.Kind == schema.Abstract || k.schema.Kind == schema.Nested || k.name() == "dummy" || d.vacant(k) {
 			continue
 		}
-		var can, names []string
+		can := []string{"query", "read"}
 		for _, o := range []string{"CREATE", "UPDATE", "DELETE"} {
 			if k.takes(o) {
 				can = append(can, strings.ToLower(o))
 			}
 		}
+		fmt.Fprintf(&b, "\n## %s\n\n%s\n\nOperations: %s.\n", k.name(), k.schema.Doc, strings.Join(can, ", "))
+		head := "\n| attribute | meaning |\n| --- | --- |\n"
 		for _, name := range k.columns {
 			if a := k.schema.Attribute(name); a != nil && !a.Settable() && name != "identity" && name != "type" {
-				names = append(names, name)
+				doc := cmp.Or(a.Doc, "Listed for compatibility with Qpid Dispatch.")
+				fmt.Fprintf(&b, "%s| `%s` | %s |\n", head, name, strings.ReplaceAll(doc, "|", `\|`))
+				head = ""
 			}
 		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", k.name(), strings.Join(can, ", "), strings.Join(names, ", "))
 	}
 	return b.String()
 }

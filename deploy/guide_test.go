@@ -122,6 +122,8 @@ func loaded(t *testing.T, page, text string) (configs []*config.Config) {
 	t.Helper()
 	etc := t.TempDir()
 	install(t, etc)
+	t.Setenv("BROKER_PASSWORD", "secret")
+	files := strings.NewReplacer("/etc/sluice", etc, "File: users.txt", "File: "+etc+"/users", "File: server.", "File: "+etc+"/tls/server.")
 	for _, b := range blocks(text) {
 		switch b.language {
 		case "conf", "yaml", "json":
@@ -131,7 +133,7 @@ func loaded(t *testing.T, page, text string) (configs []*config.Config) {
 			t.Errorf("%s: an example has the language %q, which is not checked", page, b.language)
 			continue
 		}
-		example := strings.ReplaceAll(b.text, "/etc/sluice", etc)
+		example := files.Replace(b.text)
 		if b.language == "conf" && !strings.Contains(example, "listener {") {
 			example += "listener {\n  host: 127.0.0.1\n}\n"
 		}
@@ -180,7 +182,7 @@ func TestGuideConfigurations(t *testing.T) {
 	}
 }
 
-// The web console links each kind of problem to a section that the guide has.
+// The guide explains each kind of problem, and the web console links it to a section that the guide has.
 func TestProblemsHaveSections(t *testing.T) {
 	script, err := os.ReadFile("../router/control/web/console/page/views/problems.js")
 	if err != nil {
@@ -188,6 +190,9 @@ func TestProblemsHaveSections(t *testing.T) {
 	}
 	there := anchors(Guide("monitoring"))
 	for _, kind := range measure.ProblemKinds {
+		if !strings.Contains(Guide("stat"), "\n| `"+string(kind)+"` | ") {
+			t.Errorf("stat.md does not say what the problem %s means", kind)
+		}
 		m := regexp.MustCompile(`"` + string(kind) + `": "([\w-]+)"`).FindSubmatch(script)
 		if m == nil || !slices.Contains(there, string(m[1])) {
 			t.Errorf("problems of kind %s lead to %q, which is no section of the guide", kind, m)

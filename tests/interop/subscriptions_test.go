@@ -14,7 +14,7 @@ import (
 // topicRouter has the configuration of the guide, in which sensors is a topic.
 func topicRouter(t *testing.T) (*harness.Binary, part) {
 	intro := parts(t, "deploy/guide/subscriptions.md")[0]
-	return harness.Start(t, harness.Listeners("", intro.find("conf")[0])), intro
+	return harness.Start(t, strings.Replace(intro.find("conf")[0], "port: 5672", "port: 0", 1)), intro
 }
 
 func TestSubscriptions(t *testing.T) {

@@ -42,3 +42,15 @@ func TestWalkthrough(t *testing.T) {
 		t.Errorf("only %d outputs were compared", s.Compared)
 	}
 }
+
+// TestGuideBrokers runs the example with which the chapter on brokers begins.
+func TestGuideBrokers(t *testing.T) {
+	r := sharedRabbit(t)
+	queue := "/queues/" + unique("orders")
+	r.declare(t, queue, quorum)
+	port := strconv.Itoa(harness.FreePort(t))
+	// A reader is slower than the connector.
+	wait := "$ until sluice stat linkroutes --url amqp://127.0.0.1:" + port + " | grep -w active; do sleep 0.1; done\n"
+	terminal.New(t).Chapter("brokers",
+		"/queues/orders", queue, "5672", strconv.Itoa(r.port), "5673", port, "$ sluice send", wait+"$ sluice send")
+}

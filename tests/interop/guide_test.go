@@ -193,7 +193,7 @@ func (c *terminals) command(t *testing.T, line string) *exec.Cmd {
 
 // Whoever types the commands of the README and of the chapter on meshes sees the message arrive.
 func TestGuideCommandsInTerminals(t *testing.T) {
-	for page, wants := range map[string][]string{"README.md": {"hello, world", "hello, B"}, "deploy/guide/meshes.md": {"hello, E"}} {
+	for page, wants := range map[string][]string{"README.md": {"hello, world"}, "deploy/guide/meshes.md": {"hello, B", "hello, E"}} {
 		t.Run(page, func(t *testing.T) {
 			c := &terminals{dir: t.TempDir(), ports: map[string]string{}}
 			all := parts(t, page)

@@ -93,7 +93,9 @@ func (c *remoteCredit) repeatGrants() {
 
 // tick does what is due.
 func (c *remoteCredit) tick(now int64) {
-	c.wake = 0
+	if now >= c.wake { // otherwise the alarm for that time is still set, and must not get a second one
+		c.wake = 0
+	}
 	c.edges.tick(now)
 	if c.asks() {
 		c.demand.Tick(now)

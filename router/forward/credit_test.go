@@ -55,3 +55,22 @@ func TestRemoteCredit_EndsWhenIdle(t *testing.T) {
 		t.Error("it has not ended")
 	}
 }
+
+// An earlier deadline leaves the later alarm behind. If that set a new one when it rings, alarms would only ever multiply.
+func TestRemoteCredit_OutdatedAlarmSetsNoOther(t *testing.T) {
+	c := newRemoteCredit().use()
+	for _, step := range []struct{ ringsAt, deadline, wantAlarm int64 }{
+		{0, 200, 200},
+		{0, 100, 100},
+		{100, 300, 300},
+		{200, 300, 0},
+		{300, 400, 400},
+	} {
+		if step.ringsAt != 0 {
+			c.tick(step.ringsAt)
+		}
+		if _, alarm := c.update(step.deadline, nil); alarm != step.wantAlarm {
+			t.Errorf("%+v: an alarm is set for %d", step, alarm)
+		}
+	}
+}

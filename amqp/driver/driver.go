@@ -71,7 +71,7 @@ type Driver struct {
 	in          input
 	readsAhead  bool  // bytes or an error may be in ahead, or will be
 	opened      bool  // as of the last read
-	timed       bool  // it has had a long turn, so the CPU time of its turns is measured
+	timedUntil  int64 // it has had a long turn, so the CPU time of its turns is measured until then
 	bannedUntil int64 // by clock.Now; see banFactor
 
 	BytesIn, BytesOut atomic.Uint64

@@ -3,6 +3,7 @@ package driver
 import (
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"sluice/amqp/clock"
@@ -22,8 +23,8 @@ type executor struct {
 	steps    uint64               // that have begun
 	stepping bool                 // the last of them has not ended
 	watchdog *time.Timer
-	watching bool   // watchdog is set
-	seen     uint64 // steps, when it was set
+	watching atomic.Bool // watchdog is set; also read without the lock
+	seen     uint64      // steps, when it was set
 }
 
 // A batch is the work of one poll.
@@ -44,12 +45,14 @@ const (
 // work does the batch, and begins the next one with the connections that have more to read. It returns false if the caller has been
 // replaced meanwhile.
 func (x *executor) work(runner uint64, r *round) bool {
+	r.executor = x
 	end := r.now + int64(batchTime)
 	x.mu.Lock()
 	for !x.batch.done() && r.now < end {
 		d, o := x.batch.take()
 		r.queued = x.batch.read < len(x.batch.reads)
-		x.beginStep()
+		x.steps++
+		x.stepping = true
 		x.mu.Unlock()
 		r.step(d, o)
 		x.mu.Lock()
@@ -70,13 +73,16 @@ func (x *executor) work(runner uint64, r *round) bool {
 	return true
 }
 
-func (x *executor) beginStep() {
-	x.steps++
-	x.stepping = true
-	if x.watching {
+// guard sets the watchdog before a step does anything that could block. A heartbeat does without: the timer would wake
+// an idle process twice more.
+func (x *executor) guard() {
+	if x.watching.Load() { // and it stays set until the step has ended
 		return
 	}
-	x.watching, x.seen = true, x.steps
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.watching.Store(true)
+	x.seen = x.steps
 	if x.watchdog == nil {
 		x.watchdog = time.AfterFunc(stuckAfter, x.watch)
 	} else {
@@ -93,7 +99,8 @@ func (x *executor) watch() {
 		x.stepping = false
 		go x.resume(x.runner)
 	}
-	if x.watching, x.seen = x.stepping, x.steps; x.watching {
+	x.watching.Store(x.stepping)
+	if x.seen = x.steps; x.stepping {
 		x.watchdog.Reset(stuckAfter)
 	}
 }
@@ -149,7 +156,9 @@ func (x *executor) once(runner uint64) {
 	if x.work(runner, &r) {
 		r.again = x.batch.reads
 		r.finish()
-		x.watchdog.Stop()
+		if x.watching.Load() {
+			x.watchdog.Stop()
+		}
 	}
 }
 

@@ -61,7 +61,7 @@ func (d *Driver) consume(w *worklist) (pending func(context.Context) sasl.Step, 
 	d.in.fresh = false
 	d.lastRead.Store(int64(now.Sub(d.started)))
 	d.conn.Now = clock.At(now)
-	from := d.in.start
+	from, unguarded := d.in.start, w.impatient && d.in.isHeartbeat()
 	d.in.start = d.conn.Consume(d.in.chunk, d.in.start, d.in.end)
 	d.BytesIn.Add(uint64(d.in.start - from))
 	d.in.need = d.conn.Need(d.in.chunk.Bytes()[d.in.start:d.in.end])
@@ -70,14 +70,27 @@ func (d *Driver) consume(w *worklist) (pending func(context.Context) sasl.Step, 
 		d.arm(time.Now())
 	}
 	pending, d.opened = d.conn.Pending(), d.conn.Opened()
+	if unguarded { // an event loop has not set its watchdog, so it leaves any other work to a goroutine
+		defer (*waitLock)(d).Unlock()
+		return pending, pending == nil && d.mayReadOn()
+	}
 	rest, locked := d.pump(w)
 	if !locked {
 		return pending, false
 	}
-	quiet = pending == nil && d.opened && !d.conn.Ended() && !d.conn.Congested() && !d.mayPause()
+	quiet = pending == nil && d.mayReadOn()
 	d.release(rest, w)
 	d.run(w)
 	return pending, quiet
+}
+
+func (d *Driver) mayReadOn() bool {
+	return d.opened && !d.conn.Ended() && !d.conn.Congested() && !d.mayPause()
+}
+
+// isHeartbeat reports whether all that is unhandled is one empty frame.
+func (in *input) isHeartbeat() bool {
+	return string(in.chunk.Bytes()[in.start:in.end]) == "\x00\x00\x00\x08\x02\x00\x00\x00"
 }
 
 // await does what the reader has to wait for between two reads. It returns false if the connection has ended.

@@ -16,11 +16,14 @@ const (
 	longTurn = 500 * time.Microsecond
 	// banFactor says for how many times the length of such a turn a connection is read only by goroutines of its own.
 	banFactor = 20
+	// timedFor is how long the turns of a connection are timed after a long one. Rarer ones would get around a ban anyway.
+	timedFor = banFactor * stuckAfter
 )
 
 // A round is the turns that one goroutine gives to the connections that an event loop has found ready.
 type round struct {
 	worklist
+	executor     *executor
 	now          int64   // when the last step ended, by clock.Now
 	spreadUntil  int64   // until then large reads go to goroutines if other reads wait behind them
 	queued       bool    // other reads do wait
@@ -32,17 +35,18 @@ type round struct {
 // turn is one pass of readLoop for an event loop. It leaves the writes to other connections to the round, and never waits.
 func (d *Driver) turn(w *round) {
 	began, cpu := w.now, time.Duration(0)
-	if d.timed {
+	timed := began < d.timedUntil
+	if timed {
 		cpu = threadTime()
 	}
 	next := d.readOnce(w)
 	w.now = clock.Now()
 	if took := time.Duration(w.now - began); took > longTurn {
 		// On a busy machine most long turns have only been preempted. CPU time tells, but costs a system call.
-		if took > stuckAfter || d.timed && (threadTime()-cpu).Abs() > longTurn { // after a change of threads, it has waited
+		if took > stuckAfter || timed && (threadTime()-cpu).Abs() > longTurn { // after a change of threads, it has waited
 			d.bannedUntil = w.now + int64(banFactor*took)
 		}
-		d.timed = true
+		d.timedUntil = max(w.now, d.bannedUntil) + int64(timedFor)
 	}
 	switch {
 	case next != nil:
@@ -70,6 +74,9 @@ func (d *Driver) readOnce(w *round) func(*Driver) {
 	case d.in.end-d.in.start > smallBatch && !w.keeps(d), !d.mu.TryLock():
 		d.in.fresh = true
 		return (*Driver).readLoop
+	}
+	if !d.in.isHeartbeat() {
+		w.executor.guard()
 	}
 	w.reads++
 	w.bytes += d.in.end - d.in.start - had
@@ -101,6 +108,7 @@ func (r *round) step(d *Driver, o transport.Owner) {
 		d.turn(r)
 		return
 	}
+	r.executor.guard()
 	r.kick(o)
 	r.now = clock.Now()
 }

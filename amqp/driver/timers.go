@@ -137,13 +137,15 @@ func (d *Driver) arm(now time.Time) {
 // share their wake-ups.
 const timerGrid = 100 * time.Millisecond
 
-// aligned returns from + wait, moved back to the grid if that shortens the wait by a tenth at most.
+// aligned returns from + wait, moved back to the coarsest grid that shortens the wait by a tenth at most.
 func aligned(from time.Time, wait time.Duration) time.Time {
 	t := from.Add(wait)
-	if wait < 10*timerGrid {
-		return t
+	for _, grid := range [...]time.Duration{5 * timerGrid, timerGrid} {
+		if wait >= 10*grid {
+			return t.Add(-time.Duration(t.Nanosecond()) % grid)
+		}
 	}
-	return t.Add(-time.Duration(t.Nanosecond()) % timerGrid)
+	return t
 }
 
 // heartbeatAt is when the next heartbeat is due.

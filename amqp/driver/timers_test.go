@@ -16,7 +16,7 @@ func TestTimersShareWakeUpsAndAreNeverLate(t *testing.T) {
 			}
 			instants[at] = true
 		}
-		if wait >= time.Second && len(instants) > 10 {
+		if wait >= time.Second && len(instants) > 10 || wait >= 5*time.Second && len(instants) > 2 {
 			t.Errorf("%v: %d wake-ups in a second", wait, len(instants))
 		}
 	}

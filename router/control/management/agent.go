@@ -102,10 +102,12 @@ func (a *Agent) attend(ctx context.Context) error {
 	defer verifier.Wait()
 	defer stop()
 	o := newReplyLinks(ctx, c, a)
-	tidy := time.NewTicker(tidyInterval)
-	defer tidy.Stop()
+	var tidy <-chan time.Time // nil while there is nothing to tidy
 	defer a.desk.retained.clear()
 	for {
+		if tidy == nil && len(o.all)+len(a.desk.retained.entries) > 0 {
+			tidy = time.After(tidyInterval)
+		}
 		select {
 		case <-ctx.Done():
 			return nil
@@ -132,7 +134,8 @@ func (a *Agent) attend(ctx context.Context) error {
 			}
 		case <-o.wake:
 			o.resume()
-		case now := <-tidy.C:
+		case now := <-tidy:
+			tidy = nil
 			o.tidy(now)
 			a.desk.retained.expire(now)
 		}

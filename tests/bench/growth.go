@@ -31,6 +31,7 @@ var growthSteps = []struct {
 	{"console", false, (*growth).console},
 	{"remote addresses", true, (*growth).remoteAddresses},
 	{"connections", true, (*growth).connections},
+	{"TLS connections", false, (*growth).tlsConnections},
 }
 
 // runGrowth runs the steps whose names match, and prints a table with a column per server.

@@ -46,7 +46,7 @@ func main() {
 	flag.IntVar(&o.repeats, "n", 3, "repeats of each row, of which the median is printed")
 	flag.StringVar(&o.only, "rows", "", "only rows whose name matches this regular expression")
 	flag.BoolVar(&o.scale, "scale", true, "measure connections, links, start, memory and growth, too")
-	flag.BoolVar(&o.growth, "growth", false, "measure only how cost grows with routers, addresses and connections;\n-rows chooses among: edge routers, mesh, stat traffic, console, remote addresses, connections")
+	flag.BoolVar(&o.growth, "growth", false, "measure only how cost grows with routers, addresses and connections;\n-rows chooses among: edge routers, mesh, stat traffic, console, remote addresses, connections, TLS connections")
 	flag.StringVar(&o.other, "other", "", "host:port of another router to compare with")
 	flag.IntVar(&o.otherPID, "other-pid", 0, "its process, for CPU and memory")
 	flag.StringVar(&o.multicast, "multicast", "multicast/bench", "an address that is multicast there")

@@ -19,6 +19,8 @@ import (
 // startTimeout allows for RabbitMQ on a busy machine.
 const startTimeout = time.Minute
 
+const qpidDispatch = "Qpid Dispatch"
+
 type serverKind int
 
 const (
@@ -34,13 +36,14 @@ type topology int
 const (
 	single topology = iota
 	singleTLS
-	twoNodes // senders on one node, receivers on the other
-	edgeNode // senders on an edge router, receivers on its interior router
-	meshNode // one of many, connected to its peers
-	hubNode  // an interior router without heartbeats to its edge routers
+	twoNodes  // senders on one node, receivers on the other
+	edgeNode  // senders on an edge router, receivers on its interior router
+	linkRoute // senders on a router with a link route to a second node, which stands in for a broker
+	meshNode  // one of many, connected to its peers
+	hubNode   // an interior router without heartbeats to its edge routers
 )
 
-func (t topology) hasTwoNodes() bool { return t == twoNodes || t == edgeNode }
+func (t topology) hasTwoNodes() bool { return t == twoNodes || t == edgeNode || t == linkRoute }
 
 // A server is a column of the report.
 type server struct {
@@ -61,7 +64,7 @@ func (o *options) servers() ([]server, error) {
 	servers := slices.DeleteFunc([]server{
 		{name: "sluice", program: o.binary, args: slices.Concat(run, strings.Fields(o.args))},
 		{name: "baseline", program: o.baseline, args: run},
-		{name: "Qpid Dispatch", kind: dispatchServer, program: o.qdrouterd},
+		{name: qpidDispatch, kind: dispatchServer, program: o.qdrouterd},
 		{name: "skupper-router", kind: dispatchServer, program: o.skrouterd},
 		{name: "RabbitMQ", kind: rabbitMQServer, program: o.rabbitMQ},
 	}, func(s server) bool { return s.program == "" })
@@ -90,6 +93,9 @@ func (o *options) servers() ([]server, error) {
 func (s *server) supports(w workload) bool {
 	if w.subscriptions != (subscriptions{}) && s.kind != sluiceServer {
 		return s.kind == natsServer && !w.selector
+	}
+	if w.topology == linkRoute {
+		return s.kind == sluiceServer || s.name == qpidDispatch // skupper-router has none
 	}
 	// On a broker, every address would be a queue.
 	switch s.kind {
@@ -179,7 +185,28 @@ func (d *deployment) startNodes(ctx context.Context, parent string, top topology
 	n.port, n.meshPort, n.joinPort = ports[2], ports[3], int(netip.MustParseAddrPort(join).Port())
 	d.ingress = n.addr()
 	// Only the first node gets -args, which may name a port.
-	return d.startNode(ctx, n, d.args[:min(len(d.args), 1)])
+	if err := d.startNode(ctx, n, d.args[:min(len(d.args), 1)]); err != nil || top != linkRoute {
+		return err
+	}
+	d.pids = d.pids[1:] // without the broker
+	return d.awaitLinkRoute(ctx)
+}
+
+// awaitLinkRoute attaches senders until one is not refused.
+func (d *deployment) awaitLinkRoute(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	session, err := openSession(ctx, "amqp://"+d.ingress, nil)
+	if err != nil {
+		return err
+	}
+	target, _ := d.address(0, false)
+	for {
+		if _, err = session.NewSender(ctx, target, nil); err == nil || ctx.Err() != nil {
+			return err
+		}
+		sleep(ctx, attachLag)
+	}
 }
 
 func (d *deployment) startNode(ctx context.Context, n node, args []string) error {

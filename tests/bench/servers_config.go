@@ -56,6 +56,11 @@ func (n *node) routerConfig() string {
 		mode, endpoints = "edge", endpoint("connector", n.joinPort, "role: edge")+endpoints
 	case n.topology == edgeNode:
 		mode, endpoints = "interior", endpoint("listener", n.meshPort, "role: edge")+endpoints
+	case n.topology == linkRoute && n.joinPort != 0:
+		endpoints += endpoint("connector", n.joinPort, "name: broker", "role: route-container") +
+			entity("linkRoute", "prefix: bench"+filepath.Base(n.dir), "direction: in", "connection: broker")
+	case n.topology == linkRoute:
+		endpoints = endpoint("listener", n.meshPort) + endpoints
 	case n.joinPort != 0:
 		mode, endpoints = "interior", endpoint("connector", n.joinPort, "role: inter-router")+endpoints
 	case n.topology == twoNodes:

@@ -48,6 +48,8 @@ func workloads(divide int) []workload {
 		{name: "64 requesters", pattern: requestReply, senders: 64},
 		{name: "TLS, 4 KiB", topology: singleTLS, size: 4 << 10, batch: 64},
 		{name: "two routers", topology: twoNodes, addresses: 100, receivers: 4, batch: 64},
+		{name: "link route", topology: linkRoute},
+		{name: "link route, batched", topology: linkRoute, batch: 64},
 		{name: "wildcard, 1 of 10", addresses: 100, batch: 64, subscriptions: subscriptions{wildcard: true, unmatched: 9}},
 		{name: "wildcard, 1 of 10,000", addresses: 100, batch: 64, subscriptions: subscriptions{wildcard: true, unmatched: 9999}},
 		{name: "one shared subscription", addresses: 100, receivers: 3, batch: 64, subscriptions: subscriptions{wildcard: true, shares: 1}},
@@ -60,6 +62,7 @@ func workloads(divide int) []workload {
 		{name: "WAN, two routers", wan: longLink, topology: twoNodes, size: 10 << 10, batch: 64},
 		{name: "WAN, edge uplink", wan: longLink, topology: edgeNode, size: 10 << 10, batch: 64},
 		{name: "1,000 idle connections", pattern: idle, receivers: 1000},
+		{name: "1,000 idle TLS connections", pattern: idle, topology: singleTLS, receivers: 1000},
 		{name: "20,000 idle addresses", pattern: idle, receivers: 100, addresses: 20_000},
 	}
 	// Several stay several, which preserves the shape of the workload.

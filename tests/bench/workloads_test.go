@@ -43,7 +43,7 @@ func TestWorkloadsDeliverEverything(t *testing.T) {
 
 func TestReportWithBaselineAndFailingPeer(t *testing.T) {
 	o := smoke(t)
-	o.workloads, o.round, o.only, o.scale = true, time.Second, "batched|1 KiB", false
+	o.workloads, o.round, o.only, o.scale = true, time.Second, "sender, batched|1 KiB", false
 	o.baseline, o.qdrouterd = harness.Path(t), "false"
 	var out bytes.Buffer
 	if err := run(t.Context(), &out, io.Discard, o); err != nil {

@@ -2,13 +2,16 @@ package java
 
 import (
 	"fmt"
+	"io"
+	"net"
 	"slices"
 	"strconv"
 	"testing"
 )
 
 // BenchmarkSend compares persistent sends through one router with a direct
-// connection. An iteration sends for a second on each path, in alternating
+// connection, and with a bare TCP relay, which shows the price of any extra hop.
+// An iteration sends for a second on each path, in rotating
 // order, and the metrics are medians over the iterations. Broker, router and
 // client are separate processes. "fsync" is Artemis's default journal; without
 // it the broker answers at once, which is the worst case for an extra hop.
@@ -50,23 +53,57 @@ func (w workload) compare(b *testing.B, client *runner, broker *brokerProcess, r
 		broker.manage(w.queue, "removeAllMessages")
 		return rate
 	}
-	listeners := [2]string{"127.0.0.1:" + broker.port, router}
-	for i := range 4 { // warms up the JIT compilers
-		measure(listeners[i%2])
+	const direct, relayed, routed = 0, 1, 2
+	listeners := [...]string{direct: "127.0.0.1:" + broker.port, routed: router}
+	listeners[relayed] = startRelay(b, listeners[direct])
+	for i := range 2 * len(listeners) { // warms up the JIT compilers
+		measure(listeners[i%len(listeners)])
 	}
-	var rates [2][]float64
-	var ratios []float64
+	var rates [len(listeners)][]float64
+	var ofDirect, ofRelayed []float64
 	for b.Loop() {
-		n := len(ratios)
-		for _, i := range []int{n % 2, 1 - n%2} {
-			rates[i] = append(rates[i], measure(listeners[i]))
+		n := len(ofDirect)
+		for i := range listeners {
+			path := (n + i) % len(listeners)
+			rates[path] = append(rates[path], measure(listeners[path]))
 		}
-		ratios = append(ratios, rates[1][n]/rates[0][n])
+		ofDirect = append(ofDirect, rates[routed][n]/rates[direct][n])
+		ofRelayed = append(ofRelayed, rates[routed][n]/rates[relayed][n])
 	}
 	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(median(rates[0]), "direct-msg/s")
-	b.ReportMetric(median(rates[1]), "routed-msg/s")
-	b.ReportMetric(100*median(ratios), "%")
+	b.ReportMetric(median(rates[direct]), "direct-msg/s")
+	b.ReportMetric(median(rates[relayed]), "relayed-msg/s")
+	b.ReportMetric(median(rates[routed]), "routed-msg/s")
+	b.ReportMetric(100*median(ofDirect), "%-of-direct")
+	b.ReportMetric(100*median(ofRelayed), "%-of-relay")
+}
+
+// startRelay returns the address of a listener that only copies bytes to and from target.
+func startRelay(b *testing.B, target string) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must(b, err)
+	b.Cleanup(func() { _ = l.Close() })
+	pipe := func(to, from net.Conn) {
+		// The wrappers prevent splicing, which is slower for small writes.
+		_, _ = io.Copy(struct{ io.Writer }{to}, struct{ io.Reader }{from})
+		_ = to.Close()
+	}
+	go func() {
+		for {
+			in, err := l.Accept()
+			if err != nil {
+				return
+			}
+			out, err := net.Dial("tcp", target)
+			if err != nil {
+				_ = in.Close()
+				continue
+			}
+			go pipe(out, in)
+			go pipe(in, out)
+		}
+	}()
+	return l.Addr().String()
 }
 
 func median(values []float64) float64 {

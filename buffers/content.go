@@ -127,14 +127,16 @@ func (c *Content) CompactRun(at, n int) {
 	}
 	own, used := GetChunk(from.holder, size), 0
 	own.Retain(left - 1)
+	for _, s := range list {
+		used += copy(own.b[used:], s.Bytes())
+	}
+	release(list)
+	used = 0
 	for i, s := range list {
-		if s.c == nil {
-			continue
+		if s.c != nil {
+			list[i] = own.Slice(used, used+s.Len())
+			used += s.Len()
 		}
-		end := used + copy(own.b[used:], s.Bytes())
-		list[i] = own.Slice(used, end)
-		s.Release()
-		used = end
 	}
 }
 
@@ -504,7 +506,9 @@ func (c *Content) Reset() {
 		c.run, c.room = nil, nil
 	}
 	clear(c.pieces)
-	c.readers.Store(0)
+	if c.readers.Load() != 0 {
+		c.readers.Store(0)
+	}
 	c.pieces, c.first, c.size, c.bytes = c.pieces[:0], 0, 0, 0
 	c.ended, c.aborted, c.discard = false, false, false
 }

@@ -11,7 +11,7 @@ import (
 // Qpid Dispatch wants the entries of routers last, and walks through all others to find
 // them. Sluice puts them first, where they are found at once. Then the entries of
 // others stay where they are, if they are in one piece at the end of the section.
-func (d *Delivery) annotate(out, b []byte, p *Peer, c *Copy) (_ []byte, next int) {
+func (d *Delivery) annotate(out, b []byte, p *Peer, c *Copy, topic string) (_ []byte, next int) {
 	n := &d.notes
 	if d.varies {
 		own := *n
@@ -31,12 +31,12 @@ func (d *Delivery) annotate(out, b []byte, p *Peer, c *Copy) (_ []byte, next int
 		user, items = d.trail.replaceParent(user, items, p)
 	}
 	if !first {
-		out, items = d.appendTopic(append(out, user...), items, c)
+		out, items = d.appendTopic(append(out, user...), items, c, topic)
 	}
 	var added int
 	out, added = d.appendEntries(out, b, n, p, c)
 	if first {
-		out, items = d.appendTopic(out, items, c)
+		out, items = d.appendTopic(out, items, c, topic)
 	}
 	if items += added; items == 0 {
 		return out[:start-3], n.section.to
@@ -112,7 +112,7 @@ func (d *Delivery) appendEntries(out, b []byte, n *notes, p *Peer, c *Copy) (_ [
 	out, list := encoding.BeginList(out)
 	out = append(out, n.passed.of(b)...)
 	out = encoding.AppendString(out, p.Self)
-	return encoding.EndList(out, list, n.hops+1), items + 4
+	return encoding.EndList(out, list, int(n.hops)+1), items + 4
 }
 
 // appendText appends a string that begins with prefix.

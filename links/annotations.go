@@ -62,9 +62,9 @@ type notes struct {
 	hasTo   bool   // Delivery.to is theirs
 	hasFrom bool   // ingress is believed
 	inTrace bool   // this router is in the trace
+	hops    int32  // the number of strings in passed
 	ingress span   // the text
 	passed  span   // the strings of the trace, encoded
-	hops    int    // their number
 	phase   byte   // of the overriding address, as in its key; 0 for the default
 	stream  bool   // to be forwarded while it arrives
 	kept    bool   // see keyKept
@@ -139,16 +139,19 @@ func (n *notes) read(d *Delivery, b []byte, p *Peer) error {
 	return nil
 }
 
-// mayHaveRouterKeys tells whether routerKeys is anywhere in b. It searches for the rare
-// letter, since keys of others often begin alike.
-func mayHaveRouterKeys(b []byte) bool {
-	const q = len(routerKeys) - len("qd.")
-	for at := q; at < len(b); at++ {
-		i := bytes.IndexByte(b[at:], 'q')
+// mayHaveRouterKeys tells whether routerKeys is anywhere in b.
+func mayHaveRouterKeys(b []byte) bool { return containsKey(b, routerKeys, len("x-opt-")) }
+
+// containsKey tells whether key is anywhere in b. It searches for the rare letter at an index of the key, since keys of
+// others often begin alike.
+func containsKey(b []byte, key string, rare int) bool {
+	for at := rare; at < len(b); at++ {
+		i := bytes.IndexByte(b[at:], key[rare])
 		if i < 0 {
 			return false
 		}
-		if at += i; bytes.HasPrefix(b[at-q:], []byte(routerKeys)) {
+		at += i
+		if rest := b[at-rare:]; len(rest) >= len(key) && string(rest[:len(key)]) == key {
 			return true
 		}
 	}
@@ -234,7 +237,7 @@ func (n *notes) takeTrace(v []byte, end int, self string) error {
 	if err != nil {
 		return amqp.Errorf(amqp.CondInvalidField, "the message annotation x-opt-qd.trace must be a list of strings")
 	}
-	n.passed, n.hops = span{end - body.Len(), end}, count
+	n.passed, n.hops = span{end - body.Len(), end}, int32(count)
 	for range count {
 		name, err := body.String()
 		if err != nil {
@@ -339,7 +342,7 @@ func (d *Delivery) Moves() uint8 { return d.moves }
 
 // Passed tells how many routers the message has passed, and whether this one was
 // among them.
-func (d *Delivery) Passed() (count int, again bool) { return d.notes.hops, d.notes.inTrace }
+func (d *Delivery) Passed() (count int, again bool) { return int(d.notes.hops), d.notes.inTrace }
 
 // beginning borrows the first n bytes of a message, or of the next one of a run. Nothing of it has been sent to the
 // receiver in question.

@@ -40,7 +40,7 @@ func TestAnnotationsInAnyOrder(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				out, next := d.annotate(nil, b, p, new(Copy))
+				out, next := d.annotate(nil, b, p, new(Copy), "")
 				got, err := messaging.DecodeMessage(append(out, b[next:]...))
 				if err != nil {
 					t.Fatalf("%v: % x", err, out)

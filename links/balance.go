@@ -63,10 +63,18 @@ func (b *Balance) counts() BalanceCounts {
 	return c
 }
 
+// end counts n messages that have come in earlier.
+func (b *Balance) end(f Fate, n uint64) {
+	b.ended[f].Add(n)
+	if n > 0 && !f.Delivered() && f != FateDiscarded {
+		b.shard.noteFailure()
+	}
+}
+
 // addEnded counts n messages that come in and end at once.
 func (b *Balance) addEnded(f Fate, n uint64) {
 	b.entered.Add(n)
-	b.ended[f].Add(n)
+	b.end(f, n)
 }
 
 // cancelCountedUpstream cancels up to n deliveries that previous routers have counted, and returns how many remain.

@@ -94,6 +94,7 @@ func (d *Delivery) branch(p presettled) *Delivery {
 	to := append(b.to[:0], d.to...)
 	b.envelope, b.cutThrough = d.envelope, d.cutThrough
 	b.to = to
+	b.copyTopics(&d.run)
 	d.Content.Share(&b.Content)
 	size := b.Content.Size()
 	r.open.Add(b.places(b.n))
@@ -116,6 +117,7 @@ func (d *Delivery) branchAt(at int32) *Delivery {
 	message.Retain(1)
 	b := newDelivery(r, d.id+amqp.DeliveryNumber(at), true, 1)
 	b.inherit(d, message, d.to, d.varies)
+	b.topic = d.topicAt(at)
 	b.branched, b.isCopy = d.branched, true
 	r.open.Add(1)
 	r.bytes.Add(b.Size())

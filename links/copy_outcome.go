@@ -173,7 +173,7 @@ func (c *Copy) HandlePost(p *transport.Post) {
 }
 
 // settleForSender ends the waiting for outcomes that nobody wants any more: those of the messages
-// that have ids from first to last at their sender.
+// from index first to last in their delivery.
 func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 	if c.keep != KeepNot && settle.NeedsOutcome(c.outgoing()) {
 		return // the message may come back
@@ -193,7 +193,7 @@ func (c *Copy) settleForSender(first, last amqp.DeliveryNumber) {
 		c.step(senderSettled) // the remaining transfers say so
 		s.Settled(c.id)
 	case copySent:
-		there := c.d.id + amqp.DeliveryNumber(c.at) // of c.id
+		there := amqp.DeliveryNumber(c.at) // the index of c.id
 		s.SentIn(c.id+first-there, c.id+last-there, func(id amqp.DeliveryNumber, n int, u transport.Unsettled) bool {
 			if u != transport.Unsettled(c) {
 				return false

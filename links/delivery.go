@@ -174,7 +174,7 @@ func (d *Delivery) reset() {
 	if d.isParent.Load() {
 		d.isParent.Store(false)
 	}
-	d.run = run{}
+	d.run.reset()
 	d.recycleCopies()
 	d.tally.forget()
 	d.bound, d.tally = false, tally{}

@@ -70,7 +70,7 @@ func (d *Delivery) fromService() bool { return d.own || d.from.peer.Private && !
 // it is about to be dropped.
 func (d *Delivery) EnterByName(failing bool) {
 	if l := d.ledgerToEnter(); l != nil {
-		if b := d.findBalance(l, failing); b != nil {
+		if b := d.findBalance(l, d.taken, failing); b != nil {
 			b.Enter(d)
 		}
 	}
@@ -84,10 +84,10 @@ func (d *Delivery) ledgerToEnter() *Ledger {
 	return LedgerOf(d.from.Conn())
 }
 
-func (d *Delivery) findBalance(l *Ledger, failing bool) *Balance {
+func (d *Delivery) findBalance(l *Ledger, at int32, failing bool) *Balance {
 	switch {
 	case d.topic != "":
-		return l.find(d.topic, failing)
+		return l.find(d.topicAt(at), failing)
 	case d.from.anonymous, d.reentered:
 		return l.findBytes(d.to, failing)
 	}
@@ -179,6 +179,12 @@ func (c *Copy) countFate(e copyEvent, outcome *messaging.DeliveryState) {
 
 // countFate is the only place where messages end in a balance: n of d or of one share, from the one at on.
 func (d *Delivery) countFate(at, n int32, f Fate, acceptedEarly bool) {
+	if f == FateDiscarded && d.topics != nil && n > 1 { // each counts for its own topic
+		for i := range n {
+			d.countFate(at+i, 1, f, acceptedEarly)
+		}
+		return
+	}
 	b := d.balance
 	if f == FateDiscarded {
 		all := d.unwantedByAll(at, n)
@@ -199,27 +205,27 @@ func (d *Delivery) countFate(at, n int32, f Fate, acceptedEarly bool) {
 		}
 		d.original().countAllButStrongest(f)
 	case d.upstream == upstreamDelivered && f.Delivered():
-		b.ended[f].Add(uint64(b.cancelCountedUpstream(n)))
+		b.end(f, uint64(b.cancelCountedUpstream(n)))
 	case b.name == "" && !f.Delivered():
-		d.countByName(n, f)
+		d.countByName(at, n, f)
 	default:
-		b.ended[f].Add(uint64(n))
+		b.end(f, uint64(n))
 	}
 }
 
 // countByName counts a failure of a balance that stands for many addresses. It moves to its own name if it suggests that
 // nobody receives there. Others would make a name look broken whose successes are not seen.
-func (d *Delivery) countByName(n int32, f Fate) {
+func (d *Delivery) countByName(at, n int32, f Fate) {
 	b, l := d.balance, LedgerOf(d.from.Conn())
 	noReceiver := f == FateDiscarded || b != &l.topics && (f == FateReleased || f == FateDropped)
 	if noReceiver {
-		if own := d.findBalance(l, true); own != nil {
+		if own := d.findBalance(l, at, true); own != nil {
 			own.addEnded(f, uint64(n))
 			b.cancelled.Add(uint64(n))
 			return
 		}
 	}
-	b.ended[f].Add(uint64(n))
+	b.end(f, uint64(n))
 }
 
 // original is the delivery that d is a copy of, or d itself.
@@ -241,7 +247,7 @@ func (d *Delivery) countAllButStrongest(f Fate) {
 	d.strongest = max(held, f+1)
 	d.mu.Unlock()
 	if held != 0 {
-		d.balance.ended[min(held-1, f)].Add(1)
+		d.balance.end(min(held-1, f), 1)
 	}
 }
 

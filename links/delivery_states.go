@@ -222,13 +222,13 @@ func (d *Delivery) settleCopies(id amqp.DeliveryNumber, n int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.posted = true
-	first := int32(id.Sub(d.id))
+	first := d.indexOf(id)
 	for _, c := range d.copies {
 		if d.n > 1 && (c.made.to <= first || first+int32(n) <= c.made.from) {
 			continue
 		}
 		d.retain(1) // for the post
-		c.to.conn.Post(transport.Post{To: c, First: id, Last: id + amqp.DeliveryNumber(n-1)})
+		c.to.conn.Post(transport.Post{To: c, First: amqp.DeliveryNumber(first), Last: amqp.DeliveryNumber(int(first) + n - 1)})
 		c.to.conn.Wake(d.from.Conn())
 	}
 }
@@ -241,7 +241,6 @@ func (d *Delivery) Resolve(by *transport.Conn, settled bool, state messaging.Del
 
 // resolve is Resolve for n messages of the delivery, from the one at on.
 func (d *Delivery) resolve(by *transport.Conn, at, n int32, settled bool, state messaging.DeliveryState) {
-	first := d.id + amqp.DeliveryNumber(at)
 	if state.Kind != messaging.StateAccepted {
 		state = d.reportLoss(state)
 	}
@@ -252,11 +251,22 @@ func (d *Delivery) resolve(by *transport.Conn, at, n int32, settled bool, state 
 	case d.Settled():
 	case d.parent != nil:
 		d.parent.resolveOne(by, settled, d.tallied.Swap(true), state)
-	case by != nil:
-		by.Settle(d.session, first, int(n), settled, state)
+	case d.ids == nil:
+		d.postOutcome(by, d.idAt(at), n, settled, state)
 	default:
-		c := d.session.Conn()
-		c.Post(transport.Post{To: d.session, Settled: settled, First: first, Last: first + amqp.DeliveryNumber(n-1), State: state})
-		c.Wake(nil)
+		for i := range n {
+			d.postOutcome(by, d.idAt(at+i), 1, settled, state)
+		}
 	}
+}
+
+// postOutcome gives the sender's session the outcome of n messages with consecutive ids.
+func (d *Delivery) postOutcome(by *transport.Conn, first amqp.DeliveryNumber, n int32, settled bool, state messaging.DeliveryState) {
+	if by != nil {
+		by.Settle(d.session, first, int(n), settled, state)
+		return
+	}
+	c := d.session.Conn()
+	c.Post(transport.Post{To: d.session, Settled: settled, First: first, Last: first + amqp.DeliveryNumber(n-1), State: state})
+	c.Wake(nil)
 }

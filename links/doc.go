@@ -23,6 +23,7 @@
 //	links/receiver_message.go          EndBatch       what has come is forwarded when the read has been handled
 //	router/forward/address.go          Forward        the link's address; anonymous.go for a link without one
 //	router/forward/dispatch.go         route          the addresses, unless the link's own is the only one
+//	links/run_merge.go                 Merge          … where messages that go the same way become runs
 //	router/forward/address.go          enqueue        the filters, if there are any
 //	router/forward/anycast.go          forward        the destination, or an entry in a queue
 //	links/bind.go                      Bind, Flush    the copy, which is bound to an outlet

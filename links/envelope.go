@@ -208,7 +208,7 @@ func (d *Delivery) compose(s *Sender, c *Copy, nth int, now int64) (prefix []byt
 			b = d.beginning(section.to)
 		}
 		out = append(out, b[at:section.from]...)
-		out, at = d.annotate(out, b, s.peer, c)
+		out, at = d.annotate(out, b, s.peer, c, d.topicAt(c.at+int32(nth)))
 	}
 	if s.prefix = out; cap(out) > maxEnvelope/8 {
 		s.prefix = nil

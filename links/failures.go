@@ -51,6 +51,7 @@ func (f *Failures) Note(conn *transport.Conn, address string, n int, outcome *me
 		b.lastFailure.Store(r.last)
 		b.failedAttempts.Add(uint64(n))
 		b.details.countAttempts(n, outcome, deliveryCount)
+		b.shard.noteFailure()
 	}
 }
 

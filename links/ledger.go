@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"sluice/amqp/transport"
@@ -40,6 +41,7 @@ type Ledger struct {
 
 type ledgerShard struct {
 	overflow Balance
+	failed   atomic.Bool // see HasNewFailures
 
 	mu          mutex[ledgerShard] // guards the fields below
 	balances    map[string]*Balance
@@ -72,7 +74,9 @@ func LedgerOf(conn *transport.Conn) *Ledger {
 // NewLedger returns an empty ledger. NameOf returns the name under which an address counts, or "" if it does not.
 func NewLedger(nameOf func(address string) string) *Ledger {
 	l := &Ledger{nameOf: nameOf, seed: maphash.MakeSeed()}
+	l.topics.shard = &l.shards[0]
 	for i := range l.shards {
+		l.shards[i].overflow.shard = &l.shards[i]
 		l.shards[i].balances = make(map[string]*Balance)
 		l.shards[i].unused = make(map[*Balance]activity)
 	}
@@ -191,6 +195,20 @@ func (l *Ledger) Each(f func(name string, c BalanceCounts, last *Failure)) (tota
 	visit(otherAddresses, overflow, nil)
 	visit(otherTopics, l.topics.counts(), nil)
 	return total
+}
+
+// HasNewFailures reports whether a message or an attempt has failed since the last call. A discarded message is no failure.
+func (l *Ledger) HasNewFailures() (found bool) {
+	for i := range l.shards {
+		found = l.shards[i].failed.Swap(false) || found
+	}
+	return found
+}
+
+func (s *ledgerShard) noteFailure() {
+	if !s.failed.Load() {
+		s.failed.Store(true)
+	}
 }
 
 // Expire removes the unused balances that have been idle for long enough. It is called about once a second.

@@ -71,3 +71,15 @@ func TestLedger_Retention(t *testing.T) {
 		}
 	}
 }
+
+func TestLedger_ReportsEachFailureOnce(t *testing.T) {
+	l := NewLedger(func(name string) string { return name })
+	for _, b := range []*Balance{l.Acquire("q"), l.Topics(), l.find(otherAddresses, true)} {
+		for f := range Fates {
+			b.addEnded(f, 1)
+			if want := !f.Delivered() && f != FateDiscarded; l.HasNewFailures() != want || l.HasNewFailures() {
+				t.Errorf("%q, %v: want a new failure: %v, and then none", b.name, f, want)
+			}
+		}
+	}
+}

@@ -1,7 +1,6 @@
 package links
 
 import (
-	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/buffers"
@@ -39,7 +38,7 @@ func (d *Delivery) Before(o *Delivery) bool {
 		return d.Arrived < o.Arrived
 	}
 	if d.from == o.from && d.id != o.id {
-		return (d.id + amqp.DeliveryNumber(d.taken)).Less(o.id + amqp.DeliveryNumber(o.taken))
+		return d.idAt(d.taken).Less(o.idAt(o.taken))
 	}
 	return d.before+uint64(d.taken) < o.before+uint64(o.taken) // both have come with one read
 }
@@ -134,6 +133,6 @@ func (s *Sender) writeOwn(o *transport.Output) {
 func (p *Peer) AppendOwn(b []byte, to string) []byte {
 	b = (&messaging.Header{HasPriority: true, Priority: 9}).Append(b)
 	d := Delivery{envelope: envelope{to: []byte(to), notes: notes{hasTo: true}}}
-	b, _ = d.annotate(b, nil, p, &d.one)
+	b, _ = d.annotate(b, nil, p, &d.one, "")
 	return b
 }

@@ -31,14 +31,14 @@ func (r *RoutedBalance) Enter() {
 func (r *RoutedBalance) End(f Fate) {
 	if r.underWay > 0 {
 		r.underWay--
-		r.balance.ended[f].Add(1)
+		r.balance.end(f, 1)
 	}
 }
 
 // Close is called when the link has ended. Messages without a fate count as modified: they may have been delivered.
 func (r *RoutedBalance) Close() {
 	if r.balance != nil {
-		r.balance.ended[FateModified].Add(r.underWay)
+		r.balance.end(FateModified, r.underWay)
 		r.balance.Release()
 		*r = RoutedBalance{}
 	}

@@ -13,7 +13,7 @@ import (
 // A run is several messages in one Delivery: small ones that have come one after the other on
 // one link, each in one frame, and that share an envelope (run_envelope.go). They are bound,
 // written and settled together, so that the price of a message is little more than that of
-// its frames.
+// its frames. On an anonymous link, others may have come between them (run_merge.go).
 //
 // A run goes to one receiver or is shared out: a Copy stands for some messages in a row. What
 // nobody takes now waits at the address as it is. A Copy of some messages is made for a moment
@@ -26,11 +26,15 @@ import (
 //	sent       in the tables of both sessions, from where outcomes take away what they name
 //	over       when neither table has any of them
 type run struct {
-	n       int32 // messages
-	taken   int32 // of them, those that have been bound or cut out; guarded by the lock of the address
-	owed    int32 // of them, those in the table of the sender's session; guarded by the lock of its connection
-	varies  bool  // their annotations differ (run_envelope.go)
-	largest int   // bytes of the largest one, if they are whole
+	n       int32  // messages
+	taken   int32  // of them, those that have been bound or cut out; guarded by the lock of the address
+	owed    int32  // of them, those in the table of the sender's session; guarded by the lock of its connection
+	varies  bool   // their annotations differ (run_envelope.go)
+	largest uint16 // bytes of the largest one, if they are whole
+
+	// Of a merged run (run_merge.go).
+	ids    *idOffsets // nil if the delivery-ids are consecutive, or do not matter
+	topics *topicList // nil if all have the same
 }
 
 // runBelow is the size in bytes below which messages are in runs. Larger ones cost so much
@@ -57,7 +61,7 @@ const ownPriority = 9
 func (r *Receiver) begins(d *Delivery) {
 	r.run = nil
 	if d.batchable() && (!r.transit || d.Priority < ownPriority) {
-		r.run, d.largest = d, int(d.Size())
+		r.run, d.largest = d, uint16(d.Size())
 	}
 }
 
@@ -151,7 +155,7 @@ func (r *Receiver) presettled(f *waitingFrame) presettled {
 // add appends a message to the run.
 func (d *Delivery) add(message buffers.Slice, varies bool) {
 	d.Content.Add(message)
-	d.largest, d.varies = max(d.largest, message.Len()), d.varies || varies
+	d.largest, d.varies = max(d.largest, uint16(message.Len())), d.varies || varies
 	d.n++
 }
 
@@ -176,32 +180,8 @@ func (d *Delivery) inherit(from *Delivery, message buffers.Slice, to []byte, var
 	d.presettled, d.Arrived, d.Provenance = from.presettled, from.Arrived, from.Provenance
 	d.returnsLeft, d.lastAttempt = from.returnsLeft, from.lastAttempt
 	d.booking = from.booking
-	d.whole, d.largest = true, message.Len()
+	d.whole, d.largest = true, uint16(message.Len())
 	d.Content.SetWhole(message)
-}
-
-// Merge appends the pre-settled message e to the run d, although others have arrived between them,
-// and takes the caller's reference to e. It returns false, and does neither, if they are not alike.
-// Both are from one batch, and have not been forwarded.
-func (d *Delivery) Merge(e *Delivery) bool {
-	if d.presettled != presettledHere || e.presettled != presettledHere || e.n > 1 || d.n == longestRun ||
-		!d.batchable() || !e.batchable() || d.format != e.format || d.Arrived != e.Arrived || !bytes.Equal(d.to, e.to) {
-		return false
-	}
-	if d.booking != e.booking {
-		return false
-	}
-	message, _ := e.Content.Whole()
-	_, varies, ok := d.alike(message.Bytes())
-	if !ok {
-		return false
-	}
-	message.Retain(1)
-	d.add(message, varies)
-	d.counted.Store(d.Content.Size())
-	e.uncounted = true
-	e.Release()
-	return true
 }
 
 // Next takes the next message out of a run, if it is one; else it returns d. It is called under the lock
@@ -253,9 +233,10 @@ func (d *Delivery) rest() []buffers.Slice { return d.Content.Messages(int(d.take
 // router already.
 func (d *Delivery) cutOut(at int32, left bool, by *transport.Conn) *Delivery {
 	settled := d.Settled()
-	e := newDelivery(d.from, d.id+amqp.DeliveryNumber(at), settled, 1)
+	e := newDelivery(d.from, d.idAt(at), settled, 1)
 	e.session, e.onCredit, e.address, e.before, e.moves = d.session, d.onCredit, d.address, d.before+uint64(at), d.moves
 	e.inherit(d, d.Content.Take(int(at)), d.to, d.varies)
+	e.topic = d.topicAt(at)
 	if e.uncounted = left; !left {
 		d.counted.Add(-e.Size())
 	}
@@ -364,7 +345,7 @@ func (o *Outlet) TakesRun(d *Delivery) bool {
 	if o.hop != nil {
 		s = o.hop.routeShared(d, o.nth)
 	}
-	return s != nil && s.journal == nil && d.largest <= s.fits && (d.presettled != 0 || s.settles != amqp.SenderSettleSettled && !s.acceptsSent)
+	return s != nil && s.journal == nil && int(d.largest) <= s.fits && (d.presettled != 0 || s.settles != amqp.SenderSettleSettled && !s.acceptsSent)
 }
 
 // split takes the first n messages out of a copy that has not been sent, and returns a copy of them.

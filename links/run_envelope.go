@@ -141,6 +141,9 @@ func addressIn(bare []byte) []byte {
 // samePrefix returns how many of n messages, from the one at on, go out on s with the prefix that
 // replaces skip bytes of the first.
 func (d *Delivery) samePrefix(s *Sender, at, n, skip int) int {
+	if d.topics != nil {
+		return min(n, 1)
+	}
 	if !d.varies || !d.annotates(s) {
 		return n
 	}

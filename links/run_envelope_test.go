@@ -51,8 +51,8 @@ func FuzzSharedEnvelope(f *testing.F) {
 			}
 			d.varies = varies
 			for _, to := range peers {
-				got, i := d.annotate(nil, b, to, new(Copy))
-				want, j := alone.annotate(nil, b, to, new(Copy))
+				got, i := d.annotate(nil, b, to, new(Copy), "")
+				want, j := alone.annotate(nil, b, to, new(Copy), "")
 				if got, want = append(got, b[i:]...), append(want, b[j:]...); !bytes.Equal(got, want) {
 					t.Fatalf("goes out as\n%q, alone as\n%q", got, want)
 				}

@@ -33,13 +33,14 @@ func (d *Delivery) Unmeter() {
 
 // ClaimsTopic reports whether the sender may have set the topic annotation in one of the messages.
 func (d *Delivery) ClaimsTopic() bool {
-	n, key := &d.notes, []byte(topicAnnotation)
+	const dot = len("x-opt-sluice")
+	n := &d.notes
 	if !d.varies {
-		return n.items > 0 && bytes.Contains(n.section.of(d.beginning(n.section.to)), key)
+		return n.items > 0 && containsKey(n.section.of(d.beginning(n.section.to)), topicAnnotation, dot)
 	}
 	return slices.ContainsFunc(d.rest(), func(s buffers.Slice) bool {
 		m, _ := annotationsAt(s.Bytes(), n.section.from)
-		return bytes.Contains(m.entries.of(s.Bytes()), key)
+		return containsKey(m.entries.of(s.Bytes()), topicAnnotation, dot)
 	})
 }
 
@@ -114,8 +115,7 @@ func (c *Copy) subscription(d *Delivery) *subscription {
 }
 
 // appendTopic appends the topic annotation, if this router adds it, to a map with so many items.
-func (d *Delivery) appendTopic(out []byte, items int, c *Copy) ([]byte, int) {
-	topic := d.topic
+func (d *Delivery) appendTopic(out []byte, items int, c *Copy, topic string) ([]byte, int) {
 	if topic == "" {
 		return out, items
 	}

@@ -2,8 +2,8 @@ package transport
 
 import "sluice/amqp"
 
-// An Unsettled is a delivery that one side of a session has not yet settled, or several
-// with ids that follow one another. It is implemented by the layer above.
+// An Unsettled is a delivery that one side of a session has not yet settled, or several.
+// It is implemented by the layer above.
 type Unsettled interface {
 	// Link is the link that the delivery is on.
 	Link() Link

@@ -77,14 +77,14 @@ func (n *Anonymous) Forward(r *links.Receiver, batch []*links.Delivery) {
 // dispatch gives messages to their addresses, except those that are paused.
 func (n *Anonymous) dispatch(r *links.Receiver, batch []*links.Delivery, paused pauses) {
 	p := newDispatcher(r, n)
-	sorts := len(batch) >= minSorted && !r.Peer().Router // routers send their messages sorted already
+	p.sorts = len(batch) >= minSorted && !r.Peer().Router // routers send their messages sorted already
 	for len(batch) > 0 {
 		k := 1
 		for k < len(batch) && sameTarget(batch[k], batch[0]) {
 			k++
 		}
 		if !n.postpone(r, batch[:k], paused) {
-			n.resolve(p, batch[:k], sorts)
+			n.resolve(p, batch[:k])
 		}
 		batch = batch[k:]
 	}
@@ -95,19 +95,11 @@ func (n *Anonymous) dispatch(r *links.Receiver, batch []*links.Delivery, paused 
 const minSorted = 8
 
 // resolve finds the address of messages that name it in the same way.
-func (n *Anonymous) resolve(p *dispatcher, batch []*links.Delivery, sorts bool) {
-	name, phase := batch[0].To(), batch[0].Phase()
-	var a *Address
-	if sorts {
-		a = p.named(name, phase)
-	}
+func (n *Anonymous) resolve(p *dispatcher, batch []*links.Delivery) {
+	a, refusal := n.lookUpOnce(p, batch[0])
 	if a == nil {
-		var refusal *amqp.Error
-		a, refusal = n.Lookup(name, phase)
-		if a == nil {
-			n.refuse(p.r, batch, refusal)
-			return
-		}
+		n.refuse(p.r, batch, refusal)
+		return
 	}
 	batch = n.admit(a, p.r, batch)
 	if len(batch) == 0 {
@@ -122,11 +114,23 @@ func (n *Anonymous) resolve(p *dispatcher, batch []*links.Delivery, sorts bool) 
 		p.route(a, batch)
 	case a.replies != nil: // admit counts on what the address has, and no resolver leads there
 		p.note(a.enqueue(batch, p.r.Conn()))
-	case sorts:
-		p.addNamed(a, name, phase, batch)
+	case p.sorts:
+		p.merge(a, batch)
 	default:
 		p.deliver(a, batch)
 	}
+}
+
+// lookUpOnce is Lookup, unless an earlier message of the batch has found the address.
+func (n *Anonymous) lookUpOnce(p *dispatcher, d *links.Delivery) (_ *Address, refusal *amqp.Error) {
+	if !p.sorts {
+		return n.Lookup(d.To(), d.Phase())
+	}
+	known := p.names.find(d.To(), d.Phase())
+	if known.to == nil {
+		known.to, refusal = n.Lookup(d.To(), d.Phase())
+	}
+	return known.to, refusal
 }
 
 // fed implements origin.

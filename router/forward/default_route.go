@@ -46,7 +46,7 @@ func (r *defaultRoute) sent(to []byte, inFlight func() int64) {
 		r.older, r.newer = r.newer, make(map[uint64]struct{})
 	}
 	r.last = append(r.last[:0], to...)
-	r.newer[maphash.Bytes(dispatcherSeed, to)] = struct{}{}
+	r.newer[maphash.Bytes(nameSeed, to)] = struct{}{}
 }
 
 // carries reports whether messages to an address may still be on the route.
@@ -58,7 +58,7 @@ func (r *defaultRoute) carries(to []byte, inFlight func() int64) bool {
 		r.older, r.newer = nil, nil
 		return false
 	}
-	hash := maphash.Bytes(dispatcherSeed, to)
+	hash := maphash.Bytes(nameSeed, to)
 	_, newer := r.newer[hash]
 	_, older := r.older[hash]
 	return newer || older

@@ -1,8 +1,6 @@
 package forward
 
 import (
-	"bytes"
-	"hash/maphash"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -25,14 +23,17 @@ type dispatcher struct {
 	// resumes is set while messages come out of a publishBacklog.
 	resumes *publishBacklog
 
+	// sorts says that the batch is a client's, and large enough to be worth resolving each name once and merging runs.
+	sorts bool
+	names nameCache
+
 	parcels   []parcel
 	byAddress map[*Address]int
-	// byName caches indexes of parcels by the hash of a name. Entries may be stale.
-	byName [2048]uint16
 	// waysUp has the result of Spread.Upward for the multicast addresses that bindings have led to.
 	waysUp map[*Address]*Address
 
 	publication
+	published publishedRun
 }
 
 // An origin is what a link sends to: an address, or the anonymous terminus.
@@ -47,17 +48,10 @@ type origin interface {
 type parcel struct {
 	to    *Address
 	batch []*links.Delivery
-
-	// The last messages have named the address like this, and more may join their run.
-	named bool
-	phase byte
-	name  []byte
+	open  bool // more messages may be merged into the last delivery
 }
 
-var (
-	dispatcherPool = sync.Pool{New: func() any { return &dispatcher{byAddress: map[*Address]int{}, waysUp: map[*Address]*Address{}} }}
-	dispatcherSeed = maphash.MakeSeed()
-)
+var dispatcherPool = sync.Pool{New: func() any { return &dispatcher{byAddress: map[*Address]int{}, waysUp: map[*Address]*Address{}} }}
 
 func newDispatcher(r *links.Receiver, from origin) *dispatcher {
 	p := dispatcherPool.Get().(*dispatcher)
@@ -70,7 +64,8 @@ func (p *dispatcher) close() {
 	p.flush()
 	p.forgetTopic()
 	clear(p.waysUp)
-	p.r, p.origin, p.resumes = nil, nil, nil
+	p.names.reset()
+	p.r, p.origin, p.resumes, p.sorts = nil, nil, nil, false
 	dispatcherPool.Put(p)
 }
 
@@ -153,36 +148,17 @@ func (p *dispatcher) publishOrAdd(a *Address, batch []*links.Delivery) {
 // add sorts in a delivery, or a share of one, that needs no resolver any more.
 func (p *dispatcher) add(a *Address, d *links.Delivery) {
 	c := p.parcel(a)
-	c.batch, c.named = append(c.batch, d), false
+	c.batch, c.open = append(c.batch, d), false
 }
 
-// addNamed is add for messages that have named a. It merges pre-settled ones into runs.
-func (p *dispatcher) addNamed(a *Address, name []byte, phase byte, batch []*links.Delivery) {
+// merge is add for messages that have named a. It merges them into runs.
+func (p *dispatcher) merge(a *Address, batch []*links.Delivery) {
 	c := p.parcel(a)
-	if !c.named || c.phase != phase || !bytes.Equal(c.name, name) {
-		c.name, c.phase = append(c.name[:0], name...), phase
-		*p.slot(name) = uint16(p.byAddress[a])
-	}
 	for _, d := range batch {
-		if !c.named || !c.batch[len(c.batch)-1].Merge(d) {
-			c.batch, c.named = append(c.batch, d), true
+		if !c.open || !c.batch[len(c.batch)-1].Merge(d) {
+			c.batch, c.open = append(c.batch, d), true
 		}
 	}
-}
-
-// named returns the address that earlier messages of the batch have found by this name; nil if it has to be
-// looked up.
-func (p *dispatcher) named(name []byte, phase byte) *Address {
-	if i := int(*p.slot(name)); i < len(p.parcels) {
-		if c := &p.parcels[i]; c.named && c.phase == phase && bytes.Equal(c.name, name) {
-			return c.to
-		}
-	}
-	return nil
-}
-
-func (p *dispatcher) slot(name []byte) *uint16 {
-	return &p.byName[maphash.Bytes(dispatcherSeed, name)%uint64(len(p.byName))]
 }
 
 // parcel is valid until the next call.
@@ -201,13 +177,14 @@ func (p *dispatcher) parcel(a *Address) *parcel {
 
 // flush delivers all parcels.
 func (p *dispatcher) flush() {
+	p.endPublishedRun()
 	if len(p.parcels) == 0 {
 		return
 	}
 	for i, c := range p.parcels {
 		p.enqueue(c.to, c.batch)
 		clear(c.batch)
-		p.parcels[i] = parcel{batch: c.batch[:0], name: c.name[:0]}
+		p.parcels[i] = parcel{batch: c.batch[:0]}
 	}
 	p.parcels = p.parcels[:0]
 	clear(p.byAddress)

@@ -16,6 +16,7 @@
 // A dispatcher (dispatch.go) sorts a batch by address, under the lock of the sender's connection.
 //
 //	anonymous.go        the address that a message names; paused.go while that is being reconfigured
+//	names.go            what the names in one batch have led to
 //	spread.go           the bindings of an exchange
 //	publish*.go         the subscriptions to a topic; topics.go, group.go, subscription.go and implicit.go index them
 //	address_uplink.go   from an edge router to its interior router, as default_route.go decides

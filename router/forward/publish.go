@@ -64,7 +64,7 @@ func (p *dispatcher) publish(a *Address, batch []*links.Delivery) {
 	if len(batch) == 0 {
 		return
 	}
-	p.match(a, batch)
+	p.matchOnce(a, batch)
 	if u := batch[len(batch)-1].Upload(); u.Active() {
 		a.topic.setStallTimeout(u, p.name)
 	}
@@ -73,8 +73,7 @@ func (p *dispatcher) publish(a *Address, batch []*links.Delivery) {
 
 func (p *dispatcher) publishMatched(a *Address, batch []*links.Delivery) {
 	filtered := len(p.filtered)+len(p.upIf) > 0
-	// A subscription with selectors needs a branch to take a run apart, which is too costly for many.
-	selects := len(p.plain) >= wideFanOut && slices.ContainsFunc(p.plain, func(s *subscriber) bool { return s.selects.Load() })
+	selects := manySelect(p.plain)
 	var rest []*links.Delivery
 	for _, d := range batch {
 		forged := (p.standIn || !d.FromInterior()) && d.ClaimsTopic()
@@ -90,6 +89,27 @@ func (p *dispatcher) publishMatched(a *Address, batch []*links.Delivery) {
 	}
 	if rest != nil {
 		p.newBacklog(a).add(p, a, rest)
+	}
+}
+
+// matchOnce is match, unless earlier messages of the link's batch have been published to the same topic.
+func (p *dispatcher) matchOnce(a *Address, batch []*links.Delivery) {
+	if !p.sorts || !a.unlinked() || a.topic.beyond != nil {
+		p.match(a, batch)
+		return
+	}
+	known := p.names.find(batch[0].To(), batch[0].Phase())
+	if known.topic == "" {
+		p.match(a, batch)
+		if len(p.filtered) == 0 {
+			p.names.setMatch(known, p.name, p.plain)
+		}
+		return
+	}
+	p.begin(known.topic, nil)
+	p.plain = append(p.plain, known.subscribers...)
+	for _, d := range batch {
+		d.Unmeter()
 	}
 }
 
@@ -203,23 +223,14 @@ func (p *dispatcher) publishOne(a *Address, d *links.Delivery, forged, filtered 
 	if forged {
 		d.DropTopicClaim()
 	}
-	for _, s := range to {
-		s.matched.Add(uint64(d.Len()))
-	}
 	if len(to) > 0 || p.own != nil {
 		d.CountSkipped(skipped)
 	}
+	if len(to) > 0 {
+		p.toSubscriptions(d, to)
+		return
+	}
 	switch {
-	case p.forks(to) && d.Streamed():
-		p.forkStream(d, to)
-	case p.forks(to):
-		p.fork(d, to)
-		for _, s := range to {
-			p.add(s.a, d)
-		}
-	case len(to) == 1:
-		p.redirect(d, to[0])
-		p.add(to[0].a, to[0].own(d))
 	case p.own != nil:
 		p.prepareOwn(d)
 		p.add(p.own, d)
@@ -278,36 +289,4 @@ func (p *dispatcher) candidates(g groupIndex, m *filter.Message, found []*subscr
 	spendSteps(p.r.Conn(), m.Spent()-before-freeSteps)
 	p.cursor.Reset()
 	return found
-}
-
-// fork leaves the caller with a share of d for each subscription. The receivers of the topic itself get a
-// branch, which keeps its address.
-func (p *dispatcher) fork(d *links.Delivery, to []*subscriber) {
-	if p.own == nil {
-		fork(d, len(to), mayWait)
-	} else {
-		fork(d, len(to)+1, mayWait)
-		b := d.NextBranch(p.r.Conn())
-		if p.ownSide != nil {
-			b.Side = p.ownSide
-		}
-		p.prepareOwn(b)
-		p.add(p.own, b)
-	}
-	p.redirect(d, to[0])
-}
-
-// redirect addresses the present message to subscriptions, of which s is one.
-func (p *publication) redirect(d *links.Delivery, s *subscriber) {
-	d.Redirect(s.a.known, p.name)
-	d.Origin, d.Here = 0, p.standIn
-}
-
-// forkStream gives each subscription a branch of a stream at once, since all of them have to grow with it.
-func (p *dispatcher) forkStream(d *links.Delivery, to []*subscriber) {
-	d.Order()
-	p.fork(d, to)
-	for _, s := range to {
-		p.add(s.a, s.own(d.NextBranch(p.r.Conn())))
-	}
 }

@@ -17,14 +17,14 @@ import (
 )
 
 // mixedMessages returns messages whose headers, annotations and addresses differ.
-func mixedMessages(t *testing.T, seed uint64, n int) (list [][]byte) {
+func mixedMessages(t *testing.T, seed uint64, n int, addresses []string) (list [][]byte) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	var header *messaging.Header
 	for i := range n {
 		if random.IntN(15) == 0 {
 			header = &messaging.Header{HasTTL: true, TTL: 60_000 + random.Uint32N(2)}
 		}
-		to := []string{"a", "a", "amqp:/a", "b", "b", "b", "nobody", ""}[random.IntN(8)]
+		to := addresses[random.IntN(len(addresses))]
 		m := &messaging.Message{Header: header, Properties: &messaging.Properties{To: to}, Body: fmt.Sprint(i)}
 		for k := range random.IntN(3) {
 			value := strings.Repeat("v", []int{0, 0, 7, 150, 300}[random.IntN(5)]) + fmt.Sprint(i)
@@ -32,6 +32,9 @@ func mixedMessages(t *testing.T, seed uint64, n int) (list [][]byte) {
 		}
 		if random.IntN(10) == 0 {
 			m.MessageAnnotations = append(m.MessageAnnotations, encoding.MapEntry{Key: amqp.Symbol("x-opt-qd.to"), Value: "b"})
+		}
+		if i%17 == 16 {
+			m.MessageAnnotations = append(m.MessageAnnotations, encoding.MapEntry{Key: topicAnnotation, Value: "forged"})
 		}
 		list = append(list, encoded(t, m))
 	}
@@ -41,8 +44,11 @@ func mixedMessages(t *testing.T, seed uint64, n int) (list [][]byte) {
 var dispositionText = regexp.MustCompile(`first=(\d+)(?: last=(\d+))?.* state=(\w+)`)
 
 // forwardMixed sends messages, perWrite at a time. It returns what the receivers got, then each outcome.
-func forwardMixed(n *network, from, to *bubble.Router, target string, settled bool, messages [][]byte, perWrite int) (seen []string) {
-	receivers := []*Peer{to.Receiver("a", "a", 1000), to.Receiver("b", "b", 1000)}
+func forwardMixed(n *network, from, to *bubble.Router, target string, sources []string, settled bool, messages [][]byte, perWrite int) (seen []string) {
+	var receivers []*Peer
+	for _, source := range sources {
+		receivers = append(receivers, to.Receiver(source, source, 1000))
+	}
 	n.Settle()
 	out := from.Sender("out", target)
 	n.Soon()
@@ -65,8 +71,12 @@ func forwardMixed(n *network, from, to *bubble.Router, target string, settled bo
 			// The remaining ttl depends on how long the message has waited for credit.
 			env, _ := messaging.Scan(f.Payload, messaging.SectionHeader)
 			seen = append(seen, fmt.Sprintf("receiver %d: header of %d bytes, %q", i, env.Header.Len(), f.Payload[env.Header.End:]))
+			state := states[id%len(states)]
+			if strings.HasPrefix(sources[i], "$share/") { // which would try again otherwise
+				state = messaging.Accepted
+			}
 			if !settled {
-				in.Write(Disposition(amqp.RoleReceiver, uint32(id), uint32(id), true, states[id%len(states)]))
+				in.Write(Disposition(amqp.RoleReceiver, uint32(id), uint32(id), true, state))
 			}
 		}
 	}
@@ -94,22 +104,34 @@ func forwardMixed(n *network, from, to *bubble.Router, target string, settled bo
 
 func TestRuns_DeliverTheSameAsSingleMessages(t *testing.T) {
 	const count = 60
-	for seed := range uint64(8) {
-		target, settled := []string{"a", ""}[seed%2], seed/2%2 == 0
-		t.Run(fmt.Sprintf("seed=%d,target=%s,settled=%t", seed, target, settled), func(t *testing.T) {
-			messages := mixedMessages(t, seed, count)
-			ways(t, bubble.Options{}, func(n *network, from, to *bubble.Router) {
-				single := forwardMixed(n, from, to, target, settled, messages, 1)
-				batched := forwardMixed(n, from, to, target, settled, messages, count)
-				if len(batched) != len(single) || len(single)-count < count/2 {
-					n.T.Fatalf("%d messages arrived batched, and %d singly", len(batched)-count, len(single)-count)
-				}
-				for i := range single {
-					if batched[i] != single[i] {
-						n.T.Fatalf("%d: batched %s\nsingly %s", i, batched[i], single[i])
+	queues := []string{"a", "a", "amqp:/a", "b", "b", "b", "nobody", ""}
+	topics := []string{"t/x/1", "t/x/2", "t/x/3", "amqp:/t/x/1", "t/x/" + strings.Repeat("long", 70), "t/y/1", "t/nobody"}
+	for name, c := range map[string]struct {
+		target             string
+		addresses, sources []string
+	}{
+		"named":     {"a", queues, []string{"a", "b"}},
+		"anonymous": {"", queues, []string{"a", "b"}},
+		"wildcards": {"", topics, []string{"t/x/*", "t/y/*", "t/x/3"}},
+		"overlap":   {"", topics, []string{"t/x/*", "$share/g/t/*/*"}},
+	} {
+		for seed := range uint64(4) {
+			settled := seed%2 == 0
+			t.Run(fmt.Sprintf("%s,seed=%d,settled=%t", name, seed, settled), func(t *testing.T) {
+				messages := mixedMessages(t, seed, count, c.addresses)
+				ways(t, topicOptions, func(n *network, from, to *bubble.Router) {
+					single := forwardMixed(n, from, to, c.target, c.sources, settled, messages, 1)
+					batched := forwardMixed(n, from, to, c.target, c.sources, settled, messages, count)
+					if len(batched) != len(single) || len(single)-count < count/2 {
+						n.T.Fatalf("%d messages arrived batched, and %d singly", len(batched)-count, len(single)-count)
 					}
-				}
+					for i := range single {
+						if batched[i] != single[i] {
+							n.T.Fatalf("%d: batched %s\nsingly %s", i, batched[i], single[i])
+						}
+					}
+				})
 			})
-		})
+		}
 	}
 }

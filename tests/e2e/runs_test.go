@@ -101,6 +101,8 @@ type source struct {
 	next   uint32 // delivery-id
 	owed   map[uint32]*parcel
 	second bool
+
+	anonymous bool // its links are, and take turns often, so that the router merges messages whose ids are far apart
 }
 
 type outlet struct {
@@ -123,6 +125,9 @@ func (s *source) connect() {
 func (s *source) attach(handle int) {
 	l := &outlet{name: fmt.Sprintf("%s.%d.%d.%d", s.name, s.times, handle, len(s.sent)), rows: make(map[string]int)}
 	a := Sending(l.name, uint32(handle), "q")
+	if s.anonymous {
+		a = Sending(l.name, uint32(handle), "")
+	}
 	a.ReceiverSettleMode = amqp.ReceiverSettleMode(s.rnd.Intn(2))
 	s.p.Write(a)
 	var answer frames.Attach
@@ -222,7 +227,7 @@ func (s *source) manner() (m manner) {
 	case 2:
 		m.header = &messaging.Header{HasTTL: true, TTL: soon}
 	case 3:
-		m.foreign = true
+		m.foreign = !s.anonymous
 	}
 	if !m.foreign && s.rnd.Intn(4) == 0 {
 		m.notes = encoding.Map{{Key: amqp.Symbol("x-opt-mark"), Value: s.rnd.Int31n(200)}}
@@ -239,7 +244,11 @@ func (s *source) make(l *outlet, how manner) *parcel {
 	if how.foreign {
 		m.format, m.bytes = 7, body
 	} else {
-		m.bytes = encoded(s.t, &messaging.Message{Header: how.header, MessageAnnotations: how.notes, Body: body})
+		message := &messaging.Message{Header: how.header, MessageAnnotations: how.notes, Body: body}
+		if s.anonymous {
+			message.Properties = &messaging.Properties{To: "q"}
+		}
+		m.bytes = encoded(s.t, message)
 	}
 	if h := how.header; h != nil {
 		m.header, m.ttl = len(h.Append(nil)), h.TTL
@@ -264,7 +273,7 @@ func (s *source) burst() {
 		if s.rnd.Intn(10) == 0 {
 			how = s.manner()
 		}
-		if s.rnd.Intn(10) == 0 {
+		if s.rnd.Intn(10) == 0 || s.anonymous {
 			h = s.rnd.Intn(len(s.links))
 		}
 		l := s.links[h]
@@ -307,7 +316,7 @@ func (s *source) burst() {
 
 func (s *source) step() {
 	switch k := s.rnd.Intn(40); {
-	case k == 0:
+	case k == 0 && !s.anonymous: // which would be expected to resend what a full address drops
 		s.note("%s drops", s.name)
 		s.read()
 		s.p.Drop()
@@ -808,8 +817,11 @@ func (w *crowd) gather(c config.Address, at func() *bubble.Router) {
 			w.sinks[i].connect()
 		}
 	}
-	for i := range 3 {
-		w.sources = append(w.sources, &source{crowd: w, r: at(), name: fmt.Sprint("out", i)})
+	for i := range 4 {
+		if i == 3 && w.mesh { // anonymous senders do not wait for routes
+			break
+		}
+		w.sources = append(w.sources, &source{crowd: w, r: at(), name: fmt.Sprint("out", i), anonymous: i == 3})
 		w.sources[i].connect()
 	}
 }

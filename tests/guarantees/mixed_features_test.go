@@ -26,6 +26,7 @@ func (p *plan) features() []feature {
 		{"flood", &p.flood, 10},
 		{"presettled", &p.presettled, 50},
 		{"anonymous", &p.anonymous, 45},
+		{"interleaving", &p.interleaving, 50},
 		{"shared-sessions", &p.sharedSessions, 25},
 		{"priorities", &p.priorities, 50},
 		{"ttl", &p.ttl, 33},

@@ -144,9 +144,9 @@ type plan struct {
 	longSelectors   bool // summaries come in parts, and the names of shared subscriptions have placeholders
 	costlySelectors bool // connections leave them to the evaluator
 
-	presettled, anonymous, sharedSessions, priorities, ttl, selectors bool
-	slow, grantOnce, refusals, departures, kills                      bool
-	cuts, stalls, crashes, shutdowns, reloads, freezes                bool
+	presettled, anonymous, interleaving, sharedSessions, priorities, ttl, selectors bool
+	slow, grantOnce, refusals, departures, kills                                    bool
+	cuts, stalls, crashes, shutdowns, reloads, freezes                              bool
 
 	implicitTopic, stalledSibling, internalErrors, tapped, enrolled     bool
 	policy, tenants, memoryLimit, heartbeats                            bool

@@ -134,6 +134,9 @@ func (m *mixed) send(p *producer, n int, t traits, bodyBytes int) {
 
 // sendBatch gives a producer some series of like messages, as far as the run's budget goes.
 func (m *mixed) sendBatch(p *producer) {
+	if m.interleaving && p.to == nil {
+		m.sendInterleaved(p)
+	}
 	for range 1 + m.rng.IntN(3) {
 		to := p.to
 		if k := pick(m.rng, m.kinds); to == nil {
@@ -157,6 +160,22 @@ func (m *mixed) sendBatch(p *producer) {
 			m.budget -= n * cost
 			m.logf("%s sends %d of %d bytes to %s: %s, priority %d, ttl %v", p.name, n, size, t.target, t.colour, t.priority, t.ttl)
 			m.send(p, n, t, size)
+		}
+	}
+}
+
+// sendInterleaved has an anonymous producer change the address with each small message. Its router merges them into runs.
+func (m *mixed) sendInterleaved(p *producer) {
+	const count, size = 24, 100
+	if m.budget < count*(size+messageCost) {
+		return
+	}
+	m.budget -= count * (size + messageCost)
+	m.logf("%s sends up to %d of %d bytes, each to any address", p.name, count, size)
+	for range count {
+		if t := m.drawTarget(pick(m.rng, m.kinds)); t != nil {
+			t.colour = pick(m.rng, []string{"red", "blue"})
+			m.send(p, 1, *t, size)
 		}
 	}
 }

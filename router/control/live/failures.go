@@ -46,6 +46,9 @@ func (st *State) sampleFailures(now time.Time) bool {
 		grace = min(grace, stuck)
 	}
 	receivers, linkCount := st.observeReceivers(now)
+	if !st.Shared.Table.Ledger.HasNewFailures() && f.history.Quiet() {
+		return false // the next sample has all successes until then, which can delay a report by one interval
+	}
 	addresses, failedAttempts := st.observeAddresses()
 	if (failedAttempts != f.failedAttempts || f.receiversFail) && linkCount+st.Shared.Table.Len() <= maxSurveyed {
 		st.countAttempts(addresses)

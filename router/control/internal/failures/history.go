@@ -96,6 +96,9 @@ func (h *History) Sample(observations []Observation, now time.Time, grace time.D
 	return reports
 }
 
+// Quiet reports whether nothing has failed lately. Then no sample is needed until something does.
+func (h *History) Quiet() bool { return len(h.trends) == 0 }
+
 // merge adds the counts of another observation, which becomes the example if it has failures.
 func (o *Observation) merge(other Observation) {
 	sum := o.Counts

@@ -38,6 +38,7 @@ type traffic struct {
 
 type producer struct {
 	client
+	index   int
 	replyTo string
 }
 
@@ -139,7 +140,7 @@ func (t *traffic) connectReceiver(i int, sources []string) error {
 }
 
 func (t *traffic) connectSender(i int) (err error) {
-	p := &producer{}
+	p := &producer{index: i}
 	t.producers[i] = p
 	p.client, err = t.dial(t.deployment.ingress, clientOptions{
 		readBuffer: smallRead,
@@ -158,10 +159,10 @@ func (t *traffic) connectSender(i int) (err error) {
 	if t.pattern == requestReply {
 		p.replyTo = p.subscribeReplies()
 	}
-	if t.addresses > 1 {
+	if t.addresses > 1 && !t.pairs {
 		p.openSender("")
 	} else {
-		p.openSender(t.targets[0])
+		p.openSender(t.targets[i%len(t.targets)])
 	}
 	return t.err()
 }
@@ -215,6 +216,9 @@ func (t *traffic) record(connection int, s stamp) {
 
 func (t *traffic) sendNext(p *producer) {
 	a := rand.N(t.addresses)
+	if t.pairs {
+		a = p.index
+	}
 	p.send(message{t.targets[a], p.replyTo, t.size, stamp{uint64(t.sent.Add(1)), t.now(), a}})
 }
 

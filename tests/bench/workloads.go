@@ -31,6 +31,7 @@ type workload struct {
 	topology           topology
 	senders, receivers int     // connections
 	addresses          int     // with more than one, senders use anonymous links
+	pairs              bool    // … unless each has an address of its own
 	size               int     // body bytes; 0 for a mix of 64 to 1,024
 	batch              int     // messages per write
 	rate               float64 // messages per second in total; 0 for full speed
@@ -43,6 +44,7 @@ func workloads(divide int) []workload {
 	all := []workload{
 		{name: "one sender"},
 		{name: "one sender, batched", batch: 64},
+		{name: "8 pairs, batched", pairs: true, senders: 8, receivers: 8, addresses: 8, batch: 64},
 		{name: "fan-in from 1,000", senders: 1000, receivers: 4, rate: 10_000},
 		{name: "fan-out to 200", pattern: fanOut, receivers: 200, rate: 100},
 		{name: "64 requesters", pattern: requestReply, senders: 64},

@@ -45,7 +45,7 @@ func addDepot(o *bubble.Options, routerID string) {
 // jmsAddresses are those that the JMS senders of the run may use.
 func (m *mixed) jmsAddresses() []string {
 	list := []string{depotWaypoint}
-	if !m.crashes && !m.shutdowns { // a new router knows of no auto-link that it cannot reach
+	if !m.crashes && !m.shutdowns && !m.freezes { // a new router knows of no auto-link that it cannot reach
 		list = append(list, depotQueue)
 	}
 	if slices.Contains(m.kinds, linkRouteKind) {

@@ -63,10 +63,15 @@ func TestAnonymousAtEdgeIsHeldBack(t *testing.T) {
 						healthy := r.worker(r.far, "other", 1000, 0)
 						slow, to := attach(r)
 						base, each, senders := buffers.InUse(), offered/bytes, 2
-						for range senders {
+						for nth := range senders {
 							s := r.readySender(r.near, "")
 							for i := range each {
 								sendTo(s, 1, bytes, to(i))
+								// Only the second sends in a burst. The schedule then decides where reads split its messages,
+								// and the copies of those parts add up to a quarter.
+								if nth == 0 {
+									r.sleep(0)
+								}
 							}
 						}
 						r.sleep(3 * sweepInterval)

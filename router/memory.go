@@ -98,6 +98,14 @@ func (m *memory) watch() {
 	m.pool.Relieve()
 }
 
+// poll is watch, and sets the timer if the next sweep would be too late for another look.
+func (m *memory) poll(timer *time.Timer) {
+	m.watch()
+	if pause := m.pause(); pause < sweepInterval {
+		timer.Reset(pause)
+	}
+}
+
 // pause is for how long memory need not be looked at: half of what is free cannot be filled
 // meanwhile. A reload may set a limit.
 func (m *memory) pause() time.Duration {

@@ -65,9 +65,9 @@ func (r *Router) sweep(ctx context.Context) {
 			r.state.Shared.Table.All(func(a *forward.Address) { r.state.Shared.Reroute(a, true) })
 			return
 		case <-memory.C:
-			r.watchMemory(memory)
+			r.memory.poll(memory)
 		case now := <-t.C:
-			r.watchMemory(memory)
+			r.memory.poll(memory)
 			r.relieve(now)
 			r.state.Shared.Table.Active(func(a *forward.Address) {
 				r.state.Shared.Reroute(a, false)
@@ -89,14 +89,6 @@ func (r *Router) sweep(ctx context.Context) {
 				trim()
 			}
 		}
-	}
-}
-
-// watchMemory looks at the memory, and sets the timer if the next sweep would be too late for another look.
-func (r *Router) watchMemory(timer *time.Timer) {
-	r.memory.watch()
-	if pause := r.memory.pause(); pause < sweepInterval {
-		timer.Reset(pause)
 	}
 }
 

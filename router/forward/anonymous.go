@@ -79,12 +79,20 @@ func (n *Anonymous) dispatch(r *links.Receiver, batch []*links.Delivery, paused 
 	p := newDispatcher(r, n)
 	p.sorts = len(batch) >= minSorted && !r.Peer().Router // routers send their messages sorted already
 	for len(batch) > 0 {
-		k := 1
-		for k < len(batch) && sameTarget(batch[k], batch[0]) {
-			k++
+		k := countSameTarget(batch)
+		if n.postpone(r, batch[:k], paused) {
+			batch = batch[k:]
+			continue
 		}
-		if !n.postpone(r, batch[:k], paused) {
-			n.resolve(p, batch[:k])
+		a, refusal := n.lookUpOnce(p, batch[0])
+		switch {
+		case a == nil:
+			n.refuse(r, batch[:k], refusal)
+		case a.unlinked() && p.sorts && (paused == nil || !paused.Any()):
+			k += n.countLeadingTo(p, a, batch[k:]) // all such topics share their counters, which are then updated once
+			n.forwardTo(p, a, batch[:k])
+		default:
+			n.forwardTo(p, a, batch[:k])
 		}
 		batch = batch[k:]
 	}
@@ -94,13 +102,18 @@ func (n *Anonymous) dispatch(r *links.Receiver, batch []*links.Delivery, paused 
 // minSorted is the smallest batch that is worth sorting by address.
 const minSorted = 8
 
-// resolve finds the address of messages that name it in the same way.
-func (n *Anonymous) resolve(p *dispatcher, batch []*links.Delivery) {
-	a, refusal := n.lookUpOnce(p, batch[0])
-	if a == nil {
-		n.refuse(p.r, batch, refusal)
-		return
+// countLeadingTo returns how many messages at the front of a batch lead to a, by whatever name.
+func (n *Anonymous) countLeadingTo(p *dispatcher, a *Address, batch []*links.Delivery) int {
+	for i, d := range batch {
+		if to, _ := n.lookUpOnce(p, d); to != a {
+			return i
+		}
 	}
+	return len(batch)
+}
+
+// forwardTo takes messages whose address has been found.
+func (n *Anonymous) forwardTo(p *dispatcher, a *Address, batch []*links.Delivery) {
 	batch = n.admit(a, p.r, batch)
 	if len(batch) == 0 {
 		return
@@ -111,7 +124,11 @@ func (n *Anonymous) resolve(p *dispatcher, batch []*links.Delivery) {
 	a.countIngress(p.r, batch, false)
 	switch {
 	case a.resolves():
-		p.route(a, batch)
+		for len(batch) > 0 {
+			k := countSameTarget(batch)
+			p.route(a, batch[:k])
+			batch = batch[k:]
+		}
 	case a.replies != nil: // admit counts on what the address has, and no resolver leads there
 		p.note(a.enqueue(batch, p.r.Conn()))
 	case p.sorts:
@@ -147,9 +164,13 @@ func (n *Anonymous) fed(_ *links.Receiver, full *Address) {
 	n.full[full] = struct{}{}
 }
 
-// sameTarget reports whether two messages name their address in the same way.
-func sameTarget(d, e *links.Delivery) bool {
-	return string(d.To()) == string(e.To()) && d.Phase() == e.Phase()
+// countSameTarget returns how many messages at the front of a batch name their address in the same way.
+func countSameTarget(batch []*links.Delivery) int {
+	to, phase, n := batch[0].To(), batch[0].Phase(), 1
+	for n < len(batch) && string(batch[n].To()) == string(to) && batch[n].Phase() == phase {
+		n++
+	}
+	return n
 }
 
 // admit prepares messages for their address, and returns those that go there.

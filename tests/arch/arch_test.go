@@ -262,7 +262,7 @@ var goroutines = map[string]string{
 	"amqp/driver/driver.go Serve AfterFunc":                           "the timer of a connection: heartbeats, time-outs, deadlines; stopped by Run",
 	"amqp/driver/loop_linux.go nextLoop go":                           "an event loop; like the runtime's poller it belongs to the process",
 	"amqp/driver/executor_linux.go watch go":                          "takes the place of an event loop that is stuck, which ends after its step",
-	"amqp/driver/executor_linux.go beginStep AfterFunc":               "the watchdog of an event loop; stops when that is idle",
+	"amqp/driver/executor_linux.go guard AfterFunc":                   "the watchdog of an event loop; stops when that is idle",
 	"amqp/driver/executor_linux.go handOver go":                       "the rest of a long batch; ends after it",
 	"amqp/driver/round_linux.go finish go":                            "the reader of a connection that has more to read; as in turn",
 	"amqp/driver/polled_linux.go expireAt AfterFunc":                  "a deadline of a socket; stopped by the next one, or by Close",

@@ -67,4 +67,6 @@ class Caller(MessagingHandler):
 
 caller = Caller()
 Container(caller).run()
+if not caller.stopping:
+    sys.exit(f"the connection to {sys.argv[1]} failed or was lost")
 caller.report()

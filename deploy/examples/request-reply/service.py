@@ -17,8 +17,12 @@ class Service(MessagingHandler):
 
     def on_message(self, event):
         request = event.message
+        if not request.reply_to or not isinstance(request.body, (str, bytes)):
+            self.reject(event.delivery)
+            return
         time.sleep(0.02)  # the work
-        reply = Message(address=request.reply_to, correlation_id=request.id, subject=name, body=request.body.upper())
+        correlation_id = request.id if request.correlation_id is None else request.correlation_id
+        reply = Message(address=request.reply_to, correlation_id=correlation_id, subject=name, body=request.body.upper())
         self.replies.send(reply).request = event.delivery
 
     def on_settled(self, event):

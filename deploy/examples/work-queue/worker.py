@@ -10,7 +10,7 @@ receiver = connection.create_receiver("thumbnails", credit=0)  # no prefetch: re
 while True:
     job = receiver.receive(timeout=None)
     print(f"{name} takes {job.body}, attempt {job.delivery_count + 1}", flush=True)
-    if job.body.endswith(".png"):
+    if isinstance(job.body, str) and job.body.endswith(".png"):
         time.sleep(float(seconds))  # the work
         receiver.accept()
     else:

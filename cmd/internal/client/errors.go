@@ -191,10 +191,11 @@ func explainAttach(err error, link string) *Failure {
 func ExplainReplies(err error, address string) *Failure {
 	f := explainAttach(err, "the link for replies")
 	if text, is := strings.CutSuffix(f.text, byRules); is && f.Kind == Refused {
-		f.text = text + "; set allowDynamicSource: yes in the user's group of the vhost"
+		remedy := "set allowDynamicSource: yes in the user's group of the vhost"
 		if strings.HasSuffix(address, "$management") {
-			f.text += ", and add $management to its targets"
+			remedy = "connect as a user who may manage the router; to allow this one, " + remedy + ", and add $management to its targets"
 		}
+		f.text = text + "; " + remedy
 	}
 	return f
 }

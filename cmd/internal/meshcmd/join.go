@@ -89,7 +89,7 @@ func meshJoin(c *cli.Context, dir enroll.Dir, arg string) error {
 	case err != nil:
 		return explainJoin(err, o)
 	case complete:
-		command.Notef(c, "Site %s has joined with this token already. Its files are unchanged.", site.Name)
+		command.Notef(c, "Site %s has joined with this token already. Its files are unchanged, and the mesh was not contacted.", site.Name)
 	case site.Address.Host != "":
 		command.Notef(c, "Joined as the %s router %s, which accepts other sites at %s.", site.Role, site.Name, site.Address)
 	default:

@@ -243,13 +243,15 @@ func TestPhoneKeyboardAndDark(t *testing.T) {
 	b.Do(chromedp.EmulateViewport(360, 740))
 	b.Prefers("dark")
 	press := func(text string) {
-		for range 60 { // the Tab key leads to it
+		// The Tab key leads to it within one round of the page.
+		for tabs := 0; tabs <= browser.Evaluate[int](b, "document.querySelectorAll('body *').length"); tabs++ {
 			b.Do(chromedp.KeyEvent("\t"))
 			if browser.Evaluate[string](b, "document.activeElement.innerText ?? ''") == text {
-				break
+				b.Do(chromedp.KeyEvent("\r"))
+				return
 			}
 		}
-		b.Do(chromedp.KeyEvent("\r"))
+		t.Fatalf("the Tab key does not reach %s", text)
 	}
 	for _, view := range []string{"Addresses", "Mesh", "Connections", "Links", "Refusals", "Configuration", "Log", "Guide", "Overview"} {
 		press("Menu")

@@ -23,6 +23,8 @@ type edgeView struct {
 	multicast bool
 	local     bool // receivers at this router may take the message
 	linked    bool // the address has a link of its own to the interior router
+	unlinking bool // that link is about to be detached
+	fallback  bool // the address has a twin, which takes what has no destination
 }
 
 // ways reports whether a message takes the default route, and if so whether it goes to the local receivers too.
@@ -32,9 +34,10 @@ func (v edgeView) ways(follows func() bool) (up, local bool) {
 	case v.local && !v.multicast:
 		return false, false
 	case v.linked:
-		return follows(), v.local
+		return v.unlinking || follows(), v.local
 	}
-	return v.local, v.local
+	// A multicast address without any destination has lost the last one since the message was looked up.
+	return v.local || v.multicast && !v.fallback, v.local
 }
 
 // sent remembers the address of a message. InFlight counts the messages on the route, with this one.

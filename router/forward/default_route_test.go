@@ -14,6 +14,9 @@ func TestDefaultRoute_Ways(t *testing.T) {
 		"the link of the address takes it":  {view: edgeView{linked: true}},
 		"it must not overtake on that link": {view: edgeView{linked: true}, follows: true, up: true},
 		"remote subscribers are unknown":    {view: edgeView{multicast: true, local: true}, up: true, local: true},
+		"that link is about to go":          {view: edgeView{linked: true, unlinking: true}, up: true},
+		"that link has just gone":           {view: edgeView{multicast: true}, up: true},
+		"the fallback takes it":             {view: edgeView{multicast: true, fallback: true}},
 	} {
 		if up, local := c.view.ways(func() bool { return c.follows }); up != c.up || local != c.local {
 			t.Errorf("%s: up %v, local %v", name, up, local)

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"sluice/links"
 )
@@ -10,6 +11,10 @@ import (
 // each message: see balanced.go and closest.go.
 type destinations struct {
 	distribution Distribution
+
+	// At an edge router, these guard the link to the interior router (TryUnlink).
+	unlinking bool         // it is about to be detached
+	passing   atomic.Int32 // batches of unattached senders that may have chosen it, and are not enqueued yet
 
 	list      []*Destination
 	ready     ready          // receivers here that can take a message

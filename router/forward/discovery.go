@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"sluice/amqp/transport"
+	"sluice/links"
 	"sluice/router/address"
 )
 
@@ -46,7 +47,20 @@ func (a *Address) CancelDiscovery() {
 func (a *Address) SetDiscovered(known bool, by *transport.Conn) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.dests.unlinking = false
 	if a.senders.discovered = known; known {
 		a.endDiscovery(by)
 	}
+}
+
+// TryUnlink reports whether the address can do without s, its link to the interior router. If so, new senders and messages
+// no longer rely on that link, and the caller must detach it and call SetDiscovered.
+func (a *Address) TryUnlink(s *links.Sender) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.senders.public > 0 || a.dests.passing.Load() > 0 || a.waitingMessages() > 0 || s.Load() > 0 {
+		return false
+	}
+	a.senders.discovered, a.dests.unlinking = false, true
+	return true
 }

@@ -197,6 +197,10 @@ func (p *dispatcher) deliver(a *Address, batch []*links.Delivery) {
 }
 
 func (p *dispatcher) enqueue(a *Address, batch []*links.Delivery) {
+	if a.hooks.Beyond != nil && p.unattached(a) { // see TryUnlink
+		a.dests.passing.Add(1)
+		defer a.dests.passing.Add(-1)
+	}
 	if len(batch) > 0 && p.origin != nil {
 		batch = p.origin.sendUp(p, a, batch)
 	}

@@ -220,7 +220,7 @@ func (u *Uplink) Remove(id Proxy) bool {
 		switch {
 		case p.in != nil && (p.in.Unsettled() > 0 || p.in.Waiting() > 0):
 			return false
-		case p.out != nil && (p.a.Load(p.out) > 0 || p.a.Senders() > 0 || p.a.View().Waiting > 0):
+		case p.out != nil && !p.a.TryUnlink(p.out):
 			return false
 		}
 	}

@@ -206,6 +206,9 @@ func (m *Mesh) finish() {
 	}
 	for _, r := range m.routers {
 		r.Inside().Shared.Table.Active(func(a *forward.Address) { a.Control().EndVacancy() })
+		if n := r.Inside().Network; n != nil && len(r.done) > 0 {
+			n.Leave() // a router that has stopped withdraws no routes by itself
+		}
 		if r.Connections() > 0 || r.waitsForRoute() {
 			time.Sleep(time.Minute) // something may wait for a time-out
 		}

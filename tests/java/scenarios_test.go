@@ -49,6 +49,12 @@ func (s *suite) compare(t *testing.T, sc scenario) {
 	if key := "counted at most once"; want[key] != "" {
 		want[key] = "true"
 	}
+	// After a reset of direct connections, it may likewise give a message to the consumer that it has not yet seen leave.
+	for _, key := range []string{"listener, routed", "listener, waypoint"} {
+		if want[key] == "0 1#2" {
+			want[key] = "0-1"
+		}
+	}
 	for _, p := range routedPaths {
 		if p.noBroker && sc.needsBroker() {
 			continue

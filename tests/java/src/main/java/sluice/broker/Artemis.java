@@ -94,6 +94,13 @@ public final class Artemis {
         return queue == null ? 0 : queue.getMessageCount();
     }
 
+    /** Waits until a queue has finished a drain, which takes it two tasks. Artemis ignores a drain that arrives before. */
+    public void finishDrain(String name) {
+        Queue queue = server.locateQueue(name);
+        queue.flushExecutor();
+        queue.flushExecutor();
+    }
+
     public List<Queue> queues() {
         return server.getPostOffice().getAllBindings()
             .filter(QueueBinding.class::isInstance)

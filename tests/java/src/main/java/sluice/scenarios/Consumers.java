@@ -125,6 +125,7 @@ final class Consumers {
         for (int i = 1; i < count; i++) {
             Wait.until("a message", () -> {
                 Message message = consumer.receiveNoWait();
+                run.broker().finishDrain(run.address(0));
                 if (message != null) {
                     inbox.onMessage(message);
                 }

@@ -112,9 +112,11 @@ func (a *Address) ways(d *links.Delivery, follows func() bool) (up, here bool) {
 	}
 	a.mu.Lock()
 	v := edgeView{multicast: a.multicasts(), linked: a.dests.sides.on[a.hooks.Beyond.Side()] > 0}
-	v.unlinking, v.fallback = a.dests.unlinking, a.Fallback
+	v.unlinking, v.delegated = a.dests.unlinking, d.Audience == links.Delegated
 	v.local = len(a.dests.list) > len(a.dests.routers) && (v.multicast || d.Audience != links.Delegated)
 	a.mu.Unlock()
+	twin := a.fallback()
+	v.fallback = twin != nil && (a.Spreads() || twin.Receivers() > 0)
 	return v.ways(follows)
 }
 

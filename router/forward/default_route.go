@@ -24,7 +24,8 @@ type edgeView struct {
 	local     bool // receivers at this router may take the message
 	linked    bool // the address has a link of its own to the interior router
 	unlinking bool // that link is about to be detached
-	fallback  bool // the address has a twin, which takes what has no destination
+	fallback  bool // the twin of the address takes what has no destination
+	delegated bool // the message is for subscriptions at other routers
 }
 
 // ways reports whether a message takes the default route, and if so whether it goes to the local receivers too.
@@ -36,8 +37,8 @@ func (v edgeView) ways(follows func() bool) (up, local bool) {
 	case v.linked:
 		return v.unlinking || follows(), v.local
 	}
-	// A multicast address without any destination has lost the last one since the message was looked up.
-	return v.local || v.multicast && !v.fallback, v.local
+	// The address may have lost its link since the message was looked up.
+	return v.local || v.delegated || v.multicast && !v.fallback, v.local
 }
 
 // sent remembers the address of a message. InFlight counts the messages on the route, with this one.

@@ -1,11 +1,11 @@
 package e2e
 
 import (
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"sluice/amqp"
 	peer "sluice/amqp/amqptest"
 	"sluice/amqp/frames"
 	"sluice/router/control/config"
@@ -15,34 +15,53 @@ import (
 // An edge router detaches its link to the interior router when the last sender of an address leaves.
 // Messages of a sender that arrives at that moment must still reach remote receivers.
 func TestEdge_SenderReplacesTheLastOne(t *testing.T) {
-	for _, distribution := range []config.Distribution{config.Multicast, config.Topic, config.Balanced} {
+	for name, c := range map[string]unlinkCase{
+		"balanced":           {},
+		"multicast":          {rule: config.Address{Distribution: config.Multicast}},
+		"multicast,near":     {rule: config.Address{Distribution: config.Multicast}, near: true},
+		"multicast,fallback": {rule: config.Address{Distribution: config.Multicast, Fallback: true}},
+		"topic":              {rule: config.Address{Distribution: config.Topic}},
+		"topic,near":         {rule: config.Address{Distribution: config.Topic}, near: true},
+		"JMS":                {capabilities: []amqp.Symbol{"topic"}},
+		"JMS,near":           {capabilities: []amqp.Symbol{"topic"}, near: true},
+	} {
 		for _, target := range []string{"all", ""} {
-			for _, near := range []bool{false, true} {
-				if near && distribution == config.Balanced {
-					continue
-				}
-				t.Run(fmt.Sprintf("%v,target=%s,near=%v", distribution, target, near), func(t *testing.T) {
-					synctest.Test(t, func(t *testing.T) { replaceLastSender(t, distribution, target, near) })
-				})
-			}
+			t.Run(name+",target="+target, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { c.replaceLastSender(t, target) })
+			})
 		}
 	}
 }
 
-func replaceLastSender(t *testing.T, distribution config.Distribution, target string, near bool) {
+type unlinkCase struct {
+	rule         config.Address
+	capabilities []amqp.Symbol // of the receivers' source
+	near         bool          // the edge router has a receiver too
+}
+
+func (c unlinkCase) replaceLastSender(t *testing.T, target string) {
 	const rtt = 20 * time.Millisecond
 	rounds := uint32(400)
 	if testing.Short() {
 		rounds = 30
 	}
-	o := bubble.Options{Addresses: []config.Address{{Prefix: "all", Distribution: distribution}}}
+	var o bubble.Options
+	if c.rule.Prefix = "all"; c.rule.Distribution != "" {
+		o.Addresses = []config.Address{c.rule}
+	}
 	m := bubble.NewMesh(t, o, "A")
 	m.SetRTT(rtt)
 	edge := m.AddEdge(o, "E")
 	edge.Join(m.Router("A"))
-	receivers := []*peer.Peer{m.Router("A").Receiver("far", "all", rounds)}
-	if near {
-		receivers = append(receivers, edge.Receiver("near", "all", rounds))
+	subscribe := func(r *bubble.Router) *peer.Peer {
+		in, attach := r.Connect("in"), peer.Receiving("in", 0, "all")
+		attach.Source.Capabilities = c.capabilities
+		in.Write(attach, peer.Flow(0, 0, rounds))
+		return in
+	}
+	receivers := []*peer.Peer{subscribe(m.Router("A"))}
+	if c.near {
+		receivers = append(receivers, subscribe(edge))
 	}
 	m.Settle()
 	last, next := edge.Connect("last"), edge.Connect("next")

@@ -95,6 +95,19 @@ func (m *mixed) checkBalanceAgainstClients() {
 	}
 }
 
+// discardedDownstream counts what no selector wanted at routers that may have got it pre-settled from another.
+func (m *mixed) discardedDownstream(k *kind) (n uint64) {
+	m.eachBalance(func(router, address string, c links.BalanceCounts) {
+		fromAnother := func(msg *message) bool {
+			return msg.kind == k && msg.target == address && msg.sender.presettled && msg.sender.conn.router.ID != router
+		}
+		if slices.ContainsFunc(m.messages, fromAnother) {
+			n += c.Ended[links.FateDiscarded]
+		}
+	})
+	return n
+}
+
 func (m *mixed) hadAnonymousProducer() bool {
 	return slices.ContainsFunc(m.producers, func(p *producer) bool { return p.to == nil })
 }
@@ -110,7 +123,7 @@ func (m *mixed) compareBalances(k *kind, got links.BalanceCounts, want clientBal
 		want.accepted -= min(want.accepted, got.Ended[links.FateModified]+got.Ended[links.FateDropped])
 	}
 	if m.presettled && k.fansOut() && strings.Contains(m.topology, "U") { // stat.md: "Loss at a later router"
-		want.receipts += got.Ended[links.FateExpired] + got.Ended[links.FateDropped]
+		want.receipts += got.Ended[links.FateExpired] + got.Ended[links.FateDropped] + m.discardedDownstream(k)
 	}
 	if !m.departures { // a receiver that leaves does not read all that it was sent
 		within("delivered", delivered, want.accepted, want.receipts)

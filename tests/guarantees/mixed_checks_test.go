@@ -222,8 +222,10 @@ func (m *mixed) checkOutcome(msg *message) {
 	disturbed := m.endangered(msg) || m.everHad(msg.kind, func(c *consumer) bool { return c.vanished(msg.sentAt) })
 	skipped := slices.ContainsFunc(m.subscriptions, func(s *subscription) bool { return m.maySkip(s, msg) })
 	unselected := msg.kind.settler == byMatching && len(msg.receivers) == 0
+	// A worker that an outage has cut off can give its verdict after the one that took over.
+	takenOver := m.inOutage(msg) && slices.ContainsFunc(msg.verdicts, func(v verdict) bool { return v.outcome == messaging.StateAccepted })
 	switch got := msg.outcome; {
-	case got == messaging.StateAccepted && !accepted && !unselected:
+	case got == messaging.StateAccepted && !accepted && !unselected && !takenOver:
 		m.violation("accepted by no receiver", "%s", m.describe(msg))
 	case got == messaging.StateReleased && accepted:
 		m.violation("released although a receiver accepted it", "%s", m.describe(msg))

@@ -150,10 +150,10 @@ func (m *mixed) maySkip(s *subscription, msg *message) bool {
 }
 
 // maySkipRouter reports whether the sender's router has skipped messages for this address, while the path to a subscriber
-// was too slow for a crowd: long, and throttled for memory.
+// was too slow for a crowd or for files: long, and throttled for memory.
 func (m *mixed) maySkipRouter(s *subscription, msg *message) bool {
 	from := msg.sender.conn.router
-	slowPath := m.squeezed && m.crowd && m.rtt >= 100*time.Millisecond
+	slowPath := m.squeezed && (m.crowd || m.files) && m.rtt >= 100*time.Millisecond
 	return slowPath && s.members[0].conn.router != from && m.drops()[from.ID+"/M0"+msg.target+"/slow"] > 0
 }
 

@@ -81,6 +81,7 @@ func (s *siblings) enqueue(l *link, n, size int) {
 		s.sender.queue = append(s.sender.queue, outgoing{link: l, payload: raw.Numbered(new(messaging.Message), size, uint64(i)), onOutcome: func(o messaging.DeliveryState) {
 			if o.Kind == messaging.StateAccepted {
 				s.accepted++
+				s.sender.renewed = time.Now() // a long path that is throttled for memory takes minutes for all
 			}
 		}})
 	}
@@ -92,11 +93,12 @@ func (m *mixed) checkSiblings() {
 		return
 	}
 	all := s.large + siblingMessages
-	m.eventually(transactionPatience, func() bool { return s.accepted == all || s.sender.session.conn.closing })
+	m.eventually(time.Duration(all)*transactionPatience, func() bool { return s.accepted == all || s.sender.session.conn.closing })
 	switch got := s.stalled.numbers; {
 	case m.disrupted(s.began, s.began.Add(transactionPatience)):
 	case s.passed != siblingMessages && !s.overQuota:
 		m.violation("sibling of a stalled link", "%d messages have arrived: %s", s.passed, s.description)
+	case s.accepted != all && m.disrupted(s.began, latest(s.began, s.sender.renewed).Add(transactionPatience)):
 	case s.accepted != all || len(got) != s.large || !slices.IsSorted(got):
 		m.violation("end of a stall", "%d accepted, %v received: %s", s.accepted, got, s.description)
 	}

@@ -119,6 +119,7 @@ func (b *bank) handle(r *run, state messaging.DeliveryState, payload []byte) mes
 type transactor struct {
 	name     string
 	began    time.Time
+	renewed  time.Time // if set, its patience counts from here
 	session  *session
 	ending   string // commit, rollback or crash
 	messages int
@@ -199,7 +200,7 @@ func (x *transactor) poll(r *run) {
 	c := x.session.conn
 	for len(x.queue) > 0 && !c.closing && x.sendFrame(&x.queue[0]) {
 	}
-	if time.Since(x.began) > transactionPatience || slices.ContainsFunc(c.links, func(l *link) bool { return l.ended }) {
+	if time.Since(latest(x.began, x.renewed)) > transactionPatience || slices.ContainsFunc(c.links, func(l *link) bool { return l.ended }) {
 		c.close()
 	}
 	if !c.closing {

@@ -165,14 +165,6 @@ func (a *Address) Receivers() int {
 	return n
 }
 
-// Load is the number of deliveries that are bound to s, one of the address's destinations, and
-// have no outcome.
-func (a *Address) Load(s *links.Sender) uint32 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return s.Load()
-}
-
 // Destinations calls f for each destination that is a link of this router.
 func (a *Address) Destinations(f func(*links.Sender)) {
 	for _, d := range a.destinations() {

@@ -34,7 +34,7 @@ func (n *Anonymous) sendUp(p *dispatcher, a *Address, batch []*links.Delivery) (
 	if n.Uplink == nil {
 		return p.sendBranchesUp(a, batch)
 	}
-	up, here := a.ways(batch[0], func() bool { return n.route.carries(batch[0].To(), n.routeAddress.underWay) })
+	up, here := p.ways(a, batch[0], func() bool { return n.route.carries(batch[0].To(), n.routeAddress.underWay) })
 	if !up {
 		return batch
 	}
@@ -58,8 +58,7 @@ func (n *Anonymous) passUp(p *dispatcher, a, own *Address, batch []*links.Delive
 // sendBranchesUp is sendUp for a link that has no way up of its own. Only the branches of exchanges need one, since
 // nobody need be attached to their targets.
 func (p *dispatcher) sendBranchesUp(a *Address, batch []*links.Delivery) (rest []*links.Delivery) {
-	way := p.wayUp(a)
-	if way == nil {
+	if _, bound := p.targets[a]; !bound && p.wayUp(a) == nil {
 		return batch
 	}
 	rest = batch[:0]
@@ -74,20 +73,37 @@ func (p *dispatcher) sendBranchesUp(a *Address, batch []*links.Delivery) (rest [
 	if len(branches) == 0 {
 		return rest
 	}
-	// All topics share their way, so its load says nothing about one of them.
-	if up, here := a.ways(branches[0], func() bool { return !a.isTopic() && way.underWay() > 0 }); up {
-		branches = p.passUp(a, way, branches, here)
+	follows := func() bool {
+		if a.isTopic() { // all topics share their way, so its load says nothing about one of them
+			return false
+		}
+		way := p.wayUp(a)
+		return way != nil && way.underWay() > 0
+	}
+	if up, here := p.ways(a, branches[0], follows); up {
+		if way := p.wayUp(a); way != nil {
+			branches = p.passUp(a, way, branches, here)
+		}
 	}
 	return append(rest, branches...)
 }
 
-// wayUp returns the address that branches for a would take if it had no receiver here. It is nil unless a is a multicast
-// address at an edge router with an uplink.
+// A boundTarget is a target with its exchange.
+type boundTarget struct {
+	spread *Spread
+	target *Target
+}
+
+// wayUp returns the address that branches for a would take if it had no receiver here. It is nil unless a is a topic or
+// the target of a binding, at an edge router with an uplink.
 func (p *dispatcher) wayUp(a *Address) *Address {
 	if a.isTopic() && a.topic.beyond != nil && a.topic.beyond.Ready() {
 		return a.topic.uplink()
 	}
-	return p.waysUp[a]
+	if b, bound := p.targets[a]; bound {
+		return b.spread.Upward(b.target)
+	}
+	return nil
 }
 
 // passUp gives messages for a to an address that leads up. If they go to receivers here too, it returns their branches.
@@ -103,20 +119,24 @@ func (p *dispatcher) passUp(a, way *Address, batch []*links.Delivery, here bool)
 }
 
 // ways is edgeView.ways for a message to a.
-func (a *Address) ways(d *links.Delivery, follows func() bool) (up, here bool) {
+func (p *dispatcher) ways(a *Address, d *links.Delivery, follows func() bool) (up, here bool) {
 	switch {
 	case a.Key == uplinkKey:
 		return true, false
 	case a.hooks.Beyond == nil, d.Side != nil:
 		return false, false
 	}
+	_, bound := p.targets[a]
 	a.mu.Lock()
 	v := edgeView{multicast: a.multicasts(), linked: a.dests.sides.on[a.hooks.Beyond.Side()] > 0}
 	v.unlinking, v.delegated = a.dests.unlinking, d.Audience == links.Delegated
-	v.local = len(a.dests.list) > len(a.dests.routers) && (v.multicast || d.Audience != links.Delegated)
+	v.local = len(a.dests.list) > len(a.dests.routers) && (v.multicast || !v.delegated)
+	v.stranded = bound && len(a.dests.list) == 0
 	a.mu.Unlock()
-	twin := a.fallback()
-	v.fallback = twin != nil && (a.Spreads() || twin.Receivers() > 0)
+	if !v.linked && !v.local {
+		twin := a.fallback()
+		v.fallback = twin != nil && (a.Spreads() || twin.Receivers() > 0)
+	}
 	return v.ways(follows)
 }
 

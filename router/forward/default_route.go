@@ -24,6 +24,7 @@ type edgeView struct {
 	local     bool // receivers at this router may take the message
 	linked    bool // the address has a link of its own to the interior router
 	unlinking bool // that link is about to be detached
+	stranded  bool // a binding has led to the address, which has no destination any more
 	fallback  bool // the twin of the address takes what has no destination
 	delegated bool // the message is for subscriptions at other routers
 }
@@ -38,7 +39,7 @@ func (v edgeView) ways(follows func() bool) (up, local bool) {
 		return v.unlinking || follows(), v.local
 	}
 	// The address may have lost its link since the message was looked up.
-	return v.local || v.delegated || v.multicast && !v.fallback, v.local
+	return v.local || v.delegated || (v.multicast || v.stranded) && !v.fallback, v.local
 }
 
 // sent remembers the address of a message. InFlight counts the messages on the route, with this one.

@@ -16,6 +16,8 @@ func TestDefaultRoute_Ways(t *testing.T) {
 		"remote subscribers are unknown":    {view: edgeView{multicast: true, local: true}, up: true, local: true},
 		"that link is about to go":          {view: edgeView{linked: true, unlinking: true}, up: true},
 		"that link has just gone":           {view: edgeView{multicast: true}, up: true},
+		"a copy has lost its link":          {view: edgeView{stranded: true}, up: true},
+		"the fallback takes that copy":      {view: edgeView{stranded: true, fallback: true}},
 		"the fallback takes it":             {view: edgeView{multicast: true, fallback: true}},
 	} {
 		if up, local := c.view.ways(func() bool { return c.follows }); up != c.up || local != c.local {

@@ -41,6 +41,16 @@ func (a *Address) Fed() int { return a.Senders() }
 // Deprecated: Use [Address.Receivers].
 func (a *Address) Near() int { return a.Receivers() }
 
+// Load is the number of deliveries that are bound to s, one of the address's destinations, and
+// have no outcome.
+//
+// Deprecated: The router no longer uses it; see [Address.TryUnlink].
+func (a *Address) Load(s *links.Sender) uint32 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return s.Load()
+}
+
 // Gate is always open for anonymous links.
 //
 // Deprecated: Use [Anonymous.GateFor].

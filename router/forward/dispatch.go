@@ -29,8 +29,8 @@ type dispatcher struct {
 
 	parcels   []parcel
 	byAddress map[*Address]int
-	// waysUp has the result of Spread.Upward for the multicast addresses that bindings have led to.
-	waysUp map[*Address]*Address
+	// targets has the addresses of an edge router that bindings have led to (wayUp).
+	targets map[*Address]boundTarget
 
 	publication
 	published publishedRun
@@ -51,7 +51,9 @@ type parcel struct {
 	open  bool // more messages may be merged into the last delivery
 }
 
-var dispatcherPool = sync.Pool{New: func() any { return &dispatcher{byAddress: map[*Address]int{}, waysUp: map[*Address]*Address{}} }}
+var dispatcherPool = sync.Pool{New: func() any {
+	return &dispatcher{byAddress: map[*Address]int{}, targets: map[*Address]boundTarget{}}
+}}
 
 func newDispatcher(r *links.Receiver, from origin) *dispatcher {
 	p := dispatcherPool.Get().(*dispatcher)
@@ -63,7 +65,7 @@ func newDispatcher(r *links.Receiver, from origin) *dispatcher {
 func (p *dispatcher) close() {
 	p.flush()
 	p.forgetTopic()
-	clear(p.waysUp)
+	clear(p.targets)
 	p.names.reset()
 	p.r, p.origin, p.resumes, p.sorts = nil, nil, nil, false
 	dispatcherPool.Put(p)

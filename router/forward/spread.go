@@ -239,7 +239,7 @@ func (s *spreader) nextHops(d *links.Delivery, targets []*Target) (nextHops []ne
 	}
 	for _, t := range targets {
 		h := s.find(t)
-		if h.to == nil || !h.to.Takes() {
+		if h.to == nil || !h.to.Takes() && s.p.wayUp(h.to) == nil { // it may have lost its link up since Find
 			continue
 		}
 		key := h.to.Key
@@ -260,8 +260,8 @@ func (s *spreader) find(t *Target) nextHop {
 	}
 	to, _ := s.Find([]byte(t.Text), t.Phase)
 	h := nextHop{Target: t, to: s.follow(t, to)}
-	if s.Upward != nil && h.to != nil && h.to.multicasts() && !h.to.isTopic() {
-		s.p.waysUp[h.to] = s.Upward(t)
+	if s.Upward != nil && h.to != nil && h.to.hooks.Beyond != nil && !h.to.isTopic() {
+		s.p.targets[h.to] = boundTarget{s.Spread, t}
 	}
 	if h.to != nil && s.p.r.Anonymous() && s.p.r.Peer().Router {
 		h.backedUp = s.p.onStreamLink() || h.to.backedUp(t.Text)

@@ -13,10 +13,11 @@ import (
 )
 
 // An edge router detaches its link to the interior router when the last sender of an address leaves.
-// Messages of a sender that arrives at that moment must still reach remote receivers.
+// Messages of a sender that arrives at that moment must still reach remote receivers, and so must the copies of an exchange.
 func TestEdge_SenderReplacesTheLastOne(t *testing.T) {
 	for name, c := range map[string]unlinkCase{
 		"balanced":           {},
+		"balanced,fallback":  {rule: config.Address{Distribution: config.Balanced, Fallback: true}},
 		"multicast":          {rule: config.Address{Distribution: config.Multicast}},
 		"multicast,near":     {rule: config.Address{Distribution: config.Multicast}, near: true},
 		"multicast,fallback": {rule: config.Address{Distribution: config.Multicast, Fallback: true}},
@@ -25,10 +26,12 @@ func TestEdge_SenderReplacesTheLastOne(t *testing.T) {
 		"JMS":                {capabilities: []amqp.Symbol{"topic"}},
 		"JMS,near":           {capabilities: []amqp.Symbol{"topic"}, near: true},
 	} {
-		for _, target := range []string{"all", ""} {
-			t.Run(name+",target="+target, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { c.replaceLastSender(t, target) })
-			})
+		for _, to := range []string{"all", "exchange"} {
+			for _, target := range []string{to, ""} {
+				t.Run(name+",to="+to+",target="+target, func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) { c.replaceLastSender(t, target, to) })
+				})
+			}
 		}
 	}
 }
@@ -39,7 +42,7 @@ type unlinkCase struct {
 	near         bool          // the edge router has a receiver too
 }
 
-func (c unlinkCase) replaceLastSender(t *testing.T, target string) {
+func (c unlinkCase) replaceLastSender(t *testing.T, target, to string) {
 	const rtt = 20 * time.Millisecond
 	rounds := uint32(400)
 	if testing.Short() {
@@ -51,6 +54,8 @@ func (c unlinkCase) replaceLastSender(t *testing.T, target string) {
 	}
 	m := bubble.NewMesh(t, o, "A")
 	m.SetRTT(rtt)
+	o.Exchanges = []config.Exchange{{Name: "x", Address: "exchange"}}
+	o.Bindings = []config.Binding{{Exchange: "x", Key: "#", NextHop: "all"}}
 	edge := m.AddEdge(o, "E")
 	edge.Join(m.Router("A"))
 	subscribe := func(r *bubble.Router) *peer.Peer {
@@ -71,12 +76,16 @@ func (c unlinkCase) replaceLastSender(t *testing.T, target string) {
 		last.WantAnything()
 		next.WantAnything()
 		next.Write(peer.Sending("next", 0, target))
-		time.Sleep(rtt) // the lookup of a target is answered now
-		last.Write(&frames.Detach{Closed: true})
-		if target != "" && len(next.All("flow handle=0")) == 0 {
+		if to == "all" {
+			time.Sleep(rtt) // the lookup of a target is answered now
+		} else {
 			m.Soon()
 		}
-		next.Write(peer.With(peer.Transfer(0, i), encoded(t, addressedTo("all")[0])))
+		last.Write(&frames.Detach{Closed: true})
+		if target == "all" && len(next.All("flow handle=0")) == 0 {
+			m.Soon()
+		}
+		next.Write(peer.With(peer.Transfer(0, i), encoded(t, addressedTo(to)[0])))
 		m.Soon()
 		for j, in := range receivers {
 			if n := len(in.All("transfer")); n != 1 {

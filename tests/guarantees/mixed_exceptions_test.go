@@ -10,6 +10,7 @@ import (
 
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
+	"sluice/tests/harness/bubble"
 )
 
 // An exception is a reason why a message need not arrive. It applies only on the path and for the time of its cause.
@@ -149,12 +150,16 @@ func (m *mixed) maySkip(s *subscription, msg *message) bool {
 	return distantWorkers || m.slowFor(s, msg) || m.maySkipRouter(s, msg)
 }
 
-// maySkipRouter reports whether the sender's router has skipped messages for this address, while the path to a subscriber
+// maySkipRouter reports whether another router has skipped messages for this address, while the path to a subscriber
 // was too slow for a crowd or for files: long, and throttled for memory.
 func (m *mixed) maySkipRouter(s *subscription, msg *message) bool {
-	from := msg.sender.conn.router
+	from, to := msg.sender.conn.router, s.members[0].conn.router
 	slowPath := m.squeezed && (m.crowd || m.files) && m.rtt >= 100*time.Millisecond
-	return slowPath && s.members[0].conn.router != from && m.drops()[from.ID+"/M0"+msg.target+"/slow"] > 0
+	if !slowPath || from == to {
+		return false
+	}
+	drops := m.drops()
+	return slices.ContainsFunc(m.routers, func(r *bubble.Router) bool { return r != to && drops[r.ID+"/M0"+msg.target+"/slow"] > 0 })
 }
 
 // mayTimeOut reports whether a receiver may have kept a message for longer than the unsettled timeout.

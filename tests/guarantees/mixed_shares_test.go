@@ -89,7 +89,7 @@ func (m *mixed) lostBy(s *subscription) (own, unevaluated, atEdges int) {
 		if l.Key == s.key {
 			own, unevaluated = own+int(l.Count), unevaluated+int(l.Unevaluated)
 		} else if isEdge(at.router.ID) && slices.Contains(s.kind.targets, strings.TrimPrefix(l.Key, "M0")) {
-			atEdges += int(l.Count)
+			atEdges += int(l.Count + l.Unevaluated)
 		}
 	}
 	return own, unevaluated, atEdges

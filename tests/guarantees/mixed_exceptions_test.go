@@ -150,16 +150,18 @@ func (m *mixed) maySkip(s *subscription, msg *message) bool {
 	return distantWorkers || m.slowFor(s, msg) || m.maySkipRouter(s, msg)
 }
 
-// maySkipRouter reports whether another router has skipped messages for this address, while the path to a subscriber
-// was too slow for a crowd or for files: long, and throttled for memory.
+// maySkipRouter reports whether a router on the path to a subscriber has skipped messages for this address, while that
+// path was too slow for a crowd or for files: long, and throttled for memory.
 func (m *mixed) maySkipRouter(s *subscription, msg *message) bool {
 	from, to := msg.sender.conn.router, s.members[0].conn.router
 	slowPath := m.squeezed && (m.crowd || m.files) && m.rtt >= 100*time.Millisecond
 	if !slowPath || from == to {
 		return false
 	}
-	drops := m.drops()
-	return slices.ContainsFunc(m.routers, func(r *bubble.Router) bool { return r != to && drops[r.ID+"/M0"+msg.target+"/slow"] > 0 })
+	drops, onPath := m.drops(), m.between([]string{from.ID, to.ID})
+	return slices.ContainsFunc(m.routers, func(r *bubble.Router) bool {
+		return r != to && onPath[r.ID] && drops[r.ID+"/M0"+msg.target+"/slow"] > 0
+	})
 }
 
 // mayTimeOut reports whether a receiver may have kept a message for longer than the unsettled timeout.

@@ -98,7 +98,6 @@ func (m *mixed) checkSiblings() {
 	case m.disrupted(s.began, s.began.Add(transactionPatience)):
 	case s.passed != siblingMessages && !s.overQuota:
 		m.violation("sibling of a stalled link", "%d messages have arrived: %s", s.passed, s.description)
-	case s.accepted != all && m.disrupted(s.began, latest(s.began, s.sender.renewed).Add(transactionPatience)):
 	case s.accepted != all || len(got) != s.large || !slices.IsSorted(got):
 		m.violation("end of a stall", "%d accepted, %v received: %s", s.accepted, got, s.description)
 	}

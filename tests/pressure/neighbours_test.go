@@ -55,11 +55,13 @@ func siblings(t *testing.T, listener string, large int, largeFirst, settled bool
 	}
 	if largeFirst {
 		start("slow", large)
-		// A link stays full down to its low watermark, and the socket may take some bytes after it has filled.
-		b.WaitMetric(`sluice_stage_bytes{stage="outgoing"}`, "a full link", func(v float64) bool { return v > 256<<10 })
-		if large > 512<<10 {
+		const outgoing, low, high = `sluice_stage_bytes{stage="outgoing"}`, 256 << 10, 512 << 10
+		if large > high {
+			// A stream stays paused down to the low watermark, and the socket may take some bytes after the link has filled.
+			b.WaitMetric(outgoing, "a full link", func(v float64) bool { return v > low })
 			b.WaitMetric("sluice_links_held", "a paused stream", is(1))
 		} else {
+			b.WaitMetric(outgoing, "a full link", func(v float64) bool { return v >= high })
 			b.WaitMetric("sluice_deliveries_waiting", "messages behind the full link", func(v float64) bool { return v >= 1 })
 		}
 		start("fast", small)

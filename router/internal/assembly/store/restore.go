@@ -15,7 +15,7 @@ func (d digest) String() string { return hex.EncodeToString(d.hash[:]) }
 func (s *Store) Digests(file *config.Config, keys map[Ref]bool) map[string]string {
 	all := map[string]string{}
 	for _, t := range s.all {
-		t.eachSection(file, func(r Ref, section any) {
+		t.untyped().eachSection(file, func(r Ref, section any) {
 			if keys[r] {
 				all[r.String()] = strings.TrimSpace(all[r.String()] + " " + digestOf(section).String())
 			}
@@ -24,9 +24,9 @@ func (s *Store) Digests(file *config.Config, keys map[Ref]bool) map[string]strin
 	return all
 }
 
-func (t *Table[T]) eachSection(c *config.Config, f func(Ref, any)) {
-	for _, v := range t.From(c) {
-		f(Ref{t.Section, t.Key(&v)}, &v)
+func (t *table) eachSection(c *config.Config, f func(Ref, any)) {
+	for _, v := range t.kind.values(c) {
+		f(Ref{t.section, t.kind.key(v)}, v)
 	}
 }
 
@@ -36,19 +36,20 @@ func (t *Table[T]) eachSection(c *config.Config, f func(Ref, any)) {
 func (s *Store) Restore(running, next *config.Config, differs map[Ref]bool, overridden func(Ref) (string, bool)) {
 	s.file = running
 	for _, t := range s.all {
-		t.restore(running, next, differs, overridden)
+		t.untyped().restore(running, next, differs, overridden)
 	}
 }
 
-func (t *Table[T]) restore(running, next *config.Config, differs map[Ref]bool, overridden func(Ref) (string, bool)) {
-	groups, known := map[Ref][]*Entity[T]{}, map[string]digest{}
-	p := &plan[T]{deleted: t.deleted}
+func (t *table) restore(running, next *config.Config, differs map[Ref]bool, overridden func(Ref) (string, bool)) {
+	groups, known := map[Ref][]*entity{}, map[string]digest{}
+	p := &plan{deleted: t.deleted}
 	for _, c := range []*config.Config{running, next} {
 		t.eachSection(c, func(r Ref, v any) {
 			d, group := digestOf(v), groups[r]
 			if differs[r] == (c == running) { // equal attributes may be spelled differently, so prefer the file's
-				e := &Entity[T]{Key: r.Key, Value: *v.(*T), sum: d, origin: d}
-				group, p.steps = append(group, e), append(p.steps, Step[T]{New: e})
+				e := t.kind.newEntity(r.Key, v, d)
+				e.origin = d
+				group, p.steps = append(group, e), append(p.steps, step{New: e})
 			}
 			groups[r], known[d.String()] = group, d
 		})
@@ -61,7 +62,7 @@ func (t *Table[T]) restore(running, next *config.Config, differs map[Ref]bool, o
 		}
 		var replaced []digest
 		for _, h := range strings.Fields(hashes) {
-			if i := slices.IndexFunc(group, func(e *Entity[T]) bool { return e.sum == known[h] }); i >= 0 {
+			if i := slices.IndexFunc(group, func(e *entity) bool { return e.sum == known[h] }); i >= 0 {
 				group = slices.Delete(group, i, i+1)
 			} else {
 				replaced = append(replaced, cmp.Or(known[h], digest{secret: h}))

@@ -34,13 +34,7 @@ type AnyTable interface {
 	CreateAny(any) (uint64, error)
 	Delete(id uint64, notFound error) error
 
-	mergeFile(*Tx)
-	validate(*Tx) error
-	prepare(*Tx) error
-	export(*config.Config)
-	eachSection(*config.Config, func(Ref, any))
-	restore(running, next *config.Config, differs map[Ref]bool, overridden func(Ref) (string, bool))
-	live(key string) (any, bool)
+	untyped() *table
 }
 
 // Table returns the table of a section type, which must exist.
@@ -66,7 +60,7 @@ type Tx struct {
 	NotUndone []string
 
 	store         *Store
-	plans         map[string]any // *plan[T] by section
+	plans         map[string]*plan // by section
 	outcomes      map[Ref]outcome
 	commit, abort []func()
 	finish        []func()
@@ -108,7 +102,7 @@ func (tx *Tx) OnAbort(f func()) { tx.abort = append(tx.abort, f) }
 func (tx *Tx) Lookup(r Ref) (live any, ok bool) {
 	o, changed := tx.outcomes[r]
 	if !changed {
-		return tx.store.Table(r.Kind).live(r.Key)
+		return tx.store.Table(r.Kind).untyped().live(r.Key)
 	}
 	if o.live == nil {
 		return nil, false
@@ -129,11 +123,11 @@ func Resolve[L any](tx *Tx, section, name string) (live L) {
 func (s *Store) change(file *config.Config, merge func(*Tx) error) (*Tx, error) {
 	s.changing.Lock()
 	defer s.changing.Unlock()
-	tx := &Tx{File: file, Startup: file != nil && s.file == nil, store: s, plans: map[string]any{}, outcomes: map[Ref]outcome{}}
+	tx := &Tx{File: file, Startup: file != nil && s.file == nil, store: s, plans: map[string]*plan{}, outcomes: map[Ref]outcome{}}
 	err := merge(tx)
-	for _, phase := range []func(AnyTable, *Tx) error{AnyTable.validate, AnyTable.prepare} {
+	for _, phase := range []func(*table, *Tx) error{(*table).validate, (*table).prepare} {
 		for i := 0; i < len(s.all) && err == nil; i++ {
-			err = phase(s.all[i], tx)
+			err = phase(s.all[i].untyped(), tx)
 		}
 	}
 	end := append(tx.commit, tx.finish...)
@@ -194,7 +188,7 @@ func (s *Store) mergeFile(tx *Tx, tables []AnyTable) {
 		})
 	}
 	for _, t := range tables {
-		t.mergeFile(tx)
+		t.untyped().mergeFile(tx)
 	}
 }
 
@@ -211,7 +205,7 @@ func (s *Store) Configs() (file, running *config.Config) {
 	file, now := s.file, *s.file
 	s.mu.RUnlock()
 	for _, t := range s.all {
-		t.export(&now)
+		t.untyped().kind.export(&now)
 	}
 	return file, &now
 }

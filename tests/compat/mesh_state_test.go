@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -44,11 +45,7 @@ func (v version) await(t *testing.T, home, line, want string) {
 func checkMeshState(t *testing.T, before, after version) {
 	home := t.TempDir()
 	address := func() string { return fmt.Sprintf("127.0.0.1:%d", harness.FreePort(t)) }
-	start := func(v version, site string) *harness.Binary {
-		text, err := os.ReadFile(filepath.Join(home, site, "sluice.conf"))
-		must(t, err)
-		return harness.Start(t, string(text), harness.Executable(v.binary))
-	}
+	start := func(v version, site string) *harness.Binary { return v.startSite(t, home, site, "") }
 	invite := func(v version, args string) { writeFile(t, home, "token", v.run(t, home, "mesh invite "+args)) }
 	rotate := func(v version, ca string, clients ...string) {
 		v.run(t, home, "mesh rotate --dir "+ca)
@@ -122,4 +119,51 @@ func checkMeshState(t *testing.T, before, after version) {
 	rotate(after, "paris", "billing", "late")
 	before.await(t, home, "stat general --context late", "paris")
 	carry(t, "orders.rotated", false, 10, paris, rome)
+}
+
+// What one version's "mesh show" has printed restores the same configuration with the other.
+func TestMeshExports(t *testing.T) {
+	eachRelease(t, func(r *release) bool { return r.exports }, func(t *testing.T, old, current version) {
+		t.Run("upgrade", func(t *testing.T) { checkMeshExports(t, old, current) })
+		t.Run("rollback", func(t *testing.T) { checkMeshExports(t, current, old) })
+	})
+}
+
+func (v version) startSite(t *testing.T, home, site, more string) *harness.Binary {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(home, site, "sluice.conf"))
+	must(t, err)
+	return harness.Start(t, string(text)+more, harness.Executable(v.binary))
+}
+
+func checkMeshExports(t *testing.T, before, after version) {
+	home := t.TempDir()
+	before.run(t, home, fmt.Sprint("mesh init paris --dir paris --listen 127.0.0.1:0 --http none --address 127.0.0.1:", harness.FreePort(t)))
+	paris := before.startSite(t, home, "paris", "")
+	writeFile(t, home, "small.yaml", meshDocument)
+	writeFile(t, home, "full.yaml", meshDocument+`
+address: [{pattern: "quotes/#", withoutReceiver: release}]
+linkRoute: [{prefix: orders, direction: in, containerId: broker}]
+`)
+	before.await(t, home, "mesh apply full.yaml --dir paris", "")
+	exports := map[string]string{"shown.conf": "", "shown.yaml": " -o yaml", "shown.json": " -o json"}
+	for file, flag := range exports {
+		writeFile(t, home, file, before.run(t, home, "mesh show --dir paris"+flag))
+	}
+	paris.Stop()
+
+	sections := func() string {
+		var shown struct{ Text string }
+		must(t, json.Unmarshal([]byte(after.run(t, home, "mesh show --dir paris -o json")), &shown))
+		return shown.Text
+	}
+	want := sections()
+	after.startSite(t, home, "paris", "")
+	for file := range exports {
+		after.await(t, home, "mesh apply small.yaml --force --dir paris", "")
+		after.await(t, home, "mesh apply "+file+" --dir paris", "")
+		if got := sections(); got != want || !strings.Contains(got, "withoutReceiver") {
+			t.Errorf("%s restores\n%s\nwant\n%s", file, got, want)
+		}
+	}
 }

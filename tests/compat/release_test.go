@@ -23,6 +23,7 @@ var releases = []*release{
 	{number: "0.1", commit: "85a47b2be783e2f5378b55560995fe685d279a1c", earlyOutcomes: true},
 	{number: "0.2", commit: "c14badb8e58cd8070d09ad78280523575a4be2ef", topics: true, sites: true},
 	{number: "0.3", commit: "f7196abefe3c21f846a9cdce72d8206cdca41b84", topics: true, sites: true, documents: true, fixedColumns: true, fixedMembers: true},
+	{number: "0.4", commit: "31db355578c8dd41b454cc90c1676e8c02905c62", topics: true, sites: true, documents: true, fixedColumns: true, fixedMembers: true, exports: true},
 }
 
 type release struct {
@@ -36,6 +37,8 @@ type release struct {
 	fixedColumns bool
 	// fixedMembers marks a release whose reachable internal types keep their members. Those of 0.2 changed in 0.3.
 	fixedMembers bool
+	// exports marks a release whose "mesh apply" reads the YAML and JSON of "mesh show".
+	exports bool
 	// earlyOutcomes marks a release that settles a stream before its last transfer. go-amqp misses that outcome.
 	earlyOutcomes bool
 

@@ -33,6 +33,9 @@ type Rights struct {
 	LinkRoutes    bool // the peer may make link routes to itself
 	Close         bool // the peer may close connections
 
+	// EdgeProxy lets the peer name other users on link routes, if it is an edge router.
+	EdgeProxy bool
+
 	NoSharedSubscriptions bool
 	// Tap lets the peer watch the messages of its sources.
 	Tap bool

@@ -147,7 +147,13 @@ func (c *Connection) mayName(id []byte) bool {
 // A routedGuard is the relay.Guard of a connection.
 type routedGuard struct{ of *Connection }
 
-func (g routedGuard) ChecksUserID() bool { return g.of.checksUserID() }
+// ChecksUserID leaves the check to an edge router, which alone knows the user of a link that it routes.
+func (g routedGuard) ChecksUserID() bool {
+	if !g.of.checksUserID() {
+		return false
+	}
+	return g.of.peer.Class() != links.EdgeUplink || !g.of.Rights.EdgeProxy
+}
 
 func (g routedGuard) CheckUserID(to string, id []byte, unreadable error) *amqp.Error {
 	switch {

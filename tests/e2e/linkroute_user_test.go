@@ -70,3 +70,34 @@ func TestLinkRoute_UserID(t *testing.T) {
 		}
 	}
 }
+
+// An edge router vouches for the user-id on a routed link, unless its group forbids that.
+func TestLinkRoute_UserIDFromEdge(t *testing.T) {
+	for name, deny := range map[string]bool{"default": false, "denied": true} {
+		t.Run(name, bubbles(func(t *testing.T) {
+			m := bubble.NewMesh(t, bubble.Options{LinkRoutes: orders, Vhosts: everybody(func(g *config.Group) {
+				g.Sources, g.Targets = []string{"*"}, []string{"*"}
+				g.AllowDynamicSource, g.AllowAnonymousSender = true, true
+				g.AllowUserIDProxy, g.DenyUserIDProxy = false, deny
+			})}, "B")
+			m.AddEdge(bubble.Options{LinkRoutes: orders}, "A").Join(m.Router("B"))
+			m.Settle()
+			message := encoded(t, &messaging.Message{Properties: &messaging.Properties{UserID: []byte("alice")}, Body: "m"})
+			l := route(m.Router("A"), jmsBroker(m.Router("B"), "broker"), amqptest.Sending("s", 0, "orders"))
+			l.says(amqptest.Flow(0, 0, 10))
+			l.client.Until("credit", "flow")
+			l.client.Write(amqptest.With(amqptest.Transfer(0, 0), message))
+			if deny {
+				l.client.Until("", "disposition settled ~unauthorized-access")
+			} else {
+				l.broker.Message("")
+			}
+
+			m.Router("B").Receiver("in", "q", 10)
+			m.Settle()
+			out := m.Router("A").Sender("out", "q")
+			out.Write(amqptest.With(amqptest.Transfer(0, 0), message))
+			out.Until("an ordinary address needs allowUserIdProxy", "disposition settled ~unauthorized-access")
+		}))
+	}
+}

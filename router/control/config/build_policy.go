@@ -61,6 +61,7 @@ type Group struct {
 	AllowDynamicSource       bool
 	AllowAnonymousSender     bool
 	AllowUserIDProxy         bool // its messages may name other users
+	DenyUserIDProxy          bool // allowUserIdProxy is explicitly off, which binds edge routers too
 	AllowWaypointLinks       bool
 	AllowFallbackLinks       bool
 	AllowSharedSubscriptions bool
@@ -189,6 +190,7 @@ func (b *builder) group(a attr) Group {
 	g := decode(e, Group{Pos: a.pos, Name: a.name, PerUser: -1, PerHost: -1})
 	g.Sources, g.SourcePatterns = b.namesOf(e, "sources")
 	g.Targets, g.TargetPatterns = b.namesOf(e, "targets")
+	g.DenyUserIDProxy = e.get("allowUserIdProxy") != nil && !g.AllowUserIDProxy
 	g.ReadOnlyManagement = !e.yes("allowManagementChanges")
 	g.ManagementForAll = e.get("allowManagementChanges") != nil && !g.ReadOnlyManagement
 	for _, user := range g.Users {

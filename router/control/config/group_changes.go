@@ -34,6 +34,9 @@ func groupDifferences(a, b *Group) []string {
 	if a.ReadOnlyManagement != b.ReadOnlyManagement || a.ManagementForAll != b.ManagementForAll {
 		names = append(names, "allowManagementChanges")
 	}
+	if a.DenyUserIDProxy != b.DenyUserIDProxy && a.AllowUserIDProxy == b.AllowUserIDProxy {
+		names = append(names, "allowUserIdProxy")
+	}
 	forPatterns := func(list, patterns string, was, is bool) {
 		if i := slices.Index(names, list); was != is || is && i >= 0 {
 			names = append(slices.DeleteFunc(names, func(name string) bool { return name == list && was && is }), patterns)

@@ -110,3 +110,24 @@ func TestPolicy_UsersThatAreRouters(t *testing.T) {
 		}
 	}
 }
+
+// An explicit no differs from the default, because it binds edge routers too.
+func TestGroup_UserIDProxyDenied(t *testing.T) {
+	load := func(line string) *Vhost {
+		c, problems := LoadText("x.conf", "vhost {\nhostname: h\ngroups: {\ng: {\nremoteHosts: *\n"+line+"\n}\n}\n}\n", Options{})
+		if c == nil {
+			t.Fatal(problems)
+		}
+		return &c.Vhosts[0]
+	}
+	denied := load("allowUserIdProxy: no")
+	for _, line := range []string{"", "allowUserIdProxy: yes"} {
+		other := load(line)
+		if other.Groups[0].DenyUserIDProxy || !denied.Groups[0].DenyUserIDProxy {
+			t.Errorf("%q gives %+v, and no gives %+v", line, other.Groups, denied.Groups)
+		}
+		if changes := GroupChanges(other, denied); len(changes) != 1 || len(changes[0].Attributes) != 1 {
+			t.Errorf("changes from %q: %+v", line, changes)
+		}
+	}
+}

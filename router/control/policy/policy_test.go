@@ -382,3 +382,23 @@ func twinMatches(pattern, text []string) bool {
 	}
 	return (pattern[0] == "*" || pattern[0] == text[0]) && twinMatches(pattern[1:], text[1:])
 }
+
+func TestRights_UserIDProxy(t *testing.T) {
+	site, meshClient := Caller{Enrolled: true}, Caller{Enrolled: true, MeshClient: true}
+	for _, c := range []struct {
+		caller Caller
+		group  config.Group
+		want   bool
+	}{
+		{Caller{}, config.Group{}, false},
+		{meshClient, config.Group{}, false},
+		{meshClient, config.Group{AllowUserIDProxy: true}, true},
+		{site, config.Group{}, true},
+		{site, config.Group{DenyUserIDProxy: true}, false},
+	} {
+		d := Decision{group: &group{Group: &c.group}}
+		if got := d.Rights(&c.caller).Proxy; got != c.want {
+			t.Errorf("%+v may name others: %v", c, got)
+		}
+	}
+}

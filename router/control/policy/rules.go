@@ -307,9 +307,12 @@ func (d *Decision) Rights(c *Caller) *access.Rights {
 		Senders: g.MaxSenders, Receivers: g.MaxReceivers, Sources: g.sources, Targets: g.targets,
 		DynamicSource: g.AllowDynamicSource, Anonymous: g.AllowAnonymousSender, Proxy: g.AllowUserIDProxy,
 		Waypoint: g.AllowWaypointLinks, Fallback: g.AllowFallbackLinks, LinkRoutes: g.AllowDynamicLinkRoutes, Close: g.AllowAdminStatusUpdate,
-		NoSharedSubscriptions: !g.AllowSharedSubscriptions, Tap: g.AllowTap,
+		NoSharedSubscriptions: !g.AllowSharedSubscriptions, Tap: g.AllowTap, EdgeProxy: !g.DenyUserIDProxy,
 
 		ReadOnly: g.ReadOnlyManagement || c.readOnlyByDefault() && !g.ManagementForAll,
+	}
+	if c.Enrolled && !c.MeshClient { // an edge site has checked its clients under the mesh's policy
+		r.Proxy = !g.DenyUserIDProxy
 	}
 	if c.MeshClient && r.ReadOnly { // a link route would take over the links of others
 		r.LinkRoutes = false

@@ -6,8 +6,9 @@ import (
 	"sluice/amqp"
 )
 
-// An Order checks while a message arrives that its sections come in the order of §3.2, each as often as it may. Many
-// libraries do not: for them a second section of properties, even behind the body, counts more than the first.
+// An Order checks while a message arrives that its header, annotations and properties come first, once and in the order
+// of §3.2. Many libraries do not: for them a second section of properties, even behind the body, counts more than the
+// first. The other sections may come in any order, since rhea writes the footer before the body.
 type Order struct {
 	last   Section
 	values int    // of the section at hand that have not begun; a descriptor is one, too
@@ -53,7 +54,7 @@ func (o *Order) step(b []byte) (n int, err error) {
 		if err != nil {
 			return 0, err
 		}
-		if !s.mayFollow(o.last) {
+		if s <= SectionProperties && !s.mayFollow(o.last) {
 			return 0, misplaced(s, o.last)
 		}
 		o.last, o.values = s, 1

@@ -26,9 +26,12 @@ func TestOrder(t *testing.T) {
 		{[]string{"map", "properties", "data"}, "the properties section of the message must come before its application-properties section"},
 		{[]string{"data", "properties"}, "the properties section of the message must come before its data section"},
 		{[]string{"value", "properties"}, "the properties section of the message must come before its amqp-value section"},
-		{[]string{"value", "value"}, "the message has two amqp-value sections"},
-		{[]string{"data", "value"}, "the body of the message must not have both data and amqp-value sections"},
-		{[]string{"footer", "data"}, "the data section of the message must come before its footer section"},
+		{[]string{"value", "value"}, ""},
+		{[]string{"data", "value"}, ""},
+		{[]string{"footer", "data"}, ""},
+		{[]string{"footer", "properties"}, "the properties section of the message must come before its footer section"},
+		{[]string{"properties", "footer", "map", "properties"}, "the properties section of the message must come before its application-properties section"},
+		{[]string{"data", "annotations"}, "the message-annotations section of the message must come before its data section"},
 	} {
 		b := []byte{}
 		for _, name := range c.names {

@@ -19,6 +19,7 @@ func TestLinkRoute_UserID(t *testing.T) {
 		return bytes.TrimSuffix(encoded(t, m), body)
 	}
 	own, other := named("anonymous"), named("alice")
+	footer := []byte("\x00\x53\x78\xc1\x01\x00")
 	const rejected, detached = "disposition settled ~unauthorized-access", "detach ~unauthorized-access"
 	for name, c := range map[string]struct {
 		message []byte
@@ -34,6 +35,8 @@ func TestLinkRoute_UserID(t *testing.T) {
 		"other in pieces":   {message: slices.Concat(other, body), frame: 1, refusal: detached},
 		"second properties": {message: slices.Concat(own, other, body), frame: 100, refusal: rejected},
 		"behind the body":   {message: slices.Concat(body, other), frame: len(body), refusal: detached},
+		"early footer":      {message: slices.Concat(own, footer, body), frame: 100},
+		"behind a footer":   {message: slices.Concat(footer, other, body), frame: 100, refusal: rejected},
 		"long envelope":     {message: newPosted(t, "orders", "m", 100_000, 0), frame: 16000, refusal: detached},
 	} {
 		for _, mode := range []string{"interior", "edge"} {

@@ -19,13 +19,17 @@ var errNoWord = errors.New("a word is missing")
 // Patterns that match the same addresses in the same order of tokens are equal.
 type Pattern struct{ text string }
 
-// ParsePattern parses the text of a pattern attribute.
+// ParsePattern parses the text of a pattern attribute. Its only empty token can be
+// the one after a scheme, which an address such as topic://prices has too.
 func ParsePattern(text string) (Pattern, error) {
 	text = trimSeparators(text)
 	if text == "" {
 		return Pattern{}, errNoWord
 	}
 	var tokens []string
+	if scheme, rest, ok := strings.Cut(text, "://"); ok && scheme != "" && !strings.ContainsAny(scheme, "./*#") {
+		tokens, text = []string{scheme + ":", ""}, rest
+	}
 	stars, hash := 0, false
 	flush := func() {
 		for ; stars > 0; stars-- {

@@ -23,6 +23,9 @@ func TestPatternNormalForm(t *testing.T) {
 		"a.b/c":       "a/b/c",
 		"/a/":         "a",
 		"..a..":       "a",
+		"topic://a.b": "topic://a/b",
+		"queue://#.*": "queue://*/#",
+		"topic://":    "topic:",
 		"#/#":         "#",
 		"#.*.#":       "*/#",
 		"a/#/*/b/*/#": "a/*/#/b/*/#",
@@ -33,7 +36,7 @@ func TestPatternNormalForm(t *testing.T) {
 			t.Errorf("%q: %q, want %q", text, got, want)
 		}
 	}
-	for _, text := range []string{"", "/", "...", "a//b", "a./b"} {
+	for _, text := range []string{"", "/", "...", "a//b", "a./b", "topic:///a", "topic://a..b", "topic:..a", "a/topic://b", "://a", "*://a"} {
 		if p, err := ParsePattern(text); err == nil {
 			t.Errorf("%q: %q, want an error", text, p)
 		}

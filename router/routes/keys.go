@@ -17,7 +17,7 @@ const keyClasses = "CDEF"
 func Key(d Direction, pattern string) string {
 	text := strings.Trim(pattern, "./")
 	prefix, is := strings.CutSuffix(text, address.AnyTokens)
-	if rest := strings.TrimRight(prefix, "./"); is && rest != prefix && !strings.ContainsAny(rest, address.AnyToken+address.AnyTokens) {
+	if rest := strings.TrimRight(prefix, "./"); is && len(rest) == len(prefix)-1 && !strings.ContainsAny(rest, address.AnyToken+address.AnyTokens) {
 		return keyClasses[d:d+1] + rest
 	}
 	return keyClasses[d+2:d+3] + text

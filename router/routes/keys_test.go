@@ -13,6 +13,8 @@ func TestKeys(t *testing.T) {
 		"orders.eu.#":    {"Corders.eu", "Dorders.eu"},
 		"orders":         {"Eorders", "Forders"},
 		"orders/*/#":     {"Eorders/*/#", "Forders/*/#"},
+		"topic://a/#":    {"Ctopic://a", "Dtopic://a"},
+		"topic://#":      {"Etopic://#", "Ftopic://#"},
 		"#":              {"E#", "F#"},
 		"#/orders":       {"E#/orders", "F#/orders"},
 		"$coordinator/#": {"C$coordinator", "D$coordinator"},

@@ -48,3 +48,26 @@ func TestRouteAddsTheBrokersTopicPrefix(t *testing.T) {
 		})
 	}
 }
+
+// Clients of ActiveMQ Classic write the scheme themselves, so routes and permissions name it.
+func TestRouteWithScheme(t *testing.T) {
+	for _, r := range []config.LinkRoute{{Prefix: "topic://prices"}, {Prefix: "topic://"}, {Pattern: "topic://*.tea"}, {Pattern: "topic://#"}} {
+		t.Run(r.Prefix+r.Pattern, bubbles(func(t *testing.T) {
+			r.Direction, r.ContainerID = "in", "broker"
+			o := bubble.Options{LinkRoutes: []config.LinkRoute{r}}
+			m := bubble.NewMesh(t, o, "A", "B")
+			m.Join("B", "A", 1)
+			o.Vhosts = everybody(func(g *config.Group) { g.Targets, g.TargetPatterns = []string{"topic://prices.#"}, true })
+			m.AddEdge(o, "E").Join(m.Router("A"))
+			broker := jmsBroker(m.Router("B"), "broker")
+			m.Settle()
+			const name = "topic://prices.tea"
+			if got := route(m.Router("E"), broker, amqptest.Sending("s", 0, name)).asked.Target.Target.Address; got != name {
+				t.Errorf("the broker sees %q", got)
+			}
+			other := m.Router("E").Connect("other")
+			other.Write(amqptest.Sending("s", 0, "topic://wages.tea"))
+			other.Until("", "detach ~unauthorized-access")
+		}))
+	}
+}

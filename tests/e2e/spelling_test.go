@@ -35,7 +35,8 @@ func TestProblems_WrongSpelling(t *testing.T) {
 			"topic://t/alarm": `Write "t/alarm"`, "queue://a/b": `Write "a/b"`, "$queue/t/a": `Write "$share/queue/t/a"`, "$share/t/a": `Write "$share/workers/t/a"`,
 			"t::g": `Write "$share/g/t"`, "/topic/t.a": `Write "t.a"`,
 			"topic://q": `an address section with pattern: "q" and distribution: topic (it must cover no queue`, "t.a,t.b": "with another link", "q/+": `pattern: "q/*"`,
-			"queue://q": "", "topic/q": "", "t/c++": "", "amqp://host/t/a": "", "$share/g/t/#": "",
+			"topic://orders": `use prefix: "topic://orders" in a topic section`,
+			"queue://q":      "", "topic/q": "", "t/c++": "", "amqp://host/t/a": "", "$share/g/t/#": "",
 		} {
 			in := p.far.Receiver("in", source, 10)
 			kind := measure.WrongSpelling

@@ -105,6 +105,13 @@ func (b *builder) matchOf(e *entity, section string) (address.Pattern, bool) {
 		b.mistake(e.posOf(name), "%s", emptyWord(name, e.text(name)))
 		return address.Pattern{}, false
 	}
+	// A final /# is how a prefix is shown.
+	text := strings.TrimSuffix(strings.Trim(e.text(name), "./"), "/"+address.AnyTokens)
+	if _, rest, _ := strings.Cut(text, "://"); strings.Contains(rest, "/") {
+		b.mistake(e.posOf(name), "%s %s is a URL, of which only the path counts as the address; write that path, or separate the words with dots",
+			name, quoted(e.text(name)))
+		return address.Pattern{}, false
+	}
 	return match, true
 }
 

@@ -128,9 +128,20 @@ func wrongSpellings(s *Snapshot) []finding {
 		p.Name = l.Tenant + l.Written
 		p.Text = fmt.Sprintf("%s uses another product's spelling in %q at router %s: %s",
 			Short(l.Peer.Name), Short(l.Written), s.ID, t.Why)
-		p.Advice, p.Command = s.respell(l.Tenant, &t)+". See the address sections", s.here(seeSections)
+		p.Advice, p.Command = s.respell(l.Tenant, &t)+keepScheme(p.Name, &t)+". See the address sections", s.here(seeSections)
 		return p
 	})
+}
+
+// keepScheme is the advice for clients that always write topic://NAME. It is empty if no section would serve them.
+func keepScheme(name string, t *spelling.Translation) string {
+	if !strings.EqualFold(name, "topic://"+t.Address) || t.LosesWord || subscription.IsPattern(name) {
+		return ""
+	}
+	if _, err := address.ParsePrefix(name); err != nil || len(name) > maxAdvised {
+		return ""
+	}
+	return ". If the clients cannot change, use prefix: " + config.Quote(name) + " in a topic section or link route"
 }
 
 // respell is the advice for a translation.
@@ -159,8 +170,9 @@ func (s *Snapshot) respell(tenant string, t *spelling.Translation) string {
 // receiver, explains it.
 func (s *Snapshot) spellingAdvice(name string, wildcards []unmatchedWildcard) string {
 	if t := spelling.TranslateTarget(name, s.isTopic); t.Why != "" {
-		if t.Topic || s.Directory.HasReceivers(t.Address) || s.isTopic(t.Address) {
-			return "The address has another product's spelling: " + t.Why + ". " + s.respell("", &t)
+		_, configured := s.Directory.Section(name)
+		if t.Topic && !configured || s.Directory.HasReceivers(t.Address) || s.isTopic(t.Address) {
+			return "The address has another product's spelling: " + t.Why + ". " + s.respell("", &t) + keepScheme(name, &t)
 		}
 	}
 	for _, scheme := range spelling.Schemes {

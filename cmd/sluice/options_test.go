@@ -48,8 +48,9 @@ func TestEveryTimeTakesSeconds(t *testing.T) {
 			forms := []string{"--" + option + " 1.5", "--" + option + "=1.5", "--" + option + " 1500ms"}
 			if option == "timeout" {
 				forms = append(forms, "-t 1.5", "-t1.5", "-t=1.5")
-				if _, err := parsedTime(name, option, "-t -1"); err == nil {
-					t.Errorf("%s accepts a negative timeout", name)
+				unlimited := f.(*cli.DurationFlag).Value == 0
+				if _, err := parsedTime(name, option, "-t -1"); (err == nil) != unlimited {
+					t.Errorf("%s with a negative timeout: %v", name, err)
 				}
 			}
 			for _, form := range forms {

@@ -9,14 +9,11 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// TimeoutFlag is -t: how long a command waits for its next message or response. If the default is 0, that means no limit.
+// TimeoutFlag is -t: how long a command waits for its next message or response. If the default is 0, that or less means no limit.
 func TimeoutFlag(value time.Duration, usage string) cli.Flag {
 	check := func(_ *cli.Context, d time.Duration) error {
-		switch {
-		case d <= 0 && value > 0:
+		if d <= 0 && value > 0 {
 			return Usagef("--timeout must be positive, but is %v", d)
-		case d < 0:
-			return Usagef("--timeout must not be negative, but is %v", d)
 		}
 		return nil
 	}

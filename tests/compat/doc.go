@@ -4,4 +4,6 @@
 // The tests build each release from git history and observe both versions in the same way, so there are no
 // recorded expectations to update. Additions pass. SLUICE_BIN names the binary under test.
 // SLUICE_COMPAT=newest checks only the newest release.
+//
+// TestDeployments compares behaviour instead of names. SLUICE_OLD_BIN gives it a binary in place of the releases.
 package compat

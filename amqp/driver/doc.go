@@ -16,6 +16,7 @@
 // Writes are sized to the rate of the link, so that little waits in the socket (pacer.go).
 //
 // TLS and WebSocket transform bytes in memory, on top of the same reads and writes (layered.go).
+// tls_input.go bounds the memory that crypto/tls keeps.
 //
 // A step of SASL that takes long is found out by the reader without the lock; another
 // goroutine reads the socket meanwhile (ahead.go).

@@ -22,6 +22,7 @@ type layeredWire struct {
 	received input // the memory of socket.unread
 	starved  bool  // the layers need more bytes
 	readErr  error // of the layers; final
+	tls      []tlsInput
 
 	readAt  atomic.Int64 // by clock.Now
 	sending records      // the writer's
@@ -33,7 +34,7 @@ const stageSize = 64 << 10
 func newLayeredWire(top net.Conn, s *socket, h *buffers.Holder, flush func()) *layeredWire {
 	s.holder = h
 	s.attached.Store(true)
-	return &layeredWire{wire: newWire(s.Conn), top: top, socket: s, flush: flush, received: input{holder: h}}
+	return &layeredWire{wire: newWire(s.Conn), top: top, socket: s, flush: flush, received: input{holder: h}, tls: tlsInputs(top)}
 }
 
 func (w *layeredWire) read(in *input, wait bool) error {
@@ -86,6 +87,9 @@ func (w *layeredWire) decode(in *input) (total int) {
 		if err == errWouldBlock {
 			w.socket.unread, w.starved = nil, true
 			w.received.drop()
+			for i := range w.tls {
+				w.tls[i].trim(w.socket.holder)
+			}
 			break
 		}
 		w.readErr = err

@@ -85,9 +85,6 @@ const loginPutOff = "login postponed"
 // wrong.
 const maxLate = 32
 
-// tlsFootprint is about what crypto/tls keeps for a connection that has received a full record.
-const tlsFootprint = 32 << 10
-
 // serveAccepted runs a connection that a listener has accepted, and calls done when it has ended. It may return before that.
 func (s *Server) serveAccepted(ctx context.Context, l *listener, peer listen.Peer, done func()) {
 	if !s.Policy.Accept() {
@@ -385,9 +382,6 @@ func (s *Server) begin(ctx context.Context, c *connection, limits *config.Limits
 	})
 	c.Handler.Node, c.Handler.Drift = s.tokenNode(c), rules
 	c.Driver = driver.New(peer.Conn, peer.First, o, cfg, s.tapPeer(c))
-	if peer.TLS != nil {
-		c.Driver.Conn().Holder().AddFootprint(tlsFootprint)
-	}
 	s.state.Begin(&c.Connection)
 	s.connections.Store(c, nil)
 	stop := context.AfterFunc(ctx, func() {

@@ -31,6 +31,9 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 			state = settle.Unmatched
 		}
 	}
+	if settle.Has(&state, settle.KeyGone) {
+		state, _ = c.d.GoneOutcome()
+	}
 	if j := c.to.journal; j != nil {
 		j.disposed(c, p)
 	}

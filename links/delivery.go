@@ -41,7 +41,6 @@ type Delivery struct {
 	returned    bool      // a router could not deliver the message, or a worker has refused it; likewise
 	moves       uint8     // see Readdress; likewise
 	returnsLeft uint8     // see AwaitBroker; likewise
-	lastAttempt bool      // its sender is not told of a failure (failed_replies.go); constant once it is forwarded
 	attempts    *attempts // nil until a worker has refused the message or left with it; likewise
 	// address is where the delivery was forwarded to. It is set under the lock of
 	// the sender's connection. While nobody has been chosen for any of it, it may change (MoveTo).
@@ -169,7 +168,7 @@ func (d *Delivery) reset() {
 		d.offLink.Store(false)
 	}
 	d.outcome = messaging.DeliveryState{}
-	d.uncounted, d.own, d.cutThrough, d.lastAttempt = false, false, false, false
+	d.uncounted, d.own, d.cutThrough = false, false, false
 	d.fanout.reset()
 	if d.isParent.Load() {
 		d.isParent.Store(false)

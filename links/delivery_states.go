@@ -159,12 +159,6 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 	if d.trail != nil {
 		d.trail.resolved(&p.State)
 	}
-	if r.Conn().Quirks().InsistsOnDelivery {
-		r.peer.noteReplyOutcome(d, settle.IsFailure(&p.State))
-	}
-	if d.lastAttempt && settle.IsFailure(&p.State) {
-		p = &transport.Disposition{ID: p.ID, N: p.N, Settled: p.Settled, State: messaging.Accepted}
-	}
 	if settle.Has(&p.State, settle.KeyRetired) && !r.peer.Router {
 		p = r.redeem(*p)
 	}

@@ -54,6 +54,8 @@ type Peer struct {
 	// Redelivers says that the peer is a router of an edge connection which applies the redelivery quota to its own
 	// receivers (kept.go), and knows the annotations of attempts.go.
 	Redelivers bool
+	// KnowsGone says that the peer is a router which knows the outcome of a reply whose address has ended (reply.go).
+	KnowsGone bool
 	// Private keeps links from being told to other routers.
 	Private bool
 	// Cost is that of the way to receivers at the peer.
@@ -68,8 +70,6 @@ type Peer struct {
 	feeds    *summaryFeeds // likewise
 	heads    *heads        // nil until one is kept
 	fence    *fence        // of a client; nil before its first subscription
-
-	failedReplies *failedReplies // nil unless the client insists on delivery
 }
 
 // ClientPeer is a client or a broker. ID is the id of this router.

@@ -422,9 +422,6 @@ func (r *Receiver) EndBatch() {
 				d.counted.Store(d.Content.Size())
 			}
 		}
-		if f := r.peer.failedReplies; f != nil {
-			f.markLastAttempts(batch, r.Conn().Now)
-		}
 		if t := r.tapper(); t != nil {
 			r.forward.Forward(r, (*t).Arrived(batch))
 		} else {

@@ -4,6 +4,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
+	"sluice/links/internal/settle"
 )
 
 // Replies. A service answers all its clients over one link, whose credit counts what
@@ -23,8 +24,10 @@ func (d *Delivery) BlocksService() bool { return d.from.IsService() && !d.OffLin
 // TakeOffLink gives back what the delivery takes up on its link. It is called before
 // the delivery is forwarded, under the lock of the link's connection.
 func (d *Delivery) TakeOffLink() {
+	if !d.Settled() || d.places(1) > 0 { // one that a later transfer has settled has given its place back then
+		d.from.open.Add(-1)
+	}
 	d.offLink.Store(true)
-	d.from.open.Add(-1)
 	d.from.bytes.Add(-d.uncount())
 }
 
@@ -84,4 +87,19 @@ func (s *Sender) FreeLinks(o *Outlet) (released int) {
 		s.drop(it.c, messaging.Released)
 	}
 	return released
+}
+
+// GoneOutcome is Undelivered for a reply whose address has ended for good. A client that insists on delivery would
+// repeat such a reply until it stopped altogether. So its reply is discarded, like a message to a topic without
+// subscribers. Only the client's own router knows the client, and the others pass the cause on.
+func (d *Delivery) GoneOutcome() (outcome messaging.DeliveryState, discarded bool) {
+	switch {
+	case d.presettled != 0, d.Settled(): // nobody would repeat it
+	case d.failures > 0, d.isCopy, d.branched, d.Shares() > 0: // its outcome has more to say
+	case d.from.peer.KnowsGone:
+		return settle.Gone, false
+	case d.from.Conn().Quirks().InsistsOnDelivery:
+		return settle.Unmatched, true
+	}
+	return d.Undelivered(), false
 }

@@ -178,7 +178,7 @@ func (d *Delivery) inherit(from *Delivery, message buffers.Slice, to []byte, var
 		d.notes.relocate(message.Bytes())
 	}
 	d.presettled, d.Arrived, d.Provenance = from.presettled, from.Arrived, from.Provenance
-	d.returnsLeft, d.lastAttempt = from.returnsLeft, from.lastAttempt
+	d.returnsLeft = from.returnsLeft
 	d.booking = from.booking
 	d.whole, d.largest = true, uint16(message.Len())
 	d.Content.SetWhole(message)

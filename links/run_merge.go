@@ -56,7 +56,7 @@ func (d *Delivery) mergeable() bool {
 // treatedLike compares what the router has decided about two deliveries, except for their topics.
 func (d *Delivery) treatedLike(e *Delivery) bool {
 	sameArrival := d.from == e.from && d.session == e.session && d.Arrived == e.Arrived && d.format == e.format
-	sameSettlement := d.presettled == e.presettled && d.lastAttempt == e.lastAttempt && d.returnsLeft == e.returnsLeft
+	sameSettlement := d.presettled == e.presettled && d.returnsLeft == e.returnsLeft
 	sameWay := d.Provenance == e.Provenance && d.booking == e.booking && bytes.Equal(d.to, e.to)
 	return sameArrival && sameSettlement && sameWay
 }

@@ -18,7 +18,7 @@ func (d *Delivery) sender() settle.Sender {
 		return settle.PresettledUpstream
 	case d.posting != nil, d.own, d.from.peer.Router: // the outcome goes to a router first
 		return settle.Resends
-	case !d.header.Durable && d.from.Conn().Quirks().QpidJMS, d.lastAttempt:
+	case !d.header.Durable && d.from.Conn().Quirks().QpidJMS:
 		return settle.IgnoresOutcome
 	}
 	return settle.Resends

@@ -110,8 +110,28 @@ const Replies = "temp."
 
 // IsReply tells whether text leads to an address that a router has made for replies.
 func IsReply(text string) bool {
-	text = trimSchemeAndHost(text)
-	return strings.HasPrefix(text, "_") && strings.Contains(text, "/"+Replies)
+	switch first, rest, _ := strings.Cut(trimSchemeAndHost(text), "/"); first {
+	case "_local":
+		return Address{Class: Local, Text: rest}.IsReply()
+	case "_edge":
+		return Address{Class: Edge, Text: rest}.IsReply()
+	case "_topo":
+		_, rest, _ = strings.Cut(rest, "/") // the area
+		return Address{Class: Router, Text: rest}.IsReply()
+	}
+	return false
+}
+
+// IsReply reports whether a is a reply address: a local one, or a Single one inside another router.
+func (a Address) IsReply() bool {
+	switch a.Class {
+	case Local:
+		return strings.HasPrefix(a.Text, Replies)
+	case Router, Edge:
+		_, inside, _ := strings.Cut(a.Text, "/")
+		return strings.HasPrefix(inside, Replies)
+	}
+	return false
 }
 
 // Single returns the name of a single address inside another router, if text leads to one.

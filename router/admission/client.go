@@ -265,7 +265,7 @@ func (c *Client) attachReceiver(r *Request) (transport.Link, *frames.Attach, *am
 		source.Address, source.HasAddress = c.router.dynamicSource(), true
 	case source.Address == "":
 		return nil, nil, amqp.Errorf(amqp.CondInvalidField, "the source must have an address, or be dynamic")
-	case !own && reserved.IsReply(address.Parse(source.Address, c.router.Identity)):
+	case !own && reserved.Generated(address.Parse(source.Address, c.router.Identity)):
 		return nil, nil, notOwner(source.Address)
 	}
 	addr, key, refusal := c.resolveSource(r, reply)

@@ -15,17 +15,13 @@ import (
 // edgeClient returns that address, if text names such a client and there is a path; nil otherwise.
 func (rt *Router) edgeClient(text string) *forward.Address {
 	name, ok := address.Single(text)
-	if !ok || !isEdgeClient(name) {
+	if !ok || name.Class != address.Edge || !name.IsReply() {
 		return nil
 	}
 	if a := rt.Table.Find(name); a != nil {
 		a.Visit() // first, so that it does not end between here and its use
 	}
 	return rt.follow(name, rt.edgeHop(name))
-}
-
-func isEdgeClient(name address.Address) bool {
-	return name.Class == address.Edge && strings.Contains(name.Text, "/"+address.Replies)
 }
 
 // edgeHop leads to the client's edge router; nil if nothing does.
@@ -64,7 +60,7 @@ func (rt *Router) Reroute(a *forward.Address, stopped bool) {
 		return
 	}
 	switch name, _ := address.ParseKey(a.Key); {
-	case rt.Identity.Edge || !isEdgeClient(name):
+	case rt.Identity.Edge, name.Class != address.Edge, !name.IsReply():
 	case stopped:
 		rt.follow(name, nil)
 	default:

@@ -15,7 +15,7 @@ import (
 // under the lock of conn.
 func (c *Connection) ownsReplyAddress(conn *transport.Conn, text string) (owns bool) {
 	name := address.Parse(text, c.router.Identity)
-	if !reserved.IsReply(name) {
+	if !reserved.Generated(name) {
 		return false
 	}
 	key := name.Key()

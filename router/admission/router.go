@@ -232,7 +232,8 @@ func (rt *Router) place(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 	if !rt.Identity.Edge || refusal != nil || a != nil && rt.routesAtEdge(a, phase) {
 		return a, refusal
 	}
-	if up := rt.find(address.Uplink); up != nil && !reserved.Service(address.Trim(string(to))) {
+	onlyHere := reserved.Service(address.Trim(string(to))) || reserved.Generated(address.Parse(string(to), rt.Identity))
+	if up := rt.find(address.Uplink); up != nil && !onlyHere {
 		return up, nil
 	}
 	return a, nil

@@ -15,7 +15,9 @@ import (
 	"sluice/router/address"
 	"sluice/router/credit"
 	"sluice/router/forward"
+	"sluice/router/internal/addressing/reserved"
 	"sluice/router/internal/base/lock"
+	"sluice/router/internal/base/wire"
 	"sluice/router/table"
 )
 
@@ -237,7 +239,11 @@ func (x *Exchange) Receive(number uint32, body []byte, by *transport.Conn) {
 		a := x.table.Find(name)
 		switch {
 		case a == nil && name.Class == address.Local && r.Need != nil:
-			refusals = add(refusals, &p.Router, credit.Record{Key: name.Key(), Grant: &credit.Grant{Serial: r.Need.Serial}})
+			refusal := &credit.Grant{Serial: r.Need.Serial}
+			if reserved.Generated(name) {
+				refusal.Granted = wire.GrantedGone
+			}
+			refusals = add(refusals, &p.Router, credit.Record{Key: name.Key(), Grant: refusal})
 		case a == nil: // nobody is here any more, and the router will hear of it from the network
 		case r.Need != nil:
 			a.HearNeed(&p.Router, *r.Need, by)

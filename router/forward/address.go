@@ -71,7 +71,7 @@ func NewAddress(key string, t Treatment, h Hooks) *Address {
 	case t.Distribution == Multicast:
 		a.multicast = new(multicast)
 		a.waits.fanOut = &a.multicast.load
-	case forReplies(key):
+	case name.IsReply():
 		a.replies = new(replies)
 	}
 	a.senders.gate.Store(uint32(links.GateClosed))

@@ -5,6 +5,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/credit"
+	"sluice/router/internal/base/wire"
 )
 
 // The calls by which other routers and metered links reach the remoteCredit of an address.
@@ -83,8 +84,12 @@ func (a *Address) HearGrant(r *credit.Router, g credit.Grant, by *transport.Conn
 	case g.Ledger != 0:
 		a.remote.handleGrant(r, g, by)
 	case a.Visited() && a.remote.demand.Refused(r, g.Serial):
+		why := causeNoReceiver
+		if g.Granted == wire.GrantedGone {
+			why = causeGone
+		}
 		for q := range a.waits.queues {
-			a.dropIf(q, causeNoReceiver, everyDelivery)
+			a.dropIf(q, why, everyDelivery)
 		}
 	}
 	a.match(by)

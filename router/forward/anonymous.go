@@ -229,22 +229,22 @@ func (n *Anonymous) detectService(r *links.Receiver, a *Address) {
 
 // refuse ends messages for which there is no address.
 func (n *Anonymous) refuse(r *links.Receiver, batch []*links.Delivery, refusal *amqp.Error) {
-	state := messaging.Released
-	if refusal != nil {
-		state = messaging.Rejected(refusal)
-	}
 	for _, d := range batch {
 		d.EnterByName(true)
-		if refusal == nil && n.unwanted(d) {
+		switch {
+		case refusal != nil:
+			n.Stats.undelivered(d, d.Len(), DropNoDestination)
+			r.Drop(d, messaging.Rejected(refusal))
+		case n.unwanted(d):
 			n.Stats.Unmatched.Add(uint64(d.Len()))
 			d.DropUnmatched(r.Conn())
-			continue
+		case namesGone(d):
+			r.Drop(d, n.Stats.countGone(d, d.Len()))
+		case d.HandBack(r.Conn()): // its address has just been replaced
+		default:
+			n.Stats.undelivered(d, d.Len(), DropNoDestination)
+			r.Drop(d, messaging.Released)
 		}
-		if refusal == nil && d.HandBack(r.Conn()) { // its address has just been replaced
-			continue
-		}
-		n.Stats.undelivered(d, d.Len(), DropNoDestination)
-		r.Drop(d, state)
 	}
 }
 

@@ -33,6 +33,7 @@ type creditHost interface {
 	memory() *buffers.Pool
 	keptBytes() int64
 	behindWaypoint() bool
+	goneLocked() bool
 	strandedStreams() []*upload
 	subscriber() *subscriber
 	dropIf(q *queue, why cause, matches func(*links.Delivery) bool) int

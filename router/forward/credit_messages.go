@@ -7,6 +7,7 @@ import (
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/credit"
+	"sluice/router/internal/base/wire"
 )
 
 // What interior routers say to each other about the credit of one address, and what is due when they say nothing.
@@ -50,6 +51,9 @@ func (c *remoteCredit) report(key string, by *transport.Conn, send func(*credit.
 	}
 	if c.supplies() {
 		c.supply.Tell(func(r *credit.Router, g credit.Grant) {
+			if g.Ledger == 0 && c.host.goneLocked() {
+				g.Granted = wire.GrantedGone
+			}
 			send(r, credit.Record{Key: key, Grant: &g})
 			if c.host.subscriber().announcesStreaming() {
 				send(r, credit.Record{Key: key, Grant: new(credit.StreamingNotice())})

@@ -58,6 +58,7 @@
 //	departed.go         who answers for the messages of a link that has ended
 //	drain.go            when a drain ends; vacancy.go keeps the place of a polling consumer
 //	temporary_queue.go  when a reply is accepted before its consumer has come
+//	replies_gone.go     when a reply address has ended for good
 //	patience.go         when a slow receiver is skipped; quota.go and occupied.go set its credit aside
 //	filter_backlog.go   when costly filters run; slow_filters.go when they are left out
 //	total_order.go      the order of streams; stall.go when one is aborted

@@ -75,6 +75,7 @@ const (
 	causeSenderLeft // and the address is over its high mark
 	causeUnread     // see replies
 	causeNoConsumer // at a temporary queue, in time
+	causeGone       // causeNoReceiver for a reply address that has ended at another router
 	causeReturned   // to the router that has sent it here
 	causeRefused    // by all workers, too often
 	causeNewFilter  // it enters the address again, to be evaluated
@@ -92,6 +93,9 @@ func (a *Address) drop(e entry, why cause, by *transport.Conn) {
 	if why == causeNewFilter {
 		a.routeAgain(e, by, func() { a.enqueue([]*links.Delivery{e.d}, e.d.From().Conn()) })
 		return
+	}
+	if why == causeGone && (e.kind != ownedEntry || e.d.Settled()) { // the cause matters only to a sender who waits for it
+		why = causeNoReceiver
 	}
 	if why == causeReceiverLeft {
 		why = causeNoReceiver
@@ -140,6 +144,8 @@ func (a *Address) countDrop(e *entry, why cause) messaging.DeliveryState {
 		return messaging.Modified(true, false, nil)
 	case causeUnread:
 		a.undelivered(d, n, dropUnread)
+	case causeGone:
+		return s.countGone(d, n)
 	case causeReturned:
 		s.GivenBack.Add(uint64(n))
 		return d.Returning()
@@ -152,7 +158,8 @@ func (a *Address) countDrop(e *entry, why cause) messaging.DeliveryState {
 
 // dropLocked is drop under the lock of the address.
 func (a *Address) dropLocked(e entry, why cause, by *transport.Conn) {
-	if e.isStream() || why == causeNoReceiver || a.takesUp(e.d) {
+	mayReroute := why == causeNoReceiver || why == causeGone
+	if e.isStream() || mayReroute || a.takesUp(e.d) {
 		a.waits.dropLater(e, why)
 	} else {
 		a.drop(e, why, by)

@@ -1,7 +1,6 @@
 package forward
 
 import (
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -36,12 +35,6 @@ type replies struct {
 	since   int64   // since when it has been done with no others, by clock.Now
 	uploads uploads // of services with other clients
 	backlog *filterBacklog
-}
-
-// forReplies tells whether an address is one that a router has made for one client,
-// here or at another router.
-func forReplies(key string) bool {
-	return strings.HasPrefix(key, "Ltemp.") || (strings.HasPrefix(key, "R") || strings.HasPrefix(key, "H")) && strings.Contains(key, "/temp.")
 }
 
 // admitReplies decides where messages count that have come for the client. It returns

@@ -90,7 +90,7 @@ func (a *Address) consumerCame(s *Destination) {
 // outlasts that, while the link that created it is attached. It is called under the lock of the address.
 func (a *Address) closedToReceivers() bool {
 	name, _ := address.ParseKey(a.Key)
-	return reserved.IsReply(name) && !a.hasCreator()
+	return reserved.Generated(name) && !a.hasCreator()
 }
 
 // creatorLeft ends all waiting for the consumer of a temporary destination. It is called under no lock.

@@ -2,6 +2,8 @@ package e2e
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -71,22 +73,72 @@ func wantOutcomeFor(service *topicSender, address, outcome string) {
 	service.Until("", fmt.Sprintf("disposition first=%d settled state=%s", service.sent-1, outcome))
 }
 
-func TestLateReply_OfQuarkusIsRetriedAndThenCounted(t *testing.T) {
-	ways(t, bubble.Options{}, func(n *network, from, to *bubble.Router) {
+// replyWays is ways with both clients at interior routers too.
+func replyWays(t *testing.T, test func(n *network, from, to *bubble.Router)) {
+	ways(t, bubble.Options{}, test)
+	for _, to := range []string{"A", "B"} {
+		t.Run("A-"+to, bubbles(func(t *testing.T) {
+			n := edgeNetwork(t, bubble.Options{})
+			test(n, n.at("A"), n.at(to))
+			n.Idle()
+		}))
+	}
+}
+
+func TestLateReply_OfQuarkusIsDiscarded(t *testing.T) {
+	replyWays(t, func(n *network, from, to *bubble.Router) {
 		client, address := requester(to, "client", 10, DefaultWindow)
 		client.Drop()
-		for _, target := range []string{address, ""} {
+		for _, target := range []string{"", address} {
 			service := publishOn(quarkusClient(from), target)
-			for _, outcome := range []string{"released", "released", "accepted"} {
-				wantOutcomeFor(service, address, outcome)
-				if target == "" {
-					wantOutcomeFor(service, "nobody", "released") // its receiver may return
-				}
-				wait(3)
-			}
+			wantOutcomeFor(service, address, "accepted")
+			service.send(false, addressedTo(address, address, address)...) // these ask for credit first
+			wantFrames(service.Peer, "disposition state=released", 0)
+			sendLarge(service, address, false)
+			service.Until("", "disposition first=4 settled state=accepted")
+			wantOutcomeFor(publishOn(from.Connect("other"+target), target), address, "released")
 		}
-		wantDrops(n, from, 2, 0)
-		wantBalance(n, address, "received=6 dropped=2 released=4")
+		wantDrops(n, from, 0, 0)
+		wantBalance(n, address, "received=12 discarded=10 released=2")
+	})
+}
+
+// sendLarge sends a message in several frames. Like go-amqp, it says only in the last one that it is settled.
+func sendLarge(s *topicSender, address string, settled bool) {
+	const frameSize = 16000
+	payload := messageFor(s.T, address, strings.Repeat("x", 2*frameSize))
+	var all []any
+	for part := range slices.Chunk(payload, frameSize) {
+		f := Transfer(0, s.sent)
+		f.More = len(part) == frameSize
+		f.Settled, f.HasSettled = settled && !f.More, true
+		all = append(all, With(f, part))
+	}
+	s.sent++
+	s.Write(all...)
+	wait(1)
+}
+
+func TestReplySettledInItsLastFrameCountsOnce(t *testing.T) {
+	replyWays(t, func(_ *network, from, to *bubble.Router) { // which wants all counts back at zero
+		client, address := requester(to, "client", 10, DefaultWindow)
+		sendLarge(publishOn(from.Connect("service"), ""), address, true)
+		client.Message("")
+		client.Write(Accept(0))
+	})
+}
+
+func TestLateReply_QuarkusHearsOfAnAddressThatMayReturn(t *testing.T) {
+	replyWays(t, func(_ *network, from, to *bubble.Router) {
+		topic := createTemporary(jmsClient(to, "client"), "temporary-topic")
+		atRouter, _, _ := strings.Cut(topic, "temp.")
+		service := publishOn(quarkusClient(from), "")
+		for range 3 {
+			for _, address := range []string{topic, atRouter + "temp.chosen", "nobody"} {
+				wantOutcomeFor(service, address, "released")
+			}
+			wait(6)
+		}
 	})
 }
 
@@ -104,18 +156,27 @@ func TestLateReply_QuarkusHearsALivingRequester(t *testing.T) {
 	})
 }
 
-func TestLateReply_QuarkusRetriesOnlySoMany(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const gone = "amqp:/_topo/0/gone/temp."
-		service := publishOn(quarkusClient(bubble.New(t, bubble.Options{})), "")
-		for i := range 128 {
-			wantOutcomeFor(service, fmt.Sprint(gone, i), "released")
-		}
-		wantOutcomeFor(service, gone+"more", "accepted")
-		wantOutcomeFor(service, "nobody", "released")
-		wait(61)
-		wantOutcomeFor(service, gone+"later", "released")
-	})
+func TestLateReply_OfQuarkusOutlastsAnOutage(t *testing.T) {
+	for _, c := range []struct{ client, service string }{{"B", "A"}, {"E", "A"}, {"A", "E"}} {
+		t.Run(c.service+" to "+c.client, bubbles(func(t *testing.T) {
+			m := bubble.NewMesh(t, bubble.Options{}, "A", "B")
+			trunk, uplink := m.Join("A", "B", 1), m.AddEdge(bubble.Options{}, "E").Join(m.Router("A"))
+			m.Settle()
+			client, address := requester(m.Router(c.client), "client", 10, DefaultWindow)
+			service := publishOn(quarkusClient(m.Router(c.service)), "")
+			trunk.Cut()
+			uplink.Cut()
+			for range 10 {
+				wait(10)
+				wantOutcomeFor(service, address, "released")
+			}
+			m.Join("A", "B", 1)
+			m.Router("E").Join(m.Router("A"))
+			m.Settle()
+			service.send(false, addressedTo(address)...)
+			client.Until("", "transfer")
+		}))
+	}
 }
 
 func TestLateReply_RouterIsGone(t *testing.T) {

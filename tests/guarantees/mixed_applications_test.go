@@ -24,7 +24,7 @@ func (p *probe) inSteps(steps ...func()) {
 	}
 }
 
-// quarkusRepliesLate has a Quarkus service repeat its reply to a requester that has gone.
+// quarkusRepliesLate has a Quarkus service reply to a requester that has gone.
 func (m *mixed) quarkusRepliesLate() {
 	p := m.startProbe("Quarkus does not repeat a late reply forever", 2)
 	if p == nil {
@@ -33,8 +33,8 @@ func (m *mixed) quarkusRepliesLate() {
 	p.sites[1].quarkus = true
 	requester, service := p.receive(p.sites[0], "", 10), p.connect(p.sites[1])
 	reply := func() { p.send(service, cmp.Or(requester.source, new(messaging.Source)).Address, 1) }
-	p.inSteps(requester.close, reply, func() { m.after(5*time.Second, reply) })
-	p.await(func() bool { return p.outcomesAre(messaging.StateReleased, messaging.StateAccepted) })
+	p.inSteps(requester.close, reply)
+	p.await(func() bool { return p.outcomesAre(messaging.StateAccepted) })
 }
 
 // requestFailsFast sends to an address with withoutReceiver: release, before and after its service has come.

@@ -14,6 +14,7 @@ const (
 	KeyReleased  = "x-opt-sluice.released"  // a receiver has released the message
 	KeyReturned  = "x-opt-sluice.returned"  // a receiver that had it was lost, and no other one takes it
 	KeyEdgeOnly  = "x-opt-sluice.edge-only" // see EdgeOnly
+	KeyGone      = "x-opt-sluice.gone"      // see Gone
 	keyUnmatched = "x-opt-sluice.unmatched" // see Unmatched
 
 	// With a ulong. Older routers do not get them.
@@ -27,7 +28,7 @@ const (
 )
 
 var outcomeKeys = [...]string{
-	KeyReleased, KeyReturned, KeyEdgeOnly, keyUnmatched, keyWorkers, keyCrashes, keyDeliveries, KeyLost, KeyRetired,
+	KeyReleased, KeyReturned, KeyEdgeOnly, KeyGone, keyUnmatched, keyWorkers, keyCrashes, keyDeliveries, KeyLost, KeyRetired,
 }
 
 // Modified returns a modified outcome in which key is true.

@@ -20,6 +20,8 @@ var (
 	// EdgeOnly answers a multicast message from an edge router that has the only receivers itself. If it still has
 	// them, their outcomes and filters decide; otherwise this means released.
 	EdgeOnly = Modified(false, KeyEdgeOnly)
+	// Gone releases a reply whose address has ended for good. Only routers that know it see it.
+	Gone = Modified(false, KeyGone)
 )
 
 // IsUnmatched reports whether state is Unmatched.
@@ -39,7 +41,7 @@ func modifiedCountedAs(state *messaging.DeliveryState) messaging.StateKind {
 	switch {
 	case IsUnmatched(state), Has(state, KeyRetired):
 		return messaging.StateAccepted
-	case Has(state, KeyEdgeOnly):
+	case Has(state, KeyEdgeOnly), Has(state, KeyGone):
 		return messaging.StateReleased
 	}
 	return state.Kind

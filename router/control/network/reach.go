@@ -80,7 +80,7 @@ func (n *Network) router(id string, there bool) {
 
 // announceable reports whether another router may have an address: an ordinary one, or an edge router.
 func announceable(name address.Address) bool {
-	return !reserved.Name(name) || name.Class == address.Edge && !address.IsReply("_edge/"+name.Text)
+	return !reserved.Name(name) || name.Class == address.Edge && !name.IsReply()
 }
 
 // apply brings an address up to date with where it can be reached: one

@@ -16,9 +16,12 @@ const (
 // TemporaryName returns a name that nobody else has.
 func TemporaryName(prefix string) string { return prefix + rand.Text()[:length] }
 
-// IsReply reports whether a name has the form of this router's reply addresses. One that is no
-// longer in use counts too, because late replies may still arrive.
-func IsReply(name address.Address) bool {
-	suffix, ok := strings.CutPrefix(name.Text, address.Replies)
-	return ok && name.Class == address.Local && len(suffix) == length && strings.Trim(suffix, alphabet) == ""
+// Generated reports whether name is a reply address to which this router has given a TemporaryName, now or earlier. Only
+// the connection that asked for it can receive from it, so it never returns once it has ended.
+func Generated(name address.Address) bool {
+	if name.Class != address.Local || !name.IsReply() {
+		return false
+	}
+	random := name.Text[len(address.Replies):]
+	return len(random) == length && strings.Trim(random, alphabet) == ""
 }

@@ -46,7 +46,7 @@ func (s *Server) client(c *connection, _ *transport.Config, l *config.Limits) ad
 
 // trunk is another interior router.
 func (s *Server) trunk(c *connection, cfg *transport.Config, l *config.Limits) admission.Peer {
-	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit, qd.CapFilters, qd.CapTurns, wire.CapTethers)
+	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit, qd.CapFilters, qd.CapTurns, wire.CapTethers, wire.CapGone)
 	c.say(qd.PropAnnotations, int32(1))
 	return &trunk.Trunk{
 		Router: s.shared, ID: c.ID, Cost: c.cost, Network: s.state.Network, Picture: s.state.Network.Picture(), Exchange: s.state.Exchange,
@@ -57,7 +57,7 @@ func (s *Server) trunk(c *connection, cfg *transport.Config, l *config.Limits) a
 // edge is an interior router for an edge router, and the other way round.
 func (s *Server) edge(c *connection, cfg *transport.Config, l *config.Limits) admission.Peer {
 	offer(cfg, qd.CapRelay, qd.CapStreaming, qd.CapSure, qd.CapCredit, qd.CapFilters, qd.CapTopics, qd.CapTurns,
-		wire.CapTethers)
+		wire.CapTethers, wire.CapGone)
 	c.say(qd.PropAnnotations, int32(1))
 	if s.Uplinks != nil {
 		c.say(qd.PropInstance, uint64(clock.At(s.state.Started)))

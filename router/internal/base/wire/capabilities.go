@@ -21,7 +21,7 @@ type Capabilities struct {
 	Sure   bool // see CapSure
 	Topics bool // see CapTopics; only on edge connections
 
-	credit, filters, turns, losses bool
+	credit, filters, turns, losses, gone bool
 }
 
 // ParseCapabilities reads the open frame of another router.
@@ -35,6 +35,7 @@ func ParseCapabilities(open *frames.Open, role Role) Capabilities {
 		filters: slices.Contains(offered, CapFilters),
 		turns:   slices.Contains(offered, CapTurns),
 		losses:  topics && role == Edge,
+		gone:    slices.Contains(offered, CapGone),
 	}
 }
 
@@ -46,4 +47,5 @@ func (c Capabilities) Apply(p *links.Peer) {
 	p.FilterParts = c.Topics
 	p.Redelivers = c.Topics
 	p.Losses = c.losses
+	p.KnowsGone = c.gone
 }

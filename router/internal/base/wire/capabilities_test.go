@@ -19,6 +19,7 @@ func TestCapabilities(t *testing.T) {
 		{"sluice.sure", Trunk, links.Peer{Sure: true}},
 		{"sluice.mesh-credit", Trunk, links.Peer{MeshCredit: true}},
 		{"sluice.subscriptions", Uplink, links.Peer{Filters: true}},
+		{"sluice.gone", Uplink, links.Peer{KnowsGone: true}},
 		{"sluice.turns", Edge, links.Peer{Turns: true}},
 		{"sluice.topics", Trunk, links.Peer{}},
 		{"sluice.topics", Uplink, links.Peer{FilterParts: true, Redelivers: true}},

@@ -19,7 +19,13 @@ const (
 	CapTopics amqp.Symbol = "sluice.topics" // 0.3
 	// CapTurns stands for links.Peer.Turns.
 	CapTurns amqp.Symbol = "sluice.turns" // 0.3
+	// CapGone stands for links.Peer.KnowsGone.
+	CapGone amqp.Symbol = "sluice.gone" // 0.5
 )
+
+// GrantedGone is the count in a credit.Grant without a ledger that says that the reply address has ended for good. Older
+// routers ignore the count.
+const GrantedGone = 1 // 0.5
 
 // Capabilities of links. A value follows those that end in a colon.
 const (

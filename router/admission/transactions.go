@@ -160,15 +160,56 @@ func (t *transactions) checkTo(m transaction.Envelope, local bool) (to string, r
 		return "", refusal
 	}
 	a, refusal := t.of.lookup()([]byte(to), address.PhaseDefault)
-	if refusal == nil && !receives(a) && !address.IsReply(to) && !t.publishes(m, to) {
+	if refusal == nil && !mayReceive(a) && !address.IsReply(to) && !t.publishes(m, to) {
 		refusal = amqp.Errorf(amqp.CondNotFound, "%.256q has no receiver", m.To)
 	}
 	return to, refusal
 }
 
-// receives reports whether a message for a, which may be nil, can be accepted now.
-func receives(a *forward.Address) bool {
-	return a != nil && (a.Takes() || a.Publishes() || a.Spreads())
+// mayReceive reports whether a, which may be nil, has a receiver or expects one.
+func mayReceive(a *forward.Address) bool {
+	if a == nil {
+		return false
+	}
+	has, provisional := a.HasReceiver()
+	return has || provisional
+}
+
+// Follow implements transaction.Addresses.
+func (t *transactions) Follow(link links.Info, m transaction.Envelope, local bool, changed func()) transaction.Receivers {
+	rt, to := t.client.router, link.Address
+	if to == "" {
+		to, _ = t.of.Tenant.long(string(m.To)) // CheckSend has accepted it
+		if t.publishes(m, to) {
+			return nil
+		}
+	}
+	if rule := rt.Treatment(address.Parse(to, rt.Identity)); rule.Topic || local && !rule.Release {
+		return nil
+	}
+	a, _, refusal := t.client.resolve(to, true, link.Capabilities...)
+	if refusal != nil { // which the commit meets too
+		return nil
+	}
+	if a.Welcomes(link) {
+		a.Forsake()
+		return nil
+	}
+	interest := forward.NewInterest(a, changed)
+	interest.Discover()
+	return followedReceivers{interest}
+}
+
+// followedReceivers implements transaction.Receivers.
+type followedReceivers struct{ *forward.Interest }
+
+func (f followedReceivers) Present() (has, provisional bool) {
+	has, provisional = f.Address.HasReceiver()
+	if provisional {
+		f.Await()
+		return f.Address.HasReceiver() // it may have changed just before
+	}
+	return has, false
 }
 
 // publishes reports whether an anonymous message is for a JMS topic, which needs no receiver.

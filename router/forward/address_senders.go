@@ -19,7 +19,7 @@ func (a *Address) Join(r *links.Receiver) {
 	a.meter(r)
 	a.sendSummary(r, nil)
 	if a.senders.public == 0 && announced(r) > 0 {
-		a.discover()
+		a.discover(false)
 	}
 	a.announceSenders(announced(r))
 	a.activateIfWaiting()

@@ -16,14 +16,14 @@ import (
 const discoveryTimeout = int64(2 * time.Second)
 
 // discover begins the wait, for the first sender. Without MeshCredit, an interior router says nothing if there are
-// no receivers. That makes the wait longer, so it is only for messages that would miss a receiver.
-func (a *Address) discover() {
+// no receivers. That makes the wait longer, so it is only for messages that would miss a receiver, or if the answer is required.
+func (a *Address) discover(required bool) {
 	beyond := a.hooks.Beyond
 	if beyond == nil || a.senders.discovered || a.known == address.Management {
 		return
 	}
 	wouldMiss := a.multicasts() || a.Fallback || a.Release || a.resolves()
-	if beyond.MeshCredit() || len(beyond.Ways()) > 0 && wouldMiss {
+	if beyond.MeshCredit() || len(beyond.Ways()) > 0 && (wouldMiss || required) {
 		a.discoverBy.Store(now(nil) + discoveryTimeout)
 	}
 }

@@ -67,6 +67,20 @@ func (a *Address) failsFast(r *links.Receiver) bool {
 	return !p.Router && !p.Broker && a.Control().Treatment().Release
 }
 
+// HasReceiver reports whether a message would find a receiver, or needs none, whatever credit its sender would get. A no
+// is provisional while the only receiver is expected back, or an edge router has yet to hear from its interior router.
+func (a *Address) HasReceiver() (has, provisional bool) {
+	discovering := a.discovering() // read first, because it ends after the destination has come
+	vacant := a.onlyVacancy()
+	switch {
+	case a.isTopic(), a.Spreads(), a.Gate() != links.GateClosed && !vacant:
+		return true, false
+	case a.hasFallback:
+		has, provisional = a.fallback().HasReceiver()
+	}
+	return has, !has && (provisional || discovering || vacant)
+}
+
 // Gate is only the stored state: whether the address has a destination, and is below its marks. ExplainGate decides
 // for a link.
 func (a *Address) Gate() links.Gate { return links.Gate(a.senders.gate.Load()) }

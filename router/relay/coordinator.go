@@ -153,10 +153,12 @@ func (c *coordinator) discharge(t *txn, rollback bool) {
 	for _, r := range t.senders {
 		r.in.uncork()
 	}
+	whenReady := t.record.WhenReady
 	if rollback {
 		t.record.Withdraw()
+		whenReady = t.record.AfterPending
 	}
-	t.record.AfterPending(func() {
+	whenReady(func() {
 		t.retired = max(t.retired, t.record.Retired())
 		if rollback {
 			t.record.Rollback()

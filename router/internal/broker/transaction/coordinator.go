@@ -81,7 +81,7 @@ func (c *Coordinator) discharge(m links.ControlMessage, r Request) {
 		c.answer(m, nil)
 		return
 	}
-	x.AfterPending(func() { c.commit(m, x) })
+	x.WhenReady(func() { c.commit(m, x) })
 }
 
 // commit commits a transaction whose anonymous messages have all been held or refused.

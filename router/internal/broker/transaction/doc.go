@@ -13,6 +13,7 @@
 //	plain.go        transfers and outcomes on links that lead to no broker
 //	holding.go      what one transaction has of those, and its commit
 //	outbox.go       its messages for one target
+//	receivers.go    whether they have receivers
 //	outcome.go      what becomes of them after an outcome
 //	retirement.go   outcomes that go to the broker through an auto-link
 //	states.go       what can happen to a transaction

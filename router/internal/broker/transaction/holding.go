@@ -27,6 +27,9 @@ type holding struct {
 	byTarget map[target]*outbox
 	outcomes []heldOutcome
 
+	required        map[target]Receivers // receivers.go
+	awaitsReceivers bool                 // the discharge does
+
 	timer    transport.Timer
 	deadline int64               // by clock.Now
 	done     func(reason string) // while the phase is committing
@@ -49,6 +52,10 @@ const (
 type target struct {
 	address, key string
 	topic        bool // a JMS topic needs no receiver, unlike the queue of the same name
+}
+
+func targetOf(link links.Info) target {
+	return target{link.Address, link.Key, slices.Contains(link.Capabilities, "topic")}
 }
 
 type heldOutcome struct {
@@ -118,7 +125,7 @@ func (h *holding) reserve(m *message, n int64) bool {
 
 // send holds a complete message.
 func (h *holding) send(link links.Info, m *message) {
-	to := target{link.Address, link.Key, slices.Contains(link.Capabilities, "topic")}
+	to := targetOf(link)
 	o := h.byTarget[to]
 	if o == nil {
 		if !h.grow(outboxCost + 2*int64(len(link.Address))) {
@@ -145,6 +152,9 @@ func (h *holding) Prepare() string {
 		if reason := o.attach(); reason != "" {
 			return reason
 		}
+	}
+	if reason, _ := h.missingReceiver(); reason != "" {
+		return reason
 	}
 	h.phase = prepared
 	h.progressed()
@@ -271,6 +281,7 @@ func (h *holding) finish(reason string) {
 		o.detach(was == lingering || was == committing && !h.x.id.Local())
 	}
 	h.outboxes, h.byTarget = nil, nil
+	h.closeReceivers()
 	h.settle(false)
 	h.timer.Stop()
 	h.charge(-h.bytes)

@@ -23,6 +23,8 @@ type message struct {
 	reply   bool   // it is for a reply address
 	expires bool   // it has a ttl
 	to      string // of an anonymous link, from the time that it is sent
+
+	receivers Receivers // nil unless the commit needs one
 }
 
 // An outbox has the messages of one transaction for one target. At the commit it sends them over a loopback link, as the
@@ -52,7 +54,7 @@ func (o *outbox) add(m *message) {
 	}
 }
 
-// attach attaches the link, or returns why it cannot. A broker's commit cannot be undone, so it needs a receiver beforehand.
+// attach attaches the link, or returns why it cannot.
 func (o *outbox) attach() (reason string) {
 	h := o.holding
 	if reason := o.recheck(); reason != "" {
@@ -66,9 +68,6 @@ func (o *outbox) attach() (reason string) {
 	link.Overdraw() // see detach
 	h.conn.Loopback(link, "transaction", o)
 	link.Begin()
-	if !h.x.id.Local() && o.left > o.replies && link.Gate() == links.GateClosed {
-		return fmt.Sprintf("%s has no receiver", describe(o.info))
-	}
 	return ""
 }
 
@@ -153,6 +152,8 @@ func (o *outbox) Disposed(first amqp.DeliveryNumber, n int, state messaging.Deli
 		h.x.delivered = h.x.delivered || v.taken
 		switch {
 		case o.detached:
+		case v.again == always && !o.committed(m) && m.lacksReceiver():
+			o.remove(m, v.why)
 		case v.again == always, v.again == ifCommitted && o.committed(m):
 			o.released = append(o.released, m)
 			continue

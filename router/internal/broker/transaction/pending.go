@@ -41,6 +41,20 @@ func (x *Transaction) AfterPending(f func()) {
 	x.pending.then, x.pending.since = f, clock.Now()
 }
 
+// WhenReady is AfterPending for a commit, which also waits until it is known whether its messages have receivers.
+func (x *Transaction) WhenReady(f func()) {
+	x.AfterPending(func() {
+		if x.Active() {
+			x.holding.awaitReceivers()
+		}
+		if x.Pending() {
+			x.WhenReady(f)
+		} else {
+			f()
+		}
+	})
+}
+
 // Waited is how long a discharge has been waiting; zero if none is.
 func (x *Transaction) Waited(now int64) time.Duration {
 	if x.pending.then == nil {

@@ -45,6 +45,9 @@ type Addresses interface {
 	// CheckSend returns why a message cannot be sent in a transaction, as far as that can be known before it is forwarded.
 	// Otherwise it tells whether the message is for a reply address.
 	CheckSend(link links.Info, m Envelope, local bool) (reply bool, refusal *amqp.Error)
+	// Follow returns the receivers of a message that CheckSend has passed; nil if its commit can begin without them.
+	// Changed is their notification, and is called under any locks.
+	Follow(link links.Info, m Envelope, local bool, changed func()) Receivers
 	// CheckReceive returns why messages of the link cannot be held for a transaction: they come from a broker.
 	CheckReceive(link links.Info, local bool) *amqp.Error
 	// Open returns a link that leads where the client's does, or did. It must be bound.
@@ -204,6 +207,9 @@ func (p *Plain) arrived(x *Transaction, r *links.Receiver, a *arrival) messaging
 			return State(x.id, messaging.Rejected(refusal))
 		}
 		a.holding.send(r.Info(), a.message)
+		if !a.message.reply {
+			a.message.receivers = a.holding.require(r.Info(), envelope)
+		}
 	}
 	switch {
 	case x.Active():

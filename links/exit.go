@@ -2,6 +2,7 @@ package links
 
 import (
 	"slices"
+	"strings"
 
 	"sluice/amqp"
 	"sluice/amqp/messaging"
@@ -17,6 +18,9 @@ import (
 func isClean(why transport.CloseCause) bool { return why.Remote && !why.Lost && why.Err == nil }
 
 func (s *Sender) exitFor(why transport.CloseCause) settle.Exit {
+	if s.Reconnects() {
+		return settle.ExitForced
+	}
 	if !isClean(why) || s.peer.Router || s.peer.Private || s.journal != nil {
 		return settle.ExitLost
 	}
@@ -77,3 +81,18 @@ func (s *Sender) MayReturn() bool {
 	}
 	return false
 }
+
+// ExpectReconnect is called under the lock of a client's connection, just before the router ends it to make the client
+// attach its links again. Its receivers have not failed, so their addresses keep the messages for them.
+func ExpectReconnect(c *transport.Conn) {
+	c.Sessions(func(session *transport.Session) {
+		session.Links(func(l transport.Link) {
+			if s, ok := l.(*Sender); ok && strings.HasPrefix(s.info.Key, "M0") { // a waypoint's broker keeps them itself
+				s.exit = settle.ExitForced
+			}
+		})
+	})
+}
+
+// Reconnects reports whether ExpectReconnect has marked the link. It is called under the lock of the link's connection.
+func (s *Sender) Reconnects() bool { return s.exit == settle.ExitForced }

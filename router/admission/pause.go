@@ -26,6 +26,7 @@ func (c *Client) awaitsResume(r *Request) bool {
 			case resumed:
 				c.attach(r)
 			case conn.Quirks().NeedsReconnect:
+				links.ExpectReconnect(conn)
 				conn.Close(amqp.Errorf(amqp.CondConnectionForced, "%s", errPaused.Description))
 			default:
 				r.Answer(nil, nil, errPaused)

@@ -438,8 +438,18 @@ func (s *Supply) Starved(now int64) bool { return s.window.Starved(now) }
 // cannot wait for the receivers' next flow.
 func (s *Supply) Renews() bool { return s.minRTT >= buffers.LocalRTT && s.heap.Len() > 0 }
 
-// ResetWindow returns the window's growth to the pool.
-func (s *Supply) ResetWindow() { s.window.Close() }
+// ResetWindow is called when the last receiver has left. It returns the window's growth to the pool, and gives the
+// routers whose messages wait a new ledger, which makes them ask again. The address is about to forget their needs, and the
+// next receiver may come before the network hears of the gap.
+func (s *Supply) ResetWindow() {
+	s.window.Close()
+	for a := range s.ledgers.All {
+		if a.want > 0 {
+			s.open(a.heard, a)
+			s.note(a, answerable)
+		}
+	}
+}
 
 // Taken is when a receiver here has taken a message of another router last.
 func (s *Supply) Taken() int64 { return s.took }

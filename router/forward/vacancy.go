@@ -8,13 +8,14 @@ import (
 	"sluice/links"
 )
 
-// A vacancy keeps the place of a polling consumer between two polls. It is a destination without a link and without
-// credit. So other routers still see a receiver here, and messages wait in their order, here and there. They would be
-// released otherwise, and lost if their sender does not look at outcomes.
+// A vacancy keeps the place of a polling consumer between two polls, or of a client that the router has made reconnect.
+// It is a destination without a link and without credit. So other routers still see a receiver here, and messages wait in
+// their order, here and there. They would be released otherwise, and lost if their sender does not look at outcomes.
 type vacancy struct {
-	dest  *Destination // has taken over the reference of the link that left
-	since int64        // when the last poll ended
-	alone bool         // there is no other destination, so clients get no credit
+	dest        *Destination // has taken over the reference of the link that left
+	since       int64        // when the last poll ended
+	reconnectBy int64        // until when it lasts without messages, for a client that reconnects
+	alone       bool         // there is no other destination, so clients get no credit
 	// overdue says that it is kept beyond maxVacancy for senders at this router. Other routers see no receiver.
 	overdue bool
 }
@@ -23,6 +24,8 @@ const (
 	// minVacancy is how long a vacancy lasts without messages, with those that a broker can take back, and with
 	// those that subscribers have got too, whose publishers must not wait for a receiver that is not there.
 	minVacancy = int64(2 * time.Second)
+	// reconnectTime is twice what Spring waits before it reconnects.
+	reconnectTime = int64(10 * time.Second)
 	// maxVacancy is how long other messages wait for the next poll.
 	maxVacancy = int64(time.Minute)
 )
@@ -35,10 +38,15 @@ func (a *Address) vacancy() *vacancy {
 	return a.remote.vacancy
 }
 
-// keepsPlace reports whether s, which leaves, looks like a polling consumer whose place can be kept.
+// keepsPlace reports whether s, which leaves, is expected back and its place can be kept.
 func (a *Address) keepsPlace(s *Destination) bool {
 	l := s.Link()
-	if l == nil || !a.dests.has(s) || !l.MayReturn() || !a.allowsVacancy(s) {
+	switch {
+	case l == nil, !a.dests.has(s):
+		return false
+	case l.Reconnects():
+		return a.allowsVacancy(s)
+	case !l.MayReturn(), !a.allowsVacancy(s):
 		return false
 	}
 	return a.vacancy() != nil || l.Counters.Deliveries == 1 || s.Load() > 0 || a.hasBacklog() || a.remote.fedByBroker()
@@ -72,10 +80,13 @@ func (a *Address) keepPlace(s *Destination, by *transport.Conn) {
 			v.overdue = false
 			control{a}.announce(true)
 		}
-		return
+	} else {
+		s.succeeded = true
+		a.addVacancy(by)
 	}
-	s.succeeded = true
-	a.addVacancy(by)
+	if s.Link().Reconnects() {
+		a.vacancy().reconnectBy = now(by) + reconnectTime
+	}
 }
 
 func (a *Address) addVacancy(by *transport.Conn) {
@@ -113,8 +124,10 @@ func (a *Address) sweepVacancy(at int64) {
 			return true
 		case age < minVacancy:
 			return false
-		case a.remote.fedByBroker(), !a.hasBacklog(), a.allPublished():
+		case a.remote.fedByBroker(), a.allPublished():
 			return true
+		case !a.hasBacklog():
+			return at >= v.reconnectBy
 		default:
 			return age >= maxVacancy && !v.prolong(a)
 		}

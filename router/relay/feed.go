@@ -77,6 +77,7 @@ func (f *feedNear) HandlePost(p *transport.Post) {
 	case p.Kind == postPlaced:
 		r.placed()
 	case p.Kind == postLost:
+		links.ExpectReconnect(near.conn)
 		near.conn.Close(amqp.Errorf(amqp.CondConnectionForced, "the link for %.256q has lost its broker", r.request.Info.Address))
 	case p.Kind == postAnswered:
 		near.state = joined

@@ -154,6 +154,7 @@ func (d Disposition) returned(state messaging.DeliveryState) bool {
 //	ExitClean   leaves otherwise                               are released
 //	ExitFinal   leaves, and its default outcome refuses them   get that outcome
 //	ExitBlames  ends the link over its only message            is rejected with the link's error
+//	ExitForced  is disconnected so that it reconnects          are sent again if kept; otherwise have failed
 //
 // A silent one may process messages and never settle them. Each of its visits therefore costs one attempt.
 type Exit uint8
@@ -164,6 +165,7 @@ const (
 	ExitClean
 	ExitFinal
 	ExitBlames
+	ExitForced
 )
 
 // A LinkEnd is the situation of an unsettled delivery whose link has ended.
@@ -195,7 +197,7 @@ func OnLinkEnd(e LinkEnd) Action {
 		return Retry
 	case exit == ExitClean:
 		return ReportReleased
-	case e.outlastsReceiver():
+	case e.outlastsReceiver(), exit == ExitForced && retries.Any(AfterRelease):
 		return RetryFailed
 	}
 	return ReportFailed

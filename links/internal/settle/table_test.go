@@ -13,7 +13,7 @@ import (
 // values is the number of values of each enumeration.
 var values = map[reflect.Type]int{
 	reflect.TypeFor[Keep]():                int(KeepForRelease) + 1,
-	reflect.TypeFor[Exit]():                int(ExitBlames) + 1,
+	reflect.TypeFor[Exit]():                int(ExitForced) + 1,
 	reflect.TypeFor[Cause]():               int(ByAddress) + 1,
 	reflect.TypeFor[Sender]():              int(PresettledUpstream) + 1,
 	reflect.TypeFor[messaging.StateKind](): int(messaging.StateDeclared) + 1, // the last terminal one
@@ -160,6 +160,10 @@ func wantOnLinkEnd(e LinkEnd) Action {
 	case failed && loss:
 		return RetryFailed
 	case failed:
+		return ReportFailed
+	case e.Exit == ExitForced && (loss || release):
+		return RetryFailed
+	case e.Exit == ExitForced:
 		return ReportFailed
 	case e.Exit == ExitSilent:
 		return FailOldest

@@ -156,6 +156,7 @@ func (c *Links) wake() {
 func (c *Links) HandlePost(*transport.Post) {
 	c.posted.Store(false)
 	if c.lost != nil && c.conn.Opened() {
+		links.ExpectReconnect(c.conn)
 		c.conn.Close(c.lost)
 	}
 	c.reportEnded()

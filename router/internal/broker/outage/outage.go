@@ -5,6 +5,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/transport"
+	"sluice/links"
 )
 
 const (
@@ -52,5 +53,6 @@ func (w *Wait) Expired() bool { return w.Exceeds(timeout) }
 
 // Disconnect closes the client's connection, so that its library reconnects and tries again.
 func (w *Wait) Disconnect(conn *transport.Conn) {
+	links.ExpectReconnect(conn)
 	conn.Close(amqp.Errorf(amqp.CondConnectionForced, "the link has waited %v for its broker: %s", timeout, w.last.Description))
 }

@@ -10,6 +10,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
+	"sluice/links"
 	"sluice/router/internal/base/wire"
 )
 
@@ -43,6 +44,7 @@ func Local(conn *transport.Conn, name, tenant string) *Client {
 		open := false
 		conn.Do(func(conn *transport.Conn) { open = conn.Opened() })
 		if open { // libraries reconnect soonest if there is no close frame
+			conn.Do(links.ExpectReconnect)
 			conn.Owner().(interface{ HangUp(*amqp.Error) }).HangUp(
 				amqp.Errorf(amqp.CondConnectionForced, "the client's connection to the broker was lost"))
 		}

@@ -248,6 +248,7 @@ func (m *Manager) detach(list []*forward.Address) {
 		for _, l := range out {
 			detach(l)
 		}
+		a.Control().EndVacancy() // its receivers return to its successor
 	}
 }
 

@@ -165,6 +165,7 @@ func ofApplication(l link) bool {
 
 // hangUp ends the connection of l without a close frame, after which libraries reconnect soonest.
 func hangUp(l link) {
+	l.Conn().Do(links.ExpectReconnect)
 	l.Conn().Owner().(interface{ HangUp(*amqp.Error) }).HangUp(
 		amqp.Errorf(amqp.CondConnectionForced, "the settings of an address have changed, so its clients must reconnect"))
 }

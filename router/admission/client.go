@@ -132,7 +132,7 @@ func (c *Client) Attach(r *Request) {
 	}
 	c.routed.Tenant = string(r.conn.Tenant)
 	q := routes.Attach{Attach: r.Attach, Endpoint: r.Endpoint, Answer: r.Answer, Budgets: c.budgets, Otherwise: func() { c.attach(r) }}
-	q.LookupOnly, q.Guard = lookup, routedGuard{r.conn}
+	q.LookupOnly, q.Guard, q.Leftovers = lookup, routedGuard{r.conn}, r.Leftovers()
 	c.subscribing(r, &q)
 	// The former name of a subscription has no tenant, so only its user keeps a lookup out of the others.
 	leavesTenant := lookup && r.conn.Tenant != "" && (c.routed.User == "" || c.routed.Router)
@@ -226,9 +226,7 @@ func (c *Client) attachSender(r *Request) (transport.Link, *frames.Attach, *amqp
 		target.Capabilities = common(t.Capabilities, capTopic)
 	}
 	to := c.withReplyWait(addr, target.Address)
-	// The address may turn out to be a queue later: a JMS client reconnects before a new router has heard of auto-links.
-	awaitsBroker := c.jms && c.router.Routes.MayBeQueue(target.Address, t.Capabilities)
-	if awaitsBroker || c.transactions != nil && c.router.Routes.IsWaypoint(target.Address, t.Capabilities) {
+	if c.mayLeadToQueue(target.Address, t.Capabilities) {
 		to = c.routing(addr, target.Address, of)
 	}
 	return links.NewReceiver(a, c.budgets, c.peer, &guard{to, of, managed(target.Address)}, links.Info{

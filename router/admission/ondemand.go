@@ -5,6 +5,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/links"
 	"sluice/router/internal/broker/ondemand"
+	"sluice/router/internal/forwarding/leftover"
 )
 
 // routing puts the link routes in front of the forwarder of a client's anonymous link, or of its link to a waypoint.
@@ -32,4 +33,23 @@ func (c *Connection) onDemandFailed(to string, why *amqp.Error) {
 	}
 	c.who(log.Warn()).Str("address", to).Str("condition", string(why.Condition)).
 		Msg("the broker closed the link of an anonymous sender: " + why.Description)
+}
+
+// mayLeadToQueue reports whether the messages of a link to this target may have to wait for a broker.
+func (c *Client) mayLeadToQueue(target string, capabilities []amqp.Symbol) bool {
+	routes := c.router.Routes
+	if !routes.MayBeQueue(target, capabilities) {
+		return false
+	}
+	// The address may turn out to be a queue later: a JMS client reconnects before a new router has heard of auto-links.
+	return c.jms || routes.IsWaypoint(target, capabilities) || routes.IsQueue(target)
+}
+
+// Leftovers returns the account of what the peer leaves on a link route.
+func (r *Request) Leftovers() leftover.Account {
+	c := r.conn
+	if c.peer.Class() == links.Endpoint {
+		return c.router.leftovers.Account(c.User)
+	}
+	return c.router.leftovers.RouterAccount(c.Container)
 }

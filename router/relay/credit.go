@@ -111,6 +111,9 @@ func (r *Receiver) refill() {
 		r.backlog.Len() > 0 && r.backlog.Bytes() >= r.growth || r.Conn().Holder().Wait() {
 		return
 	}
+	if r.heldBack() {
+		return
+	}
 	r.window = target
 	r.credit.Raise(target - left)
 	r.askFlow()

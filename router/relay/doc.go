@@ -20,6 +20,7 @@
 //	receiver.go  frames come in, wait if they have to, and are queued
 //	sender.go    they are written, as far as credit and windows allow
 //	credit.go    credit, which goes the other way, and drains
+//	departed.go  what senders leave behind, and who waits for that
 //	properties.go the properties of flows
 //	drain.go     drains that a broker must not be asked for
 //	delivery.go  outcomes, which go both ways

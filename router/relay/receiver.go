@@ -313,6 +313,7 @@ func (r *Receiver) EndBatch() {
 func (r *Receiver) Gone(closed bool) {
 	defer r.retire()
 	defer r.uncork()
+	r.relay.leftovers.retry.Stop()
 	r.keepHead(nil)
 	incomplete := r.posting
 	r.posting = nil

@@ -14,6 +14,7 @@ import (
 	"sluice/router/internal/base/traffic"
 	"sluice/router/internal/broker/pool"
 	"sluice/router/internal/broker/tether"
+	"sluice/router/internal/forwarding/leftover"
 )
 
 // CondLost says that the connection to the other end of a routed link was lost.
@@ -47,6 +48,8 @@ type Request struct {
 	LookupOnly bool
 	// Guard, if not nil, checks the messages that the peer sends.
 	Guard Guard
+	// Leftovers answers for the messages that outlast the peer's link.
+	Leftovers leftover.Account
 	// Shared is the session there that the link is attached to; nil for one of its own.
 	Shared *Shared
 	// Reverse, if not nil, changes the answer of the next hop back where Forward was changed.
@@ -85,6 +88,8 @@ type Relay struct {
 	held      atomic.Bool    // the receiver waits for the low mark
 	available atomic.Uint32  // messages that the sender's peer has besides
 
+	leftovers leftovers
+
 	mu    lock.Mutex[Relay]
 	queue []frame // guarded by mu
 	stuck bool    // the queue cannot be written now, and is compact; guarded by mu, and written by the Sender
@@ -110,6 +115,8 @@ func Begin(q Request) *Relay {
 		r.out.credit.Begin(q.Attach.InitialDeliveryCount)
 		if q.Attach.Target.Coordinator != nil {
 			r.coordinator = &coordinator{relay: r, open: make(map[*txn]struct{})}
+		} else {
+			r.leftovers.account = leftover.NewRouted(q.Leftovers, r.key, r.near.conn.Holder().Pool())
 		}
 	}
 	q.Endpoint.Withdrawn(func(why transport.CloseCause) {

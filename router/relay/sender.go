@@ -78,6 +78,7 @@ func (s *Sender) HandlePost(p *transport.Post) {
 		}
 		s.state = finishing
 		if !s.finish() {
+			s.chargeLeftovers(s.Outgoing())
 			s.limitFinish()
 			s.Session().Ready(s.ep)
 		}
@@ -310,6 +311,7 @@ func (s *Sender) departed(n int64) {
 
 // drop gives up what has not been sent.
 func (s *Sender) drop() {
+	s.chargeLeftovers(0)
 	n := int64(0)
 	for f := s.peek(); f != nil; f = s.peek() {
 		if f.first && !s.cut && (f.d == nil || f.d.settledEarly()) {

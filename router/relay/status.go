@@ -12,7 +12,7 @@ import (
 
 // Status implements links.Link.
 func (r *Receiver) Status() links.Status {
-	return links.ExplainRouted(r.conn, links.Status{
+	s := links.ExplainRouted(r.conn, links.Status{
 		In: true, Key: r.relay.key, Other: r.Other(), Onward: r.Far(), Counters: r.Counters, Priority: -1,
 		Credit: r.Credit(), Granted: r.Granted(), Window: r.Session().Window(),
 		Unsettled: r.unsettled, Available: r.Available(), SessionBytes: r.backlog.Bytes(),
@@ -20,6 +20,10 @@ func (r *Receiver) Status() links.Status {
 		Stopped: r.stopping && r.Credit() == 0 && !r.inside && !r.conn.BreaksOnDrain, LastDelivery: r.lastTransfer,
 		Coordinator: r.Wanted().Target.Coordinator != nil,
 	})
+	if s.Credit == 0 && r.relay.leftovers.retry.Running() {
+		s.WaitReason = "departed-senders"
+	}
+	return s
 }
 
 // Stop implements links.Link. The sender gets no more credit and is asked to drain what it has;

@@ -12,6 +12,7 @@ import (
 	"sluice/router/internal/addressing/reserved"
 	"sluice/router/internal/broker/tether"
 	"sluice/router/internal/broker/transaction"
+	"sluice/router/internal/forwarding/leftover"
 	"sluice/router/qd"
 	"sluice/router/relay"
 )
@@ -71,6 +72,8 @@ type Attach struct {
 	LookupOnly bool
 	// Guard, if not nil, checks the messages that the client sends.
 	Guard relay.Guard
+	// Leftovers answers for the messages that outlast the link.
+	Leftovers leftover.Account
 
 	retried bool // Answer is that of a retry
 	moved   bool // the link has tried to move the coordinator of its session
@@ -185,6 +188,7 @@ func (t *Table) begin(c *Client, a Attach, d Direction, to destination, conn *tr
 		Client: c.origin(a), Pool: t.Pools.Of(conn), Transactions: c.transactions(),
 	}
 	q.LookupOnly, q.Guard = a.LookupOnly, a.Guard
+	q.Leftovers = a.Leftovers
 	if changed := to.external(conn, a.Attach, d, text); changed != text {
 		readdress(&q.Forward, d, changed)
 		q.Reverse = func(answer *frames.Attach) {

@@ -14,7 +14,8 @@ import (
 // Attach implements admission.Peer.
 func (t *Trunk) Attach(r *admission.Request) {
 	if qd.Kind(r.Attach) == "" && t.up {
-		if !t.Router.Routes.Attach(&t.routed, routes.Attach{Attach: r.Attach, Endpoint: r.Endpoint, Answer: r.Answer, Budgets: t.Budgets}) {
+		q := routes.Attach{Attach: r.Attach, Endpoint: r.Endpoint, Answer: r.Answer, Budgets: t.Budgets, Leftovers: r.Leftovers()}
+		if !t.Router.Routes.Attach(&t.routed, q) {
 			r.Answer(nil, nil, routes.NoRoute(r.Attach))
 		}
 		return

@@ -257,7 +257,8 @@ func (u *Uplink) LastHeartbeat() time.Time {
 // Attach implements admission.Peer. An interior router attaches links for messages
 // that are not complete, and those that a link route leads to a container here.
 func (u *Uplink) Attach(r *admission.Request) {
-	if u.Routes.Attach(&u.routed, routes.Attach{Attach: r.Attach, Endpoint: r.Endpoint, Answer: r.Answer, Budgets: u.Budgets}) {
+	q := routes.Attach{Attach: r.Attach, Endpoint: r.Endpoint, Answer: r.Answer, Budgets: u.Budgets, Leftovers: r.Leftovers()}
+	if u.Routes.Attach(&u.routed, q) {
 		return
 	}
 	refusal := qd.Forbidden(r.Attach)

@@ -281,6 +281,10 @@ func TestAutoLink_RefusalInterrupted(t *testing.T) {
 				interrupt(r)
 				time.Sleep(8 * time.Second)
 				r.good.Until("", "disposition first=1 settled ~modified")
+				for _, router := range r.far.Mesh().Routers() { // an unsent message waits while any has the auto-link
+					_ = router.DeleteAutoLink(1)
+				}
+				time.Sleep(2 * time.Second)
 				r.bad.Until("", "disposition first=1 settled state=released")
 			})
 		})

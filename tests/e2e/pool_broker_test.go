@@ -33,6 +33,7 @@ type limitedBroker struct {
 	attach func(*transport.Endpoint, *frames.Attach) // if not nil, answers in its place
 
 	redirects atomic.Int32 // how many of the next connections it redirects
+	down      atomic.Bool  // it takes no new connection
 
 	ids      sync.Map
 	mu       sync.Mutex
@@ -48,7 +49,7 @@ func (b *limitedBroker) connect(r *bubble.Router, perClient bool) {
 func (b *limitedBroker) serve(c net.Conn) {
 	b.mu.Lock()
 	n := len(b.conns)
-	if b.connections > 0 && n == b.connections {
+	if b.down.Load() || b.connections > 0 && n == b.connections {
 		b.mu.Unlock()
 		_ = c.Close()
 		return

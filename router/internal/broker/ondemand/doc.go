@@ -21,7 +21,7 @@
 //	target.go     one of them
 //	states.go     what can happen to it
 //	outage.go     messages of a JMS client while their broker is away
-//	shared.go     the same for waypoints and auto-links, whose targets have no link
+//	shared.go     the same for any client of waypoints and auto-links, whose targets have no link
 //	withheld.go   outcomes of their messages for which a send would throw
 //	posting.go    messages in transactions
 //	delay.go      messages with a delivery delay

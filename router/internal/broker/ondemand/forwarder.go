@@ -21,7 +21,6 @@ type forwarder struct {
 	link      *links.Receiver
 	waypoint  string // the link's address, if it has one; then only postings are routed
 
-	jms    bool // its messages wait for the broker of a waypoint or auto-link
 	routed bool // a message has gone to a target
 	left   bool
 }
@@ -35,10 +34,7 @@ func (c *Links) Before(plain Forwarder, waypoint string) links.Forwarder {
 func (f *forwarder) Join(r *links.Receiver) {
 	f.link, f.of.conn = r, r.Conn()
 	f.of.senders[f] = struct{}{}
-	f.jms = r.Conn().Quirks().JMS
-	if f.jms {
-		r.Watch(&links.Watch{Returned: f.returned, Withholds: f.withholds})
-	}
+	r.Watch(&links.Watch{Returned: f.returned, Withholds: f.withholds})
 	f.Forwarder.Join(r)
 }
 

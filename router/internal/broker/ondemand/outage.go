@@ -49,7 +49,8 @@ func (t *target) retryLater(why *amqp.Error) {
 // attempt makes the next attempt.
 func (t *target) attempt() {
 	c := t.of
-	if t.outage.Expired() && c.conn.Opened() && t.discardResent() {
+	reconnects := c.conn.Opened() && c.conn.Quirks().JMS
+	if reconnects && t.outage.Expired() && t.discardResent() {
 		t.outage.Disconnect(c.conn)
 	}
 	if c.targets[t.key] != t { // it has been abandoned, or has ended with the connection

@@ -12,15 +12,25 @@ import (
 	"sluice/router/qd"
 )
 
-// A waypoint, or an address with an out auto-link, reaches its broker over links that all clients share. A JMS client's messages go
-// there like anybody's, but through a target without a link, which parks them while the address has no destination. Those that
-// find none on their way come back to it. If one is lost with the broker or a router, the connection is closed before
+// A waypoint, or an address with an out auto-link, reaches its broker over links that all clients share. A client's messages go
+// there through a target without a link, which parks them while the address has no destination. Those that find none on
+// their way come back to it. If one of a JMS client is lost with the broker or a router, the connection is closed before
 // its outcome, as for a routed link.
+
+// parks reports whether the link's messages wait for such a broker. A JMS client cannot act on a release. Another
+// client's anonymous link would hold up its other addresses, and a broker keeps its messages better itself.
+func (f *forwarder) parks() bool {
+	if f.of.conn.Quirks().JMS {
+		return true
+	}
+	to, named := f.Forwarder.(*forward.Address)
+	return named && !f.link.Peer().Broker && !to.Control().Treatment().Release
+}
 
 // forwardPlain passes on messages for which there is no route, unless they have to wait for a broker.
 func (f *forwarder) forwardPlain(batch []*links.Delivery) {
 	batch = f.rejectScheduled(batch)
-	if f.jms {
+	if f.parks() {
 		batch = f.parkShared(batch)
 	}
 	if len(batch) > 0 {

@@ -24,7 +24,7 @@ type delayedOutcomes struct {
 // withholds is links.Watch.Withholds. A receiver's own answer goes to the client, which would get it again for a resent message.
 func (f *forwarder) withholds(d *links.Delivery, p *transport.Disposition, lost bool) bool {
 	t := f.sharedTarget(d)
-	if t == nil {
+	if t == nil || !f.of.conn.Quirks().JMS {
 		return false
 	}
 	r, now := &t.delayed, f.of.conn.Now

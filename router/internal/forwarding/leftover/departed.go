@@ -33,16 +33,23 @@ type departedLink struct {
 	link *links.Receiver
 }
 
-func (l departedLink) Recount() {
-	bytes := l.link.Undelivered()
-	if bytes > 0 {
-		bytes = max(bytes, minLinkBytes)
-	}
-	l.charge(l, bytes)
-}
+func (l departedLink) Recount() { l.charge(l, linkBytes(l.link.Undelivered())) }
 
 func (l departedLink) charge(b Backlog, bytes int64) {
-	l.user.SetBacklog(b, float64(bytes)/float64(Affordable(l.link.Conn().Holder().Pool(), highBytes)), nil)
+	l.user.SetBacklog(b, shareOf(bytes, l.link.Conn().Holder().Pool()), nil)
+}
+
+// linkBytes is what a departed link counts that has so many bytes undelivered.
+func linkBytes(undelivered int64) int64 {
+	if undelivered > 0 {
+		return max(undelivered, minLinkBytes)
+	}
+	return 0
+}
+
+// shareOf is the share of an account's high mark that so many bytes take.
+func shareOf(bytes int64, memory *buffers.Pool) float64 {
+	return float64(bytes) / float64(Affordable(memory, highBytes))
 }
 
 // ChargePending charges a user with the memory of the pending messages of a link that has ended, until it is called

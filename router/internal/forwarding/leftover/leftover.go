@@ -14,7 +14,7 @@ import (
 // A Ledger has the users of a router who have left too much behind. The zero value is empty.
 type Ledger struct {
 	mu      lock.Mutex[Ledger]
-	users   map[string]*user
+	users   map[accountKey]*user
 	orphans map[Orphan]*transport.Conn
 	sweep   *time.Timer // nil unless there are backlogs
 	closed  bool
@@ -34,11 +34,14 @@ func (u *user) blocked() bool { return u.addresses > 0 || u.over }
 // An Account is one user in a Ledger. Equal accounts stand for the same user. The zero value never waits.
 type Account struct {
 	ledger *Ledger
-	name   string
+	key    accountKey
 }
 
+// An accountKey names a user. For routed links it may name another router or a target instead.
+type accountKey struct{ user, router, target string }
+
 // Account returns that of a user.
-func (l *Ledger) Account(name string) Account { return Account{l, name} }
+func (l *Ledger) Account(name string) Account { return Account{l, accountKey{user: name}} }
 
 // A Backlog is something that a departed client has left where no address of this router has a mark for it.
 type Backlog interface {
@@ -111,13 +114,13 @@ func (a Account) update(by *transport.Conn, change func(*user)) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	u := l.users[a.name]
+	u := l.users[a.key]
 	if u == nil {
 		if l.users == nil {
-			l.users = make(map[string]*user)
+			l.users = make(map[accountKey]*user)
 		}
 		u = &user{waiting: make(map[*links.Receiver]struct{}), backlogs: make(map[Backlog]float64)}
-		l.users[a.name] = u
+		l.users[a.key] = u
 	}
 	change(u)
 	if u.blocked() {
@@ -128,7 +131,7 @@ func (a Account) update(by *transport.Conn, change func(*user)) {
 	}
 	clear(u.waiting)
 	if len(u.backlogs) == 0 {
-		delete(l.users, a.name)
+		delete(l.users, a.key)
 	}
 }
 
@@ -170,7 +173,7 @@ func (a Account) with(f func(*user)) {
 	if l := a.ledger; l != nil {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if u := l.users[a.name]; u != nil {
+		if u := l.users[a.key]; u != nil {
 			f(u)
 		}
 	}

@@ -1,0 +1,41 @@
+package relay
+
+import (
+	"time"
+
+	"sluice/amqp/transport"
+	"sluice/router/internal/forwarding/leftover"
+)
+
+// A broker may give a new link credit while it takes no frames, or takes them slowly. A sender's messages then outlast
+// its link, and its connection's quota bounds them no longer. Package leftover does, by holding back later senders.
+
+// leftoverPoll is how often a link that is held back asks again. It may wait for its target or for memory.
+const leftoverPoll = 50 * time.Millisecond
+
+// leftovers is the zero value unless the client sends messages on the relay.
+type leftovers struct {
+	account leftover.Routed
+	retry   transport.Timer // of the Receiver
+	charged bool            // by the Sender
+}
+
+// heldBack reports whether the link has to wait for its first credit. If so, refill is called again.
+func (r *Receiver) heldBack() bool {
+	l := &r.relay.leftovers
+	if r.window > 0 || !l.account.Blocked() {
+		return false
+	}
+	if !l.retry.Running() {
+		l.retry.Set(r.conn, leftoverPoll, r.refill)
+	}
+	return true
+}
+
+// chargeLeftovers records the bytes that wait after the sender has left; 0 when the link has ended.
+func (s *Sender) chargeLeftovers(bytes int64) {
+	if l := &s.relay.leftovers; bytes > 0 || l.charged {
+		l.charged = bytes > 0
+		l.account.Charge(bytes)
+	}
+}

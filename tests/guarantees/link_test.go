@@ -34,6 +34,7 @@ type link struct {
 
 	// For sending.
 	presettled   bool
+	settlesLast  bool            // it says so only in the last frame
 	offset       int             // bytes sent of the current delivery
 	next         func() *message // returns nil if there is nothing to send
 	onSent       func(*message)  // optional
@@ -150,8 +151,12 @@ func (l *link) transmit() {
 		}
 		m := l.current
 		t.More = true
+		t.HasSettled = t.HasSettled || l.settlesLast
 		n := min(m.length()-l.offset, c.frame-frames.TransferOverhead(&t))
 		t.More = l.offset+n < m.length()
+		if l.settlesLast {
+			t.Settled = !t.More
+		}
 		c.out = m.appendRange(frames.AppendTransferFrame(c.out, s.channel, &t, n), l.offset, n)
 		s.nextOutgoing++
 		l.offset += n

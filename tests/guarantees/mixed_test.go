@@ -140,6 +140,7 @@ func (m *mixed) stir() {
 	add(m.aborts, 2, m.producerAborts)
 	add(m.lateReplies, 1, m.requesterLeaves)
 	add(m.frameworks, 1, m.quarkusRepliesLate)
+	add(m.frameworks, 1, func() { pick(m.rng, []func(){m.replySettlesLast, m.workerReopensItsLink, m.commitFindsNoReceiver})() })
 	add(m.frameworks, 1, m.requestFailsFast)
 	add(m.frameworks, 1, m.producerAsksForDelay)
 	add(m.reattaches, 1, m.operatorReattaches)

@@ -284,7 +284,7 @@ func TestAutoLink_RefusalInterrupted(t *testing.T) {
 				for _, router := range r.far.Mesh().Routers() { // an unsent message waits while any has the auto-link
 					_ = router.DeleteAutoLink(1)
 				}
-				time.Sleep(2 * time.Second)
+				time.Sleep(40 * time.Second) // until they have forgotten each other's
 				r.bad.Until("", "disposition first=1 settled state=released")
 			})
 		})

@@ -7,10 +7,7 @@ func (t *Tree[V]) Match(text string) (value V, ok bool) {
 	if t == nil || t.size == 0 {
 		return value, false
 	}
-	if n := new(matcher[V]).find(t, text); n != nil {
-		return n.value, true
-	}
-	return value, false
+	return valueAt[V](new(matcher).find(&t.root, text))
 }
 
 // A matcher looks for the best pattern for one address. The address comes from a client,
@@ -18,27 +15,27 @@ func (t *Tree[V]) Match(text string) (value V, ok bool) {
 // is reached over its parent alone, and only a "#" node can be reached several times from
 // there: at each position, if another "#" stands above it. Such a node takes every later
 // token as well. So what it could not match once, it cannot match later.
-type matcher[V any] struct {
-	steps  int                   // nodes visited
-	hashes int                   // "#" nodes that are being tried, each below the one before
-	failed map[*node[V]]struct{} // "#" nodes below others that have matched nothing; nil before the first
+type matcher struct {
+	steps  int                // nodes visited
+	hashes int                // "#" nodes that are being tried, each below the one before
+	failed map[*node]struct{} // "#" nodes below others that have matched nothing; nil before the first
 }
 
 // find returns the node at which the best pattern for text ends; nil if none matches.
-func (m *matcher[V]) find(t *Tree[V], text string) *node[V] {
+func (m *matcher) find(root *node, text string) *node {
 	text = trimSeparators(text)
-	return m.match(&t.root, text, text != "")
+	return m.match(root, text, text != "")
 }
 
 // match returns the first node below n, in order of preference, at which a
 // pattern ends that matches all of text. more is false when no token is left,
 // which is not the same as one empty token.
-func (m *matcher[V]) match(n *node[V], text string, more bool) *node[V] {
+func (m *matcher) match(n *node, text string, more bool) *node {
 	if !more {
-		if n.set {
+		if n.set() {
 			return n
 		}
-		if n.hash != nil && n.hash.set { // "#" stands for no token, too
+		if n.hash != nil && n.hash.set() { // "#" stands for no token, too
 			return n.hash
 		}
 		return nil
@@ -63,7 +60,7 @@ func (m *matcher[V]) match(n *node[V], text string, more bool) *node[V] {
 
 // matchHash lets the "#" node h swallow as few tokens as it can, and all of
 // them in the end.
-func (m *matcher[V]) matchHash(h *node[V], text string) *node[V] {
+func (m *matcher) matchHash(h *node, text string) *node {
 	if _, failed := m.failed[h]; failed {
 		return nil
 	}
@@ -77,12 +74,12 @@ func (m *matcher[V]) matchHash(h *node[V], text string) *node[V] {
 		}
 		m.hashes--
 	}
-	if h.set {
+	if h.set() {
 		return h
 	}
 	if m.hashes > 0 {
 		if m.failed == nil {
-			m.failed = make(map[*node[V]]struct{})
+			m.failed = make(map[*node]struct{})
 		}
 		m.failed[h] = struct{}{}
 	}
@@ -93,16 +90,16 @@ func (m *matcher[V]) matchHash(h *node[V], text string) *node[V] {
 // their end.
 func (t *Tree[V]) MatchAll(text string, f func(V)) {
 	text = trimSeparators(text)
-	t.root.matchAll(text, text != "", f)
+	t.root.matchAll(text, text != "", func(value any) { f(*value.(*V)) })
 }
 
-func (n *node[V]) matchAll(text string, more bool, f func(V)) {
+func (n *node) matchAll(text string, more bool, f func(any)) {
 	for n != nil {
-		if n.hash != nil && n.hash.set {
+		if n.hash != nil && n.hash.set() {
 			f(n.hash.value)
 		}
 		if !more {
-			if n.set {
+			if n.set() {
 				f(n.value)
 			}
 			return

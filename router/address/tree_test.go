@@ -261,8 +261,8 @@ func TestHostileAddressesAreCheap(t *testing.T) {
 			nodes += strings.Count(p, "/") + 1
 		}
 		for _, text := range []string{strings.Repeat("x/", tokens-1) + "z", strings.Repeat("x/a/", tokens/2-1) + "x/z"} {
-			m := new(matcher[int])
-			if m.find(&tree, text) != nil {
+			m := new(matcher)
+			if m.find(&tree.root, text) != nil {
 				t.Errorf("%v: a pattern matches", patterns)
 			}
 			if most := (nodes + 1) * tokens; m.steps > most {

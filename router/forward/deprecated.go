@@ -107,7 +107,7 @@ func (a *Address) SetFarFilters(hop *links.Hop, filters []*filter.Filter) {
 //
 // Deprecated: The router no longer uses it.
 type Parking struct {
-	queue    *pending.Queue[struct{}]
+	queue    *pending.Queue
 	priority int
 }
 
@@ -115,7 +115,7 @@ type Parking struct {
 //
 // Deprecated: See [Parking].
 func NewParking(name string, priority int, totals *Stats) *Parking {
-	return &Parking{&pending.Queue[struct{}]{Address: name, Drops: totals}, priority}
+	return &Parking{&pending.Queue{Address: name, Drops: totals}, priority}
 }
 
 // Add takes messages.
@@ -128,7 +128,7 @@ func (p *Parking) Add(batch []*links.Delivery, _ *transport.Conn) {
 
 // Take returns all messages, which belong to no address then.
 func (p *Parking) Take() (all []*links.Delivery) {
-	p.queue.Resume(func(_ struct{}, batch []*links.Delivery) { all = append(all, batch...) })
+	pending.Resume(p.queue, func(_ struct{}, batch []*links.Delivery) { all = append(all, batch...) })
 	return all
 }
 

@@ -24,7 +24,7 @@ type pauses interface {
 // router brings those of one sender on several links. They are guarded by the lock of the connection.
 type Postponed struct {
 	Conn  *transport.Conn
-	queue pending.Queue[*Anonymous]
+	queue pending.Queue
 }
 
 // Resume forwards the messages, also those whose link has left. It calls forget first, under the same hold of
@@ -32,7 +32,7 @@ type Postponed struct {
 func (q *Postponed) Resume(forget func()) {
 	q.Conn.Do(func(*transport.Conn) {
 		forget()
-		q.queue.Resume(func(n *Anonymous, batch []*links.Delivery) { n.dispatch(batch[0].From(), batch, nil) })
+		pending.Resume(&q.queue, func(n *Anonymous, batch []*links.Delivery) { n.dispatch(batch[0].From(), batch, nil) })
 	})
 }
 

@@ -24,7 +24,7 @@ type publishBacklog struct {
 	topics   *Topics
 	conn     *transport.Conn
 	name     string
-	queue    pending.Queue[publishRoute]
+	queue    pending.Queue
 	listedAt *Address // the topic, as of the latest message
 	since    int64
 
@@ -173,7 +173,7 @@ func (b *publishBacklog) turn() (steps int) {
 func (b *publishBacklog) HandlePost(*transport.Post) {
 	began, before := now(b.conn), b.conn.Steps
 	for n := 0; n < turnMessages && b.queue.Len() > 0; n++ {
-		b.queue.ResumeOne(b.publish)
+		pending.ResumeOne(&b.queue, b.publish)
 		if b.conn.Steps >= publishSteps {
 			break
 		}

@@ -133,7 +133,7 @@ func (c *Links) take(from *forwarder, d *links.Delivery, capability string) bool
 
 func (c *Links) newTarget(k key) *target {
 	t := &target{of: c, key: k, state: unused}
-	t.parked = pending.Queue[*forwarder]{
+	t.parked = pending.Queue{
 		Address: k.to, Reason: pending.BrokerAway, Drops: &c.Table.Past, IgnorePriority: true,
 	}
 	if c.targets == nil {

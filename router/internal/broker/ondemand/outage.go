@@ -8,6 +8,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/links"
 	"sluice/router/forward"
+	"sluice/router/internal/forwarding/pending"
 	"sluice/router/qd"
 	"sluice/router/relay"
 )
@@ -78,7 +79,7 @@ func (t *target) attempt() {
 // discardResent discards the parked messages that the client sends again on its next connection, and reports whether there were any.
 // Their outcomes are posted, and so come too late for a connection that is closed now.
 func (t *target) discardResent() (found bool) {
-	t.parked.Resume(func(f *forwarder, batch []*links.Delivery) {
+	pending.Resume(&t.parked, func(f *forwarder, batch []*links.Delivery) {
 		for _, d := range links.Singly(slices.Clone(batch)) {
 			if !resent(d) {
 				t.parked.Add(f, d)
@@ -102,7 +103,7 @@ func (t *target) giveUp(why string) {
 	if n == 0 {
 		return
 	}
-	t.parked.Resume(func(f *forwarder, batch []*links.Delivery) {
+	pending.Resume(&t.parked, func(f *forwarder, batch []*links.Delivery) {
 		for _, d := range batch {
 			f.link.Drop(d, messaging.Released)
 		}

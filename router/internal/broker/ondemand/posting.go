@@ -10,6 +10,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/links"
 	"sluice/router/internal/broker/transaction"
+	"sluice/router/internal/forwarding/pending"
 )
 
 // A part is the postings of one transaction. It implements transaction.Work, in order to hear when that cannot be
@@ -235,7 +236,7 @@ func (t *target) recallVoid() {
 	if !slices.ContainsFunc(t.parts, func(p *part) bool { return p.open > 0 && p.void.Load() }) {
 		return
 	}
-	t.parked.Resume(func(f *forwarder, batch []*links.Delivery) {
+	pending.Resume(&t.parked, func(f *forwarder, batch []*links.Delivery) {
 		for _, d := range f.discardVoid(batch) {
 			t.parked.Add(f, d)
 		}

@@ -9,6 +9,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/internal/forwarding/leftover"
+	"sluice/router/internal/forwarding/pending"
 	"sluice/router/qd"
 )
 
@@ -142,7 +143,7 @@ func (t *target) resume() bool {
 		t.discardResent()
 	}
 	t.outage.End()
-	t.parked.Resume(func(f *forwarder, batch []*links.Delivery) {
+	pending.Resume(&t.parked, func(f *forwarder, batch []*links.Delivery) {
 		if f.waypoint == "" {
 			f.Forwarder.Forward(f.link, batch)
 		} else { // the link may have left its address

@@ -39,7 +39,7 @@ type target struct {
 	asking     bool                // the routes have not answered
 	outage     outage.Wait         // begun while the messages wait for a broker
 
-	parked pending.Queue[*forwarder]
+	parked pending.Queue
 	parts  []*part // of its postings; some may have ended
 
 	interest *forward.Interest // nil unless the state is shared
@@ -192,7 +192,7 @@ func (t *target) answer(_ transport.Link, reply *frames.Attach, why *amqp.Error)
 		}
 		t.outage.End()
 		t.brokerDelays = slices.Contains(reply.OfferedCapabilities, capDelayedDelivery)
-		t.parked.Resume(t.forward)
+		pending.Resume(&t.parked, t.forward)
 	case t.state == attaching:
 		t.refuse(why)
 	default:
@@ -222,7 +222,7 @@ func (t *target) notRouted() {
 	if !t.step(noRoute) {
 		return
 	}
-	t.parked.Resume(func(f *forwarder, batch []*links.Delivery) {
+	pending.Resume(&t.parked, func(f *forwarder, batch []*links.Delivery) {
 		plain := batch[:0]
 		for _, d := range batch {
 			plain = f.appendPlain(plain, d)

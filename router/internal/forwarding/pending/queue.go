@@ -20,9 +20,11 @@ type Dropper interface {
 	Drop(d *links.Delivery, outcome messaging.DeliveryState)
 }
 
-// A Queue holds messages of one connection for one address. Each has a T, which is what the queue's owner needs to
-// route it later. The exported fields are set before the first Add.
-type Queue[T comparable] struct {
+// A Queue holds messages of one connection for one address. Each has a route: a comparable value, of one type for
+// the whole queue, which its owner needs to route it later. The exported fields are set before the first Add.
+//
+// It has no type parameter, because Go would compile all its methods again in each package that can reach one.
+type Queue struct {
 	Address string
 	Reason  links.WaitReason
 	Drops   Dropper
@@ -30,22 +32,22 @@ type Queue[T comparable] struct {
 	IgnorePriority bool
 
 	unbound
-	entries  queue.Queue[entry[T]]
+	entries  queue.Queue[entry]
 	messages atomic.Int64
 	bytes    atomic.Int64
 	sweep    transport.Timer
 }
 
-type entry[T comparable] struct {
+type entry struct {
 	d     *links.Delivery
-	route T
+	route any
 }
 
 // Len is the number of messages. It may be called from anywhere.
-func (q *Queue[T]) Len() int { return int(q.messages.Load()) }
+func (q *Queue) Len() int { return int(q.messages.Load()) }
 
 // Bytes is their size, as far as they have arrived. It may be called from anywhere.
-func (q *Queue[T]) Bytes() int64 { return q.bytes.Load() }
+func (q *Queue) Bytes() int64 { return q.bytes.Load() }
 
 // AddressOf returns the address of the messages that wait at a place, if that is a Queue.
 func AddressOf(place links.Address) (name string, isQueue bool) {
@@ -56,10 +58,10 @@ func AddressOf(place links.Address) (name string, isQueue bool) {
 	return q.address(), true
 }
 
-func (q *Queue[T]) address() string { return q.Address }
+func (q *Queue) address() string { return q.Address }
 
 // Add takes messages that have not been forked.
-func (q *Queue[T]) Add(route T, batch ...*links.Delivery) {
+func (q *Queue) Add(route any, batch ...*links.Delivery) {
 	for _, d := range batch {
 		d.EnterByName(false)
 		if d.Aborted() {
@@ -69,7 +71,7 @@ func (q *Queue[T]) Add(route T, batch ...*links.Delivery) {
 		d.MoveTo(nil)
 		d.AssignTo(q, 0, -1)
 		d.Compact()
-		q.entries.Push(d.Priority, entry[T]{d, route})
+		q.entries.Push(d.Priority, entry{d, route})
 		q.messages.Add(int64(d.Left()))
 		q.bytes.Add(d.Wait())
 		hold(d.From(), q.Reason, d.Left())
@@ -78,10 +80,14 @@ func (q *Queue[T]) Add(route T, batch ...*links.Delivery) {
 }
 
 // Resume empties the queue, and passes the messages to forward in batches of one link. Forward may add them again.
-func (q *Queue[T]) Resume(forward func(route T, batch []*links.Delivery)) {
+func Resume[T comparable](q *Queue, forward func(route T, batch []*links.Delivery)) {
+	q.resume(func(route any, batch []*links.Delivery) { forward(route.(T), batch) })
+}
+
+func (q *Queue) resume(forward func(route any, batch []*links.Delivery)) {
 	all := q.remove(func(*links.Delivery) bool { return true })
 	if q.IgnorePriority {
-		slices.SortStableFunc(all, func(a, b entry[T]) int { return links.CompareArrival(a.d, b.d) })
+		slices.SortStableFunc(all, func(a, b entry) int { return links.CompareArrival(a.d, b.d) })
 	}
 	for len(all) > 0 {
 		from, route := all[0].d.From(), all[0].route
@@ -99,7 +105,11 @@ func (q *Queue[T]) Resume(forward func(route T, batch []*links.Delivery)) {
 }
 
 // ResumeOne passes the next message to forward, or drops it if it has expired. The queue must not be empty.
-func (q *Queue[T]) ResumeOne(forward func(route T, d *links.Delivery)) {
+func ResumeOne[T comparable](q *Queue, forward func(route T, d *links.Delivery)) {
+	q.resumeOne(func(route any, d *links.Delivery) { forward(route.(T), d) })
+}
+
+func (q *Queue) resumeOne(forward func(route any, d *links.Delivery)) {
 	e := *q.entries.Peek()
 	from, d := e.d.From(), e.d
 	defer release(from, q.Reason, 1)
@@ -124,32 +134,32 @@ func (q *Queue[T]) ResumeOne(forward func(route T, d *links.Delivery)) {
 }
 
 // Refuse drops all messages with an outcome.
-func (q *Queue[T]) Refuse(outcome messaging.DeliveryState) {
+func (q *Queue) Refuse(outcome messaging.DeliveryState) {
 	q.dropIf(func(*links.Delivery) bool { return true }, func(*links.Delivery) messaging.DeliveryState { return outcome })
 }
 
 // Grew implements links.Address.
-func (q *Queue[T]) Grew(d *links.Delivery, n int64, _ *transport.Conn) {
+func (q *Queue) Grew(d *links.Delivery, n int64, _ *transport.Conn) {
 	if d.Grow(n) {
 		q.bytes.Add(n)
 	}
 }
 
 // Withdraw implements links.Address.
-func (q *Queue[T]) Withdraw(aborted *links.Delivery, _ *transport.Conn) {
+func (q *Queue) Withdraw(aborted *links.Delivery, _ *transport.Conn) {
 	q.dropIf(func(d *links.Delivery) bool { return d == aborted }, (*links.Delivery).GivenUp)
 }
 
 // expired reports whether the ttl of d has run out. A message of a transaction stays, or it would fail the commit.
 func expired(d *links.Delivery) bool { return d.Posting() == nil && d.Expires(clock.Now()) }
 
-func (q *Queue[T]) watchDeadline(d *links.Delivery) {
+func (q *Queue) watchDeadline(d *links.Delivery) {
 	if d.Deadline != 0 && !q.sweep.Running() {
 		q.sweep.Set(d.From().Conn(), sweepInterval, q.expire)
 	}
 }
 
-func (q *Queue[T]) expire() {
+func (q *Queue) expire() {
 	q.dropIf(expired, (*links.Delivery).Expired)
 	for entries := range q.entries.Levels() {
 		for _, e := range entries {
@@ -158,7 +168,7 @@ func (q *Queue[T]) expire() {
 	}
 }
 
-func (q *Queue[T]) dropIf(matches func(*links.Delivery) bool, outcome func(*links.Delivery) messaging.DeliveryState) {
+func (q *Queue) dropIf(matches func(*links.Delivery) bool, outcome func(*links.Delivery) messaging.DeliveryState) {
 	for _, e := range q.remove(matches) {
 		from, messages := e.d.From(), e.d.Left()
 		q.Drops.Drop(e.d, outcome(e.d))
@@ -167,8 +177,8 @@ func (q *Queue[T]) dropIf(matches func(*links.Delivery) bool, outcome func(*link
 }
 
 // remove takes entries out of the queue, in order. The caller calls release for them.
-func (q *Queue[T]) remove(matches func(*links.Delivery) bool) (removed []entry[T]) {
-	q.entries.Remove(func(e *entry[T]) bool {
+func (q *Queue) remove(matches func(*links.Delivery) bool) (removed []entry) {
+	q.entries.Remove(func(e *entry) bool {
 		if !matches(e.d) {
 			return false
 		}
@@ -179,7 +189,7 @@ func (q *Queue[T]) remove(matches func(*links.Delivery) bool) (removed []entry[T
 	return removed
 }
 
-func (q *Queue[T]) uncount(d *links.Delivery) {
+func (q *Queue) uncount(d *links.Delivery) {
 	q.bytes.Add(-d.Resume())
 	q.messages.Add(-int64(d.Left()))
 }

@@ -25,7 +25,7 @@ type fixture struct {
 	mu       sync.Mutex
 	conn     *transport.Conn
 	link     *links.Receiver
-	queue    Queue[int]
+	queue    Queue
 	sent     amqp.DeliveryNumber
 	resumed  string // the last byte of each message
 	outcomes []messaging.StateKind
@@ -117,7 +117,7 @@ func TestOrder(t *testing.T) {
 		run(t, func(t *testing.T, f *fixture) {
 			f.queue.IgnorePriority = ignorePriority
 			f.write(f.message('a', 4, 0, false), f.message('b', 4, 0, false), f.message('c', 9, 0, false), f.message('d', 4, 0, false))
-			f.queue.Resume(f.route)
+			Resume(&f.queue, f.route)
 			if f.resumed != want {
 				t.Errorf("IgnorePriority %v: got %q, want %q", ignorePriority, f.resumed, want)
 			}
@@ -129,7 +129,7 @@ func TestResumeOneTakesABatchApart(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		f.write(f.message('a', 4, 0, false), f.message('b', 4, 0, false), f.message('c', 4, 0, false))
 		for left := 2; left >= 0; left-- {
-			f.queue.ResumeOne(func(_ int, d *links.Delivery) { f.route(0, []*links.Delivery{d}) })
+			ResumeOne(&f.queue, func(_ int, d *links.Delivery) { f.route(0, []*links.Delivery{d}) })
 			if f.resumed != "abc"[:3-left] || f.queue.Len() != left || Holds(f.link) != (left > 0) {
 				t.Errorf("resumed %q, and %d are left; want %d", f.resumed, f.queue.Len(), left)
 			}
@@ -146,7 +146,7 @@ func TestTTL(t *testing.T) {
 				t.Errorf("%d are left, want %d", f.queue.Len(), want)
 			}
 		}
-		f.queue.Resume(f.route)
+		Resume(&f.queue, f.route)
 		if f.resumed != "b" || !slices.Equal(f.outcomes, []messaging.StateKind{messaging.StateModified, messaging.StateModified}) {
 			t.Errorf("resumed %q, dropped %v", f.resumed, f.outcomes)
 		}
@@ -159,7 +159,7 @@ func TestTTLOfMessagesThatAreAddedAgain(t *testing.T) {
 		f.write(f.message('a', 4, time.Second, false))
 		for range 10 {
 			f.sleep(300 * time.Millisecond)
-			f.queue.Resume(func(_ int, batch []*links.Delivery) { f.queue.Add(0, batch...) })
+			Resume(&f.queue, func(_ int, batch []*links.Delivery) { f.queue.Add(0, batch...) })
 		}
 		if len(f.outcomes) != 1 {
 			t.Errorf("dropped %v", f.outcomes)
@@ -187,8 +187,8 @@ func TestLinkIsHeldUntilItsLastQueue(t *testing.T) {
 		f.write(f.message('a', 4, 0, false))
 		calls := 0
 		AfterLast(f.link, func() { calls++ })
-		next := &Queue[int]{Reason: Reconfiguration, Drops: f}
-		f.queue.Resume(func(_ int, batch []*links.Delivery) { next.Add(0, batch...) })
+		next := &Queue{Reason: Reconfiguration, Drops: f}
+		Resume(&f.queue, func(_ int, batch []*links.Delivery) { next.Add(0, batch...) })
 		if reason := ReasonOf(f.conn, f.link); calls != 0 || reason != Reconfiguration {
 			t.Errorf("in the second queue: %d calls, reason %q", calls, reason)
 		}

@@ -87,7 +87,11 @@ func (s *Sender) MayReturn() bool {
 func ExpectReconnect(c *transport.Conn) {
 	c.Sessions(func(session *transport.Session) {
 		session.Links(func(l transport.Link) {
-			if s, ok := l.(*Sender); ok && strings.HasPrefix(s.info.Key, "M0") { // a waypoint's broker keeps them itself
+			s, ok := l.(*Sender)
+			if !ok || s.peer.Router || s.peer.Broker {
+				return
+			}
+			if strings.HasPrefix(s.info.Key, "M0") { // behind a waypoint, the broker keeps them itself
 				s.exit = settle.ExitForced
 			}
 		})

@@ -226,7 +226,7 @@ func (c *Client) attachSender(r *Request) (transport.Link, *frames.Attach, *amqp
 		target.Capabilities = common(t.Capabilities, capTopic)
 	}
 	to := c.withReplyWait(addr, target.Address)
-	if c.mayLeadToQueue(target.Address, t.Capabilities) {
+	if c.mayLeadToQueue(addr, target.Address, t.Capabilities) {
 		to = c.routing(addr, target.Address, of)
 	}
 	return links.NewReceiver(a, c.budgets, c.peer, &guard{to, of, managed(target.Address)}, links.Info{

@@ -4,6 +4,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/messaging"
 	"sluice/links"
+	"sluice/router/forward"
 	"sluice/router/internal/broker/ondemand"
 	"sluice/router/internal/forwarding/leftover"
 )
@@ -36,13 +37,14 @@ func (c *Connection) onDemandFailed(to string, why *amqp.Error) {
 }
 
 // mayLeadToQueue reports whether the messages of a link to this target may have to wait for a broker.
-func (c *Client) mayLeadToQueue(target string, capabilities []amqp.Symbol) bool {
+func (c *Client) mayLeadToQueue(to *forward.Address, target string, capabilities []amqp.Symbol) bool {
 	routes := c.router.Routes
 	if !routes.MayBeQueue(target, capabilities) {
 		return false
 	}
-	// The address may turn out to be a queue later: a JMS client reconnects before a new router has heard of auto-links.
-	return c.jms || routes.IsWaypoint(target, capabilities) || routes.IsQueue(target)
+	// The address may turn out to be a queue later: a client reconnects before a new router has heard of auto-links.
+	unknown := c.jms || c.router.Meshed && !to.Takes()
+	return unknown || routes.IsWaypoint(target, capabilities) || routes.IsQueue(target)
 }
 
 // Leftovers returns the account of what the peer leaves on a link route.

@@ -2,7 +2,9 @@ package e2e
 
 import (
 	"testing"
+	"testing/synctest"
 
+	"sluice/amqp/amqptest"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 )
@@ -38,5 +40,20 @@ func TestWaypoint_WithoutReceiverReleaseFailsFast(t *testing.T) {
 		p, _ := senderInOutage(first, last)
 		p.send("q", "0")
 		p.wantOutcome(0, 0, "released")
+	})
+}
+
+func TestWaypoint_SenderAttachesBeforeItsRouterJoins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := bubble.NewMesh(t, bubble.Options{}, "A")
+		p := &relayClient{Peer: m.Router("A").Connect("client")}
+		p.Attach(amqptest.Sending("out", 0, "q"))
+		last := m.Add(bubble.Options{AutoLinks: []config.AutoLink{{Address: "q", Connection: "b"}}}, "B")
+		m.Join("A", "B", 1)
+		_, b := senderInOutage(m.Router("A"), last)
+		p.send("q", "0")
+		b.down.Store(false)
+		wait(10)
+		b.wantStored(t, "q", "0")
 	})
 }

@@ -5,6 +5,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/transport"
+	"sluice/links"
 	"sluice/router/control/config"
 	"sluice/router/control/tlsprofile"
 	"sluice/router/internal/assembly/login"
@@ -21,6 +22,7 @@ func (s *Server) review() {
 		refusal := c.checkUser()
 		if s.outdated(c) {
 			refusal = errOutdated
+			c.Driver.Do(links.ExpectReconnect)
 		} else if refusal == nil && c.acceptedBy != nil && c.acceptedBy.current() != c.acceptedBy {
 			c.Driver.Do(func(*transport.Conn) {
 				if c.Opened && !c.login.NeedsToken() {

@@ -21,6 +21,7 @@ type forwarder struct {
 	link      *links.Receiver
 	waypoint  string // the link's address, if it has one; then only postings are routed
 
+	queue  bool // its address led to a broker when it attached
 	routed bool // a message has gone to a target
 	left   bool
 }
@@ -34,6 +35,7 @@ func (c *Links) Before(plain Forwarder, waypoint string) links.Forwarder {
 func (f *forwarder) Join(r *links.Receiver) {
 	f.link, f.of.conn = r, r.Conn()
 	f.of.senders[f] = struct{}{}
+	f.queue = f.waypoint != "" && f.of.Routes.IsQueue(f.waypoint)
 	r.Watch(&links.Watch{Returned: f.returned, Withholds: f.withholds})
 	f.Forwarder.Join(r)
 }

@@ -25,7 +25,13 @@ func (f *forwarder) parks() bool {
 		return true
 	}
 	to, named := f.Forwarder.(*forward.Address)
-	return named && !f.link.Peer().Broker && !to.Control().Treatment().Release
+	switch {
+	case !named, f.link.Peer().Broker:
+		return false
+	case !f.queue && f.of.shared == 0 && to.Takes(): // spares ordinary addresses the lookup
+		return false
+	}
+	return !to.Control().Treatment().Release
 }
 
 // forwardPlain passes on messages for which there is no route, unless they have to wait for a broker.

@@ -7,8 +7,9 @@
 //
 //   - each address that a link has left above its high mark (Account.Charge);
 //   - all that a link has undelivered, if some of it is pending or on its way to a broker (ChargeLink);
-//   - what a link on a link route has left for the next hop, which also holds back new links to its target (Routed);
 //   - what is unsettled beyond an uplink, or held for a transaction (Account.SetBacklog).
+//
+// A link on a link route gets its credit from a broker. What it leaves holds back later routed links (routed.go).
 //
 // The router also keeps some messages of departed clients to try them again. Those end when it stops (orphans.go).
 package leftover

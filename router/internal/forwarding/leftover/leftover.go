@@ -38,7 +38,10 @@ type Account struct {
 }
 
 // An accountKey names a user. For routed links it may name another router or a target instead.
-type accountKey struct{ user, router, target string }
+type accountKey struct {
+	user, router, target string
+	routed               bool // what routed links have left holds back no anonymous link
+}
 
 // Account returns that of a user.
 func (l *Ledger) Account(name string) Account { return Account{l, accountKey{user: name}} }

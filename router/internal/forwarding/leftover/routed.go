@@ -2,6 +2,9 @@ package leftover
 
 import "sluice/buffers"
 
+// targetsPerSender is how many full targets fill the account of a sender, so that one does not hold back the others.
+const targetsPerSender = 2
+
 // A Routed is a sender's link on a link route. Its target has no address with a mark at this router, so it has an account
 // like the sender. It implements Backlog.
 type Routed struct {
@@ -11,6 +14,7 @@ type Routed struct {
 
 // NewRouted returns the Routed of a link from this sender.
 func NewRouted(sender Account, target string, memory *buffers.Pool) Routed {
+	sender.key.routed = true
 	return Routed{sender, Account{sender.ledger, accountKey{target: target}}, memory}
 }
 
@@ -20,7 +24,7 @@ func (l *Ledger) RouterAccount(id string) Account { return Account{l, accountKey
 // Charge records how many bytes the link has left for the next hop; 0 when they are gone.
 func (r *Routed) Charge(bytes int64) {
 	share := shareOf(linkBytes(bytes), r.memory)
-	r.sender.SetBacklog(r, share, nil)
+	r.sender.SetBacklog(r, share/targetsPerSender, nil)
 	r.target.SetBacklog(r, share, nil)
 }
 

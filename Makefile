@@ -1,6 +1,4 @@
-# Build:    build, demo, run, install, packages, manifests, guide, clean
-# Test:     test, lint, schedules, soak, release-check; deploy/guide/contributing.md lists the stages
-# Measure:  pressure, pressure-baseline, bench, bench-compare, micro
+# "make help" lists the main targets, and deploy/guide/contributing.md explains the stages of the checks.
 
 GO      ?= go
 PREFIX  ?= /usr/local
@@ -12,9 +10,9 @@ FIGURES := $(CURDIR)/bin/figures.tsv
 BINS     = SLUICE_BIN="$(BINARY)" SLUICE_RACE_BIN="$(RACE)"
 
 # The binary, the linters and the second tier use the same settings, so that they share
-# compiled packages. Only the race detector needs a C compiler.
+# compiled packages. Only the race detector needs a C compiler. The linker would strip the debug information.
 export CGO_ENABLED := 0
-export GOFLAGS     := $(shell $(GO) env GOFLAGS) -trimpath
+export GOFLAGS     := $(shell $(GO) env GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 
 # The second tier: packages that run routers as processes, longest first. Their
 # clients run without the race detector.
@@ -24,6 +22,8 @@ TOOLS    := ./tests/bench ./tests/harness
 # The first tier is every other package with tests. The longest start first.
 TESTED    = $(patsubst sluice/%,./%,$(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./tests/... ./cmd/... ./...))
 FAST      = $(filter-out ./tests/compat $(LOADED) $(EXTERNAL) $(TOOLS),$(TESTED))
+# These have larger or additional cases with SLUICE_FULL=1, like the LOADED ones.
+SIZED    := ./tests/e2e ./tests/guarantees ./tests/java ./tests/brokers ./tests/interop ./tests/access ./tests/console
 
 # GOGC makes the compiler faster. It is not exported, because it would turn off a router's own heap tuning.
 GOBUILD = GOGC=400 $(GO) build
@@ -32,24 +32,27 @@ GOTEST  = $(GO) test -vet=off -count=1 -timeout 50m
 # REPLAY is "go test" with the seeded scheduler.
 REPLAY  = $(GO) run ./tests/replay -timeout 50m
 
-.PHONY: build demo run install check lint lint-all cross-vet compat test test-deps clients binaries test-all test-race test-external test-load
-.PHONY: ci-deps ci-cores ci-race ci-load ci-clients release-check test-plain test-applications test-full schedules soak-mixed soak-schedules
+.PHONY: help build demo run install check lint lint-all cross-vet compat test test-deps clients binaries test-all test-race test-external test-load
+.PHONY: ci-deps ci-cores ci-race ci-load ci-clients release-check test-plain test-applications test-full test-others schedules soak-mixed soak-schedules
 .PHONY: race fuzz soak pressure pressure-baseline bench bench-compare micro guide packages manifests clean
 
-build:
+build: ## build bin/sluice
 	$(GOBUILD) -ldflags "-s -w -X main.version=$(VERSION)" -o "$(BINARY)" ./cmd/sluice
 
+help: ## list the main targets
+	@awk -F ' ## ' '/^[a-z].* ## / { sub(/[ :].*/, "", $$1); printf "%-14s %s\n", $$1, $$2 }' Makefile
+
 # demo shows backpressure and failover in a mesh on loopback. ARGS=-step=30s slows it down.
-demo:
+demo: ## show a mesh of three routers on loopback
 	@$(GO) run ./deploy/examples/demo $(ARGS)
 
-run: build
+run: build ## build and run one router
 	@echo 'The first message, in two other terminals:'
 	@echo '    bin/sluice receive greetings'
 	@echo '    bin/sluice send greetings "hello, world"'
 	@$(BINARY) run
 
-install: build
+install: build ## copy the binary to PREFIX/bin
 	mkdir -p "$(DESTDIR)$(PREFIX)/bin"
 	install -m 755 "$(BINARY)" "$(DESTDIR)$(PREFIX)/bin/sluice"
 
@@ -61,7 +64,7 @@ check:
 	$(GO) test ./tests/arch
 
 # lint downloads pinned linters into the checkout and runs them, vet included, on new files.
-lint:
+lint: ## run the linters
 	@$(GOFMT)
 	.ci/deps lint
 	.ci/lint
@@ -77,35 +80,29 @@ cross-vet:
 	GOOS=windows GOARCH=amd64 GOGC=400 $(GO) vet ./...
 
 # compat compares this tree with the releases; with SLUICE_COMPAT=newest, only with the last one.
-compat: build
+compat: build ## compare this tree with the releases
 	SLUICE_BIN="$(BINARY)" $(GO) test -count=1 ./tests/compat
 
 # test needs only Go, so a missing tool never fails it; test-plain does require the tools.
-# Except in CI, it uses fewer seeds and leaves out the SLOW tests.
-SLOW := CommandsSurviveAKill|StuckDeliveries|Guards|HundredChangesUnderFaults|FailurePrintsItsReplay
-SLOW := $(SLOW)|MeshApply.*|.*ClientThatDoesNotReadReplies.*|PublishBacklog_PatienceCountsTheSum|ImplicitTopic_Matrix
-SLOW := $(SLOW)|MemoryLimit_(SlowsNeighbours|ListsOfAddresses)|Random(MeshRuns|Runs|Brokers)
-SHORT = $(if $(CI),,-short -skip '^Test($(SLOW))$$')
+# Except in CI, it uses fewer seeds, and slow tests skip themselves (tests/harness/slow).
+SHORT = $(if $(CI),,-short)
 test-all: SHORT =
-test:
+test: ## run the quick tests, which need only Go
+	@echo 'The first run compiles for a few minutes. Later ones repeat only what has changed.'
 	@CI= $(REPLAY) $(SHORT) $(FAST)
 
 ci-deps:
 	GO="$(GO)" .ci/deps ci
 
 # ci-cores repeats the tests of sockets and lock-free code on all cores, because a seed means one.
-SOCKETS := Sockets_|WebSocket
 ci-cores: build
 	SEED= $(REPLAY) -count=1 -short ./router ./amqp/driver ./buffers ./links ./router/listen/... ./router/table
-	SEED= $(BINS) $(REPLAY) -count=1 -run '^Test($(SOCKETS)|MemoryLimitAllowsForTheExecutable)' ./tests/e2e ./cmd/sluice
+	SEED= $(BINS) .ci/marked cores ./tests/e2e ./cmd/sluice -- $(REPLAY) -count=1
 
 # ci-race runs the race detector, poisoned buffers and the lock-order check on the tests with most concurrency.
-# RACE_SLOW are those that fill limits or repeat a path many times; test-race has them.
-RACE_SLOW := FanOut_|Fallback$$|Random|Runs_|Memory|(Implicit)?Topic_|Filter|PublishBacklog_|Quota_|Overflow_|Problems_|AddressLimit_
-RACE_SLOW := $(RACE_SLOW)|Route(Bounds|Forgets)|IdleAddress|SubscribeThenSend_|.*(Bounded|DoesNotRead|TakesBrokenConversations)
 ci-race: export GORACE := atexit_sleep_ms=0
 ci-race:
-	$(REPLAY) -race -tags poison -short -cpu 1 -skip '^Test($(BULK)|$(SLOW)|$(RACE_SLOW))' ./tests/e2e ./tests/sites ./amqp/driver
+	$(REPLAY) -race -tags poison -short -cpu 1 -exec '"$(CURDIR)/.ci/halves"' ./tests/e2e ./tests/sites ./amqp/driver
 	$(REPLAY) -race -tags poison -short -run '^TestMixed$$' ./tests/guarantees -mixed.twice=0
 	SEED= $(REPLAY) -race -tags poison -count=1 -short ./router ./buffers
 
@@ -114,15 +111,15 @@ ci-load: RACE := $(BINARY)
 ci-load: build
 	$(BINS) $(GOTEST) -p 1 -parallel 4 $(LOADED) ./tests/harness
 
-# ci-clients runs a short case with each real client and broker. ExactlyOnce has Spring, Qpid JMS and Artemis.
-CLIENTS := ^Test(Proton|Rhea|GoAMQP|Rabbit4|ExactlyOnce)$$|^TestScenarios$$/^txMove-routed-waypoint$$/^mesh$$
+# ci-clients runs a short case with each real client and broker.
 ci-clients: build
-	$(BINS) $(GOTEST) -run '$(CLIENTS)' ./tests/java ./tests/brokers ./tests/interop
+	$(BINS) .ci/marked clients ./tests/java ./tests/brokers ./tests/interop -- $(GOTEST) -short
 
-# release-check runs what .ci/run leaves out. Each stage is a target of its own.
-# Fuzzing is shorter than in "make fuzz", where it takes over an hour and a half.
-release-check:
-	@FUZZ_TIME=$(or $(FUZZ_TIME),10s) .ci/stages -k test-deps lint-all cross-vet compat test-plain test-race test-load test-external test-applications test-full pressure fuzz soak
+# release-check runs each suite once at its full size, and the first tier again with the race detector. Each stage is
+# a target of its own. Fuzzing and soaking get a few minutes; "make fuzz" and "make soak" go on for longer.
+release-check: ## run every suite, and print a table of results
+	@FUZZ_TIME=$${FUZZ_TIME:-2s} SOAK_TIME=$${SOAK_TIME:-3m} SOAK_SCHEDULES=$${SOAK_SCHEDULES:-1} \
+		.ci/stages -k test-deps lint-all cross-vet compat test-others test-full test-race test-applications pressure fuzz soak
 
 # test-plain runs the first tier with Go's own runtime on all cores, and tests the benchmark and the harness.
 test-plain: build
@@ -135,31 +132,31 @@ test-applications: build
 
 # test-full runs the suites that have larger or additional cases at full size. For the load tests, see pressure.
 test-full: build
-	$(BINS) SLUICE_FULL=1 $(GOTEST) -p 1 $(addprefix ./tests/,e2e guarantees java brokers interop access console)
+	$(BINS) SLUICE_FULL=1 $(GOTEST) -p 1 $(SIZED)
+
+# test-others runs the suites that have only one size.
+test-others: build
+	@$(BINS) $(GOTEST) $(filter-out $(SIZED),$(EXTERNAL) $(TOOLS) $(FAST))
 
 # test-deps lists and installs what test-all needs. clients is its former name.
-test-deps clients:
+test-deps clients: ## install the tools that test-all needs
 	GO="$(GO)" .ci/deps test
 
 binaries: build
 	CGO_ENABLED=1 $(GOBUILD) -race -tags poison -o "$(RACE)" ./cmd/sluice
 
 # test-all runs both tiers. Its summary names missing tools and known failures.
-test-all: test
+test-all: test ## run all tests, with real clients and brokers
 	@: >"$(SUMMARY)"
 	@SLUICE_SUMMARY="$(SUMMARY)" $(MAKE) --no-print-directory -k -j2 test-race test-external test-load && result=passed || result=FAILED; \
 		echo; echo "test-all $$result"; sort -u "$(SUMMARY)" | sed 's/^/  /'; test $$result = passed
 
-# With -short, randomized tests use fewer seeds; test-all and race use them all.
-# Some tests take minutes under the race detector, which only the race target gives
-# them: those of the routing engine, which has no goroutines or buffers, and the
-# BULK tests, which repeat the paths of others with far more data. -cpu 1 avoids a
-# crash of the Go runtime in tests with fake time (tests/harness/bubble/race.go).
-BULK := (Edge_ServiceWithA)?ClientThatDoesNotReadReplies|MemoryLimit_(HoldsForManyStreams|SlowsNeighbours|ListsOfAddresses)
-BULK := $(BULK)|Sockets_FanInToSlowReader|FanOut_ChainBehindSlowReceiver
+# test-race leaves to the race target what takes minutes: most seeds of the random tests, the bulk tests, and the
+# routing engine, which has no goroutines or buffers. -cpu 1 avoids a crash of the Go runtime in tests with fake time
+# (tests/harness/bubble/race.go).
 test-race: binaries
-	@$(BINS) CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -tags poison -short -cpu 1 \
-		-skip '^Test($(BULK))' $(filter-out ./router/control/mesh,$(FAST)) $(TOOLS)
+	@$(BINS) SLUICE_SLOW=1 CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -tags poison -short -cpu 1 \
+		$(filter-out ./router/control/mesh,$(FAST)) $(TOOLS)
 
 test-external: binaries
 	$(BINS) $(GOTEST) -p 3 $(EXTERNAL)
@@ -167,11 +164,11 @@ test-external: binaries
 test-load: binaries
 	$(BINS) $(GOTEST) -p 1 -parallel 4 $(LOADED)
 
-race: binaries
+race: binaries ## run all tests with the race detector
 	$(BINS) CGO_ENABLED=1 $(GOTEST) -race -tags poison ./...
 
 # fuzz gives each of about a hundred targets FUZZ_TIME, or a minute. Minimizing one large input could take all of it.
-fuzz:
+fuzz: ## fuzz each parser for FUZZ_TIME
 	@grep -rlE '^func Fuzz' --include='*_test.go' . | while read f; do \
 		for t in $$(sed -nE 's/^func (Fuzz[A-Za-z0-9_]*)\(.*/\1/p' $$f); do \
 			echo "$$t in $$(dirname $$f)"; \
@@ -183,7 +180,7 @@ fuzz:
 N        = 20
 ARGS     =
 PACKAGES = $(filter $(shell grep -rl --include='*_test.go' '"testing/synctest"' ./*/ | sed 's|/[^/]*$$||'),$(FAST))
-schedules:
+schedules: ## repeat the tests in fake time under N schedules
 	$(GO) build -o bin/schedules ./tests/replay/schedules
 	@CI= $(REPLAY) -count=1 -timeout 0 -exec '"$(CURDIR)/bin/schedules" -n $(N)' $(PACKAGES) $(ARGS)
 
@@ -193,7 +190,7 @@ SOAK_TIME      ?= 10m
 SOAK_SCHEDULES ?= 4
 SOAK           ?=
 SOAK_SEED       = $(or $(SEED),$(strip $(shell od -An -N3 -tu4 /dev/urandom)))
-soak: soak-mixed soak-schedules
+soak: soak-mixed soak-schedules ## run random tests for SOAK_TIME
 
 soak-mixed:
 	SEED=$(SOAK_SEED) $(REPLAY) -count=1 -timeout 0 -v -tags poison -run '^TestMixed$$' ./tests/guarantees -mixed.time=$(SOAK_TIME) $(SOAK)
@@ -204,7 +201,7 @@ soak-schedules:
 # pressure runs the load tests at full size. Counters decide the result, as do the live heap and RSS
 # against their limits. Times, rates and other RSS figures are listed beside the baseline.
 BASELINE := tests/pressure/baseline.tsv
-pressure: binaries
+pressure: binaries ## run the load tests at full size
 	@echo "# $(VERSION), $$($(GO) env GOVERSION), $$(getconf _NPROCESSORS_ONLN) cores, $$(uptime | sed 's/.*load/load/')" >"$(FIGURES)"
 	@$(BINS) SLUICE_FULL=1 SLUICE_FIGURES="$(FIGURES)" $(GO) test -vet=off -v -count=1 -p 1 -parallel 6 -timeout 30m $(LOADED) && result=passed || result=FAILED; \
 		$(GO) run ./tests/harness/internal/figures $(BASELINE) "$(FIGURES)"; echo "pressure $$result"; test $$result = passed
@@ -215,7 +212,7 @@ pressure-baseline: pressure
 
 # bench measures the router from outside and prints tables; BENCH holds flags
 # (BENCH=-help lists them). bench-compare measures another router beside it.
-bench: build
+bench: build ## measure throughput, latency and memory
 	$(GO) run ./tests/bench -binary $(BINARY) $(BENCH)
 
 bench-compare: build
@@ -224,21 +221,21 @@ bench-compare: build
 		-multicast $(or $(OTHER_MULTICAST),multicast/bench) $(BENCH)
 
 # micro measures single steps inside of the packages.
-micro:
+micro: ## run the Go benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
 # guide writes the tables of the guide that are made of the code: configuration, management, metrics, commands.
 # It also copies the recipes' files into their pages.
-guide:
+guide: ## regenerate the guide's references
 	$(GO) test -count=1 -run 'Reference|GuideMetrics|RecipeListings' ./router/control/schema ./router/control/management ./deploy ./cmd/sluice -update
 
 # packages makes what people install, in the folder dist: .deb, .rpm, archives, container images.
-packages:
+packages: ## build packages and images in dist
 	cd deploy/packages && $(GO) run .
 
 # manifests makes what deploy/kubernetes has from the chart and from the alerts.
 manifests: export PATH := $(CURDIR)/.tools/helm/bin:$(PATH)
-manifests:
+manifests: ## regenerate the Kubernetes manifests
 	.ci/deps helm
 	cp deploy/alerts.yaml deploy/kubernetes/sluice/files/alerts.yaml
 	cd tests/kubernetes/chart && $(GO) build -o $(CURDIR)/bin/chart .
@@ -246,5 +243,5 @@ manifests:
 	cd deploy/kubernetes && $(CURDIR)/bin/chart -plain sluice secure.values.yaml >secure.yaml
 
 # clean removes build output and downloaded tools. It stays inside the checkout.
-clean:
+clean: ## remove build output and downloaded tools
 	rm -rf bin dist .tools .ci/js/node_modules tests/interop/rhea/node_modules tests/brokers/azure/node_modules

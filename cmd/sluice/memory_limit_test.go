@@ -12,6 +12,7 @@ import (
 	"github.com/rs/zerolog"
 )
 
+//ci:cores
 func TestMemoryLimitAllowsForTheExecutable(t *testing.T) {
 	path := os.Getenv("SLUICE_BIN")
 	if path == "" || runtime.GOOS != "linux" {

@@ -13,9 +13,11 @@ import (
 	"sluice/router"
 	"sluice/router/control/config"
 	"sluice/router/control/enroll"
+	"sluice/tests/harness/slow"
 )
 
 func TestMeshApply(t *testing.T) {
+	slow.Test(t)
 	root := t.TempDir()
 	mesh := func(site, args string, status int, wants ...string) string {
 		t.Helper()

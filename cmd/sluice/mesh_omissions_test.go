@@ -12,6 +12,7 @@ import (
 	"sluice/router"
 	"sluice/router/control/config"
 	"sluice/router/control/enroll"
+	"sluice/tests/harness/slow"
 )
 
 // meshAt runs "sluice mesh" on a directory, checks its status and output, and returns its stdout.
@@ -51,6 +52,7 @@ func runSite(t *testing.T, dir string) *router.Router {
 }
 
 func TestMeshApply_Omissions(t *testing.T) {
+	slow.Test(t)
 	dir, files := filepath.Join(t.TempDir(), "paris"), t.TempDir()
 	initSite(t, dir)
 	runSite(t, dir)

@@ -79,7 +79,7 @@ func layer(dir string) int {
 const wholeRouterTests = "router/internal/assembly/containment"
 
 // Imports run one way through the top-level folders; tests may import anything,
-// and nothing imports tests, except that debug builds use the checked mutexes.
+// and nothing imports tests, except that debug builds use the checked mutexes, and any test may say that it is slow.
 func TestImportDirection(t *testing.T) {
 	for _, f := range load(t) {
 		if under(f.dir, "tests") || under(f.dir, "deploy") || f.dir == wholeRouterTests {
@@ -92,6 +92,9 @@ func TestImportDirection(t *testing.T) {
 		for _, i := range f.imports {
 			dir, ours := strings.CutPrefix(i, module)
 			if !ours {
+				continue
+			}
+			if f.test && dir == "tests/harness/slow" {
 				continue
 			}
 			if under(dir, "tests") && (dir != "tests/lockorder" || !f.poisonOnly()) {

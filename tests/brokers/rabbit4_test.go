@@ -9,6 +9,8 @@ import (
 )
 
 // RabbitMQ's own client works unchanged through a router, and manages queues over it.
+//
+//ci:clients
 func TestRabbit4(t *testing.T) {
 	program := harness.Program(t, "tests/brokers/rabbitmq")
 	r := sharedRabbit(t)

@@ -19,6 +19,7 @@ import (
 	"sluice/links"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // Multicast messages that wait for a stopped subscriber count towards the marks
@@ -187,6 +188,7 @@ func TestGrowingMessagesWaitInStageOne(t *testing.T) {
 // Messages cost memory even if they have no bytes: no more than 4096 are bound
 // to a link and not written, whatever its credit; at half of that others follow.
 func TestEmptyMessagesAreBounded(t *testing.T) {
+	slow.UnderRace(t)
 	const total, most = 10_000, 4096
 	for _, format := range []uint32{0, 1} {
 		for _, creditFirst := range []bool{true, false} {

@@ -11,6 +11,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // fallback receives from an address what nobody else takes, with this credit.
@@ -28,6 +29,7 @@ func fallback(r *bubble.Router, address string, credit uint32) *Peer {
 // credit as long as either is there, and nothing is lost or told released when the traffic
 // changes from one to the other.
 func TestFallback(t *testing.T) {
+	slow.UnderRace(t)
 	o := bubble.Options{Addresses: []config.Address{{Prefix: "q", Fallback: true}}}
 	for _, from := range []string{"A", "E"} {
 		for _, last := range []string{"A", "B", "E", "F"} {

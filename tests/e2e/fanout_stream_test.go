@@ -14,6 +14,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 	rawclient "sluice/tests/raw"
 )
 
@@ -104,6 +105,7 @@ func outcomesOf(senders []*streamSender) map[messaging.StateKind]int {
 
 // Two streams that start at once, each beside one of two receivers, both arrive without a pause.
 func TestFanOut_CrossingStreams(t *testing.T) {
+	slow.UnderRace(t)
 	for _, c := range []struct {
 		name, target, near, far string
 		credit                  uint32
@@ -232,6 +234,7 @@ func wantAccepted(t *testing.T, senders []*streamSender) {
 // Each stream begins at one receiver and waits at another for the stream before it. The first waits
 // for a slow receiver.
 func TestFanOut_ChainBehindSlowReceiver(t *testing.T) {
+	slow.Bulk(t)
 	for shape, placements := range map[string][]string{
 		"two":   {"0000", "1111", "1000", "0100", "0010", "0101", "1010"},
 		"edges": {"1000", "0101"},
@@ -382,6 +385,7 @@ const wideTopic = "t/a/a/a/a/a"
 
 // The connections of these routers have 26 stream links each.
 func TestFanOut_MoreBranchesThanStreamLinks(t *testing.T) {
+	slow.UnderRace(t)
 	for _, shared := range []bool{false, true} {
 		for _, shape := range []string{"two", "edges"} {
 			run := func(name string, test func(*testing.T, *filterNet)) {

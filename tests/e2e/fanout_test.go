@@ -14,6 +14,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 func numberedMessages(n, size int) (list []*messaging.Message, bodies []string) {
@@ -113,6 +114,7 @@ func TestFanOut_PriorityOfTheAddress(t *testing.T) {
 // When the copies for many receivers that do not settle have taken the sender's memory, each gets one
 // message at a time.
 func TestFanOut_CopiesAreRationed(t *testing.T) {
+	slow.UnderRace(t)
 	const receivers, count = 100, 200
 	for _, source := range []string{"t/#", "$share/s%d/t/a"} {
 		synctest.Test(t, func(t *testing.T) {

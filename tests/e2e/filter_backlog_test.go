@@ -12,6 +12,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 	rawclient "sluice/tests/raw"
 )
 
@@ -209,6 +210,7 @@ func losses(r *bubble.Router) (lost, unevaluated int) {
 
 // A message that is dropped before a filter has seen it is reported, but not as lost: none of these matches.
 func TestFilterBacklog_UnevaluatedIsNotLost(t *testing.T) {
+	slow.UnderRace(t)
 	const count, receivers = 240, 40 // which takes 7 s
 	for _, end := range []string{"ttl", "patience", "detach"} {
 		for _, name := range []string{"shared", "wildcard"} {

@@ -15,6 +15,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 	rawclient "sluice/tests/raw"
 )
 
@@ -145,6 +146,7 @@ func TestFilterCost_OtherTrafficGoesAhead(t *testing.T) {
 }
 
 func TestFilterCost_PatienceProtectsOtherReceivers(t *testing.T) {
+	slow.UnderRace(t)
 	inCostlyNets(t, time.Second, func(t *testing.T, n *filterNet, c costlyCase) {
 		const count = 240 // which takes 7 s with all filters
 		costly := n.subscribeCostly(n.namedSession(n.last, "reader"), c, 0, 40)
@@ -207,6 +209,7 @@ func TestFilterCost_BacklogEndsWithItsCause(t *testing.T) {
 
 // Small messages travel in runs, which a turn of the evaluator takes apart.
 func TestFilterCost_RunsKeepTheirOrder(t *testing.T) {
+	slow.UnderRace(t)
 	sum := strings.Repeat("k+", 2000)
 	inCostlyNets(t, 0, func(t *testing.T, n *filterNet, c costlyCase) {
 		s := n.session(n.last)
@@ -274,6 +277,7 @@ func TestFilterCost_Replies(t *testing.T) {
 
 // Compiled summaries count at the connection that has brought them, within the memory limit. Messages arrive without them.
 func TestFilterCost_SummariesAreCharged(t *testing.T) {
+	slow.UnderRace(t)
 	const selectors, compiledBytes = 60, 70_000 // each, at least
 	for _, limit := range []int64{0, 8 << 20} {
 		synctest.Test(t, func(t *testing.T) {
@@ -323,6 +327,7 @@ func TestFilterCost_SummariesAreCharged(t *testing.T) {
 
 // Each of these filters is too cheap to be left to its subscription. Together they take 9,000 steps for a message.
 func TestFilterCost_ManyCheapSharedFilters(t *testing.T) {
+	slow.UnderRace(t)
 	for _, target := range []string{"t/a", ""} {
 		synctest.Test(t, func(t *testing.T) {
 			m := bubble.NewMesh(t, topicOptions, "A")
@@ -370,6 +375,7 @@ func TestFilterCost_ManyCheapSharedFilters(t *testing.T) {
 
 // An edge router keeps its link up for the messages that a sender has left in the backlog.
 func TestFilterCost_SenderLeavesAnEdgeRouter(t *testing.T) {
+	slow.UnderRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		n := newCostlyNet(t, topicOptions, "edges")
 		n.subscribeCostly(n.session(n.first), costlyCases["multicast"], 0, 40)

@@ -14,6 +14,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/forward"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 	rawclient "sluice/tests/raw"
 )
 
@@ -88,6 +89,7 @@ func withID(i, size int, id string) []byte {
 }
 
 func TestFilter_ThousandsOfSelectorsStayAtTheIngress(t *testing.T) {
+	slow.UnderRace(t)
 	count := fullSize(300, 2000, 5000)
 	for name, c := range map[string]struct{ source, target string }{
 		"multicast": {"all%.0s", "all"}, "wildcard": {"t/*%.0s", "t/a"}, "shared": {"$share/%s/t/a", "t/a"},
@@ -331,6 +333,7 @@ func TestTopic_EdgeSummariesAreBounded(t *testing.T) {
 
 // With this many topics, changes of a pattern's subscriptions reach the edge links in the next refresh.
 func TestTopic_EdgeSummariesOfManyTopics(t *testing.T) {
+	slow.UnderRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := newSelectorNet(t, "EA", config.Limits{})
 		s, client := n.session(n.last), n.session(n.first)

@@ -15,6 +15,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // conversations are what well-behaved peers say, as seeds; what begins with 0
@@ -117,6 +118,7 @@ func FuzzConn(f *testing.F) {
 // The same for conversations with single bytes changed, frames left out, twice,
 // or in another order, so that every run of the tests has some of it.
 func TestConnTakesBrokenConversations(t *testing.T) {
+	slow.UnderRace(t)
 	rounds := 40
 	if testing.Short() {
 		rounds = 5

@@ -14,6 +14,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/forward"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 	rawclient "sluice/tests/raw"
 )
 
@@ -106,6 +107,7 @@ func wantBetween(t *testing.T, who string, receivers []*numberLog, numbers ...in
 
 // Each kind of sender, at an interior and at an edge router, meets each combination of receivers near and far.
 func TestImplicitTopic_Matrix(t *testing.T) {
+	slow.Test(t)
 	// A letter is the router of one receiver.
 	subscribers := []string{"", "AA", "EE", "B", "G", "F", "AEBFF"}
 	plain := []string{"", "AA", "EE", "F", "EB"}
@@ -259,6 +261,7 @@ func TestImplicitTopic_NoLocal(t *testing.T) {
 
 // A client can subscribe and send a request at once, whose reply is published at any router.
 func TestImplicitTopic_SubscribeThenSend(t *testing.T) {
+	slow.UnderRace(t)
 	for _, at := range [][2]string{{"A", "B"}, {"A", "F"}, {"E", "F"}, {"E", "G"}, {"E", "E"}, {"E", "A"}} {
 		for _, kind := range publisherKinds[:2] {
 			t.Run(at[0]+"/"+at[1]+"/"+kind.name, bubbles(func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // A broker's credit is not passed on for more messages than fit.
@@ -36,6 +37,7 @@ func TestRouteBoundsCredit(t *testing.T) {
 // A client that sends on, and whose broker tells no outcome, is stopped in the end: unsettled
 // deliveries take memory.
 func TestRouteBoundsUnsettled(t *testing.T) {
+	slow.UnderRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		const most = 1 << 16
 		r := bubble.New(t, bubble.Options{LinkRoutes: orders, Limits: config.Limits{LinkBytes: 1 << 30}})

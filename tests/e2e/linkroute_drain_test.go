@@ -8,6 +8,7 @@ import (
 	. "sluice/amqp/amqptest"
 	"sluice/amqp/encoding"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // rabbit returns a link on which a client receives from RabbitMQ 3.10.8.
@@ -124,6 +125,7 @@ func TestRouteDrainsAgain(t *testing.T) {
 
 // A client may go while the broker sends: nothing of that stays in memory.
 func TestRouteForgetsWhatNobodyTakes(t *testing.T) {
+	slow.UnderRace(t)
 	for range 200 {
 		synctest.Test(t, func(t *testing.T) {
 			l := receiving(t, 10)

@@ -14,6 +14,7 @@ import (
 	"sluice/buffers"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // largeFrames lets a message of 100 kB be one frame.
@@ -82,6 +83,7 @@ func TestMemoryIsShort_WhoHasMuchWaits(t *testing.T) {
 // Credit is a promise: what a client sends on credit from better times is taken. If it is too
 // much, the router reads it later. Meanwhile the silence of the client is not held against it.
 func TestMemoryIsShort_PromisesAreKept(t *testing.T) {
+	slow.UnderRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		const links = 40
 		limits := largeFrames

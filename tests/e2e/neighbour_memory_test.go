@@ -15,6 +15,7 @@ import (
 	"sluice/router/control/live"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 	rawclient "sluice/tests/raw"
 )
 
@@ -62,6 +63,7 @@ func shortageAt(r *bubble.Router) string {
 // A client hangs on many multicast addresses that are fed elsewhere. Its router stays within its limit, names it, and
 // carries other multicast from there. Nothing is lost, and the throttling ends when the client goes on.
 func TestMemoryLimit_SlowsNeighbours(t *testing.T) {
+	slow.Bulk(t)
 	const addresses, offered, limit = 12, 4 << 20, 40 << 20
 	for _, shape := range []string{"AB", "ABC", "aB", "Ab"} {
 		for i, size := range []int{4000, 60_000, 300_000} {

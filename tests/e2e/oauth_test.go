@@ -15,6 +15,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/oauth/oauthtest"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // issued returns a router whose clients log in with tokens of the issuer.
@@ -141,6 +142,7 @@ func result(t *testing.T, p *Peer, id uint32) string {
 // A client renews its token at $cbs, wherever it waits for the reply. A token that is refused
 // changes nothing.
 func TestOAuth_Renew(t *testing.T) {
+	slow.UnderRace(t)
 	for _, replies := range []string{"$cbs", "", "edge"} {
 		synctest.Test(t, func(t *testing.T) {
 			r, issuer := issued(t, bubble.Options{})

@@ -14,6 +14,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 const (
@@ -94,6 +95,7 @@ func sendUntilStopped(p *peer.Peer, channel uint16, n, size int) int {
 }
 
 func TestOverflow_HoldsAFirstCredit(t *testing.T) {
+	slow.UnderRace(t)
 	for _, limit := range []int64{0, 700 << 20} { // of which the quota is just enough
 		t.Run(fmt.Sprint(limit), bubbles(func(t *testing.T) {
 			r := bubble.New(t, bubble.Options{MemoryLimit: limit, Limits: config.Limits{SessionBytes: overflowWindow}})
@@ -155,6 +157,7 @@ func TestStalledStreamOfANearbyClient(t *testing.T) {
 
 // However the waiting frames go, the whole overflow is available again.
 func TestOverflow_IsGivenBack(t *testing.T) {
+	slow.UnderRace(t)
 	for _, how := range []string{"delivered", "detached", "ended"} {
 		for _, address := range []string{"stopped", "orders"} {
 			t.Run(how+"/"+address, bubbles(func(t *testing.T) {

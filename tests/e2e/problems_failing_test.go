@@ -15,6 +15,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 var noDatabase = messaging.Rejected(amqp.Errorf(amqp.CondInternalError, "no database"))
@@ -146,6 +147,7 @@ func TestProblems_NameTheBroker(t *testing.T) {
 }
 
 func TestProblems_UndeliveredMessages(t *testing.T) {
+	slow.UnderRace(t)
 	o := bubble.Options{Addresses: []config.Address{{Prefix: "news", Distribution: config.Topic}}}
 	fixed := func(name string) func(*bubble.Router, int) string {
 		return func(*bubble.Router, int) string { return name }
@@ -249,6 +251,7 @@ func TestProblems_NoneForPollingConsumers(t *testing.T) {
 
 // Ten minutes with clients that come and go, 1 % of rejections and a rolling restart.
 func TestProblems_NoneWhileHealthy(t *testing.T) {
+	slow.UnderRace(t)
 	bubbles(func(t *testing.T) {
 		n, rng := edgeNetwork(t, bubble.Options{}), rand.New(rand.NewPCG(1, 2))
 		routers := []*bubble.Router{n.e, n.Router("A"), n.Router("B"), n.f}

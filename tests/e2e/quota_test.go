@@ -9,6 +9,7 @@ import (
 	"sluice/amqp"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 	rawclient "sluice/tests/raw"
 )
 
@@ -88,6 +89,7 @@ const (
 
 // One client gets most of each total, directly or through an edge router. Light clients everywhere get the rest.
 func TestQuota_HeaviestUserIsRefusedFirst(t *testing.T) {
+	slow.UnderRace(t)
 	for _, c := range []struct {
 		name, source string
 		limit        func(*bubble.Router)

@@ -16,6 +16,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // A trade is what clients and brokers do with the messages of one queue.
@@ -645,6 +646,7 @@ func (c *trader) send(calm bool) {
 // from there to a client, and comes again only if it had returned; each sender hears of each message what the
 // queue has said, and nothing is left.
 func TestRandomBrokers(t *testing.T) {
+	slow.Test(t)
 	seeds := 40
 	if testing.Short() {
 		seeds = 7

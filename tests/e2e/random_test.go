@@ -15,6 +15,7 @@ import (
 	"sluice/links"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // numbered returns a message that tells what it is.
@@ -375,6 +376,7 @@ func (r *randomReceiver) detached() bool {
 // they were sent and once, each sender hears one outcome for each delivery, and
 // nothing is left.
 func TestRandomTraffic(t *testing.T) {
+	slow.UnderRace(t)
 	t.Run("router", func(t *testing.T) { randomly(t, 60, (*world).oneRouter) })
 	t.Run("mesh", func(t *testing.T) { randomly(t, 25, (*world).interiorRouters) })
 	t.Run("edges", func(t *testing.T) { randomly(t, 25, (*world).edgeRouters) })

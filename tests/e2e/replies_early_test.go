@@ -13,6 +13,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/forward"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // A JMS requester may create the consumer of its temporary queue only after its send has returned.
@@ -66,6 +67,7 @@ func withTemporaryQueue(t *testing.T, test func(n *network, at *bubble.Router, c
 }
 
 func TestEarlyReply_WaitsForEachConsumer(t *testing.T) {
+	slow.UnderRace(t)
 	withTemporaryQueue(t, func(_ *network, _ *bubble.Router, client *Peer, service *topicSender, address string) {
 		sendAcceptedReplies(service, address, 3, 10_000)
 		wait(120)
@@ -97,6 +99,7 @@ func TestEarlyReply_MeetsTheSelector(t *testing.T) {
 }
 
 func TestEarlyReply_IsBoundedAndCountedIfUncollected(t *testing.T) {
+	slow.UnderRace(t)
 	withTemporaryQueue(t, func(n *network, at *bubble.Router, client *Peer, service *topicSender, address string) {
 		const fit = 69 // into 1 MiB
 		sendAcceptedReplies(service, address, fit, 15_000)

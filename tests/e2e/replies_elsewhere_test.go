@@ -11,6 +11,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/qd"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // A reply to a client that has left is released, wherever the client was.
@@ -156,6 +157,7 @@ func TestUplink_SettledMessages(t *testing.T) {
 // A service answers several clients of another router, with an edge router at either end or both.
 // One of them takes no replies. The others have theirs.
 func TestEdge_ServiceWithAClientThatDoesNotReadReplies(t *testing.T) {
+	slow.Bulk(t)
 	for _, way := range []string{"E-A", "E-B", "A-E", "B-E", "E-F"} {
 		t.Run(way, func(t *testing.T) {
 			elsewhere(t, func(t *testing.T) (from, to *bubble.Router) {

@@ -12,6 +12,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // requester returns a client that has an address for replies to it, and the address.
@@ -55,6 +56,7 @@ func takeReplies(client *Peer, settled bool) int {
 // A service answers its clients over one link without an address. One of them reads no
 // replies, or does not settle them. The others have theirs.
 func TestClientThatDoesNotReadRepliesHarmsNobodyElse(t *testing.T) {
+	slow.Bulk(t)
 	const clients, rounds = 10, 1500
 	for how, bad := range map[string]struct{ credit, window uint32 }{
 		"no credit":        {0, DefaultWindow},
@@ -120,6 +122,7 @@ func awaitCredit(t *testing.T, r *bubble.Router, end time.Time) {
 
 // The same, but the clients are at another router.
 func TestMesh_ClientThatDoesNotReadRepliesHarmsNobodyElse(t *testing.T) {
+	slow.Test(t)
 	elsewhere(t, func(t *testing.T) (from, to *bubble.Router) {
 		m := bubble.NewMesh(t, bubble.Options{}, "A", "B").Line()
 		return m.Router("A"), m.Router("B")

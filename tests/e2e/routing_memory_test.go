@@ -11,12 +11,14 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 	rawclient "sluice/tests/raw"
 )
 
 // Two neighbours send lists of 10 MB at once, first to a small router and then through it. It holds one at a time,
 // says so, and all routers learn all lists.
 func TestMemoryLimit_ListsOfAddresses(t *testing.T) {
+	slow.Bulk(t)
 	synctest.Test(t, func(t *testing.T) {
 		const names, nameBytes = 2500, 4000
 		o := bubble.Options{Limits: config.Default("test").Listeners[0].Limits}

@@ -18,6 +18,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // A crowd is the senders and receivers of one address, and a naive idea of what has to come of their messages. Senders
@@ -877,6 +878,7 @@ func seeded(t *testing.T, seeds int, f func(t *testing.T, c config.Address, seed
 // Whatever clients do that send many messages at once, each message arrives as it was sent, in its order, and once, and has
 // the outcome that its receiver gives.
 func TestRandomRuns(t *testing.T) {
+	slow.Test(t)
 	seeded(t, 60, randomRuns, map[string]config.Address{
 		"balanced":            {},
 		"balanced, again":     {Redeliver: true},

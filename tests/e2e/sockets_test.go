@@ -17,6 +17,7 @@ import (
 	"sluice/amqp/amqptest"
 	"sluice/amqp/frames"
 	"sluice/buffers"
+	"sluice/tests/harness/slow"
 	wire "sluice/tests/raw"
 )
 
@@ -77,7 +78,10 @@ func (s stack) open() (*wire.Conn, *websocket.Conn) {
 }
 
 // Many senders share the writes to a receiver that pauses and pings.
+//
+//ci:cores
 func TestSockets_FanInToSlowReader(t *testing.T) {
+	slow.Bulk(t)
 	eachStack(t, func(t *testing.T, s stack) {
 		const senders, each = 8, 100
 		message := func(n uint64) []byte {
@@ -130,6 +134,7 @@ func TestSockets_FanInToSlowReader(t *testing.T) {
 	})
 }
 
+//ci:cores
 func TestSockets_IdleConnectionsHoldNoBuffer(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("needs Linux: elsewhere, reads block with a buffer")
@@ -148,6 +153,8 @@ func TestSockets_IdleConnectionsHoldNoBuffer(t *testing.T) {
 }
 
 // A client that sends everything and half-closes still gets its answers.
+//
+//ci:cores
 func TestSockets_HalfClose(t *testing.T) {
 	eachStack(t, func(t *testing.T, s stack) {
 		top, tcp, _ := s.dial()

@@ -10,6 +10,7 @@ import (
 	. "sluice/amqp/amqptest"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 	rawclient "sluice/tests/raw"
 )
 
@@ -41,6 +42,7 @@ func peakUse(r *bubble.Router, seconds int) (peak float64) {
 
 // Each address may have one stream under way, and all of them together need several times the memory.
 func TestMemoryLimit_HoldsForManyStreams(t *testing.T) {
+	slow.Bulk(t)
 	const addresses, size, limit, most = 220, 400_000, 24 << 20, 1.3
 	for _, c := range []struct {
 		shape string

@@ -13,6 +13,7 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 	rawclient "sluice/tests/raw"
 )
 
@@ -176,6 +177,7 @@ func TestSubscribeThenSend_KindsAndPlaces(t *testing.T) {
 }
 
 func TestSubscribeThenSend_AnyLink(t *testing.T) {
+	slow.UnderRace(t)
 	type client struct {
 		*requestNet
 		conn    *rawclient.Conn
@@ -489,6 +491,7 @@ func TestSubscribeThenSend_SilentInterior(t *testing.T) {
 
 // Thousands of other attaches keep the control planes busy, and each is followed by a message.
 func TestSubscribeThenSend_Burst(t *testing.T) {
+	slow.UnderRace(t)
 	const clients, each = 25, 200 // more than the control planes take at a time
 	for _, id := range []string{"A", "E"} {
 		t.Run(id, bubbles(func(t *testing.T) {

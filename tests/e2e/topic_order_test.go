@@ -10,6 +10,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 	rawclient "sluice/tests/raw"
 )
 
@@ -120,6 +121,7 @@ func TestTopic_OrderAfterCreditIsWithdrawn(t *testing.T) {
 // Streams that begin at the same moment reach all subscriptions in one order. Otherwise each could wait
 // for a receiver that has begun the other. Only a race breaks the order, so the test takes many rounds.
 func TestTopic_ConcurrentStreamsHaveOneOrder(t *testing.T) {
+	slow.UnderRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		const rounds = 60
 		n := topicRouterWith(t, 16) // so that no stream completes while it waits

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"sluice/tests/harness/slow"
 	wire "sluice/tests/raw"
 )
 
@@ -139,6 +140,7 @@ func TestAccessLines(t *testing.T) {
 // waits, are warned of, once: with link and peer, the age, and what it waits for; and
 // metrics say so.
 func TestStuckDeliveries(t *testing.T) {
+	slow.Test(t)
 	s := newSite(t, "router {\nstuckDeliverySeconds: 1\n}\n"+webListener+"}\n")
 	slow := s.dial("slow")
 	slow.MustSession().MustReceiver("q", wire.ReceiverOptions{Name: "slow-link", Credit: 10, Manual: true})

@@ -176,6 +176,8 @@ func exchange(t *testing.T, c net.Conn, o *goamqp.ConnOptions, size int) {
 }
 
 // A client over a WebSocket is a client like any other.
+//
+//ci:cores
 func TestWebSocket(t *testing.T) {
 	s := newSite(t, webListener+"role: normal\n}\n")
 	for _, size := range []int{8, 8 << 20} {
@@ -220,6 +222,8 @@ func secrets(t *testing.T, dir string) *tls.Config {
 
 // TLS and SASL are those of the listener: a user with a password, or the
 // certificate that TLS has verified; and HTTP asks for the same.
+//
+//ci:cores
 func TestWebSocketSecurity(t *testing.T) {
 	dir := t.TempDir()
 	client := secrets(t, dir)
@@ -295,6 +299,8 @@ func TestHTTPSettings(t *testing.T) {
 }
 
 // When the router shuts down it closes the WebSocket in order.
+//
+//ci:cores
 func TestWebSocketCloses(t *testing.T) {
 	s := newSite(t, webListener+"}\n")
 	ws, _, err := websocket.Dial(patience(t), "ws://"+s.http[0], &websocket.DialOptions{Subprotocols: []string{"amqp"}})
@@ -333,6 +339,8 @@ func TestWebSocketCloses(t *testing.T) {
 }
 
 // A WebSocket that says nothing is closed like any other connection.
+//
+//ci:cores
 func TestWebSocketHandshakeDeadline(t *testing.T) {
 	s := newSite(t, webListener+"initialHandshakeTimeoutSeconds: 1\n}\n")
 	start := time.Now() // before the router starts its timer
@@ -347,6 +355,8 @@ func TestWebSocketHandshakeDeadline(t *testing.T) {
 
 // A receiver that stops reading holds what the formula allows: stage three,
 // the session's window, and what is being written; and its message goes on later.
+//
+//ci:cores
 func TestWebSocketStoppedReceiver(t *testing.T) {
 	s := newSite(t, webListener+"sessionBytes: 1Mi\n}\n")
 	dial := func() *wire.Conn {

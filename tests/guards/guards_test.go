@@ -13,6 +13,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/mesh"
 	"sluice/router/qd"
+	"sluice/tests/harness/slow"
 )
 
 var transports = []transport{
@@ -176,6 +177,7 @@ var guards = []struct {
 }
 
 func TestGuards(t *testing.T) {
+	slow.Test(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("needs Linux for several loopback addresses")
 	}

@@ -13,8 +13,10 @@ var scenarios = []string{
 	"send_receive", "anonymous", "request_response", "drain", "transactions", "presettled", "outcomes",
 }
 
+//ci:clients
 func TestProton(t *testing.T) { foreign(t, proton(t)) }
 
+//ci:clients
 func TestRhea(t *testing.T) { foreign(t, rhea(t)) }
 
 func foreign(t *testing.T, command []string) {

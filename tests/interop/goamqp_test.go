@@ -96,6 +96,7 @@ func (c *goClient) wantAccepted(outcome <-chan goamqp.DeliveryState) {
 	}
 }
 
+//ci:clients
 func TestGoAMQP(t *testing.T) {
 	s := newSecrets(t)
 	b := harness.Start(t, s.config())

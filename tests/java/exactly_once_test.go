@@ -9,6 +9,8 @@ import (
 
 // A Spring Boot application moves messages between two queues in transactions,
 // while it, each router and the broker are killed in turn.
+//
+//ci:clients
 func TestExactlyOnce(t *testing.T) {
 	t.Parallel()
 	meshPerClient := mesh

@@ -24,12 +24,16 @@ type suite struct {
 	shared map[string]*deployment
 }
 
+//ci:clients
 func TestScenarios(t *testing.T) {
 	r := sharedRunner(t)
 	s := &suite{t: t, runner: r, scenarios: r.scenarios(t), shared: map[string]*deployment{}}
 	var running sync.WaitGroup
 	slots := make(chan struct{}, concurrency)
 	for _, sc := range s.scenarios {
+		if testing.Short() && sc.name != "txMove-routed-waypoint" {
+			continue
+		}
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()
@@ -56,7 +60,7 @@ func (s *suite) compare(t *testing.T, sc scenario) {
 		}
 	}
 	for _, p := range routedPaths {
-		if p.noBroker && sc.needsBroker() {
+		if p.noBroker && sc.needsBroker() || testing.Short() && p.name != "mesh" {
 			continue
 		}
 		t.Run(p.name, func(t *testing.T) {

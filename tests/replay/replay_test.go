@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"sluice/tests/harness/slow"
 )
 
 func TestUnsuitableToolchains(t *testing.T) {
@@ -53,6 +55,7 @@ func TestEditsFitTheInstalledGo(t *testing.T) {
 
 // The tests in testdata report all that a schedule decides, and then fail.
 func TestFailurePrintsItsReplay(t *testing.T) {
+	slow.Test(t)
 	if os.Getenv("SEED_ROOT") == "" {
 		t.Skip("needs the seeded scheduler: go run ./tests/replay ./tests/replay")
 	}

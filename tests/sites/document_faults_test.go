@@ -17,6 +17,7 @@ import (
 	"sluice/router"
 	"sluice/router/control/config"
 	"sluice/router/control/enroll"
+	"sluice/tests/harness/slow"
 )
 
 // A faultyMesh can cut sites off, and carries traffic to one balanced address.
@@ -153,6 +154,7 @@ user: [{name: u%[3]d, password: secret}]`, 10000+n, n%3 > 0, n/10)
 }
 
 func TestHundredChangesUnderFaults(t *testing.T) {
+	slow.Test(t)
 	const seed = 1
 	sites := []string{"paris", "rome", "oslo", "shop"}
 	withMesh(t, func(m *mesh) {

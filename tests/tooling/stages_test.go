@@ -17,3 +17,28 @@ func TestStagesReportAFailure(t *testing.T) {
 		wantOutput(t, out, "FAILED", "total")
 	}
 }
+
+func TestMarkedSelectsTestsByTheirDirective(t *testing.T) {
+	w := newWorkspace(t, ".ci/marked")
+	w.write("a_test.go", "//ci:cores\nfunc TestA(t) {}\nfunc TestB(t) {}\n//ci:cores\nfunc TestC_1(t) {}\n")
+	wantOutput(t, w.run("bash", ".ci/marked", "cores", ".", "--", "echo", "go"), "go -run ^(TestA|TestC_1)$ .")
+	if out, err := w.try("bash", ".ci/marked", "clients", ".", "--", "true"); err == nil {
+		t.Errorf("a stage without tests passes: %s", out)
+	}
+}
+
+func TestHelpListsTheMainTargets(t *testing.T) {
+	wantOutput(t, newWorkspace(t, "Makefile").run("make", "help"), "build bin/sluice", "release-check", "test-deps")
+}
+
+func TestHalvesFailWithEitherHalf(t *testing.T) {
+	w := newWorkspace(t, ".ci/halves")
+	w.write("binary", `echo "$2"; [[ $2 != "$1"* ]]`)
+	for failing, fails := range map[string]bool{"neither": false, "-test.run": true, "-test.skip": true} {
+		out, err := w.try("bash", ".ci/halves", "bash", "binary", failing)
+		if (err != nil) != fails {
+			t.Errorf("%s fails, and the result is %v", failing, err)
+		}
+		wantOutput(t, out, "-test.run=^Test[A-L]", "-test.skip=^Test[A-L]")
+	}
+}

@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"sluice/router/control/enroll"
+	"sluice/tests/harness/slow"
 )
 
 // Each command is killed at each of its writes, with the router of that directory, and then repeated.
 func TestCommandsSurviveAKill(t *testing.T) {
+	slow.Test(t)
 	rotate := func(m *mesh) error {
 		_, err := m.dir("paris").StartRotation(m.Context())
 		return err

@@ -1,0 +1,30 @@
+package slow
+
+import (
+	"os"
+	"testing"
+)
+
+// Test marks a test that takes more than about two seconds.
+func Test(t testing.TB) {
+	t.Helper()
+	if testing.Short() && os.Getenv("SLUICE_SLOW") == "" {
+		t.Skip("slow; runs without -short, or with SLUICE_SLOW=1")
+	}
+}
+
+// UnderRace marks one that does so only with the race detector.
+func UnderRace(t testing.TB) {
+	t.Helper()
+	if race {
+		Test(t)
+	}
+}
+
+// Bulk marks one that repeats the paths of others with so much data that the race detector needs minutes.
+func Bulk(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("moves much data; runs without -short")
+	}
+}

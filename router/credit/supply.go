@@ -200,7 +200,7 @@ func (s *Supply) open(now int64, a *ledgerHere) {
 		a.turn -= int64(a.out())
 		a.number = max(a.number+1, uint64(now)/uint64(time.Microsecond))
 		a.granted, a.told, a.arrived, a.returned, a.used = 0, 0, 0, 0, 0
-		a.want, a.idle, a.missed, a.serial = 0, 0, 0, 0
+		a.want, a.idle, a.missed = 0, 0, 0
 		a.confirmed = false
 	})
 }
@@ -446,6 +446,7 @@ func (s *Supply) ResetWindow() {
 	for a := range s.ledgers.All {
 		if a.want > 0 {
 			s.open(a.heard, a)
+			a.confirmed = true // so a Need without a ledger begins anew, whatever its serial
 			s.note(a, answerable)
 		}
 	}

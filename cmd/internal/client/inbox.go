@@ -100,6 +100,9 @@ func (in *Inbox) intercept(c net.Conn) net.Conn {
 	if in == nil {
 		return c
 	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.deliveries, in.attach = nil, nil // of an earlier connection
 	return &inboxConn{Conn: c, inbox: in, source: bufio.NewReaderSize(c, 64<<10)}
 }
 

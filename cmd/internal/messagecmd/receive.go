@@ -50,7 +50,7 @@ func Receive() *cli.Command {
 			&cli.BoolFlag{Name: "undeliverable-here", Usage: "with --modify: ask that the messages do not come back to this receiver"},
 			&cli.BoolFlag{Name: "hold", Usage: "simulate a stuck receiver: hold up to --credit messages unsettled until exit"},
 			&cli.BoolFlag{Name: "headers", Usage: "print each message's topic, headers, properties and annotations above its body"},
-			noBodyFlag(),
+			noBodyFlag(), reconnectFlag(),
 		}, reportFlags()...), command.ConnectFlags()...),
 		Action: receive,
 	}
@@ -94,12 +94,15 @@ func receive(c *cli.Context) error {
 	defer stop()
 	opts.Meter, opts.Inbox = &r.meter, &r.inbox
 	r.inbox.OnAbort = r.deliveryEnded
-	conn, err := client.Dial(ctx, opts)
+	k, err := newConnector(c, opts, func(ctx context.Context, conn *goamqp.Conn) error { return r.attach(ctx, conn, address) })
 	if err != nil {
 		return err
 	}
-	defer conn.Close()
-	return r.run(ctx, conn, address)
+	defer k.close()
+	if err := k.connect(ctx); err != nil {
+		return err
+	}
+	return r.run(ctx, k, address)
 }
 
 // drainTime is how long nothing may come until all is there. The drain of AMQP says it sooner, but
@@ -119,16 +122,17 @@ type receiving struct {
 
 	subscription subscription
 
-	inbox  client.Inbox
-	meter  client.Meter
-	latest atomic.Uint64 // bytes read when the latest message was complete
+	receiver *goamqp.Receiver
+	inbox    client.Inbox
+	meter    client.Meter
+	latest   atomic.Uint64 // bytes read when the latest message was complete
 
 	latency histogram
 	issued  int // credit that no message has used
 	taken   int // messages
 }
 
-func (r *receiving) run(ctx context.Context, conn *goamqp.Conn, address string) error {
+func (r *receiving) attach(ctx context.Context, conn *goamqp.Conn, address string) error {
 	session, err := conn.NewSession(ctx, nil)
 	if err != nil {
 		return notAttached(ctx, err, address)
@@ -138,10 +142,14 @@ func (r *receiving) run(ctx context.Context, conn *goamqp.Conn, address string) 
 	if err != nil {
 		return notAttached(ctx, err, address)
 	}
-	if err := r.subscription.confirm(r.inbox.Attach(), address); err != nil {
-		return err
-	}
-	r.latest.Store(r.meter.In.Load())
+	r.receiver, r.issued = receiver, 0
+	r.deliveryEnded()
+	return r.subscription.confirm(r.inbox.Attach(), address)
+}
+
+func (r *receiving) run(signals context.Context, k *connector, address string) error {
+	ctx, cancel := context.WithCancelCause(signals)
+	defer cancel(nil)
 	r.reporter.start, r.reporter.total = time.Now(), uint64(r.count)
 	var stopProgress func()
 	if !r.print || r.reporter.objects() {
@@ -152,20 +160,20 @@ func (r *receiving) run(ctx context.Context, conn *goamqp.Conn, address string) 
 		go r.arriving(large)
 	}
 	defer stopProgress()
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
 	if r.timeout > 0 {
 		go watch(ctx, r.timeout, r.moved, func() { cancel(errTimeout) })
 	}
-	err = r.receiveAll(ctx, receiver)
+	err := k.serve(signals, address, func() error { return r.receiveAll(ctx, r.receiver) })
 	stopProgress()
 	s := r.reporter.summary(&r.latency)
 	if err == nil || ctx.Err() != nil || errors.Is(err, errOutput) || errors.Is(err, client.ErrUndecodable) {
-		detach(conn, receiver) // what it has not settled goes back
+		detach(k.conn, r.receiver) // what it has not settled goes back
 	}
 	s.Outcomes = map[string]uint64{r.outcome: uint64(r.taken)}
 	r.reporter.finish(s)
 	switch {
+	case k.failure != nil:
+		return k.failure
 	case errors.Is(err, errOutput):
 		return err
 	case context.Cause(ctx) == errTimeout && r.taken < r.count:

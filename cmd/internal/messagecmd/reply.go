@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"os/signal"
 	"slices"
@@ -28,7 +29,8 @@ func Reply() *cli.Command {
 		ArgsUsage: "ADDRESS [TEXT]",
 		Description: "Receives requests and prints them. The reply to each is TEXT, the output of the command in\n" +
 			"--exec, or else the request itself. If the command fails, the request is rejected. Requests\n" +
-			"are answered one after the other; start \"sluice reply\" several times to share the work.\n\n" +
+			"are answered one after the other; start \"sluice reply\" several times to share the work.\n" +
+			"On SIGTERM it finishes the request at hand. A second signal, or Ctrl-C, releases that.\n\n" +
 			"Examples:\n" +
 			"   sluice reply echo\n" +
 			"   sluice reply status \"all is well\"\n" +
@@ -39,6 +41,7 @@ func Reply() *cli.Command {
 			command.CountFlag(0, "exit after `N` requests"),
 			command.TimeoutFlag(0, "exit when no request has arrived for `TIME`"),
 			command.QuietFlag("do not print the requests"),
+			reconnectFlag(),
 		}, command.ObjectFlags(), command.ConnectFlags()),
 		Action: reply,
 	}
@@ -62,13 +65,39 @@ func reply(c *cli.Context) error {
 		return err
 	}
 	r.address, opts.Inbox = address, &r.inbox
-	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
+	ctx, work, stop := notifyGracefully(c.Context)
 	defer stop()
-	if r.conn, err = client.Dial(ctx, opts); err != nil {
+	k, err := newConnector(c, opts, r.attach)
+	if err != nil {
 		return err
 	}
-	defer r.conn.Close()
-	return r.run(ctx)
+	defer k.close()
+	if err := k.connect(ctx); err != nil {
+		return err
+	}
+	return r.run(ctx, work, k)
+}
+
+// notifyGracefully returns a context that ends at the first signal, and one for the work at hand that outlasts one SIGTERM.
+func notifyGracefully(parent context.Context) (ctx, work context.Context, stop func()) {
+	work, abort := context.WithCancel(parent)
+	ctx, finish := context.WithCancel(work)
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
+	go func() {
+		defer abort()
+		defer finish()
+		for s := range signals {
+			if s != syscall.SIGTERM || ctx.Err() != nil {
+				return
+			}
+			finish()
+		}
+	}()
+	return ctx, work, func() {
+		signal.Stop(signals)
+		close(signals)
+	}
 }
 
 // replying is one run of reply.
@@ -81,12 +110,14 @@ type replying struct {
 	reporter *reporter
 
 	inbox     client.Inbox
+	handled   int
 	conn      *goamqp.Conn
+	receiver  *goamqp.Receiver
 	anonymous *goamqp.Sender // nil if the peer takes no link without an address
 }
 
-func (r *replying) run(ctx context.Context) error {
-	session, err := r.conn.NewSession(ctx, nil)
+func (r *replying) attach(ctx context.Context, conn *goamqp.Conn) error {
+	session, err := conn.NewSession(ctx, nil)
 	if err != nil {
 		return notAttached(ctx, err, r.address)
 	}
@@ -95,26 +126,38 @@ func (r *replying) run(ctx context.Context) error {
 	if err != nil {
 		return notAttached(ctx, err, r.address)
 	}
-	defer detach(r.conn, receiver)
+	r.conn, r.receiver = conn, receiver
 	if r.anonymous, err = r.sender(ctx, ""); err != nil && client.ExplainAttach(err, "").Kind != client.Refused {
 		return notAttached(ctx, err, "")
 	}
-	for n := 0; r.count == 0 || n < r.count; n++ {
-		request, err := r.next(ctx, receiver)
-		switch {
-		case ctx.Err() != nil && n < r.count:
-			return command.Messagesf("interrupted after %d of %s", n, command.Plural(r.count, "request"))
-		case ctx.Err() != nil:
-			return nil
-		case errors.Is(err, context.DeadlineExceeded) && n < r.count:
-			return command.Messagesf("received only %d of %s: nothing arrived for %v", n, command.Plural(r.count, "request"), r.timeout)
-		case errors.Is(err, context.DeadlineExceeded):
-			return nil
-		case err != nil:
-			return command.Failed(client.Explain(err, r.address))
+	return nil
+}
+
+func (r *replying) run(ctx, work context.Context, k *connector) error {
+	err := k.serve(ctx, r.address, func() error { return r.handleAll(ctx, work) })
+	_ = detach(r.conn, r.receiver) // the connection is closed next
+	switch n, timedOut := r.handled, errors.Is(err, context.DeadlineExceeded); {
+	case k.failure != nil:
+		return k.failure
+	case ctx.Err() != nil && n < r.count:
+		return command.Messagesf("interrupted after %d of %s", n, command.Plural(r.count, "request"))
+	case timedOut && n < r.count:
+		return command.Messagesf("received only %d of %s: nothing arrived for %v", n, command.Plural(r.count, "request"), r.timeout)
+	case err == nil, timedOut, ctx.Err() != nil:
+		return nil
+	}
+	return command.Failed(client.Explain(err, r.address))
+}
+
+// handleAll answers the requests of one connection.
+func (r *replying) handleAll(ctx, work context.Context) error {
+	for ; ctx.Err() == nil && (r.count == 0 || r.handled < r.count); r.handled++ {
+		request, err := r.next(ctx, r.receiver)
+		if err != nil {
+			return err
 		}
-		if err := r.handle(ctx, receiver, request); err != nil && ctx.Err() == nil {
-			return command.Failed(client.Explain(err, r.address))
+		if err := r.handle(work, r.receiver, request, func() bool { return ctx.Err() != nil }); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -134,7 +177,7 @@ func (r *replying) next(ctx context.Context, receiver *goamqp.Receiver) (*goamqp
 }
 
 // handle answers a request and settles it.
-func (r *replying) handle(ctx context.Context, receiver *goamqp.Receiver, request *goamqp.Message) error {
+func (r *replying) handle(ctx context.Context, receiver *goamqp.Receiver, request *goamqp.Message, stopping func() bool) error {
 	if !r.reporter.quiet {
 		if err := r.reporter.printOrRelease(ctx, receiver, request); err != nil {
 			return err
@@ -146,7 +189,7 @@ func (r *replying) handle(ctx context.Context, receiver *goamqp.Receiver, reques
 	}
 	answer, err := r.answer(ctx, request)
 	if err != nil {
-		if ctx.Err() != nil { // another service may do it
+		if stopping() { // the signal may have ended the command too, and another service may do it
 			return receiver.ReleaseMessage(context.WithoutCancel(ctx), request)
 		}
 		r.note("%v", err)

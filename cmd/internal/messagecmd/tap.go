@@ -46,7 +46,7 @@ func Tap() *cli.Command {
 			command.TimeoutFlag(0, "exit when no message has been shown for `TIME`"),
 			&cli.IntFlag{Name: "rate", Value: 100, Usage: "show about `N` messages a second at most, up to 1000"},
 			&cli.DurationFlag{Name: "wait", Value: 5 * time.Second, Usage: "show a message without its outcome after `TIME`, up to 1m"},
-			noBodyFlag(),
+			noBodyFlag(), reconnectFlag(),
 		}, reportFlags(), command.ConnectFlags()),
 		Action: tap,
 	}
@@ -66,35 +66,40 @@ func tap(c *cli.Context) error {
 	case wait < time.Millisecond || wait > time.Minute:
 		return command.Usagef("--wait must be from 1ms to 1m, but is %v", wait)
 	}
-	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
+	signals, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	opts.Inbox = &client.Inbox{MaxMessageSize: maxTapRecord}
-	conn, err := client.Dial(ctx, opts)
+	var receiver *goamqp.Receiver
+	k, err := newConnector(c, opts, func(ctx context.Context, conn *goamqp.Conn) (err error) {
+		receiver, err = attachTap(ctx, conn, opts.Inbox, map[string]any{"address": source, "rate": rate, "wait_ms": wait.Milliseconds()})
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	defer func() { _ = conn.Close() }() // which ends the tap in any case
-	receiver, err := attachTap(ctx, conn, opts.Inbox, map[string]any{"address": source, "rate": rate, "wait_ms": wait.Milliseconds()})
-	if err != nil {
+	defer k.close() // which ends the tap in any case
+	if err := k.connect(signals); err != nil {
 		return err
 	}
 	p := &tapPrinter{reporter: newReporter(c, "shown"), source: source, bodies: !c.Bool("no-body"), missing: map[string]bool{}}
-	ctx, cancel := context.WithCancelCause(ctx)
+	ctx, cancel := context.WithCancelCause(signals)
 	defer cancel(nil)
 	if timeout > 0 {
 		go watch(ctx, timeout, p.messages.Load, func() { cancel(errTimeout) })
 	}
-	for err == nil && (count == 0 || p.messages.Load() < uint64(count)) {
-		var m *goamqp.Message
-		if m, err = opts.Inbox.Receive(ctx, receiver); err == nil {
-			err = p.print(m)
+	_ = k.serve(signals, source, func() error {
+		if err = p.printAll(ctx, opts.Inbox, receiver, count); tapRefusal(err) != nil {
+			return nil // another connection would be refused too
 		}
-	}
+		return err
+	})
 	if refusal := tapRefusal(err); refusal != nil && !p.started {
 		return command.Messagesf("the router refuses the tap: %s", refusal.Description)
 	}
 	p.finish()
 	switch shown := int(p.messages.Load()); {
+	case k.failure != nil:
+		return k.failure
 	case err == nil || errors.Is(err, errOutput):
 		return err
 	case ctx.Err() != nil && shown < count:
@@ -105,6 +110,17 @@ func tap(c *cli.Context) error {
 		return command.Messagesf("the router has ended the tap: %s", tapRefusal(err).Description)
 	}
 	return command.Failed(client.Explain(err, source))
+}
+
+// printAll prints what one connection brings, until count messages have been shown in all.
+func (p *tapPrinter) printAll(ctx context.Context, inbox *client.Inbox, receiver *goamqp.Receiver, count int) (err error) {
+	for err == nil && (count == 0 || p.messages.Load() < uint64(count)) {
+		var m *goamqp.Message
+		if m, err = inbox.Receive(ctx, receiver); err == nil {
+			err = p.print(m)
+		}
+	}
+	return err
 }
 
 // attachTap asks for a tap. A router that knows taps offers the capability, also before it refuses one.

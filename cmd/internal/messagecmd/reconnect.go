@@ -1,0 +1,142 @@
+package messagecmd
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"strings"
+	"time"
+
+	goamqp "github.com/Azure/go-amqp"
+	"github.com/urfave/cli/v2"
+
+	"sluice/cmd/internal/client"
+	"sluice/cmd/internal/command"
+	"sluice/cmd/internal/render"
+)
+
+func reconnectFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "reconnect", Usage: "connect again after a failure; --url may then list several URLs, separated by commas"}
+}
+
+// The pause between two attempts doubles within these bounds.
+const (
+	minBackoff = 100 * time.Millisecond
+	maxBackoff = 5 * time.Second
+)
+
+// A connector has the connection of a command that can run as a service, and with --reconnect replaces it.
+type connector struct {
+	conn *goamqp.Conn
+	// failure is why reconnecting was given up, unless the command was interrupted.
+	failure error
+
+	options client.Options
+	urls    []string                                  // the next one first; nil without --reconnect
+	timeout time.Duration                             // of one outage; 0 for none
+	attach  func(context.Context, *goamqp.Conn) error // makes the links
+	note    func(text string)
+
+	backoff time.Duration
+	noted   map[string]bool // the errors of the present outage
+}
+
+// urlSeparator is a comma before a scheme. A path may have others.
+var urlSeparator = regexp.MustCompile(`,\s*(\w+://)`)
+
+func newConnector(c *cli.Context, o client.Options, attach func(context.Context, *goamqp.Conn) error) (*connector, error) {
+	k := &connector{options: o, timeout: c.Duration("timeout"), attach: attach, noted: map[string]bool{}}
+	k.note = func(text string) { _, _ = fmt.Fprintf(c.App.ErrWriter, "sluice: %s\n", render.Line(text)) }
+	if !c.Bool("reconnect") {
+		if urlSeparator.MatchString(o.URL) {
+			return nil, command.Usagef("a list of URLs needs --reconnect")
+		}
+		return k, nil
+	}
+	k.urls = strings.Split(urlSeparator.ReplaceAllString(o.URL, "\n$1"), "\n")
+	for _, url := range k.urls {
+		if err := client.CheckURL(url); err != nil {
+			return nil, command.Usagef("%v", err)
+		}
+	}
+	return k, nil
+}
+
+// connect connects and attaches. With --reconnect it tries each URL in turn, until a router takes or refuses the links.
+func (k *connector) connect(ctx context.Context) error {
+	if k.urls == nil {
+		return k.attempt(ctx)
+	}
+	began := time.Now()
+	for {
+		k.options.URL, k.urls = k.urls[0], append(k.urls[1:], k.urls[0])
+		err := k.attempt(ctx)
+		switch {
+		case err == nil && len(k.noted) > 0:
+			clear(k.noted)
+			k.note("connected to " + command.Concealed("url", k.options.URL))
+			return nil
+		case err == nil, ctx.Err() != nil, command.StatusOf(err) != command.ExitConnection:
+			return err
+		case k.timeout > 0 && time.Since(began) >= k.timeout:
+			return err
+		}
+		k.pause(ctx, err)
+	}
+}
+
+func (k *connector) attempt(ctx context.Context) error {
+	k.close()
+	conn, err := client.Dial(ctx, k.options)
+	if err != nil {
+		return err
+	}
+	k.conn = conn
+	return k.attach(ctx, conn)
+}
+
+// maxNoted bounds the errors that one outage prints, since their texts may differ each time.
+const maxNoted = 32
+
+// pause reports an error once, and waits before the next attempt.
+func (k *connector) pause(ctx context.Context, err error) {
+	if text := err.Error(); !k.noted[text] && len(k.noted) < maxNoted {
+		k.noted[text] = true
+		k.note(text + "; trying again")
+	}
+	k.backoff = min(max(2*k.backoff, minBackoff), maxBackoff)
+	select {
+	case <-ctx.Done():
+	case <-time.After(k.backoff/2 + rand.N(k.backoff/2)):
+	}
+}
+
+// serve returns the error of work. With --reconnect it calls work again after the router has ended the connection or
+// the link to the address.
+func (k *connector) serve(ctx context.Context, address string, work func() error) error {
+	for {
+		began := time.Now()
+		err := work()
+		if err == nil || k.urls == nil || ctx.Err() != nil || client.Explain(err, address).Kind == client.Other {
+			return err
+		}
+		if time.Since(began) >= maxBackoff {
+			k.backoff = 0
+		}
+		k.close()
+		k.pause(ctx, client.Explain(err, address))
+		if failure := k.connect(ctx); failure != nil {
+			if ctx.Err() == nil {
+				k.failure = failure
+			}
+			return err
+		}
+	}
+}
+
+func (k *connector) close() {
+	if k.conn != nil {
+		_ = k.conn.Close() // it may have failed already
+	}
+}

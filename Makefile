@@ -128,7 +128,7 @@ test-plain: build
 # test-applications takes real client libraries through restarts and other ordinary events. It mostly waits.
 test-applications: build
 	.ci/deps applications
-	$(BINS) $(GOTEST) -v -parallel 6 ./tests/java -run '^TestApplications$$' -applications $(ARGS)
+	$(BINS) $(GOTEST) -v -parallel 6 ./tests/java -run '^TestApplications' -applications $(ARGS)
 
 # test-full runs the suites that have larger or additional cases at full size. For the load tests, see pressure.
 test-full: build

@@ -8,8 +8,8 @@ import (
 	"sluice/links/internal/settle"
 )
 
-// A shared subscription keeps a message until a worker has dealt with it (KeepForRefusal). A worker refuses a
-// message by releasing it, or by modifying it without undeliverable-here.
+// A shared subscription or work queue keeps a message until a worker has dealt with it (KeepForRefusal). A worker
+// refuses a message by releasing it, or by modifying it without undeliverable-here.
 //
 // The message is then offered to the workers that have not refused it. A round ends when all have. A router
 // that has the message from another one gives it back then, and so refuses it for all of its workers. The
@@ -17,7 +17,7 @@ import (
 // rounds in a row. A worker that leaves or joins makes them other workers, so restarts use nothing up.
 //
 // A message is also given up when maxCrashes workers have died with it as their oldest one, and after
-// maxDeliveries in all, whatever has ended them.
+// maxDeliveries in all, whatever has ended them. These two limits also apply to KeepForLoss.
 
 const (
 	maxRounds     = 5
@@ -102,6 +102,11 @@ func (d *Delivery) Review(outlets iter.Seq[*Outlet], sweep bool) Round {
 		t.round, t.refusals = RoundFinal, nil
 	case t.round == RoundPaused && sweep:
 		t.nextRound()
+	case t.round == RoundOpen && d.job == orderedJob:
+		t.review(outlets, sweep, false)
+		if t.round == RoundFinal {
+			t.Deliveries = maxDeliveries // so that earlier routers give up too
+		}
 	case t.round == RoundOpen:
 		t.review(outlets, sweep, d.returns())
 	}
@@ -209,6 +214,7 @@ func (d *Delivery) addHistory(h settle.History) {
 func (c *Copy) retryOthers(outcome messaging.DeliveryState) {
 	s, o := c.to, c.outlet
 	r, _ := settle.ParseRefusal(outcome, c.returns())
+	defer o.beginReturn().endReturn()
 	r.Outcome = r.Outcome.Clone()
 	if !c.returns() {
 		r.Workers = maphash.Comparable(workerSeed, o)

@@ -271,6 +271,7 @@ func (c *Copy) retryAfter(outcome messaging.DeliveryState, action settle.Action)
 
 // retryAtAddress gives the messages that a receiver has handed back to their address again.
 func (c *Copy) retryAtAddress(failed bool) {
+	defer c.outlet.beginReturn().endReturn()
 	by := c.to.conn
 	for _, d := range c.takeBack(failed) {
 		d.address.Retry(d, by)
@@ -279,13 +280,13 @@ func (c *Copy) retryAtAddress(failed bool) {
 
 // retryFailed gives the messages of a lost receiver to their address again.
 func (c *Copy) retryFailed() {
-	s, shared := c.to, c.keep == KeepForRefusal
+	defer c.outlet.beginReturn().endReturn()
+	s := c.to
 	for _, d := range c.retry(s.conn) {
 		d.failures++
-		if shared {
-			d.addHistory(settle.History{Deliveries: 1})
-		}
-		if shared && s.crashed {
+		d.returned = d.returned || d.Presettled() // it has given its place on the link back
+		d.addHistory(settle.History{Deliveries: 1})
+		if s.crashed {
 			s.crashed = false // the later ones have only waited behind this one
 			d.addHistory(settle.History{Crashes: 1})
 		}

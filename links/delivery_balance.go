@@ -24,6 +24,7 @@ type booking struct {
 	acceptedEarly bool
 	cutOff        bool // the router has rejected it while it arrived; read only once it is aborted
 	upstream      upstreamCount
+	job           jobKind
 }
 
 // An upstreamCount says what the previous router counts of a message.
@@ -132,6 +133,7 @@ func (d *Delivery) result() settle.Result {
 		AcceptedEarly: d.acceptedEarly,
 		Heard:         d.sender() == settle.Resends && !d.Settled(),
 		Fanout:        d.isCopy || d.Shares() > 0,
+		Job:           d.rejectsFailures(),
 		Aborted:       d.Aborted(),
 		CutOff:        d.Aborted() && d.cutOff,
 		Expired:       d.Deadline != 0 && d.Expires(clock.Now()+ttlRounding),

@@ -148,6 +148,9 @@ func (d *Delivery) Resolved(p *transport.Disposition) (settled bool) {
 	if d.withheldByWatch(p) {
 		return false
 	}
+	if d.rejectsFailures() && settle.IsFailure(&p.State) {
+		p = d.rejection(*p)
+	}
 	r := d.from
 	unwanted := settle.IsUnmatched(&p.State) && !r.peer.Filters
 	if unwanted {

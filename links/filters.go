@@ -124,14 +124,18 @@ func (r *Receiver) encodeSummary(f *frames.Flow) {
 	}
 }
 
-func addFlowProperty(f *frames.Flow, name string, value []byte) {
+func addFlowProperty(f *frames.Flow, name string, binary []byte) {
+	addEncodedFlowProperty(f, name, encoding.AppendBinary(nil, binary))
+}
+
+func addEncodedFlowProperty(f *frames.Flow, name string, value []byte) {
 	b, mark := encoding.BeginMap(nil)
 	d := encoding.NewDecoder(f.Properties)
 	n, others, err := d.Map()
 	if err == nil {
 		b = append(b, others.Rest()...)
 	}
-	f.Properties = encoding.EndMap(encoding.AppendBinary(encoding.AppendSymbol(b, name), value), mark, n+2)
+	f.Properties = encoding.EndMap(append(encoding.AppendSymbol(b, name), value...), mark, n+2)
 }
 
 // decodeSummary passes on the summary in f, if there is one. A value of another type asks for all messages.

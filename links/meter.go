@@ -37,6 +37,7 @@ type Offer struct {
 	Stored    bool  // see Report
 	Paused    bool  // the link cannot grant now
 	Drained   bool  // the peer has given up its credit since the last offer, and all before that has been forwarded
+	Role      Role  // that the peer has given this end
 	RTT       int64 // nanoseconds; 0 if unknown
 }
 
@@ -125,6 +126,7 @@ func (r *Receiver) grantMetered() WaitReason {
 		arriving += int(r.queued)
 	}
 	offer := Offer{Credit: int(r.Credit()) + arriving, Priority: m.report.Priority, Shared: m.report.Shared, Stored: m.report.Stored, Paused: paused, RTT: m.rtt}
+	offer.Role = m.report.role
 	if !paused {
 		offer.Available = int(max(m.report.Until.Sub(r.credit.DeliveryCount), 0))
 	}

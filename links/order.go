@@ -32,7 +32,7 @@ type pipeline struct {
 }
 
 func (o *Outlet) pipelineOf(d *Delivery) pipeline {
-	if d.returned { // it is older than those on the link
+	if d.returned && d.job == notJob { // it is older than those on the link; jobs come back together, and keep their order
 		return pipeline{}
 	}
 	p := pipeline{from: d.from, outlet: o, priority: d.Priority}

@@ -63,6 +63,7 @@ type Outlet struct {
 	weight   uint16       // of recent messages, as in Copy
 
 	done      atomic.Uint32 // how many of given have an outcome, or have come back
+	returning atomic.Int32  // see beginReturn
 	concluded atomic.Int32  // of those, the ones that wait for their sender to settle
 	edgeLoad  atomic.Int32  // the load of a link with a streamHop, without copies in transit
 	pending   atomic.Int32  // messages that count towards window

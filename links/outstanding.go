@@ -126,7 +126,8 @@ func (s *Sender) TimeOut(limit int64) (n int) {
 	}
 	s.Session().SentOn(s, func(id amqp.DeliveryNumber, k int, u transport.Unsettled) bool {
 		c := u.(*Copy)
-		if c.state != copySent || c.sentAt > limit || c.d.Presettled() {
+		retries := c.retriesTimeout()
+		if c.state != copySent || c.sentAt > limit || c.d.Presettled() && !retries {
 			return false
 		}
 		state := messaging.Modified(true, false, nil)
@@ -136,7 +137,12 @@ func (s *Sender) TimeOut(limit int64) (n int) {
 			n += k
 		}
 		s.Session().Dispose(amqp.RoleSender, id, k, true, state)
-		c.part(id, k, func(c *Copy) { c.settle(&state) })
+		if retries {
+			c.noteFailure(k, &state)
+			c.part(id, k, func(c *Copy) { c.retryOthers(state) })
+		} else {
+			c.part(id, k, func(c *Copy) { c.settle(&state) })
+		}
 		return true
 	})
 	s.Counters.TimedOut += uint64(n)

@@ -21,6 +21,8 @@ type Report struct {
 	Shared bool
 	// Stored says that the messages are still at a broker, so that none should be asked for ahead.
 	Stored bool
+
+	role Role // of the receiving end; only in a report that has been received
 }
 
 // Keys in the properties of a flow.
@@ -81,6 +83,8 @@ func decodeProperties(f *frames.Flow) (p Report, burst uint32) {
 			p.Shared, err = body.Bool()
 		case propStored:
 			p.Stored, err = body.Bool()
+		case propActive:
+			p.role, err = decodeRole(&body)
 		case propBurst:
 			burst, err = body.Uint()
 		default:

@@ -91,6 +91,7 @@ func (c *Copy) keepWritten() {
 
 // comeBack gives the messages of the copy to their address again.
 func (c *Copy) comeBack(outcome messaging.DeliveryState) {
+	defer c.outlet.beginReturn().endReturn()
 	by, hop := c.to.conn, !c.returns()
 	_, past := settle.CutHistory(outcome)
 	if outcome.Kind == messaging.StateModified && c.keep == KeepForRefusal {
@@ -151,3 +152,15 @@ func (c *Copy) translate(state messaging.DeliveryState) messaging.DeliveryState 
 	}
 	return state
 }
+
+// beginReturn and endReturn surround the time in which messages have left the outlet and not yet reached their address.
+func (o *Outlet) beginReturn() *Outlet {
+	o.returning.Add(1)
+	return o
+}
+
+func (o *Outlet) endReturn() { o.returning.Add(-1) }
+
+// Cleared reports whether each message that was bound to the outlet has its outcome, or is back at the address. It is
+// called under the lock of the address.
+func (o *Outlet) Cleared() bool { return o.Load() == 0 && o.returning.Load() == 0 }

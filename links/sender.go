@@ -67,6 +67,7 @@ type Sender struct {
 
 	mu     mutex[Sender] // guards the fields below
 	closed bool
+	role   Role
 	queue  []item // bound and not yet taken
 	report Report
 	own    [][]byte     // messages of this router
@@ -344,7 +345,9 @@ func (s *Sender) giveBack(items []item) {
 		for n < len(items) && items[n].c.outlet == o {
 			n++
 		}
+		o.beginReturn()
 		o.to.Return(s.Conn(), o.takeBack(s.withLater(items[:n]), s.Conn()))
+		o.endReturn()
 		told = told || o == s.outlet
 		items = items[n:]
 	}
@@ -376,10 +379,13 @@ func (s *Sender) take() {
 // FlowState implements transport.Link.
 func (s *Sender) FlowState(f *frames.Flow) {
 	s.credit.FlowState(f, messages(s.taken[s.next:]))
+	s.mu.Lock()
+	report, role := s.report, s.role
+	s.mu.Unlock()
 	if s.reports {
-		report := s.Reported()
 		report.encode(f)
 	}
+	role.encode(f)
 	s.signals.encode(f)
 }
 

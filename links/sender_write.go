@@ -262,7 +262,7 @@ func (s *Sender) settlement(t *frames.Transfer, c *Copy) {
 	}
 	confirmed := s.peer.Sure && (s.way != nil || c.delegated())
 	retries := c.retries()
-	if retries.Any(settle.AfterRelease) {
+	if retries.Any(settle.AfterRelease) || retries.Any(settle.AfterRefusal) && !s.peer.Sure && s.settles != amqp.SenderSettleSettled {
 		return // and so does the address
 	}
 	if s.outlet != nil && !retries.Any(settle.AfterReturn) && !confirmed {

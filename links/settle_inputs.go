@@ -51,6 +51,7 @@ func (c *Copy) disposition() settle.Disposition {
 		Outgoing:      c.outgoing(),
 		SenderSettled: d.Settled(),
 		AwaitsBroker:  s.peer.Router && d.AwaitsBroker(),
+		Job:           d.job != notJob,
 		LastRollback:  d.failures+1 >= maxRollbacks,
 		LinkGone:      s.gone,
 		Closing:       s.conn.Quirks().QpidJMS && s.credit.Left() == 0,
@@ -64,7 +65,6 @@ func (c *Copy) linkEnd(exit settle.Exit) settle.LinkEnd {
 		Exit:         exit,
 		Fanout:       c.multi,
 		Complete:     c.d.Complete(),
-		SenderWaits:  c.awaitsOutcome(),
 		EdgeDetached: s.retired && s.reports && s.ep.Asked(),
 	}
 }

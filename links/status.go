@@ -53,6 +53,7 @@ type Status struct {
 	Unsent        int64 // messages; frames on a routed link
 	OutgoingBytes int64 // in stage three
 	Info          *Info // what the peer attached to, read-only; nil on a routed link
+	Role          Role
 	// FailedAttempts and LastFailure are the result of Failures.Seen.
 	FailedAttempts uint64
 	LastFailure    *Failure
@@ -83,7 +84,7 @@ func (s *Sender) Status() Status {
 	status := Status{
 		Key: s.Info().Key, Class: s.Info().Class, Counters: s.Counters, Priority: priority,
 		Capacity: s.Capacity(), Credit: s.Credit(), Granted: s.Granted(), Window: s.Session().RemoteWindow(),
-		Unsent: int64(s.Pending()), OutgoingBytes: s.Outgoing(), Info: &s.info, Stream: s.streamWait(),
+		Unsent: int64(s.Pending()), OutgoingBytes: s.Outgoing(), Info: &s.info, Stream: s.streamWait(), Role: s.currentRole(),
 	}
 	status.FailedAttempts, status.LastFailure = s.failures.Seen()
 	status.WaitReason = status.outgoingWait(s.Conn())

@@ -97,8 +97,12 @@ func (o *Outlet) KeepsForRollback(d *Delivery) bool {
 
 // limitKept lets go of a stream that is too large to keep: its sender would run out of memory before the end.
 func (c *Copy) limitKept() {
-	kept := c.retries().Any(settle.AfterRollback | settle.AfterRelease)
-	if kept && c.kept > min(maxKeptStream, c.outlet.keptQuota()/2) && !c.d.Complete() {
+	limit := int64(maxKeptStream)
+	if c.reached || !c.saysKept() { // otherwise the next router may still return it
+		limit = min(limit, c.outlet.keptQuota()/2)
+	}
+	kept := c.retries().Any(settle.AfterRollback | settle.AfterRelease | settle.AfterRefusal)
+	if kept && c.kept > limit && !c.d.Complete() {
 		c.d.Content.Detach(new(buffers.Cursor), false)
 		c.countKept(-c.kept)
 		c.keep = KeepNot

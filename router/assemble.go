@@ -21,6 +21,7 @@ import (
 	"sluice/router/control/treatment"
 	"sluice/router/control/web"
 	"sluice/router/exchange"
+	"sluice/router/forward"
 	"sluice/router/internal/assembly/meshconfig"
 	"sluice/router/internal/assembly/server"
 	"sluice/router/internal/base/quota"
@@ -54,6 +55,8 @@ func (r *Router) assemble(o Options) error {
 		return int64(shared.Table.Topics.Subscriptions()), shared.Table.Topics.SubscriptionBytes()
 	})
 	shared.Table.Stalled = r.warnStalled
+	released := r.releaseWarner()
+	shared.Table.Configure(func(s *forward.ActiveSet) { s.Released = released })
 	shared.Table.AutoLinked, shared.Routes.AutoLinkChanged = shared.Routes.AutoLinked, shared.Table.Changes().AutoLinkChanged
 	r.reattach = reattach.New(shared.Table, r.rules, reattaching{r}, core)
 	r.store.Changed = func() {

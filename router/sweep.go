@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"sluice/amqp/clock"
 	"sluice/buffers"
 	"sluice/links"
@@ -100,7 +102,7 @@ func (r *Router) warnStuck(s *links.Sender, n int) {
 	}
 	e.Str("container", s.Conn().Remote().ContainerID).Str("link", s.Endpoint().Name()).
 		Str("address", s.Info().Address).Int("deliveries", n).
-		Msg("the receiver did not settle messages in time, so the router told their senders that the delivery failed")
+		Msg("the receiver did not settle messages in time, so their delivery has failed")
 }
 
 // warnStalled names a sender whose half-sent message was aborted.
@@ -108,5 +110,16 @@ func (r *Router) warnStalled(from *links.Receiver, address string) {
 	if c := r.state.Of(from.Conn()); c != nil {
 		c.Log.Warn().Str("container", from.Conn().Remote().ContainerID).Str("address", address).
 			Msg("the router aborted a half-sent message that made no progress, and may have blocked others; if its sender or its receivers need longer pauses, raise stallTimeoutSeconds of the address")
+	}
+}
+
+// releaseWarner returns forward.ActiveSet.Released. It writes at most one line a minute.
+func (r *Router) releaseWarner() func(address string) {
+	sampler := &zerolog.BurstSampler{Burst: 1, Period: time.Minute}
+	return func(address string) {
+		if r.Ready() && sampler.Sample(zerolog.WarnLevel) {
+			r.log.Warn().Str("address", address).
+				Msg("the address has no receiver, so its messages were released, and are lost unless their sender resends them; to have them wait for the next receiver, set workQueue: yes on the address")
+		}
 	}
 }

@@ -175,6 +175,9 @@ func (rt *Router) lookup(to []byte, phase byte) (*forward.Address, *amqp.Error) 
 	if t.Topic {
 		return rt.Table.Topics.Unlinked(), nil
 	}
+	if t.WorkQueue && !rt.previews {
+		return rt.Table.WorkQueue(name), nil
+	}
 	if t.Fallback && phase != address.PhaseFallback {
 		return rt.find(name.WithPhase(address.PhaseFallback)), nil
 	}
@@ -249,7 +252,7 @@ func (rt *Router) routesAtEdge(a *forward.Address, phase byte) bool {
 	case a.Gate() != links.GateClosed:
 		return true
 	case !a.HasFallback():
-		return false
+		return a.Control().Treatment().WorkQueue
 	}
 	name, _ := address.ParseKey(a.Twin())
 	fallback := rt.find(name)

@@ -172,7 +172,7 @@ func mayReceive(a *forward.Address) bool {
 		return false
 	}
 	has, provisional := a.HasReceiver()
-	return has || provisional
+	return has || provisional || a.Control().Treatment().WorkQueue // for which Follow decides
 }
 
 // Follow implements transaction.Addresses.
@@ -184,7 +184,7 @@ func (t *transactions) Follow(link links.Info, m transaction.Envelope, local boo
 			return nil
 		}
 	}
-	if rule := rt.Treatment(address.Parse(to, rt.Identity)); rule.Topic || local && !rule.Release {
+	if rule := rt.Treatment(address.Parse(to, rt.Identity)); rule.Topic || local && !rule.Release && !rule.WorkQueue {
 		return nil
 	}
 	a, _, refusal := t.client.resolve(to, true, link.Capabilities...)

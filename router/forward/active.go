@@ -6,6 +6,7 @@ import (
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/internal/base/lock"
+	"sluice/router/internal/forwarding/election"
 )
 
 // An ActiveSet lists the addresses that have a deadline, or senders that wait. Periodic work visits
@@ -19,6 +20,10 @@ type ActiveSet struct {
 	Memory *buffers.Pool
 	// Find returns the address that the table has under a key now, or nil. It is needed for Suspend.
 	Find func(key string) *Address
+	// Board is nil except at an interior router.
+	Board *election.Board
+	// Released, if not nil, hears of a plain address that has released a client's messages for lack of a receiver.
+	Released func(address string)
 
 	mu   lock.Mutex[ActiveSet]
 	list []*Address
@@ -86,7 +91,7 @@ func (a *Address) idle(now int64) bool {
 	switch {
 	case !a.remote.idle(now), a.holdsBack(), a.discovering(), a.Visited(), a.indirect > 0:
 		return false
-	case a.senders.streamed, a.skipsAny(), a.vacancy() != nil, a.backlog() != nil:
+	case a.senders.streamed, a.skipsAny(), a.vacancy() != nil, a.backlog() != nil, a.workers != nil:
 		return false
 	}
 	return !slices.ContainsFunc(a.dests.list, func(s *Destination) bool { return !s.Idle() })
@@ -123,7 +128,7 @@ func (a *Address) links() (in []*links.Receiver, out []*links.Sender) {
 	for r := range a.senders.all {
 		in = append(in, r)
 	}
-	for _, d := range a.dests.list {
+	for d := range a.receiversLocked {
 		if s := d.Link(); s != nil {
 			out = append(out, s)
 		}

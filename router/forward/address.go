@@ -39,11 +39,11 @@ type Address struct {
 	indirect    uint8 // sweeps for which it still has an indirect sender (indirect.go)
 	activeIndex int32 // in hooks.Active; guarded by the lock of the set
 
-	came    uint64         // messages so far
-	dests   destinations   // who is there, and whose turn it is
-	touched []*Destination // of them, those with bindings that are not in their queues yet
-	senders senders        // who sends to the address, and the gate that keeps them from it
-	waits   waiting        // what waits
+	came    uint64          // messages so far
+	dests   destinations    // who is there, and whose turn it is
+	touched *[]*Destination // of them, those with bindings that are not in their queues yet; nil before the first
+	senders senders         // who sends to the address, and the gate that keeps them from it
+	waits   waiting         // what waits
 
 	discoverBy atomic.Int64 // until when senders wait to hear of receivers beyond the uplink; 0 if they do not
 
@@ -52,6 +52,7 @@ type Address struct {
 	streams   *streams                // incomplete messages that fork
 	replies   *replies                // of services, to a client
 	remote    *remoteCredit           // credit between routers, and for brokers
+	workers   *workers                // who follows a receiver that leaves
 	topic     *topicState             // of a topic, or of the hidden address of a subscription
 	twin      atomic.Pointer[Address] // the fallback, or the address that this one is for
 	resolvers optionalResolvers       // bindings to other addresses, and implicit subscriptions
@@ -144,7 +145,7 @@ func (a *Address) admit(batch []*links.Delivery, filters *evaluation, by *transp
 	if filters != nil {
 		batch, freed = filters.apply(a, batch, by)
 	}
-	if len(a.dests.list) == 0 {
+	if len(a.dests.list) == 0 && !a.WorkQueue && !a.handsOver() {
 		return batch
 	}
 	a.activate()
@@ -171,6 +172,9 @@ func (a *Address) enter(d *links.Delivery) {
 	if d.Shares() == 0 {
 		d.AssignTo(a, a.came, a.Priority)
 		a.senders.streamed = a.senders.streamed || !d.Complete()
+		if a.WorkQueue {
+			a.enterJobLocked(d)
+		}
 	}
 	a.came += uint64(d.Len())
 }
@@ -185,7 +189,10 @@ func (a *Address) branch(share *links.Delivery, by *transport.Conn) *links.Deliv
 // bound notes that n messages have been bound to s, and will leave with its batch.
 func (a *Address) bound(s *Destination, n int, apart bool, by *transport.Conn) {
 	if s.Batched() == n {
-		a.touched = append(a.touched, s)
+		if a.touched == nil {
+			a.touched = new([]*Destination)
+		}
+		*a.touched = append(*a.touched, s)
 	}
 	a.remote.touchSide(s.side)
 	if apart { // a stream on a link of its own takes no credit
@@ -202,17 +209,21 @@ func (a *Address) bound(s *Destination, n int, apart bool, by *transport.Conn) {
 // flush moves what has been bound to the queues of the links. If a link has gone meanwhile,
 // its messages wait again, and flush returns false.
 func (a *Address) flush(by *transport.Conn) (all bool) {
+	touched := a.touched
+	if touched == nil {
+		return true
+	}
 	all = true
-	for i := 0; i < len(a.touched); i++ { // more may come
-		s := a.touched[i]
-		a.touched[i] = nil
+	for i := 0; i < len(*touched); i++ { // more may come
+		s := (*touched)[i]
+		(*touched)[i] = nil
 		a.Stats.bound(s, s.Batched())
 		if lost := s.Flush(by); lost.Len() > 0 {
 			a.takeBack(s, lost, by)
 			all = all && a.multicasts()
 		}
 	}
-	a.touched = a.touched[:0]
+	*touched = (*touched)[:0]
 	return all
 }
 

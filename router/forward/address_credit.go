@@ -107,8 +107,9 @@ func (a *Address) Tell(by *transport.Conn, f func(*credit.Router, credit.Record)
 func (a *Address) Tick() {
 	at := now(nil)
 	a.mu.Lock()
+	a.reviewWorkersLocked(at)
 	if !a.remote.isInUse() {
-		a.mu.Unlock()
+		a.unlock(nil)
 		return
 	}
 	a.streams.endClaims(func(w *workerWait) bool { return at >= w.until }, nil)
@@ -163,6 +164,7 @@ func (m linkMeter) Window(o links.Offer) links.Window {
 	a, r := m.a, m.source.link
 	a.mu.Lock()
 	defer a.unlock(r.Conn())
+	a.hearRoleLocked(r, o.Role)
 	feedsOthers := a.Spreads() || a.topic.subscribed(r.Peer().Side) || a.implicit().takesAll(r.Peer())
 	fallback := a.fallsBack(r)
 	if m.source.update(o, feedsOthers, fallback != nil && fallback.Gate() != links.GateClosed) {

@@ -26,8 +26,13 @@ func (a *Address) add(s *Destination, by *transport.Conn) {
 	a.remote.added(s)
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
 	if len(a.dests.list) == 1 {
-		a.senders.set(links.GateOpen, by)
+		gate := links.GateOpen
+		if a.WorkQueue && a.full() {
+			gate = links.GateFull
+		}
+		a.senders.set(gate, by)
 	}
+	a.noteSuccessionLocked(s)
 	if !had && a.dests.public > 0 {
 		a.expectBroker(by)
 	}
@@ -48,6 +53,7 @@ func (a *Address) remove(s *Destination) {
 	a.subscriber().destinationsChanged()
 	a.vacancy().destinationsChanged(a, nil)
 	a.remote.removed(s)
+	a.noteSuccessionLocked(s)
 	a.activate() // senders may have lost their last receiver
 	a.hooks.tell(a.hooks.Receivers, a, had, a.dests.public > 0)
 }
@@ -56,7 +62,11 @@ func (a *Address) remove(s *Destination) {
 func (s *Destination) Join(by *transport.Conn) {
 	a := s.address
 	a.mu.Lock()
-	a.add(s, by)
+	if a.SingleActive && !s.private {
+		a.addCandidateLocked(s, by)
+	} else {
+		a.add(s, by)
+	}
 	if a.awaitsConsumer() {
 		a.consumerCame(s)
 	}
@@ -74,6 +84,7 @@ func (s *Destination) Leave(by *transport.Conn) {
 	case a.replies != nil && a.dests.only(s) && a.hasCreator():
 		a.addVacancy(by)
 	}
+	a.removeCandidateLocked(s, by)
 	a.remove(s)
 	a.unlock(by)
 }
@@ -159,6 +170,9 @@ func (a *Address) Receivers() int {
 	if a.Spreads() {
 		n--
 	}
+	if a.hooks.Beyond != nil && a.candidacy() != nil {
+		n--
+	}
 	if a.implicit().isStandIn() {
 		n--
 	}
@@ -182,9 +196,9 @@ func (a *Address) Outlets() (all []*links.Outlet) {
 	return all
 }
 
-// destinations returns a copy of the list.
+// destinations returns a copy of the list, and the standbys.
 func (a *Address) destinations() []*Destination {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return slices.Clone(a.dests.list)
+	return slices.Collect(a.receiversLocked)
 }

@@ -131,6 +131,7 @@ func (p *dispatcher) ways(a *Address, d *links.Delivery, follows func() bool) (u
 	v := edgeView{multicast: a.multicasts(), linked: a.dests.sides.on[a.hooks.Beyond.Side()] > 0}
 	v.unlinking, v.delegated = a.dests.unlinking, d.Audience == links.Delegated
 	v.local = len(a.dests.list) > len(a.dests.routers) && (v.multicast || !v.delegated)
+	v.workQueue = a.WorkQueue && !bound
 	v.stranded = bound && len(a.dests.list) == 0
 	a.mu.Unlock()
 	if !v.linked && !v.local {

@@ -1,6 +1,8 @@
 package forward
 
 import (
+	"sort"
+
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/address"
@@ -64,7 +66,7 @@ func (x anycast) forward(a *Address, d *links.Delivery, by *transport.Conn) {
 // stay is for a message that nobody can take now.
 func (x anycast) stay(a *Address, q *queue, d *links.Delivery, by *transport.Conn) {
 	switch e := newEntry(d); {
-	case a.dests.nowhere(q):
+	case a.dests.nowhere(q) && !a.staysLocked(d):
 		a.waits.dropLater(e, causeNoReceiver)
 	case a.remote.misplaced(q, d, by), a.remote.followsReturn(q, d, by):
 		a.remote.gaveBack(q, d.Left())
@@ -76,6 +78,9 @@ func (x anycast) stay(a *Address, q *queue, d *links.Delivery, by *transport.Con
 
 // choose returns the destination for d, which is in q; nil if there is none now.
 func (x anycast) choose(a *Address, q *queue, d *links.Delivery, by *transport.Conn) *Destination {
+	if len(a.dests.list) == 0 || a.withholdsLocked() {
+		return nil
+	}
 	if a.dests.partners > 0 {
 		a.useRemote().ensureDemand()
 	}
@@ -193,6 +198,9 @@ func (anycast) takeBack(a *Address, s *Destination, unsent links.Unsent, by *tra
 		if a.remote.supplies() && !s.isRemote() {
 			a.remote.untook(a.queueOf(d))
 		}
+	}
+	if a.WorkQueue { // jobs that another router has returned were bound again as they came
+		sort.SliceStable(back, func(i, j int) bool { return back[i].d.Before(back[j].d) })
 	}
 	a.requeue(back, a.queueOf, by)
 	if len(back) > 0 {

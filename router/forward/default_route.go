@@ -21,6 +21,7 @@ const minGeneration = 1024
 // An edgeView is what an edge router knows of the receivers of an address.
 type edgeView struct {
 	multicast bool
+	workQueue bool // the message has to stay at its address until a worker has dealt with it
 	local     bool // receivers at this router may take the message
 	linked    bool // the address has a link of its own to the interior router
 	unlinking bool // that link is about to be detached
@@ -33,7 +34,7 @@ type edgeView struct {
 // Follows reports whether earlier messages to its address are still on that route.
 func (v edgeView) ways(follows func() bool) (up, local bool) {
 	switch {
-	case v.local && !v.multicast:
+	case v.local && !v.multicast, v.workQueue:
 		return false, false
 	case v.linked:
 		return v.unlinking || follows(), v.local

@@ -58,7 +58,7 @@ func (a *Address) leaveLater(r *links.Receiver) {
 		last := a.senders.unrouted.Add(-bytes) == 0 // the mark may have moved since a sender met it
 		if last || wasFull && !a.unroutedFull() {
 			a.mu.Lock()
-			a.senders.set(a.Gate(), r.Conn())
+			a.senders.tell(r.Conn())
 			a.mu.Unlock()
 		}
 		a.Leave(r)

@@ -32,7 +32,7 @@ func (a *Address) discovering() bool { return a.discoverBy.Load() != 0 }
 
 func (a *Address) endDiscovery(by *transport.Conn) {
 	if a.discoverBy.Swap(0) != 0 {
-		a.senders.set(a.Gate(), by)
+		a.senders.tell(by)
 	}
 }
 

@@ -211,7 +211,7 @@ func (x *implicitTopic) refresh(by *transport.Conn) {
 		a.receiversGone(by)
 		a.activate()
 	default:
-		a.senders.set(a.Gate(), by) // metered links ask for their windows again
+		a.senders.tell(by) // metered links ask for their windows again
 	}
 	if a.waits.count > 0 || a.remote.supplies() { // see delegates and lends
 		a.match(by)

@@ -2,7 +2,7 @@ package forward
 
 // An edge router hears of remote receivers only while an address has a sender. Anonymous links and exchanges are not
 // attached to the addresses that they feed, so together they count as one sender wherever a local worker would otherwise
-// get all their messages.
+// get all their messages. So do the jobs of a work queue, which outlast their senders.
 
 // indirectSweeps is for how many sweeps they count after their last message has left.
 const indirectSweeps = 30
@@ -14,9 +14,12 @@ func (a *Address) noteIndirectSender() {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.dests.public == 0 {
-		return
+	if a.dests.public > 0 {
+		a.renewIndirectSender()
 	}
+}
+
+func (a *Address) renewIndirectSender() {
 	if a.indirect == 0 {
 		a.announceSenders(1)
 		a.activate()
@@ -27,8 +30,8 @@ func (a *Address) noteIndirectSender() {
 // sweepIndirectSender is called under the lock of the address, like endIndirectSender.
 func (a *Address) sweepIndirectSender() {
 	switch {
-	case a.waits.count > 0:
-	case a.indirect > 1 && a.dests.public > 0:
+	case a.waits.count > 0, a.WorkQueue && a.retained.Load() > 0:
+	case a.indirect > 1 && (a.dests.public > 0 || a.WorkQueue):
 		a.indirect--
 	default:
 		a.endIndirectSender()

@@ -2,7 +2,7 @@ package forward
 
 import "sluice/links"
 
-// Bounds of what an address keeps for edge connections whose outcomes do not come.
+// Bounds of what an address keeps for outcomes that do not come, where no sender's limit applies.
 const (
 	maxKeptBytes    = 64 << 20
 	maxKeptMessages = 1 << 15 // for each connection
@@ -12,9 +12,11 @@ const (
 // needs no bound here: a destination that has reached its quota has no room.
 func (x anycast) keep(a *Address, s *Destination, d *links.Delivery) links.Keep {
 	switch {
+	case a.WorkQueue && !d.From().Peer().Broker && (!d.Presettled() || s.Load() < maxKeptMessages):
+		return links.KeepForRefusal
 	case a.Redeliver && a.topic != nil && !d.Presettled() && d.Complete(): // a shared subscription
 		return links.KeepForRefusal
-	case a.Redeliver && !d.Settled() && d.Complete(), s.KeepsForRollback(d):
+	case a.Redeliver && !d.Presettled() && d.Complete(), s.KeepsForRollback(d):
 		return links.KeepForLoss
 	case s.Prefetches(d) && s.Load() < maxKeptMessages:
 		return links.KeepForRelease

@@ -23,6 +23,9 @@ type waiter interface{ GateChanged(by *transport.Conn) }
 // left behind counts at no connection: without this, one that comes, sends and goes again and
 // again could fill the memory.
 func (a *Address) byteMarks(waiting int64) (low, high int64) {
+	if a.WorkQueue && len(a.dests.list) == 0 && leftover.Exhausted(leftover.Account{}, a.memory()) {
+		return 0, 1 // anonymous senders can make any number of such queues
+	}
 	if waiting > leftover.MinHighBytes {
 		high = leftover.Affordable(a.memory(), a.HighBytes)
 		return min(a.LowBytes, high/2), high
@@ -42,16 +45,18 @@ func (a *Address) memory() *buffers.Pool {
 func (a *Address) watermark(by *transport.Conn) {
 	count, bytes := a.waits.load()
 	low, high := a.byteMarks(bytes)
+	under, over := bytes <= low && count <= a.LowCount, bytes >= high || count >= a.HighCount
 	switch full := a.full(); {
 	case len(a.dests.list) == 0:
+		a.senders.markClosed(a.WorkQueue && (over || full && !under), by)
 	case a.congested(count):
 		if !full {
 			a.senders.set(links.GateFull, by)
 		}
-	case full && bytes <= low && count <= a.LowCount:
+	case full && under:
 		a.senders.reopen(by)
 		a.distributor().reopened(a, by)
-	case !full && (bytes >= high || count >= a.HighCount):
+	case !full && over:
 		a.Stats.GateClosed.Add(1)
 		a.senders.gate.Store(uint32(links.GateFull)) // they see it when they send
 	}

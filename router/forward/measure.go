@@ -26,7 +26,7 @@ func (a *Address) Measure() Measure {
 	if a.streams != nil {
 		m.Outstanding += a.streams.waiting
 	}
-	for _, d := range a.dests.list {
+	for d := range a.receiversLocked {
 		m.Outstanding += int64(int32(d.Load()))
 		if d.isRemote() {
 			m.NextHops++
@@ -35,7 +35,9 @@ func (a *Address) Measure() Measure {
 		if !d.vacant() {
 			m.Consumers++
 		}
-		m.Credit += int64(max(d.credit(), 0))
+		if a.dests.has(d) {
+			m.Credit += int64(max(d.credit(), 0))
+		}
 	}
 	m.Service = a.dests.public == 0 && a.senders.public == 0 && m.NextHops == 0 && len(a.dests.list) > 0
 	return m

@@ -37,7 +37,7 @@ func (p *progressCheck) sweep(a *Address) {
 // overlooked returns a receiver of this router that could take a waiting message, or nil.
 func (a *Address) overlooked() *Destination {
 	for _, s := range a.dests.list {
-		if s.isRemote() || s.credit() <= 0 || s.lag.isSkipped() || s.occupied() || a.streams.recalls() {
+		if s.isRemote() || s.credit() <= 0 || s.lag.isSkipped() || s.occupied() || a.streams.recalls() || a.withholdsLocked() {
 			continue
 		}
 		if s.Window() <= 0 && s.Load() > 0 { // which holds streams back too

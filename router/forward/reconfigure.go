@@ -24,8 +24,9 @@ func (c control) SetLimits(t Treatment) {
 	a.UnsettledTimeout, a.Patience, a.StallTimeout = t.UnsettledTimeout, t.Patience, t.StallTimeout
 	if a.Default != t.Default || a.Release != t.Release {
 		a.Default, a.Release = t.Default, t.Release
-		a.senders.set(a.Gate(), nil) // see ExplainGate
+		a.senders.tell(nil) // see ExplainGate
 	}
+	a.setWorkQueueLocked(t.WorkQueue, t.SingleActive)
 	a.activate()
 	a.watermark(nil)
 	a.unlock(nil)
@@ -38,7 +39,7 @@ func (c control) SetAutoLinked(has bool) {
 	defer a.mu.Unlock()
 	if a.senders.autoLinked != has {
 		a.senders.autoLinked = has
-		a.senders.set(a.Gate(), nil) // see Welcomes
+		a.senders.tell(nil) // see Welcomes
 	}
 }
 
@@ -61,7 +62,7 @@ func (c control) Links() (in []*links.Receiver, out []*links.Sender) {
 func (c control) Withdraw() {
 	a := c.a
 	a.Hide()
-	c.EndVacancy()
+	c.EndWaits()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.hooks.tell(a.hooks.Senders, a, a.senders.public > 0, false)

@@ -75,6 +75,7 @@ func (a *Address) lose(d *links.Delivery, by *transport.Conn) {
 	case !d.Settled() && a.gone():
 		d.DropBy(by, a.Stats.countGone(d, d.Left()))
 	default:
+		a.suggestWorkQueue(d)
 		a.countDropped(d, d.Left(), causeNoReceiver)
 		a.undelivered(d, d.Left(), DropNoDestination)
 		d.DropBy(by, d.Undelivered())

@@ -71,10 +71,11 @@ func (a *Address) rematch(by *transport.Conn) {
 			a.receiversGone(by)
 		}
 		a.refuseNeeds()
+		a.watermark(by)
 	}
 	dropIfNowhere := func(q *queue) {
-		if q.count > 0 && a.dests.nowhere(q) {
-			a.dropIf(q, causeNoReceiver, everyDelivery)
+		if q.count > 0 && a.dests.nowhere(q) && !a.staysLocked(q.head()) {
+			a.dropIf(q, causeNoReceiver, func(d *links.Delivery) bool { return !a.staysLocked(d) })
 			a.watermark(by) // the others have room
 		}
 	}

@@ -13,7 +13,7 @@ import (
 type senders struct {
 	all    map[*links.Receiver]bool // true for those that are suspended; nil before the first
 	public int32                    // of them, those that are not private
-	gate   atomic.Uint32            // a links.Gate; changed under the lock of the address
+	gate   atomic.Uint32            // a links.Gate, or closedFull; changed under the lock of the address
 
 	waiters map[waiter]struct{} // have met the full gate, also through a resolver; nil unless it is full, or an Interest waits
 	// unrouted is the memory of the pending messages of links that have ended.
@@ -28,13 +28,21 @@ type senders struct {
 	streamed   bool // an incomplete message has come since the address was last idle
 }
 
+// closedFull is GateClosed at a work queue that is over its high mark. Anonymous links still feed it.
+const closedFull = 1<<8 | uint32(links.GateClosed)
+
 // set moves the gate, and has all senders look at it again.
 func (s *senders) set(g links.Gate, by *transport.Conn) {
 	s.gate.Store(uint32(g))
+	s.tell(by)
+}
+
+// tell has all senders look at the gate again.
+func (s *senders) tell(by *transport.Conn) {
 	for r := range s.all {
 		r.GateChanged(by)
 	}
-	if g != links.GateFull {
+	if !s.full() {
 		s.wakeWaiters(by)
 	}
 }
@@ -45,6 +53,15 @@ func (s *senders) reopen(by *transport.Conn) {
 	s.wakeWaiters(by)
 }
 
+// markClosed says whether a closed gate is full too.
+func (s *senders) markClosed(full bool, by *transport.Conn) {
+	if full {
+		s.gate.CompareAndSwap(uint32(links.GateClosed), closedFull)
+	} else if s.gate.CompareAndSwap(closedFull, uint32(links.GateClosed)) {
+		s.wakeWaiters(by)
+	}
+}
+
 func (s *senders) wakeWaiters(by *transport.Conn) {
 	for w := range s.waiters {
 		w.GateChanged(by)
@@ -52,7 +69,10 @@ func (s *senders) wakeWaiters(by *transport.Conn) {
 	s.waiters = nil
 }
 
-func (s *senders) full() bool { return links.Gate(s.gate.Load()) == links.GateFull }
+func (s *senders) full() bool {
+	gate := s.gate.Load()
+	return gate == uint32(links.GateFull) || gate == closedFull
+}
 
 // await adds a waiter if the address is full.
 func (s *senders) await(w waiter) (full, added bool) {

@@ -124,7 +124,15 @@ func (a *Address) SetSpread(x *Spread) {
 }
 
 // receiversGone moves the gate of an address without destinations. Bindings and topics still take what comes.
-func (a *Address) receiversGone(by *transport.Conn) { a.senders.set(a.gateWithoutReceivers(), by) }
+func (a *Address) receiversGone(by *transport.Conn) {
+	gate := a.gateWithoutReceivers()
+	if gate == links.GateClosed && a.WorkQueue && a.full() {
+		a.senders.gate.Store(closedFull)
+		a.senders.tell(by)
+		return
+	}
+	a.senders.set(gate, by)
+}
 
 func (a *Address) gateWithoutReceivers() links.Gate {
 	if a.resolvers.load().spread != nil || a.isTopic() || a.implicit().hasAudience() {

@@ -20,6 +20,7 @@ import (
 // It is called under no lock, and calls stuck under the lock of the link's connection.
 func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 	a.sweepVacancy(now)
+	a.sweepWorkers(now)
 	a.mu.Lock()
 	a.expire(now)
 	repliesFailed := a.sweepEarlyReplies(now)
@@ -88,7 +89,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 
 // timedLinks returns the links that have messages which may expire or time out.
 func (a *Address) timedLinks() (list []*links.Sender) {
-	for _, s := range a.dests.list {
+	for s := range a.receiversLocked {
 		if !s.isRemote() && (s.Pending() > 0 || a.UnsettledTimeout > 0 && !s.Idle()) {
 			list = append(list, s.Link())
 		}

@@ -7,6 +7,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/internal/addressing/reserved"
+	"sluice/router/internal/forwarding/absence"
 )
 
 // A JMS requester may create its temporary queue, send the request, and only then create the consumer. While the queue
@@ -63,9 +64,9 @@ func (a *Address) sweepEarlyReplies(now int64) (dropped bool) {
 		switch {
 		case !d.Complete():
 		case d.Settled():
-			return waited >= maxVacancy && a.burdensSender(d)
+			return waited >= int64(absence.Long) && a.burdensSender(d)
 		case d.Unchecked(), d.Presettled(): // no service waits for its outcome
-			return waited >= maxVacancy
+			return waited >= int64(absence.Long)
 		}
 		return waited >= consumerWait
 	}
@@ -98,5 +99,5 @@ func (a *Address) creatorLeft() {
 	a.endVacancy(func(*vacancy) bool { return a.closedToReceivers() })
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.senders.set(a.Gate(), nil)
+	a.senders.tell(nil)
 }

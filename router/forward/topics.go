@@ -253,7 +253,7 @@ func (a *Address) refreshTopic() {
 	if audience != before {
 		a.dests.sides.countExtent(audience, 1)
 		a.dests.sides.countExtent(before, -1)
-		a.senders.set(a.Gate(), nil) // auto-links ask for their windows again
+		a.senders.tell(nil) // auto-links ask for their windows again
 	}
 }
 

@@ -40,6 +40,10 @@ type Treatment struct {
 	Default bool
 	// Release gives clients credit although there is no receiver, so that their messages are released at once.
 	Release bool
+	// WorkQueue has the messages of clients wait for an absent receiver, and tries failed ones again. It comes with Redeliver.
+	WorkQueue bool
+	// SingleActive gives all messages to one receiver in the mesh. It comes with WorkQueue.
+	SingleActive bool
 
 	Priority int // overrides that of messages; -1 for none
 

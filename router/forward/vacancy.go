@@ -2,33 +2,24 @@ package forward
 
 import (
 	"slices"
-	"time"
 
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/internal/forwarding/absence"
 )
 
 // A vacancy keeps the place of a polling consumer between two polls, or of a client that the router has made reconnect.
 // It is a destination without a link and without credit. So other routers still see a receiver here, and messages wait in
 // their order, here and there. They would be released otherwise, and lost if their sender does not look at outcomes.
 type vacancy struct {
-	dest        *Destination // has taken over the reference of the link that left
-	since       int64        // when the last poll ended
-	reconnectBy int64        // until when it lasts without messages, for a client that reconnects
-	alone       bool         // there is no other destination, so clients get no credit
-	// overdue says that it is kept beyond maxVacancy for senders at this router. Other routers see no receiver.
+	dest     *Destination     // has taken over the reference of the link that left
+	since    int64            // when the last poll ended
+	until    int64            // when it ends if it has no messages
+	receiver absence.Receiver // that has left last
+	alone    bool             // there is no other destination, so clients get no credit
+	// overdue says that it is kept beyond absence.Long for senders at this router. Other routers see no receiver.
 	overdue bool
 }
-
-const (
-	// minVacancy is how long a vacancy lasts without messages, with those that a broker can take back, and with
-	// those that subscribers have got too, whose publishers must not wait for a receiver that is not there.
-	minVacancy = int64(2 * time.Second)
-	// reconnectTime is twice what Spring waits before it reconnects.
-	reconnectTime = int64(10 * time.Second)
-	// maxVacancy is how long other messages wait for the next poll.
-	maxVacancy = int64(time.Minute)
-)
 
 // vacancy is nil unless a polling consumer has just left.
 func (a *Address) vacancy() *vacancy {
@@ -40,16 +31,32 @@ func (a *Address) vacancy() *vacancy {
 
 // keepsPlace reports whether s, which leaves, is expected back and its place can be kept.
 func (a *Address) keepsPlace(s *Destination) bool {
+	r := a.absentLocked(s)
+	return r != absence.Gone && a.waitLocked(s, r, absence.None) > 0
+}
+
+// absentLocked classifies a destination that leaves.
+func (a *Address) absentLocked(s *Destination) absence.Receiver {
 	l := s.Link()
-	switch {
-	case l == nil, !a.dests.has(s):
-		return false
-	case l.Reconnects():
-		return a.allowsVacancy(s)
-	case !l.MayReturn(), !a.allowsVacancy(s):
-		return false
+	if l == nil || !a.dests.has(s) {
+		return absence.Gone
 	}
-	return a.vacancy() != nil || l.Counters.Deliveries == 1 || s.Load() > 0 || a.hasBacklog() || a.remote.fedByBroker()
+	busy := a.vacancy() != nil || l.Counters.Deliveries == 1 || s.Load() > 0 || a.hasBacklog() || a.remote.fedByBroker()
+	switch {
+	case l.Reconnects():
+		return absence.Reconnects
+	case !l.MayReturn(), !busy:
+		return absence.Gone
+	case slices.Contains(l.Info().Capabilities, "queue"):
+		return absence.Polls
+	}
+	return absence.MayPoll
+}
+
+// waitLocked is absence.Wait in nanoseconds. Place is the destination that is or would be kept; nil for none.
+func (a *Address) waitLocked(place *Destination, r absence.Receiver, m absence.Message) int64 {
+	at := absence.Address{WorkQueue: a.WorkQueue, SingleActive: a.SingleActive, NoVacancy: place == nil || !a.allowsVacancy(place)}
+	return int64(absence.Wait(at, r, m))
 }
 
 // allowsVacancy reports whether one would keep no messages from other receivers than s.
@@ -74,6 +81,7 @@ func (s *Destination) vacant() bool { return s.Link() == nil && !s.isRemote() }
 
 // keepPlace begins a vacancy for s, or renews it. It is called before s is removed.
 func (a *Address) keepPlace(s *Destination, by *transport.Conn) {
+	r := a.absentLocked(s)
 	if v := a.vacancy(); v != nil {
 		v.since = now(by)
 		if v.overdue {
@@ -84,9 +92,8 @@ func (a *Address) keepPlace(s *Destination, by *transport.Conn) {
 		s.succeeded = true
 		a.addVacancy(by)
 	}
-	if s.Link().Reconnects() {
-		a.vacancy().reconnectBy = now(by) + reconnectTime
-	}
+	v := a.vacancy()
+	v.receiver, v.until = r, max(v.until, now(by)+a.waitLocked(s, r, absence.None))
 }
 
 func (a *Address) addVacancy(by *transport.Conn) {
@@ -99,7 +106,7 @@ func (a *Address) addVacancy(by *transport.Conn) {
 func (v *vacancy) destinationsChanged(a *Address, by *transport.Conn) {
 	if alone := len(a.dests.list) == 1; v != nil && v.alone != alone {
 		v.alone = alone
-		a.senders.set(a.Gate(), by)
+		a.senders.tell(by)
 	}
 }
 
@@ -117,19 +124,16 @@ func (a *Address) onlyVacancy() bool {
 // sweepVacancy ends a vacancy whose consumer has not come back. It is called under no lock.
 func (a *Address) sweepVacancy(at int64) {
 	a.endVacancy(func(v *vacancy) bool {
-		switch age := at - v.since; {
-		case a.awaitsConsumer():
+		over := func(m absence.Message) bool { return at-v.since >= a.waitLocked(v.dest, v.receiver, m) }
+		switch {
+		case a.awaitsConsumer(), !over(absence.Dispensable):
 			return false
-		case !a.allowsVacancy(v.dest):
-			return true
-		case age < minVacancy:
-			return false
-		case a.remote.fedByBroker(), a.allPublished():
+		case over(absence.Unreturnable) || a.remote.fedByBroker() || a.allPublished():
 			return true
 		case !a.hasBacklog():
-			return at >= v.reconnectBy
+			return at >= v.until
 		default:
-			return age >= maxVacancy && !v.prolong(a)
+			return over(absence.FromRouter) && (a.WorkQueue || !v.prolong(a)) // jobs need no vacancy
 		}
 	})
 }

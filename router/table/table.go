@@ -182,8 +182,13 @@ func (t *Table) make(s *shard, name address.Address, treatment func(address.Addr
 
 // SetMemory says where the memory of the router counts. It is called before the first address.
 func (t *Table) SetMemory(p *buffers.Pool) {
+	t.Configure(func(s *forward.ActiveSet) { s.Memory = p })
+}
+
+// Configure sets what the addresses have in common. It is called before the first address.
+func (t *Table) Configure(set func(*forward.ActiveSet)) {
 	for i := range t.shards {
-		t.shards[i].active.Memory = p
+		set(&t.shards[i].active)
 	}
 }
 
@@ -267,6 +272,10 @@ func (t *Table) remove(s *shard, e *entry) (gone []*entry) {
 		if e.users--; e.users != 0 {
 			break
 		}
+		if e.a.Control().Outlive() {
+			e.users++
+			break
+		}
 		if s.entries[e.name] == e {
 			delete(s.entries, e.name)
 			s.entries = shrink.Map(s.entries, &s.most)
@@ -298,7 +307,17 @@ func (t *Table) Find(name address.Address) *forward.Address {
 
 func (t *Table) findKey(key string) *forward.Address {
 	name, _ := address.ParseKey(key)
-	return t.Find(name)
+	if a := t.Find(name); a != nil || !t.treatment(name).WorkQueue {
+		return a
+	}
+	return t.WorkQueue(name)
+}
+
+// WorkQueue is Find for a work queue, which is made if nobody uses it. It stays while it has jobs.
+func (t *Table) WorkQueue(name address.Address) *forward.Address {
+	a := t.Acquire(name)
+	a.Forsake()
+	return a
 }
 
 // All calls f for every address that is not dormant.

@@ -11,7 +11,9 @@ import (
 	"sluice/tests/harness/bubble"
 )
 
-var receiverSections = []config.Address{{Prefix: "fast", WithoutReceiver: "release"}, {Prefix: "spare", Fallback: true}}
+var receiverSections = []config.Address{
+	{Prefix: "fast", WithoutReceiver: "release"}, {Prefix: "spare", Fallback: true}, {Prefix: "tasks", WorkQueue: true},
+}
 
 // A poster sends one message in the client's transaction.
 type poster func(c *txnClient, to string)
@@ -33,7 +35,7 @@ func eachPoster(t *testing.T, test func(*testing.T, poster)) {
 func TestBrokersCommitNeedsAReceiver(t *testing.T) {
 	eachPoster(t, func(t *testing.T, post poster) {
 		onEachTxnPath(t, bubble.Options{Addresses: receiverSections}, func(t *testing.T, n *txnNetwork) {
-			for _, to := range []string{"q", "fast", "spare"} {
+			for _, to := range []string{"q", "fast", "spare", "tasks"} {
 				client, worker := n.client().declare(), n.farClient()
 				in := worker.consumer(to)
 				post(client, to)

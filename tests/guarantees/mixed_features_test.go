@@ -68,6 +68,8 @@ func (p *plan) features() []feature {
 		{"busy-workers", &p.busyWorkers, 33},
 		{"frameworks", &p.frameworks, 25},
 		{"reattaches", &p.reattaches, 16},
+		{"work-queue", &p.workQueue, 50},
+		{"single-active", &p.singleActive, 50},
 	}
 }
 

@@ -152,6 +152,7 @@ type plan struct {
 	policy, tenants, memoryLimit, heartbeats                            bool
 	aborts, secondSettlement, lateReplies, ignoredOutcomes, busyWorkers bool
 	frameworks, reattaches                                              bool // see mixed_applications_test.go
+	workQueue, singleActive                                             bool // see crew
 }
 
 func (p *plan) hasBroker() bool {

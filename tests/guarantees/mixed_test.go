@@ -30,6 +30,7 @@ type mixed struct {
 
 	coverage coverage
 	probes   []*probe
+	crews    []*crew
 	requests requests
 	bank     bank
 
@@ -69,6 +70,7 @@ func runMixed(t *testing.T, p plan) coverage {
 	m.taps.rng, m.sites.rng = p.randomIf(p.tapped, "taps"), p.randomIf(p.enrolled && p.topology != "A", "sites")
 	m.startTuning()
 	m.startRequests()
+	m.startCrews()
 	m.startNetwork()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -95,6 +97,7 @@ func runMixed(t *testing.T, p plan) coverage {
 	m.checkPolls()
 	m.checkSites()
 	m.checkProbes()
+	m.checkCrews()
 	m.checkRefusals()
 	m.checkClients()
 	m.checkIdle()
@@ -161,6 +164,7 @@ func (m *mixed) stir() {
 	for range 50 {
 		pick(m.rng, events)()
 		m.subscribeThenSend()
+		m.stirCrews()
 		m.transact()
 		m.transferInTransactions()
 		m.withdraw()

@@ -14,6 +14,8 @@ const (
 	topic  = "topic"  // multicast
 	orders = "orders" // balanced, with fallback
 	events = "events" // the prefix of topics
+	tasks  = "tasks"  // workQueue
+	serial = "serial" // singleActive
 )
 
 // A path is a line of routers from the near end, where most senders are, to the far end.
@@ -91,7 +93,10 @@ func (p path) options() bubble.Options {
 	fallback.Prefix, fallback.Fallback = orders, true
 	topics := config.DefaultAddress()
 	topics.Prefix, topics.Distribution = events, config.Topic
-	o := bubble.Options{Limits: defaultLimits, Addresses: []config.Address{balanced, multicast, fallback, topics}}
+	workQueue, singleActive := config.DefaultAddress(), config.DefaultAddress()
+	workQueue.Prefix, workQueue.WorkQueue = tasks, true
+	singleActive.Prefix, singleActive.SingleActive = serial, true
+	o := bubble.Options{Limits: defaultLimits, Addresses: []config.Address{balanced, multicast, fallback, topics, workQueue, singleActive}}
 	o.Limits.IdleTimeout = 0 // the clients send no heartbeats
 	if p.configure != nil {
 		p.configure(&o)

@@ -17,14 +17,17 @@ type addressKind struct {
 	target, source string
 	sibling        string // if not empty, the source of a second receiver that gets every message too
 
-	fansOut  bool // selectors and multicastPatienceSeconds apply
-	exchange bool // the router settles the messages, and forwards pre-settled copies
-	fallback bool // the receiver attaches as the fallback
+	fansOut   bool // selectors and multicastPatienceSeconds apply
+	exchange  bool // the router settles the messages, and forwards pre-settled copies
+	fallback  bool // the receiver attaches as the fallback
+	workQueue bool // messages outlast the receiver, and failures are rejected
 }
 
 var addressKinds = []addressKind{
 	{name: "balanced", target: jobs, source: jobs},
 	{name: "closest", target: "near", source: "near"},
+	{name: "work-queue", target: tasks, source: tasks, workQueue: true},
+	{name: "single-active", target: serial, source: serial, workQueue: true},
 	{name: "multicast", target: topic, source: topic, sibling: topic, fansOut: true},
 	{name: "topic", target: event, source: event, sibling: event, fansOut: true},
 	{name: "wildcard-1", target: event, source: events + "/#", fansOut: true},
@@ -245,6 +248,9 @@ func (f *fixture) wantOutcomes(b batch, outcomes ...messaging.StateKind) {
 func (f *fixture) missedOutcome() messaging.StateKind {
 	if f.healthy != nil || f.exchange {
 		return messaging.StateAccepted
+	}
+	if f.workQueue {
+		return messaging.StateRejected
 	}
 	return messaging.StateModified
 }

@@ -43,7 +43,8 @@ var (
 )
 
 var places = []*place{
-	{name: "address", kinds: kindsNamed("balanced", "topic"), attach: attachIdleWorker, hold: withholdCredit},
+	{name: "address", kinds: kindsNamed("balanced", "topic", "work-queue"), attach: attachIdleWorker, hold: withholdCredit},
+	{name: "worker-away", kinds: kindsNamed("work-queue", "single-active"), attach: attachWorker, hold: killWorker},
 	// brokers.md#recovery: other senders are refused, or get their messages back.
 	{
 		name: "broker-away", kinds: linkRouted, configure: withLinkRoute, attach: attachBroker, hold: stopBroker,
@@ -137,6 +138,12 @@ func withholdCredit(f *fixture) (release func()) {
 		f.receiver.prefetch = 1000
 		f.receiver.step()
 	}
+}
+
+func killWorker(f *fixture) (release func()) {
+	f.receiver.conn.abort()
+	f.sleep(propagation)
+	return func() { attachWorker(f) }
 }
 
 func stopBroker(f *fixture) (release func()) {

@@ -359,7 +359,7 @@ func ruleHighMark(f *fixture) {
 	switch {
 	case f.inMesh(): // by each router, in buffers that may be half empty
 		kept = int64(2 * len(f.routers) * len(f.slow.pending) * size)
-	case f.name == "shared":
+	case f.name == "shared", f.workQueue:
 		kept = int64(len(f.slow.pending) * size)
 	}
 	f.wantMemoryBelow(4*int64(len(f.routers)*highMark+ahead) + kept)
@@ -389,6 +389,12 @@ func ruleOutcome(f *fixture) {
 	f.slow.conn.abort()
 	f.sleep(tick)
 	switch {
+	case f.workQueue:
+		next := f.worker(f.far, f.source, 1000, 0)
+		f.sleep(propagation)
+		f.wantOutcomes(all, messaging.StateAccepted)
+		done := len(f.slow.received) - len(f.slow.pending)
+		f.wantReceived(next, batch{all.template, all.count - done})
 	case f.healthy != nil:
 		f.wantOutcomes(all, messaging.StateAccepted)
 	case f.exchange:

@@ -17,7 +17,7 @@ func waitingTTL(f *fixture) {
 	expiring := f.send(s, 10, 100, traits{ttl: ttl})
 	last := f.send(s, 5, 100, traits{ttl: time.Hour})
 	f.sleep(ttl + sweepInterval)
-	f.wantOutcomes(expiring, messaging.StateModified)
+	f.wantOutcomes(expiring, f.missedOutcome())
 	f.wantDropped(expiring.count)
 	f.endWait()
 	f.wantArrived(first, last)

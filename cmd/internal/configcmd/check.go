@@ -231,6 +231,11 @@ func addressLine(a *config.Address) string {
 	if a.Fallback {
 		what = append(what, "with a fallback address")
 	}
+	if a.SingleActive {
+		what = append(what, "a work queue with a single active receiver")
+	} else if a.WorkQueue {
+		what = append(what, "a work queue")
+	}
 	if a.Redeliver {
 		what = append(what, "redeliver")
 	}

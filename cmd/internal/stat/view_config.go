@@ -69,7 +69,7 @@ func connectorTLS() Column {
 var configAddresses = &View{
 	Name: "config-addresses", Also: []string{"config-address"}, About: "settings of addresses, such as their distribution",
 	title: "Addresses", typ: "router.config.address", names: []string{"name", "prefix", "pattern"}, order: []string{"match"},
-	few: []string{"match", "distribution", "waypoint", "redeliver", "high", "high-count", "without-receiver"},
+	few: []string{"match", "distribution", "waypoint", "redeliver", "high", "high-count", "without-receiver", "work-queue", "single-active"},
 	columns: []Column{
 		made(text, "match", func(r *Record) any {
 			if p := r.text("pattern"); p != "" {
@@ -95,6 +95,8 @@ var configAddresses = &View{
 		of(count, "low-count", "waitingLowCount").onlyWide(),
 		of(text, "name", "name").cut(10).rank(7),
 		of(text, "without-receiver", "withoutReceiver").rank(2),
+		of(flagged, "work-queue", "workQueue").rank(1),
+		of(flagged, "single-active", "singleActive").rank(1),
 	},
 }
 

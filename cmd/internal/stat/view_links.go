@@ -13,7 +13,7 @@ var links = &View{
 	typ:   "router.link",
 	names: []string{"linkName", "owningAddr", peerContainer},
 	order: []string{"conn", "id"},
-	few:   []string{"conn", "peer", "dir", "address", "credit", "unsettled", "deliveries", "stuck", "waits-for", "stream", "reason"},
+	few:   []string{"conn", "peer", "dir", "address", "credit", "unsettled", "deliveries", "stuck", "waits-for", "stream", "reason", "role"},
 	idle:  betweenRouters, idlers: "idle links between routers",
 	neverIdle: management.Condition{Attributes: []string{"linkType"}, In: []string{"endpoint", "edge-downlink"}},
 	columns: slices.Concat([]Column{
@@ -47,6 +47,7 @@ var links = &View{
 		of(text, "oper", "operStatus").onlyWide(),
 		of(text, "stream", "streamWaitsFor"),
 		of(text, "reason", "waitReason").rank(5),
+		of(text, "role", "receiverRole"),
 	}),
 	complete: peers,
 }

@@ -12,19 +12,13 @@ class Producer(MessagingHandler):
         connection = event.container.connect("amqp://127.0.0.1:5672", reconnect=False)
         self.sender = event.container.create_sender(connection, "thumbnails")
         for job in self.unfinished:
-            self.submit(job)
-
-    def submit(self, job):
-        self.sender.send(Message(body=job)).job = job  # Proton holds it until there is credit
+            self.sender.send(Message(body=job)).job = job  # Proton holds it until there is credit
 
     def on_accepted(self, event):
         self.finish(event, "done")
 
     def on_rejected(self, event):
         self.finish(event, "rejected")
-
-    def on_released(self, event):  # the router has handed it back, as when the last worker leaves
-        self.submit(event.delivery.job)
 
     def finish(self, event, result):
         print(f"{event.delivery.job} is {result}", flush=True)

@@ -37,6 +37,7 @@ type Result struct {
 	ByPeer   bool // the outcome comes from a receiver or the next router
 	ByClient bool // from a receiver
 	Fanout   bool // the outcome of another copy may hide this one
+	Job      bool // the sender hears rejected in place of any other failure
 	Aborted  bool
 	CutOff   bool // by the router, which has told the sender rejected
 	Expired  bool // its ttl has run out
@@ -62,6 +63,8 @@ func FateOf(r Result, outcome *messaging.DeliveryState) Fate {
 		return FateExpired
 	case !r.Heard, r.AcceptedEarly, r.Fanout && !r.ByPeer:
 		return FateDropped
+	case r.Job:
+		return FateRejected
 	case kind == messaging.StateReleased, Has(outcome, KeyReleased):
 		return FateReleased
 	}

@@ -37,7 +37,8 @@ const (
 	AfterReturn   Retries = 1 << iota // the next router returns it
 	AfterRollback                     // the receiver rolls it back
 	AfterRelease                      // the receiver leaves in good order without having processed it
-	AfterRefusal                      // a worker of a shared subscription refuses it, or is lost
+	AfterRefusal                      // a worker of a shared subscription or work queue refuses it
+	AfterLoss                         // the receiver is lost
 )
 
 // Any reports whether r has one of the events.
@@ -59,6 +60,9 @@ func (o Outgoing) Retries() (r Retries) {
 	}
 	if o.Keep == KeepForRefusal {
 		r |= AfterRefusal
+	}
+	if o.Keep == KeepForLoss || o.Keep == KeepForRefusal {
+		r |= AfterLoss
 	}
 	return r
 }
@@ -91,6 +95,7 @@ type Disposition struct {
 	Outgoing
 	SenderSettled bool // nobody waits for the outcome
 	AwaitsBroker  bool // the peer is a router, and the message is to outlast the outage of a broker
+	Job           bool // the message is at a work queue
 	LastRollback  bool // one more failed attempt would reach the limit for rollbacks
 	LinkGone      bool // the state comes from a transaction that has outlasted the link
 	// Closing says that Qpid JMS has stopped the link. For a consumer that is closed before its messages are
@@ -131,8 +136,9 @@ func (d Disposition) refused(state messaging.DeliveryState) bool {
 	if !d.Retries().Any(AfterRefusal) {
 		return false
 	}
-	_, ok := ParseRefusal(state, d.PeerReturns)
-	return ok
+	r, ok := ParseRefusal(state, d.PeerReturns)
+	// The next router passes a failure on as it is if it could not keep the job, or lacks the setting.
+	return ok || d.Job && r.Workers == unnamedWorkers && !Has(&state, KeyReturned)
 }
 
 // returned reports whether the next router has returned the message. A plain hop does not say whether a receiver has
@@ -171,10 +177,9 @@ const (
 // A LinkEnd is the situation of an unsettled delivery whose link has ended.
 type LinkEnd struct {
 	Outgoing
-	Exit        Exit
-	Fanout      bool // it is one of several copies
-	Complete    bool // all of the message has arrived
-	SenderWaits bool // for this outcome
+	Exit     Exit
+	Fanout   bool // it is one of several copies
+	Complete bool // all of the message has arrived
 	// EdgeDetached says that an edge router has detached the link, which it does only when it has settled all that it
 	// took from it.
 	EdgeDetached bool
@@ -205,11 +210,5 @@ func OnLinkEnd(e LinkEnd) Action {
 
 // outlastsReceiver reports whether the message goes to another receiver however this one has left.
 func (e LinkEnd) outlastsReceiver() bool {
-	switch retries := e.Retries(); {
-	case e.Keep != KeepForLoss:
-		return retries.Any(AfterRefusal)
-	case retries.Any(AfterRollback):
-		return e.Complete
-	}
-	return e.SenderWaits && !e.Told
+	return e.Retries().Any(AfterLoss) && (e.Complete || e.Keep == KeepForRefusal)
 }

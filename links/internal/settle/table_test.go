@@ -92,17 +92,20 @@ func keptFor(o Outgoing) (peer, rollback, release, refusal bool) {
 	return o.Keep != KeepNot && o.PeerReturns, open && o.Transacted, open && o.Queue, open && o.Keep == KeepForRefusal
 }
 
+func keptForLoss(o Outgoing) bool { return o.Keep == KeepForLoss && !o.Told && !o.Abandoned }
+
 func TestRetriesAndNeedsOutcome(t *testing.T) {
 	every(func(o Outgoing) {
 		peer, rollback, release, refusal := keptFor(o)
 		events := map[Retries]bool{AfterReturn: peer, AfterRollback: rollback, AfterRelease: release, AfterRefusal: refusal}
+		events[AfterLoss] = refusal || keptForLoss(o)
 		for event, want := range events {
 			if o.Retries().Any(event) != want {
 				t.Fatalf("%+v: event %b is not %v", o, event, want)
 			}
 		}
 		atHop := o.Sent && o.Keep != KeepNot && o.ToHop
-		want := rollback || release || refusal || (peer || atHop) && !o.Told
+		want := keptForLoss(o) || rollback || release || refusal || (peer || atHop) && !o.Told
 		if NeedsOutcome(o) != want {
 			t.Fatalf("%+v: NeedsOutcome is not %v", o, want)
 		}
@@ -121,7 +124,7 @@ func wantOnDisposition(d Disposition, s sample) Action {
 		return RetrySame
 	case again:
 		return Retry
-	case refusal && (s.relayed || s.refusal && !d.PeerReturns):
+	case refusal && (s.relayed || s.refusal && !d.PeerReturns), refusal && d.Job && s.refusal && !released && !s.returned:
 		return RetryOthers
 	case d.Keep == KeepNot, !d.PeerReturns && (!d.Sent || !unheard):
 		return Report
@@ -148,11 +151,8 @@ func TestOnDisposition(t *testing.T) {
 }
 
 func wantOnLinkEnd(e LinkEnd) Action {
-	peer, rollback, release, refusal := keptFor(e.Outgoing)
-	loss := refusal || e.Keep == KeepForLoss && !e.Told && e.SenderWaits
-	if e.Keep == KeepForLoss && rollback {
-		loss = e.Complete
-	}
+	peer, _, release, refusal := keptFor(e.Outgoing)
+	loss := refusal || keptForLoss(e.Outgoing) && e.Complete
 	failed := e.Exit == ExitLost || e.Exit == ExitBlames || e.Fanout || e.Told || e.Abandoned || !e.Sent
 	switch {
 	case e.EdgeDetached && peer && !e.Told:

@@ -19,6 +19,7 @@ func (b *builder) addAddress(e *entity) {
 		b.mistake(e.posOf("withoutReceiver"),
 			"withoutReceiver: release cannot be used with a waypoint, whose broker keeps messages for absent receivers; remove one of them")
 	}
+	b.checkWorkQueue(e, &a)
 	b.checkMarks(e, "waitingLowBytes", "waitingHighBytes")
 	b.checkMarks(e, "waitingLowCount", "waitingHighCount")
 
@@ -40,6 +41,30 @@ func (b *builder) addAddress(e *entity) {
 	b.addressAt[match] = len(b.config.Addresses)
 	b.warnMeaningless(e, a.Distribution)
 	b.config.Addresses = append(b.config.Addresses, a)
+}
+
+// checkWorkQueue refuses the settings that contradict a work queue.
+func (b *builder) checkWorkQueue(e *entity, a *Address) {
+	setting := "workQueue"
+	if a.SingleActive {
+		setting = "singleActive"
+	} else if !a.WorkQueue {
+		return
+	}
+	var other string
+	switch {
+	case a.Distribution != Balanced && a.Distribution != Closest:
+		other = fmt.Sprintf("distribution: %s, because it needs balanced or closest", a.Distribution)
+	case a.Waypoint || a.IngressPhase != 0 || a.EgressPhase != 0:
+		other = "a waypoint or phases, where the broker keeps the messages and tries again"
+	case a.Fallback:
+		other = "enableFallback, which takes the messages that would wait for a worker"
+	case a.WithoutReceiver == "release":
+		other = "withoutReceiver: release, which returns the messages that would wait for a worker"
+	default:
+		return
+	}
+	b.mistake(e.posOf(setting), "%s cannot be used with %s; remove one of them", setting, other)
 }
 
 // given is the attribute that says what an address matches.

@@ -330,6 +330,8 @@ type Address struct {
 	MulticastPatience time.Duration // a slow copy is dropped after; 0: never
 	StallTimeout      time.Duration // a half-sent message that blocks others is aborted after; 0: never
 	WithoutReceiver   string        // "release", or else senders wait
+	WorkQueue         bool          // jobs wait for an absent worker, and failed ones are tried again
+	SingleActive      bool          // one receiver in the mesh gets all messages; implies WorkQueue
 }
 
 // DefaultAddress returns the treatment of addresses that match no entity.

@@ -77,7 +77,7 @@ func (st *State) view(v *management.Link, k *knownLink) bool {
 	if link, ok := k.link.(links.Link); ok { // links of the control plane count nothing
 		l := link.Status()
 		v.Key, v.Type, v.Priority = l.Key, st.linkType(classOf(&l, k.conn.Peer().Class()), l.Key), l.Priority
-		v.TrafficAddress = publicName(l.Key)
+		v.TrafficAddress, v.ReceiverRole = publicName(l.Key), l.Role.String()
 		if s, ok := link.(interface{ Info() links.Info }); ok && !l.In && v.TrafficAddress == "" && s.Info().Dynamic {
 			v.TrafficAddress = s.Info().Address
 		}

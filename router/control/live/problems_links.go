@@ -86,6 +86,9 @@ func (v *survey) addIfBlocked(a *forward.Address) {
 	case !ok || name.Class != address.Mobile || m.Service:
 		return
 	case gate == links.GateFull:
+	case m.Waiting > 0 && a.Control().Treatment().WorkQueue:
+	case m.Consumers > 0: // standbys
+		return
 	case m.Producers == 0, onlyPublishers(a), a.Control().Treatment().Release:
 		return
 	case a.Takes() || name.Phase == address.PhaseFallback:

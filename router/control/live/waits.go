@@ -131,6 +131,8 @@ func (st *State) pendingFor(k *knownLink, a *forward.Address) string {
 		waits = a.View().Waiting > 0
 	}
 	switch {
+	case waits && a != nil && !a.Takes():
+		return forReceiver
 	case waits && a != nil && a.Measure().Credit > 0:
 		return forReceivers
 	case waits:
@@ -164,7 +166,7 @@ func (st *State) receiverWait(k *knownLink, l *links.Status) (links.WaitReason, 
 // hasMessagesFor reports whether messages wait for an outgoing link. It cannot see those at its address.
 func (st *State) hasMessagesFor(l *links.Status) bool {
 	a := st.addressOf(l.Key)
-	if l.Unsent > 0 || l.Routed() || a == nil {
+	if l.Unsent > 0 || l.Routed() || a == nil || l.Role == links.RoleStandby {
 		return l.Unsent > 0
 	}
 	v := a.View()

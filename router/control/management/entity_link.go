@@ -73,6 +73,7 @@ var linkGetters = getters[Link]{
 	"deliveriesDelayed10Sec": func(l *Link) any { return l.VeryDelayed },
 	"zeroCreditSeconds":      func(l *Link) any { return uint32(l.NoCredit / time.Second) },
 	"waitsFor":               func(l *Link) any { return orNil(l.WaitsFor) },
+	"receiverRole":           func(l *Link) any { return orNil(l.ReceiverRole) },
 	"waitReason":             func(l *Link) any { return orNil(l.WaitReason) },
 	"waitsForAddress":        func(l *Link) any { return orNil(l.WaitsForAddress) },
 	"waitsForPeer":           func(l *Link) any { return orNil(strings.Join(l.WaitsForPeer, ", ")) },

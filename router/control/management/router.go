@@ -219,6 +219,7 @@ type Link struct {
 	IncomingBytes, MessageBytes, OutgoingBytes int64
 
 	WaitReason   string   // a links.WaitReason
+	ReceiverRole string   // a links.Role
 	WaitsFor     string   // what the link waits for; empty if it does not
 	WaitsForPeer []string // containers, and routers by that word and their ids, that it waits for
 	// WaitsForAddress is the key of the address of what it waits with; empty if it

@@ -36,6 +36,7 @@ func (n *Network) act(now time.Time) {
 			switch {
 			case n.cfg.Routes.Learn(o.Key, o.Router, true):
 			case n.addSummary(o):
+			case o.Treatment == mesh.TreatmentFlood && n.learnCandidacy(o.Key, o.Router, true):
 			case announces(o):
 				n.speaks(o.Router, true)
 			case o.Key == confirmsPrefix+o.Router && o.Treatment == mesh.TreatmentFlood:
@@ -51,6 +52,7 @@ func (n *Network) act(now time.Time) {
 		case mesh.RemoteRemove:
 			n.cfg.Routes.Learn(o.Key, o.Router, false)
 			n.removeSummary(o)
+			n.learnCandidacy(o.Key, o.Router, false)
 			if o.Key == announcement+o.Router {
 				n.speaks(o.Router, false)
 			}

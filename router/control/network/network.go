@@ -20,6 +20,7 @@ import (
 	"sluice/router/forward"
 	"sluice/router/internal/base/lock"
 	"sluice/router/internal/base/quota"
+	"sluice/router/internal/forwarding/election"
 	"sluice/router/qd"
 	"sluice/router/routes"
 	"sluice/router/table"
@@ -66,6 +67,8 @@ type Network struct {
 	ledger *quota.Ledger // see SetLedger
 	remote *quota.Remote
 	limits [3]int64 // that the ledger has been given; owned by Run
+
+	board election.Board
 
 	unsummarized sync.Map // address keys; see Unsummarized
 
@@ -186,6 +189,8 @@ func New(c Config) (*Network, error) {
 	c.Table.Receivers, c.Table.Exchange = n.nearer, c.Exchange
 	c.Table.Changes().OnReplace(n.replaced)
 	c.Routes.Announce = n.routed
+	n.board.Self, n.board.Announce = c.Engine.ID, n.announceCandidacy
+	c.Table.Configure(func(s *forward.ActiveSet) { s.Board = &n.board })
 	return n, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/internal/base/quota"
+	"sluice/router/internal/base/wire"
 	"sluice/router/table"
 )
 
@@ -28,7 +29,8 @@ func sharedBytes(key string) int64 {
 }
 
 func mayBeDormant(key string) bool {
-	return table.MayBeDormant(key) && !strings.HasPrefix(key, summaryPrefix) // a summary keeps its address awake
+	// A summary keeps its address awake, and a candidacy is no address.
+	return table.MayBeDormant(key) && !strings.HasPrefix(key, summaryPrefix) && !strings.HasPrefix(key, wire.KeyCandidate)
 }
 
 func (n *Network) useOf(key string) quota.Use {

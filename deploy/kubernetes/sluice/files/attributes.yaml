@@ -247,6 +247,8 @@ address:
   multicastPatienceSeconds: []
   stallTimeoutSeconds: []
   withoutReceiver: ["wait", "release"]
+  workQueue: []
+  singleActive: []
 linkRoute:
   prefix: []
   pattern: []

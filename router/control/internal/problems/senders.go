@@ -41,13 +41,27 @@ func sendersWait(n int) string {
 	return Count(n, "sender") + " wait"
 }
 
+// whoWaits includes the jobs of a work queue, whose senders may be anonymous or gone.
+func (a *BlockedAddress) whoWaits() string {
+	senders := a.waitingSenders()
+	switch {
+	case a.Waiting == 0:
+		return sendersWait(senders)
+	case senders > 0:
+		return Count(senders, "sender") + " and " + Count(a.Waiting, "message") + " wait"
+	case a.Waiting == 1:
+		return "1 message waits"
+	}
+	return Count(a.Waiting, "message") + " wait"
+}
+
 func noReceivers(s *Snapshot) (list []finding) {
 	wildcards := sync.OnceValue(s.unmatchedWildcards)
 	for i := range s.Blocked {
 		if a := &s.Blocked[i]; !a.Full {
 			list = append(list, finding{
 				key:      a.Key,
-				confirm:  func() bool { return a.waitingSenders() > 0 },
+				confirm:  func() bool { return a.waitingSenders() > 0 || a.Waiting > 0 },
 				describe: func() measure.Problem { return s.noReceiver(a, wildcards()) },
 			})
 		}
@@ -58,7 +72,7 @@ func noReceivers(s *Snapshot) (list []finding) {
 // noReceiver describes an address that has no receiver as far as this router knows.
 func (s *Snapshot) noReceiver(a *BlockedAddress, wildcards []unmatchedWildcard) measure.Problem {
 	p := aboutAddress(a.Key, a.Peers...)
-	name, senders := Short(p.Name), sendersWait(a.waitingSenders())
+	name, senders := Short(p.Name), a.whoWaits()
 	for i := range s.AutoLinks {
 		if l := &s.AutoLinks[i]; !l.In && l.Address == p.Name && l.Oper != "active" {
 			p.Text = fmt.Sprintf("address %q has no link to its queue, and %s at router %s", name, senders, s.ID)

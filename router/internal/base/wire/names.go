@@ -96,6 +96,8 @@ const (
 	KeySummary = KeyCredit + "f/" // 0.2
 	// KeyConfirmer precedes the ID of a router that confirms subscriptions.
 	KeyConfirmer = KeyCredit + "c/" // 0.3
+	// KeyCandidate precedes the rank and key of an address with singleActive; see package election.
+	KeyCandidate = KeyCredit + "a/" // 0.5
 	// KeyAutoLink precedes an address that has an out auto-link, also in tracking messages; see routes/autolinked.go.
 	KeyAutoLink = "C$autolink-" // 0.3
 	// KeyIdleCoordinator stands for a route for $coordinator that has no broker now.

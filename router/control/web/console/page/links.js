@@ -8,7 +8,7 @@ import { addressOf, duration, many, number } from "./words.js";
 
 const LINK = ["identity", "linkName", "linkType", "linkDir", "owningAddr", "connectionId", "peer", "trafficAddress", "deliveryCount", "creditAvailable", "capacity", "undeliveredCount", "unsettledCount",
   "oldestUnsettledSeconds", "zeroCreditSeconds", "waitsFor", "waitsForPeer", "waitsSeconds", "streamWaitsFor",
-  "waitReason", "rejectedCount", "releasedCount", "modifiedCount"];
+  "waitReason", "receiverRole", "rejectedCount", "releasedCount", "modifiedCount"];
 const CONNECTION = ["identity", "container", "host", "user", "role"];
 
 /**
@@ -44,7 +44,7 @@ export async function loadLinks(page, rates, only = {}) {
       if (only.connection ? only.connection !== connection : betweenRouters(c) || (address == null && l.owningAddr)) continue;
       const subscribes = l.linkDir === "out" && only.patterns?.includes(address);
       if (only.address ? only.address !== address && !subscribes : !only.connection && peerKind(c) === "monitor") continue;
-      const key = `${router.id}/${l.identity}`, { bad, words } = condition(l);
+      const key = `${router.id}/${l.identity}`, { bad, words } = withRole(l, condition(l));
       all.push({
         ...l, key, router, address, connection, broker: c.role === "route-container", client: c, sends: l.linkDir === "in",
         failures: failureText({ rejected: l.rejectedCount, released: l.releasedCount, modified: l.modifiedCount }, number),
@@ -53,6 +53,16 @@ export async function loadLinks(page, rates, only = {}) {
     }
   }
   return all;
+}
+
+/**
+ * Says which receiver of an address with singleActive gets the messages.
+ * @param {import("./types.js").Entity} l
+ * @param {{bad: number, words: string}} state
+ */
+function withRole(l, state) {
+  if (l.receiverRole === "active") return { ...state, words: `is the active receiver, and ${state.words}` };
+  return l.receiverRole === "standby" && !state.bad ? { bad: 0, words: "is a standby" } : state;
 }
 
 /** What a large message waits for, by streamWaitsFor. */

@@ -1,0 +1,170 @@
+package forward
+
+import (
+	"sluice/links"
+	"sluice/router/address"
+	"sluice/router/internal/forwarding/absence"
+)
+
+// A job waits at its sender's router, in the ordinary queue, however long the address has no destination. Later routers
+// return what they cannot deliver. The gate is closed meanwhile, so nobody takes the waiting for a receiver.
+
+// workers is the part of an address that looks after the time between one receiver and the next. It is made when
+// needed, and keeps the address among those that are swept.
+type workers struct {
+	handover  handover
+	candidacy *candidacy // nil unless the address has singleActive and receivers here
+	wake      int64      // when Tick is called; 0 for never
+
+	// The address stays in its table while it has jobs, although nobody uses it.
+	lingers bool
+	empty   uint8 // sweeps in a row that have found it without messages
+}
+
+// emptySweeps end the lingering. One is not enough: a message counts nowhere for a moment when it comes back.
+const emptySweeps = 2
+
+func (a *Address) ensureWorkersLocked() *workers {
+	if a.workers == nil {
+		a.workers = new(workers)
+		a.activate()
+	}
+	return a.workers
+}
+
+// enterJobLocked takes a message that comes to a work queue. A broker deals with failures itself.
+func (a *Address) enterJobLocked(d *links.Delivery) {
+	from := d.From().Peer()
+	if from.Broker {
+		return
+	}
+	d.MarkJob(a.SingleActive)
+	if a.hooks.Beyond != nil && !from.Router {
+		a.renewIndirectSender()
+	}
+}
+
+// staysLocked reports whether d waits although it has no destination.
+func (a *Address) staysLocked(d *links.Delivery) bool {
+	m := absence.FromRouter
+	switch from := d.From().Peer(); {
+	case from.Broker:
+		m = absence.Dispensable
+	case !from.Router:
+		m = absence.FromClient
+	case d.Metered && !d.FromInterior() && !d.Settled() && a.dests.sides.on[d.Side] == 0:
+		m = absence.FromEdge
+	}
+	return a.handsOver() || a.waitLocked(nil, absence.Gone, m) > 0
+}
+
+// setWorkQueueLocked applies a change of those settings.
+func (a *Address) setWorkQueueLocked(workQueue, singleActive bool) {
+	unfit := a.multicasts() || a.Fallback || a.Ingress != a.Egress // until the address is replaced
+	if unfit || workQueue == a.WorkQueue && singleActive == a.SingleActive {
+		return
+	}
+	a.WorkQueue = workQueue
+	a.setSingleActiveLocked(singleActive)
+	a.rematch(nil)
+}
+
+// EndWaits gives up all messages that wait for an absent receiver, now or later. It is for an address or router that ends.
+func (c control) EndWaits() {
+	a := c.a
+	c.EndVacancy()
+	a.mu.Lock()
+	a.setWorkQueueLocked(false, a.SingleActive)
+	var lingered bool
+	if w := a.workers; w != nil {
+		lingered, w.lingers, w.handover = w.lingers, false, handover{}
+		a.rematch(nil)
+	}
+	a.unlock(nil)
+	if lingered {
+		a.hooks.left(a)
+	}
+}
+
+// Outlive is called when the last user of the address has left. It reports whether the address becomes its own user.
+// If not, a work queue passes the messages that still come to its successor.
+func (c control) Outlive() bool {
+	a := c.a
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	needed := a.WorkQueue || a.handsOver() && a.holdsMessages()
+	if a.suspended || !needed {
+		return false
+	}
+	w := a.ensureWorkersLocked()
+	if w.empty >= emptySweeps && !a.holdsMessages() {
+		a.suspended, a.WorkQueue, a.workers = true, false, nil
+		return false
+	}
+	w.lingers, w.empty = true, 0
+	return true
+}
+
+// sweepWorkers is called under no lock.
+func (a *Address) sweepWorkers(now int64) {
+	a.mu.Lock()
+	w := a.workers
+	if w == nil && (!a.SingleActive || a.waits.count == 0) {
+		a.mu.Unlock()
+		return
+	}
+	w = a.ensureWorkersLocked()
+	a.reviewWorkersLocked(now)
+	a.rematch(nil) // an edge router whose jobs wait here may have left
+	w.empty++
+	if !w.lingers || a.holdsMessages() {
+		w.empty = 0
+	}
+	leaves := w.empty >= emptySweeps
+	if leaves {
+		w.lingers = false
+	} else if !w.lingers && w.candidacy == nil && w.handover.isOver() {
+		a.workers = nil
+	}
+	a.unlock(nil)
+	if leaves {
+		a.hooks.left(a)
+	}
+}
+
+// reviewWorkersLocked brings the election and the handover up to date.
+func (a *Address) reviewWorkersLocked(now int64) {
+	w := a.workers
+	if w == nil {
+		return
+	}
+	if now >= w.wake {
+		w.wake = 0
+	}
+	elected := a.electLocked(nil)
+	if a.reviewHandoverLocked(now) || elected {
+		a.rematch(nil)
+	}
+}
+
+// wakeLocked has reviewWorkersLocked called no later than at.
+func (a *Address) wakeLocked(at int64) {
+	if w := a.workers; a.hooks.Exchange != nil && (w.wake == 0 || at < w.wake) {
+		w.wake = at
+		a.hooks.Exchange.Wake(a, at)
+	}
+}
+
+// suggestWorkQueue reports the release of d, if the setting would have prevented it. It is called under no lock.
+func (a *Address) suggestWorkQueue(d *links.Delivery) {
+	if from := d.From().Peer(); from.Router || from.Broker || from.Private || a.class() != address.Mobile {
+		return
+	}
+	a.mu.Lock()
+	set := a.hooks.Active
+	plain := !a.multicasts() && a.topic == nil && a.replies == nil && a.twin.Load() == nil && !a.Release && a.Ingress == a.Egress
+	a.mu.Unlock()
+	if plain && set != nil && set.Released != nil {
+		set.Released(a.name())
+	}
+}

@@ -1,0 +1,52 @@
+// Package election decides which router has the active receiver of an address with singleActive.
+//
+// An interior router with receivers for such an address announces a candidacy (board.go), and announces the address itself
+// only while it leads. So senders, also those at older routers, see one router with a receiver. An edge router is one
+// receiver at its interior router, which tells it its role.
+//
+// The oldest candidate takes the lead when no other router has it. A leader yields only to an older one that leads too,
+// as after a partition.
+package election
+
+import (
+	"time"
+
+	"sluice/links"
+)
+
+const (
+	// Settling is how long a new candidate waits, beyond two round trips. Meanwhile others hear of it, and the messages
+	// that were on their way to its previous receiver go back.
+	Settling = 250 * time.Millisecond
+	// isolation is how long an edge router waits for a role before it takes itself for cut off.
+	isolation = 5 * time.Second
+)
+
+// A View is what a router with receivers knows.
+type View struct {
+	Leads     bool // so far
+	Settled   bool // see Settling
+	Elsewhere bool // it knows of an active receiver at another router
+
+	// At an interior router.
+	Outranked bool // an older candidate can be reached
+	Displaced bool // and leads
+
+	// At an edge router.
+	Edge    bool
+	Role    links.Role
+	RoleFor time.Duration // for how long it has been that
+}
+
+// Leads reports whether one of the router's receivers is to be active.
+func Leads(v View) bool {
+	switch {
+	case v.Leads:
+		return !v.Displaced && v.Role != links.RoleStandby
+	case !v.Settled:
+		return false
+	case v.Edge:
+		return v.Role == links.RoleActive || v.Role == links.RoleNone && v.RoleFor >= isolation
+	}
+	return !v.Elsewhere && !v.Outranked
+}

@@ -1,0 +1,116 @@
+package guarantees
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"sluice/amqp/amqptest"
+	"sluice/amqp/messaging"
+)
+
+// A crew is the senders and workers of a work queue, beside all other traffic. No fault excuses the loss of one of its
+// jobs, except the end of the sender's own router.
+type crew struct {
+	*probe
+	address string
+	rng     *rand.Rand
+}
+
+func (m *mixed) startCrews() {
+	for address, on := range map[string]bool{tasks: m.workQueue, serial: m.singleActive} {
+		if on {
+			ledger := &run{T: m.T, violations: m.violations, start: m.start, quiet: true}
+			m.crews = append(m.crews, &crew{&probe{m: m, ledger: ledger}, address, m.random(address)})
+		}
+	}
+}
+
+func (m *mixed) stirCrews() {
+	for _, c := range m.crews {
+		if len(m.live) > 0 {
+			pick(c.rng, []func(){c.hire, c.fire, c.fire, c.submit, c.submit, func() {}})()
+		}
+	}
+}
+
+func (c *crew) hire() {
+	m, at := c.m, pick(c.rng, c.m.live)
+	w := c.receive(site{router: at}, c.address, pick(c.rng, []int{1, 5, 100}))
+	w.jobTime = pick(c.rng, []time.Duration{0, tick})
+	w.decide = func() messaging.DeliveryState {
+		if c.rng.IntN(20) == 0 {
+			return pick(c.rng, []messaging.DeliveryState{messaging.Released, messaging.Modified(true, false, nil)})
+		}
+		return messaging.Accepted
+	}
+	m.logf("%s receives from %s at %s", w.name, c.address, at.ID)
+	if c.address == serial {
+		c.ledger.watchOrder(w, c.unsettled)
+	}
+}
+
+// unsettled reports whether the routers may lately have disagreed.
+func (c *crew) unsettled() bool {
+	since, now := time.Now().Add(-10*time.Second), time.Now()
+	return c.m.disrupted(since, now) || slices.ContainsFunc(c.m.network.stalls, func(p *period) bool { return p.overlaps(since, now) })
+}
+
+func (c *crew) fire() {
+	i := slices.IndexFunc(c.ledger.workers, func(w *worker) bool { return w.open() && len(w.received) > 0 })
+	if i >= 0 {
+		w := c.ledger.workers[i]
+		c.m.logf("%s leaves with %d jobs", w.name, len(w.pending))
+		pick(c.rng, []func(){w.close, w.conn.abort})()
+	}
+}
+
+func (c *crew) submit() {
+	if len(c.ledger.senders) == 0 || c.rng.IntN(3) == 0 {
+		target := pick(c.rng, []string{c.address, ""})
+		s := c.ledger.senderOn(c.attach(c.connect(site{router: pick(c.rng, c.m.live)}), amqptest.Sending("", 0, target)))
+		s.presettled, s.autoClose, s.answersDrain = c.rng.IntN(3) == 0, c.rng.IntN(3) == 0, func() bool { return false }
+		c.m.logf("%s has the target %q at %s, pre-settled %t", s.name, target, s.conn.router.ID, s.presettled)
+	}
+	s := pick(c.rng, c.ledger.senders)
+	if c.rng.IntN(12) == 0 {
+		sendTo(s, 1, 160<<10, c.address)
+	}
+	sendTo(s, 1+c.rng.IntN(12), 100, c.address)
+}
+
+// lacks says what is wrong with a job, if anything.
+func (c *crew) lacks(job *message) string {
+	done := slices.ContainsFunc(job.verdicts, func(v verdict) bool { return v.outcome == messaging.StateAccepted })
+	hopeless := len(job.receivers) >= 5
+	switch {
+	case job.outcome == messaging.StateAccepted && done:
+	case job.outcome == messaging.StateRejected && hopeless && bytes.Contains(job.outcomeRaw, []byte("attempts")):
+	case job.hasOutcome:
+		return fmt.Sprintf("is %v after %d attempts: %q", job.outcome, len(job.receivers), job.outcomeRaw)
+	case !slices.Contains(c.m.live, job.sender.conn.router):
+	case !done && !hopeless:
+		return "is not done"
+	case job.sender.open() && !job.sender.presettled:
+		return "has no outcome"
+	}
+	return ""
+}
+
+func (m *mixed) checkCrews() {
+	for _, c := range m.crews {
+		c.hire()
+		m.eventually(3*timeout, func() bool {
+			sends := slices.ContainsFunc(c.ledger.senders, func(s *sender) bool { return s.open() && len(s.backlog) > 0 })
+			return !sends && !slices.ContainsFunc(c.ledger.messages, func(job *message) bool { return c.lacks(job) != "" })
+		})
+		for _, job := range c.ledger.messages {
+			m.coverage["jobs of work queues"]++
+			if lack := c.lacks(job); lack != "" {
+				m.violation("job lost", "%s: %v (%d bytes) %s; %s", c.address, job, job.size, lack, c.ledger.status())
+			}
+		}
+	}
+}

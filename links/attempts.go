@@ -23,6 +23,8 @@ const (
 	maxRounds     = 5
 	maxCrashes    = 10
 	maxDeliveries = 1000
+	// maxJobRounds ends a job whose workers keep changing, as a polling consumer does with each poll.
+	maxJobRounds = 20
 
 	// firstTimeout is how many sweeps a round waits for workers that have no credit. Each such wait doubles it.
 	firstTimeout = 3
@@ -102,13 +104,14 @@ func (d *Delivery) Review(outlets iter.Seq[*Outlet], sweep bool) Round {
 		t.round, t.refusals = RoundFinal, nil
 	case t.round == RoundPaused && sweep:
 		t.nextRound()
-	case t.round == RoundOpen && d.job == orderedJob:
-		t.review(outlets, sweep, false)
-		if t.round == RoundFinal {
-			t.Deliveries = maxDeliveries // so that earlier routers give up too
-		}
 	case t.round == RoundOpen:
-		t.review(outlets, sweep, d.returns())
+		t.review(outlets, sweep, d.returns() && d.job != orderedJob)
+		switch {
+		case t.round == RoundFinal && d.job == orderedJob:
+			t.Deliveries = maxDeliveries // so that earlier routers give up too
+		case t.round == RoundPaused && d.job != notJob:
+			t.Deliveries += maxDeliveries / maxJobRounds
+		}
 	}
 	return t.round
 }
@@ -218,6 +221,9 @@ func (c *Copy) retryOthers(outcome messaging.DeliveryState) {
 	r.Outcome = r.Outcome.Clone()
 	if !c.returns() {
 		r.Workers = maphash.Comparable(workerSeed, o)
+	}
+	if c.d.job == orderedJob && !s.peer.Router && !s.gone {
+		defer s.giveBackUnsent() // Proton writes new credit before the outcome, so the next job may be bound already
 	}
 	s.count(c, r.Outcome.Kind)
 	for _, d := range c.takeBack(r.Failed) {

@@ -150,7 +150,7 @@
 //	      │  │  ├─ links.Turnstile.mu
 //	      │  │  │  └─ transport.Conn.inboxMu
 //	      │  │  └─ transport.Conn.inboxMu
-//	      │  ├─ forward.ActiveSet.mu, fairwork.Scheduler.mu
+//	      │  ├─ forward.ActiveSet.mu, fairwork.Scheduler.mu, election.Board.mu
 //	      │  ├─ leftover.Ledger.mu, forward.Topics.mu
 //	      │  │  └─ transport.Conn.inboxMu
 //	      │  ├─ links.Way.mu

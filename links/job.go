@@ -27,9 +27,12 @@ const (
 
 // MarkJob is called when a message enters a work queue. Ordered says that the queue has a single active receiver.
 func (d *Delivery) MarkJob(ordered bool) {
-	d.job = plainJob
-	if ordered {
+	switch {
+	case d.job != notJob:
+	case ordered:
 		d.job = orderedJob
+	default:
+		d.job = plainJob
 	}
 }
 
@@ -57,4 +60,53 @@ func (d *Delivery) rejection(p transport.Disposition) *transport.Disposition {
 // retriesTimeout reports whether the messages are tried again if their receiver takes too long.
 func (c *Copy) retriesTimeout() bool {
 	return c.d.job != notJob && c.retries().Any(settle.AfterRefusal)
+}
+
+// A jobClock times the oldest job of a worker, since the others may only wait in its prefetch buffer. If those timed out,
+// they would be sent again behind their own copies, and time out again. It is guarded by the lock of the connection.
+type jobClock struct {
+	since    int64 // when it was first seen as the oldest
+	oldest   amqp.DeliveryNumber
+	timedOut bool   // the one before it has, and the worker has settled nothing since
+	done     uint32 // Outlet.Done after that
+}
+
+// A dueSet says which deliveries of a link may time out.
+type dueSet uint8
+
+const (
+	noneDue dueSet = iota
+	oldestDue
+	allDue
+)
+
+// dueJobs is called once a sweep. All jobs are due when two in a row have taken too long, so that the worker probably hangs.
+func (s *Sender) dueJobs(limit int64) (oldest amqp.DeliveryNumber, due dueSet) {
+	var first *Copy
+	s.Session().SentOn(s, func(id amqp.DeliveryNumber, _ int, u transport.Unsettled) bool {
+		if c := u.(*Copy); c.retriesTimeout() && (first == nil || id.Less(oldest)) {
+			first, oldest = c, id
+		}
+		return false
+	})
+	if first == nil {
+		return 0, allDue // it has no jobs
+	}
+	o := first.outlet
+	if o.jobClock == nil {
+		o.jobClock = new(jobClock)
+	}
+	clock := o.jobClock
+	clock.timedOut = clock.timedOut && clock.done == o.Done()
+	switch {
+	case clock.since == 0, clock.oldest != oldest, first.state != copySent:
+		clock.oldest, clock.since = oldest, s.conn.Now
+	case clock.since > limit:
+	case clock.timedOut:
+		return oldest, allDue
+	default:
+		clock.timedOut, clock.done = true, o.Done()+1
+		return oldest, oldestDue
+	}
+	return oldest, noneDue
 }

@@ -52,6 +52,7 @@ type Outlet struct {
 
 	address      Address       // see RoutedDestination
 	memory       *buffers.Pool // of its router
+	jobClock     *jobClock     // nil unless jobs with a timeout have been sent
 	subscription *subscription // nil unless that is the hidden address of one
 
 	// Guarded by the lock of the address.

@@ -124,7 +124,8 @@ func (s *Sender) TimeOut(limit int64) (n int) {
 	if s.dropUseless(); limit == 0 || s.peer.MeshCredit {
 		return 0
 	}
-	s.Session().SentOn(s, func(id amqp.DeliveryNumber, k int, u transport.Unsettled) bool {
+	oldest, due := s.dueJobs(limit)
+	timeOut := func(id amqp.DeliveryNumber, k int, u transport.Unsettled) bool {
 		c := u.(*Copy)
 		retries := c.retriesTimeout()
 		if c.state != copySent || c.sentAt > limit || c.d.Presettled() && !retries {
@@ -144,7 +145,13 @@ func (s *Sender) TimeOut(limit int64) (n int) {
 			c.part(id, k, func(c *Copy) { c.settle(&state) })
 		}
 		return true
-	})
+	}
+	switch due {
+	case allDue:
+		s.Session().SentOn(s, timeOut)
+	case oldestDue:
+		s.Session().SentIn(oldest, oldest, timeOut)
+	}
 	s.Counters.TimedOut += uint64(n)
 	return n
 }

@@ -166,6 +166,10 @@ func (s *Sender) GiveWay() {
 	if s.gone || s.current == nil || s.current.d.Complete() {
 		return
 	}
+	s.giveBackUnsent()
+}
+
+func (s *Sender) giveBackUnsent() {
 	s.take()
 	unsent := append([]item(nil), s.taken[s.next:]...)
 	clear(s.taken[s.next:])

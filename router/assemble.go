@@ -55,7 +55,7 @@ func (r *Router) assemble(o Options) error {
 		return int64(shared.Table.Topics.Subscriptions()), shared.Table.Topics.SubscriptionBytes()
 	})
 	shared.Table.Stalled = r.warnStalled
-	released := r.releaseWarner()
+	released := releaseWarner(r.log, r.Ready)
 	shared.Table.Configure(func(s *forward.ActiveSet) { s.Released = released })
 	shared.Table.AutoLinked, shared.Routes.AutoLinkChanged = shared.Routes.AutoLinked, shared.Table.Changes().AutoLinkChanged
 	r.reattach = reattach.New(shared.Table, r.rules, reattaching{r}, core)

@@ -114,11 +114,11 @@ func (r *Router) warnStalled(from *links.Receiver, address string) {
 }
 
 // releaseWarner returns forward.ActiveSet.Released. It writes at most one line a minute.
-func (r *Router) releaseWarner() func(address string) {
+func releaseWarner(log zerolog.Logger, ready func() bool) func(address string) {
 	sampler := &zerolog.BurstSampler{Burst: 1, Period: time.Minute}
 	return func(address string) {
-		if r.Ready() && sampler.Sample(zerolog.WarnLevel) {
-			r.log.Warn().Str("address", address).
+		if ready() && sampler.Sample(zerolog.WarnLevel) {
+			log.Warn().Str("address", address).
 				Msg("the address has no receiver, so its messages were released, and are lost unless their sender resends them; to have them wait for the next receiver, set workQueue: yes on the address")
 		}
 	}

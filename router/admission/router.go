@@ -175,9 +175,6 @@ func (rt *Router) lookup(to []byte, phase byte) (*forward.Address, *amqp.Error) 
 	if t.Topic {
 		return rt.Table.Topics.Unlinked(), nil
 	}
-	if t.WorkQueue && !rt.previews {
-		return rt.Table.WorkQueue(name), nil
-	}
 	if t.Fallback && phase != address.PhaseFallback {
 		return rt.find(name.WithPhase(address.PhaseFallback)), nil
 	}
@@ -218,9 +215,7 @@ func (rt *Router) place(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 		return a, nil
 	}
 	if phase == address.PhaseDefault && refusal == nil {
-		if n := rt.ingress(a, to); n > 0 {
-			a, refusal = rt.open(to, '0'+n)
-		}
+		a, refusal = rt.ingress(a, to)
 	}
 	if refusal == nil {
 		if in := rt.inside(string(to)); in != nil {
@@ -259,11 +254,22 @@ func (rt *Router) routesAtEdge(a *forward.Address, phase byte) bool {
 	return fallback != nil && fallback.Receivers() > 0
 }
 
-// ingress is the phase in which clients send to the address a, or if that is nil to the one
-// that to names.
-func (rt *Router) ingress(a *forward.Address, to []byte) uint8 {
+// ingress returns the address to which clients send, given the one that to names, which may be nil. That may be in
+// another phase, or a work queue that has to be made.
+func (rt *Router) ingress(a *forward.Address, to []byte) (*forward.Address, *amqp.Error) {
+	var phase uint8
 	if a != nil {
-		return a.Ingress
+		phase = a.Ingress
+	} else {
+		name := address.Parse(string(to), rt.Identity)
+		t := rt.Treatment(name)
+		if t.WorkQueue && !rt.previews {
+			return rt.Table.WorkQueue(name)
+		}
+		phase = t.Ingress
 	}
-	return rt.Treatment(address.Parse(string(to), rt.Identity)).Ingress
+	if phase > 0 {
+		return rt.open(to, '0'+phase)
+	}
+	return a, nil
 }

@@ -2,6 +2,7 @@ package forward
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"sluice/buffers"
 	"sluice/links"
@@ -22,6 +23,8 @@ type ActiveSet struct {
 	Find func(key string) *Address
 	// Board is nil except at an interior router.
 	Board *election.Board
+	// Unattended, if not nil, counts the router's work queues that have jobs and no destination.
+	Unattended *atomic.Int32
 	// Released, if not nil, hears of a plain address that has released a client's messages for lack of a receiver.
 	Released func(address string)
 

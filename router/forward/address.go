@@ -172,9 +172,7 @@ func (a *Address) enter(d *links.Delivery) {
 	if d.Shares() == 0 {
 		d.AssignTo(a, a.came, a.Priority)
 		a.senders.streamed = a.senders.streamed || !d.Complete()
-		if a.WorkQueue {
-			a.enterJobLocked(d)
-		}
+		a.enterJobLocked(d)
 	}
 	a.came += uint64(d.Len())
 }

@@ -27,6 +27,9 @@ func (s *Destination) Drain(deliveryCount amqp.SequenceNo) (done bool) {
 	a, by := s.address, s.Link().Conn()
 	a.mu.Lock()
 	defer a.unlock(by)
+	if a.drainAwaitsElectionLocked(s) {
+		return false
+	}
 	if a.candidacy() != nil && !a.dests.has(s) && s.bound == deliveryCount { // a standby
 		s.drains = false
 		s.setCredit(s.limit, s.limit)

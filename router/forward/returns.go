@@ -56,6 +56,7 @@ func (a *Address) returnsFurther(p links.Provenance, from *source) bool {
 func (a *Address) again(d *links.Delivery, by *transport.Conn) {
 	a.mu.Lock()
 	a.streams.cameBack(d)
+	a.enterJobLocked(d) // the setting may be new
 	a.review(d, false, by)
 	a.rematch(by)
 	a.unlock(by)

@@ -15,6 +15,7 @@ type candidacy struct {
 	receivers []*Destination // the oldest first; never empty
 	leads     bool
 	settledAt int64
+	drain     *links.Sender // whose drain waits for the election
 
 	board *election.Board // nil except at an interior router
 	rank  int64
@@ -85,6 +86,7 @@ func (a *Address) beginCandidacyLocked(now int64) {
 }
 
 func (a *Address) endCandidacyLocked() {
+	a.candidacy().resumeDrain()
 	if c := a.candidacy(); c.board != nil {
 		c.board.Leave(a.Key, c.rank)
 	} else if a.hooks.Beyond != nil {
@@ -138,6 +140,32 @@ func (a *Address) electionViewLocked(c *candidacy, now int64) election.View {
 		v.Outranked, v.Displaced = true, v.Displaced || slices.ContainsFunc(a.dests.routers, leadsThere)
 	}
 	return v
+}
+
+// drainAwaitsElectionLocked reports whether s may be about to get messages. A polling consumer would otherwise always have
+// left before it is active, or before other routers have heard of that.
+func (a *Address) drainAwaitsElectionLocked(s *Destination) bool {
+	c := a.candidacy()
+	if c == nil || c.receivers[0] != s || s.credit() <= 0 {
+		return false
+	}
+	known := c.settledAt + int64(election.Settling)
+	switch {
+	case now(nil) < known:
+		a.wakeLocked(known)
+	case !c.leads || !a.handsOver():
+		return false
+	}
+	c.drain = s.Link()
+	return true
+}
+
+// resumeDrain has that link ask again. C may be nil.
+func (c *candidacy) resumeDrain() {
+	if c != nil && c.drain != nil {
+		c.drain.Wake(nil)
+		c.drain = nil
+	}
 }
 
 // setSingleActiveLocked turns the receivers of this router into candidates, or back.

@@ -166,8 +166,11 @@ func (v *vacancy) prolong(a *Address) bool {
 		}
 	}
 	stays := func(d *links.Delivery) bool {
-		jms, attached := cannotRelease[d.From()]
-		return jms || attached && d.Presettled()
+		m := absence.FromClient
+		if jms, attached := cannotRelease[d.From()]; jms || attached && d.Presettled() {
+			m = absence.Unreturnable
+		}
+		return a.waitLocked(v.dest, v.receiver, m) == int64(absence.Forever)
 	}
 	if !v.alone || a.implicit().hasSubscribers() || !a.anyWaiting(stays) {
 		return false

@@ -1,9 +1,13 @@
 package forward
 
 import (
+	"sync/atomic"
+
+	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/internal/forwarding/absence"
+	"sluice/router/internal/forwarding/leftover"
 )
 
 // A job waits at its sender's router, in the ordinary queue, however long the address has no destination. Later routers
@@ -15,6 +19,8 @@ type workers struct {
 	handover  handover
 	candidacy *candidacy // nil unless the address has singleActive and receivers here
 	wake      int64      // when Tick is called; 0 for never
+
+	unattended *atomic.Int32 // ActiveSet.Unattended, while the address counts there
 
 	// The address stays in its table while it has jobs, although nobody uses it.
 	lingers bool
@@ -32,27 +38,46 @@ func (a *Address) ensureWorkersLocked() *workers {
 	return a.workers
 }
 
-// enterJobLocked takes a message that comes to a work queue. A broker deals with failures itself.
+func (w *workers) countUnattended(is bool, set *ActiveSet) {
+	switch {
+	case is && w.unattended == nil && set != nil && set.Unattended != nil:
+		w.unattended = set.Unattended
+		w.unattended.Add(1)
+	case !is && w.unattended != nil:
+		w.unattended.Add(-1)
+		w.unattended = nil
+	}
+}
+
+// fewUnattended is how many queues without a worker keep their own marks when memory is scarce.
+const fewUnattended = 4
+
+// crowded reports whether the address is one of more such queues, which then count as full. W may be nil.
+func (w *workers) crowded(memory *buffers.Pool) bool {
+	many := w != nil && w.unattended != nil && w.unattended.Load() > fewUnattended
+	return many && leftover.Exhausted(leftover.Account{}, memory)
+}
+
+// enterJobLocked marks a message that comes, or comes back, if this is a work queue. A broker deals with failures itself.
 func (a *Address) enterJobLocked(d *links.Delivery) {
-	from := d.From().Peer()
-	if from.Broker {
+	if !a.WorkQueue || d.From().Peer().Broker {
 		return
 	}
 	d.MarkJob(a.SingleActive)
-	if a.hooks.Beyond != nil && !from.Router {
+	if a.hooks.Beyond != nil && !d.From().Peer().Router {
 		a.renewIndirectSender()
 	}
 }
 
 // staysLocked reports whether d waits although it has no destination.
 func (a *Address) staysLocked(d *links.Delivery) bool {
-	m := absence.FromRouter
+	m, link := absence.FromRouter, a.remote.sourceOf(d.Provenance)
 	switch from := d.From().Peer(); {
-	case from.Broker:
+	case from.Broker, link != nil && link.Stored:
 		m = absence.Dispensable
 	case !from.Router:
 		m = absence.FromClient
-	case d.Metered && !d.FromInterior() && !d.Settled() && a.dests.sides.on[d.Side] == 0:
+	case link != nil && !d.FromInterior() && !d.Settled() && a.dests.sides.on[d.Side] == 0:
 		m = absence.FromEdge
 	}
 	return a.handsOver() || a.waitLocked(nil, absence.Gone, m) > 0
@@ -66,6 +91,13 @@ func (a *Address) setWorkQueueLocked(workQueue, singleActive bool) {
 	}
 	a.WorkQueue = workQueue
 	a.setSingleActiveLocked(singleActive)
+	for q := range a.queues {
+		for d := range q.deliveries {
+			if d.Left() == d.Len() { // otherwise the link of a receiver reads it too
+				a.enterJobLocked(d)
+			}
+		}
+	}
 	a.rematch(nil)
 }
 
@@ -123,7 +155,7 @@ func (a *Address) sweepWorkers(now int64) {
 	leaves := w.empty >= emptySweeps
 	if leaves {
 		w.lingers = false
-	} else if !w.lingers && w.candidacy == nil && w.handover.isOver() {
+	} else if !w.lingers && w.unattended == nil && w.candidacy == nil && w.handover.isOver() {
 		a.workers = nil
 	}
 	a.unlock(nil)
@@ -145,6 +177,7 @@ func (a *Address) reviewWorkersLocked(now int64) {
 	if a.reviewHandoverLocked(now) || elected {
 		a.rematch(nil)
 	}
+	w.candidacy.resumeDrain()
 }
 
 // wakeLocked has reviewWorkersLocked called no later than at.

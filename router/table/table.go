@@ -2,7 +2,9 @@ package table
 
 import (
 	"hash/maphash"
+	"sync/atomic"
 
+	"sluice/amqp"
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/address"
@@ -37,6 +39,8 @@ type Table struct {
 	Topics  *forward.Topics
 	shards  [shards]shard
 	changes changes
+
+	unattended atomic.Int32 // see forward.ActiveSet
 
 	// Past is what addresses have counted that are no more, and terminuses
 	// without an address.
@@ -88,6 +92,7 @@ func New(treatment func(address.Address) forward.Treatment) *Table {
 		t.shards[i].entries = make(map[address.Address]*entry)
 		t.shards[i].active.Evaluator = t.Topics.Evaluator
 		t.shards[i].active.Find = t.findKey
+		t.shards[i].active.Unattended = &t.unattended
 	}
 	return t
 }
@@ -310,11 +315,22 @@ func (t *Table) findKey(key string) *forward.Address {
 	if a := t.Find(name); a != nil || !t.treatment(name).WorkQueue {
 		return a
 	}
-	return t.WorkQueue(name)
+	return t.borrow(name)
 }
 
-// WorkQueue is Find for a work queue, which is made if nobody uses it. It stays while it has jobs.
-func (t *Table) WorkQueue(name address.Address) *forward.Address {
+// maxUnattended bounds the work queues that anonymous senders make, since no link is charged for them.
+const maxUnattended = 4096
+
+// WorkQueue makes a work queue that no link uses. It stays while it has jobs.
+func (t *Table) WorkQueue(name address.Address) (*forward.Address, *amqp.Error) {
+	if t.unattended.Load() >= maxUnattended {
+		return nil, amqp.Errorf(amqp.CondResourceLimitExceeded,
+			"jobs already wait at %d work queues without a worker; start their workers, or give the jobs a ttl", maxUnattended)
+	}
+	return t.borrow(name), nil
+}
+
+func (t *Table) borrow(name address.Address) *forward.Address {
 	a := t.Acquire(name)
 	a.Forsake()
 	return a

@@ -179,3 +179,42 @@ func TestSingleActive_AppliesOnReload(t *testing.T) {
 		})
 	}
 }
+
+// Each poll attaches, drains and closes, like receiveNoWait of JMS.
+func TestSingleActive_PollingConsumer(t *testing.T) {
+	for _, p := range placements {
+		t.Run(p.name, func(t *testing.T) {
+			execute(t, cell{path: p, size: small}, func(r *run) {
+				sendTo(r.readySender(r.near, ""), 3, 100, serial)
+				for range 3 {
+					w := r.worker(r.far, serial, 0, 0)
+					r.sleep(tick)
+					if w.poll(1) != 1 {
+						r.Fatalf("a poll has found nothing: %s", r.status())
+					}
+					w.close()
+					r.sleep(tick)
+				}
+			})
+		})
+	}
+}
+
+// Proton writes its next credit before the outcome.
+func TestSingleActive_CreditBeforeRefusal(t *testing.T) {
+	for _, p := range placements {
+		t.Run(p.name, func(t *testing.T) {
+			executeWithoutLedger(t, cell{path: p, size: small}, func(r *run) {
+				w := r.worker(r.far, serial, 1, time.Hour)
+				r.readySender(r.near, serial).send(3)
+				r.awaitReceived(timeout, 1, w)
+				w.grant(1, false)
+				w.answer(w.pending[0], messaging.Released)
+				r.awaitReceived(timeout, 2, w)
+				if w.received[1] != w.received[0] {
+					r.Errorf("the refused job was overtaken: %v", w.received)
+				}
+			})
+		})
+	}
+}

@@ -24,7 +24,9 @@ func TestWorkQueue(t *testing.T) {
 	}{
 		{"LongAbsence", jobsOutlastLongAbsence},
 		{"Refused", refusedJobIsRetried},
+		{"RefusedByPolls", jobThatFailsEachPollEnds},
 		{"TimedOut", timedOutJobIsRetried},
+		{"Prefetched", prefetchedJobsDoNotTimeOut},
 		{"Poison", poisonJobIsRejected},
 		{"Large", largeJobIsRetried},
 		{"WorkersRouter", jobsOutlastWorkersRouter},
@@ -119,11 +121,26 @@ func refusedJobIsRetried(f *fixture) {
 	f.wantRejected(hopeless, "used up its attempts")
 }
 
+func jobThatFailsEachPollEnds(f *fixture) {
+	w := f.worker(f.far, f.source, 0, 0)
+	job := f.send(f.newSender(), 1, 100, traits{})
+	for range 22 {
+		w.decide = func() messaging.DeliveryState { return messaging.Modified(true, false, nil) }
+		w.grant(1, false)
+		f.sleep(propagation)
+		w.close()
+		f.sleep(propagation)
+		w = f.worker(f.far, f.source, 0, 0)
+		f.sleep(tick)
+	}
+	f.wantRejected(job, "used up its attempts")
+}
+
 func timedOutJobIsRetried(f *fixture) {
 	f.attachReceivers()
 	job := f.send(f.newSender(), 1, 100, traits{})
 	other := f.worker(f.near, f.source, 10, 0)
-	f.sleep(jobTimeout + 3*sweepInterval)
+	f.sleep(jobTimeout + 4*sweepInterval)
 	if f.source == serial {
 		f.wantReceived(f.slow.worker, job, job)
 		f.wantReceived(other)
@@ -131,6 +148,21 @@ func timedOutJobIsRetried(f *fixture) {
 	}
 	f.wantReceived(other, job)
 	f.wantOutcomes(job, messaging.StateAccepted)
+}
+
+// Until the worker hangs.
+func prefetchedJobsDoNotTimeOut(f *fixture) {
+	w, s := f.worker(f.far, f.source, 100, time.Second), f.newSender()
+	all := f.send(s, 20, 100, traits{})
+	f.sleep(21 * time.Second)
+	f.wantReceived(w, all)
+	f.wantOutcomes(all, messaging.StateAccepted)
+	if f.source == tasks {
+		w.become(stopped)
+		held := f.send(s, 20, 100, traits{})
+		other := f.worker(f.far, f.source, 100, 0)
+		f.awaitReceived(2*jobTimeout+5*sweepInterval, held.count, other)
+	}
 }
 
 func poisonJobIsRejected(f *fixture) {
@@ -239,6 +271,64 @@ func TestWorkQueue_WorkerMayAskForSettledJobs(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestWorkQueue_ReloadCoversWaitingMessages(t *testing.T) {
+	f := fixture{addressKind: addressKind{target: "plain", source: "plain"}}
+	f.execute(t, cell{path: placements[0], size: small}, func(f *fixture) {
+		f.worker(f.far, f.source, 0, 0)
+		job := f.send(f.newSender(), 1, 100, traits{ttl: time.Second})
+		f.unlocked(func() { f.near.router.ReloadWith(config.Address{Prefix: f.source, WorkQueue: true}) })
+		f.sleep(3 * time.Second)
+		f.wantRejected(job, "ttl")
+	})
+}
+
+func TestWorkQueue_QueuesWithoutWorkersAreLimited(t *testing.T) {
+	f := fixture{addressKind: kindsNamed("work-queue")[0], anonymous: true}
+	f.execute(t, cell{path: placements[0], size: small}, func(f *fixture) {
+		for i := range 4096 / 128 {
+			s := f.newSender()
+			for j := range 128 {
+				f.offer(s, 1, 8, traits{target: fmt.Sprint(tasks, "/", i, "/", j), ttl: 2 * time.Second})
+			}
+		}
+		s := f.newSender()
+		f.wantRejected(f.send(s, 1, 100, traits{}), "4096 work queues")
+		f.wantServed(s, f.readyWorker(tasks+"/attended"))
+		f.sleep(4 * time.Second)
+		f.wantDone(f.send(s, 1, 100, traits{}))
+	})
+}
+
+func (f *fixture) readyWorker(source string) *worker {
+	w := f.worker(f.far, source, 1000, 0)
+	f.sleep(tick)
+	return w
+}
+
+func TestWorkQueue_BrokerGetsItsMessagesBack(t *testing.T) {
+	for _, address := range []string{tasks, serial} {
+		for _, p := range placements {
+			p.configure = func(o *bubble.Options) {
+				o.AutoLinks = []config.AutoLink{{Address: address, ContainerID: brokerID, In: true}}
+			}
+			t.Run(address+"/"+p.name, func(t *testing.T) {
+				executeWithoutLedger(t, cell{path: p, size: small}, func(r *run) {
+					r.messages = []*message{{number: 1, template: newTemplate(nil, 100), sender: &sender{link: new(link)}}}
+					b := r.startBroker(r.near)
+					b.queue = slices.Clone(r.messages)
+					w := r.worker(r.far, address, 1, time.Hour)
+					r.awaitReceived(timeout, 1, w)
+					w.conn.abort()
+					r.sleep(5 * time.Second)
+					if len(b.queue) != 1 {
+						r.Errorf("the broker has %d messages, want 1", len(b.queue))
+					}
+				})
+			})
+		}
 	}
 }
 

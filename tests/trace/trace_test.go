@@ -55,12 +55,13 @@ func TestReasons(t *testing.T) {
 
 func TestWithoutReceiver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := bubble.Options{Addresses: []config.Address{{Prefix: "rpc", WithoutReceiver: "release"}}}
+		o := bubble.Options{Addresses: []config.Address{{Prefix: "rpc", WithoutReceiver: "release"}, {Prefix: "tasks", WorkQueue: true}}}
 		m := bubble.NewMesh(t, o, "A")
 		m.AddEdge(o, "E").Join(m.Router("A"))
 		m.Settle()
 		for _, id := range []string{"A", "E"} {
 			newCourier(t, m.Router(id)).trace(to("rpc")).want(t, "released", "there is no receiver", true)
+			newCourier(t, m.Router(id)).trace(map[string]any{"address": "tasks", "anonymous": true}).want(t, "waits", "work queue", true)
 		}
 	})
 }

@@ -99,6 +99,7 @@ func receive(c *cli.Context) error {
 		return err
 	}
 	defer k.close()
+	k.timeout = r.timeout // which --drain sets too
 	if err := k.connect(ctx); err != nil {
 		return err
 	}

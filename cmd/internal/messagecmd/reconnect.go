@@ -2,6 +2,7 @@ package messagecmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -20,7 +21,7 @@ func reconnectFlag() cli.Flag {
 	return &cli.BoolFlag{Name: "reconnect", Usage: "connect again after a failure; --url may then list several URLs, separated by commas"}
 }
 
-// The pause between two attempts doubles within these bounds.
+// The pause between two attempts at one URL doubles within these bounds.
 const (
 	minBackoff = 100 * time.Millisecond
 	maxBackoff = 5 * time.Second
@@ -108,7 +109,7 @@ func (k *connector) pause(ctx context.Context, err error) {
 	k.backoff = min(max(2*k.backoff, minBackoff), maxBackoff)
 	select {
 	case <-ctx.Done():
-	case <-time.After(k.backoff/2 + rand.N(k.backoff/2)):
+	case <-time.After((k.backoff/2 + rand.N(k.backoff/2)) / time.Duration(len(k.urls))):
 	}
 }
 
@@ -118,7 +119,7 @@ func (k *connector) serve(ctx context.Context, address string, work func() error
 	for {
 		began := time.Now()
 		err := work()
-		if err == nil || k.urls == nil || ctx.Err() != nil || client.Explain(err, address).Kind == client.Other {
+		if err == nil || k.urls == nil || ctx.Err() != nil || !endsLink(err) {
 			return err
 		}
 		if time.Since(began) >= maxBackoff {
@@ -139,4 +140,9 @@ func (k *connector) close() {
 	if k.conn != nil {
 		_ = k.conn.Close() // it may have failed already
 	}
+}
+
+// endsLink reports whether err is the end of a link, or of its session or connection.
+func endsLink(err error) bool {
+	return errors.As(err, new(*goamqp.ConnError)) || errors.As(err, new(*goamqp.SessionError)) || errors.As(err, new(*goamqp.LinkError))
 }

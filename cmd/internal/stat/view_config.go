@@ -95,7 +95,12 @@ var configAddresses = &View{
 		of(count, "low-count", "waitingLowCount").onlyWide(),
 		of(text, "name", "name").cut(10).rank(7),
 		of(text, "without-receiver", "withoutReceiver").rank(2),
-		of(flagged, "work-queue", "workQueue").rank(1),
+		made(flagged, "work-queue", func(r *Record) any {
+			if r.get("singleActive") == true {
+				return true
+			}
+			return r.get("workQueue")
+		}, "workQueue", "singleActive").rank(1),
 		of(flagged, "single-active", "singleActive").rank(1),
 	},
 }

@@ -122,7 +122,7 @@ func OnDisposition(d Disposition, state messaging.DeliveryState) Action {
 // redelivers reports whether the receiver has rolled the message back, or has released it unseen.
 func (d Disposition) redelivers(state messaging.DeliveryState) bool {
 	switch retries := d.Retries(); {
-	case !d.Sent, d.LastRollback && CountsAsAttempt(state):
+	case !d.Sent, (d.LastRollback || d.Job) && CountsAsAttempt(state): // a job that is rolled back counts as refused
 		return false
 	case retries.Any(AfterRollback):
 		return asksAgain(state)

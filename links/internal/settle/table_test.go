@@ -116,7 +116,7 @@ func wantOnDisposition(d Disposition, s sample) Action {
 	_, rollback, release, refusal := keptFor(d.Outgoing)
 	released := s.state.Kind == messaging.StateReleased
 	prefetched := released && release && !refusal && d.Closing
-	hopeless := s.failed && d.LastRollback || d.Keep == KeepForRollback && d.LinkGone
+	hopeless := s.failed && (d.LastRollback || d.Job) || d.Keep == KeepForRollback && d.LinkGone
 	again := (rollback || prefetched) && s.again && d.Sent && !hopeless
 	unheard := d.ToHop && d.SenderSettled || d.AwaitsBroker
 	switch {

@@ -51,6 +51,11 @@ func (b *builder) checkWorkQueue(e *entity, a *Address) {
 	} else if !a.WorkQueue {
 		return
 	}
+	for _, implied := range []string{"workQueue", "redeliver"} {
+		if g := e.get(implied); g != nil && g.isDefault() {
+			b.needless(g.pos, "%s: no has no effect with %s", implied, setting)
+		}
+	}
 	var other string
 	switch {
 	case a.Distribution != Balanced && a.Distribution != Closest:

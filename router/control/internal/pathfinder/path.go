@@ -115,6 +115,9 @@ func (t *pathFinder) enter(s *trace.Step, p passage) {
 	var refusal *amqp.Error
 	otherwise := trace.Verdict{Status: trace.Waits, Reason: "there is no receiver, so senders get no credit"}
 	released := trace.Verdict{Status: trace.Released, Reason: "there is no receiver"}
+	if p.Via == trace.ViaAnonymous && t.Shared.Treatment(t.name(p)).WorkQueue { // it takes the way of a link to the address
+		p.Via, otherwise.Reason = trace.ViaSender, "there is no receiver, so the message stays in the work queue"
+	}
 	switch name := t.name(p); p.Via {
 	case trace.ViaAnonymous:
 		a, refusal = t.place(p)

@@ -1,4 +1,3 @@
-// Command jobs is the go-amqp producer and the worker of TestApplications_WorkQueue in tests/java.
 package main
 
 import (

@@ -1,0 +1,9 @@
+// Package election decides which router has the active receiver of an address with singleActive.
+//
+// An interior router with receivers for such an address announces a candidacy (board.go), and announces the address itself
+// only while it leads. So senders, also those at older routers, see one router with a receiver. An edge router is one
+// receiver at its interior router, which tells it its role.
+//
+// The oldest candidate takes the lead when no other router has it. A leader yields only to an older one that leads too,
+// as after a partition.
+package election

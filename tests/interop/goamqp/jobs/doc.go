@@ -1,0 +1,2 @@
+// Command jobs is the go-amqp producer and the worker of TestApplications_WorkQueue in tests/java.
+package main

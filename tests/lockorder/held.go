@@ -2,6 +2,9 @@ package lockorder
 
 import "sync"
 
+// A mutexType is a nil pointer to a Mutex or an RWMutex.
+type mutexType interface{ class() *class }
+
 // A hold says that a goroutine has a lock of a class, or waits for it.
 type hold struct {
 	goroutine uintptr
@@ -14,7 +17,10 @@ type hold struct {
 type bucket struct {
 	mu         sync.Mutex
 	held, free *hold
-	_          [40]byte // buckets do not share cache lines
+	known      [64]struct {
+		mutex mutexType
+		class *class
+	}
 }
 
 const bucketBits = 8
@@ -35,33 +41,49 @@ func (b *bucket) unlock() {
 	showSync()
 }
 
-// acquire records that the goroutine takes a lock of class c, and panics if the order forbids that.
-func acquire(c *class) {
+// acquire records that the goroutine takes a lock of type t, and panics if the order forbids that.
+//
+//go:norace
+func acquire(t mutexType) {
 	g, b := lockBucket()
-	held := b.conflict(g, c)
-	if held == nil {
-		b.add(g, c)
-	}
-	b.unlock()
-	if held != nil {
+	defer b.unlock()
+	c := b.class(t)
+	if held := b.conflict(g, c); held != nil {
 		panic("BUG: " + c.name + " is locked under " + held.name + ", against the order in links/doc.go")
 	}
+	b.add(g, c)
 }
 
 // record is acquire without the check.
-func record(c *class) {
+func record(t mutexType) {
 	g, b := lockBucket()
-	b.add(g, c)
-	b.unlock()
+	defer b.unlock()
+	b.add(g, b.class(t))
 }
 
-func release(c *class) {
+//go:norace
+func release(t mutexType) {
 	g, b := lockBucket()
-	found := b.remove(g, c)
-	b.unlock()
-	if !found {
+	defer b.unlock()
+	if c := b.class(t); !b.remove(g, c) {
 		panic("BUG: " + c.name + " is unlocked by a goroutine that does not hold it")
 	}
+}
+
+// class caches t.class, whose reflection is slow under the race detector.
+//
+//go:norace
+func (b *bucket) class(t mutexType) *class {
+	for i := range b.known {
+		k := &b.known[i]
+		if k.class == nil {
+			k.mutex, k.class = t, t.class()
+		}
+		if k.mutex == t {
+			return k.class
+		}
+	}
+	return t.class()
 }
 
 // conflict returns a class that g holds and under which c may not be taken, or nil.

@@ -9,13 +9,13 @@ import (
 // it is no larger and needs no initialization.
 type Mutex[Owner any] struct{ mu sync.Mutex }
 
-func (m *Mutex[Owner]) class() *class {
+func (*Mutex[Owner]) class() *class {
 	return classOf(reflect.TypeFor[Owner](), reflect.TypeFor[Mutex[Owner]]())
 }
 
 // Lock checks the order and locks m.
 func (m *Mutex[Owner]) Lock() {
-	acquire(m.class())
+	acquire((*Mutex[Owner])(nil))
 	m.mu.Lock()
 }
 
@@ -24,13 +24,13 @@ func (m *Mutex[Owner]) TryLock() bool {
 	if !m.mu.TryLock() {
 		return false
 	}
-	record(m.class())
+	record((*Mutex[Owner])(nil))
 	return true
 }
 
 // Unlock unlocks m.
 func (m *Mutex[Owner]) Unlock() {
-	release(m.class())
+	release((*Mutex[Owner])(nil))
 	m.mu.Unlock()
 }
 
@@ -38,30 +38,30 @@ func (m *Mutex[Owner]) Unlock() {
 // because a waiting writer blocks them.
 type RWMutex[Owner any] struct{ mu sync.RWMutex }
 
-func (m *RWMutex[Owner]) class() *class {
+func (*RWMutex[Owner]) class() *class {
 	return classOf(reflect.TypeFor[Owner](), reflect.TypeFor[RWMutex[Owner]]())
 }
 
 // Lock checks the order and locks m for writing.
 func (m *RWMutex[Owner]) Lock() {
-	acquire(m.class())
+	acquire((*RWMutex[Owner])(nil))
 	m.mu.Lock()
 }
 
 // Unlock undoes Lock.
 func (m *RWMutex[Owner]) Unlock() {
-	release(m.class())
+	release((*RWMutex[Owner])(nil))
 	m.mu.Unlock()
 }
 
 // RLock checks the order and locks m for reading.
 func (m *RWMutex[Owner]) RLock() {
-	acquire(m.class())
+	acquire((*RWMutex[Owner])(nil))
 	m.mu.RLock()
 }
 
 // RUnlock undoes RLock.
 func (m *RWMutex[Owner]) RUnlock() {
-	release(m.class())
+	release((*RWMutex[Owner])(nil))
 	m.mu.RUnlock()
 }

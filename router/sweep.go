@@ -87,7 +87,10 @@ func (r *Router) sweep(ctx context.Context) {
 				trimmed = now
 				r.trimStreams()
 			}
-			if n := r.state.Occupied(); !r.memory.embedded() && after.due(n, n+buffers.Pooled()) {
+			if r.memory.embedded() {
+				continue
+			}
+			if n := r.state.Occupied(); after.due(n, n+buffers.Pooled()) {
 				trim()
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"strings"
+	"sync"
 	"time"
 
 	"sluice/amqp/encoding"
@@ -44,11 +45,7 @@ func NewDesk(r Router) *Desk {
 	} {
 		made[k.name()] = k
 	}
-	names := map[string]bool{}
 	for _, e := range schema.Entities() {
-		for _, a := range e.Attributes {
-			names[a.Name] = true
-		}
 		k := made[e.Name]
 		if k == nil {
 			k = newKind(e.Name)
@@ -56,10 +53,21 @@ func NewDesk(r Router) *Desk {
 		d.kinds = append(d.kinds, k)
 		d.byName[e.Name] = k
 	}
-	d.attributes = len(names)
+	d.attributes = attributeCount()
 	d.self = made["management"]
 	return d
 }
+
+// attributeCount is the number of distinct attribute names in the schema.
+var attributeCount = sync.OnceValue(func() int {
+	names := map[string]bool{}
+	for _, e := range schema.Entities() {
+		for _, a := range e.Attributes {
+			names[a.Name] = true
+		}
+	}
+	return len(names)
+})
 
 // kind returns the kind with a name, with or without its prefix.
 func (d *Desk) kind(name string) (*kind, error) {

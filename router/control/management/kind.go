@@ -3,6 +3,7 @@ package management
 import (
 	"slices"
 	"strings"
+	"sync"
 
 	"sluice/amqp/encoding"
 	"sluice/router/control/schema"
@@ -83,11 +84,20 @@ func (k *kind) can(operation string) bool {
 // newKind returns a kind without entities or operations.
 func newKind(name string) *kind {
 	e := schema.ByName(name)
-	k := &kind{schema: e, columns: order(e), numbered: numbered(e)}
+	k := &kind{schema: e, columns: columnsByType()[e.Name], numbered: numbered(e)}
 	k.list = func() []string { return nil }
 	k.row = func(string, []any) ([]any, bool) { return nil, false }
 	return k
 }
+
+// columnsByType is shared by all desks, and read-only.
+var columnsByType = sync.OnceValue(func() map[string][]string {
+	columns := map[string][]string{}
+	for _, e := range schema.Entities() {
+		columns[e.Name] = slices.Clip(order(e))
+	}
+	return columns
+})
 
 // order returns the names of the attributes of e that are served: as the agents
 // of Qpid Dispatch have them, and then sluice's own.

@@ -82,13 +82,17 @@ func (g *turns) Gather() ([]*dto.MetricFamily, error) {
 // NewMetrics returns the metrics of what snapshot returns. Of addresses and of
 // peers no more than most are shown one by one.
 func NewMetrics(most int, snapshot func() measure.Snapshot) *Metrics {
-	registry := prometheus.NewRegistry()
 	m := &Metrics{
-		turns: &turns{Gatherer: registry, measuring: make(chan struct{}, 1)}, snapshot: snapshot, last: make(map[series]uint64),
+		turns: &turns{measuring: make(chan struct{}, 1)}, snapshot: snapshot, last: make(map[series]uint64),
 		addresses: newFolder(most, 3), peers: newFolder(most, 4), subscriptions: subscriptionSeries{folder: newFolder(most, len(matchCounts{}))},
 		balances: newFolder(most, int(links.Fates)),
 	}
-	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), m)
+	registry := sync.OnceValue(func() *prometheus.Registry { // at the first scrape, because the Go collector is slow to make
+		r := prometheus.NewRegistry()
+		r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), m)
+		return r
+	})
+	m.turns.Gatherer = prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return registry().Gather() })
 	return m
 }
 

@@ -8,6 +8,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/qd"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // Which routers know of an out auto-link whose broker is away, and for how long.
@@ -112,6 +113,7 @@ func TestAutoLinkClaims_OlderRouter(t *testing.T) {
 }
 
 func TestAutoLinkClaims_End(t *testing.T) {
+	slow.UnderRace(t)
 	for _, at := range []string{"A", "F"} {
 		for name, end := range map[string]func(*requestNet, uint64){
 			"deleted": func(n *requestNet, id uint64) { n.check(n.Router(at).DeleteAutoLink(id)) },

@@ -13,6 +13,7 @@ import (
 	"sluice/links"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // wantBalance compares the sum over all routers: of one address, or of all if that is empty.
@@ -58,6 +59,7 @@ func balanceWays(t *testing.T, address string, test func(n *network, to *bubble.
 }
 
 func TestBalance_OutcomesOutlastTheClients(t *testing.T) {
+	slow.UnderRace(t)
 	balanceWays(t, "q", func(n *network, to *bubble.Router, sender func() *topicSender) {
 		in := to.Receiver("in", "q", 5)
 		out := sender()

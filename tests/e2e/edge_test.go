@@ -14,6 +14,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // network is two interior routers, and an edge router at each.
@@ -205,6 +206,7 @@ func TestEdge_ReceiversGetWhatTheyAskFor(t *testing.T) {
 // An anonymous sender reaches an address that its edge router does not
 // know, small or not, and learns of one that nobody knows.
 func TestEdge_AnonymousSenders(t *testing.T) {
+	slow.UnderRace(t)
 	for _, size := range []int{10, 5_000_000} {
 		t.Run(fmt.Sprint("size=", size), func(t *testing.T) {
 			ways(t, bubble.Options{}, func(n *network, from, to *bubble.Router) {

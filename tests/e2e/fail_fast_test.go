@@ -7,9 +7,11 @@ import (
 	. "sluice/amqp/amqptest"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 func TestWithoutReceiver_Release(t *testing.T) {
+	slow.UnderRace(t)
 	for _, distribution := range []config.Distribution{config.Balanced, config.Closest, config.Multicast} {
 		for _, fallback := range []bool{false, true} {
 			a := config.DefaultAddress()

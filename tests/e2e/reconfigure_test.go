@@ -17,6 +17,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/forward"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 const detachedForChange = "detach handle=0 closed ~condition=amqp:link:detach-forced"
@@ -222,6 +223,7 @@ func TestReconfigure_LimitsApplyToWaitingMessages(t *testing.T) {
 }
 
 func TestReconfigure_CommandChangesDistribution(t *testing.T) {
+	slow.UnderRace(t)
 	rule := func(d config.Distribution) []config.Address { return []config.Address{{Prefix: "q", Distribution: d}} }
 	for name, c := range map[string]struct {
 		from, to      []config.Address

@@ -106,6 +106,7 @@ func TestMemoryLimit_IdleRoutedLinksHoldNothingUp(t *testing.T) {
 
 // A receiver that takes a message now and then has more waiting than fits. It gets all of them, and stays.
 func TestMemoryLimit_SlowReceiverOfManyStreamsStays(t *testing.T) {
+	slow.UnderRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		n := limitedNet(t, "AB", 24<<20, 0)
 		receivers := n.manyStreams(n.session(n.last), 100, 1, 400_000, 0)

@@ -244,6 +244,7 @@ func TestSubscribeThenSend_AnyLink(t *testing.T) {
 
 // Summaries that are told in parts, and filters that are too long for the name of a shared subscription, are confirmed too.
 func TestSubscribeThenSend_LargeFilters(t *testing.T) {
+	slow.UnderRace(t)
 	for _, source := range []string{"t/a", "t/*", "$share/s/t/a"} {
 		t.Run(source, bubbles(func(t *testing.T) {
 			n, padding := newRequestNet(t), " OR pad = '"+strings.Repeat("x", 3000)+"'"

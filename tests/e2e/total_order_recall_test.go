@@ -11,6 +11,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // A later stream is not recalled for the worker that an earlier one may have to come back to.
@@ -127,6 +128,7 @@ func newRecallNet(t *testing.T) (*filterNet, *bubble.Link) {
 // While a stream is on its way back, a later one takes the worker for which it was recalled. Its first worker must
 // not begin a later one too.
 func TestTotalOrder_RecalledStreamKeepsRemotePlace(t *testing.T) {
+	slow.UnderRace(t)
 	for _, from := range []string{"M", "B", "F"} {
 		t.Run(from, bubbles(func(t *testing.T) {
 			n, link := newRecallNet(t)
@@ -155,6 +157,7 @@ func TestTotalOrder_RecalledStreamKeepsRemotePlace(t *testing.T) {
 
 // At a closest address, a stranded stream moves only to an equally near worker.
 func TestTotalOrder_RecallAtClosestAddress(t *testing.T) {
+	slow.UnderRace(t)
 	for _, c := range []struct {
 		from, to string
 		moved    int

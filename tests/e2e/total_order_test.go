@@ -12,6 +12,7 @@ import (
 	"sluice/buffers"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 	rawclient "sluice/tests/raw"
 )
 
@@ -110,6 +111,7 @@ func TestTotalOrder_UnplacedStreamDelaysNobody(t *testing.T) {
 
 // A neighbour that freezes in the second round blocks later streams for the stall timeout at most.
 func TestTotalOrder_FrozenNeighbour(t *testing.T) {
+	slow.UnderRace(t)
 	const rtt, timeout = 200 * time.Millisecond, 8 * time.Second
 	for _, root := range []string{"M", "B"} {
 		blocked := 0
@@ -222,6 +224,7 @@ func TestTotalOrder_FillsLongLink(t *testing.T) {
 
 // A numbered stream does not wait for a busy worker while one at another router is free.
 func TestTotalOrder_StrandedStreamMoves(t *testing.T) {
+	slow.UnderRace(t)
 	for _, c := range []struct{ shape, busy, free string }{
 		{"three", "A", "B"}, {"three", "B", "A"}, {"three", "B", "M"}, {"three", "M", "B"},
 		{"edges", "F", "E"}, {"edges", "E", "B"}, {"edges", "F", "B"}, {"edges", "A", "E"}, {"edges", "B", "F"},

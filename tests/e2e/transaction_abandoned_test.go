@@ -9,11 +9,13 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // A broker keeps a transaction, and the messages accepted in it, until it gets a discharge. So nothing may hold the rollback
 // up until the router gives up the coordinator link.
 func TestAbandonedTransactionIsRolledBackDespiteItsMessage(t *testing.T) {
+	slow.UnderRace(t)
 	for _, to := range []string{"orders.early", "stage", ""} {
 		for name, abandon := range map[string]func(*txnClient, *clientLink, []byte){
 			"no outcome, the client is lost": func(c *txnClient, l *clientLink, m []byte) {

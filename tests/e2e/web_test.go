@@ -28,6 +28,7 @@ import (
 	"sluice/router"
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
+	"sluice/tests/harness/slow"
 	wire "sluice/tests/raw"
 )
 
@@ -358,6 +359,7 @@ func TestWebSocketHandshakeDeadline(t *testing.T) {
 //
 //ci:cores
 func TestWebSocketStoppedReceiver(t *testing.T) {
+	slow.UnderRace(t)
 	s := newSite(t, webListener+"sessionBytes: 1Mi\n}\n")
 	dial := func() *wire.Conn {
 		c, err := wire.Client(s.socket("ws://"+s.http[0], nil), wire.Options{Container: "raw", MaxFrame: 16 << 10, Window: 2048})

@@ -6,9 +6,12 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"sluice/tests/harness/slow"
 )
 
 func TestClientThatDoesNotRenewIsReported(t *testing.T) {
+	slow.UnderRace(t)
 	withClientSites(t, func(m *mesh) {
 		m.addClient("careful", "rome")
 		m.addClient("billing", "rome")

@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"sluice/router/control/enroll"
+	"sluice/tests/harness/slow"
 )
 
 func TestUnreachableSite(t *testing.T) {
+	slow.UnderRace(t)
 	for _, role := range []string{enroll.Interior, enroll.Edge} {
 		withMesh(t, func(m *mesh) {
 			want := func(why string, after time.Duration, want ...string) {

@@ -11,6 +11,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/slow"
 )
 
 // An alarm is a story about an alert: metrics, a value a minute, and the minutes at which the alert is on. No other alert
@@ -99,6 +100,7 @@ var alarms = []alarm{
 
 // Every alert comes with its cause, and ends with it.
 func TestAlertsTellTheirStories(t *testing.T) {
+	slow.Test(t)
 	tool := harness.Tool(t, "promtool")
 	rules, err := filepath.Abs("alerts.yaml")
 	if err != nil {

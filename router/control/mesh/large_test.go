@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"sluice/tests/harness/slow"
 )
 
 // What a router needs a processor for, about as measured.
@@ -104,6 +106,7 @@ func (s *sim) complete() bool {
 // Many routers that start together on a small machine have much more to do than time. They get to know each other
 // nevertheless, with a bounded number of messages, and none takes another for lost or restarted because it is late.
 func TestManyRoutersWithLittleTime(t *testing.T) {
+	slow.Test(t)
 	const n = 100
 	s := newSim(t, 1)
 	s.processors, s.idle = 2, 2

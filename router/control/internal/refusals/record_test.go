@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"sluice/router/control/measure"
+	"sluice/tests/harness/slow"
 )
 
 var start = time.Unix(1_800_000_000, 0)
@@ -95,6 +96,7 @@ func heapInUse() int64 {
 }
 
 func TestMillionNames(t *testing.T) {
+	slow.Test(t)
 	const names = 1_000_000
 	var rec Record
 	before := heapInUse()

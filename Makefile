@@ -75,13 +75,14 @@ lint-all: check
 	.ci/lint poison
 
 # cross-vet compiles and vets the source and the tests for the systems that no stage runs on.
+CROSSVET = GOGC=400 $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...
 cross-vet:
-	GOOS=darwin GOARCH=arm64 GOGC=400 $(GO) vet ./...
-	GOOS=windows GOARCH=amd64 GOGC=400 $(GO) vet ./...
+	GOOS=darwin GOARCH=arm64 $(CROSSVET)
+	GOOS=windows GOARCH=amd64 $(CROSSVET)
 
 # compat compares this tree with the releases; with SLUICE_COMPAT=newest, only with the last one.
 compat: build ## compare this tree with the releases
-	SLUICE_BIN="$(BINARY)" $(GO) test -count=1 ./tests/compat
+	SLUICE_BIN="$(BINARY)" $(GOTEST) ./tests/compat
 
 # test needs only Go, so a missing tool never fails it; test-plain does require the tools.
 # Except in CI, it uses fewer seeds, and slow tests skip themselves (tests/harness/slow).
@@ -154,7 +155,7 @@ test-all: test ## run all tests, with real clients and brokers
 # test-race leaves to the race target what takes minutes: most seeds of the random tests, the bulk tests, and the
 # routing engine, which has no goroutines or buffers. -cpu 1 avoids a crash of the Go runtime in tests with fake time
 # (tests/harness/bubble/race.go).
-test-race: binaries
+test-race: build
 	@$(BINS) SLUICE_SLOW=1 CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GOTEST) -race -tags poison -short -cpu 1 \
 		$(filter-out ./router/control/mesh,$(FAST)) $(TOOLS)
 
@@ -168,11 +169,12 @@ race: binaries ## run all tests with the race detector
 	$(BINS) CGO_ENABLED=1 $(GOTEST) -race -tags poison ./...
 
 # fuzz gives each of about a hundred targets FUZZ_TIME, or a minute. Minimizing one large input could take all of it.
+# Without -cpu 1, a race in Go's fuzzer sometimes reports the end of that time as "context deadline exceeded".
 fuzz: ## fuzz each parser for FUZZ_TIME
 	@grep -rlE '^func Fuzz' --include='*_test.go' . | while read f; do \
 		for t in $$(sed -nE 's/^func (Fuzz[A-Za-z0-9_]*)\(.*/\1/p' $$f); do \
 			echo "$$t in $$(dirname $$f)"; \
-			$(GO) test -run '^$$' -fuzz "^$$t\$$" -fuzztime $(or $(FUZZ_TIME),1m) -fuzzminimizetime 20x -parallel 2 ./$$(dirname $$f) </dev/null || exit 1; \
+			GOGC=400 $(GO) test -vet=off -run '^$$' -fuzz "^$$t\$$" -fuzztime $(or $(FUZZ_TIME),1m) -fuzzminimizetime 20x -parallel 2 -cpu 1 ./$$(dirname $$f) </dev/null || exit 1; \
 		done; \
 	done
 

@@ -40,21 +40,36 @@ func run(args []string) error {
 
 	cmd := exec.Command(goCommand, "test", "-trimpath", "-vet=off")
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	cgo := "CGO_ENABLED=0"
+	cgo, gcflags := "CGO_ENABLED=0", quickBuild()
 	if slices.Contains(args, "-race") {
-		cgo = "CGO_ENABLED=1"
+		cgo, gcflags = "CGO_ENABLED=1", []string{"-gcflags=all=-dwarf=false"} // there, running costs more than compiling
 	}
 	// GOGC trades memory for time, in the compiler and in the tests.
 	cmd.Env = slices.Concat([]string{"SEED=1", "GOGC=400"}, os.Environ(), []string{cgo}) // the last value counts
 	index, err := tc.writeOverlay(dir)
 	if err == nil {
-		cmd.Args = append(cmd.Args, "-gcflags=all=-dwarf=false", "-overlay", index)
+		cmd.Args = slices.Concat(cmd.Args, gcflags, []string{"-overlay", index})
 		cmd.Env = append(cmd.Env, "SEED_ROOT="+filepath.Dir(tc.GOMOD), "SEED_FLAGS="+buildFlags(args))
 	} else {
 		fmt.Fprintln(os.Stderr, "replay: tests run with Go's own scheduler and will not replay exactly:", err)
 	}
 	cmd.Args = append(cmd.Args, args...)
 	return cmd.Run()
+}
+
+// quickBuild returns compiler flags that turn optimization off where tests spend less time than the optimizer would.
+// The last pattern that matches a package counts.
+func quickBuild() (flags []string) {
+	set := func(options string, patterns ...string) {
+		for _, p := range patterns {
+			flags = append(flags, "-gcflags="+p+"=-dwarf=false -d=gcstart=512"+options) // MiB of heap before the first collection
+		}
+	}
+	set("", "all")
+	set(" -N -l", "net/http/...", "github.com/...", "google.golang.org/...", "sluice/tests/...", "sluice/cmd/...", "sluice/deploy/...",
+		"sluice/router", "sluice/router/control/...", "sluice/router/internal/assembly/...")
+	set("", "sluice/tests/raw", "sluice/router/control/mesh", "sluice/router/control/network")
+	return flags
 }
 
 // buildFlags returns the arguments that change a schedule, each after a space.

@@ -30,10 +30,14 @@ type ActiveSet struct {
 
 	mu   lock.Mutex[ActiveSet]
 	list []*Address
+	size atomic.Int32 // len(list), so that a sweep skips an empty set without its lock
 }
 
 // All calls f for each address, under no lock.
 func (s *ActiveSet) All(f func(*Address)) {
+	if s.size.Load() == 0 {
+		return
+	}
 	s.mu.Lock()
 	list := slices.Clone(s.list)
 	s.mu.Unlock()
@@ -47,6 +51,7 @@ func (s *ActiveSet) add(a *Address) {
 	defer s.mu.Unlock()
 	a.activeIndex = int32(len(s.list))
 	s.list = append(s.list, a)
+	s.size.Add(1)
 }
 
 func (s *ActiveSet) remove(a *Address) {
@@ -56,6 +61,7 @@ func (s *ActiveSet) remove(a *Address) {
 	last := s.list[n]
 	s.list[a.activeIndex], last.activeIndex = last, a.activeIndex
 	s.list[n], s.list = nil, s.list[:n]
+	s.size.Add(-1)
 }
 
 // activate is called under the lock of the address, like the functions below.

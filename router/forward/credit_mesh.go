@@ -259,11 +259,3 @@ func (c *remoteCredit) edgeReach() uint32 {
 	}
 	return c.dests.nearest(&c.waits.plain, c)
 }
-
-// longestTrip is the longest round-trip time to a router that has had messages for the receivers here.
-func (c *remoteCredit) longestTrip() int64 {
-	if !c.supplies() {
-		return 0
-	}
-	return c.supply.Trip()
-}

@@ -80,7 +80,7 @@ func (a *Address) beginCandidacyLocked(now int64) {
 		control{a}.announce(true) // for the link that is the candidate at the interior router
 		a.senders.tell(nil)       // that link repeats its role if it is there already
 	case set != nil && set.Board != nil:
-		c.settledAt = now + int64(election.Settling) + 2*min(a.remote.longestTrip(), maxRTT)
+		c.settledAt = now + int64(election.Settling) + 2*min(set.Board.RTT(), maxRTT)
 		c.board, c.rank = set.Board, set.Board.Enter(a.Key, now)
 	}
 }

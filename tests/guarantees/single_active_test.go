@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -53,6 +54,31 @@ func TestSingleActive_OrderThroughHandovers(t *testing.T) {
 					executeWithoutLedger(t, cell{path: p, size: small, rtt: rtt}, func(r *run) { handOver(r, standbys) })
 				})
 			}
+		}
+	}
+}
+
+func TestSingleActive_DistantReceiversStartTogether(t *testing.T) {
+	for _, p := range []path{paths[1], paths[4]} {
+		for _, rtt := range []time.Duration{30 * time.Millisecond, 300 * time.Millisecond, 600 * time.Millisecond} {
+			t.Run(fmt.Sprint(p.name, "/", rtt), func(t *testing.T) {
+				executeWithoutLedger(t, cell{path: p, size: small, rtt: rtt}, func(r *run) {
+					r.worker(r.near, serial, 1, 0)
+					r.worker(r.far, serial, 1, 0)
+					active := map[string]bool{}
+					for range 200 {
+						r.sleep(25 * time.Millisecond)
+						for _, role := range r.roles() {
+							if name, is := strings.CutSuffix(role, " active"); is {
+								active[name] = true
+							}
+						}
+					}
+					if len(active) != 1 {
+						r.Errorf("want one receiver to have been active, got %v", active)
+					}
+				})
+			})
 		}
 	}
 }

@@ -15,6 +15,8 @@ type Board struct {
 	Self string // the ID of this router
 	// Announce begins or ends the announcement of a key. It is called under the lock of an address.
 	Announce func(key string, on bool)
+	// RTT returns the longest round-trip time that is known in the mesh, in nanoseconds.
+	RTT func() int64
 
 	mu     lock.Mutex[Board]
 	others map[string][]candidate // by the key of the address

@@ -201,6 +201,21 @@ func (s *Sender) wakeBehind() {
 	s.awaited = false
 }
 
+// groupByOutlet keeps the order within each group. An address must get its unsent messages back in one step: it binds
+// them again at once, and later ones with them, which would overtake the rest.
+func groupByOutlet(items []item) (groups [][]item) {
+	index := make(map[*Outlet]int)
+	for _, it := range items {
+		i, known := index[it.c.outlet]
+		if !known {
+			i = len(groups)
+			index[it.c.outlet], groups = i, append(groups, nil)
+		}
+		groups[i] = append(groups[i], it)
+	}
+	return groups
+}
+
 // withLater returns unsent items of one outlet that s gives back, and all that is queued behind them on
 // stream links, which would overtake them otherwise.
 func (s *Sender) withLater(items []item) []item {

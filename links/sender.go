@@ -344,16 +344,12 @@ func (s *Sender) giveBackExcess() {
 func (s *Sender) giveBack(items []item) {
 	s.fair = nil // its times include these messages
 	told := false
-	for len(items) > 0 {
-		o, n := items[0].c.outlet, 1
-		for n < len(items) && items[n].c.outlet == o {
-			n++
-		}
+	for _, group := range groupByOutlet(items) {
+		o := group[0].c.outlet
 		o.beginReturn()
-		o.to.Return(s.Conn(), o.takeBack(s.withLater(items[:n]), s.Conn()))
+		o.to.Return(s.Conn(), o.takeBack(s.withLater(group), s.Conn()))
 		o.endReturn()
 		told = told || o == s.outlet
-		items = items[n:]
 	}
 	s.wakeBehind()
 	if s.outlet != nil && !told {

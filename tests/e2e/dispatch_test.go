@@ -108,7 +108,7 @@ func TestDispatch_LinksKeepTheirCredit(t *testing.T) {
 
 // neighbor has the router connect to an interior router of Qpid Dispatch with a receiver for
 // "q", and returns that.
-func neighbor(t *testing.T, r *bubble.Router) *Peer {
+func neighbor(t *testing.T, r *bubble.Router, otherKeys ...string) *Peer {
 	p := r.Accept(config.Connector{Role: config.RoleInterRouter})
 	greetConnector(p)
 	open := Open("QDR")
@@ -123,7 +123,7 @@ func neighbor(t *testing.T, r *bubble.Router) *Peer {
 	for range 3 {
 		say("amqp:/_local/qdhello", &mesh.Hello{ID: "QDR", Instance: 1, Seen: []string{r.ID}})
 		say("amqp:/_topo/0/"+r.ID+"/qdrouter", &mesh.LSU{ID: "QDR", Instance: 1, LSSeq: 1, Peers: []mesh.Peer{{ID: r.ID, Cost: 1}}})
-		say("amqp:/_topo/0/"+r.ID+"/qdrouter.ma", &mesh.MAU{ID: "QDR", MobileSeq: 1, Absolute: true, Exist: []string{"M0q"}})
+		say("amqp:/_topo/0/"+r.ID+"/qdrouter.ma", &mesh.MAU{ID: "QDR", MobileSeq: 1, Absolute: true, Exist: append(otherKeys, "M0q")})
 		wait(1)
 	}
 	p.WantAnything()

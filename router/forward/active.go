@@ -7,7 +7,6 @@ import (
 	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/internal/base/lock"
-	"sluice/router/internal/forwarding/election"
 )
 
 // An ActiveSet lists the addresses that have a deadline, or senders that wait. Periodic work visits
@@ -22,7 +21,7 @@ type ActiveSet struct {
 	// Find returns the address that the table has under a key now, or nil. It is needed for Suspend.
 	Find func(key string) *Address
 	// Board is nil except at an interior router.
-	Board *election.Board
+	Board board
 	// Unattended, if not nil, counts the router's work queues that have jobs and no destination.
 	Unattended *atomic.Int32
 	// Released, if not nil, hears of a plain address that has released a client's messages for lack of a receiver.

@@ -9,6 +9,14 @@ import (
 	"sluice/router/internal/forwarding/election"
 )
 
+// A board is an election.Board, which the exported API must not name.
+type board = interface {
+	Enter(address string, now int64) (rank int64)
+	Leave(address string, rank int64)
+	Older(address string, rank int64) (routers []string)
+	RTT() int64
+}
+
 // A candidacy has the receivers of an address with singleActive. The oldest is a destination while this router leads
 // (package election). The others are standbys, of which forwarding and credit know nothing.
 type candidacy struct {
@@ -17,7 +25,7 @@ type candidacy struct {
 	settledAt int64
 	drain     *links.Sender // whose drain waits for the election
 
-	board *election.Board // nil except at an interior router
+	board board // nil except at an interior router
 	rank  int64
 
 	role      links.Role // of an edge router

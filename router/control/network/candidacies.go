@@ -27,7 +27,7 @@ func (n *Network) learnCandidacy(key, router string, on bool) bool {
 	return true
 }
 
-// longestRTT is election.Board.RTT. That to a router beyond the neighbours is known only after an exchange of credit.
+// longestRTT is election.Board.LongestRTT. That to a router beyond the neighbours is known only after an exchange of credit.
 func (n *Network) longestRTT() (rtt int64) {
 	for _, w := range *n.ways.Load() {
 		if w.hop != nil {

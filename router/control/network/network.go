@@ -189,7 +189,7 @@ func New(c Config) (*Network, error) {
 	c.Table.Receivers, c.Table.Exchange = n.nearer, c.Exchange
 	c.Table.Changes().OnReplace(n.replaced)
 	c.Routes.Announce = n.routed
-	n.board.Self, n.board.Announce, n.board.RTT = c.Engine.ID, n.announceCandidacy, n.longestRTT
+	n.board.Self, n.board.Announce, n.board.LongestRTT = c.Engine.ID, n.announceCandidacy, n.longestRTT
 	c.Table.Configure(func(s *forward.ActiveSet) { s.Board = &n.board })
 	return n, nil
 }

@@ -14,9 +14,8 @@ import (
 type Board struct {
 	Self string // the ID of this router
 	// Announce begins or ends the announcement of a key. It is called under the lock of an address.
-	Announce func(key string, on bool)
-	// RTT returns the longest round-trip time that is known in the mesh, in nanoseconds.
-	RTT func() int64
+	Announce   func(key string, on bool)
+	LongestRTT func() int64 // see RTT
 
 	mu     lock.Mutex[Board]
 	others map[string][]candidate // by the key of the address
@@ -91,3 +90,6 @@ func (b *Board) Older(address string, rank int64) (routers []string) {
 	}
 	return routers
 }
+
+// RTT returns the longest round-trip time that is known in the mesh, in nanoseconds.
+func (b *Board) RTT() int64 { return b.LongestRTT() }

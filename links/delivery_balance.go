@@ -150,7 +150,7 @@ func (d *Delivery) countDrop(at, n int32, outcome *messaging.DeliveryState) {
 	if d.balance != nil {
 		fate := Fate(settle.FateOf(d.result(), outcome))
 		d.noteSender(fate, outcome)
-		d.countFate(at, n, fate, d.acceptedEarly)
+		d.countFate(at, n, fate, outcome, d.acceptedEarly)
 	}
 }
 
@@ -166,7 +166,7 @@ func (c *Copy) countFate(e copyEvent, outcome *messaging.DeliveryState) {
 		outcome = &messaging.DeliveryState{Kind: c.told}
 	case outcome.Kind == messaging.StateAccepted:
 		r := settle.Result{Presettled: d.presettled != 0, AcceptedEarly: early, Unconfirmed: e == wroteLast && d.Settled()}
-		d.countFate(c.at, c.n, Fate(r.Success()), early)
+		d.countFate(c.at, c.n, Fate(r.Success()), outcome, early)
 		return
 	}
 	r, told := d.result(), c.told != messaging.StateNone
@@ -176,14 +176,14 @@ func (c *Copy) countFate(e copyEvent, outcome *messaging.DeliveryState) {
 	r.ByClient = r.ByPeer && !c.to.peer.Router
 	fate := Fate(settle.FateOf(r, outcome))
 	d.noteSender(fate, outcome)
-	d.countFate(c.at, c.n, fate, early)
+	d.countFate(c.at, c.n, fate, outcome, early)
 }
 
 // countFate is the only place where messages end in a balance: n of d or of one share, from the one at on.
-func (d *Delivery) countFate(at, n int32, f Fate, acceptedEarly bool) {
+func (d *Delivery) countFate(at, n int32, f Fate, outcome *messaging.DeliveryState, acceptedEarly bool) {
 	if f == FateDiscarded && d.topics != nil && n > 1 { // each counts for its own topic
 		for i := range n {
-			d.countFate(at+i, 1, f, acceptedEarly)
+			d.countFate(at+i, 1, f, outcome, acceptedEarly)
 		}
 		return
 	}
@@ -205,7 +205,7 @@ func (d *Delivery) countFate(at, n int32, f Fate, acceptedEarly bool) {
 			b.addEnded(f, uint64(n))
 			f = FateAccepted
 		}
-		d.original().countAllButStrongest(f)
+		d.original().countAllButStrongest(heldFate{fate: f, isSet: true, lost: !acceptedEarly && d.losesStream(outcome)})
 	case d.upstream == upstreamDelivered && f.Delivered():
 		b.end(f, uint64(b.cancelCountedUpstream(n)))
 	case b.name == "" && !f.Delivered():
@@ -238,18 +238,34 @@ func (d *Delivery) original() *Delivery {
 	return d
 }
 
+// A heldFate is a candidate for the fate that the previous router counts.
+type heldFate struct {
+	fate  Fate
+	isSet bool
+	lost  bool // see losesStream
+}
+
+// strength orders fates as the tally does outcomes, where a lost stream ranks between accepted and rejected.
+func (h heldFate) strength() int {
+	if h.lost {
+		return 2*int(FateAccepted) + 1
+	}
+	return 2 * int(h.fate)
+}
+
 // countAllButStrongest counts a copy of a single message, but holds back the strongest fate so far. The previous router
 // counts that one.
-func (d *Delivery) countAllButStrongest(f Fate) {
+func (d *Delivery) countAllButStrongest(f heldFate) {
 	if d.Shares() == 0 {
 		return
 	}
 	d.mu.Lock()
-	held := d.strongest
-	d.strongest = max(held, f+1)
+	if !d.strongest.isSet || f.strength() > d.strongest.strength() {
+		f, d.strongest = d.strongest, f
+	}
 	d.mu.Unlock()
-	if held != 0 {
-		d.balance.end(min(held-1, f), 1)
+	if f.isSet {
+		d.balance.end(f.fate, 1)
 	}
 }
 

@@ -26,7 +26,7 @@ type fanout struct {
 	overhead  int64                     // memory of the shares, charged to the sender's connection
 	missed    *[longestRun]missedShares // for each message (loss.go)
 	unwanted  int32                     // shares of a single message that no filter has selected
-	strongest Fate                      // one more than the fate that countAllButStrongest holds back; 0 for none
+	strongest heldFate                  // see countAllButStrongest
 	posted    bool                      // a post may refer to one of the copies, so they stay until the delivery ends
 
 	stock  *copyStock
@@ -199,7 +199,7 @@ func (o *Outlet) awaitMemory(d *Delivery) bool {
 func (f *fanout) reset() {
 	if f.shares.Load() != 0 {
 		f.shares.Store(0)
-		f.unwanted, f.strongest = 0, 0
+		f.unwanted, f.strongest = 0, heldFate{}
 		f.overhead, f.missed, f.stream = 0, nil, streamCopies{}
 	}
 	f.posted = false

@@ -57,11 +57,16 @@ func (c *Copy) markExpired(outcome messaging.DeliveryState) messaging.DeliverySt
 	return settle.WrapLost(outcome)
 }
 
+// losesStream reports whether d is a stream that its shared subscription loses with this outcome.
+func (d *Delivery) losesStream(outcome *messaging.DeliveryState) bool {
+	return d.shared && d.presettled == 0 && settle.IsFailure(outcome) && d.wasStream() && !d.Aborted()
+}
+
 // reportLoss returns the outcome of d for whoever gets it next. Only those who may combine it with others hear
 // of a lost stream.
 func (d *Delivery) reportLoss(outcome messaging.DeliveryState) messaging.DeliveryState {
 	outcome, lost := settle.UnwrapLost(outcome)
-	lost = lost || d.shared && d.presettled == 0 && settle.IsFailure(&outcome) && d.wasStream() && !d.Aborted()
+	lost = lost || d.losesStream(&outcome)
 	if lost && (d.parent != nil || d.from.peer.Losses) {
 		return settle.WrapLost(outcome)
 	}

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 	"sluice/tests/harness/slow"
+	rawclient "sluice/tests/raw"
 )
 
 // wantBalance compares the sum over all routers: of one address, or of all if that is empty.
@@ -109,6 +111,31 @@ func TestBalance_CountsEachSubscription(t *testing.T) {
 			p.Write(amqptest.Accept(0))
 		}
 		wantBalance(n, "", "received=12 presettled=8 accepted=3 rejected=1 failedAttempts=1")
+	})
+}
+
+// The sender hears of the lost stream, which outweighs the other outcome. That copy is delivered all the same.
+func TestBalance_CountsAcceptedBesideALostStream(t *testing.T) {
+	balanceWays(t, "news.a", func(n *network, to *bubble.Router, sender func() *topicSender) {
+		accepting, failing := to.Receiver("wildcard", "news.#", 5), n.at("B").Receiver("shared", "$share/s/news.a", 5)
+		out := sender()
+		read := func() {
+			n.Soon()
+			accepting.All("transfer")
+			failing.All("transfer")
+		}
+		payload := rawclient.Numbered(rawclient.To("news.a"), 300_000, 0)
+		transfer := amqptest.Transfer(0, 0)
+		for frame := range slices.Chunk(payload, 16_000) {
+			out.Write(amqptest.With(amqptest.More(transfer), frame))
+			transfer = amqptest.Next(0)
+			read()
+		}
+		out.Write(transfer)
+		read()
+		accepting.Write(amqptest.Accept(0))
+		failing.Write(amqptest.Settle(0, messaging.Modified(true, true, nil)))
+		wantBalance(n, "", "received=2 modified=1 accepted=1 failedAttempts=1")
 	})
 }
 

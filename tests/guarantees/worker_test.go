@@ -71,7 +71,7 @@ func (w *worker) step() {
 			continue
 		}
 		w.busy = true
-		w.run.after(w.jobTime, func() {
+		w.conn.run.after(w.jobTime, func() { // w.run may be only the ledger of a probe
 			w.busy = false
 			if w.state != stopped {
 				w.finishJob()

@@ -23,18 +23,23 @@ func (d *Delivery) userID() ([]byte, error) {
 	return user, err
 }
 
-// InNameOf tells whether each message names this user, or none. One that could name others, to whoever
+// InNameOf tells whether each message names this user, or none.
+func (d *Delivery) InNameOf(user string) bool {
+	return d.NamesOnly(func(named []byte) bool { return string(named) == user })
+}
+
+// NamesOnly tells whether each message names an allowed user, or none. One that could name others, to whoever
 // reads it in another way than the specification says, does not count as such. It is called under the
 // lock of the sender's connection, before the message is forwarded.
-func (d *Delivery) InNameOf(user string) bool {
+func (d *Delivery) NamesOnly(allowed func(user []byte) bool) bool {
 	if d.n == 1 {
 		named, err := d.userID()
-		return err == nil && (len(named) == 0 || string(named) == user)
+		return err == nil && (len(named) == 0 || allowed(named))
 	}
 	for _, m := range d.Content.Messages(0, int(d.n)) {
 		var o messaging.Order
 		named, err := userIn(m.Bytes())
-		if err != nil || o.Write(m.Bytes()) != nil || len(named) > 0 && string(named) != user {
+		if err != nil || o.Write(m.Bytes()) != nil || len(named) > 0 && !allowed(named) {
 			return false
 		}
 	}

@@ -1,5 +1,7 @@
-// Package access says what the peer of one connection may do: numbers and names, which are
-// decided when the connection opens and kept with it. Package policy decides them. Whoever
-// attaches a link asks here, and nobody asks for a message, but for two cases: an anonymous
-// link, on which each message names its target, and messages that name their user.
+// Package access decides who may reach what.
+//
+// When a connection opens, package policy turns its listener, login and vhost into a Principal. Every way to an
+// address or to management then calls Principal.Decide, which applies the Rights of the group and the address
+// space of the tenant. A link is decided about when it attaches and when the rules change. A message is decided
+// about only if it names its target or its user, or is a management request.
 package access

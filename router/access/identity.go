@@ -1,6 +1,7 @@
 package access
 
 import (
+	"slices"
 	"strings"
 
 	"sluice/amqp"
@@ -29,10 +30,13 @@ func (p PeerIDs) Check(id, user string) *amqp.Error {
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, "the ID %.128q is not allowed for user %.128q; use another ID, or add it to peerIds in the router's configuration", id, user)
 }
 
-// Downlink decides whether the peer may receive what is addressed to the edge router id, which
+// checkEdgeID decides whether the peer may receive what is addressed to the edge router id, which
 // includes the replies to all its clients.
-func (r *Rights) Downlink(id string) *amqp.Error {
-	if r == nil || r.DynamicSource || r.forEdgeRouters() || r.asUser(r.Sources.MayReceive, "_edge/"+id) {
+func (r *Rights) checkEdgeID(id string) *amqp.Error {
+	if r.OwnEdgeID && id != r.User && !r.Sources.namesEdge(id) {
+		return unauthorized("user %.128q is in a tenant, so its edge router needs that name as its ID, or _edge/%.128s in the sources of its group", r.User, id)
+	}
+	if r.DynamicSource || r.forEdgeRouters() || r.asUser(r.Sources.MayReceive, "_edge/"+id) {
 		return nil
 	}
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, "user %.128q may not receive the messages of edge router %.128q; add _edge/%.128[2]s to the sources of its group, or set allowDynamicSource: yes", r.User, id)
@@ -44,4 +48,16 @@ func (r *Rights) forEdgeRouters() (named bool) {
 		_, named = r.Targets.exact[qd.Lookup]
 	}
 	return named
+}
+
+// namesEdge reports whether an item that begins with _edge/ includes an edge router.
+func (n *Names) namesEdge(id string) bool {
+	if n == nil {
+		return false
+	}
+	_, named := n.exact["_edge/"+id]
+	return named || slices.ContainsFunc(n.begin, func(item string) bool {
+		prefix, isEdge := strings.CutPrefix(item, "_edge/")
+		return isEdge && strings.HasPrefix(id, prefix)
+	})
 }

@@ -94,6 +94,9 @@ func newNames(items []string, patterns bool) (*Names, error) {
 
 // trimmed is address.Trim for the beginning of a name, of which the end is not there.
 func trimmed(begin string) string {
+	if !strings.HasPrefix(begin, "/") && !strings.Contains(begin, ":/") { // it has no scheme or host
+		return begin
+	}
 	const more = "x"
 	return strings.TrimSuffix(address.Trim(begin+more), more)
 }

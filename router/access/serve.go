@@ -8,7 +8,7 @@ import (
 
 // MayServe reports whether the peer may send to, or else receive from, some address that a link route matches.
 // tenant begins all addresses of the peer. It compares only the words before the first wildcard, and so errs
-// towards true: May decides about each link.
+// towards true: Principal.Decide decides about each link.
 func (r *Rights) MayServe(sends bool, tenant string, route address.Pattern) bool {
 	if r == nil {
 		return true

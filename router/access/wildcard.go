@@ -11,16 +11,14 @@ import (
 // anyWord stands for what a wildcard matches. No rule and no user has this word.
 var anyWord = rand.Text()
 
-// Subscribe decides about a subscription to a topic or a valid pattern. The peer must be allowed to
+// checkPattern decides about a subscription to a topic or a valid pattern. The peer must be allowed to
 // receive from all that the pattern can match.
-func (r *Rights) Subscribe(pattern string, shared bool) *amqp.Error {
+func (r *Rights) checkPattern(pattern string, shared bool) *amqp.Error {
 	switch {
-	case r == nil:
-		return nil
 	case shared && r.NoSharedSubscriptions:
 		return amqp.Errorf(amqp.CondUnauthorizedAccess, "link disallowed by local policy: the user's group has allowSharedSubscriptions: no")
 	case r.Sources == nil:
-		return amqp.Errorf(amqp.CondUnauthorizedAccess, "link disallowed by local policy")
+		return errLink
 	}
 	for _, sample := range subscription.Samples(pattern, anyWord, r.Sources.depth) {
 		if !r.asUser(r.Sources.MayReceive, sample) {

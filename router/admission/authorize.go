@@ -1,26 +1,27 @@
 package admission
 
 import (
-	"strings"
+	"unsafe"
 
 	"sluice/amqp"
+	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 	"sluice/links"
 	"sluice/router/access"
 	"sluice/router/address"
+	"sluice/router/internal/addressing/subscription"
 	"sluice/router/relay"
 )
 
-// A scope is a snapshot of Rights and Tenant, for readers without the connection's lock.
-type scope struct {
-	rights *access.Rights
-	tenant Tenant
+// Principal returns who the peer is and what it may do. It is called under the connection's lock.
+func (c *Connection) Principal() access.Principal {
+	return access.Principal{User: c.User, Rights: c.Rights, Tenant: string(c.Tenant)}
 }
 
 // SetRights sets Rights for future links. It is called under the connection's lock, after Tenant is set.
 func (c *Connection) SetRights(r *access.Rights) {
 	c.Rights = r
-	c.scope.Store(&scope{r, c.Tenant})
+	c.principal.Store(new(c.Principal()))
 	if c.routedTo.Load() {
 		c.router.Routes.Review(c)
 	}
@@ -29,31 +30,109 @@ func (c *Connection) SetRights(r *access.Rights) {
 // MayServe reports whether Authorize may allow some address of a link route.
 func (c *Connection) MayServe(peerSends bool, route address.Pattern) bool {
 	c.routedTo.Store(true)
-	s := c.scope.Load()
-	return s == nil || s.rights.MayServe(peerSends, string(s.tenant), route)
+	p := c.principal.Load()
+	return p == nil || p.Rights.MayServe(peerSends, p.Tenant, route)
 }
 
 // Authorize implements containers.Authorizer: an auto-link or link route gives the peer only what
 // it could get by attaching to the address itself.
 func (c *Connection) Authorize(peerSends bool, text string) *amqp.Error {
-	s := c.scope.Load()
-	if s == nil || s.rights == nil {
+	p, action := c.principal.Load(), access.ServeSenders
+	if p == nil {
 		return nil
 	}
-	if s.tenant != "" {
-		var own bool
-		if text, own = strings.CutPrefix(address.Trim(text), string(s.tenant)); !own {
-			return amqp.Errorf(amqp.CondUnauthorizedAccess, "%.256q is outside the tenant of the container; connect it to a listener without multiTenant", text)
-		}
-	}
-	if s.rights.May(peerSends, text) {
-		return nil
-	}
-	attribute := "sources"
 	if peerSends {
-		attribute = "targets"
+		action = access.ServeReceivers
 	}
-	return amqp.Errorf(amqp.CondUnauthorizedAccess, "the policy does not let the container serve %.256q; add the address to the %s of its group", text, attribute)
+	return p.Decide(action, text).Err
+}
+
+// decideLink decides about an attach, given the subscription that it asks for, if any.
+func decideLink(p access.Principal, a *frames.Attach, s *subscription.Spec, links func() int) access.Verdict {
+	asked := a
+	if s != nil { // rights are about its topics
+		asked = withAddress(a, Tenant(p.Tenant).visible(s))
+	}
+	v := p.Attach(asked, links)
+	if s != nil && v.Err == nil {
+		v.Address, v.Err = Tenant(p.Tenant).long(a.Source.Address)
+	}
+	return v
+}
+
+// withAddress returns a, or a copy of it whose terminus at the router has another address.
+func withAddress(a *frames.Attach, text string) *frames.Attach {
+	if wanted(a) == text {
+		return a
+	}
+	b := *a
+	if a.Role == amqp.RoleSender {
+		b.Target.Target = new(*a.Target.Target)
+		b.Target.Target.Address = text
+	} else {
+		b.Source = new(*a.Source)
+		b.Source.Address = text
+	}
+	return &b
+}
+
+// decideSubscription decides about all that a valid subscription can match.
+func decideSubscription(p access.Principal, s *subscription.Spec) access.Verdict {
+	action := access.Subscribe
+	if s.Share != "" {
+		action = access.SubscribeShared
+	}
+	return p.Decide(action, Tenant(p.Tenant).visible(s))
+}
+
+// decideTo decides about the target of an anonymous message. It returns the full name only if that differs from to.
+func (c *Connection) decideTo(to []byte) (renamed string, refusal *amqp.Error) {
+	v := c.Principal().Decide(access.Send, borrow(to))
+	if v.Err != nil {
+		c.denial = v
+		return "", v.Err
+	}
+	if v.Address == string(to) {
+		return "", nil
+	}
+	return v.Address, nil
+}
+
+// checkUserID decides about the user-id of a message; nil stands for one that is unknown. Routed says that it takes
+// a link route, on which only an edge router knows the users of its clients.
+func (c *Connection) checkUserID(id []byte, routed bool) *amqp.Error {
+	action := access.NameUser
+	if routed && c.peer.Class() == links.EdgeUplink {
+		action = access.RelayUser
+	}
+	return c.Principal().Decide(action, borrow(id)).Err
+}
+
+// borrow spares a decision about a message an allocation. The string must not be kept.
+func borrow(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+
+// denyLink counts a link that v refuses, and returns the error for the peer.
+func (c *Connection) denyLink(peer amqp.Role, v access.Verdict) *amqp.Error {
+	c.denial = v
+	if c.OnDenied != nil && c.isGroup(v.Rule) {
+		c.OnDenied(peer)
+	}
+	return v.Err
+}
+
+func (c *Connection) isGroup(rule string) bool { return c.Rights != nil && rule == c.Rights.By }
+
+// TakeRule returns the access rule behind a refusal that is being reported, or "". ByGroup is false for a tenant's.
+func (c *Connection) TakeRule(r transport.Refusal) (rule string, byGroup bool) {
+	v := c.denial
+	c.denial = access.Verdict{}
+	switch {
+	case v.Err != nil && v.Err.Condition == r.Err.Condition:
+		return v.Rule, c.isGroup(v.Rule)
+	case c.Rights != nil && r.Messages > 0 && r.Err.Condition == amqp.CondUnauthorizedAccess:
+		return c.Rights.By, true
+	}
+	return "", false
 }
 
 // reauthorize checks a link that the router has opened against the current rights. Stream links to
@@ -83,11 +162,19 @@ func (r *Request) Downlink(id string) *amqp.Error {
 	if c.VerifiedID && id != c.Container {
 		return amqp.Errorf(amqp.CondUnauthorizedAccess, "the listener has peerIds, so the edge router's ID %.128q must be its container-id %.128q", id, c.Container)
 	}
-	refusal := c.Rights.Downlink(id)
-	if refusal != nil {
-		c.denied(r.Role)
+	if v := c.decideEdgeID(id); v.Err != nil {
+		return c.denyLink(r.Role, v)
 	}
-	return refusal
+	return nil
+}
+
+func (c *Connection) decideEdgeID(id string) access.Verdict {
+	return c.Principal().Decide(access.ClaimEdge, id)
+}
+
+// mayReceive reports whether the peer could attach a receiver to an ordinary address.
+func (c *Connection) mayReceive(text string) bool {
+	return c.Principal().Decide(access.Receive, text).Err == nil
 }
 
 // reportLocal reports the requests in batch that are for this router's management.

@@ -107,19 +107,14 @@ func (c *Client) Attach(r *Request) {
 	}
 	r.own, r.subscription = r.owns(), c.subscriptionIn(r)
 	// A receiver without a source can name only a subscription of its own user, and may delete it.
-	lookup := r.Role == amqp.RoleReceiver && r.Source == nil && (r.conn.Rights != nil || r.conn.Tenant != "")
-	if refusal := r.conn.Rights.Attach(r.asks(), links); refusal != nil && (!lookup || refusal.Condition != amqp.CondUnauthorizedAccess) {
-		r.conn.denied(r.Role)
-		r.Answer(nil, nil, refusal)
-		return
-	}
-	long, refusal := r.conn.Tenant.attach(r.Attach)
-	if refusal != nil {
-		r.Answer(nil, nil, refusal)
+	lookup := r.Role == amqp.RoleReceiver && r.Source == nil && r.conn.Principal().Restricted()
+	v := r.decide(links)
+	if v.Err != nil && (!lookup || v.Err.Condition != amqp.CondUnauthorizedAccess) {
+		r.Answer(nil, nil, r.conn.denyLink(r.Role, v))
 		return
 	}
 	r.written = r.Attach
-	r.Attach, c.confirmer.tenant = long, r.conn.Tenant
+	r.Attach, c.confirmer.tenant = withAddress(r.Attach, v.Address), r.conn.Tenant
 	if c.transactions != nil {
 		c.transactions.of = r.conn
 	}

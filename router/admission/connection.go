@@ -38,7 +38,9 @@ type Connection struct {
 	Local bool
 	// Rights are what the peer may do. They are guarded by the lock of the connection.
 	Rights *access.Rights
-	scope  atomic.Pointer[scope]
+	// principal is a snapshot for readers without that lock.
+	principal atomic.Pointer[access.Principal]
+	denial    access.Verdict // see TakeRule
 	// routedTo is set once a link route leads to the peer, whose announcement then depends on Rights.
 	routedTo atomic.Bool
 	// Tenant is whose addresses the peer means; empty for those that everybody has.

@@ -60,26 +60,20 @@ func (r *Request) Answer(l transport.Link, reply *frames.Attach, refusal *amqp.E
 }
 
 // MayReceive returns a function that asks the peer's current rights about a source, under the lock of its connection.
-func (r *Request) MayReceive() func(text string) bool {
-	c := r.conn
-	return func(text string) bool { return c.Rights == nil || c.Rights.May(false, text) }
-}
+func (r *Request) MayReceive() func(text string) bool { return r.conn.mayReceive }
 
 // Tenant is that of the peer.
 func (r *Request) Tenant() Tenant { return r.conn.Tenant }
 
-// asks is the attach as rights see it. Whoever may have a dynamic source may also receive from his own temporary
-// destination.
-func (r *Request) asks() *frames.Attach {
-	if !r.own && r.subscription == nil {
-		return r.Attach
+// decide decides about the link. Whoever may have a dynamic source may also receive from his own temporary destination.
+func (r *Request) decide(links func() int) access.Verdict {
+	a := r.Attach
+	if r.own {
+		a = new(*a)
+		a.Source = new(*a.Source)
+		a.Source.Dynamic = true
 	}
-	a, source := *r.Attach, *r.Source
-	if source.Dynamic = r.own; r.subscription != nil {
-		source.Address = r.conn.Tenant.visible(&r.subscription.Spec)
-	}
-	a.Source = &source
-	return &a
+	return decideLink(r.conn.Principal(), a, r.subscription.spec(), links)
 }
 
 // Carried is what links have carried, by the direction of their messages.

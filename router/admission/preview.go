@@ -2,9 +2,13 @@ package admission
 
 import (
 	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/amqp/messaging"
 	"sluice/links"
+	"sluice/router/access"
 	"sluice/router/address"
 	"sluice/router/forward"
+	"sluice/router/internal/addressing/reserved"
 )
 
 // A previewer looks up addresses for a trace, by the same code as for messages, but makes and wakes none.
@@ -35,4 +39,45 @@ func (p previewer) Place(to string, phase byte) (*forward.Address, *amqp.Error) 
 // Lookup finds the address of a message from another router.
 func (p previewer) Lookup(to string, phase byte) (*forward.Address, *amqp.Error) {
 	return p.rt.lookup([]byte(to), phase)
+}
+
+// PreviewLink returns the verdict on a client's first link to or from an address. Of the router it needs only
+// Identity, Meshed and Treatment.
+func (rt *Router) PreviewLink(p access.Principal, sends bool, text string) access.Verdict {
+	a := &frames.Attach{Role: amqp.RoleSender, Target: messaging.TargetField{Target: &messaging.Target{Address: text}}}
+	var s *subscriptionRequest
+	if !sends {
+		a = &frames.Attach{Role: amqp.RoleReceiver, Source: &messaging.Source{Address: text}}
+		s = rt.parseSubscription(a.Source, Tenant(p.Tenant), "", "")
+	}
+	v := decideLink(p, a, s.spec(), func() int { return 0 })
+	switch {
+	case v.Err != nil:
+	case s != nil:
+		return previewSubscription(p, s)
+	case !reserved.Routable(address.Parse(v.Address, rt.Identity)):
+		_, v.Err = (&Client{router: rt, peer: new(links.Peer)}).name(v.Address, sends, nil)
+	}
+	return v
+}
+
+func previewSubscription(p access.Principal, s *subscriptionRequest) access.Verdict {
+	if s.shared && s.Share == "" {
+		return access.Verdict{Err: errUnnamedShare}
+	}
+	if refusal := s.Validate(); refusal != nil {
+		return access.Verdict{Err: refusal}
+	}
+	return decideSubscription(p, &s.Spec)
+}
+
+// CheckSubscription reports whether source is a wildcard or shared subscription, and why a client would be refused it.
+//
+// Deprecated: Use [Router.PreviewLink].
+func (rt *Router) CheckSubscription(rights *access.Rights, tenant Tenant, source string) (is bool, refusal *amqp.Error) {
+	s := rt.parseSubscription(&messaging.Source{Address: source}, tenant, "", "")
+	if s == nil {
+		return false, nil
+	}
+	return true, rt.PreviewLink(access.Principal{Rights: rights, Tenant: string(tenant)}, false, source).Err
 }

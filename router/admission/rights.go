@@ -13,6 +13,7 @@ import (
 	"sluice/links"
 	"sluice/router/access"
 	"sluice/router/address"
+	"sluice/router/internal/addressing/subscription"
 )
 
 // managed tells whether an address leads to management: to that of any router.
@@ -43,12 +44,11 @@ func (r *Request) Guard(f links.Forwarder) links.Forwarder { return &guard{f, r.
 
 // Forward implements links.Forwarder.
 func (g *guard) Forward(r *links.Receiver, batch []*links.Delivery) {
-	rights, named := g.of.Rights, g.NeedsTo()
-	restricted := rights != nil || g.of.Tenant != ""
+	restricted, named := g.of.Principal().Restricted(), g.NeedsTo()
 	if named && restricted {
 		batch = slices.DeleteFunc(batch, func(d *links.Delivery) bool { return g.astray(r, d) })
 	}
-	if g.of.checksUserID() {
+	if restricted && g.of.checkUserID(nil, false) != nil {
 		if slices.ContainsFunc(batch, g.impersonates) {
 			batch = slices.DeleteFunc(links.Singly(batch), func(d *links.Delivery) bool { return g.impersonates(d) && g.unmasks(r, d) })
 		}
@@ -101,15 +101,12 @@ func (g *guard) Posting(state messaging.DeliveryState, to []byte) links.Posting 
 // astray refuses a message whose target its sender may not use, and gives all others the name that
 // their target has for everybody.
 func (g *guard) astray(r *links.Receiver, d *links.Delivery) bool {
-	refusal := g.of.Rights.Send(d.To())
-	if refusal == nil && g.of.peer.Class() == links.Endpoint {
-		refusal = g.of.Rights.SendIn(d.Phase())
+	renamed, refusal := g.of.decideTo(d.To())
+	if renamed != "" {
+		d.Rename(renamed) // first, because it gives effect to a phase annotation
 	}
-	if refusal == nil && g.of.Tenant != "" {
-		var long string
-		if long, refusal = g.of.Tenant.long(string(d.To())); refusal == nil {
-			d.Rename(long)
-		}
+	if refusal == nil && d.Phase() != address.PhaseDefault && g.of.peer.Class() == links.Endpoint {
+		refusal = g.of.Principal().Decide(access.SetPhase, string(d.Phase())).Err
 	}
 	if refusal != nil {
 		g.of.logForbidden(string(d.To()), refusal.Description)
@@ -120,51 +117,33 @@ func (g *guard) astray(r *links.Receiver, d *links.Delivery) bool {
 
 // impersonates tells whether a message names another user.
 func (g *guard) impersonates(d *links.Delivery) bool {
-	r := g.of.Rights
-	return !d.InNameOf(g.of.User) && (r.Alias == "" || !d.InNameOf(r.Alias))
+	return !d.NamesOnly(func(user []byte) bool { return g.of.checkUserID(user, false) == nil })
 }
-
-var errProxy = amqp.Errorf(amqp.CondUnauthorizedAccess, "user_id proxy violation")
 
 // unmasks refuses a message that does.
 func (g *guard) unmasks(r *links.Receiver, d *links.Delivery) bool {
 	g.of.logForbidden(r.Info().Address, "its user-id names another user")
-	r.Drop(d, messaging.Rejected(errProxy))
+	r.Drop(d, messaging.Rejected(g.of.checkUserID(nil, false)))
 	return true
-}
-
-// checksUserID reports whether the peer's messages must not name other users.
-func (c *Connection) checksUserID() bool { return c.Rights != nil && !c.Rights.Proxy }
-
-// mayName reports whether the peer may send a message with this user-id.
-func (c *Connection) mayName(id []byte) bool {
-	if len(id) == 0 || !c.checksUserID() {
-		return true
-	}
-	return string(id) == c.User || string(id) == c.Rights.Alias
 }
 
 // A routedGuard is the relay.Guard of a connection.
 type routedGuard struct{ of *Connection }
 
-// ChecksUserID leaves the check to an edge router, which alone knows the user of a link that it routes.
-func (g routedGuard) ChecksUserID() bool {
-	if !g.of.checksUserID() {
-		return false
-	}
-	return g.of.peer.Class() != links.EdgeUplink || !g.of.Rights.EdgeProxy
-}
+func (g routedGuard) ChecksUserID() bool { return g.of.checkUserID(nil, true) != nil }
 
 func (g routedGuard) CheckUserID(to string, id []byte, unreadable error) *amqp.Error {
-	switch {
-	case unreadable != nil:
-		g.of.forbade(to, "its user-id cannot be checked: "+amqp.Text(unreadable))
-	case !g.of.mayName(id):
-		g.of.forbade(to, "its user-id names another user")
-	default:
+	why := "its user-id names another user"
+	if unreadable != nil {
+		id, why = nil, "its user-id cannot be checked: "+amqp.Text(unreadable)
+	} else if len(id) == 0 {
 		return nil
 	}
-	return errProxy
+	refusal := g.of.checkUserID(id, true)
+	if refusal != nil {
+		g.of.forbade(to, why)
+	}
+	return refusal
 }
 
 // requests tells whether a message is for management.
@@ -190,7 +169,7 @@ func (g *guard) diverts(r *links.Receiver, d *links.Delivery) bool {
 
 // answerable tells whether management may answer the peer at an address.
 func (c *Connection) answerable(conn *transport.Conn, to string) (may bool) {
-	if c.Tenant == "" && (c.Rights == nil || c.Rights.May(true, to)) ||
+	if v := c.Principal().Decide(access.Send, to); v.Err == nil && v.Address == to || // management does not rename it
 		c.peer.Class() == links.EdgeUplink && address.IsReply(to) { // of a client of the edge router, which has looked
 		return true
 	}
@@ -235,8 +214,8 @@ func (g *guard) staysHere(r *links.Receiver, d *links.Delivery) bool {
 
 // forbids tells why the peer may not make a request to management; nothing if it may.
 func (g *guard) forbids(conn *transport.Conn, d *links.Delivery) string {
-	r := g.of.Rights
-	if r == nil {
+	p := g.of.Principal()
+	if !p.Restricted() {
 		return ""
 	}
 	changes, closes, routes := true, true, true // what has not arrived yet could be anything
@@ -246,24 +225,18 @@ func (g *guard) forbids(conn *transport.Conn, d *links.Delivery) string {
 			changes, closes = false, false // without its link routes, an edge router would not lead to its containers
 		}
 	}
-	switch {
-	case changes && r.ReadOnly:
-		return "the user may read from management, but not change anything"
-	case closes && !r.Close:
-		return "the user may not close connections"
-	case routes && !r.LinkRoutes:
-		return "the user may not make link routes"
-	case routes && !g.of.repliesToItself(conn, d):
+	for _, need := range []struct {
+		asked  bool
+		action access.Action
+	}{{changes, access.ChangeRouter}, {closes, access.CloseConnection}, {routes, access.CreateLinkRoute}} {
+		if v := p.Decide(need.action, ""); need.asked && v.Err != nil {
+			return v.Err.Description
+		}
+	}
+	if routes && !g.of.repliesToItself(conn, d) {
 		return "the reply-to of a request for a link route must be a dynamic address of the same connection"
 	}
 	return ""
-}
-
-// denied counts a link that the peer may not have.
-func (c *Connection) denied(peer amqp.Role) {
-	if c.OnDenied != nil {
-		c.OnDenied(peer)
-	}
 }
 
 // Review applies new rights to the links that there are: those end that the peer could not attach any
@@ -288,19 +261,15 @@ func (c *Connection) Review(conn *transport.Conn, r *access.Rights) {
 				return
 			case c.essential(l):
 				if a.Role == amqp.RoleReceiver {
-					if refusal := r.Downlink(a.Source.Address); refusal != nil {
+					if refusal := c.decideEdgeID(a.Source.Address).Err; refusal != nil {
 						end = append(end, func() { conn.Close(refusal) })
 					}
 				}
 				return
 			}
-			refusal := c.reviewSubscription(l, a)
-			if refusal == nil {
-				refusal = r.Attach(a, func() int { return kept[a.Role] })
-			}
-			if refusal != nil {
+			if v := c.reviewLink(l, a, kept[a.Role]); v.Err != nil {
 				end = append(end, func() {
-					c.denied(a.Role)
+					refusal := c.denyLink(a.Role, v)
 					conn.ReportRefusal(transport.Refusal{Err: refusal, Attach: a})
 					e.Detach(true, refusal)
 				})
@@ -312,6 +281,20 @@ func (c *Connection) Review(conn *transport.Conn, r *access.Rights) {
 	for _, f := range end {
 		f()
 	}
+}
+
+// reviewLink decides again about a link that the peer has asked for, beside a number of others in its direction.
+func (c *Connection) reviewLink(l transport.Link, a *frames.Attach, others int) access.Verdict {
+	p := c.Principal()
+	if out, ok := l.(*links.Sender); ok {
+		if s, ok := subscription.ParseKey(out.Info().Key); ok {
+			a.Source.Address = c.Tenant.visible(&s)
+			if v := decideSubscription(p, &s); v.Err != nil {
+				return v
+			}
+		}
+	}
+	return decideLink(p, a, nil, func() int { return others })
 }
 
 // essential tells whether a link is one that an edge router cannot do without: that for all that it sends, whose

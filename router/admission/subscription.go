@@ -7,9 +7,7 @@ import (
 	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
-	"sluice/amqp/transport"
 	"sluice/links"
-	"sluice/router/access"
 	"sluice/router/address"
 	"sluice/router/forward"
 	"sluice/router/internal/addressing/filter"
@@ -35,6 +33,14 @@ type subscriptionRequest struct {
 	routable bool
 }
 
+// spec returns nil if s is nil.
+func (s *subscriptionRequest) spec() *subscription.Spec {
+	if s == nil {
+		return nil
+	}
+	return &s.Spec
+}
+
 // subscriptionIn returns the subscription that an attach asks for; nil for all other links. An edge
 // router names the hidden address itself.
 func (c *Client) subscriptionIn(r *Request) *subscriptionRequest {
@@ -52,7 +58,7 @@ func (c *Client) subscriptionIn(r *Request) *subscriptionRequest {
 	}
 	s := c.router.parseSubscription(source, tenant, r.Name, c.routed.Container)
 	if s != nil {
-		s.routable = r.conn.Rights == nil || r.conn.Rights.May(false, source.Address)
+		s.routable = r.conn.mayReceive(source.Address)
 	}
 	return s
 }
@@ -117,24 +123,6 @@ func (rt *Router) allowsImplicitTopic(name address.Address) bool {
 	return a == nil || a.Distribution != forward.Multicast
 }
 
-// CheckSubscription reports whether source is a wildcard or shared subscription, and why a client with
-// these rights would be refused it. Of the router it needs only Treatment.
-func (rt *Router) CheckSubscription(rights *access.Rights, tenant Tenant, source string) (is bool, refusal *amqp.Error) {
-	s := rt.parseSubscription(&messaging.Source{Address: source}, tenant, "", "")
-	switch {
-	case s == nil:
-		return false, nil
-	case s.shared && s.Share == "":
-		return true, errUnnamedShare
-	case !rights.May(false, tenant.visible(&s.Spec)):
-		return true, amqp.Errorf(amqp.CondUnauthorizedAccess, "link disallowed by local policy")
-	}
-	if refusal := s.Validate(); refusal != nil {
-		return true, refusal
-	}
-	return true, rights.Subscribe(tenant.visible(&s.Spec), s.shared)
-}
-
 // visible is the topic or pattern of a subscription as the rights of the tenant's peers see it.
 func (t Tenant) visible(s *subscription.Spec) string {
 	prefix := t.short(s.Tenant)
@@ -142,22 +130,6 @@ func (t Tenant) visible(s *subscription.Spec) string {
 		return prefix + "*/#" // the name of the tenant itself is none of its addresses
 	}
 	return prefix + s.Address
-}
-
-// maySubscribe applies the rights to all that a subscription can match.
-func (c *Connection) maySubscribe(s *subscription.Spec) *amqp.Error {
-	return c.Rights.Subscribe(c.Tenant.visible(s), s.Share != "")
-}
-
-// reviewSubscription is maySubscribe for a link of any kind. It gives a the source that rights are about.
-func (c *Connection) reviewSubscription(l transport.Link, a *frames.Attach) *amqp.Error {
-	if out, ok := l.(*links.Sender); ok {
-		if s, ok := subscription.ParseKey(out.Info().Key); ok {
-			a.Source.Address = c.Tenant.visible(&s)
-			return c.maySubscribe(&s)
-		}
-	}
-	return nil
 }
 
 // resolveSource returns the address that a receiver joins, counted for a link.
@@ -207,9 +179,8 @@ func (c *Client) subscribe(r *Request, reply *frames.Attach) (*forward.Address, 
 	if refusal := s.Validate(); refusal != nil {
 		return nil, refusal
 	}
-	if refusal := r.conn.maySubscribe(&s.Spec); refusal != nil {
-		r.conn.denied(r.Role)
-		return nil, refusal
+	if v := decideSubscription(r.conn.Principal(), &s.Spec); v.Err != nil {
+		return nil, r.conn.denyLink(r.Role, v)
 	}
 	if s.Implicit && c.routed.Router && !c.router.allowsImplicitTopic(address.Parse(s.Source(), c.router.Identity)) {
 		return nil, amqp.Errorf(amqp.CondNotAllowed, "%q has a distribution of its own at the interior router, so the edge router has to receive from it as usual", s.Address)

@@ -126,8 +126,10 @@ func (t *transactions) CheckReceive(link links.Info, local bool) *amqp.Error {
 
 // CheckSend implements transaction.Addresses. The guard applies the same rights when the message is forwarded.
 func (t *transactions) CheckSend(link links.Info, m transaction.Envelope, local bool) (reply bool, refusal *amqp.Error) {
-	if !t.of.mayName(m.UserID) {
-		return false, errProxy
+	if len(m.UserID) > 0 {
+		if refusal = t.of.checkUserID(m.UserID, false); refusal != nil {
+			return false, refusal
+		}
 	}
 	to := link.Address
 	if to == "" {
@@ -146,12 +148,13 @@ func (t *transactions) checkTo(m transaction.Envelope, local bool) (to string, r
 	if len(m.To) == 0 {
 		return "", amqp.Errorf(amqp.CondInvalidField, "a message on an anonymous link must have an address in its to property")
 	}
-	if refusal = t.of.Rights.Send(m.To); refusal != nil {
-		t.of.forbade(string(m.To), refusal.Description)
+	if to, refusal = t.of.decideTo(m.To); refusal != nil {
+		t.of.conn.ReportRefusal(transport.Refusal{Err: refusal, Messages: 1, To: string(m.To)})
+		t.of.logForbidden(string(m.To), refusal.Description)
 		return "", refusal
 	}
-	if to, refusal = t.of.Tenant.long(string(m.To)); refusal != nil {
-		return "", refusal
+	if to == "" {
+		to = string(m.To)
 	}
 	if routed, _ := t.client.router.Routes.Lookup(to, true); routed || t.client.router.Routes.IsWaypoint(to, nil) {
 		return "", t.errAtBroker(to, local)

@@ -48,24 +48,30 @@ func (tree *typedTree) Import(path string) (*types.Package, error) {
 		}
 		tree.files[dir] = append(tree.files[dir], f)
 	}
-	config := types.Config{Importer: tree, Error: func(error) {}, IgnoreFuncBodies: !under(dir, "router")}
+	config := types.Config{Importer: tree, Error: func(error) {}, IgnoreFuncBodies: !searched(dir)}
 	tree.packages[dir], _ = config.Check(path, tree.fset, tree.files[dir], &tree.info)
 	return tree.packages[dir], nil
 }
 
+func searched(dir string) bool { return under(dir, "router") || under(dir, "cmd") }
+
 var checkTypes = sync.OnceValues(func() (*typedTree, error) {
+	return newTypedTree(func(dir string) bool { return dataPlane(dir) && under(dir, "router") })
+})
+
+func newTypedTree(includes func(dir string) bool) (*typedTree, error) {
 	tree := &typedTree{
 		fset: token.NewFileSet(), info: types.Info{Uses: map[*ast.Ident]types.Object{}},
 		packages: map[string]*types.Package{}, files: map[string][]*ast.File{},
 	}
 	files, err := parseTree()
 	for _, f := range files {
-		if err == nil && !f.test && dataPlane(f.dir) && under(f.dir, "router") {
+		if err == nil && !f.test && includes(f.dir) {
 			_, err = tree.Import(module + f.dir)
 		}
 	}
 	return tree, err
-})
+}
 
 // A use is a place in the router's data plane that names an object.
 type use struct {
@@ -76,9 +82,14 @@ type use struct {
 }
 
 // uses finds those of objects that are written like "links.Delivery" or "router/forward.Stats.SentBack".
-func uses(t *testing.T, names ...string) (found []use) {
+func uses(t *testing.T, names ...string) []use {
 	t.Helper()
-	tree, err := checkTypes()
+	return usesIn(t, checkTypes, names...)
+}
+
+func usesIn(t *testing.T, check func() (*typedTree, error), names ...string) (found []use) {
+	t.Helper()
+	tree, err := check()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +111,7 @@ func uses(t *testing.T, names ...string) (found []use) {
 				if id, ok := n.(*ast.Ident); ok && tree.info.Uses[id] != nil && wanted[tree.info.Uses[id].Pos()] {
 					found = append(found, newUse(tree.fset.Position(id.Pos()).Filename, stack))
 				}
-				return under(dir, "router")
+				return searched(dir)
 			})
 		}
 	}

@@ -242,7 +242,8 @@ func (d deployment) startSites() sites {
 	_, orders := d.startBroker(broker)
 	d.sluice("mesh init paris --dir paris --http none --listen %s --address %s", paris, d.freeAddress())
 	d.v.startSite(d.t, d.home, "paris", brokerConnector(d.t, broker))
-	document := d.example("mesh-configuration.md", "env:ALICE_PASSWORD", "secret", "users: alice,", "users: alice, targets: orders,")
+	document := d.example("mesh-configuration.md", "env:ALICE_PASSWORD", "secret", "users: alice,", "users: alice, targets: orders,",
+		"allowUserIdProxy: true", "") // as the guide of 0.3 had it
 	writeFile(d.t, d.home, "mesh.yaml", document+"linkRoute: [{prefix: orders, direction: in, connection: broker}]\n")
 	writeFile(d.t, d.home, "token", d.sluice("mesh invite shop --dir paris --edge --users --client-hosts %s", shop))
 	d.sluice("mesh join file:token --dir shop --http none --listen %s --client-listen %s", shopLocal, shop)

@@ -154,7 +154,7 @@ func (m *mixed) workerIsBusy() {
 	p.await(func() bool { return len(idle.received) == n })
 }
 
-// tenantPort is that of each router's multiTenant listener.
+// tenantPort is that of each router's listener for tenants. It is multiTenant, unless the vhosts of a policy are tenants themselves.
 const tenantPort = "tenants"
 
 // tenantsShareNames has two tenants use the same name, below one of the run's addresses.
@@ -189,7 +189,7 @@ func allowTargets(hostname, targets string) config.Vhost {
 		Name: config.DefaultGroup, RemoteHosts: []string{"*"}, PerUser: -1, PerHost: -1, MaxSenders: many, MaxReceivers: many,
 		AllowDynamicSource: true, AllowAnonymousSender: true, AllowWaypointLinks: true, AllowFallbackLinks: true,
 		AllowSharedSubscriptions: true, AllowTap: true, Sources: []string{"*"}, Targets: []string{targets},
-	}}}
+	}}, Tenant: hostname != "$default"}
 }
 
 // senderIsDenied has an anonymous sender name a forbidden address between two allowed ones.

@@ -57,7 +57,7 @@ func (m *mixed) tunedOptions(id string) bubble.Options {
 	o.Configure = func(c *config.Config) {
 		m.settings.apply(c.Addresses)
 		tenants := c.Listeners[0]
-		tenants.Port, tenants.MultiTenant = tenantPort, true
+		tenants.Port, tenants.MultiTenant = tenantPort, !m.policy
 		c.Listeners = append(c.Listeners, tenants)
 		m.configs[c.Router.ID] = c
 	}

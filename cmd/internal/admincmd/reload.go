@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -18,6 +19,7 @@ import (
 	"sluice/cmd/internal/stat"
 	"sluice/router/control/config"
 	"sluice/router/control/files"
+	"sluice/router/control/policy"
 )
 
 // Reload returns the command "sluice reload".
@@ -174,6 +176,8 @@ func reloadFailure(err error) string {
 	return err.Error()
 }
 
+func liftsGuard(change string) bool { return strings.HasPrefix(change, policy.WarningPrefix) }
+
 func (r *reloadReport) text() string {
 	var b strings.Builder
 	line := func(parts ...string) { b.WriteString(management.Printable(strings.Join(parts, "")) + "\n") }
@@ -184,6 +188,8 @@ func (r *reloadReport) text() string {
 		line(r.Router, ": not reloaded; the old configuration stays in use")
 	case len(r.Failed) > 0:
 		line(r.Router, ": reloaded, with failures")
+	case slices.ContainsFunc(r.Applied, liftsGuard):
+		line(r.Router, ": reloaded, and access is now less restricted")
 	case r.PendingCount > 0:
 		line(r.Router, ": reloaded, with pending changes")
 	case len(r.Applied)+len(r.Restart) == 0:
@@ -199,9 +205,12 @@ func (r *reloadReport) text() string {
 		line("  ", problem.Error())
 	}
 	for _, what := range r.Applied {
-		if r.PendingCount > 0 && (strings.HasPrefix(what, "address") || strings.HasPrefix(what, "defaultDistribution")) {
+		switch {
+		case liftsGuard(what):
+			line("  ", what)
+		case r.PendingCount > 0 && (strings.HasPrefix(what, "address") || strings.HasPrefix(what, "defaultDistribution")):
 			line("  loaded: ", what)
-		} else {
+		default:
 			line("  applied: ", what)
 		}
 	}

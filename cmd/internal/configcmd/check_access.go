@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"net/netip"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -27,6 +25,7 @@ func accessFlags() []cli.Flag {
 		&cli.StringFlag{Name: "from", Usage: "with --explain-access: the user connects from this `IP` address", Value: "127.0.0.1"},
 		&cli.StringFlag{Name: "groups", Usage: "with --explain-access: comma-separated `GROUPS` in the user's token"},
 		&cli.StringFlag{Name: "vhost", Usage: "with --explain-access or --diff: use the virtual host `HOST`"},
+		&cli.StringFlag{Name: "listener", Usage: "with --explain-access: the user connects to the listener with this `NAME` or port"},
 		&cli.StringFlag{Name: "send", Usage: "with --explain-access: check only whether the user may send to `ADDRESS`"},
 		&cli.StringFlag{Name: "receive", Usage: "with --explain-access: check only whether the user may receive from `ADDRESS`"},
 	}
@@ -62,104 +61,145 @@ func reportAccess(c *cli.Context, cfg *config.Config, rules *policy.Rules) error
 
 // explainAccess prints what a user may do by the rules of a configuration.
 func explainAccess(c *cli.Context, w io.Writer, cfg *config.Config, rules *policy.Rules) error {
-	from, err := netip.ParseAddr(c.String("from"))
+	callers, err := explainedCallers(c, cfg, rules)
 	if err != nil {
-		return command.Usagef("--from %q is not valid; use an IP address, such as 10.0.0.1", c.String("from"))
-	}
-	caller := policy.Caller{Vhost: c.String("vhost"), User: c.String("explain-access"), Host: from, Local: from.IsLoopback()}
-	caller.Groups = strings.FieldsFunc(c.String("groups"), func(r rune) bool { return r == ',' || r == ' ' })
-	caller.MeshClient = slices.Contains(cfg.Mesh.UserNames(), caller.User)
-	caller.Enrolled = caller.MeshClient
-	if !rules.Enabled() {
-		fmt.Fprintf(w, "%s may send to and receive from every address, because enableVhostPolicy is off in the policy section\n", caller.User)
-		if caller.User == policy.Anonymous && !caller.Local {
-			fmt.Fprintln(w, "  management: read only, because the user has not logged in")
-		}
-		if caller.MeshClient {
-			fmt.Fprintln(w, "  management: read only, as for every client of the mesh")
-		}
-		return nil
-	}
-	d := rules.Decide(caller)
-	if d.Refused != "" {
-		return command.WithStatus(command.ExitMessages, fmt.Errorf("%s may not connect: %s", caller.User, d.Refused))
-	}
-	rights := d.Rights(&caller)
-	if one, err := explainAddress(c, w, cfg, tenantsOf(cfg, cmp.Or(d.Vhost, caller.Vhost)), rights); one {
 		return err
+	}
+	var principals []access.Principal
+	var d policy.Decision
+	for _, caller := range callers {
+		p, decision := rules.Admit(caller)
+		if decision.Refused == "" {
+			principals = append(principals, p)
+		}
+		d = decision // they have one vhost and group
+	}
+	if principals == nil {
+		return command.WithStatus(command.ExitMessages, fmt.Errorf("%s may not connect: %s", callers[0].User, d.Refused))
+	}
+	if one, err := explainAddress(c, w, cfg, principals); one {
+		return err
+	}
+	if !rules.Enabled() {
+		explainOpenRouter(w, principals, callers[0].MeshClient)
+		return nil
 	}
 	for _, v := range cfg.Vhosts {
 		for i := range v.Groups {
 			if g := &v.Groups[i]; v.Hostname == d.Vhost && g.Name == d.Group {
-				fmt.Fprintf(w, "%s may connect as a member of group %q in vhost %q (%v)\n", caller.User, g.Name, v.Hostname, g.Pos)
-				explainGroup(w, &d, &v, g, rights)
+				fmt.Fprintf(w, "%s may connect as a member of group %q in vhost %q (%v)\n", callers[0].User, g.Name, v.Hostname, g.Pos)
+				explainGroup(w, &d, &v, g, principals)
 			}
 		}
 	}
 	return nil
 }
 
-// tenantsOf returns the tenants that a vhost's clients get at the AMQP listeners for clients; "" is none.
-func tenantsOf(cfg *config.Config, vhost string) []admission.Tenant {
-	tenant, _ := admission.NewTenant(vhost) // an invalid name is no tenant
-	switch {
-	case tenant == "" || !slices.ContainsFunc(cfg.Listeners, func(l config.Listener) bool { return l.MultiTenant }):
-		return []admission.Tenant{""}
-	case slices.ContainsFunc(cfg.Listeners, func(l config.Listener) bool { return !l.MultiTenant && l.Role == config.RoleNormal && !l.HTTP }):
-		return []admission.Tenant{tenant, ""}
+const policyOff = "enableVhostPolicy is off in the policy section"
+
+func explainOpenRouter(w io.Writer, principals []access.Principal, meshClient bool) {
+	fmt.Fprintf(w, "%s may send to and receive from every address, because %s\n", principals[0].User, policyOff)
+	if principals[0].Tenant != "" {
+		fmt.Fprintln(w, "  tenant:", byListener(principals, describeTenant))
 	}
-	return []admission.Tenant{tenant}
+	switch management := byListener(principals, describeManagement); {
+	case management == readOnly && meshClient:
+		fmt.Fprintln(w, "  management: read only, as for every client of the mesh")
+	case management == readOnly && principals[0].User == policy.Anonymous:
+		fmt.Fprintln(w, "  management: read only, because the user has not logged in")
+	default:
+		fmt.Fprintln(w, "  management:", management)
+	}
 }
+
+// places are where the principals apply, if a user has two.
+var places = [2]string{"on multiTenant listeners, ", "on other listeners, "}
+
+// byListener returns one description, or both with their places if they differ.
+func byListener(principals []access.Principal, describe func(access.Principal) string) string {
+	first, last := describe(principals[0]), describe(principals[len(principals)-1])
+	if first == last {
+		return first
+	}
+	return places[0] + first + "; " + places[1] + last
+}
+
+func describeTenant(p access.Principal) string {
+	if p.Tenant == "" {
+		return "no"
+	}
+	return fmt.Sprintf("yes (its addresses are below %q)", p.Tenant)
+}
+
+const readOnly = "read only"
+
+func describeManagement(p access.Principal) string {
+	switch {
+	case p.Manage().Err != nil:
+		return "no access"
+	case !allows(p, access.ChangeRouter):
+		return readOnly
+	}
+	return "read and change"
+}
+
+func allows(p access.Principal, action access.Action) bool { return p.Decide(action, "").Err == nil }
 
 // explainAddress answers whether a user may use one address, if that is asked. Where that depends on
 // the listener, it gives both answers and fails.
-func explainAddress(c *cli.Context, w io.Writer, cfg *config.Config, tenants []admission.Tenant, r *access.Rights) (asked bool, err error) {
+func explainAddress(c *cli.Context, w io.Writer, cfg *config.Config, principals []access.Principal) (asked bool, err error) {
 	for _, flag := range []string{"send", "receive"} {
 		if !c.IsSet(flag) {
 			continue
 		}
 		asked = true
-		var allowed, refused []string
-		for _, tenant := range tenants {
-			answer, ok := answerAccess(cfg, tenant, r, flag == "send", c.String(flag))
-			if ok {
-				allowed = append(allowed, answer)
-			} else {
-				refused = append(refused, answer)
-			}
-			if len(allowed) > 0 && len(refused) > 0 {
-				where := map[bool]string{true: "on multiTenant listeners, ", false: "on other listeners, "}
-				allowed[0], refused[0] = where[!ok]+allowed[0], where[ok]+refused[0]
-			}
+		first, firstOK := answerAccess(cfg, principals[0], flag == "send", c.String(flag))
+		last, lastOK := answerAccess(cfg, principals[len(principals)-1], flag == "send", c.String(flag))
+		allowed, refused := places[0]+first, places[1]+last
+		switch {
+		case firstOK && first == last:
+			allowed, refused = last, ""
+		case firstOK && lastOK:
+			allowed, refused = last+"\n"+allowed, ""
+		case !firstOK && !lastOK:
+			allowed, refused = "", first
+		case lastOK:
+			allowed, refused = refused, allowed
 		}
-		if len(allowed) > 0 {
-			fmt.Fprintln(w, allowed[0])
+		if allowed != "" {
+			fmt.Fprintln(w, allowed)
 		}
-		if len(refused) > 0 {
-			return true, command.WithStatus(command.ExitMessages, errors.New(refused[0]))
+		if refused != "" {
+			return true, command.WithStatus(command.ExitMessages, errors.New(refused))
 		}
 	}
 	return asked, nil
 }
 
-func answerAccess(cfg *config.Config, tenant admission.Tenant, r *access.Rights, send bool, text string) (answer string, allowed bool) {
-	to, allowed := "send to", r.May(send, text)
-	if !send {
-		to = "receive from"
-		rt := admission.Router{Treatment: treatment.New(cfg).Of}
-		subscribes, refusal := rt.CheckSubscription(r, tenant, text)
-		if refusal != nil {
-			return fmt.Sprintf("%s may not %s %q in %s: %s", r.User, to, text, r.By, refusal.Description), false
-		}
-		allowed = allowed || subscribes
+func answerAccess(cfg *config.Config, p access.Principal, send bool, text string) (answer string, allowed bool) {
+	rt := admission.Router{Identity: address.Identity{ID: cfg.Router.ID}, Meshed: true, Treatment: treatment.New(cfg).Of}
+	v, use := rt.PreviewLink(p, send, text), fmt.Sprintf("receive from %q", text)
+	if send {
+		use = fmt.Sprintf("send to %q", text)
 	}
-	if !allowed {
-		return fmt.Sprintf("%s may not %s %q: %s does not allow it", r.User, to, text, r.By), false
+	if v.Err == nil && p.Tenant != "" && v.Address != text {
+		use += fmt.Sprintf(" (%q outside the tenant)", v.Address)
 	}
-	return fmt.Sprintf("%s may %s %q: %s allows it", r.User, to, text, r.By), true
+	switch {
+	case v.Err == nil && !cfg.Policy.Enabled:
+		return fmt.Sprintf("%s may %s, because %s", p.User, use, policyOff), true
+	case v.Err == nil:
+		return fmt.Sprintf("%s may %s: %s allows it", p.User, use, p.Rights.By), true
+	case v.Rule == "":
+		return fmt.Sprintf("%s may not %s: %s", p.User, use, v.Err.Description), false
+	case v.Err.Description == "link disallowed by local policy": // which explains nothing
+		return fmt.Sprintf("%s may not %s: %s does not allow it", p.User, use, v.Rule), false
+	}
+	return fmt.Sprintf("%s may not %s in %s: %s", p.User, use, v.Rule, v.Err.Description), false
 }
 
-func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Group, r *access.Rights) {
+func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Group, principals []access.Principal) {
+	widest := principals[len(principals)-1]
 	line := func(what, format string, args ...any) {
 		fmt.Fprintf(w, "  %-12s %s\n", what+":", fmt.Sprintf(format, args...))
 	}
@@ -167,7 +207,7 @@ func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Gr
 		if len(list) == 0 {
 			return "nothing"
 		}
-		text := strings.ReplaceAll(strings.Join(list, ", "), "${user}", r.User)
+		text := strings.ReplaceAll(strings.Join(list, ", "), "${user}", widest.User)
 		if patterns {
 			text += " (patterns)"
 		}
@@ -179,28 +219,25 @@ func explainGroup(w io.Writer, d *policy.Decision, v *config.Vhost, g *config.Gr
 		}
 		return command.Plural(n, what)
 	}
+	if principals[0].Tenant != "" {
+		line("tenant", "%s", byListener(principals, describeTenant))
+	}
 	line("receive from", "%s", names(g.Sources, g.SourcePatterns))
 	line("send to", "%s", names(g.Targets, g.TargetPatterns))
 	line("connections", "at most %d for each user, %d from each host and %d for the vhost", d.PerUser(), d.PerHost(), v.MaxConnections)
 	line("links", "%s and %s for each connection", number(g.MaxSenders, "sender"), number(g.MaxReceivers, "receiver"))
-	manages := r.May(true, address.Management) && r.DynamicSource
-	switch {
-	case !manages:
-		line("management", "no access")
-	case r.ReadOnly:
-		line("management", "read only")
-	default:
-		line("management", "read and change")
-	}
+	line("management", "%s", byListener(principals, describeManagement))
+	manages := widest.Manage().Err == nil
 	var may, not []string
 	for _, p := range []struct {
 		may  bool
 		what string
 	}{
-		{g.AllowDynamicSource, "temporary addresses for replies"}, {g.AllowAnonymousSender, "senders without an address"}, {g.AllowUserIDProxy, "messages with the user-id of others"},
+		{g.AllowDynamicSource, "temporary addresses for replies"}, {g.AllowAnonymousSender, "senders without an address"}, {allows(widest, access.NameUser), "messages with the user-id of others"},
 		{g.AllowWaypointLinks, "waypoint links (they take messages from an address, and send them on)"}, {g.AllowFallbackLinks, "fallback links (they get messages that have no other receiver)"},
-		{g.AllowSharedSubscriptions, "shared subscriptions"}, {g.AllowTap, "taps"},
-		{manages && r.LinkRoutes, "link routes to this client"}, {manages && g.AllowAdminStatusUpdate, "closing the connections of others"},
+		{g.AllowSharedSubscriptions, "shared subscriptions"}, {g.AllowTap && widest.Tenant == "", "taps"},
+		{manages && allows(widest, access.CreateLinkRoute), "link routes to this client"},
+		{manages && allows(widest, access.CloseConnection), "closing the connections of others"},
 	} {
 		if p.may {
 			may = append(may, p.what)

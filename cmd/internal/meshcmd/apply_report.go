@@ -119,11 +119,19 @@ func (r *publishReport) addPreview(current, next *config.Mesh, answers []enroll.
 			add(command.PlanLine{Sign: "?", What: command.Plural(a.Omitted, "more line"), Text: "not shown"}, a.Site, false)
 		}
 	}
+	if offline := r.sitesIn(string(enroll.Offline)); offline != nil && hasTenants(next) {
+		add(command.PlanLine{Sign: "?", What: "tenants", Text: "a site that runs sluice 0.4 or older keeps its earlier rules, and does not confine them; check the version of " + sitesText(offline)}, "", false)
+	}
 	for _, name := range next.RouteConnections() {
 		if !connections[name] && len(r.refusing()) == 0 {
 			add(command.PlanLine{Sign: "?", What: "connection " + name, Text: "no site that answered has a listener or connector of this name with role: route-container, so its link routes lead nowhere"}, "", false)
 		}
 	}
+}
+
+func hasTenants(m *config.Mesh) bool {
+	c, _ := new(config.Config).WithMesh(m)
+	return c != nil && slices.ContainsFunc(c.Vhosts, func(v config.Vhost) bool { return v.Tenant })
 }
 
 func (r *publishReport) addStatus(answers []enroll.SiteAnswer) {
@@ -205,7 +213,7 @@ func (r *publishReport) printStatus(c *cli.Context) {
 			version = strconv.FormatInt(s.Version, 10)
 		}
 		if s.Error != "" {
-			state += ": " + s.Error
+			state += ": " + strings.ReplaceAll(s.Error, "\n", "; ")
 		} else if note := stateNotes[s.State]; note != "" {
 			state += ": " + note
 		}

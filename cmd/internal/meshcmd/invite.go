@@ -52,6 +52,9 @@ func meshInvite(c *cli.Context, dir enroll.Dir, name string) error {
 	command.Notef(c, "This token admits the %s %s via %s, once, until %s.\nKeep it secret, and run \"sluice mesh join TOKEN\" %s.",
 		who, name, token.Via, i.Expires.UTC().Format(time.RFC3339), where)
 	noteSharedHosts(c, dir, name)
+	if why := policyObjection(dir, i, token.Via.Host); why != "" {
+		command.Notef(c, "warning: %s", why)
+	}
 	_, err = fmt.Fprintln(c.App.Writer, token.Encode())
 	return err
 }

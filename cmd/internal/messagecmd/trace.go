@@ -49,6 +49,7 @@ func Trace() *cli.Command {
 			&cli.StringFlag{Name: "login", Usage: "authenticate as `NAME`, if that is not the sender of --user"},
 			&cli.StringFlag{Name: "from", Value: "127.0.0.1", Usage: "with --user: the sender connects from this `IP` address"},
 			&cli.StringFlag{Name: "groups", Usage: "with --user: comma-separated `GROUPS` in the sender's token"},
+			&cli.StringFlag{Name: "user-vhost", Usage: "with --user: the sender requests the virtual host `HOST`, if that is not the login's"},
 			&cli.IntFlag{Name: "limit", Value: 100, Usage: "list at most `N` receivers, subscriptions or routers at each step"},
 			command.OutputFlag("text", "json", "yaml"),
 			command.JSONFlag(),
@@ -121,8 +122,8 @@ func traceQuery(c *cli.Context, address string, o client.Options) (map[string]an
 	if _, err := netip.ParseAddr(c.String("from")); err != nil {
 		return nil, command.Usagef("--from %q is not valid; use an IP address, such as 10.0.0.1", c.String("from"))
 	}
-	if !command.Given(c, "user") && (c.IsSet("from") || c.IsSet("groups")) {
-		return nil, command.Usagef("--from and --groups describe the sender of --user NAME")
+	if !command.Given(c, "user") && slices.ContainsFunc([]string{"from", "groups", "user-vhost"}, c.IsSet) {
+		return nil, command.Usagef("--user-vhost, --from and --groups describe the sender of --user NAME")
 	}
 	t := &template{bodies: []any{""}}
 	if err := t.envelope(c); err != nil {
@@ -136,7 +137,7 @@ func traceQuery(c *cli.Context, address string, o client.Options) (map[string]an
 	if err != nil {
 		return nil, err
 	}
-	vhost := o.Vhost
+	vhost := cmp.Or(c.String("user-vhost"), o.Vhost)
 	if u, err := url.Parse(o.URL); err == nil {
 		vhost = cmp.Or(vhost, u.Hostname())
 	}

@@ -13,6 +13,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/files"
 	"sluice/router/control/logging"
+	"sluice/router/control/policy"
 )
 
 // A reloader reads a running router's files again, for SIGHUP and for "sluice reload".
@@ -111,6 +112,11 @@ func logReloaded(log *zerolog.Logger, done router.Reloaded, err error) {
 	}
 	for _, what := range done.Failed {
 		log.Error().Msg("not reloaded: " + what)
+	}
+	for _, what := range done.Applied {
+		if text, liftsGuard := strings.CutPrefix(what, policy.WarningPrefix); liftsGuard {
+			log.Warn().Msg("reload: " + text)
+		}
 	}
 	for _, what := range done.Restart {
 		log.Warn().Msg("restart the router to apply the new " + what)

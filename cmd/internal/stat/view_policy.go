@@ -41,6 +41,7 @@ var vhosts = &View{
 		of(size, "max-message", "maxMessageSize").rank(2),
 		of(flagged, "unknown-users", "allowUnknownUser"),
 		made(count, "groups", func(r *Record) any { return float64(len(members(r.get("groups")))) }, "groups"),
+		of(flagged, "tenant", "tenant"),
 	},
 }
 

@@ -39,7 +39,8 @@ type Vhost struct {
 	MaxMessageSize   uint64         `attr:",omitzero"` // 0: that of the policy
 	AllowUnknownUser bool           // group $default is for users that no group names
 	Groups           []Group        `attr:"-"`
-	Written          map[string]any `attr:"groups"` // groups, as they are written
+	Written          map[string]any `attr:"groups"`    // groups, as they are written
+	Tenant           bool           `attr:",omitzero"` // it has addresses of its own, at every listener
 }
 
 // Group is a group of users of a vhost.
@@ -226,7 +227,9 @@ func (b *builder) ownAttributes(group attr) []attr {
 	vhost, own := schema.ByName("vhost"), schema.ByName("vhostUserGroupSettings")
 	return slices.DeleteFunc(slices.Clone(group.value.attrs), func(a attr) bool {
 		astray := own.Attribute(a.name) == nil && vhost.Attribute(a.name) != nil
-		if astray {
+		if a.name == "tenant" {
+			b.mistake(a.pos, "tenant cannot be set for one group; set it in the vhost")
+		} else if astray {
 			b.warn(a.pos, "%s has no effect in a group; set it in the vhost", a.name)
 		}
 		return astray
@@ -268,6 +271,7 @@ func (b *builder) checkPolicy() {
 		}
 	}
 	b.checkWayRound()
+	b.checkTenants()
 }
 
 // checkRules reports what a rule cannot be made of. Without enableVhostPolicy nobody needs the rules.

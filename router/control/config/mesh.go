@@ -105,9 +105,11 @@ func (s meshSection) get(attribute string) string {
 	return text
 }
 
+const meshFilePrefix = "mesh configuration "
+
 // position cannot be mistaken for one in a local file, even if that has the same name.
 func (m *Mesh) position(s meshSection) Position {
-	return Position{File: "mesh configuration " + m.content.File, Line: s.Line}
+	return Position{File: meshFilePrefix + m.content.File, Line: s.Line}
 }
 
 // has reports whether an entity at pos comes from m, which may be nil.

@@ -7,7 +7,7 @@ import (
 )
 
 // CheckOmissions returns an error if replacing current by m would widen access because m leaves out a policy
-// setting, a vhost or an unavailable address. It does not judge what m states, such as the groups of a vhost.
+// setting, a vhost, its tenant or an unavailable address. It does not judge what m states, such as the groups of a vhost.
 func (m *Mesh) CheckOmissions(current *Mesh) error {
 	before, problems := new(Config).WithMesh(current)
 	if before == nil {
@@ -22,6 +22,9 @@ func (m *Mesh) CheckOmissions(current *Mesh) error {
 			return err
 		}
 	}
+	if err := m.checkTenantOmissions(before); err != nil {
+		return err
+	}
 	for _, old := range before.Addresses {
 		if old.Distribution != Unavailable {
 			continue
@@ -29,6 +32,20 @@ func (m *Mesh) CheckOmissions(current *Mesh) error {
 		stated := func(a Address) bool { return a.Match.String() == old.Match.String() && m.statesDistribution(a) }
 		if !slices.ContainsFunc(after.Addresses, stated) {
 			return fmt.Errorf("the new version omits the unavailable address %q, which would open it to clients. Keep its section, with a distribution", old.Match)
+		}
+	}
+	return nil
+}
+
+func (m *Mesh) checkTenantOmissions(before *Config) error {
+	tenants := map[string]bool{}
+	for i := range before.Vhosts {
+		tenants[Hostname(before.Vhosts[i].Hostname)] = before.Vhosts[i].Tenant
+	}
+	for _, s := range m.content.Sections {
+		if name := s.get("hostname"); s.Name == "vhost" && tenants[Hostname(name)] && s.Values["tenant"] == nil {
+			return fmt.Errorf("the new version omits tenant in vhost %s, which would let its clients reach other tenants. "+
+				"Keep it, or apply tenant: false", quoted(name))
 		}
 	}
 	return nil

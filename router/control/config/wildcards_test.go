@@ -20,6 +20,9 @@ func TestWildcardsInPermissions(t *testing.T) {
 		`sourcePattern: t/+/a`:            `write "t/*/a"`,
 		`sourcePattern: orders*`:          `only as a whole word`,
 		`targetPattern: t/${user}/#`:      `write "t/${user}, t/${user}/*" in targets`,
+		`sourcePattern: "topic://t/#"`:    `allows all that "#" does`,
+		`sources: "topic://t/*"`:          `allows all that "*" does`,
+		`sources: "amqp://host/t/*"`:      "",
 		`sources: "c#, c++, t, t/*"`:      "",
 		`sourcePattern: t/*/#, ${user}/#`: "",
 	} {

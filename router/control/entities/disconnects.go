@@ -1,7 +1,6 @@
 package entities
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/netip"
@@ -71,8 +70,12 @@ type prediction struct {
 // refusal returns why a connection would be closed, or "". The policy counts connections, so the oldest must come first.
 func (p *prediction) refusal(r *login.Record) string {
 	if r.Subject {
-		if _, refused, why := p.keeper.Open(r.Caller, "", nil); refused != nil {
+		guest, refused, why := p.keeper.Open(r.Caller, "", nil)
+		if refused != nil {
 			return why
+		}
+		if guest.Terms().Tenant != r.Tenant {
+			return "its tenant changes, so it must connect again"
 		}
 	}
 	usersFile := r.UsersFile
@@ -156,23 +159,22 @@ func toolsAccess(rules *policy.Rules, listeners []config.Listener) (can bool, wh
 		if l.Role != config.RoleNormal || l.AuthenticatePeer || l.HTTP {
 			continue
 		}
-		if !rules.Enabled() {
-			return true, ""
-		}
 		from, err := netip.ParseAddr(l.Host)
 		if err != nil || from.IsUnspecified() {
 			from = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 		}
-		caller := policy.Caller{Vhost: cmp.Or(l.PolicyVhost, from.String()), User: policy.Anonymous, Host: from, Local: true}
-		d := rules.Decide(caller)
+		p, d := rules.Admit(policy.Caller{Vhost: from.String(), User: policy.Anonymous, Host: from, Local: true}.At(l))
 		if why = d.Refused; why != "" {
 			continue
 		}
-		rights := d.Rights(&caller)
-		if rights.May(true, address.Management) && rights.DynamicSource {
+		v := p.Manage()
+		if v.Err == nil {
 			return true, ""
 		}
-		why = rights.By + " needs " + address.Management + " in targets, and allowDynamicSource"
+		why = v.Rule + " needs " + address.Management + " in targets, and allowDynamicSource"
+		if p.Tenant != "" {
+			why = "a tenant cannot use management"
+		}
 	}
 	return false, why
 }

@@ -91,6 +91,9 @@ func (v *survey) router() {
 		}
 	}
 	s.FailedReload = v.reload.Load()
+	if v.UnconfinedTenants != nil {
+		s.Unconfined = v.UnconfinedTenants()
+	}
 	if throttled, heaviest := v.Hoarders(); throttled > 0 {
 		s.Memory = problems.Memory{Throttled: throttled, Heaviest: heaviest[0].String()}
 		for _, h := range heaviest {

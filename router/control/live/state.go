@@ -150,6 +150,8 @@ type Options struct {
 	Documents func() (enroll.DocumentStatus, []enroll.LaggingSite)
 	// ListenerFailures reports the sslProfiles whose listeners with meshClients lack a current certificate. It may be nil.
 	ListenerFailures func(report func(profile, text, advice string, unusable bool))
+	// UnconfinedTenants checks the listeners and vhosts in force. It may be nil.
+	UnconfinedTenants func() *config.Problem
 	// Spans are how many a collector of traces has got, and how many have not reached it.
 	Spans func() (sent, lost uint64)
 	// MemoryLimit is how much memory the process may use; 0 if there is no limit.

@@ -121,6 +121,9 @@ func testAttribute(t *testing.T, section string, a *schema.Attribute) {
 		t.Errorf("diff: %v", changes)
 	}
 
+	if a.Name == "tenant" { // which a router refuses without a policy
+		loaded.Policy.Enabled = true
+	}
 	d := deskFor(t, loaded)
 	k := d.byName[schema.ByFileName(section).Name]
 	identity := k.list()[len(k.list())-1]
@@ -149,7 +152,7 @@ func testAttribute(t *testing.T, section string, a *schema.Attribute) {
 	} else if k.create == nil {
 		return
 	}
-	d = deskFor(t, loadFile(t, "policy", nil))
+	d = deskFor(t, loadFile(t, "policy", attributes{"enableVhostPolicy": loaded.Policy.Enabled}))
 	if status, text, _ := ask(t, d, request, config.AMQPValue(map[string]any(given))); status >= statusBadRequest {
 		t.Fatalf("%s: %s", show(request), text)
 	}

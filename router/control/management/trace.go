@@ -5,13 +5,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
-	"slices"
 	"strings"
 
 	"sluice/amqp"
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
+	"sluice/router/access"
+	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/router/control/internal/trace"
 	"sluice/router/control/policy"
@@ -110,7 +111,7 @@ func (d *Desk) beginTrace(body members, r tracer) (trace.Round, error) {
 			return trace.Round{}, fmt.Errorf("'message' must be an encoded AMQP message of at most %d KiB", trace.MaxMessage>>10)
 		}
 	}
-	access, err := d.traceAccess(body, &q)
+	sender, err := d.traceAccess(body, &q)
 	if err != nil {
 		return trace.Round{}, err
 	}
@@ -119,10 +120,10 @@ func (d *Desk) beginTrace(body members, r tracer) (trace.Round, error) {
 	if self.Mode == config.EdgeMode {
 		root.Kind = trace.EdgeRouter
 	}
-	if access == nil && d.router.PolicyKeeper().Rules().Enabled() {
+	if sender == nil && d.router.PolicyKeeper().Rules().Enabled() {
 		root.Detail = "access rules not checked, since no user is given"
 	}
-	return trace.Begin(q, root, access, r.Trace), nil
+	return trace.Begin(q, root, sender, r.Trace), nil
 }
 
 // traceAccess applies the policy to the sender, if the query names one. It shows no more than the vhost entities do.
@@ -142,29 +143,42 @@ func (d *Desk) traceAccess(body members, q *trace.Query) (*trace.Step, error) {
 	if !rules.Enabled() {
 		return s, nil
 	}
-	decision := rules.Decide(caller)
-	if s.Detail = ""; decision.Refused != "" {
-		s.Set(trace.Refused, "may not connect: %s", trace.Clip(decision.Refused))
-		return s, nil
+	var refusal string
+	for _, entry := range rules.Entries(caller, d.router.Listeners()) {
+		p, decision := rules.Admit(entry)
+		if decision.Refused != "" {
+			refusal = "may not connect: " + trace.Clip(decision.Refused)
+		} else if refusal = senderRefusal(p, q); refusal == "" {
+			s.Detail = "allowed by " + p.Rights.By
+			return s, nil
+		}
 	}
-	rights, to := decision.Rights(&caller), q.Address
-	if slices.ContainsFunc(d.router.Listeners(), func(l config.Listener) bool { return l.MultiTenant }) {
-		to = strings.TrimPrefix(to, decision.Vhost+"/") // rules have the names that the tenant uses
-	}
+	s.Detail = ""
+	s.Set(trace.Refused, "%s", refusal)
+	return s, nil
+}
+
+// senderRefusal says why p could not send the message of a query, or "". The query has the full name of the address.
+func senderRefusal(p access.Principal, q *trace.Query) string {
+	to := strings.TrimPrefix(q.Address, p.Tenant)
 	target := &messaging.Target{Address: to}
 	if q.Anonymous {
 		target.Address = ""
 	}
-	refusal := rights.Attach(&frames.Attach{Role: amqp.RoleSender, Target: messaging.TargetField{Target: target}}, func() int { return 0 })
+	v := p.Attach(&frames.Attach{Role: amqp.RoleSender, Target: messaging.TargetField{Target: target}}, func() int { return 0 })
 	switch {
-	case refusal != nil && refusal.Condition == amqp.CondResourceLimitExceeded:
-		s.Set(trace.Refused, "%s allows no senders (maxSenders)", rights.By)
-	case refusal != nil && q.Anonymous:
-		s.Set(trace.Refused, "%s does not have allowAnonymousSender", rights.By)
-	case refusal != nil, q.Anonymous && rights.Send([]byte(to)) != nil:
-		s.Set(trace.Refused, "the address is not among the targets of %s", rights.By)
-	default:
-		s.Detail = "allowed by " + rights.By
+	case v.Err != nil && v.Err.Condition == amqp.CondResourceLimitExceeded:
+		return v.Rule + " allows no senders (maxSenders)"
+	case v.Err != nil && q.Anonymous:
+		return v.Rule + " does not have allowAnonymousSender"
+	case q.Anonymous:
+		v = p.Decide(access.Send, to)
 	}
-	return s, nil
+	switch {
+	case v.Err != nil:
+		return "the address is not among the targets of " + v.Rule
+	case address.Trim(v.Address) != address.Trim(q.Address):
+		return fmt.Sprintf("the address is outside the user's tenant, for which the name means %q", trace.Clip(v.Address))
+	}
+	return ""
 }

@@ -49,14 +49,15 @@ const (
 	OutdatedConfiguration ProblemKind = "outdated-configuration"
 	PersistentRefusal     ProblemKind = "persistent-refusal"
 	FailingMessages       ProblemKind = "failing-messages"
+	UnconfinedTenant      ProblemKind = "unconfined-tenant"
 )
 
 // ProblemKinds are all kinds, worst first.
 var ProblemKinds = []ProblemKind{
 	LostRouter, UnreachableSite, NoUplink, ShortMemory, ClosedForMemory, FlappingConnection, FailingConnector, FailingAutoLink, BrokerLimit, AddressLimit,
 	StuckReceiver, SlowSubscriber, WaitingStream, NoReceivers, UnmatchedTopic, FullAddress, FailingMessages,
-	RedeliveryQuota, UnsettledLimit, SlowFilters, SubscriptionLoss, FailedReload, OutdatedConfiguration, AddressDrift, CertificateEnds, Crashed,
-	WrongDistribution, NoTopicSupport, RefusedTopic, WrongSpelling, FilterMistake, PersistentRefusal, RefusedLogin,
+	RedeliveryQuota, UnsettledLimit, SlowFilters, SubscriptionLoss, FailedReload, OutdatedConfiguration, UnconfinedTenant, AddressDrift,
+	CertificateEnds, Crashed, WrongDistribution, NoTopicSupport, RefusedTopic, WrongSpelling, FilterMistake, PersistentRefusal, RefusedLogin,
 }
 
 // A Problem is something that is wrong now and that somebody has to look at.

@@ -47,6 +47,7 @@ type Terms struct {
 	Vhost  string // its hostname; empty while there are no vhost policies
 	Rights *access.Rights
 	Limits Limits
+	Tenant string // see access.Principal; it never changes for a guest
 }
 
 // Terms are those that hold now. Change tells of others later.
@@ -96,12 +97,8 @@ func (k *Keeper) Open(c Caller, peer string, change func(*access.Rights, *amqp.E
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	g = &Guest{Caller: c, Peer: peer, keeper: k, Change: change}
-	reason, crowded := k.enter(g)
-	switch {
-	case crowded:
-		return nil, refusal("there are too many connections"), reason
-	case reason != "": // which is only for the log
-		return nil, refusal("the user has no right to connect"), reason
+	if refused, reason = k.enter(g); refused != nil {
+		return nil, refused, reason
 	}
 	if g.visits != nil {
 		g.visits.Approved++
@@ -111,47 +108,31 @@ func (k *Keeper) Open(c Caller, peer string, change func(*access.Rights, *amqp.E
 	return g, nil, ""
 }
 
-var enrolledRights = func() *access.Rights {
-	r := *access.Looking()
-	r.By = "management is read-only for edge sites without a policy"
-	return &r
-}()
+var (
+	errNoRight   = refusal("the user has no right to connect")
+	errCrowded   = refusal("there are too many connections")
+	errNewTenant = amqp.Errorf(amqp.CondConnectionForced, "the tenant of the connection has changed, so the client must connect again")
+)
 
-// meshClientRights allow every address, but not to act in the name of others.
-func meshClientRights(user string) *access.Rights {
-	r := *access.Looking()
-	r.User, r.By = user, "management is read-only for the mesh's clients without a policy"
-	r.Proxy, r.LinkRoutes = false, false
-	return &r
-}
-
-// enter decides about a guest, and counts it. It returns why it cannot come in, and whether that is a limit.
-func (k *Keeper) enter(g *Guest) (reason string, crowded bool) {
-	if !k.rules.Enabled() {
-		g.visits, g.terms = nil, Terms{}
-		switch {
-		case g.Grant != nil:
-			g.terms.Rights = g.Grant.Rights(g.User)
-			g.terms.Rights.ReadOnly = g.Enrolled
-		case g.MeshClient:
-			g.terms.Rights = meshClientRights(g.User)
-		case g.Enrolled:
-			g.terms.Rights = enrolledRights
-		case g.User == Anonymous && !g.Local:
-			g.terms.Rights = access.Looking()
-		}
-		return "", false
-	}
-	d := k.rules.Decide(g.Caller)
-	if d.vhost == nil {
+// enter decides about a guest, and counts it. If it cannot come in, the reason is only for the log.
+func (k *Keeper) enter(g *Guest) (refused *amqp.Error, reason string) {
+	p, d := k.rules.Admit(g.Caller)
+	switch {
+	case d.invalid != nil:
+		return d.invalid, d.Refused
+	case !k.rules.Enabled():
+		g.visits, g.terms = nil, Terms{Rights: p.Rights, Tenant: p.Tenant}
+		return nil, ""
+	case d.vhost == nil:
 		k.Denied.Add(1)
-		return d.Refused, false
+		return errNoRight, d.Refused
 	}
 	v := k.visits(d.Vhost)
 	host := g.Host.String()
 	switch {
 	case d.Refused != "":
-		reason = d.Refused
+		v.Denied++
+		return errNoRight, d.Refused
 	case g.Connector: // this router wants the connection
 	case v.current >= d.vhost.MaxConnections:
 		reason = fmt.Sprintf("the limit maxConnections of vhost %q is reached: it has %d connections", d.Vhost, v.current)
@@ -162,13 +143,13 @@ func (k *Keeper) enter(g *Guest) (reason string, crowded bool) {
 	}
 	if reason != "" {
 		v.Denied++
-		return reason, d.Refused == ""
+		return errCrowded, reason
 	}
-	g.visits, g.terms = v, Terms{d.Vhost, d.Rights(&g.Caller), k.rules.limits(&d)}
+	g.visits, g.terms = v, Terms{d.Vhost, p.Rights, k.rules.limits(&d), p.Tenant}
 	v.current++
 	v.perUser[g.User]++
 	v.perHost[host]++
-	return "", false
+	return nil, ""
 }
 
 func (k *Keeper) visits(vhost string) *Visits {
@@ -206,9 +187,14 @@ type change struct {
 
 // again decides about a guest who has left.
 func (k *Keeper) again(g *Guest) change {
-	c := change{guest: g}
-	if reason, _ := k.enter(g); reason != "" {
+	c, before := change{guest: g}, g.terms
+	if refused, reason := k.enter(g); refused != nil {
 		c.err = refusal(reason)
+	} else if g.terms.Tenant != before.Tenant { // its links have the names of another address space
+		g.leave()
+		g.terms, c.err = before, errNewTenant
+	}
+	if c.err != nil {
 		delete(k.open, g)
 	}
 	c.rights = g.terms.Rights

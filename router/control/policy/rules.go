@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"sluice/amqp"
 	"sluice/router/access"
 	"sluice/router/address"
 	"sluice/router/control/config"
@@ -53,10 +54,15 @@ func mistake(pos config.Position, format string, args ...any) error {
 	return &Mistake{pos, fmt.Errorf(format, args...)}
 }
 
+var errTenantWithoutPolicy = errors.New("the vhost is a tenant, but nothing would confine its clients; set enableVhostPolicy: yes in the policy section")
+
 // NewRules makes rules of entities. An error is a Mistake.
 func NewRules(p config.Policy, list []config.Vhost) (*Rules, error) {
 	r := &Rules{policy: p, vhosts: make(map[string]*vhost)}
 	if !p.Enabled {
+		if i := slices.IndexFunc(list, func(v config.Vhost) bool { return v.Tenant }); i >= 0 {
+			return nil, &Mistake{list[i].Pos, errTenantWithoutPolicy}
+		}
 		return r, nil
 	}
 	if p.HostPatterns {
@@ -75,6 +81,9 @@ func NewRules(p config.Policy, list []config.Vhost) (*Rules, error) {
 // compile prepares a vhost that replaces old, which may be nil.
 func (r *Rules) compile(cfg *config.Vhost, old *vhost) (*vhost, error) {
 	v := &vhost{Vhost: *cfg, groups: make(map[string]*group), users: make(map[string]*group)}
+	if _, invalid := access.TenantPrefix(v.Hostname); v.Tenant && invalid != nil {
+		return nil, mistake(v.Pos, "the hostname %q cannot be the name of a tenant: it must not be empty, begin with _, contain / or end in :", v.Hostname)
+	}
 	for k := range v.Groups {
 		g, err := newGroup(&v.Groups[k], v.Hostname)
 		if err != nil {
@@ -178,6 +187,8 @@ type Caller struct {
 	Enrolled bool
 	// MeshClient marks a client whose credentials are the mesh's: a certificate of its CA, or one of its users.
 	MeshClient bool `json:",omitempty"`
+	// MultiTenant says that the listener makes every vhost a tenant.
+	MultiTenant bool `json:",omitempty"`
 }
 
 // readOnlyByDefault reports whether the caller may change nothing by management, unless a group says so explicitly.
@@ -195,6 +206,7 @@ type Decision struct {
 	Refused      string // why; empty for somebody who may connect
 	vhost        *vhost
 	group        *group
+	invalid      *amqp.Error // for the caller, if its hostname cannot be that of a tenant
 }
 
 // Decide finds the vhost and the group of a caller. It does not count connections.
@@ -317,6 +329,7 @@ func (d *Decision) Rights(c *Caller) *access.Rights {
 	if c.MeshClient && r.ReadOnly { // a link route would take over the links of others
 		r.LinkRoutes = false
 	}
+	r.OwnEdgeID = d.vhost != nil && d.vhost.Tenant // under another ID, it would get the replies to other tenants
 	if c.Alias != c.User {
 		r.Alias = c.Alias
 	}

@@ -348,6 +348,7 @@ vhost:
   name: []
   identity: []
   type: []
+  tenant: []
 dummy:
   arg1: []
   arg2: []

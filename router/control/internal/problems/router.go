@@ -50,6 +50,17 @@ func failedReload(s *Snapshot) []finding {
 	})
 }
 
+func unconfinedTenants(s *Snapshot) []finding {
+	if s.Unconfined == nil {
+		return nil
+	}
+	return s.aboutRouter(measure.Problem{
+		Text:    fmt.Sprintf("at router %s, %s", s.ID, s.Unconfined.Text),
+		Advice:  "See which vhosts are tenants",
+		Command: s.here("sluice stat vhosts"),
+	})
+}
+
 func shortMemory(s *Snapshot) []finding {
 	if s.Memory.Throttled == 0 {
 		return nil

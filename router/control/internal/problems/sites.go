@@ -98,7 +98,7 @@ func outdated(site string, d enroll.DocumentStatus, newest int64, since time.Tim
 	}
 	return measure.Problem{
 		Type: "router", Entity: site, Name: site, Since: since, Cause: causeOf("configuration", site), Text: text,
-		Advice:  "Correct that site's own files and reload it, or change the mesh configuration. See its log",
+		Advice:  "Upgrade that site, correct its own files and reload it, or change the mesh configuration. See its log",
 		Command: "sluice stat log --router " + measure.Argument(site),
 	}
 }

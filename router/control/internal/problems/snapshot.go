@@ -32,6 +32,7 @@ type Snapshot struct {
 	Listeners      []ListenerFailure
 	OverdueClients []enroll.Site // only at the CA's site
 	UnsavedCRL     bool
+	Unconfined     *config.Problem // nil unless a tenant can leave its address space
 
 	// Other routers, and brokers.
 	Revoked       bool // this site, by the mesh's CA

@@ -42,7 +42,7 @@ func (m *MeshUsers) explain(name string) string {
 	if m == nil || !slices.Contains(m.withheld, name) {
 		return ""
 	}
-	return fmt.Sprintf("this edge site does not get the passwords of the mesh's users; run \"sluice mesh update %s --users=yes\" at the CA's site", m.site)
+	return fmt.Sprintf("this site has not received the passwords of the mesh's users; if it is an edge site that was invited without --users, run \"sluice mesh update %s --users=yes\" at the CA's site", m.site)
 }
 
 // A meshLogin is the password login of a mesh's user.

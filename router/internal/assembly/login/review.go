@@ -29,6 +29,7 @@ type Record struct {
 	PasswordUser string `json:"passwordUser,omitempty"` // set if the users file has authenticated the peer
 	MeshUser     string `json:"meshUser,omitempty"`     // set if the mesh's configuration has
 	Subject      bool   `json:"subject,omitempty"`      // the policy decides about the connection
+	Tenant       string `json:"tenant,omitempty"`
 
 	Caller policy.Caller `json:"caller"` // without its Grant, which only limits links
 }

@@ -70,7 +70,6 @@ type connection struct {
 	onReserve bool // it is a client with a reserved file descriptor
 
 	// Guarded by the connection's lock.
-	linkDenied  bool // the policy is refusing a link, which recordRefusal hears of next
 	endRecorded bool // the refusal that ends the connection is in the record already
 }
 

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"strings"
 
 	"sluice/amqp/transport"
+	"sluice/router/access"
 	"sluice/router/address"
 	"sluice/router/control/auth"
 	"sluice/router/control/measure"
@@ -94,12 +94,12 @@ func (l *listener) auth() *web.Auth {
 // mayMeasure tells why somebody may not see the metrics, which name all clients and addresses: whoever has logged in needs the right
 // to ask management for them.
 func (l *listener) mayMeasure(r *http.Request) error {
-	if !l.cfg.AuthenticatePeer {
-		return websocket.CheckHost(r, l.cfg.WebSocketOrigins)
-	}
 	rules := l.server.Policy.Rules()
-	if !rules.Enabled() {
-		return nil
+	if !l.cfg.AuthenticatePeer {
+		if l.cfg.PolicyVhost != "" && rules.IsTenant(l.cfg.PolicyVhost) {
+			return errTenantMetrics
+		}
+		return websocket.CheckHost(r, l.cfg.WebSocketOrigins)
 	}
 	user, _, _ := r.BasicAuth()
 	alias := ""
@@ -111,16 +111,20 @@ func (l *listener) mayMeasure(r *http.Request) error {
 		host = name
 	}
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	caller := policy.Caller{Vhost: cmp.Or(l.cfg.PolicyVhost, host), User: user, Alias: alias, Host: from.Addr().Unmap()}
-	d := rules.Decide(caller)
-	if d.Refused != "" {
+	p, d := rules.Admit(policy.Caller{Vhost: host, User: user, Alias: alias, Host: from.Addr().Unmap()}.At(l.cfg))
+	switch v := p.Decide(access.Send, address.Management); {
+	case d.Refused != "":
 		return errors.New(d.Refused)
+	case v.Err == nil:
+		return nil
+	case p.Tenant != "":
+		return errTenantMetrics
+	default:
+		return fmt.Errorf("user %q may not see metrics; to allow it, add %s to the targets of %s", user, address.Management, v.Rule)
 	}
-	if rights := d.Rights(&caller); !rights.May(true, address.Management) {
-		return fmt.Errorf("user %q may not see metrics; to allow it, add %s to the targets of %s", user, address.Management, rights.By)
-	}
-	return nil
 }
+
+var errTenantMetrics = errors.New("a tenant may not see metrics, which name the addresses of all tenants")
 
 // webSocket serves the AMQP connection that a request becomes.
 func (l *listener) webSocket(ctx context.Context, w http.ResponseWriter, r *http.Request) {

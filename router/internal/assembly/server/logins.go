@@ -30,7 +30,7 @@ func (s *Server) Logins() []login.Record {
 func (c *connection) record(conn *transport.Conn) login.Record {
 	r := login.Record{
 		ID: c.ID, Container: c.Handler.Container, Role: c.Role, VerifiedID: c.verifiesID(),
-		Subject: c.subject(), Caller: c.caller(c.Handler.User, conn.Remote()),
+		Subject: c.subject(), Caller: c.caller(c.Handler.User, conn.Remote()), Tenant: string(c.Handler.Tenant),
 	}
 	r.Caller.Grant = nil
 	r.PasswordUser, _ = c.login.PasswordUser()

@@ -83,7 +83,7 @@ func (s *Server) offerRules(c *connection) *drift.Peer {
 	if !c.Role.BetweenRouters() {
 		return nil
 	}
-	o := drift.PeerOptions{SelfEdge: s.shared.Identity.Edge, Edge: c.Role == config.RoleEdge, Restricted: func() bool { return c.Handler.Rights != nil }}
+	o := drift.PeerOptions{SelfEdge: s.shared.Identity.Edge, Edge: c.Role == config.RoleEdge, Restricted: func() bool { return c.Handler.Principal().Restricted() }}
 	if c.isSite() {
 		o.Grace = siteDriftGrace
 	}

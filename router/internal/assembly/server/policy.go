@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"net"
 	"net/netip"
+	"slices"
 
 	"sluice/amqp"
 	"sluice/amqp/frames"
@@ -74,17 +75,7 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 		return s.deny(c, "policy", reason, refusal)
 	}
 	terms := guest.Terms()
-	if c.tenants {
-		if h.Tenant, refusal = admission.NewTenant(cmp.Or(terms.Vhost, caller.Vhost)); refusal != nil {
-			guest.Close()
-			return refusal
-		}
-	}
-	c.guest = guest
-	h.OnDenied = func(role amqp.Role) {
-		guest.Refused(role)
-		c.linkDenied = true
-	}
+	c.guest, h.Tenant, h.OnDenied = guest, admission.Tenant(terms.Tenant), guest.Refused
 	h.SetRights(terms.Rights)
 	if c.Opened { // the other limits were announced in the open
 		terms.Limits = policy.Limits{MaxMessageSize: terms.Limits.MaxMessageSize}
@@ -96,11 +87,22 @@ func (s *Server) ask(c *connection, to admission.Peer, h *admission.Connection, 
 // caller is what policy knows of the peer when its open has come.
 func (c *connection) caller(user string, open *frames.Open) policy.Caller {
 	caller := policy.Caller{Vhost: cmp.Or(c.policyVhost, open.Hostname), User: user, Host: c.from, Local: c.nearby, Connector: !c.In}
+	caller.MultiTenant = c.tenants
 	caller.Groups, caller.Grant = c.login.Granted()
 	if c.In && c.TLS != nil && c.Profile != nil && c.Handler.Mechanism == sasl.MechanismExternal {
 		caller.Alias = c.Profile.LegacyIdentity(*c.TLS)
 	}
 	return caller
+}
+
+// unconfinedTenants includes the listeners and vhosts that management has made.
+func (s *Server) unconfinedTenants() *config.Problem {
+	file, listeners := s.Store.File(), s.Store.Listeners.Values()
+	if file == nil || !slices.ContainsFunc(listeners, func(l config.Listener) bool { return l.MultiTenant }) {
+		return nil
+	}
+	running := config.Config{Policy: file.Policy, Listeners: listeners, Vhosts: s.Store.Vhosts.Values()}
+	return running.UnconfinedTenants()
 }
 
 // restrict puts the limits of a group into force, before the router's open says them.

@@ -59,10 +59,8 @@ func (s *Server) deny(c *connection, rule, reason string, err *amqp.Error) *amqp
 
 // recordRefusal is transport.Config.OnRefusal.
 func (s *Server) recordRefusal(c *connection, refused transport.Refusal) {
-	err, rights := refused.Err, c.Handler.Rights
-	unauthorized := err.Condition == amqp.CondUnauthorizedAccess
-	byPolicy := rights != nil && (c.linkDenied || refused.Messages > 0 && unauthorized)
-	c.linkDenied = false
+	err := refused.Err
+	rule, byGroup := c.Handler.TakeRule(refused)
 
 	r := c.refusal(string(err.Condition), err.Description)
 	r.Kind, r.Count = measure.LinkRefusal, uint64(refused.Messages)
@@ -70,10 +68,10 @@ func (s *Server) recordRefusal(c *connection, refused transport.Refusal) {
 		r.Kind = measure.MessageRefusal
 	}
 	switch {
-	case byPolicy && c.Role.BetweenRouters() && forUplink(refused.Attach):
-		r.Kind, r.Rule = measure.SiteRefusal, rights.By
-	case byPolicy:
-		r.Rule = rights.By
+	case byGroup && c.Role.BetweenRouters() && forUplink(refused.Attach):
+		r.Kind, r.Rule = measure.SiteRefusal, rule
+	case byGroup, rule != "" && !c.Role.BetweenRouters():
+		r.Rule = rule
 	case err == links.ErrOversize, err.Condition == amqp.CondMessageSizeExceeded:
 		r.Kind, r.Rule = measure.MessageRefusal, "maxMessageSize"
 	case c.Role.BetweenRouters(): // routers negotiate with refusals, and pass those of routed links on to the client

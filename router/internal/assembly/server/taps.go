@@ -38,17 +38,13 @@ func (s *Server) tapCaller(c *connection) tap.Caller {
 }
 
 // decideTap is tap.Taps.Decide.
-func (s *Server) decideTap(c tap.Caller) (_ *access.Rights, enabled bool, refusal string) {
+func (s *Server) decideTap(c tap.Caller) (_ access.Principal, enabled bool, refusal string) {
 	rules := s.Policy.Rules()
-	if !rules.Enabled() {
-		return nil, false, ""
-	}
-	caller := policy.Caller{User: c.User, Alias: c.Alias, Groups: c.Groups, Vhost: c.Vhost, Host: c.Host}
-	d := rules.Decide(caller)
+	p, d := rules.Admit(policy.Caller{User: c.User, Alias: c.Alias, Groups: c.Groups, Vhost: c.Vhost, Host: c.Host})
 	if d.Refused != "" {
-		return nil, true, "its policy does not admit the user or the user's edge router"
+		refusal = "its policy does not admit the user or the user's edge router"
 	}
-	return d.Rights(&caller), true, ""
+	return p, rules.Enabled(), refusal
 }
 
 func (s *Server) routerIDs() (ids []string) {

@@ -1,6 +1,7 @@
 package tap
 
 import (
+	"cmp"
 	"crypto/rand"
 	"net/netip"
 	"slices"
@@ -11,7 +12,6 @@ import (
 	"sluice/amqp/transport"
 	"sluice/router/access"
 	"sluice/router/address"
-	"sluice/router/internal/addressing/subscription"
 	"sluice/router/qd"
 )
 
@@ -31,35 +31,29 @@ type Caller struct {
 // anyRouter is an ID that no rule names.
 var anyRouter = rand.Text()
 
-// manages reports whether rights allow changes at a management address.
-func manages(r *access.Rights, text string) bool { return r == nil || !r.ReadOnly && r.May(true, text) }
+// manages reports whether p may make changes at a management address.
+func manages(p access.Principal, text string) bool {
+	return cmp.Or(p.Decide(access.Send, text).Err, p.Decide(access.ChangeRouter, "").Err) == nil
+}
 
 func denied(format string, args ...any) *amqp.Error {
 	return amqp.Errorf(amqp.CondUnauthorizedAccess, format, args...)
 }
 
 // permit decides about one caller at this router.
-func permit(user, source string, policy bool, rights *access.Rights, mayChange bool) *amqp.Error {
-	switch {
-	case policy && (rights == nil || !rights.Tap):
-		return denied("user %.128q may not tap; set allowTap: yes in the user's group", user)
-	case !policy && !mayChange:
-		return denied("user %.128q may not tap: without a policy, only those who may change the router can; connect as a user who may, for example from the router's machine, or set allowTap in a policy", user)
-	case rights == nil:
-		return nil
-	case subscription.IsPattern(source) && rights.Subscribe(source, false) != nil:
-		return denied("%q matches addresses that user %.128q may not receive from; use a narrower pattern, or extend the sources of the user's group", source, user)
-	case !subscription.IsPattern(source) && !rights.May(false, source):
-		return denied("user %.128q may not receive from %q; add it to the sources of the user's group", user, source)
+func permit(p access.Principal, source string, policy bool) *amqp.Error {
+	action := access.TapWithoutPolicy
+	if policy {
+		action = access.Tap
 	}
-	return nil
+	return p.Decide(action, source).Err
 }
 
 // describe returns the client or edge router at the other end of a connection. It is called under the lock of that.
 func (p *Peer) describe() Caller {
 	c := p.Caller()
-	c.ManagesInterior = manages(p.Rights, "_topo/0/"+anyRouter+"/"+address.Management)
-	c.ManagesEdges = manages(p.Rights, "_edge/"+anyRouter+"/"+address.Management)
+	c.ManagesInterior = manages(p.Principal(), "_topo/0/"+anyRouter+"/"+address.Management)
+	c.ManagesEdges = manages(p.Principal(), "_edge/"+anyRouter+"/"+address.Management)
 	return c
 }
 
@@ -82,11 +76,7 @@ func (t *tap) checkOrigin(source *messaging.Source) *amqp.Error {
 // authorizePeer decides about the client or edge router at the other end of the tap's link. It is called under
 // the lock of the connection.
 func (ts *Taps) authorizePeer(p *Peer, source string) (Caller, *amqp.Error) {
-	c, rights := p.describe(), p.Rights
-	if p.Tenant != "" {
-		return c, denied("taps are not available at a multiTenant listener; connect to another listener, and tap %q", string(p.Tenant)+source)
-	}
-	refusal := permit(c.User, source, ts.HasPolicy(), rights, manages(rights, address.Management))
+	c, refusal := p.describe(), permit(p.Principal(), source, ts.HasPolicy())
 	if refusal != nil && p.Kind != Client {
 		return c, denied("the edge router's own login needs the permission too: %s", refusal.Description)
 	}
@@ -96,19 +86,30 @@ func (ts *Taps) authorizePeer(p *Peer, source string) (Caller, *amqp.Error) {
 // authorizeRemote decides about callers that are connected to other routers.
 func (ts *Taps) authorizeRemote(callers []Caller, source string) *amqp.Error {
 	for _, c := range callers {
-		rights, policy, refusal := ts.Decide(c)
+		p, policy, refusal := ts.Decide(c)
 		if refusal != "" {
 			return denied("%s", refusal)
 		}
-		mayChange := c.ManagesInterior
-		if ts.Identity.Edge {
-			mayChange = c.ManagesEdges
+		if !policy {
+			p = c.asDescribed(ts.Identity.Edge)
 		}
-		if err := permit(c.User, source, policy, rights, mayChange); err != nil {
+		if err := permit(p, source, policy); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// asDescribed returns the caller for a router without a policy, which relies on the caller's own router.
+func (c *Caller) asDescribed(atEdge bool) access.Principal {
+	mayChange := c.ManagesInterior
+	if atEdge {
+		mayChange = c.ManagesEdges
+	}
+	if mayChange {
+		return access.Principal{User: c.User}
+	}
+	return access.Principal{User: c.User, Rights: access.Looking()}
 }
 
 // inTenant returns the source as an edge router knows it that belongs to a tenant.

@@ -26,8 +26,8 @@ type Taps struct {
 	Switch atomic.Pointer[links.Tapper]
 
 	HasPolicy func() bool
-	// Decide returns the rights that the policy, if there is one, gives a caller at another router, or why it gives none.
-	Decide func(Caller) (rights *access.Rights, policy bool, refusal string)
+	// Decide returns what the policy, if there is one, makes of a caller at another router, or why it refuses it.
+	Decide func(Caller) (p access.Principal, policy bool, refusal string)
 	// Routers returns the IDs of the interior routers.
 	Routers func() []string
 	// LinkRouted reports whether links to an address, or to one that a pattern matches, may be routed to a broker.

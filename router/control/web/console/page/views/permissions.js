@@ -27,6 +27,7 @@ const policyColumns = [
 const vhostColumns = [
   { title: "Vhost", value: (v) => v.hostname },
   { title: "Aliases", value: (v) => list(v.aliases) || null },
+  { title: "Tenant", value: (v) => (v.tenant ? "yes" : "no") },
   { title: "Unknown users", value: (v) => (v.allowUnknownUser ? "join $default" : "refused") },
   { title: "Max connections", value: (v) => v.maxConnections, numeric: true },
   { title: "Per user", value: (v) => v.maxConnectionsPerUser, numeric: true },

@@ -49,6 +49,7 @@ const sections = {
   "full-address": "sluiceaddressfull",
   "crash": "crashes",
   "address-limit": "address-limits",
+  "unconfined-tenant": "unconfined-tenants",
   "address-drift": "configuration-drift",
   "refused-login": "sluiceloginsrefused",
   "persistent-refusal": "sluicerefusalspersist",

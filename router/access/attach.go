@@ -1,0 +1,105 @@
+package access
+
+import (
+	"math"
+
+	"sluice/amqp"
+	"sluice/amqp/frames"
+	"sluice/router/address"
+	"sluice/router/qd"
+)
+
+// unbounded is the number of links that stands for any number.
+const unbounded = math.MaxInt32
+
+var errLinkLimit = amqp.Errorf(amqp.CondResourceLimitExceeded, "link disallowed by local policy")
+
+// Attach calls Decide for everything that a link asks for, and resolves the address of its terminus at the router.
+// Links returns how many others the peer has in the same direction.
+func (p Principal) Attach(a *frames.Attach, links func() int) Verdict {
+	sends := a.Role == amqp.RoleSender
+	if limit := p.linkLimit(sends); limit < unbounded && links() >= limit {
+		return p.refusedByGroup(errLinkLimit)
+	}
+	switch s, t := a.Source, a.Target.Target; {
+	case sends && a.Target.Coordinator != nil:
+		return p.Decide(transact, "")
+	case sends && t != nil:
+		return p.decideTerminus(terminus{Send, routeTargetNode, t.Address, t.Dynamic, t.DynamicNodeProperties, t.Capabilities})
+	case !sends && s != nil:
+		return p.decideTerminus(terminus{Receive, routeSourceNode, s.Address, s.Dynamic, s.DynamicNodeProperties, s.Capabilities})
+	case p.Rights != nil:
+		return p.refusedByGroup(errLink)
+	}
+	return Verdict{}
+}
+
+// Manage calls Decide for the two links that a management client needs.
+func (p Principal) Manage() Verdict {
+	if v := p.Decide(createNode, ""); v.Err != nil {
+		return v
+	}
+	return p.Decide(Send, address.Management)
+}
+
+func (p Principal) linkLimit(sends bool) int {
+	switch {
+	case p.Rights == nil:
+		return unbounded
+	case sends:
+		return p.Rights.Senders
+	}
+	return p.Rights.Receivers
+}
+
+// A terminus is a source or a target.
+type terminus struct {
+	use, route     Action // for its address, and for the one in its node properties
+	address        string
+	dynamic        bool
+	nodeProperties []byte
+	capabilities   []amqp.Symbol
+}
+
+func (p Principal) decideTerminus(t terminus) Verdict {
+	for _, c := range t.capabilities {
+		if v := p.Decide(useCapability, string(c)); v.Err != nil {
+			return v
+		}
+	}
+	switch {
+	case t.dynamic:
+		return p.decideNode(t)
+	case t.use == Send && t.address == "":
+		return p.Decide(sendAnonymously, "")
+	}
+	return forLink(p.Decide(t.use, t.address))
+}
+
+// decideNode decides about a dynamic terminus. If its properties have an address, a link route may lead to a broker,
+// which makes the node and also sees the address of the terminus.
+func (p Principal) decideNode(t terminus) Verdict {
+	node := p.Decide(createNode, t.address)
+	if node.Err != nil || len(t.nodeProperties) == 0 {
+		return node
+	}
+	route := qd.NodeAddress(t.nodeProperties)
+	if route == "" {
+		return node
+	}
+	if v := p.Decide(t.route, route); v.Err != nil {
+		return v
+	}
+	if t.address == "" {
+		return node
+	}
+	return forLink(p.Decide(t.use, t.address))
+}
+
+// forLink words a group's refusal of a link as Qpid Dispatch does.
+func forLink(v Verdict) Verdict {
+	if v.Err != nil && v.Err.Condition == amqp.CondUnauthorizedAccess {
+		v.Err = errLink
+	}
+	return v
+}

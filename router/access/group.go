@@ -1,0 +1,146 @@
+package access
+
+import (
+	"strings"
+
+	"sluice/amqp"
+	"sluice/router/address"
+	"sluice/router/internal/addressing/subscription"
+	"sluice/router/qd"
+)
+
+// coordinator is the name of the target of transactions.
+const coordinator = "$coordinator"
+
+// The first two texts are those of Qpid Dispatch.
+var (
+	errLink        = unauthorized("link disallowed by local policy")
+	errUserID      = unauthorized("user_id proxy violation")
+	errTransaction = groupNeeds(coordinator + " in targets or targetPattern for transactions")
+	errDynamic     = groupNeeds("allowDynamicSource for a temporary address")
+	errAnonymous   = groupNeeds("allowAnonymousSender for a sender without an address")
+	errPhase       = unauthorized("policy violation on target: the user may not set the message annotation x-opt-qd.phase")
+	errReadOnly    = unauthorized("the user may read from management, but not change anything")
+	errClose       = unauthorized("the user may not close connections")
+	errLinkRoute   = unauthorized("the user may not make link routes")
+)
+
+func unauthorized(format string, args ...any) *amqp.Error {
+	return amqp.Errorf(amqp.CondUnauthorizedAccess, format, args...)
+}
+
+// groupNeeds names the setting for a link without an address. Libraries attach such links by themselves.
+func groupNeeds(setting string) *amqp.Error {
+	return unauthorized("link disallowed by local policy: the user's group needs %s", setting)
+}
+
+func require(allowed bool, refusal *amqp.Error) *amqp.Error {
+	if allowed {
+		return nil
+	}
+	return refusal
+}
+
+// checkRights applies the rules of the principal's group.
+func (p Principal) checkRights(action Action, text string) *amqp.Error {
+	r := p.Rights
+	if r == nil && action != Tap {
+		return nil
+	}
+	switch action {
+	case Send:
+		if r.maySend(text) {
+			return nil
+		}
+		return unauthorized("policy violation on target: the user may not send to %.256q", text)
+	case routeTargetNode: // a tenant's group may list the full name or the short one
+		return require(r.maySend(text) || r.maySend(strings.TrimPrefix(text, p.Tenant)), errLink)
+	case routeSourceNode:
+		return require(r.mayReceive(text) || r.mayReceive(strings.TrimPrefix(text, p.Tenant)), errLink)
+	case Receive:
+		return require(r.mayReceive(text), errLink)
+	case Subscribe, SubscribeShared:
+		return r.checkPattern(text, action == SubscribeShared)
+	case sendAnonymously:
+		return require(r.Anonymous, errAnonymous)
+	case transact:
+		return require(r.maySend(coordinator), errTransaction)
+	case createNode:
+		return require(r.DynamicSource, errDynamic)
+	case useCapability:
+		return require(r.mayUseCapability(amqp.Symbol(text)), errLink)
+	case SetPhase:
+		return require(r.maySetPhase(text), errPhase)
+	case NameUser:
+		return require(p.mayName(text), errUserID)
+	case RelayUser:
+		return require(r.EdgeProxy || p.mayName(text), errUserID)
+	case ServeSenders:
+		return checkServing(r.mayReceive(text), text, "sources")
+	case ServeReceivers:
+		return checkServing(r.maySend(text), text, "targets")
+	case ClaimEdge:
+		return r.checkEdgeID(text)
+	case Tap, TapWithoutPolicy:
+		return p.checkTap(text, action == Tap)
+	case ChangeRouter:
+		return require(!r.ReadOnly, errReadOnly)
+	case CloseConnection:
+		return require(r.Close, errClose)
+	case CreateLinkRoute:
+		return require(r.LinkRoutes, errLinkRoute)
+	}
+	return errLink
+}
+
+func (r *Rights) maySend(text string) bool {
+	return r.Targets.MaySend(text, r.User) || r.Alias != "" && r.Targets.MaySend(text, r.Alias)
+}
+
+func (r *Rights) mayReceive(text string) bool {
+	return text != "" && r.asUser(r.Sources.MayReceive, text)
+}
+
+func (r *Rights) mayUseCapability(c amqp.Symbol) bool {
+	if c == qd.CapFallback {
+		return r.Fallback
+	}
+	return r.Waypoint || !qd.IsWaypoint(c)
+}
+
+// maySetPhase decides about a message that would bypass a waypoint, or go only to fallback receivers.
+func (r *Rights) maySetPhase(phase string) bool {
+	if phase == string(address.PhaseFallback) {
+		return r.Fallback
+	}
+	return r.Waypoint || phase == string(address.PhaseDefault)
+}
+
+func (p Principal) mayName(user string) bool {
+	isOwn := user != "" && (user == p.User || user == p.Rights.Alias)
+	return isOwn || p.Rights.Proxy
+}
+
+// checkServing gives a broker only what it could get by attaching to the address itself.
+func checkServing(allowed bool, text, attribute string) *amqp.Error {
+	if allowed {
+		return nil
+	}
+	return unauthorized("the policy does not let the container serve %.256q; add the address to the %s of its group", text, attribute)
+}
+
+func (p Principal) checkTap(source string, hasPolicy bool) *amqp.Error {
+	r, isPattern := p.Rights, subscription.IsPattern(source)
+	switch {
+	case hasPolicy && (r == nil || !r.Tap):
+		return unauthorized("user %.128q may not tap; set allowTap: yes in the user's group", p.User)
+	case !hasPolicy && (r.ReadOnly || !r.maySend(address.Management)):
+		return unauthorized("user %.128q may not tap: without a policy, only those who may change the router can; "+
+			"connect as a user who may, for example from the router's machine, or set allowTap in a policy", p.User)
+	case isPattern && r.checkPattern(source, false) != nil:
+		return unauthorized("%q matches addresses that user %.128q may not receive from; use a narrower pattern, or extend the sources of the user's group", source, p.User)
+	case !isPattern && !r.mayReceive(source):
+		return unauthorized("user %.128q may not receive from %q; add it to the sources of the user's group", p.User, source)
+	}
+	return nil
+}

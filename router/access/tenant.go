@@ -1,0 +1,88 @@
+package access
+
+import (
+	"strings"
+
+	"sluice/amqp"
+	"sluice/router/address"
+	reservedname "sluice/router/internal/addressing/reserved"
+)
+
+const notForTenants = "not available to a tenant (a vhost with tenant: yes, or a multiTenant listener)"
+
+// TenantPrefix returns Principal.Tenant for a vhost. It refuses names that would lead out of their address space.
+func TenantPrefix(vhost string) (string, *amqp.Error) {
+	if vhost == "" {
+		return "", amqp.Errorf(amqp.CondInvalidField, "the listener is multiTenant: the client must send the name of its tenant as the hostname in its open frame")
+	}
+	full := vhost + "/q"
+	if strings.Contains(vhost, "/") || vhost[0] == '_' || address.Trim(full) != full {
+		return "", amqp.Errorf(amqp.CondInvalidField, "the hostname %q cannot be the name of a tenant: it must not begin with _ or contain /", vhost)
+	}
+	return vhost + "/", nil
+}
+
+// confine lists what a tenant may do, and refuses everything else. It returns the text as the tenant and its
+// groups write it, and as the rest of the mesh does.
+func (p Principal) confine(action Action, text string) (own, full string, err *amqp.Error) {
+	if p.Tenant == "" {
+		return text, text, nil
+	}
+	switch action {
+	case Send, createNode:
+		full, err = p.qualify(text, true)
+		return text, full, err
+	case Receive, Subscribe, SubscribeShared:
+		full, err = p.qualify(text, false)
+		return text, full, err
+	case ServeSenders, ServeReceivers:
+		own, inside := strings.CutPrefix(address.Trim(text), p.Tenant)
+		if !inside && p.Rights != nil { // without a policy, the link routes and auto-links alone say what a broker serves
+			err = unauthorized("%.256q is outside the tenant of the container; give the container a vhost without tenant, and a listener without multiTenant", text)
+		}
+		return own, text, err
+	case routeTargetNode, routeSourceNode: // the property travels to the broker as it is written
+		if !strings.HasPrefix(address.Trim(text), p.Tenant) {
+			err = amqp.Errorf(amqp.CondNotAllowed, "the node property x-opt-qd.address is %.256q, which is outside the tenant; it must begin with %q", text, p.Tenant)
+		}
+		return text, text, err
+	case sendAnonymously, transact, useCapability, SetPhase, NameUser, RelayUser, ClaimEdge:
+		return text, text, nil
+	case Tap, TapWithoutPolicy:
+		return "", "", unauthorized("taps are %s; an operator can tap %q", notForTenants, p.Tenant+text)
+	default:
+		return "", "", unauthorized("the request is %s", notForTenants)
+	}
+}
+
+// qualify returns the full name of a tenant's address. Names inside routers are common to all tenants, so it passes
+// only reply addresses, if replies is set.
+func (p Principal) qualify(text string, replies bool) (string, *amqp.Error) {
+	if text == "" {
+		return "", nil
+	}
+	name := address.Parse(text, address.Identity{})
+	if !reservedname.Routable(name) { // under a full name, anybody could pose as a service
+		if replies && address.IsReply(text) {
+			return text, nil
+		}
+		return "", amqp.Errorf(amqp.CondNotAllowed, "%.256q is %s; it can use only its own addresses, and send replies", text, notForTenants)
+	}
+	full := p.Tenant + name.Text
+	if address.Trim(full) != full {
+		return "", p.ambiguous(text)
+	}
+	return full, nil
+}
+
+// ambiguous refuses an address whose full name other routers would take for another one.
+func (p Principal) ambiguous(text string) *amqp.Error {
+	plain := address.Trim(text)
+	for plain != "" && address.Trim(p.Tenant+plain) != p.Tenant+plain {
+		plain = strings.TrimPrefix(address.Trim(p.Tenant+plain), p.Tenant)
+	}
+	if plain == "" {
+		return amqp.Errorf(amqp.CondInvalidField, "the address %q has nothing after its last slash", text)
+	}
+	return amqp.Errorf(amqp.CondInvalidField, "the address %q is ambiguous for a tenant; use %q instead", text, plain)
+}

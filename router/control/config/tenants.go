@@ -1,0 +1,172 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"sluice/router/access"
+	"sluice/router/address"
+)
+
+// maxNamedVhosts is how many vhosts a warning lists.
+const maxNamedVhosts = 5
+
+// UnconfinedTenants warns of vhosts that are tenants at a multiTenant listener, and can also be reached elsewhere.
+// It returns nil if there are none. Of c, it reads the policy, the vhosts and the listeners.
+func (c *Config) UnconfinedTenants() *Problem {
+	if !c.Policy.Enabled || !slices.ContainsFunc(c.Listeners, func(l Listener) bool { return l.MultiTenant }) {
+		return nil
+	}
+	pinned := make([]*Vhost, len(c.Listeners))
+	for i := range c.Listeners {
+		pinned[i] = c.vhostFor(c.Listeners[i].PolicyVhost)
+	}
+	var names []string
+	var first *Listener
+	var elsewhere string
+	for i := range c.Vhosts {
+		confining, other := c.waysTo(&c.Vhosts[i], pinned)
+		if confining == nil || other == "" {
+			continue
+		}
+		if first == nil {
+			first, elsewhere = confining, other
+		}
+		names = append(names, quoted(c.Vhosts[i].Hostname))
+	}
+	if first == nil {
+		return nil
+	}
+	list := strings.Join(names[:min(len(names), maxNamedVhosts)], ", ")
+	if len(names) > maxNamedVhosts {
+		list += fmt.Sprintf(" and %d more", len(names)-maxNamedVhosts)
+	}
+	return &Problem{Pos: first.Pos, Warning: true, Text: fmt.Sprintf(
+		"clients of vhost %s are tenants at the multiTenant listener %s, but not at %s, so those who can log in there may reach other tenants and management; "+
+			`add "tenant: yes" to the vhost of each tenant`, list, first.Address(), elsewhere)}
+}
+
+// waysTo returns a listener that alone makes v a tenant, and describes a place where v is none. Pinned has the vhost
+// of each listener's policyVhost.
+func (c *Config) waysTo(v *Vhost, pinned []*Vhost) (confining *Listener, elsewhere string) {
+	if v.Tenant {
+		return nil, ""
+	}
+	isDefault := slices.Contains(v.names(), Hostname(c.Policy.DefaultVhost))
+	namesManagement := slices.ContainsFunc(v.Groups, func(g Group) bool { return slices.Contains(g.Targets, address.Management) })
+	// Beside the vhosts of tenants, a default one that lists its users is the operators'.
+	forOperators := isDefault && len(c.Vhosts) > 1 && !slices.ContainsFunc(v.Groups, v.isPublic)
+	travels := strings.HasPrefix(v.Pos.File, meshFilePrefix)
+	for i := range slices.Backward(c.Listeners) {
+		switch l := &c.Listeners[i]; {
+		case l.PolicyVhost != "" && pinned[i] != v, !l.admitsMembersOf(v):
+		case l.MultiTenant:
+			if pinned[i] == v || !forOperators {
+				confining = l
+			}
+		case pinned[i] == v && (isDefault || namesManagement): // the operators' own listener
+			travels = false
+		default:
+			elsewhere = "the listener " + l.Address()
+		}
+	}
+	if elsewhere == "" && travels {
+		elsewhere = "a newly joined site"
+	}
+	return confining, elsewhere
+}
+
+// MayAdmit reports whether the listener has a way for a user to log in. It reads no users file.
+func (l *Listener) MayAdmit(user string) bool {
+	if user == access.Anonymous {
+		return !l.AuthenticatePeer
+	}
+	return l.UsersFile()+l.SASLPlugin+l.OAuthProvider+l.SSLProfile != ""
+}
+
+// admitsMembersOf reports whether somebody might log in at l, and get a group of v.
+func (l *Listener) admitsMembersOf(v *Vhost) bool {
+	servesAMQP := !l.HTTP || l.WebSockets
+	guardsMetrics := l.Metrics && l.AuthenticatePeer
+	if l.Role == RoleInterRouter || !servesAMQP && !guardsMetrics {
+		return false
+	}
+	return slices.ContainsFunc(v.Groups, func(g Group) bool {
+		byClaim := len(g.Users) == 0 && g.Name != ConnectorGroup && l.SASLPlugin+l.OAuthProvider != ""
+		return byClaim || v.isOpen(&g) || slices.ContainsFunc(g.Users, l.MayAdmit)
+	})
+}
+
+// isPublic reports whether g takes unlisted users from anywhere.
+func (v *Vhost) isPublic(g Group) bool { return v.isOpen(&g) && slices.Contains(g.RemoteHosts, "*") }
+
+// isOpen reports whether g takes the users that v does not list.
+func (v *Vhost) isOpen(g *Group) bool {
+	return slices.Contains(g.Users, AnyUser) || v.AllowUnknownUser && g.Name == DefaultGroup
+}
+
+// vhostFor returns the vhost that a policyVhost selects; nil if it is empty or selects none.
+func (c *Config) vhostFor(host string) (found *Vhost) {
+	if host == "" {
+		return nil
+	}
+	var patterns address.Tree[*Vhost]
+	for i := range c.Vhosts {
+		v := &c.Vhosts[i]
+		for _, name := range v.names() {
+			if name == Hostname(host) {
+				return v
+			}
+			if name == Hostname(c.Policy.DefaultVhost) {
+				found = v
+			}
+			if !c.Policy.HostPatterns {
+				continue
+			}
+			if p, err := address.ParsePattern(name); err == nil {
+				patterns.Insert(p, v)
+			}
+		}
+	}
+	if v, ok := patterns.Match(Hostname(host)); ok {
+		return v
+	}
+	return found
+}
+
+// checkTenants warns of the ways in which a tenant's users can leave their address space.
+func (b *builder) checkTenants() {
+	c := b.config
+	if p := c.UnconfinedTenants(); p != nil {
+		b.warn(p.Pos, "%s", p.Text)
+	}
+	if !slices.ContainsFunc(c.Vhosts, func(v Vhost) bool { return v.Tenant }) {
+		return
+	}
+	choosable := len(c.Listeners) == 0 || slices.ContainsFunc(c.Listeners, func(l Listener) bool {
+		return l.PolicyVhost == "" && !l.MultiTenant && l.Role != RoleInterRouter
+	})
+	for i := range c.Vhosts {
+		v := &c.Vhosts[i]
+		if v.Tenant || !choosable {
+			continue
+		}
+		for k := range v.Groups {
+			if g := &v.Groups[k]; v.isPublic(*g) && c.reachesTenants(g) {
+				b.warn(g.Pos, "group %s admits every user to management or to a tenant's addresses, so a tenant's users get out by requesting vhost %s; list the group's users",
+					quoted(g.Name), quoted(v.Hostname))
+			}
+		}
+	}
+}
+
+// reachesTenants reports whether g allows management, or all addresses of some tenant.
+func (c *Config) reachesTenants(g *Group) bool {
+	sources, _ := access.NewNames(g.Sources, g.SourcePatterns) // checkRules reports errors
+	targets, _ := access.NewNames(g.Targets, g.TargetPatterns)
+	return targets.MaySend(address.Management, "") || slices.ContainsFunc(c.Vhosts, func(v Vhost) bool {
+		sample := v.Hostname + "/q"
+		return v.Tenant && (sources.MayReceive(sample, "") || targets.MaySend(sample, ""))
+	})
+}

@@ -6,4 +6,5 @@
 // SLUICE_COMPAT=newest checks only the newest release.
 //
 // TestDeployments compares behaviour instead of names. SLUICE_OLD_BIN gives it a binary in place of the releases.
+// TestAccessMatrix tries every way to an address and to management, and what is allowed also with the newest release.
 package compat

@@ -25,6 +25,7 @@ const outLimit = 256 << 10
 // frames of 16 KiB and a wide window.
 type Options struct {
 	Container  string
+	Hostname   string
 	MaxFrame   uint32 // max-frame-size; 0: 16384
 	Window     uint32 // incoming-window of sessions in frames; 0: 2048
 	ReadBuffer int    // bytes of the socket's receive buffer; 0: the system's
@@ -98,7 +99,7 @@ func Client(nc net.Conn, o Options) (*Conn, error) {
 	}
 	c.out = frames.AppendFrame(c.out, frames.TypeAMQP, 0, &frames.Open{
 		ContainerID: o.Container, MaxFrameSize: o.MaxFrame, ChannelMax: frames.DefaultChannelMax,
-		IdleTimeout: 0, DesiredCapabilities: desired,
+		Hostname: o.Hostname, IdleTimeout: 0, DesiredCapabilities: desired,
 	})
 	c.wg.Go(c.read)
 	c.wg.Go(c.write)

@@ -29,6 +29,7 @@ type Sender struct {
 	base     amqp.DeliveryNumber
 	states   []messaging.DeliveryState
 	keep     bool
+	state    messaging.DeliveryState
 	told     func(n int, s messaging.DeliveryState)
 	frame    uint32 // largest frame to send; 0: what the peer takes
 }
@@ -44,6 +45,7 @@ type SenderOptions struct {
 	Outcome func(n int, s messaging.DeliveryState)
 	Async   bool // do not wait for the answer; Await does
 	Attach  func(*frames.Attach)
+	State   messaging.DeliveryState // of each transfer, as for a transaction
 }
 
 // Sender attaches a link to send to an address; "" is the anonymous terminus.
@@ -54,7 +56,7 @@ func (s *Session) Sender(address string, o SenderOptions) (*Sender, error) {
 		o.Name = fmt.Sprintf("%s-%d", address, s.handles)
 	}
 	out := &Sender{s: s, name: o.Name, outcomes: map[messaging.StateKind]int{}, base: s.nextDelivery, keep: o.KeepStates, told: o.Outcome}
-	out.l = &link{sender: out}
+	out.l, out.state = &link{sender: out}, o.State
 	a := &frames.Attach{
 		Name: o.Name, Role: amqp.RoleSender, SenderSettleMode: amqp.SenderSettleMixed, HasInitialDeliveryCount: true,
 		Source: &messaging.Source{Address: "here", HasAddress: true},
@@ -266,7 +268,7 @@ func (x *Sender) first(format uint32, settled bool) frames.Transfer {
 	return frames.Transfer{
 		Handle: x.l.handle, DeliveryID: id, HasDeliveryID: true,
 		DeliveryTag: binary.BigEndian.AppendUint64(nil, x.tag), HasDeliveryTag: true,
-		HasMessageFormat: true, MessageFormat: format, Settled: settled, HasSettled: true,
+		HasMessageFormat: true, MessageFormat: format, Settled: settled, HasSettled: true, State: x.state,
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sluice/cmd/internal/client"
+	"sluice/tests/harness/slow"
 )
 
 func TestRulesMatchEitherSubjectSpelling(t *testing.T) {
@@ -30,6 +31,7 @@ vhost: {hostname: $default, groups: {g: {users: '%s', remoteHosts: '*', targets:
 }
 
 func TestUsersChangeWithoutReload(t *testing.T) {
+	slow.Test(t)
 	users := filepath.Join(t.TempDir(), "users")
 	noError(t, os.WriteFile(users, []byte("old:{plain}secret\n"), 0o600))
 	const listener = "listener: {name: a, host: 127.0.0.1, port: 0, authenticatePeer: true, saslUsersFile: %s, maxSessions: %d}"

@@ -15,6 +15,7 @@ import (
 	"sluice/cmd/internal/client"
 	"sluice/cmd/internal/command"
 	"sluice/router"
+	"sluice/tests/harness/slow"
 )
 
 // A ledger counts the copies of each message.
@@ -58,6 +59,7 @@ func reattaching(t *testing.T, wg *sync.WaitGroup, r *router.Router, use func(*g
 
 // One command at an edge router changes the address at both routers, under traffic.
 func TestReattach_UnderTraffic(t *testing.T) {
+	slow.Test(t)
 	const (
 		interior = "router: {id: A, mode: interior}\nlistener: [{host: 127.0.0.1, port: 0}, {host: 127.0.0.1, port: 0, role: edge, name: edges}]\n%s"
 		edge     = "router: {id: E, mode: edge}\nlistener: [{host: 127.0.0.1, port: 0}]\nconnector: [{host: 127.0.0.1, port: %d, role: edge}]\n%s"
@@ -134,6 +136,7 @@ func TestReattach_UnderTraffic(t *testing.T) {
 }
 
 func TestReattach_StuckReceiver(t *testing.T) {
+	slow.Test(t)
 	const text = "listener: [{host: 127.0.0.1, port: 0}]\naddress: [{prefix: q, distribution: %s}]\n"
 	r := serveRouter(t, yamlConfig(t, text, "balanced"))
 	_, session, err := openSession(t, client.Options{URL: r.URL()})

@@ -11,10 +11,12 @@ import (
 	"testing"
 
 	"sluice/cmd/internal/command"
+	"sluice/tests/harness/slow"
 )
 
 // The guide's commands work where systemd's DynamicUser has made /var/lib/sluice a symbolic link.
 func TestMeshBackup_SystemdLayout(t *testing.T) {
+	slow.Test(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("needs Linux for readlink -m")
 	}

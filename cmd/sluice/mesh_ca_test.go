@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"sluice/cmd/internal/command"
+	"sluice/tests/harness/slow"
 )
 
 // The commands that need running routers are tested in package enroll.
 func TestMeshCACommands(t *testing.T) {
+	slow.Test(t)
 	root := t.TempDir()
 	dir, backup := filepath.Join(root, "paris"), filepath.Join(root, "backup")
 	mesh := func(status int, want string, args ...string) {

@@ -11,9 +11,11 @@ import (
 	"sluice/cmd/internal/command"
 	"sluice/router"
 	"sluice/router/control/config"
+	"sluice/tests/harness/slow"
 )
 
 func TestMeshClientCommands(t *testing.T) {
+	slow.Test(t)
 	root := t.TempDir()
 	t.Setenv("XDG_CONFIG_HOME", root)
 	t.Setenv("HOME", root)

@@ -18,6 +18,7 @@ import (
 	"sluice/cmd/internal/command"
 	"sluice/router"
 	"sluice/router/control/config"
+	"sluice/tests/harness/slow"
 )
 
 // tunnelTo starts an HTTP proxy for u:secret that connects every CONNECT request to target.
@@ -59,6 +60,7 @@ func httpsInFrontOf(t *testing.T, target string) (address, caFile string) {
 
 // Nothing listens at the first site's address, so a site joins and connects only through its proxies.
 func TestMeshJoin_Proxies(t *testing.T) {
+	slow.Test(t)
 	root := t.TempDir()
 	mesh := func(site string, status int, want string, args ...string) string {
 		t.Helper()

@@ -9,6 +9,7 @@ import (
 	"sluice/cmd/internal/command"
 	"sluice/router/control/config"
 	"sluice/router/control/schema"
+	"sluice/tests/harness/slow"
 )
 
 const meshWithEverySection = `
@@ -26,6 +27,7 @@ const meshWithEverySection = `
 `
 
 func TestMeshValues(t *testing.T) {
+	slow.Test(t)
 	dir, files := filepath.Join(t.TempDir(), "paris"), t.TempDir()
 	initSite(t, dir)
 	runSite(t, dir)

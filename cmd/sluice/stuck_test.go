@@ -12,10 +12,12 @@ import (
 	"sluice/router"
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
+	"sluice/tests/harness/slow"
 )
 
 // The warning of a receiver that does not settle says who it is.
 func TestAStuckReceiverIsNamed(t *testing.T) {
+	slow.Test(t)
 	cfg, problems := config.LoadText("x.conf", "listener {\nhost: 127.0.0.1\nport: 0\n}\naddress {\nprefix: q\nunsettledTimeoutSeconds: 1\n}\n", config.Options{})
 	if cfg == nil {
 		t.Fatal(problems)

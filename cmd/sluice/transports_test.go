@@ -13,6 +13,7 @@ import (
 	"sluice/cmd/internal/client"
 	"sluice/router"
 	"sluice/router/control/config"
+	"sluice/tests/harness/slow"
 )
 
 // An inFlight is a message that its receiver has not settled.
@@ -92,6 +93,7 @@ func await(t *testing.T, what string, done func() bool) {
 }
 
 func TestEveryLinkKindAndTransport(t *testing.T) {
+	slow.Test(t)
 	features := map[string]func(*testing.T, inFlight, string){
 		"shutdown": func(t *testing.T, m inFlight, _ string) {
 			go func() { _ = m.router.Close() }()

@@ -8,10 +8,13 @@ import (
 	"runtime/debug"
 	"strings"
 	"testing"
+
+	"sluice/tests/harness/slow"
 )
 
 // make and the packages take the version from a script, and a plain go build from the go command.
 func TestVersionIsTheSameHoweverBuilt(t *testing.T) {
+	slow.Test(t)
 	needUnix(t, "sh")
 	git, err := exec.LookPath("git")
 	if err != nil {

@@ -4,6 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
+
+	"sluice/tests/harness/slow"
 )
 
 // star returns the connections of n routers around the first.
@@ -93,6 +95,7 @@ func TestAllRoutersAreAskedInTurn(t *testing.T) {
 
 // In large meshes too nothing waits beside free credit, if most receivers stop and records are lost.
 func TestNothingWaitsInLargeMeshes(t *testing.T) {
+	slow.Test(t)
 	for seed := range uint64(4) {
 		r := rand.New(rand.NewPCG(seed, 4))
 		n := 20 + r.IntN(20)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"sluice/tests/harness/slow"
 )
 
 // random returns a random mesh with senders that come to an end, at least one
@@ -70,6 +72,7 @@ const networks = 60
 
 // In the end nothing waits beside free credit, whatever becomes of the records.
 func TestNothingWaitsBesideFreeCredit(t *testing.T) {
+	slow.Test(t)
 	for _, c := range []struct{ lost, twice, late int }{{}, {lost: 10}, {twice: 20, late: 20}, {lost: 20, twice: 10, late: 10}} {
 		bad := 0
 		for seed := range uint64(networks) {

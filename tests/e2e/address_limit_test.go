@@ -23,7 +23,7 @@ func wantProblemText(t *testing.T, r *bubble.Router, text string) {
 
 // Long names fill the 16 MiB of a router's announcement. What an edge router attaches meanwhile is reachable afterwards.
 func TestAddressLimit_EndsWithThePeak(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		m := bubble.NewMesh(t, bubble.Options{}, "A", "B").Line()
 		a, b, e := m.Router("A"), m.Router("B"), m.AddEdge(bubble.Options{}, "E")

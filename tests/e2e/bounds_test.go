@@ -188,7 +188,7 @@ func TestGrowingMessagesWaitInStageOne(t *testing.T) {
 // Messages cost memory even if they have no bytes: no more than 4096 are bound
 // to a link and not written, whatever its credit; at half of that others follow.
 func TestEmptyMessagesAreBounded(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	const total, most = 10_000, 4096
 	for _, format := range []uint32{0, 1} {
 		for _, creditFirst := range []bool{true, false} {

@@ -16,7 +16,7 @@ import (
 // An edge router detaches its link to the interior router when the last sender of an address leaves.
 // Messages of a sender that arrives at that moment must still reach remote receivers, and so must the copies of an exchange.
 func TestEdge_SenderReplacesTheLastOne(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	for name, c := range map[string]unlinkCase{
 		"balanced":           {},
 		"balanced,fallback":  {rule: config.Address{Distribution: config.Balanced, Fallback: true}},

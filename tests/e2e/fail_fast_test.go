@@ -11,7 +11,7 @@ import (
 )
 
 func TestWithoutReceiver_Release(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	for _, distribution := range []config.Distribution{config.Balanced, config.Closest, config.Multicast} {
 		for _, fallback := range []bool{false, true} {
 			a := config.DefaultAddress()

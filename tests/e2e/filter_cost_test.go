@@ -277,7 +277,7 @@ func TestFilterCost_Replies(t *testing.T) {
 
 // Compiled summaries count at the connection that has brought them, within the memory limit. Messages arrive without them.
 func TestFilterCost_SummariesAreCharged(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	const selectors, compiledBytes = 60, 70_000 // each, at least
 	for _, limit := range []int64{0, 8 << 20} {
 		synctest.Test(t, func(t *testing.T) {

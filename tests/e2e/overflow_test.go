@@ -157,7 +157,7 @@ func TestStalledStreamOfANearbyClient(t *testing.T) {
 
 // However the waiting frames go, the whole overflow is available again.
 func TestOverflow_IsGivenBack(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	for _, how := range []string{"delivered", "detached", "ended"} {
 		for _, address := range []string{"stopped", "orders"} {
 			t.Run(how+"/"+address, bubbles(func(t *testing.T) {

@@ -251,7 +251,7 @@ func TestProblems_NoneForPollingConsumers(t *testing.T) {
 
 // Ten minutes with clients that come and go, 1 % of rejections and a rolling restart.
 func TestProblems_NoneWhileHealthy(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	bubbles(func(t *testing.T) {
 		n, rng := edgeNetwork(t, bubble.Options{}), rand.New(rand.NewPCG(1, 2))
 		routers := []*bubble.Router{n.e, n.Router("A"), n.Router("B"), n.f}

@@ -76,7 +76,7 @@ func blockers(r *bubble.Router) (names []string) {
 
 // A subscriber that holds up a topic is one problem, wherever it is, and its publisher's link names the way to it.
 func TestProblems_SubscriberSetsThePace(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	const topic = "sensors/hall"
 	for _, way := range []struct{ from, to, blocker string }{
 		{"A", "A", "slow"}, {"A", "B", "router B"}, {"A", "E", "edge router E"}, {"E", "F", "router A"},

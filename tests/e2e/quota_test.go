@@ -89,7 +89,7 @@ const (
 
 // One client gets most of each total, directly or through an edge router. Light clients everywhere get the rest.
 func TestQuota_HeaviestUserIsRefusedFirst(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	for _, c := range []struct {
 		name, source string
 		limit        func(*bubble.Router)

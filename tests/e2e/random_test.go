@@ -376,7 +376,7 @@ func (r *randomReceiver) detached() bool {
 // they were sent and once, each sender hears one outcome for each delivery, and
 // nothing is left.
 func TestRandomTraffic(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	t.Run("router", func(t *testing.T) { randomly(t, 60, (*world).oneRouter) })
 	t.Run("mesh", func(t *testing.T) { randomly(t, 25, (*world).interiorRouters) })
 	t.Run("edges", func(t *testing.T) { randomly(t, 25, (*world).edgeRouters) })

@@ -223,7 +223,7 @@ func TestReconfigure_LimitsApplyToWaitingMessages(t *testing.T) {
 }
 
 func TestReconfigure_CommandChangesDistribution(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	rule := func(d config.Distribution) []config.Address { return []config.Address{{Prefix: "q", Distribution: d}} }
 	for name, c := range map[string]struct {
 		from, to      []config.Address

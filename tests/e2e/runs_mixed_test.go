@@ -104,7 +104,7 @@ func forwardMixed(n *network, from, to *bubble.Router, target string, sources []
 }
 
 func TestRuns_DeliverTheSameAsSingleMessages(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	const count = 60
 	queues := []string{"a", "a", "amqp:/a", "b", "b", "b", "nobody", ""}
 	topics := []string{"t/x/1", "t/x/2", "t/x/3", "amqp:/t/x/1", "t/x/" + strings.Repeat("long", 70), "t/y/1", "t/nobody"}

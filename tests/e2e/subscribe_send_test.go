@@ -177,7 +177,7 @@ func TestSubscribeThenSend_KindsAndPlaces(t *testing.T) {
 }
 
 func TestSubscribeThenSend_AnyLink(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	type client struct {
 		*requestNet
 		conn    *rawclient.Conn
@@ -244,7 +244,7 @@ func TestSubscribeThenSend_AnyLink(t *testing.T) {
 
 // Summaries that are told in parts, and filters that are too long for the name of a shared subscription, are confirmed too.
 func TestSubscribeThenSend_LargeFilters(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	for _, source := range []string{"t/a", "t/*", "$share/s/t/a"} {
 		t.Run(source, bubbles(func(t *testing.T) {
 			n, padding := newRequestNet(t), " OR pad = '"+strings.Repeat("x", 3000)+"'"
@@ -492,7 +492,7 @@ func TestSubscribeThenSend_SilentInterior(t *testing.T) {
 
 // Thousands of other attaches keep the control planes busy, and each is followed by a message.
 func TestSubscribeThenSend_Burst(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	const clients, each = 25, 200 // more than the control planes take at a time
 	for _, id := range []string{"A", "E"} {
 		t.Run(id, bubbles(func(t *testing.T) {

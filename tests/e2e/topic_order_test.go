@@ -121,7 +121,7 @@ func TestTopic_OrderAfterCreditIsWithdrawn(t *testing.T) {
 // Streams that begin at the same moment reach all subscriptions in one order. Otherwise each could wait
 // for a receiver that has begun the other. Only a race breaks the order, so the test takes many rounds.
 func TestTopic_ConcurrentStreamsHaveOneOrder(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		const rounds = 60
 		n := topicRouterWith(t, 16) // so that no stream completes while it waits

@@ -15,7 +15,7 @@ import (
 // A broker keeps a transaction, and the messages accepted in it, until it gets a discharge. So nothing may hold the rollback
 // up until the router gives up the coordinator link.
 func TestAbandonedTransactionIsRolledBackDespiteItsMessage(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	for _, to := range []string{"orders.early", "stage", ""} {
 		for name, abandon := range map[string]func(*txnClient, *clientLink, []byte){
 			"no outcome, the client is lost": func(c *txnClient, l *clientLink, m []byte) {

@@ -15,6 +15,7 @@ import (
 	"sluice/links"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 const (
@@ -189,6 +190,7 @@ func TestWindowsThatMustNotGrow(t *testing.T) {
 
 // The guide's memory formula holds when receivers stop at full speed, and the next sender still fills the link.
 func TestLongLinkStoppedReceivers(t *testing.T) {
+	slow.Test(t)
 	onLongLink(t, optionsOf("one-router"), 64<<10, func(r *run) {
 		const stalled = 6
 		for i := range stalled {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"sluice/tests/harness/slow"
 )
 
 type size struct {
@@ -103,6 +105,7 @@ func withOneRouter(reason string) func(cell) string {
 
 // The cells run one at a time, because the harness checks a process-wide count of buffers.
 func TestMatrix(t *testing.T) {
+	slow.Test(t)
 	for _, s := range scenarios {
 		for _, c := range cells(small, streamed) {
 			t.Run(s.name+"/"+c.name(), func(t *testing.T) {

@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"sluice/router/control/config"
+	"sluice/tests/harness/slow"
 	"sluice/tests/raw"
 )
 
 var seeds = flag.Int("seeds", 2, "number of random sequences for each cell")
 
 func TestRandom(t *testing.T) {
+	slow.Test(t)
 	for seed := range *seeds {
 		for i, c := range cells(small, streamed) {
 			t.Run(fmt.Sprintf("Seed%d/%s", seed, c.name()), func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 const billing = "$share/billing/" + event
@@ -57,6 +58,7 @@ var shareScenarios = []struct {
 }
 
 func TestSharedSubscriptionKeeps(t *testing.T) {
+	slow.Test(t)
 	for _, s := range shareScenarios {
 		for _, p := range paths {
 			if p.configure = s.configure; p.broker != nil {

@@ -13,11 +13,13 @@ import (
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 	"sluice/tests/harness/rig"
+	"sluice/tests/harness/slow"
 )
 
 // Once the patience has run out, healthy subscribers keep their rate beside a hung one. They miss
 // nothing, so no router on the way has skipped the next one.
 func TestHealthySubscribersKeepTheirRate(t *testing.T) {
+	slow.Test(t)
 	kinds := slices.DeleteFunc(slices.Clone(addressKinds), func(k addressKind) bool {
 		return !slices.Contains([]string{"multicast", "wildcard-2", "shared"}, k.name)
 	})

@@ -11,6 +11,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // A topology lists connections as "connector-listener", each with an RTT of 100 ms. Those written
@@ -126,6 +127,7 @@ func (r *faultRun) checkOrder(w *worker) {
 }
 
 func TestSlowLink(t *testing.T) {
+	slow.Test(t)
 	const bandwidth = 256_000
 	const limit = 500*time.Millisecond + 64<<10*8*time.Second/bandwidth
 	for _, top := range singlePaths {
@@ -215,6 +217,7 @@ func eachFlow(t *testing.T, tops []topology, scenario func(faultRun, *sender, *w
 }
 
 func TestStallLosesNothing(t *testing.T) {
+	slow.Test(t)
 	tops := append([]topology{{"parallel", "A", "B", "A=B A=B"}, {"both-uplinks", "E", "A", "A-B E=A E=B"}}, singlePaths...)
 	eachFlow(t, tops, func(r faultRun, s *sender, w *worker) {
 		r.link.Stall(10 * time.Second)
@@ -227,6 +230,7 @@ func TestStallLosesNothing(t *testing.T) {
 }
 
 func TestDeadConnectionCountsLosses(t *testing.T) {
+	slow.Test(t)
 	upstream := []topology{singlePaths[0], singlePaths[2], {"standby", "E", "B", "A-B E=A E-B"}}
 	for name, c := range map[string]struct {
 		tops  []topology
@@ -247,6 +251,7 @@ func TestDeadConnectionCountsLosses(t *testing.T) {
 }
 
 func TestFailover(t *testing.T) {
+	slow.Test(t)
 	for _, c := range []struct {
 		topology
 		helloMaxAge, limit time.Duration

@@ -12,12 +12,14 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 const jobTimeout = 8 * time.Second
 
 // TestWorkQueue runs each event for both settings, in every placement, with senders that never resend.
 func TestWorkQueue(t *testing.T) {
+	slow.Test(t)
 	scenarios := []struct {
 		name string
 		run  func(*fixture)

@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"sluice/router/control/tlsprofile"
+	"sluice/tests/harness/slow"
 )
 
 func TestDecisions(t *testing.T) {
+	slow.Test(t)
 	// OpenSSL needs -partial_chain for an anchor that is not self-signed.
 	partial := []Case{
 		{"intermediate as anchor", "", func(c *chain) { c.trusted, c.crls = c.intermediates, c.crls[1:] }},

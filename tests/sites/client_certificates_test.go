@@ -11,7 +11,7 @@ import (
 )
 
 func TestClientThatDoesNotRenewIsReported(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	withClientSites(t, func(m *mesh) {
 		m.addClient("careful", "rome")
 		m.addClient("billing", "rome")

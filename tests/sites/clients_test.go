@@ -232,7 +232,7 @@ func TestClientHostsAreApproved(t *testing.T) {
 }
 
 func TestCertificatesForClientsAreRenewed(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	withClientSites(t, func(m *mesh) {
 		m.addClient("billing", "kiosk")
 		if s, err := m.renewClient("billing"); err != nil || s.NewCertificate || s.NewCA {
@@ -252,7 +252,7 @@ func TestCertificatesForClientsAreRenewed(t *testing.T) {
 const twoUsers = "user: [{name: ann, password: secret}, {name: bob, password: secret}]\n"
 
 func TestMeshClientsOnlyReadManagement(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	const group = `policy: {enableVhostPolicy: true}
 vhost: [{hostname: $default, groups: {all: {users: "*", remoteHosts: "*", sources: "*", targets: "*", allowDynamicSource: true%s}}}]`
 	for name, c := range map[string]struct {
@@ -414,7 +414,7 @@ func TestUsersAndClientsKeepTheirNames(t *testing.T) {
 }
 
 func TestListenerWithoutCertificateIsAProblem(t *testing.T) {
-	slow.UnderRace(t)
+	slow.Test(t)
 	withClientSites(t, func(m *mesh) {
 		reports := func(site, want string) {
 			t.Helper()

@@ -7,6 +7,7 @@ import (
 
 	"sluice/cmd/internal/management"
 	"sluice/cmd/internal/management/agenttest"
+	"sluice/tests/harness/slow"
 )
 
 func TestDirectoryListsThousandsOfEdgeRouters(t *testing.T) {
@@ -21,6 +22,7 @@ func TestDirectoryListsThousandsOfEdgeRouters(t *testing.T) {
 
 // A mesh may have more routers than a session may have links.
 func TestIdleLinksAreBounded(t *testing.T) {
+	slow.Test(t)
 	const agents, kept = 280, 256
 	url := routerAt(t)
 	c := connect(t, url, 20*time.Second)

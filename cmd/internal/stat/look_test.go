@@ -13,6 +13,7 @@ import (
 
 	"sluice/cmd/internal/management"
 	"sluice/router/control/schema"
+	"sluice/tests/harness/slow"
 )
 
 func TestMain(m *testing.M) {
@@ -302,6 +303,7 @@ func (w *firstWrite) Write(p []byte) (int, error) {
 
 // 50,000 rows are printed while they come; to sort them takes all, but in parts.
 func TestManyRows(t *testing.T) {
+	slow.Test(t)
 	for _, test := range []struct {
 		o          Options
 		lines      int

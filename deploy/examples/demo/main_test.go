@@ -9,9 +9,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sluice/tests/harness/slow"
 )
 
 func TestDemo(t *testing.T) {
+	slow.Test(t)
 	const (
 		// Without backpressure, three steps of a stall would leave about 1,500 reports waiting.
 		ordersPerStep = 500

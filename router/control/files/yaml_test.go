@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"sluice/tests/harness/slow"
 )
 
 // flat shows a value on one line, with text in angle brackets.
@@ -91,6 +93,7 @@ func TestYAMLLimitsComeBeforeTheLexer(t *testing.T) {
 }
 
 func TestYAMLOfTinyItems(t *testing.T) {
+	slow.Test(t)
 	megabyte := func(item string) string { return strings.Repeat(item, 1<<20/len(item)) }
 	for _, text := range []string{
 		"[" + megabyte("a,"), "[" + megabyte("ab, "), "[" + megabyte("{},"), "{" + megabyte("a,"),
@@ -123,6 +126,7 @@ func TestYAMLOfManyItemsUnderLongNames(t *testing.T) {
 }
 
 func TestLongYAMLIsBatchedOrRefused(t *testing.T) {
+	slow.Test(t)
 	for _, entry := range []string{"? name\n", "&a name: 1\n", "!!str name:\n"} {
 		_, err := ParseYAML(strings.Repeat(entry, maxBatchEntries+1))
 		if err == nil || !strings.Contains(err.Error(), tooManyOdd) {

@@ -10,11 +10,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"sluice/tests/harness/slow"
 )
 
 // A pipe is a log as long as somebody reads it. One that is full keeps nobody
 // waiting: what it does not take is lost, also when the log goes elsewhere.
 func TestAPipeThatNobodyEmpties(t *testing.T) {
+	slow.Test(t)
 	path := filepath.Join(t.TempDir(), "pipe")
 	if err := syscall.Mkfifo(path, 0o600); err != nil {
 		t.Fatal(err)

@@ -24,6 +24,7 @@ import (
 	"sluice/router/control/service"
 	"sluice/router/forward"
 	"sluice/router/table"
+	"sluice/tests/harness/slow"
 )
 
 // A bench is a router with an agent, in a test's bubble.
@@ -231,6 +232,7 @@ func TestAgent_ReplyToNobody(t *testing.T) {
 // Whoever asks and does not read keeps his own requests waiting, and then gets
 // them refused; others are answered at once.
 func TestAgent_NobodyReads(t *testing.T) {
+	slow.Test(t)
 	manage(t, func(t *testing.T, b *bench) {
 		var idle []*client
 		for i := range 5 { // together more than the agent takes

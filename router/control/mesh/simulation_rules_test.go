@@ -5,10 +5,13 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"sluice/tests/harness/slow"
 )
 
 // A cut is told by both ends to all, and costs a bounded number of messages.
 func TestMessagesForOneCut(t *testing.T) {
+	slow.Test(t)
 	for _, c := range []struct {
 		name  string
 		build func(*sim, int)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"sluice/tests/harness/slow"
 )
 
 func ring(s *sim, n int) {
@@ -27,6 +29,7 @@ func full(s *sim, n int) {
 }
 
 func TestStart(t *testing.T) {
+	slow.Test(t)
 	for _, c := range []struct {
 		name  string
 		build func(*sim, int)
@@ -57,6 +60,7 @@ func TestStart(t *testing.T) {
 
 // A new address is known everywhere within 200 ms, and costs one MAU and one RA on each link in each direction at most.
 func TestNewAddress(t *testing.T) {
+	slow.Test(t)
 	for _, c := range []struct {
 		name  string
 		build func(*sim, int)

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"sluice/tests/harness/slow"
 )
 
 // settledMesh returns a ring of sluice routers with random chords and costs, some time after its start.
@@ -24,6 +26,7 @@ func settledMesh(t *testing.T, seed uint64, routers int) *sim {
 func routerName(i int) string { return fmt.Sprintf("R%02d", i) }
 
 func TestTree_EachRouterGetsOneCopy(t *testing.T) {
+	slow.Test(t)
 	for seed, routers := range []int{6, 10, 10, 40} {
 		s := settledMesh(t, uint64(seed), routers)
 		parallel := 0
@@ -138,6 +141,7 @@ func TestTree_OneRAFollowsManyDeltas(t *testing.T) {
 
 // Each link, and each router, is lost in turn with a delta under way.
 func TestTree_RepairsAfterAChangeOfTheTopology(t *testing.T) {
+	slow.Test(t)
 	const routers = 8
 	for victim := range 3*routers - 1 {
 		for _, after := range []time.Duration{-3 * time.Millisecond, 100 * time.Microsecond, 700 * time.Microsecond} {
@@ -182,6 +186,7 @@ func TestTotals_FollowTheSmallestRouter(t *testing.T) {
 
 // In a large mesh, next hops follow each change at once, however long the valid origins wait.
 func TestNextHops_ComeFirst(t *testing.T) {
+	slow.Test(t)
 	s := settledMesh(t, 1, 40)
 	n := s.nodes["R00"]
 	n.engine.routesAt = s.now.Add(time.Minute)

@@ -15,6 +15,7 @@ import (
 	"sluice/router/forward"
 	linkroutes "sluice/router/routes"
 	"sluice/router/table"
+	"sluice/tests/harness/slow"
 )
 
 // News are in force here before others hear of them; what others hear, and
@@ -94,6 +95,7 @@ func reached(n *Network, cost uint32) (count int) {
 // Many addresses are brought up to date a part at a time; others are told only
 // when all are, or after a second.
 func TestAct_ManyAddresses(t *testing.T) {
+	slow.Test(t)
 	const rounds = 4
 	n, routes := testNetwork(t, rounds*applyAtOnce-1) // and router B itself
 	now := time.Unix(1_800_000_000, 0)

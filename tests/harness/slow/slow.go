@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Test marks a test that takes more than about two seconds.
+// Test marks a test that takes more than about a second.
 func Test(t testing.TB) {
 	t.Helper()
 	if testing.Short() && os.Getenv("SLUICE_SLOW") == "" {

@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"sluice/router/control/enroll"
+	"sluice/tests/harness/slow"
 )
 
 func TestMoveAndRetire(t *testing.T) {
+	slow.Test(t)
 	withCA(t, func(m *mesh) {
 		m.add("rome", enroll.Interior, "paris", true)
 		m.add("oslo", enroll.Interior, "paris", true)
@@ -95,6 +97,7 @@ func TestFirstSiteRenewsAfterAMove(t *testing.T) {
 }
 
 func TestChangedAddress(t *testing.T) {
+	slow.Test(t)
 	for _, c := range []struct {
 		name, site string
 		before     bool // the site moves

@@ -10,6 +10,7 @@ import (
 	"sluice/router"
 	"sluice/router/control/config"
 	"sluice/router/control/enroll"
+	"sluice/tests/harness/slow"
 )
 
 // afterBackup leaves paris stopped, and restored from a backup that knows only a rome that has been replaced since.
@@ -30,6 +31,7 @@ func afterBackup(m *mesh) {
 }
 
 func TestRestoredCARecoversTheSites(t *testing.T) {
+	slow.Test(t)
 	for name, c := range map[string]struct {
 		before func(*mesh, enroll.Dir) // the router has heard from any site
 		want   string

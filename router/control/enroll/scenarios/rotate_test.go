@@ -11,6 +11,7 @@ import (
 
 	"sluice/router/control/enroll"
 	"sluice/router/listen"
+	"sluice/tests/harness/slow"
 )
 
 // handshake reports why a router refuses the certificate in a directory, or why that directory's CAs refuse the router's.
@@ -35,6 +36,7 @@ func (m *mesh) handshake(dir, address string, verify bool) error {
 }
 
 func TestRotation(t *testing.T) {
+	slow.Test(t)
 	withCA(t, func(m *mesh) {
 		paris := m.dir("paris")
 		m.add("rome", enroll.Interior, "paris", true)
@@ -130,6 +132,7 @@ func TestClientsFollowARestoreAndARotation(t *testing.T) {
 }
 
 func TestRestoreABackupFromTheOverlap(t *testing.T) {
+	slow.Test(t)
 	for _, site := range []string{"paris", "rome"} {
 		withCA(t, func(m *mesh) {
 			m.add("rome", enroll.Interior, "paris", true)

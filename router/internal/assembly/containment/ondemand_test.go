@@ -14,11 +14,13 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/internal/broker/ondemand"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 	"sluice/tests/raw"
 )
 
 // Each transition is forbidden in turn, for a JMS client that sends to link routes and a waypoint.
 func TestOnDemand_ForbiddenEventCostsOneConnection(t *testing.T) {
+	slow.Test(t)
 	missed := forbidEach(t, ondemand.ForbidEach, func(t *testing.T) (provoked bool) {
 		for _, atEdge := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) { provoked = provokeOnDemand(t, atEdge) || provoked })

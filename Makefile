@@ -22,8 +22,8 @@ TOOLS    := ./tests/bench ./tests/harness
 # The first tier is every other package with tests. The longest start first.
 TESTED    = $(patsubst sluice/%,./%,$(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./tests/... ./cmd/... ./...))
 FAST      = $(filter-out ./tests/compat $(LOADED) $(EXTERNAL) $(TOOLS),$(TESTED))
-# These have larger or additional cases with SLUICE_FULL=1, like the LOADED ones.
-SIZED    := ./tests/e2e ./tests/guarantees ./tests/java ./tests/brokers ./tests/interop ./tests/access ./tests/console
+# These have larger or additional cases with SLUICE_FULL=1, like the LOADED ones. The longest start first.
+SIZED    := ./tests/java ./tests/guarantees ./tests/brokers ./tests/e2e ./tests/console ./tests/interop ./tests/access
 
 # GOGC makes the compiler faster. It is not exported, because it would turn off a router's own heap tuning.
 GOBUILD = GOGC=400 $(GO) build
@@ -134,7 +134,7 @@ test-applications: build
 
 # test-full runs the suites that have larger or additional cases at full size. For the load tests, see pressure.
 test-full: build
-	$(BINS) SLUICE_FULL=1 $(GOTEST) -p 1 $(SIZED)
+	$(BINS) SLUICE_FULL=1 $(GOTEST) -p 2 $(SIZED)
 
 # test-others runs the suites that have only one size.
 test-others: build

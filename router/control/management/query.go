@@ -142,7 +142,7 @@ var appendedColumns = []string{
 	"traffic.received", "traffic.accepted", "traffic.rejected", "traffic.released", "traffic.modified",
 	"traffic.presettled", "traffic.expired", "traffic.discarded", "traffic.dropped", "traffic.underWay",
 	"traffic.failedAttempts", "traffic.lastFailure", "traffic.lastError", "traffic.lastFailureUser", "traffic.lastFailureContainer",
-	"router.config.address.workQueue", "router.config.address.singleActive", "router.link.receiverRole",
+	"router.config.address.workQueue", "router.config.address.singleActive", "router.link.receiverRole", "vhost.tenant",
 }
 
 // allColumns returns the columns of several types, each name once.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"sluice/links"
 )
 
 // An anonymous sender at an edge router keeps its order while other clients there change the way up: a sender
@@ -38,9 +40,13 @@ func changeWayUp(f *fixture) {
 		f.sleep(propagation)
 		send(3, 100)
 	}
-	if f.exchange {
+	switch {
+	case f.exchange:
 		f.readySender(f.near, f.source)
-	} else {
+	case f.workQueue && f.near.router.Address(f.source).Gate() == links.GateFull: // the jobs wait there, close to its high mark
+		f.sender(f.near, f.source)
+		f.sleep(propagation)
+	default:
 		f.readySender(f.near, f.addressKind.target)
 	}
 	send(3, 100)

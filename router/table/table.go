@@ -318,14 +318,22 @@ func (t *Table) findKey(key string) *forward.Address {
 	return t.borrow(name)
 }
 
-// maxUnattended bounds the work queues that anonymous senders make, since no link is charged for them.
-const maxUnattended = 4096
+// These bound the work queues that anonymous senders make, since no link is charged for them: in number, and
+// to one for so many bytes of a small memory limit.
+const (
+	maxUnattended       = 4096
+	memoryPerUnattended = 16 << 10
+)
 
 // WorkQueue makes a work queue that no link uses. It stays while it has jobs.
 func (t *Table) WorkQueue(name address.Address) (*forward.Address, *amqp.Error) {
-	if t.unattended.Load() >= maxUnattended {
+	most := int64(maxUnattended)
+	if limit := t.Memory().Limit(); limit != 0 {
+		most = min(most, limit/memoryPerUnattended)
+	}
+	if int64(t.unattended.Load()) >= most {
 		return nil, amqp.Errorf(amqp.CondResourceLimitExceeded,
-			"jobs already wait at %d work queues without a worker; start their workers, or give the jobs a ttl", maxUnattended)
+			"jobs already wait at %d work queues without a worker; start their workers, or give the jobs a ttl", most)
 	}
 	return t.borrow(name), nil
 }

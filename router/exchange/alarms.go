@@ -3,6 +3,7 @@ package exchange
 import (
 	"math"
 
+	"sluice/amqp/clock"
 	"sluice/router/forward"
 	"sluice/router/internal/base/indexed"
 )
@@ -35,4 +36,42 @@ func (l *alarms) next(now int64) (*forward.Address, int64) {
 	}
 	l.heap.Remove(&first.pos)
 	return first.address, 0
+}
+
+// maxTicks is how many addresses are woken before their records are sent.
+const maxTicks = 4 * mostRecords
+
+// tick wakes the addresses that are due, and has their records share letters. It returns when the next one is due.
+func (x *Exchange) tick() (next int64) {
+	x.mu.Lock()
+	x.ticking = true
+	x.mu.Unlock()
+	if x.rerouted.Swap(false) {
+		x.repeatUnanswered()
+	}
+	x.mu.Lock()
+	for range maxTicks {
+		var a *forward.Address
+		if a, next = x.alarms.next(clock.Now()); a == nil {
+			break
+		}
+		x.mu.Unlock()
+		a.Tick()
+		x.mu.Lock()
+	}
+	speaking := x.speaking
+	x.ticking, x.speaking = false, nil
+	x.mu.Unlock()
+	x.tell(speaking, nil)
+	return next
+}
+
+// collect leaves what a has to say to tick, and returns false if that is not running.
+func (x *Exchange) collect(a *forward.Address) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.ticking {
+		x.speaking = append(x.speaking, a)
+	}
+	return x.ticking
 }

@@ -8,5 +8,6 @@
 // letter is a message of priority 9 that no outcome is wanted of. It may get lost:
 // package credit repeats what matters.
 //
-// Run is the only goroutine. It wakes addresses when they have something to do later.
+// Run is the only goroutine. It wakes addresses when they have something to do later. Those that
+// are due together share letters too.
 package exchange

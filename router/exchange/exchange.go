@@ -39,8 +39,10 @@ type Exchange struct {
 	wake     chan struct{} // one slot
 	rerouted atomic.Bool
 
-	mu     lock.Mutex[Exchange] // guards the fields below
-	alarms alarms
+	mu       lock.Mutex[Exchange] // guards the fields below
+	alarms   alarms
+	ticking  bool               // Run is waking addresses
+	speaking []*forward.Address // those that have got something to say meanwhile
 }
 
 // New returns the Exchange of the router with this id, which knows no other.
@@ -110,7 +112,9 @@ func (x *Exchange) Router(number uint32) *credit.Router {
 // Speaks implements forward.Exchange.
 func (x *Exchange) Speaks(a *forward.Address, by *transport.Conn) {
 	if by == nil || by.Ended() {
-		x.tell([]*forward.Address{a}, by)
+		if !x.collect(a) {
+			x.tell([]*forward.Address{a}, by)
+		}
 		return
 	}
 	for _, b := range slices.Backward(by.Deferred()) {
@@ -319,19 +323,7 @@ func (x *Exchange) Run(ctx context.Context) {
 		case <-x.wake:
 		case <-timer.C:
 		}
-		if x.rerouted.Swap(false) {
-			x.repeatUnanswered()
-		}
-		for {
-			x.mu.Lock()
-			a, at := x.alarms.next(clock.Now())
-			x.mu.Unlock()
-			if a == nil {
-				timer.Reset(time.Duration(max(at-clock.Now(), 0)))
-				break
-			}
-			a.Tick()
-		}
+		timer.Reset(time.Duration(max(x.tick()-clock.Now(), 0)))
 	}
 }
 

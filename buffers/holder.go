@@ -174,6 +174,9 @@ func (h *Holder) Room() int64 {
 	return h.share() - h.held.Load()
 }
 
+// Exceeded tells whether Room is below zero. For a holder that has little, it does not work out the share.
+func (h *Holder) Exceeded() bool { return h != nil && h.held.Load() > alwaysBytes && h.Room() < 0 }
+
 // share is how much the holder may have. A router stands for many clients, and may have twice as much as one.
 func (h *Holder) share() int64 {
 	if h.Router() {

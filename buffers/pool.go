@@ -82,10 +82,9 @@ const minSpare = 10 << 20
 
 // Available is Free without the spare memory, which is kept for those who hold little. That is a quarter of the limit, or
 // up to two fifths of a small one.
-func (p *Pool) Available() int64 {
-	n := p.Limit()
-	return p.Free() - max(n/4, min(n/5*2, minSpare))
-}
+func (p *Pool) Available() int64 { return p.Free() - spare(p.Limit()) }
+
+func spare(limit int64) int64 { return max(limit/4, min(limit/5*2, minSpare)) }
 
 // Share is how much each Holder may have, and each place where messages wait whose senders may
 // have gone.
@@ -100,12 +99,12 @@ func (p *Pool) Share() int64 {
 // holders leave the spare memory alone. In any case a quarter of the limit is divided among them, or half if they are many.
 // That falls to a quarter once the spare memory is in use, and nobody is ever left without anything.
 func (p *Pool) share() int64 {
-	most, n := p.limit.Load(), max(p.holders.Load(), 1)
-	least, available := max(most/(4*n), most/(2*max(n, fewHolders))), p.Available()
+	most, free, n := p.limit.Load(), p.Free(), max(p.holders.Load(), 1)
+	least, available := max(most/(4*n), most/(2*max(n, fewHolders))), free-spare(most)
 	if available < 0 {
 		least /= 4
 	}
-	return max(min(p.Free()/4, available/2), least, alwaysBytes)
+	return max(min(free/4, available/2), least, alwaysBytes)
 }
 
 // Short tells whether only the spare memory is left.

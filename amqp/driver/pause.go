@@ -60,7 +60,7 @@ func (d *Driver) awaitMemory() {
 
 // mayPause is false if awaitMemory has nothing to do.
 func (d *Driver) mayPause() bool {
-	return d.pause.on || d.pause.gone || d.holder.Suspended() || d.holder.Room() < 0
+	return d.pause.on || d.pause.gone || d.holder.Suspended() || d.holder.Exceeded()
 }
 
 // short tells whether the peer has too much in memory, or is suspended. One that has gone does not wait: what it

@@ -240,6 +240,7 @@ type Conn struct {
 
 	inboxMu lock.Mutex[Conn] // guards inbox
 	inbox   []Post
+	posted  atomic.Bool // inbox is not empty; it changes under inboxMu
 	spare   []Post
 }
 

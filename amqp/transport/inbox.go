@@ -23,6 +23,9 @@ type PostHandler interface{ HandlePost(*Post) }
 // it that the owner is kicked.
 func (c *Conn) Post(p Post) {
 	c.inboxMu.Lock()
+	if len(c.inbox) == 0 {
+		c.posted.Store(true)
+	}
 	c.inbox = append(c.inbox, p)
 	c.inboxMu.Unlock()
 }
@@ -69,7 +72,12 @@ func (c *Conn) flushSettling() {
 
 // HandleInbox handles what has been posted.
 func (c *Conn) HandleInbox() {
+	if !c.posted.Load() {
+		c.EndBatch()
+		return
+	}
 	c.inboxMu.Lock()
+	c.posted.Store(false)
 	posts := c.inbox
 	c.inbox = c.spare[:0]
 	c.spare = nil

@@ -174,6 +174,9 @@ func (c *Conn) Encode(o *Output) {
 
 // encodeControl collects everything but transfers.
 func (c *Conn) encodeControl(o *Output) {
+	if len(c.flows)+len(c.settles)+len(c.control) == 0 {
+		return
+	}
 	// Flows and dispositions name numbers that earlier control frames have
 	// introduced, so they come after them.
 	for _, s := range c.flows {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"strings"
 	"sync/atomic"
 
 	"github.com/rs/zerolog"
@@ -143,6 +144,9 @@ func (rt *Router) open(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 	return rt.lookup(to, phase)
 }
 
+// isMobile tells whether a lookup has found an ordinary address, whose name need not be parsed again.
+func isMobile(a *forward.Address) bool { return a != nil && address.Class(a.Key[0]) == address.Mobile }
+
 // enter is open for messages that enter the network here: what is inside another sluice router has an
 // address of its own.
 func (rt *Router) enter(to []byte, phase byte) (*forward.Address, *amqp.Error) {
@@ -150,7 +154,7 @@ func (rt *Router) enter(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 		return rt.lookup(to, phase)
 	}
 	a, refusal := rt.open(to, phase)
-	if refusal == nil {
+	if refusal == nil && !isMobile(a) {
 		if in := rt.inside(string(to)); in != nil {
 			return in, nil
 		}
@@ -161,13 +165,14 @@ func (rt *Router) enter(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 // lookup finds the address that a message of an anonymous terminus names, in this
 // phase. It has no destination unless a link or another router made it.
 func (rt *Router) lookup(to []byte, phase byte) (*forward.Address, *amqp.Error) {
-	name := address.Parse(string(to), rt.Identity).WithPhase(phase)
+	name := address.Parse(borrow(to), rt.Identity).WithPhase(phase) // a table that wakes the address copies its name
 	if a := rt.find(name); a != nil {
 		if a.Distribution == forward.Unavailable {
 			return nil, unavailable(to)
 		}
 		return a, nil
 	}
+	name.Text = strings.Clone(name.Text)
 	t := rt.Treatment(name)
 	if t.Distribution == forward.Unavailable {
 		return nil, unavailable(to)
@@ -217,7 +222,7 @@ func (rt *Router) place(to []byte, phase byte) (*forward.Address, *amqp.Error) {
 	if phase == address.PhaseDefault && refusal == nil {
 		a, refusal = rt.ingress(a, to)
 	}
-	if refusal == nil {
+	if refusal == nil && !isMobile(a) {
 		if in := rt.inside(string(to)); in != nil {
 			return in, nil
 		}

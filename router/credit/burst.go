@@ -1,17 +1,22 @@
 package credit
 
-// Asking for credit costs a round trip. Where one distant router has all the receivers of an address,
-// nobody else could take the messages, so a burst goes there without credit. Once a backlog forms,
-// credit is needed until it has cleared.
+import "sluice/buffers"
+
+// Asking for credit costs a round trip, and more CPU time than a message. Where one router has all the receivers of an
+// address, nobody else could take the messages, so a burst goes there without credit. Once a backlog forms, credit is
+// needed until it has cleared.
 const (
 	// burstMessages and burstBytes bound what an address has under way when a message goes like that.
 	burstMessages = 256
 	burstBytes    = minWindow
+	// Over a short path, a burst saves only CPU time. Beyond these bounds, enough messages share the cost of asking.
+	shortBurstMessages = 32
+	shortBurstBytes    = 64 << 10
 	// routerBurstBytes bounds the bursts of all addresses to one router.
 	routerBurstBytes = 16 << 20
 )
 
-// FitsBurst tells whether a burst may have so many messages and bytes under way.
+// FitsBurst tells whether a burst over a long path may have so many messages and bytes under way.
 func FitsBurst(messages uint32, bytes int64) bool {
 	return messages <= burstMessages && bytes <= burstBytes
 }
@@ -21,26 +26,51 @@ func (s *Supply) Contested(r *Router) bool {
 	return s.heap.Len() > 1 || s.heap.Len() == 1 && s.heap.first().router != r
 }
 
-// AllowsBurst tells whether a message may go without credit, if that brings what is under way
-// there to so many bytes.
-func (g *LedgerThere) AllowsBurst(bytes int64) bool {
-	return FitsBurst(g.load.Load()+1, bytes) && g.router.burst.Load() < routerBurstBytes
-}
-
-// Responsive tells whether outcomes come from the router, of which there have been done so far. If
-// not, the path may be dead, and messages are safer here. RTT is a lower bound of the round-trip time.
-func (g *LedgerThere) Responsive(now, rtt int64, done uint32) bool {
-	if done != g.done || g.doneAt == 0 || g.load.Load() == 0 {
-		g.done, g.doneAt = done, now
+// Outranks tells whether messages are expected that are more urgent than a burst of r, which waits here with this priority.
+func (s *Supply) Outranks(r *Router, priority uint8) bool {
+	if s.burst == 0 || s.expected.Priority() <= priority {
+		return false
 	}
-	return now-g.doneAt < max(g.router.patience(), 3*rtt)
+	a := s.find(r)
+	return a != nil && a.burst
 }
 
-// ChargeBurst counts bytes that have gone without credit, up to underWay, the bytes without an outcome.
+// BurstLimit is what an address may have under way to the router without credit, over a path with this round-trip time.
+func (r *Router) BurstLimit(rtt int64) (messages int, bytes int64) {
+	switch {
+	case r.burst.Load() >= routerBurstBytes:
+		return 0, 0
+	case rtt < buffers.LongRTT:
+		return shortBurstMessages, shortBurstBytes
+	}
+	return burstMessages, burstBytes
+}
+
+// A Burst follows the messages that one address has sent to one router without credit. It needs no ledger.
+type Burst struct {
+	bytes  int32 // its part of Router.burst
+	done   uint32
+	doneAt int64
+}
+
+// Responsive tells whether outcomes come from r. There have been done so far, and load are missing. If none
+// come, the path may be dead, and messages are safer here. RTT is a lower bound of the round-trip time.
+func (b *Burst) Responsive(r *Router, now, rtt int64, done, load uint32) bool {
+	if done != b.done || b.doneAt == 0 || load == 0 {
+		b.done, b.doneAt = done, now
+		return true
+	}
+	return now-b.doneAt < max(r.patience(), 3*rtt)
+}
+
+// Charge counts bytes that have gone to r, up to underWay, the bytes without an outcome.
 // With 0 it only releases what has had an outcome.
-func (g *LedgerThere) ChargeBurst(bytes, underWay int64) {
-	if n := int32(min(int64(g.burst)+bytes, underWay, burstBytes)); n != g.burst {
-		g.router.burst.Add(int64(n - g.burst))
-		g.burst = n
+func (b *Burst) Charge(r *Router, bytes, underWay int64) {
+	if n := int32(min(int64(b.bytes)+bytes, underWay, burstBytes)); n != b.bytes {
+		r.burst.Add(int64(n - b.bytes))
+		b.bytes = n
 	}
 }
+
+// Charged tells whether Charge still has bytes to release.
+func (b *Burst) Charged() bool { return b.bytes != 0 }

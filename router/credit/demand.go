@@ -24,6 +24,7 @@ type Demand struct {
 	width    int    // so many routers are asked at least, since fewer have given nothing
 	starving int64  // since when they have given nothing
 	lone     bool   // the last message to another router has raised no expectations
+	spoke    bool   // a Need has been sent
 	said     bool   // somebody has to be told something
 	asking   int64  // since when those are asked who are asked now
 	returnBy int64  // until when messages wait for others to come back
@@ -380,7 +381,11 @@ func (d *Demand) replace() (n int) {
 // Idle tells whether the address may forget all this: there has been nothing to do for
 // long, and no router waits for a word.
 func (d *Demand) Idle(now int64) bool {
-	return now-d.last >= remembered && d.returnBy == 0 && d.Trusts() && !slices.ContainsFunc(d.ledgers.engaged, (*LedgerThere).negotiates)
+	timeout := remembered
+	if !d.spoke && d.ledgers.len() <= fewLedgers { // no router knows of the ledgers, and they are cheap to make again
+		timeout = enough
+	}
+	return now-d.last >= timeout && d.returnBy == 0 && d.Trusts() && !slices.ContainsFunc(d.ledgers.engaged, (*LedgerThere).negotiates)
 }
 
 // Speaks tells whether Tell has something to say.
@@ -415,6 +420,7 @@ func (d *Demand) Tell(now int64, f func(*Router, Need)) {
 			g.repeat.begin(now, g.router.patience())
 		}
 		d.next = Sooner(d.next, g.repeat.at)
+		d.spoke = true
 		g.serial++
 		g.told, g.toldPriority, g.toldIdle, g.toldStored = left, d.priority, 0, d.Stored
 		if left == 0 {

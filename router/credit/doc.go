@@ -27,6 +27,12 @@
 //
 // What can happen to a ledger is in the tables of states.go.
 //
+// # Without credit
+//
+// Credit is negotiated only where there is a choice, or a backlog. While one router has all the receivers, messages go
+// there in a Burst. An address makes its Demand and its Supply when a message has to wait, or when several routers have
+// receivers.
+//
 // # Records
 //
 // All numbers are totals of a ledger, so that a record that comes twice or late
@@ -54,7 +60,7 @@
 // and among equals whoever has had least. All senders of a router count as one.
 // Whoever comes back after a pause begins level with the others. Messages of this
 // router leave as much free credit as has been granted to others; messages that
-// have arrived from others may always take it.
+// have arrived from others may take it, unless they are a burst and it is for more urgent ones.
 //
 // # Who is asked
 //
@@ -85,7 +91,8 @@
 //
 // A data message sets x-opt-qd.to to _topo/0/ID/$sluice.1/, one marker and the address. The marker is "+" with credit
 // and "-" without, or "*" and "=" respectively if the message was pre-settled at ingress. With nothing in flight, one
-// message of up to MostTrusted bytes needs no credit. links/returns.go and links/attempts.go describe the outcomes.
+// message of up to MostTrusted bytes needs no credit, and a burst needs none.
+// links/returns.go and links/attempts.go describe the outcomes.
 //
 // # Where this protocol does not apply
 //

@@ -94,7 +94,10 @@ func (s *Supply) tick(now int64, a *ledgerHere) {
 	s.schedule(a, a.recall.at)
 }
 
-func (a *ledgerHere) forgettable(now int64) bool { return !a.busy() && now-a.heard >= remembered }
+// forgettable tells whether the ledger may end. One without a number has nothing to remember.
+func (a *ledgerHere) forgettable(now int64) bool {
+	return !a.busy() && (a.number == 0 || now-a.heard >= remembered)
+}
 
 // Gone forgets a router that cannot be reached any more, as soon as none of its
 // messages waits here.

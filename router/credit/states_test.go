@@ -144,8 +144,14 @@ func TestLenderForgets(t *testing.T) {
 
 	var trusting Supply // it has heard nothing but a message without credit
 	trusting.Arrived(ms, l.r, 1, false, 100)
-	if trusting.Idle(ms) || !trusting.Idle(ms+remembered) {
-		t.Error("a single message is not remembered for half a minute")
+	if !trusting.Idle(ms) {
+		t.Error("a ledger without a number is remembered")
+	}
+
+	var unaware Supply // the receiver of a message that needed no ledger has left
+	unaware.Waits(l.r, 1)
+	if _, guests := unaware.Granted(); guests != 1 || unaware.Idle(ms) {
+		t.Errorf("a message that waits counts as %d, or is forgotten", guests)
 	}
 }
 

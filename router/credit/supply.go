@@ -116,7 +116,8 @@ func (s *Supply) find(r *Router) *ledgerHere {
 	return nil
 }
 
-func (s *Supply) add(a *ledgerHere) {
+func (s *Supply) add(r *Router) *ledgerHere {
+	a := &ledgerHere{router: r, turn: s.clock, presence: present, reply: noReply}
 	s.ledgers.Put(a, &a.listAt, true)
 	s.events = math.MaxInt32 // its trip counts soon
 	switch {
@@ -128,14 +129,14 @@ func (s *Supply) add(a *ledgerHere) {
 			s.byRouter[a.router] = a
 		}
 	}
+	return a
 }
 
 // hear notes a sign of life of a router, which has a ledger from then on.
 func (s *Supply) hear(now int64, r *Router, e hereEvent) *ledgerHere {
 	a := s.find(r)
 	if a == nil {
-		a = &ledgerHere{router: r, turn: s.clock, presence: present, reply: noReply}
-		s.add(a)
+		a = s.add(r)
 	}
 	a.heard = now
 	s.note(a, e)
@@ -234,7 +235,10 @@ func (s *Supply) Arrived(now int64, r *Router, n int, credit bool, size int64) {
 func (s *Supply) Waits(r *Router, n int) {
 	a := s.find(r)
 	if a == nil {
-		return
+		if n <= 0 {
+			return
+		}
+		a = s.add(r) // they needed no ledger until their receiver left
 	}
 	n = max(n, -int(a.guests))
 	a.guests += int32(n)

@@ -15,7 +15,6 @@ type LedgerThere struct {
 	granted, used, returned uint32 // totals of the ledger
 	first, serial           uint32 // of the first and the last Need
 
-	burst        int32 // its part of Router.burst
 	told         int32 // how many messages the router believes to wait here
 	toldIdle     int32 // the idle credit that it knows of
 	toldPriority uint8
@@ -24,8 +23,7 @@ type LedgerThere struct {
 	news     news
 	standing standing
 
-	done     uint32 // see Responsive
-	doneAt   int64
+	burst    Burst // for deprecated.go
 	asked    int64 // when it was asked last
 	askAgain int64 // when it may be asked again
 	gave     int64 // when it has given credit last

@@ -102,7 +102,7 @@ func (a *Address) idle(now int64) bool {
 	case a.senders.streamed, a.skipsAny(), a.vacancy() != nil, a.backlog() != nil, a.workers != nil:
 		return false
 	}
-	return !slices.ContainsFunc(a.dests.list, func(s *Destination) bool { return !s.Idle() })
+	return !slices.ContainsFunc(a.dests.list, func(s *Destination) bool { return !s.Idle() || s.partner != nil && s.where.burst.Charged() })
 }
 
 // Retire ends the sweeps of an address that has left its table.

@@ -34,6 +34,22 @@ func (a *Address) useRemote() *remoteCredit {
 	return a.ensureRemote().use()
 }
 
+// negotiatesLocked reports whether the address has to ask partners for credit: it has a choice of destinations, or
+// a backlog here or behind a metered link.
+func (a *Address) negotiatesLocked() bool {
+	return a.dests.partners > 0 && (len(a.dests.list) > 1 || a.waits.count > 0 || a.remote.edgeCredit().isActive())
+}
+
+// beginCreditLocked makes the credit state for d, which cannot leave q at once. Messages that pass straight through need none.
+func (a *Address) beginCreditLocked(q *queue, d *links.Delivery, by *transport.Conn) {
+	if q.router != nil && !a.remote.supplies() {
+		a.useRemote().arrivedByName(q, d, by)
+	}
+	if a.dests.partners > 0 {
+		a.useRemote().ensureDemand()
+	}
+}
+
 // expireRemote forgets that state if it has not been used for long, and reports whether there is none.
 func (a *Address) expireRemote(now int64) bool {
 	if a.remote.isInUse() && (a.streams != nil || !a.remote.expire(now)) {

@@ -50,6 +50,7 @@ func (a *Address) wait(q *queue, e entry, by *transport.Conn) {
 		a.dropLocked(e, causeAborted, by)
 		return
 	}
+	a.beginCreditLocked(q, e.d, by)
 	a.waits.push(q, e, a.priorityOf(e.d), a.memory(), a.remote)
 	if a.awaitsConsumer() {
 		a.acceptEarly(e.d, by)

@@ -19,7 +19,7 @@ func (x anycast) forward(a *Address, d *links.Delivery, by *transport.Conn) {
 		return
 	}
 	q := a.queueOf(d)
-	if q.router != nil {
+	if q.router != nil && (d.OnCredit() || a.remote.supplies()) {
 		a.useRemote().arrivedByName(q, d, by)
 	}
 	if s := a.subscriber(); s.behind() {
@@ -40,8 +40,8 @@ func (x anycast) forward(a *Address, d *links.Delivery, by *transport.Conn) {
 			d = a.branch(d, by)
 		}
 		var goes bool
-		if s.takesSeveral(d) {
-			goes = x.bindRun(a, q, d, s, by) != nil
+		if most := a.runLength(s, q, d); most > 0 {
+			goes = x.bindRun(a, q, d, s, most, by) != nil
 		} else {
 			one := d.Next(by)
 			goes = x.bind(a, q, one, s, by)
@@ -65,6 +65,7 @@ func (x anycast) forward(a *Address, d *links.Delivery, by *transport.Conn) {
 
 // stay is for a message that nobody can take now.
 func (x anycast) stay(a *Address, q *queue, d *links.Delivery, by *transport.Conn) {
+	a.beginCreditLocked(q, d, by)
 	switch e := newEntry(d); {
 	case a.dests.nowhere(q) && !a.staysLocked(d):
 		a.waits.dropLater(e, causeNoReceiver)
@@ -81,7 +82,7 @@ func (x anycast) choose(a *Address, q *queue, d *links.Delivery, by *transport.C
 	if len(a.dests.list) == 0 || a.withholdsLocked() {
 		return nil
 	}
-	if a.dests.partners > 0 {
+	if a.negotiatesLocked() {
 		a.useRemote().ensureDemand()
 	}
 	if a.remote.awaitsReturn(q, by) || a.streams.recalls() && !q.Ordered {
@@ -118,22 +119,33 @@ func (x anycast) bind(a *Address, q *queue, d *links.Delivery, s *Destination, b
 	return true
 }
 
-// takesSeveral tells whether s can take several messages of d together.
-func (s *Destination) takesSeveral(d *links.Delivery) bool {
-	return d.Len() > 1 && s.credit() > 0 && s.TakesRun(d)
+// runLength is how many messages of d, which is in q, s is due in a row; 0 if they have to go one by one.
+func (a *Address) runLength(s *Destination, q *queue, d *links.Delivery) int {
+	switch {
+	case d.Len() == 1 || !s.TakesRun(d):
+	case s.credit() > 0:
+		return a.remote.free(s, q, a.dests.inARow(s, d.Left()))
+	case s.partner != nil:
+		return s.burstRoom(q, d)
+	}
+	return 0
 }
 
-// bindRun gives the next messages of d to s: as many in a row as it is due, and has room for. It returns
+// bindRun gives the next messages of d to s: as many as it has room for, up to most. It returns
 // their copy; nil if there is no way to s now.
-func (x anycast) bindRun(a *Address, q *queue, d *links.Delivery, s *Destination, by *transport.Conn) *links.Copy {
-	c := s.BindSome(d, a.remote.free(s, q, a.dests.inARow(s, d.Left())), by, x.keep(a, s, d))
+func (x anycast) bindRun(a *Address, q *queue, d *links.Delivery, s *Destination, most int, by *transport.Conn) *links.Copy {
+	c := s.BindSome(d, most, by, x.keep(a, s, d))
 	if c == nil {
 		return nil
 	}
 	n := c.Len()
 	a.dests.gave(n - 1)
 	if s.partner != nil {
-		x.address(a, s, c, s.ledger.Use(n), by)
+		paid := s.ledger.Use(n)
+		if !paid {
+			s.chargeBurst(c.Size())
+		}
+		x.address(a, s, c, paid, by)
 	}
 	a.bound(s, n, c.Apart(), by)
 	a.remote.took(s, q, n, by)
@@ -162,8 +174,8 @@ func (x anycast) step(a *Address, q *queue, by *transport.Conn) bool {
 		d = a.branch(d, by)
 		a.waits.exchangeHead(q, d)
 	}
-	if s.takesSeveral(d) {
-		c := x.bindRun(a, q, d, s, by)
+	if most := a.runLength(s, q, d); most > 0 {
+		c := x.bindRun(a, q, d, s, most, by)
 		if c != nil {
 			a.waits.gave(q, c.Len(), c.Size(), a.remote)
 		}

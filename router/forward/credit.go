@@ -39,7 +39,7 @@ type creditHost interface {
 	dropIf(q *queue, why cause, matches func(*links.Delivery) bool) int
 }
 
-// A creditState begins with the first message, and is forgotten some time after the last.
+// A creditState begins with the first message that needs it, and is forgotten some time after the last.
 type creditState struct {
 	demand      *credit.Demand // nil unless local messages may go to remote receivers
 	supply      *credit.Supply // nil unless remote messages may go to local receivers
@@ -92,9 +92,6 @@ func (c *remoteCredit) expire(now int64) bool {
 	if c.asks() && c.demand.Idle(now) {
 		c.demand, c.routers = nil, nil
 		for _, s := range c.dests.routers {
-			if s.ledger != nil {
-				s.ledger.ChargeBurst(0, 0)
-			}
 			s.ledger, s.indexAt = nil, 0
 		}
 	}

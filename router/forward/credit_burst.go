@@ -2,12 +2,11 @@ package forward
 
 import (
 	"sluice/amqp/transport"
-	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/credit"
 )
 
-// Bursts over long links (credit/burst.go), and streams that queue behind each other on one link.
+// Bursts (credit/burst.go), and streams that queue behind each other on one link.
 
 const (
 	// burstStreamBytes is what a stream counts as in a burst, since its size is unknown.
@@ -31,28 +30,47 @@ func creditSize(d *links.Delivery) int64 {
 	return d.Largest()
 }
 
-// underWay is the bytes without an outcome at a partner.
-func (s *Destination) underWay() int64 { return s.Outgoing() + int64(s.Streams())*burstStreamBytes }
+// underWay is the bytes without an outcome at a partner. Those that are kept for redelivery count as outgoing only
+// until they have been written.
+func (s *Destination) underWay() int64 {
+	kept, _ := s.Kept()
+	return max(s.Outgoing(), kept) + int64(s.Streams())*burstStreamBytes
+}
 
-// bursts tells whether d, which is in q, may go to s as part of a burst, beyond the receivers' credit.
-func (c *remoteCredit) bursts(s *Destination, q *queue, d *links.Delivery) bool {
-	if c == nil || d == nil || len(c.dests.list) != 1 {
-		return false
-	}
-	othersWait := c.waits.count > 0 || c.waits.edges.pending() > 0
+// chargeBurst counts bytes that have gone to a partner without credit, and releases those that have had an outcome.
+func (s *Destination) chargeBurst(bytes int64) {
+	s.where.burst.Charge(&s.partner.Router, bytes, s.underWay())
+}
+
+// mayBurst tells whether d, which is in q, has only one place to go, and no message before it.
+func (a *Address) mayBurst(q *queue, d *links.Delivery) bool {
+	othersWait := a.waits.count > 0 || a.waits.edges.pending() > 0
 	mayComeBack := q.source != nil && (q.source.Stored || q.source.returned)
-	if othersWait || mayComeBack || d.Returned() {
-		return false
+	return d != nil && len(a.dests.list) == 1 && !othersWait && !mayComeBack && !d.Returned()
+}
+
+// burstRoom is how many messages of d, which is in q, may go to a partner beyond the receivers' credit.
+func (s *Destination) burstRoom(q *queue, d *links.Delivery) int {
+	if !s.address.mayBurst(q, d) {
+		return 0
 	}
-	if s.partner != nil {
-		rtt := max(s.partner.MinRTT(), s.Hop().RTT())
-		if rtt < buffers.LongRTT || !s.ledger.AllowsBurst(s.underWay()+burstSize(d)) {
-			return false
+	rtt, load := max(s.partner.MinRTT(), s.Hop().RTT()), s.Load()
+	if d.Streamed() { // the outcome of the one before may take any time
+		if !s.Hop().MeshCredit() {
+			return 0
 		}
-		if d.Streamed() { // the outcome of the one before may take any time
-			return s.Hop().MeshCredit()
-		}
-		return s.ledger.Responsive(d.Arrived, rtt, s.Done())
+	} else if !s.where.burst.Responsive(&s.partner.Router, d.Arrived, rtt, s.Done(), load) {
+		return 0
+	}
+	messages, bytes := s.partner.BurstLimit(rtt)
+	fit := (bytes - s.underWay()) / max(burstSize(d), 1)
+	return max(min(messages-int(load), int(fit)), 0)
+}
+
+// burstsToEdge tells whether d, which is in q, may cross an edge connection to s beyond the receivers' credit.
+func (c *remoteCredit) burstsToEdge(s *Destination, q *queue, d *links.Delivery) bool {
+	if c == nil || !s.address.mayBurst(q, d) {
+		return false
 	}
 	// Over an edge connection the receivers' credit is known, so a burst has to begin on it.
 	if s.credit()+s.Link().BurstCredit() <= 0 || s.Load() == 0 ||

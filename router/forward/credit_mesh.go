@@ -54,7 +54,11 @@ func (c *remoteCredit) closeLedger(s *Destination, reachable bool) {
 }
 
 // sentByName counts n messages that go to another interior router.
-func (c *remoteCredit) sentByName(n int, by *transport.Conn) { c.demand.Sends(now(by), n) }
+func (c *remoteCredit) sentByName(n int, by *transport.Conn) {
+	if c.asks() {
+		c.demand.Sends(now(by), n)
+	}
+}
 
 // ensureSupply returns what shares the credit of the receivers here with other routers, from the
 // first call on.
@@ -71,9 +75,15 @@ func (c *remoteCredit) ensureSupply(by *transport.Conn) *credit.Supply {
 	return c.supply
 }
 
+// yields tells whether the messages of q leave alone the credit that has been granted to other routers. Those of this
+// router always do, and a burst does for more urgent messages.
+func (c *remoteCredit) yields(q *queue) bool {
+	return c.supplies() && (q.router == nil || q.count > 0 && c.supply.Outranks(q.router, q.priority()))
+}
+
 // reserve finds out how much of the free credit a message of q leaves to other routers.
 func (c *remoteCredit) reserve(q *queue, by *transport.Conn) {
-	if c.supplies() && q.router == nil {
+	if c.yields(q) {
 		c.reserved = c.supply.Reserved(now(by), c.dests.credit)
 	}
 }
@@ -81,7 +91,7 @@ func (c *remoteCredit) reserve(q *queue, by *transport.Conn) {
 // withholds tells whether a message of q may not have the credit that there is, since that is
 // left to other routers.
 func (c *remoteCredit) withholds(q *queue) bool {
-	return c.supplies() && q.router == nil && !q.Ordered && c.dests.credit <= c.reserved
+	return c.yields(q) && !q.Ordered && c.dests.credit <= c.reserved
 }
 
 // awaitsReturn tells whether what is in q may go nowhere now: older messages are about to come
@@ -90,25 +100,25 @@ func (c *remoteCredit) awaitsReturn(q *queue, by *transport.Conn) bool {
 	return c.asks() && q.mayGoRemote() && !q.Ordered && c.demand.AwaitsReturn(now(by))
 }
 
-// sendsWithoutCredit tells whether d may go to another router without credit.
-func (c *remoteCredit) sendsWithoutCredit(q *queue, d *links.Delivery) bool {
+// sendsWithoutCredit tells whether d may go to a partner without credit, as the only message in flight.
+func (c *remoteCredit) sendsWithoutCredit(to *Destination, q *queue, d *links.Delivery) bool {
 	if s := q.source; s != nil && s.Stored && s.Credit == 0 {
 		return false // the credit that it should have taken would fetch another message
 	}
 	if q.source != nil && q.source.returned {
 		return false // this may be the same message again
 	}
-	if !c.asks() || d == nil {
+	if d == nil || to.Load() > 0 {
 		return false
 	}
 	small := d.Complete() && d.Largest() <= credit.MostTrusted
-	return small && !d.Returned() && c.demand.Trusts()
+	return small && !d.Returned() && (!c.asks() || c.demand.Trusts())
 }
 
 // free is how many of n messages of q may take the credit of s, a receiver here, of which some may be
 // left to other routers.
 func (c *remoteCredit) free(s *Destination, q *queue, n int) int {
-	if c.supplies() && q.router == nil && !s.isRemote() && !s.drains {
+	if c.yields(q) && !s.isRemote() && !s.drains {
 		return max(min(n, c.dests.credit-c.reserved), 1)
 	}
 	return n

@@ -76,7 +76,7 @@ func (p *destinations) candidates(q *queue, d *links.Delivery, c *remoteCredit) 
 	if !q.mayGoRemote() {
 		return r.found
 	}
-	if s, _, ok := r.partners.First(); ok && c.sendsWithoutCredit(q, d) {
+	if s, _, ok := r.partners.First(); ok && c.sendsWithoutCredit(s, q, d) {
 		if !p.may(q, s) || q.avoids(s) || s.AwaitRoom() {
 			return p.routers
 		}

@@ -52,7 +52,7 @@ type Destination struct {
 	wants       *condition      // nil for every message
 	drainAt     int64           // since when it drains
 
-	where *Far // of receivers at other routers; nil for others
+	where *farState // of receivers at other routers; nil for others
 
 	// Of receivers at another sluice router, to which messages go by name.
 	partner *Partner
@@ -150,11 +150,11 @@ func (s *Destination) spent(q *queue, d *links.Delivery, c *remoteCredit) bool {
 	case s.lag.isSkipped() && s.behind(), s.occupied(), q.avoids(s):
 		return true
 	case s.partner != nil:
-		return s.ledger.Credit() <= 0 && !c.sendsWithoutCredit(q, d) && !c.bursts(s, q, d)
+		return s.ledger.Credit() <= 0 && !c.sendsWithoutCredit(s, q, d) && s.burstRoom(q, d) == 0
 	case !s.takesCredit:
 		return false
 	case s.limit.Sub(s.bound) <= 0:
-		return s.side == nil || !c.bursts(s, q, d)
+		return s.side == nil || !c.burstsToEdge(s, q, d)
 	}
 	return c.withholds(q) && !s.drains
 }

@@ -6,6 +6,7 @@ import (
 
 	"sluice/links"
 	"sluice/router/address"
+	"sluice/router/credit"
 )
 
 // A Far says where receivers are at other routers: behind a next hop, or at a Partner.
@@ -16,6 +17,12 @@ type Far struct {
 	Origins Origins  // the routers whose messages may go there
 	Routers []string // those at which the receivers are; not to be changed any more
 	For     Travellers
+}
+
+// A farState is what only the destinations at other routers need.
+type farState struct {
+	Far
+	burst credit.Burst // at a partner
 }
 
 // Travellers says which messages may go to receivers at other routers by a Far.
@@ -45,14 +52,14 @@ func (a *Address) SetFar(f Far) (added bool) {
 	added = s == nil
 	if added {
 		s = a.newFar(f.Hop, wayOf(a.Key))
-		s.partner = f.Partner
+		s.partner, s.where = f.Partner, new(farState)
 		if s.partner != nil {
 			a.remote.openLedger(s)
 		} else if !a.multicasts() && a.class() == address.Mobile {
 			s.AdaptWindow()
 		}
 	}
-	s.where, s.cost = &f, f.Cost
+	s.where.Far, s.cost = f, f.Cost
 	if s.ledger != nil {
 		s.ledger.SetCost(f.Cost)
 	}
@@ -87,6 +94,12 @@ func (a *Address) dropFar(hop *links.Hop, reachable bool) {
 // dismiss is the part of dropFar under the lock. Whoever calls it calls leave
 // afterwards.
 func (s *Destination) dismiss(reachable bool) {
+	if s.partner != nil {
+		s.where.burst.Charge(&s.partner.Router, 0, 0)
+		if s.Load() > 0 {
+			s.address.useRemote().ensureDemand() // which has newer messages wait for those that come back
+		}
+	}
 	s.address.remote.closeLedger(s, reachable)
 	s.address.remove(s)
 }

@@ -96,7 +96,7 @@ func (x anycast) sendTo(a *Address, s *Destination, q *queue, d *links.Delivery,
 		return false
 	}
 	if !paid {
-		s.ledger.ChargeBurst(burstSize(d), s.underWay())
+		s.chargeBurst(burstSize(d))
 	}
 	x.address(a, s, c, paid, by)
 	a.bound(s, 1, c.Apart(), by)

@@ -16,7 +16,7 @@ func (a *Address) Preview() previewer { return previewer{a} }
 func (v previewer) SetFar(far []Far) {
 	for _, f := range far {
 		s := v.a.newFar(f.Hop, 0)
-		s.where, s.cost, s.partner = &f, f.Cost, f.Partner
+		s.where, s.cost, s.partner = &farState{Far: f}, f.Cost, f.Partner
 		v.a.dests.add(s)
 		v.a.dests.sides.count(s.side, 1)
 		v.a.senders.set(links.GateOpen, nil)

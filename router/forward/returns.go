@@ -12,7 +12,7 @@ func (a *Address) takeBack(s *Destination, unsent links.Unsent, by *transport.Co
 	switch {
 	case s.partner == nil:
 		s.uses(-unsent.Credit)
-	case s.ledger != nil: // else nothing was bound to s
+	case s.ledger != nil: // else nothing has taken credit
 		s.ledger.Unuse(unsent.Credit)
 	}
 	a.dests.offer(s)

@@ -46,6 +46,7 @@ func (a *Address) Sweep(now int64, stuck func(s *links.Sender, n int)) {
 		alone.dismiss(false)
 	}
 	if a.idle(now) {
+		a.waits.sweep(0)
 		a.deactivate()
 	}
 	rematch := a.waits.count > 0 && a.dests.widen() || workersChanged || repliesFailed
@@ -105,8 +106,8 @@ func (a *Address) sweepRouters(now int64) {
 			s.NoteBottleneck(now, transport.BottleneckLinkCredit)
 		}
 		s.ExpireGrowth(now)
-		if s.ledger != nil {
-			s.ledger.ChargeBurst(0, s.underWay())
+		if s.partner != nil {
+			s.chargeBurst(0)
 		}
 	}
 }

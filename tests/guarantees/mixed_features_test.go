@@ -70,6 +70,7 @@ func (p *plan) features() []feature {
 		{"reattaches", &p.reattaches, 16},
 		{"work-queue", &p.workQueue, 50},
 		{"single-active", &p.singleActive, 50},
+		{"late-workers", &p.lateWorkers, 33},
 	}
 }
 

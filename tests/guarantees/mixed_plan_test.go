@@ -148,11 +148,11 @@ type plan struct {
 	slow, grantOnce, refusals, departures, kills                                    bool
 	cuts, stalls, crashes, shutdowns, reloads, freezes                              bool
 
-	implicitTopic, stalledSibling, internalErrors, tapped, enrolled     bool
-	policy, tenants, memoryLimit, heartbeats                            bool
-	aborts, secondSettlement, lateReplies, ignoredOutcomes, busyWorkers bool
-	frameworks, reattaches                                              bool // see mixed_applications_test.go
-	workQueue, singleActive                                             bool // see crew
+	implicitTopic, stalledSibling, internalErrors, tapped, enrolled                  bool
+	policy, tenants, memoryLimit, heartbeats                                         bool
+	aborts, secondSettlement, lateReplies, ignoredOutcomes, busyWorkers, lateWorkers bool
+	frameworks, reattaches                                                           bool // see mixed_applications_test.go
+	workQueue, singleActive                                                          bool // see crew
 }
 
 func (p *plan) hasBroker() bool {

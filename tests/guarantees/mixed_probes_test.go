@@ -154,6 +154,23 @@ func (m *mixed) workerIsBusy() {
 	p.await(func() bool { return len(idle.received) == n })
 }
 
+// workerComesLate sends a burst of jobs to the only worker, which has no credit. A second one then attaches anywhere.
+func (m *mixed) workerComesLate() {
+	p := m.startProbe("a late worker gets the jobs", 3)
+	if p == nil {
+		return
+	}
+	address, n := fmt.Sprint(jobs, "/late", len(m.probes)), pick(m.rng, []int{2, 20, 50})
+	p.receive(p.sites[1], address, 0)
+	client, second := p.connect(p.sites[0]), p.connect(p.sites[2])
+	var late *worker
+	p.later(func() {
+		p.send(client, address, n)
+		p.later(func() { late = p.receiveOn(second, address, 10) })
+	})
+	p.await(func() bool { return late != nil && len(late.received) == n })
+}
+
 // tenantPort is that of each router's listener for tenants. It is multiTenant, unless the vhosts of a policy are tenants themselves.
 const tenantPort = "tenants"
 

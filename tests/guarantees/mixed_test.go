@@ -148,6 +148,7 @@ func (m *mixed) stir() {
 	add(m.frameworks, 1, m.producerAsksForDelay)
 	add(m.reattaches, 1, m.operatorReattaches)
 	add(m.busyWorkers, 1, m.workerIsBusy)
+	add(m.lateWorkers, 1, m.workerComesLate)
 	add(m.tenants, 1, m.tenantsShareNames)
 	add(m.policy, 1, m.senderIsDenied)
 

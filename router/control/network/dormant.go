@@ -4,7 +4,9 @@ import (
 	"container/list"
 	"encoding/binary"
 	"slices"
+	"time"
 
+	"sluice/amqp/clock"
 	"sluice/router/address"
 	"sluice/router/control/mesh"
 	"sluice/router/forward"
@@ -79,6 +81,7 @@ func (n *Network) adoptWoken() {
 	for _, w := range woken {
 		a := w.reach.address
 		n.dormant.release(w.route)
+		w.reach.awakeUntil = clock.Now() + minAwake
 		n.keep(a.Key, w.reach)
 		n.apply(a.Key)
 		a.Forsake()
@@ -250,23 +253,27 @@ func (n *Network) wakeAddress(name address.Address) {
 const (
 	// keptAwake is how many addresses without links keep their counters for as long as they are announced.
 	keptAwake = 10_000
+	// minAwake spares an address that gets a message now and then the cost of waking for each.
+	minAwake = int64(30 * time.Second)
 	// examinedAtOnce is how many addresses are examined in a round, besides some for each that has arrived.
 	examinedAtOnce  = 256
 	examinedPerWake = 4
 )
 
 // suspendIdle bounds the addresses that no link pays for: those that anonymous senders have woken, or whose links have left.
-// Beyond keptAwake they become dormant after some seconds without messages, and beyond their share of the memory as soon as
+// Beyond keptAwake they become dormant when they are idle after minAwake, and beyond their share of the memory as soon as
 // they hold none. Messages that they hold are charged to their senders.
 func (n *Network) suspendIdle() {
 	d := &n.dormant
-	affordable := n.remote.MaxAwake()
+	affordable, now := n.remote.MaxAwake(), clock.Now()
 	kept := min(keptAwake, affordable)
 	left := min(d.awake.Len(), examinedAtOnce+examinedPerWake*d.arrived)
 	for d.arrived = 0; left > 0 && d.awake.Len() > kept; left-- {
 		r := d.awake.Front().Value.(*reach)
 		d.awake.MoveToBack(r.awake)
-		n.suspend(r, d.awake.Len()-d.used > affordable)
+		if urgent := d.awake.Len()-d.used > affordable; urgent || now >= r.awakeUntil {
+			n.suspend(r, urgent)
+		}
 	}
 	n.remote.SetAwake(d.awake.Len() - d.used)
 }

@@ -1,0 +1,141 @@
+package guarantees
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/router/forward"
+	"sluice/tests/raw"
+)
+
+// shortBurst is how many small messages go without credit over a short path.
+const shortBurst = 32
+
+// onShortPaths runs a scenario on lines of routers, such as "E-A-B", with both ways of settling.
+func onShortPaths(t *testing.T, lines []string, scenario func(*run)) {
+	for _, line := range lines {
+		for _, presettled := range []bool{false, true} {
+			p := path{name: line, routers: strings.Split(line, "-"), configure: withAddressKinds(0)}
+			t.Run(fmt.Sprint(line, "/presettled=", presettled), func(t *testing.T) {
+				execute(t, cell{p, small, presettled, time.Millisecond}, scenario)
+			})
+		}
+	}
+}
+
+// creditMessages is how many all routers have sent.
+func (r *run) creditMessages() (n uint64) {
+	for _, router := range r.routers {
+		sent, _, _ := router.Inside().Exchange.Letters()
+		n += sent
+	}
+	return n
+}
+
+// Where one router has all receivers, a burst needs no credit messages, and the next sweep is its last cost.
+func TestBurst_LeavesNoCreditState(t *testing.T) {
+	onShortPaths(t, []string{"A-B", "A-B-C"}, func(r *run) {
+		w := r.worker(r.far, jobs, 10, 0)
+		r.sleep(propagation)
+		s := r.readySender(r.near, jobs)
+		for _, n := range []int{1, 2, shortBurst} {
+			want := len(w.received) + n
+			s.send(n)
+			r.awaitReceived(timeout, want, w)
+			r.sleep(2 * time.Second)
+			if sent := r.creditMessages(); sent != 0 {
+				r.Errorf("%d messages have caused %d credit messages", n, sent)
+			}
+			for _, router := range r.routers {
+				router.Inside().Shared.Table.Active(func(a *forward.Address) {
+					r.Errorf("after %d messages, %s still sweeps %s", n, router.ID, a.Key)
+				})
+			}
+		}
+		r.checkOrder(w)
+	})
+}
+
+// What exceeds a burst, in number or in bytes, waits at the sender's router.
+func TestBurst_IsBounded(t *testing.T) {
+	for bytes, want := range map[int]int{100: shortBurst, 10_000: 6} {
+		for _, address := range []string{jobs, tasks} {
+			p := path{routers: []string{"A", "B"}, configure: withAddressKinds(0)}
+			execute(t, cell{path: p, size: size{"", bytes}, rtt: time.Millisecond}, func(r *run) {
+				r.worker(r.far, address, 0, 0)
+				r.sleep(propagation)
+				s := r.readySender(r.near, address)
+				for range 5 {
+					s.send(8)
+					r.sleep(time.Millisecond)
+				}
+				r.sleep(time.Second)
+				if got := r.far.router.Address(address).Measure().Waiting; got != want {
+					r.Errorf("%d messages of %d bytes to %s wait at the receiver's router, want %d", got, bytes, address, want)
+				}
+			})
+		}
+	}
+}
+
+// A burst does not stay behind a slow worker when a second one appears.
+func TestBurst_LateWorker(t *testing.T) {
+	for _, address := range []string{jobs, tasks} {
+		for _, jobTime := range []time.Duration{200 * time.Millisecond, 20 * time.Second} {
+			t.Run(fmt.Sprint(address, "/", jobTime), func(t *testing.T) {
+				onShortPaths(t, []string{"A-B", "A-B-C", "E1-A-B-E2"}, func(r *run) {
+					slow := r.worker(r.far, address, 1, jobTime)
+					r.sleep(propagation)
+					r.readySender(r.near, address).send(shortBurst)
+					r.sleep(time.Second)
+					r.awaitReceived(500*time.Millisecond, shortBurst, slow, r.worker(r.near, address, 10, 0))
+				})
+			})
+		}
+	}
+}
+
+// Urgent messages overtake a burst, whether or not they still fit into it.
+func TestBurst_UrgentMessagesGoFirst(t *testing.T) {
+	for _, n := range []int{shortBurst / 2, 2 * shortBurst} {
+		t.Run(fmt.Sprint(n), func(t *testing.T) {
+			onShortPaths(t, []string{"A-B", "A-B-E"}, func(r *run) {
+				w := r.worker(r.far, jobs, 1, 100*time.Millisecond)
+				r.sleep(propagation)
+				bulk, urgent := r.readySender(r.near, jobs), r.readySender(r.near, jobs)
+				bulk.send(n)
+				r.sleep(20 * time.Millisecond)
+				urgent.sendWith(10, withPriority(9))
+				r.awaitReceived(timeout, n+10, w)
+				if got := urgent.share(w.received[:12]); got != 10 {
+					r.Errorf("%d of the first 12 messages are urgent, want 10", got)
+				}
+			})
+		})
+	}
+}
+
+// Addresses whose timers run out together share their credit messages.
+func TestCreditRecordsThatAreDueShareAMessage(t *testing.T) {
+	const addresses = 50
+	execute(t, cell{path: path{routers: []string{"A", "B"}}, size: small, rtt: time.Millisecond}, func(r *run) {
+		for i := range addresses {
+			r.worker(r.far, fmt.Sprint(jobs, "/", i), 0, 0)
+		}
+		r.sleep(propagation)
+		s := r.readySender(r.near, "")
+		for range 3 { // the last message needs credit, because no outcomes come
+			for i := range addresses {
+				s.sendWith(1, raw.To(fmt.Sprint(jobs, "/", i)))
+			}
+			r.sleep(time.Second)
+		}
+		before := r.creditMessages()
+		r.sleep(20 * time.Second)
+		if n := r.creditMessages() - before; n == 0 || n >= addresses {
+			r.Errorf("%d waiting addresses have repeated their needs in %d credit messages", addresses, n)
+		}
+	})
+}

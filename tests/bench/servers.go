@@ -19,7 +19,10 @@ import (
 // startTimeout allows for RabbitMQ on a busy machine.
 const startTimeout = time.Minute
 
-const qpidDispatch = "Qpid Dispatch"
+const (
+	qpidDispatch = "Qpid Dispatch"
+	baselineName = "baseline"
+)
 
 type serverKind int
 
@@ -63,7 +66,7 @@ func (o *options) servers() ([]server, error) {
 	run := []string{"run"}
 	servers := slices.DeleteFunc([]server{
 		{name: "sluice", program: o.binary, args: slices.Concat(run, strings.Fields(o.args))},
-		{name: "baseline", program: o.baseline, args: run},
+		{name: baselineName, program: o.baseline, args: run},
 		{name: qpidDispatch, kind: dispatchServer, program: o.qdrouterd},
 		{name: "skupper-router", kind: dispatchServer, program: o.skrouterd},
 		{name: "RabbitMQ", kind: rabbitMQServer, program: o.rabbitMQ},
@@ -94,6 +97,9 @@ func (s *server) supports(w workload) bool {
 	if w.subscriptions != (subscriptions{}) && s.kind != sluiceServer {
 		return s.kind == natsServer && !w.selector
 	}
+	if w.workQueue {
+		return s.kind == sluiceServer && s.name != baselineName // a release may not have the setting
+	}
 	if w.topology == linkRoute {
 		return s.kind == sluiceServer || s.name == qpidDispatch // skupper-router has none
 	}
@@ -117,6 +123,7 @@ type deployment struct {
 	server
 	dir             string
 	topics          bool   // its configuration has a topic section, which only sluice knows
+	workQueue       bool   // likewise, a section for work queues
 	ingress, egress string // where senders and receivers connect
 	tls             *tls.Config
 	procs           []*proc
@@ -165,7 +172,7 @@ func (d *deployment) startNodes(ctx context.Context, parent string, top topology
 	if err != nil {
 		return err
 	}
-	n := node{topology: top, topics: d.topics, dir: d.dir, port: ports[0], meshPort: ports[1]}
+	n := node{topology: top, topics: d.topics, workQueue: d.workQueue, dir: d.dir, port: ports[0], meshPort: ports[1]}
 	if top == singleTLS {
 		if d.tls, err = writeCertificate(n.certFile(), n.keyFile()); err != nil {
 			return err

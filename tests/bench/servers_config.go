@@ -19,13 +19,14 @@ import (
 
 // A node describes one server process. Whatever it omits keeps the server's default.
 type node struct {
-	topology topology
-	topics   bool
-	dir      string
-	port     int   // for clients
-	meshPort int   // for other nodes
-	joinPort int   // the meshPort to connect to; 0 on the first node
-	peers    []int // the meshPorts that a meshNode connects to
+	topology  topology
+	topics    bool
+	workQueue bool
+	dir       string
+	port      int   // for clients
+	meshPort  int   // for other nodes
+	joinPort  int   // the meshPort to connect to; 0 on the first node
+	peers     []int // the meshPorts that a meshNode connects to
 }
 
 func (n *node) addr() string     { return loopback(n.port) }
@@ -65,6 +66,9 @@ func (n *node) routerConfig() string {
 		mode, endpoints = "interior", endpoint("connector", n.joinPort, "role: inter-router")+endpoints
 	case n.topology == twoNodes:
 		mode, endpoints = "interior", endpoint("listener", n.meshPort, "role: inter-router")+endpoints
+	}
+	if n.workQueue {
+		endpoints += entity("address", "prefix: bench"+filepath.Base(n.dir), "workQueue: yes")
 	}
 	if n.topics {
 		endpoints += entity("address", "prefix: topic", "distribution: topic")

@@ -28,6 +28,9 @@ type traffic struct {
 	probed    sync.Map     // paths that have delivered a probe
 	unprobed  atomic.Int64 // paths that have not
 
+	idleCores float64   // see measureIdle
+	delivered cpuSample // after the last command
+
 	running atomic.Bool
 	sent    atomic.Int64 // also the last sequence number
 
@@ -178,13 +181,17 @@ func (t *traffic) stampOf(payload []byte) stamp {
 // probe sends uncounted messages until the routes have converged. Every sender
 // takes part, so that no link carries its first message during a round.
 func (t *traffic) probe() {
-	paths := int64(t.addresses) * t.copies()
+	first := 0
+	if t.pattern == commands { // only the last address of each receiver, so that the others stay quiet
+		first = t.addresses - t.receivers
+	}
+	paths := int64(t.addresses-first) * t.copies()
 	if t.pattern == requestReply {
 		paths = int64(t.senders)
 	}
 	t.unprobed.Store(paths)
 	for t.unprobed.Load() > 0 && t.err() == nil {
-		for i := range max(t.addresses, t.senders) {
+		for i := first; i < max(t.addresses, t.senders); i++ {
 			p, a := t.producers[i%t.senders], i%t.addresses
 			p.awaitCredit()
 			p.send(message{t.targets[a], p.replyTo, t.size, stamp{address: a}})
@@ -219,11 +226,19 @@ func (t *traffic) sendNext(p *producer) {
 	if t.pairs {
 		a = p.index
 	}
+	t.sendTo(p, a)
+}
+
+func (t *traffic) sendTo(p *producer, a int) {
 	p.send(message{t.targets[a], p.replyTo, t.size, stamp{uint64(t.sent.Add(1)), t.now(), a}})
 }
 
 // generate sends for the given time.
 func (t *traffic) generate(length time.Duration) {
+	if t.pattern == commands {
+		t.sendToEach(t.producers[0])
+		return
+	}
 	ctx, cancel := context.WithTimeout(t.ctx, length)
 	defer cancel()
 	t.running.Store(true)

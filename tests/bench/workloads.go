@@ -21,6 +21,7 @@ const (
 	fanOut                      // each message goes to every receiver
 	requestReply                // each sender has one request outstanding
 	idle                        // receivers only
+	commands                    // each address gets one message (commands.go)
 )
 
 // A workload imitates an application. Unlike a Work, it runs for a fixed time,
@@ -32,6 +33,7 @@ type workload struct {
 	senders, receivers int     // connections
 	addresses          int     // with more than one, senders use anonymous links
 	pairs              bool    // … unless each has an address of its own
+	workQueue          bool    // the addresses have that setting
 	size               int     // body bytes; 0 for a mix of 64 to 1,024
 	batch              int     // messages per write
 	rate               float64 // messages per second in total; 0 for full speed
@@ -50,6 +52,10 @@ func workloads(divide int) []workload {
 		{name: "64 requesters", pattern: requestReply, senders: 64},
 		{name: "TLS, 4 KiB", topology: singleTLS, size: 4 << 10, batch: 64},
 		{name: "two routers", topology: twoNodes, addresses: 100, receivers: 4, batch: 64},
+		{name: "commands to 10,000", pattern: commands, topology: twoNodes, addresses: 10_000, receivers: 10, batch: 64},
+		{name: "commands to 100,000", pattern: commands, topology: twoNodes, addresses: 100_000, receivers: 100, batch: 64},
+		{name: "work queue", workQueue: true},
+		{name: "work queue, batched", workQueue: true, batch: 64},
 		{name: "link route", topology: linkRoute},
 		{name: "link route, batched", topology: linkRoute, batch: 64},
 		{name: "wildcard, 1 of 10", addresses: 100, batch: 64, subscriptions: subscriptions{wildcard: true, unmatched: 9}},
@@ -141,7 +147,7 @@ func (b *bench) measureWorkload(ctx context.Context, w workload, servers []serve
 		if !s.supports(w) {
 			continue
 		}
-		d := &deployment{server: s, topics: w.wildcard}
+		d := &deployment{server: s, topics: w.wildcard, workQueue: w.workQueue}
 		defer d.stop()
 		results[i].err = d.start(ctx, b.dir, w.topology, w.wan)
 		loads[i] = newTraffic(ctx, w, d)
@@ -161,6 +167,13 @@ func (b *bench) measureWorkload(ctx context.Context, w workload, servers []serve
 		wg.Wait()
 	}
 	step(true, func(t *traffic, _ *result) error { return t.connect() })
+	if w.pattern == commands {
+		after := afterCommands / time.Duration(b.divide)
+		step(true, func(t *traffic, _ *result) error { return t.measureIdle(after / 4) })
+		step(false, (*traffic).sendCommands)
+		step(true, func(t *traffic, r *result) error { return t.addLaterCost(&r.rounds[0], after) })
+		return results
+	}
 	if w.pattern == idle {
 		repeats, length = 1, idlePeriod
 	}

@@ -134,16 +134,8 @@ func loaded(t *testing.T, page, text string) (configs []*config.Config) {
 			continue
 		}
 		example := files.Replace(b.text)
-		if b.language == "conf" && !strings.Contains(example, "listener {") {
-			example += "listener {\n  host: 127.0.0.1\n}\n"
-		}
-		for _, broker := range []string{"rabbit", "artemis"} {
-			if b.language == "conf" && strings.Contains(example, "connection: "+broker) && !strings.Contains(example, "connector {") {
-				example += "connector {\n  name: " + broker + "\n  host: broker.example.com\n  role: route-container\n}\n"
-			}
-		}
-		if b.language == "conf" && strings.Contains(example, "role: edge") && !strings.Contains(example, "router {") {
-			example = "router {\n  id: A\n  mode: interior\n}\n" + example
+		if b.language == "yaml" {
+			example = completeYAML(example)
 		}
 		c, problems := config.LoadText("example."+b.language, example, config.Options{})
 		if len(problems) > 0 || len(c.Warnings) > 0 {
@@ -153,6 +145,19 @@ func loaded(t *testing.T, page, text string) (configs []*config.Config) {
 		configs = append(configs, c)
 	}
 	return configs
+}
+
+// completeYAML adds what a partial example leaves out. One that has a listener or names its router must be complete.
+func completeYAML(example string) string {
+	if regexp.MustCompile(`\b(listener|id):`).MatchString(example) {
+		return example
+	}
+	for _, broker := range []string{"rabbit", "artemis"} {
+		if strings.Contains(example, "connection: "+broker) && !strings.Contains(example, "connector:") {
+			example += "connector: [{name: " + broker + ", host: broker.example.com, role: route-container}]\n"
+		}
+	}
+	return example + "listener: [{host: 127.0.0.1}]\n"
 }
 
 // All configurations load without a mistake or a warning. Connectors on loopback lead

@@ -17,17 +17,17 @@ import (
 	"sluice/tests/harness/terminal"
 )
 
-// recipe returns the first configuration under a heading of the guide.
+// recipe returns the first configuration under a heading of the guide, in the .conf syntax.
 func recipe(t *testing.T, heading string) string {
 	page, err := os.ReadFile(filepath.Join(harness.Root(), "deploy/guide/brokers.md"))
 	must(t, err)
 	_, text, _ := strings.Cut(string(page), "## "+heading+"\n")
-	_, text, _ = strings.Cut(text, "```conf\n")
+	_, text, _ = strings.Cut(text, "```yaml\n")
 	text, _, found := strings.Cut(text, "```")
 	if !found {
 		t.Fatalf("the guide has no configuration under %q", heading)
 	}
-	return text
+	return terminal.Conf(t, text)
 }
 
 func TestRecipe_RequestAndReply(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	goamqp "github.com/Azure/go-amqp"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/terminal"
 )
 
 // router starts a router with the configuration of the guide, whose users come from the provider.
@@ -18,8 +19,8 @@ func router(t testing.TB, p *provider) *harness.Binary {
 	t.Helper()
 	guide, err := os.ReadFile("../../deploy/guide/access.md")
 	must(t, err)
-	_, text, _ := strings.Cut(string(guide), "```conf\noauthProvider {")
-	text, _, _ = strings.Cut("oauthProvider {"+text, "```")
+	_, text, _ := strings.Cut(string(guide), "```yaml\noauthProvider:")
+	text, _, _ = strings.Cut("oauthProvider:"+text, "```")
 	for from, to := range map[string]string{
 		"https://login.example.com/realms/company": p.url() + "\n    clockSkewSeconds: 0", "port: 5672": "port: 0",
 	} {
@@ -28,7 +29,7 @@ func router(t testing.TB, p *provider) *harness.Binary {
 		}
 		text = strings.Replace(text, from, to, 1)
 	}
-	return harness.Start(t, text)
+	return harness.Start(t, terminal.Conf(t, text))
 }
 
 // dial logs in with the client of Azure.

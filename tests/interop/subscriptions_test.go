@@ -9,12 +9,13 @@ import (
 	goamqp "github.com/Azure/go-amqp"
 
 	"sluice/tests/harness"
+	"sluice/tests/harness/terminal"
 )
 
 // topicRouter has the configuration of the guide, in which sensors is a topic.
 func topicRouter(t *testing.T) (*harness.Binary, part) {
 	intro := parts(t, "deploy/guide/subscriptions.md")[0]
-	return harness.Start(t, strings.Replace(intro.find("conf")[0], "port: 5672", "port: 0", 1)), intro
+	return harness.Start(t, strings.Replace(terminal.Conf(t, intro.find("yaml")[0]), "port: 5672", "port: 0", 1)), intro
 }
 
 func TestSubscriptions(t *testing.T) {

@@ -42,7 +42,8 @@ func recipe(t testing.TB, heading, language string) string {
 
 // linkRoutes adapts the guide's connector and link routes to a broker's port.
 func linkRoutes(t testing.TB, port, connectorAttribute string) string {
-	return strings.NewReplacer("broker.example.com", "127.0.0.1", "5672", port+"\n"+connectorAttribute).Replace(recipe(t, "Connecting to Artemis", "conf"))
+	routes := terminal.Conf(t, recipe(t, "Connecting to Artemis", "yaml"))
+	return strings.NewReplacer("broker.example.com", "127.0.0.1", "5672", port+"\n"+connectorAttribute).Replace(routes)
 }
 
 var coordinatorRoute = regexp.MustCompile(`(?s)linkRoute \{\s*prefix: \$coordinator.*?\}\n`)
@@ -54,7 +55,7 @@ func secondBroker(t testing.TB, port, connectorAttribute string) string {
 }
 
 func splitWaypoint(t testing.TB) (address, autoLinks string) {
-	text := recipe(t, "A waypoint", "conf")
+	text := terminal.Conf(t, recipe(t, "A waypoint", "yaml"))
 	i := strings.Index(text, "autoLink")
 	return text[:i], text[i:]
 }

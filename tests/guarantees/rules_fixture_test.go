@@ -277,7 +277,7 @@ func (f *fixture) wantMemoryBelow(bound int64) {
 }
 
 // multicastWindow is how many bytes an interior router may send ahead to a stalled subscriber at another
-// (flow-control.md#sizing).
+// (sizing.md#memory).
 func (f *fixture) multicastWindow() int {
 	if f.path.name == "interiors" && (f.fansOut || f.name == "multicast-fallback") {
 		return 9728 << 10

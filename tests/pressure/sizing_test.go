@@ -8,7 +8,7 @@ import (
 	"sluice/tests/raw"
 )
 
-// The sizing table of deploy/guide/flow-control.md: by how much the peak RSS of the interior router M grows for each item, while
+// The sizing table of deploy/guide/sizing.md: by how much the peak RSS of the interior router M grows for each item, while
 // it has plenty of memory.
 func TestSizing(t *testing.T) {
 	if !rig.Full {

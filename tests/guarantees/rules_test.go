@@ -265,7 +265,7 @@ func ruleSelector(f *fixture) {
 func ruleWait(f *fixture) {
 	f.attachReceivers()
 	s := f.newSender()
-	// flow-control.md#acknowledging-in-batches: 1,000 messages may be on their way to each further router,
+	// limits.md#unsettled-messages: 1,000 messages may be on their way to each further router,
 	// or 8 MiB of an anonymous sender at an edge router.
 	count, size := 700+1000*(len(f.routers)-1), 1500
 	if f.anonymous && f.path.routers[0] != "A" {
@@ -334,9 +334,9 @@ func ruleHighMark(f *fixture) {
 	const each = 4
 	senders, size, ahead := 20, 15_000, 0
 	if f.inMesh() {
-		// flow-control.md#senders-that-leave: at an edge router, it takes 32 KiB to stop a limited sender.
+		// limits.md#senders-that-leave: at an edge router, it takes 32 KiB to stop a limited sender.
 		senders, size = 30, 33_000
-		// flow-control.md#self-tuning-windows: a receiver with credit also fills the first window between routers.
+		// limits.md#windows: a receiver with credit also fills the first window between routers.
 		ahead = max(2<<20, f.multicastWindow())
 	}
 	f.attachReceivers()

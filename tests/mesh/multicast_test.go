@@ -114,7 +114,9 @@ func TestSlowMulticastReceiverInAMesh(t *testing.T) {
 }
 
 func slowMulticast(t *testing.T, p harness.Plan, from, at string, senders int) {
-	p.Entities = "address {\n prefix: news\n distribution: multicast\n multicastPatienceSeconds: 1\n}\n"
+	// Each sender may be 2,000 messages ahead, and the healthy receivers need time for all of those.
+	patience := (senders + 4) / 5
+	p.Entities = fmt.Sprintf("address {\n prefix: news\n distribution: multicast\n multicastPatienceSeconds: %d\n}\n", patience)
 	m := start(t, p)
 	slow := receiver(t, session(t, m.Addr(at)), "news", raw.ReceiverOptions{})
 	slow.AddCredit(10)
@@ -124,7 +126,7 @@ func slowMulticast(t *testing.T, p harness.Plan, from, at string, senders int) {
 	}
 	everywhere(t, m, "news")
 	samplers := sample(t, m)
-	end := time.Now().Add(time.Duration(sized(10, 3)) * time.Second)
+	end := time.Now().Add(time.Duration(patience+sized(9, 2)) * time.Second)
 	var outs []*raw.Sender
 	var sent atomic.Int64
 	var wg sync.WaitGroup
@@ -164,7 +166,7 @@ func slowMulticast(t *testing.T, p harness.Plan, from, at string, senders int) {
 	for _, name := range m.Names() {
 		dropped[name] = m.Router(name).Metric(`sluice_deliveries_dropped_total{cause="slow-multicast"}`)
 	}
-	report(t, "multicast from %d senders at %s with a receiver at %s that stops, patience 1 s: %d messages, copies dropped %v, peak RSS %v", senders, from, at, sent.Load(), dropped, peaks)
+	report(t, "multicast from %d senders at %s with a receiver at %s that stops, patience %d s: %d messages, copies dropped %v, peak RSS %v", senders, from, at, patience, sent.Load(), dropped, peaks)
 	if dropped[at] == 0 || sent.Load() < 300 {
 		t.Errorf("%d messages sent, slow copies dropped %v", sent.Load(), dropped)
 	}

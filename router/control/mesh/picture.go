@@ -109,6 +109,7 @@ func (e *Engine) buildGraph() (g graph, self int32) {
 		if int32(i) != self {
 			peers = e.routers[id].ls.peers
 		}
+		g.edges[i] = make([]edge, 0, len(peers))
 		for _, p := range peers {
 			to, known := index[p.ID]
 			if !known || to == int32(i) {

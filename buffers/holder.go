@@ -139,7 +139,7 @@ func (h *Holder) countChunk(s stripe, n int64) {
 	if h == nil {
 		return
 	}
-	if p := h.pool.orProcess(); p != &process {
+	if p := h.pool; p != nil && p != &process {
 		p.inUse.add(s, n, p.slack())
 	}
 	h.add(n)

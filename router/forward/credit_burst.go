@@ -2,6 +2,7 @@ package forward
 
 import (
 	"sluice/amqp/transport"
+	"sluice/buffers"
 	"sluice/links"
 	"sluice/router/credit"
 )
@@ -55,6 +56,9 @@ func (s *Destination) burstRoom(q *queue, d *links.Delivery) int {
 		return 0
 	}
 	rtt, load := max(s.partner.MinRTT(), s.Hop().RTT()), s.Load()
+	if a := s.address; rtt < buffers.LongRTT && (a.Redeliver || a.WorkQueue) {
+		return 0 // a broken connection would have the whole burst run twice, which saving CPU time does not justify
+	}
 	if d.Streamed() { // the outcome of the one before may take any time
 		if !s.Hop().MeshCredit() {
 			return 0

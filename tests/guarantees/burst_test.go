@@ -60,23 +60,33 @@ func TestBurst_LeavesNoCreditState(t *testing.T) {
 
 // What exceeds a burst, in number or in bytes, waits at the sender's router.
 func TestBurst_IsBounded(t *testing.T) {
-	for bytes, want := range map[int]int{100: shortBurst, 10_000: 6} {
-		for _, address := range []string{jobs, tasks} {
-			p := path{routers: []string{"A", "B"}, configure: withAddressKinds(0)}
-			execute(t, cell{path: p, size: size{"", bytes}, rtt: time.Millisecond}, func(r *run) {
-				r.worker(r.far, address, 0, 0)
-				r.sleep(propagation)
-				s := r.readySender(r.near, address)
-				for range 5 {
-					s.send(8)
-					r.sleep(time.Millisecond)
-				}
-				r.sleep(time.Second)
-				if got := r.far.router.Address(address).Measure().Waiting; got != want {
-					r.Errorf("%d messages of %d bytes to %s wait at the receiver's router, want %d", got, bytes, address, want)
-				}
-			})
-		}
+	const near, distant = time.Millisecond, 20 * time.Millisecond
+	for _, c := range []struct {
+		address     string
+		rtt         time.Duration
+		bytes, want int
+	}{
+		{jobs, near, 100, shortBurst},
+		{jobs, near, 10_000, 6},
+		{tasks, near, 100, 1},
+		{serial, near, 100, 1},
+		{jobs, distant, 15_000, 69},
+		{tasks, distant, 15_000, 69},
+	} {
+		p := path{routers: []string{"A", "B"}, configure: withAddressKinds(0)}
+		execute(t, cell{path: p, size: size{"", c.bytes}, rtt: c.rtt}, func(r *run) {
+			r.worker(r.far, c.address, 0, 0)
+			r.sleep(propagation + time.Second)
+			s := r.readySender(r.near, c.address)
+			for range 5 {
+				s.send(16)
+				r.sleep(time.Millisecond)
+			}
+			r.sleep(time.Second)
+			if got := r.far.router.Address(c.address).Measure().Waiting; got != c.want {
+				r.Errorf("%+v: %d messages wait at the receiver's router", c, got)
+			}
+		})
 	}
 }
 

@@ -27,12 +27,20 @@ func (s *Supply) Contested(r *Router) bool {
 }
 
 // Outranks tells whether messages are expected that are more urgent than a burst of r, which waits here with this priority.
-func (s *Supply) Outranks(r *Router, priority uint8) bool {
-	if s.burst == 0 || s.expected.Priority() <= priority {
-		return false
+// The burst leaves them their credit. If they are about to come from r over a short path, it waits for them entirely,
+// as it would have there.
+func (s *Supply) Outranks(r *Router, priority uint8) (outranks, entirely bool) {
+	if s.burst == 0 {
+		return false, false
 	}
 	a := s.find(r)
-	return a != nil && a.burst
+	if a == nil || !a.burst {
+		return false, false
+	}
+	granted := a.priority > priority && a.out() > int(a.idle)
+	sent := a.formerPriority > priority && a.missed != 0 // the next Need has overtaken them
+	entirely = (granted || sent) && a.presence == present && r.MinRTT() < buffers.LongRTT
+	return entirely || s.expected.Priority() > priority, entirely
 }
 
 // BurstLimit is what an address may have under way to the router without credit, over a path with this round-trip time.

@@ -78,12 +78,27 @@ func (c *remoteCredit) ensureSupply(by *transport.Conn) *credit.Supply {
 // yields tells whether the messages of q leave alone the credit that has been granted to other routers. Those of this
 // router always do, and a burst does for more urgent messages.
 func (c *remoteCredit) yields(q *queue) bool {
-	return c.supplies() && (q.router == nil || q.count > 0 && c.supply.Outranks(q.router, q.priority()))
+	if !c.supplies() || q.router == nil {
+		return c.supplies()
+	}
+	outranked, _ := c.outranked(q)
+	return outranked
+}
+
+func (c *remoteCredit) outranked(q *queue) (is, entirely bool) {
+	if q.router == nil || q.count == 0 {
+		return false, false
+	}
+	return c.supply.Outranks(q.router, q.priority())
 }
 
 // reserve finds out how much of the free credit a message of q leaves to other routers.
 func (c *remoteCredit) reserve(q *queue, by *transport.Conn) {
-	if c.yields(q) {
+	if !c.yields(q) {
+		return
+	}
+	c.reserved = c.dests.credit
+	if _, entirely := c.outranked(q); !entirely {
 		c.reserved = c.supply.Reserved(now(by), c.dests.credit)
 	}
 }

@@ -127,6 +127,29 @@ func TestBurst_UrgentMessagesGoFirst(t *testing.T) {
 	}
 }
 
+// That holds too when the receiver then gives credit for many messages at once, and the burst follows without delay.
+func TestBurst_WaitsForUrgentMessages(t *testing.T) {
+	for _, credit := range []int{1, 10, 1000} {
+		t.Run(fmt.Sprint(credit), func(t *testing.T) {
+			onShortPaths(t, []string{"A-B", "A-B-C"}, func(r *run) {
+				w := r.worker(r.far, jobs, 0, 0)
+				r.sleep(propagation)
+				bulk, urgent := r.readySender(r.near, jobs), r.readySender(r.near, jobs)
+				bulk.send(shortBurst + 3)
+				r.sleep(tick)
+				urgent.sendWith(5, withPriority(9))
+				r.sleep(time.Second)
+				w.prefetch = credit
+				w.step()
+				r.awaitReceived(40*time.Millisecond, shortBurst+8, w)
+				if got := urgent.share(w.received[:5]); got != 5 {
+					r.Errorf("%d of the first 5 messages are urgent", got)
+				}
+			})
+		})
+	}
+}
+
 // Addresses whose timers run out together share their credit messages.
 func TestCreditRecordsThatAreDueShareAMessage(t *testing.T) {
 	const addresses = 50

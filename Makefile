@@ -42,6 +42,7 @@ build: ## build bin/sluice
 help: ## list the main targets
 	@awk -F ' ## ' '/^[a-z].* ## / { sub(/[ :].*/, "", $$1); printf "%-14s %s\n", $$1, $$2 }' Makefile
 	@echo 'Run "make test" while you work, .ci/run before you merge, and "make release-check" before a release.'
+	@echo 'The last two install tools, and need root for that. deploy/guide/contributing.md lists their stages.'
 
 # demo shows backpressure and failover in a mesh on loopback. ARGS=-step=30s slows it down.
 demo: ## show a mesh of three routers on loopback
@@ -119,7 +120,7 @@ ci-clients: build
 
 # release-check runs each suite once at its full size, and the first tier again with the race detector. Each stage is
 # a target of its own. Fuzzing and soaking get a few minutes; "make fuzz" and "make soak" go on for longer.
-release-check: ## run every suite at full size, and print a table of results
+release-check: ## run every suite at full size, fuzz and soak briefly, and print a table
 	@FUZZ_TIME=$${FUZZ_TIME:-2s} SOAK_TIME=$${SOAK_TIME:-3m} SOAK_SCHEDULES=$${SOAK_SCHEDULES:-1} \
 		.ci/stages -k test-deps lint-all cross-vet compat test-others test-full test-race test-applications pressure fuzz soak
 

@@ -20,6 +20,7 @@ import (
 	"sluice/cmd/internal/render"
 	"sluice/cmd/internal/runcmd"
 	"sluice/cmd/internal/stat"
+	"sluice/router/control/logging"
 	"sluice/router/control/schema"
 )
 
@@ -36,7 +37,7 @@ func sluice(args []string, stdout, stderr io.Writer) int {
 		return command.ExitOK
 	}
 	if text := err.Error(); text != "" {
-		fmt.Fprintf(stderr, "sluice: %s\n", render.Text(text))
+		fmt.Fprintf(stderr, "%ssluice: %s\n", logging.JournalPrefix(stderr, logging.Error), render.Text(text))
 	}
 	return command.StatusOf(err)
 }

@@ -6,6 +6,7 @@ import (
 
 	"sluice/cmd/internal/render"
 	"sluice/router/control/config"
+	"sluice/router/control/logging"
 )
 
 // PrintProblems prints problems in groups, the gravest first.
@@ -13,9 +14,18 @@ func PrintProblems(w io.Writer, problems config.Problems) {
 	problems.ByClass(func(class config.Class, list config.Problems) {
 		_, _ = fmt.Fprintf(w, "%v:\n", class)
 		for _, p := range list {
-			_, _ = fmt.Fprintln(w, p)
+			PrintProblem(w, p)
 		}
 	})
+}
+
+// PrintProblem prints a problem, with its priority if w is systemd's journal.
+func PrintProblem(w io.Writer, p config.Problem) {
+	level := logging.Error
+	if p.Warning {
+		level = logging.Warning
+	}
+	_, _ = fmt.Fprintf(w, "%s%v\n", logging.JournalPrefix(w, level), p)
 }
 
 // OrNone returns an empty list for none, which JSON shows as one.

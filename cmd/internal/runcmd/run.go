@@ -78,7 +78,7 @@ func run(c *cli.Context, assemble Assembler) error {
 	cfg, problems := loadConfig(names, "", overrides)
 	if len(problems) > 0 {
 		for _, p := range problems {
-			fmt.Fprintln(c.App.ErrWriter, p)
+			command.PrintProblem(c.App.ErrWriter, p)
 		}
 		return command.WithStatus(command.ExitFailed, fmt.Errorf("the configuration has %s, so the router was not started", command.Plural(problems.Mistakes(), "error")))
 	}

@@ -57,6 +57,7 @@ type sink struct {
 	// Of the goroutine.
 	text    bytes.Buffer // what console writes to
 	console io.Writer    // nil if lines are written as they are
+	journal bool         // out is systemd's journal
 	failed  bool         // the last write did not work
 }
 
@@ -96,8 +97,12 @@ func levelIn(line []byte) Level {
 // newSink returns a sink that writes to w. It runs before l is shared or with
 // l.mu held.
 func (l *Logs) newSink(w io.Writer, file io.Closer, color bool) *sink {
-	s := &sink{logs: l, out: w, file: file, spare: l.sinks["stderr"]}
-	if l.opts.Format == Console {
+	s := &sink{logs: l, out: w, file: file, spare: l.sinks["stderr"], journal: isJournal(w)}
+	switch {
+	case l.opts.Format != Console:
+	case s.journal && l.opts.TimeFormat == "":
+		s.console = console(&s.text, false, zerolog.TimestampFieldName) // the journal has its own time
+	default:
 		s.console = console(&s.text, color)
 	}
 	return s
@@ -257,12 +262,17 @@ func wholeLines(lines []byte) int {
 }
 
 func (s *sink) format(lines []byte) []byte {
-	if s.console == nil {
+	if s.console == nil && !s.journal {
 		return EscapeJSON(lines)
 	}
 	s.text.Reset()
 	for line := range bytes.Lines(lines) {
-		if _, err := s.console.Write(line); err != nil {
+		if s.journal {
+			s.text.WriteString(journalPrefixes[levelIn(line)])
+		}
+		if s.console == nil {
+			s.text.Write(line)
+		} else if _, err := s.console.Write(line); err != nil {
 			s.text.Write(line)
 		}
 	}

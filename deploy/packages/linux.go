@@ -26,6 +26,7 @@ func (r *release) deb(p *program) error {
 		return err
 	}
 	info.Section, info.Priority = "net", "optional"
+	info.Scripts.PreInstall = filepath.Join(r.root, "deploy/packages/scripts/deb-preinstall")
 	info.Recommends = []string{"procps"} // the unit uses kill
 	info.Contents = append(info.Contents, content(filepath.Join(r.work, "licences/copyright"), "/usr/share/doc/sluice/copyright", 0o644))
 	license, err := os.ReadFile(filepath.Join(r.root, "LICENSE"))
@@ -70,6 +71,7 @@ func (r *release) linux(p *program, format string, more map[string]string) (*nfp
 		conf,
 		content(p.path, "/usr/bin/sluice", 0o755),
 		content(filepath.Join(r.root, "deploy/sluice.service"), "/usr/lib/systemd/system/sluice.service", 0o644),
+		content(filepath.Join(r.root, "deploy/sluice-names.service"), "/usr/lib/systemd/system/sluice-names.service", 0o644),
 		content(filepath.Join(r.work, "completion/sluice.bash"), "/usr/share/bash-completion/completions/sluice", 0o644),
 		content(filepath.Join(r.work, "completion/sluice.fish"), "/usr/share/fish/vendor_completions.d/sluice.fish", 0o644),
 	}

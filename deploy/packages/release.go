@@ -71,7 +71,8 @@ func (r *release) build(system, processor string) (*program, error) {
 	p := &program{system: system, processor: processor, path: filepath.Join(r.work, system+"_"+processor, "sluice")}
 	_, err := r.run([]string{
 		"CGO_ENABLED=0", "GOOS=" + system, "GOARCH=" + processor, "GOAMD64=v1", "GOARM64=v8.0", "GOFLAGS=", "GOEXPERIMENT=", "GOWORK=off",
-	}, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", "-s -w -buildid= -X main.version="+r.version, "-o", p.path, "./cmd/sluice")
+	}, "go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=false",
+		"-ldflags", "-s -w -buildid= -X main.version="+r.version, "-o", p.path, "./cmd/sluice")
 	if err != nil {
 		return nil, err
 	}

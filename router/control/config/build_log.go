@@ -28,7 +28,7 @@ func (b *builder) addLog(e *entity) {
 		// Opening the file would create it, which checking must not do.
 		dir := files.Whole(filepath.Dir(l.Output))
 		if info, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-			b.mistake(e.posOf("outputFile"), "outputFile: the directory %s does not exist; create it, or use a file in another directory, stderr or stdout", dir)
+			b.mistake(e.posOf("outputFile"), "outputFile: the directory %s; create it, or use a file in another directory, stderr or stdout", files.Reason(err))
 		} else if err != nil {
 			b.mistake(e.posOf("outputFile"), "outputFile: %s", files.Reason(err))
 		} else if !info.IsDir() {

@@ -120,7 +120,7 @@ func readFile(path string, r *reporter) []section {
 func reason(err error) string {
 	var path *os.PathError
 	if errors.As(err, &path) {
-		return path.Err.Error()
+		return path.Err.Error() + files.SandboxHint(path)
 	}
 	return err.Error()
 }

@@ -110,7 +110,7 @@ func Reason(err error) string {
 	case own:
 		return file + " is " + is
 	case errors.Is(path, fs.ErrNotExist):
-		return file + " does not exist"
+		return file + " does not exist" + SandboxHint(path)
 	case errors.Is(path, fs.ErrPermission):
 		return "sluice has no permission to " + do + " " + file
 	case errors.Is(path, syscall.EISDIR):

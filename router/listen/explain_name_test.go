@@ -10,7 +10,7 @@ import (
 func TestExpiredCertificateIsNamed(t *testing.T) {
 	cert := &x509.Certificate{Subject: pkix.Name{CommonName: "billing"}}
 	err := ExplainTLS(x509.CertificateInvalidError{Cert: cert, Reason: x509.Expired})
-	if !strings.Contains(err.Error(), `"billing"`) {
+	if !strings.Contains(err.Error(), `"billing"`) || !strings.Contains(err.Error(), "clock") {
 		t.Error(err)
 	}
 }

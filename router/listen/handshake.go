@@ -31,6 +31,9 @@ func explainTLS(err error, profileAttr, nameRemedy string) error {
 		return errors.New("the peer's certificate is signed by an unknown authority; to trust that authority, add its certificate to caCertFile of the " + profileAttr)
 	case errors.As(err, &name):
 		return fmt.Errorf("the peer's certificate is for another host (%s); %s", plain(name), nameRemedy)
+	case errors.As(err, &invalid) && invalid.Cert != nil && invalid.Reason == x509.Expired:
+		return fmt.Errorf("the peer's %s (common name %.64q); check this machine's clock, or replace that certificate",
+			plain(invalid), invalid.Cert.Subject.CommonName)
 	case errors.As(err, &invalid) && invalid.Cert != nil:
 		return fmt.Errorf("the peer's %s (common name %.64q)", plain(invalid), invalid.Cert.Subject.CommonName)
 	case errors.As(err, &invalid):

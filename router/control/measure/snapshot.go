@@ -94,4 +94,6 @@ type Certificate struct {
 
 	Automatic bool // the router renews it
 	Overdue   bool // and that has been failing
+
+	NotBefore time.Time
 }

@@ -118,6 +118,15 @@ func (p *Profile) NotAfter() (time.Time, bool) {
 	return c[0].Leaf.NotAfter, true
 }
 
+// NotBefore is when the certificate becomes valid. It is zero without a certificate.
+func (p *Profile) NotBefore() time.Time {
+	c := p.current.Load().certificate
+	if len(c) == 0 || c[0].Leaf == nil {
+		return time.Time{}
+	}
+	return c[0].Leaf.NotBefore
+}
+
 // Server returns the configuration for a listener. A client certificate that is
 // given is verified against the profile's CAs, unless auth is tls.NoClientCert;
 // tls.RequireAndVerifyClientCert demands one, tls.VerifyClientCertIfGiven asks

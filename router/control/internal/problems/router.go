@@ -95,11 +95,33 @@ func certificates(s *Snapshot) (list []finding) {
 					"See the certificate",
 				Command: s.here("sluice stat certificates"),
 			})
+		case s.Now.Before(c.NotBefore):
+			add(c.Profile, s.premature(c))
 		case c.Overdue, !c.Automatic && c.NotAfter.Sub(s.Now) < certificateSoon:
 			add(c.Profile, s.expiring(c))
 		}
 	}
 	return list
+}
+
+// premature describes a certificate that is not valid yet, as on a machine that has started without the time.
+func (s *Snapshot) premature(c measure.Certificate) measure.Problem {
+	p := measure.Problem{
+		Critical: true, Heading: "Clock of router " + s.ID + " may be behind", Cause: causeOf("clock", s.ID),
+		Text: fmt.Sprintf("the clock of router %s says %s, but the certificate of its sslProfile %q is valid only from %s",
+			s.ID, s.Now.UTC().Format(dateLayout), c.Profile, c.NotBefore.UTC().Format(dateLayout)),
+		Advice:  "Set that machine's clock; the router needs no restart. If it is right, check the issuer's clock. See the certificate",
+		Command: s.here("sluice stat certificates"),
+	}
+	if c.Automatic { // the certificates of the other sites look just as invalid
+		p.Explains = []string{uplinkCause(s.ID), causeOf("isolated", s.ID)}
+		for _, site := range s.Sites {
+			if !site.Reachable && len(p.Explains) < maxRouters {
+				p.Explains = append(p.Explains, routerCause(site.ID), refusedCause(site.ID))
+			}
+		}
+	}
+	return p
 }
 
 func (s *Snapshot) expiring(c measure.Certificate) measure.Problem {
@@ -122,6 +144,9 @@ func (s *Snapshot) expiring(c measure.Certificate) measure.Problem {
 	} else {
 		p.Since = c.NotAfter.Add(-certificateSoon)
 		p.Advice = "Replace the file " + c.File + ", and check that the router uses the new one"
+	}
+	if c.Overdue || left <= 0 {
+		p.Text += ". Check that router's clock, which says " + s.Now.UTC().Format(dateLayout)
 	}
 	return p
 }

@@ -63,7 +63,7 @@ func (s *Snapshot) isolated(missing []finding) []finding {
 		causes = append(causes, routerCause(f.key))
 	}
 	return s.aboutRouter(measure.Problem{
-		Critical: true, Peers: sites, Explains: causes, Since: missing[0].since,
+		Critical: true, Peers: sites, Cause: causeOf("isolated", s.ID), Explains: causes, Since: missing[0].since,
 		Heading: "Site " + s.ID + " is isolated",
 		Text: fmt.Sprintf("site %s reaches no other site; %d are missing, including %s",
 			s.ID, len(missing), strings.Join(sites, ", ")),

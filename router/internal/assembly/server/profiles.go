@@ -44,7 +44,8 @@ func (s *Server) Certificates() (list []measure.Certificate) {
 		if end, has := p.NotAfter(); has {
 			m := s.member(p)
 			list = append(list, measure.Certificate{
-				Profile: e.Key, File: e.Value.CertFile, NotAfter: end, Generation: p.Generation(), Automatic: m != nil, Overdue: m != nil && m.Overdue(),
+				Profile: e.Key, File: e.Value.CertFile, NotBefore: p.NotBefore(), NotAfter: end,
+				Generation: p.Generation(), Automatic: m != nil, Overdue: m != nil && m.Overdue(),
 			})
 		}
 	}

@@ -78,6 +78,8 @@ type Connector struct {
 	Listeners func() []net.Addr
 	// Unneeded, if not nil, is asked before each attempt. None is made for as long as it returns a reason.
 	Unneeded func() string
+	// Expected, if not nil, is asked after each failure. An expected one is no warning.
+	Expected func(error) bool
 
 	reachedSelf, noSuchHost atomic.Bool // see Status
 
@@ -222,7 +224,7 @@ func (c *Connector) next() (again bool) {
 // Run connects, and connects again whenever the connection has ended, until
 // ctx is done.
 func (c *Connector) Run(ctx context.Context) {
-	pause, failures := firstPause, 0
+	pause, failures, wasExpected := firstPause, 0, false
 	for ctx.Err() == nil && !c.ended.Load() {
 		if c.rests(ctx) {
 			pause, failures = firstPause, 0
@@ -265,10 +267,15 @@ func (c *Connector) Run(ctx context.Context) {
 		}
 		c.set("FAILED", err.Error())
 		wait := pause - time.Duration(rand.Int64N(int64(pause)/2))
+		expected := c.Expected != nil && c.Expected(err)
 		e := c.Log.Debug()
-		if worthALine(failures) {
+		switch {
+		case expected && worthALine(failures):
+			e = c.Log.Info()
+		case worthALine(failures), wasExpected && !expected:
 			e = c.Log.Warn()
 		}
+		wasExpected = expected
 		e.Str("connector", c.Name).Str("address", at.Address).Err(err).Str("retry", wait.Round(time.Millisecond).String())
 		again := c.next()
 		if next := c.present(); next != at {

@@ -55,6 +55,11 @@ func TestUpgradeAndScale(t *testing.T) {
 	for _, pair := range clients {
 		pair.End(t)
 	}
+	for name, p := range c.pods {
+		if strings.Contains(p.Log(), "(warning)") {
+			t.Errorf("the healthy pod %v logs warnings:\n%s", name, p.Log())
+		}
+	}
 }
 
 func TestListenerMistakeStopsTheRollout(t *testing.T) {

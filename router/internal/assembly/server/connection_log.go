@@ -19,7 +19,7 @@ func (s *Server) logEnd(c *connection, cause *transport.CloseCause, err error) e
 		switch {
 		case !c.Opened || c.looks:
 			return c.Log.Debug()
-		case c.Role.BetweenRouters() && s.Ready(): // another router is missed
+		case c.Role.BetweenRouters() && s.Ready() && c.Handler.Container != s.cfg.ID: // another router is missed
 			return c.Log.Warn()
 		}
 		log := c.lines(s, "Connection Closed")
@@ -58,8 +58,8 @@ func (s *Server) logEnd(c *connection, cause *transport.CloseCause, err error) e
 		}
 		switch {
 		case cause.Err == errTokenExpired: // as the client has known it would
-		case cause.Err.Condition == amqp.CondConnectionForced && !cause.Remote && err == nil:
-			// On our own account: a shutdown.
+		case cause.Err.Condition == amqp.CondConnectionForced && !cause.Remote && err == nil, c.Role.BetweenRouters() && isShutdown(cause.Err):
+			// On our own account, or the clean shutdown of another router.
 			log = c.lines(s, "Connection Closed")
 			event = func() *zerolog.Event { return log.Info() }
 		case c.Driver.Conn().FramesIn > 0 || cause.Err.Condition == amqp.CondUnauthorizedAccess:
@@ -90,6 +90,12 @@ func (s *Server) logEnd(c *connection, cause *transport.CloseCause, err error) e
 	}
 	c.account(event()).Msg("Connection Closed")
 	return nil
+}
+
+// isShutdown reports whether a router has closed a connection because it shuts down cleanly.
+func isShutdown(err error) bool {
+	e, ok := errors.AsType[*amqp.Error](err)
+	return ok && e.Condition == amqp.CondConnectionForced && e.Description == errShuttingDown(e.Condition).Description
 }
 
 // closedFor tells whether this end has closed the connection because of something that the peer has done. Many clients just

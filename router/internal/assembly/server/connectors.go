@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"sync/atomic"
+	"time"
 
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
@@ -120,6 +121,9 @@ func (s *Server) newConnector(tx *store.Tx, step store.Step[config.Connector]) (
 		reason, _ := obsolete(s.member(c.profile), cfg)
 		return reason
 	}
+	if cfg.Role.BetweenRouters() {
+		c.Expected = expectRestarts()
+	}
 	c.Serve = func(ctx context.Context, at listen.Place, peer listen.Peer) (bool, error) {
 		return s.serveDialled(ctx, c, at, peer)
 	}
@@ -130,6 +134,27 @@ func (s *Server) newConnector(tx *store.Tx, step store.Step[config.Connector]) (
 		})
 	})
 	return c, nil
+}
+
+// restartGrace is how long another router may take to listen, and its name to resolve. Kubernetes caches names for 30 s.
+const restartGrace = time.Minute
+
+// expectRestarts returns a listen.Connector.Expected for routers, which start in any order and are replaced one by one.
+// Nobody need answer during restartGrace after the connector's start, or after the other router's clean shutdown.
+func expectRestarts() func(error) bool {
+	since := time.Now()
+	return func(err error) bool {
+		if isShutdown(err) {
+			since = time.Now()
+			return true
+		}
+		op, isOp := errors.AsType[*net.OpError](err)
+		_, isLookup := errors.AsType[*net.DNSError](err)
+		if absent := isLookup || isOp && op.Op == "dial"; !absent {
+			since = time.Time{}
+		}
+		return time.Since(since) < restartGrace
+	}
 }
 
 func newProxy(_ *store.Tx, step store.Step[config.ProxyProfile]) (any, error) {

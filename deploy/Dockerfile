@@ -19,6 +19,8 @@ RUN mkdir -p /writable/crash && chmod 1777 /writable/crash
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /sluice /sluice
+# For "docker exec" and "kubectl exec". The usual directories stay, for images that are built on this one.
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/
 # Crash reports outlast a restart of the container, whichever user it runs as.
 COPY --from=build /writable /var
 ENV SLUICE_CRASH_DIR=/var/crash/sluice

@@ -8,7 +8,9 @@ import (
 	"encoding/pem"
 	"math/big"
 	"os"
+	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -97,5 +99,17 @@ func TestUnit(t *testing.T) {
 	}
 	if d := config.Default("h").Router.ShutdownTimeout; d >= 20*time.Second {
 		t.Errorf("shutdownTimeoutSeconds is %v", d)
+	}
+}
+
+// The guide's "kubectl exec POD -- sluice" needs the program on the image's PATH.
+func TestDockerfilePath(t *testing.T) {
+	data, err := os.ReadFile("Dockerfile")
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := regexp.MustCompile(`(?s)\nCOPY --from=build /sluice (\S+).*\nENV PATH=(\S+)`).FindStringSubmatch(string(data))
+	if found == nil || !slices.Contains(strings.Split(found[2], ":"), path.Dir(found[1])) {
+		t.Errorf("the program is not on the PATH: %q", found)
 	}
 }

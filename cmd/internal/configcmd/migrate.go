@@ -68,15 +68,19 @@ func migrateAction(c *cli.Context) error {
 			fmt.Fprintf(w, "written %s: %s\n", f.Path, f.What)
 		}
 	}
+	items(w, "Probes or metrics will stop working", plan.Blockers)
 	if same := plan.Same(); same != nil {
 		items(w, "Works as before", []string{strings.Join(same, ", ")})
 	}
 	items(w, "Should work as before, but have a look at it", plan.Look)
 	items(w, "Clients will notice", plan.Notice)
 	items(w, "Do this first", plan.First)
-	if n := len(plan.First); n > 0 {
+	switch n := len(plan.First); {
+	case len(plan.Blockers) > 0:
+		fmt.Fprintln(w, "\nDo not replace this router before you have checked its probes and metrics; see the top of this report.")
+	case n > 0:
 		fmt.Fprintf(w, "\nsluice can replace this router when %s done.\n", command.PluralOf(n, "thing is", "things are"))
-	} else {
+	default:
 		fmt.Fprintln(w, "\nsluice can replace this router.")
 	}
 	return nil

@@ -22,6 +22,24 @@ type condition func(*config.Config) []config.Position
 
 const noSetting = "No setting restores this"
 
+// blockers are the differences that take a working deployment down, or blind its monitoring.
+var blockers = []difference{
+	{listeners(func(l *config.Listener) bool { return l.HTTP && l.AuthenticatePeer }),
+		"With authenticatePeer, / and the files of httpRootDir need a login. A probe of them fails, so Kubernetes would keep restarting the pod.",
+		"Point liveness probes at /healthz and readiness probes at /readyz, which need no login, and do not set healthz: no."},
+	{listeners(func(l *config.Listener) bool { return l.HTTP && l.Metrics && l.AuthenticatePeer && !l.MultiTenant }),
+		"With authenticatePeer, /metrics needs a login.",
+		"Give Prometheus a password or a client certificate, or scrape " + monitoringListener},
+	{listeners(func(l *config.Listener) bool { return l.HTTP && l.Metrics && l.MultiTenant }),
+		"A multiTenant listener does not serve /metrics, which names the addresses of all tenants.",
+		"Scrape " + monitoringListener},
+	{listeners(func(l *config.Listener) bool { return l.HTTP && l.RequireEncrypted && !l.RequireSSL }),
+		"With requireEncryption, probes and /metrics need HTTPS.",
+		"Change their scheme, or point them at " + monitoringListener},
+}
+
+const monitoringListener = "a separate listener with http: yes and websockets: no."
+
 var differences = []difference{
 	// Delivery
 	{always,
@@ -294,9 +312,9 @@ func groups(meets func(*config.Group) bool) condition {
 // maxPlaces is how many sections the report lists for one difference.
 const maxPlaces = 5
 
-// differences returns a report item for each difference that the configuration meets.
-func (p *Plan) differences() (items []string) {
-	for _, d := range differences {
+// report returns a report item for each difference that the configuration meets.
+func (p *Plan) report(list []difference) (items []string) {
+	for _, d := range list {
 		at := d.where(p.Config)
 		if at == nil {
 			continue

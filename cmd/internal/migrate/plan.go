@@ -28,6 +28,7 @@ type Plan struct {
 	Files  []File         // to be written
 
 	Mistakes config.Problems // in the old file; nothing can be written
+	Blockers []string        // probes and metrics that would stop working
 	First    []string        // has to be done before the router is replaced
 	Notice   []string        // what clients will notice
 	Look     []string        // works as before, and may not be intended

@@ -44,7 +44,7 @@ func (s *Sender) eachAwaited(o *Outlet, f func(c *Copy, id amqp.DeliveryNumber, 
 }
 
 // awaitsSender reports whether the receiver has given its outcome, and may be waiting for the sender to settle first.
-func (c *Copy) awaitsSender() bool { return c.told != 0 && (c.to.second || c.to.peer.Router) }
+func (c *Copy) awaitsSender() bool { return c.told != 0 && c.to.maySettleSecond() }
 
 // abortCurrent ends the message that is being written. The transfer that says so follows when the
 // receiver's window allows.

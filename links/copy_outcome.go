@@ -141,12 +141,22 @@ func (c *Copy) settle(outcome *messaging.DeliveryState) {
 // sender (rcv-settle-mode second) and the sender for the receiver (first), both
 // are told that it is settled (§2.8.3).
 func (c *Copy) defers() bool {
-	if !c.awaitsOutcome() {
+	if !c.awaitsOutcome() || c.to.maySettleSecond() && c.mayCrossSiblings() {
 		return false
 	}
 	from := c.d.from
 	return !c.to.second || from.mode == amqp.ReceiverSettleSecond || from.info.Class != Endpoint
 }
+
+// mayCrossSiblings reports whether the message has other copies, whose receivers may take messages in another order.
+// The sender settles only when all have answered. If such copies held their places in windows until then, two
+// receivers could each wait for a message that the other has no room for.
+func (c *Copy) mayCrossSiblings() bool {
+	return c.d.IsBranch() || c.multi && c.d.Priority != defaultPriority
+}
+
+// maySettleSecond reports whether the receiver, or one behind it, may wait for the sender to settle.
+func (s *Sender) maySettleSecond() bool { return s.second || s.peer.Router }
 
 // tell passes on an outcome that is not settled.
 func (c *Copy) tell(state messaging.DeliveryState) {

@@ -21,7 +21,7 @@ EXTERNAL := ./tests/java ./tests/brokers ./tests/incidents ./tests/packages ./te
 TOOLS    := ./tests/bench ./tests/harness
 # The first tier is every other package with tests. The longest start first.
 TESTED    = $(patsubst sluice/%,./%,$(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./tests/... ./cmd/... ./...))
-FAST      = $(filter-out ./tests/compat $(LOADED) $(EXTERNAL) $(TOOLS),$(TESTED))
+FAST      = $(filter-out ./tests/compat ./tests/platforms $(LOADED) $(EXTERNAL) $(TOOLS),$(TESTED))
 # These have larger or additional cases with SLUICE_FULL=1, like the LOADED ones. The longest start first.
 SIZED    := ./tests/java ./tests/guarantees ./tests/brokers ./tests/e2e ./tests/console ./tests/interop ./tests/access
 
@@ -34,7 +34,7 @@ REPLAY  = $(GO) run ./tests/replay -timeout 50m
 
 .PHONY: help build demo run install check lint lint-all cross-vet compat test test-deps clients binaries test-all test-race test-external test-load
 .PHONY: ci-deps ci-cores ci-race ci-load ci-clients release-check test-plain test-applications test-full test-others schedules soak-mixed soak-schedules
-.PHONY: race fuzz soak pressure pressure-baseline bench bench-compare micro guide packages manifests clean
+.PHONY: test-platforms race fuzz soak pressure pressure-baseline bench bench-compare micro guide packages manifests clean
 
 build: ## build bin/sluice
 	$(GOBUILD) -ldflags "-s -w -X main.version=$(VERSION)" -o "$(BINARY)" ./cmd/sluice
@@ -123,6 +123,12 @@ ci-clients: build
 release-check: ## run every suite at full size, fuzz and soak briefly, and print a table
 	@FUZZ_TIME=$${FUZZ_TIME:-2s} SOAK_TIME=$${SOAK_TIME:-3m} SOAK_SCHEDULES=$${SOAK_SCHEDULES:-1} \
 		.ci/stages -k test-deps lint-all cross-vet compat test-others test-full test-race test-applications pressure fuzz soak
+
+# test-platforms needs root. PART is systemd, kubelet or arm64; without it, all three run.
+test-platforms: build ## test under real systemd, a kubelet and emulated arm64
+	$(if $(filter-out systemd kubelet arm64,$(PART))$(word 2,$(PART)),$(error PART must be systemd, kubelet or arm64))
+	.ci/deps platforms
+	$(BINS) $(GOTEST) -timeout 2h -v ./tests/platforms -run '(?i)^Test$(PART)' -platforms
 
 # test-plain runs the first tier with Go's own runtime on all cores, and tests the benchmark and the harness.
 test-plain: build

@@ -19,21 +19,11 @@ import (
 	"sluice/tests/harness"
 )
 
-// inside is set in the process that runs the tests. It has namespaces of its own, so that mounts,
+// inside is set in the process that runs the tests. It has namespaces of its own, so that
 // processes and ports end with it, and disturb nobody.
 const inside = "SLUICE_TEST_INSIDE"
 
 func TestMain(m *testing.M) {
-	if filepath.Base(os.Args[0]) == "systemctl" {
-		os.Exit(askManager(os.Args[1:]))
-	}
-	if os.Getenv(inside) != "" {
-		// No mount from here reaches the other side.
-		if err := syscall.Mount("none", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, ""); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-	}
 	if os.Getenv(inside) != "" || os.Geteuid() != 0 {
 		os.Exit(run(m))
 	}
@@ -41,7 +31,7 @@ func TestMain(m *testing.M) {
 	cmd.Env = append(os.Environ(), inside+"=yes")
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{
-		Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWPID | syscall.CLONE_NEWNET | syscall.CLONE_NEWIPC,
+		Cloneflags: syscall.CLONE_NEWPID | syscall.CLONE_NEWNET | syscall.CLONE_NEWIPC,
 		Pdeathsig:  syscall.SIGKILL,
 	}
 	err := cmd.Run()
@@ -154,70 +144,19 @@ func bare(t testing.TB) *machine {
 	return m
 }
 
-// debian returns a copy of this machine without what stands in /usr/local, /tmp and /run.
-func debian(t testing.TB) *machine {
-	t.Helper()
-	m := bare(t)
-	if _, err := exec.LookPath("dpkg"); err != nil {
-		harness.Missing(t, "dpkg")
-	}
-	// Everything that is written goes to memory. Nothing of the real machine can be reached but for reading.
-	memory, err := os.MkdirTemp(scratch, "machine-")
-	must(t, err)
-	mount := func(kind, where, options string) {
-		t.Helper()
-		if err := syscall.Mount(kind, where, kind, 0, options); err != nil {
-			t.Fatalf("mount %s at %s: %v", kind, where, err)
-		}
-	}
-	mount("tmpfs", memory, "")
-	t.Cleanup(func() { must(t, syscall.Unmount(memory, syscall.MNT_DETACH)) })
-	for _, dir := range []string{"upper", "work", "root"} {
-		must(t, os.Mkdir(filepath.Join(memory, dir), 0o755))
-	}
-	m.root = memory + "/root"
-	mount("overlay", m.root, fmt.Sprintf("lowerdir=/,upperdir=%s/upper,workdir=%[1]s/work", memory))
-	mount("proc", m.root+"/proc", "")
-	for _, dir := range []string{"/dev", "/run", "/tmp", "/usr/local"} {
-		mount("tmpfs", m.root+dir, "mode=755")
-	}
-	for name, minor := range map[string]uint32{"null": 3, "zero": 5, "urandom": 9} {
-		must(t, syscall.Mknod(m.root+"/dev/"+name, syscall.S_IFCHR, int(unix.Mkdev(1, minor))))
-		must(t, os.Chmod(m.root+"/dev/"+name, 0o666))
-	}
-	if m.run("command -v go") == nil {
-		t.Fatal("the machine has Go")
-	}
-	return m
-}
-
-// run runs a command for the shell, and returns what is wrong, with all that was printed.
-func (m *machine) run(command string) error {
-	out, err := m.command("/bin/sh", "-c", command).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("%s: %w\n%s", command, err, out)
-	}
-	return nil
-}
-
-func (m *machine) must(command string) {
-	m.t.Helper()
-	must(m.t, m.run(command))
-}
-
 func (m *machine) command(args ...string) *exec.Cmd {
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Path, cmd.Dir = args[0], "/"
-	cmd.Env = []string{programs, "HOME=/", "DEBIAN_FRONTEND=noninteractive"}
+	cmd.Env = []string{programs, "HOME=/"}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Chroot: m.root, Pdeathsig: syscall.SIGKILL}
 	return cmd
 }
 
 // message sends the first message: one command receives it that another one sends.
-func (m *machine) message(sluice string, options ...string) {
+func (m *machine) message(sluice string) {
 	m.t.Helper()
-	receive := m.command(append([]string{sluice, "receive", "greetings", "--count", "1", "--timeout", "60s"}, options...)...)
-	send := m.command(append([]string{sluice, "send", "greetings", "hello, world", "--timeout", "60s"}, options...)...)
+	receive := m.command(sluice, "receive", "greetings", "--count", "1", "--timeout", "60s")
+	send := m.command(sluice, "send", "greetings", "hello, world", "--timeout", "60s")
 	var got, errs strings.Builder
 	receive.Stdout, receive.Stderr = &got, &errs
 	must(m.t, receive.Start())

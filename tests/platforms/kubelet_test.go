@@ -1,0 +1,133 @@
+//go:build linux
+
+package platforms
+
+import (
+	"testing"
+
+	"sluice/tests/harness/steady"
+)
+
+const serviceIP = "203.0.113.100"
+
+func serviceURL() string { return "amqp://" + serviceIP }
+
+// cluster runs a script with functions for the release "sluice".
+func cluster(t *testing.T, script string) {
+	t.Helper()
+	host(t, `service=$1
+		ready() { kubectl rollout status statefulset/sluice --timeout 10m || { kubectl describe pods >pods.log; false; }; }
+		release() {
+			helm upgrade --install sluice "$1"/sluice-*.tgz --set image.pullPolicy=Never,service.clusterIP=$service "${@:2}"
+			ready
+		}
+		uninstall() { helm uninstall sluice; kubectl delete pods --all --timeout 5m; }
+		secret() { kubectl create secret generic "$@" --dry-run=client -o yaml | kubectl apply -f -; }
+		healthy() {
+			eventually kubectl exec sluice-0 -- sluice stat problems --all
+			kubectl get pods -o 'jsonpath={..restartCount}' | grep -x '[0 ]*'
+			kubectl logs -l app.kubernetes.io/component=router --prefix --tail -1 >pods.log
+			grep 'router ready' pods.log
+			fails grep -E '\((warning|error|critical)\)' pods.log
+		}
+		`+script, serviceIP)
+}
+
+func TestKubelet(t *testing.T) {
+	if !isolated(t, buildForGuest) {
+		return
+	}
+	step(t, "boot", boot)
+	step(t, "control plane", startControlPlane)
+	step(t, "node", startNode)
+	step(t, "upgrade", testChartUpgrade)
+	step(t, "work queue", testRollout)
+	step(t, "healthy", func(t *testing.T) {
+		cluster(t, `kubectl exec sluice-0 -- sluice receive greetings --count 1 --timeout 90s >received &
+			kubectl exec sluice-1 -- sluice send greetings 'hello, world' --timeout 90s
+			wait $!
+			grep -x 'hello, world' received
+			helm test sluice
+			healthy
+			grep limit=512Mi pods.log`)
+	})
+	step(t, "secrets", testSecrets)
+	step(t, "sites", testPodsAsSites)
+}
+
+func testChartUpgrade(t *testing.T) {
+	cluster(t, `release "$OLD"
+		eventually messages --url amqp://$service`)
+	clients := steady.Start("orders", serviceURL, serviceURL)
+	defer clients.End(t)
+	cluster(t, `printf '%s\n' 'address {' 'prefix: jobs' 'workQueue: yes' '}' >jobs.conf
+		release "$WORK/dist" --set-file config=jobs.conf
+		kubectl get pods -o 'jsonpath={..image}' | fails grep -F :`+oldVersion)
+}
+
+func testRollout(t *testing.T) {
+	queue, plain := steady.StartJobs("jobs", serviceURL), steady.StartJobs("plain", serviceURL)
+	cluster(t, `kubectl get pods -o custom-columns=:metadata.uid --no-headers >former
+		kubectl rollout restart statefulset/sluice
+		ready
+		kubectl get pods -o yaml | fails grep -Ff former`)
+	result := queue.End()
+	t.Logf("work queue: %+v; an ordinary address beside it: %+v", result, plain.End())
+	if result.Sent == 0 || result.Done != result.Sent || result.Retries == 0 {
+		t.Error("want every job done, and producers that the rollout has disconnected")
+	}
+}
+
+// This pod has the layout of deploy/Dockerfile, and an arbitrary user.
+func testSecrets(t *testing.T) {
+	cluster(t, `credentials() {
+			certificate $1 $service
+			echo secret | sluice users add users $1
+			secret users --from-file=users
+			secret tls --from-file=tls.crt=$1.pem --from-file=tls.key=$1.key
+		}
+		uninstall
+		credentials alice
+		release "$WORK/dist" --set replicas=1,users.secretName=users,tls.secretName=tls,podSecurityContext.runAsUser=123456 \
+			--set-string image.repository=localhost/dockerfile,image.tag=1
+		eventually messages --url amqps://alice:secret@$service --cacert alice.pem
+		healthy
+		credentials bob
+		eventually messages --url amqps://bob:secret@$service --cacert bob.pem`)
+}
+
+// Two pods join a mesh whose CA is outside the cluster. Their volumes belong to root.
+func testPodsAsSites(t *testing.T) {
+	cluster(t, `uninstall
+		sluice mesh init paris --dir paris --address 192.0.2.1 --http none
+		daemon paris sluice run -c paris/sluice.conf
+		mkdir tokens
+		for pod in sluice-0 sluice-1; do
+			sluice mesh invite $pod --dir paris --client-hosts $service >tokens/$pod
+			guest mkdir -p /volumes/$pod/lost+found
+			kubectl apply -f - <<-END
+				apiVersion: v1
+				kind: PersistentVolume
+				metadata: {name: $pod}
+				spec:
+				  capacity: {storage: 1Gi}
+				  accessModes: [ReadWriteOnce]
+				  local: {path: /volumes/$pod}
+				  claimRef: {namespace: default, name: site-$pod}
+				  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: Exists}]}]}}
+			END
+		done
+		secret tokens --from-file=tokens
+		release "$WORK/dist" --set replicas=2,mesh.join.secretName=tokens,mesh.join.clients=true,mesh.peers.paris.host=192.0.2.1
+		echo 'user: [{name: alice, password: secret}]' >mesh.yaml
+		eventually sluice mesh apply mesh.yaml --dir paris
+		sluice receive home --count 1 --timeout 3m &
+		eventually sluice send home hello --timeout 30s --url amqps://alice:secret@$service --cacert paris/ca.pem
+		wait $!
+		healthy
+
+		# A pod is replaced while the CA is down.
+		kill "$(cat paris.pid)"
+		kubectl delete pod sluice-1
+		eventually kubectl wait --for condition=Ready pod/sluice-1 --timeout 5m`)
+}

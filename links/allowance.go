@@ -177,6 +177,13 @@ func (o *Outlet) awaitAllowance() {
 	o.nextHop().await(o)
 }
 
+// tellAllowance follows an outcome, which may allow more.
+func (o *Outlet) tellAllowance(by *transport.Conn) {
+	if o.rationed.Load() && o.rationed.Swap(false) {
+		o.tellRoom(by)
+	}
+}
+
 // weigh counts a copy that is bound to a sluice router.
 func (o *Outlet) weigh(c *Copy) {
 	a := c.to.peer.allowance

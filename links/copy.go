@@ -263,9 +263,7 @@ func (c *Copy) leaveOutlet(by *transport.Conn, e copyEvent, was copyState) {
 			}
 			o.countDown(c.n, by)
 		}
-		if o.rationed.Load() && o.rationed.Swap(false) {
-			o.tellRoom(by)
-		}
+		o.tellAllowance(by)
 	}
 }
 

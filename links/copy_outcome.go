@@ -100,11 +100,15 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 }
 
 // conclude takes the copy off the load of a receiver that has told its outcome and settles second. What
-// remains is for the sender to do.
+// remains is for the sender to do. A multicast copy also leaves the allowance of an edge router, because edge
+// routers take the messages of different senders in different orders; see mayCrossSiblings.
 func (c *Copy) conclude() {
-	if c.concluded = c.to.second; c.concluded {
-		c.outlet.concluded.Add(1)
-		c.outlet.countDone(c)
+	o := c.outlet
+	c.concluded = c.to.second || c.multi && c.to.peer.Router && o.hop == nil
+	if c.concluded {
+		o.concluded.Add(1)
+		o.countDone(c)
+		o.tellAllowance(c.to.conn)
 	}
 }
 

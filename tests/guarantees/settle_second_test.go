@@ -43,3 +43,28 @@ func TestSubscribersThatSettleSecondDoNotBlockEachOther(t *testing.T) {
 		}
 	}
 }
+
+// Senders at two routers give the subscribers different orders without any priority.
+func TestEdgeSubscribersThatSettleSecondDoNotBlockEachOther(t *testing.T) {
+	const each = 1000
+	for _, address := range []string{event, topic} {
+		t.Run(address, func(t *testing.T) {
+			p := path{routers: []string{"E1", "A", "B", "E2"}}
+			executeWithoutLedger(t, cell{p, small, false, 20 * time.Millisecond}, func(r *run) {
+				var workers []*worker
+				var senders []*sender
+				for i, edge := range []site{r.near, r.far} {
+					workers = append(workers, r.worker(site{router: edge.router, settlesSecond: true}, address, 100, 0))
+					r.sleep(propagation)
+					senders = append(senders, r.readySender(site{router: r.routers[1+i]}, address))
+					edge.router.LeaveFree(1 << 20)
+				}
+				r.sleep(time.Second)
+				for _, s := range senders {
+					s.send(each)
+				}
+				r.awaitReceived(timeout, 4*each, workers...)
+			})
+		})
+	}
+}

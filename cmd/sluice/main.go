@@ -37,7 +37,9 @@ func sluice(args []string, stdout, stderr io.Writer) int {
 		return command.ExitOK
 	}
 	if text := err.Error(); text != "" {
-		fmt.Fprintf(stderr, "%ssluice: %s\n", logging.JournalPrefix(stderr, logging.Error), render.Text(text))
+		for line := range strings.Lines("sluice: " + render.Text(text) + "\n") {
+			fmt.Fprint(stderr, logging.JournalPrefix(stderr, logging.Error), line)
+		}
 	}
 	return command.StatusOf(err)
 }

@@ -77,7 +77,7 @@ func migrateAction(c *cli.Context) error {
 	items(w, "Do this first", plan.First)
 	switch n := len(plan.First); {
 	case len(plan.Blockers) > 0:
-		fmt.Fprintln(w, "\nDo not replace this router before you have checked its probes and metrics; see the top of this report.")
+		fmt.Fprintln(w, "\nDo not replace this router yet. Start with its probes and metrics, at the top of this report.")
 	case n > 0:
 		fmt.Fprintf(w, "\nsluice can replace this router when %s done.\n", command.PluralOf(n, "thing is", "things are"))
 	default:

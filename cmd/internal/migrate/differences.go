@@ -29,7 +29,7 @@ var blockers = []difference{
 		"Point liveness probes at /healthz and readiness probes at /readyz, which need no login, and do not set healthz: no."},
 	{listeners(func(l *config.Listener) bool { return l.HTTP && l.Metrics && l.AuthenticatePeer && !l.MultiTenant }),
 		"With authenticatePeer, /metrics needs a login.",
-		"Give Prometheus a password or a client certificate, or scrape " + monitoringListener},
+		"Give Prometheus a password or a client certificate, and under a policy the target $management. Or scrape " + monitoringListener},
 	{listeners(func(l *config.Listener) bool { return l.HTTP && l.Metrics && l.MultiTenant }),
 		"A multiTenant listener does not serve /metrics, which names the addresses of all tenants.",
 		"Scrape " + monitoringListener},
@@ -195,6 +195,14 @@ var differences = []difference{
 		"To use them, set sslProfile in the connector."},
 
 	// Operations
+	{listeners(func(l *config.Listener) bool { return l.HTTP && l.HTTPRootDir != "" }),
+		"A probe of / fails where httpRootDir is missing, as it is in sluice's image.",
+		"Probe /healthz, or remove httpRootDir."},
+	{listeners(func(l *config.Listener) bool {
+		return l.HTTP && l.Metrics && !l.AuthenticatePeer && len(l.WebSocketOrigins) == 0
+	}),
+		"Over loopback, as behind a local proxy, /metrics is served only under the names that the listener knows.",
+		"List the public name in websocketOrigins in the listener."},
 	{always,
 		"Messages queue at the address, so a link's undeliveredCount stays 0.",
 		noSetting + `; watch "sluice stat addresses".`},

@@ -45,6 +45,8 @@ func TestDifferences(t *testing.T) {
 		{"initialHandshakeTimeoutSeconds", "listener: {%}", "", "initialHandshakeTimeoutSeconds: 60"},
 		{"x-opt-qd.trace", "listener: {%}", "stripAnnotations: no", ""},
 		{"websocketOrigins", "listener: {http: yes, %}", "", "websocketOrigins: '*'"},
+		{"Probe /healthz", "listener: {http: yes, %}", "httpRootDir: .", ""},
+		{"/metrics is served only", "listener: {http: yes, %}", "", "metrics: no"},
 		{"qdr_allocator", "listener: {%}", "http: yes", ""},
 		{"auto-links", "%", "autoLink: {address: a, containerId: b, direction: in}", route},
 		{"several connections", "%", route, "router: {}"},

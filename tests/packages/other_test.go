@@ -4,4 +4,4 @@ package packages
 
 import "testing"
 
-func TestPackages(t *testing.T) { t.Skip("needs Linux for namespaces, dpkg and rpm") }
+func TestPackages(t *testing.T) { t.Skip("needs Linux for namespaces") }

@@ -6,6 +6,7 @@ import "testing"
 
 // An emulated router forms a mesh with a native one. On amd64, QEMU does not show ARM's weaker memory order.
 func TestARM64(t *testing.T) {
+	t.Parallel()
 	build := func(t *testing.T) {
 		host(t, `go -C "$ROOT/deploy/packages" run . -targets linux/arm64 -only archive -out "$WORK/arm64"`)
 	}

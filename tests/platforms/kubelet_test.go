@@ -33,6 +33,7 @@ func cluster(t *testing.T, script string) {
 		`+script, serviceIP)
 }
 
+// This test runs alone, because with less than a core the pods miss their liveness probes.
 func TestKubelet(t *testing.T) {
 	if !isolated(t, buildForGuest) {
 		return
@@ -62,7 +63,8 @@ func testChartUpgrade(t *testing.T) {
 	defer clients.End(t)
 	cluster(t, `printf '%s\n' 'address {' 'prefix: jobs' 'workQueue: yes' '}' >jobs.conf
 		release "$WORK/dist" --set-file config=jobs.conf
-		kubectl get pods -o 'jsonpath={..image}' | fails grep -F :`+oldVersion)
+		kubectl get pods -o 'jsonpath={..image}' >images
+		fails grep -F :`+oldVersion+` images`)
 }
 
 func testRollout(t *testing.T) {
@@ -70,11 +72,15 @@ func testRollout(t *testing.T) {
 	cluster(t, `kubectl get pods -o custom-columns=:metadata.uid --no-headers >former
 		kubectl rollout restart statefulset/sluice
 		ready
-		kubectl get pods -o yaml | fails grep -Ff former`)
-	result := queue.End()
-	t.Logf("work queue: %+v; an ordinary address beside it: %+v", result, plain.End())
-	if result.Sent == 0 || result.Done != result.Sent || result.Retries == 0 {
-		t.Error("want every job done, and producers that the rollout has disconnected")
+		kubectl get pods -o yaml >present
+		fails grep -Ff former present`)
+	result, control := queue.End(), plain.End()
+	t.Logf("work queue: %+v; an ordinary address beside it: %+v", result, control)
+	if result.Done != result.Sent {
+		t.Error("jobs are lost")
+	}
+	if result.Retries == 0 || control.Done == control.Sent {
+		t.Error("the rollout has not disturbed the clients, so the test shows nothing")
 	}
 }
 

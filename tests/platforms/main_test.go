@@ -83,19 +83,17 @@ func isolated(t *testing.T, build func(*testing.T)) bool {
 		for _, tool := range []string{"kubelet", "kubectl", "etcd", "coredns", "helm"} {
 			path += ":" + filepath.Dir(harness.Tool(t, tool))
 		}
-		t.Setenv("PATH", path+":/usr/sbin:/usr/bin:/sbin:/bin")
-		t.Chdir(dir)
+		must(t, os.Setenv("PATH", path+":/usr/sbin:/usr/bin:/sbin:/bin"))
 		host(t, "ip link set lo up")
 		return true
 	}
 	must(t, os.RemoveAll(dir))
 	must(t, os.MkdirAll(dir, 0o700))
 	build(t)
-	t.Parallel()
 	cmd := exec.Command("unshare", "--net", "--pid", "--kill-child", "--mount-proc", os.Args[0], "-platforms", "-test.v", "-test.run=^"+t.Name()+"$")
 	// None of the user's clusters, contexts or proxies.
 	cmd.Env = []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH"), "SLUICE_BIN=" + harness.Path(t), "CI=1"}
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, os.Stdout, os.Stderr
 	harness.DieWithTest(cmd)
 	if err := cmd.Run(); err != nil {
 		t.Errorf("%v; the logs are in %s", err, dir)

@@ -23,6 +23,7 @@ connected() { logged "Connection Opened.*$1.test"; }
 `
 
 func TestSystemd(t *testing.T) {
+	t.Parallel()
 	if !isolated(t, buildForGuest) {
 		return
 	}
@@ -37,7 +38,8 @@ func TestSystemd(t *testing.T) {
 		guest(t, `dpkg -i new.deb
 			test "$(property StatusText)" = Ready
 			messages
-			ss -Hltnp | grep sluice | fails grep -v 127.0.0.1:
+			ss -Hltnp | grep sluice >ports
+			fails grep -v 127.0.0.1: ports
 			logged '^ROUTER .notice. router ready' PRIORITY=5
 			fails logged . -p warning
 			systemd-analyze verify --man=no sluice.service sluice-names.service 2>&1 | fails grep sluice`)
@@ -108,9 +110,9 @@ func testNames(t *testing.T) {
 		eventually connected hosts
 
 		fails connected linked
-		ln -sf /run/lease /etc/resolv.conf
+		ln -sf /var/lib/lease /etc/resolv.conf
 		sleep 4
-		echo 'nameserver 192.0.2.3' >/run/lease
+		echo 'nameserver 192.0.2.3' >/var/lib/lease
 		eventually connected linked
 		test "$(property MainPID)" = "$pid"
 
@@ -121,7 +123,7 @@ func testNames(t *testing.T) {
 		eventually connected linked
 		eventually connected hosts
 		systemctl unmask sluice-names
-		cp --remove-destination /run/lease /etc/resolv.conf
+		cp --remove-destination /var/lib/lease /etc/resolv.conf
 		cp good.conf $conf`)
 }
 
@@ -188,6 +190,12 @@ func testRemoval(t *testing.T) {
 		dpkg -i new.deb
 		fails systemctl is-active sluice
 
+		# Nor does an installation start one that was disabled.
+		systemctl disable sluice
+		dpkg -r sluice
+		dpkg -i new.deb
+		fails systemctl is-active sluice
+
 		dpkg -P sluice | grep 'kept /var/lib/private/sluice'
 		find /etc /usr /var/lib/systemd /var/log -xdev -name '*sluice*' | fails grep .
 		rm -r /var/lib/sluice /var/lib/private/sluice`)
@@ -237,5 +245,6 @@ func testRPM(t *testing.T) {
 
 		# The system's presets enable a new service, but do not start it.
 		rpm --nodeps -i new.rpm
+		systemctl is-enabled sluice
 		fails systemctl is-active sluice`)
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // Jobs are producers that take released and modified for success, as go-amqp's Send does, and repeat a job only after
-// an error. Their one worker takes two seconds to come back when it loses its connection.
+// an error. Their one worker takes five seconds to come back when it loses its connection.
 type Jobs struct {
 	address           string
 	ending            atomic.Bool
@@ -60,7 +60,7 @@ func (j *Jobs) produce(ctx context.Context, url func() string) {
 }
 
 func (j *Jobs) work(ctx context.Context, session *goamqp.Session) error {
-	defer time.Sleep(2 * time.Second)
+	defer time.Sleep(5 * time.Second)
 	in, err := session.NewReceiver(ctx, j.address, &goamqp.ReceiverOptions{Credit: 10})
 	for err == nil {
 		var m *goamqp.Message

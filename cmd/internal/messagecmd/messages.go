@@ -2,12 +2,14 @@ package messagecmd
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
 	"io"
 	"os"
+	"runtime/debug"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -21,8 +23,11 @@ import (
 )
 
 // maxBody is the longest body that send makes or reads, in bytes. It is held in
-// memory once.
+// memory once, and go-amqp copies it to send it.
 const maxBody = 1 << 30
+
+// largeBody is the size, in bytes, from which a body is most of the memory of the process.
+const largeBody = 32 << 20
 
 // template is what the messages of a send have in common.
 type template struct {
@@ -79,19 +84,26 @@ func newTemplate(c *cli.Context, texts []string) (*template, error) {
 		if err != nil {
 			return nil, err
 		}
-		t.bodies = []any{body}
+		t.setData(body)
 	case size != "":
 		n, err := schema.ParseBytes(size)
 		if err != nil || n < 0 || n > maxBody {
 			return nil, command.Usagef("--size %q is not valid; use a number of bytes from 0 to %s, such as 100 or 64Ki", size, schema.FormatBytes(maxBody))
 		}
-		t.bodies = []any{pattern(int(n))}
+		t.setData(pattern(int(n)))
 	default:
 		for _, text := range texts {
-			t.bodies = append(t.bodies, text)
+			t.bodies = append(t.bodies, textBody(text))
 		}
 	}
 	return t, t.envelope(c)
+}
+
+func (t *template) setData(body []byte) {
+	t.bodies = []any{body}
+	if len(body) >= largeBody {
+		debug.SetGCPercent(10) // go-amqp also copies each frame, and by default that garbage may double the heap
+	}
 }
 
 func (t *template) envelope(c *cli.Context) error {
@@ -157,7 +169,7 @@ func (t *template) message(ctx context.Context, conn *goamqp.Conn, n int) (*goam
 	} else if line, err := t.lines.next(ctx, conn); err != nil {
 		return nil, 0, err
 	} else {
-		body = line
+		body = textBody(line)
 	}
 	standard := t.standard
 	if standard.CreationTime == nil {
@@ -167,15 +179,28 @@ func (t *template) message(ctx context.Context, conn *goamqp.Conn, n int) (*goam
 		Header: t.header, ApplicationProperties: t.props,
 		Properties: &standard,
 	}
+	return m, setBody(m, body), nil
+}
+
+// setBody returns the size of the body.
+func setBody(m *goamqp.Message, body any) int {
 	switch body := body.(type) {
 	case string:
 		m.Value = body
-		return m, len(body), nil
+		return len(body)
 	case []byte:
 		m.Data = [][]byte{body}
-		return m, len(body), nil
+		return len(body)
 	}
 	panic("BUG: a body of no known type")
+}
+
+// textBody returns text as a string, or as binary data if it is not UTF-8, which an AMQP string must be.
+func textBody(text string) any {
+	if utf8.ValidString(text) {
+		return text
+	}
+	return []byte(text)
 }
 
 // lines are those of a file, each as soon as it is there.
@@ -192,6 +217,7 @@ func readLines(file string, in io.ReadCloser) *lines {
 		defer in.Close()
 		s := bufio.NewScanner(in)
 		s.Buffer(nil, maxBody)
+		s.Split(new(lineSplitter).split)
 		n := 0
 		for ; s.Scan(); n++ {
 			l.text <- s.Text()
@@ -200,7 +226,7 @@ func readLines(file string, in io.ReadCloser) *lines {
 		case err == bufio.ErrTooLong:
 			l.err = command.Usagef("--file %s: line %d is longer than %s", file, n+1, schema.FormatBytes(maxBody))
 		case err != nil:
-			l.err = command.Usagef("--file: %w", err)
+			l.err = command.Usagef("--file %s: line %d: %w", file, n+1, err)
 		}
 	}()
 	return l
@@ -223,7 +249,7 @@ func (l *lines) next(ctx context.Context, conn *goamqp.Conn) (string, error) {
 	}
 }
 
-func open(file string) (io.ReadCloser, error) {
+func open(file string) (*os.File, error) {
 	if file == "-" {
 		return os.Stdin, nil
 	}
@@ -234,15 +260,33 @@ func open(file string) (io.ReadCloser, error) {
 	return f, nil
 }
 
-func readBody(file string, in io.Reader) ([]byte, error) {
-	body, err := io.ReadAll(io.LimitReader(in, maxBody+1))
+func readBody(file string, in *os.File) (body []byte, err error) {
+	size, limited := unreadSize(in), io.LimitReader(in, maxBody+1)
+	switch {
+	case size <= 0:
+		body, err = io.ReadAll(limited)
+	case size <= maxBody:
+		b := bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead))
+		_, err = b.ReadFrom(limited)
+		body = b.Bytes()
+	}
 	if err != nil {
 		return nil, command.Usagef("--file: %w", err)
 	}
-	if len(body) > maxBody {
+	if size > maxBody || len(body) > maxBody {
 		return nil, command.Usagef("--file %s is too large; the limit is %s bytes", file, schema.FormatBytes(maxBody))
 	}
 	return body, nil
+}
+
+// unreadSize returns 0 for a pipe, whose size shows only at its end.
+func unreadSize(f *os.File) int64 {
+	info, err := f.Stat()
+	if err != nil || !info.Mode().IsRegular() {
+		return 0
+	}
+	offset, _ := f.Seek(0, io.SeekCurrent) // standard input may be partly read
+	return info.Size() - offset
 }
 
 // pattern returns n printable bytes, so that a message is easy to look at.

@@ -214,13 +214,13 @@ func (r *replying) answer(ctx context.Context, request *goamqp.Message) (*goamqp
 	}
 	switch {
 	case r.text != nil:
-		m.Value = *r.text
+		setBody(m, textBody(*r.text))
 	case r.command != "":
 		text, err := r.execute(ctx, bodyText(request))
 		if err != nil {
 			return nil, err
 		}
-		m.Value = text
+		setBody(m, textBody(text))
 	default:
 		m.Value, m.Data, m.Sequence = request.Value, request.Data, request.Sequence
 	}

@@ -1,0 +1,78 @@
+package messagecmd
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+
+	"sluice/router/control/files"
+)
+
+// A lineSplitter is bufio.ScanLines for the encodings of files.Decode. It converts UTF-16 and UTF-32, and removes
+// byte order marks. Lines are payload, so all other bytes stay as they are.
+type lineSplitter struct {
+	newline  []byte // in the input's encoding; nil until that is known
+	searched int    // bytes of the current line at which no newline starts
+}
+
+func (s *lineSplitter) split(data []byte, atEOF bool) (advance int, line []byte, err error) {
+	if s.newline == nil {
+		if len(data) < 4 && !atEOF && !slices.Contains(data, '\n') {
+			return 0, nil, nil
+		}
+		s.newline = newlineOf(data)
+	}
+	advance = s.lineEnd(data)
+	if advance == 0 && atEOF {
+		advance = len(data)
+	}
+	if advance == 0 {
+		return 0, nil, nil
+	}
+	s.searched = 0
+	line, err = s.decode(data[:advance])
+	if len(line) == 0 { // an error, or a byte order mark at the end
+		return advance, nil, err
+	}
+	return advance, bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r")), nil
+}
+
+// newlineOf returns the newline that files.Decode accepts after the first character of data.
+func newlineOf(data []byte) []byte {
+	for _, newline := range [][]byte{{'\n', 0, 0, 0}, {0, 0, 0, '\n'}, {'\n', 0}, {0, '\n'}} {
+		if len(data) < len(newline) {
+			continue
+		}
+		if text, _ := files.Decode("", slices.Concat(data[:len(newline)], newline)); strings.HasSuffix(text, "\n") {
+			return newline
+		}
+	}
+	return []byte{'\n'}
+}
+
+// lineEnd returns the length of the first line with its newline, or 0 if it is incomplete.
+func (s *lineSplitter) lineEnd(data []byte) int {
+	for width := len(s.newline); ; s.searched++ {
+		i := bytes.Index(data[s.searched:], s.newline)
+		if i < 0 {
+			s.searched = len(data) - len(data)%width
+			return 0
+		}
+		s.searched += i
+		if s.searched%width == 0 { // otherwise these are parts of two characters
+			return s.searched + width
+		}
+	}
+}
+
+func (s *lineSplitter) decode(line []byte) ([]byte, error) {
+	if len(s.newline) == 1 {
+		return bytes.TrimLeft(line, "\ufeff"), nil // concatenated files each bring their own
+	}
+	text, err := files.Decode("", slices.Concat(s.newline, s.newline, line)) // the prefix tells it the encoding
+	if err != nil {
+		return nil, fmt.Errorf("the input begins as UTF-%d text, but this line is not; convert it to UTF-8", 8*len(s.newline))
+	}
+	return []byte(strings.ReplaceAll(text[2:], "\n", "\r")), nil // Decode takes a CR within the line for a newline
+}

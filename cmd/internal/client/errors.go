@@ -193,7 +193,8 @@ func ExplainReplies(err error, address string) *Failure {
 	if text, is := strings.CutSuffix(f.text, byRules); is && f.Kind == Refused {
 		remedy := "set allowDynamicSource: yes in the user's group of the vhost"
 		if strings.HasSuffix(address, "$management") {
-			remedy = "connect as a user who may manage the router; to allow this one, " + remedy + ", and add $management to its targets"
+			remedy = "connect as a user who may manage the router; only if everyone in this user's group is an operator, " +
+				"set allowDynamicSource: yes in that group, and add $management to its targets"
 		}
 		f.text = text + "; " + remedy
 	}

@@ -116,7 +116,7 @@ func joinClient(c *cli.Context, dir enroll.Dir, token enroll.Token) error {
 		command.Notef(c, "warning: no context is saved for amqps://%s: %s", s.Host, files.Reason(err))
 		return nil
 	}
-	command.Notef(c, "The context %s connects to amqps://%s. Try it: sluice stat --context %[1]s", s.Name, s.Host)
+	command.Notef(c, "The context %s connects to amqps://%s. To use it: sluice send ADDRESS TEXT --context %[1]s", s.Name, s.Host)
 	return nil
 }
 
@@ -148,6 +148,9 @@ func meshRenew(c *cli.Context, dir enroll.Dir, _ string) error {
 	s, err := dir.RenewClient(c.Context, o)
 	if err != nil {
 		return explainJoin(err, o)
+	}
+	if len(s.NewHosts) > 0 {
+		command.Notef(c, "The mesh now takes clients at %s. This client can renew there too.", strings.Join(s.NewHosts, ", "))
 	}
 	followMesh(c, s, dir)
 	if s.NewCA {

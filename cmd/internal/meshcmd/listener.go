@@ -78,7 +78,7 @@ func noteClientListener(c *cli.Context, site string, hosts []string) {
 	_, _ = c.App.Writer.Write(w.Bytes())
 }
 
-// noteSharedHosts warns if other sites have a client host of this one. That is right behind a load balancer, and otherwise a slip.
+// noteSharedHosts says if other sites have a client host of this one. Certificates do not name the port.
 func noteSharedHosts(c *cli.Context, dir enroll.Dir, site string) {
 	hosts, _ := dir.ClientHosts() // the command has just read the directory
 	name := func(hostPort string) string {
@@ -88,7 +88,8 @@ func noteSharedHosts(c *cli.Context, dir enroll.Dir, site string) {
 	for _, own := range hosts[site] {
 		for _, other := range slices.Sorted(maps.Keys(hosts)) {
 			if other != site && slices.ContainsFunc(hosts[other], func(h string) bool { return name(h) == name(own) }) {
-				command.Notef(c, "warning: site %s has the client host %s too, so clients cannot tell the two apart", other, name(own))
+				command.Notef(c, "Site %s has the client host %s too, so clients accept either site under that name.\n"+
+					"That is right behind a load balancer or on one machine. Otherwise, give each site its own host.", other, name(own))
 				break
 			}
 		}

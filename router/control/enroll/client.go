@@ -42,6 +42,8 @@ type ClientStatus struct {
 	Expires time.Time
 	// GoneHosts took clients at the previous renewal, and no longer do.
 	GoneHosts []string
+	// NewHosts take clients, and were unknown before this renewal.
+	NewHosts []string
 
 	NewCertificate, NewCA bool
 }
@@ -115,7 +117,7 @@ func (d Dir) RenewClient(ctx context.Context, o JoinOptions) (s ClientStatus, er
 		der, l, err := r.request(ctx, o)
 		if err == nil {
 			s, err = d.storeClient(r.name, r.key, der, l, o.Via)
-			s.GoneHosts = r.gone(l, o.Via)
+			s.GoneHosts, s.NewHosts = r.gone(l, o.Via), r.added(l)
 			return s, err
 		}
 		if first == nil || errors.Is(first, ErrConnect) && !errors.Is(err, ErrConnect) { // an answer says more
@@ -140,6 +142,16 @@ func (r renewal) gone(l *crl, answered Address) (hosts []string) {
 			return s.State == joined && (s.Address == at || slices.Contains(l.granted(s.Name).ClientHosts, at.hostPort()))
 		}
 		if at != answered && at.Scheme == "" && !slices.ContainsFunc(l.sites, has) {
+			hosts = append(hosts, at.hostPort())
+		}
+	}
+	return hosts
+}
+
+// added returns the client hosts that the client has not known.
+func (r renewal) added(l *crl) (hosts []string) {
+	for _, at := range l.clientHosts() {
+		if at != r.Via && !slices.Contains(r.Others, at) {
 			hosts = append(hosts, at.hostPort())
 		}
 	}

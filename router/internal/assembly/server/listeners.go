@@ -117,10 +117,29 @@ func (s *Server) startListener(e *store.Entity[config.Listener]) {
 		l.queue = web.NewQueue(l.Addr())
 		s.Tasks.start(e, l.serveHTTP)
 		logging.Notice(&l.Log).Msgf("Listening for HTTP on %s", l.Addr())
+		l.logConsole()
 	} else {
 		logging.Notice(&l.Log).Str("role", string(l.cfg.Role)).Bool("tls", l.profile != nil).Msgf("Listening on %s", l.Addr())
 	}
 	l.accept()
+}
+
+// logConsole logs the URL at which a browser on this machine finds the console, if the listener serves it.
+func (l *listener) logConsole() {
+	host, port, err := net.SplitHostPort(l.Addr().String())
+	if err != nil || !l.cfg.WebSockets || l.cfg.Role != config.RoleNormal {
+		return
+	}
+	if net.ParseIP(host).IsUnspecified() {
+		host = "localhost"
+	} else {
+		host = cmp.Or(l.cfg.Host, host) // a certificate has the name
+	}
+	scheme := "http"
+	if l.profile != nil {
+		scheme = "https"
+	}
+	logging.Notice(&l.Log).Msgf("Web console at %s://%s/console/", scheme, net.JoinHostPort(host, port))
 }
 
 func (s *Server) stopListener(e *store.Entity[config.Listener]) {

@@ -12,6 +12,7 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/rs/zerolog"
 
+	"sluice/cmd/internal/command"
 	"sluice/router/control/schema"
 )
 
@@ -69,13 +70,14 @@ func limitMemory(log zerolog.Logger, limit int64, host hostMemory) {
 	level := zerolog.InfoLevel
 	switch {
 	case limit != 0:
-		host.warnIfAbove(log, "memoryLimit", limit)
+		host.checkLimit(log, "memoryLimit", limit)
 	case os.Getenv("GOMEMLIMIT") != "":
-		host.warnIfAbove(log, "GOMEMLIMIT", initialMemoryLimit)
+		host.checkLimit(log, "GOMEMLIMIT", initialMemoryLimit)
 		debug.SetMemoryLimit(initialMemoryLimit) // a reload may have removed memoryLimit
 		return
 	case host.container < host.machine:
 		limit = host.container
+		host.checkLimit(log, "the container's memory limit", limit)
 	case host.machine != unlimited:
 		limit, level = host.machine/4*3, zerolog.DebugLevel // as everywhere
 	default:
@@ -87,7 +89,10 @@ func limitMemory(log zerolog.Logger, limit int64, host hostMemory) {
 	log.WithLevel(level).Str("limit", schema.FormatBytes(limit)).Msg("memory is limited")
 }
 
-func (h hostMemory) warnIfAbove(log zerolog.Logger, setting string, limit int64) {
+func (h hostMemory) checkLimit(log zerolog.Logger, setting string, limit int64) {
+	if text := command.LowMemory(setting, limit); text != "" {
+		log.Warn().Str("limit", schema.FormatBytes(limit)).Msg(text)
+	}
 	owner, available := "machine", h.machine
 	if h.container < h.machine {
 		owner, available = "container", h.container

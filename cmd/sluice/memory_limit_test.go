@@ -58,6 +58,9 @@ func TestMemoryLimitAndTheHost(t *testing.T) {
 		{0, 10 * gi, unlimited, 9 * gi, ""},
 		{10 * gi, 10*gi - 1000, 40 * gi, 9 * gi, ""},
 		{10 * gi, unlimited, unlimited, 9 * gi, ""},
+		{64e6, unlimited, 40 * gi, 64e6 - executableBytes, ""},
+		{40e6, unlimited, 40 * gi, 20e6, "memoryLimit is below the supported minimum"},
+		{0, 40e6, 40 * gi, 20e6, "container's memory limit is below"},
 		{20 * gi, 10 * gi, 40 * gi, 18 * gi, "above the container's"},
 		{50 * gi, 80 * gi, 40 * gi, 45 * gi, "above the machine's"},
 	} {

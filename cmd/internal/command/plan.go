@@ -28,6 +28,17 @@ func PrintProblem(w io.Writer, p config.Problem) {
 	_, _ = fmt.Fprintf(w, "%s%v\n", logging.JournalPrefix(w, level), p)
 }
 
+// minMemoryMB is the smallest supported memory limit. Below it, the program itself leaves too little for messages.
+const minMemoryMB = 64
+
+// LowMemory returns a warning about a limit below the supported minimum, or "". A limit of 0 is not set.
+func LowMemory(setting string, bytes int64) string {
+	if bytes == 0 || bytes >= minMemoryMB*1e6 {
+		return ""
+	}
+	return fmt.Sprintf("%s is below the supported minimum of %d MB, so the router may exceed it, stall or refuse clients; raise it", setting, minMemoryMB)
+}
+
 // OrNone returns an empty list for none, which JSON shows as one.
 func OrNone(problems config.Problems) config.Problems {
 	if problems == nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,7 +27,8 @@ func Check() *cli.Command {
 			"router's host, since it also warns about unknown host names and addresses. It does not check\n" +
 			"that ports are free.\n\n" +
 			"Errors and warnings go to stderr with file, line and column, most severe first. A summary\n" +
-			"goes to stdout. Exit status 1 on errors, and with --strict also on warnings.\n\n" +
+			"goes to stdout. Exit status 1 on errors, and with --strict also on warnings, except that\n" +
+			"of a low memoryLimit.\n\n" +
 			"Examples:\n" +
 			"   sluice check /etc/qpid-dispatch/qdrouterd.conf\n" +
 			"   sluice check base.conf site.yaml        # like: sluice run -c base.conf -c site.yaml\n" +
@@ -71,23 +73,34 @@ func check(c *cli.Context) error {
 	}
 	if c.String("diff") != "" && cfg != nil {
 		if !command.Structured(c) {
-			command.PrintProblems(c.App.ErrWriter, problems)
+			command.PrintProblems(c.App.ErrWriter, withAdvice(cfg, problems))
 		}
 		if err := checkDiff(c, cfg); err != nil {
 			return err
 		}
 		return verdict(c, problems)
 	}
-	report := newCheckReport(cfg, problems)
+	report := newCheckReport(cfg, withAdvice(cfg, problems))
 	if done, err := command.WriteValue(c, report); err != nil {
 		return err
 	} else if !done {
-		command.PrintProblems(c.App.ErrWriter, problems)
+		command.PrintProblems(c.App.ErrWriter, report.Problems)
 		if cfg != nil {
 			summarize(c.App.Writer, cfg, report)
 		}
 	}
 	return verdict(c, problems)
+}
+
+// withAdvice adds the warning that does not count for --strict, under which released versions accept any memoryLimit.
+func withAdvice(cfg *config.Config, problems config.Problems) config.Problems {
+	if cfg == nil {
+		return problems
+	}
+	if text := command.LowMemory("memoryLimit", cfg.Router.MemoryLimit); text != "" {
+		return append(slices.Clip(problems), config.Problem{Pos: cfg.Router.Pos, Warning: true, Text: text})
+	}
+	return problems
 }
 
 // verdict is the error that a check ends with, or nil.

@@ -30,6 +30,9 @@ func checkDiff(c *cli.Context, cfg *config.Config) error {
 	if err != nil {
 		return err
 	}
+	if cfg.GeneratedID { // a reload keeps the ID
+		cfg.Router.ID = running.Router.ID
+	}
 	unknown := uncompared(running, cfg, c.App.ErrWriter)
 	effects, failure := entities.Preview(running, cfg, managed, digests)
 	if failure == nil {
@@ -50,7 +53,7 @@ func checkDiff(c *cli.Context, cfg *config.Config) error {
 	if lines = append(append(lines, unreadable(running, managed)...), unknown...); failure != nil {
 		lines, failure = []command.PlanLine{{Sign: "x", What: "reload", Text: "it would fail, and change nothing: " + failure.Error()}}, command.Quietly(command.ExitFailed)
 	}
-	if done, err := command.WriteValue(c, diffReport{Problems: command.OrNone(cfg.Warnings), Changes: lines}); done || err != nil {
+	if done, err := command.WriteValue(c, diffReport{Problems: command.OrNone(withAdvice(cfg, cfg.Warnings)), Changes: lines}); done || err != nil {
 		return cmp.Or(err, failure)
 	}
 	command.PrintPlan(c.App.Writer, lines)

@@ -25,8 +25,6 @@ type builder struct {
 
 	next Position // where the section ends that is being added; zero if with the file
 
-	generated bool // the router's id was made up
-
 	referrers []*given    // attributes that name other entities
 	servers   []tlsServer // listeners with an sslProfile
 	joins     []join      // roles that join routers

@@ -139,7 +139,7 @@ func (b *builder) checkOwnDoors(listeners map[hostPort][]binding) {
 
 // checkGeneratedID warns of an interior router without an id.
 func (b *builder) checkGeneratedID() {
-	if b.generated && b.config.Router.Mode == Interior {
+	if b.config.GeneratedID && b.config.Router.Mode == Interior {
 		b.warn(b.config.Router.Pos, "the router has no id, so other routers take it for a new router after each start; set id in the router section")
 	}
 }

@@ -18,7 +18,7 @@ type Overrides struct {
 func (b *builder) override(o Overrides) {
 	if o.ID != "" {
 		b.checkID(o.ID, b.config.Router.Mode, Position{File: "--id"})
-		b.config.Router.ID, b.generated = o.ID, false
+		b.config.Router.ID, b.config.GeneratedID = o.ID, false
 	}
 	if o.LogLevel != "" {
 		b.config.LogLevels = b.levels(o.LogLevel, Position{File: "--log-level"})

@@ -31,6 +31,8 @@ type Config struct {
 	Mesh *Mesh `json:"-"`
 	// Local is opaque, and nil unless a profile has a meshDir. An unexported field would break programs that compare configurations.
 	Local *localSections `json:"-"`
+
+	GeneratedID bool `json:"-"` // nothing sets Router.ID, so it was made up
 }
 
 // entityTypes are the sections of a configuration, each after those that it can refer to.

@@ -24,31 +24,44 @@ const mostColumns = 100
 func guideCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "guide",
-		Usage:     "list the guide's chapters, or show one",
-		ArgsUsage: "[CHAPTER]",
+		Usage:     "list the guide's chapters, show one, or search them",
+		ArgsUsage: "[CHAPTER | WORD...]",
 		Description: "Without CHAPTER, lists the chapters. CHAPTER is a name or a word of a title, and a unique\n" +
-			"prefix is enough. Output to a file or pipe is Markdown.\n\n" +
-			"Examples:\n   sluice guide\n   sluice guide topics\n   sluice guide trouble",
+			"prefix is enough. Other words are looked up in the text, and the best sections are listed.\n" +
+			"Output to a file or pipe is Markdown.\n\n" +
+			"Examples:\n   sluice guide\n   sluice guide topics\n   sluice guide trouble\n   sluice guide poison message",
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "search", Usage: "search the text even if the words match a chapter"}},
 		Action: func(c *cli.Context) error {
-			if c.NArg() > 1 {
-				return command.Usagef("guide takes only one CHAPTER; remove %q", c.Args().Get(1))
-			}
 			if c.NArg() == 0 {
 				listChapters(c.App.Writer)
 				return nil
 			}
-			chapter, err := chapterNamed(c.Args().First())
-			if err != nil {
-				return err
+			query := strings.Join(c.Args().Slice(), " ")
+			found := chaptersNamed(query)
+			switch {
+			case len(found) == 0 || c.Bool("search"):
+				return searchGuide(c.App.Writer, query)
+			case len(found) > 1:
+				return command.Usagef("several chapters match %q; choose one of %s, or add --search", query, strings.Join(chapterNames(found), ", "))
 			}
-			return show(c.App.Writer, chapter.Text)
+			return show(c.App.Writer, found[0].Text)
 		},
 	}
 }
 
+func searchGuide(w io.Writer, query string) error {
+	if results := deploy.Guide("?" + query); results != "" {
+		return show(w, results+"\nShow a chapter with `sluice guide NAME`.\n")
+	}
+	if near := schema.Nearest(strings.ToLower(strings.TrimSuffix(query, ".md")), chapterNames(deploy.Chapters())); near != "" {
+		return command.Usagef("there is no chapter %q; did you mean %s?", query, near)
+	}
+	return command.Usagef("nothing in the guide matches %q; \"sluice guide\" lists the chapters", query)
+}
+
 // listChapters prints the chapters under the headings of their parts.
 func listChapters(w io.Writer) {
-	fmt.Fprintln(w, `Show a chapter with "sluice guide NAME", or with a word of its title.`)
+	fmt.Fprintln(w, `Show a chapter with "sluice guide NAME", or search the text with "sluice guide WORD...".`)
 	part := ""
 	for _, c := range deploy.Chapters() {
 		if c.Part != part {
@@ -83,8 +96,8 @@ func searchText(c deploy.Chapter) string {
 	return " " + c.Name + " " + strings.ToLower(strings.ReplaceAll(c.Title, ",", "")) + " "
 }
 
-// chapterNamed returns the chapter that a name, words of a title, or a prefix of either identifies.
-func chapterNamed(query string) (*deploy.Chapter, error) {
+// chaptersNamed returns the chapter that a name, words of a title, or a prefix of either identifies, or else all that match.
+func chaptersNamed(query string) []deploy.Chapter {
 	query = strings.ToLower(strings.ReplaceAll(strings.TrimSuffix(query, ".md"), ",", ""))
 	query = cmp.Or(releasedAbbreviations[query], query)
 	all := deploy.Chapters()
@@ -92,16 +105,10 @@ func chapterNamed(query string) (*deploy.Chapter, error) {
 	for _, matches := range chapterMatchers {
 		found = slices.DeleteFunc(slices.Clone(all), func(c deploy.Chapter) bool { return !matches(c, query) })
 		if len(found) == 1 {
-			return &found[0], nil
+			break
 		}
 	}
-	if len(found) > 1 {
-		return nil, command.Usagef("several chapters match %q; choose one of %s", query, strings.Join(chapterNames(found), ", "))
-	}
-	if near := schema.Nearest(query, chapterNames(all)); near != "" {
-		return nil, command.Usagef("there is no chapter %q; did you mean %s?", query, near)
-	}
-	return nil, command.Usagef("there is no chapter %q; \"sluice guide\" lists the chapters", query)
+	return found
 }
 
 func chapterNames(chapters []deploy.Chapter) (names []string) {

@@ -21,8 +21,8 @@ func TestGuideAcceptsReleasedNames(t *testing.T) {
 				if prefix != name && slices.ContainsFunc(names, shared) {
 					break
 				}
-				if c, err := chapterNamed(prefix); err != nil || c.Name != name {
-					t.Errorf("%q does not lead to the chapter %s: %v", prefix, name, err)
+				if got := chapterNames(chaptersNamed(prefix)); !slices.Equal(got, []string{name}) {
+					t.Errorf("%q does not lead to the chapter %s: %v", prefix, name, got)
 				}
 			}
 		}

@@ -28,10 +28,8 @@ func TestGuideFindsChapters(t *testing.T) {
 		wants[name] = name
 	}
 	for query, want := range wants {
-		if c, err := chapterNamed(query); err != nil {
-			t.Errorf("%s: %v", query, err)
-		} else if c.Name != want {
-			t.Errorf("%s opens %s, want %s", query, c.Name, want)
+		if got := chapterNames(chaptersNamed(query)); !slices.Equal(got, []string{want}) {
+			t.Errorf("%s opens %s, want %s", query, got, want)
 		}
 	}
 }

@@ -6,7 +6,16 @@ import { MAX_ROWS, containing } from "./selection.js";
 import { number } from "./words.js";
 
 const FIRST = 50;
-const TYPING = 400; // milliseconds without a key before the routers are asked
+export const TYPING = 400; // milliseconds without a key before the routers are asked
+
+/**
+ * @param {string} label
+ * @param {string} value
+ * @param {(text: string) => void} changed
+ */
+export const searchBox = (label, value, changed) => h("input", {
+  type: "search", placeholder: `${label} (press /)`, "aria-label": label, value, oninput: (/** @type {{target: HTMLInputElement}} */ e) => changed(e.target.value),
+});
 
 export class Table {
   /**
@@ -45,10 +54,7 @@ export class Table {
   }
 
   search(page, label) {
-    return h("input", {
-      type: "search", placeholder: `${label} (press /)`, "aria-label": label, value: this.text,
-      oninput: (e) => { this.text = e.target.value; this.most = FIRST; this.changed(page); },
-    });
+    return searchBox(label, this.text, (text) => { this.text = text; this.most = FIRST; this.changed(page); });
   }
 
   /** Omitted is how many more rows the routers have. */

@@ -1,8 +1,41 @@
 import { h } from "../dom.js";
 import { markdown } from "../markdown.js";
+import { TYPING, searchBox } from "../table.js";
 
 const chapters = new Map(); // their texts, by name
 let shown = ""; // what the reader was taken to last
+let query = "";
+/** @type {string | null} The answer to the last search, in Markdown. */
+let results = null;
+
+/**
+ * The router searches, as it does for "sluice guide WORD".
+ * @param {string} words
+ * @param {import("../types.js").Page} page
+ */
+async function search(words, page) {
+  query = words;
+  await new Promise((resolve) => { setTimeout(resolve, TYPING); });
+  if (words !== query) return;
+  const text = words.trim() ? await read(`?${words}`, "Nothing in the guide matches these words.").catch(() => "The router does not answer.") : null;
+  if (words !== query) return;
+  results = text;
+  page.draw();
+}
+
+/**
+ * @param {string} name
+ * @param {string} otherwise
+ */
+async function read(name, otherwise) {
+  const answer = await fetch(`guide/${encodeURIComponent(name)}`);
+  return answer.ok ? answer.text() : otherwise;
+}
+
+function leave() {
+  shown = query = "";
+  results = null;
+}
 
 /** The page's address is #/guide/CHAPTER/HEADING. */
 function wanted(page) {
@@ -23,10 +56,7 @@ export default {
 
   async load(page) {
     const { name } = wanted(page);
-    if (!chapters.has(name)) {
-      const answer = await fetch(`guide/${encodeURIComponent(name)}`);
-      chapters.set(name, answer.ok ? await answer.text() : `# Guide\n\nThere is no chapter ${name}. See [all chapters](README.md).`);
-    }
+    if (!chapters.has(name)) chapters.set(name, await read(name, `# Guide\n\nThere is no chapter ${name}. See [all chapters](README.md).`));
     return chapters;
   },
 
@@ -37,10 +67,16 @@ export default {
       shown = page.argument;
       setTimeout(() => (document.getElementById(heading) ?? document.body).scrollIntoView());
     }
-    return h("article", { class: "guide", key: name },
-      name !== "README" && h("p", {}, h("a", { href: "#/guide" }, "All chapters")),
-      markdown(chapters.get(name), (target) => link(name, target)));
+    /** @param {MouseEvent} e A link to the section that is open already causes no navigation. */
+    const onclick = (e) => {
+      if (!(e.target instanceof Element) || e.target.closest("a")?.hash !== location.hash) return;
+      leave();
+      page.draw();
+    };
+    return h("article", { class: "guide", key: name, onclick },
+      h("div", { class: "row" }, searchBox("Search the guide", query, (words) => search(words, page)), name !== "README" && h("a", { href: "#/guide" }, "All chapters")),
+      h("div", { class: results && "results", key: results ? "results" : "chapter" }, markdown(results ?? chapters.get(name), (target) => link(name, target))));
   },
 
-  leave() { shown = ""; },
+  leave,
 };

@@ -1,0 +1,189 @@
+package deploy
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"unicode"
+)
+
+const (
+	maxQuery   = 200 // bytes, of which the rest is ignored: the console searches without a login
+	maxTerms   = 8
+	maxResults = 10
+	maxExcerpt = 40 // words
+)
+
+// synonyms leads from the stems of other products' words to those of this guide.
+var synonyms = map[string]string{
+	"ack": "outcome", "nack": "outcome", "nak": "outcome", "confirm": "outcome", "qos": "credit", "prefetch": "credit",
+	"acl": "permission", "rbac": "permission", "account": "tenant", "ssl": "tls", "mtl": "mutual tls", "jwt": "oauth", "oidc": "oauth",
+	"dlq": "dead letter", "dlx": "dead letter", "deadletter": "dead letter", "requeue": "retries", "retry": "retries",
+	"fifo": "order", "fanout": "multicast", "broadcast": "multicast", "pubsub": "topic", "rpc": "request and reply",
+	"cluster": "mesh", "leaf": "edge router", "leafnode": "edge router", "shovel": "waypoint", "ha": "failover",
+	"standby": "single active", "consumer": "subscriber", "persistence": "durable", "durability": "durable",
+	"expiration": "ttl", "dedup": "duplicate", "deduplication": "duplicate", "keepalive": "heartbeat",
+	"ui": "console", "docker": "container image", "k8s": "kubernetes", "backup": "back up",
+}
+
+// phrases does the same for terms of several words, which it replaces.
+var phrases = strings.NewReplacer(" high availability", " failover", " queue group", " shared subscription", " routing key", " exchange",
+	" leaf node", " edge router", " message size", " large message", " time to live", " ttl", " exclusive consumer", " single active", " active consumer", " active receiver", " pub sub", " topic")
+
+var stopWords = strings.Fields("a an and are can do does for how i in is my of on the to what why with")
+
+// A section is the text from one heading to the next.
+type section struct {
+	title, target        string   // of a link to it
+	lines                []string // Markdown
+	chapter, head, words string   // normalized
+	weight               float64
+}
+
+var (
+	anyLink     = regexp.MustCompile(`!?\[([^\]]*)\]\([^)]*\)`)
+	notInAnchor = regexp.MustCompile(`[^\pL\pN _-]`)
+)
+
+var sections = sync.OnceValue(func() (all []*section) {
+	for _, c := range Chapters() {
+		s, code := new(section), false
+		for line := range strings.SplitSeq(c.Text, "\n") {
+			switch {
+			case strings.HasPrefix(line, "```"):
+				code = !code
+			case code:
+				s.lines = append(s.lines, "", "`"+strings.ReplaceAll(line, "`", "'")+"`")
+			case strings.HasPrefix(line, "#"):
+				s = newSection(c, line)
+				all = append(all, s)
+			case !strings.HasPrefix(line, "<!--") && !strings.HasPrefix(line, "!["):
+				s.lines = append(s.lines, strings.ReplaceAll(line, "**", ""))
+			}
+		}
+	}
+	for _, s := range all {
+		s.words = normalize(s.text())
+	}
+	return all
+})
+
+func newSection(c Chapter, heading string) *section {
+	level, title, _ := strings.Cut(heading, " ")
+	s := &section{title: c.Title, target: c.Name + ".md", chapter: normalize(c.Title), head: normalize(title), weight: 1}
+	if level != "#" {
+		s.title += ": " + title
+		s.target += "#" + strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
+	}
+	if c.Part == "Reference" || c.Name == "upgrades" { // the rule comes before its special cases
+		s.weight = 0.6
+	}
+	return s
+}
+
+func (s *section) text() string { return anyLink.ReplaceAllString(strings.Join(s.lines, "\n"), "$1") }
+
+// normalize returns the words of text in lower case, with a space on both sides of each.
+func normalize(text string) string {
+	words := strings.FieldsFunc(strings.ToLower(text), func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) })
+	return " " + strings.Join(words, " ") + " "
+}
+
+// A term is the substrings of normalized text that match one word of a query.
+type term []string
+
+func newTerm(word string) term {
+	for _, suffix := range []string{"ing", "ed", "es", "s"} {
+		if stem, ok := strings.CutSuffix(word, suffix); ok && (len(stem) > 3 || len(stem) == 3 && suffix == "s") {
+			word = stem
+			break
+		}
+	}
+	t := term{word} // also within a name, such as idleTimeoutSeconds
+	switch {
+	case len(word) < 3:
+		t[0] = " " + word + " "
+	case len(word) < 5:
+		t[0] = " " + word
+	}
+	if synonym := cmp.Or(synonyms[word], synonyms[word+"e"]); synonym != "" {
+		t = append(t, " "+synonym)
+	}
+	return t
+}
+
+func (t term) count(text string) (n float64) {
+	for _, form := range t {
+		n += float64(strings.Count(text, form))
+	}
+	return n
+}
+
+// score is 0 unless the section has all terms. A heading counts most, and a short one more. Repetition in the text
+// counts less and less, relative to its length, as in BM25.
+func (s *section) score(terms []term, phrase string) (sum float64) {
+	for _, t := range terms {
+		n, head, chapter := t.count(s.words), min(t.count(s.head), 1), min(t.count(s.chapter), 1)
+		if n+head+chapter == 0 {
+			return 0
+		}
+		sum += n/(n+1+float64(len(s.words))/2000) + head*(1.5+3/math.Sqrt(float64(len(s.head)))) + chapter/5
+	}
+	if strings.Contains(s.head, phrase) || strings.Contains(s.words, phrase) { // as typed: "order" before "orders"
+		sum += float64(len(terms)) - 0.5
+	}
+	return sum * s.weight
+}
+
+var sentenceEnds = strings.NewReplacer("\n\n", "\n", "\n|", "\n", "\n- ", "\n", ".\n", ".\n", ". ", ".\n", "\n", " ", " | ", " – ")
+
+// excerpt returns the first of the sentences, table rows or lines of code that have most terms.
+func (s *section) excerpt(terms []term) string {
+	best, most := "", -1.0
+	for sentence := range strings.Lines(sentenceEnds.Replace(s.text())) {
+		n, words := 0.0, normalize(sentence)
+		for _, t := range terms {
+			n += min(t.count(words), 1)
+		}
+		if n > most && strings.TrimSpace(words) != "" {
+			best, most = strings.Trim(sentence, "|- \n"), n
+		}
+	}
+	words := strings.Fields(best)
+	if len(words) > maxExcerpt {
+		words = append(words[:maxExcerpt], "…")
+	}
+	best = strings.Join(words, " ")
+	return best + strings.Repeat("`", strings.Count(best, "`")%2)
+}
+
+// search never repeats the query, which would be read as Markdown.
+func search(query string) string {
+	phrase := phrases.Replace(normalize(query[:min(len(query), maxQuery)]))
+	var terms []term
+	for word := range strings.FieldsSeq(phrase) {
+		if len(terms) < maxTerms && !slices.Contains(stopWords, word) {
+			terms = append(terms, newTerm(word))
+		}
+	}
+	var found []*section
+	scores := map[*section]float64{}
+	for _, s := range sections() {
+		if score := s.score(terms, phrase); score > 0 {
+			found, scores[s] = append(found, s), score
+		}
+	}
+	slices.SortStableFunc(found, func(a, b *section) int { return cmp.Compare(scores[b], scores[a]) })
+	var b strings.Builder
+	for _, s := range found[:min(len(found), maxResults)] {
+		fmt.Fprintf(&b, "- **[%s](%s)** – %s\n", s.title, s.target, s.excerpt(append(terms, term{phrase})))
+	}
+	if len(found) > maxResults {
+		fmt.Fprintf(&b, "\nThese are the best %d of %d sections. Add a word to narrow the search.\n", maxResults, len(found))
+	}
+	return b.String()
+}

@@ -1,0 +1,59 @@
+package deploy
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestSearchPutsTheBestFirst(t *testing.T) {
+	for target, queries := range map[string][]string{
+		"access.md#address-permissions":           {"permissions", "ACLs"},
+		"delivery.md#order":                       {"order", "ordering", "FIFO"},
+		"delivery.md#retries-and-poison-messages": {"poison", "What is a poison message?", "retry", "requeue", "DLQ", "dead-letter"},
+		"delivery.md#single-active-receiver":      {"standby", "single active consumer"},
+		"flow-control.md#backpressure":            {"backpressure"},
+		"subscriptions.md#wildcards":              {"wildcard"},
+		"subscriptions.md#shared-subscriptions":   {"queue groups"},
+	} {
+		for _, query := range queries {
+			if first, _, _ := strings.Cut(Guide("?"+query), "\n"); !strings.Contains(first, "("+target+")") {
+				t.Errorf("%s: want %s, got %s", query, target, first)
+			}
+		}
+	}
+	for _, query := range []string{"", "*", "the", "poison xyzzy"} {
+		if got := Guide("?" + query); got != "" {
+			t.Errorf("%q finds %s", query, got)
+		}
+	}
+}
+
+func TestSearchLeadsSomewhere(t *testing.T) {
+	headings := map[string][]string{}
+	for _, c := range Chapters() {
+		headings[c.Name] = anchors(c.Text)
+	}
+	for _, s := range sections() {
+		if name, anchor, ok := strings.Cut(s.target, ".md#"); ok && !slices.Contains(headings[name], anchor) {
+			t.Errorf("there is no heading %s", s.target)
+		}
+	}
+	for word, synonym := range synonyms {
+		if len(newTerm(word)) != 2 || search(synonym) == "" {
+			t.Errorf("%s does not lead to %s", word, synonym)
+		}
+	}
+}
+
+func FuzzSearch(f *testing.F) {
+	for _, seed := range []string{"order", "[order](https://example.com)", "\x1b\xff", strings.Repeat("message ", 99)} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, query string) {
+		got := search(query)
+		if n := strings.Count(got, "- **["); n > maxResults || strings.Count(got, "](") != n || strings.Count(got, "`")%2 != 0 {
+			t.Errorf("want a short list with one link for each item, got\n%s", got)
+		}
+	})
+}

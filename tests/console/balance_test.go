@@ -55,7 +55,7 @@ func TestWhereMessagesWent(t *testing.T) {
 	b.Click("Addresses")
 	b.WaitFor("orders\tFlowing", "invoices\tSome fail", "payments\tFailing", "sensors/hall\tDiscarding", "ordres\tNo receiver")
 	b.Click("payments")
-	b.WaitFor("payments\nFailing", "Total\n20\n", "Accepted\n5 ", "Rejected\n15 ", culprit, "· 15 rejected")
+	b.WaitFor("payments\nFailing", "Total\n20\n", "Accepted\n5 ", "Rejected\n15 ", culprit, "\n15 rejected\n")
 	atBothWidths(t, b, "failing-address")
 	b.Click("Addresses")
 	b.Click("sensors/hall")

@@ -53,7 +53,7 @@ func TestStuckReceiver(t *testing.T) {
 	b.WaitFor(`billing-worker-3 (127.0.0.1) has 3 messages from "orders" and does not settle them`)
 	b.Picture("problems")
 	b.Click("Look at orders")
-	b.WaitFor("billing-worker-3 has 3 messages and has not settled them for", "web-shop")
+	b.WaitFor("billing-worker-3\thas 3 messages and has not settled them for", "web-shop")
 	b.Picture("address")
 	for _, view := range []string{"Connections", "Links", "Log"} {
 		b.Click(view)

@@ -32,7 +32,7 @@ func TestLongLists(t *testing.T) {
 	search("1098")
 	b.WaitFor("device.1098\tIdle")
 	b.Click("device.1098")
-	b.WaitFor("Receivers (1)", "fleet is ready for 1 message", "Receivers wait for messages")
+	b.WaitFor("Receivers (1)", "fleet\tis ready for 1 message", "Receivers wait for messages")
 	b.Click("Links")
 	b.WaitFor("rows are shown")
 	search("fleet 1097")

@@ -32,7 +32,7 @@ func TestClientsAreNamedByUser(t *testing.T) {
 	r := startWithUser(t)
 	runClient(t, r, "billing:secret", "receive", "sensors/#")
 	b := browser.Open(t, page(r)+"#/addresses/sensors%2Fhall")
-	b.WaitFor("Receivers (1)\nbilling sluice-receive-", "wildcard\tbilling sluice-receive-")
+	b.WaitFor("Receivers (1)\nClient\t", "\nbilling sluice-receive-", "wildcard\tbilling sluice-receive-")
 	for view, about := range map[string]string{
 		"Subscriptions": "Receivers with a filter", "Links": "A client has one link", "Connections": "Clients, brokers",
 	} {

@@ -72,7 +72,7 @@ func TestWaitReason(t *testing.T) {
 	r := harness.Start(t, harness.Listeners("authenticatePeer: no"))
 	rig.Sender(t, rig.Session(t, r.Addr()), "orders", raw.SenderOptions{})
 	b := browser.Open(t, page(r)+"console/#/addresses/orders")
-	const state = "waits: nobody receives from this address (reason: no-receiver)"
+	const state = "waits: nobody receives from this address\tno-receiver"
 	b.WaitFor(state)
 	b.Click("Links")
 	b.WaitFor("A client has one link", state)

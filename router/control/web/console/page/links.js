@@ -48,7 +48,7 @@ export async function loadLinks(page, rates, only = {}) {
       all.push({
         ...l, key, router, address, connection, broker: c.role === "route-container", client: c, sends: l.linkDir === "in",
         failures: failureText({ rejected: l.rejectedCount, released: l.releasedCount, modified: l.modifiedCount }, number),
-        rate: rates.of(key, l.deliveryCount), bad, words: l.waitReason ? `${words} (reason: ${l.waitReason})` : words,
+        rate: rates.of(key, l.deliveryCount), bad, words,
       });
     }
   }

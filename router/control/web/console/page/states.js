@@ -1,13 +1,15 @@
 // The state of an address, in a word and a sentence.
 
 import { FAILURES, OUTCOMES, failureText, outcomeRates, sumOf } from "./balance.js";
-import { many, rate } from "./words.js";
+import { duration, many, rate } from "./words.js";
 
 /** @typedef {import("./types.js").Entity} Entity */
 /** @typedef {[import("./types.js").Level, string, string]} State */
 
 /** From this share of failures on, an address is failing. One bad worker among a few is well above it. */
 const FAILING_SHARE = 0.15;
+/** From this waiting time on, in seconds, an address is behind. */
+const BEHIND_AFTER = 1;
 
 /**
  * Adds rates, the balance and a state to an address.
@@ -19,10 +21,26 @@ export function describeAddress(address, { traffic: { addresses, balances, histo
   const subject = `address/${address.name}`, rates = outcomeRates(history, subject), counts = balances.get(subject);
   const [sent, delivered] = ["fromClients", "toClients"].map((name) => history.rate(subject, name));
   const failed = counts && sent != null ? Math.max(sumOf(rates, FAILURES), rates.failedAttempts) : null;
-  const a = { ...address, sent, delivered, rates, counts, failed, measuring: sent == null && addresses.has(address.name) };
-  const problems = reports.filter((p) => p.address === address.name).map((p) => p.kind);
+  /** @type {string[]} A topic's messages also wait at its wildcard subscriptions. */
+  const names = [address.name, ...address.patterns];
+  const [wait] = names.map((name) => waitingTime(addresses.get(name), history)).sort((x, y) => y.seconds - x.seconds);
+  const a = { ...address, wait, sent, delivered, rates, counts, failed, measuring: sent == null && addresses.has(address.name) };
+  const problems = reports.filter((p) => names.includes(p.address)).map((p) => p.kind);
   const [level, state, reason] = blocked(a, problems) ?? failing(a, problems) ?? ordinary(a, problems);
   return { ...a, level, state, reason, class: `row-${level}` };
+}
+
+/**
+ * Estimates how long a message waits for a receiver: the backlog divided by the rate at which it leaves.
+ * @param {Entity | undefined} a
+ * @param {import("./history.js").History} history
+ * @returns {{seconds: number, text: string}}
+ */
+function waitingTime(a, history) {
+  if (!a?.backlog) return { seconds: 0, text: "–" };
+  const leaving = Math.max(...["toClients", "toBrokers"].map((name) => history.rate(`address/${a.name}`, name) ?? 0));
+  const seconds = leaving ? a.backlog / leaving : a.stalledFor / 1000;
+  return { seconds, text: seconds < 1 ? "under a second" : `${leaving ? "about" : "at least"} ${duration(seconds)}` };
 }
 
 /** @param {Entity} a */
@@ -36,7 +54,8 @@ const lacksReceiver = (a) => !a.receivers && !a.brokerReceivers && a.distributio
 function blocked(a, problems) {
   const stuck = a.stuckReceivers || Number(problems.includes("stuck-receiver"));
   if (stuck) return ["severe", "Stuck", `${many(stuck, "receiver is", "receivers are")} not taking or settling messages`];
-  if (a.stalled) return ["severe", "Stuck", "Messages are waiting, and none is being delivered"];
+  const working = a.counts && a.unsettled; // routers that count outcomes can tell a long job from a stuck receiver
+  if (a.stalled && !working) return ["severe", "Stuck", "Messages are waiting, and none is being delivered"];
   if (a.full || problems.includes("full-address")) return ["mild", "Full", "The receivers are too slow, so senders get no credit"];
   return undefined;
 }
@@ -64,6 +83,9 @@ function failing(a, problems) {
  * @returns {State}
  */
 function ordinary(a, problems) {
+  if (a.waiting && lacksReceiver(a)) return ["mild", "No receiver", "Messages wait, because nobody receives"];
+  if (a.wait.seconds >= BEHIND_AFTER) return ["mild", "Behind", `The receivers do not keep up, so messages wait ${a.wait.text}`];
+  if (problems.includes("slow-subscriber")) return ["mild", "Behind", "The receivers do not keep up"];
   if (a.sent || a.delivered || sumOf(a.rates, OUTCOMES)) return ["good", "Flowing", "Messages are flowing"];
   if (problems.includes("no-receivers") || (a.senders && lacksReceiver(a))) return ["mild", "No receiver", "Senders wait, because nobody receives"];
   if (a.measuring) return ["quiet", "Measuring", "Rates appear with the next sample"];

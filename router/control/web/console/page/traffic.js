@@ -1,10 +1,11 @@
 // Polls all routers for clients and messages, whichever view is shown, and keeps their history.
 
-import { BALANCE, FAILURES, OUTCOMES, lastFailure } from "./balance.js";
+import { BALANCE, OUTCOMES, lastFailure } from "./balance.js";
 import { Deltas, History, MAX_INTERVAL } from "./history.js";
 import { ADDRESS, LINK, deriveTraffic } from "./legacy.js";
 import { peerKind } from "./peers.js";
 import { MAX_ROWS, oneOf } from "./selection.js";
+import { wildcardIndex } from "./wildcards.js";
 import { addressOf } from "./words.js";
 
 /** @typedef {import("./types.js").Entity} Entity */
@@ -22,7 +23,8 @@ const TRAFFIC = ["address", ...SUMMED, ...FLAGS, "underWay", "lastFailure", "las
 const CONNECTION = ["identity", "container", "role", "dir", "active", "bytesIn", "bytesOut"];
 /** An address is stuck when its backlog has not moved for this long. */
 const STUCK_AFTER = 10_000;
-export const BY_FAILURES = [...FAILURES, "failedAttempts"].map((name) => `-${name}`);
+/** Backlogs, failures and then the most used. Modified messages show as failed attempts. */
+export const BY_ACTIVITY = ["-waiting", "-rejected", "-released", "-expired", "-discarded", "-dropped", "-failedAttempts", "-fromClients"];
 /** The addresses that need attention come first, then the most used. Routers accept eight sort keys. */
 export const BY_STATE = ["-stuckReceivers", "full", "-waiting", "-failedAttempts", "-discarded", "-unsettled", "-fromClients", "-toClients"];
 const OTHER_ROLES = ["inter-router", "edge", "route-container"];
@@ -36,7 +38,7 @@ const isPartial = (rows) => rows.length < (rows.listed ?? 0);
  * @param {string} name
  * @returns {Entity}
  */
-export const unusedAddress = (name) => ({ key: name, name, ...Object.fromEntries(SUMMED.map((n) => [n, 0])) });
+export const unusedAddress = (name) => ({ key: name, name, patterns: [], ...Object.fromEntries(SUMMED.map((n) => [n, 0])) });
 
 export class Traffic {
   /** Its subjects are "mesh", "router/ID", "address/NAME" and "connection/ROUTER/IDENTITY". */
@@ -76,7 +78,7 @@ export class Traffic {
     this.#focus = JSON.stringify(focus);
     const results = await m.each(page.routers, (/** @type {Router} */ r) => this.#read(page, r, focus));
     const answers = results.flatMap(({ result }) => result ?? []);
-    const complete = await completeSums(page, answers);
+    const complete = await completeSums(page, answers), wildcardsOf = wildcardIndex(await patternRows(page, answers));
     this.#due = at + (refocused ? 900 : Math.min(Math.max(900, 5 * (performance.now() - at)), MAX_INTERVAL / 4));
     this.incomplete = results.filter(({ result: a }) => !a || a.connections.cut || a.addresses.cut || a.addresses.totals?.incomplete || a.links?.cut)
       .map(({ router }) => router.id);
@@ -98,7 +100,12 @@ export class Traffic {
     this.omitted = Math.max(0, ...answers.map((a) => a.addresses.omitted ?? 0));
     for (const a of this.addresses.values()) {
       if (a.waiting && !a.toClients && !a.toBrokers) a.stalledSince = before.get(a.name)?.stalledSince ?? at;
-      a.stalled = at - a.stalledSince >= STUCK_AFTER;
+      a.stalledFor = at - (a.stalledSince ?? at);
+      a.stalled = a.stalledFor >= STUCK_AFTER;
+      a.backlog = before.get(a.name)?.waiting ? a.waiting : 0; // what only one poll sees is a burst
+      const wildcards = a.distribution === "topic" ? wildcardsOf(a.name) : [];
+      a.patterns = wildcards.map((row) => row.address);
+      for (const row of wildcards) a.receivers += row.receivers;
       if (!a.failedAttempts && a.lastFailure) a.lastFailure = before.get(a.name)?.lastFailure ?? a.lastFailure;
     }
   }
@@ -190,6 +197,20 @@ export class Traffic {
   unlisted(id) {
     return id == null ? [...this.#unlisted.values()].reduce((sum, n) => sum + n, 0) : this.#unlisted.get(id) ?? 0;
   }
+}
+
+/**
+ * Returns rows that include the wildcard subscriptions, if there is a topic to match them with.
+ * @param {Page} page
+ * @param {Answer[]} answers
+ * @returns {Promise<Entity[]>}
+ */
+async function patternRows({ management: m }, answers) {
+  if (!answers.some((a) => a.addresses.some((row) => row.distribution === "topic"))) return [];
+  const long = answers.filter((a) => isPartial(a.addresses)).map((a) => a.router);
+  const { entities } = await m.everywhere(long, "traffic", ["address", "distribution", "receivers"],
+    { where: [{ attributes: ["address"], contains: ["*", "#"] }], orderBy: ["-toClients"], limit: MAX_ROWS });
+  return entities.concat(answers.flatMap((a) => (a.links || isPartial(a.addresses) ? [] : a.addresses)));
 }
 
 /**

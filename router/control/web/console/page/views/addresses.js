@@ -3,32 +3,40 @@ import { balanceBar, balanceCard, failureText } from "../balance.js";
 import { trafficCharts } from "../chart.js";
 import { h } from "../dom.js";
 import { loadLinks } from "../links.js";
-import { linkTo, missingNote, peerLink, pill, stateColumn, tiles, trafficFigures } from "../parts.js";
+import { linkTo, missingNote, pill, stateColumn, tiles, trafficFigures } from "../parts.js";
 import { oneOf } from "../selection.js";
 import { describeAddress } from "../states.js";
 import { Table } from "../table.js";
 import { BY_STATE, unusedAddress } from "../traffic.js";
 import { Rates, many, rate } from "../words.js";
+import { linkColumns } from "./links.js";
 import { problemList } from "./problems.js";
 import { subscriptionColumns, subscriptionsOf } from "./subscriptions.js";
 
 const KEPT = 20; // messages that are shown
+const SHOWN = 10; // clients of each kind, until more are asked for
 const MAX_PATTERNS = 100; // whose receivers are listed
 
 const linkRates = new Rates();
-const table = new Table([
+/** @type {import("../types.js").Column[]} */
+export const addressColumns = [
   { title: "Address", order: ["address"], value: (a) => a.name, show: (a) => linkTo("addresses", a.name) },
   stateColumn,
   { title: "Routing", order: ["distribution"], value: routing },
   { title: "Senders", order: ["senders"], value: (a) => a.senders, numeric: true },
   { title: "Receivers", order: ["receivers"], value: (a) => a.receivers, numeric: true },
   { title: "Sent", order: ["fromClients"], value: (a) => a.sent, show: (a) => rate(a.sent), numeric: true },
-  { title: "Delivered", order: ["toClients"], value: (a) => a.delivered, show: (a) => rate(a.delivered), numeric: true },
+  { title: "Delivered", order: ["toClients"], value: (a) => a.delivered, show: delivered, numeric: true },
   { title: "Waiting", order: ["waiting"], value: (a) => a.waiting, numeric: true },
+  { title: "Waiting time", order: ["waiting"], value: (a) => a.wait.seconds, show: (a) => a.wait.text, numeric: true },
   { title: "Unsettled", order: ["unsettled"], value: (a) => a.unsettled, numeric: true },
   { title: "Outcomes", order: ["failedAttempts"], value: (a) => a.failed, show: outcomes, numeric: true },
-], "State");
+];
+const table = new Table(addressColumns, "State");
 
+const clientColumns = linkColumns.filter((c) => c.title !== "Direction");
+const clientTable = (columns = clientColumns.filter((c) => c.title !== "Address")) => new Table(columns, "-Seconds waiting", SHOWN);
+const senders = clientTable(), receivers = clientTable(), subscribers = clientTable(clientColumns), toBrokers = clientTable(), fromBrokers = clientTable();
 const subscriptionTable = new Table(subscriptionColumns, "-Waiting");
 
 /** The box for test messages, of the address that is shown. */
@@ -66,6 +74,8 @@ export default {
     const a = topic ? describeTopic(known, subscriptions, patterns, page) : describeAddress(known, page);
     const ownDeliveries = !topic || !patterns.length; // a wildcard counts what it gets under its own name
     const side = (sends, broker = false) => links.filter((l) => l.sends === sends && l.broker === broker).sort((x, y) => y.bad - x.bad || Boolean(y.failures) - Boolean(x.failures));
+    /** @type {(title: string, list: Table, rows: import("../types.js").Entity[], none: string) => unknown[]} */
+    const clients = (title, list, rows, none) => [h("h2", {}, `${title} (${rows.length})`), rows.length ? list.render(rows, page) : h("p", { class: "quiet" }, none)];
     return [
       h("p", { class: "back" }, h("a", { href: "#/addresses" }, "← All addresses")),
       h("div", { class: "heading" }, h("h1", {}, name), pill(a)),
@@ -74,10 +84,9 @@ export default {
       tiles({ ...trafficFigures(history, `address/${name}`), ...!ownDeliveries && { Delivered: null }, Subscriptions: topic && subscriptions.rows.length + subscriptions.omitted }),
       balanceCard(page.traffic, `address/${name}`, attempts(a)),
       trafficCharts(history, `address/${name}`, ownDeliveries),
-      h("div", { class: "flow pair" },
-        column("Senders", side(true), a.sent || a.failed ? "Messages come from anonymous or short-lived senders." : "Nobody sends to this address."),
-        column("Receivers", side(false), topic ? "No receiver is connected to a matching subscription." : "Nobody receives from this address.", name),
-        links.some((l) => l.broker) && [column("To brokers", side(false, true), "No links."), column("From brokers", side(true, true), "No links.")]),
+      clients("Senders", senders, side(true), a.sent || a.failed ? "Messages come from anonymous or short-lived senders." : "Nobody sends to this address."),
+      clients("Receivers", ownDeliveries ? receivers : subscribers, side(false), topic ? "No receiver is connected to a matching subscription." : "Nobody receives from this address."),
+      links.some((l) => l.broker) && [clients("To brokers", toBrokers, side(false, true), "No links."), clients("From brokers", fromBrokers, side(true, true), "No links.")],
       topic && subscriptions.rows.length > 0 && [h("h2", {}, "Matching subscriptions"), subscriptionTable.render(subscriptions.rows, page, subscriptions.omitted)],
       topic && missingNote(subscriptions.missing),
       testBox(page, topic || a.distribution === "multicast"),
@@ -86,6 +95,12 @@ export default {
 
   leave: () => stop(),
 };
+
+/** @param {import("../types.js").Entity} a What a wildcard subscriber gets counts under its pattern. */
+function delivered(a) {
+  if (!a.patterns.length) return rate(a.delivered);
+  return [a.delivered > 0 && rate(a.delivered), h("small", { class: "quiet" }, a.delivered ? "and to wildcards" : "to wildcards")];
+}
 
 /** @param {import("../types.js").Entity} a */
 function outcomes(a) {
@@ -124,14 +139,6 @@ function routing(a) {
   if (a.linkRouted) return "link route";
   if (a.brokerSenders || a.brokerReceivers) return "broker";
   return a.dynamic ? "reply" : a.distribution;
-}
-
-function column(title, links, none, address) {
-  return h("section", {}, h("h2", {}, `${title} (${links.length})`),
-    links.length ? h("ul", {}, links.slice(0, 100).map((l) => h("li", { key: l.key, class: ["", "mild", "severe"][l.bad] },
-      h("strong", {}, peerLink(l.connection, l.client)), ` ${l.words}`, l.failures && h("span", { class: "mild" }, ` · ${l.failures}`),
-      h("span", { class: "quiet" }, address && l.address !== address && ` · via ${l.address}`, ` · ${rate(l.rate)} · ${l.router.id}`)))) : h("p", { class: "quiet" }, none),
-    links.length > 100 && h("p", { class: "quiet" }, "Only the first 100 are shown."));
 }
 
 function testBox(page, copies) {

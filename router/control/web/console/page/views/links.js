@@ -12,6 +12,7 @@ export const linkColumns = [
   { title: "Direction", order: ["linkDir"], value: (l) => (l.sends ? "sends to" : "receives from") },
   { title: "Address", order: ["trafficAddress"], value: (l) => l.address, show: (l) => (l.address == null ? h("span", { class: "quiet" }, l.owningAddr ? "internal" : "any address") : linkTo("addresses", l.address)) },
   { title: "State", value: (l) => l.words, show: (l) => [h("span", { class: ["", "mild", "severe"][l.bad] }, l.words), l.failures && h("small", {}, l.failures)] },
+  { title: "Reason", value: (l) => l.waitReason },
   { title: "Messages", order: ["deliveryCount"], value: (l) => l.rate, show: (l) => rate(l.rate), numeric: true },
   { title: "Unsettled", order: ["unsettledCount"], value: (l) => l.unsettledCount, numeric: true },
   routerColumn,

@@ -1,4 +1,4 @@
-// The first page: what is wrong, where messages went, and who was refused.
+// The first page: what is wrong, which addresses are busy, where messages went, and who was refused.
 
 import { FAILURES, balanceCard, failureText, sumOf } from "../balance.js";
 import { trafficCharts } from "../chart.js";
@@ -7,8 +7,9 @@ import { linkTo, missingNote, stateColumn, tiles, trafficFigures } from "../part
 import { betweenRouters } from "../peers.js";
 import { describeAddress } from "../states.js";
 import { Table } from "../table.js";
-import { BY_FAILURES } from "../traffic.js";
+import { BY_ACTIVITY } from "../traffic.js";
 import { many, number, rate } from "../words.js";
+import { addressColumns } from "./addresses.js";
 import { problemList } from "./problems.js";
 import { refusalColumns } from "./refusals.js";
 
@@ -35,13 +36,21 @@ const failureColumns = [
   { title: "Last failure", value: (a) => a.lastFailure || discardCause(a) },
 ];
 const failureTable = new Table(failureColumns, "State", SHOWN);
+const busyTable = new Table(addressColumns.filter((c) => !["Routing", "Unsettled", "Outcomes"].includes(c.title)), "-Waiting time");
 const refusalTable = new Table(refusalColumns, "-Count");
+
+/** @param {Entity} a */
+const throughput = (a) => Math.max(a.sent ?? 0, a.delivered ?? 0);
+
+/** @param {Entity[]} addresses Those that are behind come first, however little they carry. */
+const busiest = (addresses) => addresses.filter((a) => a.waiting || a.unsettled || throughput(a))
+  .sort((a, b) => Math.floor(b.wait.seconds) - Math.floor(a.wait.seconds) || throughput(b) - throughput(a)).slice(0, SHOWN);
 
 /** @type {import("../types.js").View<Entity[]>} */
 export default {
   title: "Overview",
 
-  focus: () => ({ orderBy: BY_FAILURES }),
+  focus: () => ({ orderBy: BY_ACTIVITY }),
 
   async load(page) { // problems and traffic are polled for every view
     const { entities } = await page.management.everywhere(page.routers, "refusal", [], { orderBy: ["-count"], limit: SHOWN });
@@ -51,12 +60,13 @@ export default {
   render(refusals, page) {
     const { traffic } = page, { value, exact } = traffic.addressCount;
     const connections = traffic.connections.filter((c) => !betweenRouters(c) || c.dir === "out").length + traffic.unlisted();
-    const failing = [...traffic.addresses.values()].filter((a) => failures(traffic.balances.get(`address/${a.name}`)))
-      .map((a) => describeAddress(a, page)).sort((a, b) => failures(b.counts) - failures(a.counts));
+    const addresses = [...traffic.addresses.values()].map((a) => describeAddress(a, page)), busy = busiest(addresses);
+    const failing = addresses.filter((a) => failures(a.counts)).sort((a, b) => failures(b.counts) - failures(a.counts));
     return [
       h("h1", {}, page.problems.length ? many(page.problems.length, "problem") : "No problems found"),
       h("p", { class: "quiet" }, `${many(page.routers.length, "router")}, ${many(connections, "connection")}`),
       problemList(page.problems, page),
+      busy.length > 0 && [h("h2", {}, "Busiest addresses"), busyTable.render(busy, page)],
       balanceCard(traffic, "mesh", [
         failing.length > 0 && [h("h3", {}, "Failed and discarded messages"), failureTable.render(failing, page)],
       ]),

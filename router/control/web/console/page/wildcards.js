@@ -1,0 +1,43 @@
+// Finds the wildcard subscriptions of many topics at once. No router can: it knows only its own receivers.
+
+/** @typedef {import("./types.js").Entity} Entity */
+/** @typedef {{next: Map<string, Branch>, rows: Entity[]}} Branch */
+
+/** @param {string} name Its words alternate with their separators, which must match as written. */
+const tokens = (name) => name.split(/([./])/);
+/** @param {string} name */
+const isPattern = (name) => tokens(name).some((word) => word === "*" || word === "#");
+/** @returns {Branch} */
+const branch = () => ({ next: new Map(), rows: [] });
+
+/**
+ * Returns a function that gives the rows whose pattern matches a topic, by the rules of subscription.Spec.Matches.
+ * @param {Entity[]} rows of the traffic entity
+ * @returns {(topic: string) => Entity[]}
+ */
+export function wildcardIndex(rows) {
+  const root = branch();
+  for (const row of rows.filter((r) => r.distribution === "topic" && r.receivers && isPattern(r.address))) {
+    let at = root;
+    for (const token of tokens(row.address)) {
+      const next = at.next.get(token) ?? branch();
+      at.next.set(token, next);
+      at = next;
+    }
+    at.rows.push(row);
+  }
+  return (topic) => (isPattern(topic) ? [] : matches(root, tokens(topic), 0).filter((r) => !/^[$_]/.test(topic) || r.address[0] === "$"));
+}
+
+/**
+ * @param {Branch | undefined} at
+ * @param {string[]} topic
+ * @param {number} i
+ * @returns {Entity[]}
+ */
+function matches(at, topic, i) {
+  if (!at) return [];
+  const rest = (/** @type {Branch | undefined} */ b) => b?.next.get("#")?.rows ?? [];
+  if (i === topic.length) return at.rows.concat(rest(at.next.get(".")), rest(at.next.get("/")));
+  return rest(at).concat(matches(at.next.get(topic[i]), topic, i + 1), topic[i] ? matches(at.next.get("*"), topic, i + 1) : []);
+}

@@ -56,8 +56,10 @@ func TestUpgradeAndScale(t *testing.T) {
 		pair.End(t)
 	}
 	for name, p := range c.pods {
-		if strings.Contains(p.Log(), "(warning)") {
-			t.Errorf("the healthy pod %v logs warnings:\n%s", name, p.Log())
+		for line := range strings.Lines(p.Log()) {
+			if strings.Contains(line, "warning") && !strings.Contains(line, "neighbor-down") {
+				t.Errorf("the healthy pod %v warns of more than the routers that have left: %s", name, line)
+			}
 		}
 	}
 }

@@ -23,12 +23,13 @@ func cluster(t *testing.T, script string) {
 		}
 		uninstall() { helm uninstall sluice; kubectl delete pods --all --timeout 5m; }
 		secret() { kubectl create secret generic "$@" --dry-run=client -o yaml | kubectl apply -f -; }
+		# healthy [PATTERN] allows only the warnings that match.
 		healthy() {
 			eventually kubectl exec sluice-0 -- sluice stat problems --all
 			kubectl get pods -o 'jsonpath={..restartCount}' | grep -x '[0 ]*'
 			kubectl logs -l app.kubernetes.io/component=router --prefix --tail -1 >pods.log
 			grep 'router ready' pods.log
-			fails grep -E '\((warning|error|critical)\)' pods.log
+			grep -E '\((warning|error|critical)\)' pods.log | fails grep -v "${1:-^$}"
 		}
 		`+script, serviceIP)
 }
@@ -49,7 +50,7 @@ func TestKubelet(t *testing.T) {
 			wait $!
 			grep -x 'hello, world' received
 			helm test sluice
-			healthy
+			healthy kind=neighbor-down # the pods that the rollout has replaced
 			grep limit=512Mi pods.log`)
 	})
 	step(t, "secrets", testSecrets)
@@ -62,7 +63,7 @@ func testChartUpgrade(t *testing.T) {
 	clients := steady.Start("orders", serviceURL, serviceURL)
 	defer clients.End(t)
 	cluster(t, `printf '%s\n' 'address {' 'prefix: jobs' 'workQueue: yes' '}' >jobs.conf
-		release "$WORK/dist" --set-file config=jobs.conf
+		release "$WORK/dist" --set-file config=jobs.conf --set listeners.clients.allowInsecure=true
 		kubectl get pods -o 'jsonpath={..image}' >images
 		fails grep -F :`+oldVersion+` images`)
 }

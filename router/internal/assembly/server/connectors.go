@@ -137,7 +137,7 @@ func (s *Server) newConnector(tx *store.Tx, step store.Step[config.Connector]) (
 }
 
 // restartGrace is how long another router may take to listen, and its name to resolve. Kubernetes caches names for 30 s.
-const restartGrace = time.Minute
+const restartGrace = 2 * time.Minute
 
 // expectRestarts returns a listen.Connector.Expected for routers, which start in any order and are replaced one by one.
 // Nobody need answer during restartGrace after the connector's start, or after the other router's clean shutdown.

@@ -16,9 +16,9 @@ import (
 // A family ties a branch that was made from a share to its parent, which stays in the table of the
 // sender's session and tallies the outcomes.
 type family struct {
-	parent  *Delivery   // of a branch, which holds a reference to it
-	slot    int32       // in parent.branches; guarded by parent.mu
-	tallied atomic.Bool // the parent has its outcome
+	parent  *Delivery // of a branch, which holds a reference to it
+	cutFrom *Delivery // in place of parent: the forked run of which this is one copy of one message
+	slot    int32     // in parent.branches, and guarded by parent.mu; or the index in cutFrom
 
 	isParent atomic.Bool
 	branches []*Delivery // those that exist, without references; guarded by mu
@@ -119,9 +119,24 @@ func (d *Delivery) branchAt(at int32) *Delivery {
 	b.inherit(d, message, d.to, d.varies)
 	b.topic = d.topicAt(at)
 	b.branched, b.isCopy = d.branched, true
+	b.rememberRun(d, at)
 	r.open.Add(1)
 	r.bytes.Add(b.Size())
 	return b
+}
+
+// rememberRun notes that d is a copy of message at of a forked run, and retains that. The run's bytes do not stay.
+func (d *Delivery) rememberRun(forked *Delivery, at int32) {
+	forked.retain(1)
+	d.cutFrom, d.slot = forked, at
+}
+
+// copiedFrom returns the delivery that message i of d is a share of, and its index there.
+func (d *Delivery) copiedFrom(i int32) (*Delivery, int32) {
+	if d.cutFrom != nil {
+		return d.cutFrom, d.slot
+	}
+	return d.parent, i
 }
 
 // adopt gives the caller's share of d to its branch b.

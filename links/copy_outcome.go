@@ -27,7 +27,7 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 	state := c.to.peer.believed(p.State)
 	if settle.Has(&state, settle.KeyEdgeOnly) {
 		state = messaging.Released
-		if c.multi || c.d.parent != nil {
+		if c.multi || c.d.isCopy || c.d.parent != nil {
 			state = settle.Unmatched
 		}
 	}

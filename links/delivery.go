@@ -150,6 +150,9 @@ func (d *Delivery) Release() {
 	}
 	if d.parent != nil {
 		d.leaveParent()
+	} else if d.cutFrom != nil {
+		d.cutFrom.Release()
+		d.cutFrom = nil
 	}
 	d.reset()
 	deliveryPool.Put(d)
@@ -241,8 +244,7 @@ func (d *Delivery) DropBy(by *transport.Conn, state messaging.DeliveryState) {
 	}
 	d.part.dropped(by)
 	n := d.n - d.taken
-	v := settle.OnDrop(d.sender(), false, &state)
-	d.countDrop(d.taken, n, &state)
+	v := d.countDrop(d.taken, n, &state)
 	d.countEnd(nil, d.taken, n, &state, &v)
 	var size int64
 	if d.n > 1 {

@@ -1,10 +1,8 @@
 package links
 
 import (
-	"sluice/amqp/clock"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
-	"sluice/links/internal/settle"
 )
 
 // A message counts at the router where it enters the mesh, which hears its outcome. Each router adds the further copies
@@ -126,61 +124,14 @@ func (d *Delivery) CountSkipped(n int) {
 	}
 }
 
-// result collects the inputs of settle.FateOf that do not depend on a copy.
-func (d *Delivery) result() settle.Result {
-	return settle.Result{
-		Presettled:    d.presettled != 0,
-		AcceptedEarly: d.acceptedEarly,
-		Heard:         d.sender() == settle.Resends && !d.Settled(),
-		Fanout:        d.isCopy || d.Shares() > 0,
-		Job:           d.rejectsFailures(),
-		Aborted:       d.Aborted(),
-		CutOff:        d.Aborted() && d.cutOff,
-		Expired:       d.Deadline != 0 && d.Expires(clock.Now()+ttlRounding),
-	}
-}
-
-// countDrop counts n messages or shares, from the one at on, that end without a copy.
-func (d *Delivery) countDrop(at, n int32, outcome *messaging.DeliveryState) {
-	if outcome.Kind == messaging.StateRejected && d.address == nil {
-		d.enterRefused()
-	} else {
-		d.EnterByName(true)
-	}
-	if d.balance != nil {
-		fate := Fate(settle.FateOf(d.result(), outcome))
-		d.noteSender(fate, outcome)
-		d.countFate(at, n, fate, outcome, d.acceptedEarly)
-	}
-}
-
-// countFate counts a copy that is not tried again.
-func (c *Copy) countFate(e copyEvent, outcome *messaging.DeliveryState) {
-	d := c.d
-	if d.balance == nil || e == dropped && outcome == nil { // its messages go on as branches (unbindShare)
-		return
-	}
-	early := c.accepted || d.acceptedEarly
-	switch {
-	case c.told != messaging.StateNone && (outcome == nil || outcome.Kind != c.told), outcome == nil:
-		outcome = &messaging.DeliveryState{Kind: c.told}
-	case outcome.Kind == messaging.StateAccepted:
-		r := settle.Result{Presettled: d.presettled != 0, AcceptedEarly: early, Unconfirmed: e == wroteLast && d.Settled()}
-		d.countFate(c.at, c.n, Fate(r.Success()), outcome, early)
-		return
-	}
-	r, told := d.result(), c.told != messaging.StateNone
-	r.AcceptedEarly = early
-	r.Heard = r.Heard || (told || c.abandoned) && d.sender() == settle.Resends
-	r.ByPeer = told || e == receiverSettled
-	r.ByClient = r.ByPeer && !c.to.peer.Router
-	fate := Fate(settle.FateOf(r, outcome))
-	d.noteSender(fate, outcome)
-	d.countFate(c.at, c.n, fate, outcome, early)
-}
-
 // countFate is the only place where messages end in a balance: n of d or of one share, from the one at on.
 func (d *Delivery) countFate(at, n int32, f Fate, outcome *messaging.DeliveryState, acceptedEarly bool) {
+	if d.balance == nil {
+		return
+	}
+	if !f.Delivered() {
+		d.noteSender(f, outcome)
+	}
 	if f == FateDiscarded && d.topics != nil && n > 1 { // each counts for its own topic
 		for i := range n {
 			d.countFate(at+i, 1, f, outcome, acceptedEarly)
@@ -276,7 +227,7 @@ func (d *Delivery) unwantedByAll(at, n int32) (all int32) {
 		return n
 	}
 	for i := at; i < at+n; i++ {
-		for e := d; e != nil && e.lastUnwantedShare(i); e = e.parent {
+		for e, j := d, i; e != nil && e.lastUnwantedShare(j); e, j = e.copiedFrom(j) {
 			if !e.isCopy {
 				all++
 				break

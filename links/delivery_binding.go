@@ -1,12 +1,17 @@
 package links
 
-import "sluice/amqp/transport"
+import (
+	"sync/atomic"
+
+	"sluice/amqp/transport"
+)
 
 // A binding says to which links a Delivery goes.
 type binding struct {
-	bound  bool // destinations are known
-	copies []*Copy
-	tally  tally
+	bound   bool        // destinations are known
+	tallied atomic.Bool // of a branch: its parent has its outcome
+	copies  []*Copy
+	tally   tally
 }
 
 // bind binds c, the only copy.

@@ -47,7 +47,7 @@ func (f *failureDetails) countAttempts(n int, outcome *messaging.DeliveryState, 
 // noteSender keeps the sender of a message in its balance, if the message has failed. It needs no lock: the container ID
 // is set before the first link attaches.
 func (d *Delivery) noteSender(fate Fate, outcome *messaging.DeliveryState) {
-	if fate.Delivered() || fate == FateDiscarded || d.from.peer.Router {
+	if fate == FateDiscarded || d.from.peer.Router {
 		return
 	}
 	conn := d.from.Conn()

@@ -6,7 +6,6 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
 	"sluice/buffers"
-	"sluice/links/internal/settle"
 )
 
 // A fanout is the state of a delivery that goes to several places. The delivery is split into shares,
@@ -105,8 +104,7 @@ func (d *Delivery) endShare(n int32, by *transport.Conn) {
 // pre-settled or Unchecked messages are lost by that, because all their receivers have left.
 func (d *Delivery) DropShare(by *transport.Conn, at int, outcome messaging.DeliveryState) (lost int) {
 	n := d.n - int32(at)
-	v := settle.OnDrop(d.sender(), true, &outcome)
-	d.countDrop(int32(at), n, &outcome)
+	v := d.countDrop(int32(at), n, &outcome)
 	lost = d.countEnd(nil, int32(at), n, &outcome, &v)
 	if v.Report {
 		d.resolveOne(by, true, false, outcome)

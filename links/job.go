@@ -42,7 +42,7 @@ func (d *Delivery) rejectsFailures() bool { return d.job != notJob && !d.from.pe
 func (d *Delivery) rejection(p transport.Disposition) *transport.Disposition {
 	condition, reason := condJobFailed, "no worker has processed the message, and the router cannot try again"
 	switch final := settle.RefusesForGood(p.State); {
-	case final && d.result().Expired:
+	case final && d.ttlEnded():
 		condition, reason = condJobExpired, "the ttl of the message ended before a worker had processed it"
 	case final:
 		reason = "a worker marked the message as undeliverable"

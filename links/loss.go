@@ -26,22 +26,43 @@ func (d *Delivery) SenderResends() bool {
 
 // report counts a copy that is not tried again, and tells its sender the outcome. That is nil if there is none.
 func (c *Copy) report(by *transport.Conn, e copyEvent, outcome *messaging.DeliveryState) {
-	c.countFate(e, outcome)
+	d, early := c.d, c.accepted || c.d.acceptedEarly
+	accepted := outcome != nil && outcome.Kind == messaging.StateAccepted
 	var v settle.Verdict
 	switch {
-	case outcome == nil && c.told == messaging.StateNone: // as for every message that is sent settled
-	case outcome != nil && outcome.Kind == messaging.StateAccepted:
-		v.Report = c.awaitsOutcome()
+	case e == dropped && outcome == nil: // its messages go on as branches (unbindShare)
+		return
+	case accepted && (c.told == messaging.StateNone || c.told == messaging.StateAccepted): // the fast path
+		unconfirmed := e == wroteLast && !early && d.Settled() // its sender had settled or left
+		v.Fate, v.Report = settle.Success(d.presettled != 0 || unconfirmed), c.awaitsOutcome()
 	default:
-		v = settle.OnEnd(c.ending(e), outcome)
+		v = settle.OnEnd(c.ending(e), d.balanceInputs(early), outcome)
 	}
 	if outcome == nil {
 		outcome = &messaging.DeliveryState{Kind: c.told}
 	}
-	c.d.countEnd(c, c.at, c.n, outcome, &v)
+	heard := outcome
+	if c.told != messaging.StateNone && c.told != outcome.Kind {
+		heard = &messaging.DeliveryState{Kind: c.told}
+	}
+	d.countFate(c.at, c.n, Fate(v.Fate), heard, early)
+	d.countEnd(c, c.at, c.n, outcome, &v)
 	if v.Report {
 		c.resolve(by, outcome)
 	}
+}
+
+// countDrop counts in the balance n messages or shares, from the one at on, that end without a copy. It returns the
+// verdict for countEnd.
+func (d *Delivery) countDrop(at, n int32, outcome *messaging.DeliveryState) settle.Verdict {
+	if outcome.Kind == messaging.StateRejected && d.address == nil {
+		d.enterRefused()
+	} else {
+		d.EnterByName(true)
+	}
+	v := settle.OnDrop(d.dropping(), d.balanceInputs(d.acceptedEarly), outcome)
+	d.countFate(at, n, Fate(v.Fate), outcome, d.acceptedEarly)
+	return v
 }
 
 // countEnd counts n messages of d as v says, from the one at on, and returns how many are lost. C is nil for a message

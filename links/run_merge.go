@@ -50,7 +50,8 @@ func (d *Delivery) Merge(e *Delivery) bool {
 
 // mergeable reports whether the messages of d are small, and nobody else knows of them.
 func (d *Delivery) mergeable() bool {
-	return d.batchable() && d.address == nil && d.parent == nil && d.reached == nil && d.Shares() == 0 && d.notes.mixed == nil
+	independent := d.parent == nil && d.cutFrom == nil
+	return d.batchable() && d.address == nil && independent && d.reached == nil && d.Shares() == 0 && d.notes.mixed == nil
 }
 
 // treatedLike compares what the router has decided about two deliveries, except for their topics.

@@ -92,7 +92,7 @@ func (c *Copy) ending(e copyEvent) settle.End {
 		FromRouter:    d.own,
 		FromService:   !d.own && d.from.peer.Private && !d.from.peer.Router,
 		Aborted:       d.Aborted(),
-		Expired:       d.Deadline != 0 && d.Expires(clock.Now()+ttlRounding),
+		Expired:       d.ttlEnded(),
 		Fanout:        c.multi,
 		Shared:        d.shared,
 		Abandoned:     c.abandoned,
@@ -100,5 +100,22 @@ func (c *Copy) ending(e copyEvent) settle.End {
 		Queue:         c.accepted && s.queueConsumer,
 		ToRouter:      s.peer.Router,
 		Detached:      e == receiverLost && s.retired,
+	}
+}
+
+func (d *Delivery) ttlEnded() bool { return d.Deadline != 0 && d.Expires(clock.Now()+ttlRounding) }
+
+// dropping is Copy.ending for a message or share without a copy.
+func (d *Delivery) dropping() settle.End {
+	return settle.End{Cause: settle.ByAddress, Sender: d.sender(), Fanout: d.Shares() > 0, Aborted: d.Aborted(), Expired: d.ttlEnded()}
+}
+
+func (d *Delivery) balanceInputs(acceptedEarly bool) settle.Message {
+	return settle.Message{
+		Settled:       d.Settled(),
+		AcceptedEarly: acceptedEarly,
+		Copied:        d.isCopy || d.Shares() > 0,
+		Job:           d.rejectsFailures(),
+		CutOff:        d.Aborted() && d.cutOff,
 	}
 }

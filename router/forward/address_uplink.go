@@ -232,3 +232,10 @@ func (n *Anonymous) sendUpInstead(a *Address, d *links.Delivery) {
 		n.chargeUser(r)
 	}
 }
+
+// offeredByEdge reports whether an edge router has sent d up in case there are receivers, and knows the outcome that
+// says there are none but its own.
+func (a *Address) offeredByEdge(d *links.Delivery) bool {
+	from := d.From()
+	return a.hooks.Beyond == nil && from.Anonymous() && from.Peer().Filters
+}

@@ -35,6 +35,12 @@ func (s *Stats) CountDropped(why DropCause, n int) {
 	counters[why].Add(uint64(n))
 }
 
+// skipCopies counts n copies of d that are never made, in the drop counters and in the balance.
+func (a *Address) skipCopies(d *links.Delivery, why DropCause, n int) {
+	a.Stats.CountDropped(why, n)
+	d.CountSkipped(n)
+}
+
 // current is s, or the router's totals once the address has been removed.
 func (s *Stats) current() *Stats { return cmp.Or(s.totals.Load(), s) }
 

@@ -299,13 +299,11 @@ func (a *Address) forwardOne(d *links.Delivery, e *evaluation, routable bool, by
 	}
 	unwanted := len(targets) == 0 && routable && !missed
 	if e.skipped > 0 && unwanted {
-		a.Stats.CountDropped(dropSlow, e.skipped-1)
-		d.CountSkipped(e.skipped - 1)
+		a.skipCopies(d, dropSlow, e.skipped-1)
 		a.dropLocked(newEntry(d), causeSlow, by)
 		return
 	} else if e.skipped > 0 {
-		a.Stats.CountDropped(dropSlow, e.skipped)
-		d.CountSkipped(e.skipped)
+		a.skipCopies(d, dropSlow, e.skipped)
 	}
 	switch {
 	case m == nil:

@@ -99,17 +99,15 @@ func (m *multicast) fanOutStream(a *Address, targets []*Destination, d *links.De
 	}
 	switch {
 	case made == 0 && skipped > 0:
-		a.Stats.CountDropped(dropSlow, skipped-1)
-		d.CountSkipped(skipped - 1)
+		a.skipCopies(d, dropSlow, skipped-1)
 		a.drop(newEntry(d), causeSlow, by)
 		return
 	case made == 0:
 		a.waits.dropLater(newEntry(d), causeNoReceiver)
 		return
 	}
-	a.Stats.CountDropped(dropSlow, skipped)
-	a.Stats.CountDropped(DropNoDestination, len(targets)-made-skipped) // there is no way to them now
-	d.CountSkipped(len(targets) - made)
+	a.skipCopies(d, dropSlow, skipped)
+	a.skipCopies(d, DropNoDestination, len(targets)-made-skipped) // there is no way to them now
 	d.Compact()
 	if cutOff && a.delegates(d) {
 		a.missedUplink(d, by)
@@ -362,7 +360,5 @@ func (a *Address) Spread(bytes int64, by *transport.Conn) {
 // edgeOnly reports whether d, which has no destination here, has come up the anonymous link of an edge
 // router with receivers.
 func (m *multicast) edgeOnly(a *Address, d *links.Delivery) bool {
-	from := d.From()
-	fromEdge := a.hooks.Beyond == nil && from.Anonymous() && from.Peer().Filters
-	return fromEdge && a.dests.sides.on[d.Side] > 0 && (d.Forked() || !a.HasFallback())
+	return a.offeredByEdge(d) && a.dests.sides.on[d.Side] > 0 && (d.Forked() || !a.HasFallback())
 }

@@ -7,7 +7,6 @@
 //	the sender has settled first           NeedsOutcome    whether to go on waiting
 //	an outgoing delivery has ended         OnEnd           a Verdict: whom to tell, and what to count
 //	a message is dropped at its address    OnDrop          a Verdict
-//	either of the last two                 FateOf          a Fate, for the balance of the address
 //
 // The table is in retry.go, verdict.go and fate.go. In each switch, the first case that applies decides. The other files read
 // and write the outcomes that routers exchange.

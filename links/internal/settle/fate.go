@@ -26,44 +26,55 @@ func (f Fate) String() string {
 // Delivered reports whether the fate is a success.
 func (f Fate) Delivered() bool { return f == FateAccepted || f == FatePresettled }
 
-// A Result is the situation of a message, or one copy, that is not tried again.
-type Result struct {
-	Presettled    bool // here or at an earlier router
-	AcceptedEarly bool // the sender has heard accepted before any receiver said so
-	Unconfirmed   bool // it was sent settled, because its sender had settled or left
+func (f Fate) failed() bool { return !f.Delivered() && f != FateDiscarded }
 
-	// These are not needed for an accepted message.
-	Heard    bool // the sender gets the outcome, and acts on it
-	ByPeer   bool // the outcome comes from a receiver or the next router
-	ByClient bool // from a receiver
-	Fanout   bool // the outcome of another copy may hide this one
-	Job      bool // the sender hears rejected in place of any other failure
-	Aborted  bool
-	CutOff   bool // by the router, which has told the sender rejected
-	Expired  bool // its ttl has run out
+// A Message has the inputs that only the balance needs.
+type Message struct {
+	Settled       bool // by its sender, or because that has left
+	AcceptedEarly bool // the sender has heard accepted before any receiver said so
+	Copied        bool // the outcome of another copy may hide this one
+	Job           bool // the sender hears rejected in place of any other failure
+	CutOff        bool // by the router, which has told the sender rejected
 }
 
-// FateOf classifies a result. The kind of the outcome is StateNone if there is none.
-func FateOf(r Result, outcome *messaging.DeliveryState) Fate {
+// withFate completes a verdict. What is delivered or unwanted is no loss, whatever has happened to its link.
+func (v Verdict) withFate(f Fate) Verdict {
+	v.Fate = f
+	if v.Loss != Unwanted && !f.failed() {
+		v.Loss, v.IfLast = NotLost, false
+	}
+	return v
+}
+
+// fate classifies an outcome, which is nil if there is none. One that the sender has been told counts instead.
+func (e End) fate(m Message, outcome *messaging.DeliveryState) Fate {
+	told := e.Told != messaging.StateNone
+	if outcome == nil || told && outcome.Kind != e.Told {
+		outcome = &messaging.DeliveryState{Kind: e.Told}
+	}
+	listens := !m.Settled || told || e.Abandoned
+	heard := listens && e.Sender == Resends
+	byPeer := told || e.Cause == ByReceiver // a receiver or the next router
+	byClient := byPeer && !e.ToRouter
 	switch kind := CountedAs(outcome); {
 	case IsUnmatched(outcome), Has(outcome, KeyEdgeOnly):
-		if r.AcceptedEarly {
+		if m.AcceptedEarly {
 			return FateDropped
 		}
 		return FateDiscarded
 	case kind == messaging.StateAccepted:
-		return r.Success()
-	case kind == messaging.StateRejected, r.CutOff:
+		return Success(e.Sender == Presettled || e.Sender == PresettledUpstream)
+	case kind == messaging.StateRejected, m.CutOff:
 		return FateRejected
-	case r.Aborted:
+	case e.Aborted:
 		return FateDropped
 	case kind == messaging.StateNone:
 		return FatePresettled
-	case r.Expired && !r.ByClient && RefusesForGood(*outcome):
+	case e.Expired && !byClient && RefusesForGood(*outcome):
 		return FateExpired
-	case !r.Heard, r.AcceptedEarly, r.Fanout && !r.ByPeer:
+	case !heard, m.AcceptedEarly, m.Copied && !byPeer:
 		return FateDropped
-	case r.Job:
+	case m.Job:
 		return FateRejected
 	case kind == messaging.StateReleased, Has(outcome, KeyReleased):
 		return FateReleased
@@ -71,9 +82,9 @@ func FateOf(r Result, outcome *messaging.DeliveryState) Fate {
 	return FateModified
 }
 
-// Success is FateOf for the outcome accepted.
-func (r Result) Success() Fate {
-	if r.Presettled || r.Unconfirmed && !r.AcceptedEarly {
+// Success is the fate of a message that is accepted, or has been sent settled.
+func Success(withoutOutcome bool) Fate {
+	if withoutOutcome {
 		return FatePresettled
 	}
 	return FateAccepted

@@ -17,7 +17,7 @@ var (
 	// Unmatched is the outcome of a message that no receiver's filter has selected. It is the weakest of a fan-out, so
 	// that it hides no outcome of a real receiver. Only routers that know filters see it; all others get accepted.
 	Unmatched = Modified(false, keyUnmatched)
-	// EdgeOnly answers a multicast message from an edge router that has the only receivers itself. If it still has
+	// EdgeOnly answers a multicast or publication from an edge router that has the only receivers itself. If it still has
 	// them, their outcomes and filters decide; otherwise this means released.
 	EdgeOnly = Modified(false, KeyEdgeOnly)
 	// Gone releases a reply whose address has ended for good. Only routers that know it see it.

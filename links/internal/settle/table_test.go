@@ -220,6 +220,14 @@ func wantLoss(e End, s *sample) (loss Loss, ifLast bool) {
 	return LostFailed, e.Fanout && e.Cause == ByLinkEnd && !e.ToRouter
 }
 
+// arrivedOrUnwanted holds for what neither the balance nor a drop counter may count as a failure.
+func arrivedOrUnwanted(e End, state *messaging.DeliveryState) bool {
+	if e.Told != 0 && e.Told != state.Kind {
+		return e.Told == messaging.StateAccepted
+	}
+	return CountedAs(state) == messaging.StateAccepted || Has(state, KeyEdgeOnly) || state.Kind == 0 && !e.Aborted
+}
+
 func TestOnEnd(t *testing.T) {
 	every(func(e End) {
 		for _, s := range samples {
@@ -228,7 +236,14 @@ func TestOnEnd(t *testing.T) {
 				want.Missed, want.Final = wantMissed(e, CountedAs(&s.state))
 				want.Loss, want.IfLast = wantLoss(e, &s)
 			}
-			switch got := OnEnd(e, &s.state); {
+			got := OnEnd(e, Message{}, &s.state)
+			want.Fate = got.Fate
+			if arrivedOrUnwanted(e, &s.state) {
+				want.Loss, want.IfLast = NotLost, false
+			}
+			switch {
+			case got.Fate.failed() == arrivedOrUnwanted(e, &s.state):
+				t.Fatalf("%+v, %+v: the fate is %v", e, s, got.Fate)
 			case got != want:
 				t.Fatalf("%+v, %+v: got %+v, want %+v", e, s, got, want)
 			case got.Loss != NotLost && e.Sender == Resends && !e.AcceptedEarly:
@@ -240,8 +255,8 @@ func TestOnEnd(t *testing.T) {
 
 func TestOnEndWithoutOutcome(t *testing.T) {
 	every(func(e End) {
-		got := OnEnd(e, nil)
-		var want Verdict
+		got := OnEnd(e, Message{}, nil)
+		want := Verdict{Fate: got.Fate}
 		if e.Cause == BySender && e.Told != 0 {
 			second := e
 			second.Cause = ByReceiver
@@ -260,18 +275,20 @@ func TestOnDrop(t *testing.T) {
 	}
 	every(func(d drop) {
 		for _, s := range samples {
-			lost := CountedAs(&s.state) != messaging.StateAccepted
+			e := End{Sender: d.Sender, Fanout: d.Fanout}
+			got := OnDrop(e, Message{}, &s.state)
+			lost := !arrivedOrUnwanted(e, &s.state)
 			if d.Fanout {
 				lost = s.state.Kind == messaging.StateReleased
 			}
-			want := Verdict{Report: d.Sender != Presettled}
+			want := Verdict{Fate: got.Fate, Report: d.Sender != Presettled}
 			switch unnoticed := d.Sender == Presettled || d.Sender == IgnoresOutcome; {
 			case unnoticed && lost:
 				want.Loss, want.IfLast = LostNoReceiver, d.Fanout
 			case unnoticed && IsUnmatched(&s.state):
 				want.Loss, want.IfLast = Unwanted, d.Fanout
 			}
-			if got := OnDrop(d.Sender, d.Fanout, &s.state); got != want {
+			if got != want || got.Fate.failed() == arrivedOrUnwanted(e, &s.state) {
 				t.Fatalf("%+v, %+v: got %+v, want %+v", d, s, got, want)
 			}
 		}

@@ -32,8 +32,9 @@ const (
 	LostExpired
 )
 
-// A Verdict says who learns of the end of a message.
+// A Verdict says who learns of the end of a message, and how the balance and the drop counters count it.
 type Verdict struct {
+	Fate   Fate
 	Report bool // the sender gets the outcome
 	Missed bool // its subscription, if any, counts it as not processed
 	Final  bool // and the outcome is the receiver's own
@@ -75,7 +76,7 @@ type End struct {
 }
 
 // OnEnd decides who learns of an outcome, which is nil if there is none. Accepted is only reported.
-func OnEnd(e End, outcome *messaging.DeliveryState) Verdict {
+func OnEnd(e End, m Message, outcome *messaging.DeliveryState) Verdict {
 	v := Verdict{Report: outcome != nil && e.SenderWaits}
 	switch {
 	case outcome == nil && e.Cause == BySender && e.Told != messaging.StateNone: // the receiver settles second
@@ -90,7 +91,7 @@ func OnEnd(e End, outcome *messaging.DeliveryState) Verdict {
 		// A multicast message owes nothing to a receiver that has left, unless that was the last one.
 		v.IfLast = v.Loss == LostNoReceiver || e.Cause == ByLinkEnd && !e.ToRouter
 	}
-	return v
+	return v.withFate(e.fate(m, outcome))
 }
 
 // missed reports whether a subscription has not processed the message.
@@ -158,8 +159,9 @@ func (e End) unnoticed() bool {
 }
 
 // OnDrop is OnEnd for a message, or a part of a fan-out, that has no outgoing delivery. The address that drops it knows
-// the cause, and keeps its own counters.
-func OnDrop(sender Sender, fanout bool, outcome *messaging.DeliveryState) Verdict {
+// the cause, and keeps its own counters. Of e it needs Sender, Fanout, Aborted and Expired.
+func OnDrop(e End, m Message, outcome *messaging.DeliveryState) Verdict {
+	sender, fanout := e.Sender, e.Fanout
 	v := Verdict{Report: sender != Presettled}
 	switch {
 	case sender == Resends, sender == PresettledUpstream:
@@ -171,5 +173,5 @@ func OnDrop(sender Sender, fanout bool, outcome *messaging.DeliveryState) Verdic
 		v.Loss = LostNoReceiver
 	}
 	v.IfLast = fanout && v.Loss != NotLost
-	return v
+	return v.withFate(e.fate(m, outcome))
 }

@@ -266,7 +266,8 @@ func (s *Sender) settlement(t *frames.Transfer, c *Copy) {
 		return // and so does the address
 	}
 	if s.outlet != nil && !retries.Any(settle.AfterReturn) && !confirmed {
-		t.Settled = d.presettled != 0 || s.settles == amqp.SenderSettleSettled || d.Settled() && retries == 0
+		needsOutcome := retries != 0 || s.peer.Sure // the balance cannot tell what another router delivers
+		t.Settled = d.presettled != 0 || s.settles == amqp.SenderSettleSettled || d.Settled() && !needsOutcome
 		return
 	}
 	t.Settled = s.peer.Dispatch != nil && c.prefix == "" && (d.presettled != 0 || d.Settled())

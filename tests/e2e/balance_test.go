@@ -9,6 +9,7 @@ import (
 
 	"sluice/amqp"
 	"sluice/amqp/amqptest"
+	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/links"
@@ -290,6 +291,54 @@ func TestBalance_TapKeepsTheSendersOutcome(t *testing.T) {
 		publishOn(r.Connect("out"), "t/a").send(false, addressedTo("t/a")...)
 		if got := tap.read(time.Second).messages; len(got) != 1 || got[0].Outcome != "accepted" || got[0].CountedAs != "discarded" {
 			t.Errorf("the tap shows %#v", got)
+		}
+	})(t)
+}
+
+// Only the subscriber's router knows whether a message is delivered, also after its sender has left.
+func TestBalance_SenderLeavesBeforeExpiry(t *testing.T) {
+	balanceWays(t, "news.a", func(n *network, to *bubble.Router, sender func() *topicSender) {
+		in, out := to.Receiver("in", "news.a", 0), sender()
+		m := addressedTo("news.a")[0]
+		m.Header, m.Body = &messaging.Header{TTL: 9000, HasTTL: true}, make([]byte, 4000)
+		out.send(false, slices.Repeat([]*messaging.Message{m}, 200)...)
+		n.Soon()
+		out.Drop()
+		n.Soon()
+		in.Write(amqptest.Flow(0, 0, 100))
+		for range 12 {
+			settleArrivedAs(in, messaging.Accepted)
+			wait(1)
+		}
+		var sum links.BalanceCounts
+		for _, r := range n.Routers() {
+			sum.Add(r.Inside().Shared.Table.Ledger.Each(func(string, links.BalanceCounts, *links.Failure) {}))
+		}
+		if sum.Received != 200 || sum.Ended[links.FateExpired] != 100 {
+			n.T.Errorf("%s, want 100 of 200 expired", balanceText(sum))
+		}
+	})
+}
+
+// A batch for several subscriptions is taken apart where selectors judge its messages.
+func TestBalance_CountsDiscardsWithinABatch(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		o := bubble.Options{Addresses: []config.Address{{Prefix: "news", Distribution: "topic"}}}
+		n := newImplicitNet(t, o, o)
+		for _, source := range []string{"news.a", "news.*"} {
+			for _, at := range []string{"A", "B"} {
+				logNumbers(n.connect(at).MustSession(), source, withSelector("k = 3"+strings.Repeat(" AND k <> 100", 200)))
+			}
+		}
+		n.Soon()
+		batch := addressedTo(slices.Repeat([]string{"news.a"}, 10)...)
+		for i, m := range batch {
+			m.ApplicationProperties = encoding.Map{{Key: "k", Value: int32(i)}}
+		}
+		publishOn(n.Router("A").Connect("out"), "news.a").send(true, batch...)
+		n.Soon()
+		if got := n.countedFailures(); got != 9 {
+			t.Errorf("%d are discarded, want 9", got)
 		}
 	})(t)
 }

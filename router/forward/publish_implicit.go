@@ -173,7 +173,16 @@ func (a *Address) unwanted(d *links.Delivery) bool {
 	return d.At() == nil && !d.FromInterior() && sentToTopic(d) && a.needsNoReceiver()
 }
 
-// unwanted is the same for a message whose address does not exist.
+// subscribedOnlyAtEdge reports whether d, which has no destination, comes from the edge router that has all
+// subscriptions, and has published it to them.
+func (a *Address) subscribedOnlyAtEdge(d *links.Delivery) bool {
+	if a.implicit() == nil || d.At() != nil || d.IsBranch() {
+		return false
+	}
+	return d.Side != nil && a.offeredByEdge(d) && a.needsNoReceiver()
+}
+
+// unwanted is Address.unwanted for a message whose address does not exist.
 func (n *Anonymous) unwanted(d *links.Delivery) bool {
 	if n.Treatment == nil || d.FromInterior() || d.Phase() != address.PhaseDefault || !sentToTopic(d) {
 		return false

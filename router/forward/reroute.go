@@ -72,6 +72,8 @@ func (a *Address) lose(d *links.Delivery, by *transport.Conn) {
 	case d.Audience == nobody, a.isTopic() && a.strands(d), a.unwanted(d):
 		a.dropUnmatched(d, by)
 	case d.HandBack(by):
+	case a.subscribedOnlyAtEdge(d):
+		d.DropEdgeOnly(by)
 	case !d.Settled() && a.gone():
 		d.DropBy(by, a.Stats.countGone(d, d.Left()))
 	default:

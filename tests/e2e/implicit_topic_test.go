@@ -11,6 +11,7 @@ import (
 	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
+	"sluice/links"
 	"sluice/router/control/config"
 	"sluice/router/forward"
 	"sluice/tests/harness/bubble"
@@ -144,7 +145,7 @@ func (n *requestNet) checkCell(kind publisherKind, from, subscribers, plain, wor
 		}
 		return list
 	}
-	out := kind.attach(session(from), name)
+	out, failedBefore := kind.attach(session(from), name), n.countedFailures()
 	each, selective := attach(subscribers, jmsSubscriber), attach(subscribers[len(subscribers)/2:], asJMS(withSelector("k >= 4")))
 	queue, share := attach(plain, plainReceiver), attach(workers, jmsWorker)
 	n.Soon()
@@ -174,9 +175,23 @@ func (n *requestNet) checkCell(kind publisherKind, from, subscribers, plain, wor
 	}
 	wantBetween(t, name+": the plain receivers", queue, 0, 1, 2, 3, 4, 5)
 	wantBetween(t, name+": the workers", share, 0, 1, 2, 3, 4, 5)
+	if failed := n.countedFailures() - failedBefore; failed > 0 && !nobody {
+		t.Errorf("%s: the routers count %d failures", name, failed)
+	}
 	for _, c := range conns {
 		n.check(c.Close())
 	}
+}
+
+// countedFailures sums the balances and the drop counters of all routers.
+func (n *requestNet) countedFailures() (sum uint64) {
+	for _, r := range n.Routers() {
+		table := r.Inside().Shared.Table
+		total := table.Ledger.Each(func(string, links.BalanceCounts, *links.Failure) {})
+		sum += total.Failed() + table.Past.Dropped()
+		table.All(func(a *forward.Address) { sum += a.Stats.Dropped() })
+	}
+	return sum
 }
 
 // wantNoAddresses checks that the clients have left nothing behind.

@@ -12,12 +12,8 @@ type Backlog struct {
 	Topic     string // of a message that waits for a subscription, if that is known
 }
 
-// Backlogs returns those that are not empty, of a multicast address or a subscription. Receivers that are being
-// skipped hold up nobody, and are left out.
+// Backlogs returns those that are not empty. Receivers that are being skipped hold up nobody, and are left out.
 func (a *Address) Backlogs() (list []Backlog) {
-	if !a.multicasts() && a.subscriber() == nil {
-		return nil
-	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.subscriber().isSkipped() {

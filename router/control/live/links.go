@@ -40,6 +40,7 @@ type knownLink struct {
 	stream  links.StreamWait
 
 	unsettledLimit int64
+	jobTime        time.Duration // of its address, while its receiver has a message
 
 	tally    links.Outstanding
 	next     time.Time // since when the oldest message of tally is the next one to be answered
@@ -123,6 +124,10 @@ func (st *State) update(k *knownLink, tallies map[transport.Link]links.Outstandi
 	l, last := link.Status(), k.tally
 	k.in, k.address, k.other, k.unsent, k.tally = l.In, l.Key, l.Other, l.Unsent, tallies[k.link]
 	k.stream, k.unsettledLimit = l.Stream, l.UnsettledLimit
+	k.jobTime = 0
+	if !k.in && k.tally.Oldest != 0 {
+		k.jobTime = jobTime(st.addressOf(k.key()))
+	}
 	if l.FailedAttempts > 0 {
 		st.seen.failed[k.link] = failedReceiver{endedDeliveries(l.Counters.Deliveries, k.tally.Deliveries), l.FailedAttempts, l.LastFailure}
 	}

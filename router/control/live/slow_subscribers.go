@@ -5,8 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"sluice/amqp/clock"
 	"sluice/amqp/transport"
 	"sluice/links"
+	"sluice/router/control/config"
 	"sluice/router/control/internal/problems"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
@@ -19,19 +21,20 @@ const (
 	maxDelay     = 5 * time.Second
 )
 
-// A pace follows a subscriber while each sample finds it behind.
+// A pace follows a subscriber or worker while each sample finds it behind.
 type pace struct {
 	address *forward.Address
 	backlog forward.Backlog // at the last sample
 	topic   string          // the last one that is known
 	since   time.Time
 	sampled time.Time
-	moved   time.Time // when it last finished a message; zero if it has not
-	rate    float64   // messages a second, smoothed
+	moved   time.Time     // when it last finished a message; zero if it has not
+	rate    float64       // messages a second, smoothed
+	worked  time.Duration // the samples in which it finished messages while others waited
 }
 
-// sample reports whether the subscriber is still behind.
-func (p *pace) sample(b forward.Backlog, now time.Time) bool {
+// sample returns the rate since the last one.
+func (p *pace) sample(b forward.Backlog, now time.Time) float64 {
 	rate := float64(b.Done-p.backlog.Done) / max(now.Sub(p.sampled), time.Millisecond).Seconds()
 	if p.moved.IsZero() {
 		p.rate = rate
@@ -39,8 +42,31 @@ func (p *pace) sample(b forward.Backlog, now time.Time) bool {
 	if p.rate += (rate - p.rate) / 4; rate > 0 {
 		p.moved = now
 	}
+	if rate > 0 && b.Waiting > 0 {
+		p.worked += now.Sub(p.sampled)
+	}
 	p.backlog, p.sampled, p.topic = b, now, cmp.Or(b.Topic, p.topic)
-	return b.Waiting > 0 || float64(b.Unsettled) > max(minUnsettled, rate*maxDelay.Seconds())
+	return rate
+}
+
+// isBehind judges one sample. A worker may run many jobs at once, so their age counts, and not its rate.
+func (st *State) isBehind(a *forward.Address, b forward.Backlog, rate float64) bool {
+	switch {
+	case b.Waiting > 0:
+		return true
+	case b.Unsettled <= minUnsettled:
+		return false
+	case a.Distribution == forward.Multicast:
+		return float64(b.Unsettled) > rate*maxDelay.Seconds()
+	}
+	k := st.seen.links[b.Link]
+	return k != nil && k.tally.Stuck > minUnsettled && st.seen.looked.Sub(clock.Time(k.tally.Oldest)) >= k.jobTime
+}
+
+// isQueue reports whether the receivers of an address compete for its messages, and are no subscription.
+func isQueue(a *forward.Address) bool {
+	_, subscription := measure.SubscriptionSource(a.Key)
+	return !subscription && a.Distribution != forward.Multicast
 }
 
 // samplePaces is called about once a second, with looking held.
@@ -51,11 +77,15 @@ func (st *State) samplePaces(now time.Time) {
 			if b.Link == nil || b.Link.Info().Class != links.Endpoint {
 				continue // the router that has the receiver reports it
 			}
-			p := st.paces[b.Link]
+			p, rate := st.paces[b.Link], 0.0
+			if p != nil {
+				rate = p.sample(b, now)
+			}
+			if !st.isBehind(a, b, rate) {
+				continue
+			}
 			if p == nil {
 				p = &pace{address: a, backlog: b, since: now, sampled: now}
-			} else if !p.sample(b, now) {
-				continue
 			}
 			if behind == nil {
 				behind = make(map[transport.Link]*pace)
@@ -66,36 +96,41 @@ func (st *State) samplePaces(now time.Time) {
 	st.paces = behind
 }
 
-// alone reports whether the subscribers of an address are certain to have no others beside them.
-func (st *State) alone(a *forward.Address) bool {
-	if st.Agent != nil { // an edge router does not know
-		return false
-	}
-	_, hidden := measure.SubscriptionSource(a.Key)
-	return !hidden && a.View().Destinations == 1 && len(a.FanOut()) == 0
+// isSlow reports whether the receiver makes progress, and has been behind for age. Messages may wait for longer behind
+// a long job.
+func (p *pace) isSlow(age time.Duration, now time.Time) bool {
+	limit := max(age, jobTime(p.address))
+	return now.Sub(p.moved) <= limit && (p.sampled.Sub(p.since) >= limit || p.worked >= age)
 }
 
 // slowSubscribers is called with looking held.
 func (v *survey) slowSubscribers() {
-	age := v.s.StuckAfter
 	for _, p := range v.paces {
-		if age == 0 || p.sampled.Sub(p.since) < age || v.s.Now.Sub(p.moved) > age {
+		if v.s.StuckAfter == 0 || !p.isSlow(v.s.StuckAfter, v.s.Now) {
 			continue
 		}
-		if c := v.connectionOf(p.backlog.Link); c != nil && !v.alone(p.address) {
-			v.s.SlowSubscribers = append(v.s.SlowSubscribers, problems.SlowSubscriber{
-				Key: p.address.Key, Peer: v.peer(c), Topic: p.topic, Shared: p.address.Distribution != forward.Multicast,
-				Since: p.since, Rate: p.rate, Behind: p.backlog.Waiting + p.backlog.Unsettled,
-			})
+		a, c := p.address, v.connectionOf(p.backlog.Link)
+		if c == nil {
+			continue
 		}
+		queue := isQueue(a)
+		if queue && (c.Role == config.RoleRouteContainer || publicName(a.Key) == "") {
+			continue // brokers and requesters are no workers
+		}
+		v.s.SlowSubscribers = append(v.s.SlowSubscribers, problems.SlowSubscriber{
+			Key: a.Key, Peer: v.peer(c), Topic: p.topic, Shared: a.Distribution != forward.Multicast, Queue: queue,
+			Since: p.since, Rate: p.rate, Behind: p.backlog.Waiting + p.backlog.Unsettled,
+		})
 	}
 }
 
 // slowestSubscribers names the receivers and routers with the largest backlogs, among all that get the messages of an address.
 func (st *State) slowestSubscribers(a *forward.Address, name func(*Connection) string) (names []string) {
-	all := a.Backlogs()
-	for _, to := range a.FanOut() {
-		all = append(all, to.Backlogs()...)
+	var all []forward.Backlog
+	for _, to := range append([]*forward.Address{a}, a.FanOut()...) {
+		if !isQueue(to) {
+			all = append(all, to.Backlogs()...)
+		}
 	}
 	size := func(b forward.Backlog) int { return b.Waiting + b.Unsettled }
 	slices.SortStableFunc(all, func(a, b forward.Backlog) int { return cmp.Compare(size(b), size(a)) })

@@ -7,6 +7,7 @@ import (
 	"sluice/links"
 	"sluice/router/control/internal/problems"
 	"sluice/router/control/logging"
+	"sluice/router/forward"
 )
 
 // stuck is what has waited for too long, as of the last look at the links. What
@@ -37,11 +38,20 @@ var reasons = map[string]string{
 	forCredit:  "the receiver gives no credit",
 }
 
+// jobTime is how long the operator allows a worker for a message of an address, which may be nil; 0 if that is not set.
+func jobTime(a *forward.Address) time.Duration {
+	if a == nil || a.Distribution == forward.Multicast {
+		return 0
+	}
+	return time.Duration(a.Control().Treatment().UnsettledTimeout)
+}
+
 // stuck tells whether a receiver has kept messages waiting on the link for age or longer, what for, and since when.
 func (k *knownLink) stuck(age time.Duration, now time.Time) (is bool, waits string, since time.Time) {
 	if k.in || age == 0 {
 		return false, "", since
 	}
+	age = max(age, k.jobTime)
 	waits, since = k.waits, k.since
 	if k.tally.Oldest != 0 && now.Sub(k.next) >= age {
 		waits, since = k.unsettledFor(), k.next

@@ -161,7 +161,7 @@ groups:
         annotations:
           summary: '{{ $labels.peer }} is too slow for "{{ $labels.name }}"'
           description: >-
-            It sets the pace for publishers and other subscribers.
+            It sets the pace for senders, and on a topic for the other subscribers.
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceSubscriberSlow'
 
       - alert: SluiceMessageNeverSettled

@@ -36,6 +36,7 @@ func (s *Snapshot) stuckReceiver(oldest *Link, all []*Link) measure.Problem {
 		Advice: "Close its connection", Command: s.here(fmt.Sprint("sluice manage close ", peer.ID)),
 	}
 	total := Stuck{WaitsFor: oldest.Stuck.WaitsFor}
+	names := make(map[string]bool)
 	for _, l := range all {
 		total.Unsettled += l.Stuck.Unsettled
 		total.Settles = total.Settles || l.Stuck.Settles
@@ -43,17 +44,20 @@ func (s *Snapshot) stuckReceiver(oldest *Link, all []*Link) measure.Problem {
 			total.Skipped = true
 			total.Missed += l.Stuck.Missed
 		}
-		if len(p.Explains) >= maxExplained {
+		name := AddressText(l.Key)
+		repeated := names[name] && l.Stuck.Topic == ""
+		names[name] = true
+		if repeated || len(p.Explains) >= maxExplained {
 			continue
 		}
-		p.Explains = append(p.Explains, backlogCause(AddressText(l.Key)))
+		p.Explains = append(p.Explains, backlogCause(name))
 		if l.Stuck.Topic != "" {
 			p.Explains = append(p.Explains, backlogCause(l.Stuck.Topic))
 		}
 	}
 	from := strconv.Quote(Short(p.Name))
-	if len(all) > 1 {
-		from += " and " + Count(len(all)-1, "other address")
+	if len(names) > 1 {
+		from += " and " + Count(len(names)-1, "other address")
 	}
 	p.Text = fmt.Sprintf("%s (%s) %s", Short(id), peer.origin(), total.text(from))
 	if peer.Broker { // it would be connected again, and its queue as full
@@ -118,9 +122,11 @@ func (s *Snapshot) slowSubscriber(all []*SlowSubscriber) measure.Problem {
 	if first.Topic != "" { // a publisher's edge router has its backlog under that name
 		p.Explains = append(p.Explains, backlogCause(first.Topic))
 	}
-	p.Text = fmt.Sprintf("%s (%s) at router %s takes %s from %q and is %s behind, "+
-		"so it sets the pace for publishers and other subscribers",
+	p.Text = fmt.Sprintf("%s (%s) at router %s takes %s from %q and is %s behind",
 		Short(p.Peers[0]), first.Peer.origin(), s.ID, rateText(first.Rate), Short(name), Count(first.Behind, "message"))
+	if !first.Queue {
+		p.Text += ", so it sets the pace for publishers and other subscribers"
+	}
 	if len(all) > 1 {
 		p.Text += fmt.Sprintf(", with %s there", Count(len(all)-1, "other slow receiver"))
 	}
@@ -128,6 +134,10 @@ func (s *Snapshot) slowSubscriber(all []*SlowSubscriber) measure.Problem {
 		p.Cause = "workers/" + Digest(first.Key)
 		p.Advice = "Add workers, or set multicastPatienceSeconds on the address so that they are skipped. See the workers"
 		p.Command = seeSubscriptions + " --all"
+	}
+	if first.Queue {
+		p.Heading = fmt.Sprintf("Workers of %q do not keep up", measure.Cut(name, maxHeadingName))
+		p.Advice, p.Command = "Add workers, or speed them up. See the workers", withPattern(seeLinks, name)+" --all"
 	}
 	return p
 }

@@ -162,12 +162,13 @@ type FullQuota struct {
 	Bytes int64
 }
 
-// A SlowSubscriber takes messages, but has been behind for StuckAfter, and may not be the only subscriber.
+// A SlowSubscriber takes messages, but has been behind for StuckAfter.
 type SlowSubscriber struct {
 	Key    string
 	Peer   *Peer
 	Topic  string // of its backlog, if known
-	Shared bool
+	Shared bool   // it competes with other workers
+	Queue  bool   // and not for a subscription
 	Since  time.Time
 	Rate   float64 // messages a second
 	Behind int     // messages

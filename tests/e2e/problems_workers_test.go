@@ -1,0 +1,148 @@
+package e2e
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	peer "sluice/amqp/amqptest"
+	"sluice/amqp/messaging"
+	"sluice/router/control/config"
+	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
+)
+
+var jobQueues = bubble.Options{
+	Configure: func(c *config.Config) { c.Router.StuckDelivery = 30 * time.Second },
+	Addresses: []config.Address{
+		{Prefix: "jobs", WorkQueue: true},
+		{Prefix: "long", WorkQueue: true, UnsettledTimeout: 6 * time.Minute},
+	},
+}
+
+// A timedWorker runs as many jobs at once as it has slots, and each takes the same time.
+type timedWorker struct {
+	*peer.Peer
+	slots, done uint32
+	jobTime     time.Duration
+	begun       []time.Time
+}
+
+func newTimedWorker(r *bubble.Router, address string, slots uint32, jobTime time.Duration) *timedWorker {
+	return &timedWorker{Peer: r.Receiver("worker", address, slots), slots: slots, jobTime: jobTime}
+}
+
+func (w *timedWorker) step() {
+	for range w.All("transfer") {
+		w.begun = append(w.begun, time.Now())
+	}
+	for len(w.begun) > 0 && time.Since(w.begun[0]) >= w.jobTime {
+		w.Write(peer.Accept(w.done), peer.Flow(0, w.done+1, w.slots))
+		w.begun, w.done = w.begun[1:], w.done+1
+	}
+}
+
+func (c *anonymousClient) submit(n int, to string) {
+	for range n {
+		c.send(to, messaging.Header{})
+	}
+}
+
+func TestProblems_WorkersFallBehind(t *testing.T) {
+	slow.UnderRace(t)
+	for _, address := range []string{"plain", "jobs", "long"} {
+		t.Run(address, func(t *testing.T) {
+			ways(t, jobQueues, func(n *network, from, to *bubble.Router) {
+				w := newTimedWorker(to, address, 1, 0)
+				n.Soon()
+				out := &anonymousClient{Peer: from.Sender("shop", address), t: t}
+				run := func(seconds, rate int) {
+					for range seconds {
+						out.submit(rate, address)
+						w.step()
+						wait(1)
+					}
+				}
+				run(25, 3)
+				wantRootProblems(n, "at first")
+				run(15, 3)
+				wantRootProblems(n, "for long", fmt.Sprintf("slow-subscriber %s [worker]", address))
+				w.slots = 100
+				run(5, 0)
+				wantRootProblems(n, "when it has caught up")
+			})
+		})
+	}
+}
+
+// The timeout excuses a worker only while it has a job.
+func TestProblems_WorkerOutlastsTheTimeout(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, jobQueues)
+		r.Receiver("worker", "long", 1)
+		newAnonymousClient(t, r).submit(2, "long")
+		wait(355)
+		wantProblems(t, "within the timeout", r)
+		wait(50)
+		wantProblems(t, "after it", r, "stuck-receiver long")
+	})(t)
+}
+
+// Ten minutes with bursts, five-minute jobs and a rolling restart.
+func TestProblems_NoneForBusyWorkers(t *testing.T) {
+	slow.UnderRace(t)
+	bubbles(func(t *testing.T) {
+		n := edgeNetwork(t, jobQueues)
+		routers := []*bubble.Router{n.e, n.Router("A"), n.Router("B"), n.f}
+		loads := []struct {
+			address     string
+			slots       uint32
+			jobTime     time.Duration
+			jobs, every int // seconds
+			wantDone    uint32
+		}{
+			{"jobs/burst", 2, 0, 30, 60, 1000},
+			{"jobs/parallel", 30, 20 * time.Second, 1, 2, 1000},
+			{"long/serial", 1, 5 * time.Minute, 2, 600, 4},
+			{"long/parallel", 40, 5 * time.Minute, 1, 10, 40},
+		}
+		senders, workers := make([]*anonymousClient, len(routers)), make([][]*timedWorker, len(routers))
+		connect := func(i int) {
+			senders[i], workers[i] = newAnonymousClient(t, routers[i]), nil
+			for _, l := range loads {
+				workers[i] = append(workers[i], newTimedWorker(routers[i], fmt.Sprint(l.address, i), l.slots, l.jobTime))
+			}
+		}
+		for i := range routers {
+			connect(i)
+		}
+		n.Soon()
+		done := make([]uint32, len(loads))
+		for second := range 600 {
+			for i, r := range routers {
+				for k, l := range loads {
+					if second%l.every == 0 {
+						senders[i].submit(l.jobs, fmt.Sprint(l.address, len(routers)-1-i))
+					}
+					before := workers[i][k].done
+					workers[i][k].step()
+					done[k] += workers[i][k].done - before
+				}
+				if len(problems(r)) > 0 {
+					t.Fatalf("after %d s, router %s reports %+v", second, r.ID, r.Inside().Problems())
+				}
+				if second == 430+30*i {
+					r.Stop()
+					routers[i] = r.Restart()
+					connect(i)
+				}
+			}
+			wait(1)
+		}
+		for k, l := range loads {
+			if done[k] < l.wantDone {
+				t.Errorf("%s: only %d jobs are done", l.address, done[k])
+			}
+		}
+	})(t)
+}

@@ -39,6 +39,7 @@ func TestProblems_DriftOfOtherSettings(t *testing.T) {
 		{"an edge router's own address", "", address("redeliver: yes"), true, ""},
 
 		{"route", "", route, false, `linkRoute "q/#" with direction in exists at router B, but not at router A`},
+		{"both directions", "", route + strings.Replace(route, ": in", ": out", 1), false, `linkRoute "q/#" with direction in and out exists at router B`},
 		{"route missing at an edge router", route, "", true, `linkRoute "q/#" with direction in exists at router A, but not at router B`},
 		{"an edge router's own route", "", route, true, ""},
 		{"the broker's router", "linkRoute {\nname: n\npattern: q.#\ndirection: in\ncontainerId: broker\naddExternalPrefix: x\n}\n" + route, route, false, ""},

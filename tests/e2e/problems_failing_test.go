@@ -304,3 +304,24 @@ func TestProblems_NoneWhileHealthy(t *testing.T) {
 		}
 	})(t)
 }
+
+func TestProblems_NameNoHiddenAddress(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, bubble.Options{LinkRoutes: orders, Addresses: sensorTopics.Addresses})
+		newStoringBroker(r, false)
+		in, out := r.Receiver("in", "sensors/#", 100), newRelayClient(r)
+		for range incidentSeconds {
+			out.send("orders.a", "bad")
+			out.send("sensors/a", "m")
+			wait(1)
+			settleArrivedAs(in, noDatabase)
+			out.WantAnything()
+		}
+		got := problems(r)
+		for _, want := range []string{"failing-messages orders.a", "failing-messages sensors/#"} {
+			if text := strings.Join(got, ","); strings.Count(text, want) != 1 || strings.Contains(text, "$sluice") {
+				t.Errorf("the problems are %q, want %s and no hidden address", got, want)
+			}
+		}
+	})(t)
+}

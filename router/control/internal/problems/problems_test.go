@@ -10,6 +10,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/internal/refusals"
 	"sluice/router/control/measure"
+	"sluice/router/internal/addressing/reserved"
 )
 
 var start = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -153,6 +154,7 @@ func TestRules(t *testing.T) {
 		"a queue may wait":   {Snapshot{Blocked: unserved(broker)}, ""},
 		"full queue":         {Snapshot{Links: []Link{routed}}, `broker mq takes no more messages for "q"`},
 		"stuck client":       {Snapshot{Links: stuck(client)}, `app (bob from 10.0.0.1) has 2 messages from "q"`},
+		"two links":          {Snapshot{Links: append(stuck(client), stuck(client)...)}, `4 messages from "q" and does not`},
 		"stuck router":       {Snapshot{Links: stuck(router)}, ""},
 		"slow":               {Snapshot{SlowSubscribers: slow}, "takes 2 messages a second"},
 		"slow and stuck":     {Snapshot{SlowSubscribers: slow, Links: stuck(client)}, "does not settle them"},
@@ -181,5 +183,18 @@ func TestRules(t *testing.T) {
 				t.Errorf("the problems are %+v, want one with %q", list, c.text)
 			}
 		})
+	}
+}
+
+func TestHiddenAddressesAreNotNamed(t *testing.T) {
+	for key, want := range map[string]string{
+		reserved.RoutedTarget("anonymous-2", "a/b").Key(): "a/b",
+		reserved.UpwardTarget("a/b", '0').Key():           "a/b",
+		reserved.UpwardLink("7").Key():                    "",
+		"Ltemp.1/x":                                       "temp.1/x",
+	} {
+		if got := AddressText(key); got != want {
+			t.Errorf("%s is named %q, want %q", key, got, want)
+		}
 	}
 }

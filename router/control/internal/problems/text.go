@@ -9,6 +9,7 @@ import (
 	"sluice/router/address"
 	"sluice/router/control/config"
 	"sluice/router/control/measure"
+	"sluice/router/internal/addressing/reserved"
 	"sluice/router/internal/addressing/subscription"
 )
 
@@ -86,7 +87,7 @@ func AddressText(key string) string {
 		return source
 	}
 	if name, ok := address.ParseKey(key); ok {
-		return name.Text
+		return reserved.PublicText(name)
 	}
 	return key
 }

@@ -3,7 +3,6 @@ package problems
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -82,19 +81,19 @@ func slowFilters(s *Snapshot) (list []finding) {
 }
 
 func (s *Snapshot) slowFiltersOf(backlogs []*FilterBacklog) measure.Problem {
-	byKey := make(map[string]*FilterBacklog)
+	names := make(map[string]bool)
 	for _, b := range backlogs {
-		byKey[b.Key] = b
+		names[topicText(b.Key)] = true
 	}
-	b := byKey[slices.Min(slices.Collect(maps.Keys(byKey)))]
+	b := slices.MinFunc(backlogs, func(a, b *FilterBacklog) int { return cmp.Compare(a.Key, b.Key) })
 	name := topicText(b.Key)
 	owner, command := Short(b.Owner.Name), s.here(seeSubscriptions)
 	if b.Remote {
 		owner, command = "receivers behind "+owner, seeSubscriptions+" --all"
 	}
 	where := strconv.Quote(Short(name))
-	if len(byKey) > 1 {
-		where += fmt.Sprintf(" (and %d more)", len(byKey)-1)
+	if len(names) > 1 {
+		where += fmt.Sprintf(" (and %d more)", len(names)-1)
 	}
 	text := fmt.Sprintf("the filters of %s on %s take too much CPU time at router %s, so ", owner, where, s.ID)
 	advice := "Use fewer or simpler filters"

@@ -12,6 +12,7 @@ import (
 	"sluice/links"
 	"sluice/router/address"
 	"sluice/router/forward"
+	"sluice/router/internal/addressing/reserved"
 	"sluice/router/internal/broker/outage"
 	"sluice/router/internal/broker/transaction"
 	"sluice/router/internal/forwarding/pending"
@@ -254,7 +255,7 @@ func (t *target) attach() {
 	}
 	t.since, t.request = c.conn.Now, relay.Request{}
 	rule := c.Treatment(address.Parse(t.key.to, c.Routes.Self))
-	name := address.Address{Class: address.Local, Text: address.Protocol + "/" + t.wanted.Name + "/" + address.Trim(t.key.to)}
+	name := reserved.RoutedTarget(t.wanted.Name, t.key.to)
 	t.address = c.Table.AcquireAs(name, func(address.Address) forward.Treatment {
 		return forward.Treatment{Priority: priority, HighBytes: rule.HighBytes, LowBytes: rule.LowBytes, HighCount: rule.HighCount, LowCount: rule.LowCount}
 	})

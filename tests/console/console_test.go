@@ -86,7 +86,7 @@ func TestLostRouter(t *testing.T) {
 	b.WaitFor("lost since")
 	b.Picture("mesh")
 	b.Click("Overview")
-	b.WaitFor("router C is lost")
+	b.WaitFor("Router C is lost", "It cannot be reached")
 	b.Click("Forget the router")
 	b.Click("Forget the router") // in the question, too
 	b.WaitFor("No problems found")

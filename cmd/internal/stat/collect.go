@@ -11,9 +11,7 @@ type item struct {
 	line  []byte   // for JSON
 	keys  []any    // what it is sorted by
 
-	// Of a problem: what its reports have in common, and the causes that are only its effects.
-	cause    string
-	explains []string
+	problem *problem // nil in other views
 }
 
 // An order is how rows are sorted: by the first key, then by the next.
@@ -45,10 +43,11 @@ func (o order) keys(r *Record) []any {
 // cuts the list: it does not change which rows come first.
 type collector struct {
 	order  order
-	asked  bool // for this order
-	limit  int  // rows; 0: all
-	latest bool // the limit means the last ones
-	causes bool // rows are problems
+	asked  bool                  // for this order
+	limit  int                   // rows; 0: all
+	latest bool                  // the limit means the last ones
+	causes bool                  // rows are problems
+	fold   func([]*item) []*item // shortens them for a person; may be nil
 	emit   func(*item) error
 
 	items   []*item
@@ -114,6 +113,9 @@ func (c *collector) finish() error {
 	slices.SortStableFunc(c.items, c.order.compare)
 	if c.causes {
 		c.items = rootCauses(c.items)
+		if c.fold != nil {
+			c.items = c.fold(c.items)
+		}
 		c.seen = len(c.items)
 	}
 	if c.limit > 0 && len(c.items) > c.limit {

@@ -339,6 +339,9 @@ func (l *Look) collector(v *View) *collector {
 	if l.height > 0 && !v.list && (c.limit == 0 || l.height < c.limit) {
 		c.limit = l.height
 	}
+	if v.causes && l.Format == Table && !l.Wide {
+		c.fold = l.foldProblems
+	}
 	return c
 }
 
@@ -392,7 +395,7 @@ func (l *Look) print(ctx context.Context, v *View, sources []*source, columns []
 				}
 				i := l.item(&r, columns, counters, sorted)
 				if v.causes {
-					i.cause, i.explains = causeOf(&r), explainedBy(&r)
+					i.problem = problemOf(&r)
 				}
 				ok, err := c.add(i)
 				if err != nil {

@@ -69,6 +69,33 @@ func TestProblemsWorstFirst(t *testing.T) {
 	golden(t, "problems-order", shownBy(t, Options{View: Problems, Named: true, Width: 40}, a, b))
 }
 
+func TestProblemsFold(t *testing.T) {
+	var all []map[string]any
+	add := func(n int, kind, cause, name string, since int64) {
+		for i := range n {
+			subject := fmt.Sprint(name, i)
+			all = append(all, map[string]any{"kind": kind, "subject": subject, "cause": cause + "/" + subject, "heading": "",
+				"critical": kind == "lost-router", "since": 1_700_000_000 + since, "text": "about " + subject})
+		}
+	}
+	add(1, "lost-router", "router", "B", 0)
+	add(40, "no-receivers", "no-receivers", "service", 3)
+	add(42, "failing-messages", "failing", "service", 5)
+	add(1, "no-receivers", "no-receivers", "earlier", -600)
+	add(3, "full-address", "backlog", "few", 0)
+	add(5, "stuck-receiver", "stuck", "many", 0)
+	all[len(all)-1]["heading"] = "20 more of kind stuck-receiver"
+	a := sluice()
+	a.Tables["problem"] = rows(all...)
+	golden(t, "problems-folded", shownBy(t, Options{View: Problems, Width: 100}, a))
+	for _, o := range []Options{{Wide: true}, {Format: JSON}, {Format: CSV}} {
+		o.View = Problems
+		if got := strings.Count(shownBy(t, o, a), "about "); got != len(all) {
+			t.Errorf("format %v has %d of %d rows", o.Format, got, len(all))
+		}
+	}
+}
+
 // distant answers after a second, and counts the requests that are under way.
 type distant struct {
 	management.Caller

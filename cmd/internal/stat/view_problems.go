@@ -69,14 +69,14 @@ func explainedBy(r *Record) (causes []string) {
 func rootCauses(problems []*item) []*item {
 	covered := make(map[string]bool)
 	for _, p := range problems {
-		for _, cause := range p.explains {
-			covered[cause] = covered[cause] || cause != p.cause
+		for _, cause := range p.problem.explains {
+			covered[cause] = covered[cause] || cause != p.problem.cause
 		}
 	}
 	return slices.DeleteFunc(problems, func(p *item) bool {
-		repeated := covered[p.cause]
-		covered[p.cause] = true
-		return repeated && p.cause != ""
+		repeated := covered[p.problem.cause]
+		covered[p.problem.cause] = true
+		return repeated && p.problem.cause != ""
 	})
 }
 

@@ -35,3 +35,46 @@ export async function findProblems(page) {
     return cause(p) == null || (!covered.has(cause(p)) && covered.add(cause(p)));
   });
 }
+
+/** The most problems of one kind or cause that get an entry each. "sluice stat" has the same rules (fold.go). */
+export const MAX_UNFOLDED = 3;
+/** How far apart routers may notice the loss of a router and that of its receivers. */
+const LOSS_SECONDS = 30;
+
+/**
+ * More than 1 for the problem that stands for those which a router does not list.
+ * @param {import("./types.js").Entity} p
+ */
+export const countOf = (p) => Number(/^(\d+) more of kind /.exec(p.heading)?.[1] ?? 1);
+
+/**
+ * Keeps the first of many problems with one cause, and then with one kind. Its attribute "folded" has the others.
+ * @param {import("./types.js").Entity[]} problems
+ * @returns {import("./types.js").Entity[]}
+ */
+export function foldProblems(problems) {
+  const unreceived = new Set(problems.filter((p) => p.cause?.startsWith("no-receivers/")).map((p) => p.cause.replace("no-receivers", "failing")));
+  /** @type {import("./types.js").Entity[]} */
+  const all = problems.filter((p) => !unreceived.has(p.cause)).map((p) => ({ ...p, folded: [] }));
+  const lost = all.filter((p) => p.kind === "lost-router");
+  const causes = foldInto(all, (p) => {
+    const atSenders = p.kind === "no-receivers" || (p.kind === "failing-messages" && (p.cause || countOf(p) > 1));
+    return lost.find((router) => atSenders && Math.abs(p.since - router.since) <= LOSS_SECONDS) ?? p;
+  });
+  return foldInto(causes, (p) => causes.find((first) => first.kind === p.kind && first.critical === p.critical));
+}
+
+/**
+ * Moves problems under the head of their group, if that is large enough, and returns the rest.
+ * @param {import("./types.js").Entity[]} list
+ * @param {(p: import("./types.js").Entity) => import("./types.js").Entity} headOf
+ */
+function foldInto(list, headOf) {
+  const heads = list.map(headOf), sizes = new Map();
+  for (const head of heads) sizes.set(head, (sizes.get(head) ?? 0) + 1);
+  return list.filter((p, i) => {
+    const stays = heads[i] === p || sizes.get(heads[i]) <= MAX_UNFOLDED;
+    if (!stays) heads[i].folded.push(p, ...p.folded.splice(0));
+    return stays;
+  });
+}

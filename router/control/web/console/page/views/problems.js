@@ -1,5 +1,6 @@
 import { h } from "../dom.js";
 import { linkTo, viewURL } from "../parts.js";
+import { MAX_UNFOLDED, countOf, foldProblems } from "../problems.js";
 import { clock, duration } from "../words.js";
 
 /** What can be done about a problem from here, by its kind. */
@@ -81,16 +82,56 @@ const commandViews = {
  * @param {import("../types.js").Entity[]} problems
  * @param {import("../types.js").Page} page
  */
-export const problemList = (problems, page) => h("ul", { class: "problems" }, problems.map((p) => card(p, page)));
+export const problemList = (problems, page) => h("ul", { class: "problems" }, foldProblems(problems).flatMap((p) => [p, ...(unfolded.has(keyOf(p)) ? p.folded : [])]).map((p) => card(p, page)));
 
-const kindName = (kind) => kind.replaceAll("-", " ").replace(/^./, (c) => c.toUpperCase());
+/** @type {Set<string>} The keys of the entries whose folded problems are shown. */
+const unfolded = new Set();
+
+/** @param {import("../types.js").Entity} p */
+const keyOf = (p) => `${p.router.id}/${p.identity}`;
+
+/**
+ * The text of a problem, without what its heading says. Clients' names keep their case.
+ * @param {import("../types.js").Entity} p
+ */
+function sentence(p) {
+  const text = p.kind === "lost-router" ? p.text.replace(/^.* is lost: /, "") : p.text;
+  return `${text.replace(/^(it|an?|the|edge|router|site|address|nobody|messages|receivers|subscription) (?!\()/, capital)}.`;
+}
+
+/**
+ * A sentence for each kind among the problems that an entry stands for.
+ * @param {import("../types.js").Entity} p
+ */
+const foldedTexts = (p) => [...new Set(p.folded.map((q) => q.kind))].map((kind) => {
+  const group = p.folded.filter((q) => q.kind === kind), count = group.reduce((n, q) => n + countOf(q), 0);
+  const examples = [...new Set(group.map((q) => (q.subject ? `"${q.subject.replace(/^(.{40}).+/su, "$1…")}"` : `router ${q.router.id}`)))];
+  const what = kind === p.kind ? "more of this kind" : `of kind ${kind} began at the same time`;
+  return h("p", {}, h("strong", {}, `${count} ${what}`), `, such as ${examples.slice(0, MAX_UNFOLDED).join(", ")}.`);
+});
+
+/**
+ * @param {import("../types.js").Entity} p
+ * @param {import("../types.js").Page} page
+ */
+const foldButton = (p, page) => h("button", {
+  onclick: () => {
+    if (!unfolded.delete(keyOf(p))) unfolded.add(keyOf(p));
+    page.draw();
+  },
+}, unfolded.has(keyOf(p)) ? "Hide the others" : "Show the others");
+
+/** @param {string} text */
+const capital = (text) => text.replace(/^./, (c) => c.toUpperCase());
+const kindName = (kind) => capital(kind.replaceAll("-", " "));
 
 function card(p, page) {
-  return h("li", { key: `${p.router.id}/${p.identity}`, class: p.critical ? "severe" : "mild" },
+  return h("li", { key: keyOf(p), class: p.critical ? "severe" : "mild" },
     h("h2", {}, h("span", { class: `pill ${p.critical ? "severe" : "mild"}` }, p.critical ? "Critical" : "Warning"), " ", p.heading ?? kindName(p.kind)),
-    p.text && h("p", {}, `${p.text}.`),
+    p.text && h("p", {}, sentence(p)),
     p.command && advice(p),
-    h("p", { class: "remedies" }, p.subject != null && remedies[p.kind]?.(p, page),
+    foldedTexts(p),
+    h("p", { class: "remedies" }, p.folded.length > 0 && foldButton(p, page), p.subject != null && remedies[p.kind]?.(p, page),
       p.address != null && p.address !== page.argument && linkTo("addresses", p.address, `Look at ${p.address}`),
       p.connection && p.connection !== page.argument && linkTo("connection", p.connection, "Show the connection"),
       (p.kind === "silent-router" || /\.(node|connector)$/.test(p.affectedType)) && linkTo("mesh", "", "Show the map"),
@@ -105,6 +146,7 @@ function card(p, page) {
  * @param {import("../types.js").Entity} p
  */
 function advice(p) {
+  if (p.kind === "lost-router") return h("p", {}, "Restart it on its machine."); // the button does what the command does
   const [, view] = Object.entries(commandViews).find(([words]) => `${p.command} `.startsWith(`sluice ${words} `)) ?? [];
   if (!view) {
     return [h("p", {}, `${p.advice}:`), h("p", { class: "command" }, h("code", { tabindex: 0 }, p.command),

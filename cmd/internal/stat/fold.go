@@ -1,0 +1,129 @@
+package stat
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sluice/cmd/internal/management"
+	"sluice/router/control/measure"
+)
+
+// The console folds problems by the same rules (problems.js).
+const (
+	// maxUnfolded is the most problems of one kind or cause that get an entry each, and the number of examples.
+	maxUnfolded = 3
+	// lossSeconds is how far apart routers may notice the loss of a router and that of its receivers.
+	lossSeconds = 30
+)
+
+// A problem is what relates a row to others.
+type problem struct {
+	kind     measure.ProblemKind
+	critical bool
+	since    float64
+	example  string
+	count    int      // more than 1 for the row that stands for those which a router does not list
+	cause    string   // what its reports have in common
+	explains []string // the causes that are only its effects
+}
+
+func problemOf(r *Record) *problem {
+	p := &problem{
+		kind: measure.ProblemKind(r.text("kind")), critical: r.yes("critical"), count: 1,
+		example: "router " + r.Router, cause: causeOf(r), explains: explainedBy(r),
+	}
+	p.since, _ = r.number("since")
+	if subject := r.text("subject"); subject != "" {
+		p.example = strconv.Quote(measure.Cut(subject, 40))
+	}
+	if n, err := strconv.Atoi(strings.TrimSuffix(r.text("heading"), " more of kind "+string(p.kind))); err == nil {
+		p.count = n
+	}
+	return p
+}
+
+// follows reports whether p is about senders whose trouble began when a router was lost.
+func (p *problem) follows(lost *problem) bool {
+	atSenders := p.kind == measure.NoReceivers || p.kind == measure.FailingMessages && (p.cause != "" || p.count > 1)
+	return atSenders && math.Abs(p.since-lost.since) <= lossSeconds
+}
+
+// foldProblems keeps the first of many problems with one cause, and then with one kind, and adds the others to its text.
+func (l *Look) foldProblems(list []*item) []*item {
+	var lost []*item
+	unreceived := make(map[string]bool)
+	for _, i := range list {
+		if name, ok := strings.CutPrefix(i.problem.cause, "no-receivers/"); ok {
+			unreceived["failing/"+name] = true
+		} else if i.problem.kind == measure.LostRouter {
+			lost = append(lost, i)
+		}
+	}
+	list = slices.DeleteFunc(list, func(i *item) bool { return unreceived[i.problem.cause] })
+
+	folded := make(map[*item][]*problem)
+	list = foldInto(list, folded, func(i *item) *item {
+		if at := slices.IndexFunc(lost, func(r *item) bool { return i.problem.follows(r.problem) }); at >= 0 {
+			return lost[at]
+		}
+		return i
+	})
+	first := make(map[string]*item)
+	list = foldInto(list, folded, func(i *item) *item {
+		kind := fmt.Sprint(i.problem.kind, i.problem.critical)
+		first[kind] = cmp.Or(first[kind], i)
+		return first[kind]
+	})
+	for _, i := range list {
+		for _, text := range foldedTexts(i.problem, folded[i]) {
+			i.cells = append(i.cells, indented(management.Printable(text), l.Width)...)
+		}
+	}
+	return list
+}
+
+// foldInto moves items from list to folded, under the head of their group, if that is large enough.
+func foldInto(list []*item, folded map[*item][]*problem, headOf func(*item) *item) (rest []*item) {
+	sizes := make(map[*item]int)
+	for _, i := range list {
+		sizes[headOf(i)]++
+	}
+	for _, i := range list {
+		if head := headOf(i); head != i && sizes[head] > maxUnfolded {
+			folded[head] = append(append(folded[head], i.problem), folded[i]...)
+		} else {
+			rest = append(rest, i)
+		}
+	}
+	return rest
+}
+
+// foldedTexts returns a sentence for each kind among the problems that head stands for.
+func foldedTexts(head *problem, folded []*problem) (texts []string) {
+	for len(folded) > 0 {
+		kind, count := folded[0].kind, 0
+		var examples []string
+		var rest []*problem
+		for _, p := range folded {
+			if p.kind != kind {
+				rest = append(rest, p)
+				continue
+			}
+			count += p.count
+			if len(examples) < maxUnfolded && !slices.Contains(examples, p.example) {
+				examples = append(examples, p.example)
+			}
+		}
+		what := "more of this kind"
+		if kind != head.kind {
+			what = fmt.Sprintf("of kind %s began at the same time", kind)
+		}
+		texts = append(texts, fmt.Sprintf("%d %s, such as %s; -o wide shows them.", count, what, strings.Join(examples, ", ")))
+		folded = rest
+	}
+	return texts
+}

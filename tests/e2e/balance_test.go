@@ -298,15 +298,18 @@ func TestBalance_TapKeepsTheSendersOutcome(t *testing.T) {
 // Only the subscriber's router knows whether a message is delivered, also after its sender has left.
 func TestBalance_SenderLeavesBeforeExpiry(t *testing.T) {
 	balanceWays(t, "news.a", func(n *network, to *bubble.Router, sender func() *topicSender) {
-		in, out := to.Receiver("in", "news.a", 0), sender()
+		in := to.Receiver("in", "news.a", 0)
 		m := addressedTo("news.a")[0]
-		m.Header, m.Body = &messaging.Header{TTL: 9000, HasTTL: true}, make([]byte, 4000)
-		out.send(false, slices.Repeat([]*messaging.Message{m}, 200)...)
+		m.Header = &messaging.Header{TTL: 30_000, HasTTL: true}
+		for range 10 { // more than the window between two routers
+			out := sender()
+			out.send(false, slices.Repeat([]*messaging.Message{m}, 200)...)
+			n.Soon()
+			out.Drop()
+		}
 		n.Soon()
-		out.Drop()
-		n.Soon()
-		in.Write(amqptest.Flow(0, 0, 100))
-		for range 12 {
+		in.Write(amqptest.Flow(0, 0, 1000))
+		for range 35 {
 			settleArrivedAs(in, messaging.Accepted)
 			wait(1)
 		}
@@ -314,31 +317,32 @@ func TestBalance_SenderLeavesBeforeExpiry(t *testing.T) {
 		for _, r := range n.Routers() {
 			sum.Add(r.Inside().Shared.Table.Ledger.Each(func(string, links.BalanceCounts, *links.Failure) {}))
 		}
-		if sum.Received != 200 || sum.Ended[links.FateExpired] != 100 {
-			n.T.Errorf("%s, want 100 of 200 expired", balanceText(sum))
+		if sum.Received != 2000 || sum.Ended[links.FateExpired] != 1000 {
+			n.T.Errorf("%s, want 1000 of 2000 expired", balanceText(sum))
 		}
 	})
 }
 
 // A batch for several subscriptions is taken apart where selectors judge its messages.
 func TestBalance_CountsDiscardsWithinABatch(t *testing.T) {
-	bubbles(func(t *testing.T) {
-		o := bubble.Options{Addresses: []config.Address{{Prefix: "news", Distribution: "topic"}}}
-		n := newImplicitNet(t, o, o)
-		for _, source := range []string{"news.a", "news.*"} {
-			for _, at := range []string{"A", "B"} {
-				logNumbers(n.connect(at).MustSession(), source, withSelector("k = 3"+strings.Repeat(" AND k <> 100", 200)))
+	for _, size := range []int{100, 15_000} {
+		t.Run(fmt.Sprint(size), bubbles(func(t *testing.T) {
+			n := newImplicitNet(t, bubble.Options{}, bubble.Options{})
+			selector := withSelector("k = 3 OR padding = '" + strings.Repeat("x", 3500) + "'")
+			worker := asJMS(selector, "shared", "global")
+			worker.Name = "work|global"
+			logNumbers(n.connect("B").MustSession(), "news", asJMS(selector))
+			logNumbers(n.connect("M").MustSession(), "news", worker)
+			n.Soon()
+			batch := addressedTo(slices.Repeat([]string{"news"}, 50)...)
+			for i, m := range batch {
+				m.ApplicationProperties, m.Body = encoding.Map{{Key: "k", Value: int32(i)}}, make([]byte, size)
 			}
-		}
-		n.Soon()
-		batch := addressedTo(slices.Repeat([]string{"news.a"}, 10)...)
-		for i, m := range batch {
-			m.ApplicationProperties = encoding.Map{{Key: "k", Value: int32(i)}}
-		}
-		publishOn(n.Router("A").Connect("out"), "news.a").send(true, batch...)
-		n.Soon()
-		if got := n.countedFailures(); got != 9 {
-			t.Errorf("%d are discarded, want 9", got)
-		}
-	})(t)
+			publishOn(n.Router("A").Connect("out"), "news").send(true, batch...)
+			wait(2)
+			if got := n.countedFailures(); got != 49 {
+				t.Errorf("%d are discarded, want 49", got)
+			}
+		}))
+	}
 }

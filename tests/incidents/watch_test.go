@@ -180,7 +180,9 @@ func (w *watch) told(problem, alert, summary string) (line string) {
 	if since, rest, found := strings.Cut(text, ", "); found && strings.HasPrefix(since, "Since ") {
 		text = rest
 	}
-	w.console.WaitFor(text)
+	// The console begins a sentence with a capital, and names a lost router in the heading.
+	text = strings.NewReplacer("the certificate of", "The certificate of", "router rome is lost: it", "Router rome is lost\nIt").Replace(text)
+	w.console.WaitFor(strings.Split(text, "\n")...)
 	return line
 }
 

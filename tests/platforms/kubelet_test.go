@@ -29,7 +29,7 @@ func cluster(t *testing.T, script string) {
 			kubectl get pods -o 'jsonpath={..restartCount}' | grep -x '[0 ]*'
 			kubectl logs -l app.kubernetes.io/component=router --prefix --tail -1 >pods.log
 			grep 'router ready' pods.log
-			grep -E '\((warning|error|critical)\)' pods.log | fails grep -v "${1:-^$}"
+			grep -E '\((warning|error|critical)\)' pods.log | fails grep -Ev "${1:-^$}"
 		}
 		`+script, serviceIP)
 }
@@ -42,6 +42,8 @@ func TestKubelet(t *testing.T) {
 	step(t, "boot", boot)
 	step(t, "control plane", startControlPlane)
 	step(t, "node", startNode)
+	step(t, "sites", testPodsAsSites)
+	step(t, "secrets", testSecrets)
 	step(t, "upgrade", testChartUpgrade)
 	step(t, "work queue", testRollout)
 	step(t, "healthy", func(t *testing.T) {
@@ -50,11 +52,9 @@ func TestKubelet(t *testing.T) {
 			wait $!
 			grep -x 'hello, world' received
 			helm test sluice
-			healthy kind=neighbor-down # the pods that the rollout has replaced
+			healthy 'kind=neighbor-down|released.*address=plain' # the rollout's old pods, and its control
 			grep limit=512Mi pods.log`)
 	})
-	step(t, "secrets", testSecrets)
-	step(t, "sites", testPodsAsSites)
 }
 
 func testChartUpgrade(t *testing.T) {
@@ -93,20 +93,19 @@ func testSecrets(t *testing.T) {
 			secret users --from-file=users
 			secret tls --from-file=tls.crt=$1.pem --from-file=tls.key=$1.key
 		}
-		uninstall
 		credentials alice
 		release "$WORK/dist" --set replicas=1,users.secretName=users,tls.secretName=tls,podSecurityContext.runAsUser=123456 \
 			--set-string image.repository=localhost/dockerfile,image.tag=1
 		eventually messages --url amqps://alice:secret@$service --cacert alice.pem
 		healthy
 		credentials bob
-		eventually messages --url amqps://bob:secret@$service --cacert bob.pem`)
+		eventually messages --url amqps://bob:secret@$service --cacert bob.pem
+		uninstall`)
 }
 
 // Two pods join a mesh whose CA is outside the cluster. Their volumes belong to root.
 func testPodsAsSites(t *testing.T) {
-	cluster(t, `uninstall
-		sluice mesh init paris --dir paris --address 192.0.2.1 --http none
+	cluster(t, `sluice mesh init paris --dir paris --address 192.0.2.1 --http none
 		daemon paris sluice run -c paris/sluice.conf
 		mkdir tokens
 		for pod in sluice-0 sluice-1; do
@@ -136,5 +135,6 @@ func testPodsAsSites(t *testing.T) {
 		# A pod is replaced while the CA is down.
 		kill "$(cat paris.pid)"
 		kubectl delete pod sluice-1
-		eventually kubectl wait --for condition=Ready pod/sluice-1 --timeout 5m`)
+		eventually kubectl wait --for condition=Ready pod/sluice-1 --timeout 5m
+		uninstall`)
 }

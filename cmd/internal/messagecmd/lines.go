@@ -18,7 +18,7 @@ type lineSplitter struct {
 
 func (s *lineSplitter) split(data []byte, atEOF bool) (advance int, line []byte, err error) {
 	if s.newline == nil {
-		if len(data) < 4 && !atEOF && !slices.Contains(data, '\n') {
+		if len(data) < 8 && !atEOF && !slices.Contains(data, '\n') {
 			return 0, nil, nil
 		}
 		s.newline = newlineOf(data)
@@ -38,14 +38,19 @@ func (s *lineSplitter) split(data []byte, atEOF bool) (advance int, line []byte,
 	return advance, bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r")), nil
 }
 
-// newlineOf returns the newline that files.Decode accepts after the first character of data.
+// newlineOf returns the newline of the encoding that data begins in. Without a byte order mark, two characters must
+// agree, since one NUL may be part of UTF-8 text.
 func newlineOf(data []byte) []byte {
 	for _, newline := range [][]byte{{'\n', 0, 0, 0}, {0, 0, 0, '\n'}, {'\n', 0}, {0, '\n'}} {
-		if len(data) < len(newline) {
-			continue
-		}
-		if text, _ := files.Decode("", slices.Concat(data[:len(newline)], newline)); strings.HasSuffix(text, "\n") {
-			return newline
+		width := len(newline)
+		for at := 0; at+width <= len(data); at += width {
+			text, _ := files.Decode("", slices.Concat(data[at:at+width], newline))
+			if !strings.HasSuffix(text, "\n") {
+				break
+			}
+			if isMark := text == "\n"; isMark || at > 0 || len(data) == width {
+				return newline
+			}
 		}
 	}
 	return []byte{'\n'}

@@ -78,6 +78,7 @@ func TestUnusualLines(t *testing.T) {
 	for _, c := range []struct{ input, want, end string }{
 		{"\ufeff", "", "EOF"},
 		{"\xff\xfe", "", "EOF"},
+		{"1\x00ab\n2\x00cde\n", "1\x00ab|2\x00cde|", "EOF"},
 		{"caf\xe9\n\ufeffb\x00c", "caf\xe9|b\x00c|", "EOF"},
 		{"\xff\xfea\x00\n\x00b", "a|", "line 2: the input begins as UTF-16"},
 		{"\xff\xfea\x00\n\x00appended!\n", "a|", "line 2: the input begins as UTF-16"},

@@ -19,7 +19,11 @@ import (
 	"sluice/cmd/internal/client"
 	"sluice/cmd/internal/command"
 	"sluice/cmd/internal/render"
+	"sluice/router/control/measure"
 )
+
+// maxDescription is the most bytes of the error in a rejection, which must fit into one frame.
+const maxDescription = 4000
 
 // Reply returns the command "sluice reply".
 func Reply() *cli.Command {
@@ -193,7 +197,8 @@ func (r *replying) handle(ctx context.Context, receiver *goamqp.Receiver, reques
 			return receiver.ReleaseMessage(context.WithoutCancel(ctx), request)
 		}
 		r.note("%v", err)
-		return receiver.RejectMessage(ctx, request, &goamqp.Error{Condition: goamqp.ErrCondInternalError, Description: err.Error()})
+		text := strings.ToValidUTF8(measure.Cut(err.Error(), maxDescription), "\ufffd") // it quotes the command's output
+		return receiver.RejectMessage(ctx, request, &goamqp.Error{Condition: goamqp.ErrCondInternalError, Description: text})
 	}
 	if err := r.send(ctx, answer); err != nil {
 		r.note("a reply to %q was not delivered, but %v", *answer.Properties.To, err)

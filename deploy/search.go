@@ -97,7 +97,7 @@ func normalize(text string) string {
 type term []string
 
 func newTerm(word string) term {
-	for _, suffix := range []string{"ing", "ed", "es", "s"} {
+	for _, suffix := range []string{"ing", "ed", "ies", "es", "s"} {
 		if stem, ok := strings.CutSuffix(word, suffix); ok && (len(stem) > 3 || len(stem) == 3 && suffix == "s") {
 			word = stem
 			break
@@ -134,7 +134,7 @@ func (s *section) score(terms []term, phrase string) (sum float64) {
 		sum += n/(n+1+float64(len(s.words))/2000) + head*(1.5+3/math.Sqrt(float64(len(s.head)))) + chapter/5
 	}
 	if strings.Contains(s.head, phrase) || strings.Contains(s.words, phrase) { // as typed: "order" before "orders"
-		sum += float64(len(terms)) - 0.5
+		sum += 2*float64(len(terms)) - 1.5
 	}
 	return sum * s.weight
 }
@@ -170,20 +170,37 @@ func search(query string) string {
 			terms = append(terms, newTerm(word))
 		}
 	}
-	var found []*section
-	scores := map[*section]float64{}
-	for _, s := range sections() {
-		if score := s.score(terms, phrase); score > 0 {
-			found, scores[s] = append(found, s), score
-		}
+	found, footer := rank(func(s *section) float64 { return s.score(terms, phrase) }), ""
+	if len(found) > maxResults {
+		footer = fmt.Sprintf("\nThese are the best %d of %d sections. Add a word to narrow the search.\n", maxResults, len(found))
 	}
-	slices.SortStableFunc(found, func(a, b *section) int { return cmp.Compare(scores[b], scores[a]) })
+	if len(found) == 0 && strings.Contains(query, " ") { // one word with hyphens may be a misspelt chapter
+		found = rank(func(s *section) (sum float64) {
+			for _, t := range terms {
+				sum += s.score([]term{t}, phrase)
+			}
+			return sum
+		})
+		footer = "\nNo section has all the words. These have some of them.\n"
+	}
+	if len(found) == 0 {
+		return ""
+	}
 	var b strings.Builder
 	for _, s := range found[:min(len(found), maxResults)] {
 		fmt.Fprintf(&b, "- **[%s](%s)** – %s\n", s.title, s.target, s.excerpt(append(terms, term{phrase})))
 	}
-	if len(found) > maxResults {
-		fmt.Fprintf(&b, "\nThese are the best %d of %d sections. Add a word to narrow the search.\n", maxResults, len(found))
+	return b.String() + footer
+}
+
+// rank returns the sections that have a score, the best first.
+func rank(score func(*section) float64) (found []*section) {
+	scores := map[*section]float64{}
+	for _, s := range sections() {
+		if n := score(s); n > 0 {
+			found, scores[s] = append(found, s), n
+		}
 	}
-	return b.String()
+	slices.SortStableFunc(found, func(a, b *section) int { return cmp.Compare(scores[b], scores[a]) })
+	return found
 }

@@ -11,7 +11,7 @@ func TestSearchPutsTheBestFirst(t *testing.T) {
 		"access.md#address-permissions":           {"permissions", "ACLs"},
 		"delivery.md#order":                       {"order", "ordering", "FIFO"},
 		"delivery.md#retries-and-poison-messages": {"poison", "What is a poison message?", "retry", "requeue", "DLQ", "dead-letter"},
-		"delivery.md#single-active-receiver":      {"standby", "single active consumer"},
+		"delivery.md#single-active-receiver":      {"standby", "hot standby", "single active consumer"},
 		"flow-control.md#backpressure":            {"backpressure"},
 		"subscriptions.md#wildcards":              {"wildcard"},
 		"subscriptions.md#shared-subscriptions":   {"queue groups"},
@@ -22,7 +22,7 @@ func TestSearchPutsTheBestFirst(t *testing.T) {
 			}
 		}
 	}
-	for _, query := range []string{"", "*", "the", "poison xyzzy"} {
+	for _, query := range []string{"", "*", "the", "plugh xyzzy"} {
 		if got := Guide("?" + query); got != "" {
 			t.Errorf("%q finds %s", query, got)
 		}

@@ -23,7 +23,7 @@ func TestLostRouterIsOneCard(t *testing.T) {
 	b.WaitFor("No problems found")
 	m.Router("B").Kill()
 	b.WaitFor("Router B is lost")
-	b.WaitFor(`8 of kind no-receivers began at the same time, such as "service0"`)
+	b.WaitFor(`8 of kind no-receivers began at the same time, such as "service0"`, "1 problem")
 	if n := browser.Evaluate[float64](b, `document.querySelectorAll(".problems > li").length`); n != 1 {
 		t.Errorf("%v cards, want 1", n)
 	}

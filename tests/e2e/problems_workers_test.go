@@ -103,6 +103,7 @@ func TestProblems_NoneForBusyWorkers(t *testing.T) {
 		}{
 			{"jobs/burst", 2, 0, 30, 60, 1000},
 			{"jobs/parallel", 30, 20 * time.Second, 1, 2, 1000},
+			{"long/burst", 1, 0, 100, 600, 400},
 			{"long/serial", 1, 5 * time.Minute, 2, 600, 4},
 			{"long/parallel", 40, 5 * time.Minute, 1, 10, 40},
 		}

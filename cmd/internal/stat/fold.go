@@ -54,17 +54,7 @@ func (p *problem) follows(lost *problem) bool {
 
 // foldProblems keeps the first of many problems with one cause, and then with one kind, and adds the others to its text.
 func (l *Look) foldProblems(list []*item) []*item {
-	var lost []*item
-	unreceived := make(map[string]bool)
-	for _, i := range list {
-		if name, ok := strings.CutPrefix(i.problem.cause, "no-receivers/"); ok {
-			unreceived["failing/"+name] = true
-		} else if i.problem.kind == measure.LostRouter {
-			lost = append(lost, i)
-		}
-	}
-	list = slices.DeleteFunc(list, func(i *item) bool { return unreceived[i.problem.cause] })
-
+	lost := slices.DeleteFunc(slices.Clone(list), func(i *item) bool { return i.problem.kind != measure.LostRouter })
 	folded := make(map[*item][]*problem)
 	list = foldInto(list, folded, func(i *item) *item {
 		if at := slices.IndexFunc(lost, func(r *item) bool { return i.problem.follows(r.problem) }); at >= 0 {

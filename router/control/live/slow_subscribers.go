@@ -29,6 +29,7 @@ type pace struct {
 	since   time.Time
 	sampled time.Time
 	moved   time.Time     // when it last finished a message; zero if it has not
+	grew    time.Time     // when more messages waited than before
 	rate    float64       // messages a second, smoothed
 	worked  time.Duration // the samples in which it finished messages while others waited
 }
@@ -45,6 +46,9 @@ func (p *pace) sample(b forward.Backlog, now time.Time) float64 {
 	if rate > 0 && b.Waiting > 0 {
 		p.worked += now.Sub(p.sampled)
 	}
+	if b.Waiting > p.backlog.Waiting {
+		p.grew = now
+	}
 	p.backlog, p.sampled, p.topic = b, now, cmp.Or(b.Topic, p.topic)
 	return rate
 }
@@ -56,7 +60,7 @@ func (st *State) isBehind(a *forward.Address, b forward.Backlog, rate float64) b
 		return true
 	case b.Unsettled <= minUnsettled:
 		return false
-	case a.Distribution == forward.Multicast:
+	case !isQueue(a) && jobTime(a) == 0:
 		return float64(b.Unsettled) > rate*maxDelay.Seconds()
 	}
 	k := st.seen.links[b.Link]
@@ -97,10 +101,11 @@ func (st *State) samplePaces(now time.Time) {
 }
 
 // isSlow reports whether the receiver makes progress, and has been behind for age. Messages may wait for longer behind
-// a long job.
+// a long job, and so may one burst, but not a backlog of short jobs that keeps growing.
 func (p *pace) isSlow(age time.Duration, now time.Time) bool {
 	limit := max(age, jobTime(p.address))
-	return now.Sub(p.moved) <= limit && (p.sampled.Sub(p.since) >= limit || p.worked >= age)
+	growing := p.worked >= age && p.grew.Sub(p.since) >= age
+	return now.Sub(p.moved) <= limit && (p.sampled.Sub(p.since) >= limit || growing)
 }
 
 // slowSubscribers is called with looking held.

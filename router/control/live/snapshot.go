@@ -15,6 +15,7 @@ import (
 	"sluice/router/control/internal/problems"
 	"sluice/router/control/measure"
 	"sluice/router/forward"
+	"sluice/router/internal/addressing/reserved"
 )
 
 // Snapshot measures the router, with each address, peer and class of links. Links
@@ -235,8 +236,12 @@ func (m *measuring) address(a *forward.Address) {
 		return
 	}
 	name, ok := address.ParseKey(a.Key)
+	text := problems.AddressText(a.Key)
+	if ok && text == reserved.PublicText(name) {
+		text = name.Text // a stand-in must not add to the series of the real address
+	}
 	s.ByAddress = append(s.ByAddress, measure.Address{
-		Name: problems.AddressText(a.Key), Temporary: !ok || name.Class != address.Mobile,
+		Name: text, Temporary: !ok || name.Class != address.Mobile,
 		In: a.Stats.Ingress.Load(), Out: a.Stats.Shown(), Dropped: a.Stats.Dropped(),
 		Waiting: v.Waiting, WaitingBytes: v.WaitingBytes, Gate: int(v.Gate),
 		Consumers: v.Consumers, Producers: v.Producers, NextHops: v.NextHops,

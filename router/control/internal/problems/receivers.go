@@ -125,7 +125,7 @@ func (s *Snapshot) slowSubscriber(all []*SlowSubscriber) measure.Problem {
 	p.Text = fmt.Sprintf("%s (%s) at router %s takes %s from %q and is %s behind",
 		Short(p.Peers[0]), first.Peer.origin(), s.ID, rateText(first.Rate), Short(name), Count(first.Behind, "message"))
 	if !first.Queue {
-		p.Text += ", so it sets the pace for publishers and other subscribers"
+		p.Text += ", so it sets the pace for publishers and any other subscribers"
 	}
 	if len(all) > 1 {
 		p.Text += fmt.Sprintf(", with %s there", Count(len(all)-1, "other slow receiver"))

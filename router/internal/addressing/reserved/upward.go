@@ -21,8 +21,8 @@ func RoutedTarget(link, to string) address.Address {
 	return address.Address{Class: address.Local, Text: address.Protocol + "/" + link + "/" + address.Trim(to)}
 }
 
-// PublicText returns the address that senders have named, if a stands in for it, and otherwise the text of a. It is
-// empty for UpwardLink, which stands in for many.
+// PublicText returns the address that senders have named, if a stands in for it, and otherwise the text of a.
+// UpwardLink stands in for many.
 func PublicText(a address.Address) string {
 	text, up := strings.CutPrefix(a.Text, address.Uplink.Text+"/")
 	text, hidden := strings.CutPrefix(text, address.Protocol+"/")
@@ -35,5 +35,5 @@ func PublicText(a address.Address) string {
 	case kind == "to":
 		return to[1:] // after the phase
 	}
-	return ""
+	return "(anonymous messages)"
 }

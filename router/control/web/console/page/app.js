@@ -4,7 +4,7 @@ import { LoginNeeded } from "./amqp.js";
 import { breath, h, show, visible } from "./dom.js";
 import { Management } from "./management.js";
 import { showMenu, tabs } from "./menu.js";
-import { findProblems } from "./problems.js";
+import { findProblems, foldProblems } from "./problems.js";
 import { Traffic } from "./traffic.js";
 import problems from "./views/overview.js";
 import addresses from "./views/addresses.js";
@@ -113,7 +113,7 @@ function navigate() {
 const viewName = (view = page.view) => Object.keys(views).find((name) => views[name] === view);
 
 function menu() {
-  const count = page.problems.length;
+  const count = foldProblems(page.problems).length;
   showMenu(views, viewName(), count);
   document.title = visible(`${count ? `(${count}) ` : ""}${page.view?.title} – sluice ${page.management?.self ?? ""}`);
 }

@@ -53,9 +53,8 @@ export const countOf = (p) => Number(/^(\d+) more of kind /.exec(p.heading)?.[1]
  * @returns {import("./types.js").Entity[]}
  */
 export function foldProblems(problems) {
-  const unreceived = new Set(problems.filter((p) => p.cause?.startsWith("no-receivers/")).map((p) => p.cause.replace("no-receivers", "failing")));
   /** @type {import("./types.js").Entity[]} */
-  const all = problems.filter((p) => !unreceived.has(p.cause)).map((p) => ({ ...p, folded: [] }));
+  const all = problems.map((p) => ({ ...p, folded: [] }));
   const lost = all.filter((p) => p.kind === "lost-router");
   const causes = foldInto(all, (p) => {
     const atSenders = p.kind === "no-receivers" || (p.kind === "failing-messages" && (p.cause || countOf(p) > 1));

@@ -84,6 +84,8 @@ function failing(a, problems) {
  */
 function ordinary(a, problems) {
   if (a.waiting && lacksReceiver(a)) return ["mild", "No receiver", "Messages wait, because nobody receives"];
+  const behindLongJobs = a.waiting && a.unsettled && !a.delivered && !a.measuring && !problems.includes("slow-subscriber");
+  if (behindLongJobs) return ["quiet", "Working", "Messages wait until a receiver has finished its current one"];
   if (a.wait.seconds >= BEHIND_AFTER) return ["mild", "Behind", `The receivers do not keep up, so messages wait ${a.wait.text}`];
   if (problems.includes("slow-subscriber")) return ["mild", "Behind", "The receivers do not keep up"];
   if (a.sent || a.delivered || sumOf(a.rates, OUTCOMES)) return ["good", "Flowing", "Messages are flowing"];

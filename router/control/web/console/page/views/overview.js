@@ -5,6 +5,7 @@ import { trafficCharts } from "../chart.js";
 import { h } from "../dom.js";
 import { linkTo, missingNote, stateColumn, tiles, trafficFigures } from "../parts.js";
 import { betweenRouters } from "../peers.js";
+import { foldProblems } from "../problems.js";
 import { describeAddress } from "../states.js";
 import { Table } from "../table.js";
 import { BY_ACTIVITY } from "../traffic.js";
@@ -63,7 +64,7 @@ export default {
     const addresses = [...traffic.addresses.values()].map((a) => describeAddress(a, page)), busy = busiest(addresses);
     const failing = addresses.filter((a) => failures(a.counts)).sort((a, b) => failures(b.counts) - failures(a.counts));
     return [
-      h("h1", {}, page.problems.length ? many(page.problems.length, "problem") : "No problems found"),
+      h("h1", {}, page.problems.length ? many(foldProblems(page.problems).length, "problem") : "No problems found"),
       h("p", { class: "quiet" }, `${many(page.routers.length, "router")}, ${many(connections, "connection")}`),
       problemList(page.problems, page),
       busy.length > 0 && [h("h2", {}, "Busiest addresses"), busyTable.render(busy, page)],

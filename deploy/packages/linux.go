@@ -27,7 +27,6 @@ func (r *release) deb(p *program) error {
 	}
 	info.Section, info.Priority = "net", "optional"
 	info.Scripts.PreInstall = filepath.Join(r.root, "deploy/packages/scripts/deb-preinstall")
-	info.Recommends = []string{"procps"} // the unit uses kill
 	info.Contents = append(info.Contents, content(filepath.Join(r.work, "licences/copyright"), "/usr/share/doc/sluice/copyright", 0o644))
 	license, err := os.ReadFile(filepath.Join(r.root, "LICENSE"))
 	if err != nil {

@@ -170,6 +170,7 @@ func testWrongClock(t *testing.T) {
 	guest(t, `date -s 1970-01-02
 		systemctl kill -s ABRT sluice`)
 	guest(t, `eventually logged 'has crashed' -p err
+		eventually logged "not valid yet; check this machine.s clock" -p warning
 		sleep 20 # until the other site is missed
 		fails sluice stat problems >problems
 		cat problems

@@ -95,6 +95,9 @@ func (p *Profile) use(m *material) {
 	if end, soon := m.ends(time.Now()); soon && !p.Enrolled() { // whose renewal warns if it fails
 		p.log.Warn().Time("notAfter", end).Msg("the certificate of an sslProfile expires soon, or has expired")
 	}
+	if start := p.NotBefore(); time.Now().Before(start) {
+		p.log.Warn().Time("notBefore", start).Msg("the certificate of an sslProfile is not valid yet; check this machine's clock")
+	}
 }
 
 // Outdated tells whether a connection whose handshake began at this time has to end, because the files have changed since.

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,7 +69,9 @@ func TestProblems_WorkersFallBehind(t *testing.T) {
 				run(15, 3)
 				wantRootProblems(n, "for long", fmt.Sprintf("slow-subscriber %s [worker]", address))
 				w.slots = 100
-				run(5, 0)
+				run(2, 0)
+				wantRootProblems(n, "a moment later", fmt.Sprintf("slow-subscriber %s [worker]", address))
+				run(3, 0)
 				wantRootProblems(n, "when it has caught up")
 			})
 		})
@@ -85,6 +88,18 @@ func TestProblems_WorkerOutlastsTheTimeout(t *testing.T) {
 		wantProblems(t, "within the timeout", r)
 		wait(50)
 		wantProblems(t, "after it", r, "stuck-receiver long")
+	})(t)
+}
+
+func TestProblems_LongJobWithoutTimeout(t *testing.T) {
+	bubbles(func(t *testing.T) {
+		r := bubble.New(t, jobQueues)
+		r.Receiver("worker", "jobs", 1)
+		newAnonymousClient(t, r).submit(1, "jobs")
+		wait(45)
+		if list := r.Inside().Problems(); len(list) != 1 || !strings.Contains(list[0].Advice, "unsettledTimeoutSeconds") {
+			t.Errorf("the advice does not name the setting: %+v", list)
+		}
 	})(t)
 }
 

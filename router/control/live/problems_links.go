@@ -187,6 +187,9 @@ func (v *survey) stuckOf(k *knownLink, skippedSince time.Time) *problems.Stuck {
 		WaitsFor: waits, Since: since, Skipped: skipped, Missed: missed,
 		Unsettled: k.tally.Deliveries, Settles: v.s.Now.Sub(k.answered) < v.s.StuckAfter,
 	}
+	if a := v.addressOf(k.key()); a != nil && s.Unsettled > 0 {
+		s.MayWork = k.jobTime == 0 && a.Control().Treatment().WorkQueue
+	}
 	if p := v.paces[k.link]; p != nil {
 		s.Topic = p.topic
 	}

@@ -21,6 +21,9 @@ const (
 	maxDelay     = 5 * time.Second
 )
 
+// maxGap is how long slow workers stay a problem while no sample finds them behind.
+const maxGap = 2500 * time.Millisecond
+
 // A pace follows a subscriber or worker while each sample finds it behind.
 type pace struct {
 	address *forward.Address
@@ -32,6 +35,9 @@ type pace struct {
 	grew    time.Time     // when more messages waited than before
 	rate    float64       // messages a second, smoothed
 	worked  time.Duration // the samples in which it finished messages while others waited
+
+	lastBehind time.Time
+	reported   bool // as a slow worker
 }
 
 // sample returns the rate since the last one.
@@ -75,7 +81,7 @@ func isQueue(a *forward.Address) bool {
 
 // samplePaces is called about once a second, with looking held.
 func (st *State) samplePaces(now time.Time) {
-	var behind map[transport.Link]*pace
+	behind := make(map[transport.Link]*pace)
 	st.Shared.Table.Active(func(a *forward.Address) {
 		for _, b := range a.Backlogs() {
 			if b.Link == nil || b.Link.Info().Class != links.Endpoint {
@@ -91,12 +97,16 @@ func (st *State) samplePaces(now time.Time) {
 			if p == nil {
 				p = &pace{address: a, backlog: b, since: now, sampled: now}
 			}
-			if behind == nil {
-				behind = make(map[transport.Link]*pace)
-			}
+			p.lastBehind = now
 			behind[b.Link] = p
 		}
 	})
+	// A backlog at another router is invisible for the round trip in which the worker has credit.
+	for link, p := range st.paces {
+		if p.reported && now.Sub(p.lastBehind) < maxGap {
+			behind[link] = p
+		}
+	}
 	st.paces = behind
 }
 
@@ -104,7 +114,7 @@ func (st *State) samplePaces(now time.Time) {
 // a long job, and so may one burst, but not a backlog of short jobs that keeps growing.
 func (p *pace) isSlow(age time.Duration, now time.Time) bool {
 	limit := max(age, jobTime(p.address))
-	growing := p.worked >= age && p.grew.Sub(p.since) >= age
+	growing := p.worked >= age && p.grew.Sub(p.since) >= age/2 // an edge router learns of growth in steps
 	return now.Sub(p.moved) <= limit && (p.sampled.Sub(p.since) >= limit || growing)
 }
 
@@ -122,6 +132,7 @@ func (v *survey) slowSubscribers() {
 		if queue && (c.Role == config.RoleRouteContainer || publicName(a.Key) == "") {
 			continue // brokers and requesters are no workers
 		}
+		p.reported = queue
 		v.s.SlowSubscribers = append(v.s.SlowSubscribers, problems.SlowSubscriber{
 			Key: a.Key, Peer: v.peer(c), Topic: p.topic, Shared: a.Distribution != forward.Multicast, Queue: queue,
 			Since: p.since, Rate: p.rate, Behind: p.backlog.Waiting + p.backlog.Unsettled,

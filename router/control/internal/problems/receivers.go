@@ -60,6 +60,9 @@ func (s *Snapshot) stuckReceiver(oldest *Link, all []*Link) measure.Problem {
 		from += " and " + Count(len(names)-1, "other address")
 	}
 	p.Text = fmt.Sprintf("%s (%s) %s", Short(id), peer.origin(), total.text(from))
+	if oldest.Stuck.MayWork {
+		p.Advice = "If jobs may take this long, set unsettledTimeoutSeconds on the address. Otherwise close its connection"
+	}
 	if peer.Broker { // it would be connected again, and its queue as full
 		p.Type, p.Entity = "router.address", oldest.Key
 		p.Advice, p.Command = "Check whether its queue at this broker is full. See the links to it", s.here(seeAutoLinks)

@@ -131,6 +131,7 @@ type Stuck struct {
 	Skipped   bool   // it has exceeded the patience of its address
 	Missed    uint64 // messages
 	Topic     string // of its backlog, if known
+	MayWork   bool   // it has a job of a work queue that does not say how long jobs take
 }
 
 // A Stream is the incomplete message of an incoming link.

@@ -190,7 +190,7 @@ func TestHiddenAddressesAreNotNamed(t *testing.T) {
 	for key, want := range map[string]string{
 		reserved.RoutedTarget("anonymous-2", "a/b").Key(): "a/b",
 		reserved.UpwardTarget("a/b", '0').Key():           "a/b",
-		reserved.UpwardLink("7").Key():                    "",
+		reserved.UpwardLink("7").Key():                    "(anonymous messages)",
 		"Ltemp.1/x":                                       "temp.1/x",
 	} {
 		if got := AddressText(key); got != want {

@@ -114,7 +114,7 @@ func (st *State) samplePaces(now time.Time) {
 // a long job, and so may one burst, but not a backlog of short jobs that keeps growing.
 func (p *pace) isSlow(age time.Duration, now time.Time) bool {
 	limit := max(age, jobTime(p.address))
-	growing := p.worked >= age && p.grew.Sub(p.since) >= age/2 // an edge router learns of growth in steps
+	growing := p.worked >= age && p.grew.Sub(p.since) >= age
 	return now.Sub(p.moved) <= limit && (p.sampled.Sub(p.since) >= limit || growing)
 }
 

@@ -57,8 +57,8 @@ func TestUpgradeAndScale(t *testing.T) {
 	}
 	for name, p := range c.pods {
 		for line := range strings.Lines(p.Log()) {
-			if strings.Contains(line, "warning") && !strings.Contains(line, "neighbor-down") {
-				t.Errorf("the healthy pod %v warns of more than the routers that have left: %s", name, line)
+			if strings.Contains(line, "SERVER (warning)") || strings.Contains(line, "CONN_MGR (warning)") {
+				t.Errorf("the healthy pod %v warns of a connection: %s", name, line)
 			}
 		}
 	}

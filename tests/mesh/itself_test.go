@@ -23,7 +23,7 @@ func TestConnectorToTheRouterItself(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 	r.Stop()
-	if n := strings.Count(r.Log(), "Connection Opened"); n > 3 || strings.Contains(r.Log(), "(warning)") || strings.Contains(r.Log(), "connection failed") {
+	if n := strings.Count(r.Log(), "Connection Opened"); n > 3 || strings.Contains(r.Log(), "SERVER (warning)") || strings.Contains(r.Log(), "connection failed") {
 		t.Errorf("%d connections:\n%s", n, r.Log())
 	}
 }

@@ -65,6 +65,16 @@ var alarms = []alarm{
 	}, []int{5, 10}, []int{4, 11}},
 	{"SluiceReceiverStuck", map[string]string{`sluice_problem{instance="a",kind="stuck-receiver",name="orders",peer="billing-worker-3"}`: "_ 1x60 stale"}, []int{2, 61}, []int{1, 62}},
 	{"SluiceMessageNeverSettled", map[string]string{`sluice_oldest_unsettled_seconds{instance="a"}`: "0+60x12 0x5"}, []int{7, 12}, []int{6, 13}},
+	{"SluiceMessageNeverSettled", map[string]string{ // a job is allowed ten minutes
+		`sluice_oldest_unsettled_seconds{instance="a"}`: "0+60x15",
+		`sluice_deliveries_stuck{instance="a"}`:         "0 1x14",
+		`sluice_links_stuck{instance="a"}`:              "0x10 1x4",
+	}, []int{12, 15}, []int{7, 10}},
+	{"SluiceMessageNeverSettled", map[string]string{ // stuckDeliverySeconds is 0
+		`sluice_oldest_unsettled_seconds{instance="a"}`: "0+60x15",
+		`sluice_deliveries_stuck{instance="a"}`:         "0x15",
+		`sluice_links_stuck{instance="a"}`:              "0x15",
+	}, []int{7, 15}, []int{6}},
 	{"SluiceMessagesLost", map[string]string{`sluice_deliveries_dropped_total{instance="a",cause="no-destination"}`: "0x3 90x30"}, []int{4, 12}, []int{3, 20}},
 	{"", map[string]string{`sluice_deliveries_dropped_total{instance="a",cause="astray"}`: "0x3 9x9"}, nil, []int{4, 8}}, // a router was started again
 	{"", map[string]string{ // released messages went back to their sender; nothing is lost

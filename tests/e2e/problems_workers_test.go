@@ -89,6 +89,9 @@ func TestProblems_WorkerOutlastsTheTimeout(t *testing.T) {
 		newAnonymousClient(t, r).submit(2, "long")
 		wait(355)
 		wantProblems(t, "within the timeout", r)
+		if s := r.Inside().Snapshot(); s.Stuck != 1 || s.LinksStuck != 0 {
+			t.Errorf("%d stuck deliveries on %d stuck links would raise SluiceMessageNeverSettled", s.Stuck, s.LinksStuck)
+		}
 		wait(50)
 		wantProblems(t, "after it", r, "stuck-receiver long")
 	})(t)

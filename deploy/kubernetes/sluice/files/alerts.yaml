@@ -165,7 +165,7 @@ groups:
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceSubscriberSlow'
 
       - alert: SluiceMessageNeverSettled
-        expr: sluice_oldest_unsettled_seconds > 300
+        expr: sluice_oldest_unsettled_seconds > 300 unless (sluice_deliveries_stuck > 0 and sluice_links_stuck == 0)
         for: 1m
         labels:
           severity: critical

@@ -51,6 +51,27 @@ func TestBusiestAddresses(t *testing.T) {
 	atBothWidths(t, b, "behind")
 }
 
+// Jobs that wait behind a long one are no reason for concern.
+func TestLongJobIsWorking(t *testing.T) {
+	plan := harness.Pair()
+	plan.Entities = "address {\n prefix: reports\n workQueue: yes\n unsettledTimeoutSeconds: 600\n}\n"
+	m := harness.StartMesh(t, plan)
+	m.WaitTrunks()
+	worker := rig.Receiver(t, rig.Session(t, m.Addr("B")), "reports", raw.ReceiverOptions{Manual: true})
+	worker.AddCredit(1)
+	jobs := rig.Sender(t, rig.Session(t, m.Addr("A")), "reports", raw.SenderOptions{})
+	for i := range uint64(3) {
+		rig.Must(t, jobs.Send(raw.Numbered(nil, 100, i), false))
+	}
+	rig.Must(t, worker.WaitMessages(1))
+
+	b := openWithStoppedClock(t, page(m.Router("A")))
+	b.WaitFor("2 routers", "reports\tMeasuring")
+	browser.Evaluate[float64](b, "window.clock += 10_000")
+	b.WaitFor("No problems found", "reports\tWorking")
+	atBothWidths(t, b, "working")
+}
+
 func TestGuideSearch(t *testing.T) {
 	b := browser.Open(t, page(harness.Start(t, harness.Listeners("authenticatePeer: no")))+"console/#/guide")
 	b.WaitFor("The sluice guide")

@@ -24,8 +24,13 @@ type network struct {
 	up   *bubble.Cable // of e, to A
 }
 
-func edgeNetwork(t *testing.T, o bubble.Options) *network {
-	n := &network{Mesh: bubble.NewMesh(t, o, "A", "B").Line()}
+func edgeNetwork(t *testing.T, o bubble.Options) *network { return distantEdgeNetwork(t, o, 0) }
+
+// distantEdgeNetwork has this round-trip time between neighbours.
+func distantEdgeNetwork(t *testing.T, o bubble.Options, rtt time.Duration) *network {
+	n := &network{Mesh: bubble.NewMesh(t, o, "A", "B")}
+	n.SetRTT(rtt)
+	n.Line()
 	n.e, n.f = n.AddEdge(o, "E"), n.AddEdge(o, "F")
 	n.up = n.e.Join(n.Router("A"))
 	n.f.Join(n.Router("B"))

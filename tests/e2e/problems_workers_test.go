@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -78,6 +79,58 @@ func TestProblems_WorkersFallBehind(t *testing.T) {
 				wantRootProblems(n, "when it has caught up")
 			})
 		})
+	}
+}
+
+// Between two jobs, a worker far from the backlog has credit for a round trip. That does not mean that it has caught up.
+func TestProblems_DistantWorkersFallBehind(t *testing.T) {
+	slow.UnderRace(t)
+	const ms, tick = time.Millisecond, 10 * time.Millisecond
+	loads := []struct {
+		address        string
+		slots          uint32
+		jobs           int
+		every, jobTime time.Duration
+	}{
+		{"jobs/many", 4, 1, 200 * ms, 1710 * ms},
+		{"jobs/one", 1, 1, 250 * ms, 410 * ms},
+		{"plain", 1, 1, 500 * ms, 2710 * ms},
+		{"jobs/bursts", 1, 6, 9000 * ms, 170 * ms},
+		{"jobs/steady", 4, 1, 500 * ms, 170 * ms},
+	}
+	want := []string{"slow-subscriber jobs/many", "slow-subscriber jobs/one", "slow-subscriber plain"}
+	for _, way := range []string{"A-B", "E-B", "A-F", "E-F"} {
+		for _, rtt := range []time.Duration{20 * ms, 150 * ms} {
+			t.Run(fmt.Sprint(way, "/", rtt), bubbles(func(t *testing.T) {
+				n := distantEdgeNetwork(t, jobQueues, rtt)
+				from, to := n.at(way[:1]), n.at(way[2:])
+				var workers []*timedWorker
+				var senders []*anonymousClient
+				for _, l := range loads {
+					in, out := to.Connect("worker"), from.Connect("shop")
+					in.Write(peer.Receiving("in", 0, l.address), peer.Flow(0, 0, l.slots))
+					out.Write(peer.Sending("out", 0, l.address))
+					workers = append(workers, &timedWorker{Peer: in, slots: l.slots, jobTime: l.jobTime})
+					senders = append(senders, &anonymousClient{Peer: out, t: t})
+				}
+				wait(5)
+				for at := time.Duration(0); at < 45*time.Second; at += tick {
+					for i, l := range loads {
+						if at%l.every == 0 {
+							senders[i].submit(l.jobs, l.address)
+						}
+						workers[i].step()
+					}
+					time.Sleep(tick)
+					if at < 40*time.Second || at%time.Second != 0 {
+						continue
+					}
+					if got := slices.Sorted(slices.Values(problems(to))); !slices.Equal(got, want) {
+						t.Fatalf("after %v, the problems are %q, want %q", at, got, want)
+					}
+				}
+			}))
+		}
 	}
 }
 

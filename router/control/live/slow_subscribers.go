@@ -21,8 +21,12 @@ const (
 	maxDelay     = 5 * time.Second
 )
 
-// maxGap is how long slow workers stay a problem while no sample finds them behind.
-const maxGap = 2500 * time.Millisecond
+// These bound the time in which no sample finds a worker behind.
+const (
+	maxGap = 2500 * time.Millisecond // until it is no longer a problem
+	// maxRemoteGap applies while messages wait at other routers. If it has credit for longer, the network sets the pace.
+	maxRemoteGap = 10 * time.Second
+)
 
 // A pace follows a subscriber or worker while each sample finds it behind.
 type pace struct {
@@ -101,13 +105,22 @@ func (st *State) samplePaces(now time.Time) {
 			behind[b.Link] = p
 		}
 	})
-	// A backlog at another router is invisible for the round trip in which the worker has credit.
 	for link, p := range st.paces {
-		if p.reported && now.Sub(p.lastBehind) < maxGap {
+		if behind[link] == nil && p.continues(now) {
 			behind[link] = p
 		}
 	}
 	st.paces = behind
+}
+
+// continues reports whether a pace outlasts a sample that has not found its receiver behind. Between two jobs from
+// another router, a worker has credit for a round trip.
+func (p *pace) continues(now time.Time) bool {
+	gap := now.Sub(p.lastBehind)
+	if p.reported && gap < maxGap {
+		return true
+	}
+	return gap < maxRemoteGap && p.address.Distribution != forward.Multicast && p.address.View().Wanted > 0
 }
 
 // isSlow reports whether the receiver makes progress, and has been behind for age. Messages may wait for longer behind

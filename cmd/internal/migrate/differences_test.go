@@ -1,9 +1,14 @@
 package migrate
 
 import (
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -17,6 +22,21 @@ func planOf(t *testing.T, name, text string) *Plan {
 		t.Fatal(err)
 	}
 	return p
+}
+
+// serverProfile returns the sslProfile s, with the certificate of package httptest.
+func serverProfile(t *testing.T) string {
+	t.Helper()
+	server := httptest.NewTLSServer(nil)
+	defer server.Close()
+	key, err := x509.MarshalPKCS8PrivateKey(server.TLS.Certificates[0].PrivateKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	certFile, keyFile := filepath.Join(t.TempDir(), "cert.pem"), filepath.Join(t.TempDir(), "key.pem")
+	write(t, certFile, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
+	write(t, keyFile, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
+	return fmt.Sprintf("sslProfile: {name: s, certFile: %q, privateKeyFile: %q}\n", certFile, keyFile)
 }
 
 // A difference is reported for a configuration that meets it, and not once the remedy is applied.
@@ -46,6 +66,7 @@ func TestDifferences(t *testing.T) {
 		{"x-opt-qd.trace", "listener: {%}", "stripAnnotations: no", ""},
 		{"websocketOrigins", "listener: {http: yes, %}", "", "websocketOrigins: '*'"},
 		{"Probe /healthz", "listener: {http: yes, %}", "httpRootDir: .", ""},
+		{"need HTTPS", serverProfile(t) + "listener: {http: yes, sslProfile: s, %}", "requireEncryption: yes", ""},
 		{"/metrics is served only", "listener: {http: yes, %}", "", "metrics: no"},
 		{"qdr_allocator", "listener: {%}", "http: yes", ""},
 		{"auto-links", "%", "autoLink: {address: a, containerId: b, direction: in}", route},
@@ -71,7 +92,7 @@ func TestDifferences(t *testing.T) {
 		for setting, want := range map[string]bool{c.meets: true, c.avoids: false} {
 			text := strings.Replace(c.text, "%", setting, 1)
 			p := planOf(t, "old.yaml", text)
-			if got := strings.Contains(strings.Join(p.Notice, "\n"), c.want); got != want || p.Config == nil {
+			if got := strings.Contains(strings.Join(slices.Concat(p.Blockers, p.Notice), "\n"), c.want); got != want || p.Config == nil {
 				t.Errorf("%s\nreports %q: %v, want %v; %v", text, c.want, got, want, p.Mistakes)
 			}
 		}

@@ -21,12 +21,8 @@ const (
 	maxDelay     = 5 * time.Second
 )
 
-// These bound the time in which no sample finds a worker behind.
-const (
-	maxGap = 2500 * time.Millisecond // until it is no longer a problem
-	// maxRemoteGap applies while messages wait at other routers. If it has credit for longer, the network sets the pace.
-	maxRemoteGap = 10 * time.Second
-)
+// maxGap is how long a worker can count as behind while no sample finds it so.
+const maxGap = 2500 * time.Millisecond
 
 // A pace follows a subscriber or worker while each sample finds it behind.
 type pace struct {
@@ -116,11 +112,10 @@ func (st *State) samplePaces(now time.Time) {
 // continues reports whether a pace outlasts a sample that has not found its receiver behind. Between two jobs from
 // another router, a worker has credit for a round trip.
 func (p *pace) continues(now time.Time) bool {
-	gap := now.Sub(p.lastBehind)
-	if p.reported && gap < maxGap {
-		return true
+	if now.Sub(p.lastBehind) >= maxGap {
+		return false
 	}
-	return gap < maxRemoteGap && p.address.Distribution != forward.Multicast && p.address.View().Wanted > 0
+	return p.reported || p.address.Distribution != forward.Multicast && p.address.View().Wanted > 0
 }
 
 // isSlow reports whether the receiver makes progress, and has been behind for age. Messages may wait for longer behind

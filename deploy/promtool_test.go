@@ -65,7 +65,7 @@ var alarms = []alarm{
 	}, []int{5, 10}, []int{4, 11}},
 	{"SluiceReceiverStuck", map[string]string{`sluice_problem{instance="a",kind="stuck-receiver",name="orders",peer="billing-worker-3"}`: "_ 1x60 stale"}, []int{2, 61}, []int{1, 62}},
 	{"SluiceMessageNeverSettled", map[string]string{`sluice_oldest_unsettled_seconds{instance="a"}`: "0+60x12 0x5"}, []int{7, 12}, []int{6, 13}},
-	{"SluiceMessageNeverSettled", map[string]string{ // a job is allowed ten minutes
+	{"SluiceMessageNeverSettled", map[string]string{ // the receiver works through its prefetch, and then hangs
 		`sluice_oldest_unsettled_seconds{instance="a"}`: "0+60x15",
 		`sluice_deliveries_stuck{instance="a"}`:         "0 1x14",
 		`sluice_links_stuck{instance="a"}`:              "0x10 1x4",

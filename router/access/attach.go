@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"sluice/amqp"
+	"sluice/amqp/encoding"
 	"sluice/amqp/frames"
 	"sluice/router/address"
 	"sluice/router/qd"
@@ -94,6 +95,27 @@ func (p Principal) decideNode(t terminus) Verdict {
 		return node
 	}
 	return forLink(p.Decide(t.use, t.address))
+}
+
+// ResolveNode returns the properties of a dynamic node that Attach has allowed, with the full name of their address.
+// If that fails it returns none, so that no link route applies.
+func (p Principal) ResolveNode(properties []byte) []byte {
+	text, full, refusal := p.confine(routeSourceNode, qd.NodeAddress(properties))
+	if refusal == nil && full == text {
+		return properties
+	}
+	d := encoding.NewDecoder(properties)
+	value, err := d.Any()
+	entries, _ := value.(encoding.Map)
+	if refusal != nil || err != nil || len(entries) == 0 {
+		return nil
+	}
+	entries[0].Value = full
+	resolved, err := encoding.AppendAny(nil, entries)
+	if err != nil {
+		return nil
+	}
+	return resolved
 }
 
 // forLink words a group's refusal of a link as Qpid Dispatch does.

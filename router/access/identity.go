@@ -33,7 +33,7 @@ func (p PeerIDs) Check(id, user string) *amqp.Error {
 // checkEdgeID decides whether the peer may receive what is addressed to the edge router id, which
 // includes the replies to all its clients.
 func (r *Rights) checkEdgeID(id string) *amqp.Error {
-	if r.OwnEdgeID && id != r.User && !r.Sources.namesEdge(id) {
+	if r.TenantVhost && id != r.User && !r.Sources.namesEdge(id) {
 		return unauthorized("user %.128q is in a tenant, so its edge router needs that name as its ID, or _edge/%.128s in the sources of its group", r.User, id)
 	}
 	if r.DynamicSource || r.forEdgeRouters() || r.asUser(r.Sources.MayReceive, "_edge/"+id) {

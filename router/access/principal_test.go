@@ -29,8 +29,13 @@ func FuzzTenantStaysInside(f *testing.F) {
 			name := address.Parse(v.Address, address.Identity{ID: "A"})
 			inside := name.Class == address.Mobile && strings.HasPrefix(name.Text, "acme/")
 			replies := action == Send && address.IsReply(v.Address)
-			if v.Address != "" && !inside && !replies {
+			toOperator := action == Send && name.Class != address.Mobile && name.Class != address.Edge && !strings.Contains(name.Text, "$")
+			if v.Address != "" && !inside && !replies && !toOperator {
 				t.Errorf("action %d: %q leads to %q", action, text, v.Address)
+			}
+			_, full, _ := Principal{Tenant: "acme/", Rights: &Rights{TenantVhost: true}}.confine(action, text)
+			if full != "" && (full != v.Address || !inside && !replies) {
+				t.Errorf("action %d: in a tenant's vhost, %q leads to %q", action, text, full)
 			}
 		}
 	})

@@ -27,8 +27,9 @@ type Rights struct {
 	// EdgeProxy lets the peer name other users on link routes, if it is an edge router.
 	EdgeProxy bool
 
-	// OwnEdgeID limits an edge router to the ID of its user, and those that Sources name below _edge.
-	OwnEdgeID bool
+	// TenantVhost confines more than a multiTenant listener does. Inside routers the peer reaches only reply addresses,
+	// and an edge router must have the ID of its user, or one that Sources name below _edge.
+	TenantVhost bool
 
 	NoSharedSubscriptions bool
 	// Tap lets the peer watch the messages of its sources.

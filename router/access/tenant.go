@@ -1,6 +1,7 @@
 package access
 
 import (
+	"regexp"
 	"strings"
 
 	"sluice/amqp"
@@ -29,11 +30,8 @@ func (p Principal) confine(action Action, text string) (own, full string, err *a
 		return text, text, nil
 	}
 	switch action {
-	case Send, createNode:
-		full, err = p.qualify(text, true)
-		return text, full, err
-	case Receive, Subscribe, SubscribeShared:
-		full, err = p.qualify(text, false)
+	case Send, createNode, Receive, Subscribe, SubscribeShared:
+		full, err = p.qualify(action, text)
 		return text, full, err
 	case ServeSenders, ServeReceivers:
 		own, inside := strings.CutPrefix(address.Trim(text), p.Tenant)
@@ -41,11 +39,12 @@ func (p Principal) confine(action Action, text string) (own, full string, err *a
 			err = unauthorized("%.256q is outside the tenant of the container; give the container a vhost without tenant, and a listener without multiTenant", text)
 		}
 		return own, text, err
-	case routeTargetNode, routeSourceNode: // the property travels to the broker as it is written
-		if !strings.HasPrefix(address.Trim(text), p.Tenant) {
-			err = amqp.Errorf(amqp.CondNotAllowed, "the node property x-opt-qd.address is %.256q, which is outside the tenant; it must begin with %q", text, p.Tenant)
+	case routeTargetNode, routeSourceNode:
+		if strings.HasPrefix(address.Trim(text), p.Tenant) { // clients of 0.4 write the full name
+			return text, text, nil
 		}
-		return text, text, err
+		full, err = p.qualify(action, text)
+		return text, full, err
 	case sendAnonymously, transact, useCapability, SetPhase, NameUser, RelayUser, ClaimEdge:
 		return text, text, nil
 	case Tap, TapWithoutPolicy:
@@ -55,15 +54,14 @@ func (p Principal) confine(action Action, text string) (own, full string, err *a
 	}
 }
 
-// qualify returns the full name of a tenant's address. Names inside routers are common to all tenants, so it passes
-// only reply addresses, if replies is set.
-func (p Principal) qualify(text string, replies bool) (string, *amqp.Error) {
+// qualify returns the full name of a tenant's address.
+func (p Principal) qualify(action Action, text string) (string, *amqp.Error) {
 	if text == "" {
 		return "", nil
 	}
 	name := address.Parse(text, address.Identity{})
 	if !reservedname.Routable(name) { // under a full name, anybody could pose as a service
-		if replies && address.IsReply(text) {
+		if p.mayUseInsideRouter(action, text) {
 			return text, nil
 		}
 		return "", amqp.Errorf(amqp.CondNotAllowed, "%.256q is %s; it can use only its own addresses, and send replies", text, notForTenants)
@@ -73,6 +71,19 @@ func (p Principal) qualify(text string, replies bool) (string, *amqp.Error) {
 		return "", p.ambiguous(text)
 	}
 	return full, nil
+}
+
+// applicationName matches what an application may call an address inside a router. The routers' services have a $.
+var applicationName = regexp.MustCompile(`^(_local|_topo/[^/$]+/[^/$]+)/[^_/$][^$]*$`)
+
+// mayUseInsideRouter decides about names that are common to all tenants. No tenant receives from them, so what a
+// client of a multiTenant listener sends there, as Qpid Dispatch allows, reaches only the operator's applications.
+func (p Principal) mayUseInsideRouter(action Action, text string) bool {
+	if address.IsReply(text) {
+		return action == Send || action == createNode
+	}
+	onlyAtListener := p.Rights == nil || !p.Rights.TenantVhost
+	return action == Send && onlyAtListener && applicationName.MatchString(address.Trim(text))
 }
 
 // ambiguous refuses an address whose full name other routers would take for another one.

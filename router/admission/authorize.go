@@ -76,6 +76,23 @@ func withAddress(a *frames.Attach, text string) *frames.Attach {
 	return &b
 }
 
+// withResolvedNode returns a, or a copy of it in which a tenant's dynamic node is routed by its full name.
+func withResolvedNode(p access.Principal, a *frames.Attach) *frames.Attach {
+	if p.Tenant == "" {
+		return a
+	}
+	b := *a
+	switch s, t := a.Source, a.Target.Target; {
+	case a.Role == amqp.RoleSender && t != nil && t.Dynamic:
+		b.Target.Target = new(*t)
+		b.Target.Target.DynamicNodeProperties = p.ResolveNode(t.DynamicNodeProperties)
+	case a.Role == amqp.RoleReceiver && s != nil && s.Dynamic:
+		b.Source = new(*s)
+		b.Source.DynamicNodeProperties = p.ResolveNode(s.DynamicNodeProperties)
+	}
+	return &b
+}
+
 // decideSubscription decides about all that a valid subscription can match.
 func decideSubscription(p access.Principal, s *subscription.Spec) access.Verdict {
 	action := access.Subscribe

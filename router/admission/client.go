@@ -114,7 +114,8 @@ func (c *Client) Attach(r *Request) {
 		return
 	}
 	r.written = r.Attach
-	r.Attach, c.confirmer.tenant = withAddress(r.Attach, v.Address), r.conn.Tenant
+	r.Attach = withResolvedNode(r.conn.Principal(), withAddress(r.Attach, v.Address))
+	c.confirmer.tenant = r.conn.Tenant
 	if c.transactions != nil {
 		c.transactions.of = r.conn
 	}

@@ -12,7 +12,8 @@ func TestTenant_Space(t *testing.T) {
 	tenant, _ := NewTenant("acme")
 	for text, want := range map[string]string{
 		"q": "acme/q", "/q": "acme/q", "amqp://h/q": "acme/q", "other/q": "acme/other/q", "/": "",
-		"_topo/0/A/x": "", "_local/x": "", "_topo/0/A/temp.x": "_topo/0/A/temp.x",
+		"_topo/0/A/x": "_topo/0/A/x", "_local/x": "_local/x", "_local/_edge": "", "_edge/E/x": "", "_topo/0/A": "",
+		"_topo/0/A/temp.x": "_topo/0/A/temp.x",
 	} {
 		long, refusal := tenant.long(text)
 		if long != want || (refusal == nil) != (want != "") {

@@ -19,7 +19,7 @@ func usesOutside(t *testing.T, pkg string, names ...string) []use {
 // Package policy fills in the rights, and only package access reads them.
 func TestOnePackageDecidesOnAccess(t *testing.T) {
 	var members []string
-	for name := range strings.FieldsSeq(`Senders Receivers Sources Targets DynamicSource Anonymous Proxy EdgeProxy OwnEdgeID Waypoint Fallback LinkRoutes
+	for name := range strings.FieldsSeq(`Senders Receivers Sources Targets DynamicSource Anonymous Proxy EdgeProxy TenantVhost Waypoint Fallback LinkRoutes
 		Close NoSharedSubscriptions Tap ReadOnly Alias Attach May Send SendIn Subscribe Downlink MayServe`) {
 		members = append(members, "router/access.Rights."+name)
 	}

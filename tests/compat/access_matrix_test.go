@@ -89,11 +89,13 @@ const refused = "refused"
 
 // tenant returns the prefix of the client's addresses, if its vhost or its listener makes it a tenant.
 func (c *cell) tenant() string {
-	if c.entry.name == "tenants" || c.declaresTenants && c.who.vhost != "$default" {
+	if c.entry.name == "tenants" || c.inTenantVhost() {
 		return c.who.vhost + "/"
 	}
 	return ""
 }
+
+func (c *cell) inTenantVhost() bool { return c.declaresTenants && c.who.vhost != "$default" }
 
 // admitted applies the listener's policyVhost, in which the users of other vhosts have no group.
 func (c *cell) admitted() bool { return c.entry.name != "operators" || c.who.vhost == "$default" }
@@ -122,7 +124,13 @@ func (c *cell) resolve(names string) string {
 
 func (c *cell) isManagement() bool { return c.object == ownManagement || c.object == parisManagement }
 
-func wantTarget(c *cell) string { return c.resolve(c.who.targets) }
+// Only a vhost that is a tenant keeps its clients from sending to an application inside a router.
+func wantTarget(c *cell) string {
+	if c.object == insideRouter && !c.inTenantVhost() {
+		return provided(lists(c.who.targets, c.text), c.text)
+	}
+	return c.resolve(c.who.targets)
+}
 
 // Nobody receives from management, another's reply address or the inside of another router.
 func wantSource(c *cell) string {
@@ -182,7 +190,7 @@ func transacted(want func(*cell) string) func(*cell) string {
 // A way is how a cell tries to reach its object.
 type way struct {
 	name    string
-	kind    string   // a word in the address: queue, topic, or routed for the broker
+	kind    string   // a word in the address: queue, topic, or routed or node for the broker
 	at      []string // the names of the entries that have it
 	objects []object
 	try     func(*cell) string
@@ -223,7 +231,7 @@ var ways = []way{
 		return provided(c.who.sources == "*", wantSource(c))
 	}), nil},
 	{"reply address", "queue", everywhere, onlyOwn, tryReplyAddress, needs("allowDynamicSource", wantSource), nil},
-	{"dynamic node", "routed", everywhere, addresses, tryDynamicNode, needs("allowDynamicSource", wantNode), nil},
+	{"dynamic node", "node", everywhere, addresses, tryDynamicNode, needs("allowDynamicSource", wantNode), nil},
 	{"auto-link", "queue", []string{"brokers"}, addresses, tryAutoLink, wantFullName, nil},
 	{"edge router's ID", "queue", []string{"edges"}, addresses, tryEdgeID, needs("allowDynamicSource", wantEdgeID), nil},
 

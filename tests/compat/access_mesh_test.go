@@ -137,7 +137,11 @@ func (m *accessMesh) apply(people []*person) {
 	}
 	writeFile(m.t, m.home, "mesh.yaml", fmt.Sprintf(`
 address: [{pattern: "#/topic/#", distribution: topic}]
-linkRoute: [{pattern: "#/routed/#", direction: in, connection: broker}, {pattern: "#/routed/#", direction: out, connection: broker}]
+linkRoute:
+  - {pattern: "#/own/node/#", direction: out, connection: broker}
+  - {pattern: "beta/node/#", direction: out, connection: broker}
+  - {pattern: "#/routed/#", direction: in, connection: broker}
+  - {pattern: "#/routed/#", direction: out, connection: broker}
 user: [%s]
 policy: {enableVhostPolicy: true}
 vhost:

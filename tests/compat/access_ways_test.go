@@ -132,7 +132,8 @@ func tryDynamicNode(c *cell) string {
 		a.Source.DynamicNodeProperties = c.encodeProperty("x-opt-qd.address", c.fullName())
 	})
 	if err == nil && !strings.Contains(in.Address(), "/broker/") {
-		return in.Address()
+		c.reason = "no link route applies, so the router has made " + in.Address()
+		return refused
 	}
 	return c.result(err)
 }

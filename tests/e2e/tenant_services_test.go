@@ -54,6 +54,30 @@ func TestTenant_ServicesInTransaction(t *testing.T) {
 	})
 }
 
+// A tenant's dynamic node reaches only the tenant's link routes, by its short name or its full one.
+func TestTenant_DynamicNodeIsRouted(t *testing.T) {
+	o := acmeListener
+	o.LinkRoutes = []config.LinkRoute{
+		{Pattern: "#/orders", Direction: "in", ContainerID: "broker"},
+		{Pattern: "#/orders", Direction: "out", ContainerID: "broker"},
+	}
+	for text, want := range map[string]string{"orders": "acme/orders", "acme/orders": "acme/orders", "beta/orders": "acme/beta/orders"} {
+		source, target := Receiving("source", 0, ""), Sending("target", 0, "")
+		source.Source.Dynamic, source.Source.DynamicNodeProperties = true, encodedMap(qd.PropAddress, text)
+		target.Target.Target.Dynamic, target.Target.Target.DynamicNodeProperties = true, encodedMap(qd.PropAddress, text)
+		for _, a := range []*frames.Attach{source, target} {
+			t.Run(a.Name+"/"+text, bubbles(func(t *testing.T) {
+				r := bubble.New(t, o)
+				asked := asks(r, r.Broker("broker"), a).asked
+				got := qd.NodeAddress(asked.Source.DynamicNodeProperties) + qd.NodeAddress(asked.Target.Target.DynamicNodeProperties)
+				if got != want {
+					t.Errorf("the broker is asked for a node at %q, want %q", got, want)
+				}
+			}))
+		}
+	}
+}
+
 // managementAnswers reports whether a request on a link to target gets a reply. Its to field and annotation name another address.
 func managementAnswers(t *testing.T, n *requestNet, at, target, to string, annotated bool) bool {
 	t.Helper()

@@ -329,7 +329,7 @@ func (d *Decision) Rights(c *Caller) *access.Rights {
 	if c.MeshClient && r.ReadOnly { // a link route would take over the links of others
 		r.LinkRoutes = false
 	}
-	r.OwnEdgeID = d.vhost != nil && d.vhost.Tenant // under another ID, it would get the replies to other tenants
+	r.TenantVhost = d.vhost != nil && d.vhost.Tenant
 	if c.Alias != c.User {
 		r.Alias = c.Alias
 	}

@@ -53,7 +53,7 @@ func (p Principal) checkRights(action Action, text string) *amqp.Error {
 			return nil
 		}
 		return unauthorized("policy violation on target: the user may not send to %.256q", text)
-	case routeTargetNode: // a tenant's group may list the full name or the short one
+	case routeTargetNode: // a tenant's group lists the short name, or the full one if the client writes that
 		return require(r.maySend(text) || r.maySend(strings.TrimPrefix(text, p.Tenant)), errLink)
 	case routeSourceNode:
 		return require(r.mayReceive(text) || r.mayReceive(strings.TrimPrefix(text, p.Tenant)), errLink)

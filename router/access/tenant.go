@@ -73,8 +73,10 @@ func (p Principal) qualify(action Action, text string) (string, *amqp.Error) {
 	return full, nil
 }
 
-// applicationName matches what an application may call an address inside a router. The routers' services have a $.
-var applicationName = regexp.MustCompile(`^(_local|_topo/[^/$]+/[^/$]+)/[^_/$][^$]*$`)
+var (
+	nameInsideRouter = regexp.MustCompile(`^(_local|_topo/[^/]+/[^/]+)/[^/]`)
+	routersOwnName   = regexp.MustCompile(`\$|/_|/(qdhello|qdrouter|qdrouter\.ma)[./]*$`) // services, uplinks and the routing protocol
+)
 
 // mayUseInsideRouter decides about names that are common to all tenants. No tenant receives from them, so what a
 // client of a multiTenant listener sends there, as Qpid Dispatch allows, reaches only the operator's applications.
@@ -82,8 +84,9 @@ func (p Principal) mayUseInsideRouter(action Action, text string) bool {
 	if address.IsReply(text) {
 		return action == Send || action == createNode
 	}
+	name := address.Trim(text)
 	onlyAtListener := p.Rights == nil || !p.Rights.TenantVhost
-	return action == Send && onlyAtListener && applicationName.MatchString(address.Trim(text))
+	return action == Send && onlyAtListener && nameInsideRouter.MatchString(name) && !routersOwnName.MatchString(name)
 }
 
 // ambiguous refuses an address whose full name other routers would take for another one.

@@ -13,6 +13,7 @@ func TestTenant_Space(t *testing.T) {
 	for text, want := range map[string]string{
 		"q": "acme/q", "/q": "acme/q", "amqp://h/q": "acme/q", "other/q": "acme/other/q", "/": "",
 		"_topo/0/A/x": "_topo/0/A/x", "_local/x": "_local/x", "_local/_edge": "", "_edge/E/x": "", "_topo/0/A": "",
+		"_local/qdhello": "", "_topo/0/all/qdrouter": "", "amqp:/_topo/0/A/qdrouter.ma/": "", "_topo/0/qdrouter/x": "_topo/0/qdrouter/x",
 		"_topo/0/A/temp.x": "_topo/0/A/temp.x",
 	} {
 		long, refusal := tenant.long(text)

@@ -89,7 +89,7 @@ func TestSpringRecipe(t *testing.T) {
 	}
 }
 
-// The recipe's pom.xml resolves offline, so its versions must be those of this suite.
+// The recipe's pom.xml resolves offline, from what "make test-deps" has fetched for it.
 func TestRecipe_SpringWithArtemis(t *testing.T) {
 	broker := startBrokerProcess(t, cheap...)
 	s := terminal.New(t)

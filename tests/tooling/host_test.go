@@ -60,7 +60,8 @@ func TestTestTargetsInstallNothing(t *testing.T) {
 // package managers. libsasl2-modules is installed, and apt proposes the plan.
 func fakeHost(t *testing.T, plan string) *workspace {
 	w := newWorkspace(t, "Makefile", ".ci/deps", ".ci/js/package-lock.json",
-		"tests/interop/rhea/package-lock.json", "tests/brokers/azure/package-lock.json", "tests/java/pom.xml")
+		"tests/interop/rhea/package-lock.json", "tests/brokers/azure/package-lock.json", "tests/java/pom.xml",
+		"deploy/examples/spring-artemis/pom.xml")
 	for name, script := range map[string]string{
 		"apt-get":    `if [ "$1" = --simulate ]; then echo "$PLAN"; else echo "ran apt-get $*"; fi`,
 		"dpkg-query": `case "$*" in *libsasl2-modules) echo installed ;; esac`,
@@ -85,7 +86,7 @@ var aptInstall = regexp.MustCompile(`ran apt-get .* install .*`)
 func TestDepsAnnouncesAndInstallsOnlyWhatIsMissing(t *testing.T) {
 	out := fakeHost(t, "Inst rpm (4.18 Debian [amd64])\nConf rpm (4.18 Debian [amd64])").run("make", "test-deps")
 	announcement, _, _ := strings.Cut(out, "ran ")
-	wantOutput(t, announcement, "rabbitmq-server=4.2", "kubernetes-helm", "prometheus", "rhea", "chromium", "tests/java/pom.xml")
+	wantOutput(t, announcement, "rabbitmq-server=4.2", "kubernetes-helm", "prometheus", "rhea", "chromium", "tests/java/pom.xml", "spring-artemis/pom.xml")
 	install := aptInstall.FindString(out)
 	wantOutput(t, install, "--no-upgrade", "--no-remove", "python3-qpid-proton", "chromium", "default-jdk-headless")
 	if regexp.MustCompile(`libsasl2|rabbitmq|prometheus`).MatchString(install) {

@@ -132,8 +132,10 @@ func tryDynamicNode(c *cell) string {
 		a.Source.DynamicNodeProperties = c.encodeProperty("x-opt-qd.address", c.fullName())
 	})
 	if err == nil && !strings.Contains(in.Address(), "/broker/") {
-		c.reason = "no link route applies, so the router has made " + in.Address()
-		return refused
+		if c.tenant() != "" && c.object == anothersAddress && wantSource(c) != refused && c.has("allowDynamicSource") {
+			return refused // inside the tenant that name has no link route, so the node is the router's
+		}
+		return in.Address()
 	}
 	return c.result(err)
 }

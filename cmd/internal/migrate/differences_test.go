@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -39,6 +38,15 @@ func serverProfile(t *testing.T) string {
 	return fmt.Sprintf("sslProfile: {name: s, certFile: %q, privateKeyFile: %q}\n", certFile, keyFile)
 }
 
+func TestRequireEncryptionBlocksProbes(t *testing.T) {
+	for setting, want := range map[string]bool{"yes": true, "no": false} {
+		p := planOf(t, "old.yaml", serverProfile(t)+"listener: {http: yes, sslProfile: s, requireEncryption: "+setting+"}")
+		if got := strings.Contains(strings.Join(p.Blockers, "\n"), "need HTTPS"); got != want || p.Config == nil {
+			t.Errorf("requireEncryption: %s has the blockers %q; %v", setting, p.Blockers, p.Mistakes)
+		}
+	}
+}
+
 // A difference is reported for a configuration that meets it, and not once the remedy is applied.
 func TestDifferences(t *testing.T) {
 	const (
@@ -66,7 +74,6 @@ func TestDifferences(t *testing.T) {
 		{"x-opt-qd.trace", "listener: {%}", "stripAnnotations: no", ""},
 		{"websocketOrigins", "listener: {http: yes, %}", "", "websocketOrigins: '*'"},
 		{"Probe /healthz", "listener: {http: yes, %}", "httpRootDir: .", ""},
-		{"need HTTPS", serverProfile(t) + "listener: {http: yes, sslProfile: s, %}", "requireEncryption: yes", ""},
 		{"/metrics is served only", "listener: {http: yes, %}", "", "metrics: no"},
 		{"qdr_allocator", "listener: {%}", "http: yes", ""},
 		{"auto-links", "%", "autoLink: {address: a, containerId: b, direction: in}", route},
@@ -92,7 +99,7 @@ func TestDifferences(t *testing.T) {
 		for setting, want := range map[string]bool{c.meets: true, c.avoids: false} {
 			text := strings.Replace(c.text, "%", setting, 1)
 			p := planOf(t, "old.yaml", text)
-			if got := strings.Contains(strings.Join(slices.Concat(p.Blockers, p.Notice), "\n"), c.want); got != want || p.Config == nil {
+			if got := strings.Contains(strings.Join(p.Notice, "\n"), c.want); got != want || p.Config == nil {
 				t.Errorf("%s\nreports %q: %v, want %v; %v", text, c.want, got, want, p.Mistakes)
 			}
 		}

@@ -46,9 +46,7 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 	}
 	switch action {
 	case settle.Retry, settle.RetrySame, settle.RetryOthers:
-		if !p.Settled {
-			c.to.Session().Dispose(amqp.RoleSender, p.ID, p.N, true, messaging.DeliveryState{})
-		}
+		c.confirm(p)
 		c.noteFailure(p.N, &state)
 		c.part(p.ID, p.N, func(c *Copy) { c.retryAfter(state, action) })
 		return true
@@ -65,6 +63,7 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 		}
 	}
 	if action == settle.GiveBack {
+		c.confirm(p)
 		c.part(p.ID, p.N, func(c *Copy) { c.comeBack(state) })
 		return true
 	}
@@ -92,11 +91,18 @@ func (c *Copy) Disposed(p *transport.Disposition) (settled bool) {
 				return false
 			}
 		}
-		// The receiver settles second: it is told so now (§2.6.12).
-		c.to.Session().Dispose(amqp.RoleSender, p.ID, p.N, true, messaging.DeliveryState{})
+		c.confirm(p)
 	}
 	c.part(p.ID, p.N, func(c *Copy) { c.settle(&state) })
 	return true
+}
+
+// confirm settles deliveries whose outcome has come unsettled. A receiver that settles second keeps them until
+// then (§2.6.12), and so does every router on the way to it.
+func (c *Copy) confirm(p *transport.Disposition) {
+	if !p.Settled {
+		c.to.Session().Dispose(amqp.RoleSender, p.ID, p.N, true, messaging.DeliveryState{})
+	}
 }
 
 // conclude takes the copy off the load of a receiver that has told its outcome and settles second. What

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/amqp/transport"
@@ -180,7 +179,7 @@ func (c *Copy) disposedPosting(p *transport.Disposition) (settled bool) {
 	case !p.Settled && !outcome.IsTerminal():
 		return false
 	case !p.Settled:
-		c.to.Session().Dispose(amqp.RoleSender, p.ID, p.N, true, messaging.DeliveryState{})
+		c.confirm(p)
 	case !outcome.IsTerminal():
 		outcome = messaging.Accepted
 	}

@@ -1,9 +1,12 @@
 package guarantees
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 	"time"
+
+	"sluice/amqp/messaging"
 )
 
 // Two subscribers that settle second take the same messages in different orders. If each copy kept its place in a
@@ -66,5 +69,45 @@ func TestEdgeSubscribersThatSettleSecondDoNotBlockEachOther(t *testing.T) {
 				r.awaitReceived(timeout, 4*each, workers...)
 			})
 		})
+	}
+}
+
+// A receiver that settles second keeps a delivery until it is settled. Once the sender has left, that is up to the routers.
+func TestEveryOutcomeIsSettledAfterTheSenderLeaves(t *testing.T) {
+	const senders, each = 20, 200
+	outcomes := []messaging.DeliveryState{
+		messaging.Released, messaging.Modified(true, false, nil), messaging.Modified(true, true, nil),
+		messaging.Rejected(nil), messaging.Accepted,
+	}
+	for _, line := range []string{"A", "A-B", "A-E", "E-A", "E1-A-B-E2"} {
+		for name, address := range map[string]string{"balanced": jobs, "multicast": topic, "reply": ""} {
+			t.Run(name+"/"+line, func(t *testing.T) {
+				p := path{name: line, routers: strings.Split(line, "-")}
+				executeWithoutLedger(t, cell{p, small, false, 20 * time.Millisecond}, func(r *run) {
+					at := site{router: r.far.router, settlesSecond: true}
+					w := r.worker(at, address, 0, 0, func(s *messaging.Source) { s.Dynamic = address == "" })
+					w.decide = func() messaging.DeliveryState { return outcomes[len(w.received)%len(outcomes)] }
+					r.sleep(propagation)
+					// More than the window between routers, so that some messages cross after their sender has left.
+					var all []*sender
+					for range senders {
+						all = append(all, r.readySender(r.near, cmp.Or(address, w.source.Address)))
+					}
+					for _, s := range all {
+						s.autoClose = true
+						s.send(each)
+					}
+					r.sleep(time.Second)
+
+					w.prefetch = 100
+					w.step()
+					r.awaitReceived(timeout, senders*each, w)
+					r.sleep(5 * time.Second)
+					if len(w.awaitsRouter) > 0 {
+						r.Errorf("%d of %d deliveries are not settled", len(w.awaitsRouter), len(w.received))
+					}
+				})
+			})
+		}
 	}
 }

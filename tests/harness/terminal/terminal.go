@@ -49,6 +49,8 @@ func New(t *testing.T) *Terminal {
 	bash := exec.Command(harness.Tool(t, "bash"), "-o", "pipefail")
 	bash.Dir, bash.Stdout, bash.Stderr, bash.ExtraFiles = s.Dir, screen, screen, []*os.File{promptWriter}
 	bash.Env = append(os.Environ(), "PATH="+s.bin+":"+os.Getenv("PATH"), "XDG_CONFIG_HOME="+t.TempDir(), "SLUICE_CRASH_DIR=none")
+	// Unbuffered Python writes a line and its newline separately, so another job's output can come between them.
+	bash.Env = append(bash.Env, "PYTHONUNBUFFERED=")
 	s.keyboard, err = bash.StdinPipe()
 	s.must(err)
 	s.must(bash.Start())

@@ -177,12 +177,12 @@ race: binaries ## run all tests with the race detector
 	$(BINS) CGO_ENABLED=1 $(GOTEST) -race -tags poison ./...
 
 # fuzz gives each of about a hundred targets FUZZ_TIME, or a minute. Minimizing one large input could take all of it.
-# Without -cpu 1, a race in Go's fuzzer sometimes reports the end of that time as "context deadline exceeded".
+# -cpu 1 makes the race that .ci/fuzz describes rarer.
 fuzz: ## fuzz each parser for FUZZ_TIME
 	@grep -rlE '^func Fuzz' --include='*_test.go' . | while read f; do \
 		for t in $$(sed -nE 's/^func (Fuzz[A-Za-z0-9_]*)\(.*/\1/p' $$f); do \
 			echo "$$t in $$(dirname $$f)"; \
-			GOGC=400 $(GO) test -vet=off -run '^$$' -fuzz "^$$t\$$" -fuzztime $(or $(FUZZ_TIME),1m) -fuzzminimizetime 20x -parallel 2 -cpu 1 ./$$(dirname $$f) </dev/null || exit 1; \
+			GOGC=400 .ci/fuzz $(GO) test -vet=off -run '^$$' -fuzz "^$$t\$$" -fuzztime $(or $(FUZZ_TIME),1m) -fuzzminimizetime 20x -parallel 2 -cpu 1 ./$$(dirname $$f) </dev/null || exit 1; \
 		done; \
 	done
 

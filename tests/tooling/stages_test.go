@@ -42,3 +42,23 @@ func TestHalvesFailWithEitherHalf(t *testing.T) {
 		wantOutput(t, out, "-test.run=^Test[A-L]", "-test.skip=^Test[A-L]")
 	}
 }
+
+func TestFuzzRepeatsOnlyAfterTheFuzzersOwnDeadline(t *testing.T) {
+	const deadline = "    context deadline exceeded\n"
+	for name, c := range map[string]struct {
+		firstOutput, secondStatus string
+		passes                    bool
+	}{
+		"the fuzzer's deadline": {deadline, "0", true},
+		"a second failure":      {deadline, "1", false},
+		"a failing input":       {deadline + "    Failing input written to testdata/fuzz/FuzzA/1\n", "0", false},
+		"the target's deadline": {"    a_test.go:9: context deadline exceeded\n", "0", false},
+	} {
+		w := newWorkspace(t, ".ci/fuzz")
+		w.write("output", c.firstOutput)
+		w.write("fuzzer", `[ -e output ] || exit "$1"; cat output; rm output; exit 1`)
+		if out, err := w.try("bash", ".ci/fuzz", "bash", "fuzzer", c.secondStatus); (err == nil) != c.passes {
+			t.Errorf("%s: the result is %v\n%s", name, err, out)
+		}
+	}
+}

@@ -160,7 +160,7 @@ func (o *orderedStream) Survey() (all totalorder.Parts[nextRouter]) {
 		for _, c := range p.d.copies {
 			if c.relayed {
 				open, all.Next = true, append(all.Next, nextRouter{c, c.to})
-			} else if !c.closed {
+			} else if !c.closed && !c.to.relays(p.d) { // one that has dropped out is closed a moment later
 				open, all.Unordered = true, true
 			}
 		}

@@ -52,6 +52,7 @@ func TestFuzzRepeatsOnlyAfterTheFuzzersOwnDeadline(t *testing.T) {
 		"the fuzzer's deadline": {deadline, "0", true},
 		"a second failure":      {deadline, "1", false},
 		"a failing input":       {deadline + "    Failing input written to testdata/fuzz/FuzzA/1\n", "0", false},
+		"while minimizing":      {"fuzz: minimizing 9-byte failing input file\n" + deadline, "0", false},
 		"the target's deadline": {"    a_test.go:9: context deadline exceeded\n", "0", false},
 	} {
 		w := newWorkspace(t, ".ci/fuzz")

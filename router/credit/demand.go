@@ -87,6 +87,13 @@ func (d *Demand) Remove(now int64, g *LedgerThere, reachable bool) {
 	d.sweep()
 }
 
+// Return gives a router its unused credit back. It is asked for more as soon as messages need some.
+func (d *Demand) Return(g *LedgerThere) {
+	g.engage()
+	g.returned += uint32(g.Credit())
+	d.note(g, refunded)
+}
+
 // note has an event change the states of a ledger.
 func (d *Demand) note(g *LedgerThere, e thereEvent) {
 	g.news, g.standing = after(newsAfter[e][:], g.news), after(standingAfter[e][:], g.standing)

@@ -30,6 +30,7 @@ const (
 	sufficient                   // the router knows enough after all
 	unanswered                   // the router has not answered in time
 	recalled                     // it wants credit back
+	refunded                     // it gets credit back without having asked
 	replaced                     // it has given nothing, and others are asked
 	emptied                      // it has lost its receivers, and gets its credit back
 	lost                         // likewise, and need not know; or it cannot be reached
@@ -41,6 +42,7 @@ var newsAfter = [...][returning + 1]news{
 	sufficient: {doubtful: quiet},
 	unanswered: {quiet: due, doubtful: due},
 	recalled:   {quiet: returning, doubtful: returning, due: returning},
+	refunded:   {quiet: due, doubtful: due},
 	replaced:   {quiet: due, doubtful: due},
 	emptied:    {quiet: due, doubtful: due, returning: due},
 	lost:       {doubtful: quiet, due: quiet, returning: quiet},

@@ -59,6 +59,7 @@ var thereCauses = [...]func(*borrower){
 	sufficient: func(b *borrower) { b.wait(1); b.tell() },
 	unanswered: func(b *borrower) { b.later(leastPatience) },
 	recalled:   func(b *borrower) { b.hear(Grant{Back: true}) },
+	refunded:   func(b *borrower) { b.Return(b.g) },
 	replaced:   func(b *borrower) { b.later(5 * ms) },
 	emptied:    func(b *borrower) { b.Remove(b.now, b.g, true) },
 	lost:       func(b *borrower) { b.Remove(b.now, b.g, false) },

@@ -33,6 +33,11 @@ func (a *Address) add(s *Destination, by *transport.Conn) {
 		a.senders.set(gate, by)
 	}
 	a.noteSuccessionLocked(s)
+	if len(a.dests.list) == 2 {
+		first := a.dests.list[0] // whose receiver may have moved to s
+		a.remote.returnCredit(first)
+		a.awaitBurstLocked(first)
+	}
 	if !had && a.dests.public > 0 {
 		a.expectBroker(by)
 	}

@@ -85,7 +85,7 @@ func (x anycast) choose(a *Address, q *queue, d *links.Delivery, by *transport.C
 	if a.negotiatesLocked() {
 		a.useRemote().ensureDemand()
 	}
-	if a.remote.awaitsReturn(q, by) || a.streams.recalls() && !q.Ordered {
+	if a.remote.awaitsReturn(q, by) || !q.Ordered && (a.streams.recalls() || a.burstDeadlineLocked() != 0) {
 		return nil
 	}
 	a.remote.reserve(q, by)

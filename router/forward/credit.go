@@ -34,6 +34,7 @@ type creditHost interface {
 	keptBytes() int64
 	behindWaypoint() bool
 	goneLocked() bool
+	burstDeadlineLocked() int64
 	strandedStreams() []*upload
 	subscriber() *subscriber
 	dropIf(q *queue, why cause, matches func(*links.Delivery) bool) int
@@ -85,7 +86,7 @@ func (c *remoteCredit) idle(now int64) bool {
 // expire ends the demand or the supply if it has had no traffic for long. It reports whether both have ended.
 func (c *remoteCredit) expire(now int64) bool {
 	awaited := c.vacancy != nil || now < c.brokerBy // a polling consumer, or a broker
-	busy := c.notified || c.waits.count > 0 || len(c.draining) > 0
+	busy := c.notified || c.waits.count > 0 || len(c.draining) > 0 || c.host.burstDeadlineLocked() != 0
 	if awaited || busy {
 		return false
 	}

@@ -41,6 +41,20 @@ func (s *Destination) underWay() int64 {
 // chargeBurst counts bytes that have gone to a partner without credit, and releases those that have had an outcome.
 func (s *Destination) chargeBurst(bytes int64) {
 	s.where.burst.Charge(&s.partner.Router, bytes, s.underWay())
+	switch load := s.Load(); {
+	case load == 0:
+		s.hadBurst = false
+	case load > 1 && bytes > 0:
+		s.hadBurst = true
+	}
+}
+
+// rtt is a lower bound of the round-trip time to a partner, or over an edge connection.
+func (s *Destination) rtt() int64 {
+	if s.partner == nil {
+		return s.Link().Conn().RTT()
+	}
+	return max(s.partner.MinRTT(), s.Hop().RTT())
 }
 
 // mayBurst tells whether d, which is in q, has only one place to go, and no message before it.
@@ -55,7 +69,7 @@ func (s *Destination) burstRoom(q *queue, d *links.Delivery) int {
 	if !s.address.mayBurst(q, d) {
 		return 0
 	}
-	rtt, load := max(s.partner.MinRTT(), s.Hop().RTT()), s.Load()
+	rtt, load := s.rtt(), s.Load()
 	if a := s.address; rtt < buffers.LongRTT && (a.Redeliver || a.WorkQueue) {
 		return 0 // a broken connection would have the whole burst run twice, which saving CPU time does not justify
 	}

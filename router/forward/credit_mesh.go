@@ -53,6 +53,13 @@ func (c *remoteCredit) closeLedger(s *Destination, reachable bool) {
 	}
 }
 
+// returnCredit gives back the unused credit at s, if that is a partner. It grants more only if it still has a receiver.
+func (c *remoteCredit) returnCredit(s *Destination) {
+	if s.ledger.Credit() > 0 {
+		c.demand.Return(s.ledger)
+	}
+}
+
 // sentByName counts n messages that go to another interior router.
 func (c *remoteCredit) sentByName(n int, by *transport.Conn) {
 	if c.asks() {

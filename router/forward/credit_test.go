@@ -12,8 +12,9 @@ import (
 // A plainHost is an address without subscriptions, streams or a memory limit.
 type plainHost struct{ creditHost }
 
-func (plainHost) memory() *buffers.Pool   { return nil }
-func (plainHost) subscriber() *subscriber { return nil }
+func (plainHost) burstDeadlineLocked() int64 { return 0 }
+func (plainHost) memory() *buffers.Pool      { return nil }
+func (plainHost) subscriber() *subscriber    { return nil }
 
 func newRemoteCredit() *remoteCredit {
 	return &remoteCredit{host: plainHost{}, dests: new(destinations), waits: new(waiting)}

@@ -27,6 +27,7 @@ type Destination struct {
 	party   traffic.Party
 
 	succeeded bool // a vacancy has its reference to the address; guarded by the lock of its connection
+	hadBurst  bool // see awaitBurstLocked; guarded by the lock of the address
 
 	fell   atomic.Bool  // the load has fallen, and the address has not heard it yet
 	fallen *Destination // the next one of those
@@ -175,6 +176,7 @@ func (s *Destination) uses(n int) { s.setCredit(s.limit, s.bound+amqp.SequenceNo
 func (s *Destination) takeCredit(n int) {
 	s.set.credit -= min(n, int(s.left()))
 	s.bound += amqp.SequenceNo(n)
+	s.hadBurst = s.side != nil && s.limit.Less(s.bound)
 }
 
 // setCredit sets where the credit of a receiver ends, and how much of it is used up.

@@ -58,7 +58,7 @@
 //	departed.go         who answers for the messages of a link that has ended
 //	drain.go            when a drain ends; vacancy.go keeps the place of a polling consumer
 //	work_queue.go       which messages wait without a receiver, as package absence decides
-//	single_active.go    which receiver is active; handover.go when its successor may begin
+//	single_active.go    which receiver is active; handover.go when the successor of any receiver may begin
 //	temporary_queue.go  when a reply is accepted before its consumer has come
 //	replies_gone.go     when a reply address has ended for good
 //	patience.go         when a slow receiver is skipped; quota.go and occupied.go set its credit aside

@@ -102,6 +102,9 @@ func (s *Destination) dismiss(reachable bool) {
 	}
 	s.address.remote.closeLedger(s, reachable)
 	s.address.remove(s)
+	if reachable {
+		s.address.awaitBurstLocked(s)
+	}
 }
 
 // leave ends a destination behind another router; nil is none.

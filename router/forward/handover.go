@@ -5,20 +5,27 @@ import (
 	"time"
 
 	"sluice/links"
+	"sluice/router/credit"
 )
 
 // A handover keeps the order when a standby takes over. No message leaves the address until those of the previous
 // receiver have come back, and until only one router claims to have the next.
+//
+// Other addresses wait only for a burst, and briefly. A new receiver may be the old one that has moved, and it can be
+// known here before the burst has come back.
 type handover struct {
 	departed []*Destination // whose messages may still come back
 	since    int64          // of the last change of the destinations
 	blocks   bool
+
+	burst      *Destination // whose burst may still come back; nil for none
+	burstUntil int64
 }
 
 // maxHandover ends that wait, since the previous receiver may be working on a long job.
 const maxHandover = int64(5 * time.Second)
 
-func (h *handover) isOver() bool { return !h.blocks && len(h.departed) == 0 }
+func (h *handover) isOver() bool { return !h.blocks && len(h.departed) == 0 && h.burst == nil }
 
 // handsOver is called under the lock of the address.
 func (a *Address) handsOver() bool { return a.workers != nil && a.workers.handover.blocks }
@@ -48,23 +55,63 @@ func (a *Address) noteSuccessionLocked(s *Destination) {
 	a.wakeLocked(h.since)
 }
 
-// reviewHandoverLocked reports whether the messages need not wait any longer.
+// awaitBurstLocked is called when s gets a competitor, or is a partner that has lost its receivers. The wait is not
+// repeated without another burst, so receivers that come and go cannot hold up a backlog.
+func (a *Address) awaitBurstLocked(s *Destination) {
+	hadBurst := s.hadBurst
+	s.hadBurst = false
+	if !hadBurst || a.handsOver() || !a.mayReturnLocked(s) {
+		return
+	}
+	a.useRemote() // for drains
+	h := &a.ensureWorkersLocked().handover
+	h.burst, h.since = s, now(nil)
+	h.burstUntil = h.since + silentTimeout(min(s.rtt(), maxRTT))
+	a.wakeLocked(h.since)
+}
+
+// mayReturnLocked reports whether messages may still come back from s. If some have, its receiver has probably left,
+// and so would all that go there before the news arrives.
+func (a *Address) mayReturnLocked(s *Destination) bool {
+	for q := range a.queues {
+		if q.head().Returned() && a.dests.has(s) {
+			return true
+		}
+	}
+	return !s.Cleared()
+}
+
+// burstDeadlineLocked is until when messages wait for a burst; 0 if they do not.
+func (a *Address) burstDeadlineLocked() int64 {
+	if a.workers == nil || a.workers.handover.burst == nil {
+		return 0
+	}
+	return a.workers.handover.burstUntil
+}
+
+// reviewHandoverLocked reports whether a wait has ended.
 func (a *Address) reviewHandoverLocked(now int64) (ended bool) {
 	h := &a.workers.handover
 	h.departed = slices.DeleteFunc(h.departed, (*Destination).Cleared)
-	if !h.blocks {
-		return false
+	waited := now - h.since
+	if h.blocks && (waited >= maxHandover || len(h.departed) == 0 && a.claimsLocked() <= 1) {
+		h.blocks, ended = false, true
 	}
-	claims := 0
+	if h.burst != nil && (now >= h.burstUntil || !a.mayReturnLocked(h.burst)) {
+		h.burst, ended = nil, true
+	}
+	if h.blocks || h.burst != nil {
+		a.wakeLocked(credit.Sooner(now+max(waited/4, int64(time.Millisecond)), a.burstDeadlineLocked()))
+	}
+	return ended
+}
+
+// claimsLocked counts the destinations that the messages of this router may go to.
+func (a *Address) claimsLocked() (n int) {
 	for _, s := range a.dests.list {
 		if a.waits.plain.may(s) {
-			claims++
+			n++
 		}
 	}
-	waited := now - h.since
-	h.blocks = waited < maxHandover && (len(h.departed) > 0 || claims > 1)
-	if h.blocks {
-		a.wakeLocked(now + max(waited/4, int64(time.Millisecond)))
-	}
-	return !h.blocks
+	return n
 }

@@ -36,6 +36,9 @@ func (p *progressCheck) sweep(a *Address) {
 
 // overlooked returns a receiver of this router that could take a waiting message, or nil.
 func (a *Address) overlooked() *Destination {
+	if a.burstDeadlineLocked() != 0 {
+		return nil
+	}
 	for _, s := range a.dests.list {
 		if s.isRemote() || s.credit() <= 0 || s.lag.isSkipped() || s.occupied() || a.streams.recalls() || a.withholdsLocked() {
 			continue

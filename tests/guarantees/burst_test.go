@@ -107,6 +107,117 @@ func TestBurst_LateWorker(t *testing.T) {
 	}
 }
 
+// A consumer that moves to the sender's router gets there before the burst has come back from the other one.
+func TestBurst_ConsumerMoves(t *testing.T) {
+	const near, distant = time.Millisecond, 80 * time.Millisecond
+	for _, c := range []struct {
+		line     string
+		rtt, gap time.Duration
+	}{
+		{"A-B", near, 0},
+		{"A-B", near, 2 * near}, // the burst is back, and B still seems to have a receiver
+		{"A-B", distant, 0},
+		{"A-B", distant, distant * 4 / 5}, // the other way round
+		{"A-B-C", near, 0},
+		{"A-B-C", distant, 0},
+		{"A-B-E", near, 0},
+		{"A-B-E", distant, 0},
+		{"A-E", distant, 0},
+	} {
+		t.Run(fmt.Sprint(c.line, "/", c.rtt, "/", c.gap), func(t *testing.T) {
+			p := path{name: c.line, routers: strings.Split(c.line, "-"), configure: withAddressKinds(0)}
+			execute(t, cell{path: p, size: small, rtt: c.rtt}, func(r *run) {
+				const burst, later = 8, 40
+				old := r.worker(r.far, jobs, 1, 0)
+				r.sleep(propagation + time.Second)
+				s := r.readySender(site{router: r.near.router}, jobs)
+				r.sleep(time.Second)
+				s.send(burst)
+				r.sleep(0)
+				old.close()
+				r.sleep(c.gap)
+				moved := r.worker(r.near, jobs, 10, 0)
+				r.sleep(0)
+				s.send(later)
+				r.awaitReceived(50*time.Millisecond+2*c.rtt, burst+later, moved)
+				r.checkOrder(moved)
+			})
+		})
+	}
+}
+
+// The credit that such a consumer leaves behind carries no messages to its old router.
+func TestBurst_ConsumerLeavesCredit(t *testing.T) {
+	p := path{routers: []string{"A", "B"}, configure: withAddressKinds(0)}
+	execute(t, cell{path: p, size: small, rtt: time.Millisecond}, func(r *run) {
+		const n = 200
+		old := r.worker(r.far, jobs, 100, 0)
+		r.sleep(propagation)
+		s := r.readySender(site{router: r.near.router}, jobs)
+		s.send(n)
+		for end := time.Now().Add(timeout); len(old.received) < n && time.Now().Before(end); {
+			r.sleep(time.Millisecond)
+		}
+		r.sleep(2 * time.Millisecond)
+		at := r.near.router.Address(jobs)
+		if at.Far()[0].NoCredit {
+			r.Fatalf("no credit is left")
+		}
+		old.close()
+		moved := r.worker(r.near, jobs, n, 0)
+		r.sleep(0)
+		s.send(n)
+		r.awaitReceived(timeout, n, moved)
+		if back := at.Stats.TakenBack.Load(); back > 1 { // a single message needs no credit
+			r.Errorf("%d messages have gone to the old router", back)
+		}
+	})
+}
+
+// A burst that was settled long ago holds nobody up.
+func TestBurst_IsForgotten(t *testing.T) {
+	for _, routers := range [][]string{{"A", "B"}, {"A", "E"}} {
+		p := path{routers: routers, configure: withAddressKinds(0)}
+		execute(t, cell{path: p, size: small, rtt: 80 * time.Millisecond}, func(r *run) {
+			r.worker(r.far, jobs, 1, time.Second)
+			r.sleep(propagation + time.Second)
+			s := r.readySender(site{router: r.near.router}, jobs)
+			s.send(3)
+			r.sleep(10 * time.Second)
+			s.send(1)
+			r.sleep(200 * time.Millisecond)
+			w := r.worker(r.near, jobs, 10, 0)
+			r.sleep(0)
+			s.send(1)
+			r.awaitReceived(tick, 1, w)
+		})
+	}
+}
+
+// Beside a worker with a long job, a new receiver waits only briefly, and the next one not at all. A drain does not
+// find the address empty meanwhile.
+func TestBurst_IsAwaitedOnce(t *testing.T) {
+	p := path{routers: []string{"A", "B"}, configure: withAddressKinds(0)}
+	execute(t, cell{path: p, size: small, rtt: time.Millisecond}, func(r *run) {
+		r.worker(r.far, jobs, 1, 20*time.Second)
+		r.sleep(propagation)
+		r.readySender(r.near, jobs).send(2 * shortBurst)
+		for _, limit := range []time.Duration{55 * time.Millisecond, 0} {
+			r.sleep(time.Second)
+			w, start := r.worker(r.near, jobs, 0, 0), time.Now()
+			r.sleep(0)
+			if got := w.poll(5); got != 5 {
+				r.Fatalf("the drain has brought %d messages, want 5", got)
+			}
+			if waited := w.received[0].receivedAt.Sub(start); waited > limit {
+				r.Errorf("the receiver has waited for %v, want at most %v", waited, limit)
+			}
+			w.leave()
+		}
+		r.awaitReceived(timeout, 2*shortBurst-11, r.worker(r.near, jobs, 10, 0))
+	})
+}
+
 // Urgent messages overtake a burst, whether or not they still fit into it.
 func TestBurst_UrgentMessagesGoFirst(t *testing.T) {
 	for _, n := range []int{shortBurst / 2, 2 * shortBurst} {

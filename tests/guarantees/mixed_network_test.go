@@ -107,7 +107,8 @@ func (m *mixed) propagation() time.Duration {
 // A routeOutage lasts from a fault until the routes have settled again.
 type routeOutage struct {
 	period
-	routers []string // the one that has failed, or the ends of a connection; none for the whole network
+	routers []string      // the one that has failed, or the ends of a connection; none for the whole network
+	extra   time.Duration // that the routers need to accept each other again
 }
 
 // disrupted reports whether any routes may have been broken or changing in a span of time.
@@ -153,14 +154,25 @@ func (n *network) between(ends []string) map[string]bool {
 
 // beginOutage returns one that lasts until endOutage.
 func (n *network) beginOutage(routers ...string) *routeOutage {
-	o := &routeOutage{period{begin: time.Now()}, routers}
+	o := &routeOutage{period: period{begin: time.Now()}, routers: routers}
 	n.outages = append(n.outages, o)
 	return o
 }
 
 // endOutage takes the time from now until the routers are connected again.
 func (m *mixed) endOutage(o *routeOutage, reconnect time.Duration) {
-	o.end = time.Now().Add(reconnect + convergence + m.propagation())
+	o.end = time.Now().Add(o.extra + reconnect + convergence + m.propagation())
+}
+
+// prolongOutages adds to those that are not over yet.
+func (n *network) prolongOutages(extra time.Duration) {
+	for _, o := range n.outages {
+		if o.end.IsZero() {
+			o.extra = extra
+		} else if o.end.After(time.Now()) {
+			o.end = o.end.Add(extra)
+		}
+	}
 }
 
 // breakUntilRepaired begins an outage. There is one at a time.

@@ -22,6 +22,10 @@ type sites struct {
 	rotating  bool
 }
 
+// listExchange is how long a site that is cut off may take to hear that a rotation has ended (mesh-ca.md). Until then
+// it presents a certificate that the others refuse.
+const listExchange = time.Minute
+
 // administerSites runs a command of "sluice mesh", whichever routers run and are connected.
 func (m *mixed) administerSites() {
 	s := &m.sites
@@ -42,9 +46,13 @@ func (m *mixed) administerSites() {
 		m.logf("a rotation starts: %v", err)
 		s.rotating = err == nil
 	case n < 13:
-		m.unlocked(func() { _, err = ca.FinishRotation(m.Context(), false) }) // it refuses if a site is behind
-		m.logf("the rotation ends: %v", err)
+		var left enroll.Rotation
+		m.unlocked(func() { left, err = ca.FinishRotation(m.Context(), false) }) // it refuses if a site is behind
+		m.logf("the rotation ends: %v; not confirmed by %v", err, left.Sites)
 		s.rotating = err != nil
+		if err == nil && (len(left.Sites) > 0 || m.repair != nil) {
+			m.prolongOutages(listExchange)
+		}
 	case n == 13:
 		to := pick(s.rng, m.routers).ID
 		m.unlocked(func() { _, err = ca.Move(m.Context(), to) }) // it refuses an edge site, or one that is offline

@@ -1,0 +1,54 @@
+package deploy
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"sluice/router/control/config"
+)
+
+// Each setting that upgrades.md spells out loads in the kind of deployment for which it is advised.
+func TestUpgradeRemediesLoad(t *testing.T) {
+	const (
+		policy = "policy: {enableVhostPolicy: true}\n"
+		broker = "connector: {name: broker, host: 127.0.0.1, role: route-container}\n"
+		queue  = broker + "autoLink: {address: q, direction: out, connection: broker}\n"
+	)
+	deployments := map[string][]string{}
+	for _, d := range []struct{ attributes, text string }{
+		{"withoutReceiver", queue + "address: {prefix: q, waypoint: true, %s}"},
+		{"withoutReceiver", queue + "address: {prefix: q, ingressPhase: 0, egressPhase: 2, %s}"},
+		{"withoutReceiver", queue + "address: {prefix: q, %s}"},
+		{"distribution stallTimeoutSeconds workQueue", "address: {prefix: q, %s}"},
+		{"capabilities", broker + "address: {prefix: q, waypoint: true}\nautoLink: {address: q, direction: out, connection: broker, %s}"},
+		{"direction", broker + "linkRoute: {prefix: q, connection: broker, %s}"},
+		{"allowUserIdProxy allowManagementChanges sourcePattern", policy + "vhost: {hostname: v, groups: {g: {users: u, remoteHosts: '*', %s}}}"},
+		{"tenant", policy + "listener: {multiTenant: true}\nvhost: {hostname: v, %s}"},
+		{"enableVhostPolicy", "vhost: {hostname: v}\npolicy: {%s}"},
+		{"timestampFormat managementFileAccess shutdownTimeoutSeconds", "router: {mode: interior, id: A, %s}"},
+		{"helloMaxAgeSeconds", "router: {mode: edge, id: E, %s}"},
+		{"initialCredit localTransactions", "listener: {%s}"},
+		{"protocols ciphers", "sslProfile: {name: tls, %s}"},
+	} {
+		for attribute := range strings.FieldsSeq(d.attributes) {
+			deployments[attribute] = append(deployments[attribute], d.text)
+		}
+	}
+	settings := regexp.MustCompile("`((\\w+): [^`]+)`").FindAllStringSubmatch(Guide("upgrades"), -1)
+	if len(settings) == 0 {
+		t.Fatal("the page has no settings")
+	}
+	for _, m := range settings {
+		if deployments[m[2]] == nil {
+			t.Errorf("%s needs a deployment in this test", m[0])
+		}
+		for _, format := range deployments[m[2]] {
+			text := fmt.Sprintf(format, m[1])
+			if c, problems := config.LoadText("x.yaml", text, config.Options{Elsewhere: true}); c == nil {
+				t.Errorf("%v in\n%s", problems, text)
+			}
+		}
+	}
+}

@@ -96,6 +96,16 @@ func TestUnusualLines(t *testing.T) {
 	}
 }
 
+func TestLinesAfterNULs(t *testing.T) {
+	for n := range 20 {
+		want := []string{strings.Repeat("\x00", n) + "first", "second"}
+		got, err := scan(strings.NewReader(strings.Join(want, "\n")), new(lineSplitter).split)
+		if err != nil || !slices.Equal(got, want) {
+			t.Errorf("%d NULs: got %q, %v", n, got, err)
+		}
+	}
+}
+
 func TestFileIsAllocatedOnceOrRefused(t *testing.T) {
 	for size, want := range map[int64]int{8 << 20: 8 << 20, maxBody + 1: 0} {
 		f, err := os.Create(filepath.Join(t.TempDir(), "sparse"))

@@ -25,7 +25,7 @@ func TestProblems_DriftOfOtherSettings(t *testing.T) {
 	for _, c := range []struct {
 		name, a, b string
 		edge       bool   // B is an edge router
-		want       string // at A; B reports as much
+		want       string // at A, with | between problems; B reports as much
 	}{
 		{"redeliver", address("redeliver: yes"), address(""), false, `redeliver of address "q/#" is yes at router A, but not set at router B`},
 		{"priority", address("priority: 1"), address("priority: 2"), true, `priority of address "q/#" is 1 at router A, but 2 at router B`},
@@ -39,7 +39,8 @@ func TestProblems_DriftOfOtherSettings(t *testing.T) {
 		{"an edge router's own address", "", address("redeliver: yes"), true, ""},
 
 		{"route", "", route, false, `linkRoute "q/#" with direction in exists at router B, but not at router A`},
-		{"both directions", "", route + strings.Replace(route, ": in", ": out", 1), false, `linkRoute "q/#" with direction in and out exists at router B`},
+		{"both directions", "", route + strings.Replace(route, ": in", ": out", 1), false,
+			`linkRoute "q/#" with direction in exists at router B|linkRoute "q/#" with direction out exists at router B`},
 		{"route missing at an edge router", route, "", true, `linkRoute "q/#" with direction in exists at router A, but not at router B`},
 		{"an edge router's own route", "", route, true, ""},
 		{"the broker's router", "linkRoute {\nname: n\npattern: q.#\ndirection: in\ncontainerId: broker\naddExternalPrefix: x\n}\n" + route, route, false, ""},
@@ -84,8 +85,11 @@ func checkDrift(t *testing.T, textA, textB string, edge bool, want string) {
 	if want == "" && len(atA)+len(atB) == 0 {
 		return
 	}
-	if want == "" || len(atA) != 1 || len(atB) != 1 || !strings.HasPrefix(atA[0].Text, want) || atA[0].Cause != atB[0].Cause {
-		t.Fatalf("want %q; A has %+v, and B has %+v", want, atA, atB)
+	texts := strings.Split(want, "|")
+	for i, text := range texts {
+		if want == "" || len(atA) != len(texts) || len(atB) != len(texts) || !strings.HasPrefix(atA[i].Text, text) || atA[i].Cause != atB[i].Cause {
+			t.Fatalf("want %q; A has %+v, and B has %+v", want, atA, atB)
+		}
 	}
 	c := configs["B"]
 	orPanic(b.Reload(configure(&c, textA)))

@@ -12,29 +12,11 @@ import (
 
 // driftedSettings finds the settings about which neighbours disagree.
 func driftedSettings(s *Snapshot) (list []finding) {
-	for d, routers := range joinDirections(s.Drift) {
+	for d, routers := range s.Drift {
 		key := fmt.Sprintf("%s/%s/%s", driftSubject(d), d.Local, d.Remote)
 		list = append(list, finding{key: key, describe: func() measure.Problem { return s.drifted(d, routers) }})
 	}
 	return slices.CompactFunc(sortedByKey(list), func(a, b finding) bool { return a.key == b.key })
-}
-
-// joinDirections makes one difference of a link route that a neighbour has, or lacks, in both directions.
-func joinDirections(all map[drift.Difference][]string) map[drift.Difference][]string {
-	joined := make(map[drift.Difference][]string)
-	for d, routers := range all {
-		in, out, both := d, d, d
-		in.Part, out.Part, both.Part = "in", "out", "in and out"
-		for _, id := range routers {
-			switch {
-			case d.Kind != drift.LinkRoute, !slices.Contains(all[in], id), !slices.Contains(all[out], id):
-				joined[d] = append(joined[d], id)
-			case d == in:
-				joined[both] = append(joined[both], id)
-			}
-		}
-	}
-	return joined
 }
 
 func (s *Snapshot) drifted(d drift.Difference, routers []string) measure.Problem {

@@ -29,6 +29,7 @@ type Contexts struct {
 	Contexts map[string]map[string]string `json:"contexts"`
 
 	unusable map[string]error // contexts with a wrong option, which can still be shown, replaced and removed
+	warnings []*files.YAMLError
 }
 
 // contextsFile is where the contexts of the user are.
@@ -54,7 +55,16 @@ func ReadContexts() (*Contexts, error) {
 	if err := s.decode(text); err != nil {
 		return nil, Usagef("the file %s is not valid YAML. Correct it, or delete the file and add the contexts again: %w", path, err)
 	}
+	s.warnings = files.YAMLWarnings(text)
 	return s, nil
+}
+
+// Warn prints the warnings about the file.
+func (s *Contexts) Warn(c *cli.Context) {
+	path, _ := contextsFile()
+	for _, w := range s.warnings {
+		Notef(c, "warning: %s, %v", path, w)
+	}
 }
 
 // ContextNames are the names of the contexts, as far as they can be read.
@@ -67,7 +77,7 @@ func ContextNames() []string {
 }
 
 // EditContexts calls change with the contexts of the user, and writes what comes of them.
-func EditContexts(change func(*Contexts) error) error {
+func EditContexts(c *cli.Context, change func(*Contexts) error) error {
 	path, err := contextsFile()
 	if err != nil {
 		return fmt.Errorf("contexts cannot be saved: %w", err)
@@ -84,6 +94,7 @@ func EditContexts(change func(*Contexts) error) error {
 	if err != nil {
 		return err
 	}
+	s.Warn(c)
 	if err := change(s); err != nil {
 		return err
 	}
@@ -128,6 +139,7 @@ func newChosen(c *cli.Context, elsewhere bool) (chosen, error) {
 		return s, err
 	}
 	if name = cmp.Or(name, all.Current); name != "" {
+		all.Warn(c)
 		if err := all.unusable[name]; err != nil {
 			path, _ := contextsFile()
 			return s, Usagef("context %q cannot be used: %s, %w", name, path, err)

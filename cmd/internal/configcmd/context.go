@@ -59,7 +59,7 @@ func contextAction(c *cli.Context) error {
 	case "add":
 		return addContext(c, name)
 	case "use":
-		return command.EditContexts(func(s *command.Contexts) error {
+		return command.EditContexts(c, func(s *command.Contexts) error {
 			if name == command.NoContext {
 				s.Current = ""
 				return nil
@@ -69,7 +69,7 @@ func contextAction(c *cli.Context) error {
 			return err
 		})
 	case "remove":
-		return command.EditContexts(func(s *command.Contexts) error {
+		return command.EditContexts(c, func(s *command.Contexts) error {
 			_, err := s.Find(name)
 			delete(s.Contexts, name)
 			if s.Current == name {
@@ -82,6 +82,7 @@ func contextAction(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	s.Warn(c)
 	if verb == "show" {
 		options, err := s.Find(name)
 		if err != nil {
@@ -115,7 +116,7 @@ func addContext(c *cli.Context, name string) error {
 	if err := client.CheckURL(options["url"]); err != nil {
 		return err
 	}
-	err := command.EditContexts(func(s *command.Contexts) error {
+	err := command.EditContexts(c, func(s *command.Contexts) error {
 		s.Contexts[name] = options
 		return nil
 	})

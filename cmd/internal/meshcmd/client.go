@@ -112,7 +112,7 @@ func joinClient(c *cli.Context, dir enroll.Dir, token enroll.Token) error {
 		command.Notef(c, "warning: no context is saved, because no site has a listener for clients; repeat this command when one has")
 		return nil
 	}
-	if err := saveClientContext(s, dir); err != nil { // a service account may have no home
+	if err := saveClientContext(c, s, dir); err != nil { // a service account may have no home
 		command.Notef(c, "warning: no context is saved for amqps://%s: %s", s.Host, files.Reason(err))
 		return nil
 	}
@@ -120,11 +120,11 @@ func joinClient(c *cli.Context, dir enroll.Dir, token enroll.Token) error {
 	return nil
 }
 
-func saveClientContext(s enroll.ClientStatus, dir enroll.Dir) error {
+func saveClientContext(c *cli.Context, s enroll.ClientStatus, dir enroll.Dir) error {
 	options := map[string]string{
 		"url": "amqps://" + s.Host, "cacert": dir.Path(enroll.CAFile), "cert": dir.Path(enroll.ClientCertFile), "key": dir.Path(enroll.ClientKeyFile),
 	}
-	return command.EditContexts(func(all *command.Contexts) error {
+	return command.EditContexts(c, func(all *command.Contexts) error {
 		old, exists := all.Contexts[s.Name]
 		switch {
 		case s.Name == command.NoContext:
@@ -174,7 +174,7 @@ func followMesh(c *cli.Context, s enroll.ClientStatus, dir enroll.Dir) {
 		if old["cert"] != dir.Path(enroll.ClientCertFile) || !slices.Contains(s.GoneHosts, strings.TrimPrefix(old["url"], "amqps://")) {
 			return
 		}
-		err = saveClientContext(s, dir)
+		err = saveClientContext(c, s, dir)
 	}
 	if err != nil {
 		command.Notef(c, "warning: the context %s is unchanged: %s", s.Name, files.Reason(err))

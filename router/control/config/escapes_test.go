@@ -25,6 +25,10 @@ func TestBackslashEscapesAreWarnedOf(t *testing.T) {
 		{"a.yaml", yaml, `'CORP\tom'`, `CORP\tom`, 0},
 		{"a.yaml", yaml, `CORP\tom`, `CORP\tom`, 0},
 		{"a.yaml", yaml + `# \t`, `"a\u0009"`, "a\t", 0},
+		{"a.yaml", yaml, `"CORP\xray"`, "CORPЪy", 1},
+		{"a.yaml", yaml, `'CORP\xray'`, `CORP\xray`, 0},
+		{"a.yaml", yaml, `"\\u\x41\u00e9\U00000042\uD83D\ude00\U0001F600"`, `\uAéB😀😀`, 0},
+		{"a.json", json, `"a\ud800"`, "a\ufffd", 1},
 	} {
 		got, problems := LoadAs(c.file, fmt.Sprintf(c.format, c.value), Options{})
 		if got == nil {

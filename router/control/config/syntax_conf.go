@@ -163,7 +163,7 @@ func (p *confParser) named(name string, pos Position, start, end int) (after int
 	if bad >= 0 {
 		p.report.mistake(p.src.at(start+bad), notEscaped)
 	} else {
-		p.report.warnOfEscapes(p.src.at(start), text, jsonControlEscapes, false)
+		p.report.warnOfEscapes(p.src.at(start), text)
 	}
 	p.attribute(attr{name: name, pos: pos, value: value{kind: textValue, pos: p.src.at(start), text: plain}})
 	return 0

@@ -314,7 +314,7 @@ func (j *jsonParser) str() (string, bool) {
 		switch c := j.src.text[j.next]; {
 		case c == '"':
 			if !j.dryRun && b.Len() < j.next-open-1 { // it has an escape
-				j.report.warnOfEscapes(j.src.at(open), j.src.text[open+1:j.next], jsonControlEscapes, false)
+				j.report.warnOfEscapes(j.src.at(open), j.src.text[open+1:j.next])
 			}
 			j.next++
 			return b.String(), true

@@ -10,6 +10,9 @@ import (
 // parseYAML parses the .yaml syntax: a map from section names to attributes or
 // to lists of attributes, or the lists of the .json syntax.
 func parseYAML(src *source, r *reporter) (sections []section) {
+	for _, w := range files.YAMLWarnings(src.text) {
+		r.warn(Position{File: src.file, Line: w.Line, Column: w.Column}, "%s", w.Reason)
+	}
 	docs, err := files.ParseYAML(src.text)
 	if err != nil {
 		e := &files.YAMLError{Reason: err.Error()}
@@ -17,9 +20,7 @@ func parseYAML(src *source, r *reporter) (sections []section) {
 		r.mistake(Position{File: src.file, Line: e.Line, Column: e.Column}, "%s", e.Reason)
 		return nil
 	}
-	seen := map[*files.YAMLValue]bool{}
 	for _, doc := range docs {
-		warnOfYAMLEscapes(src, doc, seen, r)
 		sections = append(sections, sectionsOf(yamlValue(src.file, doc), r)...)
 	}
 	return sections

@@ -266,3 +266,19 @@ func TestYAMLColumnsIgnoreTrailingSpaces(t *testing.T) {
 		}
 	}
 }
+
+func TestYAMLWarnsOfMalformedEscapes(t *testing.T) {
+	for want, escapes := range []string{
+		`\x00 \xFf \ud7ff \uE000 \udbff\udfff \U0000d7ff \U00010000 \U0010FFFF \\x \"x`,
+		`\x \x4 \x4g \xéé \x+1 \u \u123 \user01 \U0000004 \Uploader01 \U00110000 \UFFFFFFFF \U0000D800 \udc00 \ud800 \ud800\udcxy \x41\x \\\x`,
+	} {
+		for escape := range strings.FieldsSeq(escapes) {
+			for _, format := range []string{`a: "%s"`, `{"%s": b}`, "- ['\"', \"\t\", &a \"b\n  %s\"] # \"\\x\"\n- *a"} {
+				text := fmt.Sprintf(format, escape)
+				if got := YAMLWarnings(text); len(got) != want {
+					t.Errorf("%s has the warnings %v, want %d", text, got, want)
+				}
+			}
+		}
+	}
+}

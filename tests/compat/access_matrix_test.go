@@ -17,8 +17,9 @@ import (
 // A person is a user with a group of its own.
 type person struct {
 	name, vhost string
-	certificate bool   // it is a client of the mesh without a password
-	sources     string // names, of which a * at the end matches any text
+	certificate bool     // it is a client of the mesh without a password
+	claims      []string // the groups in its token; with these, no group lists it
+	sources     string   // names, of which a * at the end matches any text
 	targets     string
 	settings    []string // those that are on; the others of groupSettings are off
 }
@@ -37,6 +38,10 @@ var (
 		{name: "user", vhost: "$default", sources: "own/*", targets: "own/*, $coordinator", settings: append([]string{"allowManagementChanges"}, groupSettings[:4]...)},
 		{name: "deputy", vhost: "$default", sources: "own/*", targets: "own/*, $management", settings: []string{"allowDynamicSource", "allowManagementChanges"}},
 		{name: "mesh-client", vhost: "$default", certificate: true, sources: "*", targets: "*", settings: groupSettings[:4]},
+		{name: "token", vhost: "$default", claims: []string{"token"}, sources: "own/*", targets: "own/*", settings: groupSettings[:2]},
+		{name: "tenant-token", vhost: "acme", claims: []string{"tenant-token"}, sources: "*", targets: "*", settings: groupSettings},
+		{name: "foreign-token", vhost: "beta", claims: []string{"tenant-token"}, sources: "*", targets: "*", settings: groupSettings},
+		{name: "escaping-token", vhost: "$default", claims: []string{"tenant-token", "$edges"}, sources: "*", targets: "*", settings: groupSettings},
 		{name: "anonymous", vhost: "$default", sources: "own/*", targets: "own/*"},
 	}
 )
@@ -56,6 +61,8 @@ var (
 		{"paris", "console", "http: yes\nauthenticatePeer: yes"},
 		{"paris", "brokers", "role: route-container"},
 		{"paris", "edges", "role: edge"},
+		{"paris", "tokens", "oauthProvider: company"},
+		{"shop", "tokens", "oauthProvider: company"},
 		{"paris", "clients", ""},
 		{"rome", "clients", ""},
 		{"rome", "tenants", "multiTenant: yes"},
@@ -66,6 +73,9 @@ var (
 )
 
 func (p *person) canLogIn(e entry) bool {
+	if p.claims != nil || e.name == "tokens" {
+		return p.claims != nil && e.name == "tokens"
+	}
 	if p.name == "anonymous" {
 		return e.name != "clients" && e.name != "console"
 	}
@@ -98,7 +108,13 @@ func (c *cell) tenant() string {
 func (c *cell) inTenantVhost() bool { return c.declaresTenants && c.who.vhost != "$default" }
 
 // admitted applies the listener's policyVhost, in which the users of other vhosts have no group.
-func (c *cell) admitted() bool { return c.entry.name != "operators" || c.who.vhost == "$default" }
+// A token must name a group of the requested vhost.
+func (c *cell) admitted() bool {
+	if c.who.claims != nil {
+		return slices.Contains(c.who.claims, c.who.name)
+	}
+	return c.entry.name != "operators" || c.who.vhost == "$default"
+}
 
 func (c *cell) has(setting string) bool { return slices.Contains(c.who.settings, setting) }
 
@@ -199,7 +215,7 @@ type way struct {
 }
 
 var (
-	forClients = []string{"passwords", "tenants", "operators", "console", "brokers", "clients"}
+	forClients = []string{"passwords", "tenants", "operators", "console", "brokers", "clients", "tokens"}
 	everywhere = append([]string{"edges"}, forClients...)
 
 	onlyOwn     = []object{ownAddress}
@@ -253,9 +269,30 @@ func TestAccessMatrix(t *testing.T) {
 	t.Parallel()
 	current := version{name: "current", binary: harness.Path(t)}
 	tenants := slices.DeleteFunc(slices.Clone(people), func(p *person) bool { return p.vhost == "$default" })
-	t.Run("tenant vhosts", func(t *testing.T) { startAccessMesh(t, current, true).runMatrix(people) })
+	t.Run("tenant vhosts", func(t *testing.T) {
+		m := startAccessMesh(t, current, true)
+		m.runMatrix(people)
+		m.repeatGroupName()
+	})
 	t.Run("multiTenant only", func(t *testing.T) { startAccessMesh(t, current, false).runMatrix(tenants) })
 	t.Run("newest release", func(t *testing.T) { startAccessMesh(t, releases[len(releases)-1].version(t), false).runMatrix(people) })
+}
+
+// Only a site knows that it accepts tokens, so it must warn of the groups in the mesh's configuration.
+func (m *accessMesh) repeatGroupName() {
+	const warning = "give the groups different names"
+	staff := func(vhost string) *person {
+		return &person{name: "staff", vhost: vhost, claims: []string{}, sources: "*", targets: "*"}
+	}
+	m.apply([]*person{operator, staff("acme"), staff("beta")})
+	for _, line := range []string{
+		"check --strict paris/sluice.conf",
+		"stat problems -o json --user operator --password secret --url amqp://" + m.addresses[passwordEntry],
+	} {
+		if text, err := m.v.try(m.t, m.home, line); err == nil || !strings.Contains(text+err.Error(), warning) {
+			m.t.Errorf("%s: %v\n%s", line, err, text)
+		}
+	}
 }
 
 func (m *accessMesh) runMatrix(people []*person) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -19,6 +20,7 @@ import (
 	"github.com/coder/websocket"
 
 	"sluice/amqp/frames"
+	"sluice/router/control/oauth/oauthtest"
 	"sluice/tests/harness"
 )
 
@@ -28,6 +30,7 @@ type accessMesh struct {
 	declaresTenants bool // the vhosts have tenant: true
 	addresses       map[entry]string
 	broker          string
+	issuer          *oauthtest.Issuer
 	trusted         *tls.Config
 	certificate     tls.Certificate
 
@@ -47,9 +50,15 @@ func startAccessMesh(t *testing.T, v version, declaresTenants bool) *accessMesh 
 	for _, e := range entries {
 		m.addresses[e] = m.freeAddress()
 	}
+	m.issuer = oauthtest.New("")
+	provider := httptest.NewServer(m.issuer)
+	t.Cleanup(provider.Close)
+	m.issuer.URL = provider.URL
 	var users strings.Builder
 	for _, p := range people {
-		users.WriteString(p.name + ":{plain}secret\n")
+		if p.claims == nil {
+			users.WriteString(p.name + ":{plain}secret\n")
+		}
 	}
 	writeFile(t, m.home, "users", users.String())
 	m.broker = m.start("router {\n id: broker\n}\nlistener {\n host: 127.0.0.1\n port: 0\n}\n").Addr()
@@ -85,6 +94,7 @@ func (m *accessMesh) startSite(site, more string) {
 			text = fmt.Appendf(text, "listener {\nname: %s\nhost: 127.0.0.1\nport: %s\nsaslUsersFile: %s/users\n%s\n}\n", e.name, port, m.home, e.attributes)
 		}
 	}
+	text = fmt.Appendf(text, "oauthProvider {\nname: company\nissuer: %s\naudiences: %s\ngroupsClaim: groups\n}\n", m.issuer.URL, oauthtest.Audience)
 	writeFile(m.t, m.home, site+"/sluice.conf", string(text)+more)
 	m.v.startSite(m.t, m.home, site, "")
 }
@@ -104,7 +114,7 @@ func (m *accessMesh) awaitRoutes() {
 func (m *accessMesh) edgeGroup() string {
 	page, err := os.ReadFile("../../deploy/guide/access.md")
 	must(m.t, err)
-	group := regexp.MustCompile(`(?m)^edges:\n(  .*\n)+`).Find(page)
+	group := regexp.MustCompile(`(?m)^\$edges:\n(  .*\n)+`).Find(page)
 	indented := string(regexp.MustCompile(`(?m)^.`).ReplaceAll(group, []byte("      $0")))
 	if indented == "" || !strings.Contains(m.example("mesh-configuration.md"), indented) {
 		m.t.Fatalf("mesh-configuration.md does not have the group for edge routers of access.md:\n%s", group)
@@ -113,7 +123,10 @@ func (m *accessMesh) edgeGroup() string {
 }
 
 func (p *person) group() string {
-	fields := []string{fmt.Sprintf(`users: %s, remoteHosts: "*", sources: %q, targets: %q`, p.name, p.sources, p.targets)}
+	fields := []string{fmt.Sprintf(`remoteHosts: "*", sources: %q, targets: %q`, p.sources, p.targets)}
+	if p.claims == nil {
+		fields = append(fields, "users: "+p.name)
+	}
 	for _, setting := range groupSettings {
 		if !p.certificate || setting != "allowManagementChanges" { // which is off by default for the mesh's clients
 			fields = append(fields, fmt.Sprint(setting, ": ", slices.Contains(p.settings, setting)))
@@ -127,7 +140,7 @@ func (m *accessMesh) apply(people []*person) {
 	groups := map[string]string{"$default": m.edgeGroup()}
 	for _, p := range people {
 		groups[p.vhost] += p.group()
-		if !p.certificate && p.name != "anonymous" {
+		if !p.certificate && p.claims == nil && p.name != "anonymous" {
 			users = append(users, "{name: "+p.name+", password: secret}")
 		}
 	}
@@ -147,12 +160,13 @@ policy: {enableVhostPolicy: true}
 vhost:
   - hostname: beta
     %s
-  - hostname: acme
+    groups:
+%s  - hostname: acme
     %[2]s
     groups:
-%s  - hostname: $default
+%[4]s  - hostname: $default
     groups:
-%s`, strings.Join(users, ", "), tenant, groups["acme"], groups["$default"]))
+%s`, strings.Join(users, ", "), tenant, groups["beta"], groups["acme"], groups["$default"]))
 	m.v.await(m.t, m.home, "mesh apply mesh.yaml --dir paris --yes", "")
 }
 
@@ -190,6 +204,9 @@ func (m *accessMesh) logIn(p *person, e entry) (net.Conn, error) {
 	init := &frames.SASLInit{Mechanism: "PLAIN", InitialResponse: []byte("\x00" + p.name + "\x00secret")}
 	if p.certificate {
 		init = &frames.SASLInit{Mechanism: "EXTERNAL", InitialResponse: []byte{}}
+	} else if p.claims != nil {
+		token := m.issuer.Token(p.name, map[string]any{"groups": p.claims})
+		init = &frames.SASLInit{Mechanism: "OAUTHBEARER", InitialResponse: []byte("n,,\x01auth=Bearer " + token + "\x01\x01")}
 	} else if p.name == "anonymous" {
 		init = &frames.SASLInit{Mechanism: "ANONYMOUS", InitialResponse: []byte{}}
 	}

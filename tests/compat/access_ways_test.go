@@ -297,6 +297,9 @@ func tryMetrics(c *cell) string {
 // explanation runs check --explain-access with the file of the cell's site.
 func (c *cell) explanation(flags string) (text string, allowed bool) {
 	const exitRefused = 4
+	if c.who.claims != nil {
+		flags += " --groups " + strings.Join(c.who.claims, ",")
+	}
 	line := fmt.Sprintf("check --explain-access %s --vhost %s --listener %s %s %s/sluice.conf", c.who.name, c.who.vhost, c.entry.name, flags, c.entry.site)
 	text, err := c.v.try(c.t, c.home, line)
 	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != exitRefused {

@@ -52,6 +52,64 @@ func TestTenantWarnings(t *testing.T) {
 	}
 }
 
+func TestOneLoginForTwoTenants(t *testing.T) {
+	const (
+		tokens, passwords = "oauthProvider: groups", "saslUsersFile: users"
+		certificates      = "sslProfile: tls, saslMechanisms: EXTERNAL"
+		staff             = "groups: {staff: {users: ann, remoteHosts: 10.0.0.1, sources: '*'}}"
+		open              = "groups: {all: {users: '*', remoteHosts: '*', sources: '*'}}"
+		tenant            = "tenant: true, "
+		claimed           = `group "staff" of tenant "acme" also gets that group in vhost "beta"`
+		unlisted          = `unlisted users to tenant "beta", including those of tenant "acme"`
+	)
+	pinned := func(acme, beta string) string {
+		return "policyVhost: acme, " + acme + "}, {port: 2, policyVhost: beta, " + beta
+	}
+	with := strings.ReplaceAll
+	for _, c := range []struct{ listeners, beta, want string }{
+		{tokens, tenant + staff, claimed},
+		{tokens, staff, claimed},
+		{tokens + ", multiTenant: true", staff, claimed},
+		{"saslPlugin: service", tenant + staff, claimed},
+		{pinned(tokens, tokens), tenant + staff, claimed},
+		{pinned(tokens, "saslPlugin: service"), tenant + staff, ""},
+		{"oauthProvider: names", tenant + staff, ""},
+		{passwords, tenant + staff, ""}, // both list ann
+		{tokens, tenant + with(staff, "staff", "beta-staff"), ""},
+		{tokens, tenant + with(staff, "staff", "$admins"), ""},
+		{tokens, with(staff, "'*'", "news"), ""},
+
+		{passwords, tenant + open, unlisted},
+		{passwords, tenant + "allowUnknownUser: true, groups: {$default: {remoteHosts: '*'}}", unlisted},
+		{passwords + ", multiTenant: true", open, unlisted},
+		{passwords, tenant + with(open, "Hosts: '*'", "Hosts: 10.0.0.1"), unlisted},
+		{passwords, tenant + with(open, "Hosts: '*'", "Hosts: 10.0.0.2"), ""},
+		{pinned(passwords, passwords), tenant + open, unlisted},
+		{pinned(certificates, certificates), tenant + open, unlisted},
+		{pinned(passwords, passwords), open, "get out"},
+		{pinned("sslProfile: tls, "+passwords, "sslProfile: tls, saslUsersFile: others"), tenant + open, ""},
+		{pinned("", ""), tenant + open, ""},
+	} {
+		text := fmt.Sprintf(`
+oauthProvider:
+  - {name: groups, issuer: "https://example.com", audiences: a, groupsClaim: groups}
+  - {name: names, issuer: "https://example.com", audiences: b}
+authServicePlugin: {name: service, host: 127.0.0.1, port: 3, useGroups: true}
+sslProfile: {name: tls, certFile: cert, privateKeyFile: key, caCertFile: ca}
+listener: [{port: 1, %s}]
+policy: {enableVhostPolicy: true}
+vhost: [{hostname: acme, %s}, {hostname: beta, %s}]
+`, c.listeners, tenant+with(staff, "{staff", "{$admins: {users: root, remoteHosts: '*'}, staff"), c.beta)
+		cfg, problems := LoadText("x.yaml", text, Options{Elsewhere: true})
+		if cfg == nil {
+			t.Fatal(text, problems)
+		}
+		if got := cfg.Warnings.Error(); !strings.Contains(got, c.want) || (cfg.UnconfinedTenants() == nil) != (c.want == "") {
+			t.Errorf("%sgot %q, want %q", text, got, c.want)
+		}
+	}
+}
+
 func TestMeshMustNotOmitTenant(t *testing.T) {
 	load := func(attribute string) *Mesh {
 		path := filepath.Join(t.TempDir(), "mesh.yaml")

@@ -28,7 +28,8 @@ groups:
           summary: "router {{ $labels.name }} is lost"
           description: >-
             It was part of the mesh, did not shut down cleanly, and cannot be reached. The alert ends when the router is
-            back, or when somebody takes it off the list with sluice manage forget.
+            back, or when somebody takes it off the list with sluice manage forget. Check its network first: a restart
+            discards the messages that wait there.
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceRouterLost'
 
       - alert: SluiceSiteUnreachable
@@ -114,7 +115,7 @@ groups:
         annotations:
           summary: "edge router {{ $labels.instance }} has no uplink"
           description: >-
-            It reaches only its own clients.
+            It reaches only its own clients. It reconnects by itself, and a restart discards the messages that wait there.
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceNoUplink'
 
       - alert: SluiceConnectorFailing

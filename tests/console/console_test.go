@@ -86,7 +86,7 @@ func TestLostRouter(t *testing.T) {
 	b.WaitFor("lost since")
 	b.Picture("mesh")
 	b.Click("Overview")
-	b.WaitFor("Router C is lost", "It cannot be reached")
+	b.WaitFor("Router C is lost", "It cannot be reached", "Check its network")
 	b.Click("Forget the router")
 	b.Click("Forget the router") // in the question, too
 	b.WaitFor("No problems found")

@@ -238,6 +238,34 @@ func TestProblems_LostRouters(t *testing.T) {
 	})
 }
 
+func TestProblems_CutOffRouterCountsItsJobs(t *testing.T) {
+	for _, kind := range []measure.ProblemKind{measure.NoUplink, measure.LostRouter} {
+		t.Run(string(kind), bubbles(func(t *testing.T) {
+			o := bubble.Options{Addresses: []config.Address{{Prefix: "jobs", WorkQueue: true}}}
+			m := bubble.NewMesh(t, o, "office")
+			var line *bubble.Cable
+			if kind == measure.NoUplink {
+				line = m.AddEdge(o, "shop").Join(m.Router("office"))
+			} else {
+				m.Add(o, "shop")
+				line = m.Join("office", "shop", 1)
+			}
+			m.Settle()
+			line.Cut()
+			till := newAnonymousClient(t, m.Router("shop"))
+			till.submit(3, "jobs/a")
+			till.submit(4, "jobs/b")
+			wait(40)
+			if p := m.Router("shop").Inside().Problems()[0]; p.Kind != kind || !strings.Contains(p.Text, "shop holds 7 messages") {
+				t.Errorf("at the shop: %+v", p)
+			}
+			if p := m.Router("office").Inside().Problems()[0]; strings.Contains(p.Text, "holds") || !strings.HasPrefix(p.Advice, "Check its network") {
+				t.Errorf("at the office: %+v", p)
+			}
+		}))
+	}
+}
+
 // An edge router is missed by the router that it was connected to, until it is connected anywhere.
 func TestProblems_LostEdgeRouters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -47,6 +47,7 @@ func unreachableSites(s *Snapshot) (list []finding) {
 			p.Advice, p.Command = "Correct the site or the rule. See all that it is refused", s.here(seeRefusals)
 			p.Cause, p.Explains = refusedCause(site.ID), []string{routerCause(site.ID)}
 		}
+		p.Text += s.heldMessages()
 		list = append(list, found(p))
 	}
 	if !inContact && len(list) > 1 {
@@ -66,7 +67,7 @@ func (s *Snapshot) isolated(missing []finding) []finding {
 		Critical: true, Peers: sites, Cause: causeOf("isolated", s.ID), Explains: causes, Since: missing[0].since,
 		Heading: "Site " + s.ID + " is isolated",
 		Text: fmt.Sprintf("site %s reaches no other site; %d are missing, including %s",
-			s.ID, len(missing), strings.Join(sites, ", ")),
+			s.ID, len(missing), strings.Join(sites, ", ")) + s.heldMessages(),
 		Advice:  "Check that they run, and that firewalls let them and this site connect. See its log",
 		Command: "sluice stat log",
 	})

@@ -256,23 +256,23 @@ groups:
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMemoryShort'
 
       - alert: SluiceCertificateEndsSoon
-        expr: 0 < sluice_certificate_end_seconds - time() < 30 * 86400
+        expr: min without (part) (sluice_expiring_end_seconds - time() > 0)
         labels:
           severity: warning
         annotations:
-          summary: 'the certificate of sslProfile "{{ $labels.profile }}" of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
+          summary: 'a certificate or CRL of sslProfile "{{ $labels.profile }}" of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
           description: >-
-            Replace the file; no restart is needed.
+            sluice stat problems names it and the remedy; no restart is needed.
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceCertificateEndsSoon'
 
       - alert: SluiceCertificateEnded
-        expr: sluice_certificate_end_seconds - time() <= 0
+        expr: sluice_certificate_end_seconds - time() <= 0 or min without (part) (sluice_expiring_end_seconds) - time() <= 0
         labels:
           severity: critical
         annotations:
-          summary: 'the certificate of sslProfile "{{ $labels.profile }}" of {{ $labels.instance }} has expired'
+          summary: 'a certificate or CRL of sslProfile "{{ $labels.profile }}" of {{ $labels.instance }} has expired'
           description: >-
-            Clients and other routers refuse to connect. Replace the file; no restart is needed.
+            Clients and other routers cannot connect. sluice stat problems names it and the remedy; no restart is needed.
           runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceCertificateEnded'
 
       - alert: SluiceLoginsRefused

@@ -89,7 +89,7 @@ func TestDashboard(t *testing.T) {
 	for name := range c.all {
 		if strings.HasPrefix(name, "sluice_") && !c.used[name] && !slices.Contains([]string{
 			"sluice_addresses", "sluice_certificate_end_seconds", "sluice_certificate_generation", "sluice_edge_idle_connections", "sluice_edge_proxies_tracked", "sluice_edge_uplink_seconds",
-			"sluice_mesh_joined", "sluice_mesh_neighbor_cost", "sluice_mesh_neighbor_routing_messages_lost_total", "sluice_mesh_neighbor_stream_bytes",
+			"sluice_expiring_end_seconds", "sluice_mesh_joined", "sluice_mesh_neighbor_cost", "sluice_mesh_neighbor_routing_messages_lost_total", "sluice_mesh_neighbor_stream_bytes",
 			"sluice_mesh_neighbor_up", "sluice_mesh_radius_hops", "sluice_mesh_route_cost", "sluice_mesh_route_hops",
 		}, name) {
 			t.Errorf("no panel shows %s", name)

@@ -98,7 +98,14 @@ var alarms = []alarm{
 	{"", map[string]string{`sluice_memory_bytes{instance="a",part="buffers"}`: "500x10", `sluice_memory_limit_bytes{instance="a"}`: "0x10"}, nil, []int{9}}, // no limit
 	{"SluiceMemoryShort", map[string]string{`sluice_connections_short_of_memory{instance="a"}`: "1x10 0x5"}, []int{2, 10}, []int{1, 11}},
 	// Tests begin in 1970. A month has 43,200 minutes.
-	{"SluiceCertificateEndsSoon", map[string]string{`sluice_certificate_end_seconds{instance="a",profile="tls"}`: "2592300x10 9999999x10"}, []int{6, 10}, []int{4, 11}},
+	{"SluiceCertificateEndsSoon", map[string]string{
+		`sluice_certificate_end_seconds{instance="a",profile="tls"}`:         "86400x20", // short-lived, and no problem
+		`sluice_expiring_end_seconds{instance="a",profile="tls",part="crl"}`: "_x5 9000x5 stale",
+	}, []int{6, 10}, []int{4, 12}},
+	{"SluiceCertificateEnded", map[string]string{
+		`sluice_certificate_end_seconds{instance="a",profile="tls"}`:        "9999999x20",
+		`sluice_expiring_end_seconds{instance="a",profile="tls",part="ca"}`: "1x10 stale",
+	}, []int{1, 10}, []int{11}},
 	{"SluiceCertificateEnded", map[string]string{`sluice_certificate_end_seconds{instance="a",profile="tls"}`: "1x10 9999999x10"}, []int{1, 10}, []int{11}},
 	{"SluiceLoginsRefused", map[string]string{`sluice_problem{instance="a",kind="refused-login",name="",peer="10.0.0.3"}`: "1x20 stale"}, []int{15, 20}, []int{10, 21}}, // one slip is none
 	{"SluiceRefusalsPersist", map[string]string{`sluice_problem{instance="a",kind="persistent-refusal",name="TLS",peer=""}`: "1x20 stale"}, []int{5, 20}, []int{4, 21}},

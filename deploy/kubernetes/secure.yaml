@@ -1494,7 +1494,8 @@ spec:
             summary: "router {{ $labels.name }} is lost"
             description: >-
               It was part of the mesh, did not shut down cleanly, and cannot be reached. The alert ends when the router is
-              back, or when somebody takes it off the list with sluice manage forget.
+              back, or when somebody takes it off the list with sluice manage forget. Check its network first: a restart
+              discards the messages that wait there.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceRouterLost'
   
         - alert: SluiceSiteUnreachable
@@ -1580,7 +1581,7 @@ spec:
           annotations:
             summary: "edge router {{ $labels.instance }} has no uplink"
             description: >-
-              It reaches only its own clients.
+              It reaches only its own clients. It reconnects by itself, and a restart discards the messages that wait there.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceNoUplink'
   
         - alert: SluiceConnectorFailing
@@ -1721,23 +1722,23 @@ spec:
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceMemoryShort'
   
         - alert: SluiceCertificateEndsSoon
-          expr: 0 < sluice_certificate_end_seconds - time() < 30 * 86400
+          expr: min without (part) (sluice_expiring_end_seconds - time() > 0)
           labels:
             severity: warning
           annotations:
-            summary: 'the certificate of sslProfile "{{ $labels.profile }}" of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
+            summary: 'a certificate or CRL of sslProfile "{{ $labels.profile }}" of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
             description: >-
-              Replace the file; no restart is needed.
+              sluice stat problems names it and the remedy; no restart is needed.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceCertificateEndsSoon'
   
         - alert: SluiceCertificateEnded
-          expr: sluice_certificate_end_seconds - time() <= 0
+          expr: sluice_certificate_end_seconds - time() <= 0 or min without (part) (sluice_expiring_end_seconds) - time() <= 0
           labels:
             severity: critical
           annotations:
-            summary: 'the certificate of sslProfile "{{ $labels.profile }}" of {{ $labels.instance }} has expired'
+            summary: 'a certificate or CRL of sslProfile "{{ $labels.profile }}" of {{ $labels.instance }} has expired'
             description: >-
-              Clients and other routers refuse to connect. Replace the file; no restart is needed.
+              Clients and other routers cannot connect. sluice stat problems names it and the remedy; no restart is needed.
             runbook_url: 'http://{{ with query "sluice_info" }}{{ . | first | label "instance" }}{{ end }}/alerts/SluiceCertificateEnded'
   
         - alert: SluiceLoginsRefused

@@ -152,7 +152,10 @@ func encode[T interface{ der() []byte }](items []T) (ders [][]byte) {
 
 // Handshake returns the error with which a listener, or else a connector, refuses the peer.
 func (f Files) Handshake(listener bool) error {
-	profile := must(tlsprofile.New(f.Verifier, zerolog.Nop()))
+	return f.handshake(must(tlsprofile.New(f.Verifier, zerolog.Nop())), listener)
+}
+
+func (f Files) handshake(profile *tlsprofile.Profile, listener bool) error {
 	config := &tls.Config{
 		InsecureSkipVerify: true, Certificates: []tls.Certificate{f.peer},
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &f.peer, nil },

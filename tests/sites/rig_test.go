@@ -18,6 +18,7 @@ import (
 	"sluice/router"
 	"sluice/router/control/config"
 	"sluice/router/control/enroll"
+	"sluice/router/control/logging"
 	"sluice/router/control/web"
 )
 
@@ -29,6 +30,7 @@ type mesh struct {
 	root    string
 	ports   sync.Map
 	routers map[string]*router.Router
+	logs    map[string]*logging.Logs // of the routers that need one
 }
 
 func withMesh(t *testing.T, f func(*mesh)) {
@@ -113,7 +115,7 @@ func (m *mesh) start(name string, edits ...string) {
 	if c == nil {
 		m.Fatal(problems)
 	}
-	r, err := router.Start(router.Options{Config: c, Sockets: m})
+	r, err := router.Start(router.Options{Config: c, Sockets: m, Logs: m.logs[name]})
 	m.ok(err)
 	m.routers[name] = r
 	m.Cleanup(func() { _ = r.Close() })

@@ -15,6 +15,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"sluice/router/control/internal/meshdir"
 )
 
 // The roles of sites are the modes of their routers.
@@ -53,7 +55,7 @@ const (
 	caLifetime  = 30 * year
 	minLifetime = 10 * time.Second
 	maxLifetime = 10 * year
-	clockSkew   = time.Hour // by which certificates are backdated
+	clockSkew   = meshdir.ClockSkew
 )
 
 // Identity returns the router ID and role that a certificate fixes: its CN and OU.
@@ -61,11 +63,7 @@ func Identity(c *x509.Certificate) (name, role string) {
 	return c.Subject.CommonName, strings.Join(c.Subject.OrganizationalUnit, ",")
 }
 
-// renewalTime is early in a certificate's life, to leave most of it for an outage of the CA.
-func renewalTime(c *x509.Certificate) time.Time {
-	issued := c.NotBefore.Add(clockSkew)
-	return issued.Add(c.NotAfter.Sub(issued) / 3)
-}
+func renewalTime(c *x509.Certificate) time.Time { return meshdir.RenewalTime(c) }
 
 // premature reports whether c is not valid yet, as after a clock that was ahead has been corrected.
 func premature(c *x509.Certificate) bool { return time.Now().Before(c.NotBefore) }

@@ -97,7 +97,8 @@ func (st *State) Watch(now time.Time) {
 	looked := st.watch(now)
 	sampled := st.sampleFailures(now)
 	if looked || sampled {
-		st.problems(2 * watchInterval) // which notes when each has begun, whether somebody asks or not
+		list := st.problems(2 * watchInterval) // which notes when each has begun, whether somebody asks or not
+		st.logExpiries(list, now)
 	}
 }
 

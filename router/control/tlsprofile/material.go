@@ -9,7 +9,6 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"time"
 
 	"sluice/router/control/auth"
 	"sluice/router/control/files"
@@ -255,16 +254,4 @@ func verifyName(c *x509.Certificate, host string) error {
 		return nil
 	}
 	return err
-}
-
-// soon is how long before the end of a certificate its owner is warned.
-const soon = 14 * 24 * time.Hour
-
-// ends returns when the own certificate ends, if that is past or soon.
-func (m *material) ends(now time.Time) (time.Time, bool) {
-	if len(m.certificate) == 0 || m.certificate[0].Leaf == nil {
-		return time.Time{}, false
-	}
-	end := m.certificate[0].Leaf.NotAfter
-	return end, now.Add(soon).After(end)
 }

@@ -635,18 +635,6 @@ func testFilesRemoved(t *testing.T) {
 	log.wait(t, "does not exist")
 }
 
-func TestCertificatesThatEndSoonAreNamed(t *testing.T) {
-	a := newAuthority(t, "CA")
-	a.issue(t, "server", pkix.Name{})
-	m, _ := load(a.spec("server"))
-	if _, soon := m.ends(time.Now()); soon {
-		t.Error("100 days are not soon")
-	}
-	if _, soon := m.ends(time.Now().Add(90 * 24 * time.Hour)); !soon {
-		t.Error("10 days are soon")
-	}
-}
-
 // What is wrong with a certificate or its key is said in words, and not in those of crypto/tls.
 func TestCheck_CertificateAndKey(t *testing.T) {
 	a := newAuthority(t, "CA")

@@ -20,6 +20,7 @@ type trust struct {
 	all              *x509.CertPool      // the same, as roots for servers
 	servers, clients verifier
 	revocation       *revocation // nil without crlFile
+	used             usedKeys
 }
 
 func newTrust(certs []*x509.Certificate, levels trustLevels) trust {
@@ -33,6 +34,7 @@ func newTrust(certs []*x509.Certificate, levels trustLevels) trust {
 	}
 	t := trust{
 		list:    certs,
+		used:    newUsedKeys(certs),
 		servers: newVerifier(x509.ExtKeyUsageServerAuth, certs, issued, levels[x509.ExtKeyUsageServerAuth]),
 		clients: newVerifier(x509.ExtKeyUsageClientAuth, certs, issued, levels[x509.ExtKeyUsageClientAuth]),
 	}
@@ -73,6 +75,7 @@ func (t *trust) verify(state tls.ConnectionState, usage x509.ExtKeyUsage) (err e
 		if err = v.permits(chain); err != nil {
 			continue
 		}
+		t.used.mark(chain)
 		if err = t.revocation.check(chain, time.Now()); err == nil {
 			break
 		}

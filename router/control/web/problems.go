@@ -5,6 +5,8 @@ import "sluice/router/control/measure"
 var (
 	descProblems = gauge("problems", "Current problems, by kind.", "kind")
 	descProblem  = gauge("problem", "1 per current problem, with the affected entity (name) and the cause (peer).", "kind", "name", "peer")
+	descExpiring = gauge("expiring_end_seconds",
+		"Earliest expiry that is a problem, as Unix time, by part of an sslProfile: own, chain, ca or crl.", "profile", "part")
 )
 
 // problems reports what is wrong: how much of each kind, and each one by itself.
@@ -32,6 +34,23 @@ func (c *collection) problems(list []measure.Problem) {
 	}
 	for _, kind := range measure.ProblemKinds {
 		c.gauge(descProblems, float64(count[kind]), string(kind))
+	}
+}
+
+// expiring lets alerts follow the problems, without a threshold of their own.
+func (c *collection) expiring(list []measure.Problem) {
+	earliest := make(map[[2]string]int64)
+	for _, p := range list {
+		if p.Expires.IsZero() {
+			continue
+		}
+		labels := [2]string{label(p.Name), p.Part}
+		if end, has := earliest[labels]; !has || p.Expires.Unix() < end {
+			earliest[labels] = p.Expires.Unix()
+		}
+	}
+	for labels, end := range earliest {
+		c.gauge(descExpiring, float64(end), labels[:]...)
 	}
 }
 

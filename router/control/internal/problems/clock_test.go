@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sluice/router/control/measure"
+	"sluice/router/control/tlsprofile"
 )
 
 func TestWrongClockIsNamed(t *testing.T) {
@@ -15,7 +16,8 @@ func TestWrongClockIsNamed(t *testing.T) {
 			c := measure.Certificate{
 				Profile: "tls", NotBefore: start, NotAfter: start.Add(365 * day), Automatic: automatic, Overdue: automatic && skew != 0,
 			}
-			list := new(Tracker).Update(after(skew, Snapshot{Certificates: []measure.Certificate{c}}))
+			e := tlsprofile.Expiry{Profile: "tls", Part: "own", Notice: start.Add(335 * day), End: c.NotAfter}
+			list := new(Tracker).Update(after(skew, Snapshot{Certificates: []measure.Certificate{c}, Expiries: []tlsprofile.Expiry{e}}))
 			if want == "" {
 				wantIDs(t, list)
 			} else if len(list) != 1 || !list[0].Critical || !strings.Contains(list[0].Text, want) {

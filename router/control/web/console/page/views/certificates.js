@@ -4,7 +4,6 @@ import { duration } from "../words.js";
 
 /** @typedef {import("../types.js").Entity} Entity */
 
-const SOON = 30 * 86400;
 /** @type {Record<string, string>} */
 const USAGES = { own: "router", chain: "chain", ca: "trusted CA" };
 
@@ -16,8 +15,9 @@ function validity(c, problems) {
   const now = Date.now() / 1000, left = c.notAfter - now;
   if (left <= 0) return { level: "severe", state: "Expired" };
   if (c.notBefore > now) return { level: "severe", state: "Not yet valid" };
-  // Only the router knows whether its own certificate is renewed automatically.
-  const soon = c.usage === "own" ? problems.some((p) => p.kind === "certificate" && p.router.id === c.router.id && p.subject === c.sslProfile) : left < SOON;
+  // Only the router knows which CAs are in use, and what is renewed automatically.
+  const names = (p) => c.usage === "own" ? p.identity.endsWith(`certificate/${c.sslProfile}`) : p.text.includes(`CA (${c.subject})`);
+  const soon = problems.some((p) => p.kind === "certificate" && p.router.id === c.router.id && p.subject === c.sslProfile && names(p));
   return { level: soon ? "mild" : "good", state: `${duration(left)} left` };
 }
 

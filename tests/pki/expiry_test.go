@@ -1,0 +1,95 @@
+package pki
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"sluice/router/control/tlsprofile"
+)
+
+func appendFile(t *testing.T, path string, more []byte) {
+	if err := os.WriteFile(path, append(must(os.ReadFile(path)), more...), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// expiring returns what Check says is about to expire, or has.
+func expiring(spec tlsprofile.Spec) string {
+	var list []string
+	for _, p := range tlsprofile.Check(spec) {
+		if m := regexp.MustCompile(`(.*) expire[sd] at`).FindStringSubmatch(p.Err.Error()); m != nil && p.Warning {
+			list = append(list, m[1])
+		}
+	}
+	return strings.Join(list, ", ")
+}
+
+func TestExpiryIsAnnounced(t *testing.T) {
+	const root, mid, list = "the trusted CA (CN=root)", "the trusted CA (CN=mid)", "the CRL (CN=mid)"
+	lasts := func(from, to time.Duration) func(*chain) {
+		return func(c *chain) { c.midCRL.tbs.ThisUpdate, c.midCRL.tbs.NextUpdate = hours(from), hours(to) }
+	}
+	otherCA := func(c *chain, end time.Duration) *cert {
+		ca := newCert("other", nil, true)
+		ca.NotAfter, c.trusted = hours(end), append(c.trusted, ca)
+		return ca
+	}
+	for _, k := range []struct {
+		name           string
+		change         func(*chain)
+		check, running string // the latter after a peer has connected
+	}{
+		{"7 hours of a day", lasts(-17, 7), "", ""},
+		{"5 hours of a day", lasts(-19, 5), list, list},
+		{"31 days of a year", lasts(-334*24, 31*24), "", ""},
+		{"29 days of a year", lasts(-336*24, 29*24), list, list},
+		{"expired CRL", lasts(-9, -1), "", list}, // see TestCheckPredictsRefusals
+		{"superseded CRL", func(c *chain) { lasts(-9, 1)(c); c.addCRL(c.mid) }, "", ""},
+		{"CRL without an end", func(c *chain) { c.midCRL.tbs.NextUpdate = time.Time{} }, "", ""},
+		{"intermediate", func(c *chain) { c.mid.NotAfter = hours(1) }, mid, mid},
+		{"expired CAs", func(c *chain) { c.root.NotAfter, c.mid.NotAfter = hours(-1), hours(-2) }, root, root},
+		{"CA in use beside a newer one", func(c *chain) { c.root.NotAfter = hours(1); otherCA(c, 99) }, "", root},
+		{"retired CA", func(c *chain) { c.addCRL(otherCA(c, 1)).tbs.NextUpdate = hours(-1) }, "", ""},
+		{"CA renewed with its key", func(c *chain) {
+			old := *c.root
+			old.NotAfter, c.trusted = hours(1), []*cert{&old, c.root}
+		}, "", ""},
+	} {
+		f := Case{change: k.change}.Write(t, true)
+		if got := expiring(f.Verifier); got != k.check {
+			t.Errorf("%s: Check names %q, want %q", k.name, got, k.check)
+		}
+		p := must(tlsprofile.New(f.Verifier, zerolog.Nop()))
+		_ = f.handshake(p, true)
+		appendFile(t, f.Verifier.CRLFile, []byte("\n"))
+		if !must(p.Reload()) {
+			t.Fatal("nothing was reloaded")
+		}
+		got := ""
+		for _, e := range p.Expiries() {
+			if time.Now().After(e.Notice) {
+				got += e.What
+			}
+		}
+		if got != k.running {
+			t.Errorf("%s: the profile names %q, want %q", k.name, got, k.running)
+		}
+		f.Verifier.AllowExpiredCRL = true
+		if got := expiring(f.Verifier); strings.Contains(got, "CRL") {
+			t.Errorf("%s: with allowExpiredCrl, Check names %q", k.name, got)
+		}
+	}
+}
+
+func TestExpiryOfOwnChainIsAnnounced(t *testing.T) {
+	f := Case{change: func(c *chain) { c.mid.NotAfter = hours(1) }}.Write(t, false)
+	appendFile(t, f.Verifier.CertFile, must(os.ReadFile(f.Peer)))
+	if got := expiring(f.Verifier); got != "the intermediate CA (CN=mid)" {
+		t.Errorf("Check names %q", got)
+	}
+}

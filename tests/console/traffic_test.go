@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
@@ -126,6 +127,7 @@ func TestMutualTLS(t *testing.T) {
 	key := server.TLS.Certificates[0].PrivateKey
 	template := server.Certificate()
 	template.ExtKeyUsage = nil // for both ends
+	template.NotAfter = time.Now().AddDate(0, 0, 10)
 	cert, err := x509.CreateCertificate(nil, template, template, template.PublicKey, key)
 	rig.Must(t, err)
 	der, err := x509.MarshalPKCS8PrivateKey(key)
@@ -145,4 +147,8 @@ func TestMutualTLS(t *testing.T) {
 	b.Click("Configuration")
 	b.Click("Certificates")
 	b.WaitFor("days left\trouter\tO=Acme Co\texample.com", "trusted CA")
+	const marked = "document.querySelectorAll('td .pill.mild').length"
+	if !harness.Eventually(harness.Patience, func() bool { return browser.Evaluate[float64](b, marked) == 4 }) {
+		t.Errorf("both routers' certificates and CAs must be marked as expiring:\n%s", b.Text())
+	}
 }

@@ -41,6 +41,9 @@
 // repeated, at growing intervals. If nobody receives from an address inside a router, such as
 // that of a client that has left, its answer is a Grant without a ledger.
 //
+// Serials count the Needs of one LedgerThere from an arbitrary start, so those of two are in no order. A first Grant
+// must echo a serial that was sent, and a Need far from the last one begins a new ledger.
+//
 // # How much is granted
 //
 // With F, the free credit of the receivers here, G, what has been granted and
@@ -72,7 +75,8 @@
 //
 // Credit that a silent router holds does not count after three trips; it is asked
 // back. Messages that were lost on the way are written off. A router that cannot
-// be reached, or has a new life, loses what it was granted.
+// be reached, has a new life or stays silent for 30 s loses what it was granted.
+// Credit that nobody has asked back within 10 s is returned.
 //
 // # Wire format
 //

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -141,10 +142,18 @@ func checkMeshExports(t *testing.T, before, after version) {
 	before.run(t, home, fmt.Sprint("mesh init paris --dir paris --listen 127.0.0.1:0 --http none --address 127.0.0.1:", harness.FreePort(t)))
 	paris := before.startSite(t, home, "paris", "")
 	writeFile(t, home, "small.yaml", meshDocument)
-	writeFile(t, home, "full.yaml", meshDocument+`
+	full, attributes := meshDocument+`
 address: [{pattern: "quotes/#", withoutReceiver: release}]
 linkRoute: [{prefix: orders, direction: in, containerId: broker}]
-`)
+`, []string{"withoutReceiver"}
+	if cmp.Or(before.release, after.release).workQueues {
+		full += `---
+address: [{prefix: jobs, workQueue: true}, {prefix: ledger, singleActive: true}]
+vhost: [{hostname: acme, tenant: true, groups: {staff: {users: carol, remoteHosts: "*", sources: "*", targets: "*"}}}]
+`
+		attributes = append(attributes, "workQueue", "singleActive", "tenant")
+	}
+	writeFile(t, home, "full.yaml", full)
 	before.await(t, home, "mesh apply full.yaml --dir paris", "")
 	exports := map[string]string{"shown.conf": "", "shown.yaml": " -o yaml", "shown.json": " -o json"}
 	for file, flag := range exports {
@@ -158,11 +167,16 @@ linkRoute: [{prefix: orders, direction: in, containerId: broker}]
 		return shown.Text
 	}
 	want := sections()
+	for _, name := range attributes {
+		if !strings.Contains(want, name) {
+			t.Errorf("the applied document has lost %s:\n%s", name, want)
+		}
+	}
 	after.startSite(t, home, "paris", "")
 	for file := range exports {
 		after.await(t, home, "mesh apply small.yaml --force --dir paris", "")
 		after.await(t, home, "mesh apply "+file+" --dir paris", "")
-		if got := sections(); got != want || !strings.Contains(got, "withoutReceiver") {
+		if got := sections(); got != want {
 			t.Errorf("%s restores\n%s\nwant\n%s", file, got, want)
 		}
 	}

@@ -35,6 +35,7 @@ type Offer struct {
 	Priority  uint8 // the highest of those
 	Shared    bool  // the peer has other destinations, and takes messages back
 	Stored    bool  // see Report
+	Repeats   bool  // likewise; assumed until the first report
 	Paused    bool  // the link cannot grant now
 	Drained   bool  // the peer has given up its credit since the last offer, and all before that has been forwarded
 	Role      Role  // that the peer has given this end
@@ -69,7 +70,7 @@ type metered struct {
 
 // SetMeter has m decide the link's credit. It is called from Forwarder.Join.
 func (r *Receiver) SetMeter(m Meter) {
-	r.metered = &metered{Meter: m, report: Report{Until: r.credit.Limit}, granted: r.credit.Limit}
+	r.metered = &metered{Meter: m, report: Report{Until: r.credit.Limit, Repeats: r.peer.MeshCredit}, granted: r.credit.Limit}
 	if !r.ep.Asked() {
 		r.metered.rtt = clock.Now() - r.boundAt // of the attach
 	}
@@ -126,7 +127,7 @@ func (r *Receiver) grantMetered() WaitReason {
 		arriving += int(r.queued)
 	}
 	offer := Offer{Credit: int(r.Credit()) + arriving, Priority: m.report.Priority, Shared: m.report.Shared, Stored: m.report.Stored, Paused: paused, RTT: m.rtt}
-	offer.Role = m.report.role
+	offer.Role, offer.Repeats = m.report.role, m.report.Repeats
 	if !paused {
 		offer.Available = int(max(m.report.Until.Sub(r.credit.DeliveryCount), 0))
 	}

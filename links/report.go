@@ -21,6 +21,8 @@ type Report struct {
 	Shared bool
 	// Stored says that the messages are still at a broker, so that none should be asked for ahead.
 	Stored bool
+	// Repeats says that the router sends its messages again if the connection breaks, so that they should wait there.
+	Repeats bool
 
 	role Role // of the receiving end; only in a report that has been received
 }
@@ -30,16 +32,22 @@ const (
 	propPriority = "sluice.priority" // uint
 	propShared   = "sluice.shared"   // boolean
 	propStored   = "sluice.stored"   // boolean
+	propRepeats  = "sluice.repeats"  // boolean, left out if false
 	propBurst    = "sluice.burst"    // uint, from the receiving end
 )
 
 func (p *Report) encode(f *frames.Flow) {
 	f.HasAvailable, f.Available = true, uint32(max(p.Until.Sub(f.DeliveryCount), 0))
-	b, mark := encoding.BeginMap(make([]byte, 0, 64))
+	b, mark := encoding.BeginMap(make([]byte, 0, 80))
 	b = encoding.AppendUint(encoding.AppendSymbol(b, propPriority), uint32(p.Priority))
 	b = encoding.AppendBool(encoding.AppendSymbol(b, propShared), p.Shared)
 	b = encoding.AppendBool(encoding.AppendSymbol(b, propStored), p.Stored)
-	f.Properties = encoding.EndMap(b, mark, 6)
+	items := 6
+	if p.Repeats {
+		b = encoding.AppendBool(encoding.AppendSymbol(b, propRepeats), true)
+		items += 2
+	}
+	f.Properties = encoding.EndMap(b, mark, items)
 }
 
 func encodeBurst(f *frames.Flow, n uint32) {
@@ -83,6 +91,8 @@ func decodeProperties(f *frames.Flow) (p Report, burst uint32) {
 			p.Shared, err = body.Bool()
 		case propStored:
 			p.Stored, err = body.Bool()
+		case propRepeats:
+			p.Repeats, err = body.Bool()
 		case propActive:
 			p.role, err = decodeRole(&body)
 		case propBurst:

@@ -20,7 +20,7 @@ func TestBurstsToOneRouterAreBounded(t *testing.T) {
 	if len(sent) != 32 {
 		t.Fatalf("%d addresses have sent %d bytes each, want 32", len(sent), size)
 	}
-	if n, _ := router.BurstLimit(0); n != 0 {
+	if n, _ := router.BurstLimit(far); n != 0 {
 		t.Errorf("%d more messages may go there", n)
 	}
 	if !ledgerTo(&other).AllowsBurst(size) {

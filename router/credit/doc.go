@@ -29,8 +29,8 @@
 //
 // # Without credit
 //
-// Credit is negotiated only where there is a choice, or a backlog. While one router has all the receivers, messages go
-// there in a Burst. An address makes its Demand and its Supply when a message has to wait, or when several routers have
+// With nothing in flight, one small message goes without credit. So does a Burst over a long path, while one router has
+// all the receivers. An address makes its Demand and its Supply when a message has to wait, or when several routers have
 // receivers.
 //
 // # Records
@@ -111,5 +111,6 @@
 // replace the records under the same rule: link-credit is the grant, echo measures the round trip, and links.Report is
 // the need. The property sluice.burst is the part of link-credit that no receiver has given. A message on a stream link
 // takes credit too, by advancing the delivery-count. The interior router adds its edge routers' backlogs to its own
-// need, and passes the credit on.
+// need, and passes the credit on. An edge router that has no other destination gets a client's credit instead, unless it
+// reports sluice.repeats.
 package credit

@@ -106,19 +106,18 @@ func TestMesh_DrainTakesWhatWaits(t *testing.T) {
 		in := m.Router("C").Receiver("in", "q", 0)
 		m.Soon()
 		near, far := m.Router("C").Sender("near", "q"), m.Router("A").Sender("far", "q")
-		for i := range uint32(3) {
+		for i := range uint32(2) {
 			far.Write(With(Transfer(0, i), Text("far")))
-			wait(1) // without an outcome, which ends the burst
+			m.Soon()
 		}
 		m.Freeze("A")
-		in.Write(Flow(0, 0, 3))
+		in.Write(Flow(0, 0, 2))
 		in.Want("the first message from A goes without credit", "transfer")
-		in.Want("so does the second", "transfer")
 		near.Write(With(Transfer(0, 0), Text("near")))
-		in.WantIdle("A has been given credit for the third one, and does not use it")
-		in.Write(Drain(Flow(0, 2, 1)))
+		in.WantIdle("A has been given credit for the second one, and does not use it")
+		in.Write(Drain(Flow(0, 1, 1)))
 		in.Want("the message that waits here", "transfer")
-		in.Want("the end of the drain", "flow handle=0 delivery-count=3 link-credit=0 drain")
+		in.Want("the end of the drain", "flow handle=0 delivery-count=2 link-credit=0 drain")
 	})
 }
 

@@ -45,13 +45,9 @@ func TestWaits(t *testing.T) {
 			"B": "out: router of router C",
 			"C": "out: outcome of receiver",
 		}},
-		"a receiver gives no credit": {credit: 0, messages: 100, want: map[string]string{
+		"a receiver gives no credit": {credit: 0, messages: 2, want: map[string]string{
 			"A": "in: credit of router C; out: router of router B",
 			"B": "out: router of router C",
-			"C": "out: credit of receiver",
-		}},
-		"a burst waits at the receiver's router": {credit: 0, messages: 2, want: map[string]string{
-			"A": "in: router of router C; out: router of router B",
 			"C": "out: credit of receiver",
 		}},
 		"all receivers are busy": {credit: 1, messages: 20, nearby: true, busy: 6 * time.Second, want: map[string]string{

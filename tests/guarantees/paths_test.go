@@ -16,6 +16,7 @@ const (
 	events = "events" // the prefix of topics
 	tasks  = "tasks"  // workQueue
 	serial = "serial" // singleActive
+	again  = "again"  // redeliver
 )
 
 // A path is a line of routers from the near end, where most senders are, to the far end.
@@ -132,11 +133,11 @@ func (r *run) startRouters() {
 		switch {
 		case i == 0:
 		case isEdge(i):
-			r.routers[i].Join(r.routers[i-1])
+			r.line = append(r.line, r.routers[i].Join(r.routers[i-1]))
 		case isEdge(i - 1):
-			r.routers[i-1].Join(r.routers[i])
+			r.line = append(r.line, r.routers[i-1].Join(r.routers[i]))
 		default:
-			mesh.Join(ids[i-1], id, 1)
+			r.line = append(r.line, mesh.Join(ids[i-1], id, 1))
 		}
 	}
 	if r.path.ring {

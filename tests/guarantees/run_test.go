@@ -24,6 +24,7 @@ type run struct {
 	cell
 	near, far site
 	routers   []*bubble.Router
+	line      []*bubble.Cable // between them, from the near end
 	start     time.Time
 
 	sendsHeartbeats bool

@@ -133,6 +133,12 @@ func (c *Cable) Cut() {
 	synctest.Wait()
 }
 
+// Reset breaks the connection, and the connector makes another.
+func (c *Cable) Reset() {
+	c.from.mesh.each(c.connector.Address(), (*wire).cut)
+	synctest.Wait()
+}
+
 // Lose breaks the connection for the router that has made it, which makes another. The
 // other router does not notice.
 func (c *Cable) Lose() {

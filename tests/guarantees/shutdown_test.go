@@ -1,5 +1,17 @@
 package guarantees
 
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sluice/router/control/logging"
+	"sluice/tests/harness/bubble"
+	"sluice/tests/raw"
+)
+
 // When a worker's router shuts down, a worker elsewhere gets all remaining jobs.
 func receiverRouterShutdown(r *run) {
 	n := bySize(r, 100, 10)
@@ -22,5 +34,123 @@ func senderRouterShutdown(r *run) {
 	r.await(timeout, "the sender's connection to close", func() bool { return s.ended })
 	if len(s.unsettled) > 0 {
 		r.Errorf("%d of %d messages have no outcome after the shutdown", len(s.unsettled), len(r.messages))
+	}
+}
+
+// sendAndLeave has a sender at the near end close behind its messages. An empty target makes it anonymous.
+func (r *run) sendAndLeave(target, address string, n int) {
+	s := r.readySender(r.near, target)
+	s.autoClose = true
+	s.sendWith(n, raw.To(address))
+	r.sleep(100 * time.Millisecond)
+}
+
+// timeShutdown returns how long a router takes to stop, and what it logs about undelivered messages.
+func (r *run) timeShutdown(router *bubble.Router) (took time.Duration, lines []string) {
+	start := time.Now()
+	r.unlocked(func() {
+		router.Stop()
+		router.Ended()
+	})
+	for _, l := range router.Inside().Logs.Recent(100) {
+		if strings.Contains(l.Text, "undelivered") {
+			lines = append(lines, l.Text)
+		}
+	}
+	return time.Since(start), lines
+}
+
+func loggedLine(line string) cell {
+	logs := func(o *bubble.Options) { o.LogLevels = logging.AtLeast(logging.Warning) }
+	return cell{path: path{routers: strings.Split(line, "-"), configure: logs}, size: small, rtt: shortRTT}
+}
+
+func TestShutdown_DeliversBacklogOfDepartedSender(t *testing.T) {
+	for _, line := range []string{"A", "A-B", "A-E", "E-A"} {
+		for i, address := range []string{jobs, tasks, serial, topic} {
+			for _, target := range []string{address, ""} {
+				t.Run(fmt.Sprintf("%s/%s/anonymous=%t", line, address, target == ""), func(t *testing.T) {
+					c := loggedLine(line)
+					c.presettled = (i%2 == 0) == (target == "")
+					executeWithoutLedger(t, c, func(r *run) {
+						w := r.worker(r.far, address, 1, 250*time.Millisecond)
+						r.sleep(propagation)
+						r.sendAndLeave(target, address, 20)
+						took, lines := r.timeShutdown(r.near.router)
+						r.sleep(5 * time.Second) // the next router may have some
+						if len(w.received) != 20 || took > 6*time.Second || lines != nil {
+							r.Errorf("%d of 20 messages have arrived in %v; the log has %q", len(w.received), took, lines)
+						}
+						r.checkOrder(w)
+					})
+				})
+			}
+		}
+	}
+}
+
+// The worker needs much longer than the edge router may take.
+func TestShutdown_EdgeRouterPassesItsJobsOn(t *testing.T) {
+	for _, address := range []string{tasks, serial} {
+		executeWithoutLedger(t, loggedLine("E-A-B"), func(r *run) {
+			w := r.worker(r.far, address, 1, time.Second)
+			r.sendAndLeave(address, address, 20)
+			r.shutDown(r.near)
+			r.awaitReceived(timeout, 20, w)
+			r.checkOrder(w)
+		})
+	}
+}
+
+func TestShutdown_WaitsForWorkerThatRestarts(t *testing.T) {
+	for _, line := range []string{"A-B", "E-A"} {
+		executeWithoutLedger(t, loggedLine(line), func(r *run) {
+			r.sendAndLeave("", tasks, 20)
+			r.unlocked(r.near.router.Stop)
+			r.sleep(3 * time.Second)
+			r.awaitReceived(timeout, 20, r.worker(r.far, tasks, 1, 0))
+		})
+	}
+}
+
+func TestShutdown_LogsUndeliveredMessages(t *testing.T) {
+	for line, limit := range map[string]time.Duration{"A": 0, "A-B": 10 * time.Second} {
+		executeWithoutLedger(t, loggedLine(line), func(r *run) {
+			for n := 1; n <= 15; n++ {
+				r.sendAndLeave("", fmt.Sprint(tasks, "/", n), n)
+			}
+			took, lines := r.timeShutdown(r.near.router)
+			has := func(a, b string) bool {
+				return slices.ContainsFunc(lines, func(l string) bool { return strings.Contains(l, a) && strings.Contains(l, b) })
+			}
+			if took > limit || len(lines) != 11 || !has("messages=120", "addresses=15") || !has("tasks/15", "messages=15") {
+				r.Errorf("%s: after %v the log has %q", line, took, lines)
+			}
+		})
+	}
+}
+
+// The count is also right for a plain address, whose messages need a destination.
+func TestShutdown_LogsWhatItHadNoTimeFor(t *testing.T) {
+	executeWithoutLedger(t, loggedLine("A-B"), func(r *run) {
+		w := r.worker(r.far, jobs, 1, 700*time.Millisecond)
+		r.sendAndLeave(jobs, jobs, 50)
+		_, lines := r.timeShutdown(r.near.router)
+		r.sleep(5 * time.Second)
+		if want := fmt.Sprint("messages=", 50-len(w.received)); len(lines) != 2 || !strings.Contains(lines[0], want) {
+			r.Errorf("want %s in %q", want, lines)
+		}
+	})
+}
+
+func TestShutdown_TransitRouterIgnoresBacklog(t *testing.T) {
+	for _, address := range []string{jobs, tasks} {
+		executeWithoutLedger(t, loggedLine("A-B-C"), func(r *run) {
+			r.worker(r.far, address, 1, 200*time.Millisecond)
+			r.sendAndLeave(address, address, 100)
+			if took, lines := r.timeShutdown(r.routers[1]); took > time.Second || lines != nil {
+				r.Errorf("the shutdown took %v, and the log has %q", took, lines)
+			}
+		})
 	}
 }

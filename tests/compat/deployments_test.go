@@ -20,7 +20,7 @@ import (
 	"sluice/tests/raw"
 )
 
-// deployments are ordinary uses of a release. Each fails unless all its messages arrive.
+// deployments are ordinary uses of a release. Each fails if it loses, repeats or reorders more than its fault explains.
 var deployments = []struct {
 	name     string
 	run      func(deployment)
@@ -33,6 +33,9 @@ var deployments = []struct {
 	{"TLS clients under a memory limit", manyTLSClients, "0.4"},
 	{"reply across an outage", replyAcrossOutage, "0.4"},
 	{"broker restart", brokerRestart, ""},
+	{"slow worker behind a router that restarts", slowWorkerBehind((*harness.Binary).Stop), "0.5"},
+	{"slow worker behind a router that crashes", slowWorkerBehind((*harness.Binary).Kill), "0.5"},
+	{"slow worker at a router that crashes", slowWorkerLosesItsRouter, "0.5"},
 }
 
 // The binary under test must serve every deployment. So must the releases, which shows that a row describes what has worked.

@@ -75,7 +75,7 @@
 //
 // Credit that a silent router holds does not count after three trips; it is asked
 // back. Messages that were lost on the way are written off. A router that cannot
-// be reached, has a new life or stays silent for 30 s loses what it was granted.
+// be reached, has a new life or stays silent for a minute loses what it was granted.
 // Credit that nobody has asked back within 10 s is returned.
 //
 // # Wire format

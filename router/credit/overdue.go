@@ -79,7 +79,7 @@ func (s *Supply) tick(now int64, a *ledgerHere) {
 		s.schedule(a, a.missed+4*patience)
 	}
 	switch {
-	case a.recall.runs() && now-a.heard >= patience+remembered: // it has forgotten the ledger, and will never answer
+	case a.recall.runs() && now-a.heard >= patience+2*remembered: // it has forgotten the ledger, and will never answer
 		s.close(a)
 		s.note(a, unreachable)
 	case a.out() > 0 && now-a.heard >= patience:

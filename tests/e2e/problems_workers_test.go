@@ -68,9 +68,6 @@ func TestProblems_WorkersFallBehind(t *testing.T) {
 				run(25, 3)
 				wantRootProblems(n, "at first")
 				run(15, 3)
-				if address == "long" { // it must be seen to grow, and an edge router learns of that in steps
-					run(10, 3)
-				}
 				wantRootProblems(n, "for long", fmt.Sprintf("slow-subscriber %s [worker]", address))
 				w.slots = 200
 				run(2, 0)

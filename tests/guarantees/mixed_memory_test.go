@@ -193,6 +193,10 @@ func squeeze(limit int64, routers []*bubble.Router) {
 				refund := r.Memory().NewHolder(buffers.Unlimited, nil)
 				refund.Charge(-limit)
 				refund.Close()
+				r.T.Cleanup(func() {
+					h.Charge(-limit)
+					refund.Charge(limit)
+				})
 			}
 		}
 	}

@@ -200,8 +200,10 @@ func (r *Router) waitsForRoute() (waits bool) {
 // finish ends peers, connectors and routers, in this order, and checks that nothing is
 // left of them.
 func (m *Mesh) finish() {
+	m.Audit()
 	for _, r := range m.routers {
 		r.look()
+		r.rememberAddresses()
 		for _, p := range r.peers {
 			p.End.Close()
 		}
@@ -240,6 +242,11 @@ func (m *Mesh) finish() {
 			var keys []string
 			r.Inside().Shared.Table.All(func(a *forward.Address) { keys = append(keys, a.Key) })
 			m.T.Errorf("router %s: %d addresses are left: %q", r.ID, n, keys)
+		}
+		if !racing {
+			for _, fault := range r.audit(stopped) {
+				m.T.Error(fault)
+			}
 		}
 	}
 	if n := buffers.Outstanding(); n != m.base && !m.T.Failed() {

@@ -21,6 +21,7 @@ import (
 	"sluice/router/control/config"
 	"sluice/router/control/logging"
 	"sluice/router/control/oauth/oauthtest"
+	"sluice/router/credit"
 	"sluice/router/forward"
 	"sluice/router/relay"
 )
@@ -103,6 +104,8 @@ type Router struct {
 	config    *config.Config
 	peers     []*amqptest.Peer
 	known     map[transport.Link]bool
+	addresses map[*forward.Address]bool
+	partners  map[*credit.Router]bool
 	receivers []*links.Receiver
 	senders   []*links.Sender
 	stop      func()
@@ -155,6 +158,7 @@ func (m *Mesh) add(o Options, id string, mode config.Mode) *Router {
 	r := &Router{
 		Router: made, T: m.T, ID: id, mesh: m, o: o, config: c,
 		known: make(map[transport.Link]bool), stop: stop, done: make(chan error, 1),
+		addresses: make(map[*forward.Address]bool), partners: make(map[*credit.Router]bool),
 	}
 	go func() { r.done <- made.Run(ctx) }()
 	m.routers = append(m.routers, r)

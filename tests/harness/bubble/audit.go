@@ -1,0 +1,245 @@
+package bubble
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"testing/synctest"
+	"time"
+
+	"sluice/links"
+	"sluice/router/forward"
+)
+
+// The audit checks that everything has come back. It reads the routers' private counters by name, so that the product
+// needs no accessors for them, and panics if a name is outdated.
+
+// A phase is how far the routers have come to rest. What is zero in one phase is zero in the later ones too.
+type phase int
+
+const (
+	idle    phase = iota // no message is under way, and credit has had time to return
+	stopped              // the routers have ended
+)
+
+// counters lists by type the fields that are zero or empty from each phase on, and those that lead to more objects.
+var counters = map[string]struct{ idle, stopped, follow string }{
+	"admission.Router": {idle: "Table.unattended", stopped: "leftovers.orphans Quota.accounts Quota.groups Quota.items"},
+	"buffers.Pool":     {idle: "overflow", stopped: "holders committed footprint waiting.all windows.used"},
+	"buffers.Holder":   {idle: "overflow", stopped: "held reserved committed footprint"},
+
+	"transport.Endpoint": {follow: "session"},
+	"transport.Conn":     {idle: "overflow withholding", stopped: "links names refused requested", follow: "cfg.Holder"},
+	"transport.Session": {
+		idle:    "backlogged incoming.backlog incoming.overflow",
+		stopped: "incoming.received.count outgoing.sent.count incoming.committed incoming.incomingLinks",
+		follow:  "conn",
+	},
+
+	"links.Receiver": {idle: "backlog.frames holds queued", stopped: "weighed"},
+	"links.Sender":   {idle: "begun departed.n queue account.held", follow: "outlet way"},
+	"links.Way":      {idle: "pending pipelines", stopped: "streamLinks"},
+	"links.Outlet": {
+		idle: "account.held batched reserved pending returning concluded edgeLoad flowing attaching early busyLinks pipelines " +
+			"partial parked kept queued",
+	},
+
+	"relay.Receiver":    {idle: "weighed backlog.frames", follow: "relay"},
+	"relay.Sender":      {idle: "unsettled postings.awaited", follow: "relay"},
+	"relay.Relay":       {idle: "held queue", follow: "coordinator"},
+	"relay.coordinator": {stopped: "open postponed"},
+
+	"forward.Address": {
+		idle: "waits.messages senders.unrouted senders.suspended streams.waiting streams.stranded multicast.load.shared " +
+			"multicast.load.streams.bytes remote.edges.sums.storedWaiting",
+		stopped: "dests.credit dests.local dests.public senders.public senders.waiters " +
+			"remote.edges.peers remote.edges.sums",
+		follow: "dests.list",
+	},
+	"forward.Destination": {idle: "atQuota", follow: "Outlet"},
+	"credit.Router":       {idle: "burst"},
+}
+
+// racing says that the race detector is on, which would object to reads without locks.
+var racing bool
+
+// creditTimeout is how long credit may take to return, if its router has forgotten it.
+const creditTimeout = 80 * time.Second
+
+// Audit checks the counters, if no message is under way. It lets time pass while any has yet to return to zero.
+// The end of a test calls it too, so only one that disconnects its own clients has to, before it does.
+func (m *Mesh) Audit() {
+	m.T.Helper()
+	deadline := time.Now().Add(creditTimeout)
+	for pause := 250 * time.Millisecond; !racing && !m.T.Failed(); pause *= 2 {
+		synctest.Wait()
+		var faults []string
+		for _, r := range m.routers {
+			if len(r.done) > 0 {
+				continue
+			}
+			if len(r.UnderWay()) > 0 {
+				return
+			}
+			r.rememberAddresses()
+			faults = append(faults, r.audit(idle)...)
+		}
+		if len(faults) == 0 {
+			return
+		}
+		if time.Now().After(deadline) {
+			m.T.Errorf("no message is under way, but:\n%s", strings.Join(faults, "\n"))
+			return
+		}
+		time.Sleep(pause)
+	}
+}
+
+// rememberAddresses keeps them, and the other routers as this one sees them, for the audit after they have gone.
+func (r *Router) rememberAddresses() {
+	r.Inside().Shared.Table.All(func(a *forward.Address) { r.addresses[a] = true })
+	if x := r.Inside().Exchange; x != nil {
+		for number := range uint32(len(r.mesh.routers) + 1) {
+			r.partners[x.Router(number)] = true
+		}
+	}
+}
+
+// An audit is one look at one router.
+type audit struct {
+	phase   phase
+	subject string
+	seen    map[reflect.Value]bool
+	faults  []string
+}
+
+func (r *Router) audit(p phase) (faults []string) {
+	a := &audit{phase: p, subject: "router " + r.ID, seen: make(map[reflect.Value]bool)}
+	a.visit(reflect.ValueOf(r.Inside().Shared))
+	a.visit(reflect.ValueOf(r.Memory()))
+	for partner := range r.partners {
+		a.visit(reflect.ValueOf(partner))
+	}
+	if p == stopped {
+		a.want("the charged memory", r.Memory().Charged(), 0)
+		r.Inside().Shared.Table.Ledger.Each(func(address string, c links.BalanceCounts, _ *links.Failure) {
+			a.want("the open balance of "+address, c.UnderWay(), 0)
+		})
+	}
+	for at := range r.addresses {
+		a.subject = "router " + r.ID + ", address " + at.Key
+		a.visit(reflect.ValueOf(at))
+		if p == idle {
+			a.compareCredit(at)
+		}
+	}
+	for l := range r.known {
+		if l, ok := l.(links.Link); ok {
+			a.subject = "router " + r.ID + ", link " + l.Endpoint().Name()
+			a.visit(reflect.ValueOf(l))
+			a.visit(reflect.ValueOf(l.Endpoint()))
+		}
+	}
+	slices.Sort(a.faults)
+	return a.faults
+}
+
+func (a *audit) want(what string, got, want int64) {
+	if got != want {
+		a.faults = append(a.faults, fmt.Sprintf("%s: %s is %d, want %d", a.subject, what, got, want))
+	}
+}
+
+// visit takes a pointer to an object, or a slice of such.
+func (a *audit) visit(v reflect.Value) {
+	if v.Kind() == reflect.Slice {
+		for _, each := range v.Seq2() {
+			a.visit(each)
+		}
+		return
+	}
+	if !v.IsValid() || v.IsNil() || a.seen[v.Elem()] {
+		return
+	}
+	a.seen[v.Elem()] = true
+	kind := v.Type().Elem().String()
+	row := counters[kind]
+	for _, names := range []string{row.idle, row.stopped}[:a.phase+1] {
+		for name := range strings.FieldsSeq(names) {
+			if f := field(v, name); !isEmpty(f) {
+				a.faults = append(a.faults, fmt.Sprintf("%s: %s.%s is %+v", a.subject, kind, name, f))
+			}
+		}
+	}
+	for name := range strings.FieldsSeq(row.follow) {
+		a.visit(field(v, name))
+	}
+}
+
+// compareCredit wants an address to know its receivers' credit as their links do, and to have lent none of it.
+func (a *audit) compareCredit(at *forward.Address) {
+	v := reflect.ValueOf(at)
+	if field(v, "dests.list").Len() == 0 {
+		return
+	}
+	view := at.View()
+	a.want("the credit of other routers", int64(view.Granted), 0)
+	a.want("the number of their messages", int64(view.Guests), 0)
+	free, known := int64(0), true
+	for _, d := range field(v, "dests.list").Seq2() {
+		link := field(d, "Outlet.link")
+		if link.IsNil() {
+			continue
+		}
+		left := int64(int32(field(d, "limit").Uint() - field(d, "bound").Uint()))
+		free, known = free+max(left, 0), known && field(d, "lag").IsNil()
+		shared := !field(link, "hop").IsNil() // other addresses use its credit too
+		if !shared && field(d, "takesCredit").Bool() && isEmpty(field(link, "journal.resend")) {
+			unused := int64(int32(field(link, "credit.Limit").Uint() - field(link, "credit.DeliveryCount").Uint()))
+			a.want("the credit of a receiver", left, unused-field(link, "burst.v").Int())
+		}
+	}
+	if known {
+		a.want("the sum of the credit", field(v, "dests.credit").Int(), free)
+	}
+}
+
+func isEmpty(v reflect.Value) bool {
+	if v.Kind() == reflect.Map || v.Kind() == reflect.Slice {
+		return v.Len() == 0
+	}
+	return !v.IsValid() || v.IsZero()
+}
+
+// field follows a path of field names. Behind a nil pointer the result is invalid.
+func field(v reflect.Value, path string) reflect.Value {
+	for name := range strings.SplitSeq(path, ".") {
+		owner := reflect.Indirect(v)
+		if !owner.IsValid() {
+			return owner
+		}
+		v = owner.FieldByIndex(indexOf(fieldName{owner.Type(), name}))
+	}
+	return v
+}
+
+type fieldName struct {
+	owner reflect.Type
+	name  string
+}
+
+var indexes sync.Map // by fieldName, because a search would be most of the audit's time
+
+func indexOf(n fieldName) []int {
+	if index, known := indexes.Load(n); known {
+		return index.([]int)
+	}
+	f, exists := n.owner.FieldByName(n.name)
+	if !exists {
+		panic(fmt.Sprintf("the audit of package bubble reads %v.%s, which does not exist", n.owner, n.name))
+	}
+	indexes.Store(n, f.Index)
+	return f.Index
+}

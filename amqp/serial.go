@@ -7,6 +7,10 @@ package amqp
 // SequenceNo counts deliveries on a link: delivery-count (§2.6.7).
 type SequenceNo uint32
 
+// FirstSerial is where all serial numbers of this router begin. It must be 0: common clients assume that, and so does the
+// credit protocol between routers. Only tests/replay changes it, so that tests cross the wrap.
+const FirstSerial SequenceNo = 0
+
 // Less reports whether s comes before o.
 func (s SequenceNo) Less(o SequenceNo) bool { return int32(s-o) < 0 }
 

@@ -21,7 +21,7 @@ func (c *Copy) acceptEarly() {
 	case c.told != 0, c.d.presettled != 0:
 	case !c.awaitsOutcome(): // after a rollback
 		c.accepted = true
-	case int32(uint32(s.Counters.Deliveries)-s.outlet.Done()) <= maxAcceptedEarly:
+	case s.awaitedOutcomes() <= maxAcceptedEarly:
 		c.resolveInPlace(&messaging.Accepted)
 		c.accepted = true
 	}

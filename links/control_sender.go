@@ -57,6 +57,7 @@ type controlCopy struct {
 // attach of a peer that begins the link; nil where this router does.
 func NewControlSender(a *frames.Attach, o ControlSenderOptions) *ControlSender {
 	s := &ControlSender{o: o, terms: terms{settles: amqp.SenderSettleMixed}}
+	s.credit.Begin(amqp.FirstSerial)
 	s.events = o.ControlEvents
 	if a != nil {
 		s.terms = termsOf(a)

@@ -139,8 +139,8 @@ func (j *journal) survives() bool {
 	}
 	j.resend = j.ordered()
 	s.watch.because(transport.CloseCause{})
-	s.carried -= s.credit.DeliveryCount // the address goes on counting
-	s.credit.Begin(0)
+	s.carried -= s.credit.DeliveryCount - amqp.FirstSerial // the address goes on counting
+	s.credit.Begin(amqp.FirstSerial)
 	s.grant()
 	j.wakeAt(now + reattachTimeout)
 	return true

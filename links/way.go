@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"sluice/amqp"
 	"sluice/amqp/frames"
 	"sluice/amqp/transport"
 )
@@ -101,6 +102,7 @@ func (s *Sender) Hop() *Hop { return s.hop }
 // newRouterSender returns a link to another router, not attached yet.
 func newRouterSender(w *Way, stream bool) *Sender {
 	s := &Sender{capacity: w.budgets.Capacity, peer: w.peer, conn: w.Conn, way: w, stream: stream, info: Info{Class: RouterData, Past: &w.Past}}
+	s.credit.Begin(amqp.FirstSerial)
 	s.account = new(account)
 	s.account.open(&w.budgets, nil)
 	return s

@@ -35,6 +35,7 @@ func Attach(role amqp.Role, source, target string, capabilities ...amqp.Symbol) 
 			Address: target, ExpiryPolicy: transport.Expiry, Capabilities: capabilities,
 		}},
 		HasInitialDeliveryCount: true,
+		InitialDeliveryCount:    amqp.FirstSerial,
 	}
 }
 
@@ -46,6 +47,7 @@ func Reply(a *frames.Attach) *frames.Attach {
 		Source:                  a.Source,
 		Target:                  a.Target,
 		HasInitialDeliveryCount: a.Role == amqp.RoleReceiver,
+		InitialDeliveryCount:    amqp.FirstSerial,
 	}
 }
 

@@ -105,6 +105,7 @@ func outcomesOf(senders []*streamSender) map[messaging.StateKind]int {
 
 // Two streams that start at once, each beside one of two receivers, both arrive without a pause.
 func TestFanOut_CrossingStreams(t *testing.T) {
+	slow.Matrix(t, 3)
 	slow.UnderRace(t)
 	for _, c := range []struct {
 		name, target, near, far string
@@ -141,6 +142,7 @@ func TestFanOut_CrossingStreams(t *testing.T) {
 
 // However many streams cross, every receiver gets them all.
 func TestFanOut_ManyCrossingStreams(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, shape := range []string{"two", "edges"} {
 		t.Run(shape, sampledBubbles(func(t *testing.T) {
 			n := newFanOutNet(t, shape)
@@ -172,6 +174,7 @@ func beyondGathering(out *peer.Peer) {
 
 // A sender that pauses in a shared subscription's message is aborted once another message waits.
 func TestFanOut_StalledSender(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, shape := range []string{"two", "edges"} {
 		t.Run(shape, sampledBubbles(func(t *testing.T) {
 			n := newFanOutNet(t, shape)
@@ -192,6 +195,7 @@ func TestFanOut_StalledSender(t *testing.T) {
 
 // Streams that block each other because a receiver has stopped are not deadlocked.
 func TestFanOut_SlowReceiverAbortsNothing(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, c := range []struct {
 		name, target, fast, slow string
 	}{
@@ -234,6 +238,7 @@ func wantAccepted(t *testing.T, senders []*streamSender) {
 // Each stream begins at one receiver and waits at another for the stream before it. The first waits
 // for a slow receiver.
 func TestFanOut_ChainBehindSlowReceiver(t *testing.T) {
+	slow.Matrix(t, 3)
 	slow.Bulk(t)
 	for shape, placements := range map[string][]string{
 		"two":   {"0000", "1111", "1000", "0100", "0010", "0101", "1010"},
@@ -282,6 +287,7 @@ func TestFanOut_SlowReceiverFillsWindow(t *testing.T) {
 
 // Streams that cross are not deadlocked while a busy worker can still take one of them.
 func TestFanOut_CrossingStreamsWithBusyWorker(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, at := range []string{"A", "M", "B"} {
 		t.Run(at, sampledBubbles(func(t *testing.T) {
 			n := newFanOutNet(t, "three")
@@ -315,6 +321,7 @@ func TestFanOut_CrossingStreamsWithSeveralWorkers(t *testing.T) {
 
 // The timeout is that of the topic, not that of the subscriptions.
 func TestFanOut_TimeoutOfTopic(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, source := range []string{"t/#", "$share/s/t/#"} {
 		t.Run("stalled sender/"+source, sampledBubbles(func(t *testing.T) {
 			n := newFanOutNet(t, "two")
@@ -385,6 +392,7 @@ const wideTopic = "t/a/a/a/a/a"
 
 // The connections of these routers have 26 stream links each.
 func TestFanOut_MoreBranchesThanStreamLinks(t *testing.T) {
+	slow.Matrix(t, 3)
 	slow.UnderRace(t)
 	for _, shared := range []bool{false, true} {
 		for _, shape := range []string{"two", "edges"} {
@@ -434,6 +442,7 @@ func TestFanOut_MoreBranchesThanStreamLinks(t *testing.T) {
 
 // Without stream links the second branch of a message keeps all of it, so its size is limited.
 func TestFanOut_NeighbourWithoutStreamLinks(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, c := range []struct {
 		branches int
 		size     int64

@@ -63,6 +63,7 @@ func shortageAt(r *bubble.Router) string {
 // A client hangs on many multicast addresses that are fed elsewhere. Its router stays within its limit, names it, and
 // carries other multicast from there. Nothing is lost, and the throttling ends when the client goes on.
 func TestMemoryLimit_SlowsNeighbours(t *testing.T) {
+	slow.Matrix(t, 3)
 	slow.Bulk(t)
 	const addresses, offered, limit = 12, 4 << 20, 40 << 20
 	for _, shape := range []string{"AB", "ABC", "aB", "Ab"} {

@@ -203,6 +203,7 @@ var recallSeeds = flag.Uint64("recall.seeds", 6, "number of seeds of TestTotalOr
 
 // Workers give and withdraw credit at random, so that numbered streams move between routers. All streams arrive.
 func TestTotalOrder_RandomRecalls(t *testing.T) {
+	slow.Matrix(t, 3)
 	for seed := range *recallSeeds {
 		t.Run(fmt.Sprint("Seed", seed), sampledBubbles(func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 0))

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"hash/crc32"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -19,12 +18,10 @@ import (
 // file is the size of a message that no router gathers, and that no buffers on the way take whole.
 const file = 6 << 20
 
-// sampledBubbles is bubbles for cases that move many megabytes. With -short it runs a third of them.
+// sampledBubbles is bubbles for the cells of a slow.Matrix.
 func sampledBubbles(f func(*testing.T)) func(*testing.T) {
 	return func(t *testing.T) {
-		if testing.Short() && crc32.ChecksumIEEE([]byte(t.Name()))%3 != 0 {
-			t.Skip("-short runs a third of the cases")
-		}
+		slow.Cell(t)
 		synctest.Test(t, f)
 	}
 }
@@ -54,6 +51,7 @@ func timeUntil(t *testing.T, in *wholeCounter, n int) time.Duration {
 
 // A receiver that stops in the middle of a message holds that message, and nothing else.
 func TestTotalOrder_ReceiverStops(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, shape := range []string{"three", "edges"} {
 		t.Run(shape, sampledBubbles(func(t *testing.T) {
 			n, base := newFanOutNet(t, shape), buffers.InUse()
@@ -86,6 +84,7 @@ func TestTotalOrder_ReceiverStops(t *testing.T) {
 
 // A stream that waits for a worker of one subscription is in nobody's way at the others.
 func TestTotalOrder_UnplacedStreamDelaysNobody(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, shape := range []string{"two", "edges"} {
 		t.Run(shape, sampledBubbles(func(t *testing.T) {
 			n := newFanOutNet(t, shape)
@@ -224,6 +223,7 @@ func TestTotalOrder_FillsLongLink(t *testing.T) {
 
 // A numbered stream does not wait for a busy worker while one at another router is free.
 func TestTotalOrder_StrandedStreamMoves(t *testing.T) {
+	slow.Matrix(t, 3)
 	slow.UnderRace(t)
 	for _, c := range []struct{ shape, busy, free string }{
 		{"three", "A", "B"}, {"three", "B", "A"}, {"three", "B", "M"}, {"three", "M", "B"},
@@ -254,6 +254,7 @@ func TestTotalOrder_StrandedStreamMoves(t *testing.T) {
 
 // A stream that has moved has a place in the order again, so it may wait for its new worker without limit.
 func TestTotalOrder_MovedStreamWaitsForSlowWorker(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, c := range []struct{ shape, busy, slow string }{
 		{"three", "A", "B"}, {"three", "B", "A"}, {"three", "B", "M"}, {"three", "M", "B"},
 		{"edges", "F", "E"}, {"edges", "E", "B"}, {"edges", "A", "F"}, {"edges", "B", "F"},
@@ -296,6 +297,7 @@ func (n *filterNet) fullSession(r *bubble.Router) *rawclient.Session {
 
 // Streams that start together go to different workers, though neither uses credit before its number.
 func TestTotalOrder_StreamsSpreadOverWorkers(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, shape := range []string{"three", "edges"} {
 		t.Run(shape, sampledBubbles(func(t *testing.T) {
 			n := newFanOutNet(t, shape)
@@ -312,6 +314,7 @@ func TestTotalOrder_StreamsSpreadOverWorkers(t *testing.T) {
 
 // A stream goes to a worker elsewhere when the last one at its router leaves, before or after its number.
 func TestTotalOrder_LastWorkerLeaves(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, leaves := range []string{"A", "B"} {
 		for _, numbered := range []bool{false, true} {
 			t.Run(fmt.Sprint(leaves, "/numbered=", numbered), sampledBubbles(func(t *testing.T) {
@@ -340,6 +343,7 @@ func TestTotalOrder_LastWorkerLeaves(t *testing.T) {
 
 // A stream that reaches an address twice does not wait for itself.
 func TestTotalOrder_ReachesAddressTwice(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, exchanges := range [][]string{{"A"}, {"A", "B"}} {
 		t.Run(fmt.Sprint(exchanges), sampledBubbles(func(t *testing.T) {
 			plain, o := topicOptions, topicOptions
@@ -368,6 +372,7 @@ func TestTotalOrder_ReachesAddressTwice(t *testing.T) {
 
 // The credit for which a stream is recalled does not go to a message that comes meanwhile.
 func TestTotalOrder_RecallKeepsItsCredit(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, ms := range []time.Duration{485, 505, 515, 535} { // around the sweep that recalls it
 		t.Run(fmt.Sprint(ms*time.Millisecond), sampledBubbles(func(t *testing.T) {
 			n := newFanOutNet(t, "three")
@@ -395,6 +400,7 @@ func TestTotalOrder_RecallKeepsItsCredit(t *testing.T) {
 // A stream may be recalled for a worker that has just begun a later one, and that waits for it at a common
 // subscriber. Its first worker must not begin a later one too, or it would have none left.
 func TestTotalOrder_RecalledStreamKeepsItsPlace(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, other := range []string{"B", "E"} {
 		t.Run(other, sampledBubbles(func(t *testing.T) {
 			n := newFanOutNet(t, "edges")
@@ -456,6 +462,7 @@ func TestTotalOrder_RecallDoesNotReplaceGo(t *testing.T) {
 
 // A worker in the middle of a slow upload keeps nothing from a free one at another router, whatever its credit.
 func TestTotalOrder_OccupiedWorkerKeepsNothing(t *testing.T) {
+	slow.Matrix(t, 3)
 	for _, c := range []struct{ busy, free, sender string }{{"A", "B", "A"}, {"B", "A", "A"}, {"B", "E", "E"}, {"F", "A", "B"}, {"E", "A", "E"}, {"E", "F", "A"}} {
 		for source, target := range map[string]string{"$share/s/t/big": "t/big", "jobs": "jobs"} {
 			t.Run(fmt.Sprint(c, target), sampledBubbles(func(t *testing.T) {

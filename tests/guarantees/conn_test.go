@@ -106,11 +106,14 @@ func (r *run) attach(at site, a *frames.Attach) *link {
 }
 
 func (c *conn) begin(channel uint16, answer bool, window uint32) *session {
-	s := &session{conn: c, channel: channel, links: map[uint32]*link{}, window: window, incomingEnd: amqp.TransferNumber(window)}
+	s := &session{conn: c, channel: channel, links: map[uint32]*link{}, window: window}
+	first := amqp.TransferNumber(amqp.FirstSerial) // the clients are as old as the routers
+	s.nextIncoming, s.incomingEnd = first, first+amqp.TransferNumber(window)
+	s.nextOutgoing, s.windowEnd, s.nextDelivery = first, first, amqp.DeliveryNumber(first)
 	s.settledHere = map[amqp.DeliveryNumber]bool{}
 	c.sessions[channel] = s
 	c.send(channel, &frames.Begin{
-		RemoteChannel: channel, HasRemoteChannel: answer,
+		RemoteChannel: channel, HasRemoteChannel: answer, NextOutgoingID: first,
 		IncomingWindow: window, OutgoingWindow: sessionWindow, HandleMax: frames.DefaultHandleMax,
 	})
 	return s
@@ -229,7 +232,7 @@ func (c *conn) handle(channel uint16, body []byte) error {
 			if !f.HasRemoteChannel {
 				s = c.begin(channel, true, sessionWindow)
 			}
-			s.nextIncoming, s.windowEnd = f.NextOutgoingID, amqp.TransferNumber(f.IncomingWindow)
+			s.nextIncoming, s.windowEnd = f.NextOutgoingID, s.nextOutgoing+amqp.TransferNumber(f.IncomingWindow)
 		})
 	case frames.PerformativeClose:
 		answered := c.closing
@@ -301,6 +304,7 @@ func (s *session) attach(a *frames.Attach) *link {
 	if !l.sending && a.ReceiverSettleMode == amqp.ReceiverSettleSecond {
 		l.awaitsRouter = map[amqp.DeliveryNumber]bool{}
 	}
+	a.InitialDeliveryCount, l.count, l.limit = amqp.FirstSerial, amqp.FirstSerial, amqp.FirstSerial
 	s.conn.links = append(s.conn.links, l)
 	s.conn.send(s.channel, a)
 	return l
@@ -342,7 +346,7 @@ func (s *session) disposed(f *frames.Disposition, _ []byte) {
 		}
 		s.conn.send(s.channel, &frames.Disposition{Role: amqp.RoleSender, First: f.First, Last: f.Last, HasLast: true, Settled: true})
 	}
-	for id := f.First; id <= f.Last && id < s.nextDelivery; id++ {
+	for id := f.First; !f.Last.Less(id) && id.Less(s.nextDelivery); id++ {
 		known := s.settledHere[id]
 		s.settledHere[id] = !f.Settled
 		for _, l := range s.conn.links {

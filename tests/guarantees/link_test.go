@@ -254,7 +254,7 @@ func (l *link) settle(d delivery, outcome messaging.DeliveryState) bool {
 }
 
 func (l *link) settledByRouter(f *frames.Disposition) {
-	for id := f.First; f.Settled && id <= f.Last; id++ {
+	for id := f.First; f.Settled && !f.Last.Less(id); id++ {
 		delete(l.awaitsRouter, id)
 	}
 }

@@ -94,6 +94,7 @@ func (r *run) inspect(client *conn) (status transport.FlowStatus, buffered int64
 }
 
 func TestLongLinkIsFilled(t *testing.T) {
+	slow.Matrix(t, 5)
 	for _, c := range []struct {
 		path, far             string
 		bytes                 int
@@ -111,7 +112,7 @@ func TestLongLinkIsFilled(t *testing.T) {
 		{path: "auto-link", far: "broker", bytes: 1 << 20},
 	} {
 		t.Run(fmt.Sprintf("%s/%s/%d", c.path, c.far, c.bytes), func(t *testing.T) {
-			sampleIfShort(t)
+			slow.Cell(t)
 			o := optionsOf(c.path)
 			o.MemoryLimit = c.memoryLimit
 			onLongLink(t, o, c.bytes, func(r *run) {

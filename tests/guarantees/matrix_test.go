@@ -105,7 +105,7 @@ func withOneRouter(reason string) func(cell) string {
 
 // The cells run one at a time, because the harness checks a process-wide count of buffers.
 func TestMatrix(t *testing.T) {
-	slow.Test(t)
+	slow.Matrix(t, 13)
 	for _, s := range scenarios {
 		for _, c := range cells(small, streamed) {
 			t.Run(s.name+"/"+c.name(), func(t *testing.T) {

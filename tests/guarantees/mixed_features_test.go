@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"sluice/amqp"
 )
 
 // A feature is drawn from the seed and its own name. So any features can meet, and a new one changes no other's draw.
@@ -71,6 +73,7 @@ func (p *plan) features() []feature {
 		{"work-queue", &p.workQueue, 50},
 		{"single-active", &p.singleActive, 50},
 		{"late-workers", &p.lateWorkers, 33},
+		{"backlogs", &p.backlogs, 50},
 	}
 }
 
@@ -108,6 +111,10 @@ func drawPlan(seed uint64, with, without string) (p plan, err error) {
 	p.selectors = p.selectors || p.longSelectors || p.costlySelectors
 	p.topology, p.sizes = pick(p.random("topology"), topologies), pick(p.random("sizes"), sizeMixes)
 	p.rtt = pick(p.random("rtt"), []time.Duration{0, 2, 20, 100, 300}) * time.Millisecond
+	p.origin = []amqp.SequenceNo{1<<32 - 1, 1<<31 - 1, 0}[seed%3]
+	if p.origin != 0 { // also a link with few messages has to get there
+		p.origin -= pick(p.random("origin"), []amqp.SequenceNo{0, 1, 3, 15})
+	}
 	p.drawKinds()
 	return p, nil
 }
@@ -139,7 +146,7 @@ func (p plan) String() string {
 	for _, k := range p.kinds {
 		words = append(words, k.name)
 	}
-	words = append(words, fmt.Sprintf("on %q, rtt %v, sizes %v:", p.topology, p.rtt, p.sizes))
+	words = append(words, fmt.Sprintf("on %q, rtt %v, sizes %v, origin %#x:", p.topology, p.rtt, p.sizes, p.origin))
 	for _, f := range p.features() {
 		if *f.on {
 			words = append(words, f.name)

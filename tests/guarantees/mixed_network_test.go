@@ -240,10 +240,12 @@ func (m *mixed) freeze() {
 func (m *mixed) shutdown() { m.stopRouter("shuts down", func(r *bubble.Router) { m.unlocked(r.Stop) }) }
 
 func (m *mixed) stopRouter(how string, stop func(*bubble.Router)) {
-	if m.repair != nil {
-		return
+	if m.repair == nil {
+		m.stopRouterAt(m.rng.IntN(len(m.live)), how, stop)
 	}
-	i := m.rng.IntN(len(m.live))
+}
+
+func (m *mixed) stopRouterAt(i int, how string, stop func(*bubble.Router)) {
 	old := m.live[i]
 	m.live = slices.Delete(m.live, i, i+1)
 	m.logf("router %s %s", old.ID, how)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"sluice/amqp"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
 )
@@ -118,8 +119,10 @@ var sizeMixes = [][]int{
 // A plan is what a seed draws before the run. Each feature is left out of many plans, so that
 // it cannot hide the faults of the others.
 type plan struct {
-	seed uint64
+	seed   uint64
+	origin amqp.SequenceNo // of all counters, under the seeded scheduler
 
+	backlogs bool // see jobsStayWithTheirSender, workerReattaches and backlogMeetsShutdown
 	greedy   bool // see startGreedyClient
 	squeezed bool // see squeezeNeighbours
 	suspends bool // see suspendAddresses

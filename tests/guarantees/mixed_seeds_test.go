@@ -15,6 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sluice/amqp"
 )
 
 var (
@@ -47,7 +49,7 @@ func TestMixed(t *testing.T) {
 		}
 		running.Go(func() {
 			defer func() { <-slots }()
-			c, err := runSeedProcess(seed, i < *mixedTwice && os.Getenv("SEED_ROOT") != "" && os.Getenv("SEED") != "")
+			c, err := runSeedProcess(seed, i < *mixedTwice && seeded())
 			mu.Lock()
 			defer mu.Unlock()
 			total.add(c)
@@ -64,6 +66,9 @@ func TestMixed(t *testing.T) {
 		t.Errorf("%d seeds failed: %v; repeat one with -mixed.first=SEED -mixed.seeds=1", len(failed), failed)
 	}
 }
+
+// seeded reports whether tests/replay schedules the test.
+func seeded() bool { return os.Getenv("SEED_ROOT") != "" && os.Getenv("SEED") != "" }
 
 // chosenSeeds numbers the seeds that the flags ask for.
 func chosenSeeds() iter.Seq2[int, int] {
@@ -95,7 +100,11 @@ func runSeed(t *testing.T, seed int) {
 	}
 	fmt.Printf("seed %d: %v\n", seed, p)
 	t.Run(fmt.Sprint("Seed", seed), func(t *testing.T) {
+		t.Setenv("SEED_ORIGIN", fmt.Sprint(p.origin))
 		synctest.Test(t, func(t *testing.T) {
+			if seeded() && amqp.FirstSerial != p.origin {
+				t.Fatalf("the counters begin at %d", amqp.FirstSerial)
+			}
 			encoded, _ := json.Marshal(runMixed(t, p))
 			fmt.Printf("counts %s\n", encoded)
 		})

@@ -102,6 +102,7 @@ func runMixed(t *testing.T, p plan) coverage {
 	m.checkClients()
 	m.checkIdle()
 	m.checkProblems()
+	m.audit()
 	m.checkCensus(initial)
 	m.checkBalanceAtRest()
 	return m.coverage
@@ -149,6 +150,9 @@ func (m *mixed) stir() {
 	add(m.reattaches, 1, m.operatorReattaches)
 	add(m.busyWorkers, 1, m.workerIsBusy)
 	add(m.lateWorkers, 1, m.workerComesLate)
+	add(m.backlogs, 1, m.jobsStayWithTheirSender)
+	add(m.backlogs, 1, m.workerReattaches)
+	add(m.backlogs && m.shutdowns, 1, m.backlogMeetsShutdown)
 	add(m.tenants, 1, m.tenantsShareNames)
 	add(m.policy, 1, m.senderIsDenied)
 

@@ -9,6 +9,7 @@ import (
 
 	"sluice/amqp/messaging"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // Sizes around every limit that decides how a message crosses between routers.
@@ -24,6 +25,7 @@ var orderPaths = []path{
 // TestOrder checks that one sender's messages stay in order whatever their sizes. The cells of a scenario
 // take turns with the kind of sender, the settlement, the round-trip time and the bottleneck.
 func TestOrder(t *testing.T) {
+	slow.Matrix(t, 5)
 	scenarios := []struct {
 		name string
 		run  func(*fixture)

@@ -11,6 +11,7 @@ import (
 	"sluice/amqp/frames"
 	"sluice/amqp/messaging"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 func patientLine(routers ...string) path { return lineWithPatience(time.Second, routers...) }
@@ -39,6 +40,7 @@ func offerFor(f *fixture, s *sender, perStep, seconds int, count func() int) (ra
 
 // A worker that is skipped leaves its messages to the healthy one, wherever it is.
 func TestHungWorkerLeavesItsPartToOthers(t *testing.T) {
+	slow.Matrix(t, 5)
 	kind := addressKind{name: "shared", target: event, source: "$share/a/" + event}
 	for _, routers := range [][]string{{"A"}, {"A", "B"}, {"A", "E"}, {"E", "A"}, {"E1", "A", "B", "E2"}} {
 		for _, b := range bottlenecks {
@@ -252,6 +254,7 @@ func TestSlowReceiverInFrontOfStreamIsSkipped(t *testing.T) {
 
 // A receiver that crawls through messages of up to 1 MiB is skipped, also if it keeps each from arriving for most of the patience.
 func TestSlowReaderOfLargeMessagesIsSkipped(t *testing.T) {
+	slow.Matrix(t, 5)
 	for _, source := range []string{event, events + "/#", "$share/a/" + event} {
 		for _, routers := range [][]string{{"A"}, {"A", "B"}, {"A", "E"}} {
 			for _, load := range []struct {

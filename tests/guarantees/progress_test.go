@@ -10,6 +10,7 @@ import (
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // grantingOnce attaches a worker that sends no flow after its first, and so wakes nothing up.
@@ -54,6 +55,7 @@ func TestWildcardResumesAfterAPause(t *testing.T) {
 
 // Each router of a ring fills its windows to both neighbours before anything arrives.
 func TestMulticastDrainsInARing(t *testing.T) {
+	slow.Matrix(t, 5)
 	for _, c := range []struct {
 		routers        int
 		target, source string

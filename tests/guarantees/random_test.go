@@ -17,6 +17,7 @@ var seeds = flag.Int("seeds", 2, "number of random sequences for each cell")
 
 func TestRandom(t *testing.T) {
 	slow.Test(t)
+	slow.Matrix(t, 5)
 	for seed := range *seeds {
 		for i, c := range cells(small, streamed) {
 			t.Run(fmt.Sprintf("Seed%d/%s", seed, c.name()), func(t *testing.T) {

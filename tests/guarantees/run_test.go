@@ -2,7 +2,6 @@ package guarantees
 
 import (
 	"fmt"
-	"hash/crc32"
 	"strings"
 	"sync"
 	"testing"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 const (
@@ -46,12 +46,6 @@ type run struct {
 	history    []string
 }
 
-func sampleIfShort(t *testing.T) {
-	if testing.Short() && crc32.ChecksumIEEE([]byte(t.Name()))%5 != 0 {
-		t.Skip("-short runs a fifth of the cells")
-	}
-}
-
 // execute runs a scenario in a bubble of its own and checks the ledger.
 func execute(t *testing.T, c cell, scenario func(*run)) {
 	executeWithoutLedger(t, c, func(r *run) {
@@ -63,7 +57,7 @@ func execute(t *testing.T, c cell, scenario func(*run)) {
 
 // executeWithoutLedger is for scenarios that account for each receiver's copies themselves.
 func executeWithoutLedger(t *testing.T, c cell, scenario func(*run)) {
-	sampleIfShort(t)
+	slow.Cell(t)
 	skipKnownFailure(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := &run{T: t, cell: c, violations: map[string]*violation{}}
@@ -74,8 +68,11 @@ func executeWithoutLedger(t *testing.T, c cell, scenario func(*run)) {
 		defer r.reportViolations()
 		r.start = time.Now()
 		scenario(r)
+		r.audit()
 	})
 }
+
+func (r *run) audit() { r.unlocked(r.routers[0].Mesh().Audit) }
 
 // windDown stops the senders, lets the workers take what is left and has them leave.
 func (r *run) windDown() {
@@ -87,6 +84,7 @@ func (r *run) windDown() {
 		w.become(working)
 	}
 	r.eventually(timeout, r.balanced) // checkLedger reports what is missing
+	r.audit()
 	for _, s := range r.senders {
 		if !s.waiting() {
 			s.close()

@@ -58,7 +58,7 @@ var shareScenarios = []struct {
 }
 
 func TestSharedSubscriptionKeeps(t *testing.T) {
-	slow.Test(t)
+	slow.Matrix(t, 5)
 	for _, s := range shareScenarios {
 		for _, p := range paths {
 			if p.configure = s.configure; p.broker != nil {
@@ -457,6 +457,7 @@ func keepsWithinQuota(r *shareRun, source, target string) {
 
 // A message is given up in the end even if each of its workers closes in order.
 func TestDeliveriesAreBounded(t *testing.T) {
+	slow.Matrix(t, 5)
 	const maxDeliveries = 1000
 	for _, p := range []path{paths[0], paths[1], paths[3]} {
 		t.Run(p.name, func(t *testing.T) {
@@ -480,6 +481,7 @@ func TestDeliveriesAreBounded(t *testing.T) {
 // Each worker has a quota of its own, wherever it is. Those that hold much, or have reached theirs with credit
 // to spare, leave the rest to a free one.
 func TestRedeliveryQuotaIsPerWorker(t *testing.T) {
+	slow.Matrix(t, 5)
 	const senders, each = 5, 150
 	t.Cleanup(func() { // the memory limits of later tests count what is live, and a pool takes two cycles
 		runtime.GC()

@@ -10,6 +10,7 @@ import (
 
 	"sluice/amqp/messaging"
 	"sluice/router/control/config"
+	"sluice/tests/harness/slow"
 )
 
 // watchOrder reports each delivery to w that overtakes an unfinished job of the same sender, or that comes while
@@ -47,6 +48,7 @@ func (r *run) busyWorker() *worker {
 
 // Every router has a sender, and the workers are at random ones.
 func TestSingleActive_OrderThroughHandovers(t *testing.T) {
+	slow.Matrix(t, 5)
 	for _, p := range []path{paths[0], paths[1], paths[4], placements[5]} {
 		for _, rtt := range []time.Duration{0, 30 * time.Millisecond, 600 * time.Millisecond} {
 			for _, standbys := range []int{0, 2} {

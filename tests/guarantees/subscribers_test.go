@@ -20,6 +20,7 @@ import (
 // nothing, so no router on the way has skipped the next one.
 func TestHealthySubscribersKeepTheirRate(t *testing.T) {
 	slow.Test(t)
+	slow.Matrix(t, 5)
 	kinds := slices.DeleteFunc(slices.Clone(addressKinds), func(k addressKind) bool {
 		return !slices.Contains([]string{"multicast", "wildcard-2", "shared"}, k.name)
 	})

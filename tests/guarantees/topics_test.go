@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"sluice/amqp/messaging"
+	"sluice/tests/harness/slow"
 	"sluice/tests/raw"
 )
 
@@ -57,6 +58,7 @@ var topicScenarios = []struct {
 
 // The matrix for topics. It runs one cell in eleven unless SLUICE_FULL is set.
 func TestMatrixOfTopics(t *testing.T) {
+	slow.Matrix(t, 5)
 	ring := path{name: "ring", routers: []string{"A", "B", "C"}, ring: true}
 	all := append(cells(small, streamed), cell{ring, small, false, 0}, cell{ring, streamed, true, 100 * time.Millisecond})
 	for i, s := range topicScenarios {

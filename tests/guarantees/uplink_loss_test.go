@@ -9,10 +9,12 @@ import (
 
 	"sluice/amqp/messaging"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // The shared subscriptions of an edge router get the messages that were waiting for an uplink when that went.
 func TestSharesAtEdgeSurviveTheUplink(t *testing.T) {
+	slow.Matrix(t, 5)
 	p := path{name: "edge-up", routers: []string{"E", "A"}, configure: withAddressKinds(0)}
 	for _, bodyBytes := range []int{100, 15_000, 160 << 10} {
 		for variant := range 8 {

@@ -8,6 +8,7 @@ import (
 	"sluice/buffers"
 	"sluice/router/control/config"
 	"sluice/tests/harness/bubble"
+	"sluice/tests/harness/slow"
 )
 
 // upPath leads from an edge router to an interior one.
@@ -54,6 +55,7 @@ func (r *run) wantServed(s *sender, w *worker) {
 
 // Anonymous senders at an edge router are held back by a stopped receiver, and others are not.
 func TestAnonymousAtEdgeIsHeldBack(t *testing.T) {
+	slow.Matrix(t, 5)
 	const offered = 20 << 20
 	for name, attach := range upKinds {
 		for _, bytes := range []int{15_000, 100_000, 200_000} {
@@ -186,6 +188,7 @@ func TestExchangeAtEdgeIsHeldBack(t *testing.T) {
 
 // One anonymous sender at an edge router fills a long path, also if half of its messages have a short one.
 func TestAnonymousAtEdgeFillsLongLink(t *testing.T) {
+	slow.Matrix(t, 5)
 	for _, c := range []struct {
 		bytes            int
 		presettled, near bool

@@ -128,6 +128,7 @@ func (r *faultRun) checkOrder(w *worker) {
 
 func TestSlowLink(t *testing.T) {
 	slow.Test(t)
+	slow.Matrix(t, 5)
 	const bandwidth = 256_000
 	const limit = 500*time.Millisecond + 64<<10*8*time.Second/bandwidth
 	for _, top := range singlePaths {
@@ -218,6 +219,7 @@ func eachFlow(t *testing.T, tops []topology, scenario func(faultRun, *sender, *w
 
 func TestStallLosesNothing(t *testing.T) {
 	slow.Test(t)
+	slow.Matrix(t, 5)
 	tops := append([]topology{{"parallel", "A", "B", "A=B A=B"}, {"both-uplinks", "E", "A", "A-B E=A E=B"}}, singlePaths...)
 	eachFlow(t, tops, func(r faultRun, s *sender, w *worker) {
 		r.link.Stall(10 * time.Second)
@@ -230,7 +232,7 @@ func TestStallLosesNothing(t *testing.T) {
 }
 
 func TestDeadConnectionCountsLosses(t *testing.T) {
-	slow.Test(t)
+	slow.Matrix(t, 5)
 	upstream := []topology{singlePaths[0], singlePaths[2], {"standby", "E", "B", "A-B E=A E-B"}}
 	for name, c := range map[string]struct {
 		tops  []topology
@@ -252,6 +254,7 @@ func TestDeadConnectionCountsLosses(t *testing.T) {
 
 func TestFailover(t *testing.T) {
 	slow.Test(t)
+	slow.Matrix(t, 5)
 	for _, c := range []struct {
 		topology
 		helloMaxAge, limit time.Duration

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"sluice/amqp/messaging"
+	"sluice/tests/harness/slow"
 	"sluice/tests/raw"
 )
 
@@ -101,6 +102,7 @@ func TestWideMesh_LateWorker(t *testing.T) {
 
 // One sender fills 100 Mbit/s within 5 s, in order.
 func TestWideMesh_Throughput(t *testing.T) {
+	slow.Matrix(t, 5)
 	const bandwidth, warmUp, measured = 100e6, 5 * time.Second, 2 * time.Second
 	quick := []string{
 		"replies/A-B/102400/unsettled/300ms", "anycast/A-B/1048576/presettled/300ms", "multicast/A-B/2048/presettled/300ms",

@@ -19,7 +19,7 @@ const jobTimeout = 8 * time.Second
 
 // TestWorkQueue runs each event for both settings, in every placement, with senders that never resend.
 func TestWorkQueue(t *testing.T) {
-	slow.Test(t)
+	slow.Matrix(t, 11)
 	scenarios := []struct {
 		name string
 		run  func(*fixture)
@@ -244,6 +244,7 @@ func stoppedRouterGivesNoOutcome(f *fixture) {
 }
 
 func TestWorkQueue_JobTooLargeToKeepIsRejected(t *testing.T) {
+	slow.Matrix(t, 5)
 	for _, p := range placements {
 		t.Run(p.name, func(t *testing.T) {
 			f := fixture{addressKind: kindsNamed("work-queue")[0], bottleneck: slowSettlement}

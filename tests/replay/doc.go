@@ -8,6 +8,7 @@
 //
 //	SEED               any text; 1 by default. If it is empty, Go schedules as usual, on all cores.
 //	GO                 the go command, as in "make test GO=/path/to/go"
+//	SEED_ORIGIN        set by a test: where the routers' serial numbers begin; credit ledgers then begin anywhere
 //	SEED_TRACE=1       prints a hash of each bubble's writes to in-memory connections (with -v)
 //	SEED_TRACE=writes  prints every write, so that diff shows where two runs part
 //

@@ -87,6 +87,7 @@ func (n *Node) Attach(r *admission.Request) bool {
 		r.Answer(l.ControlSender, &frames.Attach{
 			SenderSettleMode: r.SenderSettleMode, ReceiverSettleMode: r.ReceiverSettleMode,
 			Source: r.Source, Target: r.Target, HasInitialDeliveryCount: true,
+			InitialDeliveryCount: amqp.FirstSerial,
 		}, nil)
 	default:
 		return false

@@ -135,6 +135,7 @@ func (c *Client) sender(ctx context.Context, l *link, queue int64) (*Sender, err
 		Source:                  &messaging.Source{},
 		Target:                  messaging.TargetField{Target: &messaging.Target{Address: l.address}},
 		HasInitialDeliveryCount: true,
+		InitialDeliveryCount:    amqp.FirstSerial,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("cannot send to %q: %w", l.address, err)

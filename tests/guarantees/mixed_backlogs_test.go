@@ -1,0 +1,77 @@
+package guarantees
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"sluice/router/forward"
+	"sluice/tests/harness/bubble"
+)
+
+// jobsStayWithTheirSender sends jobs to a worker without credit. Only single ones may leave their router before there is some.
+func (m *mixed) jobsStayWithTheirSender() {
+	const n = 20
+	p := m.startProbe("jobs wait at their sender's router", 2)
+	if p == nil {
+		return
+	}
+	address, stayed := fmt.Sprint(tasks, "/waiting", len(m.probes)), true
+	w, client := p.receive(p.sites[1], address, 0), p.connect(p.sites[0])
+	p.later(func() {
+		p.send(client, address, n)
+		p.later(func() {
+			for _, r := range m.live {
+				r.Inside().Shared.Table.Active(func(a *forward.Address) {
+					stayed = stayed && (a.Key != "M0"+address || r == p.sites[0].router || a.Measure().Waiting <= 2)
+				})
+			}
+			w.prefetch = 1
+			w.step()
+		})
+	})
+	p.await(func() bool { return stayed && len(w.received) == n })
+}
+
+// workerReattaches replaces the only worker within about a round trip, so that two credit ledgers overlap.
+func (m *mixed) workerReattaches() {
+	const n = 30
+	p := m.startProbe("a worker that reattaches gets the backlog", 2)
+	if p == nil {
+		return
+	}
+	address, gap := fmt.Sprint(tasks, "/reattached", len(m.probes)), m.upTo(2*m.plan.rtt+2*tick)
+	client, workers := p.connect(p.sites[0]), p.connect(p.sites[1])
+	w := p.receiveOn(workers, address, 0)
+	p.later(func() {
+		p.send(client, address, n)
+		p.later(func() {
+			w.detach()
+			m.after(gap, func() { w = p.receiveOn(workers, address, 5) })
+		})
+	})
+	p.await(func() bool { return len(w.received) == n })
+}
+
+// backlogMeetsShutdown stops a router at which a sender has left messages for a worker elsewhere.
+func (m *mixed) backlogMeetsShutdown() {
+	const n = 10
+	if m.repair != nil {
+		return
+	}
+	p := m.startProbe("a shutdown delivers the backlog", 2)
+	address := fmt.Sprint(jobs, "/left", len(m.probes))
+	w := p.receive(p.sites[1], address, 0)
+	m.sleep(m.propagation() + maxHarmlessStall)
+	s := p.send(p.connect(p.sites[0]), address, n)
+	s.autoClose = true
+	m.sleep(m.propagation())
+	reachable := s.sent == n && !m.disrupted(p.begin, time.Now())
+	m.stopRouterAt(slices.Index(m.live, p.sites[0].router), "shuts down", func(r *bubble.Router) { m.unlocked(r.Stop) })
+	m.sleep(2 * time.Second)
+	w.grant(n, false)
+	if !m.eventually(10*time.Second, func() bool { return len(w.received) == n }) && reachable {
+		m.violation(p.rule, "%v: %s", p, p.ledger.status())
+	}
+	p.await(func() bool { return true })
+}

@@ -1,0 +1,34 @@
+package slow
+
+import (
+	"hash/crc32"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+)
+
+type matrix struct {
+	oneIn uint32
+	begun atomic.Bool
+}
+
+var matrices sync.Map // by the name of the test
+
+// Matrix marks a test with many or large cells, of which a quick run takes about one in n. The first always runs.
+func Matrix(t testing.TB, n uint32) { matrices.Store(t.Name(), &matrix{oneIn: n}) }
+
+// Cell skips a subtest of such a test unless it is in the sample. It does nothing in other tests.
+func Cell(t testing.TB) {
+	t.Helper()
+	test, _, _ := strings.Cut(t.Name(), "/")
+	found, _ := matrices.Load(test)
+	m, sampled := found.(*matrix)
+	if !sampled || !testing.Short() {
+		return
+	}
+	first := !m.begun.Swap(true)
+	if !first && crc32.ChecksumIEEE([]byte(t.Name()))%m.oneIn != 0 {
+		t.Skipf("-short runs one in %d cells", m.oneIn)
+	}
+}

@@ -78,12 +78,21 @@ func TestOneLoginForTwoTenants(t *testing.T) {
 		{tokens, tenant + with(staff, "staff", "beta-staff"), ""},
 		{tokens, tenant + with(staff, "staff", "$admins"), ""},
 		{tokens, with(staff, "'*'", "news"), ""},
+		{pinned(tokens, "oauthProvider: twin"), tenant + staff, ""},
+		{tokens, with(staff, "staff", "operators"), `any login that names the group "operators"`},
+		{tokens, with(staff, "staff", "$operators"), ""},
+		{tokens, with(staff, "staff: {users: ann,", "operators: {"), ""}, // meant to be claimed
+		{passwords, with(staff, "staff", "operators"), ""},
 
 		{passwords, tenant + open, unlisted},
 		{passwords, tenant + "allowUnknownUser: true, groups: {$default: {remoteHosts: '*'}}", unlisted},
 		{passwords + ", multiTenant: true", open, unlisted},
 		{passwords, tenant + with(open, "Hosts: '*'", "Hosts: 10.0.0.1"), unlisted},
-		{passwords, tenant + with(open, "Hosts: '*'", "Hosts: 10.0.0.2"), ""},
+		{passwords, tenant + with(open, "Hosts: '*'", "Hosts: 10.0.0.2"), unlisted}, // root comes from anywhere
+		{pinned(tokens, "oauthProvider: twin"), tenant + open, unlisted},
+		{pinned(tokens, "oauthProvider: names"), tenant + open, ""},
+		{pinned("saslPlugin: service", "saslPlugin: alias"), tenant + open, unlisted},
+		{pinned("saslUsersFile: /etc/users", "saslUsersFile: /etc/./users"), tenant + open, unlisted},
 		{pinned(passwords, passwords), tenant + open, unlisted},
 		{pinned(certificates, certificates), tenant + open, unlisted},
 		{pinned(passwords, passwords), open, "get out"},
@@ -94,7 +103,8 @@ func TestOneLoginForTwoTenants(t *testing.T) {
 oauthProvider:
   - {name: groups, issuer: "https://example.com", audiences: a, groupsClaim: groups}
   - {name: names, issuer: "https://example.com", audiences: b}
-authServicePlugin: {name: service, host: 127.0.0.1, port: 3, useGroups: true}
+  - {name: twin, issuer: "https://example.com", audiences: "c, a"}
+authServicePlugin: [{name: service, host: 127.0.0.1, port: 3, useGroups: true}, {name: alias, host: 127.0.0.1, port: 3}]
 sslProfile: {name: tls, certFile: cert, privateKeyFile: key, caCertFile: ca}
 listener: [{port: 1, %s}]
 policy: {enableVhostPolicy: true}
@@ -106,6 +116,34 @@ vhost: [{hostname: acme, %s}, {hostname: beta, %s}]
 		}
 		if got := cfg.Warnings.Error(); !strings.Contains(got, c.want) || (cfg.UnconfinedTenants() == nil) != (c.want == "") {
 			t.Errorf("%sgot %q, want %q", text, got, c.want)
+		}
+	}
+}
+
+func TestOpenGroupSharesHostsWithTenant(t *testing.T) {
+	for _, c := range []struct {
+		listed, open string
+		warns        bool
+	}{
+		{"*", "10.0.0.0/8", true},
+		{"10.1.0.0/16", "10.0.0.0/8", true},
+		{"10.0.0.0/8", "10.1.0.0/16", true},
+		{"10.0.0.1-10.0.0.5", "10.0.0.5 - 10.0.0.9", true},
+		{"10.1.0.0/16", "10.2.0.0/16", false},
+		{"10.1.0.0/16", "fd00::/8", false},
+		{"*", "a.example", true},
+		{"a.example", "a.example", true},
+		{"a.example", "b.example", false},
+		{"a.example", "0.0.0.0/0", true},
+		{"*", "127.0.0.1", false},
+		{"127.0.0.0/8", "127.0.0.1", true},
+	} {
+		cfg := Config{Policy: Policy{Enabled: true}, Vhosts: []Vhost{
+			{Hostname: "acme", Tenant: true, Groups: []Group{{Users: []string{"ann"}, RemoteHosts: []string{c.listed}}}},
+			{Hostname: "beta", Tenant: true, Groups: []Group{{Users: []string{"*"}, RemoteHosts: []string{c.open}}}},
+		}}
+		if got := cfg.UnconfinedTenants(); (got != nil) != c.warns {
+			t.Errorf("%+v: %v", c, got)
 		}
 	}
 }

@@ -198,3 +198,10 @@ func TestHiddenAddressesAreNotNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestUnconfinedTenantNamesItsRouterOnce(t *testing.T) {
+	list := new(Tracker).Update(after(0, Snapshot{Unconfined: &config.Problem{Text: "open"}}))
+	if len(list) != 1 || list[0].Command != "sluice stat vhosts --router A" {
+		t.Errorf("%+v", list)
+	}
+}
